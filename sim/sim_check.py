@@ -90,9 +90,11 @@ if sys.argv[1:] == ['planted']:  # nothing else, but all of them
     find(planted + planted_slow)
     sys.exit(failed > 0)
 for dir, cc in (('sim', None), ('sim-clang', 'clang')):
-    code, out = sim('build', dir=dir, cc=cc)
+    code, out = sim('build', dir=dir, cc=cc, timeout=None)
     if not say(code == 0, f'simulation builds with {cc or "the default compiler"}', out[-2000:]):
         sys.exit(1)
+if sys.argv[1:] == ['build']:
+    sys.exit(0)
 p = subprocess.run(['scripts/check-sim', f'{build}/sim'], cwd=top, stdout=subprocess.PIPE, text=True)
 say(p.returncode == 0, 'nothing of the machine gets into the simulation', p.stdout[-2000:])
 first, second, other = hashes('first'), hashes('second'), hashes('clang', dir='sim-clang', cc='clang')

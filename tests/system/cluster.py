@@ -52,15 +52,16 @@ def main():
 
 
 def wait_until(what, condition, limit=60):
-    """Poll a condition of the outside world; the limit only ends a hang."""
-    end = time.monotonic() + limit
+    """Poll a condition of the outside world; the limit only ends a hang. Asking takes CPU time from what is waited for, so pauses grow."""
+    begin = time.monotonic()
     while True:
         value = condition()
         if value:
             return value
-        if time.monotonic() > end:
+        waited = time.monotonic() - begin
+        if waited > limit:
             raise AssertionError(f'{what}: not within {limit} s')
-        time.sleep(0.02)
+        time.sleep(min(0.02 + waited / 20, 0.5))
 
 
 class Result:

@@ -4,6 +4,8 @@ import os, random, signal, subprocess, sys, time
 
 
 LARGE_BYTES = 1500 << 20  # files of this many bytes together; then small ones at the same pace, so that no pool is ever full
+BURST_BYTES = 64 << 20  # at full speed; then large files at RATE on average, so that there are some all through a long test
+RATE = int(os.environ.get('COPIER_MIBS', '2')) << 20
 
 
 def content(seed, size):
@@ -55,12 +57,14 @@ def copy(root, journal, seed):
     rnd, going = random.Random(seed), [True]
     signal.signal(signal.SIGTERM, lambda *_: going.clear())
     last, pause, written = time.monotonic(), 0.0, 0
+    begin = last
     with open(journal, 'a', buffering=1) as log:
         i = 0
         while going and i < 100000:
-            size = rnd.choice([0, 10, 5000, 40000, 1 << 20, 3 << 20] if written < LARGE_BYTES else [0, 10, 5000])
+            large = written < min(BURST_BYTES + RATE * (time.monotonic() - begin), LARGE_BYTES)
+            size = rnd.choice([0, 10, 5000, 40000, 1 << 20, 3 << 20] if large else [0, 10, 5000])
             written += size
-            if written >= LARGE_BYTES:
+            if not large:
                 time.sleep(0.04)
             log.write(f'begun f{i} {i} {size}\n')
             try:
