@@ -9,6 +9,7 @@
 #include <string.h>
 #include "base/log.h"
 #include "platform/platform.h"
+#include "umem/umem_carry.h"
 #include "umem/umem_ckpt.h"
 #include "umem/umem_int.h"
 #include "umem/umem_log.h"
@@ -225,6 +226,8 @@ start_media(struct umem *u, uint64_t replay_begin_ns)
 	u->log->durable_seq = u->last_seq;
 	u->ckpt->done_seq   = u->last_seq;
 	if (rc == 0)
+		rc = log_replay_carried(u->log);
+	if (rc == 0)
 		rc = ckpt_write_dirty(u->ckpt);
 	bound_replay(u, replayed_bytes, plat_now_ns() - replay_begin_ns);
 	if (rc == 0)
@@ -307,6 +310,7 @@ umem_close(struct umem *u)
 		ckpt_stop(u->ckpt);
 		rc = umem_checkpoint(u);
 		log_stop_writer(u->log);
+		carry_stop(u);
 		/* The writer's last batch, a seal, may have failed. */
 		if (rc == 0)
 			rc = u->err;
@@ -417,6 +421,14 @@ umem_wait_durable(struct umem *u, uint64_t seq)
 {
 	D_ASSERT(seq <= u->last_seq);
 	return u->log == NULL ? 0 : log_wait_durable(u->log, seq);
+}
+
+MAY_YIELD void
+umem_await_batch(struct umem *u, uint64_t seq)
+{
+	D_ASSERT(seq <= u->last_seq);
+	if (u->log != NULL)
+		(void)!log_await(u->log, seq);
 }
 
 uint64_t

@@ -64,6 +64,16 @@ int  umem_free(struct umem *u, umem_off_t off) MUST_CHECK;
  * The bytes must stay as they are until the transaction is proven (umem_proven_seq), even when they are freed.
  */
 int  umem_tx_note_data(struct umem *u, uint64_t off, uint64_t bytes, uint32_t crc) MUST_CHECK;
+#define UMEM_CARRY_BYTES_MAX (16u << 10)
+/** May the next transaction carry so many bytes in all? The answer holds until the caller yields. */
+bool umem_may_carry(struct umem *u, uint64_t bytes);
+/** The transaction's record carries these whole blocks of the data blob; they are written there later. @buf is borrowed until the
+ *  commit. Nobody else may write them until the transaction is proven. */
+int  umem_tx_carry_data(struct umem *u, uint64_t off, uint64_t bytes, const void *buf) MUST_CHECK;
+/** Before blocks of the data blob are read. *ret_filled: they are being carried, and in @buf now. Else the blob has them. */
+MAY_YIELD int umem_data_recall(struct umem *u, uint64_t off, void *buf, uint64_t bytes, bool *ret_filled) MUST_CHECK;
+/** Until the data blob has all that was carried so far. */
+MAY_YIELD int umem_data_place(struct umem *u) MUST_CHECK;
 /** Inside a transaction: a root object of @bytes with the old one's contents first, zeroed behind. The old one is freed. */
 int  umem_root_grow(struct umem *u, uint32_t bytes) MUST_CHECK;
 /** Run when the transaction is durable (0) or aborted (error); for DRAM state beside the heap. */
@@ -74,8 +84,11 @@ MAY_YIELD int umem_tx_commit(struct umem *u) MUST_CHECK;
 /** Commit; durable once umem_wait_durable(*ret_seq) returned 0. May wait for log space. */
 MAY_YIELD int umem_tx_commit_async(struct umem *u, uint64_t *ret_seq) MUST_CHECK;
 MAY_YIELD int umem_wait_durable(struct umem *u, uint64_t seq) MUST_CHECK;
+/** Until the batch with @seq was written, or has failed, without hastening it: it goes with the next commit that is waited for, or
+ *  after some milliseconds. */
+MAY_YIELD void umem_await_batch(struct umem *u, uint64_t seq);
 uint64_t umem_last_seq(const struct umem *u);
-/** Transactions up to it are durable, and opening will never look at the data they noted again. */
+/** Transactions up to it are durable, and opening will never look at the data they noted or carried again. */
 uint64_t umem_proven_seq(const struct umem *u);
 /** Wait for that; hastens it. */
 MAY_YIELD int umem_wait_proven(struct umem *u, uint64_t seq) MUST_CHECK;

@@ -30,6 +30,8 @@
 #include <string.h>
 #include "base/crc32c.h"
 #include "base/log.h"
+#include "bio/bio_group.h"
+#include "umem/umem_carry.h"
 #include "umem/umem_ckpt.h"
 #include "umem/umem_log.h"
 
@@ -72,53 +74,6 @@ static uint8_t *
 dw_page(const struct umem_ckpt *ck, uint32_t idx)
 {
 	return ck->dw + BIO_BLOCK_BYTES + (uint64_t)idx * META_PAGE_BYTES;
-}
-
-/* ---- many requests, then wait for all ---- */
-
-struct io_group {
-	uint32_t            pending;
-	int                 rc;
-	bool                waiting;
-	struct ult_eventual done;
-};
-
-static void
-group_done(void *arg, int rc)
-{
-	struct io_group *g = arg;
-
-	if (rc != 0)
-		g->rc = rc;
-	if (--g->pending == 0 && g->waiting)
-		ult_eventual_set(&g->done, 0);
-}
-
-MAY_YIELD static int
-group_wait(struct io_group *g)
-{
-	if (g->pending > 0) {
-		ult_eventual_init(&g->done);
-		g->waiting = true;
-		(void)ult_eventual_wait(&g->done);
-		g->waiting = false;
-	}
-	return g->rc;
-}
-
-static void
-group_add(struct io_group *g, struct bio_blob *blob, bool write, uint64_t off,
-	  const struct iovec *iov, int nr)
-{
-	int rc;
-
-	g->pending++;
-	rc = write ? bio_writev_async(blob, off, iov, nr, group_done, g)
-		   : bio_readv_async(blob, off, iov, nr, group_done, g);
-	if (rc != 0) {
-		g->pending--;
-		g->rc = rc;
-	}
 }
 
 /* ---- a round ---- */
@@ -186,7 +141,7 @@ ckpt_dw_crc(struct meta_dw_df *dw)
 }
 
 static void
-group_add_double_write(struct umem_ckpt *ck, struct io_group *g, uint32_t nr)
+group_add_double_write(struct umem_ckpt *ck, struct bio_group *g, uint32_t nr)
 {
 	struct meta_dw_df *dw  = dw_hdr(ck);
 	struct iovec       iov = {dw, BIO_BLOCK_BYTES + (uint64_t)nr * META_PAGE_BYTES};
@@ -197,12 +152,12 @@ group_add_double_write(struct umem_ckpt *ck, struct io_group *g, uint32_t nr)
 	dw->page_nr   = nr;
 	memset(&dw->pages[nr], 0, (META_DW_MAX - nr) * sizeof(dw->pages[0]));
 	dw->crc = ckpt_dw_crc(dw);
-	group_add(g, ck->blob, true, ck->hdr->dw_off, &iov, 1);
+	bio_group_write(g, ck->blob, ck->hdr->dw_off, &iov, 1);
 }
 
 /** Pages at their places, runs of neighbours in one write. Images lie @step bytes apart. */
 static void
-group_add_pages(struct umem_ckpt *ck, struct io_group *g, const struct meta_dw_entry_df *pages,
+group_add_pages(struct umem_ckpt *ck, struct bio_group *g, const struct meta_dw_entry_df *pages,
 		uint32_t nr, uint8_t *image, ptrdiff_t step)
 {
 	struct iovec iov[RUN_MAX];
@@ -210,14 +165,13 @@ group_add_pages(struct umem_ckpt *ck, struct io_group *g, const struct meta_dw_e
 	for (uint32_t i = 0, run; i < nr; i += run) {
 		for (run = 0; i + run < nr && run < RUN_MAX && pages[i + run].page == pages[i].page + run; run++)
 			iov[run] = (struct iovec){image + (ptrdiff_t)(i + run) * step, META_PAGE_BYTES};
-		group_add(g, ck->blob, true,
-			  ck->hdr->pages_off + (uint64_t)pages[i].page * META_PAGE_BYTES, iov, run);
+		bio_group_write(g, ck->blob, ck->hdr->pages_off + (uint64_t)pages[i].page * META_PAGE_BYTES, iov, run);
 	}
 }
 
 /** Bring the table up to date, and write its blocks. */
 static void
-group_add_table(struct umem_ckpt *ck, struct io_group *g, const struct meta_dw_entry_df *pages,
+group_add_table(struct umem_ckpt *ck, struct bio_group *g, const struct meta_dw_entry_df *pages,
 		uint32_t nr)
 {
 	for (uint32_t i = 0; i < nr; i++)
@@ -228,15 +182,14 @@ group_add_table(struct umem_ckpt *ck, struct io_group *g, const struct meta_dw_e
 
 		if (i > 0 && pages[i - 1].page / TABLE_BLOCK_PAGES == block)
 			continue;
-		group_add(g, ck->blob, true,
-			  ck->hdr->table_off + (uint64_t)block * BIO_BLOCK_BYTES, &iov, 1);
+		bio_group_write(g, ck->blob, ck->hdr->table_off + (uint64_t)block * BIO_BLOCK_BYTES, &iov, 1);
 	}
 }
 
 MAY_YIELD static int
-group_flush(struct umem_ckpt *ck, struct io_group *g)
+group_flush(struct umem_ckpt *ck, struct bio_group *g)
 {
-	int rc = group_wait(g);
+	int rc = bio_group_wait(g);
 
 	return rc != 0 ? rc : bio_flush(ck->blob);
 }
@@ -245,7 +198,7 @@ group_flush(struct umem_ckpt *ck, struct io_group *g)
 MAY_YIELD static int
 round_write_copies(struct umem_ckpt *ck, struct round *r)
 {
-	struct io_group g = {.pending = 0};
+	struct bio_group g = {.pending = 0};
 
 	if (r->old_nr > 0)
 		group_add_double_write(ck, &g, r->old_nr);
@@ -257,7 +210,7 @@ round_write_copies(struct umem_ckpt *ck, struct round *r)
 MAY_YIELD static int
 round_write_places(struct umem_ckpt *ck, struct round *r)
 {
-	struct io_group                g     = {.pending = 0};
+	struct bio_group                g     = {.pending = 0};
 	const struct meta_dw_entry_df *pages = dw_hdr(ck)->pages;
 
 	group_add_pages(ck, &g, pages, r->old_nr, dw_page(ck, 0), META_PAGE_BYTES);
@@ -317,6 +270,8 @@ checkpoint_locked(struct umem *u)
 	rc   = ckpt_write_dirty(ck);
 	if (rc == 0)
 		rc = umem_wait_durable(u, seq);
+	if (rc == 0)
+		rc = carry_wait(u, seq);
 	if (rc == 0)
 		rc = log_trim(u->log, vpos, seq);
 	if (rc != 0) {

@@ -8,6 +8,7 @@
 
 struct umem_log;
 struct umem_ckpt;
+struct umem_carry;
 
 struct umem {
 	uint8_t          *base;
@@ -24,6 +25,8 @@ struct umem {
 	struct umem_log  *log;  /**< NULL: volatile */
 	struct bio_blob  *data; /**< borrowed; NULL: none */
 	struct umem_ckpt *ckpt; /**< NULL: volatile */
+
+	struct umem_carry *carry; /**< NULL: the log has carried no data yet */
 };
 
 /** A write failed: refuse whatever comes, wake who waits. Logs the first time. */

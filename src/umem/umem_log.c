@@ -23,12 +23,13 @@
  * even there is refused with NOSPACE and its transaction aborted, nothing lost.
  *
  * Invariants:
- *  1. head_vpos + staged_bytes + a block for the seal <= trim_vpos + ring_bytes, so the writer never
+ *  1. head_vpos + staged_bytes + room for seals <= trim_vpos + ring_bytes, so the writer never
  *     waits for space: a checkpoint that waits for the log to become durable cannot deadlock.
  *  2. Batches are written in the order of their transactions; durable_seq only grows.
  *  3. The ring behind a new trim_vpos is reused only when both header copies name it.
  *  4. A batch is durable only with the data its records note, so the next one, on the medium, proves
- *     that too. proven_seq never passes a batch with data that is the last durable one.
+ *     that too. proven_seq never passes a batch with data that is the last durable one, nor what the last durable
+ *     one says to be in place of the data that records carry (umem_carry.c).
  */
 #define D_LOGFAC LOG_FAC_UMEM
 
@@ -37,6 +38,7 @@
 #include "base/log.h"
 #include "base/planted.h"
 #include "platform/platform.h"
+#include "umem/umem_carry.h"
 #include "umem/umem_ckpt.h"
 #include "umem/umem_log.h"
 
@@ -44,6 +46,7 @@
 #define LOG_FREE_BUF_MAX 4u
 #define SOFT_PCT         75u
 #define SEAL_DELAY_NS    (20 * NSEC_PER_MSEC)
+#define SEALS_BYTES      (4 * BIO_BLOCK_BYTES) /**< behind the last record: one, one for each of two loads placed, a spare */
 #define ZERO_BYTES       (1u << 20)
 #define LAZY_BYTES       (768u << 10)
 #define LAZY_NS          (2 * NSEC_PER_MSEC)
@@ -210,7 +213,7 @@ log_stage_begin(struct umem_log *log, size_t bytes, uint8_t **ret_entries)
 	size_t need  = sizeof(struct wal_rec_df) + bytes;
 	size_t worst = align_up(sizeof(struct wal_batch_df) + need, BIO_BLOCK_BYTES);
 
-	if (log_used_bytes(log) + worst + BIO_BLOCK_BYTES > log->ring_bytes) {
+	if (log_used_bytes(log) + worst + SEALS_BYTES > log->ring_bytes) {
 		D_ERROR("%s: a transaction of %zu bytes does not fit the log's %lu bytes (%lu in "
 			"use): aborted; create the pool with a larger log\n",
 			bio_blob_name(log->blob), bytes, log->ring_bytes, log_used_bytes(log));
@@ -294,8 +297,8 @@ wake_durable(struct umem_log *log)
 	tx_run_ends(&log->u->tx, &ends, 0);
 }
 
-static void
-wake_all(d_list_t *waiters, int rc)
+void
+log_wake_all(d_list_t *waiters, int rc)
 {
 	struct log_waiter *w;
 
@@ -308,14 +311,14 @@ wake_all(d_list_t *waiters, int rc)
 void
 log_fail(struct umem_log *log)
 {
-	wake_all(&log->waiters, log->u->err);
-	wake_all(&log->proof_waiters, log->u->err);
-	wake_all(&log->space_waiters, log->u->err);
+	log_wake_all(&log->waiters, log->u->err);
+	log_wake_all(&log->proof_waiters, log->u->err);
+	log_wake_all(&log->space_waiters, log->u->err);
 	tx_run_ends(&log->u->tx, &log->ends, log->u->err);
 }
 
 MAY_YIELD int
-log_wait_durable(struct umem_log *log, uint64_t seq)
+log_await(struct umem_log *log, uint64_t seq)
 {
 	struct log_waiter w = {.seq = seq};
 	d_list_t         *at;
@@ -324,7 +327,6 @@ log_wait_durable(struct umem_log *log, uint64_t seq)
 		return 0;
 	if (log->u->err != 0)
 		return log->u->err;
-	log_wake_writer(log);
 	ult_eventual_init(&w.ev);
 	for (at = log->waiters.prev; at != &log->waiters; at = at->prev) {
 		if (d_list_entry(at, struct log_waiter, link)->seq <= seq)
@@ -335,10 +337,22 @@ log_wait_durable(struct umem_log *log, uint64_t seq)
 }
 
 MAY_YIELD int
+log_wait_durable(struct umem_log *log, uint64_t seq)
+{
+	if (seq <= log->durable_seq)
+		return 0;
+	log->wanted_seq = MAX_OF(log->wanted_seq, seq);
+	log_wake_writer(log);
+	return log_await(log, seq);
+}
+
+MAY_YIELD int
 log_wait_proven(struct umem_log *log, uint64_t seq)
 {
 	int rc = log_wait_durable(log, seq);
 
+	if (rc == 0)
+		rc = carry_wait(log->u, seq);
 	while (rc == 0 && log->proven_seq < seq) {
 		struct log_waiter w = {.seq = seq};
 
@@ -354,8 +368,8 @@ log_wait_proven(struct umem_log *log, uint64_t seq)
 	return rc;
 }
 
-static bool
-is_nearly_full(const struct umem_log *log)
+bool
+log_is_nearly_full(const struct umem_log *log)
 {
 	return log_used_bytes(log) > log->ring_bytes / 100 * SOFT_PCT;
 }
@@ -365,10 +379,10 @@ log_wait_space(struct umem_log *log)
 {
 	int rc = log->u->err;
 
-	while (rc == 0 && (is_nearly_full(log) || log->staged_bytes > BEHIND_BYTES)) {
+	while (rc == 0 && (log_is_nearly_full(log) || log->staged_bytes > BEHIND_BYTES)) {
 		struct log_waiter w = {.seq = 0};
 
-		if (is_nearly_full(log))
+		if (log_is_nearly_full(log))
 			ckpt_kick(log->u->ckpt);
 		log_wake_writer(log);
 		ult_eventual_init(&w.ev);
@@ -413,7 +427,8 @@ data_flush_start(struct umem_log *log, const struct log_buf *buf, struct data_fl
 static void
 batch_done(struct umem_log *log, const struct log_buf *buf, size_t padded)
 {
-	uint64_t before = log->durable_seq;
+	const struct wal_batch_df *df = (const struct wal_batch_df *)buf->mem;
+	uint64_t                   before = log->durable_seq;
 
 	log->write_nr++;
 	log->written_bytes += padded;
@@ -423,6 +438,7 @@ batch_done(struct umem_log *log, const struct log_buf *buf, size_t padded)
 	if (buf->rec_nr > 0)
 		log->durable_seq = buf->seq_first + buf->rec_nr - 1;
 	log->proven_seq = buf->has_data ? before : log->durable_seq;
+	log->proven_seq = MIN_OF(log->proven_seq, log->durable_seq - df->unplaced_nr);
 }
 
 MAY_YIELD static int
@@ -430,6 +446,7 @@ write_batch(struct umem_log *log, struct log_buf *buf)
 {
 	struct wal_batch_df *df     = (struct wal_batch_df *)buf->mem;
 	size_t               padded = buf_padded(buf);
+	uint64_t             end_seq = log->durable_seq + buf->rec_nr;
 	struct data_flush    flush;
 	int                  rc, rc2;
 
@@ -444,6 +461,7 @@ write_batch(struct umem_log *log, struct log_buf *buf)
 	    .len_bytes   = buf->used,
 	    .flags       = buf->has_data ? WAL_BATCH_DATA : 0,
 	};
+	df->unplaced_nr = end_seq - MIN_OF(carry_placed_seq(log->u), end_seq);
 	memset(buf->mem + buf->used, 0, padded - buf->used);
 	df->crc = log_batch_crc(df);
 	rc      = data_flush_start(log, buf, &flush);
@@ -463,8 +481,15 @@ write_batch(struct umem_log *log, struct log_buf *buf)
 static bool
 is_wanted(const struct umem_log *log)
 {
-	return !d_list_empty(&log->waiters) || !d_list_empty(&log->ends) || log->lazy_due ||
+	return log->wanted_seq > log->durable_seq || !d_list_empty(&log->ends) || log->lazy_due ||
 	       log->seal_due || log->stop || log->open->used >= LAZY_BYTES;
+}
+
+/** Would an empty batch prove something? */
+static bool
+lacks_seal(const struct umem_log *log)
+{
+	return !log->tail_sealed || log->proven_seq < MIN_OF(log->durable_seq, carry_placed_seq(log->u));
 }
 
 static struct log_buf *
@@ -479,7 +504,7 @@ take_batch(struct umem_log *log)
 		log->open = NULL;
 	} else if (buf != NULL) {
 		d_list_del(&buf->link);
-	} else if (log->seal_due && !log->tail_sealed) {
+	} else if (log->seal_due && lacks_seal(log)) {
 		large_bufs_drop(log);
 		buf = buf_get(log, sizeof(struct wal_batch_df));
 		if (buf != NULL)
@@ -512,7 +537,7 @@ wait_for_work(struct umem_log *log)
 {
 	if (log->open != NULL && log->open->rec_nr > 0)
 		ult_timer_arm(&log->lazy_timer, LAZY_NS);
-	else if (!log->tail_sealed)
+	else if (lacks_seal(log))
 		ult_timer_arm(&log->seal_timer, SEAL_DELAY_NS);
 	ult_eventual_reset(&log->wake);
 	log->idle = true;
@@ -544,9 +569,9 @@ writer_main(void *arg)
 		buf_put(log, buf);
 		if (rc == 0) {
 			wake_durable(log);
-			wake_all(&log->proof_waiters, 0);
+			log_wake_all(&log->proof_waiters, 0);
 			if (log->staged_bytes <= BEHIND_BYTES / 2)
-				wake_all(&log->space_waiters, 0);
+				log_wake_all(&log->space_waiters, 0);
 		}
 		else
 			umem_fail(log->u, rc, "the log", log->blob);
@@ -591,6 +616,7 @@ hdr_write(struct umem_log *log)
 	uint32_t     copy = !log->hdr_copy, try_nr = 0;
 	int          rc   = 0;
 
+	log->hdr->version = WAL_VERSION;
 	log->hdr->hdr_seq++;
 	log->hdr->crc = hdr_crc(log->hdr);
 	for (int i = 0; rc == 0 && i < 2; i++) {
@@ -603,11 +629,17 @@ hdr_write(struct umem_log *log)
 }
 
 static bool
+version_is_read(uint32_t version)
+{
+	return version >= WAL_VERSION_MIN && version <= WAL_VERSION;
+}
+
+static bool
 hdr_good(const struct umem_log *log, struct wal_hdr_df *hdr)
 {
 	return hdr->magic == WAL_HDR_MAGIC && hdr->crc == hdr_crc(hdr) &&
 	       memcmp(hdr->uuid, log->u->uuid, sizeof(hdr->uuid)) == 0 &&
-	       (hdr->version != UMEM_MEDIA_VERSION || hdr->ring_bytes == log->ring_bytes);
+	       (!version_is_read(hdr->version) || hdr->ring_bytes == log->ring_bytes);
 }
 
 static int
@@ -626,9 +658,9 @@ hdr_choose(struct umem_log *log, struct wal_hdr_df *copies)
 		       "device may be failing\n", bio_blob_name(log->blob), good[0] ? 1 : 0);
 	log->hdr_copy = !good[0] || (good[1] && copies[1].hdr_seq > copies[0].hdr_seq);
 	*log->hdr     = copies[log->hdr_copy];
-	if (log->hdr->version != UMEM_MEDIA_VERSION) {
-		D_ERROR("%s: log format %u, this program reads %u\n", bio_blob_name(log->blob),
-			log->hdr->version, UMEM_MEDIA_VERSION);
+	if (!version_is_read(log->hdr->version)) {
+		D_ERROR("%s: log format %u, this program reads %u to %u\n", bio_blob_name(log->blob),
+			log->hdr->version, WAL_VERSION_MIN, WAL_VERSION);
 		return -DER_DF_INCOMPT;
 	}
 	return 0;
@@ -649,14 +681,14 @@ log_load(struct umem_log *log)
 	return rc;
 }
 
-MAY_YIELD int
-log_format(struct umem_log *log, uint64_t format_id)
+/** Makes a file system allocate the ring for good, which makes its flushes cheap. */
+MAY_YIELD static int
+ring_zero(struct umem_log *log)
 {
 	size_t   bytes;
 	uint8_t *zero = aligned_alloc(BIO_BLOCK_BYTES, ZERO_BYTES);
 	int      rc   = zero == NULL ? -DER_NOMEM : 0;
 
-	/* Also makes the file system allocate the ring for good, which makes its flushes cheap. */
 	if (zero != NULL)
 		memset(zero, 0, ZERO_BYTES);
 	for (uint64_t at = 0; rc == 0 && at < UMEM_HDR_AREA + log->ring_bytes; at += bytes) {
@@ -666,8 +698,16 @@ log_format(struct umem_log *log, uint64_t format_id)
 		rc    = bio_writev(log->blob, at, &iov, 1);
 	}
 	free(zero);
+	return rc;
+}
+
+MAY_YIELD int
+log_format(struct umem_log *log, uint64_t format_id)
+{
+	/* Batches of who had the place before have another format id. */
+	int rc = bio_blob_is_file(log->blob) ? ring_zero(log) : 0;
+
 	log->hdr->magic      = WAL_HDR_MAGIC;
-	log->hdr->version    = UMEM_MEDIA_VERSION;
 	log->hdr->format_id  = format_id;
 	log->hdr->ring_bytes = log->ring_bytes;
 	log->hdr->start_seq  = 1;
@@ -701,7 +741,7 @@ log_trim(struct umem_log *log, uint64_t vpos, uint64_t seq)
 	if (rc != 0)
 		return rc;
 	log->trim_vpos = start;
-	wake_all(&log->space_waiters, 0);
+	log_wake_all(&log->space_waiters, 0);
 	return 0;
 }
 
@@ -744,6 +784,7 @@ log_create(struct umem *u, struct bio_blob *blob, struct umem_log **ret_log)
 	d_list_init(&log->proof_waiters);
 	d_list_init(&log->space_waiters);
 	d_list_init(&log->ends);
+	d_list_init(&log->replayed);
 	ult_eventual_init(&log->wake);
 	*ret_log = log;
 	return 0;
@@ -761,6 +802,18 @@ free_bufs(struct umem_log *log, d_list_t *list)
 }
 
 void
+log_carried_drop(struct umem_log *log, uint64_t seq)
+{
+	struct log_carried *c;
+
+	while ((c = d_list_first(&log->replayed, struct log_carried, link)) != NULL && c->seq <= seq) {
+		d_list_del(&c->link);
+		free(c->iov.iov_base);
+		free(c);
+	}
+}
+
+void
 log_destroy(struct umem_log *log)
 {
 	if (log == NULL)
@@ -768,6 +821,7 @@ log_destroy(struct umem_log *log)
 	D_ASSERT(log->writer == NULL && d_list_empty(&log->waiters));
 	if (log->open != NULL)
 		buf_free(log, log->open);
+	log_carried_drop(log, UINT64_MAX);
 	free_bufs(log, &log->ready);
 	free_bufs(log, &log->free_bufs);
 	free(log->hdr);

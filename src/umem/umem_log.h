@@ -23,6 +23,14 @@ struct log_waiter {
 	struct ult_eventual ev;
 };
 
+/** Blocks that replay found in a record, and that may not be in place. */
+struct log_carried {
+	d_list_t     link;
+	uint64_t     seq;
+	uint64_t     off;
+	struct iovec iov;
+};
+
 struct umem_log {
 	struct umem     *u;
 	struct bio_blob *blob;
@@ -33,6 +41,7 @@ struct umem_log {
 	uint64_t         trim_vpos;  /**< batches before it are not needed */
 	uint64_t         staged_bytes; /**< padded bytes behind head_vpos, staged or being written */
 	uint64_t         durable_seq;
+	uint64_t         wanted_seq; /**< up to it somebody is in a hurry */
 	uint64_t         proven_seq; /**< <= durable_seq; replay will not look at data of records up to here */
 	bool             tail_sealed; /**< the last batch is known durable by a later one, or is a seal */
 	size_t           buf_bytes;
@@ -49,6 +58,7 @@ struct umem_log {
 	d_list_t         proof_waiters; /**< for proven_seq to grow */
 	d_list_t         space_waiters; /**< for log space, FIFO */
 	d_list_t         ends;          /**< struct tx_end, by seq */
+	d_list_t         replayed;      /**< struct log_carried, by seq: from log_replay() to log_replay_carried() */
 	uint64_t         write_nr, written_bytes;
 	uint32_t         threshold_pct;   /**< used space that starts a checkpoint */
 	uint64_t         threshold_bytes; /**< the same, for what replay may take */
@@ -56,12 +66,16 @@ struct umem_log {
 
 int  log_create(struct umem *u, struct bio_blob *blob, struct umem_log **ret_log) MUST_CHECK;
 void log_destroy(struct umem_log *log);
-/** Zero the ring and write the first headers: nothing to replay. */
+/** Write the first headers: nothing to replay. */
 MAY_YIELD int  log_format(struct umem_log *log, uint64_t format_id) MUST_CHECK;
 /** Read the header. Errors: DF_INVAL, DF_INCOMPT, IO. */
 MAY_YIELD int  log_load(struct umem_log *log) MUST_CHECK;
 /** Apply the batches from the header's start to the tail; sets u->last_seq. */
 MAY_YIELD int  log_replay(struct umem_log *log) MUST_CHECK;
+/** Write the blocks that replay found carried. */
+MAY_YIELD int  log_replay_carried(struct umem_log *log) MUST_CHECK;
+/** Forget those of transactions up to @seq. */
+void log_carried_drop(struct umem_log *log, uint64_t seq);
 /** Start a new generation behind the tail: all before is in the checkpoint. */
 MAY_YIELD int  log_begin_gen(struct umem_log *log) MUST_CHECK;
 MAY_YIELD int  log_start_writer(struct umem_log *log) MUST_CHECK;
@@ -77,12 +91,17 @@ uint64_t log_cut(struct umem_log *log);
 /** Everything up to @seq, which ends at @vpos, is in the checkpoint: record that, reuse the space. */
 MAY_YIELD int log_trim(struct umem_log *log, uint64_t vpos, uint64_t seq) MUST_CHECK;
 MAY_YIELD int log_wait_durable(struct umem_log *log, uint64_t seq) MUST_CHECK;
-/** Until a later batch is durable, too, or none of its batch noted data. */
+/** The same without hastening it. */
+MAY_YIELD int log_await(struct umem_log *log, uint64_t seq) MUST_CHECK;
+/** Until replay would neither compare nor write data of transactions up to @seq. */
 MAY_YIELD int log_wait_proven(struct umem_log *log, uint64_t seq) MUST_CHECK;
 /** After a commit was staged: wait while the log is nearly full. */
 MAY_YIELD int log_wait_space(struct umem_log *log) MUST_CHECK;
 uint64_t log_used_bytes(const struct umem_log *log);
 bool     log_wants_checkpoint(const struct umem_log *log);
+bool     log_is_nearly_full(const struct umem_log *log);
+/** Of a list of struct log_waiter. */
+void log_wake_all(d_list_t *waiters, int rc);
 /** The heap failed: everyone who waits gets u->err. */
 void log_fail(struct umem_log *log);
 

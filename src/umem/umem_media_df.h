@@ -14,6 +14,8 @@
 
 /* ---- log ---- */
 
+#define WAL_VERSION     4u
+#define WAL_VERSION_MIN 3u /**< carries no data, else the same */
 #define WAL_HDR_MAGIC   0x6c6177736f616464ULL
 #define WAL_BATCH_MAGIC 0x62576144u
 
@@ -45,9 +47,9 @@ struct wal_batch_df {
 	uint32_t rec_nr;      /**< 0: a seal, written when the log falls idle */
 	uint32_t len_bytes;   /**< header and records, without padding */
 	uint32_t flags;       /**< WAL_BATCH_* */
-	uint32_t reserved;
+	uint32_t unplaced_nr; /**< what so many of the last transactions, to this batch's end, carried may not be in place */
 };
-#define WAL_BATCH_DATA 1u /**< a record has a REDO_DATA entry */
+#define WAL_BATCH_DATA 1u /**< a record notes data */
 _Static_assert(sizeof(struct wal_batch_df) == 64, "durable layout");
 
 /** A transaction; its number is that of the batch's first and its place behind it. */
@@ -61,7 +63,7 @@ _Static_assert(sizeof(struct wal_rec_df) == 8, "durable layout");
  * An entry begins with a word: offset << 18 | length << 2 | kind. A length of 0: it did not fit, and is the next word.
  * It is a changed range of the heap, and REDO_WRITE is followed by its bytes, padded to 8. Or, REDO_DATA, first in its
  * record: blocks of the data blob that were written, perhaps not flushed, before the record was; offset and length
- * count blocks, and struct wal_data_df follows.
+ * count blocks, and struct wal_data_df follows. With WAL_DATA_CARRIED they were not written, and their bytes follow that.
  */
 typedef uint64_t wal_entry_t;
 #define WAL_ENTRY_LEN_MAX 0xffffu
@@ -71,8 +73,9 @@ enum wal_kind { REDO_WRITE = 1, REDO_ZERO = 2, REDO_DATA = 3 };
 
 struct wal_data_df {
 	uint32_t crc; /**< of the bytes on the data blob */
-	uint32_t reserved;
+	uint32_t flags;
 };
+#define WAL_DATA_CARRIED 1u
 _Static_assert(sizeof(struct wal_data_df) == 8, "durable layout");
 
 /* ---- checkpoint ---- */

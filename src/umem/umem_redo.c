@@ -121,13 +121,13 @@ redo_encode_long(uint8_t *out, const uint8_t *base, uint64_t off, uint64_t len, 
 }
 
 uint8_t *
-redo_encode_data(uint8_t *out, uint64_t off, uint64_t len, uint32_t crc, uint32_t *entry_nr)
+redo_encode_data(uint8_t *out, const struct redo_data *data, uint32_t *entry_nr)
 {
-	struct wal_data_df data = {.crc = crc};
+	struct wal_data_df df = {.crc = data->crc, .flags = data->carried == NULL ? 0 : WAL_DATA_CARRIED};
 
-	out = put_entry(out, off / BIO_BLOCK_BYTES, len / BIO_BLOCK_BYTES, REDO_DATA, entry_nr);
-	memcpy(out, &data, sizeof(data));
-	return out + sizeof(data);
+	out = put_entry(out, data->off / BIO_BLOCK_BYTES, data->len / BIO_BLOCK_BYTES, REDO_DATA, entry_nr);
+	out = mempcpy(out, &df, sizeof(df));
+	return data->carried == NULL ? out : mempcpy(out, data->carried, data->len);
 }
 
 /** The entry at *@entries, which moves behind its one or two words; false if they are not all there. */
@@ -155,8 +155,7 @@ take_entry(const uint8_t **entries, size_t *bytes, uint64_t *ret_off, uint64_t *
 }
 
 bool
-redo_next_data(const uint8_t **entries, size_t *bytes, uint64_t *ret_off, uint64_t *ret_len,
-	       uint32_t *ret_crc)
+redo_next_data(const uint8_t **entries, size_t *bytes, struct redo_data *ret_data)
 {
 	const uint8_t     *at   = *entries;
 	size_t             left = *bytes;
@@ -168,11 +167,18 @@ redo_next_data(const uint8_t **entries, size_t *bytes, uint64_t *ret_off, uint64
 	    len > UINT64_MAX / BIO_BLOCK_BYTES)
 		return false;
 	memcpy(&data, at, sizeof(data));
-	*entries = at + sizeof(data);
-	*bytes   = left - sizeof(data);
-	*ret_off = off * BIO_BLOCK_BYTES;
-	*ret_len = len * BIO_BLOCK_BYTES;
-	*ret_crc = data.crc;
+	at += sizeof(data);
+	left -= sizeof(data);
+	*ret_data = (struct redo_data){.off = off * BIO_BLOCK_BYTES, .len = len * BIO_BLOCK_BYTES, .crc = data.crc};
+	if (data.flags & WAL_DATA_CARRIED) {
+		if (ret_data->len > left)
+			return false;
+		ret_data->carried = at;
+		at += ret_data->len;
+		left -= ret_data->len;
+	}
+	*entries = at;
+	*bytes = left;
 	return true;
 }
 
@@ -180,11 +186,12 @@ int
 redo_apply(uint8_t *base, uint64_t heap_bytes, const uint8_t *entries, size_t bytes,
 	   uint32_t entry_nr, redo_dirty_t dirty, void *arg)
 {
-	uint64_t len, off;
-	uint32_t crc, kind;
+	struct redo_data data;
+	uint64_t         len, off;
+	uint32_t         kind;
 
 	for (uint32_t i = 0; i < entry_nr; i++) {
-		if (redo_next_data(&entries, &bytes, &off, &len, &crc))
+		if (redo_next_data(&entries, &bytes, &data))
 			continue;
 		if (!take_entry(&entries, &bytes, &off, &len, &kind) || len == 0 || off > heap_bytes ||
 		    len > heap_bytes - off)

@@ -54,11 +54,16 @@ redo_encode(uint8_t *out, const uint8_t *base, uint64_t off, uint64_t len, uint3
 }
 
 #define REDO_DATA_BYTES (REDO_ENTRY_BYTES + sizeof(struct wal_data_df))
-/** Note blocks of the data blob; before all other entries of the record. REDO_DATA_BYTES at most. */
-uint8_t *redo_encode_data(uint8_t *out, uint64_t off, uint64_t len, uint32_t crc, uint32_t *entry_nr);
+/** Blocks of the data blob that a record notes or carries. */
+struct redo_data {
+	uint64_t    off, len; /**< in bytes */
+	uint32_t    crc;      /**< of noted ones */
+	const void *carried;  /**< NULL: they are noted */
+};
+/** Before all other entries of the record. REDO_DATA_BYTES at most, and what is carried. */
+uint8_t *redo_encode_data(uint8_t *out, const struct redo_data *data, uint32_t *entry_nr);
 /** The data entry at *@entries, which moves on; false if there is no (well-formed) one. */
-bool redo_next_data(const uint8_t **entries, size_t *bytes, uint64_t *ret_off, uint64_t *ret_len,
-		    uint32_t *ret_crc);
+bool redo_next_data(const uint8_t **entries, size_t *bytes, struct redo_data *ret_data);
 
 typedef void (*redo_dirty_t)(void *arg, uint64_t off, uint64_t len);
 /** Apply a record's entries, every one checked against @heap_bytes before; data entries change nothing. -DER_DF_INVAL */

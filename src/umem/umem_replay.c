@@ -13,6 +13,9 @@
  * not there, it and all behind it were never acknowledged and are left out. Earlier batches are not
  * asked: they were durable, data included, before the next was written, and their blocks may have
  * been given to others since. Those of the last batch have not (umem_proven_seq()).
+ *
+ * Blocks that records carry are kept in memory until a later batch says that they are in place. What is
+ * left at the end is written when everything else was found to be sound.
  */
 #define D_LOGFAC LOG_FAC_UMEM
 
@@ -20,6 +23,7 @@
 #include "base/crc32c.h"
 #include "base/log.h"
 #include "base/planted.h"
+#include "bio/bio_group.h"
 #include "umem/umem_ckpt.h"
 #include "umem/umem_log.h"
 #include "umem/umem_redo.h"
@@ -102,6 +106,56 @@ note_dirty(void *arg, uint64_t off, uint64_t len)
 	ckpt_dirty(arg, off, len);
 }
 
+static bool
+data_is_sound(const struct umem *u, const struct redo_data *data)
+{
+	uint64_t bytes = u->data == NULL ? 0 : bio_blob_bytes(u->data);
+
+	return data->len > 0 && data->off <= bytes && data->len <= bytes - data->off;
+}
+
+/* ---- data that records carry ---- */
+
+static int
+carried_keep(struct umem *u, uint64_t seq, const uint8_t *entries, size_t bytes)
+{
+	struct redo_data data;
+
+	while (redo_next_data(&entries, &bytes, &data)) {
+		struct log_carried *c;
+
+		if (data.carried == NULL)
+			continue;
+		if (!data_is_sound(u, &data))
+			return -DER_DF_INVAL;
+		c = malloc(sizeof(*c));
+		if (c == NULL)
+			return -DER_NOMEM;
+		*c = (struct log_carried){.seq = seq, .off = data.off, .iov = {aligned_alloc(BIO_BLOCK_BYTES, data.len), data.len}};
+		d_list_add_tail(&c->link, &u->log->replayed);
+		if (c->iov.iov_base == NULL)
+			return -DER_NOMEM;
+		memcpy(c->iov.iov_base, data.carried, data.len);
+	}
+	return 0;
+}
+
+MAY_YIELD int
+log_replay_carried(struct umem_log *log)
+{
+	struct bio_group    group = {0};
+	struct log_carried *c;
+	int                 rc;
+
+	if (d_list_empty(&log->replayed))
+		return 0;
+	d_list_for_each(c, &log->replayed, link)
+		bio_group_write(&group, log->u->data, c->off, &c->iov, 1);
+	rc = bio_group_wait(&group);
+	log_carried_drop(log, UINT64_MAX);
+	return rc != 0 ? rc : bio_flush(log->u->data);
+}
+
 /* ---- data of the last batch ---- */
 
 MAY_YIELD static int
@@ -128,20 +182,20 @@ data_crc(struct bio_blob *blob, uint64_t off, uint64_t len, uint32_t *ret_crc)
 MAY_YIELD static int
 record_data_there(struct umem *u, const uint8_t *entries, size_t bytes, bool *ret_there)
 {
-	uint64_t off, len;
-	uint32_t want, crc;
-	int      rc;
+	struct redo_data data;
+	uint32_t         crc;
+	int              rc;
 
 	*ret_there = true;
-	while (*ret_there && redo_next_data(&entries, &bytes, &off, &len, &want)) {
-		if (u->data == NULL || len == 0 || off % BIO_BLOCK_BYTES != 0 ||
-		    len % BIO_BLOCK_BYTES != 0 || off > bio_blob_bytes(u->data) ||
-		    len > bio_blob_bytes(u->data) - off)
+	while (*ret_there && redo_next_data(&entries, &bytes, &data)) {
+		if (data.carried != NULL)
+			continue;
+		if (!data_is_sound(u, &data))
 			return -DER_DF_INVAL;
-		rc = data_crc(u->data, off, len, &crc);
+		rc = data_crc(u->data, data.off, data.len, &crc);
 		if (rc != 0)
 			return rc;
-		*ret_there = crc == want;
+		*ret_there = crc == data.crc;
 	}
 	return 0;
 }
@@ -238,12 +292,15 @@ apply_batch(struct umem *u, const struct wal_batch_df *batch, uint32_t rec_nr)
 			return -DER_DF_INVAL;
 		rc = redo_apply(u->base, u->bytes, at, rec.len_bytes, rec.entry_nr, note_dirty,
 				u->ckpt);
+		if (rc == 0)
+			rc = carried_keep(u, u->last_seq + 1, at, rec.len_bytes);
 		at += rec.len_bytes;
 		left -= rec.len_bytes;
 		u->last_seq++;
 		u->replayed_tx_nr++;
 	}
-	return rc != 0 || (left != 0 && rec_nr == batch->rec_nr) ? -DER_DF_INVAL : 0;
+	log_carried_drop(u->log, batch->seq_first + batch->rec_nr - 1 - batch->unplaced_nr);
+	return rc == 0 && left != 0 && rec_nr == batch->rec_nr ? -DER_DF_INVAL : rc;
 }
 
 /** Is there a whole batch behind the place where replay stopped? */

@@ -21,6 +21,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "base/log.h"
+#include "umem/umem_carry.h"
 #include "umem/umem_ckpt.h"
 #include "umem/umem_int.h"
 #include "umem/umem_log.h"
@@ -236,21 +237,34 @@ umem_free(struct umem *u, umem_off_t off)
 	return rc;
 }
 
-int
-umem_tx_note_data(struct umem *u, uint64_t off, uint64_t bytes, uint32_t crc)
+static int
+data_add(struct umem *u, struct redo_data data)
 {
 	struct umem_tx *tx = &u->tx;
 	int             rc;
 
 	D_ASSERT(tx->active);
-	D_ASSERT(bytes > 0 && bytes % BIO_BLOCK_BYTES == 0 && off % BIO_BLOCK_BYTES == 0);
+	D_ASSERT(data.len > 0 && data.len % BIO_BLOCK_BYTES == 0 && data.off % BIO_BLOCK_BYTES == 0);
 	if (u->log == NULL)
 		return 0;
 	D_ASSERT(u->data != NULL);
 	rc = grow32((void **)&tx->datas, tx->data_nr, 1, &tx->data_cap, sizeof(*tx->datas));
 	if (rc == 0)
-		tx->datas[tx->data_nr++] = (struct tx_data){off, bytes, crc};
+		tx->datas[tx->data_nr++] = data;
 	return rc;
+}
+
+int
+umem_tx_note_data(struct umem *u, uint64_t off, uint64_t bytes, uint32_t crc)
+{
+	return data_add(u, (struct redo_data){.off = off, .len = bytes, .crc = crc});
+}
+
+int
+umem_tx_carry_data(struct umem *u, uint64_t off, uint64_t bytes, const void *buf)
+{
+	D_ASSERT(u->carry != NULL);
+	return data_add(u, (struct redo_data){.off = off, .len = bytes, .carried = buf});
 }
 
 int
@@ -338,6 +352,8 @@ record_bound(const struct umem *u)
 			 (REDO_ENTRY_BYTES + HEAP_FREE_RANGE_BYTES) +
 		     tx->data_nr * REDO_DATA_BYTES;
 
+	for (uint32_t i = 0; i < tx->data_nr; i++)
+		sum += tx->datas[i].carried == NULL ? 0 : tx->datas[i].len;
 	for (uint32_t i = 0; i < tx->range_nr; i++)
 		sum += redo_bound(u->base, tx->ranges[i].off, tx->ranges[i].len);
 	return sum;
@@ -402,10 +418,16 @@ tx_log(struct umem *u, uint8_t *entries)
 	struct umem_tx *tx       = &u->tx;
 	uint8_t        *at       = entries;
 	uint32_t        entry_nr = 0;
+	bool            notes = false;
 
-	for (uint32_t i = 0; i < tx->data_nr; i++)
-		at = redo_encode_data(at, tx->datas[i].off, tx->datas[i].len, tx->datas[i].crc,
-				      &entry_nr);
+	for (uint32_t i = 0; i < tx->data_nr; i++) {
+		const struct redo_data *data = &tx->datas[i];
+
+		at = redo_encode_data(at, data, &entry_nr);
+		if (data->carried != NULL)
+			carry_add(u, u->last_seq, data->off, data->carried, data->len);
+		notes |= data->carried == NULL;
+	}
 	merge_ranges(tx);
 	for (uint32_t i = 0; i < tx->range_nr; i++) {
 		if (u->log != NULL)
@@ -414,7 +436,7 @@ tx_log(struct umem *u, uint8_t *entries)
 		ckpt_dirty(u->ckpt, tx->ranges[i].off, tx->ranges[i].len);
 	}
 	if (u->log != NULL)
-		log_stage_end(u->log, u->last_seq, at - entries, entry_nr, tx->data_nr > 0);
+		log_stage_end(u->log, u->last_seq, at - entries, entry_nr, notes);
 }
 
 MAY_YIELD int

@@ -125,7 +125,9 @@ stretch_scrub(struct vos_pool *pool, struct vos_scrub *scrub, void *buf, uint32_
 	int		  rc;
 
 	vos_read_get(pool, &reader);
-	rc = bio_readv(pool->data, scrub->blk_off * BIO_BLOCK_BYTES, &iov, 1);
+	rc = umem_data_place(pool->umem);
+	if (rc == 0)
+		rc = bio_readv(pool->data, scrub->blk_off * BIO_BLOCK_BYTES, &iov, 1);
 	if (rc == 0)
 		rc = stretch_check(pool, scrub, buf, nr);
 	vos_read_put(pool, &reader);

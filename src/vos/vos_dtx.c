@@ -32,6 +32,7 @@
 #include <string.h>
 #include "base/log.h"
 #include "base/planted.h"
+#include "bio/bio.h"
 #include "vos/vos_dtx_depend.h"
 #include "vos/vos_dtx_index.h"
 #include "vos/vos_dtx_own.h"
@@ -218,11 +219,16 @@ MAY_YIELD static int
 values_write(struct vos_dtx *dtx)
 {
 	struct vos_dtx_op *op;
+	uint64_t           blk_nr = 0;
+	bool               carried;
 	int		   rc = 0;
 
+	d_list_for_each(op, &dtx->ops, link)
+		blk_nr += op->io == NULL ? 0 : op->io->blk_nr;
+	carried = umem_may_carry(dtx->cont->pool->umem, blk_nr * BIO_BLOCK_BYTES);
 	d_list_for_each (op, &dtx->ops, link) {
 		if (op->io != NULL)
-			rc = vos_update_write(op->io);
+			rc = vos_update_write(op->io, carried);
 		if (rc != 0)
 			break;
 	}
@@ -448,10 +454,10 @@ record_end(struct vos_cont *cont, struct vos_dtx_df *rec, bool commit)
 MAY_YIELD int
 vos_dtx_commit(struct vos_cont *cont, const struct dtx_id *id)
 {
-	int rc_one;
-	int rc = vos_dtx_commit_many(cont, id, 1, &rc_one);
+	struct vos_pool *pool = cont->pool;
+	int              rc = vos_dtx_commit_async(cont, id);
 
-	return rc_one != 0 ? rc_one : rc;
+	return rc != 0 ? rc : vos_tx_wait(pool, umem_last_seq(pool->umem));
 }
 
 MAY_YIELD int
@@ -484,6 +490,7 @@ vos_dtx_commit_many(struct vos_cont *cont, const struct dtx_id *ids, uint32_t nr
 		else
 			rcs[i] = -DER_NONEXIST;
 	}
+	umem_await_batch(cont->pool->umem, seq);
 	rc = vos_tx_wait(cont->pool, seq);
 	vos_cont_close(cont);
 	return rc;

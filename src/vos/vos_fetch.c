@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "base/log.h"
-#include "bio/bio.h"
+#include "bio/bio_group.h"
 #include "vos/vos_dtx_depend.h"
 #include "vos/vos_dtx_ts.h"
 #include "vos/vos_io.h"
@@ -294,25 +294,27 @@ sgls_build(struct vos_io *io)
 MAY_YIELD static int
 runs_read(struct vos_io *io)
 {
-	struct vos_pool	   *pool = io->cont->pool;
-	struct vos_io_group group;
-	uint32_t	    i;
+	struct vos_pool *pool = io->cont->pool;
+	struct bio_group group = {0};
+	int              rc = 0, read_rc;
 
 	D_ASSERT(io->run_nr > 0 && !io->direct);
-	vos_io_group_init(&group);
-	for (i = 0; i < io->run_nr; i++) {
+	for (uint32_t i = 0; i < io->run_nr && rc == 0; i++) {
 		struct vos_run *run = &io->runs[i];
-		struct iovec iov = {(char *)io->dma + run->buf_off, run->blk_nr * BIO_BLOCK_BYTES};
+		struct iovec    iov = {(char *)io->dma + run->buf_off, run->blk_nr * BIO_BLOCK_BYTES};
+		uint64_t        off = run->blk_off * BIO_BLOCK_BYTES;
+		bool            filled;
 
 		D_ASSERT(run->buf_off + iov.iov_len <= io->dma_bytes);
+		rc = umem_data_recall(pool->umem, off, iov.iov_base, iov.iov_len, &filled);
+		if (rc != 0 || filled)
+			continue;
 		if (io->run_nr == 1)
-			return bio_readv(pool->data, run->blk_off * BIO_BLOCK_BYTES, &iov, 1);
-		if (!vos_io_group_add(&group,
-				      bio_readv_async(pool->data, run->blk_off * BIO_BLOCK_BYTES,
-						      &iov, 1, vos_io_group_done, &group)))
-			break;
+			return bio_readv(pool->data, off, &iov, 1);
+		bio_group_read(&group, pool->data, off, &iov, 1);
 	}
-	return vos_io_group_wait(&group);
+	read_rc = bio_group_wait(&group);
+	return rc != 0 ? rc : read_rc;
 }
 
 /** Before the reader ends: then the blocks may be another's. */

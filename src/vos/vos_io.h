@@ -35,13 +35,6 @@ struct vos_run {
 	uint64_t buf_off;
 };
 
-/** Device requests of one operation, waited for together. */
-struct vos_io_group {
-	struct ult_eventual done;
-	uint32_t	    left; /**< one more than are under way, until waited for */
-	int		    rc;	  /**< first failure */
-};
-
 #define VOS_IO_INLINE 2 /**< segments, pieces, vectors that need no allocation of their own */
 
 struct vos_io {
@@ -59,6 +52,7 @@ struct vos_io {
 	uint32_t	seg_nr;
 	uint32_t	seg_cap;
 	uint64_t	blk_nr;
+	bool            carried; /**< by the log, not written */
 	d_list_t	reserved; /**< struct vea_extent */
 	/* fetch */
 	uint64_t	 *rsizes;      /**< [cond.nr] found */
@@ -99,25 +93,14 @@ MAY_YIELD int vos_update_cond_begin(struct vos_cont *cont, const struct vos_cond
 
 /** May the update happen, as things stand? */
 int vos_update_check(const struct vos_io *io) MUST_CHECK;
-/** Write what must be on the data blob; the commit of the transaction that places it flushes. */
-MAY_YIELD int vos_update_write(struct vos_io *io) MUST_CHECK;
+/** Write what must be on the data blob; the commit of the transaction that places it flushes. @carried, as umem_may_carry()
+ *  has allowed: its record carries the blocks instead, and this does not yield. */
+MAY_YIELD int vos_update_write(struct vos_io *io, bool carried) MUST_CHECK;
 /** Make the blocks used, put the bytes into the heap; inside a transaction. */
 int vos_update_place(struct vos_io *io) MUST_CHECK;
 /** All changes of the update, inside a transaction. What is placed already is taken as it is. */
 int vos_update_apply(struct vos_io *io) MUST_CHECK;
 
-static inline void
-vos_io_group_init(struct vos_io_group *group)
-{
-	ult_eventual_init(&group->done);
-	group->left = 1;
-	group->rc = 0;
-}
-/** The bio_cb_t of its requests. */
-void vos_io_group_done(void *arg, int rc);
-/** A request was started with @rc; false if that failed. */
-bool		     vos_io_group_add(struct vos_io_group *group, int rc);
-MAY_YIELD int vos_io_group_wait(struct vos_io_group *group) MUST_CHECK;
 /** Make room for one more element of an array that grows, out of @own, VOS_IO_INLINE elements (NULL: none). */
 int vos_io_grow(void **array, uint32_t nr, uint32_t *cap, size_t elem_bytes, void *own) MUST_CHECK;
 /** The vectors of all scatter-gather lists; NULL: no memory. */

@@ -17,7 +17,7 @@
 #include <string.h>
 #include "base/crc32c.h"
 #include "base/log.h"
-#include "bio/bio.h"
+#include "bio/bio_group.h"
 #include "vos/vos_dtx_depend.h"
 #include "vos/vos_dtx_ts.h"
 #include "vos/vos_io.h"
@@ -158,7 +158,7 @@ blocks_reserve(struct vos_io *io)
 		rc = vea_reserve(vea, io->blk_nr, small ? &pool->prepare.hint : &pool->hint,
 				 &io->reserved);
 	if (rc == 0) {
-		if (small)
+		if (small && io->blk_nr * BIO_BLOCK_BYTES > UMEM_CARRY_BYTES_MAX)
 			vos_prepare_kick(pool);
 		next = d_list_first(&io->reserved, struct vea_extent, link)->blk_off;
 		for (i = 0; i < io->seg_nr; i++) {
@@ -396,7 +396,7 @@ seg_adjoins(const struct vos_io *io, uint32_t i, uint64_t end_blk)
 
 /** Start a write for each run of adjoining segments. */
 static void
-writes_start(struct vos_io *io, struct vos_io_group *group)
+writes_start(struct vos_io *io, struct bio_group *group)
 {
 	uint32_t i = 0;
 
@@ -411,10 +411,7 @@ writes_start(struct vos_io *io, struct vos_io_group *group)
 		while (seg_adjoins(io, i, end))
 			end += blocks_of(io->segs[i++].bytes);
 		iov.iov_len = (end - seg->blk_off) * BIO_BLOCK_BYTES;
-		if (!vos_io_group_add(group, bio_writev_async(io->cont->pool->data,
-							      seg->blk_off * BIO_BLOCK_BYTES, &iov,
-							      1, vos_io_group_done, group)))
-			return;
+		bio_group_write(group, io->cont->pool->data, seg->blk_off * BIO_BLOCK_BYTES, &iov, 1);
 	}
 }
 
@@ -423,17 +420,19 @@ writes_start(struct vos_io *io, struct vos_io_group *group)
  * transaction's record covers them (umem_tx_note_data).
  */
 MAY_YIELD int
-vos_update_write(struct vos_io *io)
+vos_update_write(struct vos_io *io, bool carried)
 {
-	struct vos_io_group group;
-	uint32_t	    i;
+	struct bio_group group = {0};
+	uint32_t         i;
 
 	D_ASSERT(io->is_update);
 	if (io->blk_nr == 0)
 		return 0;
 	D_ASSERT(!d_list_empty(&io->reserved) && io->dma != NULL);
 	padding_clear(io);
-	vos_io_group_init(&group);
+	io->carried = carried;
+	if (carried)
+		return 0;
 	writes_start(io, &group);
 	for (i = 0; i < io->seg_nr; i++) {
 		struct vos_seg *seg = &io->segs[i];
@@ -441,7 +440,7 @@ vos_update_write(struct vos_io *io)
 		if (seg->media == VOS_MEDIA_DATA)
 			seg->crc = d_crc32c(0, seg->buf, blocks_of(seg->bytes) * BIO_BLOCK_BYTES);
 	}
-	return vos_io_group_wait(&group);
+	return bio_group_wait(&group);
 }
 
 /** Make reserved blocks used; inside the transaction. */
@@ -456,11 +455,15 @@ blocks_publish(struct vos_io *io)
 		return 0;
 	for (i = 0; i < io->seg_nr && rc == 0; i++) {
 		const struct vos_seg *seg = &io->segs[i];
+		uint64_t              off = seg->blk_off * BIO_BLOCK_BYTES, bytes = align_up(seg->bytes, BIO_BLOCK_BYTES);
 
-		if (seg->media == VOS_MEDIA_DATA)
-			rc = umem_tx_note_data(pool->umem, seg->blk_off * BIO_BLOCK_BYTES,
-					       blocks_of(seg->bytes) * BIO_BLOCK_BYTES, seg->crc);
-		if (rc == 0 && seg->media == VOS_MEDIA_DATA)
+		if (seg->media != VOS_MEDIA_DATA)
+			continue;
+		if (io->carried)
+			rc = umem_tx_carry_data(pool->umem, off, bytes, seg->buf);
+		else
+			rc = umem_tx_note_data(pool->umem, off, bytes, seg->crc);
+		if (rc == 0)
 			rc = vos_csum_put(pool, seg->blk_off, seg->buf, blocks_of(seg->bytes));
 	}
 	return rc != 0 ? rc : vea_publish(pool->space.vea, &io->reserved);
@@ -606,7 +609,7 @@ vos_update_end(struct vos_io *io, int rc)
 {
 	update_check(io);
 	if (rc == 0)
-		rc = vos_update_write(io);
+		rc = vos_update_write(io, umem_may_carry(io->cont->pool->umem, io->blk_nr * BIO_BLOCK_BYTES));
 	if (rc == 0)
 		rc = vos_update_check(io);
 	if (rc == 0 && UNLIKELY(io->cont->pool->ts != NULL))

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * Data beside the heap: ULTs write blocks of a data blob without a flush, commit records that note
- * them, and use freed blocks again as soon as they may. Power is lost at random writes, sectors kept
+ * them, or have records carry them, and use freed blocks again as soon as they may. Power is lost at random writes, sectors kept
  * or lost by seed; afterwards every block the heap refers to holds what was written for it, and
  * nothing acknowledged is missing. On one device, and with the data on another.
  */
@@ -34,7 +34,8 @@ struct rig {
 	uint64_t         acked[SLOT_NR], begun[SLOT_NR];
 	uint64_t         free_seq[DATA_BLK_NR]; /**< may be used once this is proven; UINT64_MAX: in use */
 	uint32_t         next_ult;
-	uint64_t         reuse_nr;
+	uint32_t         carry_share; /**< in quarters */
+	uint64_t         reuse_nr, recalled_nr;
 };
 
 static struct bio_dev_attr
@@ -150,8 +151,7 @@ block_write(struct rig *r, uint64_t slot, uint64_t gen, uint64_t blk, uint8_t *b
 
 /** Let the slot refer to the block; what it referred to is free once that is proven. */
 MAY_YIELD static int
-slot_commit(struct rig *r, uint64_t slot, uint64_t gen, uint64_t blk, const uint8_t *buf,
-	    uint64_t *ret_seq)
+slot_commit(struct rig *r, uint64_t slot, uint64_t gen, uint64_t blk, const uint8_t *buf, bool carried, uint64_t *ret_seq)
 {
 	struct data_root *root = rig_root(r);
 	uint64_t          old  = root->slots[slot].gen == 0 ? DATA_BLK_NR : root->slots[slot].blk;
@@ -159,7 +159,9 @@ slot_commit(struct rig *r, uint64_t slot, uint64_t gen, uint64_t blk, const uint
 
 	umem_tx_begin(r->u);
 	rc = umem_tx_add(r->u, &root->slots[slot], sizeof(root->slots[0]));
-	if (rc == 0)
+	if (rc == 0 && carried)
+		rc = umem_tx_carry_data(r->u, blk * BIO_BLOCK_BYTES, BIO_BLOCK_BYTES, buf);
+	else if (rc == 0)
 		rc = umem_tx_note_data(r->u, blk * BIO_BLOCK_BYTES, BIO_BLOCK_BYTES,
 				       d_crc32c(0, buf, BIO_BLOCK_BYTES));
 	if (rc != 0) {
@@ -185,13 +187,45 @@ slot_write(struct rig *r, uint64_t slot, const uint64_t *blks, int nr, uint8_t *
 	for (int i = 0; i < nr && rc == 0; i++)
 		rc = block_write(r, slot, gen + 1 + i, blks[i], buf + i * BIO_BLOCK_BYTES);
 	for (int i = 0; i < nr && rc == 0; i++)
-		rc = slot_commit(r, slot, gen + 1 + i, blks[i], buf + i * BIO_BLOCK_BYTES, &seq);
+		rc = slot_commit(r, slot, gen + 1 + i, blks[i], buf + i * BIO_BLOCK_BYTES, false, &seq);
 	if (rc != 0 || fix_random(&r->rng) % 2 != 0)
 		return rc;
 	rc = umem_wait_durable(r->u, seq);
 	if (rc == 0)
 		r->acked[slot] = gen + nr;
 	return rc;
+}
+
+/** Wherever the block is at this moment, a reader finds what it has in @buf. */
+MAY_YIELD static int
+block_compare(struct rig *r, uint64_t blk, uint8_t *buf)
+{
+	struct iovec iov = {buf + BIO_BLOCK_BYTES, BIO_BLOCK_BYTES};
+	bool         filled;
+	int          rc = umem_data_recall(r->u, blk * BIO_BLOCK_BYTES, iov.iov_base, iov.iov_len, &filled);
+
+	r->recalled_nr += filled;
+	if (rc == 0 && !filled)
+		rc = bio_readv(r->data, blk * BIO_BLOCK_BYTES, &iov, 1);
+	if (rc == 0)
+		assert_memory_equal(buf, iov.iov_base, BIO_BLOCK_BYTES);
+	return rc;
+}
+
+MAY_YIELD static int
+slot_carry(struct rig *r, uint64_t slot, uint64_t blk, uint8_t *buf)
+{
+	uint64_t gen = r->begun[slot] + 1, seq = 0;
+	int      rc;
+
+	fill(buf, slot, gen);
+	rc = slot_commit(r, slot, gen, blk, buf, true, &seq);
+	if (rc == 0)
+		rc = fix_random(&r->rng) % 16 == 0 ? umem_checkpoint(r->u) : umem_wait_durable(r->u, seq);
+	if (rc != 0)
+		return rc;
+	r->acked[slot] = gen;
+	return block_compare(r, blk, buf);
 }
 
 MAY_YIELD static void
@@ -211,7 +245,9 @@ writer_ult(void *arg)
 			blks[1] = block_take(r);
 			nr += blks[1] < DATA_BLK_NR;
 		}
-		if (nr > 0)
+		if (nr == 1 && fix_random(&r->rng) % 4 < r->carry_share && umem_may_carry(r->u, BIO_BLOCK_BYTES))
+			rc = slot_carry(r, slot, blks[0], buf);
+		else if (nr > 0)
 			rc = slot_write(r, slot, blks, nr, buf);
 		else
 			rc = umem_wait_proven(r->u, umem_last_seq(r->u));
@@ -307,19 +343,20 @@ seed_ult(void *arg)
 }
 
 static void
-run_seeds(bool two_devices)
+run_seeds(bool two_devices, uint32_t carry_share)
 {
 	const char *env      = getenv("UMEM_SEEDS");
 	uint64_t    seed_nr  = env == NULL ? 60 : strtoull(env, NULL, 0);
 	uint64_t    reuse_nr = 0;
 
 	for (uint64_t seed = 1; seed <= seed_nr; seed++) {
-		struct rig r = {.rng = seed * 0x9e3779b97f4a7c15ULL};
+		struct rig r = {.rng = seed * 0x9e3779b97f4a7c15ULL, .carry_share = carry_share};
 
 		print_message("seed %lu\n", seed);
 		rig_format(&r, two_devices);
 		fix_run(seed_ult, &r);
 		reuse_nr += r.reuse_nr;
+		assert_int_equal(r.recalled_nr > 0, carry_share > 0);
 		bio_ram_destroy(r.ram[0]);
 		if (two_devices)
 			bio_ram_destroy(r.ram[1]);
@@ -330,13 +367,20 @@ run_seeds(bool two_devices)
 static void
 noted_data_is_there_or_the_record_is_not(void **state)
 {
-	run_seeds(false);
+	run_seeds(false, 0);
 }
 
 static void
 the_same_with_data_on_another_device(void **state)
 {
-	run_seeds(true);
+	run_seeds(true, 0);
+}
+
+static void
+carried_data_comes_into_place_and_overwrites_nothing_newer(void **state)
+{
+	run_seeds(false, 3);
+	run_seeds(true, 2);
 }
 
 int
@@ -345,6 +389,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(noted_data_is_there_or_the_record_is_not),
 	    cmocka_unit_test(the_same_with_data_on_another_device),
+	    cmocka_unit_test(carried_data_comes_into_place_and_overwrites_nothing_newer),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

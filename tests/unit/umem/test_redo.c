@@ -151,24 +151,43 @@ data_entries_come_back(void **state)
 	uint64_t              dirty = 0;
 
 	for (uint32_t i = 0; i < ARRAY_NR(lens); i++) {
-		uint32_t       entry_nr = 0, crc = 0;
-		uint64_t       off = (1ull << 40) + i * BIO_BLOCK_BYTES, got_off, got_len;
-		uint8_t       *end = redo_encode_data(rec, off, lens[i] * BIO_BLOCK_BYTES, 77 + i, &entry_nr);
+		uint32_t       entry_nr = 0;
+		struct redo_data data = {(1ull << 40) + i * BIO_BLOCK_BYTES, lens[i] * BIO_BLOCK_BYTES, 77 + i}, got;
+		uint8_t       *end = redo_encode_data(rec, &data, &entry_nr);
 		const uint8_t *at = rec;
 		size_t         left = end - rec;
 
 		assert_true(end - rec <= REDO_DATA_BYTES);
-		assert_true(redo_next_data(&at, &left, &got_off, &got_len, &crc));
+		assert_true(redo_next_data(&at, &left, &got));
 		assert_int_equal(left, 0);
-		assert_int_equal(got_off, off);
-		assert_int_equal(got_len, lens[i] * BIO_BLOCK_BYTES);
-		assert_int_equal(crc, 77 + i);
+		assert_int_equal(got.off, data.off);
+		assert_int_equal(got.len, lens[i] * BIO_BLOCK_BYTES);
+		assert_int_equal(got.crc, 77 + i);
+		assert_null(got.carried);
 		at   = rec;
 		left = end - rec - 1;
-		assert_false(redo_next_data(&at, &left, &got_off, &got_len, &crc));
+		assert_false(redo_next_data(&at, &left, &got));
 		assert_int_equal(redo_apply(rec, 0, rec, end - rec, 1, count_bytes, &dirty), 0);
 	}
 	assert_int_equal(dirty, 0);
+}
+
+static void
+carried_blocks_come_back_whole_or_not_at_all(void **state)
+{
+	static uint8_t   block[BIO_BLOCK_BYTES] = {1, 2, [BIO_BLOCK_BYTES - 1] = 3}, rec[REDO_DATA_BYTES + sizeof(block)];
+	struct redo_data data = {.off = 7 * BIO_BLOCK_BYTES, .len = sizeof(block), .carried = block}, got;
+	uint32_t         entry_nr = 0;
+	size_t           bytes = redo_encode_data(rec, &data, &entry_nr) - rec, left;
+	const uint8_t   *at = rec;
+	uint64_t         dirty = 0;
+
+	for (left = 0; left < bytes; left++)
+		assert_int_equal(redo_apply(rec, 0, rec, left, 1, count_bytes, &dirty), -DER_DF_INVAL);
+	assert_true(redo_next_data(&at, &left, &got));
+	assert_int_equal(left, 0);
+	assert_int_equal(got.off, data.off);
+	assert_memory_equal(got.carried, block, sizeof(block));
 }
 
 int
@@ -180,6 +199,7 @@ main(void)
 	    cmocka_unit_test(ranges_outside_are_refused),
 	    cmocka_unit_test(the_last_bytes_are_encoded),
 	    cmocka_unit_test(data_entries_come_back),
+	    cmocka_unit_test(carried_blocks_come_back_whole_or_not_at_all),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
