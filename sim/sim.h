@@ -109,6 +109,7 @@ struct sim_world {
 	uint32_t              member_nr, map_version;
 	uint32_t              relay_nr_min; /**< of engines, by the seed: few ranks take relays, too */
 	bool                  fills;        /**< the pool is small, to be filled */
+	bool                  rots;         /**< stored data does, and the pool is scrubbed */
 	bool                  years;        /**< long runs: everything but the loss of disks happens less often */
 	bool                  healing;   /**< faults are over, everything must work now */
 	bool                  ending;

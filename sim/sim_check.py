@@ -104,7 +104,7 @@ code, out = sim('--seeds', fixed, '--jobs', jobs)
 say(code == 0, f'seeds {fixed}: {last(out)}', out[-3000:])
 code, out = sim('--fresh', fresh_s, '--jobs', jobs)
 say(code == 0, f'fresh seeds: {last(out)}', out[-3000:])
-for profile, seeds, seconds in (('disk', '1..3', '150'), ('memory', '1..6', '120'), ('full', '1..2', '120'), ('rot', '1..3', '120'), ('ruin', '1..3', '120')):
+for profile, seeds, seconds in (('disk', '1..3', '150'), ('memory', '1..6', '120'), ('full', '1..2', '120'), ('rot', '1..8', '120'), ('ruin', '1..3', '120')):
     code, out = sim('--faults', profile, '--seeds', seeds, '--seconds', seconds, '--jobs', jobs)
     say(code == 0, f'faults {profile}, seeds {seeds}: {last(out)}', out[-3000:])
 code, out = sim('--faults', 'full', '--rf', '2', '--work', 'array,full', '--seeds', '1..8', '--seconds', '100', '--jobs', jobs)

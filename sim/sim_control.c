@@ -230,7 +230,7 @@ first_ranks(uint32_t nr)
 static daos_prop_t *
 pool_props(const char *label)
 {
-	daos_prop_t *prop = daos_prop_alloc(4);
+	daos_prop_t *prop = daos_prop_alloc(6);
 
 	if (prop == NULL)
 		return NULL;
@@ -242,6 +242,10 @@ pool_props(const char *label)
 	prop->dpp_entries[2].dpe_str = strdup(SIM_GROUP);
 	prop->dpp_entries[3].dpe_type = DAOS_PROP_PO_REDUN_FAC;
 	prop->dpp_entries[3].dpe_val = sim.opts.redun_fac;
+	prop->dpp_entries[4].dpe_type = DAOS_PROP_PO_SCRUB_MODE;
+	prop->dpp_entries[4].dpe_val = sim.rots ? DAOS_SCRUB_MODE_LAZY + sim.opts.seed % 2 : DAOS_SCRUB_MODE_OFF;
+	prop->dpp_entries[5].dpe_type = DAOS_PROP_PO_SCRUB_FREQ;
+	prop->dpp_entries[5].dpe_val = 20;
 	return prop;
 }
 

@@ -321,6 +321,16 @@ group_is_equal(const struct pool_map *map, const struct held *one, bool must)
 	return equal;
 }
 
+/** A copy that cannot be read though another one can; NULL: there is none. Copies are neighbours in the list. */
+static const struct held *
+unmended(void)
+{
+	for (uint32_t i = 1; i < all.nr; i++)
+		if (memcmp(&all.v[i - 1], &all.v[i], offsetof(struct held, rank)) == 0 && all.v[i - 1].unread != all.v[i].unread)
+			return all.v[i].unread ? &all.v[i] : &all.v[i - 1];
+	return NULL;
+}
+
 /** What engines hold that run. */
 static void
 look_around(void)
@@ -353,6 +363,11 @@ sim_equal_verify(void)
 		SIM_CHECK(psim_now() < until, "%lu s later %s", (unsigned long)(SETTLE_NS_MAX / SIM_SEC),
 			  sim_pool_is_whole() ? "changes are prepared still" : "a target is out of service still");
 		psim_sleep_ns(SIM_SEC);
+	}
+	for (const struct held *bad; (bad = unmended()) != NULL; look_around()) {
+		SIM_CHECK(psim_now() < until, "object " DF_UOID " is still damaged at rank %u target %u, and whole elsewhere",
+			  DP_UOID(bad->oid), bad->rank, bad->tgt);
+		psim_sleep_ns(LOOK_NS);
 	}
 	for (uint32_t i = 0; i < all.nr; i++)
 		(void)group_is_equal(sim_newest_map(), &all.v[i], true);

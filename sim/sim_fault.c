@@ -641,6 +641,7 @@ sim_faults_init(const char *name)
 	if (weather.profile == NULL)
 		return false;
 	sim.fills = weather.profile->fills;
+	sim.rots = weather.profile->mean_s[SIM_F_ROT] != 0 && weather.profile->mean_s[SIM_F_ROT_META] == 0;
 	sim.years = weather.profile->years;
 	weather.node_nr = MIN_OF(1 + sim.opts.engine_nr + sim.opts.client_nr, NODE_MAX);
 	na_sim_set_policy(sim.net, &policy);

@@ -10,11 +10,10 @@
  * A copy is written over what is there of the same epoch, so it can be begun again at any point.
  */
 #define D_LOGFAC LOG_FAC_REBUILD
-#include "object/obj_server.h"
+#include "object/obj_peer.h"
 
 #include <stdlib.h>
 #include <daos_errno.h>
-#include "base/errno_map.h"
 #include "base/log.h"
 #include "base/planted.h"
 
@@ -23,7 +22,7 @@
 #define FILL_NR        512u           /**< entries of a list that are asked for at once */
 #define FILL_BYTES_MAX (1ull << 20)   /**< values are copied in pieces of at most so many, records whole */
 #define FILL_BYTES_LOW (128ull << 10) /**< and of so many while users wait behind each */
-#define FILL_TIMEOUT_S 5
+#define FILL_BYTES_MIN 4096ull        /**< and of so many around damage */
 #define FILL_TRY_NR    50
 #define FILL_PAUSE_NS  (100 * NSEC_PER_MSEC)
 
@@ -65,35 +64,10 @@ fill_is_over(const struct fill *fill)
 
 /* ---- asking ---- */
 
-static int
-request_make(struct fill *fill, const struct dtx_member *to, enum obj_opc opc, uint32_t flags, daos_unit_oid_t oid,
-	     daos_epoch_t epoch, crt_rpc_t **ret_rpc)
+static struct obj_peer
+source_of(const struct fill *fill)
 {
-	crt_endpoint_t  ep = {.ep_rank = to->rank, .ep_tag = OBJ_TAG_OF_TGT(to->tgt_idx)};
-	struct obj_hdr *hdr;
-	int             rc = crt_req_create(dss_self()->dx_ctx, &ep, OBJ_OPC(opc), ret_rpc);
-
-	if (rc != 0)
-		return rc;
-	hdr = (*ret_rpc)->cr_input;
-	uuid_copy(hdr->pool.b, fill->child->spc_pool->sp_uuid);
-	uuid_copy(hdr->cont.b, fill->cont);
-	hdr->oid = oid;
-	hdr->flags = flags | OBJ_RF_COPY;
-	hdr->epoch = epoch;
-	hdr->map_version = fill->version;
-	rc = crt_req_set_timeout(*ret_rpc, FILL_TIMEOUT_S);
-	if (rc != 0)
-		crt_req_decref(*ret_rpc);
-	return rc;
-}
-
-MAY_YIELD static int
-request_send(crt_rpc_t *rpc)
-{
-	int rc = dss_rpc_send(rpc);
-
-	return rc != 0 ? rc : ((struct obj_rhdr *)rpc->cr_output)->rc;
+	return (struct obj_peer){fill->child, fill->from, fill->version};
 }
 
 /** The next part of a list. @dkey, @akey may be NULL. The caller releases *ret_rpc. */
@@ -101,6 +75,7 @@ MAY_YIELD static int
 list_next(struct fill *fill, enum obj_opc opc, uint32_t flags, daos_unit_oid_t oid, const daos_key_t *dkey,
 	  const daos_key_t *akey, daos_anchor_t *anchor, crt_rpc_t **ret_rpc)
 {
+	struct obj_peer     source = source_of(fill);
 	struct obj_enum_in *in;
 	crt_rpc_t          *rpc;
 	int                 rc = -DER_AGAIN;
@@ -110,7 +85,7 @@ list_next(struct fill *fill, enum obj_opc opc, uint32_t flags, daos_unit_oid_t o
 			ult_sleep_ns(FILL_PAUSE_NS);
 		if (fill_is_over(fill))
 			return -DER_AGAIN;
-		rc = request_make(fill, &fill->from, opc, flags, oid, fill->epoch, &rpc);
+		rc = obj_peer_request(&source, opc, flags, fill->cont, oid, fill->epoch, &rpc);
 		if (rc != 0)
 			return rc;
 		in = rpc->cr_input;
@@ -122,7 +97,7 @@ list_next(struct fill *fill, enum obj_opc opc, uint32_t flags, daos_unit_oid_t o
 		in->room = OBJ_ENUM_BYTES_MAX;
 		in->since = D_PLANTED(D_PLANTED_NOT_EMPTIED) ? fill->epoch : fill->since;
 		in->anchor = *anchor;
-		rc = request_send(rpc);
+		rc = obj_peer_send(rpc);
 		if (rc != 0)
 			crt_req_decref(rpc);
 	}
@@ -165,108 +140,42 @@ names_next(const struct obj_enum_out *out, struct names_at *at, struct named *re
 
 /* ---- values ---- */
 
-/** Where values are read to. */
-struct landing {
-	void       *buf;
-	uint64_t    bytes;
-	crt_bulk_t  bulk; /**< NULL: they come with the reply */
-	d_iov_t     iov;
-	d_sg_list_t sgl;
-};
-
-static int
-landing_init(struct landing *land, uint64_t bytes)
-{
-	*land = (struct landing){.buf = malloc(bytes), .bytes = bytes};
-	land->sgl = (d_sg_list_t){.sg_nr = 1, .sg_iovs = &land->iov};
-	if (land->buf == NULL)
-		return -DER_NOMEM;
-	d_iov_set(&land->iov, land->buf, bytes);
-	return bytes <= OBJ_INLINE_BYTES_MAX ? 0 : crt_bulk_create(dss_self()->dx_ctx, &land->sgl, CRT_BULK_WO, &land->bulk);
-}
-
-static void
-landing_fini(struct landing *land)
-{
-	crt_bulk_free(land->bulk);
-	free(land->buf);
-}
-
 MAY_YIELD static int
-value_read_from(struct fill *fill, const struct dtx_member *from, daos_unit_oid_t oid, const daos_key_t *dkey, daos_iod_t *iod,
-		daos_epoch_t epoch, struct landing *land)
-{
-	struct obj_rw_out *out;
-	struct obj_rw_in  *in;
-	crt_rpc_t         *rpc;
-	int                rc = request_make(fill, from, OBJ_OPC_FETCH, 0, oid, epoch, &rpc);
-
-	if (rc != 0)
-		return rc;
-	in = rpc->cr_input;
-	in->dkey = *dkey;
-	in->iods = (struct obj_iods){.nr = 1, .v = iod};
-	in->rooms = (struct crt_u64_array){.nr = 1, .v = &land->bytes};
-	in->bulk = land->bulk;
-	rc = request_send(rpc);
-	out = rpc->cr_output;
-	if (rc == 0 && (out->runs.nr != 2 || out->runs.v[0] != 0 || out->runs.v[1] != land->bytes ||
-			(land->bulk == NULL && out->data.iov_len != land->bytes)))
-		rc = -DER_DATA_LOSS;
-	if (rc == 0 && land->bulk == NULL)
-		memcpy(land->buf, out->data.iov_buf, land->bytes);
-	crt_req_decref(rpc);
-	return rc;
-}
-
-/** What @iod says, as it was at @epoch: all of it is there, since this was written then. A member that cannot read what it
- *  stores is no reason to fail while there are others. */
-MAY_YIELD static int
-value_read(struct fill *fill, daos_unit_oid_t oid, const daos_key_t *dkey, daos_iod_t *iod, daos_epoch_t epoch,
-	   struct landing *land)
-{
-	int              rc = value_read_from(fill, &fill->from, oid, dkey, iod, epoch, land);
-	struct dtx_group group;
-
-	if (!daos_rc_is_damage(rc) || dtx_group_find(fill->child, oid.id_pub, oid.id_shard, &group) != 0)
-		return rc;
-	for (uint32_t i = 0; i < group.full_nr && rc != 0; i++) {
-		const struct dtx_member *other = &group.others[i];
-
-		if ((other->rank != fill->from.rank || other->tgt_idx != fill->from.tgt_idx) &&
-		    value_read_from(fill, other, oid, dkey, iod, epoch, land) == 0)
-			rc = 0;
-	}
-	return rc;
-}
-
-MAY_YIELD static int
-value_store(struct fill *fill, daos_unit_oid_t oid, const daos_key_t *dkey, daos_iod_t *iod, daos_epoch_t epoch, d_sg_list_t *sgl)
+value_store(struct fill *fill, const struct vos_wanted *w, uint64_t flags, void *buf)
 {
 	struct obj_pace *pace = obj_pace_own();
 	uint64_t         begun = obj_pace_begin(pace);
-	int              rc = vos_obj_update(fill->vos, oid, epoch, VOS_UPDATE_COPY | VOS_UPDATE_QUIET, dkey, 1, iod, sgl);
+	d_iov_t          iov;
+	d_sg_list_t      sgl = {.sg_nr = buf != NULL, .sg_iovs = &iov};
+	int              rc;
 
+	d_iov_set(&iov, buf, obj_wanted_bytes(w));
+	rc = vos_obj_update(fill->vos, w->oid, w->epoch, flags | VOS_UPDATE_COPY | VOS_UPDATE_QUIET, &w->dkey, 1, &w->iod, &sgl);
 	obj_pace_end(pace, begun);
 	return rc;
 }
 
+/** As it was at its epoch: all of it is there, since it was written then. If it is damaged on all members: CSUM, or with @least
+ *  it is stored as lost, so that everything else gets its copy. */
 MAY_YIELD static int
-piece_copy(struct fill *fill, daos_unit_oid_t oid, const daos_key_t *dkey, daos_iod_t *iod, daos_epoch_t epoch)
+piece_copy(struct fill *fill, const struct vos_wanted *w, bool least)
 {
-	struct landing land = {0};
-	uint64_t       bytes = iod->iod_size * (iod->iod_type == DAOS_IOD_ARRAY ? iod->iod_recxs[0].rx_nr : 1);
-	int            rc;
+	struct obj_peer source = source_of(fill);
+	uint64_t        bytes = obj_wanted_bytes(w);
+	void           *buf;
+	int             rc;
 
-	fill->child->spc_pool->sp_copied_bytes += bytes;
 	if (bytes == 0)
-		return value_store(fill, oid, dkey, iod, epoch, &land.sgl);
-	rc = landing_init(&land, bytes);
+		return value_store(fill, w, 0, NULL);
+	buf = malloc(bytes);
+	rc = buf == NULL ? -DER_NOMEM : obj_peer_read(&source, w, buf);
 	if (rc == 0)
-		rc = value_read(fill, oid, dkey, iod, epoch, &land);
+		rc = value_store(fill, w, 0, buf);
+	else if (rc == -DER_CSUM && least)
+		rc = value_store(fill, w, VOS_UPDATE_LOST, memset(buf, 0, bytes));
+	free(buf);
 	if (rc == 0)
-		rc = value_store(fill, oid, dkey, iod, epoch, &land.sgl);
-	landing_fini(&land);
+		fill->child->spc_pool->sp_copied_bytes += bytes;
 	return rc;
 }
 
@@ -278,26 +187,34 @@ records_at_once(uint64_t rsize)
 	return rsize == 0 ? UINT64_MAX : MAX_OF(bytes / rsize, 1ull);
 }
 
-/** One value or extent, in pieces. */
+/** One value or extent, in pieces. A piece that is damaged is asked for again a block at a time. */
 MAY_YIELD static int
 value_copy(struct fill *fill, daos_unit_oid_t oid, const daos_key_t *dkey, const struct named *akey, daos_recx_t recx,
 	   uint64_t rsize, daos_epoch_t epoch)
 {
-	daos_recx_t piece = {.rx_idx = recx.rx_idx};
-	int         rc = 0;
+	struct vos_wanted w = {.cont = fill->cont, .oid = oid, .dkey = *dkey, .epoch = epoch};
+	daos_recx_t       piece = {.rx_idx = recx.rx_idx};
+	uint64_t          end = recx.rx_idx + (akey->is_array ? recx.rx_nr : 1), damaged_end = 0;
+	uint64_t          least_nr = MAX_OF(FILL_BYTES_MIN / MAX_OF(rsize, 1ull), 1ull);
+	int               rc = 0;
 
+	w.iod = (daos_iod_t){.iod_name = akey->key, .iod_type = DAOS_IOD_SINGLE, .iod_size = rsize, .iod_nr = 1};
+	if (akey->is_array) {
+		w.iod.iod_type = DAOS_IOD_ARRAY;
+		w.iod.iod_recxs = &piece;
+	}
 	fill->child->spc_pool->sp_copied_recs++;
-	for (uint64_t left = akey->is_array ? recx.rx_nr : 1; left > 0 && rc == 0; left -= piece.rx_nr) {
-		daos_iod_t iod = {.iod_name = akey->key,
-				  .iod_type = akey->is_array ? DAOS_IOD_ARRAY : DAOS_IOD_SINGLE,
-				  .iod_size = rsize,
-				  .iod_nr = 1};
+	while (piece.rx_idx < end && rc == 0) {
+		bool least = piece.rx_idx < damaged_end;
 
-		piece.rx_nr = akey->is_array ? MIN_OF(left, records_at_once(rsize)) : 1;
-		if (akey->is_array)
-			iod.iod_recxs = &piece;
-		rc = piece_copy(fill, oid, dkey, &iod, epoch);
-		piece.rx_idx += piece.rx_nr;
+		piece.rx_nr = MIN_OF(end - piece.rx_idx, least ? least_nr : records_at_once(rsize));
+		rc = piece_copy(fill, &w, least);
+		if (rc == -DER_CSUM && !least) {
+			damaged_end = piece.rx_idx + piece.rx_nr;
+			rc = 0;
+		} else {
+			piece.rx_idx += piece.rx_nr;
+		}
 	}
 	return rc;
 }

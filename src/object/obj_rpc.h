@@ -80,7 +80,8 @@ enum obj_req_flags {
 	OBJ_RF_PART = 1 << 11,     /**< OBJ_OPC_TX: from the leader that decides it to the leader of another group, at @epoch */
 	OBJ_RF_OWN = 1 << 12,      /**< looks that compare members, at @epoch: each answers by what it has itself. The leader
 				    *   lets earlier changes end first; 0: it chooses the epoch, and answers it */
-	OBJ_RF_MASK = (1 << 13) - 1,
+	OBJ_RF_KEPT = 1 << 13,     /**< with OBJ_RF_COPY: EP_OLD if something that a reader at @epoch sees may be reclaimed */
+	OBJ_RF_MASK = (1 << 14) - 1,
 };
 
 struct obj_hdr {

@@ -15,6 +15,7 @@
 #define D_LOGFAC LOG_FAC_OBJECT
 #include "object/obj_server.h"
 #include "object/obj_metrics.h"
+#include "object/obj_peer.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -418,6 +419,8 @@ obj_call_look(struct obj_call *call, int (*look)(struct obj_call *call, const vo
 			return call->in->flags & OBJ_RF_OWN ? -DER_AGAIN : -DER_NOTLEADER; /* it hears of the end in a moment */
 		rc = obj_call_await(call, rc);
 	} while (rc == OBJ_CALL_REPEAT);
+	if (rc == 0 && (call->in->flags & OBJ_RF_KEPT) && !vos_cont_epoch_kept(obj_call_vos(call), call->epoch))
+		return -DER_EP_OLD;
 	/* Asked afterwards: what was seen was the newest state at some moment since the request came. */
 	if ((rc == 0 || rc == -DER_NONEXIST || rc == -DER_EXIST) && call->joint && !call->copies) {
 		int lease_rc = dtx_lease(call->hdl->sch_pool, call->in->oid, version);
@@ -524,6 +527,14 @@ id_is_settled(const struct dtx_id *id)
 	return obj_resend_is_settled(&tls->resend, id);
 }
 
+static bool
+has_users(void)
+{
+	return obj_pace_has_users(obj_pace_own());
+}
+
+static const struct ds_pool_obj_ops pool_ops = {.fill = obj_fill_target, .read_copy = obj_peer_read_any, .has_users = has_users};
+
 /** The modules below are set up by now. */
 static MAY_YIELD int
 obj_mod_setup(struct engine *eng)
@@ -531,7 +542,7 @@ obj_mod_setup(struct engine *eng)
 	struct obj_module *mod = dss_module_data(eng, CRT_MOD_OBJ);
 
 	dtx_set_settled_fn(eng, id_is_settled);
-	ds_pool_set_fill_fn(eng, obj_fill_target);
+	ds_pool_set_obj_ops(eng, &pool_ops);
 	atomic_store(&mod->set_up, true);
 	return 0;
 }

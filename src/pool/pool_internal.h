@@ -15,7 +15,6 @@ struct pool_module {
 	pthread_mutex_t                lock;  /**< pools, and map, ranks of each; held briefly, never over a yield */
 	d_list_t                       pools; /**< of struct pool_entry */
 	const struct ds_pool_cont_ops *cont_ops;
-	ds_pool_fill_fn_t              fill;   /**< NULL: the object module is not loaded */
 	bool                           set_up; /**< what the devices hold was started */
 	struct ult_mutex               start_stop; /**< held while a pool starts or stops */
 	bool                           stopping;   /**< none starts any more */
@@ -25,6 +24,8 @@ struct pool_module {
 	struct ult_eventual            heal_stop;        /**< set with heal_stopping: for who pauses */
 	struct ult_eventual            heal_over;        /**< set when the last has ended after that */
 	struct ult_timer               sampler;          /**< on xstream 0 (pool_metrics.h) */
+
+	const struct ds_pool_obj_ops *_Atomic obj_ops; /**< NULL: the object module is not loaded */
 };
 struct pool_module *pool_module_of(struct engine *eng);
 
@@ -49,6 +50,7 @@ struct pool_child {
 	struct ds_pool_child pub; /**< first */
 	bool                 stopping;
 	struct ult_eventual  idle; /**< set when stopping and the last reference is gone */
+	struct pool_scrub   *scrub;
 };
 struct pool_tls {
 	d_list_t         children; /**< of struct pool_child, by pub.spc_link */
@@ -68,8 +70,8 @@ MAY_YIELD int  pool_shard_create(const struct vos_store *on, const uuid_t uuid, 
 MAY_YIELD int  pool_tgts_destroy(struct engine *eng, const uuid_t uuid) MUST_CHECK;
 /** Of BIO_TGT_SYS: the pool's shards are being made; or they were when the engine ended, and are to be destroyed. */
 #define POOL_MAKING_ROLE BIO_ROLE_DATA
-/** Four numbers a target: see POOL_QUERY_TGTS. @ret_v is free()d. */
-MAY_YIELD int  pool_tgts_space(struct engine *eng, const uuid_t uuid, uint64_t **ret_v, uint32_t *ret_nr) MUST_CHECK;
+/** Four numbers a target: see POOL_QUERY_TGTS. @ret_v is free()d. Their pool_scrub_counts() are added to @scrub, unless NULL. */
+MAY_YIELD int  pool_tgts_space(struct engine *eng, const uuid_t uuid, uint64_t **ret_v, uint32_t *ret_nr, uint64_t *scrub) MUST_CHECK;
 /** Act upon what of the properties concerns targets. */
 MAY_YIELD void pool_apply_props(struct ds_pool *pool, const daos_prop_t *prop);
 void *pool_tls_init(struct dss_xstream *dx);

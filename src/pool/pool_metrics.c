@@ -11,16 +11,28 @@
 #include "base/telemetry.h"
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
+#include "pool/pool_scrub.h"
 
 #define SAMPLE_NS (5 * NSEC_PER_SEC)
 
 enum { TGT_SCM_TOTAL, TGT_SCM_USED, TGT_NVME_TOTAL, TGT_NVME_USED, TGT_SPACE_NR };
+
+static const struct {
+	const char *name, *desc, *units;
+} scrub_metrics[] = {
+	[POOL_SCRUB_PASSES] = {"scrubs_completed", "Passes over all data that have ended", "passes"},
+	[POOL_SCRUB_BYTES] = {"bytes_scrubbed/total", "Bytes that passes have checked", "bytes"},
+	[POOL_SCRUB_FOUND] = {"corruption/total", "Damaged blocks that passes and readers have found", "blocks"},
+	[POOL_SCRUB_MENDED] = {"mended", "Blocks that were mended from other copies", "blocks"},
+	[POOL_SCRUB_LEFT] = {"damaged", "Blocks that are known to be damaged, and not mended", "blocks"},
+};
 
 struct pool_tgt_metrics {
 	struct d_tm_node *ops[DS_POOL_OP_NR];
 	struct d_tm_node *resent;
 	struct d_tm_node *bytes[2], *latency[2]; /* of DS_POOL_OP_UPDATE, DS_POOL_OP_FETCH */
 	struct d_tm_node *space[TGT_SPACE_NR];
+	struct d_tm_node *scrub[ARRAY_NR(scrub_metrics)];
 };
 _Static_assert(DS_POOL_OP_UPDATE == 0 && DS_POOL_OP_FETCH == 1, "indexes of bytes and latency");
 
@@ -78,12 +90,16 @@ add_all(struct adding *a, struct pool_tgt_metrics *m)
 	}
 	for (uint32_t i = 0; i < TGT_SPACE_NR; i++)
 		m->space[i] = add(a, D_TM_GAUGE, space[i].desc, "bytes", "vos_space/", space[i].name);
+	for (uint32_t i = 0; i < ARRAY_NR(scrub_metrics); i++)
+		m->scrub[i] = add(a, i == POOL_SCRUB_LEFT ? D_TM_GAUGE : D_TM_COUNTER, scrub_metrics[i].desc,
+				  scrub_metrics[i].units, "scrubber/", scrub_metrics[i].name);
 }
 
 static void
-show_space(const struct ds_pool_child *child)
+show_state(const struct ds_pool_child *child)
 {
 	struct vos_pool_info info;
+	uint64_t             counts[POOL_SCRUB_COUNT_NR];
 
 	if (child->spc_metrics == NULL)
 		return;
@@ -92,6 +108,10 @@ show_space(const struct ds_pool_child *child)
 	d_tm_set_gauge(child->spc_metrics->space[TGT_SCM_USED], info.scm_total - info.scm_free);
 	d_tm_set_gauge(child->spc_metrics->space[TGT_NVME_TOTAL], info.nvme_total);
 	d_tm_set_gauge(child->spc_metrics->space[TGT_NVME_USED], info.nvme_total - info.nvme_free);
+	pool_scrub_counts(child, counts);
+	for (uint32_t i = 0; i < POOL_SCRUB_LEFT; i++)
+		d_tm_set_counter(child->spc_metrics->scrub[i], counts[i]);
+	d_tm_set_gauge(child->spc_metrics->scrub[POOL_SCRUB_LEFT], counts[POOL_SCRUB_LEFT]);
 }
 
 void
@@ -106,7 +126,7 @@ pool_tgt_metrics_open(struct ds_pool_child *child)
 	if (a.rc != 0)
 		D_WARN("pool " DF_UUID ": target %u runs without some of its metrics: " DF_RC, DP_UUID(child->spc_pool->sp_uuid),
 		       child->spc_tgt_idx, DP_RC(a.rc));
-	show_space(child);
+	show_state(child);
 }
 
 void
@@ -267,7 +287,7 @@ tgt_tick(void *arg)
 	struct pool_child *child;
 
 	d_list_for_each(child, &tls->children, pub.spc_link)
-		show_space(&child->pub);
+		show_state(&child->pub);
 	ult_timer_arm(&tls->sampler, SAMPLE_NS);
 }
 

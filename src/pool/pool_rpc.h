@@ -182,9 +182,9 @@ CRT_RPC_DECLARE(pool_tgt_create, POOL_TGT_CREATE_IN, POOL_TGT_CREATE_OUT)
 #define POOL_TGT_DESTROY_OUT(F) F(int32_t, rc)
 CRT_RPC_DECLARE(pool_tgt_destroy, POOL_TGT_DESTROY_IN, POOL_TGT_DESTROY_OUT)
 
-/** @space as in POOL_QUERY_TGTS, by target index. */
+/** @space as in POOL_QUERY_TGTS, by target index. @scrub: enum pool_scrub_count, the sums of all. */
 #define POOL_TGT_QUERY_IN(F)  F(uuid, pool)
-#define POOL_TGT_QUERY_OUT(F) F(int32_t, rc) F(u64s, space)
+#define POOL_TGT_QUERY_OUT(F) F(int32_t, rc) F(u64s, space) F(u64s, scrub)
 CRT_RPC_DECLARE(pool_tgt_query, POOL_TGT_QUERY_IN, POOL_TGT_QUERY_OUT)
 
 /** What targets have to know, when it changes. @props: encoded. */

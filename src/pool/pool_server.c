@@ -35,12 +35,12 @@ ds_pool_set_cont_ops(struct engine *eng, const struct ds_pool_cont_ops *ops)
 }
 
 void
-ds_pool_set_fill_fn(struct engine *eng, ds_pool_fill_fn_t fn)
+ds_pool_set_obj_ops(struct engine *eng, const struct ds_pool_obj_ops *ops)
 {
 	struct pool_module *pm = dss_module_data(eng, CRT_MOD_POOL);
 
 	if (pm != NULL)
-		pm->fill = fn;
+		pm->obj_ops = ops;
 }
 
 /** DAOS_REBUILD_AFTER, in seconds. */

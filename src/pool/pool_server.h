@@ -62,15 +62,23 @@ struct ds_pool_dtx_ops {
 	/** The service has told its map again. */
 	MAY_YIELD void (*child_told)(struct ds_pool_child *child);
 };
-/**
- * The object module's: copy to a target that is being filled what its groups have of up to @epoch, which is later than what
- * was given before all knew that it takes changes.
- * Errors: UNINIT the target was not emptied since its engine started | AGAIN the map changed | of who has the data
- */
-typedef MAY_YIELD int (*ds_pool_fill_fn_t)(struct ds_pool_child *child, uint64_t epoch);
+struct vos_wanted;
+/** What the object module does for a pool's shards. On the target's xstream. */
+struct ds_pool_obj_ops {
+	/**
+	 * Copy to a target that is being filled what its groups have of up to @epoch, which is later than what was given before all
+	 * knew that it takes changes.
+	 * Errors: UNINIT the target was not emptied since its engine started | AGAIN the map changed | of who has the data
+	 */
+	MAY_YIELD int (*fill)(struct ds_pool_child *child, uint64_t epoch);
+	/** Something that is damaged here, from another member of its group. */
+	MAY_YIELD int (*read_copy)(struct ds_pool_child *child, const struct vos_wanted *wanted, void *buf);
+	/** Has a user of whichever pool asked the target for something a moment ago? */
+	bool (*has_users)(void);
+};
 /** Does the engine stop? Then a fill is given up. On any xstream. */
 bool ds_pool_is_stopping(const struct ds_pool *pool);
-void ds_pool_set_fill_fn(struct engine *eng, ds_pool_fill_fn_t fn);
+void ds_pool_set_obj_ops(struct engine *eng, const struct ds_pool_obj_ops *ops);
 /** NULL: it is not loaded. */
 const struct ds_pool_dtx_ops *ds_pool_dtx_ops(struct engine *eng);
 /** On a target xstream: counted reference, or NULL when the pool isn't there. */

@@ -141,8 +141,9 @@ int pool_svc_ranks_in(struct pool_svc *svc, d_rank_list_t **ret_ranks) MUST_CHEC
 uint32_t pool_svc_failed_nr(const struct pool_svc *svc);
 /** All of the map. */
 int pool_svc_ranks_all(struct pool_svc *svc, d_rank_list_t **ret_ranks) MUST_CHECK;
-/** Space of all targets in service; ps_ntargets says how many answered. */
-MAY_YIELD int pool_svc_space(struct pool_svc *svc, struct daos_pool_space *ret_space) MUST_CHECK;
+/** Space of all targets in service; ps_ntargets says how many answered.
+ *  Their pool_scrub_counts() are added to @scrub, unless NULL. */
+MAY_YIELD int pool_svc_space(struct pool_svc *svc, struct daos_pool_space *ret_space, uint64_t *scrub) MUST_CHECK;
 /** Is any of its targets in use? */
 bool pool_svc_rank_is_in(struct pool_svc *svc, d_rank_t rank);
 

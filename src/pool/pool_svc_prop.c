@@ -5,8 +5,11 @@
 #include "base/log.h"
 #include "base/prop_table.h"
 #include "pool/pool_internal.h"
+#include "pool/pool_scrub.h"
 
 /* ---- query ---- */
+
+#define SCRUB_TEXT_BYTES 256u
 
 static int
 map_reply(crt_rpc_t *rpc, const struct pool_map *map, d_iov_t *ret_iov)
@@ -54,7 +57,7 @@ pool_info_fill(struct pool_svc *svc, crt_rpc_t *rpc, uint64_t bits, uint32_t kno
 	if (*map_version > known)
 		rc = map_reply(rpc, svc->ps_map, map);
 	if (rc == 0 && (bits & DPI_SPACE))
-		rc = pool_svc_space(svc, space);
+		rc = pool_svc_space(svc, space, NULL);
 	return rc;
 }
 
@@ -117,11 +120,41 @@ query_outlook(struct pool_svc *svc, crt_rpc_t *rpc)
 	out->todo_objs = svc->ps_copied.todo;
 	out->left_s = outlook.left_s;
 	out->next = outlook.next;
-	out->outlook = crt_req_alloc(rpc, strlen(outlook.text) + 1);
+	out->outlook = crt_req_alloc(rpc, strlen(outlook.text) + SCRUB_TEXT_BYTES);
 	if (out->outlook == NULL)
 		return -DER_NOMEM;
 	strcpy(out->outlook, outlook.text);
 	return 0;
+}
+
+/** Lines for people, each behind a line break. */
+static void
+scrub_text(const uint64_t counts[POOL_SCRUB_COUNT_NR], char *text, size_t bytes)
+{
+	size_t len;
+
+	D_ASSERT(bytes > 0);
+	text[0] = '\0';
+	if (counts[POOL_SCRUB_RUNNING] > 0)
+		snprintf(text, bytes, "\nScrubbing on %lu targets: %lu of %lu MiB are checked",
+			 (unsigned long)counts[POOL_SCRUB_RUNNING], (unsigned long)(counts[POOL_SCRUB_DONE] >> 20),
+			 (unsigned long)(counts[POOL_SCRUB_TODO] >> 20));
+	len = strlen(text);
+	if (counts[POOL_SCRUB_MENDED] + counts[POOL_SCRUB_LEFT] > 0)
+		snprintf(text + len, bytes - len,
+			 "\nDamaged blocks: %lu mended from other copies, %lu left. `dmg system events` says where",
+			 (unsigned long)counts[POOL_SCRUB_MENDED], (unsigned long)counts[POOL_SCRUB_LEFT]);
+}
+
+/** Behind the outlook, for which query_outlook() has left room, comes what the targets say of damage. */
+MAY_YIELD static int
+query_targets(struct pool_svc *svc, struct pool_query_out *out)
+{
+	uint64_t scrub[POOL_SCRUB_COUNT_NR] = {0};
+	int      rc = pool_svc_space(svc, &out->space, scrub);
+
+	scrub_text(scrub, out->outlook + strlen(out->outlook), SCRUB_TEXT_BYTES);
+	return rc;
 }
 
 MAY_YIELD int
@@ -139,8 +172,8 @@ pool_op_query(struct pool_svc *svc, crt_rpc_t *rpc)
 	rc = query_outlook(svc, rpc);
 	if (rc != 0)
 		return rc;
-	return pool_info_fill(svc, rpc, in->bits, in->map_version, &out->map_version, &out->map, &out->svc_ranks,
-			      &out->leader, &out->space);
+	rc = pool_info_fill(svc, rpc, 0, in->map_version, &out->map_version, &out->map, &out->svc_ranks, &out->leader, NULL);
+	return rc == 0 && (in->bits & DPI_SPACE) ? query_targets(svc, out) : rc;
 }
 
 /* ---- properties and ACL: the control plane's ---- */

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/prop_table.h"
 #include "pool/pool_internal.h"
+#include "pool/pool_scrub.h"
 #include "umem/umem.h"
 
 /** An engine that doesn't answer keeps whoever waits for the others this long. */
@@ -90,7 +91,8 @@ update_done(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 MAY_YIELD static int
 tgt_props(struct pool_svc *svc, d_iov_t *ret_iov)
 {
-	static const uint32_t types[] = {DAOS_PROP_PO_DATA_THRESH, DAOS_PROP_PO_SPACE_RB, DAOS_PROP_PO_RECLAIM};
+	static const uint32_t types[] = {DAOS_PROP_PO_DATA_THRESH, DAOS_PROP_PO_SPACE_RB, DAOS_PROP_PO_RECLAIM,
+					 DAOS_PROP_PO_SCRUB_MODE, DAOS_PROP_PO_SCRUB_FREQ, DAOS_PROP_PO_SCRUB_THRESH};
 	struct rdb_path       path = pool_path(POOL_KVS_PROPS);
 	daos_prop_t          *prop = NULL;
 	struct rdb_tx        *tx;
@@ -201,6 +203,7 @@ pool_svc_close_tgt_hdls(struct pool_svc *svc, const uuid_t *hdls, uint32_t nr)
 struct space_cast {
 	struct pool_tgt_query_in in;
 	struct daos_pool_space   space;
+	uint64_t                *scrub;
 };
 
 static void
@@ -221,6 +224,7 @@ static int
 space_done(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 {
 	struct pool_tgt_query_out *out = rpc == NULL ? NULL : rpc->cr_output;
+	uint64_t                  *scrub = ((struct space_cast *)arg)->scrub;
 
 	if (rc == 0)
 		rc = out->rc;
@@ -233,13 +237,15 @@ space_done(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 	}
 	for (uint32_t i = 0; i < out->space.nr; i += 4)
 		space_add(&((struct space_cast *)arg)->space, &out->space.v[i]);
+	for (uint32_t i = 0; scrub != NULL && i < MIN_OF(out->scrub.nr, POOL_SCRUB_COUNT_NR); i++)
+		scrub[i] += out->scrub.v[i];
 	return 0;
 }
 
 MAY_YIELD int
-pool_svc_space(struct pool_svc *svc, struct daos_pool_space *ret_space)
+pool_svc_space(struct pool_svc *svc, struct daos_pool_space *ret_space, uint64_t *scrub)
 {
-	struct space_cast       cast = {0};
+	struct space_cast       cast = {.scrub = scrub};
 	struct daos_pool_space *space = &cast.space;
 	struct dss_cast         all = {.tag = DSS_TAG_SYS,
 				       .opc = POOL_OPC(POOL_TGT_QUERY),

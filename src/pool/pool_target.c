@@ -18,6 +18,7 @@
 #include "base/prop_table.h"
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
+#include "pool/pool_scrub.h"
 
 #define BEHIND_TIMEOUT_S 30
 
@@ -114,6 +115,7 @@ child_free(struct pool_child *child)
 {
 	ds_pool_put(child->pub.spc_pool);
 	free(child->pub.spc_metrics);
+	free(child->scrub);
 	free(child);
 }
 
@@ -166,6 +168,8 @@ child_open(struct ds_pool *pool, uint32_t tgt)
 	child->pub.spc_pool = pool;
 	vos_pool_set_full_fn(child->pub.spc_vos, child_full, &child->pub);
 	rc = clock_follow(pool, child->pub.spc_vos);
+	if (rc == 0)
+		rc = pool_scrub_open(&child->pub);
 	if (rc == 0 && dtx_ops != NULL)
 		rc = dtx_ops->child_open(&child->pub);
 	if (rc == 0 && ops != NULL)
@@ -217,6 +221,7 @@ child_stop_on(void *arg, uint32_t tgt)
 		dtx_ops->child_close(&child->pub);
 	if (ops != NULL)
 		ops->child_close(&child->pub);
+	pool_scrub_stop(&child->pub);
 	ds_pool_child_put(&child->pub);
 	(void)ult_eventual_wait(&child->idle);
 	D_ASSERT(child->pub.spc_ref == 0);
@@ -339,8 +344,9 @@ ds_pool_svc_ranks(struct ds_pool *pool, d_rank_list_t **ret_ranks)
 }
 
 struct apply {
-	struct ds_pool *pool;
-	uint64_t        data_thresh, space_rb;
+	struct ds_pool    *pool;
+	const daos_prop_t *prop;
+	uint64_t           data_thresh, space_rb;
 };
 
 MAY_YIELD static int
@@ -355,6 +361,7 @@ apply_on(void *arg, uint32_t tgt)
 		vos_pool_set_data_thresh(child->spc_vos, apply->data_thresh);
 	if (apply->space_rb != UINT64_MAX)
 		vos_pool_set_reserve(child->spc_vos, apply->space_rb);
+	pool_scrub_told(child, apply->prop);
 	if (ds_pool_dtx_ops(apply->pool->sp_engine) != NULL)
 		ds_pool_dtx_ops(apply->pool->sp_engine)->child_told(child);
 	ds_pool_child_put(child);
@@ -364,7 +371,7 @@ apply_on(void *arg, uint32_t tgt)
 MAY_YIELD void
 pool_apply_props(struct ds_pool *pool, const daos_prop_t *prop)
 {
-	struct apply apply = {.pool = pool};
+	struct apply apply = {.pool = pool, .prop = prop};
 
 	D_ASSERT_SYS_XS();
 	pool->sp_reclaim = prop_list_num(prop, DAOS_PROP_PO_RECLAIM, pool->sp_reclaim);
@@ -758,6 +765,7 @@ pool_tgts_destroy(struct engine *eng, const uuid_t uuid)
 struct tgts_space {
 	const unsigned char *uuid;
 	uint64_t            *v;
+	_Atomic uint64_t     scrub[POOL_SCRUB_COUNT_NR];
 };
 
 MAY_YIELD static int
@@ -767,6 +775,7 @@ space_on(void *arg, uint32_t tgt)
 	struct ds_pool_child *child = ds_pool_child_lookup(space->uuid);
 	struct vos_pool_info  info;
 	uint64_t             *v = &space->v[4 * tgt];
+	uint64_t              counts[POOL_SCRUB_COUNT_NR];
 
 	if (child == NULL)
 		return 0;
@@ -775,12 +784,15 @@ space_on(void *arg, uint32_t tgt)
 	v[1] = info.scm_free;
 	v[2] = info.nvme_total;
 	v[3] = info.nvme_free;
+	pool_scrub_counts(child, counts);
+	for (uint32_t i = 0; i < POOL_SCRUB_COUNT_NR; i++)
+		space->scrub[i] += counts[i];
 	ds_pool_child_put(child);
 	return 0;
 }
 
 MAY_YIELD int
-pool_tgts_space(struct engine *eng, const uuid_t uuid, uint64_t **ret_v, uint32_t *ret_nr)
+pool_tgts_space(struct engine *eng, const uuid_t uuid, uint64_t **ret_v, uint32_t *ret_nr, uint64_t *scrub)
 {
 	struct ds_pool   *pool = ds_pool_lookup(eng, uuid);
 	struct tgts_space space = {.uuid = uuid};
@@ -796,6 +808,8 @@ pool_tgts_space(struct engine *eng, const uuid_t uuid, uint64_t **ret_v, uint32_
 		*ret_v = space.v;
 		*ret_nr = 4 * pool->sp_tgt_nr;
 	}
+	for (uint32_t i = 0; scrub != NULL && i < POOL_SCRUB_COUNT_NR; i++)
+		scrub[i] += space.scrub[i];
 	ds_pool_put(pool);
 	return rc;
 }

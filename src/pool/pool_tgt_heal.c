@@ -43,7 +43,7 @@ heal_on(void *arg, uint32_t tgt)
 {
 	struct pool_entry            *entry = arg;
 	const struct ds_pool_dtx_ops *ops = ds_pool_dtx_ops(entry->pub.sp_engine);
-	ds_pool_fill_fn_t             fill = pool_module_of(entry->pub.sp_engine)->fill;
+	const struct ds_pool_obj_ops *obj_ops = pool_module_of(entry->pub.sp_engine)->obj_ops;
 	struct ds_pool_child         *child = ds_pool_child_lookup(entry->pub.sp_uuid);
 	uint32_t                      status;
 	int                           rc = 0;
@@ -56,9 +56,9 @@ heal_on(void *arg, uint32_t tgt)
 		rc = ops->child_empty(child);
 	else if (entry->heal.what == POOL_HEAL_CLEAN && (status & PO_ST_HAS_ALL) != 0 && ops != NULL)
 		rc = ops->child_clean(child);
-	else if (entry->heal.what == POOL_HEAL_FILL && fill != NULL &&
+	else if (entry->heal.what == POOL_HEAL_FILL && obj_ops != NULL &&
 		 (status == PO_COMP_ST_UP || (entry->pub.sp_moving && (status & PO_ST_HAS_ALL) != 0)))
-		rc = fill(child, entry->heal.epoch);
+		rc = obj_ops->fill(child, entry->heal.epoch);
 	ds_pool_child_put(child);
 	return rc;
 }

@@ -114,7 +114,7 @@ size_of(struct ds_pool *pool, struct vos_pool_size *ret_size)
 {
 	uint64_t *v = NULL, heap_bytes = 0;
 	uint32_t  nr = 0;
-	int       rc = pool_tgts_space(pool->sp_engine, pool->sp_uuid, &v, &nr);
+	int       rc = pool_tgts_space(pool->sp_engine, pool->sp_uuid, &v, &nr, NULL);
 
 	*ret_size = (struct vos_pool_size){.csums = true};
 	for (uint32_t i = 0; i + 4 <= nr && rc == 0; i += 4) {

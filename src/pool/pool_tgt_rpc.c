@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/prop_table.h"
 #include "pool/pool_internal.h"
+#include "pool/pool_scrub.h"
 
 static bool
 from_client(const crt_rpc_t *rpc)
@@ -62,12 +63,16 @@ pool_tgt_query_handler(crt_rpc_t *rpc)
 	struct pool_tgt_query_in  *in = rpc->cr_input;
 	struct pool_tgt_query_out *out = rpc->cr_output;
 	uint64_t                  *v = NULL;
+	uint64_t                   scrub[POOL_SCRUB_COUNT_NR] = {0};
 
-	out->rc = from_client(rpc) ? -DER_NO_PERM : pool_tgts_space(dss_engine(), in->pool.b, &v, &out->space.nr);
+	out->rc = from_client(rpc) ? -DER_NO_PERM : pool_tgts_space(dss_engine(), in->pool.b, &v, &out->space.nr, scrub);
 	if (out->rc == -DER_NONEXIST && !pool_module_of(dss_engine())->set_up)
 		out->rc = -DER_AGAIN; /* what is stored here is not started yet */
 	out->space.v = v;
+	out->scrub.v = scrub;
+	out->scrub.nr = POOL_SCRUB_COUNT_NR;
 	crt_reply_send(rpc);
+	memset(&out->scrub, 0, sizeof(out->scrub));
 	out->space.nr = 0;
 	out->space.v = NULL;
 	free(v);

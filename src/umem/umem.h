@@ -70,10 +70,9 @@ bool umem_may_carry(struct umem *u, uint64_t bytes);
 /** The transaction's record carries these whole blocks of the data blob; they are written there later. @buf is borrowed until the
  *  commit. Nobody else may write them until the transaction is proven. */
 int  umem_tx_carry_data(struct umem *u, uint64_t off, uint64_t bytes, const void *buf) MUST_CHECK;
-/** Before blocks of the data blob are read. *ret_filled: they are being carried, and in @buf now. Else the blob has them. */
-MAY_YIELD int umem_data_recall(struct umem *u, uint64_t off, void *buf, uint64_t bytes, bool *ret_filled) MUST_CHECK;
-/** Until the data blob has all that was carried so far. */
-MAY_YIELD int umem_data_place(struct umem *u) MUST_CHECK;
+/** Before blocks of the data blob are read. Returns how many bytes at the start of the range are alike: being carried, and in @buf
+ *  now (*ret_filled), or on the blob. */
+uint64_t umem_data_recall(struct umem *u, uint64_t off, void *buf, uint64_t bytes, bool *ret_filled);
 /** Inside a transaction: a root object of @bytes with the old one's contents first, zeroed behind. The old one is freed. */
 int  umem_root_grow(struct umem *u, uint32_t bytes) MUST_CHECK;
 /** Run when the transaction is durable (0) or aborted (error); for DRAM state beside the heap. */

@@ -144,12 +144,6 @@ carry_wait(struct umem *u, uint64_t seq)
 	return rc;
 }
 
-MAY_YIELD int
-umem_data_place(struct umem *u)
-{
-	return carry_wait(u, u->last_seq);
-}
-
 /* ---- life ---- */
 
 static void
@@ -228,32 +222,23 @@ carry_add(struct umem *u, uint64_t seq, uint64_t off, const void *buf, uint64_t 
 		make_due(u->carry);
 }
 
-/** Copy what it has of the range; returns how many bytes these are. */
-static uint64_t
-load_recall(const struct load *load, uint64_t off, uint8_t *buf, uint64_t bytes)
-{
-	uint64_t found = 0;
-
-	for (const struct run *run = load->runs; run < load->runs + load->run_nr; run++) {
-		uint64_t lo = MAX_OF(off, run->off), hi = MIN_OF(off + bytes, run->off + run->bytes);
-
-		if (lo >= hi)
-			continue;
-		memcpy(buf + (lo - off), run->mem + (lo - run->off), hi - lo);
-		found += hi - lo;
-	}
-	return found;
-}
-
-MAY_YIELD int
+uint64_t
 umem_data_recall(struct umem *u, uint64_t off, void *buf, uint64_t bytes, bool *ret_filled)
 {
-	const struct umem_carry *c = u->carry;
-	uint64_t                 found = 0;
+	*ret_filled = false;
+	for (uint32_t i = 0; u->carry != NULL && i < ARRAY_NR(u->carry->loads); i++) {
+		const struct load *load = &u->carry->loads[i];
 
-	if (c != NULL)
-		found = load_recall(c->filling, off, buf, bytes) + load_recall(c->writing, off, buf, bytes);
-	D_ASSERT(found <= bytes); /* invariant 3: no block is there twice */
-	*ret_filled = found == bytes;
-	return found == 0 || found == bytes ? 0 : umem_data_place(u);
+		for (const struct run *run = load->runs; run < load->runs + load->run_nr; run++) {
+			if (off < run->off) {
+				bytes = MIN_OF(bytes, run->off - off);
+			} else if (off < run->off + run->bytes) {
+				D_ASSERT(!*ret_filled); /* invariant 3: no block is there twice */
+				bytes = MIN_OF(bytes, run->off + run->bytes - off);
+				memcpy(buf, run->mem + (off - run->off), bytes);
+				*ret_filled = true;
+			}
+		}
+	}
+	return bytes;
 }

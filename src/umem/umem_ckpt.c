@@ -210,7 +210,7 @@ round_write_copies(struct umem_ckpt *ck, struct round *r)
 MAY_YIELD static int
 round_write_places(struct umem_ckpt *ck, struct round *r)
 {
-	struct bio_group                g     = {.pending = 0};
+	struct bio_group               g = {.pending = 0};
 	const struct meta_dw_entry_df *pages = dw_hdr(ck)->pages;
 
 	group_add_pages(ck, &g, pages, r->old_nr, dw_page(ck, 0), META_PAGE_BYTES);

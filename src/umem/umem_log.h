@@ -41,7 +41,7 @@ struct umem_log {
 	uint64_t         trim_vpos;  /**< batches before it are not needed */
 	uint64_t         staged_bytes; /**< padded bytes behind head_vpos, staged or being written */
 	uint64_t         durable_seq;
-	uint64_t         wanted_seq; /**< up to it somebody is in a hurry */
+	uint64_t            wanted_seq; /**< up to it somebody is in a hurry */
 	uint64_t         proven_seq; /**< <= durable_seq; replay will not look at data of records up to here */
 	bool             tail_sealed; /**< the last batch is known durable by a later one, or is a seal */
 	size_t           buf_bytes;
@@ -58,7 +58,7 @@ struct umem_log {
 	d_list_t         proof_waiters; /**< for proven_seq to grow */
 	d_list_t         space_waiters; /**< for log space, FIFO */
 	d_list_t         ends;          /**< struct tx_end, by seq */
-	d_list_t         replayed;      /**< struct log_carried, by seq: from log_replay() to log_replay_carried() */
+	d_list_t            replayed;      /**< struct log_carried, by seq: from log_replay() to log_replay_carried() */
 	uint64_t         write_nr, written_bytes;
 	uint32_t         threshold_pct;   /**< used space that starts a checkpoint */
 	uint64_t         threshold_bytes; /**< the same, for what replay may take */

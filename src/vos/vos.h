@@ -123,6 +123,7 @@ struct vos_io;
 #define VOS_UPDATE_BEYOND (1ull << 61) /**< the same, but an array may end before that: EXIST alone */
 #define VOS_UPDATE_COPY \
 	(1ull << 59) /**< updates and punches: of what another member has, at whatever epoch it was; implies JUDGED */
+#define VOS_UPDATE_LOST   (1ull << 58) /**< with COPY: no member can read these bytes; readers here get CSUM, too */
 #define VOS_UPDATE_JUDGED (1ull << 60) /**< updates and punches of transactions: whoever leads the group found that it may happen */
 #define VOS_UPDATE_QUIET  (1ull << 63) /**< is not the object's newest change (vos_obj_query_key) */
 /**
@@ -237,7 +238,8 @@ struct vos_scrub {
 	int (*bad)(void *arg, uint64_t blk_off); /**< NULL, or told of each; not 0 ends */
 	void    *arg;
 };
-/** Read about @blk_nr more blocks that are in use, and compare them with their checksums. */
+/** Read about @blk_nr more blocks that are in use, and compare them with their checksums. Those that differ, or cannot be
+ *  read, are noted for vos_pool_mend(). */
 MAY_YIELD int vos_pool_scrub(struct vos_pool *pool, struct vos_scrub *scrub, uint32_t blk_nr) MUST_CHECK;
 /** Walk all of it and check the invariants of every structure. DF_INVAL, with a log line that says what and where. */
 int vos_pool_check(struct vos_pool *pool) MUST_CHECK;

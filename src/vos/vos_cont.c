@@ -205,7 +205,7 @@ vos_cont_set_floor(struct vos_cont *cont, daos_epoch_t epoch)
 bool
 vos_cont_epoch_kept(const struct vos_cont *cont, daos_epoch_t epoch)
 {
-	bool kept = epoch > cont->df->hae;
+	bool kept = epoch > cont->df->hae && epoch >= cont->df->floor; /* up to the floor an aggregation has begun */
 
 	for (uint32_t i = 0; i < cont->snap_nr && !kept; i++)
 		kept = cont->snaps[i] == epoch;

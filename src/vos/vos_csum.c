@@ -6,7 +6,8 @@
  * heap, which the checksums of log and checkpoint cover.
  *
  * Invariant: of each block in use the checksum is that of what was written before the transaction
- * that made it used; it does not change before the block is freed and all its readers have gone.
+ * that made it used; it does not change before the block is freed and all its readers have gone, unless the block is mended
+ * (vos_mend.c). A block that stands for lost bytes has the complement of its checksum.
  *
  * Scrubbing reads all blocks in use, a stretch at a time, so that rot is found while there are other
  * replicas to heal it from.
@@ -33,7 +34,7 @@ vos_csum_bytes(uint64_t blk_nr)
 }
 
 int
-vos_csum_put(struct vos_pool *pool, uint64_t blk_off, const void *buf, uint64_t blk_nr)
+vos_csum_put(struct vos_pool *pool, uint64_t blk_off, const void *buf, uint64_t blk_nr, bool lost)
 {
 	const char *at = buf;
 	uint32_t   *csums;
@@ -45,9 +46,19 @@ vos_csum_put(struct vos_pool *pool, uint64_t blk_off, const void *buf, uint64_t 
 	D_ASSERT(blk_off + blk_nr <= pool->df->data_blk_nr);
 	csums = csums_of(pool) + blk_off;
 	rc = umem_tx_add(pool->umem, csums, blk_nr * sizeof(*csums));
-	for (i = 0; i < blk_nr && rc == 0; i++, at += BIO_BLOCK_BYTES)
-		csums[i] = d_crc32c(0, at, BIO_BLOCK_BYTES);
+	for (i = 0; i < blk_nr && rc == 0; i++, at += BIO_BLOCK_BYTES) {
+		csums[i] = d_crc32c(0, at, BIO_BLOCK_BYTES) ^ (lost ? UINT32_MAX : 0);
+		if (UNLIKELY(lost))
+			vos_damage_note(pool, blk_off + i, false);
+	}
 	return rc;
+}
+
+bool
+vos_csum_matches(const struct vos_pool *pool, uint64_t blk, const void *buf)
+{
+	D_ASSERT(pool->df->csums != UMEM_NULL && blk < pool->df->data_blk_nr);
+	return csums_of(pool)[blk] == d_crc32c(0, buf, BIO_BLOCK_BYTES);
 }
 
 int
@@ -56,22 +67,30 @@ vos_csum_verify(struct vos_pool *pool, uint64_t blk_off, const void *buf, uint64
 	const char	*at = buf;
 	const uint32_t *csums;
 	uint64_t	 i;
+	bool             said = false;
+	int              rc = 0;
 
 	if (pool->df->csums == UMEM_NULL)
 		return 0;
 	D_ASSERT(blk_off + blk_nr <= pool->df->data_blk_nr);
 	csums = csums_of(pool) + blk_off;
 	for (i = 0; i < blk_nr; i++, at += BIO_BLOCK_BYTES) {
-		if (csums[i] == d_crc32c(0, at, BIO_BLOCK_BYTES))
+		uint32_t crc = d_crc32c(0, at, BIO_BLOCK_BYTES);
+
+		if (LIKELY(csums[i] == crc))
 			continue;
+		rc = -DER_CSUM;
+		vos_damage_note(pool, blk_off + i, csums[i] != ~crc);
+		if (csums[i] == ~crc || said)
+			continue;
+		said = true;
 		pool->csum_err_nr++;
 		bio_blob_note_csum_err(pool->data);
 		D_ERROR("%s: block %lu does not match its checksum: the device returned other bytes than were "
 			"written; replace it if this repeats\n",
 			bio_blob_name(pool->data), (unsigned long)(blk_off + i));
-		return -DER_CSUM;
 	}
-	return 0;
+	return rc;
 }
 
 /* ---- scrubbing ---- */
@@ -88,50 +107,66 @@ blk_used(const struct vos_pool *pool, uint64_t blk)
 static bool
 stretch_find(const struct vos_pool *pool, uint64_t *at, uint32_t *ret_nr)
 {
+	const uint64_t *bitmap = umem_ptr(pool->umem, pool->df->bitmap);
 	uint64_t end = pool->df->data_blk_nr;
 	uint32_t nr = 0;
 
 	while (*at < end && !blk_used(pool, *at))
-		(*at)++;
+		*at += bitmap[*at / 64] == 0 ? 64 - *at % 64 : 1;
 	while (nr < SCRUB_BLK_NR && *at + nr < end && blk_used(pool, *at + nr))
 		nr++;
 	*ret_nr = nr;
 	return nr > 0;
 }
 
-/** Check each block by itself, so that all that are bad are told. */
-static int
-stretch_check(struct vos_pool *pool, struct vos_scrub *scrub, const char *buf, uint32_t nr)
+/** CSUM: the device works, but cannot read this one. */
+MAY_YIELD static int
+block_read(struct vos_pool *pool, uint64_t blk, char *buf)
+{
+	int rc = bio_readv(pool->data, blk * BIO_BLOCK_BYTES, &(struct iovec){buf, BIO_BLOCK_BYTES}, 1);
+
+	if (rc != -DER_IO)
+		return rc;
+	vos_damage_note(pool, blk, true);
+	return -DER_CSUM;
+}
+
+/** Check each block by itself, so that all that are bad are told. @unread: the stretch could not be read at once. */
+MAY_YIELD static int
+stretch_check(struct vos_pool *pool, struct vos_scrub *scrub, char *buf, uint32_t nr, bool unread)
 {
 	uint32_t i;
 	int	 rc = 0;
 
 	for (i = 0; i < nr && rc == 0; i++) {
 		scrub->checked_nr++;
-		if (vos_csum_verify(pool, scrub->blk_off + i, buf + i * BIO_BLOCK_BYTES, 1) == 0)
+		rc = unread ? block_read(pool, scrub->blk_off + i, buf + i * BIO_BLOCK_BYTES) : 0;
+		if (rc == 0)
+			rc = vos_csum_verify(pool, scrub->blk_off + i, buf + i * BIO_BLOCK_BYTES, 1);
+		if (rc != -DER_CSUM)
 			continue;
 		scrub->bad_nr++;
-		if (scrub->bad != NULL)
-			rc = scrub->bad(scrub->arg, scrub->blk_off + i);
+		rc = scrub->bad == NULL ? 0 : scrub->bad(scrub->arg, scrub->blk_off + i);
 	}
 	return rc;
 }
 
+/** *@nr becomes less where the log carries some of the blocks still. */
 MAY_YIELD static int
-stretch_scrub(struct vos_pool *pool, struct vos_scrub *scrub, void *buf, uint32_t nr)
+stretch_scrub(struct vos_pool *pool, struct vos_scrub *scrub, void *buf, uint32_t *nr)
 {
-	struct iovec	  iov = {buf, nr * BIO_BLOCK_BYTES};
+	uint64_t          off = scrub->blk_off * BIO_BLOCK_BYTES;
+	bool              filled;
+	struct iovec      iov = {buf, umem_data_recall(pool->umem, off, buf, *nr * BIO_BLOCK_BYTES, &filled)};
 	struct vos_reader reader;
-	int		  rc;
+	int               rc;
 
+	*nr = iov.iov_len / BIO_BLOCK_BYTES;
 	vos_read_get(pool, &reader);
-	rc = umem_data_place(pool->umem);
-	if (rc == 0)
-		rc = bio_readv(pool->data, scrub->blk_off * BIO_BLOCK_BYTES, &iov, 1);
-	if (rc == 0)
-		rc = stretch_check(pool, scrub, buf, nr);
+	rc = filled ? 0 : bio_readv(pool->data, off, &iov, 1);
+	rc = stretch_check(pool, scrub, buf, *nr, rc != 0);
 	vos_read_put(pool, &reader);
-	scrub->blk_off += nr;
+	scrub->blk_off += *nr;
 	return rc;
 }
 
@@ -155,7 +190,7 @@ vos_pool_scrub(struct vos_pool *pool, struct vos_scrub *scrub, uint32_t blk_nr)
 	while (rc == 0 && done < blk_nr && !scrub->ended) {
 		/* Nothing yields from the look at the bitmap until the reader is registered. */
 		if (stretch_find(pool, &scrub->blk_off, &nr)) {
-			rc = stretch_scrub(pool, scrub, buf, nr);
+			rc = stretch_scrub(pool, scrub, buf, &nr);
 			done += nr;
 		} else {
 			scrub->blk_off = 0;
@@ -164,4 +199,24 @@ vos_pool_scrub(struct vos_pool *pool, struct vos_scrub *scrub, uint32_t blk_nr)
 	}
 	bio_buf_put(pool->store->ctx, buf, SCRUB_BLK_NR * BIO_BLOCK_BYTES);
 	return rc;
+}
+
+struct vos_scrub_mark
+vos_pool_scrub_mark(const struct vos_pool *pool)
+{
+	return (struct vos_scrub_mark){pool->df->scrub[0], pool->df->scrub[1]};
+}
+
+MAY_YIELD int
+vos_pool_set_scrub_mark(struct vos_pool *pool, struct vos_scrub_mark mark)
+{
+	int rc;
+
+	vos_tx_begin(pool);
+	rc = umem_tx_add(pool->umem, pool->df->scrub, sizeof(pool->df->scrub));
+	if (rc == 0) {
+		pool->df->scrub[0] = mark.begun_s;
+		pool->df->scrub[1] = mark.blk_off;
+	}
+	return vos_tx_end(pool, NULL, rc);
 }

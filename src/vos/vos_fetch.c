@@ -296,25 +296,25 @@ runs_read(struct vos_io *io)
 {
 	struct vos_pool *pool = io->cont->pool;
 	struct bio_group group = {0};
-	int              rc = 0, read_rc;
 
 	D_ASSERT(io->run_nr > 0 && !io->direct);
-	for (uint32_t i = 0; i < io->run_nr && rc == 0; i++) {
-		struct vos_run *run = &io->runs[i];
-		struct iovec    iov = {(char *)io->dma + run->buf_off, run->blk_nr * BIO_BLOCK_BYTES};
-		uint64_t        off = run->blk_off * BIO_BLOCK_BYTES;
-		bool            filled;
+	for (const struct vos_run *run = io->runs; run < io->runs + io->run_nr; run++) {
+		uint64_t     off = run->blk_off * BIO_BLOCK_BYTES, bytes = run->blk_nr * BIO_BLOCK_BYTES;
+		struct iovec iov;
+		bool         filled;
 
-		D_ASSERT(run->buf_off + iov.iov_len <= io->dma_bytes);
-		rc = umem_data_recall(pool->umem, off, iov.iov_base, iov.iov_len, &filled);
-		if (rc != 0 || filled)
-			continue;
-		if (io->run_nr == 1)
-			return bio_readv(pool->data, off, &iov, 1);
-		bio_group_read(&group, pool->data, off, &iov, 1);
+		D_ASSERT(run->buf_off + bytes <= io->dma_bytes);
+		for (uint64_t at = 0; at < bytes; at += iov.iov_len) {
+			iov.iov_base = (char *)io->dma + run->buf_off + at;
+			iov.iov_len = umem_data_recall(pool->umem, off + at, iov.iov_base, bytes - at, &filled);
+			if (filled)
+				continue;
+			if (io->run_nr == 1 && iov.iov_len == bytes)
+				return bio_readv(pool->data, off, &iov, 1);
+			bio_group_read(&group, pool->data, off + at, &iov, 1);
+		}
 	}
-	read_rc = bio_group_wait(&group);
-	return rc != 0 ? rc : read_rc;
+	return bio_group_wait(&group);
 }
 
 /** Before the reader ends: then the blocks may be another's. */
@@ -371,6 +371,24 @@ vos_fetch_sizes(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, 
 		memcpy(sizes, io->rsizes, nr * sizeof(*sizes));
 	vos_io_free(io);
 	return rc;
+}
+
+bool
+vos_fetch_is_from(struct vos_cont *cont, const struct vos_cond *cond, uint64_t addr)
+{
+	struct vos_io *io;
+	uint64_t       dram, dma;
+	bool           is;
+
+	if (fetch_new(cont, cond, &io) != 0)
+		return false;
+	is = plan_make(io, &dram, &dma) == 0 && io->piece_nr > 0;
+	for (uint32_t i = 0; is && i < io->piece_nr; i++) {
+		is = io->pieces[i].media == VOS_MEDIA_DATA && io->pieces[i].addr == addr;
+		addr += io->pieces[i].rec_nr * io->rsizes[0];
+	}
+	vos_io_free(io);
+	return is;
 }
 
 MAY_YIELD int

@@ -11,6 +11,7 @@
 #include "vos/vos.h"
 #include "vos/vos_evtree.h"
 #include "vos/vos_inc.h"
+#include "vos/vos_mend.h"
 
 #define VOS_KEY_BYTES_MAX       (1u << 20)
 #define VOS_RESERVE_PCT_DEFAULT 5u
@@ -31,6 +32,14 @@ struct vos_prepare {
 	bool		    running;
 	bool		    stop; /**< also: never began, the data blob is no file */
 	struct ult_eventual done;
+};
+
+/** vos_damage.c */
+struct vos_damage {
+	uint64_t              *bits; /**< NULL: none was found yet */
+	struct vos_damage_stat stat;
+	void (*fn)(void *arg);
+	void *arg;
 };
 
 struct vos_pool {
@@ -63,6 +72,7 @@ struct vos_pool {
 	struct ult_cond	      reader_gone;
 	struct ult_cond       cont_closed;
 	uint64_t	      csum_err_nr;
+	struct vos_damage     damage;
 	struct vos_ts	     *ts; /**< NULL: no transaction has read yet */
 };
 
@@ -270,13 +280,35 @@ bool vos_obj_visible(struct vos_pool *pool, struct vos_obj_df *obj, daos_epoch_t
 /** The same of the dkey, or with @akey of that. */
 bool vos_name_visible(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, const daos_key_t *dkey, const daos_key_t *akey);
 
+/* ---- damaged blocks (vos_damage.c) ---- */
+
+/** @by_device: it is known that the device is to blame. */
+void vos_damage_note(struct vos_pool *pool, uint64_t blk, bool by_device);
+void vos_damage_clear(struct vos_pool *pool, uint64_t blk);
+bool vos_damage_has(const struct vos_pool *pool, uint64_t blk);
+/** Forget those that were freed. */
+MAY_YIELD void vos_damage_prune(struct vos_pool *pool);
+
+/* ---- all versions of an akey (vos_iter_all.c) ---- */
+
+/** Where a listing of pieces stands; zeroed to begin. */
+struct vos_piece_pos {
+	uint32_t live; /**< in the second part */
+	uint32_t level;
+	uint64_t lo;
+	uint64_t epoch;
+};
+/** A single value is a piece of one record. False: there is none any more. */
+bool vos_piece_next(struct vos_pool *pool, struct vos_key_df *akey, struct vos_piece_pos *pos, struct vos_ext *ret_ext);
+
 /* ---- checksums of blocks (vos_csum.c) ---- */
 
 uint64_t vos_csum_bytes(uint64_t blk_nr);
-/** Note those of blocks that hold @buf; inside the transaction that makes them used. */
-int vos_csum_put(struct vos_pool *pool, uint64_t blk_off, const void *buf,
-		 uint64_t blk_nr) MUST_CHECK;
-/** Is @buf what was written there? CSUM */
+/** Note those of blocks that hold @buf; inside the transaction that makes them used. @lost: they are to count as damaged. */
+int vos_csum_put(struct vos_pool *pool, uint64_t blk_off, const void *buf, uint64_t blk_nr, bool lost) MUST_CHECK;
+/** Of one block; nothing is counted or noted. */
+bool vos_csum_matches(const struct vos_pool *pool, uint64_t blk, const void *buf);
+/** Is @buf what was written there? CSUM, and the blocks that are not are noted as damaged. */
 int vos_csum_verify(struct vos_pool *pool, uint64_t blk_off, const void *buf,
 		    uint64_t blk_nr) MUST_CHECK;
 

@@ -52,7 +52,7 @@ struct vos_io {
 	uint32_t	seg_nr;
 	uint32_t	seg_cap;
 	uint64_t	blk_nr;
-	bool            carried; /**< by the log, not written */
+	bool               carried;  /**< by the log, not written */
 	d_list_t	reserved; /**< struct vea_extent */
 	/* fetch */
 	uint64_t	 *rsizes;      /**< [cond.nr] found */
@@ -91,6 +91,8 @@ MAY_YIELD int vos_update_cond_begin(struct vos_cont *cont, const struct vos_cond
 
 /* ---- the steps of vos_update_end() (vos_update.c) ---- */
 
+/** Would a fetch of one value or extent read all of it from the data blob, from @addr on? */
+bool vos_fetch_is_from(struct vos_cont *cont, const struct vos_cond *cond, uint64_t addr);
 /** May the update happen, as things stand? */
 int vos_update_check(const struct vos_io *io) MUST_CHECK;
 /** Write what must be on the data blob; the commit of the transaction that places it flushes. @carried, as umem_may_carry()

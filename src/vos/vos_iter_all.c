@@ -65,9 +65,9 @@ anchor_end(daos_anchor_t *anchor)
 
 /** The oldest value at or after @epoch, and when the one after it was written. */
 static const struct vos_sv_df *
-sv_from(struct vos_iter *it, struct vos_key_df *akey, uint64_t epoch, uint64_t *ret_death)
+sv_from(struct vos_pool *pool, struct vos_key_df *akey, uint64_t epoch, uint64_t *ret_death)
 {
-	struct vos_btree	tree = vos_sv_tree(it->pool, &akey->sv);
+	struct vos_btree        tree = vos_sv_tree(pool, &akey->sv);
 	const struct vos_sv_df *cur = &akey->sv.cur;
 	struct vos_btree_cur	at;
 	const struct vos_sv_df *sv = vos_btree_probe(&tree, VOS_BTREE_GE, &epoch, &at);
@@ -81,46 +81,8 @@ sv_from(struct vos_iter *it, struct vos_key_df *akey, uint64_t epoch, uint64_t *
 	return sv;
 }
 
-int
-vos_iter_single_all(struct vos_iter *it)
-{
-	struct vos_key_df *akey;
-	uint64_t	   epoch = 0;
-	uint32_t	   nr;
-	int		   rc = akey_find(it, &akey);
-
-	if (it->anchor->da_type != DAOS_ANCHOR_TYPE_ZERO)
-		memcpy(&epoch, it->anchor->da_buf, sizeof(epoch));
-	for (nr = 0; rc == 0 && nr < VOS_ITER_SLICE_NR; nr++) {
-		const struct vos_sv_df *sv = NULL;
-		struct vos_ext		x = {.hi = 1};
-
-		if (akey != NULL && akey->type == VOS_AKEY_SINGLE)
-			sv = sv_from(it, akey, epoch, &x.death);
-		if (sv == NULL) {
-			anchor_end(it->anchor);
-			return 0;
-		}
-		x.epoch = sv->epoch;
-		x.rsize = sv->bytes;
-		epoch = sv->epoch + 1;
-		rc = entry_tell(it, &x, false);
-		if (rc >= 0)
-			anchor_set(it->anchor, &epoch, sizeof(epoch));
-	}
-	return rc;
-}
-
-/** Where a listing of pieces stands. */
-struct recx_pos {
-	uint32_t live; /**< in the second part */
-	uint32_t level;
-	uint64_t lo;
-	uint64_t epoch;
-};
-
 static bool
-piece_from(const struct vos_evt *t, struct recx_pos *pos, struct vos_ext *ret_ext)
+piece_from(const struct vos_evt *t, struct vos_piece_pos *pos, struct vos_ext *ret_ext)
 {
 	struct vos_btree	  hist = evt_hist_tree(t);
 	struct vos_btree	  live = evt_live_tree(t);
@@ -132,10 +94,10 @@ piece_from(const struct vos_evt *t, struct recx_pos *pos, struct vos_ext *ret_ex
 		h = vos_btree_probe(&hist, VOS_BTREE_GE, &key, NULL);
 		if (h != NULL) {
 			*ret_ext = evt_ext_of_hist(h);
-			*pos = (struct recx_pos){0, h->level, h->lo, h->epoch + 1};
+			*pos = (struct vos_piece_pos){0, h->level, h->lo, h->epoch + 1};
 			return true;
 		}
-		*pos = (struct recx_pos){.live = 1};
+		*pos = (struct vos_piece_pos){.live = 1};
 	}
 	l = vos_btree_probe(&live, VOS_BTREE_GE, &pos->lo, NULL);
 	if (l == NULL)
@@ -145,32 +107,57 @@ piece_from(const struct vos_evt *t, struct recx_pos *pos, struct vos_ext *ret_ex
 	return true;
 }
 
-int
-vos_iter_recx_all(struct vos_iter *it)
+bool
+vos_piece_next(struct vos_pool *pool, struct vos_key_df *akey, struct vos_piece_pos *pos, struct vos_ext *ret_ext)
 {
-	struct recx_pos	   pos = {0};
-	struct vos_key_df *akey;
-	uint32_t	   nr;
-	int		   rc = akey_find(it, &akey);
+	struct vos_evt          evt = vos_akey_evt(pool, akey);
+	const struct vos_sv_df *sv;
+
+	if (akey->type != VOS_AKEY_SINGLE)
+		return akey->type == VOS_AKEY_ARRAY && piece_from(&evt, pos, ret_ext);
+	*ret_ext = (struct vos_ext){.hi = 1};
+	sv = sv_from(pool, akey, pos->epoch, &ret_ext->death);
+	if (sv == NULL)
+		return false;
+	ret_ext->epoch = sv->epoch;
+	ret_ext->addr = sv->addr;
+	ret_ext->rsize = sv->bytes;
+	ret_ext->flags = sv->flags;
+	pos->epoch = sv->epoch + 1;
+	return true;
+}
+
+static int
+pieces_slice(struct vos_iter *it, uint8_t type)
+{
+	struct vos_piece_pos pos = {0};
+	struct vos_key_df   *akey;
+	int                  rc = akey_find(it, &akey);
 
 	if (it->anchor->da_type != DAOS_ANCHOR_TYPE_ZERO)
 		memcpy(&pos, it->anchor->da_buf, sizeof(pos));
-	for (nr = 0; rc == 0 && nr < VOS_ITER_SLICE_NR; nr++) {
-		bool	       found = false;
+	for (uint32_t nr = 0; rc == 0 && nr < VOS_ITER_SLICE_NR; nr++) {
 		struct vos_ext x;
 
-		if (akey != NULL && akey->type == VOS_AKEY_ARRAY) {
-			struct vos_evt evt = vos_akey_evt(it->pool, akey);
-
-			found = piece_from(&evt, &pos, &x);
-		}
-		if (!found) {
+		if (akey == NULL || akey->type != type || !vos_piece_next(it->pool, akey, &pos, &x)) {
 			anchor_end(it->anchor);
 			return 0;
 		}
-		rc = entry_tell(it, &x, true);
+		rc = entry_tell(it, &x, type == VOS_AKEY_ARRAY);
 		if (rc >= 0)
 			anchor_set(it->anchor, &pos, sizeof(pos));
 	}
 	return rc;
+}
+
+int
+vos_iter_single_all(struct vos_iter *it)
+{
+	return pieces_slice(it, VOS_AKEY_SINGLE);
+}
+
+int
+vos_iter_recx_all(struct vos_iter *it)
+{
+	return pieces_slice(it, VOS_AKEY_ARRAY);
 }

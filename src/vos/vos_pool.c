@@ -346,6 +346,7 @@ pool_free(struct vos_pool *pool)
 	D_ASSERT(pool->prepare.blk_nr == 0 && !pool->staged);
 	vea_unload(pool->space.vea);
 	vos_ts_destroy(pool->ts);
+	free(pool->damage.bits);
 	pool_umem_close(pool);
 	pool_blobs_close(pool);
 	free(pool);

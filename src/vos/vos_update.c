@@ -67,7 +67,7 @@ seg_add(struct vos_io *io, unsigned iod_idx, uint64_t lo, uint64_t nr)
 	*seg = (struct vos_seg){.iod_idx = iod_idx, .lo = lo, .hi = lo + nr, .bytes = bytes};
 	if (bytes == 0) {
 		seg->media = VOS_MEDIA_HOLE;
-	} else if (pool->space.vea != NULL && bytes >= pool->data_thresh) {
+	} else if (pool->space.vea != NULL && (bytes >= pool->data_thresh || (io->cond.flags & VOS_UPDATE_LOST))) {
 		seg->media = VOS_MEDIA_DATA;
 		io->blk_nr += blocks_of(bytes);
 	} else {
@@ -309,8 +309,8 @@ vos_update_check(const struct vos_io *io)
 {
 	int rc;
 
-	if (io->cond.flags & VOS_UPDATE_COPY)
-		return 0;
+	if (io->cond.flags & VOS_UPDATE_COPY) /* without checksums what is lost would be read as zeroes */
+		return (io->cond.flags & VOS_UPDATE_LOST) && io->cont->pool->df->csums == UMEM_NULL ? -DER_CSUM : 0;
 	rc = vos_epoch_admit(io->cont, io->cond.epoch);
 	if (rc != 0 || (io->cond.flags & VOS_UPDATE_JUDGED))
 		return rc;
@@ -464,7 +464,7 @@ blocks_publish(struct vos_io *io)
 		else
 			rc = umem_tx_note_data(pool->umem, off, bytes, seg->crc);
 		if (rc == 0)
-			rc = vos_csum_put(pool, seg->blk_off, seg->buf, blocks_of(seg->bytes));
+			rc = vos_csum_put(pool, seg->blk_off, seg->buf, blocks_of(seg->bytes), io->cond.flags & VOS_UPDATE_LOST);
 	}
 	return rc != 0 ? rc : vea_publish(pool->space.vea, &io->reserved);
 }

@@ -28,6 +28,13 @@ groups:
     annotations:
       summary: 'Pool {{ with query (printf "daos_pool_info{pool=%q}" $labels.pool) }}{{ . | first | label "label" }}{{ else }}{{ $labels.pool }}{{ end }} has data with fewer copies than it should have: {{ $value }} targets are out of service'
       action: 'dmg pool query POOL says what happens next'
+  - alert: DaosDataDamaged
+    expr: engine_pool_scrubber_damaged > 0
+    for: 10m
+    labels: {severity: critical}
+    annotations:
+      summary: 'Target {{ $labels.target }} of rank {{ $labels.rank }} has {{ $value }} damaged blocks that no other copy has mended'
+      action: 'Bring back ranks that are out of service; the log of the engine names the objects'
   - alert: DaosEngineDown
     expr: daos_server_engine_up == 0
     for: 1m

@@ -202,10 +202,11 @@ block_compare(struct rig *r, uint64_t blk, uint8_t *buf)
 {
 	struct iovec iov = {buf + BIO_BLOCK_BYTES, BIO_BLOCK_BYTES};
 	bool         filled;
-	int          rc = umem_data_recall(r->u, blk * BIO_BLOCK_BYTES, iov.iov_base, iov.iov_len, &filled);
+	int          rc = 0;
 
+	assert_int_equal(umem_data_recall(r->u, blk * BIO_BLOCK_BYTES, iov.iov_base, iov.iov_len, &filled), iov.iov_len);
 	r->recalled_nr += filled;
-	if (rc == 0 && !filled)
+	if (!filled)
 		rc = bio_readv(r->data, blk * BIO_BLOCK_BYTES, &iov, 1);
 	if (rc == 0)
 		assert_memory_equal(buf, iov.iov_base, BIO_BLOCK_BYTES);
@@ -387,9 +388,9 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(noted_data_is_there_or_the_record_is_not),
-	    cmocka_unit_test(the_same_with_data_on_another_device),
-	    cmocka_unit_test(carried_data_comes_into_place_and_overwrites_nothing_newer),
+		cmocka_unit_test(noted_data_is_there_or_the_record_is_not),
+		cmocka_unit_test(the_same_with_data_on_another_device),
+		cmocka_unit_test(carried_data_comes_into_place_and_overwrites_nothing_newer),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

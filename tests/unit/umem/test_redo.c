@@ -151,9 +151,9 @@ data_entries_come_back(void **state)
 	uint64_t              dirty = 0;
 
 	for (uint32_t i = 0; i < ARRAY_NR(lens); i++) {
-		uint32_t       entry_nr = 0;
+		uint32_t         entry_nr = 0;
 		struct redo_data data = {(1ull << 40) + i * BIO_BLOCK_BYTES, lens[i] * BIO_BLOCK_BYTES, 77 + i}, got;
-		uint8_t       *end = redo_encode_data(rec, &data, &entry_nr);
+		uint8_t         *end = redo_encode_data(rec, &data, &entry_nr);
 		const uint8_t *at = rec;
 		size_t         left = end - rec;
 
@@ -194,12 +194,12 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(entries_are_applied),
-	    cmocka_unit_test(long_zeroes_cost_two_words),
-	    cmocka_unit_test(ranges_outside_are_refused),
-	    cmocka_unit_test(the_last_bytes_are_encoded),
-	    cmocka_unit_test(data_entries_come_back),
-	    cmocka_unit_test(carried_blocks_come_back_whole_or_not_at_all),
+		cmocka_unit_test(entries_are_applied),
+		cmocka_unit_test(long_zeroes_cost_two_words),
+		cmocka_unit_test(ranges_outside_are_refused),
+		cmocka_unit_test(the_last_bytes_are_encoded),
+		cmocka_unit_test(data_entries_come_back),
+		cmocka_unit_test(carried_blocks_come_back_whole_or_not_at_all),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -10,8 +10,8 @@
 #include "ult/ult.h"
 #include "vos/vos_internal.h"
 
-#define EXT_BYTES 8192u
-#define EXT_NR    900u
+#define EXT_BYTES 20480u /**< more than the log carries */
+#define EXT_NR    360u
 
 static int
 ext_do(struct rig *rig, uint64_t idx, bool write)

@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** Requests of a target for what another one stores. The other side is begin_copy() in obj_server.c. */
+#define D_LOGFAC LOG_FAC_REBUILD
+#include "object/obj_peer.h"
+
+#include <daos_errno.h>
+#include "base/errno_map.h"
+#include "base/log.h"
+
+#define TIMEOUT_S 5
+
+int
+obj_peer_request(const struct obj_peer *peer, enum obj_opc opc, uint32_t flags, const uuid_t cont, daos_unit_oid_t oid,
+		 daos_epoch_t epoch, crt_rpc_t **ret_rpc)
+{
+	crt_endpoint_t  ep = {.ep_rank = peer->who.rank, .ep_tag = OBJ_TAG_OF_TGT(peer->who.tgt_idx)};
+	struct obj_hdr *hdr;
+	int             rc = crt_req_create(dss_self()->dx_ctx, &ep, OBJ_OPC(opc), ret_rpc);
+
+	D_ASSERT_TGT_XS();
+	if (rc != 0)
+		return rc;
+	hdr = (*ret_rpc)->cr_input;
+	uuid_copy(hdr->pool.b, peer->child->spc_pool->sp_uuid);
+	uuid_copy(hdr->cont.b, cont);
+	hdr->oid = oid;
+	hdr->flags = flags | OBJ_RF_COPY;
+	hdr->epoch = epoch;
+	hdr->map_version = peer->version;
+	rc = crt_req_set_timeout(*ret_rpc, TIMEOUT_S);
+	if (rc != 0)
+		crt_req_decref(*ret_rpc);
+	return rc;
+}
+
+MAY_YIELD int
+obj_peer_send(crt_rpc_t *rpc)
+{
+	int rc = dss_rpc_send(rpc);
+
+	return rc != 0 ? rc : ((struct obj_rhdr *)rpc->cr_output)->rc;
+}
+
+uint64_t
+obj_wanted_bytes(const struct vos_wanted *wanted)
+{
+	D_ASSERT(wanted->iod.iod_nr == 1);
+	return wanted->iod.iod_size * (wanted->iod.iod_type == DAOS_IOD_ARRAY ? wanted->iod.iod_recxs[0].rx_nr : 1);
+}
+
+/** @bulk NULL: the bytes come with the reply. */
+MAY_YIELD static int
+fetch(const struct obj_peer *peer, const struct vos_wanted *w, crt_bulk_t bulk, void *buf)
+{
+	uint64_t           bytes = obj_wanted_bytes(w);
+	daos_iod_t         iod = w->iod;
+	struct obj_rw_out *out;
+	struct obj_rw_in  *in;
+	crt_rpc_t         *rpc;
+	int                rc = obj_peer_request(peer, OBJ_OPC_FETCH, w->exact ? OBJ_RF_KEPT : 0, w->cont, w->oid, w->epoch, &rpc);
+
+	if (rc != 0)
+		return rc;
+	in = rpc->cr_input;
+	in->dkey = w->dkey;
+	in->iods = (struct obj_iods){.nr = 1, .v = &iod};
+	in->rooms = (struct crt_u64_array){.nr = 1, .v = &bytes};
+	in->bulk = bulk;
+	rc = obj_peer_send(rpc);
+	out = rpc->cr_output;
+	if (rc == 0 && (out->runs.nr != 2 || out->runs.v[0] != 0 || out->runs.v[1] != bytes))
+		rc = -DER_DATA_LOSS;
+	if (rc == 0 && bulk == NULL && out->data.iov_len != bytes)
+		rc = -DER_DATA_LOSS;
+	if (rc == 0 && bulk == NULL)
+		memcpy(buf, out->data.iov_buf, bytes);
+	crt_req_decref(rpc);
+	return rc;
+}
+
+/** With a handle of its own: who answers too late cannot write into @buf. */
+MAY_YIELD static int
+read_from(const struct obj_peer *peer, const struct vos_wanted *wanted, void *buf)
+{
+	d_iov_t     iov;
+	d_sg_list_t sgl = {.sg_nr = 1, .sg_iovs = &iov};
+	crt_bulk_t  bulk = NULL;
+	int         rc = 0;
+
+	d_iov_set(&iov, buf, obj_wanted_bytes(wanted));
+	if (iov.iov_len > OBJ_INLINE_BYTES_MAX)
+		rc = crt_bulk_create(dss_self()->dx_ctx, &sgl, CRT_BULK_WO, &bulk);
+	if (rc == 0)
+		rc = fetch(peer, wanted, bulk, buf);
+	crt_bulk_free(bulk);
+	return rc;
+}
+
+/** From the first full member but @asked that has it. @rc is what that one has said. */
+MAY_YIELD static int
+read_from_others(const struct obj_peer *asked, const struct vos_wanted *wanted, void *buf, int rc)
+{
+	struct obj_peer  peer = *asked;
+	struct dtx_group group;
+	int              one = dtx_group_find(peer.child, wanted->oid.id_pub, wanted->oid.id_shard, &group);
+
+	if (one != 0)
+		return one;
+	if (group.version != peer.version || (wanted->exact && !group.full))
+		return -DER_AGAIN;
+	for (uint32_t i = 0; i < group.full_nr && rc != 0; i++) {
+		peer.who = group.others[i];
+		if (peer.who.rank == asked->who.rank && peer.who.tgt_idx == asked->who.tgt_idx)
+			continue;
+		one = read_from(&peer, wanted, buf);
+		if (one == 0 || rc == -DER_CSUM)
+			rc = one == -DER_NONEXIST ? -DER_DATA_LOSS : one; /* that one lacks it, which does not make it gone */
+	}
+	return rc;
+}
+
+MAY_YIELD int
+obj_peer_read(const struct obj_peer *peer, const struct vos_wanted *wanted, void *buf)
+{
+	int rc = read_from(peer, wanted, buf);
+
+	return daos_rc_is_damage(rc) ? read_from_others(peer, wanted, buf, rc) : rc;
+}
+
+MAY_YIELD int
+obj_peer_read_any(struct ds_pool_child *child, const struct vos_wanted *wanted, void *buf)
+{
+	struct obj_peer nobody = {.child = child, .who.rank = CRT_NO_RANK, .version = child->spc_pool->sp_map_version};
+
+	return child->spc_dtx == NULL ? -DER_NOTSUPPORTED : read_from_others(&nobody, wanted, buf, -DER_CSUM);
+}

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** A target reads what another one stores: to be filled, or to mend a block. */
+#pragma once
+
+#include "object/obj_server.h"
+#include "vos/vos_mend.h"
+
+/** Who asks whom. */
+struct obj_peer {
+	struct ds_pool_child *child;
+	struct dtx_member     who;
+	uint32_t              version; /**< of the map, which both must have */
+};
+
+/** A request with OBJ_RF_COPY besides @flags, and its header filled in. */
+int obj_peer_request(const struct obj_peer *peer, enum obj_opc opc, uint32_t flags, const uuid_t cont, daos_unit_oid_t oid,
+		     daos_epoch_t epoch, crt_rpc_t **ret_rpc) MUST_CHECK;
+/** What the transport says, or else the answer. */
+MAY_YIELD int obj_peer_send(crt_rpc_t *rpc) MUST_CHECK;
+
+uint64_t obj_wanted_bytes(const struct vos_wanted *wanted);
+/** All its bytes; from the other full members of its group, if @peer cannot read what it stores. CSUM: all of them say so. */
+MAY_YIELD int obj_peer_read(const struct obj_peer *peer, const struct vos_wanted *wanted, void *buf) MUST_CHECK;
+/** ds_pool_obj_ops.read_copy */
+MAY_YIELD int obj_peer_read_any(struct ds_pool_child *child, const struct vos_wanted *wanted, void *buf) MUST_CHECK;

@@ -1,0 +1,297 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * One ULT for a shard, from when there is something to do. It mends the blocks that were found damaged, whatever the pool's
+ * properties say, and between that it reads all blocks in use once in scrub_freq seconds:
+ *
+ *     lazy    while no user asks the target for anything, half of the time
+ *     timed   evenly over the whole period, at most half of the time, users or not
+ *
+ * What cannot be mended is tried again after growing pauses, and soon after a new map: another copy may be back.
+ */
+#define D_LOGFAC LOG_FAC_POOL
+#include "pool/pool_scrub.h"
+
+#include <daos_errno.h>
+#include <stdlib.h>
+#include "base/log.h"
+#include "base/prop_table.h"
+#include "bio/bio.h"
+#include "platform/platform.h"
+#include "pool/pool_internal.h"
+#include "vos/vos_mend.h"
+
+#define STEP_BLK_NR  64u
+#define MARK_NS      (60 * NSEC_PER_SEC) /**< so much of a pass is repeated after a restart */
+#define BUSY_NS      NSEC_PER_SEC
+#define FAILED_NS    (60 * NSEC_PER_SEC)
+#define RETRY_NS_MIN NSEC_PER_SEC
+#define RETRY_NS_MAX (3600 * NSEC_PER_SEC)
+#define NAMED_MAX    10u /**< values that one walk names in the log */
+#define NEVER        UINT64_MAX
+
+struct pool_scrub {
+	struct ds_pool_child *child;
+	struct ult           *ult; /**< NULL: there was nothing to do yet */
+	struct ult_eventual   wake;
+	bool                  stopping;
+	uint64_t              mode, freq_s, thresh; /**< the properties */
+	/* scrubbing */
+	struct vos_scrub at;
+	bool             running;
+	uint64_t         begun_s, marked_ns, step_due_ns, pass_nr, read_nr;
+	/* mending */
+	uint64_t               mended_ns, retry_ns; /**< when the last walk ended; how long after it the next one is due */
+	uint32_t               failed_nr;           /**< in this walk */
+	struct vos_damage_stat said;                /**< by the last event */
+};
+
+static struct pool_scrub *
+scrub_of(const struct ds_pool_child *child)
+{
+	D_ASSERT_TGT_XS();
+	return CONTAINER_OF((struct ds_pool_child *)child, struct pool_child, pub)->scrub;
+}
+
+/** NULL: the object module is not loaded, or not set up yet. */
+static const struct ds_pool_obj_ops *
+obj_ops(const struct pool_scrub *s)
+{
+	return pool_module_of(s->child->spc_pool->sp_engine)->obj_ops;
+}
+
+/* ---- mending ---- */
+
+MAY_YIELD static int
+mend_read(void *arg, const struct vos_wanted *wanted, void *buf)
+{
+	struct pool_scrub *s = arg;
+
+	return obj_ops(s) == NULL ? -DER_AGAIN : obj_ops(s)->read_copy(s->child, wanted, buf);
+}
+
+static void
+mend_failed(void *arg, const struct vos_wanted *wanted)
+{
+	struct pool_scrub *s = arg;
+
+	if (s->failed_nr++ < NAMED_MAX && !s->stopping)
+		D_ERROR("pool " DF_UUID " container " DF_UUID " object " DF_UOID ": a block on target %u is damaged, and no other "
+			"copy has helped so far; if there is none, restore the object from a backup",
+			DP_UUID(s->child->spc_pool->sp_uuid), DP_UUID(wanted->cont), DP_UOID(wanted->oid), s->child->spc_tgt_idx);
+}
+
+static daos_epoch_t
+mend_now(void *arg)
+{
+	return hlc_get(dss_hlc(((struct pool_scrub *)arg)->child->spc_pool->sp_engine));
+}
+
+static bool
+mend_stop(void *arg)
+{
+	const struct pool_scrub *s = arg;
+
+	return s->stopping || ds_pool_is_stopping(s->child->spc_pool);
+}
+
+static void
+say_damage(struct pool_scrub *s)
+{
+	struct ds_pool        *pool = s->child->spc_pool;
+	struct dss_ras         event = {.id = "corruption_detected", .of_rank = true, .pool = pool->sp_uuid};
+	struct vos_damage_stat now;
+	bool                   worn;
+
+	vos_pool_damage(s->child->spc_vos, &now);
+	if (now.mended_nr == s->said.mended_nr && now.left_nr <= s->said.left_nr)
+		return;
+	worn = s->thresh != 0 && now.found_nr >= s->thresh;
+	event.sev = worn || now.left_nr > 0 ? DSS_RAS_ERROR : DSS_RAS_WARNING;
+	dss_ras(pool->sp_engine, &event, "damaged blocks on target %u of rank %u: %lu mended from other copies, %lu left%s",
+		s->child->spc_tgt_idx, crt_rank_self(dss_crt(pool->sp_engine)), (unsigned long)now.mended_nr,
+		(unsigned long)now.left_nr, worn ? ". That is scrub_thresh or more: drain the rank, and replace its disk" : "");
+	s->said = now;
+}
+
+static uint64_t
+mend_due_ns(const struct pool_scrub *s)
+{
+	struct vos_damage_stat stat;
+
+	vos_pool_damage(s->child->spc_vos, &stat);
+	return stat.left_nr == 0 ? NEVER : s->mended_ns + s->retry_ns;
+}
+
+MAY_YIELD static void
+mend(struct pool_scrub *s)
+{
+	struct vos_mender mender = {.read = mend_read, .failed = mend_failed, .now = mend_now, .stop = mend_stop, .arg = s};
+	int               rc;
+
+	D_ASSERT(s->retry_ns >= RETRY_NS_MIN);
+	s->failed_nr = 0;
+	s->retry_ns = MIN_OF(2 * s->retry_ns, RETRY_NS_MAX);
+	rc = vos_pool_mend(s->child->spc_vos, &mender);
+	s->mended_ns = plat_now_ns();
+	if (rc != 0)
+		D_WARN("pool " DF_UUID ": target %u mends its blocks later: " DF_RC, DP_UUID(s->child->spc_pool->sp_uuid),
+		       s->child->spc_tgt_idx, DP_RC(rc));
+	if (!mend_stop(s))
+		say_damage(s);
+}
+
+/* ---- scrubbing ---- */
+
+static uint64_t
+used_bytes(const struct pool_scrub *s)
+{
+	struct vos_pool_info info;
+
+	vos_pool_query(s->child->spc_vos, &info);
+	return info.nvme_total - info.nvme_free;
+}
+
+/** Begin a pass if it is time; else returns in how many nanoseconds it is. A clock that was set back delays none. */
+static uint64_t
+pass_begin(struct pool_scrub *s)
+{
+	uint64_t now_s = plat_realtime_ns() / NSEC_PER_SEC;
+
+	D_ASSERT(!s->running && s->at.blk_off == 0);
+	if (s->begun_s != 0 && now_s >= s->begun_s && now_s - s->begun_s < s->freq_s)
+		return (s->freq_s - (now_s - s->begun_s)) * NSEC_PER_SEC;
+	s->at = (struct vos_scrub){0};
+	s->begun_s = now_s;
+	s->running = true;
+	return 0;
+}
+
+/** Returns the pause before the next one. */
+MAY_YIELD static uint64_t
+step(struct pool_scrub *s)
+{
+	uint64_t begun_ns = plat_now_ns(), before = s->at.checked_nr, took_ns, share_ns;
+	int      rc;
+
+	if (!s->running)
+		return pass_begin(s);
+	if (s->mode == DAOS_SCRUB_MODE_LAZY && obj_ops(s) != NULL && obj_ops(s)->has_users())
+		return BUSY_NS;
+	rc = vos_pool_scrub(s->child->spc_vos, &s->at, STEP_BLK_NR);
+	s->read_nr += s->at.checked_nr - before;
+	s->running = !s->at.ended;
+	s->pass_nr += s->at.ended;
+	if (rc == 0 && (s->at.ended || begun_ns - s->marked_ns >= MARK_NS)) {
+		s->marked_ns = begun_ns;
+		rc = vos_pool_set_scrub_mark(s->child->spc_vos, (struct vos_scrub_mark){s->begun_s, s->at.blk_off});
+	}
+	if (rc != 0)
+		return FAILED_NS; /* the device, or the log, has said why */
+	took_ns = plat_now_ns() - begun_ns;
+	if (s->mode == DAOS_SCRUB_MODE_LAZY || s->at.ended)
+		return took_ns;
+	share_ns = s->freq_s * NSEC_PER_SEC / (used_bytes(s) / BIO_BLOCK_BYTES / STEP_BLK_NR + 1);
+	return MAX_OF(share_ns, 2 * took_ns) - took_ns;
+}
+
+/* ---- the ULT ---- */
+
+MAY_YIELD static void
+scrub_main(void *arg)
+{
+	struct pool_scrub *s = arg;
+
+	while (!s->stopping) {
+		uint64_t now = plat_now_ns(), mend_ns = mend_due_ns(s),
+			 step_ns = s->mode == DAOS_SCRUB_MODE_OFF ? NEVER : s->step_due_ns;
+		uint64_t due = MIN_OF(mend_ns, step_ns);
+		int      value;
+
+		if (mend_ns <= now) {
+			mend(s);
+		} else if (step_ns <= now) {
+			step_ns = step(s);
+			s->step_due_ns = plat_now_ns() + step_ns;
+			ult_yield();
+		} else {
+			ult_eventual_reset(&s->wake);
+			(void)!ult_eventual_timedwait(&s->wake, due == NEVER ? ULT_WAIT_FOREVER : due - now, &value);
+		}
+	}
+}
+
+/** Without memory for the ULT, the next reason starts it. */
+static void
+wake(void *arg)
+{
+	struct pool_scrub *s = arg;
+
+	s->retry_ns = RETRY_NS_MIN;
+	if (!ult_eventual_is_set(&s->wake))
+		ult_eventual_set(&s->wake, 0);
+	if (s->ult == NULL && !s->stopping && ult_create(NULL, ULT_POOL_GENERIC, scrub_main, s, 0, &s->ult) != 0)
+		s->ult = NULL;
+}
+
+int
+pool_scrub_open(struct ds_pool_child *child)
+{
+	struct vos_scrub_mark mark = vos_pool_scrub_mark(child->spc_vos);
+	struct pool_scrub    *s = malloc(sizeof(*s));
+
+	if (s == NULL)
+		return -DER_NOMEM;
+	*s = (struct pool_scrub){.child = child, .at.blk_off = mark.blk_off, .running = mark.blk_off != 0, .begun_s = mark.begun_s};
+	ult_eventual_init(&s->wake);
+	CONTAINER_OF(child, struct pool_child, pub)->scrub = s;
+	vos_pool_set_damage_fn(child->spc_vos, wake, s);
+	return 0;
+}
+
+MAY_YIELD void
+pool_scrub_stop(struct ds_pool_child *child)
+{
+	struct pool_scrub *s = scrub_of(child);
+
+	D_ASSERT(!s->stopping);
+	s->stopping = true;
+	wake(s);
+	if (s->ult != NULL)
+		ult_join(s->ult);
+}
+
+void
+pool_scrub_told(struct ds_pool_child *child, const daos_prop_t *prop)
+{
+	struct pool_scrub *s = scrub_of(child);
+	uint64_t           mode = prop_list_num(prop, DAOS_PROP_PO_SCRUB_MODE, s->mode);
+	uint64_t           freq_s = MAX_OF(prop_list_num(prop, DAOS_PROP_PO_SCRUB_FREQ, s->freq_s), 1);
+
+	if (mode != s->mode || freq_s != s->freq_s)
+		s->step_due_ns = 0;
+	s->mode = mode;
+	s->freq_s = freq_s;
+	s->thresh = prop_list_num(prop, DAOS_PROP_PO_SCRUB_THRESH, s->thresh);
+	if (mode != DAOS_SCRUB_MODE_OFF || mend_due_ns(s) != NEVER)
+		wake(s);
+}
+
+/* ---- what it says ---- */
+
+void
+pool_scrub_counts(const struct ds_pool_child *child, uint64_t ret_counts[POOL_SCRUB_COUNT_NR])
+{
+	const struct pool_scrub *s = scrub_of(child);
+	bool                     running = s->running && s->mode != DAOS_SCRUB_MODE_OFF;
+	struct vos_damage_stat   stat;
+
+	vos_pool_damage(child->spc_vos, &stat);
+	ret_counts[POOL_SCRUB_PASSES] = s->pass_nr;
+	ret_counts[POOL_SCRUB_BYTES] = s->read_nr * BIO_BLOCK_BYTES;
+	ret_counts[POOL_SCRUB_FOUND] = stat.found_nr;
+	ret_counts[POOL_SCRUB_MENDED] = stat.mended_nr;
+	ret_counts[POOL_SCRUB_LEFT] = stat.left_nr;
+	ret_counts[POOL_SCRUB_RUNNING] = running;
+	ret_counts[POOL_SCRUB_TODO] = running ? used_bytes(s) : 0;
+	ret_counts[POOL_SCRUB_DONE] = MIN_OF(s->at.checked_nr * BIO_BLOCK_BYTES, ret_counts[POOL_SCRUB_TODO]);
+}

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** The scrubber of a pool's shard. All of it on the shard's xstream. */
+#pragma once
+
+#include "pool/pool_server.h"
+
+/** What a shard says of it, and the sum of several. Travels between engines as an array: new ones go to the end. */
+enum pool_scrub_count {
+	POOL_SCRUB_PASSES, /**< ended; this and the next three since the engine started */
+	POOL_SCRUB_BYTES,  /**< read */
+	POOL_SCRUB_FOUND,  /**< damaged blocks, also those that users' reads met */
+	POOL_SCRUB_MENDED,
+	POOL_SCRUB_LEFT,    /**< blocks that are damaged at present */
+	POOL_SCRUB_RUNNING, /**< 1: a pass is under way */
+	POOL_SCRUB_DONE,    /**< bytes that it has read */
+	POOL_SCRUB_TODO,    /**< bytes in use, while it is */
+	POOL_SCRUB_COUNT_NR
+};
+
+/** Sets pool_child.scrub, which is free()d when VOS is closed. */
+int  pool_scrub_open(struct ds_pool_child *child) MUST_CHECK;
+MAY_YIELD void pool_scrub_stop(struct ds_pool_child *child);
+/** The service has told the pool's properties, and its map. */
+void pool_scrub_told(struct ds_pool_child *child, const daos_prop_t *prop);
+void pool_scrub_counts(const struct ds_pool_child *child, uint64_t ret_counts[POOL_SCRUB_COUNT_NR]);

@@ -1,0 +1,388 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * Mending damaged blocks. Nothing leads from a block to its owner, so one walk over all keys looks for the pieces that have bytes
+ * in one. The block is put together from what another copy has of these pieces, and written where it is: no tree changes.
+ *
+ * If it then matches its checksum, it is right, wherever the bytes came from. It cannot match if the damage is in bytes that were
+ * overwritten and reclaimed, which nobody has any more, or if it was copied as lost. It gets a new checksum then, provided that
+ * each piece was read exactly: at an epoch that both copies keep, and at which a reader here would read these very bytes.
+ *
+ * Invariants:
+ *  1. No pointer into the heap, and no open container, is kept across a yield.
+ *  2. From the look at a block's pieces until it is written, the mender is a reader: the block does not become another's.
+ *  3. A new checksum is committed after its block is durable. A crash between leaves the block as damaged as it was.
+ */
+#define D_LOGFAC LOG_FAC_VOS
+
+#include "vos/vos_mend.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include "base/log.h"
+#include "bio/bio.h"
+#include "vos/vos_evtree_int.h"
+#include "vos/vos_io.h"
+
+#define SLICE_NR 128u /**< keys and pieces that are looked at between two yields */
+
+struct mend {
+	struct vos_pool         *pool;
+	const struct vos_mender *mender;
+	uuid_t                   cont;
+	daos_unit_oid_t          oid;
+	struct vos_key_pos       dkey, akey;
+	bool                     is_array;
+	uint32_t                 step_nr;
+	char                    *patched; /**< a block: as it was read, with the pieces put in */
+	char                    *fresh;   /**< another: the pieces, and zeroes */
+};
+
+/* ---- where the walk stands; NULL: it is gone ---- */
+
+static struct vos_cont_df *
+cont_at(const struct mend *m)
+{
+	struct vos_btree        tree = vos_cont_tree(m->pool);
+	struct vos_cont_ent_df *ent = vos_btree_find(&tree, m->cont);
+
+	return ent == NULL ? NULL : umem_ptr(m->pool->umem, ent->cont);
+}
+
+static struct vos_obj_df *
+obj_at(const struct mend *m)
+{
+	struct vos_cont_df *cont = cont_at(m);
+
+	return cont == NULL ? NULL : vos_obj_find(m->pool, cont, &m->oid);
+}
+
+static struct vos_key_df *
+dkey_at(const struct mend *m)
+{
+	struct vos_obj_df *obj = obj_at(m);
+
+	return obj == NULL ? NULL : vos_key_find(m->pool, &obj->dkeys, &m->dkey.probe);
+}
+
+static struct vos_key_df *
+akey_at(const struct mend *m)
+{
+	struct vos_key_df *dkey = dkey_at(m);
+
+	return dkey == NULL ? NULL : vos_key_find(m->pool, &dkey->akeys, &m->akey.probe);
+}
+
+/* ---- the pieces of a block ---- */
+
+static bool
+has_bytes_in(const struct vos_ext *x, uint64_t blk)
+{
+	return vos_media_is(x->flags, VOS_MEDIA_DATA) && x->addr / BIO_BLOCK_BYTES <= blk &&
+	       blk <= (x->addr + vos_ext_bytes(x) - 1) / BIO_BLOCK_BYTES;
+}
+
+/** The records of @x that do. */
+static struct vos_ext
+part_in(const struct vos_ext *x, uint64_t blk)
+{
+	uint64_t start = blk * BIO_BLOCK_BYTES;
+	uint64_t first = start > x->addr ? (start - x->addr) / x->rsize : 0;
+	uint64_t end = (start + BIO_BLOCK_BYTES - 1 - x->addr) / x->rsize + 1;
+
+	D_ASSERT(has_bytes_in(x, blk));
+	return evt_ext_part(x, x->lo + first, x->lo + MIN_OF(end, x->hi - x->lo));
+}
+
+struct parts {
+	uint64_t            blk;
+	struct vos_ext_list list;
+};
+
+static int
+parts_add(const struct vos_ext *x, void *arg)
+{
+	struct parts  *parts = arg;
+	struct vos_ext part;
+
+	if (!has_bytes_in(x, parts->blk))
+		return 0;
+	part = part_in(x, parts->blk);
+	return vos_ext_list_add(&parts->list, &part);
+}
+
+/** All that share the block with @x: they were cut from one write, so they are its neighbours. */
+static int
+parts_find(const struct mend *m, const struct vos_ext *x, struct parts *parts)
+{
+	struct vos_ext       part = part_in(x, parts->blk);
+	uint64_t             reach = BIO_BLOCK_BYTES / x->rsize + 1;
+	uint64_t             lo = part.lo - MIN_OF(reach, part.lo), hi = part.hi + MIN_OF(reach, UINT64_MAX - part.hi);
+	struct vos_evt       evt = vos_akey_evt(m->pool, akey_at(m));
+	struct vos_btree     live = evt_live_tree(&evt);
+	struct vos_btree_cur cur;
+	int                  rc;
+
+	if (!m->is_array)
+		return parts_add(x, parts);
+	rc = evt_hist_scan(&evt, lo, hi, 0, parts_add, parts);
+	for (struct vos_live_df *l = evt_live_from(&evt, lo, &cur); rc == 0 && l != NULL && l->lo < hi;
+	     l = vos_btree_next(&live, &cur)) {
+		part = evt_ext_of_live(l);
+		rc = parts_add(&part, parts);
+	}
+	return rc;
+}
+
+/* ---- reading a piece elsewhere ---- */
+
+static struct vos_wanted
+wanted_of(const struct mend *m, const struct vos_ext *x, daos_recx_t *recx)
+{
+	struct vos_wanted w = {.cont = m->cont, .oid = m->oid, .epoch = x->epoch};
+
+	*recx = (daos_recx_t){x->lo, x->hi - x->lo};
+	w.iod = (daos_iod_t){.iod_type = m->is_array ? DAOS_IOD_ARRAY : DAOS_IOD_SINGLE, .iod_size = x->rsize, .iod_nr = 1};
+	w.iod.iod_recxs = m->is_array ? recx : NULL;
+	d_iov_set(&w.dkey, (void *)m->dkey.probe.buf, m->dkey.probe.bytes);
+	d_iov_set(&w.iod.iod_name, (void *)m->akey.probe.buf, m->akey.probe.bytes);
+	return w;
+}
+
+/** Would a reader at @epoch get the bytes at @addr, without waiting for what is prepared? */
+static bool
+is_seen_at(struct vos_cont *cont, const struct vos_wanted *w, daos_epoch_t epoch, uint64_t addr)
+{
+	struct vos_cond cond = {w->oid, epoch, 0, &w->dkey, 1, &w->iod, 0};
+
+	return vos_cont_epoch_kept(cont, epoch) && vos_fetch_is_from(cont, &cond, addr);
+}
+
+/** An epoch at which @x is read: @first, that of a snapshot, or its own. 0: none of these. */
+static daos_epoch_t
+reader_of(const struct mend *m, const struct vos_wanted *w, const struct vos_ext *x, daos_epoch_t first)
+{
+	struct vos_cont *cont;
+	daos_epoch_t     epoch;
+
+	if (vos_cont_open(m->pool, m->cont, &cont) != 0)
+		return 0;
+	epoch = is_seen_at(cont, w, first, x->addr) ? first : 0;
+	for (uint32_t i = 0; i <= cont->snap_nr && epoch == 0; i++) {
+		daos_epoch_t other = i < cont->snap_nr ? cont->snaps[i] : x->epoch;
+
+		if (other >= x->epoch && is_seen_at(cont, w, other, x->addr))
+			epoch = other;
+	}
+	vos_cont_close(cont);
+	return epoch;
+}
+
+/** Put its bytes into both images of the block, if they are to be had. True: they were read exactly. */
+MAY_YIELD static bool
+part_get(struct mend *m, const struct vos_ext *x, uint64_t blk)
+{
+	const struct vos_mender *mender = m->mender;
+	uint64_t                 start = blk * BIO_BLOCK_BYTES;
+	uint64_t                 lo = MAX_OF(x->addr, start), hi = MIN_OF(x->addr + vos_ext_bytes(x), start + BIO_BLOCK_BYTES);
+	daos_recx_t              recx;
+	struct vos_wanted        w = wanted_of(m, x, &recx);
+	char                    *buf = mender->stop(mender->arg) ? NULL : malloc(vos_ext_bytes(x));
+
+	D_ASSERT(lo < hi);
+	if (buf == NULL)
+		return false;
+	w.epoch = reader_of(m, &w, x, mender->now(mender->arg));
+	w.exact = w.epoch != 0;
+	/* Looked at again: what the other copy has committed meanwhile is prepared here, at least. */
+	w.exact = w.exact && mender->read(mender->arg, &w, buf) == 0 && reader_of(m, &w, x, w.epoch) == w.epoch;
+	w.epoch = x->epoch;
+	if (w.exact || mender->read(mender->arg, &w, buf) == 0) {
+		memcpy(m->patched + (lo - start), buf + (lo - x->addr), hi - lo);
+		memcpy(m->fresh + (lo - start), buf + (lo - x->addr), hi - lo);
+	}
+	free(buf);
+	return w.exact;
+}
+
+/* ---- a block ---- */
+
+MAY_YIELD static int
+block_write(struct vos_pool *pool, uint64_t blk, char *image)
+{
+	int rc = bio_writev_flush(pool->data, blk * BIO_BLOCK_BYTES, &(struct iovec){image, BIO_BLOCK_BYTES}, 1);
+
+	if (rc == 0 && !vos_csum_matches(pool, blk, image)) {
+		vos_tx_begin(pool);
+		rc = vos_tx_end(pool, NULL, vos_csum_put(pool, blk, image, 1, false));
+	}
+	pool->damage.stat.mended_nr += rc == 0;
+	return rc;
+}
+
+/** DATA_LOSS: the other copies do not help. */
+MAY_YIELD static int
+block_restore(struct mend *m, const struct parts *parts)
+{
+	bool exact = true;
+	/* Then the log neither carries the block, nor would replay compare it with what it was. */
+	int rc = umem_wait_proven(m->pool->umem, umem_last_seq(m->pool->umem));
+
+	D_ASSERT(parts->list.nr > 0);
+	if (rc != 0)
+		return rc;
+	memset(m->patched, 0, BIO_BLOCK_BYTES);
+	memset(m->fresh, 0, BIO_BLOCK_BYTES);
+	rc = bio_readv(m->pool->data, parts->blk * BIO_BLOCK_BYTES, &(struct iovec){m->patched, BIO_BLOCK_BYTES}, 1);
+	if (rc == 0 && vos_csum_matches(m->pool, parts->blk, m->patched))
+		return 0; /* the read had failed, not the block */
+	for (uint32_t i = 0; i < parts->list.nr; i++)
+		exact = part_get(m, &parts->list.exts[i], parts->blk) && exact;
+	if (vos_csum_matches(m->pool, parts->blk, m->patched))
+		return block_write(m->pool, parts->blk, m->patched);
+	if (exact || vos_csum_matches(m->pool, parts->blk, m->fresh))
+		return block_write(m->pool, parts->blk, m->fresh);
+	return -DER_DATA_LOSS;
+}
+
+/** @x was found since the last yield. */
+MAY_YIELD static int
+block_mend(struct mend *m, const struct vos_ext *x, uint64_t blk)
+{
+	struct parts      parts = {.blk = blk};
+	struct vos_ext    part = part_in(x, blk);
+	daos_recx_t       recx;
+	struct vos_wanted w = wanted_of(m, &part, &recx);
+	struct vos_reader reader;
+	int               rc = parts_find(m, x, &parts);
+
+	vos_read_get(m->pool, &reader);
+	if (rc == 0)
+		rc = block_restore(m, &parts);
+	if (rc == 0)
+		vos_damage_clear(m->pool, blk);
+	else
+		m->mender->failed(m->mender->arg, &w);
+	vos_read_put(m->pool, &reader);
+	vos_ext_list_fini(&parts.list);
+	return rc == -DER_DATA_LOSS ? 0 : rc;
+}
+
+/* ---- the walk ---- */
+
+/** Before each look. CANCELED: there is no need to go on. */
+MAY_YIELD static int
+step(struct mend *m)
+{
+	if (++m->step_nr % SLICE_NR == 0)
+		ult_yield();
+	return m->pool->damage.stat.left_nr == 0 || m->mender->stop(m->mender->arg) ? -DER_CANCELED : 0;
+}
+
+/** The first damaged block of @x from *@blk on; false: none. */
+static bool
+damaged_next(const struct mend *m, const struct vos_ext *x, uint64_t *blk)
+{
+	for (*blk = MAX_OF(*blk, x->addr / BIO_BLOCK_BYTES); has_bytes_in(x, *blk); (*blk)++)
+		if (vos_damage_has(m->pool, *blk))
+			return true;
+	return false;
+}
+
+/** What is missed since pieces moved meanwhile stays for the next walk. */
+MAY_YIELD static int
+akey_walk(struct mend *m)
+{
+	struct vos_piece_pos pos = {0};
+	uint64_t             blk = 0;
+	int                  rc = 0;
+
+	while (rc == 0 && (rc = step(m)) == 0) {
+		struct vos_key_df   *akey = akey_at(m);
+		struct vos_piece_pos next = pos;
+		struct vos_ext       x;
+
+		if (akey == NULL || !vos_piece_next(m->pool, akey, &next, &x))
+			break;
+		m->is_array = akey->type == VOS_AKEY_ARRAY;
+		if (damaged_next(m, &x, &blk)) {
+			rc = block_mend(m, &x, blk++);
+		} else {
+			pos = next;
+			blk = 0;
+		}
+	}
+	return rc;
+}
+
+MAY_YIELD static int
+dkey_walk(struct mend *m)
+{
+	struct vos_key_df *dkey, *akey;
+	int                rc = step(m);
+
+	for (m->akey.set = false; rc == 0 && (dkey = dkey_at(m)) != NULL; rc = akey_walk(m)) {
+		rc = vos_key_pos_next(m->pool, &dkey->akeys, &m->akey, &akey);
+		if (rc != 0 || akey == NULL)
+			break;
+	}
+	return rc;
+}
+
+MAY_YIELD static int
+obj_walk(struct mend *m)
+{
+	struct vos_obj_df *obj;
+	struct vos_key_df *dkey;
+	int                rc = step(m);
+
+	for (m->dkey.set = false; rc == 0 && (obj = obj_at(m)) != NULL; rc = dkey_walk(m)) {
+		rc = vos_key_pos_next(m->pool, &obj->dkeys, &m->dkey, &dkey);
+		if (rc != 0 || dkey == NULL)
+			break;
+	}
+	return rc;
+}
+
+MAY_YIELD static int
+cont_walk(struct mend *m)
+{
+	struct vos_cont_df *cont;
+	int                 rc = step(m);
+
+	for (enum vos_btree_op op = VOS_BTREE_FIRST; rc == 0 && (cont = cont_at(m)) != NULL; op = VOS_BTREE_GT) {
+		struct vos_btree       tree = vos_obj_tree(m->pool, cont);
+		struct vos_obj_ent_df *ent = vos_btree_probe(&tree, op, &m->oid, NULL);
+
+		if (ent == NULL)
+			break;
+		m->oid = ent->oid;
+		rc = obj_walk(m);
+	}
+	return rc;
+}
+
+MAY_YIELD int
+vos_pool_mend(struct vos_pool *pool, const struct vos_mender *mender)
+{
+	struct mend      m = {.pool = pool, .mender = mender, .patched = aligned_alloc(BIO_BLOCK_BYTES, (size_t)2 * BIO_BLOCK_BYTES)};
+	struct vos_btree tree = vos_cont_tree(pool);
+	int              rc = 0;
+
+	D_ASSERT_OWNED(pool);
+	if (m.patched == NULL)
+		return -DER_NOMEM;
+	m.fresh = m.patched + BIO_BLOCK_BYTES;
+	vos_damage_prune(pool);
+	for (enum vos_btree_op op = VOS_BTREE_FIRST; rc == 0; op = VOS_BTREE_GT) {
+		struct vos_cont_ent_df *ent = vos_btree_probe(&tree, op, m.cont, NULL);
+
+		if (ent == NULL)
+			break;
+		uuid_copy(m.cont, ent->uuid);
+		rc = cont_walk(&m);
+	}
+	vos_key_pos_fini(&m.dkey);
+	vos_key_pos_fini(&m.akey);
+	free(m.patched);
+	return rc == -DER_CANCELED ? 0 : rc;
+}

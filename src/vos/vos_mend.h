@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** Blocks of the data blob that readers or a scrub found damaged, and how they get their bytes back from another copy. */
+#pragma once
+
+#include "vos/vos.h"
+
+/** Counts of blocks, since the pool was opened. */
+struct vos_damage_stat {
+	uint64_t found_nr; /**< that the device returned wrong, or not at all */
+	uint64_t mended_nr;
+	uint64_t left_nr; /**< damaged at present; also those that were copied as lost */
+};
+void vos_pool_damage(const struct vos_pool *pool, struct vos_damage_stat *ret_stat);
+/** Called when a block is found damaged that was not known to be. Must not yield. */
+void vos_pool_set_damage_fn(struct vos_pool *pool, void (*fn)(void *arg), void *arg);
+
+/** A single value, or one extent, as a reader at @epoch sees it. */
+struct vos_wanted {
+	const unsigned char *cont;
+	daos_unit_oid_t      oid;
+	daos_key_t           dkey;
+	daos_iod_t           iod;
+	daos_epoch_t         epoch;
+	/** Only a copy will do that has reclaimed nothing of what such a reader sees, and no change that is not at least prepared
+	 *  here. Else any: the bytes are compared with the block's checksum. */
+	bool exact;
+};
+struct vos_mender {
+	/** All its bytes from another copy. */
+	MAY_YIELD int (*read)(void *arg, const struct vos_wanted *wanted, void *buf);
+	/** A block of it stays damaged. */
+	void (*failed)(void *arg, const struct vos_wanted *wanted);
+	daos_epoch_t (*now)(void *arg); /**< above all that is stored */
+	bool (*stop)(void *arg);
+	void *arg;
+};
+/** Find out whose the damaged blocks are, and mend those that can be; in slices that yield. One call at a time. NOMEM, IO */
+MAY_YIELD int vos_pool_mend(struct vos_pool *pool, const struct vos_mender *mender) MUST_CHECK;
+
+/** How far scrubbing has come. Kept durably for who scrubs: VOS does nothing with it. */
+struct vos_scrub_mark {
+	uint64_t begun_s; /**< of the last pass, by the wall clock; 0: there was none */
+	uint64_t blk_off; /**< where it goes on; 0: it has ended */
+};
+struct vos_scrub_mark vos_pool_scrub_mark(const struct vos_pool *pool);
+MAY_YIELD int vos_pool_set_scrub_mark(struct vos_pool *pool, struct vos_scrub_mark mark) MUST_CHECK;

@@ -1,0 +1,99 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""Bits turn on the disk of an engine that runs: nobody reads a wrong byte, and the blocks get their bytes back from other copies."""
+import errno, os, random, re
+import cluster
+from cluster import wait_until
+
+cluster.isolate()
+BLOCK, MARK = 4096, b'a block of a file'
+rnd = random.Random(int(os.environ.get('SEED', '1')))
+
+
+def write_file(path, block_nr):
+    data = b''.join((MARK + i.to_bytes(4, 'big')).ljust(32) + rnd.randbytes(BLOCK - 32) for i in range(block_nr))
+    with open(path, 'wb', buffering=0) as f:
+        for at in range(0, len(data), 128 * BLOCK):  # the kernel would cut longer writes in the middle of a block
+            f.write(data[at:at + 128 * BLOCK])
+        os.fsync(f.fileno())
+    return data
+
+
+def blocks_on(disk):
+    """Where each block of the file is, by its number."""
+    found = {}
+    with open(disk, 'rb') as f:
+        for start in range(0, disk.stat().st_size, 1 << 20):
+            part = f.read(1 << 20)
+            found |= {int.from_bytes(part[at + len(MARK):at + len(MARK) + 4], 'big'): start + at
+                      for at in range(0, len(part), BLOCK) if part.startswith(MARK, at)}
+    return found
+
+
+def turn_bits(disk, places):
+    with open(disk, 'r+b', buffering=0) as f:
+        os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)  # whole blocks are written back, and no others
+        os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_RANDOM)
+        for at in places:
+            block = bytearray(os.pread(f.fileno(), BLOCK, at))
+            block[rnd.randrange(32, BLOCK)] ^= 1 << rnd.randrange(8)
+            os.pwrite(f.fileno(), block, at)
+        os.fsync(f.fileno())
+
+
+def damage(c):
+    """Mended, left."""
+    m = re.search(r'Damaged blocks: (\d+) mended from other copies, (\d+) left', c.dmg('pool', 'query', 'tank').out)
+    return (int(m[1]), int(m[2])) if m else (0, 0)
+
+
+@cluster.test
+def a_thousand_bits_are_found_and_mended():
+    with cluster.Cluster(engines=2, targets=1, disk='512MiB') as c:
+        c.up()
+        c.pool('tank', '400MB', '--properties=rd_fac:1')
+        c.cont()
+        path = c.mount('tank', 'home', '--disable-caching') / 'file'
+        data = write_file(path, 2048)
+        disk = c.dir / 'disk1'
+        places = blocks_on(disk)
+        assert len(places) == 2048
+        turn_bits(disk, rnd.sample(list(places.values()), 1000))
+        with open(path, 'rb', buffering=0) as f:  # the rest is the scrubber's to find
+            assert f.read(2 << 20) == data[:2 << 20]
+        c.dmg('pool', 'set-prop', 'tank', 'scrub:timed,scrub_thresh:500', check=True)
+        wait_until('a pass of a week begins', lambda: 'Scrubbing on 2 targets' in c.dmg('pool', 'query', 'tank').out)
+        c.dmg('pool', 'set-prop', 'tank', 'scrub:lazy', check=True)
+        wait_until('it ends, and all is mended', lambda: damage(c) == (1000, 0), 300)
+        with open(disk, 'rb') as f:
+            assert all(os.pread(f.fileno(), BLOCK, at) == data[i * BLOCK:(i + 1) * BLOCK] for i, at in places.items())
+        assert path.read_bytes() == data
+        wait_until('an event says so', lambda: re.search('1000 mended.*scrub_thresh', c.dmg('system', 'events').out))
+
+
+@cluster.test
+def a_block_that_is_lost_holds_up_no_copying():
+    """It is lost on the new place, too, and nothing else is."""
+    with cluster.Cluster(engines=2, targets=1, disk='512MiB') as c:
+        c.up()
+        c.pool('tank', '200MB', '--properties=rd_fac:0', '--ranks=0')
+        c.cont()
+        path = c.mount('tank', 'home', '--disable-caching') / 'file'
+        data = write_file(path, 256)
+        for disk in c.dir.glob('disk?'):
+            turn_bits(disk, [at for i, at in blocks_on(disk).items() if i == 100])
+        c.dmg('pool', 'extend', 'tank', '--ranks=1', '--wait', check=True, timeout=300)
+        c.dmg('pool', 'drain', 'tank', '--ranks=0', '--wait', check=True, timeout=300)
+        assert damage(c)[1] >= 1
+        with open(path, 'r+b', buffering=0) as f:
+            assert os.pread(f.fileno(), 100 * BLOCK, 0) == data[:100 * BLOCK]
+            assert os.pread(f.fileno(), len(data), 101 * BLOCK) == data[101 * BLOCK:]
+            try:
+                raise AssertionError(f'{len(os.pread(f.fileno(), BLOCK, 100 * BLOCK))} lost bytes were read')
+            except OSError as e:
+                assert e.errno == errno.EIO, e
+            os.pwrite(f.fileno(), data[100 * BLOCK:101 * BLOCK], 100 * BLOCK)
+        assert path.read_bytes() == data
+
+
+cluster.main()
