@@ -240,14 +240,12 @@ finds_rot_and_refuses_what_is_no_device(void **state)
 	with_pool(fill, true);
 	f = fopen(device, "r+");
 	assert_non_null(f);
-	for (;; at += 4096) {
-		assert_int_equal(fseek(f, at, SEEK_SET), 0);
-		assert_int_equal(fread(buf, 1, 4096, f), 4096);
-		if (memcmp(buf, "cccccccccccccccc", 16) == 0)
-			break;
+	for (; fseek(f, at, SEEK_SET) == 0 && fread(buf, 1, 4096, f) == 4096; at += 4096) {
+		if (memcmp(buf, "cccccccccccccccc", 16) != 0) /* the log has carried them, too */
+			continue;
+		assert_int_equal(fseek(f, at + 50, SEEK_SET), 0);
+		putc('x', f);
 	}
-	assert_int_equal(fseek(f, at + 50, SEEK_SET), 0);
-	putc('x', f);
 	fclose(f);
 	assert_says("-R check", 1, "does not match its checksum");
 	assert_says("-R 'value_dump /[0]/[0]/two/value/[0]'", 1, "checksum");
