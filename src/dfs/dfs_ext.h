@@ -10,7 +10,7 @@ ino_t dfs_oid2ino(daos_obj_id_t oid);
 
 /**
  * As dfs_open(), with the owner of what is created, and its attributes.
- * @param stbuf  [in] st_uid and st_gid of a new entry [out] attributes of what was opened
+ * @param stbuf  [in] st_uid, st_gid and, of a device node, st_rdev of a new entry [out] attributes of what was opened
  */
 int dfs_open_stat(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t mode, int flags,
 		  daos_oclass_id_t cid, daos_size_t chunk_size, const char *value, dfs_obj_t **obj,

@@ -75,6 +75,8 @@ entry_is_sane(const struct dfs_entry *e)
 	case S_IFLNK:
 	case S_IFIFO:
 	case S_IFSOCK:
+	case S_IFCHR:
+	case S_IFBLK:
 		break;
 	default:
 		return false;

@@ -7,7 +7,8 @@
 #include "base/util.h"
 
 #define DFS_SB_MAGIC       0xda05df50da05df50ULL
-#define DFS_SB_VERSION     2
+#define DFS_SB_VERSION     3
+#define DFS_SB_VERSION_NEW 2 /* of a new file system, until it has what clients that know only this would damage */
 #define DFS_LAYOUT_VERSION 3
 #define DFS_SB_DKEY        "DFS_SB_METADATA"
 #define DFS_ROOT_NAME      "/"
@@ -42,7 +43,10 @@ struct dfs_entry {
 	daos_obj_id_t    oid;
 	struct timespec  mtime;
 	struct timespec  ctime;
-	daos_size_t      chunk_size; /**< of a file; of a directory: of its new files; 0: default */
+	union {
+		daos_size_t chunk_size; /**< of a file; of a directory: of its new files; 0: default */
+		uint64_t    device;     /**< of a device node: major << 32 | minor */
+	};
 	daos_oclass_id_t oclass;     /**< of a directory: of what is made in it; 0: default */
 	uid_t            uid;
 	gid_t            gid;
@@ -50,6 +54,19 @@ struct dfs_entry {
 	daos_epoch_t     epoch; /**< mtime counts until the data has a change after this one */
 	char            *value; /**< of a symbolic link, if it was asked for */
 };
+
+static inline bool
+dfs_is_device(mode_t mode)
+{
+	return S_ISCHR(mode) || S_ISBLK(mode);
+}
+
+/** FIFOs, sockets and device nodes: the entry is all that they have. */
+static inline bool
+dfs_is_special(mode_t mode)
+{
+	return S_ISFIFO(mode) || S_ISSOCK(mode) || dfs_is_device(mode);
+}
 
 /** Where a field lies. */
 void dfs_field_extent(enum dfs_field field, daos_recx_t *ret_recx);

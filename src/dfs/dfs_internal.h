@@ -51,6 +51,7 @@ struct dfs {
 	daos_oclass_hints_t file_hint, dir_hint;
 	daos_obj_id_t       super_oid;
 	daos_handle_t       super_oh;
+	_Atomic bool        raised; /**< the superblock is known to have DFS_SB_VERSION */
 	dfs_obj_t           root; /**< entry "/" of the super object */
 	char               *prefix; /**< NULL: none */
 	struct dfs_handles *handles; /**< NULL: mounted by dfs_mount() */
@@ -180,6 +181,8 @@ int dfs_roots_make(daos_handle_t coh, const dfs_attr_t *attr, struct daos_prop_c
 int dfs_roots_publish(daos_handle_t coh, const struct daos_prop_co_roots *roots) MUST_CHECK;
 /** @param again  replace the superblock that is there; else EEXIST */
 int dfs_super_create(daos_handle_t coh, const struct daos_prop_co_roots *roots, const dfs_attr_t *attr, bool again) MUST_CHECK;
+/** Before something is stored that older clients would damage: they do not mount the file system from now on. */
+int dfs_super_raise(dfs_t *dfs) MUST_CHECK;
 /** The entry of the root directory. EEXIST */
 int dfs_root_insert(daos_handle_t super_oh, const struct daos_prop_co_roots *roots) MUST_CHECK;
 /** Mount the file system whose super object and root are @roots. The mode is left to the caller. */

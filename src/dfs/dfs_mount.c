@@ -52,14 +52,51 @@ sb_prepare(struct superblock *sb)
 	}
 }
 
+/** @ret_version  0: it is missing, or damaged */
+static int
+sb_version(daos_handle_t super_oh, uint64_t *ret_version)
+{
+	struct superblock sb = {0};
+	int               rc;
+
+	sb_prepare(&sb);
+	sb.iods[SB_VERSION].iod_size = DAOS_REC_ANY;
+	rc = daos_obj_fetch(super_oh, DAOS_TX_NONE, 0, &sb.dkey, 1, &sb.iods[SB_VERSION], &sb.sgls[SB_VERSION], NULL, NULL);
+	*ret_version = rc == 0 ? le64toh(sb.num[SB_VERSION]) : 0;
+	return rc == -DER_NONEXIST || rc == -DER_REC2BIG ? 0 : daos_der2errno(rc);
+}
+
+int
+dfs_super_raise(dfs_t *dfs)
+{
+	struct superblock sb = {.num[SB_VERSION] = htole64(DFS_SB_VERSION)};
+	uint64_t          version;
+	int               rc;
+
+	if (dfs->raised)
+		return 0;
+	sb_prepare(&sb);
+	rc = sb_version(dfs->super_oh, &version);
+	if (rc == 0 && version < DFS_SB_VERSION)
+		rc = daos_der2errno(daos_obj_update(dfs->super_oh, DAOS_TX_NONE, 0, &sb.dkey, 1, &sb.iods[SB_VERSION],
+						    &sb.sgls[SB_VERSION], NULL));
+	if (rc == 0)
+		dfs->raised = true;
+	return rc;
+}
+
 static int
 sb_write(daos_handle_t super_oh, const dfs_attr_t *attr, bool again)
 {
 	struct superblock sb = {0};
+	uint64_t          version = 0;
+	int               rc = again ? sb_version(super_oh, &version) : 0;
 
+	if (rc != 0)
+		return rc;
 	sb_prepare(&sb);
 	sb.num[SB_MAGIC]       = htole64(DFS_SB_MAGIC);
-	sb.num[SB_VERSION]     = htole64(DFS_SB_VERSION);
+	sb.num[SB_VERSION] = htole64(version == DFS_SB_VERSION ? version : DFS_SB_VERSION_NEW);
 	sb.num[SB_LAYOUT]      = htole64(DFS_LAYOUT_VERSION);
 	sb.num[SB_CHUNK]       = htole64(attr->da_chunk_size);
 	sb.num[SB_OCLASS]      = htole64(attr->da_oclass_id);

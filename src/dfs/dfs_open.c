@@ -2,6 +2,7 @@
 /** Opening and creating one name of a directory. */
 #include "dfs/dfs_internal.h"
 
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 /** What dfs_open_stat() was asked for. */
@@ -129,6 +130,12 @@ entry_init(struct open_args *a, struct dfs_entry *e)
 	case S_IFIFO:
 	case S_IFSOCK:
 		break;
+	case S_IFCHR:
+	case S_IFBLK:
+		if (a->stbuf == NULL)
+			return ENOTSUP; /* dfs_open() cannot say which device */
+		e->device = (uint64_t)major(a->stbuf->st_rdev) << 32 | minor(a->stbuf->st_rdev);
+		break;
 	default:
 		return ENOTSUP;
 	}
@@ -159,6 +166,8 @@ create(struct open_args *a, dfs_obj_t **ret_obj)
 	int              rc;
 
 	rc = entry_init(a, &entry);
+	if (rc == 0 && dfs_is_device(entry.mode))
+		rc = dfs_super_raise(a->dfs);
 	if (rc == 0)
 		rc = dfs_entry_insert(a->parent->oh, a->name, &entry);
 	if (rc == EEXIST && is_made_by_us(a, &entry))

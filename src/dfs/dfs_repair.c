@@ -46,7 +46,7 @@ dfs_relink_root(daos_handle_t coh)
 	return rc;
 }
 
-/** FIFOs and sockets have nothing but their type: it is believed. */
+/** FIFOs, sockets and device nodes have nothing but their type: it is believed. */
 static mode_t
 type_of(mode_t mode, daos_obj_id_t oid, bool is_link)
 {
@@ -54,7 +54,7 @@ type_of(mode_t mode, daos_obj_id_t oid, bool is_link)
 		return S_IFLNK;
 	if (daos_is_array(oid))
 		return S_IFREG;
-	return S_ISFIFO(mode) || S_ISSOCK(mode) ? mode & S_IFMT : S_IFDIR;
+	return dfs_is_special(mode) ? mode & S_IFMT : S_IFDIR;
 }
 
 int

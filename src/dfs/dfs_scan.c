@@ -33,7 +33,7 @@ count(dfs_t *dfs, const struct dfs_tree_item *item, void *arg)
 	}
 	s->dir_nr += S_ISDIR(item->entry->mode);
 	s->link_nr += S_ISLNK(item->entry->mode);
-	s->other_nr += S_ISFIFO(item->entry->mode) || S_ISSOCK(item->entry->mode);
+	s->other_nr += dfs_is_special(item->entry->mode);
 	if (!S_ISREG(item->entry->mode))
 		return 0;
 	rc = dfs_entry_stat(dfs, item->entry, DAOS_HDL_INVAL, &st);

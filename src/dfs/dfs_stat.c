@@ -8,6 +8,7 @@
  */
 #include "dfs/dfs_internal.h"
 
+#include <sys/sysmacros.h>
 #include <unistd.h>
 #include "client/client_array.h"
 #include "object/obj_client.h"
@@ -90,6 +91,8 @@ entry_to_stat(dfs_t *dfs, const struct dfs_entry *entry, const struct client_arr
 	st->st_blksize =
 	    (blksize_t)(S_ISREG(entry->mode) && entry->chunk_size != 0 ? entry->chunk_size
 								       : dfs->attr.da_chunk_size);
+	if (dfs_is_device(entry->mode))
+		st->st_rdev = makedev((uint32_t)(entry->device >> 32), (uint32_t)entry->device);
 	st_set_size(st, data);
 	st_set_times(st, entry, data->newest);
 }

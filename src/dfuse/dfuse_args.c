@@ -125,6 +125,8 @@ mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t e
 		a->read_only = true;
 	} else if (is_word(opt, len, "multi_user")) {
 		a->multi_user = true;
+	} else if (is_word(opt, len, "devices")) { /* not "dev": mount.fuse3 passes that unasked */
+		a->devices = true;
 	} else if (is_word(opt, len, "allow_other")) {
 		a->allow_other = true;
 	} else if (is_among(opt, len, mount_opts_passed, ARRAY_NR(mount_opts_passed))) {

@@ -18,6 +18,7 @@ struct dfuse_args {
 	char        dump_handles[PATH_MAX], read_handles[PATH_MAX]; /**< "": do not share handles */
 	unsigned    thread_nr;      /**< 0: as many as there are cores */
 	bool        foreground, caching, wb_cache, multi_user, read_only, allow_other;
+	bool        devices; /**< device nodes can be opened */
 	bool        show_help, show_version;
 };
 

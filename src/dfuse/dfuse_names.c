@@ -290,7 +290,7 @@ dfuse_new_owner(fuse_req_t req, const struct dfuse_inode *dir, mode_t *mode, str
 }
 
 static MAY_YIELD void
-create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, const char *value)
+create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t rdev, const char *value)
 {
 	struct dfuse       *d   = dfuse_of(req);
 	struct dfuse_inode *dir      = dfuse_inode_of(d, parent), *inode;
@@ -304,6 +304,7 @@ create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, const c
 		return;
 	}
 	dfuse_new_owner(req, dir, &mode, &st);
+	st.st_rdev = rdev;
 	dfuse_missing_forget(&dir->missing, name);
 	rc = dfs_open_stat(dir->cont->dfs, dir->obj, name, mode, O_CREAT | O_EXCL | O_RDWR, 0, 0, value,
 			   &obj, &st);
@@ -323,23 +324,19 @@ create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, const c
 MAY_YIELD void
 dfuse_op_mknod(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t rdev)
 {
-	(void)rdev;
-	if (S_ISREG(mode) || S_ISFIFO(mode) || S_ISSOCK(mode))
-		create(req, parent, name, mode, NULL);
-	else
-		dfuse_reply_err(req, ENOTSUP);
+	create(req, parent, name, mode, rdev, NULL);
 }
 
 MAY_YIELD void
 dfuse_op_mkdir(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode)
 {
-	create(req, parent, name, S_IFDIR | (mode & ~(mode_t)S_IFMT), NULL);
+	create(req, parent, name, S_IFDIR | (mode & ~(mode_t)S_IFMT), 0, NULL);
 }
 
 MAY_YIELD void
 dfuse_op_symlink(fuse_req_t req, const char *link, fuse_ino_t parent, const char *name)
 {
-	create(req, parent, name, S_IFLNK | 0777, link);
+	create(req, parent, name, S_IFLNK | 0777, 0, link);
 }
 
 void

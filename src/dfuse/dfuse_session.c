@@ -67,9 +67,9 @@ session_new(struct dfuse *d)
 	struct fuse_args args = FUSE_ARGS_INIT(0, NULL);
 	char             opts[1024];
 
-	snprintf(opts, sizeof(opts), "-ofsname=dfuse,subtype=daos,default_permissions,max_read=%u%s%s%s",
+	snprintf(opts, sizeof(opts), "-ofsname=dfuse,subtype=daos,default_permissions,max_read=%u%s%s%s%s",
 		 DFUSE_IO_BYTES, d->args.multi_user || d->args.allow_other ? ",allow_other" : "",
-		 d->args.read_only ? ",ro" : "", d->args.fuse_opts);
+		 d->args.read_only ? ",ro" : "", d->args.devices ? ",dev" : "", d->args.fuse_opts);
 	if (fuse_opt_add_arg(&args, "dfuse") != 0 || fuse_opt_add_arg(&args, opts) != 0) {
 		fuse_opt_free_args(&args);
 		return NULL;

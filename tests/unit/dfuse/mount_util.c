@@ -8,6 +8,39 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
+static struct testcluster *cluster;
+
+void
+mount_cluster_start(void)
+{
+	daos_handle_t poh;
+
+	cluster = tc_start(&(struct tc_opts){.engine_nr = 1, .tgt_nr = 2, .dev_bytes = 512u << 20});
+	tc_pool_create(cluster, "pool", NULL);
+	assert_int_equal(client_default_init(tc_client_attr(cluster)), 0);
+	assert_int_equal(daos_pool_connect("pool", NULL, DAOS_PC_RW, &poh, NULL, NULL), 0);
+	assert_int_equal(dfs_cont_create_with_label(poh, "cont", NULL, NULL, NULL, NULL), 0);
+	assert_int_equal(daos_pool_disconnect(poh, NULL), 0);
+}
+
+void
+mount_cluster_stop(void)
+{
+	assert_int_equal(client_default_fini(), 0);
+	tc_stop(cluster);
+}
+
+const char *
+mount_path(const struct mount *m, const char *name)
+{
+	static char paths[4][PATH_MAX];
+	static int  at;
+
+	at = (at + 1) % 4;
+	snprintf(paths[at], sizeof(paths[at]), "%s/%s", m->dir, name);
+	return paths[at];
+}
+
 static void
 is_ready(void *arg)
 {
@@ -26,15 +59,20 @@ serve(void *arg)
 void
 mount_start(struct mount *m, const char *pool, const char *cont, bool wb, bool caching)
 {
+	mount_start_with(m, pool, cont, &(struct dfuse_args){.wb_cache = wb, .caching = caching});
+}
+
+void
+mount_start_with(struct mount *m, const char *pool, const char *cont, const struct dfuse_args *args)
+{
 	struct dfuse_pool *p = NULL;
 	struct dfuse_cont *c = NULL;
 
 	memset(m, 0, sizeof(*m));
+	m->d.args = *args;
 	snprintf(m->dir, sizeof(m->dir), "/tmp/dfuse_mount_XXXXXX");
 	assert_non_null(mkdtemp(m->dir));
 	snprintf(m->d.args.mountpoint, sizeof(m->d.args.mountpoint), "%s", m->dir);
-	m->d.args.caching = caching;
-	m->d.args.wb_cache = wb;
 	m->status = -1;
 	ult_mutex_init(&m->d.lock);
 	m->d.itable = dfuse_itable_create();
@@ -43,7 +81,7 @@ mount_start(struct mount *m, const char *pool, const char *cont, bool wb, bool c
 	if (cont != NULL)
 		assert_int_equal(dfuse_cont_get(&m->d, p, cont, &c), 0);
 	assert_int_equal(dfuse_root_make(&m->d, p, c), 0);
-	m->d.wb_cache = c != NULL ? c->wb_cache : wb;
+	m->d.wb_cache = c != NULL ? c->wb_cache : args->wb_cache;
 	sem_init(&m->ready, 0, 0);
 	assert_int_equal(plat_thread_create("dfuse", serve, m, &m->thread), 0);
 	sem_wait(&m->ready);

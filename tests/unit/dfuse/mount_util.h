@@ -15,9 +15,21 @@ struct mount {
 	int                 status;
 };
 
+/** An engine in this process, with container "cont" in pool "pool". */
+void mount_cluster_start(void);
+void mount_cluster_stop(void);
+
 /** @param pool, cont  NULL: a directory of all */
 void mount_start(struct mount *m, const char *pool, const char *cont, bool wb, bool caching);
+/** The same with any options. */
+void mount_start_with(struct mount *m, const char *pool, const char *cont, const struct dfuse_args *args);
 void mount_stop(struct mount *m);
+/** Good until four more were asked for. */
+const char *mount_path(const struct mount *m, const char *name);
+
+/** Of system calls. */
+#define succeeds(call)   assert_int_equal((call) < 0 ? errno : 0, 0)
+#define fails(call, err) assert_int_equal((call) < 0 ? errno : 0, err)
 
 /** Make a file of @text, or replace what is in it. */
 void fill(const char *path, const char *text);
