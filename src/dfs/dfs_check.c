@@ -73,6 +73,10 @@ mark_entry(dfs_t *dfs, const struct dfs_tree_item *item, void *arg)
 	if (item->entry != NULL)
 		return mark(c, item->entry->oid);
 	rc = dfs_entry_fetch_raw(item->dir->oh, item->name, bytes, &is_link);
+	if (rc == ENOENT) { /* a pointer, to an entry that is damaged */
+		rc = dfs_entry_fetch(item->dir->oh, item->name, false, &entry);
+		return rc != 0 ? rc : mark(c, entry.oid);
+	}
 	if (rc != 0)
 		return rc;
 	dfs_inode_fields(bytes, &entry);
@@ -136,7 +140,8 @@ each_lost(struct check *c, int (*fn)(struct check *c, daos_obj_id_t oid))
 
 		rc = daos_der2errno(daos_oit_list_unmarked(c->table, oids, &nr, &anchor, NULL));
 		for (uint32_t i = 0; i < nr && rc == 0; i++)
-			if (daos_obj_id2type(oids[i]) == DAOS_OT_MULTI_HASHED || daos_is_array(oids[i]))
+			if ((daos_obj_id2type(oids[i]) == DAOS_OT_MULTI_HASHED && !dfs_oid_is_table(oids[i])) ||
+			    daos_is_array(oids[i]))
 				rc = fn(c, oids[i]);
 	}
 	return rc;
@@ -225,6 +230,20 @@ punch(struct check *c, daos_obj_id_t oid)
 	return daos_der2errno(rc);
 }
 
+/** A file whose hard links were all lost still has its entry in a table. */
+static int
+drop_from_table(struct check *c, daos_obj_id_t oid)
+{
+	struct dfs_row row;
+	int            rc = dfs_row_open(c->dfs, DFS_ROW_ENTRY, dfs_oid2ino(oid), &row);
+
+	if (rc != 0)
+		return rc;
+	rc = dfs_entry_remove(row.oh, DAOS_TX_NONE, row.key);
+	dfs_row_close(&row);
+	return rc;
+}
+
 static int
 handle_lost(struct check *c, daos_obj_id_t oid)
 {
@@ -236,10 +255,14 @@ handle_lost(struct check *c, daos_obj_id_t oid)
 	c->lost_nr++;
 	if (c->flags & DFS_CHECK_PRINT)
 		printf("oid[%" PRIu64 "]: %s\n", c->lost_nr, name);
+	if (!(c->flags & (DFS_CHECK_REMOVE | DFS_CHECK_RELINK)))
+		return 0;
+	entry = (struct dfs_entry){.oid = oid, .is_pointer = true};
+	rc = dfs_entry_follow(c->dfs, false, &entry) == 0 ? drop_from_table(c, oid) : 0;
+	if (rc != 0)
+		return rc;
 	if (c->flags & DFS_CHECK_REMOVE)
 		return punch(c, oid);
-	if (!(c->flags & DFS_CHECK_RELINK))
-		return 0;
 	rc = entry_make(c, oid, &entry);
 	return rc == 0 ? dfs_entry_insert(c->lost->oh, name, &entry) : rc;
 }

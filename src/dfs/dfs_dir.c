@@ -252,6 +252,7 @@ struct unlinking {
 	mode_t                  type;
 	struct dfs_entry        entry; /**< as it was found */
 	struct dfs_entry_image *image; /**< of a directory, to put it back */
+	struct dfs_gone         gone;
 };
 
 static int
@@ -271,6 +272,8 @@ unlink_tx(daos_handle_t th, void *arg)
 		rc = ENOTEMPTY;
 	if (rc == 0 && u->type == S_IFDIR)
 		rc = dfs_image_load(u->parent->oh, th, u->name, &u->image);
+	if (rc == 0)
+		rc = dfs_name_dropped(u->dfs, th, &u->entry, &u->gone);
 	return rc != 0 ? rc : dfs_entry_remove(u->parent->oh, th, u->name);
 }
 
@@ -307,7 +310,7 @@ dfs_unlink(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t type, struct 
 		rc = look_again(&u);
 	dfs_image_free(u.image);
 	if (rc == 0)
-		*ret_gone = (struct dfs_gone){.oid = u.entry.oid, .mode = u.entry.mode, .found = true};
+		*ret_gone = u.gone;
 	return rc;
 }
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * Entries of directories: a dkey each, of the directory's object. Each function below that changes
- * one is a single update or punch of that dkey, hence atomic (dfs_internal.h, invariants 1 and 2).
+ * one is a single update or punch of that dkey, or part of a transaction, hence atomic
+ * (dfs_internal.h, invariants 1 and 2).
  */
 #include "dfs/dfs_internal.h"
 
@@ -51,11 +52,11 @@ take_value(struct dfs_entry *entry, const char *buf, daos_size_t bytes)
 int
 dfs_entry_fetch_tx(daos_handle_t parent_oh, daos_handle_t th, const char *name, bool value, struct dfs_entry *ret_entry)
 {
-	uint8_t          bytes[DFS_INODE_BYTES] = {0};
+	uint8_t          bytes[DFS_INODE_BYTES] = {0}, pointer[DFS_OID_BYTES];
 	char             buf[DFS_MAX_PATH];
-	daos_iod_t       iods[2];
-	d_sg_list_t      sgls[2];
-	d_iov_t          iovs[2], dkey;
+	daos_iod_t       iods[3];
+	d_sg_list_t      sgls[3];
+	d_iov_t          iovs[3], dkey;
 	daos_recx_t      recx;
 	struct dfs_entry entry;
 	int              rc;
@@ -63,16 +64,22 @@ dfs_entry_fetch_tx(daos_handle_t parent_oh, daos_handle_t th, const char *name, 
 	key_set(&dkey, name);
 	inode_iod(&iods[0], &recx);
 	sgl_set(&sgls[0], &iovs[0], bytes, sizeof(bytes));
-	single_iod(&iods[1], DFS_SLINK_AKEY, DAOS_REC_ANY);
-	sgl_set(&sgls[1], &iovs[1], buf, sizeof(buf));
-	rc = daos_obj_fetch(parent_oh, th, 0, &dkey, value ? 2 : 1, iods, sgls, NULL, NULL);
-	if (rc == -DER_NONEXIST || (rc == 0 && iods[0].iod_size == 0))
+	single_iod(&iods[1], DFS_POINTER_AKEY, DAOS_REC_ANY);
+	sgl_set(&sgls[1], &iovs[1], pointer, sizeof(pointer));
+	single_iod(&iods[2], DFS_SLINK_AKEY, DAOS_REC_ANY);
+	sgl_set(&sgls[2], &iovs[2], buf, sizeof(buf));
+	rc = daos_obj_fetch(parent_oh, th, 0, &dkey, value ? 3 : 2, iods, sgls, NULL, NULL);
+	if (rc == -DER_NONEXIST || (rc == 0 && iods[0].iod_size == 0 && iods[1].iod_size == 0))
 		return ENOENT;
 	if (rc != 0)
 		return daos_der2errno(rc);
+	if (iods[1].iod_size == sizeof(pointer)) {
+		*ret_entry = (struct dfs_entry){.oid = dfs_oid_decode(pointer), .is_pointer = true};
+		return 0;
+	}
 	rc = iods[0].iod_size == 1 ? dfs_inode_decode(bytes, &entry) : EIO;
 	if (rc == 0 && value)
-		rc = take_value(&entry, buf, iods[1].iod_size);
+		rc = take_value(&entry, buf, iods[2].iod_size);
 	if (rc == EIO)
 		D_ERROR("directory entry \"%s\" is damaged: its inode makes no sense\n", name);
 	if (rc == 0)
@@ -139,8 +146,7 @@ dfs_quiet_update(daos_handle_t parent_oh, uint64_t conds, d_iov_t *dkey, unsigne
 }
 
 int
-dfs_entry_change(daos_handle_t parent_oh, const char *name, uint32_t fields,
-		 const struct dfs_entry *entry)
+dfs_entry_change_tx(daos_handle_t oh, daos_handle_t th, const char *name, uint32_t fields, const struct dfs_entry *entry)
 {
 	uint8_t     bytes[DFS_INODE_BYTES];
 	daos_recx_t recxs[DFS_F_NR];
@@ -153,17 +159,17 @@ dfs_entry_change(daos_handle_t parent_oh, const char *name, uint32_t fields,
 	dfs_inode_encode(entry, bytes);
 	key_set(&dkey, name);
 	inode_iod(&iod, recxs);
-	iod.iod_nr = 0;
-	for (unsigned i = 0; i < DFS_F_NR; i++) {
-		daos_recx_t *recx = &recxs[iod.iod_nr];
-
-		if (!(fields & (1u << i)))
-			continue;
-		dfs_field_extent((enum dfs_field)i, recx);
-		d_iov_set(&iovs[iod.iod_nr++], bytes + recx->rx_idx, recx->rx_nr);
-	}
+	iod.iod_nr = dfs_fields_extents(fields, bytes, recxs, iovs);
 	sgl.sg_nr = iod.iod_nr;
-	return daos_der2errno(dfs_quiet_update(parent_oh, DAOS_COND_DKEY_UPDATE, &dkey, 1, &iod, &sgl));
+	if (daos_handle_is_valid(th))
+		return daos_der2errno(daos_obj_update(oh, th, DAOS_COND_AKEY_UPDATE, &dkey, 1, &iod, &sgl, NULL));
+	return daos_der2errno(dfs_quiet_update(oh, DAOS_COND_AKEY_UPDATE, &dkey, 1, &iod, &sgl));
+}
+
+int
+dfs_entry_change(daos_handle_t parent_oh, const char *name, uint32_t fields, const struct dfs_entry *entry)
+{
+	return dfs_entry_change_tx(parent_oh, DAOS_TX_NONE, name, fields, entry);
 }
 
 int
@@ -287,7 +293,7 @@ dfs_image_load(daos_handle_t parent_oh, daos_handle_t th, const char *name, stru
 	if (image == NULL)
 		return ENOMEM;
 	rc = dfs_entry_fetch_tx(parent_oh, th, name, true, &image->entry);
-	if (rc == 0)
+	if (rc == 0 && !image->entry.is_pointer)
 		rc = dfs_xattr_each(parent_oh, th, name, image_add_xattr, image);
 	if (rc == 0)
 		rc = image_load_values(parent_oh, th, name, image);
@@ -312,7 +318,7 @@ static int
 image_write(daos_handle_t oh, daos_handle_t th, const char *name, uint64_t cond, struct dfs_entry_image *image,
 	    const struct dfs_entry_image *old)
 {
-	uint32_t     room = image->xattr_nr + (old == NULL ? 0 : old->xattr_nr) + 2, nr = 0;
+	uint32_t     room = image->xattr_nr + (old == NULL ? 0 : old->xattr_nr) + 3, nr = 0;
 	daos_iod_t  *iods = calloc(room, sizeof(*iods));
 	d_sg_list_t *sgls = calloc(room, sizeof(*sgls));
 	d_iov_t     *iovs = calloc(room, sizeof(*iovs));
@@ -325,10 +331,18 @@ image_write(daos_handle_t oh, daos_handle_t th, const char *name, uint64_t cond,
 	if (iods == NULL || sgls == NULL || iovs == NULL)
 		goto out;
 	key_set(&dkey, name);
-	dfs_inode_encode(&image->entry, bytes);
-	inode_iod(&iods[nr], &recx);
-	sgl_set(&sgls[nr], &iovs[nr], bytes, sizeof(bytes));
+	if (image->entry.is_pointer) {
+		dfs_oid_encode(image->entry.oid, bytes);
+		single_iod(&iods[nr], DFS_POINTER_AKEY, DFS_OID_BYTES);
+		sgl_set(&sgls[nr], &iovs[nr], bytes, DFS_OID_BYTES);
+	} else {
+		dfs_inode_encode(&image->entry, bytes);
+		inode_iod(&iods[nr], &recx);
+		sgl_set(&sgls[nr], &iovs[nr], bytes, sizeof(bytes));
+	}
 	nr++;
+	if (old != NULL && old->entry.is_pointer && !image->entry.is_pointer)
+		single_iod(&iods[nr++], DFS_POINTER_AKEY, 0);
 	if (link || (old != NULL && S_ISLNK(old->entry.mode))) {
 		single_iod(&iods[nr], DFS_SLINK_AKEY, link ? image->entry.size : 0);
 		sgl_set(&sgls[nr], &iovs[nr], image->entry.value, link ? image->entry.size : 0);
@@ -359,5 +373,21 @@ int
 dfs_image_replace(daos_handle_t parent_oh, daos_handle_t th, const char *name, struct dfs_entry_image *image,
 		  const struct dfs_entry_image *old)
 {
-	return image_write(parent_oh, th, name, DAOS_COND_DKEY_UPDATE, image, old);
+	d_iov_t dkey, akey;
+	int     rc = image_write(parent_oh, th, name, DAOS_COND_DKEY_UPDATE, image, old);
+
+	if (rc != 0 || !image->entry.is_pointer || old->entry.is_pointer)
+		return rc;
+	D_ASSERT(daos_handle_is_valid(th));
+	key_set(&dkey, name);
+	key_set(&akey, DFS_INODE_AKEY);
+	return daos_der2errno(daos_obj_punch_akeys(parent_oh, th, 0, &dkey, 1, &akey, NULL));
+}
+
+int
+dfs_pointer_write(daos_handle_t parent_oh, daos_handle_t th, const char *name, daos_obj_id_t oid, const struct dfs_entry_image *old)
+{
+	struct dfs_entry_image image = {.entry = {.oid = oid, .is_pointer = true}};
+
+	return old == NULL ? dfs_image_insert(parent_oh, th, name, &image) : dfs_image_replace(parent_oh, th, name, &image, old);
 }

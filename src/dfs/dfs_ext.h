@@ -36,7 +36,7 @@ dfs_is_later(const struct timespec *a, const struct timespec *b)
 struct dfs_gone {
 	daos_obj_id_t oid;
 	mode_t        mode;
-	bool          found; /**< there is such a thing */
+	bool          found; /**< there is such a thing; else @oid, if it is set, has other names */
 };
 
 /**
@@ -53,6 +53,8 @@ int dfs_unlink(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t type,
 int dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_parent,
 	       const char *new_name, unsigned int flags, daos_obj_id_t *ret_oid,
 	       struct dfs_gone *ret_gone) MUST_CHECK;
+/** One more name for an open object. EEXIST | EISDIR | EMLINK | ENOENT it has none any more, or was renamed by others */
+int dfs_hard_link(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *name) MUST_CHECK;
 /** Free the space of what lost its name. */
 int dfs_gone_destroy(dfs_t *dfs, const struct dfs_gone *gone) MUST_CHECK;
 /** An open object was renamed by somebody else: where it is now. */

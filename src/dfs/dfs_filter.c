@@ -3,13 +3,16 @@
  * Listing entries by condition. The condition is a pipeline (daos_pipeline.h) over the directory's dkeys, which are names, and
  * their inodes, so that only entries which meet it cross the network:
  *
- *     is a directory, or (the name is like ... and changed after ...)
+ *     is a directory, or (the name is like ... and not changed until ...)
+ *
+ * A pointer has no inode and passes the second test: the client makes that, with the entry that it points to.
  */
 #include <endian.h>
 #include <daos_pipeline.h>
 #include "dfs/dfs_internal.h"
 
-enum part { P_OR, P_IS_DIR, P_MASK, P_MODE, P_FMT, P_DIR, P_AND, P_LIKE, P_NAME, P_PATTERN, P_AFTER, P_CTIME, P_NEWER, P_NR };
+enum part { P_OR, P_IS_DIR, P_MASK, P_MODE, P_FMT, P_DIR, P_AND, P_LIKE, P_NAME, P_PATTERN,
+	P_AFTER, P_UNTIL, P_CTIME, P_NEWER, P_NR };
 
 struct dfs_pipeline {
 	daos_pipeline_t    pipeline;
@@ -59,11 +62,11 @@ parts_set(dfs_pipeline_t *dpipe)
 	static const struct {
 		enum part   at;
 		const char *func;
-	} funcs[] = {{P_OR, "DAOS_FILTER_FUNC_OR"}, {P_IS_DIR, "DAOS_FILTER_FUNC_EQ"}, {P_MASK, "DAOS_FILTER_FUNC_BITAND"}, {P_AND, "DAOS_FILTER_FUNC_AND"}, {P_LIKE, "DAOS_FILTER_FUNC_LIKE"}, {P_AFTER, "DAOS_FILTER_FUNC_GT"}};
+	} funcs[] = {{P_OR, "DAOS_FILTER_FUNC_OR"}, {P_IS_DIR, "DAOS_FILTER_FUNC_EQ"}, {P_MASK, "DAOS_FILTER_FUNC_BITAND"}, {P_AND, "DAOS_FILTER_FUNC_AND"}, {P_LIKE, "DAOS_FILTER_FUNC_LIKE"}, {P_AFTER, "DAOS_FILTER_FUNC_NOT"}, {P_UNTIL, "DAOS_FILTER_FUNC_LE"}};
 
 	for (size_t i = 0; i < ARRAY_NR(funcs); i++) {
 		text_set(&dpipe->parts[funcs[i].at].part_type, funcs[i].func);
-		dpipe->parts[funcs[i].at].num_operands = 2;
+		dpipe->parts[funcs[i].at].num_operands = funcs[i].at == P_AFTER ? 1 : 2;
 	}
 	dpipe->fmt = htole32(S_IFMT);
 	dpipe->dir = htole32(S_IFDIR);
@@ -112,7 +115,7 @@ dfs_pipeline_create(dfs_t *dfs, dfs_predicate_t pred, uint64_t flags, dfs_pipeli
 	if (made == NULL)
 		return ENOMEM;
 	memcpy(made->pattern, pred.dp_name, sizeof(pred.dp_name));
-	made->newer = htole64((uint64_t)pred.dp_newer);
+	made->newer = htole64((uint64_t)(flags & DFS_FILTER_NEWER ? pred.dp_newer : INT64_MIN));
 	daos_pipeline_init(&made->pipeline);
 	daos_filter_init(&made->filter);
 	text_set(&made->filter.filter_type, "DAOS_FILTER_CONDITION");
@@ -169,29 +172,38 @@ list_some(dfs_obj_t *obj, dfs_pipeline_t *dpipe, daos_anchor_t *anchor, struct l
 	return daos_der2errno(rc);
 }
 
-/** @oids and @csizes may be NULL. Returns how many were filled in: a name without an inode is being made, or removed. */
-static uint32_t
-list_take(const struct listing *l, struct dirent *dirs, daos_obj_id_t *oids, daos_size_t *csizes)
+/** @oids and @csizes may be NULL. @param filled  how many of them are, before and after */
+static int
+list_take(dfs_obj_t *dir, const dfs_pipeline_t *dpipe, const struct listing *l, struct dirent *dirs, daos_obj_id_t *oids,
+	  daos_size_t *csizes, uint32_t *filled)
 {
 	const char *name = l->names;
-	uint32_t    filled = 0, inode = 0;
+	uint32_t    inode = 0;
 
 	for (uint32_t i = 0; i < l->nr; name += l->kds[i++].kd_key_len) {
+		struct dirent   *d = &dirs[*filled];
 		struct dfs_entry entry;
 
-		if (l->sizes[i] == 0)
-			continue;
-		dfs_inode_fields(l->inodes[inode++], &entry);
-		memset(&dirs[filled], 0, sizeof(dirs[filled]));
-		memcpy(dirs[filled].d_name, name, MIN_OF(l->kds[i].kd_key_len, (uint64_t)DFS_MAX_NAME));
-		dirs[filled].d_type = IFTODT(entry.mode);
+		memset(d, 0, sizeof(*d));
+		memcpy(d->d_name, name, MIN_OF(l->kds[i].kd_key_len, (uint64_t)DFS_MAX_NAME));
+		if (l->sizes[i] != 0) {
+			dfs_inode_fields(l->inodes[inode++], &entry);
+		} else {
+			int rc = dfs_entry_find(dir->dfs, dir->oh, d->d_name, false, &entry);
+
+			if (rc != 0 && rc != ENOENT)
+				return rc;
+			if (rc == ENOENT || entry.ctime.tv_sec <= (int64_t)le64toh(dpipe->newer))
+				continue;
+		}
+		d->d_type = IFTODT(entry.mode);
 		if (oids != NULL)
-			oids[filled] = entry.oid;
+			oids[*filled] = entry.oid;
 		if (csizes != NULL)
-			csizes[filled] = entry.chunk_size;
-		filled++;
+			csizes[*filled] = dfs_is_device(entry.mode) ? 0 : entry.chunk_size;
+		(*filled)++;
 	}
-	return filled;
+	return 0;
 }
 
 int
@@ -222,8 +234,7 @@ dfs_readdir_with_filter(dfs_t *dfs, dfs_obj_t *obj, dfs_pipeline_t *dpipe, daos_
 		l.nr = room - filled;
 		rc = list_some(obj, dpipe, anchor, &l, &scanned);
 		if (rc == 0)
-			filled += list_take(&l, dirs + filled, oids == NULL ? NULL : oids + filled,
-					    csizes == NULL ? NULL : csizes + filled);
+			rc = list_take(obj, dpipe, &l, dirs, oids, csizes, &filled);
 	}
 	free(l.kds);
 	free(l.names);

@@ -23,16 +23,31 @@ dfs_field_extent(enum dfs_field field, daos_recx_t *ret_recx)
 	ret_recx->rx_nr = field_bytes[field];
 }
 
-static uint8_t *
-put_le(uint8_t *at, uint64_t value, unsigned bytes)
+unsigned
+dfs_fields_extents(uint32_t fields, uint8_t bytes[DFS_INODE_BYTES], daos_recx_t ret_recxs[DFS_F_NR], d_iov_t ret_iovs[DFS_F_NR])
+{
+	unsigned nr = 0;
+
+	for (unsigned i = 0; i < DFS_F_NR; i++) {
+		if (!(fields & (1u << i)))
+			continue;
+		dfs_field_extent((enum dfs_field)i, &ret_recxs[nr]);
+		d_iov_set(&ret_iovs[nr], bytes + ret_recxs[nr].rx_idx, ret_recxs[nr].rx_nr);
+		nr++;
+	}
+	return nr;
+}
+
+uint8_t *
+dfs_put_le(uint8_t *at, uint64_t value, unsigned bytes)
 {
 	for (unsigned i = 0; i < bytes; i++)
 		at[i] = (uint8_t)(value >> (8 * i));
 	return at + bytes;
 }
 
-static const uint8_t *
-get_le(const uint8_t *at, uint64_t *ret_value, unsigned bytes)
+const uint8_t *
+dfs_get_le(const uint8_t *at, uint64_t *ret_value, unsigned bytes)
 {
 	*ret_value = 0;
 	for (unsigned i = 0; i < bytes; i++)
@@ -41,28 +56,44 @@ get_le(const uint8_t *at, uint64_t *ret_value, unsigned bytes)
 }
 
 void
+dfs_oid_encode(daos_obj_id_t oid, uint8_t bytes[DFS_OID_BYTES])
+{
+	(void)dfs_put_le(dfs_put_le(bytes, oid.lo, 8), oid.hi, 8);
+}
+
+daos_obj_id_t
+dfs_oid_decode(const uint8_t bytes[DFS_OID_BYTES])
+{
+	daos_obj_id_t oid;
+
+	(void)dfs_get_le(dfs_get_le(bytes, &oid.lo, 8), &oid.hi, 8);
+	return oid;
+}
+
+void
 dfs_inode_encode(const struct dfs_entry *e, uint8_t bytes[DFS_INODE_BYTES])
 {
 	const uint64_t values[DFS_F_NR] = {
-	    [DFS_F_MODE]       = e->mode,
-	    [DFS_F_MTIME]      = (uint64_t)e->mtime.tv_sec,
-	    [DFS_F_CTIME]      = (uint64_t)e->ctime.tv_sec,
-	    [DFS_F_CHUNK_SIZE] = e->chunk_size,
-	    [DFS_F_OCLASS]     = e->oclass,
-	    [DFS_F_MTIME_NSEC] = (uint64_t)e->mtime.tv_nsec,
-	    [DFS_F_CTIME_NSEC] = (uint64_t)e->ctime.tv_nsec,
-	    [DFS_F_UID]        = e->uid,
-	    [DFS_F_GID]        = e->gid,
-	    [DFS_F_SIZE]       = e->size,
-	    [DFS_F_EPOCH]      = e->epoch,
+		[DFS_F_MODE] = e->mode,
+		[DFS_F_MTIME] = (uint64_t)e->mtime.tv_sec,
+		[DFS_F_CTIME] = (uint64_t)e->ctime.tv_sec,
+		[DFS_F_CHUNK_SIZE] = e->chunk_size,
+		[DFS_F_OCLASS] = e->oclass,
+		[DFS_F_MTIME_NSEC] = (uint64_t)e->mtime.tv_nsec,
+		[DFS_F_CTIME_NSEC] = (uint64_t)e->ctime.tv_nsec,
+		[DFS_F_UID] = e->uid,
+		[DFS_F_GID] = e->gid,
+		[DFS_F_SIZE] = e->size,
+		[DFS_F_EPOCH] = e->epoch,
+		[DFS_F_LINK_NR] = e->link_nr,
 	};
 	uint8_t *at = bytes;
 
 	for (unsigned i = 0; i < DFS_F_NR; i++) {
 		if (i == DFS_F_OID)
-			at = put_le(put_le(at, e->oid.lo, 8), e->oid.hi, 8);
+			at = dfs_put_le(dfs_put_le(at, e->oid.lo, 8), e->oid.hi, 8);
 		else
-			at = put_le(at, values[i], field_bytes[i]);
+			at = dfs_put_le(at, values[i], field_bytes[i]);
 	}
 }
 
@@ -94,9 +125,9 @@ dfs_inode_fields(const uint8_t bytes[DFS_INODE_BYTES], struct dfs_entry *ret_ent
 
 	for (unsigned i = 0; i < DFS_F_NR; i++) {
 		if (i == DFS_F_OID)
-			at = get_le(get_le(at, &e.oid.lo, 8), &e.oid.hi, 8);
+			at = dfs_get_le(dfs_get_le(at, &e.oid.lo, 8), &e.oid.hi, 8);
 		else
-			at = get_le(at, &values[i], field_bytes[i]);
+			at = dfs_get_le(at, &values[i], field_bytes[i]);
 	}
 	e.mode          = (mode_t)values[DFS_F_MODE];
 	e.mtime.tv_sec  = (time_t)values[DFS_F_MTIME];
@@ -109,6 +140,7 @@ dfs_inode_fields(const uint8_t bytes[DFS_INODE_BYTES], struct dfs_entry *ret_ent
 	e.gid           = (gid_t)values[DFS_F_GID];
 	e.size          = values[DFS_F_SIZE];
 	e.epoch         = values[DFS_F_EPOCH];
+	e.link_nr = (uint32_t)values[DFS_F_LINK_NR];
 	*ret_entry = e;
 }
 

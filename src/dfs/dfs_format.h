@@ -14,17 +14,21 @@
 #define DFS_ROOT_NAME      "/"
 #define DFS_INODE_AKEY     "DFS_INODE"
 #define DFS_SLINK_AKEY     "DFS_SLINK"
+#define DFS_POINTER_AKEY   "DFS_LINK"
 #define DFS_XATTR_PREFIX   "x:"
 #define DFS_XATTR_TAG      'v' /* first byte of a stored value, so that none is empty */
 
 /** Reserved numbers: daos_obj_id_t::lo is 0, what follows is hi. */
 #define DFS_OID_HI_SUPER 0
 #define DFS_OID_HI_ROOT  1
+#define DFS_OID_HI_TABLE 256 /* the first of the tables */
+#define DFS_TABLE_NR     256
 
 /** X(field, bytes) in the order they lie in the inode. */
 #define DFS_INODE_FIELDS(X)                                                                        \
 	X(MODE, 4) X(OID, 16) X(MTIME, 8) X(CTIME, 8) X(CHUNK_SIZE, 8) X(OCLASS, 4)                \
-	X(MTIME_NSEC, 8) X(CTIME_NSEC, 8) X(UID, 4) X(GID, 4) X(SIZE, 8) X(EPOCH, 8)
+	X(MTIME_NSEC, 8) X(CTIME_NSEC, 8) X(UID, 4) X(GID, 4) X(SIZE, 8) X(EPOCH, 8)         \
+	X(LINK_NR, 4)
 
 enum dfs_field {
 #define DFS_FIELD_ENUM(name, bytes) DFS_F_##name,
@@ -36,7 +40,9 @@ enum dfs_field {
 #define DFS_FIELDS_ALL       ((1u << DFS_F_NR) - 1)
 #define DFS_FIELDS_MTIME     (DFS_FIELD(MTIME) | DFS_FIELD(MTIME_NSEC) | DFS_FIELD(EPOCH))
 #define DFS_FIELDS_CTIME     (DFS_FIELD(CTIME) | DFS_FIELD(CTIME_NSEC))
-#define DFS_INODE_BYTES      88
+#define DFS_INODE_BYTES      92
+#define DFS_OID_BYTES        16
+#define DFS_LINK_NR_MAX      65000
 
 struct dfs_entry {
 	mode_t           mode;
@@ -53,7 +59,15 @@ struct dfs_entry {
 	daos_size_t      size;  /**< of a symbolic link: its length */
 	daos_epoch_t     epoch; /**< mtime counts until the data has a change after this one */
 	char            *value; /**< of a symbolic link, if it was asked for */
+	uint32_t         link_nr;    /**< of an entry in a table: its names; else 0 */
+	bool             is_pointer; /**< only a name: the entry of @oid is in its table, and no other member is set */
 };
+
+static inline bool
+dfs_same_oid(daos_obj_id_t a, daos_obj_id_t b)
+{
+	return a.hi == b.hi && a.lo == b.lo;
+}
 
 static inline bool
 dfs_is_device(mode_t mode)
@@ -68,8 +82,16 @@ dfs_is_special(mode_t mode)
 	return S_ISFIFO(mode) || S_ISSOCK(mode) || dfs_is_device(mode);
 }
 
+/** Numbers of up to 8 bytes. Both return where the next one lies. */
+uint8_t *dfs_put_le(uint8_t *at, uint64_t value, unsigned bytes);
+const uint8_t *dfs_get_le(const uint8_t *at, uint64_t *ret_value, unsigned bytes);
+void dfs_oid_encode(daos_obj_id_t oid, uint8_t bytes[DFS_OID_BYTES]);
+daos_obj_id_t dfs_oid_decode(const uint8_t bytes[DFS_OID_BYTES]);
 /** Where a field lies. */
 void dfs_field_extent(enum dfs_field field, daos_recx_t *ret_recx);
+/** Where @fields lie, in an inode and in @bytes. Returns how many they are. */
+unsigned dfs_fields_extents(uint32_t fields, uint8_t bytes[DFS_INODE_BYTES], daos_recx_t ret_recxs[DFS_F_NR],
+			    d_iov_t ret_iovs[DFS_F_NR]);
 void dfs_inode_encode(const struct dfs_entry *entry, uint8_t bytes[DFS_INODE_BYTES]);
 /** What the bytes say, sense or not. */
 void dfs_inode_fields(const uint8_t bytes[DFS_INODE_BYTES], struct dfs_entry *ret_entry);

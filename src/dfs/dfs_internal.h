@@ -8,6 +8,8 @@
  *      unlink does not bring a name back.
  *   3. A file that was created has a name until it is unlinked. A crash inside a rename leaves two
  *      names for it, never none; a crash inside an unlink leaves an object without a name.
+ *   4. An entry in a table counts the pointers to it: both change in one transaction. It stays there
+ *      until it loses its last name.
  */
 #pragma once
 
@@ -39,6 +41,7 @@ struct dfs_obj {
 	char            *value; /**< of a symbolic link */
 	daos_obj_id_t    parent_oid;
 	char             name[DFS_MAX_NAME + 1]; /**< in the parent */
+	_Atomic bool     in_table;               /**< its entry is known to be there, not under its name */
 };
 
 struct dfs_handles; /* of dfs_connect(): dfs_connect.c */
@@ -91,7 +94,7 @@ int dfs_default_oclass(dfs_t *dfs, mode_t type, daos_oclass_id_t *ret_cid) MUST_
 
 /* ---- entries: dfs_entry.c ---- */
 
-/** Fetch an entry; with @value the text of a symbolic link as well (freed by the caller). ENOENT */
+/** Fetch an entry, or a pointer; with @value the text of a symbolic link as well (freed by the caller). ENOENT */
 int dfs_entry_fetch(daos_handle_t parent_oh, const char *name, bool value,
 		    struct dfs_entry *ret_entry) MUST_CHECK;
 /** The same in a transaction. Also ERESTART: it was changed since the transaction's first look */
@@ -106,9 +109,12 @@ int dfs_tx_run(dfs_t *dfs, int (*fn)(daos_handle_t th, void *arg), void *arg) MU
 int dfs_entry_fetch_raw(daos_handle_t parent_oh, const char *name, uint8_t ret_bytes[DFS_INODE_BYTES], bool *ret_is_link) MUST_CHECK;
 /** EEXIST */
 int dfs_entry_insert(daos_handle_t parent_oh, const char *name, const struct dfs_entry *entry) MUST_CHECK;
-/** Change the fields of @fields (DFS_FIELD_* bits). ENOENT */
+/** Change the fields of @fields (DFS_FIELD_* bits). ENOENT, also of a pointer */
 int dfs_entry_change(daos_handle_t parent_oh, const char *name, uint32_t fields,
 		     const struct dfs_entry *entry) MUST_CHECK;
+/** The same in a transaction, where it counts as a change of the object: for tables. */
+int dfs_entry_change_tx(daos_handle_t oh, daos_handle_t th, const char *name, uint32_t fields,
+			const struct dfs_entry *entry) MUST_CHECK;
 /** As daos_obj_update() of what is in an entry: the directory's time of modification stays. Returns a DER. */
 int dfs_quiet_update(daos_handle_t parent_oh, uint64_t conds, d_iov_t *dkey, unsigned nr, daos_iod_t *iods,
 		     d_sg_list_t *sgls) MUST_CHECK;
@@ -126,10 +132,45 @@ int dfs_image_insert(daos_handle_t parent_oh, daos_handle_t th, const char *name
 int dfs_image_replace(daos_handle_t parent_oh, daos_handle_t th, const char *name, struct dfs_entry_image *image,
 		      const struct dfs_entry_image *old) MUST_CHECK;
 
+/** A name for @oid, whose entry is in its table. @param old  what it replaces; NULL: a new name. EEXIST | ENOENT */
+int dfs_pointer_write(daos_handle_t parent_oh, daos_handle_t th, const char *name, daos_obj_id_t oid,
+		      const struct dfs_entry_image *old) MUST_CHECK;
+
+/* ---- tables: dfs_table.c ---- */
+
+/** A dkey of an open object. */
+struct dfs_row {
+	daos_handle_t oh;
+	char          key[18];
+};
+/** What rows are about: the first letter of their keys. */
+enum dfs_row_kind {
+	DFS_ROW_ENTRY = 'e', /**< by inode number */
+};
+/** Sends no request. */
+int  dfs_row_open(dfs_t *dfs, enum dfs_row_kind kind, uint64_t number, struct dfs_row *ret_row) MUST_CHECK;
+void dfs_row_close(struct dfs_row *row);
+bool dfs_oid_is_table(daos_obj_id_t oid);
+
+/* ---- hard links: dfs_link.c ---- */
+
+/** If @entry is a pointer, it becomes the entry that it points to. ENOENT */
+int dfs_entry_follow(dfs_t *dfs, bool value, struct dfs_entry *entry) MUST_CHECK;
+/** dfs_entry_fetch() that follows a pointer. */
+int dfs_entry_find(dfs_t *dfs, daos_handle_t parent_oh, const char *name, bool value, struct dfs_entry *ret_entry) MUST_CHECK;
+/** Works on the entry of @obj, dkey @key of @oh. ENOENT: it is not there */
+typedef int (*dfs_entry_fn_t)(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg);
+/** Run @fn where the entry of an open object is: under its name, else in its table. ENOENT: in neither place */
+int dfs_with_entry(dfs_t *dfs, dfs_obj_t *obj, dfs_entry_fn_t fn, void *arg) MUST_CHECK;
+/** Transaction @th takes away the name that has @entry, or moves it. @param ret_gone  found: it was the last one */
+int dfs_name_dropped(dfs_t *dfs, daos_handle_t th, const struct dfs_entry *entry, struct dfs_gone *ret_gone) MUST_CHECK;
+int dfs_name_moved(dfs_t *dfs, daos_handle_t th, struct dfs_entry *entry) MUST_CHECK;
+
 /* ---- extended attributes: dfs_xattr.c ---- */
 
 /** Called with each attribute's akey and the bytes of its stored value; not 0 ends the walk. */
 typedef int (*dfs_xattr_cb_t)(void *arg, const char *akey, daos_size_t bytes);
+/** ENOENT: there is no entry, or a pointer */
 int dfs_xattr_each(daos_handle_t parent_oh, daos_handle_t th, const char *name, dfs_xattr_cb_t cb, void *arg) MUST_CHECK;
 
 /* ---- objects: dfs_obj.c, dfs_open.c, dfs_walk.c ---- */
@@ -141,8 +182,10 @@ int dfs_obj_from_entry(dfs_t *dfs, daos_obj_id_t parent_oid, const char *name, i
 int dfs_obj_close_handle(dfs_obj_t *obj) MUST_CHECK;
 /** The object of the directory @obj has its entry in; closed with daos_obj_close(). */
 int dfs_parent_open(dfs_t *dfs, const dfs_obj_t *obj, bool write, daos_handle_t *ret_oh) MUST_CHECK;
-/** The same to change the entry. ENOENT: the name is gone, or another file's by now */
-int dfs_entry_open(dfs_t *dfs, const dfs_obj_t *obj, daos_handle_t *ret_oh) MUST_CHECK;
+/** For a dfs_entry_fn_t: fetch the entry. ENOENT: it is gone, a pointer, or another file's by now */
+int dfs_obj_entry(dfs_obj_t *obj, daos_handle_t oh, const char *key, struct dfs_entry *ret_entry) MUST_CHECK;
+/** dfs_entry_change() of an open object. */
+int dfs_obj_change(dfs_t *dfs, dfs_obj_t *obj, uint32_t fields, const struct dfs_entry *entry) MUST_CHECK;
 /** Walk @path from @start. O_NOFOLLOW: a link at the end is what is wanted. */
 int dfs_walk(dfs_t *dfs, const dfs_obj_t *start, const char *path, int flags, dfs_obj_t **ret_obj) MUST_CHECK;
 /** Open a name; follow it if it is a symbolic link and @flags have no O_NOFOLLOW. NULL: @parent */

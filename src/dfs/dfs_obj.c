@@ -47,22 +47,37 @@ dfs_parent_open(dfs_t *dfs, const dfs_obj_t *obj, bool write, daos_handle_t *ret
 }
 
 int
-dfs_entry_open(dfs_t *dfs, const dfs_obj_t *obj, daos_handle_t *ret_oh)
+dfs_obj_entry(dfs_obj_t *obj, daos_handle_t oh, const char *key, struct dfs_entry *ret_entry)
 {
-	struct dfs_entry entry;
-	daos_handle_t    oh;
-	int              rc = dfs_parent_open(dfs, obj, true, &oh);
+	int rc = dfs_entry_fetch(oh, key, false, ret_entry);
 
-	if (rc != 0)
-		return rc;
-	rc = dfs_entry_fetch(oh, obj->name, false, &entry);
-	if (rc == 0 && (entry.oid.lo != obj->oid.lo || entry.oid.hi != obj->oid.hi))
+	if (rc == 0 && (ret_entry->is_pointer || !dfs_same_oid(ret_entry->oid, obj->oid)))
 		rc = ENOENT;
-	if (rc == 0)
-		*ret_oh = oh;
-	else
-		daos_obj_close(oh, NULL);
 	return rc;
+}
+
+struct change {
+	uint32_t                fields;
+	const struct dfs_entry *entry;
+};
+
+static int
+change_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
+{
+	const struct change *change = arg;
+	struct dfs_entry     old;
+	int                  rc = dfs_obj_entry(obj, oh, key, &old);
+
+	return rc != 0 ? rc : dfs_entry_change(oh, key, change->fields, change->entry);
+}
+
+int
+dfs_obj_change(dfs_t *dfs, dfs_obj_t *obj, uint32_t fields, const struct dfs_entry *entry)
+{
+	struct change change = {fields, entry};
+	int           rc = dfs_write_check(dfs);
+
+	return rc != 0 ? rc : dfs_with_entry(dfs, obj, change_at, &change);
 }
 
 /** Open the store's object of @obj, if its type has one. */
@@ -113,6 +128,7 @@ dfs_obj_from_entry(dfs_t *dfs, daos_obj_id_t parent_oid, const char *name, int f
 	obj->chunk_size = entry->chunk_size;
 	obj->oclass     = entry->oclass;
 	obj->parent_oid = parent_oid;
+	obj->in_table = entry->link_nr > 0;
 	snprintf(obj->name, sizeof(obj->name), "%s", name);
 	if (S_ISREG(obj->mode) && obj->chunk_size == 0)
 		obj->chunk_size = dfs->attr.da_chunk_size;
@@ -268,22 +284,6 @@ dfs_obj_get_info(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_info_t *info)
 	return rc;
 }
 
-static int
-set_entry_field(dfs_t *dfs, dfs_obj_t *obj, uint32_t field, const struct dfs_entry *entry)
-{
-	daos_handle_t oh;
-	int           rc;
-
-	rc = dfs_write_check(dfs);
-	if (rc == 0)
-		rc = dfs_entry_open(dfs, obj, &oh);
-	if (rc != 0)
-		return rc;
-	rc = dfs_entry_change(oh, obj->name, field, entry);
-	daos_obj_close(oh, NULL);
-	return rc;
-}
-
 int
 dfs_obj_set_oclass(dfs_t *dfs, dfs_obj_t *obj, int flags, daos_oclass_id_t cid)
 {
@@ -295,7 +295,7 @@ dfs_obj_set_oclass(dfs_t *dfs, dfs_obj_t *obj, int flags, daos_oclass_id_t cid)
 		return EINVAL;
 	if (!S_ISDIR(obj->mode))
 		return ENOTSUP;
-	rc = set_entry_field(dfs, obj, DFS_FIELD(OCLASS), &entry);
+	rc = dfs_obj_change(dfs, obj, DFS_FIELD(OCLASS), &entry);
 	if (rc == 0)
 		obj->oclass = cid;
 	return rc;
@@ -318,7 +318,7 @@ dfs_obj_set_chunk_size(dfs_t *dfs, dfs_obj_t *obj, int flags, daos_size_t csize)
 	if (rc == 0 && size > 0)
 		return EINVAL; /* data lies where the old size put it */
 	if (rc == 0)
-		rc = set_entry_field(dfs, obj, DFS_FIELD(CHUNK_SIZE), &entry);
+		rc = dfs_obj_change(dfs, obj, DFS_FIELD(CHUNK_SIZE), &entry);
 	if (rc == 0 && S_ISREG(obj->mode))
 		rc = daos_der2errno(daos_array_update_chunk_size(obj->oh, csize));
 	if (rc == 0)

@@ -94,7 +94,7 @@ open_existing(struct open_args *a, dfs_obj_t **ret_obj)
 	struct dfs_entry entry;
 	int              rc;
 
-	rc = dfs_entry_fetch(a->parent->oh, a->name, true, &entry);
+	rc = dfs_entry_find(a->dfs, a->parent->oh, a->name, true, &entry);
 	if (rc != 0)
 		return rc;
 	rc = dfs_type_check(a->mode, entry.mode);

@@ -15,13 +15,8 @@ struct move {
 	const char             *name, *new_name;
 	bool                    no_replace;
 	struct dfs_entry_image *src, *dst; /* dst NULL: a new name */
+	struct dfs_gone         gone;      /* what had the new name */
 };
-
-static bool
-same_oid(daos_obj_id_t a, daos_obj_id_t b)
-{
-	return a.hi == b.hi && a.lo == b.lo;
-}
 
 static int
 names_check(dfs_t *dfs, dfs_obj_t **p1, const char *name1, dfs_obj_t **p2, const char *name2)
@@ -70,19 +65,24 @@ target_load(struct move *m, daos_handle_t th)
 		return 0;
 	if (rc == 0 && m->no_replace)
 		rc = EEXIST;
-	return rc != 0 || same_oid(dfs_image_entry(m->src)->oid, dfs_image_entry(m->dst)->oid) ? rc : replace_check(m, th);
+	return rc != 0 || dfs_same_oid(dfs_image_entry(m->src)->oid, dfs_image_entry(m->dst)->oid) ? rc : replace_check(m, th);
 }
 
 /** Both names, in transaction @th. */
 static int
 names_change(struct move *m, daos_handle_t th)
 {
-	int rc = 0;
+	struct dfs_entry *src = dfs_image_entry(m->src), *dst = m->dst == NULL ? NULL : dfs_image_entry(m->dst);
+	int               rc;
 
-	if (m->dst == NULL)
-		rc = dfs_image_insert(m->new_parent->oh, th, m->new_name, m->src);
-	else if (!same_oid(dfs_image_entry(m->src)->oid, dfs_image_entry(m->dst)->oid))
-		rc = dfs_image_replace(m->new_parent->oh, th, m->new_name, m->src, m->dst);
+	if (dst != NULL && dfs_same_oid(src->oid, dst->oid)) /* two hard links of one file both stay, says POSIX */
+		return src->is_pointer ? 0 : dfs_entry_remove(m->parent->oh, th, m->name);
+	rc = dfs_name_moved(m->dfs, th, src);
+	if (rc == 0 && dst != NULL)
+		rc = dfs_name_dropped(m->dfs, th, dst, &m->gone);
+	if (rc == 0)
+		rc = dst == NULL ? dfs_image_insert(m->new_parent->oh, th, m->new_name, m->src)
+				 : dfs_image_replace(m->new_parent->oh, th, m->new_name, m->src, m->dst);
 	return rc != 0 ? rc : dfs_entry_remove(m->parent->oh, th, m->name);
 }
 
@@ -94,14 +94,14 @@ move_tx(daos_handle_t th, void *arg)
 
 	dfs_image_free(m->src);
 	m->src = NULL;
+	m->gone = (struct dfs_gone){0};
 	rc = dfs_image_load(m->parent->oh, th, m->name, &m->src);
 	if (rc != 0)
 		return rc;
-	if (same_oid(m->parent->oid, m->new_parent->oid) && strcmp(m->name, m->new_name) == 0)
+	if (dfs_same_oid(m->parent->oid, m->new_parent->oid) && strcmp(m->name, m->new_name) == 0)
 		return m->no_replace ? EEXIST : 0;
-	if (same_oid(dfs_image_entry(m->src)->oid, m->new_parent->oid))
+	if (dfs_same_oid(dfs_image_entry(m->src)->oid, m->new_parent->oid))
 		return EINVAL; /* into itself */
-	dfs_image_entry(m->src)->ctime = dfs_now();
 	rc = target_load(m, th);
 	if (rc != 0)
 		return rc;
@@ -118,7 +118,6 @@ dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_paren
 	   struct dfs_gone *ret_gone)
 {
 	struct move     m    = {.dfs = dfs, .name = name, .new_name = new_name};
-	struct dfs_gone gone = {0};
 	int             rc;
 
 	if (flags & ~(unsigned int)RENAME_NOREPLACE)
@@ -130,14 +129,9 @@ dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_paren
 	m.new_parent = new_parent;
 	m.no_replace = flags & RENAME_NOREPLACE;
 	rc = dfs_tx_run(dfs, move_tx, &m);
-	if (rc == 0 && m.dst != NULL &&
-	    !same_oid(dfs_image_entry(m.src)->oid, dfs_image_entry(m.dst)->oid))
-		gone = (struct dfs_gone){.oid   = dfs_image_entry(m.dst)->oid,
-					 .mode  = dfs_image_entry(m.dst)->mode,
-					 .found = true};
 	if (rc == 0) {
 		*ret_oid  = dfs_image_entry(m.src)->oid;
-		*ret_gone = gone;
+		*ret_gone = m.gone;
 	}
 	dfs_image_free(m.src);
 	dfs_image_free(m.dst);
@@ -176,12 +170,15 @@ exchange_tx(daos_handle_t th, void *arg)
 
 	if (rc == 0)
 		rc = dfs_image_load(x->parents[1]->oh, th, x->names[1], &b);
-	if (rc == 0 &&
-	    (same_oid(dfs_image_entry(a)->oid, x->parents[1]->oid) || same_oid(dfs_image_entry(b)->oid, x->parents[0]->oid)))
+	if (rc == 0 && (dfs_same_oid(dfs_image_entry(a)->oid, x->parents[1]->oid) ||
+			dfs_same_oid(dfs_image_entry(b)->oid, x->parents[0]->oid)))
 		rc = EINVAL; /* one would get into itself */
-	if (rc == 0 && !same_oid(dfs_image_entry(a)->oid, dfs_image_entry(b)->oid)) {
-		dfs_image_entry(a)->ctime = dfs_image_entry(b)->ctime = dfs_now();
-		rc = dfs_image_replace(x->parents[0]->oh, th, x->names[0], b, a);
+	if (rc == 0 && !dfs_same_oid(dfs_image_entry(a)->oid, dfs_image_entry(b)->oid)) {
+		rc = dfs_name_moved(x->parents[0]->dfs, th, dfs_image_entry(a));
+		if (rc == 0)
+			rc = dfs_name_moved(x->parents[0]->dfs, th, dfs_image_entry(b));
+		if (rc == 0)
+			rc = dfs_image_replace(x->parents[0]->oh, th, x->names[0], b, a);
 		if (rc == 0)
 			rc = dfs_image_replace(x->parents[1]->oh, th, x->names[1], a, b);
 	}

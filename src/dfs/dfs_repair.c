@@ -57,21 +57,15 @@ type_of(mode_t mode, daos_obj_id_t oid, bool is_link)
 	return dfs_is_special(mode) ? mode & S_IFMT : S_IFDIR;
 }
 
-int
-dfs_obj_fix_type(dfs_t *dfs, dfs_obj_t *parent, const char *name)
+static int
+fix_type(daos_handle_t oh, const char *key)
 {
 	uint8_t          bytes[DFS_INODE_BYTES] = {0};
 	struct dfs_entry entry;
 	mode_t           mode;
 	bool             is_link;
-	int              rc = dfs_parent_check(dfs, &parent);
+	int              rc = dfs_entry_fetch_raw(oh, key, bytes, &is_link);
 
-	if (rc == 0)
-		rc = dfs_name_check(name);
-	if (rc == 0)
-		rc = dfs_write_check(dfs);
-	if (rc == 0)
-		rc = dfs_entry_fetch_raw(parent->oh, name, bytes, &is_link);
 	if (rc != 0)
 		return rc;
 	dfs_inode_fields(bytes, &entry);
@@ -79,25 +73,50 @@ dfs_obj_fix_type(dfs_t *dfs, dfs_obj_t *parent, const char *name)
 	if (mode == entry.mode)
 		return 0;
 	entry.mode = mode;
-	return dfs_entry_change(parent->oh, name, DFS_FIELD(MODE), &entry);
+	return dfs_entry_change(oh, key, DFS_FIELD(MODE), &entry);
+}
+
+/** A pointer to nothing is removed. Its data stays, and a check finds that. */
+static int
+fix_pointer(dfs_t *dfs, dfs_obj_t *parent, const char *name)
+{
+	struct dfs_entry entry;
+	struct dfs_row   row;
+	int              rc = dfs_entry_fetch(parent->oh, name, false, &entry);
+
+	if (rc != 0 || !entry.is_pointer)
+		return rc;
+	rc = dfs_row_open(dfs, DFS_ROW_ENTRY, dfs_oid2ino(entry.oid), &row);
+	if (rc != 0)
+		return rc;
+	rc = fix_type(row.oh, row.key);
+	dfs_row_close(&row);
+	return rc == ENOENT ? dfs_entry_remove(parent->oh, DAOS_TX_NONE, name) : rc;
+}
+
+int
+dfs_obj_fix_type(dfs_t *dfs, dfs_obj_t *parent, const char *name)
+{
+	int rc = dfs_parent_check(dfs, &parent);
+
+	if (rc == 0)
+		rc = dfs_name_check(name);
+	if (rc == 0)
+		rc = dfs_write_check(dfs);
+	if (rc == 0)
+		rc = fix_type(parent->oh, name);
+	return rc == ENOENT ? fix_pointer(dfs, parent, name) : rc;
 }
 
 int
 dfs_file_update_chunk_size(dfs_t *dfs, dfs_obj_t *obj, daos_size_t csize)
 {
 	struct dfs_entry entry = {.chunk_size = csize};
-	daos_handle_t    oh;
 	int              rc;
 
 	if (dfs == NULL || obj == NULL || !S_ISREG(obj->mode) || csize == 0)
 		return EINVAL;
-	rc = dfs_write_check(dfs);
-	if (rc == 0)
-		rc = dfs_entry_open(dfs, obj, &oh);
-	if (rc != 0)
-		return rc;
-	rc = dfs_entry_change(oh, obj->name, DFS_FIELD(CHUNK_SIZE), &entry);
-	daos_obj_close(oh, NULL);
+	rc = dfs_obj_change(dfs, obj, DFS_FIELD(CHUNK_SIZE), &entry);
 	if (rc == 0)
 		rc = daos_der2errno(daos_array_update_chunk_size(obj->oh, csize));
 	if (rc == 0)

@@ -40,7 +40,7 @@ count(dfs_t *dfs, const struct dfs_tree_item *item, void *arg)
 	if (rc != 0)
 		return rc;
 	s->file_nr++;
-	s->bytes += (uint64_t)st.st_size;
+	s->bytes += (uint64_t)st.st_size / st.st_nlink; /* each name has its share */
 	s->largest_bytes = MAX_OF(s->largest_bytes, (uint64_t)st.st_size);
 	return 0;
 }

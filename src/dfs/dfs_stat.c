@@ -85,7 +85,7 @@ entry_to_stat(dfs_t *dfs, const struct dfs_entry *entry, const struct client_arr
 	*st          = (struct stat){0};
 	st->st_ino   = dfs_oid2ino(entry->oid);
 	st->st_mode  = entry->mode;
-	st->st_nlink = 1;
+	st->st_nlink = MAX_OF(entry->link_nr, 1u);
 	st->st_uid   = entry->uid;
 	st->st_gid   = entry->gid;
 	st->st_blksize =
@@ -163,7 +163,7 @@ dfs_obj_seen_at(dfs_obj_t *obj)
 
 /** The entry and what is known of the data, asked for at the same time. */
 static int
-entry_and_data(dfs_obj_t *obj, daos_handle_t parent_oh, struct dfs_entry *ret_entry, struct client_array_usage *ret_data)
+entry_and_data(dfs_obj_t *obj, daos_handle_t oh, const char *key, struct dfs_entry *ret_entry, struct client_array_usage *ret_data)
 {
 	daos_event_t ev;
 	bool         ended;
@@ -177,7 +177,7 @@ entry_and_data(dfs_obj_t *obj, daos_handle_t parent_oh, struct dfs_entry *ret_en
 		rc_data = client_array_get_usage(obj->oh, ret_data, &ev);
 	else
 		rc_data = daos_obj_query_max_epoch(obj->oh, DAOS_TX_NONE, &ret_data->newest, &ev);
-	rc = dfs_entry_fetch(parent_oh, obj->name, false, ret_entry);
+	rc = dfs_obj_entry(obj, oh, key, ret_entry);
 	if (rc_data == 0) {
 		rc_data = daos_event_test(&ev, DAOS_EQ_WAIT, &ended);
 		if (rc_data == 0)
@@ -187,30 +187,27 @@ entry_and_data(dfs_obj_t *obj, daos_handle_t parent_oh, struct dfs_entry *ret_en
 	return rc != 0 ? rc : daos_der2errno(rc_data);
 }
 
+static int
+stat_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *stbuf)
+{
+	struct client_array_usage data;
+	struct dfs_entry          entry;
+	int                       rc;
+
+	if (!S_ISREG(obj->mode) && !S_ISDIR(obj->mode)) {
+		rc = dfs_obj_entry(obj, oh, key, &entry);
+		return rc != 0 ? rc : dfs_entry_stat(obj->dfs, &entry, obj->oh, stbuf);
+	}
+	rc = entry_and_data(obj, oh, key, &entry, &data);
+	if (rc == 0)
+		entry_to_stat(obj->dfs, &entry, &data, stbuf);
+	return rc;
+}
+
 int
 dfs_ostat(dfs_t *dfs, dfs_obj_t *obj, struct stat *stbuf)
 {
-	struct client_array_usage stat;
-	struct dfs_entry          entry;
-	daos_handle_t             oh;
-	bool                      data;
-	int                       rc;
-
-	if (dfs == NULL || obj == NULL || stbuf == NULL)
-		return EINVAL;
-	data = S_ISREG(obj->mode) || S_ISDIR(obj->mode);
-	rc = dfs_parent_open(dfs, obj, false, &oh);
-	if (rc != 0)
-		return rc;
-	rc = data ? entry_and_data(obj, oh, &entry, &stat) : dfs_entry_fetch(oh, obj->name, false, &entry);
-	daos_obj_close(oh, NULL);
-	if (rc == 0 && (entry.oid.lo != obj->oid.lo || entry.oid.hi != obj->oid.hi))
-		rc = ENOENT; /* the name is another file's now */
-	if (rc == 0 && data)
-		entry_to_stat(dfs, &entry, &stat, stbuf);
-	else if (rc == 0)
-		rc = dfs_entry_stat(dfs, &entry, obj->oh, stbuf);
-	return rc;
+	return dfs == NULL || obj == NULL || stbuf == NULL ? EINVAL : dfs_with_entry(dfs, obj, stat_at, stbuf);
 }
 
 int
@@ -228,7 +225,7 @@ dfs_stat(dfs_t *dfs, dfs_obj_t *parent, const char *name, struct stat *stbuf)
 		return parent == &dfs->root ? dfs_ostat(dfs, parent, stbuf) : EINVAL;
 	rc = dfs_name_check(name);
 	if (rc == 0)
-		rc = dfs_entry_fetch(parent->oh, name, false, &entry);
+		rc = dfs_entry_find(dfs, parent->oh, name, false, &entry);
 	return rc == 0 ? dfs_entry_stat(dfs, &entry, DAOS_HDL_INVAL, stbuf) : rc;
 }
 
@@ -287,17 +284,23 @@ entry_apply(struct dfs_entry *entry, const struct stat *st, int flags)
 	return fields;
 }
 
+struct setting {
+	struct stat *st;
+	int          flags;
+};
+
 static int
-set_in_parent(dfs_t *dfs, dfs_obj_t *obj, daos_handle_t parent_oh, struct stat *st, int flags)
+set_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
 {
+	const struct setting     *set = arg;
+	struct stat              *st = set->st;
+	int                       flags = set->flags;
 	struct client_array_usage data = {0};
 	struct dfs_entry          entry;
 	uint32_t                  fields;
 	int                       rc;
 
-	rc = dfs_entry_fetch(parent_oh, obj->name, false, &entry);
-	if (rc == 0 && (entry.oid.lo != obj->oid.lo || entry.oid.hi != obj->oid.hi))
-		rc = ENOENT;
+	rc = dfs_obj_entry(obj, oh, key, &entry);
 	if (rc == 0 && (flags & DFS_SET_ATTR_SIZE))
 		rc = daos_der2errno(
 		    daos_array_set_size(obj->oh, DAOS_TX_NONE, (daos_size_t)st->st_size, NULL));
@@ -308,24 +311,17 @@ set_in_parent(dfs_t *dfs, dfs_obj_t *obj, daos_handle_t parent_oh, struct stat *
 	if (flags & DFS_SET_ATTR_MTIME)
 		entry.epoch = data.newest;
 	fields = entry_apply(&entry, st, flags);
-	rc     = dfs_entry_change(parent_oh, obj->name, fields, &entry);
-	return rc == 0 ? dfs_entry_stat(dfs, &entry, obj->oh, st) : rc;
+	rc = dfs_entry_change(oh, key, fields, &entry);
+	return rc == 0 ? dfs_entry_stat(obj->dfs, &entry, obj->oh, st) : rc;
 }
 
 int
 dfs_osetattr(dfs_t *dfs, dfs_obj_t *obj, struct stat *stbuf, int flags)
 {
-	daos_handle_t oh;
-	int           rc;
+	struct setting set = {stbuf, flags};
+	int            rc = set_check(dfs, obj, stbuf, flags);
 
-	rc = set_check(dfs, obj, stbuf, flags);
-	if (rc == 0)
-		rc = dfs_parent_open(dfs, obj, true, &oh);
-	if (rc != 0)
-		return rc;
-	rc = set_in_parent(dfs, obj, oh, stbuf, flags);
-	daos_obj_close(oh, NULL);
-	return rc;
+	return rc != 0 ? rc : dfs_with_entry(dfs, obj, set_at, &set);
 }
 
 static int

@@ -39,7 +39,7 @@ visit(dfs_t *dfs, dfs_obj_t *dir, const char name[], void *arg)
 	struct tree         *t = arg;
 	struct dfs_entry     entry;
 	struct dfs_tree_item item = {.dir = dir, .name = name, .entry = &entry, .depth = t->depth + 1};
-	int                  rc = dfs_entry_fetch(dir->oh, name, false, &entry);
+	int                  rc = dfs_entry_find(dfs, dir->oh, name, false, &entry);
 
 	if (rc == ENOENT)
 		return 0;

@@ -137,7 +137,7 @@ walk_fetch(struct walk *w, const char *name, struct dfs_entry *entry)
 	    daos_obj_open(w->dfs->coh, w->dirs[w->dir_nr - 1].entry.oid, DAOS_OO_RO, &oh, NULL));
 	if (rc != 0)
 		return rc;
-	rc = dfs_entry_fetch(oh, name, true, entry);
+	rc = dfs_entry_find(w->dfs, oh, name, true, entry);
 	daos_obj_close(oh, NULL);
 	return rc;
 }

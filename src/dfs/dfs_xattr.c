@@ -47,7 +47,7 @@ each_with_value(daos_handle_t oh, daos_handle_t th, d_iov_t *dkey, char (*names)
 /** The akeys of a listing that are attributes. */
 static uint32_t
 take_names(const daos_key_desc_t *kds, uint32_t nr, const char *buf,
-	   char (*names)[XATTR_AKEY_BYTES])
+	   char (*names)[XATTR_AKEY_BYTES], bool *has_inode)
 {
 	const size_t prefix = strlen(DFS_XATTR_PREFIX);
 	uint32_t     taken  = 0;
@@ -55,6 +55,7 @@ take_names(const daos_key_desc_t *kds, uint32_t nr, const char *buf,
 	for (uint32_t i = 0; i < nr; buf += kds[i].kd_key_len, i++) {
 		size_t len = kds[i].kd_key_len;
 
+		*has_inode |= len == strlen(DFS_INODE_AKEY) && memcmp(buf, DFS_INODE_AKEY, len) == 0;
 		if (len <= prefix || len >= XATTR_AKEY_BYTES ||
 		    memcmp(buf, DFS_XATTR_PREFIX, prefix) != 0)
 			continue;
@@ -73,6 +74,7 @@ dfs_xattr_each(daos_handle_t parent_oh, daos_handle_t th, const char *name, dfs_
 	daos_anchor_t   anchor = DAOS_ANCHOR_INIT;
 	daos_key_desc_t kds[XATTR_LIST_NR];
 	d_iov_t         dkey, iov;
+	bool            has_inode = false;
 	int             rc = 0;
 
 	if (names == NULL)
@@ -87,10 +89,10 @@ dfs_xattr_each(daos_handle_t parent_oh, daos_handle_t th, const char *name, dfs_
 						       &anchor, NULL));
 		if (rc == 0)
 			rc = each_with_value(parent_oh, th, &dkey, names,
-					     take_names(kds, nr, buf, names), cb, arg);
+					     take_names(kds, nr, buf, names, &has_inode), cb, arg);
 	}
 	free(names);
-	return rc;
+	return rc == 0 && !has_inode ? ENOENT : rc;
 }
 
 struct name_list {
@@ -112,22 +114,26 @@ list_add(void *arg, const char *akey, daos_size_t bytes)
 	return 0;
 }
 
+static int
+list_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
+{
+	struct name_list *list = arg;
+
+	list->bytes = 0;
+	return dfs_xattr_each(oh, DAOS_TX_NONE, key, list_add, list);
+}
+
 int
 dfs_xattr_list(dfs_t *dfs, dfs_obj_t *obj, char *list, daos_size_t *size)
 {
 	struct name_list names;
-	daos_handle_t    oh;
 	int              rc;
 
 	if (dfs == NULL || obj == NULL || size == NULL)
 		return EINVAL;
 	names = (struct name_list){.buf = list, .room = list == NULL ? 0 : *size};
-	rc    = dfs_parent_open(dfs, obj, false, &oh);
-	if (rc != 0)
-		return rc;
-	rc = dfs_xattr_each(oh, DAOS_TX_NONE, obj->name, list_add, &names);
-	daos_obj_close(oh, NULL);
-	if (rc != 0)
+	rc = dfs_with_entry(dfs, obj, list_at, &names);
+	if (rc != 0 && rc != ENOENT) /* what is gone has none */
 		return rc;
 	rc = names.bytes > names.room ? ERANGE : 0;
 	*size = names.bytes;
@@ -136,42 +142,61 @@ dfs_xattr_list(dfs_t *dfs, dfs_obj_t *obj, char *list, daos_size_t *size)
 
 /* ---- one attribute ---- */
 
+struct xattr {
+	char        akey[XATTR_AKEY_BYTES];
+	void       *value; /**< to change it: NULL removes it */
+	daos_size_t bytes; /**< to get it: [in] room [out] its size */
+	uint64_t    cond;  /**< to change it: 0, or DAOS_COND_AKEY_* */
+};
+
+/** The inode comes with it: without one the attribute is not missing, but elsewhere. */
+static int
+get_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
+{
+	struct xattr *x = arg;
+	uint8_t       tag, inode[DFS_INODE_BYTES] = {0};
+	daos_recx_t   recx = {.rx_nr = sizeof(inode)};
+	d_iov_t       dkey, iovs[3];
+	d_sg_list_t   sgls[2] = {{.sg_nr = 2, .sg_iovs = iovs}, {.sg_nr = 1, .sg_iovs = &iovs[2]}};
+	daos_iod_t    iods[2] = {{.iod_type = DAOS_IOD_SINGLE, .iod_size = DAOS_REC_ANY, .iod_nr = 1},
+				 {.iod_type = DAOS_IOD_ARRAY, .iod_size = 1, .iod_nr = 1, .iod_recxs = &recx}};
+	int           rc;
+
+	d_iov_set(&dkey, (char *)key, strlen(key));
+	d_iov_set(&iods[0].iod_name, x->akey, strlen(x->akey));
+	d_iov_set(&iods[1].iod_name, DFS_INODE_AKEY, strlen(DFS_INODE_AKEY));
+	d_iov_set(&iovs[0], &tag, 1);
+	d_iov_set(&iovs[1], x->value, x->bytes);
+	d_iov_set(&iovs[2], inode, sizeof(inode));
+	rc = daos_obj_fetch(oh, DAOS_TX_NONE, 0, &dkey, 2, iods, x->bytes > 0 ? sgls : NULL, NULL, NULL);
+	if (rc == -DER_REC2BIG && iods[0].iod_size > 0) {
+		x->bytes = iods[0].iod_size - 1;
+		return ERANGE;
+	}
+	if (rc != 0)
+		return daos_der2errno(rc);
+	if (iods[0].iod_size == 0)
+		return iods[1].iod_size == 0 ? ENOENT : ENODATA;
+	x->bytes = iods[0].iod_size - 1;
+	return 0;
+}
+
 int
 dfs_xattr_get(dfs_t *dfs, dfs_obj_t *obj, const char *name, void *value, daos_size_t *size)
 {
-	char          akey[XATTR_AKEY_BYTES];
-	uint8_t       tag;
-	d_iov_t       dkey, iovs[2];
-	d_sg_list_t   sgl = {.sg_nr = 2, .sg_iovs = iovs};
-	daos_iod_t    iod = {.iod_type = DAOS_IOD_SINGLE, .iod_size = DAOS_REC_ANY, .iod_nr = 1};
-	daos_handle_t oh;
-	daos_size_t   room;
-	int           rc;
+	struct xattr x = {.value = value};
+	int          rc;
 
 	if (dfs == NULL || obj == NULL || size == NULL)
 		return EINVAL;
-	room = value == NULL ? 0 : *size;
-	rc = akey_make(name, akey);
-	if (rc == 0)
-		rc = dfs_parent_open(dfs, obj, false, &oh);
+	x.bytes = value == NULL ? 0 : *size;
+	rc = akey_make(name, x.akey);
 	if (rc != 0)
 		return rc;
-	d_iov_set(&dkey, obj->name, strlen(obj->name));
-	d_iov_set(&iod.iod_name, akey, strlen(akey));
-	d_iov_set(&iovs[0], &tag, 1);
-	d_iov_set(&iovs[1], value, room);
-	sgl.sg_nr = room > 0 ? 2 : 1;
-	rc = daos_obj_fetch(oh, DAOS_TX_NONE, 0, &dkey, 1, &iod, room > 0 ? &sgl : NULL, NULL, NULL);
-	daos_obj_close(oh, NULL);
-	if (rc == -DER_REC2BIG && iod.iod_size > 0) {
-		*size = iod.iod_size - 1;
-		return ERANGE;
-	}
-	if (rc == -DER_NONEXIST || (rc == 0 && iod.iod_size == 0))
-		return ENODATA;
-	if (rc == 0)
-		*size = iod.iod_size - 1;
-	return daos_der2errno(rc);
+	rc = dfs_with_entry(dfs, obj, get_at, &x);
+	if (rc == 0 || rc == ERANGE)
+		*size = x.bytes;
+	return rc == ENOENT ? ENODATA : rc;
 }
 
 static int
@@ -185,85 +210,70 @@ set_args_check(dfs_t *dfs, dfs_obj_t *obj, const void *value, daos_size_t size, 
 	return dfs_write_check(dfs);
 }
 
-/** Value and change time in one update, on the condition that the entry is there. @param value  NULL: remove it */
+/** Value, change time and @fields of @entry in one update, on the condition that the entry is there. */
 static int
-xattr_update(daos_handle_t oh, dfs_obj_t *obj, const char *akey, const void *value,
-	     daos_size_t size, uint64_t akey_cond)
+xattr_update(daos_handle_t oh, const char *key, struct xattr *x, uint32_t fields, struct dfs_entry *entry)
 {
-	struct dfs_entry entry = {.ctime = dfs_now()};
-	uint8_t          bytes[DFS_INODE_BYTES], tag = DFS_XATTR_TAG;
-	daos_recx_t      recxs[2];
-	d_iov_t          dkey, value_iovs[2], time_iovs[2];
-	d_sg_list_t      sgls[2] = {{.sg_nr = size > 0 ? 2 : 1, .sg_iovs = value_iovs},
-				    {.sg_nr = 2, .sg_iovs = time_iovs}};
-	daos_iod_t       iods[2] = {
-		  {.iod_type = DAOS_IOD_SINGLE, .iod_size = size + 1, .iod_nr = 1, .iod_flags = akey_cond},
-		  {.iod_type = DAOS_IOD_ARRAY, .iod_size = 1, .iod_nr = 2, .iod_recxs = recxs}};
+	uint8_t     bytes[DFS_INODE_BYTES], tag = DFS_XATTR_TAG;
+	daos_recx_t recxs[DFS_F_NR];
+	d_iov_t     dkey, value_iovs[2], inode_iovs[DFS_F_NR];
+	d_sg_list_t sgls[2] = {{.sg_nr = x->bytes > 0 ? 2 : 1, .sg_iovs = value_iovs}, {.sg_iovs = inode_iovs}};
+	daos_iod_t  iods[2] = {{.iod_type = DAOS_IOD_SINGLE, .iod_size = x->bytes + 1, .iod_nr = 1, .iod_flags = x->cond},
+			       {.iod_type = DAOS_IOD_ARRAY, .iod_size = 1, .iod_recxs = recxs, .iod_flags = DAOS_COND_AKEY_UPDATE}};
 
-	dfs_inode_encode(&entry, bytes);
-	dfs_field_extent(DFS_F_CTIME, &recxs[0]);
-	dfs_field_extent(DFS_F_CTIME_NSEC, &recxs[1]);
-	for (unsigned i = 0; i < 2; i++)
-		d_iov_set(&time_iovs[i], bytes + recxs[i].rx_idx, recxs[i].rx_nr);
-	d_iov_set(&dkey, obj->name, strlen(obj->name));
-	d_iov_set(&iods[0].iod_name, (char *)akey, strlen(akey));
+	entry->ctime = dfs_now();
+	dfs_inode_encode(entry, bytes);
+	iods[1].iod_nr = sgls[1].sg_nr = dfs_fields_extents(fields | DFS_FIELDS_CTIME, bytes, recxs, inode_iovs);
+	d_iov_set(&dkey, (char *)key, strlen(key));
+	d_iov_set(&iods[0].iod_name, x->akey, strlen(x->akey));
 	d_iov_set(&iods[1].iod_name, DFS_INODE_AKEY, strlen(DFS_INODE_AKEY));
 	d_iov_set(&value_iovs[0], &tag, 1);
-	d_iov_set(&value_iovs[1], (void *)value, size);
-	if (value == NULL) {
+	d_iov_set(&value_iovs[1], x->value, x->bytes);
+	if (x->value == NULL) {
 		iods[0].iod_size = 0;
 		sgls[0] = (d_sg_list_t){0};
 	}
-	return dfs_quiet_update(oh, DAOS_COND_DKEY_UPDATE | (akey_cond == 0 ? 0 : DAOS_COND_PER_AKEY), &dkey, 2, iods,
-				sgls);
+	return daos_der2errno(dfs_quiet_update(oh, DAOS_COND_DKEY_UPDATE | DAOS_COND_PER_AKEY, &dkey, 2, iods, sgls));
+}
+
+static int
+change_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
+{
+	struct xattr    *x = arg;
+	struct dfs_entry entry;
+	int              rc = dfs_obj_entry(obj, oh, key, &entry);
+
+	if (rc != 0)
+		return rc;
+	rc = xattr_update(oh, key, x, 0, &entry);
+	if (rc != ENOENT || x->cond != DAOS_COND_AKEY_UPDATE)
+		return rc;
+	rc = dfs_obj_entry(obj, oh, key, &entry); /* which of the two is missing? */
+	return rc == 0 ? ENODATA : rc;
 }
 
 int
-dfs_xattr_set(dfs_t *dfs, dfs_obj_t *obj, const char *name, const void *value, daos_size_t size,
-	      int flags)
+dfs_xattr_set(dfs_t *dfs, dfs_obj_t *obj, const char *name, const void *value, daos_size_t size, int flags)
 {
-	char          akey[XATTR_AKEY_BYTES];
-	uint64_t      cond = 0;
-	daos_handle_t oh;
-	int           rc;
+	struct xattr x = {.value = (void *)(value == NULL ? "" : value), .bytes = size};
+	int          rc = set_args_check(dfs, obj, value, size, flags);
 
-	rc = set_args_check(dfs, obj, value, size, flags);
 	if (rc == 0)
-		rc = akey_make(name, akey);
-	if (rc == 0)
-		rc = dfs_entry_open(dfs, obj, &oh);
-	if (rc != 0)
-		return rc;
-	if (flags == XATTR_CREATE)
-		cond = DAOS_COND_AKEY_INSERT;
-	else if (flags == XATTR_REPLACE)
-		cond = DAOS_COND_AKEY_UPDATE;
-	rc = xattr_update(oh, obj, akey, value == NULL ? "" : value, size, cond);
-	daos_obj_close(oh, NULL);
-	if (rc == -DER_NONEXIST && flags == XATTR_REPLACE)
-		return ENODATA;
-	return daos_der2errno(rc);
+		rc = akey_make(name, x.akey);
+	if (flags != 0)
+		x.cond = flags == XATTR_CREATE ? DAOS_COND_AKEY_INSERT : DAOS_COND_AKEY_UPDATE;
+	return rc != 0 ? rc : dfs_with_entry(dfs, obj, change_at, &x);
 }
 
 int
 dfs_xattr_remove(dfs_t *dfs, dfs_obj_t *obj, const char *name)
 {
-	char          akey[XATTR_AKEY_BYTES];
-	daos_handle_t oh;
-	int           rc;
+	struct xattr x = {.cond = DAOS_COND_AKEY_UPDATE};
+	int          rc = dfs == NULL || obj == NULL ? EINVAL : dfs_write_check(dfs);
 
-	if (dfs == NULL || obj == NULL)
-		return EINVAL;
-	rc = dfs_write_check(dfs);
 	if (rc == 0)
-		rc = akey_make(name, akey);
-	if (rc == 0)
-		rc = dfs_entry_open(dfs, obj, &oh);
-	if (rc != 0)
-		return rc;
-	rc = xattr_update(oh, obj, akey, NULL, 0, DAOS_COND_AKEY_UPDATE);
-	daos_obj_close(oh, NULL);
-	return rc == -DER_NONEXIST ? ENODATA : daos_der2errno(rc);
+		rc = akey_make(name, x.akey);
+	return rc != 0 ? rc : dfs_with_entry(dfs, obj, change_at, &x);
 }
 
 /* ---- the public functions: names and codes of public DAOS, where not those of the kernel ---- */

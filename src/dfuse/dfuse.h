@@ -287,7 +287,7 @@ MAY_YIELD void dfuse_op_unlink(fuse_req_t req, fuse_ino_t parent, const char *na
 MAY_YIELD void dfuse_op_rmdir(fuse_req_t req, fuse_ino_t parent, const char *name);
 MAY_YIELD void dfuse_op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t new_parent,
 		     const char *new_name, unsigned int flags);
-void dfuse_op_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t new_parent, const char *new_name);
+MAY_YIELD void dfuse_op_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t new_parent, const char *new_name);
 void dfuse_op_statfs(fuse_req_t req, fuse_ino_t ino);
 void dfuse_op_access(fuse_req_t req, fuse_ino_t ino, int mask);
 

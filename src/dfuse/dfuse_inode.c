@@ -496,19 +496,21 @@ dfuse_inode_close(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 MAY_YIELD void
 dfuse_inode_gone(struct dfuse *d, struct dfuse_cont *cont, struct dfs_gone *gone)
 {
-	struct dfuse_ientry *e = gone->found ? dfuse_itable_find(d->itable, cont, gone->oid) : NULL;
+	struct dfuse_ientry *e = dfuse_itable_find(d->itable, cont, gone->oid);
 	struct dfuse_inode  *inode;
 
 	if (e == NULL)
 		return;
 	inode = CONTAINER_OF(e, struct dfuse_inode, ie);
 	ult_rwlock_wrlock(&inode->lock);
-	inode->gone_set = true;
-	inode->gone     = *gone;
-	if (inode->open_nr > 0)
-		gone->found = false; /* when it is closed */
-	else
-		inode->gone.found = false;
+	if (gone->found) {
+		inode->gone_set = true;
+		inode->gone = *gone;
+		inode->gone.found = inode->open_nr > 0; /* then it is freed when it is closed */
+		gone->found = inode->open_nr == 0;
+	} else {
+		inode->st_until_ns = 0; /* it has other names, and one less */
+	}
 	ult_rwlock_unlock(&inode->lock);
 	dfuse_inode_put(d, inode, 1);
 }

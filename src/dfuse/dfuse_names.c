@@ -354,13 +354,37 @@ dfuse_op_readlink(fuse_req_t req, fuse_ino_t ino)
 		fuse_reply_readlink(req, buf);
 }
 
-void
+static MAY_YIELD int
+add_name(struct dfuse_inode *inode, struct dfuse_inode *dir, const char *name, struct stat *ret_st)
+{
+	int rc;
+
+	ult_rwlock_wrlock(&inode->lock);
+	rc = inode->gone_set ? ENOENT : dfs_hard_link(dir->cont->dfs, inode->obj, dir->obj, name);
+	if (rc == 0 && dfuse_inode_ask(inode) != 0)
+		inode->st.st_nlink++; /* the link is made all the same */
+	dfuse_inode_known(inode, ret_st);
+	ult_rwlock_unlock(&inode->lock);
+	return rc;
+}
+
+MAY_YIELD void
 dfuse_op_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t new_parent, const char *new_name)
 {
-	(void)ino;
-	(void)new_parent;
-	(void)new_name;
-	fuse_reply_err(req, EPERM); /* a file has one name: link(2) has this for file systems without such links */
+	struct dfuse       *d = dfuse_of(req);
+	struct dfuse_inode *inode = dfuse_inode_of(d, ino), *dir = dfuse_inode_of(d, new_parent);
+	struct stat         st;
+	int                 rc;
+
+	dfuse_missing_forget(&dir->missing, new_name);
+	rc = dir->cont == NULL || dir->cont != inode->cont ? EXDEV : add_name(inode, dir, new_name, &st);
+	dfuse_missing_forget(&dir->missing, new_name);
+	if (rc != 0) {
+		dfuse_reply_err(req, rc);
+		return;
+	}
+	dfuse_itable_get(d->itable, &inode->ie);
+	dfuse_reply_entry(req, d, inode, &st);
 }
 
 /* ---- removing and renaming ---- */
@@ -415,6 +439,7 @@ follow_rename(struct dfuse *d, struct dfuse_inode *dir, const char *name, daos_o
 	inode = CONTAINER_OF(e, struct dfuse_inode, ie);
 	ult_rwlock_wrlock(&inode->lock);
 	dfs_obj_rename(inode->obj, dir->obj, name);
+	inode->st.st_ctim = now();
 	ult_rwlock_unlock(&inode->lock);
 	dfuse_inode_put(d, inode, 1);
 }

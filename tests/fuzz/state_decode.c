@@ -407,12 +407,13 @@ static void
 fuzz_inode(const uint8_t *data, size_t bytes)
 {
 	struct dfs_entry entry;
-	uint8_t          again[DFS_INODE_BYTES];
+	uint8_t          stored[DFS_INODE_BYTES] = {0}, again[DFS_INODE_BYTES];
 
-	if (bytes < DFS_INODE_BYTES || dfs_inode_decode(data, &entry) != 0)
+	memcpy(stored, data, MIN_OF(bytes, sizeof(stored))); /* older releases stored less */
+	if (dfs_inode_decode(stored, &entry) != 0)
 		return;
 	dfs_inode_encode(&entry, again);
-	must(same(again, DFS_INODE_BYTES, data, DFS_INODE_BYTES));
+	must(same(again, DFS_INODE_BYTES, stored, DFS_INODE_BYTES));
 	must(!S_ISLNK(entry.mode) || entry.size < PATH_MAX);
 }
 

@@ -108,7 +108,7 @@ describe(dfs_obj_t *dir, const char *name, char *text, size_t room)
 	rc = dfs_getxattr(fs, obj, "user.of", value, &value_bytes);
 	assert_true(rc == 0 || rc == ENODATA);
 	assert_int_equal(dfs_release(obj), 0);
-	snprintf(text, room, "%s=%c %o %ld \"%s%s\" %.*s\n", name, letter_of(st.st_ino), st.st_mode,
+	snprintf(text, room, "%s=%c %o %d %ld \"%s%s\" %.*s\n", name, letter_of(st.st_ino), st.st_mode, (int)st.st_nlink,
 		 S_ISREG(st.st_mode) ? (long)st.st_size : 0L, data, link, rc == 0 ? (int)value_bytes : 0, value);
 }
 
@@ -147,6 +147,21 @@ picture(dfs_obj_t *dir, char *text, size_t room)
 	return text;
 }
 
+static bool linked; /* a has a second name, h */
+
+static int
+link_a(const char *name)
+{
+	dfs_obj_t *file;
+	int        rc = dfs_lookup_rel(fs, top, "a", O_RDWR, &file, NULL, NULL);
+
+	if (rc != 0)
+		return rc;
+	rc = dfs_hard_link(fs, file, top, name);
+	(void)dfs_release(file);
+	return rc;
+}
+
 /** Files a and b, a link l, an empty directory e, and a directory d with a file i. */
 static void
 top_make(void)
@@ -162,6 +177,8 @@ top_make(void)
 	assert_int_equal(dfs_open(fs, top, "d", S_IFDIR | 0755, O_CREAT | O_EXCL | O_RDWR, 0, 0, NULL, &d), 0);
 	write_file(d, "i", "inside");
 	assert_int_equal(dfs_release(d), 0);
+	if (linked)
+		assert_int_equal(link_a("h"), 0);
 	first_nr = 0;
 	remember("a");
 	remember("b");
@@ -341,6 +358,18 @@ ask_write(void)
 	return with_file("a", overwrite);
 }
 
+static int
+ask_hard_link(void)
+{
+	return link_a("new");
+}
+
+static int
+ask_remove_second(void)
+{
+	return dfs_remove(fs, top, "h", false, NULL);
+}
+
 static const struct change {
 	const char *name;
 	int (*ask)(void);
@@ -357,6 +386,7 @@ static const struct change {
 	{"remove a file", ask_remove},
 	{"remove a directory", ask_remove_dir},
 #define NAMES_NR 11u /* up to here */
+	{"make a hard link", ask_hard_link},
 	{"change the mode", ask_chmod},
 	{"set an attribute", ask_setxattr},
 	{"remove an attribute", ask_removexattr},
@@ -430,6 +460,14 @@ test_input_output_errors(void **state)
 	each_call_fails(-DER_IO);
 }
 
+static void
+test_errors_with_hard_links(void **state)
+{
+	linked = true;
+	each_call_fails(-DER_IO);
+	linked = false;
+}
+
 /* ---- two at the same time ---- */
 
 /** How the directory looks then, and what both were told. */
@@ -483,22 +521,48 @@ meet(const struct change *change, const struct change *other, uint32_t call, con
 	return true;
 }
 
+static void
+meet_at_each_call(const struct change *a, const struct change *b)
+{
+	static struct outcome ab, ba;
+	uint32_t              call = 1;
+
+	one_after_the_other(a, b, &ab);
+	one_after_the_other(b, a, &ba);
+	while (meet(a, b, call, &ab, &ba))
+		call++;
+	assert_true(call > 1);
+}
+
 /** Changes of names that meet come out as if one had followed the other. */
 static void
 test_names_that_meet(void **state)
 {
-	static struct outcome ab, ba;
-
 	for (uint32_t i = 0; i < NAMES_NR; i++)
-		for (uint32_t k = 0; k < NAMES_NR; k++) {
-			uint32_t call = 1;
+		for (uint32_t k = 0; k < NAMES_NR; k++)
+			meet_at_each_call(&changes[i], &changes[k]);
+}
 
-			one_after_the_other(&changes[i], &changes[k], &ab);
-			one_after_the_other(&changes[k], &changes[i], &ba);
-			while (meet(&changes[i], &changes[k], call, &ab, &ba))
-				call++;
-			assert_true(call > 1);
-		}
+/** No change is lost when the entry moves to its table, and no name when they are counted. */
+static void
+test_hard_links_that_meet(void **state)
+{
+	static const struct change link = {"make a hard link", ask_hard_link};
+	static const struct change unlink = {"remove the second name", ask_remove_second};
+	static const struct change others[] = {
+		{"make a hard link", ask_hard_link},
+		{"change the mode", ask_chmod},
+		{"set an attribute", ask_setxattr},
+		{"remove a file", ask_remove},
+	};
+
+	for (uint32_t i = 0; i < ARRAY_NR(others); i++) {
+		meet_at_each_call(&link, &others[i]);
+		meet_at_each_call(&others[i], &link);
+		linked = true;
+		meet_at_each_call(&unlink, &others[i]);
+		linked = false;
+	}
 }
 
 /* ---- */
@@ -531,7 +595,9 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_no_space),
 		cmocka_unit_test(test_input_output_errors),
+		cmocka_unit_test(test_errors_with_hard_links),
 		cmocka_unit_test(test_names_that_meet),
+		cmocka_unit_test(test_hard_links_that_meet),
 	};
 
 	return cmocka_run_group_tests_name("dfs/faults", tests, start, stop);

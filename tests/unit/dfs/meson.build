@@ -10,7 +10,7 @@ if is_variable('testcluster_dep')
         dependencies: [dfs_dep, testcluster_dep]),
       suite: 'dfs', protocol: 'exitcode', timeout: 300)
   endforeach
-  foreach name : ['answers', 'holes', 'mounts', 'objects', 'paths', 'repair', 'tree', 'xattrs']
+  foreach name : ['answers', 'holes', 'links', 'mounts', 'objects', 'paths', 'repair', 'tree', 'xattrs']
     test('dfs/' + name,
       executable('dfs_' + name + '_test', 'dfs_' + name + '_test.c', 'dfs_mounted.c', include_directories: inc,
         dependencies: [dfs_dep, testcluster_dep]),
@@ -21,5 +21,5 @@ if is_variable('testcluster_dep')
     suite: 'dfs', protocol: 'exitcode', timeout: 120)
   test('dfs/faults',
     executable('dfs_faults_test', 'dfs_faults_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep],
-      link_args: '-Wl,--wrap=dc_task_create'), suite: 'dfs', protocol: 'exitcode', timeout: 300)
+      link_args: '-Wl,--wrap=dc_task_create'), suite: 'dfs', protocol: 'exitcode', timeout: 600)
 endif

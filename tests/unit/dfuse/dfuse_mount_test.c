@@ -89,8 +89,6 @@ files(void **state)
 	expect(in("dir/renamed"), "hello, world");
 	assert_int_equal(rmdir(in("dir")), -1);
 	assert_int_equal(errno, ENOTEMPTY);
-	assert_int_equal(link(in("dir/renamed"), in("hard")), -1);
-	assert_int_equal(errno, EPERM);
 	assert_int_equal(symlink("dir/renamed", in("soft")), 0);
 	expect(in("soft"), "hello, world");
 	assert_int_equal(mkfifo(in("fifo"), 0600), 0);
@@ -537,6 +535,8 @@ do_stat(const char *path)
 
 	if (a.rc == 0)
 		a.sum = st.st_mode ^ (S_ISREG(st.st_mode) || S_ISLNK(st.st_mode) ? (uint64_t)st.st_size << 16 : 0);
+	if (a.rc == 0 && !S_ISDIR(st.st_mode)) /* local file systems differ in directories */
+		a.sum ^= (uint64_t)st.st_nlink << 48;
 	return a;
 }
 
@@ -577,7 +577,7 @@ do_io(const char *path, const struct step *s, int flags)
 }
 
 enum { S_MKDIR, S_CREATE, S_EXCL, S_WRITE, S_APPEND, S_READ, S_TRUNC, S_UNLINK, S_RMDIR, S_RENAME, S_NOREPLACE, S_SYMLINK,
-	S_READLINK, S_STAT, S_LIST, S_CHMOD, S_UTIMES, S_EXCHANGE, S_NR };
+	S_READLINK, S_STAT, S_LIST, S_CHMOD, S_UTIMES, S_EXCHANGE, S_LINK, S_NR };
 
 static struct answer
 run_step(const char *base, const struct step *s)
@@ -614,6 +614,8 @@ run_step(const char *base, const struct step *s)
 		return answered(renameat2(AT_FDCWD, path, AT_FDCWD, other, RENAME_NOREPLACE));
 	case S_EXCHANGE:
 		return answered(renameat2(AT_FDCWD, path, AT_FDCWD, other, RENAME_EXCHANGE));
+	case S_LINK:
+		return answered(link(path, other));
 	case S_SYMLINK:
 		return answered(symlink(s->other, path));
 	case S_READLINK:

@@ -65,11 +65,35 @@ special_files(void **state)
 	succeeds(unlink(TWO("null")));
 }
 
+static void
+hard_links(void **state)
+{
+	char byte;
+	int  fd;
+
+	fill(ONE("first"), "text");
+	fd = open(TWO("first"), O_RDONLY);
+	succeeds(link(ONE("first"), ONE("second")));
+	assert_int_equal(stat_of(ONE("first")).st_nlink, 2);
+	assert_int_equal(stat_of(TWO("second")).st_ino, stat_of(ONE("first")).st_ino);
+	fill(TWO("second"), "longer text");
+	expect(ONE("first"), "longer text");
+	expect(ONE("second"), "longer text");
+	succeeds(unlink(ONE("first")));
+	assert_int_equal(stat_of(ONE("second")).st_nlink, 1);
+	succeeds(fchmod(fd, 0600));
+	assert_int_equal(stat_of(TWO("second")).st_mode, S_IFREG | 0600);
+	succeeds(unlink(TWO("second")));
+	assert_int_equal(read(fd, &byte, 1), 1);
+	close(fd);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(special_files),
+		cmocka_unit_test(hard_links),
 	};
 
 	if (geteuid() != 0 || access("/dev/fuse", R_OK | W_OK) != 0) {
