@@ -32,6 +32,13 @@ dfs_is_later(const struct timespec *a, const struct timespec *b)
 	return a->tv_sec != b->tv_sec ? a->tv_sec > b->tv_sec : a->tv_nsec > b->tv_nsec;
 }
 
+/** Not 0 ends the listing. @param type  0: unknown, as of hard links. @param ino  0: the entry is damaged */
+typedef int (*dfs_typed_cb_t)(void *arg, const char *name, mode_t type, ino_t ino);
+/** Call @cb with the next names of a directory, as many as one request brings. */
+int dfs_list_typed(dfs_obj_t *dir, daos_anchor_t *anchor, dfs_typed_cb_t cb, void *arg) MUST_CHECK;
+/** By a listing. E2BIG: the directory is too large for that to be quick */
+int dfs_subdirs_count(dfs_obj_t *dir, uint32_t *ret_nr) MUST_CHECK;
+
 /** Something that lost its last name here but is still in use. */
 struct dfs_gone {
 	daos_obj_id_t oid;

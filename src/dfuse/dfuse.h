@@ -99,6 +99,13 @@ struct dfuse {
 	_Atomic uint64_t     op_nrs[DFUSE_OP_NR]; /* requests by the kernel's number for their kind */
 };
 
+/** The link count of a directory: dfuse_subdirs.c */
+struct dfuse_subdirs {
+	uint32_t        link_nr;      /* 0: to be counted */
+	struct timespec mtime, ctime; /* of the directory before it was counted */
+	uint64_t        counted_ns;
+};
+
 struct dfuse_inode {
 	struct dfuse_ientry ie; /* space: the container, or the pool, or the mount */
 	struct dfuse_cont       *cont;     /* NULL: a directory of containers, of pools, or of snapshots */
@@ -121,6 +128,7 @@ struct dfuse_inode {
 	uint64_t            close_ns;    /* of the last close, 0: never */
 	daos_epoch_t        set_at;      /* newest change of data when a time was last set */
 	struct dfuse_missing missing;    /* of a directory */
+	struct dfuse_subdirs     subdirs;
 	off_t               kernel_size; /* with write-back the kernel goes by what it was told first, */
 	struct timespec     kernel_mtime; /* and by its own writes */
 	daos_epoch_t             seen_at;      /* newest change of its data, as last asked for */
@@ -218,6 +226,14 @@ double dfuse_timeout(uint32_t sec);
 /** Look a name up. @ret_st as told to the kernel. */
 MAY_YIELD int dfuse_lookup(struct dfuse *d, struct dfuse_inode *parent, const char *name,
 		  struct dfuse_inode **ret_inode, struct stat *ret_st) MUST_CHECK;
+
+/* ---- link counts of directories: dfuse_subdirs.c ---- */
+
+#define DFUSE_NEW_DIR_LINKS 2
+/** For @st as libdfs gave it just now; with DFUSE_NEW_DIR_LINKS in it nothing is asked. With the lock held for writing. */
+nlink_t dfuse_subdirs_links(struct dfuse_inode *dir, const struct stat *st);
+/** A call that began at @begin_ns gave it @by more subdirectories. @param begin_ns  0: count again */
+MAY_YIELD void dfuse_subdirs_changed(struct dfuse_inode *dir, int by, uint64_t begin_ns);
 
 /* ---- the kernel's pages: dfuse_pages.c, dfuse_tell.c ---- */
 

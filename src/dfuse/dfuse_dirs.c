@@ -6,12 +6,19 @@
  */
 #include "dfuse/dfuse_snap.h"
 
-#define DIR_BATCH_NR 512
+#define INO_UNKNOWN 0xffffffff /* glibc would skip 0 */
+
+struct dir_name {
+	ino_t  ino;
+	mode_t type;
+	char   text[];
+};
 
 struct dir_handle {
 	struct ult_mutex lock;
 	daos_anchor_t   anchor; /* where to go on after what is here */
-	char          **names;
+	const struct dfuse_cont *cont;
+	struct dir_name        **names;
 	size_t          nr, room;
 	bool            end;
 };
@@ -27,57 +34,66 @@ handle_reset(struct dir_handle *h)
 }
 
 static int
-handle_add(struct dir_handle *h, const char *name)
+handle_add(void *arg, const char *name, mode_t type, ino_t ino)
 {
+	struct dir_handle *h = arg;
+	struct dir_name   *added;
+	size_t             bytes = strlen(name) + 1;
+
 	if (h->nr == h->room) {
 		size_t room  = h->room == 0 ? 64 : h->room * 2;
-		char **names = realloc(h->names, room * sizeof(*names));
+		struct dir_name **names = realloc(h->names, room * sizeof(*names));
 
 		if (names == NULL)
 			return ENOMEM;
 		h->names = names;
 		h->room  = room;
 	}
-	h->names[h->nr] = strdup(name);
-	if (h->names[h->nr] == NULL)
+	added = malloc(sizeof(*added) + bytes);
+	if (added == NULL)
 		return ENOMEM;
-	h->nr++;
+	added->ino = ino == 0 ? INO_UNKNOWN : dfuse_inode_number(h->cont, ino);
+	added->type = type;
+	memcpy(added->text, name, bytes);
+	h->names[h->nr++] = added;
 	return 0;
 }
 
-static int
-add_name(dfs_t *dfs, dfs_obj_t *obj, const char *name, void *arg)
+static MAY_YIELD int
+add_dots(struct dir_handle *h, struct dfuse_inode *dir)
 {
-	(void)dfs;
-	(void)obj;
-	return handle_add(arg, name);
+	ino_t         self = dfs_oid2ino(dir->ie.oid);
+	daos_obj_id_t above = dir->ie.oid;
+	int           rc = handle_add(h, ".", S_IFDIR, self);
+
+	if (dir->cont != NULL && self != 1) { /* above a root is that root, as at any mount point */
+		ult_rwlock_rdlock(&dir->lock);
+		(void)dfs_obj_where(dir->obj, &above);
+		ult_rwlock_unlock(&dir->lock);
+	}
+	return rc != 0 ? rc : handle_add(h, "..", S_IFDIR, dfs_oid2ino(above));
 }
 
 static int
 add_snap(void *arg, const char *name)
 {
-	return handle_add(arg, name);
+	return handle_add(arg, name, S_IFDIR, 0);
 }
 
 /** Read until name @idx is there, or the end. */
-static int
+static MAY_YIELD int
 handle_fill(struct dir_handle *h, struct dfuse_inode *inode, size_t idx)
 {
 	int rc = 0;
 
 	if (h->nr == 0 && !h->end) {
-		rc = handle_add(h, ".");
-		if (rc == 0)
-			rc = handle_add(h, "..");
+		rc = add_dots(h, inode);
 		h->end = inode->cont == NULL;
 		if (rc == 0 && inode->snaps_of != NULL)
 			rc = dfuse_snap_list(inode->snaps_of, add_snap, h);
 	}
 	while (rc == 0 && idx >= h->nr && !h->end) {
-		uint32_t nr = DIR_BATCH_NR;
-
-		rc     = dfs_iterate(inode->cont->dfs, inode->obj, &h->anchor, &nr,
-				     DIR_BATCH_NR * (DFS_MAX_NAME + 1), add_name, h);
+		rc = dfs_list_typed(inode->obj, &h->anchor, handle_add, h);
 		h->end = daos_anchor_is_eof(&h->anchor);
 	}
 	return rc;
@@ -98,6 +114,7 @@ dfuse_op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		return;
 	}
 	ult_mutex_init(&h->lock);
+	h->cont = inode->cont;
 	fi->fh = (uint64_t)(uintptr_t)h;
 	if (fuse_reply_open(req, fi) != 0) {
 		dfuse_inode_close(d, inode, DFUSE_FH_PAST);
@@ -124,15 +141,12 @@ is_dots(const char *name)
 	return name[0] == '.' && (name[1] == '\0' || (name[1] == '.' && name[2] == '\0'));
 }
 
-/** Names go without numbers: what glibc would skip is 0. */
 static size_t
-add_plain(fuse_req_t req, char *at, size_t room, const char *name, off_t next)
+add_plain(fuse_req_t req, char *at, size_t room, const struct dir_name *name, off_t next)
 {
-	struct stat st = {.st_ino = 0xffffffff};
+	struct stat st = {.st_ino = name->ino, .st_mode = name->type};
 
-	if (is_dots(name))
-		st.st_mode = S_IFDIR;
-	return fuse_add_direntry(req, at, room, name, &st, next);
+	return fuse_add_direntry(req, at, room, name->text, &st, next);
 }
 
 /* ---- names with attributes: looked up several at a time ---- */
@@ -141,7 +155,7 @@ add_plain(fuse_req_t req, char *at, size_t room, const char *name, off_t next)
 #define PLUS_AT_A_TIME 16
 
 struct plus_name {
-	const char         *name;
+	const struct dir_name *name;
 	struct dfuse_inode *inode; /* NULL: not found, or not looked for */
 	struct stat         st;
 };
@@ -161,7 +175,7 @@ plus_lookup(void *arg)
 	while (b->next < b->nr) {
 		struct plus_name *n = &b->names[b->next++];
 
-		if (!is_dots(n->name) && dfuse_lookup(b->d, b->dir, n->name, &n->inode, &n->st) != 0)
+		if (!is_dots(n->name->text) && dfuse_lookup(b->d, b->dir, n->name->text, &n->inode, &n->st) != 0)
 			n->inode = NULL;
 	}
 }
@@ -192,7 +206,7 @@ plus_collect(fuse_req_t req, struct dfuse_inode *dir, struct dir_handle *h, size
 		rc = handle_fill(h, dir, idx);
 		if (rc != 0 || idx >= h->nr)
 			break;
-		used += fuse_add_direntry_plus(req, NULL, 0, h->names[idx], NULL, 0);
+		used += fuse_add_direntry_plus(req, NULL, 0, h->names[idx]->text, NULL, 0);
 		if (used > room)
 			break;
 		b->names[b->nr++].name = h->names[idx];
@@ -213,13 +227,11 @@ fill_plus(fuse_req_t req, struct dfuse_inode *dir, struct dir_handle *h, char *b
 		plus_lookup_all(b);
 	for (size_t i = 0; i < b->nr; i++) {
 		struct plus_name       *n = &b->names[i];
-		struct fuse_entry_param entry = {.attr = {.st_ino = 0xffffffff}};
+		struct fuse_entry_param entry = {.attr = {.st_ino = n->name->ino, .st_mode = n->name->type}};
 
-		if (is_dots(n->name))
-			entry.attr.st_mode = S_IFDIR; /* the kernel knows these */
-		else if (n->inode != NULL)
+		if (n->inode != NULL)
 			dfuse_entry_fill(n->inode, &n->st, &entry);
-		used += fuse_add_direntry_plus(req, buf + used, size - used, n->name, &entry, off + (off_t)i + 1);
+		used += fuse_add_direntry_plus(req, buf + used, size - used, n->name->text, &entry, off + (off_t)i + 1);
 	}
 	*ret_used = used;
 	return rc;

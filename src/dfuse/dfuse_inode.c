@@ -320,6 +320,9 @@ dfuse_lookup(struct dfuse *d, struct dfuse_inode *parent, const char *name,
 	rc = dfuse_inode_get(d, parent, name, obj, &st, ret_inode);
 	if (rc == 0) {
 		st.st_ino = dfuse_inode_number(parent->cont, st.st_ino);
+		ult_rwlock_rdlock(&(*ret_inode)->lock);
+		st.st_nlink = (*ret_inode)->st.st_nlink;
+		ult_rwlock_unlock(&(*ret_inode)->lock);
 		*ret_st   = st;
 	}
 	return rc;
@@ -352,7 +355,10 @@ stat_gone(struct dfuse_inode *inode, struct stat *ret_st)
 void
 dfuse_inode_learn(struct dfuse_inode *inode, const struct stat *st)
 {
+	nlink_t link_nr = S_ISDIR(st->st_mode) ? dfuse_subdirs_links(inode, st) : st->st_nlink;
+
 	inode->st          = *st;
+	inode->st.st_nlink = link_nr;
 	inode->st.st_ino = dfuse_inode_number(inode->cont, st->st_ino);
 	inode->asked_ns = plat_now_ns();
 	__atomic_store_n(&inode->written_bytes, 0, __ATOMIC_RELAXED);

@@ -169,7 +169,7 @@ set_attr(struct dfuse_inode *inode, struct stat *st, int flags)
 		rc = dfs_osetattr(inode->cont->dfs, inode->obj, st, flags);
 		if (rc == 0) {
 			dfuse_inode_learn(inode, st);
-			st->st_ino          = inode->st.st_ino;
+			*st = inode->st;
 			inode->kernel_size  = st->st_size;
 			inode->kernel_mtime = st->st_mtim;
 			if (flags & DFS_SET_ATTR_MTIME)
@@ -309,6 +309,10 @@ create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t r
 	rc = dfs_open_stat(dir->cont->dfs, dir->obj, name, mode, O_CREAT | O_EXCL | O_RDWR, 0, 0, value,
 			   &obj, &st);
 	dfuse_missing_forget(&dir->missing, name);
+	if (rc == 0 && S_ISDIR(mode)) {
+		st.st_nlink = DFUSE_NEW_DIR_LINKS;
+		dfuse_subdirs_changed(dir, 1, begin_ns);
+	}
 	if (rc == 0)
 		rc = dfuse_inode_get(d, dir, name, obj, &st, &inode);
 	if (rc != 0) {
@@ -405,9 +409,12 @@ remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t type)
 	struct dfuse       *d   = dfuse_of(req);
 	struct dfuse_inode *dir = dfuse_inode_of(d, parent);
 	struct dfs_gone     gone;
+	uint64_t            begin_ns = plat_now_ns();
 	int                 rc;
 
 	rc = dir->cont == NULL ? EROFS : dfs_unlink(dir->cont->dfs, dir->obj, name, type, &gone);
+	if (rc == 0 && type == S_IFDIR)
+		dfuse_subdirs_changed(dir, -1, begin_ns);
 	if (rc == 0)
 		dfuse_inode_gone(d, dir->cont, &gone);
 	dfuse_reply_err(req, rc);
@@ -429,11 +436,18 @@ dfuse_op_rmdir(fuse_req_t req, fuse_ino_t parent, const char *name)
 
 /** The inode of what was renamed, if there is one, learns its new name. */
 static MAY_YIELD void
-follow_rename(struct dfuse *d, struct dfuse_inode *dir, const char *name, daos_obj_id_t oid)
+follow_rename(struct dfuse *d, struct dfuse_inode *from, struct dfuse_inode *dir, const char *name, daos_obj_id_t oid)
 {
 	struct dfuse_ientry *e = dfuse_itable_find(d->itable, dir->cont, oid);
 	struct dfuse_inode  *inode;
+	mode_t               mode = S_IFDIR; /* if it is a link to a container, it has no inode */
 
+	if (e != NULL)
+		(void)dfs_get_mode(CONTAINER_OF(e, struct dfuse_inode, ie)->obj, &mode);
+	if (S_ISDIR(mode)) {
+		dfuse_subdirs_changed(from, 0, 0);
+		dfuse_subdirs_changed(dir, 0, 0);
+	}
 	if (e == NULL)
 		return;
 	inode = CONTAINER_OF(e, struct dfuse_inode, ie);
@@ -471,8 +485,8 @@ exchange(struct dfuse *d, struct dfuse_inode *dir1, const char *name1, struct df
 	if (rc == 0)
 		rc = dfs_exchange(dir1->cont->dfs, dir1->obj, name1, dir2->obj, name2); /* no name is added */
 	if (rc == 0) {
-		follow_rename(d, dir2, name2, oid1);
-		follow_rename(d, dir1, name1, oid2);
+		follow_rename(d, dir1, dir2, name2, oid1);
+		follow_rename(d, dir2, dir1, name1, oid2);
 	}
 	return rc;
 }
@@ -490,7 +504,7 @@ move(struct dfuse *d, struct dfuse_inode *dir, const char *name, struct dfuse_in
 	dfuse_missing_forget(&new_dir->missing, new_name);
 	if (rc != 0)
 		return rc;
-	follow_rename(d, new_dir, new_name, oid);
+	follow_rename(d, dir, new_dir, new_name, oid);
 	dfuse_inode_gone(d, dir->cont, &gone);
 	destroy_gone(dir->cont, &gone);
 	return 0;

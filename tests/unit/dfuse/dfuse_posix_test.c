@@ -3,7 +3,9 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/fsuid.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/sysmacros.h>
 #include <sys/un.h>
 #include <sys/xattr.h>
@@ -16,8 +18,8 @@ static int
 start(void **state)
 {
 	mount_cluster_start();
-	mount_start(&one, "pool", "cont", true, true);
-	mount_start(&two, "pool", "cont", false, false);
+	mount_start_with(&one, "pool", "cont", &(struct dfuse_args){.caching = true, .wb_cache = true, .multi_user = true});
+	mount_start_with(&two, "pool", "cont", &(struct dfuse_args){.multi_user = true});
 	umask(022);
 	return 0;
 }
@@ -88,12 +90,91 @@ hard_links(void **state)
 	close(fd);
 }
 
+static void
+links_of_directories(void **state)
+{
+	succeeds(mkdir(ONE("from"), 0755));
+	succeeds(mkdir(ONE("to"), 0755));
+	assert_int_equal(stat_of(TWO("from")).st_nlink, 2);
+	succeeds(mkdir(ONE("from/sub"), 0755));
+	fill(ONE("from/file"), "");
+	assert_int_equal(stat_of(ONE("from")).st_nlink, 3);
+	assert_int_equal(stat_of(TWO("from")).st_nlink, 3);
+	succeeds(rename(ONE("from/sub"), ONE("to/sub")));
+	assert_int_equal(stat_of(ONE("from")).st_nlink, 2);
+	assert_int_equal(stat_of(ONE("to")).st_nlink, 3);
+	succeeds(renameat2(AT_FDCWD, ONE("from/file"), AT_FDCWD, ONE("to/sub"), RENAME_EXCHANGE));
+	assert_int_equal(stat_of(ONE("to")).st_nlink, 2);
+	assert_int_equal(stat_of(ONE("from")).st_nlink, 3);
+	succeeds(rmdir(ONE("from/file")));
+	assert_int_equal(stat_of(ONE("from")).st_nlink, 2);
+	assert_int_equal(stat_of(TWO("from")).st_nlink, 2);
+}
+
+/** More names than the first answer has: the kernel asks for the others without attributes. */
+static void
+listings_have_numbers(void **state)
+{
+	struct dirent *ent;
+	struct stat    st;
+	char           name[250];
+	unsigned       nr = 0;
+	DIR           *dir;
+
+	succeeds(mkdir(ONE("list"), 0755));
+	fill(ONE("listed"), "");
+	for (int i = 0; i < 100; i++) {
+		snprintf(name, sizeof(name), "list/%0240d", i);
+		succeeds(i % 4 == 0 ? link(ONE("listed"), ONE(name)) : mkfifo(ONE(name), 0600));
+	}
+	dir = opendir(TWO("list"));
+	for (; (ent = readdir(dir)) != NULL; nr++) {
+		snprintf(name, sizeof(name), "list/%.240s", ent->d_name);
+		st = stat_of(ONE(name));
+		assert_int_equal(ent->d_ino, st.st_ino);
+		assert_true(ent->d_type == IFTODT(st.st_mode) || (ent->d_type == DT_UNKNOWN && S_ISREG(st.st_mode)));
+	}
+	closedir(dir);
+	assert_int_equal(nr, 102);
+}
+
+/** This thread alone: the others serve the mounts. */
+static void
+become(uid_t user, gid_t more)
+{
+	succeeds(syscall(SYS_setgroups, 1, &more));
+	setfsgid(user);
+	setfsuid(user);
+}
+
+static void
+sticky_bits_and_groups(void **state)
+{
+	succeeds(mkdir(TWO("team"), 0));
+	succeeds(chown(TWO("team"), 0, 50));
+	succeeds(chmod(TWO("team"), 03770));
+	become(1000, 51);
+	fails(mkdir(TWO("team/mine"), 0777), EACCES);
+	become(1000, 50);
+	succeeds(mkdir(TWO("team/mine"), 0777));
+	assert_int_equal(stat_of(TWO("team/mine")).st_gid, 50);
+	assert_int_equal(stat_of(TWO("team/mine")).st_mode, S_IFDIR | 02755);
+	become(1001, 50);
+	fails(rmdir(ONE("team/mine")), EPERM);
+	become(1000, 50);
+	succeeds(rmdir(ONE("team/mine")));
+	become(0, 0);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(special_files),
 		cmocka_unit_test(hard_links),
+		cmocka_unit_test(links_of_directories),
+		cmocka_unit_test(listings_have_numbers),
+		cmocka_unit_test(sticky_bits_and_groups),
 	};
 
 	if (geteuid() != 0 || access("/dev/fuse", R_OK | W_OK) != 0) {
