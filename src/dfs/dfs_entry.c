@@ -370,6 +370,37 @@ dfs_image_insert(daos_handle_t parent_oh, daos_handle_t th, const char *name, st
 }
 
 int
+dfs_entry_insert_with(daos_handle_t parent_oh, const char *name, const struct dfs_entry *entry, const struct dfs_xattr *xattrs,
+		      uint32_t xattr_nr)
+{
+	struct dfs_entry_image *image;
+	int                     rc = 0;
+
+	if (xattr_nr == 0)
+		return dfs_entry_insert(parent_oh, name, entry);
+	image = calloc(1, sizeof(*image));
+	if (image == NULL)
+		return ENOMEM;
+	for (uint32_t i = 0; rc == 0 && i < xattr_nr; i++) {
+		char akey[sizeof(DFS_XATTR_PREFIX) + DFS_MAX_XATTR_NAME], *value;
+
+		snprintf(akey, sizeof(akey), DFS_XATTR_PREFIX "%s", xattrs[i].name);
+		rc = image_add_xattr(image, akey, xattrs[i].bytes + 1);
+		if (rc == 0) {
+			value = image->xattrs[i].value;
+			value[0] = DFS_XATTR_TAG;
+			memcpy(value + 1, xattrs[i].value, xattrs[i].bytes);
+		}
+	}
+	image->entry = *entry;
+	if (rc == 0)
+		rc = dfs_image_insert(parent_oh, DAOS_TX_NONE, name, image);
+	image->entry.value = NULL; /* the caller's */
+	dfs_image_free(image);
+	return rc;
+}
+
+int
 dfs_image_replace(daos_handle_t parent_oh, daos_handle_t th, const char *name, struct dfs_entry_image *image,
 		  const struct dfs_entry_image *old)
 {

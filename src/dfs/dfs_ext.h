@@ -62,6 +62,22 @@ int dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_p
 	       struct dfs_gone *ret_gone) MUST_CHECK;
 /** One more name for an open object. EEXIST | EISDIR | EMLINK | ENOENT it has none any more, or was renamed by others */
 int dfs_hard_link(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *name) MUST_CHECK;
+/** A file as @parent would have it, but without a name: nothing is stored. Ended with dfs_gone_destroy() or dfs_name_give(). */
+int dfs_open_unnamed(dfs_t *dfs, dfs_obj_t *parent, mode_t mode, dfs_obj_t **obj, struct stat *stbuf) MUST_CHECK;
+struct dfs_xattr {
+	const char *name;
+	const void *value;
+	size_t      bytes;
+};
+/** What its holder knows of a file without a name. */
+struct dfs_unnamed {
+	struct stat             st;
+	daos_epoch_t            mtime_at; /**< the modification time counts unless data has changed after this */
+	const struct dfs_xattr *xattrs;
+	uint32_t                xattr_nr;
+};
+/** It appears with all of that at once. EEXIST */
+int dfs_name_give(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *name, const struct dfs_unnamed *file) MUST_CHECK;
 /** Free the space of what lost its name. */
 int dfs_gone_destroy(dfs_t *dfs, const struct dfs_gone *gone) MUST_CHECK;
 /** An open object was renamed by somebody else: where it is now. */

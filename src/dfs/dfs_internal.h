@@ -109,6 +109,9 @@ int dfs_tx_run(dfs_t *dfs, int (*fn)(daos_handle_t th, void *arg), void *arg) MU
 int dfs_entry_fetch_raw(daos_handle_t parent_oh, const char *name, uint8_t ret_bytes[DFS_INODE_BYTES], bool *ret_is_link) MUST_CHECK;
 /** EEXIST */
 int dfs_entry_insert(daos_handle_t parent_oh, const char *name, const struct dfs_entry *entry) MUST_CHECK;
+/** The same with extended attributes. */
+int dfs_entry_insert_with(daos_handle_t parent_oh, const char *name, const struct dfs_entry *entry, const struct dfs_xattr *xattrs,
+			  uint32_t xattr_nr) MUST_CHECK;
 /** Change the fields of @fields (DFS_FIELD_* bits). ENOENT, also of a pointer */
 int dfs_entry_change(daos_handle_t parent_oh, const char *name, uint32_t fields,
 		     const struct dfs_entry *entry) MUST_CHECK;

@@ -284,3 +284,48 @@ dfs_lookup_rel(dfs_t *dfs, dfs_obj_t *parent, const char *name, int flags, dfs_o
 		*stbuf = st;
 	return rc;
 }
+
+/* ---- files that get their name later ---- */
+
+int
+dfs_open_unnamed(dfs_t *dfs, dfs_obj_t *parent, mode_t mode, dfs_obj_t **obj, struct stat *stbuf)
+{
+	struct open_args a = {.dfs = dfs, .parent = parent, .mode = S_IFREG | (mode & 07777), .stbuf = stbuf};
+	struct dfs_entry entry;
+	int              rc = dfs_parent_check(dfs, &a.parent);
+
+	if (rc == 0)
+		rc = dfs_write_check(dfs);
+	if (rc == 0)
+		rc = entry_init(&a, &entry);
+	if (rc == 0) /* no entry of a directory is called "/" */
+		rc = dfs_obj_from_entry(dfs, a.parent->oid, "/", O_RDWR, &entry, obj);
+	if (rc != 0)
+		return rc;
+	dfs_entry_stat_new(dfs, &entry, stbuf);
+	stbuf->st_nlink = 0;
+	return 0;
+}
+
+int
+dfs_name_give(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *name, const struct dfs_unnamed *file)
+{
+	struct open_args a = {.dfs = dfs, .parent = parent, .name = name, .flags = O_RDWR};
+	struct dfs_entry entry = {.mode = S_IFREG | (file->st.st_mode & 07777),
+				  .oid = obj->oid,
+				  .mtime = file->st.st_mtim,
+				  .ctime = dfs_now(),
+				  .chunk_size = obj->chunk_size,
+				  .uid = file->st.st_uid,
+				  .gid = file->st.st_gid,
+				  .epoch = file->mtime_at};
+	int              rc = open_check(&a);
+
+	if (rc == 0)
+		rc = dfs_entry_insert_with(a.parent->oh, name, &entry, file->xattrs, file->xattr_nr);
+	if (rc == EEXIST && is_made_by_us(&a, &entry))
+		rc = 0;
+	if (rc == 0)
+		dfs_obj_rename(obj, a.parent, name);
+	return rc;
+}

@@ -123,6 +123,7 @@ struct dfuse_inode {
 	uint64_t            write_ns; /* wall clock, of the last write */
 	uint64_t                 written_bytes; /* since st_blocks was asked for or told: that much it may have grown */
 	bool                gone_set;
+	bool                     is_tmpfile;  /* it never had a name */
 	struct dfs_gone     gone;        /* no name any more */
 	struct dfuse_gone_xattrs gone_xattrs; /* set since then */
 	uint64_t            close_ns;    /* of the last close, 0: never */

@@ -145,10 +145,14 @@ dfuse_op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode
 		return;
 	}
 	mode = S_IFREG | (mode & ~(mode_t)S_IFMT);
-	dfuse_new_owner(req, dir, &mode, &st);
-	rc = create_file(dir, name, mode, fi->flags & (O_EXCL | O_TRUNC), &obj, &st);
-	if (rc == 0)
-		rc = dfuse_inode_get(d, dir, name, obj, &st, &inode);
+	if (strcmp(name, DFUSE_TMPFILE_NAME) == 0) {
+		rc = dfuse_tmpfile_make(req, dir, mode, &inode);
+	} else {
+		dfuse_new_owner(req, dir, &mode, &st);
+		rc = create_file(dir, name, mode, fi->flags & (O_EXCL | O_TRUNC), &obj, &st);
+		if (rc == 0)
+			rc = dfuse_inode_get(d, dir, name, obj, &st, &inode);
+	}
 	if (rc != 0)
 		dfuse_reply_err(req, rc);
 	else

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/xattr.h>
+#include "dfs/dfs_ext.h"
 
 struct dfuse_gone_xattr {
 	struct dfuse_gone_xattr *next;
@@ -98,4 +99,19 @@ dfuse_gone_removexattr(struct dfuse_gone_xattrs *x, const char *name)
 		return ENODATA;
 	drop(link);
 	return 0;
+}
+
+struct dfs_xattr *
+dfuse_gone_xattrs_all(const struct dfuse_gone_xattrs *x, uint32_t *ret_nr)
+{
+	struct dfs_xattr *all;
+	uint32_t          nr = 0;
+
+	for (const struct dfuse_gone_xattr *a = x->first; a != NULL; a = a->next)
+		nr++;
+	*ret_nr = nr;
+	all = calloc(nr + 1, sizeof(*all));
+	for (const struct dfuse_gone_xattr *a = x->first; all != NULL && a != NULL; a = a->next)
+		all[--nr] = (struct dfs_xattr){a->data, a->data + a->name_bytes, a->bytes};
+	return all;
 }

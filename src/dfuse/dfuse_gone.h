@@ -22,3 +22,6 @@ const void *dfuse_gone_getxattr(const struct dfuse_gone_xattrs *x, const char *n
 size_t dfuse_gone_listxattr(const struct dfuse_gone_xattrs *x, char *list, size_t room);
 /** ENODATA */
 int dfuse_gone_removexattr(struct dfuse_gone_xattrs *x, const char *name) MUST_CHECK;
+struct dfs_xattr;
+/** An array to free(), of names and values that are borrowed. NULL: no memory */
+struct dfs_xattr *dfuse_gone_xattrs_all(const struct dfuse_gone_xattrs *x, uint32_t *ret_nr);

@@ -27,10 +27,10 @@ init_flags(uint32_t flags, uint32_t flags2)
 static ssize_t
 io_read(int fd, void *buf, size_t bytes, void *userdata)
 {
-	struct dfuse                *d = userdata;
-	const struct fuse_in_header *hdr = buf;
-	const struct fuse_init_in   *in = (const struct fuse_init_in *)(hdr + 1);
-	ssize_t                      got = read(fd, buf, bytes);
+	struct dfuse              *d = userdata;
+	struct fuse_in_header     *hdr = buf;
+	const struct fuse_init_in *in = (const struct fuse_init_in *)(hdr + 1);
+	ssize_t                    got = read(fd, buf, bytes);
 
 	if (got >= (ssize_t)sizeof(*hdr) && hdr->opcode < DFUSE_OP_NR)
 		atomic_fetch_add_explicit(&d->op_nrs[hdr->opcode], 1, memory_order_relaxed);
@@ -39,6 +39,8 @@ io_read(int fd, void *buf, size_t bytes, void *userdata)
 				(FUSE_PARALLEL_DIROPS | FUSE_HANDLE_KILLPRIV_V2 | DIRECT_IO_ALLOW_MMAP);
 		d->init_unique = hdr->unique;
 	}
+	if (got >= (ssize_t)sizeof(*hdr) && hdr->opcode == FUSE_TMPFILE)
+		hdr->opcode = FUSE_CREATE; /* which libfuse knows; it differs only in the name: DFUSE_TMPFILE_NAME */
 	return got;
 }
 

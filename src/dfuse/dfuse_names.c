@@ -149,7 +149,7 @@ set_gone(struct dfuse_inode *inode, struct stat *st, int flags)
 	if (flags & DFS_SET_ATTR_GID)
 		inode->st.st_gid = st->st_gid;
 	if (flags & DFS_SET_ATTR_MTIME)
-		inode->st.st_mtim = st->st_mtim;
+		inode->kernel_mtime = inode->st.st_mtim = st->st_mtim;
 	*st          = inode->st;
 	st->st_nlink = 0;
 	st->st_size  = inode->kernel_size;
@@ -172,10 +172,10 @@ set_attr(struct dfuse_inode *inode, struct stat *st, int flags)
 			*st = inode->st;
 			inode->kernel_size  = st->st_size;
 			inode->kernel_mtime = st->st_mtim;
-			if (flags & DFS_SET_ATTR_MTIME)
-				(void)!dfs_obj_changed_at(inode->obj, &inode->set_at, &mtime);
 		}
 	}
+	if (rc == 0 && (flags & DFS_SET_ATTR_MTIME))
+		(void)!dfs_obj_changed_at(inode->obj, &inode->set_at, &mtime);
 	ult_rwlock_unlock(&inode->lock);
 	return rc;
 }
@@ -364,7 +364,7 @@ add_name(struct dfuse_inode *inode, struct dfuse_inode *dir, const char *name, s
 	int rc;
 
 	ult_rwlock_wrlock(&inode->lock);
-	rc = inode->gone_set ? ENOENT : dfs_hard_link(dir->cont->dfs, inode->obj, dir->obj, name);
+	rc = inode->gone_set ? dfuse_tmpfile_name(inode, dir, name) : dfs_hard_link(dir->cont->dfs, inode->obj, dir->obj, name);
 	if (rc == 0 && dfuse_inode_ask(inode) != 0)
 		inode->st.st_nlink++; /* the link is made all the same */
 	dfuse_inode_known(inode, ret_st);

@@ -8,3 +8,10 @@
 void dfuse_reply_entry(fuse_req_t req, struct dfuse *d, struct dfuse_inode *inode, const struct stat *st);
 /** Owner of something new in @dir; a set-group-ID directory hands on its group, and itself. */
 void dfuse_new_owner(fuse_req_t req, const struct dfuse_inode *dir, mode_t *mode, struct stat *ret_st);
+
+/** The name in the kernel's request for O_TMPFILE. */
+#define DFUSE_TMPFILE_NAME "/"
+/** With a reference. */
+MAY_YIELD int dfuse_tmpfile_make(fuse_req_t req, struct dfuse_inode *dir, mode_t mode, struct dfuse_inode **ret_inode) MUST_CHECK;
+/** With the inode's lock held for writing. EEXIST | ENOENT it is a file that was removed */
+int dfuse_tmpfile_name(struct dfuse_inode *inode, struct dfuse_inode *dir, const char *name) MUST_CHECK;

@@ -166,6 +166,44 @@ sticky_bits_and_groups(void **state)
 	become(0, 0);
 }
 
+static int
+name_it(int fd, const char *path)
+{
+	char proc[32];
+
+	snprintf(proc, sizeof(proc), "/proc/self/fd/%d", fd);
+	return linkat(AT_FDCWD, proc, AT_FDCWD, path, AT_SYMLINK_FOLLOW);
+}
+
+static void
+files_that_are_named_later(void **state)
+{
+	const struct timespec times[] = {{.tv_sec = 1000}, {.tv_sec = 2000}};
+	int                   fd = open(one.dir, O_TMPFILE | O_RDWR, 0666);
+	struct stat           st;
+
+	succeeds(fd);
+	succeeds(write(fd, "whole", 5));
+	succeeds(fstat(fd, &st));
+	assert_int_equal(st.st_nlink, 0);
+	assert_int_equal(st.st_mode, S_IFREG | 0644);
+	succeeds(fchmod(fd, 0640));
+	succeeds(fsetxattr(fd, "user.k", "value", 5, 0));
+	succeeds(futimens(fd, times));
+	succeeds(name_it(fd, ONE("named")));
+	succeeds(close(fd));
+	st = stat_of(TWO("named"));
+	assert_int_equal(st.st_mode, S_IFREG | 0640);
+	assert_int_equal(st.st_nlink, 1);
+	assert_int_equal(st.st_mtime, 2000);
+	assert_int_equal(getxattr(TWO("named"), "user.k", NULL, 0), 5);
+	expect(TWO("named"), "whole");
+	fd = open(two.dir, O_TMPFILE | O_RDWR | O_EXCL, 0600);
+	succeeds(write(fd, "scratch", 7));
+	fails(name_it(fd, TWO("never")), ENOENT);
+	succeeds(close(fd));
+}
+
 int
 main(void)
 {
@@ -175,6 +213,7 @@ main(void)
 		cmocka_unit_test(links_of_directories),
 		cmocka_unit_test(listings_have_numbers),
 		cmocka_unit_test(sticky_bits_and_groups),
+		cmocka_unit_test(files_that_are_named_later),
 	};
 
 	if (geteuid() != 0 || access("/dev/fuse", R_OK | W_OK) != 0) {
