@@ -15,6 +15,7 @@
 #define DFS_INODE_AKEY     "DFS_INODE"
 #define DFS_SLINK_AKEY     "DFS_SLINK"
 #define DFS_POINTER_AKEY   "DFS_LINK"
+#define DFS_VALUE_AKEY     "V" /* of rows that are no entries */
 #define DFS_XATTR_PREFIX   "x:"
 #define DFS_XATTR_TAG      'v' /* first byte of a stored value, so that none is empty */
 

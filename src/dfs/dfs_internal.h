@@ -148,11 +148,17 @@ struct dfs_row {
 };
 /** What rows are about: the first letter of their keys. */
 enum dfs_row_kind {
-	DFS_ROW_ENTRY = 'e', /**< by inode number */
+	DFS_ROW_ENTRY = 'e',  /**< by inode number */
+	DFS_ROW_LOCKS = 'l',  /**< the same */
+	DFS_ROW_HOLDER = 'h', /**< by its ID */
 };
 /** Sends no request. */
 int  dfs_row_open(dfs_t *dfs, enum dfs_row_kind kind, uint64_t number, struct dfs_row *ret_row) MUST_CHECK;
 void dfs_row_close(struct dfs_row *row);
+/** The value of a row that is no entry. @param bytes  [in] room [out] its size. ENOENT | ERANGE */
+int  dfs_row_get(const struct dfs_row *row, daos_handle_t th, void *buf, size_t *bytes) MUST_CHECK;
+/** @param cond  0, or DAOS_COND_DKEY_* */
+int  dfs_row_put(const struct dfs_row *row, daos_handle_t th, uint64_t cond, const void *buf, size_t bytes) MUST_CHECK;
 bool dfs_oid_is_table(daos_obj_id_t oid);
 
 /* ---- hard links: dfs_link.c ---- */

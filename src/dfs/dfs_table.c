@@ -28,3 +28,43 @@ dfs_oid_is_table(daos_obj_id_t oid)
 {
 	return oid.lo == 0 && (uint32_t)oid.hi - DFS_OID_HI_TABLE < DFS_TABLE_NR;
 }
+
+struct row_io {
+	d_iov_t     dkey, iov;
+	daos_iod_t  iod;
+	d_sg_list_t sgl;
+};
+
+static void
+io_init(struct row_io *io, const struct dfs_row *row, const void *buf, size_t bytes)
+{
+	io->iod = (daos_iod_t){.iod_type = DAOS_IOD_SINGLE, .iod_size = bytes, .iod_nr = 1};
+	io->sgl = (d_sg_list_t){.sg_nr = 1, .sg_iovs = &io->iov};
+	d_iov_set(&io->dkey, (char *)row->key, strlen(row->key));
+	d_iov_set(&io->iod.iod_name, DFS_VALUE_AKEY, strlen(DFS_VALUE_AKEY));
+	d_iov_set(&io->iov, (void *)buf, bytes);
+}
+
+int
+dfs_row_get(const struct dfs_row *row, daos_handle_t th, void *buf, size_t *bytes)
+{
+	struct row_io io;
+	int           rc;
+
+	io_init(&io, row, buf, *bytes);
+	io.iod.iod_size = DAOS_REC_ANY;
+	rc = daos_obj_fetch(row->oh, th, 0, &io.dkey, 1, &io.iod, &io.sgl, NULL, NULL);
+	*bytes = io.iod.iod_size;
+	if (rc == -DER_REC2BIG)
+		return ERANGE;
+	return rc == 0 && *bytes == 0 ? ENOENT : daos_der2errno(rc);
+}
+
+int
+dfs_row_put(const struct dfs_row *row, daos_handle_t th, uint64_t cond, const void *buf, size_t bytes)
+{
+	struct row_io io;
+
+	io_init(&io, row, buf, bytes);
+	return daos_der2errno(daos_obj_update(row->oh, th, cond, &io.dkey, 1, &io.iod, &io.sgl, NULL));
+}

@@ -30,6 +30,7 @@
 #include "dfuse/dfuse_args.h"
 #include "dfuse/dfuse_caching.h"
 #include "dfuse/dfuse_gone.h"
+#include "dfuse/dfuse_holder.h"
 #include "dfuse/dfuse_interrupt.h"
 #include "dfuse/dfuse_itable.h"
 #include "dfuse/dfuse_missing.h"
@@ -53,6 +54,7 @@ struct dfuse_cont {
 	daos_epoch_t         snap; /* 0: none */
 	unsigned             slot; /* in the order they were opened; goes into inode numbers */
 	struct dfuse_caching caching;
+	struct dfuse_holder  holder; /* not of a snapshot */
 	bool                 wb_cache;
 	bool                 read_only; /* by the command line, or since the user may not write */
 };
@@ -92,6 +94,8 @@ struct dfuse {
 	bool                 kills_priv; /* the kernel leaves clearing set-user-ID bits to us */
 	struct dfuse_tell    tell;
 	struct dfuse_running running;
+	struct dfuse_locks  *locks;                   /* NULL: the kernel keeps them */
+	_Atomic uint64_t     fh_nr;                   /* files opened so far */
 	struct dfuse_retry   retries[DFUSE_RETRY_NR]; /* by thread */
 	uint64_t             init_unique; /* of the request that asks for capabilities; 0: answered */
 	uint64_t             init_wants;  /* capabilities that libfuse does not know */
@@ -137,13 +141,17 @@ struct dfuse_inode {
 	bool                     pages_passed; /* something was written past them */
 	bool                     time_passed;  /* and the kernel did not take that for a change of the file */
 	bool                     looking;      /* a ULT is about to tell the kernel of a change */
+	bool                     cut_by_others; /* while they had it locked: the kernel is to be told even if there are writers */
+
+	_Atomic(struct dfuse_locked *) locked; /* a reference; NULL: it never was */
 };
 
 /** What an open file's fh says. */
 enum dfuse_fh {
 	DFUSE_FH_PAST = 1 << 0, /* reads and writes go past the kernel's pages */
 	DFUSE_FH_WRITES = 1 << 1,
-	DFUSE_FH_GONE = 1 << 2, /* it lost its name before it was opened: an empty file */
+	DFUSE_FH_GONE = 1 << 2,   /* it lost its name before it was opened: an empty file */
+	DFUSE_FH_SERIAL = 1 << 8, /* times a number that no other open file has */
 };
 
 static inline struct dfuse *
@@ -261,6 +269,8 @@ MAY_YIELD void dfuse_pages_look(struct dfuse *d, struct dfuse_inode *inode, bool
 MAY_YIELD void dfuse_pages_passed(struct dfuse *d, struct dfuse_inode *inode, off_t asked, off_t at, size_t bytes);
 /** Forget pages from @from on, after those that were changed are written. */
 MAY_YIELD void dfuse_pages_drop(struct dfuse *d, struct dfuse_inode *inode, off_t from);
+/** A lock was granted: make the kernel see the file as it is stored. */
+MAY_YIELD void dfuse_pages_refresh(struct dfuse *d, struct dfuse_inode *inode);
 /** Have the kernel ask for attributes the next time it needs them. */
 MAY_YIELD void dfuse_attrs_drop(struct dfuse *d, struct dfuse_inode *inode);
 /** What the kernel remembers under the inode's name is to be looked up anew. Returns an errno. */
@@ -288,6 +298,21 @@ dfuse_file_reached(struct dfuse_inode *inode, off_t end)
 							  __ATOMIC_RELAXED))
 		;
 }
+
+/* ---- file locks: dfuse_locks.c ---- */
+
+/** Ended with dfuse_locks_fini(), after the inodes; also if it fails. */
+int  dfuse_locks_init(struct dfuse *d) MUST_CHECK;
+void dfuse_locks_fini(struct dfuse *d);
+void dfuse_locked_put(struct dfuse_locked *f);
+/** An open file ends, and the locks that were taken through it. */
+MAY_YIELD void dfuse_locks_release(struct dfuse_inode *inode, uint64_t fh);
+/** Before data changes. EIO: programs believe that they have it locked, and others may have by now */
+MAY_YIELD int dfuse_locks_check(struct dfuse_inode *inode) MUST_CHECK;
+MAY_YIELD void dfuse_op_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *fl);
+MAY_YIELD void dfuse_op_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *fl, int waits);
+MAY_YIELD void dfuse_op_flock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, int op);
+MAY_YIELD void dfuse_op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 
 /* ---- requests ---- */
 
@@ -337,6 +362,12 @@ void *dfuse_io_buf_get(void);
 void  dfuse_io_buf_put(void *mem);
 /** Run @fn in a ULT beside the requests of this worker, which ends after it. ENOMEM */
 int   dfuse_aside(void (*fn)(void *arg), void *arg) MUST_CHECK;
+/** Sleep. False, and at once: the mount ends. */
+MAY_YIELD bool dfuse_pause(uint64_t ns);
+/** The request that is served; only before its handler first yields. */
+const struct dfuse_running_req *dfuse_request_self(void);
+/** It begins or ceases to wait for another program, whose requests must find room meanwhile. */
+void  dfuse_request_waits(bool waits);
 /** See the messages that go between libfuse and the kernel. Before the first. Returns an errno. */
 int   dfuse_io_hook(struct dfuse *d) MUST_CHECK;
 /** Serve until the mount ends. Returns an errno. */

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 enum { OPT_POOL = 256, OPT_CONT, OPT_PATH, OPT_CACHE_ON, OPT_CACHE_OFF, OPT_WB_ON, OPT_WB_OFF, OPT_FLOCK,
-       OPT_DUMP, OPT_READ };
+       OPT_DUMP, OPT_READ, OPT_LOCK_SEC };
 
 static const struct option options[] = {
 	{"mountpoint", required_argument, NULL, 'm'},
@@ -24,6 +24,7 @@ static const struct option options[] = {
 	{"enable-wb-cache", no_argument, NULL, OPT_WB_ON},
 	{"disable-wb-cache", no_argument, NULL, OPT_WB_OFF},
 	{"enable-local-flock", no_argument, NULL, OPT_FLOCK},
+	{"lock-timeout", required_argument, NULL, OPT_LOCK_SEC},
 	{"dump-handles", required_argument, NULL, OPT_DUMP},
 	{"read-handles", required_argument, NULL, OPT_READ},
 	{"snap", required_argument, NULL, 's'},
@@ -127,6 +128,8 @@ mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t e
 		a->multi_user = true;
 	} else if (is_word(opt, len, "devices")) { /* not "dev": mount.fuse3 passes that unasked */
 		a->devices = true;
+	} else if (is_word(opt, len, "local_locks")) {
+		a->local_locks = true;
 	} else if (is_word(opt, len, "allow_other")) {
 		a->allow_other = true;
 	} else if (is_among(opt, len, mount_opts_passed, ARRAY_NR(mount_opts_passed))) {
@@ -163,6 +166,45 @@ mount_opts(struct dfuse_args *a, const char *opts, char *err, size_t err_bytes)
 #define TAKE(member, what)                                                                         \
 	take(a->member, sizeof(a->member), what, optarg, strlen(optarg), err, err_bytes)
 
+/** Options without a value. */
+static int
+take_switch(struct dfuse_args *a, int c)
+{
+	switch (c) {
+	case OPT_FLOCK:
+		a->local_locks = true;
+		return 0;
+	case 'f':
+		a->foreground = true;
+		return 0;
+	case 'M':
+		a->multi_user = true;
+		return 0;
+	case 'r':
+		a->read_only = true;
+		return 0;
+	case OPT_CACHE_ON:
+		a->caching = a->wb_cache = true;
+		return 0;
+	case OPT_CACHE_OFF:
+		a->caching = a->wb_cache = false;
+		return 0;
+	case OPT_WB_ON:
+		a->wb_cache = true;
+		return 0;
+	case OPT_WB_OFF:
+		a->wb_cache = false;
+		return 0;
+	case 'v':
+		a->show_version = true;
+		return 0;
+	case 'h':
+		a->show_help = true;
+		return 0;
+	}
+	return EINVAL;
+}
+
 static int
 take_option(struct dfuse_args *a, int c, char *err, size_t err_bytes)
 {
@@ -195,37 +237,10 @@ take_option(struct dfuse_args *a, int c, char *err, size_t err_bytes)
 		return TAKE(dump_handles, "file");
 	case OPT_READ:
 		return TAKE(read_handles, "file");
-	case OPT_FLOCK: /* the kernel's locks hold within one machine, always */
-		return 0;
-	case 'f':
-		a->foreground = true;
-		return 0;
-	case 'M':
-		a->multi_user = true;
-		return 0;
-	case 'r':
-		a->read_only = true;
-		return 0;
-	case OPT_CACHE_ON:
-		a->caching = a->wb_cache = true;
-		return 0;
-	case OPT_CACHE_OFF:
-		a->caching = a->wb_cache = false;
-		return 0;
-	case OPT_WB_ON:
-		a->wb_cache = true;
-		return 0;
-	case OPT_WB_OFF:
-		a->wb_cache = false;
-		return 0;
-	case 'v':
-		a->show_version = true;
-		return 0;
-	case 'h':
-		a->show_help = true;
-		return 0;
+	case OPT_LOCK_SEC:
+		return take_number(&a->lock_sec, "--lock-timeout", optarg, err, err_bytes);
 	}
-	return EINVAL;
+	return take_switch(a, c);
 }
 
 static int
@@ -312,7 +327,8 @@ dfuse_args_usage(const char *program)
 	       "  -N, --snap-epoch=EPOCH     the same by its epoch\n"
 	       "      --dump-handles=FILE    write the mount's handles to a file, for other mounts\n"
 	       "      --read-handles=FILE    use those, without connecting; the other mount has to stay\n"
-	       "      --enable-local-flock   taken for compatibility; locks always hold within one machine\n"
+	       "      --enable-local-flock   file locks hold within this mount only, and cost nothing\n"
+	       "      --lock-timeout=SEC     how long its file locks outlive a mount that dies (30)\n"
 	       "      --enable-caching       cache attributes, names and data (default)\n"
 	       "      --disable-caching      cache nothing\n"
 	       "      --enable-wb-cache      write back from the page cache (default)\n"

@@ -11,21 +11,23 @@
 
 /** Appends go past the kernel's pages: it would put them where it last saw the end. */
 static void
-open_flags(const struct dfuse_inode *inode, struct fuse_file_info *fi)
+open_flags(struct dfuse *d, const struct dfuse_inode *inode, struct fuse_file_info *fi)
 {
 	const struct dfuse_caching *c = &inode->cont->caching;
 	bool                        writes = (fi->flags & O_ACCMODE) != O_RDONLY;
 
 	fi->direct_io = (c->data_sec == 0 && !c->data_open) || ((fi->flags & O_DIRECT) && !c->no_direct) ||
 			(writes && (fi->flags & O_APPEND));
-	fi->fh = (fi->direct_io ? DFUSE_FH_PAST : 0) | (writes ? DFUSE_FH_WRITES : 0);
+	fi->fh = (fi->direct_io ? DFUSE_FH_PAST : 0) | (writes ? DFUSE_FH_WRITES : 0) | ++d->fh_nr * DFUSE_FH_SERIAL;
 }
 
 static MAY_YIELD int
 truncate_open(struct dfuse_inode *inode)
 {
-	int rc = dfs_punch(inode->cont->dfs, inode->obj, 0, DFS_MAX_FSIZE);
+	int rc = dfuse_locks_check(inode);
 
+	if (rc == 0)
+		rc = dfs_punch(inode->cont->dfs, inode->obj, 0, DFS_MAX_FSIZE);
 	if (rc != 0)
 		return rc;
 	ult_rwlock_wrlock(&inode->lock);
@@ -43,7 +45,7 @@ open_file(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, struct fuse_fil
 {
 	int rc = 0;
 
-	open_flags(inode, fi);
+	open_flags(d, inode, fi);
 	if (fi->direct_io || (fi->flags & O_TRUNC)) /* nothing the kernel holds is wanted */
 		rc = dfuse_pages_confirm(d, inode, pid);
 	else
@@ -94,7 +96,7 @@ reply_create(fuse_req_t req, struct dfuse *d, struct dfuse_inode *inode, struct 
 	struct fuse_entry_param entry;
 	int                     rc;
 
-	open_flags(inode, fi);
+	open_flags(d, inode, fi);
 	rc = fi->direct_io ? 0 : dfuse_pages_open(d, inode, 0, false, fi);
 	if (rc == 0)
 		rc = dfuse_file_open(d, inode, 0, fi->fh);
@@ -164,6 +166,7 @@ dfuse_op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct dfuse *d = dfuse_of(req);
 
+	dfuse_locks_release(dfuse_inode_of(d, ino), fi->fh);
 	dfuse_inode_close(d, dfuse_inode_of(d, ino), fi->fh);
 	dfuse_reply_err(req, 0);
 }
@@ -257,8 +260,9 @@ dfuse_op_write_buf(fuse_req_t req, fuse_ino_t ino, struct fuse_bufvec *bufv, off
 	int                 rc;
 
 	given = write_bytes(bufv, &buf);
-	if (given < 0) {
-		dfuse_reply_err(req, (int)-given);
+	rc = given < 0 ? (int)-given : dfuse_locks_check(inode);
+	if (rc != 0) {
+		dfuse_reply_err(req, rc);
 		return;
 	}
 	bytes = (size_t)given;

@@ -66,6 +66,7 @@ inode_free(struct dfuse_inode *inode)
 	}
 	if (inode->obj != NULL)
 		(void)dfs_release(inode->obj);
+	dfuse_locked_put(inode->locked);
 	dfuse_missing_fini(&inode->missing);
 	dfuse_gone_xattrs_fini(&inode->gone_xattrs);
 	free(inode);
@@ -82,6 +83,7 @@ dfuse_inodes_free(struct dfuse *d)
 {
 	dfuse_itable_destroy(d->itable, inode_free_cb);
 	d->itable = NULL;
+	dfuse_locks_fini(d);
 }
 
 void
@@ -174,7 +176,7 @@ dfuse_inode_is_behind(struct dfuse_inode *inode)
 	daos_epoch_t    own = 0;
 
 	(void)!dfs_obj_changed_at(inode->obj, &own, &mtime);
-	return inode->time_passed || inode->seen_at > MAX_OF(inode->pages_at, own);
+	return inode->time_passed || inode->cut_by_others || inode->seen_at > MAX_OF(inode->pages_at, own);
 }
 
 /** Did others change what the kernel will not ask about, and nobody has open? */

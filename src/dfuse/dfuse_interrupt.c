@@ -7,7 +7,7 @@
  * reason to fail: reads and writes of files are not interrupted on other file systems either, and
  * many programs do not expect it. So the program is watched: once it is to end, its request is
  * answered with EINTR. What it asked for goes on, or is given up when its time is over; the second
- * answer finds nobody.
+ * answer finds nobody. Only a wait for a file lock ends with any signal (dfuse_locks.c).
  */
 #include "dfuse/dfuse_interrupt.h"
 
@@ -77,6 +77,22 @@ dfuse_running_find(struct dfuse_running *r, uint64_t unique, pid_t *ret_pid)
 	return found;
 }
 
+static void
+mark(struct dfuse_running *r, uint64_t unique, bool answered)
+{
+	struct dfuse_running_stripe *s = stripe_of(r, unique);
+	struct dfuse_running_req    *req;
+
+	pthread_mutex_lock(&s->lock);
+	d_list_for_each(req, &s->reqs, link) {
+		if (req->unique == unique) {
+			req->signalled = true;
+			req->answered = answered;
+		}
+	}
+	pthread_mutex_unlock(&s->lock);
+}
+
 /* ---- who is killed ---- */
 
 int
@@ -131,9 +147,11 @@ dfuse_interrupt_watch(struct dfuse *d, uint64_t unique, const bool *ended)
 		if (!dfuse_running_find(&d->running, unique, &pid)) {
 			missed++;
 		} else {
+			mark(&d->running, unique, false);
 			dying = pid == 0 ? -1 : ult_offload(look_at, &pid);
 			if (dying > 0 ||
 			    (dying < 0 && plat_now_ns() - begin_ns > UNKNOWN_WAIT_NS)) {
+				mark(&d->running, unique, true);
 				answer(d, unique);
 				return;
 			}

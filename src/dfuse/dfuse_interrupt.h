@@ -13,6 +13,9 @@ struct dfuse_running_req {
 	d_list_t link;
 	uint64_t unique; /**< the kernel's number of it */
 	pid_t    pid;    /**< the thread that asks; 0: the kernel itself, or one we cannot see */
+
+	_Atomic bool signalled; /**< that thread has got a signal */
+	_Atomic bool answered;  /**< it is to end, and does not wait any more */
 };
 
 struct dfuse_running {

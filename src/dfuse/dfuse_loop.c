@@ -52,6 +52,7 @@ struct worker {
 	struct ult_xs      *xs;
 	struct ult_poller   poller;
 	struct request     *parked; /* was read when there was no memory for its stack */
+	struct request     *begun;  /* last */
 	struct request     *free_reqs;
 	struct io_buf      *free_bufs;
 	unsigned            free_req_nr, free_buf_nr, running_nr, watch_nr;
@@ -239,6 +240,34 @@ dfuse_aside(void (*fn)(void *arg), void *arg)
 	return 0;
 }
 
+MAY_YIELD bool
+dfuse_pause(uint64_t ns)
+{
+	struct worker *w = ult_xs_get_data(ult_xs_self());
+	int            ignored;
+
+	return ult_eventual_timedwait(&w->end, ns, &ignored) != 0;
+}
+
+const struct dfuse_running_req *
+dfuse_request_self(void)
+{
+	struct worker *w = ult_xs_get_data(ult_xs_self());
+
+	return &w->begun->run;
+}
+
+void
+dfuse_request_waits(bool waits)
+{
+	struct worker *w = ult_xs_get_data(ult_xs_self());
+
+	w->running_nr += waits ? -1 : 1;
+	w->watch_nr += waits ? 1 : -1;
+	if (!w->ended && w->running_nr <= REQ_NR_MAX / 2)
+		reading_set(w, true);
+}
+
 /** A program with a request under way got a signal. */
 static MAY_YIELD void
 interrupt_run(void *arg)
@@ -266,6 +295,7 @@ request_run(void *arg)
 	dfuse_running_add(&d->running, &r->run);
 	if (d->kills_priv && kills_priv(&r->buf) && !dfuse_tell_is_self(d, (pid_t)hdr->pid))
 		dfuse_priv_kill(d, dfuse_inode_of(d, hdr->nodeid));
+	w->begun = r;
 	fuse_session_process_buf(d->session, &r->buf);
 	dfuse_running_del(&d->running, &r->run);
 	request_put(r);

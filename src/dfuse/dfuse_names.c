@@ -160,8 +160,10 @@ static MAY_YIELD int
 set_attr(struct dfuse_inode *inode, struct stat *st, int flags)
 {
 	struct timespec mtime;
-	int             rc;
+	int             rc = flags & DFS_SET_ATTR_SIZE ? dfuse_locks_check(inode) : 0;
 
+	if (rc != 0)
+		return rc;
 	ult_rwlock_wrlock(&inode->lock);
 	if (inode->gone_set) {
 		rc = set_gone(inode, st, flags);

@@ -23,6 +23,7 @@
 #define PAGE_MASK    4095
 /* Who waits may hold a lock of the kernel that telling it needs: nobody waits for ever. */
 #define OPEN_WAIT_NS (2 * NSEC_PER_SEC)
+#define LOCK_WAIT_NS (60 * NSEC_PER_SEC)
 #define STAT_WAIT_NS (50 * NSEC_PER_MSEC)
 
 struct page_job {
@@ -341,4 +342,50 @@ dfuse_pages_passed(struct dfuse *d, struct dfuse_inode *inode, off_t asked, off_
 		tell_longer(d, inode, end);
 	else
 		dfuse_file_reached(inode, end);
+}
+
+/* ---- locks ---- */
+
+/** Ask again, now that the pages are written and gone. Returns whether the kernel has more to learn. */
+static MAY_YIELD bool
+refresh_size(struct dfuse *d, struct dfuse_inode *inode)
+{
+	bool  behind = false;
+	off_t believed;
+
+	ult_rwlock_wrlock(&inode->lock);
+	believed = dfuse_file_size(inode);
+	if (dfuse_inode_ask(inode) == 0) {
+		behind = d->wb_cache && (inode->st.st_size != believed || dfuse_inode_is_behind(inode));
+		inode->time_passed |= behind && inode->wb_writer_nr == 0;
+		inode->cut_by_others = behind && inode->st.st_size < believed;
+		if (inode->cut_by_others || !d->wb_cache)
+			__atomic_compare_exchange_n(&inode->kernel_size, &believed, inode->st.st_size, false, __ATOMIC_RELAXED,
+						    __ATOMIC_RELAXED);
+	}
+	ult_rwlock_unlock(&inode->lock);
+	return behind;
+}
+
+MAY_YIELD void
+dfuse_pages_refresh(struct dfuse *d, struct dfuse_inode *inode)
+{
+	daos_epoch_t seen;
+	bool         good;
+
+	ult_rwlock_wrlock(&inode->lock);
+	/* our own changes count, too: one by others may lie before them */
+	good = inode->gone_set ||
+	       (dfuse_inode_ask(inode) == 0 && inode->seen_at <= inode->pages_at && inode->st.st_size == dfuse_file_size(inode));
+	seen = inode->seen_at;
+	ult_rwlock_unlock(&inode->lock);
+	if (good)
+		return;
+	dfuse_pages_drop(d, inode, 0);
+	if (refresh_size(d, inode))
+		(void)catch_up_within(d, inode, LOCK_WAIT_NS);
+	ult_rwlock_wrlock(&inode->lock);
+	inode->pages_at = MAX_OF(inode->pages_at, seen);
+	inode->cut_by_others = false;
+	ult_rwlock_unlock(&inode->lock);
 }

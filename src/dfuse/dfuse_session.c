@@ -20,11 +20,13 @@ op_init(void *userdata, struct fuse_conn_info *conn)
 	d->wb_cache = d->wb_cache && (conn->capable & FUSE_CAP_WRITEBACK_CACHE);
 	if (d->wb_cache)
 		conn->want |= FUSE_CAP_WRITEBACK_CACHE;
+	if (d->locks == NULL)
+		conn->want &= ~(unsigned)(FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS);
 	conn->max_background       = 64;
 	conn->congestion_threshold = 48;
 }
 
-/** Neither flush nor fsync: a write is answered when it is durable, and the kernel, told once that there is no such
+/** No fsync: a write is answered when it is durable, and the kernel, told once that there is no such
  *  request, still writes what it holds back and reports errors before close and fsync return. */
 static const struct fuse_lowlevel_ops ops = {
 	.init = op_init,
@@ -46,6 +48,10 @@ static const struct fuse_lowlevel_ops ops = {
 	.create = dfuse_op_create,
 	.open = dfuse_op_open,
 	.release = dfuse_op_release,
+	.flush = dfuse_op_flush,
+	.getlk = dfuse_op_getlk,
+	.setlk = dfuse_op_setlk,
+	.flock = dfuse_op_flock,
 	.read = dfuse_op_read,
 	.write_buf = dfuse_op_write_buf,
 	.fallocate = dfuse_op_fallocate,
@@ -104,6 +110,8 @@ serve_mounted(struct dfuse *d, void (*ready)(void *arg), void *arg)
 {
 	int rc = dfuse_io_hook(d);
 
+	if (rc == 0 && !d->args.local_locks && !d->args.read_only)
+		rc = dfuse_locks_init(d);
 	if (rc == 0) {
 		ready(arg);
 		D_NOTE("mounted on %s\n", d->args.mountpoint);

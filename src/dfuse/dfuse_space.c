@@ -153,7 +153,9 @@ dfuse_op_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t offset, off_t
 	if (d->kills_priv && fuse_req_ctx(req)->uid != 0) /* the kernel says so of writes alone */
 		dfuse_priv_kill(d, inode);
 	__atomic_store_n(&inode->wrote, true, __ATOMIC_RELAXED);
-	rc = allocate(inode, mode, offset, length);
+	rc = dfuse_locks_check(inode);
+	if (rc == 0)
+		rc = allocate(inode, mode, offset, length);
 	if (rc == 0 && (mode & ~FALLOC_FL_ZERO_RANGE) == 0)
 		dfuse_file_reached(inode, offset + length);
 	dfuse_reply_err(req, rc);

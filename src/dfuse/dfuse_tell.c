@@ -11,6 +11,7 @@
  *   1. The helper's requests need no engine and no lock that is held across a wait for the helper.
  *   2. Nobody waits for it for long: who asked us something may hold a lock that it needs.
  *   3. A file that is written through pages is never made shorter: what is unsent would be lost.
+ *      But for the moment when a lock is granted, and all was sent.
  *   4. Few wait at once, so that the helper's requests find a place among those under way.
  */
 #include "dfuse/dfuse.h"
@@ -111,7 +112,7 @@ tell_prepare(struct dfuse *d, struct dfuse_inode *inode)
 		t->inode = inode;
 		dfuse_inode_known(inode, &t->st);
 		t->seen = inode->seen_at;
-		t->resize = inode->kernel_size != t->st.st_size;
+		t->resize = inode->cut_by_others || inode->kernel_size != t->st.st_size;
 		inode->time_passed = false; /* what is written from here on is told the next time */
 	}
 	ult_rwlock_unlock(&inode->lock);
@@ -139,7 +140,7 @@ dfuse_tell(struct dfuse *d, struct dfuse_inode *inode)
 		return EBUSY;
 	}
 	ult_mutex_lock(&t->lock);
-	if (inode->wb_writer_nr > 0)
+	if (inode->wb_writer_nr > 0 && !inode->cut_by_others)
 		rc = ETXTBSY; /* invariant 3 */
 	else if (tell_prepare(d, inode)) {
 		rc = ult_offload(tell_run, d);

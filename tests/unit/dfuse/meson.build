@@ -4,7 +4,7 @@ test('dfuse/pure',
   suite: 'dfuse', protocol: 'exitcode', timeout: 60)
 
 if is_variable('testcluster_dep')
-  foreach name : ['mount', 'posix', 'shared']
+  foreach name : ['locks', 'mount', 'posix', 'shared']
     test('dfuse/' + name,
       executable('dfuse_' + name + '_test', 'dfuse_' + name + '_test.c', 'mount_util.c', include_directories: inc,
         dependencies: [dfuse_dep, testcluster_dep]),

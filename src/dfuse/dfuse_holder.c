@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+#include "dfuse/dfuse.h"
+
+#include "platform/platform.h"
+
+#define LIFE_SEC   30
+#define RENEWAL_NR 6 /* in a life */
+
+void
+dfuse_holder_init(struct dfuse_holder *h, dfs_t *dfs, unsigned life_sec)
+{
+	*h = (struct dfuse_holder){.dfs = dfs, .life_ns = (life_sec == 0 ? LIFE_SEC : life_sec) * NSEC_PER_SEC};
+	ult_mutex_init(&h->lock);
+}
+
+/** With the lock held, as the next. If it was too late there is no holder afterwards. */
+static int
+renew(struct dfuse_holder *h)
+{
+	int rc = h->stored.id == 0 ? 0 : dfs_holder_renew(h->dfs, &h->stored);
+
+	if (rc != ENOENT)
+		return rc;
+	D_ERROR("file locks of this mount are lost: the engines did not hear from it for %u s (--lock-timeout). Writes to locked "
+		"files fail until they are unlocked or closed\n",
+		(unsigned)(h->life_ns / NSEC_PER_SEC));
+	h->stored.id = 0;
+	return 0;
+}
+
+static int
+renew_if_late(struct dfuse_holder *h)
+{
+	int rc = 0;
+
+	while (rc == 0 && h->stored.id != 0 && plat_boot_ns() - h->stored.sent_ns > h->life_ns / 2)
+		rc = renew(h);
+	return rc;
+}
+
+static MAY_YIELD void
+renewing_run(void *arg)
+{
+	struct dfuse_holder *h = arg;
+	bool                 goes_on;
+	int                  rc;
+
+	do {
+		goes_on = dfuse_pause(h->life_ns / RENEWAL_NR);
+		ult_mutex_lock(&h->lock);
+		h->renewing = goes_on = goes_on && h->user_nr > 0;
+		if (goes_on) {
+			rc = renew(h);
+		} else {
+			rc = h->stored.id == 0 ? 0 : dfs_holder_end(h->dfs, &h->stored);
+			h->stored.id = 0;
+		}
+		ult_mutex_unlock(&h->lock);
+		if (rc != 0)
+			D_WARN("file locks of this mount cannot be %s, and may time out: %s\n", goes_on ? "renewed" : "ended",
+			       strerror(rc));
+	} while (goes_on);
+}
+
+MAY_YIELD int
+dfuse_holder_get(struct dfuse_holder *h, uint64_t *ret_id)
+{
+	int rc;
+
+	ult_mutex_lock(&h->lock);
+	rc = h->renewing ? 0 : dfuse_aside(renewing_run, h);
+	h->renewing = rc == 0;
+	if (rc == 0)
+		rc = renew_if_late(h);
+	if (rc == 0 && h->stored.id == 0)
+		rc = dfs_holder_begin(h->dfs, h->life_ns, &h->stored);
+	h->user_nr += rc == 0;
+	*ret_id = h->stored.id;
+	ult_mutex_unlock(&h->lock);
+	return rc;
+}
+
+MAY_YIELD void
+dfuse_holder_put(struct dfuse_holder *h)
+{
+	ult_mutex_lock(&h->lock);
+	D_ASSERT(h->user_nr > 0);
+	h->user_nr--;
+	ult_mutex_unlock(&h->lock);
+}
+
+MAY_YIELD int
+dfuse_holder_confirm(struct dfuse_holder *h, uint64_t id, struct dfs_holder *ret_stored)
+{
+	int rc;
+
+	ult_mutex_lock(&h->lock);
+	rc = renew_if_late(h);
+	*ret_stored = h->stored;
+	ult_mutex_unlock(&h->lock);
+	return rc == 0 && ret_stored->id != id ? ENOLCK : rc;
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** The mount as a holder of locks in a container (dfs/dfs_lock.h). It is one, and renews that, only while it has use for it. */
+#pragma once
+
+#include "dfs/dfs_lock.h"
+#include "ult/ult.h"
+
+struct dfuse_holder {
+	struct ult_mutex  lock;
+	dfs_t            *dfs;
+	uint64_t          life_ns;
+	struct dfs_holder stored;
+	uint32_t          user_nr;
+	bool              renewing; /* a ULT does */
+};
+
+/** @param life_sec  0: the default */
+void dfuse_holder_init(struct dfuse_holder *h, dfs_t *dfs, unsigned life_sec);
+/** Be a holder until dfuse_holder_put(). */
+MAY_YIELD int  dfuse_holder_get(struct dfuse_holder *h, uint64_t *ret_id) MUST_CHECK;
+MAY_YIELD void dfuse_holder_put(struct dfuse_holder *h);
+/** Is it still holder @id, with time to spare? Renews if need be. ENOLCK: its locks are lost */
+MAY_YIELD int dfuse_holder_confirm(struct dfuse_holder *h, uint64_t id, struct dfs_holder *ret_stored) MUST_CHECK;

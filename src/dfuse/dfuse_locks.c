@@ -1,0 +1,471 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * flock() and fcntl() locks. Between programs of this mount they are decided here; to other mounts all are locks of one holder, in
+ * the store (dfs/dfs_lock.h). Who waits for a program here is woken; who waits for another mount asks again and again.
+ *
+ * Invariants:
+ *   1. The store has at least the locks that are held here: one is stored before it is granted, and given up here first.
+ *   2. If it may have more, because a request failed, a ULT writes it again until that succeeds.
+ *   3. What was written under a lock is stored before the lock goes, and who gets a lock sees what is stored.
+ *   4. Nothing is written to a file whose locks are lost.
+ */
+#include "dfuse/dfuse.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include "platform/platform.h"
+
+#define WAIT_MIN_NS    NSEC_PER_MSEC
+#define WAIT_MAX_NS    (100 * NSEC_PER_MSEC)
+#define CLOSING_NS     (5 * NSEC_PER_MSEC)
+#define MEND_EACH_NS   NSEC_PER_SEC
+#define CIRCLE_LEN_MAX 16
+
+struct dfuse_locks {
+	struct dfuse_itable *files;
+	pthread_mutex_t      lock; /* of the list */
+	d_list_t             waiters;
+};
+
+/** Not a part of the inode, since a file can have several: each refers to it from its first lock on. */
+struct dfuse_locked {
+	struct dfuse_ientry ie;
+	struct dfuse_locks *locks;
+	struct dfuse_cont  *cont;
+	struct ult_mutex    lock;
+	struct ult_cond     changed;
+	_Atomic uint64_t    change_nr;
+	struct dfs_lockset  set;
+	_Atomic uint64_t    holder;  /* under which they are stored, and which is in use for that; 0: none */
+	bool                mending; /* invariant 2 */
+};
+
+/** Waits for an fcntl() lock of another owner here. */
+struct waiter {
+	d_list_t             link;
+	uint64_t             owner, waits_for;
+	struct dfuse_locked *file;
+	uint64_t             change_nr; /* the file's, when that was so */
+};
+
+/* ---- files with locks ---- */
+
+int
+dfuse_locks_init(struct dfuse *d)
+{
+	d->locks = calloc(1, sizeof(*d->locks));
+	if (d->locks == NULL)
+		return ENOMEM;
+	pthread_mutex_init(&d->locks->lock, NULL);
+	d_list_init(&d->locks->waiters);
+	d->locks->files = dfuse_itable_create();
+	return d->locks->files == NULL ? ENOMEM : 0;
+}
+
+static void
+locked_free(struct dfuse_ientry *e)
+{
+	struct dfuse_locked *f = CONTAINER_OF(e, struct dfuse_locked, ie);
+
+	free(f->set.v);
+	free(f);
+}
+
+void
+dfuse_locks_fini(struct dfuse *d)
+{
+	if (d->locks == NULL)
+		return;
+	dfuse_itable_destroy(d->locks->files, locked_free);
+	pthread_mutex_destroy(&d->locks->lock);
+	free(d->locks);
+	d->locks = NULL;
+}
+
+void
+dfuse_locked_put(struct dfuse_locked *f)
+{
+	if (f != NULL && dfuse_itable_put(f->locks->files, &f->ie, 1))
+		locked_free(&f->ie);
+}
+
+/** NULL: no memory. */
+static struct dfuse_locked *
+locked_of(struct dfuse *d, struct dfuse_inode *inode)
+{
+	struct dfuse_locked *f, *none = NULL;
+	struct dfuse_ientry *e;
+
+	if (inode->locked != NULL)
+		return inode->locked;
+	f = calloc(1, sizeof(*f));
+	if (f == NULL)
+		return NULL;
+	dfuse_ientry_init(&f->ie, inode->cont, inode->ie.oid);
+	f->locks = d->locks;
+	f->cont = inode->cont;
+	ult_mutex_init(&f->lock);
+	ult_cond_init(&f->changed);
+	e = dfuse_itable_insert(d->locks->files, &f->ie);
+	if (e != &f->ie)
+		free(f);
+	f = CONTAINER_OF(e, struct dfuse_locked, ie);
+	if (!atomic_compare_exchange_strong(&inode->locked, &none, f))
+		dfuse_locked_put(f);
+	return inode->locked;
+}
+
+/* ---- the store; with the file's lock held ---- */
+
+/** As dfs_locks_store(). Who may not write to the container has its locks to itself. */
+static MAY_YIELD int
+store(struct dfuse_locked *f, const struct dfs_lockset *set, const struct dfs_lock *want, struct dfs_lock *ret_other)
+{
+	struct dfs_holder holder = {.id = f->holder};
+	int               rc = 0;
+
+	if (f->cont->read_only)
+		return 0;
+	if (holder.id == 0)
+		rc = dfuse_holder_get(&f->cont->holder, &holder.id);
+	if (rc != 0)
+		return rc;
+	f->holder = holder.id;
+	if (want != NULL)
+		rc = dfuse_holder_confirm(&f->cont->holder, holder.id, &holder);
+	return rc != 0 ? rc : dfs_locks_store(f->cont->dfs, &holder, f->ie.oid, set, want, ret_other);
+}
+
+static MAY_YIELD void
+holder_put_if_unused(struct dfuse_locked *f)
+{
+	if (f->set.nr == 0 && f->holder != 0) {
+		f->holder = 0;
+		dfuse_holder_put(&f->cont->holder);
+	}
+}
+
+static MAY_YIELD void
+mend_run(void *arg)
+{
+	struct dfuse_locked *f = arg;
+	bool                 mending = true;
+
+	while (mending && dfuse_pause(MEND_EACH_NS)) {
+		ult_mutex_lock(&f->lock);
+		f->mending = mending = store(f, &f->set, NULL, NULL) != 0;
+		holder_put_if_unused(f);
+		ult_mutex_unlock(&f->lock);
+	}
+	dfuse_locked_put(f);
+}
+
+/** Storing failed with @err, and may have happened or not. */
+static void
+mend(struct dfuse_locked *f, int err)
+{
+	if (f->mending)
+		return;
+	D_WARN("locks of inode %ju cannot be stored: %s\n", (uintmax_t)dfs_oid2ino(f->ie.oid), strerror(err));
+	f->mending = f->holder != 0 && dfuse_aside(mend_run, f) == 0;
+	if (f->mending)
+		dfuse_itable_get(f->locks->files, &f->ie);
+}
+
+/* ---- taking and giving up; with the file's lock held ---- */
+
+static void
+wake(struct dfuse_locked *f)
+{
+	f->change_nr++;
+	ult_cond_broadcast(&f->changed);
+}
+
+/** Locks were given up. */
+static MAY_YIELD void
+store_fewer(struct dfuse_locked *f)
+{
+	int rc = store(f, &f->set, NULL, NULL);
+
+	if (rc != 0)
+		mend(f, rc);
+	holder_put_if_unused(f);
+	wake(f);
+}
+
+/** The strongest lock that the owner of @range has there. */
+static enum dfs_lock_type
+held_in(const struct dfuse_locked *f, const struct dfs_lock *range)
+{
+	enum dfs_lock_type type = DFS_LOCK_NONE;
+
+	for (uint32_t i = 0; i < f->set.nr; i++)
+		if (f->set.v[i].owner == range->owner && dfs_locks_overlap(&f->set.v[i], range))
+			type = MAX_OF(type, f->set.v[i].type);
+	return type;
+}
+
+static MAY_YIELD int
+give_up(struct dfuse_locked *f, struct dfs_lock range)
+{
+	struct dfs_lockset next;
+	int                rc;
+
+	if (held_in(f, &range) == DFS_LOCK_NONE)
+		return 0;
+	range.type = DFS_LOCK_NONE;
+	rc = dfs_lockset_apply(&f->set, &range, &next);
+	if (rc != 0)
+		return rc;
+	free(f->set.v);
+	f->set = next;
+	store_fewer(f);
+	return 0;
+}
+
+/** EAGAIN: somebody is in the way. */
+static MAY_YIELD int
+try_take(struct dfuse_locked *f, const struct dfs_lock *want)
+{
+	struct dfs_lockset next;
+	struct dfs_lock    other;
+	int                rc = dfs_lockset_conflict(&f->set, want) != NULL ? EAGAIN : dfs_lockset_apply(&f->set, want, &next);
+
+	if (rc != 0)
+		return rc;
+	rc = store(f, &next, want, &other);
+	if (rc == 0) {
+		free(f->set.v);
+		f->set = next;
+		wake(f); /* it may be weaker than what it replaces */
+		return 0;
+	}
+	free(next.v);
+	if (rc != EAGAIN && rc != EBUSY && rc != ENOLCK)
+		mend(f, rc);
+	holder_put_if_unused(f);
+	return rc == EAGAIN || rc == EBUSY ? EAGAIN : ENOLCK;
+}
+
+/** With the lock of the list held: does the owner that @self waits for wait for it, also through others? */
+static bool
+closes_circle(struct dfuse_locks *locks, const struct waiter *self)
+{
+	const struct waiter *at = self, *w, *next;
+
+	for (unsigned len = 0; at != NULL && len < CIRCLE_LEN_MAX; len++, at = next) {
+		if (at->waits_for == self->owner)
+			return true;
+		next = NULL;
+		d_list_for_each(w, &locks->waiters, link)
+			if (w->owner == at->waits_for && w->change_nr == w->file->change_nr)
+				next = w;
+	}
+	return false;
+}
+
+/** Until locks change here, or for @ns. EDEADLK */
+static MAY_YIELD int
+wait_for_change(struct dfuse_locked *f, const struct dfs_lock *want, uint64_t ns)
+{
+	const struct dfs_lock *other = want->is_flock ? NULL : dfs_lockset_conflict(&f->set, want);
+	struct waiter          self = {.owner = want->owner, .file = f, .change_nr = f->change_nr};
+	bool                   listed = other != NULL, circle = false;
+
+	if (listed) {
+		self.waits_for = other->owner;
+		pthread_mutex_lock(&f->locks->lock);
+		circle = closes_circle(f->locks, &self);
+		if (!circle)
+			d_list_add(&self.link, &f->locks->waiters);
+		pthread_mutex_unlock(&f->locks->lock);
+	}
+	if (circle)
+		return EDEADLK;
+	dfuse_request_waits(true);
+	(void)!ult_cond_timedwait(&f->changed, &f->lock, ns);
+	dfuse_request_waits(false);
+	if (listed) {
+		pthread_mutex_lock(&f->locks->lock);
+		d_list_del(&self.link);
+		pthread_mutex_unlock(&f->locks->lock);
+	}
+	return 0;
+}
+
+static MAY_YIELD int
+take(struct dfuse *d, struct dfuse_locked *f, const struct dfs_lock *want, bool waits, const struct dfuse_running_req *run)
+{
+	int rc;
+
+	/* close() returns before the kernel has told us, and another worker may be about to hear it */
+	if (want->is_flock && !waits && dfs_lockset_conflict(&f->set, want) != NULL)
+		(void)wait_for_change(f, want, CLOSING_NS);
+	for (uint64_t ns = WAIT_MIN_NS;; ns = MIN_OF(2 * ns, (uint64_t)WAIT_MAX_NS)) {
+		rc = run->answered ? EINTR : try_take(f, want); /* who was killed may have closed the file by now */
+		if (rc != EAGAIN || !waits)
+			return rc;
+		if (run->signalled || fuse_session_exited(d->session))
+			return run->signalled ? EINTR : ENOLCK;
+		rc = want->is_flock ? give_up(f, *want) : 0; /* as flock(2) says: else two that convert would wait for each other */
+		if (rc == 0)
+			rc = wait_for_change(f, want, ns);
+		if (rc != 0)
+			return rc;
+	}
+}
+
+/* ---- requests ---- */
+
+/** Invariant 3. Lets go of the lock meanwhile: the kernel may send the pages only after releases, which need it. */
+static MAY_YIELD void
+write_back(struct dfuse *d, struct dfuse_inode *inode, struct dfuse_locked *f)
+{
+	if (__atomic_load_n(&inode->wb_writer_nr, __ATOMIC_RELAXED) == 0)
+		return;
+	ult_mutex_unlock(&f->lock);
+	dfuse_pages_drop(d, inode, 0);
+	ult_mutex_lock(&f->lock);
+}
+
+static MAY_YIELD void
+change(fuse_req_t req, fuse_ino_t ino, const struct dfs_lock *want, bool waits)
+{
+	const struct dfuse_running_req *run = dfuse_request_self();
+	struct dfuse                   *d = dfuse_of(req);
+	struct dfuse_inode             *inode = dfuse_inode_of(d, ino);
+	struct dfuse_locked            *f = locked_of(d, inode);
+	int                             rc;
+
+	if (f == NULL) {
+		dfuse_reply_err(req, ENOLCK);
+		return;
+	}
+	dfuse_itable_get(d->itable, &inode->ie); /* the request outlives a program that is killed */
+	ult_mutex_lock(&f->lock);
+	if (want->type != DFS_LOCK_WRITE && held_in(f, want) == DFS_LOCK_WRITE)
+		write_back(d, inode, f);
+	rc = want->type == DFS_LOCK_NONE ? give_up(f, *want) : take(d, f, want, waits, run);
+	ult_mutex_unlock(&f->lock);
+	if (rc == 0 && want->type != DFS_LOCK_NONE)
+		dfuse_pages_refresh(d, inode);
+	dfuse_reply_err(req, rc);
+	dfuse_inode_put(d, inode, 1);
+}
+
+/** The kernel has checked the range. */
+static struct dfs_lock
+lock_of(const struct fuse_file_info *fi, const struct flock *fl)
+{
+	struct dfs_lock lock = {.owner = fi->lock_owner, .first = (uint64_t)fl->l_start, .pid = fl->l_pid, .handle = fi->fh};
+
+	lock.last = fl->l_len == 0 ? DFS_LOCK_END : lock.first + (uint64_t)fl->l_len - 1;
+	if (fl->l_type != F_UNLCK)
+		lock.type = fl->l_type == F_RDLCK ? DFS_LOCK_READ : DFS_LOCK_WRITE;
+	return lock;
+}
+
+MAY_YIELD void
+dfuse_op_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *fl, int waits)
+{
+	struct dfs_lock want = lock_of(fi, fl);
+
+	change(req, ino, &want, waits);
+}
+
+MAY_YIELD void
+dfuse_op_flock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, int op)
+{
+	struct dfs_lock want = {.owner = fi->lock_owner, .last = DFS_LOCK_END, .is_flock = true, .handle = fi->fh};
+
+	if (!(op & LOCK_UN))
+		want.type = op & LOCK_SH ? DFS_LOCK_READ : DFS_LOCK_WRITE;
+	change(req, ino, &want, !(op & LOCK_NB));
+}
+
+/** EAGAIN: @ret_other is in the way, here or elsewhere. */
+static MAY_YIELD int
+look(struct dfuse_locked *f, const struct dfs_lock *want, struct dfs_lock *ret_other)
+{
+	const struct dfs_lock *here;
+	int                    rc = EAGAIN;
+
+	dfuse_itable_get(f->locks->files, &f->ie);
+	ult_mutex_lock(&f->lock);
+	here = dfs_lockset_conflict(&f->set, want);
+	if (here != NULL)
+		*ret_other = *here;
+	else
+		rc = store(f, NULL, want, ret_other);
+	holder_put_if_unused(f);
+	ult_mutex_unlock(&f->lock);
+	dfuse_locked_put(f);
+	return rc;
+}
+
+MAY_YIELD void
+dfuse_op_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *fl)
+{
+	struct dfuse_locked *f = locked_of(dfuse_of(req), dfuse_inode_of(dfuse_of(req), ino));
+	struct dfs_lock      want = lock_of(fi, fl), other = {0};
+	struct flock         found = {.l_type = F_UNLCK};
+	int                  rc = f == NULL ? ENOMEM : look(f, &want, &other);
+
+	if (rc == EAGAIN) {
+		found.l_type = other.type == DFS_LOCK_READ ? F_RDLCK : F_WRLCK;
+		found.l_start = (off_t)other.first;
+		found.l_len = other.last == DFS_LOCK_END ? 0 : (off_t)(other.last - other.first + 1);
+		found.l_pid = other.pid;
+	}
+	if (rc == 0 || rc == EAGAIN)
+		fuse_reply_lock(req, &found);
+	else
+		dfuse_reply_err(req, ENOLCK);
+}
+
+/** A process closes a descriptor, and so loses its fcntl() locks. The kernel has written the pages. */
+MAY_YIELD void
+dfuse_op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+{
+	struct dfuse        *d = dfuse_of(req);
+	struct dfuse_locked *f = dfuse_inode_of(d, ino)->locked;
+	int                  rc = d->locks == NULL ? ENOSYS : 0; /* then the kernel does not ask again */
+
+	if (f != NULL && !dfuse_tell_is_self(d, fuse_req_ctx(req)->pid)) {
+		ult_mutex_lock(&f->lock);
+		rc = give_up(f, (struct dfs_lock){.owner = fi->lock_owner, .last = DFS_LOCK_END});
+		ult_mutex_unlock(&f->lock);
+	}
+	fuse_reply_err(req, rc);
+}
+
+MAY_YIELD void
+dfuse_locks_release(struct dfuse_inode *inode, uint64_t fh)
+{
+	struct dfuse_locked *f = inode->locked;
+	bool                 held = false;
+
+	if (f == NULL)
+		return;
+	ult_mutex_lock(&f->lock);
+	for (uint32_t i = f->set.nr; i-- > 0;) {
+		if (f->set.v[i].handle == fh) {
+			held = true;
+			f->set.v[i] = f->set.v[--f->set.nr];
+		}
+	}
+	if (held)
+		store_fewer(f);
+	ult_mutex_unlock(&f->lock);
+}
+
+MAY_YIELD int
+dfuse_locks_check(struct dfuse_inode *inode)
+{
+	struct dfuse_locked *f = inode->locked;
+	struct dfs_holder    holder;
+	uint64_t             id = f == NULL ? 0 : f->holder;
+	int                  rc = id == 0 ? 0 : dfuse_holder_confirm(&inode->cont->holder, id, &holder);
+
+	return rc == ENOLCK ? EIO : rc;
+}
