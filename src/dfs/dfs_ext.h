@@ -16,6 +16,15 @@ int dfs_open_stat(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t mode, 
 		  daos_oclass_id_t cid, daos_size_t chunk_size, const char *value, dfs_obj_t **obj,
 		  struct stat *stbuf) MUST_CHECK;
 
+/** The same for a mode from which @umask_bits are still to be taken, unless the directory has a default access control list. */
+int dfs_open_masked(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t mode, mode_t umask_bits, int flags, const char *value,
+		    dfs_obj_t **obj, struct stat *stbuf) MUST_CHECK;
+
+/** False: it had no access control list when its attributes were last asked for. */
+bool dfs_obj_may_have_acl(const dfs_obj_t *obj);
+/** The list of that name (dfs_acl.h), valid, to be freed; NULL: there is none, which mostly takes no request. */
+int dfs_acl_load(dfs_obj_t *obj, const char *name, void **ret_acl, daos_size_t *ret_bytes) MUST_CHECK;
+
 /**
  * Extended attributes with the errors of xattr(7): ENODATA there is none | ERANGE there is no room, or the name is too
  * long | E2BIG.
@@ -25,6 +34,8 @@ int dfs_xattr_list(dfs_t *dfs, dfs_obj_t *obj, char *list, daos_size_t *size) MU
 int dfs_xattr_get(dfs_t *dfs, dfs_obj_t *obj, const char *name, void *value, daos_size_t *size) MUST_CHECK;
 int dfs_xattr_set(dfs_t *dfs, dfs_obj_t *obj, const char *name, const void *value, daos_size_t size, int flags) MUST_CHECK;
 int dfs_xattr_remove(dfs_t *dfs, dfs_obj_t *obj, const char *name) MUST_CHECK;
+
+struct timespec dfs_now(void);
 
 static inline bool
 dfs_is_later(const struct timespec *a, const struct timespec *b)

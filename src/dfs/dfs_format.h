@@ -43,6 +43,7 @@ enum dfs_field {
 #define DFS_FIELDS_CTIME     (DFS_FIELD(CTIME) | DFS_FIELD(CTIME_NSEC))
 #define DFS_INODE_BYTES      92
 #define DFS_OID_BYTES        16
+#define DFS_SIZE_ACL         1 /* it has an access control list, or had one */
 #define DFS_LINK_NR_MAX      65000
 
 struct dfs_entry {
@@ -57,7 +58,7 @@ struct dfs_entry {
 	daos_oclass_id_t oclass;     /**< of a directory: of what is made in it; 0: default */
 	uid_t            uid;
 	gid_t            gid;
-	daos_size_t      size;  /**< of a symbolic link: its length */
+	daos_size_t      size;  /**< of a symbolic link: its length; else 0 or DFS_SIZE_ACL */
 	daos_epoch_t     epoch; /**< mtime counts until the data has a change after this one */
 	char            *value; /**< of a symbolic link, if it was asked for */
 	uint32_t         link_nr;    /**< of an entry in a table: its names; else 0 */
@@ -74,6 +75,12 @@ static inline bool
 dfs_is_device(mode_t mode)
 {
 	return S_ISCHR(mode) || S_ISBLK(mode);
+}
+
+static inline bool
+dfs_entry_has_acl(const struct dfs_entry *entry)
+{
+	return !S_ISLNK(entry->mode) && (entry->size & DFS_SIZE_ACL);
 }
 
 /** FIFOs, sockets and device nodes: the entry is all that they have. */

@@ -42,6 +42,7 @@ struct dfs_obj {
 	daos_obj_id_t    parent_oid;
 	char             name[DFS_MAX_NAME + 1]; /**< in the parent */
 	_Atomic bool     in_table;               /**< its entry is known to be there, not under its name */
+	_Atomic bool     has_acl;                /**< as its entry said when it was last fetched */
 };
 
 struct dfs_handles; /* of dfs_connect(): dfs_connect.c */
@@ -79,7 +80,6 @@ dfs_write_check(const dfs_t *dfs)
 int dfs_type_check(mode_t want, mode_t have) MUST_CHECK;
 /** 0 if @parent (NULL: the root, put into *@parent) is a directory of this mount. */
 int dfs_parent_check(dfs_t *dfs, dfs_obj_t **parent) MUST_CHECK;
-struct timespec dfs_now(void);
 
 /** ID of a new object of @parent. @param cid 0: as the parent or the mount say */
 int dfs_oid_new(dfs_t *dfs, const dfs_obj_t *parent, mode_t type, daos_oclass_id_t cid,
@@ -187,6 +187,10 @@ int dfs_xattr_each(daos_handle_t parent_oh, daos_handle_t th, const char *name, 
 /** Open what an entry stands for. */
 int dfs_obj_from_entry(dfs_t *dfs, daos_obj_id_t parent_oid, const char *name, int flags,
 		       const struct dfs_entry *entry, dfs_obj_t **ret_obj) MUST_CHECK;
+/** As much of its entry as dfs_obj_from_entry() needs. */
+struct dfs_entry dfs_obj_as_entry(const dfs_obj_t *obj);
+/** Its entry has DFS_SIZE_ACL. */
+void dfs_obj_acl_seen(dfs_obj_t *obj);
 /** Close what an object holds, not the memory of it. */
 int dfs_obj_close_handle(dfs_obj_t *obj) MUST_CHECK;
 /** The object of the directory @obj has its entry in; closed with daos_obj_close(). */

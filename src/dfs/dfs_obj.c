@@ -46,6 +46,20 @@ dfs_parent_open(dfs_t *dfs, const dfs_obj_t *obj, bool write, daos_handle_t *ret
 					    ret_oh, NULL));
 }
 
+void
+dfs_obj_acl_seen(dfs_obj_t *obj)
+{
+	obj->has_acl = true;
+	if (dfs_same_oid(obj->oid, obj->dfs->root.oid)) /* all handles of the root are copies of this one */
+		obj->dfs->root.has_acl = true;
+}
+
+bool
+dfs_obj_may_have_acl(const dfs_obj_t *obj)
+{
+	return obj->has_acl;
+}
+
 int
 dfs_obj_entry(dfs_obj_t *obj, daos_handle_t oh, const char *key, struct dfs_entry *ret_entry)
 {
@@ -53,6 +67,8 @@ dfs_obj_entry(dfs_obj_t *obj, daos_handle_t oh, const char *key, struct dfs_entr
 
 	if (rc == 0 && (ret_entry->is_pointer || !dfs_same_oid(ret_entry->oid, obj->oid)))
 		rc = ENOENT;
+	if (rc == 0 && dfs_entry_has_acl(ret_entry))
+		dfs_obj_acl_seen(obj);
 	return rc;
 }
 
@@ -129,6 +145,7 @@ dfs_obj_from_entry(dfs_t *dfs, daos_obj_id_t parent_oid, const char *name, int f
 	obj->oclass     = entry->oclass;
 	obj->parent_oid = parent_oid;
 	obj->in_table = entry->link_nr > 0;
+	obj->has_acl = dfs_entry_has_acl(entry);
 	snprintf(obj->name, sizeof(obj->name), "%s", name);
 	if (S_ISREG(obj->mode) && obj->chunk_size == 0)
 		obj->chunk_size = dfs->attr.da_chunk_size;
@@ -149,6 +166,18 @@ dfs_obj_from_entry(dfs_t *dfs, daos_obj_id_t parent_oid, const char *name, int f
 	return rc;
 }
 
+struct dfs_entry
+dfs_obj_as_entry(const dfs_obj_t *obj)
+{
+	return (struct dfs_entry){.mode = obj->mode,
+				  .oid = obj->oid,
+				  .chunk_size = obj->chunk_size,
+				  .oclass = obj->oclass,
+				  .size = obj->has_acl ? DFS_SIZE_ACL : 0,
+				  .link_nr = obj->in_table,
+				  .value = obj->value};
+}
+
 int
 dfs_dup(dfs_t *dfs, dfs_obj_t *obj, int flags, dfs_obj_t **new_obj)
 {
@@ -156,11 +185,7 @@ dfs_dup(dfs_t *dfs, dfs_obj_t *obj, int flags, dfs_obj_t **new_obj)
 
 	if (dfs == NULL || obj == NULL || new_obj == NULL)
 		return EINVAL;
-	entry = (struct dfs_entry){.mode       = obj->mode,
-				   .oid        = obj->oid,
-				   .chunk_size = obj->chunk_size,
-				   .oclass     = obj->oclass,
-				   .value      = obj->value};
+	entry = dfs_obj_as_entry(obj);
 	return dfs_obj_from_entry(dfs, obj->parent_oid, obj->name, flags, &entry, new_obj);
 }
 
@@ -200,6 +225,10 @@ dfs_obj_rename(dfs_obj_t *obj, const dfs_obj_t *parent, const char *name)
 void
 dfs_obj_learn(dfs_obj_t *obj, const dfs_obj_t *fresh)
 {
+	if (fresh->has_acl)
+		obj->has_acl = true;
+	if (fresh->in_table)
+		obj->in_table = true;
 	if (!S_ISDIR(obj->mode))
 		return;
 	obj->oclass = fresh->oclass;

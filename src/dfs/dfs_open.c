@@ -4,6 +4,7 @@
 
 #include <sys/sysmacros.h>
 #include <unistd.h>
+#include "dfs/dfs_acl.h"
 
 /** What dfs_open_stat() was asked for. */
 struct open_args {
@@ -16,6 +17,7 @@ struct open_args {
 	daos_size_t      chunk_size;
 	const char      *value;
 	struct stat     *stbuf; /* NULL: not wanted */
+	mode_t           umask_bits;
 };
 
 static int
@@ -159,6 +161,32 @@ is_made_by_us(struct open_args *a, const struct dfs_entry *ours)
 	return same;
 }
 
+/** With what the directory's default access control list hands down. */
+static int
+insert(struct open_args *a, struct dfs_entry *entry)
+{
+	struct dfs_xattr lists[2] = {0};
+	uint32_t         nr = 0;
+	daos_size_t      bytes;
+	void            *acl;
+	int              rc;
+
+	if (S_ISLNK(entry->mode))
+		return dfs_entry_insert(a->parent->oh, a->name, entry);
+	rc = dfs_acl_load(a->parent, DFS_ACL_DEFAULT, &acl, &bytes);
+	if (rc != 0)
+		return rc;
+	entry->mode = dfs_acl_new_mode(acl, bytes, entry->mode, a->umask_bits);
+	if (dfs_acl_is_extended(bytes))
+		lists[nr++] = (struct dfs_xattr){DFS_ACL_ACCESS, acl, bytes};
+	if (acl != NULL && S_ISDIR(entry->mode))
+		lists[nr++] = (struct dfs_xattr){DFS_ACL_DEFAULT, acl, bytes};
+	entry->size = nr > 0 ? DFS_SIZE_ACL : 0;
+	rc = dfs_entry_insert_with(a->parent->oh, a->name, entry, lists, nr);
+	free(acl);
+	return rc;
+}
+
 static int
 create(struct open_args *a, dfs_obj_t **ret_obj)
 {
@@ -169,7 +197,7 @@ create(struct open_args *a, dfs_obj_t **ret_obj)
 	if (rc == 0 && dfs_is_device(entry.mode))
 		rc = dfs_super_raise(a->dfs);
 	if (rc == 0)
-		rc = dfs_entry_insert(a->parent->oh, a->name, &entry);
+		rc = insert(a, &entry);
 	if (rc == EEXIST && is_made_by_us(a, &entry))
 		rc = 0;
 	if (rc == 0)
@@ -205,7 +233,7 @@ dfs_open_stat(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t mode, int 
 	      daos_oclass_id_t cid, daos_size_t chunk_size, const char *value, dfs_obj_t **obj,
 	      struct stat *stbuf)
 {
-	struct open_args a = {dfs, parent, name, mode, flags, cid, chunk_size, value, stbuf};
+	struct open_args a = {dfs, parent, name, mode, flags, cid, chunk_size, value, stbuf, 0};
 	int              rc;
 
 	if (dfs == NULL || obj == NULL)
@@ -215,6 +243,16 @@ dfs_open_stat(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t mode, int 
 	if ((mode & S_IFMT) == 0 && (flags & O_CREAT))
 		return EINVAL;
 	rc = open_check(&a);
+	return rc == 0 ? open_or_create(&a, obj) : rc;
+}
+
+int
+dfs_open_masked(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t mode, mode_t umask_bits, int flags, const char *value,
+		dfs_obj_t **obj, struct stat *stbuf)
+{
+	struct open_args a = {dfs, parent, name, mode, flags, 0, 0, value, stbuf, umask_bits & 0777};
+	int              rc = open_check(&a);
+
 	return rc == 0 ? open_or_create(&a, obj) : rc;
 }
 
@@ -321,6 +359,13 @@ dfs_name_give(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *name, c
 				  .epoch = file->mtime_at};
 	int              rc = open_check(&a);
 
+	for (uint32_t i = 0; rc == 0 && i < file->xattr_nr; i++) {
+		if (dfs_acl_is_name(file->xattrs[i].name)) {
+			entry.size = DFS_SIZE_ACL;
+			dfs_obj_acl_seen(obj);
+			rc = dfs_super_raise(dfs);
+		}
+	}
 	if (rc == 0)
 		rc = dfs_entry_insert_with(a.parent->oh, name, &entry, file->xattrs, file->xattr_nr);
 	if (rc == EEXIST && is_made_by_us(&a, &entry))

@@ -11,6 +11,7 @@
 #define DESC_MOUNT_MAGIC 0xda05df50U
 #define DESC_OBJ_MAGIC   0xdf500b90U
 #define DESC_ALL_MAGIC   0xda05dfa1U
+#define DESC_MODE_ACL    (1U << 16) /* above the bits of a mode */
 
 struct mount_desc {
 	uint32_t                  magic;
@@ -219,7 +220,7 @@ dfs_obj_local2global(dfs_t *dfs, dfs_obj_t *obj, d_iov_t *glob)
 	if (rc != 0)
 		return rc;
 	desc.flags = obj->flags;
-	desc.mode = obj->mode;
+	desc.mode = obj->mode | (obj->has_acl ? DESC_MODE_ACL : 0);
 	desc.oclass = obj->oclass;
 	desc.oid = obj->oid;
 	desc.parent_oid = obj->parent_oid;
@@ -247,7 +248,8 @@ dfs_obj_global2local(dfs_t *dfs, int flags, d_iov_t glob, dfs_obj_t **obj)
 	rc = cont_check(dfs->coh, desc.cont);
 	if (rc != 0)
 		return rc;
-	entry = (struct dfs_entry){.mode = desc.mode,
+	entry = (struct dfs_entry){.mode = desc.mode & ~DESC_MODE_ACL,
+				   .size = desc.mode & DESC_MODE_ACL ? DFS_SIZE_ACL : 0,
 				   .oid = desc.oid,
 				   .chunk_size = desc.chunk_size,
 				   .oclass = desc.oclass,

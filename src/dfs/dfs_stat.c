@@ -11,6 +11,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 #include "client/client_array.h"
+#include "dfs/dfs_acl.h"
 #include "object/obj_client.h"
 #include "platform/platform.h"
 
@@ -97,10 +98,20 @@ entry_to_stat(dfs_t *dfs, const struct dfs_entry *entry, const struct client_arr
 	st_set_times(st, entry, data->newest);
 }
 
+static struct client_array_usage
+data_of_new(const struct dfs_entry *entry)
+{
+	daos_size_t bytes = S_ISLNK(entry->mode) ? entry->size : 0;
+
+	if (S_ISDIR(entry->mode))
+		bytes = STAT_DIR_BYTES;
+	return (struct client_array_usage){.size = bytes, .used = bytes};
+}
+
 int
 dfs_entry_stat(dfs_t *dfs, const struct dfs_entry *entry, daos_handle_t oh, struct stat *ret_st)
 {
-	struct client_array_usage data = {.size = entry->size, .used = entry->size};
+	struct client_array_usage data = data_of_new(entry);
 	int                       rc = 0;
 
 	if (S_ISREG(entry->mode) || S_ISDIR(entry->mode))
@@ -114,9 +125,8 @@ dfs_entry_stat(dfs_t *dfs, const struct dfs_entry *entry, daos_handle_t oh, stru
 void
 dfs_entry_stat_new(dfs_t *dfs, const struct dfs_entry *entry, struct stat *ret_st)
 {
-	struct client_array_usage data = {.size = S_ISDIR(entry->mode) ? STAT_DIR_BYTES : entry->size};
+	struct client_array_usage data = data_of_new(entry);
 
-	data.used = data.size;
 	entry_to_stat(dfs, entry, &data, ret_st);
 }
 
@@ -393,6 +403,8 @@ dfs_mode_check(mode_t mode, bool is_owner, bool is_in_group, int mask)
 int
 dfs_obj_access(dfs_t *dfs, dfs_obj_t *obj, int mask)
 {
+	void       *acl = NULL;
+	daos_size_t bytes;
 	struct stat st;
 	int         rc;
 
@@ -401,7 +413,15 @@ dfs_obj_access(dfs_t *dfs, dfs_obj_t *obj, int mask)
 	if ((mask & W_OK) && !dfs->writable)
 		return EPERM;
 	rc = dfs_ostat(dfs, obj, &st);
-	return rc == 0 ? dfs_mode_check(st.st_mode, geteuid() == st.st_uid, in_group(st.st_gid), mask) : rc;
+	if (rc == 0)
+		rc = dfs_acl_load(obj, DFS_ACL_ACCESS, &acl, &bytes);
+	if (rc != 0)
+		return rc;
+	if (acl == NULL)
+		return dfs_mode_check(st.st_mode, geteuid() == st.st_uid, in_group(st.st_gid), mask);
+	rc = dfs_acl_permits(acl, bytes, &st, geteuid(), in_group, (unsigned)mask) ? 0 : EACCES;
+	free(acl);
+	return rc;
 }
 
 int

@@ -50,10 +50,7 @@ walk_push(struct walk *w, const struct dfs_entry *entry, daos_obj_id_t parent_oi
 static int
 walk_push_obj(struct walk *w, const dfs_obj_t *obj)
 {
-	const struct dfs_entry entry = {.mode       = obj->mode,
-					.oid        = obj->oid,
-					.chunk_size = obj->chunk_size,
-					.oclass     = obj->oclass};
+	const struct dfs_entry entry = dfs_obj_as_entry(obj);
 
 	w->from_root = obj->oid.hi == w->dfs->root.oid.hi && obj->oid.lo == w->dfs->root.oid.lo;
 	return walk_push(w, &entry, obj->parent_oid, obj->name);

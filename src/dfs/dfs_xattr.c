@@ -6,9 +6,11 @@
 #include "dfs/dfs_internal.h"
 
 #include <sys/xattr.h>
+#include "dfs/dfs_acl.h"
 
 #define XATTR_AKEY_BYTES (sizeof(DFS_XATTR_PREFIX) + DFS_MAX_XATTR_NAME)
 #define XATTR_LIST_NR    64
+#define ACL_USUAL_BYTES  1024
 
 static int
 akey_make(const char *name, char akey[XATTR_AKEY_BYTES])
@@ -149,6 +151,12 @@ struct xattr {
 	uint64_t    cond;  /**< to change it: 0, or DAOS_COND_AKEY_* */
 };
 
+static bool
+is_access_acl(const struct xattr *x)
+{
+	return strcmp(x->akey, DFS_XATTR_PREFIX DFS_ACL_ACCESS) == 0;
+}
+
 /** The inode comes with it: without one the attribute is not missing, but elsewhere. */
 static int
 get_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
@@ -177,6 +185,12 @@ get_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
 		return daos_der2errno(rc);
 	if (iods[0].iod_size == 0)
 		return iods[1].iod_size == 0 ? ENOENT : ENODATA;
+	if (x->bytes > 0 && is_access_acl(x) && dfs_acl_is_valid(x->value, iods[0].iod_size - 1)) {
+		struct dfs_entry entry;
+
+		dfs_inode_fields(inode, &entry);
+		dfs_acl_from_mode(x->value, iods[0].iod_size - 1, entry.mode);
+	}
 	x->bytes = iods[0].iod_size - 1;
 	return 0;
 }
@@ -197,6 +211,29 @@ dfs_xattr_get(dfs_t *dfs, dfs_obj_t *obj, const char *name, void *value, daos_si
 	if (rc == 0 || rc == ERANGE)
 		*size = x.bytes;
 	return rc == ENOENT ? ENODATA : rc;
+}
+
+int
+dfs_acl_load(dfs_obj_t *obj, const char *name, void **ret_acl, daos_size_t *ret_bytes)
+{
+	daos_size_t bytes = ACL_USUAL_BYTES;
+	void       *acl = NULL;
+	int         rc = obj->has_acl ? ERANGE : ENODATA;
+
+	while (rc == ERANGE && bytes <= DFS_MAX_XATTR_LEN) {
+		free(acl);
+		acl = malloc(bytes);
+		rc = acl == NULL ? ENOMEM : dfs_xattr_get(obj->dfs, obj, name, acl, &bytes);
+	}
+	if (rc == ERANGE || (rc == 0 && !dfs_acl_is_valid(acl, bytes))) {
+		D_ERROR("%s of \"%s\" is damaged: set it anew, or remove it\n", name, obj->name);
+		rc = EIO;
+	}
+	*ret_acl = rc == 0 ? acl : NULL;
+	*ret_bytes = rc == 0 ? bytes : 0;
+	if (rc != 0)
+		free(acl);
+	return rc == ENODATA ? 0 : rc;
 }
 
 static int
@@ -252,6 +289,40 @@ change_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
 	return rc == 0 ? ENODATA : rc;
 }
 
+/** An access list sets the mode, in the same update, and is kept only if it says more. */
+static int
+set_acl_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
+{
+	struct xattr     x = *(struct xattr *)arg;
+	struct dfs_entry entry;
+	uint32_t         fields = is_access_acl(&x) ? DFS_FIELD(MODE) : 0;
+	int              rc = dfs_obj_entry(obj, oh, key, &entry);
+
+	if (rc != 0)
+		return rc;
+	entry.mode = dfs_acl_to_mode(x.value, x.bytes, entry.mode);
+	if (is_access_acl(&x) && !dfs_acl_is_extended(x.bytes)) {
+		x.value = NULL;
+		entry.ctime = dfs_now();
+		return dfs_entry_has_acl(&entry) ? xattr_update(oh, key, &x, fields, &entry)
+						 : dfs_entry_change(oh, key, fields | DFS_FIELDS_CTIME, &entry);
+	}
+	entry.size = DFS_SIZE_ACL;
+	dfs_obj_acl_seen(obj);
+	rc = dfs_super_raise(obj->dfs);
+	return rc != 0 ? rc : xattr_update(oh, key, &x, fields | DFS_FIELD(SIZE), &entry);
+}
+
+static int
+set_acl(dfs_t *dfs, dfs_obj_t *obj, struct xattr *x)
+{
+	if (S_ISLNK(obj->mode))
+		return ENOTSUP;
+	if (!is_access_acl(x) && !S_ISDIR(obj->mode))
+		return EACCES;
+	return dfs_acl_is_valid(x->value, x->bytes) ? dfs_with_entry(dfs, obj, set_acl_at, x) : EINVAL;
+}
+
 int
 dfs_xattr_set(dfs_t *dfs, dfs_obj_t *obj, const char *name, const void *value, daos_size_t size, int flags)
 {
@@ -260,6 +331,8 @@ dfs_xattr_set(dfs_t *dfs, dfs_obj_t *obj, const char *name, const void *value, d
 
 	if (rc == 0)
 		rc = akey_make(name, x.akey);
+	if (rc == 0 && dfs_acl_is_name(name))
+		return set_acl(dfs, obj, &x);
 	if (flags != 0)
 		x.cond = flags == XATTR_CREATE ? DAOS_COND_AKEY_INSERT : DAOS_COND_AKEY_UPDATE;
 	return rc != 0 ? rc : dfs_with_entry(dfs, obj, change_at, &x);

@@ -126,6 +126,7 @@ struct dfuse_inode {
 	bool                wrote;   /* since it was opened */
 	uint64_t            write_ns; /* wall clock, of the last write */
 	uint64_t                 written_bytes; /* since st_blocks was asked for or told: that much it may have grown */
+	bool                     ctime_stored;  /* by a change after which the kernel sends its times */
 	bool                gone_set;
 	bool                     is_tmpfile;  /* it never had a name */
 	struct dfs_gone     gone;        /* no name any more */

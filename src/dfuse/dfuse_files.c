@@ -113,20 +113,20 @@ reply_create(fuse_req_t req, struct dfuse *d, struct dfuse_inode *inode, struct 
 }
 
 /** The kernel has just looked for it in vain, so it is not looked for again: if others were faster, then it is. */
-static int
-create_file(struct dfuse_inode *dir, const char *name, mode_t mode, int flags, dfs_obj_t **ret_obj, struct stat *st)
+static MAY_YIELD int
+create_file(struct dfuse_inode *dir, const char *name, mode_t mode, mode_t umask_bits, int flags, dfs_obj_t **ret_obj,
+	    struct stat *st)
 {
-	dfs_t      *dfs   = dir->cont->dfs;
 	struct stat owner = *st;
 	bool        fresh = !(flags & O_EXCL);
 	int         rc    = EEXIST;
 
 	dfuse_missing_forget(&dir->missing, name);
 	if (fresh)
-		rc = dfs_open_stat(dfs, dir->obj, name, mode, O_CREAT | O_EXCL | O_RDWR, 0, 0, NULL, ret_obj, st);
+		rc = dfuse_dir_open(dir, name, mode, umask_bits, O_CREAT | O_EXCL | O_RDWR, NULL, ret_obj, st);
 	if (!fresh || rc == EEXIST) {
 		*st = owner;
-		rc  = dfs_open_stat(dfs, dir->obj, name, mode, O_CREAT | O_RDWR | flags, 0, 0, NULL, ret_obj, st);
+		rc = dfuse_dir_open(dir, name, mode, umask_bits, O_CREAT | O_RDWR | flags, NULL, ret_obj, st);
 	}
 	dfuse_missing_forget(&dir->missing, name);
 	return rc;
@@ -151,7 +151,7 @@ dfuse_op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode
 		rc = dfuse_tmpfile_make(req, dir, mode, &inode);
 	} else {
 		dfuse_new_owner(req, dir, &mode, &st);
-		rc = create_file(dir, name, mode, fi->flags & (O_EXCL | O_TRUNC), &obj, &st);
+		rc = create_file(dir, name, mode, fuse_req_ctx(req)->umask, fi->flags & (O_EXCL | O_TRUNC), &obj, &st);
 		if (rc == 0)
 			rc = dfuse_inode_get(d, dir, name, obj, &st, &inode);
 	}

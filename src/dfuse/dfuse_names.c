@@ -122,14 +122,6 @@ set_flags(int to_set)
 	return flags;
 }
 
-static struct timespec
-now(void)
-{
-	uint64_t now_ns = plat_realtime_ns();
-
-	return (struct timespec){.tv_sec = (time_t)(now_ns / 1000000000), .tv_nsec = now_ns % 1000000000};
-}
-
 /** What has no name has no entry to write to: only its data can change. */
 static int
 set_gone(struct dfuse_inode *inode, struct stat *st, int flags)
@@ -237,6 +229,20 @@ is_time_of_write(struct dfuse *d, const struct dfuse_inode *inode, const struct 
 	return apart_ns > -1000000000 && apart_ns < 1000000000;
 }
 
+/** After a link or an access list the kernel sends its times, too. The change has stored its own. */
+static MAY_YIELD bool
+is_time_of_change(struct dfuse_inode *inode, const struct stat *attr, int to_set)
+{
+	bool stored;
+
+	ult_rwlock_wrlock(&inode->lock);
+	stored = inode->ctime_stored && to_set == (FUSE_SET_ATTR_MTIME | FUSE_SET_ATTR_CTIME) &&
+		 attr->st_mtim.tv_sec == inode->kernel_mtime.tv_sec && attr->st_mtim.tv_nsec == inode->kernel_mtime.tv_nsec;
+	inode->ctime_stored = false;
+	ult_rwlock_unlock(&inode->lock);
+	return stored;
+}
+
 MAY_YIELD void
 dfuse_op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 		 struct fuse_file_info *fi)
@@ -248,10 +254,10 @@ dfuse_op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 	if (UNLIKELY(dfuse_tell_setattr(req)))
 		return;
 	if (to_set & FUSE_SET_ATTR_MTIME_NOW)
-		st.st_mtim = now();
+		st.st_mtim = dfs_now();
 	if (inode->cont == NULL)
 		rc = EROFS;
-	else if (fi != NULL && is_time_of_write(dfuse_of(req), inode, attr, to_set))
+	else if (is_time_of_change(inode, attr, to_set) || (fi != NULL && is_time_of_write(dfuse_of(req), inode, attr, to_set)))
 		rc = told_time(inode, &st);
 	else if (flags == 0)
 		rc = dfuse_inode_stat(inode, &st);
@@ -291,6 +297,21 @@ dfuse_new_owner(fuse_req_t req, const struct dfuse_inode *dir, mode_t *mode, str
 		*mode |= S_ISGID;
 }
 
+MAY_YIELD int
+dfuse_dir_open(struct dfuse_inode *dir, const char *name, mode_t mode, mode_t umask_bits, int flags, const char *value,
+	       dfs_obj_t **ret_obj, struct stat *st)
+{
+	bool needs_name = dfs_obj_may_have_acl(dir->obj); /* to find its default list: invariant 2 */
+	int  rc;
+
+	if (needs_name)
+		ult_rwlock_rdlock(&dir->lock);
+	rc = dfs_open_masked(dir->cont->dfs, dir->obj, name, mode, umask_bits, flags, value, ret_obj, st);
+	if (needs_name)
+		ult_rwlock_unlock(&dir->lock);
+	return rc;
+}
+
 static MAY_YIELD void
 create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t rdev, const char *value)
 {
@@ -308,8 +329,8 @@ create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t r
 	dfuse_new_owner(req, dir, &mode, &st);
 	st.st_rdev = rdev;
 	dfuse_missing_forget(&dir->missing, name);
-	rc = dfs_open_stat(dir->cont->dfs, dir->obj, name, mode, O_CREAT | O_EXCL | O_RDWR, 0, 0, value,
-			   &obj, &st);
+	rc = dfuse_dir_open(dir, name, mode, fuse_req_ctx(req)->umask, O_CREAT | O_EXCL | O_RDWR, value,
+			    &obj, &st);
 	dfuse_missing_forget(&dir->missing, name);
 	if (rc == 0 && S_ISDIR(mode)) {
 		st.st_nlink = DFUSE_NEW_DIR_LINKS;
@@ -369,6 +390,7 @@ add_name(struct dfuse_inode *inode, struct dfuse_inode *dir, const char *name, s
 	rc = inode->gone_set ? dfuse_tmpfile_name(inode, dir, name) : dfs_hard_link(dir->cont->dfs, inode->obj, dir->obj, name);
 	if (rc == 0 && dfuse_inode_ask(inode) != 0)
 		inode->st.st_nlink++; /* the link is made all the same */
+	inode->ctime_stored = rc == 0;
 	dfuse_inode_known(inode, ret_st);
 	ult_rwlock_unlock(&inode->lock);
 	return rc;
@@ -455,7 +477,7 @@ follow_rename(struct dfuse *d, struct dfuse_inode *from, struct dfuse_inode *dir
 	inode = CONTAINER_OF(e, struct dfuse_inode, ie);
 	ult_rwlock_wrlock(&inode->lock);
 	dfs_obj_rename(inode->obj, dir->obj, name);
-	inode->st.st_ctim = now();
+	inode->st.st_ctim = dfs_now();
 	ult_rwlock_unlock(&inode->lock);
 	dfuse_inode_put(d, inode, 1);
 }

@@ -17,6 +17,7 @@ op_init(void *userdata, struct fuse_conn_info *conn)
 	conn->want |= conn->capable & (FUSE_CAP_PARALLEL_DIROPS | FUSE_CAP_ASYNC_READ |
 				       FUSE_CAP_ASYNC_DIO | FUSE_CAP_READDIRPLUS | FUSE_CAP_READDIRPLUS_AUTO |
 				       FUSE_CAP_ATOMIC_O_TRUNC | FUSE_CAP_AUTO_INVAL_DATA);
+	conn->want |= conn->capable & (FUSE_CAP_POSIX_ACL | FUSE_CAP_DONT_MASK);
 	d->wb_cache = d->wb_cache && (conn->capable & FUSE_CAP_WRITEBACK_CACHE);
 	if (d->wb_cache)
 		conn->want |= FUSE_CAP_WRITEBACK_CACHE;

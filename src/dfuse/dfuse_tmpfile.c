@@ -2,20 +2,47 @@
 /** O_TMPFILE: a file begins as one that has lost its name (dfuse.h, invariant 3). linkat() makes a plain file of it. */
 #include "dfuse/dfuse_names.h"
 
+#include "dfs/dfs_acl.h"
+
+/** Its mode and access list, from the directory's default list or the umask. */
+static int
+inherit(fuse_req_t req, struct dfuse_inode *dir, mode_t *mode, struct dfuse_gone_xattrs *xattrs)
+{
+	daos_size_t bytes;
+	void       *acl;
+	int         rc = dfs_acl_load(dir->obj, DFS_ACL_DEFAULT, &acl, &bytes);
+
+	if (rc != 0)
+		return rc;
+	*mode = dfs_acl_new_mode(acl, bytes, *mode, fuse_req_ctx(req)->umask);
+	if (dfs_acl_is_extended(bytes))
+		rc = dfuse_gone_setxattr(xattrs, DFS_ACL_ACCESS, acl, bytes, 0);
+	free(acl);
+	return rc;
+}
+
 MAY_YIELD int
 dfuse_tmpfile_make(fuse_req_t req, struct dfuse_inode *dir, mode_t mode, struct dfuse_inode **ret_inode)
 {
-	struct dfuse_inode *inode;
-	struct stat         st;
-	dfs_obj_t          *obj;
-	int                 rc;
+	struct dfuse_gone_xattrs xattrs = {0};
+	struct dfuse_inode      *inode;
+	struct stat              st;
+	dfs_obj_t               *obj;
+	int                      rc;
 
 	dfuse_new_owner(req, dir, &mode, &st);
-	rc = dfs_open_unnamed(dir->cont->dfs, dir->obj, mode, &obj, &st);
+	ult_rwlock_rdlock(&dir->lock);
+	rc = inherit(req, dir, &mode, &xattrs);
+	ult_rwlock_unlock(&dir->lock);
+	if (rc == 0)
+		rc = dfs_open_unnamed(dir->cont->dfs, dir->obj, mode, &obj, &st);
 	if (rc == 0)
 		rc = dfuse_inode_get(dfuse_of(req), dir, NULL, obj, &st, &inode);
-	if (rc != 0)
+	if (rc != 0) {
+		dfuse_gone_xattrs_fini(&xattrs);
 		return rc;
+	}
+	inode->gone_xattrs = xattrs;
 	inode->gone_set = inode->is_tmpfile = true;
 	inode->gone = (struct dfs_gone){.oid = inode->ie.oid, .mode = st.st_mode};
 	*ret_inode = inode;

@@ -7,12 +7,21 @@
 #include "dfuse/dfuse.h"
 
 #include <daos_uns.h>
+#include "dfs/dfs_acl.h"
+#include "dfuse/dfuse_names.h"
 
-/** What is not kept: access lists, and what the kernel would ask for at each write. */
+/** What is not kept: what other file systems give a meaning, and what the kernel would ask for at each write. */
 static bool
 is_refused(const char *name)
 {
-	return strncmp(name, "system.", 7) == 0 || strncmp(name, "security.", 9) == 0;
+	return (strncmp(name, "system.", 7) == 0 && !dfs_acl_is_name(name)) || strncmp(name, "security.", 9) == 0;
+}
+
+/** The kernel asks whenever somebody but the owner comes by: that costs no request. */
+static bool
+is_missing_acl(const struct dfuse_inode *inode, const char *name)
+{
+	return dfs_acl_is_name(name) && (inode->cont == NULL || (!inode->gone_set && !dfs_obj_may_have_acl(inode->obj)));
 }
 
 static bool
@@ -54,6 +63,8 @@ get_gone(const struct dfuse_inode *inode, const char *name, void *value, daos_si
 		return ENODATA;
 	if (value != NULL)
 		memcpy(value, found, MIN_OF(have, *bytes));
+	if (value != NULL && have <= *bytes && strcmp(name, DFS_ACL_ACCESS) == 0)
+		dfs_acl_from_mode(value, have, inode->st.st_mode);
 	*bytes = have; /* more than there is room for: ERANGE */
 	return 0;
 }
@@ -66,6 +77,10 @@ dfuse_op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 	void               *value = NULL;
 	int                 rc;
 
+	if (is_missing_acl(inode, name)) {
+		dfuse_reply_err(req, ENODATA);
+		return;
+	}
 	if (inode->cont == NULL || is_refused(name)) {
 		dfuse_reply_err(req, strncmp(name, "system.", 7) == 0 ? EOPNOTSUPP : ENODATA);
 		return;
@@ -177,6 +192,10 @@ dfuse_op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name, const char *
 		dfuse_reply_err(req, EOPNOTSUPP);
 		return;
 	}
+	if (dfs_acl_is_name(name)) {
+		dfuse_reply_err(req, dfuse_acl_set(req, inode, name, value, size));
+		return;
+	}
 	ult_rwlock_wrlock(&inode->lock);
 	rc = inode->gone_set ? dfuse_gone_setxattr(&inode->gone_xattrs, name, value, size, flags)
 			     : dfs_xattr_set(inode->cont->dfs, inode->obj, name, value, size, flags);
@@ -192,11 +211,11 @@ dfuse_op_removexattr(fuse_req_t req, fuse_ino_t ino, const char *name)
 	struct dfuse_inode *inode = dfuse_inode_of(dfuse_of(req), ino);
 	int                 rc    = ENODATA;
 
-	if (inode->cont != NULL && !is_refused(name)) {
+	if (inode->cont != NULL && !is_refused(name) && !is_missing_acl(inode, name)) {
 		ult_rwlock_wrlock(&inode->lock);
 		rc = inode->gone_set ? dfuse_gone_removexattr(&inode->gone_xattrs, name)
 				     : dfs_xattr_remove(inode->cont->dfs, inode->obj, name);
 		ult_rwlock_unlock(&inode->lock);
 	}
-	dfuse_reply_err(req, rc);
+	dfuse_reply_err(req, rc == ENODATA && dfs_acl_is_name(name) ? 0 : rc);
 }

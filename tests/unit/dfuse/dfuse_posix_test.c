@@ -10,6 +10,7 @@
 #include <sys/un.h>
 #include <sys/xattr.h>
 #include <unistd.h>
+#include "dfs/dfs_acl.h"
 #include "mount_util.h"
 
 static struct mount one, two;
@@ -204,6 +205,109 @@ files_that_are_named_later(void **state)
 	succeeds(close(fd));
 }
 
+#define ACCESS  "system.posix_acl_access"
+#define DEFAULT "system.posix_acl_default"
+
+/** user::rwx user:1000:rw- group::--- mask::rwx other::--x */
+static const uint8_t shared_acl[] = "\2\0\0\0"
+				    "\1\0\7\0\377\377\377\377"
+				    "\2\0\6\0\350\3\0\0"
+				    "\4\0\0\0\377\377\377\377"
+				    "\20\0\7\0\377\377\377\377"
+				    "\40\0\1\0\377\377\377\377";
+/** user::rw- group::r-- other::--- */
+static const uint8_t plain_acl[] = "\2\0\0\0"
+				   "\1\0\6\0\377\377\377\377"
+				   "\4\0\4\0\377\377\377\377"
+				   "\40\0\0\0\377\377\377\377";
+
+static bool
+may_open(uid_t user, const char *path, int flags)
+{
+	int fd;
+
+	become(user, 0);
+	fd = open(path, flags);
+	become(0, 0);
+	return fd >= 0 && close(fd) == 0;
+}
+
+static void
+access_lists(void **state)
+{
+	fill(ONE("guarded"), "");
+	assert_false(may_open(1000, TWO("guarded"), O_RDWR));
+	succeeds(setxattr(ONE("guarded"), ACCESS, shared_acl, sizeof(shared_acl) - 1, 0));
+	assert_int_equal(stat_of(ONE("guarded")).st_mode, S_IFREG | 0771);
+	assert_true(may_open(1000, TWO("guarded"), O_RDWR));
+	assert_false(may_open(1001, TWO("guarded"), O_RDONLY));
+	succeeds(link(ONE("guarded"), ONE("guarded too")));
+	succeeds(chmod(ONE("guarded"), 0640));
+	assert_false(may_open(1000, ONE("guarded"), O_RDWR));
+	assert_true(may_open(1000, TWO("guarded too"), O_RDONLY));
+	assert_false(may_open(1001, TWO("guarded too"), O_RDONLY));
+	succeeds(chown(ONE("guarded"), 1000, 50));
+	succeeds(chmod(ONE("guarded"), 02770));
+	become(1000, 51);
+	succeeds(setxattr(ONE("guarded"), ACCESS, plain_acl, sizeof(plain_acl) - 1, 0));
+	become(0, 0);
+	assert_int_equal(stat_of(TWO("guarded")).st_mode, S_IFREG | 0640);
+	fails(getxattr(TWO("guarded"), ACCESS, NULL, 0), ENODATA);
+}
+
+static void
+default_lists(void **state)
+{
+	int fd;
+
+	succeeds(mkdir(ONE("project"), 0755));
+	succeeds(setxattr(ONE("project"), DEFAULT, shared_acl, sizeof(shared_acl) - 1, 0));
+	succeeds(mkdir(TWO("project/sub"), 0777));
+	succeeds(mkfifo(ONE("project/sub/fifo"), 0666));
+	assert_int_equal(stat_of(TWO("project/sub/fifo")).st_mode, S_IFIFO | 0660); /* whatever the umask */
+	assert_int_equal(stat_of(TWO("project/sub/fifo")).st_size, 0);
+	fill(ONE("project/file"), "");
+	assert_true(may_open(1000, TWO("project/file"), O_RDONLY));
+	assert_false(may_open(1000, TWO("project/file"), O_RDWR));
+	fd = open(ONE("project"), O_TMPFILE | O_RDWR, 0666);
+	succeeds(name_it(fd, ONE("project/later")));
+	close(fd);
+	assert_true(may_open(1000, TWO("project/later"), O_RDWR));
+	assert_false(may_open(1001, TWO("project/later"), O_RDONLY));
+	succeeds(removexattr(TWO("project"), DEFAULT));
+	succeeds(mkfifo(ONE("project/fifo"), 0666));
+	assert_int_equal(stat_of(TWO("project/fifo")).st_mode, S_IFIFO | 0644);
+}
+
+static bool
+is_group_50(gid_t gid)
+{
+	return gid == 50;
+}
+
+/** As libdfs judges them, without a kernel. */
+static void
+lists_by_themselves(void **state)
+{
+	const size_t bytes = sizeof(shared_acl) - 1;
+	struct stat  st = {.st_mode = 0741, .st_uid = 1, .st_gid = 50};
+	uint8_t      wrong[sizeof(shared_acl)];
+
+	for (size_t cut = 0; cut <= bytes; cut++)
+		assert_int_equal(dfs_acl_is_valid(shared_acl, cut), cut == bytes);
+	for (size_t tag_at = 4; tag_at < bytes; tag_at += 8) {
+		memcpy(wrong, shared_acl, bytes);
+		wrong[tag_at] <<= 1;
+		assert_false(dfs_acl_is_valid(wrong, bytes));
+	}
+	assert_true(dfs_acl_permits(shared_acl, bytes, &st, 1, is_group_50, W_OK));
+	assert_true(dfs_acl_permits(shared_acl, bytes, &st, 1000, is_group_50, R_OK));
+	assert_false(dfs_acl_permits(shared_acl, bytes, &st, 1000, is_group_50, W_OK));
+	assert_false(dfs_acl_permits(shared_acl, bytes, &st, 2, is_group_50, X_OK));
+	st.st_gid = 51;
+	assert_true(dfs_acl_permits(shared_acl, bytes, &st, 2, is_group_50, X_OK));
+}
+
 int
 main(void)
 {
@@ -214,6 +318,9 @@ main(void)
 		cmocka_unit_test(listings_have_numbers),
 		cmocka_unit_test(sticky_bits_and_groups),
 		cmocka_unit_test(files_that_are_named_later),
+		cmocka_unit_test(access_lists),
+		cmocka_unit_test(default_lists),
+		cmocka_unit_test(lists_by_themselves),
 	};
 
 	if (geteuid() != 0 || access("/dev/fuse", R_OK | W_OK) != 0) {
