@@ -107,6 +107,8 @@ int dfs_extend(dfs_t *dfs, dfs_obj_t *obj, daos_size_t size) MUST_CHECK;
 int dfs_missing(dfs_t *dfs, dfs_obj_t *obj, daos_off_t from, daos_size_t len, daos_size_t *ret_bytes) MUST_CHECK;
 /** A hole that leaves the size as it is. */
 int dfs_punch_hole(dfs_t *dfs, dfs_obj_t *obj, daos_off_t offset, daos_size_t len) MUST_CHECK;
+/** Set the access time, and not the time of change. */
+int dfs_accessed(dfs_t *dfs, dfs_obj_t *obj, struct timespec when) MUST_CHECK;
 /** Size and times of an open file that may have no name any more; other members stay. */
 int dfs_stat_data(dfs_t *dfs, dfs_obj_t *obj, struct stat *st) MUST_CHECK;
 /**

@@ -86,6 +86,8 @@ dfs_inode_encode(const struct dfs_entry *e, uint8_t bytes[DFS_INODE_BYTES])
 		[DFS_F_SIZE] = e->size,
 		[DFS_F_EPOCH] = e->epoch,
 		[DFS_F_LINK_NR] = e->link_nr,
+		[DFS_F_ATIME] = (uint64_t)e->atime.tv_sec,
+		[DFS_F_ATIME_NSEC] = e->has_atime ? (uint64_t)e->atime.tv_nsec + 1 : 0,
 	};
 	uint8_t *at = bytes;
 
@@ -113,7 +115,7 @@ entry_is_sane(const struct dfs_entry *e)
 		return false;
 	}
 	return e->mtime.tv_nsec >= 0 && e->mtime.tv_nsec < 1000000000 && e->ctime.tv_nsec >= 0 &&
-	       e->ctime.tv_nsec < 1000000000 && (!S_ISLNK(e->mode) || e->size < PATH_MAX);
+	       e->ctime.tv_nsec < 1000000000 && e->atime.tv_nsec < 1000000000 && (!S_ISLNK(e->mode) || e->size < PATH_MAX);
 }
 
 void
@@ -141,6 +143,9 @@ dfs_inode_fields(const uint8_t bytes[DFS_INODE_BYTES], struct dfs_entry *ret_ent
 	e.size          = values[DFS_F_SIZE];
 	e.epoch         = values[DFS_F_EPOCH];
 	e.link_nr = (uint32_t)values[DFS_F_LINK_NR];
+	e.has_atime = values[DFS_F_ATIME_NSEC] != 0;
+	e.atime.tv_sec = (time_t)values[DFS_F_ATIME];
+	e.atime.tv_nsec = (long)values[DFS_F_ATIME_NSEC] - e.has_atime;
 	*ret_entry = e;
 }
 

@@ -29,7 +29,7 @@
 #define DFS_INODE_FIELDS(X)                                                                        \
 	X(MODE, 4) X(OID, 16) X(MTIME, 8) X(CTIME, 8) X(CHUNK_SIZE, 8) X(OCLASS, 4)                \
 	X(MTIME_NSEC, 8) X(CTIME_NSEC, 8) X(UID, 4) X(GID, 4) X(SIZE, 8) X(EPOCH, 8)         \
-	X(LINK_NR, 4)
+	X(LINK_NR, 4) X(ATIME, 8) X(ATIME_NSEC, 4)
 
 enum dfs_field {
 #define DFS_FIELD_ENUM(name, bytes) DFS_F_##name,
@@ -41,7 +41,8 @@ enum dfs_field {
 #define DFS_FIELDS_ALL       ((1u << DFS_F_NR) - 1)
 #define DFS_FIELDS_MTIME     (DFS_FIELD(MTIME) | DFS_FIELD(MTIME_NSEC) | DFS_FIELD(EPOCH))
 #define DFS_FIELDS_CTIME     (DFS_FIELD(CTIME) | DFS_FIELD(CTIME_NSEC))
-#define DFS_INODE_BYTES      92
+#define DFS_FIELDS_ATIME     (DFS_FIELD(ATIME) | DFS_FIELD(ATIME_NSEC))
+#define DFS_INODE_BYTES      104
 #define DFS_OID_BYTES        16
 #define DFS_SIZE_ACL         1 /* it has an access control list, or had one */
 #define DFS_LINK_NR_MAX      65000
@@ -51,6 +52,8 @@ struct dfs_entry {
 	daos_obj_id_t    oid;
 	struct timespec  mtime;
 	struct timespec  ctime;
+	struct timespec  atime;
+	bool             has_atime; /**< else it reads as the modification time */
 	union {
 		daos_size_t chunk_size; /**< of a file; of a directory: of its new files; 0: default */
 		uint64_t    device;     /**< of a device node: major << 32 | minor */

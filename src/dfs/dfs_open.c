@@ -113,7 +113,7 @@ entry_init(struct open_args *a, struct dfs_entry *e)
 {
 	struct timespec now = dfs_now();
 
-	*e = (struct dfs_entry){.mode = a->mode, .mtime = now, .ctime = now};
+	*e = (struct dfs_entry){.mode = a->mode, .mtime = now, .ctime = now, .atime = now, .has_atime = true};
 	e->uid = a->stbuf != NULL ? a->stbuf->st_uid : geteuid();
 	e->gid = a->stbuf != NULL ? a->stbuf->st_gid : getegid();
 	switch (a->mode & S_IFMT) {
@@ -353,6 +353,8 @@ dfs_name_give(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *name, c
 				  .oid = obj->oid,
 				  .mtime = file->st.st_mtim,
 				  .ctime = dfs_now(),
+				  .atime = file->st.st_atim,
+				  .has_atime = true,
 				  .chunk_size = obj->chunk_size,
 				  .uid = file->st.st_uid,
 				  .gid = file->st.st_gid,

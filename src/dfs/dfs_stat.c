@@ -4,7 +4,7 @@
  * changes of data: of a file the epoch of the newest write, of a directory that of the newest change
  * of an entry. The recorded modification time counts while nothing newer than the recorded epoch
  * happened: so a time that was set holds until the next write. The time of change is at least the
- * time of modification; access times are not kept and read as modification times.
+ * time of modification. Reading does not change the access time: dfs_accessed() does.
  */
 #include "dfs/dfs_internal.h"
 
@@ -77,7 +77,7 @@ st_set_times(struct stat *st, const struct dfs_entry *entry, daos_epoch_t epoch)
 	if (epoch > entry->epoch)
 		(void)daos_hlc2timespec(epoch, &st->st_mtim);
 	st->st_ctim = dfs_is_later(&entry->ctime, &st->st_mtim) ? entry->ctime : st->st_mtim;
-	st->st_atim = st->st_mtim;
+	st->st_atim = entry->has_atime ? entry->atime : st->st_mtim;
 }
 
 static void
@@ -262,6 +262,8 @@ set_check(dfs_t *dfs, dfs_obj_t *obj, const struct stat *st, int flags)
 	if ((flags & DFS_SET_ATTR_MTIME) &&
 	    (st->st_mtim.tv_nsec < 0 || st->st_mtim.tv_nsec >= 1000000000))
 		return EINVAL;
+	if ((flags & DFS_SET_ATTR_ATIME) && (st->st_atim.tv_nsec < 0 || st->st_atim.tv_nsec >= 1000000000))
+		return EINVAL;
 	return dfs_write_check(dfs);
 }
 
@@ -287,7 +289,12 @@ entry_apply(struct dfs_entry *entry, const struct stat *st, int flags)
 		entry->mtime = st->st_mtim;
 		fields |= DFS_FIELDS_MTIME;
 	}
-	if (fields != 0 || (flags & DFS_SET_ATTR_ATIME)) {
+	if (flags & DFS_SET_ATTR_ATIME) {
+		entry->atime = st->st_atim;
+		entry->has_atime = true;
+		fields |= DFS_FIELDS_ATIME;
+	}
+	if (fields != 0) {
 		entry->ctime = dfs_now();
 		fields |= DFS_FIELDS_CTIME;
 	}
@@ -332,6 +339,12 @@ dfs_osetattr(dfs_t *dfs, dfs_obj_t *obj, struct stat *stbuf, int flags)
 	int            rc = set_check(dfs, obj, stbuf, flags);
 
 	return rc != 0 ? rc : dfs_with_entry(dfs, obj, set_at, &set);
+}
+
+int
+dfs_accessed(dfs_t *dfs, dfs_obj_t *obj, struct timespec when)
+{
+	return dfs_obj_change(dfs, obj, DFS_FIELDS_ATIME, &(struct dfs_entry){.atime = when, .has_atime = true});
 }
 
 static int

@@ -133,6 +133,7 @@ struct dfuse_inode {
 	struct dfuse_gone_xattrs gone_xattrs; /* set since then */
 	uint64_t            close_ns;    /* of the last close, 0: never */
 	daos_epoch_t        set_at;      /* newest change of data when a time was last set */
+	struct timespec          read_ctime;  /* its time of change when reading last set the access time */
 	struct dfuse_missing missing;    /* of a directory */
 	struct dfuse_subdirs     subdirs;
 	off_t               kernel_size; /* with write-back the kernel goes by what it was told first, */
@@ -217,6 +218,8 @@ MAY_YIELD void dfuse_inode_close(struct dfuse *d, struct dfuse_inode *inode, uin
 MAY_YIELD void dfuse_inode_gone(struct dfuse *d, struct dfuse_cont *cont, struct dfs_gone *gone);
 /** Attributes; what was asked for within the container's time for that, with the changes made here, counts as now. */
 MAY_YIELD int dfuse_inode_stat(struct dfuse_inode *inode, struct stat *ret_st) MUST_CHECK;
+/** It is read, through a file opened with @flags. */
+MAY_YIELD void dfuse_inode_accessed(struct dfuse *d, struct dfuse_inode *inode, int flags);
 /** The inode number that users see, for what the file system has. */
 ino_t dfuse_inode_number(const struct dfuse_cont *cont, ino_t ino);
 /** Attributes as known here. With the lock held. */
@@ -322,7 +325,7 @@ void dfuse_op_forget(fuse_req_t req, fuse_ino_t ino, uint64_t nr);
 void dfuse_op_forget_multi(fuse_req_t req, size_t count, struct fuse_forget_data *forgets);
 MAY_YIELD void dfuse_op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 MAY_YIELD void dfuse_op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set, struct fuse_file_info *fi);
-void dfuse_op_readlink(fuse_req_t req, fuse_ino_t ino);
+MAY_YIELD void dfuse_op_readlink(fuse_req_t req, fuse_ino_t ino);
 MAY_YIELD void dfuse_op_mknod(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t rdev);
 MAY_YIELD void dfuse_op_mkdir(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode);
 MAY_YIELD void dfuse_op_symlink(fuse_req_t req, const char *link, fuse_ino_t parent, const char *name);
@@ -337,7 +340,7 @@ void dfuse_op_access(fuse_req_t req, fuse_ino_t ino, int mask);
 MAY_YIELD void dfuse_op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, struct fuse_file_info *fi);
 MAY_YIELD void dfuse_op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 MAY_YIELD void dfuse_op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
-void dfuse_op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi);
+MAY_YIELD void dfuse_op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi);
 MAY_YIELD void dfuse_op_write_buf(fuse_req_t req, fuse_ino_t ino, struct fuse_bufvec *bufv, off_t off,
 			struct fuse_file_info *fi);
 MAY_YIELD void dfuse_op_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t offset, off_t length,

@@ -119,6 +119,9 @@ mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t e
 		return take(a->cont, sizeof(a->cont), "container", opt + 10, len - 10, err, err_bytes);
 	if (has_prefix(opt, len, "cont="))
 		return take(a->cont, sizeof(a->cont), "container", opt + 5, len - 5, err, err_bytes);
+	if (is_word(opt, len, "atime") || is_word(opt, len, "relatime") || is_word(opt, len, "noatime"))
+		a->atime = !is_word(opt, len, "noatime");
+	a->no_dir_atime |= is_word(opt, len, "nodiratime");
 	if (has_prefix(opt, len, "x-") || has_prefix(opt, len, "comment=") ||
 	    is_among(opt, len, mount_opts_ignored, ARRAY_NR(mount_opts_ignored)))
 		return 0;

@@ -18,9 +18,10 @@ struct dfuse_args {
 	char        dump_handles[PATH_MAX], read_handles[PATH_MAX]; /**< "": do not share handles */
 	unsigned    thread_nr;      /**< 0: as many as there are cores */
 	bool        foreground, caching, wb_cache, multi_user, read_only, allow_other;
-	bool        devices;     /**< device nodes can be opened */
-	bool        local_locks; /**< file locks hold within the mount only */
-	unsigned    lock_sec;    /**< how long they outlive it; 0: the default */
+	bool        devices;             /**< device nodes can be opened */
+	bool        local_locks;         /**< file locks hold within the mount only */
+	unsigned    lock_sec;            /**< how long they outlive it; 0: the default */
+	bool        atime, no_dir_atime; /**< reading sets access times; but not of directories */
 	bool        show_help, show_version;
 };
 

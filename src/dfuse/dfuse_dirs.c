@@ -21,6 +21,7 @@ struct dir_handle {
 	struct dir_name        **names;
 	size_t          nr, room;
 	bool            end;
+	int                      flags; /* of open() */
 };
 
 static void
@@ -115,6 +116,7 @@ dfuse_op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	}
 	ult_mutex_init(&h->lock);
 	h->cont = inode->cont;
+	h->flags = fi->flags;
 	fi->fh = (uint64_t)(uintptr_t)h;
 	if (fuse_reply_open(req, fi) != 0) {
 		dfuse_inode_close(d, inode, DFUSE_FH_PAST);
@@ -276,6 +278,7 @@ read_dir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_fil
 	size_t              used  = 0;
 	int                 rc    = ENOMEM;
 
+	dfuse_inode_accessed(b.d, inode, h->flags);
 	if (buf != NULL && (b.names != NULL || !plus)) {
 		ult_mutex_lock(&h->lock);
 		if (off == 0 && h->nr > 0)

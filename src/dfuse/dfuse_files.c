@@ -52,6 +52,8 @@ open_file(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, struct fuse_fil
 		rc = dfuse_pages_open(d, inode, pid, true, fi);
 	if (rc == 0)
 		rc = dfuse_file_open(d, inode, pid, fi->fh);
+	if (rc == 0 && fi->keep_cache) /* reads may not come here */
+		dfuse_inode_accessed(d, inode, fi->flags);
 	if (rc == 0 && (fi->flags & O_TRUNC)) {
 		rc = truncate_open(inode);
 		if (rc != 0)
@@ -187,7 +189,7 @@ wanted(struct dfuse_inode *inode, off_t off, size_t size)
 	return (size_t)(end - off);
 }
 
-void
+MAY_YIELD void
 dfuse_op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi)
 {
 	struct dfuse       *d     = dfuse_of(req);
@@ -202,6 +204,7 @@ dfuse_op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fus
 		dfuse_reply_err(req, ENOMEM);
 		return;
 	}
+	dfuse_inode_accessed(d, inode, fi->flags);
 	size = MIN_OF(size, (size_t)DFUSE_IO_BYTES);
 	d_iov_set(&iov, buf, fi->fh & DFUSE_FH_PAST ? size : wanted(inode, off, size));
 	rc = dfs_read(inode->cont->dfs, inode->obj, &sgl, (daos_off_t)off, &got, NULL);

@@ -8,9 +8,12 @@
 #include "dfuse/dfuse.h"
 
 #include <daos_uns.h>
+#include <fcntl.h>
 #include <unistd.h>
 #include "dfuse/dfuse_snap.h"
 #include "platform/platform.h"
+
+#define DAY_SEC 86400
 
 int
 dfuse_errno(int err)
@@ -382,7 +385,7 @@ dfuse_inode_known(struct dfuse_inode *inode, struct stat *ret_st)
 		st->st_blocks = MIN_OF(st->st_blocks + (blkcnt_t)(written + 511) / 512, (st->st_size + 511) / 512);
 	}
 	if (dfs_obj_changed_at(inode->obj, &epoch, &mtime) == 0 && epoch > inode->set_at && dfs_is_later(&mtime, &st->st_mtim)) {
-		st->st_mtim = st->st_atim = mtime;
+		st->st_mtim = mtime;
 		if (dfs_is_later(&mtime, &st->st_ctim))
 			st->st_ctim = mtime;
 	}
@@ -423,6 +426,35 @@ dfuse_inode_stat(struct dfuse_inode *inode, struct stat *ret_st)
 	}
 	ult_rwlock_unlock(&inode->lock);
 	return rc;
+}
+
+/** The rule of relatime, but once for each change: else a time in the future would make every read a write. */
+static bool
+atime_is_due(const struct dfuse_inode *inode, const struct stat *st, struct timespec now)
+{
+	return st->st_atim.tv_sec <= now.tv_sec - DAY_SEC ||
+	       (!dfs_is_later(&st->st_atim, &st->st_ctim) && dfs_is_later(&st->st_ctim, &inode->read_ctime));
+}
+
+MAY_YIELD void
+dfuse_inode_accessed(struct dfuse *d, struct dfuse_inode *inode, int flags)
+{
+	struct timespec now;
+	struct stat     st;
+
+	if (!d->args.atime || inode->cont == NULL || inode->cont->read_only || (flags & O_NOATIME) ||
+	    (flags & O_ACCMODE) == O_WRONLY)
+		return;
+	now = dfs_now();
+	ult_rwlock_wrlock(&inode->lock);
+	dfuse_inode_known(inode, &st);
+	if (atime_is_due(inode, &st, now) && !(S_ISDIR(st.st_mode) && d->args.no_dir_atime)) {
+		if (!inode->gone_set)
+			(void)!dfs_accessed(inode->cont->dfs, inode->obj, now); /* no reason for a read to fail */
+		inode->st.st_atim = now;
+		inode->read_ctime = st.st_ctim;
+	}
+	ult_rwlock_unlock(&inode->lock);
 }
 
 /* ---- opening, closing, losing the name ---- */

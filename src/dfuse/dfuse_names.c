@@ -140,6 +140,8 @@ set_gone(struct dfuse_inode *inode, struct stat *st, int flags)
 		inode->st.st_uid = st->st_uid;
 	if (flags & DFS_SET_ATTR_GID)
 		inode->st.st_gid = st->st_gid;
+	if (flags & DFS_SET_ATTR_ATIME)
+		inode->st.st_atim = st->st_atim;
 	if (flags & DFS_SET_ATTR_MTIME)
 		inode->kernel_mtime = inode->st.st_mtim = st->st_mtim;
 	*st          = inode->st;
@@ -255,6 +257,8 @@ dfuse_op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 		return;
 	if (to_set & FUSE_SET_ATTR_MTIME_NOW)
 		st.st_mtim = dfs_now();
+	if (to_set & FUSE_SET_ATTR_ATIME_NOW)
+		st.st_atim = to_set & FUSE_SET_ATTR_MTIME_NOW ? st.st_mtim : dfs_now();
 	if (inode->cont == NULL)
 		rc = EROFS;
 	else if (is_time_of_change(inode, attr, to_set) || (fi != NULL && is_time_of_write(dfuse_of(req), inode, attr, to_set)))
@@ -366,7 +370,7 @@ dfuse_op_symlink(fuse_req_t req, const char *link, fuse_ino_t parent, const char
 	create(req, parent, name, S_IFLNK | 0777, 0, link);
 }
 
-void
+MAY_YIELD void
 dfuse_op_readlink(fuse_req_t req, fuse_ino_t ino)
 {
 	struct dfuse_inode *inode = dfuse_inode_of(dfuse_of(req), ino);
@@ -374,6 +378,7 @@ dfuse_op_readlink(fuse_req_t req, fuse_ino_t ino)
 	daos_size_t         bytes = sizeof(buf);
 	int                 rc;
 
+	dfuse_inode_accessed(dfuse_of(req), inode, O_RDONLY);
 	rc = inode->cont == NULL ? EINVAL : dfs_get_symlink_value(inode->obj, buf, &bytes);
 	if (rc != 0)
 		dfuse_reply_err(req, rc);

@@ -20,7 +20,7 @@ start(void **state)
 {
 	mount_cluster_start();
 	mount_start_with(&one, "pool", "cont", &(struct dfuse_args){.caching = true, .wb_cache = true, .multi_user = true});
-	mount_start_with(&two, "pool", "cont", &(struct dfuse_args){.multi_user = true});
+	mount_start_with(&two, "pool", "cont", &(struct dfuse_args){.multi_user = true, .atime = true});
 	umask(022);
 	return 0;
 }
@@ -308,6 +308,30 @@ lists_by_themselves(void **state)
 	assert_true(dfs_acl_permits(shared_acl, bytes, &st, 2, is_group_50, X_OK));
 }
 
+static void
+access_times(void **state)
+{
+	const struct timespec times[] = {{.tv_sec = 1000, .tv_nsec = 999999999}, {.tv_sec = 2000}};
+	struct stat           set, first, second;
+
+	fill(ONE("read"), "text");
+	succeeds(utimensat(AT_FDCWD, ONE("read"), times, 0));
+	expect(ONE("read"), "text");
+	set = stat_of(TWO("read"));
+	assert_memory_equal(&set.st_atim, &times[0], sizeof(times[0]));
+	expect(TWO("read"), "text"); /* with relatime */
+	first = stat_of(TWO("read"));
+	assert_true(first.st_atime > 2000 && first.st_mtime == 2000);
+	assert_memory_equal(&first.st_ctim, &set.st_ctim, sizeof(set.st_ctim));
+	expect(TWO("read"), "text");
+	fill(ONE("read"), "other");
+	second = stat_of(TWO("read"));
+	assert_memory_equal(&second.st_atim, &first.st_atim, sizeof(first.st_atim));
+	expect(TWO("read"), "other");
+	second = stat_of(TWO("read"));
+	assert_true(dfs_is_later(&second.st_atim, &first.st_atim));
+}
+
 int
 main(void)
 {
@@ -321,6 +345,7 @@ main(void)
 		cmocka_unit_test(access_lists),
 		cmocka_unit_test(default_lists),
 		cmocka_unit_test(lists_by_themselves),
+		cmocka_unit_test(access_times),
 	};
 
 	if (geteuid() != 0 || access("/dev/fuse", R_OK | W_OK) != 0) {
