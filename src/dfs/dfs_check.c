@@ -92,7 +92,7 @@ mark_below(struct check *c, daos_obj_id_t oid)
 	dfs_obj_t             *dir;
 	int                    rc;
 
-	if (daos_is_array(oid))
+	if (daos_is_array(oid) || dfs_oid_is_table(oid))
 		return 0;
 	rc = dfs_obj_from_entry(c->dfs, c->dfs->root.oid, LOST_FOUND, O_RDONLY, &entry, &dir);
 	if (rc != 0)
@@ -140,7 +140,7 @@ each_lost(struct check *c, int (*fn)(struct check *c, daos_obj_id_t oid))
 
 		rc = daos_der2errno(daos_oit_list_unmarked(c->table, oids, &nr, &anchor, NULL));
 		for (uint32_t i = 0; i < nr && rc == 0; i++)
-			if ((daos_obj_id2type(oids[i]) == DAOS_OT_MULTI_HASHED && !dfs_oid_is_table(oids[i])) ||
+			if (daos_obj_id2type(oids[i]) == DAOS_OT_MULTI_HASHED ||
 			    daos_is_array(oids[i]))
 				rc = fn(c, oids[i]);
 	}
@@ -230,17 +230,36 @@ punch(struct check *c, daos_obj_id_t oid)
 	return daos_der2errno(rc);
 }
 
-/** A file whose hard links were all lost still has its entry in a table. */
+/** Nobody else has the container open, so no lock is held. Notes of places go if they lead nowhere. */
 static int
-drop_from_table(struct check *c, daos_obj_id_t oid)
+sweep_row(dfs_t *dfs, dfs_obj_t *table, const char *key, void *arg)
 {
-	struct dfs_row row;
-	int            rc = dfs_row_open(c->dfs, DFS_ROW_ENTRY, dfs_oid2ino(oid), &row);
+	dfs_obj_t *obj = NULL;
+	bool       stale = key[0] == DFS_ROW_LOCKS || key[0] == DFS_ROW_HOLDER;
+
+	if (key[0] == DFS_ROW_PLACE)
+		stale = dfs_open_by_number(dfs, strtoull(key + 1, NULL, 16), &obj) == ENOENT;
+	if (obj != NULL)
+		(void)dfs_release(obj);
+	return stale ? dfs_entry_remove(table->oh, DAOS_TX_NONE, key) : 0;
+}
+
+static int
+sweep_table(struct check *c, daos_obj_id_t oid)
+{
+	const struct dfs_entry entry = {.oid = oid, .mode = S_IFDIR}; /* its keys are listed like names */
+	daos_anchor_t          anchor = DAOS_ANCHOR_INIT;
+	dfs_obj_t             *table;
+	int                    rc = dfs_obj_from_entry(c->dfs, c->dfs->super_oid, "", O_RDWR, &entry, &table);
 
 	if (rc != 0)
 		return rc;
-	rc = dfs_entry_remove(row.oh, DAOS_TX_NONE, row.key);
-	dfs_row_close(&row);
+	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
+		uint32_t nr = 256;
+
+		rc = dfs_iterate(c->dfs, table, &anchor, &nr, (size_t)nr * (DFS_MAX_NAME + 1), sweep_row, NULL);
+	}
+	(void)dfs_release(table);
 	return rc;
 }
 
@@ -251,14 +270,16 @@ handle_lost(struct check *c, daos_obj_id_t oid)
 	char             name[48];
 	int              rc;
 
+	if (dfs_oid_is_table(oid)) /* which no name leads to */
+		return c->flags & DFS_CHECK_REMOVE ? sweep_table(c, oid) : 0;
 	snprintf(name, sizeof(name), "%" PRIu64 ".%" PRIu64, oid.hi, oid.lo);
 	c->lost_nr++;
 	if (c->flags & DFS_CHECK_PRINT)
 		printf("oid[%" PRIu64 "]: %s\n", c->lost_nr, name);
 	if (!(c->flags & (DFS_CHECK_REMOVE | DFS_CHECK_RELINK)))
 		return 0;
-	entry = (struct dfs_entry){.oid = oid, .is_pointer = true};
-	rc = dfs_entry_follow(c->dfs, false, &entry) == 0 ? drop_from_table(c, oid) : 0;
+	entry = (struct dfs_entry){.oid = oid, .is_pointer = true}; /* it may have had hard links */
+	rc = dfs_entry_follow(c->dfs, false, &entry) == 0 ? dfs_row_remove(c->dfs, DFS_ROW_ENTRY, dfs_oid2ino(oid)) : 0;
 	if (rc != 0)
 		return rc;
 	if (c->flags & DFS_CHECK_REMOVE)

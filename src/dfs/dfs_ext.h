@@ -43,6 +43,12 @@ dfs_is_later(const struct timespec *a, const struct timespec *b)
 	return a->tv_sec != b->tv_sec ? a->tv_sec > b->tv_sec : a->tv_nsec > b->tv_nsec;
 }
 
+/** Store where an open object is now, so that it is found by its number. */
+int dfs_place_note(dfs_obj_t *obj) MUST_CHECK;
+int dfs_place_forget(dfs_t *dfs, ino_t ino) MUST_CHECK;
+/** To write, if the mount may. ENOENT: it is gone, or has no hard links and is not where it was last noted */
+int dfs_open_by_number(dfs_t *dfs, ino_t ino, dfs_obj_t **ret_obj) MUST_CHECK;
+
 /** Not 0 ends the listing. @param type  0: unknown, as of hard links. @param ino  0: the entry is damaged */
 typedef int (*dfs_typed_cb_t)(void *arg, const char *name, mode_t type, ino_t ino);
 /** Call @cb with the next names of a directory, as many as one request brings. */

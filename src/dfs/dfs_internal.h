@@ -150,6 +150,7 @@ struct dfs_row {
 enum dfs_row_kind {
 	DFS_ROW_ENTRY = 'e',  /**< by inode number */
 	DFS_ROW_LOCKS = 'l',  /**< the same */
+	DFS_ROW_PLACE = 'p',  /**< the same */
 	DFS_ROW_HOLDER = 'h', /**< by its ID */
 };
 /** Sends no request. */
@@ -159,6 +160,8 @@ void dfs_row_close(struct dfs_row *row);
 int  dfs_row_get(const struct dfs_row *row, daos_handle_t th, void *buf, size_t *bytes) MUST_CHECK;
 /** @param cond  0, or DAOS_COND_DKEY_* */
 int  dfs_row_put(const struct dfs_row *row, daos_handle_t th, uint64_t cond, const void *buf, size_t bytes) MUST_CHECK;
+/** ENOENT */
+int  dfs_row_remove(dfs_t *dfs, enum dfs_row_kind kind, uint64_t number) MUST_CHECK;
 bool dfs_oid_is_table(daos_obj_id_t oid);
 
 /* ---- hard links: dfs_link.c ---- */

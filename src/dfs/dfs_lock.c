@@ -56,13 +56,8 @@ dfs_holder_begin(dfs_t *dfs, uint64_t life_ns, struct dfs_holder *ret_holder)
 int
 dfs_holder_end(dfs_t *dfs, const struct dfs_holder *holder)
 {
-	struct dfs_row row;
-	int            rc = dfs_row_open(dfs, DFS_ROW_HOLDER, holder->id, &row);
+	int rc = dfs_row_remove(dfs, DFS_ROW_HOLDER, holder->id);
 
-	if (rc != 0)
-		return rc;
-	rc = dfs_entry_remove(row.oh, DAOS_TX_NONE, row.key);
-	dfs_row_close(&row);
 	return rc == ENOENT ? 0 : rc;
 }
 
@@ -108,7 +103,7 @@ locks_load(const struct dfs_row *row, daos_handle_t th, size_t bytes, struct dfs
 	if (rc == 0) {
 		rc = dfs_lockset_decode(buf, bytes, ret_set);
 		if (rc == EIO)
-			D_ERROR("row \"%s\" with the locks of a file is damaged: replace the file by a copy\n", row->key);
+			D_ERROR("row \"%s\" with the locks of a file is damaged: run `daos fs check --flags remove`\n", row->key);
 	}
 	free(buf);
 	return rc == ENOENT ? 0 : rc;

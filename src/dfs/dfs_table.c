@@ -68,3 +68,16 @@ dfs_row_put(const struct dfs_row *row, daos_handle_t th, uint64_t cond, const vo
 	io_init(&io, row, buf, bytes);
 	return daos_der2errno(daos_obj_update(row->oh, th, cond, &io.dkey, 1, &io.iod, &io.sgl, NULL));
 }
+
+int
+dfs_row_remove(dfs_t *dfs, enum dfs_row_kind kind, uint64_t number)
+{
+	struct dfs_row row;
+	int            rc = dfs_row_open(dfs, kind, number, &row);
+
+	if (rc != 0)
+		return rc;
+	rc = dfs_entry_remove(row.oh, DAOS_TX_NONE, row.key);
+	dfs_row_close(&row);
+	return rc;
+}

@@ -3,7 +3,8 @@
  * What the files of dfuse share.
  *
  * A node of the kernel is a struct dfuse_inode; its number is the struct's address, but for the root,
- * which is FUSE_ROOT_ID. The kernel's lookups are references of the inode, and so are open files.
+ * which is FUSE_ROOT_ID, and with --export (dfuse_export.c).
+ * The kernel's lookups are references of the inode, and so are open files.
  *
  * Invariants:
  *   1. An inode holds one open object of libdfs for all who use it, writable if the mount is.
@@ -57,6 +58,7 @@ struct dfuse_cont {
 	struct dfuse_holder  holder; /* not of a snapshot */
 	bool                 wb_cache;
 	bool                 read_only; /* by the command line, or since the user may not write */
+	bool                 exported;  /* it is the root of a mount with --export */
 };
 
 /** A file as it is now, on its way to the kernel: dfuse_tell.c */
@@ -156,6 +158,17 @@ enum dfuse_fh {
 	DFUSE_FH_SERIAL = 1 << 8, /* times a number that no other open file has */
 };
 
+/* ---- nodes: dfuse_export.c ---- */
+
+fuse_ino_t dfuse_node_of(const struct dfuse_inode *inode);
+/** Of an odd node that the kernel knows. */
+struct dfuse_inode *dfuse_export_inode(struct dfuse *d, fuse_ino_t node);
+/** It is new here, or has a new name. With the lock held. */
+void dfuse_export_note(struct dfuse_inode *inode);
+/** Look up "." in any number that a handle has, or ".." in a node. ESTALE */
+MAY_YIELD int dfuse_export_lookup(struct dfuse *d, fuse_ino_t node, bool above, struct dfuse_inode **ret_inode,
+				  struct stat *ret_st) MUST_CHECK;
+
 static inline struct dfuse *
 dfuse_of(fuse_req_t req)
 {
@@ -165,13 +178,15 @@ dfuse_of(fuse_req_t req)
 static inline struct dfuse_inode *
 dfuse_inode_of(struct dfuse *d, fuse_ino_t ino)
 {
-	return ino == FUSE_ROOT_ID ? d->root : (struct dfuse_inode *)(uintptr_t)ino;
+	if (ino & 1)
+		return ino == FUSE_ROOT_ID ? d->root : dfuse_export_inode(d, ino);
+	return (struct dfuse_inode *)(uintptr_t)ino;
 }
 
 static inline fuse_ino_t
 dfuse_ino_of(const struct dfuse *d, const struct dfuse_inode *inode)
 {
-	return inode == d->root ? FUSE_ROOT_ID : (fuse_ino_t)(uintptr_t)inode;
+	return inode == d->root ? FUSE_ROOT_ID : dfuse_node_of(inode);
 }
 
 /** What the kernel gets for an errno of libdfs: what only a network has becomes EIO. */
@@ -224,6 +239,8 @@ MAY_YIELD void dfuse_inode_accessed(struct dfuse *d, struct dfuse_inode *inode, 
 ino_t dfuse_inode_number(const struct dfuse_cont *cont, ino_t ino);
 /** Attributes as known here. With the lock held. */
 void dfuse_inode_known(struct dfuse_inode *inode, struct stat *ret_st);
+/** That is where it is now. With the lock held for writing. */
+void dfuse_inode_rename(struct dfuse_inode *inode, const struct dfuse_inode *dir, const char *name);
 /** They were asked for just now. With the lock held for writing. */
 void dfuse_inode_learn(struct dfuse_inode *inode, const struct stat *st);
 /** Ask for them now. With the lock held for writing. ENOENT: the name is gone, or another file's */

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 enum { OPT_POOL = 256, OPT_CONT, OPT_PATH, OPT_CACHE_ON, OPT_CACHE_OFF, OPT_WB_ON, OPT_WB_OFF, OPT_FLOCK,
-       OPT_DUMP, OPT_READ, OPT_LOCK_SEC };
+       OPT_DUMP, OPT_READ, OPT_LOCK_SEC, OPT_EXPORT };
 
 static const struct option options[] = {
 	{"mountpoint", required_argument, NULL, 'm'},
@@ -25,6 +25,7 @@ static const struct option options[] = {
 	{"disable-wb-cache", no_argument, NULL, OPT_WB_OFF},
 	{"enable-local-flock", no_argument, NULL, OPT_FLOCK},
 	{"lock-timeout", required_argument, NULL, OPT_LOCK_SEC},
+	{"export", no_argument, NULL, OPT_EXPORT},
 	{"dump-handles", required_argument, NULL, OPT_DUMP},
 	{"read-handles", required_argument, NULL, OPT_READ},
 	{"snap", required_argument, NULL, 's'},
@@ -133,6 +134,8 @@ mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t e
 		a->devices = true;
 	} else if (is_word(opt, len, "local_locks")) {
 		a->local_locks = true;
+	} else if (is_word(opt, len, "export")) {
+		a->exported = true;
 	} else if (is_word(opt, len, "allow_other")) {
 		a->allow_other = true;
 	} else if (is_among(opt, len, mount_opts_passed, ARRAY_NR(mount_opts_passed))) {
@@ -174,6 +177,9 @@ static int
 take_switch(struct dfuse_args *a, int c)
 {
 	switch (c) {
+	case OPT_EXPORT:
+		a->exported = true;
+		return 0;
 	case OPT_FLOCK:
 		a->local_locks = true;
 		return 0;
@@ -303,7 +309,7 @@ dfuse_args_parse(int argc, char **argv, struct dfuse_args *ret_args, char *err, 
 	if (rc == 0)
 		rc = check(&a, err, err_bytes);
 	if (rc == 0) {
-		a.wb_cache &= a.caching;
+		a.wb_cache &= a.caching && !a.exported;
 		*ret_args = a;
 	}
 	return rc;
@@ -332,6 +338,7 @@ dfuse_args_usage(const char *program)
 	       "      --read-handles=FILE    use those, without connecting; the other mount has to stay\n"
 	       "      --enable-local-flock   file locks hold within this mount only, and cost nothing\n"
 	       "      --lock-timeout=SEC     how long its file locks outlive a mount that dies (30)\n"
+	       "      --export               file handles outlive the mount, as NFS needs; no write-back\n"
 	       "      --enable-caching       cache attributes, names and data (default)\n"
 	       "      --disable-caching      cache nothing\n"
 	       "      --enable-wb-cache      write back from the page cache (default)\n"

@@ -22,6 +22,7 @@ struct dfuse_args {
 	bool        local_locks;         /**< file locks hold within the mount only */
 	unsigned    lock_sec;            /**< how long they outlive it; 0: the default */
 	bool        atime, no_dir_atime; /**< reading sets access times; but not of directories */
+	bool        exported;            /**< file handles last */
 	bool        show_help, show_version;
 };
 

@@ -151,6 +151,8 @@ dfuse_inode_get_cont(struct dfuse *d, struct dfuse_cont *cont, struct dfuse_inod
 MAY_YIELD int
 dfuse_root_make(struct dfuse *d, struct dfuse_pool *pool, struct dfuse_cont *cont)
 {
+	if (cont != NULL)
+		cont->exported = d->args.exported;
 	return cont == NULL ? dfuse_inode_get_pool(d, pool, &d->root)
 			    : dfuse_inode_get_cont(d, cont, &d->root);
 }
@@ -194,6 +196,17 @@ changed_by_others(struct dfuse *d, struct dfuse_inode *inode, const struct stat 
 	return changed;
 }
 
+void
+dfuse_inode_rename(struct dfuse_inode *inode, const struct dfuse_inode *dir, const char *name)
+{
+	daos_obj_id_t was;
+
+	if (strcmp(dfs_obj_where(inode->obj, &was), name) == 0 && was.lo == dir->ie.oid.lo && was.hi == dir->ie.oid.hi)
+		return;
+	dfs_obj_rename(inode->obj, dir->obj, name);
+	dfuse_export_note(inode);
+}
+
 /** It was found under @name: that is how its attributes are reached from now on. */
 static MAY_YIELD void
 inode_found(struct dfuse_inode *inode, const struct dfuse_inode *parent, const char *name, dfs_obj_t *obj,
@@ -203,7 +216,7 @@ inode_found(struct dfuse_inode *inode, const struct dfuse_inode *parent, const c
 	inode->seen_at = MAX_OF(inode->seen_at, dfs_obj_seen_at(obj));
 	dfs_obj_learn(inode->obj, obj);
 	if (name != NULL)
-		dfs_obj_rename(inode->obj, parent->obj, name);
+		dfuse_inode_rename(inode, parent, name);
 	dfuse_inode_learn(inode, st);
 	ult_rwlock_unlock(&inode->lock);
 }
@@ -243,6 +256,7 @@ dfuse_inode_get(struct dfuse *d, struct dfuse_inode *parent, const char *name, d
 	inode->kernel_mtime = st->st_mtim;
 	inode->seen_at = dfs_obj_seen_at(obj);
 	inode->pages_at = inode->seen_at;
+	dfuse_export_note(inode);
 	*ret_inode          = inode_insert(d, old, inode);
 	if (old != NULL)
 		dfuse_inode_put(d, old, 1);
@@ -339,7 +353,9 @@ dfuse_entry_fill(const struct dfuse_inode *inode, const struct stat *st,
 {
 	const struct dfuse_caching *c = inode->cont == NULL ? NULL : &inode->cont->caching;
 
-	*ret_entry = (struct fuse_entry_param){.ino = (fuse_ino_t)(uintptr_t)inode, .attr = *st};
+	*ret_entry = (struct fuse_entry_param){.ino = dfuse_node_of(inode), .attr = *st};
+	if (!(ret_entry->ino & 1)) /* addresses are used again: an old handle must not open another file */
+		ret_entry->generation = (dfs_oid2ino(inode->ie.oid) + (uintptr_t)inode->ie.space) * 0x9e3779b97f4a7c15ULL >> 32;
 	if (c == NULL)
 		return;
 	ret_entry->attr_timeout  = dfuse_timeout(c->attr_sec);
@@ -539,6 +555,8 @@ dfuse_inode_gone(struct dfuse *d, struct dfuse_cont *cont, struct dfs_gone *gone
 	struct dfuse_ientry *e = dfuse_itable_find(d->itable, cont, gone->oid);
 	struct dfuse_inode  *inode;
 
+	if (gone->found && cont->exported)
+		(void)!dfs_place_forget(cont->dfs, dfs_oid2ino(gone->oid)); /* else a check does */
 	if (e == NULL)
 		return;
 	inode = CONTAINER_OF(e, struct dfuse_inode, ie);

@@ -8,7 +8,7 @@ hash_of(const void *space, daos_obj_id_t oid)
 {
 	uint64_t h = (uint64_t)(uintptr_t)space ^ oid.lo * 0x9e3779b97f4a7c15ULL;
 
-	h = (h ^ (h >> 29) ^ oid.hi) * 0xbf58476d1ce4e5b9ULL;
+	h = (h ^ (h >> 29) ^ (uint32_t)oid.hi) * 0xbf58476d1ce4e5b9ULL; /* of the number, without the class */
 	return h ^ (h >> 32);
 }
 
@@ -113,6 +113,21 @@ dfuse_itable_find(struct dfuse_itable *t, const void *space, daos_obj_id_t oid)
 	e = bucket_find(*bucket_of(s, hash), space, oid);
 	if (e != NULL)
 		e->ref_nr++;
+	pthread_mutex_unlock(&s->lock);
+	return e;
+}
+
+struct dfuse_ientry *
+dfuse_itable_peek(struct dfuse_itable *t, const void *space, uint64_t lo, uint32_t hi)
+{
+	uint64_t              hash = hash_of(space, (daos_obj_id_t){.lo = lo, .hi = hi});
+	struct dfuse_istripe *s = stripe_of(t, hash);
+	struct dfuse_ientry  *e;
+
+	pthread_mutex_lock(&s->lock);
+	e = *bucket_of(s, hash);
+	while (e != NULL && (e->space != space || e->oid.lo != lo || (uint32_t)e->oid.hi != hi))
+		e = e->next;
 	pthread_mutex_unlock(&s->lock);
 	return e;
 }

@@ -201,6 +201,11 @@ open_root(struct dfuse *d)
 	}
 	if (rc == 0)
 		rc = take_snapshot(d, &cont);
+	if (rc == 0 && d->args.exported && (cont == NULL || cont->read_only)) {
+		fprintf(stderr, "dfuse: --export needs one container, which may be written: name one, "
+				"and export it read-only if need be\n");
+		rc = EINVAL;
+	}
 	if (rc != 0)
 		return rc;
 	rc = dfuse_root_make(d, pool, cont);

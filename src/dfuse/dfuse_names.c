@@ -41,8 +41,8 @@ reply_missing(fuse_req_t req, struct dfuse_inode *dir, const char *name)
 	return true;
 }
 
-MAY_YIELD void
-dfuse_op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
+static MAY_YIELD void
+lookup_name(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
 	struct dfuse            *d   = dfuse_of(req);
 	struct dfuse_inode      *dir = dfuse_inode_of(d, parent), *inode;
@@ -64,6 +64,24 @@ dfuse_op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 	} else {
 		dfuse_reply_entry(req, d, inode, &st);
 	}
+}
+
+MAY_YIELD void
+dfuse_op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
+{
+	struct dfuse_inode *inode;
+	struct stat         st;
+	int                 rc;
+
+	if (LIKELY(strcmp(name, ".") != 0 && strcmp(name, "..") != 0)) {
+		lookup_name(req, parent, name);
+		return;
+	}
+	rc = dfuse_export_lookup(dfuse_of(req), parent, name[1] == '.', &inode, &st);
+	if (rc != 0)
+		dfuse_reply_err(req, rc);
+	else
+		dfuse_reply_entry(req, dfuse_of(req), inode, &st);
 }
 
 void
@@ -481,7 +499,7 @@ follow_rename(struct dfuse *d, struct dfuse_inode *from, struct dfuse_inode *dir
 		return;
 	inode = CONTAINER_OF(e, struct dfuse_inode, ie);
 	ult_rwlock_wrlock(&inode->lock);
-	dfs_obj_rename(inode->obj, dir->obj, name);
+	dfuse_inode_rename(inode, dir, name);
 	inode->st.st_ctim = dfs_now();
 	ult_rwlock_unlock(&inode->lock);
 	dfuse_inode_put(d, inode, 1);

@@ -21,6 +21,8 @@ op_init(void *userdata, struct fuse_conn_info *conn)
 	d->wb_cache = d->wb_cache && (conn->capable & FUSE_CAP_WRITEBACK_CACHE);
 	if (d->wb_cache)
 		conn->want |= FUSE_CAP_WRITEBACK_CACHE;
+	if (d->args.exported)
+		conn->want |= conn->capable & FUSE_CAP_EXPORT_SUPPORT;
 	if (d->locks == NULL)
 		conn->want &= ~(unsigned)(FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS);
 	conn->max_background       = 64;

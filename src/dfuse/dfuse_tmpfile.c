@@ -64,6 +64,7 @@ dfuse_tmpfile_name(struct dfuse_inode *inode, struct dfuse_inode *dir, const cha
 	if (rc == 0) {
 		inode->gone_set = inode->is_tmpfile = false;
 		dfuse_gone_xattrs_fini(&inode->gone_xattrs);
+		dfuse_export_note(inode);
 	}
 	return rc;
 }

@@ -165,7 +165,7 @@ dfuse_name_forget(struct dfuse *d, struct dfuse_inode *inode)
 	e = dfuse_itable_find(d->itable, inode->cont, oid);
 	if (e == NULL)
 		return 0;
-	job.parent = e == &d->root->ie ? FUSE_ROOT_ID : (fuse_ino_t)(uintptr_t)CONTAINER_OF(e, struct dfuse_inode, ie);
+	job.parent = dfuse_ino_of(d, CONTAINER_OF(e, struct dfuse_inode, ie));
 	rc = ult_offload(forget_run, &job);
 	dfuse_inode_put(d, CONTAINER_OF(e, struct dfuse_inode, ie), 1);
 	return rc == -ENOENT ? 0 : -rc;

@@ -22,6 +22,9 @@ def reads(archive):
         assert bad == [], '\n'.join(bad)
         (m / 'new').write_bytes(b'n' * 100000)
         assert (m / 'new').read_bytes() == b'n' * 100000
+        old = next(p for p in sorted(m.rglob('*')) if p.is_file() and not p.is_symlink() and p.name != 'new')
+        (m / 'second name').hardlink_to(old)
+        assert old.stat().st_nlink == 2 and (m / 'second name').read_bytes() == old.read_bytes()
         c.run(stored.objects_program(c), 'check', 'tank', 'objects', check=True)
 
 

@@ -118,7 +118,7 @@ def sqlite_from_two_mounts():
 @cluster.test
 def hard_links_are_kept():
     with system() as c:
-        m = c.mount()
+        m = c.mount('tank', 'home', '--export')  # so that the check meets its rows, too
         (m / 'repo').mkdir()
         (m / 'repo/file').write_text('text')
         os.link(m / 'repo/file', m / 'link')

@@ -332,6 +332,72 @@ access_times(void **state)
 	assert_true(dfs_is_later(&second.st_atim, &first.st_atim));
 }
 
+union handle {
+	struct file_handle fh;
+	char               room[sizeof(struct file_handle) + MAX_HANDLE_SZ];
+};
+
+static void
+handle_of(const char *path, union handle *ret)
+{
+	int mount_id;
+
+	ret->fh.handle_bytes = MAX_HANDLE_SZ;
+	succeeds(name_to_handle_at(AT_FDCWD, path, &ret->fh, &mount_id, 0));
+}
+
+/** The inode number of what it opens; 0: it is stale. */
+static ino_t
+opens(const struct mount *m, union handle *handle)
+{
+	int         root = open(m->dir, O_RDONLY), fd = open_by_handle_at(root, &handle->fh, O_RDONLY);
+	struct stat st = {0};
+
+	if (fd < 0) {
+		assert_int_equal(errno, ESTALE);
+	} else {
+		succeeds(fstat(fd, &st));
+		close(fd);
+	}
+	close(root);
+	return st.st_ino;
+}
+
+static void
+handles_outlive_the_mount(void **state)
+{
+	const struct dfuse_args args = {.caching = true, .exported = true};
+	static struct mount     m;
+	static union handle     dir, file, linked, moved, foreign;
+
+	succeeds(mkdir(TWO("out"), 0755));
+	succeeds(mkdir(TWO("out/dir"), 0755));
+	fill(TWO("out/linked"), "");
+	fill(TWO("out/moved"), "");
+	mount_start_with(&m, "pool", "cont", &args);
+	fill(mount_path(&m, "out/file"), "");
+	handle_of(mount_path(&m, "out/dir"), &dir);
+	handle_of(mount_path(&m, "out/file"), &file);
+	handle_of(mount_path(&m, "out/linked"), &linked);
+	handle_of(mount_path(&m, "out/moved"), &moved);
+	handle_of(TWO("out/file"), &foreign);
+	succeeds(rename(mount_path(&m, "out/file"), mount_path(&m, "out/dir/file")));
+	mount_stop(&m);
+	succeeds(link(TWO("out/linked"), TWO("out/dir/link")));
+	succeeds(unlink(TWO("out/linked")));
+	succeeds(rename(TWO("out/moved"), TWO("out/dir/moved")));
+	fill(TWO("out/moved"), "another file");
+	mount_start_with(&m, "pool", "cont", &args);
+	assert_int_equal(opens(&m, &file), stat_of(TWO("out/dir/file")).st_ino);
+	assert_int_equal(opens(&m, &linked), stat_of(TWO("out/dir/link")).st_ino);
+	assert_int_equal(opens(&m, &dir), stat_of(TWO("out/dir")).st_ino);
+	assert_int_equal(opens(&m, &foreign), 0);
+	assert_int_equal(opens(&m, &moved), 0);
+	expect(mount_path(&m, "out/dir/moved"), "");
+	assert_int_equal(opens(&m, &moved), stat_of(TWO("out/dir/moved")).st_ino);
+	mount_stop(&m);
+}
+
 int
 main(void)
 {
@@ -346,6 +412,7 @@ main(void)
 		cmocka_unit_test(default_lists),
 		cmocka_unit_test(lists_by_themselves),
 		cmocka_unit_test(access_times),
+		cmocka_unit_test(handles_outlive_the_mount),
 	};
 
 	if (geteuid() != 0 || access("/dev/fuse", R_OK | W_OK) != 0) {
