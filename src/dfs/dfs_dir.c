@@ -305,7 +305,7 @@ dfs_unlink(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t type, struct 
 		rc = dfs_write_check(dfs);
 	u.parent = parent;
 	if (rc == 0)
-		rc = dfs_tx_run(dfs, unlink_tx, &u);
+		rc = dfs_tx_run_in(parent, parent, unlink_tx, &u);
 	if (rc == 0 && type == S_IFDIR)
 		rc = look_again(&u);
 	dfs_image_free(u.image);

@@ -6,6 +6,7 @@
  */
 #include "dfs/dfs_internal.h"
 
+#include <stdatomic.h>
 #include "object/obj_client.h"
 
 static void
@@ -187,7 +188,7 @@ dfs_entry_remove(daos_handle_t parent_oh, daos_handle_t th, const char *name)
 
 /** EAGAIN: something that it looked at, a name that came or went, has changed. */
 static int
-tx_try(dfs_t *dfs, int (*fn)(daos_handle_t th, void *arg), void *arg)
+tx_try(dfs_t *dfs, int (*fn)(daos_handle_t th, void *arg), void *arg, daos_epoch_t *ret_epoch)
 {
 	daos_handle_t th;
 	int           rc = daos_der2errno(daos_tx_open(dfs->coh, &th, 0, NULL));
@@ -199,18 +200,48 @@ tx_try(dfs_t *dfs, int (*fn)(daos_handle_t th, void *arg), void *arg)
 		rc = daos_der2errno(daos_tx_commit(th, NULL));
 		rc = rc == EEXIST || rc == ENOENT ? EAGAIN : rc;
 	}
+	if (rc != 0 || daos_tx_hdl2epoch(th, ret_epoch) != 0)
+		*ret_epoch = 0; /* nothing was changed */
 	(void)daos_tx_close(th, NULL);
 	return rc == ERESTART ? EAGAIN : rc;
+}
+
+static int
+tx_run(dfs_t *dfs, int (*fn)(daos_handle_t th, void *arg), void *arg, daos_epoch_t *ret_epoch)
+{
+	int rc = EAGAIN;
+
+	for (unsigned tries = 0; rc == EAGAIN && tries < TRY_NR_MAX; tries++)
+		rc = tx_try(dfs, fn, arg, ret_epoch);
+	return rc == EAGAIN ? EBUSY : rc;
 }
 
 int
 dfs_tx_run(dfs_t *dfs, int (*fn)(daos_handle_t th, void *arg), void *arg)
 {
-	int rc = EAGAIN;
+	daos_epoch_t ignored;
 
-	for (unsigned tries = 0; rc == EAGAIN && tries < TRY_NR_MAX; tries++)
-		rc = tx_try(dfs, fn, arg);
-	return rc == EAGAIN ? EBUSY : rc;
+	return tx_run(dfs, fn, arg, &ignored);
+}
+
+static void
+note_change(dfs_obj_t *dir, daos_epoch_t epoch)
+{
+	daos_epoch_t seen = dir->tx_at;
+
+	while (seen < epoch && !atomic_compare_exchange_weak(&dir->tx_at, &seen, epoch))
+		;
+}
+
+int
+dfs_tx_run_in(dfs_obj_t *dir1, dfs_obj_t *dir2, int (*fn)(daos_handle_t th, void *arg), void *arg)
+{
+	daos_epoch_t epoch = 0;
+	int          rc = tx_run(dir1->dfs, fn, arg, &epoch);
+
+	note_change(dir1, epoch);
+	note_change(dir2, epoch);
+	return rc;
 }
 
 /* ---- images ---- */

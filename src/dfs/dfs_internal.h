@@ -43,6 +43,8 @@ struct dfs_obj {
 	char             name[DFS_MAX_NAME + 1]; /**< in the parent */
 	_Atomic bool     in_table;               /**< its entry is known to be there, not under its name */
 	_Atomic bool     has_acl;                /**< as its entry said when it was last fetched */
+
+	_Atomic daos_epoch_t tx_at; /**< of a directory: the newest transaction that changed names through it */
 };
 
 struct dfs_handles; /* of dfs_connect(): dfs_connect.c */
@@ -105,6 +107,8 @@ int dfs_entry_fetch_tx(daos_handle_t parent_oh, daos_handle_t th, const char *na
  * is changed. EBUSY: they do not stop
  */
 int dfs_tx_run(dfs_t *dfs, int (*fn)(daos_handle_t th, void *arg), void *arg) MUST_CHECK;
+/** The same for changes of names in two directories, or twice the same, which learn when that was: dfs_obj_changed_at(). */
+int dfs_tx_run_in(dfs_obj_t *dir1, dfs_obj_t *dir2, int (*fn)(daos_handle_t th, void *arg), void *arg) MUST_CHECK;
 /** The inode as it is stored, and whether there is the text of a link. ENOENT */
 int dfs_entry_fetch_raw(daos_handle_t parent_oh, const char *name, uint8_t ret_bytes[DFS_INODE_BYTES], bool *ret_is_link) MUST_CHECK;
 /** EEXIST */

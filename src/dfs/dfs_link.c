@@ -211,7 +211,7 @@ dfs_hard_link(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *name)
 		rc = dfs_parent_open(dfs, obj, true, &l.old_oh);
 	if (rc != 0)
 		return rc;
-	rc = dfs_tx_run(dfs, link_tx, &l);
+	rc = dfs_tx_run_in(l.parent, l.parent, link_tx, &l);
 	daos_obj_close(l.old_oh, NULL);
 	if (rc == 0)
 		obj->in_table = true;

@@ -128,7 +128,7 @@ dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_paren
 	m.parent     = parent;
 	m.new_parent = new_parent;
 	m.no_replace = flags & RENAME_NOREPLACE;
-	rc = dfs_tx_run(dfs, move_tx, &m);
+	rc = dfs_tx_run_in(parent, new_parent, move_tx, &m);
 	if (rc == 0) {
 		*ret_oid  = dfs_image_entry(m.src)->oid;
 		*ret_gone = m.gone;
@@ -194,5 +194,5 @@ dfs_exchange(dfs_t *dfs, dfs_obj_t *parent1, const char *name1, dfs_obj_t *paren
 	int             rc = names_check(dfs, &parent1, name1, &parent2, name2);
 	struct exchange x = {.parents = {parent1, parent2}, .names = {name1, name2}};
 
-	return rc != 0 ? rc : dfs_tx_run(dfs, exchange_tx, &x);
+	return rc != 0 ? rc : dfs_tx_run_in(parent1, parent2, exchange_tx, &x);
 }

@@ -158,6 +158,8 @@ dfs_obj_changed_at(dfs_obj_t *obj, daos_epoch_t *ret_epoch, struct timespec *ret
 		rc = dc_obj_changed_at(client_current(), obj->oh, ret_epoch);
 	else
 		return 0;
+	if (obj->tx_at > *ret_epoch)
+		*ret_epoch = obj->tx_at;
 	if (rc == 0 && *ret_epoch != 0)
 		rc = daos_hlc2timespec(*ret_epoch, ret_mtime);
 	return daos_der2errno(rc);

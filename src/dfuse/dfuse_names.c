@@ -201,7 +201,7 @@ dfuse_priv_kill(struct dfuse *d, struct dfuse_inode *inode)
 	struct stat st;
 	int         rc;
 
-	if (inode->cont == NULL || !S_ISREG(mode) || inode->cont->read_only)
+	if (inode->cont == NULL || S_ISDIR(mode) || inode->cont->read_only)
 		return;
 	if (mode & S_IXGRP) /* else the bit stands for mandatory locks */
 		mode &= ~(mode_t)S_ISGID;

@@ -184,8 +184,12 @@ dfuse_pages_confirm(struct dfuse *d, struct dfuse_inode *inode, pid_t pid)
 MAY_YIELD int
 dfuse_file_open(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, uint64_t fh)
 {
-	int rc = dfuse_inode_open(d, inode, fh);
+	/* a lookup of another hard link may have given the file a new inode: all who open it share that one's pages */
+	int rc = inode->st.st_nlink < 2 || __atomic_load_n(&inode->ie.attached, __ATOMIC_RELAXED) ? 0 : refuse_once(d, inode, pid);
 
+	if (rc != 0)
+		return rc;
+	rc = dfuse_inode_open(d, inode, fh);
 	if (rc == ESTALE) {
 		rc = refuse_once(d, inode, pid);
 		if (rc == 0)

@@ -65,6 +65,9 @@ special_files(void **state)
 	assert_int_equal(stat_of(TWO("block")).st_rdev, makedev(4095, 70000));
 	succeeds(mknod(ONE("null"), S_IFCHR | 0600, makedev(1, 3)));
 	fails(open(TWO("null"), O_RDONLY), EACCES); /* mounted without -o devices */
+	succeeds(chmod(ONE("null"), 06555));
+	succeeds(chown(ONE("null"), 1000, 50));
+	assert_int_equal(stat_of(TWO("null")).st_mode, S_IFCHR | 0555);
 	succeeds(unlink(TWO("null")));
 }
 
@@ -398,6 +401,30 @@ handles_outlive_the_mount(void **state)
 	mount_stop(&m);
 }
 
+/** The mount with caches knows what is stored, without asking. */
+static void
+expect_time_known(const char *name)
+{
+	struct stat known = stat_of(ONE(name)), stored = stat_of(TWO(name));
+
+	assert_memory_equal(&known.st_mtim, &stored.st_mtim, sizeof(known.st_mtim));
+}
+
+static void
+times_of_directories(void **state)
+{
+	succeeds(mkdir(ONE("left"), 0755));
+	succeeds(mkdir(ONE("right"), 0755));
+	fill(ONE("left/a"), "");
+	succeeds(link(ONE("left/a"), ONE("left/b")));
+	expect_time_known("left");
+	succeeds(rename(ONE("left/b"), ONE("right/b")));
+	expect_time_known("left");
+	expect_time_known("right");
+	succeeds(unlink(ONE("right/b")));
+	expect_time_known("right");
+}
+
 int
 main(void)
 {
@@ -413,6 +440,7 @@ main(void)
 		cmocka_unit_test(lists_by_themselves),
 		cmocka_unit_test(access_times),
 		cmocka_unit_test(handles_outlive_the_mount),
+		cmocka_unit_test(times_of_directories),
 	};
 
 	if (geteuid() != 0 || access("/dev/fuse", R_OK | W_OK) != 0) {
