@@ -51,7 +51,7 @@ dfs_acl_is_extended(size_t bytes)
 	return bytes > HEAD_BYTES + 3 * ENTRY_BYTES;
 }
 
-/** Where the permissions for an octal digit of the mode lie: others are last, before them the mask or the group, the owner first. */
+/** Where the permissions for an octal digit of the mode lie: others last, before them mask or group, the owner first. */
 static size_t
 digit_at(size_t bytes, unsigned digit)
 {

@@ -264,7 +264,7 @@ dfuse_inode_get(struct dfuse *d, struct dfuse_inode *parent, const char *name, d
 }
 
 /** A directory that stands for a container: *ret_inode is replaced by the root of that. */
-static int
+static MAY_YIELD int
 follow_link(struct dfuse *d, dfs_obj_t *obj, struct dfuse_inode *parent, struct dfuse_cont **ret_cont)
 {
 	char               value[DUNS_MAX_XATTR_LEN];
@@ -283,7 +283,7 @@ follow_link(struct dfuse *d, dfs_obj_t *obj, struct dfuse_inode *parent, struct 
 	return rc == 0 ? dfuse_cont_get(d, pool, attr.da_cont, ret_cont) : rc;
 }
 
-static int
+static MAY_YIELD int
 lookup_virtual(struct dfuse *d, struct dfuse_inode *parent, const char *name,
 	       struct dfuse_inode **ret_inode)
 {

@@ -143,7 +143,7 @@ resolve(struct dfuse_args *a)
 }
 
 /** --snap, --snap-epoch: *@cont becomes the snapshot. */
-static int
+static MAY_YIELD int
 take_snapshot(struct dfuse *d, struct dfuse_cont **cont)
 {
 	const struct dfuse_args *a = &d->args;
@@ -161,7 +161,7 @@ take_snapshot(struct dfuse *d, struct dfuse_cont **cont)
 }
 
 /** --read-handles: what another mount has open. */
-static int
+static MAY_YIELD int
 open_shared(struct dfuse *d, struct dfuse_pool **pool, struct dfuse_cont **cont)
 {
 	int rc = dfuse_handles_read(d, d->args.read_handles, pool, cont);
@@ -172,7 +172,7 @@ open_shared(struct dfuse *d, struct dfuse_pool **pool, struct dfuse_cont **cont)
 	return rc;
 }
 
-static int
+static MAY_YIELD int
 open_root(struct dfuse *d)
 {
 	struct dfuse_pool *pool = NULL;
@@ -215,7 +215,7 @@ open_root(struct dfuse *d)
 	return rc;
 }
 
-static int
+static MAY_YIELD int
 run(struct dfuse *d, int *ready_fd)
 {
 	int rc;

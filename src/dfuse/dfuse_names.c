@@ -217,7 +217,7 @@ dfuse_priv_kill(struct dfuse *d, struct dfuse_inode *inode)
 }
 
 /** What the kernel was told, with the time it told us. */
-static int
+static MAY_YIELD int
 told_time(struct dfuse_inode *inode, struct stat *st)
 {
 	struct timespec mtim = st->st_mtim;
@@ -519,7 +519,7 @@ oid_of(struct dfuse_inode *dir, const char *name, daos_obj_id_t *ret_oid)
 	return dfs_release(obj);
 }
 
-static int
+static MAY_YIELD int
 exchange(struct dfuse *d, struct dfuse_inode *dir1, const char *name1, struct dfuse_inode *dir2,
 	 const char *name2)
 {
@@ -538,7 +538,7 @@ exchange(struct dfuse *d, struct dfuse_inode *dir1, const char *name1, struct df
 	return rc;
 }
 
-static int
+static MAY_YIELD int
 move(struct dfuse *d, struct dfuse_inode *dir, const char *name, struct dfuse_inode *new_dir,
      const char *new_name, unsigned int flags)
 {

@@ -108,7 +108,7 @@ device_check(void)
 	return false;
 }
 
-static int
+static MAY_YIELD int
 serve_mounted(struct dfuse *d, void (*ready)(void *arg), void *arg)
 {
 	int rc = dfuse_io_hook(d);
