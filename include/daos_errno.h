@@ -123,15 +123,22 @@ extern "C" {
 #define D_FOREACH_ERR(X) D_FOREACH_GURT_ERR(X) D_FOREACH_DAOS_ERR(X)
 /* clang-format on */
 
+/** As X: an enumerator, the name, or the text of each code, with a comma. */
 #define D_DEFINE_ERRNO(name, number, class, text) name = (number),
+#define D_DEFINE_ERRSTR(name, number, class, text)  #name,
+#define D_DEFINE_ERRDESC(name, number, class, text) text,
+
+/** X(table, the number before its first) */
+#define D_FOREACH_ERR_RANGE(X)              X(GURT, 1000) X(DAOS, 2000)
+#define D_DEFINE_RANGE_ERRNO(table, number) DER_ERR_##table##_BASE = (number), D_FOREACH_##table##_ERR(D_DEFINE_ERRNO)
 
 enum daos_errno {
-	DER_SUCCESS       = 0,
-	DER_ERR_GURT_BASE = 1000,
-	DER_ERR_DAOS_BASE = 2000,
-	D_FOREACH_ERR(D_DEFINE_ERRNO)
+	DER_SUCCESS = 0,
+	/* clang-format off */
+	D_FOREACH_ERR_RANGE(D_DEFINE_RANGE_ERRNO)
+	/* clang-format on */
 	DER_LAST_VALID,
-	DER_UNKNOWN       = (DER_ERR_GURT_BASE + 500000),
+	DER_UNKNOWN = (DER_ERR_GURT_BASE + 500000),
 };
 
 /** Name of a code, given as returned (negative); "DER_UNKNOWN" for a number that is none. */
@@ -141,6 +148,13 @@ d_errstr(int errnum);
 /** Text of a code, given as returned (negative); static memory. */
 const char *
 d_errdesc(int errnum);
+
+#ifndef DO_PRAGMA
+#define DO_PRAGMA(words) _Pragma(#words)
+#endif
+/** The code @now, and a note from the compiler that @before is its older name. */
+#define DEPRECATE_ERROR(before, now)                                                               \
+	__extension__({ DO_PRAGMA(message(#before " is called " #now " now")) now; })
 
 /** Its older name. */
 #define DER_EVICTED DER_EXCLUDED

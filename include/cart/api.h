@@ -514,6 +514,17 @@ crt_quiet_error(int err)
 #define CRT_PP_PROCS_A_END
 #define CRT_PP_PROCS_B_END
 
+/** Of one field, (TYPE)(name)(KIND): its parts, its function crt_proc_TYPE, and its declaration. */
+#define CRT_GEN_GET_TYPE(field)       CRT_PP_PART(CRT_PP_TYPE, CRT_PP_LIST field)
+#define CRT_GEN_GET_NAME(field)       CRT_PP_PART(CRT_PP_NAME, CRT_PP_LIST field)
+#define CRT_GEN_GET_KIND(field)       CRT_PP_PART(CRT_PP_KIND, CRT_PP_LIST field)
+#define CRT_GEN_GET_FUNC(field)       CRT_PP_PART(CRT_PP_FUNC, CRT_GEN_GET_TYPE(field))
+#define CRT_GEN_STRUCT_FIELD(field)   CRT_PP_FIELD(CRT_PP_LIST field)
+#define CRT_PP_PART(which, list)      which(list)
+#define CRT_PP_TYPE(type, name, kind) type
+#define CRT_PP_NAME(type, name, kind) name
+#define CRT_PP_KIND(type, name, kind) kind
+
 /** struct NAME with these fields. */
 #define CRT_GEN_STRUCT(name, fields) \
 	struct name { \

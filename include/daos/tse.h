@@ -91,6 +91,9 @@ tse_task_decref(tse_task_t *task);
 /** @size bytes inside the task, the same at each call; NULL if it does not fit. */
 void *
 tse_task_buf_embedded(tse_task_t *task, int size);
+/** The same buffer, at the size that it has. */
+void *
+tse_task2arg(tse_task_t *task);
 void *
 tse_task_get_priv(tse_task_t *task);
 /** Returns the old one. */

@@ -140,6 +140,12 @@ d_log_memory(const uint8_t *ptr, size_t size);
 #define D_CASSERT(cond, ...) _Static_assert(cond, #cond ": " __VA_ARGS__)
 #endif
 
+/** As DF_RC and DP_RC(), for a program that uses the library Mercury itself. */
+#ifndef DF_HG_RC
+#define DF_HG_RC       "%d (%s)"
+#define DP_HG_RC(code) (code), HG_Error_to_string(code)
+#endif
+
 #if defined(__cplusplus)
 }
 #endif

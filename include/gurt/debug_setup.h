@@ -31,7 +31,10 @@ enum {
 #endif
 #define DD_FAC_DECL(name) DD_FAC(name)
 /** Facilities of the library: all are 0, whose level is that of "client". */
-enum { d_misc_logfac, d_mem_logfac = 0, d_swim_logfac = 0, d_fi_logfac = 0, d_telem_logfac = 0 };
+#define D_FOREACH_GURT_FAC(ACTION, arg)                                                            \
+	ACTION(misc, misc, arg) ACTION(mem, mem, arg) ACTION(swim, swim, arg) ACTION(fi, fi, arg) ACTION(telem, telem, arg)
+#define _D_LOG_FAC_ENUM(s_name, l_name, value) DD_GURT_FAC(s_name) = value,
+enum { D_FOREACH_GURT_FAC(_D_LOG_FAC_ENUM, 0) };
 #ifndef D_LOGFAC
 #define D_LOGFAC DD_GURT_FAC(misc)
 #endif

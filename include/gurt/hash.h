@@ -54,8 +54,15 @@ struct d_hash_bucket {
 	d_list_t hb_head;
 };
 
+/** Tables here use the mutex, whatever their features say. */
+union d_hash_lock {
+	pthread_mutex_t    mutex;
+	pthread_rwlock_t   rwlock;
+	pthread_spinlock_t spin;
+};
+
 struct d_hash_table {
-	pthread_mutex_t       ht_lock;
+	union d_hash_lock     ht_lock;
 	uint32_t              ht_bits;
 	uint32_t              ht_feats;
 	void                 *ht_priv; /**< the owner's */

@@ -90,6 +90,25 @@ d_iov_set(d_iov_t *iov, void *buf, size_t size)
 	iov->iov_len     = size;
 }
 
+/** For #if: does the compiler know the option @flag? gcc cannot be asked: it does from release @gcc_major on. */
+#ifdef __has_warning
+#define D_HAS_WARNING(gcc_major, flag) __has_warning(flag)
+#else
+#define D_HAS_WARNING(gcc_major, flag) (__GNUC__ >= (gcc_major))
+#endif
+
+/* Names of cmocka 2, for tests that have included the header of cmocka 1. */
+#if defined(will_return) && !defined(will_return_int)
+#define assert_int_in_range  assert_in_range
+#define assert_uint_in_range assert_in_range
+#define check_expected_int   check_expected
+#define check_expected_uint  check_expected
+#define expect_int_value     expect_value
+#define expect_uint_value    expect_value
+#define will_return_int      will_return
+#define will_return_ptr      will_return
+#endif
+
 #if defined(__cplusplus)
 }
 #endif

@@ -13,14 +13,14 @@ static void
 lock(struct d_hash_table *t)
 {
 	if (!(t->ht_feats & D_HASH_FT_NOLOCK))
-		(void)D_MUTEX_LOCK(&t->ht_lock);
+		(void)D_MUTEX_LOCK(&t->ht_lock.mutex);
 }
 
 static void
 unlock(struct d_hash_table *t)
 {
 	if (!(t->ht_feats & D_HASH_FT_NOLOCK))
-		(void)D_MUTEX_UNLOCK(&t->ht_lock);
+		(void)D_MUTEX_UNLOCK(&t->ht_lock.mutex);
 }
 
 static bool
@@ -60,7 +60,7 @@ d_hash_table_create_inplace(uint32_t feats, uint32_t bits, void *priv, d_hash_ta
 		D_INIT_LIST_HEAD(&htable->ht_buckets[i].hb_head);
 	pthread_mutexattr_init(&attr);
 	pthread_mutexattr_settype(&attr, PTHREAD_MUTEX_RECURSIVE);
-	pthread_mutex_init(&htable->ht_lock, &attr);
+	pthread_mutex_init(&htable->ht_lock.mutex, &attr);
 	pthread_mutexattr_destroy(&attr);
 	return 0;
 }
@@ -94,7 +94,7 @@ d_hash_table_destroy_inplace(struct d_hash_table *htable, bool force)
 			return -DER_BUSY;
 		(void)d_hash_rec_delete_at(htable, link);
 	}
-	pthread_mutex_destroy(&htable->ht_lock);
+	pthread_mutex_destroy(&htable->ht_lock.mutex);
 	free(htable->ht_buckets);
 	memset(htable, 0, sizeof(*htable));
 	return 0;

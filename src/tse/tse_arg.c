@@ -29,6 +29,12 @@ tse_task_buf_embedded(tse_task_t *task, int size)
 }
 
 void *
+tse_task2arg(tse_task_t *task)
+{
+	return tse_task_priv(task)->buf;
+}
+
+void *
 tse_task_stack_push(tse_task_t *task, uint32_t size_bytes)
 {
 	struct tse_task_priv *tp = tse_task_priv(task);

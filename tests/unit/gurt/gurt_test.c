@@ -663,6 +663,17 @@ facilities(void **state)
 }
 
 static void
+tables_of_errors(void **state)
+{
+	static const char *const names[] = {D_FOREACH_DAOS_ERR(D_DEFINE_ERRSTR)};
+	static const char *const texts[] = {D_FOREACH_DAOS_ERR(D_DEFINE_ERRDESC)};
+
+	assert_int_in_range(DER_IO, DER_ERR_DAOS_BASE + 1, DER_LAST_VALID);
+	assert_string_equal(names[DER_IO - DER_ERR_DAOS_BASE - 1], d_errstr(-DER_IO));
+	assert_string_equal(texts[DER_IO - DER_ERR_DAOS_BASE - 1], d_errdesc(-DER_IO));
+}
+
+static void
 a_crash_says_where(void **state)
 {
 	int     out[2], status;
@@ -744,6 +755,7 @@ main(void)
 		cmocka_unit_test(ranges_of_ranks),
 		cmocka_unit_test(vectors_and_numbers),
 		cmocka_unit_test(facilities),
+		cmocka_unit_test(tables_of_errors),
 		cmocka_unit_test(a_crash_says_where),
 		cmocka_unit_test(no_faults_are_planted),
 		cmocka_unit_test(assertions_end_the_program),

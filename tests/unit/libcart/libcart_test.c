@@ -781,10 +781,26 @@ contexts(void **state)
 	assert_int_equal(crt_protocol_info_get("carrier pigeons", &info), -DER_NONEXIST);
 }
 
+#define A_FIELD (uint32_t)(numbers) CRT_ARRAY
+
+static void
+parts_of_a_field(void **state)
+{
+	struct {
+		CRT_GEN_STRUCT_FIELD(A_FIELD)
+	} one = {{.ca_count = 3}};
+
+	assert_int_equal(one.CRT_GEN_GET_NAME(A_FIELD).ca_count, 3);
+	assert_int_equal(sizeof(CRT_GEN_GET_TYPE(A_FIELD)), 4);
+	assert_int_equal(CRT_GEN_GET_KIND(A_FIELD), CRT_ARRAY);
+	assert_ptr_equal(CRT_GEN_GET_FUNC(A_FIELD), crt_proc_uint32_t);
+}
+
 int
 main(void)
 {
 	static const struct CMUnitTest tests[] = {
+		cmocka_unit_test(parts_of_a_field),
 		cmocka_unit_test(values), cmocka_unit_test(ends), cmocka_unit_test(one_way), cmocka_unit_test(quota),
 		cmocka_unit_test(bulk), cmocka_unit_test(collective), cmocka_unit_test(shared_values), cmocka_unit_test(versions),
 		cmocka_unit_test(groups), cmocka_unit_test(processors), cmocka_unit_test(damaged), cmocka_unit_test(contexts)};

@@ -721,6 +721,7 @@ test_embedded_buffer(void **state)
 	assert_int_equal((uintptr_t)buf % 8, 0);
 	memset(buf, 7, TSE_TASK_ARG_LEN);
 	assert_ptr_equal(tse_task_buf_embedded(task, 100), buf);
+	assert_ptr_equal(tse_task2arg(task), buf);
 	assert_ptr_equal(tse_task_set_priv(task, buf), (void *)'a');
 	assert_ptr_equal(tse_task_get_priv(task), buf);
 	assert_null(tse_task_set_priv_internal(task, &sched));
