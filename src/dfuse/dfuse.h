@@ -288,6 +288,8 @@ void dfuse_pages_looked_up(struct dfuse *d, pid_t pid, const struct dfuse_inode 
 MAY_YIELD void dfuse_pages_look(struct dfuse *d, struct dfuse_inode *inode, bool may_wait);
 /** @bytes were written past the kernel's pages, at @at where the kernel asked for @asked. */
 MAY_YIELD void dfuse_pages_passed(struct dfuse *d, struct dfuse_inode *inode, off_t asked, off_t at, size_t bytes);
+/** Make the kernel believe that the file reaches to @end, if the stored one does. */
+MAY_YIELD void dfuse_pages_longer(struct dfuse *d, struct dfuse_inode *inode, off_t end);
 /** Forget pages from @from on, after those that were changed are written. */
 MAY_YIELD void dfuse_pages_drop(struct dfuse *d, struct dfuse_inode *inode, off_t from);
 /** A lock was granted: make the kernel see the file as it is stored. */

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** What programs ask a mount: which object a file is, what is in memory, to forget a file. */
+/** What programs ask a mount: which object a file is, what is in memory, to forget a file; I/O past the mount. */
 #include "dfuse/dfuse.h"
 
 #include <dfuse_ioctl.h>
 #include <linux/fuse.h>
 #include <unistd.h>
+#include "dfuse/dfuse_bypass.h"
+#include "platform/platform.h"
 
 /** By the kernel's numbers. */
 static const char *const op_names[DFUSE_OP_NR] = {
@@ -121,6 +123,92 @@ evict(fuse_req_t req, struct dfuse *d, struct dfuse_inode *inode)
 	fuse_reply_ioctl(req, 0, &q, sizeof(q));
 }
 
+static MAY_YIELD int
+bypass_describe(struct dfuse_inode *inode, struct dfuse_bypass_file *file)
+{
+	struct dfuse_cont *cont = inode->cont;
+	d_iov_t            mount_desc, file_desc;
+	int                rc;
+
+	uuid_copy(file->mount.pool, cont->pool->uuid);
+	uuid_copy(file->mount.cont, cont->uuid);
+	file->mount.read_only = cont->read_only;
+	d_iov_set(&mount_desc, file->mount.desc, sizeof(file->mount.desc));
+	d_iov_set(&file_desc, file->desc, sizeof(file->desc));
+	ult_rwlock_rdlock(&inode->lock);
+	rc = dfs_obj_local2global(cont->dfs, inode->obj, &file_desc);
+	ult_rwlock_unlock(&inode->lock);
+	if (rc == 0)
+		rc = dfs_local2global(cont->dfs, &mount_desc);
+	file->mount.desc_bytes = (uint32_t)mount_desc.iov_len;
+	file->desc_bytes = (uint32_t)file_desc.iov_len;
+	return rc;
+}
+
+static MAY_YIELD void
+reply_bypass_file(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh)
+{
+	struct dfuse_bypass_file *file = calloc(1, sizeof(*file));
+	int                       rc = file == NULL ? ENOMEM : bypass_describe(inode, file);
+
+	if (rc == 0) {
+		file->magic = DFUSE_BYPASS_MAGIC;
+		file->paged = !(fh & DFUSE_FH_PAST);
+		file->write_back = dfuse_of(req)->wb_cache;
+		fuse_reply_ioctl(req, 0, file, sizeof(*file));
+	} else {
+		dfuse_reply_err(req, rc);
+	}
+	free(file);
+}
+
+/** One from the future would hide all changes by others until then. */
+static bool
+is_plausible(daos_epoch_t epoch)
+{
+	struct timespec at;
+
+	return daos_hlc2timespec(epoch, &at) == 0 && (uint64_t)at.tv_sec <= plat_realtime_ns() / NSEC_PER_SEC + 1;
+}
+
+/**
+ * The write counts as one of this mount. A new size is told even to a kernel that would ask for it: that ignores the answer
+ * if pages were dropped meanwhile, as for another program's write.
+ */
+static MAY_YIELD void
+bypass_learn(struct dfuse *d, struct dfuse_inode *inode, const struct dfuse_bypass_range *range)
+{
+	off_t from = (off_t)range->offset, end = from + (off_t)range->bytes;
+
+	ult_rwlock_wrlock(&inode->lock);
+	inode->st_until_ns = inode->asked_ns = 0; /* only the engines know its time and its blocks */
+	if (is_plausible(range->epoch))
+		inode->pages_at = MAX_OF(inode->pages_at, range->epoch);
+	ult_rwlock_unlock(&inode->lock);
+	if ((uint64_t)end > range->size_before || end > dfuse_file_size(inode)) {
+		if (range->size_before % (unsigned)getpagesize() != 0) /* the zeros after the old end must never be read */
+			dfuse_pages_drop(d, inode, from);
+		dfuse_pages_longer(d, inode, end);
+	}
+	dfuse_pages_drop(d, inode, from);
+}
+
+static MAY_YIELD void
+reply_bypass_wrote(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh, const void *in_buf)
+{
+	struct dfuse_bypass_range range;
+
+	memcpy(&range, in_buf, sizeof(range));
+	if (!(fh & DFUSE_FH_WRITES)) {
+		dfuse_reply_err(req, EBADF);
+	} else if (range.offset > INT64_MAX || range.bytes > INT64_MAX - range.offset) {
+		dfuse_reply_err(req, EINVAL);
+	} else {
+		bypass_learn(dfuse_of(req), inode, &range);
+		fuse_reply_ioctl(req, 0, NULL, 0);
+	}
+}
+
 MAY_YIELD void
 dfuse_op_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned int cmd, void *arg, struct fuse_file_info *fi,
 	       unsigned flags, const void *in_buf, size_t in_bytes, size_t out_bytes)
@@ -128,10 +216,9 @@ dfuse_op_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned int cmd, void *arg, stru
 	struct dfuse           *d = dfuse_of(req);
 	struct dfuse_inode     *inode = dfuse_inode_of(d, ino);
 	struct dfuse_user_reply user = {.uid = geteuid(), .gid = getegid()};
+	bool                    is_file = inode->cont != NULL && !(flags & FUSE_IOCTL_DIR);
 
 	(void)arg;
-	(void)fi;
-	(void)flags;
 	if (cmd == (unsigned int)DFUSE_IOCTL_IL && inode->cont != NULL &&
 	    out_bytes >= sizeof(struct dfuse_il_reply))
 		reply_object(req, inode);
@@ -143,6 +230,10 @@ dfuse_op_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned int cmd, void *arg, stru
 		reply_stats(req, d, out_bytes);
 	else if (cmd == (unsigned int)DFUSE_IOCTL_DFUSE_USER && out_bytes >= sizeof(user))
 		fuse_reply_ioctl(req, 0, &user, sizeof(user));
+	else if (cmd == DFUSE_IOCTL_BYPASS_FILE && is_file && out_bytes >= sizeof(struct dfuse_bypass_file))
+		reply_bypass_file(req, inode, fi->fh);
+	else if (cmd == DFUSE_IOCTL_BYPASS_WROTE && is_file && in_bytes >= sizeof(struct dfuse_bypass_range))
+		reply_bypass_wrote(req, inode, fi->fh, in_buf);
 	else
 		dfuse_reply_err(req, ENOTTY);
 }

@@ -71,8 +71,8 @@ dfuse_attrs_drop(struct dfuse *d, struct dfuse_inode *inode)
 }
 
 /** The kernel takes a longer file from nobody but who stores bytes at its end. */
-static MAY_YIELD void
-tell_longer(struct dfuse *d, struct dfuse_inode *inode, off_t end)
+MAY_YIELD void
+dfuse_pages_longer(struct dfuse *d, struct dfuse_inode *inode, off_t end)
 {
 	struct page_job job = {
 		.session = d->session, .ino = dfuse_ino_of(d, inode), .from = end - 1};
@@ -238,7 +238,7 @@ pages_catch_up(struct dfuse *d, struct dfuse_inode *inode)
 	if (!d->wb_cache)
 		return rc == 0;
 	if (rc == 0 && size > dfuse_file_size(inode))
-		tell_longer(d, inode, size);
+		dfuse_pages_longer(d, inode, size);
 	return rc == 0 && size == dfuse_file_size(inode);
 }
 
@@ -343,7 +343,7 @@ dfuse_pages_passed(struct dfuse *d, struct dfuse_inode *inode, off_t asked, off_
 		__atomic_store_n(&inode->pages_passed, true, __ATOMIC_RELAXED);
 	__atomic_store_n(&inode->time_passed, d->wb_cache, __ATOMIC_RELAXED);
 	if (d->wb_cache && end > dfuse_file_size(inode))
-		tell_longer(d, inode, end);
+		dfuse_pages_longer(d, inode, end);
 	else
 		dfuse_file_reached(inode, end);
 }

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** What the interception library (src/intercept) and a mount tell each other, by ioctl(2) on an open file. */
+#pragma once
+
+#include <dfuse_ioctl.h>
+
+#define DFUSE_BYPASS_MAGIC 0xda0511b1U /* another one when a meaning changes */
+
+/** A container as a mount shows it. Bytes that are not used are 0, so two can be compared. */
+struct dfuse_bypass_mount {
+	uuid_t   pool, cont;
+	uint32_t read_only;
+	uint32_t desc_bytes;
+	char     desc[256]; /**< of dfs_local2global() */
+};
+
+/** Where a file's data is. It gives no rights: who uses it connects under their own name. */
+struct dfuse_bypass_file {
+	uint32_t                  magic;
+	uint32_t                  paged;      /**< this open file is read and written through the kernel's pages */
+	uint32_t                  write_back; /**< the kernel holds changed pages back, and keeps the file's time itself */
+	struct dfuse_bypass_mount mount;
+	uint32_t                  desc_bytes;
+	char                      desc[6144]; /**< of dfs_obj_local2global() */
+};
+
+struct dfuse_bypass_range {
+	uint64_t offset, bytes;
+	uint64_t size_before; /**< of the file, as the kernel had it */
+	uint64_t epoch;       /**< of the write; 0: unknown */
+};
+
+/** ENOTTY: no regular file */
+#define DFUSE_IOCTL_BYPASS_FILE _IOR(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 32, struct dfuse_bypass_file)
+/** The range was written past the mount; on return the kernel knows. EBADF: not open for writing | EINVAL */
+#define DFUSE_IOCTL_BYPASS_WROTE _IOW(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 33, struct dfuse_bypass_range)
