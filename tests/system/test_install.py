@@ -62,6 +62,8 @@ def installed_programs_serve_by_themselves():
         m = c.mount()
         (m / 'f').write_text('x')
         assert (m / 'f').read_text() == 'x'
+        preload = {'LD_PRELOAD': str(next(dest.rglob('libioil.so'))), 'D_IL_REPORT': '0'}
+        assert 'and 1 writes' in c.run('dd', 'if=/dev/zero', f'of={m}/big', 'bs=1M', 'count=1', env=preload, check=True).err
         c.umount(m)
         c.run(dest / 'usr/bin/ufuse', '-m', m, '--pool', 'tank', '--container', 'home', check=True)
         c.mounts.append(m)

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** Which descriptors are files of a mount, and their objects. All of it is a cache: the kernel is asked at each use. */
+#pragma once
+
+#include <sys/stat.h>
+#include "intercept/il_store.h"
+
+#define IL_FD_NR 65536 /**< higher descriptors are left to the kernel */
+/** Calls below this gain more from the kernel's pages, or from the buffer of a stream, than from going past them. */
+#define IL_LARGE_BYTES (128u << 10)
+
+struct il_file {
+	struct il_object *object;
+	bool              paged;      /**< the kernel caches what goes through this descriptor */
+	bool              write_back; /**< of the mount */
+	uint64_t          mount_id, ino;
+	uint32_t          dev_minor;
+	unsigned          life; /**< of the client */
+	_Atomic unsigned  ref;
+};
+
+/**
+ * Count a call that moves @bytes: could it be one to take over? Safe in a signal handler, and mostly without a system call.
+ * @param ret_stx  if so: the file as the kernel has it in memory
+ */
+bool il_file_is_candidate(int fd, bool write, size_t bytes, struct statx *ret_stx);
+/** Inside: the file of a candidate, with a reference. NULL: it is left to the kernel. */
+struct il_file *il_file_get(int fd, size_t bytes, const struct statx *stx);
+void il_file_put(struct il_file *file);
+/** The descriptor counts as new. Safe in a signal handler. */
+void il_file_forget(int fd);

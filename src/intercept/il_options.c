@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+#include "intercept/il_options.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+#include "base/util.h"
+
+struct il_options il_options;
+
+static bool
+number_get(const char *name, long min, long *ret_value)
+{
+	const char *text = secure_getenv(name);
+	char       *end;
+
+	if (text == NULL)
+		return false;
+	*ret_value = strtol(text, &end, 10);
+	if (*end == '\0' && *ret_value >= min)
+		return true;
+	dprintf(STDERR_FILENO, "[libioil] %s=%s is ignored: give a whole number of at least %ld\n", name, text, min);
+	return false;
+}
+
+__attribute__((constructor)) static void
+options_read(void)
+{
+	int  saved_errno = errno;
+	long value;
+
+	il_options.report = number_get("D_IL_REPORT", -1, &value);
+	if (il_options.report)
+		il_options.report_nr = value < 0 ? UINT64_MAX : (uint64_t)value;
+	if (number_get("D_IL_MAX_EQ", 0, &value))
+		il_options.ctx_nr_max = value == 0 ? 1 : (uint32_t)MIN_OF(value, (long)INT32_MAX);
+	il_options.eager = number_get("D_IL_EAGER", 0, &value) && value != 0;
+	errno = saved_errno;
+}

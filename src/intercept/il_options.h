@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** The environment variables (docs/interception.md), as they were when the program started. */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct il_options {
+	bool     report;     /**< D_IL_REPORT is set */
+	uint64_t report_nr;  /**< so many calls of each kind get a line */
+	uint32_t ctx_nr_max; /**< D_IL_MAX_EQ; 0: the client's default */
+	bool     eager;      /**< D_IL_EAGER */
+};
+
+extern struct il_options il_options;

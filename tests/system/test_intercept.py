@@ -1,0 +1,165 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""libioil: programs get the same results with it as without, and their data does not pass the mount."""
+import atexit, fcntl, functools, os, pathlib, re, signal, struct, sys
+import cluster
+
+cluster.isolate()
+MIB = 1 << 20
+LIBRARY = cluster.build.resolve() / 'src/intercept/libioil.so'
+MOUNTS = {'cached': [], 'write-through': ['--disable-wb-cache'], 'uncached': ['--disable-caching']}
+
+
+@functools.cache
+def system() -> cluster.Cluster:
+    """One for all tests, each of which has files of its own."""
+    c = cluster.Cluster()
+    atexit.register(c.close)
+    c.up().pool()
+    for name, options in MOUNTS.items():
+        c.cont('tank', name)
+        c.mount('tank', name, *options, name=name)
+    return c
+
+
+def run(*cmd: object, check: bool = True, **env: str) -> cluster.Result:
+    return system().run(*cmd, check=check, timeout=300, env={'LD_PRELOAD': str(LIBRARY), 'D_IL_REPORT': '0', **env})
+
+
+def counts(r: cluster.Result) -> tuple[int, ...]:
+    """Reads, writes and files of the process that ended last."""
+    return tuple(int(n) for n in re.findall(r'\[libioil\] Performed (\d+) reads and (\d+) writes from (\d+) files', r.err)[-1])
+
+
+def program(name: str, mount: str = 'cached', *more: object, check: bool = True) -> cluster.Result:
+    return run(sys.executable, cluster.top / 'tests/system/intercepted.py', name, system().dir / mount, *more, check=check, D_IL_EAGER='1')
+
+
+def data_requests(mount: pathlib.Path) -> int:
+    """Reads and writes that dfuse has served."""
+    stats, fd = bytearray(24 * 64), os.open(mount, os.O_RDONLY)
+    fcntl.ioctl(fd, 0x8000a3cd | len(stats) << 16, stats)  # DFUSE_IOCTL_STATS(64)
+    os.close(fd)
+    by_name = {name.rstrip(b'\0'): nr for nr, name in struct.iter_unpack('Q16s', stats)}
+    return by_name[b'READ'] + by_name[b'WRITE']
+
+
+@cluster.test
+def data_goes_past_the_mount() -> None:
+    c, data = system(), os.urandom(4 * MIB)
+    (c.dir / 'source').write_bytes(data)
+    for mount in c.mounts:
+        before = data_requests(mount)
+        r = run('dd', f'if={c.dir}/source', f'of={mount}/dd', 'bs=1M', D_IL_REPORT='2')
+        assert counts(r) == (0, 4, 1) and r.err.count('[libioil] Intercepting write of size 1048576\n') == 2, r
+        r = run('dd', f'if={mount}/dd', f'of={c.dir}/back', 'bs=1M', 'count=4', D_IL_REPORT='-1', D_IL_MAX_EQ='1')
+        assert counts(r) == (4, 0, 1) and r.err.count('Intercepting read') == 4, r
+        assert data_requests(mount) == before
+        assert (c.dir / 'back').read_bytes() == (mount / 'dd').read_bytes() == data
+
+
+@cluster.test
+def small_files_cost_no_connection() -> None:
+    small = system().dir / 'cached/small'
+    small.write_text('small\n')
+    r = run('grep', '-h', '', small, '/proc/self/maps', D_IL_MAX_EQ='many')
+    assert r.out.startswith('small\n') and 'libioil' in r.out and 'libfabric' not in r.out, r
+    assert 'D_IL_MAX_EQ=many is ignored' in r.err, r
+
+
+@cluster.test
+def calls_and_streams_as_on_a_local_file() -> None:
+    for mount in MOUNTS:
+        for name in ('random_calls', 'streams'):
+            r = program(name, mount)
+            assert min(counts(r)) > 0, (name, mount, r)
+
+
+@cluster.test
+def mapped_files() -> None:
+    assert counts(program('mapped'))[:2] == (1, 2)
+
+
+@cluster.test
+def threads_fork_and_exec() -> None:
+    for mount in ('cached', 'uncached'):
+        r = program('family', mount)
+        assert counts(r)[1] >= 16 and 'and 8 writes' in r.err and 'through the mount' not in r.err, r
+
+
+@cluster.test
+def sizes_are_known_at_once() -> None:
+    for mount in MOUNTS:
+        assert counts(program('growing', mount))[1] >= 59
+
+
+@cluster.test
+def a_killed_program_loses_nothing() -> None:
+    assert program('killed', check=False).rc == -signal.SIGKILL
+    assert (system().dir / 'cached/killed').read_bytes() == b'k' * MIB
+
+
+@cluster.test
+def descriptors_and_signals_stay_the_programs() -> None:
+    r = program('own_descriptors')
+    assert counts(r) == (0, 3, 2) and 'the client has ended' in r.err, r
+
+
+@cluster.test
+def the_kernel_refuses_what_it_must() -> None:
+    assert counts(program('refusals'))[:2] == (1, 1)
+
+
+@cluster.test
+def modification_times() -> None:
+    for mount in MOUNTS:
+        assert counts(program('times', mount)) == (0, 3, 1)
+
+
+@cluster.test
+def removed_file() -> None:
+    assert counts(program('without_a_name')) == (1, 1, 1)
+
+
+@cluster.test
+def program_with_libdaos() -> None:
+    assert counts(program('beside_libdaos', 'cached', cluster.build.resolve() / 'src/dfs/libdaos.so.2')) == (0, 2, 1)
+
+
+@cluster.test
+def snapshot() -> None:
+    c = system()
+    (c.dir / 'cached/old').write_text('o' * MIB)
+    c.daos('cont', 'create-snap', 'tank', 'cached', '--snap', 'then', check=True)
+    (c.dir / 'cached/old').write_text('n' * MIB)
+    r = run('dd', f'if={c.dir}/cached/.snapshots/then/old', 'bs=1M')
+    assert r.out == 'o' * MIB and counts(r) == (1, 0, 1), r
+
+
+@cluster.test
+def without_an_agent_the_mount_serves() -> None:
+    c = system()
+    r = run('dd', 'if=/dev/zero', f'of={c.dir}/cached/alone', 'bs=1M', 'count=2', DAOS_AGENT_DRPC_DIR=str(c.dir))
+    assert counts(r) == (0, 0, 0) and r.err.count('does daos_agent run') == 1, r
+    assert (c.dir / 'cached/alone').read_bytes() == bytes(2 * MIB)
+
+
+@cluster.test
+def rights_are_the_users_own() -> None:
+    """The mount keeps what it had when it opened the container."""
+    c = system()
+    c.cont('tank', 'guarded')
+    mount = c.mount('tank', 'guarded', name='guarded')
+    try:
+        (mount / 'from').write_bytes(b'g' * MIB)
+        for rights, read_nr in (('rtaA', 1), ('aA', 0)):
+            (c.dir / 'acl').write_text(f'A::OWNER@:{rights}\n')
+            c.daos('cont', 'overwrite-acl', 'tank', 'guarded', '--acl-file', c.dir / 'acl', check=True)
+            r = run('dd', f'if={mount}/from', f'of={mount}/{rights}', 'bs=1M')
+            assert counts(r)[:2] == (read_nr, 0) and 'going through the mount' in r.err, r
+            assert (mount / rights).read_bytes() == b'g' * MIB
+    finally:
+        c.umount(mount)
+
+
+cluster.main()
