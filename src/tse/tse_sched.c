@@ -227,8 +227,14 @@ sched_process_completed_task(struct tse_sched_priv *sp, struct tse_task_priv *tp
 	pthread_mutex_lock(&sp->lock);
 	if (sched->ds_result == 0)
 		sched->ds_result = result;
-	dep = tp->dependents;
-	tp->dependents = NULL;
+	dep = NULL;
+	while (tp->dependents != NULL) { /* they lie newest first, and are released oldest first */
+		struct tse_dependent *newest = tp->dependents;
+
+		tp->dependents = newest->next;
+		newest->next = dep;
+		dep = newest;
+	}
 	pthread_mutex_unlock(&sp->lock);
 	while (dep != NULL) {
 		struct tse_dependent *next = dep->next;

@@ -440,12 +440,8 @@ task_depend(tse_task_t *task, tse_task_t *on)
 	pthread_mutex_lock(&on_tp->sched->lock);
 	over = on_tp->state == TSE_COMPLETED;
 	if (!over) {
-		struct tse_dependent **last = &on_tp->dependents;
-
-		while (*last != NULL)
-			last = &(*last)->next;
-		dep->next = NULL;
-		*last = dep;
+		dep->next = on_tp->dependents;
+		on_tp->dependents = dep;
 	}
 	pthread_mutex_unlock(&on_tp->sched->lock);
 	if (over) { /* nothing to wait for */

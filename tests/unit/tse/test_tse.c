@@ -93,6 +93,28 @@ test_sched_completion_callbacks(void **state)
 	assert_string_equal(trace, "ED");
 }
 
+/** So many that a walk through the earlier ones for each would not end in the test's time. */
+static void
+test_many_dependents_in_order(void **state)
+{
+	tse_sched_t sched;
+	tse_task_t *first;
+
+	assert_int_equal(tse_sched_init(&sched, NULL, NULL), 0);
+	first = task_new(&sched, body_note, 'a');
+	for (uintptr_t c = 'b'; c <= 'd'; c++) {
+		tse_task_t *task = task_new(&sched, body_note, c);
+
+		for (int i = 0; i < 100000; i++)
+			assert_int_equal(tse_task_register_deps(task, 1, &first), 0);
+		assert_int_equal(tse_task_schedule(task, false), 0);
+	}
+	assert_int_equal(tse_task_schedule(first, false), 0);
+	tse_sched_progress(&sched);
+	assert_string_equal(trace, "abcd");
+	finish(&sched);
+}
+
 static void
 test_runs_only_by_progress(void **state)
 {
@@ -894,6 +916,7 @@ main(void)
 		cmocka_unit_test_setup(test_reinit_refused, setup),
 		cmocka_unit_test(test_reinit_until_done),
 		cmocka_unit_test_setup(test_reinit_and_reset_of_completed, setup),
+		cmocka_unit_test_setup(test_many_dependents_in_order, setup),
 		cmocka_unit_test_setup(test_delay, setup),
 		cmocka_unit_test_setup(test_reinit_with_delay, setup),
 		cmocka_unit_test_setup(test_cancel, setup),
