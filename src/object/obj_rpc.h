@@ -25,7 +25,7 @@
 #define OBJ_INLINE_BYTES_MAX (16u << 10)
 #define OBJ_KEY_BYTES_MAX    (1u << 20)
 #define OBJ_IOD_NR_MAX       4096u
-#define OBJ_RECX_NR_MAX      (1u << 20) /**< of all descriptors of a request */
+#define OBJ_RECX_NR_MAX      (1u << 21) /**< of all descriptors of a request */
 #define OBJ_PUNCH_NR_MAX     4096u
 #define OBJ_RESEND_NS_MAX    (3600 * NSEC_PER_SEC) /**< after its first copy a client sends none of a change any more */
 #define OBJ_ENUM_NR_MAX      8192u        /**< entries of one reply */

@@ -131,6 +131,22 @@ test_descriptors(void **state)
 	}
 }
 
+/** A column of a large table is an extent for each row. */
+static void
+test_two_million_extents(void **state)
+{
+	daos_obj_id_t oid = oid_of(DAOS_OT_MULTI_HASHED);
+	daos_iod_t    iod = {.iod_name = key_of("a", 1), .iod_type = DAOS_IOD_ARRAY, .iod_size = 8, .iod_nr = 1u << 21};
+
+	iod.iod_recxs = test_calloc(iod.iod_nr + 1, sizeof(daos_recx_t));
+	for (uint64_t i = 0; i <= iod.iod_nr; i++)
+		iod.iod_recxs[i] = (daos_recx_t){.rx_idx = 2 * i, .rx_nr = 1};
+	assert_int_equal(obj_iods_check(oid, OBJ_IO_UPDATE, 0, 1, &iod), 0);
+	iod.iod_nr++;
+	assert_int_equal(obj_iods_check(oid, OBJ_IO_UPDATE, 0, 1, &iod), -DER_INVAL);
+	test_free(iod.iod_recxs);
+}
+
 static void
 test_counts_and_conditions_of_descriptors(void **state)
 {
@@ -201,12 +217,13 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(test_keys),
-	    cmocka_unit_test(test_conditions),
-	    cmocka_unit_test(test_descriptors),
-	    cmocka_unit_test(test_counts_and_conditions_of_descriptors),
-	    cmocka_unit_test(test_buffers),
-	    cmocka_unit_test(test_sums),
+		cmocka_unit_test(test_keys),
+		cmocka_unit_test(test_conditions),
+		cmocka_unit_test(test_descriptors),
+		cmocka_unit_test(test_counts_and_conditions_of_descriptors),
+		cmocka_unit_test(test_two_million_extents),
+		cmocka_unit_test(test_buffers),
+		cmocka_unit_test(test_sums),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
