@@ -176,7 +176,7 @@ MAY_YIELD static int
 read_round(struct umem_ckpt *ck, uint32_t *ret_nr)
 {
 	struct meta_dw_df *dw  = (struct meta_dw_df *)ck->dw;
-	struct iovec       iov = {ck->dw, ck->hdr->pages_off - ck->hdr->dw_off};
+	struct iovec       iov = {ck->dw, BIO_BLOCK_BYTES};
 	int                rc  = bio_readv(ck->blob, ck->hdr->dw_off, &iov, 1);
 
 	*ret_nr = 0;
@@ -185,6 +185,10 @@ read_round(struct umem_ckpt *ck, uint32_t *ret_nr)
 	if (dw->magic != META_DW_MAGIC || dw->format_id != ck->hdr->format_id ||
 	    dw->page_nr > ck->hdr->dw_page_nr || dw->crc != ckpt_dw_crc(dw))
 		return 0;
+	iov = (struct iovec){dw_image(ck, 0), (size_t)dw->page_nr * META_PAGE_BYTES};
+	rc = dw->page_nr == 0 ? 0 : bio_readv(ck->blob, ck->hdr->dw_off + BIO_BLOCK_BYTES, &iov, 1);
+	if (rc != 0)
+		return rc;
 	for (uint32_t i = 0; i < dw->page_nr; i++) {
 		if (dw->pages[i].page >= ck->page_nr ||
 		    dw->pages[i].crc != d_crc32c(0, dw_image(ck, i), META_PAGE_BYTES))
