@@ -2,6 +2,7 @@
 #include "control/common/ctl_cred.h"
 
 #include <daos_errno.h>
+#include <daos_security.h>
 #include <grp.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -22,29 +23,41 @@ principal(const char *name, unsigned id)
 	return text;
 }
 
+/** @name_of: of users or of groups. An ID that has no name stands for itself. NULL: no memory. */
+static char *
+principal_of(int (*name_of)(unsigned id, char **ret_name), unsigned id)
+{
+	char *name = NULL;
+
+	return name_of(id, &name) == -DER_NONEXIST ? principal(NULL, id) : name;
+}
+
 /** Names of the user, its group and groups, as the host knows them. Freed with free_sys(). */
 static int
 fill_sys(uid_t uid, gid_t gid, const char *host, Auth__Sys *sys)
 {
-	struct passwd *pw = getpwuid(uid);
-	struct group  *gr = getgrgid(gid);
-	gid_t          gids[256];
-	int            nr = ARRAY_NR(gids), i;
+	char  name[DAOS_ACL_MAX_PRINCIPAL_BUF_LEN];
+	gid_t gids[256];
+	int   nr = ARRAY_NR(gids), i, rc;
 
 	auth__sys__init(sys);
 	sys->stamp = plat_realtime_ns() / NSEC_PER_SEC;
 	sys->machinename = (char *)host;
-	sys->user = principal(pw ? pw->pw_name : NULL, uid);
-	sys->group = principal(gr ? gr->gr_name : NULL, gid);
+	sys->user = NULL;
+	rc = daos_acl_uid_to_principal(uid, &sys->user);
+	if (rc == 0)
+		snprintf(name, sizeof(name), "%.*s", (int)strlen(sys->user) - 1, sys->user); /* without its @ */
+	else if (rc == -DER_NONEXIST)
+		sys->user = principal(NULL, uid);
+	sys->group = principal_of(daos_acl_gid_to_principal, gid);
 	sys->secctx = (char *)"";
-	if (pw == NULL || getgrouplist(pw->pw_name, gid, gids, &nr) < 0)
+	if (rc != 0 || getgrouplist(name, gid, gids, &nr) < 0)
 		nr = 0;
 	sys->groups = calloc((size_t)nr + 1, sizeof(char *));
 	if (sys->user == NULL || sys->group == NULL || sys->groups == NULL)
 		return -DER_NOMEM;
 	for (i = 0; i < nr; i++) {
-		gr = getgrgid(gids[i]);
-		sys->groups[sys->n_groups] = principal(gr ? gr->gr_name : NULL, gids[i]);
+		sys->groups[sys->n_groups] = principal_of(daos_acl_gid_to_principal, gids[i]);
 		if (sys->groups[sys->n_groups] == NULL)
 			return -DER_NOMEM;
 		sys->n_groups++;
