@@ -49,10 +49,10 @@ boost_context_dep = cc.find_library('boost_context')
 # Layers, lowest first: a folder may use only what stands before it (scripts/check-layers).
 folders = ['base', 'platform', 'ult', 'tse', 'na', 'bio', 'security', 'placement', 'cart', 'umem',
   'drpc', 'vos', 'engine', 'raft', 'rdb', 'rsvc', 'dc', 'mgmt', 'pool', 'container', 'dtx', 'object', 'client',
-  'gurt', 'libcart', 'dfs', 'pydaos', 'dfuse', 'intercept', 'control', 's3', 'console', 'tools']
-server_folders = ['bio', 'umem', 'vos', 'engine', 'raft', 'rdb', 'rsvc', 'dtx'] # others have a server's part, after the client's
+  'gurt', 'libcart', 'dfs', 'pydaos', 'dfuse', 'intercept', 'control', 'embed', 's3', 'console', 'tools']
+server_folders = ['bio', 'umem', 'vos', 'engine', 'raft', 'rdb', 'rsvc', 'dtx', 'embed'] # others have a server's part, after the client's
 foreach folder : folders
-  skip = get_option('sim') and folder in ['pydaos', 'dfuse', 'control', 's3', 'console', 'tools']
+  skip = get_option('sim') and folder in ['pydaos', 'dfuse', 'control', 'embed', 's3', 'console', 'tools']
   skip = skip or (not has_server and folder in server_folders)
   if not skip and fs.exists('src' / folder / 'meson.build')
     subdir('src' / folder)

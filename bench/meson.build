@@ -9,6 +9,7 @@ endif
 if client_ready
   executable('obj_bench', 'obj_bench.c', include_directories: inc, dependencies: client_dep, build_by_default: true)
 endif
+executable('embed_bench', 'embed_bench.c', include_directories: inc, dependencies: libdaos_embed_dep)
 executable('raw_bench', 'raw_bench.c', dependencies: uring_dep, build_by_default: true)
 # Only where the packages of `scripts/deps bench` are; `make bench` installs them and configures again.
 lmdb_dep = cc.find_library('lmdb', required: false)

@@ -76,7 +76,7 @@ def symbols(options: str, library: str) -> list[list[str]]:
 
 
 def check(include: pathlib.Path, library: str, cc: list[str]) -> int:
-    public = declared(include, cc)
+    public = {n for n in declared(include, cc) if 'embed' in pathlib.Path(library).name or not n.startswith('daos_embed_')}
     shown = {f[7].split('@')[0] for f in symbols('--dyn-syms', library)
              if len(f) > 7 and f[4] in ('GLOBAL', 'WEAK') and f[6] != 'UND'}
     through_plt = {f[4].split('@')[0] for f in symbols('-r', library) if len(f) > 4 and 'JUMP_SLO' in f[2]}

@@ -6,7 +6,13 @@
 #include "na/na_class.h"
 #include "na/na_local.h"
 
+#ifdef NA_SELF_ONLY /* libdaos_embed */
+static const struct na_class *const na_classes[] = {&na_self_class};
+#define ADVICE "libdaos_embed has no network: call daos_embed_open() first, or link with libdaos to reach servers"
+#else
 static const struct na_class *const na_classes[] = {&na_self_class, &na_ofi_class};
+#define ADVICE "use ofi+tcp, ofi+verbs;ofi_rxm, ofi+shm or another libfabric provider as ofi+<name>"
+#endif
 
 static int
 class_open(const struct na_class *cls, const struct na_attr *attr, struct na **ret_na)
@@ -29,8 +35,7 @@ na_open(const struct na_attr *attr, struct na **ret_na)
 	for (size_t i = 0; i < ARRAY_NR(na_classes); i++)
 		if (na_classes[i]->match(attr->provider))
 			return class_open(na_classes[i], attr, ret_na);
-	D_ERROR("provider '%s' is not known; use ofi+tcp, ofi+verbs;ofi_rxm, ofi+shm or another "
-		"libfabric provider as ofi+<name>\n", attr->provider);
+	D_ERROR("provider '%s' is not known; " ADVICE "\n", attr->provider);
 	return -DER_INVAL;
 }
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """`daos_server start --auto`: a system from nothing, in a folder, a file or a disk, which an ordinary user may start, too."""
-import socket, subprocess
+import pathlib, socket, subprocess
 
 import cluster
 from cluster import wait_until
@@ -28,11 +28,14 @@ class Auto(cluster.Cluster):
         assert p.wait(60) == 1 and why in self.console('server0'), self.console('server0')
         (self.dir / 'server0.console').unlink()
 
-    def use(self):
-        """Files in a mount, with the other configurations that were written."""
+    def start_auto_agent(self) -> None:
         self.start('agent', 'daos_agent', '-o', self.home / 'daos_agent.yml', env={'D_LOG_FILE': ''})
         self.env['DAOS_AGENT_DRPC_DIR'] = str(self.home / 'agent')
         wait_until('the agent listens', lambda: 'listening on' in self.console('agent'))
+
+    def use(self):
+        """Files in a mount, with the other configurations that were written."""
+        self.start_auto_agent()
         self.run('dmg', '-o', self.home / 'daos_control.yml', 'pool', 'create', 'tank', '-z', '100%', check=True)
         self.cont()
         m = self.mount()
@@ -102,6 +105,45 @@ def what_is_there_stays():
         assert (c.home / 'daos_server.yml').read_text() == 'name: mine\n'
         r = c.run('daos_server', 'start', '--size', '1GB')
         assert r.rc == 2 and 'is for --auto' in r.err, r
+
+
+def embedded_example(c: Auto, *libraries: str) -> pathlib.Path:
+    paths = [cluster.build.resolve() / 'src' / name for name in libraries]
+    c.run('gcc', f'-I{cluster.top}/include', cluster.top / 'examples/embedded.c', '-o', c.dir / 'embedded', '-Wl,--no-as-needed', *paths,
+          *(f'-Wl,-rpath,{path.parent}' for path in paths), check=True)
+    return c.dir / 'embedded'
+
+
+@cluster.test
+def the_folder_of_an_embedded_system() -> None:
+    """Program and server have it by turns, and each finds what the other did."""
+    with Auto() as c:
+        program, folder = embedded_example(c, 'embed/libdaos_embed.so'), c.dir / 'store'
+        assert c.run(program, folder, check=True).out == 'run 1\n'
+        c.refused('keeps its size', '--storage', folder, '--size', '2GB')
+        c.start_auto('--storage', folder)
+        r = c.run(program, folder, env={'D_LOG_FILE': ''})
+        assert r.rc == 1 and 'in use by another engine' in r.err and 'DER_BUSY' in r.err, r
+        c.stop('server0')
+        assert c.run(program, folder, check=True).out == 'run 2\n'
+
+        c.home = folder  # with the configuration in it
+        c.start_auto()
+        c.start_auto_agent()
+        assert 'Ready' in c.run('dmg', '-o', c.home / 'daos_control.yml', 'pool', 'list', check=True).out
+        c.daos('container', 'clone', '--src', 'daos://tank/counters', '--dst', 'daos://tank/copy', check=True)
+        c.daos('container', 'destroy', 'tank', 'counters', check=True)
+        c.daos('container', 'set-prop', 'tank', 'copy', 'label:counters', check=True)
+        c.down()
+        assert c.run(program, folder, check=True).out == 'run 3\n'
+
+
+@cluster.test
+def an_embedded_program_that_has_both_libraries() -> None:
+    with Auto() as c:
+        r = c.run(embedded_example(c, 'dfs/libdaos.so', 'embed/libdaos_embed.so'), c.dir / 'store', env={'D_LOG_FILE': ''})
+        assert r.rc == 1 and '-ldaos_embed in place of -ldaos' in r.err, r
+        assert c.run(embedded_example(c, 'embed/libdaos_embed.so', 'dfs/libdaos.so'), c.dir / 'store', check=True).out == 'run 1\n'
 
 
 cluster.main()

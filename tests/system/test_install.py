@@ -34,6 +34,10 @@ def examples_compile_against_the_installed_tree_and_run():
         for program in ('dmg', 'daos', 'daos_server', 'daos_agent'):
             assert f'-C {program} {program}' in (dest / 'usr/share/bash-completion/completions' / program).read_text()
         env = {'PKG_CONFIG_PATH': str(libdir / 'pkgconfig'), 'PKG_CONFIG_SYSROOT_DIR': str(dest)}
+        flags = c.run('pkg-config', '--cflags', '--libs', 'daos_embed', env=env, check=True).out.split()
+        c.run('gcc', '-Wall', '-Werror', cluster.top / 'examples/embedded.c', '-o', c.dir / 'embedded', *flags, f'-Wl,-rpath,{libdir}', check=True)
+        assert [c.run(c.dir / 'embedded', c.dir / 'store', check=True).out for _ in range(2)] == ['run 1\n', 'run 2\n']
+        assert 'libfabric' not in c.run('ldd', c.dir / 'embedded', check=True).out  # it takes longer to load than a folder to open
         flags = c.run('pkg-config', '--cflags', '--libs', 'daos', env=env, check=True).out.split()
         c.up()
         c.pool()

@@ -21,10 +21,12 @@
 #include "control/common/ctl_config.h"
 #include "control/common/ctl_dir.h"
 #include "control/server/server_cert.h"
+#include "control/server/server_db.h"
 #include "platform/platform.h"
 
 #define OURS          "# Written by `daos_server start --auto`, which formats the storage below if it is not formatted."
 #define ETC           "/etc/daos"
+#define DATABASE      "engine0/daos_system.json"
 #define LOOK_BYTES    (1u << 20) /**< signatures of filesystems and partition tables are in the first MiB */
 #define FILE_MIN      (256ull << 20)
 #define FILE_AUTO_MAX (100ull << 30)
@@ -104,6 +106,44 @@ plan_folder(const struct server_auto *a, const char *folder, struct plan *p, cha
 	return 0;
 }
 
+static bool
+has_system(const char *folder)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/" DATABASE, folder);
+	return access(path, F_OK) == 0;
+}
+
+/** One that a program has made (daos_embed.h), or whose configuration is gone, is served as it is. */
+static int
+plan_system(const struct server_auto *a, const char *folder, struct plan *p, char *error, size_t bytes)
+{
+	char          path[PATH_MAX];
+	const json_t *member;
+	json_t       *doc;
+	struct stat   st;
+	int           rc;
+
+	snprintf(p->device, sizeof(p->device), "%s/disk0", folder);
+	if (stat(p->device, &st) != 0) /* it was never formatted */
+		return plan_folder(a, folder, p, error, bytes);
+	if (a->size != NULL)
+		return fail(error, bytes, -DER_INVAL, "%s has a system, which keeps its size: start without --size", folder);
+	snprintf(path, sizeof(path), "%s/" DATABASE, folder);
+	rc = server_file_read(path, &doc, error, bytes);
+	if (rc != 0)
+		return rc;
+	member = json_array_get(json_object_get(doc, "members"), 0);
+	if (db_int(member, "ntgts") != 0)
+		p->target_nr = db_int(member, "ntgts");
+	json_decref(doc);
+	p->file_bytes = st.st_size;
+	if (folder != p->state)
+		snprintf(p->state, sizeof(p->state), "%s", folder);
+	return 0;
+}
+
 static int
 plan_storage(const struct server_auto *a, struct plan *p, char *error, size_t bytes)
 {
@@ -118,6 +158,8 @@ plan_storage(const struct server_auto *a, struct plan *p, char *error, size_t by
 			return fail(error, bytes, -DER_INVAL, "--storage=%s: give the whole path", path);
 		path = whole;
 	}
+	if (has_system(path))
+		return plan_system(a, path, p, error, bytes);
 	if (stat(path, &st) != 0 || S_ISDIR(st.st_mode))
 		return plan_folder(a, path, p, error, bytes);
 	if (a->size != NULL)

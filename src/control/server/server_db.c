@@ -119,6 +119,13 @@ server_file_read(const char *path, json_t **ret_body, char *errors, size_t error
 	return 0;
 }
 
+json_t *
+server_super_doc(const char *uuid, uint32_t rank, const char *system)
+{
+	return json_pack("{s:i, s:s, s:I, s:s}", "version", SERVER_SUPER_VERSION, "uuid", uuid, "rank", (json_int_t)rank, "system",
+			 system);
+}
+
 /* ---- the database ---- */
 
 json_t *

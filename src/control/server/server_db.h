@@ -62,6 +62,10 @@ int server_file_replace(const char *path, json_t *body) MUST_CHECK;
 /** Reads such a file and checks it; NONEXIST | DF_INVAL. @ret_body taken. */
 int server_file_read(const char *path, json_t **ret_body, char *errors, size_t errors_bytes) MUST_CHECK;
 
+#define SERVER_SUPER_VERSION 1
+/** What an engine's superblock.json holds. New; NULL: no memory. */
+json_t *server_super_doc(const char *uuid, uint32_t rank, const char *system);
+
 /* Members with defaults. */
 const char *db_str(const json_t *obj, const char *key);
 uint64_t    db_int(const json_t *obj, const char *key);

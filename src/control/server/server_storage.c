@@ -24,7 +24,6 @@
 #include "drpc/drpc_modules.h"
 #include "platform/platform.h"
 
-#define SUPER_VERSION 1
 #define JOIN_TIMEOUT_S 90
 
 void
@@ -50,10 +49,10 @@ server_super_load(struct server_engine *eng)
 	rc = server_file_read(path, &super, errors, sizeof(errors));
 	if (rc == -DER_NONEXIST)
 		return -DER_UNINIT;
-	if (rc == 0 && (db_int(super, "version") != SUPER_VERSION || uuid_parse(db_str(super, "uuid"), eng->uuid) != 0 ||
+	if (rc == 0 && (db_int(super, "version") != SERVER_SUPER_VERSION || uuid_parse(db_str(super, "uuid"), eng->uuid) != 0 ||
 			strcmp(db_str(super, "system"), eng->srv->cfg->name) != 0)) {
 		snprintf(errors, sizeof(errors), "%s is of version %u, system '%s'; wanted %d, '%s'", path,
-			 (unsigned)db_int(super, "version"), db_str(super, "system"), SUPER_VERSION, eng->srv->cfg->name);
+			 (unsigned)db_int(super, "version"), db_str(super, "system"), SERVER_SUPER_VERSION, eng->srv->cfg->name);
 		rc = -DER_DF_INCOMPT;
 	}
 	if (rc != 0) {
@@ -76,8 +75,7 @@ server_super_save(const struct server_engine *eng)
 
 	super_path(eng, path, sizeof(path));
 	uuid_unparse_lower(eng->uuid, uuid);
-	super = json_pack("{s:i, s:s, s:I, s:s}", "version", SUPER_VERSION, "uuid", uuid, "rank", (json_int_t)eng->rank, "system",
-			  eng->srv->cfg->name);
+	super = server_super_doc(uuid, eng->rank, eng->srv->cfg->name);
 	if (super != NULL && eng->replace) /* until it has joined */
 		json_object_set_new(super, "replace", json_true());
 	rc = super ? server_file_replace(path, super) : -DER_NOMEM;
