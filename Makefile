@@ -5,7 +5,7 @@ ENGINES  ?=
 JOBS     ?= $(shell nproc)
 export BUILD ENGINES JOBS PREFIX
 
-.PHONY: run stop check bench deb install format build programs deps soak
+.PHONY: run stop check bench deb site install format build programs deps soak
 run: programs
 	@scripts/run
 stop:
@@ -20,6 +20,9 @@ install: deps
 deb:
 	@scripts/deps deb
 	@scripts/deb
+site:
+	@scripts/deps site
+	@scripts/site $(BUILD)
 format:
 	@scripts/check-new --fix
 deps:
