@@ -156,6 +156,8 @@ test_memory_of_node(void **state)
 	assert_int_equal(plat_node_core(1000000, 0), -1);
 	if (node < 0 || access("/sys/devices/system/node/node0", F_OK) != 0)
 		skip(); /* a kernel without NUMA */
+	if (syscall(SYS_get_mempolicy, NULL, NULL, 0, NULL, 0) != 0)
+		skip(); /* qemu-user has no policies */
 	assert_true(plat_node_core(node, 0) >= 0);
 	assert_int_equal(plat_core_node(plat_node_core(node, 0)), node);
 	assert_int_equal(plat_node_core(node, 100000), -1);
