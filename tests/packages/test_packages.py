@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The packages of `make deb` in a bare Debian 12, which debootstrap makes in build/bare: they install, and the command of the systemd
-unit gives a system that is used. And the tarball of `meson dist` builds. Needs root and Debian's archive.
+unit gives a system that is used. So does `make install` in a clone, and the tarball of `meson dist` builds. Needs root and Debian's archive.
 
 `make soak` runs it. MIRROR names another archive; `test_packages.py NAME` runs one test, with the packages that are there."""
 import os, pathlib, re, shutil, subprocess, sys, time
@@ -31,7 +31,7 @@ def in_bare(script, network=False):
     if not network:
         inner = 'ip link set lo up && ' + inner
     return run('unshare', '--mount', '--pid', '--ipc', '--fork', '--kill-child', *([] if network else ['--net']), 'bash', '-c', inner, 'bash', script,
-               timeout=900, env={'PATH': '/usr/sbin:/usr/bin:/sbin:/bin', 'LC_ALL': 'C', 'DEBIAN_FRONTEND': 'noninteractive'})
+               timeout=3600, env={'PATH': '/usr/sbin:/usr/bin:/sbin:/bin', 'LC_ALL': 'C', 'DEBIAN_FRONTEND': 'noninteractive'})
 
 
 # What people type after the installation, with the units' own commands. The log is printed when something fails.
@@ -56,6 +56,8 @@ diff -r --no-dereference /usr/share/doc /mnt/home/doc
 cp /usr/share/doc/daos-dev/examples/{hello_daos.c,session.h} /tmp/
 gcc -Wall /tmp/hello_daos.c -o /tmp/hello $(pkg-config --cflags --libs daos)
 /tmp/hello tank home
+gcc -Wall /usr/share/doc/daos-dev/examples/embedded.c -o /tmp/embedded $(pkg-config --cflags --libs daos_embed)
+/tmp/embedded /var/lib/daos/embedded
 daos container create tank python --type PYTHON
 python3 -c 'import pydaos; c = pydaos.DCont("tank", "python"); d = c.dict("d", {"a": b"1"}); print("python", d["a"])'
 daos_metrics -C -p pool | grep -q xferred/update
@@ -91,31 +93,52 @@ echo "tank $pools ended with $rc"
 '''
 
 
+def make_bare() -> None:
+    """A fresh copy for each test: what one installs would hide what the next one lacks."""
+    original, unfinished = build / 'bare-original', build / 'bare-unfinished'
+    run('rm', '-rf', '--one-file-system', bare, unfinished)
+    if not original.exists():
+        run('unshare', '--mount', 'debootstrap', '--variant=minbase', 'bookworm', unfinished, *mirror)
+        unfinished.rename(original)
+    run('cp', '-a', original, bare)
+
+
+def check_quickstart() -> None:
+    out = in_bare(QUICK)
+    seconds = [int(s) for s in re.findall(r'is mounted at /mnt/home, after (\d+) s', out)]
+    assert len(seconds) == 2 and seconds[0] < 60 and '\nx\n' in out, out
+    print(f'daos_quickstart took {seconds[0]} s')
+
+
 @test
 def a_bare_debian_becomes_a_system():
-    if not (bare / 'etc/debian_version').exists():
-        shutil.rmtree(bare, ignore_errors=True)
-        run('debootstrap', '--variant=minbase', 'bookworm', bare, *mirror)
+    make_bare()
     packages = sorted(p for p in (build / 'deb').glob('*.deb') if 'dbgsym' not in p.name)
-    assert len(packages) == 4, packages
+    assert len(packages) == (top / 'debian/control').read_text().count('\nPackage: '), packages
     for package in packages:
         shutil.copy(package, bare / 'root')
     in_bare('apt-get update; apt-get install -y --no-install-recommends /root/*.deb gcc libc6-dev pkg-config; rm /root/*.deb', network=True)
-    try:
-        script = USE
-        for word, unit in (('SERVER', 'daos_server'), ('AGENT', 'daos_agent')):
-            command = re.search('^ExecStart=(.*)$', (bare / f'usr/lib/systemd/system/{unit}.service').read_text(), re.M)
-            script = script.replace(word, command[1])
-        out = in_bare(script)
-        seconds = int(re.search(r'mounted after (\d+) s', out)[1])
-        assert seconds < 60 and 'hello, daos' in out and "python b'1'" in out, out
-        print(f'mounted after {seconds} s')
-        out = in_bare(QUICK)
-        assert out.count('is mounted at /mnt/home') == 2 and '\nx\n' in out, out
-        shutil.copy(top / 'utils/container/daos-container', bare / 'usr/bin')
-        assert in_bare(CONTAINER).endswith('tank 1 ended with 0\n')
-    finally: # the folder is used again, as if nothing had been there
-        in_bare('apt-get purge -y daos-client daos-server daos-s3 daos-dev python3-pydaos; rm -rf /etc/daos /var/lib/daos')
+    script = USE
+    for word, unit in (('SERVER', 'daos_server'), ('AGENT', 'daos_agent')):
+        command = re.search('^ExecStart=(.*)$', (bare / f'usr/lib/systemd/system/{unit}.service').read_text(), re.M)
+        script = script.replace(word, command[1])
+    out = in_bare(script)
+    seconds = int(re.search(r'mounted after (\d+) s', out)[1])
+    assert seconds < 60 and 'hello, daos' in out and "python b'1'" in out, out
+    print(f'mounted after {seconds} s')
+    check_quickstart()
+    shutil.copy(top / 'utils/container/daos-container', bare / 'usr/bin')
+    assert in_bare(CONTAINER).endswith('tank 1 ended with 0\n')
+    in_bare('apt-get purge -y daos-client daos-server daos-s3 daos-dev python3-pydaos')
+
+
+@test
+def make_install_from_a_git_address() -> None:
+    make_bare()
+    run('git', '-C', top, 'bundle', 'create', bare / 'root/daos.bundle', 'HEAD')
+    in_bare('apt-get update; apt-get install -y --no-install-recommends git make; git clone /root/daos.bundle /root/daos; '
+            'make -C /root/daos install; rm -r /root/daos', network=True)
+    check_quickstart()
 
 
 @test
