@@ -328,18 +328,18 @@ xfer_piece(struct crt_xfer *x)
 	}
 	bytes = MIN_OF(bytes, CRT_XFER_CHUNK_BYTES);
 	D_ASSERT(bytes > 0);
-	g     = gather(x, MIN_OF(seg->bytes - x->seg_off, x->left), &bytes);
+	g = gather(x, MIN_OF(seg->bytes - x->seg_off, x->left), &bytes);
 	rma   = x->free[CRT_XFER_WINDOW - ++x->under_way];
 	x->gathered[rma - x->rmas] = g;
 	rma->done = xfer_piece_done;
 	rma->arg  = x;
-	rma->na   = (struct na_rma){.kind   = x->kind,
-				    .peer   = x->peer,
-				    .local  = g.buf != NULL ? g.buf : (char *)iov->iov_buf + x->iov_off,
-				    .bytes  = bytes,
-				    .remote = seg->remote.base + x->seg_off,
-				    .key    = seg->remote.key,
-				    .guard  = seg->remote.guard};
+	rma->na = (struct na_rma){.kind = x->kind,
+				  .peer = x->peer,
+				  .local = g.buf != NULL ? g.buf : (char *)iov->iov_buf + x->iov_off,
+				  .bytes = bytes,
+				  .remote = seg->remote.base + x->seg_off,
+				  .key = seg->remote.key,
+				  .guard = seg->remote.guard};
 	xfer_advance(x, bytes);
 	crt_rma_start(x->ctx, rma);
 }

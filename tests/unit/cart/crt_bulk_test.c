@@ -317,9 +317,13 @@ int
 main(int argc, char **argv)
 {
 	static const struct CMUnitTest tests[] = {
-		cmocka_unit_test(scattered),     cmocka_unit_test(small_places), cmocka_unit_test(out_of_range),
-		cmocka_unit_test(permissions),   cmocka_unit_test(holes),
-		cmocka_unit_test(many_segments), cmocka_unit_test(client_gone),
+		cmocka_unit_test(scattered),
+		cmocka_unit_test(small_places),
+		cmocka_unit_test(out_of_range),
+		cmocka_unit_test(permissions),
+		cmocka_unit_test(holes),
+		cmocka_unit_test(many_segments),
+		cmocka_unit_test(client_gone),
 	};
 	int rc;
 
