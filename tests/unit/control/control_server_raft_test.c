@@ -84,11 +84,11 @@ on_send(void *arg, uint64_t to, json_t *msg)
 
 /** Messages go through text, as on the wire. */
 static void
-deliver(struct node *n, json_t *msg)
+deliver(struct server_raft *raft, json_t *msg)
 {
 	char   *text = json_dumps(msg, JSON_COMPACT);
 	json_t *copy = json_loads(text, 0, NULL);
-	int     rc = server_raft_receive(n->raft, copy);
+	int     rc = server_raft_receive(raft, copy);
 
 	assert_true(rc == 0 || rc == -DER_CANCELED);
 	free(text);
@@ -102,7 +102,8 @@ postman(void *arg)
 
 	pthread_mutex_lock(&n->net->lock);
 	while (!n->net->over && n->raft != NULL) {
-		json_t *msg;
+		struct server_raft *raft = n->raft; /* stop() takes it away, and frees it when this thread has ended */
+		json_t             *msg;
 
 		if (n->nr == 0) {
 			pthread_cond_wait(&n->net->mail, &n->net->lock);
@@ -111,7 +112,7 @@ postman(void *arg)
 		msg = n->inbox[0];
 		memmove(n->inbox, n->inbox + 1, --n->nr * sizeof(msg));
 		pthread_mutex_unlock(&n->net->lock);
-		deliver(n, msg);
+		deliver(raft, msg);
 		json_decref(msg);
 		pthread_mutex_lock(&n->net->lock);
 	}
