@@ -355,6 +355,7 @@ step_destroy(void)
 {
 	int rc;
 
+	psim_sleep_ns(5 * SIM_SEC); /* what the service tells of the rank that came back is not to be counted here */
 	scale_begin();
 	rc = sim_pool_destroy("pool");
 	SIM_CHECK(rc == 0, "the pool cannot be destroyed: " DF_RC, DP_RC(rc));
