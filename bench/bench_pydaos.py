@@ -30,7 +30,7 @@ def main() -> None:
     cluster.isolate()
     with cluster.Cluster(engines=1, targets=2, disk='4GiB') as system:
         system.up()
-        system.pool('tank', '3GB')
+        system.pool('tank', '3GB', '--tier-ratio=50,50')  # small values are metadata
         system.run('daos', 'container', 'create', 'tank', 'bench', '--type', 'PYTHON', check=True)
         python = os.environ.get('PYTHON', '/usr/bin/python3')  # the one that the package is built for
         compare(sys.argv[1], 'pydaos', lambda name: '1/s', lambda n: rate(system, python, '-c', PROGRAM),
