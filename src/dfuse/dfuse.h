@@ -21,6 +21,7 @@
 #include <errno.h>
 #include <fuse_lowlevel.h>
 #include <limits.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <daos.h>
@@ -103,6 +104,8 @@ struct dfuse {
 	uint64_t             init_wants;  /* capabilities that libfuse does not know */
 	_Atomic uint64_t     open_nr;
 	_Atomic uint64_t     op_nrs[DFUSE_OP_NR]; /* requests by the kernel's number for their kind */
+	pthread_mutex_t      dirs_lock;
+	d_list_t             dirs; /* open ones */
 };
 
 /** The link count of a directory: dfuse_subdirs.c */
@@ -372,6 +375,9 @@ MAY_YIELD void dfuse_op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file
 MAY_YIELD void dfuse_op_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi);
 MAY_YIELD void dfuse_op_readdirplus(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi);
 MAY_YIELD void dfuse_op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
+void dfuse_dirs_init(struct dfuse *d);
+/** Of directories that were closed just before the mount ended the kernel may have told nothing. */
+void dfuse_dirs_fini(struct dfuse *d);
 
 MAY_YIELD void dfuse_op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name, const char *value, size_t size, int flags);
 MAY_YIELD void dfuse_op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size);

@@ -22,6 +22,7 @@ struct dir_handle {
 	size_t          nr, room;
 	bool            end;
 	int                      flags; /* of open() */
+	d_list_t                 link;  /* in dfuse.dirs */
 };
 
 static void
@@ -32,6 +33,34 @@ handle_reset(struct dir_handle *h)
 	h->nr     = 0;
 	h->end    = false;
 	h->anchor = (daos_anchor_t)DAOS_ANCHOR_INIT;
+}
+
+static void
+handle_free(struct dfuse *d, struct dir_handle *h)
+{
+	pthread_mutex_lock(&d->dirs_lock);
+	d_list_del(&h->link);
+	pthread_mutex_unlock(&d->dirs_lock);
+	handle_reset(h);
+	free(h->names);
+	free(h);
+}
+
+void
+dfuse_dirs_init(struct dfuse *d)
+{
+	pthread_mutex_init(&d->dirs_lock, NULL);
+	d_list_init(&d->dirs);
+}
+
+void
+dfuse_dirs_fini(struct dfuse *d)
+{
+	struct dir_handle *h;
+
+	while ((h = d_list_first(&d->dirs, struct dir_handle, link)) != NULL)
+		handle_free(d, h);
+	pthread_mutex_destroy(&d->dirs_lock);
 }
 
 static int
@@ -117,10 +146,13 @@ dfuse_op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	ult_mutex_init(&h->lock);
 	h->cont = inode->cont;
 	h->flags = fi->flags;
+	pthread_mutex_lock(&d->dirs_lock);
+	d_list_add(&h->link, &d->dirs);
+	pthread_mutex_unlock(&d->dirs_lock);
 	fi->fh = (uint64_t)(uintptr_t)h;
 	if (fuse_reply_open(req, fi) != 0) {
 		dfuse_inode_close(d, inode, DFUSE_FH_PAST);
-		free(h);
+		handle_free(d, h);
 	}
 }
 
@@ -130,9 +162,7 @@ dfuse_op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	struct dfuse      *d = dfuse_of(req);
 	struct dir_handle *h = (struct dir_handle *)(uintptr_t)fi->fh;
 
-	handle_reset(h);
-	free(h->names);
-	free(h);
+	handle_free(d, h);
 	dfuse_inode_close(d, dfuse_inode_of(d, ino), DFUSE_FH_PAST);
 	dfuse_reply_err(req, 0);
 }

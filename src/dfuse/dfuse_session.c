@@ -118,7 +118,9 @@ serve_mounted(struct dfuse *d, void (*ready)(void *arg), void *arg)
 	if (rc == 0) {
 		ready(arg);
 		D_NOTE("mounted on %s\n", d->args.mountpoint);
+		dfuse_dirs_init(d);
 		rc = dfuse_loop(d);
+		dfuse_dirs_fini(d);
 	}
 	if (rc != 0)
 		D_ERROR("the session with the kernel ended: %s\n", strerror(rc));

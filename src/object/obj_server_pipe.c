@@ -152,7 +152,8 @@ row_answer(struct pipe_run *run)
 	if (!obj_kds_add(&run->keys, run->row.dkey.iov_buf, run->row.dkey.iov_len))
 		return false;
 	for (uint32_t i = 0; i < nr; i++) {
-		memcpy(run->data + run->data_bytes, run->values[i].iov_buf, run->values[i].iov_len);
+		if (run->values[i].iov_len > 0)
+			memcpy(run->data + run->data_bytes, run->values[i].iov_buf, run->values[i].iov_len);
 		run->data_bytes += run->values[i].iov_len;
 		run->rec_sizes[(run->keys.nr - 1) * nr + i] = run->sizes[i];
 	}
