@@ -3,7 +3,8 @@
  * Writing blocks of a file before they are needed. The first write to a reserved block makes the next
  * flush commit file system metadata, which doubles what a small update waits for (bio_file.c). So
  * where small extents are being allocated, a ULT writes zeroes ahead of them, PREPARE_BLK_NR blocks
- * at a time. Large ones are left alone: for them the device's bandwidth counts.
+ * at a time. Large ones are left alone: for them the device's bandwidth counts. So are those that
+ * the log carries: nobody waits for their blocks.
  *
  *      small allocations -->  |  prepared  |  being prepared  |
  *                             hint         hi
