@@ -33,7 +33,8 @@ def programs_can_be_killed_while_an_engine_is_away():
         patient = subprocess.Popen([sys.executable, '-c', f"""import signal
 signal.signal(signal.SIGALRM, lambda *a: None)
 signal.setitimer(signal.ITIMER_REAL, 0.05, 0.05)
-print(open({str(files[3])!r}).read())"""], stdout=subprocess.PIPE, text=True)
+print(open({str(files[3])!r}).read())
+signal.setitimer(signal.ITIMER_REAL, 0)  # Python takes the handler away before it ends"""], stdout=subprocess.PIPE, text=True)
         killed = [subprocess.Popen(['cat', str(f)], stdout=subprocess.DEVNULL) for f in files[:3]]
         try:
             for p in killed:
