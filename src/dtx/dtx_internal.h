@@ -88,6 +88,7 @@ struct dtx_tgt {
 	d_list_t              buckets[DTX_BUCKET_NR]; /**< the same by object, ascending epochs */
 	d_list_t              peers;
 	struct d_hash         peer_tab;
+	uint64_t              opened_ns;    /**< by plat_boot_ns(): what an earlier life promised, it promised before */
 	uint64_t              hold_ns;      /**< until then somebody who left a group may read still: of all peers, */
 	uint64_t              hold_any_ns;  /**< and of those that cannot be told from one another */
 	uint32_t              hold_version; /**< of the map that these are reckoned for */

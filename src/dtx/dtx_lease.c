@@ -6,8 +6,8 @@
  * asker left, nothing is acknowledged or committed here before LEASE_NS have passed since the last answer to it, or it says that
  * it knows that map.
  *
- * After a start it is assumed that all who are out of service by then were answered just before. A process that is known to
- * have ended reads no more.
+ * A target does not know whom it answered before its start: it assumes that all who leave were answered just before. A process
+ * that is known to have ended reads no more.
  */
 #define D_LOGFAC LOG_FAC_DTX
 #include <daos_errno.h>
@@ -87,8 +87,8 @@ hold_reckon(struct dtx_tgt *tgt, struct pool_map *map)
 {
 	struct dtx_peer *peer;
 
-	if (tgt->hold_version == 0 && (pool_map_count(map, PO_ST_FAILED) > 0 || pool_map_moved(map) != 0)) {
-		tgt->hold_any_ns = plat_boot_ns() + LEASE_NS + DRIFT_NS;
+	if (pool_map_count(map, PO_ST_FAILED) > 0 || pool_map_moved(map) != 0) {
+		tgt->hold_any_ns = MAX_OF(tgt->hold_any_ns, tgt->opened_ns + LEASE_NS + DRIFT_NS);
 		tgt->hold_ns = MAX_OF(tgt->hold_ns, tgt->hold_any_ns);
 	}
 	d_list_for_each(peer, &tgt->peers, link) {

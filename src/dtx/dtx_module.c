@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include "base/log.h"
 #include "dtx/dtx_internal.h"
+#include "platform/platform.h"
 
 struct dtx_module *
 dtx_module_of(struct engine *eng)
@@ -56,6 +57,7 @@ child_open(struct ds_pool_child *child)
 	if (tgt == NULL)
 		return -DER_NOMEM;
 	tgt->child = child;
+	tgt->opened_ns = plat_boot_ns();
 	d_hash_init(&tgt->attempts, attempt_eq);
 	for (uint32_t i = 0; i < DTX_BUCKET_NR; i++)
 		d_list_init(&tgt->buckets[i]);

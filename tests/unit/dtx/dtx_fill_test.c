@@ -57,7 +57,7 @@ run_cut_off(void)
 {
 	daos_unit_oid_t   oid = dw_oid_led_by(0, 3, 0);
 	struct dw_change  change = {.id = dw_id(1), .oid = oid, .csum = 1};
-	uint64_t          read_ns = 0, changed_ns;
+	uint64_t          begin_ns = plat_now_ns(), read_ns = 0, changed_ns;
 	uint32_t          leader;
 	struct dw_started s;
 
@@ -78,7 +78,7 @@ run_cut_off(void)
 	ult_join(s.ult);
 	assert_int_equal(s.rc, 0);
 	changed_ns = s.ended_ns;
-	assert_true(read_ns > 2 * NSEC_PER_SEC && changed_ns > read_ns);
+	assert_true(read_ns > begin_ns + 2 * NSEC_PER_SEC && changed_ns > read_ns);
 	assert_true(changed_ns < read_ns + NSEC_PER_SEC); /* and it does not wait for longer */
 	dw_down(0);
 }
@@ -135,9 +135,43 @@ run_hold_after_start(void)
 	assert_true(plat_now_ns() < up_ns + NSEC_PER_SEC);
 }
 
+/** The same if it has served already when the map changes. */
+static void
+run_excluded_soon_after_start(void)
+{
+	struct dw_change before = {.id = dw_id(1), .oid = dw_oid_led_by(0, 1, 0), .csum = 1};
+	struct dw_change after = {.id = dw_id(2), .oid = dw_oid_led_by(0, 2, 0), .csum = 1};
+	uint64_t         up_ns;
+
+	dw_down(0);
+	dw_up(0);
+	up_ns = plat_now_ns();
+	assert_int_equal(dw_change(&before), 0);
+	dw_down(1);
+	dw_map_set(1, PO_COMP_ST_DOWN);
+	assert_int_equal(dw_change(&after), 0);
+	assert_true(plat_now_ns() > up_ns + 3 * NSEC_PER_SEC);
+}
+
+/** The time counts from the start, not from the first change. */
+static void
+run_first_change_long_after_start(void)
+{
+	struct dw_change change = {.id = dw_id(1), .oid = dw_oid_led_by(0, 2, 0), .csum = 1};
+	uint64_t         begin_ns;
+
+	dw_down(1);
+	dw_map_set(1, PO_COMP_ST_DOWN);
+	begin_ns = plat_now_ns();
+	assert_int_equal(dw_change(&change), 0);
+	assert_true(plat_now_ns() < begin_ns + NSEC_PER_SEC);
+}
+
 static void
 test_hold_after_start(void **state)
 {
+	dw_run(2, run_first_change_long_after_start);
+	dw_run(2, run_excluded_soon_after_start);
 	dw_run(3, run_hold_after_start);
 }
 

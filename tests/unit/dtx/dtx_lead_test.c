@@ -292,6 +292,7 @@ run_order(void)
 {
 	daos_unit_oid_t   oid = dw_oid_led_by(0, 2, 0);
 	struct dw_started s[4];
+	uint64_t          begin_ns = plat_now_ns();
 
 	dw_trouble(DW_STORE, 1, DW_LOST);
 	dw_start(&s[0], (struct dw_change){.id = dw_id(1), .oid = oid, .dkey = 7, .csum = 1});
@@ -304,8 +305,8 @@ run_order(void)
 		ult_join(s[i].ult);
 		assert_int_equal(s[i].rc, 0);
 	}
-	assert_true(s[2].ended_ns < NSEC_PER_SEC);
-	assert_true(s[0].ended_ns > 5 * NSEC_PER_SEC);
+	assert_true(s[2].ended_ns < begin_ns + NSEC_PER_SEC);
+	assert_true(s[0].ended_ns > begin_ns + 5 * NSEC_PER_SEC);
 	assert_true(s[1].ended_ns > s[0].ended_ns && s[1].change.epoch > s[0].change.epoch);
 	assert_true(s[3].ended_ns > s[1].ended_ns && s[3].change.epoch > s[1].change.epoch);
 }

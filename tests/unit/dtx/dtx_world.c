@@ -321,6 +321,7 @@ world_ult(void *arg)
 	d_list_add(&owner.link, &owners);
 	for (uint32_t i = 0; i < dw.tgt_nr; i++)
 		dw_up(i);
+	ult_sleep_ns(4 * NSEC_PER_SEC); /* leases of before the start are over */
 	fn();
 	dw.fate = NULL;
 	ult_sleep_ns(QUIET_NS);
