@@ -39,6 +39,7 @@
 #include "ult/ult.h"
 
 #define DFUSE_IO_BYTES (1u << 20) /* largest read or write of a request */
+#define DFUSE_MESSAGE_BYTES (DFUSE_IO_BYTES + 4096)
 
 struct dfuse_pool {
 	struct dfuse_pool *next;
@@ -102,6 +103,7 @@ struct dfuse {
 	struct dfuse_retry   retries[DFUSE_RETRY_NR]; /* by thread */
 	uint64_t             init_unique; /* of the request that asks for capabilities; 0: answered */
 	uint64_t             init_wants;  /* capabilities that libfuse does not know */
+	bool                 has_rings;   /* each worker has one */
 	_Atomic uint64_t     open_nr;
 	_Atomic uint64_t     op_nrs[DFUSE_OP_NR]; /* requests by the kernel's number for their kind */
 	pthread_mutex_t      dirs_lock;
@@ -389,6 +391,10 @@ MAY_YIELD void dfuse_op_removexattr(fuse_req_t req, fuse_ino_t ino, const char *
 /** Memory of DFUSE_IO_BYTES for a request, on its worker; NULL: none. */
 void *dfuse_io_buf_get(void);
 void  dfuse_io_buf_put(void *mem);
+/** As much memory from which the answer needs no copy, until it is given; NULL: none. Only before the handler first yields. */
+void *dfuse_answer_buf(void);
+/** The ring of this worker; NULL: it has none. */
+struct dfuse_ring *dfuse_ring_self(void);
 /** Run @fn in a ULT beside the requests of this worker, which ends after it. ENOMEM */
 int   dfuse_aside(void (*fn)(void *arg), void *arg) MUST_CHECK;
 /** Sleep. False, and at once: the mount ends. */
@@ -399,6 +405,8 @@ const struct dfuse_running_req *dfuse_request_self(void);
 void  dfuse_request_waits(bool waits);
 /** See the messages that go between libfuse and the kernel. Before the first. Returns an errno. */
 int   dfuse_io_hook(struct dfuse *d) MUST_CHECK;
+/** A request of @bytes is about to go to libfuse. */
+void  dfuse_io_arrived(struct dfuse *d, void *message, size_t bytes);
 /** Serve until the mount ends. Returns an errno. */
 MAY_YIELD int dfuse_loop(struct dfuse *d) MUST_CHECK;
 /** A change of owner or data takes set-user-ID and set-group-ID bits away. */

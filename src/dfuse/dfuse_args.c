@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 enum { OPT_POOL = 256, OPT_CONT, OPT_PATH, OPT_CACHE_ON, OPT_CACHE_OFF, OPT_WB_ON, OPT_WB_OFF, OPT_FLOCK,
-       OPT_DUMP, OPT_READ, OPT_LOCK_SEC, OPT_EXPORT };
+       OPT_DUMP, OPT_READ, OPT_LOCK_SEC, OPT_EXPORT, OPT_URING_OFF };
 
 static const struct option options[] = {
 	{"mountpoint", required_argument, NULL, 'm'},
@@ -23,6 +23,7 @@ static const struct option options[] = {
 	{"disable-caching", no_argument, NULL, OPT_CACHE_OFF},
 	{"enable-wb-cache", no_argument, NULL, OPT_WB_ON},
 	{"disable-wb-cache", no_argument, NULL, OPT_WB_OFF},
+	{"disable-io-uring", no_argument, NULL, OPT_URING_OFF},
 	{"enable-local-flock", no_argument, NULL, OPT_FLOCK},
 	{"lock-timeout", required_argument, NULL, OPT_LOCK_SEC},
 	{"export", no_argument, NULL, OPT_EXPORT},
@@ -134,6 +135,8 @@ mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t e
 		a->devices = true;
 	} else if (is_word(opt, len, "local_locks")) {
 		a->local_locks = true;
+	} else if (is_word(opt, len, "no_io_uring")) {
+		a->no_io_uring = true;
 	} else if (is_word(opt, len, "export")) {
 		a->exported = true;
 	} else if (is_word(opt, len, "allow_other")) {
@@ -179,6 +182,9 @@ take_switch(struct dfuse_args *a, int c)
 	switch (c) {
 	case OPT_EXPORT:
 		a->exported = true;
+		return 0;
+	case OPT_URING_OFF:
+		a->no_io_uring = true;
 		return 0;
 	case OPT_FLOCK:
 		a->local_locks = true;
@@ -343,6 +349,7 @@ dfuse_args_usage(const char *program)
 	       "      --disable-caching      cache nothing\n"
 	       "      --enable-wb-cache      write back from the page cache (default)\n"
 	       "      --disable-wb-cache     write through\n"
+	       "      --disable-io-uring     take requests from /dev/fuse even if the kernel offers io_uring\n"
 	       "  -t, --thread-count=N       requests served at the same time (default: two a core)\n"
 	       "  -e, --eq-count=N           taken for compatibility; threads wait for their own requests\n"
 	       "  -o, --options=LIST         as of mount(8): pool=P, container=C, ro, multi_user, ...\n"

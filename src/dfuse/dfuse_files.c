@@ -189,12 +189,20 @@ wanted(struct dfuse_inode *inode, off_t off, size_t size)
 	return (size_t)(end - off);
 }
 
+/** Then its program waits for pages, not for the answer, and can be killed without one. */
+static bool
+is_read_ahead(const struct fuse_file_info *fi, size_t size)
+{
+	return !(fi->fh & DFUSE_FH_PAST) && !(fi->flags & O_DIRECT) && size > (size_t)getpagesize();
+}
+
 MAY_YIELD void
 dfuse_op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi)
 {
 	struct dfuse       *d     = dfuse_of(req);
 	struct dfuse_inode *inode = dfuse_inode_of(d, ino);
-	void               *buf   = dfuse_io_buf_get();
+	void               *lent = is_read_ahead(fi, size) ? dfuse_answer_buf() : NULL;
+	void               *buf = lent != NULL ? lent : dfuse_io_buf_get();
 	d_iov_t             iov;
 	d_sg_list_t         sgl   = {.sg_nr = 1, .sg_iovs = &iov};
 	daos_size_t         got   = 0;
@@ -212,7 +220,8 @@ dfuse_op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fus
 		dfuse_reply_err(req, rc);
 	else
 		fuse_reply_buf(req, buf, got);
-	dfuse_io_buf_put(buf);
+	if (lent == NULL)
+		dfuse_io_buf_put(buf);
 }
 
 /** The request's bytes lie in memory, since nothing is spliced. */

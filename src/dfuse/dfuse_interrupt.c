@@ -19,6 +19,7 @@
 #include "platform/platform.h"
 
 #define LOOK_EACH_NS    (100 * NSEC_PER_MSEC)
+#define SUSPECT_EACH_NS NSEC_PER_SEC
 #define UNKNOWN_WAIT_NS (10 * NSEC_PER_SEC) /* of a program that cannot be seen */
 
 /* ---- requests under way ---- */
@@ -87,7 +88,7 @@ mark(struct dfuse_running *r, uint64_t unique, bool answered)
 	d_list_for_each(req, &s->reqs, link) {
 		if (req->unique == unique) {
 			req->signalled = true;
-			req->answered = answered;
+			req->answered |= answered;
 		}
 	}
 	pthread_mutex_unlock(&s->lock);
@@ -95,36 +96,66 @@ mark(struct dfuse_running *r, uint64_t unique, bool answered)
 
 /* ---- who is killed ---- */
 
+static bool
+signals_of(const char *status, const char *key, unsigned long long *ret_set)
+{
+	const char *line = strstr(status, key);
+
+	return line != NULL && sscanf(line + strlen(key), "%llx", ret_set) == 1;
+}
+
 int
 dfuse_is_dying(const char *status)
 {
-	static const char key[] =
-		"\nSigPnd:"; /* a signal that ends a program becomes SIGKILL for each of its threads */
-	const char        *line = strstr(status, key);
 	unsigned long long pending;
 
-	if (line == NULL || sscanf(line + sizeof(key) - 1, "%llx", &pending) != 1)
-		return -1;
-	return (pending >> (SIGKILL - 1)) & 1;
+	/* a signal that ends a program becomes SIGKILL for each of its threads */
+	return signals_of(status, "\nSigPnd:", &pending) ? (int)(pending >> (SIGKILL - 1)) & 1 : -1;
 }
 
-static int
-look_at(void *arg)
+int
+dfuse_is_signalled(const char *status)
 {
-	char   path[64], status[4096];
-	FILE  *file;
-	size_t got;
+	unsigned long long own, shared, blocked;
 
-	snprintf(path, sizeof(path), "/proc/%d/status", *(const pid_t *)arg);
+	if (!signals_of(status, "\nSigPnd:", &own) || !signals_of(status, "\nShdPnd:", &shared) ||
+	    !signals_of(status, "\nSigBlk:", &blocked))
+		return -1;
+	if (strstr(status, "\nThreads:\t1\n") == NULL) /* another thread may be about to take it */
+		shared = 0;
+	return ((own | shared) & ~blocked) != 0;
+}
+
+struct look {
+	pid_t pid;
+	int (*judge)(const char *status);
+};
+
+static int
+look_run(void *arg)
+{
+	const struct look *look = arg;
+	char               path[64], status[4096];
+	FILE              *file;
+	size_t             got;
+
+	snprintf(path, sizeof(path), "/proc/%d/status", look->pid);
 	file = fopen(path, "re");
 	if (file == NULL)
 		return -1;
 	got = fread(status, 1, sizeof(status) - 1, file);
 	status[got] = '\0';
 	fclose(file);
-	return dfuse_is_dying(status);
+	return look->judge(status);
 }
 
+static MAY_YIELD int
+look_at(pid_t pid, int (*judge)(const char *status))
+{
+	return pid == 0 ? -1 : ult_offload(look_run, &(struct look){pid, judge});
+}
+
+/** One that came through a ring is not known to the device: its worker sees the mark, and answers. */
 static void
 answer(struct dfuse *d, uint64_t unique)
 {
@@ -135,7 +166,7 @@ answer(struct dfuse *d, uint64_t unique)
 }
 
 MAY_YIELD void
-dfuse_interrupt_watch(struct dfuse *d, uint64_t unique, const bool *ended)
+dfuse_interrupt_watch(struct dfuse *d, uint64_t unique)
 {
 	uint64_t begin_ns = plat_now_ns();
 	unsigned missed = 0;
@@ -143,12 +174,12 @@ dfuse_interrupt_watch(struct dfuse *d, uint64_t unique, const bool *ended)
 	int      dying;
 
 	/* another worker may have read the request and not begun with it */
-	while (!*ended && missed < 2) {
+	while (missed < 2) {
 		if (!dfuse_running_find(&d->running, unique, &pid)) {
 			missed++;
 		} else {
 			mark(&d->running, unique, false);
-			dying = pid == 0 ? -1 : ult_offload(look_at, &pid);
+			dying = look_at(pid, dfuse_is_dying);
 			if (dying > 0 ||
 			    (dying < 0 && plat_now_ns() - begin_ns > UNKNOWN_WAIT_NS)) {
 				mark(&d->running, unique, true);
@@ -156,6 +187,46 @@ dfuse_interrupt_watch(struct dfuse *d, uint64_t unique, const bool *ended)
 				return;
 			}
 		}
-		ult_sleep_ns(LOOK_EACH_NS);
+		if (!dfuse_pause(LOOK_EACH_NS))
+			return;
 	}
+}
+
+/* ---- signals that the kernel does not tell of ---- */
+
+struct suspect {
+	struct dfuse *d;
+	uint64_t      unique;
+};
+
+static MAY_YIELD void
+suspect_run(void *arg)
+{
+	struct suspect s = *(struct suspect *)arg;
+	pid_t          pid;
+	int            signalled = 0;
+
+	free(arg);
+	while (signalled == 0 && dfuse_running_find(&s.d->running, s.unique, &pid)) {
+		signalled = look_at(pid, dfuse_is_signalled);
+		if (signalled == 0 && !dfuse_pause(SUSPECT_EACH_NS))
+			return;
+	}
+	if (signalled > 0)
+		dfuse_interrupt_watch(s.d, s.unique);
+}
+
+int
+dfuse_interrupt_suspect(struct dfuse *d, uint64_t unique)
+{
+	struct suspect *s = malloc(sizeof(*s));
+	int             rc;
+
+	if (s == NULL)
+		return ENOMEM;
+	*s = (struct suspect){d, unique};
+	rc = dfuse_aside(suspect_run, s);
+	if (rc != 0)
+		free(s);
+	return rc;
 }

@@ -35,6 +35,11 @@ bool dfuse_running_find(struct dfuse_running *r, uint64_t unique, pid_t *ret_pid
  * /proc/PID/status */
 int dfuse_is_dying(const char *status);
 
+/** Has it a signal that it does not block? -1: nobody can say. */
+int dfuse_is_signalled(const char *status);
+
 struct dfuse;
+/** The kernel may have failed to tell of a signal for @unique: look for one until it ends. ENOMEM */
+int dfuse_interrupt_suspect(struct dfuse *d, uint64_t unique) MUST_CHECK;
 /** Until @unique ends: should its program be killed, answer it. */
-MAY_YIELD void dfuse_interrupt_watch(struct dfuse *d, uint64_t unique, const bool *ended);
+MAY_YIELD void dfuse_interrupt_watch(struct dfuse *d, uint64_t unique);

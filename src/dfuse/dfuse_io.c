@@ -8,13 +8,16 @@
  *
  *   - clearing set-user-ID bits is left to us (FUSE_HANDLE_KILLPRIV_V2), else each write is two;
  *
- *   - files that go past the kernel's pages can be mapped shared all the same (Linux 6.6).
+ *   - files that go past the kernel's pages can be mapped shared all the same (Linux 6.6);
+ *
+ *   - requests come through io_uring (dfuse_ring.c).
  */
 #include "dfuse/dfuse.h"
 
 #include <linux/fuse.h>
 #include <sys/uio.h>
 #include <unistd.h>
+#include "dfuse/dfuse_ring.h"
 
 #define DIRECT_IO_ALLOW_MMAP (1ULL << 36) /* younger than Debian 12's headers */
 
@@ -24,33 +27,42 @@ init_flags(uint32_t flags, uint32_t flags2)
 	return flags | (flags & FUSE_INIT_EXT ? (uint64_t)flags2 << 32 : 0);
 }
 
+void
+dfuse_io_arrived(struct dfuse *d, void *message, size_t bytes)
+{
+	struct fuse_in_header     *hdr = message;
+	const struct fuse_init_in *in = (const struct fuse_init_in *)(hdr + 1);
+
+	if (hdr->opcode < DFUSE_OP_NR)
+		atomic_fetch_add_explicit(&d->op_nrs[hdr->opcode], 1, memory_order_relaxed);
+	if (bytes >= sizeof(*hdr) + sizeof(*in) && hdr->opcode == FUSE_INIT) {
+		d->init_wants = init_flags(in->flags, in->flags2) &
+				(FUSE_PARALLEL_DIROPS | FUSE_HANDLE_KILLPRIV_V2 | DIRECT_IO_ALLOW_MMAP | DFUSE_OVER_IO_URING);
+		d->init_unique = hdr->unique;
+	}
+	if (hdr->opcode == FUSE_TMPFILE)
+		hdr->opcode = FUSE_CREATE; /* which libfuse knows; it differs only in the name: DFUSE_TMPFILE_NAME */
+}
+
 static ssize_t
 io_read(int fd, void *buf, size_t bytes, void *userdata)
 {
-	struct dfuse              *d = userdata;
-	struct fuse_in_header     *hdr = buf;
-	const struct fuse_init_in *in = (const struct fuse_init_in *)(hdr + 1);
-	ssize_t                    got = read(fd, buf, bytes);
+	ssize_t got = read(fd, buf, bytes);
 
-	if (got >= (ssize_t)sizeof(*hdr) && hdr->opcode < DFUSE_OP_NR)
-		atomic_fetch_add_explicit(&d->op_nrs[hdr->opcode], 1, memory_order_relaxed);
-	if (got >= (ssize_t)(sizeof(*hdr) + sizeof(*in)) && hdr->opcode == FUSE_INIT) {
-		d->init_wants = init_flags(in->flags, in->flags2) &
-				(FUSE_PARALLEL_DIROPS | FUSE_HANDLE_KILLPRIV_V2 | DIRECT_IO_ALLOW_MMAP);
-		d->init_unique = hdr->unique;
-	}
-	if (got >= (ssize_t)sizeof(*hdr) && hdr->opcode == FUSE_TMPFILE)
-		hdr->opcode = FUSE_CREATE; /* which libfuse knows; it differs only in the name: DFUSE_TMPFILE_NAME */
+	if (got >= (ssize_t)sizeof(struct fuse_in_header))
+		dfuse_io_arrived(userdata, buf, (size_t)got);
 	return got;
 }
 
 static void
 init_answer(struct dfuse *d, struct fuse_init_out *out)
 {
-	out->flags |= (uint32_t)d->init_wants;
-	if (d->init_wants >> 32) {
+	uint64_t wants = d->init_wants & ~(d->has_rings ? 0 : DFUSE_OVER_IO_URING);
+
+	out->flags |= (uint32_t)wants;
+	if (wants >> 32) {
 		out->flags |= FUSE_INIT_EXT;
-		out->flags2 |= (uint32_t)(d->init_wants >> 32);
+		out->flags2 |= (uint32_t)(wants >> 32);
 	}
 	d->kills_priv = d->init_wants & FUSE_HANDLE_KILLPRIV_V2;
 }
@@ -60,7 +72,11 @@ io_writev(int fd, struct iovec *iov, int count, void *userdata)
 {
 	struct dfuse                 *d = userdata;
 	const struct fuse_out_header *hdr = iov[0].iov_base;
+	struct dfuse_ring            *ring = hdr->unique == 0 ? NULL : dfuse_ring_self(); /* 0: a notification, of any thread */
+	size_t                        bytes = ring == NULL ? 0 : dfuse_ring_answer(ring, iov, count);
 
+	if (bytes > 0)
+		return (ssize_t)bytes;
 	if (UNLIKELY(d->init_unique != 0) && hdr->unique == d->init_unique) {
 		d->init_unique = 0;
 		if (count == 2 && hdr->error == 0 && iov[1].iov_len >= sizeof(struct fuse_init_out))

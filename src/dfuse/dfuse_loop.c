@@ -11,7 +11,10 @@
  *   1. A request, its buffer and its ULT stay on the worker that read it.
  *   2. At most REQ_NR_MAX requests of a worker are under way; until one ends no more are read. But if none does for a while
  *      some more are: what the kernel has to tell of programs that were killed comes the same way.
+ *      What comes through a ring (dfuse_ring.c) is limited by the kernel alone.
  *   3. The session ends once, whoever notices first: a reader that finds the mount gone, or a signal.
+ *   4. Until the session has begun only the first worker reads, and it does so once all have made their rings: a kernel that
+ *      was promised rings waits for each.
  */
 #include "dc/dc_call.h"
 #include "dfuse/dfuse.h"
@@ -22,6 +25,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 #include "dc/dc.h"
+#include "dfuse/dfuse_ring.h"
 #include "platform/platform.h"
 #include "ult/ult.h"
 
@@ -39,7 +43,10 @@ struct loop;
 struct request {
 	struct request          *next; /* while free */
 	struct worker           *worker;
-	struct fuse_buf          buf;
+	struct fuse_buf          buf;         /* the message, in one of the next two or in its entry */
+	struct fuse_buf          from_device; /* libfuse allocates its memory */
+	void                    *from_ring;
+	struct dfuse_ring_entry *entry; /* NULL: it came through the device */
 	struct dfuse_running_req run;
 };
 
@@ -51,6 +58,9 @@ struct worker {
 	struct loop        *loop;
 	struct ult_xs      *xs;
 	struct ult_poller   poller;
+	struct dfuse_ring  *ring;       /* NULL: none */
+	int                 ring_error; /* why */
+	struct ult_eventual ready;      /* it has its ring, or never will */
 	struct request     *parked; /* was read when there was no memory for its stack */
 	struct request     *begun;  /* last */
 	struct request     *free_reqs;
@@ -73,8 +83,17 @@ struct loop {
 	int               signal_fd;
 	unsigned          worker_nr;
 	_Atomic bool      ended; /* invariant 3 */
+	_Atomic bool        has_begun;
+	struct ult_eventual begun; /* the session, or its end */
 	struct worker     workers[WORKER_NR_MAX];
 };
+
+static void
+loop_begin(struct loop *loop)
+{
+	if (!atomic_exchange(&loop->has_begun, true))
+		ult_eventual_set(&loop->begun, 0);
+}
 
 static void
 loop_end(struct loop *loop)
@@ -82,6 +101,7 @@ loop_end(struct loop *loop)
 	if (atomic_exchange(&loop->ended, true))
 		return;
 	fuse_session_exit(loop->d->session);
+	loop_begin(loop);
 	for (unsigned i = 0; i < loop->worker_nr; i++)
 		ult_eventual_set(&loop->workers[i].end, 0);
 }
@@ -119,7 +139,7 @@ request_get(struct worker *w)
 	struct request *r = w->free_reqs;
 
 	if (r == NULL) {
-		r = calloc(1, sizeof(*r)); /* libfuse allocates the buffer */
+		r = calloc(1, sizeof(*r));
 		if (r != NULL)
 			r->worker = w;
 		return r;
@@ -130,13 +150,20 @@ request_get(struct worker *w)
 }
 
 static void
+request_free(struct request *r)
+{
+	free(r->from_device.mem);
+	free(r->from_ring);
+	free(r);
+}
+
+static void
 request_put(struct request *r)
 {
 	struct worker *w = r->worker;
 
 	if (w->free_req_nr >= FREE_NR_MAX) {
-		free(r->buf.mem);
-		free(r);
+		request_free(r);
 		return;
 	}
 	r->next      = w->free_reqs;
@@ -173,6 +200,22 @@ dfuse_io_buf_put(void *mem)
 	buf->next    = w->free_bufs;
 	w->free_bufs = buf;
 	w->free_buf_nr++;
+}
+
+void *
+dfuse_answer_buf(void)
+{
+	struct worker *w = ult_xs_get_data(ult_xs_self());
+
+	return w->begun->entry == NULL ? NULL : dfuse_ring_lend(w->begun->entry);
+}
+
+struct dfuse_ring *
+dfuse_ring_self(void)
+{
+	struct worker *w = ult_xs_get_data(ult_xs_self());
+
+	return w->ring;
 }
 
 static void
@@ -278,7 +321,7 @@ interrupt_run(void *arg)
 	uint64_t                        unique = in->unique;
 
 	request_put(r);
-	dfuse_interrupt_watch(w->loop->d, unique, &w->ended);
+	dfuse_interrupt_watch(w->loop->d, unique);
 	w->watch_nr--;
 	idle_check(w);
 }
@@ -290,6 +333,7 @@ request_run(void *arg)
 	struct worker               *w   = r->worker;
 	struct dfuse                *d   = w->loop->d;
 	const struct fuse_in_header *hdr = r->buf.mem;
+	bool                         is_init = hdr->opcode == FUSE_INIT;
 
 	r->run = (struct dfuse_running_req){.unique = hdr->unique, .pid = (pid_t)hdr->pid};
 	dfuse_running_add(&d->running, &r->run);
@@ -298,6 +342,8 @@ request_run(void *arg)
 	w->begun = r;
 	fuse_session_process_buf(d->session, &r->buf);
 	dfuse_running_del(&d->running, &r->run);
+	if (UNLIKELY(is_init))
+		loop_begin(w->loop);
 	request_put(r);
 	w->running_nr--;
 	if (!w->ended && w->running_nr <= REQ_NR_MAX / 2) {
@@ -330,7 +376,9 @@ request_next(struct worker *w, struct request **ret_r)
 	r = request_get(w);
 	if (r == NULL)
 		return -EAGAIN;
-	rc = fuse_session_receive_buf(w->loop->d->session, &r->buf);
+	rc = fuse_session_receive_buf(w->loop->d->session, &r->from_device);
+	r->buf = r->from_device;
+	r->entry = NULL;
 	if (rc > 0)
 		*ret_r = r;
 	else
@@ -371,6 +419,85 @@ requests_read(void *arg)
 	return nr;
 }
 
+/* ---- rings ---- */
+
+static bool
+ring_request_take(void *arg, struct dfuse_ring_entry *entry)
+{
+	struct worker  *w = arg;
+	struct request *r = request_get(w);
+
+	if (r == NULL)
+		return false;
+	if (r->from_ring == NULL)
+		r->from_ring = malloc(DFUSE_MESSAGE_BYTES);
+	if (r->from_ring == NULL || ult_create(NULL, ULT_POOL_IO, request_run, r, 0, NULL) != 0) {
+		request_put(r);
+		return false;
+	}
+	r->entry = entry;
+	r->run = (struct dfuse_running_req){0};
+	r->buf = (struct fuse_buf){.mem = dfuse_ring_message(entry, r->from_ring, &r->run)};
+	r->buf.size = ((const struct fuse_in_header *)r->buf.mem)->len;
+	dfuse_io_arrived(w->loop->d, r->buf.mem, r->buf.size);
+	w->running_nr++;
+	return true;
+}
+
+static void
+ring_make(struct worker *w)
+{
+	struct loop           *loop = w->loop;
+	struct dfuse_ring_attr attr = {loop->d, (unsigned)(w - loop->workers), loop->worker_nr, ring_request_take, w};
+
+	w->ring_error = loop->d->args.no_io_uring ? ECANCELED : dfuse_ring_open(&attr, &w->ring);
+}
+
+/** Invariant 4. Returns an errno: some worker has none. */
+static MAY_YIELD int
+rings_wait(struct loop *loop)
+{
+	int rc = loop->workers[0].ring_error;
+
+	for (struct worker *w = loop->workers + 1; w < loop->workers + loop->worker_nr; w++) {
+		if (w->xs != NULL)
+			(void)ult_eventual_wait(&w->ready);
+		if (rc == 0)
+			rc = w->xs == NULL ? EAGAIN : w->ring_error;
+	}
+	return rc;
+}
+
+static void
+transport_log(const struct dfuse *d, int error)
+{
+	if (d->args.no_io_uring)
+		D_NOTE("requests come through /dev/fuse, as the options say\n");
+	else if (!(d->init_wants & DFUSE_OVER_IO_URING))
+		D_NOTE("requests come through /dev/fuse: io_uring needs Linux 6.14 and fuse.enable_uring=Y\n");
+	else if (error != 0)
+		D_NOTE("requests come through /dev/fuse: io_uring cannot be set up: %s\n", strerror(error));
+	else
+		D_NOTE("requests come through io_uring\n");
+}
+
+/** The session has begun. Returns an errno: the kernel refuses the ring. */
+static int
+ring_begin(struct worker *w)
+{
+	struct dfuse *d = w->loop->d;
+	int           rc;
+
+	if (w->loop->ended || !d->has_rings || !(d->init_wants & DFUSE_OVER_IO_URING)) {
+		dfuse_ring_close(w->ring);
+		w->ring = NULL;
+		return 0;
+	}
+	rc = dfuse_ring_start(w->ring);
+	w->poller.rare = rc == 0; /* nobody waits for what is left to the device */
+	return rc;
+}
+
 /* ---- workers ---- */
 
 static void
@@ -382,8 +509,7 @@ worker_free_bufs(struct worker *w)
 		struct request *r = w->free_reqs;
 
 		w->free_reqs = r->next;
-		free(r->buf.mem);
-		free(r);
+		request_free(r);
 	}
 	while (w->free_bufs != NULL) {
 		struct io_buf *buf = w->free_bufs;
@@ -412,6 +538,32 @@ worker_drain(struct worker *w)
 	(void)ult_eventual_wait(&w->idle);
 }
 
+/** Invariant 4. */
+static MAY_YIELD void
+worker_begin(struct worker *w)
+{
+	struct loop *loop = w->loop;
+	bool         first = w == loop->workers;
+	int          rc = 0, refusal;
+
+	w->poller = (struct ult_poller){.name = "fuse", .poll = requests_read, .fd = loop->fd, .arg = w};
+	w->room_nr = REQ_NR_MAX;
+	w->stuck.fn = worker_stuck;
+	w->stuck.arg = w;
+	ring_make(w);
+	ult_eventual_set(&w->ready, 0);
+	if (first) {
+		rc = rings_wait(loop);
+		loop->d->has_rings = rc == 0;
+		reading_set(w, true);
+	}
+	(void)ult_eventual_wait(&loop->begun);
+	reading_set(w, true);
+	refusal = ring_begin(w);
+	if (first && !loop->ended)
+		transport_log(loop->d, rc != 0 ? rc : refusal);
+}
+
 static MAY_YIELD void
 worker_main(void *arg)
 {
@@ -424,24 +576,24 @@ worker_main(void *arg)
 	if (rc != 0) {
 		D_ERROR("a thread cannot reach the network: " DF_RC "\n", DP_RC(rc));
 		w->rc = -daos_der2errno(rc);
+		w->ring_error = -w->rc;
+		ult_eventual_set(&w->ready, 0);
 		loop_end(loop);
 		return;
 	}
 	if (w == loop->workers && loop->signal_fd >= 0)
 		ult_poller_add(&loop->signals);
-	w->poller = (struct ult_poller){
-	    .name = "fuse", .poll = requests_read, .fd = loop->fd, .arg = w};
-	w->room_nr = REQ_NR_MAX;
-	w->stuck.fn = worker_stuck;
-	w->stuck.arg = w;
-	reading_set(w, true);
+	worker_begin(w);
 	(void)ult_eventual_wait(&w->end);
 	w->ended = true;
 	reading_set(w, false);
 	ult_timer_cancel(&w->stuck);
+	if (w->ring != NULL)
+		dfuse_ring_stop(w->ring);
 	if (w == loop->workers && loop->signal_fd >= 0)
 		ult_poller_del(&loop->signals);
 	worker_drain(w);
+	dfuse_ring_close(w->ring);
 	client_xs_detach(loop->client);
 	worker_free_bufs(w);
 }
@@ -525,8 +677,10 @@ dfuse_loop(struct dfuse *d)
 	loop->client    = client_current();
 	loop->fd        = fuse_session_fd(d->session);
 	loop->worker_nr = worker_nr(&d->args);
+	ult_eventual_init(&loop->begun);
 	for (unsigned i = 0; i < loop->worker_nr; i++) {
 		loop->workers[i].loop = loop;
+		ult_eventual_init(&loop->workers[i].ready);
 		ult_eventual_init(&loop->workers[i].end);
 		ult_eventual_init(&loop->workers[i].idle);
 	}

@@ -9,12 +9,13 @@ that ports are free, nothing outlives the test, and nothing of the machine is to
     cluster.main()
 
 and prints `ok NAME` or `not ok NAME: why` for each test."""
-import contextlib, json, os, pathlib, shutil, signal, subprocess, sys, tempfile, time, traceback
+import contextlib, fcntl, json, os, pathlib, shutil, signal, subprocess, sys, tempfile, time, traceback
 
 top = pathlib.Path(__file__).resolve().parent.parent.parent
 build = pathlib.Path(os.environ.get('BUILD', top / 'build'))
 bindir = build / 'bin'
 tests = []
+URING_SWITCH = '/sys/module/fuse/parameters/enable_uring'
 
 
 def isolate(user=False):
@@ -62,6 +63,22 @@ def wait_until(what, condition, limit=60):
         if waited > limit:
             raise AssertionError(f'{what}: not within {limit} s')
         time.sleep(min(0.02 + waited / 20, 0.5))
+
+
+@contextlib.contextmanager
+def kernel_offers_io_uring(value):
+    """'Y' or 'N' for the mounts that begin meanwhile; None: as the machine has it. The switch is the machine's, so tests take turns."""
+    if value is None:
+        yield
+        return
+    with open(URING_SWITCH, 'r+b', buffering=0) as switch:
+        fcntl.flock(switch, fcntl.LOCK_EX)
+        before = os.pread(switch.fileno(), 1, 0)
+        os.pwrite(switch.fileno(), value.encode(), 0)
+        try:
+            yield
+        finally:
+            os.pwrite(switch.fileno(), before, 0)
 
 
 class Result:
@@ -277,11 +294,15 @@ engines:
     def cont(self, pool='tank', label='home', *more):
         return self.daos('-j', 'cont', 'create', pool, label, '--type', 'POSIX', *more, check=True).json['response']
 
-    def mount(self, pool='tank', cont='home', *more, name='mnt', env=None):
+    def mount(self, pool='tank', cont='home', *more, name='mnt', env=None, io_uring=os.environ.get('FUSE_URING')):
         mnt = self.dir / name
         mnt.mkdir(exist_ok=True)
-        self.run('dfuse', '-m', mnt, '--pool', pool, '--container', cont, *more, check=True, env=env)
-        self.mounts.append(mnt)
+        with kernel_offers_io_uring(io_uring):
+            self.run('dfuse', '-m', mnt, '--pool', pool, '--container', cont, *more, check=True, env=env)
+            self.mounts.append(mnt)
+            if io_uring is not None:
+                with contextlib.suppress(OSError):  # answered once the session has begun
+                    os.getxattr(mnt, 'security.none')
         return mnt
 
     def umount(self, mnt):

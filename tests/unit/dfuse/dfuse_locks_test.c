@@ -159,7 +159,7 @@ data_follows_the_lock(void **state)
 }
 
 int
-main(void)
+main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(rules_byte_by_byte),
@@ -169,10 +169,8 @@ main(void)
 		cmocka_unit_test(data_follows_the_lock),
 	};
 
-	if (geteuid() != 0 || access("/dev/fuse", R_OK | W_OK) != 0) {
-		fprintf(stderr, "needs root and /dev/fuse\n");
+	if (!mount_can_test(argc, argv))
 		return 77;
-	}
 	setlinebuf(stdout);
 	return cmocka_run_group_tests_name("dfuse locks", tests, start, stop);
 }

@@ -664,7 +664,7 @@ like_a_local_directory(void **state)
 }
 
 int
-main(void)
+main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(files),
@@ -684,10 +684,8 @@ main(void)
 		cmocka_unit_test(like_a_local_directory),
 	};
 
-	if (geteuid() != 0 || access("/dev/fuse", R_OK | W_OK) != 0) {
-		fprintf(stderr, "needs root and /dev/fuse\n");
+	if (!mount_can_test(argc, argv))
 		return 77;
-	}
 	setlinebuf(stdout);
 	return cmocka_run_group_tests_name("dfuse mount", tests, start, stop);
 }

@@ -426,7 +426,7 @@ times_of_directories(void **state)
 }
 
 int
-main(void)
+main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(special_files),
@@ -443,10 +443,8 @@ main(void)
 		cmocka_unit_test(times_of_directories),
 	};
 
-	if (geteuid() != 0 || access("/dev/fuse", R_OK | W_OK) != 0) {
-		fprintf(stderr, "needs root and /dev/fuse\n");
+	if (!mount_can_test(argc, argv))
 		return 77;
-	}
 	setlinebuf(stdout);
 	return cmocka_run_group_tests_name("dfuse posix", tests, start, stop);
 }

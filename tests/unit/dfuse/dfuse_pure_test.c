@@ -385,6 +385,17 @@ who_is_dying(void **state)
 	assert_int_equal(dfuse_is_dying(""), -1);
 }
 
+static void
+who_has_a_signal(void **state)
+{
+	(void)state;
+	assert_int_equal(dfuse_is_signalled("\nThreads:\t2\nSigPnd:\t02\nShdPnd:\t00\nSigBlk:\t01\n"), 1);
+	assert_int_equal(dfuse_is_signalled("\nThreads:\t1\nSigPnd:\t02\nShdPnd:\t04\nSigBlk:\t06\n"), 0);
+	assert_int_equal(dfuse_is_signalled("\nThreads:\t1\nSigPnd:\t00\nShdPnd:\t04\nSigBlk:\t00\n"), 1);
+	assert_int_equal(dfuse_is_signalled("\nThreads:\t12\nSigPnd:\t00\nShdPnd:\t04\nSigBlk:\t00\n"), 0);
+	assert_int_equal(dfuse_is_signalled("\nSigPnd:\t02\n"), -1);
+}
+
 int
 main(void)
 {
@@ -401,6 +412,7 @@ main(void)
 		cmocka_unit_test(missing_in_a_fresh_directory),
 		cmocka_unit_test(requests_under_way),
 		cmocka_unit_test(who_is_dying),
+		cmocka_unit_test(who_has_a_signal),
 	};
 
 	return cmocka_run_group_tests_name("dfuse pure", tests, NULL, NULL);

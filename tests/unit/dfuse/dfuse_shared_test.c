@@ -358,7 +358,7 @@ names_fought_over(void **state)
 }
 
 int
-main(void)
+main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(opened_after_closed),
@@ -372,10 +372,8 @@ main(void)
 		cmocka_unit_test(names_fought_over),
 	};
 
-	if (geteuid() != 0 || access("/dev/fuse", R_OK | W_OK) != 0) {
-		fprintf(stderr, "needs root and /dev/fuse\n");
+	if (!mount_can_test(argc, argv))
 		return 77;
-	}
 	setlinebuf(stdout);
 	return cmocka_run_group_tests_name("dfuse shared", tests, start, stop);
 }

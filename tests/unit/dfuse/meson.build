@@ -5,9 +5,11 @@ test('dfuse/pure',
 
 if is_variable('testcluster_dep')
   foreach name : ['locks', 'mount', 'posix', 'shared']
-    test('dfuse/' + name,
-      executable('dfuse_' + name + '_test', 'dfuse_' + name + '_test.c', 'mount_util.c', include_directories: inc,
-        dependencies: [dfuse_dep, testcluster_dep]),
-      suite: 'dfuse', protocol: 'exitcode', timeout: 300)
+    program = executable('dfuse_' + name + '_test', 'dfuse_' + name + '_test.c', 'mount_util.c', include_directories: inc,
+      dependencies: [dfuse_dep, testcluster_dep])
+    test('dfuse/' + name, program, suite: 'dfuse', protocol: 'exitcode', timeout: 300)
+    if name in ['locks', 'mount', 'shared']
+      test('dfuse/' + name + '_io_uring', program, args: 'io_uring', suite: 'dfuse', protocol: 'exitcode', timeout: 300)
+    endif
   endforeach
 endif

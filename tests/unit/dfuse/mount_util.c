@@ -5,10 +5,62 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/mount.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
+#define URING_SWITCH "/sys/module/fuse/parameters/enable_uring"
+
 static struct testcluster *cluster;
+static char                uring_wanted; /* 'Y' or 'N'; 0: as the machine has it */
+
+bool
+mount_use_io_uring(bool use)
+{
+	if (access(URING_SWITCH, W_OK) != 0)
+		return false;
+	uring_wanted = use ? 'Y' : 'N';
+	return true;
+}
+
+bool
+mount_can_test(int argc, char **argv)
+{
+	if (geteuid() != 0 || access("/dev/fuse", R_OK | W_OK) != 0)
+		fprintf(stderr, "needs root and /dev/fuse\n");
+	else if (argc > 1 && strcmp(argv[1], "io_uring") == 0 && !mount_use_io_uring(true))
+		fprintf(stderr, "needs a kernel with " URING_SWITCH "\n");
+	else
+		return true;
+	return false;
+}
+
+/** The switch is the machine's: it is changed only while a mount begins, and tests take turns. Returns -1 if it stays. */
+static int
+uring_switch(char *ret_before)
+{
+	int fd = uring_wanted == 0 ? -1 : open(URING_SWITCH, O_RDWR | O_CLOEXEC);
+
+	if (fd < 0)
+		return -1;
+	succeeds(flock(fd, LOCK_EX));
+	assert_int_equal(pread(fd, ret_before, 1, 0), 1);
+	assert_int_equal(pwrite(fd, &uring_wanted, 1, 0), 1);
+	return fd;
+}
+
+static void
+uring_switch_back(struct mount *m, int fd, char before)
+{
+	if (fd < 0)
+		return;
+	if (m->status == -1) /* answered once the session has begun */
+		(void)lgetxattr(m->dir, "security.none", NULL, 0);
+	assert_int_equal(pwrite(fd, &before, 1, 0), 1);
+	succeeds(flock(fd, LOCK_UN));
+	close(fd);
+}
 
 void
 mount_cluster_start(void)
@@ -67,6 +119,8 @@ mount_start_with(struct mount *m, const char *pool, const char *cont, const stru
 {
 	struct dfuse_pool *p = NULL;
 	struct dfuse_cont *c = NULL;
+	char               before = 0;
+	int                fd;
 
 	memset(m, 0, sizeof(*m));
 	m->d.args = *args;
@@ -83,8 +137,10 @@ mount_start_with(struct mount *m, const char *pool, const char *cont, const stru
 	assert_int_equal(dfuse_root_make(&m->d, p, c), 0);
 	m->d.wb_cache = c != NULL ? c->wb_cache : args->wb_cache;
 	sem_init(&m->ready, 0, 0);
+	fd = uring_switch(&before);
 	assert_int_equal(plat_thread_create("dfuse", serve, m, &m->thread), 0);
 	sem_wait(&m->ready);
+	uring_switch_back(m, fd, before);
 	assert_int_equal(m->status, -1);
 }
 
