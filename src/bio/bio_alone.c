@@ -3,15 +3,17 @@
  * A small write beside which the xstream has nothing to do: its thread writes, and flushes, itself. On the ring the same
  * takes two wake-ups more, of a kernel thread that flushes and of this one, each as long as a small write.
  *
- * Whoever comes meanwhile waits. So after a write that kept a new request waiting the next HOLD_NR go to the ring, as all do
- * while requests overlap.
+ * Whoever comes meanwhile waits. That may happen now and then: members of a group hear of commits every few milliseconds. When
+ * it happens more often, the next HOLD_NR writes go to the ring, as all do while requests overlap.
  */
 #define D_LOGFAC LOG_FAC_BIO
 
 #include "bio/bio_int.h"
 
-#define HOLD_NR     256u
-#define ALONE_BYTES (64u << 10)
+#define HOLD_NR      256u
+#define LATE_COST    4u /**< so many writes that keep nobody waiting make up for one request that waited */
+#define LATENESS_MAX 16u
+#define ALONE_BYTES  (64u << 10)
 
 bool
 bio_alone_take(struct bio_io *io)
@@ -58,8 +60,10 @@ bio_alone_run(struct bio_ctx *ctx)
 	struct bio_io *io = ctx->alone;
 	int            err;
 
-	if (ctx->poller.late_nr > 0)
+	if (ctx->poller.late_nr > 0 && (ctx->lateness += LATE_COST * ctx->poller.late_nr) > LATENESS_MAX) {
 		ctx->hold_nr = HOLD_NR;
+		ctx->lateness = LATENESS_MAX;
+	}
 	ctx->poller.late_nr = 0;
 	if (io == NULL)
 		return 0;
@@ -69,6 +73,7 @@ bio_alone_run(struct bio_ctx *ctx)
 		return 0;
 	}
 	ctx->alone_nr++;
+	ctx->lateness -= ctx->lateness > 0;
 	err = write_and_flush(io);
 	ult_poller_blocked(&ctx->poller);
 	if (err == EINTR || err == EAGAIN)

@@ -64,6 +64,7 @@ struct bio_blob {
 	char               *name;
 	uint64_t            bytes;
 	struct bio_entry_df entry;
+	uint64_t            cached_nr; /**< blocks of it that the context's cache has */
 };
 
 enum bio_op { BIO_OP_READ, BIO_OP_WRITE, BIO_OP_FLUSH };
@@ -140,6 +141,7 @@ struct bio_ctx {
 	struct ult_poller    poller;
 	struct bio_io       *alone;    /**< this thread writes it itself: bio_alone.c */
 	uint32_t             hold_nr;  /**< so many go to the ring first */
+	uint32_t             lateness; /**< how often such writes kept requests waiting, lately */
 	uint64_t             alone_nr; /**< requests that it wrote */
 	d_list_t             free_ios;
 	d_list_t             backlog; /**< waiting for a submission entry */
@@ -147,6 +149,8 @@ struct bio_ctx {
 	struct bio_buf_class bufs[BIO_BUF_CLASS_NR];
 	size_t               buf_used, buf_cached, buf_limit;
 	d_list_t             buf_waiters;
+	struct bio_cache    *cache; /**< NULL: nothing was offered yet */
+	uint64_t             cache_blk_max;
 };
 
 /** Issue what is not done of the request, or complete it. */
@@ -179,6 +183,9 @@ int  bio_reg_mem_find(const struct bio_ctx *ctx, const void *ptr, size_t bytes);
 void bio_thread_issue(struct bio_io *io);
 /** Account @bytes done of a segment. */
 void bio_seg_consume(struct bio_seg *seg, uint64_t bytes);
+
+void bio_cache_blob_closes(struct bio_blob *blob);
+void bio_cache_fini(struct bio_ctx *ctx);
 
 void bio_buf_init(struct bio_ctx *ctx);
 void bio_buf_fini(struct bio_ctx *ctx);

@@ -157,8 +157,13 @@ with_visitors(struct fixture *f)
 	ult_poller_add(&door.poller);
 	assert_true(thread_writes(f, 'a', 4096, true));
 	assert_true(thread_writes(f, 'b', 4096, true));
+	for (unsigned i = 0; i < 100; i++) { /* a visitor now and then may wait */
+		door.open = i % 10 == 0;
+		assert_true(thread_writes(f, 'b', 4096, true));
+	}
 	door.open = true;
-	assert_true(thread_writes(f, 'c', 4096, true));
+	while (thread_writes(f, 'c', 4096, true))
+		assert_true(++nr < 10);
 	door.open = false;
 	while (!thread_writes(f, 'd', 4096, true))
 		nr++;
