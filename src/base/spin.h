@@ -2,12 +2,15 @@
 /**
  * How long to spin before blocking, learnt from what came of it. Waking a thread costs 40 to 100 us
  * on a small virtual machine, so an answer that comes sooner is better spun for. But where whoever
- * should answer waits for this very core, spinning is what keeps the answer away.
+ * should answer waits for this very core, spinning is what keeps the answer away. So after D_SPIN_KEEP_NS a thread offers its
+ * core to others between two looks (platform/platform_spin.h).
  *
  *   a sleep so short that spinning might have caught it   spin twice as long, up to ns_max
  *   a long sleep                                          spin half as long
  *   D_SPIN_VAIN_NR times ns_max in vain, sleeps short     the core is shared: do not spin for the
  *                                                         next D_SPIN_HOLD_NR sleeps, then try again
+ *   who took the core kept it for D_SPIN_LOST_NS          it computes, and only a sleeper gets the core back at once:
+ *                                                         do not spin for the next D_SPIN_LOST_NR sleeps
  *
  * A short sleep is one of up to D_SPIN_SHORT(ns_max): most of it may be what waking took, on both sides.
  */
@@ -19,6 +22,9 @@
 #define D_SPIN_SHORT(ns)    (3 * (uint64_t)(ns))
 #define D_SPIN_VAIN_NR      4
 #define D_SPIN_HOLD_NR      256
+#define D_SPIN_KEEP_NS      10000
+#define D_SPIN_LOST_NS      700000
+#define D_SPIN_LOST_NR      1024
 
 struct d_spin {
 	uint32_t ns; /**< spin so long */
@@ -39,6 +45,14 @@ static inline void
 d_spin_paid(struct d_spin *s)
 {
 	s->vain_nr = 0;
+}
+
+/** It offered its core to others, and had it again after @away_ns. */
+static inline void
+d_spin_gave_way(struct d_spin *s, uint64_t away_ns)
+{
+	if (away_ns >= D_SPIN_LOST_NS)
+		*s = (struct d_spin){.ns_max = s->ns_max, .hold_nr = D_SPIN_LOST_NR};
 }
 
 /** After ns of spinning it took a sleep of @slept_ns. */

@@ -24,7 +24,7 @@
 #define D_LOGFAC LOG_FAC_CLIENT
 #include "base/log.h"
 #include "dc/dc_internal.h"
-#include "platform/platform.h"
+#include "platform/platform_spin.h"
 #include "tse/tse.h"
 
 #define NESTED_NAP_NS (100 * NSEC_PER_USEC)
@@ -335,7 +335,7 @@ wait_locked(struct dc_ctx *dctx, uint64_t deadline_ns, bool (*cond)(void *arg), 
 {
 	uint64_t start = plat_now_ns();
 	uint64_t slept = 0; /* since when */
-	uint64_t now;
+	uint64_t now, away_ns;
 
 	for (;;) {
 		dc_ctx_poll(dctx);
@@ -351,8 +351,9 @@ wait_locked(struct dc_ctx *dctx, uint64_t deadline_ns, bool (*cond)(void *arg), 
 			return -DER_TIMEDOUT;
 		if (slept == 0 && now - start < dctx->spin.ns) {
 			dc_ctx_unlock(dctx); /* let others in */
-			plat_cpu_relax(); /* not sched_yield(): it may give the core away for a whole slice */
+			away_ns = plat_spin_pause(start, now);
 			dc_ctx_lock(dctx);
+			d_spin_gave_way(&dctx->spin, away_ns);
 			continue;
 		}
 		if (slept == 0)

@@ -14,7 +14,7 @@ struct plat_thread;
 
 #define DC_SYNC_CTX_NR_MAX    8
 #define DC_MODULE_NR          16
-#define DC_SPIN_NS_MAX        100000 /* a fabric round trip and a handler are often shorter */
+#define DC_SPIN_NS_MAX        400000 /* an update that a fast disk flushes is often shorter */
 #define DC_AGENT_TIMEOUT_S    20
 #define DC_REFRESH_PAUSE_NS   NSEC_PER_SEC
 

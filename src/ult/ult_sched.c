@@ -34,6 +34,7 @@
  */
 #define D_LOGFAC LOG_FAC_ULT
 #include "ult/ult_internal.h"
+#include "platform/platform_spin.h"
 
 #include "base/log.h"
 
@@ -636,7 +637,7 @@ xs_block(struct ult_xs *xs, bool spun)
 static MAY_YIELD void
 xs_loop(struct ult_xs *xs)
 {
-	uint64_t idle_since_ns = 0;
+	uint64_t idle_since_ns = 0, now_ns;
 	uint32_t idle_nr       = 0;
 	bool     spin;
 
@@ -651,11 +652,14 @@ xs_loop(struct ult_xs *xs)
 		spin = !waits_for_kernel(xs);
 		if (spin && idle_since_ns != 0 && ++idle_nr % IDLE_CYCLE_NR != 0 && xs->spin.ns != 0)
 			continue;
+		now_ns = plat_now_ns();
 		if (idle_since_ns == 0)
-			idle_since_ns = plat_now_ns();
-		if (!spin || plat_now_ns() - idle_since_ns >= xs->spin.ns) {
+			idle_since_ns = now_ns;
+		if (!spin || now_ns - idle_since_ns >= xs->spin.ns) {
 			xs_block(xs, spin);
 			idle_since_ns = 0;
+		} else {
+			d_spin_gave_way(&xs->spin, plat_spin_pause(idle_since_ns, now_ns));
 		}
 	}
 }

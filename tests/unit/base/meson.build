@@ -3,3 +3,5 @@ foreach name : ['base', 'containers', 'telemetry']
   test('base/' + name, executable('test_base_' + name, 'test_' + name + '.c', include_directories: inc,
     dependencies: [base_dep, cmocka_dep]), suite: 'base', protocol: 'exitcode')
 endforeach
+test('base/spin', executable('spin_test', 'spin_test.c', include_directories: inc, dependencies: [base_dep, cmocka_dep]),
+  suite: 'base', protocol: 'exitcode')

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** How long a thread spins, by what came of it. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <cmocka.h>
+#include "base/spin.h"
+
+#define NS_MAX 100000u
+
+/** Short sleeps until it spins again; how many. */
+static uint32_t
+sleeps_without_spinning(struct d_spin *spin)
+{
+	uint32_t nr = 0;
+
+	for (; spin->ns == 0; nr++)
+		d_spin_slept(spin, NS_MAX);
+	return nr;
+}
+
+static void
+long_sleeps_end_spinning_and_short_ones_bring_it_back(void **state)
+{
+	struct d_spin spin;
+
+	d_spin_init(&spin, NS_MAX);
+	for (uint32_t i = 0; i < 20; i++)
+		d_spin_slept(&spin, 10 * (uint64_t)NS_MAX);
+	assert_int_equal(spin.ns, 0);
+	for (uint32_t i = 0; i < 8; i++)
+		d_spin_slept(&spin, NS_MAX);
+	assert_int_equal(spin.ns, NS_MAX);
+}
+
+static void
+spinning_in_vain_is_given_up_for_a_while(void **state)
+{
+	struct d_spin spin;
+
+	d_spin_init(&spin, NS_MAX);
+	for (uint32_t i = 0; i < D_SPIN_VAIN_NR; i++)
+		d_spin_slept(&spin, NS_MAX);
+	assert_int_equal(sleeps_without_spinning(&spin), D_SPIN_HOLD_NR);
+	assert_int_equal(spin.ns, NS_MAX);
+}
+
+static void
+nobody_spins_beside_a_thread_that_computes(void **state)
+{
+	struct d_spin spin;
+
+	d_spin_init(&spin, NS_MAX);
+	d_spin_gave_way(&spin, D_SPIN_LOST_NS / 10); /* to the one that answers */
+	assert_int_equal(spin.ns, NS_MAX);
+	d_spin_gave_way(&spin, D_SPIN_LOST_NS);
+	assert_int_equal(sleeps_without_spinning(&spin), D_SPIN_LOST_NR);
+	assert_int_equal(spin.ns, NS_MAX);
+}
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(long_sleeps_end_spinning_and_short_ones_bring_it_back),
+		cmocka_unit_test(spinning_in_vain_is_given_up_for_a_while),
+		cmocka_unit_test(nobody_spins_beside_a_thread_that_computes),
+	};
+
+	return cmocka_run_group_tests_name("base/spin", tests, NULL, NULL);
+}
