@@ -30,8 +30,8 @@ class Ours:
     def __init__(self, system: cluster.Cluster) -> None:
         self.system = system
 
-    def rates(self, kind: str, size: int, in_flight: int = 1, number: int = NUMBER) -> dict[str, float]:
-        return output([cluster.build / 'bench/obj_bench', 'tank', 'bench', kind, size, in_flight, number], env=self.system.env)
+    def rates(self, kind: str, size: int, in_flight: int = 1, number: int = NUMBER, fetches: int = 0) -> dict[str, float]:
+        return output([cluster.build / 'bench/obj_bench', 'tank', 'bench', kind, size, in_flight, number, fetches], env=self.system.env)
 
 
 def flush_us(system: cluster.Cluster, writers: int) -> float:
@@ -52,7 +52,7 @@ def measure_round(ours: Ours, figures: Figures) -> None:
         note(figures, f'bare{copies}', request + flush_us(ours.system, copies))
     for label, size in SIZES.items():
         for kind in ('S1', 'RP_2G1', 'RP_3G1'):
-            rates = ours.rates(kind, size)
+            rates = ours.rates(kind, size, fetches=NUMBER * 20)
             note(figures, f'update{label}.{kind}', 1e6 / rates['update'])
             note(figures, f'fetch{label}.{kind}', rates['fetch'])
     note(figures, 'pair', 1e6 / ours.rates('pair', 64)['update'])
@@ -61,6 +61,7 @@ def measure_round(ours: Ours, figures: Figures) -> None:
 def costs(out: str, ours: Ours) -> None:
     figures: Figures = {}
     print('  settings: one value in flight, each durable when it is answered; bare: an RPC plus programs that write 4 KiB and flush at once')
+    flush_us(ours.system, 3)  # makes the files, which would slow down the first round's writers
     for _ in range(ROUNDS):
         measure_round(ours, figures)
     for label in SIZES:
@@ -92,7 +93,8 @@ def against_ceph(out: str, ours: Ours) -> None:
         for _ in range(ROUNDS):
             note(figures, 'ceph.write', ceph.rados_bench('write', 5, '-b', '4096', '--no-cleanup'))
             note(figures, 'ceph.read', ceph.rados_bench('rand', 5))
-            rates = ours.rates('RP_2GX', 4096, 16, NUMBER * 10)
+            reads_each = figures['ceph.read'][-1] / figures['ceph.write'][-1]  # both sides read a value equally often
+            rates = ours.rates('RP_2GX', 4096, 16, NUMBER * 10, int(NUMBER * 10 * reads_each))
             note(figures, 'ours.write', rates['update'])
             note(figures, 'ours.read', rates['fetch'])
     for kind, goal in (('write', '>= 5'), ('read', '>= 6')):

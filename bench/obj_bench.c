@@ -2,10 +2,11 @@
 /**
  * Updates and fetches of single values by a client, some at a time.
  *
- *     obj_bench POOL CONTAINER CLASS BYTES IN_FLIGHT NUMBER
+ *     obj_bench POOL CONTAINER CLASS BYTES IN_FLIGHT NUMBER [FETCHES]
  *     obj_bench POOL CONTAINER pair BYTES 1 NUMBER      transactions that write two objects, each stored once, on two engines
  *
- * Prints {"update": 1/s, "fetch": 1/s}. Each update writes a key of its own, each fetch reads one of those.
+ * Prints {"update": 1/s, "fetch": 1/s}. Each update writes a key of its own, each fetch reads one of those: each
+ * once, or with FETCHES so many that are chosen at random.
  */
 #include <string.h>
 #include "bench_op.h"
@@ -16,7 +17,7 @@
 
 static daos_handle_t poh, coh, queue;
 static struct op     ops[IN_FLIGHT_MAX];
-static uint64_t      op_nr, value_bytes;
+static uint64_t      op_nr, key_nr, value_bytes;
 static uint32_t      in_flight;
 
 static daos_handle_t
@@ -39,7 +40,7 @@ op_start(daos_handle_t oh, struct op *op, uint64_t key, bool update, daos_event_
 static uint64_t
 key_of(uint64_t i)
 {
-	return i * 0x9e3779b97f4a7c15ULL;
+	return (op_nr == key_nr ? i : (uint64_t)random() % key_nr) * 0x9e3779b97f4a7c15ULL;
 }
 
 static void
@@ -111,13 +112,13 @@ main(int argc, char **argv)
 {
 	daos_handle_t oh;
 
-	if (argc != 7) {
-		fprintf(stderr, "usage: obj_bench POOL CONTAINER CLASS|pair BYTES IN_FLIGHT NUMBER\n");
+	if (argc != 7 && argc != 8) {
+		fprintf(stderr, "usage: obj_bench POOL CONTAINER CLASS|pair BYTES IN_FLIGHT NUMBER [FETCHES]\n");
 		return 2;
 	}
 	value_bytes = strtoull(argv[4], NULL, 0);
 	in_flight = (uint32_t)strtoul(argv[5], NULL, 0);
-	op_nr = strtoull(argv[6], NULL, 0);
+	op_nr = key_nr = strtoull(argv[6], NULL, 0);
 	BENCH_CHECK(in_flight > 0 && in_flight <= IN_FLIGHT_MAX && op_nr >= in_flight);
 	BENCH_CHECK(daos_init() == 0);
 	BENCH_CHECK(daos_pool_connect(argv[1], NULL, DAOS_PC_RW, &poh, NULL, NULL) == 0);
@@ -134,6 +135,8 @@ main(int argc, char **argv)
 	}
 	oh = object_open(argv[3]);
 	printf("{\"update\": %.1f, ", rate(oh, true));
+	if (argc == 8)
+		op_nr = MAX_OF(strtoull(argv[7], NULL, 0), key_nr);
 	printf("\"fetch\": %.1f}\n", rate(oh, false));
 	return 0;
 }

@@ -161,6 +161,7 @@ rebuild_after(void)
 {
 	static const char *const seconds[] = {"1", "5", "20", "300"};
 
+	setenv("DAOS_BLOCK_CACHE_MB", "1", 1); /* so that blocks give way */
 	setenv("DAOS_REBUILD_AFTER", seconds[(sim.opts.seed * 0x9ae16a3b2f90404fULL >> 37) % ARRAY_NR(seconds)], 1);
 }
 

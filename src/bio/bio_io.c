@@ -143,6 +143,7 @@ bio_ctx_destroy(struct bio_ctx *ctx)
 		free(io);
 	}
 	bio_buf_fini(ctx);
+	bio_cache_fini(ctx);
 	if (ctx->has_ring)
 		bio_uring_fini(ctx);
 	free(ctx);
@@ -203,6 +204,7 @@ bio_blob_close(struct bio_blob *blob)
 {
 	if (blob == NULL)
 		return;
+	bio_cache_blob_closes(blob);
 	bio_reg_file_put(blob->ctx, blob->dev);
 	pthread_mutex_lock(&blob->dev->table_lock);
 	D_ASSERT(blob->dev->open_nr > 0);

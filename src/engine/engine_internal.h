@@ -15,6 +15,9 @@
 #define ENGINE_DRPC_TIMEOUT_S 60
 #define ENGINE_STACK_NR       16  /**< made when an xstream starts */
 #define ENGINE_LONG_MS        1000 /**< the default of DAOS_SCHED_LONG_MS */
+#define ENGINE_CACHE_MB       128  /**< and of DAOS_BLOCK_CACHE_MB */
+#define ENGINE_SPIN_NS \
+	200000 /**< another member's flush, or the next request of a client that waited for one, often comes sooner */
 
 enum engine_state {
 	ENGINE_STARTING, /**< requests are refused with -DER_AGAIN */
@@ -102,6 +105,7 @@ struct engine {
 	uint32_t             drpc_busy_nr;  /**< calls being handled; of xstream 0 */
 	struct ult_eventual *drpc_idle;     /**< set when drpc_busy_nr falls to 0 */
 	uint64_t             long_ns; /**< a ULT that keeps an xstream so long is told of in the log; 0: none */
+	uint64_t                     cache_bytes; /**< of each target, for blocks that are read again and again */
 	struct engine_watch *watch;   /**< of xstream 1 */
 	bool                 is_set_up;
 	bool                 cut_off; /**< a ULT of xstream 1 asks whether we are a member */

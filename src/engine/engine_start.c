@@ -103,20 +103,21 @@ arm_faults(struct engine *eng)
 	return d_faults_parse(&eng->faults, text);
 }
 
+/** A number of @unit from the environment. */
 static uint64_t
-long_ns_of_env(void)
+number_of_env(const char *name, const char *unit, uint32_t fallback)
 {
-	const char *text = getenv("DAOS_SCHED_LONG_MS");
+	const char *text = getenv(name);
 	char       *end;
-	uint64_t    ms;
+	uint64_t    number;
 
 	if (text == NULL || text[0] == '\0')
-		return ENGINE_LONG_MS * NSEC_PER_MSEC;
-	ms = strtoull(text, &end, 10);
-	if (text[0] >= '0' && text[0] <= '9' && *end == '\0' && ms <= UINT32_MAX)
-		return ms * NSEC_PER_MSEC;
-	D_WARN("DAOS_SCHED_LONG_MS=%s is no number of milliseconds; using %u", text, ENGINE_LONG_MS);
-	return ENGINE_LONG_MS * NSEC_PER_MSEC;
+		return fallback;
+	number = strtoull(text, &end, 10);
+	if (text[0] >= '0' && text[0] <= '9' && *end == '\0' && number <= UINT32_MAX)
+		return number;
+	D_WARN("%s=%s is no number of %s; using %u", name, text, unit, fallback);
+	return fallback;
 }
 
 static int
@@ -144,7 +145,8 @@ engine_alloc(const struct engine_attr *attr, struct engine **ret_eng)
 	eng->numa_node = attr->numa_node;
 	eng->instance_idx = attr->instance_idx;
 	eng->heap_bytes = attr->heap_bytes;
-	eng->long_ns = long_ns_of_env();
+	eng->long_ns = number_of_env("DAOS_SCHED_LONG_MS", "milliseconds", ENGINE_LONG_MS) * NSEC_PER_MSEC;
+	eng->cache_bytes = number_of_env("DAOS_BLOCK_CACHE_MB", "MiB", ENGINE_CACHE_MB) << 20;
 	eng->relay_nr_min = attr->relay_nr_min != 0 ? attr->relay_nr_min : ENGINE_RELAY_NR_MIN;
 	eng->xss = calloc(eng->xs_nr, sizeof(eng->xss[0]));
 	atomic_store(&eng->state, ENGINE_STARTING);

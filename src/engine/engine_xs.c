@@ -9,6 +9,7 @@
 #define D_LOGFAC LOG_FAC_SERVER
 #include <daos_errno.h>
 #include "base/log.h"
+#include "bio/bio_cache.h"
 #include "engine/engine_internal.h"
 #include "platform/platform.h"
 
@@ -51,6 +52,7 @@ xs_open(void *arg)
 		return rc;
 	}
 	exs->bio_open = true;
+	bio_cache_limit(exs->pub.dx_bio, eng->cache_bytes);
 	exs->pub.dx_store.ctx = exs->pub.dx_bio;
 	if (exs->pub.dx_tgt_id >= 0)
 		engine_store_of(eng, exs->pub.dx_tgt_id, &exs->pub.dx_store);
@@ -218,6 +220,7 @@ engine_xs_start(struct engine *eng, uint32_t id, struct engine_xs **ret_exs)
 	attr.core = xs_core(eng, id);
 	attr.stack_nr = ENGINE_STACK_NR;
 	attr.accounts = true;
+	attr.spin_ns_max = ENGINE_SPIN_NS;
 	attr.long_ns = eng->long_ns;
 	rc = ult_xs_create(&attr, NULL, NULL, &exs->pub.dx_xs);
 	if (rc != 0) {

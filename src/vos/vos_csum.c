@@ -16,7 +16,7 @@
 
 #include "base/crc32c.h"
 #include "base/log.h"
-#include "bio/bio.h"
+#include "bio/bio_cache.h"
 #include "vos/vos_internal.h"
 
 #define SCRUB_BLK_NR 64u /**< read at once */
@@ -41,6 +41,7 @@ vos_csum_put(struct vos_pool *pool, uint64_t blk_off, const void *buf, uint64_t 
 	uint64_t    i;
 	int	    rc;
 
+	bio_cache_forget(pool->data, blk_off, blk_nr); /* no block gets a content but by this way */
 	if (pool->df->csums == UMEM_NULL)
 		return 0;
 	D_ASSERT(blk_off + blk_nr <= pool->df->data_blk_nr);

@@ -10,10 +10,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include "base/log.h"
+#include "bio/bio_cache.h"
 #include "bio/bio_group.h"
 #include "vos/vos_dtx_depend.h"
 #include "vos/vos_dtx_ts.h"
 #include "vos/vos_io.h"
+
+#define CACHED_BLK_MAX 5u /**< a read of 16 KiB, wherever it begins */
 
 /* ---- the plan ---- */
 
@@ -330,6 +333,30 @@ runs_verify(struct vos_io *io)
 	return rc;
 }
 
+/** From the cache, if they are few and it has all; else from the device. */
+MAY_YIELD static int
+runs_get(struct vos_io *io)
+{
+	struct vos_pool      *pool = io->cont->pool;
+	const struct vos_run *run, *end = io->runs + io->run_nr;
+	bool                  few = end[-1].buf_off / BIO_BLOCK_BYTES + end[-1].blk_nr <= CACHED_BLK_MAX;
+	int                   rc;
+
+	for (run = io->runs; few && run < end; run++)
+		if (!bio_cache_read(pool->data, run->blk_off, run->blk_nr, (char *)io->dma + run->buf_off))
+			break;
+	if (run == end)
+		return 0;
+	vos_read_get(pool, &io->reader);
+	rc = runs_read(io);
+	if (rc == 0)
+		rc = runs_verify(io);
+	for (run = io->runs; rc == 0 && few && run < end; run++)
+		bio_cache_offer(pool->data, run->blk_off, run->blk_nr, (char *)io->dma + run->buf_off);
+	vos_read_put(pool, &io->reader);
+	return rc;
+}
+
 static int
 fetch_new(struct vos_cont *cont, const struct vos_cond *cond, struct vos_io **ret_io)
 {
@@ -417,13 +444,8 @@ vos_fetch_cond_begin(struct vos_cont *cont, const struct vos_cond *cond, bool di
 		vos_dtx_note_read(cont, cond);
 	if (rc == 0)
 		rc = sgls_build(io);
-	if (rc == 0 && io->run_nr > 0) {
-		vos_read_get(cont->pool, &io->reader);
-		rc = runs_read(io);
-		if (rc == 0)
-			rc = runs_verify(io);
-		vos_read_put(cont->pool, &io->reader);
-	}
+	if (rc == 0 && io->run_nr > 0)
+		rc = runs_get(io);
 	if (rc != 0) {
 		vos_io_free(io);
 		return rc;

@@ -7,3 +7,5 @@ endforeach
 
 test('bio/alone', executable('bio_alone_test', 'bio_alone_test.c', include_directories: inc,
   dependencies: [bio_dep, base_dep, cmocka_dep]), suite: 'bio', protocol: 'exitcode', timeout: 300)
+test('bio/cache', executable('bio_cache_test', 'bio_cache_test.c', include_directories: inc,
+  dependencies: [bio_dep, base_dep, cmocka_dep]), suite: 'bio', protocol: 'exitcode')

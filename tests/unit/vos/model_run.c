@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** The run: its pool, its operations, and what happens when the power goes. */
+#include "bio/bio_cache.h"
 #include "model_int.h"
 #include <unistd.h>
 
@@ -219,6 +220,7 @@ rig_open(struct model *m)
 	must(m, bio_dev_format(&attr, (const unsigned char *)"model checker...", false), "format");
 	must(m, bio_dev_open(&attr, &m->dev), "device");
 	must(m, bio_ctx_create(&m->store.ctx), "context");
+	bio_cache_limit(m->store.ctx, (uint64_t)64 * BIO_BLOCK_BYTES);
 	bio_ram_set_async(m->ram, model_rnd(m, 2));
 	m->store.wal = m->store.meta = m->store.data = m->dev;
 	must(m, vos_pool_create(&m->store, pool_uuid, &pool_size), "pool create");
