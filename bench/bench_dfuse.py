@@ -1,15 +1,27 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-"""dfuse against a FUSE pass-through (libfuse's own example, compiled from Debian's package) over the file system that holds
-the storage: the same commands on both mounts. Sequential I/O goes through the page cache and ends with a sync; random I/O goes
+"""dfuse against a FUSE pass-through (libfuse's own example, compiled from Debian's package, on /dev/fuse) over the file system that
+holds the storage: the same commands on both mounts. Sequential I/O goes through the page cache and ends with a sync; random I/O goes
 past the kernel's cache of the mount, one at a time, writes durable; caches are dropped between. The pass-through cannot take
-O_DIRECT writes, so its random I/O is on a second mount without caching (of FUSE; below it the local file system has its own)."""
-import json, os, pathlib, shutil, sys, time
+O_DIRECT writes, so its random I/O is on a second mount without caching (of FUSE; below it the local file system has its own).
+Rows that end in _device compare with O_DIRECT on the local file system instead.
+
+PARTS=data,names,tree chooses among the rows. dfuse uses io_uring if root can let the kernel offer it, unless FUSE_URING=N."""
+import json, os, pathlib, resource, shutil, sys, time
 from measure import compare, file_unit
 import cluster
 
 cluster.isolate()
 FILES = 2000
+PARTS = os.environ.get('PARTS', 'data,names,tree').split(',')
+URING = os.environ.get('FUSE_URING', 'Y') if os.access(cluster.URING_SWITCH, os.W_OK) else None
+# The pass-through keeps a descriptor for each file. Where it may not have enough, the tree is a part of /usr/include.
+FD_NR = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+resource.setrlimit(resource.RLIMIT_NOFILE, (FD_NR, FD_NR))
+TREE = '/usr/include' if sum(1 for _ in pathlib.Path('/usr/include').rglob('*')) + 2 * FILES < FD_NR else '/usr/include/linux'
+GOALS = {'seqwrite1m': '>=0.9', 'seqread1m': '>=1', 'randread4k': '>=1', 'randread4k_device': '>=0.65', 'randwrite4k_device': '>=0.8',
+         'create': '>=1', 'stat': '>=1', 'unlink': '>=1', 'create8': '>=1.5', 'stat8': '>=1.5', 'unlink8': '>=1.5',
+         'copy_tree': '<=1.2', 'remove_tree': '<=1.2'}
 
 
 def fio(c, mnt, name, *args):
@@ -20,46 +32,67 @@ def fio(c, mnt, name, *args):
     return side['bw_bytes'] / 1048576, side['iops']
 
 
-def drop_caches():
+def drop_caches(what='3'):
     try:
-        pathlib.Path('/proc/sys/vm/drop_caches').write_text('3')
+        pathlib.Path('/proc/sys/vm/drop_caches').write_text(what)
     except OSError:
         pass
 
 
-def each(mnt, fn):
-    begin = time.monotonic()
-    for i in range(FILES):
-        fn(f'{mnt}/f{i}')
-    return FILES / (time.monotonic() - begin)
+def random_io(c, dir, *direct):
+    """Reads, and durable writes, a second."""
+    timed = ('--bs=4k', '--time_based', '--runtime=1', *direct)
+    return fio(c, dir, 'rr', '--rw=randread', *timed)[1], fio(c, dir, 'rw', '--rw=randwrite', '--sync=dsync', *timed)[1]
 
 
-def measure(c, mnt, rnd, *direct):
+def data(c, mnt, uncached, local):
+    """@local: below the pass-through; None for dfuse."""
     out = {'seqwrite1m': fio(c, mnt, 'sw', '--rw=write', '--bs=1m', '--end_fsync=1')[0]}
     drop_caches()
     out['seqread1m'] = fio(c, mnt, 'sr', '--rw=read', '--bs=1m')[0]
-    drop_caches()
-    out['randread4k'] = fio(c, rnd, 'rr', '--rw=randread', '--bs=4k', '--time_based', '--runtime=3', *direct)[1]
-    out['randwrite4k'] = fio(c, rnd, 'rw', '--rw=randwrite', '--bs=4k', '--time_based', '--runtime=3', '--sync=dsync', *direct)[1]
+    out['randread4k'], out['randwrite4k'] = plain = random_io(c, uncached, *([] if local else ['--direct=1']))
+    out['randread4k_device'], out['randwrite4k_device'] = random_io(c, local, '--direct=1') if local else plain
     os.unlink(f'{mnt}/fio')
-    out['create'] = each(mnt, lambda p: os.close(os.open(p, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o644)))
-    drop_caches()
-    out['stat'] = each(mnt, os.stat)
-    out['unlink'] = each(mnt, os.unlink)
     return out
+
+
+def names(c, mnt):
+    out = {}
+    for suffix, job_nr in (('', 1), ('8', 8)):
+        for call in ('create', 'stat', 'unlink'):
+            if call == 'stat':
+                drop_caches('2')
+            r = c.run(sys.executable, cluster.top / 'bench/name_calls.py', call, mnt, job_nr, FILES // job_nr, check=True)
+            out[call + suffix] = float(r.out)
+    return out
+
+
+def tree(c, mnt):
+    c.run('tar', '-cf', '/dev/zero', TREE, check=True)  # into memory
+    out = {}
+    for name, command in (('copy_tree', ['cp', '-r', TREE]), ('remove_tree', ['rm', '-r'])):
+        begin = time.monotonic()
+        c.run(*command, mnt / 'include', check=True, timeout=600)
+        out[name] = (time.monotonic() - begin) * 1000
+    return out
+
+
+def measure(c, mnt, uncached, local=None):
+    parts = {'data': lambda: data(c, mnt, uncached, local), 'names': lambda: names(c, mnt), 'tree': lambda: tree(c, mnt)}
+    return {name: value for part in PARTS for name, value in parts[part]().items()}
 
 
 with cluster.Cluster(disk='3GiB') as c:
     c.up()
-    c.pool(size='2500MB')
+    c.pool('tank', '2500MB', '--tier-ratio', '30')
     c.cont()
     src = '/usr/share/doc/libfuse3-dev/examples/passthrough_ll.c'
     flags = c.run('pkg-config', '--cflags', '--libs', 'fuse3', check=True).out.split()
     c.run('gcc', '-O2', '-D_GNU_SOURCE', '-DFUSE_USE_VERSION=34', '-DHAVE_POSIX_FALLOCATE', src, '-o', c.dir / 'passthrough', *flags, check=True)
 
     def ours(n):
-        m = c.mount('tank', 'home', name=f'ours{n}')
-        out = measure(c, m, m, '--direct=1')
+        m = c.mount('tank', 'home', name=f'ours{n}', io_uring=URING)
+        out = measure(c, m, m)
         c.umount(m)
         return out
 
@@ -70,10 +103,10 @@ with cluster.Cluster(disk='3GiB') as c:
             dir.mkdir()
             c.run(c.dir / 'passthrough', '-o', options, dir, check=True)
             c.mounts.append(dir)
-        out = measure(c, m, uncached)
+        out = measure(c, m, uncached, back)
         c.umount(uncached)
         c.umount(m)
         shutil.rmtree(back)
         return out
 
-    compare(sys.argv[1], 'dfuse', file_unit, ours, reference)
+    compare(sys.argv[1], 'dfuse', lambda name: 'ms' if name.endswith('_tree') else file_unit(name), ours, reference, GOALS)
