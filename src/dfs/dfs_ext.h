@@ -43,6 +43,12 @@ dfs_is_later(const struct timespec *a, const struct timespec *b)
 	return a->tv_sec != b->tv_sec ? a->tv_sec > b->tv_sec : a->tv_nsec > b->tv_nsec;
 }
 
+static inline bool
+dfs_is_same_time(const struct timespec *a, const struct timespec *b)
+{
+	return a->tv_sec == b->tv_sec && a->tv_nsec == b->tv_nsec;
+}
+
 /** Store where an open object is now, so that it is found by its number. */
 int dfs_place_note(dfs_obj_t *obj) MUST_CHECK;
 int dfs_place_forget(dfs_t *dfs, ino_t ino) MUST_CHECK;

@@ -308,30 +308,42 @@ struct setting {
 	int          flags;
 };
 
+/** The entry, and the data as it is once it has the size that is asked for. */
+static int
+set_prepare(dfs_obj_t *obj, daos_handle_t oh, const char *key, const struct setting *set, struct dfs_entry *ret_entry,
+	    struct client_array_usage *ret_data)
+{
+	bool resizes = set->flags & DFS_SET_ATTR_SIZE;
+	int  rc;
+
+	if ((S_ISREG(obj->mode) || S_ISDIR(obj->mode)) && !resizes)
+		return entry_and_data(obj, oh, key, ret_entry, ret_data);
+	rc = dfs_obj_entry(obj, oh, key, ret_entry);
+	if (rc != 0)
+		return rc;
+	*ret_data = data_of_new(ret_entry);
+	if (!resizes)
+		return 0;
+	rc = daos_der2errno(daos_array_set_size(obj->oh, DAOS_TX_NONE, (daos_size_t)set->st->st_size, NULL));
+	return rc != 0 ? rc : data_stat(obj->mode, obj->oh, ret_data);
+}
+
 static int
 set_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
 {
 	const struct setting     *set = arg;
-	struct stat              *st = set->st;
-	int                       flags = set->flags;
-	struct client_array_usage data = {0};
+	struct client_array_usage data;
 	struct dfs_entry          entry;
-	uint32_t                  fields;
-	int                       rc;
+	int                       rc = set_prepare(obj, oh, key, set, &entry, &data);
 
-	rc = dfs_obj_entry(obj, oh, key, &entry);
-	if (rc == 0 && (flags & DFS_SET_ATTR_SIZE))
-		rc = daos_der2errno(
-		    daos_array_set_size(obj->oh, DAOS_TX_NONE, (daos_size_t)st->st_size, NULL));
-	if (rc == 0 && (flags & DFS_SET_ATTR_MTIME) && !S_ISLNK(obj->mode))
-		rc = daos_handle_is_valid(obj->oh) ? data_stat(obj->mode, obj->oh, &data) : 0;
 	if (rc != 0)
 		return rc;
-	if (flags & DFS_SET_ATTR_MTIME)
+	if (set->flags & DFS_SET_ATTR_MTIME)
 		entry.epoch = data.newest;
-	fields = entry_apply(&entry, st, flags);
-	rc = dfs_entry_change(oh, key, fields, &entry);
-	return rc == 0 ? dfs_entry_stat(obj->dfs, &entry, obj->oh, st) : rc;
+	rc = dfs_entry_change(oh, key, entry_apply(&entry, set->st, set->flags), &entry);
+	if (rc == 0)
+		entry_to_stat(obj->dfs, &entry, &data, set->st);
+	return rc;
 }
 
 int

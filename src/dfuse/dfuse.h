@@ -145,6 +145,7 @@ struct dfuse_inode {
 	struct dfuse_subdirs     subdirs;
 	off_t               kernel_size; /* with write-back the kernel goes by what it was told first, */
 	struct timespec     kernel_mtime; /* and by its own writes */
+	struct timespec          told_mtime;   /* what it last said was the time of those */
 	daos_epoch_t             seen_at;      /* newest change of its data, as last asked for */
 	daos_epoch_t             pages_at;     /* the kernel's pages have all changes up to this one, and our own */
 	bool                     pages_passed; /* something was written past them */

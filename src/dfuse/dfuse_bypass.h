@@ -34,3 +34,5 @@ struct dfuse_bypass_range {
 #define DFUSE_IOCTL_BYPASS_FILE _IOR(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 32, struct dfuse_bypass_file)
 /** The range was written past the mount; on return the kernel knows. EBADF: not open for writing | EINVAL */
 #define DFUSE_IOCTL_BYPASS_WROTE _IOW(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 33, struct dfuse_bypass_range)
+/** Before a write past the mount. EIO: the file is locked here, and the mount has lost its locks | ENOTTY: an older mount */
+#define DFUSE_IOCTL_BYPASS_MAY_WRITE _IO(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 34)

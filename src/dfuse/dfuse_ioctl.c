@@ -40,6 +40,11 @@ static const char *const op_names[DFUSE_OP_NR] = {
 	[FUSE_FALLOCATE] = "FALLOCATE",
 	[FUSE_LSEEK] = "LSEEK",
 	[FUSE_BATCH_FORGET] = "BATCH_FORGET",
+	[FUSE_FLUSH] = "FLUSH",
+	[FUSE_LINK] = "LINK",
+	[FUSE_GETLK] = "GETLK",
+	[FUSE_SETLK] = "SETLK",
+	[FUSE_SETLKW] = "SETLKW",
 };
 
 static void
@@ -209,6 +214,17 @@ reply_bypass_wrote(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh, const
 	}
 }
 
+static MAY_YIELD void
+reply_bypass_may_write(fuse_req_t req, struct dfuse_inode *inode)
+{
+	int rc = dfuse_locks_check(inode);
+
+	if (rc == 0)
+		fuse_reply_ioctl(req, 0, NULL, 0);
+	else
+		dfuse_reply_err(req, rc);
+}
+
 MAY_YIELD void
 dfuse_op_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned int cmd, void *arg, struct fuse_file_info *fi,
 	       unsigned flags, const void *in_buf, size_t in_bytes, size_t out_bytes)
@@ -234,6 +250,8 @@ dfuse_op_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned int cmd, void *arg, stru
 		reply_bypass_file(req, inode, fi->fh);
 	else if (cmd == DFUSE_IOCTL_BYPASS_WROTE && is_file && in_bytes >= sizeof(struct dfuse_bypass_range))
 		reply_bypass_wrote(req, inode, fi->fh, in_buf);
+	else if (cmd == DFUSE_IOCTL_BYPASS_MAY_WRITE && is_file)
+		reply_bypass_may_write(req, inode);
 	else
 		dfuse_reply_err(req, ENOTTY);
 }

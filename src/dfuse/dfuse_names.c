@@ -188,8 +188,10 @@ set_attr(struct dfuse_inode *inode, struct stat *st, int flags)
 			inode->kernel_mtime = st->st_mtim;
 		}
 	}
-	if (rc == 0 && (flags & DFS_SET_ATTR_MTIME))
+	if (rc == 0 && (flags & DFS_SET_ATTR_MTIME)) {
 		(void)!dfs_obj_changed_at(inode->obj, &inode->set_at, &mtime);
+		inode->told_mtime = (struct timespec){0};
+	}
 	ult_rwlock_unlock(&inode->lock);
 	return rc;
 }
@@ -223,7 +225,7 @@ told_time(struct dfuse_inode *inode, struct stat *st)
 	struct timespec mtim = st->st_mtim;
 
 	ult_rwlock_wrlock(&inode->lock);
-	inode->kernel_mtime = mtim;
+	inode->kernel_mtime = inode->told_mtime = mtim;
 	dfuse_inode_known(inode, st);
 	st->st_mtim = st->st_ctim = mtim;
 	ult_rwlock_unlock(&inode->lock);
@@ -249,16 +251,20 @@ is_time_of_write(struct dfuse *d, const struct dfuse_inode *inode, const struct 
 	return apart_ns > -1000000000 && apart_ns < 1000000000;
 }
 
-/** After a link or an access list the kernel sends its times, too. The change has stored its own. */
+/** After a rename, a link or an access list the kernel sends its times, too. The change has stored its own. @st: the answer, if so */
 static MAY_YIELD bool
-is_time_of_change(struct dfuse_inode *inode, const struct stat *attr, int to_set)
+is_time_of_change(struct dfuse_inode *inode, struct stat *st, int to_set)
 {
-	bool stored;
+	struct timespec mtim = st->st_mtim;
+	bool            stored;
 
 	ult_rwlock_wrlock(&inode->lock);
 	stored = inode->ctime_stored && to_set == (FUSE_SET_ATTR_MTIME | FUSE_SET_ATTR_CTIME) &&
-		 attr->st_mtim.tv_sec == inode->kernel_mtime.tv_sec && attr->st_mtim.tv_nsec == inode->kernel_mtime.tv_nsec;
+		 (dfs_is_same_time(&mtim, &inode->kernel_mtime) ||
+		  (mtim.tv_sec != 0 && dfs_is_same_time(&mtim, &inode->told_mtime)));
 	inode->ctime_stored = false;
+	if (stored)
+		dfuse_inode_known(inode, st);
 	ult_rwlock_unlock(&inode->lock);
 	return stored;
 }
@@ -279,7 +285,9 @@ dfuse_op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 		st.st_atim = to_set & FUSE_SET_ATTR_MTIME_NOW ? st.st_mtim : dfs_now();
 	if (inode->cont == NULL)
 		rc = EROFS;
-	else if (is_time_of_change(inode, attr, to_set) || (fi != NULL && is_time_of_write(dfuse_of(req), inode, attr, to_set)))
+	else if (is_time_of_change(inode, &st, to_set))
+		rc = 0;
+	else if (fi != NULL && is_time_of_write(dfuse_of(req), inode, attr, to_set))
 		rc = told_time(inode, &st);
 	else if (flags == 0)
 		rc = dfuse_inode_stat(inode, &st);
@@ -501,6 +509,7 @@ follow_rename(struct dfuse *d, struct dfuse_inode *from, struct dfuse_inode *dir
 	ult_rwlock_wrlock(&inode->lock);
 	dfuse_inode_rename(inode, dir, name);
 	inode->st.st_ctim = dfs_now();
+	inode->ctime_stored = d->wb_cache && S_ISREG(mode);
 	ult_rwlock_unlock(&inode->lock);
 	dfuse_inode_put(d, inode, 1);
 }

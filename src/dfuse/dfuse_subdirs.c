@@ -14,12 +14,6 @@
 #define LARGE_NS      (60 * NSEC_PER_SEC) /* a large directory is taken to stay so */
 
 static bool
-same_time(const struct timespec *a, const struct timespec *b)
-{
-	return a->tv_sec == b->tv_sec && a->tv_nsec == b->tv_nsec;
-}
-
-static bool
 count_holds(struct dfuse_inode *dir, const struct stat *st)
 {
 	const struct dfuse_subdirs *s = &dir->subdirs;
@@ -29,12 +23,12 @@ count_holds(struct dfuse_inode *dir, const struct stat *st)
 
 	if (s->link_nr == 0)
 		return false;
-	if (same_time(&s->mtime, &st->st_mtim) && same_time(&s->ctime, &st->st_ctim))
+	if (dfs_is_same_time(&s->mtime, &st->st_mtim) && dfs_is_same_time(&s->ctime, &st->st_ctim))
 		return true;
 	if (s->link_nr == NOT_COUNTED)
 		return age_ns < LARGE_NS;
 	return age_ns < OWN_CHANGE_NS && dfs_obj_changed_at(dir->obj, &epoch, &own) == 0 && epoch != 0 &&
-	       same_time(&own, &st->st_mtim);
+	       dfs_is_same_time(&own, &st->st_mtim);
 }
 
 nlink_t

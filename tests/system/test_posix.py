@@ -30,10 +30,10 @@ def gets(file):
 
 
 @contextlib.contextmanager
-def holder(path, then='input()'):
+def holder(path, then='input()', env=None):
     """A process that has byte 0 locked."""
     code = f'import fcntl, os\nf = open({str(path)!r}, "r+b", 0)\nfcntl.lockf(f, fcntl.LOCK_EX, 1)\nprint(flush=True)\n{then}'
-    with subprocess.Popen([sys.executable, '-c', code], stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+    with subprocess.Popen([sys.executable, '-c', code], env=env, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           text=True) as p:
         try:
             assert p.stdout.readline() == '\n'
@@ -79,14 +79,18 @@ def locks_end_with_their_mount():
         dfuse = c.start('dfuse', 'dfuse', '-f', '--lock-timeout=4', fails, 'tank', 'home')
         wait_until('mounted', fails.is_mount)
         c.mounts.append(fails)
-        with holder(fails / 'f', 'input(); f.write(b"new"); os.fsync(f)') as p, open(stays / 'f', 'r+b') as f:
+        past = {'LD_PRELOAD': str(cluster.build.resolve() / 'src/intercept/libioil.so'), **c.env}
+        (stays / 'g').write_text('old')
+        with holder(fails / 'f', 'input(); f.write(b"new"); os.fsync(f)') as p, open(stays / 'f', 'r+b') as f, \
+                holder(fails / 'g', 'input(); f.write(bytes(1 << 20))', past) as q:
             dfuse.send_signal(signal.SIGSTOP)
             try:
                 wait_until('the lock times out', lambda: gets(f))
             finally:
                 dfuse.send_signal(signal.SIGCONT)
             assert 'Input/output error' in p.communicate('\n')[0]
-        assert (stays / 'f').read_text() == 'old'
+            assert 'Input/output error' in q.communicate('\n')[0]
+        assert (stays / 'f').read_text() == (stays / 'g').read_text() == 'old'
         with holder(fails / 'f'), open(stays / 'f', 'r+b') as f:
             c.stop('dfuse', signal.SIGKILL)
             wait_until('the lock times out', lambda: gets(f))

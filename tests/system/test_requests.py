@@ -1,0 +1,54 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""How many requests to engines the calls on a mount take (the table in docs/performance.md)."""
+import os, pathlib, re, typing
+import cluster
+
+cluster.isolate()
+FILES = 20
+
+
+def write(path: str) -> None:
+    fd = os.open(path, os.O_CREAT | os.O_WRONLY)
+    os.write(fd, b'x' * 3000)
+    os.close(fd)
+
+
+# With two targets; each step works on what those before it left.
+STEPS: list[tuple[str, typing.Callable[[str], object], int]] = [
+    ('create', lambda p: os.close(os.open(p + '.empty', os.O_CREAT | os.O_WRONLY)), 2),
+    ('create and write', lambda p: write(p + '.new'), 3),
+    ('rename what was just written', lambda p: os.rename(p + '.new', p + '.old'), 5),
+    ('chmod', lambda p: os.chmod(p + '.old', 0o600), 4),
+    ('set times', lambda p: os.utime(p + '.old', (1, 2)), 4),
+    ('rename', lambda p: os.rename(p + '.old', p), 5),
+    ('mkdir', lambda p: os.mkdir(p + '.dir'), 2),
+    ('unlink', lambda p: os.unlink(p + '.empty'), 4),
+]
+
+
+def sent(log: pathlib.Path) -> int:
+    return len(re.findall(r'obj_\w+ id \S+ to rank \d+ tag \d+: sent', log.read_text()))
+
+
+@cluster.test
+def requests_of_each_call() -> None:
+    with cluster.Cluster() as c:
+        c.up().pool()
+        c.cont()
+        for name in ('dfuse-attr-time', 'dfuse-dentry-time', 'dfuse-data-cache'):  # nothing expires meanwhile
+            c.daos('cont', 'set-attr', 'tank', 'home', f'{name}:1h', check=True)
+        log = c.dir / 'requests.txt'
+        m = c.mount(env={'D_LOG_FILE': str(log), 'D_LOG_MASK': 'ERR,rpc=DEBUG', 'D_LOG_FLUSH': 'DEBUG'})
+        found = {}
+        for name, call, _ in STEPS:
+            before = sent(log)
+            for i in range(FILES):
+                call(f'{m}/{i}')
+            found[name] = round((sent(log) - before) / FILES)
+        assert found == {name: nr for name, _, nr in STEPS}, found
+        seen = os.stat(c.mount(name='other') / '0')
+        assert (seen.st_mode & 0o777, seen.st_size, seen.st_atime, seen.st_mtime) == (0o600, 3000, 1, 2), seen
+
+
+cluster.main()
