@@ -47,7 +47,7 @@ cmocka_dep = dependency('cmocka', required: has_tests or get_option('sim'))
 boost_context_dep = cc.find_library('boost_context')
 
 # Layers, lowest first: a folder may use only what stands before it (scripts/check-layers).
-folders = ['base', 'platform', 'ult', 'tse', 'na', 'bio', 'security', 'placement', 'cart', 'umem',
+folders = ['base', 'platform', 'ult', 'tse', 'na', 'bio', 'security', 'seal', 'placement', 'cart', 'umem',
   'drpc', 'vos', 'engine', 'raft', 'rdb', 'rsvc', 'dc', 'mgmt', 'pool', 'container', 'dtx', 'object', 'client',
   'gurt', 'libcart', 'dfs', 'pydaos', 'dfuse', 'intercept', 'control', 'embed', 's3', 'console', 'tools']
 server_folders = ['bio', 'umem', 'vos', 'engine', 'raft', 'rdb', 'rsvc', 'dtx', 'embed'] # others have a server's part, after the client's

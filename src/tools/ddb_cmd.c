@@ -4,6 +4,7 @@
 #include <string.h>
 #include <daos_errno.h>
 #include "tools/ddb.h"
+#include "vos/vos_parcel.h"
 
 #define ARG_MAX_NR 16
 
@@ -18,6 +19,8 @@ struct ls {
 static const char *
 media_name(const struct vos_ext *ext)
 {
+	if (vos_media_is(ext->flags, VOS_MEDIA_PARCEL))
+		return "parcel";
 	return vos_media_is(ext->flags, VOS_MEDIA_HEAP) ? "heap" : vos_media_is(ext->flags, VOS_MEDIA_DATA) ? "data" : "punched";
 }
 
@@ -257,6 +260,30 @@ value_put(struct ddb *ddb, const void *buf, uint64_t bytes, const char *path)
 	return rc;
 }
 
+/** @ext becomes the bytes of its parcel that are to be shown: its records, or all of a payload that is not in clear. */
+static int
+parcel_payload(struct ddb *ddb, struct vos_ext *ext)
+{
+	struct umem      *umem = ddb->pool->umem;
+	struct vos_parcel parcel;
+
+	if (!vos_parcel_is_valid(umem, ext->addr, ext->lo, ext->hi, ext->rsize))
+		return ddb_say("the value's parcel", -DER_DF_INVAL);
+	parcel = vos_parcel_at(umem, ext->addr);
+	if (parcel.seal->csum == DAOS_PROP_CO_CSUM_OFF)
+		return ddb_say("the value's parcel", -DER_DATA_LOSS);
+	ext->flags = parcel.payload != NULL ? VOS_MEDIA_HEAP : VOS_MEDIA_DATA;
+	ext->addr = parcel.payload != NULL ? umem_off(umem, parcel.payload) : parcel.blk_off * BIO_BLOCK_BYTES;
+	if (seal_is_clear(parcel.seal)) {
+		ext->addr += (ext->lo - parcel.seal->lo) * ext->rsize;
+		return 0;
+	}
+	fprintf(ddb->out, "compressed or encrypted: this is the payload of all %u records of its parcel\n", parcel.seal->rec_nr);
+	ext->hi = ext->lo + 1;
+	ext->rsize = parcel.seal->stored_bytes;
+	return 0;
+}
+
 MAY_YIELD static int
 cmd_value_dump(struct ddb *ddb, int argc, char **argv)
 {
@@ -272,6 +299,8 @@ cmd_value_dump(struct ddb *ddb, int argc, char **argv)
 		fprintf(ddb->out, "punched\n");
 		return 0;
 	}
+	if (vos_media_is(place.ext.flags, VOS_MEDIA_PARCEL) && (rc = parcel_payload(ddb, &place.ext)) != 0)
+		return rc;
 	buf = malloc(vos_ext_bytes(&place.ext));
 	if (buf == NULL)
 		return ddb_say("value", -DER_NOMEM);

@@ -126,6 +126,10 @@ struct vos_io;
 #define VOS_UPDATE_LOST   (1ull << 58) /**< with COPY: no member can read these bytes; readers here get CSUM, too */
 #define VOS_UPDATE_JUDGED (1ull << 60) /**< updates and punches of transactions: whoever leads the group found that it may happen */
 #define VOS_UPDATE_QUIET  (1ull << 63) /**< is not the object's newest change (vos_obj_query_key) */
+/** Fetches. Without one of the first two, parcels (vos_sealed.h) are MISMATCH. */
+#define VOS_FETCH_SEALED (1ull << 50) /**< parcels as they are, by vos_io_piece(); other values are MISMATCH */
+#define VOS_FETCH_OPENED (1ull << 49) /**< of parcels the records, verified. NOTSUPPORTED: they are compressed or encrypted */
+#define VOS_FETCH_RAW    (1ull << 48) /**< also blocks that do not match their checksums */
 /**
  * Reserve space for an update and say where its bytes must land.
  * @param iods  [nr] borrowed until vos_update_end(); iod_size 0 = punch of that akey's value or extents
@@ -187,6 +191,8 @@ struct vos_iter_entry {
 	uint32_t                   punch_nr;   /**< OBJ, DKEY, AKEY with `all`: when it was punched, vos_entry_punch() */
 	const struct vos_punch_df *punches;
 	bool            is_array;   /**< AKEY */
+	bool                       summed;     /**< DKEY, AKEY: a parcel was stored below, */
+	uint32_t                   key_sum;    /**< which had this checksum of the key */
 };
 daos_epoch_t vos_entry_punch(const struct vos_iter_entry *ent, uint32_t idx);
 /** Return 0 to go on, > 0 to stop (vos_iterate() returns 0, the anchor continues AFTER this entry), < 0 to fail

@@ -11,6 +11,9 @@
 #include "base/log.h"
 #include "bio/bio.h"
 #include "vos/vos_dtx_rec.h"
+#include "vos/vos_parcel.h"
+
+#define BLOB_IS_PARCEL 1u /**< added to its offset, which is even */
 
 struct walk {
 	struct vos_pool	  *pool;
@@ -91,6 +94,27 @@ blocks_seen(struct walk *w, uint64_t addr, uint64_t bytes, uint32_t flags)
 }
 
 static int
+parcel_seen(struct walk *w, uint64_t addr, uint64_t lo, uint64_t hi, uint64_t rsize)
+{
+	if (!vos_parcel_is_valid(w->pool->umem, addr, lo, hi, rsize))
+		return bad("a parcel is outside of the heap, or lacks records that are said to be in it", addr);
+	return blob_seen(w, addr + BLOB_IS_PARCEL);
+}
+
+/** Once for each, however many pieces it has. */
+static int
+parcel_blocks_seen(struct walk *w, uint64_t addr)
+{
+	struct vos_parcel parcel = vos_parcel_at(w->pool->umem, addr);
+
+	if (parcel.blk_nr == 0)
+		return 0;
+	if (parcel.blk_off >= w->pool->df->data_blk_nr)
+		return bad("a parcel's blocks are outside of the data blob", addr);
+	return blocks_seen(w, parcel.blk_off * BIO_BLOCK_BYTES, parcel.seal->stored_bytes, 0);
+}
+
+static int
 ext_seen(const struct vos_ext *ext, void *arg)
 {
 	struct walk *w = arg;
@@ -100,7 +124,7 @@ ext_seen(const struct vos_ext *ext, void *arg)
 		return blob_seen(w, ext->addr - ext->delta);
 	if (vos_media_is(ext->flags, VOS_MEDIA_DATA))
 		return blocks_seen(w, ext->addr, vos_ext_bytes(ext), ext->flags);
-	return 0;
+	return vos_media_is(ext->flags, VOS_MEDIA_PARCEL) ? parcel_seen(w, ext->addr, ext->lo, ext->hi, ext->rsize) : 0;
 }
 
 static int
@@ -163,7 +187,8 @@ space_check(struct walk *w)
 	if (w->blob_nr > 0)
 		qsort(w->blobs, w->blob_nr, sizeof(*w->blobs), u64_cmp);
 	for (i = 0; i < w->blob_nr; i = j) {
-		struct vos_blob_df *blob = umem_ptr(u, w->blobs[i] - sizeof(*blob));
+		uint64_t            addr = w->blobs[i] & ~(uint64_t)BLOB_IS_PARCEL;
+		struct vos_blob_df *blob = umem_ptr(u, addr - sizeof(*blob));
 
 		for (j = i; j < w->blob_nr && w->blobs[j] == w->blobs[i]; j++)
 			;
@@ -172,6 +197,8 @@ space_check(struct walk *w)
 			rc = refs_check(w, blob, j - i);
 		else if (j - i > 1)
 			rc = bad("the bytes of a single value belong to two", w->blobs[i]);
+		if (rc == 0 && addr != w->blobs[i])
+			rc = parcel_blocks_seen(w, addr);
 		if (rc != 0)
 			return rc;
 	}
@@ -193,7 +220,7 @@ sv_seen(struct walk *w, const struct vos_sv_df *sv)
 	}
 	if (vos_media_is(sv->flags, VOS_MEDIA_DATA))
 		return blocks_seen(w, sv->addr, sv->bytes, 0);
-	return 0;
+	return vos_media_is(sv->flags, VOS_MEDIA_PARCEL) ? parcel_seen(w, sv->addr, 0, 1, sv->bytes) : 0;
 }
 
 struct sv_walk {
@@ -290,6 +317,8 @@ key_ent_check(void *ent, void *arg)
 	vos_key_probe_of(key, &probe);
 	if (probe.ord != e->ord)
 		return bad("order number of a key is wrong", e->key);
+	if (key->summed && key->sum != seal_key_sum(&(d_iov_t){vos_key_bytes(key), key->key_bytes, key->key_bytes}))
+		return bad("a key does not match its checksum", e->key);
 	return key_check(w, key);
 }
 
@@ -355,6 +384,8 @@ dtx_op_seen(struct walk *w, const struct vos_dtx_op_df *op)
 				rc = blob_seen(w, seg->addr);
 			else if (seg->media == VOS_MEDIA_DATA)
 				rc = blocks_seen(w, seg->addr, seg->bytes, 0);
+			else if (seg->media == VOS_MEDIA_PARCEL)
+				rc = parcel_seen(w, seg->addr, seg->lo, seg->hi, part.df->rsize);
 		}
 	}
 	return rc;

@@ -12,6 +12,7 @@ struct vos_cond {
 	unsigned          nr;
 	const daos_iod_t *iods;
 	uint64_t          reader; /**< not 0: the transaction that reads (vos_ts.h) */
+	const d_iov_t    *seals;  /**< of an update's parcels (vos_sealed.h); NULL: its values are plain */
 };
 
 #define VOS_COND_DKEY (DAOS_COND_DKEY_INSERT | DAOS_COND_DKEY_UPDATE | DAOS_COND_DKEY_FETCH)

@@ -11,6 +11,7 @@
 
 #define VOS_POOL_MAGIC   0x6c6f6f70736f6164ULL /**< "daospool" */
 #define VOS_POOL_VERSION          4u
+#define VOS_POOL_VERSION_SEALED   5u /**< the same, from the first parcel on: releases that know none must not open it */
 #define VOS_POOL_VERSION_RELEASED 3u /**< converted when it is opened: vos_upgrade.c */
 
 /** Root of a B+tree. The nodes' layout depends on the class, see vos_btree.h. */
@@ -92,11 +93,12 @@ _Static_assert(sizeof(struct vos_obj_df) == 72, "durable layout");
 
 /** Where bytes are. */
 enum vos_media {
-	VOS_MEDIA_HOLE = 0, /**< nowhere: a punched value or extent */
-	VOS_MEDIA_HEAP = 1, /**< behind a vos_blob_df */
-	VOS_MEDIA_DATA = 2, /**< data blob, byte address */
+	VOS_MEDIA_HOLE = 0,    /**< nowhere: a punched value or extent */
+	VOS_MEDIA_HEAP = 1,    /**< behind a vos_blob_df */
+	VOS_MEDIA_DATA = 2,    /**< data blob, byte address */
+	VOS_MEDIA_PARCEL = 16, /**< some of the records of a vos_parcel_df, whose offset the address is */
 };
-#define VOS_MEDIA_MASK      3u
+#define VOS_MEDIA_MASK      19u
 #define VOS_EXT_HEAD_SHARED 4u /**< DATA: the first block also holds bytes of a neighbour piece */
 #define VOS_EXT_TAIL_SHARED 8u
 
@@ -107,6 +109,14 @@ struct vos_blob_df {
 	uint8_t  data[];
 };
 _Static_assert(sizeof(struct vos_blob_df) == 8, "durable layout");
+
+/** A parcel (vos_parcel.h): the bytes of a vos_blob_df. */
+struct vos_parcel_df {
+	uint64_t blk_off; /**< of the payload on the data blob */
+	uint8_t  body[];  /**< the seal; VOS_PARCEL_IN_HEAP: then the payload */
+};
+#define VOS_PARCEL_IN_HEAP UINT64_MAX
+_Static_assert(sizeof(struct vos_parcel_df) == 8, "durable layout");
 
 /** A single value. */
 struct vos_sv_df {
@@ -172,7 +182,8 @@ struct vos_key_df {
 	uint8_t           level; /**< enum vos_key_level */
 	uint8_t           type;  /**< AKEY: enum vos_akey_type */
 	uint8_t           kind;  /**< enum vos_key_kind, how it is ordered among its siblings */
-	uint8_t           reserved[5];
+	uint8_t           summed; /**< 1: a parcel was stored below */
+	uint32_t          sum;    /**< then the key's checksum, from that parcel's seal */
 	union {
 		struct vos_btree_df   akeys; /**< DKEY */
 		struct vos_sv_root_df sv;    /**< AKEY, single */

@@ -38,6 +38,7 @@
 #include "vos/vos_dtx_own.h"
 #include "vos/vos_dtx_ts.h"
 #include "vos/vos_io.h"
+#include "vos/vos_sealed.h"
 
 #define TRIM_SLICE 64u
 #define PART_MAX   8192u /**< akeys a transaction changes: committing it must fit the log */
@@ -116,7 +117,14 @@ MAY_YIELD int
 vos_dtx_update_begin(struct vos_dtx *dtx, daos_unit_oid_t oid, uint64_t flags, const daos_key_t *dkey, unsigned nr,
 		     const daos_iod_t *iods, struct vos_io **ret_io)
 {
-	struct vos_cond	   cond = {oid, dtx->epoch, flags & ~(uint64_t)DAOS_COND_MASK, dkey, nr, iods, 0};
+	return vos_dtx_sealed_begin(dtx, oid, flags, dkey, nr, iods, NULL, ret_io);
+}
+
+MAY_YIELD int
+vos_dtx_sealed_begin(struct vos_dtx *dtx, daos_unit_oid_t oid, uint64_t flags, const daos_key_t *dkey, unsigned nr,
+		     const daos_iod_t *iods, const d_iov_t *seals, struct vos_io **ret_io)
+{
+	struct vos_cond    cond = {oid, dtx->epoch, flags & ~(uint64_t)DAOS_COND_MASK, dkey, nr, iods, 0, seals};
 	struct vos_dtx_own own;
 	struct vos_io	  *io;
 	int		   rc;

@@ -18,6 +18,7 @@
 #include "bio/bio.h"
 #include "vos/vos_dtx_rec.h"
 #include "vos/vos_io.h"
+#include "vos/vos_parcel.h"
 
 static int
 id_cmp(const struct umem *u, const void *ent, const void *key)
@@ -122,8 +123,8 @@ segs_put(uint8_t *at, const struct vos_io *io, unsigned iod_idx, uint32_t *seg_i
 		struct vos_dtx_seg_df df = {.lo = seg->lo,
 					    .hi = seg->hi,
 					    .addr = seg->addr,
-					    .bytes = seg->bytes,
-					    .media = seg->media};
+					    .bytes = vos_seg_record_bytes(seg),
+					    .media = vos_seg_tree_media(seg)};
 
 		memcpy(at, &df, sizeof(df));
 		*bytes += df.bytes;
@@ -234,6 +235,8 @@ vos_dtx_rec_make(struct vos_cont *cont, const struct dtx_id *id, daos_epoch_t ep
 static int
 seg_free(struct vos_pool *pool, const struct vos_dtx_seg_df *seg, enum vos_akey_type type)
 {
+	if (seg->media == VOS_MEDIA_PARCEL)
+		return vos_parcel_unref(&pool->space, seg->addr);
 	if (seg->media == VOS_MEDIA_HEAP && type == VOS_AKEY_SINGLE)
 		return umem_free(pool->umem, seg->addr);
 	if (seg->media == VOS_MEDIA_HEAP)

@@ -27,7 +27,7 @@
  * Storage. Pieces cut from one write share its bytes. In the heap the bytes have a reference count.
  * In the data blob a piece owns the blocks it fills; a block two pieces meet in (flags HEAD_SHARED,
  * TAIL_SHARED) goes with the last: the other piece has the same epoch and is a neighbour by offset,
- * so a look at the neighbourhood finds it.
+ * so a look at the neighbourhood finds it. Pieces of a parcel all have its address, and it counts them (vos_parcel.h).
  *
  * Invariants:
  *   1. lo < hi; epoch < death; epoch > 0; rsize is 0 exactly for holes.
@@ -45,6 +45,7 @@
 #include "base/log.h"
 #include "bio/bio.h"
 #include "vos/vos_evtree_int.h"
+#include "vos/vos_parcel.h"
 
 #define LEVEL_MAX 63u
 
@@ -178,7 +179,7 @@ evt_ext_part(const struct vos_ext *e, uint64_t lo, uint64_t hi)
 	D_ASSERT(e->lo <= lo && lo < hi && hi <= e->hi);
 	p.lo = lo;
 	p.hi = hi;
-	if (vos_media_is(e->flags, VOS_MEDIA_HOLE))
+	if (vos_media_is(e->flags, VOS_MEDIA_HOLE) || vos_media_is(e->flags, VOS_MEDIA_PARCEL))
 		return p;
 	p.addr += (lo - e->lo) * e->rsize;
 	if (vos_media_is(e->flags, VOS_MEDIA_HEAP)) {
@@ -202,7 +203,7 @@ evt_ext_part(const struct vos_ext *e, uint64_t lo, uint64_t hi)
 int
 evt_ext_ref(const struct vos_evt *t, const struct vos_ext *e, uint32_t parts)
 {
-	if (parts <= 1 || !vos_media_is(e->flags, VOS_MEDIA_HEAP))
+	if (parts <= 1 || !(vos_media_is(e->flags, VOS_MEDIA_HEAP) || vos_media_is(e->flags, VOS_MEDIA_PARCEL)))
 		return 0;
 	return vos_heap_ref(t->sp, e->addr - e->delta, parts - 1);
 }
@@ -443,5 +444,5 @@ evt_ext_free(const struct vos_evt *t, const struct vos_ext *e)
 		return vos_heap_unref(t->sp, e->addr - e->delta);
 	if (vos_media_is(e->flags, VOS_MEDIA_DATA))
 		return blocks_free(t, e);
-	return 0;
+	return vos_media_is(e->flags, VOS_MEDIA_PARCEL) ? vos_parcel_unref(t->sp, e->addr) : 0;
 }

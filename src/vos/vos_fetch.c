@@ -15,6 +15,8 @@
 #include "vos/vos_dtx_depend.h"
 #include "vos/vos_dtx_ts.h"
 #include "vos/vos_io.h"
+#include "vos/vos_parcel.h"
+#include "vos/vos_sealed.h"
 
 #define CACHED_BLK_MAX 5u /**< a read of 16 KiB, wherever it begins */
 
@@ -25,7 +27,7 @@ piece_add(struct vos_io *io, enum vos_media media, uint64_t rec_nr, uint64_t add
 {
 	int rc;
 
-	if (rec_nr == 0)
+	if (rec_nr == 0 || (media == VOS_MEDIA_HOLE && (io->cond.flags & VOS_FETCH_SEALED)))
 		return 0;
 	rc = vos_io_grow((void **)&io->pieces, io->piece_nr, &io->piece_cap, sizeof(*io->pieces),
 			 io->piece_inline);
@@ -33,6 +35,37 @@ piece_add(struct vos_io *io, enum vos_media media, uint64_t rec_nr, uint64_t add
 		io->pieces[io->piece_nr++] =
 		    (struct vos_piece){.media = media, .rec_nr = rec_nr, .addr = addr};
 	return rc;
+}
+
+/** What a reader sees of @x, which is in extent @recx_idx of descriptor @iod_idx. A parcel is read once for an extent. */
+static int
+found_add(struct vos_io *io, unsigned iod_idx, uint32_t recx_idx, const struct vos_ext *x)
+{
+	struct vos_piece *piece;
+	uint64_t          parcel_lo;
+	int               rc = piece_add(io, x->flags & VOS_MEDIA_MASK, x->hi - x->lo, x->addr);
+
+	if (rc != 0 || !vos_media_is(x->flags, VOS_MEDIA_PARCEL))
+		return rc;
+	io->has_parcels = true;
+	piece = &io->pieces[io->piece_nr - 1];
+	piece->lo = x->lo;
+	piece->epoch = x->epoch;
+	piece->iod_idx = iod_idx;
+	piece->recx_idx = recx_idx;
+	piece->first = io->piece_nr - 1;
+	parcel_lo = vos_parcel_at(io->cont->pool->umem, x->addr).seal->lo;
+	for (uint32_t p = piece->first; x->lo > parcel_lo && p > io->piece_first[iod_idx]; p--) {
+		const struct vos_piece *before = &io->pieces[p - 1];
+
+		if (before->media != VOS_MEDIA_PARCEL)
+			continue;
+		if (before->recx_idx == recx_idx && before->addr == x->addr)
+			piece->first = before->first;
+		if (before->recx_idx != recx_idx || before->addr == x->addr || before->lo <= parcel_lo)
+			break;
+	}
+	return 0;
 }
 
 static int
@@ -43,7 +76,7 @@ plan_single(struct vos_io *io, unsigned idx, struct vos_key_df *akey, const stru
 	if (sv == NULL)
 		return 0;
 	io->rsizes[idx] = sv->bytes;
-	return piece_add(io, sv->flags & VOS_MEDIA_MASK, 1, sv->addr);
+	return found_add(io, idx, 0, &(struct vos_ext){.hi = 1, .epoch = sv->epoch, .addr = sv->addr, .flags = sv->flags});
 }
 
 static int
@@ -68,7 +101,7 @@ plan_recx(struct vos_io *io, unsigned idx, struct vos_key_df *akey, const struct
 		io->rsizes[idx] = e->rsize;
 		rc = piece_add(io, VOS_MEDIA_HOLE, e->lo - at, 0);
 		if (rc == 0)
-			rc = piece_add(io, e->flags & VOS_MEDIA_MASK, e->hi - e->lo, e->addr);
+			rc = found_add(io, idx, recx - io->cond.iods[idx].iod_recxs, e);
 		at = e->hi;
 	}
 	if (rc == 0)
@@ -149,6 +182,17 @@ run_add(struct vos_io *io, uint64_t addr, uint64_t bytes, uint64_t *ret_buf_off)
 	return 0;
 }
 
+/** The seal is copied as what is in the heap is. */
+static int
+parcel_memory(struct vos_io *io, struct vos_piece *piece, uint64_t *dram, uint64_t *ret_off)
+{
+	struct vos_parcel parcel = vos_parcel_at(io->cont->pool->umem, piece->addr);
+
+	piece->seal = (struct seal *)(uintptr_t)*dram;
+	*dram += align_up((uint64_t)parcel.seal->bytes + (parcel.payload != NULL ? parcel.seal->stored_bytes : 0), 16);
+	return parcel.payload != NULL ? 0 : run_add(io, parcel.blk_off * BIO_BLOCK_BYTES, parcel.seal->stored_bytes, ret_off);
+}
+
 /** Where in the two buffers each piece goes; buf holds the offset until they exist. */
 static int
 plan_memory(struct vos_io *io, uint64_t *ret_dram, uint64_t *ret_dma)
@@ -170,6 +214,10 @@ plan_memory(struct vos_io *io, uint64_t *ret_dram, uint64_t *ret_dma)
 				dram += align_up(bytes, 16);
 			} else if (piece->media == VOS_MEDIA_DATA) {
 				rc = run_add(io, piece->addr, bytes, &off);
+				if (rc != 0)
+					return rc;
+			} else if (piece->media == VOS_MEDIA_PARCEL && piece->first == p) {
+				rc = parcel_memory(io, piece, &dram, &off);
 				if (rc != 0)
 					return rc;
 			}
@@ -199,6 +247,7 @@ plan_make(struct vos_io *io, uint64_t *ret_dram, uint64_t *ret_dma)
 	if (rc != 0)
 		return rc;
 	io->piece_nr = 0;
+	io->has_parcels = false;
 	memset(io->rsizes, 0, io->cond.nr * sizeof(*io->rsizes));
 	for (i = 0; i < io->cond.nr; i++) {
 		io->piece_first[i] = io->piece_nr;
@@ -241,12 +290,34 @@ plan_settle(struct vos_io *io)
 	}
 	D_ASSERT(rc != 0 || dma <= io->dma_bytes);
 	/* Reading blocks yields. */
-	io->direct = io->direct && io->run_nr == 0;
+	io->direct = io->direct && io->run_nr == 0 && !io->has_parcels;
 	if (rc == 0 && dram > 0 && !io->direct) {
 		io->dram = malloc(dram);
 		rc = io->dram == NULL ? -DER_NOMEM : 0;
 	}
 	return rc;
+}
+
+/** Returns where its records are if they are in clear, and wanted so; else NULL. */
+static char *
+parcel_build(struct vos_io *io, struct vos_piece *piece)
+{
+	const struct vos_piece *first = &io->pieces[piece->first];
+
+	D_ASSERT(first <= piece && first->addr == piece->addr);
+	if (first == piece) {
+		struct vos_parcel parcel = vos_parcel_at(io->cont->pool->umem, piece->addr);
+		char             *copy = io->dram + (uintptr_t)piece->seal;
+
+		piece->seal =
+			memcpy(copy, parcel.seal, parcel.seal->bytes + (parcel.payload != NULL ? parcel.seal->stored_bytes : 0));
+		piece->buf = parcel.payload != NULL ? copy + parcel.seal->bytes : (char *)io->dma + (uintptr_t)piece->buf;
+	}
+	piece->seal = first->seal;
+	piece->buf = first->buf;
+	if (!(io->cond.flags & VOS_FETCH_OPENED) || piece->seal->stored_bytes != seal_plain_bytes(piece->seal))
+		return NULL;
+	return piece->buf + (piece->lo - piece->seal->lo) * piece->seal->rsize;
 }
 
 static uint32_t
@@ -263,6 +334,10 @@ iod_iovs_build(struct vos_io *io, unsigned idx, d_iov_t *iov)
 		uintptr_t	  off = (uintptr_t)piece->buf;
 		uint64_t	  bytes = piece->rec_nr * rsize;
 
+		if (piece->media == VOS_MEDIA_PARCEL) {
+			d_iov_set(iov, parcel_build(io, piece), bytes);
+			continue;
+		}
 		if (piece->media == VOS_MEDIA_HEAP && io->direct) {
 			piece->buf = umem_ptr(io->cont->pool->umem, piece->addr);
 		} else if (piece->media == VOS_MEDIA_HEAP) {
@@ -330,6 +405,36 @@ runs_verify(struct vos_io *io)
 	for (i = 0; i < io->run_nr && rc == 0; i++)
 		rc = vos_csum_verify(io->cont->pool, io->runs[i].blk_off,
 				     (char *)io->dma + io->runs[i].buf_off, io->runs[i].blk_nr);
+	return rc;
+}
+
+/** Are the values of the kind that the reader can take? */
+static int
+kinds_check(const struct vos_io *io)
+{
+	if (!(io->cond.flags & VOS_FETCH_SEALED))
+		return !io->has_parcels || (io->cond.flags & VOS_FETCH_OPENED) ? 0 : -DER_MISMATCH;
+	for (uint32_t p = 0; p < io->piece_nr; p++)
+		if (io->pieces[p].media != VOS_MEDIA_PARCEL)
+			return -DER_MISMATCH;
+	return 0;
+}
+
+static int
+parcels_open(const struct vos_io *io)
+{
+	uint32_t dkey_sum = seal_key_sum(io->cond.dkey);
+	int      rc = 0;
+
+	for (uint32_t p = 0; p < io->piece_nr && rc == 0; p++) {
+		const struct vos_piece *piece = &io->pieces[p];
+
+		if (piece->media != VOS_MEDIA_PARCEL || piece->first != p)
+			continue;
+		if (!seal_is_clear(piece->seal))
+			return -DER_NOTSUPPORTED;
+		rc = seal_verify(piece->seal, piece->buf, dkey_sum, seal_key_sum(&io->cond.iods[piece->iod_idx].iod_name));
+	}
 	return rc;
 }
 
@@ -443,9 +548,15 @@ vos_fetch_cond_begin(struct vos_cont *cont, const struct vos_cond *cond, bool di
 	if (cond->reader != 0 && (rc == 0 || rc == -DER_NONEXIST || rc == -DER_EXIST))
 		vos_dtx_note_read(cont, cond);
 	if (rc == 0)
+		rc = kinds_check(io);
+	if (rc == 0)
 		rc = sgls_build(io);
 	if (rc == 0 && io->run_nr > 0)
 		rc = runs_get(io);
+	if (rc == -DER_CSUM && (cond->flags & VOS_FETCH_RAW))
+		rc = 0;
+	if (rc == 0 && io->has_parcels && (cond->flags & VOS_FETCH_OPENED))
+		rc = parcels_open(io);
 	if (rc != 0) {
 		vos_io_free(io);
 		return rc;
@@ -459,4 +570,20 @@ vos_fetch_end(struct vos_io *io)
 {
 	D_ASSERT(!io->is_update);
 	vos_io_free(io);
+}
+
+uint32_t
+vos_io_piece_nr(const struct vos_io *io)
+{
+	D_ASSERT(io->cond.flags & VOS_FETCH_SEALED);
+	return io->piece_nr;
+}
+
+struct vos_sealed_piece
+vos_io_piece(const struct vos_io *io, uint32_t idx)
+{
+	const struct vos_piece *p = &io->pieces[idx];
+
+	D_ASSERT(idx < io->piece_nr && p->media == VOS_MEDIA_PARCEL);
+	return (struct vos_sealed_piece){p->iod_idx, p->recx_idx, p->lo, p->rec_nr, p->epoch, p->first, p->seal, p->buf};
 }

@@ -2,6 +2,7 @@
 /** An update or a fetch between begin and end. */
 #pragma once
 
+#include "seal/seal.h"
 #include "vos/vos_cond.h"
 #include "vos/vos_internal.h"
 
@@ -18,7 +19,21 @@ struct vos_seg {
 	char	      *buf;
 	bool	       taken; /**< buf is the caller's */
 	uint64_t       addr; /**< once it is in the heap or the data blob; 0: not yet */
+	const struct seal *seal; /**< not NULL: media, bytes and buf are those of a parcel's payload, addr is that of its record */
 };
+
+/** As trees and records of transactions have it. */
+static inline enum vos_media
+vos_seg_tree_media(const struct vos_seg *seg)
+{
+	return seg->seal != NULL ? VOS_MEDIA_PARCEL : seg->media;
+}
+
+static inline uint64_t
+vos_seg_record_bytes(const struct vos_seg *seg)
+{
+	return seg->seal != NULL ? (seg->hi - seg->lo) * seg->seal->rsize : seg->bytes;
+}
 
 /** Fetch: bytes of one piece, or a hole. */
 struct vos_piece {
@@ -26,6 +41,11 @@ struct vos_piece {
 	uint64_t       rec_nr;
 	uint64_t       addr;
 	char	      *buf;
+	/* of a parcel, whose payload @buf is */
+	uint64_t     lo, epoch;
+	uint32_t     iod_idx, recx_idx;
+	uint32_t     first; /**< the piece that reads it */
+	struct seal *seal;
 };
 
 /** Fetch: blocks read in one go. */
@@ -63,6 +83,7 @@ struct vos_io {
 	struct vos_run	 *runs;
 	uint32_t	  run_nr;
 	uint32_t	  run_cap;
+	bool              has_parcels;
 	bool		  direct; /**< heap values are not copied: the caller looks before it yields */
 	struct vos_reader reader;
 	bool		  is_update;
@@ -88,6 +109,9 @@ MAY_YIELD int vos_fetch_cond_begin(struct vos_cont *cont, const struct vos_cond 
  *  the other scatter-gather lists are to be filled. */
 MAY_YIELD int vos_update_cond_begin(struct vos_cont *cont, const struct vos_cond *cond,
 				    const d_sg_list_t *src, struct vos_io **ret_io) MUST_CHECK;
+
+/** vos_obj_update() */
+MAY_YIELD int vos_obj_update_cond(struct vos_cont *cont, const struct vos_cond *cond, const d_sg_list_t *sgls) MUST_CHECK;
 
 /* ---- the steps of vos_update_end() (vos_update.c) ---- */
 

@@ -7,6 +7,8 @@
  * overwritten and reclaimed, which nobody has any more, or if it was copied as lost. It gets a new checksum then, provided that
  * each piece was read exactly: at an epoch that both copies keep, and at which a reader here would read these very bytes.
  *
+ * A parcel is mended as a whole: vos_sealed.c.
+ *
  * Invariants:
  *  1. No pointer into the heap, and no open container, is kept across a yield.
  *  2. From the look at a block's pieces until it is written, the mender is a reader: the block does not become another's.
@@ -22,6 +24,8 @@
 #include "bio/bio.h"
 #include "vos/vos_evtree_int.h"
 #include "vos/vos_io.h"
+#include "vos/vos_parcel.h"
+#include "vos/vos_sealed.h"
 
 #define SLICE_NR 128u /**< keys and pieces that are looked at between two yields */
 
@@ -267,6 +271,24 @@ block_mend(struct mend *m, const struct vos_ext *x, uint64_t blk)
 	return rc == -DER_DATA_LOSS ? 0 : rc;
 }
 
+/** If one of its blocks is damaged. @x was found since the last yield. */
+MAY_YIELD static int
+parcel_mend(struct mend *m, const struct vos_ext *x)
+{
+	struct vos_parcel parcel = vos_parcel_at(m->pool->umem, x->addr);
+	daos_recx_t       recx;
+	struct vos_wanted w = wanted_of(m, x, &recx);
+	uint64_t          i = 0;
+	int               rc;
+
+	while (i < parcel.blk_nr && !vos_damage_has(m->pool, parcel.blk_off + i))
+		i++;
+	rc = i == parcel.blk_nr ? 0 : vos_sealed_mend(m->pool, m->mender, &w);
+	if (rc != 0)
+		m->mender->failed(m->mender->arg, &w);
+	return rc == -DER_DATA_LOSS ? 0 : rc;
+}
+
 /* ---- the walk ---- */
 
 /** Before each look. CANCELED: there is no need to go on. */
@@ -304,7 +326,10 @@ akey_walk(struct mend *m)
 		if (akey == NULL || !vos_piece_next(m->pool, akey, &next, &x))
 			break;
 		m->is_array = akey->type == VOS_AKEY_ARRAY;
-		if (damaged_next(m, &x, &blk)) {
+		if (vos_media_is(x.flags, VOS_MEDIA_PARCEL)) {
+			pos = next;
+			rc = parcel_mend(m, &x);
+		} else if (damaged_next(m, &x, &blk)) {
 			rc = block_mend(m, &x, blk++);
 		} else {
 			pos = next;

@@ -24,7 +24,12 @@ struct vos_wanted {
 	/** Only a copy will do that has reclaimed nothing of what such a reader sees, and no change that is not at least prepared
 	 *  here. Else any: the bytes are compared with the block's checksum. */
 	bool exact;
+	/** Not 0: instead of the records the parcel that holds the first of them, seal and payload, which have so many bytes. As it
+	 *  is, also if damaged, and from the other full member with this number. NONEXIST: there are fewer. */
+	uint64_t parcel_bytes;
+	uint32_t member;
 };
+#define VOS_MEND_MEMBER_MAX 16u
 struct vos_mender {
 	/** All its bytes from another copy. */
 	MAY_YIELD int (*read)(void *arg, const struct vos_wanted *wanted, void *buf);

@@ -93,14 +93,21 @@ vos_obj_update(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, u
 	       const daos_key_t *dkey, unsigned nr, const daos_iod_t *iods, const d_sg_list_t *sgls)
 {
 	struct vos_cond cond = {oid, epoch, flags, dkey, nr, iods};
-	struct vos_io  *io;
-	unsigned        i;
-	int             rc;
 
-	rc = vos_update_cond_begin(cont, &cond, sgls, &io);
+	return vos_obj_update_cond(cont, &cond, sgls);
+}
+
+MAY_YIELD int
+vos_obj_update_cond(struct vos_cont *cont, const struct vos_cond *cond, const d_sg_list_t *sgls)
+{
+	struct vos_io *io;
+	unsigned       i;
+	int            rc;
+
+	rc = vos_update_cond_begin(cont, cond, sgls, &io);
 	if (rc != 0)
 		return rc;
-	for (i = 0; i < nr && rc == 0; i++)
+	for (i = 0; i < cond->nr && rc == 0; i++)
 		if (vos_io_sgl(io, i)->sg_nr > 0)
 			rc = copy_in(vos_io_sgl(io, i), sgls == NULL ? NULL : &sgls[i]);
 	return vos_update_end(io, rc);
@@ -130,7 +137,7 @@ MAY_YIELD int
 vos_obj_fetch(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, uint64_t flags,
 	      const daos_key_t *dkey, unsigned nr, daos_iod_t *iods, d_sg_list_t *sgls)
 {
-	struct vos_cond cond = {oid, epoch, flags, dkey, nr, iods};
+	struct vos_cond cond = {oid, epoch, flags | VOS_FETCH_OPENED, dkey, nr, iods};
 	struct vos_io  *io;
 	unsigned        i;
 	int             rc;

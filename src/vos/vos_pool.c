@@ -283,7 +283,7 @@ root_check(struct vos_pool *pool)
 	uint64_t blk_nr = pool->data == NULL ? 0 : bio_blob_bytes(pool->data) / BIO_BLOCK_BYTES;
 
 	if (df->magic != VOS_POOL_MAGIC || df->crc != root_crc(df) ||
-	    (df->version == VOS_POOL_VERSION && umem_root_bytes(pool->umem) < sizeof(*df)) ||
+	    (df->version != VOS_POOL_VERSION_RELEASED && umem_root_bytes(pool->umem) < sizeof(*df)) ||
 	    uuid_compare(df->uuid, pool->uuid) != 0) {
 		D_ERROR("pool " DF_UUID
 			": its root is damaged or was never completed; destroy the pool "
@@ -291,11 +291,11 @@ root_check(struct vos_pool *pool)
 			DP_UUID(pool->uuid));
 		return -DER_DF_INVAL;
 	}
-	if ((df->version != VOS_POOL_VERSION && df->version != VOS_POOL_VERSION_RELEASED) || df->blk_bytes != BIO_BLOCK_BYTES) {
+	if (df->version < VOS_POOL_VERSION_RELEASED || df->version > VOS_POOL_VERSION_SEALED || df->blk_bytes != BIO_BLOCK_BYTES) {
 		D_ERROR("pool " DF_UUID
-			": format version %u, this program knows %u and %u; use a matching "
+			": format version %u, this program knows %u to %u; use a matching "
 			"release\n",
-			DP_UUID(pool->uuid), df->version, VOS_POOL_VERSION_RELEASED, VOS_POOL_VERSION);
+			DP_UUID(pool->uuid), df->version, VOS_POOL_VERSION_RELEASED, VOS_POOL_VERSION_SEALED);
 		return -DER_DF_INCOMPT;
 	}
 	if (df->data_blk_nr != blk_nr ||

@@ -21,10 +21,12 @@
 #include "vos/vos_dtx_depend.h"
 #include "vos/vos_dtx_ts.h"
 #include "vos/vos_io.h"
+#include "vos/vos_parcel.h"
 
 #define HEAP_BYTES_OP	1024u /**< estimates of what an operation, akey, extent takes in the heap */
 #define HEAP_BYTES_IOD	256u
 #define HEAP_BYTES_RECX 192u
+#define HEAP_SHARE      64u /**< a payload that is compressed to more than one part in so many goes where its records would */
 
 static uint64_t
 blocks_of(uint64_t bytes)
@@ -51,11 +53,21 @@ update_check(const struct vos_io *io)
 
 /* ---- begin ---- */
 
+/** The heap is much smaller than the data blob, and what compresses well must not fill it. */
+static bool
+is_for_blob(const struct vos_pool *pool, uint64_t bytes, const struct seal *seal)
+{
+	if (bytes >= pool->data_thresh)
+		return true;
+	return seal != NULL && seal->codec != 0 && seal_plain_bytes(seal) >= pool->data_thresh &&
+	       bytes > MAX_OF(seal_plain_bytes(seal) / HEAP_SHARE, (uint64_t)HEAP_BYTES_RECX);
+}
+
 static int
-seg_add(struct vos_io *io, unsigned iod_idx, uint64_t lo, uint64_t nr)
+seg_add(struct vos_io *io, unsigned iod_idx, uint64_t lo, uint64_t nr, const struct seal *seal)
 {
 	struct vos_pool *pool = io->cont->pool;
-	uint64_t	 bytes = nr * io->cond.iods[iod_idx].iod_size;
+	uint64_t         bytes = seal != NULL ? seal->stored_bytes : nr * io->cond.iods[iod_idx].iod_size;
 	struct vos_seg	*seg;
 	int		 rc;
 
@@ -64,10 +76,10 @@ seg_add(struct vos_io *io, unsigned iod_idx, uint64_t lo, uint64_t nr)
 	if (rc != 0)
 		return rc;
 	seg = &io->segs[io->seg_nr++];
-	*seg = (struct vos_seg){.iod_idx = iod_idx, .lo = lo, .hi = lo + nr, .bytes = bytes};
+	*seg = (struct vos_seg){.iod_idx = iod_idx, .lo = lo, .hi = lo + nr, .bytes = bytes, .seal = seal};
 	if (bytes == 0) {
 		seg->media = VOS_MEDIA_HOLE;
-	} else if (pool->space.vea != NULL && (bytes >= pool->data_thresh || (io->cond.flags & VOS_UPDATE_LOST))) {
+	} else if (pool->space.vea != NULL && (is_for_blob(pool, bytes, seal) || (io->cond.flags & VOS_UPDATE_LOST))) {
 		seg->media = VOS_MEDIA_DATA;
 		io->blk_nr += blocks_of(bytes);
 	} else {
@@ -77,9 +89,31 @@ seg_add(struct vos_io *io, unsigned iod_idx, uint64_t lo, uint64_t nr)
 	return 0;
 }
 
+/** One segment, or one for each parcel, whose seals are taken from @seals. */
+static int
+extent_plan(struct vos_io *io, unsigned iod_idx, uint64_t lo, uint64_t nr, d_iov_t *seals)
+{
+	const daos_iod_t *iod = &io->cond.iods[iod_idx];
+	int               rc = 0;
+
+	if (io->cond.seals == NULL || iod->iod_size == 0)
+		return seg_add(io, iod_idx, lo, nr, NULL);
+	for (uint64_t end = lo + nr; lo < end && rc == 0; lo += nr) {
+		const struct seal *seal = seal_next(seals);
+
+		if (seal == NULL || seal->rsize != iod->iod_size || lo < seal->lo || lo - seal->lo >= seal->rec_nr ||
+		    (iod->iod_type == DAOS_IOD_SINGLE && seal->rec_nr != 1))
+			return -DER_IO_INVAL;
+		nr = MIN_OF(end, seal->lo + seal->rec_nr) - lo;
+		rc = seg_add(io, iod_idx, lo, nr, seal);
+	}
+	return rc;
+}
+
 static int
 segs_plan(struct vos_io *io)
 {
+	d_iov_t  seals = io->cond.seals != NULL ? *io->cond.seals : (d_iov_t){0};
 	unsigned i;
 	uint32_t j;
 	int	 rc = 0;
@@ -88,17 +122,17 @@ segs_plan(struct vos_io *io)
 		const daos_iod_t *iod = &io->cond.iods[i];
 
 		if (iod->iod_type == DAOS_IOD_SINGLE)
-			rc = seg_add(io, i, 0, 1);
+			rc = extent_plan(io, i, 0, 1, &seals);
 		for (j = 0; iod->iod_type == DAOS_IOD_ARRAY && j < iod->iod_nr && rc == 0; j++)
-			rc = seg_add(io, i, iod->iod_recxs[j].rx_idx, iod->iod_recxs[j].rx_nr);
+			rc = extent_plan(io, i, iod->iod_recxs[j].rx_idx, iod->iod_recxs[j].rx_nr, &seals);
 	}
-	return rc;
+	return rc == 0 && seals.iov_len > 0 ? -DER_IO_INVAL : rc;
 }
 
 static uint64_t
 heap_estimate(const struct vos_io *io)
 {
-	uint64_t key_bytes = io->cond.dkey->iov_len;
+	uint64_t key_bytes = io->cond.dkey->iov_len + (io->cond.seals != NULL ? 2 * io->cond.seals->iov_len : 0);
 
 	for (unsigned i = 0; i < io->cond.nr; i++)
 		key_bytes += io->cond.iods[i].iod_name.iov_len;
@@ -115,7 +149,7 @@ seg_halve(struct vos_io *io, uint32_t idx)
 	uint64_t	half;
 	int		rc;
 
-	if (io->cond.iods[seg->iod_idx].iod_type == DAOS_IOD_SINGLE || seg->hi - seg->lo < 2 ||
+	if (io->cond.iods[seg->iod_idx].iod_type == DAOS_IOD_SINGLE || seg->hi - seg->lo < 2 || seg->seal != NULL ||
 	    seg->bytes <= BIO_BLOCK_BYTES)
 		return -DER_NOSPACE;
 	/* Split where a block ends, so that no more blocks are needed than before. */
@@ -364,6 +398,7 @@ vos_update_cond_begin(struct vos_cont *cont, const struct vos_cond *cond, const 
 		vos_io_free(io);
 		return rc;
 	}
+	io->cond.seals = NULL; /* the segments have them */
 	update_check(io);
 	*ret_io = io;
 	return 0;
@@ -469,24 +504,61 @@ blocks_publish(struct vos_io *io)
 	return rc != 0 ? rc : vea_publish(pool->space.vea, &io->reserved);
 }
 
+static int
+parcel_place(struct vos_pool *pool, const struct vos_seg *seg, uint64_t *ret_addr)
+{
+	if (pool->df->version != VOS_POOL_VERSION_SEALED) {
+		int rc = umem_tx_add(pool->umem, &pool->df->version, sizeof(pool->df->version));
+
+		if (rc != 0)
+			return rc;
+		pool->df->version = VOS_POOL_VERSION_SEALED;
+	}
+	return vos_parcel_put(&pool->space, seg->seal, seg->media == VOS_MEDIA_HEAP ? seg->buf : NULL, seg->blk_off, ret_addr);
+}
+
 /** Address of the bytes of @seg, in the heap from now on or where they were written. */
 static int
 seg_place(struct vos_io *io, const struct vos_seg *seg, uint64_t *ret_addr)
 {
 	*ret_addr = seg->blk_off * BIO_BLOCK_BYTES;
-	if (seg->media != VOS_MEDIA_HEAP)
+	if (seg->media != VOS_MEDIA_HEAP && vos_seg_tree_media(seg) != VOS_MEDIA_PARCEL)
 		return 0;
 	if (seg->addr != 0) {
 		*ret_addr = seg->addr;
 		return 0;
 	}
+	if (seg->seal != NULL)
+		return parcel_place(io->cont->pool, seg, ret_addr);
 	if (io->cond.iods[seg->iod_idx].iod_type == DAOS_IOD_SINGLE)
 		return vos_heap_put_alone(&io->cont->pool->space, seg->buf, seg->bytes, ret_addr);
 	return vos_heap_put(&io->cont->pool->space, seg->buf, seg->bytes, ret_addr);
 }
 
+/** A key keeps the checksum that its first parcel came with. */
 static int
-seg_insert(struct vos_io *io, const struct vos_seg *seg, struct vos_key_df *akey,
+key_sum_note(struct vos_pool *pool, struct vos_key_df *key, uint32_t sum)
+{
+	int rc = key->summed ? 0 : umem_tx_add(pool->umem, &key->summed, sizeof(key->summed) + sizeof(key->sum));
+
+	if (rc == 0 && !key->summed) {
+		key->summed = 1;
+		key->sum = sum;
+	}
+	return rc;
+}
+
+static int
+key_sums_note(struct vos_pool *pool, uint64_t addr, struct vos_key_df *dkey, struct vos_key_df *akey)
+{
+	const struct seal *seal = vos_parcel_at(pool->umem, addr).seal;
+	int                rc = key_sum_note(pool, dkey, seal->dkey_sum);
+
+	return rc != 0 ? rc : key_sum_note(pool, akey, seal->akey_sum);
+}
+
+static int
+seg_insert(struct vos_io *io, const struct vos_seg *seg, struct vos_key_df *dkey, struct vos_key_df *akey,
 	   struct vos_ver ver)
 {
 	struct vos_pool *pool = io->cont->pool;
@@ -495,14 +567,16 @@ seg_insert(struct vos_io *io, const struct vos_seg *seg, struct vos_key_df *akey
 	int		 rc;
 
 	rc = seg_place(io, seg, &addr);
+	if (rc == 0 && vos_seg_tree_media(seg) == VOS_MEDIA_PARCEL)
+		rc = key_sums_note(pool, addr, dkey, akey);
 	if (rc != 0)
 		return rc;
 	if (akey->type == VOS_AKEY_SINGLE) {
 		struct vos_sv_df sv = {.epoch = ver.epoch,
 				       .seq = ver.seq,
 				       .addr = addr,
-				       .bytes = seg->bytes,
-				       .flags = seg->media};
+				       .bytes = vos_seg_record_bytes(seg),
+				       .flags = vos_seg_tree_media(seg)};
 
 		return vos_sv_insert(pool, akey, &sv);
 	}
@@ -512,7 +586,7 @@ seg_insert(struct vos_io *io, const struct vos_seg *seg, struct vos_key_df *akey
 						      .seq = ver.seq,
 						      .addr = addr,
 						      .rsize = io->cond.iods[seg->iod_idx].iod_size,
-						      .flags = seg->media});
+						      .flags = vos_seg_tree_media(seg)});
 }
 
 static int
@@ -535,7 +609,7 @@ akey_update(struct vos_io *io, struct vos_key_df *dkey, unsigned idx, struct vos
 	punch = vos_ver_max(punch, vos_inc_punch_last(pool->umem, &akey->inc));
 	rc = vos_akey_admit(pool, akey, iod, punch);
 	while (rc == 0 && *seg_idx < io->seg_nr && io->segs[*seg_idx].iod_idx == idx)
-		rc = seg_insert(io, &io->segs[(*seg_idx)++], akey, ver);
+		rc = seg_insert(io, &io->segs[(*seg_idx)++], dkey, akey, ver);
 	return rc;
 }
 

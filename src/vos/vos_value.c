@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "bio/bio.h"
 #include "vos/vos_internal.h"
+#include "vos/vos_parcel.h"
 
 const struct vos_sv_df *
 vos_sv_find(const struct vos_pool *pool, struct vos_key_df *akey, const struct vos_view *view)
@@ -32,7 +33,7 @@ sv_free(struct vos_pool *pool, const struct vos_sv_df *sv)
 	if (vos_media_is(sv->flags, VOS_MEDIA_DATA))
 		return vos_blocks_free(&pool->space, sv->addr / BIO_BLOCK_BYTES,
 				       align_up(sv->bytes, BIO_BLOCK_BYTES) / BIO_BLOCK_BYTES);
-	return 0;
+	return vos_media_is(sv->flags, VOS_MEDIA_PARCEL) ? vos_parcel_unref(&pool->space, sv->addr) : 0;
 }
 
 static int

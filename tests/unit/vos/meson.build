@@ -18,7 +18,7 @@ if get_option('planted_bugs')
     dependencies: [xxhash_dep, uuid_dep])
   vos_model_bugs = executable('vos_model_bugs', model_sources, include_directories: inc, c_args: '-DVOS_PLANTED_BUGS',
     link_with: vos_bugs_lib, link_args: model_wraps,
-    dependencies: [umem_dep, bio_dep, ult_dep, base_dep, xxhash_dep, uuid_dep])
+    dependencies: [umem_dep, bio_dep, ult_dep, base_dep, seal_dep, xxhash_dep, uuid_dep])
   test('vos/model_finds_bugs', find_program('vos_model_bugs.sh'), args: vos_model_bugs, suite: 'vos', protocol: 'exitcode',
     timeout: 300)
 endif

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * Parcels (seal/seal.h) as they are stored. A parcel is never cut: pieces of an array name the records that are seen of it, and it
+ * stays whole until the last of them goes. Its record is counted like any bytes in the heap, and owns the blocks of the payload.
+ */
+#pragma once
+
+#include "seal/seal.h"
+#include "vos/vos_space.h"
+
+/** A look at one; valid until the next yield. */
+struct vos_parcel {
+	struct seal *seal;
+	char        *payload; /**< NULL: it is on the data blob */
+	uint64_t     blk_off, blk_nr;
+};
+/** @addr: of a piece or single value in VOS_MEDIA_PARCEL. */
+struct vos_parcel vos_parcel_at(const struct umem *umem, uint64_t addr);
+/** Is there a parcel at @addr, that has these records? */
+bool vos_parcel_is_valid(const struct umem *umem, uint64_t addr, uint64_t lo, uint64_t hi, uint64_t rsize);
+/** One with one reference. @payload NULL: it is in the blocks from @blk_off on. Inside a transaction. NOSPACE, NOMEM */
+int vos_parcel_put(struct vos_space *sp, const struct seal *seal, const void *payload, uint64_t blk_off, uint64_t *ret_addr) MUST_CHECK;
+int vos_parcel_unref(struct vos_space *sp, uint64_t addr) MUST_CHECK;
