@@ -6,14 +6,16 @@ past the kernel's cache of the mount, one at a time, writes durable; caches are 
 O_DIRECT writes, so its random I/O is on a second mount without caching (of FUSE; below it the local file system has its own).
 Rows that end in _device compare with O_DIRECT on the local file system instead.
 
-PARTS=data,names,tree chooses among the rows. dfuse uses io_uring if root can let the kernel offer it, unless FUSE_URING=N."""
+Rows pil4dfs.* compare programs with libpil4dfs and without, on one mount.
+
+PARTS=data,names,tree,pil4dfs chooses among the rows. dfuse uses io_uring if root can let the kernel offer it, unless FUSE_URING=N."""
 import json, os, pathlib, resource, shutil, sys, time
 from measure import compare, file_unit
 import cluster
 
 cluster.isolate()
 FILES = 2000
-PARTS = os.environ.get('PARTS', 'data,names,tree').split(',')
+PARTS = os.environ.get('PARTS', 'data,names,tree,pil4dfs').split(',')
 URING = os.environ.get('FUSE_URING', 'Y') if os.access(cluster.URING_SWITCH, os.W_OK) else None
 # The pass-through keeps a descriptor for each file. Where it may not have enough, the tree is a part of /usr/include.
 FD_NR = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
@@ -56,9 +58,9 @@ def data(c, mnt, uncached, local):
     return out
 
 
-def names(c, mnt):
+def names(c, mnt, jobs=(('', 1), ('8', 8))):
     out = {}
-    for suffix, job_nr in (('', 1), ('8', 8)):
+    for suffix, job_nr in jobs:
         for call in ('create', 'stat', 'unlink'):
             if call == 'stat':
                 drop_caches('2')
@@ -79,7 +81,18 @@ def tree(c, mnt):
 
 def measure(c, mnt, uncached, local=None):
     parts = {'data': lambda: data(c, mnt, uncached, local), 'names': lambda: names(c, mnt), 'tree': lambda: tree(c, mnt)}
-    return {name: value for part in PARTS for name, value in parts[part]().items()}
+    return {name: value for part in PARTS if part in parts for name, value in parts[part]().items()}
+
+
+def preloaded(c, mnt, library):
+    c.env.update(LD_PRELOAD=str(library), D_IL_NO_BYPASS='1')
+    out = names(c, mnt, [('', 1)])
+    out['randread4k'] = fio(c, mnt, 'rr', '--rw=randread', '--bs=4k', '--time_based', '--ramp_time=1', '--runtime=1', '--direct=1')[1]
+    begin = time.monotonic()
+    c.run('sh', '-c', 'for i in $(seq 100); do /bin/true; done', check=True)
+    out['start'] = (time.monotonic() - begin) * 1e6 / 100
+    c.env['LD_PRELOAD'] = ''
+    return out
 
 
 with cluster.Cluster(disk='3GiB') as c:
@@ -110,3 +123,7 @@ with cluster.Cluster(disk='3GiB') as c:
         return out
 
     compare(sys.argv[1], 'dfuse', lambda name: 'ms' if name.endswith('_tree') else file_unit(name), ours, reference, GOALS)
+    if 'pil4dfs' in PARTS:
+        m, library = c.mount(io_uring=URING), cluster.build.resolve() / 'src/intercept/libpil4dfs.so'
+        compare(sys.argv[1], 'pil4dfs', lambda name: 'us' if name == 'start' else '1/s', lambda n: preloaded(c, m, library),
+                lambda n: preloaded(c, m, ''), {'stat': '>=3', 'create': '>=1.4', 'randread4k': '>=1.2'})

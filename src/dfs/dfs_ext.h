@@ -55,6 +55,11 @@ int dfs_place_forget(dfs_t *dfs, ino_t ino) MUST_CHECK;
 /** To write, if the mount may. ENOENT: it is gone, or has no hard links and is not where it was last noted */
 int dfs_open_by_number(dfs_t *dfs, ino_t ino, dfs_obj_t **ret_obj) MUST_CHECK;
 
+/** Sees what an entry says, before its object is asked. */
+typedef bool (*dfs_wanted_cb_t)(void *arg, mode_t mode, ino_t ino);
+/** As dfs_stat() of a name. ECANCELED: it is there, and not @wanted */
+int dfs_stat_if(dfs_obj_t *dir, const char *name, dfs_wanted_cb_t wanted, void *arg, struct stat *ret_st) MUST_CHECK;
+
 /** Not 0 ends the listing. @param type  0: unknown, as of hard links. @param ino  0: the entry is damaged */
 typedef int (*dfs_typed_cb_t)(void *arg, const char *name, mode_t type, ino_t ino);
 /** Call @cb with the next names of a directory, as many as one request brings. */

@@ -241,6 +241,19 @@ dfs_stat(dfs_t *dfs, dfs_obj_t *parent, const char *name, struct stat *stbuf)
 	return rc == 0 ? dfs_entry_stat(dfs, &entry, DAOS_HDL_INVAL, stbuf) : rc;
 }
 
+int
+dfs_stat_if(dfs_obj_t *dir, const char *name, dfs_wanted_cb_t wanted, void *arg, struct stat *ret_st)
+{
+	struct dfs_entry entry;
+	int              rc = S_ISDIR(dir->mode) ? dfs_name_check(name) : ENOTDIR;
+
+	if (rc == 0)
+		rc = dfs_entry_find(dir->dfs, dir->oh, name, false, &entry);
+	if (rc == 0 && !wanted(arg, entry.mode, dfs_oid2ino(entry.oid)))
+		rc = ECANCELED;
+	return rc == 0 ? dfs_entry_stat(dir->dfs, &entry, DAOS_HDL_INVAL, ret_st) : rc;
+}
+
 /* ---- setting ---- */
 
 #define SET_ATTR_ALL                                                                               \

@@ -108,6 +108,9 @@ struct dfuse {
 	_Atomic uint64_t     op_nrs[DFUSE_OP_NR]; /* requests by the kernel's number for their kind */
 	pthread_mutex_t      dirs_lock;
 	d_list_t             dirs; /* open ones */
+
+	struct dfuse_bypass_marks *marks; /* NULL: none */
+	int                        marks_id;
 };
 
 /** The link count of a directory: dfuse_subdirs.c */
@@ -154,6 +157,7 @@ struct dfuse_inode {
 	bool                     cut_by_others; /* while they had it locked: the kernel is to be told even if there are writers */
 
 	_Atomic(struct dfuse_locked *) locked; /* a reference; NULL: it never was */
+	_Atomic(_Atomic uint16_t *)    mark;   /* what it is counted in; NULL: nothing */
 };
 
 /** What an open file's fh says. */
@@ -327,6 +331,15 @@ dfuse_file_reached(struct dfuse_inode *inode, off_t end)
 							  __ATOMIC_RELAXED))
 		;
 }
+
+/* ---- files of which the kernel knows more than the engines: dfuse_marks.c ---- */
+
+/** Without shared memory there are none. Ended after the inodes. */
+void dfuse_marks_init(struct dfuse *d);
+void dfuse_marks_fini(struct dfuse *d);
+void dfuse_mark_set(struct dfuse *d, struct dfuse_inode *inode);
+/** It is freed. */
+void dfuse_mark_clear(struct dfuse_inode *inode);
 
 /* ---- file locks: dfuse_locks.c ---- */
 

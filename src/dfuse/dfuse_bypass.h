@@ -30,9 +30,36 @@ struct dfuse_bypass_range {
 	uint64_t epoch;       /**< of the write; 0: unknown */
 };
 
+#define DFUSE_BYPASS_SNAPSHOTS ".snapshots" /* a name that a mount has, and the store has not */
+#define DFUSE_BYPASS_MARK_NR   (1u << 19)
+
+/** Shared memory of System V, which the mount writes. A file whose count is 0 is stored as the kernel knows it. */
+struct dfuse_bypass_marks {
+	uint64_t         token; /**< random: in another namespace the segment's ID means another one */
+	_Atomic uint16_t counts[DFUSE_BYPASS_MARK_NR];
+};
+
+/** Files that were made one after another lie side by side, and so take few pages. */
+static inline uint32_t
+dfuse_bypass_mark_idx(uint64_t ino)
+{
+	return (uint32_t)(ino + (ino >> 32) * 0x9e3779b1U + (ino >> 48) * 0x85ebca6bU) % DFUSE_BYPASS_MARK_NR;
+}
+
+/** Where the names of a directory are. */
+struct dfuse_bypass_dir {
+	struct dfuse_bypass_file file;
+	uint64_t                 ino_mask; /**< by exclusive or, makes the inode numbers of the store those of the mount */
+	uint64_t                 user_ns;  /**< the inode number of the namespace whose user IDs are stored */
+	uint64_t                 marks_token;
+	int32_t                  marks_id;
+};
+
 /** ENOTTY: no regular file */
 #define DFUSE_IOCTL_BYPASS_FILE _IOR(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 32, struct dfuse_bypass_file)
 /** The range was written past the mount; on return the kernel knows. EBADF: not open for writing | EINVAL */
 #define DFUSE_IOCTL_BYPASS_WROTE _IOW(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 33, struct dfuse_bypass_range)
+/** ENOTTY: no directory of a container, or the mount has no marks */
+#define DFUSE_IOCTL_BYPASS_DIR _IOR(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 35, struct dfuse_bypass_dir)
 /** Before a write past the mount. EIO: the file is locked here, and the mount has lost its locks | ENOTTY: an older mount */
 #define DFUSE_IOCTL_BYPASS_MAY_WRITE _IO(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 34)

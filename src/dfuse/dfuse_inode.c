@@ -70,6 +70,7 @@ inode_free(struct dfuse_inode *inode)
 	if (inode->obj != NULL)
 		(void)dfs_release(inode->obj);
 	dfuse_locked_put(inode->locked);
+	dfuse_mark_clear(inode);
 	dfuse_missing_fini(&inode->missing);
 	dfuse_gone_xattrs_fini(&inode->gone_xattrs);
 	free(inode);
@@ -87,6 +88,7 @@ dfuse_inodes_free(struct dfuse *d)
 	dfuse_itable_destroy(d->itable, inode_free_cb);
 	d->itable = NULL;
 	dfuse_locks_fini(d);
+	dfuse_marks_fini(d);
 }
 
 void
@@ -493,6 +495,8 @@ dfuse_inode_open(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 {
 	int rc = 0;
 
+	if (fh & DFUSE_FH_WRITES)
+		dfuse_mark_set(d, inode);
 	ult_rwlock_wrlock(&inode->lock);
 	if (inode->gone_set && inode->open_nr == 0 && !(fh & DFUSE_FH_GONE))
 		rc = ESTALE;

@@ -167,6 +167,26 @@ reply_bypass_file(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh)
 	free(file);
 }
 
+static MAY_YIELD void
+reply_bypass_dir(fuse_req_t req, struct dfuse *d, struct dfuse_inode *inode)
+{
+	struct dfuse_bypass_dir *dir = calloc(1, sizeof(*dir));
+	struct stat              user_ns;
+	int                      rc = dir == NULL ? ENOMEM : bypass_describe(inode, &dir->file);
+
+	if (rc == 0) {
+		dir->file.magic = DFUSE_BYPASS_MAGIC;
+		dir->ino_mask = dfuse_inode_number(inode->cont, 0);
+		dir->user_ns = stat("/proc/self/ns/user", &user_ns) == 0 ? user_ns.st_ino : 0;
+		dir->marks_token = d->marks->token;
+		dir->marks_id = d->marks_id;
+		fuse_reply_ioctl(req, 0, dir, sizeof(*dir));
+	} else {
+		dfuse_reply_err(req, rc);
+	}
+	free(dir);
+}
+
 /** One from the future would hide all changes by others until then. */
 static bool
 is_plausible(daos_epoch_t epoch)
@@ -250,6 +270,9 @@ dfuse_op_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned int cmd, void *arg, stru
 		reply_bypass_file(req, inode, fi->fh);
 	else if (cmd == DFUSE_IOCTL_BYPASS_WROTE && is_file && in_bytes >= sizeof(struct dfuse_bypass_range))
 		reply_bypass_wrote(req, inode, fi->fh, in_buf);
+	else if (cmd == DFUSE_IOCTL_BYPASS_DIR && inode->cont != NULL && !is_file && d->marks != NULL &&
+		 out_bytes >= sizeof(struct dfuse_bypass_dir))
+		reply_bypass_dir(req, d, inode);
 	else if (cmd == DFUSE_IOCTL_BYPASS_MAY_WRITE && is_file)
 		reply_bypass_may_write(req, inode);
 	else

@@ -279,6 +279,7 @@ dfuse_op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 
 	if (UNLIKELY(dfuse_tell_setattr(req)))
 		return;
+	dfuse_mark_set(dfuse_of(req), inode);
 	if (to_set & FUSE_SET_ATTR_MTIME_NOW)
 		st.st_mtim = dfs_now();
 	if (to_set & FUSE_SET_ATTR_ATIME_NOW)

@@ -116,6 +116,7 @@ serve_mounted(struct dfuse *d, void (*ready)(void *arg), void *arg)
 	if (rc == 0 && !d->args.local_locks && !d->args.read_only)
 		rc = dfuse_locks_init(d);
 	if (rc == 0) {
+		dfuse_marks_init(d);
 		ready(arg);
 		D_NOTE("mounted on %s\n", d->args.mountpoint);
 		dfuse_dirs_init(d);

@@ -6,8 +6,9 @@
 #pragma once
 
 #include "dfuse/dfuse.h"
+#include "dfuse/dfuse_bypass.h"
 
-#define DFUSE_SNAPS_NAME ".snapshots"
+#define DFUSE_SNAPS_NAME DFUSE_BYPASS_SNAPSHOTS
 
 /** The snapshot of a container. @param epoch 0: the one called @name. ENOENT */
 MAY_YIELD int dfuse_snap_get(struct dfuse *d, struct dfuse_cont *cont, daos_epoch_t epoch, const char *name,

@@ -187,3 +187,14 @@ il_client_store(void)
 		state = client_start() ? CLIENT_RUNNING : CLIENT_OFF;
 	return state == CLIENT_RUNNING ? store : NULL;
 }
+
+bool
+il_client_open(struct dfuse_bypass_file *where, struct il_object **ret_object)
+{
+	const struct il_store *store = il_client_store();
+	int                    rc = store == NULL ? EALREADY : store->open(where, ret_object);
+
+	if (rc != 0 && rc != EALREADY)
+		il_report_fault("cannot open the file's container (does its ACL, and the pool's, admit this user?)", strerror(rc));
+	return rc == 0;
+}

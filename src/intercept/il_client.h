@@ -19,7 +19,9 @@ bool il_is_inside(void);
 
 /** Inside: the store, started if need be. NULL: it has failed, or another thread is starting it. */
 const struct il_store *il_client_store(void);
-/** Inside: another number after each fork. What was opened under an earlier one is the parent's, and is not touched. */
+/** Inside: open what a mount has described. False: it is left to the mount. */
+bool il_client_open(struct dfuse_bypass_file *where, struct il_object **ret_object);
+/** Another number after each fork. What was opened under an earlier one is the parent's, and is not touched. */
 unsigned il_client_life(void);
 /** Wait for the calls under way, and end the client for good. False: it is not this caller's to end. */
 bool il_client_stop(void);

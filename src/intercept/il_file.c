@@ -10,7 +10,6 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/ioctl.h>
 #include "base/util.h"
 #include "intercept/il_client.h"
@@ -18,9 +17,6 @@
 #include "intercept/il_report.h"
 
 #define LOOK_BYTES (1u << 20)
-#ifndef STATX_MNT_ID_UNIQUE
-#define STATX_MNT_ID_UNIQUE 0x4000U /* Linux 6.8; older ones give a number that a later mount may get again */
-#endif
 
 struct slot {
 	struct il_file *file;      /* under the lock; a reference */
@@ -90,17 +86,6 @@ min_bytes_of(bool paged)
 	return paged && !il_options.eager ? IL_LARGE_BYTES : 1;
 }
 
-static bool
-object_open(struct dfuse_bypass_file *where, struct il_object **ret_object)
-{
-	const struct il_store *store = il_client_store();
-	int                    rc = store == NULL ? EALREADY : store->open(where, ret_object);
-
-	if (rc != 0 && rc != EALREADY)
-		il_report_fault("cannot open the file's container (does its ACL, and the pool's, admit this user?)", strerror(rc));
-	return rc == 0;
-}
-
 /** With a reference for the caller and one for the slot. */
 static struct il_file *
 file_open(int fd, size_t bytes, const struct statx *stx)
@@ -109,7 +94,7 @@ file_open(int fd, size_t bytes, const struct statx *stx)
 	struct il_file           *file = calloc(1, sizeof(*file));
 
 	if (where == NULL || file == NULL || ioctl(fd, DFUSE_IOCTL_BYPASS_FILE, where) != 0 || where->magic != DFUSE_BYPASS_MAGIC ||
-	    bytes < min_bytes_of(where->paged) || !object_open(where, &file->object)) {
+	    bytes < min_bytes_of(where->paged) || !il_client_open(where, &file->object)) {
 		free(where);
 		free(file);
 		return NULL;

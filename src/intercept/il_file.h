@@ -5,6 +5,10 @@
 #include <sys/stat.h>
 #include "intercept/il_store.h"
 
+#ifndef STATX_MNT_ID_UNIQUE
+#define STATX_MNT_ID_UNIQUE 0x4000U /* Linux 6.8; older ones give a number that a later mount may get again */
+#endif
+
 #define IL_FD_NR 65536 /**< higher descriptors are left to the kernel */
 /** Calls below this gain more from the kernel's pages, or from the buffer of a stream, than from going past them. */
 #define IL_LARGE_BYTES (128u << 10)

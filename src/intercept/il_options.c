@@ -20,7 +20,7 @@ number_get(const char *name, long min, long *ret_value)
 	*ret_value = strtol(text, &end, 10);
 	if (*end == '\0' && *ret_value >= min)
 		return true;
-	dprintf(STDERR_FILENO, "[libioil] %s=%s is ignored: give a whole number of at least %ld\n", name, text, min);
+	dprintf(STDERR_FILENO, "[" IL_LIBRARY "] %s=%s is ignored: give a whole number of at least %ld\n", name, text, min);
 	return false;
 }
 
@@ -36,5 +36,8 @@ options_read(void)
 	if (number_get("D_IL_MAX_EQ", 0, &value))
 		il_options.ctx_nr_max = value == 0 ? 1 : (uint32_t)MIN_OF(value, (long)INT32_MAX);
 	il_options.eager = number_get("D_IL_EAGER", 0, &value) && value != 0;
+	il_options.eager_names = il_options.eager || (number_get("D_IL_NO_BYPASS", 0, &value) && value != 0);
+	if (il_options.report && secure_getenv("D_IL_MOUNT_POINT") != NULL)
+		dprintf(STDERR_FILENO, "[" IL_LIBRARY "] D_IL_MOUNT_POINT is ignored: mount the container there with dfuse\n");
 	errno = saved_errno;
 }

@@ -6,10 +6,11 @@
 #include <stdint.h>
 
 struct il_options {
-	bool     report;     /**< D_IL_REPORT is set */
-	uint64_t report_nr;  /**< so many calls of each kind get a line */
-	uint32_t ctx_nr_max; /**< D_IL_MAX_EQ; 0: the client's default */
-	bool     eager;      /**< D_IL_EAGER */
+	bool     report;      /**< D_IL_REPORT is set */
+	uint64_t report_nr;   /**< so many calls of each kind get a line */
+	uint32_t ctx_nr_max;  /**< D_IL_MAX_EQ; 0: the client's default */
+	bool     eager;       /**< D_IL_EAGER */
+	bool     eager_names; /**< the same, or D_IL_NO_BYPASS */
 };
 
 extern struct il_options il_options;

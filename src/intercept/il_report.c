@@ -6,7 +6,7 @@
 #include <unistd.h>
 #include "intercept/il_options.h"
 
-static atomic_ulong file_nr, read_nr, write_nr;
+static atomic_ulong file_nr, read_nr, write_nr, name_nr;
 static atomic_bool  summed_up;
 
 void
@@ -20,26 +20,36 @@ void
 il_report_call(bool write, size_t bytes)
 {
 	if (il_options.report && atomic_fetch_add(write ? &write_nr : &read_nr, 1) < il_options.report_nr)
-		dprintf(STDERR_FILENO, "[libioil] Intercepting %s of size %zu\n", write ? "write" : "read", bytes);
+		dprintf(STDERR_FILENO, "[" IL_LIBRARY "] Intercepting %s of size %zu\n", write ? "write" : "read", bytes);
+}
+
+void
+il_report_name(void)
+{
+	if (il_options.report)
+		name_nr++;
 }
 
 void
 il_report_fault(const char *what, const char *why)
 {
 	if (il_options.report)
-		dprintf(STDERR_FILENO, "[libioil] %s: %s; going through the mount\n", what, why);
+		dprintf(STDERR_FILENO, "[" IL_LIBRARY "] %s: %s; going through the mount\n", what, why);
 }
 
 __attribute__((destructor)) void
 il_report_summary(void)
 {
-	if (il_options.report && !atomic_exchange(&summed_up, true))
-		dprintf(STDERR_FILENO, "[libioil] Performed %lu reads and %lu writes from %lu files\n", atomic_load(&read_nr),
-			atomic_load(&write_nr), atomic_load(&file_nr));
+	if (!il_options.report || atomic_exchange(&summed_up, true))
+		return;
+	if (name_nr > 0)
+		dprintf(STDERR_FILENO, "[" IL_LIBRARY "] Looked up %lu names\n", atomic_load(&name_nr));
+	dprintf(STDERR_FILENO, "[" IL_LIBRARY "] Performed %lu reads and %lu writes from %lu files\n", atomic_load(&read_nr),
+		atomic_load(&write_nr), atomic_load(&file_nr));
 }
 
 void
 il_report_forked(void)
 {
-	file_nr = read_nr = write_nr = 0;
+	file_nr = read_nr = write_nr = name_nr = 0;
 }

@@ -7,6 +7,8 @@
 
 void il_report_file(void);
 void il_report_call(bool write, size_t bytes);
+/** A name was looked up past the mount. */
+void il_report_name(void);
 /** Something is left to the mount since @what failed. */
 void il_report_fault(const char *what, const char *why);
 /** Once for a process; at its end if not before. */

@@ -172,6 +172,16 @@ store_written_at(struct il_object *object)
 }
 
 static int
+store_stat(struct il_object *dir, const char *name, dfs_wanted_cb_t wanted, void *arg, struct stat *ret_st)
+{
+	int rc = dir->cont->failed ? EALREADY : dfs_stat_if(dir->obj, name, wanted, arg, ret_st);
+
+	if (rc != 0 && rc != ENOENT && rc != ECANCELED && rc != ENOMEM)
+		dir->cont->failed = true;
+	return rc;
+}
+
+static int
 store_start(uint32_t ctx_nr_max)
 {
 	struct client_attr attr = {.modules = client_modules, .module_nr = CLIENT_MODULE_NR, .sync_ctx_nr_max = ctx_nr_max};
@@ -209,4 +219,5 @@ __attribute__((visibility("default"))) const struct il_store il_store __asm__(IL
 	.close = store_close,
 	.transfer = store_transfer,
 	.written_at = store_written_at,
+	.stat = store_stat,
 };

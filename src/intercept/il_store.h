@@ -5,11 +5,12 @@
  */
 #pragma once
 
+#include <sys/stat.h>
 #include <sys/uio.h>
 #include "dfuse/dfuse_bypass.h"
 
 #define IL_STORE_LIBRARY "libdaos_il.so.2"
-#define IL_STORE_SYMBOL  "il_store_1" /* another number when the struct changes */
+#define IL_STORE_SYMBOL  "il_store_2" /* another number when the struct changes */
 
 struct il_object;
 
@@ -26,4 +27,7 @@ struct il_store {
 			size_t *ret_bytes);
 	/** The epoch of the newest write through it; 0: none. */
 	uint64_t (*written_at)(struct il_object *object);
+	/** Attributes of a name. @wanted sees what the entry says, before the size is asked for. ENOENT | ECANCELED: not wanted */
+	int (*stat)(struct il_object *dir, const char *name, bool (*wanted)(void *arg, mode_t mode, ino_t ino), void *arg,
+		    struct stat *ret_st);
 };

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * With write-back the kernel knows more of a file than the engines do: pages that it has not sent, and times of its own. Such
+ * files are marked in memory that libpil4dfs reads (dfuse_bypass.h), from before the first change until the kernel forgets them.
+ * The segment is removed at once, so that it ends with its last user; Linux lets others attach it all the same.
+ */
+#include "dfuse/dfuse.h"
+
+#include <sys/random.h>
+#include <sys/shm.h>
+#include "dfuse/dfuse_bypass.h"
+
+void
+dfuse_marks_init(struct dfuse *d)
+{
+	int   id = shmget(IPC_PRIVATE, sizeof(*d->marks), d->args.multi_user || d->args.allow_other ? 0644 : 0600);
+	void *start;
+
+	if (id < 0) {
+		D_NOTE("no shared memory (%s): libpil4dfs leaves all calls on names to this mount\n", strerror(errno));
+		return;
+	}
+	start = shmat(id, NULL, 0);
+	(void)shmctl(id, IPC_RMID, NULL);
+	if ((intptr_t)start == -1)
+		return;
+	d->marks = start;
+	d->marks_id = id;
+	if (getrandom(&d->marks->token, sizeof(d->marks->token), 0) != sizeof(d->marks->token))
+		dfuse_marks_fini(d);
+}
+
+void
+dfuse_marks_fini(struct dfuse *d)
+{
+	if (d->marks != NULL)
+		(void)shmdt(d->marks);
+	d->marks = NULL;
+}
+
+void
+dfuse_mark_set(struct dfuse *d, struct dfuse_inode *inode)
+{
+	_Atomic uint16_t *count, *none = NULL;
+
+	if (d->marks == NULL || !d->wb_cache || inode->mark != NULL || inode->cont == NULL)
+		return;
+	count = &d->marks->counts[dfuse_bypass_mark_idx(dfuse_inode_number(inode->cont, dfs_oid2ino(inode->ie.oid)))];
+	++*count; /* first: who finds the inode marked goes on at once */
+	if (!atomic_compare_exchange_strong(&inode->mark, &none, count))
+		--*count;
+}
+
+void
+dfuse_mark_clear(struct dfuse_inode *inode)
+{
+	if (inode->mark != NULL)
+		--*inode->mark;
+}

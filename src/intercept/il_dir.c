@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * Neither the unique number of a mount nor an inode number in it is ever used again, so nothing here grows stale. A directory
+ * stays in its slot until the next takes it.
+ */
+#include "intercept/il_dir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/shm.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+#include "intercept/il_client.h"
+#include "intercept/il_report.h"
+
+#define VERDICT_NR 64
+#define SLOT_NR    1024
+
+enum verdict { VERDICT_NONE, VERDICT_OTHER, VERDICT_OURS, VERDICT_KIND_NR };
+
+/** Kept until the process ends. */
+struct mount {
+	struct mount                    *next;
+	uint64_t                         id;
+	const struct dfuse_bypass_marks *marks; /* NULL: it is left to the kernel */
+};
+
+static _Atomic uint64_t verdicts[VERDICT_NR];             /* the mount's number times VERDICT_KIND_NR, plus its verdict */
+static pthread_mutex_t  lock = PTHREAD_MUTEX_INITIALIZER; /* of what follows */
+static struct mount    *mounts;
+static struct il_dir   *slots[SLOT_NR]; /* references */
+
+/* ---- mounts ---- */
+
+static void
+verdict_set(uint64_t mount_id, enum verdict verdict)
+{
+	verdicts[mount_id % VERDICT_NR] = mount_id * VERDICT_KIND_NR + verdict;
+}
+
+/** Returns an errno; EACCES: it may be searched, but not read. */
+static int
+dir_ask(int path_fd, unsigned long request, void *answer)
+{
+	int fd = (int)syscall(SYS_openat, path_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc;
+
+	if (fd < 0)
+		return errno;
+	rc = ioctl(fd, request, answer) == 0 ? 0 : ENOTTY;
+	syscall(SYS_close, fd);
+	return rc;
+}
+
+bool
+il_dir_is_candidate(int fd, const struct statx *stx)
+{
+	uint64_t                known = verdicts[stx->stx_mnt_id % VERDICT_NR];
+	struct dfuse_user_reply user;
+	int                     rc;
+
+	if (stx->stx_dev_major != 0)
+		return false;
+	if (known / VERDICT_KIND_NR == stx->stx_mnt_id)
+		return known % VERDICT_KIND_NR == VERDICT_OURS;
+	rc = dir_ask(fd, (unsigned)DFUSE_IOCTL_DFUSE_USER, &user);
+	if (rc == 0 || rc == ENOTTY)
+		verdict_set(stx->stx_mnt_id, rc == 0 ? VERDICT_OURS : VERDICT_OTHER);
+	return rc == 0;
+}
+
+/** Then a name in it may stand for something that the engines do not know. */
+static bool
+may_be_mounted_on(int fd)
+{
+	struct statx       stx;
+	unsigned long long above;
+	FILE              *file;
+	char              *line = NULL;
+	size_t             room = 0;
+	bool               found = false;
+
+	if (statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_MNT_ID, &stx) != 0)
+		return true;
+	file = fopen("/proc/self/mountinfo", "re");
+	if (file == NULL)
+		return true;
+	while (!found && getline(&line, &room, file) > 0)
+		found = sscanf(line, "%*u %llu", &above) != 1 || above == stx.stx_mnt_id;
+	free(line);
+	fclose(file);
+	return found;
+}
+
+static const struct dfuse_bypass_marks *
+marks_attach(const struct dfuse_bypass_dir *where)
+{
+	const struct dfuse_bypass_marks *marks;
+	struct shmid_ds                  segment;
+
+	if (shmctl(where->marks_id, IPC_STAT, &segment) != 0 || segment.shm_segsz != sizeof(*marks))
+		return NULL;
+	marks = shmat(where->marks_id, NULL, SHM_RDONLY);
+	if ((intptr_t)marks == -1)
+		return NULL;
+	if (marks->token == where->marks_token)
+		return marks;
+	(void)shmdt(marks);
+	return NULL;
+}
+
+/** Returns what keeps calls on names with the mount; NULL: nothing. */
+static const char *
+mount_join(struct mount *m, int fd, const struct dfuse_bypass_dir *where)
+{
+	struct stat user_ns;
+
+	if (stat("/proc/self/ns/user", &user_ns) != 0 || user_ns.st_ino != where->user_ns)
+		return "dfuse runs in another user namespace";
+	if (may_be_mounted_on(fd))
+		return "something is mounted within the mount";
+	m->marks = marks_attach(where);
+	return m->marks == NULL ? "dfuse runs in another IPC namespace" : NULL;
+}
+
+/** With the lock held. */
+static const struct dfuse_bypass_marks *
+marks_of(uint64_t mount_id, int fd, const struct dfuse_bypass_dir *where)
+{
+	struct mount *m = mounts;
+	const char   *why;
+
+	while (m != NULL && m->id != mount_id)
+		m = m->next;
+	if (m == NULL) {
+		m = malloc(sizeof(*m));
+		if (m == NULL)
+			return NULL;
+		*m = (struct mount){.next = mounts, .id = mount_id};
+		mounts = m;
+		why = mount_join(m, fd, where);
+		if (why != NULL)
+			il_report_fault("calls on names are not taken over", why);
+	}
+	if (m->marks == NULL)
+		verdict_set(mount_id, VERDICT_OTHER);
+	return m->marks;
+}
+
+/* ---- directories ---- */
+
+void
+il_dir_put(struct il_dir *dir)
+{
+	if (dir == NULL || --dir->ref > 0)
+		return;
+	if (dir->object != NULL && dir->life == il_client_life())
+		il_client_store()->close(dir->object);
+	free(dir);
+}
+
+/** False: worth another try, since another thread is starting the client. */
+static bool
+dir_connect(struct il_dir *dir, int fd, struct dfuse_bypass_dir *where)
+{
+	if (dir_ask(fd, DFUSE_IOCTL_BYPASS_DIR, where) != 0 || where->file.magic != DFUSE_BYPASS_MAGIC)
+		return true;
+	pthread_mutex_lock(&lock);
+	dir->marks = marks_of(dir->mount_id, fd, where);
+	pthread_mutex_unlock(&lock);
+	dir->ino_mask = where->ino_mask;
+	if (dir->marks == NULL)
+		return true;
+	return il_client_open(&where->file, &dir->object) || il_client_store() != NULL;
+}
+
+/** With a reference for the caller and one for the slot. */
+static struct il_dir *
+dir_open(int fd, const struct statx *stx)
+{
+	struct dfuse_bypass_dir *where = calloc(1, sizeof(*where));
+	struct il_dir           *dir = where == NULL ? NULL : malloc(sizeof(*dir));
+
+	if (dir != NULL) {
+		*dir = (struct il_dir){.mount_id = stx->stx_mnt_id, .ino = stx->stx_ino, .life = il_client_life(), .ref = 2};
+		if (!dir_connect(dir, fd, where)) {
+			free(dir);
+			dir = NULL;
+		}
+	}
+	free(where);
+	return dir;
+}
+
+struct il_dir *
+il_dir_get(int fd, const struct statx *stx)
+{
+	struct il_dir **slot = &slots[((stx->stx_ino + stx->stx_mnt_id * 31) * 0x9e3779b97f4a7c15ULL >> 32) % SLOT_NR];
+	struct il_dir  *dir, *old;
+
+	pthread_mutex_lock(&lock);
+	dir = *slot;
+	if (dir != NULL && dir->life == il_client_life() && dir->mount_id == stx->stx_mnt_id && dir->ino == stx->stx_ino)
+		dir->ref++;
+	else
+		dir = NULL;
+	pthread_mutex_unlock(&lock);
+	if (dir == NULL) {
+		dir = dir_open(fd, stx);
+		pthread_mutex_lock(&lock);
+		old = *slot;
+		*slot = dir;
+		pthread_mutex_unlock(&lock);
+		il_dir_put(old);
+	}
+	if (dir == NULL || dir->object != NULL)
+		return dir;
+	il_dir_put(dir);
+	return NULL;
+}
