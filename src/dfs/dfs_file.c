@@ -4,6 +4,8 @@
 
 #include "client/client_array.h"
 
+#define PUNCH_CHUNK_NR 16 /* at a time */
+
 /** A read or write under way: what the array call points to, until it is done. */
 struct file_io {
 	daos_array_iod_t iod;
@@ -192,7 +194,7 @@ dfs_get_size_by_oid(dfs_t *dfs, daos_obj_id_t oid, daos_size_t chunk_size, daos_
 }
 
 static int
-punch_range(dfs_obj_t *obj, daos_off_t offset, daos_size_t len)
+punch_chunks(dfs_obj_t *obj, daos_off_t offset, daos_size_t len)
 {
 	daos_range_t     range = {.rg_idx = offset, .rg_len = len};
 	daos_array_iod_t iod   = {.arr_nr = 1, .arr_rgs = &range};
@@ -200,6 +202,25 @@ punch_range(dfs_obj_t *obj, daos_off_t offset, daos_size_t len)
 	if (len == 0)
 		return 0;
 	return daos_der2errno(daos_array_punch(obj->oh, DAOS_TX_NONE, &iod, NULL));
+}
+
+/** Each chunk that is punched is a request, whether it exists or not: holes in a long range are skipped. */
+static int
+punch_range(dfs_obj_t *obj, daos_off_t offset, daos_size_t len)
+{
+	daos_size_t step = MIN_OF(obj->chunk_size, DFS_MAX_FSIZE / PUNCH_CHUNK_NR) * PUNCH_CHUNK_NR;
+	daos_off_t  end = offset + len;
+	int         rc = 0;
+
+	while (rc == 0 && end - offset > step) {
+		rc = client_array_seek(obj->oh, offset, true, &offset);
+		if (rc == -DER_NONEXIST || (rc == 0 && offset >= end))
+			return 0;
+		len = MIN_OF(end - offset, step);
+		rc = rc != 0 ? daos_der2errno(rc) : punch_chunks(obj, offset, len);
+		offset += len;
+	}
+	return rc != 0 ? rc : punch_chunks(obj, offset, end - offset);
 }
 
 int

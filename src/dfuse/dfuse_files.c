@@ -258,6 +258,14 @@ write_at(struct dfuse_inode *inode, void *buf, size_t bytes, off_t off)
 	return dfs_write(inode->cont->dfs, inode->obj, &sgl, (daos_off_t)off, NULL);
 }
 
+void
+dfuse_file_wrote(struct dfuse_inode *inode, uint64_t bytes)
+{
+	__atomic_store_n(&inode->write_ns, plat_realtime_ns(), __ATOMIC_RELAXED);
+	__atomic_store_n(&inode->wrote, true, __ATOMIC_RELAXED);
+	__atomic_fetch_add(&inode->written_bytes, bytes, __ATOMIC_RELAXED);
+}
+
 MAY_YIELD void
 dfuse_op_write_buf(fuse_req_t req, fuse_ino_t ino, struct fuse_bufvec *bufv, off_t off,
 		   struct fuse_file_info *fi)
@@ -282,9 +290,7 @@ dfuse_op_write_buf(fuse_req_t req, fuse_ino_t ino, struct fuse_bufvec *bufv, off
 		rc = append(d, inode, buf, bytes, &at, &bytes);
 	else
 		rc = write_at(inode, buf, bytes, off);
-	__atomic_store_n(&inode->write_ns, plat_realtime_ns(), __ATOMIC_RELAXED);
-	__atomic_store_n(&inode->wrote, true, __ATOMIC_RELAXED);
-	__atomic_fetch_add(&inode->written_bytes, rc == 0 ? bytes : 0, __ATOMIC_RELAXED);
+	dfuse_file_wrote(inode, rc == 0 ? bytes : 0);
 	if (rc == 0 && passes)
 		dfuse_pages_passed(d, inode, off, at, bytes);
 	else if (rc == 0)

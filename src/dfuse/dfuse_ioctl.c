@@ -41,6 +41,7 @@ static const char *const op_names[DFUSE_OP_NR] = {
 	[FUSE_LSEEK] = "LSEEK",
 	[FUSE_BATCH_FORGET] = "BATCH_FORGET",
 	[FUSE_FLUSH] = "FLUSH",
+	[FUSE_COPY_FILE_RANGE] = "COPY_FILE_RANGE",
 	[FUSE_LINK] = "LINK",
 	[FUSE_GETLK] = "GETLK",
 	[FUSE_SETLK] = "SETLK",

@@ -58,6 +58,7 @@ static const struct fuse_lowlevel_ops ops = {
 	.read = dfuse_op_read,
 	.write_buf = dfuse_op_write_buf,
 	.fallocate = dfuse_op_fallocate,
+	.copy_file_range = dfuse_op_copy_file_range,
 	.lseek = dfuse_op_lseek,
 	.ioctl = dfuse_op_ioctl,
 	.opendir = dfuse_op_opendir,

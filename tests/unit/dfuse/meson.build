@@ -4,11 +4,11 @@ test('dfuse/pure',
   suite: 'dfuse', protocol: 'exitcode', timeout: 60)
 
 if is_variable('testcluster_dep')
-  foreach name : ['locks', 'mount', 'posix', 'shared']
+  foreach name : ['data', 'locks', 'mount', 'posix', 'shared']
     program = executable('dfuse_' + name + '_test', 'dfuse_' + name + '_test.c', 'mount_util.c', include_directories: inc,
       dependencies: [dfuse_dep, testcluster_dep])
     test('dfuse/' + name, program, suite: 'dfuse', protocol: 'exitcode', timeout: 300)
-    if name in ['locks', 'mount', 'shared']
+    if name in ['data', 'locks', 'mount', 'shared']
       test('dfuse/' + name + '_io_uring', program, args: 'io_uring', suite: 'dfuse', protocol: 'exitcode', timeout: 300)
     endif
   endforeach

@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * copy_file_range(2). Data goes from engines to engines through this process, several pieces at a time, and not through the
+ * kernel's pages. Holes stay holes. The kernel has written back both ranges, keeps the second file locked, and afterwards forgets
+ * its pages of what was copied.
+ */
+#include "dfuse/dfuse.h"
+
+#include <fcntl.h>
+
+#define PIECE_BYTES  ((off_t)DFUSE_IO_BYTES)
+#define CALL_BYTES   (256 * PIECE_BYTES) /* of data; the program calls again, and can take a signal in between */
+#define AT_A_TIME_NR 8
+
+struct copy {
+	struct dfuse_inode *from, *to;
+	off_t               from_at, to_at;
+	off_t               bytes;
+	off_t               next;       /* bytes that were given to a ULT */
+	uint64_t            data_bytes; /* that were written */
+	bool                ends_in_hole;
+	int                 rc;
+};
+
+static bool
+is_zeros(const char *buf, size_t bytes)
+{
+	return buf[0] == 0 && memcmp(buf, buf + 1, bytes - 1) == 0;
+}
+
+static int
+hole_copy(struct copy *c, off_t at, off_t bytes)
+{
+	c->ends_in_hole |= at + bytes == c->bytes;
+	return dfs_punch_hole(c->to->cont->dfs, c->to->obj, (daos_off_t)(c->to_at + at), (daos_size_t)bytes);
+}
+
+static int
+piece_copy(struct copy *c, char *buf, off_t at, size_t bytes)
+{
+	d_iov_t     iov;
+	d_sg_list_t sgl = {.sg_nr = 1, .sg_iovs = &iov};
+	daos_size_t got = 0;
+	int         rc;
+
+	d_iov_set(&iov, buf, bytes);
+	rc = dfs_read(c->from->cont->dfs, c->from->obj, &sgl, (daos_off_t)(c->from_at + at), &got, NULL);
+	if (rc != 0)
+		return rc;
+	D_ASSERT(got <= bytes);
+	memset(buf + got, 0, bytes - got);
+	if (is_zeros(buf, bytes))
+		return hole_copy(c, at, (off_t)bytes);
+	d_iov_set(&iov, buf, bytes);
+	c->data_bytes += bytes;
+	return dfs_write(c->to->cont->dfs, c->to->obj, &sgl, (daos_off_t)(c->to_at + at), NULL);
+}
+
+/** Pieces end where chunks of the usual size do in the second file, so that each is one write. */
+static MAY_YIELD void
+pieces_copy(void *arg)
+{
+	struct copy *c = arg;
+	char        *buf = dfuse_io_buf_get();
+	int          rc = buf == NULL ? ENOMEM : 0;
+
+	while (rc == 0 && c->rc == 0 && c->next < c->bytes) {
+		off_t at = c->next, bytes = MIN_OF(c->bytes - at, PIECE_BYTES - (c->to_at + at) % PIECE_BYTES);
+
+		c->next += bytes;
+		rc = piece_copy(c, buf, at, (size_t)bytes);
+	}
+	if (c->rc == 0)
+		c->rc = rc;
+	dfuse_io_buf_put(buf);
+}
+
+static MAY_YIELD int
+data_copy(struct copy *c)
+{
+	struct ult *ults[AT_A_TIME_NR - 1];
+	unsigned    nr = 0;
+
+	while (nr < ARRAY_NR(ults) && (nr + 1) * PIECE_BYTES < c->bytes &&
+	       ult_create(NULL, ULT_POOL_IO, pieces_copy, c, 0, &ults[nr]) == 0)
+		nr++;
+	pieces_copy(c);
+	while (nr > 0)
+		ult_join(ults[--nr]);
+	return c->rc;
+}
+
+/** The kernel stops where it believes the first file ends. Beyond what is stored that is a hole before pages it has not sent. */
+static int
+end_find(struct copy *c)
+{
+	daos_size_t size;
+	int         rc;
+
+	if (__atomic_load_n(&c->from->wb_writer_nr, __ATOMIC_RELAXED) > 0)
+		return 0;
+	rc = dfs_get_size(c->from->cont->dfs, c->from->obj, &size);
+	if (rc == 0)
+		c->bytes = MAX_OF(MIN_OF(c->bytes, (off_t)size - c->from_at), 0);
+	return rc;
+}
+
+/** How much of the range is a hole at its start. Not worth a search if it is one piece. */
+static int
+leading_hole(const struct copy *c, off_t *ret_bytes)
+{
+	daos_off_t data_at = (daos_off_t)c->from_at;
+	int        rc = c->bytes <= PIECE_BYTES ? 0 : dfs_seek(c->from->cont->dfs, c->from->obj, data_at, true, &data_at);
+
+	*ret_bytes = rc == ENXIO ? c->bytes : MIN_OF((off_t)data_at - c->from_at, c->bytes);
+	return rc == ENXIO ? 0 : rc;
+}
+
+/** c->bytes becomes what was copied. */
+static MAY_YIELD int
+range_copy(struct copy *c)
+{
+	off_t hole_bytes = 0;
+	int   rc = dfuse_locks_check(c->to);
+
+	if (rc == 0)
+		rc = end_find(c);
+	if (rc == 0)
+		rc = leading_hole(c, &hole_bytes);
+	if (rc != 0 || c->bytes == 0)
+		return rc;
+	c->bytes = hole_bytes >= PIECE_BYTES ? hole_bytes : MIN_OF(c->bytes, CALL_BYTES);
+	rc = hole_bytes >= PIECE_BYTES ? hole_copy(c, 0, c->bytes) : data_copy(c);
+	if (rc == 0 && c->ends_in_hole)
+		rc = dfs_extend(c->to->cont->dfs, c->to->obj, (daos_size_t)(c->to_at + c->bytes));
+	dfuse_file_wrote(c->to, c->data_bytes);
+	return rc;
+}
+
+MAY_YIELD void
+dfuse_op_copy_file_range(fuse_req_t req, fuse_ino_t from, off_t from_at, struct fuse_file_info *from_fi, fuse_ino_t to, off_t to_at,
+			 struct fuse_file_info *to_fi, size_t bytes, int flags)
+{
+	struct dfuse *d = dfuse_of(req);
+	struct copy   c = {dfuse_inode_of(d, from), dfuse_inode_of(d, to), from_at, to_at, (off_t)MIN_OF(bytes, (size_t)INT32_MAX)};
+	int           rc;
+
+	dfuse_itable_get(d->itable, &c.from->ie); /* the request outlives a program that is killed */
+	dfuse_itable_get(d->itable, &c.to->ie);
+	if (d->kills_priv && fuse_req_ctx(req)->uid != 0) /* the kernel says so of writes alone */
+		dfuse_priv_kill(d, c.to);
+	dfuse_inode_accessed(d, c.from, O_RDONLY);
+	rc = range_copy(&c);
+	if (rc == 0 && c.bytes > 0)
+		dfuse_file_reached(c.to, to_at + c.bytes);
+	if (rc != 0)
+		dfuse_reply_err(req, rc);
+	if (rc != 0 || fuse_reply_write(req, (size_t)c.bytes) != 0) /* the kernel does not know what has changed */
+		dfuse_pages_drop(d, c.to, to_at);
+	dfuse_inode_put(d, c.from, 1);
+	dfuse_inode_put(d, c.to, 1);
+}
