@@ -325,6 +325,8 @@ void sim_years_watch(void);
 
 /** After faults are over and calls have ended: they hold the same, once nothing is prepared any more. */
 void sim_equal_verify(void);
+/** sim_work_life.c: a client was told so. */
+bool sim_life_was_destroyed(const uuid_t cont);
 /** The same in long runs, again and again while redundancy is whole. From a thread of the director's. */
 void sim_equal_watch(void);
 

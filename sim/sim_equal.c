@@ -32,7 +32,8 @@ struct held {
 static struct {
 	struct held *v;
 	uint32_t     nr;
-	bool         unsettled; /**< something is prepared, or a target knows no map */
+	bool         unsettled;    /**< something is prepared, or a target knows no map */
+	uint32_t     destroyed_nr; /**< containers at targets that should not be there */
 } all;
 
 /** A shard that is being looked at. */
@@ -230,6 +231,8 @@ target_look(void *arg)
 		return 0;
 	rc = vos_cont_list(child->spc_vos, cont_take, &conts);
 	for (uint32_t i = 0; rc == 0 && i < conts.nr; i++) {
+		if (sim.healing && sim_life_was_destroyed(conts.v[i]))
+			all.destroyed_nr++;
 		if (vos_cont_open(child->spc_vos, conts.v[i], &cont) != 0)
 			continue;
 		cont_look(cont, conts.v[i]);
@@ -335,7 +338,7 @@ unmended(void)
 static void
 look_around(void)
 {
-	all.nr = 0;
+	all.nr = all.destroyed_nr = 0;
 	all.unsettled = false;
 	for (uint32_t i = 0; i < sim.opts.engine_nr && !all.unsettled; i++) {
 		int rc = sim_engine_do(&sim.engines[i], engine_look, NULL);
@@ -362,6 +365,10 @@ sim_equal_verify(void)
 			  left->rank, left->tgt);
 		SIM_CHECK(psim_now() < until, "%lu s later %s", (unsigned long)(SETTLE_NS_MAX / SIM_SEC),
 			  sim_pool_is_whole() ? "changes are prepared still" : "a target is out of service still");
+		psim_sleep_ns(SIM_SEC);
+	}
+	for (; all.destroyed_nr > 0; look_around()) {
+		SIM_CHECK(psim_now() < until, "targets still have %u parts of containers that were destroyed", all.destroyed_nr);
 		psim_sleep_ns(SIM_SEC);
 	}
 	for (const struct held *bad; (bad = unmended()) != NULL; look_around()) {

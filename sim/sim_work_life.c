@@ -10,6 +10,7 @@
 
 #define CONT_NR 3u
 #define SNAP_NR 6u
+#define GONE_NR 16384u
 
 enum life_state { LIFE_ABSENT, LIFE_THERE, LIFE_UNSURE };
 
@@ -18,10 +19,26 @@ struct life_cont {
 	uint32_t        snap_nr;
 	bool            snap_unsure;
 	daos_epoch_t    snaps[SNAP_NR];
+	uuid_t          uuid; /**< null: not known */
 };
 struct life_model {
 	struct life_cont conts[CONT_NR];
 };
+
+/** The containers that were destroyed last, in a ring. */
+static struct {
+	uuid_t   v[GONE_NR];
+	uint32_t nr;
+} gone;
+
+bool
+sim_life_was_destroyed(const uuid_t cont)
+{
+	for (uint32_t i = 0; i < MIN_OF(gone.nr, GONE_NR); i++)
+		if (uuid_compare(gone.v[i], cont) == 0)
+			return true;
+	return false;
+}
 
 static struct life_model *
 model_of(struct sim_worker *w)
@@ -43,18 +60,22 @@ life_create(struct sim_worker *w, uint32_t i)
 	struct life_cont *c = &model_of(w)->conts[i];
 	bool              was_unsure = c->state == LIFE_UNSURE;
 	char              label[32];
+	uuid_t            uuid;
 	int               rc;
 
 	label_of(w, i, label, sizeof(label));
+	uuid_clear(c->uuid);
 	sim_call_begin(w, "creating a container");
 	c->state = LIFE_UNSURE;
-	rc = daos_cont_create_with_label(w->poh, label, NULL, NULL, NULL);
+	rc = daos_cont_create_with_label(w->poh, label, NULL, &uuid, NULL);
 	if (!sim_call_end(w, rc, -DER_EXIST))
 		return;
 	SIM_CHECK(rc == 0 || was_unsure, "worker %u: %s exists before it was created",
 		  w->id, label);
 	/* one that was there may be about to go, by an earlier call that had no answer */
 	*c = (struct life_cont){.state = rc == 0 ? LIFE_THERE : LIFE_UNSURE, .snap_unsure = rc != 0};
+	if (rc == 0)
+		uuid_copy(c->uuid, uuid);
 }
 
 static void
@@ -73,6 +94,8 @@ life_destroy(struct sim_worker *w, uint32_t i)
 		return;
 	SIM_CHECK(rc == 0 || was_unsure, "worker %u: %s is gone before it was destroyed",
 		  w->id, label);
+	if (!uuid_is_null(c->uuid))
+		uuid_copy(gone.v[gone.nr++ % GONE_NR], c->uuid);
 	*c = (struct life_cont){.state = LIFE_ABSENT};
 }
 

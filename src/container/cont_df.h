@@ -5,6 +5,7 @@
  *   conts    container UUID -> struct cont_df
  *   labels   label -> container UUID
  *   chdls    handle UUID -> struct cont_hdl_df
+ *   gone     container UUID -> HLC of its destruction, while targets may have some of it; made with its first entry
  *   cont     parent of a store for each container, named by its UUID, which is the parent of
  *              props   property number -> value
  *              attrs   attribute -> value
@@ -33,6 +34,7 @@ _Static_assert(sizeof(struct cont_hdl_df) == 48, "stored");
 #define CONT_KVS_CONTS  "conts"
 #define CONT_KVS_LABELS "labels"
 #define CONT_KVS_HDLS   "chdls"
+#define CONT_KVS_GONE   "gone"
 #define CONT_KVS_CONT   "cont"
 #define CONT_SUB_PROPS  "props"
 #define CONT_SUB_ATTRS  "attrs"

@@ -102,6 +102,12 @@ MAY_YIELD int cont_tgts_open(struct pool_svc *svc, const uuid_t cont, const uuid
 			     struct cont_snaps snaps) MUST_CHECK;
 MAY_YIELD void cont_tgts_close(struct pool_svc *svc, const uuid_t *hdls, uint32_t nr);
 MAY_YIELD int cont_tgts_destroy(struct pool_svc *svc, const uuid_t cont) MUST_CHECK;
+/** The same for ranks that are in service alone, with little patience. */
+MAY_YIELD int cont_tgts_destroy_again(struct pool_svc *svc, const uuid_t cont) MUST_CHECK;
+/** cont_svc_gone.c: it is being removed in @tx, and the targets were told so when the map had @told_version. */
+int cont_gone_note(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, uint32_t told_version) MUST_CHECK;
+/** ds_pool_cont_ops.sweep */
+MAY_YIELD int cont_gone_sweep(struct pool_svc *svc, uuid_t at) MUST_CHECK;
 MAY_YIELD int cont_tgts_snaps(struct pool_svc *svc, const uuid_t cont, struct cont_snaps snaps) MUST_CHECK;
 
 /* cont_drpc.c */

@@ -503,6 +503,7 @@ destroy_end_tx(struct rdb_tx *tx, const uuid_t cont)
 MAY_YIELD static int
 destroy_rest(struct pool_svc *svc, crt_rpc_t *rpc, const uuid_t cont, const struct cont_hdls *hdls)
 {
+	uint32_t       told_version = pool_map_version(svc->ps_map);
 	struct pool_op op;
 	int            rc, begin_rc;
 
@@ -514,7 +515,9 @@ destroy_rest(struct pool_svc *svc, crt_rpc_t *rpc, const uuid_t cont, const stru
 	begin_rc = pool_op_begin(svc, rpc, &op);
 	if (begin_rc != 0)
 		return begin_rc;
-	return pool_op_end(&op, rc != 0 ? rc : destroy_end_tx(op.tx, cont));
+	if (rc == 0)
+		rc = destroy_end_tx(op.tx, cont);
+	return pool_op_end(&op, rc != 0 ? rc : cont_gone_note(svc, op.tx, cont, told_version));
 }
 
 MAY_YIELD int
@@ -703,6 +706,7 @@ const struct ds_pool_cont_ops cont_pool_ops = {
 	.bootstrap = cont_bootstrap,
 	.step_up = cont_step_up,
 	.step_down = cont_step_down,
+	.sweep = cont_gone_sweep,
 	.hdls_closed = cont_hdls_closed,
 	.count = cont_count,
 	.child_open = cont_child_open,

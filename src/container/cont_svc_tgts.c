@@ -1,17 +1,20 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * The service's side of telling engines about containers. Those whose targets are all excluded are told as the others
- * are, but it does not matter whether they hear it: what of a destroyed container is left on them takes space, and for handles and
- * snapshots they ask when they return (ds_cont_returned()).
+ * are, but it does not matter whether they hear it: when they return they are told again what was destroyed (cont_svc_gone.c),
+ * and ask for handles and snapshots (ds_cont_returned()).
  */
 #define D_LOGFAC LOG_FAC_CONTAINER
 #include <daos_errno.h>
 #include "base/log.h"
 #include "container/cont_internal.h"
 
+#define AGAIN_TIMEOUT_S 5
+
 struct cast {
 	struct pool_svc *svc;
 	const char      *what;
+	bool             again; /**< nobody waits for it: ranks that are out of service are left out */
 };
 
 _Static_assert(offsetof(struct cont_tgt_open_out, rc) == 0 && offsetof(struct cont_tgt_close_out, rc) == 0 &&
@@ -38,10 +41,11 @@ cast_all(struct cast *cast, uint32_t idx, const void *in, size_t in_bytes)
 			       .opc = CONT_OPC(idx),
 			       .in = in,
 			       .in_bytes = in_bytes,
+			       .timeout_s = cast->again ? AGAIN_TIMEOUT_S : 0,
 			       .done = cast_done,
 			       .arg = cast};
 	d_rank_list_t  *ranks;
-	int             rc = pool_svc_ranks_all(cast->svc, &ranks);
+	int             rc = (cast->again ? pool_svc_ranks_in : pool_svc_ranks_all)(cast->svc, &ranks);
 
 	D_ASSERT_SYS_XS();
 	if (rc != 0)
@@ -77,15 +81,27 @@ cont_tgts_close(struct pool_svc *svc, const uuid_t *hdls, uint32_t nr)
 	(void)!cast_all(&cast, CONT_TGT_CLOSE, &in, sizeof(in));
 }
 
-MAY_YIELD int
-cont_tgts_destroy(struct pool_svc *svc, const uuid_t cont)
+MAY_YIELD static int
+cast_destroy(struct pool_svc *svc, const uuid_t cont, bool again)
 {
-	struct cast                cast = {.svc = svc, .what = "destroying a container"};
+	struct cast                cast = {.svc = svc, .what = "destroying a container", .again = again};
 	struct cont_tgt_destroy_in in = {0};
 
 	uuid_copy(in.pool.b, svc->ps_rsvc.rs_uuid);
 	uuid_copy(in.cont.b, cont);
 	return cast_all(&cast, CONT_TGT_DESTROY, &in, sizeof(in));
+}
+
+MAY_YIELD int
+cont_tgts_destroy(struct pool_svc *svc, const uuid_t cont)
+{
+	return cast_destroy(svc, cont, false);
+}
+
+MAY_YIELD int
+cont_tgts_destroy_again(struct pool_svc *svc, const uuid_t cont)
+{
+	return cast_destroy(svc, cont, true);
 }
 
 MAY_YIELD int

@@ -26,7 +26,8 @@ struct pool_svc {
 	void             *ps_cont; /**< the container module's, made by its step_up */
 	d_list_t          ps_running; /**< struct rsvc_op_running */
 	bool               ps_greet;   /**< a rank was restarted: the ULT asks all what they have */
-	enum pool_rebuild  ps_rebuild; /**< an administrator's wish */
+	bool               ps_sweep_anew; /**< pool_svc_sweep_anew() */
+	enum pool_rebuild  ps_rebuild;    /**< an administrator's wish */
 	struct pool_copied ps_copied;
 	d_rank_t           ps_full;          /**< a rank that has no room for what is copied to it; CRT_NO_RANK: none */
 	uint64_t           ps_copy_ns;       /**< when it began, plat_boot_ns() */
@@ -167,6 +168,9 @@ struct ds_pool_cont_ops {
 	MAY_YIELD void (*step_down)(struct pool_svc *svc);
 	/** Pool handles are being closed: drop their container handles. [nr] UUIDs. */
 	MAY_YIELD int (*hdls_closed)(struct rdb_tx *tx, const uuid_t *hdls, uint32_t nr);
+	/** No target is being filled: a step of telling the ranks what was destroyed without them. @at: zeroed at first, then as
+	 *  it was left. INPROGRESS: there is more */
+	MAY_YIELD int (*sweep)(struct pool_svc *svc, uuid_t at);
 	/** Containers there are. */
 	MAY_YIELD int (*count)(struct rdb_tx *tx, uint64_t *ret_nr);
 	/** On the target xstream: a shard was opened; is being closed: drop what holds references. */
@@ -177,5 +181,7 @@ struct ds_pool_cont_ops {
 	/** On the target xstream: drop what is open by these pool handles. */
 	MAY_YIELD void (*child_hdls_closed)(struct ds_pool_child *child, const uuid_t *hdls, uint32_t nr);
 };
+/** There is more to sweep than a sweep under the present map may have found. */
+void pool_svc_sweep_anew(struct pool_svc *svc);
 /** In sm_init; at most once. */
 void ds_pool_set_cont_ops(struct engine *eng, const struct ds_pool_cont_ops *ops);

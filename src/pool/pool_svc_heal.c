@@ -324,6 +324,27 @@ greet_all(struct heal *heal, struct pool_svc *svc, const struct pool_map *map)
 
 /* ---- the ULT ---- */
 
+/** What was destroyed while targets were away goes, when there is nothing more urgent. */
+MAY_YIELD static uint64_t
+sweep_step(struct heal *heal, struct pool_svc *svc, const struct pool_map *map)
+{
+	const struct ds_pool_cont_ops *ops = pool_module_of(heal->eng)->cont_ops;
+	int                            rc;
+
+	if (heal->sweep_version != pool_map_version(map) || svc->ps_sweep_anew) {
+		heal->sweep_version = pool_map_version(map);
+		heal->swept = svc->ps_sweep_anew = false;
+		uuid_clear(heal->sweep_at);
+	}
+	if (heal->swept || ops == NULL || ops->sweep == NULL || pool_map_moves(map) || pool_map_count(map, PO_COMP_ST_UP) > 0)
+		return UINT64_MAX;
+	rc = ops->sweep(svc, heal->sweep_at);
+	heal->swept = rc == 0;
+	if (rc != 0 && rc != -DER_INPROGRESS)
+		return AWAY_PAUSE_NS;
+	return heal->swept && svc->ps_map == map && !svc->ps_sweep_anew ? UINT64_MAX : 0;
+}
+
 /** Returns after how long to look again; UINT64_MAX: all is well. */
 MAY_YIELD static uint64_t
 heal_step(struct heal *heal, struct pool_svc *svc)
@@ -356,6 +377,11 @@ heal_step(struct heal *heal, struct pool_svc *svc)
 		uint64_t rest = pool_rest_step(heal, svc, map);
 
 		wait = MIN_OF(wait, rest);
+	}
+	if (wait >= AWAY_PAUSE_NS && heal->told && svc->ps_map == map) {
+		uint64_t more = sweep_step(heal, svc, map);
+
+		wait = MIN_OF(wait, more);
 	}
 	pool_map_decref(map);
 	return wait;
@@ -411,6 +437,13 @@ void
 pool_svc_greet(struct pool_svc *svc)
 {
 	svc->ps_greet = true;
+	pool_svc_heal(svc);
+}
+
+void
+pool_svc_sweep_anew(struct pool_svc *svc)
+{
+	svc->ps_sweep_anew = true;
 	pool_svc_heal(svc);
 }
 

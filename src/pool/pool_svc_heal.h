@@ -13,14 +13,17 @@ struct heal {
 	uuid_t         pool;
 	uint64_t       term;
 	uint64_t       begun_ns;
-	bool           told;         /**< the engines, since the service leads */
-	uint32_t       version;      /**< of the map that all who serve know; 0: none */
-	uint64_t       epoch;        /**< taken after that */
-	uint32_t       next;         /**< rank, by position in the map, that is tried next of those that are DOWN */
-	uint32_t       back_next;    /**< and of those whose data has moved */
-	uint64_t       down_ns;      /**< when one was seen to be out of service first; 0: none is */
-	uint64_t       tried_ns;     /**< when those that are out were asked last whether they are back */
-	bool           unclean;      /**< targets may have data of groups that are elsewhere */
+	bool           told;          /**< the engines, since the service leads */
+	uint32_t       version;       /**< of the map that all who serve know; 0: none */
+	uint64_t       epoch;         /**< taken after that */
+	uint32_t       next;          /**< rank, by position in the map, that is tried next of those that are DOWN */
+	uint32_t       back_next;     /**< and of those whose data has moved */
+	uint64_t       down_ns;       /**< when one was seen to be out of service first; 0: none is */
+	uint64_t       tried_ns;      /**< when those that are out were asked last whether they are back */
+	bool           unclean;       /**< targets may have data of groups that are elsewhere */
+	uint32_t       sweep_version; /**< of the map that the two below belong to */
+	uuid_t         sweep_at;      /**< ds_pool_cont_ops.sweep */
+	bool           swept;
 	uint32_t       done_version; /**< of the map that `ranks` belongs to */
 	uint32_t       done_what;    /**< the same: enum pool_heal */
 	struct heal_rank {
