@@ -31,11 +31,13 @@ typedef uint32_t crt_opcode_t;
 struct na_self_world; /* in-process network, na/na.h */
 struct d_tm;          /* base/telemetry.h */
 struct hlc;
+struct na_guard_attr; /* na/na_guard.h */
+struct na_pass;
 
 struct crt_attr {
 	const char *provider;  /**< "ofi+tcp;ofi_rxm", "ofi+tcp", "ofi+shm", "self" (in one process) */
 	const char *interface; /**< "lo", "eth0", ...; NULL or "" lets the provider choose */
-	const char           *peer;      /**< URI of somebody it has to reach, of the same provider; NULL: nobody in particular */
+	const char                 *peer;      /**< URI of somebody it has to reach, of the same provider; NULL: nobody in particular */
 	const char *domain;    /**< NULL: from the interface */
 	int         port;      /**< of context 0, context t listens on port + t; 0: any */
 	bool        server;    /**< has a rank and listens */
@@ -47,6 +49,7 @@ struct crt_attr {
 	struct d_tm *tm;         /**< where metrics go ("net/..."); NULL: none; borrowed */
 	uint32_t    net_idx;     /**< of a process with several instances: from 1 on metrics go to "net<idx>/..." */
 	struct hlc *hlc;         /**< the clock, shared with another instance; NULL: one of its own; borrowed */
+	const struct na_guard_attr *guard;       /**< only engines and bearers of a pass can talk to it; NULL: anybody can */
 };
 int  crt_init(const struct crt_attr *attr, struct crt **ret_crt) MUST_CHECK;
 /** All contexts are destroyed before. */
@@ -56,6 +59,10 @@ void crt_fini(struct crt *crt);
 bool crt_ctl_is_allowed(const struct crt *crt);
 /** What names this process in its messages, with its rank. */
 uint32_t crt_life(const struct crt *crt);
+/** Of a guarded client: a newer pass. Any thread. */
+void crt_pass_set(struct crt *crt, const struct na_pass *pass);
+/** A random name for a handle. That of a guarded client also says whose it is: crt_proc_handle() takes it from nobody else. */
+void crt_handle_make(const struct crt *crt, unsigned char ret_uuid[16]);
 /** The clock that stamps this instance's messages; an engine takes its epochs from it. */
 struct hlc *crt_hlc(struct crt *crt);
 
@@ -225,6 +232,8 @@ void *crt_req_alloc(crt_rpc_t *rpc, size_t bytes);
 int  crt_reply_send(crt_rpc_t *rpc);
 /** Server: the process that sent it; one that is started again has another. */
 uint32_t crt_req_life(const crt_rpc_t *rpc);
+/** Server: may it be of this user, "alice@"? Of a guarded instance only if the user's pass says so, or an engine sent it. */
+bool crt_req_may_be_of(const crt_rpc_t *rpc, const char *principal);
 /** HLC timestamp in the header of the request (server) or the reply (client). */
 uint64_t crt_req_hlc(const crt_rpc_t *rpc);
 /**

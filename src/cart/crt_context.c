@@ -183,11 +183,12 @@ static int
 ctx_endpoint_open(struct crt_ctx *ctx)
 {
 	const struct crt_attr *attr = &ctx->crt->attr;
-	struct na_ep_attr      ep   = {.port        = attr->port == 0 ? 0 : attr->port + ctx->idx,
-				       .recv        = crt_msg_recv,
-				       .send_failed = crt_msg_send_failed,
-				       .linked      = crt_linked,
-				       .arg         = ctx};
+	struct na_ep_attr      ep = {.port = attr->port == 0 ? 0 : attr->port + ctx->idx,
+				     .recv = crt_msg_recv,
+				     .send_failed = crt_msg_send_failed,
+				     .linked = crt_linked,
+				     .refuse = crt_msg_refuse,
+				     .arg = ctx};
 	struct crt_where       where = {0};
 	int                    rc;
 

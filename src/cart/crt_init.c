@@ -5,6 +5,7 @@
 #include <string.h>
 #include "base/log.h"
 #include "cart/crt_internal.h"
+#include "na/na_guard.h"
 #include "platform/platform.h"
 
 static void
@@ -35,6 +36,7 @@ crt_attr_set(struct crt *crt, const struct crt_attr *attr)
 {
 	crt->attr = *attr;
 	crt->attr.provider = crt->attr.interface = crt->attr.peer = crt->attr.domain = NULL; /* the caller's */
+	crt->attr.guard = NULL;
 	if (attr->timeout_s == 0)
 		crt->attr.timeout_s = CRT_TIMEOUT_S_DEFAULT;
 	if (attr->ep_credits == 0)
@@ -52,6 +54,23 @@ local_wanted(const char *provider)
 	if (provider == NULL || strcmp(provider, "self") == 0 || strcmp(provider, "ofi+shm") == 0)
 		return false;
 	return text == NULL || strcmp(text, "0") != 0;
+}
+
+static int
+network_open(struct crt *crt, const struct na_attr *attr, const struct na_guard_attr *guard)
+{
+	struct na *na;
+	int        rc = na_open(attr, &na);
+
+	if (rc == 0 && guard != NULL)
+		rc = na_guard_open(na, guard, &na);
+	if (rc != 0)
+		return rc;
+	crt->na = na;
+	crt->host = na_host(na);
+	if (guard != NULL && guard->secrets == NULL)
+		crt->user = guard->pass->ticket.user;
+	return 0;
 }
 
 int
@@ -85,9 +104,7 @@ crt_init(const struct crt_attr *attr, struct crt **ret_crt)
 	if (crt->ctxs == NULL || crt->wheres == NULL)
 		rc = -DER_NOMEM;
 	if (rc == 0)
-		rc = na_open(&na_attr, &crt->na);
-	if (rc == 0)
-		crt->host = na_host(crt->na);
+		rc = network_open(crt, &na_attr, attr->guard);
 	if (rc == 0)
 		rc = crt_proto_register(crt, &crt_internal_proto);
 	if (rc != 0) {
@@ -118,6 +135,26 @@ uint32_t
 crt_life(const struct crt *crt)
 {
 	return crt->incarnation;
+}
+
+void
+crt_pass_set(struct crt *crt, const struct na_pass *pass)
+{
+	if (crt->user != 0)
+		na_guard_pass_set(crt->na, pass);
+}
+
+void
+crt_handle_make(const struct crt *crt, unsigned char ret_uuid[16])
+{
+	uint64_t half;
+
+	plat_uuid_generate(ret_uuid);
+	if (crt->user == 0)
+		return;
+	memcpy(&half, ret_uuid, sizeof(half));
+	half ^= crt->user;
+	memcpy(ret_uuid + sizeof(half), &half, sizeof(half));
 }
 
 struct hlc *

@@ -66,6 +66,7 @@ struct crt {
 	struct hlc       own_hlc;
 	uint32_t         incarnation;
 	uint32_t         host; /* na_host() */
+	uint64_t         user; /* of a guarded client; else 0 */
 	_Atomic d_rank_t self;
 	_Atomic d_rank_t near[CRT_NEAR_NR]; /* ranks on this machine; CRT_NO_RANK: free */
 
@@ -261,6 +262,7 @@ struct crt_rpc_priv {
 	uint64_t                    id;      /* own slot */
 	uint64_t                    peer_id; /* server: the requester's id */
 	uint64_t                    hlc;
+	uint64_t                     user;        /* server: na_msg.user where that is known; else 0 */
 	uint32_t                     incarnation; /* of the peer when this was sent, or of who sent it; 0: not known */
 	uint32_t                    host;        /* of the peer, from its reply */
 	struct crt_peer            *peer;    /* client */
@@ -313,6 +315,8 @@ int  crt_msg_encode(struct crt_rpc_priv *rpc, struct crt_hdr_wire *hdr,
 		    struct na_msg *msg) MUST_CHECK;
 void crt_msg_seal(struct crt_ctx *ctx, const struct crt_hdr_wire *hdr, struct na_msg *msg);
 void crt_msg_recv(void *arg, struct na_msg *msg);
+/** na_ep_attr.refuse */
+bool crt_msg_refuse(void *arg, struct na_msg *msg, uint8_t ret_name[NA_NAME_BYTES_MAX], size_t *ret_name_bytes);
 void crt_msg_send_failed(void *arg, const struct na_msg *msg, na_addr_t to, int rc);
 /** Tell the other side that the large body was read. */
 void crt_msg_send_done(struct crt_rpc_priv *rpc, uint64_t rpc_id, uint64_t reply_id);
@@ -414,6 +418,8 @@ void crt_ping(struct crt_peer *peer);
 
 /** Decode @body, which may be none at NULL, into the zeroed struct @v. Errors: PROTO | NOMEM */
 int crt_body_decode(int (*proc)(struct crt_proc *p, void *v), void *v, const d_iov_t *body, struct d_arena *arena) MUST_CHECK;
+/** The same of a request that a client of @user has sent. Also: NO_PERM it has a handle of another one */
+int crt_body_decode_of(uint64_t user, int (*proc)(struct crt_proc *p, void *v), void *v, const d_iov_t *body, struct d_arena *arena) MUST_CHECK;
 
 /* ---- bulk ---- */
 

@@ -150,7 +150,7 @@ crt_msg_encode(struct crt_rpc_priv *rpc, struct crt_hdr_wire *hdr,
 	       int (*proc)(struct crt_proc *, void *), void *data, struct na_msg *msg)
 {
 	struct crt_ctx        *ctx = rpc->pub.cr_ctx;
-	struct crt_proc        p   = {.op = CRT_PROC_ENCODE, .end = msg->data + NA_MSG_BYTES_MAX, .may_late = true};
+	struct crt_proc        p = {.op = CRT_PROC_ENCODE, .end = msg->data + na_ep_msg_bytes(ctx->ep), .may_late = true};
 	size_t                 name_bytes = 0;
 	char                  *body       = msg->data + sizeof(*hdr);
 	struct crt_remote_wire remote;
@@ -207,9 +207,10 @@ crt_msg_send_done(struct crt_rpc_priv *rpc, uint64_t rpc_id, uint64_t reply_id)
 void
 crt_msg_send_failed(void *arg, const struct na_msg *msg, na_addr_t to, int rc)
 {
-	struct crt_rpc_priv *rpc = crt_slot_find(arg, msg->cookie);
+	struct crt_ctx      *ctx = arg;
+	struct crt_rpc_priv *rpc = crt_slot_find(ctx, msg->cookie);
 
-	if (rpc == NULL)
+	if (rpc == NULL || (na_ep_is_guarded(ctx->ep) && rpc->addr != to)) /* there the peer may name the cookie */
 		return;
 	if (rpc->server) {
 		crt_server_reply_end(rpc);
@@ -347,17 +348,43 @@ reply_recv(struct crt_ctx *ctx, const struct crt_hdr_wire *hdr, struct na_msg *m
 }
 
 static void
-done_recv(struct crt_ctx *ctx, const struct crt_hdr_wire *hdr)
+done_recv(struct crt_ctx *ctx, const struct crt_hdr_wire *hdr, uint64_t user)
 {
 	struct crt_rpc_priv *rpc;
 
 	rpc = crt_slot_find(ctx, hdr->reply_id != CRT_ID_NONE ? hdr->reply_id : hdr->rpc_id);
-	if (rpc == NULL)
+	if (rpc == NULL || (user != 0 && user != rpc->user))
 		return;
 	if (rpc->server)
 		crt_server_reply_end(rpc);
 	else if ((rpc->flags & CRT_RPC_NO_REPLY) && rpc->state == CRT_RPC_SENT)
 		crt_req_complete(rpc, 0);
+}
+
+bool
+crt_msg_refuse(void *arg, struct na_msg *msg, uint8_t ret_name[NA_NAME_BYTES_MAX], size_t *ret_name_bytes)
+{
+	struct crt_ctx     *ctx = arg;
+	struct crt_hdr_wire hdr;
+
+	ctx->stats.malformed++;
+	memcpy(&hdr, msg->data, sizeof(hdr));
+	if (!hdr_valid(&hdr, msg) || hdr.kind != CRT_MSG_REQUEST || (hdr.flags & CRT_MSG_NO_REPLY) != 0)
+		return false;
+	memcpy(ret_name, msg->data + sizeof(hdr), hdr.name_bytes);
+	*ret_name_bytes = hdr.name_bytes;
+	hdr = (struct crt_hdr_wire){.magic = CRT_WIRE_MAGIC, .version = CRT_WIRE_VERSION, .kind = CRT_MSG_REPLY, .rpc_id = hdr.rpc_id, .opc = hdr.opc, .status = -DER_NO_PERM, .src_rank = CRT_NO_RANK, .incarnation = ctx->crt->incarnation};
+	msg->len = sizeof(hdr);
+	msg->cookie = CRT_ID_NONE;
+	crt_msg_seal(ctx, &hdr, msg);
+	return true;
+}
+
+/** A client has no rank, and nobody asks it anything. */
+static bool
+sender_may_say(const struct crt_hdr_wire *hdr, uint64_t user)
+{
+	return user == 0 || (hdr->src_rank == CRT_NO_RANK && hdr->kind != CRT_MSG_REPLY);
 }
 
 void
@@ -367,7 +394,9 @@ crt_msg_recv(void *arg, struct na_msg *msg)
 	struct crt_hdr_wire hdr;
 
 	memcpy(&hdr, msg->data, sizeof(hdr));
-	if (!hdr_valid(&hdr, msg)) {
+	if (!na_ep_is_guarded(ctx->ep))
+		msg->user = 0;
+	if (!hdr_valid(&hdr, msg) || !sender_may_say(&hdr, msg->user)) {
 		ctx->stats.malformed++;
 		na_msg_put(ctx->ep, msg);
 		return;
@@ -381,7 +410,7 @@ crt_msg_recv(void *arg, struct na_msg *msg)
 		reply_recv(ctx, &hdr, msg);
 		return;
 	case CRT_MSG_DONE:
-		done_recv(ctx, &hdr);
+		done_recv(ctx, &hdr, msg->user);
 		break;
 	default:
 		ctx->stats.malformed++;

@@ -33,13 +33,19 @@ crt_proc_alloc(struct crt_proc *p, size_t nr, size_t elem_bytes)
 }
 
 int
-crt_body_decode(int (*proc)(struct crt_proc *p, void *v), void *v, const d_iov_t *body, struct d_arena *arena)
+crt_body_decode_of(uint64_t user, int (*proc)(struct crt_proc *p, void *v), void *v, const d_iov_t *body, struct d_arena *arena)
 {
 	static char     none[1];
 	char           *buf = body->iov_len == 0 ? none : body->iov_buf;
-	struct crt_proc p = {.op = CRT_PROC_DECODE, .cur = buf, .end = buf + body->iov_len, .arena = arena};
+	struct crt_proc p = {.op = CRT_PROC_DECODE, .cur = buf, .end = buf + body->iov_len, .arena = arena, .user = user};
 
 	return proc(&p, v); /* what is left are fields that the sender knows and we don't */
+}
+
+int
+crt_body_decode(int (*proc)(struct crt_proc *p, void *v), void *v, const d_iov_t *body, struct d_arena *arena)
+{
+	return crt_body_decode_of(0, proc, v, body, arena);
 }
 
 /** What was left out is not the last thing: it comes before what follows. */
@@ -101,6 +107,18 @@ int
 crt_proc_uuid(struct crt_proc *p, crt_uuid_t *v)
 {
 	return p->op == CRT_PROC_PRINT ? crt_print_uuid(p, v) : proc_bytes(p, v, sizeof(*v));
+}
+
+int
+crt_proc_handle(struct crt_proc *p, crt_uuid_t *v)
+{
+	uint64_t halves[2];
+	int      rc = crt_proc_uuid(p, v);
+
+	if (rc != 0 || LIKELY(p->user == 0))
+		return rc;
+	memcpy(halves, v->b, sizeof(halves));
+	return (halves[0] | halves[1]) == 0 || (halves[0] ^ halves[1]) == p->user ? 0 : -DER_NO_PERM;
 }
 
 int

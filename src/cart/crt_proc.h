@@ -2,7 +2,7 @@
 /**
  * How requests are declared and encoded. A request is a list of fields:
  *
- *     #define POOL_QUERY_IN(F)  F(uuid, pool) F(uuid, hdl) F(uint64_t, flags) F(crt_bulk_t, map_bulk)
+ *     #define POOL_QUERY_IN(F)  F(uuid, pool) F(handle, hdl) F(uint64_t, flags) F(crt_bulk_t, map_bulk)
  *     #define POOL_QUERY_OUT(F) F(int32_t, rc) F(uint32_t, map_version)
  *     CRT_RPC_DECLARE(pool_query, POOL_QUERY_IN, POOL_QUERY_OUT)   // in a header
  *     CRT_RPC_DEFINE(pool_query, POOL_QUERY_IN, POOL_QUERY_OUT)    // in one source file
@@ -31,6 +31,7 @@ struct crt_proc {
 	char            *cur, *end; /* ENCODE, DECODE, PRINT: with the NUL */
 	size_t           bytes;     /* MEASURE */
 	struct d_arena  *arena;     /* DECODE */
+	uint64_t         user;      /* DECODE: whose client sent it, where that is known; else 0 */
 	char            *text;      /* PRINT: where it begins */
 	bool             may_late;  /* ENCODE: a large value at the end may stay where it is, in late */
 	d_iov_t          late;      /* room for it is kept before end */
@@ -67,6 +68,7 @@ CRT_FIELD_TYPE(int32_t, int32_t)
 CRT_FIELD_TYPE(int64_t, int64_t)
 CRT_FIELD_TYPE(bool, bool)
 CRT_FIELD_TYPE(uuid, crt_uuid_t)            /**< copy with uuid_copy(x.b, u) */
+CRT_FIELD_TYPE(handle, crt_uuid_t) /**< a uuid of crt_handle_make(), or none; another user's makes the request fail with NO_PERM */
 CRT_FIELD_TYPE(string, char *)              /**< NULL travels as NULL; decoded ones are NUL-terminated */
 CRT_FIELD_TYPE(iov, d_iov_t)                /**< iov_len bytes of iov_buf; decoded: borrowed from the message */
 CRT_FIELD_TYPE(ranks, d_rank_list_t *)

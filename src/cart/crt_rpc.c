@@ -20,6 +20,7 @@
 #include "base/planted.h"
 #include "cart/crt_internal.h"
 #include "cart/crt_print.h"
+#include "na/na_pass.h"
 #include "platform/platform.h"
 
 /** Invariants 1 and 3, of a client's request that did not end yet; under the lock. */
@@ -356,6 +357,12 @@ crt_req_life(const crt_rpc_t *rpc)
 {
 	D_ASSERT(crt_priv(rpc)->server);
 	return crt_priv(rpc)->incarnation;
+}
+
+bool
+crt_req_may_be_of(const crt_rpc_t *rpc, const char *principal)
+{
+	return crt_priv(rpc)->user == 0 || crt_priv(rpc)->user == na_user_of(principal);
 }
 
 uint64_t

@@ -254,7 +254,7 @@ request_decode(struct crt_rpc_priv *rpc, char *body, size_t bytes)
 {
 	struct crt_ctx *ctx = rpc->pub.cr_ctx;
 	d_iov_t         iov = {.iov_buf = body, .iov_len = bytes};
-	int             rc = crt_body_decode(rpc->format->proc_in, rpc->pub.cr_input, &iov, &rpc->arena);
+	int             rc = crt_body_decode_of(rpc->user, rpc->format->proc_in, rpc->pub.cr_input, &iov, &rpc->arena);
 
 	if (rc == 0) {
 		if (!request_fault(rpc))
@@ -262,8 +262,8 @@ request_decode(struct crt_rpc_priv *rpc, char *body, size_t bytes)
 		return;
 	}
 	ctx->stats.malformed++;
-	D_WARN("%s from rank %u: malformed body, " DF_RC "\n", rpc->format->name,
-	       rpc->pub.cr_ep.ep_rank, DP_RC(rc));
+	D_WARN("%s from rank %u: %s, " DF_RC, rpc->format->name, rpc->pub.cr_ep.ep_rank,
+	       rc == -DER_NO_PERM ? "its handle is of another user" : "malformed body", DP_RC(rc));
 	request_refuse(rpc, rc);
 }
 
@@ -329,6 +329,7 @@ crt_server_recv(struct crt_ctx *ctx, const struct crt_hdr_wire *hdr, const void 
 	rpc->msg     = msg;
 	rpc->peer_id = hdr->rpc_id;
 	rpc->hlc     = hdr->hlc;
+	rpc->user = msg->user;
 	rpc->incarnation = hdr->incarnation;
 	if (rpc->opc_stats != NULL)
 		rpc->opc_stats->recv++;

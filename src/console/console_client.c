@@ -7,6 +7,7 @@
 
 #include "client/client_init.h"
 #include "control/common/ctl_cred.h"
+#include "na/na_guard.h"
 #include "platform/platform.h"
 
 #define REFRESH_NS (5 * NSEC_PER_SEC)
@@ -53,7 +54,8 @@ make_cred(const struct console *con, const char *user, d_iov_t *ret_cred)
 }
 
 static int
-make(const struct console *con, const json_t *info, const struct ranks *ranks, const d_iov_t *cred, struct client **ret_cl)
+make(const struct console *con, const json_t *info, const struct ranks *ranks, const d_iov_t *cred,
+     const struct na_guard_attr *guard, struct client **ret_cl)
 {
 	const json_t      *hint = json_object_get(info, "client_net_hint"), *ms = json_object_get(info, "ms_ranks"), *rank;
 	d_rank_t          *ms_ranks = calloc(json_array_size(ms) + 1, sizeof(*ms_ranks));
@@ -68,7 +70,8 @@ make(const struct console *con, const json_t *info, const struct ranks *ranks, c
 				   .member_nr = ranks->nr,
 				   .group_version = ranks->version,
 				   .ms_ranks = ms_ranks,
-				   .cred = cred};
+				   .cred = cred,
+				   .guard = guard};
 	size_t             i;
 	int                rc;
 
@@ -81,21 +84,41 @@ make(const struct console *con, const json_t *info, const struct ranks *ranks, c
 	return rc;
 }
 
+/** It lasts for longer than a session. */
+static int
+make_pass(const char *grant, const char *user, struct na_pass *ret_pass)
+{
+	char *principal;
+	int   rc;
+
+	if (asprintf(&principal, "%s@", user) < 0)
+		return -DER_NOMEM;
+	rc = na_pass_of_grant(grant, principal, ret_pass);
+	free(principal);
+	return rc;
+}
+
 int
 con_client_make(struct console *con, const char *user, struct client **ret_cl, uint64_t *ret_at_ns, char error[CON_ERROR_BYTES])
 {
-	struct ranks ranks;
-	d_iov_t      cred = {0};
-	json_t      *info;
-	int          rc = con_call(con, "attach-info", NULL, &info, error);
+	struct ranks   ranks;
+	d_iov_t        cred = {0};
+	struct na_pass pass;
+	const char    *grant;
+	json_t        *info, *ask = json_pack("{s:b}", "grant", true);
+	int            rc = con_call(con, "attach-info", ask, &info, error);
 
+	json_decref(ask);
 	if (rc != 0)
 		return rc;
+	grant = json_string_value(json_object_get(info, "grant"));
 	rc = ranks_take(info, &ranks);
+	if (rc == 0 && grant != NULL)
+		rc = make_pass(grant, user, &pass);
 	if (rc == 0)
 		rc = make_cred(con, user, &cred);
 	if (rc == 0)
-		rc = make(con, info, &ranks, &cred, ret_cl);
+		rc = make(con, info, &ranks, &cred, grant != NULL ? &(struct na_guard_attr){.pass = &pass} : NULL, ret_cl);
 	if (rc == 0)
 		*ret_at_ns = plat_now_ns();
 	else

@@ -269,7 +269,7 @@ cont_make_in(struct dc_pool *pool, uint64_t flags, struct dc_cont **ret_cont)
 	d_hlink_init(&cont->dc_hlink, &cont_hlink_ops);
 	cont->dc_pool = pool;
 	cont->dc_flags = flags;
-	plat_uuid_generate(cont->dc_hdl);
+	crt_handle_make(client_crt(pool->dp_client), cont->dc_hdl);
 	*ret_cont = cont;
 	return 0;
 }

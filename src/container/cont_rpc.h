@@ -65,7 +65,7 @@ CRT_FIELD_TYPE(cont_infos, struct cont_infos)
 /** A container that need not be open: by label, or by UUID when there is none. */
 #define CONT_NAME(F) F(string, label) F(uuid, cont)
 /** One that is: the handle. */
-#define CONT_HDL(F)  F(uuid, cont) F(uuid, cont_hdl)
+#define CONT_HDL(F)  F(uuid, cont) F(handle, cont_hdl)
 
 #define CONT_CREATE_IN(F)  POOL_IN_HEAD(F) F(uuid, cont) F(iov, props)
 #define CONT_CREATE_OUT(F) POOL_OUT_HEAD(F)
@@ -75,7 +75,7 @@ CRT_RPC_DECLARE(cont_create, CONT_CREATE_IN, CONT_CREATE_OUT)
 #define CONT_DESTROY_OUT(F) POOL_OUT_HEAD(F)
 CRT_RPC_DECLARE(cont_destroy, CONT_DESTROY_IN, CONT_DESTROY_OUT)
 
-#define CONT_OPEN_IN(F)  POOL_IN_HEAD(F) CONT_NAME(F) F(uuid, cont_hdl) F(uint64_t, flags)
+#define CONT_OPEN_IN(F)  POOL_IN_HEAD(F) CONT_NAME(F) F(handle, cont_hdl) F(uint64_t, flags)
 #define CONT_OPEN_OUT(F) POOL_OUT_HEAD(F) F(uuid, cont) F(uint64_t, capas) F(cont_info, info) F(iov, props)
 CRT_RPC_DECLARE(cont_open, CONT_OPEN_IN, CONT_OPEN_OUT)
 

@@ -8,6 +8,7 @@
 #include "drpc/drpc.h"
 #include "drpc/auth.pb-c.h"
 #include "drpc/mgmt.pb-c.h"
+#include "na/na_pass.h"
 
 /** The agent itself is the trouble: say what to do. */
 static int
@@ -91,6 +92,7 @@ dc_attach_free(struct dc_attach *att)
 		return;
 	members_free(att->members, att->member_nr);
 	d_rank_list_free(att->ms_ranks);
+	free(att->pass);
 	free(att);
 }
 
@@ -135,11 +137,25 @@ hint_take(struct dc_attach *att, const Mgmt__ClientNetHint *hint)
 }
 
 static int
+pass_take(struct dc_attach *att, const ProtobufCBinaryData *pass)
+{
+	if (pass->len != sizeof(*att->pass))
+		return pass->len == 0 ? 0 : -DER_PROTO;
+	att->pass = malloc(sizeof(*att->pass));
+	if (att->pass == NULL)
+		return -DER_NOMEM;
+	memcpy(att->pass, pass->data, sizeof(*att->pass));
+	return 0;
+}
+
+static int
 resp_take(struct dc_attach *att, const Mgmt__GetAttachInfoResp *resp)
 {
 	int rc;
 
 	rc = hint_take(att, resp->net_hint);
+	if (rc == 0)
+		rc = pass_take(att, &resp->pass);
 	if (rc == 0)
 		rc = str_take(att->sys_name, sizeof(att->sys_name), resp->sys);
 	if (rc == 0)

@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/rank_list.h"
 #include "dc/dc_internal.h"
+#include "na/na_guard.h"
 #include "platform/platform.h"
 
 #define AGENT_DIR_DEFAULT "/var/run/daos_agent"
@@ -65,17 +66,25 @@ client_attach(struct client *cl, const struct client_attr *attr)
 	return rc;
 }
 
-static int
-client_net_init(struct client *cl, struct na_self_world *world)
+static void
+pass_renew(void *cl)
 {
-	struct crt_attr cattr = {.provider = cl->att->provider,
-				 .interface = cl->att->interface,
-				 .peer = cl->att->member_nr > 0 ? cl->att->members[0].uri : NULL,
-				 .domain = cl->att->domain[0] == '\0' ? NULL : cl->att->domain,
-				 .server = false,
-				 .timeout_s = cl->att->timeout_s,
-				 .ctx_nr_max = cl->att->ctx_nr_max,
-				 .world = world};
+	client_refresh(cl);
+}
+
+static int
+client_net_init(struct client *cl, const struct client_attr *attr)
+{
+	struct na_guard_attr of_agent = {.pass = cl->att->pass, .renew = pass_renew, .arg = cl};
+	struct crt_attr      cattr = {.provider = cl->att->provider,
+				      .interface = cl->att->interface,
+				      .peer = cl->att->member_nr > 0 ? cl->att->members[0].uri : NULL,
+				      .domain = cl->att->domain[0] == '\0' ? NULL : cl->att->domain,
+				      .server = false,
+				      .timeout_s = cl->att->timeout_s,
+				      .ctx_nr_max = cl->att->ctx_nr_max,
+				      .world = attr->world,
+				      .guard = cl->att->pass != NULL ? &of_agent : attr->guard};
 	int		rc;
 
 	rc = crt_init(&cattr, &cl->crt);
@@ -172,7 +181,7 @@ client_create(const struct client_attr *attr, struct client **ret_cl)
 		return -DER_NOMEM;
 	rc = client_attach(cl, attr);
 	if (rc == 0)
-		rc = client_net_init(cl, attr->world);
+		rc = client_net_init(cl, attr);
 	if (rc != 0)
 		goto out_free;
 	rc = client_modules_init(cl);
@@ -198,6 +207,7 @@ client_destroy(struct client *cl)
 	pthread_mutex_lock(&cl->lock);
 	refresher = cl->refresher;
 	cl->refresher = NULL;
+	cl->ending = true;
 	pthread_mutex_unlock(&cl->lock);
 	if (refresher != NULL)
 		plat_thread_join(refresher);
@@ -220,6 +230,8 @@ refresh_run(void *arg)
 	int		  rc;
 
 	rc = dc_attach_get(cl->sock_path, cl->want_sys, &att);
+	if (rc == 0 && att->pass != NULL)
+		crt_pass_set(cl->crt, att->pass);
 	if (rc == 0)
 		rc = crt_group_set(cl->crt, MAX_OF(att->map_version, 1u), att->member_nr,
 				   att->members);
@@ -244,7 +256,7 @@ client_refresh(struct client *cl)
 	if (cl->sock_path[0] == '\0')
 		return;
 	pthread_mutex_lock(&cl->lock);
-	if (!cl->refreshing && plat_now_ns() - cl->refreshed_ns >= DC_REFRESH_PAUSE_NS) {
+	if (!cl->refreshing && !cl->ending && plat_now_ns() - cl->refreshed_ns >= DC_REFRESH_PAUSE_NS) {
 		done = cl->refresher; /* has ended: refreshing is clear */
 		cl->refresher = NULL;
 		cl->refreshing = true;

@@ -77,6 +77,7 @@ struct dc_attach {
 	uint32_t      member_nr;
 	struct crt_member *members; /* uri: on the heap */
 	d_rank_list_t *ms_ranks;
+	struct na_pass    *pass; /* NULL: the system needs none */
 };
 /** Ask the agent. Errors: AGENT_COMM | NOMEM | what the agent answers. */
 int  dc_attach_get(const char *sock_path, const char *sys_name,
@@ -120,6 +121,7 @@ struct client {
 	d_list_t            xs_ctxs; /* struct dc_ctx, of xstreams */
 	struct plat_thread *refresher;
 	bool                refreshing;
+	bool                ending; /* nobody asks the agent any more */
 	uint64_t            refreshed_ns;
 	d_list_t            eqs; /* struct dc_eq */
 	struct dc_watch     watch; /* a lock of its own */

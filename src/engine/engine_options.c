@@ -63,7 +63,8 @@ usage(const char *prog)
 	       "  -h, --help                 this text\n\n"
 	       "Environment: D_PROVIDER (" PROVIDER_DEFAULT "), D_INTERFACE, D_DOMAIN, D_PORT: for several\n"
 	       "providers lists separated by commas, the first is the primary; CRT_TIMEOUT, D_LOG_MASK,\n"
-	       "D_LOG_FILE, DAOS_MODULE_PATH.\n", prog, prog, prog);
+	       "D_LOG_FILE, DAOS_MODULE_PATH, DAOS_FABRIC_SECURITY with the file DAOS_FABRIC_KEY.\n",
+	       prog, prog, prog);
 }
 
 static int PRINTF_LIKE(2, 3)
@@ -394,12 +395,33 @@ parse_networks(struct engine_options *opts)
 }
 
 static int
+parse_guard(struct engine_options *opts)
+{
+	const char         *name = getenv("DAOS_FABRIC_SECURITY"), *path = getenv("DAOS_FABRIC_KEY");
+	enum na_guard_level level = NA_GUARD_NONE;
+	int                 rc;
+
+	if (name != NULL && (na_guard_level_parse(name, &level) != 0 || (level != NA_GUARD_NONE && path == NULL)))
+		return fail(opts, "DAOS_FABRIC_SECURITY=%s: expected is none, or signed or encrypted with DAOS_FABRIC_KEY", name);
+	if (level == NA_GUARD_NONE)
+		return 0;
+	rc = na_secrets_load(path, level, &opts->secrets, opts->error, sizeof(opts->error));
+	opts->guard.secrets = &opts->secrets;
+	opts->attr.fabric.guard = &opts->guard;
+	for (uint32_t i = 0; i < opts->attr.secondary_nr; i++)
+		opts->secondary[i].guard = &opts->guard;
+	return rc;
+}
+
+static int
 parse_env(struct engine_options *opts)
 {
 	const char *timeout = getenv("CRT_TIMEOUT");
 	uint64_t    v;
 	int         rc = parse_networks(opts);
 
+	if (rc == 0)
+		rc = parse_guard(opts);
 	if (rc != 0 || timeout == NULL || timeout[0] == '\0')
 		return rc;
 	rc = number(opts, "CRT_TIMEOUT", timeout, 0, 3600, &v);

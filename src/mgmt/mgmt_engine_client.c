@@ -132,6 +132,7 @@ client_make(struct engine *eng, const struct dc_module *const *modules, uint32_t
 					       .interface = fabric->interface,
 					       .domain = fabric->domain,
 					       .world = fabric->world,
+					       .guard = fabric->guard,
 					       .timeout_s = fabric->timeout_s,
 					       .ctx_nr_max = dss_xs_nr(eng),
 					       .ms_ranks = &self,

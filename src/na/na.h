@@ -60,6 +60,7 @@ struct na_msg {
 	const void *late;
 	uint64_t  cookie; /**< the sender's, for its send_failed callback */
 	na_addr_t peer;   /**< received: whom to answer, NA_ADDR_NONE: the message has to say */
+	uint64_t    user;   /**< received, where na_ep_is_guarded(): whose client sent it, as na_user_of() says; 0: an engine did */
 	d_list_t  link; /**< of the owner of the message at the moment */
 };
 
@@ -72,6 +73,9 @@ struct na_ep_attr {
 	/** @link can be used (rc 0), or has come to an end; only for those of na_ep_link(). */
 	void (*linked)(void *arg, na_addr_t link, int rc);
 	void *arg;
+	/** Of a guarded endpoint: @msg is of somebody without a pass. True: it has become a refusal, for the endpoint that
+	 *  @ret_name names. NULL: nobody is told. */
+	bool (*refuse)(void *arg, struct na_msg *msg, uint8_t ret_name[NA_NAME_BYTES_MAX], size_t *ret_name_bytes);
 };
 /** Errors: BUSY the port is in use | NOMEM | INVAL. */
 int  na_ep_open(struct na *na, const struct na_ep_attr *attr, struct na_ep **ret_ep) MUST_CHECK;
@@ -79,6 +83,11 @@ int  na_ep_open(struct na *na, const struct na_ep_attr *attr, struct na_ep **ret
 void na_ep_stop(struct na_ep *ep);
 /** Stops if need be. Messages that were received are returned before. */
 void na_ep_close(struct na_ep *ep);
+
+/** Is it of a network that na_guard_open() made? */
+bool na_ep_is_guarded(const struct na_ep *ep);
+/** The largest message that it sends: NA_MSG_BYTES_MAX, or a little less where it is guarded. */
+uint32_t na_ep_msg_bytes(const struct na_ep *ep);
 
 /** "ofi+tcp;ofi_rxm://127.0.0.1:31416". Errors: TRUNC. */
 int  na_ep_uri(struct na_ep *ep, char *buf, size_t buf_bytes) MUST_CHECK;
@@ -106,6 +115,8 @@ int  na_addr_insert(struct na_ep *ep, const char *uri, na_addr_t *ret_addr) MUST
 int  na_addr_insert_name(struct na_ep *ep, const void *name, size_t name_bytes,
 			 na_addr_t *ret_addr) MUST_CHECK;
 
+/** One more na_addr_put() is to come. */
+void na_addr_get(struct na_ep *ep, na_addr_t addr);
 /** No more use of what one na_addr_insert*() gave; links and NA_ADDR_NONE are fine. */
 void na_addr_put(struct na_ep *ep, na_addr_t addr);
 

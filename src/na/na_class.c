@@ -58,7 +58,7 @@ na_ep_open(struct na *na, const struct na_ep_attr *attr, struct na_ep **ret_ep)
 	struct na_ep *ep;
 	int           rc = na->cls->ep_open(na, attr, &ep);
 
-	if (rc == 0 && na->host != 0) {
+	if (rc == 0 && na->host != 0 && ep->inner == NULL) {
 		rc = na_local_create(ep, attr, &ep->local);
 		if (rc != 0)
 			ep->cls->ep_close(ep);
@@ -86,6 +86,18 @@ na_ep_close(struct na_ep *ep)
 		na_local_free(ep->local);
 	}
 	ep->cls->ep_close(ep);
+}
+
+bool
+na_ep_is_guarded(const struct na_ep *ep)
+{
+	return ep->inner != NULL;
+}
+
+uint32_t
+na_ep_msg_bytes(const struct na_ep *ep)
+{
+	return NA_MSG_BYTES_MAX - ep->cls->tail_bytes;
 }
 
 int
@@ -152,11 +164,18 @@ na_ep_arm(struct na_ep *ep)
 	return false;
 }
 
+/** NULL: it has none. */
+static struct na_local *
+links_of(const struct na_ep *ep)
+{
+	return ep->inner != NULL ? ep->inner->local : ep->local;
+}
+
 void
 na_ep_disarm(struct na_ep *ep)
 {
-	if (ep->local != NULL)
-		ep->local->armed = false;
+	if (links_of(ep) != NULL)
+		links_of(ep)->armed = false;
 }
 
 bool
@@ -184,26 +203,26 @@ na_host(const struct na *na)
 int
 na_ep_token(struct na_ep *ep, char *buf, size_t buf_bytes)
 {
-	return ep->local == NULL ? -DER_NOSYS : na_local_token(ep->local, buf, buf_bytes);
+	return links_of(ep) == NULL ? -DER_NOSYS : na_local_token(links_of(ep), buf, buf_bytes);
 }
 
 int
 na_ep_link(struct na_ep *ep, const char *token, na_addr_t *ret_addr)
 {
-	return ep->local == NULL ? -DER_NOSYS : na_local_link(ep->local, token, ret_addr);
+	return links_of(ep) == NULL ? -DER_NOSYS : na_local_link(links_of(ep), token, ret_addr);
 }
 
 void
 na_ep_unlink(struct na_ep *ep, na_addr_t link)
 {
-	if (ep->local != NULL)
-		na_local_unlink(ep->local, link);
+	if (links_of(ep) != NULL)
+		na_local_unlink(links_of(ep), link);
 }
 
 int
 na_ep_link_fd(struct na_ep *ep)
 {
-	return ep->local == NULL ? -1 : ep->local->epfd;
+	return links_of(ep) == NULL ? -1 : links_of(ep)->epfd;
 }
 
 int
@@ -218,6 +237,13 @@ na_addr_insert_name(struct na_ep *ep, const void *name, size_t name_bytes, na_ad
 	if (name_bytes == 0 || name_bytes > NA_NAME_BYTES_MAX)
 		return -DER_INVAL;
 	return ep->cls->addr_insert_name(ep, name, name_bytes, ret_addr);
+}
+
+void
+na_addr_get(struct na_ep *ep, na_addr_t addr)
+{
+	if (ep->cls->addr_get != NULL && addr != NA_ADDR_NONE && !na_addr_is_link(addr))
+		ep->cls->addr_get(ep, addr);
 }
 
 void
@@ -245,7 +271,7 @@ na_msg_put(struct na_ep *ep, struct na_msg *msg)
 void
 na_msg_send(struct na_ep *ep, na_addr_t to, struct na_msg *msg)
 {
-	D_ASSERT(msg->len + msg->late_bytes <= NA_MSG_BYTES_MAX);
+	D_ASSERT(msg->len + msg->late_bytes <= na_ep_msg_bytes(ep));
 	if (ep->local != NULL && na_addr_is_link(to)) {
 		na_local_send(ep->local, to, msg);
 		return;

@@ -18,6 +18,7 @@ na_msg_fetch_late(struct na_msg *msg)
 
 struct na_class {
 	const char *name;
+	uint32_t    tail_bytes; /**< not 0: it adds so many to each message, and has an inner endpoint, whose the links are */
 	bool (*match)(const char *provider);
 	int  (*open)(const struct na_attr *attr, struct na **ret_na);
 	void (*close)(struct na *na);
@@ -36,6 +37,7 @@ struct na_class {
 	int  (*addr_insert)(struct na_ep *ep, const char *uri, na_addr_t *ret_addr);
 	int  (*addr_insert_name)(struct na_ep *ep, const void *name, size_t bytes,
 				 na_addr_t *ret_addr);
+	void (*addr_get)(struct na_ep *ep, na_addr_t addr);
 	void (*addr_put)(struct na_ep *ep, na_addr_t addr); /**< NULL: they are kept */
 
 	struct na_msg *(*msg_get)(struct na_ep *ep);
@@ -59,6 +61,7 @@ struct na {
 struct na_ep {
 	const struct na_class *cls;
 	struct na_local       *local; /**< links; NULL: none. Set by na_ep_open() */
+	struct na_ep          *inner; /**< NULL: none */
 };
 
 extern const struct na_class na_self_class;

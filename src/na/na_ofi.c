@@ -352,6 +352,7 @@ const struct na_class na_ofi_class = {
 	.ep_repoll_us = ofi_ep_repoll_us,
 	.addr_insert = ofi_addr_insert,
 	.addr_insert_name = ofi_addr_insert_name,
+	.addr_get = ofi_addr_hold,
 	.addr_put = ofi_addr_put,
 	.msg_get = ofi_msg_get,
 	.msg_put = ofi_msg_put,

@@ -143,6 +143,7 @@ void ofi_port_set(struct sockaddr_storage *addr, int port);
 int  ofi_addr_insert(struct na_ep *ep, const char *uri, na_addr_t *ret_addr);
 int  ofi_addr_insert_name(struct na_ep *ep, const void *name, size_t bytes, na_addr_t *ret_addr);
 void ofi_addr_get(struct ofi_ep *e, struct ofi_addr *a);
+void ofi_addr_hold(struct na_ep *ep, na_addr_t addr);
 void ofi_addr_put(struct na_ep *ep, na_addr_t addr);
 void ofi_addrs_free(struct ofi_ep *e);
 int  ofi_name_to_uri(const struct ofi_na *n, const char *name, size_t bytes, char *buf,

@@ -192,6 +192,12 @@ ofi_addr_get(struct ofi_ep *e, struct ofi_addr *a)
 }
 
 void
+ofi_addr_hold(struct na_ep *ep, na_addr_t addr)
+{
+	ofi_addr_get(ofi_ep_of(ep), ofi_addr_of(addr));
+}
+
+void
 ofi_addr_put(struct na_ep *ep, na_addr_t addr)
 {
 	struct ofi_ep   *e = ofi_ep_of(ep);

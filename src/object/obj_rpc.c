@@ -43,7 +43,7 @@ crt_proc_obj_hdr(struct crt_proc *p, struct obj_hdr *h)
 {
 	int rc = 0;
 
-	(void)(PROC_MEMBER(p, h->pool) || PROC_MEMBER(p, h->cont) || PROC_MEMBER(p, h->hdl) ||
+	(void)(PROC_MEMBER(p, h->pool) || PROC_MEMBER(p, h->cont) || (rc = crt_proc_handle(p, &h->hdl)) != 0 ||
 	       PROC_MEMBER(p, h->oid.id_pub.lo) || PROC_MEMBER(p, h->oid.id_pub.hi) ||
 	       PROC_MEMBER(p, h->oid.id_shard) || PROC_MEMBER(p, h->oid.id_layout_ver) ||
 	       PROC_MEMBER(p, h->map_version) || PROC_MEMBER(p, h->flags) ||

@@ -45,7 +45,7 @@ dc_pool_alloc(struct client *cl)
 	d_hlink_init(&pool->dp_hlink, &pool_hlink_ops);
 	pthread_mutex_init(&pool->dp_lock, NULL);
 	pool->dp_client = cl;
-	plat_uuid_generate(pool->dp_hdl);
+	crt_handle_make(client_crt(cl), pool->dp_hdl);
 	return pool;
 }
 

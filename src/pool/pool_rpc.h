@@ -78,7 +78,7 @@ struct pool_in_head {
 	uint64_t   op_time;   /**< with op_who the operation's name, a struct dtx_id: the same in all copies of the */
 	crt_uuid_t op_who;    /**< request, and no other's. Not looked at where nothing is changed */
 };
-#define POOL_IN_HEAD(F) F(uuid, pool) F(uuid, hdl) F(uint64_t, op_time) F(uuid, op_who)
+#define POOL_IN_HEAD(F) F(uuid, pool) F(handle, hdl) F(uint64_t, op_time) F(uuid, op_who)
 
 /** CRT_RPC_DEFINE for a request to the leader: it and its reply begin with these heads. */
 #define POOL_SVC_RPC_DEFINE(name, IN, OUT)                                                         \

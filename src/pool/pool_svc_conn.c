@@ -175,6 +175,10 @@ pool_op_connect(struct pool_svc *svc, crt_rpc_t *rpc)
 	if (uuid_is_null(in->hdl.b) || (in->flags & ~(uint64_t)DAOS_PC_MASK) || in->cred.iov_len > CRED_BYTES_MAX)
 		return -DER_INVAL;
 	rc = ds_mgmt_check_cred(svc->ps_rsvc.rs_engine, in->cred.iov_buf, in->cred.iov_len, &ident);
+	if (rc == 0 && !crt_req_may_be_of(rpc, ident->user)) { /* credentials travel in clear unless requests are encrypted */
+		free(ident);
+		rc = -DER_NO_PERM;
+	}
 	if (rc != 0) {
 		D_WARN("pool " DF_UUID ": connect with a credential that is not accepted: " DF_RC,
 		       DP_UUID(in->pool.b), DP_RC(rc));

@@ -94,9 +94,12 @@ class Result:
 
 
 class Cluster:
-    """A system of `engines` servers with one engine each, which serves clients over each of `providers`, all on lo."""
+    """A system of `engines` servers with one engine each, which serves clients over each of `providers`, all on lo.
+    `fabric` is its fabric_security; CLUSTER_FABRIC sets it for any test."""
 
-    def __init__(self, engines=1, targets=2, disk='1GiB', secure=False, ram=None, providers=('ofi+tcp',)):
+    def __init__(self, engines=1, targets=2, disk='1GiB', secure=False, ram=None, providers=('ofi+tcp',), fabric=None):
+        self.fabric = fabric or os.environ.get('CLUSTER_FABRIC')
+        secure = secure or bool(self.fabric)
         self.dir = pathlib.Path(tempfile.mkdtemp(prefix='daos-test-'))
         self.engines, self.targets, self.disk, self.secure, self.ram = engines, targets, disk, secure, ram
         self.providers = providers
@@ -139,8 +142,9 @@ class Cluster:
         d = self.dir
         ram = f', scm_size: {self.ram}' if self.ram else ''
         ports = ','.join(str(31416 + 100 * (i + self.engines * k)) for k in range(len(self.providers)))
+        fabric = f'fabric_security: {self.fabric}\nfabric_key: {d}/certs/fabric.key\n' if self.fabric else ''
         return f'''name: daos_server
-mgmt_svc_replicas: ["localhost:10001"]
+{fabric}mgmt_svc_replicas: ["localhost:10001"]
 port: {10001 + i}
 provider: {','.join(self.providers)}
 socket_dir: {d}/socket{i}

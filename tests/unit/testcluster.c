@@ -25,7 +25,6 @@
 
 #define TC_POOLS_MAX 16
 #define TC_NETS_MAX  2
-#define TC_USER      "tester@"  /**< whoever connects, and who owns the pools */
 #define TC_GROUP     "testers@"
 
 struct tc_pool {
@@ -217,9 +216,10 @@ engine_attr_of(struct testcluster *tc, d_rank_t rank, struct engine_bdev *bdevs,
 	struct tc_engine *te = &tc->engines[rank];
 
 	for (uint32_t i = 0; i < tc->net_nr; i++)
-		fabrics[i] = (struct crt_attr){.provider  = tc->opts.provider,
+		fabrics[i] = (struct crt_attr){.provider = tc->opts.provider,
 					       .interface = tc->opts.interface,
-					       .world     = tc->nets[i].world};
+					       .world = tc->nets[i].world,
+					       .guard = tc->opts.guard};
 	for (uint32_t i = 0; i < tc->opts.dev_nr; i++)
 		bdevs[i] = (struct engine_bdev){.attr = {.kind       = tc->opts.files ? BIO_FILE : BIO_RAM,
 						      .path       = te->paths[i],
@@ -507,17 +507,18 @@ static const struct client_attr *
 client_attr_over(struct testcluster *tc, uint32_t net)
 {
 	assert_in_range(net, 0, tc->net_nr - 1);
-	tc->client_attr = (struct client_attr){.sys_name   = "daos_server",
-					       .modules    = tc_client_modules,
-					       .module_nr  = ARRAY_NR(tc_client_modules),
-					       .provider   = tc->opts.provider,
-					       .interface  = tc->opts.interface,
-					       .world      = tc->nets[net].world,
-					       .members    = tc->nets[net].members,
-					       .member_nr  = tc->member_nr,
-					       .ms_ranks   = &tc->ms_rank,
+	tc->client_attr = (struct client_attr){.sys_name = "daos_server",
+					       .modules = tc_client_modules,
+					       .module_nr = ARRAY_NR(tc_client_modules),
+					       .provider = tc->opts.provider,
+					       .interface = tc->opts.interface,
+					       .world = tc->nets[net].world,
+					       .members = tc->nets[net].members,
+					       .member_nr = tc->member_nr,
+					       .ms_ranks = &tc->ms_rank,
 					       .ms_rank_nr = 1,
-					       .cred       = &tc->cred};
+					       .guard = tc->opts.guard,
+					       .cred = &tc->cred};
 	return &tc->client_attr;
 }
 

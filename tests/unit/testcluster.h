@@ -24,6 +24,7 @@
 #define TC_ENGINES_MAX 8
 #define TC_CLIENTS_MAX 8
 #define TC_DEVS_MAX    2
+#define TC_USER        "tester@" /**< whoever connects, and who owns the pools */
 
 struct tc_opts {
 	uint32_t    engine_nr, tgt_nr;
@@ -34,6 +35,7 @@ struct tc_opts {
 	bool        secondary;  /**< a second network, of the same provider */
 	const char *provider;   /**< NULL: "self" */
 	const char *interface;
+	const struct na_guard_attr *guard; /**< of engines and of the clients made here; borrowed. NULL: none */
 };
 struct testcluster;
 

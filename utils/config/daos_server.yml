@@ -3,6 +3,7 @@
 name: daos_server
 mgmt_svc_replicas: [server1]        # 1, 3 or 5 hosts that keep the system database: the same on every server
 provider: ofi+tcp
+# fabric_security: signed           # engines serve only whom an agent vouches for; or encrypted. Needs certs/fabric.key
 transport_config:                   # made by: daos_server cert generate
   ca_cert: /etc/daos/certs/daosCA.crt
   cert: /etc/daos/certs/server.crt

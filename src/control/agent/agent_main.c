@@ -35,6 +35,7 @@
 #include "control/common/ctl_support.h"
 #include "drpc/drpc.h"
 #include "drpc/mgmt.pb-c.h"
+#include "na/na_pass.h"
 #include "platform/platform.h"
 
 #define CACHE_NS (5 * NSEC_PER_SEC)
@@ -151,17 +152,19 @@ ask_servers(const struct agent_config *cfg, struct ctl_http *http, const char *m
  * system is starting, and who asks next wants to know what has joined since.
  */
 static int
-attach_info(struct agent *ag, char *errors, size_t errors_bytes)
+attach_info(struct agent *ag, bool with_grant, char *errors, size_t errors_bytes)
 {
 	uint64_t now = plat_now_ns();
-	json_t  *resp, *selected;
+	json_t  *req, *resp, *selected;
 	int      rc;
 
 	if (!ag->cfg->disable_caching && json_array_size(json_object_get(ag->attach, "rank_uris")) > 0 &&
 	    (now - ag->attach_ns < CACHE_NS || now < ag->silent_ns))
 		return 0;
 	ctl_http_set_patience(ag->http, ag->attach != NULL ? PATIENCE_MS : 2 * PATIENCE_MS);
-	rc = ask_servers(ag->cfg, ag->http, "attach-info", NULL, &resp, errors, errors_bytes);
+	req = json_pack("{s:b}", "grant", with_grant);
+	rc = ask_servers(ag->cfg, ag->http, "attach-info", req, &resp, errors, errors_bytes);
+	json_decref(req);
 	if (rc != 0 && ag->attach != NULL) {
 		say("%s; clients are told what was known last", errors);
 		ag->silent_ns = plat_now_ns() + SILENT_NS;
@@ -214,12 +217,31 @@ fill_attach(const json_t *doc, Mgmt__GetAttachInfoResp *resp, Mgmt__ClientNetHin
 	resp->net_hint = hint;
 }
 
+/** The pass of the user who asks, if the system wants one; @resp points to it. */
+static int
+fill_pass(const json_t *doc, uid_t uid, struct na_pass *pass, Mgmt__GetAttachInfoResp *resp)
+{
+	const char *grant = json_string_value(json_object_get(doc, "grant"));
+	char       *user;
+	int         rc;
+
+	if (grant == NULL)
+		return 0;
+	user = ctl_cred_user(uid);
+	rc = user == NULL ? -DER_NOMEM : na_pass_of_grant(grant, user, pass);
+	if (rc == 0)
+		resp->pass = (ProtobufCBinaryData){.len = sizeof(*pass), .data = (uint8_t *)pass};
+	free(user);
+	return rc;
+}
+
 static void
 on_attach(struct agent *ag, struct drpc_request *req)
 {
 	Mgmt__GetAttachInfoReq *msg = mgmt__get_attach_info_req__unpack(NULL, req->body_bytes, req->body);
 	Mgmt__GetAttachInfoResp resp = MGMT__GET_ATTACH_INFO_RESP__INIT;
 	Mgmt__ClientNetHint     hint;
+	struct na_pass          pass;
 	char                    errors[1024];
 	size_t                  i;
 
@@ -228,7 +250,7 @@ on_attach(struct agent *ag, struct drpc_request *req)
 		return;
 	}
 	memset(&hint, 0, sizeof(hint));
-	resp.status = attach_info(ag, errors, sizeof(errors));
+	resp.status = attach_info(ag, true, errors, sizeof(errors));
 	if (resp.status != 0) {
 		say("no attach information: %s", errors);
 		if (cert_expired(ag))
@@ -236,8 +258,10 @@ on_attach(struct agent *ag, struct drpc_request *req)
 	} else if (msg->sys[0] != '\0' && strcmp(msg->sys, str_of(ag->attach, "sys")) != 0) {
 		say("a client wants system '%s'; this agent serves '%s'", msg->sys, str_of(ag->attach, "sys"));
 		resp.status = -DER_NONEXIST;
-	} else
+	} else {
 		fill_attach(ag->attach, &resp, &hint);
+		resp.status = fill_pass(ag->attach, req->uid, &pass, &resp);
+	}
 	drpc_reply_msg(req, &resp.base);
 	for (i = 0; i < resp.n_rank_uris; i++)
 		free(resp.rank_uris[i]);
@@ -615,7 +639,7 @@ run_dump(struct cli *cli)
 	if (rc == CLI_OK)
 		rc = take_provider_idx(cli, &ag);
 	if (rc == CLI_OK) {
-		int err = attach_info(&ag, errors, sizeof(errors));
+		int err = attach_info(&ag, false, errors, sizeof(errors));
 
 		if (err != 0)
 			rc = cli_fail(cli, CLI_FAILED, err, "%s", errors);

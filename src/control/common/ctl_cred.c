@@ -32,6 +32,12 @@ principal_of(int (*name_of)(unsigned id, char **ret_name), unsigned id)
 	return name_of(id, &name) == -DER_NONEXIST ? principal(NULL, id) : name;
 }
 
+char *
+ctl_cred_user(uid_t uid)
+{
+	return principal_of(daos_acl_uid_to_principal, uid);
+}
+
 /** Names of the user, its group and groups, as the host knows them. Freed with free_sys(). */
 static int
 fill_sys(uid_t uid, gid_t gid, const char *host, Auth__Sys *sys)
@@ -243,5 +249,18 @@ ctl_cred_check(const Auth__Credential *cred, const char *ca_pem, uid_t server_ui
 			rc = token_is_of(cred->token, server_uid);
 	}
 	free(packed);
+	return rc;
+}
+
+int
+ctl_cred_check_age(const Auth__Credential *cred, uint64_t life_s)
+{
+	Auth__Sys *sys = auth__sys__unpack(NULL, cred->token->data.len, cred->token->data.data);
+	int        rc;
+
+	if (sys == NULL)
+		return -DER_INVAL;
+	rc = sys->stamp > plat_realtime_ns() / NSEC_PER_SEC - life_s ? 0 : -DER_NO_PERM;
+	auth__sys__free_unpacked(sys, NULL);
 	return rc;
 }

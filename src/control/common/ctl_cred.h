@@ -27,3 +27,7 @@ void ctl_cred_reply(struct drpc_request *req, uid_t uid, gid_t gid, const struct
  * Errors: NO_CERT not signed | BAD_CERT | NO_PERM the signature is another's, or a server's for another user | NOMEM | INVAL
  */
 int  ctl_cred_check(const Auth__Credential *cred, const char *ca_pem, uid_t server_uid) MUST_CHECK;
+/** Was it made less than @life_s ago? Errors: NO_PERM | INVAL */
+int  ctl_cred_check_age(const Auth__Credential *cred, uint64_t life_s) MUST_CHECK;
+/** "alice@", as credentials name the user; free(). NULL: no memory. */
+char *ctl_cred_user(uid_t uid);

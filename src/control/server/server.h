@@ -19,6 +19,7 @@
 #include "base/util.h"
 #include "control/common/ctl_http.h"
 #include "control/server/server_config.h"
+#include "na/na_pass.h"
 #include "control/server/server_replicas.h"
 #include "drpc/mgmt.pb-c.h"
 
@@ -71,6 +72,7 @@ struct server_ms;
 struct server_console;
 struct server {
 	struct server_config   *cfg;
+	struct na_secrets       secrets; /**< of fabric_key; none with fabric_security none */
 	pthread_mutex_t         lock;
 	pthread_cond_t          changed;   /**< any engine's state, or quit */
 	bool                    quit;

@@ -3,11 +3,13 @@
  * The configuration of this host's first engine says which providers the system has: hosts of one system are
  * configured alike. What a rank is reached at by each it said itself when it joined.
  */
+#include <daos_errno.h>
 #include <daos_version.h>
 
 #include "base/util.h"
 #include "control/server/server_attach.h"
 #include "control/server/server_db.h"
+#include "platform/platform.h"
 
 static json_t *
 client_env(const struct server_config *cfg)
@@ -90,4 +92,22 @@ server_attach_providers(const struct server_config *cfg)
 	for (i = 0; i < cfg->engines[0].fabric.nr; i++)
 		json_array_append_new(list, json_string(cfg->engines[0].fabric.of[i].name));
 	return list;
+}
+
+/** All of one hour are the same, so clients that ask again keep their channels. */
+int
+server_attach_grant(const struct na_secrets *secrets, json_t *info)
+{
+	uint64_t       end_s = (plat_realtime_ns() / NSEC_PER_SEC / 3600 + 1) * 3600 + NA_GRANT_LIFE_S;
+	struct na_pass grant;
+	char           text[NA_PASS_TEXT_BYTES];
+	int            rc;
+
+	if (secrets->level == NA_GUARD_NONE)
+		return 0;
+	rc = na_pass_grant(secrets, end_s, &grant);
+	if (rc != 0)
+		return rc;
+	na_pass_print(&grant, text);
+	return json_object_set_new(info, "grant", json_string(text)) == 0 ? 0 : -DER_NOMEM;
 }

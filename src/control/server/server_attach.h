@@ -5,8 +5,11 @@
 #include <jansson.h>
 
 #include "control/server/server_config.h"
+#include "na/na_pass.h"
 
 /** @members records of the database, of those that can be reached; borrowed. The answer is new. */
 json_t *server_attach_info(const struct server_config *cfg, const json_t *members, uint32_t map_version);
 /** Names of the system's providers, the primary first; new. */
 json_t *server_attach_providers(const struct server_config *cfg);
+/** Add to @info the grant from which an agent makes the passes of its host's programs, if they need any. Errors: NOMEM */
+int server_attach_grant(const struct na_secrets *secrets, json_t *info) MUST_CHECK;

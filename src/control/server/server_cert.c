@@ -22,6 +22,7 @@
 #include "control/common/ctl_dir.h"
 #include "control/server/server_cert.h"
 #include "platform/platform.h"
+#include "na/na_pass.h"
 
 #define CERT_DAYS 1095
 #define CA_DAYS   3650 /* so that a renewal seldom has to change it on every host */
@@ -151,6 +152,24 @@ make_roles(const char *dir, const char *system, const struct identity *ca, char 
 	return rc;
 }
 
+/** For fabric_security. */
+static int
+make_fabric_key(const char *dir, char *error, size_t error_bytes)
+{
+	uint8_t secret[NA_KEY_BYTES];
+	FILE   *f = na_random(secret, sizeof(secret)) == 0 ? create_file(dir, "fabric", "key", 0600, error, error_bytes) : NULL;
+
+	if (f == NULL)
+		return -DER_IO;
+	for (size_t i = 0; i < sizeof(secret); i++)
+		fprintf(f, "%02x", secret[i]);
+	fputc('\n', f);
+	if (fclose(f) == 0)
+		return 0;
+	snprintf(error, error_bytes, "cannot write %s/fabric.key: %s", dir, strerror(errno));
+	return -DER_IO;
+}
+
 int
 server_certs_generate(const char *dir, const char *system, bool force, char *error, size_t error_bytes)
 {
@@ -175,7 +194,7 @@ server_certs_generate(const char *dir, const char *system, bool force, char *err
 		return rc;
 	rc = make_roles(dir, system, &ca, error, error_bytes);
 	identity_fini(&ca);
-	return rc;
+	return rc != 0 ? rc : make_fabric_key(dir, error, error_bytes);
 }
 
 /* ---- renewal ---- */

@@ -12,6 +12,7 @@
 #include "control/common/ctl_addr.h"
 #include "control/server/server_config.h"
 #include "control/server/server_db.h"
+#include "na/na_pass.h"
 
 /** Streams of an engine besides targets and helpers: the one that serves the system, and SWIM's. */
 #define SYSTEM_STREAM_NR 2
@@ -82,6 +83,8 @@ static const cyaml_schema_field_t config_fields[] = {
 	STR("provider", struct server_config, provider),
 	NUMBERS("secondary_provider_endpoints", struct server_config, secondary_endpoints),
 	CYAML_FIELD_UINT("crt_timeout", OPT, struct server_config, crt_timeout),
+	STR("fabric_security", struct server_config, fabric_security),
+	STR("fabric_key", struct server_config, fabric_key),
 	CYAML_FIELD_IGNORE("disable_srx", OPT),
 	CYAML_FIELD_IGNORE("fabric_auth_key", OPT),
 	CYAML_FIELD_IGNORE("core_dump_filter", OPT),
@@ -349,7 +352,7 @@ check_paths(struct checker *c, const struct server_config *cfg)
 	const struct {
 		const char *key, *path;
 	} paths[] = {
-		{"control_metadata.path", cfg->control_metadata.path}, {"socket_dir", cfg->socket_dir}, {"control_log_file", cfg->control_log_file}, {"console_cert", cfg->console_cert}, {"console_key", cfg->console_key}};
+		{"control_metadata.path", cfg->control_metadata.path}, {"socket_dir", cfg->socket_dir}, {"control_log_file", cfg->control_log_file}, {"console_cert", cfg->console_cert}, {"console_key", cfg->console_key}, {"fabric_key", cfg->fabric_key}};
 	uint32_t i;
 	int      rc = ctl_transport_check(&cfg->transport_config, c->errors, c->bytes);
 
@@ -369,6 +372,8 @@ check_config(struct checker *c, const struct server_config *cfg)
 
 	if (name_len == 0 || name_len > DAOS_SYS_NAME_MAX)
 		return refuse(c, "name: '%.200s' has %zu characters, wanted 1 to %d", cfg->name, name_len, DAOS_SYS_NAME_MAX);
+	if (na_guard_level_parse(cfg->fabric_security, &(enum na_guard_level){0}) != 0)
+		return refuse(c, "fabric_security: '%.200s' is not one of none, signed, encrypted", cfg->fabric_security);
 	if (cfg->port == 0 || cfg->port > UINT16_MAX)
 		return refuse(c, "port %u is out of range", cfg->port);
 	if (cfg->telemetry_port > UINT16_MAX || cfg->telemetry_port == cfg->port)
@@ -412,6 +417,7 @@ lower_words(struct server_config *cfg)
 {
 	uint32_t e, i, k;
 
+	lower(&cfg->fabric_security);
 	for (e = 0; e < cfg->engines_count; e++) {
 		for (i = 0; i < cfg->engines[e].storage_count; i++) {
 			struct server_tier *t = &cfg->engines[e].storage[i];
@@ -426,9 +432,10 @@ lower_words(struct server_config *cfg)
 static int
 fill_defaults(struct server_config *cfg)
 {
-	const struct { const char **field, *value; } defaults[] = {
-	    {&cfg->name, CTL_SYS_DEFAULT}, {&cfg->provider, "ofi+tcp"}, {&cfg->socket_dir, "/var/run/daos_server"},
-	    {&cfg->control_log_mask, "INFO"}};
+	const struct {
+		const char **field, *value;
+	} defaults[] = {
+		{&cfg->name, CTL_SYS_DEFAULT}, {&cfg->provider, "ofi+tcp"}, {&cfg->socket_dir, "/var/run/daos_server"}, {&cfg->control_log_mask, "INFO"}, {&cfg->fabric_security, "none"}, {&cfg->fabric_key, "/etc/daos/certs/fabric.key"}};
 	uint32_t i;
 
 	for (i = 0; i < ARRAY_NR(defaults); i++)
@@ -455,6 +462,26 @@ server_config_check(struct server_config *config, char *errors, size_t errors_by
 	struct checker c = {errors, errors_bytes};
 
 	return check_config(&c, config);
+}
+
+int
+server_config_secrets(const struct server_config *cfg, struct na_secrets *ret_secrets, char *errors, size_t errors_bytes)
+{
+	struct checker c = {errors, errors_bytes};
+	char           why[4400];
+	int            rc;
+
+	*ret_secrets = (struct na_secrets){0};
+	rc = na_guard_level_parse(cfg->fabric_security, &ret_secrets->level);
+	if (rc != 0 || ret_secrets->level == NA_GUARD_NONE)
+		return rc;
+	if (cfg->transport_config.allow_insecure)
+		return refuse(&c, "fabric_security: %s protects nothing with allow_insecure, where anybody can ask for a pass",
+			      cfg->fabric_security);
+	rc = na_secrets_load(cfg->fabric_key, ret_secrets->level, ret_secrets, why, sizeof(why));
+	if (rc != 0)
+		snprintf(errors, errors_bytes, "fabric_key: %s", why);
+	return rc;
 }
 
 int

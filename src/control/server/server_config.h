@@ -54,6 +54,8 @@ struct server_config {
 	uint32_t                    *secondary_endpoints; /**< checked; of no effect */
 	uint32_t                     secondary_endpoints_count;
 	uint32_t                     crt_timeout;
+	const char                  *fabric_security; /**< na_guard_level_names */
+	const char                  *fabric_key;      /**< path */
 	const char                  *socket_dir;
 	const char                  *control_log_mask;
 	const char                  *control_log_file;
@@ -71,6 +73,9 @@ struct server_config {
 /** Reads, fills in defaults and checks. @errors names the key and what is wrong with it. */
 int  server_config_load(const char *path, struct server_config **ret_config, char *errors, size_t errors_bytes)
 	__attribute__((warn_unused_result));
+struct na_secrets;
+/** Read fabric_key, if fabric_security asks for it. */
+int server_config_secrets(const struct server_config *cfg, struct na_secrets *ret_secrets, char *errors, size_t errors_bytes) __attribute__((warn_unused_result));
 /** The same checks again, for who has changed it since; also takes the fabric lists apart again. Errors: INVAL */
 int  server_config_check(struct server_config *config, char *errors, size_t errors_bytes) __attribute__((warn_unused_result));
 void server_config_free(struct server_config *config);

@@ -67,6 +67,8 @@ set_child_env(const struct server_engine *eng)
 		snprintf(text, sizeof(text), "%u", cfg->crt_timeout);
 		setenv("CRT_TIMEOUT", text, 1);
 	}
+	setenv("DAOS_FABRIC_SECURITY", cfg->fabric_security, 1);
+	setenv("DAOS_FABRIC_KEY", cfg->fabric_key, 1);
 	setenv("D_LOG_MASK", eng->cfg->log_mask ? eng->cfg->log_mask : "ERR", 1);
 	if (eng->cfg->log_file != NULL)
 		setenv("D_LOG_FILE", eng->cfg->log_file, 1);

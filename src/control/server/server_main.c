@@ -61,8 +61,13 @@ find_self(struct server *srv)
 static int
 start_all(struct server *srv)
 {
-	int rc = find_self(srv);
+	char errors[4500];
+	int  rc = server_config_secrets(srv->cfg, &srv->secrets, errors, sizeof(errors));
 
+	if (rc != 0)
+		server_say("%s", errors);
+	else
+		rc = find_self(srv);
 	if (rc == 0 && ctl_dirs_make(srv->cfg->socket_dir, 0755) != 0) {
 		server_say("cannot create socket_dir %s: %s; make it, or set socket_dir", srv->cfg->socket_dir, strerror(errno));
 		rc = -DER_NO_PERM;
@@ -312,7 +317,7 @@ check_surroundings(const struct server_config *cfg, char *errors, size_t errors_
 			rc = -DER_BAD_CERT;
 		}
 	}
-	return rc;
+	return rc != 0 ? rc : server_config_secrets(cfg, &(struct na_secrets){0}, errors, errors_bytes);
 }
 
 static int

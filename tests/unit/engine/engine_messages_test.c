@@ -26,6 +26,19 @@ bytes_of(int (*proc)(struct crt_proc *p, void *v), size_t struct_bytes)
 	return p.bytes;
 }
 
+/** A handle travels as a uuid. */
+static const char *
+as_on_wire(const char *fields)
+{
+	static char text[4096];
+	char       *at;
+
+	snprintf(text, sizeof(text), "%s", fields);
+	while ((at = strstr(text, "handle ")) != NULL)
+		memmove(mempcpy(at, "uuid", 4), at + 6, strlen(at + 6) + 1);
+	return text;
+}
+
 static void
 print_all(struct crt *crt, FILE *f)
 {
@@ -35,7 +48,7 @@ print_all(struct crt *crt, FILE *f)
 				const struct crt_req_format *fmt = n->proto->rpcs[i].format;
 
 				fprintf(f, "%08x %s\n\t%zu %s\n\t%zu %s\n", CRT_OPC(mod, n->proto->version, i), fmt->name,
-					bytes_of(fmt->proc_in, fmt->in_bytes), fmt->in_fields,
+					bytes_of(fmt->proc_in, fmt->in_bytes), as_on_wire(fmt->in_fields),
 					bytes_of(fmt->proc_out, fmt->out_bytes), fmt->out_fields);
 			}
 }
@@ -74,7 +87,7 @@ compare(struct crt *crt, FILE *f)
 		line_of(f, out, sizeof(out));
 		nr++;
 		if (crt_proto_find(crt, opc, &def) == 0 &&
-		    has_grown_only(in + 1, def->format->proc_in, def->format->in_bytes, def->format->in_fields) &&
+		    has_grown_only(in + 1, def->format->proc_in, def->format->in_bytes, as_on_wire(def->format->in_fields)) &&
 		    has_grown_only(out + 1, def->format->proc_out, def->format->out_bytes, def->format->out_fields))
 			continue;
 		bad++;

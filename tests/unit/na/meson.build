@@ -12,3 +12,9 @@ test('na/provider', executable('na_provider_test', 'na_provider_test.c', include
   dependencies: [na_dep, cmocka_dep]), suite: 'na', protocol: 'exitcode')
 test('na/env', executable('na_env_test', 'na_env_test.c', include_directories: inc, dependencies: [na_dep, cmocka_dep]),
   suite: 'na', protocol: 'exitcode', timeout: 120)
+na_guard_test = executable('na_guard_test', 'na_guard_test.c', include_directories: inc, dependencies: [na_dep, cmocka_dep])
+foreach name, provider : {'self': 'self', 'tcp': 'ofi+tcp;ofi_rxm'}
+  test('na/guard_' + name, na_guard_test, args: [provider], suite: 'na', protocol: 'exitcode', timeout: 240)
+endforeach
+test('na/pass', executable('na_pass_test', 'na_pass_test.c', include_directories: inc, dependencies: [na_dep, cmocka_dep]),
+  suite: 'na', protocol: 'exitcode')

@@ -20,6 +20,9 @@ test('pool/attributes',
   suite: 'pool', protocol: 'exitcode', timeout: 60)
 
 if is_variable('testcluster_dep')
+  test('pool/guard',
+    executable('pool_guard_test', 'pool_guard_test.c', include_directories: inc, dependencies: [testcluster_dep]),
+    suite: 'pool', protocol: 'exitcode', timeout: 300)
   test('pool/service',
     executable('pool_service_test', 'pool_service_test.c', include_directories: inc, dependencies: [testcluster_dep]),
     suite: 'pool', protocol: 'exitcode', timeout: 300)

@@ -1,0 +1,532 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** Guarded endpoints over one provider, named on the command line: who gets in, and what somebody in between can do. */
+#define D_LOGFAC LOG_FAC_TEST
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <cmocka.h>
+#include <daos_errno.h>
+#include "base/log.h"
+#include "na/na_guard.h"
+#include "na/na_guard_int.h"
+#include "platform/platform.h"
+
+#define SIDE_NR_MAX 6
+#define SECRET_TEXT "a text that nobody else is to read"
+
+static const char *provider = "self";
+
+struct side {
+	struct na    *na;
+	struct na_ep *ep;
+	uint32_t      recv_nr, failed_nr, refused_nr, renew_nr, linked_nr;
+	int           failed_rc;
+	na_addr_t     from; /**< of the last message */
+	uint64_t      user;
+	uint32_t      len;
+	char          last[NA_MSG_BYTES_MAX];
+};
+
+static struct {
+	struct na_self_world *world;
+	struct na_secrets     secrets;
+	struct side           sides[SIDE_NR_MAX];
+	uint32_t              side_nr;
+} net;
+
+static void
+on_recv(void *arg, struct na_msg *msg)
+{
+	struct side *s = arg;
+
+	s->recv_nr++;
+	s->from = msg->peer;
+	s->user = msg->user;
+	s->len = msg->len;
+	memcpy(s->last, msg->data, msg->len);
+	na_msg_put(s->ep, msg);
+}
+
+static void
+on_failed(void *arg, const struct na_msg *msg, na_addr_t to, int rc)
+{
+	struct side *s = arg;
+
+	s->failed_nr += msg->cookie == 4711;
+	s->failed_rc = rc;
+}
+
+static void
+on_linked(void *arg, na_addr_t link, int rc)
+{
+	((struct side *)arg)->linked_nr += rc == 0;
+}
+
+static bool
+on_stranger(void *arg, struct na_msg *msg, uint8_t ret_name[NA_NAME_BYTES_MAX], size_t *ret_name_bytes)
+{
+	((struct side *)arg)->refused_nr++;
+	return false;
+}
+
+static void
+on_renew(void *arg)
+{
+	((struct side *)arg)->renew_nr++;
+}
+
+/** @guard NULL: an endpoint without. */
+static struct side *
+side_open(const struct na_guard_attr *guard)
+{
+	struct side      *s = &net.sides[net.side_nr++];
+	struct na_attr    attr = {.provider = provider, .world = net.world, .local = strstr(provider, "tcp") != NULL};
+	struct na_ep_attr ep = {.recv = on_recv, .send_failed = on_failed, .linked = on_linked, .refuse = on_stranger, .arg = s};
+
+	attr.interface = attr.local ? "lo" : NULL;
+	assert_int_equal(na_open(&attr, &s->na), 0);
+	if (guard != NULL)
+		assert_int_equal(na_guard_open(s->na, guard, &s->na), 0);
+	assert_int_equal(na_ep_open(s->na, &ep, &s->ep), 0);
+	return s;
+}
+
+static struct side *
+engine_open(void)
+{
+	return side_open(&(struct na_guard_attr){.secrets = &net.secrets});
+}
+
+static struct na_pass
+pass_of(const char *user, int64_t life_s)
+{
+	struct na_pass grant, pass;
+
+	assert_int_equal(na_pass_grant(&net.secrets, plat_realtime_ns() / NSEC_PER_SEC + life_s, &grant), 0);
+	assert_int_equal(na_pass_for_user(&grant, na_user_of(user), &pass), 0);
+	return pass;
+}
+
+static struct side *
+client_open(struct na_pass pass)
+{
+	return side_open(&(struct na_guard_attr){.pass = &pass});
+}
+
+static int
+net_start(void **state)
+{
+	memset(&net, 0, sizeof(net));
+	net.secrets = (struct na_secrets){.level = (uintptr_t)*state, .nr = 1, .keys = {"the secret"}};
+	return na_self_world_create(&net.world);
+}
+
+static int
+net_stop(void **state)
+{
+	for (uint32_t i = 0; i < net.side_nr; i++)
+		na_ep_close(net.sides[i].ep);
+	for (uint32_t i = 0; i < net.side_nr; i++)
+		na_close(net.sides[i].na);
+	na_self_world_destroy(net.world);
+	return 0;
+}
+
+static void
+progress_all(uint64_t end_ns)
+{
+	for (uint32_t i = 0; i < net.side_nr; i++)
+		assert_true(net.sides[i].ep == NULL || na_ep_progress(net.sides[i].ep, 8) >= 0);
+	assert_true(plat_now_ns() < end_ns);
+}
+
+static void
+until(const uint32_t *counter, uint32_t value)
+{
+	uint64_t end_ns = plat_now_ns() + 60 * NSEC_PER_SEC;
+
+	while (*counter < value)
+		progress_all(end_ns);
+}
+
+static na_addr_t
+addr_of(struct side *from, struct side *to)
+{
+	char      uri[NA_URI_BYTES_MAX];
+	na_addr_t addr;
+
+	assert_int_equal(na_ep_uri(to->ep, uri, sizeof(uri)), 0);
+	assert_int_equal(na_addr_insert(from->ep, uri, &addr), 0);
+	return addr;
+}
+
+static void
+send_bytes(struct side *from, na_addr_t to, const void *bytes, uint32_t len)
+{
+	struct na_msg *msg = na_msg_get(from->ep);
+
+	assert_non_null(msg);
+	memcpy(msg->data, bytes, len);
+	msg->len = len;
+	msg->cookie = 4711;
+	na_msg_send(from->ep, to, msg);
+}
+
+static void
+says(struct side *from, na_addr_t addr, struct side *to, const char *text)
+{
+	send_bytes(from, addr, text, strlen(text) + 1);
+	until(&to->recv_nr, to->recv_nr + 1);
+	assert_string_equal(to->last, text);
+}
+
+/** Why a message fails. */
+static int
+fails(struct side *from, na_addr_t addr)
+{
+	send_bytes(from, addr, "x", 1);
+	until(&from->failed_nr, from->failed_nr + 1);
+	return from->failed_rc;
+}
+
+/* ---- who gets in ---- */
+
+static void
+engines_know_who_speaks(void **state)
+{
+	struct side *engine = engine_open(), *other = engine_open(), *alice = client_open(pass_of("alice@", 100));
+	na_addr_t    to_engine = addr_of(alice, engine);
+	char         token[NA_TOKEN_BYTES_MAX], large[NA_MSG_BYTES_MAX] = "large";
+
+	says(alice, to_engine, engine, "question");
+	assert_int_equal(engine->user, na_user_of("alice@"));
+	says(engine, engine->from, alice, "answer");
+	assert_int_equal(alice->user, 0);
+	says(other, addr_of(other, engine), engine, "of an engine");
+	assert_int_equal(engine->user, 0);
+	for (uint32_t i = 0; i < 300; i++)
+		send_bytes(alice, to_engine, large, i % 2 == 0 ? na_ep_msg_bytes(alice->ep) : 1 + i);
+	until(&engine->recv_nr, 302);
+	if (na_ep_token(engine->ep, token, sizeof(token)) != 0)
+		return;
+	assert_int_equal(na_ep_link(alice->ep, token, &to_engine), 0);
+	until(&alice->linked_nr, 1);
+	says(alice, to_engine, engine, "through a link");
+	assert_int_equal(engine->user, na_user_of("alice@"));
+	says(engine, engine->from, alice, "and back");
+}
+
+static void
+bad_passes_are_refused(void **state)
+{
+	struct side   *engine = engine_open(), *stranger = side_open(NULL), *client;
+	struct na_pass bad[6] = {pass_of("eve@", 100), pass_of("eve@", 100), pass_of("eve@", 100), pass_of("eve@", -1), pass_of("eve@", -1)};
+
+	bad[0].ticket.user = na_user_of("alice@");
+	bad[1].ticket = (struct na_ticket){.secret_id = bad[1].ticket.secret_id, .level = net.secrets.level}; /* an engine's */
+	assert_int_equal(na_pass_grant(&net.secrets, bad[2].ticket.end_s, &bad[2]), 0);
+	bad[4].ticket.end_s += 100;
+	net.secrets.keys[0][0]++;
+	bad[5] = pass_of("eve@", 100);
+	for (uint32_t i = 0; i < ARRAY_NR(bad); i++) {
+		client = client_open(bad[i]);
+		assert_int_equal(fails(client, addr_of(client, engine)), -DER_NO_PERM);
+		na_ep_close(client->ep);
+		na_close(client->na);
+		*client = (struct side){0};
+		net.side_nr--;
+	}
+	send_bytes(stranger, addr_of(stranger, engine), "let me in", 10);
+	until(&engine->refused_nr, 1);
+	assert_int_equal(engine->recv_nr, 0);
+}
+
+static void
+a_pass_ends_and_is_renewed(void **state)
+{
+	struct na_pass pass = pass_of("alice@", 100);
+	struct side   *engine = engine_open();
+	struct side   *alice = side_open(&(struct na_guard_attr){.pass = &pass, .renew = on_renew, .arg = &net.sides[1]});
+	na_addr_t      addr = addr_of(alice, engine), first;
+
+	says(alice, addr, engine, "in time");
+	first = engine->from;
+	pass = pass_of("alice@", 200);
+	na_guard_pass_set(alice->na, &pass);
+	says(alice, addr, engine, "with the next pass");
+	assert_int_not_equal(engine->from, first);
+	says(engine, first, alice, "an answer that was under way");
+	guard_channel_find(guard_ep_of(engine->ep), engine->from & ~GUARD_ACCEPTED_BIT)->end_s -= 200; /* time passes */
+	assert_int_equal(fails(alice, addr), -DER_UNREACH);
+	pass = pass_of("alice@", -1);
+	na_guard_pass_set(alice->na, &pass);
+	guard_ep_of(alice->ep)->na->pass_ns += 600 * NSEC_PER_SEC;
+	assert_int_equal(fails(alice, addr), -DER_NO_PERM); /* it is all that its agent has */
+	guard_ep_of(alice->ep)->na->pass_ns -= 660 * NSEC_PER_SEC;
+	assert_int_equal(fails(alice, addr), -DER_UNREACH);
+	assert_int_equal(alice->renew_nr, 1);
+	assert_int_equal(engine->recv_nr, 2);
+	pass = pass_of("alice@", 100);
+	na_guard_pass_set(alice->na, &pass);
+	says(alice, addr, engine, "again");
+}
+
+static void
+a_secret_is_replaced_host_by_host(void **state)
+{
+	struct side *alice = client_open(pass_of("alice@", 100)), *earlier, *later, *last;
+
+	net.secrets = (struct na_secrets){.level = net.secrets.level, .nr = 2, .keys = {"the secret", "the next"}};
+	earlier = engine_open();
+	net.secrets = (struct na_secrets){.level = net.secrets.level, .nr = 2, .keys = {"the next", "the secret"}};
+	later = engine_open();
+	net.secrets.nr = 1;
+	last = engine_open();
+	says(earlier, addr_of(earlier, later), later, "one");
+	says(later, addr_of(later, earlier), earlier, "two");
+	says(alice, addr_of(alice, later), later, "three");
+	says(later, addr_of(later, last), last, "four");
+	assert_int_equal(fails(alice, addr_of(alice, last)), -DER_NO_PERM);
+}
+
+static void
+a_client_cannot_stand_in_for_an_engine(void **state)
+{
+	struct side *engine = engine_open(), *eve = client_open(pass_of("eve@", 100)), *alice = client_open(pass_of("alice@", 100));
+
+	assert_int_equal(fails(engine, addr_of(engine, eve)), -DER_UNREACH);
+	assert_int_equal(fails(alice, addr_of(alice, eve)), -DER_NO_PERM);
+	assert_int_equal(eve->recv_nr, 0);
+}
+
+/* ---- somebody in between ---- */
+
+struct relay {
+	struct side *alice, *middle, *engine;
+	na_addr_t    to_middle, to_engine;
+};
+
+/** The next message of alice, as it is on the wire, is in middle->last. */
+static void
+relay_catch(struct relay *r, const char *text)
+{
+	send_bytes(r->alice, r->to_middle, text, strlen(text) + 1);
+	until(&r->middle->recv_nr, r->middle->recv_nr + 1);
+}
+
+static void
+relay_pass(struct relay *r)
+{
+	send_bytes(r->middle, r->to_engine, r->middle->last, r->middle->len);
+}
+
+/** Until the first sealed message is caught. */
+static struct relay
+relay_open(void)
+{
+	struct relay      r = {client_open(pass_of("alice@", 100)), side_open(NULL), engine_open()};
+	struct guard_tail tail = {.kind = GUARD_HELLO};
+
+	r.to_middle = addr_of(r.alice, r.middle);
+	r.to_engine = addr_of(r.middle, r.engine);
+	relay_catch(&r, SECRET_TEXT);
+	relay_pass(&r);
+	while (tail.kind == GUARD_HELLO) { /* it is repeated if this takes long */
+		until(&r.middle->recv_nr, r.middle->recv_nr + 1);
+		memcpy(&tail, r.middle->last + r.middle->len - sizeof(tail), sizeof(tail));
+	}
+	return r;
+}
+
+static void
+changed_and_repeated_messages_are_dropped(void **state)
+{
+	struct relay r = relay_open();
+	bool         is_clear = memmem(r.middle->last, r.middle->len, SECRET_TEXT, 8) != NULL;
+
+	assert_int_equal(is_clear, net.secrets.level == NA_GUARD_SIGNED);
+	for (uint32_t at = 0; at < r.middle->len; at++) {
+		if (at - sizeof(SECRET_TEXT) < sizeof(uint64_t) || at - sizeof(SECRET_TEXT) == offsetof(struct guard_tail, kind))
+			continue; /* that would tell alice that her channel is gone */
+		r.middle->last[at] ^= 0x10;
+		relay_pass(&r);
+		r.middle->last[at] ^= 0x10;
+	}
+	relay_pass(&r);
+	relay_pass(&r);
+	relay_catch(&r, "the next");
+	relay_pass(&r);
+	until(&r.engine->recv_nr, 2);
+	assert_int_equal(r.engine->recv_nr, 2);
+	assert_string_equal(r.engine->last, "the next");
+}
+
+static void
+a_lost_message_ends_the_channel(void **state)
+{
+	struct relay r = relay_open();
+
+	relay_catch(&r, "after one that is lost");
+	relay_pass(&r);
+	until(&r.alice->failed_nr, 1);
+	assert_int_equal(r.alice->failed_rc, -DER_UNREACH);
+	assert_int_equal(r.engine->recv_nr, 0);
+}
+
+static void
+random_bytes_do_no_harm(void **state)
+{
+	struct side *engine = engine_open(), *noisy = side_open(NULL), *alice = client_open(pass_of("alice@", 100));
+	na_addr_t    addr = addr_of(noisy, engine);
+	unsigned     seed = 1;
+	size_t       name_bytes;
+	const void  *name = na_ep_name(noisy->ep, &name_bytes);
+
+	for (uint32_t i = 0; i < 2000; i++) {
+		char              bytes[512];
+		uint32_t          len = i % 3 == 0 ? sizeof(struct guard_greeting) : rand_r(&seed) % 300;
+		struct guard_tail tail = {.to = i % 2, .name_bytes = i % 5 == 0 ? 200 : name_bytes, .kind = i % 13, .magic = GUARD_MAGIC};
+
+		for (uint32_t at = 0; at < len; at++)
+			bytes[at] = (char)rand_r(&seed);
+		memcpy(tail.name, name, name_bytes);
+		memcpy(bytes + len, &tail, sizeof(tail));
+		send_bytes(noisy, addr, bytes, len + sizeof(tail));
+		progress_all(UINT64_MAX);
+	}
+	send_bytes(noisy, addr, "end", 4);
+	until(&engine->refused_nr, 1);
+	says(alice, addr_of(alice, engine), engine, "still there");
+	assert_int_equal(engine->recv_nr, 1);
+	assert_int_equal(guard_ep_of(engine->ep)->by_id.node_nr, 1);
+}
+
+/* ---- remote memory ---- */
+
+struct transfer {
+	struct na_rma rma;
+	uint32_t      done_nr;
+	int           rc;
+};
+
+static void
+transfer_done(struct na_rma *rma, int rc)
+{
+	CONTAINER_OF(rma, struct transfer, rma)->done_nr++;
+	CONTAINER_OF(rma, struct transfer, rma)->rc = rc;
+}
+
+static int
+transfer(struct side *by, na_addr_t peer, enum na_rma_kind kind, void *local, size_t bytes, uint64_t key, uint64_t off)
+{
+	struct transfer t = {.rma = {.kind = kind, .peer = peer, .local = local, .bytes = bytes, .remote = off, .key = key, .done = transfer_done}};
+
+	na_rma_start(by->ep, &t.rma);
+	until(&t.done_nr, 1);
+	return t.rc;
+}
+
+static void
+engines_move_bytes_of_clients(void **state)
+{
+	enum { BYTES = (5 << 19) + 77 };
+	struct side        *engine = engine_open(), *third = engine_open(), *alice = client_open(pass_of("alice@", 100));
+	char               *own = malloc(BYTES), *got = calloc(1, BYTES);
+	struct na_mr_remote remote;
+	struct na_mr       *mr;
+
+	assert_true(own != NULL && got != NULL);
+	plat_random_bytes(own, BYTES);
+	assert_int_equal(na_mr_create(alice->ep, own, BYTES, NA_MR_PEER_READS | NA_MR_PEER_WRITES, &mr, &remote), 0);
+	says(alice, addr_of(alice, engine), engine, "read this");
+	assert_int_equal(transfer(engine, engine->from, NA_RMA_READ, got, BYTES, remote.key, 0), 0);
+	assert_memory_equal(got, own, BYTES);
+	plat_random_bytes(got, BYTES);
+	assert_int_equal(transfer(third, addr_of(third, alice), NA_RMA_WRITE, got, BYTES - 5, remote.key, 5), 0);
+	assert_memory_equal(got, own + 5, BYTES - 5);
+	assert_int_equal(transfer(engine, engine->from, NA_RMA_READ, got, 10, remote.key, BYTES - 9), -DER_NO_PERM);
+	assert_int_equal(transfer(engine, engine->from, NA_RMA_WRITE, got, 50000, remote.key, BYTES - 49999), -DER_NO_PERM);
+	assert_int_equal(transfer(engine, engine->from, NA_RMA_READ, got, 10, remote.key, UINT64_MAX - 3), -DER_NO_PERM);
+	na_mr_destroy(alice->ep, mr);
+	assert_int_equal(transfer(engine, engine->from, NA_RMA_READ, got, 10, remote.key, 0), -DER_NO_PERM);
+	free(own);
+	free(got);
+}
+
+static void
+memory_is_not_for_everybody(void **state)
+{
+	struct side        *engine = engine_open(), *alice = client_open(pass_of("alice@", 100)), *eve = client_open(pass_of("eve@", 100));
+	char                own[100] = "of the engine", got[100] = "";
+	struct na_mr_remote of_engine, of_alice;
+	struct na_mr       *mrs[2];
+
+	assert_int_equal(na_mr_create(engine->ep, own, sizeof(own), NA_MR_PEER_READS | NA_MR_PEER_WRITES, &mrs[0], &of_engine), 0);
+	assert_int_equal(na_mr_create(alice->ep, own, sizeof(own), NA_MR_PEER_READS, &mrs[1], &of_alice), 0);
+	assert_int_equal(transfer(eve, addr_of(eve, engine), NA_RMA_WRITE, got, sizeof(got), of_engine.key, 0), -DER_NO_PERM);
+	assert_int_equal(transfer(eve, addr_of(eve, engine), NA_RMA_READ, got, sizeof(got), of_engine.key + 1, 0), -DER_NO_PERM);
+	assert_int_equal(transfer(eve, addr_of(eve, alice), NA_RMA_READ, got, sizeof(got), of_alice.key, 0), -DER_NO_PERM);
+	assert_int_equal(transfer(engine, addr_of(engine, alice), NA_RMA_WRITE, got, sizeof(got), of_alice.key, 0), -DER_NO_PERM);
+	assert_int_equal(transfer(engine, addr_of(engine, eve), NA_RMA_READ, got, sizeof(got), of_alice.key, 0), -DER_NO_PERM);
+	assert_int_equal(transfer(alice, addr_of(alice, engine), NA_RMA_READ, got, sizeof(got), of_engine.key, 0), 0);
+	assert_string_equal(got, "of the engine");
+	na_mr_destroy(engine->ep, mrs[0]);
+	na_mr_destroy(alice->ep, mrs[1]);
+}
+
+static void
+a_transfer_ends_with_its_peer(void **state)
+{
+	struct side        *engine = engine_open(), *alice = client_open(pass_of("alice@", 100));
+	char                own[100];
+	struct na_mr_remote remote;
+	struct na_mr       *mr;
+	struct transfer     t = {.rma = {.kind = NA_RMA_READ, .local = own, .bytes = sizeof(own), .done = transfer_done}};
+
+	assert_int_equal(na_mr_create(alice->ep, own, sizeof(own), NA_MR_PEER_READS, &mr, &remote), 0);
+	says(alice, addr_of(alice, engine), engine, "read this");
+	t.rma.peer = engine->from;
+	t.rma.key = remote.key;
+	na_rma_start(engine->ep, &t.rma);
+	na_mr_destroy(alice->ep, mr);
+	na_ep_close(alice->ep);
+	alice->ep = NULL;
+	until(&t.done_nr, 1);
+	assert_int_equal(t.rc, -DER_UNREACH);
+}
+
+#define AT(fn, level) \
+	{ \
+#fn ", " #level, fn, net_start, net_stop, (void *)NA_GUARD_##level \
+	}
+
+int
+main(int argc, char **argv)
+{
+	static const struct CMUnitTest tests[] = {
+		AT(engines_know_who_speaks, SIGNED),
+		AT(engines_know_who_speaks, ENCRYPTED),
+		AT(bad_passes_are_refused, SIGNED),
+		AT(a_pass_ends_and_is_renewed, SIGNED),
+		AT(a_secret_is_replaced_host_by_host, SIGNED),
+		AT(a_client_cannot_stand_in_for_an_engine, ENCRYPTED),
+		AT(changed_and_repeated_messages_are_dropped, SIGNED),
+		AT(changed_and_repeated_messages_are_dropped, ENCRYPTED),
+		AT(a_lost_message_ends_the_channel, SIGNED),
+		AT(random_bytes_do_no_harm, SIGNED),
+		AT(engines_move_bytes_of_clients, SIGNED),
+		AT(engines_move_bytes_of_clients, ENCRYPTED),
+		AT(memory_is_not_for_everybody, SIGNED),
+		AT(a_transfer_ends_with_its_peer, SIGNED),
+	};
+	int rc;
+
+	if (argc > 1)
+		provider = argv[1];
+	if (d_log_init() != 0 || d_log_setmasks("CRIT") != 0)
+		return 1;
+	rc = cmocka_run_group_tests_name(provider, tests, NULL, NULL);
+	d_log_fini();
+	return rc;
+}

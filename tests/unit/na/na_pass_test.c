@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** The file with the secrets, as people save it; grants as text. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <cmocka.h>
+#include <daos_errno.h>
+#include "na/na_pass.h"
+
+#define HALF   "000102030405060708090a0B0C0d0e0f"
+#define SECRET HALF HALF
+
+static struct na_secrets secrets;
+static char              why[500];
+
+static int
+load(const char *text, size_t bytes, mode_t mode)
+{
+	char path[] = "/tmp/na_pass_XXXXXX";
+	int  fd = mkstemp(path), rc;
+
+	assert_true(fd >= 0);
+	assert_int_equal(write(fd, text, bytes), bytes);
+	assert_int_equal(fchmod(fd, mode), 0);
+	close(fd);
+	rc = na_secrets_load(path, NA_GUARD_SIGNED, &secrets, why, sizeof(why));
+	assert_true(rc == 0 || strstr(why, path) != NULL);
+	unlink(path);
+	return rc;
+}
+
+static void
+files_are_read_or_refused(void **state)
+{
+	static const struct {
+		const char *text;
+		uint32_t    nr;
+		const char *why;
+	} cases[] = {
+		{SECRET, 1},
+		{"\xef\xbb\xbf" SECRET "\r\n", 1},
+		{"# the present one\n\n  " SECRET " # of May\n\t" SECRET "\n", 2},
+		{"", 0, "has no secret"},
+		{"#\n" HALF "\n", 0, "line 2"},
+		{SECRET "00", 0, "line 1"},
+		{SECRET "0", 0, "line 1"},
+		{HALF "xy0102030405060708090a0B0C0d0e0f", 0, "line 1"},
+		{SECRET "\n" SECRET "\n" SECRET "\n" SECRET "\n" SECRET, 0, "line 5"},
+	};
+	static char large[5000];
+
+	for (size_t i = 0; i < ARRAY_NR(cases); i++) {
+		assert_int_equal(load(cases[i].text, strlen(cases[i].text), 0640), cases[i].nr > 0 ? 0 : -DER_INVAL);
+		if (cases[i].nr > 0)
+			assert_true(secrets.nr == cases[i].nr && secrets.keys[secrets.nr - 1][NA_KEY_BYTES - 4] == 12);
+		else
+			assert_non_null(strstr(why, cases[i].why));
+	}
+	assert_int_equal(load(large, sizeof(large), 0600), -DER_INVAL);
+	assert_int_equal(load(SECRET, strlen(SECRET), 0644), -DER_NO_PERM);
+	assert_int_equal(na_secrets_load("/nowhere/fabric.key", NA_GUARD_SIGNED, &secrets, why, sizeof(why)), -DER_NO_CERT);
+	assert_int_equal(na_secrets_load("/tmp", NA_GUARD_SIGNED, &secrets, why, sizeof(why)), -DER_INVAL);
+}
+
+static void
+an_engine_finds_the_key_that_an_agent_made(void **state)
+{
+	struct na_pass grant, alice, bob;
+	char           text[NA_PASS_TEXT_BYTES];
+	uint8_t        key[NA_KEY_BYTES];
+
+	assert_int_equal(load(SECRET, strlen(SECRET), 0600), 0);
+	assert_int_equal(na_pass_grant(&secrets, 1000, &grant), 0);
+	na_pass_print(&grant, text);
+	assert_int_equal(na_pass_of_grant(text, "alice@", &alice), 0);
+	assert_int_equal(na_pass_of_grant(text, "bob@", &bob), 0);
+	assert_int_equal(na_pass_of_grant(text + 2, "bob@", &bob), -DER_PROTO);
+	assert_int_equal(na_ticket_key(&secrets, &alice.ticket, 999, key), 0);
+	assert_memory_equal(key, alice.key, sizeof(key));
+	assert_memory_not_equal(key, bob.key, sizeof(key));
+	assert_int_equal(na_ticket_key(&secrets, &alice.ticket, 1000, key), -DER_TIMEDOUT);
+	secrets.level = NA_GUARD_ENCRYPTED;
+	assert_int_equal(na_ticket_key(&secrets, &alice.ticket, 999, key), -DER_NO_PERM);
+}
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(files_are_read_or_refused),
+		cmocka_unit_test(an_engine_finds_the_key_that_an_agent_made),
+	};
+
+	return cmocka_run_group_tests_name("na/pass", tests, NULL, NULL);
+}
