@@ -206,9 +206,7 @@ resolve_rename(struct sim_worker *w, dfs_t *dfs)
 	SIM_CHECK(oid_eq(a, from->oid) || oid_eq(b, from->oid),
 		  "worker %u: file%u, renamed to file%u, has neither name any more", w->id, m->a, m->b);
 	SIM_CHECK(oid_eq(b, from->oid) || oid_eq(b, to->oid), "worker %u: file%u names something else", w->id, m->b);
-	if (oid_eq(a, from->oid) && !oid_eq(b, from->oid))
-		return true; /* not begun */
-	if (oid_eq(a, from->oid)) { /* both: end it, as the documentation says */
+	if (oid_eq(a, from->oid)) { /* it may be under way still: end it */
 		name_of(m->a, old_name, sizeof(old_name));
 		name_of(m->b, new_name, sizeof(new_name));
 		sim_call_begin(w, "renaming a file again");
@@ -226,14 +224,23 @@ resolve_name(struct sim_worker *w, dfs_t *dfs)
 	struct files_model *m = w->model;
 	struct file        *f = &m->files[m->a];
 	daos_obj_id_t       oid;
+	char                name[16];
 
 	if (!look(w, dfs, m->a, &oid))
 		return false;
 	if (m->pending == OP_REMOVE)
 		SIM_CHECK(oid_eq(oid, f->oid) || (oid.lo == 0 && oid.hi == 0), "worker %u: file%u names something else", w->id,
 			  m->a);
-	if (!oid_eq(oid, f->oid))
+	if (!oid_eq(oid, f->oid)) {
 		*f = (struct file){.oid = oid};
+		return true;
+	}
+	/* It may be under way still, at members other than the one that was read. A change of the name comes after it. */
+	name_of(m->a, name, sizeof(name));
+	sim_call_begin(w, "removing what may be there");
+	if (!call_end(w, dfs_remove(dfs, NULL, name, false, NULL), ENOENT))
+		return false;
+	*f = (struct file){0};
 	return true;
 }
 
