@@ -63,7 +63,7 @@ def the_same_answers_as_the_kernel() -> None:
     (made / 'hard').touch(0o400)
     os.link(made / 'hard', made / 'dir/hard')
     os.mkfifo(made / 'fifo')
-    for name, text in {'link': 'file', 'to_dir': 'dir', 'dangling': 'none', 'loop': 'loop', 'out': '/etc/passwd'}.items():
+    for name, text in {'link': 'file', 'to_dir': 'dir', 'dangling': 'none', 'loop': 'loop', 'out': '../../dmg.yml'}.items():
         (made / name).symlink_to(text)
     system().daos('cont', 'create-snap', 'tank', 'home', '--snap', 'then', check=True)
     paths = ['dir', 'dir/', 'dir/.', 'dir/..', 'dir/sub', 'dir/inner', 'dir//hard', 'to_dir/none', 'to_dir', 'hard', 'fifo', 'link',

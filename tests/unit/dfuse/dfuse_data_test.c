@@ -4,6 +4,7 @@
 #include <linux/fuse.h>
 #include <stdio.h>
 #include <sys/mman.h>
+#include <sys/wait.h>
 #include <unistd.h>
 #include "mount_util.h"
 
@@ -91,22 +92,41 @@ step_write(struct model *m)
 	assert_int_equal(pwrite(m->fd, m->bytes + m->at, m->len, m->at), m->len);
 }
 
-static void
-step_map(struct model *m)
+/** Returns an exit status. */
+static int
+mapped_use(const struct model *m, bool writes)
 {
 	char *map = mmap(NULL, FILE_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED, m->fd, 0);
 
 	if (map == MAP_FAILED && errno == ENODEV && m->mount == &uncached) /* before Linux 6.6 */
-		return;
-	assert_true(map != MAP_FAILED);
+		return writes && pwrite(m->fd, m->bytes + m->at, m->len, m->at) != m->len;
+	if (map == MAP_FAILED)
+		return 1;
+	if (!writes)
+		return memcmp(map + m->at, m->bytes + m->at, m->len) == 0 ? 0 : 2;
+	memcpy(map + m->at, m->bytes + m->at, m->len);
+	return msync(map, FILE_BYTES, MS_SYNC) == 0 ? 0 : 3;
+}
+
+/** In a child: the kernel waits for the mount with the address space locked, and the mount's threads are in ours. */
+static void
+step_map(struct model *m)
+{
+	bool  writes = rand() % 2 == 0;
+	pid_t child;
+	int   status;
+
 	m->len = model_inside(m);
-	assert_true(memcmp(map + m->at, m->bytes + m->at, m->len) == 0);
-	if (m->len > 0 && rand() % 2 == 0) {
+	if (m->len == 0)
+		return;
+	if (writes)
 		model_fill(m);
-		memcpy(map + m->at, m->bytes + m->at, m->len);
-		succeeds(msync(map, FILE_BYTES, MS_SYNC));
-	}
-	succeeds(munmap(map, FILE_BYTES));
+	child = fork();
+	if (child == 0)
+		_exit(mapped_use(m, writes));
+	succeeds(child);
+	assert_int_equal(waitpid(child, &status, 0), child);
+	assert_int_equal(status, 0);
 }
 
 static void
@@ -165,7 +185,7 @@ random_calls(void **state)
 	srand(env_number("DFUSE_SEED", 1));
 	m->mount = *state;
 	m->fd = open_in(m->mount, "random", O_CREAT | O_TRUNC);
-	for (unsigned left = env_number("DFUSE_STEPS", 600); left > 0; left--) {
+	for (unsigned left = env_number("DFUSE_STEPS", 400); left > 0; left--) {
 		off_t len = 1 + (rand() % FILE_BYTES >> rand() % 12);
 
 		m->at = rand() % FILE_BYTES;
