@@ -8,6 +8,8 @@
 #define DTX_BUCKET_NR 64u
 #define DTX_PLACE_NR  256u
 #define DTX_GONE_NR   4096u
+/** No client asks for what is older: object/obj_rpc.h */
+#define DTX_ID_LIFE_NS (3700 * NSEC_PER_SEC)
 
 /** The module's data for an engine. */
 struct dtx_module {
@@ -168,6 +170,10 @@ struct dtx_told *dtx_tell_committed(struct dtx_tgt *tgt, const struct dtx_group 
 /** Of DTX_NEEDS_PARTS: all parts are committed. */
 void dtx_told_confirmed(struct dtx_tgt *tgt, struct dtx_told *told);
 void dtx_news_free(struct dtx_tgt *tgt);
+
+/* dtx_ids.c: struct ds_pool_dtx_ops */
+MAY_YIELD int dtx_ids_look(struct ds_pool_child *child, daos_epoch_t before, struct ds_pool_ids *ret_ids) MUST_CHECK;
+MAY_YIELD int dtx_ids_forget(struct ds_pool_child *child, daos_epoch_t before) MUST_CHECK;
 
 /* dtx_lease.c */
 void dtx_lease_heard(struct dtx_peer *peer, uint64_t sent_ns, uint32_t version, daos_epoch_t clock);

@@ -14,7 +14,6 @@
 
 #define GATHER_NS   (4 * NSEC_PER_MSEC)
 #define PAUSE_NS    (100 * NSEC_PER_MSEC)
-#define ID_LIFE_NS  (3700 * NSEC_PER_SEC) /**< no client asks for what is older: object/obj_rpc.h */
 #define FORGET_EACH 64u
 
 /* ---- peers ---- */
@@ -184,7 +183,7 @@ dtx_tell_committed(struct dtx_tgt *tgt, const struct dtx_group *group, const str
 	struct dtx_told *told = calloc(1, sizeof(*told) + group->nr * (sizeof(told->members[0]) + sizeof(struct dtx_tell)));
 	struct dtx_tell *tells;
 
-	(void)hlc_past_reading(&tgt->past, ref->epoch, plat_now_ns(), ID_LIFE_NS);
+	(void)hlc_past_reading(&tgt->past, ref->epoch, plat_now_ns(), DTX_ID_LIFE_NS);
 	if (told == NULL)
 		return NULL; /* members ask for what they have for long, and the id stays */
 	*told = (struct dtx_told){.ref = *ref, .left = 1 + (needs == DTX_NEEDS_PARTS), .needs = needs};

@@ -84,6 +84,8 @@ MAY_YIELD void pool_tgt_query_handler(crt_rpc_t *rpc);
 MAY_YIELD void pool_tgt_update_handler(crt_rpc_t *rpc);
 MAY_YIELD void pool_tgt_hdls_close_handler(crt_rpc_t *rpc);
 
+/* pool_tgt_forget.c */
+MAY_YIELD void pool_tgt_ids_handler(crt_rpc_t *rpc);
 /* pool_tgt_heal.c */
 MAY_YIELD void pool_tgt_heal_handler(crt_rpc_t *rpc);
 /** No target of this engine is brought back any more, nor looked after; waits for what is under way. */

@@ -38,7 +38,8 @@
 	ENG(TGT_UPDATE, tgt_update, pool_tgt_update)                                               \
 	ENG(TGT_HDLS_CLOSE, tgt_hdls_close, pool_tgt_hdls_close)                                   \
 	ENG(TGT_HEAL, tgt_heal, pool_tgt_heal)                                                     \
-	SVC(SVC_RESIGN, resign, pool_svc_resign)
+	SVC(SVC_RESIGN, resign, pool_svc_resign)                                                   \
+	ENG(TGT_IDS, tgt_ids, pool_tgt_old_ids)
 
 enum pool_rpc {
 #define POOL_RPC_ID(id, fn, msg) POOL_##id,
@@ -207,6 +208,11 @@ enum pool_heal { POOL_HEAL_EMPTY = 1, POOL_HEAL_FILL = 2, POOL_HEAL_CLEAN = 3 };
 #define POOL_TGT_HEAL_IN(F)  F(uuid, pool) F(uint32_t, what) F(uint32_t, version) F(uint64_t, epoch)
 #define POOL_TGT_HEAL_OUT(F) F(int32_t, rc) F(uint64_t, objs) F(uint64_t, recs) F(uint64_t, bytes) F(uint64_t, todo)
 CRT_RPC_DECLARE(pool_tgt_heal, POOL_TGT_HEAL_IN, POOL_TGT_HEAL_OUT)
+
+/** A round of pool_svc_forget.c; @needed, @old: struct ds_pool_ids, of all its targets. Errors: AGAIN the map differs from @version */
+#define POOL_TGT_IDS_IN(F)  F(uuid, pool) F(uint32_t, version) F(uint32_t, forget) F(uint64_t, before)
+#define POOL_TGT_IDS_OUT(F) F(int32_t, rc) F(uint64_t, needed) F(uint64_t, old)
+CRT_RPC_DECLARE(pool_tgt_old_ids, POOL_TGT_IDS_IN, POOL_TGT_IDS_OUT)
 
 /** Formats by request, with NULL handlers: what a client registers and the server's table copies. */
 extern const struct crt_proto pool_proto_client;

@@ -43,6 +43,11 @@ struct ds_pool_child {
 	struct dtx_tgt          *spc_dtx;       /**< the dtx module's; NULL: it is not loaded */
 	struct pool_tgt_metrics *spc_metrics;   /**< NULL: it runs without (pool/pool_metrics.h) */
 };
+/** What a target says of the ids of committed changes (pool_svc_forget.c). */
+struct ds_pool_ids {
+	uint64_t old;    /**< no client asks for a change of before this epoch; 0: it cannot tell yet */
+	uint64_t needed; /**< the target asks for none of before this one */
+};
 /** What the module dtx does with a pool's shards: its data (dss_module_data()) begins with a pointer to this. On the target's
  *  xstream. */
 struct ds_pool_dtx_ops {
@@ -61,6 +66,9 @@ struct ds_pool_dtx_ops {
 	MAY_YIELD int (*child_clean)(struct ds_pool_child *child);
 	/** The service has told its map again. */
 	MAY_YIELD void (*child_told)(struct ds_pool_child *child);
+	/** It leads no change of before @before from now on, and has ended those that it did. ret_ids->needed is at most @before. */
+	MAY_YIELD int (*child_ids_look)(struct ds_pool_child *child, uint64_t before, struct ds_pool_ids *ret_ids);
+	MAY_YIELD int (*child_ids_forget)(struct ds_pool_child *child, uint64_t before);
 };
 struct vos_wanted;
 /** What the object module does for a pool's shards. On the target's xstream. */

@@ -383,6 +383,10 @@ heal_step(struct heal *heal, struct pool_svc *svc)
 
 		wait = MIN_OF(wait, more);
 	}
+	if (wait == UINT64_MAX && svc->ps_map == map) {
+		pool_forget_step(heal, svc, map);
+		wait = svc->ps_map == map && !svc->ps_sweep_anew ? UINT64_MAX : 0;
+	}
 	pool_map_decref(map);
 	return wait;
 }

@@ -24,6 +24,7 @@ struct heal {
 	uint32_t       sweep_version; /**< of the map that the two below belong to */
 	uuid_t         sweep_at;      /**< ds_pool_cont_ops.sweep */
 	bool           swept;
+	uint32_t       ids_version;  /**< of the map under which old ids were looked after */
 	uint32_t       done_version; /**< of the map that `ranks` belongs to */
 	uint32_t       done_what;    /**< the same: enum pool_heal */
 	struct heal_rank {
@@ -41,6 +42,9 @@ MAY_YIELD int  pool_heal_ask(struct heal *heal, d_rank_t rank, enum pool_heal wh
 MAY_YIELD bool pool_heal_tell(struct pool_svc *svc, const struct pool_map *map);
 /** The rank's engine runs, on disks that have nothing of the pool: it gets new shards, once the others that failed are back. */
 MAY_YIELD int  pool_heal_remake(struct pool_svc *svc, const struct pool_map *map, const struct pool_domain *dom, uint32_t fseq) MUST_CHECK;
+
+/** pool_svc_forget.c: if the pool is whole, ids that nobody needs are forgotten. */
+MAY_YIELD void pool_forget_step(struct heal *heal, struct pool_svc *svc, const struct pool_map *map);
 
 /* pool_svc_move.c; they return after how long to look again, UINT64_MAX: there is nothing to do */
 /** Data moves: see to it, and to its end. */

@@ -21,7 +21,7 @@ control_tests = {
 }
 # The certificates are those that daos_server makes.
 test('control/cred', executable('control_cred_test', 'control_cred_test.c', '../../../src/control/server/server_cert.c',
-  include_directories: inc, dependencies: [ctl_common_dep, ctl_cred_dep, openssl_dep, cmocka_dep]), suite: 'control', protocol: 'exitcode', timeout: 60)
+  include_directories: inc, dependencies: [ctl_common_dep, ctl_cred_dep, na_dep, openssl_dep, cmocka_dep]), suite: 'control', protocol: 'exitcode', timeout: 60)
 test('control/watch', executable('control_watch_test', 'control_watch_test.c', '../../../src/control/agent/agent_watch.c',
   include_directories: inc, dependencies: [ctl_common_dep, base_dep, platform_dep, uuid_dep, cmocka_dep]), suite: 'control',
   protocol: 'exitcode', timeout: 60)
@@ -32,7 +32,7 @@ test('control/server_raft', executable('control_server_raft_test', 'control_serv
   protocol: 'exitcode', timeout: 120)
 foreach name, sources : control_tests
   exe = executable('control_' + name + '_test', ['control_' + name + '_test.c', sources], include_directories: inc,
-    link_with: control_test_util, dependencies: [ctl_common_dep, drpc_dep, cmocka_dep],
+    link_with: control_test_util, dependencies: [ctl_common_dep, drpc_dep, na_dep, cmocka_dep],
     c_args: ['-DSOURCE_DIR="' + meson.project_source_root() + '"'])
   test('control/' + name, exe, suite: 'control', protocol: 'exitcode', timeout: 120)
 endforeach

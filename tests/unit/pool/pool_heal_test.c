@@ -116,6 +116,38 @@ test_out_and_back(void **state)
 	run(3, 1, run_out_and_back);
 }
 
+/** Old ids go when all are back, and not before what anybody has prepared. */
+static void
+run_forget(void)
+{
+	sw.ranks[0].old = 500;
+	sw.ranks[2].prepared = 300;
+	sw_rank_down(1);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(sw.ranks[0].forgot, 0);
+	sw_rank_up(1, false);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	for (d_rank_t rank = 0; rank < 3; rank++)
+		assert_int_equal(sw.ranks[rank].forgot, 300);
+
+	sw.ranks[2].prepared = 0;
+	sw.ranks[2].refuses = POOL_OPC(POOL_TGT_IDS); /* an engine of an earlier release */
+	sw.ranks[2].refuse_rc = -DER_UNREG;
+	sw_step_over();
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(sw.ranks[0].forgot, 300);
+	sw.ranks[2].refuses = 0;
+	sw_step_over();
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(sw.ranks[0].forgot, 500);
+}
+
+static void
+test_forget(void **state)
+{
+	run(3, 1, run_forget);
+}
+
 /** Does the pool say so of itself? */
 MAY_YIELD static void
 assert_says(const char *words, enum pool_next next)
@@ -476,6 +508,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_out_and_back),
+		cmocka_unit_test(test_forget),
 		cmocka_unit_test(test_by_policy),
 		cmocka_unit_test(test_disk),
 		cmocka_unit_test(test_last_to_fail_comes_first),

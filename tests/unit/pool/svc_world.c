@@ -66,6 +66,14 @@ crt_req_alloc(crt_rpc_t *rpc, size_t bytes)
 	return sw_keep(NULL, bytes);
 }
 
+bool
+crt_req_may_be_of(const crt_rpc_t *rpc, const char *user)
+{
+	(void)rpc;
+	(void)user;
+	return true; /* no fabric_security: pool_guard_test.c has it */
+}
+
 /* ---- the engine of the service ---- */
 
 struct dss_xstream *
@@ -236,6 +244,18 @@ serve_query(struct sw_rank *r, struct pool_tgt_query_out *out)
 	return r->shard_nr > 0 ? 0 : -DER_NONEXIST;
 }
 
+static int
+serve_ids(struct sw_rank *r, const struct pool_tgt_old_ids_in *in, struct pool_tgt_old_ids_out *out)
+{
+	if (in->version != r->version)
+		return -DER_AGAIN;
+	out->old = r->old;
+	out->needed = r->prepared == 0 ? in->before : MIN_OF(in->before, r->prepared);
+	if (in->forget != 0)
+		r->forgot = in->before;
+	return 0;
+}
+
 /* ---- requests to the service ---- */
 
 #define POOL_FN(id, fn, msg) [POOL_##id] = pool_op_##fn,
@@ -286,6 +306,9 @@ serve(d_rank_t rank, crt_rpc_t *rpc)
 		break;
 	case POOL_OPC(POOL_TGT_HEAL):
 		*rc = serve_heal(r, rpc->cr_input);
+		break;
+	case POOL_OPC(POOL_TGT_IDS):
+		*rc = serve_ids(r, rpc->cr_input, rpc->cr_output);
 		break;
 	case POOL_OPC(POOL_TGT_CREATE):
 		r->shard_nr = ((const struct pool_tgt_create_in *)rpc->cr_input)->tgt_nr;
