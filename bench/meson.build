@@ -7,6 +7,7 @@ if is_variable('libdaos_dep')
   executable('idle_client', 'idle_client.c', include_directories: inc, dependencies: [libdaos_dep])
 endif
 if client_ready
+  executable('seal_bench', 'seal_bench.c', include_directories: inc, dependencies: client_dep, build_by_default: true)
   executable('obj_bench', 'obj_bench.c', include_directories: inc, dependencies: client_dep, build_by_default: true)
 endif
 executable('embed_bench', 'embed_bench.c', include_directories: inc, dependencies: libdaos_embed_dep)

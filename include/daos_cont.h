@@ -111,6 +111,15 @@ int
 daos_cont_set_owner_no_check(daos_handle_t coh, d_string_t user, d_string_t group,
 			     daos_event_t *ev);
 
+/**
+ * Give an encrypted container another secret: that in @key_file, or what @key_command prints; one of them is NULL. The present one
+ * is where $DAOS_KEY_FILE or $DAOS_KEY_COMMAND says. No data is rewritten. Not in public DAOS.
+ * Errors: NOTAPPLICABLE it is not encrypted | NO_PERM a secret is missing or wrong, or the handle may not change the owner |
+ * MISMATCH the secret was changed since the handle was opened | INVAL
+ */
+int
+daos_cont_set_key(daos_handle_t coh, const char *key_file, const char *key_command, daos_event_t *ev);
+
 /** Attributes work as a pool's: see daos_pool_list_attr() and the following. */
 int
 daos_cont_list_attr(daos_handle_t coh, char *buffer, size_t *size, daos_event_t *ev);

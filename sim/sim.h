@@ -36,6 +36,7 @@ struct sim_opts {
 	uint32_t    fault_mask; /**< bits of enum sim_fault_kind that may happen */
 	uint32_t    work_mask;  /**< bits of workloads that run */
 	uint32_t    bug;        /**< a planted one; 0: none */
+	bool        seal;       /**< containers have checksums, and engines flip bits of what they send and receive */
 	bool        verbose, json;
 	bool        scale;      /**< not a run with faults, but steps that are counted: sim_scale.h */
 	FILE       *trace;
@@ -214,6 +215,10 @@ extern const struct sim_work *const sim_works[SIM_WORK_NR];
 
 /** The class of objects that survive as many engines as this run promises. */
 daos_oclass_id_t sim_oclass(void);
+/** For a new container (sim_seal.c); NULL: the defaults. Valid until the end of the run. */
+daos_prop_t *sim_cont_props(void);
+/** An engine has started. */
+void sim_seal_garble(struct engine *eng);
 void sim_workers_init(void);
 void sim_client_work(struct sim_client *sc);
 void sim_client_verify(struct sim_client *sc);

@@ -41,7 +41,8 @@ planted += [(15, replicated('--clients 8 --faults network --only leader --work m
             (30, replicated('--faults network --only slow-link,clock --work bank')),
             (31, ['--rf', '1', '--nodes', '2', '--targets', '1', '--faults', 'none', '--work', 'keys', '--seconds', '600']),
             (32, replicated('--faults none --work map,keys')), (33, replicated('--faults network --only flaky --work keys')),
-            (34, replicated('--faults network --only leader --work map,keys'))]
+            (34, replicated('--faults network --only leader --work map,keys')),
+            (38, replicated('--seal --faults none --work map,files'))]
 # Those that take longer: make soak looks for them.
 planted_slow = [(5, ['--faults', 'storm', '--only', 'leader', '--work', 'attr', '--seconds', '600']),
                 (9, ['--faults', 'crash', '--only', 'client-kill', '--work', 'files', '--seconds', '600']),
@@ -107,6 +108,9 @@ say(code == 0, f'fresh seeds: {last(out)}', out[-3000:])
 for profile, seeds, seconds in (('disk', '1..3', '150'), ('memory', '1..6', '120'), ('full', '1..2', '120'), ('rot', '1..8', '120'), ('ruin', '1..3', '120')):
     code, out = sim('--faults', profile, '--seeds', seeds, '--seconds', seconds, '--jobs', jobs)
     say(code == 0, f'faults {profile}, seeds {seeds}: {last(out)}', out[-3000:])
+for profile, seeds in (('storm', '1..4'), ('rot', '1..2')):
+    code, out = sim('--seal', '--faults', profile, '--seeds', seeds, '--seconds', '100', '--jobs', jobs)
+    say(code == 0, f'checksums, faults {profile}, seeds {seeds}: {last(out)}', out[-3000:])
 code, out = sim('--faults', 'full', '--rf', '2', '--work', 'array,full', '--seeds', '1..8', '--seconds', '100', '--jobs', jobs)
 say(code == 0, f'replicas of a full pool, seeds 1..8: {last(out)}', out[-3000:])
 code, out = sim('--faults', 'full', '--nodes', '3', '--work', 'array,bank,full', '--seeds', '10..13', '--seconds', '150', '--jobs', jobs)

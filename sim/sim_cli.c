@@ -21,6 +21,7 @@ static const char usage[] =
 	"  --clients N        clients (5)\n"
 	"  --targets N        targets of an engine (2)\n"
 	"  --rf N             engines that may be lost: objects are stored N + 1 times (by the seed: 0 to 2)\n"
+	"  --seal             containers have checksums, and bits of values flip in engines and on their way\n"
 	"  --hours H          of virtual time, until faults stop; --seconds S as well (300 s)\n"
 	"  --faults PROFILE   none, default, network, disk, crash, storm, memory, full, rot, ruin, years\n"
 	"  --only KIND,...    of the profile's faults only these: "
@@ -84,10 +85,36 @@ list_print(void)
 
 enum { OPT_SEED = 256, OPT_SEEDS, OPT_FRESH, OPT_NODES, OPT_CLIENTS, OPT_TARGETS, OPT_HOURS, OPT_SECONDS, OPT_FAULTS,
        OPT_ONLY, OPT_WORK, OPT_REPLAY, OPT_TRACE, OPT_TRACE_BYTES, OPT_NO_SHRINK, OPT_JOBS, OPT_HASHES,
-       OPT_JSON, OPT_VERBOSE, OPT_LIST, OPT_HELP, OPT_BUG, OPT_FAILURES, OPT_SCALE, OPT_RF };
+       OPT_SEAL, OPT_JSON, OPT_VERBOSE, OPT_LIST, OPT_HELP, OPT_BUG, OPT_FAILURES, OPT_SCALE, OPT_RF };
 
 static const struct option long_options[] = {
-	{"seed", 1, NULL, OPT_SEED}, {"seeds", 1, NULL, OPT_SEEDS}, {"fresh", 1, NULL, OPT_FRESH}, {"nodes", 1, NULL, OPT_NODES}, {"clients", 1, NULL, OPT_CLIENTS}, {"targets", 1, NULL, OPT_TARGETS}, {"hours", 1, NULL, OPT_HOURS}, {"seconds", 1, NULL, OPT_SECONDS}, {"faults", 1, NULL, OPT_FAULTS}, {"only", 1, NULL, OPT_ONLY}, {"work", 1, NULL, OPT_WORK}, {"replay", 1, NULL, OPT_REPLAY}, {"trace", 1, NULL, OPT_TRACE}, {"jobs", 1, NULL, OPT_JOBS}, {"trace-bytes", 0, NULL, OPT_TRACE_BYTES}, {"json", 0, NULL, OPT_JSON}, {"no-shrink", 0, NULL, OPT_NO_SHRINK}, {"hashes", 1, NULL, OPT_HASHES}, {"bug", 1, NULL, OPT_BUG}, {"verbose", 0, NULL, OPT_VERBOSE}, {"failures", 1, NULL, OPT_FAILURES}, {"list", 0, NULL, OPT_LIST}, {"help", 0, NULL, OPT_HELP}, {"scale", 1, NULL, OPT_SCALE}, {"rf", 1, NULL, OPT_RF}, {NULL, 0, NULL, 0}};
+	{"seal", 0, NULL, OPT_SEAL},
+	{"seed", 1, NULL, OPT_SEED},
+	{"seeds", 1, NULL, OPT_SEEDS},
+	{"fresh", 1, NULL, OPT_FRESH},
+	{"nodes", 1, NULL, OPT_NODES},
+	{"clients", 1, NULL, OPT_CLIENTS},
+	{"targets", 1, NULL, OPT_TARGETS},
+	{"hours", 1, NULL, OPT_HOURS},
+	{"seconds", 1, NULL, OPT_SECONDS},
+	{"faults", 1, NULL, OPT_FAULTS},
+	{"only", 1, NULL, OPT_ONLY},
+	{"work", 1, NULL, OPT_WORK},
+	{"replay", 1, NULL, OPT_REPLAY},
+	{"trace", 1, NULL, OPT_TRACE},
+	{"jobs", 1, NULL, OPT_JOBS},
+	{"trace-bytes", 0, NULL, OPT_TRACE_BYTES},
+	{"json", 0, NULL, OPT_JSON},
+	{"no-shrink", 0, NULL, OPT_NO_SHRINK},
+	{"hashes", 1, NULL, OPT_HASHES},
+	{"bug", 1, NULL, OPT_BUG},
+	{"verbose", 0, NULL, OPT_VERBOSE},
+	{"failures", 1, NULL, OPT_FAILURES},
+	{"list", 0, NULL, OPT_LIST},
+	{"help", 0, NULL, OPT_HELP},
+	{"scale", 1, NULL, OPT_SCALE},
+	{"rf", 1, NULL, OPT_RF},
+	{NULL, 0, NULL, 0}};
 
 static int
 replay_parse(struct cli *cli, const char *line)
@@ -175,6 +202,9 @@ option_take(struct cli *cli, int opt, const char *arg)
 	case OPT_TRACE:
 		cli->trace_path = arg;
 		return 0;
+	case OPT_SEAL:
+		o->seal = true;
+		return 0;
 	case OPT_TRACE_BYTES:
 		o->trace_bytes = true;
 		return 0;
@@ -261,6 +291,8 @@ cli_opts_print(FILE *out, const struct sim_opts *o)
 	opts_by_seed(&all);
 	fprintf(out, "--seed %lu --nodes %u --clients %u --targets %u --rf %u --seconds %.3f", (unsigned long)o->seed,
 		all.engine_nr, o->client_nr, o->tgt_nr, all.redun_fac, o->run_ns / 1e9);
+	if (o->seal)
+		fprintf(out, " --seal");
 	if ((o->fault_mask & ((1u << SIM_F_NR) - 1)) == 0) {
 		fprintf(out, " --faults none");
 	} else {

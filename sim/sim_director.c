@@ -76,7 +76,7 @@ make_shared(struct sim_client *sc)
 	int           rc = daos_pool_connect("pool", NULL, DAOS_PC_RW, &poh, NULL, NULL);
 
 	SIM_CHECK(rc == 0, "the pool cannot be connected to: " DF_RC, DP_RC(rc));
-	rc = daos_cont_create_with_label(poh, "shared", NULL, NULL, NULL);
+	rc = daos_cont_create_with_label(poh, "shared", sim_cont_props(), NULL, NULL);
 	SIM_CHECK(rc == 0, "the shared container cannot be made: " DF_RC, DP_RC(rc));
 	(void)daos_pool_disconnect(poh, NULL);
 }

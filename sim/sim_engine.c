@@ -209,6 +209,7 @@ engine_main(void *arg)
 	}
 	SIM_CHECK(rc == 0, "%s does not start: " DF_RC, se->name, DP_RC(rc));
 	dss_rank_set(eng, se->rank);
+	sim_seal_garble(eng);
 	ds_mgmt_set_resolver(eng, &sim_resolver, NULL);
 	SIM_CHECK(engine_uri(eng, 0, se->uri, sizeof(se->uri)) == 0, "%s has no address", se->name);
 	se->eng = eng;

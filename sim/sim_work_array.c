@@ -264,7 +264,7 @@ array_open(struct sim_worker *w, daos_handle_t *ret_coh, daos_handle_t *ret_oh)
 	snprintf(label, sizeof(label), "array%u", w->id);
 	while (!m->created && !sim_work_over(w)) {
 		sim_call_begin(w, "creating a container");
-		m->created = sim_call_end(w, daos_cont_create_with_label(w->poh, label, NULL, NULL, NULL), -DER_EXIST);
+		m->created = sim_call_end(w, daos_cont_create_with_label(w->poh, label, sim_cont_props(), NULL, NULL), -DER_EXIST);
 	}
 	SIM_RETRY(w, "opening a container", daos_cont_open(w->poh, label, DAOS_COO_RW, ret_coh, NULL, NULL));
 	if (sim_work_over(w))

@@ -445,7 +445,8 @@ files_open(struct sim_worker *w, daos_handle_t *ret_coh, dfs_t **ret_dfs)
 	snprintf(label, sizeof(label), "files%u", w->id);
 	while (!m->created && !sim_work_over(w)) {
 		sim_call_begin(w, "creating a file system");
-		err = dfs_cont_create_with_label(w->poh, label, NULL, NULL, NULL, NULL);
+		err = dfs_cont_create_with_label(w->poh, label, sim.opts.seal ? &(dfs_attr_t){.da_props = sim_cont_props()} : NULL,
+						 NULL, NULL, NULL);
 		m->created = call_end(w, err, EEXIST);
 	}
 	SIM_RETRY(w, "opening a container", daos_cont_open(w->poh, label, DAOS_COO_RW, ret_coh, NULL, NULL));

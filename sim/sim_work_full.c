@@ -42,7 +42,7 @@ full_open(struct sim_worker *w, daos_handle_t *ret_coh)
 	label_of(w, label, sizeof(label));
 	while (!m->created && !sim_work_over(w)) {
 		sim_call_begin(w, "creating a container to fill");
-		m->created = sim_call_end(w, daos_cont_create_with_label(w->poh, label, NULL, NULL, NULL), -DER_EXIST);
+		m->created = sim_call_end(w, daos_cont_create_with_label(w->poh, label, sim_cont_props(), NULL, NULL), -DER_EXIST);
 	}
 	if (!m->created || sim_work_over(w))
 		return false;

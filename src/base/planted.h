@@ -46,7 +46,8 @@
 	X(D_PLANTED_APART_UNNOTED, "what is committed while a target is away is not noted for it")                    \
 	X(D_PLANTED_UNCLEAN, "targets get data of groups that they had before, and keep what they had")              \
 	X(D_PLANTED_MOVE_ALL, "what is stored once moves away from lost ranks")                                       \
-	X(D_PLANTED_LATE_FETCH, "who did not answer a read in time may write into its buffer still")
+	X(D_PLANTED_LATE_FETCH, "who did not answer a read in time may write into its buffer still") \
+	X(D_PLANTED_SEALED_ANEW, "who is filled computes checksums anew instead of verifying those it gets")
 
 #define D_PLANTED_ENUM(name, text) name,
 enum d_planted { D_PLANTED_NONE, D_PLANTED_LIST(D_PLANTED_ENUM) D_PLANTED_END };

@@ -40,10 +40,16 @@ static const struct prop_word redun_lvl_words[] = {
 	{"rank", DAOS_PROP_CO_REDUN_RANK}, {"node", DAOS_PROP_CO_REDUN_NODE}, {"1", DAOS_PROP_CO_REDUN_RANK},
 	{"2", DAOS_PROP_CO_REDUN_NODE}, {NULL, 0}};
 static const struct prop_word compress_words[] = {
-	{"off", DAOS_PROP_CO_COMPRESS_OFF}, {"lz4", DAOS_PROP_CO_COMPRESS_LZ4},
-	{"deflate", DAOS_PROP_CO_COMPRESS_DEFLATE}, {"deflate1", DAOS_PROP_CO_COMPRESS_DEFLATE1},
-	{"deflate2", DAOS_PROP_CO_COMPRESS_DEFLATE2}, {"deflate3", DAOS_PROP_CO_COMPRESS_DEFLATE3},
-	{"deflate4", DAOS_PROP_CO_COMPRESS_DEFLATE4}, {NULL, 0}};
+	{"off", DAOS_PROP_CO_COMPRESS_OFF},
+	{"lz4", DAOS_PROP_CO_COMPRESS_LZ4},
+	{"deflate", DAOS_PROP_CO_COMPRESS_DEFLATE},
+	{"deflate1", DAOS_PROP_CO_COMPRESS_DEFLATE1},
+	{"deflate2", DAOS_PROP_CO_COMPRESS_DEFLATE2},
+	{"deflate3", DAOS_PROP_CO_COMPRESS_DEFLATE3},
+	{"deflate4", DAOS_PROP_CO_COMPRESS_DEFLATE4},
+	{"zstd", DAOS_PROP_CO_COMPRESS_ZSTD},
+	{NULL, 0},
+};
 static const struct prop_word encrypt_words[] = {
 	{"off", DAOS_PROP_CO_ENCRYPT_OFF}, {"aes-xts128", DAOS_PROP_CO_ENCRYPT_AES_XTS128},
 	{"aes-xts256", DAOS_PROP_CO_ENCRYPT_AES_XTS256}, {"aes-cbc128", DAOS_PROP_CO_ENCRYPT_AES_CBC128},
@@ -63,8 +69,8 @@ static const struct prop_word dedup_words[] = {
 #define RANGE(lo, hi, d)       .min = lo, .max = hi, .def = d
 #define INHERITS(t)            .flags = PROP_INHERIT, .from = t
 /* What is promised has to be there: whoever builds it removes INERT() from its line, or raises the value up to which it works. */
-#define INERT(upto, why) .works_to = upto, .inert = why
-#define NO_CKSUM         "there are no checksums from client to client; blocks on devices always have theirs"
+#define INERT(upto, why)      .works_to = upto, .inert = why
+#define INERT_IN(lo, hi, why) INERT((lo)-1, why), .works_from = (hi) + 1
 
 /* The macros set .max first and again in RANGE: the last one counts. */
 #pragma GCC diagnostic push
@@ -124,53 +130,46 @@ static const struct prop_desc cont_props[] = {
 	STR(DAOS_PROP_CO_LABEL, "label", "Label", DAOS_PROP_CO_LABEL_DEFAULT),
 	NUM(DAOS_PROP_CO_LAYOUT_TYPE, "layout_type", "Layout Type", .flags = PROP_CREATE,
 	    WORDS(prop_layout_words, DAOS_PROP_CO_LAYOUT_UNKNOWN)),
-	NUM(DAOS_PROP_CO_LAYOUT_VER, "layout_version", "Layout Version", .flags = PROP_CREATE,
-	    .def = 1),
-	NUM(DAOS_PROP_CO_CSUM, "cksum", "Checksum", .flags = PROP_CREATE,
-	    WORDS(cksum_words, DAOS_PROP_CO_CSUM_OFF), INERT(0, NO_CKSUM)),
-	NUM(DAOS_PROP_CO_CSUM_CHUNK_SIZE, "cksum_size", "Checksum Chunk Size", .flags = PROP_CREATE,
-	    .form = PROP_FORM_BYTES, RANGE(1, KIB(1 << 20), KIB(32))),
+	NUM(DAOS_PROP_CO_LAYOUT_VER, "layout_version", "Layout Version", .flags = PROP_CREATE, .def = 1),
+	NUM(DAOS_PROP_CO_CSUM, "cksum", "Checksum", .flags = PROP_CREATE, WORDS(cksum_words, DAOS_PROP_CO_CSUM_OFF)),
+	NUM(DAOS_PROP_CO_CSUM_CHUNK_SIZE, "cksum_size", "Checksum Chunk Size", .flags = PROP_CREATE, .form = PROP_FORM_BYTES,
+	    RANGE(1, KIB(1 << 20), KIB(32))),
 	NUM(DAOS_PROP_CO_CSUM_SERVER_VERIFY, "srv_cksum", "Server Checksumming", .flags = PROP_CREATE,
-	    WORDS(off_on_words, DAOS_PROP_CO_CSUM_SV_OFF), INERT(0, NO_CKSUM)),
-	NUM(DAOS_PROP_CO_REDUN_FAC, "rd_fac", "Redundancy Factor", .alias = "rf", .flags = PROP_CREATE,
-	    RANGE(0, DAOS_RF_MAX, 0)),
-	NUM(DAOS_PROP_CO_REDUN_LVL, "rd_lvl", "Redundancy Level", .alias = "rf_lvl",
-	    .flags = PROP_CREATE, WORDS(redun_lvl_words, DAOS_PROP_CO_REDUN_DEFAULT)),
+	    WORDS(off_on_words, DAOS_PROP_CO_CSUM_SV_OFF)),
+	NUM(DAOS_PROP_CO_REDUN_FAC, "rd_fac", "Redundancy Factor", .alias = "rf", .flags = PROP_CREATE, RANGE(0, DAOS_RF_MAX, 0)),
+	NUM(DAOS_PROP_CO_REDUN_LVL, "rd_lvl", "Redundancy Level", .alias = "rf_lvl", .flags = PROP_CREATE,
+	    WORDS(redun_lvl_words, DAOS_PROP_CO_REDUN_DEFAULT)),
 	NUM(DAOS_PROP_CO_SNAPSHOT_MAX, "max_snapshot", "Max Snapshot", .flags = PROP_CREATE, .def = 0),
 	PTR(DAOS_PROP_CO_ACL, PROP_KIND_ACL, "acl", "Access Control List", .flags = PROP_OWNED),
 	NUM(DAOS_PROP_CO_COMPRESS, "compression", "Compression", .flags = PROP_CREATE,
-	    WORDS(compress_words, DAOS_PROP_CO_COMPRESS_OFF), INERT(0, "nothing is compressed")),
-	NUM(DAOS_PROP_CO_ENCRYPT, "encryption", "Encryption", .flags = PROP_CREATE,
-	    WORDS(encrypt_words, DAOS_PROP_CO_ENCRYPT_OFF),
-	    INERT(0, "nothing is encrypted; use encrypted disks")),
+	    WORDS(compress_words, DAOS_PROP_CO_COMPRESS_OFF)),
+	NUM(DAOS_PROP_CO_ENCRYPT, "encryption", "Encryption", .flags = PROP_CREATE, WORDS(encrypt_words, DAOS_PROP_CO_ENCRYPT_OFF),
+	    INERT_IN(DAOS_PROP_CO_ENCRYPT_AES_CBC128, DAOS_PROP_CO_ENCRYPT_AES_CBC256,
+		     "AES-CBC is refused, since chosen bits of its data can be flipped unnoticed, and it cannot encrypt in "
+		     "parallel; use aes-gcm256 "
+		     "or aes-xts256")),
 	STR(DAOS_PROP_CO_OWNER, "owner", "Owner", "NOBODY@", .flags = PROP_OWNED),
 	STR(DAOS_PROP_CO_OWNER_GROUP, "group", "Group", "NOBODY@", .flags = PROP_OWNED),
-	NUM(DAOS_PROP_CO_DEDUP, "dedup", "Deduplication", .flags = PROP_CREATE,
-	    WORDS(dedup_words, DAOS_PROP_CO_DEDUP_OFF), INERT(0, "nothing is deduplicated")),
-	NUM(DAOS_PROP_CO_DEDUP_THRESHOLD, "dedup_threshold", "Dedupe Threshold", .flags = PROP_CREATE,
-	    .form = PROP_FORM_BYTES, RANGE(1, KIB(1 << 20), KIB(4))),
+	NUM(DAOS_PROP_CO_DEDUP, "dedup", "Deduplication", .flags = PROP_CREATE, WORDS(dedup_words, DAOS_PROP_CO_DEDUP_OFF),
+	    INERT(0, "nothing is deduplicated, since equal data lies on different targets; use compression")),
+	NUM(DAOS_PROP_CO_DEDUP_THRESHOLD, "dedup_threshold", "Dedupe Threshold", .flags = PROP_CREATE, .form = PROP_FORM_BYTES,
+	    RANGE(1, KIB(1 << 20), KIB(4))),
 	PTR(DAOS_PROP_CO_ROOTS, PROP_KIND_ROOTS, "root_oids", "Root OIDs"),
 	NUM(DAOS_PROP_CO_STATUS, "status", "Health", .form = PROP_FORM_STATUS),
-	NUM(DAOS_PROP_CO_ALLOCED_OID, "alloc_oid", "Highest Allocated OID",
-	    .flags = PROP_CREATE | PROP_COPIED),
-	NUM(DAOS_PROP_CO_EC_CELL_SZ, "ec_cell_sz", "EC Cell Size", .form = PROP_FORM_BYTES,
-	    RANGE(KIB(4), KIB(1024), 0), .multiple = 32, .from = DAOS_PROP_PO_EC_CELL_SZ,
-	    .flags = PROP_INHERIT | PROP_CREATE),
-	NUM(DAOS_PROP_CO_EC_PDA, "ec_pda", "Performance domain affinity level of EC",
-	    .form = PROP_FORM_LEVEL, RANGE(1, U32_MAX_VAL, 0), .from = DAOS_PROP_PO_EC_PDA,
-	    .flags = PROP_INHERIT | PROP_CREATE),
-	NUM(DAOS_PROP_CO_RP_PDA, "rp_pda", "Performance domain affinity level of RP",
-	    .form = PROP_FORM_LEVEL, RANGE(1, U32_MAX_VAL, 0), .from = DAOS_PROP_PO_RP_PDA,
-	    .flags = PROP_INHERIT | PROP_CREATE),
-	NUM(DAOS_PROP_CO_GLOBAL_VERSION, "global_version", "Global Version",
-	    .from = DAOS_PROP_PO_GLOBAL_VERSION, .flags = PROP_INHERIT | PROP_SERVICE),
-	NUM(DAOS_PROP_CO_SCRUBBER_DISABLED, "scrub_disabled", "Scrubber Disabled",
-	    WORDS(off_on_words, 0)),
+	NUM(DAOS_PROP_CO_ALLOCED_OID, "alloc_oid", "Highest Allocated OID", .flags = PROP_CREATE | PROP_COPIED),
+	NUM(DAOS_PROP_CO_EC_CELL_SZ, "ec_cell_sz", "EC Cell Size", .form = PROP_FORM_BYTES, RANGE(KIB(4), KIB(1024), 0),
+	    .multiple = 32, .from = DAOS_PROP_PO_EC_CELL_SZ, .flags = PROP_INHERIT | PROP_CREATE),
+	NUM(DAOS_PROP_CO_EC_PDA, "ec_pda", "Performance domain affinity level of EC", .form = PROP_FORM_LEVEL,
+	    RANGE(1, U32_MAX_VAL, 0), .from = DAOS_PROP_PO_EC_PDA, .flags = PROP_INHERIT | PROP_CREATE),
+	NUM(DAOS_PROP_CO_RP_PDA, "rp_pda", "Performance domain affinity level of RP", .form = PROP_FORM_LEVEL,
+	    RANGE(1, U32_MAX_VAL, 0), .from = DAOS_PROP_PO_RP_PDA, .flags = PROP_INHERIT | PROP_CREATE),
+	NUM(DAOS_PROP_CO_GLOBAL_VERSION, "global_version", "Global Version", .from = DAOS_PROP_PO_GLOBAL_VERSION,
+	    .flags = PROP_INHERIT | PROP_SERVICE),
+	NUM(DAOS_PROP_CO_SCRUBBER_DISABLED, "scrub_disabled", "Scrubber Disabled", WORDS(off_on_words, 0)),
 	NUM(DAOS_PROP_CO_OBJ_VERSION, "obj_version", "Object Version", .from = DAOS_PROP_PO_OBJ_VERSION,
 	    .flags = PROP_INHERIT | PROP_CREATE | PROP_COPIED, RANGE(1, 2, 0)),
-	NUM(DAOS_PROP_CO_PERF_DOMAIN, "perf_domain", "Performance domain level", .form = PROP_FORM_WORD,
-	    .words = domain_words, .from = DAOS_PROP_PO_PERF_DOMAIN,
-	    .flags = PROP_INHERIT | PROP_CREATE),
+	NUM(DAOS_PROP_CO_PERF_DOMAIN, "perf_domain", "Performance domain level", .form = PROP_FORM_WORD, .words = domain_words,
+	    .from = DAOS_PROP_PO_PERF_DOMAIN, .flags = PROP_INHERIT | PROP_CREATE),
 };
 #pragma GCC diagnostic pop
 _Static_assert(ARRAY_NR(cont_props) == DAOS_PROP_CO_NUM, "a container property is missing");
@@ -285,7 +284,7 @@ prop_entry_inert(const struct prop_desc *desc, const struct daos_prop_entry *ent
 {
 	if (desc->inert == NULL || entry->dpe_val <= desc->works_to || entry->dpe_val == desc->def)
 		return NULL;
-	return desc->inert;
+	return desc->works_from != 0 && entry->dpe_val >= desc->works_from ? NULL : desc->inert;
 }
 
 int

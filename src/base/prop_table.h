@@ -57,6 +57,7 @@ struct prop_desc {
 	const struct prop_word *words;     /**< ends with word NULL */
 	uint32_t       from;  /**< PROP_INHERIT: the pool property */
 	const char             *inert; /**< why values above @works_to, other than the default, do nothing; NULL: all do */
+	uint64_t                works_from; /**< not 0: values from it on work again */
 	uint64_t                works_to;
 };
 

@@ -186,3 +186,11 @@ daos_cont_set_owner(daos_handle_t coh, d_string_t user, d_string_t group, daos_e
 		rc = daos_acl_principal_to_gid(group, &gid);
 	return rc != 0 ? rc : daos_cont_set_owner_no_check(coh, user, group, ev);
 }
+
+int
+daos_cont_set_key(daos_handle_t coh, const char *key_file, const char *key_command, daos_event_t *ev)
+{
+	dc_cont_set_key_t args = {.coh = coh, .file = key_file, .command = key_command};
+
+	return client_run(dc_cont_set_key, &args, sizeof(args), ev);
+}

@@ -20,6 +20,11 @@ typedef void (*client_part_cb_t)(void *arg, int rc);
 int client_part_start(tse_task_t *parent, tse_task_func_t func, const void *args, size_t args_bytes,
 		      client_part_cb_t done, void *arg) MUST_CHECK;
 
+struct obj_pipe;
+/** dc_obj_pipe_task() on the client, of arguments that dc_obj_pipe_is_local() has checked; it ends as a part does. */
+int client_pipe_local(tse_task_t *task, const daos_pipeline_run_t *run, const struct obj_pipe *pipe, client_part_cb_t done,
+		      void *arg) MUST_CHECK;
+
 /* ---- task functions of this folder ---- */
 
 int client_obj_list_dkey(tse_task_t *task);

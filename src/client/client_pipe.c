@@ -235,7 +235,9 @@ client_pipeline_run(tse_task_t *task)
 	call->run = *(const daos_pipeline_run_t *)dc_task_get_args(task);
 	args = (dc_obj_pipe_t){.run = &call->run, .pipe = &call->pipe};
 	rc = pipe_make(call->run.pipeline, &call->pipe);
-	if (rc == 0)
+	if (rc == 0 && dc_obj_pipe_is_local(dc_task2client(task), &args))
+		rc = client_pipe_local(task, &call->run, &call->pipe, pipe_call_end, call);
+	else if (rc == 0)
 		rc = client_part_start(task, dc_obj_pipe_task, &args, sizeof(args), pipe_call_end, call);
 	if (rc != 0)
 		pipe_call_end(call, rc);

@@ -12,6 +12,7 @@
 #include "dc/dc.h"
 #include "dc/dc_call.h"
 #include "platform/platform.h"
+#include "seal/sealer.h"
 
 /* ---- handles ---- */
 
@@ -21,6 +22,7 @@ cont_free(struct d_hlink *hlink)
 	struct dc_cont *cont = CONTAINER_OF(hlink, struct dc_cont, dc_hlink);
 
 	dc_pool_put(cont->dc_pool);
+	sealer_put(cont->dc_sealer);
 	free(cont);
 }
 
@@ -96,6 +98,7 @@ struct create {
 	struct dc_pool *pool;
 	uuid_t          uuid;
 	d_iov_t         props;
+	struct seal_conf seal;
 };
 
 static void
@@ -138,6 +141,8 @@ dc_cont_create(tse_task_t *task)
 	rc = prop_list_check(PROP_CONT, args->prop, PROP_SERVICE | PROP_INERT);
 	if (rc == -DER_NO_PERM)
 		rc = -DER_INVAL;
+	if (rc == 0)
+		rc = cont_seal_new(args->prop, create->uuid, &create->seal, &in.seal);
 	if (rc == 0)
 		rc = prop_list_encode(args->prop, &create->props);
 	if (rc != 0) {
@@ -203,10 +208,11 @@ open_take(struct dc_cont *cont, const struct cont_open_out *out, daos_handle_t *
 	if (rc != 0)
 		return rc;
 	props_take(prop, &cont->dc_props);
-	daos_prop_free(prop);
 	uuid_copy(cont->dc_uuid, out->cont.b);
 	cont->dc_capas = out->capas;
-	return dc_hdl_insert(cont->dc_pool->dp_client, &cont->dc_hlink, ret_coh);
+	rc = cont_seal_opened(cont, prop, out);
+	daos_prop_free(prop);
+	return rc != 0 ? rc : dc_hdl_insert(cont->dc_pool->dp_client, &cont->dc_hlink, ret_coh);
 }
 
 void
@@ -278,7 +284,7 @@ int
 dc_cont_open(tse_task_t *task)
 {
 	const daos_cont_open_t *args = dc_task_get_args(task);
-	struct cont_open_in     in = {.flags = args->flags};
+	struct cont_open_in     in = {.flags = args->flags, .seal_version = SEAL_CONF_VERSION};
 	struct dc_cont         *cont;
 	int                     rc = args->coh == NULL ? -DER_INVAL : cont_name_check(args->cont);
 

@@ -34,6 +34,7 @@ struct dc_cont {
 	uint64_t        dc_flags;  /**< DAOS_COO_* */
 	uint64_t        dc_capas;  /**< SEC_CONT_CAPA_*; security/sec_capas.h */
 	struct dc_cont_props dc_props;
+	struct sealer       *dc_sealer; /**< a reference; NULL: its values are plain */
 	daos_epoch_t         dc_snap;   /**< 0, or what all reads through this handle see: it changes nothing */
 	bool                 dc_shared; /**< another process opened it: closing ends only this handle */
 	_Atomic uint32_t dc_obj_nr; /**< open objects, kept by the object client; for messages */
@@ -43,6 +44,10 @@ struct dc_cont {
 struct dc_cont *dc_hdl2cont(struct client *cl, daos_handle_t coh);
 void dc_cont_addref(struct dc_cont *cont);
 void dc_cont_put(struct dc_cont *cont);
+/** Before its objects are used: get its key, if it is encrypted. The first call blocks. NO_PERM: the log says why */
+int dc_cont_unlock(struct dc_cont *cont) MUST_CHECK;
+/** Is it compressed or encrypted, so that engines cannot look into its values? */
+bool dc_cont_is_opaque(const struct dc_cont *cont);
 
 /**
  * What another process needs to use the open container, for daos_cont_local2global(). Neither function waits.
@@ -77,6 +82,16 @@ int dc_cont_destroy_snap(tse_task_t *task);
 int dc_cont_list_snap(tse_task_t *task);
 int dc_tx_open_snap(tse_task_t *task);   /**< NONEXIST: no such snapshot */
 int dc_tx_close(tse_task_t *task);
+/**
+ * Wrap the key of an encrypted container by another secret: that in @file, or what @command prints. The environment names the
+ * present one.
+ * Errors: NOTAPPLICABLE it is not encrypted | NO_PERM | MISMATCH the secret was changed since the handle was opened
+ */
+typedef struct {
+	daos_handle_t coh;
+	const char   *file, *command;
+} dc_cont_set_key_t;
+int dc_cont_set_key(tse_task_t *task);
 
 /**
  * A handle for reading the container of @coh at a snapshot: calls that are given no transaction see that. It ends with

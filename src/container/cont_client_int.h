@@ -26,5 +26,12 @@ int  cont_make(struct client *cl, daos_handle_t poh, uint64_t flags, struct dc_c
 /** The same in a pool whose reference is taken, also on failure. */
 int  cont_make_in(struct dc_pool *pool, uint64_t flags, struct dc_cont **ret_cont) MUST_CHECK;
 void cont_uncount(struct dc_cont *cont);
+struct seal_conf;
+/** For CONT_CREATE: *@ret_seal is empty, or @conf, with a new key if it takes one. @prop was checked. NO_PERM */
+int cont_seal_new(const daos_prop_t *prop, const uuid_t cont, struct seal_conf *conf, d_iov_t *ret_seal) MUST_CHECK;
+/** Give @cont, which has its UUID, a sealer: by a struct seal_conf; by the reply of CONT_OPEN, if that says so. NOTSUPPORTED |
+ *  NOMEM */
+int cont_seal_take(struct dc_cont *cont, const void *seal, size_t bytes) MUST_CHECK;
+int cont_seal_opened(struct dc_cont *cont, const daos_prop_t *prop, const struct cont_open_out *out) MUST_CHECK;
 /** End a task that couldn't start. */
 int cont_task_fail(tse_task_t *task, int rc);

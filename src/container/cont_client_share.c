@@ -7,27 +7,37 @@
 #include "base/log.h"
 #include "container/cont_client_int.h"
 #include "dc/dc_call.h"
+#include "seal/sealer.h"
 
-#define CONT_DESC_MAGIC 0xda05c0417a000001ULL
-#define CONT_PROP_NR    (sizeof(struct dc_cont_props) / sizeof(uint64_t))
+#define CONT_DESC_MAGIC   0xda05c0417a000001ULL
+#define CONT_SEALED_MAGIC 0xda05c0417a000002ULL /**< a release that seals nothing refuses it */
+#define CONT_PROP_NR      (sizeof(struct dc_cont_props) / sizeof(uint64_t))
 
 /** All numbers little endian; the properties are those of struct dc_cont_props, in its order. */
 struct cont_desc {
-	uint64_t magic;
-	uint64_t flags, capas, snap;
-	uuid_t   pool_hdl, cont, hdl;
-	uint64_t props[CONT_PROP_NR];
+	uint64_t         magic;
+	uint64_t         flags, capas, snap;
+	uuid_t           pool_hdl, cont, hdl;
+	uint64_t         props[CONT_PROP_NR];
+	struct seal_conf seal; /**< only with CONT_SEALED_MAGIC. The key is wrapped: each process needs the owner's secret */
 };
+#define CONT_DESC_PLAIN_BYTES offsetof(struct cont_desc, seal)
 _Static_assert(sizeof(struct dc_cont_props) % sizeof(uint64_t) == 0, "numbers only");
 
 int
 dc_cont_share(struct client *cl, daos_handle_t coh, d_iov_t *glob)
 {
 	struct dc_cont  *cont = dc_hdl2cont(cl, coh);
-	struct cont_desc desc = {.magic = htole64(CONT_DESC_MAGIC)};
+	struct cont_desc desc;
+	size_t           bytes;
 
 	if (cont == NULL)
 		return -DER_NO_HDL;
+	memset(&desc, 0, sizeof(desc));
+	desc.magic = htole64(cont->dc_sealer != NULL ? CONT_SEALED_MAGIC : CONT_DESC_MAGIC);
+	bytes = cont->dc_sealer != NULL ? sizeof(desc) : CONT_DESC_PLAIN_BYTES;
+	if (cont->dc_sealer != NULL)
+		desc.seal = *sealer_conf(cont->dc_sealer);
 	desc.flags = htole64(cont->dc_flags);
 	desc.capas = htole64(cont->dc_capas);
 	desc.snap = htole64(cont->dc_snap);
@@ -38,7 +48,7 @@ dc_cont_share(struct client *cl, daos_handle_t coh, d_iov_t *glob)
 	for (uint32_t i = 0; i < CONT_PROP_NR; i++)
 		desc.props[i] = htole64(desc.props[i]);
 	dc_cont_put(cont);
-	return d_iov_hand_out(glob, &desc, sizeof(desc));
+	return d_iov_hand_out(glob, &desc, bytes);
 }
 
 static void
@@ -59,12 +69,14 @@ dc_cont_shared_open(struct client *cl, daos_handle_t poh, const d_iov_t *glob, d
 {
 	struct cont_desc desc;
 	struct dc_cont  *cont;
+	bool             sealed;
 	int              rc;
 
-	if (glob->iov_buf == NULL || glob->iov_len < sizeof(desc))
+	if (glob->iov_buf == NULL || glob->iov_len < CONT_DESC_PLAIN_BYTES)
 		return -DER_INVAL;
-	memcpy(&desc, glob->iov_buf, sizeof(desc));
-	if (le64toh(desc.magic) != CONT_DESC_MAGIC)
+	memcpy(&desc, glob->iov_buf, MIN_OF(glob->iov_len, sizeof(desc)));
+	sealed = le64toh(desc.magic) == CONT_SEALED_MAGIC;
+	if (sealed ? glob->iov_len < sizeof(desc) : le64toh(desc.magic) != CONT_DESC_MAGIC)
 		return -DER_INVAL;
 	rc = cont_make(cl, poh, le64toh(desc.flags), &cont);
 	if (rc != 0)
@@ -73,8 +85,10 @@ dc_cont_shared_open(struct client *cl, daos_handle_t poh, const d_iov_t *glob, d
 		rc = -DER_INVAL;
 	} else {
 		cont_take(cont, &desc);
-		rc = dc_hdl_insert(cl, &cont->dc_hlink, ret_coh);
+		rc = sealed ? cont_seal_take(cont, &desc.seal, sizeof(desc.seal)) : 0;
 	}
+	if (rc == 0)
+		rc = dc_hdl_insert(cl, &cont->dc_hlink, ret_coh);
 	if (rc != 0)
 		cont_uncount(cont);
 	dc_cont_put(cont);

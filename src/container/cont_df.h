@@ -10,6 +10,8 @@
  *              props   property number -> value
  *              attrs   attribute -> value
  *              snaps   epoch (8 bytes) -> number of the call that took it (8 bytes), then its name, without NUL
+ *            and has the value
+ *              seal    struct seal_conf, if the container has checksums, compression or encryption
  */
 #pragma once
 
@@ -39,3 +41,4 @@ _Static_assert(sizeof(struct cont_hdl_df) == 48, "stored");
 #define CONT_SUB_PROPS  "props"
 #define CONT_SUB_ATTRS  "attrs"
 #define CONT_SUB_SNAPS  "snaps"
+#define CONT_KEY_SEAL   "seal"

@@ -79,6 +79,13 @@ MAY_YIELD int cont_op_attr(struct pool_svc *svc, crt_rpc_t *rpc);
 /** Information of a container. */
 MAY_YIELD int cont_info_fill(struct rdb_tx *tx, crt_rpc_t *rpc, const uuid_t cont, daos_cont_info_t *ret_info) MUST_CHECK;
 
+/* cont_svc_seal.c */
+/** Keep @seal of a new container, which must be what its properties ask for. INVAL | NOTSUPPORTED there is none */
+int cont_seal_create(struct rdb_tx *tx, const uuid_t cont, const daos_prop_t *prop, const d_iov_t *seal) MUST_CHECK;
+/** Into the reply of CONT_OPEN. NOTSUPPORTED: its client would store plain values */
+MAY_YIELD int cont_seal_tell(struct rdb_tx *tx, const uuid_t cont, crt_rpc_t *rpc) MUST_CHECK;
+MAY_YIELD int cont_op_set_key(struct pool_svc *svc, crt_rpc_t *rpc);
+
 /* cont_svc_list.c */
 MAY_YIELD int cont_op_list(struct pool_svc *svc, crt_rpc_t *rpc);
 MAY_YIELD int cont_op_filter(struct pool_svc *svc, crt_rpc_t *rpc);

@@ -36,7 +36,8 @@
 	ENG(TGT_SNAPS, tgt_snaps, cont_tgt_snaps)                                                  \
 	SVC(ACL_CHANGE, acl_change, cont_acl_change)                                               \
 	SVC(FILTER, filter, cont_filter)                                                           \
-	SVC(LABEL_MEND, label_mend, cont_label_mend) /* engines only: the control plane's */
+	SVC(LABEL_MEND, label_mend, cont_label_mend) /* engines only: the control plane's */ \
+	SVC(SET_KEY, set_key, cont_set_key)
 
 enum cont_rpc {
 #define CONT_RPC_ID(id, fn, msg) CONT_##id,
@@ -67,7 +68,8 @@ CRT_FIELD_TYPE(cont_infos, struct cont_infos)
 /** One that is: the handle. */
 #define CONT_HDL(F)  F(uuid, cont) F(handle, cont_hdl)
 
-#define CONT_CREATE_IN(F)  POOL_IN_HEAD(F) F(uuid, cont) F(iov, props)
+/** @seal: struct seal_conf, if the properties ask for one. */
+#define CONT_CREATE_IN(F)  POOL_IN_HEAD(F) F(uuid, cont) F(iov, props) F(iov, seal)
 #define CONT_CREATE_OUT(F) POOL_OUT_HEAD(F)
 CRT_RPC_DECLARE(cont_create, CONT_CREATE_IN, CONT_CREATE_OUT)
 
@@ -75,8 +77,10 @@ CRT_RPC_DECLARE(cont_create, CONT_CREATE_IN, CONT_CREATE_OUT)
 #define CONT_DESTROY_OUT(F) POOL_OUT_HEAD(F)
 CRT_RPC_DECLARE(cont_destroy, CONT_DESTROY_IN, CONT_DESTROY_OUT)
 
-#define CONT_OPEN_IN(F)  POOL_IN_HEAD(F) CONT_NAME(F) F(handle, cont_hdl) F(uint64_t, flags)
-#define CONT_OPEN_OUT(F) POOL_OUT_HEAD(F) F(uuid, cont) F(uint64_t, capas) F(cont_info, info) F(iov, props)
+/** @seal_version: SEAL_CONF_VERSION of the sender; 0 of releases that seal nothing. @seal: empty if the values are plain. */
+#define CONT_OPEN_IN(F)  POOL_IN_HEAD(F) CONT_NAME(F) F(handle, cont_hdl) F(uint64_t, flags) F(uint32_t, seal_version)
+#define CONT_OPEN_OUT(F) POOL_OUT_HEAD(F) F(uuid, cont) F(uint64_t, capas) F(cont_info, info) F(iov, props) \
+	F(uint32_t, seal_version) F(iov, seal)
 CRT_RPC_DECLARE(cont_open, CONT_OPEN_IN, CONT_OPEN_OUT)
 
 #define CONT_CLOSE_IN(F)  POOL_IN_HEAD(F) CONT_HDL(F)
@@ -140,6 +144,11 @@ CRT_RPC_DECLARE(cont_set_owner, CONT_SET_OWNER_IN, CONT_SET_OWNER_OUT)
 #define CONT_LABEL_MEND_IN(F)  POOL_IN_HEAD(F) F(uuid, cont) F(bool, by_index)
 #define CONT_LABEL_MEND_OUT(F) POOL_OUT_HEAD(F)
 CRT_RPC_DECLARE(cont_label_mend, CONT_LABEL_MEND_IN, CONT_LABEL_MEND_OUT)
+
+/** Two struct seal_conf that differ in the wrapped key. MISMATCH: it is not @before any more */
+#define CONT_SET_KEY_IN(F)  POOL_IN_HEAD(F) CONT_HDL(F) F(iov, before) F(iov, after)
+#define CONT_SET_KEY_OUT(F) POOL_OUT_HEAD(F)
+CRT_RPC_DECLARE(cont_set_key, CONT_SET_KEY_IN, CONT_SET_KEY_OUT)
 
 #define CONT_TGT_OPEN_IN(F)                                                                        \
 	F(uuid, pool) CONT_HDL(F) F(uuid, pool_hdl) F(uint64_t, flags) F(uint64_t, capas) F(cont_snaps, snaps)

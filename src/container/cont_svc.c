@@ -114,6 +114,8 @@ create_new(struct pool_svc *svc, struct rdb_tx *tx, const struct cont_create_in 
 		rc = label_check(tx, prop_list_str(prop, DAOS_PROP_CO_LABEL));
 	if (rc == 0)
 		rc = make_records(svc, tx, in->cont.b, prop);
+	if (rc == 0)
+		rc = cont_seal_create(tx, in->cont.b, prop, &in->seal);
 	daos_prop_free(prop);
 	return rc;
 }
@@ -340,7 +342,8 @@ open_tx(struct pool_op *op, struct opening *o)
 	rc = open_find(op, &hdl, o, &prop);
 	if (rc != 0)
 		return rc;
-	if (o->is_new)
+	rc = cont_seal_tell(op->tx, o->cont, op->rpc);
+	if (rc == 0 && o->is_new)
 		rc = open_new(op->svc, op->tx, in, &hdl, prop, o);
 	if (rc == 0)
 		rc = reply_props(op->rpc, prop, &out->props);

@@ -2,8 +2,8 @@
 cont_rpc_lib = static_library('daos_cont_rpc', 'cont_rpc.c', include_directories: inc, pic: true,
   dependencies: [cart_dep, pool_rpc_dep])
 cont_rpc_dep = declare_dependency(link_with: cont_rpc_lib, dependencies: [cart_dep, pool_rpc_dep])
-container_client_deps = [cont_rpc_dep, pool_client_dep, dc_dep]
-container_client_lib = static_library('daos_container_client', 'cont_client.c', 'cont_client_list.c', 'cont_client_ops.c', 'cont_client_share.c', 'cont_client_tx.c',
+container_client_deps = [cont_rpc_dep, pool_client_dep, dc_dep, sealer_dep]
+container_client_lib = static_library('daos_container_client', 'cont_client.c', 'cont_client_key.c', 'cont_client_list.c', 'cont_client_ops.c', 'cont_client_seal.c', 'cont_client_share.c', 'cont_client_tx.c',
   include_directories: inc, pic: true, dependencies: container_client_deps)
 container_client_dep = declare_dependency(link_with: container_client_lib, dependencies: container_client_deps)
 if not has_server
@@ -11,9 +11,9 @@ if not has_server
 endif
 
 container_lib = static_library('daos_container', 'cont_agg.c', 'cont_drpc.c', 'cont_drpc_tgts.c', 'cont_rules.c', 'cont_server.c', 'cont_svc.c',
-  'cont_svc_db.c', 'cont_svc_gone.c', 'cont_svc_label.c', 'cont_svc_list.c', 'cont_svc_props.c', 'cont_svc_snap.c', 'cont_svc_tgts.c', 'cont_target.c', 'cont_tgt_rpc.c',
+  'cont_svc_db.c', 'cont_svc_gone.c', 'cont_svc_label.c', 'cont_svc_list.c', 'cont_svc_props.c', 'cont_svc_seal.c', 'cont_svc_snap.c', 'cont_svc_tgts.c', 'cont_target.c', 'cont_tgt_rpc.c',
   include_directories: inc, pic: true, dependencies: [cont_rpc_dep, pool_dep])
-container_dep = declare_dependency(link_with: container_lib, dependencies: [cont_rpc_dep, pool_dep])
+container_dep = declare_dependency(link_with: container_lib, dependencies: [cont_rpc_dep, pool_dep, seal_dep])
 
 # The module daos_engine loads: own objects only, all else is in the engine, or in the modules below.
 container_srv = shared_library('daos_srv_cont',

@@ -204,6 +204,8 @@ obj_open(struct client *cl, const daos_obj_open_t *args)
 	if (cont == NULL)
 		return -DER_NO_HDL;
 	rc = check_class(args->oid);
+	if (rc == 0)
+		rc = dc_cont_unlock(cont);
 	if (rc != 0) {
 		dc_cont_put(cont);
 		return rc;

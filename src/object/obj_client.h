@@ -72,6 +72,11 @@ typedef struct {
 	const struct obj_pipe     *pipe;
 } dc_obj_pipe_t;
 int dc_obj_pipe_task(tse_task_t *task);
+/** Are the arguments sound, and the object's values compressed or encrypted, so that its targets cannot run the pipeline? */
+bool dc_obj_pipe_is_local(struct client *cl, const dc_obj_pipe_t *args);
+struct obj_pipe_sum;
+/** Tell the caller how many dkeys were found, and the sums. */
+void dc_obj_pipe_results(const dc_obj_pipe_t *args, uint32_t found_nr, const struct obj_pipe_sum *sums);
 
 /** daos_obj_generate_oid2() for a given client. A program that names its objects by itself gets the same ID again after the
  *  pool was extended, so classes without a number of groups have as many as fitted when it was made. NO_HDL | INVAL */

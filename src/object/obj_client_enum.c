@@ -7,7 +7,7 @@
  */
 #define D_LOGFAC LOG_FAC_OBJECT
 #include "dc/dc_call.h"
-#include "object/obj_client_int.h"
+#include "object/obj_client_sealed.h"
 
 #include <stdlib.h>
 #include <daos_errno.h>
@@ -181,11 +181,12 @@ finish_list_dkey_all(struct obj_op *op, int rc)
 	return op->part1.sent ? finish_list_dkey(op, rc) : finish_keys(op, rc);
 }
 
-static const struct obj_op_kind list_dkey_kind = {.opc     = OBJ_OPC_ENUM_DKEY,
+static const struct obj_op_kind list_dkey_kind = {.opc = OBJ_OPC_ENUM_DKEY,
 						  .prepare = prepare_list_dkey,
-						  .fill    = fill_list,
-						  .answer  = answer_keys,
-						  .finish  = finish_list_dkey_all};
+						  .fill = fill_list,
+						  .verify = obj_sealed_listed,
+						  .answer = answer_keys,
+						  .finish = finish_list_dkey_all};
 
 int
 dc_obj_list_dkey_task(tse_task_t *task)
@@ -284,11 +285,12 @@ prepare_list_akey(struct obj_op *op)
 	return rc;
 }
 
-static const struct obj_op_kind list_akey_kind = {.opc     = OBJ_OPC_ENUM_AKEY,
+static const struct obj_op_kind list_akey_kind = {.opc = OBJ_OPC_ENUM_AKEY,
 						  .prepare = prepare_list_akey,
-						  .fill    = fill_list,
-						  .answer  = answer_keys,
-						  .finish  = finish_keys};
+						  .fill = fill_list,
+						  .verify = obj_sealed_listed,
+						  .answer = answer_keys,
+						  .finish = finish_keys};
 
 int
 dc_obj_list_akey_task(tse_task_t *task)

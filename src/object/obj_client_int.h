@@ -96,6 +96,9 @@ struct obj_op_kind {
 	int  (*prepare)(struct obj_op *op) MUST_CHECK;
 	/** Fill in the request but its header; for each copy. */
 	int  (*fill)(struct obj_op *op, struct obj_part *part, void *in) MUST_CHECK;
+	/** With OBJ_RF_SEALED: look at a reply that says 0, before anything else does. Returns what counts instead, or OBJ_OP_NEXT
+	 *  to ask the same member again. NULL: there is nothing to verify. */
+	int (*verify)(struct obj_op *op, struct obj_part *part, crt_rpc_t *rpc);
 	/** An answer: @rc is what the server says. Returns the part's result. NULL: @rc it is. */
 	int  (*answer)(struct obj_op *op, struct obj_part *part, void *out, int rc);
 	/** All parts have answers; @rc is the first error among them. Returns the operation's result, or
@@ -130,6 +133,7 @@ struct obj_op {
 	d_iov_t                  *bulk_iovs; /**< what bulk describes */
 	void                     *buf;       /**< the kind's own memory, freed with the operation */
 	d_iov_t                   data;      /**< update: values that travel inline */
+	struct obj_sealing       *sealing;   /**< NULL, or obj_client_sealed.h's */
 	struct crt_u64_array      rooms;     /**< fetch */
 	uint64_t                  best;      /**< query: the key found so far */
 	daos_epoch_t              newest;    /**< query: of all shards that answered */

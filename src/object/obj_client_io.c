@@ -7,7 +7,7 @@
 #define D_LOGFAC LOG_FAC_OBJECT
 #include "dc/dc.h"
 #include "dc/dc_call.h"
-#include "object/obj_client_int.h"
+#include "object/obj_client_sealed.h"
 
 #include <stdlib.h>
 #include <daos_errno.h>
@@ -77,6 +77,13 @@ fill_rw(struct obj_op *op, struct obj_part *part, void *in_)
 
 /* ---- update ---- */
 
+/** A transaction keeps its values as they are, to read them, and seals them when it is committed. */
+static bool
+seals_now(const struct obj_op *op)
+{
+	return (op->req_flags & OBJ_RF_SEALED) && op->tx == NULL;
+}
+
 static int
 update_values(struct obj_op *op, const uint64_t *bytes, uint64_t total)
 {
@@ -87,6 +94,8 @@ update_values(struct obj_op *op, const uint64_t *bytes, uint64_t total)
 	rc = cut_all(op, bytes, false, &cut);
 	if (rc != 0)
 		return rc;
+	if (seals_now(op))
+		return obj_sealed_update(op, &cut);
 	if (total > OBJ_INLINE_BYTES_MAX && op->tx == NULL) {
 		rc = crt_bulk_create(daos_task2ctx(op->task), &cut, CRT_BULK_RO, &op->bulk);
 		return rc == 0 ? crt_bulk_bind(op->bulk) : rc; /* without copies, too: there is a second target while data moves */
@@ -111,7 +120,7 @@ prepare_update(struct obj_op *op)
 	if (rc == 0)
 		rc = obj_iods_bytes(args->nr, args->iods, &total);
 	if (rc != 0 || total == 0)
-		return rc;
+		return rc == 0 && seals_now(op) ? obj_sealed_update(op, NULL) : rc;
 	bytes = calloc(args->nr, sizeof(*bytes));
 	if (bytes == NULL)
 		return -DER_NOMEM;
@@ -211,6 +220,13 @@ has_buffers(const daos_obj_rw_t *args)
 	return false;
 }
 
+/** Is there room for payloads behind that of the values (obj_sealed.h)? */
+static bool
+has_spill(const struct obj_op *op)
+{
+	return op->sealing != NULL && op->sealing->spill.iov_len > 0;
+}
+
 /** What the request is to bring, by the descriptors as they stand. *ret_more: some value may be
  * longer than before. */
 static int
@@ -235,11 +251,13 @@ set_rooms(struct obj_op *op, bool *ret_more)
 	free(op->bulk_iovs);
 	op->bulk = NULL;
 	op->bulk_iovs = NULL;
-	if (total <= OBJ_INLINE_BYTES_MAX)
+	if (total <= OBJ_INLINE_BYTES_MAX && !has_spill(op))
 		return 0;
 	rc = cut_all(op, op->rooms.v, true, &cut);
 	if (rc != 0)
 		return rc;
+	if (has_spill(op))
+		cut.sg_iovs[cut.sg_nr++] = op->sealing->spill;
 	return crt_bulk_create(daos_task2ctx(op->task), &cut, CRT_BULK_WO, &op->bulk);
 }
 
@@ -248,7 +266,8 @@ static int
 fill_fetch(struct obj_op *op, struct obj_part *part, void *in)
 {
 	bool more;
-	int  rc = part->unheard && op->bulk != NULL && !D_PLANTED(D_PLANTED_LATE_FETCH) ? set_rooms(op, &more) : 0;
+	bool anew = op->bulk != NULL ? part->unheard && !D_PLANTED(D_PLANTED_LATE_FETCH) : has_spill(op);
+	int  rc = anew ? set_rooms(op, &more) : 0;
 
 	part->unheard = false;
 	return rc != 0 ? rc : fill_rw(op, part, in);
@@ -262,6 +281,8 @@ prepare_fetch(struct obj_op *op)
 	int            rc;
 
 	rc = prepare_rw(op, OBJ_IO_FETCH);
+	if (rc == 0 && (op->req_flags & OBJ_RF_SEALED))
+		rc = obj_sealed_fetch(op);
 	if (rc != 0)
 		return rc;
 	if (!has_buffers(args)) {
@@ -273,6 +294,13 @@ prepare_fetch(struct obj_op *op)
 		return -DER_NOMEM;
 	op->rooms = (struct crt_u64_array){.nr = args->nr, .v = op->buf};
 	return set_rooms(op, &more);
+}
+
+/** Are the values still in the reply? */
+static bool
+is_inline(const struct obj_op *op)
+{
+	return op->bulk == NULL && !(op->req_flags & OBJ_RF_SEALED);
 }
 
 /** Does the answer fit the question? */
@@ -297,7 +325,7 @@ check_answer(const struct obj_op *op, const struct obj_rw_out *out)
 	}
 	if (rc == 0 && run_nr != out->runs.nr / 2)
 		rc = -DER_PROTO;
-	if (rc == 0 && op->bulk == NULL && bytes != out->data.iov_len)
+	if (rc == 0 && is_inline(op) && bytes != out->data.iov_len)
 		rc = -DER_PROTO;
 	return rc;
 }
@@ -336,12 +364,12 @@ take_values(struct obj_op *op, const struct obj_rw_out *out)
 	for (uint32_t i = 0; rc == 0 && i < args->nr; i++) {
 		uint32_t nr = out->run_nrs.v[i];
 
-		if (op->bulk == NULL && nr > 0)
+		if (is_inline(op) && nr > 0)
 			rc = obj_runs_scatter(runs, nr, src, &args->sgls[i]);
 		if (rc == 0)
 			rc = set_lengths(&args->sgls[i], runs, nr);
 		for (uint32_t r = 0; r < nr; r++)
-			src = op->bulk == NULL ? src + runs[r].len : src;
+			src = is_inline(op) ? src + runs[r].len : src;
 		runs += nr;
 	}
 	return rc == 0 && args->ioms != NULL ? take_maps(args, out) : rc;
@@ -387,6 +415,7 @@ finish_fetch(struct obj_op *op, int rc)
 static const struct obj_op_kind fetch_kind = {.opc = OBJ_OPC_FETCH,
 					      .prepare = prepare_fetch,
 					      .fill = fill_fetch,
+					      .verify = obj_sealed_fetched,
 					      .answer = answer_fetch,
 					      .finish = finish_fetch};
 

@@ -33,10 +33,10 @@ has_sums(const struct obj_op *op)
 }
 
 static int
-check_args(const struct obj_op *op)
+check_args(const dc_obj_pipe_t *args, daos_obj_id_t oid)
 {
-	const daos_pipeline_run_t *run = run_of(op);
-	uint32_t                   sum_nr = pipe_of(op)->filter_nr - pipe_of(op)->cond_nr;
+	const daos_pipeline_run_t *run = args->run;
+	uint32_t                   sum_nr = args->pipe->filter_nr - args->pipe->cond_nr;
 	uint32_t                   kd_nr = run->nr_kds == NULL ? 0 : *run->nr_kds;
 
 	if (run->anchor == NULL || run->anchor->da_type > DAOS_ANCHOR_TYPE_EOF || run->nr_iods == NULL ||
@@ -49,7 +49,39 @@ check_args(const struct obj_op *op)
 	for (uint32_t i = 0; i < sum_nr; i++)
 		if (run->sgl_agg->sg_iovs[i].iov_buf == NULL || run->sgl_agg->sg_iovs[i].iov_buf_len < sizeof(double))
 			return -DER_INVAL;
-	return *run->nr_iods == 0 ? 0 : obj_iods_check(op->obj->oid, OBJ_IO_FETCH, 0, *run->nr_iods, run->iods);
+	return *run->nr_iods == 0 ? 0 : obj_iods_check(oid, OBJ_IO_FETCH, 0, *run->nr_iods, run->iods);
+}
+
+bool
+dc_obj_pipe_is_local(struct client *cl, const dc_obj_pipe_t *args)
+{
+	struct dc_obj *obj = dc_hdl2obj(cl, args->run->oh);
+	bool           is;
+
+	if (obj == NULL)
+		return false;
+	is = dc_cont_is_opaque(obj->cont) && check_args(args, obj->oid) == 0 &&
+	     (args->run->dkey == NULL || obj_dkey_check(obj->oid, args->run->dkey) == 0);
+	dc_obj_put(obj);
+	return is;
+}
+
+void
+dc_obj_pipe_results(const dc_obj_pipe_t *args, uint32_t found_nr, const struct obj_pipe_sum *sums)
+{
+	const daos_pipeline_run_t *run = args->run;
+	uint32_t                   sum_nr = args->pipe->filter_nr - args->pipe->cond_nr;
+
+	if (run->nr_kds != NULL)
+		*run->nr_kds = found_nr;
+	for (uint32_t i = 0; i < sum_nr; i++) {
+		double value = obj_pipe_sum_result(args->pipe, i, &sums[i]);
+
+		memcpy(run->sgl_agg->sg_iovs[i].iov_buf, &value, sizeof(value));
+		run->sgl_agg->sg_iovs[i].iov_len = sizeof(value);
+	}
+	if (sum_nr > 0)
+		run->sgl_agg->sg_nr_out = sum_nr;
 }
 
 static int
@@ -57,7 +89,7 @@ prepare_pipe(struct obj_op *op)
 {
 	const daos_pipeline_run_t *run = run_of(op);
 	uint32_t                   nr = 0, grp = 0;
-	int                        rc = check_args(op);
+	int                        rc = check_args(op->args, op->obj->oid);
 
 	if (rc == 0)
 		rc = obj_grp_nr(op->obj, &nr);
@@ -156,7 +188,6 @@ static int
 finish_pipe(struct obj_op *op, int rc)
 {
 	const daos_pipeline_run_t *run = run_of(op);
-	const struct obj_pipe_sum *sums = op->buf;
 	uint32_t                   nr = 0, sum_nr = pipe_of(op)->filter_nr - pipe_of(op)->cond_nr;
 
 	if (rc == 0)
@@ -169,16 +200,7 @@ finish_pipe(struct obj_op *op, int rc)
 		obj_op_set_part(op, run->anchor->da_shard);
 		return OBJ_OP_NEXT;
 	}
-	if (run->nr_kds != NULL)
-		*run->nr_kds = op->found_nr;
-	for (uint32_t i = 0; i < sum_nr; i++) {
-		double value = obj_pipe_sum_result(pipe_of(op), i, &sums[i]);
-
-		memcpy(run->sgl_agg->sg_iovs[i].iov_buf, &value, sizeof(value));
-		run->sgl_agg->sg_iovs[i].iov_len = sizeof(value);
-	}
-	if (sum_nr > 0)
-		run->sgl_agg->sg_nr_out = sum_nr;
+	dc_obj_pipe_results(op->args, op->found_nr, op->buf);
 	return 0;
 }
 

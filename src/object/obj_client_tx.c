@@ -13,7 +13,7 @@
 #include "base/list.h"
 #include "dc/dc_call.h"
 #include "tse/tse.h"
-#include "object/obj_client_int.h"
+#include "object/obj_client_sealed.h"
 
 #include <daos_api.h>
 #include <daos_errno.h>
@@ -556,7 +556,9 @@ ops_sorted(const struct obj_tx *tx, struct obj_op *op)
 static int
 prepare_commit(struct obj_op *op)
 {
-	return ops_sorted(op->tx->dt_data, op);
+	int rc = ops_sorted(op->tx->dt_data, op);
+
+	return rc == 0 && (op->req_flags & OBJ_RF_SEALED) ? obj_sealed_commit(op, op->buf, op->part1.nr) : rc;
 }
 
 static int

@@ -10,7 +10,7 @@
  * A copy is written over what is there of the same epoch, so it can be begun again at any point.
  */
 #define D_LOGFAC LOG_FAC_REBUILD
-#include "object/obj_peer.h"
+#include "object/obj_server_sealed.h"
 
 #include <stdlib.h>
 #include <daos_errno.h>
@@ -34,6 +34,7 @@ struct fill {
 	struct dtx_member     from;
 	uuid_t                cont;
 	struct vos_cont      *vos;
+	bool                  sealed; /**< its keys have come with checksums: its values are parcels */
 	struct ult_mutex      lock;
 	struct ult_cond       ended;       /**< a ULT has */
 	uint32_t              running;     /**< ULTs of dkeys */
@@ -70,6 +71,19 @@ source_of(const struct fill *fill)
 	return (struct obj_peer){fill->child, fill->from, fill->version};
 }
 
+static int
+keys_verify(struct fill *fill, const struct obj_enum_out *out)
+{
+	fill->sealed |= out->key_sums.nr > 0;
+	if (out->key_sums.nr == 0 || obj_sealed_keys_check(out) == 0)
+		return 0;
+	D_WARN("container " DF_UUID
+	       ": a key from target %u of rank %u does not match its checksum, and is asked for again; if this goes on, "
+	       "restart that rank",
+	       DP_UUID(fill->cont), fill->from.tgt_idx, fill->from.rank);
+	return -DER_AGAIN;
+}
+
 /** The next part of a list. @dkey, @akey may be NULL. The caller releases *ret_rpc. */
 MAY_YIELD static int
 list_next(struct fill *fill, enum obj_opc opc, uint32_t flags, daos_unit_oid_t oid, const daos_key_t *dkey,
@@ -98,6 +112,8 @@ list_next(struct fill *fill, enum obj_opc opc, uint32_t flags, daos_unit_oid_t o
 		in->since = D_PLANTED(D_PLANTED_NOT_EMPTIED) ? fill->epoch : fill->since;
 		in->anchor = *anchor;
 		rc = obj_peer_send(rpc);
+		if (rc == 0)
+			rc = keys_verify(fill, rpc->cr_output);
 		if (rc != 0)
 			crt_req_decref(rpc);
 	}
@@ -167,6 +183,11 @@ piece_copy(struct fill *fill, const struct vos_wanted *w, bool least)
 
 	if (bytes == 0)
 		return value_store(fill, w, 0, NULL);
+	if (fill->sealed) {
+		rc = obj_sealed_copy(&source, fill->vos, w, least);
+		fill->child->spc_pool->sp_copied_bytes += rc == 0 ? bytes : 0;
+		return rc;
+	}
 	buf = malloc(bytes);
 	rc = buf == NULL ? -DER_NOMEM : obj_peer_read(&source, w, buf);
 	if (rc == 0)
@@ -219,6 +240,35 @@ value_copy(struct fill *fill, daos_unit_oid_t oid, const daos_key_t *dkey, const
 	return rc;
 }
 
+/** A write of sealed values is listed chunk by chunk. Returns how many entries from @first on can be asked for at once. */
+static uint32_t
+parcels_adjoining(const struct obj_enum_out *out, uint32_t first)
+{
+	const daos_recx_t *recxs = out->recxs.v;
+	uint64_t           rec_nr_max = records_at_once(out->rsize);
+	uint32_t           end = first + 1;
+
+	while (end < out->recxs.nr && out->rsize > 0 && out->epochs.v[end] == out->epochs.v[first] &&
+	       recxs[end].rx_idx == recxs[end - 1].rx_idx + recxs[end - 1].rx_nr &&
+	       recxs[end].rx_idx + recxs[end].rx_nr - recxs[first].rx_idx <= rec_nr_max)
+		end++;
+	return end - first;
+}
+
+/** CSUM: no member has all of them whole. */
+MAY_YIELD static int
+parcels_copy(struct fill *fill, daos_unit_oid_t oid, const daos_key_t *dkey, const struct named *akey,
+	     const struct obj_enum_out *out, uint32_t first, uint32_t nr)
+{
+	const daos_recx_t *last = &out->recxs.v[first + nr - 1];
+	daos_recx_t        recx = {out->recxs.v[first].rx_idx, last->rx_idx + last->rx_nr - out->recxs.v[first].rx_idx};
+	struct vos_wanted  w = {.cont = fill->cont, .oid = oid, .dkey = *dkey, .epoch = out->epochs.v[first]};
+
+	w.iod = (daos_iod_t){.iod_name = akey->key, .iod_type = DAOS_IOD_ARRAY, .iod_size = out->rsize, .iod_nr = 1, .iod_recxs = &recx};
+	fill->child->spc_pool->sp_copied_recs++;
+	return piece_copy(fill, &w, false);
+}
+
 /** Of an object, a dkey or an akey. */
 MAY_YIELD static int
 punches_copy(struct fill *fill, daos_unit_oid_t oid, const struct named *of, const daos_key_t *dkey, const daos_key_t *akey)
@@ -249,8 +299,14 @@ akey_copy(struct fill *fill, daos_unit_oid_t oid, const daos_key_t *dkey, const 
 		out = rpc->cr_output;
 		if (out->epochs.nr != out->recxs.nr)
 			rc = -DER_PROTO;
-		for (uint32_t i = 0; i < out->recxs.nr && rc == 0; i++)
+		for (uint32_t i = 0, nr; i < out->recxs.nr && rc == 0; i += nr) {
+			nr = fill->sealed && akey->is_array ? parcels_adjoining(out, i) : 1;
+			rc = nr > 1 ? parcels_copy(fill, oid, dkey, akey, out, i, nr) : -DER_CSUM;
+			if (rc != -DER_CSUM)
+				continue;
+			nr = 1;
 			rc = value_copy(fill, oid, dkey, akey, out->recxs.v[i], out->rsize, out->epochs.v[i]);
+		}
 		crt_req_decref(rpc);
 	}
 	return rc;
@@ -522,6 +578,7 @@ conts_copy(struct fill *fill)
 		rc = dtx_conts_of(fill->child, &fill->from, after, &conts, &nr);
 		for (uint32_t i = 0; rc == 0 && i < nr; i++) {
 			uuid_copy(fill->cont, conts[i]);
+			fill->sealed = false;
 			rc = cont_copy(fill);
 		}
 		if (rc == 0 && nr > 0)

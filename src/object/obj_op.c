@@ -27,7 +27,7 @@
 #include "dc/dc.h"
 #include "dc/dc_call.h"
 #include "tse/tse.h"
-#include "object/obj_client_int.h"
+#include "object/obj_client_sealed.h"
 
 #include <stdlib.h>
 #include <daos_errno.h>
@@ -106,6 +106,8 @@ op_put(struct obj_op *op)
 		free(op->parts);
 	free(op->bulk_iovs);
 	free(op->buf);
+	if (op->sealing != NULL)
+		obj_sealing_free(op->sealing);
 	if (op->obj != NULL)
 		dc_obj_put(op->obj);
 	dc_tx_put(op->tx);
@@ -248,6 +250,18 @@ part_redirect(struct obj_part *part, int rc)
 	return part_send(part) == 0; /* else the next round does it */
 }
 
+/** OBJ_OP_NEXT: the member was asked again. */
+static int
+part_verify(struct obj_part *part, crt_rpc_t *rpc)
+{
+	int rc = part->op->kind->verify(part->op, part, rpc);
+
+	if (rc != OBJ_OP_NEXT)
+		return rc;
+	rc = part_send(part);
+	return rc == 0 ? OBJ_OP_NEXT : rc;
+}
+
 /** Who cannot read what it stores is no reason to fail while there are others. Returns what counts instead of @rc. */
 static int
 part_excuse(struct obj_part *part, int rc)
@@ -276,7 +290,11 @@ part_answered(const struct crt_cb_info *info)
 	part->unheard |= info->cci_rc != 0;
 	if (rc == 0)
 		rc = ((const struct obj_rhdr *)info->cci_rpc->cr_output)->rc;
-	if (part_redirect(part, rc)) {
+	if (rc > 0)
+		rc = -DER_PROTO;
+	if (rc == 0 && (op->req_flags & OBJ_RF_SEALED) && op->kind->verify != NULL)
+		rc = part_verify(part, info->cci_rpc);
+	if (rc == OBJ_OP_NEXT || part_redirect(part, rc)) {
 		op_put(op);
 		return;
 	}
@@ -491,7 +509,9 @@ round_end(struct obj_op *op)
 			retry_later(op, rc);
 		return;
 	}
-	if (op->kind->finish != NULL)
+	if ((op->req_flags & OBJ_RF_SEALED) && op->kind->changes && obj_sealed_resend(op, rc))
+		rc = OBJ_OP_NEXT;
+	else if (op->kind->finish != NULL)
 		rc = op->kind->finish(op, rc);
 	if (rc == 0 && (op->req_flags & OBJ_RF_TX) && op->kind->opc == OBJ_OPC_FETCH)
 		rc = obj_tx_overlay(op->tx, op);
@@ -567,6 +587,8 @@ op_create(tse_task_t *task, const struct obj_op_kind *kind, struct dc_obj *obj, 
 			      .begin_ns = plat_now_ns()};
 	op->parts = &op->part1;
 	op->obj = obj;
+	if (obj != NULL && obj->cont->dc_sealer != NULL)
+		op->req_flags = OBJ_RF_SEALED;
 	rc        = op->obj == NULL ? -DER_NO_HDL : 0;
 	if (rc == 0)
 		rc = tse_task_register_comp_cb(task, op_task_ended, &op, sizeof(op));

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Requests of a target for what another one stores. The other side is begin_copy() in obj_server.c. */
 #define D_LOGFAC LOG_FAC_REBUILD
-#include "object/obj_peer.h"
+#include "object/obj_server_sealed.h"
 
 #include <daos_errno.h>
 #include "base/errno_map.h"
@@ -132,5 +132,7 @@ obj_peer_read_any(struct ds_pool_child *child, const struct vos_wanted *wanted, 
 {
 	struct obj_peer nobody = {.child = child, .who.rank = CRT_NO_RANK, .version = child->spc_pool->sp_map_version};
 
+	if (wanted->parcel_bytes != 0)
+		return obj_sealed_read_raw(child, wanted, buf);
 	return child->spc_dtx == NULL ? -DER_NOTSUPPORTED : read_from_others(&nobody, wanted, buf, -DER_CSUM);
 }

@@ -81,7 +81,8 @@ enum obj_req_flags {
 	OBJ_RF_OWN = 1 << 12,      /**< looks that compare members, at @epoch: each answers by what it has itself. The leader
 				    *   lets earlier changes end first; 0: it chooses the epoch, and answers it */
 	OBJ_RF_KEPT = 1 << 13,     /**< with OBJ_RF_COPY: EP_OLD if something that a reader at @epoch sees may be reclaimed */
-	OBJ_RF_MASK = (1 << 14) - 1,
+	OBJ_RF_SEALED = 1 << 23,   /**< values are parcels, and keys have checksums: obj_sealed.h */
+	OBJ_RF_MASK = ((1 << 14) - 1) | OBJ_RF_SEALED,
 };
 
 struct obj_hdr {
@@ -148,18 +149,18 @@ CRT_FIELD_TYPE(obj_filters, struct obj_pipe) /**< decoded names and constants ar
 	F(obj_rhdr, hdr) F(u64s, sizes) F(u32s, run_nrs) F(u64s, runs) F(iov, data)
 CRT_RPC_DECLARE(obj_rw, OBJ_RW_IN, OBJ_RW_OUT)
 
-/** Object: no key. Dkeys: dkeys. Akeys: one dkey and akeys. */
-#define OBJ_PUNCH_IN(F)  F(obj_hdr, hdr) F(obj_keys, dkeys) F(obj_keys, akeys)
+/** Object: no key. Dkeys: dkeys. Akeys: one dkey and akeys. @keys_sum: with OBJ_RF_SEALED, obj_sealed_keys_sum(). */
+#define OBJ_PUNCH_IN(F)  F(obj_hdr, hdr) F(obj_keys, dkeys) F(obj_keys, akeys) F(uint32_t, keys_sum)
 #define OBJ_PUNCH_OUT(F) F(obj_rhdr, hdr)
 CRT_RPC_DECLARE(obj_punch, OBJ_PUNCH_IN, OBJ_PUNCH_OUT)
 
 #define OBJ_ENUM_IN(F)                                                                             \
 	F(obj_hdr, hdr) F(iov, dkey) F(iov, akey) F(uint32_t, nr) F(uint64_t, room)                \
 	F(uint64_t, since) F(obj_anchor, anchor)
-/** @kds with @keys, or @recxs with @epochs; @need: KEY2BIG, length of the key that did not fit. */
+/** @kds with @keys, or @recxs with @epochs; @need: KEY2BIG, length of the key that did not fit. @key_sums: of sealed keys. */
 #define OBJ_ENUM_OUT(F)                                                                            \
 	F(obj_rhdr, hdr) F(obj_kds, kds) F(iov, keys) F(obj_recxs, recxs) F(u64s, epochs)          \
-	F(uint64_t, rsize) F(uint64_t, need) F(obj_anchor, anchor)
+	F(uint64_t, rsize) F(uint64_t, need) F(obj_anchor, anchor) F(u32s, key_sums)
 CRT_RPC_DECLARE(obj_enum, OBJ_ENUM_IN, OBJ_ENUM_OUT)
 
 /** @query: DAOS_GET_*; 0: the newest epoch alone. */

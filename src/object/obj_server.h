@@ -7,7 +7,7 @@
 #include "dtx/dtx_server.h"
 #include "object/obj_pace.h"
 #include "object/obj_resend.h"
-#include "object/obj_rpc.h"
+#include "object/obj_sealed.h"
 #include "vos/vos_dtx.h"
 
 /** The module's data on a target xstream. */
@@ -43,6 +43,7 @@ struct obj_call {
 	bool                   member;   /**< it comes from the group's leader, and is to be prepared */
 	bool                   part;     /**< of a transaction that another group's leader decides */
 	const void            *member_in; /**< what members of the group get, if not the request as it is */
+	struct obj_sealed      parts;     /**< update, fetch: of its data; without a head if it is not sealed */
 	d_iov_t                note;      /**< for the records of a transaction of several groups */
 	uint32_t               part_nr;   /**< other groups of a transaction that is decided here */
 	uint32_t               counts_as; /**< enum ds_pool_op */

@@ -27,6 +27,8 @@ struct enum_state {
 	uint64_t            rsize;
 	bool                copies; /**< for each key: newest change, number of punches, their epochs */
 	uint32_t            epoch_nr;
+	uint32_t           *key_sums; /**< NULL: nobody wants them */
+	bool                summed;   /**< some key has one */
 };
 
 #define COPY_EPOCH_MAX 65536u /**< numbers about the keys of a reply */
@@ -82,6 +84,9 @@ add_named(struct enum_state *st, const struct vos_iter_entry *ent)
 									   : DAOS_IOD_SINGLE);
 	if (rc < 0)
 		st->epoch_nr = before;
+	else if (st->key_sums != NULL) /* a key that was only punched has none stored */
+		st->key_sums[st->pack.nr - 1] = ent->summed ? ent->key_sum : seal_key_sum(&ent->key);
+	st->summed |= ent->summed;
 	D_ASSERT(st->epoch_nr <= COPY_EPOCH_MAX);
 	return rc;
 }
@@ -160,6 +165,12 @@ enum_prepare(struct enum_state *st, crt_rpc_t *rpc, const struct obj_enum_in *in
 		if (st->epochs == NULL)
 			return -DER_NOMEM;
 	}
+	if (st->type != VOS_ITER_OBJ && (st->copies || (in->hdr.flags & OBJ_RF_SEALED))) {
+		st->summed = !st->copies;
+		st->key_sums = crt_req_alloc(rpc, nr_max * sizeof(*st->key_sums));
+		if (st->key_sums == NULL)
+			return -DER_NOMEM;
+	}
 	st->pack.nr_max = nr_max;
 	st->pack.room   = MIN_OF(in->room, (uint64_t)OBJ_ENUM_BYTES_MAX);
 	st->pack.kds    = crt_req_alloc(rpc, nr_max * sizeof(*st->pack.kds));
@@ -175,6 +186,8 @@ enum_reply(const struct enum_state *st, struct obj_enum_out *out)
 	out->recxs  = (struct obj_recxs){.nr = st->recx_nr, .v = st->recxs};
 	out->epochs = (struct crt_u64_array){.nr = lists_extents(st->type) ? st->recx_nr : st->epoch_nr, .v = st->epochs};
 	out->rsize  = st->rsize;
+	if (st->key_sums != NULL && st->summed)
+		out->key_sums = (struct crt_u32_array){.nr = st->pack.nr, .v = st->key_sums};
 	d_iov_set(&out->keys, st->pack.buf, st->pack.used);
 }
 
@@ -256,6 +269,8 @@ check_punch(uint32_t opc, const struct obj_punch_in *in)
 		rc = check_keys(in->hdr.oid.id_pub, &in->dkeys, obj_dkey_check);
 	if (rc == 0)
 		rc = check_keys(in->hdr.oid.id_pub, &in->akeys, obj_akey_check);
+	if (rc == 0 && (in->hdr.flags & OBJ_RF_SEALED) && in->keys_sum != obj_sealed_keys_sum(&in->dkeys, NULL, &in->akeys))
+		rc = -DER_CSUM;
 	return rc;
 }
 

@@ -13,6 +13,8 @@
 #include "base/log.h"
 #include "object/obj_check.h"
 #include "object/obj_pack.h"
+#include "object/obj_server_sealed.h"
+#include "vos/vos_sealed.h"
 
 /* ---- all pieces of a request as one list ---- */
 
@@ -36,7 +38,14 @@ join_pieces(struct vos_io *io, uint32_t iod_nr, const uint64_t *rooms, d_sg_list
 		uint64_t           bytes = 0;
 
 		for (uint32_t j = 0; j < sgl->sg_nr; j++) {
-			all->sg_iovs[all->sg_nr++] = sgl->sg_iovs[j];
+			d_iov_t *last = j == 0 ? NULL : &all->sg_iovs[all->sg_nr - 1];
+
+			if (last != NULL && last->iov_buf != NULL &&
+			    (char *)last->iov_buf + last->iov_buf_len == sgl->sg_iovs[j].iov_buf)
+				d_iov_set(last, last->iov_buf,
+					  last->iov_buf_len + sgl->sg_iovs[j].iov_buf_len); /* they move as one */
+			else
+				all->sg_iovs[all->sg_nr++] = sgl->sg_iovs[j];
 			bytes += sgl->sg_iovs[j].iov_buf_len;
 		}
 		if (rooms != NULL && rooms[i] > bytes)
@@ -70,8 +79,9 @@ move_values(crt_rpc_t *rpc, enum crt_bulk_op op, struct vos_io *io, uint32_t iod
 
 /* ---- update ---- */
 
+/** *@ret_parts: the values that came inline; head and seals, if it is sealed. */
 static int
-check_update(const struct obj_rw_in *in)
+check_update(const struct obj_rw_in *in, struct obj_sealed *ret_parts)
 {
 	uint64_t bytes = 0;
 	int      rc;
@@ -84,23 +94,26 @@ check_update(const struct obj_rw_in *in)
 				    in->iods.v);
 	if (rc == 0)
 		rc = obj_iods_bytes(in->iods.nr, in->iods.v, &bytes);
+	*ret_parts = (struct obj_sealed){.payloads = in->data};
+	if (rc == 0 && (in->hdr.flags & OBJ_RF_SEALED))
+		rc = obj_sealed_update_check(&in->data, &in->dkey, &in->iods, ret_parts, &bytes);
 	if (rc != 0)
 		return rc;
 	if (in->bulk != NULL)
 		return crt_bulk_len(in->bulk) == bytes ? 0 : -DER_IO_INVAL;
-	return in->data.iov_len == bytes ? 0 : -DER_IO_INVAL;
+	return ret_parts->payloads.iov_len == bytes ? 0 : -DER_IO_INVAL;
 }
 
 static MAY_YIELD int
-fill_update(crt_rpc_t *rpc, const struct obj_rw_in *in, struct vos_io *io)
+fill_update(crt_rpc_t *rpc, const struct obj_rw_in *in, const d_iov_t *data, struct vos_io *io)
 {
-	const char *src = in->data.iov_buf;
+	const char *src = data->iov_buf;
 
 	if (in->bulk != NULL)
 		return move_values(rpc, CRT_BULK_GET, io, in->iods.nr, NULL, in->bulk);
 	for (uint32_t i = 0; i < in->iods.nr; i++)
 		src = obj_pieces_fill(vos_io_sgl(io, i), src);
-	D_ASSERT(src == (const char *)in->data.iov_buf + in->data.iov_len);
+	D_ASSERT(src == (const char *)data->iov_buf + data->iov_len);
 	return 0;
 }
 
@@ -117,8 +130,8 @@ judge_update(struct obj_call *call, struct vos_dtx *dtx, uint64_t flags, struct 
 {
 	const struct obj_rw_in *in = call->rpc->cr_input;
 
-	return vos_dtx_update_begin(dtx, in->hdr.oid, flags | update_flags(&in->hdr), &in->dkey, in->iods.nr, in->iods.v,
-				    ret_io);
+	return vos_dtx_sealed_begin(dtx, in->hdr.oid, flags | update_flags(&in->hdr), &in->dkey, in->iods.nr, in->iods.v,
+				    call->parts.head != NULL ? &call->parts.seals : NULL, ret_io);
 }
 
 static uint32_t
@@ -140,12 +153,14 @@ static MAY_YIELD int
 fill_and_add(struct obj_call *call, struct vos_dtx *dtx, struct vos_io *io, uint32_t *ret_csum)
 {
 	const struct obj_rw_in *in = call->rpc->cr_input;
-	int                     rc = fill_update(call->rpc, in, io);
+	int                     rc = fill_update(call->rpc, in, &call->parts.payloads, io);
 
 	if (rc != 0)
 		return vos_update_end(io, rc);
 	if (in->bulk != NULL && (call->joint || call->member))
 		*ret_csum = csum_of(io, in->iods.nr);
+	if (call->parts.head != NULL && (rc = obj_sealed_arrived(&call->parts, &in->iods, io)) != 0)
+		return vos_update_end(io, rc);
 	return vos_dtx_update(dtx, io);
 }
 
@@ -157,9 +172,9 @@ do_update(struct obj_call *call, const void *vin)
 					.conditional = in->hdr.conds != 0 || (in->hdr.flags & (OBJ_RF_AT_END | OBJ_RF_BEYOND)) != 0,
 					.judge = judge_update,
 					.fill = fill_and_add};
-	int                     rc = check_update(in);
+	int                     rc = check_update(in, &call->parts);
 
-	call->bytes = in->bulk != NULL ? crt_bulk_len(in->bulk) : in->data.iov_len;
+	call->bytes = in->bulk != NULL ? crt_bulk_len(in->bulk) : call->parts.payloads.iov_len;
 	return rc != 0 ? rc : obj_change_run(call, &body);
 }
 
@@ -178,11 +193,11 @@ ds_obj_update_hdlr(crt_rpc_t *rpc)
 /* ---- fetch ---- */
 
 static int
-check_rooms(const struct obj_rw_in *in)
+check_rooms(const struct obj_rw_in *in, uint64_t spill_bytes)
 {
-	uint64_t total = 0;
+	uint64_t total = spill_bytes;
 
-	if (in->rooms.nr != in->iods.nr)
+	if (in->rooms.nr != in->iods.nr || (spill_bytes > 0 && in->bulk == NULL))
 		return -DER_INVAL;
 	for (uint32_t i = 0; i < in->rooms.nr; i++)
 		if (__builtin_add_overflow(total, in->rooms.v[i], &total))
@@ -193,7 +208,7 @@ check_rooms(const struct obj_rw_in *in)
 }
 
 static int
-check_fetch(const struct obj_rw_in *in)
+check_fetch(const struct obj_rw_in *in, struct obj_sealed *ret_parts)
 {
 	int rc;
 
@@ -203,8 +218,10 @@ check_fetch(const struct obj_rw_in *in)
 	if (rc == 0)
 		rc = obj_iods_check(in->hdr.oid.id_pub, OBJ_IO_FETCH, in->hdr.conds, in->iods.nr,
 				    in->iods.v);
+	if (rc == 0 && (in->hdr.flags & OBJ_RF_SEALED))
+		rc = obj_sealed_request(&in->data, &in->dkey, &in->iods, NULL, ret_parts);
 	if (rc == 0 && !(in->hdr.flags & OBJ_RF_SIZE_ONLY))
-		rc = check_rooms(in);
+		rc = check_rooms(in, ret_parts->head != NULL ? ret_parts->head->spill_bytes : 0);
 	return rc;
 }
 
@@ -319,11 +336,13 @@ do_fetch(struct obj_call *call, const void *vin)
 	struct vos_io          *io;
 	int            rc;
 
-	rc = check_fetch(in);
+	rc = check_fetch(in, &call->parts);
 	if (rc != 0)
 		return rc;
 	if (in->hdr.flags & OBJ_RF_SIZE_ONLY)
 		return fetch_sizes(call, in);
+	if (in->hdr.flags & OBJ_RF_SEALED)
+		return obj_sealed_serve_fetch(call, call->parts.head);
 	rc = vos_fetch_begin(obj_call_vos(call), in->hdr.oid, call->epoch, in->hdr.conds, &in->dkey,
 			     in->iods.nr, in->iods.v, &io);
 	if (rc != 0)

@@ -18,6 +18,8 @@
 #include "base/planted.h"
 #include "object/obj_check.h"
 #include "object/obj_pack.h"
+#include "object/obj_server_sealed.h"
+#include "vos/vos_sealed.h"
 
 #define PART_TIMEOUT_S 5
 #define PART_NS_MAX    (10 * NSEC_PER_SEC) /**< then the client asks again */
@@ -26,12 +28,15 @@
 /* ---- operations ---- */
 
 static int
-check_op(const struct obj_tx_op *op)
+check_op(const struct obj_tx_op *op, bool sealed)
 {
-	daos_obj_id_t oid = op->oid.id_pub;
-	uint64_t      bytes = 0;
-	int           rc = op->dkey.iov_len == 0 ? 0 : obj_dkey_check(oid, &op->dkey);
+	struct obj_sealed parts = {.payloads = op->data};
+	daos_obj_id_t     oid = op->oid.id_pub;
+	uint64_t          bytes = 0;
+	int               rc = op->dkey.iov_len == 0 ? 0 : obj_dkey_check(oid, &op->dkey);
 
+	if (rc == 0 && sealed && op->kind != OBJ_TX_UPDATE)
+		rc = obj_sealed_request(&op->data, &op->dkey, NULL, &op->akeys, &parts);
 	if (rc != 0 || op->kind == OBJ_TX_READ)
 		return rc;
 	rc = obj_conds_check(op->conds, op->kind == OBJ_TX_PUNCH ? DAOS_COND_PUNCH : OBJ_CONDS_UPDATE);
@@ -45,8 +50,10 @@ check_op(const struct obj_tx_op *op)
 		rc = obj_iods_check(oid, OBJ_IO_UPDATE, op->conds, op->iods.nr, op->iods.v);
 	if (rc == 0)
 		rc = obj_iods_bytes(op->iods.nr, op->iods.v, &bytes);
-	return rc != 0 ? rc : bytes == op->data.iov_len ? 0
-							: -DER_IO_INVAL;
+	if (rc == 0 && sealed)
+		rc = obj_sealed_update_check(&op->data, &op->dkey, &op->iods, &parts, &bytes);
+	return rc != 0 ? rc : bytes == parts.payloads.iov_len ? 0
+							      : -DER_IO_INVAL;
 }
 
 static bool
@@ -78,16 +85,23 @@ one_dkey(const struct obj_tx_ops *ops)
 }
 
 static MAY_YIELD int
-add_update(struct vos_dtx *dtx, const struct obj_tx_op *op, uint64_t flags)
+add_update(struct vos_dtx *dtx, const struct obj_tx_op *op, uint64_t flags, bool sealed)
 {
-	const char    *src = op->data.iov_buf;
-	struct vos_io *io;
-	int            rc = vos_dtx_update_begin(dtx, op->oid, flags, &op->dkey, op->iods.nr, op->iods.v, &io);
+	struct obj_sealed parts = {.payloads = op->data};
+	const char       *src;
+	struct vos_io    *io;
+	int               rc = sealed ? obj_sealed_split(&op->data, &parts) : 0;
 
+	if (rc == 0)
+		rc = vos_dtx_sealed_begin(dtx, op->oid, flags, &op->dkey, op->iods.nr, op->iods.v, sealed ? &parts.seals : NULL,
+					  &io);
 	if (rc != 0)
 		return rc;
+	src = parts.payloads.iov_buf;
 	for (uint32_t i = 0; i < op->iods.nr; i++)
 		src = obj_pieces_fill(vos_io_sgl(io, i), src);
+	if (sealed && (rc = obj_sealed_arrived(&parts, &op->iods, io)) != 0)
+		return vos_update_end(io, rc);
 	return vos_dtx_update(dtx, io);
 }
 
@@ -106,7 +120,7 @@ judge_tx(struct obj_call *call, struct vos_dtx *dtx, uint64_t flags, struct vos_
 		uint64_t                how = flags | (judged ? 0 : op->conds);
 
 		if (op->kind == OBJ_TX_UPDATE)
-			rc = add_update(dtx, op, how);
+			rc = add_update(dtx, op, how, in->hdr.flags & OBJ_RF_SEALED);
 		else if (op->kind == OBJ_TX_PUNCH)
 			rc = vos_dtx_punch(dtx, op->oid, how, dkey, op->akeys.nr, op->akeys.v);
 		else if (!judged)
@@ -162,7 +176,7 @@ part_ask(struct obj_call *call, const struct dtx_lead *lead, struct part *part)
 	in = part->rpc->cr_input;
 	*in = *all; /* its parts are borrowed: the client's request stays */
 	in->hdr.oid = part->ops.v->oid;
-	in->hdr.flags = OBJ_RF_PART;
+	in->hdr.flags = OBJ_RF_PART | (all->hdr.flags & OBJ_RF_SEALED);
 	in->hdr.map_version = group.version;
 	in->hdr.epoch = lead->att.epoch;
 	in->hdr.dti = dtx_part_id(&call->dti, (uint32_t)(part - part->joining->v) + 1);
@@ -284,7 +298,7 @@ check_tx(const struct obj_tx_in *in, uint32_t *ret_grp_nr)
 	*ret_grp_nr = 0;
 	for (uint32_t i = 0; i < in->ops.nr && rc == 0; i++) {
 		*ret_grp_nr += i == 0 || !same_grp(&in->ops.v[i], &in->ops.v[i - 1]);
-		rc = check_op(&in->ops.v[i]);
+		rc = check_op(&in->ops.v[i], in->hdr.flags & OBJ_RF_SEALED);
 	}
 	return rc != 0 ? rc : *ret_grp_nr <= OBJ_TX_GRP_NR_MAX ? 0
 							       : -DER_OVERFLOW;

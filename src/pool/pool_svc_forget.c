@@ -21,7 +21,7 @@ static int
 round_done(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 {
 	const struct pool_tgt_old_ids_out *out = rc == 0 ? rpc->cr_output : NULL;
-	struct ds_pool_ids            *found = arg;
+	struct ds_pool_ids                *found = arg;
 
 	if (out == NULL || out->rc != 0)
 		return out == NULL ? rc : out->rc;
@@ -63,9 +63,9 @@ MAY_YIELD void
 pool_forget_step(struct heal *heal, struct pool_svc *svc, const struct pool_map *map)
 {
 	struct pool_tgt_old_ids_in in = {.version = pool_map_version(map)};
-	struct ds_pool_ids     found;
-	d_rank_list_t         *ranks;
-	int                    rc;
+	struct ds_pool_ids         found;
+	d_rank_list_t             *ranks;
+	int                        rc;
 
 	D_ASSERT(svc->ps_map == map);
 	if (heal->ids_version == in.version || !is_whole(map) || pool_svc_ranks_in(svc, &ranks) != 0)
@@ -82,5 +82,6 @@ pool_forget_step(struct heal *heal, struct pool_svc *svc, const struct pool_map 
 	if (rc == 0 && in.before != 0)
 		rc = go_round(ranks, &in, &found);
 	d_rank_list_free(ranks);
-	D_DEBUG("pool " DF_UUID ": ids of before %#lx are forgotten: " DF_RC, DP_UUID(heal->pool), (unsigned long)in.before, DP_RC(rc));
+	D_DEBUG("pool " DF_UUID ": ids of before %#lx are forgotten: " DF_RC, DP_UUID(heal->pool), (unsigned long)in.before,
+		DP_RC(rc));
 }

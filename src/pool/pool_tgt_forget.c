@@ -6,8 +6,8 @@
 
 struct ids_job {
 	const struct pool_tgt_old_ids_in *in;
-	struct ds_pool               *pool;
-	struct ds_pool_ids           *found; /**< [sp_tgt_nr] */
+	struct ds_pool                   *pool;
+	struct ds_pool_ids               *found; /**< [sp_tgt_nr] */
 };
 
 MAY_YIELD static int
@@ -58,7 +58,7 @@ pool_tgt_ids_handler(crt_rpc_t *rpc)
 {
 	struct pool_tgt_old_ids_in  *in = rpc->cr_input;
 	struct pool_tgt_old_ids_out *out = rpc->cr_output;
-	struct ds_pool          *pool = NULL;
+	struct ds_pool              *pool = NULL;
 
 	D_ASSERT_SYS_XS();
 	if (rpc->cr_ep.ep_rank == CRT_NO_RANK)

@@ -165,5 +165,13 @@ seal_verify(const struct seal *seal, const void *payload, uint32_t dkey_sum, uin
 void
 seal_set_lost(struct seal *seal, uint64_t lo, uint32_t rec_nr, uint32_t rsize, const d_iov_t *dkey, const d_iov_t *akey)
 {
-	*seal = (struct seal){.lo = lo, .rec_nr = rec_nr, .rsize = rsize, .stored_bytes = 1, .dkey_sum = seal_key_sum(dkey), .akey_sum = seal_key_sum(akey), .bytes = sizeof(struct seal)};
+	*seal = (struct seal){
+		.lo = lo,
+		.rec_nr = rec_nr,
+		.rsize = rsize,
+		.stored_bytes = 1,
+		.dkey_sum = seal_key_sum(dkey),
+		.akey_sum = seal_key_sum(akey),
+		.bytes = sizeof(struct seal),
+	};
 }

@@ -34,7 +34,8 @@ seal_cipher_renew(struct seal_cipher *cipher)
 	cipher->keyed = false;
 }
 /** seal->stored_bytes from @src to @dst, which may be the same. Fills in nonce and tag. Errors: MISC OpenSSL failed */
-int seal_encrypt(struct seal_cipher *cipher, const struct seal_place *place, struct seal *seal, const void *src, void *dst) MUST_CHECK;
+int seal_encrypt(struct seal_cipher *cipher, const struct seal_place *place, struct seal *seal, const void *src,
+		 void *dst) MUST_CHECK;
 /** Errors: CSUM the tag is wrong, and what is in @dst is worth nothing | MISC */
 int seal_decrypt(struct seal_cipher *cipher, const struct seal_place *place, const struct seal *seal, const void *src,
 		 void *dst) MUST_CHECK;

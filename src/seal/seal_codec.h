@@ -11,6 +11,7 @@ struct seal_codec {
 };
 void seal_codec_fini(struct seal_codec *codec);
 /** *@ret_bytes: of the result in @dst; 0: it takes more than @room. NOMEM */
-int seal_codec_pack(struct seal_codec *codec, const void *src, uint32_t bytes, void *dst, uint32_t room, uint32_t *ret_bytes) MUST_CHECK;
+int seal_codec_pack(struct seal_codec *codec, const void *src, uint32_t bytes, void *dst, uint32_t room,
+		    uint32_t *ret_bytes) MUST_CHECK;
 /** Errors: CSUM @src does not give exactly @plain_bytes | NOMEM */
 int seal_codec_unpack(struct seal_codec *codec, const void *src, uint32_t bytes, void *dst, uint32_t plain_bytes) MUST_CHECK;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Keys. A container's key is random and never changes. It leaves the client only wrapped (AES key wrap, RFC 3394) by a key that HKDF
- * derives from its owner's secret and the container's UUID. All functions block while a file is read or a command runs, and log
- * why they fail.
+ * Keys. A container's key is random and never changes. It leaves the client only wrapped (AES key wrap, RFC 3394) by a key that
+ * HKDF derives from its owner's secret and the container's UUID. All functions block while a file is read or a command runs, and
+ * log why they fail.
  */
 #pragma once
 
@@ -25,4 +25,5 @@ int seal_key_create(const struct seal_secret *secret, const uuid_t cont, struct 
 int seal_key_unwrap(const struct seal_secret *secret, const uuid_t cont, const struct seal_conf *conf,
 		    uint8_t ret_key[SEAL_KEY_BYTES]) MUST_CHECK;
 /** The same key, wrapped by the secret @to. */
-int seal_key_rewrap(const struct seal_secret *from, const struct seal_secret *to, const uuid_t cont, struct seal_conf *conf) MUST_CHECK;
+int seal_key_rewrap(const struct seal_secret *from, const struct seal_secret *to, const uuid_t cont,
+		    struct seal_conf *conf) MUST_CHECK;

@@ -203,7 +203,17 @@ seal_make(struct seal_work *work, const struct seal_place *place, const void *pl
 
 	D_ASSERT(seal_plain_bytes(seal) > 0 && seal_plain_bytes(seal) <= UINT32_MAX);
 	D_ASSERT(payload != NULL || (conf->codec == 0 && conf->cipher == 0));
-	*seal = (struct seal){.lo = seal->lo, .rec_nr = seal->rec_nr, .rsize = seal->rsize, .stored_bytes = seal->rec_nr * seal->rsize, .dkey_sum = place->dkey_sum, .akey_sum = place->akey_sum, .csum = conf->csum, .cipher = conf->cipher, .bytes = seal_bytes_of(conf->csum, conf->cipher)};
+	*seal = (struct seal){
+		.lo = seal->lo,
+		.rec_nr = seal->rec_nr,
+		.rsize = seal->rsize,
+		.stored_bytes = seal->rec_nr * seal->rsize,
+		.dkey_sum = place->dkey_sum,
+		.akey_sum = place->akey_sum,
+		.csum = conf->csum,
+		.cipher = conf->cipher,
+		.bytes = seal_bytes_of(conf->csum, conf->cipher),
+	};
 	if (payload == NULL)
 		return seal_sum_set(seal, plain);
 	rc = pack(work, plain, seal, payload);

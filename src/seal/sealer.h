@@ -36,9 +36,11 @@ void *seal_work_buf(struct seal_work *work, enum seal_buf which, size_t bytes);
  * @param payload  room for the records, and SEAL_PADDED_BYTES at least; NULL without compression and cipher: @plain is the payload
  * Errors: NOMEM | MISC
  */
-int seal_make(struct seal_work *work, const struct seal_place *place, const void *plain, struct seal *seal, void *payload) MUST_CHECK;
+int seal_make(struct seal_work *work, const struct seal_place *place, const void *plain, struct seal *seal,
+	      void *payload) MUST_CHECK;
 /**
  * Verify a parcel and give its records. @plain has room for them, and is either @payload or apart from it.
  * Errors: CSUM, and what is in @plain is worth nothing | NOMEM | MISC
  */
-int seal_open(struct seal_work *work, const struct seal_place *place, const struct seal *seal, const void *payload, void *plain) MUST_CHECK;
+int seal_open(struct seal_work *work, const struct seal_place *place, const struct seal *seal, const void *payload,
+	      void *plain) MUST_CHECK;

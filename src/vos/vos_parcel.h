@@ -19,5 +19,6 @@ struct vos_parcel vos_parcel_at(const struct umem *umem, uint64_t addr);
 /** Is there a parcel at @addr, that has these records? */
 bool vos_parcel_is_valid(const struct umem *umem, uint64_t addr, uint64_t lo, uint64_t hi, uint64_t rsize);
 /** One with one reference. @payload NULL: it is in the blocks from @blk_off on. Inside a transaction. NOSPACE, NOMEM */
-int vos_parcel_put(struct vos_space *sp, const struct seal *seal, const void *payload, uint64_t blk_off, uint64_t *ret_addr) MUST_CHECK;
+int vos_parcel_put(struct vos_space *sp, const struct seal *seal, const void *payload, uint64_t blk_off,
+		   uint64_t *ret_addr) MUST_CHECK;
 int vos_parcel_unref(struct vos_space *sp, uint64_t addr) MUST_CHECK;

@@ -2,8 +2,9 @@
 /**
  * Parcels that come from other members: stored as copies, or in the place of one that is wrong.
  *
- * A parcel is mended where it is, so all its pieces are. Its seal says when it is right, wherever the bytes came from; and where each
- * member has another block damaged, the checksums of the blocks say which to take from whom. The invariants of vos_mend.c hold.
+ * A parcel is mended where it is, so all its pieces are. Its seal says when it is right, wherever the bytes came from; and where
+ * each member has another block damaged, the checksums of the blocks say which to take from whom. The invariants of vos_mend.c
+ * hold.
  */
 #define D_LOGFAC LOG_FAC_VOS
 

@@ -12,7 +12,8 @@
 #include "vos/vos_dtx.h"
 #include "vos/vos_mend.h"
 
-/** vos_dtx_update_begin(); vos_io_sgl() has a vector for each payload. The bytes of @seals are borrowed as @iods are; NULL: plain values. */
+/** vos_dtx_update_begin(); vos_io_sgl() has a vector for each payload. The bytes of @seals are borrowed as @iods are; NULL: plain
+ *  values. */
 MAY_YIELD int vos_dtx_sealed_begin(struct vos_dtx *dtx, daos_unit_oid_t oid, uint64_t flags, const daos_key_t *dkey, unsigned nr,
 				   const daos_iod_t *iods, const d_iov_t *seals, struct vos_io **ret_io) MUST_CHECK;
 /** Store a copy of @wanted, which may be any records of its parcels. */

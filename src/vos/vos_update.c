@@ -521,15 +521,17 @@ parcel_place(struct vos_pool *pool, const struct vos_seg *seg, uint64_t *ret_add
 static int
 seg_place(struct vos_io *io, const struct vos_seg *seg, uint64_t *ret_addr)
 {
+	if (vos_seg_tree_media(seg) == VOS_MEDIA_PARCEL) {
+		*ret_addr = seg->addr;
+		return seg->addr != 0 ? 0 : parcel_place(io->cont->pool, seg, ret_addr);
+	}
 	*ret_addr = seg->blk_off * BIO_BLOCK_BYTES;
-	if (seg->media != VOS_MEDIA_HEAP && vos_seg_tree_media(seg) != VOS_MEDIA_PARCEL)
+	if (seg->media != VOS_MEDIA_HEAP)
 		return 0;
 	if (seg->addr != 0) {
 		*ret_addr = seg->addr;
 		return 0;
 	}
-	if (seg->seal != NULL)
-		return parcel_place(io->cont->pool, seg, ret_addr);
 	if (io->cond.iods[seg->iod_idx].iod_type == DAOS_IOD_SINGLE)
 		return vos_heap_put_alone(&io->cont->pool->space, seg->buf, seg->bytes, ret_addr);
 	return vos_heap_put(&io->cont->pool->space, seg->buf, seg->bytes, ret_addr);

@@ -89,8 +89,7 @@ def properties_without_effect_are_refused():
     with Cluster(disk='2GiB') as c:
         c.up()
         c.pool()
-        for prop, why in (('cksum:crc32', 'checksum'), ('srv_cksum:on', 'checksum'), ('compression:lz4', 'compressed'),
-                          ('encryption:aes-gcm256', 'encrypted'), ('dedup:hash', 'deduplicated')):
+        for prop, why in (('encryption:aes-cbc256', 'aes-gcm256'), ('dedup:hash', 'deduplicated')):
             refuses(c.daos('cont', 'create', 'tank', 'x', '--properties', prop), prop.split(':')[0], 'no effect', why)
         c.daos('cont', 'create', 'tank', 'x', '--properties', 'cksum:off,srv_cksum:off', '--properties', 'compression:off,encryption:off',
                '--properties=dedup:off,rf:0', check=True)

@@ -47,12 +47,11 @@ def damage(c):
     return (int(m[1]), int(m[2])) if m else (0, 0)
 
 
-@cluster.test
-def a_thousand_bits_are_found_and_mended():
+def thousand_bits(*cont_options):
     with cluster.Cluster(engines=2, targets=1, disk='512MiB') as c:
         c.up()
         c.pool('tank', '400MB', '--properties=rd_fac:1')
-        c.cont()
+        c.cont('tank', 'home', *cont_options)
         path = c.mount('tank', 'home', '--disable-caching') / 'file'
         data = write_file(path, 2048)
         disk = c.dir / 'disk1'
@@ -69,6 +68,16 @@ def a_thousand_bits_are_found_and_mended():
             assert all(os.pread(f.fileno(), BLOCK, at) == data[i * BLOCK:(i + 1) * BLOCK] for i, at in places.items())
         assert path.read_bytes() == data
         wait_until('an event says so', lambda: re.search('1000 mended.*scrub_thresh', c.dmg('system', 'events').out))
+
+
+@cluster.test
+def a_thousand_bits_are_found_and_mended():
+    thousand_bits()
+
+
+@cluster.test
+def a_thousand_bits_are_mended_in_a_container_with_checksums():
+    thousand_bits('--properties=cksum:crc32')
 
 
 @cluster.test

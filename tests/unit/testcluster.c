@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <daos_errno.h>
 #include <daos_prop.h>
+#include "base/prop_table.h"
 #include "base/rank_list.h"
 #include "bio/bio_ram.h"
 #include "container/cont_client.h"
@@ -563,4 +564,36 @@ tc_client_stop(struct testcluster *tc, struct client *cl)
 			tc->clients[i] = NULL;
 	pthread_mutex_unlock(&tc->lock);
 	client_destroy(cl);
+}
+
+/* ---- properties ---- */
+
+daos_prop_t *
+tc_props(const char *text)
+{
+	daos_prop_t *prop = daos_prop_alloc(DAOS_PROP_CO_NUM);
+	char         copy[256], *save = NULL;
+
+	assert_int_equal(setenv("DAOS_KEY_COMMAND", TC_KEY_COMMAND, 0), 0);
+	snprintf(copy, sizeof(copy), "%s", text);
+	prop->dpp_nr = 0;
+	for (char *name = strtok_r(copy, ":", &save); name != NULL; name = strtok_r(NULL, ":", &save)) {
+		const struct prop_desc *desc = prop_desc_by_name(PROP_CONT, name);
+
+		assert_non_null(desc);
+		prop->dpp_entries[prop->dpp_nr].dpe_type = desc->type;
+		assert_int_equal(prop_entry_from_text(desc, strtok_r(NULL, ",", &save), &prop->dpp_entries[prop->dpp_nr++]), 0);
+	}
+	return prop;
+}
+
+daos_prop_t *
+tc_env_props(void)
+{
+	static daos_prop_t *prop;
+	const char         *text = getenv("TEST_CONT_PROPS");
+
+	if (prop == NULL && text != NULL)
+		prop = tc_props(text);
+	return prop;
 }

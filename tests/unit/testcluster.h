@@ -18,6 +18,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <cmocka.h>
+#include <daos_prop.h>
 #include "dc/dc.h"
 #include "engine/engine.h"
 
@@ -25,6 +26,7 @@
 #define TC_CLIENTS_MAX 8
 #define TC_DEVS_MAX    2
 #define TC_USER        "tester@" /**< whoever connects, and who owns the pools */
+#define TC_KEY_COMMAND "echo 0123456789abcdef0123456789abcdef"
 
 struct tc_opts {
 	uint32_t    engine_nr, tgt_nr;
@@ -60,6 +62,11 @@ void tc_pool_create(struct testcluster *tc, const char *label, uuid_t ret_uuid);
 void tc_pool_create_sized(struct testcluster *tc, const char *label, uint64_t meta_bytes, uint64_t data_bytes,
 			  uuid_t ret_uuid);
 void tc_pool_destroy(struct testcluster *tc, const char *label);
+
+/** @text: "name:value,...". Free it with daos_prop_free(). Sets $DAOS_KEY_COMMAND unless it is set. */
+daos_prop_t *tc_props(const char *text);
+/** Those in $TEST_CONT_PROPS, with which some tests run a second time; NULL without. Valid until the program ends. */
+daos_prop_t *tc_env_props(void);
 
 /** A client with the modules of all services; becomes client_current() of the calling thread. */
 struct client *tc_client_start(struct testcluster *tc);

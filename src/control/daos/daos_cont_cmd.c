@@ -592,6 +592,11 @@ static const struct cli_opt owner_opts[] = {{"user", 'u', CLI_VALUE, "USER@", "n
 					    POOL_CONT_OPTS,
 					    {0}};
 
+static const struct cli_opt key_opts[] = {{"key-file", 0, CLI_VALUE, "PATH", "holds the new secret"},
+					  {"key-command", 0, CLI_VALUE, "COMMAND", "prints the new secret"},
+					  POOL_CONT_OPTS,
+					  {0}};
+
 static const struct cli_opt evict_opts[] = {{"all", 'a', CLI_FLAG, NULL, "of all users, not just your own"}, POOL_CONT_OPTS, {0}};
 static const struct cli_opt link_opts[] = {{"path", 'p', CLI_VALUE, "PATH", "to be made", .required = true}, {0}};
 
@@ -663,4 +668,5 @@ const struct cli_cmd daos_cont_cmds[] = {
 	{"update-acl", NULL, "Add entries, or replace those of the same principals", CONT_ARGS, 0, 2, set_acl_opts, .run = cont_run_update_acl},
 	{"delete-acl", NULL, "Delete the entry of a principal", CONT_ARGS, 0, 2, delete_acl_opts, .run = cont_run_delete_acl},
 	{"set-owner", "chown", "Change the owner", CONT_ARGS, 0, 2, owner_opts, .run = cont_run_set_owner},
+	{"set-key", NULL, "Change the secret of an encrypted container", CONT_ARGS, 0, 2, key_opts, .run = cont_run_set_key},
 	{0}};

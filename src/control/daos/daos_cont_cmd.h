@@ -49,3 +49,4 @@ int cont_run_overwrite_acl(struct cli *cli);
 int cont_run_update_acl(struct cli *cli);
 int cont_run_delete_acl(struct cli *cli);
 int cont_run_set_owner(struct cli *cli);
+int cont_run_set_key(struct cli *cli);

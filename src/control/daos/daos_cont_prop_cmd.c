@@ -494,3 +494,31 @@ cont_run_set_owner(struct cli *cli)
 	daos_cli_close(cli);
 	return rc;
 }
+
+int
+cont_run_set_key(struct cli *cli)
+{
+	const char      *file = cli_get(cli, "key-file"), *command = cli_get(cli, "key-command");
+	struct daos_cli *s = cli->data;
+	int              rc, err;
+
+	if ((file == NULL) == (command == NULL))
+		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "give either --key-file or --key-command");
+	rc = daos_cli_open(cli, WANT_POOL | WANT_CONT, DAOS_PC_RW, DAOS_COO_RW);
+	err = rc == CLI_OK ? daos_cont_set_key(s->coh, file, command, NULL) : 0;
+	if (err == -DER_NOTAPPLICABLE)
+		rc = cli_fail(cli, CLI_FAILED, err, "container %s is not encrypted; that is chosen when one is created", s->cont);
+	else if (err == -DER_NO_PERM)
+		rc = cli_fail(cli, CLI_FAILED, err,
+			      "container %s keeps its secret: changing it takes the present one (DAOS_KEY_FILE or "
+			      "DAOS_KEY_COMMAND), a new one of 32 to 4096 bytes, and the right to change the owner",
+			      s->cont);
+	else if (err != 0)
+		rc = daos_cli_error(cli, "key of container", s->cont, err);
+	if (rc == CLI_OK && !cli->json)
+		printf("Successfully changed the secret of container %s\n", s->cont);
+	if (rc == CLI_OK)
+		rc = daos_cli_done(cli);
+	daos_cli_close(cli);
+	return rc;
+}

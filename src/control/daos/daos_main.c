@@ -46,7 +46,7 @@ daos_cli_error(struct cli *cli, const char *what, const char *name, int rc)
 	else if (rc == -DER_IO || rc == -DER_NVME_IO)
 		hint = "; a device may be faulty, see `dmg storage query list-devices`";
 	else if (rc == -DER_NO_PERM)
-		hint = "; see the access control list (get-acl)";
+		hint = "; see the access control list (get-acl), and for an encrypted container DAOS_KEY_FILE";
 	else if (rc == -DER_BUSY)
 		hint = "; it is in use: --force overrides where the command has it";
 	return cli_fail(cli, CLI_FAILED, rc, "%s %s: %s (%s)%s", what, name ? name : "", d_errdesc(rc), d_errstr(rc), hint);

@@ -67,6 +67,7 @@ NOT_HERE(dc_cont_open)
 NOT_HERE(dc_cont_close)
 NOT_HERE(dc_cont_query)
 NOT_HERE(dc_cont_set_prop)
+NOT_HERE(dc_cont_set_key)
 NOT_HERE(dc_cont_alloc_oids)
 NOT_HERE(dc_cont_list_attr)
 NOT_HERE(dc_cont_get_attr)
@@ -90,12 +91,23 @@ NOT_HERE(dc_mgmt_list_task)
 NOT_HERE(dc_mgmt_ask_task)
 NOT_HERE(dc_mgmt_param_task)
 
+bool
+dc_obj_pipe_is_local(struct client *cl, const dc_obj_pipe_t *args)
+{
+	return false;
+}
+
+void
+dc_obj_pipe_results(const dc_obj_pipe_t *args, uint32_t found_nr, const struct obj_pipe_sum *sums)
+{
+	abort();
+}
+
 #define NOT_SHARED(name, ...)                                                                      \
 	int name(__VA_ARGS__)                                                                      \
 	{                                                                                          \
 		return -DER_NOSYS;                                                                 \
 	}
-NOT_SHARED(obj_pipe_check, const struct obj_pipe *pipe)
 NOT_SHARED(dc_obj_list_open, struct client *cl, daos_handle_t coh, daos_handle_t *ret_oh)
 NOT_SHARED(dc_obj_shards, struct client *cl, daos_handle_t oh, uint32_t *nr, d_rank_t *ranks, uint32_t *tgt_idxs)
 NOT_SHARED(dc_obj_grps, struct client *cl, daos_handle_t oh, uint32_t *ret_nr)

@@ -54,7 +54,7 @@ start(void **state)
 	tc_pool_create(tc, "pool", NULL);
 	client = tc_client_start(tc);
 	assert_int_equal(daos_pool_connect("pool", NULL, DAOS_PC_RW, &poh, NULL, NULL), 0);
-	assert_int_equal(daos_cont_create_with_label(poh, "cont", NULL, NULL, NULL), 0);
+	assert_int_equal(daos_cont_create_with_label(poh, "cont", tc_env_props(), NULL, NULL), 0);
 	assert_int_equal(daos_cont_open(poh, "cont", DAOS_COO_RW, &coh, NULL, NULL), 0);
 	assert_int_equal(daos_obj_generate_oid(coh, &oid, DAOS_OT_MULTI_HASHED, OC_SX, 0, 0), 0);
 	assert_int_equal(daos_obj_open(coh, oid, DAOS_OO_RW, &oh, NULL), 0);

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 # libdaos over objects in memory: its own object files, with the services replaced.
 client_test_deps = [base_dep, platform_dep, tse_dep, cart_dep, dc_dep, security_dep, placement_dep,
-  uuid_dep, cmocka_dep]
+  object_wire_dep, uuid_dep, cmocka_dep]
 client_fake_lib = static_library('client_fake', 'client_fake.c', include_directories: inc,
   objects: client_lib.extract_all_objects(recursive: false), dependencies: client_test_deps)
 foreach name : ['api', 'array', 'kv', 'types']
@@ -11,10 +11,12 @@ foreach name : ['api', 'array', 'kv', 'types']
 endforeach
 if is_variable('testcluster_dep')
   foreach name : ['conts', 'lists', 'pipe', 'share', 'verify']
-    test('client/' + name,
-      executable('client_' + name + '_test', 'client_' + name + '_test.c', include_directories: inc,
-        dependencies: [dfs_dep, testcluster_dep]),
-      suite: 'client', protocol: 'exitcode', timeout: 300)
+    program = executable('client_' + name + '_test', 'client_' + name + '_test.c', include_directories: inc,
+      dependencies: [dfs_dep, testcluster_dep])
+    test('client/' + name, program, suite: 'client', protocol: 'exitcode', timeout: 300)
+    if name == 'pipe'
+      test('client/pipe_sealed', program, env: sealed_env, suite: 'client', protocol: 'exitcode', timeout: 300)
+    endif
   endforeach
 endif
 if get_option('b_sanitize') == 'none' # they are the same there

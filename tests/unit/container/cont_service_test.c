@@ -332,7 +332,7 @@ properties_that_are_refused(void **state)
 
 	prop->dpp_entries[0] = (struct daos_prop_entry){.dpe_type = DAOS_PROP_CO_REDUN_FAC, .dpe_val = 1};
 	assert_int_equal(daos_cont_create(f->poh, NULL, prop, NULL), -DER_INVAL); /* there is one rank */
-	prop->dpp_entries[0] = (struct daos_prop_entry){.dpe_type = DAOS_PROP_CO_CSUM, .dpe_val = DAOS_PROP_CO_CSUM_CRC32};
+	prop->dpp_entries[0] = (struct daos_prop_entry){.dpe_type = DAOS_PROP_CO_DEDUP, .dpe_val = DAOS_PROP_CO_DEDUP_HASH};
 	assert_int_equal(daos_cont_create(f->poh, NULL, prop, NULL), -DER_NOTSUPPORTED);
 	prop->dpp_entries[0] = (struct daos_prop_entry){.dpe_type = DAOS_PROP_CO_CSUM, .dpe_val = 77};
 	assert_int_equal(daos_cont_create(f->poh, NULL, prop, NULL), -DER_INVAL);

@@ -28,7 +28,7 @@ start(void **state)
 	tc_pool_create(tc, "pool", NULL);
 	client = tc_client_start(tc);
 	assert_int_equal(daos_pool_connect("pool", NULL, DAOS_PC_RW, &poh, NULL, NULL), 0);
-	assert_int_equal(dfs_cont_create_with_label(poh, "cont", NULL, NULL, &coh, &fs), 0);
+	assert_int_equal(dfs_cont_create_with_label(poh, "cont", &(dfs_attr_t){.da_props = tc_env_props()}, NULL, &coh, &fs), 0);
 	return 0;
 }
 

@@ -13,7 +13,8 @@ mounted_start(void **state)
 	tc_pool_create(m.tc, "pool", NULL);
 	m.client = tc_client_start(m.tc);
 	assert_int_equal(daos_pool_connect("pool", NULL, DAOS_PC_RW, &m.poh, NULL, NULL), 0);
-	assert_int_equal(dfs_cont_create_with_label(m.poh, "cont", NULL, NULL, &m.coh, &m.fs), 0);
+	assert_int_equal(dfs_cont_create_with_label(m.poh, "cont", &(dfs_attr_t){.da_props = tc_env_props()}, NULL, &m.coh, &m.fs),
+			 0);
 	assert_int_equal(dfs_sys_mount(m.poh, m.coh, O_RDWR, 0, &m.sys), 0);
 	return 0;
 }

@@ -5,10 +5,12 @@ test('dfs/pure',
 
 if is_variable('testcluster_dep')
   foreach name : ['cluster', 'files', 'sys']
-    test('dfs/' + name,
-      executable('dfs_' + name + '_test', 'dfs_' + name + '_test.c', include_directories: inc,
-        dependencies: [dfs_dep, testcluster_dep]),
-      suite: 'dfs', protocol: 'exitcode', timeout: 300)
+    program = executable('dfs_' + name + '_test', 'dfs_' + name + '_test.c', include_directories: inc,
+      dependencies: [dfs_dep, testcluster_dep])
+    test('dfs/' + name, program, suite: 'dfs', protocol: 'exitcode', timeout: 300)
+    if name == 'cluster'
+      test('dfs/cluster_sealed', program, env: sealed_env, suite: 'dfs', protocol: 'exitcode', timeout: 300)
+    endif
   endforeach
   foreach name : ['answers', 'holes', 'links', 'mounts', 'objects', 'paths', 'repair', 'tree', 'xattrs']
     test('dfs/' + name,

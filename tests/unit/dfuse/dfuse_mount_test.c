@@ -36,7 +36,7 @@ start(void **state)
 	tc_pool_create(tc, "pool", NULL);
 	assert_int_equal(client_default_init(tc_client_attr(tc)), 0);
 	assert_int_equal(daos_pool_connect("pool", NULL, DAOS_PC_RW, &poh, NULL, NULL), 0);
-	assert_int_equal(dfs_cont_create_with_label(poh, "cont", NULL, NULL, NULL, NULL), 0);
+	assert_int_equal(dfs_cont_create_with_label(poh, "cont", &(dfs_attr_t){.da_props = tc_env_props()}, NULL, NULL, NULL), 0);
 	assert_non_null(mkdtemp(local));
 	mount_start(&main_mount, "pool", "cont", true, true);
 	return 0;

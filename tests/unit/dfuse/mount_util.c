@@ -71,7 +71,7 @@ mount_cluster_start(void)
 	tc_pool_create(cluster, "pool", NULL);
 	assert_int_equal(client_default_init(tc_client_attr(cluster)), 0);
 	assert_int_equal(daos_pool_connect("pool", NULL, DAOS_PC_RW, &poh, NULL, NULL), 0);
-	assert_int_equal(dfs_cont_create_with_label(poh, "cont", NULL, NULL, NULL, NULL), 0);
+	assert_int_equal(dfs_cont_create_with_label(poh, "cont", &(dfs_attr_t){.da_props = tc_env_props()}, NULL, NULL, NULL), 0);
 	assert_int_equal(daos_pool_disconnect(poh, NULL), 0);
 }
 

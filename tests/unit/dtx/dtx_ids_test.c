@@ -25,7 +25,7 @@ run_old(void)
 	assert_int_equal(look(1, 0).old, 0);
 	assert_int_equal(dw_change(&second), 0);
 	past->young_ns -= DTX_ID_LIFE_NS - NSEC_PER_SEC; /* no test's clock runs for so long */
-	assert_int_equal(look(1, 0).old, 0); /* a client may still ask */
+	assert_int_equal(look(1, 0).old, 0);             /* a client may still ask */
 	ult_sleep_ns(NSEC_PER_SEC);
 	assert_in_range(look(1, 0).old, first.epoch + 1, second.epoch + 1);
 }

@@ -22,7 +22,7 @@ start(void **state)
 	tc_pool_create(tc, "pool", NULL);
 	cl = tc_client_start(tc);
 	assert_int_equal(daos_pool_connect("pool", NULL, DAOS_PC_RW, &poh, NULL, NULL), 0);
-	assert_int_equal(daos_cont_create_with_label(poh, "cont", NULL, NULL, NULL), 0);
+	assert_int_equal(daos_cont_create_with_label(poh, "cont", tc_env_props(), NULL, NULL), 0);
 	assert_int_equal(daos_cont_open(poh, "cont", DAOS_COO_RW, &coh, NULL, NULL), 0);
 	for (uint32_t i = 0; i < OBJ_NR; i++) {
 		daos_obj_id_t oid = {.lo = i + 1};

@@ -35,9 +35,9 @@ struct sw_rank {
 	uint32_t filled;     /**< by this version it got all that it lacked */
 	uint32_t refuses;    /**< an opcode that it answers with refuse_rc */
 	int      refuse_rc;
-	uint32_t snap_nr; /**< snapshots it was told of last, of any container */
-	uint32_t told_nr; /**< requests it was sent */
-	bool     full;    /**< it has no room for what it is to be filled with */
+	uint32_t snap_nr;  /**< snapshots it was told of last, of any container */
+	uint32_t told_nr;  /**< requests it was sent */
+	bool     full;     /**< it has no room for what it is to be filled with */
 	uint64_t old;      /**< what its clock said an hour ago */
 	uint64_t prepared; /**< the earliest change that it has prepared; 0: none */
 	uint64_t forgot;   /**< the ids of before this epoch */

@@ -1,0 +1,442 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/*
+ * The client's end of obj_sealed.h: values are cut into parcels when an operation begins, and parcels are opened when a reply
+ * comes.
+ *
+ * A parcel that does not verify went wrong on the way, or is stored wrong. The same member is asked again, and to verify it itself:
+ * it mends what is wrong there, or says CSUM, and then the next member is asked as for any damage.
+ */
+#define D_LOGFAC LOG_FAC_OBJECT
+#include "object/obj_client_sealed.h"
+
+#include <daos_errno.h>
+#include <stdlib.h>
+#include "base/iov.h"
+#include "base/log.h"
+#include "dc/dc.h"
+#include "dc/dc_call.h"
+#include "object/obj_pack.h"
+#include "seal/sealer.h"
+
+#define AGAIN_NR_MAX 6u
+
+static struct sealer *
+sealer_of(const struct obj_op *op)
+{
+	D_ASSERT((op->req_flags & OBJ_RF_SEALED) && op->obj->cont->dc_sealer != NULL);
+	return op->obj->cont->dc_sealer;
+}
+
+static int
+sealing_make(struct obj_op *op)
+{
+	if (op->sealing == NULL)
+		op->sealing = calloc(1, sizeof(*op->sealing));
+	return op->sealing == NULL ? -DER_NOMEM : 0;
+}
+
+static int
+work_make(struct obj_op *op)
+{
+	if (sealing_make(op) == 0 && op->sealing->work == NULL)
+		op->sealing->work = seal_work_get(sealer_of(op));
+	return op->sealing == NULL || op->sealing->work == NULL ? -DER_NOMEM : 0;
+}
+
+void
+obj_sealing_free(struct obj_sealing *sealing)
+{
+	seal_work_put(sealing->work);
+	free(sealing->spill.iov_buf);
+	free(sealing);
+}
+
+/** May a request be repeated once more? */
+static bool
+again(struct obj_op *op, const char *what)
+{
+	if (sealing_make(op) != 0 || op->sealing->again_nr == AGAIN_NR_MAX)
+		return false;
+	if (op->sealing->again_nr++ == 0)
+		D_WARN("%s of object %016lx.%016lx: %s did not match a checksum, and the request is repeated; if this happens "
+		       "often, check "
+		       "the network and the memory of clients and servers",
+		       obj_opc_name(op->kind->opc), op->obj->oid.hi, op->obj->oid.lo, what);
+	return true;
+}
+
+/* ---- bytes at any place of a list of buffers ---- */
+
+struct cursor {
+	const d_sg_list_t *sgl;
+	uint32_t           idx;
+	uint64_t           begin; /**< of that buffer */
+};
+
+/** Where byte @off is; *@ret_bytes follow there. The list has it. */
+static char *
+cursor_at(struct cursor *c, uint64_t off, uint64_t *ret_bytes)
+{
+	const d_iov_t *iovs = c->sgl->sg_iovs;
+
+	while (off < c->begin)
+		c->begin -= iovs[--c->idx].iov_buf_len;
+	for (; off - c->begin >= iovs[c->idx].iov_buf_len; c->idx++) {
+		D_ASSERT(c->idx + 1 < c->sgl->sg_nr);
+		c->begin += iovs[c->idx].iov_buf_len;
+	}
+	*ret_bytes = iovs[c->idx].iov_buf_len - (off - c->begin);
+	return (char *)iovs[c->idx].iov_buf + (off - c->begin);
+}
+
+/** NULL: they are in several buffers. */
+static char *
+cursor_span(struct cursor *c, uint64_t off, uint64_t bytes)
+{
+	uint64_t have;
+	char    *at = cursor_at(c, off, &have);
+
+	return have >= bytes ? at : NULL;
+}
+
+static void
+cursor_read(struct cursor *c, uint64_t off, char *dst, uint64_t bytes)
+{
+	for (uint64_t done = 0, have; done < bytes; done += have) {
+		const char *at = cursor_at(c, off + done, &have);
+
+		memcpy(dst + done, at, MIN_OF(have, bytes - done));
+	}
+}
+
+/** @src NULL: zeroes. */
+static void
+cursor_write(struct cursor *c, uint64_t off, const char *src, uint64_t bytes)
+{
+	for (uint64_t done = 0, have; done < bytes; done += have) {
+		char *at = cursor_at(c, off + done, &have);
+
+		if (src == NULL)
+			memset(at, 0, MIN_OF(have, bytes - done));
+		else
+			memcpy(at, src + done, MIN_OF(have, bytes - done));
+	}
+}
+
+/* ---- making parcels ---- */
+
+/** Of one update. Without a head they are only counted. */
+struct packing {
+	const struct sealer    *sealer;
+	struct seal_work       *work;
+	struct seal_place       place;
+	struct cursor           values;
+	uint64_t                plain_bytes, seals_bytes, payload_bytes; /**< so far */
+	struct obj_sealed_head *head;
+	char                   *payloads; /**< NULL: the values are */
+};
+
+static int
+parcel_pack(struct packing *p, uint64_t lo, uint64_t nr, uint64_t rsize)
+{
+	const struct seal_conf *conf = sealer_conf(p->sealer);
+	uint64_t                off = p->plain_bytes, bytes = nr * rsize, seal_off = p->seals_bytes;
+	struct seal            *seal;
+	char                   *plain;
+	int                     rc;
+
+	if (bytes > UINT32_MAX)
+		return -DER_REC2BIG;
+	p->plain_bytes += bytes;
+	p->seals_bytes += seal_bytes_of(conf->csum, conf->cipher);
+	if (p->head == NULL) {
+		p->payload_bytes += MAX_OF(bytes, (uint64_t)SEAL_PADDED_BYTES);
+		return p->seals_bytes <= OBJ_SEALS_BYTES_MAX ? 0 : -DER_OVERFLOW;
+	}
+	plain = cursor_span(&p->values, off, bytes);
+	if (plain == NULL) {
+		plain = seal_work_buf(p->work, SEAL_BUF_RECORDS, bytes);
+		if (plain == NULL)
+			return -DER_NOMEM;
+		cursor_read(&p->values, off, plain, bytes);
+	}
+	seal = (struct seal *)((char *)(p->head + 1) + seal_off);
+	*seal = (struct seal){.lo = lo, .rec_nr = (uint32_t)nr, .rsize = (uint32_t)rsize};
+	rc = seal_make(p->work, &p->place, plain, seal, p->payloads == NULL ? NULL : p->payloads + p->payload_bytes);
+	p->payload_bytes += seal->stored_bytes;
+	return rc;
+}
+
+static int
+iods_pack(struct packing *p, const struct obj_iods *iods)
+{
+	int rc = 0;
+
+	for (const daos_iod_t *iod = iods->v; iod < iods->v + iods->nr && rc == 0; iod++) {
+		if (iod->iod_size == 0)
+			continue;
+		p->place.akey = &iod->iod_name;
+		p->place.akey_sum = p->head == NULL ? 0 : seal_key_sum(&iod->iod_name);
+		if (iod->iod_type == DAOS_IOD_SINGLE)
+			rc = parcel_pack(p, 0, 1, iod->iod_size);
+		for (uint32_t i = 0; iod->iod_type == DAOS_IOD_ARRAY && i < iod->iod_nr; i++) {
+			uint64_t end = iod->iod_recxs[i].rx_idx + iod->iod_recxs[i].rx_nr;
+
+			for (uint64_t lo = iod->iod_recxs[i].rx_idx, nr; lo < end && rc == 0; lo += nr) {
+				nr = MIN_OF(end - lo, sealer_chunk_rest(p->sealer, lo, iod->iod_size));
+				rc = parcel_pack(p, lo, nr, iod->iod_size);
+			}
+		}
+	}
+	return rc;
+}
+
+/** Seals exactly, payloads at most. */
+static int
+parcels_count(const struct obj_op *op, const struct obj_iods *iods, struct packing *ret_count)
+{
+	int rc;
+
+	*ret_count = (struct packing){.sealer = sealer_of(op)};
+	rc = iods_pack(ret_count, iods);
+	if (rc == -DER_OVERFLOW)
+		D_ERROR("an update of object %016lx.%016lx has too many chunks of %u bytes; write less at once, or choose a larger "
+			"cksum_size",
+			op->obj->oid.hi, op->obj->oid.lo, sealer_conf(ret_count->sealer)->chunk_bytes);
+	return rc;
+}
+
+/** Head, seals and, if @copies, payloads of @what into @buf. *@ret_payload_bytes: how long these are. */
+static int
+parcels_make(struct obj_op *op, const struct obj_tx_op *what, const d_sg_list_t *values, uint64_t seals_bytes, bool copies,
+	     void *buf, uint64_t *ret_payload_bytes)
+{
+	struct packing  p = {.sealer = sealer_of(op), .work = op->sealing->work, .values.sgl = values, .head = buf};
+	struct obj_keys dkeys = {1, (d_iov_t *)&what->dkey};
+	int             rc;
+
+	p.place = (struct seal_place){.oid = what->oid.id_pub, .dkey = &what->dkey, .dkey_sum = seal_key_sum(&what->dkey)};
+	p.payloads = copies ? (char *)(p.head + 1) + seals_bytes : NULL;
+	*p.head = (struct obj_sealed_head){.sum = obj_sealed_keys_sum(&dkeys, &what->iods, &what->akeys),
+					   .flags = sealer_conf(p.sealer)->srv_verify ? OBJ_SEALED_VERIFY : 0,
+					   .seals_bytes = (uint32_t)seals_bytes};
+	rc = iods_pack(&p, &what->iods);
+	D_ASSERT(rc != 0 || p.seals_bytes == seals_bytes);
+	*ret_payload_bytes = p.payload_bytes;
+	return rc;
+}
+
+int
+obj_sealed_update(struct obj_op *op, const d_sg_list_t *values)
+{
+	const struct seal_conf *conf = sealer_conf(sealer_of(op));
+	const daos_obj_rw_t    *args = op->args;
+	struct obj_tx_op        what = {.oid.id_pub = op->obj->oid, .dkey = *args->dkey, .iods = {args->nr, args->iods}};
+	struct packing          count;
+	d_iov_t                 payloads;
+	uint64_t                front_bytes, bytes;
+	bool                    copies;
+	char                   *buf;
+	int                     rc = parcels_count(op, &what.iods, &count);
+
+	if (rc != 0 || (rc = work_make(op)) != 0)
+		return rc;
+	copies = conf->codec != 0 || conf->cipher != 0 || count.plain_bytes <= OBJ_INLINE_BYTES_MAX;
+	front_bytes = sizeof(struct obj_sealed_head) + count.seals_bytes;
+	buf = seal_work_buf(op->sealing->work, SEAL_BUF_PAYLOADS, front_bytes + (copies ? count.payload_bytes : 0));
+	rc = buf == NULL ? -DER_NOMEM : parcels_make(op, &what, values, count.seals_bytes, copies, buf, &bytes);
+	if (rc != 0)
+		return rc;
+	d_iov_set(&op->data, buf, front_bytes + (bytes <= OBJ_INLINE_BYTES_MAX ? bytes : 0));
+	if (bytes <= OBJ_INLINE_BYTES_MAX)
+		return 0;
+	d_iov_set(&payloads, buf + front_bytes, copies ? bytes : 0);
+	rc = crt_bulk_create(daos_task2ctx(op->task), copies ? &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &payloads} : values,
+			     CRT_BULK_RO, &op->bulk);
+	return rc == 0 ? crt_bulk_bind(op->bulk) : rc;
+}
+
+int
+obj_sealed_commit(struct obj_op *op, struct obj_tx_op *ops, uint32_t nr)
+{
+	struct packing count;
+	uint64_t       room = 0, seals_bytes = 0, bytes = 0;
+	char          *buf;
+	int            rc = work_make(op);
+
+	for (uint32_t i = 0; i < nr && rc == 0; i++) {
+		rc = parcels_count(op, &ops[i].iods, &count);
+		room += sizeof(struct obj_sealed_head) + count.seals_bytes + count.payload_bytes;
+		seals_bytes += count.seals_bytes;
+	}
+	if (rc != 0 || seals_bytes > OBJ_SEALS_BYTES_MAX)
+		return rc != 0 ? rc : -DER_OVERFLOW;
+	buf = seal_work_buf(op->sealing->work, SEAL_BUF_PAYLOADS, room);
+	if (buf == NULL)
+		return -DER_NOMEM;
+	for (uint32_t i = 0; i < nr && rc == 0; i++) {
+		d_iov_t plain = ops[i].data;
+
+		rc = parcels_count(op, &ops[i].iods, &count);
+		if (rc == 0)
+			rc = parcels_make(op, &ops[i], &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &plain}, count.seals_bytes, true, buf,
+					  &bytes);
+		d_iov_set(&ops[i].data, buf, sizeof(struct obj_sealed_head) + count.seals_bytes + bytes);
+		buf += ops[i].data.iov_len;
+	}
+	return rc;
+}
+
+bool
+obj_sealed_resend(struct obj_op *op, int rc)
+{
+	D_ASSERT(op->kind->changes);
+	if (rc != -DER_CSUM || !again(op, "what reached the engine"))
+		return false;
+	for (struct obj_part *part = op->parts; part < op->parts + op->part_nr; part++)
+		if (part->rc == -DER_CSUM) /* under a new name: the old one has its answer */
+			*part = (struct obj_part){.op = op, .grp = part->grp, .first = part->first, .nr = part->nr};
+	return true;
+}
+
+/* ---- opening parcels ---- */
+
+int
+obj_sealed_fetch(struct obj_op *op)
+{
+	const daos_obj_rw_t *args = op->args;
+	int                  rc = sealing_make(op);
+
+	if (rc != 0)
+		return rc;
+	op->sealing->head.sum = obj_sealed_keys_sum(&(struct obj_keys){1, args->dkey}, &(struct obj_iods){args->nr, args->iods},
+						    NULL);
+	d_iov_set(&op->data, &op->sealing->head, sizeof(op->sealing->head));
+	return 0;
+}
+
+/** Verify the parcel that @f is the first piece of, and put all its pieces into the user's buffers. */
+static int
+parcel_open(struct seal_work *work, const struct seal_place *place, const struct obj_sealed_found *found,
+	    const struct obj_sealed_found *f, struct cursor *user)
+{
+	const struct seal *seal = f->seal;
+	uint64_t           bytes = seal_plain_bytes(seal);
+	char              *plain = f->piece->nr == seal->rec_nr ? cursor_span(user, f->off, bytes) : NULL;
+	int                rc;
+
+	if (plain != NULL)
+		return seal_open(work, place, seal, f->payload != NULL ? f->payload : plain, plain);
+	plain = f->payload != NULL && seal->stored_bytes == bytes ? f->payload : seal_work_buf(work, SEAL_BUF_RECORDS, bytes);
+	if (plain == NULL)
+		return -DER_NOMEM;
+	if (f->payload == NULL)
+		cursor_read(user, f->off, plain, seal->stored_bytes);
+	rc = seal_open(work, place, seal, f->payload != NULL ? f->payload : plain, plain);
+	for (; rc == 0 && f != NULL; f = f->next == 0 ? NULL : &found[f->next])
+		cursor_write(user, f->off, plain + (f->piece->lo - seal->lo) * seal->rsize, (uint64_t)f->piece->nr * seal->rsize);
+	return rc;
+}
+
+static int
+parcels_open(struct obj_op *op, const struct obj_sealed_found *found, uint32_t nr)
+{
+	const daos_obj_rw_t *args = op->args;
+	struct seal_place    place = {.oid = op->obj->oid, .dkey = args->dkey, .dkey_sum = seal_key_sum(args->dkey)};
+	struct cursor        user = {0};
+	int                  rc = work_make(op);
+
+	for (uint32_t i = 0; i < nr && rc == 0; i++) {
+		uint32_t iod_idx = found[i].piece->iod_idx;
+
+		if (user.sgl != &args->sgls[iod_idx]) {
+			user = (struct cursor){.sgl = &args->sgls[iod_idx]};
+			place.akey = &args->iods[iod_idx].iod_name;
+			place.akey_sum = seal_key_sum(place.akey);
+		}
+		if (found[i].piece->first == i)
+			rc = parcel_open(op->sealing->work, &place, found, &found[i], &user);
+	}
+	/* What was not verified stays nowhere: the next answer may have a hole there. */
+	for (uint32_t i = 0; i < nr && rc != 0; i++) {
+		if (user.sgl != &args->sgls[found[i].piece->iod_idx])
+			user = (struct cursor){.sgl = &args->sgls[found[i].piece->iod_idx]};
+		cursor_write(&user, found[i].off, NULL, (uint64_t)found[i].piece->nr * found[i].seal->rsize);
+	}
+	return rc;
+}
+
+static int
+runs_make(crt_rpc_t *rpc, const struct obj_sealed_found *found, uint32_t nr)
+{
+	struct obj_rw_out *out = rpc->cr_output;
+	uint32_t          *run_nrs = crt_req_alloc(rpc, out->sizes.nr * sizeof(*run_nrs)), run_nr = 0;
+	struct obj_run    *runs = crt_req_alloc(rpc, (nr + 1) * sizeof(*runs));
+
+	if (run_nrs == NULL || runs == NULL)
+		return -DER_NOMEM;
+	memset(run_nrs, 0, out->sizes.nr * sizeof(*run_nrs));
+	for (const struct obj_sealed_found *f = found; f < found + nr; f++) {
+		if (run_nrs[f->piece->iod_idx] == 0 || runs[run_nr - 1].off + runs[run_nr - 1].len != f->off) {
+			runs[run_nr++] = (struct obj_run){.off = f->off};
+			run_nrs[f->piece->iod_idx]++;
+		}
+		runs[run_nr - 1].len += (uint64_t)f->piece->nr * f->seal->rsize;
+	}
+	out->run_nrs = (struct crt_u32_array){.nr = out->sizes.nr, .v = run_nrs};
+	out->runs = (struct crt_u64_array){.nr = 2 * run_nr, .v = (uint64_t *)runs};
+	return 0;
+}
+
+/** With some to spare, for what is written meanwhile. */
+static int
+spill_grow(struct obj_op *op, uint64_t bytes)
+{
+	struct obj_sealing *s = op->sealing;
+
+	D_ASSERT(bytes > s->spill.iov_len);
+	if (bytes > SIZE_MAX / 4)
+		return -DER_PROTO;
+	if (op->bulk != NULL)
+		crt_bulk_free(op->bulk);
+	op->bulk = NULL;
+	free(s->spill.iov_buf);
+	bytes += bytes / 8;
+	s->spill.iov_buf = malloc(bytes);
+	s->head.spill_bytes = s->spill.iov_len = s->spill.iov_buf_len = s->spill.iov_buf == NULL ? 0 : bytes;
+	return s->spill.iov_buf == NULL ? -DER_NOMEM : OBJ_OP_NEXT;
+}
+
+int
+obj_sealed_fetched(struct obj_op *op, struct obj_part *part, crt_rpc_t *rpc)
+{
+	const daos_obj_rw_t     *args = op->args;
+	struct obj_rw_in         in = {.iods = {args->nr, args->iods}, .rooms = op->rooms, .bulk = op->bulk};
+	struct obj_sealed_found *found = NULL;
+	uint64_t                 spill_bytes = 0;
+	uint32_t                 nr = 0;
+	int                      rc;
+
+	if (op->req_flags & OBJ_RF_SIZE_ONLY)
+		return 0;
+	rc = obj_sealed_reply_take(&in, rpc->cr_output, &op->sealing->spill, &found, &nr, &spill_bytes);
+	if (rc == -DER_TRUNC)
+		return spill_grow(op, spill_bytes);
+	if (rc == 0 && nr > 0)
+		rc = parcels_open(op, found, nr);
+	if (rc == 0)
+		rc = runs_make(rpc, found, nr);
+	free(found);
+	if (rc != -DER_CSUM || !again(op, "what was read"))
+		return rc;
+	op->sealing->head.flags |= OBJ_SEALED_VERIFY;
+	return OBJ_OP_NEXT;
+}
+
+int
+obj_sealed_listed(struct obj_op *op, struct obj_part *part, crt_rpc_t *rpc)
+{
+	int rc = obj_sealed_keys_check(rpc->cr_output);
+
+	return rc == -DER_CSUM && again(op, "a key") ? OBJ_OP_NEXT : rc;
+}
