@@ -385,8 +385,8 @@ MAY_YIELD void dfuse_op_write_buf(fuse_req_t req, fuse_ino_t ino, struct fuse_bu
 			struct fuse_file_info *fi);
 MAY_YIELD void dfuse_op_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t offset, off_t length,
 			struct fuse_file_info *fi);
-MAY_YIELD void dfuse_op_copy_file_range(fuse_req_t req, fuse_ino_t from, off_t from_at, struct fuse_file_info *from_fi, fuse_ino_t to,
-					off_t to_at, struct fuse_file_info *to_fi, size_t bytes, int flags);
+MAY_YIELD void dfuse_op_copy_file_range(fuse_req_t req, fuse_ino_t from, off_t from_at, struct fuse_file_info *from_fi,
+					fuse_ino_t to, off_t to_at, struct fuse_file_info *to_fi, size_t bytes, int flags);
 MAY_YIELD void dfuse_op_lseek(fuse_req_t req, fuse_ino_t ino, off_t off, int whence, struct fuse_file_info *fi);
 MAY_YIELD void dfuse_op_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned int cmd, void *arg, struct fuse_file_info *fi,
 		    unsigned flags, const void *in_buf, size_t in_bytes, size_t out_bytes);

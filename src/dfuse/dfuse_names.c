@@ -251,7 +251,7 @@ is_time_of_write(struct dfuse *d, const struct dfuse_inode *inode, const struct 
 	return apart_ns > -1000000000 && apart_ns < 1000000000;
 }
 
-/** After a rename, a link or an access list the kernel sends its times, too. The change has stored its own. @st: the answer, if so */
+/** After a rename, a link or an access list the kernel sends its times, too. The change has stored its own. Fills @st if so. */
 static MAY_YIELD bool
 is_time_of_change(struct dfuse_inode *inode, struct stat *st, int to_set)
 {
