@@ -139,6 +139,7 @@ hint_take(struct dc_attach *att, const Mgmt__ClientNetHint *hint)
 static int
 pass_take(struct dc_attach *att, const ProtobufCBinaryData *pass)
 {
+	D_ASSERT(att->pass == NULL);
 	if (pass->len != sizeof(*att->pass))
 		return pass->len == 0 ? 0 : -DER_PROTO;
 	att->pass = malloc(sizeof(*att->pass));

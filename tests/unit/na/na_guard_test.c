@@ -457,7 +457,8 @@ engines_move_bytes_of_clients(void **state)
 static void
 memory_is_not_for_everybody(void **state)
 {
-	struct side        *engine = engine_open(), *alice = client_open(pass_of("alice@", 100)), *eve = client_open(pass_of("eve@", 100));
+	struct side        *engine = engine_open(), *alice = client_open(pass_of("alice@", 100));
+	struct side        *eve = client_open(pass_of("eve@", 100));
 	char                own[100] = "of the engine", got[100] = "";
 	struct na_mr_remote of_engine, of_alice;
 	struct na_mr       *mrs[2];
