@@ -139,7 +139,7 @@ every_bit_counts(void **state)
 	uint8_t    *plain = bytes_make(200, true), got[200];
 	struct made m;
 
-	for (uint8_t csum = DAOS_PROP_CO_CSUM_CRC16; csum <= DAOS_PROP_CO_CSUM_ADLER32; csum++) {
+	for (uint32_t csum = DAOS_PROP_CO_CSUM_CRC16; csum <= DAOS_PROP_CO_CSUM_ADLER32; csum++) {
 		begin(&m, csum, csum % 2 ? DAOS_PROP_CO_COMPRESS_LZ4 : 0, ciphers[csum % ARRAY_NR(ciphers)]);
 		make(&m, plain, sizeof(got));
 		for (uint32_t bit = 0, seal_bytes = m.seal->bytes, nr = 8 * (seal_bytes + m.seal->stored_bytes); bit < nr; bit++) {
@@ -280,7 +280,7 @@ nonsense_is_not_unpacked(void **state)
 	uint8_t    *plain = bytes_make(4096, true), *got = malloc(4096);
 	struct made m;
 
-	for (uint8_t codec = DAOS_PROP_CO_COMPRESS_LZ4; codec <= DAOS_PROP_CO_COMPRESS_ZSTD; codec++) {
+	for (uint32_t codec = DAOS_PROP_CO_COMPRESS_LZ4; codec <= DAOS_PROP_CO_COMPRESS_ZSTD; codec++) {
 		begin(&m, DAOS_PROP_CO_CSUM_CRC32, codec, 0);
 		make(&m, plain, 4096);
 		m.seal->stored_bytes /= 2;
