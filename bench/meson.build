@@ -10,6 +10,7 @@ if client_ready
   executable('seal_bench', 'seal_bench.c', include_directories: inc, dependencies: client_dep, build_by_default: true)
   executable('obj_bench', 'obj_bench.c', include_directories: inc, dependencies: client_dep, build_by_default: true)
 endif
+executable('ec_bench', 'ec_bench.c', include_directories: inc, dependencies: [object_wire_dep, platform_dep], build_by_default: true)
 executable('embed_bench', 'embed_bench.c', include_directories: inc, dependencies: libdaos_embed_dep)
 executable('raw_bench', 'raw_bench.c', dependencies: uring_dep, build_by_default: true)
 # Only where the packages of `scripts/deps bench` are; `make bench` installs them and configures again.

@@ -17,8 +17,10 @@
 #define SIM_ENGINE_MAX 2000u
 #define SIM_CLIENT_MAX 32u
 #define SIM_POOL_MAX   8u
-#define SIM_RF_MAX     2u
-#define SIM_RF_BY_SEED UINT32_MAX
+#define SIM_RF_MAX        2u
+#define SIM_RF_BY_SEED    UINT32_MAX
+#define SIM_EC_DATA_MAX   4u
+#define SIM_EC_CELL_BYTES 4096u
 #define SIM_USER       "tester@"
 #define SIM_GROUP      "testers@"
 
@@ -31,6 +33,7 @@ struct sim_opts {
 	uint64_t    seed;
 	uint32_t    engine_nr, client_nr, tgt_nr;
 	uint32_t    redun_fac;  /**< engines that objects survive; SIM_RF_BY_SEED: the seed says */
+	uint32_t    ec_data_nr; /**< objects have an erasure code with so many data cells; 0: copies */
 	uint64_t    run_ns;     /**< of virtual time, until faults stop */
 	const char *faults;     /**< name of a profile */
 	uint32_t    fault_mask; /**< bits of enum sim_fault_kind that may happen */
@@ -206,11 +209,12 @@ struct sim_work {
 	uint64_t think_ns; /**< mean pause between calls */
 };
 extern const struct sim_work sim_work_keys, sim_work_attr, sim_work_array, sim_work_files, sim_work_life, sim_work_bank,
-	sim_work_full, sim_work_map;
-#define SIM_WORK_NR 8
-/** Those that run unless asked for others: all but the last, which fills the pool. */
-#define SIM_WORK_DEFAULT ((1u << (SIM_WORK_NR - 2)) - 1)
-#define SIM_WORK_FULL    ((1u << (SIM_WORK_NR - 1)) - 1) /**< and that which fills the pool; map: where it is asked for */
+	sim_work_full, sim_work_map, sim_work_stripes;
+#define SIM_WORK_NR 9
+/** Those that run unless asked for others: the first six. */
+#define SIM_WORK_DEFAULT 0x3fu
+#define SIM_WORK_FULL    0x7fu  /**< and that which fills the pool; map: where it is asked for */
+#define SIM_WORK_EC      0x100u /**< besides, with erasure code */
 extern const struct sim_work *const sim_works[SIM_WORK_NR];
 
 /** The class of objects that survive as many engines as this run promises. */
@@ -219,6 +223,8 @@ daos_oclass_id_t sim_oclass(void);
 daos_prop_t *sim_cont_props(void);
 /** An engine has started. */
 void sim_seal_garble(struct engine *eng);
+/** Engines that one of their groups needs. */
+uint32_t sim_group_size(void);
 void sim_workers_init(void);
 void sim_client_work(struct sim_client *sc);
 void sim_client_verify(struct sim_client *sc);

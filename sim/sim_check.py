@@ -43,8 +43,13 @@ planted += [(15, replicated('--clients 8 --faults network --only leader --work m
             (32, replicated('--faults none --work map,keys')), (33, replicated('--faults network --only flaky --work keys')),
             (34, replicated('--faults network --only leader --work map,keys')),
             (38, replicated('--seal --faults none --work map,files'))]
+# Of erasure-coded ones.
+planted += [(39, replicated('--ec 2 --clients 2 --faults none --work stripes')),
+            (41, replicated('--ec 2 --clients 2 --faults none --work stripes'))]
 # Those that take longer: make soak looks for them.
-planted_slow = [(5, ['--faults', 'storm', '--only', 'leader', '--work', 'attr', '--seconds', '600']),
+planted_slow = [(40, replicated('--ec 2 --seconds 600 --faults network --only slow-link --work stripes')),
+                (42, replicated('--nodes 4 --seconds 300 --faults storm --work map,stripes')),
+                (5, ['--faults', 'storm', '--only', 'leader', '--work', 'attr', '--seconds', '600']),
                 (9, ['--faults', 'crash', '--only', 'client-kill', '--work', 'files', '--seconds', '600']),
                 (10, ['--faults', 'storm', '--work', 'keys,array']),
                 (18, replicated('--faults storm --only power,partition --work keys')),
@@ -128,5 +133,9 @@ for step, rounds in (('query', 1), ('map update', 1), ('disconnect', 2), ('destr
     say(nr < bound, f'{step} of 200 engines asks no engine for {bound:.0f} messages or more', f'the busiest has {nr}')
 code, out = sim('--seeds', '1..4', '--faults', 'storm', '--work', 'map,attr', '--jobs', jobs)
 say(code == 0, f'targets leave and come back: {last(out)}', out[-3000:])
+for options in ('--ec 2 --faults storm --seeds 1..4 --seconds 100', '--ec 4 --faults storm --work stripes,map --clients 3 --seeds 1..3 --seconds 100',
+                '--ec 2 --faults rot --work stripes,keys --clients 2 --seeds 1..3 --seconds 100'):
+    code, out = sim(*options.split(), '--jobs', jobs)
+    say(code == 0, f'erasure code, {options}: {last(out)}', out[-3000:])
 find(planted)
 sys.exit(failed > 0)

@@ -22,6 +22,7 @@ static const char usage[] =
 	"  --targets N        targets of an engine (2)\n"
 	"  --rf N             engines that may be lost: objects are stored N + 1 times (by the seed: 0 to 2)\n"
 	"  --seal             containers have checksums, and bits of values flip in engines and on their way\n"
+	"  --ec K             erasure code in place of copies: K data cells, 2 or 4, and N of parity\n"
 	"  --hours H          of virtual time, until faults stop; --seconds S as well (300 s)\n"
 	"  --faults PROFILE   none, default, network, disk, crash, storm, memory, full, rot, ruin, years\n"
 	"  --only KIND,...    of the profile's faults only these: "
@@ -85,9 +86,10 @@ list_print(void)
 
 enum { OPT_SEED = 256, OPT_SEEDS, OPT_FRESH, OPT_NODES, OPT_CLIENTS, OPT_TARGETS, OPT_HOURS, OPT_SECONDS, OPT_FAULTS,
        OPT_ONLY, OPT_WORK, OPT_REPLAY, OPT_TRACE, OPT_TRACE_BYTES, OPT_NO_SHRINK, OPT_JOBS, OPT_HASHES,
-       OPT_SEAL, OPT_JSON, OPT_VERBOSE, OPT_LIST, OPT_HELP, OPT_BUG, OPT_FAILURES, OPT_SCALE, OPT_RF };
+       OPT_EC, OPT_SEAL, OPT_JSON, OPT_VERBOSE, OPT_LIST, OPT_HELP, OPT_BUG, OPT_FAILURES, OPT_SCALE, OPT_RF };
 
 static const struct option long_options[] = {
+	{"ec", 1, NULL, OPT_EC},
 	{"seal", 0, NULL, OPT_SEAL},
 	{"seed", 1, NULL, OPT_SEED},
 	{"seeds", 1, NULL, OPT_SEEDS},
@@ -179,6 +181,9 @@ option_take(struct cli *cli, int opt, const char *arg)
 	case OPT_RF:
 		o->redun_fac = strtoul(arg, NULL, 0);
 		return o->redun_fac <= SIM_RF_MAX ? 0 : -1;
+	case OPT_EC:
+		o->ec_data_nr = strtoul(arg, NULL, 0);
+		return o->ec_data_nr == 2 || o->ec_data_nr == 4 ? 0 : -1;
 	case OPT_HOURS:
 		o->run_ns = strtod(arg, NULL) * 3600 * SIM_SEC;
 		return 0;
@@ -260,6 +265,16 @@ opts_by_seed(struct sim_opts *opts)
 {
 	bool years = sim_profile_is_years(opts->faults);
 
+	if (opts->ec_data_nr != 0)
+		opts->seal = false;  /* they do not go together */
+	if (opts->ec_data_nr != 0) { /* as few engines as a group needs, or up to two more */
+		if (opts->redun_fac == SIM_RF_BY_SEED || opts->redun_fac == 0)
+			opts->redun_fac = 1 + (opts->seed * 0xc3a5c85c97cb3127ULL >> 35) % SIM_RF_MAX;
+		if (opts->engine_nr == 0)
+			opts->engine_nr =
+				opts->ec_data_nr + opts->redun_fac + years + (opts->seed * 0x9e3779b97f4a7c15ULL >> 33) % 3;
+		opts->engine_nr = MAX_OF(opts->engine_nr, opts->ec_data_nr + opts->redun_fac);
+	}
 	if (opts->engine_nr == 0)
 		opts->engine_nr =
 			(years ? ENGINE_NR_YEARS : ENGINE_NR_MIN) + (opts->seed * 0x9e3779b97f4a7c15ULL >> 33) % ENGINE_NR_SPAN;
@@ -302,6 +317,8 @@ cli_opts_print(FILE *out, const struct sim_opts *o)
 	}
 	if (o->work_mask != SIM_WORK_DEFAULT)
 		mask_print(out, "--work", o->work_mask, SIM_WORK_NR, work_name);
+	if (o->ec_data_nr != 0)
+		fprintf(out, " --ec %u", o->ec_data_nr);
 	if (o->bug != 0)
 		fprintf(out, " --bug %u", o->bug);
 }

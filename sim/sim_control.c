@@ -230,7 +230,7 @@ first_ranks(uint32_t nr)
 static daos_prop_t *
 pool_props(const char *label)
 {
-	daos_prop_t *prop = daos_prop_alloc(6);
+	daos_prop_t *prop = daos_prop_alloc(sim.opts.ec_data_nr == 0 ? 6 : 7);
 
 	if (prop == NULL)
 		return NULL;
@@ -246,6 +246,8 @@ pool_props(const char *label)
 	prop->dpp_entries[4].dpe_val = sim.rots ? DAOS_SCRUB_MODE_LAZY + sim.opts.seed % 2 : DAOS_SCRUB_MODE_OFF;
 	prop->dpp_entries[5].dpe_type = DAOS_PROP_PO_SCRUB_FREQ;
 	prop->dpp_entries[5].dpe_val = 20;
+	if (sim.opts.ec_data_nr != 0)
+		prop->dpp_entries[6] = (struct daos_prop_entry){.dpe_type = DAOS_PROP_PO_EC_CELL_SZ, .dpe_val = SIM_EC_CELL_BYTES};
 	return prop;
 }
 

@@ -2,7 +2,7 @@
 /**
  * In the end all members of a redundancy group hold the same. Each target tells a hash of what it shows of every object that is
  * stored several times: keys, single values, and the bytes of arrays. How extents are cut, and which versions
- * are left, may differ.
+ * are left, may differ. Of an erasure-coded group the keepers are compared so, and where its members have cells of which epochs.
  */
 #include "sim.h"
 
@@ -105,8 +105,17 @@ bytes_crc(struct look *look, const struct vos_iter_param *at, const struct vos_i
 	all.unsettled = all.unsettled || rc == -DER_INPROGRESS;
 	SIM_CHECK(rc == 0 || rc == -DER_INPROGRESS || sim_fault_excuses(rc, 0), "a value cannot be read: " DF_RC, DP_RC(rc));
 	look->held->unread |= rc != 0;
-	crc = rc == 0 ? d_crc32c(crc, buf, bytes) : crc;
+	crc = rc == 0 && !uoid_has_cells(at->oid.id_shard) ? d_crc32c(crc, buf, bytes) : crc;
 	free(buf);
+	return crc;
+}
+
+/** In place of bytes that differ, or are elsewhere; a record at a time, for extents may be cut anywhere. */
+static uint32_t
+epoch_crc(const struct vos_iter_entry *ent, bool is_array, uint32_t crc)
+{
+	for (uint64_t i = 0; i < (is_array ? ent->recx.rx_nr : 1); i++)
+		crc = d_crc32c(crc, &ent->epoch, sizeof(ent->epoch));
 	return crc;
 }
 
@@ -124,7 +133,10 @@ akey_crc(struct look *look, const struct vos_iter_param *at, bool is_array)
 		if (is_array && e->ent.recx.rx_idx != end) /* where one extent follows another does not matter */
 			crc = d_crc32c(crc, &e->ent.recx.rx_idx, sizeof(e->ent.recx.rx_idx));
 		end = e->ent.recx.rx_idx + e->ent.recx.rx_nr;
-		crc = bytes_crc(look, at, &e->ent, is_array, crc);
+		if (e->ent.code != 0 || uoid_has_cells(at->oid.id_shard))
+			crc = epoch_crc(&e->ent, is_array, crc);
+		if (e->ent.code == 0)
+			crc = bytes_crc(look, at, &e->ent, is_array, crc);
 	}
 	free(e);
 	return crc;
@@ -261,10 +273,14 @@ held_cmp(const void *a, const void *b)
 }
 
 static struct held
-held_of(const struct held *one, const struct pl_shard *shard)
+held_of(const struct held *one, const struct pl_shard *shards, uint32_t slot)
 {
-	struct held key = *one, *found;
+	const struct pl_shard *shard = &shards[slot];
+	struct held            key = *one, *found;
 
+	if (uoid_has_cells(one->oid.id_shard))
+		key.oid = uoid_of_cells(one->oid, slot);
+	key.unread = false;
 	key.rank = shard->rank;
 	key.tgt = shard->tgt_idx;
 	key.hash = 0;
@@ -280,10 +296,11 @@ is_at_its_place(const struct pool_map *map, const struct held *one)
 	bool              is = false;
 
 	SIM_CHECK(pl_obj_layout(map, one->oid.id_pub, &lo) == 0, "object " DF_UOID " has no place", DP_UOID(one->oid));
-	for (uint32_t i = 0; i < lo->grp_size && one->oid.id_shard < lo->grp_nr; i++) {
-		const struct pl_shard *shard = &lo->shards[one->oid.id_shard * lo->grp_size + i];
+	for (uint32_t i = 0; i < lo->grp_size && uoid_grp(one->oid.id_shard) < lo->grp_nr; i++) {
+		const struct pl_shard *shard = &lo->shards[uoid_grp(one->oid.id_shard) * lo->grp_size + i];
 
-		is = is || (shard->rank == one->rank && shard->tgt_idx == one->tgt);
+		if (uoid_has_cells(one->oid.id_shard) ? i == uoid_slot(one->oid.id_shard) : shard->keeps)
+			is = is || (shard->rank == one->rank && shard->tgt_idx == one->tgt);
 	}
 	free(lo);
 	return is;
@@ -307,12 +324,15 @@ group_is_equal(const struct pool_map *map, const struct held *one, bool must)
 	int               rc = pl_obj_layout(map, one->oid.id_pub, &lo);
 	bool              equal = true;
 
-	SIM_CHECK(rc == 0 && one->oid.id_shard < lo->grp_nr, "object " DF_UOID " has no place: " DF_RC, DP_UOID(one->oid),
+	SIM_CHECK(rc == 0 && uoid_grp(one->oid.id_shard) < lo->grp_nr, "object " DF_UOID " has no place: " DF_RC, DP_UOID(one->oid),
 		  DP_RC(rc));
-	for (uint32_t i = 1; i < lo->grp_size && equal; i++) {
-		const struct pl_shard *shards = &lo->shards[one->oid.id_shard * lo->grp_size];
-		struct held            a = held_of(one, &shards[0]), b = held_of(one, &shards[i]);
+	for (uint32_t i = 0; i < lo->grp_size && equal; i++) {
+		const struct pl_shard *shards = &lo->shards[uoid_grp(one->oid.id_shard) * lo->grp_size];
+		const struct pl_shard *leader = pl_group_leader(lo, uoid_grp(one->oid.id_shard));
+		struct held            a = held_of(one, shards, lo->data_nr == 0 ? 0 : leader - shards), b = held_of(one, shards, i);
 
+		if (lo->data_nr != 0 && !(uoid_has_cells(one->oid.id_shard) ? pl_shard_has_cells(lo, &shards[i]) : shards[i].keeps))
+			continue;
 		equal = a.hash == b.hash || a.unread || b.unread;
 		SIM_CHECK(equal || !must,
 			  "members of a group differ: container " DF_UUID " object " DF_UOID
@@ -324,10 +344,34 @@ group_is_equal(const struct pool_map *map, const struct held *one, bool must)
 	return equal;
 }
 
+static bool
+all_are_equal(const struct pool_map *map, bool must)
+{
+	for (uint32_t i = 0; i < all.nr; i++)
+		if (!group_is_equal(map, &all.v[i], must))
+			return false;
+	return true;
+}
+
+/** Can all other shards of cells of its group be read? */
+static bool
+is_only_unread(const struct held *one)
+{
+	for (const struct held *other = all.v; other < all.v + all.nr; other++)
+		if (other != one && other->unread && uuid_compare(other->cont, one->cont) == 0 &&
+		    memcmp(&other->oid.id_pub, &one->oid.id_pub, sizeof(one->oid.id_pub)) == 0 &&
+		    uoid_has_cells(other->oid.id_shard) && uoid_grp(other->oid.id_shard) == uoid_grp(one->oid.id_shard))
+			return false;
+	return true;
+}
+
 /** A copy that cannot be read though another one can; NULL: there is none. Copies are neighbours in the list. */
 static const struct held *
 unmended(void)
 {
+	for (uint32_t i = 0; i < all.nr; i++)
+		if (all.v[i].unread && uoid_has_cells(all.v[i].oid.id_shard) && is_only_unread(&all.v[i]))
+			return &all.v[i];
 	for (uint32_t i = 1; i < all.nr; i++)
 		if (memcmp(&all.v[i - 1], &all.v[i], offsetof(struct held, rank)) == 0 && all.v[i - 1].unread != all.v[i].unread)
 			return all.v[i].unread ? &all.v[i] : &all.v[i - 1];
@@ -376,8 +420,11 @@ sim_equal_verify(void)
 			  DP_UOID(bad->oid), bad->rank, bad->tgt);
 		psim_sleep_ns(LOOK_NS);
 	}
-	for (uint32_t i = 0; i < all.nr; i++)
-		(void)group_is_equal(sim_newest_map(), &all.v[i], true);
+	while (sim.opts.ec_data_nr != 0 && psim_now() < until && (all.unsettled || !all_are_equal(sim_newest_map(), false))) {
+		psim_sleep_ns(LOOK_NS); /* stripes are being folded */
+		look_around();
+	}
+	(void)all_are_equal(sim_newest_map(), true);
 	sim_log("members of groups hold the same of %u shards of objects", all.nr);
 }
 
@@ -419,8 +466,7 @@ watcher(void *arg)
 			psim_sleep_ns(SIM_SEC);
 			continue;
 		}
-		for (uint32_t i = 0; i < all.nr && equal; i++)
-			equal = group_is_equal(map, &all.v[i], differ_nr == DIFFER_NR);
+		equal = all_are_equal(map, differ_nr == DIFFER_NR);
 		differ_nr = equal ? 0 : differ_nr + 1;
 		psim_sleep_ns(equal ? 10 * LOOK_NS : LOOK_NS);
 	}

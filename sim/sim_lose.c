@@ -70,6 +70,8 @@ is_missing(struct sim_engine *se, const struct pool_map *map)
 		lacks = lacks || pool_target_lacks(tgt);
 		has = has || (tgt->status & PO_ST_HAS_ALL) != 0;
 	}
+	if (sim.opts.ec_data_nr != 0 && !has && pool_map_find(map, se->rank, 0) != NULL) /* its cells may have found no place */
+		lacks = lacks || pool_map_nodes_with(map, PO_ST_HAS_ALL) < sim_group_size();
 	if (se->gone == SIM_GONE_UNNOTICED && !has)
 		se->gone = SIM_GONE_NOTICED;
 	if (se->gone == SIM_GONE_NOTICED && !lacks)

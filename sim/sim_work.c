@@ -13,7 +13,7 @@
 
 const struct sim_work *const sim_works[SIM_WORK_NR] = {&sim_work_keys, &sim_work_attr, &sim_work_array,
 						       &sim_work_files, &sim_work_life, &sim_work_bank, &sim_work_full,
-						       &sim_work_map};
+						       &sim_work_map, &sim_work_stripes};
 
 static struct sim_worker workers[SIM_CLIENT_MAX * WORKERS_PER_CLIENT];
 static uint32_t          worker_nr;
@@ -22,17 +22,24 @@ daos_oclass_id_t
 sim_oclass(void)
 {
 	static const daos_oclass_id_t classes[SIM_RF_MAX + 1] = {OC_SX, OC_RP_2GX, OC_RP_3GX};
+	static const daos_oclass_id_t coded[2][SIM_RF_MAX] = {{OC_EC_2P1GX, OC_EC_2P2GX}, {OC_EC_4P1GX, OC_EC_4P2GX}};
 
-	return classes[sim.opts.redun_fac];
+	return sim.opts.ec_data_nr == 0 ? classes[sim.opts.redun_fac] : coded[sim.opts.ec_data_nr == 4][sim.opts.redun_fac - 1];
+}
+
+uint32_t
+sim_group_size(void)
+{
+	return MAX_OF(sim.opts.ec_data_nr, 1u) + sim.opts.redun_fac;
 }
 
 void
 sim_workers_init(void)
 {
-	uint32_t kind = psim_below(SIM_WORK_NR - 1);
+	uint32_t kind = psim_below((uint32_t)__builtin_popcount(SIM_WORK_FULL));
 
-	if (sim.fills && sim.opts.work_mask == SIM_WORK_DEFAULT)
-		sim.opts.work_mask = SIM_WORK_FULL;
+	if (sim.opts.work_mask == SIM_WORK_DEFAULT)
+		sim.opts.work_mask = (sim.fills ? SIM_WORK_FULL : SIM_WORK_DEFAULT) | (sim.opts.ec_data_nr != 0 ? SIM_WORK_EC : 0);
 	for (uint32_t c = 0; c < sim.opts.client_nr; c++) {
 		for (uint32_t i = 0; i < WORKERS_PER_CLIENT; i++) {
 			while ((sim.opts.work_mask & 1u << kind) == 0)

@@ -439,14 +439,14 @@ static bool
 files_open(struct sim_worker *w, daos_handle_t *ret_coh, dfs_t **ret_dfs)
 {
 	struct files_model *m = model_of(w);
+	dfs_attr_t          attr = {.da_file_oclass_id = sim_oclass(), .da_props = sim.opts.seal ? sim_cont_props() : NULL};
 	char                label[32];
 	int                 err;
 
 	snprintf(label, sizeof(label), "files%u", w->id);
 	while (!m->created && !sim_work_over(w)) {
 		sim_call_begin(w, "creating a file system");
-		err = dfs_cont_create_with_label(w->poh, label, sim.opts.seal ? &(dfs_attr_t){.da_props = sim_cont_props()} : NULL,
-						 NULL, NULL, NULL);
+		err = dfs_cont_create_with_label(w->poh, label, &attr, NULL, NULL, NULL);
 		m->created = call_end(w, err, EEXIST);
 	}
 	SIM_RETRY(w, "opening a container", daos_cont_open(w->poh, label, DAOS_COO_RW, ret_coh, NULL, NULL));

@@ -200,8 +200,8 @@ changer(void *arg)
 uint32_t
 sim_ranks_at_first(void)
 {
-	return map_changes() && sim.opts.redun_fac > 0 && sim.opts.engine_nr > sim.opts.redun_fac + 2 ? sim.opts.engine_nr - 1
-												      : sim.opts.engine_nr;
+	return map_changes() && sim.opts.redun_fac > 0 && sim.opts.engine_nr > sim_group_size() + 1 ? sim.opts.engine_nr - 1
+												    : sim.opts.engine_nr;
 }
 
 bool

@@ -47,7 +47,11 @@
 	X(D_PLANTED_UNCLEAN, "targets get data of groups that they had before, and keep what they had")              \
 	X(D_PLANTED_MOVE_ALL, "what is stored once moves away from lost ranks")                                       \
 	X(D_PLANTED_LATE_FETCH, "who did not answer a read in time may write into its buffer still") \
-	X(D_PLANTED_SEALED_ANEW, "who is filled computes checksums anew instead of verifying those it gets")
+	X(D_PLANTED_SEALED_ANEW, "who is filled computes checksums anew instead of verifying those it gets") \
+	X(D_PLANTED_EC_MIXED, "cells are computed from others whatever their epochs are")                              \
+	X(D_PLANTED_EC_FOLD, "a stripe is folded though it has changed since it was read")                             \
+	X(D_PLANTED_EC_BORDER, "a read that begins with the last byte of a cell takes it from the next one")            \
+	X(D_PLANTED_NO_HOLES, "who is filled gets what a snapshot keeps, and not the reclaimed hole above it")
 
 #define D_PLANTED_ENUM(name, text) name,
 enum d_planted { D_PLANTED_NONE, D_PLANTED_LIST(D_PLANTED_ENUM) D_PLANTED_END };

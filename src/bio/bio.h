@@ -126,3 +126,5 @@ void  bio_mem_free(struct bio_ctx *ctx, void *mem);     /**< nothing is being re
  *  larger than the limit is -DER_NOMEM). */
 MAY_YIELD int bio_buf_get(struct bio_ctx *ctx, size_t bytes, void **ret_buf) MUST_CHECK;
 void bio_buf_put(struct bio_ctx *ctx, void *buf, size_t bytes);
+/** For who takes several: adds what a buffer of @bytes takes to *@held_bytes. NOMEM: it would wait for itself. */
+int bio_buf_count(const struct bio_ctx *ctx, size_t bytes, uint64_t *held_bytes) MUST_CHECK;

@@ -124,6 +124,15 @@ bio_buf_get(struct bio_ctx *ctx, size_t bytes, void **ret_buf)
 	return 0;
 }
 
+int
+bio_buf_count(const struct bio_ctx *ctx, size_t bytes, uint64_t *held_bytes)
+{
+	if (bytes > ctx->buf_limit)
+		return -DER_NOMEM;
+	*held_bytes += (size_t)BIO_BLOCK_BYTES << class_of(bytes);
+	return *held_bytes > ctx->buf_limit ? -DER_NOMEM : 0;
+}
+
 void
 bio_buf_put(struct bio_ctx *ctx, void *buf, size_t bytes)
 {

@@ -339,7 +339,8 @@ xfer_piece(struct crt_xfer *x)
 				  .bytes = bytes,
 				  .remote = seg->remote.base + x->seg_off,
 				  .key = seg->remote.key,
-				  .guard = seg->remote.guard};
+				  .guard = seg->remote.guard,
+				  .awaited = x->third != NA_ADDR_NONE};
 	xfer_advance(x, bytes);
 	crt_rma_start(x->ctx, rma);
 }

@@ -311,9 +311,19 @@ cont_agg_stop(struct cont_tgt *tgt)
 void
 ds_cont_changed(struct ds_cont_hdl *hdl, uint64_t epoch)
 {
-	struct cont_tgt *tgt = hdl->sch_pool->spc_cont_data;
+	struct cont_tgt   *tgt = hdl->sch_pool->spc_cont_data;
+	struct cont_child *cc = CONTAINER_OF(hdl, struct cont_hdl, pub)->child;
 
 	tgt->reclaim.changed = MAX_OF(tgt->reclaim.changed, epoch);
+	/* A user's handle has marked it. Without one, snapshots may not be known here, and nothing may be reclaimed then. */
+	if (!(hdl->sch_sec_capas & SEC_CONT_CAPA_WRITE_DATA) && cc->cc_snaps_version != 0 && !cc->cc_ending)
+		cont_agg_touch(cc);
+}
+
+bool
+ds_cont_is_ending(const struct ds_cont_hdl *hdl)
+{
+	return CONTAINER_OF(hdl, struct cont_hdl, pub)->child->cc_ending;
 }
 
 /** Is there anything to wait for? */

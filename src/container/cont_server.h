@@ -31,6 +31,8 @@ void ds_cont_hdl_put(struct ds_cont_hdl *hdl);
 void ds_cont_returned(struct ds_pool_child *child, uint64_t epoch);
 /** A change through the handle was committed: it may have left something to reclaim. */
 void ds_cont_changed(struct ds_cont_hdl *hdl, uint64_t epoch);
+/** The container is being destroyed, which waits for who has it open. */
+bool ds_cont_is_ending(const struct ds_cont_hdl *hdl);
 /**
  * A change found no space: wait until some of what was deleted before comes back.
  * @param since  0 at the first call for a change, then as it was left

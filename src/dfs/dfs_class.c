@@ -101,6 +101,24 @@ dfs_default_oclass(dfs_t *dfs, mode_t type, daos_oclass_id_t *ret_cid)
 	return rc;
 }
 
+int
+dfs_attr_choose(daos_handle_t coh, bool has_chunk_size, dfs_attr_t *attr)
+{
+	daos_oclass_id_t named = attr->da_file_oclass_id != OC_UNKNOWN ? attr->da_file_oclass_id : attr->da_oclass_id, cid = named;
+	uint64_t         stripe_bytes = 0;
+	int              rc = 0;
+
+	if (named != OC_UNKNOWN || attr->da_hints[0] == '\0')
+		rc = dc_obj_coded_oclass(client_current(), coh, &cid, &stripe_bytes);
+	if (rc != 0 || stripe_bytes == 0)
+		return daos_der2errno(rc);
+	if (named == OC_UNKNOWN)
+		attr->da_file_oclass_id = cid;
+	if (!has_chunk_size)
+		attr->da_chunk_size = (attr->da_chunk_size + stripe_bytes - 1) / stripe_bytes * stripe_bytes;
+	return 0;
+}
+
 static bool
 oid_number_take(dfs_t *dfs, daos_obj_id_t *ret_oid)
 {

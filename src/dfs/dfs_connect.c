@@ -88,7 +88,7 @@ dfs_attr_check(const dfs_attr_t *given, dfs_attr_t *ret_attr)
 }
 
 static int
-fill_container(daos_handle_t poh, const uuid_t uuid, const dfs_attr_t *attr, daos_handle_t *ret_coh,
+fill_container(daos_handle_t poh, const uuid_t uuid, dfs_attr_t *attr, bool has_chunk_size, daos_handle_t *ret_coh,
 	       dfs_t **ret_dfs)
 {
 	struct daos_prop_co_roots roots;
@@ -101,7 +101,9 @@ fill_container(daos_handle_t poh, const uuid_t uuid, const dfs_attr_t *attr, dao
 	rc = daos_der2errno(daos_cont_open(poh, name, DAOS_COO_RW, &coh, NULL, NULL));
 	if (rc != 0)
 		return rc;
-	rc = dfs_roots_make(coh, attr, &roots);
+	rc = dfs_attr_choose(coh, has_chunk_size, attr);
+	if (rc == 0)
+		rc = dfs_roots_make(coh, attr, &roots);
 	if (rc == 0)
 		rc = dfs_super_create(coh, &roots, attr, false);
 	if (rc == 0)
@@ -139,7 +141,7 @@ cont_create(daos_handle_t poh, const char *label, uuid_t *ret_uuid, dfs_attr_t *
 	daos_prop_free(props);
 	if (rc != 0)
 		return rc;
-	rc = fill_container(poh, uuid, &attr, coh, dfs);
+	rc = fill_container(poh, uuid, &attr, given != NULL && given->da_chunk_size != 0, coh, dfs);
 	if (rc != 0) {
 		uuid_unparse_lower(uuid, name);
 		(void)daos_cont_destroy(poh, name, 1, NULL);

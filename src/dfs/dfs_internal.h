@@ -93,6 +93,8 @@ int dfs_oid_class(dfs_t *dfs, const dfs_obj_t *parent, mode_t type, daos_oclass_
 
 /** What files or directories get where nothing is said. */
 int dfs_default_oclass(dfs_t *dfs, mode_t type, daos_oclass_id_t *ret_cid) MUST_CHECK;
+/** Of a new file system: files get erasure code where nothing else is said and the pool has room, and chunks of whole stripes. */
+int dfs_attr_choose(daos_handle_t coh, bool has_chunk_size, dfs_attr_t *attr) MUST_CHECK;
 
 /* ---- entries: dfs_entry.c ---- */
 

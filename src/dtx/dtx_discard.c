@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/planted.h"
 #include "dtx/dtx_internal.h"
+#include "placement/pl_class.h"
 
 #define LIST_NR 256u
 
@@ -23,7 +24,21 @@ goes(struct ds_pool_child *child, daos_unit_oid_t oid, enum dtx_discard which, b
 	struct dtx_group group;
 	int              rc = dtx_group_find(child, oid.id_pub, oid.id_shard, &group);
 
-	*ret_goes = rc == 0 && group.full_nr > 0 && (which == DTX_SHARED || !group.member);
+	*ret_goes = rc == 0 && group.full_nr >= MAX_OF(group.data_nr, 1u) && (which == DTX_SHARED || !group.member);
+	return rc;
+}
+
+/** A member of an erasure-coded group may have cells of a slot that it has left. */
+static int
+shard_goes(struct ds_pool_child *child, daos_unit_oid_t oid, enum dtx_discard which, bool *ret_goes)
+{
+	struct dtx_cells cells;
+	int              rc = goes(child, oid, which, ret_goes);
+
+	if (rc != 0 || *ret_goes || !uoid_has_cells(oid.id_shard))
+		return rc;
+	rc = dtx_cells_find(child, oid, &cells);
+	*ret_goes = rc == 0 && !(cells.own & 1u << uoid_slot(oid.id_shard)) && dtx_cells_check(&cells) == 0;
 	return rc;
 }
 
@@ -41,7 +56,7 @@ oid_cb(const struct vos_iter_entry *ent, void *arg)
 {
 	struct oids *oids = arg;
 	bool         is;
-	int          rc = goes(oids->child, ent->oid, oids->which, &is);
+	int          rc = shard_goes(oids->child, ent->oid, oids->which, &is);
 
 	if (rc != 0 || !is)
 		return rc;
@@ -65,8 +80,10 @@ dtx_objs_discard(struct ds_pool_child *child, struct vos_cont *cont, enum dtx_di
 	while (rc == 0 && anchor.da_type != DAOS_ANCHOR_TYPE_EOF) {
 		oids->nr = 0;
 		rc = vos_iterate(&param, VOS_ITER_OBJ, &anchor, oid_cb, oids);
+		/* A record stays prepared where its cells are needed, though others have the keys that it changes. */
 		for (uint32_t i = 0; i < oids->nr && rc == 0; i++)
-			rc = vos_discard(cont, &oids->v[i], 0, DAOS_EPOCH_MAX);
+			rc = which == DTX_SHARED ? vos_discard_committed(cont, &oids->v[i])
+						 : vos_discard(cont, &oids->v[i], 0, DAOS_EPOCH_MAX);
 	}
 	free(oids);
 	return rc == -DER_BUSY ? -DER_AGAIN : rc; /* aggregation runs */
@@ -143,6 +160,58 @@ dtx_next_cont(const struct ds_pool_child *child, struct dtx_ref *at)
 	return vos_cont_list(child->spc_vos, next_cb, at) > 0;
 }
 
+/* ---- cells that would have no place ---- */
+
+struct width {
+	uint32_t         node_nr; /**< that stay */
+	daos_oclass_id_t too_wide;
+};
+
+static int
+width_cb(const struct vos_iter_entry *ent, void *arg)
+{
+	struct width   *width = arg;
+	struct pl_class cls;
+
+	if (pl_class_find(daos_obj_id2class(ent->oid.id_pub), &cls) != 0 || !cls.ec || cls.grp_size <= width->node_nr)
+		return 0;
+	width->too_wide = daos_obj_id2class(ent->oid.id_pub);
+	return 1;
+}
+
+/** The pool's service knows how many copies are wanted, but no classes: a target that is drained tells it by not getting clean. */
+MAY_YIELD static int
+drain_check(struct ds_pool_child *child)
+{
+	struct pool_map      *map = ds_pool_map_get(child->spc_pool);
+	struct vos_iter_param param = {.epoch = DAOS_EPOCH_MAX, .all = true};
+	struct dtx_ref        at = {0};
+	struct width          width = {0};
+	char                  name[MAX_OBJ_CLASS_NAME_LEN];
+	int                   rc = 0;
+
+	if (map == NULL)
+		return -DER_AGAIN;
+	width.node_nr = pool_map_nodes_with(map, PO_COMP_ST_UPIN | PO_COMP_ST_NEW);
+	pool_map_decref(map);
+	while (rc == 0 && width.too_wide == OC_UNKNOWN && dtx_next_cont(child, &at)) {
+		if (vos_cont_open(child->spc_vos, at.cont, &param.cont) != 0)
+			continue;
+		rc = vos_iterate(&param, VOS_ITER_OBJ, &(daos_anchor_t){0}, width_cb, &width);
+		vos_cont_close(param.cont);
+	}
+	if (rc != 0 || width.too_wide == OC_UNKNOWN)
+		return rc;
+	(void)daos_oclass_id2name(width.too_wide, name);
+	if (child->spc_dtx->drain_refused != child->spc_pool->sp_map_version)
+		D_ERROR("pool " DF_UUID ": target %u is not drained: container " DF_UUID
+			" has objects of class %s, and the %u nodes that "
+			"stay are too few for them; extend the pool, or reintegrate this rank",
+			DP_UUID(child->spc_pool->sp_uuid), child->spc_tgt_idx, DP_UUID(at.cont), name, width.node_nr);
+	child->spc_dtx->drain_refused = child->spc_pool->sp_map_version;
+	return -DER_NOSPACE;
+}
+
 MAY_YIELD int
 dtx_target_clean(struct ds_pool_child *child)
 {
@@ -156,8 +225,10 @@ dtx_target_clean(struct ds_pool_child *child)
 	D_ASSERT(child->spc_tgt_idx == (uint32_t)dss_self()->dx_tgt_id);
 	if (pool->sp_moving)
 		return -DER_BUSY;
-	if (tgt->emptied && tgt->emptied_at == version)
-		return 0;
+	if (pool->sp_tgt_status[child->spc_tgt_idx] == PO_COMP_ST_DRAIN)
+		rc = drain_check(child);
+	if (rc != 0 || (tgt->emptied && tgt->emptied_at == version))
+		return rc;
 	tgt->emptied = false;
 	while (rc == 0 && !D_PLANTED(D_PLANTED_UNCLEAN) && dtx_next_cont(child, &at)) {
 		rc = vos_cont_open(child->spc_vos, at.cont, &cont);

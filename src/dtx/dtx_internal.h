@@ -53,7 +53,9 @@ enum dtx_needs {
 /** A committed change whose id is still needed: members that have not committed it durably may ask. */
 struct dtx_told {
 	enum dtx_needs   needs;
-	d_list_t         link; /**< dtx_tgt.closed, once all have confirmed */
+	bool             cells; /**< the change wrote some: a member that is away may be needed with what it has prepared */
+	bool             stays; /**< so it is: the id is not forgotten */
+	d_list_t         link;  /**< dtx_tgt.closed, once all have confirmed */
 	struct dtx_ref   ref;
 	uint32_t         left; /**< confirmations that are missing */
 	uint32_t         member_nr;
@@ -105,13 +107,14 @@ struct dtx_tgt {
 	bool                  stopping;
 	bool                  looking; /**< a ULT looks after what stays prepared */
 	struct hlc_past       past;
-	struct dtx_marks     *marks;      /**< dtx_marks.c; NULL: no transaction was here */
-	uint32_t              plain_nr;   /**< changes under way that are not led */
-	bool                  emptied;    /**< nothing wrong is here of groups that it gets: dtx_fill.c, dtx_discard.c */
-	uint32_t              emptied_at; /**< version of the map then */
-	daos_epoch_t          fill_epoch; /**< what is older comes by copying; 0: not known yet */
-	daos_epoch_t          whole_to;   /**< emptied: of before this epoch it has everything */
-	bool                  filled;     /**< it has everything, but the map does not say so yet */
+	struct dtx_marks     *marks;         /**< dtx_marks.c; NULL: no transaction was here */
+	uint32_t              plain_nr;      /**< changes under way that are not led */
+	bool                  emptied;       /**< nothing wrong is here of groups that it gets: dtx_fill.c, dtx_discard.c */
+	uint32_t              emptied_at;    /**< version of the map then */
+	uint32_t              drain_refused; /**< version of the map under which that was said last */
+	daos_epoch_t          fill_epoch;    /**< what is older comes by copying; 0: not known yet */
+	daos_epoch_t          whole_to;      /**< emptied: of before this epoch it has everything */
+	bool                  filled;        /**< it has everything, but the map does not say so yet */
 	struct dtx_apart      apart;
 };
 
@@ -220,3 +223,10 @@ MAY_YIELD int dtx_settle(struct dtx_tgt *tgt) MUST_CHECK;
 MAY_YIELD int dtx_settle_one(struct dtx_tgt *tgt, const struct dtx_ref *refs, uint32_t nr) MUST_CHECK;
 /** Something is prepared here: should it stay so, its leader is asked. */
 void dtx_look_after(struct dtx_tgt *tgt);
+
+/** Are there too few full members to give back what is in the group's cells? */
+static inline bool
+dtx_group_is_short(const struct dtx_group *group)
+{
+	return group->full_nr + group->full < group->data_nr;
+}

@@ -156,6 +156,15 @@ dtx_wait_before(struct dtx_tgt *tgt, struct dtx_attempt *att)
 
 /* ---- beginning ---- */
 
+static int
+why_short(struct ds_pool_child *child, daos_unit_oid_t oid)
+{
+	struct dtx_cells cells;
+	int              rc = dtx_cells_find(child, oid, &cells);
+
+	return rc == 0 && dtx_cells_check(&cells) == -DER_RF ? -DER_RF : -DER_AGAIN;
+}
+
 MAY_YIELD int
 dtx_lead_prepare(struct dtx_lead *lead, struct ds_cont_hdl *hdl, const struct dtx_id *id, daos_unit_oid_t oid,
 		 const daos_key_t *dkey)
@@ -163,7 +172,7 @@ dtx_lead_prepare(struct dtx_lead *lead, struct ds_cont_hdl *hdl, const struct dt
 	struct ds_pool_child *child = hdl->sch_pool;
 	int                   rc;
 
-	*lead = (struct dtx_lead){.hdl = hdl, .tgt = child->spc_dtx, .att = {.id = *id, .oid = oid}};
+	*lead = (struct dtx_lead){.hdl = hdl, .tgt = child->spc_dtx, .att = {.id = *id, .oid = uoid_of_keys(oid)}, .oid = oid};
 	if (lead->tgt == NULL)
 		return -DER_NOTSUPPORTED;
 	ult_eventual_init(&lead->answered);
@@ -174,6 +183,8 @@ dtx_lead_prepare(struct dtx_lead *lead, struct ds_cont_hdl *hdl, const struct dt
 		rc = dtx_group_find(child, oid.id_pub, oid.id_shard, &lead->group);
 		if (rc == 0 && !lead->group.leads)
 			rc = -DER_STALE;
+		if (rc == 0 && dtx_group_is_short(&lead->group))
+			rc = why_short(child, oid);
 		if (rc == 0)
 			rc = dtx_take_over(lead->tgt, &lead->group);
 		if (rc != 0)
@@ -252,13 +263,20 @@ ask_send(struct dtx_ask *ask, uint32_t version)
 	(void)crt_req_send(ask->rpc, ask_answered, ask);
 }
 
+/** Members come and go while a change is under way. */
+static uint32_t
+ask_nr_max(const struct dtx_lead *lead)
+{
+	return uoid_has_cells(lead->oid.id_shard) ? 2 * DTX_MEMBER_MAX : 2 * DTX_COPY_MAX;
+}
+
 static struct dtx_ask *
 ask_of(struct dtx_lead *lead, const struct dtx_member *to)
 {
 	for (uint32_t i = 0; i < lead->ask_nr; i++)
 		if (lead->asks[i].to.rank == to->rank && lead->asks[i].to.tgt_idx == to->tgt_idx)
 			return &lead->asks[i];
-	D_ASSERT(lead->ask_nr < DTX_MEMBER_MAX);
+	D_ASSERT(lead->ask_nr < ask_nr_max(lead));
 	lead->asks[lead->ask_nr] = (struct dtx_ask){.lead = lead, .to = *to};
 	return &lead->asks[lead->ask_nr++];
 }
@@ -270,7 +288,7 @@ dtx_lead_send(struct dtx_lead *lead, const struct dtx_request_ops *ops, void *ar
 	D_ASSERT(lead->ops == NULL && lead->ask_nr == 0);
 	lead->ops = ops;
 	lead->arg = arg;
-	lead->asks = calloc(DTX_MEMBER_MAX, sizeof(*lead->asks));
+	lead->asks = calloc(ask_nr_max(lead), sizeof(*lead->asks));
 	for (uint32_t i = 0; lead->asks != NULL && i < lead->group.nr; i++)
 		ask_send(ask_of(lead, &lead->group.others[i]), lead->group.version);
 }
@@ -334,10 +352,12 @@ static int
 ask_missing(struct dtx_lead *lead, bool *ret_all)
 {
 	uint64_t now_ns = plat_now_ns();
-	int      rc = dtx_group_find(lead->hdl->sch_pool, lead->att.oid.id_pub, lead->att.oid.id_shard, &lead->group);
+	int      rc = dtx_group_find(lead->hdl->sch_pool, lead->oid.id_pub, lead->oid.id_shard, &lead->group);
 
 	if (rc != 0 || !lead->group.leads)
 		return rc != 0 ? rc : -DER_STALE;
+	if (dtx_group_is_short(&lead->group)) /* it stays prepared until enough are back */
+		return -DER_AGAIN;
 	*ret_all = true;
 	for (uint32_t i = 0; i < lead->group.nr; i++) {
 		struct dtx_ask *ask = ask_of(lead, &lead->group.others[i]);
@@ -468,7 +488,7 @@ dtx_lead_end(struct dtx_lead *lead, int rc, uint32_t csum)
 		rc = commit(lead);
 	asks_end(lead);
 	if (rc != 0 && !is_left(rc)) {
-		drop_rc = dtx_drop_everywhere(lead->tgt, &lead->group, lead->hdl->sch_vos, lead->att.oid, &ref);
+		drop_rc = dtx_drop_everywhere(lead->tgt, &lead->group, lead->hdl->sch_vos, lead->oid, &ref);
 		rc = drop_rc != 0 ? drop_rc : rc;
 	}
 	for (uint32_t i = 0; i < lead->ask_nr; i++)
@@ -492,7 +512,7 @@ part_drop(struct dtx_lead *lead, int rc)
 	if (lead->ops != NULL)
 		asks_end(lead);
 	if (!is_left(rc)) {
-		drop_rc = dtx_drop_everywhere(lead->tgt, &lead->group, lead->hdl->sch_vos, lead->att.oid, &ref);
+		drop_rc = dtx_drop_everywhere(lead->tgt, &lead->group, lead->hdl->sch_vos, lead->oid, &ref);
 		rc = drop_rc != 0 ? drop_rc : rc;
 	}
 	attempt_close(lead->tgt, &lead->att);

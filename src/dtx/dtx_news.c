@@ -59,7 +59,7 @@ dtx_told_confirmed(struct dtx_tgt *tgt, struct dtx_told *told)
 	D_ASSERT(told->left > 0);
 	if (--told->left > 0)
 		return;
-	if (told->needs == DTX_NEEDS_EVER)
+	if (told->needs == DTX_NEEDS_EVER || told->stays)
 		free(told); /* the id stays */
 	else
 		d_list_add_tail(&told->link, &tgt->closed);
@@ -108,6 +108,7 @@ tell_commits(struct dtx_peer *peer)
 	struct dtx_tell *tell;
 	struct dtx_ref  *refs;
 	uint32_t         nr = 0;
+	bool             serves = peer_serves(peer);
 	int              rc;
 
 	refs = malloc(MIN_OF(peer->told_nr, DTX_REF_NR_MAX) * sizeof(*refs));
@@ -119,14 +120,14 @@ tell_commits(struct dtx_peer *peer)
 			break;
 		refs[nr++] = tell->told->ref;
 	}
-	rc = peer_serves(peer) && !D_PLANTED(D_PLANTED_FORGET_EARLY) ? dtx_call(peer->tgt, &peer->who, DTX_COMMIT, refs, nr, NULL)
-								     : 0;
+	rc = serves && !D_PLANTED(D_PLANTED_FORGET_EARLY) ? dtx_call(peer->tgt, &peer->who, DTX_COMMIT, refs, nr, NULL) : 0;
 	free(refs);
 	while (rc == 0 && nr-- > 0) {
 		tell = d_list_first(&peer->told, struct dtx_tell, link);
 		d_list_del(&tell->link);
 		D_ASSERT(peer->told_nr > 0);
 		peer->told_nr--;
+		tell->told->stays |= tell->told->cells && !serves;
 		dtx_told_confirmed(peer->tgt, tell->told);
 	}
 	return rc;
@@ -186,7 +187,7 @@ dtx_tell_committed(struct dtx_tgt *tgt, const struct dtx_group *group, const str
 	(void)hlc_past_reading(&tgt->past, ref->epoch, plat_now_ns(), DTX_ID_LIFE_NS);
 	if (told == NULL)
 		return NULL; /* members ask for what they have for long, and the id stays */
-	*told = (struct dtx_told){.ref = *ref, .left = 1 + (needs == DTX_NEEDS_PARTS), .needs = needs};
+	*told = (struct dtx_told){.ref = *ref, .left = 1 + (needs == DTX_NEEDS_PARTS), .needs = needs, .cells = group->data_nr > 0};
 	tells = (struct dtx_tell *)(told->members + group->nr);
 	for (uint32_t i = 0; i < group->nr; i++) {
 		struct dtx_peer *peer = dtx_peer_get(tgt, &group->others[i]);

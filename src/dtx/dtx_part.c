@@ -248,7 +248,7 @@ dtx_part_told(struct dtx_tgt *tgt, const struct dtx_ref *refs, uint32_t nr)
 		return rc == -DER_NONEXIST ? 0 : rc;
 	att = dtx_attempt_find(tgt, &ref->id);
 	if (att != NULL && att->epoch == ref->epoch) {
-		oid = att->oid;
+		oid = CONTAINER_OF(att, struct dtx_lead, att)->oid;
 		dtx_part_decide(CONTAINER_OF(att, struct dtx_lead, att), ref->state);
 		dtx_attempt_wait(att);
 	} else if (dtx_ref_state(cont, ref) == DTX_REF_PREPARED) { /* of a leader before us */

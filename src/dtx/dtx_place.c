@@ -75,15 +75,119 @@ add_next(const struct pl_layout *lo, uint32_t grp, const struct dtx_member *self
 	}
 }
 
+/* ---- groups of cells ---- */
+
+static struct dtx_member
+self_of(const struct ds_pool_child *child)
+{
+	return (struct dtx_member){.rank = crt_rank_self(dss_crt(child->spc_pool->sp_engine)), .tgt_idx = child->spc_tgt_idx};
+}
+
+static bool
+shard_is(const struct pl_shard *shard, const struct dtx_member *who)
+{
+	return shard->rank == who->rank && shard->tgt_idx == who->tgt_idx;
+}
+
+/** A target counts once, also if it has one slot and gets another. */
+static void
+add_holder(const struct pl_shard *shard, const struct dtx_member *self, struct dtx_group *group)
+{
+	if (shard_is(shard, self)) {
+		group->member = true;
+		return;
+	}
+	for (uint32_t i = 0; i < group->nr; i++)
+		if (shard_is(shard, &group->others[i]))
+			return;
+	D_ASSERT(group->nr < DTX_MEMBER_MAX);
+	if (shard->status & PO_ST_SERVES)
+		group->others[group->nr++] = member_of(shard);
+}
+
+static void
+add_holders(const struct pl_layout *lo, uint32_t grp, const struct dtx_member *self, struct dtx_group *group)
+{
+	const struct pl_shard *shards = &lo->shards[(size_t)grp * lo->grp_size];
+
+	group->data_nr = lo->data_nr;
+	for (uint32_t i = 0; i < lo->grp_size; i++) {
+		if (!pl_shard_has_cells(lo, &shards[i]))
+			continue;
+		group->full |= shard_is(&shards[i], self);
+		add_holder(&shards[i], self, group);
+	}
+	group->full_nr = group->nr;
+	for (uint32_t i = 0; i < lo->grp_size; i++)
+		add_holder(&shards[i], self, group);
+	for (uint32_t i = 0; lo->moves && i < lo->grp_size; i++)
+		add_holder(&shards[lo->shard_nr + i], self, group);
+}
+
+static bool
+shard_returns(struct ds_pool *pool, const struct pl_shard *shard)
+{
+	struct pool_map          *map = (shard->status & PO_ST_FAILED) == 0 ? NULL : ds_pool_map_get(pool);
+	const struct pool_target *tgt = map == NULL ? NULL : pool_map_target(map, shard->tgt_id);
+	bool                      returns = tgt != NULL && !tgt->held && !tgt->given_up;
+
+	if (map != NULL)
+		pool_map_decref(map);
+	return returns;
+}
+
+int
+dtx_cells_find(struct ds_pool_child *child, daos_unit_oid_t oid, struct dtx_cells *ret_cells)
+{
+	struct dtx_member       self = self_of(child);
+	const struct pl_layout *lo;
+	int                     rc = layout_get(child->spc_dtx, oid.id_pub, &lo);
+
+	if (rc == 0 && (uoid_grp(oid.id_shard) >= lo->grp_nr || lo->data_nr == 0))
+		rc = -DER_INVAL;
+	if (rc != 0)
+		return rc;
+	D_ASSERT(lo->grp_size <= DTX_SLOT_MAX);
+	*ret_cells = (struct dtx_cells){.version = lo->map_version, .data_nr = lo->data_nr, .slot_nr = lo->grp_size};
+	for (uint32_t i = 0; i < lo->grp_size; i++) {
+		const struct pl_shard *shard = &lo->shards[uoid_grp(oid.id_shard) * lo->grp_size + i];
+		bool                   full = pl_shard_has_cells(lo, shard);
+
+		ret_cells->members[i] = member_of(shard);
+		if (full)
+			ret_cells->full |= 1u << i;
+		else if (shard_returns(child->spc_pool, shard))
+			ret_cells->returns |= 1u << i;
+		if (!shard_is(shard, &self) && !(lo->moves && shard_is(shard + lo->shard_nr, &self)))
+			continue;
+		ret_cells->own |= 1u << i;
+		if (!full || !shard_is(shard, &self))
+			ret_cells->fills |= 1u << i;
+	}
+	return 0;
+}
+
+int
+dtx_cells_check(const struct dtx_cells *cells)
+{
+	if ((uint32_t)__builtin_popcount(cells->full) >= cells->data_nr)
+		return 0;
+	return (uint32_t)__builtin_popcount(cells->full | cells->returns) >= cells->data_nr ? -DER_AGAIN : -DER_RF;
+}
+
+/* ---- groups ---- */
+
 int
 dtx_group_find(struct ds_pool_child *child, daos_obj_id_t oid, uint32_t grp, struct dtx_group *ret_group)
 {
-	struct dtx_member       self = {.rank = crt_rank_self(dss_crt(child->spc_pool->sp_engine)), .tgt_idx = child->spc_tgt_idx};
+	struct dtx_member       self = self_of(child);
+	bool                    cells = uoid_has_cells(grp);
 	const struct pl_layout *lo;
 	const struct pl_shard  *leader;
 	int                     rc = layout_get(child->spc_dtx, oid, &lo);
 
-	if (rc == 0 && (grp >= lo->grp_nr || lo->grp_size > DTX_MEMBER_MAX / 2))
+	grp = uoid_grp(grp);
+	if (rc == 0 && (grp >= lo->grp_nr || lo->copy_nr > DTX_COPY_MAX || (cells && lo->data_nr == 0)))
 		rc = -DER_INVAL;
 	if (rc != 0)
 		return rc;
@@ -92,10 +196,14 @@ dtx_group_find(struct ds_pool_child *child, daos_obj_id_t oid, uint32_t grp, str
 	if (leader != NULL)
 		ret_group->leader = member_of(leader);
 	ret_group->leads = ret_group->leader.rank == self.rank && ret_group->leader.tgt_idx == self.tgt_idx;
-	for (int full = 1; full >= D_PLANTED(D_PLANTED_NOT_LIVE); full--) {
+	if (cells)
+		add_holders(lo, grp, &self, ret_group);
+	for (int full = 1; !cells && full >= D_PLANTED(D_PLANTED_NOT_LIVE); full--) {
 		for (uint32_t i = grp * lo->grp_size; i < (grp + 1) * lo->grp_size; i++) {
 			const struct pl_shard *shard = &lo->shards[i];
 
+			if (!shard->keeps)
+				continue;
 			if (shard->rank == self.rank && shard->tgt_idx == self.tgt_idx) {
 				ret_group->member = true;
 				ret_group->full = pl_shard_is_full(lo, shard);
@@ -108,7 +216,7 @@ dtx_group_find(struct ds_pool_child *child, daos_obj_id_t oid, uint32_t grp, str
 		else
 			add_next(lo, grp, &self, ret_group);
 	}
-	D_ASSERT(ret_group->nr <= 2 * lo->grp_size && (!ret_group->leads || ret_group->full));
+	D_ASSERT(ret_group->nr <= 2 * lo->grp_size && (!ret_group->leads || ret_group->full || cells));
 	return 0;
 }
 

@@ -18,7 +18,9 @@
 #include "placement/placement.h"
 #include "vos/vos_dtx.h"
 
-#define DTX_MEMBER_MAX 16u /**< of a group */
+#define DTX_COPY_MAX   8u                 /**< copies of a group */
+#define DTX_SLOT_MAX   19u                /**< members of an erasure-coded one */
+#define DTX_MEMBER_MAX (2 * DTX_SLOT_MAX) /**< with those to which data moves */
 
 extern const struct dss_module dss_module_dtx;
 
@@ -36,10 +38,30 @@ struct dtx_group {
 	struct dtx_member leader;  /**< who does; rank CRT_NO_RANK: nobody is left */
 	uint32_t          nr;      /**< others than this target */
 	uint32_t          full_nr; /**< of those; they come first */
+	uint32_t          data_nr; /**< of a group of cells: so many full members are needed; 0: it is one of copies */
 	struct dtx_member others[DTX_MEMBER_MAX];
 };
-/** Errors: AGAIN there is no map yet | NOSPACE, INVAL the object doesn't fit the pool | NOMEM */
+/**
+ * An erasure-coded group is two: its first members are a group of copies, all of them a group of cells, which @grp names if
+ * uoid_has_cells(). Both have one leader. A change that touches cells is one of all members, and begins its record with them.
+ * Errors: AGAIN there is no map yet | NOSPACE, INVAL the object doesn't fit the pool | NOMEM
+ */
 int dtx_group_find(struct ds_pool_child *child, daos_obj_id_t oid, uint32_t grp, struct dtx_group *ret_group) MUST_CHECK;
+
+/** Who has which cells of an erasure-coded group. Sets of slots have a bit for each. */
+struct dtx_cells {
+	uint32_t          version; /**< of the map */
+	uint32_t          data_nr, slot_nr;
+	uint32_t          full;    /**< slots whose members have all their cells */
+	uint32_t          returns; /**< others, whose members come back by themselves */
+	uint32_t          own;     /**< slots whose cells this target stores: one, and while data moves perhaps another */
+	uint32_t          fills;   /**< of those, which it is being filled with */
+	struct dtx_member members[DTX_SLOT_MAX];
+};
+/** @oid: any shard of the group. Errors as above. */
+int dtx_cells_find(struct ds_pool_child *child, daos_unit_oid_t oid, struct dtx_cells *ret_cells) MUST_CHECK;
+/** Are enough members full? AGAIN they will be | RF not until somebody reintegrates one */
+int dtx_cells_check(const struct dtx_cells *cells) MUST_CHECK;
 
 /** A change, as its group's leader sees it. Lives on the stack of the ULT that carries it out. */
 struct dtx_attempt {
@@ -67,10 +89,11 @@ struct dtx_lead {
 	struct ds_cont_hdl           *hdl;
 	struct dtx_tgt               *tgt;
 	struct dtx_attempt            att;
+	daos_unit_oid_t               oid; /**< names the group: that of the attempt, or of its cells */
 	struct dtx_group              group;
 	const struct dtx_request_ops *ops;
 	void                         *arg;
-	struct dtx_ask               *asks; /**< [DTX_MEMBER_MAX], NULL: nobody was asked */
+	struct dtx_ask               *asks; /**< NULL: nobody was asked */
 	uint32_t                      ask_nr;
 	struct ult_eventual           answered;
 	struct dtx_told              *told;     /**< of a committed change of which others have parts */
@@ -81,9 +104,10 @@ struct dtx_lead {
 };
 
 /**
+ * @param oid         a shard of cells, if the change touches any
  * @param dkey        all of the change is in this one; NULL: anywhere in the object
  * @param conditional it depends on what is there: earlier changes end first
- * Errors: STALE another target leads | AGAIN | SHUTDOWN | NOMEM. On 0 dtx_lead_end() must follow.
+ * Errors: STALE another target leads | AGAIN | SHUTDOWN | NOMEM | RF too few have cells. On 0 dtx_lead_end() must follow.
  */
 MAY_YIELD int dtx_lead_begin(struct dtx_lead *lead, struct ds_cont_hdl *hdl, const struct dtx_id *id, daos_unit_oid_t oid,
 			     const daos_key_t *dkey, bool conditional) MUST_CHECK;
@@ -150,6 +174,15 @@ void dtx_plain(struct ds_pool_child *child, int nr);
 MAY_YIELD int dtx_await(struct ds_cont_hdl *hdl, const struct dtx_id *id) MUST_CHECK;
 
 /**
+ * Cells that a change of @epoch wrote are to be read, and the reader knows that it is committed. Transaction @id, which is
+ * prepared here, is in the way: bring it to its end. Errors: AGAIN | those of asking the leader
+ */
+MAY_YIELD int dtx_catch_up(struct ds_pool_child *child, struct vos_cont *cont, const uuid_t uuid, const struct dtx_id *id,
+			   daos_epoch_t epoch) MUST_CHECK;
+/** For work in the background. False: the shard is being closed. */
+MAY_YIELD bool dtx_pause(struct ds_pool_child *child, uint64_t ns);
+
+/**
  * May this target, a full member of the group, answer what the newest state is? It may have been excluded and not have heard of
  * it; asks the others if they were not heard for long. @version: of the pool's map when it looked. Errors: STALE the map has
  * changed | AGAIN | SHUTDOWN
@@ -168,7 +201,7 @@ MAY_YIELD int dtx_target_empty(struct ds_pool_child *child) MUST_CHECK;
 /** *@ret_since: changes of before this epoch are here. UNINIT: it was not emptied since its engine started. */
 int dtx_target_fill_begin(struct ds_pool_child *child, daos_epoch_t fill_epoch, daos_epoch_t *ret_since) MUST_CHECK;
 /** Take away what is here of groups that have their data elsewhere. After that the target may get data of others. Errors: BUSY data
- *  moves | AGAIN | those of VOS */
+ *  moves | NOSPACE it is to be drained, and has cells that would find no place | AGAIN | those of VOS */
 MAY_YIELD int dtx_target_clean(struct ds_pool_child *child) MUST_CHECK;
 /** It has everything. */
 void dtx_target_filled(struct ds_pool_child *child);

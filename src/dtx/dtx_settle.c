@@ -181,6 +181,8 @@ resolve(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_ref *ref)
 	if (rc != 0 || !group.leads || dtx_attempt_find(tgt, &ref->id) != NULL)
 		return rc;
 	rc = ask_all(tgt, &group, ref, &all);
+	if (rc == 0 && all && dtx_group_is_short(&group)) /* who is away may lack it, and then nobody could read it */
+		return 0;
 	all = all && !D_PLANTED(D_PLANTED_DROP_LEFT);
 	if (rc == 0 && all)
 		rc = dtx_part_outcome(tgt, cont, ref, &outcome, &needs);
@@ -347,6 +349,44 @@ ask_leader(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_ref *ref
 		return vos_dtx_abort(cont, &ref->id);
 	dtx_apart_note(tgt, ref->epoch);
 	return vos_dtx_commit(cont, &ref->id);
+}
+
+MAY_YIELD int
+dtx_catch_up(struct ds_pool_child *child, struct vos_cont *cont, const uuid_t uuid, const struct dtx_id *id, daos_epoch_t epoch)
+{
+	struct dtx_tgt  *tgt = child->spc_dtx;
+	struct dtx_ref   ref = {.id = *id};
+	struct dtx_group group;
+	int              rc;
+
+	if (vos_dtx_check(cont, id, &ref.epoch) != VOS_DTX_PREPARED)
+		return 0;
+	uuid_copy(ref.cont, uuid);
+	rc = dtx_group_of(tgt, cont, id, &group);
+	if (rc != 0)
+		return rc;
+	if (group.leads) { /* others have to hear of its end from here */
+		rc = dtx_settle_one(tgt, &ref, 1);
+	} else if (ref.epoch == epoch) { /* no two changes of a dkey have one epoch */
+		dtx_apart_note(tgt, epoch);
+		rc = vos_dtx_commit_async(cont, id);
+	} else {
+		rc = ask_leader(tgt, cont, &ref);
+	}
+	if (vos_dtx_check(cont, id, NULL) != VOS_DTX_PREPARED)
+		return 0;
+	return rc != 0 ? rc : -DER_AGAIN;
+}
+
+MAY_YIELD bool
+dtx_pause(struct ds_pool_child *child, uint64_t ns)
+{
+	struct dtx_tgt *tgt = child->spc_dtx;
+	int             value;
+
+	if (!tgt->stopping && ns > 0)
+		(void)!ult_eventual_timedwait(&tgt->stop, ns, &value);
+	return !tgt->stopping;
 }
 
 MAY_YIELD static void

@@ -99,7 +99,7 @@ ofi_rma_post(struct ofi_ep *e, struct ofi_addr *a, struct na_rma *rma)
 	if (rma->kind == NA_RMA_READ)
 		return fi_read(e->fid, local, bytes, NULL, a->fi, rma->remote + op->at, rma->key,
 			       &op->op.ctx);
-	if ((e->info->tx_attr->msg_order & FI_ORDER_SAW) == 0)
+	if (rma->awaited || (e->info->tx_attr->msg_order & FI_ORDER_SAW) == 0)
 		return write_delivered(e, a, rma, op->at);
 	return fi_write(e->fid, local, bytes, NULL, a->fi, rma->remote + op->at, rma->key,
 			&op->op.ctx);

@@ -33,7 +33,7 @@ member_request(void *arg, const struct dtx_member *to, uint32_t map_version, dao
 	memcpy((*ret_rpc)->cr_input, call->member_in != NULL ? call->member_in : call->rpc->cr_input,
 	       obj_opc_in_bytes(CRT_OPC_IDX(call->rpc->cr_opc)));
 	hdr = (*ret_rpc)->cr_input;
-	hdr->flags = (hdr->flags & (OBJ_RF_QUIET | OBJ_RF_SEALED)) | OBJ_RF_MEMBER;
+	hdr->flags = (hdr->flags & (OBJ_RF_QUIET | OBJ_RF_SEALED | OBJ_RF_FOLD)) | OBJ_RF_MEMBER | (call->cells ? OBJ_RF_CELLS : 0);
 	hdr->conds = 0;
 	hdr->map_version = map_version;
 	hdr->epoch = epoch;
@@ -113,7 +113,7 @@ lead_change(struct obj_call *call, const struct obj_body *body)
 	int             rc;
 
 	D_ASSERT(call->joint && !call->member);
-	rc = dtx_lead_begin(&lead, call->hdl, &call->dti, call->in->oid, body->dkey, body->conditional);
+	rc = dtx_lead_begin(&lead, call->hdl, &call->dti, obj_call_group(call), body->dkey, body->conditional);
 	if (rc != 0)
 		return rc;
 	D_ASSERT(lead.att.epoch != 0);
@@ -202,7 +202,7 @@ check_leader(struct obj_call *call)
 		ds_pool_behind(pool);
 		return -DER_AGAIN;
 	}
-	rc = dtx_group_find(call->hdl->sch_pool, call->in->oid.id_pub, call->in->oid.id_shard, &group);
+	rc = dtx_group_find(call->hdl->sch_pool, call->in->oid.id_pub, obj_call_group(call).id_shard, &group);
 	if (rc == 0 && (group.version != version || group.leader.rank != call->rpc->cr_ep.ep_rank))
 		rc = -DER_AGAIN;
 	if (rc == 0 && dtx_member_is_stale(call->hdl->sch_pool, &group))
@@ -222,6 +222,7 @@ obj_member_begin(struct obj_call *call)
 		return -DER_NO_PERM;
 	if (call->hdl->sch_pool->spc_dtx == NULL)
 		return -DER_NOTSUPPORTED;
+	call->cells = (call->in->flags & OBJ_RF_CELLS) != 0;
 	rc = check_leader(call);
 	if (rc != 0)
 		return rc;

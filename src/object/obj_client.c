@@ -4,8 +4,6 @@
  * was written to it. Any mode opens it; a write is refused through one that is for reading alone,
  * and by the server where the container's handle may not write. An object holds its container, so a
  * container handle may be closed before; the server refuses what comes after.
- *
- * Erasure-coded classes cannot be opened: to store such an object with less redundancy would be weaker than what was asked for.
  */
 #define D_LOGFAC LOG_FAC_OBJECT
 #include "dc/dc.h"
@@ -143,23 +141,13 @@ dc_obj_changed_at(struct client *cl, daos_handle_t oh, daos_epoch_t *ret_epoch)
 static int
 check_class(daos_obj_id_t oid)
 {
-	char            name[MAX_OBJ_CLASS_NAME_LEN];
 	struct pl_class cls;
-	int             rc;
+	int             rc = pl_class_find(daos_obj_id2class(oid), &cls);
 
-	rc = pl_class_find(daos_obj_id2class(oid), &cls);
-	(void)daos_oclass_id2name(daos_obj_id2class(oid), name);
-	if (rc != 0) {
+	if (rc != 0)
 		D_ERROR("object %016lx.%016lx has no known class (%#x): make its ID with "
 			"daos_obj_generate_oid()", oid.hi, oid.lo, daos_obj_id2class(oid));
-		return rc;
-	}
-	if (pl_class_is_stored(&cls))
-		return 0;
-	D_ERROR("object %016lx.%016lx cannot be opened: its class %s is erasure-coded, which this version does not "
-		"store; choose a class with replicas, RP_2G1 to RP_6GX",
-		oid.hi, oid.lo, name);
-	return -DER_NOTSUPPORTED;
+	return rc;
 }
 
 /** Takes the caller's reference of @cont. */
@@ -178,6 +166,8 @@ obj_create(struct client *cl, struct dc_cont *cont, const daos_obj_open_t *args,
 	obj->cl   = cl;
 	obj->cont = cont;
 	obj->oid  = args->oid;
+	obj->ec = obj_ec_of(obj->oid, cont->dc_props.ec_cell_bytes);
+	obj->ec_cell_bytes = obj->ec.cell_bytes;
 	obj->read_only = (args->mode & (DAOS_OO_RO | DAOS_OO_RW | DAOS_OO_EXCL)) == DAOS_OO_RO;
 	atomic_fetch_add(&cont->dc_obj_nr, 1);
 	rc = obj_place_check(obj);
@@ -204,6 +194,12 @@ obj_open(struct client *cl, const daos_obj_open_t *args)
 	if (cont == NULL)
 		return -DER_NO_HDL;
 	rc = check_class(args->oid);
+	if (rc == 0 && obj_is_ec(args->oid) && cont->dc_sealer != NULL) {
+		D_ERROR("object %016lx.%016lx cannot be opened: its class has erasure code, which does not go with the checksums, "
+			"compression or encryption of its container; choose a class with replicas, RP_2G1 to RP_6GX",
+			args->oid.hi, args->oid.lo);
+		rc = -DER_NOTSUPPORTED;
+	}
 	if (rc == 0)
 		rc = dc_cont_unlock(cont);
 	if (rc != 0) {
@@ -275,7 +271,8 @@ class_room_of(struct client *cl, daos_handle_t coh, bool at_first, struct class_
 	return 0;
 }
 
-/** Where nothing is said, public DAOS gives arrays erasure code; this version, which does not store it, replicas. */
+/** Where nothing is said, public DAOS gives arrays erasure code. Here they have replicas: programs compute the IDs of their objects
+ *  again, and have to find them. A file system notes the class of its files (dfs/), and chooses erasure code when it is made. */
 static daos_oclass_hints_t
 hints_of(const struct class_room *room, daos_oclass_hints_t hints)
 {
@@ -294,6 +291,33 @@ dc_obj_get_oclass(struct client *cl, daos_handle_t coh, enum daos_otype_t type,
 	rc = class_room_of(cl, coh, false, &room);
 	return rc != 0 ? rc
 		       : pl_class_choose(room.rf, room.node_nr, room.tgt_nr, type, hints_of(&room, hints), ret_cid);
+}
+
+/* With few nodes, copies are better: they find a place again after more losses. */
+int
+dc_obj_coded_oclass(struct client *cl, daos_handle_t coh, daos_oclass_id_t *cid, uint64_t *ret_stripe_bytes)
+{
+	struct dc_cont   *cont = dc_hdl2cont(cl, coh);
+	uint64_t          cell_bytes = cont == NULL ? 0 : cont->dc_props.ec_cell_bytes;
+	bool              plain = cont != NULL && cont->dc_sealer == NULL;
+	struct class_room room = {0};
+	struct pl_class   cls = {0};
+	daos_oclass_id_t  chosen = *cid;
+	int               rc = class_room_of(cl, coh, false, &room);
+
+	if (cont != NULL)
+		dc_cont_put(cont);
+	if (rc == 0 && chosen == OC_UNKNOWN && plain && room.node_nr >= OBJ_EC_NODES_MIN && room.node_nr > room.rf)
+		rc = pl_class_choose(room.rf, room.node_nr, room.tgt_nr, DAOS_OT_ARRAY_BYTE, 0, &chosen);
+	if (rc != 0)
+		return rc;
+	*ret_stripe_bytes = 0;
+	if (pl_class_find(chosen, &cls) != 0 || !cls.ec)
+		return 0;
+	*ret_stripe_bytes = (cls.grp_size - cls.parity_nr) * cell_bytes;
+	if (*cid == OC_UNKNOWN)
+		*cid = OBJ_CLASS_DEF((uint32_t)cls.redun, MAX_NUM_GROUPS);
+	return 0;
 }
 
 int

@@ -7,6 +7,7 @@
 #include "base/list.h"
 #include "container/cont_client.h"
 #include "object/obj_client.h"
+#include "object/obj_ec.h"
 #include "object/obj_rpc.h"
 #include "placement/placement.h"
 
@@ -25,7 +26,9 @@ struct dc_obj {
 	struct client    *cl;     /**< borrowed: outlives its handles */
 	struct dc_cont   *cont;   /**< a reference */
 	daos_obj_id_t     oid;
-	bool                 read_only; /**< opened with DAOS_OO_RO alone */
+	struct obj_ec        ec;
+	uint64_t             ec_cell_bytes; /**< as updates name it */
+	bool                 read_only;     /**< opened with DAOS_OO_RO alone */
 	pthread_mutex_t   lock;   /**< guards layout */
 	struct pl_layout *layout; /**< of the newest map an operation has seen */
 	bool                 own;    /**< looks go to one member, at own_epoch: dc_obj_look_at() */
@@ -134,7 +137,7 @@ struct obj_op {
 	void                     *buf;       /**< the kind's own memory, freed with the operation */
 	d_iov_t                   data;      /**< update: values that travel inline */
 	struct obj_sealing       *sealing;   /**< NULL, or obj_client_sealed.h's */
-	struct crt_u64_array      rooms;     /**< fetch */
+	struct crt_u64_array      rooms;     /**< as in the request */
 	uint64_t                  best;      /**< query: the key found so far */
 	daos_epoch_t              newest;    /**< query: of all shards that answered */
 	uint64_t                  used;      /**< query: cells with data, of all of them */
@@ -151,6 +154,13 @@ void obj_op_set_part(struct obj_op *op, uint32_t grp);
 int  obj_op_set_parts(struct obj_op *op, uint32_t nr) MUST_CHECK;
 /** Parts for all groups. */
 int  obj_op_set_all_grps(struct obj_op *op) MUST_CHECK;
+
+/* ---- erasure code (obj_ec_client.c); nothing happens to other objects ---- */
+
+/** An update tells the size of cells. */
+void obj_ec_update_name(struct obj_op *op);
+/** Its @values, which are op->bulk_iovs with room for one more, get their parity behind them. NOMEM */
+int obj_ec_update_encode(struct obj_op *op, d_sg_list_t *values) MUST_CHECK;
 
 /* ---- transactions (obj_client_tx.c) ---- */
 

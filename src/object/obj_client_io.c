@@ -97,7 +97,9 @@ update_values(struct obj_op *op, const uint64_t *bytes, uint64_t total)
 	if (seals_now(op))
 		return obj_sealed_update(op, &cut);
 	if (total > OBJ_INLINE_BYTES_MAX && op->tx == NULL) {
-		rc = crt_bulk_create(daos_task2ctx(op->task), &cut, CRT_BULK_RO, &op->bulk);
+		rc = obj_ec_update_encode(op, &cut);
+		if (rc == 0)
+			rc = crt_bulk_create(daos_task2ctx(op->task), &cut, CRT_BULK_RO, &op->bulk);
 		return rc == 0 ? crt_bulk_bind(op->bulk) : rc; /* without copies, too: there is a second target while data moves */
 	}
 	op->buf = malloc(total);
@@ -116,6 +118,7 @@ prepare_update(struct obj_op *op)
 	uint64_t      *bytes;
 	int            rc;
 
+	obj_ec_update_name(op);
 	rc = prepare_rw(op, OBJ_IO_UPDATE);
 	if (rc == 0)
 		rc = obj_iods_bytes(args->nr, args->iods, &total);
@@ -258,15 +261,17 @@ set_rooms(struct obj_op *op, bool *ret_more)
 		return rc;
 	if (has_spill(op))
 		cut.sg_iovs[cut.sg_nr++] = op->sealing->spill;
-	return crt_bulk_create(daos_task2ctx(op->task), &cut, CRT_BULK_WO, &op->bulk);
+	rc = crt_bulk_create(daos_task2ctx(op->task), &cut, CRT_BULK_WO, &op->bulk);
+	return rc == 0 && op->obj->ec.data_nr != 0 ? crt_bulk_bind(op->bulk) : rc; /* members that have cells write there, too */
 }
 
-/** A server that did not answer in time may write what it read then into the buffer at any moment: it loses the right to. */
+/** A server that did not answer in time may write what it read then into the buffer at any moment: it loses the right to. With
+ *  erasure code that may be one that the server asked. */
 static int
 fill_fetch(struct obj_op *op, struct obj_part *part, void *in)
 {
-	bool more;
-	bool anew = op->bulk != NULL ? part->unheard && !D_PLANTED(D_PLANTED_LATE_FETCH) : has_spill(op);
+	bool more, late = part->unheard || (part->sent && op->obj->ec.data_nr != 0);
+	bool anew = op->bulk != NULL ? late && !D_PLANTED(D_PLANTED_LATE_FETCH) : has_spill(op);
 	int  rc = anew ? set_rooms(op, &more) : 0;
 
 	part->unheard = false;

@@ -567,6 +567,7 @@ fill_commit(struct obj_op *op, struct obj_part *part, void *in_)
 	struct obj_tx_in *in = in_;
 
 	in->ops = (struct obj_tx_ops){.nr = part->nr, .v = op->buf};
+	in->cell_bytes = (uint32_t)op->obj->cont->dc_props.ec_cell_bytes;
 	return 0;
 }
 

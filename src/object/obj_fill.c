@@ -7,6 +7,9 @@
  *         for each of its containers: ids of changes, then objects of groups that it leads and this target belongs to
  *             a ULT each, at most FILL_OBJ_MAX: punches, dkeys ─┬─ a ULT each, at most FILL_ULT_MAX: punches, akeys, values
  *
+ * Of an erasure-coded group the leader's shard of cells is the pattern for each slot that this target is to have: the same keys,
+ * punches and extents, with bytes that come from the slot's present member, or are computed. The leader may be this target itself.
+ *
  * A copy is written over what is there of the same epoch, so it can be begun again at any point.
  */
 #define D_LOGFAC LOG_FAC_REBUILD
@@ -44,6 +47,19 @@ struct fill {
 	uint64_t              todo_nr;  /**< objects to copy, when they are counted */
 	bool                  counting; /**< before anything is copied */
 	bool                  merging;  /**< everything is copied; until then old changes may come */
+};
+
+/** When an object or a key was punched, and what it is in. */
+struct punches {
+	const struct punches *above;
+	const uint64_t       *v;
+	uint32_t              nr;
+};
+
+/** A shard that is copied. */
+struct shard {
+	struct fill    *fill;
+	daos_unit_oid_t from, to; /**< differ in the slot, if they have cells */
 };
 
 /** One of them. */
@@ -171,6 +187,16 @@ value_store(struct fill *fill, const struct vos_wanted *w, uint64_t flags, void 
 	return rc;
 }
 
+/** Too few members have them. As a rule they were overwritten, and the others were first to reclaim them; else more has failed than
+ *  the group survives, and readers are told so. What was said under another map means nothing. */
+static int
+cells_leave(const struct fill *fill, const struct vos_wanted *w)
+{
+	D_INFO("object " DF_UOID " in container " DF_UUID ": cells of epoch %lx are not to be had, and are left out",
+	       DP_UOID(w->oid), DP_UUID(w->cont), (unsigned long)w->epoch);
+	return fill_is_over(fill) ? -DER_AGAIN : 0;
+}
+
 /** As it was at its epoch: all of it is there, since it was written then. If it is damaged on all members: CSUM, or with @least
  *  it is stored as lost, so that everything else gets its copy. */
 MAY_YIELD static int
@@ -192,6 +218,8 @@ piece_copy(struct fill *fill, const struct vos_wanted *w, bool least)
 	rc = buf == NULL ? -DER_NOMEM : obj_peer_read(&source, w, buf);
 	if (rc == 0)
 		rc = value_store(fill, w, 0, buf);
+	else if ((rc == -DER_DATA_LOSS || rc == -DER_RF) && uoid_has_cells(w->oid.id_shard))
+		rc = cells_leave(fill, w);
 	else if (rc == -DER_CSUM && least)
 		rc = value_store(fill, w, VOS_UPDATE_LOST, memset(buf, 0, bytes));
 	free(buf);
@@ -210,25 +238,19 @@ records_at_once(uint64_t rsize)
 
 /** One value or extent, in pieces. A piece that is damaged is asked for again a block at a time. */
 MAY_YIELD static int
-value_copy(struct fill *fill, daos_unit_oid_t oid, const daos_key_t *dkey, const struct named *akey, daos_recx_t recx,
-	   uint64_t rsize, daos_epoch_t epoch)
+pieces_copy(struct fill *fill, struct vos_wanted w)
 {
-	struct vos_wanted w = {.cont = fill->cont, .oid = oid, .dkey = *dkey, .epoch = epoch};
-	daos_recx_t       piece = {.rx_idx = recx.rx_idx};
-	uint64_t          end = recx.rx_idx + (akey->is_array ? recx.rx_nr : 1), damaged_end = 0;
-	uint64_t          least_nr = MAX_OF(FILL_BYTES_MIN / MAX_OF(rsize, 1ull), 1ull);
-	int               rc = 0;
+	bool        is_array = w.iod.iod_type == DAOS_IOD_ARRAY;
+	daos_recx_t piece = is_array ? *w.iod.iod_recxs : (daos_recx_t){.rx_nr = 1};
+	uint64_t    end = piece.rx_idx + piece.rx_nr, damaged_end = 0;
+	uint64_t    least_nr = MAX_OF(FILL_BYTES_MIN / MAX_OF(w.iod.iod_size, 1ull), 1ull);
+	int         rc = 0;
 
-	w.iod = (daos_iod_t){.iod_name = akey->key, .iod_type = DAOS_IOD_SINGLE, .iod_size = rsize, .iod_nr = 1};
-	if (akey->is_array) {
-		w.iod.iod_type = DAOS_IOD_ARRAY;
-		w.iod.iod_recxs = &piece;
-	}
-	fill->child->spc_pool->sp_copied_recs++;
+	w.iod.iod_recxs = is_array ? &piece : NULL;
 	while (piece.rx_idx < end && rc == 0) {
 		bool least = piece.rx_idx < damaged_end;
 
-		piece.rx_nr = MIN_OF(end - piece.rx_idx, least ? least_nr : records_at_once(rsize));
+		piece.rx_nr = MIN_OF(end - piece.rx_idx, least ? least_nr : records_at_once(w.iod.iod_size));
 		rc = piece_copy(fill, &w, least);
 		if (rc == -DER_CSUM && !least) {
 			damaged_end = piece.rx_idx + piece.rx_nr;
@@ -255,57 +277,125 @@ parcels_adjoining(const struct obj_enum_out *out, uint32_t first)
 	return end - first;
 }
 
-/** CSUM: no member has all of them whole. */
+/** @nr entries from @first on, of which @w is the first. CSUM: no member has all of them whole. */
 MAY_YIELD static int
-parcels_copy(struct fill *fill, daos_unit_oid_t oid, const daos_key_t *dkey, const struct named *akey,
-	     const struct obj_enum_out *out, uint32_t first, uint32_t nr)
+parcels_copy(const struct shard *shard, struct vos_wanted w, const daos_recx_t *first, uint32_t nr)
 {
-	const daos_recx_t *last = &out->recxs.v[first + nr - 1];
-	daos_recx_t        recx = {out->recxs.v[first].rx_idx, last->rx_idx + last->rx_nr - out->recxs.v[first].rx_idx};
-	struct vos_wanted  w = {.cont = fill->cont, .oid = oid, .dkey = *dkey, .epoch = out->epochs.v[first]};
+	daos_recx_t recx = {first->rx_idx, first[nr - 1].rx_idx + first[nr - 1].rx_nr - first->rx_idx};
 
-	w.iod = (daos_iod_t){.iod_name = akey->key, .iod_type = DAOS_IOD_ARRAY, .iod_size = out->rsize, .iod_nr = 1, .iod_recxs = &recx};
-	fill->child->spc_pool->sp_copied_recs++;
-	return piece_copy(fill, &w, false);
+	w.oid = shard->to;
+	w.iod.iod_recxs = &recx;
+	shard->fill->child->spc_pool->sp_copied_recs++;
+	return piece_copy(shard->fill, &w, false);
 }
 
-/** Of an object, a dkey or an akey. */
+static bool
+is_punched_at(const struct punches *punches, daos_epoch_t epoch)
+{
+	for (; punches != NULL; punches = punches->above)
+		for (uint32_t i = 0; i < punches->nr; i++)
+			if (punches->v[i] == epoch)
+				return true;
+	return false;
+}
+
+/** @code: as in struct vos_stretch. A transaction may have written a value and punched it: then no reader ever sees it. */
+MAY_YIELD static int
+value_copy(const struct shard *shard, const struct punches *punches, struct vos_wanted w, uint32_t code)
+{
+	struct obj_peer source = source_of(shard->fill);
+	bool            shows = true;
+	int             rc = 0;
+
+	w.oid = shard->from;
+	if (w.iod.iod_size != 0 && is_punched_at(punches, w.epoch))
+		rc = obj_peer_shows(&source, &w, &shows);
+	if (rc != 0 || !shows)
+		return rc;
+	w.oid = shard->to;
+	shard->fill->child->spc_pool->sp_copied_recs++;
+	if (code == 0)
+		return pieces_copy(shard->fill, w);
+	return vos_obj_update_coded(shard->fill->vos, w.oid, w.epoch, VOS_UPDATE_COPY | VOS_UPDATE_QUIET, &w.dkey, &w.iod, code);
+}
+
+/** Of an object, a dkey or an akey. A later one has come from its client, perhaps with values behind it that a copy would hide. */
 MAY_YIELD static int
 punches_copy(struct fill *fill, daos_unit_oid_t oid, const struct named *of, const daos_key_t *dkey, const daos_key_t *akey)
 {
 	int rc = 0;
 
 	for (uint32_t i = 0; i < of->punch_nr && rc == 0; i++)
-		if (of->punches[i] >= fill->since)
+		if (of->punches[i] >= fill->since && of->punches[i] <= fill->epoch)
 			rc = vos_obj_punch(fill->vos, oid, of->punches[i], VOS_UPDATE_COPY, dkey, akey != NULL, akey);
 	return rc;
 }
 
+/**
+ * An extent that the source keeps for a snapshot was overwritten at @death, perhaps by a hole that is reclaimed there. So where it
+ * still shows here at that epoch, a hole is put. If data overwrote it, that is copied later, and of one epoch the last write counts.
+ */
 MAY_YIELD static int
-akey_copy(struct fill *fill, daos_unit_oid_t oid, const daos_key_t *dkey, const struct named *akey)
+death_copy(const struct shard *shard, struct vos_wanted w, daos_epoch_t death)
 {
-	enum obj_opc  opc = akey->is_array ? OBJ_OPC_ENUM_RECX : OBJ_OPC_ENUM;
-	daos_anchor_t anchor = {0};
-	int           rc = 0;
+	daos_recx_t    hole = {.rx_idx = w.iod.iod_recxs->rx_idx};
+	struct vos_io *io;
+	int            rc;
 
-	rc = punches_copy(fill, oid, akey, dkey, &akey->key);
+	if (death == 0 || death > shard->fill->epoch || w.iod.iod_size == 0 || D_PLANTED(D_PLANTED_NO_HOLES))
+		return 0;
+	rc = vos_fetch_begin(shard->fill->vos, shard->to, death, VOS_FETCH_DRY, &w.dkey, 1, &w.iod, &io);
+	if (rc != 0)
+		return rc == -DER_INPROGRESS ? -DER_AGAIN : rc;
+	w.oid = shard->to;
+	w.epoch = death;
+	w.iod.iod_size = 0;
+	w.iod.iod_recxs = &hole;
+	for (uint32_t i = 0; i < vos_io_sgl(io, 0)->sg_nr && rc == 0; hole.rx_idx += hole.rx_nr, i++) {
+		hole.rx_nr = vos_io_sgl(io, 0)->sg_iovs[i].iov_buf_len / vos_io_iod_size(io, 0);
+		if (vos_io_stretch(io, 0, i).epoch == w.written)
+			rc = value_store(shard->fill, &w, 0, NULL);
+	}
+	vos_fetch_end(io);
+	return rc;
+}
+
+MAY_YIELD static int
+akey_copy(const struct shard *shard, const daos_key_t *dkey, const struct named *akey, const struct punches *above)
+{
+	enum obj_opc      opc = akey->is_array ? OBJ_OPC_ENUM_RECX : OBJ_OPC_ENUM;
+	struct punches    punches = {above, akey->punches, akey->punch_nr};
+	struct vos_wanted w = {.cont = shard->fill->cont, .dkey = *dkey};
+	daos_anchor_t     anchor = {0};
+	int               rc = punches_copy(shard->fill, shard->to, akey, dkey, &akey->key);
+
+	w.iod = (daos_iod_t){.iod_name = akey->key, .iod_type = akey->is_array ? DAOS_IOD_ARRAY : DAOS_IOD_SINGLE, .iod_nr = 1};
 	while (rc == 0 && anchor.da_type != DAOS_ANCHOR_TYPE_EOF) {
 		const struct obj_enum_out *out;
 		crt_rpc_t                 *rpc;
 
-		rc = list_next(fill, opc, akey->is_array ? 0 : OBJ_RF_SINGLES, oid, dkey, &akey->key, &anchor, &rpc);
+		rc = list_next(shard->fill, opc, akey->is_array ? OBJ_RF_REVERSE : OBJ_RF_SINGLES, shard->from, dkey, &akey->key,
+			       &anchor, &rpc);
 		if (rc != 0)
 			return rc;
 		out = rpc->cr_output;
 		if (out->epochs.nr != out->recxs.nr)
 			rc = -DER_PROTO;
-		for (uint32_t i = 0, nr; i < out->recxs.nr && rc == 0; i += nr) {
-			nr = fill->sealed && akey->is_array ? parcels_adjoining(out, i) : 1;
-			rc = nr > 1 ? parcels_copy(fill, oid, dkey, akey, out, i, nr) : -DER_CSUM;
-			if (rc != -DER_CSUM)
-				continue;
-			nr = 1;
-			rc = value_copy(fill, oid, dkey, akey, out->recxs.v[i], out->rsize, out->epochs.v[i]);
+		for (uint32_t i = 0, nr, copied_end = 0; i < out->recxs.nr && rc == 0; i++) {
+			w.epoch = w.written = out->epochs.v[i];
+			w.iod.iod_size = out->rsize;
+			w.iod.iod_recxs = akey->is_array ? &out->recxs.v[i] : NULL;
+			if (i >= copied_end) {
+				nr = shard->fill->sealed && akey->is_array && !is_punched_at(&punches, w.epoch)
+					     ? parcels_adjoining(out, i)
+					     : 1;
+				rc = nr > 1 ? parcels_copy(shard, w, &out->recxs.v[i], nr) : -DER_CSUM;
+				copied_end = rc == 0 ? i + nr : i;
+				if (rc == -DER_CSUM)
+					rc = value_copy(shard, &punches, w, out->code);
+			}
+			if (rc == 0 && akey->is_array && i < out->deaths.nr)
+				rc = death_copy(shard, w, out->deaths.v[i]);
 		}
 		crt_req_decref(rpc);
 	}
@@ -316,17 +406,18 @@ akey_copy(struct fill *fill, daos_unit_oid_t oid, const daos_key_t *dkey, const 
 
 /** An object that is copied. */
 struct obj_job {
-	struct fill    *fill;
-	daos_unit_oid_t oid;
-	daos_epoch_t    newest;
-	uint32_t        running; /**< ULTs of its dkeys */
-	uint32_t        punch_nr;
-	uint64_t        punches[];
+	struct shard   shard;
+	daos_epoch_t   newest;
+	uint32_t       running; /**< ULTs of its dkeys */
+	struct punches punches;
+	uint64_t       mem[];
 };
 
 struct dkey_job {
 	struct obj_job *obj;
-	daos_key_t      dkey; /**< in this memory */
+	daos_key_t      dkey;
+	struct punches  punches;
+	uint64_t        mem[]; /**< of the punches, then of the key */
 };
 
 /** Until at most so many of them are under way. */
@@ -355,21 +446,22 @@ ult_ended(struct fill *fill, uint32_t *running, uint32_t *of_obj, int rc)
 }
 
 MAY_YIELD static int
-akeys_copy(struct fill *fill, daos_unit_oid_t oid, const daos_key_t *dkey)
+akeys_copy(const struct dkey_job *job)
 {
-	daos_anchor_t anchor = {0};
-	int           rc = 0;
+	const struct shard *shard = &job->obj->shard;
+	daos_anchor_t       anchor = {0};
+	int                 rc = 0;
 
 	while (rc == 0 && anchor.da_type != DAOS_ANCHOR_TYPE_EOF) {
 		struct names_at at = {0};
 		struct named    akey;
 		crt_rpc_t      *rpc;
 
-		rc = list_next(fill, OBJ_OPC_ENUM_AKEY, 0, oid, dkey, NULL, &anchor, &rpc);
+		rc = list_next(shard->fill, OBJ_OPC_ENUM_AKEY, 0, shard->from, &job->dkey, NULL, &anchor, &rpc);
 		if (rc != 0)
 			return rc;
 		while (rc == 0 && names_next(rpc->cr_output, &at, &akey, &rc))
-			rc = akey_copy(fill, oid, dkey, &akey);
+			rc = akey_copy(shard, &job->dkey, &akey, &job->punches);
 		crt_req_decref(rpc);
 	}
 	return rc;
@@ -380,30 +472,31 @@ dkey_ult(void *arg)
 {
 	struct dkey_job *job = arg;
 	struct obj_job  *obj = job->obj;
-	int              rc = akeys_copy(obj->fill, obj->oid, &job->dkey);
+	int              rc = akeys_copy(job);
 
 	free(job);
-	ult_ended(obj->fill, &obj->fill->running, &obj->running, rc);
+	ult_ended(obj->shard.fill, &obj->shard.fill->running, &obj->running, rc);
 }
 
 MAY_YIELD static int
 dkey_copy(struct obj_job *obj, const struct named *dkey)
 {
-	struct fill     *fill = obj->fill;
+	struct fill     *fill = obj->shard.fill;
 	struct dkey_job *job;
 	int              rc = 0;
 
-	rc = punches_copy(fill, obj->oid, dkey, &dkey->key, NULL);
+	rc = punches_copy(fill, obj->shard.to, dkey, &dkey->key, NULL);
 	while (rc == 0 && fill->running >= FILL_ULT_MAX) /* other objects wait for the same */
 		ults_await(fill, &fill->running, FILL_ULT_MAX - 1);
 	if (rc != 0 || fill->rc != 0)
 		return rc != 0 ? rc : fill->rc;
-	job = malloc(sizeof(*job) + dkey->key.iov_len);
+	job = malloc(sizeof(*job) + dkey->punch_nr * sizeof(job->mem[0]) + dkey->key.iov_len);
 	if (job == NULL)
 		return -DER_NOMEM;
-	*job = (struct dkey_job){.obj = obj};
-	d_iov_set(&job->dkey, job + 1, dkey->key.iov_len);
-	memcpy(job + 1, dkey->key.iov_buf, dkey->key.iov_len);
+	*job = (struct dkey_job){.obj = obj, .punches = {&obj->punches, job->mem, dkey->punch_nr}};
+	memcpy(job->mem, dkey->punches, dkey->punch_nr * sizeof(job->mem[0]));
+	d_iov_set(&job->dkey, job->mem + dkey->punch_nr, dkey->key.iov_len);
+	memcpy(job->dkey.iov_buf, dkey->key.iov_buf, dkey->key.iov_len);
 	fill->running++;
 	obj->running++;
 	rc = dss_ult_create(dss_engine(), DSS_XS_OF_TGT(fill->child->spc_tgt_idx), ULT_POOL_GENERIC, dkey_ult, job, NULL);
@@ -417,18 +510,34 @@ dkey_copy(struct obj_job *obj, const struct named *dkey)
 
 /* ---- objects ---- */
 
-/** Does the one that is asked lead the group, and are we in it? */
+static bool
+is_source(const struct fill *fill, const struct dtx_member *member)
+{
+	return member->rank == fill->from.rank && member->tgt_idx == fill->from.tgt_idx;
+}
+
+/** Does the one that is asked lead the group, and do we lack something of it? *ret_slots: of cells, those that we do; else 1 or 0. */
 static int
-is_ours_to_copy(struct fill *fill, daos_unit_oid_t oid, bool *ret_is)
+what_to_copy(struct fill *fill, daos_unit_oid_t oid, uint32_t *ret_slots)
 {
 	struct dtx_group group;
+	struct dtx_cells cells = {.version = fill->version};
 	int              rc = dtx_group_find(fill->child, oid.id_pub, oid.id_shard, &group);
 
+	if (rc == 0 && uoid_has_cells(oid.id_shard))
+		rc = dtx_cells_find(fill->child, oid, &cells);
 	if (rc != 0)
 		return rc;
-	if (group.version != fill->version)
+	if (group.version != fill->version || cells.version != fill->version)
 		return -DER_AGAIN;
-	*ret_is = group.member && !group.full && group.leader.rank == fill->from.rank && group.leader.tgt_idx == fill->from.tgt_idx;
+	if (!is_source(fill, &group.leader))
+		*ret_slots = 0;
+	else if (!uoid_has_cells(oid.id_shard))
+		*ret_slots = group.member && !group.full;
+	else if (uoid_slot(oid.id_shard) < cells.slot_nr) /* the leader may have a second one, which is not complete */
+		*ret_slots = is_source(fill, &cells.members[uoid_slot(oid.id_shard)]) ? cells.fills : 0;
+	else
+		return -DER_PROTO;
 	return 0;
 }
 
@@ -443,7 +552,7 @@ dkeys_copy(struct obj_job *obj)
 		struct named    dkey;
 		crt_rpc_t      *rpc;
 
-		rc = list_next(obj->fill, OBJ_OPC_ENUM_DKEY, 0, obj->oid, NULL, NULL, &anchor, &rpc);
+		rc = list_next(obj->shard.fill, OBJ_OPC_ENUM_DKEY, 0, obj->shard.from, NULL, NULL, &anchor, &rpc);
 		if (rc != 0)
 			return rc;
 		while (rc == 0 && names_next(rpc->cr_output, &at, &dkey, &rc))
@@ -457,51 +566,63 @@ MAY_YIELD static void
 obj_ult(void *arg)
 {
 	struct obj_job *obj = arg;
-	struct fill    *fill = obj->fill;
-	struct named    named = {.punches = obj->punches, .punch_nr = obj->punch_nr};
-	int             rc = punches_copy(fill, obj->oid, &named, NULL, NULL);
+	struct fill    *fill = obj->shard.fill;
+	struct named    named = {.punches = obj->punches.v, .punch_nr = obj->punches.nr};
+	int             rc = punches_copy(fill, obj->shard.to, &named, NULL, NULL);
 
 	if (rc == 0)
 		rc = dkeys_copy(obj);
 	ults_await(fill, &obj->running, 0);
 	if (rc == 0) /* there is an object to note it at */
-		rc = fill->rc != 0 ? fill->rc : vos_obj_note_change(fill->vos, obj->oid, obj->newest);
+		rc = fill->rc != 0 ? fill->rc : vos_obj_note_change(fill->vos, obj->shard.to, obj->newest);
 	free(obj);
 	ult_ended(fill, &fill->obj_running, NULL, rc == -DER_NONEXIST ? 0 : rc); /* then nothing of it is left */
+}
+
+MAY_YIELD static int
+shard_copy(struct shard shard, const struct named *obj)
+{
+	struct fill    *fill = shard.fill;
+	struct obj_job *job;
+	int             rc;
+
+	fill->obj_nr++;
+	fill->child->spc_pool->sp_copied_objs++;
+	ults_await(fill, &fill->obj_running, FILL_OBJ_MAX - 1);
+	if (fill->rc != 0)
+		return fill->rc;
+	job = malloc(sizeof(*job) + obj->punch_nr * sizeof(job->mem[0]));
+	if (job == NULL)
+		return -DER_NOMEM;
+	*job = (struct obj_job){.shard = shard, .newest = obj->newest, .punches = {NULL, job->mem, obj->punch_nr}};
+	memcpy(job->mem, obj->punches, obj->punch_nr * sizeof(job->mem[0]));
+	fill->obj_running++;
+	rc = dss_ult_create(dss_engine(), DSS_XS_OF_TGT(fill->child->spc_tgt_idx), ULT_POOL_GENERIC, obj_ult, job, NULL);
+	if (rc != 0) {
+		fill->obj_running--;
+		free(job);
+	}
+	return rc;
 }
 
 /** Or count it. */
 MAY_YIELD static int
 obj_copy(struct fill *fill, const struct named *obj)
 {
-	struct obj_job *job;
 	daos_unit_oid_t oid;
-	bool            is_ours = false;
+	uint32_t        slots = 0;
 	int             rc;
 
 	if (obj->key.iov_len != sizeof(oid))
 		return -DER_PROTO;
 	memcpy(&oid, obj->key.iov_buf, sizeof(oid));
-	rc = is_ours_to_copy(fill, oid, &is_ours);
-	if (rc == 0 && is_ours && fill->counting)
-		fill->todo_nr++;
-	if (rc != 0 || !is_ours || fill->counting)
-		return rc;
-	fill->obj_nr++;
-	fill->child->spc_pool->sp_copied_objs++;
-	ults_await(fill, &fill->obj_running, FILL_OBJ_MAX - 1);
-	if (fill->rc != 0)
-		return fill->rc;
-	job = malloc(sizeof(*job) + obj->punch_nr * sizeof(job->punches[0]));
-	if (job == NULL)
-		return -DER_NOMEM;
-	*job = (struct obj_job){.fill = fill, .oid = oid, .newest = obj->newest, .punch_nr = obj->punch_nr};
-	memcpy(job->punches, obj->punches, obj->punch_nr * sizeof(job->punches[0]));
-	fill->obj_running++;
-	rc = dss_ult_create(dss_engine(), DSS_XS_OF_TGT(fill->child->spc_tgt_idx), ULT_POOL_GENERIC, obj_ult, job, NULL);
-	if (rc != 0) {
-		fill->obj_running--;
-		free(job);
+	for (rc = what_to_copy(fill, oid, &slots); rc == 0 && slots != 0; slots &= slots - 1) {
+		daos_unit_oid_t to = uoid_has_cells(oid.id_shard) ? uoid_of_cells(oid, (uint32_t)__builtin_ctz(slots)) : oid;
+
+		if (fill->counting)
+			fill->todo_nr++;
+		else
+			rc = shard_copy((struct shard){fill, oid, to}, obj);
 	}
 	return rc;
 }
@@ -611,7 +732,7 @@ each_source(struct fill *fill, const struct pool_map *map)
 	for (uint32_t i = 0; i < pool_map_target_nr(map) && rc == 0; i++) {
 		const struct pool_target *tgt = pool_map_target(map, i);
 
-		if ((tgt->status & sources) == 0 || (tgt->rank == self && tgt->tgt_idx == fill->child->spc_tgt_idx))
+		if ((tgt->status & sources) == 0 || (tgt == own && !pool_map_moves(map)))
 			continue;
 		fill->from = (struct dtx_member){.rank = tgt->rank, .tgt_idx = tgt->tgt_idx};
 		rc = source_check(fill, own->fseq);

@@ -23,7 +23,7 @@ struct obj_metrics {
 	uint32_t          active_nr[DS_POOL_OP_NR];
 };
 
-_Static_assert((int)OBJ_OPC_TX == (int)DS_POOL_OP_TX && (int)OBJ_OPC_NR == (int)DS_POOL_OP_TGT_UPDATE,
+_Static_assert((int)OBJ_OPC_TX == (int)DS_POOL_OP_TX && (int)OBJ_OPC_CELLS == (int)DS_POOL_OP_TGT_UPDATE,
 	       "requests and what counts them have one order");
 
 /** Between "256B" and "GT4MB". */
@@ -100,6 +100,8 @@ op_of(const struct obj_call *call)
 {
 	uint32_t opc = CRT_OPC_IDX(call->rpc->cr_opc);
 
+	if (opc == OBJ_OPC_CELLS)
+		return call->in->flags & OBJ_RF_CELLS ? DS_POOL_OP_FETCH : DS_POOL_OP_MIGRATE;
 	if (call->copies)
 		return DS_POOL_OP_MIGRATE;
 	if (!call->member)

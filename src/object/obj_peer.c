@@ -6,6 +6,7 @@
 #include <daos_errno.h>
 #include "base/errno_map.h"
 #include "base/log.h"
+#include "object/obj_ec_server.h"
 
 #define TIMEOUT_S 5
 
@@ -78,6 +79,30 @@ fetch(const struct obj_peer *peer, const struct vos_wanted *w, crt_bulk_t bulk, 
 	return rc;
 }
 
+MAY_YIELD int
+obj_peer_shows(const struct obj_peer *peer, const struct vos_wanted *wanted, bool *ret_shows)
+{
+	daos_iod_t         iod = wanted->iod;
+	struct obj_rw_out *out;
+	struct obj_rw_in  *in;
+	crt_rpc_t         *rpc;
+	int rc = obj_peer_request(peer, OBJ_OPC_FETCH, OBJ_RF_SIZE_ONLY, wanted->cont, wanted->oid, wanted->epoch, &rpc);
+
+	if (rc != 0)
+		return rc;
+	in = rpc->cr_input;
+	in->dkey = wanted->dkey;
+	in->iods = (struct obj_iods){.nr = 1, .v = &iod};
+	rc = obj_peer_send(rpc);
+	out = rpc->cr_output;
+	if (rc == 0 && out->sizes.nr != 1)
+		rc = -DER_PROTO;
+	if (rc == 0)
+		*ret_shows = out->sizes.v[0] != 0;
+	crt_req_decref(rpc);
+	return rc;
+}
+
 /** With a handle of its own: who answers too late cannot write into @buf. */
 MAY_YIELD static int
 read_from(const struct obj_peer *peer, const struct vos_wanted *wanted, void *buf)
@@ -119,11 +144,26 @@ read_from_others(const struct obj_peer *asked, const struct vos_wanted *wanted, 
 	return rc;
 }
 
+/** Cells are known by their own epoch, so they are always exact. */
+MAY_YIELD static int
+read_cells(struct ds_pool_child *child, const struct vos_wanted *w, bool suspect, void *buf)
+{
+	struct obj_cells cells = {
+		.child = child, .cont = w->cont, .oid = w->oid, .dkey = w->dkey, .akey = w->iod.iod_name, .epoch = w->written};
+
+	if (w->iod.iod_type != DAOS_IOD_ARRAY || w->iod.iod_size != 1)
+		return -DER_PROTO;
+	return obj_cells_read(&cells, uoid_slot(w->oid.id_shard), suspect, w->iod.iod_recxs->rx_idx, obj_wanted_bytes(w), buf);
+}
+
 MAY_YIELD int
 obj_peer_read(const struct obj_peer *peer, const struct vos_wanted *wanted, void *buf)
 {
-	int rc = read_from(peer, wanted, buf);
+	int rc;
 
+	if (uoid_has_cells(wanted->oid.id_shard))
+		return read_cells(peer->child, wanted, false, buf);
+	rc = read_from(peer, wanted, buf);
 	return daos_rc_is_damage(rc) ? read_from_others(peer, wanted, buf, rc) : rc;
 }
 
@@ -134,5 +174,8 @@ obj_peer_read_any(struct ds_pool_child *child, const struct vos_wanted *wanted, 
 
 	if (wanted->parcel_bytes != 0)
 		return obj_sealed_read_raw(child, wanted, buf);
-	return child->spc_dtx == NULL ? -DER_NOTSUPPORTED : read_from_others(&nobody, wanted, buf, -DER_CSUM);
+	if (child->spc_dtx == NULL)
+		return -DER_NOTSUPPORTED;
+	return uoid_has_cells(wanted->oid.id_shard) ? read_cells(child, wanted, true, buf)
+						    : read_from_others(&nobody, wanted, buf, -DER_CSUM);
 }

@@ -19,7 +19,10 @@ int obj_peer_request(const struct obj_peer *peer, enum obj_opc opc, uint32_t fla
 MAY_YIELD int obj_peer_send(crt_rpc_t *rpc) MUST_CHECK;
 
 uint64_t obj_wanted_bytes(const struct vos_wanted *wanted);
-/** All its bytes; from the other full members of its group, if @peer cannot read what it stores. CSUM: all of them say so. */
+/** All its bytes; from the other full members of its group, if @peer cannot read what it stores. CSUM: all of them say so.
+ *  Cells come from whoever has them, as with obj_cells_read(). */
 MAY_YIELD int obj_peer_read(const struct obj_peer *peer, const struct vos_wanted *wanted, void *buf) MUST_CHECK;
+/** Does a reader at its epoch see anything of it there? */
+MAY_YIELD int obj_peer_shows(const struct obj_peer *peer, const struct vos_wanted *wanted, bool *ret_shows) MUST_CHECK;
 /** ds_pool_obj_ops.read_copy */
 MAY_YIELD int obj_peer_read_any(struct ds_pool_child *child, const struct vos_wanted *wanted, void *buf) MUST_CHECK;

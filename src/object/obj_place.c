@@ -21,12 +21,12 @@ layout_of_list(const struct pool_map *map, struct pl_layout **ret_layout)
 	if (layout == NULL)
 		return -DER_NOMEM;
 	*layout = (struct pl_layout){
-		.map_version = pool_map_version(map), .grp_nr = nr, .grp_size = 1, .shard_nr = nr};
+		.map_version = pool_map_version(map), .grp_nr = nr, .grp_size = 1, .copy_nr = 1, .shard_nr = nr};
 	for (uint32_t i = 0; i < nr; i++) {
 		const struct pool_target *tgt = pool_map_target(map, i);
 
 		layout->shards[i] = (struct pl_shard){
-			.tgt_id = i, .rank = tgt->rank, .tgt_idx = tgt->tgt_idx, .status = tgt->status};
+			.tgt_id = i, .rank = tgt->rank, .tgt_idx = tgt->tgt_idx, .status = tgt->status, .keeps = true};
 	}
 	*ret_layout = layout;
 	return 0;
@@ -74,7 +74,8 @@ grp_returns(const struct dc_obj *obj, uint32_t grp)
 	for (uint32_t i = 0; i < obj->layout->grp_size; i++) {
 		const struct pl_shard *shard = &obj->layout->shards[grp * obj->layout->grp_size + i];
 
-		if (shard->tgt_id < pool_map_target_nr(map) && (shard->status & (PO_COMP_ST_DOWN | PO_COMP_ST_UP)) != 0)
+		if (shard->keeps && shard->tgt_id < pool_map_target_nr(map) &&
+		    (shard->status & (PO_COMP_ST_DOWN | PO_COMP_ST_UP)) != 0)
 			returns = returns || !pool_map_target(map, shard->tgt_id)->held;
 	}
 	pool_map_decref(map);
@@ -185,7 +186,7 @@ obj_grp_size(struct dc_obj *obj)
 	uint32_t size;
 
 	pthread_mutex_lock(&obj->lock);
-	size = layout_follow(obj) == 0 ? obj->layout->grp_size : 0;
+	size = layout_follow(obj) == 0 ? obj->layout->copy_nr : 0;
 	pthread_mutex_unlock(&obj->lock);
 	return size;
 }

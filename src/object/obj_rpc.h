@@ -47,7 +47,8 @@
 	X(QUERY_KEY, "key query", obj_query_format, ds_obj_query_hdlr)                             \
 	X(MAP, "map of an array", obj_map_format, ds_obj_map_hdlr)                                 \
 	X(PIPE, "pipeline", obj_pipe_format, ds_obj_pipe_hdlr)                                     \
-	X(TX, "transaction", obj_tx_format, ds_obj_tx_hdlr)
+	X(TX, "transaction", obj_tx_format, ds_obj_tx_hdlr)                                        \
+	X(CELLS, "read of cells", obj_cells_format, ds_obj_cells_hdlr)
 
 enum obj_opc {
 #define OBJ_OPC_ENUMERATOR(id, name, format, hdlr) OBJ_OPC_##id,
@@ -81,8 +82,10 @@ enum obj_req_flags {
 	OBJ_RF_OWN = 1 << 12,      /**< looks that compare members, at @epoch: each answers by what it has itself. The leader
 				    *   lets earlier changes end first; 0: it chooses the epoch, and answers it */
 	OBJ_RF_KEPT = 1 << 13,     /**< with OBJ_RF_COPY: EP_OLD if something that a reader at @epoch sees may be reclaimed */
+	OBJ_RF_CELLS = 1 << 14,    /**< with OBJ_RF_MEMBER: to all members of an erasure-coded group. OBJ_OPC_CELLS: a user waits */
+	OBJ_RF_FOLD = 1 << 15,     /**< update, of a leader to itself (obj_ec_fold.c): only if @epoch is the newest in it */
 	OBJ_RF_SEALED = 1 << 23,   /**< values are parcels, and keys have checksums: obj_sealed.h */
-	OBJ_RF_MASK = ((1 << 14) - 1) | OBJ_RF_SEALED,
+	OBJ_RF_MASK = ((1 << 16) - 1) | OBJ_RF_SEALED,
 };
 
 struct obj_hdr {
@@ -139,7 +142,8 @@ CRT_FIELD_TYPE(obj_kds, struct obj_kds)
 CRT_FIELD_TYPE(obj_anchor, daos_anchor_t)
 CRT_FIELD_TYPE(obj_filters, struct obj_pipe) /**< decoded names and constants are borrowed from the message; not checked */
 
-/** @rooms: fetch, bytes the reader has for each value. @data: update, values, if not in @bulk; last: saves a copy. */
+/** @rooms: fetch, bytes the reader has for each value; update of an erasure-coded object, the size of its cells and, where @bulk has
+ *  parity behind the values, the checksums of obj_ec_encode(). @data: update, values, if not in @bulk; last: saves a copy. */
 #define OBJ_RW_IN(F)                                                                               \
 	F(obj_hdr, hdr) F(iov, dkey) F(obj_iods, iods) F(u64s, rooms) F(crt_bulk_t, bulk)          \
 	F(iov, data)
@@ -157,10 +161,14 @@ CRT_RPC_DECLARE(obj_punch, OBJ_PUNCH_IN, OBJ_PUNCH_OUT)
 #define OBJ_ENUM_IN(F)                                                                             \
 	F(obj_hdr, hdr) F(iov, dkey) F(iov, akey) F(uint32_t, nr) F(uint64_t, room)                \
 	F(uint64_t, since) F(obj_anchor, anchor)
-/** @kds with @keys, or @recxs with @epochs; @need: KEY2BIG, length of the key that did not fit. @key_sums: of sealed keys. */
+/** @kds with @keys, or @recxs with @epochs; @need: KEY2BIG, length of the key that did not fit. @key_sums: of sealed keys.
+ *  @code: for who copies,
+ *  the size of the cells in which all of these values are; 0: none is. @deaths: for the same, when each extent was overwritten, if
+ *  what overwrote it may be reclaimed; else 0. */
 #define OBJ_ENUM_OUT(F)                                                                            \
 	F(obj_rhdr, hdr) F(obj_kds, kds) F(iov, keys) F(obj_recxs, recxs) F(u64s, epochs)          \
-	F(uint64_t, rsize) F(uint64_t, need) F(obj_anchor, anchor) F(u32s, key_sums)
+	F(uint64_t, rsize) F(uint64_t, need) F(obj_anchor, anchor) F(u32s, key_sums)             \
+	F(uint32_t, code) F(u64s, deaths)
 CRT_RPC_DECLARE(obj_enum, OBJ_ENUM_IN, OBJ_ENUM_OUT)
 
 /** @query: DAOS_GET_*; 0: the newest epoch alone. */
@@ -171,7 +179,7 @@ CRT_RPC_DECLARE(obj_enum, OBJ_ENUM_IN, OBJ_ENUM_OUT)
 CRT_RPC_DECLARE(obj_query, OBJ_QUERY_IN, OBJ_QUERY_OUT)
 
 /** @ops by redundancy group. The first group's leader decides. A part's request names that group and the transaction's id there. */
-#define OBJ_TX_IN(F)  F(obj_hdr, hdr) F(obj_uoid, decider) F(obj_dti, id) F(obj_tx_ops, ops)
+#define OBJ_TX_IN(F)  F(obj_hdr, hdr) F(obj_uoid, decider) F(obj_dti, id) F(obj_tx_ops, ops) F(uint32_t, cell_bytes)
 #define OBJ_TX_OUT(F) F(obj_rhdr, hdr)
 CRT_RPC_DECLARE(obj_tx, OBJ_TX_IN, OBJ_TX_OUT)
 
@@ -189,3 +197,11 @@ CRT_RPC_DECLARE(obj_map, OBJ_MAP_IN, OBJ_MAP_OUT)
 	F(obj_rhdr, hdr) F(obj_kds, kds) F(iov, keys) F(u64s, sizes) F(iov, data) F(u64s, sums) F(uint64_t, scanned)        \
 	F(uint64_t, need) F(obj_anchor, anchor)
 CRT_RPC_DECLARE(obj_pipe, OBJ_PIPE_IN, OBJ_PIPE_OUT)
+
+/** Between members of an erasure-coded group: a struct obj_ec_range of cells that were written at hdr.epoch; NONEXIST: not all of it
+ *  is there. @data: the bytes, without @bulk. */
+#define OBJ_CELLS_IN(F)                                                                            \
+	F(obj_hdr, hdr) F(iov, dkey) F(iov, akey) F(uint64_t, off) F(uint64_t, bytes)              \
+	F(uint64_t, dst_off) F(uint64_t, stride) F(uint32_t, cell_bytes) F(crt_bulk_t, bulk)
+#define OBJ_CELLS_OUT(F) F(obj_rhdr, hdr) F(iov, data)
+CRT_RPC_DECLARE(obj_cells, OBJ_CELLS_IN, OBJ_CELLS_OUT)

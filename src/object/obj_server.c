@@ -14,6 +14,7 @@
  */
 #define D_LOGFAC LOG_FAC_OBJECT
 #include "object/obj_server.h"
+#include "object/obj_ec_server.h"
 #include "object/obj_metrics.h"
 #include "object/obj_peer.h"
 
@@ -55,6 +56,8 @@ tls_init(struct dss_xstream *dx)
 	obj_resend_init(&tls->resend, OBJ_RESEND_ENDED_MAX, OBJ_RESEND_CLIENT_MAX);
 	tls->metrics = obj_metrics_open(dx->dx_engine, dx->dx_tgt_id);
 	obj_pace_init(&tls->pace);
+	ult_mutex_init(&tls->bufs_lock);
+	d_list_init(&tls->folds);
 	return tls;
 }
 
@@ -63,6 +66,7 @@ tls_fini(struct dss_xstream *dx, void *data)
 {
 	struct obj_tls *tls = data;
 
+	obj_ec_folds_free(tls);
 	obj_resend_fini(&tls->resend);
 	free(tls->metrics);
 	free(tls);
@@ -150,8 +154,8 @@ check_placement(struct obj_call *call)
 	rc = pl_class_find(daos_obj_id2class(call->in->oid.id_pub), &cls);
 	if (rc != 0)
 		return rc;
-	if (!pl_class_is_stored(&cls))
-		return -DER_NOTSUPPORTED;
+	if (uoid_has_cells(call->in->oid.id_shard))
+		return -DER_INVAL;
 	call->joint = cls.grp_size > 1 || dtx_is_watching(call->hdl->sch_pool);
 	if (!call->joint)
 		return 0;
@@ -225,16 +229,21 @@ not_yet(int rc)
 static MAY_YIELD int
 begin_copy(struct obj_call *call)
 {
+	bool     for_user = (call->in->flags & OBJ_RF_CELLS) != 0;
 	uint32_t version;
 	int      rc;
 
 	if (call->rpc->cr_ep.ep_rank == CRT_NO_RANK)
 		return -DER_NO_PERM;
-	call->paced_ns = obj_pace_begin(&call->tls->pace);
+	if (for_user)
+		obj_pace_user(&call->tls->pace, call->begun_ns);
+	else
+		call->paced_ns = obj_pace_begin(&call->tls->pace);
 	rc = ds_cont_hdl_local(call->in->pool.b, call->in->cont.b, &call->hdl);
 	if (rc != 0)
 		return rc;
-	dtx_copied_at(call->hdl->sch_pool, call->in->epoch);
+	if (CRT_OPC_IDX(call->rpc->cr_opc) != OBJ_OPC_CELLS)
+		dtx_copied_at(call->hdl->sch_pool, call->in->epoch);
 	version = call->hdl->sch_pool->spc_pool->sp_map_version;
 	call->out->map_version = version;
 	call->epoch = call->in->epoch;
@@ -261,6 +270,21 @@ begin_tx_look(struct obj_call *call)
 	return rc;
 }
 
+/** A leader's own update (obj_ec_fold.c), there and at the other members: no user's handle stands behind it. */
+static MAY_YIELD int
+begin_fold(struct obj_call *call)
+{
+	int rc;
+
+	if (call->rpc->cr_ep.ep_rank == CRT_NO_RANK || CRT_OPC_IDX(call->rpc->cr_opc) != OBJ_OPC_UPDATE)
+		return -DER_NO_PERM;
+	rc = ds_cont_hdl_local(call->in->pool.b, call->in->cont.b, &call->hdl);
+	if (rc != 0 || call->member)
+		return rc != 0 ? not_yet(rc) : obj_member_begin(call);
+	rc = check_placement(call);
+	return rc != 0 ? rc : begin_change(call);
+}
+
 MAY_YIELD int
 obj_call_begin(struct obj_call *call, crt_rpc_t *rpc, enum obj_access access)
 {
@@ -277,6 +301,8 @@ obj_call_begin(struct obj_call *call, crt_rpc_t *rpc, enum obj_access access)
 	obj_metrics_begin(call);
 	if (call->copies)
 		return begin_copy(call);
+	if (call->in->flags & OBJ_RF_FOLD)
+		return begin_fold(call);
 	obj_pace_user(&call->tls->pace, call->begun_ns);
 	rc = ds_cont_hdl_get(call->in->pool.b, call->in->cont.b, call->in->hdl.b, &call->hdl);
 	if (rc == -DER_NO_HDL && (call->member || call->part) &&
@@ -453,6 +479,8 @@ obj_call_change(struct obj_call *call, int (*change)(struct obj_call *call, cons
 	}
 	if (rc == 0)
 		ds_cont_changed(call->hdl, call->epoch);
+	if (rc == 0 && call->ec.cell_bytes != 0 && !(call->in->flags & OBJ_RF_FOLD))
+		obj_ec_fold_soon(call);
 	return rc;
 }
 

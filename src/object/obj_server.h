@@ -5,6 +5,7 @@
 #include "base/hlc.h"
 #include "container/cont_server.h"
 #include "dtx/dtx_server.h"
+#include "object/obj_ec.h"
 #include "object/obj_pace.h"
 #include "object/obj_resend.h"
 #include "object/obj_sealed.h"
@@ -17,6 +18,8 @@ struct obj_tls {
 	struct hlc_past       past;       /**< says which ids are too old for any client to ask for */
 	struct obj_metrics   *metrics;    /**< NULL: it runs without */
 	struct obj_pace       pace;
+	struct ult_mutex      bufs_lock; /**< of who takes several of the device's buffers for one change */
+	d_list_t              folds;     /**< of obj_ec_fold.c */
 };
 
 /** Of the calling xstream, a target's. */
@@ -42,6 +45,9 @@ struct obj_call {
 	struct dtx_member      leader;   /**< of the group, if it comes from there */
 	bool                   member;   /**< it comes from the group's leader, and is to be prepared */
 	bool                   part;     /**< of a transaction that another group's leader decides */
+	bool                   cells;    /**< a change that touches cells of an erasure code, and goes to all members */
+	struct obj_ec          ec;       /**< of an update or a transaction */
+	struct obj_ec_update  *ec_update; /**< of obj_ec_write.c */
 	const void            *member_in; /**< what members of the group get, if not the request as it is */
 	struct obj_sealed      parts;     /**< update, fetch: of its data; without a head if it is not sealed */
 	d_iov_t                note;      /**< for the records of a transaction of several groups */
@@ -51,6 +57,16 @@ struct obj_call {
 	uint64_t               paced_ns; /**< of a copy that may go on; 0: it has not come so far */
 	uint64_t               bytes;    /**< of values that are stored or read */
 };
+
+/** The shard that names the members of its change, as in dtx_group_find(). */
+static inline daos_unit_oid_t
+obj_call_group(const struct obj_call *call)
+{
+	return call->cells ? uoid_of_cells(call->in->oid, 0) : call->in->oid;
+}
+
+/** CRC-32C of the values of an update. */
+uint32_t obj_io_csum(struct vos_io *io, uint32_t iod_nr);
 
 /* ---- changes (obj_change.c) ---- */
 
@@ -108,5 +124,6 @@ MAY_YIELD void ds_obj_query_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_map_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_pipe_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_tx_hdlr(crt_rpc_t *rpc);
+MAY_YIELD void ds_obj_cells_hdlr(crt_rpc_t *rpc);
 
 extern const struct dss_module dss_module_obj;

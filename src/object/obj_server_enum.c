@@ -10,6 +10,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "object/obj_check.h"
+#include "object/obj_ec_server.h"
 #include "object/obj_pack.h"
 
 /* ---- lists ---- */
@@ -25,6 +26,9 @@ struct enum_state {
 	uint64_t           *epochs;
 	uint32_t            recx_nr, recx_max;
 	uint64_t            rsize;
+	uint32_t            code;
+	uint64_t           *deaths; /**< NULL: not wanted */
+	struct vos_cont    *cont;
 	bool                copies; /**< for each key: newest change, number of punches, their epochs */
 	uint32_t            epoch_nr;
 	uint32_t           *key_sums; /**< NULL: nobody wants them */
@@ -47,12 +51,17 @@ add_key(struct enum_state *st, const void *key, uint64_t key_bytes, uint32_t val
 static int
 add_extent(struct enum_state *st, const struct vos_iter_entry *ent)
 {
-	if (st->recx_nr > 0 && ent->rsize != st->rsize)
+	uint32_t code = st->copies ? ent->code : 0;
+
+	if (st->recx_nr > 0 && (ent->rsize != st->rsize || code != st->code))
 		return ENUM_FULL; /* one record size a reply */
 	D_ASSERT(st->recx_nr < st->recx_max);
+	st->code = code;
 	st->rsize                = ent->rsize;
 	st->recxs[st->recx_nr]   = ent->recx;
 	st->epochs[st->recx_nr]  = ent->epoch;
+	if (st->deaths != NULL)
+		st->deaths[st->recx_nr] = vos_cont_epoch_whole(st->cont, ent->death - 1) ? 0 : ent->death;
 	st->recx_nr++;
 	return st->recx_nr == st->recx_max ? 1 : 0;
 }
@@ -98,6 +107,7 @@ enum_cb(const struct vos_iter_entry *ent, void *arg)
 
 	switch (st->type) {
 	case VOS_ITER_OBJ:
+		return uoid_has_cells(ent->oid.id_shard) && !st->copies ? 0 : add_named(st, ent);
 	case VOS_ITER_DKEY:
 	case VOS_ITER_AKEY:
 		return add_named(st, ent);
@@ -154,6 +164,11 @@ enum_prepare(struct enum_state *st, crt_rpc_t *rpc, const struct obj_enum_in *in
 {
 	uint32_t nr_max = MIN_OF(in->nr, OBJ_ENUM_NR_MAX);
 
+	if (st->type == VOS_ITER_RECX_ALL) {
+		st->deaths = crt_req_alloc(rpc, nr_max * sizeof(*st->deaths));
+		if (st->deaths == NULL)
+			return -DER_NOMEM;
+	}
 	if (lists_extents(st->type)) {
 		st->recx_max = nr_max;
 		st->recxs    = crt_req_alloc(rpc, nr_max * sizeof(*st->recxs));
@@ -188,6 +203,8 @@ enum_reply(const struct enum_state *st, struct obj_enum_out *out)
 	out->rsize  = st->rsize;
 	if (st->key_sums != NULL && st->summed)
 		out->key_sums = (struct crt_u32_array){.nr = st->pack.nr, .v = st->key_sums};
+	out->code = st->code;
+	out->deaths = (struct crt_u64_array){.nr = st->deaths == NULL ? 0 : st->recx_nr, .v = st->deaths};
 	d_iov_set(&out->keys, st->pack.buf, st->pack.used);
 }
 
@@ -196,7 +213,7 @@ do_enum(struct obj_call *call, const void *vin)
 {
 	const struct obj_enum_in *in = vin;
 	struct obj_enum_out  *out   = call->rpc->cr_output;
-	struct enum_state         st = {.type = enum_type(call->rpc), .copies = call->copies};
+	struct enum_state         st = {.type = enum_type(call->rpc), .copies = call->copies, .cont = obj_call_vos(call)};
 	struct vos_iter_param     param = {.cont = obj_call_vos(call),
 					   .oid = in->hdr.oid,
 					   .dkey = in->dkey,
@@ -279,9 +296,12 @@ static MAY_YIELD int
 judge_punch(struct obj_call *call, struct vos_dtx *dtx, uint64_t flags, struct vos_io **ret_io)
 {
 	const struct obj_punch_in *in = call->rpc->cr_input;
-	int                        rc = 0;
+	bool                       keeps = true;
+	int                        rc = call->cells ? obj_ec_punch_cells(call, dtx, in, &keeps) : 0;
 
 	(void)ret_io;
+	if (rc != 0 || !keeps)
+		return rc;
 	flags |= in->hdr.conds;
 	if (in->dkeys.nr == 0)
 		rc = vos_dtx_punch(dtx, in->hdr.oid, flags, NULL, in->akeys.nr, in->akeys.v);
@@ -298,6 +318,7 @@ do_punch(struct obj_call *call, const void *vin)
 			   .dkey = in->dkeys.nr == 1 ? in->dkeys.v : NULL, .conditional = in->hdr.conds != 0, .judge = judge_punch};
 	int rc = check_punch(CRT_OPC_IDX(call->rpc->cr_opc), in);
 
+	call->cells = obj_is_ec(in->hdr.oid.id_pub);
 	return rc != 0 ? rc : obj_change_run(call, &body);
 }
 

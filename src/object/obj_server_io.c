@@ -12,6 +12,7 @@
 #include "base/crc32c.h"
 #include "base/log.h"
 #include "object/obj_check.h"
+#include "object/obj_ec_server.h"
 #include "object/obj_pack.h"
 #include "object/obj_server_sealed.h"
 #include "vos/vos_sealed.h"
@@ -81,9 +82,9 @@ move_values(crt_rpc_t *rpc, enum crt_bulk_op op, struct vos_io *io, uint32_t iod
 
 /** *@ret_parts: the values that came inline; head and seals, if it is sealed. */
 static int
-check_update(const struct obj_rw_in *in, struct obj_sealed *ret_parts)
+check_update(struct obj_call *call, const struct obj_rw_in *in, struct obj_sealed *ret_parts)
 {
-	uint64_t bytes = 0;
+	uint64_t bytes = 0, parity_bytes = 0;
 	int      rc;
 
 	rc = obj_dkey_check(in->hdr.oid.id_pub, &in->dkey);
@@ -97,10 +98,12 @@ check_update(const struct obj_rw_in *in, struct obj_sealed *ret_parts)
 	*ret_parts = (struct obj_sealed){.payloads = in->data};
 	if (rc == 0 && (in->hdr.flags & OBJ_RF_SEALED))
 		rc = obj_sealed_update_check(&in->data, &in->dkey, &in->iods, ret_parts, &bytes);
+	if (rc == 0)
+		rc = obj_ec_update_check(call, &parity_bytes);
 	if (rc != 0)
 		return rc;
 	if (in->bulk != NULL)
-		return crt_bulk_len(in->bulk) == bytes ? 0 : -DER_IO_INVAL;
+		return crt_bulk_len(in->bulk) == bytes + parity_bytes ? 0 : -DER_IO_INVAL;
 	return ret_parts->payloads.iov_len == bytes ? 0 : -DER_IO_INVAL;
 }
 
@@ -134,8 +137,8 @@ judge_update(struct obj_call *call, struct vos_dtx *dtx, uint64_t flags, struct 
 				    call->parts.head != NULL ? &call->parts.seals : NULL, ret_io);
 }
 
-static uint32_t
-csum_of(struct vos_io *io, uint32_t iod_nr)
+uint32_t
+obj_io_csum(struct vos_io *io, uint32_t iod_nr)
 {
 	uint32_t csum = 0;
 
@@ -158,7 +161,7 @@ fill_and_add(struct obj_call *call, struct vos_dtx *dtx, struct vos_io *io, uint
 	if (rc != 0)
 		return vos_update_end(io, rc);
 	if (in->bulk != NULL && (call->joint || call->member))
-		*ret_csum = csum_of(io, in->iods.nr);
+		*ret_csum = obj_io_csum(io, in->iods.nr);
 	if (call->parts.head != NULL && (rc = obj_sealed_arrived(&call->parts, &in->iods, io)) != 0)
 		return vos_update_end(io, rc);
 	return vos_dtx_update(dtx, io);
@@ -172,9 +175,11 @@ do_update(struct obj_call *call, const void *vin)
 					.conditional = in->hdr.conds != 0 || (in->hdr.flags & (OBJ_RF_AT_END | OBJ_RF_BEYOND)) != 0,
 					.judge = judge_update,
 					.fill = fill_and_add};
-	int                     rc = check_update(in, &call->parts);
+	int                     rc = check_update(call, in, &call->parts);
 
 	call->bytes = in->bulk != NULL ? crt_bulk_len(in->bulk) : call->parts.payloads.iov_len;
+	if (rc == 0 && call->cells)
+		return obj_ec_update_run(call, update_flags(&in->hdr));
 	return rc != 0 ? rc : obj_change_run(call, &body);
 }
 
@@ -313,6 +318,50 @@ reply_values(struct obj_call *call, const struct obj_rw_in *in, struct vos_io *i
 	return move_values(rpc, CRT_BULK_PUT, io, in->iods.nr, in->rooms.v, in->bulk);
 }
 
+/** What is here of a fetch that found coded values, and without RMA those too. */
+static MAY_YIELD int
+reply_with_coded(struct obj_call *call, const struct obj_rw_in *in, struct vos_io *io, const struct obj_coded *coded)
+{
+	char    *buf = crt_req_alloc(call->rpc, in->bulk == NULL ? OBJ_INLINE_BYTES_MAX : 1);
+	uint64_t bytes = 0;
+	int      rc = buf == NULL ? -DER_NOMEM : reply_sizes(call->rpc, in->iods.nr, io);
+
+	obj_coded_point(coded, buf); /* for the runs, which do not look there */
+	if (rc == 0)
+		rc = reply_runs(call->rpc, in, io, &bytes);
+	if (rc != 0)
+		return rc;
+	call->bytes = bytes - coded->bytes; /* others count theirs */
+	if (in->bulk == NULL) {
+		rc = obj_coded_read(coded, buf);
+		return rc != 0 ? rc : reply_inline(call->rpc, in->iods.nr, io, bytes);
+	}
+	obj_coded_point(coded, NULL);
+	return call->bytes == 0 ? 0 : move_values(call->rpc, CRT_BULK_PUT, io, in->iods.nr, in->rooms.v, in->bulk);
+}
+
+/** Ends @io, and so gives its buffers back before others are asked, who need theirs. */
+static MAY_YIELD int
+fetch_coded(struct obj_call *call, const struct obj_rw_in *in, struct vos_io *io)
+{
+	struct obj_coded coded = {.hdl = call->hdl,
+				  .oid = in->hdr.oid,
+				  .epoch = call->epoch,
+				  .dkey = &in->dkey,
+				  .nr = in->iods.nr,
+				  .iods = in->iods.v,
+				  .verifies = (in->hdr.flags & OBJ_RF_OWN) != 0};
+	int              rc = obj_coded_list(&coded, io, in->rooms.v);
+
+	if (rc == 0)
+		rc = reply_with_coded(call, in, io, &coded);
+	vos_fetch_end(io);
+	if (rc == 0 && in->bulk != NULL)
+		rc = obj_coded_send(&coded, call->rpc, in->bulk);
+	free(coded.pieces);
+	return rc;
+}
+
 /** Record sizes alone, without reading a byte of what may be very long. */
 static int
 fetch_sizes(struct obj_call *call, const struct obj_rw_in *in)
@@ -343,10 +392,12 @@ do_fetch(struct obj_call *call, const void *vin)
 		return fetch_sizes(call, in);
 	if (in->hdr.flags & OBJ_RF_SEALED)
 		return obj_sealed_serve_fetch(call, call->parts.head);
-	rc = vos_fetch_begin(obj_call_vos(call), in->hdr.oid, call->epoch, in->hdr.conds, &in->dkey,
-			     in->iods.nr, in->iods.v, &io);
+	rc = vos_fetch_begin(obj_call_vos(call), in->hdr.oid, call->epoch, in->hdr.conds | (call->copies ? 0 : VOS_FETCH_CODED),
+			     &in->dkey, in->iods.nr, in->iods.v, &io);
 	if (rc != 0)
 		return rc;
+	if (vos_io_is_coded(io))
+		return fetch_coded(call, in, io);
 	rc = reply_values(call, in, io);
 	vos_fetch_end(io);
 	return rc;

@@ -11,12 +11,14 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "object/obj_check.h"
+#include "object/obj_ec_server.h"
 #include "object/obj_pack.h"
 
 #define OBJ_PIPE_SCAN_MAX 4096u
 
 struct pipe_run {
 	const struct obj_pipe_in *in;
+	struct ds_cont_hdl       *hdl;
 	struct vos_cont          *vos;
 	uint64_t                  epoch;
 	void                     *dkey_buf;
@@ -109,6 +111,29 @@ row_room(struct pipe_run *run, d_sg_list_t *sgls)
 	return 0;
 }
 
+/** Some of the row's values are in cells of an erasure code. */
+MAY_YIELD static int
+row_fetch_coded(struct pipe_run *run)
+{
+	struct obj_coded coded = {.hdl = run->hdl,
+				  .oid = run->in->hdr.oid,
+				  .epoch = run->epoch,
+				  .dkey = &run->row.dkey,
+				  .nr = run->row.nr,
+				  .iods = run->row.iods};
+	uint64_t        *rooms = malloc(coded.nr * sizeof(*rooms));
+	daos_epoch_t     newest;
+	int              rc;
+
+	if (rooms == NULL)
+		return -DER_NOMEM;
+	for (uint32_t i = 0; i < coded.nr; i++)
+		rooms[i] = run->values[i].iov_buf_len;
+	rc = obj_coded_fetch(&coded, rooms, run->buf, &newest);
+	free(rooms);
+	return rc;
+}
+
 /** Fetch what was asked for of run->row.dkey. */
 MAY_YIELD static int
 row_fetch(struct pipe_run *run)
@@ -128,6 +153,8 @@ row_fetch(struct pipe_run *run)
 			iods[i].iod_size = run->sizes[i];
 		rc = vos_obj_fetch(run->vos, run->in->hdr.oid, run->epoch, 0, &run->row.dkey, nr, iods, sgls);
 	}
+	if (rc == -DER_NOTAPPLICABLE)
+		rc = row_fetch_coded(run);
 	for (uint32_t i = 0; rc == 0 && i < nr; i++) /* a fetch says where data end; holes count here */
 		run->values[i].iov_len = run->sizes[i] * records_of(&run->row.iods[i]);
 	free(iods);
@@ -247,7 +274,7 @@ do_pipe(struct obj_call *call, const void *vin)
 {
 	const struct obj_pipe_in *in = vin;
 	struct obj_pipe_out      *out = call->rpc->cr_output;
-	struct pipe_run           run = {.in = in, .vos = obj_call_vos(call), .epoch = call->epoch};
+	struct pipe_run           run = {.in = in, .hdl = call->hdl, .vos = obj_call_vos(call), .epoch = call->epoch};
 	int                       rc = check_pipe(in);
 
 	if (rc == 0)

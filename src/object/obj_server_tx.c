@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "base/planted.h"
 #include "object/obj_check.h"
+#include "object/obj_ec_server.h"
 #include "object/obj_pack.h"
 #include "object/obj_server_sealed.h"
 #include "vos/vos_sealed.h"
@@ -37,6 +38,8 @@ check_op(const struct obj_tx_op *op, bool sealed)
 
 	if (rc == 0 && sealed && op->kind != OBJ_TX_UPDATE)
 		rc = obj_sealed_request(&op->data, &op->dkey, NULL, &op->akeys, &parts);
+	if (uoid_has_cells(op->oid.id_shard))
+		return -DER_INVAL;
 	if (rc != 0 || op->kind == OBJ_TX_READ)
 		return rc;
 	rc = obj_conds_check(op->conds, op->kind == OBJ_TX_PUNCH ? DAOS_COND_PUNCH : OBJ_CONDS_UPDATE);
@@ -110,17 +113,18 @@ static MAY_YIELD int
 judge_tx(struct obj_call *call, struct vos_dtx *dtx, uint64_t flags, struct vos_io **ret_io)
 {
 	const struct obj_tx_in *in = call->member_in;
-	bool                    judged = (flags & VOS_UPDATE_JUDGED) != 0;
-	int                     rc = 0;
+	bool                    judged = (flags & VOS_UPDATE_JUDGED) != 0, keeps = true;
+	int                     rc = call->cells ? obj_ec_tx_cells(call, dtx, &in->ops, &keeps) : 0;
 
 	(void)ret_io;
-	for (uint32_t i = 0; i < in->ops.nr && rc == 0; i++) {
+	for (uint32_t i = 0; i < in->ops.nr && rc == 0 && keeps; i++) {
 		const struct obj_tx_op *op = &in->ops.v[i];
 		const daos_key_t       *dkey = op->dkey.iov_len == 0 ? NULL : &op->dkey;
 		uint64_t                how = flags | (judged ? 0 : op->conds);
 
 		if (op->kind == OBJ_TX_UPDATE)
-			rc = add_update(dtx, op, how, in->hdr.flags & OBJ_RF_SEALED);
+			rc = call->cells ? obj_ec_tx_keys(call, dtx, op, how)
+					 : add_update(dtx, op, how, in->hdr.flags & OBJ_RF_SEALED);
 		else if (op->kind == OBJ_TX_PUNCH)
 			rc = vos_dtx_punch(dtx, op->oid, how, dkey, op->akeys.nr, op->akeys.v);
 		else if (!judged)
@@ -331,6 +335,9 @@ do_tx(struct obj_call *call, const void *vin)
 		return rc;
 	D_ASSERT(grp_nr > 0);
 	mine.ops = grp_ops(&in->ops, 0);
+	rc = obj_ec_tx_check(call, &mine.ops, in->cell_bytes);
+	if (rc != 0)
+		return rc;
 	body.dkey = one_dkey(&mine.ops);
 	call->part_nr = grp_nr - 1;
 	if (call->part_nr > 0) {
@@ -387,7 +394,9 @@ take_part(struct obj_call *call, struct dtx_lead *lead, const struct dtx_note *n
 	if (rc == 0 && grp_nr > 1)
 		rc = -DER_PROTO;
 	if (rc == 0)
-		rc = dtx_part_begin(lead, call->hdl, &call->dti, in->hdr.oid, one_dkey(&in->ops), call->epoch);
+		rc = obj_ec_tx_check(call, &in->ops, in->cell_bytes);
+	if (rc == 0)
+		rc = dtx_part_begin(lead, call->hdl, &call->dti, obj_call_group(call), one_dkey(&in->ops), call->epoch);
 	if (rc != 0)
 		return rc;
 	call->member_in = in;
@@ -411,6 +420,8 @@ serve_part(struct obj_call *call, int rc)
 	(void)!crt_reply_send(call->rpc);
 	if (promised)
 		dtx_part_end(&lead, &note);
+	if (promised && call->ec.cell_bytes != 0)
+		obj_ec_fold_soon(call);
 	if (call->hdl != NULL)
 		ds_cont_hdl_put(call->hdl);
 }

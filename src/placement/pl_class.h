@@ -21,12 +21,6 @@ struct pl_class {
 };
 /** Any number of groups is accepted, not the named ones alone. INVAL there is no such class */
 int pl_class_find(daos_oclass_id_t cid, struct pl_class *ret_class) MUST_CHECK;
-/** Each value is on one target, or whole on several: what this version stores. */
-static inline bool
-pl_class_is_stored(const struct pl_class *cls)
-{
-	return !cls->ec;
-}
 
 /**
  * The class for a container that survives @rf failures, on a pool of that many ranks and targets.

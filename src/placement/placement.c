@@ -16,7 +16,9 @@
  *  4. Targets that are NEW (not yet filled) are not used. The states of the others do not matter for
  *     the layout as such; afterwards the shards whose targets are `out` (struct pool_place) are drawn again, so that other
  *     shards stay where they are. Nothing but that of all targets matters: a spare does not change silently.
- *  5. Same object, class and map: same layout, on every machine, for ever: golden values are tested.
+ *  5. Of an erasure-coded group the first members are copies, but for those that are `out` and have found no spare: so there are
+ *     as many copies as a group of copies would have.
+ *  6. Same object, class and map: same layout, on every machine, for ever: golden values are tested.
  */
 #define D_LOGFAC LOG_FAC_PLACEMENT
 #include "placement/placement.h"
@@ -239,7 +241,7 @@ take(struct placing *pl, uint32_t d, uint32_t id, uint32_t grp)
 static struct pl_shard
 shard_on(const struct pool_target *tgt)
 {
-	return (struct pl_shard){.tgt_id = tgt->id, .rank = tgt->rank, .tgt_idx = tgt->tgt_idx, .status = tgt->status};
+	return (struct pl_shard){.tgt_id = tgt->id, .rank = tgt->rank, .tgt_idx = tgt->tgt_idx, .status = tgt->status, .fseq = tgt->fseq};
 }
 
 static int
@@ -341,11 +343,28 @@ place_spares(struct placing *pl, const struct pl_layout *lo, struct pl_shard *sh
 	return 0;
 }
 
+/** Invariant 5, for the group at @shards. */
+static void
+place_copies(const struct placing *pl, const struct pl_layout *lo, struct pl_shard *shards)
+{
+	uint32_t nr = 0;
+
+	for (int any = lo->data_nr == 0; any <= 1; any++) {
+		for (uint32_t i = 0; i < lo->grp_size && nr < lo->copy_nr; i++) {
+			if (shards[i].keeps || (!any && is_out(pl, pool_map_target(pl->map, shards[i].tgt_id))))
+				continue;
+			shards[i].keeps = true;
+			nr++;
+		}
+	}
+	D_ASSERT(nr == lo->copy_nr);
+}
+
 /** To @shards: as it is, or (@next) as it will be. */
 static int
 place_all(const struct pool_map *map, uint64_t seed, const struct pl_layout *lo, struct pl_shard *shards, bool next)
 {
-	struct placed  what = {.sizes = PO_SIZE(lo->grp_size), .next = next};
+	struct placed  what = {.sizes = PO_SIZE(lo->copy_nr), .next = next};
 	struct placing pl;
 	int            rc = placing_init(&pl, map, seed, what);
 
@@ -355,6 +374,8 @@ place_all(const struct pool_map *map, uint64_t seed, const struct pl_layout *lo,
 		rc = place_shard(&pl, i, i / lo->grp_size, &shards[i]);
 	if (rc == 0)
 		rc = place_spares(&pl, lo, shards);
+	for (uint32_t i = 0; i < lo->shard_nr && rc == 0; i += lo->grp_size)
+		place_copies(&pl, lo, &shards[i]);
 	placing_fini(&pl);
 	return rc;
 }
@@ -366,10 +387,10 @@ pl_shard_next(const struct pl_layout *lo, uint32_t i)
 	const struct pl_shard *next = &lo->shards[lo->shard_nr + i];
 
 	D_ASSERT(i < lo->shard_nr);
-	if (!lo->moves)
+	if (!lo->moves || !next->keeps)
 		return NULL;
 	for (uint32_t k = first; k < first + lo->grp_size; k++)
-		if (lo->shards[k].tgt_id == next->tgt_id)
+		if (lo->shards[k].keeps && lo->shards[k].tgt_id == next->tgt_id)
 			return NULL;
 	return next;
 }
@@ -426,7 +447,7 @@ pl_class_dims(daos_oclass_id_t cid, const struct pool_map *map, uint32_t *ret_gr
 	if (cls.all_domains || cls.grp_nr == MAX_NUM_GROUPS)
 		dims_of(map, pool_map_made_nr(map), PO_SIZES_ALL, &node_nr, &tgt_nr);
 	else
-		dims_of(map, pool_map_rank_nr(map), PO_SIZE(cls.grp_size), &node_nr, &tgt_nr);
+		dims_of(map, pool_map_rank_nr(map), PO_SIZE(cls.failures_max + 1), &node_nr, &tgt_nr);
 	if (cls.all_domains)
 		cls.grp_size = MIN_OF(cls.grp_size, node_nr);
 	if (cls.grp_nr == MAX_NUM_GROUPS)
@@ -443,10 +464,13 @@ pl_obj_layout(const struct pool_map *map, daos_obj_id_t oid, struct pl_layout **
 {
 	uint32_t          grp_nr, grp_size;
 	bool              moves = pool_map_moves(map);
+	struct pl_class   cls;
 	struct pl_layout *lo;
 	int               rc;
 
-	rc = pl_class_dims(daos_obj_id2class(oid), map, &grp_nr, &grp_size);
+	rc = pl_class_find(daos_obj_id2class(oid), &cls);
+	if (rc == 0)
+		rc = pl_class_dims(daos_obj_id2class(oid), map, &grp_nr, &grp_size);
 	if (rc != 0)
 		return rc;
 	lo = calloc(1, sizeof(*lo) + (size_t)grp_nr * grp_size * (moves ? 2 : 1) * sizeof(lo->shards[0]));
@@ -456,6 +480,8 @@ pl_obj_layout(const struct pool_map *map, daos_obj_id_t oid, struct pl_layout **
 	lo->grp_nr      = grp_nr;
 	lo->grp_size    = grp_size;
 	lo->shard_nr    = grp_nr * grp_size;
+	lo->copy_nr = cls.ec ? cls.parity_nr + 1 : grp_size;
+	lo->data_nr = cls.ec ? grp_size - cls.parity_nr : 0;
 	lo->moves = moves;
 
 	rc = place_all(map, mix_pair(oid.lo ^ PL_SEED, oid.hi), lo, lo->shards, false);
@@ -475,12 +501,25 @@ pl_shard_is_full(const struct pl_layout *lo, const struct pl_shard *shard)
 	uint32_t first = (uint32_t)(shard - lo->shards) / lo->grp_size * lo->grp_size;
 
 	D_ASSERT(shard < &lo->shards[lo->shard_nr]);
+	if (!shard->keeps || shard->status != PO_COMP_ST_UP)
+		return shard->keeps && (shard->status & PO_ST_HAS_ALL) != 0;
+	for (uint32_t i = first; i < first + lo->grp_size; i++)
+		if (lo->shards[i].keeps && (lo->shards[i].status & PO_ST_HAS_ALL))
+			return false;
+	return true;
+}
+
+bool
+pl_shard_has_cells(const struct pl_layout *lo, const struct pl_shard *shard)
+{
+	uint32_t first = (uint32_t)(shard - lo->shards) / lo->grp_size * lo->grp_size, later_nr = 0;
+
+	D_ASSERT(shard < &lo->shards[lo->shard_nr] && lo->data_nr > 0);
 	if (shard->status != PO_COMP_ST_UP)
 		return (shard->status & PO_ST_HAS_ALL) != 0;
 	for (uint32_t i = first; i < first + lo->grp_size; i++)
-		if (lo->shards[i].status & PO_ST_HAS_ALL)
-			return false;
-	return true;
+		later_nr += (lo->shards[i].status & PO_ST_HAS_ALL) != 0 || lo->shards[i].fseq > shard->fseq;
+	return later_nr < lo->data_nr;
 }
 
 const struct pl_shard *

@@ -16,22 +16,29 @@ struct pl_shard {
 	d_rank_t rank;
 	uint32_t tgt_idx;
 	uint32_t status; /**< of the target */
+	uint32_t fseq;   /**< the same */
+	uint32_t keeps;  /**< it is a copy: it has all keys, and all values that are not in cells of an erasure code */
 };
 struct pl_layout {
 	uint32_t        map_version;
 	uint32_t        grp_nr;   /**< redundancy groups */
 	uint32_t        grp_size; /**< shards in each */
+	uint32_t        copy_nr;  /**< of those, how many are copies */
+	uint32_t        data_nr;  /**< erasure code: so many members give back what is in cells; 0: there are no cells */
 	uint32_t        shard_nr; /**< grp_nr * grp_size */
 	bool            moves;    /**< some shards may be moving: pl_shard_next() */
 	struct pl_shard shards[]; /**< shard i is member i % grp_size of group i / grp_size */
 };
 /** Taken by the caller, free(). INVAL unknown class | NOSPACE fewer nodes or targets than the class needs. */
 int pl_obj_layout(const struct pool_map *map, daos_obj_id_t oid, struct pl_layout **ret_layout) MUST_CHECK;
-/** Where shard @i is being copied to, on a target that its group has not used yet; NULL: it stays. */
+/** Where shard @i is being copied to, on a target that has no copy of its group yet; NULL: it stays, or is no copy. */
 const struct pl_shard *pl_shard_next(const struct pl_layout *lo, uint32_t i);
 /** Has the member all of its group's data? Then it may be read, and lead. A target that is being filled has it where no
  *  other member has: it was the last that failed, and kept what is there. */
 bool pl_shard_is_full(const struct pl_layout *lo, const struct pl_shard *shard);
+/** Has the member of an erasure-coded group all its cells? A target that is being filled has them if too few others were
+ *  left when it failed: nothing was written to cells since. */
+bool pl_shard_has_cells(const struct pl_layout *lo, const struct pl_shard *shard);
 /** The member that gives changes their order: the first full one. NULL: all are out of service. */
 const struct pl_shard *pl_group_leader(const struct pl_layout *lo, uint32_t grp);
 /** dkey hash to redundancy group: jump consistent hash. */

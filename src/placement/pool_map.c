@@ -475,6 +475,31 @@ pool_map_set_status(const struct pool_map *map, const uint32_t *ids, uint32_t nr
 	return 0;
 }
 
+static bool
+dom_has(const struct pool_map *map, const struct pool_domain *dom, uint32_t status_mask)
+{
+	for (uint32_t t = 0; t < dom->tgt_nr; t++)
+		if (pool_map_target(map, dom->tgt_first + t)->status & status_mask)
+			return true;
+	return false;
+}
+
+uint32_t
+pool_map_nodes_with(const struct pool_map *map, uint32_t status_mask)
+{
+	uint32_t nr = 0;
+
+	for (uint32_t i = 0; i < pool_map_rank_nr(map); i++) {
+		const struct pool_domain *dom = pool_map_domain(map, i);
+		bool                      first = dom_has(map, dom, status_mask);
+
+		for (uint32_t k = dom->node_at; k < i && first; k++)
+			first = pool_map_domain(map, k)->node != dom->node || !dom_has(map, pool_map_domain(map, k), status_mask);
+		nr += first;
+	}
+	return nr;
+}
+
 uint32_t
 pool_map_count(const struct pool_map *map, uint32_t status_mask)
 {

@@ -21,7 +21,7 @@ enum pool_comp_status { PO_COMP_ST_NEW = 1, PO_COMP_ST_UP = 2, PO_COMP_ST_UPIN =
 #define PO_ST_SERVES  (PO_COMP_ST_UP | PO_ST_HAS_ALL)
 #define PO_ST_FAILED  (PO_COMP_ST_DOWN | PO_COMP_ST_DOWNOUT)
 
-/** Sets of group sizes: PO_SIZE() of the number of members. */
+/** Sets of group sizes: PO_SIZE() of the number of members; with erasure code, of the failures that it survives plus one. */
 #define PO_SIZES_ALL      0xffu
 #define PO_SIZE(nr)       (1u << ((nr) > 8 ? 7 : (nr)-1))
 #define PO_SIZES_FROM(nr) (PO_SIZES_ALL & ~(PO_SIZE(nr) - 1))
@@ -98,6 +98,8 @@ uint32_t pool_map_moved(const struct pool_map *map);
 uint32_t pool_map_stirred(const struct pool_map *map);
 /** Targets whose status is in the mask. */
 uint32_t pool_map_count(const struct pool_map *map, uint32_t status_mask);
+/** Nodes that have such a target. */
+uint32_t pool_map_nodes_with(const struct pool_map *map, uint32_t status_mask);
 /** Wire and durable form: versioned, checksummed. Packed size by pool_map_packed_bytes(). Unpack: -DER_DF_INVAL, -DER_DF_INCOMPT. */
 size_t pool_map_packed_bytes(const struct pool_map *map);
 void   pool_map_pack(const struct pool_map *map, void *buf);

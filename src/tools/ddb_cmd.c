@@ -19,6 +19,8 @@ struct ls {
 static const char *
 media_name(const struct vos_ext *ext)
 {
+	if (vos_media_is(ext->flags, VOS_MEDIA_CODED))
+		return "coded";
 	if (vos_media_is(ext->flags, VOS_MEDIA_PARCEL))
 		return "parcel";
 	return vos_media_is(ext->flags, VOS_MEDIA_HEAP) ? "heap" : vos_media_is(ext->flags, VOS_MEDIA_DATA) ? "data" : "punched";
@@ -295,8 +297,8 @@ cmd_value_dump(struct ddb *ddb, int argc, char **argv)
 		return rc;
 	if (place.level != DDB_VALUE)
 		return ddb_say("a value is named down to its version: /container/object/dkey/akey/[0]", -DER_INVAL);
-	if (vos_media_is(place.ext.flags, VOS_MEDIA_HOLE)) {
-		fprintf(ddb->out, "punched\n");
+	if (vos_media_is(place.ext.flags, VOS_MEDIA_HOLE) || vos_media_is(place.ext.flags, VOS_MEDIA_CODED)) {
+		fprintf(ddb->out, "%s\n", media_name(&place.ext));
 		return 0;
 	}
 	if (vos_media_is(place.ext.flags, VOS_MEDIA_PARCEL) && (rc = parcel_payload(ddb, &place.ext)) != 0)

@@ -151,6 +151,21 @@ MAY_YIELD int vos_update_end(struct vos_io *io, int rc) MUST_CHECK;
 MAY_YIELD int vos_fetch_begin(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, uint64_t flags, const daos_key_t *dkey,
 			      unsigned nr, const daos_iod_t *iods, struct vos_io **ret_io) MUST_CHECK;
 MAY_YIELD void vos_fetch_end(struct vos_io *io);
+/* Values may be *coded*: they exist as others do, but their bytes are elsewhere. A fetch that meets one fails with NOTAPPLICABLE,
+ * unless it has one of these flags; to that it looks like a hole, and vos_io_stretch() tells the difference. */
+#define VOS_FETCH_CODED (1ull << 56)
+#define VOS_FETCH_DRY   (1ull << 55) /**< nothing is read: all looks like holes */
+/** What stands behind one iov of a fetch. */
+struct vos_stretch {
+	daos_epoch_t epoch; /**< when it was written; 0: a hole */
+	uint32_t     code;  /**< what its writer noted in place of the bytes; 0: they are here */
+};
+struct vos_stretch vos_io_stretch(const struct vos_io *io, unsigned idx, uint32_t iov_idx);
+/** Is anything that the fetch found coded? */
+bool vos_io_is_coded(const struct vos_io *io);
+/** vos_obj_update() of one single value or extent that is coded; @code is not 0. */
+MAY_YIELD int vos_obj_update_coded(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, uint64_t flags,
+				   const daos_key_t *dkey, const daos_iod_t *iod, uint32_t code) MUST_CHECK;
 /** Record sizes alone, [nr], of what is there in the extents given; 0: nothing. Reads no data. */
 int vos_fetch_sizes(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, uint64_t flags, const daos_key_t *dkey,
 		    unsigned nr, const daos_iod_t *iods, uint64_t *sizes) MUST_CHECK;
@@ -177,7 +192,7 @@ struct vos_iter_param {
 	daos_key_t       dkey, akey;   /**< as far as the type needs */
 	daos_epoch_t     epoch;        /**< what is visible at it */
 	daos_epoch_t     epoch_lo;     /**< OBJ, DKEY, AKEY: leave out where nothing changed since, as far as known; 0: none */
-	bool             reverse;      /**< RECX: descending */
+	bool             reverse;      /**< RECX: descending. RECX_ALL: what is overwritten meanwhile is not missed */
 	bool             all;          /**< OBJ, DKEY, AKEY: whatever is recorded, seen or not */
 };
 struct vos_punch_df;
@@ -188,6 +203,7 @@ struct vos_iter_entry {
 	daos_epoch_t    epoch;      /**< of the value; of the newest change for keys, where known */
 	daos_epoch_t    death;      /**< *_ALL: when it was overwritten; DAOS_EPOCH_MAX: not yet */
 	uint64_t        rsize;      /**< record size */
+	uint32_t                   code;       /**< as in struct vos_stretch */
 	uint32_t                   punch_nr;   /**< OBJ, DKEY, AKEY with `all`: when it was punched, vos_entry_punch() */
 	const struct vos_punch_df *punches;
 	bool            is_array;   /**< AKEY */
@@ -234,6 +250,8 @@ MAY_YIELD int vos_aggregate(struct vos_cont *cont, daos_epoch_t epoch, bool (*st
  * discard runs, or a transaction is prepared in the range.
  */
 MAY_YIELD int vos_discard(struct vos_cont *cont, const daos_unit_oid_t *oid, daos_epoch_t lo, daos_epoch_t hi) MUST_CHECK;
+/** The same for all epochs of an object, whatever is prepared: that stays so. */
+MAY_YIELD int vos_discard_committed(struct vos_cont *cont, const daos_unit_oid_t *oid) MUST_CHECK;
 /** Free what destroyed containers and aggregated punches left, at most @credits items. Returns the number left to do (0: none), or an error. */
 MAY_YIELD int vos_gc(struct vos_pool *pool, unsigned credits) MUST_CHECK;
 /** Where a scrub stands; zero to start. */

@@ -108,11 +108,11 @@ agg_find(struct agg *agg, bool dkey, bool akey)
 }
 
 /** Did something on the path get punched since the last time? Then what lies below is affected,
- * too. */
+ * too. So it is by an older punch that is about to be dropped: that was copied here since (VOS_UPDATE_COPY). */
 static bool
 path_is_new(struct agg *agg, const struct agg_path *p)
 {
-	return agg->since == 0 || path_punch(agg, p, agg->epoch).epoch > agg->since;
+	return agg->since == 0 || path_punch(agg, p, agg->epoch).epoch > agg->since || p->punch.epoch != 0;
 }
 
 /** Did nothing change since the last time? */
@@ -155,7 +155,7 @@ struct akey_pos {
 static int
 akey_slice(struct agg *agg, const struct agg_path *p, struct akey_pos *pos, bool *ret_done)
 {
-	struct vos_readers readers = {agg->views, agg->view_nr};
+	struct vos_readers readers = {agg->views, agg->view_nr, uoid_has_cells(agg->oid.id_shard)};
 	struct vos_evt	   evt = vos_akey_evt(agg->pool, p->akey);
 	uint32_t	   i;
 	int		   rc = 0;

@@ -119,7 +119,7 @@ ext_seen(const struct vos_ext *ext, void *arg)
 {
 	struct walk *w = arg;
 
-	w->bytes += vos_ext_bytes(ext);
+	w->bytes += vos_media_bytes(ext->flags, vos_ext_bytes(ext));
 	if (vos_media_is(ext->flags, VOS_MEDIA_HEAP))
 		return blob_seen(w, ext->addr - ext->delta);
 	if (vos_media_is(ext->flags, VOS_MEDIA_DATA))
@@ -212,7 +212,7 @@ sv_seen(struct walk *w, const struct vos_sv_df *sv)
 {
 	if (vos_media_is(sv->flags, VOS_MEDIA_HOLE) != (sv->bytes == 0))
 		return bad("size and kind of a single value disagree", sv->addr);
-	w->bytes += sv->bytes;
+	w->bytes += vos_media_bytes(sv->flags, sv->bytes);
 	if (vos_media_is(sv->flags, VOS_MEDIA_HEAP)) {
 		if (!umem_off_valid(w->pool->umem, sv->addr, sv->bytes))
 			return bad("a single value is outside of the heap", sv->addr);

@@ -96,6 +96,7 @@ enum vos_media {
 	VOS_MEDIA_HOLE = 0,    /**< nowhere: a punched value or extent */
 	VOS_MEDIA_HEAP = 1,    /**< behind a vos_blob_df */
 	VOS_MEDIA_DATA = 2,    /**< data blob, byte address */
+	VOS_MEDIA_CODED = 3,   /**< in cells of an erasure code, in other shards; in place of an address the size of a cell */
 	VOS_MEDIA_PARCEL = 16, /**< some of the records of a vos_parcel_df, whose offset the address is */
 };
 #define VOS_MEDIA_MASK      19u

@@ -206,22 +206,21 @@ discard_all(struct discard *d)
 
 /** What is aggregated has no single epochs any more: all of it goes, or none. */
 static int
-discard_check(struct vos_cont *cont, const daos_unit_oid_t *oid, daos_epoch_t lo, daos_epoch_t hi)
+discard_check(struct vos_cont *cont, daos_epoch_t lo, daos_epoch_t hi)
 {
 	if (lo > hi)
 		return -DER_INVAL;
 	if (lo <= cont->df->floor && (lo > 1 || hi < cont->df->floor))
 		return -DER_EP_OLD;
-	return cont->aggregating ? -DER_BUSY : vos_dtx_in_range(cont, oid, lo, hi) ? -DER_BUSY
-										   : 0;
+	return cont->aggregating ? -DER_BUSY : 0;
 }
 
-MAY_YIELD int
-vos_discard(struct vos_cont *cont, const daos_unit_oid_t *oid, daos_epoch_t lo, daos_epoch_t hi)
+MAY_YIELD static int
+discard(struct vos_cont *cont, const daos_unit_oid_t *oid, daos_epoch_t lo, daos_epoch_t hi)
 {
 	struct discard d = {
 	    .cont = cont, .pool = cont->pool, .lo = lo, .hi = hi, .credits = SLICE_CREDITS};
-	int rc = discard_check(cont, oid, lo, hi);
+	int rc = discard_check(cont, lo, hi);
 
 	D_ASSERT_OWNED(cont->pool);
 	if (rc != 0)
@@ -242,4 +241,20 @@ vos_discard(struct vos_cont *cont, const daos_unit_oid_t *oid, daos_epoch_t lo, 
 	vos_key_pos_fini(&d.akey);
 	vos_cont_close(cont);
 	return rc;
+}
+
+MAY_YIELD int
+vos_discard(struct vos_cont *cont, const daos_unit_oid_t *oid, daos_epoch_t lo, daos_epoch_t hi)
+{
+	int rc = discard_check(cont, lo, hi);
+
+	if (rc == 0 && vos_dtx_in_range(cont, oid, lo, hi))
+		rc = -DER_BUSY;
+	return rc != 0 ? rc : discard(cont, oid, lo, hi);
+}
+
+MAY_YIELD int
+vos_discard_committed(struct vos_cont *cont, const daos_unit_oid_t *oid)
+{
+	return discard(cont, oid, 0, DAOS_EPOCH_MAX);
 }

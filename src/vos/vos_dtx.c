@@ -44,6 +44,7 @@
 #define PART_MAX   8192u /**< akeys a transaction changes: committing it must fit the log */
 
 struct vos_dtx {
+	uint64_t          buf_bytes; /**< of the device's buffers, that its updates have taken */
 	struct vos_cont *cont; /**< a reference */
 	struct dtx_id	 id;
 	daos_epoch_t	 epoch;
@@ -120,17 +121,19 @@ vos_dtx_update_begin(struct vos_dtx *dtx, daos_unit_oid_t oid, uint64_t flags, c
 	return vos_dtx_sealed_begin(dtx, oid, flags, dkey, nr, iods, NULL, ret_io);
 }
 
-MAY_YIELD int
-vos_dtx_sealed_begin(struct vos_dtx *dtx, daos_unit_oid_t oid, uint64_t flags, const daos_key_t *dkey, unsigned nr,
-		     const daos_iod_t *iods, const d_iov_t *seals, struct vos_io **ret_io)
+/** @cond has the flags that hold in the end. */
+MAY_YIELD static int
+update_begin(struct vos_dtx *dtx, struct vos_cond cond, const uint32_t *codes, struct vos_io **ret_io)
 {
-	struct vos_cond    cond = {oid, dtx->epoch, flags & ~(uint64_t)DAOS_COND_MASK, dkey, nr, iods, 0, seals};
+	struct vos_from    from = {.codes = codes, .buf_bytes = &dtx->buf_bytes};
+	uint64_t           flags = cond.flags;
 	struct vos_dtx_own own;
 	struct vos_io	  *io;
 	int		   rc;
 
 	/* What has conditions is checked by itself; begin checks the rest, and the arguments. */
-	rc = vos_update_cond_begin(dtx->cont, &cond, NULL, &io);
+	cond.flags &= ~(uint64_t)DAOS_COND_MASK;
+	rc = vos_update_cond_begin(dtx->cont, &cond, &from, &io);
 	if (rc != 0)
 		return rc;
 	io->cond.flags = flags;
@@ -143,6 +146,20 @@ vos_dtx_sealed_begin(struct vos_dtx *dtx, daos_unit_oid_t oid, uint64_t flags, c
 	else
 		vos_io_free(io);
 	return rc;
+}
+
+MAY_YIELD int
+vos_dtx_sealed_begin(struct vos_dtx *dtx, daos_unit_oid_t oid, uint64_t flags, const daos_key_t *dkey, unsigned nr,
+		     const daos_iod_t *iods, const d_iov_t *seals, struct vos_io **ret_io)
+{
+	return update_begin(dtx, (struct vos_cond){oid, dtx->epoch, flags, dkey, nr, iods, 0, seals}, NULL, ret_io);
+}
+
+MAY_YIELD int
+vos_dtx_coded_begin(struct vos_dtx *dtx, daos_unit_oid_t oid, uint64_t flags, const daos_key_t *dkey, unsigned nr,
+		    const daos_iod_t *iods, const uint32_t *codes, struct vos_io **ret_io)
+{
+	return update_begin(dtx, (struct vos_cond){oid, dtx->epoch, flags, dkey, nr, iods, 0, NULL}, codes, ret_io);
 }
 
 int

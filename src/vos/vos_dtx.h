@@ -29,6 +29,10 @@ int vos_dtx_begin(struct vos_cont *cont, const struct dtx_id *id, daos_epoch_t e
  *  far would leave. One that does not hold (EXIST, NONEXIST) leaves @dtx as it was: others can be added. */
 MAY_YIELD int vos_dtx_update_begin(struct vos_dtx *dtx, daos_unit_oid_t oid, uint64_t flags, const daos_key_t *dkey,
 				   unsigned nr, const daos_iod_t *iods, struct vos_io **ret_io) MUST_CHECK;
+/** The same. @codes has a number for each single value and extent, in their order: where it is not 0, that one is coded (vos.h),
+ *  and gets no memory. */
+MAY_YIELD int vos_dtx_coded_begin(struct vos_dtx *dtx, daos_unit_oid_t oid, uint64_t flags, const daos_key_t *dkey, unsigned nr,
+				  const daos_iod_t *iods, const uint32_t *codes, struct vos_io **ret_io) MUST_CHECK;
 /** Instead of vos_update_end(io, 0): @io, of vos_dtx_update_begin(), or begun in the same container at the same epoch, is
  *  taken, whatever is returned; its dkey and iods stay borrowed until vos_dtx_end(). */
 int vos_dtx_update(struct vos_dtx *dtx, struct vos_io *io) MUST_CHECK;

@@ -179,7 +179,7 @@ evt_ext_part(const struct vos_ext *e, uint64_t lo, uint64_t hi)
 	D_ASSERT(e->lo <= lo && lo < hi && hi <= e->hi);
 	p.lo = lo;
 	p.hi = hi;
-	if (vos_media_is(e->flags, VOS_MEDIA_HOLE) || vos_media_is(e->flags, VOS_MEDIA_PARCEL))
+	if (!vos_media_is(e->flags, VOS_MEDIA_HEAP) && !vos_media_is(e->flags, VOS_MEDIA_DATA))
 		return p;
 	p.addr += (lo - e->lo) * e->rsize;
 	if (vos_media_is(e->flags, VOS_MEDIA_HEAP)) {
@@ -439,7 +439,7 @@ blocks_free(const struct vos_evt *t, const struct vos_ext *e)
 int
 evt_ext_free(const struct vos_evt *t, const struct vos_ext *e)
 {
-	t->sp->tx_bytes -= vos_ext_bytes(e);
+	t->sp->tx_bytes -= vos_media_bytes(e->flags, vos_ext_bytes(e));
 	if (vos_media_is(e->flags, VOS_MEDIA_HEAP))
 		return vos_heap_unref(t->sp, e->addr - e->delta);
 	if (vos_media_is(e->flags, VOS_MEDIA_DATA))

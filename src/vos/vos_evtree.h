@@ -74,6 +74,7 @@ int vos_evt_fetch_rev(const struct vos_evt *t, const struct vos_view *view, uint
 struct vos_readers {
 	const struct vos_view *views;
 	uint32_t	       nr; /**< at least 1 */
+	bool                   by_epoch; /**< they ask when a piece was written: pieces of different epochs are not joined */
 };
 
 /** Where a sliced reclaim stands; zeroed to start. */

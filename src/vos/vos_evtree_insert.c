@@ -231,7 +231,7 @@ vos_evt_insert(const struct vos_evt *t, const struct vos_ext *ext)
 
 	D_ASSERT(ext->lo < ext->hi && ext->epoch > 0);
 	D_ASSERT((ext->rsize == 0) == vos_media_is(ext->flags, VOS_MEDIA_HOLE));
-	t->sp->tx_bytes += vos_ext_bytes(ext);
+	t->sp->tx_bytes += vos_media_bytes(ext->flags, vos_ext_bytes(ext));
 	l = evt_live_from(t, ext->lo, &cur);
 	if (l == NULL || l->lo >= ext->hi)
 		return evt_live_insert(t, ext);

@@ -100,6 +100,8 @@ can_join(const struct vos_ext *a, const struct vos_ext *b, const struct vos_read
 	uint32_t shared = VOS_EXT_HEAD_SHARED | VOS_EXT_TAIL_SHARED;
 	uint64_t epoch = newest(readers)->epoch;
 
+	if (readers->by_epoch && a->epoch != b->epoch)
+		return false;
 	return a->epoch <= epoch && b->epoch <= epoch && a->hi == b->lo && a->rsize == b->rsize &&
 	       vos_media_is(a->flags, VOS_MEDIA_DATA) && vos_media_is(b->flags, VOS_MEDIA_DATA) &&
 	       ((a->flags | b->flags) & shared) == 0 && a->addr + vos_ext_bytes(a) == b->addr &&

@@ -23,17 +23,21 @@
 /* ---- the plan ---- */
 
 static int
-piece_add(struct vos_io *io, enum vos_media media, uint64_t rec_nr, uint64_t addr)
+piece_add(struct vos_io *io, enum vos_media media, uint64_t rec_nr, uint64_t addr, daos_epoch_t epoch)
 {
 	int rc;
 
 	if (rec_nr == 0 || (media == VOS_MEDIA_HOLE && (io->cond.flags & VOS_FETCH_SEALED)))
 		return 0;
+	if (media == VOS_MEDIA_CODED)
+		io->coded = true;
+	else if (io->cond.flags & VOS_FETCH_DRY)
+		media = VOS_MEDIA_HOLE;
 	rc = vos_io_grow((void **)&io->pieces, io->piece_nr, &io->piece_cap, sizeof(*io->pieces),
 			 io->piece_inline);
 	if (rc == 0)
 		io->pieces[io->piece_nr++] =
-		    (struct vos_piece){.media = media, .rec_nr = rec_nr, .addr = addr};
+			(struct vos_piece){.media = media, .rec_nr = rec_nr, .addr = addr, .epoch = epoch};
 	return rc;
 }
 
@@ -43,14 +47,13 @@ found_add(struct vos_io *io, unsigned iod_idx, uint32_t recx_idx, const struct v
 {
 	struct vos_piece *piece;
 	uint64_t          parcel_lo;
-	int               rc = piece_add(io, x->flags & VOS_MEDIA_MASK, x->hi - x->lo, x->addr);
+	int               rc = piece_add(io, x->flags & VOS_MEDIA_MASK, x->hi - x->lo, x->addr, x->epoch);
 
-	if (rc != 0 || !vos_media_is(x->flags, VOS_MEDIA_PARCEL))
+	if (rc != 0 || !vos_media_is(x->flags, VOS_MEDIA_PARCEL) || (io->cond.flags & VOS_FETCH_DRY))
 		return rc;
 	io->has_parcels = true;
 	piece = &io->pieces[io->piece_nr - 1];
 	piece->lo = x->lo;
-	piece->epoch = x->epoch;
 	piece->iod_idx = iod_idx;
 	piece->recx_idx = recx_idx;
 	piece->first = io->piece_nr - 1;
@@ -99,13 +102,13 @@ plan_recx(struct vos_io *io, unsigned idx, struct vos_key_df *akey, const struct
 			break;
 		}
 		io->rsizes[idx] = e->rsize;
-		rc = piece_add(io, VOS_MEDIA_HOLE, e->lo - at, 0);
+		rc = piece_add(io, VOS_MEDIA_HOLE, e->lo - at, 0, 0);
 		if (rc == 0)
 			rc = found_add(io, idx, recx - io->cond.iods[idx].iod_recxs, e);
 		at = e->hi;
 	}
 	if (rc == 0)
-		rc = piece_add(io, VOS_MEDIA_HOLE, end - at, 0);
+		rc = piece_add(io, VOS_MEDIA_HOLE, end - at, 0, 0);
 	vos_ext_list_fini(&list);
 	return rc;
 }
@@ -248,6 +251,7 @@ plan_make(struct vos_io *io, uint64_t *ret_dram, uint64_t *ret_dma)
 		return rc;
 	io->piece_nr = 0;
 	io->has_parcels = false;
+	io->coded = false;
 	memset(io->rsizes, 0, io->cond.nr * sizeof(*io->rsizes));
 	for (i = 0; i < io->cond.nr; i++) {
 		io->piece_first[i] = io->piece_nr;
@@ -547,6 +551,8 @@ vos_fetch_cond_begin(struct vos_cont *cont, const struct vos_cond *cond, bool di
 	rc = plan_settle(io);
 	if (cond->reader != 0 && (rc == 0 || rc == -DER_NONEXIST || rc == -DER_EXIST))
 		vos_dtx_note_read(cont, cond);
+	if (rc == 0 && io->coded && !(cond->flags & (VOS_FETCH_CODED | VOS_FETCH_DRY)))
+		rc = -DER_NOTAPPLICABLE;
 	if (rc == 0)
 		rc = kinds_check(io);
 	if (rc == 0)
@@ -563,6 +569,21 @@ vos_fetch_cond_begin(struct vos_cont *cont, const struct vos_cond *cond, bool di
 	}
 	*ret_io = io;
 	return 0;
+}
+
+struct vos_stretch
+vos_io_stretch(const struct vos_io *io, unsigned idx, uint32_t iov_idx)
+{
+	const struct vos_piece *piece = &io->pieces[io->piece_first[idx] + iov_idx];
+
+	D_ASSERT(!io->is_update && idx < io->cond.nr && iov_idx < io->sgls[idx].sg_nr);
+	return (struct vos_stretch){.epoch = piece->epoch, .code = vos_media_code(piece->media, piece->addr)};
+}
+
+bool
+vos_io_is_coded(const struct vos_io *io)
+{
+	return io->coded;
 }
 
 MAY_YIELD void

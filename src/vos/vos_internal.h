@@ -293,7 +293,7 @@ MAY_YIELD void vos_damage_prune(struct vos_pool *pool);
 
 /** Where a listing of pieces stands; zeroed to begin. */
 struct vos_piece_pos {
-	uint32_t live; /**< in the second part */
+	uint32_t live; /**< in which part */
 	uint32_t level;
 	uint64_t lo;
 	uint64_t epoch;

@@ -40,9 +40,10 @@ struct vos_piece {
 	enum vos_media media;
 	uint64_t       rec_nr;
 	uint64_t       addr;
+	daos_epoch_t   epoch; /**< 0: a hole */
 	char	      *buf;
 	/* of a parcel, whose payload @buf is */
-	uint64_t     lo, epoch;
+	uint64_t     lo;
 	uint32_t     iod_idx, recx_idx;
 	uint32_t     first; /**< the piece that reads it */
 	struct seal *seal;
@@ -68,6 +69,7 @@ struct vos_io {
 	uint64_t	 dma_bytes;
 	/* update */
 	const d_sg_list_t *src; /**< [cond.nr] the caller's memory, to take small values from; NULL: it fills the segments */
+	const uint32_t    *codes; /**< as in struct vos_from, while it begins */
 	struct vos_seg *segs;
 	uint32_t	seg_nr;
 	uint32_t	seg_cap;
@@ -85,6 +87,7 @@ struct vos_io {
 	uint32_t	  run_cap;
 	bool              has_parcels;
 	bool		  direct; /**< heap values are not copied: the caller looks before it yields */
+	bool              coded;  /**< some piece is */
 	struct vos_reader reader;
 	bool		  is_update;
 	/* of a transaction (vos_dtx.c) */
@@ -105,10 +108,17 @@ void vos_io_free(struct vos_io *io);
 /** vos_fetch_begin(). @direct: values in the heap are pointed to; the caller copies before it yields. */
 MAY_YIELD int vos_fetch_cond_begin(struct vos_cont *cont, const struct vos_cond *cond, bool direct,
 				   struct vos_io **ret_io) MUST_CHECK;
-/** vos_update_begin(). @src: [cond.nr] the caller's bytes, until vos_update_end(); what can be is taken from there by itself,
- *  the other scatter-gather lists are to be filled. */
+/** Where the bytes of an update come from; each may be NULL. */
+struct vos_from {
+	/** [cond.nr] the caller's bytes, until vos_update_end(); what can be is taken from there by itself, the other
+	 *  scatter-gather lists are to be filled. */
+	const d_sg_list_t *sgls;
+	const uint32_t    *codes;     /**< as in vos_dtx_coded_begin() */
+	uint64_t          *buf_bytes; /**< of the device's buffers that the caller holds; the update's are added */
+};
+/** vos_update_begin() */
 MAY_YIELD int vos_update_cond_begin(struct vos_cont *cont, const struct vos_cond *cond,
-				    const d_sg_list_t *src, struct vos_io **ret_io) MUST_CHECK;
+				    const struct vos_from *from, struct vos_io **ret_io) MUST_CHECK;
 
 /** vos_obj_update() */
 MAY_YIELD int vos_obj_update_cond(struct vos_cont *cont, const struct vos_cond *cond, const d_sg_list_t *sgls) MUST_CHECK;

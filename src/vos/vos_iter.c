@@ -314,6 +314,7 @@ single_slice(struct vos_iter *it)
 	if (sv != NULL) {
 		e.epoch = sv->epoch;
 		e.rsize = sv->bytes;
+		e.code = vos_media_code(sv->flags, sv->addr);
 		rc = it->cb(&e, it->arg);
 	}
 	if (rc >= 0)
@@ -334,6 +335,7 @@ recx_list_pass(struct vos_iter *it, const struct vos_ext_list *list, uint64_t *a
 					   .recx = {x->lo, x->hi - x->lo},
 					   .epoch = x->epoch,
 					   .rsize = x->rsize,
+					   .code = vos_media_code(x->flags, x->addr),
 					   .is_array = true};
 		int		      rc = it->cb(&e, it->arg);
 

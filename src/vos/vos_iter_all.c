@@ -4,7 +4,8 @@
  * an array that were overwritten, in the order of their tree, then those that were not, by offset.
  * The anchor is the key of the next one. What is written meanwhile moves pieces from the second part
  * to the first, behind the anchor or not: those may be missed or listed in two parts; what lies in
- * the range of epochs asked for does not move, if nobody writes there any more.
+ * the range of epochs asked for does not move, if nobody writes there any more. With `reverse` the two parts change places: then
+ * such pieces may be listed twice, but none is missed.
  */
 #define D_LOGFAC LOG_FAC_VOS
 
@@ -43,6 +44,7 @@ entry_tell(struct vos_iter *it, const struct vos_ext *x, bool is_array)
 				   .epoch = x->epoch,
 				   .death = x->death,
 				   .rsize = x->rsize,
+				   .code = vos_media_code(x->flags, x->addr),
 				   .is_array = is_array};
 
 	if (x->epoch < it->param->epoch_lo || x->epoch > it->param->epoch)
@@ -81,30 +83,45 @@ sv_from(struct vos_pool *pool, struct vos_key_df *akey, uint64_t epoch, uint64_t
 	return sv;
 }
 
-static bool
-piece_from(const struct vos_evt *t, struct vos_piece_pos *pos, struct vos_ext *ret_ext)
-{
-	struct vos_btree	  hist = evt_hist_tree(t);
-	struct vos_btree	  live = evt_live_tree(t);
-	struct evt_hist_key	  key = {pos->level, pos->lo, pos->epoch};
-	const struct vos_hist_df *h;
-	const struct vos_live_df *l;
+/** In vos_piece_pos.live: which tree the list is in, and whether the other one is still to come. */
+enum { HIST_FIRST, LIVE_LAST, LIVE_FIRST, HIST_LAST };
 
-	if (!pos->live) {
-		h = vos_btree_probe(&hist, VOS_BTREE_GE, &key, NULL);
-		if (h != NULL) {
-			*ret_ext = evt_ext_of_hist(h);
-			*pos = (struct vos_piece_pos){0, h->level, h->lo, h->epoch + 1};
-			return true;
-		}
-		*pos = (struct vos_piece_pos){.live = 1};
-	}
-	l = vos_btree_probe(&live, VOS_BTREE_GE, &pos->lo, NULL);
+static bool
+hist_from(const struct vos_evt *t, struct vos_piece_pos *pos, struct vos_ext *ret_ext)
+{
+	struct vos_btree          hist = evt_hist_tree(t);
+	struct evt_hist_key       key = {pos->level, pos->lo, pos->epoch};
+	const struct vos_hist_df *h = vos_btree_probe(&hist, VOS_BTREE_GE, &key, NULL);
+
+	if (h == NULL)
+		return false;
+	*ret_ext = evt_ext_of_hist(h);
+	*pos = (struct vos_piece_pos){pos->live, h->level, h->lo, h->epoch + 1};
+	return true;
+}
+
+static bool
+live_from(const struct vos_evt *t, struct vos_piece_pos *pos, struct vos_ext *ret_ext)
+{
+	struct vos_btree          live = evt_live_tree(t);
+	const struct vos_live_df *l = vos_btree_probe(&live, VOS_BTREE_GE, &pos->lo, NULL);
+
 	if (l == NULL)
 		return false;
 	*ret_ext = evt_ext_of_live(l);
 	pos->lo = l->hi;
 	return true;
+}
+
+static bool
+piece_from(const struct vos_evt *t, struct vos_piece_pos *pos, struct vos_ext *ret_ext)
+{
+	if (pos->live == HIST_FIRST || pos->live == LIVE_FIRST) {
+		if (pos->live == HIST_FIRST ? hist_from(t, pos, ret_ext) : live_from(t, pos, ret_ext))
+			return true;
+		*pos = (struct vos_piece_pos){.live = pos->live == HIST_FIRST ? LIVE_LAST : HIST_LAST};
+	}
+	return pos->live == HIST_LAST ? hist_from(t, pos, ret_ext) : live_from(t, pos, ret_ext);
 }
 
 bool
@@ -130,7 +147,7 @@ vos_piece_next(struct vos_pool *pool, struct vos_key_df *akey, struct vos_piece_
 static int
 pieces_slice(struct vos_iter *it, uint8_t type)
 {
-	struct vos_piece_pos pos = {0};
+	struct vos_piece_pos pos = {.live = it->param->reverse ? LIVE_FIRST : HIST_FIRST};
 	struct vos_key_df   *akey;
 	int                  rc = akey_find(it, &akey);
 

@@ -142,7 +142,7 @@ parts_find(const struct mend *m, const struct vos_ext *x, struct parts *parts)
 static struct vos_wanted
 wanted_of(const struct mend *m, const struct vos_ext *x, daos_recx_t *recx)
 {
-	struct vos_wanted w = {.cont = m->cont, .oid = m->oid, .epoch = x->epoch};
+	struct vos_wanted w = {.cont = m->cont, .oid = m->oid, .epoch = x->epoch, .written = x->epoch};
 
 	*recx = (daos_recx_t){x->lo, x->hi - x->lo};
 	w.iod = (daos_iod_t){.iod_type = m->is_array ? DAOS_IOD_ARRAY : DAOS_IOD_SINGLE, .iod_size = x->rsize, .iod_nr = 1};

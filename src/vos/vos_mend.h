@@ -21,6 +21,7 @@ struct vos_wanted {
 	daos_key_t           dkey;
 	daos_iod_t           iod;
 	daos_epoch_t         epoch;
+	daos_epoch_t         written; /**< the epoch of the value itself */
 	/** Only a copy will do that has reclaimed nothing of what such a reader sees, and no change that is not at least prepared
 	 *  here. Else any: the bytes are compared with the block's checksum. */
 	bool exact;

@@ -104,13 +104,26 @@ vos_obj_update_cond(struct vos_cont *cont, const struct vos_cond *cond, const d_
 	unsigned       i;
 	int            rc;
 
-	rc = vos_update_cond_begin(cont, cond, sgls, &io);
+	rc = vos_update_cond_begin(cont, cond, &(struct vos_from){.sgls = sgls}, &io);
 	if (rc != 0)
 		return rc;
 	for (i = 0; i < cond->nr && rc == 0; i++)
 		if (vos_io_sgl(io, i)->sg_nr > 0)
 			rc = copy_in(vos_io_sgl(io, i), sgls == NULL ? NULL : &sgls[i]);
 	return vos_update_end(io, rc);
+}
+
+MAY_YIELD int
+vos_obj_update_coded(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, uint64_t flags, const daos_key_t *dkey,
+		     const daos_iod_t *iod, uint32_t code)
+{
+	struct vos_cond cond = {oid, epoch, flags, dkey, 1, iod, 0};
+	struct vos_io  *io;
+	int             rc;
+
+	D_ASSERT(iod->iod_nr == 1 && code != 0);
+	rc = vos_update_cond_begin(cont, &cond, &(struct vos_from){.codes = &code}, &io);
+	return rc != 0 ? rc : vos_update_end(io, 0);
 }
 
 static int

@@ -45,7 +45,7 @@ update_check(const struct vos_io *io)
 		const struct vos_seg *seg = &io->segs[i];
 
 		D_ASSERT(seg->lo < seg->hi && (i == 0 || seg[-1].iod_idx <= seg->iod_idx));
-		D_ASSERT((seg->bytes == 0) == (seg->media == VOS_MEDIA_HOLE));
+		D_ASSERT((seg->bytes == 0) == (seg->media == VOS_MEDIA_HOLE || seg->media == VOS_MEDIA_CODED));
 		blk_nr += seg->media == VOS_MEDIA_DATA ? blocks_of(seg->bytes) : 0;
 	}
 	D_ASSERT(blk_nr == io->blk_nr);
@@ -79,6 +79,10 @@ seg_add(struct vos_io *io, unsigned iod_idx, uint64_t lo, uint64_t nr, const str
 	*seg = (struct vos_seg){.iod_idx = iod_idx, .lo = lo, .hi = lo + nr, .bytes = bytes, .seal = seal};
 	if (bytes == 0) {
 		seg->media = VOS_MEDIA_HOLE;
+	} else if (io->codes != NULL && io->codes[io->seg_nr - 1] != 0) {
+		seg->media = VOS_MEDIA_CODED;
+		seg->addr = io->codes[io->seg_nr - 1];
+		seg->bytes = 0;
 	} else if (pool->space.vea != NULL && (is_for_blob(pool, bytes, seal) || (io->cond.flags & VOS_UPDATE_LOST))) {
 		seg->media = VOS_MEDIA_DATA;
 		io->blk_nr += blocks_of(bytes);
@@ -327,11 +331,11 @@ sgls_build(struct vos_io *io)
 		d_sg_list_t *sgl = &io->sgls[io->segs[i].iod_idx];
 
 		/* What is taken from the caller's memory is not to be filled. */
-		if (io->segs[i].media == VOS_MEDIA_HOLE || io->segs[i].taken)
+		if (io->segs[i].bytes == 0 || io->segs[i].taken)
 			continue;
 		if (sgl->sg_nr == 0)
 			sgl->sg_iovs = &io->iovs[i];
-		d_iov_set(&io->iovs[i], io->segs[i].buf, io->segs[i].bytes);
+		d_iov_set(&sgl->sg_iovs[sgl->sg_nr], io->segs[i].buf, io->segs[i].bytes);
 		sgl->sg_nr++;
 		sgl->sg_nr_out++;
 	}
@@ -366,11 +370,11 @@ vos_update_begin(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch,
 {
 	struct vos_cond cond = {oid, epoch, flags, dkey, nr, iods, 0};
 
-	return vos_update_cond_begin(cont, &cond, NULL, ret_io);
+	return vos_update_cond_begin(cont, &cond, &(struct vos_from){0}, ret_io);
 }
 
 MAY_YIELD int
-vos_update_cond_begin(struct vos_cont *cont, const struct vos_cond *cond, const d_sg_list_t *src,
+vos_update_cond_begin(struct vos_cont *cont, const struct vos_cond *cond, const struct vos_from *from,
 		      struct vos_io **ret_io)
 {
 	struct vos_io *io;
@@ -381,10 +385,13 @@ vos_update_cond_begin(struct vos_cont *cont, const struct vos_cond *cond, const 
 	if (rc != 0)
 		return rc;
 	io->is_update = true;
-	io->src = src;
+	io->src = from->sgls;
+	io->codes = from->codes;
 	rc = vos_update_check(io);
 	if (rc == 0)
 		rc = segs_plan(io);
+	if (rc == 0 && from->buf_bytes != NULL && io->blk_nr > 0)
+		rc = bio_buf_count(cont->pool->store->ctx, io->blk_nr * BIO_BLOCK_BYTES, from->buf_bytes);
 	src_take(io);
 	if (rc == 0)
 		rc = space_reserve(io);
@@ -504,16 +511,27 @@ blocks_publish(struct vos_io *io)
 	return rc != 0 ? rc : vea_publish(pool->space.vea, &io->reserved);
 }
 
+/** Releases that know neither parcels nor coded values have to refuse the pool from now on. */
+static int
+version_raise(struct vos_pool *pool)
+{
+	int rc;
+
+	if (pool->df->version == VOS_POOL_VERSION_SEALED)
+		return 0;
+	rc = umem_tx_add(pool->umem, &pool->df->version, sizeof(pool->df->version));
+	if (rc == 0)
+		pool->df->version = VOS_POOL_VERSION_SEALED;
+	return rc;
+}
+
 static int
 parcel_place(struct vos_pool *pool, const struct vos_seg *seg, uint64_t *ret_addr)
 {
-	if (pool->df->version != VOS_POOL_VERSION_SEALED) {
-		int rc = umem_tx_add(pool->umem, &pool->df->version, sizeof(pool->df->version));
+	int rc = version_raise(pool);
 
-		if (rc != 0)
-			return rc;
-		pool->df->version = VOS_POOL_VERSION_SEALED;
-	}
+	if (rc != 0)
+		return rc;
 	return vos_parcel_put(&pool->space, seg->seal, seg->media == VOS_MEDIA_HEAP ? seg->buf : NULL, seg->blk_off, ret_addr);
 }
 
@@ -525,7 +543,9 @@ seg_place(struct vos_io *io, const struct vos_seg *seg, uint64_t *ret_addr)
 		*ret_addr = seg->addr;
 		return seg->addr != 0 ? 0 : parcel_place(io->cont->pool, seg, ret_addr);
 	}
-	*ret_addr = seg->blk_off * BIO_BLOCK_BYTES;
+	*ret_addr = seg->media == VOS_MEDIA_CODED ? seg->addr : seg->blk_off * BIO_BLOCK_BYTES;
+	if (seg->media == VOS_MEDIA_CODED)
+		return version_raise(io->cont->pool);
 	if (seg->media != VOS_MEDIA_HEAP)
 		return 0;
 	if (seg->addr != 0) {
@@ -577,7 +597,7 @@ seg_insert(struct vos_io *io, const struct vos_seg *seg, struct vos_key_df *dkey
 		struct vos_sv_df sv = {.epoch = ver.epoch,
 				       .seq = ver.seq,
 				       .addr = addr,
-				       .bytes = vos_seg_record_bytes(seg),
+				       .bytes = io->cond.iods[seg->iod_idx].iod_size,
 				       .flags = vos_seg_tree_media(seg)};
 
 		return vos_sv_insert(pool, akey, &sv);

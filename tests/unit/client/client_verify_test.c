@@ -224,7 +224,7 @@ nothing_and_one_copy_do_not_differ(void **state)
 	assert_int_equal(daos_obj_verify(coh, oid_of(4, OC_RP_3G1), DAOS_EPOCH_MAX), 0);
 	assert_int_equal(daos_obj_verify((daos_handle_t){9}, once, DAOS_EPOCH_MAX), -DER_NO_HDL);
 	assert_int_equal(daos_obj_verify(coh, once, 0), -DER_INVAL);
-	assert_int_equal(daos_obj_verify(coh, ec, DAOS_EPOCH_MAX), -DER_NOTSUPPORTED);
+	assert_int_equal(daos_obj_verify(coh, ec, DAOS_EPOCH_MAX), 0);
 	assert_int_equal(daos_obj_close(oh, NULL), 0);
 }
 

@@ -371,3 +371,9 @@ vos_discard(struct vos_cont *cont, const daos_unit_oid_t *oid, daos_epoch_t lo, 
 	}
 	return rc;
 }
+
+MAY_YIELD int
+vos_discard_committed(struct vos_cont *cont, const daos_unit_oid_t *oid)
+{
+	return vos_discard(cont, oid, 0, DAOS_EPOCH_MAX);
+}

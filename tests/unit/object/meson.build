@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-foreach name : ['codec', 'check', 'pack', 'resend']
+foreach name : ['codec', 'check', 'ec', 'pack', 'resend']
   test('object/' + name,
     executable('object_' + name + '_test', 'object_' + name + '_test.c',
       include_directories: inc, dependencies: [object_wire_dep, placement_dep, uuid_dep, cmocka_dep]),

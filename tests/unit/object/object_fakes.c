@@ -378,3 +378,10 @@ void
 ds_cont_returned(struct ds_pool_child *child, uint64_t epoch)
 {
 }
+
+bool
+ds_cont_is_ending(const struct ds_cont_hdl *hdl)
+{
+	(void)hdl;
+	return false;
+}

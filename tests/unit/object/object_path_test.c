@@ -476,7 +476,7 @@ test_open_refuses(void **state)
 	daos_handle_t oh = {0}, bad = {.cookie = 99};
 
 	(void)state;
-	assert_int_equal(oc_open(fake_coh(), oc_oid(1, 0, OC_EC_2P1G1), DAOS_OO_RO, &oh), -DER_NOTSUPPORTED);
+	assert_int_equal(oc_open(fake_coh(), oc_oid(1, 0, OC_EC_16P2G1), DAOS_OO_RO, &oh), -DER_NOSPACE);
 	assert_int_equal(oc_open(fake_coh(), oc_oid(1, 0, OC_UNKNOWN), DAOS_OO_RW, &oh), -DER_INVAL);
 	assert_int_equal(oc_open(fake_coh(), oc_oid(1, 0, OC_S32), DAOS_OO_RW, &oh), -DER_NOSPACE);
 	assert_int_equal(oc_open(bad, oc_oid(1, 0, OC_S1), DAOS_OO_RW, &oh), -DER_NO_HDL);

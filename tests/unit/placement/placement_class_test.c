@@ -70,20 +70,16 @@ test_dimensions(void **state)
 
 	(void)state;
 	assert_int_equal(pl_class_find(OC_S16, &cls), 0);
-	assert_true(pl_class_is_stored(&cls));
 	assert_int_equal(cls.grp_nr, 16);
 	assert_int_equal(pl_class_find(OC_RP_3GX, &cls), 0);
-	assert_true(pl_class_is_stored(&cls));
 	assert_int_equal(cls.grp_size, 3);
 	assert_int_equal(cls.failures_max, 2);
 	assert_int_equal(cls.grp_nr, MAX_NUM_GROUPS);
 	assert_int_equal(pl_class_find(OC_EC_8P2G4, &cls), 0);
 	assert_true(cls.ec);
-	assert_false(pl_class_is_stored(&cls));
 	assert_int_equal(cls.grp_size, 10);
 	assert_int_equal(cls.failures_max, 2);
 	assert_int_equal(pl_class_find(OC_RP_XSF, &cls), 0);
-	assert_true(pl_class_is_stored(&cls));
 	assert_int_equal(pl_class_find(OC_UNKNOWN, &cls), -DER_INVAL);
 	assert_int_equal(pl_class_find(OBJ_CLASS_DEF(OR_RP_1, 0), &cls), -DER_INVAL);
 	assert_int_equal(pl_class_find(OBJ_CLASS_DEF(OR_RP_1, 0x10000), &cls), -DER_INVAL);

@@ -216,7 +216,7 @@ static void
 reclaim(struct fixture *f, uint64_t epoch)
 {
 	struct vos_view	   view = {epoch, VOS_VER_NONE};
-	struct vos_readers readers = {&view, 1};
+	struct vos_readers readers = {.views = &view, .nr = 1};
 	struct vos_evt_pos pos = {0};
 
 	while (pos.phase != VOS_EVT_DONE) {

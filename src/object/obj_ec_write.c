@@ -1,0 +1,573 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * Changes that touch cells. They are led as all others are (obj_change.c), and each member gets the same request. It takes out of
+ * it what its places in the group call for: the cells of its slot, those of a second slot while that moves to it, and as a keeper
+ * the extents with the bytes that are in no cell. All of that is one record, which begins with cells: by that a later leader knows
+ * whom to ask about it (dtx/dtx_server.h).
+ */
+#define D_LOGFAC LOG_FAC_OBJECT
+#include "object/obj_ec_server.h"
+
+#include <daos_errno.h>
+#include <stdlib.h>
+#include "base/crc32c.h"
+#include "base/log.h"
+#include "base/planted.h"
+
+#define OWN_SLOT_MAX 2u
+
+/** What this member is in the group. */
+struct places {
+	bool     keeps;
+	uint32_t nr;
+	uint32_t slots[OWN_SLOT_MAX];
+};
+
+/** An update, of a request or of a transaction. */
+struct obj_ec_update {
+	struct obj_call  *call;
+	daos_unit_oid_t   oid;
+	const daos_key_t *dkey;
+	struct obj_iods   iods;
+	uint64_t          flags;
+	const d_iov_t    *data;  /**< the values, */
+	crt_bulk_t        bulk;  /**< or these, with the parity behind them */
+	const uint64_t   *csums; /**< of the data slots, with the latter */
+	struct places     places;
+	struct obj_iods   cell_iods;
+	struct vos_io    *cell_ios[OWN_SLOT_MAX];
+};
+
+/** AGAIN: the map has changed since the leader asked. */
+static int
+places_find(const struct obj_call *call, daos_unit_oid_t oid, struct places *ret_places)
+{
+	struct dtx_group group;
+	struct dtx_cells cells;
+	int              rc = dtx_group_find(call->hdl->sch_pool, oid.id_pub, oid.id_shard, &group);
+
+	if (rc == 0)
+		rc = dtx_cells_find(call->hdl->sch_pool, oid, &cells);
+	if (rc != 0)
+		return rc;
+	if (cells.version != group.version || cells.own == 0)
+		return -DER_AGAIN;
+	D_ASSERT((uint32_t)__builtin_popcount(cells.own) <= OWN_SLOT_MAX);
+	*ret_places = (struct places){.keeps = group.member};
+	for (uint32_t slot = 0; slot < cells.slot_nr; slot++)
+		if (cells.own & 1u << slot)
+			ret_places->slots[ret_places->nr++] = slot;
+	return 0;
+}
+
+static struct obj_ec_walk
+walk_of(const struct obj_ec_update *up)
+{
+	return (struct obj_ec_walk){.ec = &up->call->ec, .nr = up->iods.nr, .iods = up->iods.v};
+}
+
+static uint32_t
+span_nr_of(const struct obj_ec_update *up)
+{
+	struct obj_ec_walk walk = walk_of(up);
+	struct obj_ec_span span;
+	uint32_t           nr = 0;
+
+	while (obj_ec_walk_next(&walk, &span))
+		nr++;
+	return nr;
+}
+
+/* ---- descriptors; their memory is the request's ---- */
+
+/** Those of the cells, which are the same for each slot. */
+static int
+cell_iods_make(struct obj_ec_update *up)
+{
+	struct obj_ec_walk walk = walk_of(up);
+	struct obj_ec_span span;
+	uint32_t           nr = span_nr_of(up), last_idx = UINT32_MAX;
+	daos_iod_t        *iods = crt_req_alloc(up->call->rpc, nr * sizeof(*iods));
+	daos_recx_t       *recx = crt_req_alloc(up->call->rpc, nr * sizeof(*recx));
+
+	D_ASSERT(nr > 0);
+	if (iods == NULL || recx == NULL)
+		return -DER_NOMEM;
+	for (nr = 0; obj_ec_walk_next(&walk, &span); last_idx = span.iod_idx) {
+		if (span.iod_idx != last_idx)
+			iods[nr++] = (daos_iod_t){.iod_name = up->iods.v[span.iod_idx].iod_name,
+						  .iod_type = DAOS_IOD_ARRAY,
+						  .iod_size = 1,
+						  .iod_recxs = recx};
+		*recx++ = (daos_recx_t){.rx_idx = span.cell_off, .rx_nr = span.stripe_nr * span.cell_bytes};
+		iods[nr - 1].iod_nr++;
+	}
+	up->cell_iods = (struct obj_iods){.nr = nr, .v = iods};
+	return 0;
+}
+
+/** The descriptors of a keeper, as they are being made: extents are cut where cells begin and end. */
+struct cutter {
+	struct obj_ec_walk walk;
+	struct obj_ec_span span; /**< the next one; iod_idx UINT32_MAX: there is none */
+	daos_recx_t       *recx;
+	uint32_t          *code;
+};
+
+static void
+cutter_next(struct cutter *cut)
+{
+	if (!obj_ec_walk_next(&cut->walk, &cut->span))
+		cut->span.iod_idx = UINT32_MAX;
+}
+
+static void
+cutter_add(struct cutter *cut, uint64_t lo, uint64_t hi, uint32_t code)
+{
+	if (lo == hi)
+		return;
+	*cut->recx++ = (daos_recx_t){.rx_idx = lo, .rx_nr = hi - lo};
+	*cut->code++ = code;
+}
+
+static void
+iod_cut(struct cutter *cut, uint32_t idx, daos_iod_t *iod)
+{
+	const daos_recx_t *recxs = iod->iod_recxs;
+
+	if (iod->iod_type != DAOS_IOD_ARRAY) {
+		*cut->code++ = cut->span.iod_idx == idx ? cut->span.cell_bytes : 0;
+		if (cut->span.iod_idx == idx)
+			cutter_next(cut);
+		return;
+	}
+	iod->iod_recxs = cut->recx;
+	for (uint32_t i = 0; i < iod->iod_nr; i++) {
+		uint64_t lo = recxs[i].rx_idx, hi = lo + recxs[i].rx_nr;
+
+		if (cut->span.iod_idx == idx && cut->span.recx_idx == i) {
+			cutter_add(cut, lo, cut->span.recx.rx_idx, 0);
+			lo = cut->span.recx.rx_idx + cut->span.recx.rx_nr;
+			cutter_add(cut, cut->span.recx.rx_idx, lo, cut->span.cell_bytes);
+			cutter_next(cut);
+		}
+		cutter_add(cut, lo, hi, 0);
+	}
+	iod->iod_nr = (uint32_t)(cut->recx - iod->iod_recxs);
+}
+
+/** Judges the conditions, too. */
+MAY_YIELD static int
+keys_begin(struct obj_ec_update *up, struct vos_dtx *dtx, uint64_t flags, struct vos_io **ret_io)
+{
+	struct cutter cut = {.walk = walk_of(up)};
+	size_t        room = 2 * (size_t)span_nr_of(up);
+	daos_iod_t   *iods = crt_req_alloc(up->call->rpc, up->iods.nr * sizeof(*iods));
+	uint32_t     *codes;
+
+	for (uint32_t i = 0; i < up->iods.nr; i++)
+		room += up->iods.v[i].iod_type == DAOS_IOD_ARRAY ? up->iods.v[i].iod_nr : 1;
+	cut.recx = crt_req_alloc(up->call->rpc, room * sizeof(*cut.recx));
+	cut.code = codes = crt_req_alloc(up->call->rpc, room * sizeof(*codes));
+	if (iods == NULL || cut.recx == NULL || codes == NULL)
+		return -DER_NOMEM;
+	cutter_next(&cut);
+	for (uint32_t i = 0; i < up->iods.nr; i++) {
+		iods[i] = up->iods.v[i];
+		iod_cut(&cut, i, &iods[i]);
+	}
+	D_ASSERT(cut.span.iod_idx == UINT32_MAX && cut.code <= codes + room);
+	return vos_dtx_coded_begin(dtx, up->oid, flags, up->dkey, up->iods.nr, iods, codes, ret_io);
+}
+
+/** Whether cells may be written is judged by the keys. */
+MAY_YIELD static int
+cells_begin(struct obj_ec_update *up, struct vos_dtx *dtx, uint32_t idx)
+{
+	return vos_dtx_update_begin(dtx, uoid_of_cells(up->oid, up->places.slots[idx]), VOS_UPDATE_JUDGED, up->dkey,
+				    up->cell_iods.nr, up->cell_iods.v, &up->cell_ios[idx]);
+}
+
+/* ---- bytes ---- */
+
+/** Fills the memory of an update with stretches of a source, which come in rising order. */
+struct picker {
+	struct vos_io *io;
+	uint32_t       iod_idx, iov_idx;
+	uint64_t       iov_off;
+	const char    *src;  /**< NULL: it is the client's, and what is to be read is listed: */
+	d_sg_list_t    list; /**< with holes for the rest */
+	uint32_t       room;
+	uint64_t       bytes; /**< of the list */
+	int            rc;
+};
+
+/** The next memory of the update: @bytes at most. */
+static d_iov_t
+picker_next(struct picker *pick, uint64_t bytes)
+{
+	const d_iov_t *iov;
+	d_iov_t        next;
+
+	while (pick->iov_idx == vos_io_sgl(pick->io, pick->iod_idx)->sg_nr) {
+		pick->iod_idx++;
+		pick->iov_idx = 0;
+	}
+	iov = &vos_io_sgl(pick->io, pick->iod_idx)->sg_iovs[pick->iov_idx];
+	d_iov_set(&next, (char *)iov->iov_buf + pick->iov_off, MIN_OF(bytes, iov->iov_buf_len - pick->iov_off));
+	pick->iov_off += next.iov_len;
+	if (pick->iov_off == iov->iov_buf_len) {
+		pick->iov_idx++;
+		pick->iov_off = 0;
+	}
+	return next;
+}
+
+static void
+picker_list(struct picker *pick, d_iov_t iov)
+{
+	if (pick->list.sg_nr == pick->room) {
+		d_iov_t *iovs = realloc(pick->list.sg_iovs, (2 * (size_t)pick->room + 16) * sizeof(*iovs));
+
+		if (iovs == NULL) {
+			pick->rc = -DER_NOMEM;
+			return;
+		}
+		pick->list.sg_iovs = iovs;
+		pick->room = 2 * pick->room + 16;
+	}
+	pick->list.sg_iovs[pick->list.sg_nr++] = iov;
+	pick->bytes += iov.iov_buf_len;
+}
+
+static void
+picker_take(struct picker *pick, uint64_t off, uint64_t bytes)
+{
+	D_ASSERT(off >= pick->bytes);
+	if (pick->src == NULL && bytes > 0 && off > pick->bytes)
+		picker_list(pick, (d_iov_t){.iov_buf_len = off - pick->bytes});
+	for (d_iov_t iov; bytes > 0 && pick->rc == 0; off += iov.iov_len, bytes -= iov.iov_len) {
+		iov = picker_next(pick, bytes);
+		if (pick->src != NULL)
+			memcpy(iov.iov_buf, pick->src + off, iov.iov_len);
+		else
+			picker_list(pick, iov);
+	}
+}
+
+static void
+picker_zero(struct picker *pick, uint64_t bytes)
+{
+	for (d_iov_t iov; bytes > 0 && pick->rc == 0; bytes -= iov.iov_len) {
+		iov = picker_next(pick, bytes);
+		memset(iov.iov_buf, 0, iov.iov_len);
+	}
+}
+
+MAY_YIELD static int
+picker_end(struct picker *pick, const struct obj_ec_update *up)
+{
+	struct crt_bulk_desc desc = {.bd_rpc = up->call->rpc,
+				     .bd_op = CRT_BULK_GET,
+				     .bd_remote = up->bulk,
+				     .bd_local = &pick->list,
+				     .bd_len = pick->bytes};
+	int                  rc = pick->rc != 0 || pick->bytes == 0 ? pick->rc : dss_bulk_transfer(&desc);
+
+	free(pick->list.sg_iovs);
+	return rc;
+}
+
+/** The bytes that are in no cell. */
+MAY_YIELD static int
+keys_fill(const struct obj_ec_update *up, struct vos_io *io)
+{
+	struct picker      pick = {.io = io, .src = up->bulk == NULL ? up->data->iov_buf : NULL};
+	struct obj_ec_walk walk = walk_of(up);
+	struct obj_ec_span span;
+	uint64_t           at = 0;
+
+	for (; obj_ec_walk_next(&walk, &span); at = span.src_off + span.bytes)
+		picker_take(&pick, at, span.src_off - at);
+	picker_take(&pick, at, walk.src_off - at);
+	return picker_end(&pick, up);
+}
+
+/** If the program has changed its buffer since the parity was computed, that would give back garbage. */
+MAY_YIELD static int
+data_fill(const struct obj_ec_update *up, uint32_t slot, struct vos_io *io)
+{
+	struct picker      pick = {.io = io, .src = up->bulk == NULL ? up->data->iov_buf : NULL};
+	struct obj_ec_walk walk = walk_of(up);
+	struct obj_ec_span span;
+	int                rc;
+
+	while (obj_ec_walk_next(&walk, &span)) {
+		for (uint64_t i = 0; i < span.stripe_nr; i++) {
+			uint64_t off = (i * up->call->ec.data_nr + slot) * span.cell_bytes;
+			uint64_t bytes = MIN_OF((uint64_t)span.cell_bytes, span.bytes - off);
+
+			picker_take(&pick, span.src_off + off, bytes);
+			picker_zero(&pick, span.cell_bytes - bytes);
+		}
+	}
+	rc = picker_end(&pick, up);
+	return rc == 0 && up->bulk != NULL && obj_io_csum(io, up->cell_iods.nr) != up->csums[slot] ? -DER_IO_INVAL : rc;
+}
+
+MAY_YIELD static int
+parity_fill(const struct obj_ec_update *up, uint32_t slot, struct vos_io *io)
+{
+	const struct obj_ec *ec = &up->call->ec;
+	uint64_t             bytes = obj_ec_slot_bytes(ec, up->iods.nr, up->iods.v);
+	struct picker        pick = {.io = io};
+	d_iov_t              values;
+	char                *parity;
+	int                  rc;
+
+	D_ASSERT(slot >= ec->data_nr && bytes > 0);
+	if (up->bulk != NULL) {
+		picker_take(&pick, crt_bulk_len(up->bulk) - (ec->data_nr + ec->parity_nr - slot) * bytes, bytes);
+		return picker_end(&pick, up);
+	}
+	pick.src = parity = malloc(ec->parity_nr * bytes);
+	if (parity == NULL)
+		return -DER_NOMEM;
+	d_iov_set(&values, up->data->iov_buf, up->data->iov_len);
+	rc = obj_ec_encode(ec, up->iods.nr, up->iods.v, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &values}, parity, NULL);
+	if (rc == 0)
+		picker_take(&pick, (slot - ec->data_nr) * bytes, bytes);
+	free(parity);
+	return rc;
+}
+
+/** Adds the cells that were begun to @dtx, or with @rc gives them up. */
+MAY_YIELD static int
+cells_end(struct obj_ec_update *up, struct vos_dtx *dtx, int rc)
+{
+	for (uint32_t i = 0; i < up->places.nr; i++) {
+		struct vos_io *io = up->cell_ios[i];
+		uint32_t       slot = up->places.slots[i];
+
+		up->cell_ios[i] = NULL;
+		if (io == NULL)
+			continue;
+		if (rc == 0 && up->cell_iods.v[0].iod_size != 0)
+			rc = slot < up->call->ec.data_nr ? data_fill(up, slot, io) : parity_fill(up, slot, io);
+		rc = rc == 0 ? vos_dtx_update(dtx, io) : vos_update_end(io, rc);
+	}
+	return rc;
+}
+
+/* ---- an update ---- */
+
+/** A fold may take cells away: its extents are theirs then. */
+static bool
+drops_cells(const struct obj_rw_in *in)
+{
+	return (in->hdr.flags & OBJ_RF_FOLD) && in->iods.v[0].iod_size == 0;
+}
+
+int
+obj_ec_update_check(struct obj_call *call, uint64_t *ret_bytes)
+{
+	const struct obj_rw_in *in = call->rpc->cr_input;
+	uint64_t                slot_bytes;
+	bool                    cells;
+
+	*ret_bytes = 0;
+	if (in->rooms.nr == 0 || (in->hdr.flags & OBJ_RF_SEALED))
+		return call->cells || (in->hdr.flags & OBJ_RF_FOLD) ? -DER_PROTO : 0;
+	call->ec = obj_ec_of(in->hdr.oid.id_pub, in->rooms.v[0]);
+	slot_bytes = obj_ec_slot_bytes(&call->ec, in->iods.nr, in->iods.v);
+	cells = slot_bytes > 0 || drops_cells(in);
+	if ((call->member && cells != call->cells) || ((in->hdr.flags & OBJ_RF_FOLD) && (!cells || in->iods.nr != 1)))
+		return -DER_PROTO;
+	call->cells = cells;
+	if (in->bulk == NULL || slot_bytes == 0)
+		return 0;
+	*ret_bytes = call->ec.parity_nr * slot_bytes;
+	return in->rooms.nr == 1 + call->ec.data_nr ? 0 : -DER_IO_INVAL;
+}
+
+/** Is what a fold replaces still as it was read? Earlier changes have ended, and each that came since has a later epoch. */
+MAY_YIELD static int
+fold_check(const struct obj_ec_update *up, const struct obj_rw_in *in)
+{
+	daos_unit_oid_t        oid = drops_cells(in) ? uoid_of_cells(up->oid, up->places.slots[0]) : up->oid;
+	struct obj_coded_state state;
+	int                    rc = obj_coded_look(obj_call_vos(up->call), oid, up->call->epoch, up->dkey, up->iods.v, &state);
+
+	if (rc != 0 || D_PLANTED(D_PLANTED_EC_FOLD))
+		return rc;
+	return state.whole && state.newest == in->hdr.epoch ? 0 : -DER_NONEXIST;
+}
+
+/** Takes several of the device's buffers, one after the other. If many did so at once, each could wait for the others. */
+MAY_YIELD static int
+update_begin(struct obj_ec_update *up, struct vos_dtx *dtx, uint64_t flags, struct vos_io **ret_io)
+{
+	struct vos_io *io = NULL;
+	int            rc = 0;
+
+	ult_mutex_lock(&up->call->tls->bufs_lock);
+	if (up->places.keeps)
+		rc = keys_begin(up, dtx, flags, &io);
+	for (uint32_t i = 0; i < up->places.nr && rc == 0; i++)
+		rc = cells_begin(up, dtx, i);
+	ult_mutex_unlock(&up->call->tls->bufs_lock);
+	if (rc == 0) {
+		*ret_io = io;
+		return 0;
+	}
+	return cells_end(up, dtx, io == NULL ? rc : vos_update_end(io, rc));
+}
+
+MAY_YIELD static int
+judge_update(struct obj_call *call, struct vos_dtx *dtx, uint64_t flags, struct vos_io **ret_io)
+{
+	const struct obj_rw_in *in = call->rpc->cr_input;
+	struct obj_ec_update   *up = call->ec_update;
+	int                     rc = places_find(call, up->oid, &up->places);
+
+	if (rc == 0 && (in->hdr.flags & OBJ_RF_FOLD) && !call->member)
+		rc = fold_check(up, in);
+	up->places.keeps = up->places.keeps && !drops_cells(in);
+	return rc != 0 ? rc : update_begin(up, dtx, flags | up->flags, ret_io);
+}
+
+/** Keepers compare what they got of the rest. */
+MAY_YIELD static int
+fill_update(struct obj_call *call, struct vos_dtx *dtx, struct vos_io *io, uint32_t *ret_csum)
+{
+	struct obj_ec_update *up = call->ec_update;
+	int                   rc = cells_end(up, dtx, 0);
+
+	if (io == NULL)
+		return rc;
+	if (rc == 0)
+		rc = keys_fill(up, io);
+	if (rc != 0)
+		return vos_update_end(io, rc);
+	*ret_csum = up->bulk == NULL ? 0 : obj_io_csum(io, up->iods.nr);
+	return vos_dtx_update(dtx, io);
+}
+
+MAY_YIELD int
+obj_ec_update_run(struct obj_call *call, uint64_t flags)
+{
+	const struct obj_rw_in *in = call->rpc->cr_input;
+	struct obj_ec_update    up = {.call = call,
+				      .oid = in->hdr.oid,
+				      .dkey = &in->dkey,
+				      .iods = in->iods,
+				      .flags = flags,
+				      .data = &in->data,
+				      .bulk = in->bulk,
+				      .csums = in->rooms.v + 1,
+				      .cell_iods = in->iods};
+	struct obj_body         body = {.dkey = &in->dkey,
+					.conditional = (flags & ~VOS_UPDATE_QUIET) != 0 || (in->hdr.flags & OBJ_RF_FOLD) != 0,
+					.judge = judge_update,
+					.fill = fill_update};
+	int                     rc = drops_cells(in) ? 0 : cell_iods_make(&up);
+
+	D_ASSERT(call->cells && in->rooms.nr > 0);
+	call->ec_update = &up;
+	if (rc == 0)
+		rc = obj_change_run(call, &body);
+	call->ec_update = NULL;
+	D_ASSERT(up.cell_ios[0] == NULL && up.cell_ios[1] == NULL);
+	return rc;
+}
+
+/* ---- punches ---- */
+
+static int
+cells_punch(struct vos_dtx *dtx, daos_unit_oid_t oid, const struct places *places, const daos_key_t *dkey,
+	    const struct obj_keys *akeys)
+{
+	int rc = 0;
+
+	for (uint32_t i = 0; i < places->nr && rc == 0; i++)
+		rc = vos_dtx_punch(dtx, uoid_of_cells(oid, places->slots[i]), VOS_UPDATE_JUDGED, dkey, akeys->nr, akeys->v);
+	return rc;
+}
+
+int
+obj_ec_punch_cells(struct obj_call *call, struct vos_dtx *dtx, const struct obj_punch_in *in, bool *ret_keeps)
+{
+	struct places places = {0};
+	int           rc = places_find(call, in->hdr.oid, &places);
+
+	for (uint32_t i = 0; i < MAX_OF(in->dkeys.nr, 1u) && rc == 0; i++)
+		rc = cells_punch(dtx, in->hdr.oid, &places, in->dkeys.nr == 0 ? NULL : &in->dkeys.v[i], &in->akeys);
+	*ret_keeps = places.keeps;
+	return rc;
+}
+
+/* ---- transactions ---- */
+
+static bool
+op_has_cells(const struct obj_call *call, const struct obj_tx_op *op)
+{
+	return op->kind == OBJ_TX_PUNCH || (op->kind == OBJ_TX_UPDATE && obj_ec_slot_bytes(&call->ec, op->iods.nr, op->iods.v) > 0);
+}
+
+int
+obj_ec_tx_check(struct obj_call *call, const struct obj_tx_ops *ops, uint32_t cell_bytes)
+{
+	bool cells = false;
+
+	call->ec = obj_ec_of(ops->v[0].oid.id_pub, cell_bytes);
+	for (uint32_t i = 0; i < ops->nr && call->ec.data_nr != 0 && !cells; i++)
+		cells = op_has_cells(call, &ops->v[i]);
+	if (call->member && cells != call->cells)
+		return -DER_PROTO;
+	call->cells = cells;
+	return 0;
+}
+
+static struct obj_ec_update
+update_of(struct obj_call *call, const struct obj_tx_op *op)
+{
+	return (struct obj_ec_update){.call = call, .oid = op->oid, .dkey = &op->dkey, .iods = op->iods, .data = &op->data};
+}
+
+MAY_YIELD int
+obj_ec_tx_cells(struct obj_call *call, struct vos_dtx *dtx, const struct obj_tx_ops *ops, bool *ret_keeps)
+{
+	struct places places = {0};
+	int           rc = places_find(call, ops->v[0].oid, &places);
+
+	for (const struct obj_tx_op *op = ops->v; op < ops->v + ops->nr && rc == 0; op++) {
+		struct obj_ec_update up = update_of(call, op);
+
+		if (!op_has_cells(call, op))
+			continue;
+		if (op->kind == OBJ_TX_PUNCH) {
+			rc = cells_punch(dtx, op->oid, &places, op->dkey.iov_len == 0 ? NULL : &op->dkey, &op->akeys);
+			continue;
+		}
+		up.places = places;
+		rc = cell_iods_make(&up);
+		for (uint32_t i = 0; i < places.nr && rc == 0; i++)
+			rc = cells_begin(&up, dtx, i);
+		rc = cells_end(&up, dtx, rc);
+	}
+	*ret_keeps = places.keeps;
+	return rc;
+}
+
+MAY_YIELD int
+obj_ec_tx_keys(struct obj_call *call, struct vos_dtx *dtx, const struct obj_tx_op *op, uint64_t flags)
+{
+	struct obj_ec_update up = update_of(call, op);
+	struct vos_io       *io = NULL;
+	int                  rc = keys_begin(&up, dtx, flags, &io);
+
+	if (rc != 0)
+		return rc;
+	rc = keys_fill(&up, io);
+	return rc == 0 ? vos_dtx_update(dtx, io) : vos_update_end(io, rc);
+}

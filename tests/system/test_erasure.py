@@ -1,0 +1,92 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""Erasure-coded files survive the loss of engines, and take the space that their class says. EC_TEST_MIB: how much is written."""
+import json
+import mmap
+import os
+import pathlib
+import random
+import typing
+
+import cluster
+from cluster import Cluster, wait_until
+
+cluster.isolate()
+os.environ['DAOS_REBUILD_AFTER'] = '1'
+MIB = 1 << 20
+FILE_BYTES = 8 * MIB + 12345
+FILES = int(os.environ.get('EC_TEST_MIB', '48')) // 8
+
+
+def query(c: Cluster) -> typing.Any:
+    return json.loads(c.dmg('-j', 'pool', 'query', 'tank', check=True).out)['response']
+
+
+def used(c: Cluster) -> int:
+    return sum(tier['total'] - tier['free'] for tier in query(c)['tier_stats'])
+
+
+def wait_rebuilt(c: Cluster, disabled: str) -> None:
+    def rebuilt() -> bool:
+        pool = query(c)
+        return pool['disabled_ranks'] == disabled and pool['rebuild']['state'] == 'done' and pool['state'] != 'Degraded'
+    wait_until('other ranks have all cells', rebuilt, 240)
+
+
+def content(n: int) -> bytes:
+    return random.Random(n).randbytes(FILE_BYTES)
+
+
+def write(m: pathlib.Path, numbers: range) -> None:
+    for n in numbers:
+        with mmap.mmap(-1, FILE_BYTES) as pages:  # else the kernel cuts writes inside of stripes, which are folded much later
+            pages[:] = content(n)
+            (m / f'file{n}').write_bytes(pages)
+
+
+def check(m: pathlib.Path, number: int) -> None:
+    for n in range(number):
+        assert (m / f'file{n}').read_bytes() == content(n), n
+
+
+@cluster.test
+def files_survive_an_engine_in_half_as_much_again() -> None:
+    with Cluster(engines=4, targets=2, disk='2GiB') as c:
+        c.up()
+        c.pool('tank', '6400MB', '--properties=rd_fac:1')
+        c.cont('tank', 'home', '--file-oclass=EC_2P1GX')
+        m = c.mount('tank', 'home', '--disable-caching')
+        before = used(c)
+        write(m, range(FILES // 2))
+        factor = (used(c) - before) / (FILES // 2 * FILE_BYTES)
+        assert 1.4 < factor <= 1.6, factor
+        c.lose(1)
+        check(m, FILES // 2)
+        write(m, range(FILES // 2, FILES))
+        check(m, FILES)
+        wait_rebuilt(c, '[1]')
+        check(m, FILES)
+        after = (used(c) - before * 3 // 4) / (FILES * FILE_BYTES)
+        print(f'# space for a byte: {factor:.3f}, after rebuilding {after:.3f}')
+        assert after <= 1.6, after
+        assert not c.daos('-j', 'container', 'check', 'tank', 'home', check=True).json['response']['inconsistent']
+        c.dmg('pool', 'drain', 'tank', '--ranks=2', check=True)
+        wait_until('the drain is refused', lambda: any('are too few for them' in log.read_text(errors='replace') for log in c.dir.glob('*.log')), 120)
+        c.dmg('pool', 'reintegrate', 'tank', '--ranks=2', check=True)
+        c.lose(3)  # what was rebuilt is needed
+        check(m, FILES)
+
+
+@cluster.test
+def new_file_systems_choose_erasure_code_where_there_is_room() -> None:
+    with Cluster(engines=5, targets=1, disk='1GiB') as c:
+        c.up()
+        c.pool('tank', '3GB', '--properties=rd_fac:1')
+        for label, more, name, chunk in (('plain', [], 'EC_2P1G', MIB), ('wide', ['--properties=ec_cell_sz:768KiB'], 'EC_2P1G', 1536 << 10),
+                                         ('named', ['--file-oclass=RP_2GX'], 'RP_2G', MIB), ('once', ['--properties=rd_fac:0'], 'S', MIB)):
+            c.cont('tank', label, *more)
+            got = c.daos('-j', 'container', 'query', 'tank', label, check=True).json['response']
+            assert got['file_object_class'].startswith(name) and got['chunk_size'] == chunk, got
+
+
+cluster.main()
