@@ -37,7 +37,7 @@ struct na_pass;
 struct crt_attr {
 	const char *provider;  /**< "ofi+tcp;ofi_rxm", "ofi+tcp", "ofi+shm", "self" (in one process) */
 	const char *interface; /**< "lo", "eth0", ...; NULL or "" lets the provider choose */
-	const char                 *peer;      /**< URI of somebody it has to reach, of the same provider; NULL: nobody in particular */
+	const char                 *peer;      /**< URI of somebody it has to reach, of the same provider; may be NULL */
 	const char *domain;    /**< NULL: from the interface */
 	int         port;      /**< of context 0, context t listens on port + t; 0: any */
 	bool        server;    /**< has a rank and listens */

@@ -41,8 +41,8 @@ struct na_secrets {
 };
 
 /**
- * Read a file that has a secret of 64 hexadecimal digits on each line, beside empty lines and comments. @why says what is wrong with
- * it, and what to do. Errors: NO_CERT it cannot be read | NO_PERM others can | INVAL
+ * Read a file that has a secret of 64 hexadecimal digits on each line, beside empty lines and comments. @why says what is wrong
+ * with it, and what to do. Errors: NO_CERT it cannot be read | NO_PERM others can | INVAL
  */
 int na_secrets_load(const char *path, enum na_guard_level level, struct na_secrets *ret_secrets, char *why, size_t why_bytes) MUST_CHECK;
 

@@ -66,7 +66,7 @@ struct ds_pool_dtx_ops {
 	MAY_YIELD int (*child_clean)(struct ds_pool_child *child);
 	/** The service has told its map again. */
 	MAY_YIELD void (*child_told)(struct ds_pool_child *child);
-	/** It leads no change of before @before from now on, and has ended those that it did. ret_ids->needed is at most @before. */
+	/** It leads no change of before @before any more, and has ended those that it did. ret_ids->needed <= @before. */
 	MAY_YIELD int (*child_ids_look)(struct ds_pool_child *child, uint64_t before, struct ds_pool_ids *ret_ids);
 	MAY_YIELD int (*child_ids_forget)(struct ds_pool_child *child, uint64_t before);
 };

@@ -118,7 +118,7 @@ static int
 net_start(void **state)
 {
 	memset(&net, 0, sizeof(net));
-	net.secrets = (struct na_secrets){.level = (uintptr_t)*state, .nr = 1, .keys = {"the secret"}};
+	net.secrets = (struct na_secrets){.level = *(enum na_guard_level *)*state, .nr = 1, .keys = {"the secret"}};
 	return na_self_world_create(&net.world);
 }
 
@@ -497,9 +497,10 @@ a_transfer_ends_with_its_peer(void **state)
 	assert_int_equal(t.rc, -DER_UNREACH);
 }
 
+static enum na_guard_level SIGNED = NA_GUARD_SIGNED, ENCRYPTED = NA_GUARD_ENCRYPTED;
 #define AT(fn, level) \
 	{ \
-#fn ", " #level, fn, net_start, net_stop, (void *)NA_GUARD_##level \
+#fn ", " #level, fn, net_start, net_stop, &level \
 	}
 
 int
