@@ -329,7 +329,8 @@ group_is_equal(const struct pool_map *map, const struct held *one, bool must)
 	for (uint32_t i = 0; i < lo->grp_size && equal; i++) {
 		const struct pl_shard *shards = &lo->shards[uoid_grp(one->oid.id_shard) * lo->grp_size];
 		const struct pl_shard *leader = pl_group_leader(lo, uoid_grp(one->oid.id_shard));
-		struct held            a = held_of(one, shards, lo->data_nr == 0 ? 0 : leader - shards), b = held_of(one, shards, i);
+		struct held            a = held_of(one, shards, lo->data_nr == 0 ? 0 : leader - shards);
+		struct held            b = held_of(one, shards, i);
 
 		if (lo->data_nr != 0 && !(uoid_has_cells(one->oid.id_shard) ? pl_shard_has_cells(lo, &shards[i]) : shards[i].keeps))
 			continue;

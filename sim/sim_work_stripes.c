@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * For erasure code: arrays of a few stripes and single values of a few cells, in a container of the worker's own, and the same
- * bytes in memory, with their holes. Extents begin and end at and beside the borders of cells. Now and then the worker rests, so that
- * stripes are folded.
+ * bytes in memory, with their holes. Extents begin and end at and beside the borders of cells. Now and then the worker rests,
+ * so that stripes are folded.
  *
  * A change is repeated until it has succeeded, also by the next life of the client, so the model is always exact. In the end, and
  * at a snapshot, daos_obj_verify() finds all cells at all members, and that they fit their parity.

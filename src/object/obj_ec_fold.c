@@ -5,8 +5,8 @@
  * to, too.
  *
  * The leader does both as a client would, by an update that it sends to itself. So each is one change of all members, and needs no
- * rules of its own but a condition: what it replaces is still of the epoch that was read (fold_check() in obj_ec_write.c). No reader
- * can tell whether it has happened, and nothing depends on it but space.
+ * rules of its own but a condition: what it replaces is still of the epoch that was read (fold_check() in obj_ec_write.c). No
+ * reader can tell whether it has happened, and nothing depends on it but space.
  *
  * Each keeper notes for each container from which epoch on there are changes. It has a ULT for the container while there are any.
  * After a start of the engine, and under a new pool map, where it may lead other groups, it looks at everything once.
@@ -105,7 +105,8 @@ MAY_YIELD static int
 change_send(struct pass *pass, daos_iod_t *iod, daos_epoch_t epoch, struct crt_u64_array rooms, crt_bulk_t bulk)
 {
 	struct fold      *fold = pass->fold;
-	crt_endpoint_t    self = {.ep_rank = crt_rank_self(dss_crt(dss_engine())), .ep_tag = OBJ_TAG_OF_TGT(fold->child->spc_tgt_idx)};
+	uint32_t          tgt_idx = fold->child->spc_tgt_idx;
+	crt_endpoint_t    self = {.ep_rank = crt_rank_self(dss_crt(dss_engine())), .ep_tag = OBJ_TAG_OF_TGT(tgt_idx)};
 	struct dtx_id     id = dtx_id_make(hlc_get(dss_hlc(dss_engine())), fold->self, true);
 	struct obj_rw_in *in;
 	crt_rpc_t        *rpc;
@@ -162,14 +163,18 @@ stripe_write(struct pass *pass, daos_iod_t *iod, daos_epoch_t epoch, char *buf, 
 MAY_YIELD static int
 stripe_fold(struct pass *pass, daos_recx_t recx, uint64_t rsize)
 {
-	daos_iod_t             iod = {.iod_name = pass->at.akey, .iod_type = DAOS_IOD_ARRAY, .iod_size = rsize, .iod_nr = 1, .iod_recxs = &recx};
-	struct obj_coded       coded = {.hdl = pass->hdl, .oid = uoid_of_keys(pass->at.oid), .epoch = DAOS_EPOCH_MAX, .dkey = &pass->at.dkey, .nr = 1, .iods = &iod, .quiet = true};
+	daos_iod_t             iod = {.iod_name = pass->at.akey, .iod_type = DAOS_IOD_ARRAY, .iod_size = rsize, .iod_nr = 1};
+	struct obj_coded       coded = {.hdl = pass->hdl, .epoch = DAOS_EPOCH_MAX, .nr = 1, .iods = &iod, .quiet = true};
 	struct obj_coded_state state;
-	uint64_t               bytes = recx.rx_nr * rsize, cell_bytes = obj_ec_slot_bytes(&pass->ec, 1, &iod);
+	uint64_t               bytes = recx.rx_nr * rsize, cell_bytes;
 	daos_epoch_t           epoch = 0;
 	char                  *buf;
 	int                    rc;
 
+	iod.iod_recxs = &recx;
+	coded.oid = uoid_of_keys(pass->at.oid);
+	coded.dkey = &pass->at.dkey;
+	cell_bytes = obj_ec_slot_bytes(&pass->ec, 1, &iod);
 	if (cell_bytes == 0 || bytes > STRIPE_BYTES_MAX)
 		return 0;
 	obj_pace_end(&pass->fold->tls->pace, obj_pace_begin(&pass->fold->tls->pace));
@@ -247,11 +252,12 @@ used_next(struct pass *pass, struct cursor *cur, int *rc)
 {
 	while (cursor_next(pass, cur, rc)) {
 		uint64_t code = cur->ent.code, stride = pass->ec.data_nr * code, lo = cur->ent.recx.rx_idx * cur->ent.rsize;
+		uint64_t hi = lo + cur->ent.recx.rx_nr * cur->ent.rsize;
 
 		if (code != 0 && cur->type == VOS_ITER_SINGLE)
 			return (struct used){0, code};
 		if (code != 0)
-			return (struct used){lo / stride * code, ((lo + cur->ent.recx.rx_nr * cur->ent.rsize - 1) / stride + 1) * code};
+			return (struct used){lo / stride * code, ((hi - 1) / stride + 1) * code};
 	}
 	return (struct used){UINT64_MAX, UINT64_MAX};
 }

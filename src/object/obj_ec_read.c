@@ -45,8 +45,8 @@ iod_list(struct obj_coded *coded, struct vos_io *io, uint32_t idx, uint64_t dst_
 		}
 		lo = (recx == NULL ? 0 : recx->rx_idx * rsize) + done;
 		if (stretch.code != 0) {
-			coded->pieces[coded->piece_nr++] =
-				(struct obj_coded_piece){idx, stretch.code, stretch.epoch, rsize, lo, lo + bytes, dst_off, &sgl->sg_iovs[i]};
+			coded->pieces[coded->piece_nr++] = (struct obj_coded_piece){
+				idx, stretch.code, stretch.epoch, rsize, lo, lo + bytes, dst_off, &sgl->sg_iovs[i]};
 			coded->bytes += bytes;
 		}
 		done += bytes;
@@ -87,7 +87,8 @@ obj_coded_look(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, c
 
 	if (rc != 0)
 		return rc;
-	*ret_state = (struct obj_coded_state){.whole = vos_io_sgl(io, 0)->sg_nr > 0, .coded = true, .rsize = vos_io_iod_size(io, 0)};
+	*ret_state = (struct obj_coded_state){
+		.whole = vos_io_sgl(io, 0)->sg_nr > 0, .coded = true, .rsize = vos_io_iod_size(io, 0)};
 	for (uint32_t i = 0; i < vos_io_sgl(io, 0)->sg_nr; i++) {
 		struct vos_stretch stretch = vos_io_stretch(io, 0, i);
 

@@ -333,7 +333,7 @@ punches_copy(struct fill *fill, daos_unit_oid_t oid, const struct named *of, con
 
 /**
  * An extent that the source keeps for a snapshot was overwritten at @death, perhaps by a hole that is reclaimed there. So where it
- * still shows here at that epoch, a hole is put. If data overwrote it, that is copied later, and of one epoch the last write counts.
+ * still shows here at that epoch, a hole is put. If data overwrote it, that is copied later, and of one epoch the last one counts.
  */
 MAY_YIELD static int
 death_copy(const struct shard *shard, struct vos_wanted w, daos_epoch_t death)
@@ -516,7 +516,7 @@ is_source(const struct fill *fill, const struct dtx_member *member)
 	return member->rank == fill->from.rank && member->tgt_idx == fill->from.tgt_idx;
 }
 
-/** Does the one that is asked lead the group, and do we lack something of it? *ret_slots: of cells, those that we do; else 1 or 0. */
+/** Does the one that is asked lead the group, and do we lack something of it? *ret_slots: of cells, those we do; else 1 or 0. */
 static int
 what_to_copy(struct fill *fill, daos_unit_oid_t oid, uint32_t *ret_slots)
 {

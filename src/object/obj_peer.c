@@ -86,8 +86,9 @@ obj_peer_shows(const struct obj_peer *peer, const struct vos_wanted *wanted, boo
 	struct obj_rw_out *out;
 	struct obj_rw_in  *in;
 	crt_rpc_t         *rpc;
-	int rc = obj_peer_request(peer, OBJ_OPC_FETCH, OBJ_RF_SIZE_ONLY, wanted->cont, wanted->oid, wanted->epoch, &rpc);
+	int                rc;
 
+	rc = obj_peer_request(peer, OBJ_OPC_FETCH, OBJ_RF_SIZE_ONLY, wanted->cont, wanted->oid, wanted->epoch, &rpc);
 	if (rc != 0)
 		return rc;
 	in = rpc->cr_input;

@@ -142,8 +142,8 @@ CRT_FIELD_TYPE(obj_kds, struct obj_kds)
 CRT_FIELD_TYPE(obj_anchor, daos_anchor_t)
 CRT_FIELD_TYPE(obj_filters, struct obj_pipe) /**< decoded names and constants are borrowed from the message; not checked */
 
-/** @rooms: fetch, bytes the reader has for each value; update of an erasure-coded object, the size of its cells and, where @bulk has
- *  parity behind the values, the checksums of obj_ec_encode(). @data: update, values, if not in @bulk; last: saves a copy. */
+/** @rooms: fetch, bytes the reader has for each value; update of an erasure-coded object, the size of its cells and, where @bulk
+ *  has parity behind the values, the checksums of obj_ec_encode(). @data: update, values, if not in @bulk; last: saves a copy. */
 #define OBJ_RW_IN(F)                                                                               \
 	F(obj_hdr, hdr) F(iov, dkey) F(obj_iods, iods) F(u64s, rooms) F(crt_bulk_t, bulk)          \
 	F(iov, data)
@@ -198,8 +198,8 @@ CRT_RPC_DECLARE(obj_map, OBJ_MAP_IN, OBJ_MAP_OUT)
 	F(uint64_t, need) F(obj_anchor, anchor)
 CRT_RPC_DECLARE(obj_pipe, OBJ_PIPE_IN, OBJ_PIPE_OUT)
 
-/** Between members of an erasure-coded group: a struct obj_ec_range of cells that were written at hdr.epoch; NONEXIST: not all of it
- *  is there. @data: the bytes, without @bulk. */
+/** Between members of an erasure-coded group: a struct obj_ec_range of cells that were written at hdr.epoch; NONEXIST: not all
+ *  of it is there. @data: the bytes, without @bulk. */
 #define OBJ_CELLS_IN(F)                                                                            \
 	F(obj_hdr, hdr) F(iov, dkey) F(iov, akey) F(uint64_t, off) F(uint64_t, bytes)              \
 	F(uint64_t, dst_off) F(uint64_t, stride) F(uint32_t, cell_bytes) F(crt_bulk_t, bulk)

@@ -241,7 +241,8 @@ take(struct placing *pl, uint32_t d, uint32_t id, uint32_t grp)
 static struct pl_shard
 shard_on(const struct pool_target *tgt)
 {
-	return (struct pl_shard){.tgt_id = tgt->id, .rank = tgt->rank, .tgt_idx = tgt->tgt_idx, .status = tgt->status, .fseq = tgt->fseq};
+	return (struct pl_shard){
+		.tgt_id = tgt->id, .rank = tgt->rank, .tgt_idx = tgt->tgt_idx, .status = tgt->status, .fseq = tgt->fseq};
 }
 
 static int

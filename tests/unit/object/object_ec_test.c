@@ -75,6 +75,7 @@ any_k_slots_give_back_the_others(void **state)
 		daos_iod_t    iod = {.iod_type = DAOS_IOD_SINGLE, .iod_size = bytes, .iod_nr = 1};
 		char         *all = bytes_new((size_t)(ec.data_nr + ec.parity_nr) * cell), *cells[OBJ_EC_SLOT_MAX];
 		d_iov_t       iovs[3];
+		d_sg_list_t   sgl = {.sg_nr = 3, .sg_iovs = iovs};
 
 		d_iov_set(&iovs[0], all, 1);
 		d_iov_set(&iovs[1], all + 1, 5000);
@@ -82,7 +83,7 @@ any_k_slots_give_back_the_others(void **state)
 		for (uint32_t i = 0; i < OBJ_EC_SLOT_MAX; i++)
 			cells[i] = i < ec.data_nr + ec.parity_nr ? all + (size_t)i * cell : NULL;
 		assert_int_equal(obj_ec_slot_bytes(&ec, 1, &iod), cell);
-		assert_int_equal(obj_ec_encode(&ec, 1, &iod, &(d_sg_list_t){.sg_nr = 3, .sg_iovs = iovs}, cells[ec.data_nr], csums), 0);
+		assert_int_equal(obj_ec_encode(&ec, 1, &iod, &sgl, cells[ec.data_nr], csums), 0);
 		memset(all + bytes, 0, ec.data_nr - 1);
 		for (uint32_t i = 0; i < ec.data_nr; i++)
 			assert_int_equal(csums[i], d_crc32c(0, cells[i], cell));
@@ -113,17 +114,28 @@ only_whole_stripes_are_coded(void **state)
 {
 	static const struct {
 		uint64_t rsize, idx, nr, first, stripe_nr, cell_bytes;
-	} rows[] = {{1, 0, 8191, 0, 0, 0}, {1, 0, 8192, 0, 1, 4096}, {1, 1, 16382, 0, 0, 0}, {1, 1, 16383, 8192, 1, 4096}, {1, 8191, 16386, 8192, 2, 4096}, {24, 339, 342, 340, 1, 4080}, {5000, 3, 4, 4, 1, 5000}, {0, 0, 8192, 0, 0, 0}, {8, 1ull << 62, 4096, 0, 0, 0}};
+	} rows[] = {
+		{1, 0, 8191, 0, 0, 0},
+		{1, 0, 8192, 0, 1, 4096},
+		{1, 1, 16382, 0, 0, 0},
+		{1, 1, 16383, 8192, 1, 4096},
+		{1, 8191, 16386, 8192, 2, 4096},
+		{24, 339, 342, 340, 1, 4080},
+		{5000, 3, 4, 4, 1, 5000},
+		{0, 0, 8192, 0, 0, 0},
+		{8, 1ull << 62, 4096, 0, 0, 0},
+	};
 	struct obj_ec ec = ec_of(OC_EC_2P1G1, CELL);
 
 	(void)state;
 	for (size_t i = 0; i < ARRAY_NR(rows); i++) {
 		daos_recx_t        recx = {rows[i].idx, rows[i].nr};
 		daos_iod_t         iods[2] = {{.iod_type = DAOS_IOD_SINGLE, .iod_size = 2 * CELL - 1, .iod_nr = 1},
-					      {.iod_type = DAOS_IOD_ARRAY, .iod_size = rows[i].rsize, .iod_nr = 1, .iod_recxs = &recx}};
+					      {.iod_type = DAOS_IOD_ARRAY, .iod_size = rows[i].rsize, .iod_nr = 1}};
 		struct obj_ec_walk walk = {.ec = &ec, .nr = 2, .iods = iods};
 		struct obj_ec_span span;
 
+		iods[1].iod_recxs = &recx;
 		assert_int_equal(obj_ec_walk_next(&walk, &span), rows[i].stripe_nr > 0);
 		if (rows[i].stripe_nr == 0)
 			continue;
