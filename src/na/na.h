@@ -177,7 +177,7 @@ struct na_rma {
 	uint64_t         key;
 	uint64_t         guard;
 	/** A write is done when its bytes are there: others, not a message that follows it, tell the peer. */
-	bool             awaited;
+	bool awaited;
 	void           (*done)(struct na_rma *rma, int rc); /**< once, in na_ep_progress() */
 	/* the provider's */
 	d_list_t         link;
