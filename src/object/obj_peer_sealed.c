@@ -126,9 +126,11 @@ obj_sealed_read_raw(struct ds_pool_child *child, const struct vos_wanted *wanted
 	daos_recx_t       recx = {wanted->iod.iod_type == DAOS_IOD_ARRAY ? wanted->iod.iod_recxs[0].rx_idx : 0, 1};
 	struct fetched    f = {.wanted = &first};
 	struct dtx_group  group;
-	int               rc = child->spc_dtx == NULL ? -DER_NONEXIST : dtx_group_find(child, wanted->oid.id_pub, wanted->oid.id_shard, &group);
+	int               rc = -DER_NONEXIST;
 
 	D_ASSERT(wanted->parcel_bytes > 0);
+	if (child->spc_dtx != NULL)
+		rc = dtx_group_find(child, wanted->oid.id_pub, wanted->oid.id_shard, &group);
 	if (rc != 0 || wanted->member >= group.full_nr)
 		return -DER_NONEXIST;
 	first.iod.iod_recxs = wanted->iod.iod_type == DAOS_IOD_ARRAY ? &recx : NULL;
