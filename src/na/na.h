@@ -176,9 +176,9 @@ struct na_rma {
 	uint64_t         remote; /**< na_mr_remote.base + offset */
 	uint64_t         key;
 	uint64_t         guard;
+	void           (*done)(struct na_rma *rma, int rc); /**< once, in na_ep_progress() */
 	/** A write is done when its bytes are there: others, not a message that follows it, tell the peer. */
 	bool awaited;
-	void           (*done)(struct na_rma *rma, int rc); /**< once, in na_ep_progress() */
 	/* the provider's */
 	d_list_t         link;
 	int              rc;
