@@ -139,6 +139,16 @@ dc_obj_generate_oid(struct client *cl, daos_handle_t coh, daos_obj_id_t *oid,
 }
 
 int
+dc_obj_coded_oclass(struct client *cl, daos_handle_t coh, daos_oclass_id_t *cid, uint64_t *ret_stripe_bytes)
+{
+	(void)cl;
+	(void)coh;
+	(void)cid;
+	*ret_stripe_bytes = 0;
+	return 0;
+}
+
+int
 dc_obj_fit_oclass(struct client *cl, daos_handle_t coh, daos_oclass_id_t *cid)
 {
 	(void)cl;
