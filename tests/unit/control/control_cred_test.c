@@ -60,6 +60,8 @@ teardown(void **state)
 
 	snprintf(path, sizeof(path), "%s/daosCA.key", T.dir);
 	unlink(path);
+	snprintf(path, sizeof(path), "%s/fabric.key", T.dir);
+	unlink(path);
 	return rmdir(T.dir);
 }
 
