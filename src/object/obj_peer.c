@@ -139,6 +139,8 @@ read_from_others(const struct obj_peer *asked, const struct vos_wanted *wanted, 
 		if (peer.who.rank == asked->who.rank && peer.who.tgt_idx == asked->who.tgt_idx)
 			continue;
 		one = read_from(&peer, wanted, buf);
+		if (!wanted->exact && (one == -DER_NONEXIST || one == -DER_DATA_LOSS)) /* overwritten, and reclaimed there first */
+			continue;
 		if (one == 0 || rc == -DER_CSUM)
 			rc = one == -DER_NONEXIST ? -DER_DATA_LOSS : one; /* that one lacks it, which does not make it gone */
 	}
