@@ -100,6 +100,11 @@ void pool_disk_failed(struct engine *eng, uint32_t idx);
 bool pool_tgts_disks_work(const struct ds_pool *pool, uint32_t status);
 /** Tell the pool's service what became (POOL_MAP_DISK_*) of the targets here that lie on a device. 0, too: there are none */
 MAY_YIELD int pool_disk_tell(struct ds_pool *pool, uint32_t idx, uint32_t change) MUST_CHECK;
+/** The same of the targets @tgts. */
+MAY_YIELD int pool_tgts_tell(struct ds_pool *pool, struct crt_u32_array tgts, uint32_t change) MUST_CHECK;
+/* pool_tgt_damage.c */
+/** The shard of @tgt cannot be opened, for what is stored is wrong: it is emptied when the service agrees. */
+int pool_shard_damaged(struct ds_pool *pool, uint32_t tgt) MUST_CHECK;
 /* pool_tgt_replace.c */
 extern const struct ds_mgmt_drpc_method pool_disk_methods[];
 /* pool_target.c: one shard, on its target's xstream */
@@ -109,6 +114,8 @@ MAY_YIELD int pool_child_open(struct ds_pool *pool, uint32_t tgt) MUST_CHECK;
 /* pool_svc_disk.c */
 /** POOL_MAP_DISK_LOST. Errors: BUSY they are in service */
 MAY_YIELD int pool_svc_disk_lost(struct pool_svc *svc, const struct pool_map_change_in *in) MUST_CHECK;
+/** POOL_MAP_SHARD_DAMAGED. Errors: RF the pool cannot go on without them */
+MAY_YIELD int pool_svc_shard_damaged(struct pool_svc *svc, const struct pool_map_change_in *in) MUST_CHECK;
 /** POOL_MAP_DISK_FAILED. Errors: RF the pool cannot go on without them */
 MAY_YIELD int pool_svc_disk_failed(struct pool_svc *svc, const struct pool_map_change_in *in) MUST_CHECK;
 

@@ -157,11 +157,12 @@ enum pool_map_change {
 	POOL_MAP_REINTEGRATE,
 	POOL_MAP_DRAIN,
 	POOL_MAP_EXTEND,
-	POOL_MAP_REBUILD,      /**< without ranks: copy what lost ranks had, without waiting for them */
-	POOL_MAP_REBUILD_STOP, /**< the same: leave it, until that is asked for again, or another service leads */
-	POOL_MAP_HEAL_EVAL,    /**< the same: deal with ranks that have failed as self_heal says by now */
-	POOL_MAP_DISK_FAILED,  /**< of an engine: targets @tgts of the one rank lie on a device that is faulty */
-	POOL_MAP_DISK_LOST,    /**< the same: the device is replaced, and what the targets had is lost */
+	POOL_MAP_REBUILD,       /**< without ranks: copy what lost ranks had, without waiting for them */
+	POOL_MAP_REBUILD_STOP,  /**< the same: leave it, until that is asked for again, or another service leads */
+	POOL_MAP_HEAL_EVAL,     /**< the same: deal with ranks that have failed as self_heal says by now */
+	POOL_MAP_DISK_FAILED,   /**< of an engine: targets @tgts of the one rank lie on a device that is faulty */
+	POOL_MAP_DISK_LOST,     /**< the same: the device is replaced, and what the targets had is lost */
+	POOL_MAP_SHARD_DAMAGED, /**< the same: both at once, if others have the data; the engine then empties the shards */
 	POOL_MAP_CHANGE_NR
 };
 /**

@@ -196,6 +196,15 @@ unmake_unfinished(struct engine *eng)
 	return rc;
 }
 
+static bool
+is_found(const struct found *found, const uuid_t uuid)
+{
+	for (uint32_t i = 0; i < found->nr; i++)
+		if (uuid_compare(found->v[i], uuid) == 0)
+			return true;
+	return false;
+}
+
 /** A pool is opened on as many targets as hold it; one that can't be is left out, with the reason in the log. */
 MAY_YIELD static void
 start_found(struct engine *eng, struct found *found)
@@ -204,8 +213,12 @@ start_found(struct engine *eng, struct found *found)
 
 	for (uint32_t t = tgts; t-- > 0;) {
 		for (uint32_t i = 0; i < found[t].nr; i++) {
-			int rc = pool_start(eng, found[t].v[i], t + 1);
+			bool tried = false; /* with fewer targets it would seem whole */
+			int  rc;
 
+			for (uint32_t above = t + 1; above < tgts; above++)
+				tried = tried || is_found(&found[above], found[t].v[i]);
+			rc = tried ? 0 : pool_start(eng, found[t].v[i], t + 1);
 			if (rc != 0)
 				D_ERROR("pool " DF_UUID " cannot be started on this engine: " DF_RC, DP_UUID(found[t].v[i]),
 					DP_RC(rc));

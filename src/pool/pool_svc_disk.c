@@ -25,7 +25,7 @@ pool_svc_disk_failed(struct pool_svc *svc, const struct pool_map_change_in *in)
 		rc = pool_heal_commit(svc, pool_map_version(map), after);
 	}
 	if (rc == 0 && ids.nr > 0) {
-		D_NOTE("pool " DF_UUID ": %u targets of rank %u are out of service, since their device is faulty, map version %u",
+		D_NOTE("pool " DF_UUID ": %u targets of rank %u are out of service, since their storage is faulty, map version %u",
 		       DP_UUID(svc->ps_rsvc.rs_uuid), ids.nr, in->ranks->rl_ranks[0], pool_map_version(svc->ps_map));
 		pool_svc_distribute(svc, NULL);
 		pool_svc_heal(svc);
@@ -57,4 +57,18 @@ pool_svc_disk_lost(struct pool_svc *svc, const struct pool_map_change_in *in)
 	pool_map_decref(map);
 	free(ids.v);
 	return rc;
+}
+
+MAY_YIELD int
+pool_svc_shard_damaged(struct pool_svc *svc, const struct pool_map_change_in *in)
+{
+	uint32_t redun_fac, failed;
+	int      rc = pool_svc_redun_fac(svc, &redun_fac);
+
+	if (rc != 0)
+		return rc;
+	if (redun_fac == 0 || !pool_exclusion_fits(svc->ps_map, in->ranks, redun_fac, &failed)) /* even if it is out already */
+		return -DER_RF;
+	rc = pool_svc_disk_failed(svc, in);
+	return rc != 0 ? rc : pool_svc_disk_lost(svc, in);
 }

@@ -293,6 +293,17 @@ rebuild_set(struct pool_svc *svc, crt_rpc_t *rpc)
 	return 0;
 }
 
+/** What an engine says of its own targets. */
+MAY_YIELD static int
+storage_change(struct pool_svc *svc, const struct pool_map_change_in *in)
+{
+	if (in->ranks == NULL || in->ranks->rl_nr != 1 || in->tgts.nr == 0 || in->tgts.nr > pool_map_target_nr(svc->ps_map))
+		return -DER_INVAL;
+	if (in->change == POOL_MAP_SHARD_DAMAGED)
+		return pool_svc_shard_damaged(svc, in);
+	return in->change == POOL_MAP_DISK_LOST ? pool_svc_disk_lost(svc, in) : pool_svc_disk_failed(svc, in);
+}
+
 MAY_YIELD int
 pool_op_map_change(struct pool_svc *svc, crt_rpc_t *rpc)
 {
@@ -303,12 +314,8 @@ pool_op_map_change(struct pool_svc *svc, crt_rpc_t *rpc)
 
 	if (rpc->cr_ep.ep_rank == CRT_NO_RANK)
 		return -DER_NO_PERM;
-	if (in->change == POOL_MAP_DISK_FAILED || in->change == POOL_MAP_DISK_LOST)
-		return in->ranks == NULL || in->ranks->rl_nr != 1 || in->tgts.nr == 0 ||
-				       in->tgts.nr > pool_map_target_nr(svc->ps_map)
-			       ? -DER_INVAL
-		       : in->change == POOL_MAP_DISK_LOST ? pool_svc_disk_lost(svc, in)
-							  : pool_svc_disk_failed(svc, in);
+	if (in->change >= POOL_MAP_DISK_FAILED && in->change <= POOL_MAP_SHARD_DAMAGED)
+		return storage_change(svc, in);
 	if (in->change >= POOL_MAP_REBUILD && in->change < POOL_MAP_CHANGE_NR)
 		return rebuild_set(svc, rpc);
 	rc = pool_map_change_check(svc->ps_map, in);

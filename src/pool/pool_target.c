@@ -514,6 +514,39 @@ ds_pool_behind(struct ds_pool *pool)
 	pool->sp_asking = false;
 }
 
+struct start {
+	struct ds_pool *pool;
+	bool           *damaged; /**< [sp_tgt_nr] */
+};
+
+MAY_YIELD static int
+start_on(void *arg, uint32_t tgt)
+{
+	struct start *start = arg;
+	int           rc = child_start_on(start->pool, tgt);
+
+	if (rc != -DER_DF_INVAL && rc != -DER_CSUM)
+		return rc;
+	start->damaged[tgt] = true;
+	return 0;
+}
+
+/** All but those that are damaged, or none. */
+MAY_YIELD static int
+children_start(struct ds_pool *pool)
+{
+	struct start start = {.pool = pool, .damaged = calloc(pool->sp_tgt_nr, sizeof(*start.damaged))};
+	int          rc = start.damaged == NULL ? -DER_NOMEM : dss_tgt_collective(pool->sp_engine, start_on, &start);
+
+	for (uint32_t t = 0; t < pool->sp_tgt_nr && rc == 0; t++)
+		if (start.damaged[t])
+			rc = pool_shard_damaged(pool, t);
+	free(start.damaged);
+	if (rc != 0)
+		children_stop(pool->sp_engine, pool);
+	return rc;
+}
+
 MAY_YIELD static int
 start_locked(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr)
 {
@@ -530,9 +563,8 @@ start_locked(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr)
 	pool = pool_alloc(eng, uuid, tgt_nr);
 	if (pool == NULL)
 		return -DER_NOMEM;
-	rc = dss_tgt_collective(eng, child_start_on, pool);
+	rc = children_start(pool);
 	if (rc != 0) {
-		children_stop(eng, pool);
 		pool_metrics_remove(pool);
 		ds_pool_put(pool);
 		return rc;

@@ -41,28 +41,36 @@ has_others(struct ds_pool *pool)
 }
 
 MAY_YIELD int
-pool_disk_tell(struct ds_pool *pool, uint32_t idx, uint32_t change)
+pool_tgts_tell(struct ds_pool *pool, struct crt_u32_array tgts, uint32_t change)
 {
 	d_rank_t                  self = crt_rank_self(dss_crt(pool->sp_engine));
 	d_rank_list_t             ranks = {.rl_ranks = &self, .rl_nr = 1}, *svc = NULL;
-	struct pool_map_change_in in = {
-		.change = change, .ranks = &ranks, .tgts.v = calloc(pool->sp_tgt_nr + 1, sizeof(*in.tgts.v))};
-	crt_rpc_t *rpc;
-	int        rc = in.tgts.v == NULL ? -DER_NOMEM : 0;
+	struct pool_map_change_in in = {.change = change, .ranks = &ranks, .tgts = tgts};
+	crt_rpc_t                *rpc;
+	int                       rc = ds_pool_svc_ranks(pool, &svc);
+
+	D_ASSERT(tgts.nr > 0);
+	uuid_copy(in.pool.b, pool->sp_uuid);
+	if (rc == 0)
+		rc = ds_pool_svc_call(svc, POOL_OPC(POOL_MAP_CHANGE), &in, sizeof(in), ASK_TIMEOUT_S, &rpc);
+	if (rc == 0)
+		crt_req_decref(rpc);
+	d_rank_list_free(svc);
+	return rc;
+}
+
+MAY_YIELD int
+pool_disk_tell(struct ds_pool *pool, uint32_t idx, uint32_t change)
+{
+	struct crt_u32_array tgts = {.v = calloc(pool->sp_tgt_nr + 1, sizeof(*tgts.v))};
+	int                  rc = tgts.v == NULL ? -DER_NOMEM : 0;
 
 	for (uint32_t t = 0; t < pool->sp_tgt_nr && rc == 0; t++)
 		if (dss_dev_serves(pool->sp_engine, idx, pool->sp_uuid, t))
-			in.tgts.v[in.tgts.nr++] = t;
-	uuid_copy(in.pool.b, pool->sp_uuid);
-	if (rc == 0 && in.tgts.nr > 0) {
-		rc = ds_pool_svc_ranks(pool, &svc);
-		if (rc == 0)
-			rc = ds_pool_svc_call(svc, POOL_OPC(POOL_MAP_CHANGE), &in, sizeof(in), ASK_TIMEOUT_S, &rpc);
-		if (rc == 0)
-			crt_req_decref(rpc);
-		d_rank_list_free(svc);
-	}
-	free(in.tgts.v);
+			tgts.v[tgts.nr++] = t;
+	if (tgts.nr > 0)
+		rc = pool_tgts_tell(pool, tgts, change);
+	free(tgts.v);
 	return rc;
 }
 

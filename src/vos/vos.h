@@ -46,6 +46,8 @@ void vos_pool_space(const struct vos_pool_size *size, struct vos_pool_size *ret_
 
 /* ---- pools ---- */
 MAY_YIELD int  vos_pool_create(struct vos_store *store, const uuid_t uuid, const struct vos_pool_size *size) MUST_CHECK; /**< EXIST, NOSPACE */
+/** A closed pool on devices becomes empty, whatever its state, with checksums. If that is interrupted it is damaged. */
+MAY_YIELD int  vos_pool_wipe(struct vos_store *store, const uuid_t uuid) MUST_CHECK;
 MAY_YIELD int  vos_pool_destroy(struct vos_store *store, const uuid_t uuid) MUST_CHECK;
 MAY_YIELD int  vos_pool_open(struct vos_store *store, const uuid_t uuid, struct vos_pool **ret_pool) MUST_CHECK;
 MAY_YIELD void vos_pool_close(struct vos_pool *pool);

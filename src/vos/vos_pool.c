@@ -515,6 +515,12 @@ vos_pool_create(struct vos_store *store, const uuid_t uuid, const struct vos_poo
 }
 
 MAY_YIELD int
+vos_pool_wipe(struct vos_store *store, const uuid_t uuid)
+{
+	return store_is_volatile(store) ? -DER_INVAL : pool_format(store, uuid, true);
+}
+
+MAY_YIELD int
 vos_pool_destroy(struct vos_store *store, const uuid_t uuid)
 {
 	struct vos_ram_pool *rp = NULL;

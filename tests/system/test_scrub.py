@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Bits turn on the disk of an engine that runs: nobody reads a wrong byte, and the blocks get their bytes back from other copies."""
-import errno, os, random, re
+import errno, mmap, os, random, re
 import cluster
 from cluster import wait_until
 
@@ -103,6 +103,65 @@ def a_block_that_is_lost_holds_up_no_copying():
                 assert e.errno == errno.EIO, e
             os.pwrite(f.fileno(), data[100 * BLOCK:101 * BLOCK], 100 * BLOCK)
         assert path.read_bytes() == data
+
+
+def small_files(mnt):
+    files = {f'file{i}': b'a small value' + rnd.randbytes(100) for i in range(40)}
+    for name, data in files.items():
+        (mnt / name).write_bytes(data)
+    return files
+
+
+def turn_bits_of_small_values(disk, only=None):
+    """In heap and log; `only`: of the values that contain these bytes."""
+    with open(disk, 'r+b', buffering=0) as f, mmap.mmap(f.fileno(), 0) as m:
+        places = [found.start() for found in re.finditer(re.escape(only or b'a small value'), m)]
+        assert places
+        for at in places:
+            m[at] ^= 1
+        m.flush()
+
+
+@cluster.test
+def an_engine_with_damaged_metadata_is_filled_anew():
+    with cluster.Cluster(engines=2, targets=2, disk='256MiB') as c:
+        c.up()
+        c.pool('tank', '200MB', '--properties=rd_fac:1')
+        c.cont()
+        mnt = c.mount('tank', 'home', '--disable-caching')
+        files = small_files(mnt)
+        for only in files['file0'], None:  # one target, then both
+            before = c.dmg('system', 'events').out.count('filled from the other copies')
+            c.stop('server1')
+            turn_bits_of_small_values(c.dir / 'disk1', only)
+            c.start_server(1)
+            wait_until('its shards are emptied',
+                       lambda: c.dmg('system', 'events').out.count('filled from the other copies') == before + (1 if only else 2))
+            wait_until('all serve', lambda: c.dmg('-j', 'pool', 'query', 'tank').json['response']['active_targets'] == 4 and
+                       c.dmg('-j', 'pool', 'query', 'tank').json['response']['rebuild']['state'] != 'busy')
+        c.dmg('pool', 'exclude', 'tank', '--ranks=0', check=True)
+        assert {name: (mnt / name).read_bytes() for name in files} == files
+
+
+@cluster.test
+def damaged_metadata_without_a_copy_is_left_alone():
+    with cluster.Cluster(engines=1, targets=2, disk='256MiB') as c:
+        c.up()
+        c.pool('tank', '100MB')
+        c.cont()
+        mnt = c.mount('tank', 'home', '--disable-caching')
+        files = small_files(mnt)
+        c.umount(mnt)
+        c.stop('server0')
+        turn_bits_of_small_values(c.dir / 'disk0', files['file0'])
+        c.start_server(0)
+        wait_until('an event says so', lambda: 'It is left as it is' in c.dmg('system', 'events').out)
+        c.stop('server0')
+        turn_bits_of_small_values(c.dir / 'disk0', bytes([files['file0'][0] ^ 1]) + files['file0'][1:])  # back
+        c.start_server(0)
+        c.wait_joined()
+        mnt = c.mount('tank', 'home', '--disable-caching')
+        assert {name: (mnt / name).read_bytes() for name in files} == files
 
 
 cluster.main()

@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * Shards whose heap or log is found damaged when the engine starts. The pool runs here without them. They are left as they are
+ * until the pool's service has said that others have their data; then each is emptied where it lies, and filled like
+ * one that has lost its disk.
+ */
+#define D_LOGFAC LOG_FAC_POOL
+#include <daos_errno.h>
+#include "base/log.h"
+#include "platform/platform.h"
+#include "pool/pool_internal.h"
+
+#define PAUSE_NS     (1 * NSEC_PER_SEC)
+#define PAUSE_NS_MAX (60 * NSEC_PER_SEC)
+
+struct damage {
+	struct ds_pool *pool; /**< with a reference */
+	uint32_t        tgt;
+};
+
+MAY_YIELD static int
+wipe_on_target(void *arg)
+{
+	const struct damage  *d = arg;
+	struct ds_pool_child *child = ds_pool_child_lookup(d->pool->sp_uuid);
+	int                   rc;
+
+	D_ASSERT(dss_self()->dx_tgt_id == (int)d->tgt);
+	if (child != NULL) { /* its device was replaced meanwhile */
+		ds_pool_child_put(child);
+		return 0;
+	}
+	rc = vos_pool_wipe(&dss_self()->dx_store, d->pool->sp_uuid);
+	return rc != 0 ? rc : pool_child_open(d->pool, d->tgt);
+}
+
+/** Errors: SHUTDOWN the pool runs here no more | RF it cannot do without the shard | of asking, and of emptying */
+MAY_YIELD static int
+damage_step(struct damage *d)
+{
+	struct pool_module *pm = pool_module_of(d->pool->sp_engine);
+	struct ds_pool     *running;
+	int                 rc = pool_tgts_tell(d->pool, (struct crt_u32_array){.nr = 1, .v = &d->tgt}, POOL_MAP_SHARD_DAMAGED);
+
+	ult_mutex_lock(&pm->start_stop);
+	running = ds_pool_lookup(d->pool->sp_engine, d->pool->sp_uuid);
+	if (pm->stopping || running != d->pool)
+		rc = -DER_SHUTDOWN;
+	else if (rc == 0)
+		rc = dss_ult_execute(d->pool->sp_engine, DSS_XS_OF_TGT(d->tgt), wipe_on_target, d);
+	if (running != NULL)
+		ds_pool_put(running);
+	ult_mutex_unlock(&pm->start_stop);
+	return rc;
+}
+
+static void
+damage_tell(const struct damage *d, int rc)
+{
+	struct dss_ras event = {.id = "pool_shard_damaged", .sev = DSS_RAS_ERROR, .of_rank = true, .pool = d->pool->sp_uuid};
+
+	dss_ras(d->pool->sp_engine, &event, "the metadata of target %u of rank %u is damaged. %s", d->tgt,
+		crt_rank_self(dss_crt(d->pool->sp_engine)),
+		rc == 0 ? "The target was emptied and is filled from the other copies; check its disk"
+			: "It is left as it is and serves nothing, since the pool has too few other copies. Bring back the ranks "
+			  "that "
+			  "are out, or restore the pool from a backup");
+}
+
+MAY_YIELD static void
+damage_ult(void *arg)
+{
+	struct damage      *d = arg;
+	struct pool_module *pm = pool_module_of(d->pool->sp_engine);
+	bool                told = false;
+	int                 stopped, rc = -DER_AGAIN;
+
+	D_ASSERT_SYS_XS();
+	for (uint64_t pause_ns = PAUSE_NS; rc != 0 && rc != -DER_SHUTDOWN; pause_ns = MIN_OF(pause_ns * 2, PAUSE_NS_MAX)) {
+		(void)!ult_eventual_timedwait(&pm->heal_stop, pause_ns, &stopped);
+		rc = pm->heal_stopping ? -DER_SHUTDOWN : damage_step(d);
+		if (rc == 0 || (rc == -DER_RF && !told))
+			damage_tell(d, rc);
+		else if (rc != -DER_RF && rc != -DER_SHUTDOWN)
+			D_WARN("pool " DF_UUID ": the damaged shard of target %u is not emptied yet: " DF_RC,
+			       DP_UUID(d->pool->sp_uuid), d->tgt, DP_RC(rc));
+		told = told || rc == -DER_RF;
+	}
+	ds_pool_put(d->pool);
+	free(d);
+	pool_heal_left(pm);
+}
+
+int
+pool_shard_damaged(struct ds_pool *pool, uint32_t tgt)
+{
+	struct pool_module *pm = pool_module_of(pool->sp_engine);
+	struct damage      *d = malloc(sizeof(*d));
+	int                 rc;
+
+	D_ASSERT_SYS_XS();
+	if (d == NULL)
+		return -DER_NOMEM;
+	*d = (struct damage){.pool = pool, .tgt = tgt};
+	pool->sp_ref++;
+	pm->heal_nr++;
+	rc = dss_ult_create(pool->sp_engine, DSS_TAG_SYS, ULT_POOL_GENERIC, damage_ult, d, NULL);
+	if (rc != 0) {
+		ds_pool_put(pool);
+		free(d);
+		pool_heal_left(pm);
+	}
+	return rc;
+}
