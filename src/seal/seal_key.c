@@ -99,7 +99,8 @@ secret_read(const struct seal_secret *secret, const uuid_t cont, struct secret_b
 		return -DER_NO_PERM;
 	}
 	why = secret->file != NULL ? file_read(secret->file, bytes) : command_read(secret->command, cont, bytes);
-	while (bytes->len > SEAL_SECRET_BYTES_MIN && bytes->len <= SEAL_SECRET_BYTES_MAX && bytes->buf[bytes->len - 1] == '\n')
+	while (bytes->len > SEAL_SECRET_BYTES_MIN && bytes->len <= SEAL_SECRET_BYTES_MAX &&
+	       (bytes->buf[bytes->len - 1] == '\n' || bytes->buf[bytes->len - 1] == '\r'))
 		bytes->len--; /* a secret is the same with and without the end of its line */
 	if (why == NULL && (bytes->len < SEAL_SECRET_BYTES_MIN || bytes->len > SEAL_SECRET_BYTES_MAX))
 		why = "a secret has 32 to 4096 bytes; make one with `openssl rand -hex 32`";

@@ -256,6 +256,7 @@ static void
 only_the_secret_unwraps_a_key(void **state)
 {
 	static const struct seal_secret other = {.command = "echo $DAOS_KEY_CONT"}, bare = {.command = SECRET " | tr -d '\\n'"};
+	static const struct seal_secret of_windows = {.command = SECRET " | sed 's/$/\\r/'"};
 	static const struct seal_secret none[] = {{0}, {"/dev/null", SECRET}, {.file = "/dev/null"}, {.file = "/dev/zero"}, {.file = "/"}, {.command = "echo short"}, {.command = SECRET "; false"}};
 	struct seal_conf                conf = {0};
 	uint8_t                         key[SEAL_KEY_BYTES], again[SEAL_KEY_BYTES];
@@ -266,6 +267,7 @@ only_the_secret_unwraps_a_key(void **state)
 	assert_int_equal(seal_key_unwrap(&bare, cont, &conf, key), 0);
 	assert_null(memmem(conf.wrapped, sizeof(conf.wrapped), key, 8));
 	assert_int_equal(seal_key_unwrap(&other, cont, &conf, again), -DER_NO_PERM);
+	assert_int_equal(seal_key_unwrap(&of_windows, cont, &conf, again), 0);
 	assert_int_equal(seal_key_unwrap(&secret, (const uuid_t){9}, &conf, again), -DER_NO_PERM);
 	assert_int_equal(seal_key_rewrap(&secret, &other, cont, &conf), 0);
 	assert_int_equal(seal_key_unwrap(&secret, cont, &conf, again), -DER_NO_PERM);
