@@ -145,7 +145,7 @@ MAY_YIELD int dss_drpc_upcall(struct engine *eng, int32_t module, int32_t method
 			      void **ret_body, size_t *ret_body_bytes) MUST_CHECK;
 
 /** Called when another rank was found dead, unless it may be us who are cut off, or has left the system; and when one is @alive
- *  again, or was restarted. On any xstream, maybe twice. One, NULL: none. */
+ *  again, or was restarted (CRT_NO_RANK: any may have been). On any xstream, maybe twice. One, NULL: none. */
 typedef void (*dss_rank_news_fn_t)(struct engine *eng, d_rank_t rank, bool alive);
 void dss_rank_news_set(struct engine *eng, dss_rank_news_fn_t fn);
 

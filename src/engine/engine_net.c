@@ -239,14 +239,14 @@ left_note(struct engine *eng, const d_rank_list_t *before, const d_rank_t *now, 
 
 /**
  * Others may have found a rank dead first: our own SWIM says nothing about a rank that has left. And one that comes back does so
- * as another process. @before ascending.
+ * as another process; if it is quick, it is in both maps, and all that shows is the new version. @before ascending.
  */
 static void
-tell_of_changes(struct engine *eng, const d_rank_list_t *before, uint32_t nr, const struct crt_member *members)
+tell_of_changes(struct engine *eng, const d_rank_list_t *before, bool is_new, uint32_t nr, const struct crt_member *members)
 {
 	dss_rank_news_fn_t fn = eng->rank_news_fn;
 	d_rank_t           self = crt_rank_self(eng->crts[0]), *now;
-	uint32_t           i = 0, k = 0;
+	uint32_t           i = 0, k = 0, left_nr = 0;
 
 	if (fn == NULL || before->rl_nr < 2) /* we just got to know the others */
 		return;
@@ -266,7 +266,10 @@ tell_of_changes(struct engine *eng, const d_rank_list_t *before, uint32_t nr, co
 			fn(eng, rank, joined);
 		i += !joined;
 		k += !left;
+		left_nr += left;
 	}
+	if (left_nr == 0 && is_new)
+		fn(eng, CRT_NO_RANK, true);
 	free(now);
 }
 
@@ -274,6 +277,7 @@ int
 dss_group_set(struct engine *eng, uint32_t net, uint32_t version, uint32_t nr, const struct crt_member *members)
 {
 	d_rank_list_t *before = NULL;
+	bool           is_new = version > crt_group_version(eng->crts[0]);
 	int            rc;
 
 	if (net >= eng->net_nr)
@@ -282,7 +286,7 @@ dss_group_set(struct engine *eng, uint32_t net, uint32_t version, uint32_t nr, c
 		before = NULL;
 	rc = crt_group_set(eng->crts[net], version, nr, members);
 	if (rc == 0 && before != NULL)
-		tell_of_changes(eng, before, nr, members);
+		tell_of_changes(eng, before, is_new, nr, members);
 	d_rank_list_free(before);
 	return rc;
 }

@@ -383,7 +383,7 @@ rank_changed(struct rsvc *rsvc, void *arg)
 		pool_svc_greet(svc);
 	else if (!news->alive)
 		pool_svc_rank_died(svc, news->rank, false);
-	else if (svc->ps_map != NULL && pool_svc_rank_is_in(svc, news->rank))
+	else if (svc->ps_map != NULL && (news->rank == CRT_NO_RANK || pool_svc_rank_is_in(svc, news->rank)))
 		pool_svc_greet(svc);
 	return 0;
 }

@@ -69,6 +69,7 @@ struct update_cast {
 	struct pool_tgt_update_in in;
 	uint32_t                  version;
 	struct crt_u32_array     *untold; /**< may be NULL */
+	struct pool_svc          *svc;
 };
 
 static int
@@ -84,6 +85,8 @@ update_done(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 	       DP_RC(rc));
 	if (cast->untold != NULL)
 		cast->untold->v[cast->untold->nr++] = rank;
+	else if (rc == -DER_NONEXIST && pool_svc_rank_is_in(cast->svc, rank)) /* it has lost its disks, unnoticed */
+		pool_svc_greet(cast->svc);
 	return 0;
 }
 
@@ -139,7 +142,7 @@ all_untold(struct pool_svc *svc, struct crt_u32_array *untold)
 MAY_YIELD void
 pool_svc_distribute(struct pool_svc *svc, struct crt_u32_array *untold)
 {
-	struct update_cast cast = {.untold = untold};
+	struct update_cast cast = {.untold = untold, .svc = svc};
 	struct dss_cast    all = {.tag = DSS_TAG_SYS,
 				  .opc = POOL_OPC(POOL_TGT_UPDATE),
 				  .in = &cast.in,

@@ -59,4 +59,14 @@ def each_host_loses_its_storage():
         check(root, copier)
 
 
+@cluster.test
+def a_host_has_new_disks_before_anybody_finds_it_dead():
+    with Hosts(nr=3, disk='512MiB') as c:
+        c.up()
+        c.pool('tank', '300MB', '--properties=rd_fac:1,svc_rf:0')
+        destroy(c, 2)
+        replace(c, 2)
+        wait_until('it is filled', lambda: 'pool_rebuild_finished' in c.dmg('system', 'events').out and redundant(c))
+
+
 cluster.main()

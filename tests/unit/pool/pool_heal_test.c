@@ -116,6 +116,27 @@ test_out_and_back(void **state)
 	run(3, 1, run_out_and_back);
 }
 
+/** A host gets new disks so quickly that nobody finds it dead. */
+static void
+run_lost_unnoticed(void)
+{
+	sw.committed = check_map;
+	disks_lost = true;
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	sw.ranks[2] = (struct sw_rank){.up = true};
+	pool_svc_distribute(sw.svc, NULL);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(sw.ranks[2].shard_nr, SW_TGTS);
+	assert_int_not_equal(sw.ranks[2].filled, 0);
+	assert_all_in();
+}
+
+static void
+test_lost_unnoticed(void **state)
+{
+	run(3, 1, run_lost_unnoticed);
+}
+
 /** Old ids go when all are back, and not before what anybody has prepared. */
 static void
 run_forget(void)
@@ -508,6 +529,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_out_and_back),
+		cmocka_unit_test(test_lost_unnoticed),
 		cmocka_unit_test(test_forget),
 		cmocka_unit_test(test_by_policy),
 		cmocka_unit_test(test_disk),
