@@ -221,7 +221,7 @@ run_collect(struct local_link *l, struct na_rma *rma, int64_t *budget, struct di
 		run->rmas[run->nr++] = rma;
 		*budget -= rma->bytes;
 		rma = d_list_entry(rma->link.next, struct na_rma, link);
-	} while (&rma->link != &l->rmas && run->nr < DIRECT_RUN_NR && *budget > 0 && rma->kind == first->kind &&
+	} while (d_list_node(rma, link) != &l->rmas && run->nr<DIRECT_RUN_NR && * budget> 0 && rma->kind == first->kind &&
 		 rma->key == first->key && rma->guard == first->guard);
 }
 
