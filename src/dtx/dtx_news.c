@@ -60,7 +60,7 @@ dtx_told_confirmed(struct dtx_tgt *tgt, struct dtx_told *told)
 	if (--told->left > 0)
 		return;
 	if (told->needs == DTX_NEEDS_EVER || told->stays)
-		free(told); /* the id stays */
+		free(told); /* the id is left to dtx_ids.c */
 	else
 		d_list_add_tail(&told->link, &tgt->closed);
 }
@@ -167,7 +167,7 @@ peer_tell(struct dtx_peer *peer)
 		ds_pool_child_put(peer->tgt->child);
 }
 
-/** Whoever misses it keeps an id too many. */
+/** Whoever misses it leaves the id to dtx_ids.c. */
 static void
 peer_queue_forget(struct dtx_peer *peer, const struct dtx_ref *ref)
 {
@@ -186,7 +186,7 @@ dtx_tell_committed(struct dtx_tgt *tgt, const struct dtx_group *group, const str
 
 	(void)hlc_past_reading(&tgt->past, ref->epoch, plat_now_ns(), DTX_ID_LIFE_NS);
 	if (told == NULL)
-		return NULL; /* members ask for what they have for long, and the id stays */
+		return NULL; /* members ask for what they have for long, and the id is left to dtx_ids.c */
 	*told = (struct dtx_told){.ref = *ref, .left = 1 + (needs == DTX_NEEDS_PARTS), .needs = needs, .cells = group->data_nr > 0};
 	tells = (struct dtx_tell *)(told->members + group->nr);
 	for (uint32_t i = 0; i < group->nr; i++) {

@@ -59,7 +59,7 @@ struct pool_tls {
 extern struct dss_module_key pool_module_key;
 
 /* pool_target.c */
-/** Open the shards of a pool that exist on this engine. Does nothing for a pool that is open. */
+/** Open the shards of a pool that exist on this engine, but for damaged ones. Does nothing for a pool that is open. */
 MAY_YIELD int  pool_start(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr) MUST_CHECK;
 MAY_YIELD void pool_stop(struct engine *eng, const uuid_t uuid);
 MAY_YIELD void pool_stop_all(struct engine *eng);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** The service goes on without targets whose device has failed; pool_tgt_disk.c asks for it. */
+/** The service goes on without targets whose storage has failed; pool_tgt_disk.c or pool_tgt_damage.c asks for it. */
 #define D_LOGFAC LOG_FAC_POOL
 #include <daos_errno.h>
 #include "base/log.h"

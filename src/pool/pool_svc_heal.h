@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** What pool_svc_heal.c and pool_svc_move.c share: the ULT that looks after a pool's ranks, while its service leads. */
+/** The ULT that looks after a pool's ranks while its service leads: pool_svc_heal.c, and the files with its steps. */
 #pragma once
 
 #include "pool/pool_internal.h"
