@@ -243,13 +243,10 @@ target_look(void *arg)
 		return 0;
 	rc = vos_cont_list(child->spc_vos, cont_take, &conts);
 	for (uint32_t i = 0; rc == 0 && i < conts.nr; i++) {
-		struct vos_cont_info info;
-
+		if (sim.healing && sim_life_was_destroyed(conts.v[i]))
+			all.destroyed_nr++;
 		if (vos_cont_open(child->spc_vos, conts.v[i], &cont) != 0)
 			continue;
-		vos_cont_query(cont, &info);
-		if (sim.healing && info.obj_nr > 0 && sim_life_was_destroyed(conts.v[i])) /* empty ones: cont_svc_gone.c */
-			all.destroyed_nr++;
 		cont_look(cont, conts.v[i]);
 		vos_cont_close(cont);
 	}

@@ -162,10 +162,12 @@ struct cont_tgt {
 			      hurry;        /**< ends its pauses: it is to stop, or somebody waits for space */
 	bool                  stopping, gc; /**< gc: something was freed */
 	uint64_t              returned;     /**< lists of snapshots read before may lack some: ds_cont_returned() */
-	uint64_t              snaps_gen; /**< grows with each change of snapshots, of any container */
+	uint64_t              snaps_gen; /**< grows with each change of snapshots, and each destruction, of any container */
 	uint64_t              delay_ns;  /**< between passes, at least */
 	uint64_t              lag_ns;    /**< what is younger isn't aggregated */
 	struct cont_reclaim   reclaim;
+	uuid_t                destroyed[64]; /**< the last ones, in a ring */
+	uint64_t              destroyed_nr;
 };
 
 /** What a target has to know to open a handle. */
@@ -175,6 +177,7 @@ struct cont_open_arg {
 	struct cont_snaps snaps;
 };
 /* cont_target.c */
+/** The service tells of a new handle. That may arrive after the container was destroyed, and must not bring it back. */
 MAY_YIELD int  cont_tgt_open(struct cont_tgt *tgt, const struct cont_open_arg *arg) MUST_CHECK;
 void cont_tgt_close(struct cont_tgt *tgt, const uuid_t hdl);
 MAY_YIELD int  cont_tgt_destroy(struct cont_tgt *tgt, const uuid_t cont) MUST_CHECK;

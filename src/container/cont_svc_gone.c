@@ -5,8 +5,7 @@
  * come to rest. A note is dropped when all targets have heard it, or after NOTE_LIFE_S: a rank may be gone for good.
  *
  * Targets are never told to drop whatever the service does not know: a service that was restored may know too little, and then an
- * administrator decides (dmg check). The same goes for the empty record that a target makes when a request to open a container
- * arrives after the one to destroy it.
+ * administrator decides (dmg check).
  */
 #define D_LOGFAC LOG_FAC_CONTAINER
 #include <daos_errno.h>

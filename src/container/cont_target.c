@@ -198,8 +198,8 @@ ds_cont_hdl_put(struct ds_cont_hdl *pub)
 	free(hdl);
 }
 
-MAY_YIELD int
-cont_tgt_open(struct cont_tgt *tgt, const struct cont_open_arg *arg)
+MAY_YIELD static int
+hdl_open(struct cont_tgt *tgt, const struct cont_open_arg *arg)
 {
 	struct cont_child *cc;
 	struct cont_hdl   *hdl;
@@ -229,6 +229,15 @@ cont_tgt_open(struct cont_tgt *tgt, const struct cont_open_arg *arg)
 	D_ASSERT(rc == 0);
 	hdl_check(hdl);
 	return 0;
+}
+
+MAY_YIELD int
+cont_tgt_open(struct cont_tgt *tgt, const struct cont_open_arg *arg)
+{
+	for (uint32_t i = 0; i < ARRAY_NR(tgt->destroyed); i++)
+		if (uuid_compare(tgt->destroyed[i], arg->cont) == 0)
+			return 0; /* if one with its UUID was made since, the handle is asked for */
+	return hdl_open(tgt, arg);
 }
 
 void
@@ -295,6 +304,8 @@ cont_tgt_destroy(struct cont_tgt *tgt, const uuid_t cont)
 	int                rc;
 
 	D_ASSERT_TGT_XS();
+	uuid_copy(tgt->destroyed[tgt->destroyed_nr++ % ARRAY_NR(tgt->destroyed)], cont);
+	tgt->snaps_gen++;
 	d_hash_foreach(&tgt->hdls, close_some_cb, &some);
 	cc = child_find(tgt, cont);
 	if (cc != NULL) { /* requests under way, or aggregation */
@@ -318,7 +329,7 @@ cont_tgt_destroy(struct cont_tgt *tgt, const uuid_t cont)
 
 /* ---- finding handles for requests ---- */
 
-/** What the reply of CONT_HDL_FIND says, unless snapshots changed since the request (@snaps_gen): -DER_AGAIN. */
+/** What the reply of CONT_HDL_FIND says, unless snapshots or containers changed since the request (@snaps_gen): -DER_AGAIN. */
 MAY_YIELD static int
 open_found(struct cont_tgt *tgt, const struct cont_hdl_find_in *in, const struct cont_hdl_find_out *out, uint64_t snaps_gen)
 {
@@ -329,7 +340,7 @@ open_found(struct cont_tgt *tgt, const struct cont_hdl_find_in *in, const struct
 		rc = ds_pool_learn(tgt->pool->spc_pool, &out->map, out->svc_ranks);
 	if (rc != 0)
 		return rc;
-	return tgt->snaps_gen != snaps_gen ? -DER_AGAIN : cont_tgt_open(tgt, &open);
+	return tgt->snaps_gen != snaps_gen ? -DER_AGAIN : hdl_open(tgt, &open);
 }
 
 /** Ask the service, and open what it says. */

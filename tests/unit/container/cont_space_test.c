@@ -406,6 +406,27 @@ test_busy(void **state)
 	run(run_busy);
 }
 
+static void
+run_late_open(void)
+{
+	struct cont_open_arg open = {.cont = box, .hdl = known, .pool_hdl = other};
+
+	assert_int_equal(cont_tgt_open(child.spc_cont_data, &open), 0);
+	assert_true(vos.conts[0].exists);
+	assert_int_equal(cont_tgt_destroy(child.spc_cont_data, box), 0);
+	assert_int_equal(cont_tgt_open(child.spc_cont_data, &open), 0);
+	assert_false(vos.conts[0].exists);
+	ds_cont_hdl_put(hdl_of(known)); /* the service has one with that UUID again */
+	assert_int_equal(asked_nr, 1);
+	assert_true(vos.conts[0].exists);
+}
+
+static void
+test_late_open(void **state)
+{
+	run(run_late_open);
+}
+
 /* ---- snapshots ---- */
 
 static int
@@ -518,6 +539,7 @@ main(void)
 		cmocka_unit_test(test_wanted),
 		cmocka_unit_test(test_waiters_end),
 		cmocka_unit_test(test_busy),
+		cmocka_unit_test(test_late_open),
 		cmocka_unit_test(test_snapshots),
 		cmocka_unit_test(test_returned),
 		cmocka_unit_test(test_handles),
