@@ -43,6 +43,7 @@ struct pool_scrub {
 	uint64_t               mended_ns, retry_ns; /**< when the last walk ended; how long after it the next one is due */
 	uint32_t               failed_nr;           /**< in this walk */
 	struct vos_damage_stat said;                /**< by the last event */
+	uint64_t               worn_nr;             /**< blocks that were found when it asked to be drained last */
 };
 
 static struct pool_scrub *
@@ -100,17 +101,26 @@ say_damage(struct pool_scrub *s)
 	struct ds_pool        *pool = s->child->spc_pool;
 	struct dss_ras         event = {.id = "corruption_detected", .of_rank = true, .pool = pool->sp_uuid};
 	struct vos_damage_stat now;
-	bool                   worn;
 
 	vos_pool_damage(s->child->spc_vos, &now);
 	if (now.mended_nr == s->said.mended_nr && now.left_nr <= s->said.left_nr)
 		return;
-	worn = s->thresh != 0 && now.found_nr >= s->thresh;
-	event.sev = worn || now.left_nr > 0 ? DSS_RAS_ERROR : DSS_RAS_WARNING;
-	dss_ras(pool->sp_engine, &event, "damaged blocks on target %u of rank %u: %lu mended from other copies, %lu left%s",
+	event.sev = now.left_nr > 0 ? DSS_RAS_ERROR : DSS_RAS_WARNING;
+	dss_ras(pool->sp_engine, &event, "damaged blocks on target %u of rank %u: %lu mended from other copies, %lu left",
 		s->child->spc_tgt_idx, crt_rank_self(dss_crt(pool->sp_engine)), (unsigned long)now.mended_nr,
-		(unsigned long)now.left_nr, worn ? ". That is scrub_thresh or more: drain the rank, and replace its disk" : "");
+		(unsigned long)now.left_nr);
 	s->said = now;
+}
+
+/** After mending, so that there is something to copy. One that is reintegrated begins to count anew. */
+MAY_YIELD static void
+drain_if_worn(struct pool_scrub *s)
+{
+	struct vos_damage_stat now;
+
+	vos_pool_damage(s->child->spc_vos, &now);
+	if (s->thresh != 0 && now.found_nr - s->worn_nr >= s->thresh && pool_shard_worn(s->child) == 0)
+		s->worn_nr = now.found_nr;
 }
 
 static uint64_t
@@ -136,8 +146,10 @@ mend(struct pool_scrub *s)
 	if (rc != 0)
 		D_WARN("pool " DF_UUID ": target %u mends its blocks later: " DF_RC, DP_UUID(s->child->spc_pool->sp_uuid),
 		       s->child->spc_tgt_idx, DP_RC(rc));
-	if (!mend_stop(s))
-		say_damage(s);
+	if (mend_stop(s))
+		return;
+	say_damage(s);
+	drain_if_worn(s);
 }
 
 /* ---- scrubbing ---- */

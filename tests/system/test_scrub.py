@@ -67,7 +67,8 @@ def thousand_bits(*cont_options):
         with open(disk, 'rb') as f:
             assert all(os.pread(f.fileno(), BLOCK, at) == data[i * BLOCK:(i + 1) * BLOCK] for i, at in places.items())
         assert path.read_bytes() == data
-        wait_until('an event says so', lambda: re.search('1000 mended.*scrub_thresh', c.dmg('system', 'events').out))
+        wait_until('an event says so', lambda: re.search('1000 mended', c.dmg('system', 'events').out))
+        wait_until('and that no other could take its data', lambda: 'scrub_thresh, and stays in service' in c.dmg('system', 'events').out)
 
 
 @cluster.test
@@ -78,6 +79,32 @@ def a_thousand_bits_are_found_and_mended():
 @cluster.test
 def a_thousand_bits_are_mended_in_a_container_with_checksums():
     thousand_bits('--properties=cksum:crc32')
+
+
+@cluster.test
+def a_target_is_drained_at_the_threshold_that_the_system_gives_its_pools():
+    def scrubbing(pool):
+        return [p['value'] for p in c.dmg('-j', 'pool', 'get-prop', pool, 'scrub,scrub_thresh').json['response']]
+
+    def states(rank):
+        return [t['target_state'] for t in c.dmg('-j', 'pool', 'query-targets', 'tank', f'--rank={rank}').json['response']['infos']]
+
+    with cluster.Cluster(engines=3, targets=1, disk='512MiB') as c:
+        c.up()
+        c.pool('tank', '300MB', '--properties=rd_fac:1')
+        c.cont()
+        path = c.mount('tank', 'home', '--disable-caching') / 'file'
+        data = write_file(path, 2048)
+        rank, places = max(enumerate(blocks_on(c.dir / f'disk{i}') for i in range(3)), key=lambda found: len(found[1]))
+        turn_bits(c.dir / f'disk{rank}', rnd.sample(list(places.values()), 20))
+        refused = c.dmg('system', 'set-prop', 'pool_scrub_mode:often')
+        assert refused.rc != 0 and 'lazy' in refused.err, refused
+        c.dmg('system', 'set-prop', 'pool_scrub_mode:lazy,pool_scrub_thresh:20', check=True)
+        c.pool('later', '150MB', '--properties=scrub:off')
+        assert (scrubbing('tank'), scrubbing('later')) == (['lazy', '20'], ['off', '20'])
+        wait_until('an event says so', lambda: 'scrub_thresh, and is drained' in c.dmg('system', 'events').out)
+        wait_until('its data is elsewhere', lambda: sorted(states(r) for r in range(3)) == [['down_out'], ['up_in'], ['up_in']])
+        assert path.read_bytes() == data
 
 
 @cluster.test

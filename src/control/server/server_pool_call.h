@@ -63,3 +63,5 @@ struct pool_props {
 };
 /** Of "properties" in a request; the answer says which is wrong, and why. */
 int pool_props_parse(const json_t *req, struct pool_props *props, struct answer *a) MUST_CHECK;
+/** Add those of @defaults, which is like a request, that are valid and not there yet. */
+void pool_props_complete(const json_t *defaults, struct pool_props *props);

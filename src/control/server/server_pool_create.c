@@ -14,6 +14,7 @@
 #include "control/server/server_known.h"
 #include "control/server/server_lead.h"
 #include "control/server/server_pool_call.h"
+#include "control/server/server_sysprop.h"
 #include "drpc/drpc_modules.h"
 #include "platform/platform.h"
 
@@ -268,6 +269,7 @@ static int
 create_fill(struct server *srv, const json_t *req, struct create *c, struct answer *a)
 {
 	const json_t *acl = json_object_get(req, "acl");
+	json_t       *defaults;
 	uuid_t        uuid;
 	size_t        i;
 	int           rc;
@@ -291,6 +293,9 @@ create_fill(struct server *srv, const json_t *req, struct create *c, struct answ
 		rc = pool_props_parse(req, &c->props, a);
 	if (rc != 0)
 		return rc;
+	defaults = server_pool_defaults(srv);
+	pool_props_complete(defaults, &c->props);
+	json_decref(defaults);
 	c->msg.properties = c->props.ptrs;
 	c->msg.n_properties = c->props.nr;
 	c->msg.n_ranks = c->ranks.n;

@@ -64,6 +64,16 @@ pool_props_parse(const json_t *req, struct pool_props *props, struct answer *a)
 	return rc;
 }
 
+void
+pool_props_complete(const json_t *defaults, struct pool_props *props)
+{
+	const json_t *list = json_object_get(defaults, "properties");
+	struct answer left_out = {0};
+
+	for (size_t i = 0; i < json_array_size(list); i++)
+		(void)parse_prop(json_array_get(list, i), props, &left_out);
+}
+
 /* ---- properties ---- */
 
 static json_t *

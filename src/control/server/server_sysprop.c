@@ -3,10 +3,12 @@
 #include "control/server/server_sysprop.h"
 
 #include <daos_errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "control/common/cli.h"
 #include "control/server/server_db.h"
+#include "control/server/server_pool_call.h"
 
 /* ---- self_heal ---- */
 
@@ -62,13 +64,40 @@ server_heal_flags(const json_t *doc)
 static const struct {
 	const char *name, *deflt;
 	bool        fixed;
+	const char *of_pools; /**< the property that it gives all pools, also those that are made later without naming it */
 } sys_props[] = {
 	{"daos_version", CLI_VERSION, true},
 	{"daos_system", NULL, true},
-	{"pool_scrub_mode", "off", false},
-	{"pool_scrub_thresh", "0", false},
+	{"pool_scrub_mode", "off", false, "scrub"},
+	{"pool_scrub_thresh", "0", false, "scrub_thresh"},
 	{"self_heal", SERVER_HEAL_DEFAULT, false},
 };
+
+/** What @props, of the system, mean for pools: {"properties": [{"name", "value"}]}. */
+static json_t *
+pool_props_of(const json_t *props)
+{
+	json_t *list = json_array();
+
+	for (size_t i = 0; i < ARRAY_NR(sys_props); i++) {
+		const char *value = json_string_value(json_object_get(props, sys_props[i].name));
+
+		if (sys_props[i].of_pools != NULL && value != NULL)
+			json_array_append_new(list, json_pack("{s:s, s:s}", "name", sys_props[i].of_pools, "value", value));
+	}
+	return json_pack("{s:o}", "properties", list);
+}
+
+json_t *
+server_pool_defaults(struct server *srv)
+{
+	json_t *defaults;
+
+	pthread_mutex_lock(&srv->lock);
+	defaults = pool_props_of(json_object_get(server_db_doc(srv->db), "props"));
+	pthread_mutex_unlock(&srv->lock);
+	return defaults;
+}
 
 int
 method_system_get(struct server *srv, json_t *req, struct answer *a)
@@ -131,19 +160,55 @@ check_prop(const char *name, const json_t *value, struct answer *a)
 	return 0;
 }
 
-int
-method_system_set(struct server *srv, json_t *req, struct answer *a)
+static int
+check_props(json_t *props, const json_t *of_pools, struct answer *a)
 {
-	json_t     *props = json_object_get(req, "properties"), *attrs = json_object_get(req, "attributes"), *value, *doc;
-	bool        heal = json_object_get(props, "self_heal") != NULL;
-	const char *name;
-	int         rc = 0;
+	struct pool_props *parsed = calloc(1, sizeof(*parsed));
+	int                rc = parsed == NULL || of_pools == NULL ? -DER_NOMEM : pool_props_parse(of_pools, parsed, a);
+	const char        *name;
+	json_t            *value;
 
-	json_object_foreach(props, name, value) {
-		rc = check_prop(name, value, a);
+	free(parsed);
+	json_object_foreach(props, name, value)
+		rc = rc != 0 ? rc : check_prop(name, value, a);
+	return rc;
+}
+
+/** A pool that fails keeps no other from getting them. */
+static int
+pools_set(struct server *srv, json_t *of_pools, struct answer *a)
+{
+	json_t *pools, *rec;
+	size_t  i;
+
+	pthread_mutex_lock(&srv->lock);
+	pools = json_deep_copy(server_db_pools(srv->db));
+	pthread_mutex_unlock(&srv->lock);
+	if (pools == NULL)
+		return -DER_NOMEM;
+	json_array_foreach(pools, i, rec) {
+		struct answer one = {0};
+		int           rc = json_object_set(of_pools, "id", json_object_get(rec, "uuid")) != 0 ? -DER_NOMEM : 0;
+
+		if (rc == 0 && strcmp(db_str(rec, "state"), "ready") == 0)
+			rc = method_pool_set_prop(srv, of_pools, &one);
 		if (rc != 0)
-			return rc;
+			answer_fail(a, rc, "it is set for the system, but not for pool %s: %s; repeat the command when that answers",
+				    db_str(rec, "label"), one.error[0] != '\0' ? one.error : d_errdesc(rc));
+		json_decref(one.response);
 	}
+	json_decref(pools);
+	return a->status;
+}
+
+static int
+store(struct server *srv, json_t *props, json_t *attrs, struct answer *a)
+{
+	bool        heal = json_object_get(props, "self_heal") != NULL;
+	json_t     *value, *doc;
+	const char *name;
+	int         rc;
+
 	pthread_mutex_lock(&srv->lock);
 	doc = server_db_doc(srv->db);
 	json_object_foreach(props, name, value)
@@ -160,5 +225,19 @@ method_system_set(struct server *srv, json_t *req, struct answer *a)
 	pthread_mutex_unlock(&srv->lock);
 	if (rc == 0 && heal)
 		server_ms_distribute(srv);
+	return rc;
+}
+
+int
+method_system_set(struct server *srv, json_t *req, struct answer *a)
+{
+	json_t *props = json_object_get(req, "properties"), *of_pools = pool_props_of(props);
+	int     rc = check_props(props, of_pools, a);
+
+	if (rc == 0)
+		rc = store(srv, props, json_object_get(req, "attributes"), a);
+	if (rc == 0 && json_array_size(json_object_get(of_pools, "properties")) > 0)
+		rc = pools_set(srv, of_pools, a);
+	json_decref(of_pools);
 	return rc;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** The system's property self_heal: what is done by itself when ranks fail. */
+/** The system's properties: self_heal, what is done by itself when ranks fail; and those that pools get. */
 #pragma once
 
 #include "control/server/server.h"
@@ -16,3 +16,6 @@ bool        server_heal_parse(const char *text, uint32_t *ret_flags);
 /** What @doc, the system database, says; the default, if it is nothing that makes sense. */
 const char *server_heal_policy(const json_t *doc);
 uint32_t    server_heal_flags(const json_t *doc);
+
+/** What pools get that are made without saying otherwise, as pool_props_parse() takes it; the caller's. */
+json_t *server_pool_defaults(struct server *srv);
