@@ -20,7 +20,7 @@
 static _Alignas(4096) char data[UPDATE_BYTES], parity[UPDATE_BYTES];
 
 static double
-ours(const struct obj_ec *ec, uint32_t *csums)
+ours(const struct obj_ec *ec, uint64_t *csums)
 {
 	daos_recx_t recx = {.rx_nr = UPDATE_BYTES};
 	daos_iod_t  iod = {.iod_type = DAOS_IOD_ARRAY, .iod_size = 1, .iod_nr = 1, .iod_recxs = &recx};
@@ -29,7 +29,7 @@ ours(const struct obj_ec *ec, uint32_t *csums)
 
 	d_iov_set(&iov, data, UPDATE_BYTES);
 	for (uint32_t i = 0; i < UPDATE_NR; i++)
-		if (obj_ec_encode(ec, 1, &iod, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, parity, csums) != 0)
+		if (obj_ec_encode((struct obj_ec_walk){ec, 1, &iod}, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, parity, csums) != 0)
 			exit(1);
 	return UPDATE_NR * 1e9 / (double)(plat_now_ns() - begun);
 }
@@ -59,7 +59,7 @@ int
 main(int argc, char **argv)
 {
 	struct obj_ec ec = {.cell_bytes = CELL_BYTES};
-	uint32_t      csums[OBJ_EC_DATA_MAX];
+	uint64_t      csums[OBJ_EC_SUM_MAX];
 
 	if (argc == 3) {
 		ec.data_nr = (uint32_t)strtoul(argv[1], NULL, 10);

@@ -20,7 +20,7 @@
 #define SIM_RF_MAX        2u
 #define SIM_RF_BY_SEED    UINT32_MAX
 #define SIM_EC_DATA_MAX   4u
-#define SIM_EC_CELL_BYTES 4096u
+#define SIM_EC_CELL_BYTES_MAX 8192u
 #define SIM_USER       "tester@"
 #define SIM_GROUP      "testers@"
 
@@ -222,6 +222,7 @@ daos_oclass_id_t sim_oclass(void);
 /** For a new container (sim_seal.c); NULL: the defaults. Valid until the end of the run. */
 daos_prop_t *sim_cont_props(void);
 /** An engine has started. */
+uint32_t sim_cell_bytes(void); /**< of erasure code */
 void sim_seal_garble(struct engine *eng);
 /** Engines that one of their groups needs. */
 uint32_t sim_group_size(void);

@@ -265,8 +265,6 @@ opts_by_seed(struct sim_opts *opts)
 {
 	bool years = sim_profile_is_years(opts->faults);
 
-	if (opts->ec_data_nr != 0)
-		opts->seal = false;  /* they do not go together */
 	if (opts->ec_data_nr != 0) { /* as few engines as a group needs, or up to two more */
 		if (opts->redun_fac == SIM_RF_BY_SEED || opts->redun_fac == 0)
 			opts->redun_fac = 1 + (opts->seed * 0xc3a5c85c97cb3127ULL >> 35) % SIM_RF_MAX;

@@ -247,7 +247,7 @@ pool_props(const char *label)
 	prop->dpp_entries[5].dpe_type = DAOS_PROP_PO_SCRUB_FREQ;
 	prop->dpp_entries[5].dpe_val = 20;
 	if (sim.opts.ec_data_nr != 0)
-		prop->dpp_entries[6] = (struct daos_prop_entry){.dpe_type = DAOS_PROP_PO_EC_CELL_SZ, .dpe_val = SIM_EC_CELL_BYTES};
+		prop->dpp_entries[6] = (struct daos_prop_entry){.dpe_type = DAOS_PROP_PO_EC_CELL_SZ, .dpe_val = sim_cell_bytes()};
 	return prop;
 }
 

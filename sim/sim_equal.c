@@ -14,7 +14,7 @@
 #include "placement/pl_class.h"
 #include "placement/placement.h"
 #include "pool/pool_internal.h"
-#include "vos/vos_dtx.h"
+#include "vos/vos_sealed.h"
 
 #define HELD_MAX      65536u
 #define SETTLE_NS_MAX (120 * SIM_SEC)
@@ -87,6 +87,27 @@ key_crc(uint32_t crc, const daos_key_t *key)
 	return d_crc32c(crc, key->iov_buf, key->iov_len);
 }
 
+/** Of a parcel that is compressed, or a note: it verifies, and its payload stands for each record. */
+static MAY_YIELD int
+seal_crc(struct look *look, const struct vos_iter_param *at, const daos_iod_t *iod, uint32_t *crc)
+{
+	struct vos_io *io;
+	int            rc = vos_fetch_begin(look->cont, at->oid, at->epoch, VOS_FETCH_SEALED, &at->dkey, 1, iod, &io);
+
+	if (rc != 0)
+		return rc;
+	for (uint32_t i = 0; i < vos_io_piece_nr(io) && rc == 0; i++) {
+		struct vos_sealed_piece piece = vos_io_piece(io, i);
+		uint32_t                sum = d_crc32c(0, piece.payload, piece.seal->stored_bytes);
+
+		rc = seal_verify(piece.seal, piece.payload, seal_key_sum(&at->dkey), seal_key_sum(&at->akey));
+		for (uint64_t j = 0; j < piece.nr; j++)
+			*crc = d_crc32c(*crc, &sum, sizeof(sum));
+	}
+	vos_fetch_end(io);
+	return rc;
+}
+
 /** Add the bytes of a value, or of an extent. */
 static MAY_YIELD uint32_t
 bytes_crc(struct look *look, const struct vos_iter_param *at, const struct vos_iter_entry *ent, bool is_array, uint32_t crc)
@@ -102,6 +123,10 @@ bytes_crc(struct look *look, const struct vos_iter_param *at, const struct vos_i
 	SIM_CHECK(buf != NULL, "no memory to compare members");
 	d_iov_set(&iov, buf, bytes);
 	rc = vos_obj_fetch(look->cont, at->oid, at->epoch, 0, &at->dkey, 1, &iod, &sgl);
+	if (rc == -DER_NOTSUPPORTED) {
+		bytes = 0;
+		rc = seal_crc(look, at, &iod, &crc);
+	}
 	all.unsettled = all.unsettled || rc == -DER_INPROGRESS;
 	SIM_CHECK(rc == 0 || rc == -DER_INPROGRESS || sim_fault_excuses(rc, 0), "a value cannot be read: " DF_RC, DP_RC(rc));
 	look->held->unread |= rc != 0;
@@ -133,7 +158,7 @@ akey_crc(struct look *look, const struct vos_iter_param *at, bool is_array)
 		if (is_array && e->ent.recx.rx_idx != end) /* where one extent follows another does not matter */
 			crc = d_crc32c(crc, &e->ent.recx.rx_idx, sizeof(e->ent.recx.rx_idx));
 		end = e->ent.recx.rx_idx + e->ent.recx.rx_nr;
-		if (e->ent.code != 0 || uoid_has_cells(at->oid.id_shard))
+		if (e->ent.code != 0 || e->ent.note != NULL || uoid_has_cells(at->oid.id_shard))
 			crc = epoch_crc(&e->ent, is_array, crc);
 		if (e->ent.code == 0)
 			crc = bytes_crc(look, at, &e->ent, is_array, crc);

@@ -15,7 +15,7 @@
 
 #define KEY_NR    3u
 #define STRIPE_NR 5u
-#define ROOM      (STRIPE_NR * SIM_EC_DATA_MAX * SIM_EC_CELL_BYTES + 1)
+#define ROOM      (STRIPE_NR * SIM_EC_DATA_MAX * SIM_EC_CELL_BYTES_MAX + 1)
 #define STEP_MAX  3u
 #define HOLE      0xee /**< in buffers before a read; written bytes are odd */
 
@@ -77,7 +77,7 @@ name(struct named *n, uint32_t key, bool single, daos_recx_t recx, unsigned char
 static uint64_t
 records_of(uint32_t key)
 {
-	return STRIPE_NR * MAX_OF(sim.opts.ec_data_nr, 2u) * (SIM_EC_CELL_BYTES / rsizes[key]);
+	return STRIPE_NR * MAX_OF(sim.opts.ec_data_nr, 2u) * (sim_cell_bytes() / rsizes[key]);
 }
 
 static uint64_t
@@ -87,7 +87,7 @@ border_pick(uint32_t key)
 
 	if (kind == 0)
 		return at;
-	at -= at % (kind == 1 ? records_of(key) / STRIPE_NR : SIM_EC_CELL_BYTES / rsizes[key]);
+	at -= at % (kind == 1 ? records_of(key) / STRIPE_NR : sim_cell_bytes() / rsizes[key]);
 	return kind == 3 && at > 0 && at < records_of(key) ? at - 1 + 2 * psim_below(2) : at;
 }
 
@@ -104,11 +104,15 @@ extent_pick(uint32_t key)
 
 /* ---- changes ---- */
 
+/** Up to half of them repeat, so that there is something to compress. */
 static void
 bytes_make(unsigned char *dst, uint32_t seed, uint64_t bytes)
 {
-	for (uint64_t i = 0; i < bytes; i++)
-		dst[i] = (unsigned char)(((seed * 0x9e3779b97f4a7c15ULL ^ i) * 0xff51afd7ed558ccdULL) >> 40) | 1;
+	for (uint64_t i = 0; i < bytes; i++) {
+		uint64_t like = i % 512 < seed % 5 * 64 ? i / 512 + i % 7 : i;
+
+		dst[i] = (unsigned char)(((seed * 0x9e3779b97f4a7c15ULL ^ like) * 0xff51afd7ed558ccdULL) >> 40) | 1;
+	}
 }
 
 static void
@@ -302,7 +306,7 @@ stripes_open(struct stripes *s)
 	snprintf(label, sizeof(label), "stripes%u", w->id);
 	while (!s->m->created && !sim_work_over(w) && !sim.verifying) {
 		sim_call_begin(w, "creating a container");
-		s->m->created = sim_call_end(w, daos_cont_create_with_label(w->poh, label, NULL, NULL, NULL), -DER_EXIST);
+		s->m->created = sim_call_end(w, daos_cont_create_with_label(w->poh, label, sim_cont_props(), NULL, NULL), -DER_EXIST);
 	}
 	if (!s->m->created)
 		return false;

@@ -194,12 +194,6 @@ obj_open(struct client *cl, const daos_obj_open_t *args)
 	if (cont == NULL)
 		return -DER_NO_HDL;
 	rc = check_class(args->oid);
-	if (rc == 0 && obj_is_ec(args->oid) && cont->dc_sealer != NULL) {
-		D_ERROR("object %016lx.%016lx cannot be opened: its class has erasure code, which does not go with the checksums, "
-			"compression or encryption of its container; choose a class with replicas, RP_2G1 to RP_6GX",
-			args->oid.hi, args->oid.lo);
-		rc = -DER_NOTSUPPORTED;
-	}
 	if (rc == 0)
 		rc = dc_cont_unlock(cont);
 	if (rc != 0) {
@@ -299,7 +293,6 @@ dc_obj_coded_oclass(struct client *cl, daos_handle_t coh, daos_oclass_id_t *cid,
 {
 	struct dc_cont   *cont = dc_hdl2cont(cl, coh);
 	uint64_t          cell_bytes = cont == NULL ? 0 : cont->dc_props.ec_cell_bytes;
-	bool              plain = cont != NULL && cont->dc_sealer == NULL;
 	struct class_room room = {0};
 	struct pl_class   cls = {0};
 	daos_oclass_id_t  chosen = *cid;
@@ -307,7 +300,7 @@ dc_obj_coded_oclass(struct client *cl, daos_handle_t coh, daos_oclass_id_t *cid,
 
 	if (cont != NULL)
 		dc_cont_put(cont);
-	if (rc == 0 && chosen == OC_UNKNOWN && plain && room.node_nr >= OBJ_EC_NODES_MIN && room.node_nr > room.rf)
+	if (rc == 0 && chosen == OC_UNKNOWN && room.node_nr >= OBJ_EC_NODES_MIN && room.node_nr > room.rf)
 		rc = pl_class_choose(room.rf, room.node_nr, room.tgt_nr, DAOS_OT_ARRAY_BYTE, 0, &chosen);
 	if (rc != 0)
 		return rc;

@@ -159,8 +159,8 @@ int  obj_op_set_all_grps(struct obj_op *op) MUST_CHECK;
 
 /** An update tells the size of cells. */
 void obj_ec_update_name(struct obj_op *op);
-/** Its @values, which are op->bulk_iovs with room for one more, get their parity behind them. NOMEM */
-int obj_ec_update_encode(struct obj_op *op, d_sg_list_t *values) MUST_CHECK;
+/** Its @values, a list with room for one more, get their parity behind them. With @seals they are payloads. NOMEM */
+int obj_ec_update_encode(struct obj_op *op, d_iov_t seals, d_sg_list_t *values) MUST_CHECK;
 
 /* ---- transactions (obj_client_tx.c) ---- */
 

@@ -97,7 +97,7 @@ update_values(struct obj_op *op, const uint64_t *bytes, uint64_t total)
 	if (seals_now(op))
 		return obj_sealed_update(op, &cut);
 	if (total > OBJ_INLINE_BYTES_MAX && op->tx == NULL) {
-		rc = obj_ec_update_encode(op, &cut);
+		rc = obj_ec_update_encode(op, (d_iov_t){0}, &cut);
 		if (rc == 0)
 			rc = crt_bulk_create(daos_task2ctx(op->task), &cut, CRT_BULK_RO, &op->bulk);
 		return rc == 0 ? crt_bulk_bind(op->bulk) : rc; /* without copies, too: there is a second target while data moves */
@@ -254,6 +254,8 @@ set_rooms(struct obj_op *op, bool *ret_more)
 	free(op->bulk_iovs);
 	op->bulk = NULL;
 	op->bulk_iovs = NULL;
+	if (op->sealing != NULL)
+		op->sealing->bulk_taken = false;
 	if (total <= OBJ_INLINE_BYTES_MAX && !has_spill(op))
 		return 0;
 	rc = cut_all(op, op->rooms.v, true, &cut);
@@ -271,7 +273,7 @@ static int
 fill_fetch(struct obj_op *op, struct obj_part *part, void *in)
 {
 	bool more, late = part->unheard || (part->sent && op->obj->ec.data_nr != 0);
-	bool anew = op->bulk != NULL ? late && !D_PLANTED(D_PLANTED_LATE_FETCH) : has_spill(op);
+	bool anew = op->bulk != NULL ? late && !D_PLANTED(D_PLANTED_LATE_FETCH) : op->sealing != NULL && op->sealing->bulk_taken;
 	int  rc = anew ? set_rooms(op, &more) : 0;
 
 	part->unheard = false;

@@ -128,6 +128,7 @@ cursor_write(struct cursor *c, uint64_t off, const char *src, uint64_t bytes)
 /** Of one update. Without a head they are only counted. */
 struct packing {
 	const struct sealer    *sealer;
+	struct obj_ec           ec;
 	struct seal_work       *work;
 	struct seal_place       place;
 	struct cursor           values;
@@ -184,6 +185,7 @@ iods_pack(struct packing *p, const struct obj_iods *iods)
 
 			for (uint64_t lo = iod->iod_recxs[i].rx_idx, nr; lo < end && rc == 0; lo += nr) {
 				nr = MIN_OF(end - lo, sealer_chunk_rest(p->sealer, lo, iod->iod_size));
+				nr = MIN_OF(nr, obj_ec_stripe_rest(&p->ec, lo, iod->iod_size));
 				rc = parcel_pack(p, lo, nr, iod->iod_size);
 			}
 		}
@@ -191,14 +193,20 @@ iods_pack(struct packing *p, const struct obj_iods *iods)
 	return rc;
 }
 
+static struct packing
+packing_of(const struct obj_op *op, const struct obj_tx_op *what)
+{
+	return (struct packing){.sealer = sealer_of(op), .ec = obj_ec_of(what->oid.id_pub, op->obj->cont->dc_props.ec_cell_bytes)};
+}
+
 /** Seals exactly, payloads at most. */
 static int
-parcels_count(const struct obj_op *op, const struct obj_iods *iods, struct packing *ret_count)
+parcels_count(const struct obj_op *op, const struct obj_tx_op *what, struct packing *ret_count)
 {
 	int rc;
 
-	*ret_count = (struct packing){.sealer = sealer_of(op)};
-	rc = iods_pack(ret_count, iods);
+	*ret_count = packing_of(op, what);
+	rc = iods_pack(ret_count, &what->iods);
 	if (rc == -DER_OVERFLOW)
 		D_ERROR("an update of object %016lx.%016lx has too many chunks of %u bytes; write less at once, or choose a larger "
 			"cksum_size",
@@ -211,10 +219,13 @@ static int
 parcels_make(struct obj_op *op, const struct obj_tx_op *what, const d_sg_list_t *values, uint64_t seals_bytes, bool copies,
 	     void *buf, uint64_t *ret_payload_bytes)
 {
-	struct packing  p = {.sealer = sealer_of(op), .work = op->sealing->work, .values.sgl = values, .head = buf};
+	struct packing  p = packing_of(op, what);
 	struct obj_keys dkeys = {1, (d_iov_t *)&what->dkey};
 	int             rc;
 
+	p.work = op->sealing->work;
+	p.values.sgl = values;
+	p.head = buf;
 	p.place = (struct seal_place){.oid = what->oid.id_pub, .dkey = &what->dkey, .dkey_sum = seal_key_sum(&what->dkey)};
 	p.payloads = copies ? (char *)(p.head + 1) + seals_bytes : NULL;
 	*p.head = (struct obj_sealed_head){.sum = obj_sealed_keys_sum(&dkeys, &what->iods, &what->akeys),
@@ -227,17 +238,18 @@ parcels_make(struct obj_op *op, const struct obj_tx_op *what, const d_sg_list_t 
 }
 
 int
-obj_sealed_update(struct obj_op *op, const d_sg_list_t *values)
+obj_sealed_update(struct obj_op *op, d_sg_list_t *values)
 {
 	const struct seal_conf *conf = sealer_conf(sealer_of(op));
 	const daos_obj_rw_t    *args = op->args;
 	struct obj_tx_op        what = {.oid.id_pub = op->obj->oid, .dkey = *args->dkey, .iods = {args->nr, args->iods}};
 	struct packing          count;
-	d_iov_t                 payloads;
+	d_iov_t                 seals, iovs[2];
+	d_sg_list_t             payloads = {.sg_nr = 1, .sg_iovs = iovs};
 	uint64_t                front_bytes, bytes;
 	bool                    copies;
 	char                   *buf;
-	int                     rc = parcels_count(op, &what.iods, &count);
+	int                     rc = parcels_count(op, &what, &count);
 
 	if (rc != 0 || (rc = work_make(op)) != 0)
 		return rc;
@@ -250,9 +262,11 @@ obj_sealed_update(struct obj_op *op, const d_sg_list_t *values)
 	d_iov_set(&op->data, buf, front_bytes + (bytes <= OBJ_INLINE_BYTES_MAX ? bytes : 0));
 	if (bytes <= OBJ_INLINE_BYTES_MAX)
 		return 0;
-	d_iov_set(&payloads, buf + front_bytes, copies ? bytes : 0);
-	rc = crt_bulk_create(daos_task2ctx(op->task), copies ? &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &payloads} : values,
-			     CRT_BULK_RO, &op->bulk);
+	d_iov_set(&seals, buf + sizeof(struct obj_sealed_head), count.seals_bytes);
+	d_iov_set(iovs, buf + front_bytes, copies ? bytes : 0);
+	rc = obj_ec_update_encode(op, seals, copies ? &payloads : values);
+	if (rc == 0)
+		rc = crt_bulk_create(daos_task2ctx(op->task), copies ? &payloads : values, CRT_BULK_RO, &op->bulk);
 	return rc == 0 ? crt_bulk_bind(op->bulk) : rc;
 }
 
@@ -265,7 +279,7 @@ obj_sealed_commit(struct obj_op *op, struct obj_tx_op *ops, uint32_t nr)
 	int            rc = work_make(op);
 
 	for (uint32_t i = 0; i < nr && rc == 0; i++) {
-		rc = parcels_count(op, &ops[i].iods, &count);
+		rc = parcels_count(op, &ops[i], &count);
 		room += sizeof(struct obj_sealed_head) + count.seals_bytes + count.payload_bytes;
 		seals_bytes += count.seals_bytes;
 	}
@@ -277,7 +291,7 @@ obj_sealed_commit(struct obj_op *op, struct obj_tx_op *ops, uint32_t nr)
 	for (uint32_t i = 0; i < nr && rc == 0; i++) {
 		d_iov_t plain = ops[i].data;
 
-		rc = parcels_count(op, &ops[i].iods, &count);
+		rc = parcels_count(op, &ops[i], &count);
 		if (rc == 0)
 			rc = parcels_make(op, &ops[i], &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &plain}, count.seals_bytes, true, buf,
 					  &bytes);
@@ -388,6 +402,15 @@ runs_make(crt_rpc_t *rpc, const struct obj_sealed_found *found, uint32_t nr)
 	return 0;
 }
 
+static void
+bulk_take(struct obj_op *op)
+{
+	if (op->bulk != NULL)
+		crt_bulk_free(op->bulk);
+	op->bulk = NULL;
+	op->sealing->bulk_taken = true;
+}
+
 /** With some to spare, for what is written meanwhile. */
 static int
 spill_grow(struct obj_op *op, uint64_t bytes)
@@ -397,9 +420,7 @@ spill_grow(struct obj_op *op, uint64_t bytes)
 	D_ASSERT(bytes > s->spill.iov_len);
 	if (bytes > SIZE_MAX / 4)
 		return -DER_PROTO;
-	if (op->bulk != NULL)
-		crt_bulk_free(op->bulk);
-	op->bulk = NULL;
+	bulk_take(op);
 	free(s->spill.iov_buf);
 	bytes += bytes / 8;
 	s->spill.iov_buf = malloc(bytes);
@@ -422,6 +443,8 @@ obj_sealed_fetched(struct obj_op *op, struct obj_part *part, crt_rpc_t *rpc)
 	rc = obj_sealed_reply_take(&in, rpc->cr_output, &op->sealing->spill, &found, &nr, &spill_bytes);
 	if (rc == -DER_TRUNC)
 		return spill_grow(op, spill_bytes);
+	if (op->obj->ec.data_nr != 0 && op->bulk != NULL) /* a member that is late would write payloads over what is opened */
+		bulk_take(op);
 	if (rc == 0 && nr > 0)
 		rc = parcels_open(op, found, nr);
 	if (rc == 0)

@@ -10,6 +10,7 @@
 #include "base/crc32c.h"
 #include "base/log.h"
 #include "base/planted.h"
+#include "seal/seal.h"
 
 #define TABLE_BYTES 32u         /**< of ISA-L, for each coefficient */
 #define SLICE_BYTES (64u << 10) /**< of a cell at a time: the checksum leaves them in the cache for the code */
@@ -49,37 +50,81 @@ span_of_extent(const struct obj_ec *ec, const daos_recx_t *recx, uint64_t rsize,
 	return true;
 }
 
+/** A single value or an extent. */
+static bool
+plain_next(struct obj_ec_walk *walk, const daos_iod_t *iod, struct obj_ec_span *span)
+{
+	const daos_recx_t *recx = iod->iod_type == DAOS_IOD_ARRAY ? iod->iod_recxs + walk->recx_idx : NULL;
+
+	walk->recx_idx++;
+	walk->src_off += iod->iod_size * (recx == NULL ? 1 : recx->rx_nr);
+	return recx == NULL ? span_of_single(walk->ec, iod->iod_size, span) : span_of_extent(walk->ec, recx, iod->iod_size, span);
+}
+
+/** The next parcel becomes part of @span. Returns where its records end. */
+static uint64_t
+parcel_take(struct obj_ec_walk *walk, const daos_iod_t *iod, struct obj_ec_span *span)
+{
+	const daos_recx_t *recx = iod->iod_type == DAOS_IOD_ARRAY ? iod->iod_recxs + walk->recx_idx : NULL;
+	const struct seal *seal = seal_next(&walk->seals);
+
+	D_ASSERT(seal != NULL);
+	span->seals.iov_len += seal->bytes;
+	walk->src_off += seal->stored_bytes;
+	walk->recx_idx += recx == NULL || seal->lo + seal->rec_nr == recx->rx_idx + recx->rx_nr;
+	return seal->lo + seal->rec_nr;
+}
+
+/** A single value, or the parcels that begin in one stripe. Payloads that are longer than all its records stay with the keepers. */
+static bool
+sealed_next(struct obj_ec_walk *walk, const daos_iod_t *iod, struct obj_ec_span *span)
+{
+	const struct seal *first = span->seals.iov_buf = walk->seals.iov_buf;
+	uint64_t           end = parcel_take(walk, iod, span), rec_nr = walk->ec->data_nr * obj_ec_cell_recs(walk->ec, iod->iod_size);
+	daos_recx_t        stripe = {first->lo - first->lo % rec_nr, rec_nr};
+	struct obj_ec_span full = {0};
+
+	if (iod->iod_type != DAOS_IOD_ARRAY)
+		return span_of_single(walk->ec, first->stored_bytes, span);
+	while (end - stripe.rx_idx < rec_nr && (walk->folds ? walk->recx_idx < iod->iod_nr : walk->recx_idx == span->recx_idx))
+		end = parcel_take(walk, iod, span);
+	if (walk->folds ? end - stripe.rx_idx > rec_nr : first->lo != stripe.rx_idx || end - stripe.rx_idx != rec_nr)
+		return false;
+	if (stripe.rx_idx > UINT64_MAX - rec_nr || !span_of_extent(walk->ec, &stripe, iod->iod_size, &full))
+		return false;
+	span->recx = stripe;
+	span->cell_off = full.cell_off;
+	return walk->src_off - span->src_off <= full.bytes && span_of_single(walk->ec, walk->src_off - span->src_off, span);
+}
+
 bool
 obj_ec_walk_next(struct obj_ec_walk *walk, struct obj_ec_span *ret_span)
 {
 	bool found = false;
 
-	while (!found && walk->ec->cell_bytes != 0 && walk->iod_idx < walk->nr) {
-		const daos_iod_t  *iod = &walk->iods[walk->iod_idx];
-		const daos_recx_t *recx = iod->iod_type == DAOS_IOD_ARRAY ? iod->iod_recxs + walk->recx_idx : NULL;
+	while (!found && walk->ec->data_nr != 0 && walk->iod_idx < walk->nr) {
+		const daos_iod_t *iod = &walk->iods[walk->iod_idx];
 
 		if (iod->iod_size == 0 || walk->recx_idx == (iod->iod_type == DAOS_IOD_ARRAY ? iod->iod_nr : 1)) {
 			walk->iod_idx++;
 			walk->recx_idx = 0;
 			continue;
 		}
-		*ret_span = (struct obj_ec_span){.iod_idx = walk->iod_idx, .recx_idx = walk->recx_idx++, .src_off = walk->src_off};
-		found = recx == NULL ? span_of_single(walk->ec, iod->iod_size, ret_span)
-				     : span_of_extent(walk->ec, recx, iod->iod_size, ret_span);
-		walk->src_off += iod->iod_size * (recx == NULL ? 1 : recx->rx_nr);
+		*ret_span = (struct obj_ec_span){.iod_idx = walk->iod_idx, .recx_idx = walk->recx_idx, .src_off = walk->src_off};
+		found = walk->seals.iov_buf == NULL ? plain_next(walk, iod, ret_span) : sealed_next(walk, iod, ret_span);
+		found = found && walk->ec->cell_bytes != 0;
 	}
 	D_ASSERT(!found || ret_span->src_off + ret_span->bytes <= walk->src_off);
 	return found;
 }
 
 uint64_t
-obj_ec_slot_bytes(const struct obj_ec *ec, uint32_t nr, const daos_iod_t *iods)
+obj_ec_slot_bytes(struct obj_ec_walk update)
 {
-	struct obj_ec_walk walk = {.ec = ec, .nr = nr, .iods = iods};
 	struct obj_ec_span span;
 	uint64_t           bytes = 0;
 
-	while (obj_ec_walk_next(&walk, &span))
+	while (obj_ec_walk_next(&update, &span))
 		bytes += span.stripe_nr * span.cell_bytes;
 	return bytes;
 }
@@ -136,7 +181,8 @@ struct encoder {
 	char                *scratch;                  /**< a slice for each, if one is not in one piece of memory */
 	char                *parity;                   /**< the next bytes of the first parity slot */
 	uint64_t             slot_bytes;
-	uint32_t            *csums;
+	uint64_t            *sums;
+	uint32_t             sum_nr; /**< of slots */
 };
 
 static const char *
@@ -184,12 +230,14 @@ slice_encode(struct encoder *enc, const struct obj_ec_span *span, uint64_t off, 
 			(unsigned char *)slice_of(enc, i, off + (uint64_t)i * span->cell_bytes, span->src_off + span->bytes, bytes);
 		if (data[i] == NULL)
 			return -DER_NOMEM;
-		if (enc->csums != NULL)
-			enc->csums[i] = d_crc32c(enc->csums[i], data[i], bytes);
+		if (i < enc->sum_nr)
+			enc->sums[i] = d_crc32c((uint32_t)enc->sums[i], data[i], bytes);
 	}
 	for (uint32_t i = 0; i < enc->ec->parity_nr; i++)
 		parity[i] = (unsigned char *)enc->parity + i * enc->slot_bytes;
 	ec_encode_data((int)bytes, (int)enc->ec->data_nr, (int)enc->ec->parity_nr, enc->tables, data, parity);
+	for (uint32_t i = enc->ec->data_nr; i < enc->sum_nr; i++)
+		enc->sums[i] = d_crc32c((uint32_t)enc->sums[i], parity[i - enc->ec->data_nr], bytes);
 	enc->parity += bytes;
 	return 0;
 }
@@ -217,22 +265,25 @@ matrix_of(const struct obj_ec *ec, unsigned char matrix[OBJ_EC_SLOT_MAX * OBJ_EC
 }
 
 int
-obj_ec_encode(const struct obj_ec *ec, uint32_t nr, const daos_iod_t *iods, const d_sg_list_t *src, char *parity, uint32_t *csums)
+obj_ec_encode(struct obj_ec_walk update, const d_sg_list_t *src, char *parity, uint64_t *sums)
 {
-	struct encoder     enc = {.ec = ec, .parity = parity, .slot_bytes = obj_ec_slot_bytes(ec, nr, iods), .csums = csums};
-	struct obj_ec_walk walk = {.ec = ec, .nr = nr, .iods = iods};
-	struct obj_ec_span span;
-	unsigned char      matrix[OBJ_EC_SLOT_MAX * OBJ_EC_DATA_MAX];
-	int                rc = 0;
+	const struct obj_ec *ec = update.ec;
+	struct encoder       enc = {.ec = ec, .parity = parity, .slot_bytes = obj_ec_slot_bytes(update), .sums = sums};
+	struct obj_ec_span   span;
+	unsigned char        matrix[OBJ_EC_SLOT_MAX * OBJ_EC_DATA_MAX];
+	int                  rc = 0;
 
 	matrix_of(ec, matrix);
 	ec_init_tables((int)ec->data_nr, (int)ec->parity_nr, matrix + (size_t)ec->data_nr * ec->data_nr, enc.tables);
-	for (uint32_t i = 0; i < ec->data_nr; i++) {
+	for (uint32_t i = 0; i < ec->data_nr; i++)
 		enc.sources[i].iov = src->sg_iovs;
-		if (csums != NULL)
-			csums[i] = 0;
+	if (sums != NULL) {
+		enc.sum_nr = obj_ec_sum_nr(&update);
+		memset(sums, 0, enc.sum_nr * sizeof(*sums));
+		if (update.seals.iov_buf != NULL)
+			sums[--enc.sum_nr] = d_crc32c(0, update.seals.iov_buf, update.seals.iov_len);
 	}
-	while (rc == 0 && obj_ec_walk_next(&walk, &span))
+	while (rc == 0 && obj_ec_walk_next(&update, &span))
 		rc = span_encode(&enc, &span);
 	D_ASSERT(rc != 0 || enc.parity == parity + enc.slot_bytes);
 	free(enc.scratch);

@@ -25,6 +25,23 @@
  *  5. Punches of objects and keys are changes of all members. Cells that no note refers to for other reasons are taken away by
  *     obj_ec_fold.c, which also turns stripes that were written in parts into cells.
  *
+ * Where values are sealed (seal/seal.h), it is payloads that go into cells: engines need no key for any of this, and what is
+ * compressed has shorter cells. The client ends a parcel where a stripe does. The payloads of a stripe, one after the other, are cut
+ * into k cells as a single value is; those begin where the stripe's full cells would. For each parcel the keepers store a *note*.
+ *
+ *     records of a stripe       aaaaaaaabbbbbbbbcccccccc
+ *     their payloads            AAAAABBBBBBBCC               keepers: notes (seal of A, at 0) (seal of B, at 5) (seal of C, at 12)
+ *     cells of slots 0, 1, 2    AAAAABB  BBBBBCC  P(0,1)
+ *
+ *  6. No engine makes or changes the seal of a value. Notes carry seals, and are themselves copied and mended as any parcel is.
+ *     Whatever happens to cells, a reader takes no byte that its writer's seal does not vouch for.
+ *  7. Cells are stored only as their encoder summed them up, and are computed only from bytes that came as their members read
+ *     them, from blocks that matched their checksums.
+ *  8. A fold moves parcels that it has verified, and only those that show whole. Others stay at the keepers; if one of them is
+ *     in cells the stripe is not folded, for the sake of invariant 2.
+ *  9. The one exception to invariant 1: bytes of a cell are replaced, at their epoch, by bytes that seals have vouched for
+ *     (obj_ec_mend.c).
+ *
  * The code is Reed-Solomon over GF(2^8) with the matrix of ISA-L's gf_gen_cauchy1_matrix(). That is part of the stored format.
  */
 #pragma once
@@ -72,28 +89,41 @@ obj_ec_cell_recs(const struct obj_ec *ec, uint64_t rsize)
 	return MAX_OF(ec->cell_bytes / rsize, (uint64_t)1);
 }
 
-/** The whole stripes of one extent, or a single value, which is one stripe whose last cell may end in zeroes. */
+/** How many records from @lo on are in its stripe. */
+static inline uint64_t
+obj_ec_stripe_rest(const struct obj_ec *ec, uint64_t lo, uint64_t rsize)
+{
+	uint64_t rec_nr = ec->data_nr * obj_ec_cell_recs(ec, rsize);
+
+	return ec->cell_bytes == 0 ? UINT64_MAX : rec_nr - lo % rec_nr;
+}
+
+/** The whole stripes of one extent. Or one stripe whose last cell may end in zeroes: a single value, or payloads. */
 struct obj_ec_span {
 	uint32_t    iod_idx, recx_idx;
 	daos_recx_t recx;    /**< of an array */
-	uint64_t    src_off; /**< where it begins, among all values of the update */
-	uint64_t    bytes;   /**< of the value */
+	d_iov_t     seals;   /**< of its parcels */
+	uint64_t    src_off; /**< where it begins, among all values or payloads of the update */
+	uint64_t    bytes;   /**< of those */
 	uint64_t    stripe_nr;
 	uint64_t    cell_off; /**< where its cells begin in each shard of cells */
 	uint32_t    cell_bytes;
 };
-/** The spans of an update, whose descriptors were checked, in their order. Begin with all but the first three zero. */
+/** An update, whose descriptors and seals were checked; and a way through its spans, in their order. */
 struct obj_ec_walk {
 	const struct obj_ec *ec;
 	uint32_t             nr;
 	const daos_iod_t    *iods;
-	uint32_t             iod_idx, recx_idx;
-	uint64_t             src_off;
+	d_iov_t              seals; /**< those that are left; without a buffer: its values are plain */
+	bool                 folds; /**< its parcels are one span, though they may leave gaps in their stripe */
+	/* Zero to begin with. */
+	uint32_t iod_idx, recx_idx;
+	uint64_t src_off;
 };
 /** False: there are no more. */
 bool obj_ec_walk_next(struct obj_ec_walk *walk, struct obj_ec_span *ret_span);
 /** Bytes that each member gets as cells. 0: the update is one of the keepers alone. */
-uint64_t obj_ec_slot_bytes(const struct obj_ec *ec, uint32_t nr, const daos_iod_t *iods);
+uint64_t obj_ec_slot_bytes(struct obj_ec_walk update);
 
 /** Bytes [off, off + bytes) of a shard of cells, and their places in a value: @stride apart, from @dst_off on. */
 struct obj_ec_range {
@@ -109,13 +139,20 @@ void obj_ec_range_scatter(const struct obj_ec_range *range, const char *src, cha
 
 /* ---- the code ---- */
 
+/** Numbers that tell members whether they got what was encoded: a CRC-32C for each data slot's cells, taken before they are
+ *  encoded. Of parcels also for each parity slot's, and last that of the seals. */
+#define OBJ_EC_SUM_MAX (OBJ_EC_SLOT_MAX + 1)
+static inline uint32_t
+obj_ec_sum_nr(const struct obj_ec_walk *update)
+{
+	return update->ec->data_nr + (update->seals.iov_buf != NULL ? update->ec->parity_nr + 1 : 0);
+}
 /**
- * @param src     all values of the update, iov_buf_len bytes of each piece
+ * @param src     all values or payloads of the update, iov_buf_len bytes of each piece
  * @param parity  [parity_nr * obj_ec_slot_bytes()]: the cells of the first parity slot, then those of the next
- * @param csums   [data_nr] CRC-32C of each data slot's cells, taken before they are encoded; NULL: not wanted
+ * @param sums    [obj_ec_sum_nr()]; NULL: not wanted
  * Errors: NOMEM
  */
-int obj_ec_encode(const struct obj_ec *ec, uint32_t nr, const daos_iod_t *iods, const d_sg_list_t *src, char *parity,
-		  uint32_t *csums) MUST_CHECK;
+int obj_ec_encode(struct obj_ec_walk update, const d_sg_list_t *src, char *parity, uint64_t *sums) MUST_CHECK;
 /** @bytes of slot @slot, from the same bytes of data_nr different @slots, which are at @cells. */
 void obj_ec_decode(const struct obj_ec *ec, const uint32_t *slots, char *const *cells, uint32_t slot, uint32_t bytes, char *dst);

@@ -11,17 +11,19 @@
 
 #include <daos_errno.h>
 #include <stdlib.h>
+#include "base/crc32c.h"
 #include "base/errno_map.h"
 #include "base/log.h"
 #include "base/planted.h"
 #include "object/obj_check.h"
 #include "object/obj_pack.h"
-#include "object/obj_peer.h"
+#include "object/obj_server_sealed.h"
 
 #define SEND_TIMEOUT_S  2              /**< then the bytes are computed, before the client asks again */
 #define SLICE_BYTES     (512ull << 10) /**< are computed at a time, */
 #define SLICE_BYTES_MIN 4096ull        /**< and so many around damage, which is in other places at each member */
 #define CATCH_UP_MAX    1024u
+#define GARBLED_MAX     8u /**< answers that come wrong, and are asked for again */
 
 /* ---- answering ---- */
 
@@ -104,6 +106,9 @@ cells_reply(crt_rpc_t *rpc, const d_sg_list_t *sgl)
 	struct obj_ec_range        range = {in->off, in->bytes, in->dst_off, in->stride, in->cell_bytes};
 	char                      *data;
 
+	for (uint32_t i = 0; (in->hdr.flags & OBJ_RF_SEALED) && i < sgl->sg_nr; i++)
+		out->hdr.csum = d_crc32c(out->hdr.csum, sgl->sg_iovs[i].iov_buf, sgl->sg_iovs[i].iov_buf_len);
+	obj_sealed_garble(D_FAULT_OBJ_FETCH, sgl->sg_iovs->iov_buf, sgl->sg_iovs->iov_buf_len);
 	if (in->bulk != NULL)
 		return obj_cells_put(rpc, in->bulk, &range, sgl);
 	data = crt_req_alloc(rpc, in->bytes);
@@ -112,6 +117,32 @@ cells_reply(crt_rpc_t *rpc, const d_sg_list_t *sgl)
 	obj_pieces_gather(sgl, data);
 	d_iov_set(&out->data, data, in->bytes);
 	return 0;
+}
+
+/** The bytes are here, and the asker knows what they should be. */
+MAY_YIELD static int
+cells_correct(struct obj_call *call, const struct obj_cells_in *in, const daos_iod_t *iod)
+{
+	struct vos_wanted w = {.oid = in->hdr.oid, .dkey = in->dkey, .iod = *iod, .epoch = in->hdr.epoch};
+	d_iov_t           iov;
+	int               rc;
+
+	if (in->bulk == NULL || crt_bulk_len(in->bulk) != in->bytes)
+		return -DER_INVAL;
+	d_iov_set(&iov, malloc(in->bytes), in->bytes);
+	if (iov.iov_buf == NULL)
+		return -DER_NOMEM;
+	rc = dss_bulk_transfer(&(struct crt_bulk_desc){.bd_rpc = call->rpc,
+						       .bd_op = CRT_BULK_GET,
+						       .bd_remote = in->bulk,
+						       .bd_local = &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov},
+						       .bd_len = in->bytes});
+	if (rc == 0 && d_crc32c(0, iov.iov_buf, in->bytes) != in->csum)
+		rc = -DER_AGAIN;
+	if (rc == 0)
+		rc = vos_extent_correct(obj_call_vos(call), &w, iov.iov_buf);
+	free(iov.iov_buf);
+	return rc;
 }
 
 MAY_YIELD static int
@@ -130,12 +161,12 @@ do_cells(struct obj_call *call, const struct obj_cells_in *in)
 	if (rc != 0)
 		return rc;
 	call->bytes = in->bytes;
-	if (is_all_of(io, epoch))
-		rc = cells_reply(call->rpc, vos_io_sgl(io, 0));
-	else
+	if (!is_all_of(io, epoch))
 		rc = call->hdl->sch_pool->spc_pool->sp_map_version == in->hdr.map_version ? -DER_NONEXIST : -DER_AGAIN;
+	else if (!(in->hdr.flags & OBJ_RF_MEND))
+		rc = cells_reply(call->rpc, vos_io_sgl(io, 0));
 	vos_fetch_end(io);
-	return rc;
+	return rc == 0 && (in->hdr.flags & OBJ_RF_MEND) ? cells_correct(call, in, &iod) : rc;
 }
 
 MAY_YIELD void
@@ -163,6 +194,8 @@ struct ask {
 	int           rc;
 	char         *buf;  /**< NULL: the bytes go to a client */
 	crt_bulk_t    bulk; /**< of @buf, for this request alone: who answers too late cannot write there */
+	bool          tells;   /**< @buf has the bytes as they should be */
+	bool          garbled; /**< they came, but not as they were sent */
 };
 
 static void
@@ -213,6 +246,8 @@ ask_send(struct ask *ask, const struct obj_cells *cells, const struct dtx_cells 
 	in->stride = range->stride;
 	in->cell_bytes = range->cell_bytes;
 	in->bulk = bulk;
+	in->hdr.flags |= ask->tells ? OBJ_RF_MEND : ask->buf != NULL ? OBJ_RF_SEALED : 0;
+	in->csum = ask->tells ? d_crc32c(0, ask->buf, range->bytes) : 0;
 	if (ask->buf == NULL)
 		(void)!crt_req_set_timeout(rpc, SEND_TIMEOUT_S);
 	ask->rpc = rpc;
@@ -231,8 +266,9 @@ ask_own(struct ask *ask, const struct obj_cells *cells, const struct dtx_cells *
 	int                 rc = 0;
 
 	d_iov_set(&iov, ask->buf, bytes);
-	if (bytes > OBJ_INLINE_BYTES_MAX)
-		rc = crt_bulk_create(dss_self()->dx_ctx, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, CRT_BULK_WO, &ask->bulk);
+	if (bytes > OBJ_INLINE_BYTES_MAX || ask->tells)
+		rc = crt_bulk_create(dss_self()->dx_ctx, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov},
+				     ask->tells ? CRT_BULK_RO : CRT_BULK_WO, &ask->bulk);
 	if (rc == 0)
 		rc = ask_send(ask, cells, where, slot, &range, ask->bulk);
 	if (rc != 0)
@@ -244,15 +280,19 @@ static int
 ask_end(struct ask *ask)
 {
 	const struct obj_cells_out *out = ask->rpc == NULL ? NULL : ask->rpc->cr_output;
+	uint64_t                    bytes = ask->rpc == NULL ? 0 : ((const struct obj_cells_in *)ask->rpc->cr_input)->bytes;
 	int                         rc = ask->rc != 0 || out == NULL ? ask->rc : out->hdr.rc;
 
 	if (rc == 0 && out != NULL && ask->buf != NULL && ask->bulk == NULL) {
-		if (out->data.iov_len == ((const struct obj_cells_in *)ask->rpc->cr_input)->bytes)
+		if (out->data.iov_len == bytes)
 			memcpy(ask->buf, out->data.iov_buf, out->data.iov_len);
 		else
 			rc = -DER_PROTO;
 	}
 	crt_bulk_free(ask->bulk);
+	ask->garbled = rc == 0 && out != NULL && ask->buf != NULL && out->hdr.csum != 0 && d_crc32c(0, ask->buf, bytes) != out->hdr.csum;
+	if (ask->garbled)
+		rc = -DER_AGAIN;
 	if (ask->rpc != NULL)
 		crt_req_decref(ask->rpc);
 	return rc == -DER_NONEXIST ? -DER_DATA_LOSS : daos_rc_is_transient(rc) ? -DER_AGAIN
@@ -295,6 +335,7 @@ struct gather {
 	uint32_t                nr;   /**< of those that were, so many have answered: */
 	uint32_t                slots[OBJ_EC_SLOT_MAX];
 	char                   *bufs[OBJ_EC_SLOT_MAX]; /**< behind the first @nr are the free ones */
+	uint32_t                garbled_nr;
 	int                     rc;                    /**< the failure that leaves most hope */
 };
 
@@ -329,7 +370,10 @@ gather_some(struct gather *g, uint32_t nr)
 		for (uint32_t i = g->nr; i < end; i++) {
 			int rc = ask_end(&asks[i]);
 
-			g->rc = most_hopeful(g->rc, rc);
+			if (asks[i].garbled && g->garbled_nr++ < GARBLED_MAX)
+				g->left |= 1u << g->slots[i];
+			else
+				g->rc = most_hopeful(g->rc, rc);
 			if (rc != 0)
 				continue;
 			g->bufs[i] = g->bufs[g->nr];
@@ -423,6 +467,40 @@ obj_cells_read(const struct obj_cells *cells, uint32_t slot, bool suspect, uint6
 	return rc;
 }
 
+MAY_YIELD int
+obj_cells_read_own(const struct obj_cells *cells, uint32_t slot, uint64_t off, uint64_t bytes, char *buf)
+{
+	struct gather g;
+	int           rc = 0;
+
+	for (uint64_t done = 0; done < bytes && rc == 0; done += SLICE_BYTES) {
+		rc = gather_begin(&g, cells, off + done, MIN_OF(bytes - done, SLICE_BYTES));
+		if (rc == 0 && !slice_ask(&g, slot, buf + done))
+			rc = g.rc != 0 ? g.rc : -DER_RF;
+	}
+	return rc;
+}
+
+MAY_YIELD int
+obj_cells_correct(const struct obj_cells *cells, uint32_t slot, uint64_t off, uint64_t bytes, const char *buf)
+{
+	struct dtx_cells where;
+	struct round     round;
+	int              rc = dtx_cells_find(cells->child, cells->oid, &where);
+
+	if (rc == 0 && !(where.full & 1u << slot))
+		return -DER_RF;
+	for (uint64_t done = 0; done < bytes && rc == 0; done += SLICE_BYTES) {
+		struct ask ask = {.round = &round, .buf = (char *)buf + done, .tells = true};
+
+		round_begin(&round);
+		ask_own(&ask, cells, &where, slot, off + done, MIN_OF(bytes - done, SLICE_BYTES));
+		round_wait(&round);
+		rc = ask_end(&ask);
+	}
+	return rc;
+}
+
 /* ---- comparing ---- */
 
 static int
@@ -432,6 +510,8 @@ slice_compare(const struct gather *g, char *spare)
 		obj_ec_decode(&g->ec, g->slots, g->bufs, g->slots[i], (uint32_t)g->bytes, spare);
 		if (memcmp(spare, g->bufs[i], g->bytes) == 0)
 			continue;
+		if (g->cells->mends)
+			return -DER_CSUM;
 		D_ERROR("object " DF_UOID " in container " DF_UUID
 			": %lu bytes of cells at %lu, of epoch %lx, do not fit their parity "
 			"at rank %u target %u; write that data again",

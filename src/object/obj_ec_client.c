@@ -18,30 +18,26 @@ obj_ec_update_name(struct obj_op *op)
 }
 
 int
-obj_ec_update_encode(struct obj_op *op, d_sg_list_t *values)
+obj_ec_update_encode(struct obj_op *op, d_iov_t seals, d_sg_list_t *values)
 {
 	const daos_obj_rw_t *args = op->args;
-	const struct obj_ec *ec = &op->obj->ec;
-	uint64_t             parity_bytes = ec->parity_nr * obj_ec_slot_bytes(ec, args->nr, args->iods);
-	size_t               head_bytes = align_up((1 + ec->data_nr) * sizeof(uint64_t), (size_t)64);
-	uint32_t             csums[OBJ_EC_DATA_MAX];
+	struct obj_ec_walk   update = {.ec = &op->obj->ec, .nr = args->nr, .iods = args->iods, .seals = seals};
+	uint64_t             parity_bytes = update.ec->parity_nr * obj_ec_slot_bytes(update);
+	uint32_t             room_nr = 1 + obj_ec_sum_nr(&update);
+	size_t               head_bytes = align_up(room_nr * sizeof(uint64_t), (size_t)64);
 	char                *parity;
 	int                  rc;
 
-	D_ASSERT(op->buf == NULL && values->sg_iovs == op->bulk_iovs);
+	D_ASSERT(op->buf == NULL);
 	if (parity_bytes == 0)
 		return 0;
 	op->buf = aligned_alloc(64, align_up(head_bytes + parity_bytes, (uint64_t)64));
 	if (op->buf == NULL)
 		return -DER_NOMEM;
 	parity = (char *)op->buf + head_bytes;
-	rc = obj_ec_encode(ec, args->nr, args->iods, values, parity, csums);
-	if (rc != 0)
-		return rc;
-	op->rooms = (struct crt_u64_array){.nr = 1 + ec->data_nr, .v = op->buf};
-	op->rooms.v[0] = ec->cell_bytes;
-	for (uint32_t i = 0; i < ec->data_nr; i++)
-		op->rooms.v[1 + i] = csums[i];
+	op->rooms = (struct crt_u64_array){.nr = room_nr, .v = op->buf};
+	op->rooms.v[0] = update.ec->cell_bytes;
+	rc = obj_ec_encode(update, values, parity, op->rooms.v + 1);
 	d_iov_set(&values->sg_iovs[values->sg_nr++], parity, parity_bytes);
-	return 0;
+	return rc;
 }

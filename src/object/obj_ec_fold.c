@@ -2,7 +2,7 @@
 /**
  * Folding: what was written in parts lies at all keepers, and takes more space than cells do. Some seconds after the last change of
  * a stripe that has no holes, the group's leader reads it and writes it again in one piece. It takes away cells that nothing refers
- * to, too.
+ * to, too. Of sealed values it moves the parcels, as far as invariant 8 of obj_ec.h allows.
  *
  * The leader does both as a client would, by an update that it sends to itself. So each is one change of all members, and needs no
  * rules of its own but a condition: what it replaces is still of the epoch that was read (fold_check() in obj_ec_write.c). No
@@ -12,7 +12,7 @@
  * After a start of the engine, and under a new pool map, where it may lead other groups, it looks at everything once.
  */
 #define D_LOGFAC LOG_FAC_OBJECT
-#include "object/obj_ec_server.h"
+#include "object/obj_parcels.h"
 
 #include <daos_errno.h>
 #include <stdlib.h>
@@ -33,6 +33,7 @@ struct fold {
 	uuid_t                pool, cont;
 	uuid_t                self; /**< names its changes */
 	uint32_t              cell_bytes;
+	bool                  sealed;
 	uint32_t              version; /**< of the map at the last pass */
 	daos_epoch_t          from;    /**< changes from here on were not looked at; DAOS_EPOCH_MAX: there are none */
 	daos_epoch_t          newest;
@@ -58,6 +59,7 @@ struct cursor {
 	daos_anchor_t         anchor;
 	struct vos_iter_entry ent; /**< its key is in @key */
 	void                 *key;
+	struct seal_note      note; /**< and its note here, without the seal */
 	bool                  found;
 };
 
@@ -74,6 +76,8 @@ cursor_take(const struct vos_iter_entry *ent, void *arg)
 	cur->key = key;
 	cur->ent = *ent;
 	d_iov_set(&cur->ent.key, key, ent->key.iov_len);
+	if (ent->note != NULL)
+		cur->ent.note = memcpy(&cur->note, ent->note, sizeof(cur->note));
 	cur->found = true;
 	return 1;
 }
@@ -100,9 +104,9 @@ cursor_next(struct pass *pass, struct cursor *cur, int *rc)
 
 /* ---- the update ---- */
 
-/** @rooms and @bulk as a client has them. @epoch: the newest in what is replaced. */
+/** @what: all but header and dkey, as a client has it. @epoch: the newest in what is replaced. */
 MAY_YIELD static int
-change_send(struct pass *pass, daos_iod_t *iod, daos_epoch_t epoch, struct crt_u64_array rooms, crt_bulk_t bulk)
+change_send(struct pass *pass, const struct obj_rw_in *what, daos_epoch_t epoch)
 {
 	struct fold      *fold = pass->fold;
 	uint32_t          tgt_idx = fold->child->spc_tgt_idx;
@@ -115,10 +119,11 @@ change_send(struct pass *pass, daos_iod_t *iod, daos_epoch_t epoch, struct crt_u
 	if (rc != 0)
 		return rc;
 	in = rpc->cr_input;
-	*in = (struct obj_rw_in){.dkey = pass->at.dkey, .iods = {.nr = 1, .v = iod}, .rooms = rooms, .bulk = bulk};
+	*in = *what;
+	in->dkey = pass->at.dkey;
 	in->hdr = (struct obj_hdr){.oid = uoid_of_keys(pass->at.oid),
 				   .map_version = pass->version,
-				   .flags = OBJ_RF_FOLD | OBJ_RF_QUIET,
+				   .flags = OBJ_RF_FOLD | OBJ_RF_QUIET | (what->data.iov_len > 0 ? OBJ_RF_SEALED : 0),
 				   .epoch = epoch,
 				   .dti = id,
 				   .settled = id.hlc};
@@ -134,58 +139,180 @@ change_send(struct pass *pass, daos_iod_t *iod, daos_epoch_t epoch, struct crt_u
 	return rc == -DER_NONEXIST ? 0 : rc;                        /* it was changed meanwhile, which a later pass sees */
 }
 
-/** @buf has the stripe, and room for its parity behind it. */
-MAY_YIELD static int
-stripe_write(struct pass *pass, daos_iod_t *iod, daos_epoch_t epoch, char *buf, uint64_t bytes)
+/** @data: head and seals, of parcels. */
+static struct obj_ec_walk
+update_of(const struct pass *pass, const daos_iod_t *iod, d_iov_t data)
 {
-	uint64_t    rooms[1 + OBJ_EC_DATA_MAX] = {pass->ec.cell_bytes};
-	uint32_t    csums[OBJ_EC_DATA_MAX];
-	d_iov_t     iov;
-	d_sg_list_t sgl = {.sg_nr = 1, .sg_iovs = &iov};
-	crt_bulk_t  bulk = NULL;
-	int         rc;
+	struct obj_ec_walk update = {.ec = &pass->ec, .nr = 1, .iods = iod, .folds = true};
 
-	d_iov_set(&iov, buf, bytes + bytes / pass->ec.data_nr * pass->ec.parity_nr);
-	rc = obj_ec_encode(&pass->ec, 1, iod, &sgl, buf + bytes, csums);
-	for (uint32_t i = 0; i < pass->ec.data_nr && rc == 0; i++)
-		rooms[1 + i] = csums[i];
+	if (data.iov_len > 0)
+		d_iov_set(&update.seals, (struct obj_sealed_head *)data.iov_buf + 1, data.iov_len - sizeof(struct obj_sealed_head));
+	return update;
+}
+
+/** @values: the stripe or its payloads, in a list with room for one more. */
+MAY_YIELD static int
+stripe_write(struct pass *pass, daos_iod_t *iod, daos_epoch_t epoch, d_iov_t data, d_sg_list_t *values)
+{
+	struct obj_ec_walk update = update_of(pass, iod, data);
+	uint64_t           rooms[1 + OBJ_EC_SUM_MAX] = {pass->ec.cell_bytes};
+	uint64_t           parity_bytes = pass->ec.parity_nr * obj_ec_slot_bytes(update);
+	struct obj_rw_in   in = {.iods = {1, iod}, .rooms = {1 + obj_ec_sum_nr(&update), rooms}, .data = data};
+	char              *parity = malloc(parity_bytes);
+	int                rc = parity == NULL ? -DER_NOMEM : obj_ec_encode(update, values, parity, rooms + 1);
+
+	d_iov_set(&values->sg_iovs[values->sg_nr++], parity, parity_bytes);
 	if (rc == 0)
-		rc = crt_bulk_create(dss_self()->dx_ctx, &sgl, CRT_BULK_RO, &bulk);
+		rc = crt_bulk_create(dss_self()->dx_ctx, values, CRT_BULK_RO, &in.bulk);
 	if (rc == 0)
-		rc = crt_bulk_bind(bulk);
+		rc = crt_bulk_bind(in.bulk);
 	if (rc == 0)
-		rc = change_send(pass, iod, epoch, (struct crt_u64_array){.nr = 1 + pass->ec.data_nr, .v = rooms}, bulk);
-	crt_bulk_free(bulk);
+		rc = change_send(pass, &in, epoch);
+	crt_bulk_free(in.bulk);
+	free(parity);
 	return rc;
 }
 
-/** If it is whole and at rest. What is read has the epoch that was looked at, or it has changed, and stays. */
+/** What is read has the epoch that was looked at, or it has changed, and stays. */
+MAY_YIELD static int
+records_fold(struct pass *pass, struct obj_coded *look, daos_iod_t *iod, daos_epoch_t newest)
+{
+	uint64_t     bytes = iod->iod_recxs->rx_nr * iod->iod_size;
+	daos_epoch_t epoch = 0;
+	d_iov_t      iovs[2];
+	int          rc;
+
+	d_iov_set(iovs, calloc(1, bytes), bytes);
+	rc = iovs->iov_buf == NULL ? -DER_NOMEM : obj_coded_fetch(look, &bytes, iovs->iov_buf, &epoch);
+	if (rc == 0 && epoch == newest)
+		rc = stripe_write(pass, iod, epoch, (d_iov_t){0}, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = iovs});
+	free(iovs->iov_buf);
+	return rc;
+}
+
+/** The parcels of a stripe that go into its cells, as an update. */
+struct moved {
+	daos_iod_t   iod;
+	d_iov_t      data;
+	d_sg_list_t  payloads;
+	daos_epoch_t newest;
+};
+
+static bool
+is_noted(const struct obj_parcels *parcels, uint32_t idx)
+{
+	return parcels->v != NULL && parcels->v[idx].note != NULL;
+}
+
+/** A payload that is longer than its records could make the cells too long. */
+static bool
+is_movable(const struct obj_parcels *parcels, uint32_t idx)
+{
+	struct vos_sealed_piece piece = obj_parcels_piece(parcels, idx);
+
+	return piece.nr == piece.seal->rec_nr && (is_noted(parcels, idx) || piece.seal->stored_bytes <= seal_plain_bytes(piece.seal));
+}
+
+/** All but the payloads. False: none may move, or none would leave the keepers. */
+static bool
+moved_choose(const struct obj_parcels *parcels, struct moved *m)
+{
+	bool gains = false;
+
+	for (uint32_t i = 0; i < parcels->nr; i++) {
+		struct vos_sealed_piece piece = obj_parcels_piece(parcels, i);
+
+		if (!is_movable(parcels, i) && is_noted(parcels, i))
+			return false;
+		if (!is_movable(parcels, i))
+			continue;
+		gains |= !is_noted(parcels, i);
+		m->newest = MAX_OF(m->newest, piece.epoch);
+		m->iod.iod_recxs[m->iod.iod_nr++] = (daos_recx_t){piece.lo, piece.nr};
+		memcpy((char *)m->data.iov_buf + m->data.iov_len, piece.seal, piece.seal->bytes);
+		d_iov_set(&m->data, m->data.iov_buf, m->data.iov_len + piece.seal->bytes);
+	}
+	return gains;
+}
+
+/** The payloads are copied into one buffer, which @m's list has. */
+static int
+moved_fill(const struct pass *pass, const struct obj_parcels *parcels, struct moved *m)
+{
+	struct obj_sealed_head *head = m->data.iov_buf;
+	char                   *buf = malloc(parcels->look.iods->iod_recxs->rx_nr * m->iod.iod_size), *at = buf;
+
+	if (buf == NULL)
+		return -DER_NOMEM;
+	for (uint32_t i = 0; i < parcels->nr; i++)
+		if (is_movable(parcels, i))
+			at = mempcpy(at, obj_parcels_piece(parcels, i).payload, obj_parcels_piece(parcels, i).seal->stored_bytes);
+	d_iov_set(&m->payloads.sg_iovs[m->payloads.sg_nr++], buf, (size_t)(at - buf));
+	*head = (struct obj_sealed_head){
+		.sum = obj_sealed_keys_sum(&(struct obj_keys){1, (d_iov_t *)&pass->at.dkey}, &(struct obj_iods){1, &m->iod}, NULL),
+		.flags = OBJ_SEALED_VERIFY,
+		.seals_bytes = (uint32_t)(m->data.iov_len - sizeof(*head))};
+	return 0;
+}
+
+/** With nothing to move, @m's list stays empty. Its extents and its data are one allocation. */
+MAY_YIELD static int
+moved_read(const struct pass *pass, struct obj_parcels *parcels, struct moved *m)
+{
+	int rc;
+
+	if (obj_parcels_size(parcels, 0) != m->iod.iod_size)
+		return 0;
+	m->iod.iod_recxs = malloc(parcels->nr * (sizeof(daos_recx_t) + SEAL_BYTES_MAX) + sizeof(struct obj_sealed_head));
+	if (m->iod.iod_recxs == NULL)
+		return -DER_NOMEM;
+	d_iov_set(&m->data, m->iod.iod_recxs + parcels->nr, sizeof(struct obj_sealed_head));
+	if (!moved_choose(parcels, m) || m->newest > pass->at.epoch || m->data.iov_len > OBJ_SEALS_BYTES_MAX ||
+	    obj_ec_slot_bytes(update_of(pass, &m->iod, m->data)) == 0)
+		return 0;
+	rc = obj_parcels_gather(parcels, false);
+	return rc != 0 ? rc : moved_fill(pass, parcels, m);
+}
+
+MAY_YIELD static int
+parcels_fold(struct pass *pass, const struct obj_coded *look)
+{
+	struct obj_parcels parcels = {.look = *look, .verifies = true};
+	d_iov_t            iovs[2] = {0};
+	struct moved       m = {.iod = *look->iods, .payloads.sg_iovs = iovs};
+	int                rc = obj_parcels_begin(&parcels);
+
+	if (rc != 0)
+		return rc;
+	m.iod.iod_nr = 0;
+	m.iod.iod_recxs = NULL;
+	rc = moved_read(pass, &parcels, &m);
+	obj_parcels_end(&parcels);
+	if (rc == 0 && m.payloads.sg_nr > 0)
+		rc = stripe_write(pass, &m.iod, m.newest, m.data, &m.payloads);
+	free(iovs->iov_buf);
+	free(m.iod.iod_recxs);
+	return rc;
+}
+
+/** If it is whole and at rest. */
 MAY_YIELD static int
 stripe_fold(struct pass *pass, daos_recx_t recx, uint64_t rsize)
 {
 	daos_iod_t             iod = {.iod_name = pass->at.akey, .iod_type = DAOS_IOD_ARRAY, .iod_size = rsize, .iod_nr = 1};
-	struct obj_coded       coded = {.hdl = pass->hdl, .epoch = DAOS_EPOCH_MAX, .nr = 1, .iods = &iod, .quiet = true};
+	struct obj_coded       look = {.hdl = pass->hdl, .epoch = DAOS_EPOCH_MAX, .nr = 1, .iods = &iod, .quiet = true};
 	struct obj_coded_state state;
-	uint64_t               bytes = recx.rx_nr * rsize, cell_bytes;
-	daos_epoch_t           epoch = 0;
-	char                  *buf;
 	int                    rc;
 
 	iod.iod_recxs = &recx;
-	coded.oid = uoid_of_keys(pass->at.oid);
-	coded.dkey = &pass->at.dkey;
-	cell_bytes = obj_ec_slot_bytes(&pass->ec, 1, &iod);
-	if (cell_bytes == 0 || bytes > STRIPE_BYTES_MAX)
+	look.oid = uoid_of_keys(pass->at.oid);
+	look.dkey = &pass->at.dkey;
+	if (obj_ec_slot_bytes(update_of(pass, &iod, (d_iov_t){0})) == 0 || recx.rx_nr * rsize > STRIPE_BYTES_MAX)
 		return 0;
 	obj_pace_end(&pass->fold->tls->pace, obj_pace_begin(&pass->fold->tls->pace));
-	rc = obj_coded_look(pass->at.cont, coded.oid, DAOS_EPOCH_MAX, coded.dkey, &iod, &state);
-	if (rc != 0 || !state.whole || state.coded || state.rsize != rsize || state.newest > pass->at.epoch)
-		return rc == -DER_INPROGRESS ? 0 : rc;
-	buf = calloc(1, bytes + pass->ec.parity_nr * cell_bytes);
-	rc = buf == NULL ? -DER_NOMEM : obj_coded_fetch(&coded, &bytes, buf, &epoch);
-	if (rc == 0 && epoch == state.newest)
-		rc = stripe_write(pass, &iod, epoch, buf, bytes);
-	free(buf);
+	rc = obj_coded_look(pass->at.cont, look.oid, DAOS_EPOCH_MAX, look.dkey, &iod, &state);
+	if (rc == 0 && state.whole && !state.coded && state.rsize == rsize && state.newest <= pass->at.epoch)
+		rc = pass->fold->sealed ? parcels_fold(pass, &look) : records_fold(pass, &look, &iod, state.newest);
 	return rc == -DER_INPROGRESS ? 0 : rc;
 }
 
@@ -198,7 +325,7 @@ cells_drop(struct pass *pass, uint64_t lo, uint64_t hi, daos_epoch_t epoch)
 	uint64_t    cell_bytes = pass->ec.cell_bytes;
 
 	D_ASSERT(lo < hi);
-	return change_send(pass, &iod, epoch, (struct crt_u64_array){.nr = 1, .v = &cell_bytes}, NULL);
+	return change_send(pass, &(struct obj_rw_in){.iods = {1, &iod}, .rooms = {1, &cell_bytes}}, epoch);
 }
 
 /* ---- an akey ---- */
@@ -231,7 +358,7 @@ stripes_fold(struct pass *pass)
 	while (cursor_next(pass, &cur, &rc)) {
 		uint64_t recs, last;
 
-		if (cur.ent.code != 0 || cur.ent.rsize == 0)
+		if (cur.ent.code != 0 || cur.ent.note != NULL || cur.ent.rsize == 0)
 			continue;
 		recs = pass->ec.data_nr * obj_ec_cell_recs(&pass->ec, cur.ent.rsize);
 		last = MIN_OF((cur.ent.recx.rx_idx + cur.ent.recx.rx_nr - 1) / recs, UINT64_MAX / recs - 1);
@@ -254,6 +381,8 @@ used_next(struct pass *pass, struct cursor *cur, int *rc)
 		uint64_t code = cur->ent.code, stride = pass->ec.data_nr * code, lo = cur->ent.recx.rx_idx * cur->ent.rsize;
 		uint64_t hi = lo + cur->ent.recx.rx_nr * cur->ent.rsize;
 
+		if (cur->ent.note != NULL)
+			return (struct used){cur->note.cell_off, cur->note.cell_off + cur->note.cell_bytes};
 		if (code != 0 && cur->type == VOS_ITER_SINGLE)
 			return (struct used){0, code};
 		if (code != 0)
@@ -457,6 +586,7 @@ obj_ec_fold_soon(const struct obj_call *call)
 	if (fold == NULL)
 		return;
 	fold->cell_bytes = call->ec.cell_bytes;
+	fold->sealed = (call->in->flags & OBJ_RF_SEALED) != 0;
 	fold->from = MIN_OF(fold->from, call->epoch);
 	fold->newest = MAX_OF(fold->newest, call->epoch);
 	if (fold->child != NULL || ult_create(NULL, ULT_POOL_GENERIC, fold_ult, fold, 0, NULL) != 0)

@@ -15,17 +15,21 @@
 #include "base/log.h"
 #include "object/obj_pack.h"
 
-struct obj_coded_piece {
-	uint32_t     iod_idx;
-	uint32_t     cell_bytes;
-	daos_epoch_t epoch;
-	uint64_t     rsize;
-	uint64_t     lo, hi;  /**< bytes of the value */
-	uint64_t     dst_off; /**< at the reader */
-	d_iov_t     *iov;     /**< of the fetch, until that ends */
-};
-
 /* ---- finding them ---- */
+
+struct obj_coded
+obj_coded_of_fetch(const struct obj_call *call)
+{
+	const struct obj_rw_in *in = call->rpc->cr_input;
+
+	return (struct obj_coded){.hdl = call->hdl,
+				  .oid = in->hdr.oid,
+				  .epoch = call->epoch,
+				  .dkey = &in->dkey,
+				  .nr = in->iods.nr,
+				  .iods = in->iods.v,
+				  .verifies = (in->hdr.flags & OBJ_RF_OWN) != 0};
+}
 
 /** The iovs of a fetch follow its extents, and none reaches over two. */
 static void
@@ -46,7 +50,7 @@ iod_list(struct obj_coded *coded, struct vos_io *io, uint32_t idx, uint64_t dst_
 		lo = (recx == NULL ? 0 : recx->rx_idx * rsize) + done;
 		if (stretch.code != 0) {
 			coded->pieces[coded->piece_nr++] = (struct obj_coded_piece){
-				idx, stretch.code, stretch.epoch, rsize, lo, lo + bytes, dst_off, &sgl->sg_iovs[i]};
+				idx, stretch.code, stretch.epoch, {lo / rsize, bytes / rsize}, 0, lo, lo + bytes, dst_off, &sgl->sg_iovs[i]};
 			coded->bytes += bytes;
 		}
 		done += bytes;
@@ -108,28 +112,36 @@ data_nr_of(const struct obj_coded *coded)
 	return obj_ec_of(coded->oid.id_pub, 0).data_nr;
 }
 
+struct obj_cells
+obj_coded_cells(const struct obj_coded *coded, const struct obj_coded_piece *piece)
+{
+	return (struct obj_cells){.child = coded->hdl->sch_pool,
+				  .cont = coded->hdl->sch_cont_uuid,
+				  .oid = coded->oid,
+				  .dkey = *coded->dkey,
+				  .akey = coded->iods[piece->iod_idx].iod_name,
+				  .epoch = piece->epoch,
+				  .for_user = !coded->quiet};
+}
+
 static struct obj_cells_order
 order_of(const struct obj_coded *coded, const struct obj_coded_piece *piece, uint32_t slot)
 {
-	struct obj_cells_order order = {.cells = {.child = coded->hdl->sch_pool,
-						  .cont = coded->hdl->sch_cont_uuid,
-						  .oid = coded->oid,
-						  .dkey = *coded->dkey,
-						  .akey = coded->iods[piece->iod_idx].iod_name,
-						  .epoch = piece->epoch,
-						  .for_user = !coded->quiet},
+	struct obj_cells_order order = {.cells = obj_coded_cells(coded, piece),
 					.slot = slot,
 					.range = obj_ec_range_of(data_nr_of(coded), piece->cell_bytes, slot, piece->lo, piece->hi)};
 
 	order.range.dst_off += piece->dst_off;
+	order.range.off += piece->shift;
+	if (piece->shift != 0) /* it is in one cell, wherever that begins */
+		order.range.stride = order.range.cell_bytes;
 	return order;
 }
 
-/** Members lack its cells. That is as it should be if it was overwritten since, and they have reclaimed them. */
-MAY_YIELD static int
-why_gone(const struct obj_coded *coded, const struct obj_coded_piece *piece)
+MAY_YIELD int
+obj_coded_why_gone(const struct obj_coded *coded, const struct obj_coded_piece *piece)
 {
-	daos_recx_t            recx = {.rx_idx = piece->lo / piece->rsize, .rx_nr = (piece->hi - piece->lo) / piece->rsize};
+	daos_recx_t            recx = piece->recx;
 	daos_iod_t             iod = coded->iods[piece->iod_idx];
 	struct obj_coded_state state;
 	int                    rc;
@@ -161,7 +173,7 @@ MAY_YIELD static int
 order_carry_out(const struct obj_cells_order *order, char *buf, crt_rpc_t *rpc, crt_bulk_t bulk)
 {
 	const struct obj_ec_range *range = &order->range;
-	bool                       in_place = buf != NULL && range->off % range->cell_bytes + range->bytes <= range->cell_bytes;
+	bool                       in_place = buf != NULL && (range->stride == range->cell_bytes || range->off % range->cell_bytes + range->bytes <= range->cell_bytes);
 	char                      *mem = in_place ? buf + range->dst_off : malloc(range->bytes);
 	d_iov_t                    iov;
 	int                        rc;
@@ -196,7 +208,7 @@ obj_coded_read(const struct obj_coded *coded, char *buf)
 			rc = order.range.bytes == 0 ? 0 : order_carry_out(&order, buf, NULL, NULL);
 		}
 		if (rc == -DER_DATA_LOSS)
-			rc = why_gone(coded, &coded->pieces[i]);
+			rc = obj_coded_why_gone(coded, &coded->pieces[i]);
 	}
 	return rc;
 }
@@ -218,7 +230,7 @@ batch_send(const struct obj_coded *coded, struct batch *batch, crt_rpc_t *rpc, c
 	for (uint32_t i = 0; i < batch->nr && rc == 0; i++) {
 		rc = batch->orders[i].rc == 0 ? 0 : order_carry_out(&batch->orders[i], NULL, rpc, bulk);
 		if (rc == -DER_DATA_LOSS)
-			rc = why_gone(coded, batch->pieces[i]);
+			rc = obj_coded_why_gone(coded, batch->pieces[i]);
 	}
 	batch->nr = 0;
 	return rc;
@@ -237,7 +249,7 @@ obj_coded_send(const struct obj_coded *coded, crt_rpc_t *rpc, crt_bulk_t bulk)
 	for (uint32_t i = 0; i < coded->piece_nr && rc == 0; i++) {
 		rc = piece_verify(coded, &coded->pieces[i]);
 		if (rc == -DER_DATA_LOSS)
-			rc = why_gone(coded, &coded->pieces[i]);
+			rc = obj_coded_why_gone(coded, &coded->pieces[i]);
 		for (uint32_t slot = 0; slot < data_nr && rc == 0; slot++) {
 			batch->orders[batch->nr] = order_of(coded, &coded->pieces[i], slot);
 			batch->pieces[batch->nr] = &coded->pieces[i];

@@ -32,6 +32,7 @@ struct obj_cells {
 	daos_key_t            dkey, akey;
 	daos_epoch_t          epoch;    /**< of the change, which is committed */
 	bool                  for_user; /**< else it gives way to users */
+	bool                  mends;    /**< the asker puts right what does not fit: nobody needs to be told */
 };
 /**
  * Bytes of a slot's shard: from its member, or computed from those of others. @suspect: its member has just failed to give them.
@@ -40,6 +41,11 @@ struct obj_cells {
  */
 MAY_YIELD int obj_cells_read(const struct obj_cells *cells, uint32_t slot, bool suspect, uint64_t off, uint64_t bytes,
 			     char *buf) MUST_CHECK;
+/** From its member alone. RF: that is not in service */
+MAY_YIELD int obj_cells_read_own(const struct obj_cells *cells, uint32_t slot, uint64_t off, uint64_t bytes, char *buf) MUST_CHECK;
+/** Tell that member what the bytes should be. Errors: the same */
+MAY_YIELD int obj_cells_correct(const struct obj_cells *cells, uint32_t slot, uint64_t off, uint64_t bytes,
+				const char *buf) MUST_CHECK;
 /** Do all members in service have these bytes, and do they fit each other? Errors as above; CSUM they don't fit */
 MAY_YIELD int obj_cells_verify(const struct obj_cells *cells, uint64_t off, uint64_t bytes) MUST_CHECK;
 /** A range that a member is to write into a client's memory. */
@@ -55,9 +61,27 @@ MAY_YIELD void obj_cells_send(struct obj_cells_order *orders, uint32_t nr, crt_b
 /** Write a range, which is in @src, to its places in @bulk, which came with @rpc. */
 MAY_YIELD int obj_cells_put(crt_rpc_t *rpc, crt_bulk_t bulk, const struct obj_ec_range *range, const d_sg_list_t *src) MUST_CHECK;
 
+/* ---- cells that are wrong (obj_ec_mend.c) ---- */
+
+/** The @payload of a note's parcel did not verify: find the right one, and mend the cells. Errors: as obj_cells_read() */
+MAY_YIELD int obj_cells_find_right(const struct obj_cells *cells, const struct seal_note *note, const struct seal *seal,
+				   char *payload) MUST_CHECK;
+/** Mend all cells of a note's stripe, by all its @payloads, which were verified. */
+MAY_YIELD int obj_cells_make_right(const struct obj_cells *cells, const struct seal_note *note, const char *payloads,
+				   uint64_t bytes) MUST_CHECK;
+
 /* ---- reading what is coded (obj_ec_read.c) ---- */
 
-struct obj_coded_piece;
+struct obj_coded_piece {
+	uint32_t     iod_idx;
+	uint32_t     cell_bytes;
+	daos_epoch_t epoch;
+	daos_recx_t  recx;
+	uint64_t     shift;   /**< not 0: it is in one stripe, whose cells lie so much further on than their length says */
+	uint64_t     lo, hi;  /**< bytes of the value, or of payloads */
+	uint64_t     dst_off; /**< at the reader */
+	d_iov_t     *iov;     /**< of the fetch, until that ends */
+};
 /** A fetch at a keeper, and what it found to be coded. */
 struct obj_coded {
 	struct ds_cont_hdl     *hdl;
@@ -72,10 +96,15 @@ struct obj_coded {
 	uint32_t                piece_nr;
 	uint64_t                bytes; /**< of those */
 };
+/** What a request asks for. */
+struct obj_coded obj_coded_of_fetch(const struct obj_call *call);
 /** Find the pieces. Each value has @rooms bytes at the reader, and they follow each other. NOMEM */
 int obj_coded_list(struct obj_coded *coded, struct vos_io *io, const uint64_t *rooms) MUST_CHECK;
 /** Until the fetch ends: let its iovs of the pieces point to their places behind @buf; NULL: they look like holes. */
 void obj_coded_point(const struct obj_coded *coded, char *buf);
+struct obj_cells obj_coded_cells(const struct obj_coded *coded, const struct obj_coded_piece *piece);
+/** Members lack a piece's cells: what the reader is told. That is no loss if it was overwritten since, and they reclaimed them. */
+MAY_YIELD int obj_coded_why_gone(const struct obj_coded *coded, const struct obj_coded_piece *piece) MUST_CHECK;
 /** Bring their bytes there. Errors: those of obj_cells_read() | AGAIN, EP_OLD they were overwritten and reclaimed meanwhile */
 MAY_YIELD int obj_coded_read(const struct obj_coded *coded, char *buf) MUST_CHECK;
 /** The same to @bulk, which came with @rpc. */

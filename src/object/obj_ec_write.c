@@ -13,6 +13,8 @@
 #include "base/crc32c.h"
 #include "base/log.h"
 #include "base/planted.h"
+#include "object/obj_server_sealed.h"
+#include "vos/vos_sealed.h"
 
 #define OWN_SLOT_MAX 2u
 
@@ -30,9 +32,12 @@ struct obj_ec_update {
 	const daos_key_t *dkey;
 	struct obj_iods   iods;
 	uint64_t          flags;
-	const d_iov_t    *data;  /**< the values, */
+	bool              folds;
+	struct obj_sealed parts; /**< its payloads are the values, also if they are plain; */
 	crt_bulk_t        bulk;  /**< or these, with the parity behind them */
-	const uint64_t   *csums; /**< of the data slots, with the latter */
+	const uint64_t   *sums;  /**< of obj_ec_encode(), with the latter */
+	d_iov_t           kept;  /**< the seals that a keeper stores, */
+	const char       *notes; /**< and the payloads of the notes among them */
 	struct places     places;
 	struct obj_iods   cell_iods;
 	struct vos_io    *cell_ios[OWN_SLOT_MAX];
@@ -63,7 +68,13 @@ places_find(const struct obj_call *call, daos_unit_oid_t oid, struct places *ret
 static struct obj_ec_walk
 walk_of(const struct obj_ec_update *up)
 {
-	return (struct obj_ec_walk){.ec = &up->call->ec, .nr = up->iods.nr, .iods = up->iods.v};
+	return (struct obj_ec_walk){&up->call->ec, up->iods.nr, up->iods.v, up->parts.seals, up->folds};
+}
+
+static bool
+is_sealed(const struct obj_ec_update *up)
+{
+	return up->parts.head != NULL;
 }
 
 static uint32_t
@@ -156,9 +167,8 @@ iod_cut(struct cutter *cut, uint32_t idx, daos_iod_t *iod)
 	iod->iod_nr = (uint32_t)(cut->recx - iod->iod_recxs);
 }
 
-/** Judges the conditions, too. */
 MAY_YIELD static int
-keys_begin(struct obj_ec_update *up, struct vos_dtx *dtx, uint64_t flags, struct vos_io **ret_io)
+plain_keys_begin(struct obj_ec_update *up, struct vos_dtx *dtx, uint64_t flags, struct vos_io **ret_io)
 {
 	struct cutter cut = {.walk = walk_of(up)};
 	size_t        room = 2 * (size_t)span_nr_of(up);
@@ -178,6 +188,52 @@ keys_begin(struct obj_ec_update *up, struct vos_dtx *dtx, uint64_t flags, struct
 	}
 	D_ASSERT(cut.span.iod_idx == UINT32_MAX && cut.code <= codes + room);
 	return vos_dtx_coded_begin(dtx, up->oid, flags, up->dkey, up->iods.nr, iods, codes, ret_io);
+}
+
+/** Of a span's parcels; *@seals and *@notes move on. */
+static void
+notes_make(const struct obj_ec_span *span, char **seals, char **notes)
+{
+	d_iov_t  left = span->seals;
+	uint32_t off = 0;
+
+	for (const struct seal *of; (of = seal_next(&left)) != NULL; off += of->stored_bytes) {
+		struct seal_note *note = (struct seal_note *)*notes;
+
+		*note = (struct seal_note){.cell_off = span->cell_off, .cell_bytes = span->cell_bytes, .off = off};
+		seal_note_make(of, note, (struct seal *)*seals);
+		*seals += SEAL_NOTE_SEAL_BYTES;
+		*notes += sizeof(*note) + of->bytes;
+	}
+}
+
+/** Notes take the place of parcels that go into cells. Neither part of a note is twice as long as the seal that it is for. */
+MAY_YIELD static int
+sealed_keys_begin(struct obj_ec_update *up, struct vos_dtx *dtx, uint64_t flags, struct vos_io **ret_io)
+{
+	struct obj_ec_walk walk = walk_of(up);
+	struct obj_ec_span span;
+	const char        *from = up->parts.seals.iov_buf, *end = from + up->parts.seals.iov_len;
+	char              *seals = crt_req_alloc(up->call->rpc, 4 * up->parts.seals.iov_len + 1), *to = seals, *notes;
+
+	if (seals == NULL)
+		return -DER_NOMEM;
+	up->notes = notes = seals + 2 * up->parts.seals.iov_len;
+	for (; obj_ec_walk_next(&walk, &span); from = (char *)span.seals.iov_buf + span.seals.iov_len) {
+		to = mempcpy(to, from, (size_t)((char *)span.seals.iov_buf - from));
+		notes_make(&span, &to, &notes);
+	}
+	to = mempcpy(to, from, (size_t)(end - from));
+	D_ASSERT(to <= up->notes && notes <= up->notes + 2 * up->parts.seals.iov_len);
+	d_iov_set(&up->kept, seals, (size_t)(to - seals));
+	return vos_dtx_sealed_begin(dtx, up->oid, flags, up->dkey, up->iods.nr, up->iods.v, &up->kept, ret_io);
+}
+
+/** Judges the conditions, too. */
+MAY_YIELD static int
+keys_begin(struct obj_ec_update *up, struct vos_dtx *dtx, uint64_t flags, struct vos_io **ret_io)
+{
+	return is_sealed(up) ? sealed_keys_begin(up, dtx, flags, ret_io) : plain_keys_begin(up, dtx, flags, ret_io);
 }
 
 /** Whether cells may be written is judged by the keys. */
@@ -264,6 +320,28 @@ picker_zero(struct picker *pick, uint64_t bytes)
 	}
 }
 
+/** Those of a span's parcels, from @notes on. Returns where they end. */
+static const char *
+picker_note(struct picker *pick, const struct obj_ec_span *span, const char *notes)
+{
+	d_iov_t left = span->seals;
+
+	for (const struct seal *of; pick->rc == 0 && (of = seal_next(&left)) != NULL;) {
+		d_iov_t iov = picker_next(pick, sizeof(struct seal_note) + of->bytes);
+
+		D_ASSERT(iov.iov_len == sizeof(struct seal_note) + of->bytes);
+		memcpy(iov.iov_buf, notes, iov.iov_len);
+		notes += iov.iov_len;
+	}
+	return notes;
+}
+
+static struct picker
+picker_of(const struct obj_ec_update *up, struct vos_io *io)
+{
+	return (struct picker){.io = io, .src = up->bulk == NULL ? up->parts.payloads.iov_buf : NULL};
+}
+
 MAY_YIELD static int
 picker_end(struct picker *pick, const struct obj_ec_update *up)
 {
@@ -278,29 +356,36 @@ picker_end(struct picker *pick, const struct obj_ec_update *up)
 	return rc;
 }
 
-/** The bytes that are in no cell. */
+/** The bytes that are in no cell, and notes; takes @io. Keepers compare *@ret_csum. */
 MAY_YIELD static int
-keys_fill(const struct obj_ec_update *up, struct vos_io *io)
+keys_end(const struct obj_ec_update *up, struct vos_dtx *dtx, struct vos_io *io, uint32_t *ret_csum)
 {
-	struct picker      pick = {.io = io, .src = up->bulk == NULL ? up->data->iov_buf : NULL};
+	struct picker      pick = picker_of(up, io);
 	struct obj_ec_walk walk = walk_of(up);
 	struct obj_ec_span span;
+	const char        *notes = up->notes;
 	uint64_t           at = 0;
+	int                rc;
 
-	for (; obj_ec_walk_next(&walk, &span); at = span.src_off + span.bytes)
+	for (; obj_ec_walk_next(&walk, &span); at = span.src_off + span.bytes) {
 		picker_take(&pick, at, span.src_off - at);
+		notes = picker_note(&pick, &span, notes);
+	}
 	picker_take(&pick, at, walk.src_off - at);
-	return picker_end(&pick, up);
+	rc = picker_end(&pick, up);
+	if (rc == 0 && up->bulk != NULL)
+		*ret_csum = obj_io_csum(io, up->iods.nr);
+	if (rc == 0 && is_sealed(up))
+		rc = obj_sealed_arrived(&(struct obj_sealed){.head = up->parts.head, .seals = up->kept}, &up->iods, io);
+	return rc == 0 ? vos_dtx_update(dtx, io) : vos_update_end(io, rc);
 }
 
-/** If the program has changed its buffer since the parity was computed, that would give back garbage. */
 MAY_YIELD static int
 data_fill(const struct obj_ec_update *up, uint32_t slot, struct vos_io *io)
 {
-	struct picker      pick = {.io = io, .src = up->bulk == NULL ? up->data->iov_buf : NULL};
+	struct picker      pick = picker_of(up, io);
 	struct obj_ec_walk walk = walk_of(up);
 	struct obj_ec_span span;
-	int                rc;
 
 	while (obj_ec_walk_next(&walk, &span)) {
 		for (uint64_t i = 0; i < span.stripe_nr; i++) {
@@ -311,15 +396,14 @@ data_fill(const struct obj_ec_update *up, uint32_t slot, struct vos_io *io)
 			picker_zero(&pick, span.cell_bytes - bytes);
 		}
 	}
-	rc = picker_end(&pick, up);
-	return rc == 0 && up->bulk != NULL && obj_io_csum(io, up->cell_iods.nr) != up->csums[slot] ? -DER_IO_INVAL : rc;
+	return picker_end(&pick, up);
 }
 
 MAY_YIELD static int
 parity_fill(const struct obj_ec_update *up, uint32_t slot, struct vos_io *io)
 {
 	const struct obj_ec *ec = &up->call->ec;
-	uint64_t             bytes = obj_ec_slot_bytes(ec, up->iods.nr, up->iods.v);
+	uint64_t             bytes = obj_ec_slot_bytes(walk_of(up));
 	struct picker        pick = {.io = io};
 	d_iov_t              values;
 	char                *parity;
@@ -333,11 +417,27 @@ parity_fill(const struct obj_ec_update *up, uint32_t slot, struct vos_io *io)
 	pick.src = parity = malloc(ec->parity_nr * bytes);
 	if (parity == NULL)
 		return -DER_NOMEM;
-	d_iov_set(&values, up->data->iov_buf, up->data->iov_len);
-	rc = obj_ec_encode(ec, up->iods.nr, up->iods.v, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &values}, parity, NULL);
+	d_iov_set(&values, up->parts.payloads.iov_buf, up->parts.payloads.iov_len);
+	rc = obj_ec_encode(walk_of(up), &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &values}, parity, NULL);
 	if (rc == 0)
 		picker_take(&pick, (slot - ec->data_nr) * bytes, bytes);
 	free(parity);
+	return rc;
+}
+
+/** If the program has changed its buffer since the parity was computed, that would give back garbage. Parcels are sent again. */
+MAY_YIELD static int
+cells_fill(const struct obj_ec_update *up, uint32_t slot, struct vos_io *io)
+{
+	const d_iov_t *first = vos_io_sgl(io, 0)->sg_iovs;
+	bool           is_data = slot < up->call->ec.data_nr;
+	int            rc = is_data ? data_fill(up, slot, io) : parity_fill(up, slot, io);
+
+	if (rc == 0 && up->bulk != NULL && is_sealed(up))
+		obj_sealed_garble(D_FAULT_OBJ_UPDATE, first->iov_buf, first->iov_len);
+	if (rc == 0 && up->bulk != NULL && (is_data || is_sealed(up)) && obj_io_csum(io, up->cell_iods.nr) != up->sums[slot])
+		return is_sealed(up) ? -DER_CSUM : -DER_IO_INVAL;
+	obj_sealed_garble(D_FAULT_OBJ_CELLS, first->iov_buf, first->iov_len);
 	return rc;
 }
 
@@ -353,7 +453,7 @@ cells_end(struct obj_ec_update *up, struct vos_dtx *dtx, int rc)
 		if (io == NULL)
 			continue;
 		if (rc == 0 && up->cell_iods.v[0].iod_size != 0)
-			rc = slot < up->call->ec.data_nr ? data_fill(up, slot, io) : parity_fill(up, slot, io);
+			rc = cells_fill(up, slot, io);
 		rc = rc == 0 ? vos_dtx_update(dtx, io) : vos_update_end(io, rc);
 	}
 	return rc;
@@ -368,26 +468,65 @@ drops_cells(const struct obj_rw_in *in)
 	return (in->hdr.flags & OBJ_RF_FOLD) && in->iods.v[0].iod_size == 0;
 }
 
+/** Where the client asks engines to verify: all that a request has of parcels. Cells that come by RMA have their own sums. */
+static int
+parcels_verify(const struct obj_ec_update *up)
+{
+	struct obj_ec_walk walk = walk_of(up);
+	const char        *payload = up->parts.payloads.iov_buf;
+	int                rc = 0;
+
+	if (!is_sealed(up) || !(up->parts.head->flags & OBJ_SEALED_VERIFY))
+		return 0;
+	if (up->bulk != NULL)
+		return d_crc32c(0, walk.seals.iov_buf, walk.seals.iov_len) == up->sums[obj_ec_sum_nr(&walk) - 1] ? 0 : -DER_CSUM;
+	for (const struct seal *seal; rc == 0 && (seal = seal_next(&walk.seals)) != NULL; payload += seal->stored_bytes)
+		rc = seal_verify(seal, payload, seal->dkey_sum, seal->akey_sum); /* which were checked */
+	return rc;
+}
+
+static struct obj_ec_update
+update_of_call(struct obj_call *call)
+{
+	const struct obj_rw_in *in = call->rpc->cr_input;
+
+	return (struct obj_ec_update){.call = call,
+				      .oid = in->hdr.oid,
+				      .dkey = &in->dkey,
+				      .iods = in->iods,
+				      .folds = (in->hdr.flags & OBJ_RF_FOLD) != 0,
+				      .parts = call->parts,
+				      .bulk = in->bulk,
+				      .sums = in->rooms.v + 1,
+				      .cell_iods = in->iods};
+}
+
 int
 obj_ec_update_check(struct obj_call *call, uint64_t *ret_bytes)
 {
 	const struct obj_rw_in *in = call->rpc->cr_input;
+	struct obj_ec_update    up;
+	struct obj_ec_walk      walk;
 	uint64_t                slot_bytes;
 	bool                    cells;
 
 	*ret_bytes = 0;
-	if (in->rooms.nr == 0 || (in->hdr.flags & OBJ_RF_SEALED))
+	if (in->rooms.nr == 0)
 		return call->cells || (in->hdr.flags & OBJ_RF_FOLD) ? -DER_PROTO : 0;
 	call->ec = obj_ec_of(in->hdr.oid.id_pub, in->rooms.v[0]);
-	slot_bytes = obj_ec_slot_bytes(&call->ec, in->iods.nr, in->iods.v);
+	up = update_of_call(call);
+	walk = walk_of(&up);
+	slot_bytes = obj_ec_slot_bytes(walk);
 	cells = slot_bytes > 0 || drops_cells(in);
-	if ((call->member && cells != call->cells) || ((in->hdr.flags & OBJ_RF_FOLD) && (!cells || in->iods.nr != 1)))
+	if ((call->member && cells != call->cells) || (up.folds && (!cells || in->iods.nr != 1)))
 		return -DER_PROTO;
 	call->cells = cells;
-	if (in->bulk == NULL || slot_bytes == 0)
+	if (slot_bytes == 0)
 		return 0;
-	*ret_bytes = call->ec.parity_nr * slot_bytes;
-	return in->rooms.nr == 1 + call->ec.data_nr ? 0 : -DER_IO_INVAL;
+	if (in->bulk != NULL && in->rooms.nr != 1 + obj_ec_sum_nr(&walk))
+		return -DER_IO_INVAL;
+	*ret_bytes = in->bulk != NULL ? call->ec.parity_nr * slot_bytes : 0;
+	return 0;
 }
 
 /** Is what a fold replaces still as it was read? Earlier changes have ended, and each that came since has a later epoch. */
@@ -436,36 +575,21 @@ judge_update(struct obj_call *call, struct vos_dtx *dtx, uint64_t flags, struct 
 	return rc != 0 ? rc : update_begin(up, dtx, flags | up->flags, ret_io);
 }
 
-/** Keepers compare what they got of the rest. */
 MAY_YIELD static int
 fill_update(struct obj_call *call, struct vos_dtx *dtx, struct vos_io *io, uint32_t *ret_csum)
 {
-	struct obj_ec_update *up = call->ec_update;
-	int                   rc = cells_end(up, dtx, 0);
+	int rc = cells_end(call->ec_update, dtx, 0);
 
 	if (io == NULL)
 		return rc;
-	if (rc == 0)
-		rc = keys_fill(up, io);
-	if (rc != 0)
-		return vos_update_end(io, rc);
-	*ret_csum = up->bulk == NULL ? 0 : obj_io_csum(io, up->iods.nr);
-	return vos_dtx_update(dtx, io);
+	return rc == 0 ? keys_end(call->ec_update, dtx, io, ret_csum) : vos_update_end(io, rc);
 }
 
 MAY_YIELD int
 obj_ec_update_run(struct obj_call *call, uint64_t flags)
 {
 	const struct obj_rw_in *in = call->rpc->cr_input;
-	struct obj_ec_update    up = {.call = call,
-				      .oid = in->hdr.oid,
-				      .dkey = &in->dkey,
-				      .iods = in->iods,
-				      .flags = flags,
-				      .data = &in->data,
-				      .bulk = in->bulk,
-				      .csums = in->rooms.v + 1,
-				      .cell_iods = in->iods};
+	struct obj_ec_update    up = update_of_call(call);
 	struct obj_body         body = {.dkey = &in->dkey,
 					.conditional = (flags & ~VOS_UPDATE_QUIET) != 0 || (in->hdr.flags & OBJ_RF_FOLD) != 0,
 					.judge = judge_update,
@@ -473,7 +597,10 @@ obj_ec_update_run(struct obj_call *call, uint64_t flags)
 	int                     rc = drops_cells(in) ? 0 : cell_iods_make(&up);
 
 	D_ASSERT(call->cells && in->rooms.nr > 0);
+	up.flags = flags;
 	call->ec_update = &up;
+	if (rc == 0 && !drops_cells(in))
+		rc = parcels_verify(&up);
 	if (rc == 0)
 		rc = obj_change_run(call, &body);
 	call->ec_update = NULL;
@@ -508,10 +635,26 @@ obj_ec_punch_cells(struct obj_call *call, struct vos_dtx *dtx, const struct obj_
 
 /* ---- transactions ---- */
 
-static bool
-op_has_cells(const struct obj_call *call, const struct obj_tx_op *op)
+/** @op was checked. */
+static struct obj_ec_update
+update_of(struct obj_call *call, const struct obj_tx_op *op)
 {
-	return op->kind == OBJ_TX_PUNCH || (op->kind == OBJ_TX_UPDATE && obj_ec_slot_bytes(&call->ec, op->iods.nr, op->iods.v) > 0);
+	struct obj_ec_update up = {.call = call, .oid = op->oid, .dkey = &op->dkey, .iods = op->iods, .parts.payloads = op->data};
+	int                  rc = call->in->flags & OBJ_RF_SEALED ? obj_sealed_split(&op->data, &up.parts) : 0;
+
+	D_ASSERT(rc == 0);
+	return up;
+}
+
+static bool
+op_has_cells(struct obj_call *call, const struct obj_tx_op *op)
+{
+	struct obj_ec_update up;
+
+	if (op->kind != OBJ_TX_UPDATE)
+		return op->kind == OBJ_TX_PUNCH;
+	up = update_of(call, op);
+	return obj_ec_slot_bytes(walk_of(&up)) > 0;
 }
 
 int
@@ -526,12 +669,6 @@ obj_ec_tx_check(struct obj_call *call, const struct obj_tx_ops *ops, uint32_t ce
 		return -DER_PROTO;
 	call->cells = cells;
 	return 0;
-}
-
-static struct obj_ec_update
-update_of(struct obj_call *call, const struct obj_tx_op *op)
-{
-	return (struct obj_ec_update){.call = call, .oid = op->oid, .dkey = &op->dkey, .iods = op->iods, .data = &op->data};
 }
 
 MAY_YIELD int
@@ -550,7 +687,9 @@ obj_ec_tx_cells(struct obj_call *call, struct vos_dtx *dtx, const struct obj_tx_
 			continue;
 		}
 		up.places = places;
-		rc = cell_iods_make(&up);
+		rc = parcels_verify(&up);
+		if (rc == 0)
+			rc = cell_iods_make(&up);
 		for (uint32_t i = 0; i < places.nr && rc == 0; i++)
 			rc = cells_begin(&up, dtx, i);
 		rc = cells_end(&up, dtx, rc);
@@ -566,8 +705,5 @@ obj_ec_tx_keys(struct obj_call *call, struct vos_dtx *dtx, const struct obj_tx_o
 	struct vos_io       *io = NULL;
 	int                  rc = keys_begin(&up, dtx, flags, &io);
 
-	if (rc != 0)
-		return rc;
-	rc = keys_fill(&up, io);
-	return rc == 0 ? vos_dtx_update(dtx, io) : vos_update_end(io, rc);
+	return rc != 0 ? rc : keys_end(&up, dtx, io, NULL);
 }

@@ -172,6 +172,13 @@ names_next(const struct obj_enum_out *out, struct names_at *at, struct named *re
 
 /* ---- values ---- */
 
+/** Cells are plain bytes in any container. */
+static bool
+has_parcels(const struct fill *fill, daos_unit_oid_t oid)
+{
+	return fill->sealed && !uoid_has_cells(oid.id_shard);
+}
+
 MAY_YIELD static int
 value_store(struct fill *fill, const struct vos_wanted *w, uint64_t flags, void *buf)
 {
@@ -209,7 +216,7 @@ piece_copy(struct fill *fill, const struct vos_wanted *w, bool least)
 
 	if (bytes == 0)
 		return value_store(fill, w, 0, NULL);
-	if (fill->sealed) {
+	if (has_parcels(fill, w->oid)) {
 		rc = obj_sealed_copy(&source, fill->vos, w, least);
 		fill->child->spc_pool->sp_copied_bytes += rc == 0 ? bytes : 0;
 		return rc;
@@ -386,7 +393,7 @@ akey_copy(const struct shard *shard, const daos_key_t *dkey, const struct named 
 			w.iod.iod_size = out->rsize;
 			w.iod.iod_recxs = akey->is_array ? &out->recxs.v[i] : NULL;
 			if (i >= copied_end) {
-				nr = shard->fill->sealed && akey->is_array && !is_punched_at(&punches, w.epoch)
+				nr = has_parcels(shard->fill, shard->to) && akey->is_array && !is_punched_at(&punches, w.epoch)
 					     ? parcels_adjoining(out, i)
 					     : 1;
 				rc = nr > 1 ? parcels_copy(shard, w, &out->recxs.v[i], nr) : -DER_CSUM;

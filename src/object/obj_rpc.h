@@ -84,8 +84,9 @@ enum obj_req_flags {
 	OBJ_RF_KEPT = 1 << 13,     /**< with OBJ_RF_COPY: EP_OLD if something that a reader at @epoch sees may be reclaimed */
 	OBJ_RF_CELLS = 1 << 14,    /**< with OBJ_RF_MEMBER: to all members of an erasure-coded group. OBJ_OPC_CELLS: a user waits */
 	OBJ_RF_FOLD = 1 << 15,     /**< update, of a leader to itself (obj_ec_fold.c): only if @epoch is the newest in it */
+	OBJ_RF_MEND = 1 << 16,     /**< OBJ_OPC_CELLS: the bulk has the bytes as they should be */
 	OBJ_RF_SEALED = 1 << 23,   /**< values are parcels, and keys have checksums: obj_sealed.h */
-	OBJ_RF_MASK = ((1 << 16) - 1) | OBJ_RF_SEALED,
+	OBJ_RF_MASK = ((1 << 17) - 1) | OBJ_RF_SEALED,
 };
 
 struct obj_hdr {
@@ -102,7 +103,8 @@ struct obj_rhdr {
 	int32_t  rc;
 	uint32_t map_version; /**< the server's, when newer than the request's */
 	uint64_t epoch;       /**< of the change */
-	uint32_t csum;        /**< OBJ_RF_MEMBER: CRC-32C of the values that were read from the client; 0: none were */
+	uint32_t csum;        /**< OBJ_RF_MEMBER: CRC-32C of the values that were read from the client; 0: none were.
+			       *   OBJ_OPC_CELLS with OBJ_RF_SEALED: of the bytes */
 };
 struct obj_iods  { uint32_t nr; daos_iod_t *v; };
 struct obj_keys  { uint32_t nr; daos_key_t *v; };
@@ -143,7 +145,7 @@ CRT_FIELD_TYPE(obj_anchor, daos_anchor_t)
 CRT_FIELD_TYPE(obj_filters, struct obj_pipe) /**< decoded names and constants are borrowed from the message; not checked */
 
 /** @rooms: fetch, bytes the reader has for each value; update of an erasure-coded object, the size of its cells and, where @bulk
- *  has parity behind the values, the checksums of obj_ec_encode(). @data: update, values, if not in @bulk; last: saves a copy. */
+ *  has parity behind the values, what obj_ec_encode() has summed up. @data: update, values, if not in @bulk; last: saves a copy. */
 #define OBJ_RW_IN(F)                                                                               \
 	F(obj_hdr, hdr) F(iov, dkey) F(obj_iods, iods) F(u64s, rooms) F(crt_bulk_t, bulk)          \
 	F(iov, data)
@@ -199,9 +201,9 @@ CRT_RPC_DECLARE(obj_map, OBJ_MAP_IN, OBJ_MAP_OUT)
 CRT_RPC_DECLARE(obj_pipe, OBJ_PIPE_IN, OBJ_PIPE_OUT)
 
 /** Between members of an erasure-coded group: a struct obj_ec_range of cells that were written at hdr.epoch; NONEXIST: not all
- *  of it is there. @data: the bytes, without @bulk. */
+ *  of it is there. @data: the bytes, without @bulk. @csum: with OBJ_RF_MEND, their CRC-32C. */
 #define OBJ_CELLS_IN(F)                                                                            \
 	F(obj_hdr, hdr) F(iov, dkey) F(iov, akey) F(uint64_t, off) F(uint64_t, bytes)              \
-	F(uint64_t, dst_off) F(uint64_t, stride) F(uint32_t, cell_bytes) F(crt_bulk_t, bulk)
+	F(uint64_t, dst_off) F(uint64_t, stride) F(uint32_t, cell_bytes) F(crt_bulk_t, bulk) F(uint32_t, csum)
 #define OBJ_CELLS_OUT(F) F(obj_rhdr, hdr) F(iov, data)
 CRT_RPC_DECLARE(obj_cells, OBJ_CELLS_IN, OBJ_CELLS_OUT)

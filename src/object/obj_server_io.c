@@ -344,13 +344,7 @@ reply_with_coded(struct obj_call *call, const struct obj_rw_in *in, struct vos_i
 static MAY_YIELD int
 fetch_coded(struct obj_call *call, const struct obj_rw_in *in, struct vos_io *io)
 {
-	struct obj_coded coded = {.hdl = call->hdl,
-				  .oid = in->hdr.oid,
-				  .epoch = call->epoch,
-				  .dkey = &in->dkey,
-				  .nr = in->iods.nr,
-				  .iods = in->iods.v,
-				  .verifies = (in->hdr.flags & OBJ_RF_OWN) != 0};
+	struct obj_coded coded = obj_coded_of_fetch(call);
 	int              rc = obj_coded_list(&coded, io, in->rooms.v);
 
 	if (rc == 0)

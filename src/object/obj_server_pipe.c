@@ -11,8 +11,8 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "object/obj_check.h"
-#include "object/obj_ec_server.h"
 #include "object/obj_pack.h"
+#include "object/obj_parcels.h"
 
 #define OBJ_PIPE_SCAN_MAX 4096u
 
@@ -111,9 +111,9 @@ row_room(struct pipe_run *run, d_sg_list_t *sgls)
 	return 0;
 }
 
-/** Some of the row's values are in cells of an erasure code. */
+/** Some of the row's values are in cells of an erasure code: VOS has said NOTAPPLICABLE, or NOTSUPPORTED of notes. */
 MAY_YIELD static int
-row_fetch_coded(struct pipe_run *run)
+row_fetch_coded(struct pipe_run *run, int why)
 {
 	struct obj_coded coded = {.hdl = run->hdl,
 				  .oid = run->in->hdr.oid,
@@ -129,7 +129,7 @@ row_fetch_coded(struct pipe_run *run)
 		return -DER_NOMEM;
 	for (uint32_t i = 0; i < coded.nr; i++)
 		rooms[i] = run->values[i].iov_buf_len;
-	rc = obj_coded_fetch(&coded, rooms, run->buf, &newest);
+	rc = why == -DER_NOTAPPLICABLE ? obj_coded_fetch(&coded, rooms, run->buf, &newest) : obj_parcels_fetch(&coded, rooms, run->buf);
 	free(rooms);
 	return rc;
 }
@@ -153,8 +153,8 @@ row_fetch(struct pipe_run *run)
 			iods[i].iod_size = run->sizes[i];
 		rc = vos_obj_fetch(run->vos, run->in->hdr.oid, run->epoch, 0, &run->row.dkey, nr, iods, sgls);
 	}
-	if (rc == -DER_NOTAPPLICABLE)
-		rc = row_fetch_coded(run);
+	if (rc == -DER_NOTAPPLICABLE || (rc == -DER_NOTSUPPORTED && obj_is_ec(run->in->hdr.oid.id_pub)))
+		rc = row_fetch_coded(run, rc);
 	for (uint32_t i = 0; rc == 0 && i < nr; i++) /* a fetch says where data end; holes count here */
 		run->values[i].iov_len = run->sizes[i] * records_of(&run->row.iods[i]);
 	free(iods);

@@ -4,27 +4,20 @@
 
 #include <daos_errno.h>
 #include <stdlib.h>
-#include "base/errno_map.h"
-#include "base/fault.h"
 #include "base/log.h"
 #include "object/obj_check.h"
-#include "vos/vos_sealed.h"
+#include "object/obj_parcels.h"
 
-/** For tests: does a bit of a payload flip here? */
-static bool
-is_garbled(enum d_fault_id point)
+void
+obj_sealed_garble(enum d_fault_id point, char *buf, uint64_t bytes)
 {
 	struct d_fault_rule rule;
+	uint64_t            bit;
 
-	return d_fault_pass(dss_faults(dss_engine()), point, &rule) && rule.kind == D_FAULT_KIND_CORRUPT;
-}
-
-static void
-garble(char *payload, uint64_t bytes)
-{
-	uint64_t bit = plat_random() % (8 * bytes);
-
-	payload[bit / 8] = (char)(payload[bit / 8] ^ (1 << (bit % 8)));
+	if (buf == NULL || !d_fault_pass(dss_faults(dss_engine()), point, &rule) || rule.kind != D_FAULT_KIND_CORRUPT)
+		return;
+	bit = plat_random() % (8 * bytes);
+	buf[bit / 8] = (char)(buf[bit / 8] ^ (1 << (bit % 8)));
 }
 
 int
@@ -47,8 +40,8 @@ extent_check(d_iov_t *seals, daos_recx_t recx, const struct seal *like, uint64_t
 	while (recx.rx_nr > 0) {
 		const struct seal *seal = seal_next(seals);
 
-		if (seal == NULL || seal->csum == DAOS_PROP_CO_CSUM_OFF || seal->lo != recx.rx_idx || seal->rec_nr > recx.rx_nr ||
-		    seal->rsize != like->rsize)
+		if (seal == NULL || seal->csum == DAOS_PROP_CO_CSUM_OFF || seal_is_note(seal) || seal->lo != recx.rx_idx ||
+		    seal->rec_nr > recx.rx_nr || seal->rsize != like->rsize)
 			return -DER_IO_INVAL;
 		if (seal->dkey_sum != like->dkey_sum || seal->akey_sum != like->akey_sum)
 			return -DER_CSUM;
@@ -87,8 +80,8 @@ obj_sealed_arrived(const struct obj_sealed *parts, const struct obj_iods *iods, 
 	d_iov_t            seals = parts->seals;
 	int                rc = 0;
 
-	if (first->sg_nr > 0 && is_garbled(D_FAULT_OBJ_UPDATE))
-		garble(first->sg_iovs[0].iov_buf, first->sg_iovs[0].iov_len);
+	if (first->sg_nr > 0)
+		obj_sealed_garble(D_FAULT_OBJ_UPDATE, first->sg_iovs[0].iov_buf, first->sg_iovs[0].iov_len);
 	for (uint32_t i = 0; (parts->head->flags & OBJ_SEALED_VERIFY) && i < iods->nr; i++) {
 		const d_sg_list_t *sgl = vos_io_sgl(io, i);
 
@@ -102,94 +95,6 @@ obj_sealed_arrived(const struct obj_sealed *parts, const struct obj_iods *iods, 
 	return rc;
 }
 
-/* ---- fetch: parcels that are stored wrong ---- */
-
-struct asking {
-	struct ds_pool_child *child;
-	bool                  unanswered; /**< a member is away, or does not know yet that the parcel is committed */
-};
-
-MAY_YIELD static int
-mender_read(void *arg, const struct vos_wanted *wanted, void *buf)
-{
-	struct asking *asking = arg;
-	int            rc = obj_sealed_read_raw(asking->child, wanted, buf);
-
-	asking->unanswered |= daos_rc_is_transient(rc);
-	return rc;
-}
-
-static bool
-mender_stop(void *arg)
-{
-	return ds_pool_is_stopping(((struct asking *)arg)->child->spc_pool);
-}
-
-MAY_YIELD static int
-piece_mend(struct obj_call *call, const struct vos_sealed_piece *piece, uint64_t rsize)
-{
-	const struct obj_rw_in *in = call->rpc->cr_input;
-	struct asking           asking = {.child = call->hdl->sch_pool};
-	struct vos_mender       mender = {.read = mender_read, .stop = mender_stop, .arg = &asking};
-	struct vos_wanted       w = {.cont = in->hdr.cont.b, .oid = in->hdr.oid, .dkey = in->dkey, .epoch = piece->epoch};
-	daos_recx_t             recx = {piece->lo, 1};
-	int                     rc;
-
-	w.iod = in->iods.v[piece->iod_idx];
-	w.iod.iod_size = rsize;
-	w.iod.iod_nr = 1;
-	w.iod.iod_recxs = w.iod.iod_type == DAOS_IOD_ARRAY ? &recx : NULL;
-	rc = vos_sealed_mend(call->hdl->sch_pool->spc_vos, &mender, &w);
-	if (rc == -DER_DATA_LOSS)
-		return asking.unanswered ? -DER_AGAIN : -DER_CSUM;
-	return rc == -DER_NONEXIST ? 0 : rc;
-}
-
-/** CSUM: *@ret_idx is the first piece that is wrong. */
-static int
-pieces_verify(const struct obj_rw_in *in, const struct vos_io *io, uint32_t *ret_idx)
-{
-	uint32_t dkey_sum = seal_key_sum(&in->dkey);
-	int      rc = 0;
-
-	for (uint32_t i = 0; i < vos_io_piece_nr(io) && rc == 0; i++) {
-		struct vos_sealed_piece piece = vos_io_piece(io, i);
-
-		*ret_idx = i;
-		if (piece.first == i)
-			rc = seal_verify(piece.seal, piece.payload, dkey_sum, seal_key_sum(&in->iods.v[piece.iod_idx].iod_name));
-	}
-	return rc;
-}
-
-/** Buffers are given back before other members are asked, who may be waiting for theirs to ask here. */
-MAY_YIELD static int
-parcels_read(struct obj_call *call, uint32_t how, struct vos_io **ret_io)
-{
-	const struct obj_rw_in *in = call->rpc->cr_input;
-	uint64_t                flags = in->hdr.conds | VOS_FETCH_SEALED;
-
-	if (call->copies && (how & OBJ_SEALED_RAW))
-		flags |= VOS_FETCH_RAW;
-	for (uint32_t mended_nr = 0;; mended_nr++) {
-		struct vos_sealed_piece wrong;
-		uint32_t                idx = 0, piece_nr;
-		uint64_t                rsize;
-		int                     rc;
-
-		rc = vos_fetch_begin(obj_call_vos(call), in->hdr.oid, call->epoch, flags, &in->dkey, in->iods.nr, in->iods.v,
-				     ret_io);
-		if (rc != 0 || !(how & OBJ_SEALED_VERIFY) || (rc = pieces_verify(in, *ret_io, &idx)) == 0)
-			return rc;
-		wrong = vos_io_piece(*ret_io, idx);
-		rsize = vos_io_iod_size(*ret_io, wrong.iod_idx);
-		piece_nr = vos_io_piece_nr(*ret_io);
-		vos_fetch_end(*ret_io);
-		if (rc != -DER_CSUM || mended_nr > piece_nr || (rc = piece_mend(call, &wrong, rsize)) != 0)
-			return rc;
-	}
-}
-
 /* ---- fetch: the reply ---- */
 
 struct replying {
@@ -199,12 +104,6 @@ struct replying {
 	uint64_t                put_bytes;
 };
 
-static struct obj_sealed_piece
-wire_piece(const struct vos_sealed_piece *p)
-{
-	return (struct obj_sealed_piece){p->lo, p->epoch, (uint32_t)p->nr, p->iod_idx, p->recx_idx, p->first};
-}
-
 static bool
 is_spilled(const struct replying *r, const struct vos_sealed_piece *piece, uint32_t idx)
 {
@@ -213,7 +112,7 @@ is_spilled(const struct replying *r, const struct vos_sealed_piece *piece, uint3
 
 /** Record sizes. REC2BIG: a value exceeds the room for it */
 static int
-sizes_reply(crt_rpc_t *rpc, struct vos_io *io)
+sizes_reply(crt_rpc_t *rpc, const struct obj_parcels *parcels)
 {
 	const struct obj_rw_in *in = rpc->cr_input;
 	struct obj_rw_out      *out = rpc->cr_output;
@@ -227,7 +126,7 @@ sizes_reply(crt_rpc_t *rpc, struct vos_io *io)
 		daos_iod_t found = in->iods.v[i];
 		uint64_t   bytes;
 
-		out->sizes.v[i] = found.iod_size = vos_io_iod_size(io, i);
+		out->sizes.v[i] = found.iod_size = obj_parcels_size(parcels, i);
 		if (obj_iod_bytes(&found, &bytes) != 0 || bytes > in->rooms.v[i])
 			rc = -DER_REC2BIG;
 	}
@@ -236,13 +135,13 @@ sizes_reply(crt_rpc_t *rpc, struct vos_io *io)
 
 /** How long the parts are, and where the spill goes. */
 static int
-head_plan(struct replying *r, const struct vos_io *io, uint64_t spill_room)
+head_plan(struct replying *r, const struct obj_parcels *parcels, uint64_t spill_room)
 {
 	uint64_t seals_bytes = 0;
 
-	r->head.piece_nr = vos_io_piece_nr(io);
+	r->head.piece_nr = parcels->nr;
 	for (uint32_t i = 0; i < r->head.piece_nr; i++) {
-		struct vos_sealed_piece piece = vos_io_piece(io, i);
+		struct vos_sealed_piece piece = obj_parcels_piece(parcels, i);
 
 		seals_bytes += piece.first == i ? piece.seal->bytes : 0;
 		r->head.spill_bytes += is_spilled(r, &piece, i) ? piece.seal->stored_bytes : 0;
@@ -275,29 +174,31 @@ put_add(struct replying *r, uint64_t off, char *payload, uint64_t bytes)
 
 /** Pieces and seals into the reply, and payloads where they go. */
 static void
-parts_fill(struct replying *r, const struct vos_io *io, const struct obj_sealed *reply, uint64_t spill_off)
+parts_fill(struct replying *r, struct obj_parcels *parcels, const struct obj_sealed *reply, uint64_t spill_off)
 {
 	struct obj_sealed_piece *pieces = (struct obj_sealed_piece *)reply->pieces;
 	struct obj_sealed_walk   walk = {0};
 	char                    *seals = reply->seals.iov_buf, *spill = reply->payloads.iov_buf;
 
 	for (uint32_t i = 0; i < r->head.piece_nr; i++) {
-		struct vos_sealed_piece piece = vos_io_piece(io, i);
+		struct vos_sealed_piece piece = obj_parcels_piece(parcels, i);
 		int                     rc;
 
-		pieces[i] = wire_piece(&piece);
+		pieces[i] = obj_sealed_piece_of(&piece);
 		rc = obj_sealed_walk_to(&walk, r->in, &pieces[i], piece.seal->rsize);
 		D_ASSERT(rc == 0); /* sizes_reply() has found room for all */
 		if (piece.first != i)
 			continue;
 		seals = mempcpy(seals, piece.seal, piece.seal->bytes);
-		if (!is_spilled(r, &piece, i))
+		if (piece.payload == NULL) /* its members write it there */
+			parcels->v[i].dst_off = walk.room_off + walk.off;
+		else if (!is_spilled(r, &piece, i))
 			put_add(r, walk.room_off + walk.off, piece.payload, piece.seal->stored_bytes);
 		else if (!(r->head.flags & OBJ_SEALED_SPILLED))
 			spill = mempcpy(spill, piece.payload, piece.seal->stored_bytes);
 	}
 	for (uint32_t i = 0; (r->head.flags & OBJ_SEALED_SPILLED) && r->head.spill_bytes > 0 && i < r->head.piece_nr; i++) {
-		struct vos_sealed_piece piece = vos_io_piece(io, i);
+		struct vos_sealed_piece piece = obj_parcels_piece(parcels, i);
 
 		if (!is_spilled(r, &piece, i))
 			continue;
@@ -307,14 +208,14 @@ parts_fill(struct replying *r, const struct vos_io *io, const struct obj_sealed 
 }
 
 MAY_YIELD static int
-parcels_reply(struct obj_call *call, const struct vos_io *io, uint64_t spill_room)
+parcels_reply(struct obj_call *call, struct obj_parcels *parcels, uint64_t spill_room)
 {
 	struct obj_rw_out      *out = call->rpc->cr_output;
 	struct replying         r = {.in = call->rpc->cr_input};
 	struct obj_sealed_head *head;
 	struct obj_sealed       reply;
 	uint64_t                bytes;
-	int                     rc = head_plan(&r, io, spill_room);
+	int                     rc = head_plan(&r, parcels, spill_room);
 
 	if (rc != 0)
 		return rc;
@@ -329,30 +230,37 @@ parcels_reply(struct obj_call *call, const struct vos_io *io, uint64_t spill_roo
 	d_iov_set(&out->data, head, bytes);
 	rc = obj_sealed_split(&out->data, &reply);
 	D_ASSERT(rc == 0);
-	parts_fill(&r, io, &reply, r.in->bulk == NULL ? 0 : crt_bulk_len(r.in->bulk) - spill_room);
+	parts_fill(&r, parcels, &reply, r.in->bulk == NULL ? 0 : crt_bulk_len(r.in->bulk) - spill_room);
 	head->sum = obj_sealed_reply_sum(&out->sizes, head);
 	call->bytes = reply.payloads.iov_len;
 	for (uint32_t i = 0; i < r.put.sg_nr; i++)
 		call->bytes += r.put.sg_iovs[i].iov_len;
-	if (r.put_bytes == 0)
-		return 0;
-	return dss_bulk_transfer(&(struct crt_bulk_desc){
-		.bd_rpc = call->rpc, .bd_op = CRT_BULK_PUT, .bd_remote = r.in->bulk, .bd_local = &r.put, .bd_len = r.put_bytes});
+	if (r.put_bytes > 0)
+		rc = dss_bulk_transfer(&(struct crt_bulk_desc){
+			.bd_rpc = call->rpc, .bd_op = CRT_BULK_PUT, .bd_remote = r.in->bulk, .bd_local = &r.put, .bd_len = r.put_bytes});
+	return rc != 0 || (r.head.flags & OBJ_SEALED_NO_ROOM) ? rc : obj_parcels_send(parcels, call->rpc, r.in->bulk);
 }
 
 MAY_YIELD int
 obj_sealed_serve_fetch(struct obj_call *call, const struct obj_sealed_head *head)
 {
-	struct vos_io *io;
-	int            rc = parcels_read(call, head->flags, &io);
+	const struct obj_rw_in *in = call->rpc->cr_input;
+	struct obj_parcels      parcels = {.look = obj_coded_of_fetch(call),
+					   .flags = in->hdr.conds | (call->copies && (head->flags & OBJ_SEALED_RAW) ? VOS_FETCH_RAW : 0),
+					   .verifies = (head->flags & OBJ_SEALED_VERIFY) != 0,
+					   .copies = call->copies};
+	int                     rc = obj_parcels_begin(&parcels);
 
 	if (rc != 0)
 		return rc;
-	if (vos_io_piece_nr(io) > 0 && is_garbled(D_FAULT_OBJ_FETCH))
-		garble(vos_io_piece(io, 0).payload, vos_io_piece(io, 0).seal->stored_bytes);
-	rc = sizes_reply(call->rpc, io);
+	rc = sizes_reply(call->rpc, &parcels);
 	if (rc == 0)
-		rc = parcels_reply(call, io, head->spill_bytes);
-	vos_fetch_end(io);
+		rc = obj_parcels_gather(&parcels, in->bulk != NULL);
+	if (rc == 0 && parcels.nr > 0)
+		obj_sealed_garble(D_FAULT_OBJ_FETCH, obj_parcels_piece(&parcels, 0).payload,
+				  obj_parcels_piece(&parcels, 0).seal->stored_bytes);
+	if (rc == 0)
+		rc = parcels_reply(call, &parcels, head->spill_bytes);
+	obj_parcels_end(&parcels);
 	return rc;
 }

@@ -2,8 +2,19 @@
 /** An engine's part in requests with OBJ_RF_SEALED. It has no key and makes no seal: it stores parcels, and hands them out. */
 #pragma once
 
+#include "base/fault.h"
 #include "object/obj_peer.h"
 #include "object/obj_sealed.h"
+#include "vos/vos_sealed.h"
+
+static inline struct obj_sealed_piece
+obj_sealed_piece_of(const struct vos_sealed_piece *p)
+{
+	return (struct obj_sealed_piece){p->lo, p->epoch, (uint32_t)p->nr, p->iod_idx, p->recx_idx, p->first};
+}
+
+/** For tests: where @point says so, a bit of these bytes flips. @buf may be NULL. */
+void obj_sealed_garble(enum d_fault_id point, char *buf, uint64_t bytes);
 
 /** Take the `data` of a request apart. Errors: PROTO | CSUM keys or extents are not what the client sent */
 int obj_sealed_request(const d_iov_t *data, const d_iov_t *dkey, const struct obj_iods *iods, const struct obj_keys *akeys,

@@ -84,6 +84,9 @@ sizes_agree(const struct seal *seal)
 		return false;
 	if (seal->csum == DAOS_PROP_CO_CSUM_OFF)
 		return seal->stored_bytes == 1;
+	if (seal_is_note(seal))
+		return seal->stored_bytes >= sizeof(struct seal_note) + sizeof(*seal) &&
+		       seal->stored_bytes <= sizeof(struct seal_note) + SEAL_BYTES_MAX;
 	if (seal->codec != DAOS_PROP_CO_COMPRESS_OFF)
 		return seal->stored_bytes < plain && seal->stored_bytes >= SEAL_PADDED_BYTES;
 	if (seal->cipher == DAOS_PROP_CO_ENCRYPT_OFF || seal_cipher_is_gcm(seal->cipher))
@@ -160,6 +163,36 @@ seal_verify(const struct seal *seal, const void *payload, uint32_t dkey_sum, uin
 		return rc;
 	bytes = sum_types[seal->csum].bytes;
 	return memcmp((const uint8_t *)seal + seal->bytes - bytes, sum, bytes) == 0 ? 0 : -DER_CSUM;
+}
+
+void
+seal_note_make(const struct seal *of, struct seal_note *note, struct seal *seal)
+{
+	int rc;
+
+	memcpy(note->seal, of, of->bytes);
+	*seal = *of;
+	seal->stored_bytes = sizeof(*note) + of->bytes;
+	seal->csum = DAOS_PROP_CO_CSUM_CRC32;
+	seal->codec = SEAL_CODEC_NOTE;
+	seal->cipher = DAOS_PROP_CO_ENCRYPT_OFF;
+	seal->bytes = SEAL_NOTE_SEAL_BYTES;
+	rc = seal_sum_set(seal, note);
+	D_ASSERT(rc == 0); /* a CRC takes no memory */
+}
+
+const struct seal *
+seal_of_note(const struct seal *seal, const struct seal_note *note)
+{
+	const struct seal *of;
+	d_iov_t            rest;
+
+	D_ASSERT(seal_is_note(seal));
+	d_iov_set(&rest, (void *)note->seal, seal->stored_bytes - sizeof(*note));
+	of = seal_next(&rest);
+	if (of == NULL || rest.iov_len > 0 || seal_is_note(of) || note->cell_bytes == 0)
+		return NULL;
+	return of->lo == seal->lo && of->rec_nr == seal->rec_nr && of->rsize == seal->rsize ? of : NULL;
 }
 
 void

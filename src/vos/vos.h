@@ -197,6 +197,7 @@ struct vos_iter_param {
 	bool             reverse;      /**< RECX: descending. RECX_ALL: what is overwritten meanwhile is not missed */
 	bool             all;          /**< OBJ, DKEY, AKEY: whatever is recorded, seen or not */
 };
+struct seal_note;
 struct vos_punch_df;
 struct vos_iter_entry {
 	daos_unit_oid_t oid;
@@ -206,6 +207,7 @@ struct vos_iter_entry {
 	daos_epoch_t    death;      /**< *_ALL: when it was overwritten; DAOS_EPOCH_MAX: not yet */
 	uint64_t        rsize;      /**< record size */
 	uint32_t                   code;       /**< as in struct vos_stretch */
+	const struct seal_note    *note;       /**< SINGLE, RECX: if it is one; borrowed as @key is */
 	uint32_t                   punch_nr;   /**< OBJ, DKEY, AKEY with `all`: when it was punched, vos_entry_punch() */
 	const struct vos_punch_df *punches;
 	bool            is_array;   /**< AKEY */

@@ -118,13 +118,14 @@ static int
 ext_seen(const struct vos_ext *ext, void *arg)
 {
 	struct walk *w = arg;
+	int          rc = vos_media_is(ext->flags, VOS_MEDIA_PARCEL) ? parcel_seen(w, ext->addr, ext->lo, ext->hi, ext->rsize) : 0;
 
-	w->bytes += vos_media_bytes(ext->flags, vos_ext_bytes(ext));
+	if (rc != 0)
+		return rc;
+	w->bytes += vos_media_bytes(w->pool->umem, ext->flags, ext->addr, vos_ext_bytes(ext));
 	if (vos_media_is(ext->flags, VOS_MEDIA_HEAP))
 		return blob_seen(w, ext->addr - ext->delta);
-	if (vos_media_is(ext->flags, VOS_MEDIA_DATA))
-		return blocks_seen(w, ext->addr, vos_ext_bytes(ext), ext->flags);
-	return vos_media_is(ext->flags, VOS_MEDIA_PARCEL) ? parcel_seen(w, ext->addr, ext->lo, ext->hi, ext->rsize) : 0;
+	return vos_media_is(ext->flags, VOS_MEDIA_DATA) ? blocks_seen(w, ext->addr, vos_ext_bytes(ext), ext->flags) : 0;
 }
 
 static int
@@ -210,17 +211,19 @@ space_check(struct walk *w)
 static int
 sv_seen(struct walk *w, const struct vos_sv_df *sv)
 {
+	int rc = vos_media_is(sv->flags, VOS_MEDIA_PARCEL) ? parcel_seen(w, sv->addr, 0, 1, sv->bytes) : 0;
+
+	if (rc != 0)
+		return rc;
 	if (vos_media_is(sv->flags, VOS_MEDIA_HOLE) != (sv->bytes == 0))
 		return bad("size and kind of a single value disagree", sv->addr);
-	w->bytes += vos_media_bytes(sv->flags, sv->bytes);
+	w->bytes += vos_media_bytes(w->pool->umem, sv->flags, sv->addr, sv->bytes);
 	if (vos_media_is(sv->flags, VOS_MEDIA_HEAP)) {
 		if (!umem_off_valid(w->pool->umem, sv->addr, sv->bytes))
 			return bad("a single value is outside of the heap", sv->addr);
 		return blob_seen(w, sv->addr);
 	}
-	if (vos_media_is(sv->flags, VOS_MEDIA_DATA))
-		return blocks_seen(w, sv->addr, sv->bytes, 0);
-	return vos_media_is(sv->flags, VOS_MEDIA_PARCEL) ? parcel_seen(w, sv->addr, 0, 1, sv->bytes) : 0;
+	return vos_media_is(sv->flags, VOS_MEDIA_DATA) ? blocks_seen(w, sv->addr, sv->bytes, 0) : 0;
 }
 
 struct sv_walk {

@@ -439,7 +439,7 @@ blocks_free(const struct vos_evt *t, const struct vos_ext *e)
 int
 evt_ext_free(const struct vos_evt *t, const struct vos_ext *e)
 {
-	t->sp->tx_bytes -= vos_media_bytes(e->flags, vos_ext_bytes(e));
+	t->sp->tx_bytes -= vos_media_bytes(t->sp->umem, e->flags, e->addr, vos_ext_bytes(e));
 	if (vos_media_is(e->flags, VOS_MEDIA_HEAP))
 		return vos_heap_unref(t->sp, e->addr - e->delta);
 	if (vos_media_is(e->flags, VOS_MEDIA_DATA))

@@ -7,6 +7,7 @@
 #include <string.h>
 #include "base/log.h"
 #include "vos/vos_evtree_int.h"
+#include "vos/vos_parcel.h"
 
 /** The new piece, cut in those parts that stay live and those already dead. */
 struct insertion {
@@ -231,7 +232,7 @@ vos_evt_insert(const struct vos_evt *t, const struct vos_ext *ext)
 
 	D_ASSERT(ext->lo < ext->hi && ext->epoch > 0);
 	D_ASSERT((ext->rsize == 0) == vos_media_is(ext->flags, VOS_MEDIA_HOLE));
-	t->sp->tx_bytes += vos_media_bytes(ext->flags, vos_ext_bytes(ext));
+	t->sp->tx_bytes += vos_media_bytes(t->sp->umem, ext->flags, ext->addr, vos_ext_bytes(ext));
 	l = evt_live_from(t, ext->lo, &cur);
 	if (l == NULL || l->lo >= ext->hi)
 		return evt_live_insert(t, ext);

@@ -32,7 +32,9 @@ vos_seg_tree_media(const struct vos_seg *seg)
 static inline uint64_t
 vos_seg_record_bytes(const struct vos_seg *seg)
 {
-	return seg->seal != NULL ? (seg->hi - seg->lo) * seg->seal->rsize : seg->bytes;
+	if (seg->seal == NULL)
+		return seg->bytes;
+	return seal_is_note(seg->seal) ? 0 : (seg->hi - seg->lo) * seg->seal->rsize;
 }
 
 /** Fetch: bytes of one piece, or a hole. */

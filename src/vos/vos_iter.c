@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "vos/vos_dtx_depend.h"
 #include "vos/vos_iter_int.h"
+#include "vos/vos_parcel.h"
 
 #define ANCHOR_KEY_MAX 80u
 #define ANCHOR_SEED    0x616e63686f72ULL
@@ -315,6 +316,7 @@ single_slice(struct vos_iter *it)
 		e.epoch = sv->epoch;
 		e.rsize = sv->bytes;
 		e.code = vos_media_code(sv->flags, sv->addr);
+		e.note = vos_media_note(it->pool->umem, sv->flags, sv->addr);
 		rc = it->cb(&e, it->arg);
 	}
 	if (rc >= 0)
@@ -336,6 +338,7 @@ recx_list_pass(struct vos_iter *it, const struct vos_ext_list *list, uint64_t *a
 					   .epoch = x->epoch,
 					   .rsize = x->rsize,
 					   .code = vos_media_code(x->flags, x->addr),
+					   .note = vos_media_note(it->pool->umem, x->flags, x->addr),
 					   .is_array = true};
 		int		      rc = it->cb(&e, it->arg);
 

@@ -289,6 +289,97 @@ parcel_mend(struct mend *m, const struct vos_ext *x)
 	return rc == -DER_DATA_LOSS ? 0 : rc;
 }
 
+/* ---- bytes that were stored wrong ---- */
+
+/** The first piece of a fetch, which has read all of its blocks. */
+MAY_YIELD static int
+blocks_correct(struct vos_pool *pool, const struct vos_piece *piece, const char *bytes)
+{
+	int rc = umem_wait_proven(pool->umem, umem_last_seq(pool->umem));
+
+	for (uint64_t done = 0, nr; done < piece->rec_nr && rc == 0; done += nr) {
+		uint64_t in_block = (piece->addr + done) % BIO_BLOCK_BYTES;
+
+		nr = MIN_OF(piece->rec_nr - done, BIO_BLOCK_BYTES - in_block);
+		if (memcmp(piece->buf + done, bytes + done, nr) == 0)
+			continue;
+		memcpy(piece->buf + done, bytes + done, nr);
+		pool->damage.stat.found_nr++;
+		bio_blob_note_csum_err(pool->data);
+		rc = block_write(pool, (piece->addr + done) / BIO_BLOCK_BYTES, piece->buf + done - in_block);
+	}
+	return rc;
+}
+
+/** The same in the heap; nothing has yielded since it was found. */
+MAY_YIELD static int
+heap_correct(struct vos_pool *pool, const struct vos_piece *piece, const char *bytes)
+{
+	void *at = umem_ptr(pool->umem, piece->addr);
+	int   rc;
+
+	vos_tx_begin(pool);
+	rc = umem_tx_add(pool->umem, at, piece->rec_nr);
+	if (rc == 0)
+		memcpy(at, bytes, piece->rec_nr);
+	pool->damage.stat.found_nr++;
+	pool->damage.stat.mended_nr += rc == 0;
+	return vos_tx_end(pool, NULL, rc);
+}
+
+/** Of the piece that @recx begins with, to whose length it is cut. */
+MAY_YIELD static int
+piece_correct(struct vos_cont *cont, const struct vos_wanted *w, daos_recx_t *recx, const char *bytes)
+{
+	struct vos_pool *pool = cont->pool;
+	daos_iod_t       iod = w->iod;
+	struct vos_io   *io;
+	int              rc;
+
+	iod.iod_recxs = recx;
+	for (;;) {
+		rc = vos_fetch_begin(cont, w->oid, w->epoch, 0, &w->dkey, 1, &iod, &io);
+		if (rc != 0)
+			return rc;
+		if (io->piece_nr <= 1)
+			break;
+		recx->rx_nr = io->pieces->rec_nr;
+		vos_fetch_end(io);
+	}
+	if (io->piece_nr == 0 || io->pieces->epoch != w->epoch || io->rsizes[0] != 1) {
+		rc = -DER_NONEXIST;
+	} else if (memcmp(io->pieces->buf, bytes, recx->rx_nr) != 0) {
+		pool->csum_err_nr++;
+		D_ERROR("pool " DF_UUID " object " DF_UOID ": a cell was stored wrong and is mended from other members; if this "
+			"repeats, check the memory and the network of this host",
+			DP_UUID(pool->uuid), DP_UOID(w->oid));
+		if (io->pieces->media == VOS_MEDIA_DATA)
+			rc = blocks_correct(pool, io->pieces, bytes);
+		else
+			rc = heap_correct(pool, io->pieces, bytes);
+	}
+	vos_fetch_end(io);
+	return rc;
+}
+
+MAY_YIELD int
+vos_extent_correct(struct vos_cont *cont, const struct vos_wanted *wanted, const char *bytes)
+{
+	const daos_recx_t *all = wanted->iod.iod_recxs;
+	struct vos_reader  reader;
+	daos_recx_t        recx;
+	int                rc = 0;
+
+	D_ASSERT(wanted->iod.iod_type == DAOS_IOD_ARRAY && wanted->iod.iod_nr == 1 && wanted->iod.iod_size == 1);
+	vos_read_get(cont->pool, &reader);
+	for (uint64_t done = 0; done < all->rx_nr && rc == 0; done += recx.rx_nr) {
+		recx = (daos_recx_t){all->rx_idx + done, all->rx_nr - done};
+		rc = piece_correct(cont, wanted, &recx, bytes + done);
+	}
+	vos_read_put(cont->pool, &reader);
+	return rc;
+}
+
 /* ---- the walk ---- */
 
 /** Before each look. CANCELED: there is no need to go on. */

@@ -43,6 +43,12 @@ struct vos_mender {
 /** Find out whose the damaged blocks are, and mend those that can be; in slices that yield. One call at a time. NOMEM, IO */
 MAY_YIELD int vos_pool_mend(struct vos_pool *pool, const struct vos_mender *mender) MUST_CHECK;
 
+/**
+ * An extent of bytes that was written at @wanted's epoch should be @bytes, though its blocks may be as they were written. What differs
+ * is put right where it is, and counted. Errors: NONEXIST not all of it is there | those of a fetch
+ */
+MAY_YIELD int vos_extent_correct(struct vos_cont *cont, const struct vos_wanted *wanted, const char *bytes) MUST_CHECK;
+
 /** How far scrubbing has come. Kept durably for who scrubs: VOS does nothing with it. */
 struct vos_scrub_mark {
 	uint64_t begun_s; /**< of the last pass, by the wall clock; 0: there was none */

@@ -16,6 +16,25 @@ struct vos_parcel {
 };
 /** @addr: of a piece or single value in VOS_MEDIA_PARCEL. */
 struct vos_parcel vos_parcel_at(const struct umem *umem, uint64_t addr);
+/** Of a piece or single value; NULL: it is no note. Valid until the next yield. */
+static inline const struct seal_note *
+vos_media_note(const struct umem *umem, uint32_t flags, uint64_t addr)
+{
+	struct vos_parcel parcel;
+
+	if (!vos_media_is(flags, VOS_MEDIA_PARCEL))
+		return NULL;
+	parcel = vos_parcel_at(umem, addr);
+	return seal_is_note(parcel.seal) ? (const struct seal_note *)parcel.payload : NULL;
+}
+
+/** What a value of @bytes counts for here: nothing, if its bytes are in cells. */
+static inline uint64_t
+vos_media_bytes(const struct umem *umem, uint32_t flags, uint64_t addr, uint64_t bytes)
+{
+	return vos_media_is(flags, VOS_MEDIA_CODED) || vos_media_note(umem, flags, addr) != NULL ? 0 : bytes;
+}
+
 /** Is there a parcel at @addr, that has these records? */
 bool vos_parcel_is_valid(const struct umem *umem, uint64_t addr, uint64_t lo, uint64_t hi, uint64_t rsize);
 /** One with one reference. @payload NULL: it is in the blocks from @blk_off on. Inside a transaction. NOSPACE, NOMEM */

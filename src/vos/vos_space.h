@@ -60,13 +60,6 @@ vos_media_is(uint32_t flags, enum vos_media media)
 	return (flags & VOS_MEDIA_MASK) == media;
 }
 
-/** What a value of @bytes takes here. */
-static inline uint64_t
-vos_media_bytes(uint32_t flags, uint64_t bytes)
-{
-	return vos_media_is(flags, VOS_MEDIA_CODED) ? 0 : bytes;
-}
-
 /** The size of its cells; 0: its bytes are not in cells. */
 static inline uint32_t
 vos_media_code(uint32_t flags, uint64_t addr)

@@ -57,6 +57,8 @@ update_check(const struct vos_io *io)
 static bool
 is_for_blob(const struct vos_pool *pool, uint64_t bytes, const struct seal *seal)
 {
+	if (seal != NULL && seal_is_note(seal))
+		return false;
 	if (bytes >= pool->data_thresh)
 		return true;
 	return seal != NULL && seal->codec != 0 && seal_plain_bytes(seal) >= pool->data_thresh &&

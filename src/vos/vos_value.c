@@ -27,7 +27,7 @@ vos_sv_find(const struct vos_pool *pool, struct vos_key_df *akey, const struct v
 static int
 sv_free(struct vos_pool *pool, const struct vos_sv_df *sv)
 {
-	pool->space.tx_bytes -= vos_media_bytes(sv->flags, sv->bytes);
+	pool->space.tx_bytes -= vos_media_bytes(pool->umem, sv->flags, sv->addr, sv->bytes);
 	if (vos_media_is(sv->flags, VOS_MEDIA_HEAP))
 		return umem_free(pool->umem, sv->addr);
 	if (vos_media_is(sv->flags, VOS_MEDIA_DATA))
@@ -61,7 +61,7 @@ vos_sv_insert(struct vos_pool *pool, struct vos_key_df *akey, const struct vos_s
 	int		 rc;
 
 	D_ASSERT(sv->epoch > 0 && (sv->bytes == 0) == vos_media_is(sv->flags, VOS_MEDIA_HOLE));
-	pool->space.tx_bytes += vos_media_bytes(sv->flags, sv->bytes);
+	pool->space.tx_bytes += vos_media_bytes(pool->umem, sv->flags, sv->addr, sv->bytes);
 	if (sv->epoch < old.epoch)
 		return sv_hist_insert(pool, akey, sv);
 	rc = umem_tx_add(pool->umem, &akey->sv.cur, sizeof(akey->sv.cur));

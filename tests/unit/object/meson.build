@@ -39,8 +39,10 @@ if is_variable('testcluster_dep')
     protocol: 'exitcode', timeout: 300)
   test('object/replica_read', executable('replica_read_test', 'replica_read_test.c', include_directories: inc,
     dependencies: [testcluster_dep]), suite: 'object', protocol: 'exitcode', timeout: 300)
-  test('object/sealed', executable('sealed_test', 'sealed_test.c', include_directories: inc,
-    dependencies: [testcluster_dep]), suite: 'object', protocol: 'exitcode', timeout: 300)
+  foreach name : ['sealed', 'sealed_ec']
+    test('object/' + name, executable(name + '_test', name + '_test.c', include_directories: inc,
+      dependencies: [testcluster_dep]), suite: 'object', protocol: 'exitcode', timeout: 300)
+  endforeach
   test('object/snapshot', executable('snapshot_test', 'snapshot_test.c', include_directories: inc,
     dependencies: [testcluster_dep]), suite: 'object', protocol: 'exitcode', timeout: 300)
 endif

@@ -71,7 +71,8 @@ any_k_slots_give_back_the_others(void **state)
 	(void)state;
 	for (size_t c = 0; c < ARRAY_NR(classes); c++) {
 		struct obj_ec ec = ec_of(classes[c], CELL);
-		uint32_t      cell = CELL + 7, bytes = ec.data_nr * cell - (ec.data_nr - 1), csums[OBJ_EC_DATA_MAX];
+		uint32_t      cell = CELL + 7, bytes = ec.data_nr * cell - (ec.data_nr - 1);
+		uint64_t      csums[OBJ_EC_SUM_MAX];
 		daos_iod_t    iod = {.iod_type = DAOS_IOD_SINGLE, .iod_size = bytes, .iod_nr = 1};
 		char         *all = bytes_new((size_t)(ec.data_nr + ec.parity_nr) * cell), *cells[OBJ_EC_SLOT_MAX];
 		d_iov_t       iovs[3];
@@ -82,8 +83,8 @@ any_k_slots_give_back_the_others(void **state)
 		d_iov_set(&iovs[2], all + 5001, bytes - 5001);
 		for (uint32_t i = 0; i < OBJ_EC_SLOT_MAX; i++)
 			cells[i] = i < ec.data_nr + ec.parity_nr ? all + (size_t)i * cell : NULL;
-		assert_int_equal(obj_ec_slot_bytes(&ec, 1, &iod), cell);
-		assert_int_equal(obj_ec_encode(&ec, 1, &iod, &sgl, cells[ec.data_nr], csums), 0);
+		assert_int_equal(obj_ec_slot_bytes((struct obj_ec_walk){&ec, 1, &iod}), cell);
+		assert_int_equal(obj_ec_encode((struct obj_ec_walk){&ec, 1, &iod}, &sgl, cells[ec.data_nr], csums), 0);
 		memset(all + bytes, 0, ec.data_nr - 1);
 		for (uint32_t i = 0; i < ec.data_nr; i++)
 			assert_int_equal(csums[i], d_crc32c(0, cells[i], cell));
@@ -104,7 +105,7 @@ the_code_stays_the_same(void **state)
 	(void)state;
 	data[0] = data[CELL + 1] = 1;
 	d_iov_set(&iov, data, sizeof(data));
-	assert_int_equal(obj_ec_encode(&ec, 1, &iod, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, parity, NULL), 0);
+	assert_int_equal(obj_ec_encode((struct obj_ec_walk){&ec, 1, &iod}, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, parity, NULL), 0);
 	assert_memory_equal(parity, "\x8e\xf4\0", 3);
 	assert_memory_equal(parity + CELL, "\xf4\x8e\0", 3);
 }
