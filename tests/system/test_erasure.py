@@ -83,6 +83,7 @@ def new_file_systems_choose_erasure_code_where_there_is_room() -> None:
         c.up()
         c.pool('tank', '3GB', '--properties=rd_fac:1')
         for label, more, name, chunk in (('plain', [], 'EC_2P1G', MIB), ('wide', ['--properties=ec_cell_sz:768KiB'], 'EC_2P1G', 1536 << 10),
+                                         ('sealed', ['--properties=cksum:crc32,compression:lz4'], 'EC_2P1G', MIB),
                                          ('named', ['--file-oclass=RP_2GX'], 'RP_2G', MIB), ('once', ['--properties=rd_fac:0'], 'S', MIB)):
             c.cont('tank', label, *more)
             got = c.daos('-j', 'container', 'query', 'tank', label, check=True).json['response']
