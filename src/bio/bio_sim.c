@@ -106,6 +106,8 @@ image_read(struct bio_ram *ram, uint64_t off, uint8_t *buf, size_t bytes)
 		size_t   len = MIN_OF(bytes, (size_t)(BIO_BLOCK_BYTES - in));
 		uint8_t *block = ram->now[off / BIO_BLOCK_BYTES];
 
+		while (block == NULL && len < bytes && ram->now[(off + len) / BIO_BLOCK_BYTES] == NULL)
+			len += MIN_OF(bytes - len, (size_t)BIO_BLOCK_BYTES);
 		if (block == NULL)
 			memset(buf, 0, len);
 		else

@@ -86,6 +86,17 @@ table_check(const struct bio_dev *dev, struct bio_table_df *t, bool *ret_good)
 	return 0;
 }
 
+/** As much of a copy as its first block says is in use. */
+static int
+copy_read(struct bio_dev *dev, uint32_t copy, struct bio_table_df *t)
+{
+	int rc = bio_dev_pread(dev, BIO_TABLE_OFF(copy), t, BIO_BLOCK_BYTES);
+
+	if (rc != 0 || t->entry_nr == 0 || t->entry_nr > BIO_ENTRY_MAX)
+		return rc;
+	return bio_dev_pread(dev, BIO_TABLE_OFF(copy) + BIO_BLOCK_BYTES, t->entries, table_bytes(t) - BIO_BLOCK_BYTES);
+}
+
 int
 bio_table_read(struct bio_dev *dev)
 {
@@ -94,9 +105,9 @@ bio_table_read(struct bio_dev *dev)
 	int                  rc      = other == NULL ? -DER_NOMEM : 0;
 
 	if (rc == 0)
-		rc = bio_dev_pread(dev, BIO_TABLE_OFF(0), dev->table, sizeof(*dev->table));
+		rc = copy_read(dev, 0, dev->table);
 	if (rc == 0)
-		rc = bio_dev_pread(dev, BIO_TABLE_OFF(1), other, sizeof(*other));
+		rc = copy_read(dev, 1, other);
 	if (rc == 0)
 		rc = table_check(dev, dev->table, &good[0]);
 	if (rc == 0)
@@ -117,7 +128,7 @@ bio_table_read(struct bio_dev *dev)
 		       "may be failing\n", dev->name, good[0] ? 1 : 0);
 	dev->table_copy = !good[0] || (good[1] && other->seq > dev->table->seq);
 	if (dev->table_copy == 1)
-		memcpy(dev->table, other, sizeof(*other));
+		memcpy(dev->table, other, table_bytes(other));
 	free(other);
 	return 0;
 }
@@ -260,13 +271,17 @@ table_replace(struct bio_dev *dev, struct bio_table_df *t)
 	return 0;
 }
 
+/** Blocks that are not in use are left alone, but for the one that another entry would begin. */
 static struct bio_table_df *
 table_copy(const struct bio_dev *dev)
 {
 	struct bio_table_df *t = aligned_alloc(BIO_BLOCK_BYTES, sizeof(*t));
+	size_t               used = table_bytes(dev->table);
 
-	if (t != NULL)
-		memcpy(t, dev->table, sizeof(*t));
+	if (t == NULL)
+		return NULL;
+	memcpy(t, dev->table, used);
+	memset((char *)t + used, 0, MIN_OF(sizeof(*t) - used, (size_t)BIO_BLOCK_BYTES));
 	return t;
 }
 

@@ -218,6 +218,7 @@ conts_cb(const uuid_t uuid, void *arg)
 
 	if (uuid_compare(uuid, conts->after->cont) <= 0)
 		return 0;
+	conts->v[conts->nr] = (struct dtx_ref){0};
 	uuid_copy(conts->v[conts->nr++].cont, uuid);
 	return conts->nr == DTX_REF_NR_MAX ? 1 : 0;
 }
@@ -234,7 +235,6 @@ dtx_answer_conts(struct dtx_tgt *tgt, crt_rpc_t *rpc)
 		return -DER_PROTO;
 	if (conts.v == NULL)
 		return -DER_NOMEM;
-	memset(conts.v, 0, DTX_REF_NR_MAX * sizeof(*conts.v));
 	rc = vos_cont_list(tgt->child->spc_vos, conts_cb, &conts);
 	d_iov_set(&out->refs, conts.v, conts.nr * sizeof(*conts.v));
 	return MIN_OF(rc, 0);

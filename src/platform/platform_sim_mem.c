@@ -88,6 +88,8 @@ arena_of(uint32_t node)
 	if (mmap(arena_base(node), SPAN, PROT_READ | PROT_WRITE,
 		 MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_FIXED_NOREPLACE, -1, 0) != arena_base(node))
 		die("its addresses are taken");
+	if (node == PSIM_WORLD) /* disks' blocks, which are all touched */
+		(void)madvise(arena_base(node), SPAN / 2, MADV_HUGEPAGE);
 	a->reserved = true;
 	a->map_top = SPAN / 2;
 	return a;
