@@ -17,9 +17,9 @@
 #define SIM_ENGINE_MAX 2000u
 #define SIM_CLIENT_MAX 32u
 #define SIM_POOL_MAX   8u
-#define SIM_RF_MAX        2u
-#define SIM_RF_BY_SEED    UINT32_MAX
-#define SIM_EC_DATA_MAX   4u
+#define SIM_RF_MAX            2u
+#define SIM_RF_BY_SEED        UINT32_MAX
+#define SIM_EC_DATA_MAX       4u
 #define SIM_EC_CELL_BYTES_MAX 8192u
 #define SIM_USER       "tester@"
 #define SIM_GROUP      "testers@"

@@ -306,7 +306,8 @@ stripes_open(struct stripes *s)
 	snprintf(label, sizeof(label), "stripes%u", w->id);
 	while (!s->m->created && !sim_work_over(w) && !sim.verifying) {
 		sim_call_begin(w, "creating a container");
-		s->m->created = sim_call_end(w, daos_cont_create_with_label(w->poh, label, sim_cont_props(), NULL, NULL), -DER_EXIST);
+		s->m->created =
+			sim_call_end(w, daos_cont_create_with_label(w->poh, label, sim_cont_props(), NULL, NULL), -DER_EXIST);
 	}
 	if (!s->m->created)
 		return false;

@@ -106,7 +106,7 @@ MAY_YIELD int cont_op_snap_list(struct pool_svc *svc, crt_rpc_t *rpc);
 
 /* cont_svc_tgts.c: to the engines of the pool; the first error */
 MAY_YIELD int cont_tgts_open(struct pool_svc *svc, const uuid_t cont, const uuid_t hdl, const struct cont_hdl_df *df,
-			     struct cont_snaps snaps) MUST_CHECK;
+			     struct cont_snaps snaps, uint64_t user) MUST_CHECK;
 MAY_YIELD void cont_tgts_close(struct pool_svc *svc, const uuid_t *hdls, uint32_t nr);
 MAY_YIELD int cont_tgts_destroy(struct pool_svc *svc, const uuid_t cont) MUST_CHECK;
 /** The same for ranks that are in service alone, with little patience. */
@@ -140,6 +140,7 @@ struct cont_hdl {
 	struct d_hash_node node;      /**< cont_tgt.hdls, while open */
 	struct cont_child *child;
 	uuid_t             pool_hdl;
+	uint64_t           user; /**< ds_cont_hdl_user() */
 };
 /** Changes that found no space, and how far reclaiming has come. Moments are HLC readings. */
 struct cont_reclaim {
@@ -162,7 +163,7 @@ struct cont_tgt {
 			      hurry;        /**< ends its pauses: it is to stop, or somebody waits for space */
 	bool                  stopping, gc; /**< gc: something was freed */
 	uint64_t              returned;     /**< lists of snapshots read before may lack some: ds_cont_returned() */
-	uint64_t              snaps_gen; /**< grows with each change of snapshots, and each destruction, of any container */
+	uint64_t              snaps_gen;    /**< grows with each change of snapshots, and each destruction, of any container */
 	uint64_t              delay_ns;  /**< between passes, at least */
 	uint64_t              lag_ns;    /**< what is younger isn't aggregated */
 	struct cont_reclaim   reclaim;
@@ -173,7 +174,7 @@ struct cont_tgt {
 /** What a target has to know to open a handle. */
 struct cont_open_arg {
 	const unsigned char *cont, *hdl, *pool_hdl;
-	uint64_t             flags, capas;
+	uint64_t             flags, capas, user;
 	struct cont_snaps snaps;
 };
 /* cont_target.c */

@@ -133,7 +133,8 @@ CRT_RPC_DECLARE(cont_snap_op, CONT_SNAP_IN, CONT_SNAP_OUT)
 /** What an engine has to know of a handle; the map when newer than its own. */
 #define CONT_HDL_FIND_IN(F)  POOL_IN_HEAD(F) CONT_HDL(F) F(uint32_t, map_version)
 #define CONT_HDL_FIND_OUT(F)                                                                       \
-	POOL_OUT_HEAD(F) F(uint64_t, flags) F(uint64_t, capas) F(uuid, pool_hdl) F(cont_snaps, snaps) F(iov, map) F(ranks, svc_ranks)
+	POOL_OUT_HEAD(F) F(uint64_t, flags) F(uint64_t, capas) F(uuid, pool_hdl) F(cont_snaps, snaps) F(iov, map) F(ranks, svc_ranks) \
+	F(uint64_t, user)
 CRT_RPC_DECLARE(cont_hdl_find, CONT_HDL_FIND_IN, CONT_HDL_FIND_OUT)
 
 #define CONT_SET_OWNER_IN(F)  POOL_IN_HEAD(F) CONT_NAME(F) F(string, user) F(string, group)
@@ -151,7 +152,7 @@ CRT_RPC_DECLARE(cont_label_mend, CONT_LABEL_MEND_IN, CONT_LABEL_MEND_OUT)
 CRT_RPC_DECLARE(cont_set_key, CONT_SET_KEY_IN, CONT_SET_KEY_OUT)
 
 #define CONT_TGT_OPEN_IN(F)                                                                        \
-	F(uuid, pool) CONT_HDL(F) F(uuid, pool_hdl) F(uint64_t, flags) F(uint64_t, capas) F(cont_snaps, snaps)
+	F(uuid, pool) CONT_HDL(F) F(uuid, pool_hdl) F(uint64_t, flags) F(uint64_t, capas) F(cont_snaps, snaps) F(uint64_t, user)
 #define CONT_TGT_OPEN_OUT(F) F(int32_t, rc)
 CRT_RPC_DECLARE(cont_tgt_open, CONT_TGT_OPEN_IN, CONT_TGT_OPEN_OUT)
 

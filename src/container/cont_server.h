@@ -24,6 +24,8 @@ MAY_YIELD int ds_cont_hdl_get(const uuid_t pool, const uuid_t cont, const uuid_t
 /** For requests of other engines that copy what is here, and have no handle. NONEXIST: the container is not here. */
 MAY_YIELD int ds_cont_hdl_local(const uuid_t pool, const uuid_t cont, struct ds_cont_hdl **ret_hdl) MUST_CHECK;
 void ds_cont_hdl_put(struct ds_cont_hdl *hdl);
+/** A number that is the same for all handles of a user; 0: this target does not know the handle. */
+uint64_t ds_cont_hdl_user(const uuid_t pool, const uuid_t hdl);
 /**
  * The target is being filled up to @epoch after it was out of service: what it knows of handles and snapshots may be old. It asks
  * for handles again, and reclaims nothing of a container before it has heard of its snapshots.

@@ -13,6 +13,7 @@
  */
 #define D_LOGFAC LOG_FAC_CONTAINER
 #include <daos_errno.h>
+#include "base/crc32c.h"
 #include "base/errno_map.h"
 #include "base/log.h"
 #include "base/prop_table.h"
@@ -199,7 +200,22 @@ struct opening {
 	uuid_t               cont;
 	struct cont_snaps snaps;
 	struct cont_hdls     evicted;
+	uint64_t             user;
 };
+
+/** A number by which targets tell users apart, to give each its turn; 0: not known. */
+static uint64_t
+user_number(const struct pool_hdl *hdl)
+{
+	struct sec_ident *ident;
+	uint64_t          number;
+
+	if (hdl->cred == NULL || hdl_ident(hdl, &ident) != 0)
+		return 0;
+	number = 1ULL << 32 | d_crc32c(0, ident->user, strlen(ident->user));
+	free(ident);
+	return number;
+}
 
 /** Was the container handle opened by @user? */
 MAY_YIELD static int
@@ -342,6 +358,7 @@ open_tx(struct pool_op *op, struct opening *o)
 	rc = open_find(op, &hdl, o, &prop);
 	if (rc != 0)
 		return rc;
+	o->user = user_number(&hdl);
 	rc = cont_seal_tell(op->tx, o->cont, op->rpc);
 	if (rc == 0 && o->is_new)
 		rc = open_new(op->svc, op->tx, in, &hdl, prop, o);
@@ -371,7 +388,7 @@ cont_op_open(struct pool_svc *svc, crt_rpc_t *rpc)
 		if (o.evicted.nr > 0)
 			cont_tgts_close(svc, o.evicted.v, o.evicted.nr);
 		/* An engine that misses it asks when it is needed. */
-		(void)!cont_tgts_open(svc, o.cont, in->cont_hdl.b, &o.df, o.snaps);
+		(void)!cont_tgts_open(svc, o.cont, in->cont_hdl.b, &o.df, o.snaps, o.user);
 		uuid_copy(out->cont.b, o.cont);
 		out->capas = o.df.capas;
 	}
@@ -564,10 +581,13 @@ hdl_find_tx(struct rdb_tx *tx, crt_rpc_t *rpc)
 	struct cont_hdl_find_in  *in = rpc->cr_input;
 	struct cont_hdl_find_out *out = rpc->cr_output;
 	struct cont_hdl_df        df;
+	struct pool_hdl           pool_hdl;
 	int                       rc = cont_hdl_check(tx, in->cont.b, in->cont_hdl.b, 0, &df);
 
 	if (rc != 0)
 		return rc;
+	if (pool_hdl_find(tx, df.pool_hdl, &pool_hdl) == 0)
+		out->user = user_number(&pool_hdl);
 	out->flags = df.flags;
 	out->capas = df.capas;
 	uuid_copy(out->pool_hdl.b, df.pool_hdl);

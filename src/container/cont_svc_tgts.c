@@ -58,10 +58,10 @@ cast_all(struct cast *cast, uint32_t idx, const void *in, size_t in_bytes)
 
 MAY_YIELD int
 cont_tgts_open(struct pool_svc *svc, const uuid_t cont, const uuid_t hdl, const struct cont_hdl_df *df,
-	       struct cont_snaps snaps)
+	       struct cont_snaps snaps, uint64_t user)
 {
 	struct cast             cast = {.svc = svc, .what = "opening a container"};
-	struct cont_tgt_open_in in = {.flags = df->flags, .capas = df->capas, .snaps = snaps};
+	struct cont_tgt_open_in in = {.flags = df->flags, .capas = df->capas, .snaps = snaps, .user = user};
 
 	uuid_copy(in.pool.b, svc->ps_rsvc.rs_uuid);
 	uuid_copy(in.cont.b, cont);

@@ -220,6 +220,7 @@ hdl_open(struct cont_tgt *tgt, const struct cont_open_arg *arg)
 	uuid_copy(hdl->pool_hdl, arg->pool_hdl);
 	hdl->pub.sch_flags = arg->flags;
 	hdl->pub.sch_sec_capas = arg->capas;
+	hdl->user = arg->user;
 	hdl->pub.sch_vos = cc->cc_vos;
 	hdl->pub.sch_ref = 1;
 	hdl->child = cc;
@@ -333,7 +334,7 @@ cont_tgt_destroy(struct cont_tgt *tgt, const uuid_t cont)
 MAY_YIELD static int
 open_found(struct cont_tgt *tgt, const struct cont_hdl_find_in *in, const struct cont_hdl_find_out *out, uint64_t snaps_gen)
 {
-	struct cont_open_arg open = {.cont = in->cont.b, .hdl = in->cont_hdl.b, .pool_hdl = out->pool_hdl.b, .flags = out->flags, .capas = out->capas, .snaps = out->snaps};
+	struct cont_open_arg open = {.cont = in->cont.b, .hdl = in->cont_hdl.b, .pool_hdl = out->pool_hdl.b, .flags = out->flags, .capas = out->capas, .user = out->user, .snaps = out->snaps};
 	int                  rc = 0;
 
 	if (out->map.iov_len > 0)
@@ -406,6 +407,18 @@ ds_cont_hdl_get(const uuid_t pool, const uuid_t cont, const uuid_t uuid, struct 
 	rc = hdl_get(child->spc_cont_data, cont, uuid, ret_hdl);
 	ds_pool_child_put(child);
 	return rc;
+}
+
+uint64_t
+ds_cont_hdl_user(const uuid_t pool, const uuid_t uuid)
+{
+	struct ds_pool_child *child = ds_pool_child_lookup(pool);
+	struct cont_hdl      *hdl = child == NULL ? NULL : hdl_find(child->spc_cont_data, uuid);
+	uint64_t              user = hdl == NULL ? 0 : hdl->user;
+
+	if (child != NULL)
+		ds_pool_child_put(child);
+	return user;
 }
 
 MAY_YIELD static int

@@ -48,8 +48,7 @@ MAY_YIELD static int
 open_one(struct cont_tgt *tgt, const void *vin)
 {
 	const struct cont_tgt_open_in *in = vin;
-	struct cont_open_arg           arg = {.cont = in->cont.b, .hdl = in->cont_hdl.b, .pool_hdl = in->pool_hdl.b,
-					      .flags = in->flags, .capas = in->capas, .snaps = in->snaps};
+	struct cont_open_arg           arg = {.cont = in->cont.b, .hdl = in->cont_hdl.b, .pool_hdl = in->pool_hdl.b, .flags = in->flags, .capas = in->capas, .snaps = in->snaps, .user = in->user};
 
 	return cont_tgt_open(tgt, &arg);
 }

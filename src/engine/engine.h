@@ -209,6 +209,7 @@ void *dss_module_tls(const struct dss_module_key *key); /**< of the calling xstr
 struct dss_req_attr {
 	uuid_t   pool;        /**< null: anonymous, runs at once */
 	enum dss_req_kind { DSS_REQ_UPDATE, DSS_REQ_FETCH, DSS_REQ_OTHER } kind;
+	uint64_t user; /**< the same for requests that take turns as one; 0: not known */
 };
 
 struct dss_drpc_call {        /**< a dRPC from daos_server; runs in a ULT of xstream 0 */
@@ -253,6 +254,7 @@ struct dss_sched_stat {
 	uint64_t queued_nr;    /**< requests that went through a queue */
 	uint64_t direct_nr;    /**< requests that ran at once */
 	uint64_t throttled_nr; /**< times an update was passed over for pressure */
+	uint64_t refused_nr;   /**< requests for which there was no room */
 	uint64_t wait_ns_sum, wait_ns_max; /**< in the queue */
 	uint32_t queue_len, queue_len_max, inflight_nr;
 };

@@ -2,20 +2,24 @@
 /**
  * Scheduling of requests. CART hands every incoming request of a context to engine_sched_rpc(). The
  * module it belongs to says which pool it is for and what it does to it; without a pool it gets a
- * ULT at once. On a target's xstream the others wait in their pool's queue:
+ * ULT at once. On a target's xstream the others wait in their user's queue. Pools take turns, and so do the users of a pool:
  *
- *     pool A: r1 r4 r7          one turn: A starts r1, B starts r2, A starts r4, ...
- *     pool B: r2 r3             until the credits are used up or all is started
+ *     pool A: ann r1 r4 r7      A starts r1, B starts r2, A starts r5, B starts r3, A starts r4, ...
+ *             bob r5            until the credits are used up or all is started
+ *     pool B: ann r2 r3
+ *
+ * When ENGINE_SCHED_QUEUE_NR wait, those who have their share of them are refused (OVERLOAD_RETRY), and ask again after a pause.
+ * At twice as many everybody is.
  *
  * A started request is a ULT that runs the handler; its record goes back to the free list when it
  * ends. The scheduler is a poller of the xstream: it runs after the network's in every cycle.
  *
  * Under pressure (dss_pressure_set) a pool keeps at most ENGINE_SCHED_UPD_CREDITS updates running;
- * fetches behind a waiting update are started before it. Without pressure a pool's order is strict.
+ * fetches behind a waiting update are started before it. Without pressure a user's order is strict.
  *
  * Invariants:
  *  1. inflight_nr <= credits for queued requests; requests without a pool are counted, not limited.
- *  2. A pool is on busy_pools if and only if one of its queues is not empty.
+ *  2. A user is on its pool's busy_users if and only if one of its queues is not empty; a pool on busy_pools if it has such users.
  *  3. A record is on exactly one list: idle_reqs, or one queue; or it is held by its ULT.
  *  4. The sum of queue lengths is stat.queue_len.
  * Touched by its own xstream alone.
@@ -32,6 +36,7 @@ struct sched_req {
 	d_list_t             link;
 	struct engine_sched *sched;
 	struct sched_pool   *pool;  /**< NULL: anonymous */
+	struct sched_user   *user;  /**< while it is queued */
 	crt_rpc_t           *rpc;
 	crt_rpc_hdlr_t       hdlr;
 	uint64_t             seq;
@@ -39,12 +44,22 @@ struct sched_req {
 	int                  queue; /**< SCHED_Q_* */
 };
 
+struct sched_user {
+	d_list_t           busy_link;
+	struct d_hash_node node; /**< in its pool's `others`, unless it is `own` */
+	uint64_t           id;
+	d_list_t           queues[SCHED_Q_NR];
+	uint32_t           queue_len;
+};
+
 struct sched_pool {
 	struct d_hash_node node;
 	uuid_t             uuid;
-	d_list_t           queues[SCHED_Q_NR];
+	struct sched_user  own;        /**< whoever comes while it is free: one user at a time costs no allocation */
+	struct d_hash      others;     /**< with something queued */
+	d_list_t           busy_users; /**< whose turn comes first is first */
 	d_list_t           busy_link;
-	uint32_t           queue_len;
+	uint32_t           queue_len, busy_nr;
 	uint32_t           upd_inflight_nr, inflight_nr;
 	uint64_t           run_ns, shown_ns; /**< used by its requests' ULTs; as far as the metric has it */
 	struct d_tm_node  *tm_run;
@@ -64,13 +79,19 @@ pool_key_eq(const struct d_hash_node *node, const void *key, size_t key_bytes)
 	return memcmp(pool->uuid, key, key_bytes) == 0;
 }
 
+static bool
+user_key_eq(const struct d_hash_node *node, const void *key, size_t key_bytes)
+{
+	return memcmp(&CONTAINER_OF(node, struct sched_user, node)->id, key, key_bytes) == 0;
+}
+
 /** Invariants 2 and 4, of one pool, between two changes of its queues. */
 static void
 pool_check(const struct engine_sched *sched, const struct sched_pool *pool)
 {
 	D_ASSERT(d_list_empty(&pool->busy_link) == (pool->queue_len == 0));
-	D_ASSERT((d_list_empty(&pool->queues[SCHED_Q_UPDATE]) && d_list_empty(&pool->queues[SCHED_Q_OTHER])) ==
-		 (pool->queue_len == 0));
+	D_ASSERT(d_list_empty(&pool->busy_users) == (pool->queue_len == 0));
+	D_ASSERT(pool->busy_nr == pool->others.node_nr + (pool->own.queue_len > 0));
 	D_ASSERT(pool->queue_len <= sched->stat.queue_len && pool->inflight_nr <= sched->stat.inflight_nr);
 	D_ASSERT(pool->upd_inflight_nr <= pool->inflight_nr);
 }
@@ -112,6 +133,63 @@ req_put(struct engine_sched *sched, struct sched_req *req)
 	d_list_add(&req->link, &sched->idle_reqs);
 }
 
+/* ---- users ---- */
+
+static void
+user_init(struct sched_user *user, uint64_t id)
+{
+	*user = (struct sched_user){.id = id};
+	d_list_init(&user->busy_link);
+	for (int q = 0; q < SCHED_Q_NR; q++)
+		d_list_init(&user->queues[q]);
+}
+
+/** NULL: it has nothing queued. */
+static struct sched_user *
+user_find(struct sched_pool *pool, uint64_t id)
+{
+	struct d_hash_node *node;
+
+	if (pool->own.queue_len > 0 && pool->own.id == id)
+		return &pool->own;
+	node = pool->others.node_nr == 0 ? NULL : d_hash_find(&pool->others, &id, sizeof(id));
+	return node == NULL ? NULL : CONTAINER_OF(node, struct sched_user, node);
+}
+
+/** For its first request, which the caller queues at once. */
+static struct sched_user *
+user_add(struct sched_pool *pool, uint64_t id)
+{
+	struct sched_user *user = pool->own.queue_len == 0 ? &pool->own : malloc(sizeof(*user));
+
+	if (user == NULL)
+		return NULL;
+	user_init(user, id);
+	if (user != &pool->own && d_hash_insert(&pool->others, &user->node, &user->id, sizeof(user->id)) != 0) {
+		free(user);
+		return NULL;
+	}
+	d_list_add_tail(&user->busy_link, &pool->busy_users);
+	pool->busy_nr++;
+	return user;
+}
+
+/** One of its requests was taken: the others come first. */
+static void
+user_served(struct sched_pool *pool, struct sched_user *user)
+{
+	d_list_del(&user->busy_link);
+	if (--user->queue_len > 0) {
+		d_list_add_tail(&user->busy_link, &pool->busy_users);
+		return;
+	}
+	pool->busy_nr--;
+	if (user == &pool->own)
+		return;
+	d_hash_remove(&pool->others, &user->node);
+	free(user);
+}
+
 /* ---- pools ---- */
 
 #define POOL_METRIC_DIR "sched/xs_%u/pool/" DF_UUID
@@ -145,8 +223,8 @@ pool_get(struct engine_sched *sched, const uuid_t uuid)
 	if (pool == NULL)
 		return NULL;
 	uuid_copy(pool->uuid, uuid);
-	for (int q = 0; q < SCHED_Q_NR; q++)
-		d_list_init(&pool->queues[q]);
+	d_hash_init(&pool->others, user_key_eq);
+	d_list_init(&pool->busy_users);
 	d_list_init(&pool->busy_link);
 	if (d_hash_insert(&sched->pools, &pool->node, uuid, sizeof(uuid_t)) != 0) {
 		free(pool);
@@ -164,13 +242,14 @@ pool_drop_if_unused(struct engine_sched *sched, struct sched_pool *pool)
 		return;
 	d_hash_remove(&sched->pools, &pool->node);
 	pool_metric_remove(sched, pool);
+	d_hash_fini(&pool->others);
 	free(pool);
 }
 
 static struct sched_req *
-queue_first(struct sched_pool *pool, int queue)
+queue_first(struct sched_user *user, int queue)
 {
-	return d_list_first(&pool->queues[queue], struct sched_req, link);
+	return d_list_first(&user->queues[queue], struct sched_req, link);
 }
 
 static bool
@@ -183,12 +262,12 @@ pool_may_update(struct engine_sched *sched, struct sched_pool *pool)
 	return eng->pressure_fn(sched->dx, pool->uuid, eng->pressure_arg) == DSS_PRESSURE_NONE;
 }
 
-/** The oldest request of @pool that may start now, or NULL. */
+/** The oldest request of @user that may start now, or NULL. */
 static struct sched_req *
-pool_peek(struct engine_sched *sched, struct sched_pool *pool)
+user_peek(struct engine_sched *sched, struct sched_pool *pool, struct sched_user *user)
 {
-	struct sched_req *upd = queue_first(pool, SCHED_Q_UPDATE);
-	struct sched_req *other = queue_first(pool, SCHED_Q_OTHER);
+	struct sched_req *upd = queue_first(user, SCHED_Q_UPDATE);
+	struct sched_req *other = queue_first(user, SCHED_Q_OTHER);
 
 	if (upd == NULL)
 		return other;
@@ -200,6 +279,20 @@ pool_peek(struct engine_sched *sched, struct sched_pool *pool)
 	return other == NULL || upd->seq < other->seq ? upd : other;
 }
 
+static struct sched_req *
+pool_peek(struct engine_sched *sched, struct sched_pool *pool)
+{
+	struct sched_user *user;
+
+	d_list_for_each(user, &pool->busy_users, busy_link) {
+		struct sched_req *req = user_peek(sched, pool, user);
+
+		if (req != NULL)
+			return req;
+	}
+	return NULL;
+}
+
 static void
 queue_take(struct engine_sched *sched, struct sched_req *req)
 {
@@ -209,14 +302,17 @@ queue_take(struct engine_sched *sched, struct sched_req *req)
 	d_list_del(&req->link);
 	sched->stat.queue_len--;
 	d_tm_set_gauge(sched->tm_queue_len, sched->stat.queue_len);
-	if (--pool->queue_len == 0)
+	user_served(pool, req->user);
+	if (--pool->queue_len == 0) {
 		d_list_del(&pool->busy_link);
+		sched->busy_nr--;
+	}
 	pool_check(sched, pool);
 }
 
 /* ---- policies ---- */
 
-/** Pools take turns; each one's requests in the order of their arrival. */
+/** Pools take turns, and their users; each one's requests in the order of their arrival. */
 static struct sched_req *
 policy_fifo_next(struct engine_sched *sched)
 {
@@ -234,7 +330,7 @@ policy_fifo_next(struct engine_sched *sched)
 	return NULL;
 }
 
-/** The order of arrival, whatever the pool. */
+/** The order of arrival, whatever the pool; users are not told apart. */
 static struct sched_req *
 policy_arrival_next(struct engine_sched *sched)
 {
@@ -251,7 +347,7 @@ policy_arrival_next(struct engine_sched *sched)
 }
 
 static const struct sched_policy policies[] = {
-	{"fifo", policy_fifo_next},
+	{"fifo", policy_fifo_next, .by_user = true},
 	{"arrival", policy_arrival_next},
 };
 
@@ -377,20 +473,46 @@ nothing_to_start(void *arg)
 	       (sched->throttled && sched->stat.inflight_nr > 0);
 }
 
-static void
-enqueue(struct engine_sched *sched, struct sched_pool *pool, struct sched_req *req)
+/** @user: NULL if it has nothing queued. */
+static bool
+has_room(const struct engine_sched *sched, const struct sched_pool *pool, const struct sched_user *user)
 {
+	if (LIKELY(sched->stat.queue_len < ENGINE_SCHED_QUEUE_NR))
+		return true;
+	if (sched->stat.queue_len >= 2 * ENGINE_SCHED_QUEUE_NR)
+		return false;
+	return user == NULL || user->queue_len < ENGINE_SCHED_QUEUE_NR / sched->busy_nr / pool->busy_nr;
+}
+
+/** Errors: OVERLOAD_RETRY | NOMEM */
+static int
+enqueue(struct engine_sched *sched, struct sched_pool *pool, uint64_t user_id, struct sched_req *req)
+{
+	struct sched_user *user = user_find(pool, user_id);
+
+	if (!has_room(sched, pool, user)) {
+		sched->stat.refused_nr++;
+		d_tm_inc_counter(sched->tm_refused, 1);
+		return -DER_OVERLOAD_RETRY;
+	}
+	if (user == NULL && (user = user_add(pool, user_id)) == NULL)
+		return -DER_NOMEM;
 	req->seq = sched->seq++;
 	req->queued_ns = plat_now_ns();
 	req->pool = pool;
-	d_list_add_tail(&req->link, &pool->queues[req->queue]);
-	if (pool->queue_len++ == 0)
+	req->user = user;
+	d_list_add_tail(&req->link, &user->queues[req->queue]);
+	user->queue_len++;
+	if (pool->queue_len++ == 0) {
 		d_list_add_tail(&pool->busy_link, &sched->busy_pools);
+		sched->busy_nr++;
+	}
 	sched->stat.queued_nr++;
 	sched->stat.queue_len++;
 	d_tm_set_gauge(sched->tm_queue_len, sched->stat.queue_len);
 	sched->stat.queue_len_max = MAX_OF(sched->stat.queue_len_max, sched->stat.queue_len);
 	pool_check(sched, pool);
+	return 0;
 }
 
 static int
@@ -438,9 +560,9 @@ engine_sched_rpc(crt_context_t ctx, crt_rpc_t *rpc, crt_rpc_hdlr_t hdlr, void *a
 		rc = request_start(sched, req);
 	} else {
 		pool = pool_get(sched, attr.pool);
-		rc = pool == NULL ? -DER_NOMEM : 0;
-		if (pool != NULL)
-			enqueue(sched, pool, req);
+		rc = pool == NULL ? -DER_NOMEM : enqueue(sched, pool, sched->policy->by_user ? attr.user : 0, req);
+		if (rc != 0 && pool != NULL)
+			pool_drop_if_unused(sched, pool);
 	}
 	if (rc != 0)
 		req_put(sched, req);
@@ -460,7 +582,9 @@ metrics_add(struct engine_sched *sched)
 	    d_tm_add_metric(tm, &sched->tm_queue_len, D_TM_STATS_GAUGE, "requests waiting for their turn", "requests",
 			    "sched/xs_%u/queue_len", id) != 0 ||
 	    d_tm_add_metric(tm, &sched->tm_throttled, D_TM_COUNTER, "updates passed over for want of space", "updates",
-			    "sched/xs_%u/throttled", id) != 0)
+			    "sched/xs_%u/throttled", id) != 0 ||
+	    d_tm_add_metric(tm, &sched->tm_refused, D_TM_COUNTER, "requests refused because too many wait", "requests",
+			    "sched/xs_%u/refused", id) != 0)
 		D_WARN("xstream %u runs without some of its metrics", id);
 }
 
@@ -500,6 +624,7 @@ pool_free(struct d_hash_node *node, void *arg)
 
 	D_ASSERT(pool->queue_len == 0 && pool->inflight_nr == 0);
 	d_hash_remove(&sched->pools, node);
+	d_hash_fini(&pool->others);
 	free(pool);
 	return 0;
 }

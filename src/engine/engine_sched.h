@@ -9,6 +9,7 @@
 #define ENGINE_SCHED_PREALLOC_NR  8192 /**< request records at start */
 #define ENGINE_SCHED_POOL_NR_INIT 16
 #define ENGINE_SCHED_CREDITS      512  /**< requests of one xstream that have a ULT at one time */
+#define ENGINE_SCHED_QUEUE_NR     4096 /**< requests that may wait, each with a message of up to 16 KiB */
 #define ENGINE_SCHED_UPD_CREDITS  16   /**< of them updates of one pool, under pressure */
 
 struct sched_pool;
@@ -20,6 +21,7 @@ struct sched_policy {
 	const char *name;
 	/** The next request to start, taken out of its queue; NULL: none may start now. */
 	struct sched_req *(*next)(struct engine_sched *sched);
+	bool by_user;
 };
 
 struct engine_sched {
@@ -31,11 +33,11 @@ struct engine_sched {
 	d_list_t                   idle_reqs;
 	d_list_t                   slabs;
 	uint64_t                   seq;
-	uint32_t                   credits;
+	uint32_t                   credits, busy_nr; /**< busy_nr: of busy_pools */
 	bool                       queues;     /**< target xstreams queue; others run at once */
 	bool                       throttled;  /**< last look found only throttled updates */
 	struct dss_sched_stat      stat;
-	struct d_tm_node          *tm_requests, *tm_queue_len, *tm_throttled; /**< the same for readers outside */
+	struct d_tm_node          *tm_requests, *tm_queue_len, *tm_throttled, *tm_refused; /**< the same for readers outside */
 	struct ult_eventual       *drained;    /**< set when nothing is queued or running */
 };
 

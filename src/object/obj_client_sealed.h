@@ -8,10 +8,10 @@
 /** What such an operation keeps besides; made when it is first needed. */
 struct obj_sealing {
 	struct seal_work      *work;
-	struct obj_sealed_head head;     /**< fetch */
-	d_iov_t                spill;    /**< fetch: at the end of the bulk */
+	struct obj_sealed_head head;       /**< fetch */
+	d_iov_t                spill;      /**< fetch: at the end of the bulk */
 	bool                   bulk_taken; /**< fetch: the next request needs a new one */
-	uint32_t               again_nr; /**< requests that were repeated for bytes that came wrong */
+	uint32_t               again_nr;   /**< requests that were repeated for bytes that came wrong */
 };
 void obj_sealing_free(struct obj_sealing *sealing);
 

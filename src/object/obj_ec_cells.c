@@ -192,8 +192,8 @@ struct ask {
 	struct round *round;
 	crt_rpc_t    *rpc; /**< NULL: none was sent */
 	int           rc;
-	char         *buf;  /**< NULL: the bytes go to a client */
-	crt_bulk_t    bulk; /**< of @buf, for this request alone: who answers too late cannot write there */
+	char         *buf;     /**< NULL: the bytes go to a client */
+	crt_bulk_t    bulk;    /**< of @buf, for this request alone: who answers too late cannot write there */
 	bool          tells;   /**< @buf has the bytes as they should be */
 	bool          garbled; /**< they came, but not as they were sent */
 };
@@ -246,7 +246,8 @@ ask_send(struct ask *ask, const struct obj_cells *cells, const struct dtx_cells 
 	in->stride = range->stride;
 	in->cell_bytes = range->cell_bytes;
 	in->bulk = bulk;
-	in->hdr.flags |= ask->tells ? OBJ_RF_MEND : ask->buf != NULL ? OBJ_RF_SEALED : 0;
+	in->hdr.flags |= ask->tells ? OBJ_RF_MEND : ask->buf != NULL ? OBJ_RF_SEALED
+								     : 0;
 	in->csum = ask->tells ? d_crc32c(0, ask->buf, range->bytes) : 0;
 	if (ask->buf == NULL)
 		(void)!crt_req_set_timeout(rpc, SEND_TIMEOUT_S);
@@ -290,7 +291,8 @@ ask_end(struct ask *ask)
 			rc = -DER_PROTO;
 	}
 	crt_bulk_free(ask->bulk);
-	ask->garbled = rc == 0 && out != NULL && ask->buf != NULL && out->hdr.csum != 0 && d_crc32c(0, ask->buf, bytes) != out->hdr.csum;
+	ask->garbled =
+		rc == 0 && out != NULL && ask->buf != NULL && out->hdr.csum != 0 && d_crc32c(0, ask->buf, bytes) != out->hdr.csum;
 	if (ask->garbled)
 		rc = -DER_AGAIN;
 	if (ask->rpc != NULL)
@@ -336,7 +338,7 @@ struct gather {
 	uint32_t                slots[OBJ_EC_SLOT_MAX];
 	char                   *bufs[OBJ_EC_SLOT_MAX]; /**< behind the first @nr are the free ones */
 	uint32_t                garbled_nr;
-	int                     rc;                    /**< the failure that leaves most hope */
+	int                     rc; /**< the failure that leaves most hope */
 };
 
 /** What may pass counts before damage, and that before a lack. */

@@ -210,7 +210,8 @@ is_movable(const struct obj_parcels *parcels, uint32_t idx)
 {
 	struct vos_sealed_piece piece = obj_parcels_piece(parcels, idx);
 
-	return piece.nr == piece.seal->rec_nr && (is_noted(parcels, idx) || piece.seal->stored_bytes <= seal_plain_bytes(piece.seal));
+	return piece.nr == piece.seal->rec_nr &&
+	       (is_noted(parcels, idx) || piece.seal->stored_bytes <= seal_plain_bytes(piece.seal));
 }
 
 /** All but the payloads. False: none may move, or none would leave the keepers. */

@@ -26,7 +26,8 @@ struct search {
 static struct obj_ec_range
 range_of(const struct search *s, uint32_t slot)
 {
-	return obj_ec_range_of(s->ec.data_nr, s->note->cell_bytes, slot, s->note->off, (uint64_t)s->note->off + s->seal->stored_bytes);
+	return obj_ec_range_of(s->ec.data_nr, s->note->cell_bytes, slot, s->note->off,
+			       (uint64_t)s->note->off + s->seal->stored_bytes);
 }
 
 /** Byte @off of a slot's cell. */
@@ -98,7 +99,8 @@ wrong_ones_tell(const struct search *s, const char *payload)
 
 		if (range.bytes > 0 && (s->have & 1u << slot) &&
 		    memcmp(cell_at(s, slot, range.off), payload + range.dst_off, range.bytes) != 0)
-			(void)!obj_cells_correct(s->cells, slot, s->note->cell_off + range.off, range.bytes, payload + range.dst_off);
+			(void)!obj_cells_correct(s->cells, slot, s->note->cell_off + range.off, range.bytes,
+						 payload + range.dst_off);
 	}
 }
 

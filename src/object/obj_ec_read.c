@@ -173,10 +173,11 @@ MAY_YIELD static int
 order_carry_out(const struct obj_cells_order *order, char *buf, crt_rpc_t *rpc, crt_bulk_t bulk)
 {
 	const struct obj_ec_range *range = &order->range;
-	bool                       in_place = buf != NULL && (range->stride == range->cell_bytes || range->off % range->cell_bytes + range->bytes <= range->cell_bytes);
-	char                      *mem = in_place ? buf + range->dst_off : malloc(range->bytes);
-	d_iov_t                    iov;
-	int                        rc;
+	bool                       in_place = buf != NULL &&
+			(range->stride == range->cell_bytes || range->off % range->cell_bytes + range->bytes <= range->cell_bytes);
+	char   *mem = in_place ? buf + range->dst_off : malloc(range->bytes);
+	d_iov_t iov;
+	int     rc;
 
 	if (mem == NULL)
 		return -DER_NOMEM;

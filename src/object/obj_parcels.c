@@ -25,7 +25,8 @@ obj_parcels_size(const struct obj_parcels *p, uint32_t iod_idx)
 static int
 piece_verify(const struct obj_coded *look, const struct vos_sealed_piece *piece)
 {
-	return seal_verify(piece->seal, piece->payload, seal_key_sum(look->dkey), seal_key_sum(&look->iods[piece->iod_idx].iod_name));
+	return seal_verify(piece->seal, piece->payload, seal_key_sum(look->dkey),
+			   seal_key_sum(&look->iods[piece->iod_idx].iod_name));
 }
 
 /* ---- parcels that are stored wrong here ---- */
@@ -377,7 +378,8 @@ records_copy(const struct obj_parcels *p, const uint64_t *rooms, char *buf)
 		if (obj_sealed_walk_to(&walk, &in, &wire, piece.seal->rsize) != 0)
 			return -DER_REC2BIG;
 		memcpy(buf + walk.room_off + walk.off,
-		       obj_parcels_piece(p, piece.first).payload + (piece.lo - piece.seal->lo) * piece.seal->rsize, walk.end - walk.off);
+		       obj_parcels_piece(p, piece.first).payload + (piece.lo - piece.seal->lo) * piece.seal->rsize,
+		       walk.end - walk.off);
 	}
 	return 0;
 }

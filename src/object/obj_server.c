@@ -513,6 +513,7 @@ obj_req_attr(crt_rpc_t *rpc, struct dss_req_attr *attr)
 	    (OBJ_RF_MEMBER | OBJ_RF_COPY | OBJ_RF_PART)) /* it runs at once: two busy engines would wait for each other's queues */
 		return;
 	uuid_copy(attr->pool, hdr->pool.b);
+	attr->user = ds_cont_hdl_user(hdr->pool.b, hdr->hdl.b);
 	switch (CRT_OPC_IDX(rpc->cr_opc)) {
 	case OBJ_OPC_UPDATE:
 	case OBJ_OPC_PUNCH:

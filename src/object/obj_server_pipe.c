@@ -129,7 +129,8 @@ row_fetch_coded(struct pipe_run *run, int why)
 		return -DER_NOMEM;
 	for (uint32_t i = 0; i < coded.nr; i++)
 		rooms[i] = run->values[i].iov_buf_len;
-	rc = why == -DER_NOTAPPLICABLE ? obj_coded_fetch(&coded, rooms, run->buf, &newest) : obj_parcels_fetch(&coded, rooms, run->buf);
+	rc = why == -DER_NOTAPPLICABLE ? obj_coded_fetch(&coded, rooms, run->buf, &newest)
+				       : obj_parcels_fetch(&coded, rooms, run->buf);
 	free(rooms);
 	return rc;
 }

@@ -236,8 +236,11 @@ parcels_reply(struct obj_call *call, struct obj_parcels *parcels, uint64_t spill
 	for (uint32_t i = 0; i < r.put.sg_nr; i++)
 		call->bytes += r.put.sg_iovs[i].iov_len;
 	if (r.put_bytes > 0)
-		rc = dss_bulk_transfer(&(struct crt_bulk_desc){
-			.bd_rpc = call->rpc, .bd_op = CRT_BULK_PUT, .bd_remote = r.in->bulk, .bd_local = &r.put, .bd_len = r.put_bytes});
+		rc = dss_bulk_transfer(&(struct crt_bulk_desc){.bd_rpc = call->rpc,
+							       .bd_op = CRT_BULK_PUT,
+							       .bd_remote = r.in->bulk,
+							       .bd_local = &r.put,
+							       .bd_len = r.put_bytes});
 	return rc != 0 || (r.head.flags & OBJ_SEALED_NO_ROOM) ? rc : obj_parcels_send(parcels, call->rpc, r.in->bulk);
 }
 

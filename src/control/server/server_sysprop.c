@@ -193,7 +193,8 @@ pools_set(struct server *srv, json_t *of_pools, struct answer *a)
 		if (rc == 0 && strcmp(db_str(rec, "state"), "ready") == 0)
 			rc = method_pool_set_prop(srv, of_pools, &one);
 		if (rc != 0)
-			answer_fail(a, rc, "it is set for the system, but not for pool %s: %s; repeat the command when that answers",
+			answer_fail(a, rc,
+				    "it is set for the system, but not for pool %s: %s; repeat the command when that answers",
 				    db_str(rec, "label"), one.error[0] != '\0' ? one.error : d_errdesc(rc));
 		json_decref(one.response);
 	}

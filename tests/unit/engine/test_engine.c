@@ -2,12 +2,13 @@
 /** Start, stop, modules, requests to each tag, collectives, queues. */
 #include "engine_testlib.h"
 #include "engine/engine_options.h"
+#include "engine/engine_sched.h"
 #include <daos_errno.h>
 #include "platform/platform.h"
 
 /* ---- a module that answers, remembers the order, and waits when told to ---- */
 
-#define TEST_PING_IN(F)  F(uuid, pool) F(uint32_t, kind) F(uint32_t, number) F(bool, wait)
+#define TEST_PING_IN(F)  F(uuid, pool) F(uint32_t, kind) F(uint32_t, number) F(bool, wait) F(uint64_t, user)
 #define TEST_PING_OUT(F) F(int32_t, rc) F(uint32_t, xs_id) F(int32_t, tgt_id) F(uint64_t, tls)
 CRT_RPC_DECLARE(test_ping, TEST_PING_IN, TEST_PING_OUT)
 CRT_RPC_DEFINE(test_ping, TEST_PING_IN, TEST_PING_OUT)
@@ -17,7 +18,7 @@ static struct {
 	_Atomic bool         fail_init, fail_tls;
 	struct ult_eventual  gate;     /**< requests with `wait` wait for it */
 	_Atomic uint32_t     waiting_nr;
-	uint32_t             order[1024];
+	uint32_t             order[8192];
 	_Atomic uint32_t     order_nr;
 	_Atomic int          pressure;
 } T;
@@ -126,6 +127,7 @@ test_req_attr(crt_rpc_t *rpc, struct dss_req_attr *attr)
 
 	uuid_copy(attr->pool, in->pool.b);
 	attr->kind = in->kind;
+	attr->user = in->user;
 }
 
 static const struct dss_module test_module = {
@@ -524,6 +526,77 @@ test_pressure_lets_fetches_pass(void **state)
 	et_client_fini(&c);
 }
 
+/** Many clients, since each has only so many requests under way. */
+#define CROWD_EACH 50u
+#define CROWD_NR   100u
+
+struct crowd {
+	struct et_world *w;
+	struct et_client clients[CROWD_NR];
+	uint32_t         nr, sent_nr, served_nr, refused_nr;
+};
+
+static void
+crowd_answered(const struct crt_cb_info *info)
+{
+	struct crowd *crowd = info->cci_arg;
+
+	assert_true(info->cci_rc == 0 || info->cci_rc == -DER_OVERLOAD_RETRY);
+	*(info->cci_rc == 0 ? &crowd->served_nr : &crowd->refused_nr) += 1;
+}
+
+/** One more client sends requests that wait at the gate. Returns when the engine has seen them. */
+static struct dss_sched_stat
+crowd_grow(struct crowd *crowd, const uuid_t pool, uint32_t user)
+{
+	struct et_client     *one = &crowd->clients[crowd->nr++];
+	struct dss_sched_stat stat;
+
+	client_with_proto(one, crowd->w);
+	for (uint32_t i = 0; i < CROWD_EACH; i++, crowd->sent_nr++) {
+		crt_rpc_t *rpc = ping_new(one, 0, 2, pool, DSS_REQ_FETCH, user, true);
+
+		((struct test_ping_in *)rpc->cr_input)->user = user;
+		(void)crt_req_send(rpc, crowd_answered, crowd);
+	}
+	do {
+		(void)crt_progress(one->ctx, 0);
+		assert_int_equal(et_run(crowd->w->engs[0], 2, read_stat, &stat), 0);
+	} while (stat.queued_nr + stat.refused_nr < crowd->sent_nr);
+	return stat;
+}
+
+static void
+test_overload_is_bounded_and_fair(void **state)
+{
+	enum { GREEDY = 1, MODEST, OF_ANOTHER_POOL };
+	struct et_opts        opts = {.tgt_nr = 1, .modules = modules};
+	struct crowd          crowd = {.w = *state};
+	struct dss_sched_stat stat = {0};
+	const uuid_t          pool = {1}, another = {2};
+	uint32_t              last[4] = {0}, refused_nr;
+
+	et_start(crowd.w, 0, &opts);
+	et_group(crowd.w);
+	while (crowd.nr < CROWD_NR - 2)
+		stat = crowd_grow(&crowd, pool, GREEDY);
+	assert_int_equal(stat.queue_len, ENGINE_SCHED_QUEUE_NR);
+	refused_nr = crowd.sent_nr - ENGINE_SCHED_QUEUE_NR - ENGINE_SCHED_CREDITS;
+	assert_int_equal(stat.refused_nr, refused_nr);
+	(void)crowd_grow(&crowd, pool, MODEST);
+	assert_int_equal(crowd_grow(&crowd, another, OF_ANOTHER_POOL).refused_nr, refused_nr);
+	ult_eventual_set(&T.gate, 0);
+	for (uint32_t i = 0; crowd.served_nr + crowd.refused_nr < crowd.sent_nr; i++)
+		(void)crt_progress(crowd.clients[i % CROWD_NR].ctx, 0);
+	assert_int_equal(crowd.refused_nr, refused_nr);
+	for (uint32_t i = ENGINE_SCHED_CREDITS; i < T.order_nr; i++)
+		last[T.order[i]] = i - ENGINE_SCHED_CREDITS;
+	assert_in_range(last[OF_ANOTHER_POOL], 2 * CROWD_EACH - 2, 2 * CROWD_EACH); /* every second turn */
+	assert_in_range(last[MODEST], 3 * CROWD_EACH - 2, 3 * CROWD_EACH);          /* and of the rest */
+	for (uint32_t i = 0; i < CROWD_NR; i++)
+		et_client_fini(&crowd.clients[i]);
+}
+
 static void
 test_stop_waits_for_requests(void **state)
 {
@@ -665,19 +738,20 @@ int
 main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(test_auto_faulty),
-	    cmocka_unit_test(test_numa_option),
+		cmocka_unit_test(test_auto_faulty),
+		cmocka_unit_test(test_numa_option),
 		cmocka_unit_test_setup_teardown(test_start_stop_leaves_nothing, setup, teardown),
-	    cmocka_unit_test_setup_teardown(test_failures_roll_back, setup, teardown),
-	    cmocka_unit_test_setup_teardown(test_bad_attributes_are_refused, setup, teardown),
-	    cmocka_unit_test_setup_teardown(test_devices, setup, teardown),
-	    cmocka_unit_test_setup_teardown(test_every_tag_answers, setup, teardown),
-	    cmocka_unit_test(test_network_options),
-	    cmocka_unit_test_setup_teardown(test_engines_talk, setup, teardown),
-	    cmocka_unit_test_setup_teardown(test_collective, setup, teardown),
-	    cmocka_unit_test_setup_teardown(test_queue_order_per_pool, setup, teardown),
-	    cmocka_unit_test_setup_teardown(test_pressure_lets_fetches_pass, setup, teardown),
-	    cmocka_unit_test_setup_teardown(test_stop_waits_for_requests, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_failures_roll_back, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_bad_attributes_are_refused, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_devices, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_every_tag_answers, setup, teardown),
+		cmocka_unit_test(test_network_options),
+		cmocka_unit_test_setup_teardown(test_engines_talk, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_collective, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_queue_order_per_pool, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_pressure_lets_fetches_pass, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_overload_is_bounded_and_fair, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_stop_waits_for_requests, setup, teardown),
 	};
 
 	if (argc > 1)

@@ -135,6 +135,12 @@ ds_cont_hdl_get(const uuid_t pool, const uuid_t cont, const uuid_t hdl, struct d
 	return 0;
 }
 
+uint64_t
+ds_cont_hdl_user(const uuid_t pool, const uuid_t hdl)
+{
+	return 0;
+}
+
 void
 ds_cont_hdl_put(struct ds_cont_hdl *hdl)
 {

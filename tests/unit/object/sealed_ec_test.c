@@ -273,7 +273,8 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(parcels_are_folded_as_they_were_sealed), /* first: nothing else is folded, freed or counted meanwhile */
+		cmocka_unit_test(
+			parcels_are_folded_as_they_were_sealed), /* first: nothing else is folded, freed or counted meanwhile */
 		cmocka_unit_test(cells_are_as_long_as_payloads_and_hide_them),
 		cmocka_unit_test(pipelines_read_cells),
 		cmocka_unit_test(what_goes_wrong_on_the_way_is_sent_again),
