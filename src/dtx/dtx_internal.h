@@ -112,6 +112,8 @@ struct dtx_tgt {
 	bool                  emptied;       /**< nothing wrong is here of groups that it gets: dtx_fill.c, dtx_discard.c */
 	uint32_t              emptied_at;    /**< version of the map then */
 	uint32_t              drain_refused; /**< version of the map under which that was said last */
+	uint32_t              widest;        /**< what dtx_target_widest() says, */
+	uint64_t              widest_until_ns;
 	daos_epoch_t          fill_epoch;    /**< what is older comes by copying; 0: not known yet */
 	daos_epoch_t          whole_to;      /**< emptied: of before this epoch it has everything */
 	bool                  filled;        /**< it has everything, but the map does not say so yet */

@@ -150,6 +150,7 @@ static const struct ds_pool_dtx_ops pool_ops = {.child_open = child_open,
 						.child_settle = child_settle,
 						.child_empty = dtx_target_empty,
 						.child_clean = dtx_target_clean,
+						.child_widest = dtx_target_widest,
 						.child_told = child_told,
 						.child_ids_look = dtx_ids_look,
 						.child_ids_forget = dtx_ids_forget};

@@ -203,6 +203,8 @@ int dtx_target_fill_begin(struct ds_pool_child *child, daos_epoch_t fill_epoch, 
 /** Take away what is here of groups that have their data elsewhere. After that the target may get data of others. Errors: BUSY data
  *  moves | NOSPACE it is to be drained, and has cells that would find no place | AGAIN | those of VOS */
 MAY_YIELD int dtx_target_clean(struct ds_pool_child *child) MUST_CHECK;
+/** ds_pool_dtx_ops.child_widest */
+MAY_YIELD uint32_t dtx_target_widest(struct ds_pool_child *child);
 /** It has everything. */
 void dtx_target_filled(struct ds_pool_child *child);
 /** From which epoch on a target that left with version @version of the map may lack changes of @from; 0: nobody knows. */

@@ -9,6 +9,8 @@
 #include <daos_obj_class.h>
 #include "base/util.h"
 
+#define PL_CELL_NR_MAX 19u /**< of EC_16P3 */
+
 /** The dimensions of a class. */
 struct pl_class {
 	enum daos_obj_redun redun;
@@ -21,6 +23,15 @@ struct pl_class {
 };
 /** Any number of groups is accepted, not the named ones alone. INVAL there is no such class */
 int pl_class_find(daos_oclass_id_t cid, struct pl_class *ret_class) MUST_CHECK;
+
+/** Cells of a stripe, with parity: so many nodes it needs. 0: it has no erasure code, or is unknown. */
+static inline uint32_t
+pl_class_cell_nr(daos_oclass_id_t cid)
+{
+	struct pl_class cls;
+
+	return pl_class_find(cid, &cls) == 0 && cls.ec ? cls.grp_size : 0;
+}
 
 /**
  * The class for a container that survives @rf failures, on a pool of that many ranks and targets.

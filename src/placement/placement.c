@@ -18,7 +18,10 @@
  *     shards stay where they are. Nothing but that of all targets matters: a spare does not change silently.
  *  5. Of an erasure-coded group the first members are copies, but for those that are `out` and have found no spare: so there are
  *     as many copies as a group of copies would have.
- *  6. Same object, class and map: same layout, on every machine, for ever: golden values are tested.
+ *  6. With an affinity of n (struct pool_affinity) a group's members are placed in runs of n. A run begins in a performance domain
+ *     that has fewest of them, and stays there while that has a free target on a further node. This counts before invariant 3, and
+ *     not for spares.
+ *  7. Same object, class and map: same layout, on every machine, for ever: golden values are tested.
  */
 #define D_LOGFAC LOG_FAC_PLACEMENT
 #include "placement/placement.h"
@@ -33,6 +36,7 @@
 
 #define PL_SEED       0x9ae16a3b2f90404fULL
 #define PL_SPARE_SEED 0xc3a5c85c97cb3127ULL
+#define PL_NEAR_MAX   32u /**< members of a group that an affinity counts for */
 
 /** Finalizer of MurmurHash3 (public domain): every input bit changes each output bit half the time. */
 static uint64_t
@@ -84,6 +88,8 @@ struct placing {
 	uint32_t              *dom_round;  /**< [rank_nr] last round that used it */
 	uint32_t              *node_group; /**< [map ranks], at the first rank of a node: last group + 1 that used it */
 	uint8_t               *tgt_used;   /**< [map targets] */
+	uint32_t               run_nr;     /**< the affinity; 0: none */
+	uint8_t               *dom_barred; /**< [rank_nr] by it, for the shard that is being placed */
 	struct placed          what;
 	uint32_t               round;      /**< from 1 */
 	uint32_t               round_left; /**< ranks with a free target that this round has not used */
@@ -119,11 +125,12 @@ placing_init(struct placing *pl, const struct pool_map *map, uint64_t seed, stru
 
 	*pl = (struct placing){.map = map, .seed = seed, .round = 1, .what = what};
 	pl->dom_idx = calloc((size_t)rank_nr * 4, sizeof(uint32_t)); /* and the three after it */
-	pl->tgt_used = calloc(pool_map_target_nr(map), 1);
+	pl->tgt_used = calloc((size_t)pool_map_target_nr(map) + rank_nr, 1); /* and dom_barred */
 	if (pl->dom_idx == NULL || pl->tgt_used == NULL) {
 		placing_fini(pl);
 		return -DER_NOMEM;
 	}
+	pl->dom_barred = pl->tgt_used + pool_map_target_nr(map);
 	pl->dom_free  = pl->dom_idx + rank_nr;
 	pl->dom_round = pl->dom_free + rank_nr;
 	pl->node_group = pl->dom_round + rank_nr;
@@ -155,7 +162,7 @@ static bool
 dom_fits(const struct placing *pl, uint32_t d, uint32_t grp, enum choice choice)
 {
 	return *group_of_node(pl, d) != grp + 1 &&
-	       (choice == ANY || (pl->dom_free[d] > 0 && (choice == FREE || pl->dom_round[d] != pl->round)));
+	       (choice == ANY || (pl->dom_free[d] > 0 && !pl->dom_barred[d] && (choice == FREE || pl->dom_round[d] != pl->round)));
 }
 
 /** Draw a rank. UINT32_MAX: none fits. */
@@ -245,8 +252,41 @@ shard_on(const struct pool_target *tgt)
 		.tgt_id = tgt->id, .rank = tgt->rank, .tgt_idx = tgt->tgt_idx, .status = tgt->status, .fseq = tgt->fseq};
 }
 
+/** The performance domain of each member of a group that is placed so far. */
+struct near {
+	uint32_t nr;
+	uint32_t groups[PL_NEAR_MAX];
+};
+
+/** How little rank @d is wanted for the next member. */
+static uint32_t
+distance(const struct placing *pl, const struct near *near, uint32_t d)
+{
+	uint32_t group = pool_map_domain(pl->map, pl->dom_idx[d])->group, nr = 0;
+
+	if (near->nr % pl->run_nr != 0 && near->groups[near->nr - 1] == group)
+		return 0;
+	for (uint32_t i = 0; i < near->nr; i++)
+		nr += near->groups[i] == group;
+	return 1 + nr;
+}
+
+/** Invariant 6: all ranks but the most wanted of those that have room. */
+static void
+ranks_bar(struct placing *pl, const struct near *near, uint32_t grp)
+{
+	uint32_t least = UINT32_MAX;
+
+	memset(pl->dom_barred, 0, pl->rank_nr);
+	for (uint32_t d = 0; d < pl->rank_nr && near->nr < PL_NEAR_MAX; d++)
+		if (dom_fits(pl, d, grp, FREE))
+			least = MIN_OF(least, distance(pl, near, d));
+	for (uint32_t d = 0; d < pl->rank_nr && least != UINT32_MAX; d++)
+		pl->dom_barred[d] = distance(pl, near, d) != least;
+}
+
 static int
-place_shard(struct placing *pl, uint32_t shard, uint32_t grp, struct pl_shard *ret_shard)
+place_shard(struct placing *pl, uint32_t shard, uint32_t grp, struct near *near, struct pl_shard *ret_shard)
 {
 	uint64_t                  key = mix_pair(pl->seed, shard);
 	const struct pool_target *tgt;
@@ -254,12 +294,16 @@ place_shard(struct placing *pl, uint32_t shard, uint32_t grp, struct pl_shard *r
 
 	if (pl->round_left == 0)
 		next_round(pl);
+	if (pl->run_nr != 0)
+		ranks_bar(pl, near, grp);
 	for (enum choice choice = IN_ROUND; choice < CHOICE_NR && d == UINT32_MAX; choice++)
 		d = draw_rank(pl, key, grp, choice);
 	if (d == UINT32_MAX)
 		return -DER_NOSPACE;
 	tgt = pool_map_target(pl->map, draw_target(pl, d, key));
 	take(pl, d, tgt->id, grp);
+	if (near->nr < PL_NEAR_MAX)
+		near->groups[near->nr++] = pool_map_domain(pl->map, pl->dom_idx[d])->group;
 	*ret_shard = shard_on(tgt);
 	return 0;
 }
@@ -367,12 +411,18 @@ place_all(const struct pool_map *map, uint64_t seed, const struct pl_layout *lo,
 {
 	struct placed  what = {.sizes = PO_SIZE(lo->copy_nr), .next = next};
 	struct placing pl;
+	struct near    near;
 	int            rc = placing_init(&pl, map, seed, what);
 
 	if (rc != 0)
 		return rc;
-	for (uint32_t i = 0; i < lo->shard_nr && rc == 0; i++)
-		rc = place_shard(&pl, i, i / lo->grp_size, &shards[i]);
+	if (lo->grp_size > 1)
+		pl.run_nr = lo->data_nr != 0 ? pool_map_affinity(map).ec : pool_map_affinity(map).rp;
+	for (uint32_t i = 0; i < lo->shard_nr && rc == 0; i++) {
+		if (i % lo->grp_size == 0)
+			near.nr = 0;
+		rc = place_shard(&pl, i, i / lo->grp_size, &near, &shards[i]);
+	}
 	if (rc == 0)
 		rc = place_spares(&pl, lo, shards);
 	for (uint32_t i = 0; i < lo->shard_nr && rc == 0; i += lo->grp_size)

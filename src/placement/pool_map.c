@@ -15,6 +15,8 @@
  *   | magic | format | map version | rank_nr | tgt_nr | moved | stirred | made_nr | rank_nr x { rank, tgt_nr, node }
  *   | tgt_nr x { tgt_idx, status, fseq, places } | crc32c of all before |
  *
+ * Format 4 is that of maps with an affinity, and of no others. Before the checksum it has | ec | rp | rank_nr x { group } |.
+ *
  * The highest bit of a status is pool_target.held, the third highest given_up. `places` has now.out, now.fresh,
  * next.out and next.fresh, from the lowest byte on. Format 2 has neither these nor the last three numbers before:
  * there the first is zero, and the others are missing. Format 1 (release 83982d6) lacks held and nodes, too: there
@@ -33,7 +35,7 @@
 #include "base/rank_list.h"
 
 #define PMAP_MAGIC     0x50414d50u /* "PMAP" */
-#define PMAP_FORMAT    3u
+#define PMAP_FORMAT    4u
 #define PMAP_HDR_WORDS 8
 #define PMAP_DOM_WORDS 3
 #define PMAP_TGT_WORDS 4
@@ -44,6 +46,7 @@ struct pool_map {
 	uint32_t            version;
 	uint32_t            moved, stirred;
 	uint32_t            made_nr;
+	struct pool_affinity affinity;
 	uint32_t            rank_nr;
 	uint32_t            tgt_nr;
 	struct pool_domain *doms;   /**< [rank_nr], behind the targets */
@@ -183,6 +186,22 @@ pool_map_create(const d_rank_list_t *ranks, const uint32_t *nodes, uint32_t tgts
 	return 0;
 }
 
+void
+pool_map_set_groups(struct pool_map *map, struct pool_affinity affinity, const d_rank_list_t *ranks, const uint32_t *groups)
+{
+	D_ASSERT(map->ref == 1 && (affinity.ec == 0) == (affinity.rp == 0));
+	map->affinity = affinity;
+	for (uint32_t r = 0; r < map->rank_nr && affinity.ec != 0 && groups != NULL; r++)
+		if (d_rank_list_find(ranks, map->doms[r].rank) >= 0)
+			map->doms[r].group = node_of(ranks, groups, map->doms[r].rank);
+}
+
+struct pool_affinity
+pool_map_affinity(const struct pool_map *map)
+{
+	return map->affinity;
+}
+
 struct pool_map *
 pool_map_addref(struct pool_map *map)
 {
@@ -301,6 +320,7 @@ head_copy(struct pool_map *copy, const struct pool_map *map)
 	copy->moved = map->moved;
 	copy->stirred = map->stirred;
 	copy->made_nr = map->made_nr;
+	copy->affinity = map->affinity;
 	memcpy(copy->tgts, map->tgts, map->tgt_nr * sizeof(map->tgts[0]));
 	memcpy(copy->doms, map->doms, map->rank_nr * sizeof(map->doms[0]));
 }
@@ -516,14 +536,22 @@ packed_bytes(uint32_t format, uint64_t rank_nr, uint64_t tgt_nr)
 	uint64_t hdr_words = format < 3 ? PMAP_HDR_WORDS - 2 : PMAP_HDR_WORDS;
 	uint64_t tgt_words = format < 3 ? PMAP_TGT_WORDS - 1 : PMAP_TGT_WORDS;
 
+	if (format >= 4)
+		hdr_words += 2 + rank_nr;
 	return (hdr_words + rank_nr * (format == 1 ? PMAP_DOM_WORDS - 1 : PMAP_DOM_WORDS) + tgt_nr * tgt_words + 1) *
 	       sizeof(uint32_t);
+}
+
+static uint32_t
+format_of(const struct pool_map *map)
+{
+	return map->affinity.ec != 0 ? 4 : 3;
 }
 
 size_t
 pool_map_packed_bytes(const struct pool_map *map)
 {
-	return packed_bytes(PMAP_FORMAT, map->rank_nr, map->tgt_nr);
+	return packed_bytes(format_of(map), map->rank_nr, map->tgt_nr);
 }
 
 static void *
@@ -547,7 +575,7 @@ get_u32(const char **at)
 void
 pool_map_pack(const struct pool_map *map, void *buf)
 {
-	const uint32_t hdr[PMAP_HDR_WORDS] = {PMAP_MAGIC, PMAP_FORMAT, map->version, map->rank_nr,
+	const uint32_t hdr[PMAP_HDR_WORDS] = {PMAP_MAGIC, format_of(map), map->version, map->rank_nr,
 					      map->tgt_nr, map->moved, map->stirred, map->made_nr};
 	void          *at = buf;
 
@@ -565,6 +593,11 @@ pool_map_pack(const struct pool_map *map, void *buf)
 		at = put_u32(at, tgt->status | (tgt->held ? PO_ST_HELD : 0) | (tgt->given_up ? PO_ST_GIVEN_UP : 0));
 		at = put_u32(at, tgt->fseq);
 		at = put_u32(at, tgt->now.out | tgt->now.fresh << 8 | tgt->next.out << 16 | (uint32_t)tgt->next.fresh << 24);
+	}
+	if (format_of(map) >= 4) {
+		at = put_u32(put_u32(at, map->affinity.ec), map->affinity.rp);
+		for (uint32_t r = 0; r < map->rank_nr; r++)
+			at = put_u32(at, map->doms[r].group);
 	}
 	put_u32(at, d_crc32c(0, buf, (size_t)((char *)at - (char *)buf)));
 }
@@ -620,6 +653,16 @@ unpack_targets(struct pool_map *map, uint32_t format, const char **at)
 	return 0;
 }
 
+static int
+unpack_groups(struct pool_map *map, const char **at)
+{
+	map->affinity.ec = get_u32(at);
+	map->affinity.rp = get_u32(at);
+	for (uint32_t r = 0; r < map->rank_nr; r++)
+		map->doms[r].group = get_u32(at);
+	return map->affinity.ec != 0 && map->affinity.rp != 0 ? 0 : -DER_DF_INVAL;
+}
+
 int
 pool_map_unpack(const void *buf, size_t bytes, struct pool_map **ret_map)
 {
@@ -656,6 +699,8 @@ pool_map_unpack(const void *buf, size_t bytes, struct pool_map **ret_map)
 	rc = unpack_domains(map, format, &at);
 	if (rc == 0)
 		rc = unpack_targets(map, format, &at);
+	if (rc == 0 && format >= 4)
+		rc = unpack_groups(map, &at);
 	if (rc == 0 && !ranks_are_unique(map))
 		rc = -DER_DF_INVAL;
 	if (rc == 0)

@@ -46,12 +46,21 @@ struct pool_domain { /**< a rank */
 	d_rank_t rank;
 	uint32_t node;    /**< ranks of one number are likely to fail together */
 	uint32_t node_at; /**< position in the map of the node's first rank, which stands for the node */
+	uint32_t group;   /**< its performance domain: ranks of one number are near each other */
 	uint32_t status;
 	uint32_t tgt_first, tgt_nr; /**< ids */
 };
 /** All targets UPIN; ids in rank order. @nodes: of each of @ranks; NULL: each rank is a node. */
 int  pool_map_create(const d_rank_list_t *ranks, const uint32_t *nodes, uint32_t tgts_per_rank, uint32_t version,
 		     struct pool_map **ret_map) MUST_CHECK;
+/** How many members of a redundancy group go to one performance domain before the next is taken; 0: domains do not count. */
+struct pool_affinity {
+	uint32_t ec, rp;
+};
+/** Of a map that was just created or extended, and that nobody else has: @groups are those of @ranks; NULL: 0. Without effect if
+ *  @affinity is zero. */
+void pool_map_set_groups(struct pool_map *map, struct pool_affinity affinity, const d_rank_list_t *ranks, const uint32_t *groups);
+struct pool_affinity pool_map_affinity(const struct pool_map *map);
 struct pool_map *pool_map_addref(struct pool_map *map);
 void pool_map_decref(struct pool_map *map);
 uint32_t pool_map_version(const struct pool_map *map);

@@ -97,6 +97,7 @@ svc_create(const d_rank_list_t *ranks, bool bootstrap, const char *what, struct 
 	struct pool_svc_create_in     in = {.svc_ranks = (d_rank_list_t *)req->svc_ranks,
 					    .ranks = (d_rank_list_t *)req->ranks,
 					    .nodes = req->nodes,
+					    .groups = req->groups,
 					    .tgts_per_rank = cast->tgt_nr,
 					    .bytes = POOL_SVC_BYTES,
 					    .bootstrap = bootstrap,

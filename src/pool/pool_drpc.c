@@ -323,6 +323,7 @@ reply_query(struct dss_drpc_call *call, char *uuid, const struct pool_query_out 
 		resp.rebuild_left_s = out->left_s;
 		resp.next = out->next;
 		resp.outlook = out->outlook;
+		resp.reduced = out->too_wide != 0;
 		/* A target that does not answer may have lost all, and the map does not say so yet. */
 		resp.degraded = pool_map_is_degraded(map) ||
 				(out->space.ps_ntargets > 0 && out->space.ps_ntargets < pool_map_count(map, PO_ST_HAS_ALL));
@@ -362,7 +363,7 @@ drpc_query(struct engine *eng, struct dss_drpc_call *call)
 		ds_mgmt_drpc_malformed(call);
 		return;
 	}
-	in.bits = req->health_only ? 0 : DPI_SPACE;
+	in.bits = req->health_only ? POOL_QUERY_HEALTH : DPI_SPACE;
 	resp.status = target_of(req->uuid, req->svc_ranks, req->n_svc_ranks, &target);
 	if (resp.status == 0)
 		resp.status = svc_call(&target, POOL_QUERY, &in, sizeof(in), &rpc);
@@ -528,6 +529,7 @@ create(struct engine *eng, Mgmt__PoolCreateReq *msg, struct pool_create_req *req
 	msg->n_svc_ranks = svc.rl_nr;
 	req->ranks = &ranks;
 	req->nodes = (struct crt_u32_array){.nr = msg->n_nodes, .v = msg->nodes};
+	req->groups = (struct crt_u32_array){.nr = msg->n_groups, .v = msg->groups};
 	req->svc_ranks = &svc;
 	req->tgts_per_rank = msg->tgts_per_rank;
 	req->meta_bytes = msg->meta_bytes;

@@ -17,7 +17,8 @@ change(const Mgmt__PoolRanksReq *req, crt_rpc_t **ret_rpc)
 					.ranks = &ranks,
 					.tgts = {.nr = req->n_targets, .v = req->targets},
 					.force = req->force,
-					.nodes = {.nr = req->n_nodes, .v = req->nodes}};
+					.nodes = {.nr = req->n_nodes, .v = req->nodes},
+					.groups = {.nr = req->n_groups, .v = req->groups}};
 	int                       rc = uuid_parse(req->uuid, in.pool.b) != 0 ? -DER_INVAL : 0;
 
 	if (rc == 0)

@@ -128,6 +128,7 @@ int pool_map_put(struct rdb_tx *tx, const struct pool_map *map) MUST_CHECK;
 struct pool_create_arg { /**< of a bootstrap */
 	const d_rank_list_t *ranks;
 	const uint32_t      *nodes; /**< of each of @ranks; NULL: each is a node */
+	const uint32_t      *groups; /**< likewise; NULL: all are in one performance domain */
 	uint32_t             tgts_per_rank;
 	const daos_prop_t   *prop; /**< complete: see pool_create_props() */
 };
@@ -233,6 +234,7 @@ struct pool_create_req {
 	uuid_t               uuid;
 	const d_rank_list_t *ranks;
 	struct crt_u32_array nodes;     /**< of each of @ranks; none: each is a node */
+	struct crt_u32_array groups;    /**< likewise; none: all are in one performance domain */
 	const d_rank_list_t *svc_ranks; /**< the first bootstraps */
 	uint32_t             tgts_per_rank;
 	uint64_t             meta_bytes, data_bytes; /**< of each rank */

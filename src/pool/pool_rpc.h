@@ -92,7 +92,7 @@ struct pool_in_head {
 /** Create a replica; with @bootstrap the first leader, which writes the initial content. @props: encoded list. */
 #define POOL_SVC_CREATE_IN(F)                                                                      \
 	F(uuid, pool) F(ranks, svc_ranks) F(ranks, ranks) F(u32s, nodes) F(uint32_t, tgts_per_rank) F(uint64_t, bytes)  \
-	F(bool, bootstrap) F(iov, props)
+	F(bool, bootstrap) F(iov, props) F(u32s, groups)
 #define POOL_SVC_CREATE_OUT(F) F(int32_t, rc)
 CRT_RPC_DECLARE(pool_svc_create, POOL_SVC_CREATE_IN, POOL_SVC_CREATE_OUT)
 
@@ -111,11 +111,13 @@ CRT_RPC_DECLARE(pool_connect, POOL_CONNECT_IN, POOL_CONNECT_OUT)
 CRT_RPC_DECLARE(pool_disconnect, POOL_DISCONNECT_IN, POOL_DISCONNECT_OUT)
 
 /** @bits: DPI_SPACE asks the targets. @props: those of @prop_types, or all. copied_*: since data was copied last to restore redundancy,
- *  of @todo_objs; then @left_s, @next and @outlook as struct pool_outlook has them. */
+ *  of @todo_objs; then @left_s, @next and @outlook as struct pool_outlook has them. @too_wide: with DPI_SPACE or
+ *  POOL_QUERY_HEALTH, a class of erasure code that objects have, and too few nodes are left for. */
+#define POOL_QUERY_HEALTH (1ull << 63)
 #define POOL_QUERY_IN(F)                                                                           \
 	POOL_IN_HEAD(F) F(uint64_t, bits) F(uint32_t, map_version) F(bool, prop_all) F(u32s, prop_types)
 #define POOL_QUERY_OUT(F) POOL_OUT_HEAD(F) POOL_INFO_OUT(F) F(iov, props) F(uint64_t, copied_objs) F(uint64_t, copied_recs) \
-	F(uint64_t, copied_bytes) F(uint64_t, todo_objs) F(uint32_t, left_s) F(uint32_t, next) F(string, outlook)
+	F(uint64_t, copied_bytes) F(uint64_t, todo_objs) F(uint32_t, left_s) F(uint32_t, next) F(string, outlook) F(uint32_t, too_wide)
 CRT_RPC_DECLARE(pool_query, POOL_QUERY_IN, POOL_QUERY_OUT)
 
 /** @states: enum pool_comp_status; @space: of each four numbers, tier 0 total, free, tier 1 total, free. */
@@ -167,11 +169,11 @@ enum pool_map_change {
 };
 /**
  * Change the states of targets @tgts of each of @ranks, without a list of all. @force: exclude more than the redundancy
- * factor allows. @nodes: of new @ranks, as for POOL_SVC_CREATE. @untold: ranks that don't know yet.
+ * factor allows. @nodes, @groups: of new @ranks, as for POOL_SVC_CREATE. @untold: ranks that don't know yet.
  * Errors: RF | NONEXIST no such target, or its shards are gone and have no copies | EXIST the pool has such a rank
  */
 #define POOL_MAP_CHANGE_IN(F)                                                                      \
-	POOL_IN_HEAD(F) F(uint32_t, change) F(ranks, ranks) F(u32s, tgts) F(bool, force) F(u32s, nodes)
+	POOL_IN_HEAD(F) F(uint32_t, change) F(ranks, ranks) F(u32s, tgts) F(bool, force) F(u32s, nodes) F(u32s, groups)
 #define POOL_MAP_CHANGE_OUT(F) POOL_OUT_HEAD(F) F(uint32_t, map_version) F(u32s, untold)
 CRT_RPC_DECLARE(pool_map_change, POOL_MAP_CHANGE_IN, POOL_MAP_CHANGE_OUT)
 
@@ -184,9 +186,10 @@ CRT_RPC_DECLARE(pool_tgt_create, POOL_TGT_CREATE_IN, POOL_TGT_CREATE_OUT)
 #define POOL_TGT_DESTROY_OUT(F) F(int32_t, rc)
 CRT_RPC_DECLARE(pool_tgt_destroy, POOL_TGT_DESTROY_IN, POOL_TGT_DESTROY_OUT)
 
-/** @space as in POOL_QUERY_TGTS, by target index. @scrub: enum pool_scrub_count, the sums of all. */
-#define POOL_TGT_QUERY_IN(F)  F(uuid, pool)
-#define POOL_TGT_QUERY_OUT(F) F(int32_t, rc) F(u64s, space) F(u64s, scrub)
+/** @space as in POOL_QUERY_TGTS, by target index. @scrub: enum pool_scrub_count, the sums of all. @widest: if asked
+ *  for, the class of erasure code with most cells. */
+#define POOL_TGT_QUERY_IN(F)  F(uuid, pool) F(bool, asks_widest)
+#define POOL_TGT_QUERY_OUT(F) F(int32_t, rc) F(u64s, space) F(u64s, scrub) F(uint32_t, widest)
 CRT_RPC_DECLARE(pool_tgt_query, POOL_TGT_QUERY_IN, POOL_TGT_QUERY_OUT)
 
 /** What targets have to know, when it changes. @props: encoded. */

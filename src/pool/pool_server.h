@@ -64,6 +64,8 @@ struct ds_pool_dtx_ops {
 	MAY_YIELD int (*child_empty)(struct ds_pool_child *child);
 	/** Data is to move, or has moved: take away what is here of groups that are elsewhere. BUSY it moves | AGAIN */
 	MAY_YIELD int (*child_clean)(struct ds_pool_child *child);
+	/** Of the objects that it has or lately had, the class of erasure code with most cells; 0: none. */
+	MAY_YIELD uint32_t (*child_widest)(struct ds_pool_child *child);
 	/** The service has told its map again. */
 	MAY_YIELD void (*child_told)(struct ds_pool_child *child);
 	/** It leads no change of before @before any more, and has ended those that it did. ret_ids->needed <= @before. */

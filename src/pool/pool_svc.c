@@ -149,6 +149,17 @@ pool_map_put(struct rdb_tx *tx, const struct pool_map *map)
 	return rc;
 }
 
+static struct pool_affinity
+affinity_of(const daos_prop_t *prop)
+{
+	struct pool_affinity affinity = {.ec = (uint32_t)prop_list_num(prop, DAOS_PROP_PO_EC_PDA, 0),
+					 .rp = (uint32_t)prop_list_num(prop, DAOS_PROP_PO_RP_PDA, 0)};
+
+	if (prop_list_num(prop, DAOS_PROP_PO_PERF_DOMAIN, 0) != DAOS_PROP_PERF_DOMAIN_GROUP || affinity.ec == 0 || affinity.rp == 0)
+		return (struct pool_affinity){0};
+	return affinity;
+}
+
 /** The initial content. */
 static int
 put_initial(struct rdb_tx *tx, const struct pool_create_arg *arg)
@@ -174,6 +185,7 @@ put_initial(struct rdb_tx *tx, const struct pool_create_arg *arg)
 	if (rc == 0)
 		rc = pool_map_create(arg->ranks, arg->nodes, arg->tgts_per_rank, 1, &map);
 	if (rc == 0) {
+		pool_map_set_groups(map, affinity_of(arg->prop), arg->ranks, arg->groups);
 		rc = pool_map_put(tx, map);
 		pool_map_decref(map);
 	}
@@ -299,8 +311,9 @@ create_first(const struct pool_svc_create_in *in)
 	int                    rc;
 
 	if (in->ranks == NULL || in->ranks->rl_nr == 0 || in->tgts_per_rank == 0 ||
-	    (in->nodes.nr != 0 && in->nodes.nr != in->ranks->rl_nr))
+	    (in->nodes.nr != 0 && in->nodes.nr != in->ranks->rl_nr) || (in->groups.nr != 0 && in->groups.nr != in->ranks->rl_nr))
 		return -DER_INVAL;
+	arg.groups = in->groups.nr > 0 ? in->groups.v : NULL;
 	rc = prop_list_decode(in->props.iov_buf, in->props.iov_len, &prop);
 	if (rc == 0) {
 		arg.prop = prop;

@@ -145,6 +145,8 @@ int pool_svc_ranks_all(struct pool_svc *svc, d_rank_list_t **ret_ranks) MUST_CHE
 /** Space of all targets in service; ps_ntargets says how many answered.
  *  Their pool_scrub_counts() are added to @scrub, unless NULL. */
 MAY_YIELD int pool_svc_space(struct pool_svc *svc, struct daos_pool_space *ret_space, uint64_t *scrub) MUST_CHECK;
+/** The class of erasure code with most cells, of all objects on targets that answer; 0: none. */
+MAY_YIELD int pool_svc_widest(struct pool_svc *svc, uint32_t *ret_cid) MUST_CHECK;
 /** Is any of its targets in use? */
 bool pool_svc_rank_is_in(struct pool_svc *svc, d_rank_t rank);
 

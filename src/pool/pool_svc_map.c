@@ -174,7 +174,10 @@ extend_tx(struct pool_op *op)
 	struct pool_map                 *map;
 	int                              rc = pool_map_extend(op->svc->ps_map, in->ranks, nodes, &map);
 
-	return rc != 0 ? rc : map_take(op, map, 0);
+	if (rc != 0)
+		return rc;
+	pool_map_set_groups(map, pool_map_affinity(map), in->ranks, in->groups.nr == in->ranks->rl_nr ? in->groups.v : NULL);
+	return map_take(op, map, 0);
 }
 
 MAY_YIELD static int

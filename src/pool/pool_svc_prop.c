@@ -4,12 +4,14 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "base/prop_table.h"
+#include "placement/pl_class.h"
 #include "pool/pool_internal.h"
 #include "pool/pool_scrub.h"
 
 /* ---- query ---- */
 
 #define SCRUB_TEXT_BYTES 256u
+#define WIDTH_TEXT_BYTES 256u
 
 static int
 map_reply(crt_rpc_t *rpc, const struct pool_map *map, d_iov_t *ret_iov)
@@ -120,7 +122,7 @@ query_outlook(struct pool_svc *svc, crt_rpc_t *rpc)
 	out->todo_objs = svc->ps_copied.todo;
 	out->left_s = outlook.left_s;
 	out->next = outlook.next;
-	out->outlook = crt_req_alloc(rpc, strlen(outlook.text) + SCRUB_TEXT_BYTES);
+	out->outlook = crt_req_alloc(rpc, strlen(outlook.text) + WIDTH_TEXT_BYTES + SCRUB_TEXT_BYTES);
 	if (out->outlook == NULL)
 		return -DER_NOMEM;
 	strcpy(out->outlook, outlook.text);
@@ -157,6 +159,27 @@ query_targets(struct pool_svc *svc, struct pool_query_out *out)
 	return rc;
 }
 
+/** Copies of what was on lost nodes are whole again, but cells that found no node are not. Only targets know the classes in use. */
+MAY_YIELD static int
+query_width(struct pool_svc *svc, struct pool_query_out *out)
+{
+	uint32_t        left = pool_map_nodes_with(svc->ps_map, ~(uint32_t)PO_COMP_ST_DOWNOUT), cid = 0, lack;
+	struct pl_class cls;
+	char            name[MAX_OBJ_CLASS_NAME_LEN];
+	int             rc = left < MIN_OF(pool_map_node_nr(svc->ps_map), PL_CELL_NR_MAX) ? pool_svc_widest(svc, &cid) : 0;
+
+	if (rc != 0 || pl_class_find(cid, &cls) != 0 || pl_class_cell_nr(cid) <= left)
+		return rc;
+	out->too_wide = cid;
+	lack = cls.grp_size - left;
+	(void)daos_oclass_id2name(cid, name);
+	snprintf(out->outlook + strlen(out->outlook), WIDTH_TEXT_BYTES,
+		 "\nObjects of class %s need %u nodes, and %u are left: they survive the loss of %u more, not %u. Bring ranks back, "
+		 "or add a host and run `dmg pool extend {pool}`",
+		 name, cls.grp_size, left, cls.parity_nr - MIN_OF(lack, cls.parity_nr), cls.parity_nr);
+	return 0;
+}
+
 MAY_YIELD int
 pool_op_query(struct pool_svc *svc, crt_rpc_t *rpc)
 {
@@ -170,6 +193,8 @@ pool_op_query(struct pool_svc *svc, crt_rpc_t *rpc)
 	if (rc != 0)
 		return rc;
 	rc = query_outlook(svc, rpc);
+	if (rc == 0 && (in->bits & (DPI_SPACE | POOL_QUERY_HEALTH)))
+		rc = query_width(svc, out);
 	if (rc != 0)
 		return rc;
 	rc = pool_info_fill(svc, rpc, 0, in->map_version, &out->map_version, &out->map, &out->svc_ranks, &out->leader, NULL);
@@ -187,6 +212,21 @@ forget_ops(struct pool_op *op, const daos_prop_t *prop)
 	if (prop_list_num(prop, DAOS_PROP_PO_SVC_OPS_ENABLED, now_on) == now_on)
 		return 0;
 	return rsvc_ops_reset(op->tx, op->lim.now);
+}
+
+/** Where objects are must not change. */
+static int
+affinity_check(const struct pool_svc *svc, const daos_prop_t *prop)
+{
+	struct pool_affinity has = pool_map_affinity(svc->ps_map);
+
+	if (has.ec == 0 ||
+	    (prop_list_num(prop, DAOS_PROP_PO_EC_PDA, has.ec) == has.ec && prop_list_num(prop, DAOS_PROP_PO_RP_PDA, has.rp) == has.rp))
+		return 0;
+	D_ERROR("pool " DF_UUID ": ec_pda and rp_pda cannot be changed with perf_domain:group, for objects are placed by them; "
+		"create another pool",
+		DP_UUID(svc->ps_rsvc.rs_uuid));
+	return -DER_NO_PERM;
 }
 
 MAY_YIELD static int
@@ -215,6 +255,8 @@ pool_op_prop_set(struct pool_svc *svc, crt_rpc_t *rpc)
 		if (prop->dpp_entries[i].dpe_type == DAOS_PROP_PO_ACL)
 			rc = sec_acl_check_pool(prop->dpp_entries[i].dpe_val_ptr);
 	}
+	if (rc == 0)
+		rc = affinity_check(svc, prop);
 	if (rc == 0)
 		rc = pool_op_run(svc, rpc, prop_set_tx, prop);
 	daos_prop_free(prop);

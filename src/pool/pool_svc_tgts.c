@@ -4,6 +4,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "base/prop_table.h"
+#include "placement/pl_class.h"
 #include "pool/pool_internal.h"
 #include "pool/pool_scrub.h"
 #include "umem/umem.h"
@@ -207,6 +208,7 @@ struct space_cast {
 	struct pool_tgt_query_in in;
 	struct daos_pool_space   space;
 	uint64_t                *scrub;
+	uint32_t                 widest;
 };
 
 static void
@@ -242,7 +244,32 @@ space_done(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 		space_add(&((struct space_cast *)arg)->space, &out->space.v[i]);
 	for (uint32_t i = 0; scrub != NULL && i < MIN_OF(out->scrub.nr, POOL_SCRUB_COUNT_NR); i++)
 		scrub[i] += out->scrub.v[i];
+	if (pl_class_cell_nr(out->widest) > pl_class_cell_nr(((struct space_cast *)arg)->widest))
+		((struct space_cast *)arg)->widest = out->widest;
 	return 0;
+}
+
+MAY_YIELD static int
+space_ask(struct pool_svc *svc, struct space_cast *cast)
+{
+	struct dss_cast all = {.tag = DSS_TAG_SYS,
+			       .opc = POOL_OPC(POOL_TGT_QUERY),
+			       .in = &cast->in,
+			       .in_bytes = sizeof(cast->in),
+			       .timeout_s = TELL_TIMEOUT_S,
+			       .done = space_done,
+			       .arg = cast};
+	d_rank_list_t  *ranks;
+	int             rc;
+
+	uuid_copy(cast->in.pool.b, svc->ps_rsvc.rs_uuid);
+	rc = pool_svc_ranks_in(svc, &ranks);
+	if (rc != 0)
+		return rc;
+	all.ranks = ranks;
+	rc = dss_rpc_multicast(dss_self(), &all);
+	d_rank_list_free(ranks);
+	return rc;
 }
 
 MAY_YIELD int
@@ -250,29 +277,25 @@ pool_svc_space(struct pool_svc *svc, struct daos_pool_space *ret_space, uint64_t
 {
 	struct space_cast       cast = {.scrub = scrub};
 	struct daos_pool_space *space = &cast.space;
-	struct dss_cast         all = {.tag = DSS_TAG_SYS,
-				       .opc = POOL_OPC(POOL_TGT_QUERY),
-				       .in = &cast.in,
-				       .in_bytes = sizeof(cast.in),
-				       .timeout_s = TELL_TIMEOUT_S,
-				       .done = space_done,
-				       .arg = &cast};
-	d_rank_list_t          *ranks;
-	int                     rc;
+	int                     rc = space_ask(svc, &cast);
 
-	uuid_copy(cast.in.pool.b, svc->ps_rsvc.rs_uuid);
-	rc = pool_svc_ranks_in(svc, &ranks);
-	if (rc != 0)
-		return rc;
-	all.ranks = ranks;
-	rc = dss_rpc_multicast(dss_self(), &all);
-	d_rank_list_free(ranks);
 	if (rc != 0)
 		return rc;
 	for (int m = 0; m < DAOS_MEDIA_MAX && space->ps_ntargets > 0; m++)
 		space->ps_free_mean[m] = space->ps_space.s_free[m] / space->ps_ntargets;
 	*ret_space = *space;
 	return 0;
+}
+
+MAY_YIELD int
+pool_svc_widest(struct pool_svc *svc, uint32_t *ret_cid)
+{
+	struct space_cast cast = {.in.asks_widest = true};
+	int               rc = space_ask(svc, &cast);
+
+	if (rc == 0)
+		*ret_cid = cast.widest;
+	return rc;
 }
 
 /* ---- single targets ---- */

@@ -4,6 +4,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "base/prop_table.h"
+#include "placement/pl_class.h"
 #include "pool/pool_internal.h"
 #include "pool/pool_scrub.h"
 
@@ -57,6 +58,27 @@ pool_tgt_destroy_handler(crt_rpc_t *rpc)
 	crt_reply_send(rpc);
 }
 
+struct widest {
+	const unsigned char *pool;
+	_Atomic uint32_t     cid;
+};
+
+MAY_YIELD static int
+widest_on(void *arg, uint32_t tgt)
+{
+	struct widest        *widest = arg;
+	struct ds_pool_child *child = ds_pool_child_lookup(widest->pool);
+	uint32_t              cid, known = widest->cid;
+
+	if (child == NULL)
+		return 0;
+	cid = child->spc_dtx == NULL ? 0 : ds_pool_dtx_ops(dss_engine())->child_widest(child);
+	ds_pool_child_put(child);
+	while (pl_class_cell_nr(cid) > pl_class_cell_nr(known) && !atomic_compare_exchange_weak(&widest->cid, &known, cid))
+		;
+	return 0;
+}
+
 MAY_YIELD void
 pool_tgt_query_handler(crt_rpc_t *rpc)
 {
@@ -64,10 +86,14 @@ pool_tgt_query_handler(crt_rpc_t *rpc)
 	struct pool_tgt_query_out *out = rpc->cr_output;
 	uint64_t                  *v = NULL;
 	uint64_t                   scrub[POOL_SCRUB_COUNT_NR] = {0};
+	struct widest              widest = {.pool = in->pool.b};
 
 	out->rc = from_client(rpc) ? -DER_NO_PERM : pool_tgts_space(dss_engine(), in->pool.b, &v, &out->space.nr, scrub);
 	if (out->rc == -DER_NONEXIST && !pool_module_of(dss_engine())->set_up)
 		out->rc = -DER_AGAIN; /* what is stored here is not started yet */
+	if (out->rc == 0 && in->asks_widest)
+		out->rc = dss_tgt_collective(dss_engine(), widest_on, &widest);
+	out->widest = widest.cid;
 	out->space.v = v;
 	out->scrub.v = scrub;
 	out->scrub.nr = POOL_SCRUB_COUNT_NR;

@@ -69,25 +69,41 @@ def files_survive_an_engine_in_half_as_much_again() -> None:
         after = (used(c) - before * 3 // 4) / (FILES * FILE_BYTES)
         print(f'# space for a byte: {factor:.3f}, after rebuilding {after:.3f}')
         assert after <= 1.6, after
+        assert not query(c)['rebuild']['reduced']
         assert not c.daos('-j', 'container', 'check', 'tank', 'home', check=True).json['response']['inconsistent']
         c.dmg('pool', 'drain', 'tank', '--ranks=2', check=True)
         wait_until('the drain is refused', lambda: any('are too few for them' in log.read_text(errors='replace') for log in c.dir.glob('*.log')), 120)
         c.dmg('pool', 'reintegrate', 'tank', '--ranks=2', check=True)
         c.lose(3)  # what was rebuilt is needed
         check(m, FILES)
+        wait_until('copies are whole again', lambda: query(c)['disabled_ranks'] == '[1,3]' and query(c)['state'] == 'Ready', 240)
+        health = c.dmg('pool', 'query', 'tank', '--health-only', check=True).out
+        assert 'Data redundancy: reduced' in health and 'need 3 nodes, and 2 are left: they survive the loss of 0 more' in health, health
+        assert c.daos('-j', 'container', 'query', 'tank', 'home', check=True).json['response']['file_cells_lacking'] == 1
+
+
+class Racks(Cluster):
+    def server_config(self, i: int) -> str:
+        return f'fault_path: /rack{i % 2}/host{i}\n' + super().server_config(i)
 
 
 @cluster.test
 def new_file_systems_choose_erasure_code_where_there_is_room() -> None:
-    with Cluster(engines=5, targets=1, disk='1GiB') as c:
+    with Racks(engines=5, targets=1, disk='1GiB') as c:
         c.up()
-        c.pool('tank', '3GB', '--properties=rd_fac:1')
+        c.pool('tank', '3GB', '--properties=rd_fac:1,perf_domain:group,ec_pda:2')
         for label, more, name, chunk in (('plain', [], 'EC_2P1G', MIB), ('wide', ['--properties=ec_cell_sz:768KiB'], 'EC_2P1G', 1536 << 10),
                                          ('sealed', ['--properties=cksum:crc32,compression:lz4'], 'EC_2P1G', MIB),
                                          ('named', ['--file-oclass=RP_2GX'], 'RP_2G', MIB), ('once', ['--properties=rd_fac:0'], 'S', MIB)):
             c.cont('tank', label, *more)
             got = c.daos('-j', 'container', 'query', 'tank', label, check=True).json['response']
             assert got['file_object_class'].startswith(name) and got['chunk_size'] == chunk, got
+        racks = {m['rank']: m['fault_domain'].split('/')[1] for m in c.dmg('-j', 'system', 'query', check=True).json['response']['members']}
+        for n in range(1, 9):
+            layout = c.daos('-j', 'object', 'query', 'tank', 'plain', f'{32 << 48 | 1 << 32}.{n}', check=True).json['response']
+            first, second, third = (racks[member['rank']] for member in layout['shards'][0])
+            assert first == second != third, layout
+        assert c.dmg('pool', 'set-prop', 'tank', 'ec_pda:1').rc != 0
 
 
 cluster.main()

@@ -67,7 +67,10 @@ print_rebuild(const json_t *rebuild, FILE *f)
 			text_bytes(int_of(rebuild, "bytes"), size, sizeof(size)), left_text(rebuild, left, sizeof(left)));
 	if (status != 0)
 		fprintf(f, "- Rebuild %s (state=%s, status=%d)\n", str_of(rebuild, "derived_state"), str_of(rebuild, "state"), status);
-	fprintf(f, "- Data redundancy: %s\n", json_is_true(json_object_get(rebuild, "degraded")) ? "degraded" : "normal");
+	if (json_is_true(json_object_get(rebuild, "degraded")))
+		fprintf(f, "- Data redundancy: degraded\n");
+	else
+		fprintf(f, "- Data redundancy: %s\n", json_is_true(json_object_get(rebuild, "reduced")) ? "reduced" : "normal");
 }
 
 /** Ranks that are away: objects that have no replica on another rank are out of reach. */

@@ -302,6 +302,7 @@ layout_text(uint64_t layout)
 }
 
 struct cont_facts {
+	uint32_t         lacking_nr; /**< cells of each stripe of its files that have no node */
 	daos_cont_info_t info;
 	daos_prop_t     *props;
 	uuid_t           pool;
@@ -363,7 +364,10 @@ gather(struct cli *cli, struct cont_facts *f)
 		return rc;
 	uuid_copy(f->pool, pool.pi_uuid);
 	f->posix = prop_list_num(f->props, DAOS_PROP_CO_LAYOUT_TYPE, 0) == DAOS_PROP_CO_LAYOUT_POSIX;
-	return f->posix ? gather_dfs(s, f) : 0;
+	rc = f->posix ? gather_dfs(s, f) : 0;
+	if (f->asked && pool.pi_ndisabled > 0)
+		f->lacking_nr = reach_cells_lacking(s->poh, s->coh, f->attr.da_file_oclass_id, f->reach);
+	return rc;
 }
 
 /** What of its data can be reached, if some ranks of the pool can't. Returns @buf: "" all is well. */
@@ -408,6 +412,7 @@ facts_json(const struct cont_facts *f)
 		json_object_set_new(doc, "object_class", json_string(oclass_text(f->attr.da_oclass_id, cls)));
 		json_object_set_new(doc, "dir_object_class", json_string(oclass_text(f->attr.da_dir_oclass_id, cls)));
 		json_object_set_new(doc, "file_object_class", json_string(oclass_text(f->attr.da_file_oclass_id, cls)));
+		json_object_set_new(doc, "file_cells_lacking", json_integer(f->lacking_nr));
 		json_object_set_new(doc, "cons_mode", json_integer(f->attr.da_mode));
 		json_object_set_new(doc, "hints", json_string(f->attr.da_hints));
 	}
@@ -445,6 +450,8 @@ facts_print(const struct cont_facts *f, bool verbose)
 	printf("  Object Class                : %s\n", oclass_text(f->attr.da_oclass_id, a));
 	printf("  Dir Object Class            : %s\n", oclass_text(f->attr.da_dir_oclass_id, a));
 	printf("  File Object Class           : %s\n", oclass_text(f->attr.da_file_oclass_id, a));
+	if (f->lacking_nr > 0)
+		printf("  Redundancy of files         : reduced: too few nodes are left, and each stripe lacks %u of its cells\n", f->lacking_nr);
 	if (f->attr.da_hints[0] != '\0')
 		printf("  Hints                       : %s\n", f->attr.da_hints);
 	printf("  Chunk Size                  : %s\n", text_ibytes(f->attr.da_chunk_size, b, sizeof(b)));

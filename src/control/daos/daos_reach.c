@@ -99,3 +99,24 @@ reach_lacks(daos_handle_t coh, daos_obj_id_t oid, const json_t *doc)
 	daos_obj_layout_free(layout);
 	return lacks;
 }
+
+/* Such cells stay named at targets whose other data has moved. Each group has as many, so any object tells. */
+uint32_t
+reach_cells_lacking(daos_handle_t poh, daos_handle_t coh, daos_oclass_id_t cid, const json_t *doc)
+{
+	struct daos_obj_layout *layout;
+	daos_obj_id_t           oid = {.lo = 1};
+	uint32_t                nr = 0;
+
+	if (daos_obj_generate_oid(coh, &oid, DAOS_OT_ARRAY_BYTE, cid, 0, 0) != 0 || daos_obj_layout_get(coh, oid, &layout) != 0)
+		return 0;
+	for (uint32_t i = 0; (cid >> OC_REDUN_SHIFT) >= OR_RS_2P1 && i < layout->ol_shards[0]->os_replica_nr; i++) {
+		const struct daos_shard_loc *at = &layout->ol_shards[0]->os_shard_loc[i];
+		daos_target_info_t           info;
+
+		nr += is_listed(doc, "disabled_ranks", at->sd_rank) &&
+		      daos_pool_query_target(poh, at->sd_tgt_idx, at->sd_rank, &info, NULL) == 0 && info.ta_state == DAOS_TS_DOWN_OUT;
+	}
+	daos_obj_layout_free(layout);
+	return nr;
+}

@@ -26,6 +26,8 @@ void    pool_dead_ranks(struct server *srv, const json_t *rec, const uint32_t *e
 
 /** The node of a rank, as pool maps name it: the least rank of the system that is on it. With the lock. */
 uint32_t pool_node_of(struct server *srv, uint32_t rank);
+/** Its performance domain: a number for what its fault path says before the node. With the lock. */
+uint32_t pool_group_of(struct server *srv, uint32_t rank);
 
 /** A joined engine here to ask; when there is none NULL, and the answer says what to do. */
 struct server_engine *pool_any_engine(struct server *srv, struct answer *a);

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/crc32c.h"
 #include "control/common/cli_text.h"
 #include "control/server/server_db.h"
 #include "control/server/server_known.h"
@@ -25,6 +26,7 @@ struct create {
 	char                uuid[37];
 	struct rank_array   ranks, svc;
 	struct rank_array   nodes; /**< of each of ranks */
+	struct rank_array   groups; /**< the same */
 	struct pool_props   props;
 	char               *acl[1024];
 };
@@ -94,15 +96,25 @@ pool_node_of(struct server *srv, uint32_t rank)
 	return node;
 }
 
+uint32_t
+pool_group_of(struct server *srv, uint32_t rank)
+{
+	const char *path = db_str(server_db_member(srv->db, rank), "fault_domain"), *node = strrchr(path, '/');
+
+	return node == NULL ? 0 : d_crc32c(0, path, (size_t)(node - path));
+}
+
 static void
 find_nodes(struct server *srv, struct create *c)
 {
 	size_t i;
 
 	pthread_mutex_lock(&srv->lock);
-	c->nodes.n = c->ranks.n;
-	for (i = 0; i < c->ranks.n; i++)
+	c->nodes.n = c->groups.n = c->ranks.n;
+	for (i = 0; i < c->ranks.n; i++) {
 		c->nodes.v[i] = pool_node_of(srv, c->ranks.v[i]);
+		c->groups.v[i] = pool_group_of(srv, c->ranks.v[i]);
+	}
 	pthread_mutex_unlock(&srv->lock);
 }
 
@@ -302,6 +314,8 @@ create_fill(struct server *srv, const json_t *req, struct create *c, struct answ
 	c->msg.ranks = c->ranks.v;
 	c->msg.n_nodes = c->nodes.n;
 	c->msg.nodes = c->nodes.v;
+	c->msg.n_groups = c->groups.n;
+	c->msg.groups = c->groups.v;
 	c->msg.n_svc_ranks = c->svc.n;
 	c->msg.svc_ranks = c->svc.v;
 	c->msg.acl = c->acl;

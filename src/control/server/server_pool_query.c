@@ -56,6 +56,7 @@ add_progress(json_t *rebuild, const Mgmt__PoolQueryResp *r)
 	static const char *const nexts[] = {"nothing", "soon", "waits"};
 	bool                     known = r->rebuild_state == 2 && r->rebuild_left_s != UINT32_MAX;
 
+	json_object_set_new(rebuild, "reduced", json_boolean(r->reduced));
 	json_object_set_new(rebuild, "bytes", json_integer((json_int_t)r->rebuild_bytes));
 	json_object_set_new(rebuild, "seconds_left", known ? json_integer(r->rebuild_left_s) : json_null());
 	json_object_set_new(rebuild, "next", json_string(nexts[r->next < ARRAY_NR(nexts) ? r->next : 0]));

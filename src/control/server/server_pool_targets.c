@@ -56,7 +56,7 @@ static int
 change_ranks(struct server *srv, json_t *req, struct answer *a, enum change change)
 {
 	Mgmt__PoolRanksReq msg = MGMT__POOL_RANKS_REQ__INIT;
-	struct rank_array  ranks, targets, nodes;
+	struct rank_array  ranks, targets, nodes, groups;
 	struct pool_call   c;
 	int                rc;
 
@@ -80,10 +80,13 @@ change_ranks(struct server *srv, json_t *req, struct answer *a, enum change chan
 	msg.force = json_is_true(json_object_get(req, "force"));
 	if (change == CHANGE_EXTEND) {
 		pthread_mutex_lock(&srv->lock);
-		for (nodes.n = 0; nodes.n < ranks.n; nodes.n++)
+		for (nodes.n = 0; nodes.n < ranks.n; nodes.n++) {
 			nodes.v[nodes.n] = pool_node_of(srv, ranks.v[nodes.n]);
+			groups.v[nodes.n] = pool_group_of(srv, ranks.v[nodes.n]);
+		}
 		pthread_mutex_unlock(&srv->lock);
-		msg.n_nodes = nodes.n;
+		msg.n_nodes = msg.n_groups = nodes.n;
+		msg.groups = groups.v;
 		msg.nodes = nodes.v;
 	}
 	rc = pool_call_send(&c, DRPC_METHOD_MGMT_POOL_RANKS, &msg.base, &mgmt__pool_ranks_resp__descriptor, a);

@@ -405,6 +405,72 @@ test_golden_groups(void **state)
 		assert_int_equal(pl_dkey_group(k, 24), golden[k]);
 }
 
+/** Four performance domains of four ranks, of which the last joins later; as it is after packing. */
+static struct pool_map *
+map_with_domains(struct pool_affinity affinity)
+{
+	d_rank_t         ranks[16];
+	uint32_t         groups[16];
+	d_rank_list_t    first = {.rl_ranks = ranks, .rl_nr = 12}, later = {.rl_ranks = ranks + 12, .rl_nr = 4};
+	struct pool_map *made = map_make(12, 2), *grown;
+	char             buf[1024];
+
+	for (uint32_t i = 0; i < 16; i++) {
+		ranks[i] = i;
+		groups[i] = 100 + i / 4;
+	}
+	pool_map_set_groups(made, affinity, &first, groups);
+	assert_int_equal(pool_map_extend(made, &later, NULL, &grown), 0);
+	pool_map_set_groups(grown, pool_map_affinity(grown), &later, groups + 12);
+	pool_map_decref(made);
+	assert_true(pool_map_packed_bytes(grown) <= sizeof(buf));
+	pool_map_pack(grown, buf);
+	assert_int_equal(pool_map_unpack(buf, pool_map_packed_bytes(grown), &made), 0);
+	pool_map_decref(grown);
+	for (uint32_t i = 0; i < 16; i++)
+		assert_int_equal(pool_map_domain(made, i)->group, groups[i]);
+	return made;
+}
+
+static void
+test_members_go_to_performance_domains_in_runs(void **state)
+{
+	static const struct {
+		struct pool_affinity affinity;
+		daos_oclass_id_t     cid;
+		const char          *like; /**< members of one letter share a domain, others do not */
+	} rows[] = {
+		{{1, UINT32_MAX}, OC_EC_2P1G2, "abc"},
+		{{1, UINT32_MAX}, OC_RP_3G2, "aaa"},
+		{{2, 1}, OC_EC_4P2G2, "aabbcc"},
+		{{2, 1}, OC_RP_3G1, "abc"},
+		{{3, 1}, OC_EC_4P1G1, "aaabb"},
+		{{UINT32_MAX, 1}, OC_EC_4P2G1, "aaaabb"},
+	};
+
+	(void)state;
+	for (size_t r = 0; r < ARRAY_NR(rows); r++) {
+		struct pool_map *map = map_with_domains(rows[r].affinity);
+		uint32_t         seen[12] = {0}, shard_nr = 0;
+
+		for (uint32_t n = 0; n < 1000; n++) {
+			struct pl_layout *lo = layout_make(map, n, rows[r].cid);
+
+			for (uint32_t i = 0; i < lo->shard_nr; i++, shard_nr++) {
+				seen[lo->shards[i].rank]++;
+				for (uint32_t j = i - i % lo->grp_size; j < i; j++) {
+					assert_int_not_equal(lo->shards[i].rank, lo->shards[j].rank);
+					assert_int_equal(lo->shards[i].rank / 4 == lo->shards[j].rank / 4,
+							 rows[r].like[i % lo->grp_size] == rows[r].like[j % lo->grp_size]);
+				}
+			}
+			free(lo);
+		}
+		assert_true(chi_square_ratio(seen, 12, shard_nr / 12.0) < 5); /* members come in runs, not one by one */
+		pool_map_decref(map);
+	}
+}
+
 int
 main(void)
 {
@@ -414,6 +480,7 @@ main(void)
 		cmocka_unit_test(test_each_target_once),
 		cmocka_unit_test(test_groups_are_on_different_ranks),
 		cmocka_unit_test(test_groups_are_on_different_nodes),
+		cmocka_unit_test(test_members_go_to_performance_domains_in_runs),
 		cmocka_unit_test(test_few_move_when_a_rank_is_added),
 		cmocka_unit_test(test_a_lost_target_moves_its_shards_alone),
 		cmocka_unit_test(test_moves),
