@@ -390,11 +390,20 @@ acl_dumps(void **state)
 static void
 error_names(void **state)
 {
+	int number;
+
 	assert_string_equal(d_errstr(-DER_NOSPACE), "DER_NOSPACE");
 	assert_string_equal(d_errstr(0), "DER_SUCCESS");
 	assert_string_equal(d_errstr(-12345678), "DER_UNKNOWN");
-#define HAS_TEXT(name, number, class, text) assert_string_equal(d_errdesc(-(number)), text);
-	D_FOREACH_ERR(HAS_TEXT)
+	assert_string_equal(d_errdesc(-1009), "Memory ran out");
+#define IS_NEXT(name, words)                                                                                                       \
+	assert_int_equal(name, ++number);                                                                                          \
+	assert_string_equal(d_errdesc(-number), #words);
+#define IS_TABLE(table, before)                                                                                                    \
+	number = before;                                                                                                           \
+	D_FOREACH_##table##_ERR(IS_NEXT)
+	D_FOREACH_ERR_RANGE(IS_TABLE)
+	assert_int_equal(number + 1, DER_LAST_VALID);
 }
 
 int
