@@ -29,6 +29,7 @@ int client_pipe_local(tse_task_t *task, const daos_pipeline_run_t *run, const st
 
 int client_obj_list_dkey(tse_task_t *task);
 int client_obj_list_akey(tse_task_t *task);
+int client_obj_list_obj(tse_task_t *task);
 int client_array_create(tse_task_t *task);
 int client_array_open(tse_task_t *task);
 int client_array_close(tse_task_t *task);

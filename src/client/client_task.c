@@ -64,7 +64,7 @@
 	X(OBJ_LIST_CLASS, client_no_such, daos_obj_list_class_t)                                   \
 	X(OBJ_QUERY, client_no_such, daos_obj_query_t)                                             \
 	X(OBJ_SYNC, client_obj_sync, struct daos_obj_sync_args)                                    \
-	X(OBJ_LIST_OBJ, client_no_such, daos_obj_list_t)                                           \
+	X(OBJ_LIST_OBJ, client_obj_list_obj, daos_obj_list_t)                                      \
 	X(OBJ_OPEN, dc_obj_open_task, daos_obj_open_t)                                             \
 	X(OBJ_CLOSE, dc_obj_close_task, daos_obj_close_t)                                          \
 	X(OBJ_PUNCH, dc_obj_punch_task, daos_obj_punch_t)                                          \

@@ -132,3 +132,9 @@ int dc_obj_anchor_key(struct client *cl, daos_handle_t oh, const daos_key_t *dke
 #define DC_OBJ_ANCHOR_KEY_MAX 96
 /** Epoch of the newest change that was made through an open object, 0: none. NO_HDL */
 int dc_obj_changed_at(struct client *cl, daos_handle_t oh, daos_epoch_t *ret_epoch) MUST_CHECK;
+/** The ID of an open object. NO_HDL */
+int dc_obj_id(struct client *cl, daos_handle_t oh, daos_obj_id_t *ret_oid) MUST_CHECK;
+/** A handle like that of a snapshot, for any @epoch of the object's container; dc_tx_close() ends it. NO_HDL | NOMEM */
+int dc_obj_view_open(struct client *cl, daos_handle_t oh, daos_epoch_t epoch, daos_handle_t *ret_th) MUST_CHECK;
+/** As dc_obj_list_recx_task(), of an akey with a single value: one extent, for its epoch. */
+int dc_obj_list_single_task(tse_task_t *task);

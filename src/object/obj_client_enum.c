@@ -65,7 +65,7 @@ fill_list(struct obj_op *op, struct obj_part *part, void *in_)
 	(void)part;
 	if (args->dkey != NULL && op->kind->opc != OBJ_OPC_ENUM_DKEY)
 		in->dkey = *args->dkey;
-	if (args->akey != NULL && op->kind->opc == OBJ_OPC_ENUM_RECX)
+	if (args->akey != NULL && (op->kind->opc == OBJ_OPC_ENUM_RECX || (op->req_flags & OBJ_RF_SINGLES)))
 		in->akey = *args->akey;
 	in->nr              = *args->nr;
 	in->room            = args->sgl == NULL ? 0 : d_sgl_buf_bytes(args->sgl);
@@ -361,4 +361,49 @@ dc_obj_list_recx_task(tse_task_t *task)
 	const daos_obj_list_t *args = dc_task_get_args(task);
 
 	return obj_op_run(task, &list_recx_kind, args->oh, args->th, 0);
+}
+
+static int
+prepare_list_single(struct obj_op *op)
+{
+	op->req_flags |= OBJ_RF_SINGLES;
+	return prepare_list_recx(op);
+}
+
+static const struct obj_op_kind list_single_kind = {
+	.opc = OBJ_OPC_ENUM, .prepare = prepare_list_single, .fill = fill_list, .answer = answer_recxs, .finish = finish_keys};
+
+int
+dc_obj_list_single_task(tse_task_t *task)
+{
+	const daos_obj_list_t *args = dc_task_get_args(task);
+
+	return obj_op_run(task, &list_single_kind, args->oh, args->th, 0);
+}
+
+/* ---- for lists of a whole object ---- */
+
+int
+dc_obj_id(struct client *cl, daos_handle_t oh, daos_obj_id_t *ret_oid)
+{
+	struct dc_obj *obj = dc_hdl2obj(cl, oh);
+
+	if (obj == NULL)
+		return -DER_NO_HDL;
+	*ret_oid = obj->oid;
+	dc_obj_put(obj);
+	return 0;
+}
+
+int
+dc_obj_view_open(struct client *cl, daos_handle_t oh, daos_epoch_t epoch, daos_handle_t *ret_th)
+{
+	struct dc_obj *obj = dc_hdl2obj(cl, oh);
+	int            rc;
+
+	if (obj == NULL)
+		return -DER_NO_HDL;
+	rc = dc_tx_insert(cl, obj->cont, epoch, NULL, NULL, ret_th);
+	dc_obj_put(obj);
+	return rc;
 }

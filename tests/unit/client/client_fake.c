@@ -84,6 +84,7 @@ NOT_HERE(dc_tx_abort_task)
 NOT_HERE(dc_tx_restart_task)
 NOT_HERE(dc_obj_punch_akeys_task)
 NOT_HERE(dc_obj_list_akey_task)
+NOT_HERE(dc_obj_list_single_task)
 NOT_HERE(dc_obj_list_recx_task)
 NOT_HERE(dc_obj_list_oid_task)
 NOT_HERE(dc_obj_pipe_task)
@@ -110,6 +111,8 @@ dc_obj_pipe_results(const dc_obj_pipe_t *args, uint32_t found_nr, const struct o
 	}
 NOT_SHARED(dc_obj_list_open, struct client *cl, daos_handle_t coh, daos_handle_t *ret_oh)
 NOT_SHARED(dc_obj_shards, struct client *cl, daos_handle_t oh, uint32_t *nr, d_rank_t *ranks, uint32_t *tgt_idxs)
+NOT_SHARED(dc_obj_id, struct client *cl, daos_handle_t oh, daos_obj_id_t *ret_oid)
+NOT_SHARED(dc_obj_view_open, struct client *cl, daos_handle_t oh, daos_epoch_t epoch, daos_handle_t *ret_th)
 NOT_SHARED(dc_obj_grps, struct client *cl, daos_handle_t oh, uint32_t *ret_nr)
 NOT_SHARED(dc_obj_anchor_key, struct client *cl, daos_handle_t oh, const daos_key_t *dkey, const daos_key_t *akey,
 	   daos_anchor_t *anchor)

@@ -10,12 +10,12 @@ foreach name : ['api', 'array', 'kv', 'types']
   test('client/' + name, exe, suite: 'client', protocol: 'exitcode', timeout: 120)
 endforeach
 if is_variable('testcluster_dep')
-  foreach name : ['conts', 'lists', 'pipe', 'share', 'verify']
+  foreach name : ['conts', 'lists', 'pipe', 'share', 'verify', 'walk']
     program = executable('client_' + name + '_test', 'client_' + name + '_test.c', include_directories: inc,
       dependencies: [dfs_dep, testcluster_dep])
     test('client/' + name, program, suite: 'client', protocol: 'exitcode', timeout: 300)
-    if name == 'pipe'
-      test('client/pipe_sealed', program, env: sealed_env, suite: 'client', protocol: 'exitcode', timeout: 300)
+    if name in ['pipe', 'walk']
+      test('client/' + name + '_sealed', program, env: sealed_env, suite: 'client', protocol: 'exitcode', timeout: 300)
     endif
   endforeach
 endif
