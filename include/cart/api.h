@@ -25,6 +25,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <uuid/uuid.h>
+#include <cart/fields.h>
 #include <cart/iv.h>
 #include <cart/swim.h>
 #include <cart/types.h>
@@ -454,106 +455,7 @@ crt_quiet_error(int err)
 
 /* ---- declaring requests ---- */
 
-/**
- * Kinds of fields, each ((TYPE)(name) KIND): TYPE name; TYPE *name; an array, .ca_count elements at .ca_arrays; TYPE name
- * as it is in
- * memory. There is a function crt_proc_TYPE(), or crt_proc_struct_TAG() for (struct TAG).
- */
-#define CRT_VAR   (0)
-#define CRT_PTR   (1)
-#define CRT_ARRAY (2)
-#define CRT_RAW   (3)
-
-#define CRT_PP_CAT(a, b)  CRT_PP_CAT_(a, b)
-#define CRT_PP_CAT_(a, b) a##b
-#define CRT_PP_LP()          (
-#define CRT_PP_RP()          )
-#define CRT_PP_ID(x)       x
-#define CRT_PP_EXPAND(...) __VA_ARGS__
-/* (TYPE)(name)(KIND) as TYPE, name, KIND */
-#define CRT_PP_LIST(type)  type, CRT_PP_LIST2
-#define CRT_PP_LIST2(name) name, CRT_PP_LIST3
-#define CRT_PP_LIST3(kind) kind
-/* the function of TYPE: "struct x" becomes crt_proc_struct_x */
-#define CRT_PP_FUNC(type) CRT_PP_EXPAND(CRT_PP_ID CRT_PP_LP() crt_proc_##type CRT_PP_RP())
-#define crt_proc_struct   CRT_PP_RP() CRT_PP_CAT_ CRT_PP_LP() crt_proc_struct_,
-
-#define CRT_PP_FIELD(x)                 CRT_PP_FIELD_(x)
-#define CRT_PP_FIELD_(type, name, kind) CRT_PP_CAT(CRT_PP_FIELD_, kind)(type, name)
-#define CRT_PP_FIELD_0(type, name)      type name;
-#define CRT_PP_FIELD_1(type, name)      type *name;
-#define CRT_PP_FIELD_2(type, name) \
-	struct { \
-		uint64_t ca_count; \
-		type    *ca_arrays; \
-	} name;
-#define CRT_PP_FIELD_3(type, name) type name;
-#define CRT_PP_FIELDS_A(...)       CRT_PP_FIELD(CRT_PP_LIST __VA_ARGS__) CRT_PP_FIELDS_B
-#define CRT_PP_FIELDS_B(...)       CRT_PP_FIELD(CRT_PP_LIST __VA_ARGS__) CRT_PP_FIELDS_A
-#define CRT_PP_FIELDS_A_END
-#define CRT_PP_FIELDS_B_END
-
-#define CRT_PP_PROC(x)                 CRT_PP_PROC_(x)
-#define CRT_PP_PROC_(type, name, kind) CRT_PP_CAT(CRT_PP_PROC_, kind)(type, name)
-#define CRT_PP_PROC_0(type, name) \
-	if (rc == 0) \
-		rc = CRT_PP_FUNC(type)(proc, op, &ptr->name);
-#define CRT_PP_PROC_1(type, name) CRT_PP_PROC_0(type, name)
-#define CRT_PP_PROC_2(type, name)                                                                                                \
-	if (rc == 0) rc = crt_proc_array(proc, op, &ptr->name.ca_count, (void **)&ptr->name.ca_arrays, sizeof(type));            \
-	for (uint64_t i = 0; rc == 0 && i < ptr->name.ca_count; i++) rc = CRT_PP_FUNC(type)(proc, op, &ptr->name.ca_arrays[i]); \
-	if (op == CRT_PROC_FREE) {                                                                                               \
-		free((void *)ptr->name.ca_arrays);                                                                               \
-		ptr->name.ca_arrays = NULL;                                                                                      \
-	}
-#define CRT_PP_PROC_3(type, name) \
-	if (rc == 0) \
-		rc = crt_proc_memcpy(proc, op, &ptr->name, sizeof(ptr->name));
-#define CRT_PP_PROCS_A(...) CRT_PP_PROC(CRT_PP_LIST __VA_ARGS__) CRT_PP_PROCS_B
-#define CRT_PP_PROCS_B(...) CRT_PP_PROC(CRT_PP_LIST __VA_ARGS__) CRT_PP_PROCS_A
-#define CRT_PP_PROCS_A_END
-#define CRT_PP_PROCS_B_END
-
-/** Of one field, (TYPE)(name)(KIND): its parts, its function crt_proc_TYPE, and its declaration. */
-#define CRT_GEN_GET_TYPE(field)       CRT_PP_PART(CRT_PP_TYPE, CRT_PP_LIST field)
-#define CRT_GEN_GET_NAME(field)       CRT_PP_PART(CRT_PP_NAME, CRT_PP_LIST field)
-#define CRT_GEN_GET_KIND(field)       CRT_PP_PART(CRT_PP_KIND, CRT_PP_LIST field)
-#define CRT_GEN_GET_FUNC(field)       CRT_PP_PART(CRT_PP_FUNC, CRT_GEN_GET_TYPE(field))
-#define CRT_GEN_STRUCT_FIELD(field)   CRT_PP_FIELD(CRT_PP_LIST field)
-#define CRT_PP_PART(which, list)      which(list)
-#define CRT_PP_TYPE(type, name, kind) type
-#define CRT_PP_NAME(type, name, kind) name
-#define CRT_PP_KIND(type, name, kind) kind
-
-/** struct NAME with these fields. */
-#define CRT_GEN_STRUCT(name, fields) \
-	struct name { \
-		CRT_PP_CAT(CRT_PP_FIELDS_A fields, _END) \
-	};
-/** crt_proc_NAME(proc, struct NAME *). Where decoding fails, what it had allocated is freed. */
-#define CRT_GEN_PROC_FUNC(name, fields)                                                                                          \
-	static int crt_pp_##name(crt_proc_t proc, crt_proc_op_t op, struct name *ptr)                                            \
-	{                                                                                                                        \
-		int rc = 0;                                                                                                      \
-		(void)proc, (void)op, (void)ptr;                                                                                 \
-		CRT_PP_CAT(CRT_PP_PROCS_A fields, _END)                                                                          \
-		return rc;                                                                                                       \
-	}                                                                                                                        \
-	static int crt_proc_##name(crt_proc_t proc, struct name *ptr)                                                            \
-	{                                                                                                                        \
-		crt_proc_op_t op;                                                                                                \
-		int           rc = ptr == NULL ? -DER_INVAL : crt_proc_get_op(proc, &op);                                        \
-		if (rc != 0)                                                                                                     \
-			return rc;                                                                                               \
-		if (op == CRT_PROC_DECODE)                                                                                       \
-			memset((void *)ptr, 0, sizeof(*ptr));                                                                    \
-		rc = crt_pp_##name(proc, op, ptr);                                                                               \
-		if (rc != 0 && op == CRT_PROC_DECODE)                                                                            \
-			(void)crt_pp_##name(proc, CRT_PROC_FREE, ptr);                                                           \
-		return rc;                                                                                                       \
-	}
-
-/** struct NAME_in, struct NAME_out */
+/** struct NAME_in, struct NAME_out; <cart/fields.h> says how fields are written. */
 #define CRT_RPC_DECLARE(rpc_name, fields_in, fields_out)                                                                         \
 	CRT_GEN_STRUCT(rpc_name##_in, fields_in)                                                                                 \
 	CRT_GEN_STRUCT(rpc_name##_out, fields_out)                                                                               \

@@ -16,10 +16,6 @@
 	ACTION(bio, bio, arg) ACTION(tests, tests, arg) ACTION(dfs, dfs, arg) ACTION(duns, duns, arg) ACTION(drpc, drpc, arg) \
 	ACTION(security, security, arg) ACTION(dtx, dtx, arg) ACTION(chk, chk, arg) ACTION(dfuse, dfuse, arg) ACTION(il, il, arg) \
 	ACTION(csum, csum, arg) ACTION(pipeline, pipeline, arg) ACTION(stack, stack, arg) ACTION(ddb, ddb, arg)
-#define DAOS_FAC_ENUM_(name, lname, arg) d_##name##_logfac = 0,
-enum {
-	DAOS_FOREACH_LOG_FAC(DAOS_FAC_ENUM_, D_NOOP)
-};
 
 #define DAOS_FOREACH_DB(ACTION, arg) \
 	ACTION(DB_MD, md, metadata, 0x4000, arg) \
@@ -33,6 +29,7 @@ enum {
 enum {
 	DAOS_FOREACH_DB(D_PRIO_ENUM, D_NOOP)
 };
+DAOS_FOREACH_LOG_FAC(_D_LOG_LIBRARY_FAC, DAOS_FOREACH_DB)
 #define DB_DEFAULT DLOG_DBG
 #define DB_NULL    0
 #define DF_MISC    DB_ANY

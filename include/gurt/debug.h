@@ -29,14 +29,24 @@ extern "C" {
 #define DF_U64 "%" PRIu64
 #define DF_X64 "%" PRIx64
 
-#define D_LOG_ENABLED(flag) (d_log_check((int)(flag) | D_LOGFAC) != 0)
+/** What d_log_check() says of @flags; it is asked only if *@kept is DLOG_UNINIT. */
+static inline int
+d_log_check_kept(int *kept, int flags)
+{
+	int answer = __atomic_load_n(kept, __ATOMIC_RELAXED);
+
+	return answer == (int)DLOG_UNINIT ? d_log_check_keep(kept, flags) : answer;
+}
+
+/** @param flag  one name, DLOG_* or DB_*; d_log_check() takes any value */
+#define D_LOG_ENABLED(flag) (d_log_check_kept(&DD_FLAG(flag, D_LOGFAC), (int)(flag) | D_LOGFAC) != 0)
 
 #define _D_LOG_NOCHECK(flag, fmt, ...)                                                             \
 	d_log_at((int)(flag), __FILE__, __LINE__, __func__, fmt, ##__VA_ARGS__)
 #define _D_TRACE_NOCHECK(flag, ptr, fmt, ...)                                                      \
 	d_log_at((int)(flag), __FILE__, __LINE__, __func__, "%p: " fmt, ptr, ##__VA_ARGS__)
 
-/** @param flag  DLOG_* or DB_* */
+/** @param flag  as for D_LOG_ENABLED() */
 #define D_DEBUG(flag, fmt, ...)                                                                    \
 	do {                                                                                       \
 		if (D_LOG_ENABLED(flag))                                                           \
@@ -119,6 +129,8 @@ d_log_getdbgbit(d_dbug_t *dbgbit, char *bitname);
 /** Have a function called before a failed assertion ends the program. INVAL: NULL */
 int
 d_register_alt_assert(void (*alt_assert)(const int result, const char *expr, const char *file, const int line));
+/** That function, or NULL. */
+extern void (*d_alt_assert)(const int result, const char *expr, const char *file, const int line);
 /** Ends the program with SIGABRT. */
 void
 d_assert_failed(const char *expr, const char *file, int line, const char *fmt, ...)

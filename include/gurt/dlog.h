@@ -44,7 +44,7 @@ enum {
 
 #define DLOG_STDERR 0x20000000 /**< flags of a message, accepted */
 #define DLOG_STDOUT 0x10000000
-#define DLOG_UNINIT 0x80000000
+#define DLOG_UNINIT 0x80000000 /**< in a cache: d_log_check() has to be asked */
 
 /** How public DAOS's log looks and where it goes: accepted, D_LOG_FILE and DD_STDERR decide. */
 #define DLOG_FLV_LOGPID  (1 << 0)
@@ -63,6 +63,50 @@ enum {
 #define DD_FAC_ENV      "DD_SUBSYS"
 #define DD_FAC_ALL      "all"
 
+/* ---- the log's state: to be read, and changed only by the functions below ---- */
+
+struct dlog_fac {
+	char *fac_aname;
+	char *fac_lname;
+	int   fac_mask;   /**< DLOG_*: the least priority that is logged; or the DB_* bits that are, with all other priorities */
+	bool  is_enabled; /**< false: DD_SUBSYS leaves it out, and only errors and worse are logged */
+};
+
+struct d_log_xstate {
+	char            *tag;       /**< what lines have before the process's number; NULL: the log is not open */
+	struct dlog_fac *dlog_facs; /**< [fac_cnt], by their numbers */
+	char            *nodename;
+	int              fac_cnt;
+};
+extern struct d_log_xstate d_log_xst;
+
+struct d_debug_data {
+	d_dbug_t dd_mask;     /**< DB_*: kinds of debug messages that are logged */
+	d_dbug_t dd_prio_err; /**< DLOG_*: from here on a message goes to stderr too */
+	int      dbg_bit_cnt; /**< kinds that have a name */
+	int      dbg_grp_cnt; /**< groups of them */
+};
+extern struct d_debug_data d_dbglog_data;
+
+/** Rows of the tables of names: of priorities, of kinds of debug messages, and of their groups. Sizes count the NUL. */
+struct d_debug_priority {
+	char    *dd_name;
+	d_dbug_t dd_prio;
+	size_t   dd_name_size;
+};
+struct d_debug_bit {
+	d_dbug_t *db_bit;
+	char     *db_name;
+	char     *db_lname;
+	size_t    db_name_size;
+	size_t    db_lname_size;
+};
+struct d_debug_grp {
+	char    *dg_name;
+	size_t   dg_name_size;
+	d_dbug_t dg_mask;
+};
+
 /** Counted: each init needs one fini. daos_init() has its own. */
 int
 d_log_init(void);
@@ -72,6 +116,9 @@ d_log_fini(void);
 /** The flags if such a message would be written, else 0. */
 int
 d_log_check(int flags);
+/** The same, which is also stored in *@kept. */
+int
+d_log_check_keep(int *kept, int flags);
 /** @param flags  DLOG_* or DB_* */
 void
 d_vlog(int flags, const char *fmt, va_list ap);
@@ -126,11 +173,12 @@ d_log_close(void);
 /** The program logs nothing more. */
 void
 d_log_disable_logging(void);
-/** These three do nothing. */
-void
-d_log_rank_setup(int rank);
+/** @cache, [nr] answers of d_log_check(), becomes DLOG_UNINIT whenever they may be out of date. It is borrowed for good. */
 void
 d_log_add_cache(int *cache, int nr);
+/** These two do nothing. */
+void
+d_log_rank_setup(int rank);
 void
 d_log_reset(void);
 

@@ -31,6 +31,11 @@ struct d_fault_attr_t {
 	uint32_t           fa_probability_x, fa_probability_y; /**< x of y times */
 };
 
+/** 0, 0 and NULL: no faults are planted, and no file says which. */
+extern unsigned int           d_fault_inject;
+extern unsigned int           d_fault_config_file;
+extern struct d_fault_attr_t *d_fault_attr_mem;
+
 /** These four: -DER_NOSYS */
 int
 d_fault_inject_init(void);

@@ -26,6 +26,7 @@
 #include <time.h>
 #include <unistd.h>
 #include "base/errno_map.h"
+#include "base/log_watch.h"
 
 #define LOG_LINE_BYTES        2048
 #define LOG_PATH_BYTES        1024
@@ -64,6 +65,7 @@ static struct {
 	uint32_t        subsys;       /**< bit a facility: those that may go below INFO */
 	char            path[LOG_PATH_BYTES];
 	char            host[64];
+	void (*watcher)(const struct log_state *state);
 } logger = {
 	.lock = PTHREAD_MUTEX_INITIALIZER,
 	.fd = STDERR_FILENO,
@@ -72,6 +74,25 @@ static struct {
 };
 
 _Static_assert(LOG_FAC_NR <= 32, "the subsystem mask has a bit a facility");
+
+void
+d_log_watch(void (*changed)(const struct log_state *state))
+{
+	logger.watcher = changed;
+}
+
+static void
+log_tell_watcher(void)
+{
+	struct log_state state = {.host = logger.host};
+
+	pthread_mutex_lock(&logger.lock);
+	state.open = logger.init_nr > 0;
+	state.stderr_level = logger.stderr_level;
+	pthread_mutex_unlock(&logger.lock);
+	if (logger.watcher != NULL)
+		logger.watcher(&state);
+}
 
 static int
 log_prio_parse(const char *name, size_t len)
@@ -174,6 +195,7 @@ d_log_setmasks(const char *masks)
 		__atomic_store_n(&d_log_level[i], levels[i], __ATOMIC_RELAXED);
 	}
 	pthread_mutex_unlock(&logger.lock);
+	log_tell_watcher();
 	return 0;
 }
 
@@ -336,8 +358,10 @@ d_log_init(void)
 	if (rc == 0)
 		logger.init_nr++;
 	pthread_mutex_unlock(&logger.lock);
-	if (rc == 0 && first)
+	if (rc == 0 && first) {
 		log_masks_from_env();
+		log_tell_watcher();
+	}
 	return rc;
 }
 
@@ -356,6 +380,7 @@ d_log_fini(void)
 		memset(d_log_level, LOG_LEVEL_DEFAULT, sizeof(d_log_level));
 	}
 	pthread_mutex_unlock(&logger.lock);
+	log_tell_watcher();
 }
 
 /** Builds name sources from where they were made (../main/src/vos/vos_io.c): the part inside the tree. */

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-"""What libdaos.so shows: the functions that the public headers declare, and no others.
+"""What libdaos.so shows: the functions and variables that the public headers declare, and no others.
 
 usage: libdaos_exports.py map   INCLUDE_DIR OUTPUT DEPFILE CC...   the linker's version script
        libdaos_exports.py check INCLUDE_DIR LIBRARY CC...          compare a library with the headers
@@ -13,6 +13,7 @@ import sys
 MARKER = re.compile(r'# \d+ "([^"]*)"')
 ATTRIBUTE = re.compile(r'__(?:attribute|asm)__\s*\(\((?:[^()]|\([^()]*\))*\)\)')
 NAME = re.compile(r'(\w+)\s*\(')
+VARIABLE = re.compile(r'^\s*extern\b[^(]*?(?:\(\*)?(\w+)\s*(?:\)|$)')  # also a pointer to a function
 SYMBOL = re.compile(r'__asm__\s*\(\s*"(\w+)"\s*\)')  # the linker's name where it differs
 
 
@@ -56,7 +57,7 @@ def statements(text: str) -> list[str]:
 def declared(include: pathlib.Path, cc: list[str]) -> set[str]:
     names = set()
     for text in statements(ATTRIBUTE.sub('', own_text(include, cc))):
-        name = SYMBOL.search(text) or NAME.search(text)
+        name = SYMBOL.search(text) or VARIABLE.search(text) or NAME.search(text)
         if name and not re.match(r'\s*(typedef|static|_Static_assert)\b', text):
             names.add(name[1])
     return names

@@ -2,45 +2,112 @@
 /**
  * Facilities and kinds of debug messages that programs name themselves. A facility whose level was never set has the one of
  * libdaos's own, "client". Names are compared without case.
+ *
+ * Invariants: 1. All changes are made under the lock, and end with unlock_changed(): d_log_xst and d_dbglog_data are what
+ * d_log_check() goes by, and no cache has an older answer. 2. d_log_check() takes no lock, so a facility never moves or goes.
  */
 #include <pthread.h>
 #include <strings.h>
 #include <daos/debug.h>
 #include "gurt/gurt_wrap.h"
 
-#define FAC_NR    64
-#define NAME_NR   64
-#define OWN_FIRST 15        /* of names */
-#define OWN_BIT   0x800000u /* the last there is: DAOS has the first */
+#define FAC_NR     64
+#define GROUP_NR   32
+#define BIT_NR     16 /* of DLOG_DBG */
+#define NAME_BYTES 32
 
-static struct facility {
-	char name[32], lname[32];
+static struct dlog_fac facs[FAC_NR] = {{(char *)"misc", (char *)"misc", DLOG_ERR, true}};
+static struct {
+	char name[NAME_BYTES], lname[NAME_BYTES];
 	int  level; /* DLOG_*; 0: as "client" */
-} facs[FAC_NR] = {{"misc", "misc", 0}};
-static int fac_nr = 1;
+} fac_own[FAC_NR];
 
-static struct mask_name {
-	char     name[32];
-	d_dbug_t mask;
-} names[NAME_NR] = {
-#define KIND_NAME(id, name, lname, mask, arg) {#name, mask},
-	D_FOREACH_GURT_DB(KIND_NAME, D_NOOP) DAOS_FOREACH_DB(KIND_NAME, D_NOOP)
-#undef KIND_NAME
-};
-static d_dbug_t        shown = DLOG_DBG; /* kinds that are logged */
+struct d_log_xstate d_log_xst = {.dlog_facs = facs, .fac_cnt = 1};
+struct d_debug_data d_dbglog_data = {.dd_mask = DLOG_DBG, .dd_prio_err = DLOG_EMERG};
+
+/** By the number of their bit; a free one has no name. */
+static struct d_debug_bit kinds[BIT_NR];
+static struct {
+	char     name[NAME_BYTES], lname[NAME_BYTES];
+	d_dbug_t bit;
+} kind_own[BIT_NR];
+static d_dbug_t           library_bits; /* they are never freed */
+static struct d_debug_grp groups[GROUP_NR];
+static char               group_names[GROUP_NR][NAME_BYTES];
+
+int gurt_log_cache[] = {_D_LOG_KINDS(_D_LOG_UNKNOWN, , DAOS_FOREACH_DB)};
+static struct cache {
+	int          *answers;
+	int           nr;
+	struct cache *next;
+} library_cache = {gurt_log_cache, ARRAY_SIZE(gurt_log_cache), NULL}, *caches = &library_cache;
+
+static int             client_level = DLOG_ERR;
 static bool            disabled;
-static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* of what is above, when it changes */
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+
+/** Invariant 1. */
+static void
+unlock_changed(void)
+{
+	for (int i = 0; i < d_log_xst.fac_cnt; i++) {
+		int level = fac_own[i].level != 0 ? fac_own[i].level : client_level;
+
+		if (level < DLOG_INFO)
+			level &= (int)d_dbglog_data.dd_mask;
+		facs[i].fac_mask = level != 0 ? level : DLOG_INFO;
+	}
+	d_dbglog_data.dbg_bit_cnt = d_dbglog_data.dbg_grp_cnt = 0;
+	for (int i = 0; i < BIT_NR; i++)
+		d_dbglog_data.dbg_bit_cnt += kinds[i].db_name != NULL;
+	for (int i = 0; i < GROUP_NR; i++)
+		d_dbglog_data.dbg_grp_cnt += groups[i].dg_name != NULL;
+	for (struct cache *cache = caches; cache != NULL; cache = cache->next)
+		for (int i = 0; i < cache->nr; i++)
+			__atomic_store_n(&cache->answers[i], (int)DLOG_UNINIT, __ATOMIC_RELAXED);
+	pthread_mutex_unlock(&lock);
+}
 
 int
 d_log_check(int flags)
 {
-	int fac = flags & DLOG_FACMASK, prio = flags & DLOG_PRIMASK, level = fac < fac_nr ? facs[fac].level : 0;
+	int                    nr = flags & DLOG_FACMASK, prio = flags & DLOG_PRIMASK;
+	const struct dlog_fac *fac = &facs[nr < d_log_xst.fac_cnt ? nr : 0];
 
-	if (disabled || (prio < DLOG_INFO && ((d_dbug_t)prio & shown) == 0))
+	if (disabled || (!fac->is_enabled && prio < DLOG_ERR))
 		return 0;
-	if (level == 0)
-		return gurt_log_on(DLOG_PRI(flags)) ? flags : 0;
-	return (prio >= DLOG_INFO ? prio >= level : (prio & level) != 0) ? flags : 0;
+	return (prio >= DLOG_INFO ? prio >= fac->fac_mask : (prio & fac->fac_mask) != 0) ? flags : 0;
+}
+
+int
+d_log_check_keep(int *kept, int flags)
+{
+	int answer;
+
+	pthread_mutex_lock(&lock); /* else an answer could be stored after the change that outdates it */
+	answer = d_log_check(flags);
+	__atomic_store_n(kept, answer, __ATOMIC_RELAXED);
+	pthread_mutex_unlock(&lock);
+	return answer;
+}
+
+void
+d_log_add_cache(int *cache, int nr)
+{
+	struct cache *added = malloc(sizeof(*added));
+
+	pthread_mutex_lock(&lock);
+	if (added != NULL) { /* without memory its first answers stay */
+		*added = (struct cache){.answers = cache, .nr = cache == NULL ? 0 : nr, .next = caches};
+		caches = added;
+	}
+	unlock_changed();
+}
+
+static bool
+name_is(const char *name, const char *text, size_t len)
+{
+	return name != NULL && strlen(name) == len && strncasecmp(name, text, len) == 0;
 }
 
 /* ---- levels ---- */
@@ -49,41 +116,55 @@ d_log_check(int flags)
 static int
 level_of(const char *name, size_t len)
 {
-	static const struct {
-		const char *name;
-		int         level;
-	} levels[] = {
-#define LEVEL_NAME(id, name, lname, mask, arg) {#name, mask},
-		D_FOREACH_PRIO_MASK(LEVEL_NAME, D_NOOP)
-#undef LEVEL_NAME
-			{"error", DLOG_ERR},
-		{"warning", DLOG_WARN},
-		{"emerg", DLOG_EMERG},
-		{"dbug", DLOG_DBG},
-	};
+#define LEVEL(id, name, lname, mask, arg) {(char *)#name, mask, sizeof(#name)},
+	static const struct d_debug_priority levels[] = {
+		D_FOREACH_PRIO_MASK(LEVEL, ) LEVEL(, error, , DLOG_ERR, ) LEVEL(, warning, , DLOG_WARN, )
+			LEVEL(, emerg, , DLOG_EMERG, ) LEVEL(, dbug, , DLOG_DBG, )};
+#undef LEVEL
 
-	for (size_t i = 0; i < sizeof(levels) / sizeof(levels[0]); i++)
-		if (strlen(levels[i].name) == len && strncasecmp(levels[i].name, name, len) == 0)
-			return levels[i].level;
+	for (size_t i = 0; i < ARRAY_SIZE(levels); i++)
+		if (name_is(levels[i].dd_name, name, len))
+			return (int)levels[i].dd_prio;
 	return 0;
 }
 
-/** "ERR,mine=DEBUG": what is for @fac counts, the last of it most. With the lock. */
-static void
-take_masks(struct facility *fac, const char *masks)
+static bool
+fac_is(int nr, const char *text, size_t len)
 {
-	while (*masks != '\0') {
+	return name_is(facs[nr].fac_aname, text, len) || name_is(facs[nr].fac_lname, text, len);
+}
+
+/** "ERR,mine=DEBUG": what is for facility @nr counts, the last of it most. With the lock. */
+static void
+take_masks(int nr, const char *masks)
+{
+	while (masks != NULL && *masks != '\0') {
 		size_t      len = strcspn(masks, ",");
 		const char *equals = memchr(masks, '=', len);
 		size_t      name_len = equals != NULL ? (size_t)(equals - masks) : 0;
 		int         level = equals != NULL ? level_of(equals + 1, len - name_len - 1) : 0;
 
 		if (equals == NULL && level_of(masks, len) != 0)
-			fac->level = 0;
-		else if (level != 0 && ((strlen(fac->name) == name_len && strncasecmp(fac->name, masks, name_len) == 0) ||
-					(strlen(fac->lname) == name_len && strncasecmp(fac->lname, masks, name_len) == 0)))
-			fac->level = level;
+			fac_own[nr].level = 0;
+		else if (level != 0 && fac_is(nr, masks, name_len))
+			fac_own[nr].level = level;
 		masks += len + (masks[len] == ',');
+	}
+}
+
+/** D_LOG_MASK, and DD_SUBSYS, which the level of "client" has taken into account for the library's facility. With the lock. */
+static void
+take_environment(int nr)
+{
+	const char *list = getenv(DD_FAC_ENV);
+
+	take_masks(nr, getenv(D_LOG_MASK_ENV));
+	facs[nr].is_enabled = nr == 0 || list == NULL || *list == '\0';
+	while (!facs[nr].is_enabled && *list != '\0') {
+		size_t len = strcspn(list, DD_SEP);
+
+		facs[nr].is_enabled = name_is(DD_FAC_ALL, list, len) || fac_is(nr, list, len);
+		list += len + (list[len] != '\0');
 	}
 }
 
@@ -91,27 +172,26 @@ void
 gurt_facilities_set(const char *masks)
 {
 	pthread_mutex_lock(&lock);
-	for (int i = 0; i < fac_nr; i++)
-		take_masks(&facs[i], masks);
-	pthread_mutex_unlock(&lock);
+	for (int i = 0; i < d_log_xst.fac_cnt; i++)
+		take_masks(i, masks);
+	unlock_changed();
 }
 
 int
 d_log_allocfacility(const char *aname, const char *lname)
 {
-	const char      *masks = getenv(D_LOG_MASK_ENV);
-	struct facility *fac;
-	int              nr = -1;
+	int nr;
 
 	pthread_mutex_lock(&lock);
-	if (fac_nr < FAC_NR) {
-		fac = &facs[fac_nr];
-		snprintf(fac->name, sizeof(fac->name), "%s", aname != NULL ? aname : "");
-		snprintf(fac->lname, sizeof(fac->lname), "%s", lname != NULL ? lname : "");
-		take_masks(fac, masks != NULL ? masks : "");
-		nr = fac_nr++;
+	nr = d_log_xst.fac_cnt < FAC_NR ? d_log_xst.fac_cnt : -1;
+	if (nr >= 0) {
+		snprintf(fac_own[nr].name, NAME_BYTES, "%s", aname != NULL ? aname : "");
+		snprintf(fac_own[nr].lname, NAME_BYTES, "%s", lname != NULL ? lname : "");
+		facs[nr] = (struct dlog_fac){.fac_aname = fac_own[nr].name, .fac_lname = fac_own[nr].lname};
+		take_environment(nr);
+		d_log_xst.fac_cnt++;
 	}
-	pthread_mutex_unlock(&lock);
+	unlock_changed();
 	return nr;
 }
 
@@ -132,139 +212,228 @@ d_log_setlogmask(int facility, int mask)
 	int rc = -1;
 
 	pthread_mutex_lock(&lock);
-	if (facility >= 0 && facility < fac_nr) {
-		facs[facility].level = mask & DLOG_PRIMASK;
+	if (facility >= 0 && facility < d_log_xst.fac_cnt) {
+		fac_own[facility].level = mask & DLOG_PRIMASK;
 		rc = 0;
 	}
-	pthread_mutex_unlock(&lock);
+	unlock_changed();
 	return rc;
 }
 
 void
 d_log_disable_logging(void)
 {
+	pthread_mutex_lock(&lock);
 	disabled = true;
+	unlock_changed();
 }
 
-/* ---- kinds of debug messages ---- */
+/* ---- kinds of debug messages; static functions want the lock ---- */
 
-/** A free place has no name. With the lock. */
-static struct mask_name *
-name_find(const char *name)
+static bool
+name_fits(const char *name)
 {
-	for (size_t i = 0; i < NAME_NR; i++)
-		if (strcasecmp(names[i].name, name) == 0)
-			return &names[i];
+	return name != NULL && name[0] != '\0' && strlen(name) < NAME_BYTES;
+}
+
+static struct d_debug_bit *
+kind_find(const char *text, size_t len)
+{
+	for (size_t i = 0; i < BIT_NR; i++)
+		if (name_is(kinds[i].db_name, text, len) || name_is(kinds[i].db_lname, text, len))
+			return &kinds[i];
 	return NULL;
+}
+
+static struct d_debug_grp *
+group_find(const char *text, size_t len)
+{
+	for (size_t i = 0; i < GROUP_NR; i++)
+		if (name_is(groups[i].dg_name, text, len))
+			return &groups[i];
+	return NULL;
+}
+
+/** 0: there is no such name. */
+static d_dbug_t
+bits_of(const char *text, size_t len)
+{
+	const struct d_debug_bit *kind = kind_find(text, len);
+	const struct d_debug_grp *group = group_find(text, len);
+
+	return name_is(DB_ALL_BITS, text, len) ? DLOG_DBG : kind != NULL ? *kind->db_bit
+						    : group != NULL      ? group->dg_mask
+									 : 0;
+}
+
+static void
+kind_set(int nr, const char *name, const char *lname)
+{
+	snprintf(kind_own[nr].name, NAME_BYTES, "%s", name);
+	snprintf(kind_own[nr].lname, NAME_BYTES, "%s", name_fits(lname) ? lname : name);
+	kind_own[nr].bit = (d_dbug_t)1 << (DLOG_DPRISHIFT + nr);
+	kinds[nr] = (struct d_debug_bit){&kind_own[nr].bit, kind_own[nr].name, kind_own[nr].lname, strlen(kind_own[nr].name) + 1,
+					 strlen(kind_own[nr].lname) + 1};
+}
+
+/** "io,net"; a list without a known name changes nothing. */
+static void
+take_kinds(const char *list)
+{
+	d_dbug_t mask = 0;
+
+	while (list != NULL && *list != '\0') {
+		size_t len = strcspn(list, DD_SEP);
+
+		mask |= bits_of(list, len);
+		list += len + (list[len] != '\0');
+	}
+	if (mask != 0)
+		d_dbglog_data.dd_mask = mask;
 }
 
 int
 d_log_getdbgbit(d_dbug_t *dbgbit, char *bitname)
 {
-	const struct mask_name *found;
+	d_dbug_t bits;
 
 	if (bitname == NULL)
 		return 0;
 	pthread_mutex_lock(&lock);
-	found = bitname[0] != '\0' ? name_find(bitname) : NULL;
-	if (found != NULL)
-		*dbgbit = found->mask;
+	bits = bits_of(bitname, strlen(bitname));
 	pthread_mutex_unlock(&lock);
-	return found != NULL ? 0 : -1;
-}
-
-/** @mask 0: a bit that nobody has. */
-static int
-name_add(const char *name, d_dbug_t mask, d_dbug_t *ret_mask)
-{
-	struct mask_name *at;
-	d_dbug_t          taken = 0, bit = OWN_BIT;
-	int               rc = -1;
-
-	if (name == NULL || name[0] == '\0' || strlen(name) >= sizeof(at->name))
-		return -1;
-	pthread_mutex_lock(&lock);
-	for (size_t i = 0; i < NAME_NR; i++)
-		taken |= names[i].mask != DLOG_DBG && (names[i].mask & (names[i].mask - 1)) == 0 ? names[i].mask : 0;
-	while (mask == 0 && (taken & bit) != 0)
-		bit >>= 1;
-	at = name_find(name);
-	if (at == NULL)
-		at = name_find("");
-	else if (mask == 0)
-		bit = at->mask; /* it is there */
-	if (at != NULL && (bit & DLOG_DBG) != 0) {
-		strcpy(at->name, name);
-		*ret_mask = at->mask = mask != 0 ? mask : bit;
-		rc = 0;
-	}
-	pthread_mutex_unlock(&lock);
-	return rc;
+	if (bits != 0)
+		*dbgbit = bits;
+	return bits != 0 ? 0 : -1;
 }
 
 int
 d_log_dbg_bit_alloc(d_dbug_t *dbgbit, char *name, char *lname)
 {
-	(void)lname;
-	return dbgbit == NULL ? -1 : name_add(name, 0, dbgbit);
-}
+	d_dbug_t bits;
 
-int
-d_log_dbg_grp_alloc(d_dbug_t dbgmask, char *grpname, uint32_t flags)
-{
-	d_dbug_t mask;
-	int      rc = dbgmask == 0 ? -1 : name_add(grpname, dbgmask, &mask);
-
-	if (rc == 0 && (flags & D_LOG_SET_AS_DEFAULT) && getenv(DD_MASK_ENV) == NULL)
-		shown = dbgmask;
-	return rc;
+	if (dbgbit == NULL || !name_fits(name))
+		return -1;
+	pthread_mutex_lock(&lock);
+	bits = bits_of(name, strlen(name));
+	for (int nr = BIT_NR - 1; bits == 0 && nr >= 0; nr--) {
+		if (kinds[nr].db_name == NULL) {
+			kind_set(nr, name, lname);
+			bits = *kinds[nr].db_bit;
+		}
+	}
+	unlock_changed();
+	if (bits != 0)
+		*dbgbit = bits;
+	return bits != 0 ? 0 : -1;
 }
 
 int
 d_log_dbg_bit_dealloc(char *name)
 {
-	struct mask_name *at;
+	struct d_debug_bit *kind;
 
-	if (name == NULL || name[0] == '\0')
+	if (!name_fits(name))
 		return -1;
 	pthread_mutex_lock(&lock);
-	at = name_find(name);
-	if (at != NULL && at >= &names[OWN_FIRST]) /* those there were from the start stay */
-		*at = (struct mask_name){0};
-	pthread_mutex_unlock(&lock);
-	return at != NULL ? 0 : -1;
+	kind = kind_find(name, strlen(name));
+	if (kind != NULL && (*kind->db_bit & library_bits) == 0)
+		*kind = (struct d_debug_bit){0};
+	unlock_changed();
+	return kind != NULL || strcasecmp(name, DB_ALL_BITS) == 0 ? 0 : -1;
+}
+
+int
+d_log_dbg_grp_alloc(d_dbug_t dbgmask, char *grpname, uint32_t flags)
+{
+	struct d_debug_grp *group;
+
+	if (dbgmask == 0 || !name_fits(grpname))
+		return -1;
+	pthread_mutex_lock(&lock);
+	group = group_find(grpname, strlen(grpname));
+	for (size_t i = 0; group == NULL && i < GROUP_NR; i++) {
+		if (groups[i].dg_name == NULL) {
+			group = &groups[i];
+			*group = (struct d_debug_grp){strcpy(group_names[i], grpname), strlen(grpname) + 1, 0};
+		}
+	}
+	if (group != NULL)
+		group->dg_mask = dbgmask;
+	if (group != NULL && (flags & D_LOG_SET_AS_DEFAULT) && getenv(DD_MASK_ENV) == NULL)
+		d_dbglog_data.dd_mask = dbgmask;
+	unlock_changed();
+	return group != NULL ? 0 : -1;
 }
 
 int
 d_log_dbg_grp_dealloc(char *grpname)
 {
-	return d_log_dbg_bit_dealloc(grpname);
+	struct d_debug_grp *group;
+
+	if (!name_fits(grpname))
+		return -1;
+	pthread_mutex_lock(&lock);
+	group = group_find(grpname, strlen(grpname));
+	if (group != NULL)
+		*group = (struct d_debug_grp){0};
+	unlock_changed();
+	return group != NULL ? 0 : -1;
 }
 
 void
 d_log_sync_mask_ex(const char *log_mask, const char *dd_mask)
 {
-	d_dbug_t mask = 0, one;
-	char     name[32];
-
 	if (log_mask != NULL)
 		(void)d_log_setmasks(log_mask, -1);
-	while (dd_mask != NULL && *dd_mask != '\0') {
-		size_t len = strcspn(dd_mask, DD_SEP);
-
-		snprintf(name, sizeof(name), "%.*s", (int)len, dd_mask);
-		if (d_log_getdbgbit(&one, name) == 0)
-			mask |= one;
-		dd_mask += len + (dd_mask[len] != '\0');
-	}
-	if (mask != 0)
-		shown = mask;
+	pthread_mutex_lock(&lock);
+	take_kinds(dd_mask);
+	unlock_changed();
 }
 
 void
 d_log_sync_mask(void)
 {
 	d_log_sync_mask_ex(getenv(D_LOG_MASK_ENV), getenv(DD_MASK_ENV));
+}
+
+/* ---- the library's log ---- */
+
+void
+gurt_facilities_follow(bool open, int client_prio, int stderr_prio, const char *host)
+{
+	pthread_mutex_lock(&lock);
+	if (open && d_log_xst.tag == NULL) {
+		take_kinds(getenv(DD_MASK_ENV));
+		for (int i = 0; i < d_log_xst.fac_cnt; i++)
+			take_environment(i);
+	}
+	d_log_xst.tag = open ? (char *)"DAOS" : NULL;
+	d_log_xst.nodename = (char *)host;
+	d_dbglog_data.dd_prio_err = stderr_prio == 0 ? DLOG_DBG : (d_dbug_t)stderr_prio << DLOG_PRISHIFT;
+	client_level = client_prio == 0 ? DLOG_DBG : client_prio << DLOG_PRISHIFT;
+	unlock_changed();
+}
+
+static __attribute__((constructor)) void
+facilities_init(void)
+{
+#define KIND(id, name, lname, mask, arg) {#name, #lname, mask},
+	static const struct {
+		const char *name, *lname;
+		d_dbug_t    bit;
+	} library[] = {D_FOREACH_GURT_DB(KIND, ) DAOS_FOREACH_DB(KIND, )};
+#undef KIND
+
+	pthread_mutex_lock(&lock);
+	for (size_t i = 0; i < ARRAY_SIZE(library); i++) {
+		if (library[i].bit != DLOG_DBG) {
+			kind_set(__builtin_ctzll(library[i].bit) - DLOG_DPRISHIFT, library[i].name, library[i].lname);
+			library_bits |= library[i].bit;
+		}
+	}
+	unlock_changed();
+	gurt_log_watch();
 }
 
 /* ---- the log as a whole ---- */
@@ -302,13 +471,6 @@ void
 d_log_rank_setup(int rank)
 {
 	(void)rank; /* processes are told apart by their numbers */
-}
-
-void
-d_log_add_cache(int *cache, int nr)
-{
-	(void)cache; /* no levels are kept by programs */
-	(void)nr;
 }
 
 void

@@ -4,6 +4,10 @@
 #include <daos_errno.h>
 #include <gurt/fault_inject.h>
 
+unsigned int           d_fault_inject;
+unsigned int           d_fault_config_file;
+struct d_fault_attr_t *d_fault_attr_mem;
+
 int
 d_fault_inject_init(void)
 {

@@ -5,7 +5,7 @@
 
 #define TEXT_BYTES 4096
 
-static void (*alt_assert)(const int result, const char *expr, const char *file, const int line);
+void (*d_alt_assert)(const int result, const char *expr, const char *file, const int line);
 
 static void
 write_at(int flags, const char *file, int line, const char *func, const char *fmt, va_list ap)
@@ -67,7 +67,7 @@ d_register_alt_assert(void (*func)(const int result, const char *expr, const cha
 {
 	if (func == NULL)
 		return -DER_INVAL;
-	alt_assert = func;
+	d_alt_assert = func;
 	return 0;
 }
 
@@ -81,7 +81,7 @@ d_assert_failed(const char *expr, const char *file, int line, const char *fmt, .
 	vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
 	d_log_at(DLOG_EMERG, file, line, "-", "assertion '%s' failed: %s\n", expr, text);
-	if (alt_assert != NULL)
-		alt_assert(0, expr, file, line);
+	if (d_alt_assert != NULL)
+		d_alt_assert(0, expr, file, line);
 	abort();
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "base/log.h"
+#include "base/log_watch.h"
 #include "base/rank_list.h"
 
 int
@@ -79,10 +80,27 @@ log_prio_of(int prio)
 	return prio < 0 || prio >= (int)ARRAY_NR(prios) ? LOG_PRIO_FATAL : prios[prio];
 }
 
-bool
-gurt_log_on(int prio)
+/** The least priority of <gurt/dlog.h> that @level lets through. */
+static int
+least_prio(int level)
 {
-	return log_prio_of(prio) >= d_log_level[D_LOGFAC];
+	int prio = 0;
+
+	while ((int)log_prio_of(prio) < MIN_OF(level, (int)LOG_PRIO_FATAL))
+		prio++;
+	return prio;
+}
+
+static void
+log_changed(const struct log_state *state)
+{
+	gurt_facilities_follow(state->open, least_prio(d_log_level[D_LOGFAC]), least_prio(state->stderr_level), state->host);
+}
+
+void
+gurt_log_watch(void)
+{
+	d_log_watch(log_changed);
 }
 
 void

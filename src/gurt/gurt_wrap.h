@@ -12,6 +12,8 @@ int  gurt_log_setmasks(const char *masks, int len);
 int  gurt_log_getmasks(char *buf, int discard, int len, int unterm);
 /** Levels of programs' own facilities: gurt_facility.c */
 void gurt_facilities_set(const char *masks);
-/** Whether the log takes a message of priority @prio, 0 (debugging) to 8; and have it written. */
-bool gurt_log_on(int prio);
+/** The log was opened or closed, or its levels changed. Priorities are those of DLOG_PRI(), 0 (debugging) to 8. */
+void gurt_facilities_follow(bool open, int client_prio, int stderr_prio, const char *host);
+/** From here on gurt_facilities_follow() is called. */
+void gurt_log_watch(void);
 void gurt_log_write(int prio, const char *file, int line, const char *func, const char *text);

@@ -624,7 +624,8 @@ vectors_and_numbers(void **state)
 
 #define MY_FACS(ACTION, arg) ACTION(mine, my_program, arg)
 #define MY_BITS(ACTION, arg) ACTION(DB_MINE, my_bit, my_kind, 0, arg)
-MY_FACS(D_LOG_INSTANTIATE_FAC, D_NOOP)
+MY_FACS(D_LOG_DECLARE_FAC, MY_BITS)
+MY_FACS(D_LOG_INSTANTIATE_FAC, MY_BITS)
 MY_BITS(D_LOG_INSTANTIATE_DB, D_NOOP)
 
 static void
@@ -660,6 +661,63 @@ facilities(void **state)
 	assert_int_equal(d_log_getdbgbit(&mask, (char *)"my_bit"), -1);
 	assert_true(d_log_getmasks(NULL, 0, 0, 0) > 3 && d_log_getmasks(text, 0, 3, 0) == 3 && memcmp(text, "ERR", 3) == 0);
 	assert_true(d_log_getmasks(text, 1, 2, 0) == 2 && memcmp(text, "RR", 2) == 0);
+}
+
+#undef D_LOGFAC
+#define D_LOGFAC DD_FAC(mine)
+
+static void
+answers_are_kept_until_levels_change(void **state)
+{
+	assert_int_equal(D_LOG_REGISTER_FAC(MY_FACS), 0);
+	assert_int_equal(D_LOG_REGISTER_DB(MY_BITS), 0);
+	assert_int_equal(d_log_setmasks("ERR", 0), 0);
+	assert_int_equal(DD_FLAG(DB_MINE, D_LOGFAC), (int)DLOG_UNINIT);
+	assert_false(D_LOG_ENABLED(DB_MINE));
+	assert_int_equal(DD_CACHE(D_LOGFAC)[DD_FLAG_NAME(DB_MINE, D_LOGFAC) - 1], 0);
+	assert_int_equal(d_log_setmasks("ERR,mine=DEBUG", 0), 0);
+	assert_true(D_LOG_ENABLED(DB_MINE));
+	assert_int_equal(DD_FLAG(DB_MINE, D_LOGFAC), (int)DB_MINE | D_LOGFAC);
+	d_log_sync_mask_ex(NULL, "my_kind");
+	assert_true(D_LOG_ENABLED(DB_MINE) && !D_LOG_ENABLED(DB_IO));
+	d_log_sync_mask_ex("ERR", "all");
+	assert_int_equal(D_LOG_DEREGISTER_DB(MY_BITS), 0);
+}
+
+#undef D_LOGFAC
+#define D_LOGFAC DD_FAC(misc)
+
+static void
+the_state_of_the_log_is_shown(void **state)
+{
+	const struct dlog_fac *shown = &d_log_xst.dlog_facs[d_log_allocfacility("shown", "is_shown")];
+	const struct dlog_fac *other = &d_log_xst.dlog_facs[d_log_allocfacility("other", NULL)];
+	int                    group_nr = d_dbglog_data.dbg_grp_cnt;
+
+	assert_ptr_equal(other, &d_log_xst.dlog_facs[d_log_xst.fac_cnt - 1]);
+	assert_string_equal(shown->fac_lname, "is_shown");
+	assert_true(d_log_xst.tag == NULL && !D_LOG_ENABLED(DLOG_WARN));
+	setenv(D_LOG_MASK_ENV, "WARN,shown=DEBUG", 1);
+	setenv(DD_MASK_ENV, "io,metadata", 1);
+	setenv(DD_FAC_ENV, "shown", 1);
+	setenv(DD_STDERR_ENV, "ERR", 1);
+	assert_int_equal(d_log_init(), 0);
+	assert_true(d_log_xst.tag != NULL && d_log_xst.nodename[0] != '\0' && D_LOG_ENABLED(DLOG_WARN));
+	assert_int_equal(d_dbglog_data.dd_mask, DB_IO | 0x4000);
+	assert_int_equal(d_dbglog_data.dd_prio_err, DLOG_ERR);
+	assert_true(shown->is_enabled && shown->fac_mask == (DB_IO | 0x4000));
+	assert_true(!other->is_enabled && other->fac_mask == DLOG_WARN);
+	assert_true(!d_log_check(DLOG_WARN | (d_log_xst.fac_cnt - 1)) && d_log_check(DLOG_ERR | (d_log_xst.fac_cnt - 1)));
+	assert_int_equal(d_log_dbg_grp_alloc(DB_IO | DB_NET, (char *)"wires", 0), 0);
+	assert_int_equal(d_dbglog_data.dbg_grp_cnt, group_nr + 1);
+	assert_int_equal(d_dbglog_data.dbg_bit_cnt, 14);
+	unsetenv(D_LOG_MASK_ENV);
+	unsetenv(DD_MASK_ENV);
+	unsetenv(DD_FAC_ENV);
+	unsetenv(DD_STDERR_ENV);
+	d_log_sync_mask_ex(NULL, "all");
+	d_log_fini();
+	assert_true(d_log_xst.tag == NULL && other->fac_mask == DLOG_ERR && !D_LOG_ENABLED(DLOG_WARN));
 }
 
 static void
@@ -755,6 +813,8 @@ main(void)
 		cmocka_unit_test(ranges_of_ranks),
 		cmocka_unit_test(vectors_and_numbers),
 		cmocka_unit_test(facilities),
+		cmocka_unit_test(answers_are_kept_until_levels_change),
+		cmocka_unit_test(the_state_of_the_log_is_shown),
 		cmocka_unit_test(tables_of_errors),
 		cmocka_unit_test(a_crash_says_where),
 		cmocka_unit_test(no_faults_are_planted),

@@ -796,11 +796,70 @@ parts_of_a_field(void **state)
 	assert_ptr_equal(CRT_GEN_GET_FUNC(A_FIELD), crt_proc_uint32_t);
 }
 
+#define BY_HAND                                                                                                                    \
+	((d_string_t)(name)CRT_VAR)((d_string_t)(words)CRT_ARRAY)((struct timespec)(when)CRT_RAW)((uint32_t)(last)CRT_VAR)
+#define FOUR(piece) piece(~, 0, BY_HAND) piece(~, 1, BY_HAND) piece(~, 2, BY_HAND) piece(~, 3, BY_HAND)
+
+struct by_hand {
+	FOUR(CRT_GEN_STRUCT_FIELDS)
+};
+CRT_GEN_STRUCT(generated, BY_HAND)
+CRT_GEN_PROC_FUNC(generated, BY_HAND)
+
+static int
+proc_by_hand(crt_proc_t proc, crt_proc_op_t proc_op, struct by_hand *ptr)
+{
+	int rc;
+
+	FOUR(CRT_GEN_PROC_FIELDS)
+	if (rc != 0) {
+		FOUR(CRT_GEN_FAIL_FIELDS)
+	}
+	return rc;
+}
+
+static void
+a_function_of_steps_decodes_and_cleans_up(void **state)
+{
+	d_string_t       words[] = {"one", "two"};
+	struct generated sent = {.name = "name", .words = {2, words}, .when = {3, 4}, .last = 5};
+	struct by_hand   got;
+	char             buf[256];
+	crt_proc_t       proc;
+	size_t           bytes;
+
+	assert_int_equal(FOFFSET(by_hand, BY_HAND), offsetof(struct generated, last));
+	assert_ptr_equal(CRT_GEN_X2(uint32_t), CRT_GEN_X(crt_proc_uint32_t));
+	MUST(crt_proc_create(NULL, buf, sizeof(buf), CRT_PROC_ENCODE, &proc));
+	MUST(crt_proc_generated(proc, &sent));
+	bytes = crp_proc_get_size_used(proc);
+	for (size_t cut = 1; cut < bytes; cut++) { /* each step fails once */
+		memset(&got, 0, sizeof(got));
+		MUST(crt_proc_reset(proc, buf, cut, CRT_PROC_DECODE));
+		assert_int_not_equal(proc_by_hand(proc, CRT_PROC_DECODE, &got), 0);
+		assert_true(got.name == NULL && got.words.ca_arrays == NULL && got.words.ca_count == 0);
+	}
+	MUST(crt_proc_reset(proc, buf, bytes, CRT_PROC_DECODE));
+	MUST(proc_by_hand(proc, CRT_PROC_DECODE, &got));
+	assert_string_equal(got.name, "name");
+	assert_true(got.words.ca_count == 2 && got.when.tv_nsec == 4 && got.last == 5);
+	assert_string_equal(got.words.ca_arrays[1], "two");
+	MUST(proc_by_hand(proc, CRT_PROC_FREE, &got));
+	assert_true(got.name == NULL && got.words.ca_arrays == NULL);
+	MUST(crt_proc_destroy(proc));
+}
+
+#pragma GCC diagnostic push
+CRT_DISABLE_SIZEOF_POINTER_DIV
+_Static_assert(sizeof((char **)NULL) / sizeof(char *) == 1, "the compiler would warn of it");
+#pragma GCC diagnostic pop
+
 int
 main(void)
 {
 	static const struct CMUnitTest tests[] = {
 		cmocka_unit_test(parts_of_a_field),
+		cmocka_unit_test(a_function_of_steps_decodes_and_cleans_up),
 		cmocka_unit_test(values), cmocka_unit_test(ends), cmocka_unit_test(one_way), cmocka_unit_test(quota),
 		cmocka_unit_test(bulk), cmocka_unit_test(collective), cmocka_unit_test(shared_values), cmocka_unit_test(versions),
 		cmocka_unit_test(groups), cmocka_unit_test(processors), cmocka_unit_test(damaged), cmocka_unit_test(contexts)};

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** For who shows the log's state to programs. */
+#pragma once
+
+#include <stdbool.h>
+
+struct log_state {
+	bool        open;
+	int         stderr_level; /**< enum log_prio: from here on a line goes to stderr too */
+	const char *host;         /**< static memory; "" before the log was ever open */
+};
+
+/** @changed is called when the log was opened, closed, or has other levels; no lock is held. One watcher, set before any thread runs. */
+void d_log_watch(void (*changed)(const struct log_state *state));
