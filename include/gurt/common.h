@@ -72,12 +72,15 @@ extern "C" {
 
 /* ---- memory: as the functions of the C library; d_free() frees all of it ---- */
 
+/** Of a function that returns new memory. */
+#define _dalloc_ __attribute__((malloc))
+
 void
 d_free(void *ptr);
 void *
-d_calloc(size_t nmemb, size_t size);
+d_calloc(size_t nmemb, size_t size) _dalloc_;
 void *
-d_malloc(size_t size);
+d_malloc(size_t size) _dalloc_;
 void *
 d_realloc(void *ptr, size_t size);
 char *
@@ -220,6 +223,21 @@ d_errno2der(int err)
 		int err_ = fn(x);                                                                  \
 		D_ASSERTF(err_ == 0 || err_ == EBUSY, #fn ": %s", strerror(err_));                 \
 		d_errno2der(err_);                                                                 \
+	})
+#define __D_PTHREAD_TRYLOCK(fn, x) __D_PTHREAD(fn, x)
+/** @fn takes a lock and a time to give up. It is called until it has the lock, with a warning for each second of waiting. */
+#define __D_PTHREAD_TIMED(fn, x) \
+	({ \
+		struct timespec until_; \
+		int err_; \
+		do { \
+			clock_gettime(CLOCK_REALTIME, &until_); \
+			until_.tv_sec++; \
+			err_ = fn(x, &until_); \
+			if (err_ == ETIMEDOUT) \
+				D_WARN(#fn "(%p) still waits\n", (void *)(x)); \
+		} while (err_ == ETIMEDOUT); \
+		d_errno2der(err_); \
 	})
 #define __D_PTHREAD_INIT(fn, x, y) d_errno2der(fn(x, y))
 

@@ -46,18 +46,31 @@ d_log_check_kept(int *kept, int flags)
 #define _D_TRACE_NOCHECK(flag, ptr, fmt, ...)                                                      \
 	d_log_at((int)(flag), __FILE__, __LINE__, __func__, "%p: " fmt, ptr, ##__VA_ARGS__)
 
+/** For macros of a program's own: @write(flags, ...), if such a message is logged. @answer, @kept: an int for d_log_check()'s. */
+#define _D_LOG_CHECK(write, answer, flags, ...) \
+	do { \
+		(answer) = d_log_check((int)(flags)); \
+		if ((answer) != 0) { \
+			write(answer, ##__VA_ARGS__); \
+		} \
+	} while (0)
+#define _D_LOG(write, flags, ...) \
+	do { \
+		int d_answer_; \
+		_D_LOG_CHECK(write, d_answer_, flags, ##__VA_ARGS__); \
+	} while (0)
+#define _D_DEBUG_W_SAVED_MASK(write, kept, flag, ...) \
+	do { \
+		if (d_log_check_kept(&(kept), (int)(flag) | D_LOGFAC) != 0) { \
+			write((int)(flag) | D_LOGFAC, ##__VA_ARGS__); \
+		} \
+	} while (0)
+#define _D_DEBUG(write, flag, ...) _D_DEBUG_W_SAVED_MASK(write, DD_FLAG(flag, D_LOGFAC), flag, ##__VA_ARGS__)
+
 /** @param flag  as for D_LOG_ENABLED() */
-#define D_DEBUG(flag, fmt, ...)                                                                    \
-	do {                                                                                       \
-		if (D_LOG_ENABLED(flag))                                                           \
-			_D_LOG_NOCHECK(flag, fmt, ##__VA_ARGS__);                                  \
-	} while (0)
+#define D_DEBUG(flag, fmt, ...) _D_DEBUG(_D_LOG_NOCHECK, flag, fmt, ##__VA_ARGS__)
 /** With a pointer that tells messages about one thing from those about others. */
-#define D_TRACE_DEBUG(flag, ptr, fmt, ...)                                                         \
-	do {                                                                                       \
-		if (D_LOG_ENABLED(flag))                                                           \
-			_D_TRACE_NOCHECK(flag, ptr, fmt, ##__VA_ARGS__);                           \
-	} while (0)
+#define D_TRACE_DEBUG(flag, ptr, fmt, ...) _D_DEBUG(_D_TRACE_NOCHECK, flag, ptr, fmt, ##__VA_ARGS__)
 #define D_CDEBUG(cond, flag_true, flag_false, ...)                                                 \
 	do {                                                                                       \
 		if (cond)                                                                          \
@@ -118,6 +131,13 @@ d_log_check_kept(int *kept, int flags)
 	} while (0)
 #define D_PRINT_ERR(fmt, ...)                                                                      \
 	fprintf(stderr, "%s:%d:%s() " fmt, __FILE__, __LINE__, __func__, ##__VA_ARGS__)
+
+/** As d_log_allocfacility(). */
+static inline int
+d_add_log_facility(const char *aname, const char *lname)
+{
+	return d_log_allocfacility(aname, lname);
+}
 
 /** A facility of the program, for D_LOG_REGISTER_FAC(). 0 or -DER_UNINIT */
 int

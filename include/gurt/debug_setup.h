@@ -43,11 +43,12 @@ enum {
 #define DD_CONCAT_CACHE(fac, b) fac##_cache
 #define DD_CONCAT_FLAG(a, b)    DD_FLAG_##a##_##b
 
-#define _D_LOG_KINDS(ACTION, arg, own_kinds)            D_FOREACH_PRIO_MASK(ACTION, arg) D_FOREACH_GURT_DB(ACTION, arg) own_kinds(ACTION, arg)
-#define _D_LOG_NUMBER(flag, s_name, l_name, mask, fac)  DD_FLAG_NAME(flag, fac),
-#define _D_LOG_UNKNOWN(flag, s_name, l_name, mask, arg) (int)DLOG_UNINIT,
+#define _D_LOG_KINDS(ACTION, arg, more) D_FOREACH_PRIO_MASK(ACTION, arg) D_FOREACH_GURT_DB(ACTION, arg) more(ACTION, arg)
+
+#define _D_LOG_DECLARE_ENUM(flag, s_name, l_name, mask, fac)     DD_FLAG_NAME(flag, fac),
+#define _D_LOG_INITIALIZE_FIELD(flag, s_name, l_name, mask, arg) (int)DLOG_UNINIT,
 #define _D_LOG_NUMBERS(fac, own_kinds)                                                                                             \
-	enum { DD_FLAG_NAME(BEFORE, fac), _D_LOG_KINDS(_D_LOG_NUMBER, fac, own_kinds) DD_FLAG_NAME(AFTER, fac) };
+	enum { DD_FLAG_NAME(BEFORE, fac), _D_LOG_KINDS(_D_LOG_DECLARE_ENUM, fac, own_kinds) DD_FLAG_NAME(AFTER, fac) };
 
 /** Facilities of the library: all are 0, whose level is that of "client", and they share its cache. */
 #define D_FOREACH_GURT_FAC(ACTION, arg)                                                            \
@@ -61,39 +62,46 @@ D_FOREACH_GURT_FAC(_D_LOG_LIBRARY_FAC, D_NOOP)
 #define D_LOGFAC DD_GURT_FAC(misc)
 #endif
 
-#define D_LOG_DECLARE_FAC(s_name, l_name, own_kinds)                                                                               \
-	extern int DD_FAC_DECL(s_name);                                                                                            \
-	_D_LOG_NUMBERS(DD_FAC(s_name), own_kinds)                                                                                  \
+#define _D_LOG_DECLARE_CACHE(s_name, own_kinds) \
+	_D_LOG_NUMBERS(DD_FAC(s_name), own_kinds) \
 	extern int DD_CACHE(DD_FAC(s_name))[DD_FLAG_NAME(AFTER, DD_FAC(s_name)) - 1];
-#define D_LOG_INSTANTIATE_FAC(s_name, l_name, own_kinds)                                                                           \
-	int DD_FAC_DECL(s_name);                                                                                                   \
-	int DD_CACHE(DD_FAC(s_name))[] = {_D_LOG_KINDS(_D_LOG_UNKNOWN, , own_kinds)};
-#define _D_LOG_REGISTER_ONE(s_name, l_name, rc)                                                                                    \
-	if (rc == 0 && (rc = d_init_log_facility(&DD_FAC_DECL(s_name), #s_name, #l_name)) == 0)                                    \
-		d_log_add_cache(DD_CACHE(DD_FAC(s_name)), (int)(sizeof(DD_CACHE(DD_FAC(s_name))) / sizeof(int)));
+#define _D_LOG_INSTANTIATE_CACHE(s_name, own_kinds) \
+	int DD_CACHE(DD_FAC(s_name))[] = {_D_LOG_KINDS(_D_LOG_INITIALIZE_FIELD, , own_kinds)};
+#define _D_ADD_CACHE(s_name) d_log_add_cache(DD_CACHE(DD_FAC(s_name)), (int)(sizeof(DD_CACHE(DD_FAC(s_name))) / sizeof(int)));
+
+#define D_LOG_DECLARE_FAC(s_name, l_name, own_kinds) \
+	extern int DD_FAC_DECL(s_name); \
+	_D_LOG_DECLARE_CACHE(s_name, own_kinds)
+#define D_LOG_INSTANTIATE_FAC(s_name, l_name, own_kinds) \
+	int DD_FAC_DECL(s_name); \
+	_D_LOG_INSTANTIATE_CACHE(s_name, own_kinds)
+#define _D_LOG_ALLOCATE_LOG_FACILITY(s_name, l_name, rc) \
+	if (rc == 0 && (rc = d_init_log_facility(&DD_FAC_DECL(s_name), #s_name, #l_name)) == 0) { \
+		_D_ADD_CACHE(s_name) \
+	}
 /** 0 or -DER_UNINIT */
 #define D_LOG_REGISTER_FAC(fac_foreach)                                                            \
 	({                                                                                         \
 		int __rc = 0;                                                                      \
-		fac_foreach(_D_LOG_REGISTER_ONE, __rc) __rc;                                       \
+		fac_foreach(_D_LOG_ALLOCATE_LOG_FACILITY, __rc) __rc;                                       \
 	})
 
 #define D_LOG_DECLARE_DB(flag, s_name, l_name, mask, arg)     extern d_dbug_t flag;
 #define D_LOG_INSTANTIATE_DB(flag, s_name, l_name, mask, arg) d_dbug_t flag;
-#define _D_LOG_ALLOC_ONE(flag, s_name, l_name, mask, rc)                                           \
+#define _D_LOG_ALLOCATE_DBG_BIT(flag, s_name, l_name, mask, rc)                                           \
 	rc = rc != 0 || d_log_dbg_bit_alloc(&flag, (char *)#s_name, (char *)#l_name) != 0 ? -DER_UNINIT : 0;
-#define _D_LOG_DEALLOC_ONE(flag, s_name, l_name, mask, rc)                                         \
+#define _D_LOG_DEALLOCATE_DBG_BIT(flag, s_name, l_name, mask, rc)                                         \
 	rc = rc != 0 || d_log_dbg_bit_dealloc((char *)#s_name) != 0 ? -DER_UNINIT : 0;
 /** 0 or -DER_UNINIT */
 #define D_LOG_REGISTER_DB(db_foreach)                                                              \
 	({                                                                                         \
 		int __rc = 0;                                                                      \
-		db_foreach(_D_LOG_ALLOC_ONE, __rc) __rc;                                           \
+		db_foreach(_D_LOG_ALLOCATE_DBG_BIT, __rc) __rc;                                           \
 	})
 #define D_LOG_DEREGISTER_DB(db_foreach)                                                            \
 	({                                                                                         \
 		int __rc = 0;                                                                      \
-		db_foreach(_D_LOG_DEALLOC_ONE, __rc) __rc;                                         \
+		db_foreach(_D_LOG_DEALLOCATE_DBG_BIT, __rc) __rc;                                         \
 	})
 
 #endif /* __GURT_DEBUG_SETUP_H__ */

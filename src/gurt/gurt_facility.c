@@ -35,7 +35,7 @@ static d_dbug_t           library_bits; /* they are never freed */
 static struct d_debug_grp groups[GROUP_NR];
 static char               group_names[GROUP_NR][NAME_BYTES];
 
-int gurt_log_cache[] = {_D_LOG_KINDS(_D_LOG_UNKNOWN, , DAOS_FOREACH_DB)};
+int gurt_log_cache[] = {_D_LOG_KINDS(_D_LOG_INITIALIZE_FIELD, , DAOS_FOREACH_DB)};
 static struct cache {
 	int          *answers;
 	int           nr;
@@ -261,9 +261,11 @@ bits_of(const char *text, size_t len)
 	const struct d_debug_bit *kind = kind_find(text, len);
 	const struct d_debug_grp *group = group_find(text, len);
 
-	return name_is(DB_ALL_BITS, text, len) ? DLOG_DBG : kind != NULL ? *kind->db_bit
-						    : group != NULL      ? group->dg_mask
-									 : 0;
+	if (name_is(DB_ALL_BITS, text, len))
+		return DLOG_DBG;
+	if (kind != NULL)
+		return *kind->db_bit;
+	return group != NULL ? group->dg_mask : 0;
 }
 
 static void

@@ -406,6 +406,17 @@ error_names(void **state)
 	assert_int_equal(number + 1, DER_LAST_VALID);
 }
 
+static void
+the_version_in_one_number(void **state)
+{
+	daos_version_t version;
+
+	daos_version_pack(&version);
+	assert_true(version.major == DAOS_VERSION_MAJOR && version.minor == DAOS_VERSION_MINOR &&
+		    version.patch == DAOS_VERSION_FIX);
+	assert_int_equal(daos_version_get_protocol(&version), DAOS_VERSION_PROTOCAL);
+}
+
 int
 main(void)
 {
@@ -428,6 +439,7 @@ main(void)
 		cmocka_unit_test(acl_text),
 		cmocka_unit_test(acl_dumps),
 		cmocka_unit_test(error_names),
+		cmocka_unit_test(the_version_in_one_number),
 	};
 
 	return cmocka_run_group_tests_name("client/api", tests, NULL, NULL);

@@ -687,11 +687,29 @@ answers_are_kept_until_levels_change(void **state)
 #undef D_LOGFAC
 #define D_LOGFAC DD_FAC(misc)
 
+#define COUNT(flags, counter) ((counter) += DLOG_PRI(flags))
+
+static void
+macros_that_programs_build_on(void **state)
+{
+	pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+	int             sum = 0;
+
+	_D_LOG(COUNT, DLOG_ERR, sum);
+	_D_LOG(COUNT, DLOG_INFO, sum);
+	_D_DEBUG(COUNT, DLOG_CRIT, sum);
+	_D_DEBUG(COUNT, DLOG_WARN, sum);
+	assert_int_equal(sum, DLOG_PRI(DLOG_ERR) + DLOG_PRI(DLOG_CRIT));
+	assert_int_equal(__D_PTHREAD_TIMED(pthread_mutex_timedlock, &mutex), 0);
+	assert_int_equal(__D_PTHREAD_TRYLOCK(pthread_mutex_trylock, &mutex), -DER_BUSY);
+	assert_int_equal(D_MUTEX_UNLOCK(&mutex), 0);
+}
+
 static void
 the_state_of_the_log_is_shown(void **state)
 {
 	const struct dlog_fac *shown = &d_log_xst.dlog_facs[d_log_allocfacility("shown", "is_shown")];
-	const struct dlog_fac *other = &d_log_xst.dlog_facs[d_log_allocfacility("other", NULL)];
+	const struct dlog_fac *other = &d_log_xst.dlog_facs[d_add_log_facility("other", NULL)];
 	int                    group_nr = d_dbglog_data.dbg_grp_cnt;
 
 	assert_ptr_equal(other, &d_log_xst.dlog_facs[d_log_xst.fac_cnt - 1]);
@@ -814,6 +832,7 @@ main(void)
 		cmocka_unit_test(vectors_and_numbers),
 		cmocka_unit_test(facilities),
 		cmocka_unit_test(answers_are_kept_until_levels_change),
+		cmocka_unit_test(macros_that_programs_build_on),
 		cmocka_unit_test(the_state_of_the_log_is_shown),
 		cmocka_unit_test(tables_of_errors),
 		cmocka_unit_test(a_crash_says_where),
