@@ -114,9 +114,9 @@ struct dtx_tgt {
 	uint32_t              drain_refused; /**< version of the map under which that was said last */
 	uint32_t              widest;        /**< what dtx_target_widest() says, */
 	uint64_t              widest_until_ns;
-	daos_epoch_t          fill_epoch;    /**< what is older comes by copying; 0: not known yet */
-	daos_epoch_t          whole_to;      /**< emptied: of before this epoch it has everything */
-	bool                  filled;        /**< it has everything, but the map does not say so yet */
+	daos_epoch_t          fill_epoch; /**< what is older comes by copying; 0: not known yet */
+	daos_epoch_t          whole_to;   /**< emptied: of before this epoch it has everything */
+	bool                  filled;     /**< it has everything, but the map does not say so yet */
 	struct dtx_apart      apart;
 };
 

@@ -124,7 +124,7 @@ placing_init(struct placing *pl, const struct pool_map *map, uint64_t seed, stru
 	uint32_t rank_nr = pool_map_rank_nr(map);
 
 	*pl = (struct placing){.map = map, .seed = seed, .round = 1, .what = what};
-	pl->dom_idx = calloc((size_t)rank_nr * 4, sizeof(uint32_t)); /* and the three after it */
+	pl->dom_idx = calloc((size_t)rank_nr * 4, sizeof(uint32_t));         /* and the three after it */
 	pl->tgt_used = calloc((size_t)pool_map_target_nr(map) + rank_nr, 1); /* and dom_barred */
 	if (pl->dom_idx == NULL || pl->tgt_used == NULL) {
 		placing_fini(pl);

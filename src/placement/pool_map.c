@@ -44,8 +44,8 @@
 struct pool_map {
 	_Atomic uint32_t    ref;
 	uint32_t            version;
-	uint32_t            moved, stirred;
-	uint32_t            made_nr;
+	uint32_t             moved, stirred;
+	uint32_t             made_nr;
 	struct pool_affinity affinity;
 	uint32_t            rank_nr;
 	uint32_t            tgt_nr;

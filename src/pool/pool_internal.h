@@ -127,7 +127,7 @@ extern const struct rsvc_ops pool_rsvc_ops;
 int pool_map_put(struct rdb_tx *tx, const struct pool_map *map) MUST_CHECK;
 struct pool_create_arg { /**< of a bootstrap */
 	const d_rank_list_t *ranks;
-	const uint32_t      *nodes; /**< of each of @ranks; NULL: each is a node */
+	const uint32_t      *nodes;  /**< of each of @ranks; NULL: each is a node */
 	const uint32_t      *groups; /**< likewise; NULL: all are in one performance domain */
 	uint32_t             tgts_per_rank;
 	const daos_prop_t   *prop; /**< complete: see pool_create_props() */

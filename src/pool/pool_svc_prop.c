@@ -173,10 +173,11 @@ query_width(struct pool_svc *svc, struct pool_query_out *out)
 	out->too_wide = cid;
 	lack = cls.grp_size - left;
 	(void)daos_oclass_id2name(cid, name);
-	snprintf(out->outlook + strlen(out->outlook), WIDTH_TEXT_BYTES,
-		 "\nObjects of class %s need %u nodes, and %u are left: they survive the loss of %u more, not %u. Bring ranks back, "
-		 "or add a host and run `dmg pool extend {pool}`",
-		 name, cls.grp_size, left, cls.parity_nr - MIN_OF(lack, cls.parity_nr), cls.parity_nr);
+	snprintf(
+		out->outlook + strlen(out->outlook), WIDTH_TEXT_BYTES,
+		"\nObjects of class %s need %u nodes, and %u are left: they survive the loss of %u more, not %u. Bring ranks back, "
+		"or add a host and run `dmg pool extend {pool}`",
+		name, cls.grp_size, left, cls.parity_nr - MIN_OF(lack, cls.parity_nr), cls.parity_nr);
 	return 0;
 }
 
@@ -220,8 +221,8 @@ affinity_check(const struct pool_svc *svc, const daos_prop_t *prop)
 {
 	struct pool_affinity has = pool_map_affinity(svc->ps_map);
 
-	if (has.ec == 0 ||
-	    (prop_list_num(prop, DAOS_PROP_PO_EC_PDA, has.ec) == has.ec && prop_list_num(prop, DAOS_PROP_PO_RP_PDA, has.rp) == has.rp))
+	if (has.ec == 0 || (prop_list_num(prop, DAOS_PROP_PO_EC_PDA, has.ec) == has.ec &&
+			    prop_list_num(prop, DAOS_PROP_PO_RP_PDA, has.rp) == has.rp))
 		return 0;
 	D_ERROR("pool " DF_UUID ": ec_pda and rp_pda cannot be changed with perf_domain:group, for objects are placed by them; "
 		"create another pool",

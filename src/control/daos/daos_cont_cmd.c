@@ -451,7 +451,8 @@ facts_print(const struct cont_facts *f, bool verbose)
 	printf("  Dir Object Class            : %s\n", oclass_text(f->attr.da_dir_oclass_id, a));
 	printf("  File Object Class           : %s\n", oclass_text(f->attr.da_file_oclass_id, a));
 	if (f->lacking_nr > 0)
-		printf("  Redundancy of files         : reduced: too few nodes are left, and each stripe lacks %u of its cells\n", f->lacking_nr);
+		printf("  Redundancy of files         : reduced: too few nodes are left, and each stripe lacks %u of its cells\n",
+		       f->lacking_nr);
 	if (f->attr.da_hints[0] != '\0')
 		printf("  Hints                       : %s\n", f->attr.da_hints);
 	printf("  Chunk Size                  : %s\n", text_ibytes(f->attr.da_chunk_size, b, sizeof(b)));

@@ -115,7 +115,8 @@ reach_cells_lacking(daos_handle_t poh, daos_handle_t coh, daos_oclass_id_t cid, 
 		daos_target_info_t           info;
 
 		nr += is_listed(doc, "disabled_ranks", at->sd_rank) &&
-		      daos_pool_query_target(poh, at->sd_tgt_idx, at->sd_rank, &info, NULL) == 0 && info.ta_state == DAOS_TS_DOWN_OUT;
+		      daos_pool_query_target(poh, at->sd_tgt_idx, at->sd_rank, &info, NULL) == 0 &&
+		      info.ta_state == DAOS_TS_DOWN_OUT;
 	}
 	daos_obj_layout_free(layout);
 	return nr;

@@ -25,7 +25,7 @@ struct create {
 	Mgmt__PoolCreateReq msg;
 	char                uuid[37];
 	struct rank_array   ranks, svc;
-	struct rank_array   nodes; /**< of each of ranks */
+	struct rank_array   nodes;  /**< of each of ranks */
 	struct rank_array   groups; /**< the same */
 	struct pool_props   props;
 	char               *acl[1024];
