@@ -62,7 +62,7 @@ struct sim_ep {
 /** A message as its owner holds it. */
 struct buffer {
 	struct na_msg msg;
-	char          data[NA_MSG_BYTES_MAX] __attribute__((aligned(64)));
+	char          data[NA_MSG_BYTES_MAX] __attribute__((aligned(16)));
 };
 
 /** A message, or a transfer, under way. */
