@@ -62,7 +62,7 @@ struct self_ep {
 struct self_msg {
 	struct na_msg msg;
 	na_addr_t     to;
-	char          data[NA_MSG_BYTES_MAX] __attribute__((aligned(64)));
+	char          data[NA_MSG_BYTES_MAX] __attribute__((aligned(16)));
 };
 
 struct na_mr {
