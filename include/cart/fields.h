@@ -86,26 +86,26 @@
 		CRT_PP_CAT(CRT_PP_FIELDS_A fields, _END) \
 	};
 /** crt_proc_NAME(proc, struct NAME *). Where decoding fails, what it had allocated is freed. */
-#define CRT_GEN_PROC_FUNC(name, fields)                                                                                          \
-	static int crt_pp_##name(crt_proc_t proc, crt_proc_op_t proc_op, struct name *ptr)                                            \
-	{                                                                                                                        \
-		int rc = 0;                                                                                                      \
-		(void)proc, (void)proc_op, (void)ptr;                                                                                 \
-		CRT_PP_CAT(CRT_PP_PROCS_A fields, _END)                                                                          \
-		return rc;                                                                                                       \
-	}                                                                                                                        \
-	static int crt_proc_##name(crt_proc_t proc, struct name *ptr)                                                            \
-	{                                                                                                                        \
-		crt_proc_op_t op;                                                                                                \
-		int           rc = ptr == NULL ? -DER_INVAL : crt_proc_get_op(proc, &op);                                        \
-		if (rc != 0)                                                                                                     \
-			return rc;                                                                                               \
-		if (op == CRT_PROC_DECODE)                                                                                       \
-			memset((void *)ptr, 0, sizeof(*ptr));                                                                    \
-		rc = crt_pp_##name(proc, op, ptr);                                                                               \
-		if (rc != 0 && op == CRT_PROC_DECODE)                                                                            \
-			(void)crt_pp_##name(proc, CRT_PROC_FREE, ptr);                                                           \
-		return rc;                                                                                                       \
+#define CRT_GEN_PROC_FUNC(name, fields) \
+	static int crt_pp_##name(crt_proc_t proc, crt_proc_op_t proc_op, struct name *ptr) \
+	{ \
+		int rc = 0; \
+		(void)proc, (void)proc_op, (void)ptr; \
+		CRT_PP_CAT(CRT_PP_PROCS_A fields, _END) \
+		return rc; \
+	} \
+	static int crt_proc_##name(crt_proc_t proc, struct name *ptr) \
+	{ \
+		crt_proc_op_t op; \
+		int           rc = ptr == NULL ? -DER_INVAL : crt_proc_get_op(proc, &op); \
+		if (rc != 0) \
+			return rc; \
+		if (op == CRT_PROC_DECODE) \
+			memset((void *)ptr, 0, sizeof(*ptr)); \
+		rc = crt_pp_##name(proc, op, ptr); \
+		if (rc != 0 && op == CRT_PROC_DECODE) \
+			(void)crt_pp_##name(proc, CRT_PROC_FREE, ptr); \
+		return rc; \
 	}
 
 /* ---- lists of fields ---- */

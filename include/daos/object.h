@@ -49,7 +49,7 @@ daos_obj_layout_free(struct daos_obj_layout *layout);
  *     dkey_anchor, akey_anchor, anchor    all zero at first; run the task again until dkey_anchor is at its end
  *     size          NULL, or [out] rec_size of the last record
  *
- * An answer is OBJ_ITER_OBJ, then for each dkey OBJ_ITER_DKEY, and for each akey of it OBJ_ITER_AKEY and one entry with its records.
+ * An answer is OBJ_ITER_OBJ, then for each dkey OBJ_ITER_DKEY, and for each of its akeys OBJ_ITER_AKEY and an entry of records.
  * The next answer repeats the keys whose records it continues. What was punched is not listed. Without a snapshot, what changes
  * meanwhile may be listed or not, and records near it twice. It takes a request for each key, and one or two more for each akey.
  * Errors: KEY2BIG kds[0].kd_key_len says how many bytes the next record needs | EP_OLD epr_hi was reclaimed | INVAL | NO_HDL

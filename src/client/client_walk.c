@@ -227,8 +227,19 @@ akey_done(struct walk *w)
 static void
 records_list(struct walk *w, tse_task_func_t func, uint32_t nr, daos_anchor_t *anchor, client_part_cb_t done)
 {
-	const daos_obj_list_t args = {.oh = w->args.oh, .th = w->th, .dkey = &w->dkey.key, .akey = &w->akey.key, .nr = &w->found_nr, .size = &w->rsize, .recxs = w->recxs, .eprs = w->eprs, .anchor = anchor, .incr_order = true};
-	int                   rc;
+	const daos_obj_list_t args = {
+		.oh = w->args.oh,
+		.th = w->th,
+		.dkey = &w->dkey.key,
+		.akey = &w->akey.key,
+		.nr = &w->found_nr,
+		.size = &w->rsize,
+		.recxs = w->recxs,
+		.eprs = w->eprs,
+		.anchor = anchor,
+		.incr_order = true,
+	};
+	int rc;
 
 	D_ASSERT(nr > 0 && nr <= EXTENT_NR_MAX);
 	w->found_nr = nr;
@@ -330,8 +341,16 @@ level_room(struct level *level, uint64_t bytes)
 static void
 key_list(struct walk *w, struct level *level, tse_task_func_t func, client_part_cb_t done)
 {
-	const daos_obj_list_t args = {.oh = w->args.oh, .th = w->th, .dkey = &w->dkey.key, .nr = &w->found_nr, .kds = &level->desc, .sgl = &level->room_sgl, .anchor = &level->after};
-	int                   rc;
+	const daos_obj_list_t args = {
+		.oh = w->args.oh,
+		.th = w->th,
+		.dkey = &w->dkey.key,
+		.nr = &w->found_nr,
+		.kds = &level->desc,
+		.sgl = &level->room_sgl,
+		.anchor = &level->after,
+	};
+	int rc;
 
 	w->found_nr = 1;
 	level->after = level->at.anchor;

@@ -73,8 +73,9 @@ put(daos_handle_t oh, uint32_t dkey_nr, const char *akey, uint64_t bytes, daos_r
 	daos_key_t  dkey = dkey_of(dkey_nr);
 	d_iov_t     iov;
 	d_sg_list_t sgl = {.sg_nr = 1, .sg_iovs = &iov};
-	daos_iod_t  iod = {.iod_type = recx == NULL ? DAOS_IOD_SINGLE : DAOS_IOD_ARRAY, .iod_size = bytes, .iod_nr = 1, .iod_recxs = recx};
+	daos_iod_t  iod = {.iod_type = recx == NULL ? DAOS_IOD_SINGLE : DAOS_IOD_ARRAY, .iod_size = bytes, .iod_nr = 1};
 
+	iod.iod_recxs = recx;
 	d_iov_set(&iov, value, bytes * (recx == NULL ? 1 : recx->rx_nr));
 	d_iov_set(&iod.iod_name, (void *)akey, 1);
 	assert_int_equal(daos_obj_update(oh, DAOS_TX_NONE, 0, &dkey, 1, &iod, &sgl, NULL), 0);
