@@ -123,7 +123,7 @@ void *bio_mem_alloc(struct bio_ctx *ctx, size_t bytes); /**< NULL: none */
 void  bio_mem_free(struct bio_ctx *ctx, void *mem);     /**< nothing is being read or written there */
 
 /** Block-aligned buffers from the context's pool; waits when the limit is reached (never for ever: a request
- *  larger than the limit is -DER_NOMEM). */
+ *  larger than four times the limit is -DER_NOMEM). */
 MAY_YIELD int bio_buf_get(struct bio_ctx *ctx, size_t bytes, void **ret_buf) MUST_CHECK;
 void bio_buf_put(struct bio_ctx *ctx, void *buf, size_t bytes);
 /** For who takes several: adds what a buffer of @bytes takes to *@held_bytes. NOMEM: it would wait for itself. */

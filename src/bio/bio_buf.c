@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * Block-aligned buffers, in sizes of powers of two, kept for reuse up to the context's limit. Those
- * who find the limit reached wait in order of arrival.
+ * who find the limit reached wait in order of arrival. One that is larger than the limit is given out alone, and not kept.
  */
 #define D_LOGFAC LOG_FAC_BIO
 
@@ -10,6 +10,7 @@
 #include "bio/bio_int.h"
 
 #define BIO_BUF_LIMIT ((size_t)256 << 20)
+#define ALONE_TIMES   4u /**< the limit, at most */
 
 struct buf_waiter {
 	d_list_t            link;
@@ -62,7 +63,7 @@ class_of(size_t bytes)
 static bool
 fits(const struct bio_ctx *ctx, size_t bytes)
 {
-	return ctx->buf_used + bytes <= ctx->buf_limit;
+	return ctx->buf_used == 0 || ctx->buf_used + bytes <= ctx->buf_limit;
 }
 
 MAY_YIELD static void
@@ -96,12 +97,9 @@ bio_buf_get(struct bio_ctx *ctx, size_t bytes, void **ret_buf)
 	uint32_t class_idx;
 	void    *buf;
 
-	if (bytes == 0 || bytes > ctx->buf_limit ||
-	    (class_idx = class_of(bytes)) >= BIO_BUF_CLASS_NR)
+	if (bytes == 0 || bytes > ALONE_TIMES * ctx->buf_limit || (class_idx = class_of(bytes)) >= BIO_BUF_CLASS_NR)
 		return bytes == 0 ? -DER_INVAL : -DER_NOMEM;
 	bytes = (size_t)BIO_BLOCK_BYTES << class_idx;
-	if (bytes > ctx->buf_limit)
-		return -DER_NOMEM;
 	if (!d_list_empty(&ctx->buf_waiters) || !fits(ctx, bytes))
 		wait_turn(ctx, bytes);
 	else
@@ -127,10 +125,12 @@ bio_buf_get(struct bio_ctx *ctx, size_t bytes, void **ret_buf)
 int
 bio_buf_count(const struct bio_ctx *ctx, size_t bytes, uint64_t *held_bytes)
 {
-	if (bytes > ctx->buf_limit)
+	bool first = *held_bytes == 0;
+
+	if (bytes > ALONE_TIMES * ctx->buf_limit)
 		return -DER_NOMEM;
 	*held_bytes += (size_t)BIO_BLOCK_BYTES << class_of(bytes);
-	return *held_bytes > ctx->buf_limit ? -DER_NOMEM : 0;
+	return !first && *held_bytes > ctx->buf_limit ? -DER_NOMEM : 0;
 }
 
 void
@@ -146,5 +146,7 @@ bio_buf_put(struct bio_ctx *ctx, void *buf, size_t bytes)
 	memcpy(buf, &ctx->bufs[class_idx].head, sizeof(buf));
 	ctx->bufs[class_idx].head = buf;
 	ctx->buf_cached += bytes;
+	if (bytes > ctx->buf_limit)
+		drop_cached(ctx, bytes);
 	wake_waiters(ctx);
 }

@@ -252,6 +252,7 @@ buffers_are_limited(struct fixture *f)
 	struct ult     *ults[5];
 	void           *buf   = NULL;
 	int             order = 0;
+	uint64_t        held = 0;
 
 	f->ctx->buf_limit = 8 << 20;
 	for (int i = 0; i < 5; i++) {
@@ -261,7 +262,12 @@ buffers_are_limited(struct fixture *f)
 	for (int i = 0; i < 5; i++)
 		ult_join(ults[i]);
 	assert_int_equal(order, 5);
-	assert_int_equal(bio_buf_get(f->ctx, 9 << 20, &buf), -DER_NOMEM);
+	assert_int_equal(bio_buf_get(f->ctx, 33 << 20, &buf), -DER_NOMEM);
+	assert_int_equal(bio_buf_get(f->ctx, 32 << 20, &buf), 0); /* alone */
+	bio_buf_put(f->ctx, buf, 32 << 20);
+	assert_int_equal(f->ctx->buf_cached, 0);
+	assert_int_equal(bio_buf_count(f->ctx, 32 << 20, &held), 0);
+	assert_int_equal(bio_buf_count(f->ctx, 4096, &held), -DER_NOMEM);
 	assert_int_equal(bio_buf_get(f->ctx, 4096, &buf), 0);
 	assert_int_equal((uintptr_t)buf % 4096, 0);
 	bio_buf_put(f->ctx, buf, 4096);
