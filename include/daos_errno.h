@@ -170,6 +170,10 @@ d_errdesc(int errnum);
 #define DP_RC(rc) d_errstr(rc), rc, d_errdesc(rc)
 #endif
 
+/** X(name, number, class, text) for each code of both tables. */
+#define D_FOREACH_ERR(X)                          D_ERR_TABLE_GURT(D_ERR_ALL_, X) D_ERR_TABLE_DAOS(D_ERR_ALL_, X)
+#define D_ERR_ALL_(X, name, number, class, words) X(name, number, class, #words)
+
 #if defined(__cplusplus)
 }
 #endif

@@ -404,6 +404,8 @@ error_names(void **state)
 	D_FOREACH_##table##_ERR(IS_NEXT)
 	D_FOREACH_ERR_RANGE(IS_TABLE)
 	assert_int_equal(number + 1, DER_LAST_VALID);
+#define HAS_TEXT(name, value, class, text) assert_string_equal(d_errdesc(-(value)), text);
+	D_FOREACH_ERR(HAS_TEXT)
 }
 
 static void
