@@ -3,7 +3,8 @@
  * Is a history of reads and writes of one register linearizable? The search of Wing and Gong, with the memory of
  * Lowe: take any operation that began before every one that is not taken yet ended, see whether the register agrees,
  * go on; what was tried (a set of operations taken, a value) is not tried again. A write whose outcome nobody knows
- * may be taken at any time after it began, or never.
+ * may have happened at any time after it began, or never. It matters only to a read that has seen it, so it is taken
+ * together with that one: tried by themselves, n of them would make 2^n ways.
  */
 #include "sim.h"
 
@@ -38,6 +39,19 @@ remember(struct search *s, uint64_t taken, uint32_t value)
 	return true;
 }
 
+/** The first write of @value without an answer that is not taken and began by @latest_ns, as a bit; 0: there is none. */
+static uint64_t
+unanswered_write(const struct search *s, uint64_t taken, uint32_t value, uint64_t latest_ns)
+{
+	for (uint32_t i = 0; i < s->h->nr; i++) {
+		const struct sim_op_rec *op = &s->h->ops[i];
+
+		if (((taken | s->required) & 1ULL << i) == 0 && !op->is_read && op->value == value && op->begin_ns <= latest_ns)
+			return 1ULL << i;
+	}
+	return 0;
+}
+
 static bool
 search(struct search *s, uint64_t taken, uint32_t value)
 {
@@ -53,12 +67,13 @@ search(struct search *s, uint64_t taken, uint32_t value)
 			first_end = h->ops[i].end_ns;
 	for (uint32_t i = 0; i < h->nr; i++) {
 		const struct sim_op_rec *op = &h->ops[i];
+		uint64_t                 with = 0;
 
-		if ((taken & (1ULL << i)) != 0 || op->begin_ns > first_end)
+		if ((s->required & ~taken & 1ULL << i) == 0 || op->begin_ns > first_end)
 			continue;
-		if (op->is_read && op->value != value)
+		if (op->is_read && op->value != value && (with = unanswered_write(s, taken, op->value, first_end)) == 0)
 			continue;
-		if (search(s, taken | 1ULL << i, op->is_read ? value : op->value))
+		if (search(s, taken | with | 1ULL << i, op->value))
 			return true;
 	}
 	return false;
