@@ -10,5 +10,5 @@ struct log_state {
 	const char *host;         /**< static memory; "" before the log was ever open */
 };
 
-/** @changed is called when the log was opened, closed, or has other levels; no lock is held. One watcher, set before any thread runs. */
+/** @changed is called when the log was opened, closed, or has other levels, without a lock. One watcher, set before threads run. */
 void d_log_watch(void (*changed)(const struct log_state *state));

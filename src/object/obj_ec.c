@@ -80,7 +80,8 @@ static bool
 sealed_next(struct obj_ec_walk *walk, const daos_iod_t *iod, struct obj_ec_span *span)
 {
 	const struct seal *first = span->seals.iov_buf = walk->seals.iov_buf;
-	uint64_t           end = parcel_take(walk, iod, span), rec_nr = walk->ec->data_nr * obj_ec_cell_recs(walk->ec, iod->iod_size);
+	uint64_t           end = parcel_take(walk, iod, span);
+	uint64_t           rec_nr = walk->ec->data_nr * obj_ec_cell_recs(walk->ec, iod->iod_size);
 	daos_recx_t        stripe = {first->lo - first->lo % rec_nr, rec_nr};
 	struct obj_ec_span full = {0};
 

@@ -26,7 +26,7 @@
  *     obj_ec_fold.c, which also turns stripes that were written in parts into cells.
  *
  * Where values are sealed (seal/seal.h), it is payloads that go into cells: engines need no key for any of this, and what is
- * compressed has shorter cells. The client ends a parcel where a stripe does. The payloads of a stripe, one after the other, are cut
+ * compressed has shorter cells. The client ends a parcel where a stripe does. The payloads of a stripe, in a row, are cut
  * into k cells as a single value is; those begin where the stripe's full cells would. For each parcel the keepers store a *note*.
  *
  *     records of a stripe       aaaaaaaabbbbbbbbcccccccc

@@ -59,8 +59,8 @@ struct cursor {
 	daos_anchor_t         anchor;
 	struct vos_iter_entry ent; /**< its key is in @key */
 	void                 *key;
-	struct seal_note      note; /**< and its note here, without the seal */
 	bool                  found;
+	struct seal_note      note; /**< that of @ent, without the seal */
 };
 
 static int

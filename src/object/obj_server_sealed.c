@@ -249,7 +249,8 @@ obj_sealed_serve_fetch(struct obj_call *call, const struct obj_sealed_head *head
 {
 	const struct obj_rw_in *in = call->rpc->cr_input;
 	struct obj_parcels      parcels = {.look = obj_coded_of_fetch(call),
-					   .flags = in->hdr.conds | (call->copies && (head->flags & OBJ_SEALED_RAW) ? VOS_FETCH_RAW : 0),
+					   .flags = in->hdr.conds |
+						    (call->copies && (head->flags & OBJ_SEALED_RAW) ? VOS_FETCH_RAW : 0),
 					   .verifies = (head->flags & OBJ_SEALED_VERIFY) != 0,
 					   .copies = call->copies};
 	int                     rc = obj_parcels_begin(&parcels);

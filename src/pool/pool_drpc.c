@@ -283,6 +283,25 @@ tier_fill(Mgmt__StorageUsageStats *tier, const struct daos_pool_space *ps, int m
 	tier->media_type = media;
 }
 
+static void
+health_fill(Mgmt__PoolQueryResp *resp, const struct pool_map *map, const struct pool_query_out *out)
+{
+	resp->rebuild_state = pool_map_is_copying(map)                           ? REBUILD_BUSY
+			      : out->copied_objs > 0 || pool_map_moved(map) != 0 ? REBUILD_DONE
+										 : REBUILD_IDLE;
+	resp->rebuild_objects = out->copied_objs;
+	resp->rebuild_records = out->copied_recs;
+	resp->rebuild_bytes = out->copied_bytes;
+	resp->rebuild_todo = out->todo_objs;
+	resp->rebuild_left_s = out->left_s;
+	resp->next = out->next;
+	resp->outlook = out->outlook;
+	resp->reduced = out->too_wide != 0;
+	/* A target that does not answer may have lost all, and the map does not say so yet. */
+	resp->degraded = pool_map_is_degraded(map) ||
+			 (out->space.ps_ntargets > 0 && out->space.ps_ntargets < pool_map_count(map, PO_ST_HAS_ALL));
+}
+
 static int
 reply_query(struct dss_drpc_call *call, char *uuid, const struct pool_query_out *out)
 {
@@ -313,20 +332,7 @@ reply_query(struct dss_drpc_call *call, char *uuid, const struct pool_query_out 
 		resp.total_engines = pool_map_rank_nr(map);
 		resp.n_tier_stats = out->space.ps_ntargets > 0 ? DAOS_MEDIA_MAX : 0;
 		resp.tier_stats = tier_ptrs;
-		resp.rebuild_state = pool_map_is_copying(map)                           ? REBUILD_BUSY
-				     : out->copied_objs > 0 || pool_map_moved(map) != 0 ? REBUILD_DONE
-											: REBUILD_IDLE;
-		resp.rebuild_objects = out->copied_objs;
-		resp.rebuild_records = out->copied_recs;
-		resp.rebuild_bytes = out->copied_bytes;
-		resp.rebuild_todo = out->todo_objs;
-		resp.rebuild_left_s = out->left_s;
-		resp.next = out->next;
-		resp.outlook = out->outlook;
-		resp.reduced = out->too_wide != 0;
-		/* A target that does not answer may have lost all, and the map does not say so yet. */
-		resp.degraded = pool_map_is_degraded(map) ||
-				(out->space.ps_ntargets > 0 && out->space.ps_ntargets < pool_map_count(map, PO_ST_HAS_ALL));
+		health_fill(&resp, map, out);
 		heal = daos_prop_entry_get(prop, DAOS_PROP_PO_SELF_HEAL);
 		if (heal != NULL &&
 		    prop_entry_to_text(prop_desc_by_type(DAOS_PROP_PO_SELF_HEAL), heal, policy, sizeof(policy)) >= 0)

@@ -44,8 +44,8 @@ struct vos_mender {
 MAY_YIELD int vos_pool_mend(struct vos_pool *pool, const struct vos_mender *mender) MUST_CHECK;
 
 /**
- * An extent of bytes that was written at @wanted's epoch should be @bytes, though its blocks may be as they were written. What differs
- * is put right where it is, and counted. Errors: NONEXIST not all of it is there | those of a fetch
+ * An extent of bytes that was written at @wanted's epoch should be @bytes, though its blocks may be as they were written. What
+ * differs is put right where it is, and counted. Errors: NONEXIST not all of it is there | those of a fetch
  */
 MAY_YIELD int vos_extent_correct(struct vos_cont *cont, const struct vos_wanted *wanted, const char *bytes) MUST_CHECK;
 
