@@ -4,12 +4,8 @@
 
 #include <errno.h>
 
-#define ERR_CASE_NAME(name, words) \
-	case name: \
-		return #name;
-#define ERR_CASE_DESC(name, words) \
-	case name: \
-		return #words;
+#define ERR_CASE_NAME(name, number, class, text) case name: return #name;
+#define ERR_CASE_DESC(name, number, class, text) case name: return text;
 
 /** Codes come as returned, negative; a positive one is taken as well. */
 static int
@@ -24,8 +20,7 @@ d_errstr(int errnum)
 	switch (err_abs(errnum)) {
 	case 0:
 		return "DER_SUCCESS";
-		D_FOREACH_GURT_ERR(ERR_CASE_NAME)
-		D_FOREACH_DAOS_ERR(ERR_CASE_NAME)
+	D_FOREACH_ERR(ERR_CASE_NAME)
 	default:
 		return "DER_UNKNOWN";
 	}
@@ -37,8 +32,7 @@ d_errdesc(int errnum)
 	switch (err_abs(errnum)) {
 	case 0:
 		return "Success";
-		D_FOREACH_GURT_ERR(ERR_CASE_DESC)
-		D_FOREACH_DAOS_ERR(ERR_CASE_DESC)
+	D_FOREACH_ERR(ERR_CASE_DESC)
 	default:
 		return "An error number that is none of ours";
 	}
