@@ -183,6 +183,7 @@ provider_set(struct ofi_na *n, const char *provider)
 	if (strcmp(prov, "shm") == 0)
 		n->form = OFI_URI_STRING;
 	n->probe = strcmp(prov, "tcp;ofi_rxm") == 0 || strcmp(prov, "net") == 0;
+	n->paced = strcmp(prov, "sockets") == 0;
 	snprintf(n->na.provider, sizeof(n->na.provider), OFI_PREFIX "%s", prov);
 	return prov;
 }

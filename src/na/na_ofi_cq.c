@@ -37,6 +37,7 @@ op_done(struct ofi_ep *e, struct ofi_op *op, size_t bytes, int rc)
 		recv_done(e, op, bytes, rc);
 		break;
 	case OFI_OP_SEND:
+		om->to->sent_bytes -= om->msg.len + OFI_PACED_EXTRA;
 		if (rc != 0)
 			e->attr.send_failed(e->attr.arg, &om->msg, (uintptr_t)om->to, rc);
 		ofi_msg_put(&e->ep, &om->msg);

@@ -112,7 +112,9 @@ msg_post(struct ofi_ep *e, struct ofi_addr *a, struct na_msg *m)
 
 	if (e->na->shm && ofi_shm_gone(a))
 		return -FI_ENOTCONN;
-	if (m->len <= e->info->tx_attr->inject_size) {
+	if (e->na->paced && a->sent_bytes + m->len > OFI_PACED_BYTES)
+		return -FI_EAGAIN;
+	if (m->len <= e->info->tx_attr->inject_size && !e->na->paced) {
 		rc = fi_inject(e->fid, m->data, m->len, a->fi);
 		if (rc == 0)
 			msg_end(e, a, m);
@@ -120,7 +122,19 @@ msg_post(struct ofi_ep *e, struct ofi_addr *a, struct na_msg *m)
 	}
 	om->op.kind = OFI_OP_SEND;
 	om->to      = a;
-	return fi_send(e->fid, m->data, m->len, NULL, a->fi, &om->op.ctx);
+	rc = fi_send(e->fid, m->data, m->len, NULL, a->fi, &om->op.ctx);
+	if (rc == 0)
+		a->sent_bytes += m->len + OFI_PACED_EXTRA;
+	return rc;
+}
+
+/** A peer's silence counts from the last time that it took something, however long its queue has been there. */
+static void
+addr_took(struct ofi_addr *a)
+{
+	a->blocked_ns = plat_now_ns();
+	a->probe_ns = a->blocked_ns + OFI_PROBE_FIRST_NS;
+	a->probe_nr = 0;
 }
 
 void
@@ -128,9 +142,7 @@ ofi_addr_block(struct ofi_ep *e, struct ofi_addr *a)
 {
 	if (!d_list_empty(&a->link))
 		return;
-	a->blocked_ns = plat_now_ns();
-	a->probe_ns   = a->blocked_ns + OFI_PROBE_FIRST_NS;
-	a->probe_nr   = 0;
+	addr_took(a);
 	d_list_add_tail(&a->link, &e->blocked);
 }
 
@@ -190,6 +202,7 @@ addr_drain(struct ofi_ep *e, struct ofi_addr *a)
 			d_list_add(&m->link, &a->msgs);
 			return rc;
 		}
+		addr_took(a);
 	}
 	while ((r = d_list_first(&a->rmas, struct na_rma, link)) != NULL) {
 		d_list_del(&r->link);
@@ -198,6 +211,7 @@ addr_drain(struct ofi_ep *e, struct ofi_addr *a)
 			d_list_add(&r->link, &a->rmas);
 			return rc;
 		}
+		addr_took(a);
 	}
 	d_list_del(&a->link);
 	return 0;
