@@ -17,7 +17,8 @@
 #include "placement/pl_class.h"
 #include "platform/platform.h"
 
-#define LIST_NR 256u
+#define LIST_NR     256u
+#define DATA_NR_MAX 16u /**< of any class */
 
 static int
 goes(struct ds_pool_child *child, daos_unit_oid_t oid, enum dtx_discard which, bool *ret_goes)
@@ -163,12 +164,21 @@ dtx_next_cont(const struct ds_pool_child *child, struct dtx_ref *at)
 
 /* ---- cells that would have no place ---- */
 
+static uint32_t
+data_nr_of(daos_oclass_id_t cid)
+{
+	struct pl_class cls;
+
+	return pl_class_find(cid, &cls) == 0 && cls.ec ? cls.grp_size - cls.parity_nr : 0;
+}
+
 static int
 widest_cb(const struct vos_iter_entry *ent, void *arg)
 {
 	daos_oclass_id_t *widest = arg, cid = daos_obj_id2class(ent->oid.id_pub);
+	uint32_t          cell_nr = pl_class_cell_nr(cid), most = pl_class_cell_nr(*widest);
 
-	if (pl_class_cell_nr(cid) > pl_class_cell_nr(*widest))
+	if (cell_nr > most || (cell_nr == most && data_nr_of(cid) > data_nr_of(*widest)))
 		*widest = cid;
 	return 0;
 }
@@ -241,6 +251,45 @@ drain_check(struct ds_pool_child *child)
 	return -DER_NOSPACE;
 }
 
+/** Is a target out of service that may come back with what it had? */
+static bool
+one_is_away(const struct pool_map *map)
+{
+	for (uint32_t i = 0; i < pool_map_target_nr(map); i++)
+		if (pool_map_target(map, i)->status == PO_COMP_ST_DOWN && pool_map_target(map, i)->fseq != 1)
+			return true;
+	return false;
+}
+
+/** Nothing moves while cells can be read only with a target that is away: it would lose its places in their groups. */
+MAY_YIELD static int
+away_check(struct ds_pool_child *child)
+{
+	struct pool_map *map = ds_pool_map_get(child->spc_pool);
+	uint32_t         node_nr = map == NULL ? 0 : pool_map_nodes_with(map, PO_ST_HAS_ALL | PO_COMP_ST_NEW);
+	bool             may_lack = map != NULL && node_nr < DATA_NR_MAX && one_is_away(map);
+	daos_oclass_id_t cid = child->spc_dtx->widest;
+	uuid_t           cont;
+	char             name[MAX_OBJ_CLASS_NAME_LEN];
+	int              rc = 0;
+
+	pool_map_decref(map);
+	if (may_lack && data_nr_of(cid) > node_nr) /* it is asked again and again */
+		cid = dtx_target_widest(child);
+	else if (may_lack)
+		rc = widest_find(child, &cid, cont);
+	if (rc != 0 || !may_lack || data_nr_of(cid) <= node_nr)
+		return rc;
+	child->spc_dtx->widest = cid;
+	(void)daos_oclass_id2name(cid, name);
+	if (child->spc_dtx->drain_refused != child->spc_pool->sp_map_version)
+		D_ERROR("pool " DF_UUID ": no data moves: objects of class %s cannot be read from the %u nodes in service; "
+			"bring back the rank that failed last",
+			DP_UUID(child->spc_pool->sp_uuid), name, node_nr);
+	child->spc_dtx->drain_refused = child->spc_pool->sp_map_version;
+	return -DER_NOSPACE;
+}
+
 MAY_YIELD int
 dtx_target_clean(struct ds_pool_child *child)
 {
@@ -256,6 +305,8 @@ dtx_target_clean(struct ds_pool_child *child)
 		return -DER_BUSY;
 	if (pool->sp_tgt_status[child->spc_tgt_idx] == PO_COMP_ST_DRAIN)
 		rc = drain_check(child);
+	if (rc == 0 && !(tgt->emptied && tgt->emptied_at == version))
+		rc = away_check(child);
 	if (rc != 0 || (tgt->emptied && tgt->emptied_at == version))
 		return rc;
 	tgt->emptied = false;

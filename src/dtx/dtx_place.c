@@ -124,12 +124,13 @@ add_holders(const struct pl_layout *lo, uint32_t grp, const struct dtx_member *s
 		add_holder(&shards[lo->shard_nr + i], self, group);
 }
 
+/** With its cells. One that the pool has gone on without keeps a place only for want of another. */
 static bool
-shard_returns(struct ds_pool *pool, const struct pl_shard *shard)
+shard_returns(struct ds_pool *pool, const struct pl_layout *lo, const struct pl_shard *shard)
 {
 	struct pool_map          *map = (shard->status & PO_ST_FAILED) == 0 ? NULL : ds_pool_map_get(pool);
 	const struct pool_target *tgt = map == NULL ? NULL : pool_map_target(map, shard->tgt_id);
-	bool                      returns = tgt != NULL && !tgt->held && !tgt->given_up;
+	bool                      returns = tgt != NULL && !tgt->held && !tgt->given_up && !(tgt->now.out & PO_SIZE(lo->copy_nr));
 
 	if (map != NULL)
 		pool_map_decref(map);
@@ -156,7 +157,7 @@ dtx_cells_find(struct ds_pool_child *child, daos_unit_oid_t oid, struct dtx_cell
 		ret_cells->members[i] = member_of(shard);
 		if (full)
 			ret_cells->full |= 1u << i;
-		else if (shard_returns(child->spc_pool, shard))
+		else if (shard_returns(child->spc_pool, lo, shard))
 			ret_cells->returns |= 1u << i;
 		if (!shard_is(shard, &self) && !(lo->moves && shard_is(shard + lo->shard_nr, &self)))
 			continue;
