@@ -8,6 +8,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "dfs/dfs_charge.h"
 #include "dfs/dfs_tree.h"
 #include "platform/platform.h"
 
@@ -282,6 +283,7 @@ handle_lost(struct check *c, daos_obj_id_t oid)
 	rc = dfs_entry_follow(c->dfs, false, &entry) == 0 ? dfs_row_remove(c->dfs, DFS_ROW_ENTRY, dfs_oid2ino(oid)) : 0;
 	if (rc != 0)
 		return rc;
+	dfs_charge_drop(c->dfs, oid);
 	if (c->flags & DFS_CHECK_REMOVE)
 		return punch(c, oid);
 	rc = entry_make(c, oid, &entry);

@@ -6,7 +6,7 @@
  * Who has a directory open may make an entry in it when its name is gone. Therefore it is looked at once more, and if it is not
  * empty any more its name is put back.
  */
-#include "dfs/dfs_internal.h"
+#include "dfs/dfs_charge.h"
 
 #define LIST_NR_MAX 1024
 
@@ -227,6 +227,8 @@ dfs_gone_destroy(dfs_t *dfs, const struct dfs_gone *gone)
 	daos_handle_t oh;
 	int           rc;
 
+	if (gone->found)
+		dfs_charge_drop(dfs, gone->oid);
 	if (!gone->found || (!S_ISREG(gone->mode) && !S_ISDIR(gone->mode)))
 		return 0;
 	rc = daos_obj_open(dfs->coh, gone->oid, DAOS_OO_RW, &oh, NULL);

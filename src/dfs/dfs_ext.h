@@ -3,6 +3,7 @@
 #pragma once
 
 #include <daos_fs.h>
+#include <sys/statvfs.h>
 #include "base/util.h"
 
 /** Number of a file: unique in its container, 1 for the root. */
@@ -140,3 +141,18 @@ daos_epoch_t dfs_obj_seen_at(dfs_obj_t *obj);
 void dfs_obj_learn(dfs_obj_t *obj, const dfs_obj_t *fresh);
 /** The name it was found by, borrowed, and the directory that has it. */
 const char *dfs_obj_where(const dfs_obj_t *obj, daos_obj_id_t *ret_parent);
+
+/* ---- quotas; without any, none of these sends a request ---- */
+
+/** False: it has seen no sign of any. */
+bool dfs_may_have_quotas(const dfs_t *dfs);
+/** A file that stays open was closed by a program: it is charged for its size, as in dfs_release(). */
+void dfs_quota_settle(dfs_obj_t *obj);
+/** Tell the accounts all that this mount has changed, and ask for them anew when they are next needed. */
+int dfs_quota_sync(dfs_t *dfs) MUST_CHECK;
+/** Have @on_untold called, by who changed a file, when dfs_quota_sync() may have something to tell. Not while the mount is used. */
+void dfs_quota_watch(dfs_t *dfs, void (*on_untold)(void *arg), void *arg);
+/** By how much a file may grow; INT64_MAX: there is no limit. */
+int dfs_quota_left(dfs_obj_t *obj, uint64_t *ret_bytes) MUST_CHECK;
+/** @param st  [in] of the pool [out] with the tightest limits of the directories that @obj is in, or is */
+int dfs_quota_statvfs(dfs_obj_t *obj, struct statvfs *st) MUST_CHECK;

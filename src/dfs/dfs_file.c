@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Data of files: reads and writes of the file's array, sizes, holes. */
-#include "dfs/dfs_internal.h"
+#include "dfs/dfs_charge.h"
 
 #include "client/client_array.h"
 
@@ -133,6 +133,26 @@ is_too_far(const daos_range_t *range)
 	return range->rg_idx > INT64_MAX || range->rg_len > INT64_MAX - range->rg_idx;
 }
 
+/** @param end  of the range that ends last, or 0 */
+static int
+write_run(dfs_obj_t *obj, daos_array_iod_t *iod, const daos_range_t *range, daos_size_t end, d_sg_list_t *sgl, daos_event_t *ev)
+{
+	int rc = dfs_charge_write(obj, end);
+
+	if (rc != 0)
+		return rc;
+	rc = io_run(obj, iod, range, sgl, true, NULL, ev);
+	if (ev == NULL) /* else @obj may be gone */
+		dfs_charge_wrote(obj);
+	return rc;
+}
+
+static daos_size_t
+end_of(const daos_range_t *range)
+{
+	return range->rg_len == 0 ? 0 : range->rg_idx + range->rg_len;
+}
+
 int
 dfs_write(dfs_t *dfs, dfs_obj_t *obj, d_sg_list_t *sgl, daos_off_t off, daos_event_t *ev)
 {
@@ -148,22 +168,25 @@ dfs_write(dfs_t *dfs, dfs_obj_t *obj, d_sg_list_t *sgl, daos_off_t off, daos_eve
 		return EFBIG;
 	if (range.rg_len == 0)
 		iod.arr_nr = 0;
-	return io_run(obj, &iod, &range, sgl, true, NULL, ev);
+	return write_run(obj, &iod, &range, end_of(&range), sgl, ev);
 }
 
 int
 dfs_writex(dfs_t *dfs, dfs_obj_t *obj, dfs_iod_t *iod, d_sg_list_t *sgl, daos_event_t *ev)
 {
 	daos_array_iod_t aiod;
+	daos_size_t      end = 0;
 	int              rc;
 
 	rc = iod == NULL ? EINVAL : io_check(dfs, obj, sgl, true);
-	for (daos_size_t i = 0; rc == 0 && iod->iod_rgs != NULL && i < iod->iod_nr; i++)
+	for (daos_size_t i = 0; rc == 0 && iod->iod_rgs != NULL && i < iod->iod_nr; i++) {
 		rc = is_too_far(&iod->iod_rgs[i]) ? EFBIG : 0;
+		end = MAX_OF(end, end_of(&iod->iod_rgs[i]));
+	}
 	if (rc != 0)
 		return rc;
 	aiod = (daos_array_iod_t){.arr_nr = iod->iod_nr, .arr_rgs = iod->iod_rgs};
-	return io_run(obj, &aiod, NULL, sgl, true, NULL, ev);
+	return write_run(obj, &aiod, NULL, end, sgl, ev);
 }
 
 /* ---- sizes and holes ---- */
@@ -191,6 +214,18 @@ dfs_get_size_by_oid(dfs_t *dfs, daos_obj_id_t oid, daos_size_t chunk_size, daos_
 	rc = daos_array_get_size(oh, DAOS_TX_NONE, size, NULL);
 	daos_array_close(oh, NULL);
 	return daos_der2errno(rc);
+}
+
+static int
+array_size_set(daos_handle_t oh, uint64_t size)
+{
+	return daos_array_set_size(oh, DAOS_TX_NONE, size, NULL);
+}
+
+int
+dfs_size_set(dfs_obj_t *obj, daos_size_t size)
+{
+	return dfs_charge_resize(obj, size, array_size_set);
 }
 
 static int
@@ -234,14 +269,12 @@ dfs_punch(dfs_t *dfs, dfs_obj_t *obj, daos_off_t offset, daos_size_t len)
 	if (rc != 0)
 		return rc;
 	if (len == DFS_MAX_FSIZE)
-		return offset > INT64_MAX
-			   ? EFBIG
-			   : daos_der2errno(daos_array_set_size(obj->oh, DAOS_TX_NONE, offset, NULL));
+		return offset > INT64_MAX ? EFBIG : dfs_size_set(obj, offset);
 	rc = dfs_get_size(dfs, obj, &size);
 	if (rc != 0 || offset >= size)
 		return rc;
 	if (len >= size - offset)
-		return daos_der2errno(daos_array_set_size(obj->oh, DAOS_TX_NONE, offset, NULL));
+		return dfs_size_set(obj, offset);
 	return punch_range(obj, offset, len);
 }
 
@@ -272,9 +305,18 @@ int
 dfs_append(dfs_t *dfs, dfs_obj_t *obj, const void *buf, size_t bytes, daos_off_t *ret_off, size_t *ret_bytes)
 {
 	static const d_sg_list_t none;
+	daos_size_t              size = 0;
 	int                      rc = io_check(dfs, obj, &none, true);
 
-	return rc != 0 ? rc : daos_der2errno(client_array_append(obj->oh, buf, bytes, ret_off, ret_bytes));
+	if (rc == 0 && dfs_may_have_quotas(dfs))
+		rc = dfs_get_size(dfs, obj, &size);
+	if (rc == 0)
+		rc = dfs_charge_write(obj, size + bytes);
+	if (rc != 0)
+		return rc;
+	rc = daos_der2errno(client_array_append(obj->oh, buf, bytes, ret_off, ret_bytes));
+	dfs_charge_wrote(obj);
+	return rc;
 }
 
 int
@@ -300,7 +342,7 @@ dfs_extend(dfs_t *dfs, dfs_obj_t *obj, daos_size_t size)
 
 	if (rc == 0 && size > INT64_MAX)
 		rc = EFBIG;
-	return rc != 0 ? rc : daos_der2errno(client_array_extend(obj->oh, size));
+	return rc != 0 ? rc : dfs_charge_resize(obj, size, client_array_extend);
 }
 
 int
@@ -314,5 +356,7 @@ dfs_missing(dfs_t *dfs, dfs_obj_t *obj, daos_off_t from, daos_size_t len, daos_s
 int
 dfs_sync(dfs_t *dfs)
 {
-	return dfs == NULL ? EINVAL : dfs_write_check(dfs); /* what was acknowledged is durable */
+	int rc = dfs == NULL ? EINVAL : dfs_write_check(dfs);
+
+	return rc != 0 ? rc : dfs_quota_sync(dfs); /* what was acknowledged is durable */
 }

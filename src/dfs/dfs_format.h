@@ -7,15 +7,17 @@
 #include "base/util.h"
 
 #define DFS_SB_MAGIC       0xda05df50da05df50ULL
-#define DFS_SB_VERSION     3
-#define DFS_SB_VERSION_NEW 2 /* of a new file system, until it has what clients that know only this would damage */
+#define DFS_SB_VERSION       4 /* while it has quotas */
+#define DFS_SB_VERSION_LINKS 3
+#define DFS_SB_VERSION_NEW   2 /* of a new file system, until it has what clients that know only this would damage */
 #define DFS_LAYOUT_VERSION 3
 #define DFS_SB_DKEY        "DFS_SB_METADATA"
+#define DFS_QUOTA_DKEY       "DFS_QUOTA"
 #define DFS_ROOT_NAME      "/"
 #define DFS_INODE_AKEY     "DFS_INODE"
 #define DFS_SLINK_AKEY     "DFS_SLINK"
-#define DFS_POINTER_AKEY   "DFS_LINK"
-#define DFS_VALUE_AKEY     "V" /* of rows that are no entries */
+#define DFS_POINTER_AKEY     "DFS_LINK"
+#define DFS_VALUE_AKEY       "V" /* of rows that are no entries */
 #define DFS_XATTR_PREFIX   "x:"
 #define DFS_XATTR_TAG      'v' /* first byte of a stored value, so that none is empty */
 
@@ -44,7 +46,8 @@ enum dfs_field {
 #define DFS_FIELDS_ATIME     (DFS_FIELD(ATIME) | DFS_FIELD(ATIME_NSEC))
 #define DFS_INODE_BYTES      104
 #define DFS_OID_BYTES        16
-#define DFS_SIZE_ACL         1 /* it has an access control list, or had one */
+#define DFS_SIZE_ACL         1     /* it has an access control list, or had one */
+#define DFS_SIZE_QUOTA       0x100 /* of a directory: the container has quotas */
 #define DFS_LINK_NR_MAX      65000
 
 struct dfs_entry {
@@ -61,7 +64,7 @@ struct dfs_entry {
 	daos_oclass_id_t oclass;     /**< of a directory: of what is made in it; 0: default */
 	uid_t            uid;
 	gid_t            gid;
-	daos_size_t      size;  /**< of a symbolic link: its length; else 0 or DFS_SIZE_ACL */
+	daos_size_t      size;  /**< of a symbolic link: its length; else DFS_SIZE_* bits */
 	daos_epoch_t     epoch; /**< mtime counts until the data has a change after this one */
 	char            *value; /**< of a symbolic link, if it was asked for */
 	uint32_t         link_nr;    /**< of an entry in a table: its names; else 0 */
@@ -84,6 +87,12 @@ static inline bool
 dfs_entry_has_acl(const struct dfs_entry *entry)
 {
 	return !S_ISLNK(entry->mode) && (entry->size & DFS_SIZE_ACL);
+}
+
+static inline bool
+dfs_entry_has_quota_mark(const struct dfs_entry *entry)
+{
+	return S_ISDIR(entry->mode) && (entry->size & DFS_SIZE_QUOTA);
 }
 
 /** FIFOs, sockets and device nodes: the entry is all that they have. */

@@ -29,6 +29,9 @@
 
 #define DFS_SYMLINK_DEPTH_MAX 40
 
+/** Whether a file was written through an open object since its charge was made its size. */
+enum dfs_unsettled { DFS_SETTLED, DFS_WRITTEN /**< with no sign of quotas */, DFS_UNSETTLED };
+
 /** An open object. Immutable but for the name it was opened by. */
 struct dfs_obj {
 	dfs_t           *dfs;
@@ -45,9 +48,13 @@ struct dfs_obj {
 	_Atomic bool     has_acl;                /**< as its entry said when it was last fetched */
 
 	_Atomic daos_epoch_t tx_at; /**< of a directory: the newest transaction that changed names through it */
+
+	_Atomic enum dfs_unsettled unsettled;
+	_Atomic uint64_t           charged_bytes, charged_ns; /**< of a file under quotas: as last seen, and when */
 };
 
 struct dfs_handles; /* of dfs_connect(): dfs_connect.c */
+struct dfs_ledger;  /* dfs_ledger.c */
 
 struct dfs {
 	daos_handle_t       poh, coh;
@@ -57,7 +64,8 @@ struct dfs {
 	daos_oclass_hints_t file_hint, dir_hint;
 	daos_obj_id_t       super_oid;
 	daos_handle_t       super_oh;
-	_Atomic bool        raised; /**< the superblock is known to have DFS_SB_VERSION */
+	_Atomic bool        raised; /**< the superblock is known to have DFS_SB_VERSION_LINKS, or more */
+	struct dfs_ledger  *ledger;
 	dfs_obj_t           root; /**< entry "/" of the super object */
 	char               *prefix; /**< NULL: none */
 	struct dfs_handles *handles; /**< NULL: mounted by dfs_mount() */
@@ -158,6 +166,11 @@ enum dfs_row_kind {
 	DFS_ROW_LOCKS = 'l',  /**< the same */
 	DFS_ROW_PLACE = 'p',  /**< the same */
 	DFS_ROW_HOLDER = 'h', /**< by its ID */
+	DFS_ROW_CHARGE = 'q', /**< by inode number */
+	DFS_ROW_DIR = 'd',    /**< the same; from here on of quotas, in the super object */
+	DFS_ROW_PATH = 'n',   /**< the same */
+	DFS_ROW_USER = 'u',
+	DFS_ROW_GROUP = 'g',
 };
 /** Sends no request. */
 int  dfs_row_open(dfs_t *dfs, enum dfs_row_kind kind, uint64_t number, struct dfs_row *ret_row) MUST_CHECK;
@@ -169,6 +182,19 @@ int  dfs_row_put(const struct dfs_row *row, daos_handle_t th, uint64_t cond, con
 /** ENOENT */
 int  dfs_row_remove(dfs_t *dfs, enum dfs_row_kind kind, uint64_t number) MUST_CHECK;
 bool dfs_oid_is_table(daos_obj_id_t oid);
+
+/* ---- quotas: dfs_ledger.c ---- */
+
+/** NULL: no memory */
+struct dfs_ledger *dfs_ledger_create(void);
+void               dfs_ledger_destroy(struct dfs_ledger *ledger);
+/** There is a sign that the container has quotas. */
+void dfs_ledger_hint(dfs_t *dfs);
+
+/* ---- data: dfs_file.c ---- */
+
+/** Of a file that is open to write. EDQUOT */
+int dfs_size_set(dfs_obj_t *obj, daos_size_t size) MUST_CHECK;
 
 /* ---- hard links: dfs_link.c ---- */
 
@@ -248,6 +274,7 @@ int dfs_roots_publish(daos_handle_t coh, const struct daos_prop_co_roots *roots)
 int dfs_super_create(daos_handle_t coh, const struct daos_prop_co_roots *roots, const dfs_attr_t *attr, bool again) MUST_CHECK;
 /** Before something is stored that older clients would damage: they do not mount the file system from now on. */
 int dfs_super_raise(dfs_t *dfs) MUST_CHECK;
+int dfs_super_version_set(dfs_t *dfs, unsigned version) MUST_CHECK;
 /** The entry of the root directory. EEXIST */
 int dfs_root_insert(daos_handle_t super_oh, const struct daos_prop_co_roots *roots) MUST_CHECK;
 /** Mount the file system whose super object and root are @roots. The mode is left to the caller. */

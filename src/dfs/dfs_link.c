@@ -6,7 +6,7 @@
  * A pointer has no inode, and an entry is changed only on the condition that it has one: a change that meets the move fails, and
  * is made again in the table.
  */
-#include "dfs/dfs_internal.h"
+#include "dfs/dfs_charge.h"
 
 static int
 row_open(dfs_t *dfs, daos_obj_id_t oid, struct dfs_row *ret_row)
@@ -205,6 +205,8 @@ dfs_hard_link(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *name)
 		rc = dfs_name_check(name);
 	if (rc == 0)
 		rc = S_ISDIR(obj->mode) ? EISDIR : dfs_write_check(dfs);
+	if (rc == 0)
+		rc = dfs_charge_link_check(obj, l.parent);
 	if (rc == 0)
 		rc = dfs_super_raise(dfs);
 	if (rc == 0)

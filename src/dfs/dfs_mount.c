@@ -67,19 +67,26 @@ sb_version(daos_handle_t super_oh, uint64_t *ret_version)
 }
 
 int
+dfs_super_version_set(dfs_t *dfs, unsigned version)
+{
+	struct superblock sb = {.num[SB_VERSION] = htole64(version)};
+
+	sb_prepare(&sb);
+	return daos_der2errno(
+		daos_obj_update(dfs->super_oh, DAOS_TX_NONE, 0, &sb.dkey, 1, &sb.iods[SB_VERSION], &sb.sgls[SB_VERSION], NULL));
+}
+
+int
 dfs_super_raise(dfs_t *dfs)
 {
-	struct superblock sb = {.num[SB_VERSION] = htole64(DFS_SB_VERSION)};
-	uint64_t          version;
-	int               rc;
+	uint64_t version;
+	int      rc;
 
 	if (dfs->raised)
 		return 0;
-	sb_prepare(&sb);
 	rc = sb_version(dfs->super_oh, &version);
-	if (rc == 0 && version < DFS_SB_VERSION)
-		rc = daos_der2errno(daos_obj_update(dfs->super_oh, DAOS_TX_NONE, 0, &sb.dkey, 1, &sb.iods[SB_VERSION],
-						    &sb.sgls[SB_VERSION], NULL));
+	if (rc == 0 && version < DFS_SB_VERSION_LINKS)
+		rc = dfs_super_version_set(dfs, DFS_SB_VERSION_LINKS);
 	if (rc == 0)
 		dfs->raised = true;
 	return rc;
@@ -96,7 +103,7 @@ sb_write(daos_handle_t super_oh, const dfs_attr_t *attr, bool again)
 		return rc;
 	sb_prepare(&sb);
 	sb.num[SB_MAGIC]       = htole64(DFS_SB_MAGIC);
-	sb.num[SB_VERSION] = htole64(version == DFS_SB_VERSION ? version : DFS_SB_VERSION_NEW);
+	sb.num[SB_VERSION] = htole64(version > DFS_SB_VERSION_NEW && version <= DFS_SB_VERSION ? version : DFS_SB_VERSION_NEW);
 	sb.num[SB_LAYOUT]      = htole64(DFS_LAYOUT_VERSION);
 	sb.num[SB_CHUNK]       = htole64(attr->da_chunk_size);
 	sb.num[SB_OCLASS]      = htole64(attr->da_oclass_id);
@@ -127,15 +134,16 @@ sb_check(const struct superblock *sb)
 }
 
 static int
-sb_fetch(daos_handle_t super_oh, dfs_attr_t *ret_attr)
+sb_fetch(dfs_t *dfs)
 {
 	struct superblock sb = {0};
+	dfs_attr_t       *attr = &dfs->attr;
 	int               rc;
 
 	sb_prepare(&sb);
 	for (unsigned i = 0; i < SB_NR; i++)
 		sb.iods[i].iod_size = DAOS_REC_ANY;
-	rc = daos_obj_fetch(super_oh, DAOS_TX_NONE, 0, &sb.dkey, SB_NR, sb.iods, sb.sgls, NULL, NULL);
+	rc = daos_obj_fetch(dfs->super_oh, DAOS_TX_NONE, 0, &sb.dkey, SB_NR, sb.iods, sb.sgls, NULL, NULL);
 	if (rc == -DER_NONEXIST || (rc == 0 && sb.iods[SB_MAGIC].iod_size == 0)) {
 		D_ERROR("the super object of the container has no superblock\n");
 		return ENOENT;
@@ -145,13 +153,15 @@ sb_fetch(daos_handle_t super_oh, dfs_attr_t *ret_attr)
 	rc = sb_check(&sb);
 	if (rc != 0)
 		return rc;
+	if (le64toh(sb.num[SB_VERSION]) == DFS_SB_VERSION)
+		dfs_ledger_hint(dfs);
 	sb.hints[sizeof(sb.hints) - 1] = '\0';
-	ret_attr->da_chunk_size        = le64toh(sb.num[SB_CHUNK]);
-	ret_attr->da_oclass_id         = (daos_oclass_id_t)le64toh(sb.num[SB_OCLASS]);
-	ret_attr->da_dir_oclass_id     = (daos_oclass_id_t)le64toh(sb.num[SB_DIR_OCLASS]);
-	ret_attr->da_file_oclass_id    = (daos_oclass_id_t)le64toh(sb.num[SB_FILE_OCLASS]);
-	ret_attr->da_mode              = (uint32_t)le64toh(sb.num[SB_MODE]);
-	memcpy(ret_attr->da_hints, sb.hints, sizeof(sb.hints));
+	attr->da_chunk_size = le64toh(sb.num[SB_CHUNK]);
+	attr->da_oclass_id = (daos_oclass_id_t)le64toh(sb.num[SB_OCLASS]);
+	attr->da_dir_oclass_id = (daos_oclass_id_t)le64toh(sb.num[SB_DIR_OCLASS]);
+	attr->da_file_oclass_id = (daos_oclass_id_t)le64toh(sb.num[SB_FILE_OCLASS]);
+	attr->da_mode = (uint32_t)le64toh(sb.num[SB_MODE]);
+	memcpy(attr->da_hints, sb.hints, sizeof(sb.hints));
 	return 0;
 }
 
@@ -237,7 +247,7 @@ mount_init(dfs_t *dfs, const struct daos_prop_co_roots *roots)
 	rc = daos_der2errno(daos_obj_open(dfs->coh, dfs->super_oid, dfs->writable ? DAOS_OO_RW : DAOS_OO_RO,
 					  &dfs->super_oh, NULL));
 	if (rc == 0)
-		rc = sb_fetch(dfs->super_oh, &dfs->attr);
+		rc = sb_fetch(dfs);
 	if (rc == 0 && dfs_hints_parse(dfs->attr.da_hints, &dfs->file_hint, &dfs->dir_hint) != 0)
 		D_WARN("hints \"%s\" of the container are not understood and ignored\n",
 		       dfs->attr.da_hints);
@@ -257,13 +267,15 @@ dfs_mount_roots(daos_handle_t poh, daos_handle_t coh, int flags,
 	dfs->coh      = coh;
 	dfs->writable = (flags & O_ACCMODE) == O_RDWR;
 	pthread_mutex_init(&dfs->lock, NULL);
-	rc = mount_init(dfs, roots);
+	dfs->ledger = dfs_ledger_create();
+	rc = dfs->ledger == NULL ? ENOMEM : mount_init(dfs, roots);
 	if (rc == 0) {
 		*ret_dfs = dfs;
 		return 0;
 	}
 	if (daos_handle_is_valid(dfs->super_oh))
 		daos_obj_close(dfs->super_oh, NULL);
+	dfs_ledger_destroy(dfs->ledger);
 	pthread_mutex_destroy(&dfs->lock);
 	free(dfs);
 	return rc;
@@ -306,6 +318,10 @@ dfs_umount(dfs_t *dfs)
 		D_ERROR("handles taken with dfs_pool_get() or dfs_cont_get() were not given back\n");
 		return EBUSY;
 	}
+	rc = dfs_quota_sync(dfs);
+	if (rc != 0)
+		D_ERROR("quotas have missed the last changes of this mount: %s. Run `daos fs recount-quota`\n", strerror(rc));
+	dfs_ledger_destroy(dfs->ledger);
 	rc = dfs_obj_close_handle(&dfs->root);
 	daos_obj_close(dfs->super_oh, NULL);
 	if (dfs->snap != 0)

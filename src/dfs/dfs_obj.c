@@ -69,6 +69,8 @@ dfs_obj_entry(dfs_obj_t *obj, daos_handle_t oh, const char *key, struct dfs_entr
 		rc = ENOENT;
 	if (rc == 0 && dfs_entry_has_acl(ret_entry))
 		dfs_obj_acl_seen(obj);
+	if (rc == 0 && dfs_entry_has_quota_mark(ret_entry))
+		dfs_ledger_hint(obj->dfs);
 	return rc;
 }
 
@@ -146,6 +148,8 @@ dfs_obj_from_entry(dfs_t *dfs, daos_obj_id_t parent_oid, const char *name, int f
 	obj->parent_oid = parent_oid;
 	obj->in_table = entry->link_nr > 0;
 	obj->has_acl = dfs_entry_has_acl(entry);
+	if (dfs_entry_has_quota_mark(entry))
+		dfs_ledger_hint(dfs);
 	snprintf(obj->name, sizeof(obj->name), "%s", name);
 	if (S_ISREG(obj->mode) && obj->chunk_size == 0)
 		obj->chunk_size = dfs->attr.da_chunk_size;
@@ -196,6 +200,8 @@ dfs_release(dfs_obj_t *obj)
 
 	if (obj == NULL || obj == &obj->dfs->root)
 		return EINVAL;
+	if (obj->unsettled == DFS_UNSETTLED)
+		dfs_quota_settle(obj);
 	rc = dfs_obj_close_handle(obj);
 	free(obj->value);
 	free(obj);

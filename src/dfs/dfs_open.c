@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Opening and creating one name of a directory. */
-#include "dfs/dfs_internal.h"
+#include "dfs/dfs_charge.h"
 
 #include <sys/sysmacros.h>
 #include <unistd.h>
@@ -76,18 +76,16 @@ finish_open(struct open_args *a, const struct dfs_entry *entry, dfs_obj_t **ret_
 }
 
 static int
-truncate_new(dfs_t *dfs, const struct dfs_entry *entry)
+truncate_new(struct open_args *a, const struct dfs_entry *entry)
 {
-	daos_size_t   chunk = entry->chunk_size != 0 ? entry->chunk_size : dfs->attr.da_chunk_size;
-	daos_handle_t oh;
-	int           rc;
+	dfs_obj_t *obj;
+	int        rc = dfs_obj_from_entry(a->dfs, a->parent->oid, a->name, O_RDWR, entry, &obj);
 
-	rc = daos_array_open_with_attr(dfs->coh, entry->oid, DAOS_TX_NONE, DAOS_OO_RW, 1, chunk, &oh, NULL);
-	if (rc == 0) {
-		rc = daos_array_set_size(oh, DAOS_TX_NONE, 0, NULL);
-		daos_array_close(oh, NULL);
-	}
-	return daos_der2errno(rc);
+	if (rc != 0)
+		return rc;
+	rc = dfs_size_set(obj, 0);
+	(void)dfs_release(obj);
+	return rc;
 }
 
 static int
@@ -101,7 +99,7 @@ open_existing(struct open_args *a, dfs_obj_t **ret_obj)
 		return rc;
 	rc = dfs_type_check(a->mode, entry.mode);
 	if (rc == 0 && (a->flags & O_TRUNC) && S_ISREG(entry.mode))
-		rc = truncate_new(a->dfs, &entry);
+		rc = truncate_new(a, &entry);
 	if (rc == 0)
 		rc = finish_open(a, &entry, ret_obj);
 	free(entry.value);
@@ -190,10 +188,15 @@ insert(struct open_args *a, struct dfs_entry *entry)
 static int
 create(struct open_args *a, dfs_obj_t **ret_obj)
 {
-	struct dfs_entry entry;
-	int              rc;
+	struct dfs_booking hold = {0};
+	struct dfs_entry   entry, there;
+	int                rc;
 
 	rc = entry_init(a, &entry);
+	if (rc == 0)
+		rc = dfs_hold_new(a->parent, &entry, &hold);
+	if (rc == EDQUOT && dfs_entry_fetch(a->parent->oh, a->name, false, &there) == 0)
+		rc = EEXIST;
 	if (rc == 0 && dfs_is_device(entry.mode))
 		rc = dfs_super_raise(a->dfs);
 	if (rc == 0)
@@ -202,6 +205,9 @@ create(struct open_args *a, dfs_obj_t **ret_obj)
 		rc = 0;
 	if (rc == 0)
 		rc = dfs_obj_from_entry(a->dfs, a->parent->oid, a->name, a->flags, &entry, ret_obj);
+	if (rc == 0)
+		dfs_charge_new(*ret_obj, a->parent, &entry, &hold);
+	dfs_booking_cancel(a->dfs, &hold);
 	if (rc == 0 && a->stbuf != NULL)
 		dfs_entry_stat_new(a->dfs, &entry, a->stbuf);
 	return rc;
@@ -328,16 +334,22 @@ dfs_lookup_rel(dfs_t *dfs, dfs_obj_t *parent, const char *name, int flags, dfs_o
 int
 dfs_open_unnamed(dfs_t *dfs, dfs_obj_t *parent, mode_t mode, dfs_obj_t **obj, struct stat *stbuf)
 {
-	struct open_args a = {.dfs = dfs, .parent = parent, .mode = S_IFREG | (mode & 07777), .stbuf = stbuf};
-	struct dfs_entry entry;
-	int              rc = dfs_parent_check(dfs, &a.parent);
+	struct open_args   a = {.dfs = dfs, .parent = parent, .mode = S_IFREG | (mode & 07777), .stbuf = stbuf};
+	struct dfs_booking hold = {0};
+	struct dfs_entry   entry;
+	int                rc = dfs_parent_check(dfs, &a.parent);
 
 	if (rc == 0)
 		rc = dfs_write_check(dfs);
 	if (rc == 0)
 		rc = entry_init(&a, &entry);
+	if (rc == 0)
+		rc = dfs_hold_new(a.parent, &entry, &hold);
 	if (rc == 0) /* no entry of a directory is called "/" */
 		rc = dfs_obj_from_entry(dfs, a.parent->oid, "/", O_RDWR, &entry, obj);
+	if (rc == 0)
+		dfs_charge_new(*obj, a.parent, &entry, &hold);
+	dfs_booking_cancel(dfs, &hold);
 	if (rc != 0)
 		return rc;
 	dfs_entry_stat_new(dfs, &entry, stbuf);
@@ -348,18 +360,19 @@ dfs_open_unnamed(dfs_t *dfs, dfs_obj_t *parent, mode_t mode, dfs_obj_t **obj, st
 int
 dfs_name_give(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *name, const struct dfs_unnamed *file)
 {
-	struct open_args a = {.dfs = dfs, .parent = parent, .name = name, .flags = O_RDWR};
-	struct dfs_entry entry = {.mode = S_IFREG | (file->st.st_mode & 07777),
-				  .oid = obj->oid,
-				  .mtime = file->st.st_mtim,
-				  .ctime = dfs_now(),
-				  .atime = file->st.st_atim,
-				  .has_atime = true,
-				  .chunk_size = obj->chunk_size,
-				  .uid = file->st.st_uid,
-				  .gid = file->st.st_gid,
-				  .epoch = file->mtime_at};
-	int              rc = open_check(&a);
+	struct open_args   a = {.dfs = dfs, .parent = parent, .name = name, .flags = O_RDWR};
+	struct dfs_entry   entry = {.mode = S_IFREG | (file->st.st_mode & 07777),
+				    .oid = obj->oid,
+				    .mtime = file->st.st_mtim,
+				    .ctime = dfs_now(),
+				    .atime = file->st.st_atim,
+				    .has_atime = true,
+				    .chunk_size = obj->chunk_size,
+				    .uid = file->st.st_uid,
+				    .gid = file->st.st_gid,
+				    .epoch = file->mtime_at};
+	struct dfs_booking hold = {0};
+	int                rc = open_check(&a);
 
 	for (uint32_t i = 0; rc == 0 && i < file->xattr_nr; i++) {
 		if (dfs_acl_is_name(file->xattrs[i].name)) {
@@ -369,10 +382,15 @@ dfs_name_give(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *name, c
 		}
 	}
 	if (rc == 0)
+		rc = dfs_hold_change(dfs, &entry, a.parent, &hold);
+	if (rc == 0)
 		rc = dfs_entry_insert_with(a.parent->oh, name, &entry, file->xattrs, file->xattr_nr);
 	if (rc == EEXIST && is_made_by_us(&a, &entry))
 		rc = 0;
-	if (rc == 0)
+	if (rc == 0) {
 		dfs_obj_rename(obj, a.parent, name);
+		dfs_charge_moved(a.parent, name, obj->oid, &hold);
+	}
+	dfs_booking_cancel(dfs, &hold);
 	return rc;
 }

@@ -7,7 +7,7 @@
  * Releases without transactions could leave both names when a client died. Renaming one onto the other, or removing one, ends that.
  */
 #include "base/planted.h"
-#include "dfs/dfs_internal.h"
+#include "dfs/dfs_charge.h"
 
 struct move {
 	dfs_t                  *dfs;
@@ -118,6 +118,7 @@ dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_paren
 	   struct dfs_gone *ret_gone)
 {
 	struct move     m    = {.dfs = dfs, .name = name, .new_name = new_name};
+	struct dfs_booking hold = {0};
 	int             rc;
 
 	if (flags & ~(unsigned int)RENAME_NOREPLACE)
@@ -128,11 +129,15 @@ dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_paren
 	m.parent     = parent;
 	m.new_parent = new_parent;
 	m.no_replace = flags & RENAME_NOREPLACE;
-	rc = dfs_tx_run_in(parent, new_parent, move_tx, &m);
+	rc = dfs_hold_move(parent, name, new_parent, NULL, &hold);
+	if (rc == 0)
+		rc = dfs_tx_run_in(parent, new_parent, move_tx, &m);
 	if (rc == 0) {
 		*ret_oid  = dfs_image_entry(m.src)->oid;
 		*ret_gone = m.gone;
+		dfs_charge_moved(new_parent, new_name, *ret_oid, &hold);
 	}
+	dfs_booking_cancel(dfs, &hold);
 	dfs_image_free(m.src);
 	dfs_image_free(m.dst);
 	return rc;
@@ -157,8 +162,9 @@ dfs_move(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_parent,
 /* ---- exchange ---- */
 
 struct exchange {
-	dfs_obj_t  *parents[2];
-	const char *names[2];
+	dfs_obj_t    *parents[2];
+	const char   *names[2];
+	daos_obj_id_t oids[2]; /* that have them afterwards; 0: as before */
 };
 
 static int
@@ -174,6 +180,8 @@ exchange_tx(daos_handle_t th, void *arg)
 			dfs_same_oid(dfs_image_entry(b)->oid, x->parents[0]->oid)))
 		rc = EINVAL; /* one would get into itself */
 	if (rc == 0 && !dfs_same_oid(dfs_image_entry(a)->oid, dfs_image_entry(b)->oid)) {
+		x->oids[0] = dfs_image_entry(b)->oid;
+		x->oids[1] = dfs_image_entry(a)->oid;
 		rc = dfs_name_moved(x->parents[0]->dfs, th, dfs_image_entry(a));
 		if (rc == 0)
 			rc = dfs_name_moved(x->parents[0]->dfs, th, dfs_image_entry(b));
@@ -191,8 +199,16 @@ int
 dfs_exchange(dfs_t *dfs, dfs_obj_t *parent1, const char *name1, dfs_obj_t *parent2,
 	     const char *name2)
 {
-	int             rc = names_check(dfs, &parent1, name1, &parent2, name2);
-	struct exchange x = {.parents = {parent1, parent2}, .names = {name1, name2}};
+	int                rc = names_check(dfs, &parent1, name1, &parent2, name2);
+	struct exchange    x = {.parents = {parent1, parent2}, .names = {name1, name2}};
+	struct dfs_booking hold = {0};
 
-	return rc != 0 ? rc : dfs_tx_run_in(parent1, parent2, exchange_tx, &x);
+	if (rc == 0)
+		rc = dfs_hold_move(parent1, name1, parent2, name2, &hold);
+	if (rc == 0)
+		rc = dfs_tx_run_in(parent1, parent2, exchange_tx, &x);
+	for (unsigned i = 0; rc == 0 && i < 2 && x.oids[i].lo != 0; i++)
+		dfs_charge_moved(x.parents[i], x.names[i], x.oids[i], i == 1 ? &hold : NULL);
+	dfs_booking_cancel(dfs, &hold);
+	return rc;
 }

@@ -6,7 +6,7 @@
  * happened: so a time that was set holds until the next write. The time of change is at least the
  * time of modification. Reading does not change the access time: dfs_accessed() does.
  */
-#include "dfs/dfs_internal.h"
+#include "dfs/dfs_charge.h"
 
 #include <sys/sysmacros.h>
 #include <unistd.h>
@@ -337,7 +337,7 @@ set_prepare(dfs_obj_t *obj, daos_handle_t oh, const char *key, const struct sett
 	*ret_data = data_of_new(ret_entry);
 	if (!resizes)
 		return 0;
-	rc = daos_der2errno(daos_array_set_size(obj->oh, DAOS_TX_NONE, (daos_size_t)set->st->st_size, NULL));
+	rc = dfs_size_set(obj, (daos_size_t)set->st->st_size);
 	return rc != 0 ? rc : data_stat(obj->mode, obj->oh, ret_data);
 }
 
@@ -347,13 +347,23 @@ set_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
 	const struct setting     *set = arg;
 	struct client_array_usage data;
 	struct dfs_entry          entry;
+	struct dfs_booking        hold = {0};
+	bool                      gives = set->flags & (DFS_SET_ATTR_UID | DFS_SET_ATTR_GID);
+	uint32_t                  fields;
 	int                       rc = set_prepare(obj, oh, key, set, &entry, &data);
 
 	if (rc != 0)
 		return rc;
 	if (set->flags & DFS_SET_ATTR_MTIME)
 		entry.epoch = data.newest;
-	rc = dfs_entry_change(oh, key, entry_apply(&entry, set->st, set->flags), &entry);
+	fields = entry_apply(&entry, set->st, set->flags);
+	if (gives)
+		rc = dfs_hold_change(obj->dfs, &entry, NULL, &hold);
+	if (rc == 0)
+		rc = dfs_entry_change(oh, key, fields, &entry);
+	if (rc == 0 && gives)
+		dfs_charge_given(obj, oh, key, &hold);
+	dfs_booking_cancel(obj->dfs, &hold);
 	if (rc == 0)
 		entry_to_stat(obj->dfs, &entry, &data, set->st);
 	return rc;

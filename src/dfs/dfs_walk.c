@@ -135,6 +135,8 @@ walk_fetch(struct walk *w, const char *name, struct dfs_entry *entry)
 	if (rc != 0)
 		return rc;
 	rc = dfs_entry_find(w->dfs, oh, name, true, entry);
+	if (rc == 0 && dfs_entry_has_quota_mark(entry))
+		dfs_ledger_hint(w->dfs);
 	daos_obj_close(oh, NULL);
 	return rc;
 }

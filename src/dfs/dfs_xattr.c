@@ -307,7 +307,7 @@ set_acl_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
 		return dfs_entry_has_acl(&entry) ? xattr_update(oh, key, &x, fields, &entry)
 						 : dfs_entry_change(oh, key, fields | DFS_FIELDS_CTIME, &entry);
 	}
-	entry.size = DFS_SIZE_ACL;
+	entry.size |= DFS_SIZE_ACL;
 	dfs_obj_acl_seen(obj);
 	rc = dfs_super_raise(obj->dfs);
 	return rc != 0 ? rc : xattr_update(oh, key, &x, fields | DFS_FIELD(SIZE), &entry);

@@ -61,6 +61,9 @@ struct dfuse_cont {
 	bool                 wb_cache;
 	bool                 read_only; /* by the command line, or since the user may not write */
 	bool                 exported;  /* it is the root of a mount with --export */
+
+	_Atomic bool     quota_untold;  /* a ULT is going to tell the accounts */
+	_Atomic uint64_t quota_warn_ns; /* no further warning until then */
 };
 
 /** A file as it is now, on its way to the kernel: dfuse_tell.c */
@@ -218,6 +221,16 @@ MAY_YIELD int dfuse_conts_add(struct dfuse *d, daos_handle_t poh, daos_handle_t 
 			      struct dfuse_cont **ret_cont) MUST_CHECK;
 /** Close all. */
 void dfuse_conts_close(struct dfuse *d);
+
+/* ---- quotas: dfuse_quota.c ---- */
+
+void dfuse_quota_init(struct dfuse_cont *cont);
+/** The workers have ended. */
+void dfuse_quotas_stop(struct dfuse *d);
+/** Should a file that is opened with @flags be written past the kernel's pages, so that write() itself says EDQUOT? */
+bool dfuse_quota_is_near(const struct dfuse_inode *inode, int flags);
+/** Pages up to @end that the kernel wrote back did not fit. */
+void dfuse_quota_refused_pages(struct dfuse_inode *inode, off_t end);
 
 /* ---- inodes: dfuse_inode.c ---- */
 

@@ -61,5 +61,8 @@ struct dfuse_bypass_dir {
 #define DFUSE_IOCTL_BYPASS_WROTE _IOW(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 33, struct dfuse_bypass_range)
 /** ENOTTY: no directory of a container, or the mount has no marks */
 #define DFUSE_IOCTL_BYPASS_DIR _IOR(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 35, struct dfuse_bypass_dir)
-/** Before a write past the mount. EIO: the file is locked here, and the mount has lost its locks | ENOTTY: an older mount */
+/**
+ * Before a write past the mount. EIO: the file is locked here, and the mount has lost its locks | ENOTTY: an older mount |
+ * EXDEV: write through the mount, which keeps the accounts of quotas however the program ends
+ */
 #define DFUSE_IOCTL_BYPASS_MAY_WRITE _IO(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 34)

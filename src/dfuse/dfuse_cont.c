@@ -110,6 +110,7 @@ cont_mount(struct dfuse *d, struct dfuse_pool *pool, struct dfuse_cont *cont)
 	rc = dfs_mount(pool->poh, cont->coh, (cont->read_only ? O_RDONLY : O_RDWR) | DFS_BALANCED, &cont->dfs);
 	if (rc != 0)
 		return rc == ENOENT ? EINVAL : rc; /* the container is there, its file system is not */
+	dfuse_quota_init(cont);
 	dfuse_holder_init(&cont->holder, cont->dfs, d->args.lock_sec);
 	if (d->args.caching)
 		dfuse_caching_load(&cont->caching, cont->coh);

@@ -17,7 +17,7 @@ open_flags(struct dfuse *d, const struct dfuse_inode *inode, struct fuse_file_in
 	bool                        writes = (fi->flags & O_ACCMODE) != O_RDONLY;
 
 	fi->direct_io = (c->data_sec == 0 && !c->data_open) || ((fi->flags & O_DIRECT) && !c->no_direct) ||
-			(writes && (fi->flags & O_APPEND));
+			(writes && (fi->flags & O_APPEND)) || dfuse_quota_is_near(inode, fi->flags);
 	fi->fh = (fi->direct_io ? DFUSE_FH_PAST : 0) | (writes ? DFUSE_FH_WRITES : 0) | ++d->fh_nr * DFUSE_FH_SERIAL;
 }
 
@@ -295,6 +295,8 @@ dfuse_op_write_buf(fuse_req_t req, fuse_ino_t ino, struct fuse_bufvec *bufv, off
 		dfuse_pages_passed(d, inode, off, at, bytes);
 	else if (rc == 0)
 		dfuse_file_reached(inode, off + (off_t)bytes);
+	else if (rc == EDQUOT && fi->writepage)
+		dfuse_quota_refused_pages(inode, off + (off_t)bytes);
 	if (rc != 0)
 		dfuse_reply_err(req, rc);
 	else

@@ -85,6 +85,7 @@ inode_free_cb(struct dfuse_ientry *e)
 void
 dfuse_inodes_free(struct dfuse *d)
 {
+	dfuse_quotas_stop(d);
 	dfuse_itable_destroy(d->itable, inode_free_cb);
 	d->itable = NULL;
 	dfuse_locks_fini(d);
@@ -529,6 +530,8 @@ dfuse_inode_close(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 	struct dfs_gone gone = {0};
 	int             rc;
 
+	if (inode->obj != NULL)
+		dfs_quota_settle(inode->obj);
 	ult_rwlock_wrlock(&inode->lock);
 	count_open(inode, fh, -1);
 	if (inode->open_nr == 0) {

@@ -238,7 +238,7 @@ reply_bypass_wrote(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh, const
 static MAY_YIELD void
 reply_bypass_may_write(fuse_req_t req, struct dfuse_inode *inode)
 {
-	int rc = dfuse_locks_check(inode);
+	int rc = dfs_may_have_quotas(inode->cont->dfs) ? EXDEV : dfuse_locks_check(inode);
 
 	if (rc == 0)
 		fuse_reply_ioctl(req, 0, NULL, 0);

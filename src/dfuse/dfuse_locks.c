@@ -436,6 +436,8 @@ dfuse_op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		rc = give_up(f, (struct dfs_lock){.owner = fi->lock_owner, .last = DFS_LOCK_END});
 		ult_mutex_unlock(&f->lock);
 	}
+	if (fi->fh & DFUSE_FH_WRITES) /* the release comes when the program has gone on */
+		dfs_quota_settle(dfuse_inode_of(d, ino)->obj);
 	fuse_reply_err(req, rc);
 }
 

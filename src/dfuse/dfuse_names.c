@@ -473,6 +473,10 @@ remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t type)
 		dfuse_subdirs_changed(dir, -1, begin_ns);
 	if (rc == 0)
 		dfuse_inode_gone(d, dir->cont, &gone);
+	if (rc == 0 && dfs_may_have_quotas(dir->cont->dfs)) { /* the program counts on the room */
+		destroy_gone(dir->cont, &gone);
+		gone.found = false;
+	}
 	dfuse_reply_err(req, rc);
 	if (rc == 0)
 		destroy_gone(dir->cont, &gone);

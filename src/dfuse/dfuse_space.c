@@ -85,14 +85,15 @@ dfuse_op_statfs(fuse_req_t req, fuse_ino_t ino)
 				  .f_favail = UINT64_MAX};
 	int                 rc = pool == NULL ? 0 : space_query(pool, &space);
 
-	if (rc != 0) {
-		dfuse_reply_err(req, rc);
-		return;
-	}
 	st.f_blocks = space.total / st.f_frsize;
 	st.f_bfree = space.free / st.f_frsize;
 	st.f_bavail = space.available / st.f_frsize;
-	fuse_reply_statfs(req, &st);
+	if (rc == 0 && inode->cont != NULL)
+		rc = dfs_quota_statvfs(inode->obj, &st);
+	if (rc != 0)
+		dfuse_reply_err(req, rc);
+	else
+		fuse_reply_statfs(req, &st);
 }
 
 /* ---- files ---- */

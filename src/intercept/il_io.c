@@ -123,7 +123,7 @@ part_by_client(struct call *c, size_t end)
 		if (!il_memory_prepare(c->part[i].iov_base, c->part[i].iov_len, !c->write))
 			return part_by_kernel(c, end);
 	if (c->write && ioctl(c->fd, DFUSE_IOCTL_BYPASS_MAY_WRITE) != 0 && errno != ENOTTY)
-		return part_failed(c);
+		return errno == EXDEV ? part_by_kernel(c, end) : part_failed(c);
 	if (c->write && c->file->write_back)
 		mtime_keep_up(c);
 	rc = il_client_store()->transfer(c->file->object, c->write, c->part, c->part_nr, offset, &bytes);

@@ -35,6 +35,7 @@ s3_error_of(int err)
 	case ENOTEMPTY:
 	case EEXIST:
 		return S3_NAME_CONFLICT;
+	case EDQUOT:
 	case ENOSPC:
 		return S3_NO_SPACE;
 	case EINVAL:

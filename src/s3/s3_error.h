@@ -48,7 +48,7 @@
 	X(NO_SUCH_ACCESS_BLOCK, "NoSuchPublicAccessBlockConfiguration", 404, "The bucket blocks no public access: its policy alone decides") \
 	X(NOT_IMPLEMENTED, "NotImplemented", 501, "The gateway cannot do this") \
 	X(NOT_MODIFIED, "NotModified", 304, "") \
-	X(NO_SPACE, "InsufficientStorage", 507, "The pool is full") \
+	X(NO_SPACE, "InsufficientStorage", 507, "The pool is full, or a quota is used up") \
 	X(PRECONDITION_FAILED, "PreconditionFailed", 412, "A condition of the request does not hold") \
 	X(SIGNATURE, "SignatureDoesNotMatch", 403, "The signature is not that of the secret key, or something changed the request on its way") \
 	X(TIME_TOO_SKEWED, "RequestTimeTooSkewed", 403, "The clocks of client and gateway differ by more than 15 minutes") \

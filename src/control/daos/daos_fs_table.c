@@ -45,6 +45,18 @@ static const struct cli_opt copy_opts[] = {
 	{0}};
 static const struct cli_opt query_opts[] = {{"inode", 0, CLI_VALUE, "NUMBER", "is this inode in memory?"}, {0}};
 
+#define QUOTA_OPTS \
+	{"user", 'u', CLI_VALUE, "USER", "of this user, by name or number"}, \
+		{"group", 'g', CLI_VALUE, "GROUP", "of this group, by name or number"}, \
+		{"dfs-path", 'H', CLI_VALUE, "PATH", "of this directory of the container; or give --path"}, POOL_CONT_OPTS
+
+static const struct cli_opt quota_opts[] = {QUOTA_OPTS, {0}};
+static const struct cli_opt set_quota_opts[] = {{"bytes", 'b', CLI_VALUE, "SIZE", "limit of all sizes, such as 10GiB, or none"},
+						{"files", 'f', CLI_VALUE, "NUMBER", "limit of files, such as 100k, or none"},
+						QUOTA_OPTS,
+						{0}};
+static const struct cli_opt remove_quota_opts[] = {{"all", 'a', CLI_FLAG, NULL, "all quotas of the container"}, QUOTA_OPTS, {0}};
+
 #define CONT_ARGS "<pool> <container>"
 const struct cli_cmd daos_fs_cmds[] = {
 	{"copy", NULL, "Copy files into, out of or between containers", .opts = copy_opts, .run = fs_run_copy},
@@ -55,6 +67,12 @@ const struct cli_cmd daos_fs_cmds[] = {
 	{"reset-chunk-size", NULL, "The chunk size alone", CONT_ARGS, 0, 2, file_opts, .run = fs_run_set, .data = FS_RESET_CHUNK_SIZE},
 	{"reset-oclass", NULL, "The class alone", CONT_ARGS, 0, 2, file_opts, .run = fs_run_set, .data = FS_RESET_OCLASS},
 	{"chmod", NULL, "Change permissions", CONT_ARGS, 0, 2, chmod_opts, .run = fs_run_chmod},
+	{"set-quota", NULL, "Limit bytes and files of a container, directory, user or group", CONT_ARGS, 0, 2, set_quota_opts,
+	 .run = fs_run_quota, .data = FS_QUOTA_SET},
+	{"get-quota", NULL, "Usage and limits", CONT_ARGS, 0, 2, quota_opts, .run = fs_run_quota, .data = FS_QUOTA_GET},
+	{"remove-quota", NULL, "Remove limits", CONT_ARGS, 0, 2, remove_quota_opts, .run = fs_run_quota, .data = FS_QUOTA_REMOVE},
+	{"recount-quota", NULL, "Count all files anew, after a client died", CONT_ARGS, 0, 2, cont_opts, .run = fs_run_quota,
+	 .data = FS_QUOTA_RECOUNT},
 	{"check", NULL, "Find files and directories that no name leads to; nobody else may use the container", CONT_ARGS, 0, 2, check_opts,
 	 .run = fs_run_check},
 	{"scan", NULL, "Count files and their sizes", CONT_ARGS, 0, 2, scan_opts, .run = fs_run_scan},

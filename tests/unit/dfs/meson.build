@@ -21,6 +21,9 @@ if is_variable('testcluster_dep')
   test('dfs/ds3',
     executable('ds3_test', 'ds3_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep]),
     suite: 'dfs', protocol: 'exitcode', timeout: 120)
+  test('dfs/quota',
+    executable('dfs_quota_test', 'dfs_quota_test.c', 'dfs_mounted.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep],
+      link_args: '-Wl,--wrap=dc_task_create'), suite: 'dfs', protocol: 'exitcode', timeout: 300)
   test('dfs/faults',
     executable('dfs_faults_test', 'dfs_faults_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep],
       link_args: '-Wl,--wrap=dc_task_create'), suite: 'dfs', protocol: 'exitcode', timeout: 600)
