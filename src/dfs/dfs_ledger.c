@@ -190,9 +190,9 @@ dfs_account_above(uint64_t dir, const struct dfs_account *account, unsigned dept
 	return account->above == 0 || depth >= DFS_QUOTA_NEST_MAX ? DFS_ROOT_INO : account->above;
 }
 
-/* ---- waiting ---- */
+/* ---- waiting; not inlined, so that scripts/check-yield finds its boundary in the call graph ---- */
 
-void
+__attribute__((noinline)) void
 dfs_ledger_pause(uint64_t ns)
 {
 	struct ult_eventual never;
@@ -203,7 +203,7 @@ dfs_ledger_pause(uint64_t ns)
 }
 
 /** Blocks a thread and yields a ULT. */
-static void
+__attribute__((noinline)) static void
 dfs_ledger_wait(struct ult_mutex *mutex)
 {
 	ult_mutex_lock(mutex);
