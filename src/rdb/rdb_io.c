@@ -143,11 +143,17 @@ append(struct rdb *db, const struct raft_act *act)
 	return 0;
 }
 
+static bool
+lacks_room(int rc)
+{
+	return rc == -DER_NOSPACE || rc == -DER_REC2BIG || rc == -DER_NOMEM;
+}
+
 /** Without space or memory the entries are as if never proposed, or lost on their way. */
 static int
 not_appended(struct rdb *db, const struct raft_act *act, int rc)
 {
-	if ((rc != -DER_NOSPACE && rc != -DER_NOMEM) || (db->raft.state == RAFT_LEADER && act->index == db->raft.lead_index))
+	if (!lacks_room(rc) || (db->raft.state == RAFT_LEADER && act->index == db->raft.lead_index))
 		rdb_fail(db, rc, "its log can't be written");
 	else
 		raft_not_stored(&db->raft, plat_now_ns(), act->index);
@@ -235,7 +241,7 @@ ev_snap_put(struct rdb *db, struct rdb_event *ev)
 	if (put->rc != 0)
 		D_WARN("rdb " DF_UUID ": a snapshot can't be written, the log keeps growing: " DF_RC, DP_UUID(db->uuid),
 		       DP_RC(put->rc));
-	if (put->rc != 0 && put->rc != -DER_NOSPACE && put->rc != -DER_NOMEM)
+	if (put->rc != 0 && !lacks_room(put->rc))
 		rdb_fail(db, put->rc, "its snapshot can't be written");
 	if (!db->closing && db->err == 0) {
 		if (put->root != NULL)

@@ -464,7 +464,7 @@ record_end_async(struct vos_cont *cont, struct vos_dtx_df *rec, bool commit, uin
 	else
 		vos_dtx_index_drop(cont, prep);
 	vos_cont_close(cont);
-	return rc;
+	return rc == -DER_REC2BIG ? -DER_NOSPACE : rc; /* what is prepared was promised, and cannot be refused any more */
 }
 
 MAY_YIELD static int

@@ -24,7 +24,7 @@ start(void **state)
 	daos_obj_id_t oid = {.lo = 1};
 
 	(void)state;
-	tc = tc_start(&(struct tc_opts){.engine_nr = 1, .tgt_nr = 1, .dev_bytes = 400u << 20});
+	tc = tc_start(&(struct tc_opts){.engine_nr = 1, .tgt_nr = 1, .dev_bytes = 600u << 20});
 	tc_pool_create_sized(tc, "pool", 64u << 20, 64u << 20, NULL);
 	client = tc_client_start(tc);
 	assert_int_equal(daos_pool_connect("pool", NULL, DAOS_PC_RW, &poh, NULL, NULL), 0);
@@ -125,12 +125,49 @@ test_snapshots_are_spared(void **state)
 	assert_int_equal(put(0), 0);
 }
 
+/** Small values pass through the log. The heap has room for them. */
+static void
+test_more_than_the_log_holds(void **state)
+{
+	enum { NR = 4096, BYTES = 4090 };
+	static daos_iod_t  iods[NR];
+	static d_sg_list_t sgls[NR];
+	static uint32_t    names[NR];
+	daos_key_t         dkey = oc_key("many");
+	d_iov_t            value;
+	daos_handle_t      small_poh, small_coh, small_oh;
+	daos_obj_id_t      oid = {.lo = 1};
+
+	(void)state;
+	tc_pool_create_sized(tc, "small", 32u << 20, 16u << 20, NULL);
+	assert_int_equal(daos_pool_connect("small", NULL, DAOS_PC_RW, &small_poh, NULL, NULL), 0);
+	assert_int_equal(daos_cont_create_with_label(small_poh, "cont", NULL, NULL, NULL), 0);
+	assert_int_equal(daos_cont_open(small_poh, "cont", DAOS_COO_RW, &small_coh, NULL, NULL), 0);
+	assert_int_equal(daos_obj_generate_oid(small_coh, &oid, DAOS_OT_MULTI_HASHED, OC_S1, 0, 0), 0);
+	assert_int_equal(daos_obj_open(small_coh, oid, DAOS_OO_RW, &small_oh, NULL), 0);
+	memset(big, 'x', BYTES);
+	d_iov_set(&value, big, BYTES);
+	for (uint32_t i = 0; i < NR; i++) {
+		names[i] = i;
+		iods[i] = (daos_iod_t){.iod_type = DAOS_IOD_SINGLE, .iod_size = BYTES, .iod_nr = 1};
+		d_iov_set(&iods[i].iod_name, &names[i], sizeof(names[i]));
+		sgls[i] = (d_sg_list_t){.sg_nr = 1, .sg_iovs = &value};
+	}
+	assert_int_equal(oc_update(small_oh, 0, &dkey, NR, iods, sgls), -DER_REC2BIG);
+	for (uint32_t i = 0; i < NR; i += NR / 8)
+		assert_int_equal(oc_update(small_oh, 0, &dkey, NR / 8, iods + i, sgls + i), 0);
+	assert_int_equal(daos_obj_close(small_oh, NULL), 0);
+	assert_int_equal(daos_cont_close(small_coh, NULL), 0);
+	assert_int_equal(daos_pool_disconnect(small_poh, NULL), 0);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_deleted_space_serves_the_next_write),
 		cmocka_unit_test(test_snapshots_are_spared),
+		cmocka_unit_test(test_more_than_the_log_holds),
 	};
 
 	return cmocka_run_group_tests(tests, start, stop);

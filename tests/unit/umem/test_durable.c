@@ -220,7 +220,7 @@ too_large_ult(void *arg)
 	umem_tx_begin(f->u);
 	assert_int_equal(umem_alloc(f->u, 2 * MIB, &off), 0);
 	memset(umem_ptr(f->u, off), 1, 2 * MIB);
-	assert_int_equal(umem_tx_commit_async(f->u, &seq), -DER_NOSPACE);
+	assert_int_equal(umem_tx_commit_async(f->u, &seq), -DER_REC2BIG);
 	umem_stat(f->u, &after);
 	assert_int_equal(before.used_bytes, after.used_bytes);
 	/* Zeroes cost nothing. */
