@@ -43,6 +43,9 @@ enum daos_pool_props {
 	DAOS_PROP_PO_SVC_OPS_ENABLED,   /**< 1: repeated metadata requests are recognized */
 	DAOS_PROP_PO_SVC_OPS_ENTRY_AGE, /**< seconds they are remembered */
 	DAOS_PROP_PO_MAX,
+	/* Public DAOS lacks these. They are not counted in DAOS_PROP_PO_NUM, and a query of all properties leaves them out. */
+	DAOS_PROP_PO_MAX_IOPS = 0x830, /**< requests a second, to all targets together; 0: no limit */
+	DAOS_PROP_PO_MAX_BW,           /**< the same of bytes, read and written */
 };
 
 #define DAOS_PROP_PO_NUM (DAOS_PROP_PO_MAX - DAOS_PROP_PO_MIN - 1)
@@ -171,11 +174,14 @@ enum daos_cont_props {
 	DAOS_PROP_CO_EC_CELL_SZ,         /**< bytes */
 	DAOS_PROP_CO_EC_PDA,
 	DAOS_PROP_CO_RP_PDA,
-	DAOS_PROP_CO_GLOBAL_VERSION,     /**< read only */
-	DAOS_PROP_CO_SCRUBBER_DISABLED,  /**< 1: the scrubber leaves it out */
+	DAOS_PROP_CO_GLOBAL_VERSION,    /**< read only */
+	DAOS_PROP_CO_SCRUBBER_DISABLED, /**< 1: the scrubber leaves it out */
 	DAOS_PROP_CO_OBJ_VERSION,
 	DAOS_PROP_CO_PERF_DOMAIN,
 	DAOS_PROP_CO_MAX,
+	/* Public DAOS lacks these. They are not counted in DAOS_PROP_CO_NUM, and a query of all properties leaves them out. */
+	DAOS_PROP_CO_MAX_IOPS = 0x1830, /**< requests a second, to all targets together; 0: no limit */
+	DAOS_PROP_CO_MAX_BW,            /**< the same of bytes, read and written */
 };
 
 #define DAOS_PROP_CO_NUM (DAOS_PROP_CO_MAX - DAOS_PROP_CO_MIN - 1)

@@ -42,6 +42,8 @@ struct sim_opts {
 	bool        seal;       /**< containers have checksums, and engines flip bits of what they send and receive */
 	bool        verbose, json;
 	bool        scale;      /**< not a run with faults, but steps that are counted: sim_scale.h */
+	uint32_t    crowd_nr;   /**< with @scale, in place of its steps: so many clients overload a target */
+	bool        limits;     /**< the same: limits of pools and containers are measured */
 	FILE       *trace;
 	bool        trace_bytes;
 };
@@ -98,6 +100,7 @@ struct sim_engine {
 struct sim_client {
 	uint32_t       idx, node;
 	struct client *cl; /**< of its node */
+	const char    *user; /**< NULL: SIM_USER */
 	bool           running;
 	uint32_t       life_nr;
 };
@@ -142,8 +145,8 @@ uint32_t sim_engines_ruined_nr(void);
 
 struct ds_mgmt_resolver;
 extern const struct ds_mgmt_resolver sim_resolver;
-/** What an agent would say of every client; free(). NOMEM */
-int sim_cred(d_iov_t *ret_cred) MUST_CHECK;
+/** What an agent would say of a client of @user, who is of SIM_GROUP; free(). NOMEM */
+int sim_cred(const char *user, d_iov_t *ret_cred) MUST_CHECK;
 /** Everybody learns where everybody is, each after a while. */
 void sim_group_changed(void);
 /** The engine's process has ended; the system may hear of that, or not. */
@@ -164,6 +167,8 @@ void sim_pools_verify(void);
 
 /* ---- clients (sim_client.c) ---- */
 
+/** One more in the calling process. It is not told when the group changes. @user NULL: SIM_USER */
+struct client *sim_client_create(const char *user);
 /** Run fn(client) as a process with a client of libdaos. */
 void sim_client_start(struct sim_client *sc, void (*fn)(struct sim_client *sc));
 

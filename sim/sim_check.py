@@ -131,6 +131,10 @@ say(code == 0 and (200, 'stop') in busiest, 'systems of 3, 40 and 200 engines li
 for step, rounds in (('query', 1), ('map update', 1), ('disconnect', 2), ('destroy', 1)):
     nr, bound = busiest.get((200, step), 1 << 30), rounds * (4 * math.sqrt(200) + 20) + 20
     say(nr < bound, f'{step} of 200 engines asks no engine for {bound:.0f} messages or more', f'the busiest has {nr}')
+code, out = sim('--crowd', '1000')
+say(code == 0, 'a thousand clients of one target all get their turn, and so do users', out[-3000:])
+code, out = sim('--limits')
+say(code == 0, 'limits of pools and containers hold, and are reached', out[-3000:])
 code, out = sim('--seeds', '1..4', '--faults', 'storm', '--work', 'map,attr', '--jobs', jobs)
 say(code == 0, f'targets leave and come back: {last(out)}', out[-3000:])
 for options in ('--ec 2 --faults storm --seeds 1..4 --seconds 100', '--ec 4 --faults storm --work stripes,map --clients 3 --seeds 1..3 --seconds 100',

@@ -29,6 +29,8 @@ static const char usage[] =
 	"see --list\n"
 	"  --work NAME,...    only these workloads\n"
 	"  --scale N,...      what systems of N engines cost: messages, time, memory; with --json a line for each step\n"
+	"  --crowd N          N clients (1000 to 100000) overload one target: memory, fairness\n"
+	"  --limits           max_iops and max_bw of pools and containers hold, and are reached\n"
 	"  --replay 'OPTIONS' what a failure printed: the same again, with the course of events\n"
 	"  --trace FILE       every step; --trace-bytes: messages, too\n"
 	"  --no-shrink        do not make a failure small\n"
@@ -86,7 +88,8 @@ list_print(void)
 
 enum { OPT_SEED = 256, OPT_SEEDS, OPT_FRESH, OPT_NODES, OPT_CLIENTS, OPT_TARGETS, OPT_HOURS, OPT_SECONDS, OPT_FAULTS,
        OPT_ONLY, OPT_WORK, OPT_REPLAY, OPT_TRACE, OPT_TRACE_BYTES, OPT_NO_SHRINK, OPT_JOBS, OPT_HASHES,
-       OPT_EC, OPT_SEAL, OPT_JSON, OPT_VERBOSE, OPT_LIST, OPT_HELP, OPT_BUG, OPT_FAILURES, OPT_SCALE, OPT_RF };
+       OPT_EC, OPT_SEAL, OPT_JSON, OPT_VERBOSE, OPT_LIST, OPT_HELP, OPT_BUG, OPT_FAILURES, OPT_SCALE, OPT_RF,
+       OPT_CROWD, OPT_LIMITS };
 
 static const struct option long_options[] = {
 	{"ec", 1, NULL, OPT_EC},
@@ -116,6 +119,8 @@ static const struct option long_options[] = {
 	{"help", 0, NULL, OPT_HELP},
 	{"scale", 1, NULL, OPT_SCALE},
 	{"rf", 1, NULL, OPT_RF},
+	{"crowd", 1, NULL, OPT_CROWD},
+	{"limits", 0, NULL, OPT_LIMITS},
 	{NULL, 0, NULL, 0}};
 
 static int
@@ -202,6 +207,12 @@ option_take(struct cli *cli, int opt, const char *arg)
 		return sim_bug_exists(o->bug) ? 0 : -1;
 	case OPT_SCALE:
 		return scale_parse(cli, arg);
+	case OPT_CROWD:
+		o->crowd_nr = strtoul(arg, NULL, 0);
+		return o->crowd_nr >= 1000 && o->crowd_nr <= 100000 ? 0 : -1;
+	case OPT_LIMITS:
+		o->limits = true;
+		return 0;
 	case OPT_REPLAY:
 		return replay_parse(cli, arg);
 	case OPT_TRACE:

@@ -14,11 +14,10 @@ struct client_start {
 	void             (*fn)(struct sim_client *sc);
 };
 
-static void
-client_main(void *arg)
+struct client *
+sim_client_create(const char *user)
 {
-	struct client_start *start = arg;
-	struct sim_client   *sc = start->sc;
+	struct client       *cl = NULL;
 	d_rank_t             ms_ranks[3];
 	d_iov_t              cred = {0};
 	struct client_attr   attr = {.sys_name = "daos_server",
@@ -30,17 +29,27 @@ client_main(void *arg)
 				     .member_nr = sim.member_nr,
 				     .ms_ranks = ms_ranks,
 				     .cred = &cred};
-	void               (*fn)(struct sim_client *sc) = start->fn;
 	int                  rc;
 
 	for (uint32_t i = 0; i < MIN_OF(sim.opts.engine_nr, (uint32_t)ARRAY_NR(ms_ranks)); i++)
 		ms_ranks[attr.ms_rank_nr++] = i;
-	psim_world_free(start);
-	rc = sim_cred(&cred);
+	rc = sim_cred(user != NULL ? user : SIM_USER, &cred);
 	if (rc == 0)
-		rc = client_create(&attr, &sc->cl);
+		rc = client_create(&attr, &cl);
 	free(cred.iov_buf);
-	SIM_CHECK(rc == 0, "client %u does not start: " DF_RC, sc->idx, DP_RC(rc));
+	SIM_CHECK(rc == 0, "a client does not start: " DF_RC, DP_RC(rc));
+	return cl;
+}
+
+static void
+client_main(void *arg)
+{
+	struct client_start *start = arg;
+	struct sim_client   *sc = start->sc;
+	void (*fn)(struct sim_client * sc) = start->fn;
+
+	psim_world_free(start);
+	sc->cl = sim_client_create(sc->user);
 	client_set_current(sc->cl);
 	fn(sc);
 	client_set_current(NULL);

@@ -75,7 +75,7 @@ const struct ds_mgmt_resolver sim_resolver = {
 	.svc_by_uuid = svc_by_uuid, .svc_by_label = svc_by_label, .svc_changed = svc_changed, .check_cred = check_cred};
 
 int
-sim_cred(d_iov_t *ret_cred)
+sim_cred(const char *user, d_iov_t *ret_cred)
 {
 	Auth__Credential cred = AUTH__CREDENTIAL__INIT;
 	Auth__Token      token = AUTH__TOKEN__INIT;
@@ -85,7 +85,7 @@ sim_cred(d_iov_t *ret_cred)
 	size_t           bytes;
 	void            *buf;
 
-	sys.user = SIM_USER;
+	sys.user = (char *)user;
 	sys.group = SIM_GROUP;
 	sys.machinename = "here";
 	D_ASSERT(auth__sys__get_packed_size(&sys) <= sizeof(packed));

@@ -86,7 +86,7 @@ disk_format(struct sim_engine *se)
 void
 sim_engines_init(void)
 {
-	uint64_t disk_bytes = sim.opts.scale ? DISK_BYTES_SCALE : DISK_BYTES;
+	uint64_t disk_bytes = sim.opts.scale && sim.opts.crowd_nr == 0 && !sim.opts.limits ? DISK_BYTES_SCALE : DISK_BYTES;
 
 	psim_on_kill(engine_gone, NULL);
 	sim.engines = psim_world_alloc(sim.opts.engine_nr * sizeof(*sim.engines));

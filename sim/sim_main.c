@@ -362,6 +362,29 @@ scale_all(struct cli *cli)
 	return failed;
 }
 
+/** --crowd and --limits: each seed in a system of the size that they are written for. */
+static int
+load_all(const struct cli *cli)
+{
+	struct sim_opts opts = cli->opts;
+	int             failed = 0;
+
+	if (opts.crowd_nr > 0)
+		setenv("DAOS_BLOCK_CACHE_MB", "0", 1); /* reads are to wait for the disk */
+	opts.scale = true;
+	opts.client_nr = SIM_CLIENT_MAX;
+	opts.engine_nr = opts.crowd_nr > 0 ? 1 : 4;
+	opts.tgt_nr = opts.crowd_nr > 0 ? 1 : 2;
+	opts.redun_fac = opts.crowd_nr > 0 ? 0 : 1;
+	for (opts.seed = cli->seed_first; opts.seed <= cli->seed_last && !failed; opts.seed++) {
+		struct child  child;
+		struct report report;
+
+		failed = child_start(&child, &opts, cli->trace_path) != 0 || child_end(&child, &report) != 0;
+	}
+	return failed;
+}
+
 int
 main(int argc, char **argv)
 {
@@ -384,5 +407,7 @@ main(int argc, char **argv)
 	setenv("D_LOG_MASK", "CRIT", 0);
 	if (cli_parse(&cli, argc, argv) != 0)
 		return 2;
+	if (cli.opts.crowd_nr > 0 || cli.opts.limits)
+		return load_all(&cli);
 	return cli.scale_nr > 0 ? scale_all(&cli) : run_all(&cli);
 }

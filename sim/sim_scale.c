@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Steps of the life of a system with N engines, each counted. See sim_scale.h. */
-#include "sim_scale.h"
+#include "sim_load.h"
 
 #include <daos_errno.h>
 #include <stdlib.h>
@@ -140,8 +140,8 @@ scale_header(void)
 
 /* ---- waiting and running ---- */
 
-static void
-wait_until(bool (*cond)(void), const char *what)
+void
+scale_wait_until(bool (*cond)(void), const char *what)
 {
 	uint64_t until = psim_now() + LIMIT_NS;
 
@@ -201,14 +201,20 @@ all_up(void)
 	return sim_engines_up_nr() == sim.opts.engine_nr;
 }
 
+void
+scale_engines_start(void)
+{
+	for (uint32_t i = 0; i < sim.opts.engine_nr; i++)
+		sim_engine_start(&sim.engines[i]);
+	scale_wait_until(all_up, "engines start");
+	scale_wait_until(sim_group_known, "engines know of each other");
+}
+
 static void
 step_start(void)
 {
 	scale_begin();
-	for (uint32_t i = 0; i < sim.opts.engine_nr; i++)
-		sim_engine_start(&sim.engines[i]);
-	wait_until(all_up, "engines start");
-	wait_until(sim_group_known, "engines know of each other");
+	scale_engines_start();
 	scale_end("start", 0);
 	scale_begin();
 	psim_sleep_ns(IDLE_NS);
@@ -455,13 +461,13 @@ step_death(void)
 	sim.group_held = true;
 	scale_begin();
 	sim_engine_kill(last, false);
-	wait_until(all_without_last, "the pool goes on without a dead rank");
+	scale_wait_until(all_without_last, "the pool goes on without a dead rank");
 	scale_end("death", 0);
 	sim.group_held = false;
 	sim_engine_start(last);
-	wait_until(all_up, "the rank is back");
-	wait_until(sim_group_known, "engines know of each other");
-	wait_until(sim_pool_is_whole, "the rank serves again");
+	scale_wait_until(all_up, "the rank is back");
+	scale_wait_until(sim_group_known, "engines know of each other");
+	scale_wait_until(sim_pool_is_whole, "the rank serves again");
 }
 
 /* ---- all of it ---- */
@@ -475,6 +481,16 @@ all_down(void)
 	return true;
 }
 
+void
+scale_engines_stop(void)
+{
+	sim.ending = true;
+	for (uint32_t i = 0; i < sim.opts.engine_nr; i++)
+		if (sim.engines[i].state == SIM_ENGINE_UP)
+			sim_engine_stop(&sim.engines[i]);
+	scale_wait_until(all_down, "engines stop");
+}
+
 static void
 director(void *arg)
 {
@@ -486,12 +502,8 @@ director(void *arg)
 		step_death();
 	step_destroy();
 	scale_trees();
-	sim.ending = true;
 	scale_begin();
-	for (uint32_t i = 0; i < sim.opts.engine_nr; i++)
-		if (sim.engines[i].state == SIM_ENGINE_UP)
-			sim_engine_stop(&sim.engines[i]);
-	wait_until(all_down, "engines stop");
+	scale_engines_stop();
 	scale_end("stop", 0);
 	psim_stop();
 }
@@ -499,12 +511,14 @@ director(void *arg)
 void
 sim_scale_run(struct sim_result *ret)
 {
+	void (*direct)(void *arg) = sim.opts.crowd_nr > 0 ? sim_crowd_direct : sim.opts.limits ? sim_limits_direct
+											       : director;
 	struct na_sim_stats net;
 
 	scale.node_nr = 2 + sim.opts.engine_nr + sim.opts.client_nr;
 	scale.node_msg_nr = psim_world_alloc(scale.node_nr * sizeof(*scale.node_msg_nr));
 	na_sim_set_policy(sim.net, &policy);
-	psim_node_start(1 + sim.opts.engine_nr + sim.opts.client_nr, "director", director, NULL, NULL);
+	psim_node_start(1 + sim.opts.engine_nr + sim.opts.client_nr, "director", direct, NULL, NULL);
 	if (psim_run() != PSIM_STOPPED)
 		sim_fail("nothing can happen any more");
 	na_sim_get_stats(sim.net, &net);

@@ -34,6 +34,12 @@ void scale_cost_get(struct scale_cost *ret_cost);
 /** Fixed time of a message, instead of SCALE_HOP_NS; 0: that again. */
 void scale_set_hop(uint64_t ns);
 
+/** All of them; these return when that is done. */
+void scale_engines_start(void);
+void scale_engines_stop(void);
+/** The run fails when it takes ten minutes. */
+void scale_wait_until(bool (*cond)(void), const char *what);
+
 /** Run fn() in a ULT of each engine's first xstream, all at once. */
 void scale_on_all(int (*fn)(void *arg));
 

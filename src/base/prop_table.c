@@ -171,7 +171,20 @@ static const struct prop_desc cont_props[] = {
 	NUM(DAOS_PROP_CO_PERF_DOMAIN, "perf_domain", "Performance domain level", .form = PROP_FORM_WORD, .words = domain_words,
 	    .from = DAOS_PROP_PO_PERF_DOMAIN, .flags = PROP_INHERIT | PROP_CREATE),
 };
+
+#define IOPS .form = PROP_FORM_RATE, RANGE(1, 1000000000000, 0)
+#define BW   .form = PROP_FORM_SPEED, RANGE(KIB(1), KIB(1ULL << 40), 0)
+static const struct prop_desc pool_extras[] = {
+	NUM(DAOS_PROP_PO_MAX_IOPS, "max_iops", "Limit of operations", IOPS),
+	NUM(DAOS_PROP_PO_MAX_BW, "max_bw", "Limit of bandwidth", BW),
+};
+static const struct prop_desc cont_extras[] = {
+	NUM(DAOS_PROP_CO_MAX_IOPS, "max_iops", "Limit of Operations", IOPS),
+	NUM(DAOS_PROP_CO_MAX_BW, "max_bw", "Limit of Bandwidth", BW),
+};
 #pragma GCC diagnostic pop
+_Static_assert(ARRAY_NR(pool_extras) <= PROP_EXTRA_NR_MAX && ARRAY_NR(cont_extras) <= PROP_EXTRA_NR_MAX,
+	       "lists have room for them");
 _Static_assert(ARRAY_NR(cont_props) == DAOS_PROP_CO_NUM, "a container property is missing");
 
 const struct prop_desc *
@@ -179,6 +192,13 @@ prop_table(enum prop_scope scope, uint32_t *ret_nr)
 {
 	*ret_nr = scope == PROP_POOL ? ARRAY_NR(pool_props) : ARRAY_NR(cont_props);
 	return scope == PROP_POOL ? pool_props : cont_props;
+}
+
+const struct prop_desc *
+prop_extras(enum prop_scope scope, uint32_t *ret_nr)
+{
+	*ret_nr = scope == PROP_POOL ? ARRAY_NR(pool_extras) : ARRAY_NR(cont_extras);
+	return scope == PROP_POOL ? pool_extras : cont_extras;
 }
 
 const struct prop_desc *
@@ -190,22 +210,33 @@ prop_desc_by_type(uint32_t type)
 		desc = &pool_props[type - DAOS_PROP_PO_MIN - 1];
 	else if (type > DAOS_PROP_CO_MIN && type < DAOS_PROP_CO_MAX)
 		desc = &cont_props[type - DAOS_PROP_CO_MIN - 1];
+	else if (type - DAOS_PROP_PO_MAX_IOPS < ARRAY_NR(pool_extras))
+		desc = &pool_extras[type - DAOS_PROP_PO_MAX_IOPS];
+	else if (type - DAOS_PROP_CO_MAX_IOPS < ARRAY_NR(cont_extras))
+		desc = &cont_extras[type - DAOS_PROP_CO_MAX_IOPS];
 	D_ASSERT(desc == NULL || desc->type == type);
 	return desc;
 }
 
-const struct prop_desc *
-prop_desc_by_name(enum prop_scope scope, const char *name)
+static const struct prop_desc *
+find_name(const struct prop_desc *table, uint32_t nr, const char *name)
 {
-	uint32_t                nr;
-	const struct prop_desc *table = prop_table(scope, &nr);
-
 	for (uint32_t i = 0; i < nr; i++) {
 		if (strcasecmp(table[i].name, name) == 0 ||
 		    (table[i].alias != NULL && strcasecmp(table[i].alias, name) == 0))
 			return &table[i];
 	}
 	return NULL;
+}
+
+const struct prop_desc *
+prop_desc_by_name(enum prop_scope scope, const char *name)
+{
+	uint32_t                nr, extra_nr;
+	const struct prop_desc *table = prop_table(scope, &nr), *extras = prop_extras(scope, &extra_nr);
+	const struct prop_desc *desc = find_name(table, nr, name);
+
+	return desc != NULL ? desc : find_name(extras, extra_nr, name);
 }
 
 static int
@@ -232,7 +263,7 @@ number_check(const struct prop_desc *desc, uint64_t value)
 		return status.dcs_status <= DAOS_PROP_CO_UNCLEAN && status.dcs_flags <= DAOS_PROP_CO_CLEAR
 			   ? 0 : -DER_INVAL;
 	}
-	if ((desc->flags & PROP_INHERIT) && value == 0)
+	if (value == 0 && ((desc->flags & PROP_INHERIT) || desc->form == PROP_FORM_RATE || desc->form == PROP_FORM_SPEED))
 		return 0;
 	if (value < desc->min || value > desc->max)
 		return -DER_INVAL;
@@ -302,7 +333,7 @@ prop_list_check(enum prop_scope scope, const daos_prop_t *prop, uint32_t refuse)
 		const struct prop_desc       *desc = prop_desc_by_type(entry->dpe_type);
 		uint64_t                      bit;
 
-		if (desc == NULL || (desc->type > DAOS_PROP_CO_MIN) != (scope == PROP_CONT))
+		if (desc == NULL || prop_scope_of(desc->type) != scope)
 			return -DER_INVAL;
 		bit = 1ULL << (desc->type & 63);
 		if (seen & bit)
@@ -332,6 +363,27 @@ prop_entry_default(const struct prop_desc *desc, struct daos_prop_entry *entry)
 			return -DER_NOMEM;
 	}
 	*entry = e;
+	return 0;
+}
+
+int
+prop_list_add_extras(enum prop_scope scope, daos_prop_t *prop, const daos_prop_t *from)
+{
+	uint32_t                nr;
+	const struct prop_desc *extras = prop_extras(scope, &nr);
+
+	for (uint32_t i = 0; i < nr; i++) {
+		uint64_t                value = prop_list_num(from, extras[i].type, 0);
+		struct daos_prop_entry *entries;
+
+		if (value == 0)
+			continue;
+		entries = realloc(prop->dpp_entries, (prop->dpp_nr + 1) * sizeof(*entries));
+		if (entries == NULL)
+			return -DER_NOMEM;
+		entries[prop->dpp_nr++] = (struct daos_prop_entry){.dpe_type = extras[i].type, .dpe_val = value};
+		prop->dpp_entries = entries;
+	}
 	return 0;
 }
 

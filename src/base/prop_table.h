@@ -20,13 +20,15 @@ enum prop_kind {
 	PROP_KIND_ROOTS, /**< dpe_val_ptr: struct daos_prop_co_roots */
 };
 enum prop_form { /**< of a number as text */
-	PROP_FORM_PLAIN,
-	PROP_FORM_BYTES,  /**< "128 KiB" */
-	PROP_FORM_PERCENT,
-	PROP_FORM_WORD,   /**< one of the words */
-	PROP_FORM_FLAGS,  /**< words joined by ';', none of them: "none" */
-	PROP_FORM_STATUS, /**< health of a container */
-	PROP_FORM_LEVEL,  /**< of 32 bits; the largest, "-1", is no limit */
+		 PROP_FORM_PLAIN,
+		 PROP_FORM_BYTES, /**< "128 KiB" */
+		 PROP_FORM_PERCENT,
+		 PROP_FORM_WORD,   /**< one of the words */
+		 PROP_FORM_FLAGS,  /**< words joined by ';', none of them: "none" */
+		 PROP_FORM_STATUS, /**< health of a container */
+		 PROP_FORM_LEVEL,  /**< of 32 bits; the largest, "-1", is no limit */
+		 PROP_FORM_RATE,   /**< "10k/s"; 0, "none", is no limit */
+		 PROP_FORM_SPEED,  /**< the same of bytes: "100 MiB/s" */
 };
 enum prop_flags {
 	PROP_SERVICE = 1 << 0, /**< set by the service alone */
@@ -61,8 +63,19 @@ struct prop_desc {
 	uint64_t                works_to;
 };
 
-/** All properties of a kind, in the order of their numbers. */
+/** The properties of a kind that public DAOS has, in the order of their numbers: what "all" means in a query. */
 const struct prop_desc *prop_table(enum prop_scope scope, uint32_t *ret_nr);
+/**
+ * The others: numbers, 0 unless given. A list with a property that its reader does not know is refused, so they are stored and sent only
+ * where somebody names them, and commands list them only where they are not 0.
+ */
+const struct prop_desc *prop_extras(enum prop_scope scope, uint32_t *ret_nr);
+#define PROP_EXTRA_NR_MAX 8u
+static inline enum prop_scope
+prop_scope_of(uint32_t type)
+{
+	return type > DAOS_PROP_CO_MIN ? PROP_CONT : PROP_POOL;
+}
 /** NULL: no such property. */
 const struct prop_desc *prop_desc_by_type(uint32_t type);
 const struct prop_desc *prop_desc_by_name(enum prop_scope scope, const char *name);
@@ -80,6 +93,8 @@ int prop_entry_default(const struct prop_desc *desc, struct daos_prop_entry *ent
 int prop_entry_copy(struct daos_prop_entry *dst, const struct daos_prop_entry *src) MUST_CHECK;
 void prop_entry_fini(struct daos_prop_entry *entry);
 int prop_list_dup(const daos_prop_t *prop, daos_prop_t **ret_prop) MUST_CHECK;
+/** Append the prop_extras() of @from, which may be NULL, that are not 0. Errors: NOMEM. */
+int prop_list_add_extras(enum prop_scope scope, daos_prop_t *prop, const daos_prop_t *from) MUST_CHECK;
 /** A number's value in a list, or @otherwise when it isn't there. */
 uint64_t prop_list_num(const daos_prop_t *prop, uint32_t type, uint64_t otherwise);
 /** A string's value, borrowed, or NULL. */

@@ -83,6 +83,39 @@ percent_from_text(const char *text, uint64_t *ret_value)
 	return number_from_text(buf, ret_value);
 }
 
+/** "none", or an amount with or without "/s". What is more than nothing must not be rounded to it: that is no limit. */
+static int
+rate_from_text(const struct prop_desc *desc, const char *text, uint64_t *ret_value)
+{
+	char   amount[32];
+	size_t len = strlen(text);
+
+	if (strcasecmp(text, "none") == 0 || strcmp(text, "0") == 0) {
+		*ret_value = 0;
+		return 0;
+	}
+	if (len >= 2 && strcasecmp(text + len - 2, "/s") == 0)
+		len -= 2;
+	if (len >= sizeof(amount) || (desc->form == PROP_FORM_RATE && strpbrk(text, "bBiI") != NULL))
+		return -DER_INVAL;
+	memcpy(amount, text, len);
+	amount[len] = '\0';
+	return prop_bytes_from_text(amount, ret_value) != 0 || *ret_value == 0 ? -DER_INVAL : 0;
+}
+
+/** Exactly, with the largest unit that allows it. */
+static int
+speed_to_text(uint64_t bytes, char *buf, size_t buf_bytes)
+{
+	static const struct prop_word units[] = {
+		{"TiB", 1ULL << 40}, {"TB", 1000000000000}, {"GiB", 1 << 30}, {"GB", 1000000000}, {"MiB", 1 << 20}, {"MB", 1000000}, {"KiB", 1 << 10}, {"kB", 1000}, {"B", 1}};
+	const struct prop_word *unit = units;
+
+	while (bytes % unit->value != 0)
+		unit++;
+	return snprintf(buf, buf_bytes, "%lu %s/s", (unsigned long)(bytes / unit->value), unit->word);
+}
+
 static int
 word_from_text(const struct prop_word *words, const char *text, size_t len, uint64_t *ret_value)
 {
@@ -128,6 +161,9 @@ value_from_text(const struct prop_desc *desc, const char *text, uint64_t *ret_va
 		return prop_bytes_from_text(text, ret_value);
 	case PROP_FORM_PERCENT:
 		return percent_from_text(text, ret_value);
+	case PROP_FORM_RATE:
+	case PROP_FORM_SPEED:
+		return rate_from_text(desc, text, ret_value);
 	case PROP_FORM_WORD:
 		return word_from_text(desc->words, text, strlen(text), ret_value);
 	case PROP_FORM_FLAGS:
@@ -228,6 +264,10 @@ number_to_text(const struct prop_desc *desc, uint64_t value, char *buf, size_t b
 		return prop_bytes_to_text(value, buf, buf_bytes);
 	case PROP_FORM_PERCENT:
 		return snprintf(buf, buf_bytes, "%lu%%", (unsigned long)value);
+	case PROP_FORM_RATE:
+		return value == 0 ? snprintf(buf, buf_bytes, "none") : snprintf(buf, buf_bytes, "%lu/s", (unsigned long)value);
+	case PROP_FORM_SPEED:
+		return value == 0 ? snprintf(buf, buf_bytes, "none") : speed_to_text(value, buf, buf_bytes);
 	case PROP_FORM_WORD:
 		for (const struct prop_word *w = desc->words; w->word != NULL; w++) {
 			if (w->value == value)
@@ -305,6 +345,10 @@ prop_desc_values(const struct prop_desc *desc, char *buf, size_t buf_bytes)
 		return words_list(desc, buf, buf_bytes);
 	if (desc->form == PROP_FORM_STATUS)
 		return snprintf(buf, buf_bytes, "healthy");
+	if (desc->form == PROP_FORM_RATE)
+		return snprintf(buf, buf_bytes, "operations a second from 1 to 1T, such as 500 or 20k, or none");
+	if (desc->form == PROP_FORM_SPEED)
+		return snprintf(buf, buf_bytes, "bytes a second from 1KiB to 1PiB, such as 100MiB or 2GB/s, or none");
 	if (desc->max == UINT64_MAX)
 		return snprintf(buf, buf_bytes, "a number");
 	if (desc->form == PROP_FORM_BYTES) {

@@ -17,6 +17,7 @@
 struct cont_svc {
 	d_list_t         destroying; /**< of struct cont_destroying */
 	struct ult_mutex snap_lock;  /**< one change of snapshots at a time, until the targets know */
+	d_list_t         budgets;    /**< of cont_svc_limit.c */
 };
 
 /* cont_svc_db.c: records in the rdb */
@@ -86,6 +87,14 @@ int cont_seal_create(struct rdb_tx *tx, const uuid_t cont, const daos_prop_t *pr
 MAY_YIELD int cont_seal_tell(struct rdb_tx *tx, const uuid_t cont, crt_rpc_t *rpc) MUST_CHECK;
 MAY_YIELD int cont_op_set_key(struct pool_svc *svc, crt_rpc_t *rpc);
 
+/* cont_svc_limit.c. @cont NULL or null: of the pool */
+MAY_YIELD int cont_limits_get(struct rdb_tx *tx, const unsigned char *cont, struct cont_limits *ret_limits) MUST_CHECK;
+/** They were set: tell the targets. */
+MAY_YIELD int cont_limits_changed(struct pool_svc *svc, const unsigned char *cont) MUST_CHECK;
+MAY_YIELD int cont_op_limit_ask(struct pool_svc *svc, crt_rpc_t *rpc);
+/** Here NULL means all. */
+void cont_budgets_drop(struct cont_svc *cs, const unsigned char *cont);
+
 /* cont_svc_list.c */
 MAY_YIELD int cont_op_list(struct pool_svc *svc, crt_rpc_t *rpc);
 MAY_YIELD int cont_op_filter(struct pool_svc *svc, crt_rpc_t *rpc);
@@ -105,8 +114,9 @@ MAY_YIELD int cont_op_snap_destroy(struct pool_svc *svc, crt_rpc_t *rpc);
 MAY_YIELD int cont_op_snap_list(struct pool_svc *svc, crt_rpc_t *rpc);
 
 /* cont_svc_tgts.c: to the engines of the pool; the first error */
-MAY_YIELD int cont_tgts_open(struct pool_svc *svc, const uuid_t cont, const uuid_t hdl, const struct cont_hdl_df *df,
-			     struct cont_snaps snaps, uint64_t user) MUST_CHECK;
+struct cont_open_arg;
+MAY_YIELD int cont_tgts_open(struct pool_svc *svc, const struct cont_open_arg *arg) MUST_CHECK;
+MAY_YIELD int cont_tgts_limits(struct pool_svc *svc, const uuid_t cont, const struct cont_limits *limits) MUST_CHECK;
 MAY_YIELD void cont_tgts_close(struct pool_svc *svc, const uuid_t *hdls, uint32_t nr);
 MAY_YIELD int cont_tgts_destroy(struct pool_svc *svc, const uuid_t cont) MUST_CHECK;
 /** The same for ranks that are in service alone, with little patience. */
@@ -157,6 +167,7 @@ struct cont_tgt {
 	struct ds_pool_child *pool;
 	struct d_hash         hdls;   /**< of struct cont_hdl, by UUID */
 	d_list_t              conts;  /**< of struct cont_child */
+	d_list_t              gates;  /**< of cont_tgt_limit.c */
 	struct ult           *agg;    /**< the background ULT */
 	struct ult_eventual   wake;   /**< it has work */
 	struct ult_eventual
@@ -175,7 +186,8 @@ struct cont_tgt {
 struct cont_open_arg {
 	const unsigned char *cont, *hdl, *pool_hdl;
 	uint64_t             flags, capas, user;
-	struct cont_snaps snaps;
+	struct cont_snaps    snaps;
+	struct cont_limits   limits, pool_limits;
 };
 /* cont_target.c */
 /** The service tells of a new handle. That may arrive after the container was destroyed, and must not bring it back. */
@@ -188,6 +200,13 @@ MAY_YIELD void cont_child_close(struct ds_pool_child *child);
 void cont_child_gone(struct ds_pool_child *child);
 MAY_YIELD void cont_child_hdls_closed(struct ds_pool_child *child, const uuid_t *pool_hdls, uint32_t nr);
 void cont_child_put(struct cont_child *cc);
+/* cont_tgt_limit.c */
+/** They were set; older ones than it has are ignored. @cont null: of the pool. NOMEM */
+int cont_tgt_set_limits(struct cont_tgt *tgt, const uuid_t cont, const struct cont_limits *limits) MUST_CHECK;
+/** The same of those that come with a handle; where there never was a limit nothing is kept. */
+int cont_tgt_hear_limits(struct cont_tgt *tgt, const struct cont_open_arg *arg) MUST_CHECK;
+/** The container is destroyed; NULL: the shard is gone. */
+void cont_tgt_drop_limits(struct cont_tgt *tgt, const unsigned char *cont);
 /* cont_agg.c */
 MAY_YIELD int  cont_agg_start(struct cont_tgt *tgt) MUST_CHECK;
 MAY_YIELD void cont_agg_stop(struct cont_tgt *tgt);
@@ -204,3 +223,4 @@ MAY_YIELD void cont_tgt_open_handler(crt_rpc_t *rpc);
 MAY_YIELD void cont_tgt_close_handler(crt_rpc_t *rpc);
 MAY_YIELD void cont_tgt_destroy_handler(crt_rpc_t *rpc);
 MAY_YIELD void cont_tgt_snaps_handler(crt_rpc_t *rpc);
+MAY_YIELD void cont_tgt_limits_handler(crt_rpc_t *rpc);

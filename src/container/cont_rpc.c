@@ -44,6 +44,20 @@ crt_proc_cont_snaps(struct crt_proc *p, struct cont_snaps *snaps)
 	return rc != 0 ? rc : crt_proc_u64s(p, &snaps->epochs);
 }
 
+int
+crt_proc_cont_limits(struct crt_proc *p, struct cont_limits *limits)
+{
+	int rc = crt_proc_uint64_t(p, &limits->version);
+
+	return rc != 0 ? rc : crt_proc_raw(p, limits->rates, sizeof(limits->rates));
+}
+
+int
+crt_proc_cont_amounts(struct crt_proc *p, struct cont_amounts *amounts)
+{
+	return crt_proc_raw(p, amounts->of, sizeof(amounts->of));
+}
+
 POOL_SVC_RPC_DEFINE(cont_create, CONT_CREATE_IN, CONT_CREATE_OUT)
 POOL_SVC_RPC_DEFINE(cont_destroy, CONT_DESTROY_IN, CONT_DESTROY_OUT)
 POOL_SVC_RPC_DEFINE(cont_open, CONT_OPEN_IN, CONT_OPEN_OUT)
@@ -60,10 +74,12 @@ POOL_SVC_RPC_DEFINE(cont_acl_change, CONT_ACL_CHANGE_IN, CONT_ACL_CHANGE_OUT)
 POOL_SVC_RPC_DEFINE(cont_filter, CONT_FILTER_IN, CONT_FILTER_OUT)
 POOL_SVC_RPC_DEFINE(cont_label_mend, CONT_LABEL_MEND_IN, CONT_LABEL_MEND_OUT)
 POOL_SVC_RPC_DEFINE(cont_set_key, CONT_SET_KEY_IN, CONT_SET_KEY_OUT)
+POOL_SVC_RPC_DEFINE(cont_limit_ask, CONT_LIMIT_ASK_IN, CONT_LIMIT_ASK_OUT)
 CRT_RPC_DEFINE(cont_tgt_open, CONT_TGT_OPEN_IN, CONT_TGT_OPEN_OUT)
 CRT_RPC_DEFINE(cont_tgt_close, CONT_TGT_CLOSE_IN, CONT_TGT_CLOSE_OUT)
 CRT_RPC_DEFINE(cont_tgt_destroy, CONT_TGT_DESTROY_IN, CONT_TGT_DESTROY_OUT)
 CRT_RPC_DEFINE(cont_tgt_snaps, CONT_TGT_SNAPS_IN, CONT_TGT_SNAPS_OUT)
+CRT_RPC_DEFINE(cont_tgt_limits, CONT_TGT_LIMITS_IN, CONT_TGT_LIMITS_OUT)
 
 static const struct crt_proto_rpc cont_rpcs[CONT_RPC_NR] = {
 #define CONT_CLIENT_RPC(id, fn, msg) [CONT_##id] = {.format = &msg##_format},

@@ -37,7 +37,9 @@
 	SVC(ACL_CHANGE, acl_change, cont_acl_change)                                               \
 	SVC(FILTER, filter, cont_filter)                                                           \
 	SVC(LABEL_MEND, label_mend, cont_label_mend) /* engines only: the control plane's */ \
-	SVC(SET_KEY, set_key, cont_set_key)
+	SVC(SET_KEY, set_key, cont_set_key)                                                        \
+	SVC(LIMIT_ASK, limit_ask, cont_limit_ask) /* engines only */                               \
+	ENG(TGT_LIMITS, tgt_limits, cont_tgt_limits)
 
 enum cont_rpc {
 #define CONT_RPC_ID(id, fn, msg) CONT_##id,
@@ -56,6 +58,17 @@ struct cont_snaps {
 	struct crt_u64_array epochs;
 };
 CRT_FIELD_TYPE(cont_snaps, struct cont_snaps)
+enum cont_measure { CONT_OPS, CONT_BYTES, CONT_MEASURE_NR };
+/** max_iops and max_bw of a container or a pool; 0: none. @version as in struct cont_snaps; 0: the sender knows of no limits. */
+struct cont_limits {
+	uint64_t version;
+	uint64_t rates[CONT_MEASURE_NR];
+};
+CRT_FIELD_TYPE(cont_limits, struct cont_limits)
+struct cont_amounts {
+	uint64_t of[CONT_MEASURE_NR];
+};
+CRT_FIELD_TYPE(cont_amounts, struct cont_amounts)
 CRT_FIELD_TYPE(cont_info, daos_cont_info_t)
 struct cont_infos {
 	uint32_t          nr;
@@ -134,7 +147,7 @@ CRT_RPC_DECLARE(cont_snap_op, CONT_SNAP_IN, CONT_SNAP_OUT)
 #define CONT_HDL_FIND_IN(F)  POOL_IN_HEAD(F) CONT_HDL(F) F(uint32_t, map_version)
 #define CONT_HDL_FIND_OUT(F)                                                                       \
 	POOL_OUT_HEAD(F) F(uint64_t, flags) F(uint64_t, capas) F(uuid, pool_hdl) F(cont_snaps, snaps) F(iov, map) F(ranks, svc_ranks) \
-	F(uint64_t, user)
+	F(uint64_t, user) F(cont_limits, limits) F(cont_limits, pool_limits)
 CRT_RPC_DECLARE(cont_hdl_find, CONT_HDL_FIND_IN, CONT_HDL_FIND_OUT)
 
 #define CONT_SET_OWNER_IN(F)  POOL_IN_HEAD(F) CONT_NAME(F) F(string, user) F(string, group)
@@ -151,8 +164,14 @@ CRT_RPC_DECLARE(cont_label_mend, CONT_LABEL_MEND_IN, CONT_LABEL_MEND_OUT)
 #define CONT_SET_KEY_OUT(F) POOL_OUT_HEAD(F)
 CRT_RPC_DECLARE(cont_set_key, CONT_SET_KEY_IN, CONT_SET_KEY_OUT)
 
+/** A target has used @owed beyond what it was granted, and may use @granted, of @wanted, after @wait_ns. @cont null: of the pool. */
+#define CONT_LIMIT_ASK_IN(F)  POOL_IN_HEAD(F) F(uuid, cont) F(cont_amounts, owed) F(cont_amounts, wanted)
+#define CONT_LIMIT_ASK_OUT(F) POOL_OUT_HEAD(F) F(cont_limits, limits) F(cont_amounts, granted) F(uint64_t, wait_ns)
+CRT_RPC_DECLARE(cont_limit_ask, CONT_LIMIT_ASK_IN, CONT_LIMIT_ASK_OUT)
+
 #define CONT_TGT_OPEN_IN(F)                                                                        \
-	F(uuid, pool) CONT_HDL(F) F(uuid, pool_hdl) F(uint64_t, flags) F(uint64_t, capas) F(cont_snaps, snaps) F(uint64_t, user)
+	F(uuid, pool) CONT_HDL(F) F(uuid, pool_hdl) F(uint64_t, flags) F(uint64_t, capas) F(cont_snaps, snaps) F(uint64_t, user) \
+	F(cont_limits, limits) F(cont_limits, pool_limits)
 #define CONT_TGT_OPEN_OUT(F) F(int32_t, rc)
 CRT_RPC_DECLARE(cont_tgt_open, CONT_TGT_OPEN_IN, CONT_TGT_OPEN_OUT)
 
@@ -169,6 +188,11 @@ CRT_RPC_DECLARE(cont_tgt_destroy, CONT_TGT_DESTROY_IN, CONT_TGT_DESTROY_OUT)
 #define CONT_TGT_SNAPS_IN(F)  F(uuid, pool) F(uuid, cont) F(cont_snaps, snaps)
 #define CONT_TGT_SNAPS_OUT(F) F(int32_t, rc)
 CRT_RPC_DECLARE(cont_tgt_snaps, CONT_TGT_SNAPS_IN, CONT_TGT_SNAPS_OUT)
+
+/** They were set. @cont null: of the pool. */
+#define CONT_TGT_LIMITS_IN(F)  F(uuid, pool) F(uuid, cont) F(cont_limits, limits)
+#define CONT_TGT_LIMITS_OUT(F) F(int32_t, rc)
+CRT_RPC_DECLARE(cont_tgt_limits, CONT_TGT_LIMITS_IN, CONT_TGT_LIMITS_OUT)
 
 /** May a snapshot be called that? It is a file name, too. */
 bool cont_snap_name_is_valid(const char *name);

@@ -31,6 +31,49 @@ cont_snap_fits(uint32_t nr, uint64_t max)
 	return nr < CONT_SNAP_NR_MAX && (max == 0 || nr < max);
 }
 
+/* ---- limits ---- */
+
+#define AHEAD_NS_MAX (30 * 86400 * 1e9) /**< keeps sums far from overflow, whatever is owed */
+
+static uint64_t
+booked(uint64_t from_ns, uint64_t now_ns, uint64_t amount, double ns_each)
+{
+	double ns = MIN_OF(amount * ns_each, AHEAD_NS_MAX);
+
+	return MIN_OF(from_ns + (uint64_t)ns, now_ns + (uint64_t)AHEAD_NS_MAX);
+}
+
+/**
+ * Amounts are time at the limit's rate, given away in the order of asking; one slice of the past that nobody used can be had, too.
+ * Each target asks once at a time, so the wait shows how many do. The longer it is the less each gets: 10 targets take turns
+ * within a slice, 10,000 within ten.
+ */
+uint64_t
+cont_limit_book(struct cont_ledger *ledger, const struct cont_limits *limits, uint32_t share_nr, uint64_t now_ns,
+		const struct cont_amounts *owed, struct cont_amounts *wanted)
+{
+	uint64_t wait_max_ns = 0;
+
+	for (int m = 0; m < CONT_MEASURE_NR; m++) {
+		uint64_t from_ns = MAX_OF(ledger->free_ns[m], now_ns - MIN_OF(now_ns, CONT_LIMIT_SLICE_NS)), wait_ns, most;
+		double   ns_each, crowd;
+
+		if (limits->rates[m] == 0 || (owed->of[m] == 0 && wanted->of[m] == 0)) {
+			wanted->of[m] = 0;
+			continue;
+		}
+		ns_each = 1e9 * share_nr / limits->rates[m];
+		from_ns = booked(from_ns, now_ns, owed->of[m], ns_each);
+		wait_ns = from_ns - MIN_OF(from_ns, now_ns);
+		crowd = 1 + (double)wait_ns / CONT_LIMIT_SLICE_NS;
+		most = CONT_LIMIT_SLICE_NS / (crowd * crowd * crowd) / ns_each;
+		wanted->of[m] = MAX_OF(MIN_OF(wanted->of[m], most), 1ul);
+		ledger->free_ns[m] = booked(from_ns, now_ns, wanted->of[m], ns_each);
+		wait_max_ns = MAX_OF(wait_max_ns, wait_ns);
+	}
+	return wait_max_ns;
+}
+
 /* ---- filters ---- */
 
 struct part {

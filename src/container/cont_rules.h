@@ -14,3 +14,15 @@ bool cont_snap_fits(uint32_t nr, uint64_t max);
 int cont_filter_check(const struct cont_filter_in *in) MUST_CHECK;
 /** Does the container belong to the answer? A checked filter without parts matches all. */
 bool cont_filter_matches(const struct cont_filter_in *in, const daos_cont_info_t *info);
+
+#define CONT_LIMIT_SLICE_NS 100000000ul /**< a target is granted at most so much of a limit's time at once */
+/** Up to when the time of each limit is given away. Zeroed: nothing is. */
+struct cont_ledger {
+	uint64_t free_ns[CONT_MEASURE_NR];
+};
+/**
+ * Book @owed, and then as much of @wanted as is granted, at least 1; what has no limit is not. Returns after how many ns the grant
+ * may be used. @share_nr: only one of so many equal parts of the limits is there.
+ */
+uint64_t cont_limit_book(struct cont_ledger *ledger, const struct cont_limits *limits, uint32_t share_nr, uint64_t now_ns,
+			 const struct cont_amounts *owed, struct cont_amounts *wanted);

@@ -24,6 +24,18 @@ MAY_YIELD int ds_cont_hdl_get(const uuid_t pool, const uuid_t cont, const uuid_t
 /** For requests of other engines that copy what is here, and have no handle. NONEXIST: the container is not here. */
 MAY_YIELD int ds_cont_hdl_local(const uuid_t pool, const uuid_t cont, struct ds_cont_hdl **ret_hdl) MUST_CHECK;
 void ds_cont_hdl_put(struct ds_cont_hdl *hdl);
+/** What a request was let through for. */
+struct ds_cont_pass {
+	bool     given;
+	uint64_t bytes[2]; /**< that it was taken to move, by the limit of its container and of its pool */
+};
+/**
+ * With spc_limited, before a request of a client does anything: wait until the limits of container and pool let it through.
+ * Errors: OVERLOAD_RETRY not within half a second; nothing is counted
+ */
+MAY_YIELD int ds_cont_limit_enter(struct ds_cont_hdl *hdl, struct ds_cont_pass *ret_pass) MUST_CHECK;
+/** A request whose pass was given has ended, and has read or written @bytes. */
+void ds_cont_limit_leave(struct ds_cont_hdl *hdl, const struct ds_cont_pass *pass, uint64_t bytes);
 /** A number that is the same for all handles of a user; 0: this target does not know the handle. */
 uint64_t ds_cont_hdl_user(const uuid_t pool, const uuid_t hdl);
 /**

@@ -198,9 +198,8 @@ struct opening {
 	struct cont_hdl_df   df;
 	bool                 is_new;
 	uuid_t               cont;
-	struct cont_snaps snaps;
 	struct cont_hdls     evicted;
-	uint64_t             user;
+	struct cont_open_arg tell;
 };
 
 /** A number by which targets tell users apart, to give each its turn; 0: not known. */
@@ -358,7 +357,7 @@ open_tx(struct pool_op *op, struct opening *o)
 	rc = open_find(op, &hdl, o, &prop);
 	if (rc != 0)
 		return rc;
-	o->user = user_number(&hdl);
+	o->tell.user = user_number(&hdl);
 	rc = cont_seal_tell(op->tx, o->cont, op->rpc);
 	if (rc == 0 && o->is_new)
 		rc = open_new(op->svc, op->tx, in, &hdl, prop, o);
@@ -366,7 +365,11 @@ open_tx(struct pool_op *op, struct opening *o)
 		rc = reply_props(op->rpc, prop, &out->props);
 	daos_prop_free(prop);
 	if (rc == 0)
-		rc = cont_snaps_get(op->tx, o->cont, op->rpc, &o->snaps);
+		rc = cont_snaps_get(op->tx, o->cont, op->rpc, &o->tell.snaps);
+	if (rc == 0)
+		rc = cont_limits_get(op->tx, o->cont, &o->tell.limits);
+	if (rc == 0)
+		rc = cont_limits_get(op->tx, NULL, &o->tell.pool_limits);
 	return rc != 0 ? rc : cont_info_fill(op->tx, op->rpc, o->cont, &out->info);
 }
 
@@ -387,8 +390,13 @@ cont_op_open(struct pool_svc *svc, crt_rpc_t *rpc)
 	if (rc == 0) {
 		if (o.evicted.nr > 0)
 			cont_tgts_close(svc, o.evicted.v, o.evicted.nr);
+		o.tell.cont = o.cont;
+		o.tell.hdl = in->cont_hdl.b;
+		o.tell.pool_hdl = o.df.pool_hdl;
+		o.tell.flags = o.df.flags;
+		o.tell.capas = o.df.capas;
 		/* An engine that misses it asks when it is needed. */
-		(void)!cont_tgts_open(svc, o.cont, in->cont_hdl.b, &o.df, o.snaps, o.user);
+		(void)!cont_tgts_open(svc, &o.tell);
 		uuid_copy(out->cont.b, o.cont);
 		out->capas = o.df.capas;
 	}
@@ -537,6 +545,7 @@ destroy_rest(struct pool_svc *svc, crt_rpc_t *rpc, const uuid_t cont, const stru
 		return begin_rc;
 	if (rc == 0)
 		rc = destroy_end_tx(op.tx, cont);
+	cont_budgets_drop(svc->ps_cont, cont);
 	return pool_op_end(&op, rc != 0 ? rc : cont_gone_note(svc, op.tx, cont, told_version));
 }
 
@@ -591,7 +600,10 @@ hdl_find_tx(struct rdb_tx *tx, crt_rpc_t *rpc)
 	out->flags = df.flags;
 	out->capas = df.capas;
 	uuid_copy(out->pool_hdl.b, df.pool_hdl);
-	return cont_snaps_get(tx, in->cont.b, rpc, &out->snaps);
+	rc = cont_limits_get(tx, in->cont.b, &out->limits);
+	if (rc == 0)
+		rc = cont_limits_get(tx, NULL, &out->pool_limits);
+	return rc != 0 ? rc : cont_snaps_get(tx, in->cont.b, rpc, &out->snaps);
 }
 
 MAY_YIELD int
@@ -677,6 +689,7 @@ cont_step_up(struct pool_svc *svc)
 		return -DER_NOMEM;
 	D_ASSERT(svc->ps_cont == NULL);
 	d_list_init(&cs->destroying);
+	d_list_init(&cs->budgets);
 	ult_mutex_init(&cs->snap_lock);
 	svc->ps_cont = cs;
 	return 0;
@@ -688,6 +701,8 @@ cont_step_down(struct pool_svc *svc)
 	struct cont_svc *cs = svc->ps_cont;
 
 	D_ASSERT(cs == NULL || d_list_empty(&cs->destroying));
+	if (cs != NULL)
+		cont_budgets_drop(cs, NULL);
 	free(cs);
 	svc->ps_cont = NULL;
 }
@@ -731,6 +746,7 @@ const struct ds_pool_cont_ops cont_pool_ops = {
 	.step_down = cont_step_down,
 	.sweep = cont_gone_sweep,
 	.hdls_closed = cont_hdls_closed,
+	.limits_changed = cont_limits_changed,
 	.count = cont_count,
 	.child_open = cont_child_open,
 	.child_close = cont_child_close,

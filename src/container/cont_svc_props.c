@@ -101,6 +101,8 @@ cont_props_new(struct pool_svc *svc, struct rdb_tx *tx, const daos_prop_t *given
 			rc = set_derived(svc, &table[i], pool, ident, entry);
 	}
 	daos_prop_free(pool);
+	if (rc == 0)
+		rc = prop_list_add_extras(PROP_CONT, prop, given);
 	if (rc != 0) {
 		daos_prop_free(prop);
 		return rc;
@@ -297,6 +299,9 @@ cont_op_prop_set(struct pool_svc *svc, crt_rpc_t *rpc)
 		rc = sec_acl_check_cont(acl->dpe_val_ptr);
 	if (rc == 0)
 		rc = pool_op_run(svc, rpc, prop_set_tx, prop);
+	if (rc == 0 &&
+	    (daos_prop_entry_get(prop, DAOS_PROP_CO_MAX_IOPS) != NULL || daos_prop_entry_get(prop, DAOS_PROP_CO_MAX_BW) != NULL))
+		rc = cont_limits_changed(svc, in->cont.b);
 	daos_prop_free(prop);
 	return rc;
 }

@@ -18,7 +18,8 @@ struct cast {
 };
 
 _Static_assert(offsetof(struct cont_tgt_open_out, rc) == 0 && offsetof(struct cont_tgt_close_out, rc) == 0 &&
-		   offsetof(struct cont_tgt_destroy_out, rc) == 0 && offsetof(struct cont_tgt_snaps_out, rc) == 0,
+		       offsetof(struct cont_tgt_destroy_out, rc) == 0 && offsetof(struct cont_tgt_snaps_out, rc) == 0 &&
+		       offsetof(struct cont_tgt_limits_out, rc) == 0,
 	       "cast_done()");
 
 static int
@@ -57,17 +58,32 @@ cast_all(struct cast *cast, uint32_t idx, const void *in, size_t in_bytes)
 }
 
 MAY_YIELD int
-cont_tgts_open(struct pool_svc *svc, const uuid_t cont, const uuid_t hdl, const struct cont_hdl_df *df,
-	       struct cont_snaps snaps, uint64_t user)
+cont_tgts_open(struct pool_svc *svc, const struct cont_open_arg *arg)
 {
 	struct cast             cast = {.svc = svc, .what = "opening a container"};
-	struct cont_tgt_open_in in = {.flags = df->flags, .capas = df->capas, .snaps = snaps, .user = user};
+	struct cont_tgt_open_in in = {.flags = arg->flags,
+				      .capas = arg->capas,
+				      .snaps = arg->snaps,
+				      .user = arg->user,
+				      .limits = arg->limits,
+				      .pool_limits = arg->pool_limits};
+
+	uuid_copy(in.pool.b, svc->ps_rsvc.rs_uuid);
+	uuid_copy(in.cont.b, arg->cont);
+	uuid_copy(in.cont_hdl.b, arg->hdl);
+	uuid_copy(in.pool_hdl.b, arg->pool_hdl);
+	return cast_all(&cast, CONT_TGT_OPEN, &in, sizeof(in));
+}
+
+MAY_YIELD int
+cont_tgts_limits(struct pool_svc *svc, const uuid_t cont, const struct cont_limits *limits)
+{
+	struct cast               cast = {.svc = svc, .what = "telling limits"};
+	struct cont_tgt_limits_in in = {.limits = *limits};
 
 	uuid_copy(in.pool.b, svc->ps_rsvc.rs_uuid);
 	uuid_copy(in.cont.b, cont);
-	uuid_copy(in.cont_hdl.b, hdl);
-	uuid_copy(in.pool_hdl.b, df->pool_hdl);
-	return cast_all(&cast, CONT_TGT_OPEN, &in, sizeof(in));
+	return cast_all(&cast, CONT_TGT_LIMITS, &in, sizeof(in));
 }
 
 MAY_YIELD void

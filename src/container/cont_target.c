@@ -203,10 +203,10 @@ hdl_open(struct cont_tgt *tgt, const struct cont_open_arg *arg)
 {
 	struct cont_child *cc;
 	struct cont_hdl   *hdl;
-	int                rc;
+	int                rc = cont_tgt_hear_limits(tgt, arg);
 
-	if (hdl_find(tgt, arg->hdl) != NULL)
-		return 0;
+	if (rc != 0 || hdl_find(tgt, arg->hdl) != NULL)
+		return rc;
 	rc = child_get(tgt, arg->cont, arg->snaps, &cc);
 	if (rc != 0)
 		return rc;
@@ -322,6 +322,7 @@ cont_tgt_destroy(struct cont_tgt *tgt, const uuid_t cont)
 			cc->cc_ending = false;
 		return -DER_BUSY;
 	}
+	cont_tgt_drop_limits(tgt, cont);
 	rc = vos_cont_destroy(tgt->pool->spc_vos, cont);
 	if (rc == 0)
 		cont_agg_gc(tgt);
@@ -334,7 +335,15 @@ cont_tgt_destroy(struct cont_tgt *tgt, const uuid_t cont)
 MAY_YIELD static int
 open_found(struct cont_tgt *tgt, const struct cont_hdl_find_in *in, const struct cont_hdl_find_out *out, uint64_t snaps_gen)
 {
-	struct cont_open_arg open = {.cont = in->cont.b, .hdl = in->cont_hdl.b, .pool_hdl = out->pool_hdl.b, .flags = out->flags, .capas = out->capas, .user = out->user, .snaps = out->snaps};
+	struct cont_open_arg open = {.cont = in->cont.b,
+				     .hdl = in->cont_hdl.b,
+				     .pool_hdl = out->pool_hdl.b,
+				     .flags = out->flags,
+				     .capas = out->capas,
+				     .user = out->user,
+				     .snaps = out->snaps,
+				     .limits = out->limits,
+				     .pool_limits = out->pool_limits};
 	int                  rc = 0;
 
 	if (out->map.iov_len > 0)
@@ -477,6 +486,7 @@ cont_child_open(struct ds_pool_child *child)
 	tgt->pool = child;
 	d_hash_init(&tgt->hdls, hdl_key_eq);
 	d_list_init(&tgt->conts);
+	d_list_init(&tgt->gates);
 	rc = cont_agg_start(tgt);
 	if (rc != 0) {
 		d_hash_fini(&tgt->hdls);
@@ -510,6 +520,7 @@ cont_child_gone(struct ds_pool_child *child)
 
 	D_ASSERT(tgt->stopping && d_list_empty(&tgt->conts));
 	D_ASSERT(tgt->reclaim.waiters == 0);
+	cont_tgt_drop_limits(tgt, NULL);
 	d_hash_fini(&tgt->hdls);
 	free(tgt);
 	child->spc_cont_data = NULL;

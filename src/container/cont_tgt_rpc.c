@@ -48,7 +48,15 @@ MAY_YIELD static int
 open_one(struct cont_tgt *tgt, const void *vin)
 {
 	const struct cont_tgt_open_in *in = vin;
-	struct cont_open_arg           arg = {.cont = in->cont.b, .hdl = in->cont_hdl.b, .pool_hdl = in->pool_hdl.b, .flags = in->flags, .capas = in->capas, .snaps = in->snaps, .user = in->user};
+	struct cont_open_arg           arg = {.cont = in->cont.b,
+					      .hdl = in->cont_hdl.b,
+					      .pool_hdl = in->pool_hdl.b,
+					      .flags = in->flags,
+					      .capas = in->capas,
+					      .user = in->user,
+					      .snaps = in->snaps,
+					      .limits = in->limits,
+					      .pool_limits = in->pool_limits};
 
 	return cont_tgt_open(tgt, &arg);
 }
@@ -119,5 +127,23 @@ cont_tgt_snaps_handler(crt_rpc_t *rpc)
 	struct cont_tgt_snaps_out *out = rpc->cr_output;
 
 	out->rc = on_each(rpc, in->pool.b, snaps_one);
+	crt_reply_send(rpc);
+}
+
+MAY_YIELD static int
+limits_one(struct cont_tgt *tgt, const void *vin)
+{
+	const struct cont_tgt_limits_in *in = vin;
+
+	return cont_tgt_set_limits(tgt, in->cont.b, &in->limits);
+}
+
+MAY_YIELD void
+cont_tgt_limits_handler(crt_rpc_t *rpc)
+{
+	struct cont_tgt_limits_in  *in = rpc->cr_input;
+	struct cont_tgt_limits_out *out = rpc->cr_output;
+
+	out->rc = on_each(rpc, in->pool.b, limits_one);
 	crt_reply_send(rpc);
 }

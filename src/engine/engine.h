@@ -209,8 +209,15 @@ void *dss_module_tls(const struct dss_module_key *key); /**< of the calling xstr
 struct dss_req_attr {
 	uuid_t   pool;        /**< null: anonymous, runs at once */
 	enum dss_req_kind { DSS_REQ_UPDATE, DSS_REQ_FETCH, DSS_REQ_OTHER } kind;
-	uint64_t user; /**< the same for requests that take turns as one; 0: not known */
+	uint64_t user;  /**< the same for requests that take turns as one; 0: not known */
+	bool     waits; /**< told to the module: the target is busy. Only then does @user matter, and is worth a look-up */
 };
+/**
+ * The calling request of a target is about to wait for long: another may run in its place until dss_req_resume().
+ * False: too many wait so already, and it must not.
+ */
+bool dss_req_pause(void) MUST_CHECK;
+void dss_req_resume(void);
 
 struct dss_drpc_call {        /**< a dRPC from daos_server; runs in a ULT of xstream 0 */
 	int32_t     method;

@@ -9,7 +9,8 @@
  *     pool B: ann r2 r3
  *
  * When ENGINE_SCHED_QUEUE_NR wait, those who have their share of them are refused (OVERLOAD_RETRY), and ask again after a pause.
- * At twice as many everybody is.
+ * At twice as many everybody is. Refusing goes on until the queue is much shorter: else each place that becomes free would go to
+ * the client that was just answered, which asks again at once, and those that pause would never get in.
  *
  * A started request is a ULT that runs the handler; its record goes back to the free list when it
  * ends. The scheduler is a poller of the xstream: it runs after the network's in every cycle.
@@ -18,7 +19,8 @@
  * fetches behind a waiting update are started before it. Without pressure a user's order is strict.
  *
  * Invariants:
- *  1. inflight_nr <= credits for queued requests; requests without a pool are counted, not limited.
+ *  1. A queued request starts only while inflight_nr < credits; requests without a pool are counted, not limited. One that is
+ *     paused (dss_req_pause()) adds a credit.
  *  2. A user is on its pool's busy_users if and only if one of its queues is not empty; a pool on busy_pools if it has such users.
  *  3. A record is on exactly one list: idle_reqs, or one queue; or it is held by its ULT.
  *  4. The sum of queue lengths is stat.queue_len.
@@ -50,6 +52,7 @@ struct sched_user {
 	uint64_t           id;
 	d_list_t           queues[SCHED_Q_NR];
 	uint32_t           queue_len;
+	uint32_t           shed_to; /**< it is refused until its queue is so short; 0: it is not */
 };
 
 struct sched_pool {
@@ -473,15 +476,30 @@ nothing_to_start(void *arg)
 	       (sched->throttled && sched->stat.inflight_nr > 0);
 }
 
+static bool
+is_shedding(uint32_t *shed_to, uint32_t queue_len)
+{
+	if (queue_len <= *shed_to)
+		*shed_to = 0;
+	return *shed_to != 0;
+}
+
 /** @user: NULL if it has nothing queued. */
 static bool
-has_room(const struct engine_sched *sched, const struct sched_pool *pool, const struct sched_user *user)
+has_room(struct engine_sched *sched, const struct sched_pool *pool, struct sched_user *user)
 {
+	if (is_shedding(&sched->shed_to, sched->stat.queue_len) || (user != NULL && is_shedding(&user->shed_to, user->queue_len)))
+		return false;
 	if (LIKELY(sched->stat.queue_len < ENGINE_SCHED_QUEUE_NR))
 		return true;
-	if (sched->stat.queue_len >= 2 * ENGINE_SCHED_QUEUE_NR)
+	if (sched->stat.queue_len >= 2 * ENGINE_SCHED_QUEUE_NR) {
+		sched->shed_to = ENGINE_SCHED_QUEUE_NR;
 		return false;
-	return user == NULL || user->queue_len < ENGINE_SCHED_QUEUE_NR / sched->busy_nr / pool->busy_nr;
+	}
+	if (user == NULL || user->queue_len < ENGINE_SCHED_QUEUE_NR / sched->busy_nr / pool->busy_nr)
+		return true;
+	user->shed_to = user->queue_len / 2;
+	return false;
 }
 
 /** Errors: OVERLOAD_RETRY | NOMEM */
@@ -549,6 +567,7 @@ engine_sched_rpc(crt_context_t ctx, crt_rpc_t *rpc, crt_rpc_hdlr_t hdlr, void *a
 	req->sched = sched;
 	req->rpc = rpc;
 	req->hdlr = hdlr;
+	attr.waits = sched->stat.queue_len + sched->stat.inflight_nr >= sched->credits || sched->throttled;
 	if (sched->queues && mod != NULL && mod->sm_req_attr != NULL)
 		mod->sm_req_attr(rpc, &attr);
 	req->queue = attr.kind == DSS_REQ_UPDATE ? SCHED_Q_UPDATE : SCHED_Q_OTHER;
@@ -667,6 +686,33 @@ dss_sched_stat(struct dss_xstream *dx, struct dss_sched_stat *stat)
 	struct engine_xs *exs = CONTAINER_OF(dx, struct engine_xs, pub);
 
 	*stat = exs->sched.stat;
+}
+
+static struct engine_sched *
+sched_self(void)
+{
+	D_ASSERT_TGT_XS();
+	return &CONTAINER_OF(dss_self(), struct engine_xs, pub)->sched;
+}
+
+bool
+dss_req_pause(void)
+{
+	struct engine_sched *sched = sched_self();
+
+	if (sched->credits == ENGINE_SCHED_CREDITS + ENGINE_SCHED_PAUSED_NR)
+		return false;
+	sched->credits++;
+	return true;
+}
+
+void
+dss_req_resume(void)
+{
+	struct engine_sched *sched = sched_self();
+
+	D_ASSERT(sched->credits > ENGINE_SCHED_CREDITS);
+	sched->credits--;
 }
 
 void

@@ -11,6 +11,7 @@
 #define ENGINE_SCHED_CREDITS      512  /**< requests of one xstream that have a ULT at one time */
 #define ENGINE_SCHED_QUEUE_NR     4096 /**< requests that may wait, each with a message of up to 16 KiB */
 #define ENGINE_SCHED_UPD_CREDITS  16   /**< of them updates of one pool, under pressure */
+#define ENGINE_SCHED_PAUSED_NR    1024 /**< further ones with a ULT: dss_req_pause() */
 
 struct sched_pool;
 struct sched_req;
@@ -34,6 +35,7 @@ struct engine_sched {
 	d_list_t                   slabs;
 	uint64_t                   seq;
 	uint32_t                   credits, busy_nr; /**< busy_nr: of busy_pools */
+	uint32_t                   shed_to;          /**< all are refused until so few wait; 0: they are not */
 	bool                       queues;     /**< target xstreams queue; others run at once */
 	bool                       throttled;  /**< last look found only throttled updates */
 	struct dss_sched_stat      stat;

@@ -121,6 +121,8 @@ struct obj_op {
 	struct dc_tx             *tx;        /**< a reference; NULL: none that is committed */
 	daos_epoch_t              epoch;     /**< of a read: a snapshot; 0: now */
 	uint64_t                  begin_ns;
+	uint64_t                  heard_ns;  /**< when it began, or servers said last that they are busy */
+	uint32_t                  busy_nr;   /**< rounds that ended so */
 	uint32_t                  retry_nr;  /**< rounds that ended in another try */
 	uint32_t                  timeout_nr; /**< of those, because a server did not answer */
 	uint32_t                  no_hdl_nr; /**< of those, because the server doesn't know the handle */

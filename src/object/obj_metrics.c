@@ -140,7 +140,7 @@ obj_metrics_end(const struct obj_call *call, int rc)
 	D_ASSERT_TGT_XS();
 	D_ASSERT(op < DS_POOL_OP_NR && m->active_nr[op] > 0);
 	m->active_nr[op]--;
-	if (call->hdl != NULL)
+	if (call->hdl != NULL && rc != -DER_OVERLOAD_RETRY)
 		ds_pool_count(call->hdl->sch_pool, op, rc == 0 ? call->bytes : 0, us, (call->in->flags & OBJ_RF_RESEND) != 0);
 	if (op == DS_POOL_OP_UPDATE || op == DS_POOL_OP_TGT_UPDATE)
 		d_tm_own_sample((op == DS_POOL_OP_UPDATE ? m->update : m->tgt_update)[size_idx(call->bytes)], us);

@@ -12,7 +12,7 @@
  *
  * An engine that restarts shows as UNREACH, TIMEDOUT, NO_HDL and the like for some seconds: the
  * operation waits, longer from try to try, so that its caller sees a pause. After retry_ns the last
- * error is the result.
+ * error is the result. Time in which servers say that they are busy (OVERLOAD_RETRY) does not count.
  *
  * Invariants:
  *  1. Everything here runs under the lock of the task's context.
@@ -41,6 +41,7 @@
 #define OBJ_EARLY_NR        12
 #define OBJ_PAUSE_US_MIN  2000
 #define OBJ_PAUSE_US_MAX  1000000
+#define OBJ_PAUSE_US_BUSY   100000 /**< after OVERLOAD_RETRY, and a 16th more each time */
 #define OBJ_NO_HDL_MAX    6
 #define OBJ_MAP_EACH      4 /**< tries after which a newer pool map is asked for unasked */
 #define OBJ_BUSY_NS         (20 * NSEC_PER_MSEC) /**< within this time members hear that a change is committed */
@@ -405,10 +406,23 @@ may_retry(struct obj_op *op, int rc)
 
 	if (rc == -DER_NO_HDL && ++op->no_hdl_nr > OBJ_NO_HDL_MAX)
 		return false;
-	return !dc_task_is_aborted(op->task) && plat_now_ns() - op->begin_ns < oc->retry_ns;
+	return !dc_task_is_aborted(op->task) && plat_now_ns() - op->heard_ns < oc->retry_ns;
 }
 
-/** Doubles from try to try; a random half, so that clients which failed together come back apart. */
+/** All servers that are needed are there, and have no room or are at a limit: that is waited for as long as it takes. */
+static void
+note_busy(struct obj_op *op)
+{
+	for (uint32_t i = 0; i < op->part_nr; i++)
+		if (!op->parts[i].done && op->parts[i].rc != -DER_OVERLOAD_RETRY)
+			return;
+	op->heard_ns = plat_now_ns();
+	if (op->busy_nr++ == op->retry_nr) /* no copy was carried out so far, so there is none that servers could forget */
+		op->begin_ns = op->heard_ns;
+}
+
+/** Doubles from try to try; a random half, so that clients which failed together come back apart. Busy servers are asked
+ *  nearly as often by who has waited long as by who is new. */
 static uint64_t
 pause_us(struct obj_op *op, int rc)
 {
@@ -416,7 +430,9 @@ pause_us(struct obj_op *op, int rc)
 
 	if ((rc == -DER_STALE && op->retry_nr == 0) || rc == -DER_RF)
 		return 0;
-	if (op->retry_nr < 10)
+	if (rc == -DER_OVERLOAD_RETRY)
+		us = MIN_OF(OBJ_PAUSE_US_BUSY + (uint64_t)OBJ_PAUSE_US_BUSY / 16 * op->busy_nr, us);
+	else if (op->retry_nr < 10)
 		us = MIN_OF((uint64_t)OBJ_PAUSE_US_MIN << op->retry_nr, us);
 	D_ASSERT(us >= OBJ_PAUSE_US_MIN && us <= OBJ_PAUSE_US_MAX);
 	return us / 2 + plat_random() % (us / 2);
@@ -427,7 +443,7 @@ retry_later(struct obj_op *op, int rc)
 {
 	uint64_t us = pause_us(op, rc);
 
-	if (op->retry_nr == 8)
+	if (op->retry_nr == 8 && rc != -DER_OVERLOAD_RETRY)
 		D_NOTE("%s of object %016lx.%016lx waits for a server since %llu ms: " DF_RC,
 		       obj_opc_name(op->kind->opc), op->obj->oid.hi, op->obj->oid.lo,
 		       (unsigned long long)((plat_now_ns() - op->begin_ns) / NSEC_PER_MSEC), DP_RC(rc));
@@ -479,7 +495,7 @@ wants_map(const struct obj_op *op, int rc)
 {
 	if (op->map_wanted > dc_pool_map_version(op->obj->cont->dc_pool) || rc == -DER_RF || rc == -DER_TIMEDOUT)
 		return true;
-	return rc != -DER_NO_HDL && op->retry_nr % OBJ_MAP_EACH == OBJ_MAP_EACH - 1;
+	return rc != -DER_NO_HDL && rc != -DER_OVERLOAD_RETRY && op->retry_nr % OBJ_MAP_EACH == OBJ_MAP_EACH - 1;
 }
 
 /** A rank is nowhere that we know of, or not there any more: it may have joined, or moved, since this client began. */
@@ -499,6 +515,7 @@ round_end(struct obj_op *op)
 	op->timeout_nr += rc == -DER_TIMEDOUT;
 	if (daos_rc_is_transient(rc) || may_be_back(op, rc)) {
 		op->map_asked |= rc == -DER_RF;
+		note_busy(op);
 		if (wants_address(rc))
 			client_refresh(op->obj->cl);
 		if (!may_retry(op, rc)) /* a stale map is nothing that a user could do something about */
@@ -585,6 +602,7 @@ op_create(tse_task_t *task, const struct obj_op_kind *kind, struct dc_obj *obj, 
 			      .args     = dc_task_get_args(task),
 			      .conds    = conds,
 			      .begin_ns = plat_now_ns()};
+	op->heard_ns = op->begin_ns;
 	op->parts = &op->part1;
 	op->obj = obj;
 	if (obj != NULL && obj->cont->dc_sealer != NULL)

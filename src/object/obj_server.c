@@ -313,6 +313,8 @@ obj_call_begin(struct obj_call *call, crt_rpc_t *rpc, enum obj_access access)
 	if (call->member || call->part)
 		return call->member ? obj_member_begin(call) : obj_part_begin(call);
 	rc = check_access(call, access);
+	if (rc == 0 && UNLIKELY(call->hdl->sch_pool->spc_limited))
+		rc = ds_cont_limit_enter(call->hdl, &call->pass);
 	if (rc == 0)
 		rc = check_placement(call);
 	if (rc != 0)
@@ -421,6 +423,8 @@ obj_call_end(struct obj_call *call, int rc)
 		log_failure(call, rc);
 	call->out->rc = rc;
 	obj_metrics_end(call, rc);
+	if (UNLIKELY(call->pass.given))
+		ds_cont_limit_leave(call->hdl, &call->pass, rc == 0 && !call->replayed ? obj_call_user_bytes(call) : 0);
 	if (call->paced_ns != 0)
 		obj_pace_end(&call->tls->pace, call->paced_ns);
 	reply(call);
@@ -513,7 +517,8 @@ obj_req_attr(crt_rpc_t *rpc, struct dss_req_attr *attr)
 	    (OBJ_RF_MEMBER | OBJ_RF_COPY | OBJ_RF_PART)) /* it runs at once: two busy engines would wait for each other's queues */
 		return;
 	uuid_copy(attr->pool, hdr->pool.b);
-	attr->user = ds_cont_hdl_user(hdr->pool.b, hdr->hdl.b);
+	if (attr->waits)
+		attr->user = ds_cont_hdl_user(hdr->pool.b, hdr->hdl.b);
 	switch (CRT_OPC_IDX(rpc->cr_opc)) {
 	case OBJ_OPC_UPDATE:
 	case OBJ_OPC_PUNCH:

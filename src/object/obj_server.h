@@ -54,8 +54,10 @@ struct obj_call {
 	uint32_t               part_nr;   /**< other groups of a transaction that is decided here */
 	uint32_t               counts_as; /**< enum ds_pool_op */
 	uint64_t               begun_ns;
-	uint64_t               paced_ns; /**< of a copy that may go on; 0: it has not come so far */
-	uint64_t               bytes;    /**< of values that are stored or read */
+	uint64_t               paced_ns;  /**< of a copy that may go on; 0: it has not come so far */
+	uint64_t               bytes;     /**< of values that are stored or read */
+	uint64_t               far_bytes; /**< of a fetch: read from other members besides */
+	struct ds_cont_pass    pass;
 };
 
 /** The shard that names the members of its change, as in dtx_group_find(). */
@@ -110,6 +112,8 @@ MAY_YIELD void obj_call_end(struct obj_call *call, int rc);
 /** Look at the state, again as long as changes that the answer depends on are under way. */
 MAY_YIELD int obj_call_look(struct obj_call *call, int (*look)(struct obj_call *call, const void *in)) MUST_CHECK;
 struct vos_cont *obj_call_vos(const struct obj_call *call);
+/** Of a request of a client that has succeeded (obj_server_limit.c). */
+uint64_t obj_call_user_bytes(const struct obj_call *call);
 /** Carry a change out, at call->epoch; while there is no space, wait for what was deleted and do it
  * again. */
 MAY_YIELD int obj_call_change(struct obj_call *call,

@@ -332,6 +332,7 @@ reply_with_coded(struct obj_call *call, const struct obj_rw_in *in, struct vos_i
 	if (rc != 0)
 		return rc;
 	call->bytes = bytes - coded->bytes; /* others count theirs */
+	call->far_bytes = coded->bytes;
 	if (in->bulk == NULL) {
 		rc = obj_coded_read(coded, buf);
 		return rc != 0 ? rc : reply_inline(call->rpc, in->iods.nr, io, bytes);

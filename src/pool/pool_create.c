@@ -167,6 +167,8 @@ create_props(const struct pool_create_req *req, daos_prop_t **ret_prop)
 		if (rc == 0 && table[i].type == DAOS_PROP_PO_SVC_LIST)
 			rc = d_rank_list_dup(req->svc_ranks, (d_rank_list_t **)&entry->dpe_val_ptr);
 	}
+	if (rc == 0)
+		rc = prop_list_add_extras(PROP_POOL, prop, req->prop);
 	if (rc != 0) {
 		daos_prop_free(prop);
 		return rc;

@@ -50,12 +50,14 @@ svc_call(const struct target *target, uint32_t idx, void *in, size_t in_bytes, c
 
 /* ---- properties ---- */
 
+#define PROP_NR_MAX (DAOS_PROP_PO_NUM + PROP_EXTRA_NR_MAX)
+
 static int
 prop_from_msg(const Mgmt__PoolProperty *msg, struct daos_prop_entry *entry)
 {
 	const struct prop_desc *desc = prop_desc_by_type(msg->number);
 
-	if (desc == NULL || desc->type >= DAOS_PROP_PO_MAX)
+	if (desc == NULL || prop_scope_of(desc->type) != PROP_POOL)
 		return -DER_INVAL;
 	if (desc->kind == PROP_KIND_NUM && msg->value_case == MGMT__POOL_PROPERTY__VALUE_NUMVAL) {
 		*entry = (struct daos_prop_entry){.dpe_type = desc->type, .dpe_val = msg->numval};
@@ -73,7 +75,7 @@ props_from_msgs(Mgmt__PoolProperty **msgs, size_t nr, uint32_t extra, daos_prop_
 	daos_prop_t *prop;
 	int          rc = 0;
 
-	if (nr > DAOS_PROP_PO_NUM)
+	if (nr > PROP_NR_MAX)
 		return -DER_INVAL;
 	prop = daos_prop_alloc(nr + extra);
 	if (prop == NULL)
@@ -176,8 +178,8 @@ static void
 reply_props(struct dss_drpc_call *call, const daos_prop_t *prop)
 {
 	Mgmt__PoolGetPropResp resp = MGMT__POOL_GET_PROP_RESP__INIT;
-	Mgmt__PoolProperty    msgs[DAOS_PROP_PO_NUM], *ptrs[DAOS_PROP_PO_NUM];
-	size_t                nr = MIN_OF(prop->dpp_nr, (uint32_t)DAOS_PROP_PO_NUM);
+	Mgmt__PoolProperty    msgs[PROP_NR_MAX], *ptrs[PROP_NR_MAX];
+	size_t                nr = MIN_OF(prop->dpp_nr, PROP_NR_MAX);
 
 	for (size_t i = 0; i < nr; i++) {
 		int rc = prop_to_msg(&prop->dpp_entries[i], &msgs[i]);
@@ -198,7 +200,9 @@ reply_props(struct dss_drpc_call *call, const daos_prop_t *prop)
 MAY_YIELD static int
 get_prop(const Mgmt__PoolGetPropReq *req, daos_prop_t **ret_prop)
 {
-	struct pool_query_in   in = {.prop_types = {.nr = req->n_numbers, .v = req->numbers}, .prop_all = req->n_numbers == 0};
+	struct pool_query_in   in = {.bits = POOL_QUERY_EXTRAS,
+				     .prop_types = {.nr = req->n_numbers, .v = req->numbers},
+				     .prop_all = req->n_numbers == 0};
 	struct pool_query_out *out;
 	struct target          target;
 	crt_rpc_t             *rpc;

@@ -29,7 +29,7 @@ static const struct {
 
 struct pool_tgt_metrics {
 	struct d_tm_node *ops[DS_POOL_OP_NR];
-	struct d_tm_node *resent;
+	struct d_tm_node *resent, *delayed, *delay_us, *refused;
 	struct d_tm_node *bytes[2], *latency[2]; /* of DS_POOL_OP_UPDATE, DS_POOL_OP_FETCH */
 	struct d_tm_node *space[TGT_SPACE_NR];
 	struct d_tm_node *scrub[ARRAY_NR(scrub_metrics)];
@@ -81,6 +81,9 @@ add_all(struct adding *a, struct pool_tgt_metrics *m)
 	for (uint32_t i = 0; i < DS_POOL_OP_NR; i++)
 		m->ops[i] = add(a, D_TM_COUNTER, "Requests for objects that were processed", "ops", "ops/", ds_pool_op_name(i));
 	m->resent = add(a, D_TM_COUNTER, "Changes that clients have sent again", "updates", "resent", "");
+	m->delayed = add(a, D_TM_COUNTER, "Requests that waited for max_iops or max_bw", "ops", "limits/", "delayed");
+	m->delay_us = add(a, D_TM_COUNTER, "Time that requests waited for max_iops or max_bw", "us", "limits/", "delay");
+	m->refused = add(a, D_TM_COUNTER, "Delayed requests whose clients were told to ask again", "ops", "limits/", "refused");
 	m->bytes[0] = add(a, D_TM_COUNTER, "Bytes written", "bytes", "xferred/", "update");
 	m->bytes[1] = add(a, D_TM_COUNTER, "Bytes read", "bytes", "xferred/", "fetch");
 	for (uint32_t i = 0; i < 2; i++) {
@@ -143,6 +146,18 @@ ds_pool_count(const struct ds_pool_child *child, enum ds_pool_op op, uint64_t by
 		return;
 	d_tm_own_count(m->bytes[op], bytes);
 	d_tm_own_sample(m->latency[op], latency_us);
+}
+
+void
+ds_pool_count_delayed(const struct ds_pool_child *child, uint64_t waited_us, bool refused)
+{
+	struct pool_tgt_metrics *m = child->spc_metrics;
+
+	if (m == NULL)
+		return;
+	d_tm_own_count(m->delayed, 1);
+	d_tm_own_count(m->delay_us, waited_us);
+	d_tm_own_count(m->refused, refused);
 }
 
 /* ---- of the service, where it leads ---- */

@@ -26,6 +26,8 @@ const char *ds_pool_op_name(enum ds_pool_op op);
 
 /** A request of a target has ended. @bytes: of values that it stored or read. On the target's xstream; a few ns. */
 void ds_pool_count(const struct ds_pool_child *child, enum ds_pool_op op, uint64_t bytes, uint64_t latency_us, bool resent);
+/** A request has waited for a limit of the pool or its container, and goes on, or its client is told to ask again. */
+void ds_pool_count_delayed(const struct ds_pool_child *child, uint64_t waited_us, bool refused);
 /** The service has answered @rpc, whose input and output have the heads of pool_rpc.h: ops/<name> counts it if it was carried out.
  *  On xstream 0. */
 void ds_pool_count_svc(const crt_rpc_t *rpc, const char *name);

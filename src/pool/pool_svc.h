@@ -96,6 +96,8 @@ int pool_props_put(struct rdb_tx *tx, const struct rdb_path *path, const daos_pr
 /** @types [nr], or all of the scope with nr 0; what is not stored is the default. */
 MAY_YIELD int pool_props_get(struct rdb_tx *tx, const struct rdb_path *path, bool cont, const uint32_t *types, uint32_t nr,
 			     daos_prop_t **ret_prop) MUST_CHECK;
+/** Append the prop_extras() of a pool that are not 0. */
+MAY_YIELD int pool_props_add_extras(struct rdb_tx *tx, const struct rdb_path *path, daos_prop_t *prop) MUST_CHECK;
 /** Encode into memory of the request. Takes nothing. */
 int pool_props_reply(crt_rpc_t *rpc, const daos_prop_t *prop, d_iov_t *ret_iov) MUST_CHECK;
 
@@ -173,6 +175,8 @@ struct ds_pool_cont_ops {
 	/** No target is being filled: a step of telling the ranks what was destroyed without them. @at: zeroed at first, then as
 	 *  it was left. INPROGRESS: there is more */
 	MAY_YIELD int (*sweep)(struct pool_svc *svc, uuid_t at);
+	/** max_iops or max_bw was set. @cont NULL: of the pool. */
+	MAY_YIELD int (*limits_changed)(struct pool_svc *svc, const unsigned char *cont);
 	/** Containers there are. */
 	MAY_YIELD int (*count)(struct rdb_tx *tx, uint64_t *ret_nr);
 	/** On the target xstream: a shard was opened; is being closed: drop what holds references. */

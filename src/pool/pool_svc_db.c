@@ -77,7 +77,7 @@ pool_props_get(struct rdb_tx *tx, const struct rdb_path *path, bool cont, const 
 	for (uint32_t i = 0; i < want_nr && rc == 0; i++) {
 		const struct prop_desc *desc = nr > 0 ? prop_desc_by_type(types[i]) : &table[i];
 
-		if (desc == NULL || desc < table || desc >= table + all_nr)
+		if (desc == NULL || (prop_scope_of(desc->type) == PROP_CONT) != cont)
 			rc = -DER_INVAL;
 		else
 			rc = prop_get(tx, path, desc, &prop->dpp_entries[i]);
@@ -88,6 +88,19 @@ pool_props_get(struct rdb_tx *tx, const struct rdb_path *path, bool cont, const 
 	}
 	*ret_prop = prop;
 	return 0;
+}
+
+MAY_YIELD int
+pool_props_add_extras(struct rdb_tx *tx, const struct rdb_path *path, daos_prop_t *prop)
+{
+	struct daos_prop_entry  entries[PROP_EXTRA_NR_MAX] = {0};
+	daos_prop_t             stored = {.dpp_entries = entries};
+	const struct prop_desc *extras = prop_extras(PROP_POOL, &stored.dpp_nr);
+	int                     rc = 0;
+
+	for (uint32_t i = 0; i < stored.dpp_nr && rc == 0; i++)
+		rc = prop_get(tx, path, &extras[i], &entries[i]);
+	return rc != 0 ? rc : prop_list_add_extras(PROP_POOL, prop, &stored);
 }
 
 int

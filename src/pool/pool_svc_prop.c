@@ -101,6 +101,8 @@ query_tx(const struct pool_svc *svc, struct rdb_tx *tx, crt_rpc_t *rpc)
 	if (rc != 0)
 		return rc;
 	rc = svc_list_now(svc, prop);
+	if (rc == 0 && in->prop_all && (in->bits & POOL_QUERY_EXTRAS) && uuid_is_null(in->hdl.b))
+		rc = pool_props_add_extras(tx, &path, prop);
 	if (rc == 0)
 		rc = pool_props_reply(rpc, prop, &out->props);
 	daos_prop_free(prop);
@@ -239,6 +241,16 @@ prop_set_tx(struct pool_op *op, void *prop)
 	return rc != 0 ? rc : pool_props_put(op->tx, &path, prop);
 }
 
+MAY_YIELD static int
+limits_tell(struct pool_svc *svc, daos_prop_t *prop)
+{
+	const struct ds_pool_cont_ops *ops = pool_module_of(svc->ps_rsvc.rs_engine)->cont_ops;
+
+	if (daos_prop_entry_get(prop, DAOS_PROP_PO_MAX_IOPS) == NULL && daos_prop_entry_get(prop, DAOS_PROP_PO_MAX_BW) == NULL)
+		return 0;
+	return ops == NULL ? 0 : ops->limits_changed(svc, NULL);
+}
+
 MAY_YIELD int
 pool_op_prop_set(struct pool_svc *svc, crt_rpc_t *rpc)
 {
@@ -260,6 +272,8 @@ pool_op_prop_set(struct pool_svc *svc, crt_rpc_t *rpc)
 		rc = affinity_check(svc, prop);
 	if (rc == 0)
 		rc = pool_op_run(svc, rpc, prop_set_tx, prop);
+	if (rc == 0)
+		rc = limits_tell(svc, prop);
 	daos_prop_free(prop);
 	if (rc == 0)
 		pool_svc_distribute(svc, NULL);

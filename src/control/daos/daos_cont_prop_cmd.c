@@ -167,6 +167,26 @@ wanted(struct cli *cli, const char *names, daos_prop_t **ret_props)
 	return rc;
 }
 
+/** Those that public DAOS lacks, where they are set. An earlier release does not know them. */
+static int
+add_extras(daos_handle_t coh, daos_prop_t *props)
+{
+	uint32_t                nr;
+	const struct prop_desc *table = prop_extras(PROP_CONT, &nr);
+	daos_prop_t            *extras = daos_prop_alloc(nr);
+	int                     rc;
+
+	if (extras == NULL)
+		return -DER_NOMEM;
+	for (uint32_t i = 0; i < nr; i++)
+		extras->dpp_entries[i].dpe_type = table[i].type;
+	rc = daos_cont_query(coh, NULL, extras, NULL);
+	if (rc == 0)
+		rc = prop_list_add_extras(PROP_CONT, props, extras);
+	daos_prop_free(extras);
+	return rc == -DER_INVAL ? 0 : rc;
+}
+
 static const char *
 prop_arg(struct cli *cli)
 {
@@ -190,6 +210,8 @@ get_prop(struct cli *cli)
 	if (rc != CLI_OK)
 		return rc;
 	rc = daos_cont_query(s->coh, NULL, props, NULL);
+	if (rc == 0 && prop_arg(cli) == NULL)
+		rc = add_extras(s->coh, props);
 	if (rc != 0) {
 		daos_prop_free(props);
 		return daos_cli_error(cli, "properties of container", s->cont, rc);

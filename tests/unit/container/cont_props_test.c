@@ -429,6 +429,40 @@ test_filters(void **state)
 	sw_run(1, 0, run_filters);
 }
 
+/** Clients of earlier releases refuse a list with a property that they do not know. */
+static void
+run_limits(void)
+{
+	struct cont_query_in all = {.hdl = sw_uuid(1), .cont = sw_uuid(10), .cont_hdl = sw_uuid(100), .prop_all = true};
+	struct cont_open_in  open = {.hdl = sw_uuid(1), .cont = sw_uuid(10), .cont_hdl = sw_uuid(100), .flags = DAOS_COO_RW};
+	d_iov_t              lists[2];
+
+	assert_int_equal(sw_connect(1, DAOS_PC_RW, NULL), 0);
+	assert_int_equal(create_with(0, DAOS_PROP_CO_MAX_BW, 1), -DER_INVAL);
+	assert_int_equal(create_with(0, DAOS_PROP_PO_MAX_IOPS, 1), -DER_INVAL);
+	assert_int_equal(create_with(0, DAOS_PROP_CO_MAX_IOPS, 70), 0);
+	lists[0] = ((const struct cont_open_out *)SW_CONT(OPEN, open))->props;
+	lists[1] = ((const struct cont_query_out *)SW_CONT(QUERY, all))->props;
+	for (int i = 0; i < 2; i++) {
+		daos_prop_t *prop;
+
+		assert_int_equal(prop_list_decode(lists[i].iov_buf, lists[i].iov_len, &prop), 0);
+		assert_int_equal(prop->dpp_nr, DAOS_PROP_CO_NUM);
+		assert_null(daos_prop_entry_get(prop, DAOS_PROP_CO_MAX_IOPS));
+		daos_prop_free(prop);
+	}
+	assert_int_equal(prop_of(0, DAOS_PROP_CO_MAX_IOPS), 70);
+	assert_int_equal(prop_of(0, DAOS_PROP_CO_MAX_BW), 0);
+	assert_int_equal(prop_set(0, DAOS_PROP_CO_MAX_BW, 1 << 20), 0);
+	assert_int_equal(prop_of(0, DAOS_PROP_CO_MAX_BW), 1 << 20);
+}
+
+static void
+test_limits(void **state)
+{
+	sw_run(1, 0, run_limits);
+}
+
 int
 main(void)
 {
@@ -442,6 +476,7 @@ main(void)
 		cmocka_unit_test(test_wrong_lists),
 		cmocka_unit_test(test_damaged_props),
 		cmocka_unit_test(test_filters),
+		cmocka_unit_test(test_limits),
 	};
 
 	if (d_log_setmasks("FATAL") != 0)

@@ -193,6 +193,52 @@ filters_that_make_no_sense(void **state)
 	assert_int_equal(cont_filter_check(&in), -DER_INVAL);
 }
 
+#define SECOND 1000000000ul
+
+/** Targets that always want more ask again as soon as they may use what they got. */
+static void
+limits_are_shared_by_any_number(void **state)
+{
+	const struct cont_limits limits = {.rates = {[CONT_OPS] = 100000}};
+
+	for (uint32_t nr = 1; nr <= 1000; nr *= 10) {
+		struct cont_ledger ledger = {0};
+		uint64_t           at_ns[1000] = {0}, got[1000] = {0}, sum = 0, ask_nr = 0;
+
+		for (uint32_t t = 0; at_ns[t] < 20 * SECOND; t = (t + 1) % nr) {
+			struct cont_amounts amounts = {{UINT64_MAX, UINT64_MAX}};
+			uint64_t            wait_ns = cont_limit_book(&ledger, &limits, 1, at_ns[t], &(struct cont_amounts){0}, &amounts);
+
+			assert_int_equal(amounts.of[CONT_BYTES], 0);
+			assert_in_range(wait_ns, 0, SECOND);
+			got[t] += at_ns[t] > SECOND ? amounts.of[CONT_OPS] : 0;
+			at_ns[t] += wait_ns;
+			sum += amounts.of[CONT_OPS];
+			ask_nr++;
+		}
+		assert_in_range(sum, 2000000, 2100000);
+		assert_in_range(ask_nr, 1, 20 * (30 + 10 * nr));
+		for (uint32_t t = 0; t < nr; t++)
+			assert_in_range(got[t] * nr, 1700000, 2100000);
+	}
+}
+
+static void
+limits_forgive_no_debt(void **state)
+{
+	const struct cont_limits limits = {.rates = {10, 1000}};
+	struct cont_ledger       ledger = {0};
+	struct cont_amounts      wanted = {{5, 5000}};
+
+	assert_int_equal(cont_limit_book(&ledger, &limits, 1, 99 * SECOND, &(struct cont_amounts){{0, 3100}}, &wanted), 3 * SECOND);
+	assert_int_equal(wanted.of[CONT_OPS], 1);
+	assert_int_equal(wanted.of[CONT_BYTES], 1);
+	ledger = (struct cont_ledger){0};
+	assert_int_equal(cont_limit_book(&ledger, &limits, 4, 0, &(struct cont_amounts){{10, 0}}, &wanted), 4 * SECOND);
+	assert_in_range(cont_limit_book(&ledger, &limits, 1, 0, &(struct cont_amounts){{UINT64_MAX, UINT64_MAX}}, &wanted),
+			86400 * SECOND, 31 * 86400 * SECOND);
+}
+
 int
 main(void)
 {
@@ -201,6 +247,8 @@ main(void)
 		cmocka_unit_test(exclusive_opens),
 		cmocka_unit_test(snapshot_room),
 		cmocka_unit_test(snapshot_names),
+		cmocka_unit_test(limits_are_shared_by_any_number),
+		cmocka_unit_test(limits_forgive_no_debt),
 		cmocka_unit_test(filter_functions),
 		cmocka_unit_test(filter_keys),
 		cmocka_unit_test(filter_parts),

@@ -203,6 +203,17 @@ ds_pool_learn(struct ds_pool *p, const d_iov_t *map, const d_rank_list_t *svc_ra
 	return 0;
 }
 
+int
+cont_tgt_hear_limits(struct cont_tgt *tgt, const struct cont_open_arg *arg)
+{
+	return 0;
+}
+
+void
+cont_tgt_drop_limits(struct cont_tgt *tgt, const unsigned char *cont)
+{
+}
+
 void
 crt_req_decref(crt_rpc_t *rpc)
 {

@@ -135,6 +135,19 @@ ds_cont_hdl_get(const uuid_t pool, const uuid_t cont, const uuid_t hdl, struct d
 	return 0;
 }
 
+MAY_YIELD int
+ds_cont_limit_enter(struct ds_cont_hdl *hdl, struct ds_cont_pass *ret_pass)
+{
+	fail_msg("the pool has no limit");
+	return 0;
+}
+
+void
+ds_cont_limit_leave(struct ds_cont_hdl *hdl, const struct ds_cont_pass *pass, uint64_t bytes)
+{
+	fail_msg("the pool has no limit");
+}
+
 uint64_t
 ds_cont_hdl_user(const uuid_t pool, const uuid_t hdl)
 {

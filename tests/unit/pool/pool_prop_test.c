@@ -160,6 +160,44 @@ levels_without_limit_are_minus_one(void **state)
 }
 
 static void
+text_of_limits(void **state)
+{
+	static const struct {
+		const char *name, *text, *shown;
+		uint64_t    value;
+	} good[] = {{"max_iops", "none", "none", 0},
+		    {"max_iops", "0", "none", 0},
+		    {"max_iops", "1", "1/s", 1},
+		    {"max_iops", "2.5k/s", "2500/s", 2500},
+		    {"max_bw", "None", "none", 0},
+		    {"max_bw", "100MB/s", "100 MB/s", 100000000},
+		    {"max_bw", "1.5 GiB", "1536 MiB/s", 3ull << 29},
+		    {"max_bw", "1025", "1025 B/s", 1025},
+		    {"max_bw", "1PiB", "1024 TiB/s", 1ull << 50}};
+	static const char *const bad[] = {"", "/s", "-1", "0.5", "0.0001k", "2P", "1/min", "1k/s/s", "1000000000000000000000000000000000"};
+	char                     text[32];
+
+	for (enum prop_scope scope = PROP_POOL; scope <= PROP_CONT; scope++) {
+		for (size_t i = 0; i < ARRAY_NR(good); i++) {
+			const struct prop_desc *desc = prop_desc_by_name(scope, good[i].name);
+
+			assert_ptr_equal(prop_desc_by_type(desc->type), desc);
+			assert_int_equal(prop_scope_of(desc->type), scope);
+			expect_text(scope, good[i].name, good[i].text, true, good[i].value);
+			expect_text(scope, good[i].name, good[i].shown, true, good[i].value);
+			prop_entry_to_text(desc, &(struct daos_prop_entry){.dpe_val = good[i].value}, text, sizeof(text));
+			assert_string_equal(text, good[i].shown);
+		}
+		for (size_t i = 0; i < ARRAY_NR(bad); i++) {
+			expect_text(scope, "max_iops", bad[i], false, 0);
+			expect_text(scope, "max_bw", bad[i], false, 0);
+		}
+		expect_text(scope, "max_iops", "1KiB", false, 0);
+		expect_text(scope, "max_bw", "1023", false, 0);
+	}
+}
+
+static void
 text_of_bytes(void **state)
 {
 	static const struct {
@@ -338,13 +376,19 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(tables_are_complete), cmocka_unit_test(defaults_are_valid_and_print),
-	    cmocka_unit_test(documented_defaults), cmocka_unit_test(text_of_numbers),
-	    cmocka_unit_test(levels_without_limit_are_minus_one),
-	    cmocka_unit_test(text_of_bytes),       cmocka_unit_test(labels),
-	    cmocka_unit_test(lists_are_checked),   cmocka_unit_test(lists_travel),
-	    cmocka_unit_test(damaged_lists),       cmocka_unit_test(lists_merge),
-	    cmocka_unit_test(lists_from_text),
+		cmocka_unit_test(tables_are_complete),
+		cmocka_unit_test(defaults_are_valid_and_print),
+		cmocka_unit_test(documented_defaults),
+		cmocka_unit_test(text_of_numbers),
+		cmocka_unit_test(levels_without_limit_are_minus_one),
+		cmocka_unit_test(text_of_bytes),
+		cmocka_unit_test(labels),
+		cmocka_unit_test(lists_are_checked),
+		cmocka_unit_test(lists_travel),
+		cmocka_unit_test(damaged_lists),
+		cmocka_unit_test(lists_merge),
+		cmocka_unit_test(lists_from_text),
+		cmocka_unit_test(text_of_limits),
 	};
 
 	return cmocka_run_group_tests_name("properties", tests, NULL, NULL);
