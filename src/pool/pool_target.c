@@ -175,8 +175,10 @@ child_open(struct ds_pool *pool, uint32_t tgt)
 	if (rc == 0 && ops != NULL)
 		rc = ops->child_open(&child->pub);
 	if (rc != 0) {
-		if (child->pub.spc_dtx != NULL)
+		if (child->pub.spc_dtx != NULL) {
+			dtx_ops->child_close(&child->pub);
 			dtx_ops->child_gone(&child->pub);
+		}
 		vos_pool_close(child->pub.spc_vos);
 		child_free(child);
 		return rc;
