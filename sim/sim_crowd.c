@@ -5,10 +5,10 @@
 #include <daos_errno.h>
 #include "engine/engine_sched.h"
 
-#define USER_NR     20u
-#define VALUE_BYTES 4096u /**< of the data device, so reads wait for it */
-#define CALL_NR     40u   /**< of a client, on average */
-#define DISK_NS     (10 * SIM_MS)
+#define USER_NR          20u
+#define VALUE_BYTES      4096u /**< of the data device, so reads wait for it */
+#define CALL_NR          40u   /**< of a client, on average */
+#define DISK_NS          (10 * SIM_MS)
 #define TARGET_BYTES_MAX (256ull << 20) /**< as docs/overload.md says; connections cost nothing here */
 
 static int
@@ -27,12 +27,12 @@ stat_job(struct engine *eng, void *stat)
 static void
 all_get_their_turn(void)
 {
-	static char          users[USER_NR][16];
-	struct load          loads[USER_NR];
-	uint32_t             nr = sim.opts.crowd_nr, node = sim.engines[0].node;
-	uint64_t             idle_bytes = psim_node_live_bytes(node), more_bytes, begin_ns;
+	static char           users[USER_NR][16];
+	struct load           loads[USER_NR];
+	uint32_t              nr = sim.opts.crowd_nr, node = sim.engines[0].node;
+	uint64_t              idle_bytes = psim_node_live_bytes(node), more_bytes, begin_ns;
 	struct dss_sched_stat stat;
-	struct load_tally    tally;
+	struct load_tally     tally;
 
 	for (uint32_t i = 0; i < USER_NR; i++) {
 		snprintf(users[i], sizeof(users[i]), "user%u@", i);
@@ -50,10 +50,11 @@ all_get_their_turn(void)
 		psim_sleep_ns(20 * SIM_MS);
 	SIM_CHECK(sim_engine_do(&sim.engines[0], stat_job, &stat) == 0, "the engine does not answer");
 	more_bytes = psim_node_peak_bytes(node) - idle_bytes;
-	printf("%u clients, %.1f s: %.1f calls each, the slowest %lu, the fastest %lu, the longest %.2f s; %u waited, %lu were told "
-	       "to ask again; the engine took %.1f MiB more\n",
-	       nr, (psim_now() - begin_ns) / 1e9, (double)tally.call_nr / nr, (unsigned long)tally.fewest, (unsigned long)tally.most,
-	       tally.longest_ns / 1e9, stat.queue_len_max, (unsigned long)stat.refused_nr, more_bytes / 1048576.0);
+	printf("%u clients, %.1f s: %.1f calls each, the slowest %lu, the fastest %lu, the longest %.2f s\n", nr,
+	       (psim_now() - begin_ns) / 1e9, (double)tally.call_nr / nr, (unsigned long)tally.fewest,
+	       (unsigned long)tally.most, tally.longest_ns / 1e9);
+	printf("%u waited, %lu were told to ask again; the engine took %.1f MiB more\n", stat.queue_len_max,
+	       (unsigned long)stat.refused_nr, more_bytes / 1048576.0);
 	load_stop(loads, USER_NR);
 	SIM_CHECK(stat.queue_len_max > 0 && stat.queue_len_max <= 2 * ENGINE_SCHED_QUEUE_NR, "%u waited", stat.queue_len_max);
 	SIM_CHECK(3 * tally.fewest * nr >= tally.call_nr, "the slowest client got less than a third of the average");
@@ -78,7 +79,8 @@ a_modest_user_is_not_held_up(void)
 		psim_sleep_ns(10 * SIM_MS);
 	for (int i = 0; i < 2; i++)
 		each[i] = (double)load_tally(&loads[i], 1).call_nr / loads[i].caller_nr;
-	printf("a user with %u clients: %.1f calls each; one with %u: %.1f\n", loads[0].caller_nr, each[0], loads[1].caller_nr, each[1]);
+	printf("a user with %u clients: %.1f calls each; one with %u: %.1f\n", loads[0].caller_nr, each[0],
+	       loads[1].caller_nr, each[1]);
 	load_stop(loads, 2);
 	SIM_CHECK(each[1] > 2 * each[0], "the target does not tell users apart");
 }

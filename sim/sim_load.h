@@ -11,7 +11,7 @@ enum load_kind {
 	LOAD_COMMITS, /**< each write is a transaction */
 };
 
-/** The callers of one process. Each has a value of its own, checks what it reads, and reads it in the end. Any error is a failure. */
+/** The callers of one process. Each has a value of its own, and checks it with each read and in the end. No call may fail. */
 struct load {
 	const char      *user; /**< NULL: SIM_USER */
 	const char      *cont;

@@ -66,8 +66,8 @@ struct prop_desc {
 /** The properties of a kind that public DAOS has, in the order of their numbers: what "all" means in a query. */
 const struct prop_desc *prop_table(enum prop_scope scope, uint32_t *ret_nr);
 /**
- * The others: numbers, 0 unless given. A list with a property that its reader does not know is refused, so they are stored and sent only
- * where somebody names them, and commands list them only where they are not 0.
+ * The others: numbers, 0 unless given. A list with a property that its reader does not know is refused, so they are stored and
+ * sent only where somebody names them, and commands list them only where they are not 0.
  */
 const struct prop_desc *prop_extras(enum prop_scope scope, uint32_t *ret_nr);
 #define PROP_EXTRA_NR_MAX 8u

@@ -58,12 +58,12 @@ struct gate {
 	struct cont_amounts due;                     /**< becomes credit with the timer */
 	struct ult_timer    timer;
 	bool                is_due, asking;
-	uint64_t            asked_ns, failed_ns;      /**< the latter is 0 once the service has answered again */
-	struct cont_amounts used;                     /**< since @used_ns, when it last ran out */
+	uint64_t            asked_ns, failed_ns; /**< the latter is 0 once the service has answered again */
+	struct cont_amounts used;                /**< since @used_ns, when it last ran out */
 	uint64_t            used_ns[CONT_MEASURE_NR];
-	uint64_t            mean_bytes;               /**< of recent requests */
-	struct cont_ledger  own;                      /**< while the service does not answer */
-	d_list_t            lines;                    /**< whose turn comes first is first */
+	uint64_t            mean_bytes; /**< of recent requests */
+	struct cont_ledger  own;        /**< while the service does not answer */
+	d_list_t            lines;      /**< whose turn comes first is first */
 	uint32_t            waiter_nr;
 	uint64_t            shed_ns; /**< when there was last no room for one more */
 };

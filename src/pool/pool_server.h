@@ -37,7 +37,7 @@ struct ds_pool_child {
 	struct vos_pool *spc_vos;
 	uint32_t         spc_tgt_idx;
 	uint32_t         spc_ref;
-	bool                     spc_limited; /**< the container module's: the pool or one of its containers has max_iops or max_bw */
+	bool                     spc_limited; /**< the container module's: the pool or one of its containers has a limit */
 	d_list_t         spc_link;
 	d_list_t         spc_cont_list; /**< the container module's */
 	void            *spc_cont_data; /**< the container module's */
