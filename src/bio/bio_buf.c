@@ -23,6 +23,13 @@ bio_buf_init(struct bio_ctx *ctx)
 {
 	ctx->buf_limit = BIO_BUF_LIMIT;
 	d_list_init(&ctx->buf_waiters);
+	d_list_init(&ctx->huges);
+}
+
+static bool
+is_huge(const struct bio_ctx *ctx, size_t bytes)
+{
+	return ctx->has_ring && bytes >= BIO_HUGE_BYTES_MIN;
 }
 
 static void
@@ -36,7 +43,10 @@ drop_cached(struct bio_ctx *ctx, size_t need_bytes)
 			void *buf = c->head;
 
 			memcpy(&c->head, buf, sizeof(c->head));
-			bio_mem_free(ctx, buf);
+			if (is_huge(ctx, bytes))
+				bio_huge_free(ctx, buf);
+			else
+				bio_mem_free(ctx, buf);
 			ctx->buf_cached -= bytes;
 			need_bytes -= MIN_OF(need_bytes, bytes);
 		}
@@ -48,6 +58,7 @@ bio_buf_fini(struct bio_ctx *ctx)
 {
 	D_ASSERT(ctx->buf_used == 0 && d_list_empty(&ctx->buf_waiters));
 	drop_cached(ctx, SIZE_MAX);
+	D_ASSERT(d_list_empty(&ctx->huges));
 }
 
 static uint32_t
@@ -111,7 +122,7 @@ bio_buf_get(struct bio_ctx *ctx, size_t bytes, void **ret_buf)
 	} else {
 		if (ctx->buf_used + ctx->buf_cached > ctx->buf_limit)
 			drop_cached(ctx, ctx->buf_used + ctx->buf_cached - ctx->buf_limit);
-		buf = bio_mem_alloc(ctx, bytes);
+		buf = is_huge(ctx, bytes) ? bio_huge_alloc(ctx, bytes) : bio_mem_alloc(ctx, bytes);
 	}
 	if (buf == NULL) {
 		ctx->buf_used -= bytes;

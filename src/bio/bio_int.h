@@ -149,9 +149,17 @@ struct bio_ctx {
 	struct bio_buf_class bufs[BIO_BUF_CLASS_NR];
 	size_t               buf_used, buf_cached, buf_limit;
 	d_list_t             buf_waiters;
+	d_list_t             huges; /**< bio_huge.c */
 	struct bio_cache    *cache; /**< NULL: nothing was offered yet */
 	uint64_t             cache_blk_max;
 };
+
+/** Buffers of a power of two of bytes, from this many on. */
+#define BIO_HUGE_BYTES_MIN ((size_t)128 << 10)
+void *bio_huge_alloc(struct bio_ctx *ctx, size_t bytes); /**< NULL: none */
+void  bio_huge_free(struct bio_ctx *ctx, void *buf);
+/** Let the ring know it, if that is possible, until bio_mem_free(). */
+void bio_reg_mem_add(struct bio_ctx *ctx, void *mem, size_t bytes);
 
 /** Issue what is not done of the request, or complete it. */
 void bio_io_advance(struct bio_io *io);

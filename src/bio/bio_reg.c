@@ -129,8 +129,8 @@ slot_set(struct bio_ctx *ctx, uint32_t slot, void *mem, size_t bytes)
 	return io_uring_register_buffers_update_tag(&ctx->ring, slot, &iov, &tag, 1) == 1;
 }
 
-static void
-mem_add(struct bio_ctx *ctx, void *mem, size_t bytes)
+void
+bio_reg_mem_add(struct bio_ctx *ctx, void *mem, size_t bytes)
 {
 	struct bio_reg *r = &ctx->reg;
 	uint32_t        at, slot;
@@ -177,7 +177,7 @@ bio_mem_alloc(struct bio_ctx *ctx, size_t bytes)
 	void *mem = aligned_alloc(BIO_BLOCK_BYTES, align_up(bytes, BIO_BLOCK_BYTES));
 
 	if (mem != NULL && ctx->has_ring)
-		mem_add(ctx, mem, align_up(bytes, BIO_BLOCK_BYTES));
+		bio_reg_mem_add(ctx, mem, align_up(bytes, BIO_BLOCK_BYTES));
 	return mem;
 }
 

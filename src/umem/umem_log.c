@@ -49,7 +49,7 @@
 #define SEALS_BYTES      (4 * BIO_BLOCK_BYTES) /**< behind the last record: one, one for each of two loads placed, a spare */
 #define ZERO_BYTES       (1u << 20)
 #define LAZY_BYTES       (768u << 10)
-#define LAZY_NS          (2 * NSEC_PER_MSEC)
+#define LAZY_NS          (20 * NSEC_PER_MSEC) /**< longer than a large write takes, whose record would wait for this flush */
 #define LARGE_BUF_BYTES  (8u << 20)  /**< a batch while the writer is behind */
 #define BEHIND_BYTES     (32u << 20) /**< staged, not written: more, and commits wait for the writer */
 
