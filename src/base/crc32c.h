@@ -6,3 +6,7 @@
 
 /** @param crc  0 to begin, or what a call on the bytes before returned */
 uint32_t d_crc32c(uint32_t crc, const void *buf, size_t len_bytes);
+
+#define D_CRC32C_BLOCK_BYTES 4096u
+/** That of some bytes and a block behind them, from the checksums of both. */
+uint32_t d_crc32c_add_block(uint32_t crc, uint32_t block_crc);

@@ -34,7 +34,7 @@ vos_csum_bytes(uint64_t blk_nr)
 }
 
 int
-vos_csum_put(struct vos_pool *pool, uint64_t blk_off, const void *buf, uint64_t blk_nr, bool lost)
+vos_csum_put(struct vos_pool *pool, uint64_t blk_off, const void *buf, const uint32_t *crcs, uint64_t blk_nr, bool lost)
 {
 	const char *at = buf;
 	uint32_t   *csums;
@@ -48,7 +48,7 @@ vos_csum_put(struct vos_pool *pool, uint64_t blk_off, const void *buf, uint64_t 
 	csums = csums_of(pool) + blk_off;
 	rc = umem_tx_add(pool->umem, csums, blk_nr * sizeof(*csums));
 	for (i = 0; i < blk_nr && rc == 0; i++, at += BIO_BLOCK_BYTES) {
-		csums[i] = d_crc32c(0, at, BIO_BLOCK_BYTES) ^ (lost ? UINT32_MAX : 0);
+		csums[i] = (crcs != NULL ? crcs[i] : d_crc32c(0, at, BIO_BLOCK_BYTES)) ^ (lost ? UINT32_MAX : 0);
 		if (UNLIKELY(lost))
 			vos_damage_note(pool, blk_off + i, false);
 	}

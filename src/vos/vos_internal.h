@@ -304,8 +304,10 @@ bool vos_piece_next(struct vos_pool *pool, struct vos_key_df *akey, struct vos_p
 /* ---- checksums of blocks (vos_csum.c) ---- */
 
 uint64_t vos_csum_bytes(uint64_t blk_nr);
-/** Note those of blocks that hold @buf; inside the transaction that makes them used. @lost: they are to count as damaged. */
-int vos_csum_put(struct vos_pool *pool, uint64_t blk_off, const void *buf, uint64_t blk_nr, bool lost) MUST_CHECK;
+/** Note those of blocks that hold @buf; inside the transaction that makes them used. @crcs: they are known, or NULL. @lost: they
+ *  are to count as damaged. */
+int vos_csum_put(struct vos_pool *pool, uint64_t blk_off, const void *buf, const uint32_t *crcs, uint64_t blk_nr,
+		 bool lost) MUST_CHECK;
 /** Of one block; nothing is counted or noted. */
 bool vos_csum_matches(const struct vos_pool *pool, uint64_t blk, const void *buf);
 /** Is @buf what was written there? CSUM, and the blocks that are not are noted as damaged. */

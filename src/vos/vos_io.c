@@ -82,6 +82,7 @@ vos_io_free(struct vos_io *io)
 	if (io->dma != NULL)
 		bio_buf_put(pool->store->ctx, io->dma, io->dma_bytes);
 	free(io->dram);
+	free(io->blk_crcs);
 	if (io->iovs != io->iov_inline)
 		free(io->iovs);
 	if (io->segs != io->seg_inline)

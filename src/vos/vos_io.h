@@ -76,6 +76,7 @@ struct vos_io {
 	uint32_t	seg_nr;
 	uint32_t	seg_cap;
 	uint64_t	blk_nr;
+	uint32_t          *blk_crcs; /**< [blk_nr], in the order of the segments; NULL: not computed yet */
 	bool               carried;  /**< by the log, not written */
 	d_list_t	reserved; /**< struct vea_extent */
 	/* fetch */

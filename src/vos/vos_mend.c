@@ -217,7 +217,7 @@ block_write(struct vos_pool *pool, uint64_t blk, char *image)
 
 	if (rc == 0 && !vos_csum_matches(pool, blk, image)) {
 		vos_tx_begin(pool);
-		rc = vos_tx_end(pool, NULL, vos_csum_put(pool, blk, image, 1, false));
+		rc = vos_tx_end(pool, NULL, vos_csum_put(pool, blk, image, NULL, 1, false));
 	}
 	pool->damage.stat.mended_nr += rc == 0;
 	return rc;

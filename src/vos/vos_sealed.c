@@ -229,7 +229,7 @@ record_write(struct mending *m)
 		return rc;
 	memcpy(parcel.seal, m->seal, m->seal_bytes);
 	if (parcel.payload == NULL)
-		return vos_csum_put(m->pool, m->blk_off, m->image, m->blk_nr, false);
+		return vos_csum_put(m->pool, m->blk_off, m->image, NULL, m->blk_nr, false);
 	memcpy(parcel.payload, m->image, m->stored_bytes);
 	return 0;
 }

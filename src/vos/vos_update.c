@@ -459,6 +459,29 @@ writes_start(struct vos_io *io, struct bio_group *group)
 	}
 }
 
+_Static_assert(BIO_BLOCK_BYTES == D_CRC32C_BLOCK_BYTES, "checksums of blocks add up");
+
+/** Of each segment for the log, and in the same pass of each block for the heap. Without memory those are computed later. */
+static void
+crcs_compute(struct vos_io *io)
+{
+	uint64_t nr = 0;
+
+	free(io->blk_crcs);
+	io->blk_crcs = malloc(io->blk_nr * sizeof(*io->blk_crcs));
+	for (struct vos_seg *seg = io->segs; seg < io->segs + io->seg_nr; seg++) {
+		seg->crc = 0;
+		for (uint64_t i = 0; seg->media == VOS_MEDIA_DATA && i < blocks_of(seg->bytes); i++, nr++) {
+			uint32_t crc = d_crc32c(0, seg->buf + i * BIO_BLOCK_BYTES, BIO_BLOCK_BYTES);
+
+			D_ASSERT(nr < io->blk_nr);
+			seg->crc = d_crc32c_add_block(seg->crc, crc);
+			if (io->blk_crcs != NULL)
+				io->blk_crcs[nr] = crc;
+		}
+	}
+}
+
 /**
  * Write the blocks, and compute what the log will say of them meanwhile. No flush: the one of the
  * transaction's record covers them (umem_tx_note_data).
@@ -467,7 +490,6 @@ MAY_YIELD int
 vos_update_write(struct vos_io *io, bool carried)
 {
 	struct bio_group group = {0};
-	uint32_t         i;
 
 	D_ASSERT(io->is_update);
 	if (io->blk_nr == 0)
@@ -478,12 +500,7 @@ vos_update_write(struct vos_io *io, bool carried)
 	if (carried)
 		return 0;
 	writes_start(io, &group);
-	for (i = 0; i < io->seg_nr; i++) {
-		struct vos_seg *seg = &io->segs[i];
-
-		if (seg->media == VOS_MEDIA_DATA)
-			seg->crc = d_crc32c(0, seg->buf, blocks_of(seg->bytes) * BIO_BLOCK_BYTES);
-	}
+	crcs_compute(io);
 	return bio_group_wait(&group);
 }
 
@@ -492,6 +509,7 @@ static int
 blocks_publish(struct vos_io *io)
 {
 	struct vos_pool *pool = io->cont->pool;
+	const uint32_t  *crcs = io->blk_crcs;
 	uint32_t	 i;
 	int		 rc = 0;
 
@@ -508,7 +526,9 @@ blocks_publish(struct vos_io *io)
 		else
 			rc = umem_tx_note_data(pool->umem, off, bytes, seg->crc);
 		if (rc == 0)
-			rc = vos_csum_put(pool, seg->blk_off, seg->buf, blocks_of(seg->bytes), io->cond.flags & VOS_UPDATE_LOST);
+			rc = vos_csum_put(pool, seg->blk_off, seg->buf, crcs, blocks_of(seg->bytes),
+					  io->cond.flags & VOS_UPDATE_LOST);
+		crcs = crcs == NULL ? NULL : crcs + blocks_of(seg->bytes);
 	}
 	return rc != 0 ? rc : vea_publish(pool->space.vea, &io->reserved);
 }

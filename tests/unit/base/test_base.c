@@ -242,6 +242,14 @@ test_crc32c(void **state)
 	assert_int_equal(d_crc32c(0, "123456789", 9), 0xe3069283);
 	assert_int_equal(d_crc32c(0, zeros, 32), 0x8a9136aa); /* RFC 3720, B.4 */
 	assert_int_equal(d_crc32c(d_crc32c(0, "1234", 4), "56789", 5), 0xe3069283);
+	for (uint32_t i = 0, crc = 0; i < 1000; i++) {
+		uint8_t  block[D_CRC32C_BLOCK_BYTES];
+		uint32_t before = crc;
+
+		memset(block, (int)i, sizeof(block));
+		crc = d_crc32c(crc, block, sizeof(block));
+		assert_int_equal(d_crc32c_add_block(before, d_crc32c(0, block, sizeof(block))), crc);
+	}
 	assert_int_equal(d_crc32c(0, NULL, 0), 0);
 }
 
