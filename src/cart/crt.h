@@ -287,6 +287,8 @@ void     crt_rank_self_set(struct crt *crt, d_rank_t rank);
 d_rank_t crt_rank_self(struct crt *crt); /**< CRT_NO_RANK: client, or not known yet */
 /** Does it run on this machine? Known from its first reply on. Thread safe. */
 bool     crt_rank_is_near(const struct crt *crt, d_rank_t rank);
+/** @ep is going to use memory of @ctx that a request to another one names. If it is on this machine, a link is begun for that. */
+void crt_ep_approach(crt_context_t ctx, const crt_endpoint_t *ep);
 
 enum crt_group_op {
 	CRT_GROUP_REPLACE, /**< @members are all there are */

@@ -340,7 +340,8 @@ xfer_piece(struct crt_xfer *x)
 				  .remote = seg->remote.base + x->seg_off,
 				  .key = seg->remote.key,
 				  .guard = seg->remote.guard,
-				  .awaited = x->third != NA_ADDR_NONE};
+				  .awaited = x->third != NA_ADDR_NONE,
+				  .hint = x->third != NA_ADDR_NONE ? na_name_hint(x->remote->name, x->remote->name_bytes) : 0};
 	xfer_advance(x, bytes);
 	crt_rma_start(x->ctx, rma);
 }

@@ -369,6 +369,7 @@ struct crt_peer {
 	bool                link_asked; /* the token is being asked for */
 	bool                link_waits; /* addr is not set until the link is up, or not */
 	uint64_t            link_retry_ns;
+	uint64_t            approach_ns; /* crt_ep_approach() does nothing before */
 	d_list_t            stale;  /* crt_peers_refresh()'s list */
 	d_list_t            queue;  /* struct crt_rpc_priv, QUEUED */
 	d_list_t            flight; /* SENT and FETCHING */

@@ -14,6 +14,7 @@
 #define D_LOGFAC LOG_FAC_CART
 #include "base/log.h"
 #include "cart/crt_internal.h"
+#include "cart/crt_internal_proto.h"
 #include "platform/platform.h"
 
 #define LINK_RETRY_NS (10 * NSEC_PER_SEC) /* one that did not come up is not tried again so long */
@@ -50,6 +51,32 @@ crt_rank_is_near(const struct crt *crt, d_rank_t rank)
 			return near == rank;
 	}
 	return false;
+}
+
+static void
+approached(const struct crt_cb_info *info)
+{
+	(void)info; /* that a reply came has begun the link */
+}
+
+void
+crt_ep_approach(crt_context_t ctx, const crt_endpoint_t *ep)
+{
+	struct crt_rpc_priv *rpc = NULL;
+	struct crt_peer     *peer;
+
+	pthread_mutex_lock(&ctx->lock);
+	if (crt_peer_get(ctx, ep->ep_rank, ep->ep_tag, &peer) == 0 && peer->link == NA_ADDR_NONE &&
+	    (peer->near || peer->heard_ns == 0) && plat_now_ns() >= peer->approach_ns) {
+		peer->approach_ns = plat_now_ns() + LINK_RETRY_NS;
+		rpc = crt_internal_alloc(ctx, CRT_RPC_PING);
+	}
+	if (rpc != NULL) {
+		rpc->pub.cr_ep = *ep;
+		rpc->timeout_ns = CRT_PING_TIMEOUT_S * NSEC_PER_SEC;
+		crt_req_send_locked(rpc, approached, NULL);
+	}
+	crt_unlock_sent(ctx);
 }
 
 int

@@ -179,11 +179,15 @@ struct na_rma {
 	void           (*done)(struct na_rma *rma, int rc); /**< once, in na_ep_progress() */
 	/** A write is done when its bytes are there: others, not a message that follows it, tell the peer. */
 	bool awaited;
+	/** na_name_hint() of a peer that was made from its name: a link that it has made is used if possible. 0: none. */
+	uint32_t hint;
 	/* the provider's */
 	d_list_t         link;
 	int              rc;
 	uint64_t         queued_ns;
 	void            *prov[10] __attribute__((aligned(16)));
 };
+/** Never 0. */
+uint32_t na_name_hint(const void *name, size_t name_bytes);
 /** @rma and its local memory are borrowed until done() runs. */
 void na_rma_start(struct na_ep *ep, struct na_rma *rma);

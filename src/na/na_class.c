@@ -2,6 +2,7 @@
 /** Picks the provider class from the provider string, and calls through to it or to local links. */
 #define D_LOGFAC LOG_FAC_NA
 #include <daos_errno.h>
+#include "base/crc32c.h"
 #include "base/log.h"
 #include "na/na_class.h"
 #include "na/na_local.h"
@@ -310,11 +311,19 @@ na_mr_destroy(struct na_ep *ep, struct na_mr *mr)
 	ep->cls->mr_destroy(ep, mr);
 }
 
+uint32_t
+na_name_hint(const void *name, size_t name_bytes)
+{
+	return d_crc32c(0, name, name_bytes) | 1;
+}
+
 void
 na_rma_start(struct na_ep *ep, struct na_rma *rma)
 {
 	if (ep->local != NULL && na_addr_is_link(rma->peer))
 		na_local_rma(ep->local, rma);
+	else if (ep->local != NULL && rma->hint != 0 && rma->guard != 0 && ep->local->link_nr > 0)
+		d_list_add_tail(&rma->link, &ep->local->rmas_hinted);
 	else
 		ep->cls->rma_start(ep, rma);
 }

@@ -26,6 +26,10 @@
  * initiator's memory where it was told to. That the other side of the socket is who it should be,
  * the kernel says (SO_PEERCRED): the token has the user to expect, and nobody else can hold the name.
  *
+ * A request may name memory of a third endpoint, as a leader's does to the members of its group. Initiators say who they are by
+ * a hint, and such memory is reached through a link with that hint, directly or not at all. A hint proves nothing: the link learns
+ * no key and gets no byte before its process was seen to have memory under a key that was asked for, which it cannot guess.
+ *
  * Sleeping. A link is polled (active), or parked: then the peer pokes, by a byte through the socket,
  * when it has sent something. Arming an endpoint parks all its links; what arrives or is sent makes
  * a link active again, and one that is quiet for long is parked. So hundreds of idle clients cost
@@ -120,6 +124,7 @@ na_local_create(struct na_ep *ep, const struct na_ep_attr *attr, struct na_local
 	d_list_init(&local->parked);
 	d_list_init(&local->failed);
 	d_list_init(&local->rma_failed);
+	d_list_init(&local->rmas_hinted);
 	d_list_init(&local->mr_pool);
 	d_hash_init(&local->mrs, mr_key_eq);
 	*ret_local = local;
@@ -182,6 +187,7 @@ na_local_stop(struct na_local *local)
 	}
 	msgs_put(local, &local->failed);
 	d_list_init(&local->rma_failed);
+	d_list_init(&local->rmas_hinted);
 	local->shaking_nr = local->dead_nr = 0;
 	if (local->listen_fd >= 0)
 		close(local->listen_fd);

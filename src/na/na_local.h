@@ -31,6 +31,7 @@ enum local_state {
 struct local_mem {
 	_Atomic uint64_t rma_key __attribute__((aligned(128))); /* memory the acceptor is at; 0: none */
 	_Atomic uint32_t closed __attribute__((aligned(128)));  /* by the initiator: hands off */
+	_Atomic uint32_t hint; /* by the initiator: na_name_hint() of its name at the provider; 0: it does not say */
 	struct ring_mem  rings[2]; /* to the acceptor, to the initiator */
 };
 
@@ -40,6 +41,8 @@ struct local_link {
 	bool              initiator;
 	bool              active;   /* polled: on local->active */
 	bool              direct;   /* acceptor: the peer's memory can be reached by system calls */
+	bool              proved;   /* acceptor: it had memory under a key that came with its hint */
+	uint32_t          hint;     /* acceptor: the first that it said */
 	bool              hung_up;  /* by the peer: dies once what it sent is handled */
 	bool              orphan;   /* nobody wants to hear how it ends */
 	int               fd;
@@ -109,6 +112,7 @@ struct na_local {
 	d_list_t           active, parked;
 	d_list_t           failed;  /* struct na_msg: peer says to whom */
 	d_list_t           rma_failed; /* struct na_rma, rc is set */
+	d_list_t           rmas_hinted; /* struct na_rma for the provider, unless a link can do it */
 	bool               look;    /* at the sockets, now */
 	bool               stuck;   /* a parked link has something to do */
 	bool               armed;   /* somebody sleeps: links stay parked, whoever polls and sends */
@@ -180,6 +184,8 @@ struct na_mr *na_local_mr_destroy(struct na_local *local, struct na_mr *mr);
 void local_mrs_revoke(struct na_local *local);
 void local_mrs_free(struct na_local *local);
 void na_local_rma(struct na_local *local, struct na_rma *rma);
+/** Carry out local->rmas_hinted as far as @budget goes, or give them to the provider. Returns events. */
+int local_rmas_hinted(struct na_local *local, int64_t *budget);
 /** A record of kind READ, WRITE, DATA or DONE. Returns events, or -DER_PROTO. */
 int  local_rma_recv(struct local_link *l, const struct ring_rec *rec) MUST_CHECK;
 /** Start and go on with what the link has, as far as there is room and @budget. Returns events. */

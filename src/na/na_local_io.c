@@ -289,6 +289,8 @@ na_local_progress(struct na_local *local, uint32_t event_nr)
 		if (nr >= event_nr)
 			break;
 	}
+	if (!d_list_empty(&local->rmas_hinted))
+		nr += local_rmas_hinted(local, &budget);
 	if (UNLIKELY(nr >= event_nr && !d_list_empty(&local->active))) {
 		l = d_list_first(&local->active, struct local_link, link); /* others first next time */
 		d_list_del(&l->link);
@@ -309,7 +311,7 @@ na_local_busy(struct na_local *local)
 {
 	struct local_link *l;
 
-	if (local->dead_nr > 0 || local->stuck || !d_list_empty(&local->failed) ||
+	if (local->dead_nr > 0 || local->stuck || !d_list_empty(&local->failed) || !d_list_empty(&local->rmas_hinted) ||
 	    !d_list_empty(&local->rma_failed) || (local->armed && !d_list_empty(&local->active)))
 		return true;
 	d_list_for_each(l, &local->active, link)
@@ -324,7 +326,7 @@ na_local_arm(struct na_local *local)
 	int64_t            budget = 0; /* copying is for progress */
 	struct local_link *l, *next;
 
-	if (local->look || local->dead_nr > 0 || !d_list_empty(&local->failed) ||
+	if (local->look || local->dead_nr > 0 || !d_list_empty(&local->failed) || !d_list_empty(&local->rmas_hinted) ||
 	    !d_list_empty(&local->rma_failed))
 		return false;
 	d_list_for_each_safe(l, next, &local->active, link) {

@@ -275,6 +275,54 @@ direct_copy(struct local_link *l, struct direct_run *run)
 	atomic_store(&l->mem->rma_key, 0);
 }
 
+/* ---- memory of a third ---- */
+
+static struct local_link *
+link_of_hint(struct na_local *local, const struct na_rma *rma)
+{
+	for (uint32_t i = 0; i < local->link_nr; i++) {
+		struct local_link *l = local->links[i];
+		struct local_guard g;
+
+		if (l->state != LOCAL_UP || !l->direct)
+			continue;
+		if (l->hint == 0)
+			l->hint = atomic_load(&l->mem->hint);
+		if (l->hint != rma->hint)
+			continue;
+		if (!l->proved)
+			l->proved = vm_copy(l->pid, NA_RMA_READ, (char *)&g, rma->guard, sizeof(g)) == 0 && g.key == rma->key;
+		if (l->proved)
+			return l;
+	}
+	return NULL;
+}
+
+int
+local_rmas_hinted(struct na_local *local, int64_t *budget)
+{
+	struct na_rma *rma;
+	int            nr = 0;
+
+	/* One at least: busy links must not keep these waiting. */
+	while ((*budget > 0 || nr == 0) && (rma = d_list_first(&local->rmas_hinted, struct na_rma, link)) != NULL) {
+		struct local_link *l = link_of_hint(local, rma);
+		struct direct_run  run = {.nr = 1, .rmas = {rma}, .rcs = {-DER_UNREACH}};
+
+		d_list_del(&rma->link);
+		if (l != NULL) {
+			direct_copy(l, &run);
+			*budget -= (int64_t)rma->bytes;
+		}
+		if (run.rcs[0] == 0)
+			rma->done(rma, 0);
+		else
+			local->ep->cls->rma_start(local->ep, rma);
+		nr++;
+	}
+	return nr;
+}
+
 /* ---- asking ---- */
 
 /* what of na_rma.prov is used */

@@ -237,15 +237,20 @@ mem_sound(int fd)
 static int
 welcome_handle(struct local_link *l, const struct shake_welcome *w, ssize_t bytes, int mem_fd)
 {
-	int rc;
+	const void *name;
+	size_t      name_bytes;
+	int         rc;
 
 	if (bytes != sizeof(*w) || w->magic != SHAKE_MAGIC || w->version != SHAKE_VERSION ||
 	    w->mem_bytes != sizeof(*l->mem) || mem_fd < 0 || !mem_sound(mem_fd))
 		return -DER_PROTO;
 	rc = mem_map(l, mem_fd);
-	if (rc == 0)
-		link_up(l);
-	return rc;
+	if (rc != 0)
+		return rc;
+	name = na_ep_name(l->local->ep, &name_bytes);
+	atomic_store(&l->mem->hint, na_name_hint(name, name_bytes));
+	link_up(l);
+	return 0;
 }
 
 static int

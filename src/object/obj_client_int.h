@@ -59,6 +59,8 @@ int obj_place_check(struct dc_obj *obj) MUST_CHECK;
  * circle. Errors: RF all its members are out of service | NOMEM
  */
 int obj_grp_where(struct dc_obj *obj, uint32_t grp, uint32_t turn, struct obj_where *ret_where) MUST_CHECK;
+/** All members of the group are going to use memory of @ctx: crt_ep_approach(). */
+void obj_grp_approach(struct dc_obj *obj, uint32_t grp, crt_context_t ctx);
 /** Redundancy groups; each dkey belongs to one. */
 int obj_grp_nr(struct dc_obj *obj, uint32_t *ret_nr) MUST_CHECK;
 int obj_dkey_grp(struct dc_obj *obj, const daos_key_t *dkey, uint32_t *ret_grp) MUST_CHECK;

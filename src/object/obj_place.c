@@ -142,6 +142,24 @@ obj_grp_where(struct dc_obj *obj, uint32_t grp, uint32_t turn, struct obj_where 
 	return rc;
 }
 
+void
+obj_grp_approach(struct dc_obj *obj, uint32_t grp, crt_context_t ctx)
+{
+	crt_endpoint_t eps[OBJ_EC_SLOT_MAX];
+	uint32_t       nr = 0;
+
+	pthread_mutex_lock(&obj->lock);
+	for (uint32_t i = 0; obj->layout != NULL && grp < obj->layout->grp_nr && i < obj->layout->grp_size; i++) {
+		const struct pl_shard *shard = &obj->layout->shards[grp * obj->layout->grp_size + i];
+
+		if ((shard->status & PO_ST_SERVES) != 0 && nr < ARRAY_NR(eps))
+			eps[nr++] = (crt_endpoint_t){.ep_rank = shard->rank, .ep_tag = OBJ_TAG_OF_TGT(shard->tgt_idx)};
+	}
+	pthread_mutex_unlock(&obj->lock);
+	for (uint32_t i = 0; nr > 1 && i < nr; i++)
+		crt_ep_approach(ctx, &eps[i]);
+}
+
 int
 obj_grp_nr(struct dc_obj *obj, uint32_t *ret_nr)
 {

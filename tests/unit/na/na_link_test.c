@@ -288,6 +288,59 @@ rma(struct side *s, struct side *t, enum na_rma_kind kind, void *local, size_t b
 	return r.rc;
 }
 
+/** Returns whether the owner had to be polled, as it has to for the network. */
+static bool
+hinted_read(struct side *s, struct side *owner, char *local, size_t bytes, const struct na_mr_remote *remote)
+{
+	struct rma_test r = {.rma = {NA_RMA_READ, NA_ADDR_NONE, local, bytes, remote->base, remote->key, remote->guard, on_rma}};
+	size_t          name_bytes;
+	const void     *name = na_ep_name(owner->ep, &name_bytes);
+	bool            needed;
+
+	assert_int_equal(na_addr_insert_name(s->ep, name, name_bytes, &r.rma.peer), 0);
+	r.rma.hint = na_name_hint(name, name_bytes);
+	na_rma_start(s->ep, &r.rma);
+	assert_true(na_ep_progress(s->ep, 8) >= 0);
+	needed = r.done_nr == 0;
+	until(s, owner, &r.done_nr, 1);
+	assert_int_equal(r.rc, 0);
+	na_addr_put(s->ep, r.rma.peer);
+	return needed;
+}
+
+/** Memory that is named by its owner's name is reached through a link of the owner; one that only says so is not used. */
+static void
+rma_of_a_third(void **state)
+{
+	enum { BYTES = 100000 };
+	static char         far[BYTES], near[BYTES];
+	struct local_guard  none = {0};
+	struct na_mr_remote r, elsewhere;
+	struct na_mr       *mr;
+	struct side         unlinked;
+	struct pair         p;
+
+	pair_open(&p);
+	side_open(p.na, &unlinked);
+	fill(far, BYTES, 1);
+	assert_int_equal(na_mr_create(unlinked.ep, far, BYTES, NA_MR_PEER_READS, &mr, &r), 0);
+	assert_true(hinted_read(&p.s[1], &unlinked, near, BYTES, &r));
+	assert_memory_equal(near, far, BYTES);
+	na_mr_destroy(unlinked.ep, mr);
+	fill(far, BYTES, 2);
+	assert_int_equal(na_mr_create(p.s[0].ep, far, BYTES, NA_MR_PEER_READS, &mr, &r), 0);
+	elsewhere = (struct na_mr_remote){r.base, r.key, (uintptr_t)&none}; /* as the process of a liar looks */
+	assert_true(hinted_read(&p.s[1], &p.s[0], near, BYTES, &elsewhere));
+	assert_memory_equal(near, far, BYTES);
+	assert_false(link_of(&p.s[1])->proved);
+	fill(far, BYTES, 3);
+	assert_int_equal(hinted_read(&p.s[1], &p.s[0], near, BYTES, &r), !link_of(&p.s[1])->direct);
+	assert_memory_equal(near, far, BYTES);
+	na_mr_destroy(p.s[0].ep, mr);
+	na_ep_close(unlinked.ep);
+	pair_close(&p);
+}
+
 /** @s reads and writes memory of @t, with every limit. */
 static void
 rma_all(struct side *s, struct side *t)
@@ -902,7 +955,7 @@ main(int argc, char **argv)
 		cmocka_unit_test(idle_is_parked),  cmocka_unit_test(peer_killed),
 		cmocka_unit_test(same_user),       cmocka_unit_test(other_users),
 		cmocka_unit_test(tokens),          cmocka_unit_test(other_network),
-		cmocka_unit_test(evil_initiator),
+		cmocka_unit_test(evil_initiator),  cmocka_unit_test(rma_of_a_third),
 	};
 	int rc;
 
