@@ -465,20 +465,21 @@ _Static_assert(BIO_BLOCK_BYTES == D_CRC32C_BLOCK_BYTES, "checksums of blocks add
 static void
 crcs_compute(struct vos_io *io)
 {
-	uint64_t nr = 0;
+	uint32_t *crcs;
 
 	free(io->blk_crcs);
-	io->blk_crcs = malloc(io->blk_nr * sizeof(*io->blk_crcs));
+	crcs = io->blk_crcs = malloc(io->blk_nr * sizeof(*io->blk_crcs));
 	for (struct vos_seg *seg = io->segs; seg < io->segs + io->seg_nr; seg++) {
-		seg->crc = 0;
-		for (uint64_t i = 0; seg->media == VOS_MEDIA_DATA && i < blocks_of(seg->bytes); i++, nr++) {
-			uint32_t crc = d_crc32c(0, seg->buf + i * BIO_BLOCK_BYTES, BIO_BLOCK_BYTES);
+		uint64_t nr = seg->media == VOS_MEDIA_DATA ? blocks_of(seg->bytes) : 0;
 
-			D_ASSERT(nr < io->blk_nr);
-			seg->crc = d_crc32c_add_block(seg->crc, crc);
-			if (io->blk_crcs != NULL)
-				io->blk_crcs[nr] = crc;
+		if (crcs == NULL) {
+			seg->crc = d_crc32c(0, seg->buf, nr * BIO_BLOCK_BYTES);
+			continue;
 		}
+		D_ASSERT(crcs + nr <= io->blk_crcs + io->blk_nr);
+		d_crc32c_blocks(seg->buf, nr, crcs);
+		for (seg->crc = 0; nr > 0; nr--)
+			seg->crc = d_crc32c_add_block(seg->crc, *crcs++);
 	}
 }
 

@@ -250,6 +250,19 @@ test_crc32c(void **state)
 		crc = d_crc32c(crc, block, sizeof(block));
 		assert_int_equal(d_crc32c_add_block(before, d_crc32c(0, block, sizeof(block))), crc);
 	}
+	for (size_t bytes = 16000; bytes < 100000; bytes += 4099) { /* long ones go another way than short ones */
+		static uint8_t buf[100003];
+		uint32_t       crc = 7, crcs[sizeof(buf) / D_CRC32C_BLOCK_BYTES];
+
+		for (size_t i = 0; i < bytes; i++) {
+			buf[i + 3] = (uint8_t)(i * i / 7 + bytes);
+			crc = d_crc32c(crc, buf + i + 3, 1);
+		}
+		assert_int_equal(d_crc32c(7, buf + 3, bytes), crc);
+		d_crc32c_blocks(buf, bytes / D_CRC32C_BLOCK_BYTES, crcs);
+		for (size_t i = 0; i < bytes / D_CRC32C_BLOCK_BYTES; i++)
+			assert_int_equal(crcs[i], d_crc32c(0, buf + i * D_CRC32C_BLOCK_BYTES, D_CRC32C_BLOCK_BYTES));
+	}
 	assert_int_equal(d_crc32c(0, NULL, 0), 0);
 }
 
