@@ -139,6 +139,7 @@ code, out = sim('--seeds', '1..4', '--faults', 'storm', '--work', 'map,attr', '-
 say(code == 0, f'targets leave and come back: {last(out)}', out[-3000:])
 for options in ('--ec 2 --faults storm --seeds 1..4 --seconds 100', '--ec 4 --faults storm --work stripes,map --clients 3 --seeds 1..3 --seconds 100',
                 '--ec 4 --rf 1 --nodes 6 --clients 5 --targets 2 --seal --faults storm --work keys,map,stripes --seeds 31..31 --seconds 100',
+                '--ec 4 --rf 2 --nodes 7 --clients 5 --targets 2 --faults storm --work keys,map,stripes --seeds 8100208..8100208 --seconds 100',
                 '--ec 2 --faults rot --work stripes,keys --clients 2 --seeds 1..3 --seconds 100',
                 '--ec 2 --seal --faults storm --work stripes,map --clients 2 --seeds 1..4 --seconds 100'):
     code, out = sim(*options.split(), '--jobs', jobs)

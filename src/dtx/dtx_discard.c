@@ -17,8 +17,7 @@
 #include "placement/pl_class.h"
 #include "platform/platform.h"
 
-#define LIST_NR     256u
-#define DATA_NR_MAX 16u /**< of any class */
+#define LIST_NR 256u
 
 static int
 goes(struct ds_pool_child *child, daos_unit_oid_t oid, enum dtx_discard which, bool *ret_goes)
@@ -164,21 +163,12 @@ dtx_next_cont(const struct ds_pool_child *child, struct dtx_ref *at)
 
 /* ---- cells that would have no place ---- */
 
-static uint32_t
-data_nr_of(daos_oclass_id_t cid)
-{
-	struct pl_class cls;
-
-	return pl_class_find(cid, &cls) == 0 && cls.ec ? cls.grp_size - cls.parity_nr : 0;
-}
-
 static int
 widest_cb(const struct vos_iter_entry *ent, void *arg)
 {
 	daos_oclass_id_t *widest = arg, cid = daos_obj_id2class(ent->oid.id_pub);
-	uint32_t          cell_nr = pl_class_cell_nr(cid), most = pl_class_cell_nr(*widest);
 
-	if (cell_nr > most || (cell_nr == most && data_nr_of(cid) > data_nr_of(*widest)))
+	if (pl_class_is_wider(cid, *widest))
 		*widest = cid;
 	return 0;
 }
@@ -267,18 +257,18 @@ away_check(struct ds_pool_child *child)
 {
 	struct pool_map *map = ds_pool_map_get(child->spc_pool);
 	uint32_t         node_nr = map == NULL ? 0 : pool_map_nodes_with(map, PO_ST_HAS_ALL | PO_COMP_ST_NEW);
-	bool             may_lack = map != NULL && node_nr < DATA_NR_MAX && one_is_away(map);
+	bool             may_lack = map != NULL && node_nr < PL_CELL_NR_MAX && one_is_away(map);
 	daos_oclass_id_t cid = child->spc_dtx->widest;
 	uuid_t           cont;
 	char             name[MAX_OBJ_CLASS_NAME_LEN];
 	int              rc = 0;
 
 	pool_map_decref(map);
-	if (may_lack && data_nr_of(cid) > node_nr) /* it is asked again and again */
+	if (may_lack && pl_class_data_nr(cid) > node_nr) /* it is asked again and again */
 		cid = dtx_target_widest(child);
 	else if (may_lack)
 		rc = widest_find(child, &cid, cont);
-	if (rc != 0 || !may_lack || data_nr_of(cid) <= node_nr)
+	if (rc != 0 || !may_lack || pl_class_data_nr(cid) <= node_nr)
 		return rc;
 	child->spc_dtx->widest = cid;
 	(void)daos_oclass_id2name(cid, name);

@@ -33,6 +33,24 @@ pl_class_cell_nr(daos_oclass_id_t cid)
 	return pl_class_find(cid, &cls) == 0 && cls.ec ? cls.grp_size : 0;
 }
 
+/** Those without parity: from so many nodes it can be read. */
+static inline uint32_t
+pl_class_data_nr(daos_oclass_id_t cid)
+{
+	struct pl_class cls;
+
+	return pl_class_find(cid, &cls) == 0 && cls.ec ? cls.grp_size - cls.parity_nr : 0;
+}
+
+/** The widest of some classes has most cells, and most of data, too. */
+static inline bool
+pl_class_is_wider(daos_oclass_id_t cid, daos_oclass_id_t than)
+{
+	uint32_t nr = pl_class_cell_nr(cid), other_nr = pl_class_cell_nr(than);
+
+	return nr > other_nr || (nr == other_nr && pl_class_data_nr(cid) > pl_class_data_nr(than));
+}
+
 /**
  * The class for a container that survives @rf failures, on a pool of that many ranks and targets.
  * @param hints  one DAOS_OCH_RDD_* and one DAOS_OCH_SHD_*, or 0

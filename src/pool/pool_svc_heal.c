@@ -19,6 +19,7 @@
 #define D_LOGFAC LOG_FAC_POOL
 #include <daos_errno.h>
 #include "base/log.h"
+#include "placement/pl_class.h"
 #include "platform/platform.h"
 #include "pool/pool_svc_heal.h"
 
@@ -250,6 +251,18 @@ rank_counts(const struct pool_map *map, d_rank_t rank)
 	return false;
 }
 
+/** With one more, @failed nodes are out of service. Would erasure-coded objects need two of them back to be read? Then neither
+ *  could be filled: what is prepared has no end before both are back (invariant 1). It takes cells that have lost their nodes. */
+MAY_YIELD static bool
+strands_cells(struct pool_svc *svc, const struct pool_map *map, uint32_t failed)
+{
+	uint32_t node_nr = pool_map_nodes_with(map, PO_ST_HAS_ALL), cid;
+
+	if (failed < 2 || node_nr >= PL_CELL_NR_MAX || pool_map_count(map, PO_COMP_ST_DOWNOUT) == 0)
+		return false;
+	return pool_svc_widest(svc, &cid) == 0 && pl_class_data_nr(cid) > node_nr;
+}
+
 MAY_YIELD void
 pool_svc_rank_died(struct pool_svc *svc, d_rank_t rank, bool lost)
 {
@@ -267,6 +280,10 @@ pool_svc_rank_died(struct pool_svc *svc, d_rank_t rank, bool lost)
 			return;
 		map = pool_map_addref(svc->ps_map);
 		fits = pool_exclusion_fits(map, &ranks, redun_fac, &failed);
+		if (fits && !lost && strands_cells(svc, map, failed)) {
+			fits = false;
+			redun_fac = failed - 1;
+		}
 		if (lost && redun_fac > 0) /* staying in the map would not bring back what it had, and keep others out */
 			rc = rank_change(svc, map, rank, PO_ST_SERVES | PO_COMP_ST_NEW, PO_COMP_ST_DOWN | PO_ST_LOST);
 		else if (fits)

@@ -244,7 +244,7 @@ space_done(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 		space_add(&((struct space_cast *)arg)->space, &out->space.v[i]);
 	for (uint32_t i = 0; scrub != NULL && i < MIN_OF(out->scrub.nr, POOL_SCRUB_COUNT_NR); i++)
 		scrub[i] += out->scrub.v[i];
-	if (pl_class_cell_nr(out->widest) > pl_class_cell_nr(((struct space_cast *)arg)->widest))
+	if (pl_class_is_wider(out->widest, ((struct space_cast *)arg)->widest))
 		((struct space_cast *)arg)->widest = out->widest;
 	return 0;
 }

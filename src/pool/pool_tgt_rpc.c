@@ -74,7 +74,7 @@ widest_on(void *arg, uint32_t tgt)
 		return 0;
 	cid = child->spc_dtx == NULL ? 0 : ds_pool_dtx_ops(dss_engine())->child_widest(child);
 	ds_pool_child_put(child);
-	while (pl_class_cell_nr(cid) > pl_class_cell_nr(known) && !atomic_compare_exchange_weak(&widest->cid, &known, cid))
+	while (pl_class_is_wider(cid, known) && !atomic_compare_exchange_weak(&widest->cid, &known, cid))
 		;
 	return 0;
 }
