@@ -82,7 +82,8 @@ lanes_sum(const char *blocks, uint32_t *crcs)
 			__builtin_prefetch(blocks + (LANE_NR + lane) * D_CRC32C_BLOCK_BYTES + line, 0, 2);
 #pragma GCC unroll 32
 		for (size_t i = 0; i < 8 * LANE_NR; i++) {
-			memcpy(&word, blocks + i % LANE_NR * D_CRC32C_BLOCK_BYTES + line + i / LANE_NR * sizeof(word), sizeof(word));
+			memcpy(&word, blocks + i % LANE_NR * D_CRC32C_BLOCK_BYTES + line + i / LANE_NR * sizeof(word),
+			       sizeof(word));
 			raw[i % LANE_NR] = __builtin_ia32_crc32di(raw[i % LANE_NR], word);
 		}
 	}

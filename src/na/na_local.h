@@ -31,7 +31,7 @@ enum local_state {
 struct local_mem {
 	_Atomic uint64_t rma_key __attribute__((aligned(128))); /* memory the acceptor is at; 0: none */
 	_Atomic uint32_t closed __attribute__((aligned(128)));  /* by the initiator: hands off */
-	_Atomic uint32_t hint; /* by the initiator: na_name_hint() of its name at the provider; 0: it does not say */
+	_Atomic uint32_t hint;                                  /* by the initiator: na_name_hint() of its name at the provider; 0: it does not say */
 	struct ring_mem  rings[2]; /* to the acceptor, to the initiator */
 };
 
@@ -112,7 +112,7 @@ struct na_local {
 	d_list_t           active, parked;
 	d_list_t           failed;  /* struct na_msg: peer says to whom */
 	d_list_t           rma_failed; /* struct na_rma, rc is set */
-	d_list_t           rmas_hinted; /* struct na_rma for the provider, unless a link can do it */
+	d_list_t            rmas_hinted; /* struct na_rma for the provider, unless a link can do it */
 	bool               look;    /* at the sockets, now */
 	bool               stuck;   /* a parked link has something to do */
 	bool               armed;   /* somebody sleeps: links stay parked, whoever polls and sends */

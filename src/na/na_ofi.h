@@ -21,8 +21,8 @@
 #define OFI_YOUNG_US      10000    /* re-poll while connections are young */
 #define OFI_PROBE_FIRST_NS (20 * 1000000ULL)
 #define OFI_UNSENT_NS     (5000 * 1000000ULL) /* a peer that takes nothing so long is unreachable */
-#define OFI_PACED_BYTES   (32u << 10)         /* of messages to one peer that it has not confirmed */
-#define OFI_PACED_EXTRA   256u                /* what each counts besides its bytes */
+#define OFI_PACED_BYTES    (32u << 10)         /* of messages to one peer that it has not confirmed */
+#define OFI_PACED_EXTRA    256u                /* what each counts besides its bytes */
 
 enum ofi_uri_form { OFI_URI_IP, OFI_URI_STRING, OFI_URI_HEX };
 
@@ -34,7 +34,7 @@ struct ofi_na {
 	bool               shm;
 	bool               fd_ok;  /* the provider has wait descriptors */
 	bool               probe;  /* refused connections are silent: ask by TCP */
-	bool               paced;  /* the provider may hang if a connection's buffers are full */
+	bool                    paced;  /* the provider may hang if a connection's buffers are full */
 	struct sockaddr_storage ip;     /* OFI_URI_IP: where endpoints listen, without a port */
 };
 

@@ -949,13 +949,20 @@ int
 main(int argc, char **argv)
 {
 	static const struct CMUnitTest tests[] = {
-		cmocka_unit_test(ring_random),     cmocka_unit_test(ring_evil),
-		cmocka_unit_test(rma_both_ways),   cmocka_unit_test(rma_revoked),
-		cmocka_unit_test(wake_ups),        cmocka_unit_test(wake_ups_for_space),
-		cmocka_unit_test(idle_is_parked),  cmocka_unit_test(peer_killed),
-		cmocka_unit_test(same_user),       cmocka_unit_test(other_users),
-		cmocka_unit_test(tokens),          cmocka_unit_test(other_network),
-		cmocka_unit_test(evil_initiator),  cmocka_unit_test(rma_of_a_third),
+		cmocka_unit_test(ring_random),
+		cmocka_unit_test(ring_evil),
+		cmocka_unit_test(rma_both_ways),
+		cmocka_unit_test(rma_revoked),
+		cmocka_unit_test(wake_ups),
+		cmocka_unit_test(wake_ups_for_space),
+		cmocka_unit_test(idle_is_parked),
+		cmocka_unit_test(peer_killed),
+		cmocka_unit_test(same_user),
+		cmocka_unit_test(other_users),
+		cmocka_unit_test(tokens),
+		cmocka_unit_test(other_network),
+		cmocka_unit_test(evil_initiator),
+		cmocka_unit_test(rma_of_a_third),
 	};
 	int rc;
 
