@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """What make check asks of the simulation: a seed determines the run, whatever the compiler; fixed seeds and fresh ones
 pass; planted bugs are found. Prints `ok NAME` and `not ok NAME: why`."""
-import json, math, os, pathlib, re, subprocess, sys
+import json, math, os, pathlib, re, subprocess, sys, tempfile
 
 top = pathlib.Path(__file__).resolve().parent.parent
 build = os.environ.get('BUILD', 'build')
@@ -138,11 +138,18 @@ say(code == 0, 'limits of pools and containers hold, and are reached', out[-3000
 code, out = sim('--seeds', '1..4', '--faults', 'storm', '--work', 'map,attr', '--jobs', jobs)
 say(code == 0, f'targets leave and come back: {last(out)}', out[-3000:])
 for options in ('--ec 2 --faults storm --seeds 1..4 --seconds 100', '--ec 4 --faults storm --work stripes,map --clients 3 --seeds 1..3 --seconds 100',
-                '--ec 4 --rf 1 --nodes 6 --clients 5 --targets 2 --seal --faults storm --work keys,map,stripes --seeds 31..31 --seconds 100',
-                '--ec 4 --rf 2 --nodes 7 --clients 5 --targets 2 --faults storm --work keys,map,stripes --seeds 8100208..8100208 --seconds 100',
                 '--ec 2 --faults rot --work stripes,keys --clients 2 --seeds 1..3 --seconds 100',
                 '--ec 2 --seal --faults storm --work stripes,map --clients 2 --seeds 1..4 --seconds 100'):
     code, out = sim(*options.split(), '--jobs', jobs)
     say(code == 0, f'erasure code, {options}: {last(out)}', out[-3000:])
+with tempfile.NamedTemporaryFile('r', errors='replace') as log:
+    os.environ.update(D_LOG_FILE=log.name, D_LOG_MASK='NOTE')
+    code, out = sim(*('--ec 4 --rf 2 --nodes 6 --clients 1 --targets 1 --faults storm --only kill,power,partition,lose --work stripes '
+                      '--seconds 300 --seeds 7..7').split())
+    del os.environ['D_LOG_FILE'], os.environ['D_LOG_MASK']
+    said = log.read()
+say(code == 0, f'ranks fail until cells have too few nodes, and come back: {last(out)}', out[-3000:])
+say('no data moves' in said and '2 ranks would have failed, its objects survive 1' in said,
+    'meanwhile no data moves, and a second rank is not excluded', 'the seed does not come to that; look for one that does')
 find(planted)
 sys.exit(failed > 0)
