@@ -31,7 +31,7 @@ enum local_state {
 struct local_mem {
 	_Atomic uint64_t rma_key __attribute__((aligned(128))); /* memory the acceptor is at; 0: none */
 	_Atomic uint32_t closed __attribute__((aligned(128)));  /* by the initiator: hands off */
-	_Atomic uint32_t hint;                                  /* by the initiator: na_name_hint() of its name at the provider; 0: it does not say */
+	_Atomic uint32_t hint;                                  /* by the initiator: na_name_hint() of its name; 0: none */
 	struct ring_mem  rings[2]; /* to the acceptor, to the initiator */
 };
 
