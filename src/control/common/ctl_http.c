@@ -423,7 +423,7 @@ ctl_ms_call(struct ctl_http *http, const char *const *hosts, uint32_t host_nr, u
 	    const json_t *request, json_t **ret_response, char *errors, size_t errors_bytes)
 {
 	struct ms_call c = {.http = http, .hosts = hosts, .host_nr = host_nr, .port_default = port_default, .method = method, .request = request, .ret_response = ret_response, .errors = errors, .errors_bytes = errors_bytes, .silent = json_object()};
-	uint64_t       end = plat_now_ns() + http->patience_ms * NSEC_PER_MSEC;
+	uint64_t       end = 0;
 	int            rc;
 
 	snprintf(errors, errors_bytes, "no host to ask");
@@ -431,6 +431,8 @@ ctl_ms_call(struct ctl_http *http, const char *const *hosts, uint32_t host_nr, u
 		curl_easy_setopt(http->curl, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_ONE_MS);
 	for (uint32_t round = 1;; round++) {
 		rc = ms_ask_all(&c);
+		if (round == 1) /* a leader may have worked on it for long, and then have lost its office */
+			end = plat_now_ns() + http->patience_ms * NSEC_PER_MSEC;
 		if (!try_next(&c, rc) || !c.electing || plat_now_ns() >= end || is_ending())
 			break;
 		if (round % SILENT_ROUNDS == 0)
