@@ -46,15 +46,24 @@ make(void)
 	return rc;
 }
 
+/** A delay may be a thousand times its mean, and the director does not wait so long for this thread. */
+static void
+pause_about(uint64_t mean_ns)
+{
+	uint64_t ns = psim_delay(mean_ns);
+
+	psim_sleep_ns(MIN_OF(ns, BOUND_NS));
+}
+
 static void
 pools_thread(void *arg)
 {
 	while (!sim.healing) {
-		psim_sleep_ns(psim_delay(EACH_NS));
+		pause_about(EACH_NS);
 		if (sim.healing)
 			break;
 		(void)make();
-		psim_sleep_ns(psim_delay(EACH_NS / 4));
+		pause_about(EACH_NS / 4);
 		destroy_surely();
 	}
 	pools.ended = true;
