@@ -123,9 +123,8 @@ say(code == 0, f'the first transaction comes while changes wait for space, seeds
 code, out = sim('--faults', 'crash', '--only', 'lose,crash-io,kill,power', '--rf', '1', '--nodes', '4', '--work', 'keys', '--seeds', '1..8',
                 '--seconds', '200', '--jobs', jobs)
 say(code == 0, f'engines die while they replace what a lost disk had, seeds 1..8: {last(out)}', out[-3000:])
-# KNOWN DEFECT: seed 4 fails, for two ranks that are out cannot come back at once (docs/redundancy.md). Take it in when that is mended.
-code, out = sim('--faults', 'years', '--clients', '3', '--seeds', '1..3', '--seconds', '5400', '--jobs', jobs)
-say(code == 0, f'disks are lost again and again, ranks join and leave, seeds 1..3: {last(out)}', out[-3000:])
+code, out = sim('--faults', 'years', '--clients', '3', '--seeds', '1..4', '--seconds', '5400', '--jobs', jobs)
+say(code == 0, f'disks are lost again and again, ranks join and leave, seeds 1..4: {last(out)}', out[-3000:])
 code, out = sim('--scale', '3,40,200', '--json')
 busiest = {(r['engines'], r['step']): r['busiest_node_messages'] for r in map(json.loads, re.findall(r'^{.*}$', out, re.M))}
 say(code == 0 and (200, 'stop') in busiest, 'systems of 3, 40 and 200 engines live, with collectives whole and broken', last(out))

@@ -258,13 +258,21 @@ pool_map_node_nr(const struct pool_map *map)
 	return nr;
 }
 
-uint32_t
-pool_map_node(const struct pool_map *map, d_rank_t rank)
+const struct pool_domain *
+pool_map_find_rank(const struct pool_map *map, d_rank_t rank)
 {
 	for (uint32_t i = 0; i < map->rank_nr; i++)
 		if (map->doms[i].rank == rank)
-			return map->doms[i].node;
-	return UINT32_MAX;
+			return &map->doms[i];
+	return NULL;
+}
+
+uint32_t
+pool_map_node(const struct pool_map *map, d_rank_t rank)
+{
+	const struct pool_domain *dom = pool_map_find_rank(map, rank);
+
+	return dom == NULL ? UINT32_MAX : dom->node;
 }
 
 const struct pool_domain *
@@ -276,16 +284,11 @@ pool_map_domain(const struct pool_map *map, uint32_t idx)
 const struct pool_target *
 pool_map_find(const struct pool_map *map, d_rank_t rank, uint32_t tgt_idx)
 {
-	for (uint32_t r = 0; r < map->rank_nr; r++) {
-		const struct pool_domain *dom = &map->doms[r];
+	const struct pool_domain *dom = pool_map_find_rank(map, rank);
 
-		if (dom->rank != rank)
-			continue;
-		for (uint32_t t = 0; t < dom->tgt_nr; t++)
-			if (map->tgts[dom->tgt_first + t].tgt_idx == tgt_idx)
-				return &map->tgts[dom->tgt_first + t];
-		return NULL;
-	}
+	for (uint32_t t = 0; dom != NULL && t < dom->tgt_nr; t++)
+		if (map->tgts[dom->tgt_first + t].tgt_idx == tgt_idx)
+			return &map->tgts[dom->tgt_first + t];
 	return NULL;
 }
 

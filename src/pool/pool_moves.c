@@ -8,8 +8,17 @@
 /* ---- nodes ---- */
 
 static bool
-dom_has(const struct pool_map *map, const struct pool_domain *dom, bool (*is)(const struct pool_target *tgt, d_rank_t back),
-	d_rank_t back)
+is_among(const struct pool_target *tgt, const d_rank_list_t *ranks)
+{
+	for (uint32_t i = 0; ranks != NULL && i < ranks->rl_nr; i++)
+		if (ranks->rl_ranks[i] == tgt->rank)
+			return true;
+	return false;
+}
+
+static bool
+dom_has(const struct pool_map *map, const struct pool_domain                                      *dom,
+	bool (*is)(const struct pool_target *tgt, const d_rank_list_t *back), const d_rank_list_t *back)
 {
 	for (uint32_t t = 0; t < dom->tgt_nr; t++)
 		if (is(pool_map_target(map, dom->tgt_first + t), back))
@@ -19,7 +28,8 @@ dom_has(const struct pool_map *map, const struct pool_domain *dom, bool (*is)(co
 
 /** Nodes with a target for which @is says yes. */
 static uint32_t
-nodes_with(const struct pool_map *map, bool (*is)(const struct pool_target *tgt, d_rank_t back), d_rank_t back)
+nodes_with(const struct pool_map *map, bool (*is)(const struct pool_target *tgt, const d_rank_list_t *back),
+	   const d_rank_list_t   *back)
 {
 	uint32_t nr = 0;
 
@@ -35,23 +45,23 @@ nodes_with(const struct pool_map *map, bool (*is)(const struct pool_target *tgt,
 }
 
 static bool
-is_down(const struct pool_target *tgt, d_rank_t back)
+is_down(const struct pool_target *tgt, const d_rank_list_t *back)
 {
 	(void)back;
 	return tgt->status == PO_COMP_ST_DOWN;
 }
 
 static bool
-stays(const struct pool_target *tgt, d_rank_t back)
+stays(const struct pool_target *tgt, const d_rank_list_t *back)
 {
 	return (tgt->status & (PO_COMP_ST_UPIN | PO_COMP_ST_NEW)) != 0 ||
-	       (tgt->rank == back && tgt->status == PO_COMP_ST_DOWNOUT && !tgt->held);
+	       (is_among(tgt, back) && tgt->status == PO_COMP_ST_DOWNOUT && !tgt->held);
 }
 
 /* ---- moves ---- */
 
 uint32_t
-pool_lost_sizes(const struct pool_map *map, uint32_t redun_fac, d_rank_t back)
+pool_lost_sizes(const struct pool_map *map, uint32_t redun_fac, const d_rank_list_t *back)
 {
 	uint32_t lost = nodes_with(map, is_down, back), left = nodes_with(map, stays, back);
 
@@ -61,9 +71,9 @@ pool_lost_sizes(const struct pool_map *map, uint32_t redun_fac, d_rank_t back)
 }
 
 struct begin {
-	uint32_t lost; /**< sizes of groups that have members beside those that are DOWN */
-	d_rank_t back;
-	uint32_t stuck; /**< sizes of groups that may have all their data on targets out of service: they keep their places */
+	uint32_t             lost; /**< sizes of groups that have members beside those that are DOWN */
+	const d_rank_list_t *back;
+	uint32_t             stuck; /**< sizes of groups that may have all their data on targets out of service: they keep their places */
 };
 
 /** What placement shall pass over the target for. */
@@ -72,18 +82,18 @@ wanted_place(const struct pool_target *tgt, const struct begin *begin)
 {
 	if (tgt->status == PO_COMP_ST_DOWN)
 		return (struct pool_place){.out = (uint8_t)begin->lost, .fresh = tgt->now.fresh};
-	if (tgt->given_up && tgt->rank != begin->back)
+	if (tgt->given_up && !is_among(tgt, begin->back))
 		return (struct pool_place){.out = PO_SIZES_ALL, .fresh = tgt->now.fresh};
 	if (tgt->status == PO_COMP_ST_DRAIN && begin->lost != 0)
 		return (struct pool_place){.out = PO_SIZES_ALL, .fresh = tgt->now.fresh};
-	if (tgt->status == PO_COMP_ST_DRAIN || (tgt->status == PO_COMP_ST_DOWNOUT && (tgt->rank != begin->back || tgt->held)))
+	if (tgt->status == PO_COMP_ST_DRAIN || (tgt->status == PO_COMP_ST_DOWNOUT && (!is_among(tgt, begin->back) || tgt->held)))
 		return tgt->now;
 	return (struct pool_place){0};
 }
 
 /** What is stuck there keeps all groups of its size where they are. */
 static uint32_t
-stuck_sizes(const struct pool_map *map, uint32_t lost, d_rank_t back)
+stuck_sizes(const struct pool_map *map, uint32_t lost, const d_rank_list_t *back)
 {
 	uint32_t stuck = 0;
 
@@ -92,7 +102,7 @@ stuck_sizes(const struct pool_map *map, uint32_t lost, d_rank_t back)
 
 		if (tgt->status == PO_COMP_ST_DOWN)
 			stuck |= PO_SIZES_ALL & ~lost;
-		else if (tgt->status == PO_COMP_ST_DOWNOUT && !tgt->given_up && (tgt->rank != back || tgt->held))
+		else if (tgt->status == PO_COMP_ST_DOWNOUT && !tgt->given_up && (!is_among(tgt, back) || tgt->held))
 			stuck |= PO_SIZES_ALL & ~(tgt->now.out | tgt->now.fresh);
 	}
 	return stuck;
@@ -111,7 +121,7 @@ static void
 begin_fn(struct pool_target *tgt, void *arg)
 {
 	const struct begin *begin = arg;
-	bool                returns = tgt->rank == begin->back && tgt->status == PO_COMP_ST_DOWNOUT && !tgt->held;
+	bool                returns = is_among(tgt, begin->back) && tgt->status == PO_COMP_ST_DOWNOUT && !tgt->held;
 
 	tgt->next = next_place(tgt, begin);
 	if (!pool_target_moves(tgt) || (!returns && tgt->status != PO_COMP_ST_NEW))
@@ -121,7 +131,7 @@ begin_fn(struct pool_target *tgt, void *arg)
 }
 
 int
-pool_move_begin(const struct pool_map *map, uint32_t lost, d_rank_t back, struct pool_map **ret_map)
+pool_move_begin(const struct pool_map *map, uint32_t lost, const d_rank_list_t *back, struct pool_map **ret_map)
 {
 	struct begin     begin = {lost, back, D_PLANTED(D_PLANTED_MOVE_ALL) ? 0 : stuck_sizes(map, lost, back)};
 	struct pool_map *after;
@@ -144,7 +154,7 @@ pool_move_is_wanted(const struct pool_map *map)
 {
 	struct pool_map *after;
 
-	if (pool_map_count(map, PO_COMP_ST_DOWN) > 0 || pool_move_begin(map, 0, UINT32_MAX, &after) != 0)
+	if (pool_map_count(map, PO_COMP_ST_DOWN) > 0 || pool_move_begin(map, 0, NULL, &after) != 0)
 		return false;
 	pool_map_decref(after);
 	return true;

@@ -42,20 +42,20 @@ bool pool_one_rank_fills(const struct pool_map *map);
 /* ---- data moves to other targets: pool_moves.c ---- */
 
 /**
- * Can what was on targets that are DOWN, or DRAIN, be elsewhere, also on rank @back (CRT_NO_RANK: none)? 0: no, too few nodes are
+ * Can what was on targets that are DOWN, or DRAIN, be elsewhere, also on the ranks @back (NULL: none)? 0: no, too few nodes are
  * left, or too many were lost at once. Else the sizes of groups that have lost some of their members, but not all (PO_SIZE()).
  */
-uint32_t pool_lost_sizes(const struct pool_map *map, uint32_t redun_fac, d_rank_t back);
+uint32_t pool_lost_sizes(const struct pool_map *map, uint32_t redun_fac, const d_rank_list_t *back);
 /**
  * A map by which data moves: away from targets that are DOWN, for groups of sizes @lost, or DRAIN; to ranks that are
- * NEW; back to rank @back after DOWNOUT (CRT_NO_RANK: none), and to others that could not have all of theirs before.
+ * NEW; back to the ranks @back after DOWNOUT (NULL: none), and to others that could not have all of theirs before.
  *
  * Placement does not know where data is, but where it should be. So a group that may have all its data on targets out
  * of service keeps its places, and with it all groups of its size: they are smaller than those that are rebuilt. It
  * is the other way round when an administrator gives up what is on the targets. Errors: ALREADY there is nothing to
  * move
  */
-int pool_move_begin(const struct pool_map *map, uint32_t lost, d_rank_t back, struct pool_map **ret_map) MUST_CHECK;
+int pool_move_begin(const struct pool_map *map, uint32_t lost, const d_rank_list_t *back, struct pool_map **ret_map) MUST_CHECK;
 /** Is there data that could be at its place by now, or a rank that is NEW? */
 bool pool_move_is_wanted(const struct pool_map *map);
 /** All has moved (@done), or it stays where it was. */

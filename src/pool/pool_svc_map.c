@@ -98,7 +98,7 @@ check_exclusion(const struct pool_op *op, const struct pool_map *after, uint32_t
 static int
 check_drain(const struct pool_op *op, const struct pool_map *after, uint32_t redun_fac)
 {
-	if (pool_lost_sizes(after, redun_fac, CRT_NO_RANK) != 0)
+	if (pool_lost_sizes(after, redun_fac, NULL) != 0)
 		return 0;
 	D_ERROR("pool " DF_UUID
 		": too few nodes are left for data of the ranks to be drained: %u are needed beside them, with all their data",

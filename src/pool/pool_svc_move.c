@@ -187,7 +187,7 @@ is_due(struct heal *heal, struct pool_svc *svc, const struct pool_map *map)
 }
 
 MAY_YIELD static uint64_t
-begin(struct heal *heal, struct pool_svc *svc, const struct pool_map *map, uint32_t lost, d_rank_t back)
+begin(struct heal *heal, struct pool_svc *svc, const struct pool_map *map, uint32_t lost, const d_rank_list_t *back)
 {
 	struct pool_map *after;
 	int              rc = all_know(heal, svc, map) ? all_do(heal, map, POOL_HEAL_CLEAN, 0) : -DER_AGAIN;
@@ -199,10 +199,10 @@ begin(struct heal *heal, struct pool_svc *svc, const struct pool_map *map, uint3
 	if (rc != 0)
 		return rc == -DER_ALREADY ? BACK_PAUSE_NS : HEAL_PAUSE_NS;
 	heal->unclean = true; /* also if a rank that dies ends it */
-	if (back != CRT_NO_RANK)
-		D_NOTE("pool " DF_UUID ": rank %u is back and gets its data again, map version %u", DP_UUID(heal->pool), back,
-		       pool_map_version(svc->ps_map));
-	else
+	for (uint32_t i = 0; back != NULL && i < back->rl_nr; i++)
+		D_NOTE("pool " DF_UUID ": rank %u is back and gets its data again, map version %u", DP_UUID(heal->pool),
+		       back->rl_ranks[i], pool_map_version(svc->ps_map));
+	if (back == NULL)
 		D_NOTE("pool " DF_UUID ": data is copied to other targets, map version %u", DP_UUID(heal->pool),
 		       pool_map_version(svc->ps_map));
 	return 0;
@@ -221,39 +221,85 @@ out_target(const struct pool_map *map, const struct pool_domain *dom)
 	return NULL;
 }
 
-/** A rank whose data has moved: is its engine there, and empty? Others may be out of service (@down): then it takes what they had,
- *  if that gives all copies again. */
-MAY_YIELD static uint64_t
-back_step(struct heal *heal, struct pool_svc *svc, const struct pool_map *map, bool down, uint32_t redun_fac)
+/** The ranks whose data has moved and that may come back, from the one whose turn it is. free(ret->rl_ranks) */
+static int
+out_ranks(const struct heal *heal, const struct pool_map *map, d_rank_list_t *ret)
 {
 	uint32_t nr = pool_map_rank_nr(map);
 
+	*ret = (d_rank_list_t){.rl_ranks = calloc(nr, sizeof(d_rank_t))};
+	if (ret->rl_ranks == NULL)
+		return -DER_NOMEM;
 	for (uint32_t i = 0; i < nr; i++) {
 		const struct pool_domain *dom = pool_map_domain(map, (heal->back_next + i) % nr);
-		const struct pool_target *tgt = out_target(map, dom);
-		uint32_t                  lost = down && tgt != NULL ? pool_lost_sizes(map, redun_fac, dom->rank) : 0, shard_nr;
-		int                       rc;
 
-		if (tgt == NULL || (down && lost == 0))
+		if (out_target(map, dom) != NULL)
+			ret->rl_ranks[ret->rl_nr++] = dom->rank;
+	}
+	return 0;
+}
+
+/** Is the engine of such a rank there, and empty? 0: yes | AGAIN: soon | STALE: others do not know the map | else: it is not there */
+MAY_YIELD static int
+back_prepare(struct heal *heal, struct pool_svc *svc, const struct pool_map *map, const struct pool_domain *dom)
+{
+	uint32_t shard_nr;
+	int      rc = pool_rank_shards(svc, dom->rank, &shard_nr);
+
+	if ((rc == 0 || rc == -DER_NONEXIST) && !pool_heal_tell(svc, map)) /* nothing is taken away while others may lack it */
+		return -DER_STALE;
+	if (rc == 0) /* before: an engine does one thing at a time */
+		rc = all_do(heal, map, POOL_HEAL_CLEAN, 0);
+	if (rc == 0)
+		rc = pool_heal_ask(heal, dom->rank, POOL_HEAL_EMPTY, pool_map_version(map), 0, NULL);
+	if (rc == -DER_NONEXIST && pool_heal_remake(svc, map, dom, out_target(map, dom)->fseq) == 0)
+		return -DER_AGAIN;
+	return rc == -DER_INPROGRESS ? -DER_AGAIN : rc == -DER_STALE ? -DER_UNREACH
+								     : rc;
+}
+
+/** One of the ranks @out comes back. While others are out of service (@down) it takes what they had, if that gives all copies again;
+ *  as many come back at once as it takes for that. */
+MAY_YIELD static uint64_t
+back_choose(struct heal *heal, struct pool_svc *svc, const struct pool_map *map, d_rank_list_t *out, bool down, uint32_t redun_fac)
+{
+	d_rank_list_t back = {.rl_ranks = out->rl_ranks}; /* gathered at the front of @out */
+
+	for (uint32_t i = 0; i < out->rl_nr; i++) {
+		d_rank_t                  rank = out->rl_ranks[i];
+		const d_rank_list_t       alone = {.rl_ranks = &rank, .rl_nr = 1};
+		const struct pool_domain *dom = pool_map_find_rank(map, rank);
+		int                       rc = back_prepare(heal, svc, map, dom);
+		uint32_t                  lost;
+
+		if (rc == -DER_STALE || rc == -DER_AGAIN)
+			return rc == -DER_STALE ? AWAY_PAUSE_NS : HEAL_PAUSE_NS;
+		if (rc != 0 && (!down || pool_lost_sizes(map, redun_fac, &alone) != 0)) { /* each may take long to be found dead */
+			heal->back_next = (uint32_t)(dom - pool_map_domain(map, 0)) + 1;
+			break;
+		}
+		if (rc != 0)
 			continue;
-		rc = pool_rank_shards(svc, dom->rank, &shard_nr);
-		if ((rc == 0 || rc == -DER_NONEXIST) &&
-		    !pool_heal_tell(svc, map)) /* nothing is taken away while others may lack it */
-			return AWAY_PAUSE_NS;
-		if (rc == 0) /* before: an engine does one thing at a time */
-			rc = all_do(heal, map, POOL_HEAL_CLEAN, 0);
-		if (rc == 0)
-			rc = pool_heal_ask(heal, dom->rank, POOL_HEAL_EMPTY, pool_map_version(map), 0, NULL);
-		if (rc == -DER_NONEXIST)
-			rc = pool_heal_remake(svc, map, dom, tgt->fseq) == 0 ? -DER_AGAIN : rc;
-		if (rc == -DER_INPROGRESS || rc == -DER_AGAIN)
-			return HEAL_PAUSE_NS;
-		if (rc == 0)
-			return begin(heal, svc, map, lost, dom->rank);
-		heal->back_next = (heal->back_next + i + 1) % nr;
-		break;
+		back.rl_ranks[back.rl_nr++] = rank;
+		lost = down ? pool_lost_sizes(map, redun_fac, &back) : 0;
+		if (!down || lost != 0)
+			return begin(heal, svc, map, lost, &back);
 	}
 	return BACK_PAUSE_NS;
+}
+
+MAY_YIELD static uint64_t
+back_step(struct heal *heal, struct pool_svc *svc, const struct pool_map *map, bool down, uint32_t redun_fac)
+{
+	uint64_t      wait = BACK_PAUSE_NS;
+	d_rank_list_t out;
+
+	if (out_ranks(heal, map, &out) != 0)
+		return HEAL_PAUSE_NS;
+	if (!down || pool_lost_sizes(map, redun_fac, &out) != 0)
+		wait = back_choose(heal, svc, map, &out, down, redun_fac);
+	free(out.rl_ranks);
+	return wait;
 }
 
 MAY_YIELD uint64_t
@@ -269,12 +315,12 @@ pool_rest_step(struct heal *heal, struct pool_svc *svc, const struct pool_map *m
 	svc->ps_down_ns = heal->down_ns;
 	if (down && pool_svc_redun_fac(svc, &redun_fac) != 0)
 		return HEAL_PAUSE_NS;
-	lost = down ? pool_lost_sizes(map, redun_fac, CRT_NO_RANK) : 0;
+	lost = down ? pool_lost_sizes(map, redun_fac, NULL) : 0;
 	due = down && is_due(heal, svc, map);
 	if (lost != 0 && due)
-		return begin(heal, svc, map, lost, CRT_NO_RANK);
+		return begin(heal, svc, map, lost, NULL);
 	if (pool_move_is_wanted(map))
-		return begin(heal, svc, map, 0, CRT_NO_RANK);
+		return begin(heal, svc, map, 0, NULL);
 	if (heal->unclean) {
 		heal->unclean = !all_know(heal, svc, map) || all_do(heal, map, POOL_HEAL_CLEAN, 0) != 0;
 		return heal->unclean ? AWAY_PAUSE_NS : 0;

@@ -213,7 +213,7 @@ pool_svc_outlook(struct pool_svc *svc, struct pool_outlook *ret)
 		rc = pool_svc_heal_policy(svc, &o.policy);
 	if (rc == 0) {
 		o.members = members;
-		o.lost = pool_lost_sizes(map, o.redun_fac, CRT_NO_RANK);
+		o.lost = pool_lost_sizes(map, o.redun_fac, NULL);
 		if (copying)
 			say_copying(&o);
 		else

@@ -10,8 +10,9 @@
 #include "placement/placement.h"
 #include "pool/pool_rules.h"
 
-#define RANK_NR 5u
-#define NOBODY  UINT32_MAX
+#define RANK_NR    5u
+#define NOBODY     NULL
+#define RANKS(...) (&(d_rank_list_t){.rl_ranks = (d_rank_t[]){__VA_ARGS__}, .rl_nr = sizeof((d_rank_t[]){__VA_ARGS__}) / sizeof(d_rank_t)})
 
 static struct pool_map *map;
 
@@ -52,7 +53,7 @@ set(uint32_t id, uint32_t status)
 }
 
 static void
-begin(uint32_t redun_fac, d_rank_t back)
+begin(uint32_t redun_fac, const d_rank_list_t *back)
 {
 	struct pool_map *next;
 
@@ -100,7 +101,7 @@ a_rank_is_lost(void **state)
 	end(true);
 	assert_ranks("4/00 16/fe 4/00 4/00 4/00"); /* what is stored once stays there */
 	assert_false(pool_map_is_degraded(map));
-	begin(1, 1);
+	begin(1, RANKS(1));
 	assert_int_equal(pool_map_target(map, 1)->status, PO_COMP_ST_UP);
 	assert_false(pool_map_is_degraded(map));
 	end(true);
@@ -132,10 +133,30 @@ one_that_returns_takes_what_others_had(void **state)
 		}
 	}
 	assert_int_equal(pool_lost_sizes(map, 2, NOBODY), 0);
-	assert_int_equal(pool_lost_sizes(map, 2, 0), PO_SIZES_FROM(3));
-	begin(2, 0);
+	assert_int_equal(pool_lost_sizes(map, 2, RANKS(0)), PO_SIZES_FROM(3));
+	begin(2, RANKS(0));
 	end(true);
 	assert_ranks("4/02 16/fc 16/fc 4/00 4/00"); /* pairs that ranks 1 and 2 may have alone keep their places */
+	assert_false(pool_map_is_degraded(map));
+}
+
+/** One node is left of a pool with three copies: it takes two that come back. */
+static void
+two_return_at_once(void **state)
+{
+	(void)state;
+	set(0, PO_COMP_ST_DOWN);
+	set(1, PO_COMP_ST_DOWN);
+	begin(2, NOBODY);
+	end(true);
+	set(2, PO_COMP_ST_DOWN);
+	set(3, PO_COMP_ST_DOWN);
+	assert_int_equal(pool_lost_sizes(map, 2, RANKS(0)), 0);
+	assert_int_equal(pool_lost_sizes(map, 2, RANKS(1, 0)), PO_SIZES_FROM(3));
+	begin(2, RANKS(1, 0));
+	assert_int_equal(pool_map_count(map, PO_COMP_ST_UP), 2);
+	end(true);
+	assert_ranks("4/00 4/00 16/fc 16/fc 4/00");
 	assert_false(pool_map_is_degraded(map));
 }
 
@@ -182,7 +203,7 @@ a_drained_rank_comes_back(void **state)
 	assert_false(pool_move_is_wanted(map));
 	assert_int_equal(pool_map_reinstate(map, &id, 1, &next), 0);
 	take(next);
-	begin(0, 2);
+	begin(0, RANKS(2));
 	end(true);
 	assert_ranks("4/00 4/00 4/00 4/00 4/00");
 }
@@ -226,6 +247,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(a_rank_is_lost, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(one_that_returns_takes_what_others_had, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(two_return_at_once, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(too_many_are_lost, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(what_is_stored_once_stays, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_drained_rank_comes_back, set_up, tear_down),
