@@ -10,7 +10,10 @@
  *   D_SPIN_VAIN_NR times ns_max in vain, sleeps short     the core is shared: do not spin for the
  *                                                         next D_SPIN_HOLD_NR sleeps, then try again
  *   who took the core kept it for D_SPIN_LOST_NS          it computes, and only a sleeper gets the core back at once:
- *                                                         do not spin for the next D_SPIN_LOST_NR sleeps
+ *                                                         do not spin for up to D_SPIN_LOST_NR sleeps
+ *
+ * A virtual machine that stands still for a moment looks like the last case, too. So the first loss holds for a few sleeps only;
+ * each adds D_SPIN_DEBT_NR to what the next one holds for, and each spin that pays takes one off.
  *
  * A short sleep is one of up to D_SPIN_SHORT(ns_max): most of it may be what waking took, on both sides.
  */
@@ -25,12 +28,15 @@
 #define D_SPIN_KEEP_NS      10000
 #define D_SPIN_LOST_NS      700000
 #define D_SPIN_LOST_NR      1024
+#define D_SPIN_DEBT_NR      128
+#define D_SPIN_FIRST_NR     4
 
 struct d_spin {
 	uint32_t ns; /**< spin so long */
 	uint32_t ns_max;
 	uint32_t vain_nr;
 	uint32_t hold_nr;
+	uint32_t debt_nr;
 };
 
 /** @ns_max 0: never spin. */
@@ -45,6 +51,7 @@ static inline void
 d_spin_paid(struct d_spin *s)
 {
 	s->vain_nr = 0;
+	s->debt_nr -= s->debt_nr > 0;
 }
 
 /** It offered its core to others, and had it again after @away_ns. */
@@ -52,7 +59,9 @@ static inline void
 d_spin_gave_way(struct d_spin *s, uint64_t away_ns)
 {
 	if (away_ns >= D_SPIN_LOST_NS)
-		*s = (struct d_spin){.ns_max = s->ns_max, .hold_nr = D_SPIN_LOST_NR};
+		*s = (struct d_spin){.ns_max = s->ns_max,
+				     .hold_nr = MAX_OF(s->debt_nr, (uint32_t)D_SPIN_FIRST_NR),
+				     .debt_nr = MIN_OF(2 * s->debt_nr + D_SPIN_DEBT_NR, (uint32_t)D_SPIN_LOST_NR)};
 }
 
 /** After ns of spinning it took a sleep of @slept_ns. */

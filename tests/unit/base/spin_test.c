@@ -54,9 +54,28 @@ nobody_spins_beside_a_thread_that_computes(void **state)
 	d_spin_init(&spin, NS_MAX);
 	d_spin_gave_way(&spin, D_SPIN_LOST_NS / 10); /* to the one that answers */
 	assert_int_equal(spin.ns, NS_MAX);
+	for (uint32_t i = 0; i < 4; i++) {
+		d_spin_gave_way(&spin, D_SPIN_LOST_NS);
+		assert_true(sleeps_without_spinning(&spin) > 0);
+		d_spin_paid(&spin);
+	}
 	d_spin_gave_way(&spin, D_SPIN_LOST_NS);
-	assert_int_equal(sleeps_without_spinning(&spin), D_SPIN_LOST_NR);
+	assert_in_range(sleeps_without_spinning(&spin), D_SPIN_LOST_NR - 1, D_SPIN_LOST_NR);
 	assert_int_equal(spin.ns, NS_MAX);
+}
+
+static void
+a_machine_that_stands_still_now_and_then_costs_a_few_sleeps(void **state)
+{
+	struct d_spin spin;
+
+	d_spin_init(&spin, NS_MAX);
+	for (uint32_t pause = 0; pause < 10; pause++) {
+		d_spin_gave_way(&spin, 10 * (uint64_t)D_SPIN_LOST_NS);
+		assert_int_equal(sleeps_without_spinning(&spin), D_SPIN_FIRST_NR);
+		for (uint32_t i = 0; i < D_SPIN_DEBT_NR; i++)
+			d_spin_paid(&spin);
+	}
 }
 
 int
@@ -66,6 +85,7 @@ main(void)
 		cmocka_unit_test(long_sleeps_end_spinning_and_short_ones_bring_it_back),
 		cmocka_unit_test(spinning_in_vain_is_given_up_for_a_while),
 		cmocka_unit_test(nobody_spins_beside_a_thread_that_computes),
+		cmocka_unit_test(a_machine_that_stands_still_now_and_then_costs_a_few_sleeps),
 	};
 
 	return cmocka_run_group_tests_name("base/spin", tests, NULL, NULL);
