@@ -15,6 +15,21 @@ redun_fac_room(struct pool_svc *svc)
 	return pool_map_node_nr(svc->ps_map) - 1;
 }
 
+/** Targets place an object by the pool's map alone, so where that has domains a container cannot ask for another way. */
+static int
+affinity_check(const struct pool_svc *svc, const daos_prop_t *given)
+{
+	struct pool_affinity has = pool_map_affinity(svc->ps_map);
+
+	if (has.ec == 0 || (prop_list_num(given, DAOS_PROP_CO_EC_PDA, has.ec) == has.ec &&
+			    prop_list_num(given, DAOS_PROP_CO_RP_PDA, has.rp) == has.rp))
+		return 0;
+	D_ERROR("pool " DF_UUID ": with perf_domain:group a container has the ec_pda (%u) and rp_pda (%u) of its pool; leave them "
+		"out, or create a pool with others",
+		DP_UUID(svc->ps_rsvc.rs_uuid), has.ec, has.rp);
+	return -DER_NOTSUPPORTED;
+}
+
 static int
 check_given(struct pool_svc *svc, const daos_prop_t *given)
 {
@@ -30,7 +45,7 @@ check_given(struct pool_svc *svc, const daos_prop_t *given)
 			redun_fac_room(svc) + 1);
 		rc = -DER_INVAL;
 	}
-	return rc;
+	return rc != 0 ? rc : affinity_check(svc, given);
 }
 
 static int

@@ -104,6 +104,9 @@ def new_file_systems_choose_erasure_code_where_there_is_room() -> None:
             first, second, third = (racks[member['rank']] for member in layout['shards'][0])
             assert first == second != third, layout
         assert c.dmg('pool', 'set-prop', 'tank', 'ec_pda:1').rc != 0
+        c.cont('tank', 'same', '--properties=ec_pda:2')
+        other = c.daos('container', 'create', 'tank', 'other', '--properties=ec_pda:1')
+        assert other.rc != 0 and 'DER_NOTSUPPORTED' in other.out + other.err, other
 
 
 cluster.main()
