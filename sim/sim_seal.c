@@ -54,6 +54,7 @@ sim_seal_garble(struct engine *eng)
 	if (!sim.opts.seal)
 		return;
 	d_fault_arm(dss_faults(eng), D_FAULT_OBJ_FETCH, &rule);
+	d_fault_arm(dss_faults(eng), D_FAULT_OBJ_SUMS, &rule);
 	rule.prob_ppm /= 10; /* a change passes it on each member, and a transaction once for each of its updates */
 	if (engines_verify())
 		d_fault_arm(dss_faults(eng), D_FAULT_OBJ_UPDATE, &rule);

@@ -74,12 +74,15 @@ lanes_sum(const char *blocks, uint32_t *crcs)
 {
 	uint64_t raw[LANE_NR] = {UINT32_MAX, UINT32_MAX, UINT32_MAX, UINT32_MAX}, word;
 
-	if (!__builtin_cpu_supports("sse4.2") || __builtin_cpu_supports("vpclmulqdq")) /* with which ISA-L reads in order */
+	if (!__builtin_cpu_supports("sse4.2"))
+		return false;
+	if (__builtin_cpu_supports("vpclmulqdq") && __builtin_cpu_supports("avx512f")) /* with both ISA-L reads in order */
 		return false;
 	for (size_t line = 0; line < D_CRC32C_BLOCK_BYTES; line += 64) {
 #pragma GCC unroll 4
 		for (size_t lane = 0; lane < LANE_NR; lane++)
-			__builtin_prefetch(blocks + (LANE_NR + lane) * D_CRC32C_BLOCK_BYTES + line, 0, 2);
+			__builtin_prefetch(blocks + LANE_NR * (D_CRC32C_BLOCK_BYTES + line) + lane * 64, 0,
+					   2); /* the next, in order */
 #pragma GCC unroll 32
 		for (size_t i = 0; i < 8 * LANE_NR; i++) {
 			memcpy(&word, blocks + i % LANE_NR * D_CRC32C_BLOCK_BYTES + line + i / LANE_NR * sizeof(word),

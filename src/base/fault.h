@@ -19,7 +19,8 @@
 	X(DRPC_RECV, "drpc_recv") X(DRPC_SEND, "drpc_send")                                        \
 	X(ENGINE_START, "engine_start")                                                            \
 	X(NA_BULK, "na_bulk") X(NA_CONNECT, "na_connect")                                          \
-	X(OBJ_CELLS, "obj_cells") X(OBJ_FETCH, "obj_fetch") X(OBJ_UPDATE, "obj_update")            \
+	X(OBJ_CELLS, "obj_cells") X(OBJ_FETCH, "obj_fetch")                                        \
+	X(OBJ_SUMS, "obj_sums") X(OBJ_UPDATE, "obj_update")                                        \
 	X(POOL_CREATE, "pool_create") X(POOL_DESTROY, "pool_destroy")                              \
 	X(RDB_APPEND, "rdb_append") X(RDB_SNAPSHOT, "rdb_snapshot")                                \
 	X(UMEM_CHECKPOINT, "umem_checkpoint") X(UMEM_COMMIT, "umem_commit")                        \

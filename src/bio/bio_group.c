@@ -5,6 +5,7 @@
 #include "bio/bio_group.h"
 
 #include "base/log.h"
+#include "bio/bio_int.h"
 
 static void
 request_done(void *arg, int rc)
@@ -32,6 +33,13 @@ bio_group_write(struct bio_group *group, struct bio_blob *blob, uint64_t off, co
 	if (group->rc == 0)
 		group->rc = bio_writev_async(blob, off, iov, nr, request_done, group);
 	group->pending += group->rc == 0;
+}
+
+void
+bio_group_submit(struct bio_blob *blob)
+{
+	if (blob->ctx->has_ring)
+		bio_uring_submit(blob->ctx);
 }
 
 MAY_YIELD int

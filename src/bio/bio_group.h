@@ -16,5 +16,7 @@ struct bio_group {
 /** As bio_readv_async() and bio_writev_async(); bio_group_wait() tells what failed. */
 void bio_group_read(struct bio_group *group, struct bio_blob *blob, uint64_t off, const struct iovec *iov, int nr);
 void bio_group_write(struct bio_group *group, struct bio_blob *blob, uint64_t off, const struct iovec *iov, int nr);
+/** The device gets what was started on @blob at once, not when the caller waits. */
+void bio_group_submit(struct bio_blob *blob);
 /** Until all have ended, failed or not. */
 MAY_YIELD int bio_group_wait(struct bio_group *group) MUST_CHECK;

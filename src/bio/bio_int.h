@@ -177,6 +177,7 @@ int  bio_uring_init(struct bio_ctx *ctx) MUST_CHECK;
 void bio_uring_fini(struct bio_ctx *ctx);
 /** Queue all that is left of the request; false: no room now. */
 bool bio_uring_issue(struct bio_io *io);
+void bio_uring_submit(struct bio_ctx *ctx);
 int  bio_uring_poll(struct bio_ctx *ctx);
 bool bio_uring_arm(struct bio_ctx *ctx);
 /** A fresh ring. */

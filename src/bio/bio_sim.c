@@ -706,6 +706,12 @@ op_finish(struct sim_op *op)
 		bio_io_advance(io);
 }
 
+void
+bio_uring_submit(struct bio_ctx *ctx)
+{
+	(void)ctx; /* it has them since they were issued */
+}
+
 int
 bio_uring_poll(struct bio_ctx *ctx)
 {

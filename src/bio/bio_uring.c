@@ -46,6 +46,13 @@ submit(struct bio_ctx *ctx)
 	D_ASSERT(rc >= 0 || rc == -EAGAIN || rc == -EBUSY || rc == -EINTR || rc == -ENOMEM);
 }
 
+void
+bio_uring_submit(struct bio_ctx *ctx)
+{
+	if (ctx->unsubmitted > 0)
+		submit(ctx);
+}
+
 static bool
 has_room(struct bio_ctx *ctx, uint32_t nr)
 {
@@ -209,21 +216,18 @@ bio_uring_poll(struct bio_ctx *ctx)
 	struct io_uring_cqe *cqes[CQE_BATCH];
 	unsigned             nr;
 
-	if (ctx->unsubmitted > 0)
-		submit(ctx);
+	bio_uring_submit(ctx);
 	nr = io_uring_peek_batch_cqe(&ctx->ring, cqes, CQE_BATCH);
 	for (unsigned i = 0; i < nr; i++)
 		on_cqe(cqes[i]);
 	io_uring_cq_advance(&ctx->ring, nr);
-	if (ctx->unsubmitted > 0)
-		submit(ctx);
+	bio_uring_submit(ctx);
 	return nr;
 }
 
 bool
 bio_uring_arm(struct bio_ctx *ctx)
 {
-	if (ctx->unsubmitted > 0)
-		submit(ctx);
+	bio_uring_submit(ctx);
 	return ctx->unsubmitted == 0 && io_uring_cq_ready(&ctx->ring) == 0;
 }

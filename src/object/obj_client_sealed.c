@@ -18,7 +18,9 @@
 #include "object/obj_pack.h"
 #include "seal/sealer.h"
 
-#define AGAIN_NR_MAX 6u
+#define AGAIN_NR_MAX   6u
+#define LATE_BYTES_MIN (32u << 10)
+#define LATE_BYTES_MAX (16u << 20) /**< more would keep an engine waiting, with its buffers */
 
 static struct sealer *
 sealer_of(const struct obj_op *op)
@@ -137,6 +139,17 @@ struct packing {
 	char                   *payloads; /**< NULL: the values are */
 };
 
+/** Records in one piece. NULL: no memory. */
+static char *
+records_at(struct cursor *values, struct seal_work *work, uint64_t off, uint64_t bytes)
+{
+	char *plain = cursor_span(values, off, bytes);
+
+	if (plain == NULL && (plain = seal_work_buf(work, SEAL_BUF_RECORDS, bytes)) != NULL)
+		cursor_read(values, off, plain, bytes);
+	return plain;
+}
+
 static int
 parcel_pack(struct packing *p, uint64_t lo, uint64_t nr, uint64_t rsize)
 {
@@ -144,7 +157,7 @@ parcel_pack(struct packing *p, uint64_t lo, uint64_t nr, uint64_t rsize)
 	uint64_t                off = p->plain_bytes, bytes = nr * rsize, seal_off = p->seals_bytes;
 	struct seal            *seal;
 	char                   *plain;
-	int                     rc;
+	int                     rc = 0;
 
 	if (bytes > UINT32_MAX)
 		return -DER_REC2BIG;
@@ -154,16 +167,14 @@ parcel_pack(struct packing *p, uint64_t lo, uint64_t nr, uint64_t rsize)
 		p->payload_bytes += MAX_OF(bytes, (uint64_t)SEAL_PADDED_BYTES);
 		return p->seals_bytes <= OBJ_SEALS_BYTES_MAX ? 0 : -DER_OVERFLOW;
 	}
-	plain = cursor_span(&p->values, off, bytes);
-	if (plain == NULL) {
-		plain = seal_work_buf(p->work, SEAL_BUF_RECORDS, bytes);
-		if (plain == NULL)
-			return -DER_NOMEM;
-		cursor_read(&p->values, off, plain, bytes);
-	}
 	seal = (struct seal *)((char *)(p->head + 1) + seal_off);
 	*seal = (struct seal){.lo = lo, .rec_nr = (uint32_t)nr, .rsize = (uint32_t)rsize};
-	rc = seal_make(p->work, &p->place, plain, seal, p->payloads == NULL ? NULL : p->payloads + p->payload_bytes);
+	if (p->head->flags & OBJ_SEALED_LATE)
+		seal_outline(p->sealer, &p->place, seal);
+	else if ((plain = records_at(&p->values, p->work, off, bytes)) == NULL)
+		rc = -DER_NOMEM;
+	else
+		rc = seal_make(p->work, &p->place, plain, seal, p->payloads == NULL ? NULL : p->payloads + p->payload_bytes);
 	p->payload_bytes += seal->stored_bytes;
 	return rc;
 }
@@ -229,7 +240,8 @@ parcels_make(struct obj_op *op, const struct obj_tx_op *what, const d_sg_list_t 
 	p.place = (struct seal_place){.oid = what->oid.id_pub, .dkey = &what->dkey, .dkey_sum = seal_key_sum(&what->dkey)};
 	p.payloads = copies ? (char *)(p.head + 1) + seals_bytes : NULL;
 	*p.head = (struct obj_sealed_head){.sum = obj_sealed_keys_sum(&dkeys, &what->iods, &what->akeys),
-					   .flags = sealer_conf(p.sealer)->srv_verify ? OBJ_SEALED_VERIFY : 0,
+					   .flags = (sealer_conf(p.sealer)->srv_verify ? OBJ_SEALED_VERIFY : 0) |
+						    (op->sealing->unsummed.sg_nr > 0 ? OBJ_SEALED_LATE : 0),
 					   .seals_bytes = (uint32_t)seals_bytes};
 	rc = iods_pack(&p, &what->iods);
 	D_ASSERT(rc != 0 || p.seals_bytes == seals_bytes);
@@ -255,7 +267,10 @@ obj_sealed_update(struct obj_op *op, d_sg_list_t *values)
 		return rc;
 	copies = conf->codec != 0 || conf->cipher != 0 || count.plain_bytes <= OBJ_INLINE_BYTES_MAX;
 	front_bytes = sizeof(struct obj_sealed_head) + count.seals_bytes;
-	buf = seal_work_buf(op->sealing->work, SEAL_BUF_PAYLOADS, front_bytes + (copies ? count.payload_bytes : 0));
+	if (!copies && op->obj->ec.data_nr == 0 && count.plain_bytes >= LATE_BYTES_MIN && count.plain_bytes <= LATE_BYTES_MAX)
+		op->sealing->unsummed = *values;
+	/* without payloads there is room for late checksums, which are shorter than their seals */
+	buf = seal_work_buf(op->sealing->work, SEAL_BUF_PAYLOADS, front_bytes + (copies ? count.payload_bytes : count.seals_bytes));
 	rc = buf == NULL ? -DER_NOMEM : parcels_make(op, &what, values, count.seals_bytes, copies, buf, &bytes);
 	if (rc != 0)
 		return rc;
@@ -264,10 +279,35 @@ obj_sealed_update(struct obj_op *op, d_sg_list_t *values)
 		return 0;
 	d_iov_set(&seals, buf + sizeof(struct obj_sealed_head), count.seals_bytes);
 	d_iov_set(iovs, buf + front_bytes, copies ? bytes : 0);
+	if (op->sealing->unsummed.sg_nr > 0) {
+		bytes = obj_sealed_late_bytes(seals);
+		d_iov_set(&values->sg_iovs[values->sg_nr++], memset(buf + front_bytes, 0, bytes), bytes);
+	}
 	rc = obj_ec_update_encode(op, seals, copies ? &payloads : values);
 	if (rc == 0)
 		rc = crt_bulk_create(daos_task2ctx(op->task), copies ? &payloads : values, CRT_BULK_RO, &op->bulk);
 	return rc == 0 ? crt_bulk_bind(op->bulk) : rc;
+}
+
+void
+obj_sealed_sent(struct obj_op *op)
+{
+	struct cursor     values = {.sgl = &op->sealing->unsummed};
+	struct obj_sealed sent;
+	d_iov_t           left;
+	uint64_t          off = 0;
+
+	if (values.sgl->sg_nr == 0 || op->task == NULL || obj_sealed_split(&op->data, &sent) != 0)
+		return;
+	left = sent.seals;
+	for (const struct seal *seal; (seal = seal_next(&left)) != NULL; off += seal->stored_bytes) {
+		const char *plain = records_at(&values, op->sealing->work, off, seal->stored_bytes);
+
+		if (plain == NULL || seal_sum_set((struct seal *)seal, plain) != 0)
+			return;
+	}
+	obj_sealed_late_put(sent.seals, (char *)op->data.iov_buf + op->data.iov_len);
+	op->sealing->unsummed.sg_nr = 0;
 }
 
 int

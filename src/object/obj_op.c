@@ -357,6 +357,8 @@ part_send(struct obj_part *part)
 	part->sent = true;
 	op->ref++;
 	(void)crt_req_send(rpc, part_answered, part); /* errors come to part_answered() */
+	if (op->sealing != NULL)
+		obj_sealed_sent(op);
 	return 0;
 }
 

@@ -54,19 +54,21 @@ join_pieces(struct vos_io *io, uint32_t iod_nr, const uint64_t *rooms, d_sg_list
 	}
 }
 
-/** Move all values; @rooms as above. */
+/** Move all values; @rooms as above. @behind: what follows them; NULL: nothing. */
 static MAY_YIELD int
 move_values(crt_rpc_t *rpc, enum crt_bulk_op op, struct vos_io *io, uint32_t iod_nr,
-	    const uint64_t *rooms, crt_bulk_t bulk)
+	    const uint64_t *rooms, crt_bulk_t bulk, const d_iov_t *behind)
 {
 	d_sg_list_t all = {0};
 	int         rc;
 
-	all.sg_iovs = calloc((size_t)count_pieces(io, iod_nr) + iod_nr, sizeof(d_iov_t));
+	all.sg_iovs = calloc((size_t)count_pieces(io, iod_nr) + iod_nr + 1, sizeof(d_iov_t));
 	if (all.sg_iovs == NULL)
 		return -DER_NOMEM;
 	join_pieces(io, iod_nr, rooms, &all);
 	D_ASSERT(all.sg_nr <= count_pieces(io, iod_nr) + iod_nr);
+	if (behind != NULL)
+		all.sg_iovs[all.sg_nr++] = *behind;
 	struct crt_bulk_desc desc = {.bd_rpc    = rpc,
 				     .bd_op     = op,
 				     .bd_remote = bulk,
@@ -84,7 +86,7 @@ move_values(crt_rpc_t *rpc, enum crt_bulk_op op, struct vos_io *io, uint32_t iod
 static int
 check_update(struct obj_call *call, const struct obj_rw_in *in, struct obj_sealed *ret_parts)
 {
-	uint64_t bytes = 0, parity_bytes = 0;
+	uint64_t bytes = 0, parity_bytes = 0, late_bytes;
 	int      rc;
 
 	rc = obj_dkey_check(in->hdr.oid.id_pub, &in->dkey);
@@ -102,18 +104,38 @@ check_update(struct obj_call *call, const struct obj_rw_in *in, struct obj_seale
 		rc = obj_ec_update_check(call, &parity_bytes);
 	if (rc != 0)
 		return rc;
+	late_bytes = obj_sealed_late_of(ret_parts);
+	if (late_bytes > 0 && (in->bulk == NULL || call->cells))
+		return -DER_IO_INVAL;
 	if (in->bulk != NULL)
-		return crt_bulk_len(in->bulk) == bytes + parity_bytes ? 0 : -DER_IO_INVAL;
+		return crt_bulk_len(in->bulk) == bytes + parity_bytes + late_bytes ? 0 : -DER_IO_INVAL;
 	return ret_parts->payloads.iov_len == bytes ? 0 : -DER_IO_INVAL;
 }
 
 static MAY_YIELD int
-fill_update(crt_rpc_t *rpc, const struct obj_rw_in *in, const d_iov_t *data, struct vos_io *io)
+pull_update(struct obj_call *call, const struct obj_rw_in *in, struct vos_io *io)
 {
-	const char *src = data->iov_buf;
+	uint64_t late_bytes = obj_sealed_late_of(&call->parts);
+	d_iov_t  late;
+	int      rc;
+
+	if (late_bytes == 0)
+		return move_values(call->rpc, CRT_BULK_GET, io, in->iods.nr, NULL, in->bulk, NULL);
+	d_iov_set(&late, crt_req_alloc(call->rpc, late_bytes), late_bytes);
+	if (late.iov_buf == NULL)
+		return -DER_NOMEM;
+	rc = move_values(call->rpc, CRT_BULK_GET, io, in->iods.nr, NULL, in->bulk, &late);
+	return rc != 0 ? rc : obj_sealed_late_await(call, &late);
+}
+
+static MAY_YIELD int
+fill_update(struct obj_call *call, const struct obj_rw_in *in, struct vos_io *io)
+{
+	const d_iov_t *data = &call->parts.payloads;
+	const char    *src = data->iov_buf;
 
 	if (in->bulk != NULL)
-		return move_values(rpc, CRT_BULK_GET, io, in->iods.nr, NULL, in->bulk);
+		return pull_update(call, in, io);
 	for (uint32_t i = 0; i < in->iods.nr; i++)
 		src = obj_pieces_fill(vos_io_sgl(io, i), src);
 	D_ASSERT(src == (const char *)data->iov_buf + data->iov_len);
@@ -156,7 +178,7 @@ static MAY_YIELD int
 fill_and_add(struct obj_call *call, struct vos_dtx *dtx, struct vos_io *io, uint32_t *ret_csum)
 {
 	const struct obj_rw_in *in = call->rpc->cr_input;
-	int                     rc = fill_update(call->rpc, in, &call->parts.payloads, io);
+	int                     rc = fill_update(call, in, io);
 
 	if (rc != 0)
 		return vos_update_end(io, rc);
@@ -315,7 +337,7 @@ reply_values(struct obj_call *call, const struct obj_rw_in *in, struct vos_io *i
 		return rc;
 	if (in->bulk == NULL)
 		return reply_inline(rpc, in->iods.nr, io, bytes);
-	return move_values(rpc, CRT_BULK_PUT, io, in->iods.nr, in->rooms.v, in->bulk);
+	return move_values(rpc, CRT_BULK_PUT, io, in->iods.nr, in->rooms.v, in->bulk, NULL);
 }
 
 /** What is here of a fetch that found coded values, and without RMA those too. */
@@ -338,7 +360,7 @@ reply_with_coded(struct obj_call *call, const struct obj_rw_in *in, struct vos_i
 		return rc != 0 ? rc : reply_inline(call->rpc, in->iods.nr, io, bytes);
 	}
 	obj_coded_point(coded, NULL);
-	return call->bytes == 0 ? 0 : move_values(call->rpc, CRT_BULK_PUT, io, in->iods.nr, in->rooms.v, in->bulk);
+	return call->bytes == 0 ? 0 : move_values(call->rpc, CRT_BULK_PUT, io, in->iods.nr, in->rooms.v, in->bulk, NULL);
 }
 
 /** Ends @io, and so gives its buffers back before others are asked, who need theirs. */

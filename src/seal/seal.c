@@ -75,6 +75,13 @@ seal_bytes_of(uint32_t csum, uint32_t cipher)
 	return bytes + sum_types[csum].bytes;
 }
 
+uint32_t
+seal_sum_bytes(const struct seal *seal)
+{
+	D_ASSERT(seal->csum < ARRAY_NR(sum_types));
+	return sum_types[seal->csum].bytes;
+}
+
 static bool
 sizes_agree(const struct seal *seal)
 {

@@ -75,6 +75,8 @@ seal_is_note(const struct seal *seal)
 bool seal_cipher_is_gcm(uint32_t cipher);
 /** Of a seal with these types; 0: there is no such seal. */
 uint32_t seal_bytes_of(uint32_t csum, uint32_t cipher);
+/** Of its checksum, which is its end. */
+uint32_t seal_sum_bytes(const struct seal *seal);
 /** The seal that @seals begins with, which then begins behind it. NULL: there is none, or it contradicts itself. */
 const struct seal *seal_next(d_iov_t *seals);
 /** The checksum of a key. */

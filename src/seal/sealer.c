@@ -194,15 +194,12 @@ pack(struct seal_work *work, const void *plain, struct seal *seal, void *payload
 	return rc;
 }
 
-int
-seal_make(struct seal_work *work, const struct seal_place *place, const void *plain, struct seal *seal, void *payload)
+void
+seal_outline(const struct sealer *sealer, const struct seal_place *place, struct seal *seal)
 {
-	const struct seal_conf *conf = &work->sealer->conf;
-	const void             *src;
-	int                     rc;
+	const struct seal_conf *conf = &sealer->conf;
 
 	D_ASSERT(seal_plain_bytes(seal) > 0 && seal_plain_bytes(seal) <= UINT32_MAX);
-	D_ASSERT(payload != NULL || (conf->codec == 0 && conf->cipher == 0));
 	*seal = (struct seal){
 		.lo = seal->lo,
 		.rec_nr = seal->rec_nr,
@@ -214,6 +211,18 @@ seal_make(struct seal_work *work, const struct seal_place *place, const void *pl
 		.cipher = conf->cipher,
 		.bytes = seal_bytes_of(conf->csum, conf->cipher),
 	};
+	memset(seal->tail, 0, seal->bytes - sizeof(*seal));
+}
+
+int
+seal_make(struct seal_work *work, const struct seal_place *place, const void *plain, struct seal *seal, void *payload)
+{
+	const struct seal_conf *conf = &work->sealer->conf;
+	const void             *src;
+	int                     rc;
+
+	D_ASSERT(payload != NULL || (conf->codec == 0 && conf->cipher == 0));
+	seal_outline(work->sealer, place, seal);
 	if (payload == NULL)
 		return seal_sum_set(seal, plain);
 	rc = pack(work, plain, seal, payload);

@@ -38,6 +38,8 @@ void *seal_work_buf(struct seal_work *work, enum seal_buf which, size_t bytes);
  */
 int seal_make(struct seal_work *work, const struct seal_place *place, const void *plain, struct seal *seal,
 	      void *payload) MUST_CHECK;
+/** All of seal_make() that does not look at the records. Without compression and cipher only seal_sum_set() is left. */
+void seal_outline(const struct sealer *sealer, const struct seal_place *place, struct seal *seal);
 /**
  * Verify a parcel and give its records. @plain has room for them, and is either @payload or apart from it.
  * Errors: CSUM, and what is in @plain is worth nothing | NOMEM | MISC

@@ -26,6 +26,7 @@
 #define HEAP_BYTES_OP	1024u /**< estimates of what an operation, akey, extent takes in the heap */
 #define HEAP_BYTES_IOD	256u
 #define HEAP_BYTES_RECX 192u
+#define EARLY_BLK_NR    32u /**< summing so many takes longer than a system call of their own */
 #define HEAP_SHARE      64u /**< a payload that is compressed to more than one part in so many goes where its records would */
 
 static uint64_t
@@ -501,6 +502,8 @@ vos_update_write(struct vos_io *io, bool carried)
 	if (carried)
 		return 0;
 	writes_start(io, &group);
+	if (io->blk_nr >= EARLY_BLK_NR)
+		bio_group_submit(io->cont->pool->data);
 	crcs_compute(io);
 	return bio_group_wait(&group);
 }

@@ -121,6 +121,25 @@ what_goes_wrong_on_the_way_is_sent_again(void **state)
 	end();
 }
 
+/** The checksums of a large update follow it. An engine that has them wrong, as one that is too early has, reads them again; if that
+ *  does not help, the client repeats the request. */
+static void
+late_checksums_are_waited_for(void **state)
+{
+	static const uint32_t wrong_nrs[] = {1, 5, 20};
+	static uint8_t        buf[100000];
+
+	begin("cksum:sha1,srv_cksum:on", OC_RP_2G1);
+	for (uint32_t i = 0; i < ENGINE_NR * ARRAY_NR(wrong_nrs); i++) {
+		fill(buf, sizeof(buf), false);
+		garble(i % ENGINE_NR, D_FAULT_OBJ_SUMS, wrong_nrs[i / ENGINE_NR]);
+		put("a", 7, buf, sizeof(buf));
+		assert_int_equal(garbled_nr(i % ENGINE_NR, D_FAULT_OBJ_SUMS), wrong_nrs[i / ENGINE_NR]);
+		expect_of_all("a", 7, buf, sizeof(buf));
+	}
+	end();
+}
+
 /** On the data blob and in the heap; a single value, and a parcel of which a part is overwritten. */
 static void
 what_is_stored_wrong_is_mended_and_counted(void **state)
@@ -282,6 +301,7 @@ main(void)
 		cmocka_unit_test(what_is_mostly_overwritten_is_read),
 		cmocka_unit_test(compression_saves_room),
 		cmocka_unit_test(what_goes_wrong_on_the_way_is_sent_again),
+		cmocka_unit_test(late_checksums_are_waited_for),
 		cmocka_unit_test(what_is_stored_wrong_is_mended_and_counted),
 		cmocka_unit_test(what_is_wrong_everywhere_reaches_nobody),
 		cmocka_unit_test(the_owners_secret_can_be_changed),
