@@ -4,6 +4,7 @@
 import hashlib
 import io
 import json
+import os
 import random
 import subprocess
 import sys
@@ -11,8 +12,9 @@ import tarfile
 import time
 import typing
 
-from measure import ROUNDS, record, top
-import cluster
+os.environ.setdefault('ROUNDS', '5')
+from measure import ROUNDS, record, top  # noqa: E402
+import cluster  # noqa: E402
 
 CONTS = {'plain': 'cksum:off', 'crc32': 'cksum:crc32', 'xts': 'encryption:aes-xts256'}
 CHUNK, LEAST = 32768, 4096  # cksum_size and dedup_threshold
@@ -51,14 +53,14 @@ def dedup(out: str, write_us: list[float]) -> None:
 def main() -> None:
     out = sys.argv[1]
     cluster.isolate()
-    with cluster.Cluster(targets=1, disk='4GiB') as system:
+    with cluster.Cluster(targets=1, disk='6GiB') as system:
         system.env['DAOS_KEY_COMMAND'] = f'echo {random.randbytes(32).hex()}'
         text = system.dir / 'text'
         text.write_bytes(b''.join(path.read_bytes() for path in sorted((top / 'src').glob('*/*.c'))))
         for name, pairs in rounds(system, 'memory', text).items():
             record(out, f'seal.memory.{name}', 'MiB/s', [1e6 / us for us, _ in pairs], [1e6 / us for _, us in pairs], '>= 0.7')
         system.up()
-        system.pool('tank', '3GB')
+        system.pool('tank', '5GB')
         for label, props in CONTS.items():
             system.daos('container', 'create', 'tank', label, '--properties', props, check=True)
         us = rounds(system, 'io', 'tank', *CONTS)

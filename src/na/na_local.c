@@ -32,8 +32,8 @@
  *
  * Sleeping. A link is polled (active), or parked: then the peer pokes, by a byte through the socket,
  * when it has sent something. Arming an endpoint parks all its links; what arrives or is sent makes
- * a link active again, and one that is quiet for long is parked. So hundreds of idle clients cost
- * nothing, not even a look.
+ * a link active again, and so does the end of the sleep for one that was busy of late. One that is quiet for long
+ * is parked. So hundreds of idle clients cost nothing, not even a look.
  *
  * Other threads may poll and send while one sleeps on the armed endpoint: until na_ep_disarm() a link
  * is parked again after each look, and what a link cannot do while it is parked makes the endpoint busy.

@@ -10,8 +10,9 @@
 
 #define LOCAL_ADDR_BIT       (1ULL << 63)
 #define LOCAL_LINK_NR_MAX    512    /* of an endpoint */
-#define LOCAL_LOOK_POLLS     64     /* between looks at the sockets while it polls */
+#define LOCAL_LOOK_POLLS     64     /* between looks at the sockets while it polls links */
 #define LOCAL_PARK_POLLS     50000  /* a link quiet for so long is not polled any more */
+#define LOCAL_SLEEP_POLLS    (LOCAL_PARK_POLLS / 8) /* a sleep counts as so many */
 #define LOCAL_HANDSHAKE_NS   (1000 * 1000000ULL)
 #define LOCAL_UNSENT_NS      (5000 * 1000000ULL) /* a peer that takes nothing so long is gone */
 #define LOCAL_RETRY_US       1000
@@ -40,6 +41,7 @@ struct local_link {
 	enum local_state  state;
 	bool              initiator;
 	bool              active;   /* polled: on local->active */
+	bool              dozes;    /* parked only for a sleep */
 	bool              direct;   /* acceptor: the peer's memory can be reached by system calls */
 	bool              proved;   /* acceptor: it had memory under a key that came with its hint */
 	uint32_t          hint;     /* acceptor: the first that it said */

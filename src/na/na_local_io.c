@@ -29,6 +29,7 @@ local_link_activate(struct local_link *l)
 	if (l->active || l->state != LOCAL_UP)
 		return;
 	l->active = true;
+	l->dozes = false;
 	ring_unpark(&l->rx);
 	d_list_del(&l->link);
 	d_list_add_tail(&l->link, &l->local->active);
@@ -275,6 +276,29 @@ repark(struct na_local *local)
 			(void)link_park(l);
 }
 
+/** After a sleep. Who has sent something of late is likely to do so again, and need not poke then. */
+static void
+dozers_activate(struct na_local *local)
+{
+	while (!d_list_empty(&local->parked)) {
+		struct local_link *l = d_list_entry(local->parked.prev, struct local_link, link);
+		uint32_t           quiet_nr = l->quiet_nr;
+
+		if (!l->dozes || l->state != LOCAL_UP)
+			return;
+		local_link_activate(l);
+		l->quiet_nr = quiet_nr;
+	}
+}
+
+/** Without an active link each poll takes a system call of the provider, and many would keep a poke waiting for long. */
+static bool
+look_is_due(struct na_local *local)
+{
+	return local->look || local->armed || ++local->look_nr >= LOCAL_LOOK_POLLS ||
+	       (d_list_empty(&local->active) && !d_list_empty(&local->parked));
+}
+
 int
 na_local_progress(struct na_local *local, uint32_t event_nr)
 {
@@ -282,7 +306,9 @@ na_local_progress(struct na_local *local, uint32_t event_nr)
 	struct local_link *l, *next;
 	int                nr = 0;
 
-	if (local->look || local->armed || ++local->look_nr >= LOCAL_LOOK_POLLS)
+	if (UNLIKELY(local->look) && !local->armed)
+		dozers_activate(local);
+	if (look_is_due(local))
 		look(local);
 	d_list_for_each_safe(l, next, &local->active, link) {
 		nr += link_poll(l, event_nr, &budget);
@@ -340,7 +366,14 @@ na_local_arm(struct na_local *local)
 		if (!link_park(l))
 			return false;
 		local->stuck = local->stuck || link_pending(l);
+		l->quiet_nr += LOCAL_SLEEP_POLLS;
+		l->dozes = l->quiet_nr < LOCAL_PARK_POLLS;
+		if (!l->dozes) { /* those that doze are the last */
+			d_list_del(&l->link);
+			d_list_add(&l->link, &local->parked);
+		}
 	}
+	local->primary_skip = local->primary_every; /* it may be what ends the sleep */
 	local->look  = true; /* first thing after the sleep */
 	local->armed = true;
 	return true;

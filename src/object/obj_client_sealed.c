@@ -61,8 +61,7 @@ again(struct obj_op *op, const char *what)
 		return false;
 	if (op->sealing->again_nr++ == 0)
 		D_WARN("%s of object %016lx.%016lx: %s did not match a checksum, and the request is repeated; if this happens "
-		       "often, check "
-		       "the network and the memory of clients and servers",
+		       "often, check the disks (`dmg pool query`), the network, and the memory of clients and servers",
 		       obj_opc_name(op->kind->opc), op->obj->oid.hi, op->obj->oid.lo, what);
 	return true;
 }

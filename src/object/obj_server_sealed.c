@@ -271,13 +271,21 @@ parcels_reply(struct obj_call *call, struct obj_parcels *parcels, uint64_t spill
 	return rc != 0 || (r.head.flags & OBJ_SEALED_NO_ROOM) ? rc : obj_parcels_send(parcels, call->rpc, r.in->bulk);
 }
 
+/** A client verifies every byte that it takes, so the engine looks at them only when the client has found one wrong. */
+static uint64_t
+fetch_flags(const struct obj_call *call, const struct obj_sealed_head *head)
+{
+	if (call->copies)
+		return head->flags & OBJ_SEALED_RAW ? VOS_FETCH_RAW : 0;
+	return head->flags & OBJ_SEALED_VERIFY ? 0 : VOS_FETCH_UNCHECKED;
+}
+
 MAY_YIELD int
 obj_sealed_serve_fetch(struct obj_call *call, const struct obj_sealed_head *head)
 {
 	const struct obj_rw_in *in = call->rpc->cr_input;
 	struct obj_parcels      parcels = {.look = obj_coded_of_fetch(call),
-					   .flags = in->hdr.conds |
-						    (call->copies && (head->flags & OBJ_SEALED_RAW) ? VOS_FETCH_RAW : 0),
+					   .flags = in->hdr.conds | fetch_flags(call, head),
 					   .verifies = (head->flags & OBJ_SEALED_VERIFY) != 0,
 					   .copies = call->copies};
 	int                     rc = obj_parcels_begin(&parcels);

@@ -132,6 +132,7 @@ struct vos_io;
 #define VOS_FETCH_SEALED (1ull << 50) /**< parcels as they are, by vos_io_piece(); other values are MISMATCH */
 #define VOS_FETCH_OPENED (1ull << 49) /**< of parcels the records, verified. NOTSUPPORTED: they are compressed or encrypted */
 #define VOS_FETCH_RAW    (1ull << 48) /**< also blocks that do not match their checksums */
+#define VOS_FETCH_UNCHECKED (1ull << 47) /**< blocks need not be checked: the reader verifies seals, and asks again without this */
 /**
  * Reserve space for an update and say where its bytes must land.
  * @param iods  [nr] borrowed until vos_update_end(); iod_size 0 = punch of that akey's value or extents

@@ -2,7 +2,7 @@
 /**
  * Checksums of values on the data blob. The heap has one CRC-32C for each block, in an array beside
  * the bitmap, set in the transaction that makes the block used. Reading is by whole blocks, so each
- * block that is read is checked, whatever the values in it are cut into. Small values lie in the
+ * block that is read can be checked, whatever the values in it are cut into. Small values lie in the
  * heap, which the checksums of log and checkpoint cover.
  *
  * Invariant: of each block in use the checksum is that of what was written before the transaction
@@ -20,6 +20,7 @@
 #include "vos/vos_internal.h"
 
 #define SCRUB_BLK_NR 64u /**< read at once */
+#define SUM_BLK_NR   32u /**< summed at once */
 
 static uint32_t *
 csums_of(const struct vos_pool *pool)
@@ -68,6 +69,7 @@ vos_csum_verify(struct vos_pool *pool, uint64_t blk_off, const void *buf, uint64
 	const char	*at = buf;
 	const uint32_t *csums;
 	uint64_t	 i;
+	uint32_t         crcs[SUM_BLK_NR];
 	bool             said = false;
 	int              rc = 0;
 
@@ -76,8 +78,11 @@ vos_csum_verify(struct vos_pool *pool, uint64_t blk_off, const void *buf, uint64
 	D_ASSERT(blk_off + blk_nr <= pool->df->data_blk_nr);
 	csums = csums_of(pool) + blk_off;
 	for (i = 0; i < blk_nr; i++, at += BIO_BLOCK_BYTES) {
-		uint32_t crc = d_crc32c(0, at, BIO_BLOCK_BYTES);
+		uint32_t crc;
 
+		if (i % SUM_BLK_NR == 0)
+			d_crc32c_blocks(at, MIN_OF(blk_nr - i, (uint64_t)SUM_BLK_NR), crcs);
+		crc = crcs[i % SUM_BLK_NR];
 		if (LIKELY(csums[i] == crc))
 			continue;
 		rc = -DER_CSUM;

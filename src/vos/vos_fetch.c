@@ -458,7 +458,7 @@ runs_get(struct vos_io *io)
 		return 0;
 	vos_read_get(pool, &io->reader);
 	rc = runs_read(io);
-	if (rc == 0)
+	if (rc == 0 && (few || !(io->cond.flags & VOS_FETCH_UNCHECKED))) /* the cache takes only what is checked */
 		rc = runs_verify(io);
 	for (run = io->runs; rc == 0 && few && run < end; run++)
 		bio_cache_offer(pool->data, run->blk_off, run->blk_nr, (char *)io->dma + run->buf_off);
