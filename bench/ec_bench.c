@@ -15,11 +15,12 @@
 
 #define UPDATE_BYTES (1u << 20)
 #define CELL_BYTES   (128u << 10)
-#define UPDATE_NR    3000u
+#define UPDATE_NR    30u /**< of a turn: the machine's speed changes within a second */
+#define TURN_NR      100u
 
 static _Alignas(4096) char data[UPDATE_BYTES], parity[UPDATE_BYTES];
 
-static double
+static uint64_t
 ours(const struct obj_ec *ec, uint64_t *csums)
 {
 	daos_recx_t recx = {.rx_nr = UPDATE_BYTES};
@@ -31,10 +32,10 @@ ours(const struct obj_ec *ec, uint64_t *csums)
 	for (uint32_t i = 0; i < UPDATE_NR; i++)
 		if (obj_ec_encode((struct obj_ec_walk){ec, 1, &iod}, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, parity, csums) != 0)
 			exit(1);
-	return UPDATE_NR * 1e9 / (double)(plat_now_ns() - begun);
+	return plat_now_ns() - begun;
 }
 
-static double
+static uint64_t
 isal(size_t k, size_t p)
 {
 	unsigned char  matrix[OBJ_EC_SLOT_MAX * OBJ_EC_DATA_MAX], tables[OBJ_EC_DATA_MAX * OBJ_EC_PARITY_MAX * 32];
@@ -52,14 +53,15 @@ isal(size_t k, size_t p)
 			cells[k + c] = (unsigned char *)parity + (c * stripe_nr + i % stripe_nr) * CELL_BYTES;
 		ec_encode_data(CELL_BYTES, (int)k, (int)p, tables, cells, cells + k);
 	}
-	return UPDATE_NR * 1e9 / (double)(plat_now_ns() - begun);
+	return plat_now_ns() - begun;
 }
 
 int
 main(int argc, char **argv)
 {
 	struct obj_ec ec = {.cell_bytes = CELL_BYTES};
-	uint64_t      csums[OBJ_EC_SUM_MAX];
+	uint64_t      csums[OBJ_EC_SUM_MAX], encode_ns = 0, summed_ns = 0, isal_ns = 0;
+	const double  mib_ns = 1e9 * UPDATE_NR * TURN_NR;
 
 	if (argc == 3) {
 		ec.data_nr = (uint32_t)strtoul(argv[1], NULL, 10);
@@ -70,8 +72,12 @@ main(int argc, char **argv)
 		return 2;
 	}
 	memset(data, 0x5a, sizeof(data));
-	printf("{\"encode\": %.0f, ", ours(&ec, NULL));
-	printf("\"summed\": %.0f, ", ours(&ec, csums));
-	printf("\"isal\": %.0f}\n", isal(ec.data_nr, ec.parity_nr));
+	for (uint32_t turn = 0; turn < TURN_NR; turn++) {
+		encode_ns += ours(&ec, NULL);
+		summed_ns += ours(&ec, csums);
+		isal_ns += isal(ec.data_nr, ec.parity_nr);
+	}
+	printf("{\"encode\": %.0f, \"summed\": %.0f, \"isal\": %.0f}\n", mib_ns / (double)encode_ns, mib_ns / (double)summed_ns,
+	       mib_ns / (double)isal_ns);
 	return 0;
 }

@@ -51,10 +51,11 @@ sim_seal_garble(struct engine *eng)
 {
 	struct d_fault_rule rule = {.kind = D_FAULT_KIND_CORRUPT, .arg = 1, .prob_ppm = GARBLE_PPM};
 
+	if (sim.opts.seal || sim.opts.ec_data_nr != 0) /* as if their client had not written them yet */
+		d_fault_arm(dss_faults(eng), D_FAULT_OBJ_SUMS, &rule);
 	if (!sim.opts.seal)
 		return;
 	d_fault_arm(dss_faults(eng), D_FAULT_OBJ_FETCH, &rule);
-	d_fault_arm(dss_faults(eng), D_FAULT_OBJ_SUMS, &rule);
 	rule.prob_ppm /= 10; /* a change passes it on each member, and a transaction once for each of its updates */
 	if (engines_verify())
 		d_fault_arm(dss_faults(eng), D_FAULT_OBJ_UPDATE, &rule);

@@ -141,6 +141,8 @@ struct obj_op {
 	void                     *buf;       /**< the kind's own memory, freed with the operation */
 	d_iov_t                   data;      /**< update: values that travel inline */
 	struct obj_sealing       *sealing;   /**< NULL, or obj_client_sealed.h's */
+	int (*late)(struct obj_op *op);      /**< not NULL: what obj_late.h leaves until a request is sent is still to do */
+	d_sg_list_t               late_values;
 	struct crt_u64_array      rooms;     /**< as in the request */
 	uint64_t                  best;      /**< query: the key found so far */
 	daos_epoch_t              newest;    /**< query: of all shards that answered */
@@ -156,6 +158,15 @@ int  obj_op_run_on(tse_task_t *task, const struct obj_op_kind *kind, struct dc_o
 /** One part, for that group; or @nr. */
 void obj_op_set_part(struct obj_op *op, uint32_t grp);
 int  obj_op_set_parts(struct obj_op *op, uint32_t nr) MUST_CHECK;
+/** An update whose @values are gone through by @fn only after its first request was sent: obj_late.h. */
+static inline void
+obj_op_set_late(struct obj_op *op, int (*fn)(struct obj_op *op), const d_sg_list_t *values)
+{
+	op->late = fn;
+	op->late_values = *values;
+	op->req_flags |= OBJ_RF_LATE;
+}
+
 /** Parts for all groups. */
 int  obj_op_set_all_grps(struct obj_op *op) MUST_CHECK;
 

@@ -15,12 +15,11 @@
 #include "base/log.h"
 #include "dc/dc.h"
 #include "dc/dc_call.h"
+#include "object/obj_late.h"
 #include "object/obj_pack.h"
 #include "seal/sealer.h"
 
-#define AGAIN_NR_MAX   6u
-#define LATE_BYTES_MIN (32u << 10)
-#define LATE_BYTES_MAX (16u << 20) /**< more would keep an engine waiting, with its buffers */
+#define AGAIN_NR_MAX 6u
 
 static struct sealer *
 sealer_of(const struct obj_op *op)
@@ -136,6 +135,7 @@ struct packing {
 	uint64_t                plain_bytes, seals_bytes, payload_bytes; /**< so far */
 	struct obj_sealed_head *head;
 	char                   *payloads; /**< NULL: the values are */
+	bool                    late;     /**< checksums are left out */
 };
 
 /** Records in one piece. NULL: no memory. */
@@ -168,7 +168,7 @@ parcel_pack(struct packing *p, uint64_t lo, uint64_t nr, uint64_t rsize)
 	}
 	seal = (struct seal *)((char *)(p->head + 1) + seal_off);
 	*seal = (struct seal){.lo = lo, .rec_nr = (uint32_t)nr, .rsize = (uint32_t)rsize};
-	if (p->head->flags & OBJ_SEALED_LATE)
+	if (p->late)
 		seal_outline(p->sealer, &p->place, seal);
 	else if ((plain = records_at(&p->values, p->work, off, bytes)) == NULL)
 		rc = -DER_NOMEM;
@@ -236,16 +236,42 @@ parcels_make(struct obj_op *op, const struct obj_tx_op *what, const d_sg_list_t 
 	p.work = op->sealing->work;
 	p.values.sgl = values;
 	p.head = buf;
+	p.late = op->late != NULL;
 	p.place = (struct seal_place){.oid = what->oid.id_pub, .dkey = &what->dkey, .dkey_sum = seal_key_sum(&what->dkey)};
 	p.payloads = copies ? (char *)(p.head + 1) + seals_bytes : NULL;
 	*p.head = (struct obj_sealed_head){.sum = obj_sealed_keys_sum(&dkeys, &what->iods, &what->akeys),
-					   .flags = (sealer_conf(p.sealer)->srv_verify ? OBJ_SEALED_VERIFY : 0) |
-						    (op->sealing->unsummed.sg_nr > 0 ? OBJ_SEALED_LATE : 0),
+					   .flags = sealer_conf(p.sealer)->srv_verify ? OBJ_SEALED_VERIFY : 0,
 					   .seals_bytes = (uint32_t)seals_bytes};
 	rc = iods_pack(&p, &what->iods);
 	D_ASSERT(rc != 0 || p.seals_bytes == seals_bytes);
 	*ret_payload_bytes = p.payload_bytes;
 	return rc;
+}
+
+/** Behind head and seals is the end of the bulk, and behind that room to gather the checksums. */
+static int
+parcels_sum(struct obj_op *op)
+{
+	struct cursor     values = {.sgl = &op->late_values};
+	char             *late = (char *)op->data.iov_buf + op->data.iov_len;
+	struct obj_sealed sent;
+	d_iov_t           left;
+	uint64_t          off = 0, bytes;
+	int               rc = obj_sealed_split(&op->data, &sent);
+
+	D_ASSERT(rc == 0);
+	left = sent.seals;
+	for (const struct seal *seal; rc == 0 && (seal = seal_next(&left)) != NULL; off += seal->stored_bytes) {
+		const char *plain = records_at(&values, op->sealing->work, off, seal->stored_bytes);
+
+		rc = plain == NULL ? -DER_NOMEM : seal_sum_set((struct seal *)seal, plain);
+	}
+	if (rc != 0)
+		return rc;
+	bytes = obj_sealed_sums_bytes(sent.seals);
+	obj_sealed_sums_get(sent.seals, late + obj_late_bytes(bytes));
+	obj_late_put(late, late + obj_late_bytes(bytes), bytes);
+	return 0;
 }
 
 int
@@ -266,10 +292,10 @@ obj_sealed_update(struct obj_op *op, d_sg_list_t *values)
 		return rc;
 	copies = conf->codec != 0 || conf->cipher != 0 || count.plain_bytes <= OBJ_INLINE_BYTES_MAX;
 	front_bytes = sizeof(struct obj_sealed_head) + count.seals_bytes;
-	if (!copies && op->obj->ec.data_nr == 0 && count.plain_bytes >= LATE_BYTES_MIN && count.plain_bytes <= LATE_BYTES_MAX)
-		op->sealing->unsummed = *values;
-	/* without payloads there is room for late checksums, which are shorter than their seals */
-	buf = seal_work_buf(op->sealing->work, SEAL_BUF_PAYLOADS, front_bytes + (copies ? count.payload_bytes : count.seals_bytes));
+	if (!copies && op->obj->ec.data_nr == 0 && obj_late_pays(count.plain_bytes))
+		obj_op_set_late(op, parcels_sum, values);
+	buf = seal_work_buf(op->sealing->work, SEAL_BUF_PAYLOADS,
+			    front_bytes + (copies ? count.payload_bytes : 2 * count.seals_bytes));
 	rc = buf == NULL ? -DER_NOMEM : parcels_make(op, &what, values, count.seals_bytes, copies, buf, &bytes);
 	if (rc != 0)
 		return rc;
@@ -278,35 +304,14 @@ obj_sealed_update(struct obj_op *op, d_sg_list_t *values)
 		return 0;
 	d_iov_set(&seals, buf + sizeof(struct obj_sealed_head), count.seals_bytes);
 	d_iov_set(iovs, buf + front_bytes, copies ? bytes : 0);
-	if (op->sealing->unsummed.sg_nr > 0) {
-		bytes = obj_sealed_late_bytes(seals);
+	if (op->late != NULL) {
+		bytes = obj_late_bytes(obj_sealed_sums_bytes(seals));
 		d_iov_set(&values->sg_iovs[values->sg_nr++], memset(buf + front_bytes, 0, bytes), bytes);
 	}
 	rc = obj_ec_update_encode(op, seals, copies ? &payloads : values);
 	if (rc == 0)
 		rc = crt_bulk_create(daos_task2ctx(op->task), copies ? &payloads : values, CRT_BULK_RO, &op->bulk);
 	return rc == 0 ? crt_bulk_bind(op->bulk) : rc;
-}
-
-void
-obj_sealed_sent(struct obj_op *op)
-{
-	struct cursor     values = {.sgl = &op->sealing->unsummed};
-	struct obj_sealed sent;
-	d_iov_t           left;
-	uint64_t          off = 0;
-
-	if (values.sgl->sg_nr == 0 || op->task == NULL || obj_sealed_split(&op->data, &sent) != 0)
-		return;
-	left = sent.seals;
-	for (const struct seal *seal; (seal = seal_next(&left)) != NULL; off += seal->stored_bytes) {
-		const char *plain = records_at(&values, op->sealing->work, off, seal->stored_bytes);
-
-		if (plain == NULL || seal_sum_set((struct seal *)seal, plain) != 0)
-			return;
-	}
-	obj_sealed_late_put(sent.seals, (char *)op->data.iov_buf + op->data.iov_len);
-	op->sealing->unsummed.sg_nr = 0;
 }
 
 int

@@ -11,7 +11,6 @@ struct obj_sealing {
 	struct obj_sealed_head head;       /**< fetch */
 	d_iov_t                spill;      /**< fetch: at the end of the bulk */
 	bool                   bulk_taken; /**< fetch: the next request needs a new one */
-	d_sg_list_t            unsummed;   /**< update whose checksums are late: its values, until they are summed */
 	uint32_t               again_nr;   /**< requests that were repeated for bytes that came wrong */
 };
 void obj_sealing_free(struct obj_sealing *sealing);
@@ -19,8 +18,6 @@ void obj_sealing_free(struct obj_sealing *sealing);
 /** Make op->data and op->bulk of an update. @values: of all descriptors, one after the other, and room for one more;
  *  NULL: there are none. */
 int obj_sealed_update(struct obj_op *op, d_sg_list_t *values) MUST_CHECK;
-/** A request of the operation was sent: if checksums are late, they are due. Without memory they are left to the next one. */
-void obj_sealed_sent(struct obj_op *op);
 /** The `data` of @ops become what is sent; the memory is the operation's. */
 int obj_sealed_commit(struct obj_op *op, struct obj_tx_op *ops, uint32_t nr) MUST_CHECK;
 /** Make op->data of a fetch. */

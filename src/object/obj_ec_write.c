@@ -35,7 +35,7 @@ struct obj_ec_update {
 	bool              folds;
 	struct obj_sealed parts; /**< its payloads are the values, also if they are plain; */
 	crt_bulk_t        bulk;  /**< or these, with the parity behind them */
-	const uint64_t   *sums;  /**< of obj_ec_encode(), with the latter */
+	uint64_t         *sums;  /**< of obj_ec_encode(), with the latter */
 	d_iov_t           kept;  /**< the seals that a keeper stores, */
 	const char       *notes; /**< and the payloads of the notes among them */
 	struct places     places;
@@ -411,7 +411,8 @@ parity_fill(const struct obj_ec_update *up, uint32_t slot, struct vos_io *io)
 
 	D_ASSERT(slot >= ec->data_nr && bytes > 0);
 	if (up->bulk != NULL) {
-		picker_take(&pick, crt_bulk_len(up->bulk) - (ec->data_nr + ec->parity_nr - slot) * bytes, bytes);
+		picker_take(&pick, crt_bulk_len(up->bulk) - up->call->late.iov_len - (ec->data_nr + ec->parity_nr - slot) * bytes,
+			    bytes);
 		return picker_end(&pick, up);
 	}
 	pick.src = parity = malloc(ec->parity_nr * bytes);
@@ -425,17 +426,38 @@ parity_fill(const struct obj_ec_update *up, uint32_t slot, struct vos_io *io)
 	return rc;
 }
 
+/** The parity is there, and the checksums of the cells. */
+MAY_YIELD static int
+encoding_await(const struct obj_ec_update *up)
+{
+	const d_iov_t *late = &up->call->late;
+	int            rc = late->iov_len == 0 ? 0 : obj_late_await(up->call, false);
+
+	if (rc == 0 && late->iov_len > 0)
+		memcpy(up->sums, late->iov_buf, up->call->ec.data_nr * sizeof(*up->sums));
+	return rc;
+}
+
 /** If the program has changed its buffer since the parity was computed, that would give back garbage. Parcels are sent again. */
 MAY_YIELD static int
 cells_fill(const struct obj_ec_update *up, uint32_t slot, struct vos_io *io)
 {
 	const d_iov_t *first = vos_io_sgl(io, 0)->sg_iovs;
 	bool           is_data = slot < up->call->ec.data_nr;
-	int            rc = is_data ? data_fill(up, slot, io) : parity_fill(up, slot, io);
+	int            rc = is_data ? data_fill(up, slot, io) : 0;
+	uint32_t       sum = 0;
 
-	if (rc == 0 && up->bulk != NULL && is_sealed(up))
+	if (rc == 0 && is_data && up->bulk != NULL && !is_sealed(up)) /* while the client may still be encoding */
+		sum = obj_io_csum(io, up->cell_iods.nr);
+	if (rc == 0)
+		rc = encoding_await(up);
+	if (rc == 0 && !is_data)
+		rc = parity_fill(up, slot, io);
+	if (rc == 0 && up->bulk != NULL && is_sealed(up)) {
 		obj_sealed_garble(D_FAULT_OBJ_UPDATE, first->iov_buf, first->iov_len);
-	if (rc == 0 && up->bulk != NULL && (is_data || is_sealed(up)) && obj_io_csum(io, up->cell_iods.nr) != up->sums[slot])
+		sum = obj_io_csum(io, up->cell_iods.nr);
+	}
+	if (rc == 0 && up->bulk != NULL && (is_data || is_sealed(up)) && sum != up->sums[slot])
 		return is_sealed(up) ? -DER_CSUM : -DER_IO_INVAL;
 	obj_sealed_garble(D_FAULT_OBJ_CELLS, first->iov_buf, first->iov_len);
 	return rc;

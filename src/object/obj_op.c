@@ -357,8 +357,8 @@ part_send(struct obj_part *part)
 	part->sent = true;
 	op->ref++;
 	(void)crt_req_send(rpc, part_answered, part); /* errors come to part_answered() */
-	if (op->sealing != NULL)
-		obj_sealed_sent(op);
+	if (op->late != NULL && op->task != NULL && op->late(op) == 0) /* else engines give up, and it is sent again */
+		op->late = NULL;
 	return 0;
 }
 

@@ -85,8 +85,9 @@ enum obj_req_flags {
 	OBJ_RF_CELLS = 1 << 14,    /**< with OBJ_RF_MEMBER: to all members of an erasure-coded group. OBJ_OPC_CELLS: a user waits */
 	OBJ_RF_FOLD = 1 << 15,     /**< update, of a leader to itself (obj_ec_fold.c): only if @epoch is the newest in it */
 	OBJ_RF_MEND = 1 << 16,     /**< OBJ_OPC_CELLS: the bulk has the bytes as they should be */
+	OBJ_RF_LATE = 1 << 17,     /**< update: its checksums are at the end of the bulk, soon: obj_late.h */
 	OBJ_RF_SEALED = 1 << 23,   /**< values are parcels, and keys have checksums: obj_sealed.h */
-	OBJ_RF_MASK = ((1 << 17) - 1) | OBJ_RF_SEALED,
+	OBJ_RF_MASK = ((1 << 18) - 1) | OBJ_RF_SEALED,
 };
 
 struct obj_hdr {

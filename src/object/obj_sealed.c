@@ -87,49 +87,29 @@ sum_of(const struct seal *seal)
 }
 
 uint64_t
-obj_sealed_late_bytes(d_iov_t seals)
+obj_sealed_sums_bytes(d_iov_t seals)
 {
-	uint64_t bytes = sizeof(uint32_t);
+	uint64_t bytes = 0;
 
 	for (const struct seal *seal; (seal = seal_next(&seals)) != NULL;)
 		bytes += seal_sum_bytes(seal);
 	return bytes;
 }
 
-/** The reader may be a thread of this process, and takes what it gets for what a network card would have got. */
-__attribute__((no_sanitize("thread"))) static uint8_t *
-late_write(uint8_t *to, const uint8_t *from, uint32_t bytes)
+void
+obj_sealed_sums_get(d_iov_t seals, void *sums)
 {
-	for (uint32_t i = 0; i < bytes; i++)
-		((volatile uint8_t *)to)[i] = from[i];
-	return to + bytes;
+	for (const struct seal *seal; (seal = seal_next(&seals)) != NULL;)
+		sums = mempcpy(sums, sum_of(seal), seal_sum_bytes(seal));
 }
 
 void
-obj_sealed_late_put(d_iov_t seals, void *late)
+obj_sealed_sums_set(d_iov_t seals, const void *sums)
 {
-	uint8_t *at = late;
-	uint32_t crc = 0;
+	const uint8_t *at = sums;
 
-	for (const struct seal *seal; (seal = seal_next(&seals)) != NULL;) {
-		crc = d_crc32c(crc, sum_of(seal), seal_sum_bytes(seal));
-		at = late_write(at, sum_of(seal), seal_sum_bytes(seal));
-	}
-	(void)late_write(at, (const uint8_t *)&crc, sizeof(crc));
-}
-
-bool
-obj_sealed_late_take(d_iov_t seals, const void *late)
-{
-	const uint8_t *at = late;
-	uint64_t       bytes = obj_sealed_late_bytes(seals) - sizeof(uint32_t);
-	uint32_t       crc = d_crc32c(0, late, bytes);
-
-	if (memcmp(at + bytes, &crc, sizeof(crc)) != 0)
-		return false;
 	for (const struct seal *seal; (seal = seal_next(&seals)) != NULL; at += seal_sum_bytes(seal))
 		memcpy(sum_of(seal), at, seal_sum_bytes(seal));
-	return true;
 }
 
 /* ---- replies ---- */

@@ -7,10 +7,6 @@
  *     fetch                                 head
  *     its reply, which has no runs          head, pieces, seals, payloads that are nowhere else
  *
- * A large update whose payloads are the user's own bytes is sent before they are summed, so that engines read them meanwhile. Its seals
- * lack their checksums. Those are *late*: they follow the payloads in the bulk, one after the other, and then their CRC-32C. An
- * engine that finds that wrong was too early, and reads them again.
- *
  * A reader gets each parcel whole. If it is to see all of it and has sent a bulk, the payload is written to the place of the
  * records, so large reads are not copied. The other payloads are the *spill*. It travels in the reply; if it is too long for that,
  * the reply says how long, and the reader asks again with that much room at the end of its bulk. Pure functions.
@@ -28,7 +24,6 @@ enum obj_sealed_flags {
 	OBJ_SEALED_RAW = 1 << 1,     /**< fetch of an engine that mends: also what is known to be damaged */
 	OBJ_SEALED_SPILLED = 1 << 2, /**< reply: the spill is in the bulk */
 	OBJ_SEALED_NO_ROOM = 1 << 3, /**< reply: nothing but the spill's length */
-	OBJ_SEALED_LATE = 1 << 4,    /**< update: the checksums are late */
 };
 
 struct obj_sealed_head {
@@ -58,12 +53,10 @@ uint32_t obj_sealed_reply_sum(const struct crt_u64_array *sizes, const struct ob
 /** Are the keys of a list as they were written? PROTO | CSUM */
 int obj_sealed_keys_check(const struct obj_enum_out *out) MUST_CHECK;
 
-/** How long the late checksums of @seals are, with their own. */
-uint64_t obj_sealed_late_bytes(d_iov_t seals);
-/** Write them to @late, which an engine may be reading. */
-void     obj_sealed_late_put(d_iov_t seals, void *late);
-/** Put them into the seals. False: they are not all there. */
-bool     obj_sealed_late_take(d_iov_t seals, const void *late);
+/** The checksums of @seals alone, one after the other (obj_late.h): their length; take them out; put them in. */
+uint64_t obj_sealed_sums_bytes(d_iov_t seals);
+void     obj_sealed_sums_get(d_iov_t seals, void *sums);
+void     obj_sealed_sums_set(d_iov_t seals, const void *sums);
 
 /** Does the payload go where the records belong? */
 static inline bool

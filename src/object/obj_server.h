@@ -50,6 +50,7 @@ struct obj_call {
 	struct obj_ec_update  *ec_update; /**< of obj_ec_write.c */
 	const void            *member_in; /**< what members of the group get, if not the request as it is */
 	struct obj_sealed      parts;     /**< update, fetch: of its data; without a head if it is not sealed */
+	d_iov_t                late;      /**< update with OBJ_RF_LATE: a copy of the end of its bulk */
 	d_iov_t                note;      /**< for the records of a transaction of several groups */
 	uint32_t               part_nr;   /**< other groups of a transaction that is decided here */
 	uint32_t               counts_as; /**< enum ds_pool_op */
@@ -118,6 +119,12 @@ uint64_t obj_call_user_bytes(const struct obj_call *call);
  * again. */
 MAY_YIELD int obj_call_change(struct obj_call *call,
 			      int (*change)(struct obj_call *call, const void *in)) MUST_CHECK;
+
+/* obj_server_late.c */
+/** Of an update whose parts and cells are known: make room for call->late, if it has OBJ_RF_LATE. PROTO | NOMEM */
+int           obj_late_check(struct obj_call *call) MUST_CHECK;
+/** Read call->late until the client has written it. @was_read: once, with the values. TIMEDOUT | errors of a transfer */
+MAY_YIELD int obj_late_await(struct obj_call *call, bool was_read) MUST_CHECK;
 
 /* handlers; each runs in a ULT of its own */
 MAY_YIELD void ds_obj_update_hdlr(crt_rpc_t *rpc);

@@ -86,7 +86,7 @@ move_values(crt_rpc_t *rpc, enum crt_bulk_op op, struct vos_io *io, uint32_t iod
 static int
 check_update(struct obj_call *call, const struct obj_rw_in *in, struct obj_sealed *ret_parts)
 {
-	uint64_t bytes = 0, parity_bytes = 0, late_bytes;
+	uint64_t bytes = 0, parity_bytes = 0;
 	int      rc;
 
 	rc = obj_dkey_check(in->hdr.oid.id_pub, &in->dkey);
@@ -102,30 +102,24 @@ check_update(struct obj_call *call, const struct obj_rw_in *in, struct obj_seale
 		rc = obj_sealed_update_check(&in->data, &in->dkey, &in->iods, ret_parts, &bytes);
 	if (rc == 0)
 		rc = obj_ec_update_check(call, &parity_bytes);
+	if (rc == 0)
+		rc = obj_late_check(call);
 	if (rc != 0)
 		return rc;
-	late_bytes = obj_sealed_late_of(ret_parts);
-	if (late_bytes > 0 && (in->bulk == NULL || call->cells))
-		return -DER_IO_INVAL;
 	if (in->bulk != NULL)
-		return crt_bulk_len(in->bulk) == bytes + parity_bytes + late_bytes ? 0 : -DER_IO_INVAL;
+		return crt_bulk_len(in->bulk) == bytes + parity_bytes + call->late.iov_len ? 0 : -DER_IO_INVAL;
 	return ret_parts->payloads.iov_len == bytes ? 0 : -DER_IO_INVAL;
 }
 
 static MAY_YIELD int
 pull_update(struct obj_call *call, const struct obj_rw_in *in, struct vos_io *io)
 {
-	uint64_t late_bytes = obj_sealed_late_of(&call->parts);
-	d_iov_t  late;
-	int      rc;
+	bool late = call->late.iov_len > 0;
+	int  rc = move_values(call->rpc, CRT_BULK_GET, io, in->iods.nr, NULL, in->bulk, late ? &call->late : NULL);
 
-	if (late_bytes == 0)
-		return move_values(call->rpc, CRT_BULK_GET, io, in->iods.nr, NULL, in->bulk, NULL);
-	d_iov_set(&late, crt_req_alloc(call->rpc, late_bytes), late_bytes);
-	if (late.iov_buf == NULL)
-		return -DER_NOMEM;
-	rc = move_values(call->rpc, CRT_BULK_GET, io, in->iods.nr, NULL, in->bulk, &late);
-	return rc != 0 ? rc : obj_sealed_late_await(call, &late);
+	if (rc == 0 && late && (rc = obj_late_await(call, true)) == 0)
+		obj_sealed_sums_set(call->parts.seals, call->late.iov_buf);
+	return rc;
 }
 
 static MAY_YIELD int

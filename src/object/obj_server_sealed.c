@@ -8,9 +8,6 @@
 #include "object/obj_check.h"
 #include "object/obj_parcels.h"
 
-#define LATE_PAUSE_NS_MIN (20 * NSEC_PER_USEC)
-#define LATE_PAUSE_NS_MAX (200 * NSEC_PER_MSEC) /**< pauses double up to it; then the client has to ask again */
-
 void
 obj_sealed_garble(enum d_fault_id point, char *buf, uint64_t bytes)
 {
@@ -74,30 +71,6 @@ obj_sealed_update_check(const d_iov_t *data, const d_iov_t *dkey, const struct o
 					  ret_bytes);
 	}
 	return rc == 0 && seals.iov_len > 0 ? -DER_IO_INVAL : rc;
-}
-
-MAY_YIELD int
-obj_sealed_late_await(const struct obj_call *call, d_iov_t *late)
-{
-	const struct obj_rw_in *in = call->rpc->cr_input;
-	struct crt_bulk_desc    again = {.bd_rpc = call->rpc,
-					 .bd_op = CRT_BULK_GET,
-					 .bd_remote = in->bulk,
-					 .bd_remote_off = crt_bulk_len(in->bulk) - late->iov_len,
-					 .bd_local = &(d_sg_list_t){.sg_nr = 1, .sg_iovs = late},
-					 .bd_len = late->iov_len};
-	int                     rc = 0;
-
-	for (uint64_t pause_ns = LATE_PAUSE_NS_MIN; rc == 0; pause_ns *= 2) {
-		obj_sealed_garble(D_FAULT_OBJ_SUMS, late->iov_buf, late->iov_len);
-		if (obj_sealed_late_take(call->parts.seals, late->iov_buf))
-			return 0;
-		if (pause_ns > LATE_PAUSE_NS_MAX)
-			return -DER_TIMEDOUT;
-		ult_sleep_ns(pause_ns);
-		rc = dss_bulk_transfer(&again);
-	}
-	return rc;
 }
 
 int

@@ -22,15 +22,6 @@ int obj_sealed_request(const d_iov_t *data, const d_iov_t *dkey, const struct ob
 /** The same for an update, whose seals must cover its records exactly. *@ret_bytes: of all payloads. IO_INVAL */
 int obj_sealed_update_check(const d_iov_t *data, const d_iov_t *dkey, const struct obj_iods *iods, struct obj_sealed *ret_parts,
 			    uint64_t *ret_bytes) MUST_CHECK;
-/** What follows the payloads of an update in its bulk; 0: its checksums are not late. */
-static inline uint64_t
-obj_sealed_late_of(const struct obj_sealed *parts)
-{
-	return parts->head != NULL && (parts->head->flags & OBJ_SEALED_LATE) ? obj_sealed_late_bytes(parts->seals) : 0;
-}
-/** The end of the update's bulk was read to @late: complete the seals from it, reading it again while the client is summing.
- *  Errors: TIMEDOUT | those of a transfer */
-MAY_YIELD int obj_sealed_late_await(const struct obj_call *call, d_iov_t *late) MUST_CHECK;
 /** The payloads have arrived in @io. Errors: CSUM the client asked for verifying, and one is wrong | NOMEM */
 int obj_sealed_arrived(const struct obj_sealed *parts, const struct obj_iods *iods, struct vos_io *io) MUST_CHECK;
 /** Carry out a fetch that was checked, and wants values. */

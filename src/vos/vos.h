@@ -129,9 +129,9 @@ struct vos_io;
 #define VOS_UPDATE_JUDGED (1ull << 60) /**< updates and punches of transactions: whoever leads the group found that it may happen */
 #define VOS_UPDATE_QUIET  (1ull << 63) /**< is not the object's newest change (vos_obj_query_key) */
 /** Fetches. Without one of the first two, parcels (vos_sealed.h) are MISMATCH. */
-#define VOS_FETCH_SEALED (1ull << 50) /**< parcels as they are, by vos_io_piece(); other values are MISMATCH */
-#define VOS_FETCH_OPENED (1ull << 49) /**< of parcels the records, verified. NOTSUPPORTED: they are compressed or encrypted */
-#define VOS_FETCH_RAW    (1ull << 48) /**< also blocks that do not match their checksums */
+#define VOS_FETCH_SEALED    (1ull << 50) /**< parcels as they are, by vos_io_piece(); other values are MISMATCH */
+#define VOS_FETCH_OPENED    (1ull << 49) /**< of parcels the records, verified. NOTSUPPORTED: they are compressed or encrypted */
+#define VOS_FETCH_RAW       (1ull << 48) /**< also blocks that do not match their checksums */
 #define VOS_FETCH_UNCHECKED (1ull << 47) /**< blocks need not be checked: the reader verifies seals, and asks again without this */
 /**
  * Reserve space for an update and say where its bytes must land.

@@ -243,6 +243,26 @@ a_buffer_that_changes_after_its_parity_is_refused(void **state)
 	}
 }
 
+/** Each member, that with the parity too, waits until the client has encoded; if that takes too long, the client asks again. */
+static void
+late_parity_is_waited_for(void **state)
+{
+	static uint8_t buf[4 * STRIPE + 100];
+
+	begin("cksum:off" CELLS, OC_EC_2P1G1);
+	for (uint32_t i = 0; i < 6; i++) {
+		uint32_t wrong_nr = i < 3 ? 3 : 50;
+
+		fill(buf, sizeof(buf), false);
+		garble(rank_of(i % 3), D_FAULT_OBJ_SUMS, wrong_nr);
+		put("a", 0, buf, sizeof(buf));
+		assert_int_equal(garbled_nr(rank_of(i % 3), D_FAULT_OBJ_SUMS), wrong_nr);
+		expect("a", 0, buf, sizeof(buf));
+		assert_int_equal(daos_obj_verify(coh, oid, DAOS_EPOCH_MAX), 0);
+	}
+	end();
+}
+
 /* ---- folding ---- */
 
 /** The leader has one parcel wrong, and another shows in part. The object gets its shards of cells by the fold. */
@@ -282,6 +302,7 @@ main(void)
 		cmocka_unit_test(what_too_many_have_wrong_reaches_nobody),
 		cmocka_unit_test(values_are_those_of_a_model),
 		cmocka_unit_test(a_buffer_that_changes_after_its_parity_is_refused),
+		cmocka_unit_test(late_parity_is_waited_for),
 	};
 
 	return cmocka_run_group_tests(tests, start, stop);

@@ -126,7 +126,7 @@ what_goes_wrong_on_the_way_is_sent_again(void **state)
 static void
 late_checksums_are_waited_for(void **state)
 {
-	static const uint32_t wrong_nrs[] = {1, 5, 20};
+	static const uint32_t wrong_nrs[] = {1, 5, 50};
 	static uint8_t        buf[100000];
 
 	begin("cksum:sha1,srv_cksum:on", OC_RP_2G1);
