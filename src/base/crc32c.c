@@ -5,7 +5,8 @@
 #include <string.h>
 #include <isa-l/crc.h>
 
-#define LANE_NR 4u
+#define LANE_NR     4u
+#define SHORT_BYTES 128u /**< keys and heads: getting into the library takes longer than summing them */
 
 /**
  * ISA-L's AVX and AVX-512 code returns with the upper halves of the vector registers in use. From then on every
@@ -94,7 +95,30 @@ lanes_sum(const char *blocks, uint32_t *crcs)
 		crcs[lane] = ~(uint32_t)raw[lane];
 	return true;
 }
+
+__attribute__((target("sse4.2"))) static bool
+short_sum(uint32_t *crc, const unsigned char *at, size_t bytes)
+{
+	uint64_t raw = ~*crc, word;
+
+	if (bytes > SHORT_BYTES || !__builtin_cpu_supports("sse4.2"))
+		return false;
+	for (; bytes >= sizeof(word); at += sizeof(word), bytes -= sizeof(word)) {
+		memcpy(&word, at, sizeof(word));
+		raw = __builtin_ia32_crc32di(raw, word);
+	}
+	for (; bytes > 0; bytes--)
+		raw = __builtin_ia32_crc32qi((uint32_t)raw, *at++);
+	*crc = ~(uint32_t)raw;
+	return true;
+}
 #else
+static bool
+short_sum(uint32_t *crc, const unsigned char *at, size_t bytes)
+{
+	return false;
+}
+
 static bool
 lanes_sum(const char *blocks, uint32_t *crcs)
 {
@@ -124,5 +148,5 @@ d_crc32c(uint32_t crc, const void *buf, size_t len_bytes)
 	for (; len_bytes >= step && lanes_sum(at, crcs); at += step, len_bytes -= step)
 		for (size_t lane = 0; lane < LANE_NR; lane++)
 			crc = d_crc32c_add_block(crc, crcs[lane]);
-	return by_library(crc, at, len_bytes);
+	return short_sum(&crc, (const unsigned char *)at, len_bytes) ? crc : by_library(crc, at, len_bytes);
 }
