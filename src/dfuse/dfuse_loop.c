@@ -36,6 +36,7 @@
 #define READ_BATCH_NR   16
 #define FREE_NR_MAX     32 /* buffers kept for later, of each kind */
 #define STACK_BYTES     (128 * 1024)
+#define SPIN_NS         400000 /* as other clients: an engine's read or flush often takes less than that */
 #define GRACE_NS        (10ULL * 1000000000)
 
 struct loop;
@@ -648,7 +649,7 @@ worker_nr(const struct dfuse_args *args)
 static MAY_YIELD int
 workers_run(struct loop *loop)
 {
-	struct ult_xs_attr attr = {.name = "dfuse", .stack_bytes = STACK_BYTES, .core = -1};
+	struct ult_xs_attr attr = {.name = "dfuse", .stack_bytes = STACK_BYTES, .core = -1, .spin_ns_max = SPIN_NS};
 	int                rc   = 0;
 
 	for (unsigned i = 1; i < loop->worker_nr && rc == 0; i++) {
