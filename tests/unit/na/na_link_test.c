@@ -616,6 +616,31 @@ idle_is_parked(void **state)
 	pair_close(&p);
 }
 
+/** An engine that has slept and polls again must not take many system calls to find an answer. */
+static void
+one_poll_finds_a_message_after_a_sleep(void **state)
+{
+	struct pair   p;
+	struct na_ep *ep;
+
+	pair_open(&p);
+	ep = p.s[1].ep;
+	for (uint32_t sleep_nr = 1; sleep_nr <= 20; sleep_nr++) {
+		for (uint32_t i = 0; i < sleep_nr; i++) {
+			while (!na_ep_arm(ep))
+				na_ep_progress(ep, 8);
+			na_ep_disarm(ep);
+			na_ep_progress(ep, 8);
+		}
+		if (sleep_nr == 1 || sleep_nr == 20) /* it was busy of late, or not */
+			assert_int_equal(link_of(&p.s[1])->active, sleep_nr == 1);
+		side_send(&p.s[0], 5, 64);
+		na_ep_progress(ep, 8);
+		assert_int_equal(p.s[1].recv_nr, sleep_nr);
+	}
+	pair_close(&p);
+}
+
 /* ---- other processes ---- */
 
 struct shared {
@@ -956,6 +981,7 @@ main(int argc, char **argv)
 		cmocka_unit_test(wake_ups),
 		cmocka_unit_test(wake_ups_for_space),
 		cmocka_unit_test(idle_is_parked),
+		cmocka_unit_test(one_poll_finds_a_message_after_a_sleep),
 		cmocka_unit_test(peer_killed),
 		cmocka_unit_test(same_user),
 		cmocka_unit_test(other_users),
