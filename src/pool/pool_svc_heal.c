@@ -8,7 +8,7 @@
  *                               it is filled
  *
  * Invariants:
- *  1. At most one rank is UP, with those of its targets that were the last to fail: what their groups have that no other member
+ *  1. Unless data moves, at most one rank is UP, with those of its targets that were the last to fail: what their groups have that no other member
  *     has is there. In a pool without redundancy the administrator chooses the order.
  *  2. A rank that fails while another is being filled takes that one back to DOWN: the copy may have been on its way.
  *  3. fseq, the order of failures, is of the last time that the target had everything. Ranks that have lost their disks come last.
@@ -251,10 +251,8 @@ rank_counts(const struct pool_map *map, d_rank_t rank)
 	return false;
 }
 
-/** With one more, @failed nodes are out of service. Would erasure-coded objects need two of them back to be read? Then neither
- *  could be filled: what is prepared has no end before both are back (invariant 1). It takes cells that have lost their nodes. */
-MAY_YIELD static bool
-strands_cells(struct pool_svc *svc, const struct pool_map *map, uint32_t failed)
+MAY_YIELD bool
+pool_strands_cells(struct pool_svc *svc, const struct pool_map *map, uint32_t failed)
 {
 	uint32_t node_nr = pool_map_nodes_with(map, PO_ST_HAS_ALL), cid;
 
@@ -280,7 +278,7 @@ pool_svc_rank_died(struct pool_svc *svc, d_rank_t rank, bool lost)
 			return;
 		map = pool_map_addref(svc->ps_map);
 		fits = pool_exclusion_fits(map, &ranks, redun_fac, &failed);
-		if (fits && !lost && strands_cells(svc, map, failed)) {
+		if (fits && !lost && pool_strands_cells(svc, map, failed)) {
 			fits = false;
 			redun_fac = failed - 1;
 		}

@@ -22,7 +22,7 @@
 #include "base/prop_table.h"
 #include "base/rank_list.h"
 #include "platform/platform.h"
-#include "pool/pool_internal.h"
+#include "pool/pool_svc_heal.h"
 
 #define BACK_WAIT_S 15 /**< so long a command waits until targets are in service again; they come anyway */
 
@@ -227,6 +227,22 @@ check_shards(struct pool_svc *svc, const struct pool_map_change_in *in)
 	return rc;
 }
 
+/** What the system would not do by itself, an administrator has to force. */
+MAY_YIELD static int
+check_cells(struct pool_svc *svc, const struct pool_map_change_in *in)
+{
+	uint32_t failed;
+
+	if (in->force || !pool_exclusion_fits(svc->ps_map, in->ranks, UINT32_MAX, &failed) || failed <= pool_svc_failed_nr(svc) ||
+	    !pool_strands_cells(svc, svc->ps_map, failed))
+		return 0;
+	D_ERROR("pool " DF_UUID
+		": erasure-coded objects lack nodes already, and with this rank out as well neither could come back; "
+		"reintegrate the other one first, or exclude by force and give those objects up",
+		DP_UUID(in->pool.b));
+	return -DER_RF;
+}
+
 /** Ranks that are to join get shards. What a try before has made is taken as it is. */
 MAY_YIELD static int
 make_shards(struct pool_svc *svc, const struct pool_map_change_in *in)
@@ -324,6 +340,8 @@ pool_op_map_change(struct pool_svc *svc, crt_rpc_t *rpc)
 	rc = pool_map_change_check(svc->ps_map, in);
 	if (rc == 0 && in->change == POOL_MAP_REINTEGRATE)
 		shards_rc = check_shards(svc, in);
+	if (rc == 0 && in->change == POOL_MAP_EXCLUDE)
+		shards_rc = check_cells(svc, in);
 	if (rc == 0 && in->change == POOL_MAP_EXTEND)
 		shards_rc = make_shards(svc, in);
 	if (rc != 0 || daos_rc_ask_again(shards_rc))

@@ -82,6 +82,24 @@ def files_survive_an_engine_in_half_as_much_again() -> None:
         assert c.daos('-j', 'container', 'query', 'tank', 'home', check=True).json['response']['file_cells_lacking'] == 1
 
 
+@cluster.test
+def an_exclusion_is_refused_after_which_no_rank_could_come_back() -> None:
+    with Cluster(engines=6, targets=1, disk='1GiB') as c:
+        c.up()
+        c.pool('tank', '3GB', '--properties=rd_fac:2')
+        c.cont('tank', 'home', '--file-oclass=EC_4P2G1')
+        m = c.mount('tank', 'home', '--disable-caching')
+        write(m, range(1))
+        c.dmg('pool', 'exclude', 'tank', '--ranks=4,5', check=True)
+        wait_until('copies are whole again', lambda: query(c)['rebuild']['state'] == 'done' and query(c)['state'] == 'Ready', 240)
+        c.dmg('pool', 'exclude', 'tank', '--ranks=3', check=True)
+        refused = c.dmg('pool', 'exclude', 'tank', '--ranks=2')
+        assert refused.rc != 0 and 'DER_RF' in refused.out + refused.err, refused
+        c.dmg('pool', 'reintegrate', 'tank', '--ranks=3', check=True)
+        wait_until('the rank is back', lambda: query(c)['disabled_ranks'] == '[4-5]' and query(c)['state'] == 'Ready', 240)
+        check(m, 1)
+
+
 class Racks(Cluster):
     def server_config(self, i: int) -> str:
         return f'fault_path: /rack{i % 2}/host{i}\n' + super().server_config(i)
