@@ -748,6 +748,7 @@ const struct ds_pool_cont_ops cont_pool_ops = {
 	.hdls_closed = cont_hdls_closed,
 	.limits_changed = cont_limits_changed,
 	.count = cont_count,
+	.has_weaker = cont_has_weaker,
 	.child_open = cont_child_open,
 	.child_close = cont_child_close,
 	.child_gone = cont_child_gone,

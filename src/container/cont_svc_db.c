@@ -204,6 +204,35 @@ cont_hdls_find(struct rdb_tx *tx, const unsigned char *cont, const uuid_t *pool_
 	return 0;
 }
 
+static int
+uuid_cb(const d_iov_t *key, const d_iov_t *value, void *arg)
+{
+	return key->iov_len == sizeof(uuid_t) ? hdls_add(arg, key->iov_buf) : -DER_DF_INVAL;
+}
+
+MAY_YIELD int
+cont_has_weaker(struct rdb_tx *tx, uint32_t redun_fac, bool *ret_has)
+{
+	static const uint32_t type = DAOS_PROP_CO_REDUN_FAC;
+	struct rdb_path       path = pool_path(CONT_KVS_CONTS);
+	struct cont_hdls      conts = {0};
+	int                   rc = rdb_tx_iterate(tx, &path, uuid_cb, &conts);
+
+	*ret_has = false;
+	for (uint32_t i = 0; i < conts.nr && rc == 0 && !*ret_has; i++) {
+		daos_prop_t *prop;
+
+		path = cont_props_path(conts.v[i]);
+		rc = pool_props_get(tx, &path, true, &type, 1, &prop);
+		if (rc != 0)
+			break;
+		*ret_has = prop->dpp_entries[0].dpe_val < redun_fac;
+		daos_prop_free(prop);
+	}
+	free(conts.v);
+	return rc;
+}
+
 /* ---- snapshots ---- */
 
 struct snaps {

@@ -149,6 +149,26 @@ pool_move_begin(const struct pool_map *map, uint32_t lost, const d_rank_list_t *
 	return -DER_ALREADY;
 }
 
+/** Sizes of groups with several members that have their places on the target. */
+static uint32_t
+kept_sizes(const struct pool_target *tgt)
+{
+	return tgt->given_up ? 0 : PO_SIZES_FROM(2) & ~(tgt->now.out | tgt->now.fresh);
+}
+
+bool
+pool_back_is_behind(const struct pool_map *map, const struct pool_target *tgt)
+{
+	for (uint32_t i = 0; i < pool_map_target_nr(map); i++) {
+		const struct pool_target *other = pool_map_target(map, i);
+
+		if ((other->status & PO_ST_FAILED) != 0 && other->rank != tgt->rank && other->fseq > tgt->fseq &&
+		    (kept_sizes(other) & kept_sizes(tgt)) != 0)
+			return true;
+	}
+	return false;
+}
+
 bool
 pool_move_is_wanted(const struct pool_map *map)
 {

@@ -36,7 +36,7 @@ bool pool_may_return(const struct pool_map *map, const struct pool_domain *dom, 
 /** Those of its targets that do: of others that failed before, a target elsewhere may have newer data. free(ret_ids->v) */
 int pool_ids_returning(const struct pool_map *map, const struct pool_domain *dom, uint32_t fseq,
 		       struct pool_tgt_ids *ret_ids) MUST_CHECK;
-/** Is at most one rank being filled? */
+/** Is at most one rank being filled? So it is unless data moves. */
 bool pool_one_rank_fills(const struct pool_map *map);
 
 /* ---- data moves to other targets: pool_moves.c ---- */
@@ -56,6 +56,9 @@ uint32_t pool_lost_sizes(const struct pool_map *map, uint32_t redun_fac, const d
  * move
  */
 int pool_move_begin(const struct pool_map *map, uint32_t lost, const d_rank_list_t *back, struct pool_map **ret_map) MUST_CHECK;
+/** Groups that were too small to move away from the rank, but have several members: may one that failed later have newer data of
+ *  them? Then that one has to come back first. */
+bool pool_back_is_behind(const struct pool_map *map, const struct pool_target *tgt);
 /** Is there data that could be at its place by now, or a rank that is NEW? */
 bool pool_move_is_wanted(const struct pool_map *map);
 /** All has moved (@done), or it stays where it was. */

@@ -16,6 +16,8 @@
  *  3. A rank that fails, or an engine that is restarted, ends the move without effect; it begins anew, without that rank.
  *  4. The fill epoch is taken when all who serve know who takes changes.
  *  5. A rank that returns while its data is copied ends the move, too: it lacks less than would be copied.
+ *  6. Of ranks that may have all members of a group, which then did not move, the last to fail comes back first, and without the
+ *     others. Only containers with less redundancy than their pool have such groups.
  */
 #define D_LOGFAC LOG_FAC_REBUILD
 #include <daos_errno.h>
@@ -221,19 +223,39 @@ out_target(const struct pool_map *map, const struct pool_domain *dom)
 	return NULL;
 }
 
-/** The ranks whose data has moved and that may come back, from the one whose turn it is. free(ret->rl_ranks) */
-static int
-out_ranks(const struct heal *heal, const struct pool_map *map, d_rank_list_t *ret)
+/** May objects have fewer copies than the pool's redundancy asks for? In doubt yes. */
+MAY_YIELD static bool
+has_weaker(struct heal *heal, struct pool_svc *svc)
+{
+	const struct ds_pool_cont_ops *ops = pool_module_of(heal->eng)->cont_ops;
+	struct rdb_tx                 *tx;
+	uint32_t                       redun_fac;
+	bool                           has = true;
+
+	if (ops == NULL || pool_svc_redun_fac(svc, &redun_fac) != 0 || pool_tx_begin(svc, false, &tx) != 0)
+		return ops != NULL;
+	return pool_tx_end(svc, tx, false, ops->has_weaker(tx, redun_fac, &has)) != 0 || has;
+}
+
+/** The ranks whose data has moved and that may come back (invariant 6), from the one whose turn it is. free(ret->rl_ranks) */
+MAY_YIELD static int
+out_ranks(struct heal *heal, struct pool_svc *svc, const struct pool_map *map, d_rank_list_t *ret)
 {
 	uint32_t nr = pool_map_rank_nr(map);
+	bool     asked = false, ordered = false;
 
 	*ret = (d_rank_list_t){.rl_ranks = calloc(nr, sizeof(d_rank_t))};
 	if (ret->rl_ranks == NULL)
 		return -DER_NOMEM;
 	for (uint32_t i = 0; i < nr; i++) {
 		const struct pool_domain *dom = pool_map_domain(map, (heal->back_next + i) % nr);
+		const struct pool_target *tgt = out_target(map, dom);
+		bool                      behind = tgt != NULL && pool_back_is_behind(map, tgt);
 
-		if (out_target(map, dom) != NULL)
+		if (behind && !asked)
+			ordered = has_weaker(heal, svc);
+		asked = asked || behind;
+		if (tgt != NULL && !(behind && ordered))
 			ret->rl_ranks[ret->rl_nr++] = dom->rank;
 	}
 	return 0;
@@ -294,7 +316,7 @@ back_step(struct heal *heal, struct pool_svc *svc, const struct pool_map *map, b
 	uint64_t      wait = BACK_PAUSE_NS;
 	d_rank_list_t out;
 
-	if (out_ranks(heal, map, &out) != 0)
+	if (out_ranks(heal, svc, map, &out) != 0)
 		return HEAL_PAUSE_NS;
 	if (!down || pool_lost_sizes(map, redun_fac, &out) != 0)
 		wait = back_choose(heal, svc, map, &out, down, redun_fac);

@@ -56,7 +56,7 @@ check_map(void)
 		pool_map_decref(map);
 		return;
 	}
-	assert_true(pool_one_rank_fills(map));
+	assert_true(pool_one_rank_fills(map) || pool_map_moves(map));
 	if (before != NULL) {
 		assert_true(pool_map_version(map) > pool_map_version(before));
 		for (uint32_t i = 0; i < pool_map_target_nr(map); i++)
@@ -451,6 +451,75 @@ test_held_and_lost(void **state)
 	run(3, 0, run_held_and_lost);
 }
 
+/* ---- ranks whose data has moved ---- */
+
+/** Ranks 1 and 2 fail, in that order, and stay away until their data has moved. */
+static void
+two_move_away(void)
+{
+	sw.committed = check_map;
+	sw_rank_down(1);
+	sw_rank_down(2);
+	ult_sleep_ns(300 * NSEC_PER_SEC);
+	assert_int_equal(pool_map_count(sw.svc->ps_map, PO_COMP_ST_DOWNOUT), 2 * SW_TGTS);
+}
+
+static void
+run_two_return_at_once(void)
+{
+	two_move_away();
+	sw_rank_down(3);
+	sw_rank_down(4);
+	sw_rank_up(1, false);
+	ult_sleep_ns(300 * NSEC_PER_SEC);
+	assert_int_equal(status_of(1), PO_COMP_ST_DOWNOUT); /* two nodes are too few for three copies */
+	sw_rank_up(2, false);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(status_of(1), PO_COMP_ST_UPIN);
+	assert_int_equal(status_of(2), PO_COMP_ST_UPIN);
+	assert_false(pool_map_is_degraded(sw.svc->ps_map));
+}
+
+static void
+test_two_return_at_once(void **state)
+{
+	run(5, 2, run_two_return_at_once);
+}
+
+/** Objects with two copies may have both on these ranks, and rank 2 has taken changes without rank 1. */
+static void
+run_newer_copies_return_first(void)
+{
+	struct daos_prop_entry entry = {.dpe_type = DAOS_PROP_CO_REDUN_FAC, .dpe_val = 1};
+	struct cont_create_in  in = {.hdl = sw_uuid(1), .cont = sw_uuid(2), .props = sw_props(&(daos_prop_t){1, 0, &entry})};
+
+	assert_int_equal(sw_connect(1, DAOS_PC_RW, NULL), 0);
+	assert_int_equal(sw_rc(SW_CONT(CREATE, in)), 0);
+	two_move_away();
+	sw_rank_up(1, false);
+	ult_sleep_ns(600 * NSEC_PER_SEC);
+	assert_int_equal(status_of(1), PO_COMP_ST_DOWNOUT);
+	sw_rank_up(2, false);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_all_in();
+}
+
+static void
+run_any_returns_first(void)
+{
+	two_move_away();
+	sw_rank_up(1, false);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(status_of(1), PO_COMP_ST_UPIN);
+}
+
+static void
+test_order_of_return(void **state)
+{
+	run(5, 2, run_newer_copies_return_first);
+	run(5, 2, run_any_returns_first);
+}
+
 /* ---- all of it, at random ---- */
 
 static uint64_t seed;
@@ -541,6 +610,8 @@ main(void)
 		cmocka_unit_test(test_held),
 		cmocka_unit_test(test_long_return),
 		cmocka_unit_test(test_held_and_lost),
+		cmocka_unit_test(test_two_return_at_once),
+		cmocka_unit_test(test_order_of_return),
 		cmocka_unit_test(test_at_random),
 	};
 
