@@ -145,7 +145,7 @@ for options in ('--ec 2 --faults storm --seeds 1..4 --seconds 100', '--ec 4 --fa
 with tempfile.NamedTemporaryFile('r', errors='replace') as log:
     os.environ.update(D_LOG_FILE=log.name, D_LOG_MASK='NOTE')
     code, out = sim(*('--ec 4 --rf 2 --nodes 6 --clients 1 --targets 1 --faults storm --only kill,power,partition,lose --work stripes '
-                      '--seconds 300 --seeds 7..7').split())
+                      '--seconds 300 --seeds 5..5').split())
     del os.environ['D_LOG_FILE'], os.environ['D_LOG_MASK']
     said = log.read()
 say(code == 0, f'ranks fail until cells have too few nodes, and come back: {last(out)}', out[-3000:])
