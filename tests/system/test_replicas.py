@@ -43,9 +43,10 @@ def any_host_may_be_lost():
             c.start_again(i)
         for i in range(3):
             c.stop(f'server{i}', signal.SIGKILL)
+        before = [c.console(f'server{i}').count('joined as rank') for i in range(3)]
         for i in (2, 0, 1):
             c.start_server(i)
-        c.wait_joined()
+        wait_until('all join again', lambda: all(c.console(f'server{i}').count('joined as rank') > before[i] for i in range(3)), 90)
         assert c.pools() == sorted(made), c.pools()
         lost = c.leader()
         c.cut_off(lost)
@@ -74,6 +75,24 @@ def a_server_ends_while_it_asks_another():
         wait_until('the engine is told to end', lambda: has_pending(engine, signal.SIGTERM))
         c.stop(f'server{leader}', limit=20)
         os.kill(engine, signal.SIGCONT)
+
+
+@cluster.test
+def a_question_under_way_outlives_a_leader_that_is_cut_off():
+    """Nothing tells the one who asks that there will be no answer."""
+    with Hosts() as c:
+        c.up()
+        leader = c.leader()
+        other = (leader + 1) % 3
+        engine = c.engine_pid(other)
+        os.kill(engine, signal.SIGSTOP)
+        c.start('ask', 'dmg', '-o', c.dir / 'dmg.yml', 'system', 'stop', f'--ranks={c.rank_of(other)}')
+        wait_until('the engine is told to end', lambda: has_pending(engine, signal.SIGTERM))
+        c.cut_off(leader)
+        os.kill(engine, signal.SIGCONT)
+        wait_until('another leader has answered', lambda: c.procs['ask'].poll() is not None, 30)
+        assert c.procs['ask'].returncode == 0, c.console('ask')
+        c.cut_off(leader, False)
 
 
 @cluster.test

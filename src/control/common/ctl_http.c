@@ -2,6 +2,8 @@
 #include <curl/curl.h>
 #include <daos_errno.h>
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +18,7 @@
 #define BODY_MAX       (64u << 20)
 #define CONNECT_MS     10000L
 #define CONNECT_ONE_MS 1000L /* to one host of several */
+#define GONE_MS        3000  /* a host whose kernel acknowledges nothing for so long, however long its server may take */
 #define SILENT_ROUNDS  20    /* then hosts that took too long are asked again */
 #define PATIENCE_MS    8000
 #define ELECTING_US    100000 /* between two questions who leads */
@@ -94,6 +97,14 @@ gives_up(void *arg, curl_off_t down_all, curl_off_t down, curl_off_t up_all, cur
 	return plat_now_ns() > since_ns + ENDING_MS * NSEC_PER_MSEC;
 }
 
+/** Else a call that is under way when its host loses power, or its network, would wait for all of its time. */
+static int
+socket_watch(void *arg, curl_socket_t fd, curlsocktype purpose)
+{
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &(int){GONE_MS}, sizeof(int));
+	return CURL_SOCKOPT_OK;
+}
+
 static int
 check_files(const struct ctl_transport *t, char *errors, size_t errors_bytes)
 {
@@ -156,6 +167,10 @@ ctl_http_open(const struct ctl_transport *transport, uint32_t timeout_s, struct 
 	curl_easy_setopt(http->curl, CURLOPT_ERRORBUFFER, http->curl_error);
 	curl_easy_setopt(http->curl, CURLOPT_TIMEOUT, (long)timeout_s);
 	curl_easy_setopt(http->curl, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_MS);
+	curl_easy_setopt(http->curl, CURLOPT_TCP_KEEPALIVE, 1L);
+	curl_easy_setopt(http->curl, CURLOPT_TCP_KEEPIDLE, 1L);
+	curl_easy_setopt(http->curl, CURLOPT_TCP_KEEPINTVL, 1L);
+	curl_easy_setopt(http->curl, CURLOPT_SOCKOPTFUNCTION, socket_watch);
 	curl_easy_setopt(http->curl, CURLOPT_NOSIGNAL, 1L);
 	curl_easy_setopt(http->curl, CURLOPT_NOPROGRESS, 0L);
 	curl_easy_setopt(http->curl, CURLOPT_XFERINFOFUNCTION, gives_up);
@@ -200,8 +215,15 @@ static int
 transport_error(struct ctl_http *http, CURLcode code, const char *host, char *errors, size_t errors_bytes)
 {
 	const char *hint = "is daos_server running there?";
+	long        err = 0;
 	int         rc = -DER_UNREACH;
 
+	if (code == CURLE_RECV_ERROR || code == CURLE_SEND_ERROR)
+		curl_easy_getinfo(http->curl, CURLINFO_OS_ERRNO, &err);
+	if (err == ETIMEDOUT || err == EHOSTUNREACH || err == ENETUNREACH) {
+		snprintf(errors, errors_bytes, "%s: the host fell silent while it was asked; check it, and the network", host);
+		return -DER_TIMEDOUT;
+	}
 	if (http->answered && (code == CURLE_RECV_ERROR || code == CURLE_SEND_ERROR || code == CURLE_GOT_NOTHING)) {
 		snprintf(errors, errors_bytes, "%s: daos_server ended while it was asked", host);
 		return rc;
