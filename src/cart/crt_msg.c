@@ -276,8 +276,8 @@ reply_fetched(struct crt_rma *rma, int rc)
 		crt_msg_send_done(rpc, CRT_ID_NONE, rpc->peer_id);
 		if (rc == 0)
 			reply_decode(rpc, rpc->in.buf, rpc->in.bytes);
-		else
-			crt_req_complete(rpc, rc);
+		else /* its key is void when the server has given the reply up */
+			crt_req_complete(rpc, rc == -DER_NO_PERM ? -DER_UNREACH : rc);
 	}
 	crt_rpc_put_locked(rpc);
 }

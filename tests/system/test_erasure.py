@@ -94,7 +94,7 @@ def an_exclusion_is_refused_after_which_no_rank_could_come_back() -> None:
         wait_until('copies are whole again', lambda: query(c)['rebuild']['state'] == 'done' and query(c)['state'] == 'Ready', 240)
         c.dmg('pool', 'exclude', 'tank', '--ranks=3', check=True)
         refused = c.dmg('pool', 'exclude', 'tank', '--ranks=2')
-        assert refused.rc != 0 and 'DER_RF' in refused.out + refused.err, refused
+        assert refused.rc != 0 and '--force' in refused.err, refused
         c.dmg('pool', 'reintegrate', 'tank', '--ranks=3', check=True)
         wait_until('the rank is back', lambda: query(c)['disabled_ranks'] == '[4-5]' and query(c)['state'] == 'Ready', 240)
         check(m, 1)

@@ -36,8 +36,9 @@ explain(struct answer *a, int rc, const struct pool_call *c, enum change change)
 	if (rc == -DER_RF)
 		return answer_fail(
 			a, rc,
-			"pool %s: more ranks would be out of service than its redundancy factor allows, and data on them out "
-			"of reach until they are reintegrated; --force excludes them all the same",
+			"pool %s: more ranks would be out of service than its redundancy factor allows, or than its erasure-coded "
+			"objects can do without, and data on them out of reach until they are reintegrated; --force excludes them "
+			"all the same",
 			label);
 	if (rc == -DER_INPROGRESS)
 		return answer_fail(

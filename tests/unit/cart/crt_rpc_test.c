@@ -8,6 +8,7 @@
 #include <daos_errno.h>
 #include "base/hlc.h"
 #include "base/log.h"
+#include "cart/crt_internal.h"
 #include "crt_test_util.h"
 #include "platform/platform.h"
 
@@ -109,6 +110,31 @@ body_too_large(void **state)
 	t_call_end(&c);
 	t_world_stop(&w);
 	free(buf);
+}
+
+/** The server keeps a large reply for a while. Who comes for it later has lost it on the way, and may ask again. */
+static void
+large_reply_that_is_gone(void **state)
+{
+	static char    buf[65536];
+	struct t_world w;
+	struct t_call  c;
+
+	if (strcmp(t_provider, "self") != 0) /* others break the connection, each in its own way */
+		skip();
+	t_world_start(&w, 1, 1, 0);
+	w.srv[0].crt->attr.timeout_s = 1;
+	t_call_init(&c, w.cli.ctx[0], 0, 0, T_OPC(T_ECHO));
+	d_iov_set(&((struct t_echo_in *)c.rpc->cr_input)->data, buf, sizeof(buf));
+	t_call_send(&c);
+	while (w.srv[0].srv[0].echo_nr == 0)
+		assert_true(crt_progress(w.cli.ctx[0], 0) >= 0 && crt_progress(w.srv[0].ctx[0], 0) >= 0);
+	while (crt_context_next_timeout(w.srv[0].ctx[0]) != UINT64_MAX)
+		(void)crt_progress(w.srv[0].ctx[0], 100000);
+	t_pump_until(&w, &c.done);
+	assert_int_equal(c.rc, -DER_UNREACH);
+	t_call_end(&c);
+	t_world_stop(&w);
 }
 
 static uint32_t
@@ -497,6 +523,7 @@ main(int argc, char **argv)
 		cmocka_unit_test(inline_limit),
 		cmocka_unit_test(large_bodies),
 		cmocka_unit_test(body_too_large),
+		cmocka_unit_test(large_reply_that_is_gone),
 		cmocka_unit_test(tags_and_ranks),
 		cmocka_unit_test(one_way),
 		cmocka_unit_test(no_reply_from_handler),
