@@ -458,6 +458,7 @@ step_death(void)
 {
 	struct sim_engine *last = &sim.engines[sim.opts.engine_nr - 1];
 
+	psim_sleep_ns(2 * SIM_SEC); /* while the service still asks its ranks after the step before, it would find out at once */
 	sim.group_held = true;
 	scale_begin();
 	sim_engine_kill(last, false);
