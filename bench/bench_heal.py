@@ -62,6 +62,20 @@ class System:
         cluster.wait_until('copies are restored', lambda: self.rebuild()['state'] == 'done', 300)
         return self.rebuild()['bytes'] / (1 << 20) / (time.monotonic() - begun)
 
+    def restart(self) -> None:
+        """Or engines would give back during the rebuild what filling them took."""
+        self.cluster.dmg('system', 'stop', check=True)
+        self.cluster.dmg('system', 'start', check=True)
+        cluster.wait_until('all ranks serve', lambda: self.query().get('state') == 'Ready', 120)
+
+    def query(self) -> dict[str, typing.Any]:
+        return self.cluster.dmg('-j', 'pool', 'query', 'tank').json['response'] or {}
+
+    def heap_bytes(self) -> int:
+        """Of the ranks in service."""
+        tier = self.query()['tier_stats'][0]
+        return tier['total'] - tier['free']
+
     def memory(self) -> int:
         """Bytes that the engines use, but for files they map."""
         total = 0
@@ -89,6 +103,7 @@ def speed(out: str) -> None:
             bare.append(min(disk_mib(system.cluster.dir), output(program('rpc_bench'), 'local')['get1m']))
             system.exclude(ENGINES - 1)
             ours.append(system.wait())
+            print(f'  {ours[-1]:.0f} MiB/s, bare {bare[-1]:.0f}', flush=True)
     record(out, 'heal.speed', 'MiB/s', ours, bare, '>= 0.6')
 
 
@@ -123,15 +138,19 @@ class Peak(threading.Thread):
 
 
 def memory(out: str) -> None:
-    """Beyond what the copies themselves take, which stays."""
+    """What all engines have at most meanwhile, less what they had before and what the new copies take in their heaps."""
     used = []
-    for objects in (20000, 80000):
+    for objects in (60000, 240000):  # with fewer the logs' buffers do not reach their limit
         with System(objects, 64) as system:
+            system.restart()
+            stays, before = system.heap_bytes() * (ENGINES - 1) / ENGINES, system.memory()
             peak = Peak(system)
             peak.start()
             system.exclude(ENGINES - 1)
             system.wait()
-            used.append((peak.end() - system.memory()) / (1 << 20))
+            copies = system.heap_bytes() - stays
+            used.append((peak.end() - before - copies) / (1 << 20))
+            print(f'  {objects} objects: {before >> 20} MiB before, {copies / (1 << 20):.0f} for copies, {used[-1]:.0f} beside them', flush=True)
     record(out, 'heal.memory_4x_objects', 'MiB', [used[1]], [used[0]], '<= 1.2')
 
 
