@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * A large update is sent before its checksums and its parity are computed, so that engines read its values meanwhile. Such a request
- * has OBJ_RF_LATE, and zeroes in the place of the checksums. They come *late*, at the end of its bulk:
+ * A large update is sent before its checksums and its parity are computed, so that engines read its values meanwhile. Such a
+ * request has OBJ_RF_LATE, and zeroes in the place of the checksums. They come *late*, at the end of its bulk:
  *
  *     values, [parity], checksums, their CRC-32C
  *

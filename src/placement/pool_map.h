@@ -71,9 +71,10 @@ uint32_t pool_map_node(const struct pool_map *map, d_rank_t rank); /**< UINT32_M
 const struct pool_target *pool_map_target(const struct pool_map *map, uint32_t id); /**< NULL out of range */
 const struct pool_target *pool_map_find(const struct pool_map *map, d_rank_t rank, uint32_t tgt_idx);
 const struct pool_domain *pool_map_domain(const struct pool_map *map, uint32_t idx);
-const struct pool_domain *pool_map_find_rank(const struct pool_map *map, d_rank_t rank); /**< NULL: there is none */
-#define PO_ST_HELD     (1u << 31)                                                        /**< with PO_COMP_ST_DOWN: pool_target.held */
-#define PO_ST_GIVEN_UP (1u << 29)                                                        /**< the same: pool_target.given_up */
+/** NULL: there is none. */
+const struct pool_domain *pool_map_find_rank(const struct pool_map *map, d_rank_t rank);
+#define PO_ST_HELD     (1u << 31) /**< with PO_COMP_ST_DOWN: pool_target.held */
+#define PO_ST_GIVEN_UP (1u << 29) /**< the same: pool_target.given_up */
 /** For pool_map_set_status(), with PO_COMP_ST_DOWN: what it had is gone, so all others come back first. */
 #define PO_ST_LOST (1u << 30)
 /** A copy with the named targets' status changed and version + 1. */

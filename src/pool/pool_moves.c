@@ -73,7 +73,7 @@ pool_lost_sizes(const struct pool_map *map, uint32_t redun_fac, const d_rank_lis
 struct begin {
 	uint32_t             lost; /**< sizes of groups that have members beside those that are DOWN */
 	const d_rank_list_t *back;
-	uint32_t             stuck; /**< sizes of groups that may have all their data on targets out of service: they keep their places */
+	uint32_t             stuck; /**< sizes of groups that may have all their data on failed targets: they keep their places */
 };
 
 /** What placement shall pass over the target for. */

@@ -8,8 +8,8 @@
  *                               it is filled
  *
  * Invariants:
- *  1. Unless data moves, at most one rank is UP, with those of its targets that were the last to fail: what their groups have that no other member
- *     has is there. In a pool without redundancy the administrator chooses the order.
+ *  1. Unless data moves, at most one rank is UP, with those of its targets that were the last to fail: what their groups have
+ *     that no other member has is there. In a pool without redundancy the administrator chooses the order.
  *  2. A rank that fails while another is being filled takes that one back to DOWN: the copy may have been on its way.
  *  3. fseq, the order of failures, is of the last time that the target had everything. Ranks that have lost their disks come last.
  *  4. The fill epoch is taken when all that serve know that the target takes changes: changes that it did not get are older.

@@ -44,7 +44,7 @@ MAY_YIELD bool pool_heal_tell(struct pool_svc *svc, const struct pool_map *map);
 MAY_YIELD int  pool_heal_remake(struct pool_svc *svc, const struct pool_map *map, const struct pool_domain *dom, uint32_t fseq) MUST_CHECK;
 
 /** With one more, @failed nodes are out of service. Would erasure-coded objects need two of them back to be read? Then neither
- *  could be filled: what is prepared has no end before both are back (pool_svc_heal.c, invariant 1). It takes cells that have lost their nodes. */
+ *  could be filled: what is prepared has no end before both are back. It takes cells that have lost their nodes. */
 MAY_YIELD bool pool_strands_cells(struct pool_svc *svc, const struct pool_map *map, uint32_t failed);
 
 /** pool_svc_forget.c: if the pool is whole, ids that nobody needs are forgotten. */

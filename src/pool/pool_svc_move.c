@@ -261,7 +261,7 @@ out_ranks(struct heal *heal, struct pool_svc *svc, const struct pool_map *map, d
 	return 0;
 }
 
-/** Is the engine of such a rank there, and empty? 0: yes | AGAIN: soon | STALE: others do not know the map | else: it is not there */
+/** Is the engine of such a rank there, and empty? 0: yes | AGAIN: soon | STALE: others lack the map | else: it is not there */
 MAY_YIELD static int
 back_prepare(struct heal *heal, struct pool_svc *svc, const struct pool_map *map, const struct pool_domain *dom)
 {
@@ -280,8 +280,8 @@ back_prepare(struct heal *heal, struct pool_svc *svc, const struct pool_map *map
 								     : rc;
 }
 
-/** One of the ranks @out comes back. While others are out of service (@down) it takes what they had, if that gives all copies again;
- *  as many come back at once as it takes for that. */
+/** One of the ranks @out comes back. While others are out of service (@down) it takes what they had, if that gives all copies
+ *  again; as many come back at once as it takes for that. */
 MAY_YIELD static uint64_t
 back_choose(struct heal *heal, struct pool_svc *svc, const struct pool_map *map, d_rank_list_t *out, bool down, uint32_t redun_fac)
 {

@@ -121,8 +121,8 @@ what_goes_wrong_on_the_way_is_sent_again(void **state)
 	end();
 }
 
-/** The checksums of a large update follow it. An engine that has them wrong, as one that is too early has, reads them again; if that
- *  does not help, the client repeats the request. */
+/** The checksums of a large update follow it. An engine that has them wrong, as one that is too early has, reads them again;
+ *  if that does not help, the client repeats the request. */
 static void
 late_checksums_are_waited_for(void **state)
 {
