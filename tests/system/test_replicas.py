@@ -62,17 +62,23 @@ def has_pending(pid, sig):
     return int(re.search('ShdPnd:\\s*(.*)', status)[1], 16) >> (sig - 1) & 1
 
 
+def ask_in_vain(c):
+    """The process `ask` has the leader stop an engine that stands still. Returns the leader, and the pid of that engine."""
+    leader = c.leader()
+    other = (leader + 1) % 3
+    engine = c.engine_pid(other)
+    os.kill(engine, signal.SIGSTOP)
+    c.start('ask', 'dmg', '-o', c.dir / 'dmg.yml', 'system', 'stop', f'--ranks={c.rank_of(other)}')
+    wait_until('the engine is told to end', lambda: has_pending(engine, signal.SIGTERM))
+    return leader, engine
+
+
 @cluster.test
 def a_server_ends_while_it_asks_another():
     """What it asks for takes long, or gets no answer: then nobody waits for that."""
     with Hosts() as c:
         c.up()
-        leader = c.leader()
-        other = (leader + 1) % 3
-        engine = c.engine_pid(other)
-        os.kill(engine, signal.SIGSTOP)
-        c.start('ask', 'dmg', '-o', c.dir / 'dmg.yml', 'system', 'stop', f'--ranks={c.rank_of(other)}')
-        wait_until('the engine is told to end', lambda: has_pending(engine, signal.SIGTERM))
+        leader, engine = ask_in_vain(c)
         c.stop(f'server{leader}', limit=20)
         os.kill(engine, signal.SIGCONT)
 
@@ -82,12 +88,7 @@ def a_question_under_way_outlives_a_leader_that_is_cut_off():
     """Nothing tells the one who asks that there will be no answer."""
     with Hosts() as c:
         c.up()
-        leader = c.leader()
-        other = (leader + 1) % 3
-        engine = c.engine_pid(other)
-        os.kill(engine, signal.SIGSTOP)
-        c.start('ask', 'dmg', '-o', c.dir / 'dmg.yml', 'system', 'stop', f'--ranks={c.rank_of(other)}')
-        wait_until('the engine is told to end', lambda: has_pending(engine, signal.SIGTERM))
+        leader, engine = ask_in_vain(c)
         c.cut_off(leader)
         os.kill(engine, signal.SIGCONT)
         wait_until('another leader has answered', lambda: c.procs['ask'].poll() is not None, 30)
