@@ -65,6 +65,15 @@ static const struct dtx_request_ops member_ops = {.make = member_request, .answe
 
 /* ---- carrying out ---- */
 
+/** A leader before this one sent the same change, which has ended here meanwhile: @rc is about that one, and no answer. */
+static int
+unless_overtaken(const struct obj_call *call, int rc)
+{
+	if (call->member || (rc != -DER_EXIST && rc != -DER_NONEXIST && rc != -DER_ALREADY))
+		return rc;
+	return vos_dtx_check(obj_call_vos(call), &call->dti, NULL) == VOS_DTX_UNKNOWN ? rc : -DER_TX_BUSY;
+}
+
 MAY_YIELD int
 obj_carry_out(struct obj_call *call, const struct obj_body *body, uint64_t flags, enum vos_dtx_how how, struct dtx_lead *lead,
 	      uint32_t *ret_csum)
@@ -74,7 +83,7 @@ obj_carry_out(struct obj_call *call, const struct obj_body *body, uint64_t flags
 	int             rc = vos_dtx_begin(obj_call_vos(call), &call->dti, call->epoch, &dtx), end_rc;
 
 	if (rc != 0)
-		return rc;
+		return unless_overtaken(call, rc);
 	D_ASSERT(how != VOS_DTX_ROLLBACK);
 	D_ASSERT(how == VOS_DTX_PREPARE || lead == NULL || dtx_lead_is_alone(lead)); /* others have it to prepare, too */
 	if (call->note.iov_len > 0)
@@ -89,7 +98,7 @@ obj_carry_out(struct obj_call *call, const struct obj_body *body, uint64_t flags
 	if (rc == 0 && call->member && dtx_was_dropped(call->hdl->sch_pool, &call->dti, call->epoch))
 		rc = -DER_CANCELED; /* its leader gave it up while the values came, and counts on it */
 	end_rc = vos_dtx_end(dtx, rc == 0 ? how : VOS_DTX_ROLLBACK);
-	return rc != 0 ? rc : end_rc;
+	return unless_overtaken(call, rc != 0 ? rc : end_rc);
 }
 
 /** What an answer or a change here depends on has an end, or is being given one. */
