@@ -4,12 +4,18 @@
  * same kind of random order) and values, one thread, one transaction a key.
  *
  *   kv_bench lmdb|rocksdb DIR KEYS VALUE_BYTES [sync]
+ *   kv_bench rocksdb DIR KEYS VALUE_BYTES cold
  *
  * Settings. LMDB: NOSYNC, WRITEMAP, NOMETASYNC, NORDAHEAD; a read transaction renewed for each fetch; the value is
  * copied out. RocksDB: log on; with "sync" each update waits for it; no compression, Bloom filter of 10 bits,
  * 256 MiB memtables, 4 GiB block cache, everything compacted before fetches; the pinned value is copied out.
+ *
+ * "cold" is for a control group with less memory than the keys take: 64 MiB memtables, 128 MiB block cache, and the kernel's cache
+ * for the rest. All but the last twentieth is put in without waiting. When compactions have ended, 16 threads put in the rest, each
+ * waiting for the log; when they have ended again, they fetch as many twice, of which the second time counts.
  */
 #include <lmdb.h>
+#include <pthread.h>
 #include <rocksdb/c.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -17,8 +23,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #define KEY_BYTES 16
+#define THREAD_NR 16
+#define COLD_PART 20
 
 static uint64_t key_nr;
 static size_t   value_bytes;
@@ -87,9 +96,9 @@ check(uint64_t idx, const void *got, size_t bytes, char *copy)
 }
 
 static void
-report(double update_s, double fetch_s)
+report(uint64_t nr, double update_s, double fetch_s)
 {
-	printf("{\"update\": %.1f, \"fetch\": %.1f}\n", key_nr / update_s, fetch_s > 0 ? key_nr / fetch_s : 0);
+	printf("{\"update\": %.1f, \"fetch\": %.1f}\n", (double)nr / update_s, fetch_s > 0 ? (double)nr / fetch_s : 0);
 }
 
 /* ---- LMDB ---- */
@@ -155,85 +164,143 @@ run_lmdb(const char *dir)
 	must(mdb_dbi_open(txn, NULL, MDB_CREATE, &dbi), "dbi");
 	must(mdb_txn_commit(txn), "commit");
 	update_s = lmdb_update(env, dbi);
-	report(update_s, lmdb_fetch(env, dbi));
+	report(key_nr, update_s, lmdb_fetch(env, dbi));
 	mdb_env_close(env);
 }
 
 /* ---- RocksDB ---- */
 
 static rocksdb_options_t *
-rocksdb_tuned(void)
+rocksdb_tuned(size_t memtable_bytes, size_t cache_bytes)
 {
 	rocksdb_options_t                   *o = rocksdb_options_create();
 	rocksdb_block_based_table_options_t *t = rocksdb_block_based_options_create();
 
 	rocksdb_options_set_create_if_missing(o, 1);
 	rocksdb_options_set_compression(o, rocksdb_no_compression);
-	rocksdb_options_set_write_buffer_size(o, 256u << 20);
+	rocksdb_options_set_write_buffer_size(o, memtable_bytes);
 	rocksdb_options_set_max_write_buffer_number(o, 4);
 	rocksdb_options_set_max_background_jobs(o, 2);
-	rocksdb_block_based_options_set_block_cache(t, rocksdb_cache_create_lru(4ull << 30));
+	rocksdb_block_based_options_set_block_cache(t, rocksdb_cache_create_lru(cache_bytes));
 	rocksdb_block_based_options_set_filter_policy(t, rocksdb_filterpolicy_create_bloom_full(10));
 	rocksdb_options_set_block_based_table_factory(o, t);
 	return o;
 }
 
-static double
-rocksdb_update(rocksdb_t *db, bool sync)
+/** What one thread does: every @step th of the operations [from, to). */
+struct share {
+	pthread_t  thread;
+	rocksdb_t *db;
+	uint64_t   from, to, step;
+	bool       sync;
+};
+
+static void *
+rocksdb_update(void *arg)
 {
-	rocksdb_writeoptions_t *w     = rocksdb_writeoptions_create();
-	double                  start = now();
+	const struct share     *s = arg;
+	rocksdb_writeoptions_t *w = rocksdb_writeoptions_create();
+	char                   *own = memcpy(malloc(value_bytes), value, value_bytes);
 	char                    key[KEY_BYTES];
 	char                   *err = NULL;
 
-	rocksdb_writeoptions_set_sync(w, sync);
-	for (uint64_t i = 0; i < key_nr; i++) {
+	rocksdb_writeoptions_set_sync(w, s->sync);
+	for (uint64_t i = s->from; i < s->to; i += s->step) {
 		key_set(key, i);
-		memcpy(value, &i, sizeof(i));
-		rocksdb_put(db, w, key, KEY_BYTES, value, value_bytes, &err);
+		memcpy(own, &i, sizeof(i));
+		rocksdb_put(s->db, w, key, KEY_BYTES, own, value_bytes, &err);
 		must_no(err);
 	}
-	return now() - start;
+	free(own);
+	return NULL;
 }
 
-static double
-rocksdb_fetch(rocksdb_t *db)
+static void *
+rocksdb_fetch(void *arg)
 {
-	rocksdb_readoptions_t *r    = rocksdb_readoptions_create();
+	const struct share    *s = arg;
+	rocksdb_readoptions_t *r = rocksdb_readoptions_create();
 	char                  *copy = malloc(value_bytes);
 	char                   key[KEY_BYTES];
 	char                  *err = NULL;
-	double                 start;
 
-	rocksdb_compact_range(db, NULL, 0, NULL, 0);
-	start = now();
-	for (uint64_t i = 0; i < key_nr; i++) {
+	for (uint64_t i = s->from; i < s->to; i += s->step) {
 		uint64_t                 idx = random_idx(i);
 		rocksdb_pinnableslice_t *slice;
 		size_t                   bytes = 0;
 		const char              *got;
 
 		key_set(key, idx);
-		slice = rocksdb_get_pinned(db, r, key, KEY_BYTES, &err);
+		slice = rocksdb_get_pinned(s->db, r, key, KEY_BYTES, &err);
 		must_no(err);
 		got = slice == NULL ? NULL : rocksdb_pinnableslice_value(slice, &bytes);
 		check(idx, got, bytes, copy);
 		rocksdb_pinnableslice_destroy(slice);
 	}
 	free(copy);
+	return NULL;
+}
+
+/** Seconds for all of @all, which its @step threads share. */
+static double
+timed(void *(*fn)(void *), struct share all)
+{
+	struct share shares[THREAD_NR];
+	double       start = now();
+
+	for (uint64_t i = 0; i < all.step; i++) {
+		shares[i] = all;
+		shares[i].from += i;
+		must(pthread_create(&shares[i].thread, NULL, fn, &shares[i]), "thread");
+	}
+	for (uint64_t i = 0; i < all.step; i++)
+		must(pthread_join(shares[i].thread, NULL), "thread");
 	return now() - start;
 }
 
 static void
 run_rocksdb(const char *dir, bool sync)
 {
+	char        *err = NULL;
+	struct share all = {.db = rocksdb_open(rocksdb_tuned(256U << 20, 4ULL << 30), dir, &err), .to = key_nr, .step = 1, .sync = sync};
+	double       update_s;
+
+	must_no(err);
+	update_s = timed(rocksdb_update, all);
+	if (!sync)
+		rocksdb_compact_range(all.db, NULL, 0, NULL, 0);
+	report(key_nr, update_s, sync ? 0 : timed(rocksdb_fetch, all));
+	rocksdb_close(all.db);
+}
+
+static void
+rocksdb_settle(rocksdb_t *db)
+{
+	static const char *const busy[] = {"rocksdb.compaction-pending", "rocksdb.num-running-compactions", "rocksdb.num-running-flushes"};
+	uint64_t                 nr;
+
+	for (size_t i = 0; i < sizeof(busy) / sizeof(busy[0]);) {
+		must(rocksdb_property_int(db, busy[i], &nr), busy[i]);
+		i = nr == 0 ? i + 1 : 0;
+		usleep(100000);
+	}
+}
+
+static void
+run_rocksdb_cold(const char *dir)
+{
 	char      *err = NULL;
-	rocksdb_t *db  = rocksdb_open(rocksdb_tuned(), dir, &err);
+	rocksdb_t *db = rocksdb_open(rocksdb_tuned(64U << 20, 128U << 20), dir, &err);
+	uint64_t   nr = key_nr / COLD_PART;
 	double     update_s;
 
 	must_no(err);
-	update_s = rocksdb_update(db, sync);
-	report(update_s, sync ? 0 : rocksdb_fetch(db));
+	(void)timed(rocksdb_update, (struct share){.db = db, .to = key_nr - nr, .step = 1});
+	rocksdb_settle(db);
+	update_s = timed(rocksdb_update, (struct share){.db = db, .from = key_nr - nr, .to = key_nr, .step = THREAD_NR, .sync = true});
+	rocksdb_settle(db);
+	(void)timed(rocksdb_fetch, (struct share){.db = db, .to = nr, .step = THREAD_NR});
+	report(nr, update_s, timed(rocksdb_fetch, (struct share){.db = db, .from = nr, .to = 2 * nr, .step = THREAD_NR}));
 	rocksdb_close(db);
 }
 
@@ -241,7 +308,7 @@ int
 main(int argc, char **argv)
 {
 	if (argc < 5) {
-		fprintf(stderr, "usage: kv_bench lmdb|rocksdb DIR KEYS VALUE_BYTES [sync]\n");
+		fprintf(stderr, "usage: kv_bench lmdb|rocksdb DIR KEYS VALUE_BYTES [sync|cold]\n");
 		return 2;
 	}
 	key_nr      = strtoull(argv[3], NULL, 0);
@@ -251,6 +318,8 @@ main(int argc, char **argv)
 		value[i] = i * 131 >> 3;
 	if (strcmp(argv[1], "lmdb") == 0)
 		run_lmdb(argv[2]);
+	else if (argc > 5 && strcmp(argv[5], "cold") == 0)
+		run_rocksdb_cold(argv[2]);
 	else
 		run_rocksdb(argv[2], argc > 5);
 	return 0;

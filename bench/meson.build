@@ -18,7 +18,7 @@ executable('raw_bench', 'raw_bench.c', dependencies: uring_dep, build_by_default
 lmdb_dep = cc.find_library('lmdb', required: false)
 rocksdb_dep = cc.find_library('rocksdb', required: false)
 if lmdb_dep.found() and rocksdb_dep.found() and cc.has_header('lmdb.h') and cc.has_header('rocksdb/c.h')
-  executable('kv_bench', 'kv_bench.c', dependencies: [lmdb_dep, rocksdb_dep], build_by_default: true)
+  executable('kv_bench', 'kv_bench.c', dependencies: [lmdb_dep, rocksdb_dep, dependency('threads')], build_by_default: true)
 endif
 hiredis_dep = dependency('hiredis', required: false)
 if hiredis_dep.found()

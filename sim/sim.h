@@ -39,6 +39,7 @@ struct sim_opts {
 	uint32_t    fault_mask; /**< bits of enum sim_fault_kind that may happen */
 	uint32_t    work_mask;  /**< bits of workloads that run */
 	uint32_t    bug;        /**< a planted one; 0: none */
+	uint32_t    cache_kib;  /**< of each target, for metadata; 0: the seed says */
 	bool        seal;       /**< containers have checksums, and engines flip bits of what they send and receive */
 	bool        verbose, json;
 	bool        scale;      /**< not a run with faults, but steps that are counted: sim_scale.h */

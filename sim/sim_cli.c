@@ -23,6 +23,7 @@ static const char usage[] =
 	"  --rf N             engines that may be lost: objects are stored N + 1 times (by the seed: 0 to 2)\n"
 	"  --seal             containers have checksums, and bits of values flip in engines and on their way\n"
 	"  --ec K             erasure code in place of copies: K data cells, 2 or 4, and N of parity\n"
+	"  --cache KIB        memory of a target for metadata; absent pages are guarded (by the seed: 64, or enough)\n"
 	"  --hours H          of virtual time, until faults stop; --seconds S as well (300 s)\n"
 	"  --faults PROFILE   none, default, network, disk, crash, storm, memory, full, rot, ruin, years\n"
 	"  --only KIND,...    of the profile's faults only these: "
@@ -89,10 +90,11 @@ list_print(void)
 enum { OPT_SEED = 256, OPT_SEEDS, OPT_FRESH, OPT_NODES, OPT_CLIENTS, OPT_TARGETS, OPT_HOURS, OPT_SECONDS, OPT_FAULTS,
        OPT_ONLY, OPT_WORK, OPT_REPLAY, OPT_TRACE, OPT_TRACE_BYTES, OPT_NO_SHRINK, OPT_JOBS, OPT_HASHES,
        OPT_EC, OPT_SEAL, OPT_JSON, OPT_VERBOSE, OPT_LIST, OPT_HELP, OPT_BUG, OPT_FAILURES, OPT_SCALE, OPT_RF,
-       OPT_CROWD, OPT_LIMITS };
+       OPT_CROWD, OPT_LIMITS, OPT_CACHE };
 
 static const struct option long_options[] = {
 	{"ec", 1, NULL, OPT_EC},
+	{"cache", 1, NULL, OPT_CACHE},
 	{"seal", 0, NULL, OPT_SEAL},
 	{"seed", 1, NULL, OPT_SEED},
 	{"seeds", 1, NULL, OPT_SEEDS},
@@ -183,6 +185,9 @@ option_take(struct cli *cli, int opt, const char *arg)
 	case OPT_TARGETS:
 		o->tgt_nr = strtoul(arg, NULL, 0);
 		return o->tgt_nr >= 1 && o->tgt_nr <= 16 ? 0 : -1;
+	case OPT_CACHE:
+		o->cache_kib = strtoul(arg, NULL, 0);
+		return o->cache_kib > 0 ? 0 : -1;
 	case OPT_RF:
 		o->redun_fac = strtoul(arg, NULL, 0);
 		return o->redun_fac <= SIM_RF_MAX ? 0 : -1;
@@ -276,6 +281,8 @@ opts_by_seed(struct sim_opts *opts)
 {
 	bool years = sim_profile_is_years(opts->faults);
 
+	if (opts->cache_kib == 0 && !opts->scale && (opts->seed * 0xd6e8feb86659fd93ULL >> 39) % 4 == 0)
+		opts->cache_kib = 64;
 	if (opts->ec_data_nr != 0) { /* as few engines as a group needs, or up to two more */
 		if (opts->redun_fac == SIM_RF_BY_SEED || opts->redun_fac == 0)
 			opts->redun_fac = 1 + (opts->seed * 0xc3a5c85c97cb3127ULL >> 35) % SIM_RF_MAX;
@@ -328,6 +335,8 @@ cli_opts_print(FILE *out, const struct sim_opts *o)
 		mask_print(out, "--work", o->work_mask, SIM_WORK_NR, work_name);
 	if (o->ec_data_nr != 0)
 		fprintf(out, " --ec %u", o->ec_data_nr);
+	if (o->cache_kib != 0)
+		fprintf(out, " --cache %u", o->cache_kib);
 	if (o->bug != 0)
 		fprintf(out, " --bug %u", o->bug);
 }

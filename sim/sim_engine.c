@@ -183,6 +183,7 @@ engine_attr_of(struct sim_engine *se, struct engine_bdev *bdev)
 		.numa_node = -1,
 		.bdevs = bdev,
 		.bdev_nr = 1,
+		.guarded_cache_bytes = (uint64_t)sim.opts.cache_kib << 10,
 		.relay_nr_min = sim.opts.scale ? 0 : sim.relay_nr_min,
 		.fabric = {.provider = "self", .world = sim.net},
 		.instance_idx = se->rank,

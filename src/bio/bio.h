@@ -106,6 +106,8 @@ void bio_blob_note_csum_err(struct bio_blob *blob);
 /** Offsets and total lengths are multiples of BIO_BLOCK_BYTES, memory is block aligned (bio_buf_get).
  *  Out of range: -DER_INVAL. Device errors: -DER_IO / -DER_NVME_IO, logged with the device's name. */
 MAY_YIELD int bio_readv(struct bio_blob *blob, uint64_t off, const struct iovec *iov, int nr) MUST_CHECK;
+/** The same for who cannot yield: the thread waits. */
+int bio_read_now(struct bio_blob *blob, uint64_t off, void *buf, size_t bytes) MUST_CHECK;
 MAY_YIELD int bio_writev(struct bio_blob *blob, uint64_t off, const struct iovec *iov, int nr) MUST_CHECK;
 /** Everything written before is on the medium when it returns 0. */
 MAY_YIELD int bio_flush(struct bio_blob *blob) MUST_CHECK;

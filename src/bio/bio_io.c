@@ -625,6 +625,24 @@ bio_flush_async(struct bio_blob *blob, bio_cb_t cb, void *arg)
 
 /* ---- waiting forms ---- */
 
+int
+bio_read_now(struct bio_blob *blob, uint64_t off, void *buf, size_t bytes)
+{
+	struct iovec   iov = {buf, bytes};
+	struct bio_seg segs[ARRAY_NR(blob->entry.extents)];
+	struct iovec   parts[ARRAY_NR(segs)];
+	struct bio_io  io = {.blob = blob, .op = BIO_OP_READ, .bytes = bytes, .segs = segs, .iov = parts};
+
+	io.rc = bio_dev_is_faulty(blob->dev) ? -DER_NVME_IO : check_args(blob, off, &iov, 1);
+	if (io.rc != 0)
+		return io.rc;
+	build_segs(&io, off, &iov, bytes);
+	for (uint32_t i = 0; io.rc == 0 && i < io.seg_nr; i++)
+		io.rc = bio_dev_pread(blob->dev, segs[i].dev_off, segs[i].iov->iov_base, segs[i].iov->iov_len);
+	count_done(&io);
+	return io.rc;
+}
+
 static void
 set_eventual(void *arg, int rc)
 {

@@ -282,6 +282,8 @@ dtx_call_handler(crt_rpc_t *rpc)
 		child = ds_pool_child_lookup(in->pool.b);
 		rc = child == NULL || child->spc_dtx == NULL ? -DER_AGAIN : serve(child->spc_dtx, rpc);
 	}
+	if (rc == 0)
+		rc = vos_pool_sight(child->spc_vos);
 	if (rc == 0 && in->op != DTX_LACKS && in->op != DTX_CONTS &&
 	    in->op != DTX_KNOWS) /* whoever asks for these does not read by it */
 		dtx_answering(child, &(struct dtx_member){rpc->cr_ep.ep_rank, in->tgt}, crt_req_life(rpc));

@@ -11,6 +11,7 @@
 #include "pool/pool_server.h"
 #include "rdb/rdb.h"
 #include "rsvc/rsvc.h"
+#include "umem/umem.h"
 
 static const struct dss_module *const modules[] = {&dss_module_rdb, &dss_module_rsvc, &dss_module_mgmt, &dss_module_pool,
 						   &dss_module_cont, &dss_module_dtx, &dss_module_obj, NULL};
@@ -80,10 +81,10 @@ check_memory(const daos_embed_attr_t *create)
 {
 	uint64_t meta_bytes = create->ea_size / 100 * create->ea_meta_percent;
 
-	if (meta_bytes <= plat_memory_bytes())
+	if (meta_bytes <= plat_memory_bytes() * UMEM_MEMORY_FOLD)
 		return 0;
-	D_ERROR("%lu MiB of metadata do not fit into %lu MiB of memory: choose a smaller ea_size or ea_meta_percent",
-		(unsigned long)(meta_bytes >> 20), (unsigned long)(plat_memory_bytes() >> 20));
+	D_ERROR("%lu MiB of metadata are more than %u times the %lu MiB of memory: choose a smaller ea_size or ea_meta_percent",
+		(unsigned long)(meta_bytes >> 20), UMEM_MEMORY_FOLD, (unsigned long)(plat_memory_bytes() >> 20));
 	return -DER_NOMEM;
 }
 

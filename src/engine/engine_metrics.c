@@ -119,6 +119,6 @@ engine_metrics_look(struct engine *eng)
 	for (uint32_t i = 0; dss_dev_info(eng, i, &info) == 0; i++)
 		show_dev(eng, &info);
 	set(eng, D_TM_GAUGE, "Memory that the engine has in use", "bytes", "mem/resident", plat_resident_bytes());
-	set(eng, D_TM_GAUGE, "Memory for metadata of all pools; 0: as the devices allow", "bytes", "mem/metadata_limit",
+	set(eng, D_TM_GAUGE, "Limit of the metadata of all pools; 0: as the devices allow", "bytes", "mem/metadata_limit",
 	    eng->heap_bytes);
 }

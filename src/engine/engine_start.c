@@ -23,6 +23,7 @@
 #include "engine/engine_cast.h"
 #include "engine/engine_internal.h"
 #include "platform/platform.h"
+#include "umem/umem.h"
 
 /* ---- attributes ---- */
 
@@ -120,6 +121,18 @@ number_of_env(const char *name, const char *unit, uint32_t fallback)
 	return fallback;
 }
 
+static void
+caches_size(struct engine *eng, const struct engine_attr *attr)
+{
+	uint64_t share_mb = plat_memory_bytes() / 100 * UMEM_CACHE_PCT / MAX_OF(attr->tgt_nr, 1U) >> 20;
+
+	eng->cache_bytes = number_of_env("DAOS_BLOCK_CACHE_MB", "MiB", ENGINE_CACHE_MB) << 20;
+	eng->meta_cache_bytes = MAX_OF(number_of_env("DAOS_META_CACHE_MB", "MiB", share_mb), (uint64_t)1) << 20;
+	eng->meta_cache_guards = attr->guarded_cache_bytes != 0;
+	if (eng->meta_cache_guards)
+		eng->meta_cache_bytes = attr->guarded_cache_bytes;
+}
+
 static int
 engine_alloc(const struct engine_attr *attr, struct engine **ret_eng)
 {
@@ -146,7 +159,7 @@ engine_alloc(const struct engine_attr *attr, struct engine **ret_eng)
 	eng->instance_idx = attr->instance_idx;
 	eng->heap_bytes = attr->heap_bytes;
 	eng->long_ns = number_of_env("DAOS_SCHED_LONG_MS", "milliseconds", ENGINE_LONG_MS) * NSEC_PER_MSEC;
-	eng->cache_bytes = number_of_env("DAOS_BLOCK_CACHE_MB", "MiB", ENGINE_CACHE_MB) << 20;
+	caches_size(eng, attr);
 	eng->relay_nr_min = attr->relay_nr_min != 0 ? attr->relay_nr_min : ENGINE_RELAY_NR_MIN;
 	eng->xss = calloc(eng->xs_nr, sizeof(eng->xss[0]));
 	atomic_store(&eng->state, ENGINE_STARTING);

@@ -12,6 +12,7 @@
 #include "bio/bio_cache.h"
 #include "engine/engine_internal.h"
 #include "platform/platform.h"
+#include "umem/umem.h"
 
 struct dss_xstream *
 dss_self(void)
@@ -54,11 +55,12 @@ xs_open(void *arg)
 	exs->bio_open = true;
 	bio_cache_limit(exs->pub.dx_bio, eng->cache_bytes);
 	exs->pub.dx_store.ctx = exs->pub.dx_bio;
-	if (exs->pub.dx_tgt_id >= 0)
-		engine_store_of(eng, exs->pub.dx_tgt_id, &exs->pub.dx_store);
-	else
+	if (exs->pub.dx_tgt_id < 0) {
 		engine_store_of(eng, BIO_TGT_SYS, &exs->pub.dx_store);
-	return 0;
+		return 0;
+	}
+	engine_store_of(eng, exs->pub.dx_tgt_id, &exs->pub.dx_store);
+	return umem_cache_create(eng->meta_cache_bytes, eng->meta_cache_guards, &exs->pub.dx_store.cache);
 }
 
 MAY_YIELD int
@@ -69,6 +71,7 @@ engine_xs_close(void *arg)
 	D_ASSERT(dss_self() == &exs->pub);
 	if (exs->bio_open) {
 		vos_store_fini(&exs->pub.dx_store);
+		umem_cache_destroy(exs->pub.dx_store.cache);
 		bio_ctx_destroy(exs->pub.dx_bio);
 	}
 	exs->bio_open = false;

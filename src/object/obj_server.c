@@ -310,6 +310,9 @@ obj_call_begin(struct obj_call *call, crt_rpc_t *rpc, enum obj_access access)
 		rc = ds_cont_hdl_local(call->in->pool.b, call->in->cont.b, &call->hdl);
 	if (rc != 0)
 		return not_yet(rc);
+	rc = access == OBJ_CHANGES ? obj_call_warm(call) : 0;
+	if (rc != 0)
+		return rc;
 	if (call->member || call->part)
 		return call->member ? obj_member_begin(call) : obj_part_begin(call);
 	rc = check_access(call, access);
@@ -449,7 +452,9 @@ obj_call_look(struct obj_call *call, int (*look)(struct obj_call *call, const vo
 			return call->in->flags & OBJ_RF_OWN ? -DER_AGAIN : -DER_NOTLEADER; /* it hears of the end in a moment */
 		rc = obj_call_await(call, rc);
 	} while (rc == OBJ_CALL_REPEAT);
-	if (rc == 0 && (call->in->flags & OBJ_RF_KEPT) && !vos_cont_epoch_kept(obj_call_vos(call), call->epoch))
+	/* Aggregation may have passed while it waited for metadata. */
+	if ((call->copies ? rc == 0 && (call->in->flags & OBJ_RF_KEPT) : vos_cont_is_paged(obj_call_vos(call))) &&
+	    !vos_cont_epoch_kept(obj_call_vos(call), call->epoch))
 		return -DER_EP_OLD;
 	/* Asked afterwards: what was seen was the newest state at some moment since the request came. */
 	if ((rc == 0 || rc == -DER_NONEXIST || rc == -DER_EXIST) && call->joint && !call->copies) {

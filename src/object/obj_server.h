@@ -108,6 +108,8 @@ MAY_YIELD int obj_fill_target(struct ds_pool_child *child, uint64_t epoch) MUST_
  * client has its answer already
  */
 MAY_YIELD int obj_call_begin(struct obj_call *call, crt_rpc_t *rpc, enum obj_access access) MUST_CHECK;
+/** Of a change, once it has its handle: obj_server_warm.c. IO */
+MAY_YIELD int obj_call_warm(struct obj_call *call) MUST_CHECK;
 /** Reply @rc with what the handler filled in. */
 MAY_YIELD void obj_call_end(struct obj_call *call, int rc);
 /** Look at the state, again as long as changes that the answer depends on are under way. */

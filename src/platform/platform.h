@@ -7,6 +7,7 @@
  */
 #pragma once
 
+#include <sys/uio.h>
 #include "base/util.h"
 
 #define NSEC_PER_USEC 1000ULL
@@ -118,6 +119,12 @@ void  *plat_map(size_t bytes);       /**< NULL: none */
 void  *plat_map_stack(size_t bytes); /**< the lowest page is a guard */
 /** Whole pages of a map that are about to be written: back them all now. It may not succeed; each then waits for its use. */
 void   plat_map_back(void *pages, size_t bytes);
+/** Whole pages of maps: their memory is given back, and they read as zeroes. */
+void plat_map_drop(const struct iovec *ranges, uint32_t nr);
+/** For tests: while @on, touching these whole pages is a crash. */
+void plat_map_guard(void *pages, size_t bytes, bool on);
+/** Memory of this map is given back page by page: huge ones would only be in the way. */
+void   plat_map_small_pages(void *map, size_t bytes);
 void   plat_unmap(void *map, size_t bytes);
 uint64_t plat_memory_bytes(void); /**< what the machine has, or control groups leave of it */
 /** The least memory limit of the control groups that this process is in; UINT64_MAX: none. @root: "", or where a test has /proc

@@ -347,6 +347,26 @@ plat_map_back(void *pages, size_t bytes)
 }
 
 void
+plat_map_drop(const struct iovec *ranges, uint32_t nr)
+{
+	for (uint32_t i = 0; i < nr; i++)
+		if (madvise(ranges[i].iov_base, ranges[i].iov_len, MADV_DONTNEED) != 0)
+			die("pages cannot be given back");
+}
+
+void
+plat_map_guard(void *pages, size_t bytes, bool on)
+{
+	if (mprotect(pages, bytes, on ? PROT_NONE : PROT_READ | PROT_WRITE) != 0)
+		die("pages cannot be guarded");
+}
+
+void
+plat_map_small_pages(void *map, size_t bytes)
+{
+}
+
+void
 plat_unmap(void *ptr, size_t bytes)
 {
 	struct map_free *map = ptr;
@@ -377,6 +397,7 @@ psim_mem_node_drop(uint32_t node)
 	if (madvise(arena_base(node), a->top, MADV_DONTNEED) != 0 ||
 	    madvise(arena_base(node) + SPAN / 2, a->map_top - SPAN / 2, MADV_DONTNEED) != 0)
 		die("a node's pages cannot be given back");
+	plat_map_guard(arena_base(node) + SPAN / 2, a->map_top - SPAN / 2, false);
 	*a = (struct arena){.reserved = true, .map_top = SPAN / 2, .peak_bytes = a->peak_bytes};
 }
 

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <linux/futex.h>
 #include <poll.h>
+#include <string.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/mman.h>
@@ -162,6 +163,40 @@ void
 plat_map_back(void *pages, size_t bytes)
 {
 	(void)madvise(pages, bytes, MADV_POPULATE_WRITE);
+}
+
+#define PIDFD_OF_SELF (-10000) /* PIDFD_SELF_THREAD, of Linux 6.15 */
+
+/** One call for all interrupts the other processors once; older kernels know no such call. */
+void
+plat_map_drop(const struct iovec *ranges, uint32_t nr)
+{
+	static bool one_by_one;
+	ssize_t     bytes = 0;
+
+	for (uint32_t i = 0; i < nr; i++)
+		bytes += ranges[i].iov_len;
+	if (nr > 1 && !__atomic_load_n(&one_by_one, __ATOMIC_RELAXED)) {
+		if (syscall(SYS_process_madvise, PIDFD_OF_SELF, ranges, (size_t)nr, MADV_DONTNEED, 0) == bytes)
+			return;
+		__atomic_store_n(&one_by_one, true, __ATOMIC_RELAXED);
+	}
+	for (uint32_t i = 0; i < nr; i++)
+		if (madvise(ranges[i].iov_base, ranges[i].iov_len, MADV_DONTNEED) != 0)
+			memset(ranges[i].iov_base, 0, ranges[i].iov_len); /* they are locked in memory */
+}
+
+void
+plat_map_guard(void *pages, size_t bytes, bool on)
+{
+	if (mprotect(pages, bytes, on ? PROT_NONE : PROT_READ | PROT_WRITE) != 0)
+		D_ASSERT(on); /* the kernel keeps only so many ranges apart */
+}
+
+void
+plat_map_small_pages(void *map, size_t bytes)
+{
+	(void)madvise(map, bytes, MADV_NOHUGEPAGE);
 }
 
 void *

@@ -105,6 +105,8 @@ MAY_YIELD int pool_tgts_tell(struct ds_pool *pool, struct crt_u32_array tgts, ui
 /* pool_tgt_damage.c */
 /** The shard of @tgt cannot be opened, for what is stored is wrong: it is emptied when the service agrees. */
 int pool_shard_damaged(struct ds_pool *pool, uint32_t tgt) MUST_CHECK;
+/** The same of one that is open, on its target's xstream; once. */
+MAY_YIELD int pool_shard_lost_page(struct ds_pool_child *child) MUST_CHECK;
 /* pool_tgt_worn.c */
 /** On a target's xstream: it is to be drained. An event says what came of it. */
 MAY_YIELD int pool_shard_worn(struct ds_pool_child *child) MUST_CHECK;

@@ -12,6 +12,7 @@
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
 #include "pool/pool_scrub.h"
+#include "umem/umem.h"
 
 #define SAMPLE_NS (5 * NSEC_PER_SEC)
 
@@ -295,12 +296,44 @@ pool_metrics_remove(const struct ds_pool *pool)
 
 /* ---- what is looked at now and then ---- */
 
+/** What the target's pools share. */
+static void
+show_cache(const struct dss_xstream *dx, const struct umem_cache_stat *stat)
+{
+	const struct {
+		const char    *name, *desc, *units;
+		enum d_tm_type type;
+		uint64_t       value;
+	} metrics[] = {
+		{"limit", "Memory that the target may keep metadata in", "bytes", D_TM_GAUGE, stat->limit_bytes},
+		{"used", "Memory that the target keeps metadata in", "bytes", D_TM_GAUGE, stat->used_bytes},
+		{"reads", "Pages of metadata that were read", "pages", D_TM_COUNTER, stat->read_nr},
+		{"stalls", "Pages of metadata that the whole target waited for", "pages", D_TM_COUNTER, stat->stall_nr},
+		{"writes", "Pages of metadata that were written", "pages", D_TM_COUNTER, stat->write_nr},
+		{"drops", "Pages of metadata that gave way to others", "pages", D_TM_COUNTER, stat->drop_nr},
+		{"lost", "Pages of metadata that were found damaged", "pages", D_TM_COUNTER, stat->lost_nr},
+	};
+
+	for (size_t i = 0; i < ARRAY_NR(metrics); i++) {
+		struct d_tm_node *node = NULL;
+
+		if (d_tm_add_metric(dss_tm(dx->dx_engine), &node, metrics[i].type, metrics[i].desc, metrics[i].units,
+				    "mem/meta_cache/%s/tgt_%d", metrics[i].name, dx->dx_tgt_id) == 0)
+			(metrics[i].type == D_TM_GAUGE ? d_tm_set_gauge : d_tm_set_counter)(node, metrics[i].value);
+	}
+}
+
 static void
 tgt_tick(void *arg)
 {
-	struct pool_tls   *tls = arg;
-	struct pool_child *child;
+	struct pool_tls       *tls = arg;
+	struct pool_child     *child;
+	struct umem_cache_stat stat;
 
+	if (dss_self()->dx_store.cache != NULL) {
+		umem_cache_stat(dss_self()->dx_store.cache, &stat);
+		show_cache(dss_self(), &stat);
+	}
 	d_list_for_each(child, &tls->children, pub.spc_link)
 		show_state(&child->pub);
 	ult_timer_arm(&tls->sampler, SAMPLE_NS);

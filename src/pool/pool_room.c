@@ -12,6 +12,7 @@
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
 #include "rdb/rdb.h"
+#include "umem/umem.h"
 
 /** What is wanted of each device. */
 struct demand {
@@ -22,7 +23,7 @@ struct demand {
 	uint32_t          nr, room;
 	struct vos_store *stores; /**< [targets] the devices that a pool would get */
 	uint64_t          memory; /**< wanted of the machine where there is no device for metadata */
-	uint64_t          heaps;  /**< what the pools that are here have for metadata: all of it is kept in memory */
+	uint64_t          heaps;  /**< what the pools that are here have for metadata */
 };
 
 static int
@@ -50,10 +51,10 @@ pool_memory_check(struct engine *eng, uint64_t meta_bytes)
 	uint64_t heaps;
 	int      rc = heaps_bytes(eng, &heaps);
 
-	if (rc != 0 || heaps + meta_bytes <= plat_memory_bytes())
+	if (rc != 0 || heaps + meta_bytes <= plat_memory_bytes() * UMEM_MEMORY_FOLD)
 		return rc;
-	D_ERROR("%lu bytes of metadata beside the %lu of other pools do not fit the %lu bytes of memory that this engine may have",
-		(unsigned long)meta_bytes, (unsigned long)heaps, (unsigned long)plat_memory_bytes());
+	D_ERROR("%lu bytes of metadata beside the %lu of other pools are more than %u times this engine's %lu bytes of memory",
+		(unsigned long)meta_bytes, (unsigned long)heaps, UMEM_MEMORY_FOLD, (unsigned long)plat_memory_bytes());
 	return -DER_NOMEM;
 }
 
@@ -112,7 +113,7 @@ fits(struct engine *eng, struct demand *d, uint64_t meta_bytes, uint64_t data_by
 			return false;
 	}
 	dss_dev_space(eng, &scm_total, &scm_free, &nvme_total, &nvme_free);
-	return d->memory <= scm_free && d->heaps + meta_bytes <= plat_memory_bytes();
+	return d->memory <= scm_free && d->heaps + meta_bytes <= plat_memory_bytes() * UMEM_MEMORY_FOLD;
 }
 
 MAY_YIELD int

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * One ULT for a shard, from when there is something to do. It mends the blocks that were found damaged, whatever the pool's
- * properties say, and between that it reads all blocks in use once in scrub_freq seconds:
+ * properties say, and between that it reads all metadata, then all blocks in use, once in scrub_freq seconds:
  *
  *     lazy    while no user asks the target for anything, half of the time
  *     timed   evenly over the whole period, at most half of the time, users or not
@@ -18,6 +18,7 @@
 #include "bio/bio.h"
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
+#include "umem/umem.h"
 #include "vos/vos_mend.h"
 
 #define STEP_BLK_NR  64u
@@ -36,6 +37,7 @@ struct pool_scrub {
 	bool                  stopping;
 	uint64_t              mode, freq_s, thresh; /**< the properties */
 	/* scrubbing */
+	struct umem_scrub meta;
 	struct vos_scrub at;
 	bool             running;
 	uint64_t         begun_s, marked_ns, step_due_ns, pass_nr, read_nr;
@@ -44,6 +46,7 @@ struct pool_scrub {
 	uint32_t               failed_nr;           /**< in this walk */
 	struct vos_damage_stat said;                /**< by the last event */
 	uint64_t               worn_nr;             /**< blocks that were found when it asked to be drained last */
+	bool                   lost, lost_told;     /**< a page of the metadata */
 };
 
 static struct pool_scrub *
@@ -155,12 +158,12 @@ mend(struct pool_scrub *s)
 /* ---- scrubbing ---- */
 
 static uint64_t
-used_bytes(const struct pool_scrub *s)
+used_bytes(const struct pool_scrub *s, bool with_meta)
 {
 	struct vos_pool_info info;
 
 	vos_pool_query(s->child->spc_vos, &info);
-	return info.nvme_total - info.nvme_free;
+	return info.nvme_total - info.nvme_free + (with_meta ? info.scm_total - info.scm_free : 0);
 }
 
 /** Begin a pass if it is time; else returns in how many nanoseconds it is. A clock that was set back delays none. */
@@ -172,6 +175,7 @@ pass_begin(struct pool_scrub *s)
 	D_ASSERT(!s->running && s->at.blk_off == 0);
 	if (s->begun_s != 0 && now_s >= s->begun_s && now_s - s->begun_s < s->freq_s)
 		return (s->freq_s - (now_s - s->begun_s)) * NSEC_PER_SEC;
+	s->meta = (struct umem_scrub){0};
 	s->at = (struct vos_scrub){0};
 	s->begun_s = now_s;
 	s->running = true;
@@ -189,7 +193,9 @@ step(struct pool_scrub *s)
 		return pass_begin(s);
 	if (s->mode == DAOS_SCRUB_MODE_LAZY && obj_ops(s) != NULL && obj_ops(s)->has_users())
 		return BUSY_NS;
-	rc = vos_pool_scrub(s->child->spc_vos, &s->at, STEP_BLK_NR);
+	rc = s->meta.ended ? 0 : vos_pool_scrub_meta(s->child->spc_vos, &s->meta, (uint64_t)STEP_BLK_NR * BIO_BLOCK_BYTES);
+	if (rc == 0 && s->meta.ended)
+		rc = vos_pool_scrub(s->child->spc_vos, &s->at, STEP_BLK_NR);
 	s->read_nr += s->at.checked_nr - before;
 	s->running = !s->at.ended;
 	s->pass_nr += s->at.ended;
@@ -202,7 +208,7 @@ step(struct pool_scrub *s)
 	took_ns = plat_now_ns() - begun_ns;
 	if (s->mode == DAOS_SCRUB_MODE_LAZY || s->at.ended)
 		return took_ns;
-	share_ns = s->freq_s * NSEC_PER_SEC / (used_bytes(s) / BIO_BLOCK_BYTES / STEP_BLK_NR + 1);
+	share_ns = s->freq_s * NSEC_PER_SEC / (used_bytes(s, true) / BIO_BLOCK_BYTES / STEP_BLK_NR + 1);
 	return MAX_OF(share_ns, 2 * took_ns) - took_ns;
 }
 
@@ -219,7 +225,10 @@ scrub_main(void *arg)
 		uint64_t due = MIN_OF(mend_ns, step_ns);
 		int      value;
 
-		if (mend_ns <= now) {
+		if (s->lost && !s->lost_told) {
+			s->lost = false;
+			s->lost_told = pool_shard_lost_page(s->child) == 0; /* else the next loss does */
+		} else if (mend_ns <= now) {
 			mend(s);
 		} else if (step_ns <= now) {
 			step_ns = step(s);
@@ -245,6 +254,13 @@ wake(void *arg)
 		s->ult = NULL;
 }
 
+static void
+page_lost(void *arg)
+{
+	((struct pool_scrub *)arg)->lost = true;
+	wake(arg);
+}
+
 int
 pool_scrub_open(struct ds_pool_child *child)
 {
@@ -254,9 +270,11 @@ pool_scrub_open(struct ds_pool_child *child)
 	if (s == NULL)
 		return -DER_NOMEM;
 	*s = (struct pool_scrub){.child = child, .at.blk_off = mark.blk_off, .running = mark.blk_off != 0, .begun_s = mark.begun_s};
+	s->meta.ended = s->running;
 	ult_eventual_init(&s->wake);
 	CONTAINER_OF(child, struct pool_child, pub)->scrub = s;
 	vos_pool_set_damage_fn(child->spc_vos, wake, s);
+	vos_pool_set_lost_fn(child->spc_vos, page_lost, s);
 	return 0;
 }
 
@@ -267,6 +285,7 @@ pool_scrub_stop(struct ds_pool_child *child)
 
 	D_ASSERT(!s->stopping);
 	s->stopping = true;
+	vos_pool_set_lost_fn(child->spc_vos, NULL, NULL);
 	wake(s);
 	if (s->ult != NULL)
 		ult_join(s->ult);
@@ -304,6 +323,6 @@ pool_scrub_counts(const struct ds_pool_child *child, uint64_t ret_counts[POOL_SC
 	ret_counts[POOL_SCRUB_MENDED] = stat.mended_nr;
 	ret_counts[POOL_SCRUB_LEFT] = stat.left_nr;
 	ret_counts[POOL_SCRUB_RUNNING] = running;
-	ret_counts[POOL_SCRUB_TODO] = running ? used_bytes(s) : 0;
+	ret_counts[POOL_SCRUB_TODO] = running ? used_bytes(s, false) : 0;
 	ret_counts[POOL_SCRUB_DONE] = MIN_OF(s->at.checked_nr * BIO_BLOCK_BYTES, ret_counts[POOL_SCRUB_TODO]);
 }

@@ -3,6 +3,9 @@
  * Shards whose heap or log is found damaged when the engine starts. The pool runs here without them. They are left as they are
  * until the pool's service has said that others have their data; then each is emptied where it lies, and filled like
  * one that has lost its disk.
+ *
+ * A shard that comes upon a damaged page later is taken out of service and closed first. If the pool cannot do without it, it goes
+ * on with all that the page does not hold.
  */
 #define D_LOGFAC LOG_FAC_POOL
 #include <daos_errno.h>
@@ -16,7 +19,16 @@
 struct damage {
 	struct ds_pool *pool; /**< with a reference */
 	uint32_t        tgt;
+	bool            open; /**< still */
 };
+
+MAY_YIELD static int
+close_on_target(void *arg)
+{
+	const struct damage *d = arg;
+
+	return pool_child_close(d->pool, d->tgt);
+}
 
 MAY_YIELD static int
 wipe_on_target(void *arg)
@@ -40,14 +52,15 @@ damage_step(struct damage *d)
 {
 	struct pool_module *pm = pool_module_of(d->pool->sp_engine);
 	struct ds_pool     *running;
-	int                 rc = pool_tgts_tell(d->pool, (struct crt_u32_array){.nr = 1, .v = &d->tgt}, POOL_MAP_SHARD_DAMAGED);
+	int                 rc = pool_tgts_tell(d->pool, (struct crt_u32_array){.nr = 1, .v = &d->tgt},
+						d->open ? POOL_MAP_DISK_FAILED : POOL_MAP_SHARD_DAMAGED);
 
 	ult_mutex_lock(&pm->start_stop);
 	running = ds_pool_lookup(d->pool->sp_engine, d->pool->sp_uuid);
 	if (pm->stopping || running != d->pool)
 		rc = -DER_SHUTDOWN;
 	else if (rc == 0)
-		rc = dss_ult_execute(d->pool->sp_engine, DSS_XS_OF_TGT(d->tgt), wipe_on_target, d);
+		rc = dss_ult_execute(d->pool->sp_engine, DSS_XS_OF_TGT(d->tgt), d->open ? close_on_target : wipe_on_target, d);
 	if (running != NULL)
 		ds_pool_put(running);
 	ult_mutex_unlock(&pm->start_stop);
@@ -61,10 +74,11 @@ damage_tell(const struct damage *d, int rc)
 
 	dss_ras(d->pool->sp_engine, &event, "the metadata of target %u of rank %u is damaged. %s", d->tgt,
 		crt_rank_self(dss_crt(d->pool->sp_engine)),
-		rc == 0 ? "The target was emptied and is filled from the other copies; check its disk"
-			: "It is left as it is and serves nothing, since the pool has too few other copies. Bring back the ranks "
-			  "that "
-			  "are out, or restore the pool from a backup");
+		rc == 0   ? "The target was emptied and is filled from the other copies; check its disk"
+		: d->open ? "It serves what it can read, since the pool has too few other copies. Bring back the ranks that are "
+			    "out, or restore the pool from a backup"
+			  : "It is left as it is and serves nothing, since the pool has too few other copies. Bring back the ranks "
+			    "that are out, or restore the pool from a backup");
 }
 
 MAY_YIELD static void
@@ -79,6 +93,10 @@ damage_ult(void *arg)
 	for (uint64_t pause_ns = PAUSE_NS; rc != 0 && rc != -DER_SHUTDOWN; pause_ns = MIN_OF(pause_ns * 2, PAUSE_NS_MAX)) {
 		(void)!ult_eventual_timedwait(&pm->heal_stop, pause_ns, &stopped);
 		rc = pm->heal_stopping ? -DER_SHUTDOWN : damage_step(d);
+		if (rc == 0 && d->open) {
+			d->open = false;
+			rc = damage_step(d);
+		}
 		if (rc == 0 || (rc == -DER_RF && !told))
 			damage_tell(d, rc);
 		else if (rc != -DER_RF && rc != -DER_SHUTDOWN)
@@ -91,24 +109,42 @@ damage_ult(void *arg)
 	pool_heal_left(pm);
 }
 
-int
-pool_shard_damaged(struct ds_pool *pool, uint32_t tgt)
+static int
+damage_start(void *arg)
 {
-	struct pool_module *pm = pool_module_of(pool->sp_engine);
-	struct damage      *d = malloc(sizeof(*d));
-	int                 rc;
+	const struct damage *what = arg;
+	struct pool_module  *pm = pool_module_of(what->pool->sp_engine);
+	struct damage       *d;
+	int                  rc;
 
 	D_ASSERT_SYS_XS();
+	if (what->open && pm->heal_stopping)
+		return -DER_SHUTDOWN;
+	d = malloc(sizeof(*d));
 	if (d == NULL)
 		return -DER_NOMEM;
-	*d = (struct damage){.pool = pool, .tgt = tgt};
-	pool->sp_ref++;
+	*d = *what;
+	d->pool->sp_ref++;
 	pm->heal_nr++;
-	rc = dss_ult_create(pool->sp_engine, DSS_TAG_SYS, ULT_POOL_GENERIC, damage_ult, d, NULL);
+	rc = dss_ult_create(d->pool->sp_engine, DSS_TAG_SYS, ULT_POOL_GENERIC, damage_ult, d, NULL);
 	if (rc != 0) {
-		ds_pool_put(pool);
+		ds_pool_put(d->pool);
 		free(d);
 		pool_heal_left(pm);
 	}
 	return rc;
+}
+
+int
+pool_shard_damaged(struct ds_pool *pool, uint32_t tgt)
+{
+	return damage_start(&(struct damage){.pool = pool, .tgt = tgt});
+}
+
+MAY_YIELD int
+pool_shard_lost_page(struct ds_pool_child *child)
+{
+	struct damage d = {.pool = child->spc_pool, .tgt = child->spc_tgt_idx, .open = true};
+
+	return dss_ult_execute(d.pool->sp_engine, DSS_TAG_SYS, damage_start, &d);
 }

@@ -330,10 +330,11 @@ cmd_csum_dump(struct ddb *ddb, int argc, char **argv)
 		return ddb_say("checksums are of values on the data blob", -DER_INVAL);
 	if (ddb->pool->df->csums == UMEM_NULL)
 		return ddb_say("the pool keeps none", -DER_NONEXIST);
-	csums = umem_ptr(ddb->pool->umem, ddb->pool->df->csums);
 	end = (place.ext.addr + vos_ext_bytes(&place.ext) + BIO_BLOCK_BYTES - 1) / BIO_BLOCK_BYTES;
-	for (blk = place.ext.addr / BIO_BLOCK_BYTES; blk < end && blk < ddb->pool->df->data_blk_nr; blk++)
-		fprintf(ddb->out, "  block %lu: CRC-32C %08x\n", (unsigned long)blk, csums[blk]);
+	for (blk = place.ext.addr / BIO_BLOCK_BYTES; blk < end && blk < ddb->pool->df->data_blk_nr; blk++) {
+		csums = umem_range(ddb->pool->umem, ddb->pool->df->csums + vos_csum_bytes(blk), sizeof(*csums));
+		fprintf(ddb->out, "  block %lu: CRC-32C %08x\n", (unsigned long)blk, *csums);
+	}
 	return 0;
 }
 

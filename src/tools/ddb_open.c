@@ -6,6 +6,7 @@
 #include <string.h>
 #include <daos_errno.h>
 #include "tools/ddb.h"
+#include "platform/platform.h"
 
 int
 ddb_say(const char *what, int rc)
@@ -40,6 +41,9 @@ ddb_devs_open(struct ddb *ddb)
 	rc = bio_ctx_create(&ddb->store.ctx);
 	if (rc != 0)
 		return ddb_say("I/O context", rc);
+	rc = umem_cache_create(plat_memory_bytes() / 100 * UMEM_CACHE_PCT, false, &ddb->store.cache);
+	if (rc != 0)
+		return ddb_say("cache", rc);
 	for (i = 0; i < ddb->dev_nr; i++) {
 		rc = dev_open(ddb, &ddb->devs[i]);
 		if (rc != 0)
@@ -53,6 +57,7 @@ ddb_devs_close(struct ddb *ddb)
 {
 	unsigned i;
 
+	umem_cache_destroy(ddb->store.cache);
 	if (ddb->store.ctx != NULL)
 		bio_ctx_destroy(ddb->store.ctx);
 	for (i = 0; i < ddb->dev_nr; i++) {

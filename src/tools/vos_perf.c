@@ -39,7 +39,8 @@ static const struct option long_opts[] = {
     {"meta", required_argument, NULL, 'M'},      {"data", required_argument, NULL, 'D'},
     {"log", required_argument, NULL, 'L'},       {"seed", required_argument, NULL, 'S'},
     {"json", no_argument, NULL, 'j'},            {"help", no_argument, NULL, 'h'},
-    {0},
+    {"cache", required_argument, NULL, 'C'},     {"first", required_argument, NULL, 'f'},
+    {"fetches", required_argument, NULL, 'F'},   {0},
 };
 
 static const char usage[] =
@@ -63,6 +64,9 @@ static const char usage[] =
     "  -R, --random           first updates in random order (else ascending)\n"
     "  -t, --data-thresh=B    values of at least B bytes go to the data blob (4096)\n"
     "  -M, --meta=BYTES  -D, --data=BYTES  -L, --log=BYTES   sizes (1G, 1G, chosen from meta)\n"
+    "  -C, --cache=BYTES      of memory for metadata (60 % of what there is)\n"
+    "  -f, --first=N          update leaves out the first N: an earlier run has written them (0)\n"
+    "  -F, --fetches=N        fetch only so many, from all over (all)\n"
     "  -S, --seed=N           of the order (1)\n"
     "  -j, --json             one JSON line a phase\n";
 
@@ -134,6 +138,9 @@ set_option(int c)
 	case 'M': opts.meta_bytes = number(optarg); break;
 	case 'D': opts.data_bytes = number(optarg); break;
 	case 'L': opts.log_bytes = number(optarg); break;
+	case 'C': opts.cache_bytes = number(optarg); break;
+	case 'f': opts.first = number(optarg); break;
+	case 'F': opts.fetch_nr = number(optarg); break;
 	case 'S': opts.seed = number(optarg); break;
 	case 'j': opts.json = true; break;
 	case 'h': fputs(usage, stdout); exit(0);
@@ -148,6 +155,8 @@ check_options(void)
 		complain("must not be 0", "operations, in-flight, objects");
 	if (opts.value_bytes < 8 || opts.key_bytes < 8 || opts.key_bytes > 256)
 		complain("8 bytes at least (keys: 256 at most)", "size, key-size");
+	if (opts.first >= opts.op_nr)
+		complain("not less than the operations", "first");
 	if (opts.array && opts.chunk_bytes < opts.value_bytes)
 		complain("less than an extent", "chunk");
 	if (opts.keys == PERF_KEYS_INT || opts.array)
@@ -165,10 +174,10 @@ report(const struct perf_result *r)
 		printf("{\"phase\": \"%s\", \"operations\": %lu, \"seconds\": %.6f, \"rate\": %.1f, "
 		       "\"p50_us\": %.2f, \"p99_us\": %.2f, \"max_us\": %.2f, "
 		       "\"heap_bytes_per_op\": %.1f, \"log_writes\": %lu, \"log_bytes\": %lu, "
-		       "\"checkpoints\": %lu, \"replayed\": %lu}\n",
+		       "\"checkpoints\": %lu, \"replayed\": %lu, \"page_reads\": %lu, \"page_writes\": %lu, \"stalls\": %lu}\n",
 		       r->phase, r->op_nr, r->seconds, rate, r->p50_us, r->p99_us, r->max_us,
 		       r->heap_bytes_op, r->log_write_nr, r->log_bytes, r->checkpoint_nr,
-		       r->replayed_nr);
+		       r->replayed_nr, r->page_read_nr, r->page_write_nr, r->stall_nr);
 	else
 		printf("%-10s %9lu in %8.3f s  %10.0f/s  p50 %8.1f p99 %8.1f max %8.1f us  "
 		       "heap %+7.1f B/op  log %lu writes %lu KiB  ckpt %lu%s\n",
@@ -192,7 +201,7 @@ main(int argc, char **argv)
 
 	if (d_version_shown("vos_perf", argc, argv))
 		return 0;
-	while ((c = getopt_long(argc, argv, "p:reEP:n:s:T:K:k:o:c:w:v:i:dRt:M:D:L:S:jh", long_opts, NULL)) != -1)
+	while ((c = getopt_long(argc, argv, "p:reEP:n:s:T:K:k:o:c:w:v:i:dRt:M:D:L:C:f:F:S:jh", long_opts, NULL)) != -1)
 		set_option(c);
 	if (optind < argc)
 		complain("unexpected", argv[optind]);

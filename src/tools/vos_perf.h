@@ -27,6 +27,9 @@ struct perf_opts {
 	uint64_t    in_flight;
 	uint64_t    data_thresh;
 	uint64_t    meta_bytes, data_bytes, log_bytes;
+	uint64_t    cache_bytes; /**< 0: as an engine of one target has */
+	uint64_t    first;       /**< of the keys that "update" writes */
+	uint64_t    fetch_nr;    /**< 0: as many as there are */
 	uint64_t    seed;
 	const char *phases[PERF_PHASE_MAX];
 	uint32_t    phase_nr;
@@ -40,6 +43,7 @@ struct perf_result {
 	double      p50_us, p99_us, max_us; /**< latency of one operation */
 	double      heap_bytes_op;          /**< growth of the heap, an operation */
 	uint64_t    log_write_nr, log_bytes, checkpoint_nr;
+	uint64_t    page_read_nr, page_write_nr, stall_nr;
 	uint64_t    replayed_nr;            /**< "reopen", "open" */
 };
 

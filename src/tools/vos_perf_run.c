@@ -14,6 +14,7 @@
 #include "platform/platform.h"
 #include "tools/vos_perf.h"
 #include "ult/ult.h"
+#include "umem/umem.h"
 
 #define HISTO_BUCKETS 640 /**< 16 to a doubling of ns */
 #define YIELD_EVERY   32  /**< operations of a ULT that never waits */
@@ -21,6 +22,7 @@
 struct perf {
 	const struct perf_opts *o;
 	struct vos_store        store;
+	uint64_t                fetch_round;
 	struct bio_dev         *dev;
 	struct vos_pool        *pool;
 	struct vos_cont        *cont;
@@ -245,15 +247,15 @@ worker(void *arg)
 }
 
 MAY_YIELD static int
-run_workers(struct perf *p, uint64_t op_nr)
+run_workers(struct perf *p, uint64_t first, uint64_t op_nr)
 {
 	struct ult **ults = calloc(p->o->in_flight, sizeof(*ults));
 	uint64_t     nr   = 0;
 
 	if (ults == NULL)
 		return -DER_NOMEM;
-	p->next = 0;
-	p->end  = op_nr;
+	p->next = first;
+	p->end = first + op_nr;
 	/* The log's writer needs its turn, if nobody waits for it: requests to an engine are ULTs, with polls in between. */
 	p->yield_every = p->op == op_fetch || p->o->durable || p->o->path == NULL ? YIELD_EVERY : 1;
 	p->rc   = 0;
@@ -271,9 +273,9 @@ phase_update(struct perf *p, struct perf_result *r)
 	p->op      = op_update;
 	p->range   = p->o->op_nr;
 	p->permute = p->o->random;
-	r->op_nr   = p->o->op_nr;
+	r->op_nr   = p->o->op_nr - p->o->first;
 	p->epoch++;
-	return run_workers(p, r->op_nr);
+	return run_workers(p, p->o->first, r->op_nr);
 }
 
 MAY_YIELD static int
@@ -287,7 +289,7 @@ phase_overwrite(struct perf *p, struct perf_result *r)
 	r->op_nr   = p->o->hot_nr * p->o->version_nr;
 	for (uint64_t i = 0; i < p->o->version_nr && rc == 0; i++) {
 		p->epoch++;
-		rc = run_workers(p, p->o->hot_nr);
+		rc = run_workers(p, 0, p->o->hot_nr);
 	}
 	return rc;
 }
@@ -298,8 +300,9 @@ phase_fetch(struct perf *p, struct perf_result *r)
 	p->op      = op_fetch;
 	p->range   = p->o->hot_nr;
 	p->permute = true;
-	r->op_nr   = p->o->hot_nr;
-	return run_workers(p, r->op_nr);
+	r->op_nr = p->o->fetch_nr != 0 ? p->o->fetch_nr : p->o->hot_nr;
+	/* Some of all: others each time, and in another order than they were written in. */
+	return run_workers(p, p->o->fetch_nr != 0 ? p->range * ++p->fetch_round : 0, r->op_nr);
 }
 
 MAY_YIELD static int
@@ -310,7 +313,7 @@ phase_punch(struct perf *p, struct perf_result *r)
 	p->permute = true;
 	r->op_nr   = p->o->hot_nr;
 	p->epoch++;
-	return run_workers(p, r->op_nr);
+	return run_workers(p, 0, r->op_nr);
 }
 
 MAY_YIELD static int
@@ -391,6 +394,7 @@ run_phase(struct perf *p, const char *name, struct perf_result *r)
 {
 	struct vos_pool_info  before, after;
 	struct vos_pool_stats log_before, log_after;
+	struct umem_cache_stat pages_before, pages_after;
 	uint64_t              start;
 	uint32_t              i = 0;
 	int                   rc;
@@ -406,6 +410,7 @@ run_phase(struct perf *p, const char *name, struct perf_result *r)
 	p->max_ns = 0;
 	vos_pool_query(p->pool, &before);
 	vos_pool_stats(p->pool, &log_before);
+	umem_cache_stat(p->store.cache, &pages_before);
 	start = plat_now_ns();
 	rc    = phases[i].run(p, r);
 	if (r->seconds < 0)
@@ -416,6 +421,10 @@ run_phase(struct perf *p, const char *name, struct perf_result *r)
 		return rc;
 	vos_pool_query(p->pool, &after);
 	vos_pool_stats(p->pool, &log_after);
+	umem_cache_stat(p->store.cache, &pages_after);
+	r->page_read_nr = pages_after.read_nr - pages_before.read_nr;
+	r->page_write_nr = pages_after.write_nr - pages_before.write_nr;
+	r->stall_nr = pages_after.stall_nr - pages_before.stall_nr;
 	r->p50_us        = percentile_us(p, r->op_nr, 0.5);
 	r->p99_us        = percentile_us(p, r->op_nr, 0.99);
 	r->max_us        = p->max_ns / 1000.0;
@@ -453,9 +462,10 @@ MAY_YIELD static int
 store_open(struct perf *p)
 {
 	struct vos_pool_size size = {p->o->meta_bytes, p->o->log_bytes, p->o->data_bytes};
-	int                  rc   = 0;
+	uint64_t             bytes = p->o->cache_bytes != 0 ? p->o->cache_bytes : plat_memory_bytes() / 100 * UMEM_CACHE_PCT;
+	int                  rc = umem_cache_create(bytes, false, &p->store.cache);
 
-	if (p->o->path != NULL)
+	if (rc == 0 && p->o->path != NULL)
 		rc = device_open(p);
 	if (rc == 0 && !p->o->existing)
 		rc = vos_pool_create(&p->store, pool_uuid, &size);
@@ -467,6 +477,7 @@ store_close(struct perf *p)
 {
 	pool_close(p);
 	vos_store_fini(&p->store);
+	umem_cache_destroy(p->store.cache);
 	if (p->store.ctx != NULL)
 		bio_ctx_destroy(p->store.ctx);
 	bio_dev_close(p->dev);

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The transactional heap VOS lives in. All of it is in DRAM, addressed by offset; each committed
- * transaction is one redo record in the write-ahead log; the checkpointer writes dirty pages to the
- * meta blob in log order and then trims the log. Opening = load the checkpoint, replay the log.
+ * The transactional heap VOS lives in, addressed by offset. Each committed transaction is one redo record in the write-ahead log;
+ * the checkpointer writes dirty pages to the meta blob and then trims the log. Opening replays the log.
+ *
+ * With a cache only part of a heap is in memory. **A pointer into it is good until its ULT yields**, unless it is pinned; turning an
+ * offset into one reads what is absent, while the thread waits. Requests spare it that by umem_warm().
  *
  * A heap belongs to the xstream that opened it. Between umem_tx_begin() and umem_tx_commit() nothing
  * yields, so there is one transaction at a time and its effect is visible to other ULTs at commit,
@@ -15,35 +17,82 @@
 
 struct bio_blob;
 struct umem;
+struct umem_cache;
 typedef uint64_t umem_off_t;      /**< 0: null */
 #define UMEM_NULL ((umem_off_t)0)
+
+/** Memory for the heaps of one xstream. @guards, for tests: touching a page that is absent is a crash. NOMEM */
+int  umem_cache_create(uint64_t bytes, bool guards, struct umem_cache **ret_cache) MUST_CHECK;
+void umem_cache_destroy(struct umem_cache *cache); /**< its heaps are closed */
+#define UMEM_CACHE_PCT   60U /**< of a machine's memory, for all its caches, unless somebody says otherwise */
+#define UMEM_MEMORY_FOLD 50U /**< heaps may be so many times its memory: 0.5 % of each stays there */
+struct umem_cache_stat {
+	uint64_t limit_bytes, used_bytes;
+	uint64_t read_nr, drop_nr, write_nr; /**< pages */
+	uint64_t stall_nr;                   /**< reads that the whole thread waited for */
+	uint64_t lost_nr;                    /**< pages that were needed, and damaged */
+};
+void umem_cache_stat(const struct umem_cache *cache, struct umem_cache_stat *ret_stat);
 
 #define UMEM_REPLAY_MS 2000u
 struct umem_attr {
 	struct bio_blob *meta;     /**< NULL together with wal: volatile heap */
 	struct bio_blob *wal;
 	struct bio_blob *data;     /**< what umem_tx_note_data() speaks of; NULL: nothing */
+	struct umem_cache *cache;  /**< borrowed; NULL: all of the heap is kept in memory */
 	uint64_t         bytes;    /**< heap size, for format and volatile heaps; 0: umem_heap_bytes() of the meta blob */
 	uint32_t         root_bytes; /**< size of the root object, allocated by format, zeroed */
 	uint32_t         replay_ms;  /**< so long may an opening after a crash take to replay the log; 0: UMEM_REPLAY_MS */
 };
-/** Largest heap whose checkpoints fit a meta blob of so many bytes; about 4 MiB and 0.05 % less. */
+/** Largest heap whose checkpoints fit a meta blob of so many bytes; about 4 MiB and 0.2 % less. */
 uint64_t umem_heap_bytes(uint64_t meta_blob_bytes);
 /** The smallest meta blob for a heap of so many bytes. */
 uint64_t umem_blob_bytes(uint64_t heap_bytes);
 MAY_YIELD int  umem_format(const struct umem_attr *attr, const unsigned char uuid[16]) MUST_CHECK;
-/** Errors: DF_INVAL damaged | DF_INCOMPT | NOMEM (also: larger than the machine's memory) | IO. The uuid must be the one formatted. Volatile heaps (no blobs) are formatted by open. */
+/** Errors: DF_INVAL damaged | DF_INCOMPT | NOMEM (also: no cache, and larger than the machine's memory) | IO. The uuid must be the
+ *  one formatted. Volatile heaps (no blobs) are formatted by open. */
 MAY_YIELD int  umem_open(const struct umem_attr *attr, const unsigned char uuid[16], struct umem **ret_umem) MUST_CHECK;
 /** Drawn when it was formatted; 0: it is volatile. */
 uint64_t umem_format_id(const struct umem *u);
 /** Checkpoints, so that the next open replays nothing. */
 MAY_YIELD void umem_close(struct umem *u);
 
-void      *umem_ptr(const struct umem *u, umem_off_t off);  /**< asserts the range; use umem_off_valid() on bytes from disk */
+/** From @off to the end of its allocation. Asserts the range; use umem_off_valid() on bytes from disk. */
+void *umem_ptr(const struct umem *u, umem_off_t off);
+/** The same for what many keys are found through: the cache keeps it longer. */
+void *umem_index_ptr(const struct umem *u, umem_off_t off);
+/** Only so many bytes of it. */
+void      *umem_range(const struct umem *u, umem_off_t off, size_t bytes);
 umem_off_t umem_off(const struct umem *u, const void *ptr);
 bool       umem_off_valid(const struct umem *u, umem_off_t off, size_t bytes);
 umem_off_t umem_root(const struct umem *u);
 uint32_t   umem_root_bytes(const struct umem *u);
+
+/* ---- pages that are absent ---- */
+/** May there be any? */
+bool umem_is_paged(const struct umem *u);
+/**
+ * Reads the heap as somebody is about to, changes nothing, and does not yield. What is absent is *blank* to it, all zeroes, and
+ * offset 0 is such a place; it has to end all the same.
+ */
+typedef void (*umem_look_t)(void *arg);
+/** Until @fn finds all in memory that it reads; that holds until the caller yields. CSUM, IO: some of it is lost. */
+MAY_YIELD int umem_warm(struct umem *u, umem_look_t fn, void *arg) MUST_CHECK;
+/** Does it now? What is absent begins to be read. */
+bool umem_is_warm(struct umem *u, umem_look_t fn, void *arg);
+/** -DER_IO: the caller has been given blanks, in a look or since the device failed under a thread that waited; nothing that follows
+ *  from what he read may be told to anybody. */
+int umem_sight(const struct umem *u) MUST_CHECK;
+/** @fn is told when a page is needed and lost. It must not yield. */
+void umem_set_lost_fn(struct umem *u, void (*fn)(void *arg), void *arg);
+/** A good pointer stays so. Pins are counted. */
+void umem_pin(struct umem *u, const void *ptr, size_t bytes);
+/** Read a range, however long, and pin it. CSUM, IO */
+MAY_YIELD int umem_keep(struct umem *u, uint64_t off, uint64_t bytes) MUST_CHECK;
+void umem_unpin(struct umem *u, const void *ptr, size_t bytes);
+/** For long walks that cannot yield: pages that come into memory inside a scope may go at its end. Scopes nest. */
+uint32_t umem_scope_begin(const struct umem *u);
+void     umem_scope_end(const struct umem *u, uint32_t scope);
 
 /* ---- transactions ---- */
 void umem_tx_begin(struct umem *u);
@@ -52,8 +101,9 @@ int  umem_tx_add(struct umem *u, void *ptr, size_t bytes) MUST_CHECK;
 /** Zeroed, 16-byte aligned, logged as a whole at commit. -DER_NOSPACE -> the caller aborts. */
 int  umem_alloc(struct umem *u, size_t bytes, umem_off_t *ret_off) MUST_CHECK;
 /** UMEM_NO_LOG_BODY: only the parts given to umem_tx_add() are logged; what the others hold after a crash is undefined.
- *  UMEM_NO_ZERO: the caller writes every byte itself. */
-enum umem_alloc_flag { UMEM_NO_LOG_BODY = 1, UMEM_NO_ZERO = 2 };
+ *  UMEM_NO_ZERO: the caller writes every byte itself.
+ *  UMEM_APART: it is short-lived, and should leave no hole between what was allocated with it. */
+enum umem_alloc_flag { UMEM_NO_LOG_BODY = 1, UMEM_NO_ZERO = 2, UMEM_APART = 4 };
 int  umem_alloc_flags(struct umem *u, size_t bytes, uint32_t flags, umem_off_t *ret_off) MUST_CHECK;
 /** Reusable after the commit. -DER_INVAL: no allocation begins there; releasing one twice in a transaction aborts. */
 int  umem_free(struct umem *u, umem_off_t off) MUST_CHECK;
@@ -97,12 +147,15 @@ MAY_YIELD int umem_wait_proven(struct umem *u, uint64_t seq) MUST_CHECK;
 MAY_YIELD int umem_checkpoint(struct umem *u) MUST_CHECK;
 void umem_set_checkpoint(struct umem *u, uint32_t interval_s, uint32_t log_pct); /**< 0, 0: only when the log is nearly full */
 
+/** Zeroed: at the beginning. */
 struct umem_scrub {
-	uint64_t page_nr; /**< compared */
-	uint64_t bad_nr;  /**< of them not what was written: reported, and written anew by the next checkpoint */
+	uint32_t page; /**< the next one */
+	bool     ended;
+	uint64_t checked_bytes;
+	uint64_t bad_nr; /**< pages that are not what was written: those in memory are written anew, the others are lost */
 };
-/** Read the checkpoint again and compare its checksums, a few pages at a time. NOMEM, IO */
-MAY_YIELD int umem_scrub(struct umem *u, struct umem_scrub *ret_scrub) MUST_CHECK;
+/** Read some more pages, about @bytes, from the meta blob and compare their checksums. NOMEM, IO */
+MAY_YIELD int umem_scrub(struct umem *u, struct umem_scrub *scrub, uint64_t bytes) MUST_CHECK;
 
 /** Free bytes of the heap, and whether @bytes are free in one piece. Cheap. */
 uint64_t umem_free_bytes(const struct umem *u);

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "umem/umem_ckpt.h"
 #include "umem/umem_log.h"
+#include "umem/umem_page.h"
 
 static int
 bad(const char *what, uint64_t is, uint64_t limit)
@@ -81,12 +82,12 @@ ckpt_check(const struct umem_ckpt *ck)
 {
 	uint64_t nr = 0;
 
-	for (uint32_t i = 0; i < (ck->page_nr + 63) / 64; i++)
+	for (uint32_t i = 0; i < (ck->u->table->page_nr + 63) / 64; i++)
 		nr += __builtin_popcountll(ck->dirty[i]);
 	if (nr != ck->dirty_nr)
-		return bad("checkpoint 2: dirty pages are counted wrong", ck->dirty_nr, nr);
+		return bad("dirty pages are counted wrong", ck->dirty_nr, nr);
 	if (ck->done_seq > ck->u->last_seq)
-		return bad("checkpoint 2: it has more than there is", ck->done_seq, ck->u->last_seq);
+		return bad("the checkpoint has more than there is", ck->done_seq, ck->u->last_seq);
 	return 0;
 }
 
@@ -99,5 +100,7 @@ umem_check(struct umem *u)
 		rc = log_check(u->log);
 	if (rc == 0 && u->ckpt != NULL && u->err == 0 && u->log != NULL)
 		rc = ckpt_check(u->ckpt);
-	return rc;
+	if (rc == 0 && u->table != NULL && u->err == 0)
+		rc = table_check(u->table);
+	return rc != 0 ? rc : pages_check(u->pages);
 }

@@ -5,19 +5,19 @@
  * The heap is an array of 64 KiB chunks. The first ones hold the heap's header and the chunk table
  * (8 bytes a chunk). Up to 32 KiB, an allocation is a slot of a run: one or a few chunks that begin
  * with a bitmap and go on with equal slots, in 40 size classes, four to a doubling as in jemalloc.
- * Larger allocations are spans of whole chunks.
+ * Larger allocations are spans of whole chunks; most small ones lie in trays (umem_tray.c).
  *
  * Only table and bitmaps are durable. Everything that makes it fast is a DRAM index rebuilt by
- * heap_load(): runs with room by class, free spans by length in bins with a bit map of the bins that
+ * heap_load(), from the table alone: runs with room by class, free spans by length in bins with a bit map of the bins that
  * are not empty, and the length of each span at both its ends, so that neighbours merge in O(1).
  *
  * Invariants (heap_check):
- *  1. Walking the table from the first chunk and skipping chunk_nr at each RUN and LARGE entry meets
+ *  1. Walking the table from the first chunk and skipping chunk_nr at each entry in use meets
  *     every chunk once; entries that are skipped are zero.
  *  2. Free spans are maximal: no two are neighbours. Each is in the bin of its length.
  *  3. A run's free_nr is its number of zero bits; it is listed under its class iff free_nr > 0.
- *     Bits beyond the last slot are one. Words before `word` are full.
- *  4. used_bytes is the sum of slot sizes in use and of LARGE spans.
+ *     Bits beyond the last slot are one. Words before `word` are full. The table counts the others.
+ *  4. used_bytes is the sum of slots and granules in use and of LARGE spans.
  *  5. Memory released in a transaction is found by no allocation before its commit: a release is
  *     applied by the commit itself, after the last allocation.
  */
@@ -28,10 +28,12 @@
 #include "base/log.h"
 #include "platform/platform.h"
 #include "umem/umem_heap.h"
+#include "umem/umem_page.h"
 #include "umem/umem_tx.h"
 
 #define BACK_FROM_CHUNK 256u /* 16 MiB */
 #define BACK_CHUNKS_MAX 16u
+#define AHEAD_NR        2U
 
 const uint32_t heap_class_bytes[UMEM_CLASS_NR] = {
     16,   32,   48,   64,   80,   96,    112,   128,   160,   192,   224,   256,   320,   384,
@@ -82,7 +84,9 @@ heap_run_slot_nr(uint32_t class_idx, uint32_t chunk_nr)
 uint64_t *
 heap_run_bitmap(const struct umem_heap *h, uint32_t chunk)
 {
-	return (uint64_t *)(h->base + (uint64_t)chunk * UMEM_CHUNK_BYTES);
+	uint64_t off = (uint64_t)chunk * UMEM_CHUNK_BYTES;
+
+	return pages_have(h->u->pages, off, sizeof(uint64_t)) ? (uint64_t *)(h->base + off) : NULL; /* no bitmap leaves its page */
 }
 
 /* ---- free spans ---- */
@@ -177,110 +181,142 @@ span_find(const struct umem_heap *h, uint32_t chunk_nr)
 static void
 back_with_memory(struct umem_heap *h, uint32_t chunk, uint32_t chunk_nr)
 {
+	uint64_t off = (uint64_t)chunk * UMEM_CHUNK_BYTES, bytes = (uint64_t)chunk_nr * UMEM_CHUNK_BYTES;
+
 	if (chunk < h->backed_nr)
 		return;
 	h->backed_nr = chunk + chunk_nr;
-	if (chunk >= BACK_FROM_CHUNK && chunk_nr <= BACK_CHUNKS_MAX)
-		plat_map_back(h->base + (uint64_t)chunk * UMEM_CHUNK_BYTES, (uint64_t)chunk_nr * UMEM_CHUNK_BYTES);
+	if (chunk >= BACK_FROM_CHUNK && chunk_nr <= BACK_CHUNKS_MAX && pages_have(h->u->pages, off, bytes))
+		plat_map_back(h->base + off, bytes);
 }
 
-/** Take @chunk_nr chunks; 0 if there are none. */
-static uint32_t
-span_take(struct umem_heap *h, uint32_t chunk_nr)
+int
+heap_chunks_take(struct umem_heap *h, struct umem_chunk_df df, uint32_t *ret_chunk)
 {
-	uint32_t chunk = span_find(h, chunk_nr);
-	uint32_t had;
+	uint32_t chunk = span_find(h, df.chunk_nr);
+	uint32_t had = h->chunks[chunk].span_nr;
+	int      rc = chunk == 0 ? -DER_NOSPACE : umem_tx_add(h->u, &h->tab[chunk], sizeof(df));
 
-	if (chunk == 0)
-		return 0;
-	had = h->chunks[chunk].span_nr;
+	if (rc != 0)
+		return rc;
 	span_unlink(h, chunk);
-	if (had > chunk_nr)
-		heap_span_link(h, chunk + chunk_nr, had - chunk_nr);
-	back_with_memory(h, chunk, chunk_nr);
-	return chunk;
+	if (had > df.chunk_nr)
+		heap_span_link(h, chunk + df.chunk_nr, had - df.chunk_nr);
+	h->tab[chunk] = df;
+	for (uint32_t i = 0; i < df.chunk_nr; i++)
+		h->chunks[chunk + i].head = chunk;
+	pages_forget(h->u->pages, (uint64_t)chunk * UMEM_CHUNK_BYTES, (uint64_t)df.chunk_nr * UMEM_CHUNK_BYTES);
+	back_with_memory(h, chunk, df.chunk_nr);
+	*ret_chunk = chunk;
+	return 0;
 }
 
 /* ---- allocation ---- */
 
 void
-heap_run_index(struct umem_heap *h, uint32_t chunk, uint32_t chunk_nr, uint32_t class_idx,
-	  uint32_t free_nr)
+heap_read_ahead(struct umem_heap *h, const struct heap_chunk *c, const d_list_t *list)
 {
-	struct heap_chunk *c = &h->chunks[chunk];
+	const d_list_t *at = c->link.next;
 
-	for (uint32_t i = 0; i < chunk_nr; i++)
-		h->chunks[chunk + i].head = chunk;
-	c->free_nr = free_nr;
-	c->word    = 0;
-	c->slot_nr = heap_run_slot_nr(class_idx, chunk_nr);
-	c->slots   = heap_bitmap_bytes(c->slot_nr);
+	for (uint32_t i = 0; h->u->paged && list != NULL && at != list && i < AHEAD_NR; i++, at = at->next) {
+		uint64_t chunk = d_list_entry(at, struct heap_chunk, link) - h->chunks;
+
+		pages_read_ahead(h->u->pages, chunk * UMEM_CHUNK_BYTES, UMEM_CHUNK_BYTES);
+	}
+}
+
+void
+heap_run_index(struct umem_heap *h, uint32_t chunk)
+{
+	const struct umem_chunk_df *df = &h->tab[chunk];
+	struct heap_chunk          *c = &h->chunks[chunk];
+
+	c->word = 0;
+	c->slot_nr = heap_run_slot_nr(df->class_idx, df->chunk_nr);
+	c->free_nr = c->slot_nr - (df->count - 1);
+	c->slots = df->kind == UMEM_CHUNK_RUN ? heap_bitmap_bytes(c->slot_nr)
+					      : df->chunk_nr * UMEM_CHUNK_BYTES - c->slot_nr * heap_class_bytes[df->class_idx];
 	d_list_init(&c->link);
-	if (free_nr > 0)
-		d_list_add(&c->link, &h->partial[class_idx]);
+	if (c->free_nr > 0)
+		d_list_add(&c->link, &h->partial[df->class_idx]);
 }
 
 /** Make a run: as long as the class likes, shorter where the heap is fragmented. */
 static int
-run_create(struct umem_heap *h, uint32_t class_idx, struct heap_op *op, uint32_t *ret_chunk)
+run_create(struct umem_heap *h, uint32_t class_idx, struct heap_op *ops, uint32_t *op_nr)
 {
-	uint32_t  want = class_run_chunks(h, class_idx);
-	uint32_t  chunk, slot_nr;
-	uint64_t *bitmap;
-	int       rc;
+	struct umem_chunk_df df = {.kind = UMEM_CHUNK_SLOTS, .class_idx = class_idx, .count = 1};
+	uint32_t             chunk, slot_nr;
+	uint64_t            *bitmap;
+	int                  rc;
 
-	while ((chunk = span_take(h, want)) == 0 && want > 1)
-		want /= 2;
-	if (chunk == 0)
-		return -DER_NOSPACE;
-	slot_nr = heap_run_slot_nr(class_idx, want);
-	bitmap  = heap_run_bitmap(h, chunk);
-	rc      = umem_tx_add(h->u, &h->tab[chunk], sizeof(h->tab[chunk]));
-	if (rc == 0)
-		rc = umem_tx_fresh(h->u, bitmap, heap_bitmap_bytes(slot_nr));
-	if (rc != 0) {
-		span_release(h, chunk, want);
+	df.chunk_nr = class_run_chunks(h, class_idx);
+	while ((rc = heap_chunks_take(h, df, &chunk)) == -DER_NOSPACE && df.chunk_nr > 1)
+		df.chunk_nr /= 2;
+	if (rc != 0)
 		return rc;
-	}
-	h->tab[chunk] = (struct umem_chunk_df){
-	    .kind = UMEM_CHUNK_RUN, .class_idx = class_idx, .chunk_nr = want};
+	heap_run_index(h, chunk);
+	ops[(*op_nr)++] = (struct heap_op){HEAP_OP_RUN, chunk, df.chunk_nr, class_idx};
+	slot_nr = h->chunks[chunk].slot_nr;
+	bitmap = heap_run_bitmap(h, chunk);
+	D_ASSERT(bitmap != NULL); /* it is nowhere, so it need not be read */
 	memset(bitmap, 0, heap_bitmap_bytes(slot_nr));
 	for (uint32_t slot = slot_nr; slot < heap_bitmap_bytes(slot_nr) * 8; slot++)
-		bitmap[slot / 64] |= 1ULL << (slot % 64);
-	heap_run_index(h, chunk, want, class_idx, slot_nr);
-	*op        = (struct heap_op){HEAP_OP_RUN, chunk, want, class_idx};
-	*ret_chunk = chunk;
-	return 0;
+		bit_set(bitmap, slot);
+	return umem_tx_fresh(h->u, bitmap, heap_bitmap_bytes(slot_nr));
 }
 
 static int
-slot_alloc(struct umem_heap *h, uint32_t chunk, uint32_t class_idx, umem_off_t *ret_off)
+slot_take(struct umem_heap *h, uint32_t chunk, uint32_t class_idx, umem_off_t *ret_off)
 {
-	struct heap_chunk *c      = &h->chunks[chunk];
+	struct heap_chunk *c = &h->chunks[chunk];
 	uint64_t          *bitmap = heap_run_bitmap(h, chunk);
-	uint32_t           word   = c->word;
-	uint32_t           slot;
+	uint32_t           word = c->word, slot;
 	int                rc;
 
+	if (UNLIKELY(bitmap == NULL))
+		return h->u->err;
 	while (bitmap[word] == ~0ULL)
 		word++;
 	D_ASSERT(word * 64 < c->slot_nr);
 	rc = umem_tx_add(h->u, &bitmap[word], sizeof(bitmap[word]));
+	if (rc == 0)
+		rc = umem_tx_add(h->u, &h->tab[chunk], sizeof(h->tab[chunk]));
 	if (rc != 0)
 		return rc;
 	slot = word * 64 + __builtin_ctzll(~bitmap[word]);
-	bitmap[word] |= 1ULL << (slot % 64);
+	bit_set(bitmap, slot);
+	h->tab[chunk].count++;
 	c->word = word;
-	if (--c->free_nr == 0)
+	if (--c->free_nr == 0) {
+		heap_read_ahead(h, c, &h->partial[class_idx]);
 		d_list_del(&c->link);
+	}
 	h->used_bytes += heap_class_bytes[class_idx];
-	*ret_off = (uint64_t)chunk * UMEM_CHUNK_BYTES + c->slots +
-		   (uint64_t)slot * heap_class_bytes[class_idx];
+	*ret_off = (uint64_t)chunk * UMEM_CHUNK_BYTES + c->slots + (uint64_t)slot * heap_class_bytes[class_idx];
 	return 0;
 }
 
 static int
-large_alloc(struct umem_heap *h, size_t bytes, umem_off_t *ret_off, struct heap_op *op)
+slot_alloc(struct umem_heap *h, size_t bytes, umem_off_t *ret_off, struct heap_op *ops, uint32_t *op_nr)
+{
+	uint32_t class_idx = class_of(bytes), chunk;
+	int      rc = d_list_empty(&h->partial[class_idx]) ? run_create(h, class_idx, ops, op_nr) : 0;
+
+	/* No chunk is left: a larger slot will do. */
+	while (rc == -DER_NOSPACE && ++class_idx < UMEM_CLASS_NR)
+		rc = d_list_empty(&h->partial[class_idx]) ? rc : 0;
+	if (rc != 0)
+		return rc;
+	chunk = d_list_entry(h->partial[class_idx].next, struct heap_chunk, link) - h->chunks;
+	rc = slot_take(h, chunk, class_idx, ret_off);
+	if (rc == 0)
+		ops[(*op_nr)++] = (struct heap_op){HEAP_OP_SLOT, chunk, 0, class_idx};
+	return rc;
+}
+
+static int
+large_alloc(struct umem_heap *h, size_t bytes, umem_off_t *ret_off, struct heap_op *ops, uint32_t *op_nr)
 {
 	uint64_t chunk_nr = (bytes + UMEM_CHUNK_BYTES - 1) / UMEM_CHUNK_BYTES;
 	uint32_t chunk;
@@ -288,57 +324,62 @@ large_alloc(struct umem_heap *h, size_t bytes, umem_off_t *ret_off, struct heap_
 
 	if (chunk_nr > h->free_chunk_nr)
 		return -DER_NOSPACE;
-	chunk = span_take(h, chunk_nr);
-	if (chunk == 0)
-		return -DER_NOSPACE;
-	rc = umem_tx_add(h->u, &h->tab[chunk], sizeof(h->tab[chunk]));
-	if (rc != 0) {
-		span_release(h, chunk, chunk_nr);
+	rc = heap_chunks_take(h, (struct umem_chunk_df){.kind = UMEM_CHUNK_LARGE, .chunk_nr = chunk_nr}, &chunk);
+	if (rc != 0)
 		return rc;
-	}
-	h->tab[chunk] = (struct umem_chunk_df){.kind = UMEM_CHUNK_LARGE, .chunk_nr = chunk_nr};
-	h->chunks[chunk].head = chunk;
 	h->used_bytes += chunk_nr * UMEM_CHUNK_BYTES;
-	*op      = (struct heap_op){HEAP_OP_LARGE, chunk, chunk_nr, 0};
+	ops[(*op_nr)++] = (struct heap_op){HEAP_OP_LARGE, chunk, chunk_nr, 0};
 	*ret_off = (uint64_t)chunk * UMEM_CHUNK_BYTES;
 	return 0;
 }
 
 int
-heap_alloc(struct umem_heap *h, size_t bytes, umem_off_t *ret_off, struct heap_op *ops,
-	   uint32_t *op_nr)
+heap_alloc(struct umem_heap *h, size_t bytes, bool apart, umem_off_t *ret_off, struct heap_op *ops, uint32_t *op_nr)
 {
-	struct heap_chunk *c;
-	uint32_t           class_idx, chunk;
-	int                rc;
+	int rc;
 
 	*op_nr = 0;
-	if (bytes > UMEM_SLOT_MAX) {
-		rc = large_alloc(h, bytes, ret_off, &ops[0]);
-		*op_nr = rc == 0;
-		return rc;
-	}
-	class_idx = class_of(bytes);
-	c         = d_list_first(&h->partial[class_idx], struct heap_chunk, link);
-	if (c == NULL) {
-		rc     = run_create(h, class_idx, &ops[0], &chunk);
-		*op_nr = rc == 0;
-		/* No chunk is left: a larger slot will do. */
-		while (rc == -DER_NOSPACE && c == NULL && ++class_idx < UMEM_CLASS_NR)
-			c = d_list_first(&h->partial[class_idx], struct heap_chunk, link);
-		if (rc != 0 && c == NULL)
-			return rc;
-	}
-	if (c != NULL)
-		chunk = c - h->chunks;
-	rc = slot_alloc(h, chunk, class_idx, ret_off);
-	if (rc != 0)
-		return rc;
-	ops[(*op_nr)++] = (struct heap_op){HEAP_OP_SLOT, chunk, 0, class_idx};
-	return 0;
+	if (bytes > UMEM_SLOT_MAX)
+		return large_alloc(h, bytes, ret_off, ops, op_nr);
+	if (bytes > (size_t)HEAP_TRAY_ALLOC_GRANULES * UMEM_ALIGN_BYTES)
+		return slot_alloc(h, bytes, ret_off, ops, op_nr);
+	rc = (apart ? slot_alloc : tray_alloc)(h, bytes, ret_off, ops, op_nr);
+	return rc != -DER_NOSPACE ? rc : (apart ? tray_alloc : slot_alloc)(h, bytes, ret_off, ops, op_nr);
 }
 
-/* ---- release ---- */
+/* ---- what lies where ---- */
+
+/** The first chunk of the run, trays or large allocation that @off is in; 0: none. */
+static uint32_t
+head_of(const struct umem_heap *h, umem_off_t off)
+{
+	uint32_t head = off < h->bytes ? h->chunks[off / UMEM_CHUNK_BYTES].head : 0;
+
+	return off / UMEM_CHUNK_BYTES < (uint64_t)head + h->tab[head].chunk_nr ? head : 0;
+}
+
+uint64_t
+heap_reach(const struct umem_heap *h, umem_off_t off, uint64_t page_bytes, bool *ret_whole)
+{
+	uint32_t                    head = head_of(h, off);
+	const struct umem_chunk_df *df = &h->tab[head];
+	uint64_t                    page_end = align_down(off, page_bytes) + page_bytes;
+	uint64_t                    first = (uint64_t)head * UMEM_CHUNK_BYTES;
+	uint64_t                    end = first + (uint64_t)df->chunk_nr * UMEM_CHUNK_BYTES;
+	uint32_t                    slot_bytes;
+
+	*ret_whole = head != 0 && (df->kind == UMEM_CHUNK_TRAYS || page_end == end);
+	if (head == 0 || *ret_whole)
+		return 1;
+	if (df->kind == UMEM_CHUNK_LARGE)
+		return end - off;
+	first += h->chunks[head].slots;
+	if (off < first)
+		return 1;
+	slot_bytes = heap_class_bytes[df->class_idx];
+	*ret_whole = (uint32_t)(page_end - first) % slot_bytes == 0;
+	return MIN_OF((uint64_t)(slot_bytes - (uint32_t)(off - first) % slot_bytes), end - off);
+}
 
 /** Slot number of @off in the run that begins at @chunk, or UINT32_MAX when no slot starts there. */
 static uint32_t
@@ -356,42 +397,45 @@ slot_of(const struct umem_heap *h, uint32_t chunk, umem_off_t off)
 bool
 heap_is_allocated(const struct umem_heap *h, umem_off_t off)
 {
-	uint32_t chunk = off / UMEM_CHUNK_BYTES;
-	uint32_t slot;
+	uint32_t        chunk = head_of(h, off), slot;
+	const uint64_t *bitmap;
 
-	if (off >= h->bytes || chunk < h->first_chunk)
-		return false;
-	chunk = h->chunks[chunk].head;
-	if (chunk < h->first_chunk)
+	if (chunk == 0)
 		return false;
 	if (h->tab[chunk].kind == UMEM_CHUNK_LARGE)
 		return off == (uint64_t)chunk * UMEM_CHUNK_BYTES;
-	if (h->tab[chunk].kind != UMEM_CHUNK_RUN ||
-	    off / UMEM_CHUNK_BYTES >= chunk + h->tab[chunk].chunk_nr)
-		return false;
+	if (h->tab[chunk].kind == UMEM_CHUNK_TRAYS)
+		return tray_is_allocated(h, off);
 	slot = slot_of(h, chunk, off);
-	return slot != UINT32_MAX && (heap_run_bitmap(h, chunk)[slot / 64] >> (slot % 64) & 1) != 0;
+	bitmap = slot == UINT32_MAX ? NULL : heap_run_bitmap(h, chunk);
+	return bitmap != NULL && bit_get(bitmap, slot);
 }
 
-static void
-chunks_release(struct umem_heap *h, uint32_t chunk, uint32_t chunk_nr)
+/* ---- release ---- */
+
+void
+heap_chunks_release(struct umem_heap *h, uint32_t chunk)
 {
+	uint32_t chunk_nr = h->tab[chunk].chunk_nr;
+
 	umem_tx_add_reserved(h->u, &h->tab[chunk], sizeof(h->tab[chunk]));
 	memset(&h->tab[chunk], 0, sizeof(h->tab[chunk]));
+	pages_forget(h->u->pages, (uint64_t)chunk * UMEM_CHUNK_BYTES, (uint64_t)chunk_nr * UMEM_CHUNK_BYTES);
 	span_release(h, chunk, chunk_nr);
 }
 
 static void
 slot_release(struct umem_heap *h, uint32_t chunk, uint32_t slot)
 {
-	struct heap_chunk *c         = &h->chunks[chunk];
+	struct heap_chunk *c = &h->chunks[chunk];
 	uint32_t           class_idx = h->tab[chunk].class_idx;
-	uint32_t           chunk_nr  = h->tab[chunk].chunk_nr;
-	uint64_t          *word      = &heap_run_bitmap(h, chunk)[slot / 64];
+	uint64_t          *bitmap = heap_run_bitmap(h, chunk);
 
-	D_ASSERT((*word >> (slot % 64) & 1) != 0); /* else released twice */
-	umem_tx_add_reserved(h->u, word, sizeof(*word));
-	*word &= ~(1ULL << (slot % 64));
+	D_ASSERT(bitmap != NULL && bit_get(bitmap, slot)); /* else released twice */
+	umem_tx_add_reserved(h->u, &bitmap[slot / 64], sizeof(*bitmap));
+	umem_tx_add_reserved(h->u, &h->tab[chunk], sizeof(h->tab[chunk]));
+	bit_clear(bitmap, slot);
+	h->tab[chunk].count--;
 	if (slot / 64 < c->word)
 		c->word = slot / 64;
 	h->used_bytes -= heap_class_bytes[class_idx];
@@ -401,24 +445,24 @@ slot_release(struct umem_heap *h, uint32_t chunk, uint32_t slot)
 	if (c->free_nr == c->slot_nr &&
 	    (c->link.next != &h->partial[class_idx] || c->link.prev != &h->partial[class_idx])) {
 		d_list_del(&c->link);
-		chunks_release(h, chunk, chunk_nr);
+		heap_chunks_release(h, chunk);
 	}
 }
 
 void
 heap_free_apply(struct umem_heap *h, umem_off_t off)
 {
-	uint32_t chunk = h->chunks[off / UMEM_CHUNK_BYTES].head;
+	uint32_t chunk = head_of(h, off);
 
-	if (h->tab[chunk].kind == UMEM_CHUNK_LARGE) {
-		uint32_t chunk_nr = h->tab[chunk].chunk_nr;
-
-		h->used_bytes -= (uint64_t)chunk_nr * UMEM_CHUNK_BYTES;
-		chunks_release(h, chunk, chunk_nr);
-		return;
+	D_ASSERT(chunk != 0); /* else released twice */
+	if (h->tab[chunk].kind == UMEM_CHUNK_TRAYS) {
+		tray_free(h, off);
+	} else if (h->tab[chunk].kind == UMEM_CHUNK_LARGE) {
+		h->used_bytes -= (uint64_t)h->tab[chunk].chunk_nr * UMEM_CHUNK_BYTES;
+		heap_chunks_release(h, chunk);
+	} else {
+		slot_release(h, chunk, slot_of(h, chunk, off));
 	}
-	D_ASSERT(h->tab[chunk].kind == UMEM_CHUNK_RUN); /* else released twice */
-	slot_release(h, chunk, slot_of(h, chunk, off));
 }
 
 void
@@ -433,13 +477,16 @@ heap_op_undo(struct umem_heap *h, const struct heap_op *op)
 			d_list_add(&c->link, &h->partial[op->class_idx]);
 		h->used_bytes -= heap_class_bytes[op->class_idx];
 		break;
+	case HEAP_OP_GRANULES:
+		tray_gained(h, op->chunk, op->nr);
+		break;
 	case HEAP_OP_RUN:
 		d_list_del(&c->link);
-		span_release(h, op->chunk, op->chunk_nr);
+		span_release(h, op->chunk, op->nr);
 		break;
 	case HEAP_OP_LARGE:
-		h->used_bytes -= (uint64_t)op->chunk_nr * UMEM_CHUNK_BYTES;
-		span_release(h, op->chunk, op->chunk_nr);
+		h->used_bytes -= (uint64_t)op->nr * UMEM_CHUNK_BYTES;
+		span_release(h, op->chunk, op->nr);
 		break;
 	}
 }
@@ -449,17 +496,17 @@ heap_op_undo(struct umem_heap *h, const struct heap_op *op)
 int
 heap_index_create(struct umem_heap *h)
 {
-	uint64_t tab_end;
-
 	h->chunk_nr    = h->bytes / UMEM_CHUNK_BYTES;
-	tab_end        = UMEM_TAB_OFF + (uint64_t)h->chunk_nr * sizeof(*h->tab);
-	h->first_chunk = (tab_end + UMEM_CHUNK_BYTES - 1) / UMEM_CHUNK_BYTES;
+	h->first_chunk = (heap_table_end(h) + UMEM_CHUNK_BYTES - 1) / UMEM_CHUNK_BYTES;
 	h->tab         = (struct umem_chunk_df *)(h->base + UMEM_TAB_OFF);
 	h->chunks      = calloc(h->chunk_nr, sizeof(*h->chunks));
 	if (h->chunks == NULL)
 		return -DER_NOMEM;
 	for (uint32_t i = 0; i < UMEM_CLASS_NR; i++)
 		d_list_init(&h->partial[i]);
+	d_list_init(&h->roomy);
+	for (uint32_t i = 0; i < ARRAY_NR(h->tight); i++)
+		d_list_init(&h->tight[i]);
 	for (uint32_t i = 0; i < HEAP_BIN_NR; i++)
 		d_list_init(&h->bins[i]);
 	return 0;
@@ -511,4 +558,10 @@ uint64_t
 heap_fixed_bytes(const struct umem_heap *h)
 {
 	return (uint64_t)h->first_chunk * UMEM_CHUNK_BYTES;
+}
+
+uint64_t
+heap_table_end(const struct umem_heap *h)
+{
+	return UMEM_TAB_OFF + (uint64_t)h->chunk_nr * sizeof(*h->tab);
 }

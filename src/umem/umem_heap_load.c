@@ -5,33 +5,92 @@
 #include <stdlib.h>
 #include <string.h>
 #include "base/log.h"
+#include "umem/umem_ckpt.h"
 #include "umem/umem_heap.h"
 
-/** Index the run at @chunk, whose table entry was checked. */
-static int
-load_run(struct umem_heap *h, uint32_t chunk)
-{
-	const struct umem_chunk_df *df     = &h->tab[chunk];
-	const uint64_t             *bitmap = heap_run_bitmap(h, chunk);
-	uint32_t                    slot_nr, free_nr = 0;
+#define COUNT_NR 1024U /**< chunks whose bitmaps are asked for together */
 
-	if (df->class_idx >= UMEM_CLASS_NR || df->chunk_nr > 8 ||
-	    (slot_nr = heap_run_slot_nr(df->class_idx, df->chunk_nr)) == 0) {
-		D_ERROR("heap chunk %u: run of unknown class %u, length %u: damaged\n", chunk,
-			df->class_idx, df->chunk_nr);
-		return -DER_DF_INVAL;
-	}
-	for (uint32_t word = 0; word < heap_bitmap_bytes(slot_nr) / 8; word++)
-		free_nr += 64 - __builtin_popcountll(bitmap[word]);
-	for (uint32_t slot = slot_nr; slot < heap_bitmap_bytes(slot_nr) * 8; slot++) {
-		if ((bitmap[slot / 64] >> (slot % 64) & 1) == 0) {
-			D_ERROR("heap chunk %u: bitmap damaged beyond slot %u\n", chunk, slot_nr);
-			return -DER_DF_INVAL;
+static bool
+run_is_sound(const struct umem_chunk_df *df)
+{
+	uint32_t slot_nr;
+
+	if (df->class_idx >= UMEM_CLASS_NR || df->chunk_nr == 0 || df->chunk_nr > 8)
+		return false;
+	slot_nr = heap_run_slot_nr(df->class_idx, df->chunk_nr);
+	return slot_nr > 0 && slot_nr <= UMEM_CHUNK_BYTES / UMEM_ALIGN_BYTES && df->count <= slot_nr + 1;
+}
+
+/** Slots in use; -1: its bitmap cannot be read, or is damaged. */
+static int
+run_count(const struct umem_heap *h, uint32_t chunk)
+{
+	const uint64_t *bitmap = heap_run_bitmap(h, chunk);
+	uint32_t        slot_nr = heap_run_slot_nr(h->tab[chunk].class_idx, h->tab[chunk].chunk_nr);
+	uint32_t        bit_nr = heap_bitmap_bytes(slot_nr) * 8, nr = 0;
+
+	if (bitmap == NULL)
+		return -1;
+	for (uint32_t slot = slot_nr; slot < bit_nr; slot++)
+		if (!bit_get(bitmap, slot))
+			return -1;
+	for (uint32_t word = 0; word < bit_nr / 64; word++)
+		nr += __builtin_popcountll(bitmap[word]);
+	return (int)(nr - (bit_nr - slot_nr));
+}
+
+struct counting {
+	struct umem_heap *h;
+	uint32_t          chunk;
+};
+
+static void
+counting_look(void *arg)
+{
+	const struct counting *c = arg;
+
+	for (uint32_t chunk = c->chunk; chunk < MIN_OF(c->chunk + COUNT_NR, c->h->chunk_nr); chunk++)
+		if (c->h->tab[chunk].kind == UMEM_CHUNK_RUN && c->h->tab[chunk].count == 0)
+			(void)heap_run_bitmap(c->h, chunk);
+}
+
+/** The released format has no counts. They follow from what is durable, so they need no transaction. */
+MAY_YIELD static int
+count_runs(struct umem_heap *h)
+{
+	struct counting c = {.h = h};
+	int             rc = 0, nr;
+
+	for (uint32_t chunk = h->first_chunk; rc == 0 && chunk < h->chunk_nr; chunk++) {
+		struct umem_chunk_df *df = &h->tab[chunk];
+
+		if (df->kind != UMEM_CHUNK_RUN || df->count != 0 || !run_is_sound(df))
+			continue;
+		if (c.chunk == 0 || chunk >= c.chunk + COUNT_NR) {
+			c.chunk = chunk;
+			rc = umem_warm(h->u, counting_look, &c);
 		}
+		nr = rc != 0 ? -1 : run_count(h, chunk);
+		df->count = nr + 1;
+		ckpt_dirty(h->u->ckpt, umem_off(h->u, df), sizeof(*df));
 	}
-	heap_run_index(h, chunk, df->chunk_nr, df->class_idx, free_nr);
-	h->used_bytes += (uint64_t)(slot_nr - free_nr) * heap_class_bytes[df->class_idx];
-	return 0;
+	return rc;
+}
+
+static bool
+entry_is_sound(const struct umem_heap *h, uint32_t chunk)
+{
+	const struct umem_chunk_df *df = &h->tab[chunk];
+
+	if (df->chunk_nr == 0 || df->chunk_nr > h->chunk_nr - chunk)
+		return false;
+	for (uint32_t i = 1; i < df->chunk_nr; i++)
+		if (df[i].kind != UMEM_CHUNK_NONE)
+			return false;
+	if (df->kind == UMEM_CHUNK_TRAYS)
+		return df->chunk_nr == 1 && df->class_idx <= UMEM_CHUNK_BYTES / UMEM_TRAY_BYTES && df->count > 0 &&
+		       df->count <= HEAP_TRAY_CHUNK_GRANULES + 1;
+	return df->kind == UMEM_CHUNK_LARGE || (heap_is_run(df) && run_is_sound(df) && df->count > 0);
 }
 
 static int
@@ -39,22 +98,22 @@ load_chunk(struct umem_heap *h, uint32_t chunk)
 {
 	const struct umem_chunk_df *df = &h->tab[chunk];
 
-	if (df->chunk_nr == 0 || df->chunk_nr > h->chunk_nr - chunk ||
-	    (df->kind != UMEM_CHUNK_RUN && df->kind != UMEM_CHUNK_LARGE)) {
-		D_ERROR("heap chunk table, entry %u: kind %u, length %u: damaged\n", chunk,
-			df->kind, df->chunk_nr);
+	if (!entry_is_sound(h, chunk)) {
+		D_ERROR("heap chunk %u (kind %u, class %u, count %u, length %u) is damaged", chunk, df->kind, df->class_idx,
+			df->count, df->chunk_nr);
 		return -DER_DF_INVAL;
 	}
-	for (uint32_t i = 1; i < df->chunk_nr; i++) {
-		if (h->tab[chunk + i].kind != UMEM_CHUNK_NONE) {
-			D_ERROR("heap chunk table: %u overlaps %u: damaged\n", chunk + i, chunk);
-			return -DER_DF_INVAL;
-		}
+	for (uint32_t i = 0; i < df->chunk_nr; i++)
+		h->chunks[chunk + i].head = chunk;
+	if (df->kind == UMEM_CHUNK_LARGE) {
+		h->used_bytes += (uint64_t)df->chunk_nr * UMEM_CHUNK_BYTES;
+	} else if (df->kind == UMEM_CHUNK_TRAYS) {
+		tray_index(h, chunk, df->count - 1);
+		h->used_bytes += (uint64_t)(df->count - 1) * UMEM_ALIGN_BYTES;
+	} else {
+		heap_run_index(h, chunk);
+		h->used_bytes += (uint64_t)(df->count - 1) * heap_class_bytes[df->class_idx];
 	}
-	if (df->kind == UMEM_CHUNK_RUN)
-		return load_run(h, chunk);
-	h->chunks[chunk].head = chunk;
-	h->used_bytes += (uint64_t)df->chunk_nr * UMEM_CHUNK_BYTES;
 	return 0;
 }
 
@@ -77,13 +136,15 @@ check_header(const struct umem_heap *h, const unsigned char uuid[16])
 	return 0;
 }
 
-int
+MAY_YIELD int
 heap_load(struct umem_heap *h, const unsigned char uuid[16])
 {
 	const struct umem_heap_df *df    = (const struct umem_heap_df *)h->base;
 	uint32_t                   chunk = h->first_chunk, span = 0;
 	int                        rc    = check_header(h, uuid);
 
+	if (rc == 0)
+		rc = count_runs(h);
 	while (rc == 0 && chunk < h->chunk_nr) {
 		if (h->tab[chunk].kind == UMEM_CHUNK_NONE) {
 			span++;
@@ -112,26 +173,17 @@ heap_load(struct umem_heap *h, const unsigned char uuid[16])
 static int
 check_run(const struct umem_heap *h, uint32_t chunk, uint64_t *used)
 {
-	const struct umem_chunk_df *df      = &h->tab[chunk];
-	const struct heap_chunk    *c       = &h->chunks[chunk];
-	const uint64_t             *bitmap  = heap_run_bitmap(h, chunk);
-	uint32_t                    slot_nr = heap_run_slot_nr(df->class_idx, df->chunk_nr);
-	uint32_t                    free_nr = 0;
+	const struct umem_chunk_df *df = &h->tab[chunk];
+	const struct heap_chunk    *c = &h->chunks[chunk];
+	int                         nr = run_count(h, chunk);
 
-	for (uint32_t word = 0; word < heap_bitmap_bytes(slot_nr) / 8; word++) {
-		uint32_t nr = 64 - __builtin_popcountll(bitmap[word]);
-
-		if (nr != 0 && word < c->word)
+	if (nr < 0 || df->count != nr + 1 || c->free_nr != c->slot_nr - nr || (c->free_nr > 0) == d_list_empty(&c->link))
+		return -DER_DF_INVAL;
+	for (uint32_t word = 0; word < c->word; word++)
+		if (heap_run_bitmap(h, chunk)[word] != UINT64_MAX)
 			return -DER_DF_INVAL;
-		free_nr += nr;
-	}
-	for (uint32_t i = 0; i < df->chunk_nr; i++) {
-		if (h->chunks[chunk + i].head != chunk)
-			return -DER_DF_INVAL;
-	}
-	*used += (uint64_t)(slot_nr - free_nr) * heap_class_bytes[df->class_idx];
-	return free_nr == c->free_nr && (free_nr > 0) == !d_list_empty(&c->link) ? 0
-										   : -DER_DF_INVAL;
+	*used += (uint64_t)nr * heap_class_bytes[df->class_idx];
+	return 0;
 }
 
 /** One step of the walk; *@chunk moves on. */
@@ -152,13 +204,15 @@ check_step(const struct umem_heap *h, uint32_t *chunk, uint64_t *used, uint64_t 
 			return -DER_DF_INVAL;
 	} else if (df->kind == UMEM_CHUNK_LARGE) {
 		*used += (uint64_t)len * UMEM_CHUNK_BYTES;
+	} else if (df->kind == UMEM_CHUNK_TRAYS) {
+		rc = tray_check(h, at, used);
 	} else {
-		rc = df->kind == UMEM_CHUNK_RUN ? check_run(h, at, used) : -DER_DF_INVAL;
+		rc = heap_is_run(df) ? check_run(h, at, used) : -DER_DF_INVAL;
 	}
 	if (rc != 0 || len == 0 || len > h->chunk_nr - at)
 		return -DER_DF_INVAL;
 	for (uint32_t i = 1; i < len; i++) {
-		if (h->tab[at + i].kind != UMEM_CHUNK_NONE)
+		if (h->tab[at + i].kind != UMEM_CHUNK_NONE || (df->kind != UMEM_CHUNK_NONE && h->chunks[at + i].head != at))
 			return -DER_DF_INVAL; /* invariant 1 */
 	}
 	*chunk = at + len;
@@ -172,7 +226,11 @@ heap_check(struct umem_heap *h)
 	uint32_t chunk = h->first_chunk;
 
 	while (chunk < h->chunk_nr) {
-		if (check_step(h, &chunk, &used, &free_nr) != 0) {
+		uint32_t scope = umem_scope_begin(h->u);
+		int      rc = check_step(h, &chunk, &used, &free_nr);
+
+		umem_scope_end(h->u, scope);
+		if (rc != 0) {
 			D_ERROR("heap: allocator's state wrong at chunk %u\n", chunk);
 			return -DER_DF_INVAL;
 		}

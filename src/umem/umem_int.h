@@ -9,10 +9,15 @@
 struct umem_log;
 struct umem_ckpt;
 struct umem_carry;
+struct umem_pages;
+struct umem_table;
 
 struct umem {
 	uint8_t          *base;
 	uint64_t          bytes;
+	bool              paged; /**< pages that hold something may be absent */
+	struct umem_pages *pages;
+	struct umem_table *table; /**< NULL: volatile */
 	unsigned char     uuid[16];
 	int               err; /**< not 0: the log or a checkpoint failed, nothing more is accepted */
 	struct umem_heap  heap;
@@ -31,5 +36,7 @@ struct umem {
 
 /** A write failed: refuse whatever comes, wake who waits. Logs the first time. */
 void umem_fail(struct umem *u, int rc, const char *what, const struct bio_blob *blob);
+/** Until the log has, durably, all that the heap holds now. */
+MAY_YIELD int umem_log_sync(struct umem *u) MUST_CHECK;
 /** After a pause, since there was no memory, and not too often yet? Each repeats only what may be written twice. */
 MAY_YIELD bool umem_try_again(int rc, uint32_t *try_nr);

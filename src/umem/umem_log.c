@@ -18,7 +18,7 @@
  * Should commits that do not wait come faster than they can be written, batches grow to
  * LARGE_BUF_BYTES, and at BEHIND_BYTES they do wait, for the writer.
  *
- * Space: a commit that finds the log over SOFT_PCT is staged, then waits until a checkpoint has
+ * Space: a commit that finds the log over SOFT_PCT, or twice as long as replay wants it, is staged, then waits until a checkpoint has
  * trimmed it. The rest of the ring is for those who commit meanwhile; a record that would not fit
  * even there is refused with NOSPACE and its transaction aborted, nothing lost.
  *
@@ -30,6 +30,7 @@
  *  4. A batch is durable only with the data its records note, so the next one, on the medium, proves
  *     that too. proven_seq never passes a batch with data that is the last durable one, nor what the last durable
  *     one says to be in place of the data that records carry (umem_carry.c).
+ *  5. No batch begins at or behind the header's reach_vpos, so replay need not search the whole ring for one.
  */
 #define D_LOGFAC LOG_FAC_UMEM
 
@@ -51,6 +52,7 @@
 #define LAZY_BYTES       (768u << 10)
 #define LAZY_NS          (20 * NSEC_PER_MSEC) /**< longer than a large write takes, whose record would wait for this flush */
 #define LARGE_BUF_BYTES  (8u << 20)  /**< a batch while the writer is behind */
+#define REACH_BYTES      (64ULL << 20)
 #define BEHIND_BYTES     (32u << 20) /**< staged, not written: more, and commits wait for the writer */
 
 /* ---- the ring ---- */
@@ -380,21 +382,78 @@ log_is_nearly_full(const struct umem_log *log)
 	return log_used_bytes(log) > log->ring_bytes / 100 * SOFT_PCT;
 }
 
+/** Checkpoints do not keep up. */
+static bool
+is_too_long(const struct umem_log *log)
+{
+	return log_is_nearly_full(log) || log_used_bytes(log) / 2 > log->threshold_bytes;
+}
+
 MAY_YIELD int
 log_wait_space(struct umem_log *log)
 {
 	int rc = log->u->err;
 
-	while (rc == 0 && (log_is_nearly_full(log) || log->staged_bytes > BEHIND_BYTES)) {
+	while (rc == 0 && (is_too_long(log) || log->staged_bytes > BEHIND_BYTES)) {
 		struct log_waiter w = {.seq = 0};
 
-		if (log_is_nearly_full(log))
+		if (is_too_long(log))
 			ckpt_kick(log->u->ckpt);
 		log_wake_writer(log);
 		ult_eventual_init(&w.ev);
 		d_list_add_tail(&w.link, &log->space_waiters);
 		rc = ult_eventual_wait(&w.ev);
 	}
+	return rc;
+}
+
+/* ---- writing the header ---- */
+
+static uint32_t
+hdr_crc(struct wal_hdr_df *hdr)
+{
+	uint32_t saved = hdr->crc, crc;
+
+	hdr->crc = 0;
+	crc      = d_crc32c(0, hdr, sizeof(*hdr));
+	hdr->crc = saved;
+	return crc;
+}
+
+/** Both copies, the one not in force first. With hdr_lock, while the writer runs. */
+MAY_YIELD static int
+hdr_write(struct umem_log *log)
+{
+	struct iovec iov  = {log->hdr, sizeof(*log->hdr)};
+	uint32_t     copy = !log->hdr_copy, try_nr = 0;
+	int          rc   = 0;
+
+	log->hdr->version = WAL_VERSION;
+	log->hdr->hdr_seq++;
+	log->hdr->reach_vpos = log->head_vpos + REACH_BYTES;
+	log->hdr->crc = hdr_crc(log->hdr);
+	for (int i = 0; rc == 0 && i < 2; i++) {
+		do
+			rc = bio_writev_flush(log->blob, copy * BIO_BLOCK_BYTES, &iov, 1);
+		while (umem_try_again(rc, &try_nr));
+		copy = !copy;
+	}
+	if (rc == 0)
+		log->reach_vpos = log->hdr->reach_vpos;
+	return rc;
+}
+
+/** Invariant 5. */
+MAY_YIELD static int
+reach_extend(struct umem_log *log)
+{
+	int rc;
+
+	if (LIKELY(log->head_vpos < log->reach_vpos))
+		return 0;
+	ult_mutex_lock(&log->hdr_lock);
+	rc = hdr_write(log);
+	ult_mutex_unlock(&log->hdr_lock);
 	return rc;
 }
 
@@ -470,7 +529,9 @@ write_batch(struct umem_log *log, struct log_buf *buf)
 	df->unplaced_nr = end_seq - MIN_OF(carry_placed_seq(log->u), end_seq);
 	memset(buf->mem + buf->used, 0, padded - buf->used);
 	df->crc = log_batch_crc(df);
-	rc      = data_flush_start(log, buf, &flush);
+	rc = reach_extend(log);
+	if (rc == 0)
+		rc = data_flush_start(log, buf, &flush);
 	if (rc != 0)
 		return rc;
 	rc = log_ring_io(log, log->head_vpos, buf->mem, padded, true);
@@ -601,38 +662,7 @@ log_stop_writer(struct umem_log *log)
 	log->writer = NULL;
 }
 
-/* ---- header ---- */
-
-static uint32_t
-hdr_crc(struct wal_hdr_df *hdr)
-{
-	uint32_t saved = hdr->crc, crc;
-
-	hdr->crc = 0;
-	crc      = d_crc32c(0, hdr, sizeof(*hdr));
-	hdr->crc = saved;
-	return crc;
-}
-
-/** Both copies, the one not in force first. */
-MAY_YIELD static int
-hdr_write(struct umem_log *log)
-{
-	struct iovec iov  = {log->hdr, sizeof(*log->hdr)};
-	uint32_t     copy = !log->hdr_copy, try_nr = 0;
-	int          rc   = 0;
-
-	log->hdr->version = WAL_VERSION;
-	log->hdr->hdr_seq++;
-	log->hdr->crc = hdr_crc(log->hdr);
-	for (int i = 0; rc == 0 && i < 2; i++) {
-		do
-			rc = bio_writev_flush(log->blob, copy * BIO_BLOCK_BYTES, &iov, 1);
-		while (umem_try_again(rc, &try_nr));
-		copy = !copy;
-	}
-	return rc;
-}
+/* ---- reading the header, and new ones ---- */
 
 static bool
 version_is_read(uint32_t version)
@@ -721,18 +751,47 @@ log_format(struct umem_log *log, uint64_t format_id)
 	return rc != 0 ? rc : hdr_write(log);
 }
 
-MAY_YIELD int
-log_begin_gen(struct umem_log *log)
+static void
+hdr_set_start(struct umem_log *log, uint64_t vpos, uint64_t seq)
 {
-	log->durable_seq     = log->u->last_seq;
-	log->proven_seq      = log->u->last_seq;
-	log->tail_sealed     = true;
-	log->trim_vpos       = log->head_vpos;
-	log->hdr->gen       += 1;
-	log->hdr->clean      = 0;
-	log->hdr->start_vpos = log->head_vpos;
-	log->hdr->start_seq  = log->u->last_seq + 1;
-	return hdr_write(log);
+	log->hdr->start_vpos = vpos;
+	log->hdr->start_seq = seq + 1;
+	log->hdr->start_gen = log->hdr->gen;
+}
+
+/** It settles what the last replay made of the tail. */
+MAY_YIELD static int
+first_seal_write(struct umem_log *log)
+{
+	struct log_buf *buf = buf_get(log, sizeof(struct wal_batch_df));
+	int             rc;
+
+	if (buf == NULL)
+		return -DER_NOMEM;
+	log->staged_bytes += BIO_BLOCK_BYTES;
+	log_check(log);
+	rc = write_batch(log, buf);
+	buf_put(log, buf);
+	return rc;
+}
+
+MAY_YIELD int
+log_begin_gen(struct umem_log *log, bool trim)
+{
+	int rc;
+
+	log->durable_seq = log->u->last_seq;
+	log->proven_seq = log->u->last_seq;
+	log->tail_sealed = true;
+	if (log->hdr->start_gen == 0)
+		log->hdr->start_gen = log->hdr->gen;
+	log->hdr->gen++;
+	log->hdr->clean = 0;
+	if (trim)
+		hdr_set_start(log, log->head_vpos, log->u->last_seq);
+	log->trim_vpos = log->hdr->start_vpos;
+	rc = hdr_write(log);
+	return rc != 0 || trim ? rc : first_seal_write(log);
 }
 
 MAY_YIELD int
@@ -741,9 +800,10 @@ log_trim(struct umem_log *log, uint64_t vpos, uint64_t seq)
 	uint64_t start = MIN_OF(vpos, log->head_vpos); /* a seal may be under way, behind the last transaction */
 	int      rc;
 
-	log->hdr->start_vpos = start;
-	log->hdr->start_seq  = seq + 1;
-	rc                   = hdr_write(log);
+	ult_mutex_lock(&log->hdr_lock);
+	hdr_set_start(log, start, seq);
+	rc = hdr_write(log);
+	ult_mutex_unlock(&log->hdr_lock);
 	if (rc != 0)
 		return rc;
 	log->trim_vpos = start;
@@ -792,6 +852,7 @@ log_create(struct umem *u, struct bio_blob *blob, struct umem_log **ret_log)
 	d_list_init(&log->ends);
 	d_list_init(&log->replayed);
 	ult_eventual_init(&log->wake);
+	ult_mutex_init(&log->hdr_lock);
 	*ret_log = log;
 	return 0;
 }

@@ -36,7 +36,9 @@ struct umem_log {
 	struct bio_blob *blob;
 	struct wal_hdr_df *hdr;      /**< block aligned; what is on the blob, or about to be */
 	uint32_t         hdr_copy;   /**< copy in force; the other one is written first */
+	struct ult_mutex hdr_lock;
 	uint64_t         ring_bytes;
+	uint64_t         reach_vpos; /**< as both copies of the header have it */
 	uint64_t         head_vpos;  /**< end of what is written */
 	uint64_t         trim_vpos;  /**< batches before it are not needed */
 	uint64_t         staged_bytes; /**< padded bytes behind head_vpos, staged or being written */
@@ -76,8 +78,8 @@ MAY_YIELD int  log_replay(struct umem_log *log) MUST_CHECK;
 MAY_YIELD int  log_replay_carried(struct umem_log *log) MUST_CHECK;
 /** Forget those of transactions up to @seq. */
 void log_carried_drop(struct umem_log *log, uint64_t seq);
-/** Start a new generation behind the tail: all before is in the checkpoint. */
-MAY_YIELD int  log_begin_gen(struct umem_log *log) MUST_CHECK;
+/** Start a new generation behind the tail. @trim: all before is in the checkpoint. */
+MAY_YIELD int  log_begin_gen(struct umem_log *log, bool trim) MUST_CHECK;
 MAY_YIELD int  log_start_writer(struct umem_log *log) MUST_CHECK;
 MAY_YIELD void log_stop_writer(struct umem_log *log);
 

@@ -3,19 +3,18 @@
  * What the heap keeps on its two blobs. Little-endian. Drawn in docs/formats/log.md and heap.md.
  *
  *   log blob:  header, header copy (a block each), then the ring
- *   meta blob: header, header copy, page table, double-write area, pages
+ *   meta blob: header, header copy, page table, spare slots, slots
  */
 #pragma once
 
 #include "bio/bio.h"
 
-#define UMEM_MEDIA_VERSION 3u
-#define UMEM_HDR_AREA      (2u * BIO_BLOCK_BYTES)
+#define UMEM_HDR_AREA (2U * BIO_BLOCK_BYTES)
 
 /* ---- log ---- */
 
-#define WAL_VERSION     4u
-#define WAL_VERSION_MIN 3u /**< carries no data, else the same */
+#define WAL_VERSION     5U
+#define WAL_VERSION_MIN 3U /**< carries no data, and has neither start_gen nor reach_vpos */
 #define WAL_HDR_MAGIC   0x6c6177736f616464ULL
 #define WAL_BATCH_MAGIC 0x62576144u
 
@@ -31,7 +30,9 @@ struct wal_hdr_df {
 	uint64_t      start_vpos; /**< where replay begins; position in the ring = vpos % ring_bytes */
 	uint64_t      start_seq;  /**< first transaction that is not in the checkpoint */
 	uint64_t      clean;      /**< 1: closed, the log holds nothing; 0: replay */
-	uint8_t       reserved[BIO_BLOCK_BYTES - 88];
+	uint64_t      start_gen;  /**< no batch that replay needs is of an earlier opening; 0: gen */
+	uint64_t      reach_vpos; /**< no batch begins at or behind it; 0: not known */
+	uint8_t       reserved[BIO_BLOCK_BYTES - 104];
 };
 _Static_assert(sizeof(struct wal_hdr_df) == BIO_BLOCK_BYTES, "durable layout");
 
@@ -80,10 +81,11 @@ _Static_assert(sizeof(struct wal_data_df) == 8, "durable layout");
 
 /* ---- checkpoint ---- */
 
-#define META_HDR_MAGIC  0x6174656d6f616464ULL
-#define META_DW_MAGIC   0x656c626f75446164ULL
-#define META_PAGE_BYTES 16384u
-#define META_DW_MAX     256u
+#define META_HDR_MAGIC        0x6174656d6f616464ULL
+#define META_VERSION          4U
+#define META_VERSION_RELEASED 3U /**< each page lies in the slot of its number */
+#define META_SLOT_MIX         0x9e3779b1U
+#define META_SLOT_UNMIX       0x0e8b2f51U
 
 struct meta_hdr_df {
 	uint64_t      magic;
@@ -93,9 +95,9 @@ struct meta_hdr_df {
 	uint64_t      format_id;
 	uint64_t      heap_bytes;
 	uint32_t      page_bytes;
-	uint32_t      dw_page_nr;
+	uint32_t      spare_nr; /**< slots beyond one for each page */
 	uint64_t      table_off;
-	uint64_t      dw_off;
+	uint64_t      spare_off; /**< a block, then the spare slots */
 	uint64_t      pages_off;
 	uint8_t       reserved[BIO_BLOCK_BYTES - 80];
 };
@@ -103,24 +105,26 @@ _Static_assert(sizeof(struct meta_hdr_df) == BIO_BLOCK_BYTES, "durable layout");
 
 /** Entry of the page table, by page number. */
 struct meta_page_df {
-	uint32_t crc;   /**< of the page; 0 when never written */
-	uint32_t check; /**< CRC-32C of (format_id, page number, crc, written) */
+	uint32_t crc;   /**< of the page; 0 when it is nowhere */
+	uint32_t check; /**< CRC-32C of (format_id, page number, crc, is it somewhere) ^ (slot ^ page number) * META_SLOT_MIX */
 };
 _Static_assert(sizeof(struct meta_page_df) == 8, "durable layout");
 
-struct meta_dw_entry_df {
-	uint32_t page;
-	uint32_t crc;
-};
+#define META_V3_PAGE_BYTES  16384U
+#define META_V3_ROUND_MAX   256U
+#define META_V3_ROUND_MAGIC 0x656c626f75446164ULL
 
-/** First block of the double-write area; the images follow it. */
-struct meta_dw_df {
-	uint64_t                magic;
-	uint64_t                format_id;
-	uint64_t                round;
-	uint32_t                page_nr;
-	uint32_t                crc; /**< of the block with this field zero */
-	struct meta_dw_entry_df pages[META_DW_MAX];
-	uint8_t                 reserved[BIO_BLOCK_BYTES - 32 - META_DW_MAX * 8];
+/** Version 3 wrote pages to the spare slots before it overwrote their own; the block in front of them says which. */
+struct meta_v3_round_df {
+	uint64_t magic;
+	uint64_t format_id;
+	uint64_t round;
+	uint32_t page_nr;
+	uint32_t crc; /**< of the block with this field zero */
+	struct {
+		uint32_t page;
+		uint32_t crc;
+	} pages[META_V3_ROUND_MAX];
+	uint8_t reserved[BIO_BLOCK_BYTES - 32 - META_V3_ROUND_MAX * 8];
 };
-_Static_assert(sizeof(struct meta_dw_df) == BIO_BLOCK_BYTES, "durable layout");
+_Static_assert(sizeof(struct meta_v3_round_df) == BIO_BLOCK_BYTES, "durable layout");

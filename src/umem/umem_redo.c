@@ -183,12 +183,12 @@ redo_next_data(const uint8_t **entries, size_t *bytes, struct redo_data *ret_dat
 }
 
 int
-redo_apply(uint8_t *base, uint64_t heap_bytes, const uint8_t *entries, size_t bytes,
-	   uint32_t entry_nr, redo_dirty_t dirty, void *arg)
+redo_apply(uint64_t heap_bytes, const uint8_t *entries, size_t bytes, uint32_t entry_nr, redo_put_t put, void *arg)
 {
 	struct redo_data data;
 	uint64_t         len, off;
 	uint32_t         kind;
+	int              rc;
 
 	for (uint32_t i = 0; i < entry_nr; i++) {
 		if (redo_next_data(&entries, &bytes, &data))
@@ -197,15 +197,16 @@ redo_apply(uint8_t *base, uint64_t heap_bytes, const uint8_t *entries, size_t by
 		    len > heap_bytes - off)
 			return -DER_DF_INVAL;
 		if (kind == REDO_ZERO) {
-			memset(base + off, 0, len);
+			rc = put(arg, off, len, NULL);
 		} else if (kind == REDO_WRITE && align_up(len, 8) <= bytes) {
-			memcpy(base + off, entries, len);
+			rc = put(arg, off, len, entries);
 			entries += align_up(len, 8);
 			bytes -= align_up(len, 8);
 		} else {
-			return -DER_DF_INVAL;
+			rc = -DER_DF_INVAL;
 		}
-		dirty(arg, off, len);
+		if (rc != 0)
+			return rc;
 	}
 	return bytes == 0 ? 0 : -DER_DF_INVAL;
 }

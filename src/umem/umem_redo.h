@@ -65,7 +65,7 @@ uint8_t *redo_encode_data(uint8_t *out, const struct redo_data *data, uint32_t *
 /** The data entry at *@entries, which moves on; false if there is no (well-formed) one. */
 bool redo_next_data(const uint8_t **entries, size_t *bytes, struct redo_data *ret_data);
 
-typedef void (*redo_dirty_t)(void *arg, uint64_t off, uint64_t len);
+/** @from NULL: zeroes. */
+typedef int (*redo_put_t)(void *arg, uint64_t off, uint64_t len, const void *from);
 /** Apply a record's entries, every one checked against @heap_bytes before; data entries change nothing. -DER_DF_INVAL */
-int redo_apply(uint8_t *base, uint64_t heap_bytes, const uint8_t *entries, size_t bytes,
-	       uint32_t entry_nr, redo_dirty_t dirty, void *arg) MUST_CHECK;
+int redo_apply(uint64_t heap_bytes, const uint8_t *entries, size_t bytes, uint32_t entry_nr, redo_put_t put, void *arg) MUST_CHECK;

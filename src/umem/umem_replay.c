@@ -5,7 +5,7 @@
  *
  * What does not match is either the tail, perhaps torn, which was never acknowledged; or damage to
  * what was. The writer has one batch in flight and writes the next only when it is durable, so any
- * whole batch of this generation further on, at its own position, proves damage: then opening is
+ * whole batch further on, at its own position, proves damage: then opening is
  * refused and nothing is written. The seal that follows a log fallen idle makes this hold for the
  * last batch as well.
  *
@@ -16,6 +16,9 @@
  *
  * Blocks that records carry are kept in memory until a later batch says that they are in place. What is
  * left at the end is written when everything else was found to be sound.
+ *
+ * An opening need not end with a checkpoint, so the log may hold several generations. Each begins with a seal, whose number says how
+ * much of the batch before it was applied.
  */
 #define D_LOGFAC LOG_FAC_UMEM
 
@@ -26,10 +29,12 @@
 #include "bio/bio_group.h"
 #include "umem/umem_ckpt.h"
 #include "umem/umem_log.h"
+#include "umem/umem_page.h"
 #include "umem/umem_redo.h"
 
 #define WINDOW_BYTES (1u << 20)
 #define DATA_CHUNK   (1u << 20)
+#define REDO_MIN     (4ULL << 20) /**< so much redo may wait in the smallest cache */
 
 struct replay {
 	struct umem_log *log;
@@ -37,6 +42,7 @@ struct replay {
 	uint64_t         window_vpos;
 	size_t           window_len;
 	uint64_t         end_vpos; /**< one lap behind the start */
+	uint64_t         gen;      /**< of the last batch; none of an earlier one can follow */
 	uint8_t         *large;    /**< a batch longer than a window */
 	size_t           large_cap;
 };
@@ -71,7 +77,7 @@ replay_map(struct replay *r, uint64_t vpos, size_t bytes, const uint8_t **ret_pt
 	return log_ring_io(r->log, vpos, r->large, bytes, false);
 }
 
-/** The whole batch at @vpos, or NULL in *ret_batch when there is none of this generation. */
+/** The whole batch at @vpos, or NULL in *ret_batch when there is none. */
 MAY_YIELD static int
 replay_batch(struct replay *r, uint64_t vpos, const struct wal_batch_df **ret_batch)
 {
@@ -87,8 +93,8 @@ replay_batch(struct replay *r, uint64_t vpos, const struct wal_batch_df **ret_ba
 	if (rc != 0)
 		return rc;
 	batch = (const struct wal_batch_df *)ptr;
-	if (batch->magic != WAL_BATCH_MAGIC || batch->format_id != hdr->format_id ||
-	    batch->gen != hdr->gen || batch->vpos != vpos || batch->len_bytes < sizeof(*batch) ||
+	if (batch->magic != WAL_BATCH_MAGIC || batch->format_id != hdr->format_id || batch->gen < r->gen ||
+	    batch->gen > hdr->gen || batch->vpos != vpos || batch->len_bytes < sizeof(*batch) ||
 	    align_up(batch->len_bytes, BIO_BLOCK_BYTES) > r->end_vpos - vpos)
 		return 0;
 	rc = replay_map(r, vpos, align_up(batch->len_bytes, BIO_BLOCK_BYTES), &ptr);
@@ -98,12 +104,6 @@ replay_batch(struct replay *r, uint64_t vpos, const struct wal_batch_df **ret_ba
 	if (batch->crc == log_batch_crc(batch))
 		*ret_batch = batch;
 	return 0;
-}
-
-static void
-note_dirty(void *arg, uint64_t off, uint64_t len)
-{
-	ckpt_dirty(arg, off, len);
 }
 
 static bool
@@ -227,16 +227,18 @@ count_complete(struct umem *u, const struct wal_batch_df *batch, uint32_t *ret_n
 	return 0;
 }
 
-/** Is @batch, which lies at @vpos, followed by another one? */
+/** Is @batch, which lies at @vpos, followed by another one? That tells how many of its records count: *@nr. */
 MAY_YIELD static int
-has_successor(struct replay *r, uint64_t vpos, const struct wal_batch_df *batch, bool *ret_has)
+has_successor(struct replay *r, uint64_t vpos, const struct wal_batch_df *batch, bool *ret_has, uint32_t *nr)
 {
-	uint64_t                   next_seq = batch->seq_first + batch->rec_nr;
-	const struct wal_batch_df *next     = NULL;
-	int                        rc;
+	struct wal_batch_df        was = *batch;
+	const struct wal_batch_df *next = NULL;
+	int                        rc = replay_batch(r, vpos + align_up(was.len_bytes, BIO_BLOCK_BYTES), &next);
 
-	rc       = replay_batch(r, vpos + align_up(batch->len_bytes, BIO_BLOCK_BYTES), &next);
-	*ret_has = next != NULL && next->seq_first == next_seq;
+	*ret_has = next != NULL && (next->gen == was.gen ? next->seq_first - was.seq_first == was.rec_nr
+							  : next->seq_first - was.seq_first <= was.rec_nr);
+	if (*ret_has)
+		*nr = next->seq_first - was.seq_first;
 	return rc;
 }
 
@@ -255,7 +257,7 @@ records_to_apply(struct replay *r, uint64_t vpos, const struct wal_batch_df **ba
 	*ret_nr = (*batch)->rec_nr;
 	if (((*batch)->flags & WAL_BATCH_DATA) == 0)
 		return 0;
-	rc = has_successor(r, vpos, *batch, &has);
+	rc = has_successor(r, vpos, *batch, &has, ret_nr);
 	if (rc == 0)
 		rc = replay_batch(r, vpos, batch);
 	if (rc == 0 && *batch == NULL)
@@ -290,8 +292,7 @@ apply_batch(struct umem *u, const struct wal_batch_df *batch, uint32_t rec_nr)
 		left -= sizeof(rec);
 		if (rec.len_bytes > left)
 			return -DER_DF_INVAL;
-		rc = redo_apply(u->base, u->bytes, at, rec.len_bytes, rec.entry_nr, note_dirty,
-				u->ckpt);
+		rc = redo_apply(u->bytes, at, rec.len_bytes, rec.entry_nr, pages_redo, u->pages);
 		if (rc == 0)
 			rc = carried_keep(u, u->last_seq + 1, at, rec.len_bytes);
 		at += rec.len_bytes;
@@ -308,10 +309,10 @@ MAY_YIELD static int
 check_tail(struct replay *r, uint64_t stop_vpos)
 {
 	const struct wal_batch_df *batch = NULL;
+	uint64_t                   reach = r->log->hdr->reach_vpos;
 	int                        rc    = 0;
 
-	for (uint64_t vpos = stop_vpos + BIO_BLOCK_BYTES; vpos < r->end_vpos;
-	     vpos += BIO_BLOCK_BYTES) {
+	for (uint64_t vpos = stop_vpos + BIO_BLOCK_BYTES; vpos < r->end_vpos && (reach == 0 || vpos < reach); vpos += BIO_BLOCK_BYTES) {
 		rc = replay_batch(r, vpos, &batch);
 		if (rc != 0)
 			return rc;
@@ -326,6 +327,18 @@ check_tail(struct replay *r, uint64_t stop_vpos)
 		}
 	}
 	return 0;
+}
+
+/** The log was written with more memory than there is now: what waits for its pages has to go there. */
+MAY_YIELD static int
+relieve(struct umem *u)
+{
+	int rc;
+
+	if (u->pages->redo_bytes <= MAX_OF(u->pages->cache->limit_bytes / 2, REDO_MIN))
+		return 0;
+	rc = table_begin(u->table);
+	return rc != 0 ? rc : pages_read_all(u->pages, true);
 }
 
 MAY_YIELD static int
@@ -343,6 +356,7 @@ replay_all(struct replay *r)
 			return rc;
 		if (batch == NULL || batch->seq_first != u->last_seq + 1)
 			break;
+		r->gen = batch->gen;
 		rc = records_to_apply(r, vpos, &batch, &rec_nr);
 		if (rc == 0)
 			rc = apply_batch(u, batch, rec_nr);
@@ -351,6 +365,8 @@ replay_all(struct replay *r)
 				"Restore the device, or destroy this pool shard and rebuild it\n",
 				bio_blob_name(r->log->blob), u->last_seq + 1);
 		}
+		if (rc == 0)
+			rc = relieve(u);
 		if (rc != 0)
 			return rc;
 		vpos += align_up(batch->len_bytes, BIO_BLOCK_BYTES);
@@ -362,11 +378,12 @@ replay_all(struct replay *r)
 MAY_YIELD int
 log_replay(struct umem_log *log)
 {
-	struct replay r = {.log = log};
+	struct replay r = {.log = log, .gen = log->hdr->start_gen != 0 ? log->hdr->start_gen : log->hdr->gen};
 	int           rc;
 
 	log->u->last_seq = log->hdr->start_seq - 1;
 	log->head_vpos   = log->hdr->start_vpos;
+	log->trim_vpos   = log->hdr->start_vpos;
 	if (log->hdr->clean == 1)
 		return 0;
 	r.end_vpos = log->hdr->start_vpos + log->ring_bytes;

@@ -1,86 +1,90 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Scrubbing: what the checkpoint has on the medium is read again and compared with its checksums. The
- * heap in memory is right, so a page that rotted is simply made dirty: the next checkpoint writes it
- * anew, and only a second failure in between would be noticed, when opening.
- *
- * Checkpoints and the scrub take turns (the checkpoint's lock), a few pages at a time, so that neither
- * waits long for the other.
+ * Scrubbing: pages are read from their slots and compared with their checksums. One that has rotted and is in memory is made dirty,
+ * so that it is written anew; one that is not is lost. The write lock is held, so no slot becomes another page's meanwhile.
  */
 #define D_LOGFAC LOG_FAC_UMEM
 
-#include <string.h>
 #include "base/crc32c.h"
 #include "base/log.h"
+#include "bio/bio_group.h"
 #include "umem/umem_ckpt.h"
+#include "umem/umem_page.h"
 
-#define SCRUB_PAGES 16u /**< between two looks of a checkpoint */
+#define SCRUB_NR 32U /**< pages that are read at once */
 
-/** Compare [page, page + nr) as read to @images with the table. */
-static void
-check_images(struct umem_ckpt *ck, uint32_t page, uint32_t nr, const uint8_t *images,
-	     struct umem_scrub *s)
+/** @read_rc: of all that were read with it. */
+MAY_YIELD static int
+image_verify(struct umem *u, struct table_place place, uint8_t *image, int read_rc)
 {
-	for (uint32_t i = 0; i < nr; i++) {
-		if (ckpt_is_new(ck, page + i))
-			continue;
-		s->page_nr++;
-		if (d_crc32c(0, images + (size_t)i * META_PAGE_BYTES, META_PAGE_BYTES) ==
-		    ck->table[page + i].crc)
-			continue;
-		s->bad_nr++;
-		D_ERROR("%s: page %u (byte %lu) is not what was written there; it will be written anew. "
-			"The device may be failing\n", bio_blob_name(ck->blob), page + i,
-			ck->hdr->pages_off + (uint64_t)(page + i) * META_PAGE_BYTES);
-		ckpt_dirty(ck, (uint64_t)(page + i) * META_PAGE_BYTES, 1);
-	}
+	struct iovec iov = {image, page_bytes(u->pages)};
+
+	if (read_rc == 0 && d_crc32c(0, image, iov.iov_len) == place.crc)
+		return 0;
+	read_rc = bio_readv(u->table->blob, table_slot_off(u->table, place.slot1 - 1), &iov, 1);
+	if (read_rc != 0)
+		return read_rc;
+	return d_crc32c(0, image, iov.iov_len) == place.crc ? 0 : -DER_CSUM;
 }
 
-/** Is there anything to read? */
-static bool
-has_written(const struct umem_ckpt *ck, uint32_t page, uint32_t nr)
+static void
+page_rotted(struct umem *u, uint32_t page, int rc)
 {
-	for (uint32_t i = 0; i < nr; i++) {
-		if (!ckpt_is_new(ck, page + i))
-			return true;
+	if (!(u->pages->states[page] & PAGE_PRESENT)) {
+		page_lost(u->pages, page, rc);
+		return;
 	}
-	return false;
+	if (rc == -DER_CSUM)
+		bio_blob_note_csum_err(u->table->blob);
+	D_ERROR("%s: page %u (byte %lu) is not what was written there; it will be written anew. The device may be failing",
+		bio_blob_name(u->table->blob), page, table_slot_off(u->table, u->table->places[page].slot1 - 1));
+	ckpt_dirty(u->ckpt, (uint64_t)page << u->ckpt->shift, 1);
 }
 
 MAY_YIELD static int
-scrub_some(struct umem_ckpt *ck, uint32_t page, uint8_t *images, struct umem_scrub *s)
+scrub_some(struct umem *u, struct umem_scrub *s)
 {
-	uint32_t     nr  = MIN_OF(SCRUB_PAGES, ck->page_nr - page);
-	struct iovec iov = {images, (size_t)nr * META_PAGE_BYTES};
-	int          rc  = ck->u->err;
+	struct umem_table *t = u->table;
+	struct bio_group   group = {0};
+	struct table_place places[SCRUB_NR];
+	uint32_t           pages[SCRUB_NR], nr = 0;
+	size_t             bytes = page_bytes(u->pages);
+	int                read_rc;
 
-	if (rc == 0 && has_written(ck, page, nr)) {
-		rc = bio_readv(ck->blob, ck->hdr->pages_off + (uint64_t)page * META_PAGE_BYTES, &iov, 1);
-		if (rc == 0)
-			check_images(ck, page, nr, images, s);
+	for (; s->page < t->page_top && nr < MIN_OF(SCRUB_NR, t->buf_bytes / bytes); s->page++) {
+		if (t->places[s->page].slot1 == 0)
+			continue;
+		pages[nr] = s->page;
+		places[nr] = t->places[s->page];
+		bio_group_read(&group, t->blob, table_slot_off(t, places[nr].slot1 - 1), &(struct iovec){t->buf + nr * bytes, bytes}, 1);
+		nr++;
 	}
-	return rc;
+	read_rc = bio_group_wait(&group);
+	for (uint32_t i = 0; i < nr; i++) {
+		int rc = image_verify(u, places[i], t->buf + i * bytes, read_rc);
+
+		if (rc != 0 && rc != -DER_CSUM && rc != -DER_IO)
+			return rc;
+		s->checked_bytes += bytes;
+		if (rc != 0 && t->places[pages[i]].slot1 != 0) {
+			s->bad_nr++;
+			page_rotted(u, pages[i], rc);
+		}
+	}
+	return 0;
 }
 
 MAY_YIELD int
-umem_scrub(struct umem *u, struct umem_scrub *ret_scrub)
+umem_scrub(struct umem *u, struct umem_scrub *scrub, uint64_t bytes)
 {
-	struct umem_ckpt *ck     = u->ckpt;
-	uint8_t          *images = NULL;
-	int               rc     = 0;
+	uint64_t before = scrub->checked_bytes;
+	int      rc = u->err;
 
-	*ret_scrub = (struct umem_scrub){0};
-	if (ck == NULL)
-		return 0;
-	images = aligned_alloc(BIO_BLOCK_BYTES, SCRUB_PAGES * META_PAGE_BYTES);
-	if (images == NULL)
-		return -DER_NOMEM;
-	for (uint32_t page = 0; rc == 0 && page < ck->page_nr; page += SCRUB_PAGES) {
-		ult_mutex_lock(&ck->lock);
-		rc = scrub_some(ck, page, images, ret_scrub);
-		ult_mutex_unlock(&ck->lock);
-		ult_yield();
+	while (rc == 0 && u->table != NULL && scrub->page < u->table->page_top && scrub->checked_bytes - before < bytes) {
+		ult_mutex_lock(&u->ckpt->write_lock);
+		rc = scrub_some(u, scrub);
+		ult_mutex_unlock(&u->ckpt->write_lock);
 	}
-	free(images);
+	scrub->ended = u->table == NULL || scrub->page >= u->table->page_top;
 	return rc;
 }

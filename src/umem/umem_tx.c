@@ -25,6 +25,7 @@
 #include "umem/umem_ckpt.h"
 #include "umem/umem_int.h"
 #include "umem/umem_log.h"
+#include "umem/umem_page.h"
 #include "umem/umem_redo.h"
 
 #define TX_KEEP_BYTES (4u << 20) /**< a larger undo buffer is not kept */
@@ -132,11 +133,13 @@ umem_tx_add(struct umem *u, void *ptr, size_t bytes)
 	int             rc;
 
 	D_ASSERT(tx->active);
-	D_ASSERT(off < u->bytes && bytes <= u->bytes - off);
 	if (UNLIKELY(u->err != 0))
 		return u->err;
+	D_ASSERT(off < u->bytes && bytes <= u->bytes - off);
 	if (bytes == 0 || is_covered(tx, off, bytes))
 		return 0;
+	if (UNLIKELY(!pages_have(u->pages, off, bytes)))
+		return u->err;
 	rc = grow32((void **)&tx->ranges, tx->range_nr, 1, &tx->range_cap, sizeof(*tx->ranges));
 	if (rc == 0)
 		rc = grow((void **)&tx->undo, tx->undo_bytes, bytes, tx->undo_cap, 1,
@@ -198,10 +201,16 @@ umem_alloc_flags(struct umem *u, size_t bytes, uint32_t flags, umem_off_t *ret_o
 			    sizeof(*tx->ranges));
 	if (rc != 0)
 		return rc;
-	rc = heap_alloc(&u->heap, bytes, &off, &tx->ops[tx->op_nr], &op_nr);
+	rc = heap_alloc(&u->heap, bytes, (flags & UMEM_APART) != 0, &off, &tx->ops[tx->op_nr], &op_nr);
 	tx->op_nr += op_nr;
 	if (rc != 0)
 		return rc;
+	if ((flags & UMEM_NO_ZERO) && (flags & UMEM_NO_LOG_BODY)) { /* its pages come when they are used */
+		*ret_off = off;
+		return 0;
+	}
+	if (UNLIKELY(!pages_have(u->pages, off, bytes)))
+		return u->err;
 	if ((flags & UMEM_NO_ZERO) == 0)
 		memset(u->base + off, 0, align_up(bytes, 8));
 	else
@@ -230,7 +239,7 @@ umem_free(struct umem *u, umem_off_t off)
 	if (UNLIKELY(u->err != 0))
 		return u->err;
 	if (!heap_is_allocated(&u->heap, off))
-		return -DER_INVAL;
+		return u->err != 0 ? u->err : -DER_INVAL;
 	rc = grow32((void **)&tx->frees, tx->free_nr, 1, &tx->free_cap, sizeof(*tx->frees));
 	if (rc == 0)
 		tx->frees[tx->free_nr++] = off;
@@ -347,9 +356,7 @@ record_bound(const struct umem *u)
 	const struct umem_tx *tx  = &u->tx;
 	uint64_t              range_nr = tx->range_nr + (uint64_t)tx->free_nr * HEAP_FREE_RANGE_NR;
 	/* Merging saves an entry for each gap it logs, but may make a long range, which has one more. */
-	size_t sum = range_nr * REDO_ENTRY_BYTES +
-		     (uint64_t)tx->free_nr * HEAP_FREE_RANGE_NR *
-			 (REDO_ENTRY_BYTES + HEAP_FREE_RANGE_BYTES) +
+	size_t sum = range_nr * REDO_ENTRY_BYTES + tx->free_nr * (HEAP_FREE_RANGE_NR * sizeof(wal_entry_t) + HEAP_FREE_BYTES) +
 		     tx->data_nr * REDO_DATA_BYTES;
 
 	for (uint32_t i = 0; i < tx->data_nr; i++)

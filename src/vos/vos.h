@@ -15,6 +15,7 @@
 
 struct bio_ctx;
 struct bio_dev;
+struct umem_cache;
 struct vos_pool;
 struct vos_cont;
 
@@ -23,6 +24,7 @@ struct vos_store {            /**< where a target keeps its pools; the engine fi
 	struct bio_dev *wal, *meta, *data; /**< wal and meta NULL: volatile heap; data NULL: no extents, all values in the heap */
 	struct bio_dev *const *devs;              /**< all of the engine's: what was made before there were so many may be on any */
 	uint32_t               dev_nr;            /**< 0: there are none but those above */
+	struct umem_cache     *cache;             /**< of the heaps on devices; NULL: all of each is kept in memory */
 	uint32_t        tgt;
 	uint32_t        replay_ms; /**< what replaying the log may take when a pool is opened after a crash; 0: 2 s */
 	d_list_t        ram_pools; /**< internal: volatile pools, kept from create to destroy; zeroed by the engine */
@@ -85,6 +87,10 @@ void vos_pool_set_reserve(struct vos_pool *pool, uint32_t percent);
 #define VOS_ROOMY_PCT 70u
 typedef void (*vos_full_fn_t)(void *arg);
 void vos_pool_set_full_fn(struct vos_pool *pool, vos_full_fn_t fn, void *arg);
+/** Called when a page of the metadata is needed and found damaged: what needs it fails with IO. Must not yield. */
+void vos_pool_set_lost_fn(struct vos_pool *pool, void (*fn)(void *arg), void *arg);
+/** IO: that has happened in the middle of something, and no answer of this pool is to be trusted until it is opened again. */
+int vos_pool_sight(const struct vos_pool *pool) MUST_CHECK;
 /** Values of at least this many bytes go to the data blob. Default 4096. */
 void vos_pool_set_data_thresh(struct vos_pool *pool, uint32_t bytes);
 
@@ -115,6 +121,20 @@ bool vos_cont_epoch_kept(const struct vos_cont *cont, daos_epoch_t epoch);
 bool vos_cont_epoch_whole(const struct vos_cont *cont, daos_epoch_t epoch);
 /** Until all that was committed so far is durable: an answer then shows nothing a crash could take back. */
 MAY_YIELD int vos_cont_wait_durable(struct vos_cont *cont) MUST_CHECK;
+
+/* ---- metadata that is not in memory ---- */
+/** May some of its pool's be so? Then all that looks into it may yield. */
+bool vos_cont_is_paged(const struct vos_cont *cont);
+/** What a change is about. None of it need be valid. */
+struct vos_aim {
+	daos_unit_oid_t   oid;
+	const daos_key_t *dkey;  /**< NULL: the object */
+	unsigned          nr;    /**< of @iods, or else of @akeys */
+	const daos_iod_t *iods;  /**< of an update */
+	const daos_key_t *akeys; /**< of a punch */
+};
+/** A change never waits for metadata, its thread does. So read beforehand what it will need, while others go on. IO: it is lost. */
+MAY_YIELD int vos_aim_warm(struct vos_cont *cont, const struct vos_aim *aim) MUST_CHECK;
 
 /* ---- update and fetch ---- */
 struct vos_io;
@@ -170,7 +190,7 @@ bool vos_io_is_coded(const struct vos_io *io);
 MAY_YIELD int vos_obj_update_coded(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, uint64_t flags,
 				   const daos_key_t *dkey, const daos_iod_t *iod, uint32_t code) MUST_CHECK;
 /** Record sizes alone, [nr], of what is there in the extents given; 0: nothing. Reads no data. */
-int vos_fetch_sizes(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, uint64_t flags, const daos_key_t *dkey,
+MAY_YIELD int vos_fetch_sizes(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, uint64_t flags, const daos_key_t *dkey,
 		    unsigned nr, const daos_iod_t *iods, uint64_t *sizes) MUST_CHECK;
 /** Both with the caller's memory: copies. Fetch sets iod_size, sg_nr_out and iov_len. */
 MAY_YIELD int vos_obj_update(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, uint64_t flags, const daos_key_t *dkey,
@@ -237,10 +257,10 @@ struct vos_array_map {
 	uint64_t     next; /**< runs are complete up to this cell; UINT64_MAX: to the end */
 };
 /** Where an array has data. Looks at a bounded number of chunks: go on from @next. INVAL the dkeys are no integers. */
-int vos_array_map(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, const daos_key_t *akey,
+MAY_YIELD int vos_array_map(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, const daos_key_t *akey,
 		  struct vos_array_map *map) MUST_CHECK;
 /** How many cells have data: counted in the first @look_nr extents, beyond them estimated. */
-int vos_array_used(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, const daos_key_t *akey, uint32_t look_nr,
+MAY_YIELD int vos_array_used(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, const daos_key_t *akey, uint32_t look_nr,
 		   uint64_t *ret_cells) MUST_CHECK;
 
 /* ---- space that nobody can see any more ---- */
@@ -270,6 +290,9 @@ struct vos_scrub {
 /** Read about @blk_nr more blocks that are in use, and compare them with their checksums. Those that differ, or cannot be
  *  read, are noted for vos_pool_mend(). */
 MAY_YIELD int vos_pool_scrub(struct vos_pool *pool, struct vos_scrub *scrub, uint32_t blk_nr) MUST_CHECK;
+struct umem_scrub;
+/** The same for the pages of the metadata: umem_scrub(). */
+MAY_YIELD int vos_pool_scrub_meta(struct vos_pool *pool, struct umem_scrub *scrub, uint64_t bytes) MUST_CHECK;
 /** Walk all of it and check the invariants of every structure. DF_INVAL, with a log line that says what and where. */
 int vos_pool_check(struct vos_pool *pool) MUST_CHECK;
 struct vos_repair { uint64_t account_nr, blk_nr, ref_nr; /**< put right: counts, blocks used or free, references */ };

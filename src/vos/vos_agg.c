@@ -8,7 +8,8 @@
  *   - In an akey that stays, values and pieces no reader sees are freed.
  *   - A punch <= low has done its work once all below is clean, and is dropped. What is empty then
  * goes.
- *   - What did not change since the last aggregation is skipped.
+ *   - What did not change since the last aggregation is skipped. If it is known where changes have left something (vos_untidy.c),
+ *     all else is.
  *
  * One walk over the trees with a budget: when it is used up, the transaction is committed, others
  * run, and the walk goes on by key. So it keeps no pointer across a tick. Before it starts, the
@@ -40,7 +41,52 @@ struct agg {
 	daos_unit_oid_t oid;
 	struct vos_key_pos dkey;
 	struct vos_key_pos akey;
+	struct vos_untidy  untidy;
+	bool               walks; /**< all objects, not the spots alone */
+	uint32_t           spot;  /**< that it has come to */
 };
+
+static bool
+spot_is_due(const struct agg *agg, uint32_t idx)
+{
+	return agg->untidy.spots[idx].last != 0 && agg->untidy.spots[idx].first <= agg->epoch;
+}
+
+static bool
+spot_is_whole(const struct agg *agg, uint32_t idx)
+{
+	return agg->untidy.spots[idx].ord == VOS_UNTIDY_WHOLE;
+}
+
+/** The first dkey of a spot. */
+static struct vos_key_ent_df *
+spot_first(const struct agg *agg, struct vos_obj_df *obj, uint64_t ord)
+{
+	struct vos_btree tree = vos_key_tree(agg->pool, &obj->dkeys);
+
+	return vos_btree_probe(&tree, VOS_BTREE_GE, &(struct vos_key_probe){.ord = ord, .edge = -1}, NULL);
+}
+
+static void
+slice_look(void *arg)
+{
+	struct agg      *agg = arg;
+	struct vos_ahead a = {agg->pool, 2 * SLICE_CREDITS, MAX_OF(agg->since, (daos_epoch_t)1)};
+
+	if (agg->walks || (agg->spot < agg->untidy.cap && spot_is_whole(agg, agg->spot))) {
+		vos_ahead_cont(&a, agg->cont->df, &agg->oid, &agg->dkey, &agg->akey);
+		return;
+	}
+	for (uint32_t i = agg->spot, nr = 0; i < agg->untidy.cap && nr < SLICE_CREDITS / 2 && a.credits > 0; i++) {
+		const struct vos_spot *spot = &agg->untidy.spots[i];
+		struct vos_obj_df     *obj = spot_is_due(agg, i) ? vos_obj_find(agg->pool, agg->cont->df, &spot->oid) : NULL;
+		struct vos_key_ent_df *ent = obj == NULL || spot_is_whole(agg, i) ? NULL : spot_first(agg, obj, spot->ord);
+
+		nr += spot_is_due(agg, i);
+		if (ent != NULL)
+			vos_ahead_key(&a, vos_key_of(agg->pool, ent));
+	}
+}
 
 /** Spend credits; when they are used up, commit and let others run. After it, look up again. */
 MAY_YIELD static int
@@ -56,6 +102,8 @@ agg_tick(struct agg *agg)
 	ult_yield();
 	if (rc == 0 && agg->stop != NULL && agg->stop(agg->stop_arg))
 		agg->stopped = true;
+	if (rc == 0 && !agg->stopped)
+		rc = vos_warm(agg->pool, slice_look, agg);
 	agg->credits = SLICE_CREDITS;
 	vos_tx_begin(agg->pool);
 	return rc;
@@ -304,6 +352,46 @@ agg_objs(struct agg *agg)
 	return rc;
 }
 
+/** The dkeys of one order number. The object's punches have a spot of their own. */
+MAY_YIELD static int
+agg_dkeys(struct agg *agg, uint64_t ord)
+{
+	struct vos_obj_df *obj;
+	struct vos_key_df *dkey;
+	int                rc = 0;
+
+	agg->dkey.probe = (struct vos_key_probe){.ord = ord, .edge = -1};
+	agg->dkey.set = true;
+	while (rc == 0 && !agg->stopped && (obj = agg_find(agg, false, false).obj) != NULL) {
+		struct vos_btree       tree = vos_key_tree(agg->pool, &obj->dkeys);
+		struct vos_key_ent_df *ent = vos_btree_probe(&tree, VOS_BTREE_GT, &agg->dkey.probe, NULL);
+
+		if (ent == NULL || ent->ord != ord)
+			return obj->dkeys.nr == 0 && obj->inc.punch_nr == 0 ? obj_remove(agg, obj, true) : 0;
+		rc = vos_key_pos_next(agg->pool, &obj->dkeys, &agg->dkey, &dkey);
+		if (rc == 0)
+			rc = agg_dkey(agg);
+	}
+	return rc;
+}
+
+MAY_YIELD static int
+agg_spots(struct agg *agg)
+{
+	int rc = 0;
+
+	agg_check(agg);
+	for (; rc == 0 && !agg->stopped && agg->spot < agg->untidy.cap; agg->spot++) {
+		if (!spot_is_due(agg, agg->spot))
+			continue;
+		agg->oid = agg->untidy.spots[agg->spot].oid;
+		rc = spot_is_whole(agg, agg->spot) ? agg_obj(agg) : agg_dkeys(agg, agg->untidy.spots[agg->spot].ord);
+		if (rc == 0)
+			rc = agg_tick(agg);
+	}
+	return rc;
+}
+
 static int
 cont_set_epochs(struct vos_cont *cont, daos_epoch_t hae, daos_epoch_t floor)
 {
@@ -334,7 +422,8 @@ agg_set_readers(struct agg *agg)
 	agg->views[agg->view_nr++].epoch = agg->epoch;
 	agg->low = agg->views[0].epoch;
 	/* What was spared for a snapshot that is gone does not look changed. */
-	if (cont->df->kept && cont->snaps_changed)
+	agg->walks = cont->df->kept && cont->snaps_changed;
+	if (agg->walks)
 		agg->since = 0;
 	cont->snaps_changed = false;
 	return 0;
@@ -421,15 +510,18 @@ vos_aggregate(struct vos_cont *cont, daos_epoch_t epoch, bool (*stop)(void *arg)
 		return rc;
 	vos_cont_get(cont);
 	cont->aggregating = true;
+	agg.untidy = vos_untidy_take(&cont->untidy);
+	agg.walks |= agg.untidy.unknown_to > MAX_OF(cont->df->hae, (daos_epoch_t)1);
 	vos_tx_begin(cont->pool);
 	rc = agg_begin(&agg);
 	if (rc == 0)
-		rc = agg_objs(&agg);
+		rc = agg.walks ? agg_objs(&agg) : agg_spots(&agg);
 	if (rc == 0 && !agg.stopped)
 		rc = agg_complete(&agg);
 	rc = vos_tx_end(cont->pool, cont->df, rc);
 	if (rc != 0 || agg.stopped)
 		cont->snaps_changed = true;
+	vos_untidy_return(&cont->untidy, &agg.untidy, rc != 0 || agg.stopped ? 0 : epoch);
 	free(agg.views);
 	vos_key_pos_fini(&agg.dkey);
 	vos_key_pos_fini(&agg.akey);

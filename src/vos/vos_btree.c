@@ -9,6 +9,8 @@
  *   - A split at the right end moves nothing, so ascending keys fill nodes to the brim.
  *   - A node that is a quarter full joins a sibling if both fit in one; an empty one is freed.
  *
+ * A node that cannot be read looks blank (umem.h): no entries. A search that comes to one finds nothing, and a walk ends there.
+ *
  * Invariants:
  *   1. Entries ascend strictly within a node, and from a node to the next.
  *   2. Key i of an inner node equals the key of the smallest leaf entry below child i.
@@ -50,13 +52,15 @@ child_at(const struct vos_btree *t, node_t *n, uint32_t pos)
 	umem_off_t off;
 
 	memcpy(&off, ent_at(t, n, pos) + t->cls->key_bytes, sizeof(off));
-	return umem_ptr(t->umem, off);
+	return umem_index_ptr(t->umem, off);
 }
 
 static node_t *
 root_node(const struct vos_btree *t)
 {
-	return t->df->depth == 0 ? NULL : umem_ptr(t->umem, t->df->root);
+	if (t->df->depth == 0)
+		return NULL;
+	return t->df->depth == 1 ? umem_ptr(t->umem, t->df->root) : umem_index_ptr(t->umem, t->df->root);
 }
 
 static int
@@ -175,7 +179,8 @@ path_find(const struct vos_btree *t, const void *key, bool after, struct vos_btr
 	return equal;
 }
 
-static void
+/** Down to the first or last entry below level @from, which is returned. */
+static void *
 path_edge(const struct vos_btree *t, bool last, struct vos_btree_cur *cur, uint32_t from)
 {
 	uint32_t i;
@@ -185,8 +190,10 @@ path_edge(const struct vos_btree *t, bool last, struct vos_btree_cur *cur, uint3
 		    i == 0 ? root_node(t) : child_at(t, cur->lvl[i - 1].node, cur->lvl[i - 1].pos);
 
 		cur->lvl[i].node = n;
-		cur->lvl[i].pos = last ? n->nr - 1 : 0;
+		cur->lvl[i].pos = last && n->nr > 0 ? n->nr - 1 : 0;
 	}
+	i = cur->depth - 1;
+	return LIKELY(cur->lvl[i].node->nr > 0) ? ent_at(t, cur->lvl[i].node, cur->lvl[i].pos) : NULL;
 }
 
 void *
@@ -198,9 +205,7 @@ vos_btree_next(const struct vos_btree *t, struct vos_btree_cur *cur)
 		i--;
 		if (cur->lvl[i].pos + 1 < cur->lvl[i].node->nr) {
 			cur->lvl[i].pos++;
-			path_edge(t, false, cur, i + 1);
-			return ent_at(t, cur->lvl[cur->depth - 1].node,
-				      cur->lvl[cur->depth - 1].pos);
+			return path_edge(t, false, cur, i + 1);
 		}
 	}
 	return NULL;
@@ -215,9 +220,7 @@ vos_btree_prev(const struct vos_btree *t, struct vos_btree_cur *cur)
 		i--;
 		if (cur->lvl[i].pos > 0) {
 			cur->lvl[i].pos--;
-			path_edge(t, true, cur, i + 1);
-			return ent_at(t, cur->lvl[cur->depth - 1].node,
-				      cur->lvl[cur->depth - 1].pos);
+			return path_edge(t, true, cur, i + 1);
 		}
 	}
 	return NULL;
@@ -238,12 +241,13 @@ vos_btree_probe(const struct vos_btree *t, enum vos_btree_op op, const void *key
 		cur = &own;
 	if (op == VOS_BTREE_FIRST || op == VOS_BTREE_LAST) {
 		cur->depth = t->df->depth;
-		path_edge(t, op == VOS_BTREE_LAST, cur, 0);
-		return ent_at(t, cur->lvl[cur->depth - 1].node, cur->lvl[cur->depth - 1].pos);
+		return path_edge(t, op == VOS_BTREE_LAST, cur, 0);
 	}
 	equal = path_find(t, key, op == VOS_BTREE_GT || op == VOS_BTREE_LE, cur);
 	leaf = cur->lvl[cur->depth - 1].node;
 	pos = cur->lvl[cur->depth - 1].pos;
+	if (UNLIKELY(leaf->nr == 0))
+		return NULL;
 	switch (op) {
 	case VOS_BTREE_EQ:
 		return equal ? ent_at(t, leaf, pos) : NULL;
@@ -485,12 +489,12 @@ node_join(const struct vos_btree *t, struct vos_btree_cur *cur, uint32_t lvl, no
 {
 	int rc;
 
-	D_ASSERT(left->leaf == right->leaf && left->nr + right->nr <= left->cap);
 	rc = hdr_touch(t, left);
 	if (rc == 0)
 		rc = ents_touch(t, left, left->nr, left->nr + right->nr);
 	if (rc != 0)
 		return rc;
+	D_ASSERT(left->leaf == right->leaf && left->nr + right->nr <= left->cap);
 	memcpy(ent_at(t, left, left->nr), right->ents, (size_t)right->nr * ent_stride(t, right));
 	left->nr += right->nr;
 	rc = umem_free(t->umem, umem_off(t->umem, right));
@@ -575,7 +579,7 @@ vos_btree_delete(const struct vos_btree *t, const void *key)
 	rc = path_remove(t, &cur, cur.depth - 1);
 	if (rc != 0)
 		return rc;
-	while (t->df->depth > 1) {
+	while (t->df->depth > 1 && umem_sight(t->umem) == 0) {
 		node_t	  *root = root_node(t);
 		umem_off_t old = t->df->root;
 
@@ -610,12 +614,14 @@ vos_btree_cmp_u64(const struct umem *u, const void *ent, const void *key)
 
 /* ---- checking ---- */
 
+#define ENT_BYTES_MAX 64U
+
 struct check {
 	const struct vos_btree *t;
 	bool (*less)(const struct umem *u, const void *a, const void *b);
 	int (*fn)(void *ent, void *arg);
 	void	*arg;
-	uint8_t *last;
+	uint64_t last[ENT_BYTES_MAX / sizeof(uint64_t)]; /**< a copy: its page may go */
 	uint32_t nr;
 };
 
@@ -635,9 +641,9 @@ leaf_check(struct check *c, node_t *n, umem_off_t off)
 	for (i = 0; i < n->nr; i++) {
 		uint8_t *ent = ent_at(c->t, n, i);
 
-		if (c->last != NULL && !c->less(c->t->umem, c->last, ent))
+		if (c->nr > 0 && !c->less(c->t->umem, c->last, ent))
 			return node_bad("entries do not ascend", off);
-		c->last = ent;
+		memcpy(c->last, ent, c->t->cls->ent_bytes);
 		c->nr++;
 		rc = c->fn == NULL ? 0 : c->fn(ent, c->arg);
 		if (rc != 0)
@@ -667,10 +673,12 @@ node_check(struct check *c, umem_off_t off, uint32_t depth, const uint8_t *key)
 	if (n->leaf)
 		return leaf_check(c, n, off);
 	for (i = 0; i < n->nr; i++) {
+		uint32_t   scope = umem_scope_begin(c->t->umem);
 		umem_off_t child;
 
 		memcpy(&child, ent_at(c->t, n, i) + c->t->cls->key_bytes, sizeof(child));
 		rc = node_check(c, child, depth - 1, ent_at(c->t, n, i));
+		umem_scope_end(c->t->umem, scope);
 		if (rc != 0)
 			return rc;
 	}
@@ -685,6 +693,7 @@ vos_btree_check(const struct vos_btree *t,
 	struct check c = {.t = t, .less = less, .fn = fn, .arg = arg};
 	int	     rc;
 
+	D_ASSERT(t->cls->ent_bytes <= ENT_BYTES_MAX);
 	if (t->df->depth == 0)
 		return t->df->nr == 0 && t->df->root == UMEM_NULL
 			   ? 0

@@ -157,7 +157,7 @@ refs_check(struct walk *w, struct vos_blob_df *blob, size_t found)
 static int
 bitmap_check(struct walk *w)
 {
-	uint64_t *bitmap = umem_ptr(w->pool->umem, w->pool->df->bitmap);
+	uint64_t *bitmap = w->pool->bitmap;
 	size_t	  word_nr = vea_bitmap_bytes(w->pool->df->data_blk_nr) / sizeof(*bitmap);
 	size_t	  i;
 	int	  rc;
@@ -188,18 +188,19 @@ space_check(struct walk *w)
 	if (w->blob_nr > 0)
 		qsort(w->blobs, w->blob_nr, sizeof(*w->blobs), u64_cmp);
 	for (i = 0; i < w->blob_nr; i = j) {
-		uint64_t            addr = w->blobs[i] & ~(uint64_t)BLOB_IS_PARCEL;
-		struct vos_blob_df *blob = umem_ptr(u, addr - sizeof(*blob));
+		uint64_t addr = w->blobs[i] & ~(uint64_t)BLOB_IS_PARCEL;
+		uint32_t scope = umem_scope_begin(u);
 
 		for (j = i; j < w->blob_nr && w->blobs[j] == w->blobs[i]; j++)
 			;
 		/* A single value's bytes, which have no count, lie at a multiple of 16. */
 		if (w->blobs[i] % 16 != 0)
-			rc = refs_check(w, blob, j - i);
+			rc = refs_check(w, umem_ptr(u, addr - sizeof(struct vos_blob_df)), j - i);
 		else if (j - i > 1)
 			rc = bad("the bytes of a single value belong to two", w->blobs[i]);
 		if (rc == 0 && addr != w->blobs[i])
 			rc = parcel_blocks_seen(w, addr);
+		umem_scope_end(u, scope);
 		if (rc != 0)
 			return rc;
 	}
@@ -566,7 +567,7 @@ vos_pool_check(struct vos_pool *pool)
 
 	if (rc == 0 && pool->space.vea != NULL)
 		rc = vea_check(pool->space.vea);
-	return rc != 0 ? rc : pool_walk(pool, NULL);
+	return vos_sighted(pool, rc != 0 ? rc : pool_walk(pool, NULL));
 }
 
 MAY_YIELD int

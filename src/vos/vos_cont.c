@@ -46,7 +46,7 @@ cont_make(struct vos_pool *pool, const uuid_t uuid)
 	int		       rc;
 
 	uuid_copy(ent.uuid, uuid);
-	rc = umem_alloc(pool->umem, sizeof(*df), &ent.cont);
+	rc = umem_alloc_flags(pool->umem, sizeof(*df), UMEM_APART, &ent.cont); /* few pages are pinned for many */
 	if (rc != 0)
 		return rc;
 	df = umem_ptr(pool->umem, ent.cont);
@@ -99,7 +99,7 @@ vos_cont_destroy(struct vos_pool *pool, const uuid_t uuid)
 
 	D_ASSERT_OWNED(pool);
 	if (df == NULL)
-		return -DER_NONEXIST;
+		return vos_sighted(pool, -DER_NONEXIST);
 	if (cont_open_find(pool, df) != NULL)
 		return -DER_BUSY;
 	vos_tx_begin(pool);
@@ -116,8 +116,8 @@ vos_cont_open(struct vos_pool *pool, const uuid_t uuid, struct vos_cont **ret_co
 	struct vos_cont	   *cont;
 
 	D_ASSERT_OWNED(pool);
-	if (df == NULL)
-		return -DER_NONEXIST;
+	if (df == NULL || umem_sight(pool->umem) != 0)
+		return vos_sighted(pool, -DER_NONEXIST);
 	cont = cont_open_find(pool, df);
 	if (cont == NULL) {
 		cont = calloc(1, sizeof(*cont));
@@ -126,6 +126,7 @@ vos_cont_open(struct vos_pool *pool, const uuid_t uuid, struct vos_cont **ret_co
 		cont->pool = pool;
 		cont->df = df;
 		cont->snaps_changed = true;
+		cont->untidy.unknown_to = pool->df->untidy_max != 0 ? pool->df->untidy_max : pool->df->epoch_max;
 		if (df->dtx_prepared.nr > 0) {
 			int rc = vos_dtx_index_load(cont);
 
@@ -134,6 +135,7 @@ vos_cont_open(struct vos_pool *pool, const uuid_t uuid, struct vos_cont **ret_co
 				return rc;
 			}
 		}
+		umem_pin(pool->umem, df, sizeof(*df));
 		d_list_add_tail(&cont->link, &pool->conts);
 	}
 	cont->refs++;
@@ -161,8 +163,16 @@ vos_cont_close(struct vos_cont *cont)
 	d_list_del(&cont->link);
 	ult_cond_broadcast(&cont->pool->cont_closed);
 	vos_dtx_index_free(cont);
+	umem_unpin(cont->pool->umem, cont->df, sizeof(*cont->df));
+	free(cont->untidy.spots);
 	free(cont->snaps);
 	free(cont);
+}
+
+bool
+vos_cont_is_paged(const struct vos_cont *cont)
+{
+	return umem_is_paged(cont->pool->umem);
 }
 
 static int
@@ -230,7 +240,7 @@ vos_cont_list(struct vos_pool *pool, int (*cb)(const uuid_t uuid, void *arg), vo
 	for (ent = vos_btree_probe(&tree, VOS_BTREE_FIRST, NULL, &cur); ent != NULL && rc == 0;
 	     ent = vos_btree_next(&tree, &cur))
 		rc = cb(ent->uuid, arg);
-	return rc;
+	return vos_sighted(pool, rc);
 }
 
 void
@@ -244,5 +254,7 @@ vos_cont_query(struct vos_cont *cont, struct vos_cont_info *info)
 MAY_YIELD int
 vos_cont_wait_durable(struct vos_cont *cont)
 {
-	return umem_wait_durable(cont->pool->umem, cont->pool->shown_seq);
+	struct vos_pool *pool = cont->pool;
+
+	return vos_sighted(pool, umem_wait_durable(pool->umem, pool->shown_seq));
 }

@@ -23,9 +23,17 @@
 #define SUM_BLK_NR   32u /**< summed at once */
 
 static uint32_t *
-csums_of(const struct vos_pool *pool)
+csums_of(const struct vos_pool *pool, uint64_t blk_off, uint64_t blk_nr)
 {
-	return umem_ptr(pool->umem, pool->df->csums);
+	D_ASSERT(pool->df->csums != UMEM_NULL && blk_off + blk_nr <= pool->df->data_blk_nr);
+	return umem_range(pool->umem, pool->df->csums + vos_csum_bytes(blk_off), vos_csum_bytes(blk_nr));
+}
+
+void
+vos_csum_look(const struct vos_pool *pool, uint64_t blk_off, uint64_t blk_nr)
+{
+	if (pool->df->csums != UMEM_NULL)
+		(void)csums_of(pool, blk_off, blk_nr);
 }
 
 uint64_t
@@ -45,8 +53,7 @@ vos_csum_put(struct vos_pool *pool, uint64_t blk_off, const void *buf, const uin
 	bio_cache_forget(pool->data, blk_off, blk_nr); /* no block gets a content but by this way */
 	if (pool->df->csums == UMEM_NULL)
 		return 0;
-	D_ASSERT(blk_off + blk_nr <= pool->df->data_blk_nr);
-	csums = csums_of(pool) + blk_off;
+	csums = csums_of(pool, blk_off, blk_nr);
 	rc = umem_tx_add(pool->umem, csums, blk_nr * sizeof(*csums));
 	for (i = 0; i < blk_nr && rc == 0; i++, at += BIO_BLOCK_BYTES) {
 		csums[i] = (crcs != NULL ? crcs[i] : d_crc32c(0, at, BIO_BLOCK_BYTES)) ^ (lost ? UINT32_MAX : 0);
@@ -59,8 +66,7 @@ vos_csum_put(struct vos_pool *pool, uint64_t blk_off, const void *buf, const uin
 bool
 vos_csum_matches(const struct vos_pool *pool, uint64_t blk, const void *buf)
 {
-	D_ASSERT(pool->df->csums != UMEM_NULL && blk < pool->df->data_blk_nr);
-	return csums_of(pool)[blk] == d_crc32c(0, buf, BIO_BLOCK_BYTES);
+	return *csums_of(pool, blk, 1) == d_crc32c(0, buf, BIO_BLOCK_BYTES);
 }
 
 int
@@ -75,8 +81,9 @@ vos_csum_verify(struct vos_pool *pool, uint64_t blk_off, const void *buf, uint64
 
 	if (pool->df->csums == UMEM_NULL)
 		return 0;
-	D_ASSERT(blk_off + blk_nr <= pool->df->data_blk_nr);
-	csums = csums_of(pool) + blk_off;
+	csums = csums_of(pool, blk_off, blk_nr);
+	if (UNLIKELY(umem_sight(pool->umem) != 0))
+		return -DER_IO;
 	for (i = 0; i < blk_nr; i++, at += BIO_BLOCK_BYTES) {
 		uint32_t crc;
 
@@ -104,21 +111,18 @@ vos_csum_verify(struct vos_pool *pool, uint64_t blk_off, const void *buf, uint64
 static bool
 blk_used(const struct vos_pool *pool, uint64_t blk)
 {
-	const uint64_t *bitmap = umem_ptr(pool->umem, pool->df->bitmap);
-
-	return (bitmap[blk / 64] & (1ULL << (blk % 64))) != 0;
+	return (pool->bitmap[blk / 64] & (1ULL << (blk % 64))) != 0;
 }
 
 /** The first stretch of used blocks from *at on; false: none. */
 static bool
 stretch_find(const struct vos_pool *pool, uint64_t *at, uint32_t *ret_nr)
 {
-	const uint64_t *bitmap = umem_ptr(pool->umem, pool->df->bitmap);
 	uint64_t end = pool->df->data_blk_nr;
 	uint32_t nr = 0;
 
 	while (*at < end && !blk_used(pool, *at))
-		*at += bitmap[*at / 64] == 0 ? 64 - *at % 64 : 1;
+		*at += pool->bitmap[*at / 64] == 0 ? 64 - *at % 64 : 1;
 	while (nr < SCRUB_BLK_NR && *at + nr < end && blk_used(pool, *at + nr))
 		nr++;
 	*ret_nr = nr;
@@ -205,6 +209,13 @@ vos_pool_scrub(struct vos_pool *pool, struct vos_scrub *scrub, uint32_t blk_nr)
 	}
 	bio_buf_put(pool->store->ctx, buf, SCRUB_BLK_NR * BIO_BLOCK_BYTES);
 	return rc;
+}
+
+MAY_YIELD int
+vos_pool_scrub_meta(struct vos_pool *pool, struct umem_scrub *scrub, uint64_t bytes)
+{
+	D_ASSERT_OWNED(pool);
+	return umem_scrub(pool->umem, scrub, bytes);
 }
 
 struct vos_scrub_mark

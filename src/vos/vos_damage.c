@@ -54,9 +54,7 @@ MAY_YIELD void
 vos_damage_prune(struct vos_pool *pool)
 {
 	for (uint64_t i = 0; i < word_nr(pool) && pool->damage.stat.left_nr > 0; i++) {
-		const uint64_t *used = umem_ptr(pool->umem, pool->df->bitmap);
-
-		for (uint64_t gone = pool->damage.bits[i] & ~used[i]; gone != 0; gone &= gone - 1)
+		for (uint64_t gone = pool->damage.bits[i] & ~pool->bitmap[i]; gone != 0; gone &= gone - 1)
 			vos_damage_clear(pool, i * 64 + __builtin_ctzll(gone));
 		if ((i + 1) % PRUNE_SLICE == 0)
 			ult_yield();

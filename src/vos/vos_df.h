@@ -41,7 +41,8 @@ struct vos_pool_df {
 	uint64_t            epoch_max;   /**< nothing is stored at a later epoch */
 	uint64_t            whole_to;    /**< what members of groups share is all here, of before this epoch; 0: not known */
 	uint64_t            scrub[2];    /**< struct vos_scrub_mark */
-	uint64_t            reserved2[6];
+	uint64_t            untidy_max;  /**< nothing later has left work for aggregation; 0: not known */
+	uint64_t            reserved2[5];
 };
 #define VOS_POOL_BYTES_V3 offsetof(struct vos_pool_df, epoch_max)
 _Static_assert(sizeof(struct vos_pool_df) == 192 && VOS_POOL_BYTES_V3 == 112, "durable layout");

@@ -24,6 +24,14 @@ struct discard {
 	struct vos_key_pos dkey, akey;
 };
 
+static void
+slice_look(void *arg)
+{
+	struct discard *d = arg;
+
+	vos_ahead_cont(&(struct vos_ahead){d->pool, 2 * SLICE_CREDITS}, d->cont->df, &d->oid, &d->dkey, &d->akey);
+}
+
 MAY_YIELD static int
 tick(struct discard *d)
 {
@@ -35,6 +43,8 @@ tick(struct discard *d)
 	}
 	rc = vos_tx_end(d->pool, d->cont->df, 0);
 	ult_yield();
+	if (rc == 0)
+		rc = vos_warm(d->pool, slice_look, d);
 	d->credits = SLICE_CREDITS;
 	vos_tx_begin(d->pool);
 	return rc;

@@ -426,7 +426,7 @@ vos_dtx_end(struct vos_dtx *dtx, enum vos_dtx_how how)
 	if (how != VOS_DTX_ROLLBACK) {
 		rc = values_write(dtx);
 		if (rc == 0)
-			rc = ops_check(dtx);
+			rc = vos_sighted(dtx->cont->pool, ops_check(dtx));
 		if (rc == 0)
 			rc = ops_are_new(dtx);
 		if (rc == 0)
@@ -493,7 +493,7 @@ vos_dtx_commit_async(struct vos_cont *cont, const struct dtx_id *id)
 
 	if (rec != NULL)
 		return record_end_async(cont, rec, true, &seq);
-	return vos_dtx_check(cont, id, NULL) == VOS_DTX_COMMITTED ? 0 : -DER_NONEXIST;
+	return vos_sighted(cont->pool, vos_dtx_check(cont, id, NULL) == VOS_DTX_COMMITTED ? 0 : -DER_NONEXIST);
 }
 
 MAY_YIELD int
@@ -528,7 +528,7 @@ vos_dtx_abort(struct vos_cont *cont, const struct dtx_id *id)
 
 	if (rec != NULL)
 		return record_end(cont, rec, false);
-	return vos_dtx_check(cont, id, NULL) == VOS_DTX_COMMITTED ? -DER_ALREADY : -DER_NONEXIST;
+	return vos_sighted(cont->pool, vos_dtx_check(cont, id, NULL) == VOS_DTX_COMMITTED ? -DER_ALREADY : -DER_NONEXIST);
 }
 
 enum vos_dtx_state
@@ -597,7 +597,7 @@ vos_dtx_list(struct vos_cont *cont, enum vos_dtx_state state,
 
 		rc = cb(&ent->id, prepared ? rec->epoch : ent->value, arg);
 	}
-	return rc;
+	return vos_sighted(cont->pool, rc);
 }
 
 MAY_YIELD int
@@ -779,5 +779,5 @@ vos_pool_prepared_list(struct vos_pool *pool, vos_prepared_cb_t cb, void *arg)
 		if (cont->dtx_prepared.nr > 0)
 			rc = cont_prepared_list(pool, cont, cb, arg);
 	}
-	return rc;
+	return vos_sighted(pool, rc);
 }

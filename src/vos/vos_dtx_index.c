@@ -83,12 +83,16 @@ vos_dtx_index_add(struct vos_cont *cont, struct vos_dtx_prep *prep, struct vos_d
 
 	D_ASSERT(index != NULL && prep->op_nr == rec->op_nr);
 	prep->rec = rec;
+	prep->rec_bytes = sizeof(*rec) + rec->note_bytes;
+	umem_pin(cont->pool->umem, rec, prep->rec_bytes);
 	d_list_add_tail(&prep->link, &index->preps);
 	for (i = 0; i < prep->op_nr; i++) {
 		const struct vos_dtx_op_df *op = umem_ptr(cont->pool->umem, off);
 
 		prep->ops[i].prep = prep;
 		prep->ops[i].df = op;
+		prep->ops[i].df_bytes = sizeof(*op) + op->body_bytes;
+		umem_pin(cont->pool->umem, op, prep->ops[i].df_bytes);
 		d_list_add_tail(&prep->ops[i].by_obj, vos_dtx_index_obj(index, &op->oid));
 		d_list_add_tail(&prep->ops[i].by_dkey,
 				vos_dtx_index_dkey(index, &op->oid, op->body, op->dkey_bytes));
@@ -118,14 +122,16 @@ vos_dtx_index_find(struct vos_cont *cont, const struct vos_dtx_df *rec)
 }
 
 static void
-prep_unlink(struct vos_dtx_prep *prep)
+prep_unlink(struct vos_cont *cont, struct vos_dtx_prep *prep)
 {
 	uint32_t i;
 
 	for (i = 0; i < prep->op_nr; i++) {
 		d_list_del(&prep->ops[i].by_obj);
 		d_list_del(&prep->ops[i].by_dkey);
+		umem_unpin(cont->pool->umem, prep->ops[i].df, prep->ops[i].df_bytes);
 	}
+	umem_unpin(cont->pool->umem, prep->rec, prep->rec_bytes);
 	d_list_del(&prep->link);
 }
 
@@ -142,7 +148,7 @@ index_settle(struct vos_cont *cont)
 void
 vos_dtx_index_remove(struct vos_cont *cont, struct vos_dtx_prep *prep)
 {
-	prep_unlink(prep);
+	prep_unlink(cont, prep);
 	vos_dtx_prep_free(prep);
 	index_settle(cont);
 }
@@ -150,7 +156,7 @@ vos_dtx_index_remove(struct vos_cont *cont, struct vos_dtx_prep *prep)
 void
 vos_dtx_index_hide(struct vos_cont *cont, struct vos_dtx_prep *prep)
 {
-	prep_unlink(prep);
+	prep_unlink(cont, prep);
 	cont->dtx->hidden_nr++;
 }
 
@@ -193,7 +199,9 @@ vos_dtx_index_load(struct vos_cont *cont)
 		}
 		vos_dtx_index_add(cont, prep, rec);
 	}
-	return 0;
+	if (umem_sight(cont->pool->umem) != 0)
+		vos_dtx_index_free(cont);
+	return umem_sight(cont->pool->umem);
 }
 
 void
@@ -203,7 +211,7 @@ vos_dtx_index_free(struct vos_cont *cont)
 
 	while (cont->dtx != NULL &&
 	       (prep = d_list_first(&cont->dtx->preps, struct vos_dtx_prep, link)) != NULL) {
-		prep_unlink(prep);
+		prep_unlink(cont, prep);
 		vos_dtx_prep_free(prep);
 	}
 	free(cont->dtx);

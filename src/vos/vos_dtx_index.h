@@ -9,12 +9,14 @@
 struct vos_dtx_prep_op {
 	struct vos_dtx_prep        *prep;
 	const struct vos_dtx_op_df *df;
+	uint64_t                    df_bytes;
 	d_list_t                    by_dkey; /**< of object and dkey; a punch of an object has an empty dkey */
 	d_list_t                    by_obj;
 };
 
 struct vos_dtx_prep {
-	struct vos_dtx_df     *rec;
+	struct vos_dtx_df     *rec; /**< pinned, with its operations, while it is in the index */
+	uint64_t               rec_bytes;
 	d_list_t               link;
 	uint32_t               op_nr;
 	struct vos_dtx_prep_op ops[];

@@ -173,7 +173,7 @@ op_make(struct umem *u, const struct vos_dtx_op *from, uint64_t *bytes, umem_off
 
 	if (body > UINT32_MAX)
 		return -DER_REC2BIG;
-	rc = umem_alloc(u, sizeof(*op) + body, ret_off);
+	rc = umem_alloc_flags(u, sizeof(*op) + body, UMEM_APART, ret_off);
 	if (rc != 0)
 		return rc;
 	op = umem_ptr(u, *ret_off);
@@ -207,7 +207,7 @@ vos_dtx_rec_make(struct vos_cont *cont, const struct dtx_id *id, daos_epoch_t ep
 
 	rc = vos_epoch_note(cont->pool, epoch);
 	if (rc == 0)
-		rc = umem_alloc(u, sizeof(*rec) + note->iov_len, &ent.value);
+		rc = umem_alloc_flags(u, sizeof(*rec) + note->iov_len, UMEM_APART, &ent.value);
 	if (rc != 0)
 		return rc;
 	rec = umem_ptr(u, ent.value);

@@ -121,8 +121,8 @@ live_join(const struct vos_evt *t, const struct vos_ext *a, const struct vos_ext
 	if (rc != 0)
 		return rc;
 	l = vos_btree_find(&live, &a->lo);
-	D_ASSERT(l != NULL);
-	rc = vos_btree_touch(&live, l);
+	D_ASSERT(l != NULL || umem_sight(t->sp->umem) != 0);
+	rc = l == NULL ? -DER_IO : vos_btree_touch(&live, l);
 	if (rc != 0)
 		return rc;
 	l->hi = b->hi;
@@ -208,13 +208,16 @@ vos_evt_drain(const struct vos_evt *t, uint32_t *credits)
 
 	for (; *credits > 0 && rc == 0 && !vos_evt_is_empty(t->df); (*credits)--) {
 		struct vos_hist_df *h = vos_btree_probe(&hist, VOS_BTREE_FIRST, NULL, NULL);
+		struct vos_live_df *l = h != NULL ? NULL : vos_btree_probe(&live, VOS_BTREE_FIRST, NULL, NULL);
 		struct vos_ext	    e;
 
+		if (h == NULL && l == NULL) /* blank */
+			return -DER_IO;
 		if (h != NULL) {
 			e = evt_ext_of_hist(h);
 			rc = evt_hist_delete(t, &e);
 		} else {
-			e = evt_ext_of_live(vos_btree_probe(&live, VOS_BTREE_FIRST, NULL, NULL));
+			e = evt_ext_of_live(l);
 			rc = evt_live_delete(t, e.lo);
 		}
 		if (rc == 0)

@@ -263,6 +263,21 @@ plan_make(struct vos_io *io, uint64_t *ret_dram, uint64_t *ret_dma)
 	return plan_memory(io, ret_dram, ret_dma);
 }
 
+static void
+plan_look(void *arg)
+{
+	struct vos_io *io = arg;
+	uint64_t       dram, dma;
+
+	if (plan_make(io, &dram, &dma) != 0)
+		return;
+	for (uint32_t p = 0; p < io->piece_nr; p++)
+		if (io->pieces[p].media == VOS_MEDIA_HEAP)
+			(void)umem_ptr(io->cont->pool->umem, io->pieces[p].addr);
+	for (uint32_t i = 0; i < io->run_nr; i++)
+		vos_csum_look(io->cont->pool, io->runs[i].blk_off, io->runs[i].blk_nr);
+}
+
 /* ---- memory and reading ---- */
 
 /** Plan until the plan fits the memory that was got for it. */
@@ -271,13 +286,15 @@ plan_settle(struct vos_io *io)
 {
 	struct vos_pool *pool = io->cont->pool;
 	uint64_t	 dram = 0;
-	uint64_t	 dma;
+	uint64_t	 dma = 0;
 	int		 rc;
 
 	for (;;) {
 		uint64_t seq;
 
-		rc = plan_make(io, &dram, &dma);
+		rc = vos_warm(pool, plan_look, io);
+		if (rc == 0)
+			rc = plan_make(io, &dram, &dma);
 		if (rc != 0 || dma <= io->dma_bytes)
 			break;
 		if (io->dma != NULL)
@@ -489,7 +506,7 @@ fetch_new(struct vos_cont *cont, const struct vos_cond *cond, struct vos_io **re
 	return 0;
 }
 
-int
+MAY_YIELD int
 vos_fetch_sizes(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, uint64_t flags,
 		const daos_key_t *dkey, unsigned nr, const daos_iod_t *iods, uint64_t *sizes)
 {
@@ -502,7 +519,9 @@ vos_fetch_sizes(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, 
 	rc = fetch_new(cont, &cond, &io);
 	if (rc != 0)
 		return rc;
-	rc = plan_make(io, &dram, &dma);
+	rc = vos_warm(cont->pool, plan_look, io);
+	if (rc == 0)
+		rc = vos_sighted(cont->pool, plan_make(io, &dram, &dma));
 	if (rc == 0)
 		memcpy(sizes, io->rsizes, nr * sizeof(*sizes));
 	vos_io_free(io);
@@ -548,7 +567,7 @@ vos_fetch_cond_begin(struct vos_cont *cont, const struct vos_cond *cond, bool di
 	if (rc != 0)
 		return rc;
 	io->direct = direct;
-	rc = plan_settle(io);
+	rc = vos_sighted(cont->pool, plan_settle(io));
 	if (cond->reader != 0 && (rc == 0 || rc == -DER_NONEXIST || rc == -DER_EXIST))
 		vos_dtx_note_read(cont, cond);
 	if (rc == 0 && io->coded && !(cond->flags & (VOS_FETCH_CODED | VOS_FETCH_DRY)))
@@ -556,7 +575,7 @@ vos_fetch_cond_begin(struct vos_cont *cont, const struct vos_cond *cond, bool di
 	if (rc == 0)
 		rc = kinds_check(io);
 	if (rc == 0)
-		rc = sgls_build(io);
+		rc = vos_sighted(cont->pool, sgls_build(io));
 	if (rc == 0 && io->run_nr > 0)
 		rc = runs_get(io);
 	if (rc == -DER_CSUM && (cond->flags & VOS_FETCH_RAW))

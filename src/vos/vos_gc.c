@@ -19,7 +19,7 @@ vos_gc_add(struct vos_pool *pool, enum vos_gc_kind kind, void *what, struct vos_
 	umem_off_t	    off;
 	int		    rc;
 
-	rc = umem_alloc(pool->umem, sizeof(*gc), &off);
+	rc = umem_alloc_flags(pool->umem, sizeof(*gc), UMEM_APART, &off);
 	if (rc == 0)
 		rc = umem_tx_add(pool->umem, df, sizeof(*df));
 	if (rc != 0)
@@ -60,7 +60,8 @@ gc_pop(struct vos_pool *pool, struct vos_gc_df *gc)
 	return umem_free(pool->umem, umem_off(pool->umem, gc));
 }
 
-/* Each drain takes off at most *credits pieces; with credits left over, nothing is left below. */
+/* Each drain takes off at most *credits pieces; with credits left over, nothing is left below. A first entry that is
+ * missing is blank (umem.h). */
 
 static int
 akey_drain(struct vos_pool *pool, struct vos_key_df *akey, uint32_t *credits)
@@ -82,7 +83,7 @@ dkey_drain(struct vos_pool *pool, struct vos_key_df *dkey, uint32_t *credits)
 		struct vos_key_df *akey =
 		    vos_key_of(pool, vos_btree_probe(&tree, VOS_BTREE_FIRST, NULL, NULL));
 
-		rc = akey_drain(pool, akey, credits);
+		rc = akey == NULL ? -DER_IO : akey_drain(pool, akey, credits);
 		if (rc != 0 || *credits == 0)
 			break;
 		(*credits)--;
@@ -103,7 +104,7 @@ obj_drain(struct vos_pool *pool, struct vos_obj_df *obj, uint32_t *credits)
 		struct vos_key_df *dkey =
 		    vos_key_of(pool, vos_btree_probe(&tree, VOS_BTREE_FIRST, NULL, NULL));
 
-		rc = dkey_drain(pool, dkey, credits);
+		rc = dkey == NULL ? -DER_IO : dkey_drain(pool, dkey, credits);
 		if (rc != 0 || *credits == 0)
 			break;
 		(*credits)--;
@@ -122,9 +123,9 @@ cont_drain(struct vos_pool *pool, struct vos_cont_df *cont, uint32_t *credits)
 
 	while (rc == 0 && *credits > 0 && cont->objs.nr > 0) {
 		struct vos_obj_ent_df *ent = vos_btree_probe(&tree, VOS_BTREE_FIRST, NULL, NULL);
-		struct vos_obj_df     *obj = umem_ptr(pool->umem, ent->obj);
+		struct vos_obj_df     *obj = ent == NULL ? NULL : umem_ptr(pool->umem, ent->obj);
 
-		rc = obj_drain(pool, obj, credits);
+		rc = obj == NULL ? -DER_IO : obj_drain(pool, obj, credits);
 		if (rc != 0 || *credits == 0)
 			break;
 		(*credits)--;
@@ -196,6 +197,25 @@ slice_drain(struct vos_pool *pool, uint32_t *credits, uint64_t *ret_seq)
 	return vos_tx_end_async(pool, cont_gone ? NULL : umem_ptr(pool->umem, cont), rc, ret_seq);
 }
 
+static void
+slice_look(void *arg)
+{
+	struct vos_pool  *pool = arg;
+	struct vos_ahead  a = {.pool = pool, .credits = 2 * VOS_GC_SLICE};
+	struct vos_gc_df *gc;
+
+	for (umem_off_t off = pool->df->gc_head; off != UMEM_NULL && a.credits > 1; off = gc->next) {
+		a.credits--;
+		gc = umem_ptr(pool->umem, off);
+		if (gc->kind == VOS_GC_CONT)
+			vos_ahead_cont(&a, umem_ptr(pool->umem, gc->what), NULL, NULL, NULL);
+		else if (gc->kind == VOS_GC_OBJ)
+			vos_ahead_keys(&a, &((struct vos_obj_df *)umem_ptr(pool->umem, gc->what))->dkeys, NULL);
+		else
+			vos_ahead_key(&a, umem_ptr(pool->umem, gc->what));
+	}
+}
+
 MAY_YIELD int
 vos_gc(struct vos_pool *pool, unsigned credits)
 {
@@ -207,7 +227,9 @@ vos_gc(struct vos_pool *pool, unsigned credits)
 		uint32_t left = slice;
 		uint64_t seq;
 
-		rc = slice_drain(pool, &left, &seq);
+		rc = vos_warm(pool, slice_look, pool);
+		if (rc == 0 && pool->df->gc_head != UMEM_NULL)
+			rc = slice_drain(pool, &left, &seq);
 		if (rc != 0)
 			return rc;
 		credits -= slice - left;

@@ -12,6 +12,7 @@
 #include "vos/vos_evtree.h"
 #include "vos/vos_inc.h"
 #include "vos/vos_mend.h"
+#include "vos/vos_untidy.h"
 
 #define VOS_KEY_BYTES_MAX       (1u << 20)
 #define VOS_RESERVE_PCT_DEFAULT 5u
@@ -47,7 +48,8 @@ struct vos_pool {
 	struct ult_xs      *xs;    /**< that opened it, and alone uses it */
 	uuid_t		    uuid;
 	struct umem	   *umem;
-	struct vos_pool_df *df;
+	struct vos_pool_df *df;     /**< pinned */
+	uint64_t           *bitmap; /**< of the data blob, pinned; NULL: there is none */
 	struct bio_blob	   *meta, *wal, *data; /**< NULL: none */
 	struct vos_space    space;
 	d_list_t	    conts; /**< open ones */
@@ -79,9 +81,26 @@ struct vos_pool {
 /** For each entry of VOS. */
 #define D_ASSERT_OWNED(pool) D_ASSERT((pool)->xs == ult_xs_self())
 
+/** 0, or what is to be said in place of @rc since it follows from blanks (umem.h). */
+static inline int
+vos_sighted(const struct vos_pool *pool, int rc)
+{
+	return LIKELY(umem_sight(pool->umem) == 0) ? rc : -DER_IO;
+}
+
+/** umem_warm(). A lost page is IO: CSUM speaks of the bytes of a value. */
+MAY_YIELD static inline int
+vos_warm(struct vos_pool *pool, umem_look_t fn, void *arg)
+{
+	int rc = LIKELY(!umem_is_paged(pool->umem)) ? 0 : umem_warm(pool->umem, fn, arg);
+
+	return rc == -DER_CSUM ? -DER_IO : rc;
+}
+
 struct vos_cont {
 	struct vos_pool	   *pool;
-	struct vos_cont_df *df;
+	struct vos_cont_df *df; /**< pinned */
+	struct vos_untidy   untidy;
 	uint32_t	    refs;
 	bool		    aggregating;
 	bool		    snaps_changed; /**< since the last aggregation, or the opening */
@@ -112,6 +131,8 @@ void vos_tx_begin(struct vos_pool *pool);
 int vos_tx_ver(struct vos_cont *cont, daos_epoch_t epoch, struct vos_ver *ret_ver) MUST_CHECK;
 /** Something of @epoch is being stored: keep the pool's epoch_max above it. Inside a transaction. */
 int vos_epoch_note(struct vos_pool *pool, daos_epoch_t epoch) MUST_CHECK;
+/** The change at @epoch, which vos_tx_ver() has numbered, leaves something for aggregation in the dkeys of order number @ord. */
+int vos_tx_untidy(struct vos_cont *cont, const daos_unit_oid_t *oid, uint64_t ord, daos_epoch_t epoch) MUST_CHECK;
 /** rc 0: book the change of space on @cont (may be NULL), commit, wait until durable. Else abort
  * and return rc. */
 MAY_YIELD int vos_tx_end(struct vos_pool *pool, struct vos_cont_df *cont, int rc) MUST_CHECK;
@@ -207,7 +228,7 @@ struct vos_key_pos {
 	struct vos_key_probe probe;
 	bool		     set;
 };
-/** The first key of @df behind @pos, which then names it; NULL: none. NOMEM */
+/** The first key of @df behind @pos, which then names it; NULL: none. NOMEM, IO */
 int  vos_key_pos_next(const struct vos_pool *pool, struct vos_btree_df *df, struct vos_key_pos *pos,
 		      struct vos_key_df **ret_key) MUST_CHECK;
 void vos_key_pos_fini(struct vos_key_pos *pos);
@@ -308,11 +329,28 @@ uint64_t vos_csum_bytes(uint64_t blk_nr);
  *  are to count as damaged. */
 int vos_csum_put(struct vos_pool *pool, uint64_t blk_off, const void *buf, const uint32_t *crcs, uint64_t blk_nr,
 		 bool lost) MUST_CHECK;
+/** For looks: these are about to be set or compared. */
+void vos_csum_look(const struct vos_pool *pool, uint64_t blk_off, uint64_t blk_nr);
 /** Of one block; nothing is counted or noted. */
 bool vos_csum_matches(const struct vos_pool *pool, uint64_t blk, const void *buf);
 /** Is @buf what was written there? CSUM, and the blocks that are not are noted as damaged. */
 int vos_csum_verify(struct vos_pool *pool, uint64_t blk_off, const void *buf,
 		    uint64_t blk_nr) MUST_CHECK;
+
+/* ---- looking ahead of a walk (vos_look.c) ---- */
+
+struct vos_ahead {
+	struct vos_pool *pool;
+	uint32_t         credits; /**< records and values that are still to be looked at */
+	daos_epoch_t     since;   /**< what has not changed after it is not entered; 0: all is */
+};
+/** All below a dkey or akey. */
+void vos_ahead_key(struct vos_ahead *a, struct vos_key_df *key);
+/** The keys of @df from the one at @pos on; NULL: from the first. */
+void vos_ahead_keys(struct vos_ahead *a, struct vos_btree_df *df, const struct vos_key_pos *pos);
+/** From where a walk over all of @cont stands; @oid NULL: at the beginning. */
+void vos_ahead_cont(struct vos_ahead *a, struct vos_cont_df *cont, const daos_unit_oid_t *oid, const struct vos_key_pos *dkey,
+		    const struct vos_key_pos *akey);
 
 /* ---- reclaim (vos_gc.c) ---- */
 

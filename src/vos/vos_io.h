@@ -78,6 +78,7 @@ struct vos_io {
 	uint64_t	blk_nr;
 	uint32_t          *blk_crcs; /**< [blk_nr], in the order of the segments; NULL: not computed yet */
 	bool               carried;  /**< by the log, not written */
+	bool               untidy;   /**< it has left something for aggregation */
 	d_list_t	reserved; /**< struct vea_extent */
 	/* fetch */
 	uint64_t	 *rsizes;      /**< [cond.nr] found */

@@ -385,17 +385,39 @@ recx_slice(struct vos_iter *it)
 	return rc;
 }
 
+static int (*const slices[])(struct vos_iter *it) = {
+	[VOS_ITER_OBJ] = obj_slice,
+	[VOS_ITER_DKEY] = dkey_slice,
+	[VOS_ITER_AKEY] = akey_slice,
+	[VOS_ITER_SINGLE] = single_slice,
+	[VOS_ITER_RECX] = recx_slice,
+	[VOS_ITER_SINGLE_ALL] = vos_iter_single_all,
+	[VOS_ITER_RECX_ALL] = vos_iter_recx_all,
+};
+
+static int
+entry_ignore(const struct vos_iter_entry *ent, void *arg)
+{
+	return 0;
+}
+
+/** The next slice, for nobody. */
+static void
+slice_look(void *arg)
+{
+	struct vos_iter it = *(struct vos_iter *)arg;
+	daos_anchor_t   anchor = *it.anchor;
+
+	it.anchor = &anchor;
+	it.cb = entry_ignore;
+	(void)!slices[it.type](&it);
+}
+
 MAY_YIELD int
 vos_iterate(const struct vos_iter_param *param, enum vos_iter_type type, daos_anchor_t *anchor,
 	    vos_iter_cb_t cb, void *arg)
 {
-	static int (*const slices[])(struct vos_iter * it) = {
-	    [VOS_ITER_OBJ] = obj_slice,	  [VOS_ITER_DKEY] = dkey_slice,
-	    [VOS_ITER_AKEY] = akey_slice, [VOS_ITER_SINGLE] = single_slice,
-	    [VOS_ITER_RECX] = recx_slice, [VOS_ITER_SINGLE_ALL] = vos_iter_single_all,
-	    [VOS_ITER_RECX_ALL] = vos_iter_recx_all,
-	};
-	struct vos_iter it = {param, param->cont->pool, anchor, cb, arg};
+	struct vos_iter it = {param, param->cont->pool, anchor, cb, arg, type};
 	int	    rc = ITER_MORE;
 
 	vos_cont_check_dram(param->cont);
@@ -403,11 +425,12 @@ vos_iterate(const struct vos_iter_param *param, enum vos_iter_type type, daos_an
 		return -DER_INVAL;
 	vos_cont_get(param->cont);
 	while (rc == ITER_MORE && anchor->da_type != DAOS_ANCHOR_TYPE_EOF) {
+		rc = vos_warm(it.pool, slice_look, &it);
 		/* All objects that are recorded: what is prepared adds none, and takes none away. */
-		if (UNLIKELY(param->cont->dtx != NULL) && !(type == VOS_ITER_OBJ && param->all))
+		if (rc == ITER_MORE && UNLIKELY(param->cont->dtx != NULL) && !(type == VOS_ITER_OBJ && param->all))
 			rc = vos_dtx_list_check(param, type);
 		if (rc == ITER_MORE)
-			rc = slices[type](&it);
+			rc = vos_sighted(it.pool, slices[type](&it));
 		if (rc == ITER_MORE && anchor->da_type != DAOS_ANCHOR_TYPE_EOF)
 			ult_yield();
 	}

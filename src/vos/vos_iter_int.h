@@ -12,6 +12,7 @@ struct vos_iter {
 	daos_anchor_t		    *anchor;
 	vos_iter_cb_t		     cb;
 	void			    *arg;
+	enum vos_iter_type           type;
 };
 
 /* One slice each: 0 to go on (unless the anchor is at the end), 1 stopped, or an error. */

@@ -77,6 +77,8 @@ vos_key_probe_of(const struct vos_key_df *key, struct vos_key_probe *probe)
 static int
 pos_set(struct vos_key_pos *pos, const struct vos_key_df *key)
 {
+	if (key->key_bytes == 0) /* blank */
+		return -DER_IO;
 	if (pos->cap < key->key_bytes) {
 		char *buf = realloc(pos->buf, key->key_bytes);
 

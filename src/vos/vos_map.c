@@ -2,7 +2,7 @@
 /**
  * Where an array that is cut into chunks has data. Chunk i is integer dkey i + 1, so the walk over
  * dkeys is one over the array. Both questions look at a bounded number of things and say how far
- * they came: nothing here yields.
+ * they came: nothing yields once they have begun.
  */
 #define D_LOGFAC LOG_FAC_VOS
 
@@ -10,6 +10,15 @@
 #include "vos/vos_internal.h"
 
 #define LOOK_NR_MAX 1024u /**< dkeys a call looks at: those that were punched count, too */
+
+struct question {
+	struct vos_cont      *cont;
+	daos_unit_oid_t       oid;
+	daos_epoch_t          epoch;
+	const daos_key_t     *akey;
+	struct vos_array_map *map; /**< NULL: how many cells are used */
+	uint32_t              look_nr;
+};
 
 struct map_walk {
 	struct vos_pool     *pool;
@@ -111,18 +120,17 @@ chunk_add(struct vos_array_map *map, uint64_t base, const struct vos_ext_list *l
 	return false;
 }
 
-int
-vos_array_map(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch,
-	      const daos_key_t *akey, struct vos_array_map *map)
+static int
+map_answer(const struct question *q, struct vos_array_map *map)
 {
 	uint64_t           dkey_nr = map->from / map->chunk_cells + 1;
 	uint64_t           lo = map->from % map->chunk_cells;
 	struct vos_key_df *dkey;
 	struct map_walk    w;
 	uint32_t           looked;
-	int                rc = walk_init(&w, cont, oid, epoch, akey);
+	int                rc = walk_init(&w, q->cont, q->oid, q->epoch, q->akey);
 
-	D_ASSERT_OWNED(cont->pool);
+	D_ASSERT_OWNED(q->cont->pool);
 	map->nr = 0;
 	map->next = UINT64_MAX;
 	for (looked = 0; rc == 0 && (dkey = walk_to(&w, dkey_nr)) != NULL;
@@ -148,17 +156,16 @@ vos_array_map(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch,
 	return rc;
 }
 
-int
-vos_array_used(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch,
-	       const daos_key_t *akey, uint32_t look_nr, uint64_t *ret_cells)
+static int
+used_answer(const struct question *q, uint32_t look_nr, uint64_t *ret_cells)
 {
 	uint64_t           cells = 0, dkey_nr = 1;
 	uint32_t           looked;
 	struct vos_key_df *dkey = NULL;
 	struct map_walk    w;
-	int                rc = walk_init(&w, cont, oid, epoch, akey);
+	int                rc = walk_init(&w, q->cont, q->oid, q->epoch, q->akey);
 
-	D_ASSERT_OWNED(cont->pool);
+	D_ASSERT_OWNED(q->cont->pool);
 	for (looked = 0; rc == 0 && look_nr > 0 && (dkey = walk_to(&w, dkey_nr)) != NULL;
 	     looked++, dkey_nr = w.at + 1) {
 		struct vos_ext_list list = {0};
@@ -175,4 +182,31 @@ vos_array_used(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch,
 		cells = (uint64_t)((double)cells / looked * w.obj->dkeys.nr);
 	*ret_cells = cells;
 	return rc;
+}
+
+static void
+question_look(void *arg)
+{
+	const struct question *q = arg;
+
+	(void)(q->map != NULL ? map_answer(q, q->map) : used_answer(q, q->look_nr, &(uint64_t){0}));
+}
+
+MAY_YIELD int
+vos_array_map(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, const daos_key_t *akey, struct vos_array_map *map)
+{
+	struct question q = {cont, oid, epoch, akey, map};
+	int             rc = vos_warm(cont->pool, question_look, &q);
+
+	return rc != 0 ? rc : vos_sighted(cont->pool, map_answer(&q, map));
+}
+
+MAY_YIELD int
+vos_array_used(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, const daos_key_t *akey, uint32_t look_nr,
+	       uint64_t *ret_cells)
+{
+	struct question q = {cont, oid, epoch, akey, NULL, look_nr};
+	int             rc = vos_warm(cont->pool, question_look, &q);
+
+	return rc != 0 ? rc : vos_sighted(cont->pool, used_answer(&q, look_nr, ret_cells));
 }

@@ -213,8 +213,10 @@ part_get(struct mend *m, const struct vos_ext *x, uint64_t blk)
 MAY_YIELD static int
 block_write(struct vos_pool *pool, uint64_t blk, char *image)
 {
-	int rc = bio_writev_flush(pool->data, blk * BIO_BLOCK_BYTES, &(struct iovec){image, BIO_BLOCK_BYTES}, 1);
+	int rc = umem_sight(pool->umem);
 
+	if (rc == 0)
+		rc = bio_writev_flush(pool->data, blk * BIO_BLOCK_BYTES, &(struct iovec){image, BIO_BLOCK_BYTES}, 1);
 	if (rc == 0 && !vos_csum_matches(pool, blk, image)) {
 		vos_tx_begin(pool);
 		rc = vos_tx_end(pool, NULL, vos_csum_put(pool, blk, image, NULL, 1, false));
@@ -382,12 +384,28 @@ vos_extent_correct(struct vos_cont *cont, const struct vos_wanted *wanted, const
 
 /* ---- the walk ---- */
 
+static void
+slice_look(void *arg)
+{
+	struct mend        *m = arg;
+	struct vos_cont_df *cont = cont_at(m);
+
+	if (cont != NULL)
+		vos_ahead_cont(&(struct vos_ahead){m->pool, SLICE_NR, .since = 1}, cont, &m->oid, &m->dkey, &m->akey);
+}
+
 /** Before each look. CANCELED: there is no need to go on. */
 MAY_YIELD static int
 step(struct mend *m)
 {
-	if (++m->step_nr % SLICE_NR == 0)
+	int rc = umem_sight(m->pool->umem);
+
+	if (rc == 0 && ++m->step_nr % SLICE_NR == 0) {
 		ult_yield();
+		rc = vos_warm(m->pool, slice_look, m);
+	}
+	if (rc != 0)
+		return rc;
 	return m->pool->damage.stat.left_nr == 0 || m->mender->stop(m->mender->arg) ? -DER_CANCELED : 0;
 }
 

@@ -104,7 +104,9 @@ vos_obj_update_cond(struct vos_cont *cont, const struct vos_cond *cond, const d_
 	unsigned       i;
 	int            rc;
 
-	rc = vos_update_cond_begin(cont, cond, &(struct vos_from){.sgls = sgls}, &io);
+	rc = vos_aim_warm(cont, &(struct vos_aim){cond->oid, cond->dkey, cond->nr, cond->iods});
+	if (rc == 0)
+		rc = vos_update_cond_begin(cont, cond, &(struct vos_from){.sgls = sgls}, &io);
 	if (rc != 0)
 		return rc;
 	for (i = 0; i < cond->nr && rc == 0; i++)

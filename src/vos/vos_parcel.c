@@ -16,8 +16,8 @@ vos_parcel_at(const struct umem *umem, uint64_t addr)
 	struct vos_parcel_df *df = umem_ptr(umem, addr);
 	struct vos_parcel     parcel = {.seal = (struct seal *)df->body};
 
-	D_ASSERT(blob_at(umem, addr)->refs > 0);
-	if (df->blk_off == VOS_PARCEL_IN_HEAP) {
+	D_ASSERT(blob_at(umem, addr)->refs > 0 || umem_sight(umem) != 0);
+	if (df->blk_off == VOS_PARCEL_IN_HEAP || parcel.seal->bytes == 0) { /* or it is blank */
 		parcel.payload = (char *)df->body + parcel.seal->bytes;
 	} else {
 		parcel.blk_off = df->blk_off;

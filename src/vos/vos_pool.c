@@ -228,7 +228,7 @@ pool_attr(const struct vos_pool *pool)
 {
 	return (struct umem_attr){
 	    .meta = pool->meta, .wal = pool->wal, .data = pool->data, .root_bytes = sizeof(struct vos_pool_df),
-	    .replay_ms = pool->store->replay_ms};
+	    .cache = pool->store->cache, .replay_ms = pool->store->replay_ms};
 }
 
 MAY_YIELD static int
@@ -320,21 +320,42 @@ bitmap_dirty(void *arg, void *ptr, size_t bytes)
 }
 
 MAY_YIELD static int
+root_keep(struct vos_pool *pool)
+{
+	int rc = umem_keep(pool->umem, umem_root(pool->umem), umem_root_bytes(pool->umem));
+
+	if (rc == 0)
+		pool->df = umem_ptr(pool->umem, umem_root(pool->umem));
+	pool->space.umem = pool->umem;
+	return rc;
+}
+
+MAY_YIELD static int
+bitmap_load(struct vos_pool *pool)
+{
+	uint64_t bytes = vea_bitmap_bytes(pool->df->data_blk_nr);
+	int      rc = umem_keep(pool->umem, pool->df->bitmap, bytes);
+
+	if (rc != 0)
+		return rc;
+	pool->bitmap = umem_range(pool->umem, pool->df->bitmap, bytes);
+	return vea_load(pool->bitmap, pool->df->data_blk_nr, bitmap_dirty, pool, &pool->space.vea);
+}
+
+MAY_YIELD static int
 pool_load(struct vos_pool *pool)
 {
-	int rc;
+	int rc = root_keep(pool);
 
-	pool->df = umem_ptr(pool->umem, umem_root(pool->umem));
-	pool->space.umem = pool->umem;
 	pool->gen_seq = umem_last_seq(pool->umem);
 	pool->prepare.stop = pool->data == NULL || !bio_blob_is_file(pool->data);
-	rc = root_check(pool);
+	if (rc == 0)
+		rc = root_check(pool);
 	if (rc == 0 && pool->data != NULL)
-		rc = vea_load(umem_ptr(pool->umem, pool->df->bitmap), pool->df->data_blk_nr, bitmap_dirty,
-			      pool, &pool->space.vea);
+		rc = bitmap_load(pool);
 	if (rc == 0 && pool->df->version == VOS_POOL_VERSION_RELEASED)
 		rc = vos_pool_upgrade(pool);
-	return rc;
+	return rc == -DER_CSUM ? -DER_DF_INVAL : rc;
 }
 
 MAY_YIELD static void
@@ -395,8 +416,7 @@ blocks_fill(struct vos_pool *pool, bool csums)
 	if (rc != 0 || !csums)
 		return rc;
 	/* Those of blocks that are not in use may be anything. */
-	return umem_alloc_flags(pool->umem, vos_csum_bytes(df->data_blk_nr), UMEM_NO_LOG_BODY,
-				&df->csums);
+	return umem_alloc_flags(pool->umem, vos_csum_bytes(df->data_blk_nr), UMEM_NO_LOG_BODY | UMEM_NO_ZERO, &df->csums);
 }
 
 static int
@@ -418,6 +438,7 @@ root_fill(struct vos_pool *pool, bool csums)
 	df->magic = VOS_POOL_MAGIC;
 	df->version = VOS_POOL_VERSION;
 	df->whole_to = DAOS_EPOCH_MAX;
+	df->untidy_max = 1;
 	df->blk_bytes = BIO_BLOCK_BYTES;
 	uuid_copy(df->uuid, pool->uuid);
 	df->crc = root_crc(df);
@@ -427,8 +448,10 @@ root_fill(struct vos_pool *pool, bool csums)
 MAY_YIELD static int
 root_init(struct vos_pool *pool, bool csums)
 {
-	pool->df = umem_ptr(pool->umem, umem_root(pool->umem));
-	pool->space.umem = pool->umem;
+	int rc = root_keep(pool);
+
+	if (rc != 0)
+		return rc;
 	vos_tx_begin(pool);
 	return vos_tx_end(pool, NULL, root_fill(pool, csums));
 }
@@ -620,7 +643,7 @@ vos_pool_merged_max(const struct vos_pool *pool)
 
 		epoch = MAX_OF(epoch, cont->floor);
 	}
-	return epoch;
+	return umem_sight(pool->umem) == 0 ? epoch : DAOS_EPOCH_MAX;
 }
 
 void
@@ -651,6 +674,18 @@ vos_pool_set_full_fn(struct vos_pool *pool, vos_full_fn_t fn, void *arg)
 {
 	pool->full_fn = fn;
 	pool->full_arg = arg;
+}
+
+void
+vos_pool_set_lost_fn(struct vos_pool *pool, void (*fn)(void *arg), void *arg)
+{
+	umem_set_lost_fn(pool->umem, fn, arg);
+}
+
+int
+vos_pool_sight(const struct vos_pool *pool)
+{
+	return umem_sight(pool->umem);
 }
 
 void

@@ -109,6 +109,8 @@ vos_punch_apply(const struct vos_punch *p)
 	rc = vos_tx_ver(p->cont, p->epoch, &ver);
 	if (rc == 0)
 		rc = vos_obj_make(pool, p->cont->df, &p->oid, &obj);
+	if (rc == 0 && p->dkey == NULL)
+		rc = vos_tx_untidy(p->cont, &p->oid, VOS_UNTIDY_WHOLE, p->epoch);
 	if (rc != 0)
 		return rc;
 	if (p->dkey == NULL)
@@ -118,6 +120,8 @@ vos_punch_apply(const struct vos_punch *p)
 		rc = vos_key_probe_init(&probe, vos_dkey_kind(p->oid), p->dkey);
 	if (rc == 0)
 		rc = vos_key_make(pool, &obj->dkeys, VOS_DKEY, &probe, &dkey);
+	if (rc == 0)
+		rc = vos_tx_untidy(p->cont, &p->oid, probe.ord, p->epoch);
 	if (rc != 0)
 		return rc;
 	if (p->akey_nr == 0)
@@ -153,11 +157,13 @@ vos_obj_punch(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, ui
 	int	     rc;
 
 	vos_cont_check_dram(cont);
-	rc = vos_punch_check(&p);
+	rc = vos_aim_warm(cont, &(struct vos_aim){oid, dkey, akey_nr, .akeys = akeys});
+	if (rc == 0)
+		rc = vos_punch_check(&p);
 	if (rc == 0 && UNLIKELY(cont->pool->ts != NULL))
 		rc = vos_dtx_punch_is_new(&p, 0);
 	if (rc != 0)
-		return rc;
+		return vos_sighted(cont->pool, rc);
 	vos_cont_get(cont);
 	vos_tx_begin(cont->pool);
 	rc = vos_tx_end(cont->pool, cont->df, vos_punch_apply(&p));

@@ -23,6 +23,7 @@ struct query {
 	uint64_t	  found_dkey;
 	uint64_t	  found_akey;
 	struct vos_ext	  found_ext;
+	bool              started; /**< found_dkey is where it goes on */
 };
 
 static bool
@@ -94,7 +95,7 @@ akeys_query(struct query *q, struct vos_key_df *dkey, struct vos_ver punch)
 	for (ent = int_key_next(q, &dkey->akeys, NULL); ent != NULL && rc == -DER_NONEXIST;
 	     ent = int_key_next(q, &dkey->akeys, &q->found_akey)) {
 		q->found_akey = ent->ord;
-		rc = akey_query(q, vos_key_of(q->pool, ent), punch);
+		rc = vos_sighted(q->pool, akey_query(q, vos_key_of(q->pool, ent), punch));
 	}
 	return rc;
 }
@@ -109,9 +110,9 @@ dkey_query(struct query *q, struct vos_key_df *dkey, struct vos_ver punch)
 	return vos_dkey_visible(q->pool, dkey, q->epoch, punch) ? 0 : -DER_NONEXIST;
 }
 
-/** Some dkeys from *at on (NULL: from the end); -DER_AGAIN: more are left. */
+/** Some more dkeys; -DER_AGAIN: more are left. */
 static int
-dkeys_slice(struct query *q, bool *started)
+dkeys_slice(struct query *q)
 {
 	struct vos_obj_df     *obj = vos_obj_find(q->pool, q->cont->df, &q->oid);
 	struct vos_ver	       punch = VOS_VER_NONE;
@@ -122,27 +123,16 @@ dkeys_slice(struct query *q, bool *started)
 	if (obj == NULL || !vos_inc_enter(q->pool->umem, &obj->inc, q->epoch, &punch))
 		return -DER_NONEXIST;
 	for (nr = 0; nr < SLICE_NR; nr++) {
-		ent = int_key_next(q, &obj->dkeys, *started ? &q->found_dkey : NULL);
+		ent = int_key_next(q, &obj->dkeys, q->started ? &q->found_dkey : NULL);
 		if (ent == NULL)
 			return -DER_NONEXIST;
-		*started = true;
+		q->started = true;
 		q->found_dkey = ent->ord;
-		rc = dkey_query(q, vos_key_of(q->pool, ent), punch);
+		rc = vos_sighted(q->pool, dkey_query(q, vos_key_of(q->pool, ent), punch));
 		if (rc != -DER_NONEXIST)
 			return rc;
 	}
 	return -DER_AGAIN;
-}
-
-MAY_YIELD static int
-dkeys_query(struct query *q)
-{
-	bool started = false;
-	int  rc;
-
-	while ((rc = dkeys_slice(q, &started)) == -DER_AGAIN)
-		ult_yield();
-	return rc;
 }
 
 static int
@@ -161,6 +151,38 @@ one_dkey_query(struct query *q)
 		return -DER_NONEXIST;
 	dkey = vos_key_find(q->pool, &obj->dkeys, &probe);
 	return dkey == NULL ? -DER_NONEXIST : dkey_query(q, dkey, punch);
+}
+
+static int
+query_step(struct query *q)
+{
+	return vos_sighted(q->pool, q->flags & DAOS_GET_DKEY ? dkeys_slice(q) : one_dkey_query(q));
+}
+
+static void
+step_look(void *arg)
+{
+	struct query q = *(struct query *)arg;
+
+	if (q.flags == 0)
+		(void)vos_obj_find(q.pool, q.cont->df, &q.oid);
+	else
+		(void)query_step(&q);
+}
+
+/** Its first step does not yield. */
+MAY_YIELD static int
+query_run(struct query *q)
+{
+	int rc;
+
+	while ((rc = query_step(q)) == -DER_AGAIN) {
+		ult_yield();
+		rc = vos_warm(q->pool, step_look, q);
+		if (rc != 0)
+			break;
+	}
+	return rc;
 }
 
 static int
@@ -210,6 +232,8 @@ vos_obj_query_key(struct vos_cont *cont, daos_unit_oid_t oid, uint32_t flags, da
 
 	D_ASSERT_OWNED(cont->pool);
 	rc = query_check(&q, dkey, akey, recx);
+	if (rc == 0)
+		rc = vos_warm(cont->pool, step_look, &q);
 	if (rc == 0 && UNLIKELY(cont->dtx != NULL))
 		rc = vos_dtx_query_check(cont, oid, flags, epoch, dkey);
 	if (rc != 0)
@@ -220,9 +244,9 @@ vos_obj_query_key(struct vos_cont *cont, daos_unit_oid_t oid, uint32_t flags, da
 					     vos_inc_punch_last(cont->pool->umem, &obj->inc))
 				     .epoch;
 	if (flags == 0)
-		return obj == NULL ? -DER_NONEXIST : 0;
+		return vos_sighted(cont->pool, obj == NULL ? -DER_NONEXIST : 0);
 	vos_cont_get(cont);
-	rc = flags & DAOS_GET_DKEY ? dkeys_query(&q) : one_dkey_query(&q);
+	rc = query_run(&q);
 	vos_cont_close(cont);
 	if (rc != 0)
 		return rc;

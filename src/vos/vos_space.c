@@ -69,7 +69,7 @@ vos_heap_unref(struct vos_space *sp, uint64_t data_off)
 	struct vos_blob_df *blob = blob_of(sp, data_off);
 	int		    rc;
 
-	D_ASSERT(blob->refs > 0);
+	D_ASSERT(blob->refs > 0 || umem_sight(sp->umem) != 0);
 	if (blob->refs == 1)
 		return umem_free(sp->umem, data_off - sizeof(*blob));
 	rc = umem_tx_add(sp->umem, &blob->refs, sizeof(blob->refs));

@@ -80,6 +80,24 @@ vos_tx_ver(struct vos_cont *cont, daos_epoch_t epoch, struct vos_ver *ret_ver)
 	return 0;
 }
 
+int
+vos_tx_untidy(struct vos_cont *cont, const daos_unit_oid_t *oid, uint64_t ord, daos_epoch_t epoch)
+{
+	struct vos_pool *pool = cont->pool;
+	int              rc;
+
+	if (LIKELY(!umem_is_paged(pool->umem))) /* a walk costs little */
+		cont->untidy.unknown_to = MAX_OF(cont->untidy.unknown_to, epoch);
+	else
+		vos_untidy_add(&cont->untidy, &(struct vos_spot){*oid, ord, epoch, epoch});
+	if (LIKELY(epoch <= pool->df->untidy_max))
+		return 0;
+	rc = umem_tx_add(pool->umem, &pool->df->untidy_max, sizeof(pool->df->untidy_max));
+	if (rc == 0)
+		pool->df->untidy_max = pool->df->epoch_max;
+	return rc;
+}
+
 static void
 space_settle(struct vos_pool *pool)
 {
@@ -161,7 +179,7 @@ vos_tx_end_settled(struct vos_pool *pool, struct vos_cont_df *cont, int rc, uint
 	if (rc != 0) {
 		umem_tx_abort(pool->umem);
 		tx_abandon(pool);
-		return rc;
+		return vos_sighted(pool, rc);
 	}
 	rc = tx_commit(pool, ret_seq, &aborted);
 	return rc == 0 || aborted ? rc : tx_failed(pool, rc);

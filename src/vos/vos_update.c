@@ -230,13 +230,26 @@ blocks_reserve(struct vos_io *io)
 	return rc;
 }
 
+static void
+csums_look(void *arg)
+{
+	struct vos_io     *io = arg;
+	struct vea_extent *ext;
+
+	d_list_for_each(ext, &io->reserved, link)
+		vos_csum_look(io->cont->pool, ext->blk_off, ext->blk_nr);
+}
+
 static int
 space_reserve(struct vos_io *io)
 {
-	int rc;
+	int rc = vos_space_admit(io->cont->pool, heap_estimate(io), io->blk_nr, io->cond.flags & VOS_UPDATE_COPY);
 
-	rc = vos_space_admit(io->cont->pool, heap_estimate(io), io->blk_nr, io->cond.flags & VOS_UPDATE_COPY);
-	return rc != 0 ? rc : blocks_reserve(io);
+	if (rc == 0)
+		rc = blocks_reserve(io);
+	if (rc == 0 && io->blk_nr > 0) /* they are read while the bytes come and are written */
+		(void)umem_is_warm(io->cont->pool->umem, csums_look, io);
+	return rc;
 }
 
 /** Small values of iod @idx, one after the other in the caller's memory. False: that has them otherwise. */
@@ -405,6 +418,7 @@ vos_update_cond_begin(struct vos_cont *cont, const struct vos_cond *cond, const 
 	if (rc == 0)
 		rc = sgls_build(io);
 	if (rc != 0) {
+		rc = vos_sighted(cont->pool, rc);
 		vos_io_free(io);
 		return rc;
 	}
@@ -614,6 +628,7 @@ seg_insert(struct vos_io *io, const struct vos_seg *seg, struct vos_key_df *dkey
 	uint64_t	 addr;
 	int		 rc;
 
+	io->untidy |= seg->media == VOS_MEDIA_HOLE || !vos_akey_is_empty(akey);
 	rc = seg_place(io, seg, &addr);
 	if (rc == 0 && vos_seg_tree_media(seg) == VOS_MEDIA_PARCEL)
 		rc = key_sums_note(pool, addr, dkey, akey);
@@ -704,6 +719,8 @@ vos_update_apply(struct vos_io *io)
 	for (i = 0; i < io->cond.nr && rc == 0; i++)
 		rc = akey_update(io, dkey, i, ver, punch, &seg_idx);
 	D_ASSERT(rc != 0 || seg_idx == io->seg_nr); /* all is in the trees */
+	if (rc == 0 && (io->untidy || !vos_ver_after(ver, punch)))
+		rc = vos_tx_untidy(io->cont, &io->cond.oid, probe.ord, ver.epoch);
 	return rc != 0 ? rc : blocks_publish(io);
 }
 
@@ -716,6 +733,8 @@ change_note(struct vos_cont *cont, const daos_unit_oid_t *oid, daos_epoch_t epoc
 
 	if (rc == 0)
 		rc = vos_obj_make(cont->pool, cont->df, oid, &obj);
+	if (rc == 0 && obj->dkeys.nr == 0)
+		rc = vos_tx_untidy(cont, oid, VOS_UNTIDY_WHOLE, epoch);
 	return rc != 0 ? rc : vos_inc_touch(cont->pool->umem, &obj->inc, ver);
 }
 
@@ -739,6 +758,8 @@ vos_update_end(struct vos_io *io, int rc)
 	if (rc == 0) {
 		vos_tx_begin(io->cont->pool);
 		rc = vos_tx_end(io->cont->pool, io->cont->df, vos_update_apply(io));
+	} else {
+		rc = vos_sighted(io->cont->pool, rc);
 	}
 	vos_io_free(io);
 	return rc;

@@ -19,10 +19,12 @@ objs_epoch_max(const struct vos_pool *pool, struct vos_cont_df *cont)
 	daos_epoch_t           epoch = 0;
 
 	for (ent = vos_btree_probe(&tree, VOS_BTREE_FIRST, NULL, &cur); ent != NULL; ent = vos_btree_next(&tree, &cur)) {
+		uint32_t                 scope = umem_scope_begin(pool->umem);
 		const struct vos_obj_df *obj = umem_ptr(pool->umem, ent->obj);
 
 		epoch = MAX_OF(epoch, obj->inc.change_epoch);
 		epoch = MAX_OF(epoch, vos_inc_punch_last(pool->umem, &obj->inc).epoch);
+		umem_scope_end(pool->umem, scope);
 	}
 	return epoch;
 }
@@ -68,14 +70,14 @@ pool_epoch_max(const struct vos_pool *pool)
 }
 
 static int
-root_convert(struct vos_pool *pool)
+root_convert(struct vos_pool *pool, daos_epoch_t epoch)
 {
-	daos_epoch_t epoch = pool_epoch_max(pool);
-	int          rc = umem_root_grow(pool->umem, sizeof(struct vos_pool_df));
+	int rc = umem_root_grow(pool->umem, sizeof(struct vos_pool_df));
 
 	if (rc != 0)
 		return rc;
 	pool->df = umem_ptr(pool->umem, umem_root(pool->umem));
+	umem_pin(pool->umem, pool->df, sizeof(*pool->df));
 	pool->df->version = VOS_POOL_VERSION;
 	pool->df->epoch_max = epoch;
 	return 0;
@@ -84,10 +86,11 @@ root_convert(struct vos_pool *pool)
 MAY_YIELD int
 vos_pool_upgrade(struct vos_pool *pool)
 {
-	int rc;
+	daos_epoch_t epoch = pool_epoch_max(pool);
+	int          rc;
 
 	vos_tx_begin(pool);
-	rc = vos_tx_end(pool, NULL, root_convert(pool));
+	rc = vos_tx_end(pool, NULL, root_convert(pool, epoch));
 	pool->df = umem_ptr(pool->umem, umem_root(pool->umem));
 	if (rc == 0)
 		D_NOTE("pool " DF_UUID ": converted from format %u to %u\n", DP_UUID(pool->uuid), VOS_POOL_VERSION_RELEASED,

@@ -2,7 +2,7 @@
 /**
  * What exists for a reader. An akey exists when a value or a piece of its array is visible, a dkey
  * when one of its akeys does, an object when one of its dkeys does. The incarnation logs answer
- * most cases at once (nothing newer than the punch is below), else the first visible thing does.
+ * most cases at once (nothing newer than the punch is below), else the first visible thing does. A blank (umem.h) ends the search.
  */
 #define D_LOGFAC LOG_FAC_VOS
 
@@ -54,7 +54,7 @@ vos_dkey_visible(struct vos_pool *pool, struct vos_key_df *dkey, daos_epoch_t ep
 		return false;
 	for (ent = vos_btree_probe(&tree, VOS_BTREE_FIRST, NULL, &cur); ent != NULL;
 	     ent = vos_btree_next(&tree, &cur))
-		if (vos_akey_visible(pool, vos_key_of(pool, ent), epoch, punch))
+		if (vos_akey_visible(pool, vos_key_of(pool, ent), epoch, punch) || umem_sight(pool->umem) != 0)
 			return true;
 	return false;
 }
@@ -69,10 +69,14 @@ vos_obj_visible(struct vos_pool *pool, struct vos_obj_df *obj, daos_epoch_t epoc
 
 	if (!vos_inc_enter(pool->umem, &obj->inc, epoch, &punch))
 		return false;
-	for (ent = vos_btree_probe(&tree, VOS_BTREE_FIRST, NULL, &cur); ent != NULL;
-	     ent = vos_btree_next(&tree, &cur))
-		if (vos_dkey_visible(pool, vos_key_of(pool, ent), epoch, punch))
+	for (ent = vos_btree_probe(&tree, VOS_BTREE_FIRST, NULL, &cur); ent != NULL; ent = vos_btree_next(&tree, &cur)) {
+		uint32_t scope = umem_scope_begin(pool->umem);
+		bool     visible = vos_dkey_visible(pool, vos_key_of(pool, ent), epoch, punch);
+
+		umem_scope_end(pool->umem, scope);
+		if (visible || umem_sight(pool->umem) != 0)
 			return true;
+	}
 	return false;
 }
 

@@ -96,7 +96,7 @@ plan_folder(const struct server_auto *a, const char *folder, struct plan *p, cha
 		return fail(error, bytes, -DER_INVAL, "--size=%s is no size such as 20GB", a->size);
 	if (a->size == NULL)
 		wanted = MIN_OF(MIN_OF(free_bytes / 4, FILE_AUTO_MAX),
-				plat_memory_bytes() * 8); /* metadata, 6 % of it, is in memory */
+				plat_memory_bytes() * 8); /* metadata, 6 % of it, fits the cache */
 	if (wanted < FILE_MIN || wanted > free_bytes)
 		return fail(error, bytes, -DER_NOSPACE,
 			    "%s has %lu MiB free; at least %llu MiB are needed, and no more than that can be used. "

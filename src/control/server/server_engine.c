@@ -28,6 +28,7 @@
 #include "control/server/server_relay.h"
 #include "drpc/drpc.h"
 #include "platform/platform.h"
+#include "umem/umem.h"
 
 /** So often in a row may an engine end by itself before who waits for it is told. */
 #define ENDS_TOLERATED    2
@@ -72,6 +73,10 @@ set_child_env(const struct server_engine *eng)
 	setenv("D_LOG_MASK", eng->cfg->log_mask ? eng->cfg->log_mask : "ERR", 1);
 	if (eng->cfg->log_file != NULL)
 		setenv("D_LOG_FILE", eng->cfg->log_file, 1);
+	if (cfg->engines_count > 1) { /* they share the memory */
+		snprintf(text, sizeof(text), "%lu", plat_memory_bytes() / 100 * UMEM_CACHE_PCT / cfg->engines_count / MAX_OF(eng->cfg->targets, 1U) >> 20);
+		setenv("DAOS_META_CACHE_MB", text, 0);
+	}
 	for (i = 0; i < eng->cfg->env_vars_count; i++)
 		putenv((char *)eng->cfg->env_vars[i]);
 }
@@ -133,7 +138,7 @@ wait_child(void *arg)
 	pthread_mutex_lock(&eng->srv->lock);
 	if (WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL && plat_oom_kills() != eng->oom_kills)
 		snprintf(eng->error, sizeof(eng->error),
-			 "killed for lack of memory: it may have %llu MiB; raise the limit, or destroy pools",
+			 "killed for lack of memory: it may have %llu MiB; raise the limit, or lower DAOS_META_CACHE_MB",
 			 (unsigned long long)plat_memory_bytes() >> 20);
 	else if (WIFSIGNALED(status))
 		snprintf(eng->error, sizeof(eng->error), "killed by signal %d (%s)", WTERMSIG(status), strsignal(WTERMSIG(status)));

@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 #include "platform/platform.h"
+#include "umem/umem.h"
 
 #define MIB(n) ((uint64_t)(n) << 20)
 
@@ -15,7 +16,7 @@ fits(uint64_t meta, uint64_t data)
 	uint64_t        of_tgt[] = {3, (meta / SW_TGTS + MIB(1) - 1) >> 20, (data / SW_TGTS + MIB(1) - 1) >> 20};
 	uint64_t        of_svc[] = {2, POOL_SVC_BYTES >> 20, 0};
 
-	if (sw_devs.heap_bytes + meta > plat_memory_bytes())
+	if (sw_devs.heap_bytes + meta > plat_memory_bytes() * UMEM_MEMORY_FOLD)
 		return false;
 	if (sw_devs.meta == NULL && MIB(SW_TGTS * of_tgt[1] + of_svc[1]) > sw_devs.ram_bytes)
 		return false;
@@ -71,7 +72,7 @@ test_room(void **state)
 	sw_run(1, 0, run_room);
 }
 
-/** All heaps are in memory: those of other pools leave less for this one. */
+/** A part of each heap is in memory: those of other pools leave less for this one. */
 static void
 run_memory(void)
 {
@@ -79,13 +80,13 @@ run_memory(void)
 	uint64_t       meta, data;
 
 	sw_devs = (struct sw_devs){.wal = &large, .meta = &large, .data = &large};
-	sw_devs.heap_bytes = plat_memory_bytes() - MIB(100);
+	sw_devs.heap_bytes = plat_memory_bytes() * UMEM_MEMORY_FOLD - MIB(100);
 	assert_int_equal(pool_memory_check(dss_engine(), MIB(100)), 0);
 	assert_int_equal(pool_memory_check(dss_engine(), MIB(100) + 1), -DER_NOMEM);
 	assert_int_equal(pool_room(dss_engine(), 10, &meta, &data), 0);
 	assert_true(meta <= MIB(100) && meta > MIB(99));
 	assert_true(data > MIB(890) && data <= MIB(900));
-	sw_devs.heap_bytes = plat_memory_bytes() + 1; /* more than there should be: nothing is left */
+	sw_devs.heap_bytes = plat_memory_bytes() * UMEM_MEMORY_FOLD + 1; /* more than there should be: nothing is left */
 	assert_int_equal(pool_memory_check(dss_engine(), 0), -DER_NOMEM);
 	assert_int_equal(pool_room(dss_engine(), 10, &meta, &data), 0);
 	assert_int_equal(meta + data, 0);

@@ -79,19 +79,38 @@ damage_destroy(struct damage *d)
 	bio_ram_destroy(d->f.ram);
 }
 
+/** A heap that is not read whole when it is opened finds damage when it comes to it: -DER_CSUM, and the device has been written to. */
+MAY_YIELD static inline int
+open_whole(struct fix *f)
+{
+	int rc = fix_open(f);
+
+	if (rc != 0 || f->cache == NULL)
+		return rc;
+	for (uint64_t off = 1; off < umem_heap_size(f->u); off += BIO_BLOCK_BYTES)
+		(void)umem_range(f->u, off, 1);
+	if (umem_sight(f->u) == 0)
+		return 0;
+	fix_close(f);
+	return -DER_CSUM;
+}
+
 /** Open what is on the device now: right content, or an error and untouched bytes. */
 MAY_YIELD static inline void
 open_damaged(struct damage *d, uint64_t at)
 {
 	uint8_t *data = bio_ram_data(d->f.ram);
 	uint8_t  was  = data[at];
-	int      rc   = fix_open(&d->f);
+	int      rc   = open_whole(&d->f);
 
 	if (rc == 0) {
 		fix_compare(&d->f, &d->m);
 		bio_ram_fail_after(d->f.ram, 0); /* closes without writing */
 		fix_close(&d->f);
-		d->opened++;
+	}
+	if (rc == 0 || rc == -DER_CSUM) {
+		d->opened += rc == 0;
+		d->refused += rc != 0;
 		memcpy(data, d->image, bio_ram_bytes(d->f.ram));
 		assert_int_equal(bio_ram_track(d->f.ram), 0);
 		bio_ram_fail_after(d->f.ram, UINT64_MAX);

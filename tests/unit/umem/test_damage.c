@@ -103,8 +103,8 @@ flipped_bits_in_the_checkpoint(void **state)
 	hdr = (struct meta_hdr_df *)(d.image + meta_at(0));
 	flip_range(&d, meta_at(hdr->table_off), 1024, 3);
 	assert_true(d.refused > 50 / sparse());
-	flip_range(&d, meta_at(hdr->dw_off), 4096, 37);
-	flip_range(&d, meta_at(hdr->dw_off + 4096), 65536, 977);
+	flip_range(&d, meta_at(hdr->spare_off), 65536, 977);
+	assert_int_equal(d.refused, 0);
 	flip_range(&d, meta_at(hdr->pages_off), hdr->heap_bytes, 2999);
 	assert_true(d.refused > 5 / sparse());
 	damage_destroy(&d);
@@ -141,14 +141,14 @@ blocks_ult(void *arg)
 		if (memcmp(d->image + at, d->image + other, 4096) == 0)
 			continue;
 		memcpy(data + at, d->image + other, 4096);
-		rc = fix_open(&d->f);
+		rc = open_whole(&d->f);
 		if (rc == 0) {
 			fix_compare(&d->f, &d->m);
 			bio_ram_fail_after(d->f.ram, 0);
 			fix_close(&d->f);
 			bio_ram_fail_after(d->f.ram, UINT64_MAX);
 		} else {
-			assert_int_equal(rc, -DER_DF_INVAL);
+			assert_true(rc == -DER_DF_INVAL || rc == -DER_CSUM);
 			d->refused++;
 		}
 		memcpy(data, d->image, bio_ram_bytes(d->f.ram));

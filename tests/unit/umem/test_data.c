@@ -29,6 +29,7 @@ struct rig {
 	struct bio_dev  *dev[2];
 	struct bio_ctx  *ctx;
 	struct bio_blob *wal, *meta, *data;
+	struct umem_cache *cache;
 	struct umem     *u;
 	uint64_t         rng;
 	uint64_t         acked[SLOT_NR], begun[SLOT_NR];
@@ -99,7 +100,7 @@ rig_close_devs(struct rig *r)
 static struct umem_attr
 rig_attr(struct rig *r)
 {
-	return (struct umem_attr){.meta = r->meta, .wal = r->wal, .data = r->data,
+	return (struct umem_attr){.meta = r->meta, .wal = r->wal, .data = r->data, .cache = r->cache,
 				  .root_bytes = sizeof(struct data_root)};
 }
 
@@ -328,6 +329,7 @@ seed_ult(void *arg)
 	struct rig      *r = arg;
 	struct umem_attr attr;
 
+	r->cache = test_cache_create(0);
 	rig_open_devs(r);
 	attr = rig_attr(r);
 	assert_int_equal(umem_format(&attr, fix_uuid), 0);
@@ -341,6 +343,7 @@ seed_ult(void *arg)
 		lose_power(r);
 	}
 	rig_close_devs(r);
+	umem_cache_destroy(r->cache);
 }
 
 static void

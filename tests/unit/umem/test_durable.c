@@ -263,6 +263,7 @@ replay_bound_ult(void *arg)
 	assert_int_equal(fix_format(f), 0);
 	assert_int_equal(bio_ram_track(f->ram), 0);
 	f->replay_ms = 40;
+	f->cache_bytes = 1 << 30; /* a small one bounds the log, too */
 	assert_int_equal(fix_open(f), 0);
 	umem_tx_begin(f->u);
 	assert_int_equal(umem_alloc(f->u, BIG_BYTES, &off), 0);
@@ -482,6 +483,7 @@ poison_ult(void *arg)
 	assert_int_equal(fix_format(f), 0);
 	assert_int_equal(fix_open(f), 0);
 	assert_int_equal(fix_next_tx(f, &tx_nr), 0);
+	umem_pin(f->u, fix_root(f), sizeof(struct fix_root));
 	bio_ram_fail_after(f->ram, 0);
 	umem_tx_begin(f->u);
 	assert_int_equal(umem_tx_on_end(f->u, count_failed_end, &end_nr), 0);
@@ -521,14 +523,17 @@ crash_committer(void *arg)
 	uint64_t      tx_nr;
 
 	for (int i = 0; i < 3000; i++) {
+		int rc;
+
 		tx_nr = 0;
-		if (fix_next_tx(&c->f, &tx_nr) != 0)
+		rc = fix_next_tx(&c->f, &tx_nr);
+		c->begun = MAX_OF(c->begun, tx_nr);
+		if (rc != 0)
 			break;
 		c->acked = MAX_OF(c->acked, tx_nr);
 		if (fix_random(&c->rng) % 64 == 0 && umem_checkpoint(c->f.u) != 0)
 			break;
 	}
-	c->begun = fix_root(&c->f)->tx_nr;
 }
 
 /** Transactions until the device fails, at a random write. */
@@ -565,7 +570,7 @@ crash_ult(void *arg)
 		assert_int_equal(fix_open(&c->f), 0);
 		assert_true(fix_root(&c->f)->tx_nr >= c->acked);
 		assert_true(round == 0 || fix_root(&c->f)->tx_nr <= c->begun);
-		c->acked = fix_root(&c->f)->tx_nr;
+		c->acked = c->begun = fix_root(&c->f)->tx_nr;
 		fix_model_advance(&c->m, c->f.seed, c->acked);
 		fix_compare(&c->f, &c->m);
 		umem_set_checkpoint(c->f.u, 0, fix_random(&c->rng) % 60);

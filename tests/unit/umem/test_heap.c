@@ -96,8 +96,8 @@ freed_memory_waits_for_the_commit(void **state)
 	}
 	commit(u);
 	umem_tx_begin(u);
-	assert_int_equal(umem_alloc(u, 64, &c), 0);
-	assert_true(c == a);
+	while (c != a) /* a single hole is used when nothing else is left */
+		assert_int_equal(umem_alloc(u, 64, &c), 0);
 	umem_tx_abort(u);
 	umem_close(u);
 }

@@ -21,10 +21,32 @@ next_random(uint64_t *state)
 	return *state;
 }
 
-static void
-count_bytes(void *arg, uint64_t off, uint64_t len)
+struct target {
+	uint8_t  *base;
+	uint64_t *put_bytes;
+};
+
+static int
+put(void *arg, uint64_t off, uint64_t len, const void *from)
 {
-	*(uint64_t *)arg += len;
+	struct target *t = arg;
+
+	*t->put_bytes += len;
+	if (from != NULL)
+		memcpy(t->base + off, from, len);
+	else
+		memset(t->base + off, 0, len);
+	return 0;
+}
+
+static int
+apply(uint8_t *base, uint64_t heap_bytes, const uint8_t *entries, size_t bytes, uint32_t entry_nr, uint64_t *put_bytes)
+{
+	struct target t;
+
+	t.base = base;
+	t.put_bytes = put_bytes;
+	return redo_apply(heap_bytes, entries, bytes, entry_nr, put, &t);
 }
 
 /** Random bytes with runs of zeroes of all sizes. */
@@ -74,13 +96,13 @@ entries_are_applied(void **state)
 			end = redo_encode(end, now, offs[i], lens[i], &entry_nr);
 		}
 		assert_true(end - rec <= bound);
-		assert_int_equal(redo_apply(then, HEAP_BYTES, rec, end - rec, entry_nr, count_bytes, &dirty), 0);
+		assert_int_equal(apply(then, HEAP_BYTES, rec, end - rec, entry_nr, &dirty), 0);
 		assert_memory_equal(then, want, HEAP_BYTES);
 		for (uint32_t i = 0; i < nr; i++)
 			assert_true(dirty >= lens[i]);
 		/* A record cut short, or with an entry too many. */
-		assert_int_equal(redo_apply(then, HEAP_BYTES, rec, end - rec - 8, entry_nr, count_bytes, &dirty), -DER_DF_INVAL);
-		assert_int_equal(redo_apply(then, HEAP_BYTES, rec, end - rec, entry_nr + 1, count_bytes, &dirty), -DER_DF_INVAL);
+		assert_int_equal(apply(then, HEAP_BYTES, rec, end - rec - 8, entry_nr, &dirty), -DER_DF_INVAL);
+		assert_int_equal(apply(then, HEAP_BYTES, rec, end - rec, entry_nr + 1, &dirty), -DER_DF_INVAL);
 	}
 	free(now);
 	free(then);
@@ -110,10 +132,10 @@ ranges_outside_are_refused(void **state)
 	uint32_t entry_nr = 0;
 	uint8_t *end = redo_encode(rec, heap, 32, 16, &entry_nr);
 
-	assert_int_equal(redo_apply(heap, 47, rec, end - rec, 1, count_bytes, &dirty), -DER_DF_INVAL);
-	assert_int_equal(redo_apply(heap, 31, rec, end - rec, 1, count_bytes, &dirty), -DER_DF_INVAL);
+	assert_int_equal(apply(heap, 47, rec, end - rec, 1, &dirty), -DER_DF_INVAL);
+	assert_int_equal(apply(heap, 31, rec, end - rec, 1, &dirty), -DER_DF_INVAL);
 	assert_int_equal(dirty, 0);
-	assert_int_equal(redo_apply(heap, 48, rec, end - rec, 1, count_bytes, &dirty), 0);
+	assert_int_equal(apply(heap, 48, rec, end - rec, 1, &dirty), 0);
 	assert_int_equal(dirty, 16);
 }
 
@@ -134,7 +156,7 @@ the_last_bytes_are_encoded(void **state)
 		uint8_t *end      = redo_encode(rec, heap, page - len, len, &entry_nr);
 
 		memset(copy, 0xee, page);
-		assert_int_equal(redo_apply(copy, page, rec, end - rec, entry_nr, count_bytes, &dirty), 0);
+		assert_int_equal(apply(copy, page, rec, end - rec, entry_nr, &dirty), 0);
 		assert_memory_equal(copy + page - len, heap + page - len, len);
 		assert_true(len == page || copy[page - len - 1] == 0xee);
 	}
@@ -167,7 +189,7 @@ data_entries_come_back(void **state)
 		at   = rec;
 		left = end - rec - 1;
 		assert_false(redo_next_data(&at, &left, &got));
-		assert_int_equal(redo_apply(rec, 0, rec, end - rec, 1, count_bytes, &dirty), 0);
+		assert_int_equal(apply(rec, 0, rec, end - rec, 1, &dirty), 0);
 	}
 	assert_int_equal(dirty, 0);
 }
@@ -183,7 +205,7 @@ carried_blocks_come_back_whole_or_not_at_all(void **state)
 	uint64_t         dirty = 0;
 
 	for (left = 0; left < bytes; left++)
-		assert_int_equal(redo_apply(rec, 0, rec, left, 1, count_bytes, &dirty), -DER_DF_INVAL);
+		assert_int_equal(apply(rec, 0, rec, left, 1, &dirty), -DER_DF_INVAL);
 	assert_true(redo_next_data(&at, &left, &got));
 	assert_int_equal(left, 0);
 	assert_int_equal(got.off, data.off);

@@ -5,20 +5,16 @@
 
 #define MIB (1u << 20)
 
-/** Flip a bit of the page's place on the device. */
-static void
-rot(struct fix *f, uint32_t page)
+/** Bad pages, found a few bytes at a time. */
+MAY_YIELD static uint64_t
+scrub_all(struct fix *f)
 {
-	const uint8_t *image = f->u->base + (uint64_t)page * META_PAGE_BYTES;
-	uint8_t       *data  = bio_ram_data(f->ram);
-	uint8_t       *end   = data + bio_ram_bytes(f->ram);
-	uint8_t       *at    = NULL, *next;
+	struct umem_scrub scrub = {0};
 
-	/* The first copy may be one in the double-write area. */
-	for (next = data; (next = memmem(next, end - next, image, META_PAGE_BYTES)) != NULL; next++)
-		at = next;
-	assert_non_null(at);
-	at[META_PAGE_BYTES / 2] ^= 4;
+	while (!scrub.ended)
+		assert_int_equal(umem_scrub(f->u, &scrub, 1), 0);
+	assert_true(scrub.checked_bytes > 65536);
+	return scrub.bad_nr;
 }
 
 MAY_YIELD static void
@@ -26,25 +22,19 @@ scrub_ult(void *arg)
 {
 	struct fix       *f = arg;
 	struct fix_model  m = {0};
-	struct umem_scrub scrub;
 	uint64_t          tx_nr = 0;
-	uint32_t          page;
 
 	assert_int_equal(fix_format(f), 0);
 	assert_int_equal(fix_open(f), 0);
 	for (int i = 0; i < 400; i++)
 		assert_int_equal(fix_next_tx(f, &tx_nr), 0);
 	assert_int_equal(umem_checkpoint(f->u), 0);
-	assert_int_equal(umem_scrub(f->u, &scrub), 0);
-	assert_true(scrub.page_nr > 4);
-	assert_int_equal(scrub.bad_nr, 0);
-	page = umem_root(f->u) / META_PAGE_BYTES;
-	rot(f, page);
-	assert_int_equal(umem_scrub(f->u, &scrub), 0);
-	assert_int_equal(scrub.bad_nr, 1);
+	assert_int_equal(scrub_all(f), 0);
+	umem_pin(f->u, fix_root(f), sizeof(struct fix_root));
+	fix_rot(f, umem_root(f->u));
+	assert_int_equal(scrub_all(f), 1);
 	assert_int_equal(umem_checkpoint(f->u), 0);
-	assert_int_equal(umem_scrub(f->u, &scrub), 0);
-	assert_int_equal(scrub.bad_nr, 0);
+	assert_int_equal(scrub_all(f), 0);
 	fix_close(f);
 	assert_int_equal(fix_open(f), 0);
 	fix_model_advance(&m, f->seed, tx_nr);

@@ -59,7 +59,7 @@ regions_find(void)
 	const struct meta_hdr_df *hdr = (const void *)(d->image + meta_at(0));
 	const struct bio_table_df *t  = (const void *)(d->image + BIO_TABLE_OFF(0));
 	uint64_t                  table = sizeof(*t) - sizeof(t->entries) + t->entry_nr * sizeof(t->entries[0]);
-	uint64_t                  pages = hdr->heap_bytes / META_PAGE_BYTES * sizeof(struct meta_page_df);
+	uint64_t                  pages = hdr->heap_bytes / hdr->page_bytes * sizeof(struct meta_page_df);
 	uint64_t                  at;
 
 	region_add("superblock", 0, 72, BIO_BLOCK_BYTES, false);
@@ -68,14 +68,12 @@ regions_find(void)
 	region_add("entries of the blob table", BIO_TABLE_OFF(0) + BIO_BLOCK_BYTES, table - BIO_BLOCK_BYTES,
 		   BIO_TABLE_OFF(0) + table, false);
 	region_add("copy of the blob table", BIO_TABLE_OFF(1), 48, BIO_TABLE_OFF(1) + table, false);
-	region_add("log header", wal_at(0), 96, wal_at(BIO_BLOCK_BYTES), false);
-	region_add("copy of the log header", wal_at(BIO_BLOCK_BYTES), 96, wal_at(2 * BIO_BLOCK_BYTES), false);
+	region_add("log header", wal_at(0), 112, wal_at(BIO_BLOCK_BYTES), false);
+	region_add("copy of the log header", wal_at(BIO_BLOCK_BYTES), 112, wal_at(2 * BIO_BLOCK_BYTES), false);
 	region_add("checkpoint header", meta_at(0), 88, meta_at(BIO_BLOCK_BYTES), false);
 	region_add("copy of the checkpoint header", meta_at(BIO_BLOCK_BYTES), 88, meta_at(2 * BIO_BLOCK_BYTES), false);
 	region_add("page table", meta_at(hdr->table_off), pages, meta_at(hdr->table_off) + align_up(pages, BIO_BLOCK_BYTES),
 		   false);
-	region_add("double-write header", meta_at(hdr->dw_off), 32 + 16 * sizeof(struct meta_dw_entry_df),
-		   meta_at(hdr->dw_off + BIO_BLOCK_BYTES), false);
 	/* Batches of the log that are not in the checkpoint. */
 	for (at = wal_at(UMEM_HDR_AREA); at < wal_at(MIB);) {
 		const struct wal_batch_df *b = (const void *)(d->image + at);
@@ -100,13 +98,15 @@ MAY_YIELD static void
 try_open(uint64_t lost_max)
 {
 	struct damage *d = &all.d;
-	int            rc = fix_open(&d->f);
+	int            rc = open_whole(&d->f);
 	uint64_t       tx_nr;
 
 	all.tries++;
 	if (rc != 0) {
 		assert_true(rc == -DER_DF_INVAL || rc == -DER_DF_INCOMPT || rc == -DER_UNINIT || rc == -DER_IO ||
-			    rc == -DER_NONEXIST);
+			    rc == -DER_NONEXIST || rc == -DER_CSUM);
+		if (rc == -DER_CSUM)
+			d->opened++; /* so the device is restored */
 		d->refused++;
 	} else {
 		tx_nr = fix_root(&d->f)->tx_nr;

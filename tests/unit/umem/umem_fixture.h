@@ -8,6 +8,8 @@
 #include <string.h>
 #include <cmocka.h>
 #include <daos_errno.h>
+#include "../test_cache_env.h"
+#include "bio/bio_df.h"
 #include "bio/bio_ram.h"
 #include "ult/ult.h"
 #include "umem/umem_ckpt.h"
@@ -28,6 +30,8 @@ struct fix {
 	uint64_t         seed;
 	const char      *path; /**< NULL: RAM */
 	uint32_t         replay_ms; /**< 0: the default */
+	uint64_t           cache_bytes; /**< 0: as the environment says */
+	struct umem_cache *cache;
 };
 
 /** The root object. */
@@ -103,6 +107,8 @@ fix_open_dev(struct fix *f)
 static inline void
 fix_close_dev(struct fix *f)
 {
+	umem_cache_destroy(f->cache);
+	f->cache = NULL;
 	bio_blob_close(f->wal);
 	bio_blob_close(f->meta);
 	if (f->ctx != NULL)
@@ -134,7 +140,8 @@ fix_open(struct fix *f)
 	struct umem_attr attr;
 	int              rc = fix_open_dev(f);
 
-	attr = (struct umem_attr){.meta = f->meta, .wal = f->wal, .replay_ms = f->replay_ms};
+	f->cache = test_cache_create(f->cache_bytes);
+	attr = (struct umem_attr){.meta = f->meta, .wal = f->wal, .cache = f->cache, .replay_ms = f->replay_ms};
 	if (rc == 0)
 		rc = umem_open(&attr, fix_uuid, &f->u);
 	if (rc != 0)
@@ -148,6 +155,16 @@ fix_close(struct fix *f)
 	umem_close(f->u);
 	f->u = NULL;
 	fix_close_dev(f);
+}
+
+/** Flip a bit where the page of @off lies on the device, whose first blob is the log. */
+static inline void
+fix_rot(struct fix *f, umem_off_t off)
+{
+	const struct umem_table *t = f->u->table;
+	uint64_t                 at = table_slot_off(t, t->places[off / t->hdr->page_bytes].slot1 - 1);
+
+	bio_ram_data(f->ram)[(uint64_t)BIO_FIRST_CLUSTER * BIO_CLUSTER_BYTES + bio_blob_bytes(f->wal) + at + 100] ^= 4;
 }
 
 /* ---- the stream of transactions ---- */

@@ -1,17 +1,24 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 vos_test_util = static_library('vos_test_util', 'vos_test_util.c', include_directories: inc,
   dependencies: [vos_dep, cmocka_dep])
-foreach name : ['btree', 'evtree', 'model', 'ops', 'crash', 'dtx', 'power', 'prepare', 'mend']
+few_pages = {'TEST_CACHE_BYTES': '49152'}
+foreach name : ['paged', 'btree', 'evtree', 'model', 'ops', 'crash', 'dtx', 'power', 'prepare', 'mend']
   exe = executable('test_vos_' + name, 'test_vos_' + name + '.c', include_directories: inc,
     link_with: vos_test_util, dependencies: [vos_dep, cmocka_dep])
   test('vos/' + name, exe, suite: 'vos', protocol: 'exitcode', timeout: 300)
+  if name in ['model', 'ops', 'dtx', 'power', 'mend']
+    test('vos/' + name + '_paged', exe, suite: 'vos', protocol: 'exitcode', timeout: 300, env: few_pages)
+  endif
 endforeach
 
 # The model checker, also with bugs planted (option planted_bugs): both are programs of their own.
 model_sources = files('model_alloc.c', 'model_read.c', 'model_ref.c', 'model_run.c', 'model_write.c', 'vos_model.c')
-model_wraps = ['-Wl,--wrap=malloc', '-Wl,--wrap=calloc', '-Wl,--wrap=realloc', '-Wl,--wrap=umem_alloc']
+model_wraps = ['-Wl,--wrap=malloc', '-Wl,--wrap=calloc', '-Wl,--wrap=realloc', '-Wl,--wrap=umem_alloc',
+  '-Wl,--wrap=umem_alloc_flags']
 vos_model = executable('vos_model', model_sources, include_directories: inc, dependencies: vos_dep, link_args: model_wraps)
 test('vos/model_seeds', vos_model, args: ['--seeds', '1..150'], suite: 'vos', protocol: 'exitcode', timeout: 300)
+test('vos/model_seeds_paged', vos_model, args: ['--seeds', '1..60'], suite: 'vos', protocol: 'exitcode', timeout: 300,
+  env: few_pages)
 test('vos/model_fresh', vos_model, args: ['--fresh', '20'], suite: 'vos', protocol: 'exitcode', timeout: 300)
 if get_option('planted_bugs')
   vos_bugs_lib = static_library('daos_vos_bugs', vos_sources, include_directories: inc, c_args: '-DVOS_PLANTED_BUGS',

@@ -66,3 +66,11 @@ __wrap_umem_alloc(struct umem *u, size_t bytes, umem_off_t *ret_off)
 {
 	return fails() ? -DER_NOSPACE : __real_umem_alloc(u, bytes, ret_off);
 }
+
+int __real_umem_alloc_flags(struct umem *u, size_t bytes, uint32_t flags, umem_off_t *ret_off);
+int __wrap_umem_alloc_flags(struct umem *u, size_t bytes, uint32_t flags, umem_off_t *ret_off);
+int
+__wrap_umem_alloc_flags(struct umem *u, size_t bytes, uint32_t flags, umem_off_t *ret_off)
+{
+	return fails() ? -DER_NOSPACE : __real_umem_alloc_flags(u, bytes, flags, ret_off);
+}

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** The run: its pool, its operations, and what happens when the power goes. */
 #include "bio/bio_cache.h"
+#include "../test_cache_env.h"
 #include "model_int.h"
 #include <unistd.h>
 
@@ -220,6 +221,7 @@ rig_open(struct model *m)
 	must(m, bio_dev_format(&attr, (const unsigned char *)"model checker...", false), "format");
 	must(m, bio_dev_open(&attr, &m->dev), "device");
 	must(m, bio_ctx_create(&m->store.ctx), "context");
+	m->store.cache = test_cache_create(0);
 	bio_cache_limit(m->store.ctx, (uint64_t)64 * BIO_BLOCK_BYTES);
 	bio_ram_set_async(m->ram, model_rnd(m, 2));
 	m->store.wal = m->store.meta = m->store.data = m->dev;
@@ -239,6 +241,7 @@ rig_close(struct model *m)
 		vos_pool_close(m->pool);
 	must(m, vos_pool_destroy(&m->store, pool_uuid), "pool destroy");
 	vos_store_fini(&m->store);
+	umem_cache_destroy(m->store.cache);
 	bio_ctx_destroy(m->store.ctx);
 	bio_dev_close(m->dev);
 	bio_ram_destroy(m->ram);

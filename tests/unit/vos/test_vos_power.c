@@ -6,6 +6,7 @@
  * of what was not all three keys or none, and the space adds up. VOS_TEST_SCALE=40: 1,000 cuts.
  */
 #include "vos_test_util.h"
+#include "../test_cache_env.h"
 #include "base/log.h"
 #include "base/util.h"
 #include "ult/ult.h"
@@ -130,6 +131,8 @@ reclaim(struct power *pw, uint32_t nr)
 {
 	int rc = vos_aggregate(pw->cont, pw->epoch > 12 ? pw->epoch - 12 : 1, NULL, NULL);
 
+	if (rc == -DER_BUSY) /* who is at it needs its turn */
+		ult_yield();
 	if (rc == 0)
 		rc = vos_gc(pw->pool, 200);
 	if (rc >= 0)
@@ -144,7 +147,7 @@ writer(void *arg)
 	uint32_t      me = pw->started++;
 	int	      rc = 0;
 
-	while (rc == 0 || rc == -DER_EP_OLD || rc == -DER_INPROGRESS || rc == -DER_NOSPACE) {
+	while (rc == 0 || rc == -DER_EP_OLD || rc == -DER_INPROGRESS || (rc == -DER_NOSPACE && !bio_ram_has_failed(pw->ram))) {
 		rc = group_put(pw, me, ++pw->tried[me]);
 		if (rc == 0) {
 			pw->acked[me] = pw->tried[me];
@@ -250,6 +253,7 @@ power_init(struct power *pw)
 	assert_int_equal(bio_dev_format(&attr, (const unsigned char *)"power cuts......", false), 0);
 	assert_int_equal(bio_dev_open(&attr, &pw->dev), 0);
 	assert_int_equal(bio_ctx_create(&pw->store.ctx), 0);
+	pw->store.cache = test_cache_create(0);
 	pw->store.wal = pw->store.meta = pw->store.data = pw->dev;
 	assert_int_equal(vos_pool_create(&pw->store, pool_uuid, &pool_size), 0);
 	assert_int_equal(vos_pool_open(&pw->store, pool_uuid, &pw->pool), 0);
@@ -275,6 +279,7 @@ power_fini(struct power *pw)
 	vos_pool_close(pw->pool);
 	assert_int_equal(vos_pool_destroy(&pw->store, pool_uuid), 0);
 	vos_store_fini(&pw->store);
+	umem_cache_destroy(pw->store.cache);
 	bio_ctx_destroy(pw->store.ctx);
 	bio_dev_close(pw->dev);
 	bio_ram_destroy(pw->ram);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "vos_test_util.h"
+#include "../test_cache_env.h"
 #include <unistd.h>
 #include "base/log.h"
 #include "ult/ult.h"
@@ -62,6 +63,7 @@ rig_dev_open(struct rig *rig)
 	assert_int_equal(bio_dev_format(&attr, system_uuid, false), 0);
 	assert_int_equal(bio_dev_open(&attr, &rig->dev), 0);
 	assert_int_equal(bio_ctx_create(&rig->store.ctx), 0);
+	rig->store.cache = test_cache_create(0);
 	rig->store.data = rig->dev;
 	if (rig->kind != RIG_VOLATILE_DATA)
 		rig->store.wal = rig->store.meta = rig->dev;
@@ -104,6 +106,7 @@ rig_fini(struct rig *rig)
 	vos_store_fini(&rig->store);
 	if (rig->dev == NULL)
 		return;
+	umem_cache_destroy(rig->store.cache);
 	bio_ctx_destroy(rig->store.ctx);
 	bio_dev_close(rig->dev);
 	if (rig->ram != NULL)

@@ -1,0 +1,401 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * A page is never written where the table on the medium says it is, but to a free slot (Lorie, "Physical Integrity in a Large
+ * Segmented Database", 1977). So no page is ever torn, pages from all over the heap make one long write, and writing one needs
+ * neither a flush nor the log: a crash forgets it. Only a commit of the table makes it count.
+ *
+ * A commit is not atomic, and need not be. Each entry vouches for itself and names a whole page, old or new; replay begins before
+ * the oldest of them, and repeats what the newer ones have already.
+ *
+ * Invariants:
+ *  1. A slot is taken while an entry names it, here or on the medium, or a page is being written to it. No two entries name one.
+ *  2. An entry reaches the medium after its page, and after the log has all that the page holds.
+ *  3. After a commit at least hdr->spare_nr slots are free.
+ */
+#define D_LOGFAC LOG_FAC_UMEM
+
+#include "umem/umem_table.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include "base/crc32c.h"
+#include "base/log.h"
+#include "bio/bio_group.h"
+#include "umem/umem_int.h"
+
+#define BLOCK_PAGES   (BIO_BLOCK_BYTES / (uint32_t)sizeof(struct meta_page_df))
+#define BUF_BYTES_MAX (1U << 20)
+#define COMMIT_BLOCKS 64U   /**< made between two yields */
+#define WINDOW_SLOTS  4096U /**< and a quarter of those taken: so many more are used in turn; the rest of the blob stays untouched */
+
+static uint32_t
+block_nr(const struct umem_table *t)
+{
+	return (t->page_nr + BLOCK_PAGES - 1) / BLOCK_PAGES;
+}
+
+/* ---- entries ---- */
+
+static uint32_t
+entry_sum(const struct meta_hdr_df *hdr, uint32_t page, uint32_t crc, uint32_t placed)
+{
+	struct {
+		uint64_t format_id;
+		uint32_t page, crc, placed, zero;
+	} in = {hdr->format_id, page, crc, placed, 0};
+
+	return d_crc32c(0, &in, sizeof(in));
+}
+
+struct meta_page_df
+table_entry(const struct meta_hdr_df *hdr, uint32_t page, struct table_place place)
+{
+	if (place.slot1 == 0)
+		return (struct meta_page_df){0, entry_sum(hdr, page, 0, 0)};
+	return (struct meta_page_df){place.crc, entry_sum(hdr, page, place.crc, 1) ^ ((place.slot1 - 1) ^ page) * META_SLOT_MIX};
+}
+
+/** False: it is damaged. */
+static bool
+entry_decode(const struct umem_table *t, uint32_t page, struct meta_page_df entry, struct table_place *ret_place)
+{
+	uint32_t slot;
+
+	*ret_place = (struct table_place){0};
+	if (entry.crc == 0 && entry.check == entry_sum(t->hdr, page, 0, 0))
+		return true;
+	slot = (entry.check ^ entry_sum(t->hdr, page, entry.crc, 1)) * META_SLOT_UNMIX ^ page;
+	*ret_place = (struct table_place){slot + 1, entry.crc};
+	return slot < t->slot_nr;
+}
+_Static_assert(META_SLOT_MIX *META_SLOT_UNMIX == 1, "one undoes the other");
+
+static void
+block_encode(const struct umem_table *t, uint32_t block, void *buf)
+{
+	struct meta_page_df *entries = memset(buf, 0, BIO_BLOCK_BYTES);
+
+	for (uint32_t i = 0, page = block * BLOCK_PAGES; i < BLOCK_PAGES && page < t->page_nr; i++, page++)
+		entries[i] = table_entry(t->hdr, page, t->places[page]);
+}
+
+/* ---- slots ---- */
+
+uint64_t
+table_slot_off(const struct umem_table *t, uint32_t slot)
+{
+	D_ASSERT(slot < t->slot_nr);
+	if (slot < t->page_nr)
+		return t->hdr->pages_off + (uint64_t)slot * t->hdr->page_bytes;
+	return t->hdr->spare_off + BIO_BLOCK_BYTES + (uint64_t)(slot - t->page_nr) * t->hdr->page_bytes;
+}
+
+static void
+slot_note(struct umem_table *t, uint32_t slot)
+{
+	bit_set(t->taken, slot);
+	t->taken_nr++;
+	t->slot_top = MAX_OF(t->slot_top, slot + 1);
+}
+
+uint32_t
+table_slot_take(struct umem_table *t)
+{
+	uint64_t window = MIN_OF((uint64_t)t->slot_nr, (uint64_t)t->taken_nr + t->taken_nr / 4 + WINDOW_SLOTS);
+	uint64_t slot = t->cursor;
+
+	D_ASSERT(t->begun && t->taken_nr < t->slot_nr);
+	for (;; slot++) {
+		if (slot >= window)
+			slot = 0;
+		if (t->taken[slot / 64] == UINT64_MAX)
+			slot |= 63;
+		else if (!bit_get(t->taken, slot))
+			break;
+	}
+	slot_note(t, slot);
+	t->cursor = slot + 1;
+	return slot;
+}
+
+static void
+change_note(struct umem_table *t, uint32_t page)
+{
+	t->changed_nr += !bit_get(t->changed, page / BLOCK_PAGES);
+	bit_set(t->changed, page / BLOCK_PAGES);
+}
+
+static void
+place_note(struct umem_table *t, uint32_t page, struct table_place place)
+{
+	t->placed_nr += (place.slot1 != 0) - (t->places[page].slot1 != 0);
+	t->places[page] = place;
+	t->page_top = MAX_OF(t->page_top, page + 1);
+}
+
+void
+table_set(struct umem_table *t, uint32_t page, struct table_place place)
+{
+	D_ASSERT(page < t->page_nr && (place.slot1 == 0 || bit_get(t->taken, place.slot1 - 1)));
+	if (t->places[page].slot1 != 0)
+		bit_set(t->left[0], t->places[page].slot1 - 1);
+	place_note(t, page, place);
+	change_note(t, page);
+}
+
+static void
+slots_free(struct umem_table *t, uint64_t *slots)
+{
+	for (uint32_t word = 0; word < (t->slot_top + 63) / 64; word++) {
+		if (slots[word] == 0)
+			continue;
+		D_ASSERT((t->taken[word] & slots[word]) == slots[word]);
+		t->taken[word] &= ~slots[word];
+		t->taken_nr -= __builtin_popcountll(slots[word]);
+		slots[word] = 0;
+	}
+}
+
+/* ---- committing ---- */
+
+MAY_YIELD static int
+blocks_write(struct umem_table *t, const uint32_t *blocks, uint32_t nr)
+{
+	struct bio_group group = {0};
+
+	for (uint32_t i = 0, run; i < nr; i += run) {
+		for (run = 1; i + run < nr && blocks[i + run] == blocks[i] + run;)
+			run++;
+		bio_group_write(&group, t->blob, t->hdr->table_off + (uint64_t)blocks[i] * BIO_BLOCK_BYTES,
+				&(struct iovec){t->buf + (size_t)i * BIO_BLOCK_BYTES, (size_t)run * BIO_BLOCK_BYTES}, 1);
+	}
+	return bio_group_wait(&group);
+}
+
+/** Some changed blocks from *@block on. */
+MAY_YIELD static int
+commit_some(struct umem_table *t, uint32_t *block)
+{
+	uint32_t blocks[COMMIT_BLOCKS], nr = 0, try_nr = 0;
+	int      rc;
+
+	while (nr < MIN_OF(COMMIT_BLOCKS, t->buf_bytes / BIO_BLOCK_BYTES) &&
+	       (*block = bit_next(t->changed, *block, block_nr(t))) < block_nr(t)) {
+		bit_clear(t->changed, *block);
+		t->changed_nr--;
+		block_encode(t, *block, t->buf + (size_t)nr * BIO_BLOCK_BYTES);
+		blocks[nr++] = (*block)++;
+	}
+	rc = nr == 0 ? 0 : umem_log_sync(t->u); /* invariant 2 */
+	if (rc != 0)
+		return rc;
+	do
+		rc = blocks_write(t, blocks, nr);
+	while (umem_try_again(rc, &try_nr));
+	return rc;
+}
+
+MAY_YIELD static int
+flush(struct umem_table *t)
+{
+	uint32_t try_nr = 0;
+	int      rc;
+
+	do
+		rc = bio_flush(t->blob);
+	while (umem_try_again(rc, &try_nr));
+	return rc;
+}
+
+MAY_YIELD int
+table_commit(struct umem_table *t)
+{
+	uint64_t *left = t->left[0];
+	int       rc;
+
+	if (t->changed_nr == 0)
+		return 0;
+	t->left[0] = t->left[1];
+	t->left[1] = left;
+	rc = flush(t);
+	for (uint32_t block = 0; rc == 0 && block < block_nr(t);)
+		rc = commit_some(t, &block);
+	if (rc == 0)
+		rc = flush(t);
+	if (rc == 0)
+		slots_free(t, left);
+	return rc;
+}
+
+MAY_YIELD int
+table_format(struct umem_table *t)
+{
+	int rc = 0;
+
+	for (uint32_t block = 0, nr; rc == 0 && block < block_nr(t); block += nr) {
+		nr = MIN_OF(block_nr(t) - block, t->buf_bytes / BIO_BLOCK_BYTES);
+		for (uint32_t i = 0; i < nr; i++)
+			block_encode(t, block + i, t->buf + (size_t)i * BIO_BLOCK_BYTES);
+		rc = bio_writev(t->blob, t->hdr->table_off + (uint64_t)block * BIO_BLOCK_BYTES,
+				&(struct iovec){t->buf, (size_t)nr * BIO_BLOCK_BYTES}, 1);
+	}
+	t->begun = rc == 0;
+	return rc;
+}
+
+/** What was read may have been in the device's cache alone; a slot that it leaves free would be another page's after a power loss. */
+MAY_YIELD int
+table_begin(struct umem_table *t)
+{
+	int rc;
+
+	if (t->begun)
+		return 0;
+	rc = t->changed_nr > 0 ? table_commit(t) : flush(t);
+	if (rc == 0 && t->hdr->version != META_VERSION)
+		rc = table_hdr_write(t);
+	t->begun = rc == 0;
+	return rc;
+}
+
+/* ---- loading ---- */
+
+static uint32_t
+round_crc(const struct meta_v3_round_df *round)
+{
+	struct meta_v3_round_df copy = *round;
+
+	copy.crc = 0;
+	return d_crc32c(0, &copy, sizeof(copy));
+}
+
+/** Of the released version: if the spare slots hold a whole round, that is where its pages are; their own may be torn. */
+MAY_YIELD static int
+round_load(struct umem_table *t)
+{
+	const struct meta_v3_round_df *round = (const struct meta_v3_round_df *)t->buf;
+	uint8_t                       *image = t->buf + BIO_BLOCK_BYTES;
+	int                            rc = bio_readv(t->blob, t->hdr->spare_off, &(struct iovec){t->buf, BIO_BLOCK_BYTES}, 1);
+
+	D_ASSERT(t->buf_bytes >= BIO_BLOCK_BYTES + META_V3_PAGE_BYTES);
+	if (rc != 0 || round->magic != META_V3_ROUND_MAGIC || round->format_id != t->hdr->format_id ||
+	    round->page_nr > t->hdr->spare_nr || round->crc != round_crc(round))
+		return rc;
+	for (uint32_t i = 0; i < round->page_nr; i++) {
+		rc = bio_readv(t->blob, table_slot_off(t, t->page_nr + i), &(struct iovec){image, META_V3_PAGE_BYTES}, 1);
+		if (rc != 0 || round->pages[i].page >= t->page_nr || round->pages[i].crc != d_crc32c(0, image, META_V3_PAGE_BYTES))
+			return rc;
+	}
+	for (uint32_t i = 0; i < round->page_nr; i++) {
+		if (t->places[round->pages[i].page].slot1 != 0)
+			continue;
+		slot_note(t, t->page_nr + i);
+		place_note(t, round->pages[i].page, (struct table_place){t->page_nr + i + 1, round->pages[i].crc});
+		change_note(t, round->pages[i].page);
+	}
+	return 0;
+}
+
+static int
+entry_load(struct umem_table *t, uint32_t page, struct meta_page_df entry)
+{
+	struct table_place place;
+
+	if (t->changed_nr > 0 && t->places[page].slot1 != 0)
+		return 0; /* round_load() knows better */
+	if (!entry_decode(t, page, entry, &place) || (place.slot1 != 0 && bit_get(t->taken, place.slot1 - 1))) {
+		D_ERROR("%s: the table entry of page %u is damaged; nothing was changed. Restore the device, or destroy this pool "
+			"shard and rebuild it",
+			bio_blob_name(t->blob), page);
+		return -DER_DF_INVAL;
+	}
+	if (place.slot1 != 0) {
+		slot_note(t, place.slot1 - 1);
+		place_note(t, page, place);
+	}
+	return 0;
+}
+
+MAY_YIELD int
+table_load(struct umem_table *t)
+{
+	const struct meta_page_df *entries = (const struct meta_page_df *)t->buf;
+	int                        rc = t->hdr->version == META_VERSION_RELEASED ? round_load(t) : 0;
+
+	for (uint32_t page = 0, nr; rc == 0 && page < t->page_nr; page += nr) {
+		nr = MIN_OF(t->page_nr - page, t->buf_bytes / (uint32_t)sizeof(*entries));
+		rc = bio_readv(t->blob, t->hdr->table_off + (uint64_t)page * sizeof(*entries),
+			       &(struct iovec){t->buf, align_up(nr * sizeof(*entries), BIO_BLOCK_BYTES)}, 1);
+		for (uint32_t i = 0; rc == 0 && i < nr; i++)
+			rc = entry_load(t, page + i, entries[i]);
+	}
+	return rc;
+}
+
+/* ---- life ---- */
+
+int
+table_create(struct umem *u, struct bio_blob *blob, const struct meta_hdr_df *hdr, struct umem_table **ret_table)
+{
+	struct umem_table *t = calloc(1, sizeof(*t));
+
+	if (t == NULL)
+		return -DER_NOMEM;
+	t->u = u;
+	t->blob = blob;
+	t->page_nr = hdr->heap_bytes / hdr->page_bytes;
+	t->slot_nr = t->page_nr + hdr->spare_nr;
+	t->buf_bytes = MIN_OF(hdr->spare_nr * hdr->page_bytes, BUF_BYTES_MAX);
+	t->hdr = aligned_alloc(BIO_BLOCK_BYTES, BIO_BLOCK_BYTES);
+	t->buf = aligned_alloc(BIO_BLOCK_BYTES, t->buf_bytes);
+	t->places = calloc(t->page_nr, sizeof(*t->places));
+	t->changed = calloc(block_nr(t) / 64 + 1, sizeof(uint64_t));
+	t->taken = calloc(t->slot_nr / 64 + 1, sizeof(uint64_t));
+	t->left[0] = calloc(t->slot_nr / 64 + 1, sizeof(uint64_t));
+	t->left[1] = calloc(t->slot_nr / 64 + 1, sizeof(uint64_t));
+	if (t->hdr == NULL || t->buf == NULL || t->places == NULL || t->changed == NULL || t->taken == NULL || t->left[0] == NULL ||
+	    t->left[1] == NULL) {
+		table_destroy(t);
+		return -DER_NOMEM;
+	}
+	*t->hdr = *hdr;
+	*ret_table = t;
+	return 0;
+}
+
+void
+table_destroy(struct umem_table *t)
+{
+	if (t == NULL)
+		return;
+	free(t->hdr);
+	free(t->buf);
+	free(t->places);
+	free(t->changed);
+	free(t->taken);
+	free(t->left[0]);
+	free(t->left[1]);
+	free(t);
+}
+
+int
+table_check(const struct umem_table *t)
+{
+	uint64_t placed_nr = 0, taken_nr = 0;
+
+	for (uint32_t page = 0; page < t->page_top; page++) {
+		uint32_t slot1 = t->places[page].slot1;
+
+		if (slot1 != 0 && (!bit_get(t->taken, slot1 - 1) || bit_get(t->left[0], slot1 - 1) || bit_get(t->left[1], slot1 - 1))) {
+			D_ERROR("heap check: table 1: page %u lies in a slot that is free, or about to be", page);
+			return -DER_DF_INVAL;
+		}
+		placed_nr += slot1 != 0;
+	}
+	for (uint32_t word = 0; word < (t->slot_top + 63) / 64; word++)
+		taken_nr += __builtin_popcountll(t->taken[word]);
+	if (placed_nr == t->placed_nr && taken_nr == t->taken_nr)
+		return 0;
+	D_ERROR("heap check: %lu pages in %lu slots, counted are %u in %u", placed_nr, taken_nr, t->placed_nr, t->taken_nr);
+	return -DER_DF_INVAL;
+}

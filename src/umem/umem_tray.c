@@ -1,0 +1,287 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * Small allocations, of whatever size, lie side by side in the order they are made: so the records of a key and its value are read
+ * with one page. A chunk of them is cut into trays of 4 KiB, each with its own bitmaps of granules (struct umem_tray_df).
+ *
+ * The index knows of a chunk how many granules are free, and a bound on its longest hole, which it learns by not finding one. A
+ * chunk is filled tray by tray; then it is filed by that bound. While the heap has chunks to spare, only those that are a quarter
+ * empty are filled again, so that what belongs together stays so; afterwards every hole is used.
+ *
+ * Invariants (tray_check):
+ *  1. No allocation leaves its tray. Its first granule is marked in `first`, and all of them in `used`, as are the header's.
+ *  2. free_nr of a chunk counts the granules that are free in the trays begun, and all of the others.
+ */
+#define D_LOGFAC LOG_FAC_UMEM
+
+#include <string.h>
+#include "base/log.h"
+#include "umem/umem_heap.h"
+#include "umem/umem_page.h"
+
+#define GRANULES     (UMEM_TRAY_BYTES / UMEM_ALIGN_BYTES)
+#define HDR_GRANULES ((uint32_t)sizeof(struct umem_tray_df) / UMEM_ALIGN_BYTES)
+#define TRAYS        (UMEM_CHUNK_BYTES / UMEM_TRAY_BYTES)
+#define ROOMY_NR     (HEAP_TRAY_CHUNK_GRANULES / 4)
+#define FULL_NR      (HEAP_TRAY_CHUNK_GRANULES / 32) /**< with less it is not filed at all */
+#define SPARE_PARTS  8U /**< the heap has chunks to spare while one part of them in so many is free */
+#define TRY_MAX      2U /**< chunks, which may have to be read, that are searched in vain before a new one is taken */
+_Static_assert(HEAP_TRAY_CHUNK_GRANULES == TRAYS * (GRANULES - HDR_GRANULES), "what a chunk holds");
+
+static uint64_t
+tray_off(uint32_t chunk, uint32_t idx)
+{
+	return (uint64_t)chunk * UMEM_CHUNK_BYTES + (uint64_t)idx * UMEM_TRAY_BYTES;
+}
+
+/** NULL: it cannot be read. */
+static struct umem_tray_df *
+tray_at(const struct umem_heap *h, uint64_t off)
+{
+	off = align_down(off, UMEM_TRAY_BYTES);
+	return pages_have(h->u->pages, off, sizeof(struct umem_tray_df)) ? (struct umem_tray_df *)(h->base + off) : NULL;
+}
+
+/* ---- granules ---- */
+
+/** The first of @nr free ones in a row; 0: none. */
+static uint32_t
+hole_find(const struct umem_tray_df *tray, uint32_t nr)
+{
+	uint64_t free[GRANULES / 64];
+
+	for (uint32_t i = 0; i < ARRAY_NR(free); i++)
+		free[i] = ~tray->used[i];
+	for (uint64_t at = bit_next(free, 0, GRANULES), end; at + nr <= GRANULES; at = bit_next(free, end, GRANULES)) {
+		end = bit_next(tray->used, at, at + nr);
+		if (end == at + nr)
+			return at;
+	}
+	return 0;
+}
+
+static void
+granules_flip(struct umem_tray_df *tray, uint32_t at, uint32_t nr)
+{
+	uint64_t mask = (1ULL << nr) - 1;
+
+	tray->first[at / 64] ^= 1ULL << (at % 64);
+	tray->used[at / 64] ^= mask << (at % 64);
+	if (at % 64 + nr > 64)
+		tray->used[at / 64 + 1] ^= mask >> (64 - at % 64);
+}
+
+static uint32_t
+granules_of(const struct umem_tray_df *tray, uint32_t at)
+{
+	uint32_t end = at + 1;
+
+	while (end < GRANULES && bit_get(tray->used, end) && !bit_get(tray->first, end))
+		end++;
+	return end - at;
+}
+
+/* ---- the index ---- */
+
+/** It is going to be searched from its first tray on. @hole_nr: none is longer. */
+static void
+chunk_file(struct umem_heap *h, struct heap_chunk *c, uint32_t hole_nr)
+{
+	d_list_del(&c->link);
+	c->word = 0;
+	c->passed_nr = 0;
+	c->is_roomy = hole_nr == HEAP_TRAY_ALLOC_GRANULES && c->free_nr >= ROOMY_NR;
+	if (c->is_roomy)
+		d_list_add_tail(&c->link, &h->roomy);
+	else if (hole_nr > 0 && c->free_nr >= FULL_NR)
+		d_list_add_tail(&c->link, &h->tight[hole_nr - 1]);
+}
+
+void
+tray_index(struct umem_heap *h, uint32_t chunk, uint32_t used_nr)
+{
+	struct heap_chunk *c = &h->chunks[chunk];
+
+	D_ASSERT(used_nr <= HEAP_TRAY_CHUNK_GRANULES);
+	c->free_nr = HEAP_TRAY_CHUNK_GRANULES - used_nr;
+	d_list_init(&c->link);
+	chunk_file(h, c, HEAP_TRAY_ALLOC_GRANULES);
+}
+
+void
+tray_gained(struct umem_heap *h, uint32_t chunk, uint32_t nr)
+{
+	struct heap_chunk *c = &h->chunks[chunk];
+
+	c->free_nr += nr;
+	h->used_bytes -= (uint64_t)nr * UMEM_ALIGN_BYTES;
+	if (c->is_roomy)
+		c->passed_nr = HEAP_TRAY_ALLOC_GRANULES + 1; /* it keeps its turn, and has another */
+	else
+		chunk_file(h, c, HEAP_TRAY_ALLOC_GRANULES);
+}
+
+/** NULL: a new one is better, or there is none. */
+static struct heap_chunk *
+chunk_choose(struct umem_heap *h, uint32_t nr, uint32_t try_nr)
+{
+	bool scarce = h->free_chunk_nr < h->chunk_nr / SPARE_PARTS;
+
+	for (uint32_t i = nr - 1; (h->free_chunk_nr == 0 || (scarce && try_nr < TRY_MAX)) && i < HEAP_TRAY_ALLOC_GRANULES; i++)
+		if (!d_list_empty(&h->tight[i]))
+			return d_list_first(&h->tight[i], struct heap_chunk, link);
+	if (h->free_chunk_nr > 0 && try_nr >= 2 * TRY_MAX)
+		return NULL;
+	return d_list_first(&h->roomy, struct heap_chunk, link);
+}
+
+/* ---- allocation ---- */
+
+static int
+chunk_create(struct umem_heap *h, struct heap_op *op, struct heap_chunk **ret_chunk)
+{
+	uint32_t chunk;
+	int      rc = heap_chunks_take(h, (struct umem_chunk_df){.kind = UMEM_CHUNK_TRAYS, .count = 1, .chunk_nr = 1}, &chunk);
+
+	if (rc != 0)
+		return rc;
+	tray_index(h, chunk, 0);
+	*ret_chunk = &h->chunks[chunk];
+	d_list_del(&(*ret_chunk)->link);
+	d_list_add(&(*ret_chunk)->link, &h->roomy);
+	*op = (struct heap_op){HEAP_OP_RUN, chunk, 1, 0};
+	return 0;
+}
+
+/** The next one of the chunk, whose entry in the table is noted. */
+static int
+tray_begin(struct umem_heap *h, uint32_t chunk, struct umem_tray_df *tray)
+{
+	int rc = umem_tx_fresh(h->u, tray, sizeof(*tray));
+
+	if (rc != 0)
+		return rc;
+	*tray = (struct umem_tray_df){.used = {(1U << HDR_GRANULES) - 1}};
+	h->tab[chunk].class_idx++;
+	return 0;
+}
+
+/** From the tray it has come to on. *ret_off 0: there is no such hole. */
+static int
+chunk_alloc(struct umem_heap *h, struct heap_chunk *c, uint32_t nr, umem_off_t *ret_off)
+{
+	uint32_t              chunk = c - h->chunks, at = 0;
+	struct umem_chunk_df *df = &h->tab[chunk];
+	struct umem_tray_df  *tray = NULL;
+	int                   rc;
+
+	for (c->word = MIN_OF(c->word, df->class_idx); c->word < TRAYS; c->word++) {
+		tray = tray_at(h, tray_off(chunk, c->word));
+		if (tray == NULL)
+			return h->u->err;
+		at = c->word == df->class_idx ? HDR_GRANULES : hole_find(tray, nr);
+		if (at != 0)
+			break;
+		c->passed_nr = MAX_OF(c->passed_nr, nr);
+	}
+	if (at == 0)
+		return 0;
+	rc = umem_tx_add(h->u, df, sizeof(*df));
+	if (rc == 0)
+		rc = c->word == df->class_idx ? tray_begin(h, chunk, tray) : umem_tx_add(h->u, tray, sizeof(*tray));
+	if (rc != 0)
+		return rc;
+	D_ASSERT(c->free_nr >= nr);
+	granules_flip(tray, at, nr);
+	df->count += nr;
+	c->free_nr -= nr;
+	h->used_bytes += (uint64_t)nr * UMEM_ALIGN_BYTES;
+	*ret_off = tray_off(chunk, c->word) + (uint64_t)at * UMEM_ALIGN_BYTES;
+	return 0;
+}
+
+int
+tray_alloc(struct umem_heap *h, size_t bytes, umem_off_t *ret_off, struct heap_op *ops, uint32_t *op_nr)
+{
+	uint32_t           nr = (bytes + UMEM_ALIGN_BYTES - 1) / UMEM_ALIGN_BYTES;
+	struct heap_chunk *c = NULL;
+	int                rc = 0;
+
+	D_ASSERT(nr > 0 && nr <= HEAP_TRAY_ALLOC_GRANULES && *op_nr == 0);
+	*ret_off = UMEM_NULL;
+	for (uint32_t try_nr = 0; rc == 0 && *ret_off == UMEM_NULL; try_nr++) {
+		if (c != NULL) {
+			heap_read_ahead(h, c, c->is_roomy ? &h->roomy : NULL);
+			chunk_file(h, c, c->passed_nr - 1);
+		}
+		c = chunk_choose(h, nr, try_nr);
+		if (c == NULL) {
+			rc = chunk_create(h, &ops[0], &c);
+			*op_nr = rc == 0;
+		}
+		if (rc == 0)
+			rc = chunk_alloc(h, c, nr, ret_off);
+	}
+	if (rc == 0)
+		ops[(*op_nr)++] = (struct heap_op){HEAP_OP_GRANULES, c - h->chunks, nr, 0};
+	return rc;
+}
+
+/* ---- release ---- */
+
+bool
+tray_is_allocated(const struct umem_heap *h, umem_off_t off)
+{
+	const struct umem_tray_df *tray;
+
+	if (off % UMEM_ALIGN_BYTES != 0 || off % UMEM_CHUNK_BYTES / UMEM_TRAY_BYTES >= h->tab[off / UMEM_CHUNK_BYTES].class_idx)
+		return false;
+	tray = tray_at(h, off);
+	return tray != NULL && bit_get(tray->first, off % UMEM_TRAY_BYTES / UMEM_ALIGN_BYTES);
+}
+
+void
+tray_free(struct umem_heap *h, umem_off_t off)
+{
+	uint32_t             chunk = off / UMEM_CHUNK_BYTES, at = off % UMEM_TRAY_BYTES / UMEM_ALIGN_BYTES, nr;
+	struct heap_chunk   *c = &h->chunks[chunk];
+	struct umem_tray_df *tray = tray_at(h, off);
+
+	D_ASSERT(tray != NULL && bit_get(tray->first, at)); /* else released twice */
+	nr = granules_of(tray, at);
+	umem_tx_add_reserved(h->u, tray, sizeof(*tray));
+	umem_tx_add_reserved(h->u, &h->tab[chunk], sizeof(h->tab[chunk]));
+	granules_flip(tray, at, nr);
+	h->tab[chunk].count -= nr;
+	tray_gained(h, chunk, nr);
+	/* The one that is being filled is kept warm. */
+	if (c->free_nr == HEAP_TRAY_CHUNK_GRANULES && c != d_list_first(&h->roomy, struct heap_chunk, link)) {
+		d_list_del(&c->link);
+		heap_chunks_release(h, chunk);
+	}
+}
+
+int
+tray_check(const struct umem_heap *h, uint32_t chunk, uint64_t *used_bytes)
+{
+	uint32_t used_nr = 0;
+
+	for (uint32_t idx = 0; idx < h->tab[chunk].class_idx; idx++) {
+		const struct umem_tray_df *tray = tray_at(h, tray_off(chunk, idx));
+		uint32_t                   nr = HDR_GRANULES, marked_nr = 0;
+
+		if (tray == NULL || bit_next(tray->first, 0, HDR_GRANULES) != HDR_GRANULES)
+			return -DER_DF_INVAL;
+		for (uint32_t at = bit_next(tray->first, 0, GRANULES); at < GRANULES; at = bit_next(tray->first, at + 1, GRANULES)) {
+			if (!bit_get(tray->used, at) || granules_of(tray, at) > HEAP_TRAY_ALLOC_GRANULES)
+				return -DER_DF_INVAL;
+			nr += granules_of(tray, at);
+		}
+		for (uint32_t i = 0; i < ARRAY_NR(tray->used); i++)
+			marked_nr += __builtin_popcountll(tray->used[i]);
+		if (nr != marked_nr)
+			return -DER_DF_INVAL;
+		used_nr += nr - HDR_GRANULES;
+	}
+	*used_bytes += (uint64_t)used_nr * UMEM_ALIGN_BYTES;
+	return h->tab[chunk].count == used_nr + 1 && h->chunks[chunk].free_nr == HEAP_TRAY_CHUNK_GRANULES - used_nr ? 0 : -DER_DF_INVAL;
+}
