@@ -9,6 +9,7 @@ if is_variable('libdaos_dep')
 endif
 if client_ready
   executable('seal_bench', 'seal_bench.c', include_directories: inc, dependencies: client_dep, build_by_default: true)
+  executable('cold_bench', 'cold_bench.c', include_directories: inc, dependencies: client_dep, build_by_default: true)
   executable('obj_bench', 'obj_bench.c', include_directories: inc, dependencies: client_dep, build_by_default: true)
 endif
 executable('ec_bench', 'ec_bench.c', include_directories: inc, dependencies: [object_wire_dep, platform_dep], build_by_default: true)

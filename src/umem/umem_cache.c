@@ -3,7 +3,7 @@
  * The memory that the heaps of an xstream share. When they have more than that, a ULT goes round their pages (generalised CLOCK:
  * Smith, "Sequentiality and Prefetching in Database Systems", 1978): each loses a degree of heat, and one that has none is dropped,
  * after it was written if it is dirty. Use gives a page one degree; a node of a large tree, through which many keys are found,
- * fifteen. So a scan, or keys that are used once, pass through without taking the index with them.
+ * fifteen, which go slowly. So a scan, or keys that are used once, pass through without taking the index with them.
  *
  * Invariants:
  *  1. There is one such ULT at most. The heap that it works on stays in the cache until its step has ended.
@@ -24,7 +24,8 @@
 #define BATCH_PARTS    16U    /**< by one it is fallen short of, */
 #define BATCH_BYTES    (STEP_NR * (uint64_t)BIO_BLOCK_BYTES) /**< or by so much */
 #define PAGES_PARTS    4U     /**< one is for pages, whatever is fixed */
-#define LAPS_IN_VAIN   (PAGE_HEAT + 2U)
+#define INDEX_LAPS     4U     /**< in which a page loses one degree, if it has more than one */
+#define LAPS_IN_VAIN   (PAGE_HEAT * INDEX_LAPS + 2U)
 
 static uint64_t
 pages_limit(const struct umem_cache *cache)
@@ -73,7 +74,7 @@ victims_find(struct umem_pages *pg, struct victims *v)
 		if (pg->hand % sizeof(eight) == 0 && *(uint64_t *)memcpy(&eight, state, sizeof(eight)) == 0)
 			pg->hand += sizeof(eight) - 1;
 		else if (*state & PAGE_HEAT)
-			(*state)--;
+			*state -= (*state & PAGE_HEAT) == PAGE_HEAT_ONCE || pg->lap_nr % INDEX_LAPS == 0;
 		else if (page_may_go(pg, pg->hand))
 			v->clean[v->clean_nr++] = pg->hand;
 		else if (may_write && bit_get(pg->u->ckpt->dirty, pg->hand) && pg->pins[pg->hand] == 0)
@@ -126,6 +127,7 @@ sweeper_main(void *arg)
 		cache->sweeping = NULL;
 		if (pg->hand >= pg->top && !d_list_empty(&pg->link)) {
 			pg->hand = 0;
+			pg->lap_nr++;
 			lap_nr++;
 			d_list_del(&pg->link);
 			d_list_add_tail(&pg->link, &cache->heaps);

@@ -353,9 +353,15 @@ heap_alloc(struct umem_heap *h, size_t bytes, bool apart, umem_off_t *ret_off, s
 static uint32_t
 head_of(const struct umem_heap *h, umem_off_t off)
 {
-	uint32_t head = off < h->bytes ? h->chunks[off / UMEM_CHUNK_BYTES].head : 0;
+	uint64_t chunk = off / UMEM_CHUNK_BYTES;
+	uint32_t head;
 
-	return off / UMEM_CHUNK_BYTES < (uint64_t)head + h->tab[head].chunk_nr ? head : 0;
+	if (chunk >= h->chunk_nr)
+		return 0;
+	if (LIKELY(h->tab[chunk].kind != UMEM_CHUNK_NONE))
+		return chunk;
+	head = h->chunks[chunk].head;
+	return chunk < (uint64_t)head + h->tab[head].chunk_nr ? head : 0;
 }
 
 uint64_t

@@ -228,6 +228,7 @@ ptr_of(const struct umem *u, umem_off_t off, uint8_t heat)
 		return ptr_slow(u, off, heat);
 	if (LIKELY(!u->paged))
 		return u->base + off;
+	__builtin_prefetch(u->base + off); /* both are far away */
 	state = &u->pages->states[off >> u->pages->shift];
 	if (!(*state & PAGE_WHOLE))
 		return ptr_slow(u, off, heat);

@@ -53,7 +53,7 @@ struct umem_pages {
 	uint16_t          *pins;   /**< [page_nr] */
 	uint32_t           shift, page_nr;
 	uint32_t           top; /**< no page at or above it is present, or anywhere */
-	uint32_t           hand;
+	uint32_t           hand, lap_nr;
 	uint32_t           present_nr, pinned_nr;
 	uint32_t           owed_nr; /**< absent, and other than zeroes */
 	bool               dropped; /**< some page was */

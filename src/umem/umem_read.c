@@ -17,12 +17,14 @@
 #include <string.h>
 #include "base/crc32c.h"
 #include "base/log.h"
+#include "bio/bio_group.h"
 #include "umem/umem_page.h"
 
 #define TRY_MAX        3U
 #define READ_MAX       1024U /**< under way; beyond that a look gets one */
 #define SPARE_READ_MAX 64U
 #define LOOK_MAX       48U /**< then the cache is too small for all that it needs at once, and the thread waits for the rest */
+#define SUBMIT_NR      4U  /**< go to the device together; if all waited for the next poll, it and the thread would take turns */
 #define LOADER_NR      16U /**< reads under way beside those of users */
 
 struct page_read {
@@ -206,7 +208,8 @@ read_start(struct umem_pages *pg, uint32_t page)
 	d_list_add(&r->link, &pg->reads[page % PAGE_READ_BUCKETS]);
 	pg->states[page] |= PAGE_READING;
 	pg->read_nr++;
-	pg->cache->stat.read_nr++;
+	if (++pg->cache->stat.read_nr % SUBMIT_NR == 0)
+		bio_group_submit(pg->u->table->blob);
 	return 0;
 }
 

@@ -299,6 +299,12 @@ vos_dtx_list(struct vos_cont *cont, enum vos_dtx_state state, int (*cb)(const st
 	return rc;
 }
 
+int
+vos_pool_sight(const struct vos_pool *pool)
+{
+	return 0;
+}
+
 uint64_t
 vos_pool_prepared_nr(const struct vos_pool *pool)
 {
