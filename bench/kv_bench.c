@@ -262,9 +262,10 @@ static void
 run_rocksdb(const char *dir, bool sync)
 {
 	char        *err = NULL;
-	struct share all = {.db = rocksdb_open(rocksdb_tuned(256U << 20, 4ULL << 30), dir, &err), .to = key_nr, .step = 1, .sync = sync};
+	struct share all = {.to = key_nr, .step = 1, .sync = sync};
 	double       update_s;
 
+	all.db = rocksdb_open(rocksdb_tuned(256U << 20, 4ULL << 30), dir, &err);
 	must_no(err);
 	update_s = timed(rocksdb_update, all);
 	if (!sync)
@@ -276,7 +277,8 @@ run_rocksdb(const char *dir, bool sync)
 static void
 rocksdb_settle(rocksdb_t *db)
 {
-	static const char *const busy[] = {"rocksdb.compaction-pending", "rocksdb.num-running-compactions", "rocksdb.num-running-flushes"};
+	static const char *const busy[] = {"rocksdb.compaction-pending", "rocksdb.num-running-compactions",
+					   "rocksdb.num-running-flushes"};
 	uint64_t                 nr;
 
 	for (size_t i = 0; i < sizeof(busy) / sizeof(busy[0]);) {
@@ -297,7 +299,8 @@ run_rocksdb_cold(const char *dir)
 	must_no(err);
 	(void)timed(rocksdb_update, (struct share){.db = db, .to = key_nr - nr, .step = 1});
 	rocksdb_settle(db);
-	update_s = timed(rocksdb_update, (struct share){.db = db, .from = key_nr - nr, .to = key_nr, .step = THREAD_NR, .sync = true});
+	update_s = timed(rocksdb_update,
+			 (struct share){.db = db, .from = key_nr - nr, .to = key_nr, .step = THREAD_NR, .sync = true});
 	rocksdb_settle(db);
 	(void)timed(rocksdb_fetch, (struct share){.db = db, .to = nr, .step = THREAD_NR});
 	report(nr, update_s, timed(rocksdb_fetch, (struct share){.db = db, .from = nr, .to = 2 * nr, .step = THREAD_NR}));

@@ -105,7 +105,7 @@ struct engine {
 	uint32_t             drpc_busy_nr;  /**< calls being handled; of xstream 0 */
 	struct ult_eventual *drpc_idle;     /**< set when drpc_busy_nr falls to 0 */
 	uint64_t             long_ns; /**< a ULT that keeps an xstream so long is told of in the log; 0: none */
-	uint64_t                     cache_bytes; /**< of each target, for blocks that are read again and again */
+	uint64_t                     cache_bytes;      /**< of each target, for blocks that are read again and again */
 	uint64_t                     meta_cache_bytes; /**< of each target, for pages of heaps */
 	bool                         meta_cache_guards;
 	struct engine_watch *watch;   /**< of xstream 1 */

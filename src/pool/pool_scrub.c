@@ -38,9 +38,9 @@ struct pool_scrub {
 	uint64_t              mode, freq_s, thresh; /**< the properties */
 	/* scrubbing */
 	struct umem_scrub meta;
-	struct vos_scrub at;
-	bool             running;
-	uint64_t         begun_s, marked_ns, step_due_ns, pass_nr, read_nr;
+	struct vos_scrub  at;
+	bool              running;
+	uint64_t          begun_s, marked_ns, step_due_ns, pass_nr, read_nr;
 	/* mending */
 	uint64_t               mended_ns, retry_ns; /**< when the last walk ended; how long after it the next one is due */
 	uint32_t               failed_nr;           /**< in this walk */

@@ -27,48 +27,62 @@ static struct perf_opts opts = {
 };
 
 static const struct option long_opts[] = {
-    {"path", required_argument, NULL, 'p'},      {"volatile", no_argument, NULL, 'r'},
-    {"existing", no_argument, NULL, 'e'},        {"keep", no_argument, NULL, 'E'},
-    {"phases", required_argument, NULL, 'P'},    {"operations", required_argument, NULL, 'n'},
-    {"size", required_argument, NULL, 's'},      {"type", required_argument, NULL, 'T'},
-    {"keys", required_argument, NULL, 'K'},      {"key-size", required_argument, NULL, 'k'},
-    {"objects", required_argument, NULL, 'o'},   {"chunk", required_argument, NULL, 'c'},
-    {"hot", required_argument, NULL, 'w'},       {"versions", required_argument, NULL, 'v'},
-    {"in-flight", required_argument, NULL, 'i'}, {"durable", no_argument, NULL, 'd'},
-    {"random", no_argument, NULL, 'R'},          {"data-thresh", required_argument, NULL, 't'},
-    {"meta", required_argument, NULL, 'M'},      {"data", required_argument, NULL, 'D'},
-    {"log", required_argument, NULL, 'L'},       {"seed", required_argument, NULL, 'S'},
-    {"json", no_argument, NULL, 'j'},            {"help", no_argument, NULL, 'h'},
-    {"cache", required_argument, NULL, 'C'},     {"first", required_argument, NULL, 'f'},
-    {"fetches", required_argument, NULL, 'F'},   {0},
+	{"path", required_argument, NULL, 'p'},
+	{"volatile", no_argument, NULL, 'r'},
+	{"existing", no_argument, NULL, 'e'},
+	{"keep", no_argument, NULL, 'E'},
+	{"phases", required_argument, NULL, 'P'},
+	{"operations", required_argument, NULL, 'n'},
+	{"size", required_argument, NULL, 's'},
+	{"type", required_argument, NULL, 'T'},
+	{"keys", required_argument, NULL, 'K'},
+	{"key-size", required_argument, NULL, 'k'},
+	{"objects", required_argument, NULL, 'o'},
+	{"chunk", required_argument, NULL, 'c'},
+	{"hot", required_argument, NULL, 'w'},
+	{"versions", required_argument, NULL, 'v'},
+	{"in-flight", required_argument, NULL, 'i'},
+	{"durable", no_argument, NULL, 'd'},
+	{"random", no_argument, NULL, 'R'},
+	{"data-thresh", required_argument, NULL, 't'},
+	{"meta", required_argument, NULL, 'M'},
+	{"data", required_argument, NULL, 'D'},
+	{"log", required_argument, NULL, 'L'},
+	{"seed", required_argument, NULL, 'S'},
+	{"json", no_argument, NULL, 'j'},
+	{"help", no_argument, NULL, 'h'},
+	{"cache", required_argument, NULL, 'C'},
+	{"first", required_argument, NULL, 'f'},
+	{"fetches", required_argument, NULL, 'F'},
+	{0},
 };
 
 static const char usage[] =
-    "Usage: vos_perf [options]: measure one target's store alone\n"
-    "  -p, --path=FILE        device file, made and removed (/tmp/vos_perf.dev)\n"
-    "  -r, --volatile         no device: heap only, nothing survives\n"
-    "  -e, --existing         the file and its pool are there from an earlier run\n"
-    "  -E, --keep             leave them\n"
-    "  -P, --phases=LIST      of update, overwrite, fetch, aggregate, punch, reclaim, reopen, kill (update,fetch)\n"
-    "  -n, --operations=N     keys or extents (100000)\n"
-    "  -s, --size=BYTES       of a value or extent (1024)\n"
-    "  -T, --type=KIND        single values or array extents: single, array (single)\n"
-    "  -K, --keys=KIND        dkeys: hash, int, lex (hash)\n"
-    "  -k, --key-size=BYTES   of a dkey, 8 or more (16)\n"
-    "  -o, --objects=N        spread over so many objects (1)\n"
-    "  -c, --chunk=BYTES      array: bytes below one dkey (1M)\n"
-    "  -w, --hot=N            overwrite and fetch only the first N (all)\n"
-    "  -v, --versions=N       rounds of overwriting, an epoch each (1)\n"
-    "  -i, --in-flight=N      operations at a time (16)\n"
-    "  -d, --durable          an update waits until it is on the medium; else until it is in the log's buffer\n"
-    "  -R, --random           first updates in random order (else ascending)\n"
-    "  -t, --data-thresh=B    values of at least B bytes go to the data blob (4096)\n"
-    "  -M, --meta=BYTES  -D, --data=BYTES  -L, --log=BYTES   sizes (1G, 1G, chosen from meta)\n"
-    "  -C, --cache=BYTES      of memory for metadata (60 % of what there is)\n"
-    "  -f, --first=N          update leaves out the first N: an earlier run has written them (0)\n"
-    "  -F, --fetches=N        fetch only so many, from all over (all)\n"
-    "  -S, --seed=N           of the order (1)\n"
-    "  -j, --json             one JSON line a phase\n";
+	"Usage: vos_perf [options]: measure one target's store alone\n"
+	"  -p, --path=FILE        device file, made and removed (/tmp/vos_perf.dev)\n"
+	"  -r, --volatile         no device: heap only, nothing survives\n"
+	"  -e, --existing         the file and its pool are there from an earlier run\n"
+	"  -E, --keep             leave them\n"
+	"  -P, --phases=LIST      of update, overwrite, fetch, aggregate, punch, reclaim, reopen, kill (update,fetch)\n"
+	"  -n, --operations=N     keys or extents (100000)\n"
+	"  -s, --size=BYTES       of a value or extent (1024)\n"
+	"  -T, --type=KIND        single values or array extents: single, array (single)\n"
+	"  -K, --keys=KIND        dkeys: hash, int, lex (hash)\n"
+	"  -k, --key-size=BYTES   of a dkey, 8 or more (16)\n"
+	"  -o, --objects=N        spread over so many objects (1)\n"
+	"  -c, --chunk=BYTES      array: bytes below one dkey (1M)\n"
+	"  -w, --hot=N            overwrite and fetch only the first N (all)\n"
+	"  -v, --versions=N       rounds of overwriting, an epoch each (1)\n"
+	"  -i, --in-flight=N      operations at a time (16)\n"
+	"  -d, --durable          an update waits until it is on the medium; else until it is in the log's buffer\n"
+	"  -R, --random           first updates in random order (else ascending)\n"
+	"  -t, --data-thresh=B    values of at least B bytes go to the data blob (4096)\n"
+	"  -M, --meta=BYTES  -D, --data=BYTES  -L, --log=BYTES   sizes (1G, 1G, chosen from meta)\n"
+	"  -C, --cache=BYTES      of memory for metadata (60 % of what there is)\n"
+	"  -f, --first=N          update leaves out the first N: an earlier run has written them (0)\n"
+	"  -F, --fetches=N        fetch only so many, from all over (all)\n"
+	"  -S, --seed=N           of the order (1)\n"
+	"  -j, --json             one JSON line a phase\n";
 
 static _Noreturn void
 complain(const char *what, const char *value)
@@ -138,9 +152,15 @@ set_option(int c)
 	case 'M': opts.meta_bytes = number(optarg); break;
 	case 'D': opts.data_bytes = number(optarg); break;
 	case 'L': opts.log_bytes = number(optarg); break;
-	case 'C': opts.cache_bytes = number(optarg); break;
-	case 'f': opts.first = number(optarg); break;
-	case 'F': opts.fetch_nr = number(optarg); break;
+	case 'C':
+		opts.cache_bytes = number(optarg);
+		break;
+	case 'f':
+		opts.first = number(optarg);
+		break;
+	case 'F':
+		opts.fetch_nr = number(optarg);
+		break;
 	case 'S': opts.seed = number(optarg); break;
 	case 'j': opts.json = true; break;
 	case 'h': fputs(usage, stdout); exit(0);

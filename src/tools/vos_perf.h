@@ -27,9 +27,9 @@ struct perf_opts {
 	uint64_t    in_flight;
 	uint64_t    data_thresh;
 	uint64_t    meta_bytes, data_bytes, log_bytes;
-	uint64_t    cache_bytes; /**< 0: as an engine of one target has */
-	uint64_t    first;       /**< of the keys that "update" writes */
-	uint64_t    fetch_nr;    /**< 0: as many as there are */
+	uint64_t       cache_bytes; /**< 0: as an engine of one target has */
+	uint64_t       first;       /**< of the keys that "update" writes */
+	uint64_t       fetch_nr;    /**< 0: as many as there are */
 	uint64_t    seed;
 	const char *phases[PERF_PHASE_MAX];
 	uint32_t    phase_nr;

@@ -273,7 +273,7 @@ phase_update(struct perf *p, struct perf_result *r)
 	p->op      = op_update;
 	p->range   = p->o->op_nr;
 	p->permute = p->o->random;
-	r->op_nr   = p->o->op_nr - p->o->first;
+	r->op_nr = p->o->op_nr - p->o->first;
 	p->epoch++;
 	return run_workers(p, p->o->first, r->op_nr);
 }

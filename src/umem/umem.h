@@ -3,7 +3,7 @@
  * The transactional heap VOS lives in, addressed by offset. Each committed transaction is one redo record in the write-ahead log;
  * the checkpointer writes dirty pages to the meta blob and then trims the log. Opening replays the log.
  *
- * With a cache only part of a heap is in memory. **A pointer into it is good until its ULT yields**, unless it is pinned; turning an
+ * With a cache only part of a heap is in memory. A pointer into it is good until its ULT yields, unless it is pinned; turning an
  * offset into one reads what is absent, while the thread waits. Requests spare it that by umem_warm().
  *
  * A heap belongs to the xstream that opened it. Between umem_tx_begin() and umem_tx_commit() nothing
@@ -24,8 +24,8 @@ typedef uint64_t umem_off_t;      /**< 0: null */
 /** Memory for the heaps of one xstream. @guards, for tests: touching a page that is absent is a crash. NOMEM */
 int  umem_cache_create(uint64_t bytes, bool guards, struct umem_cache **ret_cache) MUST_CHECK;
 void umem_cache_destroy(struct umem_cache *cache); /**< its heaps are closed */
-#define UMEM_CACHE_PCT   60U /**< of a machine's memory, for all its caches, unless somebody says otherwise */
-#define UMEM_MEMORY_FOLD 50U /**< heaps may be so many times its memory: 0.5 % of each stays there */
+#define UMEM_CACHE_PCT   60U                       /**< of a machine's memory, for all its caches, unless somebody says otherwise */
+#define UMEM_MEMORY_FOLD 50U                       /**< heaps may be so many times its memory: 0.5 % of each stays there */
 struct umem_cache_stat {
 	uint64_t limit_bytes, used_bytes;
 	uint64_t read_nr, drop_nr, write_nr; /**< pages */
@@ -39,7 +39,7 @@ struct umem_attr {
 	struct bio_blob *meta;     /**< NULL together with wal: volatile heap */
 	struct bio_blob *wal;
 	struct bio_blob *data;     /**< what umem_tx_note_data() speaks of; NULL: nothing */
-	struct umem_cache *cache;  /**< borrowed; NULL: all of the heap is kept in memory */
+	struct umem_cache *cache;    /**< borrowed; NULL: all of the heap is kept in memory */
 	uint64_t         bytes;    /**< heap size, for format and volatile heaps; 0: umem_heap_bytes() of the meta blob */
 	uint32_t         root_bytes; /**< size of the root object, allocated by format, zeroed */
 	uint32_t         replay_ms;  /**< so long may an opening after a crash take to replay the log; 0: UMEM_REPLAY_MS */

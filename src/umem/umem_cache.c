@@ -18,14 +18,14 @@
 #include "umem/umem_log.h"
 #include "umem/umem_page.h"
 
-#define STEP_NR        128U   /**< pages that go in one step */
-#define STEP_LOOK_NR   32768U /**< and that are looked at */
-#define SLACK_PARTS    32U    /**< of the limit: by one of them it may be exceeded before requests wait */
-#define BATCH_PARTS    16U    /**< by one it is fallen short of, */
-#define BATCH_BYTES    (STEP_NR * (uint64_t)BIO_BLOCK_BYTES) /**< or by so much */
-#define PAGES_PARTS    4U     /**< one is for pages, whatever is fixed */
-#define INDEX_LAPS     4U     /**< in which a page loses one degree, if it has more than one */
-#define LAPS_IN_VAIN   (PAGE_HEAT * INDEX_LAPS + 2U)
+#define STEP_NR      128U                                  /**< pages that go in one step */
+#define STEP_LOOK_NR 32768U                                /**< and that are looked at */
+#define SLACK_PARTS  32U                                   /**< of the limit: by one it is exceeded before requests wait */
+#define BATCH_PARTS  16U                                   /**< by one it is fallen short of, */
+#define BATCH_BYTES  (STEP_NR * (uint64_t)BIO_BLOCK_BYTES) /**< or by so much */
+#define PAGES_PARTS  4U                                    /**< one is for pages, whatever is fixed */
+#define INDEX_LAPS   4U                                    /**< in which a page loses one degree, if it has more than one */
+#define LAPS_IN_VAIN (PAGE_HEAT * INDEX_LAPS + 2U)
 
 static uint64_t
 pages_limit(const struct umem_cache *cache)

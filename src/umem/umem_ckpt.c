@@ -67,9 +67,11 @@ round_send(struct umem_ckpt *ck, const struct round *r)
 	for (uint32_t i = 0, run; i < r->nr; i += run) {
 		uint64_t off = table_slot_off(t, r->places[i].slot1 - 1);
 
-		for (run = 1; i + run < r->nr && table_slot_off(t, r->places[i + run].slot1 - 1) == off + ((uint64_t)run << ck->shift);)
+		for (run = 1;
+		     i + run < r->nr && table_slot_off(t, r->places[i + run].slot1 - 1) == off + ((uint64_t)run << ck->shift);)
 			run++;
-		bio_group_write(&group, t->blob, off, &(struct iovec){t->buf + ((size_t)i << ck->shift), (size_t)run << ck->shift}, 1);
+		bio_group_write(&group, t->blob, off,
+				&(struct iovec){t->buf + ((size_t)i << ck->shift), (size_t)run << ck->shift}, 1);
 	}
 	return bio_group_wait(&group);
 }

@@ -29,8 +29,8 @@ struct umem_heap_df {
 _Static_assert(sizeof(struct umem_heap_df) == 64, "durable layout");
 
 enum umem_chunk_kind {
-	UMEM_CHUNK_NONE  = 0, /**< free, or not the first chunk of what it belongs to */
-	UMEM_CHUNK_RUN   = 1, /**< a bitmap (1 = used), then slots of one size class; no new ones are made */
+	UMEM_CHUNK_NONE = 0,  /**< free, or not the first chunk of what it belongs to */
+	UMEM_CHUNK_RUN = 1,   /**< a bitmap (1 = used), then slots of one size class; no new ones are made */
 	UMEM_CHUNK_LARGE = 2, /**< one allocation */
 	UMEM_CHUNK_FIXED = 3, /**< the heap's header and this table */
 	UMEM_CHUNK_SLOTS = 4, /**< a run whose slots end where it does, so that few of them span pages */

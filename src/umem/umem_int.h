@@ -15,7 +15,7 @@ struct umem_table;
 struct umem {
 	uint8_t          *base;
 	uint64_t          bytes;
-	bool              paged; /**< pages that hold something may be absent */
+	bool               paged; /**< pages that hold something may be absent */
 	struct umem_pages *pages;
 	struct umem_table *table; /**< NULL: volatile */
 	unsigned char     uuid[16];

@@ -18,8 +18,8 @@
  * Should commits that do not wait come faster than they can be written, batches grow to
  * LARGE_BUF_BYTES, and at BEHIND_BYTES they do wait, for the writer.
  *
- * Space: a commit that finds the log over SOFT_PCT, or twice as long as replay wants it, is staged, then waits until a checkpoint has
- * trimmed it. The rest of the ring is for those who commit meanwhile; a record that would not fit
+ * Space: a commit that finds the log over SOFT_PCT, or twice as long as replay wants it, is staged, then waits until a
+ * checkpoint has trimmed it. The rest of the ring is for those who commit meanwhile; a record that would not fit
  * even there is refused with NOSPACE and its transaction aborted, nothing lost.
  *
  * Invariants:
@@ -415,7 +415,7 @@ hdr_crc(struct wal_hdr_df *hdr)
 	uint32_t saved = hdr->crc, crc;
 
 	hdr->crc = 0;
-	crc      = d_crc32c(0, hdr, sizeof(*hdr));
+	crc = d_crc32c(0, hdr, sizeof(*hdr));
 	hdr->crc = saved;
 	return crc;
 }
@@ -424,9 +424,9 @@ hdr_crc(struct wal_hdr_df *hdr)
 MAY_YIELD static int
 hdr_write(struct umem_log *log)
 {
-	struct iovec iov  = {log->hdr, sizeof(*log->hdr)};
+	struct iovec iov = {log->hdr, sizeof(*log->hdr)};
 	uint32_t     copy = !log->hdr_copy, try_nr = 0;
-	int          rc   = 0;
+	int          rc = 0;
 
 	log->hdr->version = WAL_VERSION;
 	log->hdr->hdr_seq++;

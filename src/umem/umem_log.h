@@ -36,9 +36,9 @@ struct umem_log {
 	struct bio_blob *blob;
 	struct wal_hdr_df *hdr;      /**< block aligned; what is on the blob, or about to be */
 	uint32_t         hdr_copy;   /**< copy in force; the other one is written first */
-	struct ult_mutex hdr_lock;
+	struct ult_mutex    hdr_lock;
 	uint64_t         ring_bytes;
-	uint64_t         reach_vpos; /**< as both copies of the header have it */
+	uint64_t            reach_vpos; /**< as both copies of the header have it */
 	uint64_t         head_vpos;  /**< end of what is written */
 	uint64_t         trim_vpos;  /**< batches before it are not needed */
 	uint64_t         staged_bytes; /**< padded bytes behind head_vpos, staged or being written */

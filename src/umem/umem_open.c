@@ -15,16 +15,16 @@
 #include "umem/umem_log.h"
 #include "umem/umem_page.h"
 
-#define UMEM_BYTES_MIN    (4U * UMEM_CHUNK_BYTES)
-#define UMEM_BYTES_MAX    (8ULL << 40)
-#define PRELOAD_BYTES     (32ULL << 20)
-#define UMEM_RING_MIN     (128U << 10)
-#define CKPT_INTERVAL_S   10U
-#define CKPT_LOG_PCT      60U
-#define REPLAY_RATE       (250U << 20) /**< bytes a second, as long as none was measured */
-#define REPLAY_RATE_MIN   (16U << 20)
-#define REPLAY_MEASURE    (8U << 20)   /**< a shorter log tells nothing */
-#define REPLAY_START_PCT  75U          /**< of the log that replay may take; a checkpoint takes its time, too */
+#define UMEM_BYTES_MIN   (4U * UMEM_CHUNK_BYTES)
+#define UMEM_BYTES_MAX   (8ULL << 40)
+#define PRELOAD_BYTES    (32ULL << 20)
+#define UMEM_RING_MIN    (128U << 10)
+#define CKPT_INTERVAL_S  10U
+#define CKPT_LOG_PCT     60U
+#define REPLAY_RATE      (250U << 20) /**< bytes a second, as long as none was measured */
+#define REPLAY_RATE_MIN  (16U << 20)
+#define REPLAY_MEASURE   (8U << 20) /**< a shorter log tells nothing */
+#define REPLAY_START_PCT 75U        /**< of the log that replay may take; a checkpoint takes its time, too */
 
 MAY_YIELD static void
 umem_free_all(struct umem *u)
@@ -47,8 +47,8 @@ static int
 check_bytes(uint64_t bytes, const unsigned char uuid[16], bool has_cache)
 {
 	if (bytes < UMEM_BYTES_MIN || bytes > UMEM_BYTES_MAX) {
-		D_ERROR("heap " DF_UUID ": %lu bytes of metadata are asked for; a target takes from %u to %llu", DP_UUID(uuid), bytes,
-			UMEM_BYTES_MIN, UMEM_BYTES_MAX);
+		D_ERROR("heap " DF_UUID ": %lu bytes of metadata are asked for; a target takes from %u to %llu", DP_UUID(uuid),
+			bytes, UMEM_BYTES_MIN, UMEM_BYTES_MAX);
 		return bytes < UMEM_BYTES_MIN ? -DER_INVAL : -DER_NOMEM;
 	}
 	if (has_cache || bytes <= plat_memory_bytes())
@@ -107,11 +107,11 @@ umem_init_fresh(struct umem *u, uint32_t root_bytes)
 		umem_tx_abort(u);
 		return rc;
 	}
-	df->root_off   = root;
+	df->root_off = root;
 	df->root_bytes = root_bytes;
-	rc             = umem_tx_commit_async(u, &seq);
-	u->last_seq    = 0;
-	u->tx_nr       = 0;
+	rc = umem_tx_commit_async(u, &seq);
+	u->last_seq = 0;
+	u->tx_nr = 0;
 	return rc;
 }
 
@@ -216,7 +216,7 @@ load_media(struct umem *u, const struct umem_attr *attr, uint64_t *ret_replay_be
 	return rc == -DER_CSUM ? -DER_DF_INVAL : rc;
 }
 
-/** How much log there may be until a checkpoint is due: as much as is replayed in time, and as can wait in the cache for its pages. */
+/** A checkpoint is due at as much log as is replayed in time, and as can wait in the cache for its pages. */
 static void
 bound_replay(struct umem *u, uint64_t replayed_bytes, uint64_t took_ns)
 {
@@ -343,7 +343,8 @@ umem_close(struct umem *u)
 			rc = log_mark_clean(u->log);
 		if (rc != 0)
 			D_NOTE("heap " DF_UUID ": closed without a checkpoint; the next open replays "
-			       "the log", DP_UUID(u->uuid));
+			       "the log",
+			       DP_UUID(u->uuid));
 	}
 	umem_free_all(u);
 }

@@ -410,13 +410,15 @@ pages_check(const struct umem_pages *pg)
 	for (uint32_t page = 0; page < pg->page_nr; page++) {
 		present_nr += (pg->states[page] & PAGE_PRESENT) != 0;
 		owed_nr += is_owed(pg, page);
-		if (!(pg->states[page] & PAGE_PRESENT) && ((pg->states[page] & ~PAGE_READING) != 0 || (ck != NULL && bit_get(ck->dirty, page)))) {
+		if (!(pg->states[page] & PAGE_PRESENT) &&
+		    ((pg->states[page] & ~PAGE_READING) != 0 || (ck != NULL && bit_get(ck->dirty, page)))) {
 			D_ERROR("heap check: pages 2: page %u is in use, and absent", page);
 			return -DER_DF_INVAL;
 		}
 	}
 	if (present_nr == pg->present_nr && owed_nr == pg->owed_nr)
 		return 0;
-	D_ERROR("heap check: %u pages are present and %u owed, counted are %u and %u", present_nr, owed_nr, pg->present_nr, pg->owed_nr);
+	D_ERROR("heap check: %u pages are present and %u owed, counted are %u and %u", present_nr, owed_nr, pg->present_nr,
+		pg->owed_nr);
 	return -DER_DF_INVAL;
 }

@@ -47,8 +47,8 @@ struct page_look {
 
 struct umem_pages {
 	struct umem       *u;
-	struct umem_cache *cache; /**< the opener's, or own_cache, which has no limit */
-	d_list_t           link;  /**< in its heaps */
+	struct umem_cache *cache;  /**< the opener's, or own_cache, which has no limit */
+	d_list_t           link;   /**< in its heaps */
 	uint8_t           *states; /**< [page_nr] */
 	uint16_t          *pins;   /**< [page_nr] */
 	uint32_t           shift, page_nr;

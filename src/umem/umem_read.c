@@ -142,8 +142,8 @@ read_send(struct page_read *r)
 	struct umem_table *t = r->pg->u->table;
 
 	r->try_nr++;
-	return bio_readv_async(t->blob, table_slot_off(t, r->place.slot1 - 1), &(struct iovec){r->buf, page_bytes(r->pg)}, 1, read_done,
-			       r);
+	return bio_readv_async(t->blob, table_slot_off(t, r->place.slot1 - 1), &(struct iovec){r->buf, page_bytes(r->pg)}, 1,
+			       read_done, r);
 }
 
 /** On the scheduler. */
@@ -153,7 +153,7 @@ read_done(void *arg, int rc)
 	struct page_read  *r = arg;
 	struct umem_pages *pg = r->pg;
 	struct table_place place = page_place(pg, r->page);
-	bool wanted = !(pg->states[r->page] & PAGE_PRESENT) && place.slot1 == r->place.slot1 && place.crc == r->place.crc;
+	bool               wanted = !(pg->states[r->page] & PAGE_PRESENT) && memcmp(&place, &r->place, sizeof(place)) == 0;
 
 	D_ASSERT((pg->states[r->page] & PAGE_READING) && pg->look == NULL && pg->scope_nr == 0);
 	if (rc == 0 && wanted)
@@ -411,7 +411,8 @@ void
 pages_loader_start(struct umem_pages *pg)
 {
 	if (rest_fits(pg))
-		(void)!ult_create(NULL, ULT_POOL_GENERIC, loader_main, pg, 0, &pg->loader); /* else each is read when it is needed */
+		(void)!ult_create(NULL, ULT_POOL_GENERIC, loader_main, pg, 0,
+				  &pg->loader); /* else each is read when it is needed */
 }
 
 MAY_YIELD void

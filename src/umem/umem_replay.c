@@ -17,8 +17,8 @@
  * Blocks that records carry are kept in memory until a later batch says that they are in place. What is
  * left at the end is written when everything else was found to be sound.
  *
- * An opening need not end with a checkpoint, so the log may hold several generations. Each begins with a seal, whose number says how
- * much of the batch before it was applied.
+ * An opening need not end with a checkpoint, so the log may hold several generations. Each begins with a seal, whose number says
+ * how much of the batch before it was applied.
  */
 #define D_LOGFAC LOG_FAC_UMEM
 
@@ -236,7 +236,7 @@ has_successor(struct replay *r, uint64_t vpos, const struct wal_batch_df *batch,
 	int                        rc = replay_batch(r, vpos + align_up(was.len_bytes, BIO_BLOCK_BYTES), &next);
 
 	*ret_has = next != NULL && (next->gen == was.gen ? next->seq_first - was.seq_first == was.rec_nr
-							  : next->seq_first - was.seq_first <= was.rec_nr);
+							 : next->seq_first - was.seq_first <= was.rec_nr);
 	if (*ret_has)
 		*nr = next->seq_first - was.seq_first;
 	return rc;
@@ -310,9 +310,10 @@ check_tail(struct replay *r, uint64_t stop_vpos)
 {
 	const struct wal_batch_df *batch = NULL;
 	uint64_t                   reach = r->log->hdr->reach_vpos;
+	uint64_t                   end = reach == 0 ? r->end_vpos : MIN_OF(reach, r->end_vpos);
 	int                        rc    = 0;
 
-	for (uint64_t vpos = stop_vpos + BIO_BLOCK_BYTES; vpos < r->end_vpos && (reach == 0 || vpos < reach); vpos += BIO_BLOCK_BYTES) {
+	for (uint64_t vpos = stop_vpos + BIO_BLOCK_BYTES; vpos < end; vpos += BIO_BLOCK_BYTES) {
 		rc = replay_batch(r, vpos, &batch);
 		if (rc != 0)
 			return rc;
@@ -383,7 +384,7 @@ log_replay(struct umem_log *log)
 
 	log->u->last_seq = log->hdr->start_seq - 1;
 	log->head_vpos   = log->hdr->start_vpos;
-	log->trim_vpos   = log->hdr->start_vpos;
+	log->trim_vpos = log->hdr->start_vpos;
 	if (log->hdr->clean == 1)
 		return 0;
 	r.end_vpos = log->hdr->start_vpos + log->ring_bytes;

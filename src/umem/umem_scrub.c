@@ -56,7 +56,8 @@ scrub_some(struct umem *u, struct umem_scrub *s)
 			continue;
 		pages[nr] = s->page;
 		places[nr] = t->places[s->page];
-		bio_group_read(&group, t->blob, table_slot_off(t, places[nr].slot1 - 1), &(struct iovec){t->buf + nr * bytes, bytes}, 1);
+		bio_group_read(&group, t->blob, table_slot_off(t, places[nr].slot1 - 1),
+			       &(struct iovec){t->buf + nr * bytes, bytes}, 1);
 		nr++;
 	}
 	read_rc = bio_group_wait(&group);

@@ -26,7 +26,7 @@
 #define BLOCK_PAGES   (BIO_BLOCK_BYTES / (uint32_t)sizeof(struct meta_page_df))
 #define BUF_BYTES_MAX (1U << 20)
 #define COMMIT_BLOCKS 64U   /**< made between two yields */
-#define WINDOW_SLOTS  4096U /**< and a quarter of those taken: so many more are used in turn; the rest of the blob stays untouched */
+#define WINDOW_SLOTS  4096U /**< and a quarter of those taken: so many more are used in turn, the others not at all */
 
 static uint32_t
 block_nr(const struct umem_table *t)
@@ -243,7 +243,7 @@ table_format(struct umem_table *t)
 	return rc;
 }
 
-/** What was read may have been in the device's cache alone; a slot that it leaves free would be another page's after a power loss. */
+/** What was read may be in the device's cache alone: after a power loss a slot that it leaves free would be a page's again. */
 MAY_YIELD int
 table_begin(struct umem_table *t)
 {
@@ -386,7 +386,8 @@ table_check(const struct umem_table *t)
 	for (uint32_t page = 0; page < t->page_top; page++) {
 		uint32_t slot1 = t->places[page].slot1;
 
-		if (slot1 != 0 && (!bit_get(t->taken, slot1 - 1) || bit_get(t->left[0], slot1 - 1) || bit_get(t->left[1], slot1 - 1))) {
+		if (slot1 != 0 &&
+		    (!bit_get(t->taken, slot1 - 1) || bit_get(t->left[0], slot1 - 1) || bit_get(t->left[1], slot1 - 1))) {
 			D_ERROR("heap check: table 1: page %u lies in a slot that is free, or about to be", page);
 			return -DER_DF_INVAL;
 		}

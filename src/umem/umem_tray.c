@@ -23,8 +23,8 @@
 #define TRAYS        (UMEM_CHUNK_BYTES / UMEM_TRAY_BYTES)
 #define ROOMY_NR     (HEAP_TRAY_CHUNK_GRANULES / 4)
 #define FULL_NR      (HEAP_TRAY_CHUNK_GRANULES / 32) /**< with less it is not filed at all */
-#define SPARE_PARTS  8U /**< the heap has chunks to spare while one part of them in so many is free */
-#define TRY_MAX      2U /**< chunks, which may have to be read, that are searched in vain before a new one is taken */
+#define SPARE_PARTS  8U                              /**< the heap has chunks to spare while one part of them in so many is free */
+#define TRY_MAX      2U                              /**< chunks searched in vain before a new one is taken */
 _Static_assert(HEAP_TRAY_CHUNK_GRANULES == TRAYS * (GRANULES - HDR_GRANULES), "what a chunk holds");
 
 static uint64_t
@@ -271,7 +271,8 @@ tray_check(const struct umem_heap *h, uint32_t chunk, uint64_t *used_bytes)
 
 		if (tray == NULL || bit_next(tray->first, 0, HDR_GRANULES) != HDR_GRANULES)
 			return -DER_DF_INVAL;
-		for (uint32_t at = bit_next(tray->first, 0, GRANULES); at < GRANULES; at = bit_next(tray->first, at + 1, GRANULES)) {
+		for (uint32_t at = bit_next(tray->first, 0, GRANULES); at < GRANULES;
+		     at = bit_next(tray->first, at + 1, GRANULES)) {
 			if (!bit_get(tray->used, at) || granules_of(tray, at) > HEAP_TRAY_ALLOC_GRANULES)
 				return -DER_DF_INVAL;
 			nr += granules_of(tray, at);
@@ -283,5 +284,6 @@ tray_check(const struct umem_heap *h, uint32_t chunk, uint64_t *used_bytes)
 		used_nr += nr - HDR_GRANULES;
 	}
 	*used_bytes += (uint64_t)used_nr * UMEM_ALIGN_BYTES;
-	return h->tab[chunk].count == used_nr + 1 && h->chunks[chunk].free_nr == HEAP_TRAY_CHUNK_GRANULES - used_nr ? 0 : -DER_DF_INVAL;
+	return h->tab[chunk].count == used_nr + 1 && h->chunks[chunk].free_nr == HEAP_TRAY_CHUNK_GRANULES - used_nr ? 0
+														    : -DER_DF_INVAL;
 }

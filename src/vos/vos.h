@@ -190,8 +190,8 @@ bool vos_io_is_coded(const struct vos_io *io);
 MAY_YIELD int vos_obj_update_coded(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, uint64_t flags,
 				   const daos_key_t *dkey, const daos_iod_t *iod, uint32_t code) MUST_CHECK;
 /** Record sizes alone, [nr], of what is there in the extents given; 0: nothing. Reads no data. */
-MAY_YIELD int vos_fetch_sizes(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, uint64_t flags, const daos_key_t *dkey,
-		    unsigned nr, const daos_iod_t *iods, uint64_t *sizes) MUST_CHECK;
+MAY_YIELD int vos_fetch_sizes(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, uint64_t flags,
+			      const daos_key_t *dkey, unsigned nr, const daos_iod_t *iods, uint64_t *sizes) MUST_CHECK;
 /** Both with the caller's memory: copies. Fetch sets iod_size, sg_nr_out and iov_len. */
 MAY_YIELD int vos_obj_update(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, uint64_t flags, const daos_key_t *dkey,
 			     unsigned nr, const daos_iod_t *iods, const d_sg_list_t *sgls) MUST_CHECK;
@@ -260,8 +260,8 @@ struct vos_array_map {
 MAY_YIELD int vos_array_map(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, const daos_key_t *akey,
 		  struct vos_array_map *map) MUST_CHECK;
 /** How many cells have data: counted in the first @look_nr extents, beyond them estimated. */
-MAY_YIELD int vos_array_used(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, const daos_key_t *akey, uint32_t look_nr,
-		   uint64_t *ret_cells) MUST_CHECK;
+MAY_YIELD int vos_array_used(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, const daos_key_t *akey,
+			     uint32_t look_nr, uint64_t *ret_cells) MUST_CHECK;
 
 /* ---- space that nobody can see any more ---- */
 /** Merge and reclaim what only readers before @epoch can see, snapshots excepted, in slices that yield; @stop (may be NULL) is asked between slices. Returns 0

@@ -286,7 +286,7 @@ plan_settle(struct vos_io *io)
 {
 	struct vos_pool *pool = io->cont->pool;
 	uint64_t	 dram = 0;
-	uint64_t	 dma = 0;
+	uint64_t         dma = 0;
 	int		 rc;
 
 	for (;;) {

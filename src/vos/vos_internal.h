@@ -48,8 +48,8 @@ struct vos_pool {
 	struct ult_xs      *xs;    /**< that opened it, and alone uses it */
 	uuid_t		    uuid;
 	struct umem	   *umem;
-	struct vos_pool_df *df;     /**< pinned */
-	uint64_t           *bitmap; /**< of the data blob, pinned; NULL: there is none */
+	struct vos_pool_df *df;                /**< pinned */
+	uint64_t           *bitmap;            /**< of the data blob, pinned; NULL: there is none */
 	struct bio_blob	   *meta, *wal, *data; /**< NULL: none */
 	struct vos_space    space;
 	d_list_t	    conts; /**< open ones */
@@ -99,8 +99,8 @@ vos_warm(struct vos_pool *pool, umem_look_t fn, void *arg)
 
 struct vos_cont {
 	struct vos_pool	   *pool;
-	struct vos_cont_df *df; /**< pinned */
-	struct vos_untidy   untidy;
+	struct vos_cont_df   *df; /**< pinned */
+	struct vos_untidy     untidy;
 	uint32_t	    refs;
 	bool		    aggregating;
 	bool		    snaps_changed; /**< since the last aggregation, or the opening */

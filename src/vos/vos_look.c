@@ -78,7 +78,8 @@ aim_look(void *arg)
 	if (aim->nr == 0) /* as a condition asks */
 		(void)vos_dkey_visible(pool, dkey, DAOS_EPOCH_MAX, VOS_VER_NONE);
 	for (unsigned i = 0; i < aim->nr; i++) {
-		if (vos_key_probe_init(&probe, vos_akey_kind(aim->oid), aim->iods != NULL ? &aim->iods[i].iod_name : &aim->akeys[i]) != 0)
+		if (vos_key_probe_init(&probe, vos_akey_kind(aim->oid),
+				       aim->iods != NULL ? &aim->iods[i].iod_name : &aim->akeys[i]) != 0)
 			return;
 		akey = vos_key_find(pool, &dkey->akeys, &probe);
 		if (akey != NULL)

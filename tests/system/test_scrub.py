@@ -191,4 +191,53 @@ def damaged_metadata_without_a_copy_is_left_alone():
         assert {name: (mnt / name).read_bytes() for name in files} == files
 
 
+def beyond_the_cache(c, *properties):
+    """Files in pages that the last engine does not read when it starts; one of them is damaged."""
+    c.env['DAOS_META_CACHE_MB'] = '1'
+    c.up()
+    c.pool('tank', '200MB', '--tier-ratio=30,70', *properties)
+    c.cont()
+    mnt = c.mount('tank', 'home', '--disable-caching')
+    files = {f'file{i}': b'a small value' + rnd.randbytes(3000) for i in range(500)}
+    for name, data in files.items():
+        (mnt / name).write_bytes(data)
+    c.umount(mnt)
+    last = c.engines - 1
+    c.stop(f'server{last}')
+    turn_bits_of_small_values(c.dir / f'disk{last}', files['file250'][:100])
+    c.start_server(last)
+    wait_until('it has joined again', lambda: c.join_nr()[last] == 2)
+    return files, c.mount('tank', 'home', '--disable-caching')
+
+
+@cluster.test
+def a_damaged_page_is_found_by_the_scrubber_and_its_target_filled_anew():
+    with cluster.Cluster(engines=2, targets=1, disk='256MiB') as c:
+        files, mnt = beyond_the_cache(c, '--properties=rd_fac:1')
+        assert {name: (mnt / name).read_bytes() for name in files} == files
+        c.dmg('pool', 'set-prop', 'tank', 'scrub:lazy', check=True)
+        wait_until('its shard is emptied', lambda: 'filled from the other copies' in c.dmg('system', 'events').out)
+        wait_until('all serve', lambda: c.dmg('-j', 'pool', 'query', 'tank').json['response']['active_targets'] == 2 and
+                   c.dmg('-j', 'pool', 'query', 'tank').json['response']['rebuild']['state'] != 'busy')
+        c.dmg('pool', 'exclude', 'tank', '--ranks=0', check=True)
+        assert {name: (mnt / name).read_bytes() for name in files} == files
+
+
+@cluster.test
+def a_damaged_page_without_a_copy_takes_only_what_it_holds():
+    with cluster.Cluster(engines=1, targets=1, disk='256MiB') as c:
+        files, mnt = beyond_the_cache(c)
+        lost = []
+        for name, data in files.items():
+            try:
+                assert (mnt / name).read_bytes() == data
+            except OSError as error:
+                assert error.errno == errno.EIO
+                lost.append(name)
+        assert 'file250' in lost and len(lost) <= 3, lost
+        wait_until('an event says so', lambda: 'It serves what it can read' in c.dmg('system', 'events').out)
+        (mnt / 'new').write_text('written')
+        assert (mnt / 'new').read_text() == 'written'
+
+
 cluster.main()

@@ -74,7 +74,8 @@ set_child_env(const struct server_engine *eng)
 	if (eng->cfg->log_file != NULL)
 		setenv("D_LOG_FILE", eng->cfg->log_file, 1);
 	if (cfg->engines_count > 1) { /* they share the memory */
-		snprintf(text, sizeof(text), "%lu", plat_memory_bytes() / 100 * UMEM_CACHE_PCT / cfg->engines_count / MAX_OF(eng->cfg->targets, 1U) >> 20);
+		snprintf(text, sizeof(text), "%lu",
+			 plat_memory_bytes() / 100 * UMEM_CACHE_PCT / cfg->engines_count / MAX_OF(eng->cfg->targets, 1U) >> 20);
 		setenv("DAOS_META_CACHE_MB", text, 0);
 	}
 	for (i = 0; i < eng->cfg->env_vars_count; i++)

@@ -263,7 +263,8 @@ explain_space(struct server *srv, const json_t *req, const struct create *c, int
 			 text_bytes((meta + data) * c->ranks.n, text, sizeof(text)));
 	if (rc == -DER_NOMEM)
 		snprintf(buf, bytes,
-			 "; the index of metadata is kept in memory: make it smaller (--scm-size, --tier-ratio), or raise the memory limit");
+			 "; the index of metadata is kept in memory: make it smaller (--scm-size, --tier-ratio), or raise the "
+			 "memory limit");
 }
 
 /** "bob" becomes "bob@"; none: who runs the server. */

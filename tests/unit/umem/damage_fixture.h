@@ -79,7 +79,7 @@ damage_destroy(struct damage *d)
 	bio_ram_destroy(d->f.ram);
 }
 
-/** A heap that is not read whole when it is opened finds damage when it comes to it: -DER_CSUM, and the device has been written to. */
+/** A heap that is not read whole at once finds damage when it comes to it: -DER_CSUM, and the device has been written to. */
 MAY_YIELD static inline int
 open_whole(struct fix *f)
 {
@@ -101,7 +101,7 @@ open_damaged(struct damage *d, uint64_t at)
 {
 	uint8_t *data = bio_ram_data(d->f.ram);
 	uint8_t  was  = data[at];
-	int      rc   = open_whole(&d->f);
+	int      rc = open_whole(&d->f);
 
 	if (rc == 0) {
 		fix_compare(&d->f, &d->m);

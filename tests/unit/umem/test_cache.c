@@ -275,12 +275,12 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(who_looks_first_holds_nobody_up),
-	    cmocka_unit_test(a_scan_leaves_the_index_and_what_is_pinned),
-	    cmocka_unit_test(a_heap_that_fits_is_all_in_memory),
-	    cmocka_unit_test(opening_reads_the_log_and_not_its_pages),
-	    cmocka_unit_test(a_log_larger_than_the_cache_is_replayed),
-	    cmocka_unit_test(a_lost_page_is_an_error_for_who_needs_it),
+		cmocka_unit_test(who_looks_first_holds_nobody_up),
+		cmocka_unit_test(a_scan_leaves_the_index_and_what_is_pinned),
+		cmocka_unit_test(a_heap_that_fits_is_all_in_memory),
+		cmocka_unit_test(opening_reads_the_log_and_not_its_pages),
+		cmocka_unit_test(a_log_larger_than_the_cache_is_replayed),
+		cmocka_unit_test(a_lost_page_is_an_error_for_who_needs_it),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

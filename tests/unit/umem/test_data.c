@@ -35,8 +35,8 @@ struct rig {
 	uint64_t         acked[SLOT_NR], begun[SLOT_NR];
 	uint64_t         free_seq[DATA_BLK_NR]; /**< may be used once this is proven; UINT64_MAX: in use */
 	uint32_t         next_ult;
-	uint32_t         carry_share; /**< in quarters */
-	uint64_t         reuse_nr, recalled_nr;
+	uint32_t           carry_share; /**< in quarters */
+	uint64_t           reuse_nr, recalled_nr;
 };
 
 static struct bio_dev_attr

@@ -59,7 +59,7 @@ regions_find(void)
 	const struct meta_hdr_df *hdr = (const void *)(d->image + meta_at(0));
 	const struct bio_table_df *t  = (const void *)(d->image + BIO_TABLE_OFF(0));
 	uint64_t                  table = sizeof(*t) - sizeof(t->entries) + t->entry_nr * sizeof(t->entries[0]);
-	uint64_t                  pages = hdr->heap_bytes / hdr->page_bytes * sizeof(struct meta_page_df);
+	uint64_t                   pages = hdr->heap_bytes / hdr->page_bytes * sizeof(struct meta_page_df);
 	uint64_t                  at;
 
 	region_add("superblock", 0, 72, BIO_BLOCK_BYTES, false);
