@@ -402,7 +402,8 @@ log_wait_space(struct umem_log *log)
 		log_wake_writer(log);
 		ult_eventual_init(&w.ev);
 		d_list_add_tail(&w.link, &log->space_waiters);
-		rc = ult_eventual_wait(&w.ev);
+		(void)ult_eventual_wait(&w.ev);
+		rc = log->u->err; /* it may have failed since it woke this one */
 	}
 	return rc;
 }

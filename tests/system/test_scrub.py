@@ -195,7 +195,7 @@ def beyond_the_cache(c, *properties):
     """Files in pages that the last engine does not read when it starts; one of them is damaged."""
     c.env['DAOS_META_CACHE_MB'] = '1'
     c.up()
-    c.pool('tank', '200MB', '--tier-ratio=30,70', *properties)
+    c.pool('tank', '100MB', '--tier-ratio=30,70', *properties)
     c.cont()
     mnt = c.mount('tank', 'home', '--disable-caching')
     files = {f'file{i}': b'a small value' + rnd.randbytes(3000) for i in range(500)}

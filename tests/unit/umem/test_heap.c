@@ -82,24 +82,28 @@ abort_restores_overlapping_ranges(void **state)
 static void
 freed_memory_waits_for_the_commit(void **state)
 {
-	struct umem *u = heap_open(4 << 20, 0);
-	umem_off_t   a = 0, b = 0, c = 0;
+	for (uint32_t flags = 0; flags <= UMEM_APART; flags += UMEM_APART) {
+		struct umem *u = heap_open(4 << 20, 0);
+		umem_off_t   freed[100], off = 0;
 
-	umem_tx_begin(u);
-	assert_int_equal(umem_alloc(u, 64, &a), 0);
-	commit(u);
-	umem_tx_begin(u);
-	assert_int_equal(umem_free(u, a), 0);
-	for (int i = 0; i < 1000; i++) {
-		assert_int_equal(umem_alloc(u, 64, &b), 0);
-		assert_true(b != a);
+		umem_tx_begin(u);
+		for (int i = 0; i < 100; i++)
+			assert_int_equal(umem_alloc_flags(u, 64, flags, &freed[i]), 0);
+		commit(u);
+		umem_tx_begin(u);
+		for (int i = 0; i < 100; i++)
+			assert_int_equal(umem_free(u, freed[i]), 0);
+		for (int i = 0; i < 1000; i++) {
+			assert_int_equal(umem_alloc_flags(u, 64, flags, &off), 0);
+			assert_true(off > freed[99]);
+		}
+		commit(u);
+		umem_tx_begin(u);
+		while (off != freed[0]) /* a few holes in trays are used when little else is left */
+			assert_int_equal(umem_alloc_flags(u, 64, flags, &off), 0);
+		umem_tx_abort(u);
+		umem_close(u);
 	}
-	commit(u);
-	umem_tx_begin(u);
-	while (c != a) /* a single hole is used when nothing else is left */
-		assert_int_equal(umem_alloc(u, 64, &c), 0);
-	umem_tx_abort(u);
-	umem_close(u);
 }
 
 static void
