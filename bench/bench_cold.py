@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """More metadata than memory: 20 million keys with values of 64 bytes in 1 GiB. One round, which takes half an hour and 16 GB of the
-disk. COLD_BENCH=store or engine runs one half; COLD_KEYS=N takes fewer keys, and as much less memory. docs/performance.md"""
+disk. COLD_BENCH=store or engine runs one half; COLD_KEYS=N takes another number of keys. docs/performance.md"""
 import json
 import os
 import pathlib
@@ -18,8 +18,8 @@ import cluster
 
 KEYS = int(os.environ.get('COLD_KEYS', '20000000'))
 PART = KEYS // 20
-MEMORY = (1 << 30) * KEYS // 20000000
-HEAP = 512 * KEYS // (1 << 20)
+MEMORY = 1 << 30
+HEAP = 512 * KEYS // (1 << 20) + 512
 
 
 def lines(program: str, *args: object, **options: typing.Any) -> list[typing.Any]:
@@ -59,7 +59,8 @@ def restart_s(system: cluster.Cluster) -> float:
         os.kill(system.engine_pid(), signal.SIGKILL)
         begin = time.monotonic()
         writer.kill()
-    client(system, 'pick', 1, 1, KEYS)
+    while system.run(cluster.build / 'bench/cold_bench', 'tank', 'cold', 'pick', 1, 1, KEYS).rc != 0:  # refused while it is down
+        assert time.monotonic() < begin + 60, system.logs()
     return time.monotonic() - begin
 
 

@@ -12,10 +12,13 @@
  */
 #define D_LOGFAC LOG_FAC_BIO
 
+#include <malloc.h>
 #include <string.h>
 #include "base/log.h"
 #include "bio/bio_int.h"
+#include "platform/platform.h"
 
+#define GIVE_BACK_BYTES (4U << 20)
 #define REG_BYTES_MIN (64u << 10)  /**< a shorter buffer has few pages */
 #define REG_BYTES_MAX (64ull << 20) /**< memory of a context that stays pinned */
 
@@ -181,10 +184,15 @@ bio_mem_alloc(struct bio_ctx *ctx, size_t bytes)
 	return mem;
 }
 
+/** The C library keeps large aligned pieces that are freed, and seldom finds them fit for the next. */
 void
 bio_mem_free(struct bio_ctx *ctx, void *mem)
 {
+	struct iovec pages = {mem, align_down(malloc_usable_size(mem), plat_page_bytes())};
+
 	if (mem != NULL && ctx->has_ring)
 		mem_remove(ctx, mem);
+	if (pages.iov_len >= GIVE_BACK_BYTES && (uintptr_t)mem % plat_page_bytes() == 0)
+		plat_map_drop(&pages, 1);
 	free(mem);
 }

@@ -285,7 +285,6 @@ pool_scrub_stop(struct ds_pool_child *child)
 
 	D_ASSERT(!s->stopping);
 	s->stopping = true;
-	vos_pool_set_lost_fn(child->spc_vos, NULL, NULL);
 	wake(s);
 	if (s->ult != NULL)
 		ult_join(s->ult);

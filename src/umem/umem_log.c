@@ -204,7 +204,7 @@ log_close_open(struct umem_log *log)
 static size_t
 batch_bytes(const struct umem_log *log, size_t need)
 {
-	bool is_behind = !d_list_empty(&log->ready) && log->ring_bytes >= 8 * LARGE_BUF_BYTES;
+	bool is_behind = !d_list_empty(&log->ready) && log->staged_bytes >= LAZY_BYTES && log->ring_bytes >= 8 * LARGE_BUF_BYTES;
 
 	return is_behind ? MAX_OF(need, LARGE_BUF_BYTES) : need;
 }

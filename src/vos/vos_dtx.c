@@ -442,11 +442,14 @@ vos_dtx_end(struct vos_dtx *dtx, enum vos_dtx_how how)
 MAY_YIELD static int
 record_end_async(struct vos_cont *cont, struct vos_dtx_df *rec, bool commit, uint64_t *ret_seq)
 {
-	struct vos_dtx_prep *prep = vos_dtx_index_find(cont, rec);
+	struct vos_dtx_prep *prep;
 	struct dtx_id	     id = rec->id;
 	daos_epoch_t	     epoch = rec->epoch;
-	int		     rc = 0;
+	int		     rc = umem_sight(cont->pool->umem); /* else the index may not be what the tree is */
 
+	if (rc != 0)
+		return rc;
+	prep = vos_dtx_index_find(cont, rec);
 	vos_cont_get(cont);
 	vos_tx_begin(cont->pool);
 	if (commit)

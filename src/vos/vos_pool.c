@@ -258,6 +258,7 @@ pool_umem_close(struct vos_pool *pool)
 
 	if (pool->umem == NULL)
 		return;
+	umem_set_lost_fn(pool->umem, NULL, NULL);
 	if (pool->meta == NULL) {
 		rp = ram_pool_find(pool->store, pool->uuid);
 		D_ASSERT(rp != NULL && rp->opened);
