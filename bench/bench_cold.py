@@ -53,7 +53,7 @@ def client(system: cluster.Cluster, *args: object) -> float:
 
 def restart_s(system: cluster.Cluster) -> float:
     """From a kill in the middle of inserts until a new client has read a value."""
-    command = [cluster.build / 'bench/cold_bench', 'tank', 'cold', 'put', '64', str(KEYS), str(2 * KEYS)]
+    command = [str(cluster.build / 'bench/cold_bench'), 'tank', 'cold', 'put', '64', str(KEYS), str(2 * KEYS)]
     with subprocess.Popen(command, env=system.env, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as writer:
         time.sleep(8)  # most of the time between two checkpoints
         os.kill(system.engine_pid(), signal.SIGKILL)

@@ -137,6 +137,8 @@ code, out = sim('--limits')
 say(code == 0, 'limits of pools and containers hold, and are reached', out[-3000:])
 code, out = sim('--seeds', '1..4', '--faults', 'storm', '--work', 'map,attr', '--jobs', jobs)
 say(code == 0, f'targets leave and come back: {last(out)}', out[-3000:])
+code, out = sim('--seeds', '1..4', '--faults', 'storm', '--cache', '64', '--seconds', '80', '--jobs', jobs)
+say(code == 0, f'with memory for a few pages of metadata: {last(out)}', out[-3000:])
 for options in ('--ec 2 --faults storm --seeds 1..4 --seconds 100', '--ec 4 --faults storm --work stripes,map --clients 3 --seeds 1..3 --seconds 100',
                 '--ec 2 --faults rot --work stripes,keys --clients 2 --seeds 1..3 --seconds 100',
                 '--ec 2 --seal --faults storm --work stripes,map --clients 2 --seeds 1..4 --seconds 100'):
@@ -145,7 +147,7 @@ for options in ('--ec 2 --faults storm --seeds 1..4 --seconds 100', '--ec 4 --fa
 with tempfile.NamedTemporaryFile('r', errors='replace') as log:
     os.environ.update(D_LOG_FILE=log.name, D_LOG_MASK='NOTE')
     code, out = sim(*('--ec 4 --rf 2 --nodes 6 --clients 1 --targets 1 --faults storm --only kill,power,partition,lose --work stripes '
-                      '--seconds 300 --seeds 5..5').split())
+                      '--seconds 300 --seeds 11..11').split())
     del os.environ['D_LOG_FILE'], os.environ['D_LOG_MASK']
     said = log.read()
 say(code == 0, f'ranks fail until cells have too few nodes, and come back: {last(out)}', out[-3000:])

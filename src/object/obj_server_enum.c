@@ -385,7 +385,7 @@ query_newest(struct obj_call *call, const struct obj_query_in *in)
 }
 
 /** How much of an array is there: not worth an error. */
-static uint64_t
+MAY_YIELD static uint64_t
 query_used(struct obj_call *call, const struct obj_query_in *in)
 {
 	const uint32_t last_cell = DAOS_GET_MAX | DAOS_GET_DKEY | DAOS_GET_RECX;

@@ -6,7 +6,7 @@
 #include <daos_errno.h>
 #include "object/obj_check.h"
 
-static int
+MAY_YIELD static int
 do_map(struct obj_call *call, const void *vin)
 {
 	const struct obj_map_in *in = vin;

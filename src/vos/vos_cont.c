@@ -175,6 +175,33 @@ vos_cont_is_paged(const struct vos_cont *cont)
 	return umem_is_paged(cont->pool->umem);
 }
 
+struct aiming {
+	struct vos_cont      *cont;
+	const struct vos_aim *aim;
+};
+
+static void
+aiming_look(void *arg)
+{
+	const struct aiming *a = arg;
+
+	vos_aim_look(a->cont, a->aim);
+}
+
+MAY_YIELD int
+vos_aim_warm(struct vos_cont *cont, const struct vos_aim *aim)
+{
+	int rc;
+
+	if (LIKELY(!vos_cont_is_paged(cont)) || (aim->nr > 0 && aim->iods == NULL && aim->akeys == NULL))
+		return 0;
+	D_ASSERT_OWNED(cont->pool);
+	vos_cont_get(cont);
+	rc = vos_warm(cont->pool, aiming_look, &(struct aiming){cont, aim});
+	vos_cont_close(cont);
+	return rc;
+}
+
 static int
 epoch_cmp(const void *a, const void *b)
 {

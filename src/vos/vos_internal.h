@@ -337,7 +337,9 @@ bool vos_csum_matches(const struct vos_pool *pool, uint64_t blk, const void *buf
 int vos_csum_verify(struct vos_pool *pool, uint64_t blk_off, const void *buf,
 		    uint64_t blk_nr) MUST_CHECK;
 
-/* ---- looking ahead of a walk (vos_look.c) ---- */
+/* ---- looks of changes and walks (vos_look.c) ---- */
+
+void vos_aim_look(struct vos_cont *cont, const struct vos_aim *aim);
 
 struct vos_ahead {
 	struct vos_pool *pool;

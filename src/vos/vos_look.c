@@ -56,16 +56,9 @@ akey_look(struct vos_pool *pool, struct vos_key_df *akey, const daos_iod_t *iod)
 		extent_look(pool, akey, &iod->iod_recxs[i]);
 }
 
-struct aiming {
-	struct vos_cont      *cont;
-	const struct vos_aim *aim;
-};
-
-static void
-aim_look(void *arg)
+void
+vos_aim_look(struct vos_cont *cont, const struct vos_aim *aim)
 {
-	const struct vos_aim *aim = ((struct aiming *)arg)->aim;
-	struct vos_cont      *cont = ((struct aiming *)arg)->cont;
 	struct vos_pool      *pool = cont->pool;
 	struct vos_obj_df    *obj = vos_obj_find(pool, cont->df, &aim->oid);
 	struct vos_key_df    *dkey = NULL, *akey;
@@ -85,20 +78,6 @@ aim_look(void *arg)
 		if (akey != NULL)
 			akey_look(pool, akey, aim->iods != NULL ? &aim->iods[i] : NULL);
 	}
-}
-
-MAY_YIELD int
-vos_aim_warm(struct vos_cont *cont, const struct vos_aim *aim)
-{
-	int rc;
-
-	if (LIKELY(!vos_cont_is_paged(cont)) || (aim->nr > 0 && aim->iods == NULL && aim->akeys == NULL))
-		return 0;
-	D_ASSERT_OWNED(cont->pool);
-	vos_cont_get(cont);
-	rc = vos_warm(cont->pool, aim_look, &(struct aiming){cont, aim});
-	vos_cont_close(cont);
-	return rc;
 }
 
 /* ---- walks ---- */

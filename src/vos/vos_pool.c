@@ -226,9 +226,12 @@ pool_new(struct vos_store *store, const uuid_t uuid, struct vos_pool **ret_pool)
 static struct umem_attr
 pool_attr(const struct vos_pool *pool)
 {
-	return (struct umem_attr){
-		.meta = pool->meta, .wal = pool->wal, .data = pool->data, .root_bytes = sizeof(struct vos_pool_df),
-		.cache = pool->store->cache, .replay_ms = pool->store->replay_ms};
+	return (struct umem_attr){.meta = pool->meta,
+				  .wal = pool->wal,
+				  .data = pool->data,
+				  .cache = pool->store->cache,
+				  .root_bytes = sizeof(struct vos_pool_df),
+				  .replay_ms = pool->store->replay_ms};
 }
 
 MAY_YIELD static int

@@ -88,7 +88,7 @@ vos_tx_untidy(struct vos_cont *cont, const daos_unit_oid_t *oid, uint64_t ord, d
 
 	if (LIKELY(!umem_is_paged(pool->umem))) /* a walk costs little */
 		cont->untidy.unknown_to = MAX_OF(cont->untidy.unknown_to, epoch);
-	else
+	else if (epoch > 0)
 		vos_untidy_add(&cont->untidy, &(struct vos_spot){*oid, ord, epoch, epoch});
 	if (LIKELY(epoch <= pool->df->untidy_max))
 		return 0;

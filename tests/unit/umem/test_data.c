@@ -100,8 +100,8 @@ rig_close_devs(struct rig *r)
 static struct umem_attr
 rig_attr(struct rig *r)
 {
-	return (struct umem_attr){.meta = r->meta, .wal = r->wal, .data = r->data, .cache = r->cache,
-				  .root_bytes = sizeof(struct data_root)};
+	return (struct umem_attr){
+		.meta = r->meta, .wal = r->wal, .data = r->data, .cache = r->cache, .root_bytes = sizeof(struct data_root)};
 }
 
 static struct data_root *
