@@ -286,9 +286,9 @@ struct engine_attr {
 	int         numa_node;     /**< cores are those of this node; -1: any */
 	const char *storage_path;  /**< -s: directory for the superblock; must exist */
 	const struct engine_bdev *bdevs; uint32_t bdev_nr; /**< 0: volatile, says so */
-	uint64_t                                  heap_bytes;          /**< metadata of all pools; 0: no limit but the devices */
+	uint64_t                                  heap_bytes; /**< metadata of all pools; 0: no limit but the devices */
 	/** For tests: each target's cache of metadata has so much, and its absent pages are guarded. */
-	uint64_t guarded_cache_bytes;
+	uint64_t               guarded_cache_bytes;
 	uint32_t    relay_nr_min;  /**< requests to more ranks than this take relays; 0: 24 */
 	struct crt_attr fabric;    /**< the primary network, over which engines talk to each other */
 	const struct crt_attr *secondary; uint32_t secondary_nr; /**< further ones for clients, at most ENGINE_NET_MAX - 1 */

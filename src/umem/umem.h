@@ -100,7 +100,8 @@ void umem_tx_begin(struct umem *u);
 int  umem_tx_add(struct umem *u, void *ptr, size_t bytes) MUST_CHECK;
 /** Zeroed, 16-byte aligned, logged as a whole at commit. -DER_NOSPACE -> the caller aborts. */
 int  umem_alloc(struct umem *u, size_t bytes, umem_off_t *ret_off) MUST_CHECK;
-/** UMEM_NO_LOG_BODY: only the parts given to umem_tx_add() are logged; what the others hold after a crash is undefined.
+/** UMEM_NO_LOG_BODY: only the parts given to umem_tx_add() are logged; what the others hold after a crash is undefined. Pointers
+ *  to them come from umem_range().
  *  UMEM_NO_ZERO: the caller writes every byte itself.
  *  UMEM_APART: it is short-lived, and should leave no hole between what was allocated with it. */
 enum umem_alloc_flag { UMEM_NO_LOG_BODY = 1, UMEM_NO_ZERO = 2, UMEM_APART = 4 };

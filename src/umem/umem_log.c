@@ -139,7 +139,7 @@ buf_get(struct umem_log *log, size_t need)
 static void
 buf_put(struct umem_log *log, struct log_buf *buf)
 {
-	if (buf->cap > LARGE_BUF_BYTES || log->free_buf_nr >= LOG_FREE_BUF_MAX) {
+	if (buf->cap > LARGE_BUF_BYTES) {
 		buf_free(log, buf);
 		return;
 	}
@@ -148,7 +148,13 @@ buf_put(struct umem_log *log, struct log_buf *buf)
 		d_list_add(&buf->link, &log->free_bufs);
 	else
 		d_list_add_tail(&buf->link, &log->free_bufs);
-	log->free_buf_nr++;
+	if (log->free_buf_nr < LOG_FREE_BUF_MAX) {
+		log->free_buf_nr++;
+		return;
+	}
+	buf = d_list_entry(log->free_bufs.prev, struct log_buf, link);
+	d_list_del(&buf->link);
+	buf_free(log, buf);
 }
 
 /** The log fell idle: nobody needs them soon. */

@@ -47,14 +47,15 @@ tray_at(const struct umem_heap *h, uint64_t off)
 static uint32_t
 hole_find(const struct umem_tray_df *tray, uint32_t nr)
 {
-	uint64_t free[GRANULES / 64];
+	for (uint32_t word = 0; word < GRANULES / 64; word++) {
+		uint64_t next = word + 1 < GRANULES / 64 ? tray->used[word + 1] : UINT64_MAX;
 
-	for (uint32_t i = 0; i < ARRAY_NR(free); i++)
-		free[i] = ~tray->used[i];
-	for (uint64_t at = bit_next(free, 0, GRANULES), end; at + nr <= GRANULES; at = bit_next(free, end, GRANULES)) {
-		end = bit_next(tray->used, at, at + nr);
-		if (end == at + nr)
-			return at;
+		for (uint64_t free = ~tray->used[word]; free != 0; free &= free + (free & -free)) { /* hole by hole */
+			uint32_t at = __builtin_ctzll(free);
+
+			if (((tray->used[word] >> at | next << 1 << (63 - at)) & ((1ULL << nr) - 1)) == 0)
+				return word * 64 + at;
+		}
 	}
 	return 0;
 }
@@ -165,6 +166,22 @@ tray_begin(struct umem_heap *h, uint32_t chunk, struct umem_tray_df *tray)
 	return 0;
 }
 
+/** What an allocation at granule @at changes. The next ones of the transaction mostly change the same. */
+static int
+change_note(struct umem_heap *h, const struct heap_chunk *c, struct umem_tray_df *tray, uint32_t at)
+{
+	uint32_t chunk = c - h->chunks;
+	int      rc = umem_tx_add(h->u, &h->tab[chunk], sizeof(h->tab[chunk]));
+
+	if (rc == 0 && c->word == h->tab[chunk].class_idx)
+		rc = tray_begin(h, chunk, tray);
+	else if (rc == 0)
+		rc = umem_tx_add(h->u, &tray->used[at / 64], sizeof(tray->used) + sizeof(tray->first[0]));
+	if (rc == 0)
+		h->u->tx.tray_words = &tray->used[at / 64];
+	return rc;
+}
+
 /** From the tray it has come to on. *ret_off 0: there is no such hole. */
 static int
 chunk_alloc(struct umem_heap *h, struct heap_chunk *c, uint32_t nr, umem_off_t *ret_off)
@@ -185,9 +202,7 @@ chunk_alloc(struct umem_heap *h, struct heap_chunk *c, uint32_t nr, umem_off_t *
 	}
 	if (at == 0)
 		return 0;
-	rc = umem_tx_add(h->u, df, sizeof(*df));
-	if (rc == 0)
-		rc = c->word == df->class_idx ? tray_begin(h, chunk, tray) : umem_tx_add(h->u, tray, sizeof(*tray));
+	rc = LIKELY(h->u->tx.tray_words == &tray->used[at / 64]) ? 0 : change_note(h, c, tray, at);
 	if (rc != 0)
 		return rc;
 	D_ASSERT(c->free_nr >= nr);

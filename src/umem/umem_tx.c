@@ -101,6 +101,7 @@ umem_tx_begin(struct umem *u)
 	tx->op_nr      = 0;
 	tx->free_nr    = 0;
 	tx->data_nr    = 0;
+	tx->tray_words = NULL;
 }
 
 static struct tx_seen *
@@ -138,7 +139,7 @@ umem_tx_add(struct umem *u, void *ptr, size_t bytes)
 	D_ASSERT(off < u->bytes && bytes <= u->bytes - off);
 	if (bytes == 0 || is_covered(tx, off, bytes))
 		return 0;
-	if (UNLIKELY(!pages_have(u->pages, off, bytes)))
+	if (UNLIKELY(u->paged) && !pages_have(u->pages, off, bytes))
 		return u->err;
 	rc = grow32((void **)&tx->ranges, tx->range_nr, 1, &tx->range_cap, sizeof(*tx->ranges));
 	if (rc == 0)

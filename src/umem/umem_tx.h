@@ -33,6 +33,7 @@ struct tx_seen {
 struct umem_tx {
 	bool             active;
 	struct tx_seen   seen[TX_SEEN_NR];
+	const uint64_t   *tray_words; /**< those that were noted last, with their chunk's entry */
 	struct tx_range *ranges;
 	uint32_t         range_nr, range_cap;
 	uint8_t         *undo;

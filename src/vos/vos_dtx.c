@@ -445,7 +445,7 @@ record_end_async(struct vos_cont *cont, struct vos_dtx_df *rec, bool commit, uin
 	struct vos_dtx_prep *prep;
 	struct dtx_id	     id = rec->id;
 	daos_epoch_t	     epoch = rec->epoch;
-	int		     rc = umem_sight(cont->pool->umem); /* else the index may not be what the tree is */
+	int                  rc = umem_sight(cont->pool->umem); /* else the index may not be what the tree is */
 
 	if (rc != 0)
 		return rc;

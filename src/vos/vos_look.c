@@ -59,10 +59,10 @@ akey_look(struct vos_pool *pool, struct vos_key_df *akey, const daos_iod_t *iod)
 void
 vos_aim_look(struct vos_cont *cont, const struct vos_aim *aim)
 {
-	struct vos_pool      *pool = cont->pool;
-	struct vos_obj_df    *obj = vos_obj_find(pool, cont->df, &aim->oid);
-	struct vos_key_df    *dkey = NULL, *akey;
-	struct vos_key_probe  probe;
+	struct vos_pool     *pool = cont->pool;
+	struct vos_obj_df   *obj = vos_obj_find(pool, cont->df, &aim->oid);
+	struct vos_key_df   *dkey = NULL, *akey;
+	struct vos_key_probe probe;
 
 	if (obj != NULL && vos_key_probe_init(&probe, vos_dkey_kind(aim->oid), aim->dkey) == 0)
 		dkey = vos_key_find(pool, &obj->dkeys, &probe);
