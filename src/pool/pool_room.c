@@ -45,16 +45,26 @@ heaps_bytes(struct engine *eng, uint64_t *ret_bytes)
 	return rc == -DER_NONEXIST ? 0 : rc;
 }
 
+/** Without a device all of a heap is in memory. */
+static uint64_t
+heaps_bytes_max(struct engine *eng)
+{
+	struct vos_store store = {0};
+
+	engine_store_of(eng, BIO_TGT_SYS, &store);
+	return plat_memory_bytes() * (store.meta != NULL ? UMEM_MEMORY_FOLD : 1);
+}
+
 MAY_YIELD int
 pool_memory_check(struct engine *eng, uint64_t meta_bytes)
 {
 	uint64_t heaps;
 	int      rc = heaps_bytes(eng, &heaps);
 
-	if (rc != 0 || heaps + meta_bytes <= plat_memory_bytes() * UMEM_MEMORY_FOLD)
+	if (rc != 0 || heaps + meta_bytes <= heaps_bytes_max(eng))
 		return rc;
-	D_ERROR("%lu bytes of metadata beside the %lu of other pools are more than %u times this engine's %lu bytes of memory",
-		(unsigned long)meta_bytes, (unsigned long)heaps, UMEM_MEMORY_FOLD, (unsigned long)plat_memory_bytes());
+	D_ERROR("%lu bytes of metadata beside the %lu of other pools are more than the %lu that this engine's memory is enough for",
+		(unsigned long)meta_bytes, (unsigned long)heaps, (unsigned long)heaps_bytes_max(eng));
 	return -DER_NOMEM;
 }
 
@@ -113,7 +123,7 @@ fits(struct engine *eng, struct demand *d, uint64_t meta_bytes, uint64_t data_by
 			return false;
 	}
 	dss_dev_space(eng, &scm_total, &scm_free, &nvme_total, &nvme_free);
-	return d->memory <= scm_free && d->heaps + meta_bytes <= plat_memory_bytes() * UMEM_MEMORY_FOLD;
+	return d->memory <= scm_free && d->heaps + meta_bytes <= heaps_bytes_max(eng);
 }
 
 MAY_YIELD int

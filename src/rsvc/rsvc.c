@@ -322,6 +322,20 @@ undo_create(struct engine *eng, struct rsvc *svc)
 		D_ERROR("service " DF_UUID ": the database of a failed creation is left behind", DP_UUID(uuid));
 }
 
+/** A service that has a leader wants a replica where one is stored and does not run. One that cannot, being half made or damaged,
+ *  would keep this rank from ever having one; the others hold all that it might. */
+MAY_YIELD static int
+start_or_replace(struct engine *eng, const uuid_t uuid, uint64_t bytes, struct rsvc *svc, struct rdb **ret_db)
+{
+	int rc = rdb_start(eng, uuid, &rdb_cbs, svc, ret_db);
+
+	if (rc != -DER_DF_INVAL && rc != -DER_NONEXIST)
+		return rc;
+	D_NOTE("service " DF_UUID ": what is stored of its replica here cannot be used, and gives way to a new one", DP_UUID(uuid));
+	rc = rdb_destroy(eng, uuid);
+	return rc != 0 ? rc : rdb_create(eng, uuid, bytes, NULL, &rdb_cbs, svc, ret_db);
+}
+
 MAY_YIELD int
 rsvc_create(struct engine *eng, enum rsvc_class_id id, const uuid_t uuid, const d_rank_list_t *replicas,
 	    uint64_t bytes, void *bootstrap_arg)
@@ -335,6 +349,8 @@ rsvc_create(struct engine *eng, enum rsvc_class_id id, const uuid_t uuid, const 
 	svc->rs_bootstrap_arg = bootstrap_arg;
 	svc->rs_ref++;
 	rc = rdb_create(eng, uuid, bytes, replicas, &rdb_cbs, svc, &db);
+	if (rc == -DER_EXIST && replicas == NULL)
+		rc = start_or_replace(eng, uuid, bytes, svc, &db);
 	if (rc != 0) {
 		record_end(svc);
 		put(svc);

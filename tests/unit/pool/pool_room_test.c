@@ -90,6 +90,9 @@ run_memory(void)
 	assert_int_equal(pool_memory_check(dss_engine(), 0), -DER_NOMEM);
 	assert_int_equal(pool_room(dss_engine(), 10, &meta, &data), 0);
 	assert_int_equal(meta + data, 0);
+	sw_devs = (struct sw_devs){.data = &large}; /* all of it is */
+	assert_int_equal(pool_memory_check(dss_engine(), plat_memory_bytes()), 0);
+	assert_int_equal(pool_memory_check(dss_engine(), plat_memory_bytes() + 1), -DER_NOMEM);
 }
 
 static void

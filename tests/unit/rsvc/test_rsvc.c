@@ -277,6 +277,35 @@ test_failed_bootstrap_leaves_nothing(void **state)
 	assert_int_equal(et_run(job.eng, 0, increment_ult, &job), 0);
 }
 
+/** What an engine leaves that is killed while it makes a replica: blobs that were never formatted, or one of them. */
+MAY_YIELD static int
+create_over_remains_ult(void *arg)
+{
+	struct job        *job = arg;
+	struct bio_dev    *dev = dss_self()->dx_store.meta;
+	struct bio_blob_id id = {.tgt = BIO_TGT_SYS, .role = BIO_ROLE_META};
+
+	uuid_copy(id.pool, job->uuid);
+	assert_int_equal(bio_blob_create(dev, &id, DB_BYTES), 0);
+	id.role = BIO_ROLE_WAL;
+	if (job->first != 0)
+		assert_int_equal(bio_blob_create(dev, &id, DB_BYTES), 0);
+	return rsvc_create(job->eng, RSVC_CLASS_POOL, job->uuid, NULL, DB_BYTES, NULL);
+}
+
+static void
+test_remains_give_way_to_a_new_replica(void **state)
+{
+	struct et_opts opts = {.modules = modules, .dev_name = "dev", .dev_bytes = DEV_BYTES};
+	struct job     job = {.eng = et_start(*state, 0, &opts), .destroy = true};
+
+	for (job.first = 0; job.first < 2; job.first++) {
+		plat_uuid_generate(job.uuid);
+		assert_int_equal(et_run(job.eng, 0, create_over_remains_ult, &job), 0);
+		assert_int_equal(et_run(job.eng, 0, stop_ult, &job), 0);
+	}
+}
+
 static void
 test_never_bootstrapped_stays_down(void **state)
 {
@@ -454,6 +483,7 @@ main(int argc, char **argv)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test_setup_teardown(test_bootstrap_and_restart, setup, teardown),
 	    cmocka_unit_test_setup_teardown(test_failed_bootstrap_leaves_nothing, setup, teardown),
+	    cmocka_unit_test_setup_teardown(test_remains_give_way_to_a_new_replica, setup, teardown),
 	    cmocka_unit_test_setup_teardown(test_never_bootstrapped_stays_down, setup, teardown),
 	    cmocka_unit_test_setup_teardown(test_stop_waits_for_references, setup, teardown),
 	    cmocka_unit_test_setup_teardown(test_three_replicas, setup, teardown),
