@@ -481,13 +481,13 @@ int
 main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test_setup_teardown(test_bootstrap_and_restart, setup, teardown),
-	    cmocka_unit_test_setup_teardown(test_failed_bootstrap_leaves_nothing, setup, teardown),
-	    cmocka_unit_test_setup_teardown(test_remains_give_way_to_a_new_replica, setup, teardown),
-	    cmocka_unit_test_setup_teardown(test_never_bootstrapped_stays_down, setup, teardown),
-	    cmocka_unit_test_setup_teardown(test_stop_waits_for_references, setup, teardown),
-	    cmocka_unit_test_setup_teardown(test_three_replicas, setup, teardown),
-	    cmocka_unit_test_setup_teardown(test_failed_replica_runs_again, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_bootstrap_and_restart, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_failed_bootstrap_leaves_nothing, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_remains_give_way_to_a_new_replica, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_never_bootstrapped_stays_down, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_stop_waits_for_references, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_three_replicas, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_failed_replica_runs_again, setup, teardown),
 	};
 
 	if (argc > 1)
