@@ -32,18 +32,12 @@ new_page_bytes(void)
 }
 
 uint64_t
-table_blob_bytes(uint64_t heap_bytes)
+umem_blob_bytes(uint64_t heap_bytes)
 {
 	struct meta_hdr_df hdr;
 
 	layout(heap_bytes, new_page_bytes(), &hdr);
 	return hdr.pages_off + heap_bytes;
-}
-
-uint64_t
-umem_blob_bytes(uint64_t heap_bytes)
-{
-	return table_blob_bytes(heap_bytes);
 }
 
 uint64_t
@@ -54,7 +48,7 @@ umem_heap_bytes(uint64_t meta_blob_bytes)
 	while (beyond - fits > 1) {
 		uint64_t nr = fits + (beyond - fits) / 2;
 
-		*(table_blob_bytes(nr * UMEM_CHUNK_BYTES) <= meta_blob_bytes ? &fits : &beyond) = nr;
+		*(umem_blob_bytes(nr * UMEM_CHUNK_BYTES) <= meta_blob_bytes ? &fits : &beyond) = nr;
 	}
 	return fits * UMEM_CHUNK_BYTES;
 }

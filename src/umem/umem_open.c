@@ -125,9 +125,9 @@ check_sizes(const struct umem_attr *attr, uint64_t heap_bytes)
 			bio_blob_bytes(attr->wal));
 		return -DER_INVAL;
 	}
-	if (table_blob_bytes(heap_bytes) > bio_blob_bytes(attr->meta)) {
+	if (umem_blob_bytes(heap_bytes) > bio_blob_bytes(attr->meta)) {
 		D_ERROR("%s: a heap of %lu bytes needs a blob of %lu, this one has %lu",
-			bio_blob_name(attr->meta), heap_bytes, table_blob_bytes(heap_bytes),
+			bio_blob_name(attr->meta), heap_bytes, umem_blob_bytes(heap_bytes),
 			bio_blob_bytes(attr->meta));
 		return -DER_INVAL;
 	}

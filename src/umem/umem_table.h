@@ -30,8 +30,6 @@ struct umem_table {
 	bool                begun; /**< pages may be written */
 };
 
-/** Bytes of the meta blob that a new heap of @heap_bytes needs. */
-uint64_t table_blob_bytes(uint64_t heap_bytes);
 /** The header of a new heap. */
 void table_hdr_init(struct meta_hdr_df *hdr, uint64_t heap_bytes, const unsigned char uuid[16], uint64_t format_id);
 /** Errors: DF_INVAL, DF_INCOMPT, IO, NOMEM */

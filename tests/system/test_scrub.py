@@ -132,6 +132,11 @@ def a_block_that_is_lost_holds_up_no_copying():
         assert path.read_bytes() == data
 
 
+def all_serve(c, target_nr):
+    pool = c.dmg('-j', 'pool', 'query', 'tank').json['response']
+    return pool['active_targets'] == target_nr and pool['rebuild']['state'] != 'busy'
+
+
 def small_files(mnt):
     files = {f'file{i}': b'a small value' + rnd.randbytes(100) for i in range(40)}
     for name, data in files.items():
@@ -164,8 +169,7 @@ def an_engine_with_damaged_metadata_is_filled_anew():
             c.start_server(1)
             wait_until('its shards are emptied',
                        lambda: c.dmg('system', 'events').out.count('filled from the other copies') == before + (1 if only else 2))
-            wait_until('all serve', lambda: c.dmg('-j', 'pool', 'query', 'tank').json['response']['active_targets'] == 4 and
-                       c.dmg('-j', 'pool', 'query', 'tank').json['response']['rebuild']['state'] != 'busy')
+            wait_until('all serve', lambda: all_serve(c, 4))
         c.dmg('pool', 'exclude', 'tank', '--ranks=0', check=True)
         assert {name: (mnt / name).read_bytes() for name in files} == files
 
@@ -217,8 +221,7 @@ def a_damaged_page_is_found_by_the_scrubber_and_its_target_filled_anew():
         assert {name: (mnt / name).read_bytes() for name in files} == files
         c.dmg('pool', 'set-prop', 'tank', 'scrub:lazy', check=True)
         wait_until('its shard is emptied', lambda: 'filled from the other copies' in c.dmg('system', 'events').out)
-        wait_until('all serve', lambda: c.dmg('-j', 'pool', 'query', 'tank').json['response']['active_targets'] == 2 and
-                   c.dmg('-j', 'pool', 'query', 'tank').json['response']['rebuild']['state'] != 'busy')
+        wait_until('all serve', lambda: all_serve(c, 2))
         c.dmg('pool', 'exclude', 'tank', '--ranks=0', check=True)
         assert {name: (mnt / name).read_bytes() for name in files} == files
 
