@@ -15,6 +15,7 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/wait.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 #include <linux/falloc.h>
@@ -67,6 +68,31 @@ in(const char *name)
 	at = (at + 1) % 4;
 	snprintf(paths[at], sizeof(paths[at]), "%s/%s", main_mount.dir, name);
 	return paths[at];
+}
+
+/**
+ * Through a shared mapping of the file: @before is at @off (NULL: whatever), and @after is put there. Returns 0, the errno of mmap(),
+ * or -1. In a child: the kernel waits for the mount with the address space locked, and the mount's threads are in ours.
+ */
+static int
+mapped_change(int fd, size_t bytes, size_t off, const char *before, const char *after)
+{
+	pid_t child = fork();
+	int   status;
+
+	if (child == 0) {
+		char *map = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+
+		if (map == MAP_FAILED)
+			_exit(errno);
+		if (before != NULL && memcmp(map + off, before, strlen(before)) != 0)
+			_exit(-1);
+		for (size_t i = 0; after[i] != '\0'; i++)
+			map[off + i] = after[i];
+		_exit(munmap(map, bytes));
+	}
+	assert_int_equal(waitpid(child, &status, 0), child);
+	return WIFEXITED(status) ? (int8_t)WEXITSTATUS(status) : -1;
 }
 
 /* ---- cases ---- */
@@ -299,15 +325,11 @@ static void
 mapped(void **state)
 {
 	int   fd = open(in("mapped"), O_CREAT | O_RDWR, 0600);
-	char *map;
+	char *map = NULL;
 
 	(void)state;
 	assert_int_equal(ftruncate(fd, 3 << 20), 0);
-	map = mmap(NULL, 3 << 20, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
-	assert_ptr_not_equal(map, MAP_FAILED);
-	memcpy(map + (2 << 20), "through memory", 14);
-	assert_int_equal(msync(map, 3 << 20, MS_SYNC), 0);
-	assert_int_equal(munmap(map, 3 << 20), 0);
+	assert_int_equal(mapped_change(fd, 3 << 20, 2 << 20, NULL, "through memory"), 0);
 	assert_int_equal(lseek(fd, 2 << 20, SEEK_SET), 2 << 20);
 	close(fd);
 	fd = open(in("mapped"), O_RDONLY | O_DIRECT);
@@ -454,8 +476,8 @@ static void
 without_caching(void **state)
 {
 	static struct mount plain;
-	char                path[PATH_MAX], *map;
-	int                 fd;
+	char                path[PATH_MAX];
+	int                 fd, rc;
 
 	(void)state;
 	mount_start(&plain, "pool", "cont", false, false);
@@ -468,17 +490,13 @@ without_caching(void **state)
 	assert_true(fd >= 0);
 	assert_int_equal(lseek(fd, 0, SEEK_END), 3);
 	assert_int_equal(write(fd, " cached", 7), 7);
-	map = mmap(NULL, 4096, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
-	if (map == MAP_FAILED && errno == ENODEV && !(plain.d.init_wants >> 32)) {
+	rc = mapped_change(fd, 4096, 0, "not cached", "N");
+	if (rc == ENODEV && !(plain.d.init_wants >> 32))
 		print_message("this kernel maps no file that it does not cache\n");
-	} else {
-		assert_ptr_not_equal(map, MAP_FAILED);
-		assert_memory_equal(map, "not cached", 10);
-		map[0] = 'N';
-		assert_int_equal(munmap(map, 4096), 0);
-	}
+	else
+		assert_int_equal(rc, 0);
 	close(fd);
-	expect(path, map == MAP_FAILED ? "not cached" : "Not cached");
+	expect(path, rc != 0 ? "not cached" : "Not cached");
 	assert_int_equal(unlink(path), 0);
 	mount_stop(&plain);
 }
