@@ -40,6 +40,8 @@ struct sim_opts {
 	uint32_t    work_mask;  /**< bits of workloads that run */
 	uint32_t    bug;        /**< a planted one; 0: none */
 	uint32_t    cache_kib;  /**< of each target, for metadata; 0: the seed says */
+	uint32_t    helper_nr;  /**< of each engine */
+	bool        cores;      /**< with @scale, in place of its steps: what an engine with that many targets can do */
 	bool        seal;       /**< containers have checksums, and engines flip bits of what they send and receive */
 	bool        verbose, json;
 	bool        scale;      /**< not a run with faults, but steps that are counted: sim_scale.h */
@@ -48,6 +50,13 @@ struct sim_opts {
 	FILE       *trace;
 	bool        trace_bytes;
 };
+
+/** Is it a run of sim_load.h? */
+static inline bool
+sim_is_load(const struct sim_opts *opts)
+{
+	return opts->crowd_nr > 0 || opts->limits || opts->cores;
+}
 
 struct sim_result {
 	uint64_t hash, now_ns, step_nr, op_nr, fault_nr, msg_nr, msg_bytes, raft_nr;

@@ -133,6 +133,12 @@ for step, rounds in (('query', 1), ('map update', 1), ('disconnect', 2), ('destr
     say(nr < bound, f'{step} of 200 engines asks no engine for {bound:.0f} messages or more', f'the busiest has {nr}')
 code, out = sim('--crowd', '1000')
 say(code == 0, 'a thousand clients of one target all get their turn, and so do users', out[-3000:])
+runs = [sim('--cores', '--targets', nr) for nr in ('1', '16')]
+rates = [json.loads(line) for _, out in runs for line in re.findall(r'^{.*}$', out, re.M)]
+say([code for code, _ in runs] == [0, 0] and all(rates[1][op] > 12 * rates[0][op] for op in ('fetches', 'updates')),
+    'an engine with 16 cores does more than 12 times as much as with one', str(runs)[-3000:])
+code, out = sim('--seeds', '1..4', '--faults', 'storm', '--helpers', '2', '--work', 'keys,files,array', '--seconds', '60', '--jobs', jobs)
+say(code == 0, f'with helpers: {last(out)}', out[-3000:])
 code, out = sim('--limits')
 say(code == 0, 'limits of pools and containers hold, and are reached', out[-3000:])
 code, out = sim('--seeds', '1..4', '--faults', 'storm', '--work', 'map,attr', '--jobs', jobs)

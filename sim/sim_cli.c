@@ -20,6 +20,7 @@ static const char usage[] =
 	"  --nodes N          engines (3 to 7, by the seed)\n"
 	"  --clients N        clients (5)\n"
 	"  --targets N        targets of an engine (2)\n"
+	"  --helpers N        xstreams of an engine that take work from its targets (by the seed: 0 or 1)\n"
 	"  --rf N             engines that may be lost: objects are stored N + 1 times (by the seed: 0 to 2)\n"
 	"  --seal             containers have checksums, and bits of values flip in engines and on their way\n"
 	"  --ec K             erasure code in place of copies: K data cells, 2 or 4, and N of parity\n"
@@ -31,6 +32,7 @@ static const char usage[] =
 	"  --work NAME,...    only these workloads\n"
 	"  --scale N,...      what systems of N engines cost: messages, time, memory; with --json a line for each step\n"
 	"  --crowd N          N clients (1000 to 100000) overload one target: memory, fairness\n"
+	"  --cores            calls a second of one engine, whose --targets have a core each\n"
 	"  --limits           max_iops and max_bw of pools and containers hold, and are reached\n"
 	"  --replay 'OPTIONS' what a failure printed: the same again, with the course of events\n"
 	"  --trace FILE       every step; --trace-bytes: messages, too\n"
@@ -90,7 +92,7 @@ list_print(void)
 enum { OPT_SEED = 256, OPT_SEEDS, OPT_FRESH, OPT_NODES, OPT_CLIENTS, OPT_TARGETS, OPT_HOURS, OPT_SECONDS, OPT_FAULTS,
        OPT_ONLY, OPT_WORK, OPT_REPLAY, OPT_TRACE, OPT_TRACE_BYTES, OPT_NO_SHRINK, OPT_JOBS, OPT_HASHES,
        OPT_EC, OPT_SEAL, OPT_JSON, OPT_VERBOSE, OPT_LIST, OPT_HELP, OPT_BUG, OPT_FAILURES, OPT_SCALE, OPT_RF,
-       OPT_CROWD, OPT_LIMITS, OPT_CACHE };
+       OPT_CROWD, OPT_LIMITS, OPT_CACHE, OPT_HELPERS, OPT_CORES };
 
 static const struct option long_options[] = {
 	{"ec", 1, NULL, OPT_EC},
@@ -123,6 +125,8 @@ static const struct option long_options[] = {
 	{"rf", 1, NULL, OPT_RF},
 	{"crowd", 1, NULL, OPT_CROWD},
 	{"limits", 0, NULL, OPT_LIMITS},
+	{"helpers", 1, NULL, OPT_HELPERS},
+	{"cores", 0, NULL, OPT_CORES},
 	{NULL, 0, NULL, 0}};
 
 static int
@@ -188,6 +192,12 @@ option_take(struct cli *cli, int opt, const char *arg)
 	case OPT_CACHE:
 		o->cache_kib = strtoul(arg, NULL, 0);
 		return o->cache_kib > 0 ? 0 : -1;
+	case OPT_HELPERS:
+		o->helper_nr = strtoul(arg, NULL, 0);
+		return o->helper_nr >= 1 && o->helper_nr <= 16 ? 0 : -1;
+	case OPT_CORES:
+		o->cores = true;
+		return 0;
 	case OPT_RF:
 		o->redun_fac = strtoul(arg, NULL, 0);
 		return o->redun_fac <= SIM_RF_MAX ? 0 : -1;
@@ -283,6 +293,8 @@ opts_by_seed(struct sim_opts *opts)
 
 	if (opts->cache_kib == 0 && !opts->scale && (opts->seed * 0xd6e8feb86659fd93ULL >> 39) % 4 == 0)
 		opts->cache_kib = 64;
+	if (opts->helper_nr == 0 && !opts->scale && (opts->seed * 0xd6e8feb86659fd93ULL >> 39) % 8 < 2)
+		opts->helper_nr = 1;
 	if (opts->ec_data_nr != 0) { /* as few engines as a group needs, or up to two more */
 		if (opts->redun_fac == SIM_RF_BY_SEED || opts->redun_fac == 0)
 			opts->redun_fac = 1 + (opts->seed * 0xc3a5c85c97cb3127ULL >> 35) % SIM_RF_MAX;
@@ -337,6 +349,8 @@ cli_opts_print(FILE *out, const struct sim_opts *o)
 		fprintf(out, " --ec %u", o->ec_data_nr);
 	if (o->cache_kib != 0)
 		fprintf(out, " --cache %u", o->cache_kib);
+	if (o->helper_nr != 0)
+		fprintf(out, " --helpers %u", o->helper_nr);
 	if (o->bug != 0)
 		fprintf(out, " --bug %u", o->bug);
 }

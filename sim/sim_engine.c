@@ -86,7 +86,7 @@ disk_format(struct sim_engine *se)
 void
 sim_engines_init(void)
 {
-	uint64_t disk_bytes = sim.opts.scale && sim.opts.crowd_nr == 0 && !sim.opts.limits ? DISK_BYTES_SCALE : DISK_BYTES;
+	uint64_t disk_bytes = sim.opts.scale && !sim_is_load(&sim.opts) ? DISK_BYTES_SCALE : DISK_BYTES;
 
 	psim_on_kill(engine_gone, NULL);
 	sim.engines = psim_world_alloc(sim.opts.engine_nr * sizeof(*sim.engines));
@@ -179,11 +179,13 @@ engine_attr_of(struct sim_engine *se, struct engine_bdev *bdev)
 		.name = se->name,
 		.sys_name = "daos_server",
 		.tgt_nr = sim.opts.tgt_nr,
+		.helper_nr = sim.opts.helper_nr,
 		.first_core = -1,
 		.numa_node = -1,
 		.bdevs = bdev,
 		.bdev_nr = 1,
 		.guarded_cache_bytes = (uint64_t)sim.opts.cache_kib << 10,
+		.shelves_always = sim.opts.cache_kib != 0,
 		.relay_nr_min = sim.opts.scale ? 0 : sim.relay_nr_min,
 		.fabric = {.provider = "self", .world = sim.net},
 		.instance_idx = se->rank,

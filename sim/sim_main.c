@@ -362,7 +362,7 @@ scale_all(struct cli *cli)
 	return failed;
 }
 
-/** --crowd and --limits: each seed in a system of the size that they are written for. */
+/** --crowd, --cores and --limits: each seed in a system of the size that they are written for. */
 static int
 load_all(const struct cli *cli)
 {
@@ -373,9 +373,10 @@ load_all(const struct cli *cli)
 		setenv("DAOS_BLOCK_CACHE_MB", "0", 1); /* reads are to wait for the disk */
 	opts.scale = true;
 	opts.client_nr = SIM_CLIENT_MAX;
-	opts.engine_nr = opts.crowd_nr > 0 ? 1 : 4;
-	opts.tgt_nr = opts.crowd_nr > 0 ? 1 : 2;
-	opts.redun_fac = opts.crowd_nr > 0 ? 0 : 1;
+	opts.engine_nr = opts.limits ? 4 : 1;
+	if (!opts.cores)
+		opts.tgt_nr = opts.limits ? 2 : 1;
+	opts.redun_fac = opts.limits ? 1 : 0;
 	for (opts.seed = cli->seed_first; opts.seed <= cli->seed_last && !failed; opts.seed++) {
 		struct child  child;
 		struct report report;
@@ -407,7 +408,7 @@ main(int argc, char **argv)
 	setenv("D_LOG_MASK", "CRIT", 0);
 	if (cli_parse(&cli, argc, argv) != 0)
 		return 2;
-	if (cli.opts.crowd_nr > 0 || cli.opts.limits)
+	if (sim_is_load(&cli.opts))
 		return load_all(&cli);
 	return cli.scale_nr > 0 ? scale_all(&cli) : run_all(&cli);
 }

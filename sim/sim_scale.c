@@ -512,8 +512,10 @@ director(void *arg)
 void
 sim_scale_run(struct sim_result *ret)
 {
-	void (*direct)(void *arg) = sim.opts.crowd_nr > 0 ? sim_crowd_direct : sim.opts.limits ? sim_limits_direct
-											       : director;
+	void (*direct)(void *arg) = sim.opts.limits         ? sim_limits_direct
+				    : sim.opts.crowd_nr > 0 ? sim_crowd_direct
+				    : sim.opts.cores        ? sim_cores_direct
+							    : director;
 	struct na_sim_stats net;
 
 	scale.node_nr = 2 + sim.opts.engine_nr + sim.opts.client_nr;

@@ -56,7 +56,8 @@ hlc_physical(struct hlc *hlc)
 	now = ((hlc_ahead_ns(hlc, now_ns) - START_NS) * HLC_UNITS_PER_NS) & ~HLC_LOGICAL_MASK;
 	if (last > now && last - now > HLC_STEP_NS * HLC_UNITS_PER_NS)
 		now = hlc_lead(hlc, now_ns, last);
-	atomic_store_explicit(&hlc->read, now, memory_order_relaxed);
+	if (atomic_load_explicit(&hlc->read, memory_order_relaxed) != now) /* all threads of an engine have this line */
+		atomic_store_explicit(&hlc->read, now, memory_order_relaxed);
 	return now;
 }
 
@@ -107,7 +108,8 @@ hlc_merge(struct hlc *hlc, uint64_t remote)
 
 	if (hlc_too_far(hlc, remote, read) && hlc_too_far(hlc, remote, hlc_physical(hlc)))
 		return -DER_HLC_SYNC;
-	(void)hlc_advance(hlc, remote + 1);
+	if (atomic_load(&hlc->last) <= remote)
+		(void)hlc_advance(hlc, remote + 1);
 	return 0;
 }
 

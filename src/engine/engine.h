@@ -85,6 +85,7 @@ int          dss_stores_choose(struct engine *eng, uint32_t tgt_nr, const bool *
 			       struct vos_store *stores) MUST_CHECK;
 void         dss_dev_space(struct engine *eng, uint64_t *scm_total, uint64_t *scm_free, uint64_t *nvme_total, uint64_t *nvme_free);
 uint32_t     dss_xs_nr(struct engine *eng);          /**< system, monitoring, targets, helpers */
+enum vos_shelving dss_shelving(struct engine *eng);
 uint32_t     dss_instance_idx(struct engine *eng);
 /** Fault points of this engine, for d_fault_error(). */
 struct d_faults *dss_faults(struct engine *eng);
@@ -289,6 +290,7 @@ struct engine_attr {
 	uint64_t                                  heap_bytes; /**< metadata of all pools; 0: no limit but the devices */
 	/** For tests: each target's cache of metadata has so much, and its absent pages are guarded. */
 	uint64_t               guarded_cache_bytes;
+	bool                   shelves_always; /**< for tests: small values leave the metadata also while it has room */
 	uint32_t    relay_nr_min;  /**< requests to more ranks than this take relays; 0: 24 */
 	struct crt_attr fabric;    /**< the primary network, over which engines talk to each other */
 	const struct crt_attr *secondary; uint32_t secondary_nr; /**< further ones for clients, at most ENGINE_NET_MAX - 1 */

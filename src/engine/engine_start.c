@@ -77,6 +77,7 @@ static void
 engine_free(struct engine *eng)
 {
 	d_faults_fini(&eng->faults);
+	free(eng->crew);
 	free(eng->xss);
 	free(eng->name);
 	free(eng->sys_name);
@@ -158,6 +159,7 @@ engine_alloc(const struct engine_attr *attr, struct engine **ret_eng)
 	eng->numa_node = attr->numa_node;
 	eng->instance_idx = attr->instance_idx;
 	eng->heap_bytes = attr->heap_bytes;
+	eng->shelving = attr->shelves_always ? VOS_SHELVE_ALWAYS : VOS_SHELVE_WHEN_FULL;
 	eng->long_ns = number_of_env("DAOS_SCHED_LONG_MS", "milliseconds", ENGINE_LONG_MS) * NSEC_PER_MSEC;
 	caches_size(eng, attr);
 	eng->relay_nr_min = attr->relay_nr_min != 0 ? attr->relay_nr_min : ENGINE_RELAY_NR_MIN;
@@ -215,6 +217,34 @@ xs_start_all(struct engine *eng)
 			return rc;
 	}
 	return 0;
+}
+
+static int
+crew_join(void *arg)
+{
+	const struct engine *eng = arg;
+
+	ult_crew_join(eng->crew, eng->crew_nr);
+	return 0;
+}
+
+/** Targets lend work to helpers, and to each other if each can have a core: else an idle one is no idle core. */
+MAY_YIELD static int
+crew_form(struct engine *eng)
+{
+	int rc = 0;
+
+	eng->crew_nr = eng->helper_nr + (eng->tgt_nr > 1 && plat_core_nr() > eng->tgt_nr + eng->helper_nr ? eng->tgt_nr : 0);
+	if (eng->crew_nr == 0)
+		return 0;
+	eng->crew = calloc(eng->crew_nr, sizeof(struct ult_xs *));
+	if (eng->crew == NULL)
+		return -DER_NOMEM;
+	for (uint32_t i = 0; i < eng->crew_nr; i++)
+		eng->crew[i] = eng->xss[eng->xs_nr - 1 - i]->pub.dx_xs;
+	for (uint32_t i = 0; i < eng->tgt_nr && rc == 0; i++)
+		rc = engine_xs_call(eng->xss[DSS_XS_OF_TGT(i)], crew_join, eng);
+	return rc;
 }
 
 MAY_YIELD static int
@@ -327,6 +357,8 @@ bring_up(struct engine *eng, const struct engine_attr *attr)
 	if (rc == 0)
 		rc = xs_start_all(eng);
 	if (rc == 0)
+		rc = crew_form(eng);
+	if (rc == 0)
 		rc = engine_xs_call(eng->xss[DSS_TAG_SYS], sys_init, eng);
 	if (rc == 0)
 		rc = tls_init_all(eng);
@@ -402,6 +434,12 @@ uint32_t
 dss_xs_nr(struct engine *eng)
 {
 	return eng->xs_nr;
+}
+
+enum vos_shelving
+dss_shelving(struct engine *eng)
+{
+	return eng->shelving;
 }
 
 uint32_t

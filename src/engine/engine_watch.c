@@ -17,7 +17,7 @@
 
 struct watched {
 	uint64_t          told_since_ns; /* the ULT that was told of began to run then */
-	struct d_tm_node *tm_run[ULT_POOL_NR], *tm_max;
+	struct d_tm_node *tm_run[ULT_POOL_NR], *tm_max, *tm_borrowed;
 };
 struct engine_watch {
 	struct engine   *eng;
@@ -51,6 +51,7 @@ publish(struct engine_xs *exs, struct watched *w)
 	for (int pool = 0; pool < ULT_POOL_NR; pool++)
 		d_tm_set_counter(w->tm_run[pool], stats.run_ns[pool]);
 	d_tm_set_gauge(w->tm_max, stats.run_max_ns);
+	d_tm_set_counter(w->tm_borrowed, stats.borrowed_nr);
 }
 
 static void
@@ -76,6 +77,9 @@ metrics_add(struct engine *eng, uint32_t id, struct watched *w)
 	int rc = d_tm_add_metric(eng->tm, &w->tm_max, D_TM_GAUGE, "longest time a ULT did not give way", "ns",
 				 "sched/xs_%u/run_max", id);
 
+	if (rc == 0)
+		rc = d_tm_add_metric(eng->tm, &w->tm_borrowed, D_TM_COUNTER, "jobs done for busy targets", "jobs",
+				     "sched/xs_%u/borrowed", id);
 	for (int pool = 0; pool < ULT_POOL_NR && rc == 0; pool++)
 		rc = d_tm_add_metric(eng->tm, &w->tm_run[pool], D_TM_COUNTER, "time ULTs of the pool ran", "ns",
 				     "sched/xs_%u/run_%s", id, pools[pool]);

@@ -25,7 +25,7 @@ if is_variable('container_dep')
 endif
 object_lib = static_library('daos_object', 'obj_parcels.c', 'obj_peer_sealed.c', 'obj_server_late.c', 'obj_server_sealed.c', 'obj_server_warm.c',
   'obj_ec_cells.c', 'obj_ec_fold.c', 'obj_ec_mend.c', 'obj_ec_read.c', 'obj_ec_write.c',
-  'obj_change.c', 'obj_fill.c', 'obj_metrics.c', 'obj_pace.c', 'obj_peer.c', 'obj_server.c', 'obj_server_enum.c', 'obj_server_io.c', 'obj_server_limit.c', 'obj_server_map.c', 'obj_server_pipe.c', 'obj_server_tx.c',
+  'obj_change.c', 'obj_lend.c', 'obj_fill.c', 'obj_metrics.c', 'obj_pace.c', 'obj_peer.c', 'obj_server.c', 'obj_server_enum.c', 'obj_server_io.c', 'obj_server_limit.c', 'obj_server_map.c', 'obj_server_pipe.c', 'obj_server_tx.c',
   include_directories: inc, pic: true, dependencies: object_deps)
 object_dep = declare_dependency(link_with: object_lib, dependencies: object_deps)
 

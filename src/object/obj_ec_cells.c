@@ -8,6 +8,7 @@
  */
 #define D_LOGFAC LOG_FAC_OBJECT
 #include "object/obj_ec_server.h"
+#include "object/obj_lend.h"
 
 #include <daos_errno.h>
 #include <stdlib.h>
@@ -428,7 +429,7 @@ slice_compute(struct gather *g, uint32_t slot, char *buf)
 	else if ((uint32_t)__builtin_popcount(g->left) >= g->ec.data_nr)
 		gather_some(g, g->ec.data_nr);
 	if (g->nr == g->ec.data_nr)
-		obj_ec_decode(&g->ec, g->slots, g->bufs, slot, (uint32_t)g->bytes, buf);
+		obj_lend_decode(&g->ec, g->slots, g->bufs, slot, (uint32_t)g->bytes, buf);
 	free(mem);
 	return g->nr == g->ec.data_nr;
 }
@@ -505,11 +506,11 @@ obj_cells_correct(const struct obj_cells *cells, uint32_t slot, uint64_t off, ui
 
 /* ---- comparing ---- */
 
-static int
+MAY_YIELD static int
 slice_compare(const struct gather *g, char *spare)
 {
 	for (uint32_t i = g->ec.data_nr; i < g->nr; i++) {
-		obj_ec_decode(&g->ec, g->slots, g->bufs, g->slots[i], (uint32_t)g->bytes, spare);
+		obj_lend_decode(&g->ec, g->slots, g->bufs, g->slots[i], (uint32_t)g->bytes, spare);
 		if (memcmp(spare, g->bufs[i], g->bytes) == 0)
 			continue;
 		if (g->cells->mends)

@@ -12,6 +12,7 @@
  * After a start of the engine, and under a new pool map, where it may lead other groups, it looks at everything once.
  */
 #define D_LOGFAC LOG_FAC_OBJECT
+#include "object/obj_lend.h"
 #include "object/obj_parcels.h"
 
 #include <daos_errno.h>
@@ -159,7 +160,7 @@ stripe_write(struct pass *pass, daos_iod_t *iod, daos_epoch_t epoch, d_iov_t dat
 	uint64_t           parity_bytes = pass->ec.parity_nr * obj_ec_slot_bytes(update);
 	struct obj_rw_in   in = {.iods = {1, iod}, .rooms = {1 + obj_ec_sum_nr(&update), rooms}, .data = data};
 	char              *parity = malloc(parity_bytes);
-	int                rc = parity == NULL ? -DER_NOMEM : obj_ec_encode(update, values, parity, rooms + 1);
+	int                rc = parity == NULL ? -DER_NOMEM : obj_lend_encode(update, values, parity, rooms + 1);
 
 	d_iov_set(&values->sg_iovs[values->sg_nr++], parity, parity_bytes);
 	if (rc == 0)

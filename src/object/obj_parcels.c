@@ -77,18 +77,24 @@ is_to_resolve(const struct obj_parcels *p, const struct vos_sealed_piece *piece)
 	return seal_is_note(piece->seal) && !p->copies;
 }
 
-/** CSUM: *@ret_idx is the first piece that is wrong. */
-static int
-stored_verify(const struct obj_parcels *p, uint32_t *ret_idx, bool *ret_noted)
-{
-	int rc = 0;
+struct verdict {
+	const struct obj_parcels *p;
+	uint32_t                  idx; /**< after CSUM: the first piece that is wrong */
+	bool                      noted;
+};
 
-	*ret_noted = false;
+static int
+stored_verify(void *arg)
+{
+	struct verdict           *v = arg;
+	const struct obj_parcels *p = v->p;
+	int                       rc = 0;
+
 	for (uint32_t i = 0; i < p->nr && rc == 0; i++) {
 		struct vos_sealed_piece piece = vos_io_piece(p->io, i);
 
-		*ret_idx = i;
-		*ret_noted |= is_to_resolve(p, &piece);
+		v->idx = i;
+		v->noted |= is_to_resolve(p, &piece);
 		if (piece.first == i && (p->verifies || is_to_resolve(p, &piece)))
 			rc = piece_verify(&p->look, &piece);
 	}
@@ -103,7 +109,7 @@ stored_read(struct obj_parcels *p, bool *ret_noted)
 
 	for (uint32_t mended_nr = 0;; mended_nr++) {
 		struct vos_sealed_piece wrong;
-		uint32_t                idx = 0;
+		struct verdict          verdict = {p};
 		uint64_t                rsize;
 		int                     rc;
 
@@ -112,10 +118,11 @@ stored_read(struct obj_parcels *p, bool *ret_noted)
 		if (rc != 0)
 			return rc;
 		p->nr = vos_io_piece_nr(p->io);
-		rc = stored_verify(p, &idx, ret_noted);
+		rc = ult_lend(p->verifies ? vos_io_blob_bytes(p->io) : 0, stored_verify, &verdict);
+		*ret_noted = verdict.noted;
 		if (rc == 0)
 			return 0;
-		wrong = vos_io_piece(p->io, idx);
+		wrong = vos_io_piece(p->io, verdict.idx);
 		rsize = vos_io_iod_size(p->io, wrong.iod_idx);
 		vos_fetch_end(p->io);
 		if (rc != -DER_CSUM || mended_nr > p->nr || (rc = piece_mend(look, &wrong, rsize)) != 0)

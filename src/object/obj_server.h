@@ -69,7 +69,7 @@ obj_call_group(const struct obj_call *call)
 }
 
 /** CRC-32C of the values of an update. */
-uint32_t obj_io_csum(struct vos_io *io, uint32_t iod_nr);
+MAY_YIELD uint32_t obj_io_csum(struct vos_io *io, uint32_t iod_nr);
 
 /* ---- changes (obj_change.c) ---- */
 

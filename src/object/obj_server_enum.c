@@ -221,7 +221,8 @@ do_enum(struct obj_call *call, const void *vin)
 					   .epoch = call->epoch,
 					   .epoch_lo = call->copies ? in->since : 0,
 					   .reverse = (in->hdr.flags & OBJ_RF_REVERSE) != 0,
-					   .all = call->copies};
+					   .all = call->copies,
+					   .lends = st.type != VOS_ITER_RECX_ALL};
 	int                   rc;
 
 	rc = check_enum(in, st.type);

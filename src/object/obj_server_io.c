@@ -153,18 +153,32 @@ judge_update(struct obj_call *call, struct vos_dtx *dtx, uint64_t flags, struct 
 				    call->parts.head != NULL ? &call->parts.seals : NULL, ret_io);
 }
 
-uint32_t
-obj_io_csum(struct vos_io *io, uint32_t iod_nr)
-{
-	uint32_t csum = 0;
+struct summing {
+	struct vos_io *io;
+	uint32_t       iod_nr, csum;
+};
 
-	for (uint32_t i = 0; i < iod_nr; i++) {
-		const d_sg_list_t *sgl = vos_io_sgl(io, i);
+static int
+values_sum(void *arg)
+{
+	struct summing *s = arg;
+
+	for (uint32_t i = 0; i < s->iod_nr; i++) {
+		const d_sg_list_t *sgl = vos_io_sgl(s->io, i);
 
 		for (uint32_t j = 0; j < sgl->sg_nr; j++)
-			csum = d_crc32c(csum, sgl->sg_iovs[j].iov_buf, sgl->sg_iovs[j].iov_buf_len);
+			s->csum = d_crc32c(s->csum, sgl->sg_iovs[j].iov_buf, sgl->sg_iovs[j].iov_buf_len);
 	}
-	return csum;
+	return 0;
+}
+
+MAY_YIELD uint32_t
+obj_io_csum(struct vos_io *io, uint32_t iod_nr)
+{
+	struct summing s = {io, iod_nr};
+
+	(void)ult_lend(vos_io_blob_bytes(io), values_sum, &s);
+	return s.csum;
 }
 
 /** Members of a group read values from the client one by one: checksums tell whether all got the same. */

@@ -73,26 +73,41 @@ obj_sealed_update_check(const d_iov_t *data, const d_iov_t *dkey, const struct o
 	return rc == 0 && seals.iov_len > 0 ? -DER_IO_INVAL : rc;
 }
 
-int
-obj_sealed_arrived(const struct obj_sealed *parts, const struct obj_iods *iods, struct vos_io *io)
-{
-	const d_sg_list_t *first = vos_io_sgl(io, 0);
-	d_iov_t            seals = parts->seals;
-	int                rc = 0;
+struct arrival {
+	d_iov_t        seals;
+	uint32_t       iod_nr;
+	struct vos_io *io;
+};
 
-	if (first->sg_nr > 0)
-		obj_sealed_garble(D_FAULT_OBJ_UPDATE, first->sg_iovs[0].iov_buf, first->sg_iovs[0].iov_len);
-	for (uint32_t i = 0; (parts->head->flags & OBJ_SEALED_VERIFY) && i < iods->nr; i++) {
-		const d_sg_list_t *sgl = vos_io_sgl(io, i);
+static int
+arrival_verify(void *arg)
+{
+	struct arrival *a = arg;
+	int             rc = 0;
+
+	for (uint32_t i = 0; i < a->iod_nr; i++) {
+		const d_sg_list_t *sgl = vos_io_sgl(a->io, i);
 
 		for (uint32_t j = 0; j < sgl->sg_nr && rc == 0; j++) {
-			const struct seal *seal = seal_next(&seals);
+			const struct seal *seal = seal_next(&a->seals);
 
 			D_ASSERT(seal != NULL && seal->stored_bytes == sgl->sg_iovs[j].iov_len);
 			rc = seal_verify(seal, sgl->sg_iovs[j].iov_buf, seal->dkey_sum, seal->akey_sum); /* which were checked */
 		}
 	}
 	return rc;
+}
+
+MAY_YIELD int
+obj_sealed_arrived(const struct obj_sealed *parts, const struct obj_iods *iods, struct vos_io *io)
+{
+	const d_sg_list_t *first = vos_io_sgl(io, 0);
+
+	if (first->sg_nr > 0)
+		obj_sealed_garble(D_FAULT_OBJ_UPDATE, first->sg_iovs[0].iov_buf, first->sg_iovs[0].iov_len);
+	if (!(parts->head->flags & OBJ_SEALED_VERIFY))
+		return 0;
+	return ult_lend(vos_io_blob_bytes(io), arrival_verify, &(struct arrival){parts->seals, iods->nr, io});
 }
 
 /* ---- fetch: the reply ---- */

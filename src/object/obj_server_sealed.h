@@ -23,7 +23,7 @@ int obj_sealed_request(const d_iov_t *data, const d_iov_t *dkey, const struct ob
 int obj_sealed_update_check(const d_iov_t *data, const d_iov_t *dkey, const struct obj_iods *iods, struct obj_sealed *ret_parts,
 			    uint64_t *ret_bytes) MUST_CHECK;
 /** The payloads have arrived in @io. Errors: CSUM the client asked for verifying, and one is wrong | NOMEM */
-int obj_sealed_arrived(const struct obj_sealed *parts, const struct obj_iods *iods, struct vos_io *io) MUST_CHECK;
+MAY_YIELD int obj_sealed_arrived(const struct obj_sealed *parts, const struct obj_iods *iods, struct vos_io *io) MUST_CHECK;
 /** Carry out a fetch that was checked, and wants values. */
 MAY_YIELD int obj_sealed_serve_fetch(struct obj_call *call, const struct obj_sealed_head *head) MUST_CHECK;
 

@@ -16,7 +16,7 @@
 
 #define SAMPLE_NS (5 * NSEC_PER_SEC)
 
-enum { TGT_SCM_TOTAL, TGT_SCM_USED, TGT_NVME_TOTAL, TGT_NVME_USED, TGT_SPACE_NR };
+enum { TGT_SCM_TOTAL, TGT_SCM_USED, TGT_NVME_TOTAL, TGT_NVME_USED, TGT_NVME_PACKED, TGT_SPACE_NR };
 
 static const struct {
 	const char *name, *desc, *units;
@@ -33,6 +33,7 @@ struct pool_tgt_metrics {
 	struct d_tm_node *resent, *delayed, *delay_us, *refused;
 	struct d_tm_node *bytes[2], *latency[2]; /* of DS_POOL_OP_UPDATE, DS_POOL_OP_FETCH */
 	struct d_tm_node *space[TGT_SPACE_NR];
+	struct d_tm_node *moved_out, *moved_in;
 	struct d_tm_node *scrub[ARRAY_NR(scrub_metrics)];
 };
 _Static_assert(DS_POOL_OP_UPDATE == 0 && DS_POOL_OP_FETCH == 1, "indexes of bytes and latency");
@@ -77,7 +78,8 @@ add_all(struct adding *a, struct pool_tgt_metrics *m)
 	} space[TGT_SPACE_NR] = {[TGT_SCM_TOTAL] = {"scm_total", "Space for metadata"},
 				 [TGT_SCM_USED] = {"scm_used", "Space used by metadata"},
 				 [TGT_NVME_TOTAL] = {"nvme_total", "Space for data"},
-				 [TGT_NVME_USED] = {"nvme_used", "Space used by data"}};
+				 [TGT_NVME_USED] = {"nvme_used", "Space used by data"},
+				 [TGT_NVME_PACKED] = {"nvme_packed", "Space for data used by small values that have left the metadata"}};
 
 	for (uint32_t i = 0; i < DS_POOL_OP_NR; i++)
 		m->ops[i] = add(a, D_TM_COUNTER, "Requests for objects that were processed", "ops", "ops/", ds_pool_op_name(i));
@@ -94,6 +96,8 @@ add_all(struct adding *a, struct pool_tgt_metrics *m)
 	}
 	for (uint32_t i = 0; i < TGT_SPACE_NR; i++)
 		m->space[i] = add(a, D_TM_GAUGE, space[i].desc, "bytes", "vos_space/", space[i].name);
+	m->moved_out = add(a, D_TM_COUNTER, "Small values that have left the metadata", "values", "vos_space/", "moved_out");
+	m->moved_in = add(a, D_TM_COUNTER, "Small values that have come back into the metadata", "values", "vos_space/", "moved_in");
 	for (uint32_t i = 0; i < ARRAY_NR(scrub_metrics); i++)
 		m->scrub[i] = add(a, i == POOL_SCRUB_LEFT ? D_TM_GAUGE : D_TM_COUNTER, scrub_metrics[i].desc,
 				  scrub_metrics[i].units, "scrubber/", scrub_metrics[i].name);
@@ -112,6 +116,9 @@ show_state(const struct ds_pool_child *child)
 	d_tm_set_gauge(child->spc_metrics->space[TGT_SCM_USED], info.scm_total - info.scm_free);
 	d_tm_set_gauge(child->spc_metrics->space[TGT_NVME_TOTAL], info.nvme_total);
 	d_tm_set_gauge(child->spc_metrics->space[TGT_NVME_USED], info.nvme_total - info.nvme_free);
+	d_tm_set_gauge(child->spc_metrics->space[TGT_NVME_PACKED], info.nvme_packed);
+	d_tm_set_counter(child->spc_metrics->moved_out, info.shelved_nr);
+	d_tm_set_counter(child->spc_metrics->moved_in, info.returned_nr);
 	pool_scrub_counts(child, counts);
 	for (uint32_t i = 0; i < POOL_SCRUB_LEFT; i++)
 		d_tm_set_counter(child->spc_metrics->scrub[i], counts[i]);

@@ -167,6 +167,7 @@ child_open(struct ds_pool *pool, uint32_t tgt)
 	pool->sp_ref++;
 	child->pub.spc_pool = pool;
 	vos_pool_set_full_fn(child->pub.spc_vos, child_full, &child->pub);
+	vos_pool_set_shelving(child->pub.spc_vos, dss_shelving(pool->sp_engine));
 	rc = clock_follow(pool, child->pub.spc_vos);
 	if (rc == 0)
 		rc = pool_scrub_open(&child->pub);

@@ -23,6 +23,8 @@ media_name(const struct vos_ext *ext)
 		return "coded";
 	if (vos_media_is(ext->flags, VOS_MEDIA_PARCEL))
 		return "parcel";
+	if (ext->flags & VOS_EXT_PACKED)
+		return "packed";
 	return vos_media_is(ext->flags, VOS_MEDIA_HEAP) ? "heap" : vos_media_is(ext->flags, VOS_MEDIA_DATA) ? "data" : "punched";
 }
 
@@ -275,7 +277,7 @@ parcel_payload(struct ddb *ddb, struct vos_ext *ext)
 	if (parcel.seal->csum == DAOS_PROP_CO_CSUM_OFF)
 		return ddb_say("the value's parcel", -DER_DATA_LOSS);
 	ext->flags = parcel.payload != NULL ? VOS_MEDIA_HEAP : VOS_MEDIA_DATA;
-	ext->addr = parcel.payload != NULL ? umem_off(umem, parcel.payload) : parcel.blk_off * BIO_BLOCK_BYTES;
+	ext->addr = parcel.payload != NULL ? umem_off(umem, parcel.payload) : parcel.addr;
 	if (seal_is_clear(parcel.seal)) {
 		ext->addr += (ext->lo - parcel.seal->lo) * ext->rsize;
 		return 0;

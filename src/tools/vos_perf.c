@@ -54,6 +54,7 @@ static const struct option long_opts[] = {
 	{"cache", required_argument, NULL, 'C'},
 	{"first", required_argument, NULL, 'f'},
 	{"fetches", required_argument, NULL, 'F'},
+	{"helpers", required_argument, NULL, 'x'},
 	{0},
 };
 
@@ -63,7 +64,7 @@ static const char usage[] =
 	"  -r, --volatile         no device: heap only, nothing survives\n"
 	"  -e, --existing         the file and its pool are there from an earlier run\n"
 	"  -E, --keep             leave them\n"
-	"  -P, --phases=LIST      of update, overwrite, fetch, aggregate, punch, reclaim, reopen, kill (update,fetch)\n"
+	"  -P, --phases=LIST      of update, overwrite, fetch, list, aggregate, punch, reclaim, reopen, kill (update,fetch)\n"
 	"  -n, --operations=N     keys or extents (100000)\n"
 	"  -s, --size=BYTES       of a value or extent (1024)\n"
 	"  -T, --type=KIND        single values or array extents: single, array (single)\n"
@@ -80,7 +81,8 @@ static const char usage[] =
 	"  -M, --meta=BYTES  -D, --data=BYTES  -L, --log=BYTES   sizes (1G, 1G, chosen from meta)\n"
 	"  -C, --cache=BYTES      of memory for metadata (60 % of what there is)\n"
 	"  -f, --first=N          update leaves out the first N: an earlier run has written them (0)\n"
-	"  -F, --fetches=N        fetch only so many, from all over (all)\n"
+	"  -F, --fetches=N        fetch only so many, from all over (all); list: so many times 1000 keys\n"
+	"  -x, --helpers=N        threads that take listings and checksums, as those of an engine do (0)\n"
 	"  -S, --seed=N           of the order (1)\n"
 	"  -j, --json             one JSON line a phase\n";
 
@@ -161,6 +163,9 @@ set_option(int c)
 	case 'F':
 		opts.fetch_nr = number(optarg);
 		break;
+	case 'x':
+		opts.helper_nr = number(optarg);
+		break;
 	case 'S': opts.seed = number(optarg); break;
 	case 'j': opts.json = true; break;
 	case 'h': fputs(usage, stdout); exit(0);
@@ -175,6 +180,8 @@ check_options(void)
 		complain("must not be 0", "operations, in-flight, objects");
 	if (opts.value_bytes < 8 || opts.key_bytes < 8 || opts.key_bytes > 256)
 		complain("8 bytes at least (keys: 256 at most)", "size, key-size");
+	if (opts.helper_nr > PERF_HELPER_MAX)
+		complain("64 at most", "helpers");
 	if (opts.first >= opts.op_nr)
 		complain("not less than the operations", "first");
 	if (opts.array && opts.chunk_bytes < opts.value_bytes)
@@ -221,7 +228,7 @@ main(int argc, char **argv)
 
 	if (d_version_shown("vos_perf", argc, argv))
 		return 0;
-	while ((c = getopt_long(argc, argv, "p:reEP:n:s:T:K:k:o:c:w:v:i:dRt:M:D:L:C:f:F:S:jh", long_opts, NULL)) != -1)
+	while ((c = getopt_long(argc, argv, "p:reEP:n:s:T:K:k:o:c:w:v:i:dRt:M:D:L:C:f:F:x:S:jh", long_opts, NULL)) != -1)
 		set_option(c);
 	if (optind < argc)
 		complain("unexpected", argv[optind]);

@@ -4,7 +4,8 @@
 
 #include "vos/vos.h"
 
-#define PERF_PHASE_MAX 16
+#define PERF_PHASE_MAX  16
+#define PERF_HELPER_MAX 64
 
 enum perf_keys { PERF_KEYS_HASH, PERF_KEYS_INT, PERF_KEYS_LEX };
 
@@ -30,6 +31,7 @@ struct perf_opts {
 	uint64_t       cache_bytes; /**< 0: as an engine of one target has */
 	uint64_t       first;       /**< of the keys that "update" writes */
 	uint64_t       fetch_nr;    /**< 0: as many as there are */
+	uint64_t       helper_nr;
 	uint64_t    seed;
 	const char *phases[PERF_PHASE_MAX];
 	uint32_t    phase_nr;

@@ -17,6 +17,7 @@
 #include "umem/umem.h"
 
 #define HISTO_BUCKETS 640 /**< 16 to a doubling of ns */
+#define LIST_NR       1000 /**< keys of one listing */
 #define YIELD_EVERY   32  /**< operations of a ULT that never waits */
 
 struct perf {
@@ -27,6 +28,8 @@ struct perf {
 	struct vos_pool        *pool;
 	struct vos_cont        *cont;
 	daos_epoch_t            epoch;
+	struct ult_xs          *helpers[PERF_HELPER_MAX];
+	uint32_t                helper_nr;
 	/* the running phase */
 	MAY_YIELD int (*op)(struct perf *p, uint64_t idx, char *buf);
 	uint64_t next, end, range;
@@ -207,6 +210,30 @@ op_punch(struct perf *p, uint64_t idx, char *buf)
 	return vos_obj_punch(p->cont, t.oid, p->epoch, 0, &t.dkey, 0, NULL);
 }
 
+static int
+key_count(const struct vos_iter_entry *ent, void *nr)
+{
+	return ++*(uint64_t *)nr == LIST_NR;
+}
+
+/** From that key on, as a client's request does it. */
+MAY_YIELD static int
+op_list(struct perf *p, uint64_t idx, char *buf)
+{
+	struct perf_target    t;
+	struct vos_iter_param param = {.cont = p->cont, .epoch = DAOS_EPOCH_MAX, .lends = true};
+	daos_anchor_t         anchor = {.da_type = DAOS_ANCHOR_TYPE_HKEY};
+	uint32_t              bytes = (uint32_t)MIN_OF(p->o->key_bytes, sizeof(anchor.da_buf) - sizeof(bytes));
+	uint64_t              nr = 0;
+	int                   rc;
+
+	target_set(p, idx, &t);
+	param.oid = t.oid;
+	memcpy(mempcpy(anchor.da_buf, &bytes, sizeof(bytes)), t.key, bytes);
+	rc = vos_iterate(&param, VOS_ITER_DKEY, &anchor, key_count, &nr);
+	return rc == 0 && nr < LIST_NR && anchor.da_type != DAOS_ANCHOR_TYPE_EOF ? -DER_MISMATCH : rc;
+}
+
 /* ---- a phase ---- */
 
 MAY_YIELD static void
@@ -306,6 +333,16 @@ phase_fetch(struct perf *p, struct perf_result *r)
 }
 
 MAY_YIELD static int
+phase_list(struct perf *p, struct perf_result *r)
+{
+	p->op = op_list;
+	p->range = p->o->hot_nr;
+	p->permute = true;
+	r->op_nr = p->o->fetch_nr != 0 ? p->o->fetch_nr : p->o->hot_nr / LIST_NR + 1;
+	return run_workers(p, 0, r->op_nr);
+}
+
+MAY_YIELD static int
 phase_punch(struct perf *p, struct perf_result *r)
 {
 	p->op      = op_punch;
@@ -386,7 +423,7 @@ static const struct {
 } phases[] = {
     {"update", phase_update},       {"overwrite", phase_overwrite}, {"fetch", phase_fetch},
     {"aggregate", phase_aggregate}, {"punch", phase_punch},         {"reclaim", phase_reclaim},
-    {"reopen", phase_reopen},       {"kill", phase_kill},
+    {"reopen", phase_reopen},       {"kill", phase_kill},           {"list", phase_list},
 };
 
 MAY_YIELD static int
@@ -485,6 +522,28 @@ store_close(struct perf *p)
 		(void)unlink(p->o->path);
 }
 
+static int
+helpers_start(struct perf *p)
+{
+	struct ult_xs_attr attr = {.name = "vos_perf_helper", .core = -1};
+	int                rc = 0;
+
+	while (rc == 0 && p->helper_nr < p->o->helper_nr) {
+		rc = ult_xs_create(&attr, NULL, NULL, &p->helpers[p->helper_nr]);
+		p->helper_nr += rc == 0;
+	}
+	ult_crew_join(p->helpers, p->helper_nr);
+	return rc;
+}
+
+static void
+helpers_stop(struct perf *p)
+{
+	ult_crew_join(NULL, 0);
+	while (p->helper_nr > 0)
+		ult_xs_stop(p->helpers[--p->helper_nr]);
+}
+
 MAY_YIELD static int
 open_reported(struct perf *p, void (*report)(const struct perf_result *result))
 {
@@ -514,13 +573,16 @@ perf_run(const struct perf_opts *opts, void (*report)(const struct perf_result *
 	p->o     = opts;
 	/* Beyond whatever an earlier run left. */
 	p->epoch = opts->existing ? plat_realtime_ns() : 1;
-	rc       = open_reported(p, report);
+	rc = helpers_start(p);
+	if (rc == 0)
+		rc = open_reported(p, report);
 	for (uint32_t i = 0; i < opts->phase_nr && rc == 0; i++) {
 		rc = run_phase(p, opts->phases[i], &r);
 		if (rc == 0)
 			report(&r);
 	}
 	store_close(p);
+	helpers_stop(p);
 	free(p);
 	return rc;
 }

@@ -58,6 +58,7 @@ struct ult_xs_stats {
 	uint64_t switch_nr;   /**< switches into a ULT */
 	uint64_t block_nr;    /**< times it gave the CPU up */
 	uint64_t handover_nr; /**< ULTs made ready by other threads */
+	uint64_t borrowed_nr; /**< jobs that it did for others: ult_lend() */
 	uint64_t run_ns[ULT_POOL_NR]; /**< with accounts: how long ULTs of each pool ran */
 	uint64_t run_max_ns;          /**< and the longest that one did without giving way */
 };
@@ -204,6 +205,18 @@ MAY_YIELD int  ult_future_timedwait(struct ult_future *f, uint64_t ns) MUST_CHEC
 
 /** Run a blocking function on a helper OS thread and wait for it; the value is fn's. */
 MAY_YIELD int ult_offload(int (*fn)(void *arg), void *arg);
+
+/* ---- work that idle xstreams take from busy ones ---- */
+
+/** The calling xstream may lend to these, which may include itself. They are borrowed, and run as long as it lends. */
+void ult_crew_join(struct ult_xs *const *members, uint32_t nr);
+#define ULT_LEND_BYTES_MIN (128u << 10)
+/** Returns fn(arg), which computes on about @bytes, does not yield, and touches nothing that other ULTs do. It runs on an idle
+ *  member of the crew if it is long enough and this xstream is busy; else here, without a yield. */
+MAY_YIELD int ult_lend(uint64_t bytes, int (*fn)(void *arg), void *arg);
+/** The same in two steps, for who knows better whether it pays. NULL: none is idle. Who takes one gives it a job. */
+struct ult_xs *ult_crew_take(void);
+MAY_YIELD int  ult_crew_run(struct ult_xs *taken, int (*fn)(void *arg), void *arg);
 
 /**
  * Timers of the calling xstream: fn runs on the scheduler, must not yield. Zeroed, then fn and arg

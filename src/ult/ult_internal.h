@@ -95,6 +95,10 @@ struct ult_xs {
 	_Atomic uint64_t         switch_nr;
 	_Atomic uint64_t         block_nr;
 	_Atomic uint64_t         handover_nr;
+	_Atomic uint64_t         borrowed_nr;
+	struct ult_xs *const    *crew; /**< [crew_nr] */
+	uint32_t                 crew_nr, crew_at;
+	bool                     rested; /**< a cycle has found nothing to do, since the last ult_lend() */
 	bool                     accounts;
 	uint32_t                 stack_nr;
 	uint64_t                 long_ns;
@@ -106,6 +110,7 @@ struct ult_xs {
 	/* shared with other threads */
 	_Atomic(struct ult *)    handover __attribute__((aligned(64)));
 	_Atomic bool             sleeping;
+	_Atomic bool             idle; /**< its last cycle found nothing to do, and nobody has taken it since; a hint */
 	_Atomic bool             stopping;
 	_Atomic uint32_t         ult_far_nr; /**< ULTs made by other threads */
 	_Atomic uint32_t         pin_nr; /**< threads that still touch this xstream after handing over */

@@ -639,10 +639,15 @@ xs_loop(struct ult_xs *xs)
 {
 	uint64_t idle_since_ns = 0, now_ns;
 	uint32_t idle_nr       = 0;
-	bool     spin;
+	bool     spin, idle = false;
 
 	while (!xs_may_end(xs)) {
-		if (xs_cycle(xs) > 0) {
+		if ((xs_cycle(xs) == 0) != idle) {
+			idle = !idle;
+			xs->rested |= idle;
+			atomic_store_explicit(&xs->idle, idle, memory_order_relaxed);
+		}
+		if (!idle) {
 			plat_turn();
 			if (idle_since_ns != 0)
 				d_spin_paid(&xs->spin);

@@ -29,6 +29,7 @@ ult_xs_get_stats(struct ult_xs *xs, struct ult_xs_stats *ret_stats)
 	ret_stats->switch_nr = atomic_load_explicit(&xs->switch_nr, memory_order_relaxed);
 	ret_stats->block_nr = atomic_load_explicit(&xs->block_nr, memory_order_relaxed);
 	ret_stats->handover_nr = atomic_load_explicit(&xs->handover_nr, memory_order_relaxed);
+	ret_stats->borrowed_nr = atomic_load_explicit(&xs->borrowed_nr, memory_order_relaxed);
 	for (int pool = 0; pool < ULT_POOL_NR; pool++)
 		ret_stats->run_ns[pool] = atomic_load_explicit(&xs->run_ns[pool], memory_order_relaxed);
 	ret_stats->run_max_ns = atomic_load_explicit(&xs->run_max_ns, memory_order_relaxed);

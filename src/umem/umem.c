@@ -145,6 +145,12 @@ umem_free_bytes(const struct umem *u)
 	return u->bytes - heap_fixed_bytes(&u->heap) - u->heap.used_bytes;
 }
 
+uint64_t
+umem_unclaimed_bytes(const struct umem *u)
+{
+	return (uint64_t)u->heap.free_chunk_nr * UMEM_CHUNK_BYTES;
+}
+
 bool
 umem_has_span(const struct umem *u, uint64_t bytes)
 {

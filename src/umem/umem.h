@@ -16,6 +16,7 @@
 #include "base/util.h"
 
 struct bio_blob;
+struct page_read;
 struct umem;
 struct umem_cache;
 typedef uint64_t umem_off_t;      /**< 0: null */
@@ -78,6 +79,17 @@ bool umem_is_paged(const struct umem *u);
 typedef void (*umem_look_t)(void *arg);
 /** Until @fn finds all in memory that it reads; that holds until the caller yields. CSUM, IO: some of it is lost. */
 MAY_YIELD int umem_warm(struct umem *u, umem_look_t fn, void *arg) MUST_CHECK;
+#define UMEM_PEEK_MAX 4u
+/** Pages that one reader has to himself. Zeroed to begin. */
+struct umem_peek {
+	bool              saw_all; /**< the last run of the look found all that it read */
+	uint32_t          nr;
+	struct page_read *reads[UMEM_PEEK_MAX];
+};
+/** umem_warm() for who only reads. A page that nobody has needed lately stays out of a full cache: pointers lead to a copy of it,
+ *  and have no umem_off(). That lasts until umem_peek_end(), which comes before he yields, also after a failure. */
+MAY_YIELD int umem_peek(struct umem *u, struct umem_peek *peek, umem_look_t fn, void *arg) MUST_CHECK;
+void          umem_peek_end(struct umem *u, struct umem_peek *peek);
 /** Does it now? What is absent begins to be read. */
 bool umem_is_warm(struct umem *u, umem_look_t fn, void *arg);
 /** -DER_IO: the caller has been given blanks, in a look or since the device failed under a thread that waited; nothing that follows
@@ -93,6 +105,13 @@ void umem_unpin(struct umem *u, const void *ptr, size_t bytes);
 /** For long walks that cannot yield: pages that come into memory inside a scope may go at its end. Scopes nest. */
 uint32_t umem_scope_begin(const struct umem *u);
 void     umem_scope_end(const struct umem *u, uint32_t scope);
+
+/* ---- guests: other threads that read a heap of which nothing is absent ---- */
+/** A ticket. It is good until the next transaction, which waits for the guests that are in: they stay for microseconds. */
+uint32_t umem_guest_invite(struct umem *u);
+/** From any thread. True: the heap is as it was at the invitation, and may be read through umem_ptr() until the guest leaves. */
+bool umem_guest_enter(struct umem *u, uint32_t ticket) MUST_CHECK;
+void umem_guest_leave(struct umem *u);
 
 /* ---- transactions ---- */
 void umem_tx_begin(struct umem *u);
@@ -161,6 +180,8 @@ MAY_YIELD int umem_scrub(struct umem *u, struct umem_scrub *scrub, uint64_t byte
 /** Free bytes of the heap, and whether @bytes are free in one piece. Cheap. */
 uint64_t umem_free_bytes(const struct umem *u);
 bool     umem_has_span(const struct umem *u, uint64_t bytes);
+/** The free bytes that are not kept for allocations of some size. */
+uint64_t umem_unclaimed_bytes(const struct umem *u);
 uint64_t umem_heap_size(const struct umem *u);
 struct umem_stat {
 	uint64_t heap_bytes, used_bytes, free_bytes, largest_free_bytes;

@@ -24,6 +24,7 @@
 #define BATCH_PARTS  16U                                   /**< by one it is fallen short of, */
 #define BATCH_BYTES  (STEP_NR * (uint64_t)BIO_BLOCK_BYTES) /**< or by so much */
 #define PAGES_PARTS  4U                                    /**< one is for pages, whatever is fixed */
+#define PASSED_PARTS 128U                                  /**< one more is for copies that were peeked at */
 #define INDEX_LAPS   4U                                    /**< in which a page loses one degree, if it has more than one */
 #define LAPS_IN_VAIN (PAGE_HEAT * INDEX_LAPS + 2U)
 
@@ -45,11 +46,23 @@ cache_is_over(const struct umem_cache *cache)
 	return cache->page_bytes > pages_limit(cache);
 }
 
+static uint64_t
+batch_bytes(const struct umem_cache *cache)
+{
+	return MIN_OF(pages_limit(cache) / BATCH_PARTS, BATCH_BYTES);
+}
+
+bool
+cache_is_full(const struct umem_cache *cache)
+{
+	return cache_room(cache) <= 2 * batch_bytes(cache) + BIO_BLOCK_BYTES;
+}
+
 /** Bytes that are to go. */
 static uint64_t
 excess(const struct umem_cache *cache)
 {
-	uint64_t low = pages_limit(cache) - MIN_OF(pages_limit(cache) / BATCH_PARTS, BATCH_BYTES);
+	uint64_t low = pages_limit(cache) - batch_bytes(cache);
 
 	return cache->page_bytes - MIN_OF(cache->page_bytes, low);
 }
@@ -183,6 +196,7 @@ void
 cache_init(struct umem_cache *cache, uint64_t bytes)
 {
 	*cache = (struct umem_cache){.limit_bytes = bytes};
+	cache->passed_nr = (uint32_t)MIN_OF(bytes / BIO_BLOCK_BYTES / PASSED_PARTS + 1, (uint64_t)CACHE_PASSED_MAX);
 	d_list_init(&cache->heaps);
 	d_list_init(&cache->waiters);
 }

@@ -2,6 +2,7 @@
 /** The heap as its own files see it. */
 #pragma once
 
+#include <stdatomic.h>
 #include "umem/umem.h"
 #include "umem/umem_heap.h"
 #include "umem/umem_tx.h"
@@ -16,6 +17,7 @@ struct umem {
 	uint8_t          *base;
 	uint64_t          bytes;
 	bool               paged; /**< pages that hold something may be absent */
+	bool               invited; /**< guests may be in */
 	struct umem_pages *pages;
 	struct umem_table *table; /**< NULL: volatile */
 	unsigned char     uuid[16];
@@ -32,8 +34,11 @@ struct umem {
 	struct umem_ckpt *ckpt; /**< NULL: volatile */
 
 	struct umem_carry *carry; /**< NULL: the log has carried no data yet */
+	_Atomic uint64_t   guests; /**< umem_guest.c */
 };
 
+/** If u->invited, before anything changes that a reader looks at. */
+void umem_guests_dismiss(struct umem *u);
 /** A write failed: refuse whatever comes, wake who waits. Logs the first time. */
 void umem_fail(struct umem *u, int rc, const char *what, const struct bio_blob *blob);
 /** Until the log has, durably, all that the heap holds now. */

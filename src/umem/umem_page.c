@@ -105,6 +105,8 @@ page_bring(struct umem_pages *pg, uint32_t page)
 {
 	if (page_place(pg, page).slot1 == 0) {
 		page_unguard(pg, page);
+	} else if (page_recall(pg, page)) {
+		return true;
 	} else if (pg->look != NULL) {
 		pg->look->missed = true;
 		page_read_soon(pg, page);
@@ -173,6 +175,8 @@ pages_drop(struct umem_pages *pg, const uint32_t *pages, uint32_t nr)
 	if (nr == 0)
 		return;
 	D_ASSERT(pg->blank != NULL && pg->look == NULL);
+	if (pg->u->invited)
+		umem_guests_dismiss(pg->u);
 	pg->dropped = true;
 	for (uint32_t i = 0; i < nr; i++) {
 		D_ASSERT(page_may_go(pg, pages[i]));
@@ -206,13 +210,19 @@ static void *
 ptr_slow(const struct umem *u, umem_off_t off, uint8_t heat)
 {
 	struct umem_pages *pg = u->pages;
+	uint64_t           reach;
+	uint8_t           *copy;
 	bool               whole;
 
 	if (off == UMEM_NULL || off >= u->bytes) { /* it was read from a blank */
 		D_ASSERT(sees_blanks(pg));
 		return pg->blank;
 	}
-	if (!pages_bring(pg, off, heap_reach(&u->heap, off, page_bytes(pg), &whole), heat))
+	reach = heap_reach(&u->heap, off, page_bytes(pg), &whole);
+	if (pg->peek != NULL && heat == PAGE_HEAT_ONCE && whole && !(pg->states[off >> pg->shift] & PAGE_PRESENT) &&
+	    (copy = page_peek(pg, off >> pg->shift)) != NULL)
+		return copy == pg->blank ? copy : copy + (off & (page_bytes(pg) - 1));
+	if (!pages_bring(pg, off, reach, heat))
 		return pg->blank;
 	if (whole)
 		pg->states[off >> pg->shift] |= PAGE_WHOLE;
@@ -397,6 +407,7 @@ pages_destroy(struct umem_pages *pg)
 		plat_unmap(pg->u->base, map_bytes(pg));
 	free(pg->states);
 	free(pg->pins);
+	free(pg->peeked);
 	free(pg->brought);
 	free(pg);
 }

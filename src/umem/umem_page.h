@@ -17,6 +17,8 @@ enum page_state {
 #define PAGE_HEAT_ONCE  1U
 #define PAGE_HEAT_INDEX 15U
 
+#define CACHE_PASSED_MAX 256U
+
 struct umem_cache {
 	uint64_t               limit_bytes;
 	uint64_t               page_bytes;  /**< of pages that are present, and not pinned */
@@ -28,12 +30,13 @@ struct umem_cache {
 	d_list_t               heaps;   /**< struct umem_pages, the next to be swept first */
 	d_list_t               waiters; /**< struct log_waiter: for the next step of that ULT */
 	struct umem_cache_stat stat;
+	uint32_t               passed_nr;
+	struct page_read      *passed[CACHE_PASSED_MAX]; /**< references: pages that were only peeked at, by their number */
 };
 
 #define PAGE_READ_BUCKETS 64U
 #define PAGE_LOOK_MAX     64U /**< reads that a look waits for at once */
 
-struct page_read;
 struct page_redo;
 struct page_redo_block;
 
@@ -60,6 +63,9 @@ struct umem_pages {
 	bool               blind;   /**< somebody got blank for what cannot be read */
 	uint8_t           *blank;   /**< zeroes, as many as the heap has bytes; NULL: nothing is ever absent */
 	struct page_look  *look;
+	struct umem_peek  *peek;      /**< of the ULT that runs */
+	uint64_t          *peeked;    /**< a bit for each page that was lately; NULL: none ever */
+	uint64_t           peeked_nr;
 
 	d_list_t reads[PAGE_READ_BUCKETS]; /**< under way */
 	d_list_t spare_reads;
@@ -144,7 +150,11 @@ pages_have(struct umem_pages *pg, uint64_t off, uint64_t bytes)
 int  page_read_now(struct umem_pages *pg, uint32_t page) MUST_CHECK;
 /** Begin to read it, unless that was done; the running look, if there is one, will wait for it. */
 void page_read_soon(struct umem_pages *pg, uint32_t page);
-/** The same for what is absent of a range. */
+/** For pg->peek, of an absent page: its copy, or the blank while that is being read. NULL: it is to come into the cache. */
+uint8_t *page_peek(struct umem_pages *pg, uint32_t page);
+/** An absent page arrives if its copy is still at hand. */
+bool page_recall(struct umem_pages *pg, uint32_t page);
+/** page_read_soon() for what is absent of a range. */
 void pages_read_ahead(struct umem_pages *pg, uint64_t off, uint64_t bytes);
 /** An absent page cannot be read, or is not what was written: @rc. */
 void page_lost(struct umem_pages *pg, uint32_t page, int rc);
@@ -168,6 +178,8 @@ void cache_init(struct umem_cache *cache, uint64_t bytes);
 /** Bytes of pages that there is room for still. */
 uint64_t cache_room(const struct umem_cache *cache);
 bool     cache_is_over(const struct umem_cache *cache);
+/** As full as it is kept. */
+bool cache_is_full(const struct umem_cache *cache);
 /** It has grown. */
 void cache_kick(struct umem_cache *cache);
 /** While it is far above its limit, and that is being mended. */

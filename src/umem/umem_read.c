@@ -6,6 +6,10 @@
  * nothing. What is absent looks blank, and begins to be read; the request waits for all of that, and looks again, until nothing is
  * missing. So the code that finds something is also the code that fetches it, and a listing reads its keys all at once.
  *
+ * Taking a page in and dropping another costs a fault, zeroing, a copy and a flush of the TLB: about as much as the read. So who
+ * only *peeks* reads from the buffer, and a page comes into a full cache when it is needed for the second time (Johnson, Shasha:
+ * "2Q", 1994). The last buffers are kept for that; of earlier ones a bit remembers.
+ *
  * Invariants:
  *  1. A read has a buffer of its own. The page takes its bytes only if it is absent still, and in the same place: so whatever
  *     happens to the page meanwhile need not wait for the read.
@@ -25,6 +29,7 @@
 #define SPARE_READ_MAX 64U
 #define LOOK_MAX       48U /**< then the cache is too small for all that it needs at once, and the thread waits for the rest */
 #define SUBMIT_NR      4U  /**< go to the device together; if all waited for the next poll, it and the thread would take turns */
+#define PEEKED_PARTS   4U  /**< as many pages are remembered as one part of the cache holds */
 #define LOADER_NR      16U /**< reads under way beside those of users */
 
 struct page_read {
@@ -35,6 +40,7 @@ struct page_read {
 	uint32_t            refs, try_nr;
 	struct ult_eventual done;
 	uint8_t            *buf;
+	struct umem_peek   *peek; /**< nobody else waits for it; NULL: the page is to arrive */
 };
 
 void
@@ -134,6 +140,55 @@ read_new(struct umem_pages *pg)
 	return NULL;
 }
 
+/** Is it of what that page holds, which is absent? */
+static bool
+read_is_of(const struct page_read *r, const struct umem_pages *pg, uint32_t page)
+{
+	return r != NULL && r->pg == pg && r->page == page && !(pg->states[page] & PAGE_PRESENT) &&
+	       r->place.slot1 == page_place(pg, page).slot1 && r->place.crc == page_place(pg, page).crc;
+}
+
+static void
+read_install(const struct page_read *r)
+{
+	page_unguard(r->pg, r->page);
+	memcpy(page_ptr(r->pg, r->page), r->buf, page_bytes(r->pg));
+	page_arrived(r->pg, r->page);
+}
+
+static struct page_read **
+passed_of(const struct umem_pages *pg, uint32_t page)
+{
+	return &pg->cache->passed[page % pg->cache->passed_nr];
+}
+
+bool
+page_recall(struct umem_pages *pg, uint32_t page)
+{
+	if (!read_is_of(*passed_of(pg, page), pg, page))
+		return false;
+	read_install(*passed_of(pg, page));
+	return true;
+}
+
+/** It goes to who peeks. */
+static void
+read_pass(struct page_read *r)
+{
+	struct umem_pages *pg = r->pg;
+	struct page_read **passed = passed_of(pg, r->page);
+
+	if (++pg->peeked_nr > (pg->cache->limit_bytes >> pg->shift) / PEEKED_PARTS) {
+		memset(pg->peeked, 0, align_up(pg->top, 64) / 8);
+		pg->peeked_nr = 0;
+	}
+	pg->peeked[r->page / 64] |= 1ULL << (r->page % 64);
+	if (*passed != NULL)
+		read_put(*passed);
+	*passed = r->peek->reads[r->peek->nr++] = r;
+	r->refs += 2;
+}
+
 static void read_done(void *arg, int rc);
 
 static int
@@ -152,21 +207,19 @@ read_done(void *arg, int rc)
 {
 	struct page_read  *r = arg;
 	struct umem_pages *pg = r->pg;
-	struct table_place place = page_place(pg, r->page);
-	bool               wanted = !(pg->states[r->page] & PAGE_PRESENT) && memcmp(&place, &r->place, sizeof(place)) == 0;
+	bool               wanted = read_is_of(r, pg, r->page);
 
-	D_ASSERT((pg->states[r->page] & PAGE_READING) && pg->look == NULL && pg->scope_nr == 0);
+	D_ASSERT((pg->states[r->page] & PAGE_READING) && pg->look == NULL && pg->peek == NULL && pg->scope_nr == 0);
 	if (rc == 0 && wanted)
-		rc = verify(pg, place, r->buf);
+		rc = verify(pg, r->place, r->buf);
 	if (rc != 0 && wanted && r->try_nr < TRY_MAX && read_send(r) == 0)
 		return;
-	if (rc == 0 && wanted) {
-		page_unguard(pg, r->page);
-		memcpy(page_ptr(pg, r->page), r->buf, page_bytes(pg));
-		page_arrived(pg, r->page);
-	} else if (wanted) {
+	if (rc == 0 && wanted && r->peek != NULL && r->peek->nr < UMEM_PEEK_MAX)
+		read_pass(r);
+	else if (rc == 0 && wanted)
+		read_install(r);
+	else if (wanted)
 		page_lost(pg, r->page, rc);
-	}
 	pg->states[r->page] &= ~PAGE_READING;
 	pg->read_nr--;
 	d_list_del(&r->link);
@@ -199,6 +252,7 @@ read_start(struct umem_pages *pg, uint32_t page)
 	r->place = page_place(pg, page);
 	r->refs = 1;
 	r->try_nr = 0;
+	r->peek = NULL;
 	ult_eventual_init(&r->done);
 	rc = read_send(r);
 	if (rc != 0) {
@@ -232,10 +286,43 @@ page_read_soon(struct umem_pages *pg, uint32_t page)
 		return;
 	}
 	r = read_find(pg, page);
+	r->peek = NULL;
 	if (look->read_nr > 0 && look->reads[look->read_nr - 1] == r)
 		return;
 	r->refs++;
 	look->reads[look->read_nr++] = r;
+}
+
+static bool
+may_pass(struct umem_pages *pg, uint32_t page)
+{
+	if (pg->states[page] != 0 || page_place(pg, page).slot1 == 0 || page_has_redo(pg, page) || !cache_is_full(pg->cache) ||
+	    read_is_of(*passed_of(pg, page), pg, page))
+		return false;
+	if (pg->peeked == NULL)
+		pg->peeked = calloc(align_up(pg->page_nr, 64) / 64, sizeof(*pg->peeked));
+	return pg->peeked != NULL && !bit_get(pg->peeked, page);
+}
+
+uint8_t *
+page_peek(struct umem_pages *pg, uint32_t page)
+{
+	struct umem_peek *peek = pg->peek;
+
+	for (uint32_t i = 0; i < peek->nr; i++)
+		if (read_is_of(peek->reads[i], pg, page))
+			return peek->reads[i]->buf;
+	if (pg->look == NULL)
+		return NULL;
+	if (pg->states[page] == PAGE_READING && read_find(pg, page)->peek == peek)
+		return pg->blank;
+	if (!may_pass(pg, page))
+		return NULL;
+	pg->look->missed = true;
+	page_read_soon(pg, page);
+	if (pg->states[page] == PAGE_READING)
+		read_find(pg, page)->peek = peek;
+	return pg->blank;
 }
 
 void
@@ -287,19 +374,46 @@ umem_is_warm(struct umem *u, umem_look_t fn, void *arg)
 	return !look.missed;
 }
 
+/** @peek may be NULL here. */
+MAY_YIELD int
+umem_peek(struct umem *u, struct umem_peek *peek, umem_look_t fn, void *arg)
+{
+	struct umem_pages *pg = u->pages;
+	struct page_look   look;
+	bool               missed = true;
+	int                rc = 0;
+
+	D_ASSERT(!u->tx.active && pg->scope_nr == 0 && pg->peek == NULL);
+	cache_wait(pg->cache);
+	for (uint32_t nr = 0; rc == 0 && missed && nr < LOOK_MAX; nr++) {
+		pg->peek = peek;
+		look_run(pg, &look, fn, arg);
+		pg->peek = NULL;
+		missed = look.missed;
+		rc = look_wait(&look);
+	}
+	pg->peek = peek;
+	if (peek != NULL)
+		peek->saw_all = !missed;
+	return rc != 0 && rc != -DER_NOMEM ? rc : umem_sight(u); /* a thread that waits needs no buffer */
+}
+
+void
+umem_peek_end(struct umem *u, struct umem_peek *peek)
+{
+	u->pages->peek = NULL;
+	peek->saw_all = false;
+	while (peek->nr > 0)
+		read_put(peek->reads[--peek->nr]);
+}
+
 MAY_YIELD int
 umem_warm(struct umem *u, umem_look_t fn, void *arg)
 {
-	struct page_look look = {.missed = u->paged};
-	int              rc = 0;
-
-	D_ASSERT(!u->tx.active && u->pages->scope_nr == 0);
+	if (u->paged)
+		return umem_peek(u, NULL, fn, arg);
 	cache_wait(u->pages->cache);
-	for (uint32_t nr = 0; rc == 0 && look.missed && nr < LOOK_MAX; nr++) {
-		look_run(u->pages, &look, fn, arg);
-		rc = look_wait(&look);
-	}
-	return rc != 0 && rc != -DER_NOMEM ? rc : umem_sight(u); /* a thread that waits needs no buffer */
+	return umem_sight(u);
 }
 
 struct piece {
@@ -429,6 +543,12 @@ pages_reads_end(struct umem_pages *pg)
 			r->refs++;
 			(void)ult_eventual_wait(&r->done);
 			read_put(r);
+		}
+	}
+	for (struct page_read **passed = pg->cache->passed; passed < pg->cache->passed + pg->cache->passed_nr; passed++) {
+		if (*passed != NULL && (*passed)->pg == pg) {
+			read_put(*passed);
+			*passed = NULL;
 		}
 	}
 	while ((r = d_list_first(&pg->spare_reads, struct page_read, link)) != NULL) {

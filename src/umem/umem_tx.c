@@ -93,7 +93,9 @@ umem_tx_begin(struct umem *u)
 {
 	struct umem_tx *tx = &u->tx;
 
-	D_ASSERT(!tx->active);
+	D_ASSERT(!tx->active && u->pages->peek == NULL);
+	if (UNLIKELY(u->invited))
+		umem_guests_dismiss(u);
 	tx->active     = true;
 	memset(tx->seen, 0, sizeof(tx->seen));
 	tx->range_nr   = 0;

@@ -58,6 +58,8 @@ struct vos_pool_info {
 	uint64_t nvme_total, nvme_free; /**< data blob */
 	uint64_t cont_nr, obj_nr;
 	uint64_t csum_err_nr;           /**< blocks read since the opening that did not match their checksums */
+	uint64_t nvme_packed;           /**< of the data blob, by small values that have left the heap */
+	uint64_t shelved_nr, returned_nr; /**< values that have done so since the opening, and that have come back */
 };
 void vos_pool_query(struct vos_pool *pool, struct vos_pool_info *info);
 /** Nothing in the pool is of a later epoch; the clock that gives epochs must be above it. 0: nothing was stored yet. */
@@ -93,6 +95,16 @@ void vos_pool_set_lost_fn(struct vos_pool *pool, void (*fn)(void *arg), void *ar
 int vos_pool_sight(const struct vos_pool *pool) MUST_CHECK;
 /** Values of at least this many bytes go to the data blob. Default 4096. */
 void vos_pool_set_data_thresh(struct vos_pool *pool, uint32_t bytes);
+/** When values of 128 bytes to 4 KiB move from the heap to the data blob; they come back when they are used. */
+enum vos_shelving {
+	VOS_SHELVE_NEVER, /**< the default; and all that a pool without log or data blob can do */
+	VOS_SHELVE_WHEN_FULL,
+	VOS_SHELVE_ALWAYS, /**< for tests */
+};
+/** Once after the opening. */
+void vos_pool_set_shelving(struct vos_pool *pool, enum vos_shelving mode);
+/** Move all that can go, used or not. NOSPACE, NOMEM, IO */
+MAY_YIELD int vos_pool_shelve(struct vos_pool *pool) MUST_CHECK;
 
 /* ---- containers ---- */
 MAY_YIELD int  vos_cont_create(struct vos_pool *pool, const uuid_t uuid) MUST_CHECK;   /**< EXIST */
@@ -166,6 +178,8 @@ MAY_YIELD int vos_update_begin(struct vos_cont *cont, daos_unit_oid_t oid, daos_
 /** Memory of iod @idx, in the order of its recxs: fill it (update) or read it (fetch). An iov with NULL iov_buf is a hole
  *  (fetch only), iov_buf_len bytes long. Valid until end. */
 d_sg_list_t *vos_io_sgl(struct vos_io *io, unsigned idx);
+/** About how much of that memory is for blocks of the data blob. */
+uint64_t vos_io_blob_bytes(const struct vos_io *io);
 /** Fetch: record size found (0: nothing there) and bytes that exist at the epoch. */
 uint64_t vos_io_iod_size(struct vos_io *io, unsigned idx);
 /** rc 0: write what must be on the data blob, commit one transaction, return when durable. Else give everything back. Frees @io. */
@@ -217,6 +231,7 @@ struct vos_iter_param {
 	daos_epoch_t     epoch_lo;     /**< OBJ, DKEY, AKEY: leave out where nothing changed since, as far as known; 0: none */
 	bool             reverse;      /**< RECX: descending. RECX_ALL: what is overwritten meanwhile is not missed */
 	bool             all;          /**< OBJ, DKEY, AKEY: whatever is recorded, seen or not */
+	bool             lends;        /**< the callback may run on another thread, while other ULTs do */
 };
 struct seal_note;
 struct vos_punch_df;

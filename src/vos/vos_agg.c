@@ -88,9 +88,10 @@ slice_look(void *arg)
 	}
 }
 
-/** Spend credits; when they are used up, commit and let others run. After it, look up again. */
+/** Spend credits; when they are used up, commit and let others run. After it, look up again.
+ *  @skip: NULL, or a slice that takes the walk past what needs nothing, if somebody has time for that. */
 MAY_YIELD static int
-agg_tick(struct agg *agg)
+agg_tick_skip(struct agg *agg, bool (*skip)(void *agg))
 {
 	int rc;
 
@@ -99,7 +100,8 @@ agg_tick(struct agg *agg)
 		return 0;
 	}
 	rc = vos_tx_end(agg->pool, agg->cont->df, 0);
-	ult_yield();
+	if (rc != 0 || skip == NULL || !vos_lend(agg->pool, skip, agg))
+		ult_yield();
 	if (rc == 0 && agg->stop != NULL && agg->stop(agg->stop_arg))
 		agg->stopped = true;
 	if (rc == 0 && !agg->stopped)
@@ -107,6 +109,12 @@ agg_tick(struct agg *agg)
 	agg->credits = SLICE_CREDITS;
 	vos_tx_begin(agg->pool);
 	return rc;
+}
+
+MAY_YIELD static int
+agg_tick(struct agg *agg)
+{
+	return agg_tick_skip(agg, NULL);
 }
 
 /** Readers ascend, the last is all from the epoch on; below the container's floor nothing is written any more. */
@@ -296,6 +304,29 @@ obj_remove(struct agg *agg, struct vos_obj_df *obj, bool empty)
 	return vos_gc_add(agg->pool, VOS_GC_OBJ, obj, agg->cont->df);
 }
 
+/** Most of a walk is over dkeys that have not changed. */
+static bool
+dkeys_skip(void *arg)
+{
+	struct agg              *agg = arg;
+	struct agg_path          p = agg_find(agg, false, false);
+	const struct vos_key_df *last = NULL;
+	struct vos_key_ent_df   *ent;
+	struct vos_btree         tree;
+	struct vos_btree_cur     cur;
+	uint32_t                 nr = 0;
+
+	if (p.obj == NULL || path_is_new(agg, &p))
+		return false;
+	tree = vos_key_tree(agg->pool, &p.obj->dkeys);
+	for (ent = vos_btree_probe(&tree, VOS_BTREE_GT, &agg->dkey.probe, &cur);
+	     ent != NULL && nr < SLICE_CREDITS && inc_is_old(agg, &vos_key_of(agg->pool, ent)->inc); nr++) {
+		last = vos_key_of(agg->pool, ent);
+		ent = vos_btree_next(&tree, &cur);
+	}
+	return last != NULL && vos_key_pos_set(&agg->dkey, last) == 0 && nr == SLICE_CREDITS;
+}
+
 MAY_YIELD static int
 agg_obj(struct agg *agg)
 {
@@ -315,7 +346,7 @@ agg_obj(struct agg *agg)
 		if (!inc_is_old(agg, &dkey->inc) || path_is_new(agg, &p))
 			rc = agg_dkey(agg);
 		if (rc == 0)
-			rc = agg_tick(agg);
+			rc = agg_tick_skip(agg, dkeys_skip);
 	}
 	if (rc != 0 || agg->stopped)
 		return rc;

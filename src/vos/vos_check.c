@@ -11,11 +11,18 @@
 #include "base/log.h"
 #include "bio/bio.h"
 #include "vos/vos_dtx_rec.h"
+#include "vos/vos_pack.h"
 #include "vos/vos_parcel.h"
 
 #define BLOB_IS_PARCEL 1u /**< added to its offset, which is even */
 
+/** Bytes of a block that are packed. */
+struct packed {
+	uint16_t found, said;
+};
+
 struct walk {
+	struct packed     *packed; /**< of each block; NULL: none was seen */
 	struct vos_pool	  *pool;
 	uint64_t	  *used;  /**< bitmap of blocks seen */
 	uint64_t	  *blobs; /**< heap blobs seen, one entry a reference */
@@ -71,7 +78,37 @@ blob_seen(struct walk *w, uint64_t data_off)
 	return 0;
 }
 
-/** @shared_ends: the outermost blocks may have been seen before. */
+static int
+packed_at(struct walk *w, uint64_t blk, struct packed **ret_packed)
+{
+	if (blk >= w->pool->df->data_blk_nr)
+		return bad("a packed block is outside of the data blob", blk);
+	if (w->packed == NULL)
+		w->packed = calloc(w->pool->df->data_blk_nr, sizeof(*w->packed));
+	if (w->packed == NULL)
+		return -DER_NOMEM;
+	*ret_packed = &w->packed[blk];
+	return 0;
+}
+
+static int
+packed_seen(struct walk *w, uint64_t addr, uint64_t bytes)
+{
+	for (uint64_t here; bytes > 0; addr += here, bytes -= here) {
+		struct packed *packed = NULL;
+		int            rc = packed_at(w, addr / BIO_BLOCK_BYTES, &packed);
+
+		if (rc != 0)
+			return rc;
+		here = MIN_OF(bytes, BIO_BLOCK_BYTES - addr % BIO_BLOCK_BYTES);
+		packed->found += here;
+		if (packed->found > BIO_BLOCK_BYTES)
+			return bad("values in a packed block overlap", addr);
+	}
+	return 0;
+}
+
+/** @flags: with shared ends, the outermost blocks may have been seen before. */
 static int
 blocks_seen(struct walk *w, uint64_t addr, uint64_t bytes, uint32_t flags)
 {
@@ -79,6 +116,8 @@ blocks_seen(struct walk *w, uint64_t addr, uint64_t bytes, uint32_t flags)
 	uint64_t last = (addr + bytes - 1) / BIO_BLOCK_BYTES;
 	uint64_t blk;
 
+	if (flags & VOS_EXT_PACKED)
+		return packed_seen(w, addr, bytes);
 	if (bytes == 0 || last >= w->pool->df->data_blk_nr)
 		return bad("blocks outside of the data blob", addr);
 	for (blk = first; blk <= last; blk++) {
@@ -111,7 +150,7 @@ parcel_blocks_seen(struct walk *w, uint64_t addr)
 		return 0;
 	if (parcel.blk_off >= w->pool->df->data_blk_nr)
 		return bad("a parcel's blocks are outside of the data blob", addr);
-	return blocks_seen(w, parcel.blk_off * BIO_BLOCK_BYTES, parcel.seal->stored_bytes, 0);
+	return blocks_seen(w, parcel.addr, parcel.seal->stored_bytes, parcel.packed ? VOS_EXT_PACKED : 0);
 }
 
 static int
@@ -176,6 +215,46 @@ bitmap_check(struct walk *w)
 	return 0;
 }
 
+static bool
+u64_less(const struct umem *u, const void *a, const void *b)
+{
+	(void)u;
+	return u64_cmp(a, b) < 0;
+}
+
+static int
+pack_said(void *ent, void *arg)
+{
+	const struct vos_pack_df *pack = ent;
+	struct packed            *packed = NULL;
+	int                       rc = packed_at(arg, pack->blk, &packed);
+
+	if (rc == 0) /* an account that no block can have differs from all that can be found */
+		packed->said = pack->bytes == 0 || pack->bytes > BIO_BLOCK_BYTES ? UINT16_MAX : (uint16_t)pack->bytes;
+	return rc;
+}
+
+static int
+packs_check(struct walk *w)
+{
+	struct vos_btree tree = vos_pack_tree(&w->pool->space);
+	int              rc = vos_btree_check(&tree, u64_less, pack_said, w);
+
+	for (uint64_t blk = 0; rc == 0 && w->packed != NULL && blk < w->pool->df->data_blk_nr; blk++) {
+		const struct packed *packed = &w->packed[blk];
+
+		if (packed->found > 0)
+			rc = blocks_seen(w, blk * BIO_BLOCK_BYTES, BIO_BLOCK_BYTES, 0);
+		if (rc != 0 || packed->found == packed->said)
+			continue;
+		if (w->repair == NULL)
+			return bad("the bytes in a packed block are counted wrong", blk);
+		rc = vos_pack_set(&w->pool->space, blk, packed->found);
+		w->repair->account_nr++;
+	}
+	return rc;
+}
+
 /** References counted and found agree; blocks used and found agree. */
 static int
 space_check(struct walk *w)
@@ -204,7 +283,8 @@ space_check(struct walk *w)
 		if (rc != 0)
 			return rc;
 	}
-	return w->used == NULL ? 0 : bitmap_check(w);
+	rc = packs_check(w);
+	return rc != 0 || w->used == NULL ? rc : bitmap_check(w);
 }
 
 /* ---- values ---- */
@@ -224,7 +304,7 @@ sv_seen(struct walk *w, const struct vos_sv_df *sv)
 			return bad("a single value is outside of the heap", sv->addr);
 		return blob_seen(w, sv->addr);
 	}
-	return vos_media_is(sv->flags, VOS_MEDIA_DATA) ? blocks_seen(w, sv->addr, sv->bytes, 0) : 0;
+	return vos_media_is(sv->flags, VOS_MEDIA_DATA) ? blocks_seen(w, sv->addr, sv->bytes, sv->flags & VOS_EXT_PACKED) : 0;
 }
 
 struct sv_walk {
@@ -241,13 +321,6 @@ sv_hist_seen(void *ent, void *arg)
 	if (sv->epoch == 0 || (sw->cur_epoch != 0 && sv->epoch >= sw->cur_epoch))
 		return bad("an old single value is newer than the newest", sv->epoch);
 	return sv_seen(sw->w, sv);
-}
-
-static bool
-u64_less(const struct umem *u, const void *a, const void *b)
-{
-	(void)u;
-	return u64_cmp(a, b) < 0;
 }
 
 static int
@@ -555,6 +628,7 @@ pool_walk(struct vos_pool *pool, struct vos_repair *repair)
 		rc = space_check(&w);
 	if (rc == 0)
 		rc = account_check(&w, &pool->df->obj_nr, w.obj_nr, "objects are counted wrong");
+	free(w.packed);
 	free(w.used);
 	free(w.blobs);
 	return rc;

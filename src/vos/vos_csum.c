@@ -14,6 +14,7 @@
  */
 #define D_LOGFAC LOG_FAC_VOS
 
+#include <stdlib.h>
 #include "base/crc32c.h"
 #include "base/log.h"
 #include "bio/bio_cache.h"
@@ -69,8 +70,9 @@ vos_csum_matches(const struct vos_pool *pool, uint64_t blk, const void *buf)
 	return *csums_of(pool, blk, 1) == d_crc32c(0, buf, BIO_BLOCK_BYTES);
 }
 
-int
-vos_csum_verify(struct vos_pool *pool, uint64_t blk_off, const void *buf, uint64_t blk_nr)
+/** @known: the checksums of what @buf holds; NULL: they are computed. */
+static int
+csums_compare(struct vos_pool *pool, uint64_t blk_off, const void *buf, const uint32_t *known, uint64_t blk_nr)
 {
 	const char	*at = buf;
 	const uint32_t *csums;
@@ -87,9 +89,9 @@ vos_csum_verify(struct vos_pool *pool, uint64_t blk_off, const void *buf, uint64
 	for (i = 0; i < blk_nr; i++, at += BIO_BLOCK_BYTES) {
 		uint32_t crc;
 
-		if (i % SUM_BLK_NR == 0)
+		if (known == NULL && i % SUM_BLK_NR == 0)
 			d_crc32c_blocks(at, MIN_OF(blk_nr - i, (uint64_t)SUM_BLK_NR), crcs);
-		crc = crcs[i % SUM_BLK_NR];
+		crc = known != NULL ? known[i] : crcs[i % SUM_BLK_NR];
 		if (LIKELY(csums[i] == crc))
 			continue;
 		rc = -DER_CSUM;
@@ -103,6 +105,36 @@ vos_csum_verify(struct vos_pool *pool, uint64_t blk_off, const void *buf, uint64
 			"written; replace it if this repeats\n",
 			bio_blob_name(pool->data), (unsigned long)(blk_off + i));
 	}
+	return rc;
+}
+
+struct summing {
+	const void *buf;
+	uint64_t    blk_nr;
+	uint32_t   *crcs;
+};
+
+static int
+blocks_sum(void *arg)
+{
+	const struct summing *s = arg;
+
+	d_crc32c_blocks(s->buf, s->blk_nr, s->crcs);
+	return 0;
+}
+
+MAY_YIELD int
+vos_csum_verify(struct vos_pool *pool, uint64_t blk_off, const void *buf, uint64_t blk_nr)
+{
+	struct summing s = {buf, blk_nr};
+	int            rc;
+
+	if (blk_nr * BIO_BLOCK_BYTES >= ULT_LEND_BYTES_MIN && pool->df->csums != UMEM_NULL)
+		s.crcs = malloc(blk_nr * sizeof(*s.crcs));
+	if (s.crcs != NULL)
+		(void)ult_lend(blk_nr * BIO_BLOCK_BYTES, blocks_sum, &s);
+	rc = csums_compare(pool, blk_off, buf, s.crcs, blk_nr);
+	free(s.crcs);
 	return rc;
 }
 

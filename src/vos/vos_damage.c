@@ -7,6 +7,7 @@
 
 #include <stdlib.h>
 #include "base/log.h"
+#include "bio/bio.h"
 #include "vos/vos_internal.h"
 
 #define PRUNE_SLICE 65536u /**< words */
@@ -48,6 +49,17 @@ vos_damage_clear(struct vos_pool *pool, uint64_t blk)
 	D_ASSERT(pool->damage.stat.left_nr > 0);
 	pool->damage.bits[blk / 64] &= ~(1ULL << (blk % 64));
 	pool->damage.stat.left_nr--;
+}
+
+void
+vos_damage_left(struct vos_pool *pool, uint64_t addr, uint64_t bytes)
+{
+	for (uint64_t blk = addr / BIO_BLOCK_BYTES; blk * BIO_BLOCK_BYTES < addr + bytes; blk++) {
+		if (!vos_damage_has(pool, blk) || (pool->bitmap[blk / 64] >> (blk % 64) & 1) != 0)
+			continue;
+		pool->damage.stat.mended_nr++;
+		vos_damage_clear(pool, blk);
+	}
 }
 
 MAY_YIELD void

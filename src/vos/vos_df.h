@@ -12,6 +12,7 @@
 #define VOS_POOL_MAGIC   0x6c6f6f70736f6164ULL /**< "daospool" */
 #define VOS_POOL_VERSION          4u
 #define VOS_POOL_VERSION_SEALED   5u /**< the same, from the first parcel on: releases that know none must not open it */
+#define VOS_POOL_VERSION_PACKED   6u /**< likewise from the first packed block on */
 #define VOS_POOL_VERSION_RELEASED 3u /**< converted when it is opened: vos_upgrade.c */
 
 /** Root of a B+tree. The nodes' layout depends on the class, see vos_btree.h. */
@@ -42,7 +43,8 @@ struct vos_pool_df {
 	uint64_t            whole_to;    /**< what members of groups share is all here, of before this epoch; 0: not known */
 	uint64_t            scrub[2];    /**< struct vos_scrub_mark */
 	uint64_t            untidy_max;  /**< nothing later has left work for aggregation; 0: not known */
-	uint64_t            reserved2[5];
+	struct vos_btree_df packs;       /**< block -> vos_pack_df */
+	uint64_t            reserved2[3];
 };
 #define VOS_POOL_BYTES_V3 offsetof(struct vos_pool_df, epoch_max)
 _Static_assert(sizeof(struct vos_pool_df) == 192 && VOS_POOL_BYTES_V3 == 112, "durable layout");
@@ -103,6 +105,14 @@ enum vos_media {
 #define VOS_MEDIA_MASK      19u
 #define VOS_EXT_HEAD_SHARED 4u /**< DATA: the first block also holds bytes of a neighbour piece */
 #define VOS_EXT_TAIL_SHARED 8u
+#define VOS_EXT_PACKED      32u /**< DATA: its blocks are packed ones, and not its own */
+
+/** The account of a packed block (vos_pack.h). */
+struct vos_pack_df {
+	uint64_t blk;
+	uint64_t bytes; /**< in use */
+};
+_Static_assert(sizeof(struct vos_pack_df) == 16, "durable layout");
 
 /** Bytes in the heap. */
 struct vos_blob_df {
@@ -118,6 +128,7 @@ struct vos_parcel_df {
 	uint8_t  body[];  /**< the seal; VOS_PARCEL_IN_HEAP: then the payload */
 };
 #define VOS_PARCEL_IN_HEAP UINT64_MAX
+#define VOS_PARCEL_PACKED  (1ULL << 63) /**< the other bits of blk_off are a byte address, in packed blocks */
 _Static_assert(sizeof(struct vos_parcel_df) == 8, "durable layout");
 
 /** A single value. */

@@ -28,6 +28,7 @@
  * In the data blob a piece owns the blocks it fills; a block two pieces meet in (flags HEAD_SHARED,
  * TAIL_SHARED) goes with the last: the other piece has the same epoch and is a neighbour by offset,
  * so a look at the neighbourhood finds it. Pieces of a parcel all have its address, and it counts them (vos_parcel.h).
+ * Packed blocks count their bytes (vos_pack.h).
  *
  * Invariants:
  *   1. lo < hi; epoch < death; epoch > 0; rsize is 0 exactly for holes.
@@ -45,6 +46,7 @@
 #include "base/log.h"
 #include "bio/bio.h"
 #include "vos/vos_evtree_int.h"
+#include "vos/vos_pack.h"
 #include "vos/vos_parcel.h"
 
 #define LEVEL_MAX 63u
@@ -186,6 +188,8 @@ evt_ext_part(const struct vos_ext *e, uint64_t lo, uint64_t hi)
 		p.delta += (lo - e->lo) * e->rsize;
 		return p;
 	}
+	if (e->flags & VOS_EXT_PACKED)
+		return p;
 	if (lo > e->lo) {
 		p.flags &= ~VOS_EXT_HEAD_SHARED;
 		if (p.addr % BIO_BLOCK_BYTES != 0)
@@ -369,6 +373,49 @@ evt_live_from(const struct vos_evt *t, uint64_t lo, struct vos_btree_cur *cur)
 	return vos_btree_probe(&live, VOS_BTREE_GT, &lo, cur);
 }
 
+int
+evt_scan(const struct vos_evt *t, uint64_t lo, uint64_t hi, evt_hist_cb_t cb, void *arg)
+{
+	struct vos_btree     live = evt_live_tree(t);
+	struct vos_btree_cur cur;
+	int                  rc = evt_hist_scan(t, lo, hi, 0, cb, arg);
+
+	for (struct vos_live_df *l = evt_live_from(t, lo, &cur); rc == 0 && l != NULL && l->lo < hi; l = vos_btree_next(&live, &cur)) {
+		struct vos_ext e = evt_ext_of_live(l);
+
+		rc = cb(&e, arg);
+	}
+	return rc;
+}
+
+int
+evt_piece_repoint(const struct vos_evt *t, const struct vos_ext *e, uint64_t addr, uint32_t flags)
+{
+	bool                is_live = e->death == UINT64_MAX;
+	struct vos_btree    tree = is_live ? evt_live_tree(t) : evt_hist_tree(t);
+	struct evt_hist_key key = {evt_level_of(e->hi - e->lo), e->lo, e->epoch};
+	void               *ent = vos_btree_find(&tree, is_live ? (const void *)&e->lo : &key);
+	struct vos_ext      found;
+	int                 rc;
+
+	if (ent == NULL)
+		return -DER_NONEXIST;
+	found = is_live ? evt_ext_of_live(ent) : evt_ext_of_hist(ent);
+	if (found.hi != e->hi || found.addr != e->addr || found.flags != e->flags)
+		return -DER_NONEXIST;
+	rc = vos_btree_touch(&tree, ent);
+	if (rc != 0)
+		return rc;
+	found.addr = addr;
+	found.delta = 0;
+	found.flags = flags;
+	if (is_live)
+		*(struct vos_live_df *)ent = evt_live_of_ext(&found);
+	else
+		*(struct vos_hist_df *)ent = hist_of_ext(&found);
+	return 0;
+}
+
 /* ---- freeing ---- */
 
 struct block_use {
@@ -442,6 +489,8 @@ evt_ext_free(const struct vos_evt *t, const struct vos_ext *e)
 	t->sp->tx_bytes -= vos_media_bytes(t->sp->umem, e->flags, e->addr, vos_ext_bytes(e));
 	if (vos_media_is(e->flags, VOS_MEDIA_HEAP))
 		return vos_heap_unref(t->sp, e->addr - e->delta);
+	if (e->flags & VOS_EXT_PACKED)
+		return vos_pack_free(t->sp, e->addr, vos_ext_bytes(e));
 	if (vos_media_is(e->flags, VOS_MEDIA_DATA))
 		return blocks_free(t, e);
 	return vos_media_is(e->flags, VOS_MEDIA_PARCEL) ? vos_parcel_unref(t->sp, e->addr) : 0;

@@ -26,6 +26,10 @@ typedef int (*evt_hist_cb_t)(const struct vos_ext *ext, void *arg);
  * with 0 all. */
 int evt_hist_scan(const struct vos_evt *t, uint64_t lo, uint64_t hi, uint64_t epoch,
 		  evt_hist_cb_t cb, void *arg);
+/** All pieces that overlap [lo, hi), past and live. */
+int evt_scan(const struct vos_evt *t, uint64_t lo, uint64_t hi, evt_hist_cb_t cb, void *arg);
+/** The bytes of @e are elsewhere from here on; their storage is the caller's. NONEXIST: it is not in its tree as it was. */
+int evt_piece_repoint(const struct vos_evt *t, const struct vos_ext *e, uint64_t addr, uint32_t flags) MUST_CHECK;
 /** First live piece that reaches behind @lo. */
 struct vos_live_df *evt_live_from(const struct vos_evt *t, uint64_t lo, struct vos_btree_cur *cur);
 int		    evt_live_insert(const struct vos_evt *t, const struct vos_ext *e) MUST_CHECK;

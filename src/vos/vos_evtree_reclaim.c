@@ -97,7 +97,7 @@ same_readers(const struct vos_ext *a, const struct vos_ext *b, const struct vos_
 static bool
 can_join(const struct vos_ext *a, const struct vos_ext *b, const struct vos_readers *readers)
 {
-	uint32_t shared = VOS_EXT_HEAD_SHARED | VOS_EXT_TAIL_SHARED;
+	uint32_t shared = VOS_EXT_HEAD_SHARED | VOS_EXT_TAIL_SHARED | VOS_EXT_PACKED;
 	uint64_t epoch = newest(readers)->epoch;
 
 	if (readers->by_epoch && a->epoch != b->epoch)

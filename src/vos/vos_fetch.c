@@ -17,6 +17,7 @@
 #include "vos/vos_io.h"
 #include "vos/vos_parcel.h"
 #include "vos/vos_sealed.h"
+#include "vos/vos_shelf.h"
 
 #define CACHED_BLK_MAX 5u /**< a read of 16 KiB, wherever it begins */
 
@@ -49,6 +50,7 @@ found_add(struct vos_io *io, unsigned iod_idx, uint32_t recx_idx, const struct v
 	uint64_t          parcel_lo;
 	int               rc = piece_add(io, x->flags & VOS_MEDIA_MASK, x->hi - x->lo, x->addr, x->epoch);
 
+	io->has_packed |= (x->flags & VOS_EXT_PACKED) != 0;
 	if (rc != 0 || !vos_media_is(x->flags, VOS_MEDIA_PARCEL) || (io->cond.flags & VOS_FETCH_DRY))
 		return rc;
 	io->has_parcels = true;
@@ -193,7 +195,8 @@ parcel_memory(struct vos_io *io, struct vos_piece *piece, uint64_t *dram, uint64
 
 	piece->seal = (struct seal *)(uintptr_t)*dram;
 	*dram += align_up((uint64_t)parcel.seal->bytes + (parcel.payload != NULL ? parcel.seal->stored_bytes : 0), 16);
-	return parcel.payload != NULL ? 0 : run_add(io, parcel.blk_off * BIO_BLOCK_BYTES, parcel.seal->stored_bytes, ret_off);
+	io->has_packed |= parcel.packed;
+	return parcel.payload != NULL ? 0 : run_add(io, parcel.addr, parcel.seal->stored_bytes, ret_off);
 }
 
 /** Where in the two buffers each piece goes; buf holds the offset until they exist. */
@@ -251,6 +254,7 @@ plan_make(struct vos_io *io, uint64_t *ret_dram, uint64_t *ret_dma)
 		return rc;
 	io->piece_nr = 0;
 	io->has_parcels = false;
+	io->has_packed = false;
 	io->coded = false;
 	memset(io->rsizes, 0, io->cond.nr * sizeof(*io->rsizes));
 	for (i = 0; i < io->cond.nr; i++) {
@@ -263,13 +267,22 @@ plan_make(struct vos_io *io, uint64_t *ret_dram, uint64_t *ret_dma)
 	return plan_memory(io, ret_dram, ret_dma);
 }
 
+struct plan {
+	struct vos_io   *io;
+	uint64_t         dram, dma; /**< bytes that it needs */
+	int              rc;
+	bool             peeks;
+	struct umem_peek peek;
+};
+
 static void
 plan_look(void *arg)
 {
-	struct vos_io *io = arg;
-	uint64_t       dram, dma;
+	struct plan   *plan = arg;
+	struct vos_io *io = plan->io;
 
-	if (plan_make(io, &dram, &dma) != 0)
+	plan->rc = plan_make(io, &plan->dram, &plan->dma);
+	if (plan->rc != 0)
 		return;
 	for (uint32_t p = 0; p < io->piece_nr; p++)
 		if (io->pieces[p].media == VOS_MEDIA_HEAP)
@@ -278,42 +291,62 @@ plan_look(void *arg)
 		vos_csum_look(io->cont->pool, io->runs[i].blk_off, io->runs[i].blk_nr);
 }
 
+/** The heap may be read as far as the plan needs, until plan_end(). */
+MAY_YIELD static int
+plan_begin(struct plan *plan)
+{
+	struct umem *umem = plan->io->cont->pool->umem;
+
+	if (UNLIKELY(umem_is_paged(umem))) {
+		int rc = umem_peek(umem, &plan->peek, plan_look, plan);
+
+		plan->peeks = true;
+		if (rc != 0)
+			return rc == -DER_CSUM ? -DER_IO : rc; /* as vos_warm() */
+		if (plan->peek.saw_all)
+			return plan->rc;
+	}
+	return plan_make(plan->io, &plan->dram, &plan->dma);
+}
+
+static void
+plan_end(struct plan *plan)
+{
+	if (UNLIKELY(plan->peeks))
+		umem_peek_end(plan->io->cont->pool->umem, &plan->peek);
+	plan->peeks = false;
+}
+
 /* ---- memory and reading ---- */
 
 /** Plan until the plan fits the memory that was got for it. */
 MAY_YIELD static int
-plan_settle(struct vos_io *io)
+plan_settle(struct plan *plan)
 {
+	struct vos_io   *io = plan->io;
 	struct vos_pool *pool = io->cont->pool;
-	uint64_t	 dram = 0;
-	uint64_t         dma = 0;
-	int		 rc;
+	int              rc;
 
-	for (;;) {
-		uint64_t seq;
+	while ((rc = plan_begin(plan)) == 0 && plan->dma > io->dma_bytes) {
+		uint64_t seq = umem_last_seq(pool->umem);
+		bool     needs_copies = plan->peek.nr > 0 && plan->dram > 0;
 
-		rc = vos_warm(pool, plan_look, io);
-		if (rc == 0)
-			rc = plan_make(io, &dram, &dma);
-		if (rc != 0 || dma <= io->dma_bytes)
-			break;
+		plan_end(plan);
 		if (io->dma != NULL)
 			bio_buf_put(pool->store->ctx, io->dma, io->dma_bytes);
 		io->dma = NULL;
 		io->dma_bytes = 0;
-		seq = umem_last_seq(pool->umem);
-		rc = bio_buf_get(pool->store->ctx, dma, &io->dma);
+		rc = bio_buf_get(pool->store->ctx, plan->dma, &io->dma);
 		if (rc != 0)
 			return rc;
-		io->dma_bytes = dma;
-		if (seq == umem_last_seq(pool->umem))
+		io->dma_bytes = plan->dma;
+		if (seq == umem_last_seq(pool->umem) && !needs_copies)
 			break;
 	}
-	D_ASSERT(rc != 0 || dma <= io->dma_bytes);
-	/* Reading blocks yields. */
-	io->direct = io->direct && io->run_nr == 0 && !io->has_parcels;
-	if (rc == 0 && dram > 0 && !io->direct) {
-		io->dram = malloc(dram);
+	/* Reading blocks yields, and copies of pages go at the end of the plan. */
+	io->direct = io->direct && io->run_nr == 0 && !io->has_parcels && plan->peek.nr == 0;
+	if (rc == 0 && plan->dram > 0 && !io->direct) {
+		io->dram = malloc(plan->dram);
 		rc = io->dram == NULL ? -DER_NOMEM : 0;
 	}
 	return rc;
@@ -417,7 +450,7 @@ runs_read(struct vos_io *io)
 }
 
 /** Before the reader ends: then the blocks may be another's. */
-static int
+MAY_YIELD static int
 runs_verify(struct vos_io *io)
 {
 	uint32_t i;
@@ -471,14 +504,19 @@ runs_get(struct vos_io *io)
 	for (run = io->runs; few && run < end; run++)
 		if (!bio_cache_read(pool->data, run->blk_off, run->blk_nr, (char *)io->dma + run->buf_off))
 			break;
-	if (run == end)
+	if (run == end) {
+		if (UNLIKELY(io->has_packed))
+			vos_return_values(io);
 		return 0;
+	}
 	vos_read_get(pool, &io->reader);
 	rc = runs_read(io);
-	if (rc == 0 && (few || !(io->cond.flags & VOS_FETCH_UNCHECKED))) /* the cache takes only what is checked */
+	if (rc == 0 && (few || io->has_packed || !(io->cond.flags & VOS_FETCH_UNCHECKED))) /* only what is checked is kept */
 		rc = runs_verify(io);
 	for (run = io->runs; rc == 0 && few && run < end; run++)
 		bio_cache_offer(pool->data, run->blk_off, run->blk_nr, (char *)io->dma + run->buf_off);
+	if (rc == 0 && UNLIKELY(io->has_packed))
+		vos_return_values(io);
 	vos_read_put(pool, &io->reader);
 	return rc;
 }
@@ -511,20 +549,17 @@ vos_fetch_sizes(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, 
 		const daos_key_t *dkey, unsigned nr, const daos_iod_t *iods, uint64_t *sizes)
 {
 	struct vos_cond cond = {oid, epoch, flags, dkey, nr, iods, 0};
-	struct vos_io  *io;
-	uint64_t	dram;
-	uint64_t	dma;
+	struct plan     plan = {0};
 	int		rc;
 
-	rc = fetch_new(cont, &cond, &io);
+	rc = fetch_new(cont, &cond, &plan.io);
 	if (rc != 0)
 		return rc;
-	rc = vos_warm(cont->pool, plan_look, io);
+	rc = vos_sighted(cont->pool, plan_begin(&plan));
+	plan_end(&plan);
 	if (rc == 0)
-		rc = vos_sighted(cont->pool, plan_make(io, &dram, &dma));
-	if (rc == 0)
-		memcpy(sizes, io->rsizes, nr * sizeof(*sizes));
-	vos_io_free(io);
+		memcpy(sizes, plan.io->rsizes, nr * sizeof(*sizes));
+	vos_io_free(plan.io);
 	return rc;
 }
 
@@ -559,6 +594,7 @@ MAY_YIELD int
 vos_fetch_cond_begin(struct vos_cont *cont, const struct vos_cond *cond, bool direct,
 		     struct vos_io **ret_io)
 {
+	struct plan    plan = {0};
 	struct vos_io *io;
 	int	       rc;
 
@@ -567,7 +603,8 @@ vos_fetch_cond_begin(struct vos_cont *cont, const struct vos_cond *cond, bool di
 	if (rc != 0)
 		return rc;
 	io->direct = direct;
-	rc = vos_sighted(cont->pool, plan_settle(io));
+	plan.io = io;
+	rc = vos_sighted(cont->pool, plan_settle(&plan));
 	if (cond->reader != 0 && (rc == 0 || rc == -DER_NONEXIST || rc == -DER_EXIST))
 		vos_dtx_note_read(cont, cond);
 	if (rc == 0 && io->coded && !(cond->flags & (VOS_FETCH_CODED | VOS_FETCH_DRY)))
@@ -576,6 +613,7 @@ vos_fetch_cond_begin(struct vos_cont *cont, const struct vos_cond *cond, bool di
 		rc = kinds_check(io);
 	if (rc == 0)
 		rc = vos_sighted(cont->pool, sgls_build(io));
+	plan_end(&plan);
 	if (rc == 0 && io->run_nr > 0)
 		rc = runs_get(io);
 	if (rc == -DER_CSUM && (cond->flags & VOS_FETCH_RAW))
@@ -586,6 +624,8 @@ vos_fetch_cond_begin(struct vos_cont *cont, const struct vos_cond *cond, bool di
 		vos_io_free(io);
 		return rc;
 	}
+	if (UNLIKELY(cont->pool->shelf.heat != NULL || io->has_packed))
+		vos_return_note(io);
 	*ret_io = io;
 	return 0;
 }

@@ -20,6 +20,8 @@
 #define VOS_GC_SLICE		32u /**< pieces a transaction frees at most */
 
 struct vos_dtx_index;
+struct vos_heat;
+struct vos_sweep;
 struct vos_ts;
 
 #define VOS_SMALL_BLK_NR 16u /**< allocations up to it are small: a stream of their own */
@@ -42,6 +44,20 @@ struct vos_damage {
 	void (*fn)(void *arg);
 	void *arg;
 };
+
+/** vos_shelf.h */
+struct vos_shelf {
+	enum vos_shelving mode;
+	uint64_t          begin_bytes; /**< values begin to go when less of the heap is free */
+	uint64_t          loose_bytes; /**< that can go, and came or were spared since the last lap began */
+	struct vos_heat  *heat;        /**< NULL: nobody has needed to know what is read */
+	struct vos_sweep *sweep;       /**< NULL: none has begun */
+	bool              running, stop;
+	uint32_t          waiter_nr;
+	struct ult_cond   moved; /**< some have gone, or no more will */
+	uint64_t          out_nr, in_nr;
+};
+#define VOS_SHELF_UNKNOWN_BYTES (UINT64_MAX / 2)
 
 struct vos_pool {
 	struct vos_store   *store; /**< borrowed; outlives the pool */
@@ -70,11 +86,12 @@ struct vos_pool {
 	uint64_t	      visible_gen;
 	uint64_t              shown_seq; /**< newest transaction that a crash could take back */
 	d_list_t	      readers; /**< struct vos_reader, oldest first */
-	struct ult_mutex      lock;    /**< for the condition; never held across I/O */
+	struct ult_mutex      lock;    /**< for the conditions; never held across I/O */
 	struct ult_cond	      reader_gone;
 	struct ult_cond       cont_closed;
 	uint64_t	      csum_err_nr;
 	struct vos_damage     damage;
+	struct vos_shelf      shelf;
 	struct vos_ts	     *ts; /**< NULL: no transaction has read yet */
 };
 
@@ -127,6 +144,8 @@ struct vos_reader {
 /* ---- transactions (vos_tx.c) ---- */
 
 void vos_tx_begin(struct vos_pool *pool);
+/** Releases that do not know this format have to refuse the pool from this transaction on. */
+int vos_tx_format(struct vos_pool *pool, uint32_t version) MUST_CHECK;
 /** Number the operation: versions of one epoch are ordered by it. */
 int vos_tx_ver(struct vos_cont *cont, daos_epoch_t epoch, struct vos_ver *ret_ver) MUST_CHECK;
 /** Something of @epoch is being stored: keep the pool's epoch_max above it. Inside a transaction. */
@@ -228,6 +247,8 @@ struct vos_key_pos {
 	struct vos_key_probe probe;
 	bool		     set;
 };
+/** NOMEM, IO */
+int vos_key_pos_set(struct vos_key_pos *pos, const struct vos_key_df *key) MUST_CHECK;
 /** The first key of @df behind @pos, which then names it; NULL: none. NOMEM, IO */
 int  vos_key_pos_next(const struct vos_pool *pool, struct vos_btree_df *df, struct vos_key_pos *pos,
 		      struct vos_key_df **ret_key) MUST_CHECK;
@@ -240,6 +261,9 @@ const struct vos_sv_df *vos_sv_find(const struct vos_pool *pool, struct vos_key_
 				    const struct vos_view *view);
 int			vos_sv_insert(struct vos_pool *pool, struct vos_key_df *akey,
 				      const struct vos_sv_df *sv) MUST_CHECK;
+/** As evt_piece_repoint(). */
+int vos_sv_repoint(struct vos_pool *pool, struct vos_key_df *akey, const struct vos_ext *x, uint64_t addr,
+		   uint32_t flags) MUST_CHECK;
 /** As vos_evt_reclaim(). */
 struct vos_sv_pos {
 	uint64_t epoch; /**< next to look at */
@@ -307,6 +331,8 @@ bool vos_name_visible(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t e
 void vos_damage_note(struct vos_pool *pool, uint64_t blk, bool by_device);
 void vos_damage_clear(struct vos_pool *pool, uint64_t blk);
 bool vos_damage_has(const struct vos_pool *pool, uint64_t blk);
+/** A value has left these packed bytes: blocks that went with it count as mended. */
+void vos_damage_left(struct vos_pool *pool, uint64_t addr, uint64_t bytes);
 /** Forget those that were freed. */
 MAY_YIELD void vos_damage_prune(struct vos_pool *pool);
 
@@ -334,7 +360,7 @@ void vos_csum_look(const struct vos_pool *pool, uint64_t blk_off, uint64_t blk_n
 /** Of one block; nothing is counted or noted. */
 bool vos_csum_matches(const struct vos_pool *pool, uint64_t blk, const void *buf);
 /** Is @buf what was written there? CSUM, and the blocks that are not are noted as damaged. */
-int vos_csum_verify(struct vos_pool *pool, uint64_t blk_off, const void *buf,
+MAY_YIELD int vos_csum_verify(struct vos_pool *pool, uint64_t blk_off, const void *buf,
 		    uint64_t blk_nr) MUST_CHECK;
 
 /* ---- looks of changes and walks (vos_look.c) ---- */
@@ -353,6 +379,12 @@ void vos_ahead_keys(struct vos_ahead *a, struct vos_btree_df *df, const struct v
 /** From where a walk over all of @cont stands; @oid NULL: at the beginning. */
 void vos_ahead_cont(struct vos_ahead *a, struct vos_cont_df *cont, const daos_unit_oid_t *oid, const struct vos_key_pos *dkey,
 		    const struct vos_key_pos *akey);
+
+/* ---- vos_lend.c ---- */
+
+/** If others wait here and another xstream is idle, that runs @slice while it returns true, a few times at most, on the heap as it is
+ *  now. Should that change first, not at all. @slice only reads the trees. False: nothing was lent, and nothing has yielded. */
+MAY_YIELD bool vos_lend(struct vos_pool *pool, bool (*slice)(void *arg), void *arg);
 
 /* ---- reclaim (vos_gc.c) ---- */
 

@@ -136,6 +136,12 @@ vos_io_sgl(struct vos_io *io, unsigned idx)
 }
 
 uint64_t
+vos_io_blob_bytes(const struct vos_io *io)
+{
+	return io->dma_bytes;
+}
+
+uint64_t
 vos_io_iod_size(struct vos_io *io, unsigned idx)
 {
 	D_ASSERT(idx < io->cond.nr);

@@ -89,7 +89,7 @@ struct vos_io {
 	struct vos_run	 *runs;
 	uint32_t	  run_nr;
 	uint32_t	  run_cap;
-	bool              has_parcels;
+	bool              has_parcels, has_packed;
 	bool		  direct; /**< heap values are not copied: the caller looks before it yields */
 	bool              coded;  /**< some piece is */
 	struct vos_reader reader;

@@ -29,7 +29,7 @@ struct iter_anchor {
 };
 _Static_assert(sizeof(struct iter_anchor) <= DAOS_ANCHOR_BUF_MAX, "anchor buffer");
 
-enum { ITER_MORE = 0, ITER_STOP = 1 };
+enum { ITER_MORE = 0, ITER_STOP = 1, ITER_REFUSED = INT32_MIN };
 
 static void
 anchor_set_eof(daos_anchor_t *anchor)
@@ -413,11 +413,26 @@ slice_look(void *arg)
 	(void)!slices[it.type](&it);
 }
 
+struct lent {
+	struct vos_iter *it;
+	int              rc;
+};
+
+static bool
+slice_lent(void *arg)
+{
+	struct lent *lent = arg;
+
+	lent->rc = slices[lent->it->type](lent->it);
+	return lent->rc == ITER_MORE && lent->it->anchor->da_type != DAOS_ANCHOR_TYPE_EOF;
+}
+
 MAY_YIELD int
 vos_iterate(const struct vos_iter_param *param, enum vos_iter_type type, daos_anchor_t *anchor,
 	    vos_iter_cb_t cb, void *arg)
 {
 	struct vos_iter it = {param, param->cont->pool, anchor, cb, arg, type};
+	bool            lends = param->lends;
 	int	    rc = ITER_MORE;
 
 	vos_cont_check_dram(param->cont);
@@ -429,6 +444,15 @@ vos_iterate(const struct vos_iter_param *param, enum vos_iter_type type, daos_an
 		/* All objects that are recorded: what is prepared adds none, and takes none away. */
 		if (rc == ITER_MORE && UNLIKELY(param->cont->dtx != NULL) && !(type == VOS_ITER_OBJ && param->all))
 			rc = vos_dtx_list_check(param, type);
+		if (rc == ITER_MORE && lends) {
+			struct lent lent = {&it, ITER_REFUSED};
+
+			if (vos_lend(it.pool, slice_lent, &lent)) {
+				lends = lent.rc != ITER_REFUSED; /* among changes it would never get on */
+				rc = lends ? lent.rc : ITER_MORE;
+				continue;
+			}
+		}
 		if (rc == ITER_MORE)
 			rc = vos_sighted(it.pool, slices[type](&it));
 		if (rc == ITER_MORE && anchor->da_type != DAOS_ANCHOR_TYPE_EOF)

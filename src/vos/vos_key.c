@@ -74,8 +74,8 @@ vos_key_probe_of(const struct vos_key_df *key, struct vos_key_probe *probe)
 				   .ord = key_ord(key->kind, vos_key_bytes(key), key->key_bytes)};
 }
 
-static int
-pos_set(struct vos_key_pos *pos, const struct vos_key_df *key)
+int
+vos_key_pos_set(struct vos_key_pos *pos, const struct vos_key_df *key)
 {
 	if (key->key_bytes == 0) /* blank */
 		return -DER_IO;
@@ -101,7 +101,7 @@ vos_key_pos_next(const struct vos_pool *pool, struct vos_btree_df *df, struct vo
 	struct vos_btree tree = vos_key_tree(pool, df);
 
 	*ret_key = vos_key_of(pool, vos_btree_probe(&tree, pos->set ? VOS_BTREE_GT : VOS_BTREE_FIRST, &pos->probe, NULL));
-	return *ret_key == NULL ? 0 : pos_set(pos, *ret_key);
+	return *ret_key == NULL ? 0 : vos_key_pos_set(pos, *ret_key);
 }
 
 void

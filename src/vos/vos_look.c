@@ -8,15 +8,25 @@
 #include "base/log.h"
 #include "vos/vos_evtree_int.h"
 #include "vos/vos_internal.h"
+#include "vos/vos_pack.h"
+#include "vos/vos_parcel.h"
 
 #define OVERLAP_MAX 64U /**< pieces that are looked at of those that an extent overwrites */
 
-/** Whoever cuts or frees a value in the heap touches its beginning. */
+/** Whoever cuts or frees a value in the heap touches its beginning, and of a packed one the account. */
 static void
 value_look(const struct vos_pool *pool, uint32_t flags, uint64_t addr)
 {
-	if (vos_media_is(flags, VOS_MEDIA_HEAP) || vos_media_is(flags, VOS_MEDIA_PARCEL))
+	if (vos_media_is(flags, VOS_MEDIA_PARCEL)) {
+		struct vos_parcel parcel = vos_parcel_at(pool->umem, addr);
+
+		if (parcel.packed)
+			vos_pack_look(&pool->space, parcel.addr, 1);
+	} else if (vos_media_is(flags, VOS_MEDIA_HEAP)) {
 		(void)umem_ptr(pool->umem, addr);
+	} else if (flags & VOS_EXT_PACKED) {
+		vos_pack_look(&pool->space, addr, 1);
+	}
 }
 
 /* ---- one change ---- */

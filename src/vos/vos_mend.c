@@ -7,7 +7,8 @@
  * overwritten and reclaimed, which nobody has any more, or if it was copied as lost. It gets a new checksum then, provided that
  * each piece was read exactly: at an epoch that both copies keep, and at which a reader here would read these very bytes.
  *
- * A parcel is mended as a whole: vos_sealed.c.
+ * A parcel is mended as a whole: vos_sealed.c. A packed block has values of many keys: each is read exactly and comes back into the
+ * heap, and the block goes with the last.
  *
  * Invariants:
  *  1. No pointer into the heap, and no open container, is kept across a yield.
@@ -24,6 +25,7 @@
 #include "bio/bio.h"
 #include "vos/vos_evtree_int.h"
 #include "vos/vos_io.h"
+#include "vos/vos_move.h"
 #include "vos/vos_parcel.h"
 #include "vos/vos_sealed.h"
 
@@ -122,19 +124,8 @@ parts_find(const struct mend *m, const struct vos_ext *x, struct parts *parts)
 	uint64_t             reach = BIO_BLOCK_BYTES / x->rsize + 1;
 	uint64_t             lo = part.lo - MIN_OF(reach, part.lo), hi = part.hi + MIN_OF(reach, UINT64_MAX - part.hi);
 	struct vos_evt       evt = vos_akey_evt(m->pool, akey_at(m));
-	struct vos_btree     live = evt_live_tree(&evt);
-	struct vos_btree_cur cur;
-	int                  rc;
 
-	if (!m->is_array)
-		return parts_add(x, parts);
-	rc = evt_hist_scan(&evt, lo, hi, 0, parts_add, parts);
-	for (struct vos_live_df *l = evt_live_from(&evt, lo, &cur); rc == 0 && l != NULL && l->lo < hi;
-	     l = vos_btree_next(&live, &cur)) {
-		part = evt_ext_of_live(l);
-		rc = parts_add(&part, parts);
-	}
-	return rc;
+	return m->is_array ? evt_scan(&evt, lo, hi, parts_add, parts) : parts_add(x, parts);
 }
 
 /* ---- reading a piece elsewhere ---- */
@@ -181,6 +172,20 @@ reader_of(const struct mend *m, const struct vos_wanted *w, const struct vos_ext
 	return epoch;
 }
 
+/** Does @buf get the bytes that @x was written with, for sure? */
+MAY_YIELD static bool
+exact_read(const struct mend *m, struct vos_wanted *w, const struct vos_ext *x, char *buf)
+{
+	const struct vos_mender *mender = m->mender;
+
+	w->epoch = reader_of(m, w, x, mender->now(mender->arg));
+	w->exact = w->epoch != 0;
+	/* Looked at again: what the other copy has committed meanwhile is prepared here, at least. */
+	w->exact = w->exact && mender->read(mender->arg, w, buf) == 0 && reader_of(m, w, x, w->epoch) == w->epoch;
+	w->epoch = x->epoch;
+	return w->exact;
+}
+
 /** Put its bytes into both images of the block, if they are to be had. True: they were read exactly. */
 MAY_YIELD static bool
 part_get(struct mend *m, const struct vos_ext *x, uint64_t blk)
@@ -195,12 +200,7 @@ part_get(struct mend *m, const struct vos_ext *x, uint64_t blk)
 	D_ASSERT(lo < hi);
 	if (buf == NULL)
 		return false;
-	w.epoch = reader_of(m, &w, x, mender->now(mender->arg));
-	w.exact = w.epoch != 0;
-	/* Looked at again: what the other copy has committed meanwhile is prepared here, at least. */
-	w.exact = w.exact && mender->read(mender->arg, &w, buf) == 0 && reader_of(m, &w, x, w.epoch) == w.epoch;
-	w.epoch = x->epoch;
-	if (w.exact || mender->read(mender->arg, &w, buf) == 0) {
+	if (exact_read(m, &w, x, buf) || mender->read(mender->arg, &w, buf) == 0) {
 		memcpy(m->patched + (lo - start), buf + (lo - x->addr), hi - lo);
 		memcpy(m->fresh + (lo - start), buf + (lo - x->addr), hi - lo);
 	}
@@ -225,22 +225,31 @@ block_write(struct vos_pool *pool, uint64_t blk, char *image)
 	return rc;
 }
 
+/** Into m->patched. 1: it is sound; a read had failed, not the block. */
+MAY_YIELD static int
+block_read(struct mend *m, uint64_t blk)
+{
+	/* Then the log neither carries the block, nor would replay compare it with what it was. */
+	int rc = umem_wait_proven(m->pool->umem, umem_last_seq(m->pool->umem));
+
+	if (rc != 0)
+		return rc;
+	memset(m->patched, 0, BIO_BLOCK_BYTES);
+	rc = bio_readv(m->pool->data, blk * BIO_BLOCK_BYTES, &(struct iovec){m->patched, BIO_BLOCK_BYTES}, 1);
+	return rc == 0 && vos_csum_matches(m->pool, blk, m->patched);
+}
+
 /** DATA_LOSS: the other copies do not help. */
 MAY_YIELD static int
 block_restore(struct mend *m, const struct parts *parts)
 {
 	bool exact = true;
-	/* Then the log neither carries the block, nor would replay compare it with what it was. */
-	int rc = umem_wait_proven(m->pool->umem, umem_last_seq(m->pool->umem));
+	int  rc = block_read(m, parts->blk);
 
 	D_ASSERT(parts->list.nr > 0);
 	if (rc != 0)
-		return rc;
-	memset(m->patched, 0, BIO_BLOCK_BYTES);
+		return MIN_OF(rc, 0);
 	memset(m->fresh, 0, BIO_BLOCK_BYTES);
-	rc = bio_readv(m->pool->data, parts->blk * BIO_BLOCK_BYTES, &(struct iovec){m->patched, BIO_BLOCK_BYTES}, 1);
-	if (rc == 0 && vos_csum_matches(m->pool, parts->blk, m->patched))
-		return 0; /* the read had failed, not the block */
 	for (uint32_t i = 0; i < parts->list.nr; i++)
 		exact = part_get(m, &parts->list.exts[i], parts->blk) && exact;
 	if (vos_csum_matches(m->pool, parts->blk, m->patched))
@@ -270,6 +279,46 @@ block_mend(struct mend *m, const struct vos_ext *x, uint64_t blk)
 		m->mender->failed(m->mender->arg, &w);
 	vos_read_put(m->pool, &reader);
 	vos_ext_list_fini(&parts.list);
+	return rc == -DER_DATA_LOSS ? 0 : rc;
+}
+
+/** DATA_LOSS: the other copies do not help, or the heap has no room. */
+MAY_YIELD static int
+packed_restore(struct mend *m, struct vos_wanted *w, const struct vos_ext *x, uint64_t blk)
+{
+	struct vos_key_df *akey;
+	int                rc = block_read(m, blk);
+
+	if (rc > 0)
+		vos_damage_clear(m->pool, blk);
+	if (rc != 0)
+		return MIN_OF(rc, 0);
+	if (vos_ext_bytes(x) > BIO_BLOCK_BYTES || !exact_read(m, w, x, m->fresh))
+		return -DER_DATA_LOSS;
+	akey = akey_at(m);
+	if (akey == NULL || akey->type != (m->is_array ? VOS_AKEY_ARRAY : VOS_AKEY_SINGLE))
+		return 0;
+	vos_tx_begin(m->pool);
+	rc = vos_tx_end(m->pool, NULL, vos_move_in(m->pool, akey, x, m->fresh));
+	if (rc == 0)
+		vos_damage_left(m->pool, x->addr, vos_ext_bytes(x));
+	return rc == -DER_NONEXIST ? 0 : rc == -DER_NOSPACE ? -DER_DATA_LOSS : rc;
+}
+
+/** @x was found since the last yield, and has bytes in @blk. */
+MAY_YIELD static int
+packed_mend(struct mend *m, const struct vos_ext *x, uint64_t blk)
+{
+	daos_recx_t       recx;
+	struct vos_wanted w = wanted_of(m, x, &recx);
+	struct vos_reader reader;
+	int               rc;
+
+	vos_read_get(m->pool, &reader);
+	rc = packed_restore(m, &w, x, blk);
+	if (rc != 0)
+		m->mender->failed(m->mender->arg, &w);
+	vos_read_put(m->pool, &reader);
 	return rc == -DER_DATA_LOSS ? 0 : rc;
 }
 
@@ -439,7 +488,8 @@ akey_walk(struct mend *m)
 			pos = next;
 			rc = parcel_mend(m, &x);
 		} else if (damaged_next(m, &x, &blk)) {
-			rc = block_mend(m, &x, blk++);
+			rc = x.flags & VOS_EXT_PACKED ? packed_mend(m, &x, blk) : block_mend(m, &x, blk);
+			blk++;
 		} else {
 			pos = next;
 			blk = 0;

@@ -3,6 +3,7 @@
 
 #include <string.h>
 #include "bio/bio.h"
+#include "vos/vos_pack.h"
 
 static struct vos_blob_df *
 blob_at(const struct umem *umem, uint64_t addr)
@@ -14,14 +15,16 @@ struct vos_parcel
 vos_parcel_at(const struct umem *umem, uint64_t addr)
 {
 	struct vos_parcel_df *df = umem_ptr(umem, addr);
-	struct vos_parcel     parcel = {.seal = (struct seal *)df->body};
+	struct vos_parcel     parcel = {.seal = (struct seal *)df->body, .piece_nr = blob_at(umem, addr)->refs};
 
-	D_ASSERT(blob_at(umem, addr)->refs > 0 || umem_sight(umem) != 0);
+	D_ASSERT(parcel.piece_nr > 0 || umem_sight(umem) != 0);
 	if (df->blk_off == VOS_PARCEL_IN_HEAP || parcel.seal->bytes == 0) { /* or it is blank */
 		parcel.payload = (char *)df->body + parcel.seal->bytes;
 	} else {
-		parcel.blk_off = df->blk_off;
-		parcel.blk_nr = align_up((uint64_t)parcel.seal->stored_bytes, BIO_BLOCK_BYTES) / BIO_BLOCK_BYTES;
+		parcel.packed = (df->blk_off & VOS_PARCEL_PACKED) != 0;
+		parcel.addr = parcel.packed ? df->blk_off & ~VOS_PARCEL_PACKED : df->blk_off * BIO_BLOCK_BYTES;
+		parcel.blk_off = parcel.addr / BIO_BLOCK_BYTES;
+		parcel.blk_nr = align_up(parcel.addr % BIO_BLOCK_BYTES + parcel.seal->stored_bytes, BIO_BLOCK_BYTES) / BIO_BLOCK_BYTES;
 	}
 	return parcel;
 }
@@ -70,7 +73,9 @@ vos_parcel_unref(struct vos_space *sp, uint64_t addr)
 	struct vos_parcel parcel = vos_parcel_at(sp->umem, addr);
 	int               rc = 0;
 
-	if (blob_at(sp->umem, addr)->refs == 1 && parcel.payload == NULL)
+	if (parcel.piece_nr == 1 && parcel.packed)
+		rc = vos_pack_free(sp, parcel.addr, parcel.seal->stored_bytes);
+	else if (parcel.piece_nr == 1 && parcel.payload == NULL)
 		rc = vos_blocks_free(sp, parcel.blk_off, parcel.blk_nr);
 	return rc != 0 ? rc : vos_heap_unref(sp, addr);
 }

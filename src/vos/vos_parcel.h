@@ -12,7 +12,10 @@
 struct vos_parcel {
 	struct seal *seal;
 	char        *payload; /**< NULL: it is on the data blob */
+	uint64_t     addr;    /**< of its first byte there */
 	uint64_t     blk_off, blk_nr;
+	uint32_t     piece_nr;
+	bool         packed; /**< the blocks are not its own (vos_pack.h) */
 };
 /** @addr: of a piece or single value in VOS_MEDIA_PARCEL. */
 struct vos_parcel vos_parcel_at(const struct umem *umem, uint64_t addr);
@@ -37,7 +40,7 @@ vos_media_bytes(const struct umem *umem, uint32_t flags, uint64_t addr, uint64_t
 
 /** Is there a parcel at @addr, that has these records? */
 bool vos_parcel_is_valid(const struct umem *umem, uint64_t addr, uint64_t lo, uint64_t hi, uint64_t rsize);
-/** One with one reference. @payload NULL: it is in the blocks from @blk_off on. Inside a transaction. NOSPACE, NOMEM */
+/** One with one reference. @payload NULL: it is where @blk_off says (vos_df.h). Inside a transaction. NOSPACE, NOMEM */
 int vos_parcel_put(struct vos_space *sp, const struct seal *seal, const void *payload, uint64_t blk_off,
 		   uint64_t *ret_addr) MUST_CHECK;
 int vos_parcel_unref(struct vos_space *sp, uint64_t addr) MUST_CHECK;

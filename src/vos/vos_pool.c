@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "bio/bio.h"
 #include "vos/vos_internal.h"
+#include "vos/vos_shelf.h"
 #include "vos/vos_ts.h"
 
 #define WAL_BYTES_MIN (16ull << 20)
@@ -295,11 +296,11 @@ root_check(struct vos_pool *pool)
 			DP_UUID(pool->uuid));
 		return -DER_DF_INVAL;
 	}
-	if (df->version < VOS_POOL_VERSION_RELEASED || df->version > VOS_POOL_VERSION_SEALED || df->blk_bytes != BIO_BLOCK_BYTES) {
+	if (df->version < VOS_POOL_VERSION_RELEASED || df->version > VOS_POOL_VERSION_PACKED || df->blk_bytes != BIO_BLOCK_BYTES) {
 		D_ERROR("pool " DF_UUID
 			": format version %u, this program knows %u to %u; use a matching "
 			"release\n",
-			DP_UUID(pool->uuid), df->version, VOS_POOL_VERSION_RELEASED, VOS_POOL_VERSION_SEALED);
+			DP_UUID(pool->uuid), df->version, VOS_POOL_VERSION_RELEASED, VOS_POOL_VERSION_PACKED);
 		return -DER_DF_INCOMPT;
 	}
 	if (df->data_blk_nr != blk_nr ||
@@ -359,6 +360,8 @@ pool_load(struct vos_pool *pool)
 		rc = bitmap_load(pool);
 	if (rc == 0 && pool->df->version == VOS_POOL_VERSION_RELEASED)
 		rc = vos_pool_upgrade(pool);
+	if (rc == 0)
+		pool->space.packs = &pool->df->packs;
 	return rc == -DER_CSUM ? -DER_DF_INVAL : rc;
 }
 
@@ -366,6 +369,7 @@ MAY_YIELD static void
 pool_free(struct vos_pool *pool)
 {
 	D_ASSERT_OWNED(pool);
+	vos_shelf_fini(pool);
 	pool->prepare.stop = true;
 	(void)vos_prepare_wait(pool);
 	D_ASSERT(pool->prepare.blk_nr == 0 && !pool->staged);
@@ -597,6 +601,9 @@ vos_pool_query(struct vos_pool *pool, struct vos_pool_info *info)
 	    .obj_nr = pool->df->obj_nr,
 	    .csum_err_nr = pool->csum_err_nr,
 	};
+	info->nvme_packed = (uint64_t)pool->df->packs.nr * BIO_BLOCK_BYTES;
+	info->shelved_nr = pool->shelf.out_nr;
+	info->returned_nr = pool->shelf.in_nr;
 }
 
 daos_epoch_t

@@ -3,8 +3,8 @@
  * Parcels that come from other members: stored as copies, or in the place of one that is wrong.
  *
  * A parcel is mended where it is, so all its pieces are. Its seal says when it is right, wherever the bytes came from; and where
- * each member has another block damaged, the checksums of the blocks say which to take from whom. The invariants of vos_mend.c
- * hold.
+ * each member has another block damaged, the checksums of the blocks say which to take from whom. One in packed blocks comes back
+ * into the heap for it. The invariants of vos_mend.c hold.
  */
 #define D_LOGFAC LOG_FAC_VOS
 
@@ -15,6 +15,7 @@
 #include "bio/bio.h"
 #include "vos/vos_evtree_int.h"
 #include "vos/vos_io.h"
+#include "vos/vos_move.h"
 #include "vos/vos_parcel.h"
 
 /** Punched or not; NULL: there is none. */
@@ -40,7 +41,7 @@ struct search {
 	struct vos_pool   *pool;
 	daos_epoch_t       epoch;
 	const struct seal *seal; /**< NULL: any */
-	uint64_t           addr; /**< 0: not found */
+	struct vos_ext     found; /**< a piece of it; addr 0: none */
 };
 
 static int
@@ -53,12 +54,12 @@ search_cb(const struct vos_ext *x, void *arg)
 		return 0;
 	seal = vos_parcel_at(s->pool->umem, x->addr).seal;
 	if (s->seal == NULL || (seal->bytes == s->seal->bytes && memcmp(seal, s->seal, seal->bytes) == 0))
-		s->addr = x->addr;
-	return s->addr != 0;
+		s->found = *x;
+	return s->found.addr != 0;
 }
 
-/** The parcel of @w's epoch with @seal; without one, that which holds its first record. 0: there is none. */
-static uint64_t
+/** A piece of the parcel of @w's epoch with @seal; without one, of that which holds its first record. Address 0: there is none. */
+static struct vos_ext
 parcel_find(struct vos_pool *pool, const struct vos_wanted *w, const struct seal *seal)
 {
 	struct vos_key_df   *akey = akey_of(pool, w);
@@ -71,9 +72,12 @@ parcel_find(struct vos_pool *pool, const struct vos_wanted *w, const struct seal
 	uint64_t             lo, hi;
 
 	if (akey == NULL)
-		return 0;
-	if (akey->type == VOS_AKEY_SINGLE)
-		return vos_piece_next(pool, akey, &pos, &x) && search_cb(&x, &s) != 0 ? s.addr : 0;
+		return s.found;
+	if (akey->type == VOS_AKEY_SINGLE) {
+		if (vos_piece_next(pool, akey, &pos, &x))
+			(void)search_cb(&x, &s);
+		return s.found;
+	}
 	evt = vos_akey_evt(pool, akey);
 	live = evt_live_tree(&evt);
 	lo = seal != NULL ? seal->lo : w->iod.iod_recxs[0].rx_idx;
@@ -81,10 +85,10 @@ parcel_find(struct vos_pool *pool, const struct vos_wanted *w, const struct seal
 	for (struct vos_live_df *l = evt_live_from(&evt, lo, &cur); l != NULL && l->lo < hi; l = vos_btree_next(&live, &cur)) {
 		x = evt_ext_of_live(l);
 		if (search_cb(&x, &s) != 0)
-			return s.addr;
+			return s.found;
 	}
 	(void)evt_hist_scan(&evt, lo, hi, w->epoch, search_cb, &s);
-	return s.addr;
+	return s.found;
 }
 
 /* ---- copies ---- */
@@ -113,7 +117,7 @@ vos_sealed_share(struct vos_cont *cont, const struct vos_wanted *wanted, const s
 	int                rc;
 
 	D_ASSERT(wanted->iod.iod_type == DAOS_IOD_ARRAY && seal->lo <= seg.lo && seg.hi <= seal->lo + seal->rec_nr);
-	seg.addr = parcel_find(cont->pool, wanted, seal);
+	seg.addr = parcel_find(cont->pool, wanted, seal).addr;
 	if (seg.addr == 0)
 		return -DER_NONEXIST;
 	d_list_init(&io.reserved);
@@ -127,7 +131,8 @@ vos_sealed_share(struct vos_cont *cont, const struct vos_wanted *wanted, const s
 struct mending {
 	struct vos_pool  *pool;
 	struct vos_wanted wanted;
-	uint64_t          blk_off, blk_nr; /**< none: the payload is in the heap */
+	uint64_t          blk_off, blk_nr; /**< none: the payload is in the heap, or packed */
+	struct vos_bytes  packed;
 	uint32_t          seal_bytes, stored_bytes;
 	bool              unread; /**< the device failed */
 	uint8_t           seal[SEAL_BYTES_MAX];
@@ -154,13 +159,15 @@ block_matches(const struct mending *m, uint64_t idx, const char *payload)
 MAY_YIELD static int
 own_read(struct mending *m)
 {
-	uint64_t bytes = m->blk_nr * BIO_BLOCK_BYTES;
+	uint64_t skip = m->packed.addr % BIO_BLOCK_BYTES, bytes = align_up(skip + m->stored_bytes, BIO_BLOCK_BYTES);
+	uint64_t off = m->packed.nr > 0 ? m->packed.addr - skip : m->blk_off * BIO_BLOCK_BYTES;
 	/* Then the log neither carries the blocks, nor would replay compare them with what they were. */
 	int rc = umem_wait_proven(m->pool->umem, umem_last_seq(m->pool->umem));
 
 	if (rc != 0)
 		return rc;
-	m->unread = bio_readv(m->pool->data, m->blk_off * BIO_BLOCK_BYTES, &(struct iovec){m->found, bytes}, 1) != 0;
+	m->unread = bio_readv(m->pool->data, off, &(struct iovec){m->packed.nr > 0 ? m->other : m->found, bytes}, 1) != 0;
+	memcpy(m->found, m->other + skip, m->packed.nr);
 	return 0;
 }
 
@@ -196,6 +203,9 @@ others_read(struct mending *m, const struct vos_mender *mender)
 static void
 wrong_count(struct mending *m)
 {
+	if (m->packed.nr > 0 && (vos_damage_has(m->pool, m->packed.addr / BIO_BLOCK_BYTES) ||
+				 vos_damage_has(m->pool, (m->packed.addr + m->packed.nr - 1) / BIO_BLOCK_BYTES)))
+		return;
 	for (uint64_t i = 0; i < m->blk_nr; i++)
 		if (m->unread || !block_matches(m, i, m->found))
 			return;
@@ -214,20 +224,23 @@ wrong_count(struct mending *m)
 static int
 record_write(struct mending *m)
 {
-	uint64_t          addr = parcel_find(m->pool, &m->wanted, NULL);
+	struct vos_ext    x = parcel_find(m->pool, &m->wanted, NULL);
 	struct vos_parcel parcel;
 	int               rc;
 
-	if (addr == 0)
+	if (x.addr == 0)
 		return 0;
-	parcel = vos_parcel_at(m->pool->umem, addr);
-	if (parcel.blk_off != m->blk_off || parcel.blk_nr != m->blk_nr || parcel.seal->bytes != m->seal_bytes ||
-	    parcel.seal->stored_bytes != m->stored_bytes)
+	parcel = vos_parcel_at(m->pool->umem, x.addr);
+	if (parcel.seal->bytes != m->seal_bytes || parcel.seal->stored_bytes != m->stored_bytes ||
+	    (parcel.packed ? parcel.addr != m->packed.addr || m->packed.nr == 0
+			   : parcel.blk_off != m->blk_off || parcel.blk_nr != m->blk_nr))
 		return 0;
 	rc = umem_tx_add(m->pool->umem, parcel.seal, m->seal_bytes + (parcel.payload != NULL ? m->stored_bytes : 0));
 	if (rc != 0)
 		return rc;
 	memcpy(parcel.seal, m->seal, m->seal_bytes);
+	if (parcel.packed)
+		return vos_move_in(m->pool, akey_of(m->pool, &m->wanted), &x, m->image);
 	if (parcel.payload == NULL)
 		return vos_csum_put(m->pool, m->blk_off, m->image, NULL, m->blk_nr, false);
 	memcpy(parcel.payload, m->image, m->stored_bytes);
@@ -247,6 +260,8 @@ image_write(struct mending *m)
 		return rc;
 	vos_tx_begin(m->pool);
 	rc = vos_tx_end(m->pool, NULL, record_write(m));
+	if (rc == 0 && m->packed.nr > 0)
+		vos_damage_left(m->pool, m->packed.addr, m->packed.nr);
 	for (uint64_t i = 0, off = 0; i < m->blk_nr && rc == 0; i++, off += BIO_BLOCK_BYTES) {
 		if (vos_damage_has(m->pool, m->blk_off + i) &&
 		    (m->unread || memcmp(m->found + off, m->image + off, BIO_BLOCK_BYTES) != 0))
@@ -259,7 +274,7 @@ image_write(struct mending *m)
 MAY_YIELD static int
 mending_run(struct mending *m, const struct vos_mender *mender)
 {
-	int rc = m->blk_nr > 0 ? own_read(m) : 0;
+	int rc = m->blk_nr > 0 || m->packed.nr > 0 ? own_read(m) : 0;
 
 	if (rc != 0)
 		return rc;
@@ -277,7 +292,7 @@ MAY_YIELD int
 vos_sealed_mend(struct vos_pool *pool, const struct vos_mender *mender, const struct vos_wanted *wanted)
 {
 	struct mending    m = {.pool = pool, .wanted = *wanted};
-	uint64_t          addr = parcel_find(pool, wanted, NULL), room;
+	uint64_t          addr = parcel_find(pool, wanted, NULL).addr, room;
 	struct vos_parcel parcel;
 	struct vos_reader reader;
 	int               rc;
@@ -288,8 +303,12 @@ vos_sealed_mend(struct vos_pool *pool, const struct vos_mender *mender, const st
 	parcel = vos_parcel_at(pool->umem, addr);
 	if (parcel.seal->csum == DAOS_PROP_CO_CSUM_OFF)
 		return -DER_DATA_LOSS;
-	m.blk_off = parcel.blk_off;
-	m.blk_nr = parcel.blk_nr;
+	if (parcel.packed) {
+		m.packed = (struct vos_bytes){parcel.addr, parcel.seal->stored_bytes};
+	} else {
+		m.blk_off = parcel.blk_off;
+		m.blk_nr = parcel.blk_nr;
+	}
 	m.seal_bytes = parcel.seal->bytes;
 	m.stored_bytes = parcel.seal->stored_bytes;
 	D_ASSERT(m.seal_bytes <= sizeof(m.seal));

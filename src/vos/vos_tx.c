@@ -53,6 +53,19 @@ vos_tx_begin(struct vos_pool *pool)
 }
 
 int
+vos_tx_format(struct vos_pool *pool, uint32_t version)
+{
+	int rc;
+
+	if (pool->df->version >= version)
+		return 0;
+	rc = umem_tx_add(pool->umem, &pool->df->version, sizeof(pool->df->version));
+	if (rc == 0)
+		pool->df->version = version;
+	return rc;
+}
+
+int
 vos_epoch_note(struct vos_pool *pool, daos_epoch_t epoch)
 {
 	struct vos_pool_df *df = pool->df;
@@ -274,13 +287,15 @@ vos_space_admit(struct vos_pool *pool, uint64_t heap_bytes, uint64_t blk_nr, boo
 {
 	struct vea_stat vea;
 	uint32_t        pct = copy ? MIN_OF(pool->reserve_pct, 1u) : pool->reserve_pct;
-	uint64_t	reserve;
+	uint64_t        reserve, span;
 
 	full_note(pool, 0, umem_heap_size(pool->umem), umem_free_bytes(pool->umem));
 	reserve = umem_heap_size(pool->umem) / 100 * pct;
-	/* Free bytes may be slots of sizes nobody wants; what is in one piece serves any. */
+	span = MIN_OF(reserve, (uint64_t)HEAP_SPAN_BYTES_MIN);
+	/* Free bytes may be slots of sizes nobody wants; what is in one piece serves any. Once that is gone, chunks come free
+	 * between those that stay, and have to do. */
 	if (umem_free_bytes(pool->umem) < heap_bytes + reserve ||
-	    !umem_has_span(pool->umem, MIN_OF(reserve, HEAP_SPAN_BYTES_MIN)))
+	    (!umem_has_span(pool->umem, span) && umem_unclaimed_bytes(pool->umem) < 2 * span))
 		return -DER_NOSPACE;
 	if (blk_nr == 0)
 		return 0;

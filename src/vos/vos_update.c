@@ -21,7 +21,9 @@
 #include "vos/vos_dtx_depend.h"
 #include "vos/vos_dtx_ts.h"
 #include "vos/vos_io.h"
+#include "vos/vos_move.h"
 #include "vos/vos_parcel.h"
+#include "vos/vos_shelf.h"
 
 #define HEAP_BYTES_OP	1024u /**< estimates of what an operation, akey, extent takes in the heap */
 #define HEAP_BYTES_IOD	256u
@@ -92,6 +94,7 @@ seg_add(struct vos_io *io, unsigned iod_idx, uint64_t lo, uint64_t nr, const str
 	} else {
 		seg->media = VOS_MEDIA_HEAP;
 		io->dram_bytes += align_up(bytes, 16);
+		pool->shelf.loose_bytes += vos_move_suits(bytes) ? bytes : 0;
 	}
 	return 0;
 }
@@ -249,6 +252,20 @@ space_reserve(struct vos_io *io)
 		rc = blocks_reserve(io);
 	if (rc == 0 && io->blk_nr > 0) /* they are read while the bytes come and are written */
 		(void)umem_is_warm(io->cont->pool->umem, csums_look, io);
+	return rc;
+}
+
+/** There was none. What was freed may be usable soon, and small values may make room in the heap. */
+MAY_YIELD static int
+space_await(struct vos_io *io)
+{
+	struct vos_pool *pool = io->cont->pool;
+	uint64_t         until_ns = 0;
+	int              rc = vos_space_drain(pool) ? space_reserve(io) : -DER_NOSPACE;
+
+	while (rc == -DER_NOSPACE && vos_space_admit(pool, heap_estimate(io), 0, io->cond.flags & VOS_UPDATE_COPY) != 0 &&
+	       vos_shelf_wait(pool, &until_ns))
+		rc = space_reserve(io);
 	return rc;
 }
 
@@ -411,8 +428,10 @@ vos_update_cond_begin(struct vos_cont *cont, const struct vos_cond *cond, const 
 	src_take(io);
 	if (rc == 0)
 		rc = space_reserve(io);
-	if (rc == -DER_NOSPACE && vos_space_drain(cont->pool))
-		rc = space_reserve(io);
+	if (rc == -DER_NOSPACE)
+		rc = space_await(io);
+	if (rc == 0 && cont->pool->shelf.begin_bytes != 0 && UNLIKELY(vos_heap_room(cont->pool) < cont->pool->shelf.begin_bytes))
+		vos_shelf_kick(cont->pool);
 	if (rc == 0)
 		rc = buffers_get(io);
 	if (rc == 0)
@@ -477,10 +496,11 @@ writes_start(struct vos_io *io, struct bio_group *group)
 _Static_assert(BIO_BLOCK_BYTES == D_CRC32C_BLOCK_BYTES, "checksums of blocks add up");
 
 /** Of each segment for the log, and in the same pass of each block for the heap. Without memory those are computed later. */
-static void
-crcs_compute(struct vos_io *io)
+static int
+crcs_compute(void *arg)
 {
-	uint32_t *crcs;
+	struct vos_io *io = arg;
+	uint32_t      *crcs;
 
 	free(io->blk_crcs);
 	crcs = io->blk_crcs = malloc(io->blk_nr * sizeof(*io->blk_crcs));
@@ -496,6 +516,7 @@ crcs_compute(struct vos_io *io)
 		for (seg->crc = 0; nr > 0; nr--)
 			seg->crc = d_crc32c_add_block(seg->crc, *crcs++);
 	}
+	return 0;
 }
 
 /**
@@ -518,7 +539,7 @@ vos_update_write(struct vos_io *io, bool carried)
 	writes_start(io, &group);
 	if (io->blk_nr >= EARLY_BLK_NR)
 		bio_group_submit(io->cont->pool->data);
-	crcs_compute(io);
+	(void)ult_lend(io->blk_nr * BIO_BLOCK_BYTES, crcs_compute, io);
 	return bio_group_wait(&group);
 }
 
@@ -551,24 +572,10 @@ blocks_publish(struct vos_io *io)
 	return rc != 0 ? rc : vea_publish(pool->space.vea, &io->reserved);
 }
 
-/** Releases that know neither parcels nor coded values have to refuse the pool from now on. */
-static int
-version_raise(struct vos_pool *pool)
-{
-	int rc;
-
-	if (pool->df->version == VOS_POOL_VERSION_SEALED)
-		return 0;
-	rc = umem_tx_add(pool->umem, &pool->df->version, sizeof(pool->df->version));
-	if (rc == 0)
-		pool->df->version = VOS_POOL_VERSION_SEALED;
-	return rc;
-}
-
 static int
 parcel_place(struct vos_pool *pool, const struct vos_seg *seg, uint64_t *ret_addr)
 {
-	int rc = version_raise(pool);
+	int rc = vos_tx_format(pool, VOS_POOL_VERSION_SEALED);
 
 	if (rc != 0)
 		return rc;
@@ -585,7 +592,7 @@ seg_place(struct vos_io *io, const struct vos_seg *seg, uint64_t *ret_addr)
 	}
 	*ret_addr = seg->media == VOS_MEDIA_CODED ? seg->addr : seg->blk_off * BIO_BLOCK_BYTES;
 	if (seg->media == VOS_MEDIA_CODED)
-		return version_raise(io->cont->pool);
+		return vos_tx_format(io->cont->pool, VOS_POOL_VERSION_SEALED);
 	if (seg->media != VOS_MEDIA_HEAP)
 		return 0;
 	if (seg->addr != 0) {

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "bio/bio.h"
 #include "vos/vos_internal.h"
+#include "vos/vos_pack.h"
 #include "vos/vos_parcel.h"
 
 const struct vos_sv_df *
@@ -30,6 +31,8 @@ sv_free(struct vos_pool *pool, const struct vos_sv_df *sv)
 	pool->space.tx_bytes -= vos_media_bytes(pool->umem, sv->flags, sv->addr, sv->bytes);
 	if (vos_media_is(sv->flags, VOS_MEDIA_HEAP))
 		return umem_free(pool->umem, sv->addr);
+	if (sv->flags & VOS_EXT_PACKED)
+		return vos_pack_free(&pool->space, sv->addr, sv->bytes);
 	if (vos_media_is(sv->flags, VOS_MEDIA_DATA))
 		return vos_blocks_free(&pool->space, sv->addr / BIO_BLOCK_BYTES,
 				       align_up(sv->bytes, BIO_BLOCK_BYTES) / BIO_BLOCK_BYTES);
@@ -71,6 +74,23 @@ vos_sv_insert(struct vos_pool *pool, struct vos_key_df *akey, const struct vos_s
 	if (old.epoch == 0)
 		return 0;
 	return old.epoch == sv->epoch ? sv_free(pool, &old) : sv_hist_insert(pool, akey, &old);
+}
+
+int
+vos_sv_repoint(struct vos_pool *pool, struct vos_key_df *akey, const struct vos_ext *x, uint64_t addr, uint32_t flags)
+{
+	struct vos_btree  tree = vos_sv_tree(pool, &akey->sv);
+	struct vos_sv_df *sv = akey->sv.cur.epoch == x->epoch ? &akey->sv.cur : vos_btree_find(&tree, &x->epoch);
+	int               rc;
+
+	if (sv == NULL || sv->addr != x->addr || sv->flags != x->flags)
+		return -DER_NONEXIST;
+	rc = umem_tx_add(pool->umem, sv, sizeof(*sv));
+	if (rc == 0) {
+		sv->addr = addr;
+		sv->flags = flags;
+	}
+	return rc;
 }
 
 static int

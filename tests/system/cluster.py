@@ -97,12 +97,12 @@ class Cluster:
     """A system of `engines` servers with one engine each, which serves clients over each of `providers`, all on lo.
     `fabric` is its fabric_security; CLUSTER_FABRIC sets it for any test."""
 
-    def __init__(self, engines=1, targets=2, disk='1GiB', secure=False, ram=None, providers=('ofi+tcp',), fabric=None):
+    def __init__(self, engines=1, targets=2, disk='1GiB', secure=False, ram=None, providers=('ofi+tcp',), fabric=None, helpers=0):
         self.fabric = fabric or os.environ.get('CLUSTER_FABRIC')
         secure = secure or bool(self.fabric)
         self.dir = pathlib.Path(tempfile.mkdtemp(prefix='daos-test-'))
         self.engines, self.targets, self.disk, self.secure, self.ram = engines, targets, disk, secure, ram
-        self.providers = providers
+        self.providers, self.helpers = providers, helpers
         self.procs, self.mounts = {}, []
         self.env = {**os.environ, 'PATH': f'{bindir}:{os.environ["PATH"]}', 'DAOS_AGENT_DRPC_DIR': str(self.dir / 'agent'),
                     'D_LOG_FILE': str(self.dir / 'client.log')}
@@ -152,7 +152,7 @@ socket_dir: {d}/socket{i}
 engine_auto_restart_min_delay: 2
 engines:
 - targets: {self.targets}
-  nr_xs_helpers: 0
+  nr_xs_helpers: {self.helpers}
   fabric_iface: {','.join('lo' for _ in self.providers)}
   fabric_iface_port: {ports}
   log_mask: {os.environ.get("CLUSTER_LOG", "ERR")}

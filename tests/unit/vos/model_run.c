@@ -167,6 +167,13 @@ keys_make(struct model *m)
 	}
 }
 
+/** Do small values leave the heap in this run? Then they also come back. */
+static bool
+shelves(const struct model *m)
+{
+	return m->seed % 3 != 0;
+}
+
 static void
 pool_open(struct model *m)
 {
@@ -180,6 +187,7 @@ pool_open(struct model *m)
 	must(m, rc, "pool open");
 	must(m, vos_cont_open(m->pool, cont_uuid, &m->cont), "container open");
 	vos_pool_set_data_thresh(m->pool, m->thresh);
+	vos_pool_set_shelving(m->pool, shelves(m) ? VOS_SHELVE_WHEN_FULL : VOS_SHELVE_NEVER);
 	/* Reads are forgotten; a real caller would raise the floor to the clock. */
 	m->read_nr = 0;
 	if (m->serial)
@@ -276,6 +284,16 @@ do_gc(struct model *m)
 	model_say(m, "  gc = %d\n", rc);
 	if (rc < 0 && !model_excused(m, rc))
 		model_wrong(m, "gc: %d", rc);
+}
+
+static void
+do_shelve(struct model *m)
+{
+	int rc = shelves(m) ? MODEL_CALL(m, vos_pool_shelve(m->pool)) : 0;
+
+	model_say(m, "  shelve = %d\n", rc);
+	if (rc != 0 && !model_excused(m, rc))
+		model_wrong(m, "shelve: %d", rc);
 }
 
 static void
@@ -462,6 +480,7 @@ op_run(struct model *m)
 	    [MODEL_AGGREGATE] = do_aggregate,	  [MODEL_GC] = do_gc,
 	    [MODEL_TX] = model_do_tx,		  [MODEL_TX_END] = model_do_tx_end,
 	    [MODEL_TX_TRIM] = model_do_tx_trim,	  [MODEL_TX_READ] = model_do_tx_read,
+	    [MODEL_SHELVE] = do_shelve,
 	    [MODEL_DISCARD] = do_discard,	  [MODEL_REOPEN] = do_reopen,		  [MODEL_CHECK] = all_check,
 	};
 
@@ -513,6 +532,7 @@ model_make(uint64_t seed, struct model_op *ops, uint32_t nr)
 	    {MODEL_UPDATE, 260}, {MODEL_PUNCH, 60},  {MODEL_FETCH, 160},   {MODEL_LIST, 90},
 	    {MODEL_QUERY, 70},	 {MODEL_VERSIONS, 30},	 {MODEL_SNAPSHOT, 16}, {MODEL_AGGREGATE, 24}, {MODEL_GC, 14},
 	    {MODEL_TX, 110},	 {MODEL_TX_END, 110},  {MODEL_TX_TRIM, 8},   {MODEL_TX_READ, 40},
+	    {MODEL_SHELVE, 30},
 	    {MODEL_DISCARD, 8},	  {MODEL_REOPEN, 5},	 {MODEL_POWER_LOSS, 8}, {MODEL_DEVICE_FAILS, 12}, {MODEL_CHECK, 13},
 	};
 	uint64_t state = seed * 0x632be59bd9b4e019ULL;

@@ -121,6 +121,37 @@ users_wait_for_their_own_pages(void **state)
 	rig_fini(&rig);
 }
 
+static void
+a_page_comes_into_a_full_cache_when_it_is_needed_again(void **state)
+{
+	struct rig             rig;
+	struct umem_cache_stat before;
+
+	fill(&rig, "1048576", KEY_NR);
+	for (uint64_t i = 0; i < KEY_NR / 2; i++)
+		assert_int_equal(get(&rig, i), 0);
+	before = pages_of(&rig);
+	assert_true(before.drop_nr > 0);
+	for (uint64_t i = KEY_NR / 2; i < KEY_NR; i += 30) /* a page each */
+		assert_int_equal(get(&rig, i), 0);
+	assert_true(pages_of(&rig).read_nr - before.read_nr >= KEY_NR / 60);
+	assert_true(pages_of(&rig).drop_nr - before.drop_nr < KEY_NR / 200);
+
+	/* Neighbours, and who changes what he has read, need no second read. */
+	before = pages_of(&rig);
+	for (uint64_t i = 0; i < 300; i++)
+		assert_true(get(&rig, i) == 0 && put(&rig, i, 20) == 0);
+	assert_true(pages_of(&rig).read_nr - before.read_nr < 300 / 5);
+
+	for (int round = 0; round < 3; round++) {
+		before = pages_of(&rig);
+		for (uint64_t i = 1000; i < 1300; i += 30)
+			assert_int_equal(get(&rig, i), 0);
+	}
+	assert_true(pages_of(&rig).read_nr - before.read_nr <= 2);
+	rig_fini(&rig);
+}
+
 /** Pages that it read; as much is used afterwards as by one version of each key. */
 static uint64_t
 aggregate(struct rig *rig, daos_epoch_t epoch)
@@ -211,6 +242,7 @@ group(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(users_wait_for_their_own_pages),
+		cmocka_unit_test(a_page_comes_into_a_full_cache_when_it_is_needed_again),
 		cmocka_unit_test(aggregation_reads_only_what_was_overwritten),
 		cmocka_unit_test(any_page_may_be_damaged),
 	};
