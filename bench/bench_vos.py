@@ -131,6 +131,18 @@ def versions():
     record(out, 'vos.versions100.after', '1/s', s['vos', 'after'], s['vos', 'one'], '>= 0.77')
 
 
+def helper() -> None:
+    print('  settings: a million keys in memory; listings of 1,000, eight at a time, on two cores. Reference: without a helper.')
+
+    def listing(helper_nr: int) -> dict[str, float]:
+        command = [build / 'src/tools/vos_perf', '--json', '-r', '-R', '-n', '1000000', '-s', '64', '-i', '8', '-F', '4000',
+                   '-x', str(helper_nr), '-P', 'update,list']
+        return {'list': json.loads(subprocess.check_output(command, timeout=600).splitlines()[-1])['rate']}
+
+    s = Series(helped=lambda: listing(1), alone=lambda: listing(0))
+    record(out, 'vos.list.helper', '1/s', s['helped', 'list'], s['alone', 'list'], '>= 1.5')
+
+
 def metadata():
     print('  settings: bytes of the heap beyond keys and values. Key: of a dkey of 16 bytes and an akey of 1, half of what both take with a\n'
           '  value of 64. Extent: 4 KiB, written in random order, keys included (256 to a dkey).')
@@ -154,7 +166,7 @@ def opening():
 work.mkdir(parents=True, exist_ok=True)
 try:
     for names, part in ((('update64', 'update1k', 'update4k', 'fetch64', 'fetch1k', 'fetch4k'), keys_and_values), (('durable1k',), durable),
-                        (('extent1m', 'extent4k'), extents), (('versions100',), versions),
+                        (('extent1m', 'extent4k'), extents), (('versions100',), versions), (('list',), helper),
                         (('bytes_per_key', 'bytes_per_extent'), metadata), (('open10m',), opening)):
         if wanted(*names):
             print(f'{", ".join(names)}', flush=True)

@@ -36,7 +36,9 @@ ckpt_dirty(struct umem_ckpt *ck, uint64_t off, uint64_t len)
 	uint64_t last = (off + len - 1) >> ck->shift;
 
 	for (uint64_t page = off >> ck->shift; page <= last; page++) {
-		ck->dirty_nr += !bit_get(ck->dirty, page);
+		if (bit_get(ck->dirty, page))
+			continue;
+		ck->dirty_nr++;
 		bit_set(ck->dirty, page);
 	}
 }

@@ -8,6 +8,7 @@
 
 #include <string.h>
 #include <daos_errno.h>
+#include "base/copy.h"
 #include "umem/umem_redo.h"
 
 #define SAMPLE_BYTES  256u
@@ -98,7 +99,7 @@ put_write(uint8_t *out, const uint8_t *base, uint64_t off, uint64_t len, uint32_
 {
 	out = put_entry(out, off, len, REDO_WRITE, entry_nr);
 	memset(out + align_down(len, 8), 0, align_up(len, 8) - align_down(len, 8));
-	memcpy(out, base + off, len);
+	d_copy(out, base + off, len);
 	return out + align_up(len, 8);
 }
 
@@ -127,7 +128,10 @@ redo_encode_data(uint8_t *out, const struct redo_data *data, uint32_t *entry_nr)
 
 	out = put_entry(out, data->off / BIO_BLOCK_BYTES, data->len / BIO_BLOCK_BYTES, REDO_DATA, entry_nr);
 	out = mempcpy(out, &df, sizeof(df));
-	return data->carried == NULL ? out : mempcpy(out, data->carried, data->len);
+	if (data->carried == NULL)
+		return out;
+	d_copy(out, data->carried, data->len);
+	return out + data->len;
 }
 
 /** The entry at *@entries, which moves behind its one or two words; false if they are not all there. */

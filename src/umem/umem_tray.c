@@ -182,6 +182,21 @@ change_note(struct umem_heap *h, const struct heap_chunk *c, struct umem_tray_df
 	return rc;
 }
 
+static umem_off_t
+granules_take(struct umem_heap *h, struct heap_chunk *c, struct umem_tray_df *tray, uint32_t at, uint32_t nr)
+{
+	umem_off_t off = (uint8_t *)tray - h->base + (uint64_t)at * UMEM_ALIGN_BYTES;
+
+	D_ASSERT(c->free_nr >= nr);
+	granules_flip(tray, at, nr);
+	h->tab[off / UMEM_CHUNK_BYTES].count += nr;
+	c->free_nr -= nr;
+	h->used_bytes += (uint64_t)nr * UMEM_ALIGN_BYTES;
+	h->u->tx.tray_last = off;
+	h->u->tx.tray_end = at + nr;
+	return off;
+}
+
 /** From the tray it has come to on. *ret_off 0: there is no such hole. */
 static int
 chunk_alloc(struct umem_heap *h, struct heap_chunk *c, uint32_t nr, umem_off_t *ret_off)
@@ -203,25 +218,17 @@ chunk_alloc(struct umem_heap *h, struct heap_chunk *c, uint32_t nr, umem_off_t *
 	if (at == 0)
 		return 0;
 	rc = LIKELY(h->u->tx.tray_words == &tray->used[at / 64]) ? 0 : change_note(h, c, tray, at);
-	if (rc != 0)
-		return rc;
-	D_ASSERT(c->free_nr >= nr);
-	granules_flip(tray, at, nr);
-	df->count += nr;
-	c->free_nr -= nr;
-	h->used_bytes += (uint64_t)nr * UMEM_ALIGN_BYTES;
-	*ret_off = tray_off(chunk, c->word) + (uint64_t)at * UMEM_ALIGN_BYTES;
-	return 0;
+	if (rc == 0)
+		*ret_off = granules_take(h, c, tray, at, nr);
+	return rc;
 }
 
-int
-tray_alloc(struct umem_heap *h, size_t bytes, umem_off_t *ret_off, struct heap_op *ops, uint32_t *op_nr)
+__attribute__((noinline)) static int
+search_alloc(struct umem_heap *h, uint32_t nr, umem_off_t *ret_off, struct heap_op *ops, uint32_t *op_nr)
 {
-	uint32_t           nr = (bytes + UMEM_ALIGN_BYTES - 1) / UMEM_ALIGN_BYTES;
 	struct heap_chunk *c = NULL;
 	int                rc = 0;
 
-	D_ASSERT(nr > 0 && nr <= HEAP_TRAY_ALLOC_GRANULES && *op_nr == 0);
 	*ret_off = UMEM_NULL;
 	for (uint32_t try_nr = 0; rc == 0 && *ret_off == UMEM_NULL; try_nr++) {
 		if (c != NULL) {
@@ -239,6 +246,23 @@ tray_alloc(struct umem_heap *h, size_t bytes, umem_off_t *ret_off, struct heap_o
 	if (rc == 0)
 		ops[(*op_nr)++] = (struct heap_op){HEAP_OP_GRANULES, c - h->chunks, nr, 0};
 	return rc;
+}
+
+/** Most go right behind the last one of their transaction, where all that they change is noted. */
+int
+tray_alloc(struct umem_heap *h, size_t bytes, umem_off_t *ret_off, struct heap_op *ops, uint32_t *op_nr)
+{
+	const struct umem_tx *tx = &h->u->tx;
+	struct umem_tray_df  *tray = (struct umem_tray_df *)(h->base + align_down(tx->tray_last, UMEM_TRAY_BYTES));
+	uint32_t              nr = (bytes + UMEM_ALIGN_BYTES - 1) / UMEM_ALIGN_BYTES, at = tx->tray_end;
+	uint32_t              chunk = tx->tray_last / UMEM_CHUNK_BYTES;
+
+	D_ASSERT(nr > 0 && nr <= HEAP_TRAY_ALLOC_GRANULES && *op_nr == 0);
+	if (tx->tray_words != &tray->used[at / 64] || at % 64 + nr > 64 || (*tx->tray_words >> (at % 64) & ((1ULL << nr) - 1)) != 0)
+		return search_alloc(h, nr, ret_off, ops, op_nr);
+	*ret_off = granules_take(h, &h->chunks[chunk], tray, at, nr);
+	ops[(*op_nr)++] = (struct heap_op){HEAP_OP_GRANULES, chunk, nr, 0};
+	return 0;
 }
 
 /* ---- release ---- */

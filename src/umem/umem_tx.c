@@ -103,6 +103,7 @@ umem_tx_begin(struct umem *u)
 	tx->op_nr      = 0;
 	tx->free_nr    = 0;
 	tx->data_nr    = 0;
+	tx->fresh_nr = 0;
 	tx->tray_words = NULL;
 }
 
@@ -128,31 +129,38 @@ is_covered(struct umem_tx *tx, uint64_t off, uint64_t len)
 	return off >= seen->off && off + len <= seen->end;
 }
 
-int
-umem_tx_add(struct umem *u, void *ptr, size_t bytes)
+__attribute__((noinline)) static int
+range_add(struct umem *u, uint64_t off, size_t bytes)
 {
-	struct umem_tx *tx  = &u->tx;
-	uint64_t        off = (uint8_t *)ptr - u->base;
+	struct umem_tx *tx = &u->tx;
+	uint8_t        *undo;
 	int             rc;
 
-	D_ASSERT(tx->active);
-	if (UNLIKELY(u->err != 0))
-		return u->err;
-	D_ASSERT(off < u->bytes && bytes <= u->bytes - off);
-	if (bytes == 0 || is_covered(tx, off, bytes))
-		return 0;
 	if (UNLIKELY(u->paged) && !pages_have(u->pages, off, bytes))
 		return u->err;
 	rc = grow32((void **)&tx->ranges, tx->range_nr, 1, &tx->range_cap, sizeof(*tx->ranges));
 	if (rc == 0)
-		rc = grow((void **)&tx->undo, tx->undo_bytes, bytes, tx->undo_cap, 1,
-			  &tx->undo_cap);
+		rc = grow((void **)&tx->undo, tx->undo_bytes, bytes, tx->undo_cap, 1, &tx->undo_cap);
 	if (rc != 0)
 		return rc;
-	memcpy(tx->undo + tx->undo_bytes, ptr, bytes);
+	undo = tx->undo + tx->undo_bytes;
 	note_range(tx, off, bytes, tx->undo_bytes);
 	tx->undo_bytes += bytes;
+	memcpy(undo, u->base + off, bytes);
 	return 0;
+}
+
+/** Half of the calls find their range noted. */
+int
+umem_tx_add(struct umem *u, void *ptr, size_t bytes)
+{
+	uint64_t off = (uint8_t *)ptr - u->base;
+
+	D_ASSERT(u->tx.active);
+	if (UNLIKELY(u->err != 0))
+		return u->err;
+	D_ASSERT(off < u->bytes && bytes <= u->bytes - off);
+	return bytes == 0 || is_covered(&u->tx, off, bytes) ? 0 : range_add(u, off, bytes);
 }
 
 int
@@ -160,16 +168,23 @@ umem_tx_fresh(struct umem *u, void *ptr, size_t bytes)
 {
 	struct umem_tx *tx  = &u->tx;
 	uint64_t        off = (uint8_t *)ptr - u->base;
-	int             rc;
+	struct tx_range *range = tx->fresh_nr == 0 ? NULL : &tx->ranges[tx->fresh_nr - 1];
 
 	D_ASSERT(tx->active && off % 8 == 0);
-	rc = grow32((void **)&tx->ranges, tx->range_nr, 1, &tx->range_cap, sizeof(*tx->ranges));
-	if (rc != 0)
-		return rc;
-	note_range(tx, off, bytes, TX_NO_UNDO);
+	if (range != NULL && off - (range->off + range->len) <= TX_GAP_BYTES) { /* as the records of a key follow each other */
+		range->len = off + bytes - range->off;
+	} else {
+		int rc = grow32((void **)&tx->ranges, tx->range_nr, 1, &tx->range_cap, sizeof(*tx->ranges));
+
+		if (rc != 0)
+			return rc;
+		range = &tx->ranges[tx->range_nr++];
+		*range = (struct tx_range){off, bytes, TX_NO_UNDO};
+		tx->fresh_nr = tx->range_nr;
+	}
 	/* All parts of small things made are going to be set. */
-	for (uint64_t at = off + TX_SEEN_LINE; at < off + MIN_OF(bytes, TX_FRESH_BYTES); at += TX_SEEN_LINE)
-		*seen_of(tx, at) = (struct tx_seen){off, off + bytes};
+	for (uint64_t at = align_down(off, TX_SEEN_LINE); at < off + MIN_OF(bytes, TX_FRESH_BYTES); at += TX_SEEN_LINE)
+		*seen_of(tx, at) = (struct tx_seen){range->off, range->off + range->len};
 	return 0;
 }
 

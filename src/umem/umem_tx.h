@@ -34,8 +34,11 @@ struct umem_tx {
 	bool             active;
 	struct tx_seen   seen[TX_SEEN_NR];
 	const uint64_t   *tray_words; /**< those that were noted last, with their chunk's entry */
+	umem_off_t        tray_last;  /**< the last allocation in a tray, */
+	uint32_t          tray_end;   /**< and the granule behind it */
 	struct tx_range *ranges;
 	uint32_t         range_nr, range_cap;
+	uint32_t          fresh_nr; /**< ranges up to the last one of umem_tx_fresh() */
 	uint8_t         *undo;
 	uint64_t         undo_bytes, undo_cap;
 	struct heap_op  *ops;

@@ -9,6 +9,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include "base/copy.h"
 #include "base/log.h"
 #include "bio/bio_cache.h"
 #include "bio/bio_group.h"
@@ -396,7 +397,7 @@ iod_iovs_build(struct vos_io *io, unsigned idx, d_iov_t *iov)
 			piece->buf = umem_ptr(io->cont->pool->umem, piece->addr);
 		} else if (piece->media == VOS_MEDIA_HEAP) {
 			piece->buf = io->dram + off;
-			memcpy(piece->buf, umem_ptr(io->cont->pool->umem, piece->addr), bytes);
+			d_copy(piece->buf, umem_ptr(io->cont->pool->umem, piece->addr), bytes);
 		} else {
 			piece->buf = piece->media == VOS_MEDIA_DATA ? (char *)io->dma + off : NULL;
 		}

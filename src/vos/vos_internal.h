@@ -196,6 +196,8 @@ struct vos_key_probe {
 enum vos_key_kind vos_dkey_kind(daos_unit_oid_t oid);
 enum vos_key_kind vos_akey_kind(daos_unit_oid_t oid);
 /** Errors: INVAL empty, or not 8 bytes for an integer | KEY2BIG */
+int vos_key_check(enum vos_key_kind kind, const daos_key_t *key) MUST_CHECK;
+/** The same errors. */
 int   vos_key_probe_init(struct vos_key_probe *probe, enum vos_key_kind kind,
 			 const daos_key_t *key) MUST_CHECK;
 void *vos_key_bytes(const struct vos_key_df *key);

@@ -21,11 +21,10 @@ recx_check(const daos_recx_t *recx, uint64_t rsize)
 static int
 iod_check(const daos_iod_t *iod, daos_unit_oid_t oid)
 {
-	struct vos_key_probe probe;
 	uint32_t	     i;
 	int		     rc;
 
-	rc = vos_key_probe_init(&probe, vos_akey_kind(oid), &iod->iod_name);
+	rc = vos_key_check(vos_akey_kind(oid), &iod->iod_name);
 	if (rc != 0)
 		return rc;
 	if (iod->iod_size > UINT32_MAX)
@@ -45,14 +44,13 @@ iod_check(const daos_iod_t *iod, daos_unit_oid_t oid)
 int
 vos_io_new(struct vos_cont *cont, const struct vos_cond *cond, struct vos_io **ret_io)
 {
-	struct vos_key_probe probe;
 	struct vos_io	    *io;
 	unsigned	     i;
 	int		     rc;
 
 	if (cond->nr == 0 || cond->nr > VOS_IOD_MAX || cond->iods == NULL || cond->epoch == 0)
 		return -DER_INVAL;
-	rc = vos_key_probe_init(&probe, vos_dkey_kind(cond->oid), cond->dkey);
+	rc = vos_key_check(vos_dkey_kind(cond->oid), cond->dkey);
 	for (i = 0; i < cond->nr && rc == 0; i++)
 		rc = iod_check(&cond->iods[i], cond->oid);
 	if (rc != 0)

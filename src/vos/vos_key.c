@@ -15,6 +15,8 @@
 #include "base/log.h"
 #include "vos/vos_internal.h"
 
+#define FIRST_RECORDS_BYTES 256u /**< behind a dkey's record lie those of its first akey and value, which are read next */
+
 enum vos_key_kind
 vos_dkey_kind(daos_unit_oid_t oid)
 {
@@ -43,14 +45,22 @@ key_ord(enum vos_key_kind kind, const void *buf, uint32_t bytes)
 }
 
 int
-vos_key_probe_init(struct vos_key_probe *probe, enum vos_key_kind kind, const daos_key_t *key)
+vos_key_check(enum vos_key_kind kind, const daos_key_t *key)
 {
 	if (key == NULL || key->iov_buf == NULL || key->iov_len == 0)
 		return -DER_INVAL;
 	if (kind == VOS_KEY_U64 && key->iov_len != sizeof(uint64_t))
 		return -DER_INVAL;
-	if (key->iov_len > VOS_KEY_BYTES_MAX)
-		return -DER_KEY2BIG;
+	return key->iov_len > VOS_KEY_BYTES_MAX ? -DER_KEY2BIG : 0;
+}
+
+int
+vos_key_probe_init(struct vos_key_probe *probe, enum vos_key_kind kind, const daos_key_t *key)
+{
+	int rc = vos_key_check(kind, key);
+
+	if (rc != 0)
+		return rc;
 	*probe = (struct vos_key_probe){.buf = key->iov_buf,
 					.bytes = key->iov_len,
 					.kind = kind,
@@ -125,6 +135,8 @@ key_cmp(const struct umem *u, const void *ent, const void *key)
 	if (p->kind == VOS_KEY_U64)
 		return 0;
 	k = umem_ptr(u, e->key);
+	for (size_t at = 64; at <= FIRST_RECORDS_BYTES; at += 64)
+		__builtin_prefetch((const char *)k + at);
 	c = memcmp(vos_key_bytes(k), p->buf, MIN_OF(k->key_bytes, p->bytes));
 	if (c != 0)
 		return c;

@@ -3,6 +3,7 @@
 #define D_LOGFAC LOG_FAC_VOS
 
 #include <string.h>
+#include "base/copy.h"
 #include "base/log.h"
 #include "vos/vos_io.h"
 
@@ -49,7 +50,7 @@ copy_in(d_sg_list_t *to, const d_sg_list_t *from)
 
 			if (n == 0)
 				return -DER_IO_INVAL;
-			memcpy((char *)to->sg_iovs[i].iov_buf + done, sgl_at(&pos), n);
+			d_copy((char *)to->sg_iovs[i].iov_buf + done, sgl_at(&pos), n);
 			pos.off += n;
 			done += n;
 		}
@@ -76,7 +77,7 @@ copy_out(d_sg_list_t *to, const d_sg_list_t *from)
 			if (n == 0)
 				return -DER_REC2BIG;
 			if (src->iov_buf != NULL)
-				memcpy(sgl_at(&pos), (char *)src->iov_buf + done, n);
+				d_copy(sgl_at(&pos), (char *)src->iov_buf + done, n);
 			else
 				memset(sgl_at(&pos), 0, n);
 			pos.off += n;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #define D_LOGFAC LOG_FAC_VOS
 
-#include <string.h>
+#include "base/copy.h"
 #include "base/log.h"
 #include "bio/vea.h"
 #include "vos/vos_space.h"
@@ -26,7 +26,7 @@ vos_heap_put(struct vos_space *sp, const void *buf, uint64_t bytes, uint64_t *re
 	blob->refs = 1;
 	blob->bytes = bytes;
 	if (buf != NULL)
-		memcpy(blob->data, buf, bytes);
+		d_copy(blob->data, buf, bytes);
 	*ret_addr = off + sizeof(*blob);
 	return 0;
 }
@@ -40,7 +40,7 @@ vos_heap_put_alone(struct vos_space *sp, const void *buf, uint64_t bytes, uint64
 		return -DER_REC2BIG;
 	rc = umem_alloc_flags(sp->umem, bytes, UMEM_NO_ZERO, ret_addr);
 	if (rc == 0)
-		memcpy(umem_ptr(sp->umem, *ret_addr), buf, bytes);
+		d_copy(umem_ptr(sp->umem, *ret_addr), buf, bytes);
 	return rc;
 }
 
