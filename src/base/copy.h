@@ -16,7 +16,8 @@ d_copy(void *to, const void *from, size_t bytes)
 	for (size_t done = 0; done < bytes; done += D_COPY_PART_BYTES) {
 		size_t part = MIN_OF(bytes - done, (size_t)D_COPY_PART_BYTES);
 
-		__asm__("" : "+r"(part)); /* a compiler that knows its bound copies by itself, with the same instruction */
+		__asm__(""
+			: "+r"(part)); /* a compiler that knows its bound copies by itself, with the same instruction */
 		memcpy((char *)to + done, (const char *)from + done, part);
 	}
 }

@@ -87,9 +87,9 @@ struct engine {
 	uint32_t                     retired_nr;
 	struct engine_role           wal, meta, data, all;
 	struct engine_xs   **xss;    /**< [xs_nr] */
-	struct ult_xs      **crew;   /**< [crew_nr] those that targets lend work to */
-	uint32_t             crew_nr;
-	enum vos_shelving    shelving;
+	struct ult_xs              **crew;   /**< [crew_nr] those that targets lend work to */
+	uint32_t                     crew_nr;
+	enum vos_shelving            shelving;
 	struct engine_module mods[ENGINE_MOD_MAX]; /**< [mod_nr], in load order */
 	uint32_t             mod_nr;
 	const struct dss_module *mod_by_id[ENGINE_MOD_MAX];

@@ -97,7 +97,8 @@ add_all(struct adding *a, struct pool_tgt_metrics *m)
 	for (uint32_t i = 0; i < TGT_SPACE_NR; i++)
 		m->space[i] = add(a, D_TM_GAUGE, space[i].desc, "bytes", "vos_space/", space[i].name);
 	m->moved_out = add(a, D_TM_COUNTER, "Small values that have left the metadata", "values", "vos_space/", "moved_out");
-	m->moved_in = add(a, D_TM_COUNTER, "Small values that have come back into the metadata", "values", "vos_space/", "moved_in");
+	m->moved_in =
+		add(a, D_TM_COUNTER, "Small values that have come back into the metadata", "values", "vos_space/", "moved_in");
 	for (uint32_t i = 0; i < ARRAY_NR(scrub_metrics); i++)
 		m->scrub[i] = add(a, i == POOL_SCRUB_LEFT ? D_TM_GAUGE : D_TM_COUNTER, scrub_metrics[i].desc,
 				  scrub_metrics[i].units, "scrubber/", scrub_metrics[i].name);

@@ -421,9 +421,15 @@ static const struct {
 	const char *name;
 	MAY_YIELD int (*run)(struct perf *p, struct perf_result *r);
 } phases[] = {
-    {"update", phase_update},       {"overwrite", phase_overwrite}, {"fetch", phase_fetch},
-    {"aggregate", phase_aggregate}, {"punch", phase_punch},         {"reclaim", phase_reclaim},
-    {"reopen", phase_reopen},       {"kill", phase_kill},           {"list", phase_list},
+	{"update", phase_update},
+	{"overwrite", phase_overwrite},
+	{"fetch", phase_fetch},
+	{"aggregate", phase_aggregate},
+	{"punch", phase_punch},
+	{"reclaim", phase_reclaim},
+	{"reopen", phase_reopen},
+	{"kill", phase_kill},
+	{"list", phase_list},
 };
 
 MAY_YIELD static int

@@ -16,7 +16,7 @@ struct umem_table;
 struct umem {
 	uint8_t          *base;
 	uint64_t          bytes;
-	bool               paged; /**< pages that hold something may be absent */
+	bool               paged;   /**< pages that hold something may be absent */
 	bool               invited; /**< guests may be in */
 	struct umem_pages *pages;
 	struct umem_table *table; /**< NULL: volatile */
@@ -33,7 +33,7 @@ struct umem {
 	struct bio_blob  *data; /**< borrowed; NULL: none */
 	struct umem_ckpt *ckpt; /**< NULL: volatile */
 
-	struct umem_carry *carry; /**< NULL: the log has carried no data yet */
+	struct umem_carry *carry;  /**< NULL: the log has carried no data yet */
 	_Atomic uint64_t   guests; /**< umem_guest.c */
 };
 

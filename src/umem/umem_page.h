@@ -63,8 +63,8 @@ struct umem_pages {
 	bool               blind;   /**< somebody got blank for what cannot be read */
 	uint8_t           *blank;   /**< zeroes, as many as the heap has bytes; NULL: nothing is ever absent */
 	struct page_look  *look;
-	struct umem_peek  *peek;      /**< of the ULT that runs */
-	uint64_t          *peeked;    /**< a bit for each page that was lately; NULL: none ever */
+	struct umem_peek  *peek;   /**< of the ULT that runs */
+	uint64_t          *peeked; /**< a bit for each page that was lately; NULL: none ever */
 	uint64_t           peeked_nr;
 
 	d_list_t reads[PAGE_READ_BUCKETS]; /**< under way */

@@ -27,7 +27,8 @@ loan_run(void *arg)
 MAY_YIELD bool
 vos_lend(struct vos_pool *pool, bool (*slice)(void *arg), void *arg)
 {
-	struct ult_xs *taken = umem_is_paged(pool->umem) || umem_sight(pool->umem) != 0 || !ult_has_ready() ? NULL : ult_crew_take();
+	struct ult_xs *taken =
+		umem_is_paged(pool->umem) || umem_sight(pool->umem) != 0 || !ult_has_ready() ? NULL : ult_crew_take();
 
 	if (taken != NULL)
 		(void)ult_crew_run(taken, loan_run, &(struct loan){pool->umem, umem_guest_invite(pool->umem), slice, arg});

@@ -120,10 +120,10 @@ parts_add(const struct vos_ext *x, void *arg)
 static int
 parts_find(const struct mend *m, const struct vos_ext *x, struct parts *parts)
 {
-	struct vos_ext       part = part_in(x, parts->blk);
-	uint64_t             reach = BIO_BLOCK_BYTES / x->rsize + 1;
-	uint64_t             lo = part.lo - MIN_OF(reach, part.lo), hi = part.hi + MIN_OF(reach, UINT64_MAX - part.hi);
-	struct vos_evt       evt = vos_akey_evt(m->pool, akey_at(m));
+	struct vos_ext part = part_in(x, parts->blk);
+	uint64_t       reach = BIO_BLOCK_BYTES / x->rsize + 1;
+	uint64_t       lo = part.lo - MIN_OF(reach, part.lo), hi = part.hi + MIN_OF(reach, UINT64_MAX - part.hi);
+	struct vos_evt evt = vos_akey_evt(m->pool, akey_at(m));
 
 	return m->is_array ? evt_scan(&evt, lo, hi, parts_add, parts) : parts_add(x, parts);
 }
@@ -302,7 +302,8 @@ packed_restore(struct mend *m, struct vos_wanted *w, const struct vos_ext *x, ui
 	rc = vos_tx_end(m->pool, NULL, vos_move_in(m->pool, akey, x, m->fresh));
 	if (rc == 0)
 		vos_damage_left(m->pool, x->addr, vos_ext_bytes(x));
-	return rc == -DER_NONEXIST ? 0 : rc == -DER_NOSPACE ? -DER_DATA_LOSS : rc;
+	return rc == -DER_NONEXIST ? 0 : rc == -DER_NOSPACE ? -DER_DATA_LOSS
+							    : rc;
 }
 
 /** @x was found since the last yield, and has bytes in @blk. */

@@ -86,7 +86,8 @@ parcel_move_in(struct vos_pool *pool, struct vos_key_df *akey, const struct vos_
 	struct vos_evt     evt = vos_akey_evt(pool, akey);
 	struct fellows     f = {.addr = x->addr};
 	uint64_t           record = 0;
-	int rc = akey->type == VOS_AKEY_SINGLE ? fellow_add(x, &f) : evt_scan(&evt, seal->lo, seal->lo + seal->rec_nr, fellow_add, &f);
+	int                rc = akey->type == VOS_AKEY_SINGLE ? fellow_add(x, &f)
+							      : evt_scan(&evt, seal->lo, seal->lo + seal->rec_nr, fellow_add, &f);
 
 	if (rc == 0)
 		rc = f.list.nr == 0 ? -DER_NONEXIST : vos_parcel_put(&pool->space, seal, buf, 0, &record);

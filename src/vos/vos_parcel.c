@@ -24,7 +24,8 @@ vos_parcel_at(const struct umem *umem, uint64_t addr)
 		parcel.packed = (df->blk_off & VOS_PARCEL_PACKED) != 0;
 		parcel.addr = parcel.packed ? df->blk_off & ~VOS_PARCEL_PACKED : df->blk_off * BIO_BLOCK_BYTES;
 		parcel.blk_off = parcel.addr / BIO_BLOCK_BYTES;
-		parcel.blk_nr = align_up(parcel.addr % BIO_BLOCK_BYTES + parcel.seal->stored_bytes, BIO_BLOCK_BYTES) / BIO_BLOCK_BYTES;
+		parcel.blk_nr =
+			align_up(parcel.addr % BIO_BLOCK_BYTES + parcel.seal->stored_bytes, BIO_BLOCK_BYTES) / BIO_BLOCK_BYTES;
 	}
 	return parcel;
 }

@@ -40,7 +40,7 @@ akey_of(struct vos_pool *pool, const struct vos_wanted *w)
 struct search {
 	struct vos_pool   *pool;
 	daos_epoch_t       epoch;
-	const struct seal *seal; /**< NULL: any */
+	const struct seal *seal;  /**< NULL: any */
 	struct vos_ext     found; /**< a piece of it; addr 0: none */
 };
 

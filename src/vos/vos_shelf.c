@@ -24,18 +24,18 @@
 #include "vos/vos_heat.h"
 #include "vos/vos_pack.h"
 
-#define BEGIN_FREE_PCT    35u
-#define END_FREE_PCT      45u
-#define DATA_FREE_PCT     10u                   /**< is left to large values */
-#define SLICE_BYTES_MIN   (BIO_BLOCK_BYTES / 4) /**< less is not worth a block */
-#define LAP_PCT           1u                    /**< of the heap is worth a lap */
-#define YOUNG_SPAN        (1ULL << 37)          /**< 8.6 s of the hybrid clock */
-#define REST_LAPS         10u
-#define REST_NS_MIN       (100 * NSEC_PER_MSEC)
-#define AGE_NS            (10 * NSEC_PER_SEC) /**< a key counts as read for so long at least */
-#define WAIT_NS_MAX       (10 * NSEC_PER_SEC)
-#define LOG_PAUSE_NS      (1 * NSEC_PER_MSEC)
-#define LOG_PAUSE_NR_MAX  10000u
+#define BEGIN_FREE_PCT   35u
+#define END_FREE_PCT     45u
+#define DATA_FREE_PCT    10u                   /**< is left to large values */
+#define SLICE_BYTES_MIN  (BIO_BLOCK_BYTES / 4) /**< less is not worth a block */
+#define LAP_PCT          1u                    /**< of the heap is worth a lap */
+#define YOUNG_SPAN       (1ULL << 37)          /**< 8.6 s of the hybrid clock */
+#define REST_LAPS        10u
+#define REST_NS_MIN      (100 * NSEC_PER_MSEC)
+#define AGE_NS           (10 * NSEC_PER_SEC) /**< a key counts as read for so long at least */
+#define WAIT_NS_MAX      (10 * NSEC_PER_SEC)
+#define LOG_PAUSE_NS     (1 * NSEC_PER_MSEC)
+#define LOG_PAUSE_NR_MAX 10000u
 
 struct vos_sweep {
 	struct vos_gather gather;
@@ -208,7 +208,7 @@ static bool
 has_work(const struct vos_pool *pool)
 {
 	const struct vos_shelf *shelf = &pool->shelf;
-	bool wanted = shelf->waiter_nr > 0 || shelf->mode == VOS_SHELVE_ALWAYS ||
+	bool                    wanted = shelf->waiter_nr > 0 || shelf->mode == VOS_SHELVE_ALWAYS ||
 		      vos_heap_room(pool) < vos_heap_part(pool, END_FREE_PCT);
 
 	return wanted && !shelf->stop && pool->err == 0 && (shelf->sweep->gather.pos.has_cont || lap_is_due(pool)) &&

@@ -50,7 +50,7 @@ extern int vos_planted_bug;
 struct vos_space {
 	struct umem *umem;
 	struct vea  *vea;      /**< NULL: no data blob */
-	struct vos_btree_df *packs; /**< in the pool's root */
+	struct vos_btree_df *packs;    /**< in the pool's root */
 	int64_t	     tx_bytes; /**< value bytes the open transaction added, less those it removed */
 	uint64_t     tx_blk_nr; /**< blocks the open transaction freed */
 };

@@ -474,14 +474,23 @@ static void
 op_run(struct model *m)
 {
 	static void (*const fns[])(struct model *) = {
-	    [MODEL_UPDATE] = model_do_update,	  [MODEL_PUNCH] = model_do_punch,
-	    [MODEL_FETCH] = model_do_fetch,	  [MODEL_LIST] = model_do_list,
-	    [MODEL_QUERY] = model_do_query,	  [MODEL_VERSIONS] = model_do_versions,	  [MODEL_SNAPSHOT] = do_snapshot,
-	    [MODEL_AGGREGATE] = do_aggregate,	  [MODEL_GC] = do_gc,
-	    [MODEL_TX] = model_do_tx,		  [MODEL_TX_END] = model_do_tx_end,
-	    [MODEL_TX_TRIM] = model_do_tx_trim,	  [MODEL_TX_READ] = model_do_tx_read,
-	    [MODEL_SHELVE] = do_shelve,
-	    [MODEL_DISCARD] = do_discard,	  [MODEL_REOPEN] = do_reopen,		  [MODEL_CHECK] = all_check,
+		[MODEL_UPDATE] = model_do_update,
+		[MODEL_PUNCH] = model_do_punch,
+		[MODEL_FETCH] = model_do_fetch,
+		[MODEL_LIST] = model_do_list,
+		[MODEL_QUERY] = model_do_query,
+		[MODEL_VERSIONS] = model_do_versions,
+		[MODEL_SNAPSHOT] = do_snapshot,
+		[MODEL_AGGREGATE] = do_aggregate,
+		[MODEL_GC] = do_gc,
+		[MODEL_TX] = model_do_tx,
+		[MODEL_TX_END] = model_do_tx_end,
+		[MODEL_TX_TRIM] = model_do_tx_trim,
+		[MODEL_TX_READ] = model_do_tx_read,
+		[MODEL_SHELVE] = do_shelve,
+		[MODEL_DISCARD] = do_discard,
+		[MODEL_REOPEN] = do_reopen,
+		[MODEL_CHECK] = all_check,
 	};
 
 	m->rnd = m->op->seed;
@@ -529,11 +538,25 @@ model_make(uint64_t seed, struct model_op *ops, uint32_t nr)
 		enum model_kind kind;
 		uint32_t	weight;
 	} table[] = {
-	    {MODEL_UPDATE, 260}, {MODEL_PUNCH, 60},  {MODEL_FETCH, 160},   {MODEL_LIST, 90},
-	    {MODEL_QUERY, 70},	 {MODEL_VERSIONS, 30},	 {MODEL_SNAPSHOT, 16}, {MODEL_AGGREGATE, 24}, {MODEL_GC, 14},
-	    {MODEL_TX, 110},	 {MODEL_TX_END, 110},  {MODEL_TX_TRIM, 8},   {MODEL_TX_READ, 40},
-	    {MODEL_SHELVE, 30},
-	    {MODEL_DISCARD, 8},	  {MODEL_REOPEN, 5},	 {MODEL_POWER_LOSS, 8}, {MODEL_DEVICE_FAILS, 12}, {MODEL_CHECK, 13},
+		{MODEL_UPDATE, 260},
+		{MODEL_PUNCH, 60},
+		{MODEL_FETCH, 160},
+		{MODEL_LIST, 90},
+		{MODEL_QUERY, 70},
+		{MODEL_VERSIONS, 30},
+		{MODEL_SNAPSHOT, 16},
+		{MODEL_AGGREGATE, 24},
+		{MODEL_GC, 14},
+		{MODEL_TX, 110},
+		{MODEL_TX_END, 110},
+		{MODEL_TX_TRIM, 8},
+		{MODEL_TX_READ, 40},
+		{MODEL_SHELVE, 30},
+		{MODEL_DISCARD, 8},
+		{MODEL_REOPEN, 5},
+		{MODEL_POWER_LOSS, 8},
+		{MODEL_DEVICE_FAILS, 12},
+		{MODEL_CHECK, 13},
 	};
 	uint64_t state = seed * 0x632be59bd9b4e019ULL;
 	uint32_t total = 0;
