@@ -15,6 +15,7 @@ ult_crew_join(struct ult_xs *const *members, uint32_t nr)
 
 	self->crew = members;
 	self->crew_nr = nr;
+	self->crew_at = 0;
 }
 
 struct ult_xs *

@@ -384,8 +384,8 @@ void vos_ahead_cont(struct vos_ahead *a, struct vos_cont_df *cont, const daos_un
 
 /* ---- vos_lend.c ---- */
 
-/** If others wait here and another xstream is idle, that runs @slice while it returns true, a few times at most, on the heap as it is
- *  now. Should that change first, not at all. @slice only reads the trees. False: nothing was lent, and nothing has yielded. */
+/** If others wait here and another xstream is idle, that runs @slice while it returns true, a few times at most. It only
+ *  reads the trees, as they are now; should they change first, it does not run. False: nothing was lent, and nothing yielded. */
 MAY_YIELD bool vos_lend(struct vos_pool *pool, bool (*slice)(void *arg), void *arg);
 
 /* ---- reclaim (vos_gc.c) ---- */

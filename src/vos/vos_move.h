@@ -26,7 +26,7 @@ struct vos_bytes vos_move_loose(const struct vos_pool *pool, const struct vos_ex
 /** Those in packed blocks. */
 struct vos_bytes vos_move_packed(const struct vos_pool *pool, const struct vos_ext *x);
 
-/** Its loose bytes are at @addr of the data blob from here on, whose accounts are the caller's. Inside a transaction, as the next. */
+/** Its loose bytes are at @addr of the data blob from here on, whose accounts are the caller's. In a transaction, as the next. */
 int vos_move_out(struct vos_pool *pool, struct vos_key_df *akey, const struct vos_ext *x, uint64_t addr) MUST_CHECK;
 /** Its packed bytes, which are those at @buf, come into the heap. NONEXIST: it has changed. NOSPACE, NOMEM */
 int vos_move_in(struct vos_pool *pool, struct vos_key_df *akey, const struct vos_ext *x, const void *buf) MUST_CHECK;

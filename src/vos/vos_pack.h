@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * Packed blocks: blocks of the data blob that small values share (vos_shelf.c). A tree says how many bytes of each are in use, and
- * the block goes with the last of them. Pieces that are cut from a value divide its bytes among them, so cutting changes no account.
+ * the block goes with the last of them. Pieces that are cut from a value divide its bytes, so cutting changes no account.
  */
 #pragma once
 

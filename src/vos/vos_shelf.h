@@ -7,7 +7,7 @@
 /** With less of the heap free, all but what is being read goes, and nothing comes back. */
 #define VOS_SHELF_TIGHT_PCT 25u
 
-/** The free bytes of the heap, if at least a third of them will do for anything: keys cannot use the slots that values have left. */
+/** The free bytes of the heap, as far as a third of them will do for anything: keys cannot use the slots that values leave. */
 static inline uint64_t
 vos_heap_room(const struct vos_pool *pool)
 {

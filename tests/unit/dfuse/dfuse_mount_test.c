@@ -71,8 +71,8 @@ in(const char *name)
 }
 
 /**
- * Through a shared mapping of the file: @before is at @off (NULL: whatever), and @after is put there. Returns 0, the errno of mmap(),
- * or -1. In a child: the kernel waits for the mount with the address space locked, and the mount's threads are in ours.
+ * Through a shared mapping of the file: @before is at @off (NULL: whatever), and @after is put there. Returns 0, -1, or the errno
+ * of mmap(). In a child: the kernel waits for the mount with the address space locked, and the mount's threads are in ours.
  */
 static int
 mapped_change(int fd, size_t bytes, size_t off, const char *before, const char *after)

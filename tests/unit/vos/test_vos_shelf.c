@@ -20,11 +20,9 @@ struct value {
 	struct vos_wanted w;
 	d_iov_t           iov;
 	d_sg_list_t       sgl;
-	union {
-		struct seal seal;
-		uint8_t     room[SEAL_BYTES_MAX];
-	};
-	char bytes[BYTES];
+	struct seal      *seal;
+	uint8_t           seal_room[SEAL_BYTES_MAX];
+	char              bytes[BYTES];
 };
 
 /** Single values are whole. */
@@ -51,7 +49,8 @@ value_fill(struct value *v)
 
 	for (uint64_t i = 0; i < v->recx.rx_nr; i++)
 		v->bytes[i] = (char)((v->name + 1) * (v->recx.rx_idx + i + 1) * 0x9e3779b97f4a7c15ULL >> 56);
-	v->seal = (struct seal){.lo = v->recx.rx_idx,
+	v->seal = (struct seal *)v->seal_room;
+	*v->seal = (struct seal){.lo = v->recx.rx_idx,
 				.rec_nr = is_array ? v->recx.rx_nr : 1,
 				.rsize = v->w.iod.iod_size,
 				.stored_bytes = v->recx.rx_nr,
@@ -59,7 +58,7 @@ value_fill(struct value *v)
 				.akey_sum = seal_key_sum(&v->w.iod.iod_name),
 				.csum = DAOS_PROP_CO_CSUM_CRC32,
 				.bytes = seal_bytes_of(DAOS_PROP_CO_CSUM_CRC32, 0)};
-	assert_int_equal(seal_sum_set(&v->seal, v->bytes), 0);
+	assert_int_equal(seal_sum_set(v->seal, v->bytes), 0);
 }
 
 static int
@@ -70,7 +69,7 @@ put_part(struct rig *rig, uint64_t idx, daos_epoch_t epoch, daos_recx_t recx)
 	value_init(&v, idx, epoch, recx);
 	value_fill(&v);
 	if (idx % KIND_NR >= SEALED_SINGLE)
-		return vos_sealed_copy(rig->cont, &v.w, &(d_iov_t){&v.seal, v.seal.bytes, v.seal.bytes}, &v.sgl);
+		return vos_sealed_copy(rig->cont, &v.w, &(d_iov_t){v.seal, v.seal->bytes, v.seal->bytes}, &v.sgl);
 	return vos_obj_update(rig->cont, v.w.oid, epoch, 0, &v.w.dkey, 1, &v.w.iod, &v.sgl);
 }
 
@@ -268,7 +267,7 @@ other_read(void *arg, const struct vos_wanted *w, void *buf)
 	memcpy(&idx, w->dkey.iov_buf, sizeof(idx));
 	value_init(&v, idx, w->epoch, w->parcel_bytes == 0 && w->iod.iod_recxs != NULL ? *w->iod.iod_recxs : (daos_recx_t){0, BYTES});
 	value_fill(&v);
-	memcpy(w->parcel_bytes == 0 ? buf : mempcpy(buf, &v.seal, v.seal.bytes), v.bytes, v.recx.rx_nr);
+	memcpy(w->parcel_bytes == 0 ? buf : mempcpy(buf, v.seal, v.seal->bytes), v.bytes, v.recx.rx_nr);
 	return 0;
 }
 
