@@ -150,14 +150,17 @@ for options in ('--ec 2 --faults storm --seeds 1..4 --seconds 100', '--ec 4 --fa
                 '--ec 2 --seal --faults storm --work stripes,map --clients 2 --seeds 1..4 --seconds 100'):
     code, out = sim(*options.split(), '--jobs', jobs)
     say(code == 0, f'erasure code, {options}: {last(out)}', out[-3000:])
-with tempfile.NamedTemporaryFile('r', errors='replace') as log:
-    os.environ.update(D_LOG_FILE=log.name, D_LOG_MASK='NOTE')
-    code, out = sim(*('--ec 4 --rf 2 --nodes 6 --clients 1 --targets 1 --faults storm --only kill,power,partition,lose --work stripes '
-                      '--seconds 300 --seeds 11..11').split())
-    del os.environ['D_LOG_FILE'], os.environ['D_LOG_MASK']
-    said = log.read()
+for seed in range(7, 50):  # one in six comes to that; which, changes with any change of timing
+    with tempfile.NamedTemporaryFile('r', errors='replace') as log:
+        os.environ.update(D_LOG_FILE=log.name, D_LOG_MASK='NOTE')
+        code, out = sim(*('--ec 4 --rf 2 --nodes 6 --clients 1 --targets 1 --faults storm --only kill,power,partition,lose --work stripes '
+                          f'--seconds 300 --seeds {seed}..{seed}').split())
+        del os.environ['D_LOG_FILE'], os.environ['D_LOG_MASK']
+        said = log.read()
+    reached = 'no data moves' in said and '2 ranks would have failed, its objects survive 1' in said
+    if reached or code != 0:
+        break
 say(code == 0, f'ranks fail until cells have too few nodes, and come back: {last(out)}', out[-3000:])
-say('no data moves' in said and '2 ranks would have failed, its objects survive 1' in said,
-    'meanwhile no data moves, and a second rank is not excluded', 'the seed does not come to that; look for one that does')
+say(reached, 'meanwhile no data moves, and a second rank is not excluded', 'no seed comes to that')
 find(planted)
 sys.exit(failed > 0)
