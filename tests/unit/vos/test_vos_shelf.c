@@ -51,13 +51,13 @@ value_fill(struct value *v)
 		v->bytes[i] = (char)((v->name + 1) * (v->recx.rx_idx + i + 1) * 0x9e3779b97f4a7c15ULL >> 56);
 	v->seal = (struct seal *)v->seal_room;
 	*v->seal = (struct seal){.lo = v->recx.rx_idx,
-				.rec_nr = is_array ? v->recx.rx_nr : 1,
-				.rsize = v->w.iod.iod_size,
-				.stored_bytes = v->recx.rx_nr,
-				.dkey_sum = seal_key_sum(&v->w.dkey),
-				.akey_sum = seal_key_sum(&v->w.iod.iod_name),
-				.csum = DAOS_PROP_CO_CSUM_CRC32,
-				.bytes = seal_bytes_of(DAOS_PROP_CO_CSUM_CRC32, 0)};
+				 .rec_nr = is_array ? v->recx.rx_nr : 1,
+				 .rsize = v->w.iod.iod_size,
+				 .stored_bytes = v->recx.rx_nr,
+				 .dkey_sum = seal_key_sum(&v->w.dkey),
+				 .akey_sum = seal_key_sum(&v->w.iod.iod_name),
+				 .csum = DAOS_PROP_CO_CSUM_CRC32,
+				 .bytes = seal_bytes_of(DAOS_PROP_CO_CSUM_CRC32, 0)};
 	assert_int_equal(seal_sum_set(v->seal, v->bytes), 0);
 }
 
