@@ -32,7 +32,7 @@
 #define YOUNG_SPAN       (1ULL << 37)          /**< 8.6 s of the hybrid clock */
 #define REST_LAPS        10u
 #define REST_NS_MIN      (100 * NSEC_PER_MSEC)
-#define AGE_NS           (10 * NSEC_PER_SEC) /**< a key counts as read for so long at least */
+#define AGE_NS           (10 * NSEC_PER_SEC) /**< a key counts as read for so long, unless very many are */
 #define WAIT_NS_MAX      (10 * NSEC_PER_SEC)
 #define LOG_PAUSE_NS     (1 * NSEC_PER_MSEC)
 #define LOG_PAUSE_NR_MAX 10000u
@@ -208,11 +208,12 @@ static bool
 has_work(const struct vos_pool *pool)
 {
 	const struct vos_shelf *shelf = &pool->shelf;
-	bool                    wanted = shelf->waiter_nr > 0 || shelf->mode == VOS_SHELVE_ALWAYS ||
-		      vos_heap_room(pool) < vos_heap_part(pool, END_FREE_PCT);
 
-	return wanted && !shelf->stop && pool->err == 0 && (shelf->sweep->gather.pos.has_cont || lap_is_due(pool)) &&
-	       data_has_room(pool);
+	if (shelf->stop || pool->err != 0)
+		return false;
+	if (shelf->waiter_nr == 0 && shelf->mode != VOS_SHELVE_ALWAYS && vos_heap_room(pool) >= vos_heap_part(pool, END_FREE_PCT))
+		return false;
+	return (shelf->sweep->gather.pos.has_cont || lap_is_due(pool)) && data_has_room(pool);
 }
 
 static void
@@ -292,16 +293,14 @@ vos_shelf_kick(struct vos_pool *pool)
 		shelf->running = ult_create(NULL, ULT_POOL_GENERIC, sweeper_main, pool, 0, NULL) == 0;
 }
 
-/** False: the time is over. */
-MAY_YIELD static bool
+/** Until values have gone, the sweeper has ended, or the time is over. */
+MAY_YIELD static void
 slice_wait(struct vos_pool *pool, uint64_t ns)
 {
-	int rc;
-
 	ult_mutex_lock(&pool->lock);
-	rc = pool->shelf.running ? ult_cond_timedwait(&pool->shelf.moved, &pool->lock, ns) : 0;
+	if (pool->shelf.running)
+		(void)!ult_cond_timedwait(&pool->shelf.moved, &pool->lock, ns);
 	ult_mutex_unlock(&pool->lock);
-	return rc == 0;
 }
 
 MAY_YIELD bool
@@ -316,7 +315,7 @@ vos_shelf_wait(struct vos_pool *pool, uint64_t *until_ns)
 		return false;
 	shelf->waiter_nr++;
 	vos_shelf_kick(pool);
-	(void)slice_wait(pool, *until_ns - now);
+	slice_wait(pool, *until_ns - now);
 	shelf->waiter_nr--;
 	return shelf->out_nr != out_nr;
 }
@@ -340,7 +339,7 @@ vos_shelf_fini(struct vos_pool *pool)
 {
 	pool->shelf.stop = true;
 	while (pool->shelf.running)
-		(void)slice_wait(pool, ULT_WAIT_FOREVER);
+		slice_wait(pool, ULT_WAIT_FOREVER);
 	sweep_destroy(pool->shelf.sweep);
 	free(pool->shelf.heat);
 }
