@@ -98,12 +98,17 @@ ent_u64(const uint8_t *ent)
 static uint32_t
 node_bound_u64(const node_t *n, uint32_t stride, uint64_t want)
 {
-	uint32_t pos = 0, nr = n->nr;
+	const uint8_t *base = n->ents;
+	uint32_t       nr = n->nr;
 
-	/* By a mask: of a condition compilers make a branch, which random keys take the wrong way half of the time. */
-	for (; nr > 1; nr -= nr / 2)
-		pos += nr / 2 & -(uint32_t)(ent_u64(n->ents + (size_t)(pos + nr / 2 - 1) * stride) < want);
-	return pos + (nr & (ent_u64(n->ents + (size_t)pos * stride) < want));
+	while (nr > 1) {
+		uint32_t half = nr / 2;
+
+		base += ent_u64(base + (size_t)(half - 1) * stride) < want ? (size_t)half * stride : 0;
+		nr -= half;
+	}
+	base += nr == 1 && ent_u64(base) < want ? stride : 0;
+	return (base - n->ents) / stride;
 }
 
 /** First position whose entry is >= @key (> with @after). *ret_equal: that entry is @key itself. */

@@ -15,8 +15,6 @@
 #include "base/log.h"
 #include "vos/vos_internal.h"
 
-#define FIRST_RECORDS_BYTES 256u /**< behind a dkey's record lie those of its first akey and value, which are read next */
-
 enum vos_key_kind
 vos_dkey_kind(daos_unit_oid_t oid)
 {
@@ -135,8 +133,6 @@ key_cmp(const struct umem *u, const void *ent, const void *key)
 	if (p->kind == VOS_KEY_U64)
 		return 0;
 	k = umem_ptr(u, e->key);
-	for (size_t at = 64; at <= FIRST_RECORDS_BYTES; at += 64)
-		__builtin_prefetch((const char *)k + at);
 	c = memcmp(vos_key_bytes(k), p->buf, MIN_OF(k->key_bytes, p->bytes));
 	if (c != 0)
 		return c;
