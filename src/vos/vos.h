@@ -4,7 +4,7 @@
  * a single value or array extents, each at an epoch. Updates never overwrite: a fetch at epoch e sees
  * the newest value or extent pieces with epoch <= e that no punch at an epoch between hides.
  *
- * Everything here runs on the xstream that opened the pool. No global state.
+ * Everything here is called on the xstream that opened the pool, which may lend reading to others. No global state.
  */
 #pragma once
 

@@ -2,8 +2,8 @@
 /**
  * Checksums of values on the data blob. The heap has one CRC-32C for each block, in an array beside
  * the bitmap, set in the transaction that makes the block used. Reading is by whole blocks, so each
- * block that is read can be checked, whatever the values in it are cut into. Small values lie in the
- * heap, which the checksums of log and checkpoint cover.
+ * block that is read can be checked, whatever the values in it are cut into. Values in the
+ * heap are covered by the checksums of log and checkpoint.
  *
  * Invariant: of each block in use the checksum is that of what was written before the transaction
  * that made it used; it does not change before the block is freed and all its readers have gone, unless the block is mended

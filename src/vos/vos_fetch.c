@@ -344,6 +344,7 @@ plan_settle(struct plan *plan)
 		if (seq == umem_last_seq(pool->umem) && !needs_copies)
 			break;
 	}
+	D_ASSERT(rc != 0 || plan->dma <= io->dma_bytes);
 	/* Reading blocks yields, and copies of pages go at the end of the plan. */
 	io->direct = io->direct && io->run_nr == 0 && !io->has_parcels && plan->peek.nr == 0;
 	if (rc == 0 && plan->dram > 0 && !io->direct) {
