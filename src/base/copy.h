@@ -21,3 +21,11 @@ d_copy(void *to, const void *from, size_t bytes)
 		memcpy((char *)to + done, (const char *)from + done, part);
 	}
 }
+
+/** memset() for a few hundred bytes, where the compiler would take `rep stos', which needs 30 cycles to begin. */
+static inline void
+d_zero(void *to, size_t bytes)
+{
+	__asm__("" : "+r"(bytes));
+	memset(to, 0, bytes);
+}

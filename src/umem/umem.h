@@ -58,10 +58,31 @@ uint64_t umem_format_id(const struct umem *u);
 /** Checkpoints, so that the next open replays nothing. */
 MAY_YIELD void umem_close(struct umem *u);
 
+/** How a struct umem begins: an operation makes dozens of pointers, and while all is in memory none costs a call. */
+struct umem_front {
+	uint8_t *base;
+	uint64_t plain_bytes; /**< all of the heap's; 1 while pages that hold something may be absent */
+};
+void *umem_paged_ptr(const struct umem *u, umem_off_t off, bool is_index);
+
 /** From @off to the end of its allocation. Asserts the range; use umem_off_valid() on bytes from disk. */
-void *umem_ptr(const struct umem *u, umem_off_t off);
+static inline void *
+umem_ptr(const struct umem *u, umem_off_t off)
+{
+	const struct umem_front *front = (const struct umem_front *)u;
+
+	return LIKELY(off - 1 < front->plain_bytes - 1) ? front->base + off : umem_paged_ptr(u, off, false);
+}
+
 /** The same for what many keys are found through: the cache keeps it longer. */
-void *umem_index_ptr(const struct umem *u, umem_off_t off);
+static inline void *
+umem_index_ptr(const struct umem *u, umem_off_t off)
+{
+	const struct umem_front *front = (const struct umem_front *)u;
+
+	return LIKELY(off - 1 < front->plain_bytes - 1) ? front->base + off : umem_paged_ptr(u, off, true);
+}
+
 /** Only so many bytes of it. */
 void      *umem_range(const struct umem *u, umem_off_t off, size_t bytes);
 umem_off_t umem_off(const struct umem *u, const void *ptr);
@@ -71,7 +92,12 @@ uint32_t   umem_root_bytes(const struct umem *u);
 
 /* ---- pages that are absent ---- */
 /** May there be any? */
-bool umem_is_paged(const struct umem *u);
+static inline bool
+umem_is_paged(const struct umem *u)
+{
+	return ((const struct umem_front *)u)->plain_bytes == 1;
+}
+
 /**
  * Reads the heap as somebody is about to, changes nothing, and does not yield. What is absent is *blank* to it, all zeroes, and
  * offset 0 is such a place; it has to end all the same.

@@ -11,7 +11,7 @@
 uint32_t
 umem_guest_invite(struct umem *u)
 {
-	D_ASSERT(!u->paged && !u->tx.active);
+	D_ASSERT(!umem_is_paged(u) && !u->tx.active);
 	u->invited = true;
 	/* What the guest is going to read comes to it with the ticket. */
 	return (uint32_t)(atomic_load_explicit(&u->guests, memory_order_relaxed) / INVITATION);

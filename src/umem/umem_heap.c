@@ -218,7 +218,7 @@ heap_read_ahead(struct umem_heap *h, const struct heap_chunk *c, const d_list_t 
 {
 	const d_list_t *at = c->link.next;
 
-	for (uint32_t i = 0; h->u->paged && list != NULL && at != list && i < AHEAD_NR; i++, at = at->next) {
+	for (uint32_t i = 0; umem_is_paged(h->u) && list != NULL && at != list && i < AHEAD_NR; i++, at = at->next) {
 		uint64_t chunk = d_list_entry(at, struct heap_chunk, link) - h->chunks;
 
 		pages_read_ahead(h->u->pages, chunk * UMEM_CHUNK_BYTES, UMEM_CHUNK_BYTES);

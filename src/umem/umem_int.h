@@ -15,8 +15,8 @@ struct umem_table;
 
 struct umem {
 	uint8_t          *base;
+	uint64_t           plain_bytes; /**< struct umem_front ends here */
 	uint64_t          bytes;
-	bool               paged;   /**< pages that hold something may be absent */
 	bool               invited; /**< guests may be in */
 	struct umem_pages *pages;
 	struct umem_table *table; /**< NULL: volatile */
@@ -36,6 +36,10 @@ struct umem {
 	struct umem_carry *carry;  /**< NULL: the log has carried no data yet */
 	_Atomic uint64_t   guests; /**< umem_guest.c */
 };
+
+_Static_assert(offsetof(struct umem, base) == offsetof(struct umem_front, base) &&
+		       offsetof(struct umem, plain_bytes) == offsetof(struct umem_front, plain_bytes),
+	       "a heap begins with its front");
 
 /** If u->invited, before anything changes that a reader looks at. */
 void umem_guests_dismiss(struct umem *u);

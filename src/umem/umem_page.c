@@ -11,7 +11,7 @@
  *  1. A page is dropped only while no ULT runs that could have a pointer to it: by the cache's own ULT, or at the end of the scope
  *     that brought it. Pinned pages are not.
  *  2. Pages that are dirty, pinned, being written or have heat are present.
- *  3. Unless u->paged, all is present that an allocation has written, and pointers cost no look at the states.
+ *  3. Unless umem_is_paged(), all is present that an allocation has written, and pointers cost no look at the states.
  */
 #define D_LOGFAC LOG_FAC_UMEM
 
@@ -33,7 +33,7 @@ pages_owed(struct umem_pages *pg, int by)
 {
 	D_ASSERT(by >= 0 || pg->owed_nr > 0);
 	pg->owed_nr += by;
-	pg->u->paged = pg->owed_nr > 0 || pg->dropped || pg->cache->guards;
+	pg->u->plain_bytes = pg->owed_nr > 0 || pg->dropped || pg->cache->guards ? 1 : pg->u->bytes;
 }
 
 static void
@@ -229,15 +229,14 @@ ptr_slow(const struct umem *u, umem_off_t off, uint8_t heat)
 	return u->base + off;
 }
 
-static inline void *
-ptr_of(const struct umem *u, umem_off_t off, uint8_t heat)
+void *
+umem_paged_ptr(const struct umem *u, umem_off_t off, bool is_index)
 {
+	uint8_t  heat = is_index ? PAGE_HEAT_INDEX : PAGE_HEAT_ONCE;
 	uint8_t *state;
 
 	if (UNLIKELY(off - 1 >= u->bytes - 1))
 		return ptr_slow(u, off, heat);
-	if (LIKELY(!u->paged))
-		return u->base + off;
 	__builtin_prefetch(u->base + off); /* both are far away */
 	state = &u->pages->states[off >> u->pages->shift];
 	if (!(*state & PAGE_WHOLE))
@@ -245,18 +244,6 @@ ptr_of(const struct umem *u, umem_off_t off, uint8_t heat)
 	if ((*state & PAGE_HEAT) < heat)
 		*state = (*state & ~PAGE_HEAT) | heat;
 	return u->base + off;
-}
-
-void *
-umem_ptr(const struct umem *u, umem_off_t off)
-{
-	return ptr_of(u, off, PAGE_HEAT_ONCE);
-}
-
-void *
-umem_index_ptr(const struct umem *u, umem_off_t off)
-{
-	return ptr_of(u, off, PAGE_HEAT_INDEX);
 }
 
 void *
@@ -276,12 +263,6 @@ umem_off(const struct umem *u, const void *ptr)
 		return off;
 	D_ASSERT(sees_blanks(u->pages));
 	return UMEM_NULL;
-}
-
-bool
-umem_is_paged(const struct umem *u)
-{
-	return u->paged;
 }
 
 int
@@ -364,6 +345,7 @@ pages_create(struct umem *u, uint32_t page_bytes, struct umem_cache *cache)
 		return -DER_NOMEM;
 	u->pages = pg;
 	pg->u = u;
+	u->plain_bytes = u->bytes;
 	cache_init(&pg->own_cache, UINT64_MAX / 2);
 	pg->cache = cache != NULL ? cache : &pg->own_cache;
 	d_list_add_tail(&pg->link, &pg->cache->heaps);

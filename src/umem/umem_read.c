@@ -366,7 +366,7 @@ umem_is_warm(struct umem *u, umem_look_t fn, void *arg)
 {
 	struct page_look look;
 
-	if (!u->paged)
+	if (!umem_is_paged(u))
 		return true;
 	look_run(u->pages, &look, fn, arg);
 	for (uint32_t i = 0; i < look.read_nr; i++)
@@ -410,7 +410,7 @@ umem_peek_end(struct umem *u, struct umem_peek *peek)
 MAY_YIELD int
 umem_warm(struct umem *u, umem_look_t fn, void *arg)
 {
-	if (u->paged)
+	if (umem_is_paged(u))
 		return umem_peek(u, NULL, fn, arg);
 	cache_wait(u->pages->cache);
 	return umem_sight(u);

@@ -97,94 +97,124 @@ umem_tx_begin(struct umem *u)
 	if (UNLIKELY(u->invited))
 		umem_guests_dismiss(u);
 	tx->active     = true;
-	memset(tx->seen, 0, sizeof(tx->seen));
+	tx->seen_map = 0;
 	tx->range_nr   = 0;
 	tx->undo_bytes = 0;
 	tx->op_nr      = 0;
 	tx->free_nr    = 0;
 	tx->data_nr    = 0;
 	tx->fresh_nr = 0;
+	tx->fresh = (struct tx_seen){0};
 	tx->tray_words = NULL;
 }
 
-static struct tx_seen *
-seen_of(struct umem_tx *tx, uint64_t off)
+static uint32_t
+seen_idx(uint64_t off)
 {
-	return &tx->seen[(off / TX_SEEN_LINE * TX_SEEN_MIX >> 32) % TX_SEEN_NR];
+	return off / TX_SEEN_LINE * TX_SEEN_MIX >> (64 - TX_SEEN_BITS);
+}
+
+/** Of the line that @at is in. */
+static void
+seen_set(struct umem_tx *tx, uint64_t at, uint64_t off, uint64_t len)
+{
+	tx->seen[seen_idx(at)] = (struct tx_seen){off, off + len};
+	tx->seen_map |= 1ULL << seen_idx(at);
 }
 
 static void
 note_range(struct umem_tx *tx, uint64_t off, uint64_t len, uint64_t undo)
 {
 	tx->ranges[tx->range_nr++] = (struct tx_range){off, len, undo};
-	*seen_of(tx, off)          = (struct tx_seen){off, off + len};
+	seen_set(tx, off, off, len);
 }
 
 /** Is it known that the range is inside one noted? Not to know costs noting it twice. */
-static bool
+static inline bool
 is_covered(struct umem_tx *tx, uint64_t off, uint64_t len)
 {
-	const struct tx_seen *seen = seen_of(tx, off);
+	const struct tx_seen *seen = &tx->seen[seen_idx(off)];
 
-	return off >= seen->off && off + len <= seen->end;
+	if (off >= tx->fresh.off && off + len <= tx->fresh.end)
+		return true;
+	return (tx->seen_map >> seen_idx(off) & 1) && off >= seen->off && off + len <= seen->end;
+}
+
+/** There is room for it. */
+static inline void
+range_keep(struct umem *u, uint64_t off, size_t bytes)
+{
+	struct umem_tx *tx = &u->tx;
+	uint8_t        *undo = tx->undo + tx->undo_bytes;
+
+	note_range(tx, off, bytes, tx->undo_bytes);
+	tx->undo_bytes += bytes;
+	memcpy(undo, u->base + off, bytes);
 }
 
 __attribute__((noinline)) static int
 range_add(struct umem *u, uint64_t off, size_t bytes)
 {
 	struct umem_tx *tx = &u->tx;
-	uint8_t        *undo;
 	int             rc;
 
-	if (UNLIKELY(u->paged) && !pages_have(u->pages, off, bytes))
+	if (umem_is_paged(u) && !pages_have(u->pages, off, bytes))
 		return u->err;
 	rc = grow32((void **)&tx->ranges, tx->range_nr, 1, &tx->range_cap, sizeof(*tx->ranges));
 	if (rc == 0)
 		rc = grow((void **)&tx->undo, tx->undo_bytes, bytes, tx->undo_cap, 1, &tx->undo_cap);
-	if (rc != 0)
-		return rc;
-	undo = tx->undo + tx->undo_bytes;
-	note_range(tx, off, bytes, tx->undo_bytes);
-	tx->undo_bytes += bytes;
-	memcpy(undo, u->base + off, bytes);
-	return 0;
+	if (rc == 0)
+		range_keep(u, off, bytes);
+	return rc;
 }
 
-/** Half of the calls find their range noted. */
+/** Half of the calls find their range noted, and most others are for one word. */
 int
 umem_tx_add(struct umem *u, void *ptr, size_t bytes)
 {
-	uint64_t off = (uint8_t *)ptr - u->base;
+	struct umem_tx *tx = &u->tx;
+	uint64_t        off = (uint8_t *)ptr - u->base;
 
-	D_ASSERT(u->tx.active);
+	D_ASSERT(tx->active);
 	if (UNLIKELY(u->err != 0))
 		return u->err;
 	D_ASSERT(off < u->bytes && bytes <= u->bytes - off);
-	return bytes == 0 || is_covered(&u->tx, off, bytes) ? 0 : range_add(u, off, bytes);
+	if (bytes == 0 || is_covered(tx, off, bytes))
+		return 0;
+	if (bytes != sizeof(uint64_t) || umem_is_paged(u) || tx->range_nr == tx->range_cap || tx->undo_bytes + bytes > tx->undo_cap)
+		return range_add(u, off, bytes);
+	range_keep(u, off, sizeof(uint64_t));
+	return 0;
+}
+
+__attribute__((noinline)) static int
+fresh_add(struct umem_tx *tx, uint64_t off, size_t bytes)
+{
+	struct tx_seen last = tx->fresh;
+	int            rc = grow32((void **)&tx->ranges, tx->range_nr, 1, &tx->range_cap, sizeof(*tx->ranges));
+
+	if (rc != 0)
+		return rc;
+	/* All parts of small things made are going to be set. */
+	for (uint64_t at = align_down(last.off, TX_SEEN_LINE); at < MIN_OF(last.end, last.off + TX_FRESH_BYTES); at += TX_SEEN_LINE)
+		seen_set(tx, at, last.off, last.end - last.off);
+	tx->ranges[tx->range_nr++] = (struct tx_range){off, bytes, TX_NO_UNDO};
+	tx->fresh_nr = tx->range_nr;
+	tx->fresh = (struct tx_seen){off, off + bytes};
+	return 0;
 }
 
 int
 umem_tx_fresh(struct umem *u, void *ptr, size_t bytes)
 {
-	struct umem_tx *tx  = &u->tx;
+	struct umem_tx *tx = &u->tx;
 	uint64_t        off = (uint8_t *)ptr - u->base;
-	struct tx_range *range = tx->fresh_nr == 0 ? NULL : &tx->ranges[tx->fresh_nr - 1];
 
 	D_ASSERT(tx->active && off % 8 == 0);
-	if (range != NULL && off - (range->off + range->len) <= TX_GAP_BYTES) { /* as the records of a key follow each other */
-		range->len = off + bytes - range->off;
-	} else {
-		int rc = grow32((void **)&tx->ranges, tx->range_nr, 1, &tx->range_cap, sizeof(*tx->ranges));
-
-		if (rc != 0)
-			return rc;
-		range = &tx->ranges[tx->range_nr++];
-		*range = (struct tx_range){off, bytes, TX_NO_UNDO};
-		tx->fresh_nr = tx->range_nr;
-	}
-	/* All parts of small things made are going to be set. */
-	for (uint64_t at = align_down(off, TX_SEEN_LINE); at < off + MIN_OF(bytes, TX_FRESH_BYTES); at += TX_SEEN_LINE)
-		*seen_of(tx, at) = (struct tx_seen){range->off, range->off + range->len};
+	if (tx->fresh_nr == 0 || off - tx->fresh.end > TX_GAP_BYTES)
+		return fresh_add(tx, off, bytes);
+	tx->fresh.end = off + bytes; /* as the records of a key follow each other */
+	tx->ranges[tx->fresh_nr - 1].len = tx->fresh.end - tx->fresh.off;
 	return 0;
 }
 

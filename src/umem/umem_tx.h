@@ -22,8 +22,8 @@ struct tx_end {
 	void    *arg;
 };
 
-/** What is noted already of the cache lines with one hash: the last range that began there, or fresh memory. */
-#define TX_SEEN_NR   32u
+/** What is noted already of the cache lines with one hash: the last range that began there, or earlier fresh memory. */
+#define TX_SEEN_BITS 6u
 #define TX_SEEN_LINE 64u
 struct tx_seen {
 	uint64_t off;
@@ -32,13 +32,15 @@ struct tx_seen {
 
 struct umem_tx {
 	bool             active;
-	struct tx_seen   seen[TX_SEEN_NR];
+	uint64_t          seen_map; /**< which of them are of this transaction */
+	struct tx_seen    seen[1U << TX_SEEN_BITS];
 	const uint64_t   *tray_words; /**< those that were noted last, with their chunk's entry */
 	umem_off_t        tray_last;  /**< the last allocation in a tray, */
 	uint32_t          tray_end;   /**< and the granule behind it */
 	struct tx_range *ranges;
 	uint32_t         range_nr, range_cap;
-	uint32_t          fresh_nr; /**< ranges up to the last one of umem_tx_fresh() */
+	uint32_t          fresh_nr; /**< ranges up to the last one of umem_tx_fresh(), */
+	struct tx_seen    fresh;    /**< which is this */
 	uint8_t         *undo;
 	uint64_t         undo_bytes, undo_cap;
 	struct heap_op  *ops;

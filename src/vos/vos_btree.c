@@ -55,7 +55,7 @@ child_at(const struct vos_btree *t, node_t *n, uint32_t pos)
 	return umem_index_ptr(t->umem, off);
 }
 
-static node_t *
+static inline node_t *
 root_node(const struct vos_btree *t)
 {
 	if (t->df->depth == 0)
@@ -94,49 +94,48 @@ ent_u64(const uint8_t *ent)
 	return v;
 }
 
-/** First position whose entry's leading number is >= @want: a binary search without branches. */
-static uint32_t
-node_bound_u64(const node_t *n, uint32_t stride, uint64_t want)
+/** First position whose entry's leading number is >= @want, in a node that has some: a binary search without branches. */
+static inline uint32_t
+node_bound_u64(const node_t *n, size_t stride, uint64_t want)
 {
-	const uint8_t *base = n->ents;
-	uint32_t       nr = n->nr;
+	size_t pos = 0, nr = n->nr;
 
 	while (nr > 1) {
-		uint32_t half = nr / 2;
+		size_t half = nr / 2;
 
-		base += ent_u64(base + (size_t)(half - 1) * stride) < want ? (size_t)half * stride : 0;
+		pos += ent_u64(n->ents + (pos + half - 1) * stride) < want ? half : 0;
 		nr -= half;
 	}
-	base += nr == 1 && ent_u64(base) < want ? stride : 0;
-	return (base - n->ents) / stride;
+	return pos + (ent_u64(n->ents + pos * stride) < want);
 }
 
 /** First position whose entry is >= @key (> with @after). *ret_equal: that entry is @key itself. */
-static uint32_t
-node_bound(const struct vos_btree *t, node_t *n, const void *key, bool after, bool *ret_equal)
+__attribute__((always_inline)) static inline uint32_t
+node_bound(const struct vos_btree *t, const node_t *n, size_t stride, const void *key, bool after, bool *ret_equal)
 {
 	uint32_t lo = 0;
 	uint32_t hi = n->nr;
 
 	*ret_equal = false;
-	if (t->cls->u64_first) {
-		uint32_t stride = ent_stride(t, n);
+	if (t->cls->u64_first && hi > 1) {
 		uint64_t want = ent_u64(key);
 
 		lo = node_bound_u64(n, stride, want);
-		for (hi = lo; hi < n->nr && ent_u64(n->ents + (size_t)hi * stride) == want;)
+		for (hi = lo; hi < n->nr && ent_u64(n->ents + hi * stride) == want;)
 			hi++;
 	}
 	while (lo < hi) {
 		uint32_t mid = (lo + hi) / 2;
-		int	 c = t->cls->cmp(t->umem, ent_at(t, n, mid), key);
+		int      c = t->cls->cmp(t->umem, n->ents + mid * stride, key);
 
-		if (c < 0 || (after && c == 0)) {
-			lo = mid + 1;
-		} else {
-			hi = mid;
-			*ret_equal = c == 0;
+		if (c == 0) { /* no other is */
+			*ret_equal = !after;
+			return mid + after;
 		}
+		if (c < 0)
+			lo = mid + 1;
+		else
+			hi = mid;
 	}
 	return lo;
 }
@@ -145,37 +144,36 @@ node_bound(const struct vos_btree *t, node_t *n, const void *key, bool after, bo
 
 /** A search touches lines all over a node, one after the other: fetch them at once. */
 static void
-node_prefetch(const struct vos_btree *t, const node_t *n, bool leaf)
+node_prefetch(const node_t *n, size_t ents_bytes)
 {
-	const char *at = (const char *)n;
-	const char *end = at + sizeof(*n) + t->cls->order * (leaf ? t->cls->ent_bytes : t->cls->key_bytes + sizeof(umem_off_t));
-
-	for (; at < end; at += CACHE_LINE)
+	for (const uint8_t *at = (const uint8_t *)n; at < n->ents + ents_bytes; at += 2 * CACHE_LINE) {
 		__builtin_prefetch(at);
+		__builtin_prefetch(at + CACHE_LINE);
+	}
 }
 
 /** Path to the leaf position where @key is or would go; pos may be the leaf's nr. True: without @after, it is there. */
 static bool
 path_find(const struct vos_btree *t, const void *key, bool after, struct vos_btree_cur *cur)
 {
-	node_t	*n = root_node(t);
-	bool     equal = false;
-	uint32_t i;
+	size_t   stride = t->cls->key_bytes + sizeof(umem_off_t);
+	uint32_t last = t->df->depth - 1;
+	node_t  *n = root_node(t);
+	bool     equal;
 
-	cur->depth = t->df->depth;
-	D_ASSERT(cur->depth <= VOS_BTREE_DEPTH_MAX);
-	for (i = 0; i < cur->depth; i++) {
-		uint32_t pos = node_bound(t, n, key, n->leaf ? after : true, &equal);
+	D_ASSERT(last < VOS_BTREE_DEPTH_MAX);
+	cur->depth = last + 1;
+	for (uint32_t i = 0; i < last; i++) {
+		uint32_t pos = node_bound(t, n, stride, key, true, &equal);
 
-		if (!n->leaf && pos > 0)
-			pos--;
+		pos -= pos > 0;
 		cur->lvl[i].node = n;
 		cur->lvl[i].pos = pos;
-		if (!n->leaf) {
-			n = child_at(t, n, pos);
-			node_prefetch(t, n, i + 2 == cur->depth);
-		}
+		n = umem_index_ptr(t->umem, ent_u64(n->ents + (pos + 1) * stride - sizeof(umem_off_t)));
+		node_prefetch(n, t->cls->order * (i + 1 == last ? t->cls->ent_bytes : stride));
 	}
+	cur->lvl[last].node = n;
+	cur->lvl[last].pos = node_bound(t, n, t->cls->ent_bytes, key, after, &equal);
 	return equal;
 }
 
@@ -226,17 +224,14 @@ vos_btree_prev(const struct vos_btree *t, struct vos_btree_cur *cur)
 	return NULL;
 }
 
-void *
-vos_btree_probe(const struct vos_btree *t, enum vos_btree_op op, const void *key,
-		struct vos_btree_cur *cur)
+__attribute__((noinline)) static void *
+tree_search(const struct vos_btree *t, enum vos_btree_op op, const void *key, struct vos_btree_cur *cur)
 {
 	struct vos_btree_cur own;
 	node_t		    *leaf;
 	uint32_t	     pos;
 	bool                 equal;
 
-	if (t->df->depth == 0)
-		return NULL;
 	if (cur == NULL)
 		cur = &own;
 	if (op == VOS_BTREE_FIRST || op == VOS_BTREE_LAST) {
@@ -250,7 +245,7 @@ vos_btree_probe(const struct vos_btree *t, enum vos_btree_op op, const void *key
 		return NULL;
 	switch (op) {
 	case VOS_BTREE_EQ:
-		return equal ? ent_at(t, leaf, pos) : NULL;
+		return equal ? leaf->ents + (size_t)pos * t->cls->ent_bytes : NULL;
 	case VOS_BTREE_LE:
 	case VOS_BTREE_LT:
 		return vos_btree_prev(t, cur);
@@ -259,6 +254,26 @@ vos_btree_probe(const struct vos_btree *t, enum vos_btree_op op, const void *key
 			return ent_at(t, leaf, pos);
 		return vos_btree_next(t, cur);
 	}
+}
+
+/** Most trees are a dkey's akeys, and have no entry or one. */
+void *
+vos_btree_probe(const struct vos_btree *t, enum vos_btree_op op, const void *key, struct vos_btree_cur *cur)
+{
+	node_t *n;
+	int     c;
+
+	if (t->df->depth == 0)
+		return NULL;
+	if (op != VOS_BTREE_EQ || t->df->nr != 1 || t->df->depth != 1 || UNLIKELY((n = root_node(t))->nr != 1))
+		return tree_search(t, op, key, cur);
+	c = t->cls->cmp(t->umem, n->ents, key);
+	if (cur != NULL) {
+		cur->depth = 1;
+		cur->lvl[0].node = n;
+		cur->lvl[0].pos = c < 0;
+	}
+	return c == 0 ? n->ents : NULL;
 }
 
 /* ---- inserting ---- */

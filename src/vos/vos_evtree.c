@@ -88,7 +88,8 @@ evt_hist_tree(const struct vos_evt *t)
 void
 vos_ext_list_fini(struct vos_ext_list *l)
 {
-	free(l->exts);
+	if (!l->borrowed)
+		free(l->exts);
 	memset(l, 0, sizeof(*l));
 }
 
@@ -97,10 +98,13 @@ vos_ext_list_add(struct vos_ext_list *l, const struct vos_ext *ext)
 {
 	if (l->nr == l->cap) {
 		uint32_t	cap = l->cap == 0 ? 8 : l->cap * 2;
-		struct vos_ext *exts = realloc(l->exts, cap * sizeof(*exts));
+		struct vos_ext *exts = realloc(l->borrowed ? NULL : l->exts, cap * sizeof(*exts));
 
 		if (exts == NULL)
 			return -DER_NOMEM;
+		if (l->borrowed)
+			memcpy(exts, l->exts, l->nr * sizeof(*exts));
+		l->borrowed = false;
 		l->exts = exts;
 		l->cap = cap;
 	}

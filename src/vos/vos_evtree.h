@@ -32,6 +32,7 @@ struct vos_ext_list {
 	struct vos_ext *exts;
 	uint32_t	nr;
 	uint32_t	cap;
+	bool            borrowed; /**< exts is the caller's room for the first @cap */
 };
 void vos_ext_list_fini(struct vos_ext_list *l);
 int  vos_ext_list_add(struct vos_ext_list *l, const struct vos_ext *ext) MUST_CHECK;

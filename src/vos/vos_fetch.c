@@ -90,7 +90,8 @@ plan_recx(struct vos_io *io, unsigned idx, struct vos_key_df *akey, const struct
 	  const daos_recx_t *recx)
 {
 	struct vos_evt	    evt = vos_akey_evt(io->cont->pool, akey);
-	struct vos_ext_list list = {0};
+	struct vos_ext      few[VOS_IO_INLINE];
+	struct vos_ext_list list = {.exts = few, .cap = ARRAY_NR(few), .borrowed = true};
 	uint64_t	    at = recx->rx_idx;
 	uint64_t	    end = recx->rx_idx + recx->rx_nr;
 	uint32_t	    i;
@@ -596,10 +597,11 @@ MAY_YIELD int
 vos_fetch_cond_begin(struct vos_cont *cont, const struct vos_cond *cond, bool direct,
 		     struct vos_io **ret_io)
 {
-	struct plan    plan = {0};
+	struct plan    plan;
 	struct vos_io *io;
 	int	       rc;
 
+	d_zero(&plan, sizeof(plan));
 	vos_cont_check_dram(cont);
 	rc = fetch_new(cont, cond, &io);
 	if (rc != 0)

@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include "base/copy.h"
 #include "base/log.h"
 #include "bio/bio.h"
 #include "vos/vos_io.h"
@@ -58,7 +59,7 @@ vos_io_new(struct vos_cont *cont, const struct vos_cond *cond, struct vos_io **r
 	io = malloc(sizeof(*io) + cond->nr * sizeof(*io->sgls));
 	if (io == NULL)
 		return -DER_NOMEM;
-	memset(io, 0, offsetof(struct vos_io, seg_inline));
+	d_zero(io, offsetof(struct vos_io, seg_inline));
 	memset(io + 1, 0, cond->nr * sizeof(*io->sgls));
 	io->sgls = (d_sg_list_t *)(io + 1);
 	io->cond = *cond;
@@ -67,6 +68,14 @@ vos_io_new(struct vos_cont *cont, const struct vos_cond *cond, struct vos_io **r
 	vos_cont_get(cont);
 	*ret_io = io;
 	return 0;
+}
+
+/** A small operation has none of its arrays from malloc(), and is spared the calls. */
+static void
+array_free(void *array, const void *own)
+{
+	if (array != NULL && array != own)
+		free(array);
 }
 
 void
@@ -79,17 +88,13 @@ vos_io_free(struct vos_io *io)
 		vea_cancel(pool->space.vea, &io->reserved);
 	if (io->dma != NULL)
 		bio_buf_put(pool->store->ctx, io->dma, io->dma_bytes);
-	free(io->dram);
-	free(io->blk_crcs);
-	if (io->iovs != io->iov_inline)
-		free(io->iovs);
-	if (io->segs != io->seg_inline)
-		free(io->segs);
-	if (io->rsizes != io->rsize_inline)
-		free(io->rsizes);
-	if (io->pieces != io->piece_inline)
-		free(io->pieces);
-	free(io->runs);
+	array_free(io->dram, NULL);
+	array_free(io->blk_crcs, NULL);
+	array_free(io->iovs, io->iov_inline);
+	array_free(io->segs, io->seg_inline);
+	array_free(io->rsizes, io->rsize_inline);
+	array_free(io->pieces, io->piece_inline);
+	array_free(io->runs, NULL);
 	vos_cont_close(io->cont);
 	free(io);
 }
@@ -120,8 +125,7 @@ vos_io_grow(void **array, uint32_t nr, uint32_t *cap, size_t elem_bytes, void *o
 d_iov_t *
 vos_io_iovs(struct vos_io *io, uint32_t nr)
 {
-	if (io->iovs != NULL && io->iovs != io->iov_inline)
-		free(io->iovs);
+	array_free(io->iovs, io->iov_inline);
 	io->iovs = nr <= VOS_IO_INLINE ? io->iov_inline : malloc(nr * sizeof(*io->iovs));
 	return io->iovs;
 }

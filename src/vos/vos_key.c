@@ -143,7 +143,15 @@ static int
 oid_cmp(const struct umem *u, const void *ent, const void *key)
 {
 	(void)u;
-	return memcmp(ent, key, sizeof(daos_unit_oid_t));
+	for (size_t at = 0; at < sizeof(daos_unit_oid_t); at += sizeof(uint64_t)) { /* the order of memcmp() */
+		uint64_t a, b;
+
+		memcpy(&a, (const char *)ent + at, sizeof(a));
+		memcpy(&b, (const char *)key + at, sizeof(b));
+		if (a != b)
+			return be64toh(a) < be64toh(b) ? -1 : 1;
+	}
+	return 0;
 }
 
 static int
