@@ -130,3 +130,15 @@ cont_tgts_snaps(struct pool_svc *svc, const uuid_t cont, struct cont_snaps snaps
 	uuid_copy(in.cont.b, cont);
 	return cast_all(&cast, CONT_TGT_SNAPS, &in, sizeof(in));
 }
+
+/** A list of snapshots without a version means that; to releases without leases it is an old one. */
+MAY_YIELD void
+cont_tgts_recall(struct pool_svc *svc, const uuid_t cont)
+{
+	struct cast              cast = {.svc = svc, .what = "recalling leases", .again = true};
+	struct cont_tgt_snaps_in in = {0};
+
+	uuid_copy(in.pool.b, svc->ps_rsvc.rs_uuid);
+	uuid_copy(in.cont.b, cont);
+	(void)!cast_all(&cast, CONT_TGT_SNAPS, &in, sizeof(in));
+}

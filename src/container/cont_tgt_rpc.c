@@ -117,7 +117,10 @@ snaps_one(struct cont_tgt *tgt, const void *vin)
 {
 	const struct cont_tgt_snaps_in *in = vin;
 
-	return cont_tgt_set_snaps(tgt, in->cont.b, in->snaps);
+	if (in->snaps.version != 0)
+		return cont_tgt_set_snaps(tgt, in->cont.b, in->snaps);
+	ds_pool_recall(tgt->pool, in->cont.b);
+	return 0;
 }
 
 MAY_YIELD void

@@ -7,6 +7,7 @@
  * empty any more its name is put back.
  */
 #include "dfs/dfs_charge.h"
+#include "dfs/dfs_lease.h"
 
 #define LIST_NR_MAX 1024
 
@@ -23,9 +24,9 @@ list_names(dfs_obj_t *obj, daos_handle_t th, daos_anchor_t *anchor, uint32_t *nr
 	char             name[DFS_MAX_NAME + 1];
 	d_iov_t          iov;
 	d_sg_list_t      sgl = {.sg_nr = 1, .sg_iovs = &iov};
-	int              rc  = ENOMEM;
+	int              rc = kds == NULL || buf == NULL ? ENOMEM : dfs_kept_send(obj->dfs, obj->oid);
 
-	if (kds != NULL && buf != NULL) {
+	if (rc == 0) {
 		d_iov_set(&iov, buf, buf_bytes);
 		rc = daos_der2errno(
 			daos_obj_list_dkey(obj->oh, th, &found, kds, &sgl, anchor, NULL));
@@ -224,6 +225,12 @@ dfs_dir_is_empty(dfs_t *dfs, daos_handle_t th, daos_obj_id_t oid, bool *ret_empt
 int
 dfs_gone_destroy(dfs_t *dfs, const struct dfs_gone *gone)
 {
+	return gone->found && dfs_kept_destroy(dfs, gone) == 0 ? 0 : dfs_gone_punch(dfs, gone);
+}
+
+int
+dfs_gone_punch(dfs_t *dfs, const struct dfs_gone *gone)
+{
 	daos_handle_t oh;
 	int           rc;
 
@@ -305,11 +312,17 @@ dfs_unlink(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t type, struct 
 		rc = dfs_name_check(name);
 	if (rc == 0)
 		rc = dfs_write_check(dfs);
+	if (rc == 0)
+		rc = dfs_kept_unlink(parent, name, type, ret_gone);
+	if (rc != DFS_NOT_KEPT)
+		return rc;
 	u.parent = parent;
+	rc = dfs_kept_enter(dfs, parent->oid, name, DFS_USE_NAME);
 	if (rc == 0)
 		rc = dfs_tx_run_in(parent, parent, unlink_tx, &u);
 	if (rc == 0 && type == S_IFDIR)
 		rc = look_again(&u);
+	dfs_kept_leave(dfs, parent->oid, DFS_USE_NAME, rc);
 	dfs_image_free(u.image);
 	if (rc == 0)
 		*ret_gone = u.gone;
@@ -358,7 +371,7 @@ dfs_remove(dfs_t *dfs, dfs_obj_t *parent, const char *name, bool force, daos_obj
 	if (rc == 0)
 		rc = dfs_write_check(dfs);
 	if (rc == 0)
-		rc = dfs_entry_fetch(parent->oh, name, false, &entry);
+		rc = dfs_kept_fetch(parent, name, false, &entry);
 	if (rc != 0)
 		return rc;
 	type = S_ISDIR(entry.mode) ? S_IFDIR : 0;

@@ -119,6 +119,12 @@ dfs_entry_fetch_raw(daos_handle_t parent_oh, const char *name, uint8_t ret_bytes
 int
 dfs_entry_insert(daos_handle_t parent_oh, const char *name, const struct dfs_entry *entry)
 {
+	return dfs_entry_insert_tx(parent_oh, DAOS_TX_NONE, name, entry);
+}
+
+int
+dfs_entry_insert_tx(daos_handle_t parent_oh, daos_handle_t th, const char *name, const struct dfs_entry *entry)
+{
 	uint8_t     bytes[DFS_INODE_BYTES];
 	bool        link = S_ISLNK(entry->mode);
 	daos_iod_t  iods[2];
@@ -134,8 +140,7 @@ dfs_entry_insert(daos_handle_t parent_oh, const char *name, const struct dfs_ent
 		single_iod(&iods[1], DFS_SLINK_AKEY, entry->size);
 		sgl_set(&sgls[1], &iovs[1], entry->value, entry->size);
 	}
-	return daos_der2errno(daos_obj_update(parent_oh, DAOS_TX_NONE, DAOS_COND_DKEY_INSERT, &dkey,
-					      link ? 2 : 1, iods, sgls, NULL));
+	return daos_der2errno(daos_obj_update(parent_oh, th, DAOS_COND_DKEY_INSERT, &dkey, link ? 2 : 1, iods, sgls, NULL));
 }
 
 int
@@ -224,12 +229,12 @@ dfs_tx_run(dfs_t *dfs, int (*fn)(daos_handle_t th, void *arg), void *arg)
 	return tx_run(dfs, fn, arg, &ignored);
 }
 
-static void
-note_change(dfs_obj_t *dir, daos_epoch_t epoch)
+void
+dfs_obj_note_change(dfs_obj_t *obj, daos_epoch_t epoch)
 {
-	daos_epoch_t seen = dir->tx_at;
+	daos_epoch_t seen = obj->tx_at;
 
-	while (seen < epoch && !atomic_compare_exchange_weak(&dir->tx_at, &seen, epoch))
+	while (seen < epoch && !atomic_compare_exchange_weak(&obj->tx_at, &seen, epoch))
 		;
 }
 
@@ -239,8 +244,8 @@ dfs_tx_run_in(dfs_obj_t *dir1, dfs_obj_t *dir2, int (*fn)(daos_handle_t th, void
 	daos_epoch_t epoch = 0;
 	int          rc = tx_run(dir1->dfs, fn, arg, &epoch);
 
-	note_change(dir1, epoch);
-	note_change(dir2, epoch);
+	dfs_obj_note_change(dir1, epoch);
+	dfs_obj_note_change(dir2, epoch);
 	return rc;
 }
 

@@ -142,6 +142,24 @@ void dfs_obj_learn(dfs_obj_t *obj, const dfs_obj_t *fresh);
 /** The name it was found by, borrowed, and the directory that has it. */
 const char *dfs_obj_where(const dfs_obj_t *obj, daos_obj_id_t *ret_parent);
 
+/* ---- leases: docs/leases.md ---- */
+
+/** Run @fn beside the caller, with the caller's client, and not before this has returned. An errno: it does not run. */
+typedef int (*dfs_spawn_t)(void (*fn)(void *arg), void *arg);
+/**
+ * Before anything is opened: from here on changes of lent directories are durable only after dfs_obj_sync(). Calls with events,
+ * scans, checks and quotas of the same mount are not made for that. Ended with dfs_leases_stop().
+ */
+int dfs_leases_start(dfs_t *dfs, dfs_spawn_t spawn) MUST_CHECK;
+/** All is sent and given back, and what was spawned ends. Wait for that before the unmount. */
+void dfs_leases_stop(dfs_t *dfs);
+/** A directory is about to be changed: ask for its lease, unless that is known to be of no use. */
+void dfs_lease_want(dfs_obj_t *dir);
+/** Bytes and name of a file, or the changes of a directory, and the way to it are durable. EIO: not yet, or some are lost */
+int dfs_obj_sync(dfs_obj_t *obj) MUST_CHECK;
+/** Others are going to use it without looking its name up. */
+int dfs_obj_publish(dfs_obj_t *obj) MUST_CHECK;
+
 /* ---- quotas; without any, none of these sends a request ---- */
 
 /** False: it has seen no sign of any. */

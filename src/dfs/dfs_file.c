@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Data of files: reads and writes of the file's array, sizes, holes. */
 #include "dfs/dfs_charge.h"
+#include "dfs/dfs_lease.h"
 
 #include "client/client_array.h"
 
@@ -106,6 +107,9 @@ dfs_read(dfs_t *dfs, dfs_obj_t *obj, d_sg_list_t *sgl, daos_off_t off, daos_size
 	rc = read_size == NULL ? EINVAL : io_check(dfs, obj, sgl, false);
 	if (rc != 0)
 		return rc;
+	rc = dfs_kept_read(obj, ev == NULL ? sgl : NULL, off, read_size);
+	if (rc != DFS_NOT_KEPT)
+		return rc;
 	range = (daos_range_t){.rg_idx = off, .rg_len = sgl_bytes(sgl)};
 	if (range.rg_len == 0)
 		iod.arr_nr = 0;
@@ -120,6 +124,8 @@ dfs_readx(dfs_t *dfs, dfs_obj_t *obj, dfs_iod_t *iod, d_sg_list_t *sgl, daos_siz
 	int              rc;
 
 	rc = iod == NULL || read_size == NULL ? EINVAL : io_check(dfs, obj, sgl, false);
+	if (rc == 0)
+		rc = dfs_kept_release(obj);
 	if (rc != 0)
 		return rc;
 	aiod = (daos_array_iod_t){.arr_nr = iod->iod_nr, .arr_rgs = iod->iod_rgs};
@@ -137,8 +143,10 @@ is_too_far(const daos_range_t *range)
 static int
 write_run(dfs_obj_t *obj, daos_array_iod_t *iod, const daos_range_t *range, daos_size_t end, d_sg_list_t *sgl, daos_event_t *ev)
 {
-	int rc = dfs_charge_write(obj, end);
+	int rc = dfs_kept_release(obj);
 
+	if (rc == 0)
+		rc = dfs_charge_write(obj, end);
 	if (rc != 0)
 		return rc;
 	rc = io_run(obj, iod, range, sgl, true, NULL, ev);
@@ -166,6 +174,9 @@ dfs_write(dfs_t *dfs, dfs_obj_t *obj, d_sg_list_t *sgl, daos_off_t off, daos_eve
 	range = (daos_range_t){.rg_idx = off, .rg_len = sgl_bytes(sgl)};
 	if (is_too_far(&range))
 		return EFBIG;
+	rc = ev == NULL ? dfs_kept_write(obj, sgl, &off) : DFS_NOT_KEPT;
+	if (rc != DFS_NOT_KEPT)
+		return rc;
 	if (range.rg_len == 0)
 		iod.arr_nr = 0;
 	return write_run(obj, &iod, &range, end_of(&range), sgl, ev);
@@ -194,9 +205,9 @@ dfs_writex(dfs_t *dfs, dfs_obj_t *obj, dfs_iod_t *iod, d_sg_list_t *sgl, daos_ev
 int
 dfs_get_size(dfs_t *dfs, dfs_obj_t *obj, daos_size_t *size)
 {
-	if (dfs == NULL || obj == NULL || size == NULL || !S_ISREG(obj->mode))
-		return EINVAL;
-	return daos_der2errno(daos_array_get_size(obj->oh, DAOS_TX_NONE, size, NULL));
+	int rc = dfs == NULL || obj == NULL || size == NULL || !S_ISREG(obj->mode) ? EINVAL : dfs_kept_release(obj);
+
+	return rc != 0 ? rc : daos_der2errno(daos_array_get_size(obj->oh, DAOS_TX_NONE, size, NULL));
 }
 
 int
@@ -225,7 +236,9 @@ array_size_set(daos_handle_t oh, uint64_t size)
 int
 dfs_size_set(dfs_obj_t *obj, daos_size_t size)
 {
-	return dfs_charge_resize(obj, size, array_size_set);
+	int rc = dfs_kept_resize(obj, size);
+
+	return rc != DFS_NOT_KEPT ? rc : dfs_charge_resize(obj, size, array_size_set);
 }
 
 static int
@@ -306,10 +319,17 @@ dfs_append(dfs_t *dfs, dfs_obj_t *obj, const void *buf, size_t bytes, daos_off_t
 {
 	static const d_sg_list_t none;
 	daos_size_t              size = 0;
+	d_iov_t                  iov;
 	int                      rc = io_check(dfs, obj, &none, true);
 
-	if (rc == 0 && dfs_may_have_quotas(dfs))
-		rc = dfs_get_size(dfs, obj, &size);
+	d_iov_set(&iov, (void *)buf, bytes);
+	*ret_off = DFS_KEPT_AT_END;
+	*ret_bytes = bytes;
+	if (rc == 0)
+		rc = dfs_kept_write(obj, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, ret_off);
+	if (rc != DFS_NOT_KEPT)
+		return rc;
+	rc = dfs_may_have_quotas(dfs) ? dfs_get_size(dfs, obj, &size) : 0;
 	if (rc == 0)
 		rc = dfs_charge_write(obj, size + bytes);
 	if (rc != 0)
@@ -342,15 +362,20 @@ dfs_extend(dfs_t *dfs, dfs_obj_t *obj, daos_size_t size)
 
 	if (rc == 0 && size > INT64_MAX)
 		rc = EFBIG;
+	if (rc == 0)
+		rc = dfs_kept_release(obj);
 	return rc != 0 ? rc : dfs_charge_resize(obj, size, client_array_extend);
 }
 
 int
 dfs_missing(dfs_t *dfs, dfs_obj_t *obj, daos_off_t from, daos_size_t len, daos_size_t *ret_bytes)
 {
+	int rc;
+
 	if (dfs == NULL || obj == NULL || !S_ISREG(obj->mode) || from > INT64_MAX || len > INT64_MAX - from)
 		return EINVAL;
-	return daos_der2errno(client_array_missing(obj->oh, from, len, ret_bytes));
+	rc = dfs_kept_release(obj);
+	return rc != 0 ? rc : daos_der2errno(client_array_missing(obj->oh, from, len, ret_bytes));
 }
 
 int
@@ -358,5 +383,7 @@ dfs_sync(dfs_t *dfs)
 {
 	int rc = dfs == NULL ? EINVAL : dfs_write_check(dfs);
 
-	return rc != 0 ? rc : dfs_quota_sync(dfs); /* what was acknowledged is durable */
+	if (rc == 0)
+		rc = dfs_kept_send_all(dfs); /* without leases what was acknowledged is durable */
+	return rc != 0 ? rc : dfs_quota_sync(dfs);
 }

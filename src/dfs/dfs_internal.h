@@ -47,7 +47,8 @@ struct dfs_obj {
 	_Atomic bool     in_table;               /**< its entry is known to be there, not under its name */
 	_Atomic bool     has_acl;                /**< as its entry said when it was last fetched */
 
-	_Atomic daos_epoch_t tx_at; /**< of a directory: the newest transaction that changed names through it */
+	_Atomic daos_epoch_t tx_at; /**< the newest change through it that @oh has not seen: in a transaction, or in memory */
+	struct kept_file    *kept;  /**< a reference; NULL: it is no file that was made under a lease */
 
 	_Atomic enum dfs_unsettled unsettled;
 	_Atomic uint64_t           charged_bytes, charged_ns; /**< of a file under quotas: as last seen, and when */
@@ -66,6 +67,7 @@ struct dfs {
 	daos_handle_t       super_oh;
 	_Atomic bool        raised; /**< the superblock is known to have DFS_SB_VERSION_LINKS, or more */
 	struct dfs_ledger  *ledger;
+	struct dfs_leases  *leases; /**< NULL: each change goes to the engines at once */
 	dfs_obj_t           root; /**< entry "/" of the super object */
 	char               *prefix; /**< NULL: none */
 	struct dfs_handles *handles; /**< NULL: mounted by dfs_mount() */
@@ -119,10 +121,12 @@ int dfs_entry_fetch_tx(daos_handle_t parent_oh, daos_handle_t th, const char *na
 int dfs_tx_run(dfs_t *dfs, int (*fn)(daos_handle_t th, void *arg), void *arg) MUST_CHECK;
 /** The same for changes of names in two directories, or twice the same, which learn when that was: dfs_obj_changed_at(). */
 int dfs_tx_run_in(dfs_obj_t *dir1, dfs_obj_t *dir2, int (*fn)(daos_handle_t th, void *arg), void *arg) MUST_CHECK;
+void dfs_obj_note_change(dfs_obj_t *obj, daos_epoch_t epoch);
 /** The inode as it is stored, and whether there is the text of a link. ENOENT */
 int dfs_entry_fetch_raw(daos_handle_t parent_oh, const char *name, uint8_t ret_bytes[DFS_INODE_BYTES], bool *ret_is_link) MUST_CHECK;
 /** EEXIST */
 int dfs_entry_insert(daos_handle_t parent_oh, const char *name, const struct dfs_entry *entry) MUST_CHECK;
+int dfs_entry_insert_tx(daos_handle_t parent_oh, daos_handle_t th, const char *name, const struct dfs_entry *entry) MUST_CHECK;
 /** The same with extended attributes. */
 int dfs_entry_insert_with(daos_handle_t parent_oh, const char *name, const struct dfs_entry *entry, const struct dfs_xattr *xattrs,
 			  uint32_t xattr_nr) MUST_CHECK;
@@ -202,10 +206,14 @@ int dfs_size_set(dfs_obj_t *obj, daos_size_t size) MUST_CHECK;
 int dfs_entry_follow(dfs_t *dfs, bool value, struct dfs_entry *entry) MUST_CHECK;
 /** dfs_entry_fetch() that follows a pointer. */
 int dfs_entry_find(dfs_t *dfs, daos_handle_t parent_oh, const char *name, bool value, struct dfs_entry *ret_entry) MUST_CHECK;
+/** The same in an open directory, which may be kept in memory. */
+int dfs_name_find(dfs_obj_t *dir, const char *name, bool value, struct dfs_entry *ret_entry) MUST_CHECK;
+/** What a call does to an entry in the engines. */
+enum dfs_use { DFS_USE_READ, DFS_USE_ATTRS, DFS_USE_XATTRS, DFS_USE_NAME };
 /** Works on the entry of @obj, dkey @key of @oh. ENOENT: it is not there */
 typedef int (*dfs_entry_fn_t)(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg);
 /** Run @fn where the entry of an open object is: under its name, else in its table. ENOENT: in neither place */
-int dfs_with_entry(dfs_t *dfs, dfs_obj_t *obj, dfs_entry_fn_t fn, void *arg) MUST_CHECK;
+int dfs_with_entry(dfs_t *dfs, dfs_obj_t *obj, enum dfs_use use, dfs_entry_fn_t fn, void *arg) MUST_CHECK;
 /** Transaction @th takes away the name that has @entry, or moves it. @param ret_gone  found: it was the last one */
 int dfs_name_dropped(dfs_t *dfs, daos_handle_t th, const struct dfs_entry *entry, struct dfs_gone *ret_gone) MUST_CHECK;
 int dfs_name_moved(dfs_t *dfs, daos_handle_t th, struct dfs_entry *entry) MUST_CHECK;
@@ -254,6 +262,8 @@ int dfs_obj_access(dfs_t *dfs, dfs_obj_t *obj, int mask) MUST_CHECK;
 /* ---- directories: dfs_dir.c ---- */
 
 int dfs_dir_is_empty(dfs_t *dfs, daos_handle_t th, daos_obj_id_t oid, bool *ret_empty) MUST_CHECK;
+/** dfs_gone_destroy(), now. */
+int dfs_gone_punch(dfs_t *dfs, const struct dfs_gone *gone) MUST_CHECK;
 
 /* ---- classes: dfs_class.c ---- */
 

@@ -7,6 +7,7 @@
  * is made again in the table.
  */
 #include "dfs/dfs_charge.h"
+#include "dfs/dfs_lease.h"
 
 static int
 row_open(dfs_t *dfs, daos_obj_id_t oid, struct dfs_row *ret_row)
@@ -73,7 +74,18 @@ dfs_entry_find(dfs_t *dfs, daos_handle_t parent_oh, const char *name, bool value
 }
 
 int
-dfs_with_entry(dfs_t *dfs, dfs_obj_t *obj, dfs_entry_fn_t fn, void *arg)
+dfs_name_find(dfs_obj_t *dir, const char *name, bool value, struct dfs_entry *ret_entry)
+{
+	int rc;
+
+	if (dir->dfs->leases == NULL)
+		return dfs_entry_find(dir->dfs, dir->oh, name, value, ret_entry);
+	rc = dfs_kept_fetch(dir, name, value, ret_entry);
+	return rc == 0 && ret_entry->is_pointer ? dfs_entry_find(dir->dfs, dir->oh, name, value, ret_entry) : rc;
+}
+
+int
+dfs_with_entry(dfs_t *dfs, dfs_obj_t *obj, enum dfs_use use, dfs_entry_fn_t fn, void *arg)
 {
 	struct dfs_row row;
 	daos_handle_t  oh;
@@ -83,7 +95,10 @@ dfs_with_entry(dfs_t *dfs, dfs_obj_t *obj, dfs_entry_fn_t fn, void *arg)
 		rc = dfs_parent_open(dfs, obj, dfs->writable, &oh);
 		if (rc != 0)
 			return rc;
-		rc = fn(obj, oh, obj->name, arg);
+		rc = dfs_kept_enter(dfs, obj->parent_oid, obj->name, use);
+		if (rc == 0)
+			rc = fn(obj, oh, obj->name, arg);
+		dfs_kept_leave(dfs, obj->parent_oid, use, rc);
 		daos_obj_close(oh, NULL);
 		if (rc != ENOENT || S_ISDIR(obj->mode))
 			return rc;
@@ -195,6 +210,21 @@ link_tx(daos_handle_t th, void *arg)
 	return rc != 0 ? rc : dfs_pointer_write(l->parent->oh, th, l->name, l->obj->oid, NULL);
 }
 
+/** The first name changes as well. */
+static int
+link_run(struct linking *l)
+{
+	dfs_obj_t *obj = l->obj;
+	int        rc = dfs_kept_enter(obj->dfs, obj->parent_oid, obj->name, DFS_USE_NAME);
+	int        second = dfs_kept_enter(obj->dfs, l->parent->oid, l->name, DFS_USE_NAME);
+
+	if (rc == 0)
+		rc = second != 0 ? second : dfs_tx_run_in(l->parent, l->parent, link_tx, l);
+	dfs_kept_leave(obj->dfs, l->parent->oid, DFS_USE_NAME, rc);
+	dfs_kept_leave(obj->dfs, obj->parent_oid, DFS_USE_NAME, rc);
+	return rc;
+}
+
 int
 dfs_hard_link(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *name)
 {
@@ -213,7 +243,7 @@ dfs_hard_link(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *name)
 		rc = dfs_parent_open(dfs, obj, true, &l.old_oh);
 	if (rc != 0)
 		return rc;
-	rc = dfs_tx_run_in(l.parent, l.parent, link_tx, &l);
+	rc = link_run(&l);
 	daos_obj_close(l.old_oh, NULL);
 	if (rc == 0)
 		obj->in_table = true;

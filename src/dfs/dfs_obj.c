@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Open objects: making, closing, asking. Opening an object of the store is local: no request. */
-#include "dfs/dfs_internal.h"
+#include "dfs/dfs_lease.h"
 
 int
 dfs_open_mode(int flags, unsigned int *ret_mode)
@@ -95,7 +95,7 @@ dfs_obj_change(dfs_t *dfs, dfs_obj_t *obj, uint32_t fields, const struct dfs_ent
 	struct change change = {fields, entry};
 	int           rc = dfs_write_check(dfs);
 
-	return rc != 0 ? rc : dfs_with_entry(dfs, obj, change_at, &change);
+	return rc != 0 ? rc : dfs_with_entry(dfs, obj, DFS_USE_ATTRS, change_at, &change);
 }
 
 /** Open the store's object of @obj, if its type has one. */
@@ -162,6 +162,7 @@ dfs_obj_from_entry(dfs_t *dfs, daos_obj_id_t parent_oid, const char *name, int f
 	}
 	rc = obj_open_handle(obj);
 	if (rc == 0) {
+		dfs_kept_attach(obj);
 		*ret_obj = obj;
 		return 0;
 	}
@@ -202,6 +203,7 @@ dfs_release(dfs_obj_t *obj)
 		return EINVAL;
 	if (obj->unsettled == DFS_UNSETTLED)
 		dfs_quota_settle(obj);
+	dfs_kept_detach(obj);
 	rc = dfs_obj_close_handle(obj);
 	free(obj->value);
 	free(obj);

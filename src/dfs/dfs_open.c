@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Opening and creating one name of a directory. */
 #include "dfs/dfs_charge.h"
+#include "dfs/dfs_lease.h"
 
 #include <sys/sysmacros.h>
 #include <unistd.h>
@@ -94,7 +95,7 @@ open_existing(struct open_args *a, dfs_obj_t **ret_obj)
 	struct dfs_entry entry;
 	int              rc;
 
-	rc = dfs_entry_find(a->dfs, a->parent->oh, a->name, true, &entry);
+	rc = dfs_name_find(a->parent, a->name, true, &entry);
 	if (rc != 0)
 		return rc;
 	rc = dfs_type_check(a->mode, entry.mode);
@@ -152,11 +153,22 @@ is_made_by_us(struct open_args *a, const struct dfs_entry *ours)
 	struct dfs_entry there;
 	bool             same;
 
-	if (dfs_entry_fetch(a->parent->oh, a->name, false, &there) != 0)
+	if (dfs_kept_fetch(a->parent, a->name, false, &there) != 0)
 		return false;
 	same = there.oid.lo == ours->oid.lo && there.oid.hi == ours->oid.hi;
 	free(there.value);
 	return same;
+}
+
+static int
+insert_now(dfs_obj_t *parent, const char *name, const struct dfs_entry *entry, const struct dfs_xattr *xattrs, uint32_t xattr_nr)
+{
+	int rc = dfs_kept_enter(parent->dfs, parent->oid, name, DFS_USE_NAME);
+
+	if (rc == 0)
+		rc = dfs_entry_insert_with(parent->oh, name, entry, xattrs, xattr_nr);
+	dfs_kept_leave(parent->dfs, parent->oid, DFS_USE_NAME, rc);
+	return rc;
 }
 
 /** With what the directory's default access control list hands down. */
@@ -165,22 +177,23 @@ insert(struct open_args *a, struct dfs_entry *entry)
 {
 	struct dfs_xattr lists[2] = {0};
 	uint32_t         nr = 0;
-	daos_size_t      bytes;
-	void            *acl;
-	int              rc;
+	daos_size_t      bytes = 0;
+	void            *acl = NULL;
+	int              rc = S_ISLNK(entry->mode) ? 0 : dfs_acl_load(a->parent, DFS_ACL_DEFAULT, &acl, &bytes);
 
-	if (S_ISLNK(entry->mode))
-		return dfs_entry_insert(a->parent->oh, a->name, entry);
-	rc = dfs_acl_load(a->parent, DFS_ACL_DEFAULT, &acl, &bytes);
 	if (rc != 0)
 		return rc;
-	entry->mode = dfs_acl_new_mode(acl, bytes, entry->mode, a->umask_bits);
+	if (!S_ISLNK(entry->mode))
+		entry->mode = dfs_acl_new_mode(acl, bytes, entry->mode, a->umask_bits);
 	if (dfs_acl_is_extended(bytes))
 		lists[nr++] = (struct dfs_xattr){DFS_ACL_ACCESS, acl, bytes};
 	if (acl != NULL && S_ISDIR(entry->mode))
 		lists[nr++] = (struct dfs_xattr){DFS_ACL_DEFAULT, acl, bytes};
-	entry->size = nr > 0 ? DFS_SIZE_ACL : 0;
-	rc = dfs_entry_insert_with(a->parent->oh, a->name, entry, lists, nr);
+	if (nr > 0)
+		entry->size = DFS_SIZE_ACL;
+	rc = nr > 0 ? DFS_NOT_KEPT : dfs_kept_insert(a->parent, a->name, entry);
+	if (rc == DFS_NOT_KEPT)
+		rc = insert_now(a->parent, a->name, entry, lists, nr);
 	free(acl);
 	return rc;
 }
@@ -384,7 +397,7 @@ dfs_name_give(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *name, c
 	if (rc == 0)
 		rc = dfs_hold_change(dfs, &entry, a.parent, &hold);
 	if (rc == 0)
-		rc = dfs_entry_insert_with(a.parent->oh, name, &entry, file->xattrs, file->xattr_nr);
+		rc = insert_now(a.parent, name, &entry, file->xattrs, file->xattr_nr);
 	if (rc == EEXIST && is_made_by_us(&a, &entry))
 		rc = 0;
 	if (rc == 0) {

@@ -8,6 +8,7 @@
  */
 #include "base/planted.h"
 #include "dfs/dfs_charge.h"
+#include "dfs/dfs_lease.h"
 
 struct move {
 	dfs_t                  *dfs;
@@ -30,6 +31,20 @@ names_check(dfs_t *dfs, dfs_obj_t **p1, const char *name1, dfs_obj_t **p2, const
 	if (rc == 0)
 		rc = dfs_name_check(name2);
 	return rc == 0 ? dfs_write_check(dfs) : rc;
+}
+
+/** A transaction on two names. */
+static int
+names_run(dfs_obj_t *dir1, const char *name1, dfs_obj_t *dir2, const char *name2, int (*fn)(daos_handle_t th, void *arg), void *arg)
+{
+	int rc = dfs_kept_enter(dir1->dfs, dir1->oid, name1, DFS_USE_NAME);
+	int second = dfs_kept_enter(dir2->dfs, dir2->oid, name2, DFS_USE_NAME);
+
+	if (rc == 0)
+		rc = second != 0 ? second : dfs_tx_run_in(dir1, dir2, fn, arg);
+	dfs_kept_leave(dir2->dfs, dir2->oid, DFS_USE_NAME, rc);
+	dfs_kept_leave(dir1->dfs, dir1->oid, DFS_USE_NAME, rc);
+	return rc;
 }
 
 /** May the one replace the other? */
@@ -126,12 +141,14 @@ dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_paren
 	rc = names_check(dfs, &parent, name, &new_parent, new_name);
 	if (rc != 0)
 		return rc;
+	if (flags == 0 && dfs_same_oid(parent->oid, new_parent->oid) && dfs_kept_rename(parent, name, new_name, ret_oid, ret_gone) == 0)
+		return 0;
 	m.parent     = parent;
 	m.new_parent = new_parent;
 	m.no_replace = flags & RENAME_NOREPLACE;
 	rc = dfs_hold_move(parent, name, new_parent, NULL, &hold);
 	if (rc == 0)
-		rc = dfs_tx_run_in(parent, new_parent, move_tx, &m);
+		rc = names_run(parent, name, new_parent, new_name, move_tx, &m);
 	if (rc == 0) {
 		*ret_oid  = dfs_image_entry(m.src)->oid;
 		*ret_gone = m.gone;
@@ -206,7 +223,7 @@ dfs_exchange(dfs_t *dfs, dfs_obj_t *parent1, const char *name1, dfs_obj_t *paren
 	if (rc == 0)
 		rc = dfs_hold_move(parent1, name1, parent2, name2, &hold);
 	if (rc == 0)
-		rc = dfs_tx_run_in(parent1, parent2, exchange_tx, &x);
+		rc = names_run(parent1, name1, parent2, name2, exchange_tx, &x);
 	for (unsigned i = 0; rc == 0 && i < 2 && x.oids[i].lo != 0; i++)
 		dfs_charge_moved(x.parents[i], x.names[i], x.oids[i], i == 1 ? &hold : NULL);
 	dfs_booking_cancel(dfs, &hold);

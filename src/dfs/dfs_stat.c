@@ -7,6 +7,7 @@
  * time of modification. Reading does not change the access time: dfs_accessed() does.
  */
 #include "dfs/dfs_charge.h"
+#include "dfs/dfs_lease.h"
 
 #include <sys/sysmacros.h>
 #include <unistd.h>
@@ -112,13 +113,14 @@ int
 dfs_entry_stat(dfs_t *dfs, const struct dfs_entry *entry, daos_handle_t oh, struct stat *ret_st)
 {
 	struct client_array_usage data = data_of_new(entry);
+	struct dfs_entry          now = *entry;
 	int                       rc = 0;
 
-	if (S_ISREG(entry->mode) || S_ISDIR(entry->mode))
+	if ((S_ISREG(entry->mode) || S_ISDIR(entry->mode)) && dfs_kept_data(dfs, &now, &data) != 0)
 		rc = daos_handle_is_valid(oh) ? data_stat(entry->mode, oh, &data)
 					      : data_stat_by_oid(dfs, entry, &data);
 	if (rc == 0)
-		entry_to_stat(dfs, entry, &data, ret_st);
+		entry_to_stat(dfs, &now, &data, ret_st);
 	return rc;
 }
 
@@ -136,10 +138,11 @@ dfs_stat_data(dfs_t *dfs, dfs_obj_t *obj, struct stat *st)
 	struct client_array_usage data;
 	int                       rc;
 
-	(void)dfs;
 	if (!S_ISREG(obj->mode))
 		return 0;
-	rc = data_stat(obj->mode, obj->oh, &data);
+	rc = dfs_kept_data(dfs, &(struct dfs_entry){.mode = obj->mode, .oid = obj->oid}, &data);
+	if (rc == DFS_NOT_KEPT)
+		rc = data_stat(obj->mode, obj->oh, &data);
 	if (rc != 0)
 		return rc;
 	st_set_size(st, &data);
@@ -170,7 +173,7 @@ dfs_obj_seen_at(dfs_obj_t *obj)
 {
 	daos_epoch_t epoch = 0;
 
-	return S_ISREG(obj->mode) && client_array_seen_at(obj->oh, &epoch) == 0 ? epoch : 0;
+	return S_ISREG(obj->mode) && client_array_seen_at(obj->oh, &epoch) == 0 && epoch > dfs_kept_epoch(obj) ? epoch : 0;
 }
 
 /** The entry and what is known of the data, asked for at the same time. */
@@ -211,15 +214,24 @@ stat_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *stbuf)
 		return rc != 0 ? rc : dfs_entry_stat(obj->dfs, &entry, obj->oh, stbuf);
 	}
 	rc = entry_and_data(obj, oh, key, &entry, &data);
-	if (rc == 0)
-		entry_to_stat(obj->dfs, &entry, &data, stbuf);
-	return rc;
+	if (rc != 0)
+		return rc;
+	(void)!dfs_kept_data(obj->dfs, &entry, &data);
+	entry_to_stat(obj->dfs, &entry, &data, stbuf);
+	return 0;
 }
 
 int
 dfs_ostat(dfs_t *dfs, dfs_obj_t *obj, struct stat *stbuf)
 {
-	return dfs == NULL || obj == NULL || stbuf == NULL ? EINVAL : dfs_with_entry(dfs, obj, stat_at, stbuf);
+	struct dfs_entry entry;
+	bool             plain;
+
+	if (dfs == NULL || obj == NULL || stbuf == NULL)
+		return EINVAL;
+	if (dfs_kept_entry(obj, &entry, &plain) == 0 && !dfs_entry_has_acl(&entry))
+		return dfs_entry_stat(dfs, &entry, obj->oh, stbuf);
+	return dfs_with_entry(dfs, obj, DFS_USE_READ, stat_at, stbuf);
 }
 
 int
@@ -237,7 +249,7 @@ dfs_stat(dfs_t *dfs, dfs_obj_t *parent, const char *name, struct stat *stbuf)
 		return parent == &dfs->root ? dfs_ostat(dfs, parent, stbuf) : EINVAL;
 	rc = dfs_name_check(name);
 	if (rc == 0)
-		rc = dfs_entry_find(dfs, parent->oh, name, false, &entry);
+		rc = dfs_name_find(parent, name, false, &entry);
 	return rc == 0 ? dfs_entry_stat(dfs, &entry, DAOS_HDL_INVAL, stbuf) : rc;
 }
 
@@ -248,7 +260,7 @@ dfs_stat_if(dfs_obj_t *dir, const char *name, dfs_wanted_cb_t wanted, void *arg,
 	int              rc = S_ISDIR(dir->mode) ? dfs_name_check(name) : ENOTDIR;
 
 	if (rc == 0)
-		rc = dfs_entry_find(dir->dfs, dir->oh, name, false, &entry);
+		rc = dfs_name_find(dir, name, false, &entry);
 	if (rc == 0 && !wanted(arg, entry.mode, dfs_oid2ino(entry.oid)))
 		rc = ECANCELED;
 	return rc == 0 ? dfs_entry_stat(dir->dfs, &entry, DAOS_HDL_INVAL, ret_st) : rc;
@@ -369,13 +381,32 @@ set_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
 	return rc;
 }
 
+static int
+set_kept(dfs_obj_t *obj, const struct setting *set)
+{
+	struct dfs_entry entry;
+	bool             plain;
+
+	if ((set->flags & DFS_SET_ATTR_SIZE) || dfs_kept_entry(obj, &entry, &plain) != 0)
+		return DFS_NOT_KEPT;
+	(void)entry_apply(&entry, set->st, set->flags);
+	if (dfs_kept_change(obj, &entry, set->flags & DFS_SET_ATTR_MTIME) != 0)
+		return DFS_NOT_KEPT;
+	return dfs_entry_stat(obj->dfs, &entry, obj->oh, set->st);
+}
+
 int
 dfs_osetattr(dfs_t *dfs, dfs_obj_t *obj, struct stat *stbuf, int flags)
 {
 	struct setting set = {stbuf, flags};
 	int            rc = set_check(dfs, obj, stbuf, flags);
 
-	return rc != 0 ? rc : dfs_with_entry(dfs, obj, set_at, &set);
+	if (rc == 0)
+		rc = set_kept(obj, &set);
+	if (rc != DFS_NOT_KEPT)
+		return rc;
+	rc = dfs_kept_release(obj);
+	return rc != 0 ? rc : dfs_with_entry(dfs, obj, DFS_USE_ATTRS, set_at, &set);
 }
 
 int

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Listing names with their types and inode numbers, in one request: a pipeline without a condition brings a part of each entry. */
-#include "dfs/dfs_internal.h"
+#include "dfs/dfs_lease.h"
 
 #include <daos_pipeline.h>
 
@@ -74,8 +74,10 @@ int
 dfs_list_typed(dfs_obj_t *dir, daos_anchor_t *anchor, dfs_typed_cb_t cb, void *arg)
 {
 	struct batch *b = malloc(sizeof(*b));
-	int           rc = b == NULL ? ENOMEM : batch_fetch(dir, anchor, b);
+	int           rc = b == NULL ? ENOMEM : dfs_kept_send(dir->dfs, dir->oid);
 
+	if (rc == 0)
+		rc = batch_fetch(dir, anchor, b);
 	if (rc == 0)
 		rc = batch_each(b, cb, arg);
 	free(b);

@@ -3,7 +3,7 @@
  * Extended attributes: akeys "x:" + name of the entry's dkey, single values of a tag byte and the
  * attribute's bytes, so that an empty attribute is not an empty value, which would be none.
  */
-#include "dfs/dfs_internal.h"
+#include "dfs/dfs_lease.h"
 
 #include <sys/xattr.h>
 #include "dfs/dfs_acl.h"
@@ -21,6 +21,16 @@ akey_make(const char *name, char akey[XATTR_AKEY_BYTES])
 		return ERANGE;
 	snprintf(akey, XATTR_AKEY_BYTES, "%s%s", DFS_XATTR_PREFIX, name);
 	return 0;
+}
+
+/** Is it known, without asking, to have none? */
+static bool
+has_none(dfs_obj_t *obj)
+{
+	struct dfs_entry entry;
+	bool             plain;
+
+	return dfs_kept_entry(obj, &entry, &plain) == 0 && plain;
 }
 
 /* ---- listing ---- */
@@ -134,7 +144,7 @@ dfs_xattr_list(dfs_t *dfs, dfs_obj_t *obj, char *list, daos_size_t *size)
 	if (dfs == NULL || obj == NULL || size == NULL)
 		return EINVAL;
 	names = (struct name_list){.buf = list, .room = list == NULL ? 0 : *size};
-	rc = dfs_with_entry(dfs, obj, list_at, &names);
+	rc = has_none(obj) ? 0 : dfs_with_entry(dfs, obj, DFS_USE_READ, list_at, &names);
 	if (rc != 0 && rc != ENOENT) /* what is gone has none */
 		return rc;
 	rc = names.bytes > names.room ? ERANGE : 0;
@@ -207,7 +217,7 @@ dfs_xattr_get(dfs_t *dfs, dfs_obj_t *obj, const char *name, void *value, daos_si
 	rc = akey_make(name, x.akey);
 	if (rc != 0)
 		return rc;
-	rc = dfs_with_entry(dfs, obj, get_at, &x);
+	rc = has_none(obj) ? ENODATA : dfs_with_entry(dfs, obj, DFS_USE_READ, get_at, &x);
 	if (rc == 0 || rc == ERANGE)
 		*size = x.bytes;
 	return rc == ENOENT ? ENODATA : rc;
@@ -320,7 +330,7 @@ set_acl(dfs_t *dfs, dfs_obj_t *obj, struct xattr *x)
 		return ENOTSUP;
 	if (!is_access_acl(x) && !S_ISDIR(obj->mode))
 		return EACCES;
-	return dfs_acl_is_valid(x->value, x->bytes) ? dfs_with_entry(dfs, obj, set_acl_at, x) : EINVAL;
+	return dfs_acl_is_valid(x->value, x->bytes) ? dfs_with_entry(dfs, obj, DFS_USE_XATTRS, set_acl_at, x) : EINVAL;
 }
 
 int
@@ -335,7 +345,7 @@ dfs_xattr_set(dfs_t *dfs, dfs_obj_t *obj, const char *name, const void *value, d
 		return set_acl(dfs, obj, &x);
 	if (flags != 0)
 		x.cond = flags == XATTR_CREATE ? DAOS_COND_AKEY_INSERT : DAOS_COND_AKEY_UPDATE;
-	return rc != 0 ? rc : dfs_with_entry(dfs, obj, change_at, &x);
+	return rc != 0 ? rc : dfs_with_entry(dfs, obj, DFS_USE_XATTRS, change_at, &x);
 }
 
 int
@@ -346,7 +356,7 @@ dfs_xattr_remove(dfs_t *dfs, dfs_obj_t *obj, const char *name)
 
 	if (rc == 0)
 		rc = akey_make(name, x.akey);
-	return rc != 0 ? rc : dfs_with_entry(dfs, obj, change_at, &x);
+	return rc != 0 ? rc : dfs_with_entry(dfs, obj, DFS_USE_XATTRS, change_at, &x);
 }
 
 /* ---- the public functions: names and codes of public DAOS, where not those of the kernel ---- */

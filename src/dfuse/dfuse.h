@@ -60,6 +60,7 @@ struct dfuse_cont {
 	struct dfuse_holder  holder; /* not of a snapshot */
 	bool                 wb_cache;
 	bool                 read_only; /* by the command line, or since the user may not write */
+	bool                 has_leases;
 	bool                 exported;  /* it is the root of a mount with --export */
 
 	_Atomic bool     quota_untold;  /* a ULT is going to tell the accounts */
@@ -231,6 +232,18 @@ void dfuse_quotas_stop(struct dfuse *d);
 bool dfuse_quota_is_near(const struct dfuse_inode *inode, int flags);
 /** Pages up to @end that the kernel wrote back did not fit. */
 void dfuse_quota_refused_pages(struct dfuse_inode *inode, off_t end);
+
+/* ---- leases: dfuse_leases.c ---- */
+
+int dfuse_leases_init(const struct dfuse *d, struct dfuse_cont *cont) MUST_CHECK;
+/** No more requests come: the workers end when all is sent. */
+MAY_YIELD void dfuse_leases_stop(struct dfuse *d);
+/** A name of it is about to change. */
+MAY_YIELD void dfuse_lease_want(struct dfuse_inode *dir);
+/** dfs_obj_sync(), dfs_obj_publish() */
+MAY_YIELD int  dfuse_inode_sync(struct dfuse_inode *inode) MUST_CHECK;
+MAY_YIELD int  dfuse_inode_publish(struct dfuse_inode *inode) MUST_CHECK;
+MAY_YIELD void dfuse_op_fsync(fuse_req_t req, fuse_ino_t ino, int data_only, struct fuse_file_info *fi);
 
 /* ---- inodes: dfuse_inode.c ---- */
 

@@ -23,6 +23,7 @@ struct dfuse_args {
 	unsigned    lock_sec;            /**< how long they outlive it; 0: the default */
 	bool        atime, no_dir_atime; /**< reading sets access times; but not of directories */
 	bool        exported;            /**< file handles last */
+	bool        leases;              /**< names and small new files are durable after fsync, not at once */
 	bool        no_io_uring;         /**< requests come through the device, whatever the kernel offers */
 	bool        show_help, show_version;
 };

@@ -115,7 +115,7 @@ cont_mount(struct dfuse *d, struct dfuse_pool *pool, struct dfuse_cont *cont)
 	if (d->args.caching)
 		dfuse_caching_load(&cont->caching, cont->coh);
 	cont->wb_cache = d->args.wb_cache && (cont->caching.data_sec > 0 || cont->caching.data_open);
-	return 0;
+	return dfuse_leases_init(d, cont);
 }
 
 static int

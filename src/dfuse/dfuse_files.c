@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** Requests about open files. A write is answered when it is durable. */
+/** Requests about open files. A write is answered when it is durable, or kept under a lease. */
 #include "dfuse/dfuse.h"
 
 #include <fcntl.h>
@@ -290,6 +290,8 @@ dfuse_op_write_buf(fuse_req_t req, fuse_ino_t ino, struct fuse_bufvec *bufv, off
 		rc = append(d, inode, buf, bytes, &at, &bytes);
 	else
 		rc = write_at(inode, buf, bytes, off);
+	if (rc == 0 && !fi->writepage && (fi->flags & O_DSYNC)) /* past its pages the kernel sends no fsync */
+		rc = dfuse_inode_sync(inode);
 	dfuse_file_wrote(inode, rc == 0 ? bytes : 0);
 	if (rc == 0 && passes)
 		dfuse_pages_passed(d, inode, off, at, bytes);

@@ -48,11 +48,16 @@ static const char *const op_names[DFUSE_OP_NR] = {
 	[FUSE_SETLKW] = "SETLKW",
 };
 
-static void
+static MAY_YIELD void
 reply_object(fuse_req_t req, struct dfuse_inode *inode)
 {
 	struct dfuse_il_reply reply = {.fir_version = DFUSE_IOCTL_VERSION};
+	int                   rc = dfuse_inode_publish(inode);
 
+	if (rc != 0) {
+		dfuse_reply_err(req, rc);
+		return;
+	}
 	(void)dfs_obj2id(inode->obj, &reply.fir_oid);
 	uuid_copy(reply.fir_pool, inode->cont->pool->uuid);
 	uuid_copy(reply.fir_cont, inode->cont->uuid);
@@ -134,8 +139,10 @@ bypass_describe(struct dfuse_inode *inode, struct dfuse_bypass_file *file)
 {
 	struct dfuse_cont *cont = inode->cont;
 	d_iov_t            mount_desc, file_desc;
-	int                rc;
+	int                rc = dfuse_inode_publish(inode);
 
+	if (rc != 0)
+		return rc;
 	uuid_copy(file->mount.pool, cont->pool->uuid);
 	uuid_copy(file->mount.cont, cont->uuid);
 	file->mount.read_only = cont->read_only;

@@ -593,6 +593,7 @@ worker_main(void *arg)
 		dfuse_ring_stop(w->ring);
 	if (w == loop->workers && loop->signal_fd >= 0)
 		ult_poller_del(&loop->signals);
+	dfuse_leases_stop(loop->d);
 	worker_drain(w);
 	dfuse_ring_close(w->ring);
 	client_xs_detach(loop->client);

@@ -335,6 +335,7 @@ dfuse_dir_open(struct dfuse_inode *dir, const char *name, mode_t mode, mode_t um
 	bool needs_name = dfs_obj_may_have_acl(dir->obj); /* to find its default list: invariant 2 */
 	int  rc;
 
+	dfuse_lease_want(dir);
 	if (needs_name)
 		ult_rwlock_rdlock(&dir->lock);
 	rc = dfs_open_masked(dir->cont->dfs, dir->obj, name, mode, umask_bits, flags, value, ret_obj, st);
@@ -468,6 +469,7 @@ remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t type)
 	uint64_t            begin_ns = plat_now_ns();
 	int                 rc;
 
+	dfuse_lease_want(dir);
 	rc = dir->cont == NULL ? EROFS : dfs_unlink(dir->cont->dfs, dir->obj, name, type, &gone);
 	if (rc == 0 && type == S_IFDIR)
 		dfuse_subdirs_changed(dir, -1, begin_ns);

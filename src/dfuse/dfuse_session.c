@@ -29,8 +29,6 @@ op_init(void *userdata, struct fuse_conn_info *conn)
 	conn->congestion_threshold = 48;
 }
 
-/** No fsync: a write is answered when it is durable, and the kernel, told once that there is no such
- *  request, still writes what it holds back and reports errors before close and fsync return. */
 static const struct fuse_lowlevel_ops ops = {
 	.init = op_init,
 	.lookup = dfuse_op_lookup,
@@ -52,6 +50,8 @@ static const struct fuse_lowlevel_ops ops = {
 	.open = dfuse_op_open,
 	.release = dfuse_op_release,
 	.flush = dfuse_op_flush,
+	.fsync = dfuse_op_fsync,
+	.fsyncdir = dfuse_op_fsync,
 	.getlk = dfuse_op_getlk,
 	.setlk = dfuse_op_setlk,
 	.flock = dfuse_op_flock,

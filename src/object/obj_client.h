@@ -9,6 +9,7 @@
 
 #include <daos_task.h>
 #include "base/util.h"
+#include "object/obj_lease_step.h"
 
 struct client;
 struct dc_module;
@@ -64,6 +65,15 @@ typedef struct {
 	uint64_t         *ret_next; /**< runs are complete up to here; UINT64_MAX: to the end */
 } dc_obj_map_t;
 int dc_obj_map_task(tse_task_t *task);
+
+/** A step of a lease of an object. It is not retried. NOTSUPPORTED: the object has several groups */
+typedef struct {
+	daos_handle_t       oh;
+	enum obj_lease_step step;
+	uint64_t            serial;
+	bool               *ret_recalled;
+} dc_obj_lease_t;
+int dc_obj_lease_task(tse_task_t *task);
 
 /** daos_pipeline_run(): @pipe is run->pipeline, checked. Both are borrowed until the task ends. */
 struct obj_pipe;

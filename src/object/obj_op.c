@@ -180,6 +180,8 @@ fill_hdr(struct obj_part *part, const struct obj_where *where, struct obj_hdr *h
 		.settled = settled,
 		.epoch = op->epoch,
 	};
+	if (!op->kind->changes) /* it may have a lease */
+		uuid_copy(hdr->dti.uuid, obj_client_of(op->obj->cl)->uuid);
 	uuid_copy(hdr->pool.b, cont->dc_pool->dp_uuid);
 	uuid_copy(hdr->cont.b, cont->dc_uuid);
 	uuid_copy(hdr->hdl.b, cont->dc_hdl);
@@ -229,6 +231,8 @@ part_turn(const struct obj_part *part)
 {
 	const struct obj_op *op = part->op;
 
+	if (op->kind->opc == OBJ_OPC_LEASE)
+		return OBJ_MEMBER | part->first;
 	if (op->req_flags & OBJ_RF_OWN)
 		return op->obj->own ? OBJ_MEMBER | op->obj->own_member : OBJ_LEADER;
 	if (op->kind->changes || op->epoch != 0 || (op->req_flags & OBJ_RF_TX) || part->asks_leader)
@@ -320,6 +324,8 @@ part_answered(const struct crt_cb_info *info)
 static uint32_t
 try_timeout_s(const struct obj_op *op)
 {
+	if (op->kind->opc == OBJ_OPC_LEASE)
+		return 2 * OBJ_LEASE_KEEP_NS / NSEC_PER_SEC;
 	if (!obj_is_replicated(op->obj) || op->timeout_nr >= OBJ_EARLY_NR)
 		return OBJ_TRY_TIMEOUT_S;
 	return op->timeout_nr == 0 ? OBJ_FIRST_TIMEOUT_S : OBJ_NEXT_TIMEOUT_S;
@@ -409,7 +415,7 @@ may_retry(struct obj_op *op, int rc)
 {
 	struct obj_client *oc = obj_client_of(op->obj->cl);
 
-	if (rc == -DER_NO_HDL && ++op->no_hdl_nr > OBJ_NO_HDL_MAX)
+	if (op->kind->opc == OBJ_OPC_LEASE || (rc == -DER_NO_HDL && ++op->no_hdl_nr > OBJ_NO_HDL_MAX))
 		return false;
 	return !dc_task_is_aborted(op->task) && plat_now_ns() - op->heard_ns < oc->retry_ns;
 }

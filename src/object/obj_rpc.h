@@ -18,6 +18,7 @@
 #include "base/unit_oid.h"
 #include "cart/crt.h"
 #include "cart/crt_proc.h"
+#include "object/obj_lease_step.h"
 #include "object/obj_pipe.h"
 #include "platform/platform.h"
 
@@ -48,7 +49,8 @@
 	X(MAP, "map of an array", obj_map_format, ds_obj_map_hdlr)                                 \
 	X(PIPE, "pipeline", obj_pipe_format, ds_obj_pipe_hdlr)                                     \
 	X(TX, "transaction", obj_tx_format, ds_obj_tx_hdlr)                                        \
-	X(CELLS, "read of cells", obj_cells_format, ds_obj_cells_hdlr)
+	X(CELLS, "read of cells", obj_cells_format, ds_obj_cells_hdlr)                                \
+	X(LEASE, "lease", obj_lease_format, ds_obj_lease_hdlr)
 
 enum obj_opc {
 #define OBJ_OPC_ENUMERATOR(id, name, format, hdlr) OBJ_OPC_##id,
@@ -97,7 +99,7 @@ struct obj_hdr {
 	uint32_t        flags;       /**< enum obj_req_flags */
 	uint64_t        conds;       /**< DAOS_COND_* */
 	uint64_t        epoch;       /**< 0: now */
-	struct dtx_id   dti;         /**< names a change, so that its second copy is not applied again; zeroed: a look */
+	struct dtx_id   dti;         /**< names a change, so that its second copy is not applied again; of a look only the client */
 	uint64_t        settled;     /**< all changes of this client that began before have been answered */
 };
 struct obj_rhdr {
@@ -208,3 +210,8 @@ CRT_RPC_DECLARE(obj_pipe, OBJ_PIPE_IN, OBJ_PIPE_OUT)
 	F(uint64_t, dst_off) F(uint64_t, stride) F(uint32_t, cell_bytes) F(crt_bulk_t, bulk) F(uint32_t, csum)
 #define OBJ_CELLS_OUT(F) F(obj_rhdr, hdr) F(iov, data)
 CRT_RPC_DECLARE(obj_cells, OBJ_CELLS_IN, OBJ_CELLS_OUT)
+
+/** @step: enum obj_lease_step. @serial tells the leases of one holder apart. */
+#define OBJ_LEASE_IN(F)  F(obj_hdr, hdr) F(uint32_t, step) F(uint64_t, serial)
+#define OBJ_LEASE_OUT(F) F(obj_rhdr, hdr) F(uint32_t, recalled)
+CRT_RPC_DECLARE(obj_lease, OBJ_LEASE_IN, OBJ_LEASE_OUT)

@@ -58,6 +58,7 @@ tls_init(struct dss_xstream *dx)
 	obj_pace_init(&tls->pace);
 	ult_mutex_init(&tls->bufs_lock);
 	d_list_init(&tls->folds);
+	obj_leases_init(&tls->leases);
 	return tls;
 }
 
@@ -67,6 +68,7 @@ tls_fini(struct dss_xstream *dx, void *data)
 	struct obj_tls *tls = data;
 
 	obj_ec_folds_free(tls);
+	obj_leases_fini(&tls->leases);
 	obj_resend_fini(&tls->resend);
 	free(tls->metrics);
 	free(tls);
@@ -133,8 +135,8 @@ check_member(struct obj_call *call)
 	return -DER_STALE;
 }
 
-static int
-check_placement(struct obj_call *call)
+int
+obj_call_place(struct obj_call *call)
 {
 	struct ds_pool *pool = call->hdl->sch_pool->spc_pool;
 	uint32_t        version = pool->sp_map_version; /* before the state: a newer one with an older version is STALE */
@@ -249,7 +251,7 @@ begin_copy(struct obj_call *call)
 	call->epoch = call->in->epoch;
 	call->joint = true;
 	if (call->in->map_version == version)
-		return 0;
+		return !for_user && UNLIKELY(obj_leases_matter(&call->tls->leases)) ? obj_lease_pass_copy(call) : 0;
 	if (call->in->map_version > version)
 		ds_pool_behind(call->hdl->sch_pool->spc_pool);
 	return call->in->map_version > version ? -DER_AGAIN : -DER_STALE;
@@ -281,8 +283,37 @@ begin_fold(struct obj_call *call)
 	rc = ds_cont_hdl_local(call->in->pool.b, call->in->cont.b, &call->hdl);
 	if (rc != 0 || call->member)
 		return rc != 0 ? not_yet(rc) : obj_member_begin(call);
-	rc = check_placement(call);
+	rc = obj_call_place(call);
 	return rc != 0 ? rc : begin_change(call);
+}
+
+/** Is this the place, and has nobody else a lease? */
+static MAY_YIELD int
+check_turn(struct obj_call *call)
+{
+	int rc;
+
+	do {
+		rc = obj_call_place(call);
+		if (rc == 0 && UNLIKELY(obj_leases_matter(&call->tls->leases)))
+			rc = obj_lease_pass(call);
+	} while (rc == OBJ_CALL_REPEAT);
+	if (rc == 0 && call->access == OBJ_CHANGES)
+		obj_lease_change_begin(call);
+	return rc;
+}
+
+MAY_YIELD int
+obj_call_open(struct obj_call *call, crt_rpc_t *rpc)
+{
+	int rc;
+
+	*call = (struct obj_call){.rpc = rpc, .in = rpc->cr_input, .out = rpc->cr_output, .access = OBJ_READS};
+	if (dss_self()->dx_tgt_id < 0)
+		return -DER_BAD_TARGET;
+	call->tls = dss_module_tls(&obj_module_key);
+	rc = ds_cont_hdl_get(call->in->pool.b, call->in->cont.b, call->in->hdl.b, &call->hdl);
+	return rc != 0 ? not_yet(rc) : check_access(call, OBJ_CHANGES);
 }
 
 MAY_YIELD int
@@ -319,7 +350,7 @@ obj_call_begin(struct obj_call *call, crt_rpc_t *rpc, enum obj_access access)
 	if (rc == 0 && UNLIKELY(call->hdl->sch_pool->spc_limited))
 		rc = ds_cont_limit_enter(call->hdl, &call->pass);
 	if (rc == 0)
-		rc = check_placement(call);
+		rc = check_turn(call);
 	if (rc != 0)
 		return rc;
 	if (access == OBJ_CHANGES)
@@ -408,6 +439,7 @@ obj_call_end(struct obj_call *call, int rc)
 	int wait_rc;
 
 	D_ASSERT(call->ent == NULL || call->access == OBJ_CHANGES);
+	obj_lease_change_end(call);
 	if (rc == -DER_EP_OLD && call->access == OBJ_CHANGES && !call->member)
 		rc = -DER_AGAIN; /* a snapshot was taken, or space reclaimed, since it began: it changed nothing, and needs a new epoch */
 	if ((rc == -DER_NVME_IO || rc == -DER_IO) && call->access == OBJ_CHANGES && call->joint && !call->member)
@@ -521,6 +553,8 @@ obj_req_attr(crt_rpc_t *rpc, struct dss_req_attr *attr)
 	if (hdr->flags &
 	    (OBJ_RF_MEMBER | OBJ_RF_COPY | OBJ_RF_PART)) /* it runs at once: two busy engines would wait for each other's queues */
 		return;
+	if (CRT_OPC_IDX(rpc->cr_opc) == OBJ_OPC_LEASE) /* those in the queue may wait for it */
+		return;
 	uuid_copy(attr->pool, hdr->pool.b);
 	if (attr->waits)
 		attr->user = ds_cont_hdl_user(hdr->pool.b, hdr->hdl.b);
@@ -572,7 +606,14 @@ has_users(void)
 	return obj_pace_has_users(obj_pace_own());
 }
 
-static const struct ds_pool_obj_ops pool_ops = {.fill = obj_fill_target, .read_copy = obj_peer_read_any, .has_users = has_users};
+static MAY_YIELD void
+recall_leases(struct ds_pool_child *child, const uuid_t cont)
+{
+	obj_leases_recall(&((struct obj_tls *)dss_module_tls(&obj_module_key))->leases, child, cont);
+}
+
+static const struct ds_pool_obj_ops pool_ops = {
+	.fill = obj_fill_target, .read_copy = obj_peer_read_any, .has_users = has_users, .recall = recall_leases};
 
 /** The modules below are set up by now. */
 static MAY_YIELD int

@@ -6,6 +6,7 @@
 #include "container/cont_server.h"
 #include "dtx/dtx_server.h"
 #include "object/obj_ec.h"
+#include "object/obj_lease.h"
 #include "object/obj_pace.h"
 #include "object/obj_resend.h"
 #include "object/obj_sealed.h"
@@ -20,6 +21,7 @@ struct obj_tls {
 	struct obj_pace       pace;
 	struct ult_mutex      bufs_lock; /**< of who takes several of the device's buffers for one change */
 	d_list_t              folds;     /**< of obj_ec_fold.c */
+	struct obj_leases     leases;
 };
 
 /** Of the calling xstream, a target's. */
@@ -59,6 +61,7 @@ struct obj_call {
 	uint64_t               bytes;     /**< of values that are stored or read */
 	uint64_t               far_bytes; /**< of a fetch: read from other members besides */
 	struct ds_cont_pass    pass;
+	struct obj_lease_slot *slot; /**< that counts it as a change under way; NULL: none */
 };
 
 /** The shard that names the members of its change, as in dtx_group_find(). */
@@ -108,6 +111,10 @@ MAY_YIELD int obj_fill_target(struct ds_pool_child *child, uint64_t epoch) MUST_
  * client has its answer already
  */
 MAY_YIELD int obj_call_begin(struct obj_call *call, crt_rpc_t *rpc, enum obj_access access) MUST_CHECK;
+/** For a request that is neither look nor change, of who may write: only its handle, which the caller puts if it is there. */
+MAY_YIELD int obj_call_open(struct obj_call *call, crt_rpc_t *rpc) MUST_CHECK;
+/** Is the target the right one? STALE | AGAIN */
+int obj_call_place(struct obj_call *call) MUST_CHECK;
 /** Of a change, once it has its handle: obj_server_warm.c. IO */
 MAY_YIELD int obj_call_warm(struct obj_call *call) MUST_CHECK;
 /** Reply @rc with what the handler filled in. */
@@ -138,5 +145,6 @@ MAY_YIELD void ds_obj_map_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_pipe_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_tx_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_cells_hdlr(crt_rpc_t *rpc);
+MAY_YIELD void ds_obj_lease_hdlr(crt_rpc_t *rpc);
 
 extern const struct dss_module dss_module_obj;

@@ -379,7 +379,12 @@ obj_part_begin(struct obj_call *call)
 	call->dti = call->in->dti;
 	call->epoch = call->in->epoch;
 	call->joint = true;
-	return rc != 0 || group.leads ? rc : -DER_AGAIN;
+	if (rc != 0 || !group.leads)
+		return rc != 0 ? rc : -DER_AGAIN;
+	rc = UNLIKELY(obj_leases_matter(&call->tls->leases)) ? obj_lease_pass(call) : 0;
+	if (rc == 0)
+		obj_lease_change_begin(call);
+	return rc;
 }
 
 /** Prepared and promised, or gone. */
@@ -422,6 +427,7 @@ serve_part(struct obj_call *call, int rc)
 		dtx_part_end(&lead, &note);
 	if (promised && call->ec.cell_bytes != 0)
 		obj_ec_fold_soon(call);
+	obj_lease_change_end(call);
 	if (call->hdl != NULL)
 		ds_cont_hdl_put(call->hdl);
 }

@@ -86,10 +86,14 @@ struct ds_pool_obj_ops {
 	MAY_YIELD int (*read_copy)(struct ds_pool_child *child, const struct vos_wanted *wanted, void *buf);
 	/** Has a user of whichever pool asked the target for something a moment ago? */
 	bool (*has_users)(void);
+	/** Until clients have sent what they keep back of a container, or some seconds have passed. */
+	MAY_YIELD void (*recall)(struct ds_pool_child *child, const uuid_t cont);
 };
 /** Does the engine stop? Then a fill is given up. On any xstream. */
 bool ds_pool_is_stopping(const struct ds_pool *pool);
 void ds_pool_set_obj_ops(struct engine *eng, const struct ds_pool_obj_ops *ops);
+/** ds_pool_obj_ops.recall, if that is loaded. */
+MAY_YIELD void ds_pool_recall(struct ds_pool_child *child, const uuid_t cont);
 /** NULL: it is not loaded. */
 const struct ds_pool_dtx_ops *ds_pool_dtx_ops(struct engine *eng);
 /** On a target xstream: counted reference, or NULL when the pool isn't there. */

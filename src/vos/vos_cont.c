@@ -126,6 +126,7 @@ vos_cont_open(struct vos_pool *pool, const uuid_t uuid, struct vos_cont **ret_co
 		cont->pool = pool;
 		cont->df = df;
 		cont->snaps_changed = true;
+		cont->lent_before = df->lent != 0;
 		cont->untidy.unknown_to = pool->df->untidy_max != 0 ? pool->df->untidy_max : pool->df->epoch_max;
 		if (df->dtx_prepared.nr > 0) {
 			int rc = vos_dtx_index_load(cont);
@@ -284,4 +285,24 @@ vos_cont_wait_durable(struct vos_cont *cont)
 	struct vos_pool *pool = cont->pool;
 
 	return vos_sighted(pool, umem_wait_durable(pool->umem, pool->shown_seq));
+}
+
+MAY_YIELD int
+vos_cont_set_lent(struct vos_cont *cont, bool lent)
+{
+	int rc;
+
+	if (cont->df->lent == lent)
+		return vos_cont_wait_durable(cont);
+	vos_tx_begin(cont->pool);
+	rc = umem_tx_add(cont->pool->umem, &cont->df->lent, sizeof(cont->df->lent));
+	if (rc == 0)
+		cont->df->lent = lent;
+	return vos_tx_end(cont->pool, NULL, rc);
+}
+
+bool
+vos_cont_lent_before(const struct vos_cont *cont)
+{
+	return cont->lent_before;
 }

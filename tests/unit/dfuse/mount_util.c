@@ -13,6 +13,7 @@
 #define URING_SWITCH "/sys/module/fuse/parameters/enable_uring"
 
 static struct testcluster *cluster;
+static bool                with_leases;
 static char                uring_wanted; /* 'Y' or 'N'; 0: as the machine has it */
 
 bool
@@ -27,6 +28,7 @@ mount_use_io_uring(bool use)
 bool
 mount_can_test(int argc, char **argv)
 {
+	with_leases = argc > 1 && strcmp(argv[1], "leases") == 0;
 	if (geteuid() != 0 || access("/dev/fuse", R_OK | W_OK) != 0)
 		fprintf(stderr, "needs root and /dev/fuse\n");
 	else if (argc > 1 && strcmp(argv[1], "io_uring") == 0 && !mount_use_io_uring(true))
@@ -124,6 +126,7 @@ mount_start_with(struct mount *m, const char *pool, const char *cont, const stru
 
 	memset(m, 0, sizeof(*m));
 	m->d.args = *args;
+	m->d.args.leases |= with_leases && args->caching && !args->exported;
 	snprintf(m->dir, sizeof(m->dir), "/tmp/dfuse_mount_XXXXXX");
 	assert_non_null(mkdtemp(m->dir));
 	snprintf(m->d.args.mountpoint, sizeof(m->d.args.mountpoint), "%s", m->dir);

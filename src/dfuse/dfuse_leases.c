@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** A mount with leases: libdfs keeps changes of directories in memory, its tasks are ULTs of the workers, and fsync matters. */
+#include "dfuse/dfuse.h"
+
+int
+dfuse_leases_init(const struct dfuse *d, struct dfuse_cont *cont)
+{
+	cont->has_leases = d->args.leases && !cont->read_only;
+	return cont->has_leases ? dfs_leases_start(cont->dfs, dfuse_aside) : 0;
+}
+
+MAY_YIELD void
+dfuse_leases_stop(struct dfuse *d)
+{
+	if (!d->args.leases)
+		return;
+	ult_mutex_lock(&d->lock);
+	for (struct dfuse_cont *cont = d->conts; cont != NULL; cont = cont->next)
+		if (cont->has_leases)
+			dfs_leases_stop(cont->dfs);
+	ult_mutex_unlock(&d->lock);
+}
+
+/** Runs @fn with the name that the inode has: invariant 2. */
+static MAY_YIELD int
+with_name(struct dfuse_inode *inode, int (*fn)(dfs_obj_t *obj))
+{
+	int rc;
+
+	if (inode->cont == NULL || !inode->cont->has_leases)
+		return 0;
+	ult_rwlock_rdlock(&inode->lock);
+	rc = fn(inode->obj);
+	ult_rwlock_unlock(&inode->lock);
+	return rc;
+}
+
+static int
+want(dfs_obj_t *dir)
+{
+	dfs_lease_want(dir);
+	return 0;
+}
+
+MAY_YIELD void
+dfuse_lease_want(struct dfuse_inode *dir)
+{
+	(void)with_name(dir, want);
+}
+
+MAY_YIELD int
+dfuse_inode_sync(struct dfuse_inode *inode)
+{
+	return with_name(inode, dfs_obj_sync);
+}
+
+MAY_YIELD int
+dfuse_inode_publish(struct dfuse_inode *inode)
+{
+	return with_name(inode, dfs_obj_publish);
+}
+
+/**
+ * Without leases all is durable when it is answered. The kernel, told once that there is no such request, still writes what it
+ * holds back and reports errors before close and fsync return.
+ */
+MAY_YIELD void
+dfuse_op_fsync(fuse_req_t req, fuse_ino_t ino, int data_only, struct fuse_file_info *fi)
+{
+	struct dfuse *d = dfuse_of(req);
+
+	if (d->args.leases)
+		dfuse_reply_err(req, dfuse_inode_sync(dfuse_inode_of(d, ino)));
+	else
+		fuse_reply_err(req, ENOSYS);
+}

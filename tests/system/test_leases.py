@@ -1,0 +1,268 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""Mounts with leases: what others see, what is durable, and what becomes of it when holders and engines fail."""
+import errno, os, pathlib, random, shutil, signal, subprocess, threading
+import cluster
+from cluster import Cluster, wait_until
+
+cluster.isolate()
+
+
+def start(c, size='1500MB'):
+    c.up()
+    c.pool('tank', size, '--tier-ratio', '30')
+    c.cont()
+
+
+def leased(c, name='mnt'):
+    return c.mount('tank', 'home', '-o', 'leases', name=name)
+
+
+def plain(c, name='plain'):
+    """Each call asks the engines."""
+    return c.mount('tank', 'home', '--disable-caching', name=name)
+
+
+def daemon_of(mnt):
+    for proc in pathlib.Path('/proc').glob('[0-9]*'):
+        try:
+            words = (proc / 'cmdline').read_bytes().split(b'\0')
+        except OSError:
+            continue
+        if words[0].endswith(b'dfuse') and os.fsencode(mnt) in words:
+            return int(proc.name)
+    raise AssertionError(f'nobody serves {mnt}')
+
+
+def sync(path):
+    fd = os.open(path, os.O_RDONLY)
+    try:
+        os.fsync(fd)
+    finally:
+        os.close(fd)
+
+
+def state(top):
+    """All that is below, with modes."""
+    found = {}
+    for dir, dirs, files in os.walk(top):
+        for path in (pathlib.Path(dir, name) for name in dirs + files):
+            st = path.lstat()
+            content = os.readlink(path) if path.is_symlink() else None if path.is_dir() else path.read_bytes()
+            found[str(path.relative_to(top))] = (st.st_mode, content)
+    return found
+
+
+def random_call(rng):
+    """One that can be made below any top."""
+    def path():
+        return '/'.join(rng.choice('abc') for _ in range(rng.randint(1, 3))) + rng.choice(('', '', '.1', '.2'))
+
+    a, b, data = path(), path(), rng.randbytes(rng.choice((0, 10, 5000, 300000)))
+    near = a[:-1] + '3'
+
+    def append(top):
+        with open(top / a, 'ab') as f:
+            f.write(data)
+
+    return rng.choice((lambda top: (top / a).write_bytes(data), lambda top: (top / a).write_bytes(data), append,
+                       lambda top: (top / a).mkdir(), lambda top: (top / a).mkdir(), lambda top: (top / a).rmdir(),
+                       lambda top: (top / a).unlink(), lambda top: (top / a).rename(top / b), lambda top: (top / a).rename(top / near),
+                       lambda top: (top / near).rename(top / a), lambda top: (top / a).chmod(0o750),
+                       lambda top: os.truncate(top / a, 7), lambda top: os.link(top / a, top / b),
+                       lambda top: shutil.rmtree(top / a), lambda top: (top / f'{a}.link').symlink_to('nowhere')))
+
+
+def outcome(call, top):
+    try:
+        call(top)
+    except OSError as e:
+        return e.errno
+    return 0
+
+
+@cluster.test
+def who_looks_sees_what_the_holder_has_done():
+    """Random calls, as on a local disk; with two copies, where the other mount may ask either."""
+    seed = int(os.environ.get('SEED', '1'))
+    with Cluster(engines=2) as c:
+        start(c)
+        one, other, local, rng = leased(c), plain(c), c.dir / 'local', random.Random(seed)
+        local.mkdir()
+        for n in range(int(os.environ.get('ROUNDS', '40'))):
+            for top in (one, local):
+                (top / str(n)).mkdir()
+            for _ in range(rng.choice((5, 50, 300))):
+                call = random_call(rng)
+                assert outcome(call, one / str(n)) == outcome(call, local / str(n)), f'seed {seed}, round {n}'
+            assert state(other / str(n)) == state(local / str(n)), f'seed {seed}, round {n}'
+            assert state(one / str(n)) == state(local / str(n)), f'seed {seed}, round {n}'
+
+
+@cluster.test
+def times_are_those_of_the_calls_and_stay():
+    with Cluster() as c:
+        start(c)
+        one, other = leased(c), plain(c)
+        (one / 'd').mkdir()
+        (one / 'd/set').write_text('x')
+        os.utime(one / 'd/set', ns=(5, 1234567890123456789))
+        (one / 'd/written').write_text('x')
+        before = (one / 'd').stat().st_mtime_ns
+        assert (other / 'd/set').stat().st_mtime_ns == 1234567890123456789
+        assert abs((other / 'd/written').stat().st_mtime_ns - (one / 'd/written').stat().st_mtime_ns) < 50e6  # the kernel's is coarse
+        assert (other / 'd').stat().st_mtime_ns == before
+
+
+@cluster.test
+def a_name_is_made_by_one_of_those_that_fight_for_it():
+    with Cluster(engines=2) as c:
+        start(c)
+        mounts, won = [leased(c, 'one'), leased(c, 'two'), plain(c)], []
+
+        def make(idx):
+            for i in range(300):
+                try:
+                    fd = os.open(mounts[idx] / f'f{i}', os.O_CREAT | os.O_EXCL | os.O_WRONLY)
+                except FileExistsError:
+                    continue
+                os.write(fd, str(idx).encode())
+                os.close(fd)
+                won.append((i, idx))
+
+        threads = [threading.Thread(target=make, args=(idx,)) for idx in range(len(mounts))]
+        for t in threads:
+            t.start()
+        for t in threads:
+            t.join()
+        assert sorted(i for i, _ in won) == list(range(300))
+        assert all((mounts[2] / f'f{i}').read_text() == str(idx) for i, idx in won)
+
+
+@cluster.test
+def what_was_synced_outlives_its_mount_and_the_engine():
+    with Cluster() as c:
+        start(c)
+        one, other = leased(c), plain(c)
+        pid, engine = daemon_of(one), c.engine_pid()
+        (one / 'a/b/c').mkdir(parents=True)
+        (one / 'a/b/c/synced').write_text('old')
+        sync(one / 'a/b/c/synced')
+        fd = os.open(one / 'a/at_once', os.O_CREAT | os.O_WRONLY | os.O_APPEND | os.O_DSYNC)
+        os.write(fd, b'at once')
+        os.close(fd)
+        (one / 'a/b/c/next').write_text('new')
+        (one / 'a/b/c/next').rename(one / 'a/b/c/synced')
+        os.kill(pid, signal.SIGKILL)
+        os.kill(engine, signal.SIGKILL)
+        c.run('fusermount3', '-uz', one)
+        c.mounts.remove(one)
+        assert (other / 'a/b/c/synced').read_text() in ('old', 'new')
+        assert (other / 'a/at_once').read_text() == 'at once'
+
+
+@cluster.test
+def a_holder_loses_nothing_when_its_engine_starts_again():
+    with Cluster() as c:
+        start(c)
+        one, other = leased(c), plain(c)
+        (one / 'd').mkdir()
+        engine = c.engine_pid()
+        for i in range(1500):
+            (one / f'd/{i}').write_text(str(i))
+            if i % 3 == 1:
+                (one / f'd/{i - 1}').unlink()
+            if i == 700:
+                os.kill(engine, signal.SIGKILL)
+        sync(one / 'd')
+        assert {p.name: p.read_text() for p in (other / 'd').iterdir()} == {str(i): str(i) for i in range(1500) if i % 3 != 0}
+
+
+def stalled(c, one, other, change, meanwhile):
+    """The holder has not sent @change when it stops for longer than its lease. Returns what its fsync says then, as an errno."""
+    for top in ('kept', 'theirs'):
+        (one / top).write_text(top)
+    sync(one)
+    pid, engine, fd = daemon_of(one), c.engine_pid(), os.open(one, os.O_RDONLY)
+    (one / 'fresh').mkdir()  # the kernel has what it asks for before a change
+    os.kill(engine, signal.SIGSTOP)
+    change()
+    os.kill(pid, signal.SIGSTOP)
+    os.kill(engine, signal.SIGCONT)
+    try:
+        meanwhile()
+    finally:
+        os.kill(pid, signal.SIGCONT)
+    result = outcome(os.fsync, fd)
+    os.fsync(fd)  # a loss is told once
+    os.close(fd)
+    return result
+
+
+@cluster.test
+def a_holder_that_was_away_sends_what_nobody_has_touched():
+    with Cluster() as c:
+        start(c)
+        one, other = leased(c), plain(c)
+        assert stalled(c, one, other, (one / 'kept').unlink, lambda: (other / 'new').write_text('new')) == 0
+        assert sorted(os.listdir(other)) == ['fresh', 'new', 'theirs']
+
+
+@cluster.test
+def a_holder_that_was_away_removes_nothing_that_others_have_made():
+    def replace():
+        (other / 'new').write_text('new')
+        (other / 'new').rename(other / 'theirs')
+
+    with Cluster() as c:
+        start(c)
+        one, other = leased(c), plain(c)
+        assert stalled(c, one, other, (one / 'theirs').unlink, replace) == errno.EIO
+        assert (other / 'theirs').read_text() == 'new'
+        wait_until('the holder sees it', lambda: (one / 'theirs').exists())
+
+
+@cluster.test
+def a_snapshot_has_what_programs_had_finished():
+    with Cluster() as c:
+        start(c)
+        one = leased(c)
+        (one / 'd').mkdir()
+        (one / 'd/f').write_text('finished')
+        c.daos('container', 'create-snap', 'tank', 'home', '--snap', 'now', check=True)
+        assert (one / '.snapshots/now/d/f').read_text() == 'finished'
+
+
+@cluster.test
+def an_unmount_sends_all_and_removing_leaves_no_objects():
+    with Cluster() as c:
+        start(c)
+        one = leased(c)
+        for name in ('stays', 'goes'):
+            subprocess.run(['cp', '-r', '/usr/include/linux', one / name], check=True)
+        subprocess.run(['rm', '-r', one / 'goes'], check=True)
+        pid = daemon_of(one)
+        c.umount(one)
+        wait_until('the daemon has ended', lambda: not os.path.exists(f'/proc/{pid}/fd/0'))
+        other = plain(c)
+        subprocess.run(['diff', '-r', '/usr/include/linux', other / 'stays'], check=True)
+        c.umount(other)
+        c.daos('filesystem', 'check', 'tank', 'home', '--flags', 'link', '--evict', check=True)
+        found = c.mount()
+        assert [p for p in found.rglob('*') if p.relative_to(found).parts[0] == 'lost+found' and len(p.relative_to(found).parts) > 2] == []
+
+
+@cluster.test
+def a_pool_that_fills_says_so_to_the_program():
+    """Nothing that was acknowledged is lost for want of room."""
+    with Cluster() as c:
+        start(c, '400MB')
+        one, other, data, nr = leased(c), plain(c), os.urandom(200000), 0
+        while (result := outcome(lambda top, nr=nr: (top / str(nr)).write_bytes(data), one)) == 0:
+            nr += 1
+        assert result in (errno.ENOSPC, errno.EIO) and nr > 500, (result, nr)
+        sync(one)
+        assert all((other / str(i)).stat().st_size == len(data) for i in range(nr))
+
+
+cluster.main()
