@@ -8,6 +8,8 @@ Rows that end in _device compare with O_DIRECT on the local file system instead.
 
 Rows pil4dfs.* compare programs with libpil4dfs and without, on one mount.
 
+The mount has leases, unless OPTIONS= is empty; for libpil4dfs it has none.
+
 PARTS=data,names,tree,pil4dfs chooses among the rows. dfuse uses io_uring if root can let the kernel offer it, unless FUSE_URING=N."""
 import json, os, pathlib, resource, shutil, sys, time
 from measure import compare, file_unit
@@ -104,7 +106,7 @@ with cluster.Cluster(disk='3GiB') as c:
     c.run('gcc', '-O2', '-D_GNU_SOURCE', '-DFUSE_USE_VERSION=34', '-DHAVE_POSIX_FALLOCATE', src, '-o', c.dir / 'passthrough', *flags, check=True)
 
     def ours(n):
-        m = c.mount('tank', 'home', name=f'ours{n}', io_uring=URING)
+        m = c.mount('tank', 'home', '-o', os.environ.get('OPTIONS', 'leases') or 'rw', name=f'ours{n}', io_uring=URING)
         out = measure(c, m, m)
         c.umount(m)
         return out

@@ -224,11 +224,11 @@ struct sim_work {
 	uint64_t think_ns; /**< mean pause between calls */
 };
 extern const struct sim_work sim_work_keys, sim_work_attr, sim_work_array, sim_work_files, sim_work_life, sim_work_bank,
-	sim_work_full, sim_work_map, sim_work_stripes;
-#define SIM_WORK_NR 9
+	sim_work_full, sim_work_map, sim_work_stripes, sim_work_leases;
+#define SIM_WORK_NR 10
 /** Those that run unless asked for others: the first six. */
 #define SIM_WORK_DEFAULT 0x3fu
-#define SIM_WORK_FULL    0x7fu  /**< and that which fills the pool; map: where it is asked for */
+#define SIM_WORK_FULL    0x7fu  /**< and that which fills the pool; map and leases: where asked for */
 #define SIM_WORK_EC      0x100u /**< besides, with erasure code */
 extern const struct sim_work *const sim_works[SIM_WORK_NR];
 

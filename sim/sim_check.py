@@ -139,6 +139,9 @@ say([code for code, _ in runs] == [0, 0] and all(rates[1][op] > 12 * rates[0][op
     'an engine with 16 cores does more than 12 times as much as with one', str(runs)[-3000:])
 code, out = sim('--seeds', '1..4', '--faults', 'storm', '--helpers', '2', '--work', 'keys,files,array', '--seconds', '60', '--jobs', jobs)
 say(code == 0, f'with helpers: {last(out)}', out[-3000:])
+for options in ('--faults none --seeds 1..3', '--faults storm --seeds 1..12'):
+    code, out = sim(*f'--work leases --clients 2 --cache 65536 --seconds 60 {options}'.split(), '--jobs', jobs)
+    say(code == 0, f'mounts with leases, {options}: {last(out)}', out[-3000:])
 code, out = sim('--limits')
 say(code == 0, 'limits of pools and containers hold, and are reached', out[-3000:])
 code, out = sim('--seeds', '1..4', '--faults', 'storm', '--work', 'map,attr', '--jobs', jobs)

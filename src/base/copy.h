@@ -26,6 +26,7 @@ d_copy(void *to, const void *from, size_t bytes)
 static inline void
 d_zero(void *to, size_t bytes)
 {
-	__asm__("" : "+r"(bytes));
+	__asm__(""
+		: "+r"(bytes));
 	memset(to, 0, bytes);
 }

@@ -311,6 +311,8 @@ gone_end(struct dfs_leases *ls, struct kept_file *file, bool stays)
 		kept_dir_put(dir);
 	if (file->unwanted && file->has_data && !stays)
 		kept_doom(ls, file);
+	else if (stays && !file->unwanted) /* or it would be destroyed when it is closed */
+		d_list_add_tail(&file->link, &ls->spared);
 	else
 		kept_file_put(ls, file);
 }
@@ -342,7 +344,8 @@ batch_end(struct dfs_leases *ls, struct kept_dir *dir, int rc)
 	}
 	while ((file = d_list_first(&dir->batch_gone, struct kept_file, link)) != NULL) {
 		file->has_data |= !lasts && S_ISREG(file->mode); /* others may have written to it */
-		gone_end(ls, file, rc != 0 || (S_ISDIR(file->mode) && (!lasts || (file->as_dir != NULL && !file->as_dir->complete))));
+		gone_end(ls, file,
+			 rc != 0 || (S_ISDIR(file->mode) && (!lasts || (file->as_dir != NULL && !file->as_dir->complete))));
 	}
 	dir->unsure = false;
 	dir->done_nr = dir->taken_nr;

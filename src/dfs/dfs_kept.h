@@ -94,7 +94,7 @@ enum kept_data {
 /** A file that was made under a lease, or anything whose removal is unsent. */
 struct kept_file {
 	struct d_hash_node   node; /**< in dfs_leases.files */
-	d_list_t             link; /**< gone, or to be destroyed */
+	d_list_t             link; /**< gone, to be destroyed, or spared */
 	daos_obj_id_t        oid;
 	mode_t               mode;
 	uint32_t             refs;
@@ -103,13 +103,13 @@ struct kept_file {
 	size_t               size, room;
 	daos_size_t          chunk_size;
 	struct timespec      mtime;
-	_Atomic daos_epoch_t epoch;     /**< at which its bytes were stored */
-	bool                 has_data;  /**< there may be something to destroy */
-	bool                 leaving;   /**< its removal is unsent */
-	bool                 stays;     /**< that was lost */
-	bool                 unwanted;  /**< nobody has it open any more */
-	struct kept_name    *name;      /**< NULL: none in memory */
-	struct kept_dir     *as_dir;    /**< a reference: of a directory that is leaving */
+	_Atomic daos_epoch_t epoch;    /**< at which its bytes were stored */
+	bool                 has_data; /**< there may be something to destroy */
+	bool                 leaving;  /**< its removal is unsent */
+	bool                 stays;    /**< that was lost */
+	bool                 unwanted; /**< nobody has it open any more */
+	struct kept_name    *name;     /**< NULL: none in memory */
+	struct kept_dir     *as_dir;   /**< a reference: of a directory that is leaving */
 };
 
 /** Of all directories with one hash. */
@@ -127,6 +127,7 @@ struct dfs_leases {
 	d_list_t         leases;
 	d_list_t         waiting, due; /**< struct kept_dir: oldest first; to be sent at once */
 	d_list_t         doomed;       /**< struct kept_file, to be destroyed */
+	d_list_t         spared;       /**< the same, open still: their removal was lost */
 	uint32_t         lease_nr, name_nr, sender_nr;
 	uint32_t         debt_nr; /**< changes that are unsent, and what is to be destroyed */
 	uint64_t         held_bytes, serial;

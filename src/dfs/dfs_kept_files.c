@@ -159,6 +159,10 @@ dfs_kept_destroy(dfs_t *dfs, const struct dfs_gone *gone)
 		file->unwanted = true;
 	else if (file == NULL || (file->has_data && !file->stays))
 		rc = DFS_NOT_KEPT;
+	if (file != NULL && file->stays && !d_list_empty(&file->link)) {
+		d_list_del(&file->link);
+		kept_file_put(ls, file);
+	}
 	if (dir != NULL && dir->depth == 0) {
 		dir->time_due = false;
 		kept_lease_end(ls, dir->lease);

@@ -416,6 +416,7 @@ dfs_leases_start(dfs_t *dfs, dfs_spawn_t spawn)
 	d_list_init(&ls->waiting);
 	d_list_init(&ls->due);
 	d_list_init(&ls->doomed);
+	d_list_init(&ls->spared);
 	ls->dfs = dfs;
 	ls->spawn = spawn;
 	dfs->leases = ls;
@@ -443,6 +444,12 @@ dfs_leases_destroy(dfs_t *dfs)
 	if (ls == NULL)
 		return;
 	D_ASSERT(ls->lease_nr == 0 && ls->sender_nr == 0 && !ls->has_clock && ls->debt_nr == 0);
+	while (!d_list_empty(&ls->spared)) {
+		struct kept_file *file = d_list_first(&ls->spared, struct kept_file, link);
+
+		d_list_del(&file->link);
+		kept_file_put(ls, file);
+	}
 	d_hash_fini(&ls->dirs);
 	d_hash_fini(&ls->files);
 	free(ls);

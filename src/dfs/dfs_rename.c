@@ -141,7 +141,8 @@ dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_paren
 	rc = names_check(dfs, &parent, name, &new_parent, new_name);
 	if (rc != 0)
 		return rc;
-	if (flags == 0 && dfs_same_oid(parent->oid, new_parent->oid) && dfs_kept_rename(parent, name, new_name, ret_oid, ret_gone) == 0)
+	if (flags == 0 && dfs_same_oid(parent->oid, new_parent->oid) &&
+	    dfs_kept_rename(parent, name, new_name, ret_oid, ret_gone) == 0)
 		return 0;
 	m.parent     = parent;
 	m.new_parent = new_parent;

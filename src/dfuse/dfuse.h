@@ -61,7 +61,7 @@ struct dfuse_cont {
 	bool                 wb_cache;
 	bool                 read_only; /* by the command line, or since the user may not write */
 	bool                 has_leases;
-	bool                 exported;  /* it is the root of a mount with --export */
+	bool                 exported; /* it is the root of a mount with --export */
 
 	_Atomic bool     quota_untold;  /* a ULT is going to tell the accounts */
 	_Atomic uint64_t quota_warn_ns; /* no further warning until then */

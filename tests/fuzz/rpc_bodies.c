@@ -295,6 +295,7 @@ seeds_obj(const char *dir)
 	struct obj_map_in    ask = {.hdr = hdr, .akey = some("0"), .chunk_cells = 100, .from = 7, .nr = 10};
 	struct obj_map_out   map = {.runs = {2, recxs}, .next = 1000};
 
+	seed(dir, SVC_OBJ, OBJ_OPC_LEASE, false, &(struct obj_lease_in){.hdr = hdr, .step = OBJ_LEASE_KEEP, .serial = 3});
 	seed(dir, SVC_OBJ, OBJ_OPC_UPDATE, false, &rw);
 	rw.bulk = NULL;
 	seed(dir, SVC_OBJ, OBJ_OPC_FETCH, false, &rw);

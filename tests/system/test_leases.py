@@ -8,10 +8,12 @@ from cluster import Cluster, wait_until
 cluster.isolate()
 
 
-def start(c, size='1500MB'):
+def start(c, size='700MB', cached=()):
     c.up()
     c.pool('tank', size, '--tier-ratio', '30')
     c.cont()
+    for name in cached:
+        c.daos('container', 'set-attr', 'tank', 'home', f'dfuse-{name}-time:3600', check=True)
 
 
 def leased(c, name='mnt'):
@@ -32,6 +34,12 @@ def daemon_of(mnt):
         if words[0].endswith(b'dfuse') and os.fsencode(mnt) in words:
             return int(proc.name)
     raise AssertionError(f'nobody serves {mnt}')
+
+
+def unmount(c, mnt):
+    pid = daemon_of(mnt)
+    c.umount(mnt)
+    wait_until('the daemon has ended', lambda: not os.path.exists(f'/proc/{pid}/fd/0'))
 
 
 def sync(path):
@@ -178,15 +186,20 @@ def a_holder_loses_nothing_when_its_engine_starts_again():
         assert {p.name: p.read_text() for p in (other / 'd').iterdir()} == {str(i): str(i) for i in range(1500) if i % 3 != 0}
 
 
-def stalled(c, one, other, change, meanwhile):
+def stalled(c, one, change, meanwhile):
     """The holder has not sent @change when it stops for longer than its lease. Returns what its fsync says then, as an errno."""
     for top in ('kept', 'theirs'):
         (one / top).write_text(top)
     sync(one)
     pid, engine, fd = daemon_of(one), c.engine_pid(), os.open(one, os.O_RDONLY)
-    (one / 'fresh').mkdir()  # the kernel has what it asks for before a change
+    (one / 'fresh').mkdir()
+    os.listdir(one)  # looks all names up
     os.kill(engine, signal.SIGSTOP)
+    rescue = threading.Timer(20, os.kill, (engine, signal.SIGCONT))
+    rescue.start()
     change()
+    assert rescue.is_alive(), 'the change has waited for the engine'
+    rescue.cancel()
     os.kill(pid, signal.SIGSTOP)
     os.kill(engine, signal.SIGCONT)
     try:
@@ -202,9 +215,9 @@ def stalled(c, one, other, change, meanwhile):
 @cluster.test
 def a_holder_that_was_away_sends_what_nobody_has_touched():
     with Cluster() as c:
-        start(c)
+        start(c, cached=('attr', 'dentry'))
         one, other = leased(c), plain(c)
-        assert stalled(c, one, other, (one / 'kept').unlink, lambda: (other / 'new').write_text('new')) == 0
+        assert stalled(c, one, (one / 'kept').unlink, lambda: (other / 'new').write_text('new')) == 0
         assert sorted(os.listdir(other)) == ['fresh', 'new', 'theirs']
 
 
@@ -215,11 +228,23 @@ def a_holder_that_was_away_removes_nothing_that_others_have_made():
         (other / 'new').rename(other / 'theirs')
 
     with Cluster() as c:
-        start(c)
+        start(c, cached=('attr', 'dentry'))
         one, other = leased(c), plain(c)
-        assert stalled(c, one, other, (one / 'theirs').unlink, replace) == errno.EIO
+        assert stalled(c, one, (one / 'theirs').unlink, replace) == errno.EIO
         assert (other / 'theirs').read_text() == 'new'
         wait_until('the holder sees it', lambda: (one / 'theirs').exists())
+
+
+@cluster.test
+def a_file_whose_removal_is_lost_keeps_its_bytes():
+    with Cluster() as c:
+        start(c, cached=('attr', 'dentry'))
+        one, other = leased(c), plain(c)
+        (other / 'open').write_text('open')
+        with open(one / 'open'):
+            assert stalled(c, one, (one / 'open').unlink, lambda: (other / 'open').chmod(0o600)) == errno.EIO
+        unmount(c, one)
+        assert (other / 'open').read_text() == 'open'
 
 
 @cluster.test
@@ -241,15 +266,12 @@ def an_unmount_sends_all_and_removing_leaves_no_objects():
         for name in ('stays', 'goes'):
             subprocess.run(['cp', '-r', '/usr/include/linux', one / name], check=True)
         subprocess.run(['rm', '-r', one / 'goes'], check=True)
-        pid = daemon_of(one)
-        c.umount(one)
-        wait_until('the daemon has ended', lambda: not os.path.exists(f'/proc/{pid}/fd/0'))
+        unmount(c, one)
         other = plain(c)
         subprocess.run(['diff', '-r', '/usr/include/linux', other / 'stays'], check=True)
         c.umount(other)
-        c.daos('filesystem', 'check', 'tank', 'home', '--flags', 'link', '--evict', check=True)
-        found = c.mount()
-        assert [p for p in found.rglob('*') if p.relative_to(found).parts[0] == 'lost+found' and len(p.relative_to(found).parts) > 2] == []
+        c.daos('filesystem', 'check', 'tank', 'home', '--flags', 'relink', check=True)
+        assert list(c.mount().glob('lost+found/*/*')) == []
 
 
 @cluster.test

@@ -609,6 +609,12 @@ dc_obj_map_task(tse_task_t *task)
 }
 
 int
+dc_obj_lease_task(tse_task_t *task)
+{
+	return not_faked(task);
+}
+
+int
 dc_obj_changed_at(struct client *cl, daos_handle_t oh, daos_epoch_t *ret_epoch)
 {
 	(void)cl;

@@ -34,6 +34,21 @@ parse(const char *line, struct dfuse_args *a)
 }
 
 static void
+options_that_rule_leases_out(void **state)
+{
+	static const char *const lines[] = {"/mnt", "/mnt -o leases,sync", "/mnt -o dirsync,leases", "/mnt -o leases --export",
+					    "/mnt -o leases --disable-caching"};
+	struct dfuse_args        a;
+
+	assert_int_equal(parse("/mnt -o async,leases,noexec", &a), 0);
+	assert_true(a.leases);
+	for (size_t i = 0; i < ARRAY_NR(lines); i++) {
+		assert_int_equal(parse(lines[i], &a), 0);
+		assert_false(a.leases);
+	}
+}
+
+static void
 options_that_mount(void **state)
 {
 	static const char *const lines[] = {
@@ -401,6 +416,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(options_that_mount),
+		cmocka_unit_test(options_that_rule_leases_out),
 		cmocka_unit_test(options_one_by_one),
 		cmocka_unit_test(options_refused),
 		cmocka_unit_test(times),

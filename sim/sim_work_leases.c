@@ -1,0 +1,289 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * Mounts with leases of one file system. Each worker replaces a file of its own again and again, as an editor does, in one of two
+ * directories that all share, and reads those of others. Who reads gets a whole version, and none older than the last one that
+ * was synced; without faults none older than the last one that was written.
+ */
+#include "sim.h"
+
+#include <daos_errno.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include "base/errno_map.h"
+#include "dc/dc_call.h"
+#include "dfs/dfs_ext.h"
+
+#define WORKER_MAX (2 * SIM_CLIENT_MAX)
+#define TASK_MAX   256u
+#define WORDS_MAX  1500u
+
+/** Versions of a worker's file; 0: none. */
+static struct versions {
+	uint32_t begun, written, synced;
+	uint32_t reader_nr; /* that have opened one: it is destroyed when there is none */
+} files[WORKER_MAX];
+static bool created;
+
+struct task {
+	struct plat_thread *thread; /* NULL: free */
+	struct client      *cl;
+	void (*fn)(void *arg);
+	void *arg;
+	bool  ended;
+};
+
+/** Of all mounts of a client, in its present life. */
+static struct tasks {
+	uint32_t    life_nr, user_nr;
+	struct task v[TASK_MAX];
+} tasks[SIM_CLIENT_MAX];
+
+/* ---- what libdfs spawns ---- */
+
+static void
+task_main(void *arg)
+{
+	struct task *task = arg;
+
+	client_set_current(task->cl);
+	task->fn(task->arg);
+	client_set_current(NULL);
+	task->ended = true;
+}
+
+static void
+task_join(struct task *task)
+{
+	struct plat_thread *thread = task->thread;
+
+	task->ended = false; /* nobody else joins it */
+	plat_thread_join(thread);
+	task->thread = NULL;
+}
+
+static int
+spawn(void (*fn)(void *arg), void *arg)
+{
+	uint32_t idx = 0;
+
+	while (sim.clients[idx].cl != client_current() || !sim.clients[idx].running)
+		idx++;
+	for (struct task *task = tasks[idx].v; task < tasks[idx].v + TASK_MAX; task++) {
+		if (task->thread != NULL && task->ended)
+			task_join(task);
+		if (task->thread != NULL)
+			continue;
+		*task = (struct task){.cl = client_current(), .fn = fn, .arg = arg};
+		return plat_thread_create("lease", task_main, task, &task->thread) == 0 ? 0 : ENOMEM;
+	}
+	return EAGAIN;
+}
+
+static void
+tasks_begin(const struct sim_client *sc)
+{
+	struct tasks *mine = &tasks[sc->idx];
+
+	if (mine->life_nr != sc->life_nr)
+		*mine = (struct tasks){.life_nr = sc->life_nr};
+	mine->user_nr++;
+}
+
+/** Its mount was stopped: until all of the client are, and their tasks have ended. */
+static void
+tasks_end(const struct sim_client *sc)
+{
+	struct tasks *mine = &tasks[sc->idx];
+
+	mine->user_nr--;
+	for (bool running = true; running; psim_sleep_ns(10 * SIM_MS)) {
+		running = mine->user_nr > 0;
+		for (struct task *task = mine->v; task < mine->v + TASK_MAX; task++) {
+			if (task->thread != NULL && task->ended)
+				task_join(task);
+			running |= task->thread != NULL;
+		}
+	}
+}
+
+/* ---- calls ---- */
+
+struct mount {
+	struct sim_worker *w;
+	daos_handle_t      coh;
+	dfs_t             *dfs;
+	dfs_obj_t         *dirs[2];
+	uint32_t           words[WORDS_MAX];
+};
+
+static bool
+call_end(struct sim_worker *w, int err, int expected)
+{
+	int rc = err == 0 ? 0 : err == expected ? -DER_NONEXIST
+						: daos_errno2der(err);
+
+	SIM_CHECK(err == 0 || err == expected || sim.fault_nr > 0, "worker %u: %s: %s, without a fault", w->id, w->doing,
+		  strerror(err));
+	if (err == EIO || err == EAGAIN || err == EHOSTUNREACH || err == ENOTCONN || err == ECANCELED || err == EBUSY)
+		rc = -DER_TIMEDOUT;
+	return sim_call_end(w, rc, expected != 0 ? -DER_NONEXIST : 0);
+}
+
+static uint32_t
+words_of(uint32_t version)
+{
+	return 1 + version * 2654435761U % WORDS_MAX;
+}
+
+static int
+replace(struct mount *m, uint32_t version, bool syncs)
+{
+	dfs_obj_t      *dir = m->dirs[m->w->id % 2], *obj;
+	char            name[32], new_name[16];
+	d_iov_t         iov;
+	struct dfs_gone gone = {0};
+	daos_obj_id_t   oid;
+	int             err;
+
+	snprintf(name, sizeof(name), "new%u.%u", m->w->id, version);
+	snprintf(new_name, sizeof(new_name), "file%u", m->w->id);
+	for (uint32_t i = 0; i < words_of(version); i++)
+		m->words[i] = version + i;
+	d_iov_set(&iov, m->words, words_of(version) * sizeof(*m->words));
+	dfs_lease_want(dir);
+	err = dfs_open(m->dfs, dir, name, S_IFREG | 0644, O_CREAT | O_EXCL | O_RDWR, OC_UNKNOWN, 4096, NULL, &obj);
+	if (err != 0)
+		return err;
+	err = dfs_write(m->dfs, obj, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, 0, NULL);
+	if (err == 0)
+		err = dfs_rename(m->dfs, dir, name, dir, new_name, 0, &oid, &gone);
+	if (err == 0) {
+		dfs_obj_rename(obj, dir, new_name);
+		files[m->w->id].written = version;
+	}
+	if (err == 0 && files[m->w->id].reader_nr == 0)
+		err = dfs_gone_destroy(m->dfs, &gone);
+	if (err == 0 && syncs && (err = dfs_obj_sync(obj)) == 0)
+		files[m->w->id].synced = version;
+	(void)dfs_release(obj);
+	return err;
+}
+
+static void
+file_check(struct mount *m, uint32_t id)
+{
+	d_iov_t         iov;
+	daos_size_t     got = 0;
+	dfs_obj_t      *obj;
+	char            name[16];
+	struct versions before;
+	int             err;
+
+	snprintf(name, sizeof(name), "file%u", id);
+	d_iov_set(&iov, m->words, sizeof(m->words));
+	sim_call_begin(m->w, "reading a file");
+	before = files[id];
+	files[id].reader_nr++;
+	err = dfs_lookup_rel(m->dfs, m->dirs[id % 2], name, O_RDONLY, &obj, NULL, NULL);
+	if (err == 0) {
+		err = dfs_read(m->dfs, obj, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, 0, &got, NULL);
+		(void)dfs_release(obj);
+	}
+	files[id].reader_nr--;
+	if (!call_end(m->w, err, ENOENT))
+		return;
+	if (err == 0 && got == 0 && sim.fault_nr > 0 && files[id].begun > 1 && !sim.verifying)
+		return; /* a holder that was away has replaced and destroyed it since it was opened */
+	if (err != 0 || got == 0)
+		m->words[0] = 0;
+	SIM_CHECK(m->words[0] >= (sim.fault_nr == 0 ? before.written : before.synced) && m->words[0] <= files[id].begun,
+		  "worker %u reads version %u of %s: %u was synced, %u written", m->w->id, m->words[0], name, before.synced,
+		  before.written);
+	SIM_CHECK(err != 0 || got == words_of(m->words[0]) * sizeof(*m->words), "%s has %lu bytes", name, (unsigned long)got);
+	for (uint32_t i = 0; i < got / sizeof(*m->words); i++)
+		SIM_CHECK(m->words[i] == m->words[0] + i, "word %u of %s is of another version", i, name);
+}
+
+/* ---- lives ---- */
+
+static int
+dirs_open(struct mount *m)
+{
+	int err = m->dirs[0] != NULL ? 0 : dfs_lookup(m->dfs, "/", O_RDWR, &m->dirs[0], NULL, NULL);
+
+	if (err == 0)
+		err = dfs_mkdir(m->dfs, NULL, "dir", 0755, OC_UNKNOWN);
+	return err != 0 && err != EEXIST ? err : dfs_lookup_rel(m->dfs, NULL, "dir", O_RDWR, &m->dirs[1], NULL, NULL);
+}
+
+static bool
+mount_open(struct mount *m)
+{
+	struct sim_worker *w = m->w;
+	dfs_attr_t         attr = {.da_file_oclass_id = sim_oclass(), .da_props = sim.opts.seal ? sim_cont_props() : NULL};
+
+	while (!created && !sim_work_gives_up(w)) {
+		sim_call_begin(w, "creating a file system");
+		if (call_end(w, dfs_cont_create_with_label(w->poh, "leases", &attr, NULL, NULL, NULL), EEXIST))
+			created = true;
+	}
+	if (created)
+		SIM_RETRY(w, "opening a container", daos_cont_open(w->poh, "leases", DAOS_COO_RW, &m->coh, NULL, NULL));
+	while (daos_handle_is_valid(m->coh) && m->dfs == NULL && !sim_work_gives_up(w)) {
+		sim_call_begin(w, "mounting");
+		(void)call_end(w, dfs_mount(w->poh, m->coh, O_RDWR, &m->dfs), ENOENT); /* another is making it */
+		if (m->dfs == NULL && sim.verifying)
+			break; /* and has died */
+	}
+	while (m->dfs != NULL && m->dirs[1] == NULL && !sim_work_gives_up(w)) {
+		sim_call_begin(w, "opening directories");
+		(void)call_end(w, dirs_open(m), 0);
+	}
+	return m->dirs[1] != NULL && dfs_leases_start(m->dfs, spawn) == 0;
+}
+
+static void
+step(struct mount *m)
+{
+	uint32_t kind = psim_below(40);
+
+	if (kind == 0) {
+		file_check(m, psim_below(2 * sim.opts.client_nr));
+	} else if (kind < 4) {
+		file_check(m, m->w->id);
+	} else if (kind == 4) {
+		psim_sleep_ns(psim_below(8 * SIM_SEC)); /* another one has the directory to himself */
+	} else {
+		sim_call_begin(m->w, "replacing a file");
+		(void)call_end(m->w, replace(m, ++files[m->w->id].begun, kind < 10), sim.fault_nr > 0 ? ENOENT : 0);
+	}
+}
+
+static void
+leases_run(struct sim_worker *w)
+{
+	struct mount *m = psim_world_alloc(sizeof(*m));
+
+	*m = (struct mount){.w = w, .coh = DAOS_HDL_INVAL};
+	tasks_begin(w->sc);
+	if (mount_open(m)) {
+		while (!sim.verifying && !sim_work_over(w))
+			step(m);
+		for (uint32_t id = 0; sim.verifying && id < 2 * sim.opts.client_nr; id++)
+			file_check(m, id);
+		dfs_leases_stop(m->dfs);
+	}
+	tasks_end(w->sc);
+	for (unsigned i = 0; i < ARRAY_NR(m->dirs); i++)
+		if (m->dirs[i] != NULL)
+			(void)dfs_release(m->dirs[i]);
+	if (m->dfs != NULL)
+		(void)dfs_umount(m->dfs);
+	if (daos_handle_is_valid(m->coh))
+		(void)daos_cont_close(m->coh, NULL);
+	psim_world_free(m);
+}
+
+const struct sim_work sim_work_leases = {.name = "leases", .run = leases_run, .verify = leases_run, .think_ns = 40 * SIM_MS};
