@@ -10,6 +10,7 @@
  */
 #include "dfs/dfs_kept.h"
 
+#include "client/client_array.h"
 #include "platform/platform.h"
 
 #define WRITE_NR      32u /* files whose bytes are under way at once */

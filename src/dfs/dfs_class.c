@@ -7,6 +7,7 @@
 #include "dfs/dfs_internal.h"
 
 #include <strings.h>
+#include "object/obj_client.h"
 
 struct hint_word {
 	const char         *word;

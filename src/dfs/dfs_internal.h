@@ -25,7 +25,6 @@
 #include "client/client_internal.h"
 #include "dfs/dfs_ext.h"
 #include "dfs/dfs_format.h"
-#include "object/obj_client.h"
 
 #define DFS_SYMLINK_DEPTH_MAX 40
 

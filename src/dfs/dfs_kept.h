@@ -4,7 +4,7 @@
  * reach it but through that, and the one lease covers it. The same holds for files that were made under a lease.
  *
  * Invariants:
- *  1. All is under dfs_leases.lock, which is dropped to wait and to ask engines. Who does either keeps a reference, and looks again.
+ *  1. All is under dfs_leases.lock, which is dropped to wait and to ask engines. Who does keeps a reference, and looks again.
  *  2. Memory answers only while the lease lasts, and takes changes only until it begins to end. It is given back when nothing
  *     below it is unsent.
  *  3. A directory has one batch at a time, whose names do not change. It is stored whole: after the bytes of its files, and after

@@ -2,6 +2,7 @@
 /** Bytes, sizes and times of what was made under a lease. A small file stays in memory until its name is sent. */
 #include "dfs/dfs_kept.h"
 
+#include "client/client_array.h"
 #include "platform/platform.h"
 
 #define HELD_BYTES_MAX (8u << 20) /* of a mount: engines lend only while they have room for more */

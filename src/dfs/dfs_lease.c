@@ -10,6 +10,8 @@
  */
 #include "dfs/dfs_kept.h"
 
+#include "object/obj_client.h"
+#include "object/obj_lease_step.h"
 #include "platform/platform.h"
 
 #define TICK_NS      (50 * NSEC_PER_MSEC)

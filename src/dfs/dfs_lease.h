@@ -5,8 +5,9 @@
  */
 #pragma once
 
-#include "client/client_array.h"
 #include "dfs/dfs_internal.h"
+
+struct client_array_usage;
 
 /** No errno: memory cannot help, and the call goes to the engines as it does without leases. */
 #define DFS_NOT_KEPT (-1)

@@ -3,6 +3,7 @@
 
 #include "base/hlc.h"
 #include "dfs/dfs_lock.h"
+#include "object/obj_client.h"
 #include "platform/platform.h"
 
 #define FEW_BYTES (128 * DFS_LOCK_BYTES) /* so many come in the answer itself */

@@ -9,7 +9,6 @@
 
 #include <daos_task.h>
 #include "base/util.h"
-#include "object/obj_lease_step.h"
 
 struct client;
 struct dc_module;
@@ -68,10 +67,10 @@ int dc_obj_map_task(tse_task_t *task);
 
 /** A step of a lease of an object. It is not retried. NOTSUPPORTED: the object has several groups */
 typedef struct {
-	daos_handle_t       oh;
-	enum obj_lease_step step;
-	uint64_t            serial;
-	bool               *ret_recalled;
+	daos_handle_t oh;
+	uint32_t      step; /**< enum obj_lease_step */
+	uint64_t      serial;
+	bool         *ret_recalled;
 } dc_obj_lease_t;
 int dc_obj_lease_task(tse_task_t *task);
 

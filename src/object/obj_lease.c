@@ -19,6 +19,7 @@
 #include <daos_errno.h>
 #include <stdlib.h>
 #include "base/log.h"
+#include "object/obj_lease_step.h"
 #include "platform/platform.h"
 
 #define LIFE_NS      (OBJ_LEASE_NS + OBJ_LEASE_NS / 50) /**< clocks run equally fast, but for so much */

@@ -2,10 +2,8 @@
 /** What holders and lenders of leases agree on. obj_lease.c has the theory. */
 #pragma once
 
-#include "platform/platform.h"
-
-#define OBJ_LEASE_NS      (4 * NSEC_PER_SEC) /**< a holder may use it so long after he sent a step that all members granted */
-#define OBJ_LEASE_KEEP_NS NSEC_PER_SEC
+#define OBJ_LEASE_NS      4000000000ULL /**< a holder may use it so long after he sent a step that all members granted */
+#define OBJ_LEASE_KEEP_NS 1000000000ULL
 
 enum obj_lease_step {
 	OBJ_LEASE_TAKE,          /**< BUSY: not now */

@@ -33,6 +33,7 @@
 #include <daos_errno.h>
 #include "base/errno_map.h"
 #include "base/log.h"
+#include "object/obj_lease_step.h"
 #include "platform/platform.h"
 
 #define OBJ_TRY_TIMEOUT_S 20

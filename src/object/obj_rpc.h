@@ -18,7 +18,6 @@
 #include "base/unit_oid.h"
 #include "cart/crt.h"
 #include "cart/crt_proc.h"
-#include "object/obj_lease_step.h"
 #include "object/obj_pipe.h"
 #include "platform/platform.h"
 

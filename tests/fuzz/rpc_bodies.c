@@ -20,6 +20,7 @@
 #include "mgmt/mgmt_rpc.h"
 #include "object/obj_check.h"
 #include "object/obj_pack.h"
+#include "object/obj_lease_step.h"
 #include "object/obj_rpc.h"
 #include "pool/pool_rpc.h"
 #include "rdb/rdb_internal.h"
