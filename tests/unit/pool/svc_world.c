@@ -314,7 +314,8 @@ serve(d_rank_t rank, crt_rpc_t *rpc)
 		r->shard_nr = ((const struct pool_tgt_create_in *)rpc->cr_input)->tgt_nr;
 		break;
 	case CONT_OPC(CONT_TGT_SNAPS):
-		r->snap_nr = ((const struct cont_tgt_snaps_in *)rpc->cr_input)->snaps.epochs.nr;
+		if (((const struct cont_tgt_snaps_in *)rpc->cr_input)->snaps.version != 0) /* else it recalls leases */
+			r->snap_nr = ((const struct cont_tgt_snaps_in *)rpc->cr_input)->snaps.epochs.nr;
 		break;
 	default:
 		if (svc_fn(rpc->cr_opc) != NULL)
