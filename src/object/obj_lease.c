@@ -31,7 +31,7 @@
 #define PAUSE_MS_MIN 100u
 #define PAUSE_MS_MAX 30000u
 /* Room for what holders have not sent: a part of the tier, within bounds. */
-#define ROOM_PARTS     8u
+#define ROOM_PARTS     4u
 #define ROOM_BYTES_MIN (16ull << 20)
 #define ROOM_BYTES_MAX (4ull << 30)
 
@@ -193,6 +193,22 @@ cont_leases(struct obj_leases *ls, const struct lease_key *key, bool recalled_on
 
 /* ---- requests of others ---- */
 
+static bool
+has_room(uint64_t total, uint64_t left)
+{
+	return total == 0 || left >= MIN_OF(MAX_OF(total / ROOM_PARTS, ROOM_BYTES_MIN), ROOM_BYTES_MAX);
+}
+
+/** Targets fill evenly, so this one stands for those that get the bytes of files. */
+static bool
+is_roomy(const struct obj_call *call)
+{
+	struct vos_pool_info info;
+
+	vos_pool_query(call->hdl->sch_pool->spc_vos, &info);
+	return has_room(info.scm_total, info.scm_free) && has_room(info.nvme_total, info.nvme_free);
+}
+
 /** Invariant 3. */
 static bool
 is_in_grace(const struct obj_call *call)
@@ -218,8 +234,11 @@ obj_lease_pass(struct obj_call *call)
 		return is_in_grace(call) ? -DER_AGAIN : 0;
 	if (call->follows)
 		return -DER_NOTLEADER;
-	if (lease->holder == holder_of(call))
+	if (lease->holder == holder_of(call)) {
+		if (call->access == OBJ_CHANGES && !is_roomy(call)) /* batches come faster than renewals */
+			lease_recall(ls, lease);
 		return 0;
+	}
 	lease_recall(ls, lease);
 	if (call->part) /* other groups have it prepared, and the holder may need those */
 		return -DER_TX_BUSY;
@@ -270,22 +289,6 @@ obj_leases_recall(struct obj_leases *ls, struct ds_pool_child *child, const unsi
 }
 
 /* ---- requests of holders ---- */
-
-static bool
-has_room(uint64_t total, uint64_t left)
-{
-	return total == 0 || left >= MIN_OF(MAX_OF(total / ROOM_PARTS, ROOM_BYTES_MIN), ROOM_BYTES_MAX);
-}
-
-/** Targets fill evenly, so this one stands for those that get the bytes of files. */
-static bool
-is_roomy(const struct obj_call *call)
-{
-	struct vos_pool_info info;
-
-	vos_pool_query(call->hdl->sch_pool->spc_vos, &info);
-	return has_room(info.scm_total, info.scm_free) && has_room(info.nvme_total, info.nvme_free);
-}
 
 /** Invariants 1 and 4. */
 static int
