@@ -175,6 +175,7 @@ engine_attr_of(struct sim_engine *se, struct engine_bdev *bdev)
 					      .size_bytes = bio_ram_bytes(se->disk),
 					      .roles = BIO_ROLE_WAL | BIO_ROLE_META | BIO_ROLE_DATA,
 					      .ram = se->disk}};
+	bdev->has_limits = true; /* of none: errors of reading pass here, and a device that is given up would stay so */
 	return (struct engine_attr){
 		.name = se->name,
 		.sys_name = "daos_server",
