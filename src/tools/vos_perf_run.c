@@ -240,13 +240,17 @@ MAY_YIELD static void
 worker(void *arg)
 {
 	struct perf *p   = arg;
-	char        *buf = calloc(1, p->o->value_bytes);
+	/* Extents are written and read where the store says: filling a buffer for them would only be measured with them. */
+	uint64_t     buf_bytes = p->o->array ? sizeof(uint64_t) : p->o->value_bytes;
+	char        *buf = aligned_alloc(4096, align_up(buf_bytes, 4096)); /* the speed of a copy depends on it */
 	uint64_t     last = plat_now_ns();
 
 	if (buf == NULL)
 		p->rc = -DER_NOMEM;
+	else
+		memset(buf, 0, buf_bytes);
 	/* Zeroes would cost the log less. */
-	for (uint64_t i = 0, x = 1; buf != NULL && i + 8 <= p->o->value_bytes; i += 8) {
+	for (uint64_t i = 0, x = 1; buf != NULL && i + 8 <= buf_bytes; i += 8) {
 		x = x * 6364136223846793005ULL + 1442695040888963407ULL;
 		memcpy(buf + i, &x, 8);
 	}
