@@ -5,7 +5,7 @@
  * A call of a service goes through rounds. A round tries the leader last known, then each replica
  * once; a reply that names another leader sends the request there at once. After a round without
  * an answer for good (the last one it asks is any rank that may know who the replicas are by now)
- * there is a pause, each twice as long as the one before up to PAUSE_NS_MAX,
+ * there is a pause, each a quarter longer than the one before up to PAUSE_NS_MAX,
  * with a random part so that clients do not come back together. The overall deadline ends the call
  * with the last error seen; or DAOS_SVC_LOST_S, while in each round half of the replicas or more are out of the system or have lost
  * their part of the service: it can only answer when somebody brings them back.
@@ -342,7 +342,7 @@ svc_call_pause(struct svc_call *call)
 		return;
 	}
 	client_refresh(call->dctx->cl);
-	call->pause_ns = MIN_OF(call->pause_ns * 2, PAUSE_NS_MAX);
+	call->pause_ns = MIN_OF(call->pause_ns + call->pause_ns / 4, PAUSE_NS_MAX);
 	call->timer.fn = svc_call_pause_over;
 	call->timer.arg = call;
 	dc_timer_arm(call->dctx, &call->timer, pause);

@@ -24,6 +24,7 @@
 #define REPLAY_RATE      (250U << 20) /**< bytes a second, as long as none was measured */
 #define REPLAY_RATE_MIN  (16U << 20)
 #define REPLAY_MEASURE   (8U << 20) /**< a shorter log tells nothing */
+#define REDO_PARTS       8U         /**< a checkpoint is due at a log of this part of a cache that the heap does not fit */
 #define REPLAY_START_PCT 75U        /**< of the log that replay may take; a checkpoint takes its time, too */
 
 MAY_YIELD static void
@@ -226,7 +227,8 @@ bound_replay(struct umem *u, uint64_t replayed_bytes, uint64_t took_ns)
 		u->replay_rate = MAX_OF((double)replayed_bytes * NSEC_PER_SEC / took_ns, REPLAY_RATE_MIN);
 	u->log->threshold_bytes = u->replay_rate * u->replay_ms / 1000 / 100 * REPLAY_START_PCT;
 	if (u->bytes > cache_bytes)
-		u->log->threshold_bytes = MIN_OF(u->log->threshold_bytes, MAX_OF(cache_bytes / 4, (uint64_t)REPLAY_MEASURE));
+		u->log->threshold_bytes =
+			MIN_OF(u->log->threshold_bytes, MAX_OF(cache_bytes / REDO_PARTS, (uint64_t)REPLAY_MEASURE));
 }
 
 /** Start to work. If pages would have to be read for a checkpoint, it is left to the background. */
