@@ -336,6 +336,8 @@ MAY_YIELD void dfuse_attrs_drop(struct dfuse *d, struct dfuse_inode *inode);
 MAY_YIELD int dfuse_name_forget(struct dfuse *d, struct dfuse_inode *inode) MUST_CHECK;
 /** Make the kernel believe size and modification time as they are. An errno: it does not. */
 MAY_YIELD int dfuse_tell(struct dfuse *d, struct dfuse_inode *inode) MUST_CHECK;
+/** Runs @fn, which uses our own mount, on a thread that has none of our descriptors. Blocks. Returns its errno. */
+int dfuse_self_call(int (*fn)(void *arg), void *arg);
 /** Is the thread @pid the one that tells? */
 bool dfuse_tell_is_self(struct dfuse *d, pid_t pid);
 /** Answer its requests; false: it is another's. */

@@ -363,20 +363,26 @@ struct nudge {
 	unsigned    core;
 };
 
-/** On a helper thread. Each answer lets the kernel hand out one request that it has kept. */
+/** On a thread of its own. Each answer lets the kernel hand out one request that it has kept. */
 static int
-nudge_run(void *arg)
+nudge_make(void *arg)
 {
 	const struct nudge *n = arg;
-	cpu_set_t           before, there;
+	cpu_set_t           there;
 
 	CPU_ZERO(&there);
 	CPU_SET(n->core, &there);
-	if (sched_getaffinity(0, sizeof(before), &before) != 0 || sched_setaffinity(0, sizeof(there), &there) != 0)
+	if (sched_setaffinity(0, sizeof(there), &there) != 0)
 		return errno;
 	for (unsigned i = 0; i < NUDGE_NR; i++)
 		(void)lgetxattr(n->mount_path, NUDGE_XATTR, NULL, 0);
-	return sched_setaffinity(0, sizeof(before), &before) == 0 ? 0 : errno;
+	return 0;
+}
+
+static int
+nudge_run(void *arg)
+{
+	return dfuse_self_call(nudge_make, arg);
 }
 
 /** May the kernel have kept requests that no answer is about to fetch? A queue that has never grown was never short of entries. */

@@ -13,13 +13,17 @@
  *   3. A file that is written through pages is never made shorter: what is unsent would be lost.
  *      But for the moment when a lock is granted, and all was sent.
  *   4. Few wait at once, so that the helper's requests find a place among those under way.
+ *   5. Who uses our own mount does not have the device open. When dfuse is killed, the kernel ends the requests that wait only
+ *      once that is closed, and it is closed only once they have ended.
  */
 #include "dfuse/dfuse.h"
 
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
+#include "platform/platform.h"
 
 #define SELF_NAME                                                                                  \
 	".dfuse.self" /* in the root of the mount; others find there what is stored under it, if   \
@@ -67,9 +71,41 @@ dfuse_tell_setattr(fuse_req_t req)
 
 /* ---- the helper ---- */
 
-/** Returns an errno: what the kernel believes has not changed. */
+struct self_call {
+	int (*fn)(void *arg);
+	void *arg;
+	int   rc;
+};
+
+static void
+self_call_run(void *arg)
+{
+	struct self_call *call = arg;
+
+	(void)close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_UNSHARE); /* Linux 5.9 */
+	call->rc = call->fn(call->arg);
+}
+
+int
+dfuse_self_call(int (*fn)(void *arg), void *arg)
+{
+	struct self_call    call = {fn, arg, EAGAIN};
+	struct plat_thread *thread;
+
+	if (plat_thread_create("dfuse_self", self_call_run, &call, &thread) == 0)
+		plat_thread_join(thread);
+	return call.rc;
+}
+
+/** Past the C library: sanitizers would take the descriptor for the one that other threads know by its number. */
 static int
-tell_run(void *arg)
+self_open(const char *path, int mode)
+{
+	return (int)syscall(SYS_openat, AT_FDCWD, path, mode | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+}
+
+static int
+attrs_set(void *arg)
 {
 	struct dfuse      *d = arg;
 	struct dfuse_tell *t = &d->tell;
@@ -77,13 +113,12 @@ tell_run(void *arg)
 	char               path[PATH_MAX + sizeof(SELF_NAME) + 1];
 	int                fd, rc = 0;
 
-	(void)fuse_lowlevel_notify_inval_inode(d->session, dfuse_ino_of(d, t->inode), 0, 0);
 	snprintf(path, sizeof(path), "%s/%s", t->mount_path, SELF_NAME);
 	atomic_store(&t->found, false);
 	atomic_store(&t->tid, gettid());
-	fd = open(path, O_WRONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+	fd = self_open(path, O_WRONLY);
 	if (fd < 0 && !t->resize) /* times can be set by who may not write */
-		fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+		fd = self_open(path, O_RDONLY);
 	if (fd < 0)
 		rc = errno;
 	else if (!atomic_load(
@@ -92,9 +127,19 @@ tell_run(void *arg)
 	else if ((t->resize && ftruncate(fd, t->st.st_size) != 0) || futimens(fd, ts) != 0)
 		rc = errno;
 	if (fd >= 0)
-		close(fd);
+		(void)syscall(SYS_close, fd);
 	atomic_store(&t->tid, 0);
 	return rc;
+}
+
+/** Returns an errno: what the kernel believes has not changed. */
+static int
+tell_run(void *arg)
+{
+	struct dfuse *d = arg;
+
+	(void)fuse_lowlevel_notify_inval_inode(d->session, dfuse_ino_of(d, d->tell.inode), 0, 0);
+	return dfuse_self_call(attrs_set, d);
 }
 
 /* ---- a file others changed ---- */

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Programs that share files, on one machine and on two, and what they do when an engine is away."""
-import errno, os, signal, sqlite3, subprocess, sys
+import contextlib, errno, glob, os, signal, sqlite3, subprocess, sys
 import cluster
 from cluster import Cluster, wait_until
 
 cluster.isolate()
+cluster.leases = True
 
 
 def state_of(pid):
@@ -134,6 +135,45 @@ def space_is_told_as_it_is():
             while left > 0:
                 left -= f.write(chunk)
             os.fsync(f.fileno())
+
+
+def stops_in_its_mount(pid):
+    """Else it goes on."""
+    os.kill(pid, signal.SIGSTOP)
+    wait_until('it stops', lambda: state_of(pid) == 'T')
+    for fd in glob.glob(f'/proc/{pid}/task/*/fd/*'):
+        with contextlib.suppress(OSError):
+            if '.dfuse.self' in os.readlink(fd):
+                return True
+    os.kill(pid, signal.SIGCONT)
+    return False
+
+
+@cluster.test
+def a_mount_that_is_killed_while_it_tells_the_kernel_ends():
+    """Each lock is granted after the kernel has got the file's new size, through the mount itself."""
+    grow = 'import sys\nf = open(sys.argv[1], "ab", 0)\nwhile f.write(b"x"): pass'
+    lock = 'import fcntl, sys\nf = open(sys.argv[1], "rb")\nwhile 1: fcntl.flock(f, fcntl.LOCK_EX); fcntl.flock(f, fcntl.LOCK_UN)'
+    with Cluster() as c:
+        c.up().pool()
+        c.cont()
+        other = c.mount()
+        for n in range(2):
+            mnt, file = c.dir / f'killed{n}', other / str(n)
+            mnt.mkdir()
+            file.touch()
+            dfuse = c.start('dfuse', 'dfuse', '-f', mnt, 'tank', 'home')
+            wait_until('mounted', mnt.is_mount)
+            c.start('grow', sys.executable, '-c', grow, file)
+            program = c.start('lock', sys.executable, '-c', lock, mnt / file.name)
+            try:
+                wait_until('it uses its mount', lambda pid=dfuse.pid: stops_in_its_mount(pid), 120)
+                dfuse.kill()
+                dfuse.wait(20)
+                assert program.wait(20) != 0
+            finally:
+                c.run('umount', '--force', '--lazy', '--no-canonicalize', mnt)
+                c.stop('grow')
 
 
 cluster.main()
