@@ -24,6 +24,13 @@ def replicated(text):
     return ['--rf', '1', '--nodes', '3', '--seconds', '100', *text.split()]
 
 
+def leased(options: str) -> list[str]:
+    return f'--work leases --clients 2 --cache 65536 {options}'.split()
+
+
+# Of leases.
+planted += [(43, leased('--faults none --seconds 60')), (44, leased('--faults none --seconds 60 --rf 1 --nodes 3')),
+            (45, leased('--faults none --seconds 60')), (47, leased('--faults storm --only client-kill --seconds 200 --nodes 1'))]
 # Of replicated objects.
 planted += [(15, replicated('--clients 8 --faults network --only leader --work map,keys')),
             (16, replicated('--clients 8 --faults network --only leader --work map,keys')),
@@ -47,7 +54,9 @@ planted += [(15, replicated('--clients 8 --faults network --only leader --work m
 planted += [(39, replicated('--ec 2 --clients 2 --faults none --work stripes')),
             (41, replicated('--ec 2 --clients 2 --faults none --work stripes'))]
 # Those that take longer: make soak looks for them.
-planted_slow = [(40, replicated('--ec 2 --seconds 600 --faults network --only slow-link --work stripes')),
+planted_slow = [(46, leased('--faults crash --only client-kill --seconds 200 --nodes 1')),
+                (48, leased('--faults storm --only pause,partition --seconds 200 --nodes 1')),
+                (40, replicated('--ec 2 --seconds 600 --faults network --only slow-link --work stripes')),
                 (42, replicated('--nodes 4 --seconds 300 --faults storm --work map,stripes')),
                 (5, ['--faults', 'storm', '--only', 'leader', '--work', 'attr', '--seconds', '600']),
                 (9, ['--faults', 'crash', '--only', 'client-kill', '--work', 'files', '--seconds', '600']),
@@ -140,7 +149,7 @@ say([code for code, _ in runs] == [0, 0] and all(rates[1][op] > 12 * rates[0][op
 code, out = sim('--seeds', '1..4', '--faults', 'storm', '--helpers', '2', '--work', 'keys,files,array', '--seconds', '60', '--jobs', jobs)
 say(code == 0, f'with helpers: {last(out)}', out[-3000:])
 for options in ('--faults none --seeds 1..3', '--faults storm --seeds 1..12'):
-    code, out = sim(*f'--work leases --clients 2 --cache 65536 --seconds 60 {options}'.split(), '--jobs', jobs)
+    code, out = sim(*leased(f'--seconds 60 {options}'), '--jobs', jobs)
     say(code == 0, f'mounts with leases, {options}: {last(out)}', out[-3000:])
 code, out = sim('--limits')
 say(code == 0, 'limits of pools and containers hold, and are reached', out[-3000:])

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * Mounts with leases of one file system. Each worker replaces a file of its own again and again, as an editor does, in one of two
- * directories that all share, and reads those of others. Who reads gets a whole version, and none older than the last one that
- * was synced; without faults none older than the last one that was written.
+ * directories that all share, and reads those of others. Each directory has one more file, which all of its workers replace. Who
+ * reads gets a whole version, and none older than the last one that was synced; without faults, than the last one that was written.
  */
 #include "sim.h"
 
@@ -16,15 +16,19 @@
 #include "dfs/dfs_ext.h"
 
 #define WORKER_MAX (2 * SIM_CLIENT_MAX)
+#define COMMON     WORKER_MAX /* the files of no worker: this and the next */
+#define RECENT_NR  4096u
 #define TASK_MAX   256u
 #define WORDS_MAX  1500u
 
-/** Versions of a worker's file; 0: none. */
+/** Versions of a file; 0: none. */
 static struct versions {
 	uint32_t begun, written, synced;
 	uint32_t reader_nr; /* that have opened one: it is destroyed when there is none */
-} files[WORKER_MAX];
-static bool created;
+} files[COMMON + 2];
+/** Of the common files' recent versions: the newest one that had begun when it was written; 0: it may yet be. */
+static uint32_t written_at[2][RECENT_NR];
+static bool     created;
 
 struct task {
 	struct plat_thread *thread; /* NULL: free */
@@ -137,18 +141,48 @@ words_of(uint32_t version)
 	return 1 + version * 2654435761U % WORDS_MAX;
 }
 
-static int
-replace(struct mount *m, uint32_t version, bool syncs)
+static uint32_t
+version_begin(uint32_t id)
 {
-	dfs_obj_t      *dir = m->dirs[m->w->id % 2], *obj;
+	uint32_t version = ++files[id].begun;
+
+	if (id >= COMMON)
+		written_at[id % 2][version % RECENT_NR] = 0;
+	return version;
+}
+
+static void
+version_written(uint32_t id, uint32_t version)
+{
+	files[id].written = MAX_OF(files[id].written, version);
+	if (id >= COMMON)
+		written_at[id % 2][version % RECENT_NR] = files[id].begun;
+}
+
+/** Was @version done with before @other began? */
+static bool
+is_older(uint32_t id, uint32_t version, uint32_t other)
+{
+	uint32_t at = written_at[id % 2][version % RECENT_NR];
+
+	if (id < COMMON || version == 0 || version + RECENT_NR <= files[id].begun)
+		return version < other;
+	return at != 0 && at < other;
+}
+
+static int
+replace(struct mount *m, uint32_t id, bool syncs)
+{
+	dfs_obj_t      *dir = m->dirs[id % 2], *obj;
+	uint32_t        version = version_begin(id);
 	char            name[32], new_name[16];
 	d_iov_t         iov;
 	struct dfs_gone gone = {0};
 	daos_obj_id_t   oid;
 	int             err;
 
-	snprintf(name, sizeof(name), "new%u.%u", m->w->id, version);
-	snprintf(new_name, sizeof(new_name), "file%u", m->w->id);
+	snprintf(name, sizeof(name), "new%u.%u", id, version);
+	snprintf(new_name, sizeof(new_name), "file%u", id);
 	for (uint32_t i = 0; i < words_of(version); i++)
 		m->words[i] = version + i;
 	d_iov_set(&iov, m->words, words_of(version) * sizeof(*m->words));
@@ -161,12 +195,12 @@ replace(struct mount *m, uint32_t version, bool syncs)
 		err = dfs_rename(m->dfs, dir, name, dir, new_name, 0, &oid, &gone);
 	if (err == 0) {
 		dfs_obj_rename(obj, dir, new_name);
-		files[m->w->id].written = version;
+		version_written(id, version);
 	}
-	if (err == 0 && files[m->w->id].reader_nr == 0)
+	if (err == 0 && id < COMMON && files[id].reader_nr == 0)
 		err = dfs_gone_destroy(m->dfs, &gone);
 	if (err == 0 && syncs && (err = dfs_obj_sync(obj)) == 0)
-		files[m->w->id].synced = version;
+		files[id].synced = MAX_OF(files[id].synced, version);
 	(void)dfs_release(obj);
 	return err;
 }
@@ -194,11 +228,11 @@ file_check(struct mount *m, uint32_t id)
 	files[id].reader_nr--;
 	if (!call_end(m->w, err, ENOENT))
 		return;
-	if (err == 0 && got == 0 && sim.fault_nr > 0 && files[id].begun > 1 && !sim.verifying)
+	if (err == 0 && got == 0 && id < COMMON && sim.fault_nr > 0 && files[id].begun > 1 && !sim.verifying)
 		return; /* a holder that was away has replaced and destroyed it since it was opened */
 	if (err != 0 || got == 0)
 		m->words[0] = 0;
-	SIM_CHECK(m->words[0] >= (sim.fault_nr == 0 ? before.written : before.synced) && m->words[0] <= files[id].begun,
+	SIM_CHECK(!is_older(id, m->words[0], sim.fault_nr == 0 ? before.written : before.synced) && m->words[0] <= files[id].begun,
 		  "worker %u reads version %u of %s: %u was synced, %u written", m->w->id, m->words[0], name, before.synced,
 		  before.written);
 	SIM_CHECK(err != 0 || got == words_of(m->words[0]) * sizeof(*m->words), "%s has %lu bytes", name, (unsigned long)got);
@@ -247,17 +281,17 @@ mount_open(struct mount *m)
 static void
 step(struct mount *m)
 {
-	uint32_t kind = psim_below(40);
+	uint32_t kind = psim_below(40), id = psim_below(4) == 0 ? COMMON + m->w->id % 2 : m->w->id;
 
 	if (kind == 0) {
 		file_check(m, psim_below(2 * sim.opts.client_nr));
-	} else if (kind < 4) {
-		file_check(m, m->w->id);
-	} else if (kind == 4) {
+	} else if (kind < 6) {
+		file_check(m, id);
+	} else if (kind == 6) {
 		psim_sleep_ns(psim_below(8 * SIM_SEC)); /* another one has the directory to himself */
 	} else {
 		sim_call_begin(m->w, "replacing a file");
-		(void)call_end(m->w, replace(m, ++files[m->w->id].begun, kind < 10), sim.fault_nr > 0 ? ENOENT : 0);
+		(void)call_end(m->w, replace(m, id, kind < 12), sim.fault_nr > 0 ? ENOENT : 0);
 	}
 }
 
@@ -273,6 +307,8 @@ leases_run(struct sim_worker *w)
 			step(m);
 		for (uint32_t id = 0; sim.verifying && id < 2 * sim.opts.client_nr; id++)
 			file_check(m, id);
+		if (sim.verifying)
+			file_check(m, COMMON + w->id % 2);
 		dfs_leases_stop(m->dfs);
 	}
 	tasks_end(w->sc);

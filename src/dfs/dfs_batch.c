@@ -198,7 +198,7 @@ names_compare(const struct sending *s)
 		as_before &= is_entry(rc, &found, name->had, name->had_oid, &name->had_ctime);
 		as_wanted &= is_entry(rc, &found, name->state == KEPT_THERE, name->entry.oid, &name->entry.ctime);
 	}
-	if (as_before)
+	if (as_before || D_PLANTED(D_PLANTED_NO_COMPARE))
 		return 0;
 	return as_wanted ? -DER_ALREADY : -DER_EXIST;
 }
@@ -363,7 +363,7 @@ batch_send(struct dfs_leases *ls, struct kept_dir *dir)
 	d_list_for_each(file, &dir->batch_gone, link)
 		if (rc == 0 && file->as_dir != NULL && kept_dir_send(ls, file->as_dir) != 0)
 			rc = -DER_AGAIN;
-	if (rc == 0)
+	if (rc == 0 && !D_PLANTED(D_PLANTED_NAME_FIRST))
 		rc = batch_bytes(ls, dir);
 	if (rc != 0)
 		return rc;
@@ -373,7 +373,7 @@ batch_send(struct dfs_leases *ls, struct kept_dir *dir)
 	rc = names_send(&s);
 	kept_lock(ls);
 	dir->epoch = MAX_OF(dir->epoch, s.epoch);
-	return rc;
+	return rc == 0 && D_PLANTED(D_PLANTED_NAME_FIRST) ? batch_bytes(ls, dir) : rc;
 }
 
 int

@@ -17,6 +17,7 @@
 
 #include "base/hash.h"
 #include "base/list.h"
+#include "base/planted.h"
 #include "dfs/dfs_lease.h"
 #include "ult/ult.h"
 
@@ -131,7 +132,10 @@ struct dfs_leases {
 	uint32_t         lease_nr, name_nr, sender_nr;
 	uint32_t         debt_nr; /**< changes that are unsent, and what is to be destroyed */
 	uint64_t         held_bytes, serial;
-	uint64_t         full_ns; /**< a pool was full: no lease until then */
+	uint64_t         changed_ns, doomed_ns; /**< of the last change of a name; since when something is to be destroyed */
+	uint64_t         full_ns;               /**< a pool was full: no lease until then */
+	uint64_t         roomy_ns;              /**< all targets had room: bytes are held until then */
+	uint64_t         look_ns;               /**< when that is asked again; UINT64_MAX: it is being asked */
 	bool             has_clock, stopping;
 	uint32_t         lost_at;
 	daos_obj_id_t    lost[KEPT_LOST_NR]; /**< directories whose next sync fails */
@@ -192,6 +196,12 @@ void kept_time_send(struct dfs_leases *ls, struct kept_dir *dir);
 int kept_file_send(struct dfs_leases *ls, struct kept_file *file) MUST_CHECK;
 /** Its next sync fails. */
 void kept_loss_note(struct dfs_leases *ls, daos_obj_id_t dir);
+
+/* ---- dfs_room.c: is there room for what is not sent yet? With the lock held. ---- */
+
+/** Has it asked, if that is due. */
+void kept_room_look(struct dfs_leases *ls);
+bool kept_has_room(const struct dfs_leases *ls);
 
 /* ---- dfs_lease.c: leases and the work in the background. With the lock held. ---- */
 

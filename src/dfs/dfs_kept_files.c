@@ -186,7 +186,7 @@ file_make_room(struct dfs_leases *ls, struct kept_file *file, daos_off_t off, si
 		return false;
 	if (off + bytes <= file->room)
 		return true;
-	buf = ls->held_bytes + room - file->room > HELD_BYTES_MAX ? NULL : realloc(file->buf, room);
+	buf = ls->held_bytes + room - file->room > HELD_BYTES_MAX || !kept_has_room(ls) ? NULL : realloc(file->buf, room);
 	if (buf == NULL)
 		return false;
 	ls->held_bytes += room - file->room;

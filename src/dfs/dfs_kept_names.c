@@ -127,6 +127,45 @@ dfs_kept_entry(dfs_obj_t *obj, struct dfs_entry *ret_entry, bool *ret_plain)
 	return rc;
 }
 
+struct listing {
+	dfs_typed_cb_t cb;
+	void          *arg;
+};
+
+static int
+name_is_unknown(struct d_hash_node *node, void *arg)
+{
+	return CONTAINER_OF(node, struct kept_name, node)->state == KEPT_UNKNOWN;
+}
+
+static int
+name_list(struct d_hash_node *node, void *arg)
+{
+	const struct kept_name *name = CONTAINER_OF(node, struct kept_name, node);
+	const struct listing   *to = arg;
+
+	if (name->state != KEPT_THERE)
+		return 0;
+	return to->cb(to->arg, name->text, name->entry.is_pointer ? 0 : name->entry.mode & S_IFMT, dfs_oid2ino(name->entry.oid));
+}
+
+int
+dfs_kept_list(dfs_obj_t *parent, dfs_typed_cb_t cb, void *arg)
+{
+	struct dfs_leases *ls = parent->dfs->leases;
+	struct kept_dir   *dir;
+	int                rc = DFS_NOT_KEPT;
+
+	if (ls == NULL)
+		return rc;
+	kept_lock(ls);
+	dir = kept_dir_find(ls, parent->oid);
+	if (kept_is_valid(dir) && dir->complete && d_hash_foreach(&dir->names, name_is_unknown, NULL) == 0)
+		rc = d_hash_foreach(&dir->names, name_list, &(struct listing){cb, arg});
+	kept_unlock(ls);
+	return rc;
+}
+
 /* ---- changing ---- */
 
 /** Its record, if it may be changed in memory; the engines are asked for it if need be. That drops the lock. */
@@ -159,6 +198,7 @@ name_touch(struct dfs_leases *ls, dfs_obj_t *parent, struct kept_name *name, siz
 		d_list_add_tail(&name->link, &dir->changed);
 		ls->debt_nr++;
 	}
+	ls->changed_ns = dir->lease->used_ns;
 	dir->weight += 1 + (uint32_t)(value_bytes / WEIGHT_BYTES);
 	dir->mtime = kept_now(parent);
 	dir->touched = dir->knows_time = dir->time_due = true;
@@ -486,7 +526,7 @@ dfs_obj_sync(dfs_obj_t *obj)
 	if (ls == NULL)
 		return 0;
 	kept_lock(ls);
-	rc = is_dir ? 0 : name_send(ls, oid, obj->name);
+	rc = is_dir || D_PLANTED(D_PLANTED_SYNC_LATE) ? 0 : name_send(ls, oid, obj->name);
 	if (rc == 0)
 		rc = way_sync(ls, oid, is_dir);
 	if (loss_take(ls, oid) || (obj->kept != NULL && obj->kept->data == KEPT_LOST))

@@ -16,6 +16,8 @@
 
 #define TICK_NS      (50 * NSEC_PER_MSEC)
 #define DELAY_NS     (100 * NSEC_PER_MSEC) /* a change waits for others */
+#define DOOM_NS      NSEC_PER_SEC          /* so long may what lost its name wait for a pause of the programs */
+#define DOOM_NR_MAX  8192u
 #define IDLE_NS      (3 * NSEC_PER_SEC)
 #define RETRY_NS     (200 * NSEC_PER_MSEC)
 #define REFUSED_NS   (500 * NSEC_PER_MSEC)
@@ -53,6 +55,16 @@ lease_step(struct dfs_leases *ls, struct kept_lease *lease, enum obj_lease_step 
 }
 
 /* ---- senders ---- */
+
+/** Without a lease there may be no clock that looks again. */
+static bool
+doom_is_due(const struct dfs_leases *ls)
+{
+	uint64_t now_ns = plat_boot_ns();
+
+	return !d_list_empty(&ls->doomed) && (ls->lease_nr == 0 || ls->debt_nr > DOOM_NR_MAX ||
+					      now_ns >= MIN_OF(ls->changed_ns + TICK_NS, ls->doomed_ns + DOOM_NS));
+}
 
 static void
 doomed_destroy(struct dfs_leases *ls, struct kept_file *file)
@@ -92,7 +104,7 @@ sender_run(void *arg)
 	struct dfs_leases *ls = arg;
 
 	kept_lock(ls);
-	while (!d_list_empty(&ls->due) || !d_list_empty(&ls->doomed)) {
+	while (!d_list_empty(&ls->due) || doom_is_due(ls)) {
 		if (!d_list_empty(&ls->due))
 			dir_serve(ls, d_list_first(&ls->due, struct kept_dir, turn));
 		else
@@ -127,9 +139,12 @@ kept_dir_queue(struct dfs_leases *ls, struct kept_dir *dir, bool now)
 void
 kept_doom(struct dfs_leases *ls, struct kept_file *file)
 {
+	if (d_list_empty(&ls->doomed))
+		ls->doomed_ns = plat_boot_ns();
 	d_list_add_tail(&file->link, &ls->doomed);
 	ls->debt_nr++;
-	sender_add(ls);
+	if (doom_is_due(ls))
+		sender_add(ls);
 }
 
 /* ---- the end of a lease ---- */
@@ -180,8 +195,11 @@ static int
 lease_finish(struct dfs_leases *ls, struct kept_lease *lease)
 {
 	struct kept_dir *dir;
-	int              rc = lease_send(ls, lease);
+	int              rc;
 
+	if (D_PLANTED(D_PLANTED_GIVE_EARLY))
+		(void)lease_step(ls, lease, OBJ_LEASE_GIVE);
+	rc = lease_send(ls, lease);
 	if (rc == 0) {
 		(void)dirs_each(ls, lease, dir_hurry);
 		(void)dirs_each(ls, lease, dir_time);
@@ -281,7 +299,9 @@ clock_tick(struct dfs_leases *ls)
 			kept_lease_end(ls, lease);
 		crowded = false;
 	}
-	if (ls->sender_nr == 0 && (!d_list_empty(&ls->due) || !d_list_empty(&ls->doomed)))
+	if (ls->sender_nr == 0 && !d_list_empty(&ls->due))
+		sender_add(ls);
+	for (uint32_t i = 0; i < SENDER_MAX && doom_is_due(ls); i++)
 		sender_add(ls);
 }
 
@@ -359,6 +379,7 @@ dfs_lease_want(dfs_obj_t *dir)
 	if (ls == NULL || dfs_may_have_quotas(dir->dfs))
 		return;
 	kept_lock(ls);
+	kept_room_look(ls);
 	if (kept_dir_find(ls, dir->oid) == NULL && !ls->stopping &&
 	    plat_boot_ns() >= MAX_OF(ls->full_ns, kept_slot(ls, dir->oid)->refused_ns)) {
 		if (ls->lease_nr < LEASE_NR_MAX)
@@ -445,7 +466,7 @@ dfs_leases_destroy(dfs_t *dfs)
 
 	if (ls == NULL)
 		return;
-	D_ASSERT(ls->lease_nr == 0 && ls->sender_nr == 0 && !ls->has_clock && ls->debt_nr == 0);
+	D_ASSERT(ls->lease_nr == 0 && ls->sender_nr == 0 && !ls->has_clock && ls->debt_nr == 0 && ls->look_ns != UINT64_MAX);
 	while (!d_list_empty(&ls->spared)) {
 		struct kept_file *file = d_list_first(&ls->spared, struct kept_file, link);
 

@@ -26,6 +26,8 @@ int dfs_kept_fetch(dfs_obj_t *dir, const char *name, bool value, struct dfs_entr
 int dfs_kept_entry(dfs_obj_t *obj, struct dfs_entry *ret_entry, bool *ret_plain) MUST_CHECK;
 /** Size and time of what @entry stands for; its time of modification becomes the true one. */
 int dfs_kept_data(dfs_t *dfs, struct dfs_entry *entry, struct client_array_usage *ret_data) MUST_CHECK;
+/** All names at once. @cb must not wait. */
+int dfs_kept_list(dfs_obj_t *dir, dfs_typed_cb_t cb, void *arg) MUST_CHECK;
 int dfs_kept_insert(dfs_obj_t *dir, const char *name, const struct dfs_entry *entry) MUST_CHECK;
 int dfs_kept_unlink(dfs_obj_t *dir, const char *name, mode_t type, struct dfs_gone *ret_gone) MUST_CHECK;
 int dfs_kept_rename(dfs_obj_t *dir, const char *name, const char *new_name, daos_obj_id_t *ret_oid,

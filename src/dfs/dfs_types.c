@@ -70,8 +70,8 @@ batch_each(const struct batch *b, dfs_typed_cb_t cb, void *arg)
 	return rc;
 }
 
-int
-dfs_list_typed(dfs_obj_t *dir, daos_anchor_t *anchor, dfs_typed_cb_t cb, void *arg)
+static int
+list_stored(dfs_obj_t *dir, daos_anchor_t *anchor, dfs_typed_cb_t cb, void *arg)
 {
 	struct batch *b = malloc(sizeof(*b));
 	int           rc = b == NULL ? ENOMEM : dfs_kept_send(dir->dfs, dir->oid);
@@ -82,6 +82,16 @@ dfs_list_typed(dfs_obj_t *dir, daos_anchor_t *anchor, dfs_typed_cb_t cb, void *a
 		rc = batch_each(b, cb, arg);
 	free(b);
 	return rc;
+}
+
+int
+dfs_list_typed(dfs_obj_t *dir, daos_anchor_t *anchor, dfs_typed_cb_t cb, void *arg)
+{
+	int rc = anchor->da_type == DAOS_ANCHOR_TYPE_ZERO ? dfs_kept_list(dir, cb, arg) : DFS_NOT_KEPT;
+
+	if (rc == 0)
+		anchor->da_type = DAOS_ANCHOR_TYPE_EOF;
+	return rc == DFS_NOT_KEPT ? list_stored(dir, anchor, cb, arg) : rc;
 }
 
 struct count {

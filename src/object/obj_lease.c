@@ -19,6 +19,7 @@
 #include <daos_errno.h>
 #include <stdlib.h>
 #include "base/log.h"
+#include "base/planted.h"
 #include "object/obj_lease_step.h"
 #include "platform/platform.h"
 
@@ -30,10 +31,6 @@
 #define WAITER_MAX   128u
 #define PAUSE_MS_MIN 100u
 #define PAUSE_MS_MAX 30000u
-/* Room for what holders have not sent: a part of the tier, within bounds. */
-#define ROOM_PARTS     4u
-#define ROOM_BYTES_MIN (16ull << 20)
-#define ROOM_BYTES_MAX (4ull << 30)
 
 struct lease_key {
 	uuid_t        pool, cont;
@@ -193,20 +190,14 @@ cont_leases(struct obj_leases *ls, const struct lease_key *key, bool recalled_on
 
 /* ---- requests of others ---- */
 
-static bool
-has_room(uint64_t total, uint64_t left)
-{
-	return total == 0 || left >= MIN_OF(MAX_OF(total / ROOM_PARTS, ROOM_BYTES_MIN), ROOM_BYTES_MAX);
-}
-
-/** Targets fill evenly, so this one stands for those that get the bytes of files. */
+/** Of this target. Holders look at the others, less often. */
 static bool
 is_roomy(const struct obj_call *call)
 {
 	struct vos_pool_info info;
 
 	vos_pool_query(call->hdl->sch_pool->spc_vos, &info);
-	return has_room(info.scm_total, info.scm_free) && has_room(info.nvme_total, info.nvme_free);
+	return obj_lease_has_room(info.scm_total, info.scm_free) && obj_lease_has_room(info.nvme_total, info.nvme_free);
 }
 
 /** Invariant 3. */
@@ -233,8 +224,8 @@ obj_lease_pass(struct obj_call *call)
 	if (lease == NULL)
 		return is_in_grace(call) ? -DER_AGAIN : 0;
 	if (call->follows)
-		return -DER_NOTLEADER;
-	if (lease->holder == holder_of(call)) {
+		return D_PLANTED(D_PLANTED_LENT_MEMBER) ? 0 : -DER_NOTLEADER;
+	if (lease->holder == holder_of(call) || D_PLANTED(D_PLANTED_NO_RECALL)) {
 		if (call->access == OBJ_CHANGES && !is_roomy(call)) /* batches come faster than renewals */
 			lease_recall(ls, lease);
 		return 0;
