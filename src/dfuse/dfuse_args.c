@@ -82,8 +82,26 @@ take_epoch(uint64_t *ret_epoch, const char *value, char *err, size_t err_bytes)
 
 /** Options of mount(8) that are for others, or are the defaults. */
 static const char *const mount_opts_ignored[] = {
-    "rw",   "defaults", "auto",   "noauto", "user",   "nouser", "users", "owner",    "group", "_netdev",
-    "nofail", "dev",    "suid",   "exec",   "async",  "atime",  "relatime", "norelatime", "default_permissions",
+	"rw",
+	"defaults",
+	"auto",
+	"noauto",
+	"user",
+	"nouser",
+	"users",
+	"owner",
+	"group",
+	"_netdev",
+	"nofail",
+	"dev",
+	"suid",
+	"exec",
+	"async",
+	"atime",
+	"relatime",
+	"norelatime",
+	"default_permissions",
+	"leases",
 };
 /** Options the kernel's mount takes. */
 static const char *const mount_opts_passed[] = {"noexec", "nodev", "nosuid", "sync", "dirsync", "noatime",
@@ -137,8 +155,6 @@ mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t e
 		a->local_locks = true;
 	} else if (is_word(opt, len, "no_io_uring")) {
 		a->no_io_uring = true;
-	} else if (is_word(opt, len, "leases")) {
-		a->leases = true;
 	} else if (is_word(opt, len, "export")) {
 		a->exported = true;
 	} else if (is_word(opt, len, "allow_other")) {
@@ -318,7 +334,7 @@ dfuse_args_parse(int argc, char **argv, struct dfuse_args *ret_args, char *err, 
 		rc = check(&a, err, err_bytes);
 	if (rc == 0) {
 		a.wb_cache &= a.caching && !a.exported;
-		a.leases &= a.caching && !a.exported && strstr(a.fuse_opts, "sync") == NULL; /* also dirsync */
+		a.leases = a.caching && !a.exported && strstr(a.fuse_opts, "sync") == NULL; /* also dirsync */
 		*ret_args = a;
 	}
 	return rc;
@@ -356,7 +372,7 @@ dfuse_args_usage(const char *program)
 	       "  -t, --thread-count=N       requests served at the same time (default: two a core)\n"
 	       "  -e, --eq-count=N           taken for compatibility; threads wait for their own requests\n"
 	       "  -o, --options=LIST         as of mount(8): pool=P, container=C, ro, multi_user, ...\n"
-	       "                             leases: faster names and small files, durable after fsync\n"
+	       "                             dirsync: names are durable at once, not only after fsync\n"
 	       "  -v, --version\n"
 	       "  -h, --help\n",
 	       program);

@@ -15,6 +15,8 @@ top = pathlib.Path(__file__).resolve().parent.parent.parent
 build = pathlib.Path(os.environ.get('BUILD', top / 'build'))
 bindir = build / 'bin'
 tests = []
+# Most tests count on a file being stored when its call has returned. Those of the mount itself set this, and get its default.
+leases = os.environ.get('LEASES') == 'Y'
 URING_SWITCH = '/sys/module/fuse/parameters/enable_uring'
 
 
@@ -302,7 +304,7 @@ engines:
         mnt = self.dir / name
         mnt.mkdir(exist_ok=True)
         with kernel_offers_io_uring(io_uring):
-            self.run('dfuse', '-m', mnt, '--pool', pool, '--container', cont, *more, check=True, env=env)
+            self.run('dfuse', '-m', mnt, '--pool', pool, '--container', cont, *more, *([] if leases else ['-o', 'dirsync']), check=True, env=env)
             self.mounts.append(mnt)
             if io_uring is not None:
                 with contextlib.suppress(OSError):  # answered once the session has begun

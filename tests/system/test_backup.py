@@ -5,6 +5,7 @@ import hashlib, os, pathlib, shutil, stat, sys
 
 import cluster
 cluster.isolate()
+cluster.leases = True
 from cluster import Cluster, wait_until  # noqa: E402
 sys.path.insert(0, str(cluster.top / 'tests/formats'))
 from stored import objects_program  # noqa: E402

@@ -8,6 +8,7 @@ from cluster import Cluster, wait_until
 from copier import Copier, check
 
 cluster.isolate()
+cluster.leases = True
 ROUNDS = int(os.environ.get('ROUNDS', '20'))
 
 

@@ -5,6 +5,7 @@ import atexit, fcntl, functools, os, pathlib, re, signal, struct, sys
 import cluster
 
 cluster.isolate()
+cluster.leases = True
 MIB = 1 << 20
 LIBRARY = cluster.build.resolve() / 'src/intercept/libioil.so'
 MOUNTS = {'cached': [], 'write-through': ['--disable-wb-cache'], 'uncached': ['--disable-caching']}

@@ -6,6 +6,7 @@ import cluster
 from cluster import Cluster, wait_until
 
 cluster.isolate()
+cluster.leases = True
 
 
 def start(c, size='700MB', cached=()):
@@ -17,7 +18,7 @@ def start(c, size='700MB', cached=()):
 
 
 def leased(c, name='mnt'):
-    return c.mount('tank', 'home', '-o', 'leases', name=name)
+    return c.mount(name=name)
 
 
 def plain(c, name='plain'):
@@ -105,6 +106,28 @@ def who_looks_sees_what_the_holder_has_done():
                 assert outcome(call, one / str(n)) == outcome(call, local / str(n)), f'seed {seed}, round {n}'
             assert state(other / str(n)) == state(local / str(n)), f'seed {seed}, round {n}'
             assert state(one / str(n)) == state(local / str(n)), f'seed {seed}, round {n}'
+
+
+@cluster.test
+def a_new_directory_is_listed_without_its_engine():
+    with Cluster() as c:
+        start(c, cached=('attr', 'dentry'))
+        one, engine = leased(c), c.engine_pid()
+        (one / 'd').mkdir()
+        os.stat(one / 'd')
+        os.kill(engine, signal.SIGSTOP)
+        rescue = threading.Timer(20, os.kill, (engine, signal.SIGCONT))
+        rescue.start()
+        (one / 'd/dir').mkdir()
+        (one / 'd/link').symlink_to('nowhere')
+        for name in ('file', 'gone'):
+            os.close(os.open(one / 'd' / name, os.O_CREAT | os.O_EXCL))
+        (one / 'd/gone').unlink()
+        listed = {e.name: (e.inode(), e.is_dir(), e.is_symlink()) for e in os.scandir(one / 'd')}
+        assert rescue.is_alive(), 'the listing has waited for the engine'
+        rescue.cancel()
+        os.kill(engine, signal.SIGCONT)
+        assert listed == {e.name: (e.inode(), e.is_dir(), e.is_symlink()) for e in os.scandir(plain(c) / 'd')} and len(listed) == 3
 
 
 @cluster.test
@@ -285,6 +308,27 @@ def a_pool_that_fills_says_so_to_the_program():
         assert result in (errno.ENOSPC, errno.EIO) and nr > 500, (result, nr)
         sync(one)
         assert all((other / str(i)).stat().st_size == len(data) for i in range(nr))
+
+
+@cluster.test
+def one_full_target_among_empty_ones_says_so_to_the_program():
+    """Whichever target is full, one of the directories is likely to be on another."""
+    with Cluster(targets=4) as c:
+        start(c, '800MB')
+        other, data = plain(c), os.urandom(200000)
+        dirs = [f'd{i}' for i in range(6)]
+        for name in ('filler', *dirs):
+            (other / name).mkdir()
+        c.daos('filesystem', 'set-attr', '--path', other / 'filler/big', '--oclass', 'S1', check=True)
+        with open(other / 'filler/big', 'ab', buffering=0) as f:
+            for piece in (bytes(1 << 20), data):
+                while outcome(f.write, piece) == 0:
+                    pass
+        one = leased(c)
+        for name in dirs:
+            made = [i for i in range(12) if outcome(lambda path: path.write_bytes(data), one / name / str(i)) == 0]
+            sync(one / name)
+            assert made and all((other / name / str(i)).read_bytes() == data for i in made)
 
 
 cluster.main()

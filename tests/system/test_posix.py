@@ -6,6 +6,7 @@ import cluster
 from cluster import Cluster, wait_until
 
 cluster.isolate()
+cluster.leases = True
 
 
 @contextlib.contextmanager

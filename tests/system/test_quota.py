@@ -7,6 +7,7 @@ import cluster
 from cluster import Cluster, wait_until
 
 cluster.isolate()
+cluster.leases = True
 MIB = 1 << 20
 
 

@@ -6,6 +6,7 @@ import cluster
 from cluster import Cluster, tree
 
 cluster.isolate()
+cluster.leases = True
 shared = None
 
 

@@ -8,6 +8,7 @@ from copier import Copier, check
 from hosts import Hosts
 
 cluster.isolate()
+cluster.leases = True
 NR = 5
 
 

@@ -36,10 +36,12 @@ parse(const char *line, struct dfuse_args *a)
 static void
 options_that_rule_leases_out(void **state)
 {
-	static const char *const lines[] = {"/mnt", "/mnt -o leases,sync", "/mnt -o dirsync,leases", "/mnt -o leases --export",
+	static const char *const lines[] = {"/mnt -o dirsync", "/mnt -o sync", "/mnt -o dirsync,leases", "/mnt -o leases --export",
 					    "/mnt -o leases --disable-caching"};
 	struct dfuse_args        a;
 
+	assert_int_equal(parse("/mnt", &a), 0);
+	assert_true(a.leases);
 	assert_int_equal(parse("/mnt -o async,leases,noexec", &a), 0);
 	assert_true(a.leases);
 	for (size_t i = 0; i < ARRAY_NR(lines); i++) {
