@@ -8,16 +8,18 @@ Rows that end in _device compare with O_DIRECT on the local file system instead.
 
 Rows pil4dfs.* compare programs with libpil4dfs and without, on one mount.
 
-The mount has leases, unless OPTIONS= is empty; for libpil4dfs it has none.
+Rows gluster.* compare the mount with one of GlusterFS; that needs root. OPTIONS=dirsync mounts without leases.
 
-PARTS=data,names,tree,pil4dfs chooses among the rows. dfuse uses io_uring if root can let the kernel offer it, unless FUSE_URING=N."""
+PARTS=data,names,tree,pil4dfs,gluster chooses among the rows. dfuse uses io_uring if root can let the kernel offer it, unless FUSE_URING=N."""
 import json, os, pathlib, resource, shutil, sys, time
 from measure import compare, file_unit
 import cluster
+from others import Gluster
 
 cluster.isolate()
+cluster.leases = True
 FILES = 2000
-PARTS = os.environ.get('PARTS', 'data,names,tree,pil4dfs').split(',')
+PARTS = os.environ.get('PARTS', 'data,names,tree,pil4dfs,gluster').split(',')
 URING = os.environ.get('FUSE_URING', 'Y') if os.access(cluster.URING_SWITCH, os.W_OK) else None
 # The pass-through keeps a descriptor for each file. Where it may not have enough, the tree is a part of /usr/include.
 FD_NR = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
@@ -26,6 +28,9 @@ TREE = '/usr/include' if sum(1 for _ in pathlib.Path('/usr/include').rglob('*'))
 GOALS = {'seqwrite1m': '>=0.9', 'seqread1m': '>=1', 'randread4k': '>=1', 'randread4k_device': '>=0.65', 'randwrite4k_device': '>=0.8',
          'create': '>=1', 'stat': '>=1', 'unlink': '>=1', 'create8': '>=1.5', 'stat8': '>=1.5', 'unlink8': '>=1.5',
          'copy_tree': '<=1.2', 'remove_tree': '<=1.2'}
+
+GLUSTER_GOALS = {'seqwrite1m': '>=1.5', 'seqread1m': '>=1.5', 'randread4k': '>=3', 'randwrite4k': '>=3', 'create': '>=3', 'stat': '>=3',
+                 'unlink': '>=3'}
 
 
 def fio(c, mnt, name, *args):
@@ -86,6 +91,10 @@ def measure(c, mnt, uncached, local=None):
     return {name: value for part in PARTS if part in parts for name, value in parts[part]().items()}
 
 
+def shared_rates(c: cluster.Cluster, mnt: pathlib.Path) -> dict[str, float]:
+    return {name: rate for name, rate in {**data(c, mnt, mnt, None), **names(c, mnt, [('', 1)])}.items() if name in GLUSTER_GOALS}
+
+
 def preloaded(c, mnt, library):
     c.env.update(LD_PRELOAD=str(library), D_IL_NO_BYPASS='1')
     out = names(c, mnt, [('', 1)])
@@ -105,9 +114,9 @@ with cluster.Cluster(disk='3GiB') as c:
     flags = c.run('pkg-config', '--cflags', '--libs', 'fuse3', check=True).out.split()
     c.run('gcc', '-O2', '-D_GNU_SOURCE', '-DFUSE_USE_VERSION=34', '-DHAVE_POSIX_FALLOCATE', src, '-o', c.dir / 'passthrough', *flags, check=True)
 
-    def ours(n):
-        m = c.mount('tank', 'home', '-o', os.environ.get('OPTIONS', 'leases') or 'rw', name=f'ours{n}', io_uring=URING)
-        out = measure(c, m, m)
+    def ours(n, what=lambda m: measure(c, m, m)):
+        m = c.mount('tank', 'home', '-o', os.environ.get('OPTIONS', 'rw'), name=f'ours{n}', io_uring=URING)
+        out = what(m)
         c.umount(m)
         return out
 
@@ -125,6 +134,11 @@ with cluster.Cluster(disk='3GiB') as c:
         return out
 
     compare(sys.argv[1], 'dfuse', lambda name: 'ms' if name.endswith('_tree') else file_unit(name), ours, reference, GOALS)
+    if 'gluster' in PARTS and os.access(cluster.URING_SWITCH, os.W_OK):  # root, not only in a namespace
+        print(f'  settings of GlusterFS: {Gluster.SETTINGS}')
+        with Gluster(c.dir / 'gluster') as gluster:
+            compare(sys.argv[1], 'gluster', file_unit, lambda n: ours(n, lambda m: shared_rates(c, m)),
+                    lambda n: shared_rates(c, gluster.mnt), GLUSTER_GOALS)
     if 'pil4dfs' in PARTS:
         m, library = c.mount(io_uring=URING), cluster.build.resolve() / 'src/intercept/libpil4dfs.so'
         compare(sys.argv[1], 'pil4dfs', lambda name: 'us' if name == 'start' else '1/s', lambda n: preloaded(c, m, library),

@@ -2,6 +2,7 @@
 /**
  * The same file operations through libdfs or through the local file system, one at a time, each timed alone.
  *     dfs_bench dfs POOL CONTAINER   |   dfs_bench local DIRECTORY
+ * `dfs_bench threads POOL CONTAINER' only creates files, with 32 threads in one directory.
  * Prints one JSON object: {"seqwrite1m": MiB/s, "seqread1m": MiB/s, "randwrite4k": 1/s, "randread4k": 1/s, "create": 1/s,
  * "stat": 1/s, "unlink": 1/s}. Local I/O is O_DIRECT, since libdfs caches nothing; writes end with a sync of the file.
  */
@@ -9,6 +10,7 @@
 #include <daos_fs.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,6 +23,7 @@
 #define SMALL      4096u
 #define RANDOM_NR  4000
 #define FILES_NR   2000
+#define THREAD_NR  32
 
 /** One side: a file under test, and names. */
 struct side {
@@ -248,6 +251,31 @@ measure(const struct side *s)
 	free(buf);
 }
 
+static void *
+creator(void *arg)
+{
+	char name[48];
+
+	for (int i = 0; i < FILES_NR / 2; i++) {
+		snprintf(name, sizeof(name), "%d.%d", gettid(), i);
+		check(dfs_side_create(name), "create");
+	}
+	return NULL;
+}
+
+static void
+measure_threads(void)
+{
+	pthread_t threads[THREAD_NR];
+	double    begin = now();
+
+	for (int i = 0; i < THREAD_NR; i++)
+		check(pthread_create(&threads[i], NULL, creator, NULL), "a thread");
+	for (int i = 0; i < THREAD_NR; i++)
+		pthread_join(threads[i], NULL);
+	printf("{\"create32\": %.1f}\n", THREAD_NR * FILES_NR / 2.0 / (now() - begin));
+}
+
 int
 main(int argc, char **argv)
 {
@@ -256,15 +284,18 @@ main(int argc, char **argv)
 		measure(&local_side);
 		return 0;
 	}
-	if (argc != 4 || strcmp(argv[1], "dfs") != 0) {
-		fprintf(stderr, "usage: dfs_bench dfs POOL CONTAINER | dfs_bench local DIRECTORY\n");
+	if (argc != 4 || (strcmp(argv[1], "dfs") != 0 && strcmp(argv[1], "threads") != 0)) {
+		fprintf(stderr, "usage: dfs_bench dfs|threads POOL CONTAINER | dfs_bench local DIRECTORY\n");
 		return 2;
 	}
 	check(daos_init() ? EIO : 0, "daos_init");
 	check(daos_pool_connect(argv[2], NULL, DAOS_PC_RW, &poh, NULL, NULL) ? EIO : 0, "pool connect");
 	check(daos_cont_open(poh, argv[3], DAOS_COO_RW, &coh, NULL, NULL) ? EIO : 0, "container open");
 	check(dfs_mount(poh, coh, O_RDWR, &dfs), "mount");
-	measure(&dfs_side);
+	if (strcmp(argv[1], "dfs") == 0)
+		measure(&dfs_side);
+	else
+		measure_threads();
 	dfs_umount(dfs);
 	daos_cont_close(coh, NULL);
 	daos_pool_disconnect(poh, NULL);

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-"""Other stores, as Debian packages them, each with two copies of all data on the disk of a given folder. They listen on loopback, in the
+"""Other stores, as Debian packages them, with all data on the disk of a given folder. They listen on loopback, in the
 network namespace of the benchmark."""
 import json
 import pathlib
@@ -122,3 +122,30 @@ mon_allow_pool_size_one = true
         """Operations a second; @kind: write, or rand for reads of what was written."""
         out = self.run('rados', '-c', self.conf, '-p', 'bench', 'bench', str(seconds), kind, '-t', '16', *args)
         return float(next(line for line in out.splitlines() if line.startswith('Average IOPS')).split(':')[1])
+
+
+class Gluster(Programs):
+    """A volume of one brick, mounted on `mnt`."""
+    SETTINGS = 'one brick, the defaults of `gluster volume create`, its FUSE client'
+    ADDRESS = '192.0.2.1'  # it refuses bricks on 127.0.0.1
+
+    def __init__(self, folder: pathlib.Path) -> None:
+        super().__init__(folder)
+        self.mnt = folder / 'mnt'
+        self.mnt.mkdir()
+        self.run('ip', 'address', 'add', f'{self.ADDRESS}/32', 'dev', 'lo')
+        for place in ('/var/lib/glusterd', '/var/log/glusterfs', '/run'):  # hides those of a Gluster that runs on this machine
+            self.run('mount', '--mkdir', '-t', 'tmpfs', 'gluster', place)
+        self.start('glusterd', '--no-daemon')
+        wait_until('glusterd answers', lambda: subprocess.run(['gluster', 'volume', 'list'], capture_output=True).returncode == 0, 60)
+        self.volume('create', f'{self.ADDRESS}:{folder}/brick', 'force')
+        self.volume('start')
+        self.run('glusterfs', f'--volfile-server={self.ADDRESS}', '--volfile-id=bench', self.mnt)
+
+    def __exit__(self, *args: object) -> None:
+        self.run('umount', self.mnt)
+        self.volume('stop')
+        super().__exit__(*args)
+
+    def volume(self, verb: str, *args: str) -> None:
+        self.run('gluster', '--mode=script', 'volume', verb, 'bench', *args)
