@@ -302,7 +302,7 @@ health_fill(Mgmt__PoolQueryResp *resp, const struct pool_map *map, const struct 
 	resp->outlook = out->outlook;
 	resp->reduced = out->too_wide != 0;
 	/* A target that does not answer may have lost all, and the map does not say so yet. */
-	resp->degraded = pool_map_is_degraded(map) ||
+	resp->degraded = pool_map_is_degraded(map) || out->svc_lacks > 0 ||
 			 (out->space.ps_ntargets > 0 && out->space.ps_ntargets < pool_map_count(map, PO_ST_HAS_ALL));
 }
 

@@ -177,6 +177,7 @@ enum pool_next { POOL_NEXT_NOTHING, POOL_NEXT_SOON, POOL_NEXT_WAITS }; /* PoolQu
 struct pool_outlook {
 	enum pool_next next;       /**< is data going to be copied, or does that wait for an administrator? */
 	uint32_t       left_s;     /**< until all is copied, if it goes on like that */
+	uint32_t       svc_lacks;  /**< pool_svc_replicas_lacking() */
 	char           text[2048]; /**< lines for people */
 };
 /** How the pool is, and what becomes of it. */
@@ -204,6 +205,8 @@ void pool_svc_greet(struct pool_svc *svc);
 void pool_svc_care(struct pool_svc *svc);
 /** The same, if the map is not the one that was looked at last. */
 void pool_svc_care_map(struct pool_svc *svc);
+/** As pool_svc_lacks(). */
+MAY_YIELD int pool_svc_replicas_lacking(struct pool_svc *svc, uint32_t *ret_nr) MUST_CHECK;
 
 /* pool_replica.c */
 /** An empty replica here, for a service that is about to take it. 0, too, if there is one. Errors: AGAIN | NONEXIST the pool has

@@ -211,6 +211,8 @@ pool_svc_outlook(struct pool_svc *svc, struct pool_outlook *ret)
 		rc = pool_svc_redun_fac(svc, &o.redun_fac);
 	if (rc == 0)
 		rc = pool_svc_heal_policy(svc, &o.policy);
+	if (rc == 0)
+		rc = pool_svc_replicas_lacking(svc, &ret->svc_lacks);
 	if (rc == 0) {
 		o.members = members;
 		o.lost = pool_lost_sizes(map, o.redun_fac, NULL);
@@ -221,6 +223,11 @@ pool_svc_outlook(struct pool_svc *svc, struct pool_outlook *ret)
 		if (!pool_exclusion_fits(map, &(d_rank_list_t){0}, o.redun_fac, &failed) && o.redun_fac > 0 &&
 		    find(&o, (struct kind){PO_COMP_ST_DOWN | PO_COMP_ST_UP, -1, -1, -1}, &out) > 0)
 			say(&o, "Out of reach: objects whose copies are all on ranks %s, until enough of them are back", out.text);
+		if (ret->svc_lacks > 0)
+			say(&o,
+			    "The pool's service lacks %u of its replicas. They are made within seconds, on ranks that have none, "
+			    "if these run and have room on a disk that works",
+			    ret->svc_lacks);
 		ret->next = next_of(&o, copying);
 	}
 	d_rank_list_free(members);

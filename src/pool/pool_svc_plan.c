@@ -2,10 +2,10 @@
 /**
  * Which replicas of a pool's service come and go.
  *
- * A rank is *fit* when a target of it serves, or is about to. Replicas on ranks that are not are replaced. One comes
- * before another one goes, so there are never fewer than before. Where no rank is left to take one, a single replica of an
- * unfit rank may stay: with it the number is odd, so its vote raises no majority, and if its rank returns while another
- * one is lost, the service goes on.
+ * A rank is *fit* when a target of it serves, or is about to. Replicas on ranks that are not, or on faulty devices, are
+ * replaced. One comes before another one goes, so there are never fewer than before. Where no rank is left to take
+ * one, a single replica that is unfit may stay: with it the number is odd, so its vote raises no majority, and if it returns
+ * while another one is lost, the service goes on.
  */
 #include "pool/pool_svc_plan.h"
 
@@ -51,11 +51,11 @@ dom_of(const struct pool_map *map, d_rank_t rank)
 }
 
 static bool
-is_fit(const struct pool_map *map, d_rank_t rank)
+is_fit(const struct pool_map *map, const struct rdb_replica *r)
 {
-	const struct pool_domain *dom = dom_of(map, rank);
+	const struct pool_domain *dom = dom_of(map, r->rank);
 
-	return dom != NULL && dom_is_fit(map, dom);
+	return !r->faulty && dom != NULL && dom_is_fit(map, dom);
 }
 
 static bool
@@ -75,7 +75,7 @@ crowd_of(const struct pool_svc_want *want, uint32_t node)
 	uint32_t nr = 0;
 
 	for (uint32_t i = 0; i < want->nr; i++)
-		nr += is_fit(want->map, want->v[i].rank) && pool_map_node(want->map, want->v[i].rank) == node;
+		nr += is_fit(want->map, &want->v[i]) && pool_map_node(want->map, want->v[i].rank) == node;
 	return nr;
 }
 
@@ -112,7 +112,7 @@ most_crowded(const struct pool_svc_want *want, uint32_t *ret_crowd)
 	for (uint32_t i = 0; i < want->nr; i++) {
 		uint32_t crowd = crowd_of(want, pool_map_node(want->map, want->v[i].rank));
 
-		if (want->v[i].rank == want->self || !is_fit(want->map, want->v[i].rank) || crowd <= *ret_crowd)
+		if (want->v[i].rank == want->self || !is_fit(want->map, &want->v[i]) || crowd <= *ret_crowd)
 			continue;
 		*ret_crowd = crowd;
 		most = want->v[i].rank;
@@ -145,7 +145,7 @@ count(const struct pool_svc_want *want)
 
 	for (uint32_t i = 0; i < want->nr; i++) {
 		const struct rdb_replica *r = &want->v[i];
-		bool                      fit = is_fit(want->map, r->rank);
+		bool                      fit = is_fit(want->map, r);
 
 		if (r->lost || (!fit && !r->votes))
 			c.gone = r->rank;
@@ -196,4 +196,14 @@ pool_svc_plan(const struct pool_svc_want *want, d_rank_t *ret_rank)
 	*ret_rank = best;
 	/* A node has two more than another one could have. */
 	return best != CRT_NO_RANK && least + 2 <= most && c.fit_nr == wanted && c.unfit_nr == 0 ? POOL_SVC_ADD : POOL_SVC_DONE;
+}
+
+uint32_t
+pool_svc_lacks(const struct pool_svc_want *want)
+{
+	uint32_t wanted = pool_svc_replica_nr_on(want->redun_fac, count(want).ranks_nr), able = 0;
+
+	for (uint32_t i = 0; i < want->nr; i++)
+		able += want->v[i].votes && !want->v[i].lost && is_fit(want->map, &want->v[i]);
+	return wanted - MIN_OF(able, wanted);
 }

@@ -23,6 +23,8 @@ enum pool_svc_step {
 };
 /** What comes next. Steps end: after finitely many, with the same map, it says DONE. */
 enum pool_svc_step pool_svc_plan(const struct pool_svc_want *want, d_rank_t *ret_rank);
+/** So many more replicas should be able to vote: until they are, the service survives less than it could. */
+uint32_t           pool_svc_lacks(const struct pool_svc_want *want);
 
 /** Replicas that survive the loss of @redun_fac of them. */
 uint32_t pool_svc_replica_nr(uint32_t redun_fac);

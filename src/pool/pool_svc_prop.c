@@ -124,6 +124,7 @@ query_outlook(struct pool_svc *svc, crt_rpc_t *rpc)
 	out->todo_objs = svc->ps_copied.todo;
 	out->left_s = outlook.left_s;
 	out->next = outlook.next;
+	out->svc_lacks = outlook.svc_lacks;
 	out->outlook = crt_req_alloc(rpc, strlen(outlook.text) + WIDTH_TEXT_BYTES + SCRUB_TEXT_BYTES);
 	if (out->outlook == NULL)
 		return -DER_NOMEM;

@@ -247,6 +247,19 @@ pool_svc_care(struct pool_svc *svc)
 		svc->ps_care_term = svc->ps_rsvc.rs_term;
 }
 
+MAY_YIELD int
+pool_svc_replicas_lacking(struct pool_svc *svc, uint32_t *ret_nr)
+{
+	struct rdb_replica v[RDB_REPLICA_NR_MAX];
+	uint64_t           redun_fac;
+	int                rc = pool_svc_num_prop(svc, DAOS_PROP_PO_SVC_REDUN_FAC, &redun_fac);
+
+	if (rc == 0)
+		*ret_nr = pool_svc_lacks(&(struct pool_svc_want){
+			.map = svc->ps_map, .v = v, .nr = rdb_replicas(svc->ps_rsvc.rs_rdb, v), .redun_fac = (uint32_t)redun_fac});
+	return rc;
+}
+
 void
 pool_svc_care_map(struct pool_svc *svc)
 {

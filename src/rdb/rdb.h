@@ -19,7 +19,7 @@ struct rdb_cbs {
 	int  (*step_up)(struct rdb *db, uint64_t term, void *arg);   /**< became leader: run in a ULT; an error makes it step down again */
 	void (*step_down)(struct rdb *db, uint64_t term, void *arg);
 	void (*stop)(struct rdb *db, int err, void *arg);            /**< cannot go on (storage failed): call rdb_stop */
-	/** We lead, and that replica is rdb_replica.lost. May be NULL; may not yield. */
+	/** We lead, and that replica is rdb_replica.lost or faulty. May be NULL; may not yield. */
 	void (*lost)(struct rdb *db, d_rank_t rank, void *arg);
 };
 /**
@@ -47,6 +47,7 @@ struct rdb_replica {
 	d_rank_t rank;
 	bool     votes;  /**< it has all; false: it is being filled */
 	bool     lost;   /**< its engine runs, and has nothing stored of it. The leader alone knows */
+	bool     faulty; /**< its engine runs, and has it on a device that has failed, and may work again. Likewise */
 	bool     silent; /**< it has not answered the leader for a while */
 };
 /** @ret_v [RDB_REPLICA_NR_MAX]. Returns how many there are. */

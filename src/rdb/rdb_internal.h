@@ -22,6 +22,12 @@ struct rdb_module {
 	bool           use_leases;
 };
 
+/** A member whose engine answers that it has nothing stored, or has it on a faulty device. */
+struct rdb_trouble {
+	uint64_t id; /**< 0: free */
+	int      rc; /**< -DER_NOTREPLICA, -DER_NVME_IO */
+};
+
 struct rdb {
 	struct rdb_module *mod;
 	struct engine     *engine;
@@ -71,7 +77,7 @@ struct rdb {
 	uint64_t           lead_term;     /**< 0: doesn't lead, or not all of it is applied yet */
 	uint64_t           leader_id;     /**< 0: unknown */
 	struct raft_conf   members;       /**< replicas, as far as that is committed */
-	uint64_t           lost_ids[RDB_REPLICA_MAX]; /**< members that have nothing stored; 0: free */
+	struct rdb_trouble troubles[RDB_REPLICA_MAX]; /**< of members, while we lead */
 	int                err;           /**< cannot go on */
 	bool               stopping;
 

@@ -41,17 +41,17 @@ rdb_members_note(struct rdb *db)
 	/* NULL: we were just started, and will hear what is committed. */
 	db->members = conf != NULL && conf->nr > 0 ? *conf : db->raft.conf;
 	for (uint32_t i = 0; i < RDB_REPLICA_MAX; i++) {
-		if (db->lead_term == 0 || member_at(&db->members, db->lost_ids[i]) < 0)
-			db->lost_ids[i] = 0;
+		if (db->lead_term == 0 || member_at(&db->members, db->troubles[i].id) < 0)
+			db->troubles[i].id = 0;
 	}
 }
 
-static uint64_t *
-lost_slot(struct rdb *db, uint64_t id)
+static struct rdb_trouble *
+trouble_of(struct rdb *db, uint64_t id)
 {
 	for (uint32_t i = 0; i < RDB_REPLICA_MAX; i++) {
-		if (db->lost_ids[i] == id)
-			return &db->lost_ids[i];
+		if (db->troubles[i].id == id)
+			return &db->troubles[i];
 	}
 	return NULL;
 }
@@ -59,17 +59,20 @@ lost_slot(struct rdb *db, uint64_t id)
 void
 rdb_member_answered(struct rdb *db, uint64_t id, int rc)
 {
-	uint64_t *slot = lost_slot(db, id);
+	struct rdb_trouble *trouble = trouble_of(db, id);
 
 	D_ASSERT(id != 0);
-	if (slot != NULL && rc != -DER_NOTREPLICA)
-		*slot = 0;
-	if (slot != NULL || rc != -DER_NOTREPLICA || db->lead_term == 0 || member_at(&db->members, id) < 0)
+	if (trouble != NULL && trouble->rc == rc)
 		return;
-	slot = lost_slot(db, 0);
-	D_ASSERT(slot != NULL); /* as many as there are members */
-	*slot = id;
-	D_NOTE("rdb " DF_UUID ": rank %u has lost its replica", DP_UUID(db->uuid), RDB_RANK_OF_ID(id));
+	if (trouble != NULL)
+		trouble->id = 0;
+	if ((rc != -DER_NOTREPLICA && rc != -DER_NVME_IO) || db->lead_term == 0 || member_at(&db->members, id) < 0)
+		return;
+	trouble = trouble_of(db, 0);
+	D_ASSERT(trouble != NULL); /* as many as there are members */
+	*trouble = (struct rdb_trouble){.id = id, .rc = rc};
+	D_NOTE("rdb " DF_UUID ": rank %u %s", DP_UUID(db->uuid), RDB_RANK_OF_ID(id),
+	       rc == -DER_NOTREPLICA ? "has lost its replica" : "has its replica on a faulty device");
 	if (db->cbs->lost != NULL)
 		db->cbs->lost(db, RDB_RANK_OF_ID(id), db->cb_arg);
 }
@@ -79,9 +82,11 @@ rdb_replicas(struct rdb *db, struct rdb_replica *ret_v)
 {
 	for (uint32_t i = 0; i < db->members.nr; i++) {
 		const struct raft_server *s = &db->members.servers[i];
+		const struct rdb_trouble *trouble = trouble_of(db, s->id);
 
-		ret_v[i] = (struct rdb_replica){
-			.rank = RDB_RANK_OF_ID(s->id), .votes = s->role == RAFT_VOTER, .lost = lost_slot(db, s->id) != NULL};
+		ret_v[i] = (struct rdb_replica){.rank = RDB_RANK_OF_ID(s->id), .votes = s->role == RAFT_VOTER};
+		ret_v[i].lost = trouble != NULL && trouble->rc == -DER_NOTREPLICA;
+		ret_v[i].faulty = trouble != NULL && trouble->rc == -DER_NVME_IO;
 		ret_v[i].silent = db->lead_term != 0 && !raft_answers(&db->raft, plat_now_ns(), s->id);
 	}
 	return db->members.nr;

@@ -35,7 +35,7 @@ struct rsvc_ops {
 	MAY_YIELD int  (*bootstrap)(struct rsvc *svc, void *create_arg);
 	MAY_YIELD int  (*step_up)(struct rsvc *svc);   /**< load state from the rdb; -DER_UNINIT: not bootstrapped yet, stay down */
 	MAY_YIELD void (*step_down)(struct rsvc *svc); /**< no leader reference is held any more */
-	void (*replica_lost)(struct rsvc *svc);        /**< it is up, and a replica is rdb_replica.lost; may be NULL */
+	void (*replica_lost)(struct rsvc *svc);        /**< it is up, and a replica is rdb_replica.lost or faulty; may be NULL */
 };
 int  rsvc_class_register(struct engine *eng, enum rsvc_class_id id, const struct rsvc_ops *ops) MUST_CHECK;
 

@@ -54,6 +54,8 @@ def lose_disk(name, rank):
         write(m, range(40, 60))
         wait_until('its target is out, and all copies are there', lambda: pool(c)['disabled_targets'] == 1 and pool(c)['state'] == 'Ready', 120)
         check(m, 60)
+        if name == f'disk{rank}':
+            wait_until('the spare rank has taken its replica of the service', lambda: sorted(pool(c).get('svc_reps', [])) == [1, 2, 3])
         events = c.dmg('-j', 'system', 'events', check=True).json['response']['events']
         failed = [e for e in events if e['id'] == 'device_set_faulty']
         assert [(e['rank'], e['hw_id'], e['severity']) for e in failed] == [(rank, uuid, 'ERROR')], failed

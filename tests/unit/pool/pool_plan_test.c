@@ -163,6 +163,31 @@ test_lost_and_barred(void **state)
 	pool_map_decref(s.map);
 }
 
+/** One on a faulty device is replaced, though its rank serves. If no rank is left it stays: the device may work again. */
+static void
+test_faulty(void **state)
+{
+	for (int spare = 0; spare <= 1; spare++) {
+		struct sys           s = begin(spare ? "0123" : "012", "", "102", 2);
+		struct pool_svc_want want = {.map = s.map, .v = s.v, .nr = 3, .redun_fac = 2};
+		char                 got[RANK_MAX + 1];
+
+		assert_int_equal(pool_svc_lacks(&want), 0);
+		s.v[1].faulty = true;
+		assert_int_equal(pool_svc_lacks(&want), 1);
+		if (spare) {
+			assert_true(step(&s));
+			want.nr = s.nr;
+			assert_int_equal(pool_svc_lacks(&want), 1); /* the new one does not vote yet */
+		}
+		settle(&s, got);
+		assert_string_equal(got, spare ? "123" : "012");
+		want.nr = s.nr;
+		assert_int_equal(pool_svc_lacks(&want), !spare);
+		pool_map_decref(s.map);
+	}
+}
+
 /** Of replicas that may go, first those that are dead: the others can agree on it, and on all that follows. */
 static void
 test_silent(void **state)
@@ -233,6 +258,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_cases),
 		cmocka_unit_test(test_lost_and_barred),
+		cmocka_unit_test(test_faulty),
 		cmocka_unit_test(test_silent),
 		cmocka_unit_test(test_random),
 	};

@@ -670,6 +670,14 @@ pool_svc_care_map(struct pool_svc *svc)
 }
 
 MAY_YIELD int
+pool_svc_replicas_lacking(struct pool_svc *svc, uint32_t *ret_nr)
+{
+	(void)svc;
+	*ret_nr = 0;
+	return 0;
+}
+
+MAY_YIELD int
 pool_replica_make(struct engine *e, const uuid_t uuid, uint64_t bytes)
 {
 	return -DER_NOSYS;
