@@ -241,6 +241,7 @@ struct dss_module {
 	MAY_YIELD int        (*sm_init)(struct engine *eng);    /**< on xstream 0, before requests */
 	MAY_YIELD void       (*sm_fini)(struct engine *eng);
 	MAY_YIELD int        (*sm_setup)(struct engine *eng);   /**< once the rank is known and the whole stack is up; may be NULL */
+	MAY_YIELD void (*sm_settle)(struct engine *eng);        /**< dss_settle(); may be NULL */
 	MAY_YIELD void       (*sm_cleanup)(struct engine *eng); /**< before shutdown; may be NULL */
 	const struct crt_proto     *sm_proto;         /**< NULL: none */
 	struct dss_module_key      *sm_key;           /**< NULL: none */
@@ -303,6 +304,8 @@ struct engine_attr {
 MAY_YIELD int  engine_start(const struct engine_attr *attr, struct engine **ret_eng) MUST_CHECK;
 /** The rank is known: run the modules' sm_setup. Called by the mgmt module (SetUp) or a test; any thread. */
 MAY_YIELD int  engine_setup(struct engine *eng, d_rank_t rank) MUST_CHECK;
+/** It is about to be stopped, and serves on: modules get what clients still have to bring. Some seconds at most. On xstream 0. */
+MAY_YIELD void dss_settle(struct engine *eng);
 MAY_YIELD void engine_stop(struct engine *eng);
 
 /** URI of tag 0 in network @net, 0: the primary. NONEXIST: there is no such network. */

@@ -276,6 +276,15 @@ engine_modules_fini(struct engine *eng)
 }
 
 MAY_YIELD void
+dss_settle(struct engine *eng)
+{
+	D_ASSERT_SYS_XS();
+	for (int i = (int)eng->mod_nr - 1; i >= 0; i--)
+		if (eng->mods[i].is_set_up && eng->mods[i].mod->sm_settle != NULL)
+			eng->mods[i].mod->sm_settle(eng);
+}
+
+MAY_YIELD void
 engine_modules_cleanup(struct engine *eng)
 {
 	D_ASSERT_SYS_XS();

@@ -72,18 +72,20 @@ ping_rank(struct engine *eng, struct dss_drpc_call *call)
 	mgmt__ping_rank_req__free_unpacked(req, NULL);
 }
 
-/** All metadata is durable when it was acknowledged: nothing is to be prepared but the log line. */
 MAY_YIELD static void
 prep_shutdown(struct engine *eng, struct dss_drpc_call *call)
 {
 	Mgmt__PrepShutdownReq *req = mgmt__prep_shutdown_req__unpack(NULL, call->body_bytes, call->body);
+	d_rank_t               self = crt_rank_self(dss_crt(eng));
 
 	if (req == NULL) {
 		ds_mgmt_drpc_malformed(call);
 		return;
 	}
 	D_NOTE("rank %u is about to be stopped", req->rank);
-	ds_mgmt_drpc_reply_status(call, req->rank == crt_rank_self(dss_crt(eng)) ? 0 : -DER_INVAL);
+	if (req->rank == self)
+		dss_settle(eng);
+	ds_mgmt_drpc_reply_status(call, req->rank == self ? 0 : -DER_INVAL);
 	mgmt__prep_shutdown_req__free_unpacked(req, NULL);
 }
 

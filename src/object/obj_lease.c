@@ -27,6 +27,8 @@
 #define TICK_NS      (100 * NSEC_PER_MSEC)              /**< who waits looks whether the pool is being closed */
 #define PASS_NS      (50 * NSEC_PER_MSEC)               /**< then a request makes room for others, and comes again */
 #define RECALL_NS    (30 * NSEC_PER_SEC)                /**< so long after its recall a lease is renewed no more */
+#define SETTLE_NS    (8 * NSEC_PER_SEC)                 /**< for holders to send all, before a stop */
+#define CLOSED_NS    (60 * NSEC_PER_SEC)                /**< a stop that was announced has come by then, or does not */
 #define LEASE_NR_MAX 1024u
 #define WAITER_MAX   128u
 #define PAUSE_MS_MIN 100u
@@ -279,6 +281,21 @@ obj_leases_recall(struct obj_leases *ls, struct ds_pool_child *child, const unsi
 		changed_wait(ls, TICK_NS);
 }
 
+MAY_YIELD void
+obj_leases_settle(struct obj_leases *ls)
+{
+	uint64_t      begin_ns = plat_boot_ns();
+	struct lease *lease;
+
+	ls->closed_ns = begin_ns + CLOSED_NS;
+	d_list_for_each(lease, &ls->all, link)
+		lease_recall(ls, lease);
+	while (!d_list_empty(&ls->all) && plat_boot_ns() < begin_ns + SETTLE_NS) {
+		changed_wait(ls, TICK_NS);
+		leases_expire(ls, plat_boot_ns());
+	}
+}
+
 /* ---- requests of holders ---- */
 
 /** Invariants 1 and 4. */
@@ -322,8 +339,9 @@ lease_new(struct obj_call *call, const struct obj_lease_in *in)
 	leases_expire(ls, plat_boot_ns());
 	if (ls->table.node_nr == LEASE_NR_MAX || slot->change_nr > 0)
 		return -DER_BUSY;
-	if (in->step == OBJ_LEASE_CLAIM ? !is_in_grace(call)
-					: is_in_grace(call) || plat_boot_ns() < slot->paused_ns || !is_roomy(call))
+	if (in->step == OBJ_LEASE_CLAIM
+		    ? !is_in_grace(call)
+		    : is_in_grace(call) || plat_boot_ns() < MAX_OF(slot->paused_ns, ls->closed_ns) || !is_roomy(call))
 		return -DER_BUSY;
 	lease = malloc(sizeof(*lease));
 	if (lease == NULL)

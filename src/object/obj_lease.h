@@ -20,6 +20,7 @@ struct obj_leases {
 	d_list_t              all;
 	d_list_t              lingering; /**< containers whose last lease has ended a moment ago */
 	uint64_t              grace_ns;  /**< leases of before the start may be in use until then; 0: that is over */
+	uint64_t              closed_ns; /**< the engine is about to stop: nothing is lent until then */
 	uint32_t              waiter_nr;
 	struct ult_mutex      lock; /**< for the condition alone */
 	struct ult_cond       changed;
@@ -50,3 +51,5 @@ void obj_lease_change_begin(struct obj_call *call);
 void obj_lease_change_end(struct obj_call *call);
 /** Until what is lent of a container has come back, or some seconds have passed. */
 MAY_YIELD void obj_leases_recall(struct obj_leases *ls, struct ds_pool_child *child, const unsigned char cont[16]);
+/** The same for all containers, and nothing is lent for a while: the engine is about to stop. */
+MAY_YIELD void obj_leases_settle(struct obj_leases *ls);

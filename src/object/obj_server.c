@@ -627,13 +627,30 @@ obj_mod_setup(struct engine *eng)
 	return 0;
 }
 
+static MAY_YIELD int
+settle_on(void *arg, uint32_t tgt)
+{
+	obj_leases_settle(&((struct obj_tls *)dss_module_tls(&obj_module_key))->leases);
+	return 0;
+}
+
+static MAY_YIELD void
+obj_mod_settle(struct engine *eng)
+{
+	int rc = dss_tgt_collective(eng, settle_on, NULL);
+
+	if (rc != 0)
+		D_WARN("leases are not recalled before the engine stops: " DF_RC, DP_RC(rc));
+}
+
 const struct dss_module dss_module_obj = {
-    .sm_name     = "obj",
-    .sm_mod_id   = CRT_MOD_OBJ,
-    .sm_init     = obj_mod_init,
-    .sm_fini     = obj_mod_fini,
-    .sm_setup    = obj_mod_setup,
-    .sm_proto    = &obj_srv_proto,
-    .sm_key      = &obj_module_key,
-    .sm_req_attr = obj_req_attr,
+	.sm_name = "obj",
+	.sm_mod_id = CRT_MOD_OBJ,
+	.sm_init = obj_mod_init,
+	.sm_fini = obj_mod_fini,
+	.sm_setup = obj_mod_setup,
+	.sm_settle = obj_mod_settle,
+	.sm_proto = &obj_srv_proto,
+	.sm_key = &obj_module_key,
+	.sm_req_attr = obj_req_attr,
 };

@@ -209,6 +209,34 @@ def a_holder_loses_nothing_when_its_engine_starts_again():
         assert {p.name: p.read_text() for p in (other / 'd').iterdir()} == {str(i): str(i) for i in range(1500) if i % 3 != 0}
 
 
+@cluster.test
+def a_system_that_is_stopped_has_what_its_mounts_held():
+    """The mount never gets another chance, as when all hosts are switched off."""
+    with Cluster(engines=2) as c:
+        start(c)
+        for how in ('dmg', 'signal'):
+            one = leased(c, how)
+            pid = daemon_of(one)
+            (one / how).mkdir()
+            for i in range(20):
+                (one / how / str(i)).write_text(str(i))
+            if how == 'dmg':
+                c.dmg('system', 'stop', check=True)
+            else:
+                c.stop('server0')
+            os.kill(pid, signal.SIGKILL)
+            c.run('fusermount3', '-uz', one)
+            c.mounts.remove(one)
+            if how == 'dmg':
+                c.dmg('system', 'start', check=True)
+            else:
+                c.start_server(0)
+            other = plain(c)
+            assert {p.name: p.read_text() for p in (other / how).iterdir()} == {str(i): str(i) for i in range(20)}, how
+            c.umount(other)
+            wait_until('the pool is whole', lambda: c.dmg('-j', 'pool', 'query', 'tank').json['response']['state'] == 'Ready')
+
+
 def stalled(c, one, change, meanwhile):
     """The holder has not sent @change when it stops for longer than its lease. Returns what its fsync says then, as an errno."""
     for top in ('kept', 'theirs'):

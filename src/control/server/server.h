@@ -265,6 +265,8 @@ void server_ms_distribute_soon(struct server *srv);
 /* ---- server_leave.c: engines that end ---- */
 /** {"uuid", "incarnation", "life", "why", "host_stops"}; why "": it was asked to */
 int method_ended(struct server *srv, json_t *req, struct answer *a);
+/** It is about to be stopped: until mounts have sent what they hold under its leases. Without the lock. */
+void server_engine_settle(struct server_engine *eng);
 /** An engine here has ended. Without the lock. */
 void server_engine_ended(struct server_engine *eng);
 

@@ -94,6 +94,7 @@ exec_engine(const struct server_engine *eng, const char *bdevs)
 	int                         n = 0;
 
 	prctl(PR_SET_PDEATHSIG, SIGTERM);
+	(void)setpgid(0, 0); /* Ctrl-C is for the server, which stops its engines in order */
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	server_engine_binary(binary, sizeof(binary));

@@ -153,6 +153,8 @@ start_or_stop(struct server *srv, json_t *req, const struct server_fan *fan, str
 		pthread_mutex_unlock(&srv->lock);
 	}
 	sel.but_excluded = true;
+	if (rc == 0 && fan->before != NULL)
+		json_decref(server_fan_out(srv, &sel, fan->before));
 	if (rc == 0)
 		a->response = json_pack("{s:o}", "results", server_fan_out(srv, &sel, fan));
 	server_selection_free(&sel);
@@ -188,11 +190,13 @@ stops_all(struct server *srv, const json_t *req)
 int
 method_system_stop(struct server *srv, json_t *req, struct answer *a)
 {
-	struct server_fan fan = {.method = "host/stop-ranks",
-				 .action = "stop",
-				 .all_stop = stops_all(srv, req),
-				 .force = json_is_true(json_object_get(req, "force"))};
+	static const struct server_fan settle = {.method = "host/settle-ranks", .action = "stop"};
+	struct server_fan              fan = {.method = "host/stop-ranks",
+					      .action = "stop",
+					      .all_stop = stops_all(srv, req),
+					      .force = json_is_true(json_object_get(req, "force"))};
 
+	fan.before = fan.force ? NULL : &settle; /* what mounts hold may have to go to any of the ranks */
 	return start_or_stop(srv, req, &fan, a);
 }
 

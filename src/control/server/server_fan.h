@@ -5,9 +5,10 @@
 #include "control/server/server_select.h"
 
 struct server_fan {
-	const char *method, *action; /**< @action: as results name it */
-	bool        force, no_wait;  /**< of host/stop-ranks, host/start-ranks */
-	bool        all_stop;        /**< none goes on without the others */
+	const char              *method, *action; /**< @action: as results name it */
+	bool                     force, no_wait;  /**< of host/stop-ranks, host/start-ranks */
+	bool                     all_stop;        /**< none goes on without the others */
+	const struct server_fan *before;          /**< of system/stop: all hosts have answered that one first; may be NULL */
 };
 /** [{"addr", "rank", "action", "errored", "msg", "state"}]: for each rank. Without the lock. */
 json_t *server_fan_out(struct server *srv, const struct server_selection *sel, const struct server_fan *fan);

@@ -12,8 +12,10 @@
 #include "control/server/server_known.h"
 #include "control/server/server_lead.h"
 #include "control/server/server_sysprop.h"
+#include "drpc/drpc_modules.h"
 
 #define PATIENCE_MS 1000 /* for a leader: when all hosts stop there may be none */
+#define SETTLE_S    10   /* longer than an engine waits for its clients */
 
 /* ---- where the management service is led ---- */
 
@@ -96,4 +98,20 @@ server_engine_ended(struct server_engine *eng)
 			     &(struct server_event){"engine_died", SEVERITY_ERROR, .state_change = true, .of_rank = eng->rank != NO_RANK,
 						    .rank = eng->rank, .incarnation = eng->incarnation},
 			     "DAOS engine %u %s", eng->idx, why);
+}
+
+void
+server_engine_settle(struct server_engine *eng)
+{
+	Mgmt__PrepShutdownReq req = MGMT__PREP_SHUTDOWN_REQ__INIT;
+	ProtobufCMessage     *resp;
+	bool                  serves;
+
+	pthread_mutex_lock(&eng->srv->lock);
+	serves = eng->state == ENGINE_JOINED;
+	req.rank = eng->rank;
+	pthread_mutex_unlock(&eng->srv->lock);
+	if (serves &&
+	    server_engine_call(eng, DRPC_METHOD_MGMT_PREP_SHUTDOWN, &req.base, &mgmt__daos_resp__descriptor, SETTLE_S, &resp) == 0)
+		protobuf_c_message_free_unpacked(resp, NULL);
 }

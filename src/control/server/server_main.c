@@ -95,6 +95,9 @@ static void
 stop_all(struct server *srv)
 {
 	server_console_stop(srv);
+	for (uint32_t i = 0; srv->engines != NULL && i < srv->cfg->engines_count; i++)
+		if (srv->engines[i].thread != NULL)
+			server_engine_settle(&srv->engines[i]);
 	server_ms_resign(srv);
 	server_engines_stop(srv);
 	server_ms_stop(srv);

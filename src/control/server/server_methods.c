@@ -98,6 +98,16 @@ start_ranks(struct server *srv, json_t *req, struct answer *a)
 }
 
 static int
+settle_ranks(struct server *srv, json_t *req, struct answer *a)
+{
+	for (uint32_t i = 0; i < srv->cfg->engines_count; i++)
+		if (asked_for(json_object_get(req, "ranks"), &srv->engines[i]))
+			server_engine_settle(&srv->engines[i]);
+	a->response = json_pack("{s:[]}", "results");
+	return 0;
+}
+
+static int
 stop_ranks(struct server *srv, json_t *req, struct answer *a)
 {
 	const json_t *ranks = json_object_get(req, "ranks");
@@ -213,6 +223,7 @@ static const struct method {
 	{"host/support-list", CALLER_ADMIN, false, method_support_list},
 	{"host/support-read", CALLER_ADMIN, false, method_support_read},
 	{"host/start-ranks", CALLER_ADMIN | CALLER_SERVER, false, start_ranks},
+	{"host/settle-ranks", CALLER_SERVER, false, settle_ranks},
 	{"host/stop-ranks", CALLER_ADMIN | CALLER_SERVER, false, stop_ranks},
 	{"host/reset-format", CALLER_ADMIN | CALLER_SERVER, false, reset_format},
 	{"host/set-logmasks", CALLER_ADMIN, false, set_logmasks},
