@@ -238,7 +238,7 @@ names_try(struct sending *s)
 	}
 	if (rc == 0)
 		rc = err != 0 ? daos_errno2der(err) : daos_tx_commit(s->th, NULL);
-	if (rc == 0 && daos_tx_hdl2epoch(s->th, &s->epoch) != 0)
+	if ((rc == 0 || rc == -DER_ALREADY) && daos_tx_hdl2epoch(s->th, &s->epoch) != 0)
 		s->epoch = 0; /* all of it cancelled out */
 	(void)daos_tx_close(s->th, NULL);
 	return rc == -DER_ALREADY ? 0 : rc;
@@ -277,6 +277,16 @@ batch_take(struct kept_dir *dir)
 	dir->weight = 0;
 }
 
+bool
+kept_batch_take(struct kept_dir *dir)
+{
+	if (dir->taken_nr != dir->done_nr || d_list_empty(&dir->changed))
+		return false;
+	batch_take(dir);
+	dir->taken_nr++;
+	return true;
+}
+
 void
 kept_loss_note(struct dfs_leases *ls, daos_obj_id_t dir)
 {
@@ -286,12 +296,15 @@ kept_loss_note(struct dfs_leases *ls, daos_obj_id_t dir)
 static void
 name_lose(struct dfs_leases *ls, struct kept_name *name)
 {
-	if (name->had || name->state == KEPT_THERE)
-		D_ERROR("lost: \"%s\" was %s in directory \"%s\"\n", name->text, name->state == KEPT_THERE ? "made" : "removed",
-			name->dir->name);
+	bool        is_there = name->state == KEPT_THERE;
+	bool        is_amended = is_there && name->had && dfs_same_oid(name->had_oid, name->entry.oid);
+	const char *what = is_there ? "made" : "removed";
+
+	if (name->had || is_there)
+		D_ERROR("lost: \"%s\" was %s in directory \"%s\"\n", name->text, is_amended ? "changed" : what, name->dir->name);
 	if (name->file != NULL && name->file->data == KEPT_SENDING)
 		kept_file_become(ls, name->file, KEPT_LOST);
-	if (name->child != NULL)
+	if (name->child != NULL && !is_amended)
 		name->child->cut = true;
 	kept_name_set(name, KEPT_UNKNOWN);
 }
@@ -376,21 +389,17 @@ batch_send(struct dfs_leases *ls, struct kept_dir *dir)
 	return rc == 0 && D_PLANTED(D_PLANTED_NAME_FIRST) ? batch_bytes(ls, dir) : rc;
 }
 
-int
-kept_dir_send(struct dfs_leases *ls, struct kept_dir *dir)
+static int
+batches_send(struct dfs_leases *ls, struct kept_dir *dir, uint64_t wanted_nr)
 {
-	uint64_t wanted_nr = dir->taken_nr + !d_list_empty(&dir->changed);
-	int      rc = 0;
+	int rc = 0;
 
 	while (rc == 0 && dir->done_nr < wanted_nr && kept_has_unsent(dir)) {
 		if (dir->sending) {
 			kept_wait(ls, &ls->changed, NSEC_PER_SEC);
 			continue;
 		}
-		if (dir->taken_nr == dir->done_nr) {
-			batch_take(dir);
-			dir->taken_nr++;
-		}
+		(void)kept_batch_take(dir);
 		dir->sending = true;
 		rc = batch_send(ls, dir);
 		dir->sending = false;
@@ -401,6 +410,18 @@ kept_dir_send(struct dfs_leases *ls, struct kept_dir *dir)
 		ult_cond_broadcast(&ls->changed);
 	}
 	return rc == 0 ? 0 : EIO;
+}
+
+int
+kept_dir_send(struct dfs_leases *ls, struct kept_dir *dir)
+{
+	return batches_send(ls, dir, dir->taken_nr + !d_list_empty(&dir->changed));
+}
+
+int
+kept_batch_send(struct dfs_leases *ls, struct kept_dir *dir)
+{
+	return batches_send(ls, dir, dir->done_nr + 1);
 }
 
 int
@@ -426,27 +447,53 @@ kept_way_send(struct dfs_leases *ls, struct kept_dir *dir, bool all)
 
 /* ---- the time of a directory ---- */
 
-/** Else it would be that of its last batch, and move without a change. */
+/** The call that stored @stored has made memory forget the entry. If it was the only one since @turn, that is all that changed. */
+static void
+entry_recall(struct dfs_leases *ls, const struct kept_dir *dir, uint32_t turn, const struct dfs_entry *stored)
+{
+	const struct kept_slot *slot = kept_slot(ls, dir->parent_oid);
+	struct kept_name       *name = dir->entry;
+
+	if (name == NULL || name->state != KEPT_UNKNOWN || slot->turn != turn + 1 || slot->call_nr > 0 || !kept_takes_changes(ls, name->dir))
+		return;
+	kept_name_set(name, KEPT_THERE);
+	name->entry.mtime = stored->mtime;
+	name->entry.epoch = stored->epoch;
+}
+
+/** Else it would be that of its last batch, and move without a change. One that was set is sent even if the lease has run out. */
 void
 kept_time_send(struct dfs_leases *ls, struct kept_dir *dir)
 {
 	dfs_obj_t        obj = {.dfs = ls->dfs, .oid = dir->oid, .mode = S_IFDIR, .parent_oid = dir->parent_oid};
 	struct dfs_entry entry = {0};
+	bool             was_set, was_known;
+	uint32_t         turn;
+	int              rc;
 
 	while (dir->timing)
 		kept_wait(ls, &ls->changed, NSEC_PER_SEC);
 	if (!dir->time_due || kept_has_unsent(dir))
 		return;
+	was_set = dir->time_set;
 	dir->time_due = false;
-	if (!kept_is_valid(dir))
+	if (!kept_is_valid(dir) && !was_set)
 		return;
 	snprintf(obj.name, sizeof(obj.name), "%s", dir->name);
 	entry.mtime = dir->mtime;
 	entry.epoch = dir->epoch;
+	was_known = dir->entry != NULL && dir->entry->state == KEPT_THERE;
+	turn = kept_slot(ls, dir->parent_oid)->turn;
 	dir->timing = true;
 	kept_unlock(ls);
-	(void)!dfs_obj_change(ls->dfs, &obj, DFS_FIELDS_MTIME, &entry); /* it may have been renamed */
+	rc = dfs_obj_change(ls->dfs, &obj, DFS_FIELDS_MTIME, &entry); /* it may have been renamed */
 	kept_lock(ls);
+	if (rc == 0 && was_known)
+		entry_recall(ls, dir, turn, &entry);
+	if (rc != 0 && was_set && !dir->removed) {
+		D_ERROR("lost: the time that directory \"%s\" was given: %s\n", dir->name, strerror(rc));
+		kept_loss_note(ls, dir->oid);
+	}
 	dir->timing = false;
 	ult_cond_broadcast(&ls->changed);
 }

@@ -24,7 +24,9 @@
 #define KEPT_SLOT_NR    1024u
 #define KEPT_LOST_NR    256u
 #define KEPT_DEPTH_MAX  32u          /* of directories that were made, below the lent one */
-#define KEPT_FILE_BYTES (256u << 10) /* larger files are written as they come */
+#define KEPT_WEIGHT     256u         /* of changes: so much is sent without waiting for more */
+#define KEPT_HELD_BYTES (8u << 20)   /* of a mount: engines lend only while they have room for more */
+#define KEPT_FILE_BYTES (1020u << 10) /* larger files are written as they come; less than the first write of one */
 
 struct kept_lease {
 	d_list_t      link; /**< in dfs_leases.leases, oldest first */
@@ -62,6 +64,8 @@ struct kept_dir {
 	bool               complete;                /**< a name that is not known is not there */
 	bool               is_due, sending, unsure; /**< unsure: an earlier try of the batch may be stored */
 	bool               touched, removed;
+	bool               passed;                       /**< a call has changed it at the engines: `epoch' is not its newest */
+	bool               time_set;                     /**< mtime is what a program has asked for */
 	bool               cut;                          /**< its name is lost */
 	bool               knows_time, time_due, timing; /**< mtime counts; its entry is to get it, is getting it */
 };
@@ -188,7 +192,11 @@ struct timespec kept_now(dfs_obj_t *obj);
 
 /** Until the changes that it has now are stored, or lost. An error: they stay unsent. */
 int kept_dir_send(struct dfs_leases *ls, struct kept_dir *dir) MUST_CHECK;
-/** The same for the names above it that were made here; @all: and for its own. */
+/** The same for one batch, the one that is taken if there is one. */
+int kept_batch_send(struct dfs_leases *ls, struct kept_dir *dir) MUST_CHECK;
+/** Its changes so far become a batch. False: there are none, or it has one. Keeps the lock. */
+bool kept_batch_take(struct kept_dir *dir);
+/** As kept_dir_send(), for the names above it that were made here; @all: and for its own. */
 int kept_way_send(struct dfs_leases *ls, struct kept_dir *dir, bool all) MUST_CHECK;
 /** Its entry gets its time, if it has nothing unsent. */
 void kept_time_send(struct dfs_leases *ls, struct kept_dir *dir);
@@ -207,6 +215,8 @@ bool kept_has_room(const struct dfs_leases *ls);
 
 /** It has something to send. @now: no use in waiting for more */
 void kept_dir_queue(struct dfs_leases *ls, struct kept_dir *dir, bool now);
+/** Programs go on to another name of it: a good moment for a batch, since they would wait for a name that is in one. */
+void kept_dir_turn(struct dfs_leases *ls, struct kept_dir *dir);
 /** Takes the reference. */
 void kept_doom(struct dfs_leases *ls, struct kept_file *file);
 /** In the background. */

@@ -5,8 +5,7 @@
 #include "client/client_array.h"
 #include "platform/platform.h"
 
-#define HELD_BYTES_MAX (8u << 20) /* of a mount: engines lend only while they have room for more */
-#define DIR_BYTES      4096u
+#define DIR_BYTES 4096u
 
 void
 dfs_kept_attach(dfs_obj_t *obj)
@@ -111,7 +110,7 @@ dir_release(struct dfs_leases *ls, struct kept_dir *dir)
 	int rc;
 
 	dir->refs++;
-	dir->touched = true;
+	dir->touched = dir->passed = true;
 	rc = kept_dir_send(ls, dir);
 	if (rc == 0) {
 		kept_time_send(ls, dir);
@@ -186,14 +185,12 @@ file_make_room(struct dfs_leases *ls, struct kept_file *file, daos_off_t off, si
 		return false;
 	if (off + bytes <= file->room)
 		return true;
-	buf = ls->held_bytes + room - file->room > HELD_BYTES_MAX || !kept_has_room(ls) ? NULL : realloc(file->buf, room);
+	buf = ls->held_bytes + room - file->room > KEPT_HELD_BYTES || !kept_has_room(ls) ? NULL : realloc(file->buf, room);
 	if (buf == NULL)
 		return false;
 	ls->held_bytes += room - file->room;
 	file->buf = buf;
 	file->room = room;
-	if (file->name != NULL && ls->held_bytes > HELD_BYTES_MAX / 2)
-		kept_dir_queue(ls, file->name->dir, true);
 	return true;
 }
 

@@ -2,7 +2,6 @@
 /** Names under a lease: looked up, made, removed and renamed in memory; and making way for calls that go to the engines. */
 #include "dfs/dfs_kept.h"
 
-#define BATCH_WEIGHT 256u /* so much is sent without waiting for more */
 #define WEIGHT_BYTES 256u /* of a link's text count as one more change */
 
 /* ---- looking ---- */
@@ -185,9 +184,9 @@ name_to_change(struct dfs_leases *ls, dfs_obj_t *parent, const char *text, bool 
 	return name == NULL || name->state == KEPT_UNKNOWN || name->in_batch ? NULL : name;
 }
 
-/** Before it changes. */
+/** Before its entry changes. The batch will move the time of its directory, which is then stored again. */
 static void
-name_touch(struct dfs_leases *ls, dfs_obj_t *parent, struct kept_name *name, size_t value_bytes)
+name_amend(struct dfs_leases *ls, struct kept_name *name, size_t value_bytes)
 {
 	struct kept_dir *dir = name->dir;
 
@@ -200,9 +199,31 @@ name_touch(struct dfs_leases *ls, dfs_obj_t *parent, struct kept_name *name, siz
 	}
 	ls->changed_ns = dir->lease->used_ns;
 	dir->weight += 1 + (uint32_t)(value_bytes / WEIGHT_BYTES);
+	dir->time_due = true;
+	kept_dir_queue(ls, dir, dir->weight >= 2 * KEPT_WEIGHT);
+}
+
+/** Before it comes, goes, or stands for another file. */
+static void
+name_touch(struct dfs_leases *ls, dfs_obj_t *parent, struct kept_name *name, size_t value_bytes)
+{
+	struct kept_dir *dir = name->dir;
+
+	name_amend(ls, name, value_bytes);
 	dir->mtime = kept_now(parent);
-	dir->touched = dir->knows_time = dir->time_due = true;
-	kept_dir_queue(ls, dir, dir->weight >= BATCH_WEIGHT);
+	dir->touched = dir->knows_time = true;
+	dir->time_set = false;
+}
+
+/** name_to_change() of a call that has nothing to do with those before, unless it is about the same name. */
+static struct kept_name *
+name_next(struct dfs_leases *ls, dfs_obj_t *parent, const char *text)
+{
+	struct kept_name *name = name_to_change(ls, parent, text, true);
+
+	if (name != NULL && d_list_empty(&name->link))
+		kept_dir_turn(ls, name->dir);
+	return name;
 }
 
 /** What a new name needs beside its entry. False: not in memory. */
@@ -237,7 +258,7 @@ dfs_kept_insert(dfs_obj_t *parent, const char *text, const struct dfs_entry *ent
 	if (ls == NULL || (value == NULL && entry->value != NULL))
 		return rc;
 	kept_lock(ls);
-	name = name_to_change(ls, parent, text, true);
+	name = name_next(ls, parent, text);
 	if (name != NULL && name->state == KEPT_THERE) {
 		rc = EEXIST;
 	} else if (name != NULL && name_bear(ls, name, entry)) {
@@ -310,7 +331,7 @@ dfs_kept_unlink(dfs_obj_t *parent, const char *text, mode_t type, struct dfs_gon
 	if (ls == NULL)
 		return rc;
 	kept_lock(ls);
-	name = name_to_change(ls, parent, text, true);
+	name = name_next(ls, parent, text);
 	if (name != NULL && name->state == KEPT_MISSING)
 		rc = ENOENT;
 	else if (name != NULL && may_drop(name, type) && name_drop(ls, parent, name, ret_gone))
@@ -360,20 +381,49 @@ dfs_kept_rename(dfs_obj_t *parent, const char *text, const char *new_text, daos_
 	return rc;
 }
 
-/** Where the time of modification is kept; NULL: it counts by the epoch of stored data, which is not known. */
-static struct timespec *
-mtime_of(struct kept_name *name)
+/* ---- attributes ---- */
+
+/** An entry that was sent is sent again as a whole, if memory has all of it, and the time of its directory. */
+static bool
+may_amend(const struct dfs_leases *ls, const struct kept_name *name)
 {
-	if (S_ISREG(name->entry.mode))
-		return name->file != NULL && name->file->data <= KEPT_SENT ? &name->file->mtime : NULL;
-	if (S_ISDIR(name->entry.mode))
-		return name->child != NULL && !name->child->touched ? &name->child->mtime : NULL;
-	return &name->entry.mtime;
+	if (name == NULL || name->in_batch || name->dir->lease->ending)
+		return false;
+	return !d_list_empty(&name->link) || (name->plain && name->dir->knows_time && kept_takes_changes(ls, name->dir));
 }
 
-/** Only of an entry that is going to be sent anyway. */
+/** That of a directory with changes follows its last batch. False: not in memory. */
+static bool
+dir_time_set(struct dfs_leases *ls, struct kept_dir *dir, struct timespec mtime)
+{
+	if (dir == NULL || dir->passed)
+		return false;
+	dir->mtime = mtime;
+	if (dir->touched) {
+		dir->time_due = dir->time_set = true;
+		kept_dir_queue(ls, dir, false);
+	}
+	return true;
+}
+
+/** A time counts until the data is newer than the epoch beside it. False: that is not known, and nothing has changed. */
+static bool
+time_set(struct dfs_leases *ls, struct kept_name *name, const struct dfs_entry *entry, enum dfs_kept_time how)
+{
+	if (S_ISDIR(name->entry.mode) && !dir_time_set(ls, name->child, entry->mtime))
+		return false;
+	if (name->file != NULL && name->file->data <= KEPT_SENT)
+		name->file->mtime = entry->mtime;
+	else if (how == DFS_KEPT_TIME_AND_EPOCH)
+		name->entry.epoch = entry->epoch;
+	else if (S_ISREG(name->entry.mode))
+		return false;
+	name->entry.mtime = entry->mtime;
+	return true;
+}
+
 int
-dfs_kept_change(dfs_obj_t *obj, const struct dfs_entry *entry, bool with_mtime)
+dfs_kept_change(dfs_obj_t *obj, const struct dfs_entry *entry, enum dfs_kept_time how)
 {
 	struct dfs_leases *ls = obj->dfs->leases;
 	struct kept_name  *name;
@@ -381,16 +431,17 @@ dfs_kept_change(dfs_obj_t *obj, const struct dfs_entry *entry, bool with_mtime)
 
 	kept_lock(ls);
 	name = name_of(ls, obj);
-	if (name != NULL && !d_list_empty(&name->link) && !name->in_batch && !name->dir->lease->ending &&
-	    (!with_mtime || mtime_of(name) != NULL)) {
+	if (name != NULL && d_list_empty(&name->link))
+		kept_dir_turn(ls, name->dir);
+	if (may_amend(ls, name) && (how == DFS_KEPT_NO_TIME || time_set(ls, name, entry, how))) {
+		if (d_list_empty(&name->link))
+			name_amend(ls, name, name->entry.value == NULL ? 0 : name->entry.size);
 		name->entry.mode = entry->mode;
 		name->entry.uid = entry->uid;
 		name->entry.gid = entry->gid;
 		name->entry.atime = entry->atime;
 		name->entry.has_atime = entry->has_atime;
 		name->entry.ctime = entry->ctime;
-		if (with_mtime)
-			*mtime_of(name) = name->entry.mtime = entry->mtime;
 		rc = 0;
 	}
 	kept_unlock(ls);
@@ -410,7 +461,7 @@ name_yield(struct dfs_leases *ls, daos_obj_id_t oid, const char *text)
 	if (dir == NULL)
 		return 0;
 	dir->refs++;
-	dir->touched = true;
+	dir->touched = dir->passed = true;
 	rc = kept_way_send(ls, dir, true);
 	kept_dir_put(dir);
 	if (rc == 0)
@@ -511,6 +562,8 @@ way_sync(struct dfs_leases *ls, daos_obj_id_t oid, bool all)
 		return 0;
 	dir->refs++;
 	rc = kept_way_send(ls, dir, all);
+	if (rc == 0 && all && dir->time_set)
+		kept_time_send(ls, dir);
 	kept_dir_put(dir);
 	return rc;
 }

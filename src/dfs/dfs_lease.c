@@ -92,7 +92,7 @@ dir_serve(struct dfs_leases *ls, struct kept_dir *dir)
 	if (!kept_has_unsent(dir))
 		kept_time_send(ls, dir);
 	else if (!dir->sending)
-		(void)!kept_dir_send(ls, dir);
+		(void)!kept_batch_send(ls, dir);
 	if (dir->lease != NULL && (kept_has_unsent(dir) || dir->time_due))
 		kept_dir_queue(ls, dir, false);
 	kept_dir_put(dir);
@@ -134,6 +134,20 @@ kept_dir_queue(struct dfs_leases *ls, struct kept_dir *dir, bool now)
 		dir->changed_ns = plat_boot_ns();
 		d_list_add_tail(&dir->turn, &ls->waiting);
 	}
+}
+
+/** Before the clock would, which knows nothing of what programs are in the middle of. */
+void
+kept_dir_turn(struct dfs_leases *ls, struct kept_dir *dir)
+{
+	struct kept_dir *oldest = d_list_first(&ls->waiting, struct kept_dir, turn);
+	bool             is_heavy = ls->held_bytes > KEPT_HELD_BYTES / 4;
+	bool             is_old = !d_list_empty(&dir->turn) && dir->changed_ns + DELAY_NS - TICK_NS / 2 <= dir->lease->used_ns;
+
+	if (is_heavy && oldest != NULL && oldest != dir)
+		kept_dir_queue(ls, oldest, true);
+	if ((dir->weight >= KEPT_WEIGHT || is_old || (is_heavy && oldest == dir)) && kept_batch_take(dir))
+		kept_dir_queue(ls, dir, true);
 }
 
 void

@@ -12,6 +12,13 @@ struct client_array_usage;
 /** No errno: memory cannot help, and the call goes to the engines as it does without leases. */
 #define DFS_NOT_KEPT (-1)
 
+/** Is the time of modification set, and does the entry have the newest epoch of the file's data, as the engines told it? */
+enum dfs_kept_time {
+	DFS_KEPT_NO_TIME,
+	DFS_KEPT_TIME,
+	DFS_KEPT_TIME_AND_EPOCH,
+};
+
 /** At the unmount. */
 void dfs_leases_destroy(dfs_t *dfs);
 /** An object was opened, or is released. */
@@ -32,8 +39,8 @@ int dfs_kept_insert(dfs_obj_t *dir, const char *name, const struct dfs_entry *en
 int dfs_kept_unlink(dfs_obj_t *dir, const char *name, mode_t type, struct dfs_gone *ret_gone) MUST_CHECK;
 int dfs_kept_rename(dfs_obj_t *dir, const char *name, const char *new_name, daos_obj_id_t *ret_oid,
 		    struct dfs_gone *ret_gone) MUST_CHECK;
-/** Mode, owner, times of access and of change become those of @entry; @with_mtime that, too. */
-int dfs_kept_change(dfs_obj_t *obj, const struct dfs_entry *entry, bool with_mtime) MUST_CHECK;
+/** Mode, owner, times of access and of change become those of @entry. */
+int dfs_kept_change(dfs_obj_t *obj, const struct dfs_entry *entry, enum dfs_kept_time how) MUST_CHECK;
 /** 0: its space is freed when its name is gone from the engines, or it has none. */
 int dfs_kept_destroy(dfs_t *dfs, const struct dfs_gone *gone) MUST_CHECK;
 

@@ -384,15 +384,26 @@ set_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
 static int
 set_kept(dfs_obj_t *obj, const struct setting *set)
 {
-	struct dfs_entry entry;
-	bool             plain;
+	enum dfs_kept_time        how = set->flags & DFS_SET_ATTR_MTIME ? DFS_KEPT_TIME : DFS_KEPT_NO_TIME;
+	struct client_array_usage data;
+	struct dfs_entry          entry;
+	bool                      plain;
 
-	if ((set->flags & DFS_SET_ATTR_SIZE) || dfs_kept_entry(obj, &entry, &plain) != 0)
+	if ((set->flags & DFS_SET_ATTR_SIZE) || dfs_kept_entry(obj, &entry, &plain) != 0 || !plain)
 		return DFS_NOT_KEPT;
+	if (how == DFS_KEPT_TIME && S_ISREG(obj->mode) && dfs_kept_data(obj->dfs, &entry, &data) != 0) {
+		if (data_stat(obj->mode, obj->oh, &data) != 0)
+			return DFS_NOT_KEPT;
+		entry.epoch = data.newest;
+		how = DFS_KEPT_TIME_AND_EPOCH;
+	}
 	(void)entry_apply(&entry, set->st, set->flags);
-	if (dfs_kept_change(obj, &entry, set->flags & DFS_SET_ATTR_MTIME) != 0)
+	if (dfs_kept_change(obj, &entry, how) != 0)
 		return DFS_NOT_KEPT;
-	return dfs_entry_stat(obj->dfs, &entry, obj->oh, set->st);
+	if (how != DFS_KEPT_TIME_AND_EPOCH)
+		return dfs_entry_stat(obj->dfs, &entry, obj->oh, set->st);
+	entry_to_stat(obj->dfs, &entry, &data, set->st);
+	return 0;
 }
 
 int

@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Mounts with leases: what others see, what is durable, and what becomes of it when holders and engines fail."""
-import errno, os, pathlib, random, shutil, signal, subprocess, threading
+import contextlib, errno, os, pathlib, random, shutil, signal, subprocess, threading
 import cluster
 from cluster import Cluster, wait_until
 
 cluster.isolate()
 cluster.leases = True
+LONG_AGO = 1000000
 
 
 def start(c, size='700MB', cached=()):
@@ -52,13 +53,13 @@ def sync(path):
 
 
 def state(top):
-    """All that is below, with modes."""
+    """All that is below, with modes, and the times that were set."""
     found = {}
     for dir, dirs, files in os.walk(top):
         for path in (pathlib.Path(dir, name) for name in dirs + files):
             st = path.lstat()
             content = os.readlink(path) if path.is_symlink() else None if path.is_dir() else path.read_bytes()
-            found[str(path.relative_to(top))] = (st.st_mode, content)
+            found[str(path.relative_to(top))] = (st.st_mode, min(st.st_mtime, LONG_AGO), content)
     return found
 
 
@@ -68,7 +69,7 @@ def random_call(rng):
         return '/'.join(rng.choice('abc') for _ in range(rng.randint(1, 3))) + rng.choice(('', '', '.1', '.2'))
 
     a, b, data = path(), path(), rng.randbytes(rng.choice((0, 10, 5000, 300000)))
-    near = a[:-1] + '3'
+    near, time, mode = a[:-1] + '3', rng.randrange(LONG_AGO), 0o700 | rng.randrange(0o100)
 
     def append(top):
         with open(top / a, 'ab') as f:
@@ -77,7 +78,8 @@ def random_call(rng):
     return rng.choice((lambda top: (top / a).write_bytes(data), lambda top: (top / a).write_bytes(data), append,
                        lambda top: (top / a).mkdir(), lambda top: (top / a).mkdir(), lambda top: (top / a).rmdir(),
                        lambda top: (top / a).unlink(), lambda top: (top / a).rename(top / b), lambda top: (top / a).rename(top / near),
-                       lambda top: (top / near).rename(top / a), lambda top: (top / a).chmod(0o750),
+                       lambda top: (top / near).rename(top / a), lambda top: (top / a).chmod(mode),
+                       lambda top: os.utime(top / a, (1, time)), lambda top: os.utime((top / a).parent, (1, time)), lambda top: sync(top / a),
                        lambda top: os.truncate(top / a, 7), lambda top: os.link(top / a, top / b),
                        lambda top: shutil.rmtree(top / a), lambda top: (top / f'{a}.link').symlink_to('nowhere')))
 
@@ -88,6 +90,21 @@ def outcome(call, top):
     except OSError as e:
         return e.errno
     return 0
+
+
+@contextlib.contextmanager
+def engine_stopped(c):
+    """Fails if what is done meanwhile waits for it."""
+    engine = c.engine_pid()
+    os.kill(engine, signal.SIGSTOP)
+    rescue = threading.Timer(20, os.kill, (engine, signal.SIGCONT))
+    rescue.start()
+    try:
+        yield
+        assert rescue.is_alive(), 'a call has waited for the engine'
+    finally:
+        rescue.cancel()
+        os.kill(engine, signal.SIGCONT)
 
 
 @cluster.test
@@ -112,21 +129,16 @@ def who_looks_sees_what_the_holder_has_done():
 def a_new_directory_is_listed_without_its_engine():
     with Cluster() as c:
         start(c, cached=('attr', 'dentry'))
-        one, engine = leased(c), c.engine_pid()
+        one = leased(c)
         (one / 'd').mkdir()
         os.stat(one / 'd')
-        os.kill(engine, signal.SIGSTOP)
-        rescue = threading.Timer(20, os.kill, (engine, signal.SIGCONT))
-        rescue.start()
-        (one / 'd/dir').mkdir()
-        (one / 'd/link').symlink_to('nowhere')
-        for name in ('file', 'gone'):
-            os.close(os.open(one / 'd' / name, os.O_CREAT | os.O_EXCL))
-        (one / 'd/gone').unlink()
-        listed = {e.name: (e.inode(), e.is_dir(), e.is_symlink()) for e in os.scandir(one / 'd')}
-        assert rescue.is_alive(), 'the listing has waited for the engine'
-        rescue.cancel()
-        os.kill(engine, signal.SIGCONT)
+        with engine_stopped(c):
+            (one / 'd/dir').mkdir()
+            (one / 'd/link').symlink_to('nowhere')
+            for name in ('file', 'gone'):
+                os.close(os.open(one / 'd' / name, os.O_CREAT | os.O_EXCL))
+            (one / 'd/gone').unlink()
+            listed = {e.name: (e.inode(), e.is_dir(), e.is_symlink()) for e in os.scandir(one / 'd')}
         assert listed == {e.name: (e.inode(), e.is_dir(), e.is_symlink()) for e in os.scandir(plain(c) / 'd')} and len(listed) == 3
 
 
@@ -143,6 +155,43 @@ def times_are_those_of_the_calls_and_stay():
         assert (other / 'd/set').stat().st_mtime_ns == 1234567890123456789
         assert abs((other / 'd/written').stat().st_mtime_ns - (one / 'd/written').stat().st_mtime_ns) < 50e6  # the kernel's is coarse
         assert (other / 'd').stat().st_mtime_ns == before
+
+
+@cluster.test
+def attributes_of_what_was_sent_change_without_the_engine():
+    """As tar sets those of a directory when it has left it."""
+    with Cluster() as c:
+        start(c, cached=('attr', 'dentry'))
+        one, other = leased(c), plain(c)
+        (one / 'top/d').mkdir(parents=True)
+        (one / 'top/d/f').touch()
+        sync(one / 'top/d')
+        before = (one / 'top').stat().st_mtime_ns
+        with engine_stopped(c):
+            for path in (one / 'top/d/f', one / 'top/d'):
+                os.utime(path, (1, 2))
+                path.chmod(0o710)
+        for st in ((other / 'top/d/f').stat(), (other / 'top/d').stat()):
+            assert (st.st_mode & 0o777, st.st_atime, st.st_mtime) == (0o710, 1, 2), st
+        assert (other / 'top').stat().st_mtime_ns == before
+
+
+@cluster.test
+def attributes_that_were_synced_outlive_their_mount():
+    with Cluster() as c:
+        start(c)
+        one, other = leased(c), plain(c)
+        (one / 'd').mkdir()
+        for name, size in (('small', 10), ('large', 3 << 20)):
+            (one / 'd' / name).write_bytes(bytes(size))
+        for path in (one / 'd/large', one / 'd/small', one / 'd'):
+            os.utime(path, (1, 2))
+            path.chmod(0o710)
+            sync(path)
+        os.kill(daemon_of(one), signal.SIGKILL)
+        c.run('fusermount3', '-uz', one)
+        c.mounts.remove(one)
+        assert {(mode & 0o777, time) for mode, time, _ in state(other).values()} == {(0o710, 2)}
 
 
 @cluster.test
