@@ -151,6 +151,10 @@ typedef int (*dfs_spawn_t)(void (*fn)(void *arg), void *arg);
  * scans, checks and quotas of the same mount are not made for that. Ended with dfs_leases_stop().
  */
 int dfs_leases_start(dfs_t *dfs, dfs_spawn_t spawn) MUST_CHECK;
+/** Memory begins or ceases to answer for a directory. Must not wait, or call libdfs. */
+typedef void (*dfs_kept_cb_t)(void *arg, ino_t dir, bool begins);
+/** Before the first lease. */
+void dfs_leases_watch(dfs_t *dfs, dfs_kept_cb_t cb, void *arg);
 /** All is sent and given back, and what was spawned ends. Wait for that before the unmount. */
 void dfs_leases_stop(dfs_t *dfs);
 /** A directory is about to be changed: ask for its lease, unless that is known to be of no use. */

@@ -139,6 +139,8 @@ kept_dir_new(struct dfs_leases *ls, struct kept_lease *lease, daos_obj_id_t oid,
 	d_list_init(&dir->batch_gone);
 	d_list_add_tail(&dir->link, &lease->dirs);
 	table_add(&ls->dirs, &dir->node, &dir->oid, sizeof(dir->oid));
+	if (ls->watch != NULL)
+		ls->watch(ls->watch_arg, dfs_oid2ino(oid), true);
 	return dir;
 }
 
@@ -181,6 +183,8 @@ kept_dir_forget(struct dfs_leases *ls, struct kept_dir *dir)
 	dir->lease = NULL;
 	dir->knows_time = dir->time_due = false;
 	d_hash_remove(&ls->dirs, &dir->node);
+	if (ls->watch != NULL)
+		ls->watch(ls->watch_arg, dfs_oid2ino(dir->oid), false);
 	d_list_del(&dir->link);
 	d_list_del(&dir->turn);
 	kept_dir_put(dir);

@@ -128,6 +128,8 @@ struct dfs_leases {
 	struct ult_cond  changed, clock_wake;
 	dfs_t           *dfs;
 	dfs_spawn_t      spawn;
+	dfs_kept_cb_t    watch; /**< NULL: none */
+	void            *watch_arg;
 	struct d_hash    dirs, files;
 	d_list_t         leases;
 	d_list_t         waiting, due; /**< struct kept_dir: oldest first; to be sent at once */

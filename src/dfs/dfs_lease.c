@@ -461,6 +461,14 @@ dfs_leases_start(dfs_t *dfs, dfs_spawn_t spawn)
 }
 
 void
+dfs_leases_watch(dfs_t *dfs, dfs_kept_cb_t cb, void *arg)
+{
+	D_ASSERT(dfs->leases != NULL && dfs->leases->lease_nr == 0);
+	dfs->leases->watch = cb;
+	dfs->leases->watch_arg = arg;
+}
+
+void
 dfs_leases_stop(dfs_t *dfs)
 {
 	struct dfs_leases *ls = dfs->leases;

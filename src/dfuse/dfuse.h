@@ -49,6 +49,7 @@ struct dfuse_pool {
 
 struct dfuse_cont {
 	struct dfuse_cont   *next;
+	const struct dfuse  *lent_to; /* NULL: it has no leases */
 	struct dfuse_pool   *pool;
 	daos_handle_t        coh;
 	uuid_t               uuid;
@@ -60,7 +61,6 @@ struct dfuse_cont {
 	struct dfuse_holder  holder; /* not of a snapshot */
 	bool                 wb_cache;
 	bool                 read_only; /* by the command line, or since the user may not write */
-	bool                 has_leases;
 	bool                 exported; /* it is the root of a mount with --export */
 
 	_Atomic bool     quota_untold;  /* a ULT is going to tell the accounts */
@@ -370,6 +370,8 @@ void dfuse_marks_fini(struct dfuse *d);
 void dfuse_mark_set(struct dfuse *d, struct dfuse_inode *inode);
 /** It is freed. */
 void dfuse_mark_clear(struct dfuse_inode *inode);
+/** A dfs_kept_cb_t, with the container. */
+void dfuse_mark_kept(void *arg, ino_t dir, bool begins);
 
 /* ---- file locks: dfuse_locks.c ---- */
 

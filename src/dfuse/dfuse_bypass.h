@@ -3,6 +3,7 @@
 #pragma once
 
 #include <dfuse_ioctl.h>
+#include <stdbool.h>
 
 #define DFUSE_BYPASS_MAGIC 0xda0511b1U /* another one when a meaning changes */
 
@@ -33,7 +34,7 @@ struct dfuse_bypass_range {
 #define DFUSE_BYPASS_SNAPSHOTS ".snapshots" /* a name that a mount has, and the store has not */
 #define DFUSE_BYPASS_MARK_NR   (1u << 19)
 
-/** Shared memory of System V, which the mount writes. A file whose count is 0 is stored as the kernel knows it. */
+/** Shared memory of System V, which the mount writes. A file or directory whose count is 0 is stored as the kernel knows it. */
 struct dfuse_bypass_marks {
 	uint64_t         token; /**< random: in another namespace the segment's ID means another one */
 	_Atomic uint16_t counts[DFUSE_BYPASS_MARK_NR];
@@ -46,7 +47,13 @@ dfuse_bypass_mark_idx(uint64_t ino)
 	return (uint32_t)(ino + (ino >> 32) * 0x9e3779b1U + (ino >> 48) * 0x85ebca6bU) % DFUSE_BYPASS_MARK_NR;
 }
 
-/** Where the names of a directory are. */
+static inline bool
+dfuse_bypass_is_marked(const struct dfuse_bypass_marks *marks, uint64_t ino)
+{
+	return marks->counts[dfuse_bypass_mark_idx(ino)] != 0;
+}
+
+/** Where the names of a directory are. Of one that is marked, `file' has only its magic. */
 struct dfuse_bypass_dir {
 	struct dfuse_bypass_file file;
 	uint64_t                 ino_mask; /**< by exclusive or, makes the inode numbers of the store those of the mount */

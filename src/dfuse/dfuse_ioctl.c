@@ -180,8 +180,10 @@ reply_bypass_dir(fuse_req_t req, struct dfuse *d, struct dfuse_inode *inode)
 {
 	struct dfuse_bypass_dir *dir = calloc(1, sizeof(*dir));
 	struct stat              user_ns;
-	int                      rc = dir == NULL ? ENOMEM : bypass_describe(inode, &dir->file);
+	int                      rc = dir == NULL ? ENOMEM : 0;
 
+	if (rc == 0 && !dfuse_bypass_is_marked(d->marks, dfuse_inode_number(inode->cont, dfs_oid2ino(inode->ie.oid))))
+		rc = bypass_describe(inode, &dir->file);
 	if (rc == 0) {
 		dir->file.magic = DFUSE_BYPASS_MAGIC;
 		dir->ino_mask = dfuse_inode_number(inode->cont, 0);

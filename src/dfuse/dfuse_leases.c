@@ -5,8 +5,16 @@
 int
 dfuse_leases_init(const struct dfuse *d, struct dfuse_cont *cont)
 {
-	cont->has_leases = d->args.leases && !cont->read_only;
-	return cont->has_leases ? dfs_leases_start(cont->dfs, dfuse_aside) : 0;
+	int rc;
+
+	if (!d->args.leases || cont->read_only)
+		return 0;
+	rc = dfs_leases_start(cont->dfs, dfuse_aside);
+	if (rc != 0)
+		return rc;
+	cont->lent_to = d;
+	dfs_leases_watch(cont->dfs, dfuse_mark_kept, cont);
+	return 0;
 }
 
 MAY_YIELD void
@@ -16,7 +24,7 @@ dfuse_leases_stop(struct dfuse *d)
 		return;
 	ult_mutex_lock(&d->lock);
 	for (struct dfuse_cont *cont = d->conts; cont != NULL; cont = cont->next)
-		if (cont->has_leases)
+		if (cont->lent_to != NULL)
 			dfs_leases_stop(cont->dfs);
 	ult_mutex_unlock(&d->lock);
 }
@@ -27,7 +35,7 @@ with_name(struct dfuse_inode *inode, int (*fn)(dfs_obj_t *obj))
 {
 	int rc;
 
-	if (inode->cont == NULL || !inode->cont->has_leases)
+	if (inode->cont == NULL || inode->cont->lent_to == NULL)
 		return 0;
 	ult_rwlock_rdlock(&inode->lock);
 	rc = fn(inode->obj);

@@ -2,6 +2,7 @@
 /**
  * With write-back the kernel knows more of a file than the engines do: pages that it has not sent, and times of its own. Such
  * files are marked in memory that libpil4dfs reads (dfuse_bypass.h), from before the first change until the kernel forgets them.
+ * So are directories under a lease, which a lookup at the engines would end.
  * The segment is removed at once, so that it ends with its last user; Linux lets others attach it all the same.
  */
 #include "dfuse/dfuse.h"
@@ -43,7 +44,7 @@ dfuse_mark_set(struct dfuse *d, struct dfuse_inode *inode)
 {
 	_Atomic uint16_t *count, *none = NULL;
 
-	if (d->marks == NULL || !d->wb_cache || inode->mark != NULL || inode->cont == NULL)
+	if (d->marks == NULL || !d->wb_cache || inode->mark != NULL || inode->cont == NULL || S_ISDIR(inode->st.st_mode))
 		return;
 	count = &d->marks->counts[dfuse_bypass_mark_idx(dfuse_inode_number(inode->cont, dfs_oid2ino(inode->ie.oid)))];
 	++*count; /* first: who finds the inode marked goes on at once */
@@ -56,4 +57,14 @@ dfuse_mark_clear(struct dfuse_inode *inode)
 {
 	if (inode->mark != NULL)
 		--*inode->mark;
+}
+
+void
+dfuse_mark_kept(void *arg, ino_t dir, bool begins)
+{
+	const struct dfuse_cont   *cont = arg;
+	struct dfuse_bypass_marks *marks = cont->lent_to->marks;
+
+	if (marks != NULL)
+		marks->counts[dfuse_bypass_mark_idx(dfuse_inode_number(cont, dir))] += begins ? 1 : -1;
 }

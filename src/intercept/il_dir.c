@@ -174,7 +174,8 @@ dir_connect(struct il_dir *dir, int fd, struct dfuse_bypass_dir *where)
 	dir->marks = marks_of(dir->mount_id, fd, where);
 	pthread_mutex_unlock(&lock);
 	dir->ino_mask = where->ino_mask;
-	if (dir->marks == NULL)
+	dir->was_marked = dir->marks != NULL && where->file.desc_bytes == 0;
+	if (dir->marks == NULL || dir->was_marked)
 		return true;
 	return il_client_open(&where->file, &dir->object) || il_client_store() != NULL;
 }
@@ -197,15 +198,28 @@ dir_open(int fd, const struct statx *stx)
 	return dir;
 }
 
+static bool
+is_marked(const struct il_dir *dir)
+{
+	return dir->marks != NULL && dfuse_bypass_is_marked(dir->marks, dir->ino);
+}
+
+static bool
+stands_for(const struct il_dir *dir, const struct statx *stx)
+{
+	return dir != NULL && dir->life == il_client_life() && dir->mount_id == stx->stx_mnt_id && dir->ino == stx->stx_ino &&
+	       (!dir->was_marked || is_marked(dir));
+}
+
 struct il_dir *
-il_dir_get(int fd, const struct statx *stx)
+il_dir_get(int fd, const struct statx *stx, bool *ret_marked)
 {
 	struct il_dir **slot = &slots[((stx->stx_ino + stx->stx_mnt_id * 31) * 0x9e3779b97f4a7c15ULL >> 32) % SLOT_NR];
 	struct il_dir  *dir, *old;
 
 	pthread_mutex_lock(&lock);
 	dir = *slot;
-	if (dir != NULL && dir->life == il_client_life() && dir->mount_id == stx->stx_mnt_id && dir->ino == stx->stx_ino)
+	if (stands_for(dir, stx))
 		dir->ref++;
 	else
 		dir = NULL;
@@ -218,7 +232,8 @@ il_dir_get(int fd, const struct statx *stx)
 		pthread_mutex_unlock(&lock);
 		il_dir_put(old);
 	}
-	if (dir == NULL || dir->object != NULL)
+	*ret_marked = dir != NULL && is_marked(dir);
+	if (dir == NULL || (dir->object != NULL && !*ret_marked))
 		return dir;
 	il_dir_put(dir);
 	return NULL;

@@ -10,6 +10,8 @@
  *
  *   - files of which it knows more than the engines do (dfuse/dfuse_marks.c);
  *
+ *   - names of a directory that the mount has a lease of, and so answers for from memory;
+ *
  *   - a file that is asked for again at once, so that it gets into the cache.
  */
 #include "intercept/il_names.h"
@@ -32,6 +34,7 @@
 
 #define SAMPLE_NR       16   /* of so many calls one is looked at, while none is for a mount */
 #define CREDIT_NR       32   /* so many are looked at after one that was */
+#define PAUSE_NR        64   /* so many are not, after one in a directory that is lent to the mount */
 #define CONNECT_MISS_NR 2000 /* so many lookups through the mount take as long as connecting */
 #define DIR_BYTES_MAX   1024 /* longer paths are left to the kernel: this may be the stack of a signal handler */
 #define RECENT_NR       4096
@@ -47,6 +50,7 @@ struct lookup {
 
 static __thread unsigned call_nr __attribute__((tls_model("initial-exec")));
 static __thread unsigned credit_nr __attribute__((tls_model("initial-exec")));
+static __thread unsigned pause_nr __attribute__((tls_model("initial-exec")));
 static atomic_uint       miss_nr, miss_life;
 static _Atomic uint64_t  recent[RECENT_NR];
 
@@ -56,6 +60,10 @@ static _Atomic uint64_t  recent[RECENT_NR];
 static bool
 is_due(void)
 {
+	if (pause_nr > 0) {
+		pause_nr--;
+		return false;
+	}
 	if (credit_nr == 0)
 		return il_options.eager_names || ++call_nr % SAMPLE_NR == 0;
 	credit_nr--;
@@ -137,7 +145,7 @@ attrs_are_wanted(void *arg, mode_t mode, ino_t ino)
 	if (S_ISDIR(mode) || (S_ISLNK(mode) && l->follows))
 		return false;
 	l->is_there = l->st == NULL;
-	return l->st != NULL && l->dir->marks->counts[dfuse_bypass_mark_idx(ino ^ l->dir->ino_mask)] == 0;
+	return l->st != NULL && !dfuse_bypass_is_marked(l->dir->marks, ino ^ l->dir->ino_mask);
 }
 
 static void
@@ -153,10 +161,12 @@ attrs_as_the_kernel_tells(const struct lookup *l, struct stat *st)
 static int
 engines_ask(struct lookup *l, int fd)
 {
-	struct il_dir *dir = il_dir_get(fd, &l->dir_stx);
+	bool           marked;
+	struct il_dir *dir = il_dir_get(fd, &l->dir_stx, &marked);
 	struct stat    st;
 	int            rc;
 
+	pause_nr = marked ? PAUSE_NR : 0;
 	if (dir == NULL)
 		return ECANCELED;
 	l->dir = dir;

@@ -108,6 +108,27 @@ def what_the_kernel_has_not_sent_counts() -> None:
 
 
 @cluster.test
+def a_directory_that_is_lent_to_the_mount_stays_so() -> None:
+    """Whether the library knows it from before or not. A lookup at the engines would end the lease."""
+    c = system()
+    cluster.leases, before = True, cluster.leases
+    lent = c.mount(name='lent') / 'lent'
+    cluster.leases = before
+    (c.dir / 'maker/lent').mkdir()
+    os.stat(f'{lent}/.')
+    r = python(lent, '''
+        assert not os.path.exists('none')
+        os.mkdir('made')
+        for i in range(100):
+            for dir in ('.', 'made'):
+                os.symlink('text', f'{dir}/{i}')
+                assert os.path.lexists(f'{dir}/{i}') and not os.path.lexists(f'{dir}/none{i}')''')
+    assert looked_up(r) == [1], r
+    os.listdir(c.dir / 'maker/lent')
+    cluster.wait_until('the lease has ended', lambda: looked_up(python(lent, 'os.path.exists("none")')) == [1])
+
+
+@cluster.test
 def directories_that_may_not_be_searched() -> None:
     if not ROOT:
         return
@@ -149,7 +170,7 @@ def another_container_in_the_same_place() -> None:
     r = python(c.dir, '''
         import subprocess
         for name, other in (('first', 'second'), ('second', 'first')):
-            subprocess.run(['dfuse', 'place', 'tank', name], check=True, env={**os.environ, 'LD_PRELOAD': ''})
+            subprocess.run(['dfuse', '-o', 'dirsync', 'place', 'tank', name], check=True, env={**os.environ, 'LD_PRELOAD': ''})
             try:
                 os.symlink('text', f'place/{name}')
                 assert os.path.lexists(f'place/{name}') and not os.path.lexists(f'place/{other}')
