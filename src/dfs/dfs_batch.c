@@ -6,7 +6,8 @@
  * A request may be under way for long, and the lease be another's when it arrives. So an entry is inserted on the condition that
  * there is none, and before any is replaced the transaction reads: the whole directory with one request if the lease lasts beyond
  * the answer, else each entry, which is compared with what memory knew. Either way it fails if somebody changes that before the
- * commit. A batch that meets another's change is lost, and so are the later ones of its directory.
+ * commit. So it does if a directory that it removes is not empty. A batch that meets another's change is lost, and so are the later
+ * ones of its directory.
  */
 #include "dfs/dfs_kept.h"
 
@@ -156,6 +157,7 @@ struct sending {
 	struct kept_dir   *dir;
 	daos_handle_t      oh, th;
 	bool               compares;
+	bool               found; /* the engines had its names as it wants them: by an earlier try, or by others */
 	daos_epoch_t       epoch;
 };
 
@@ -178,6 +180,15 @@ is_entry(int found_rc, const struct dfs_entry *found, bool there, daos_obj_id_t 
 	return !found->is_pointer && dfs_same_oid(found->oid, oid) && dfs_is_same_time(&found->ctime, ctime);
 }
 
+/** Of an errno of reading. */
+static int
+read_der(int err)
+{
+	if (err == ERESTART)
+		return -DER_TX_RESTART;
+	return err == EPERM ? -DER_NO_PERM : -DER_AGAIN;
+}
+
 /** ALREADY: the engines have it | EXIST: somebody has changed a name */
 static int
 names_compare(const struct sending *s)
@@ -193,8 +204,7 @@ names_compare(const struct sending *s)
 			continue;
 		rc = dfs_entry_fetch_tx(s->oh, s->th, name->text, false, &found);
 		if (rc != 0 && rc != ENOENT)
-			return rc == ERESTART ? -DER_TX_RESTART : rc == EPERM ? -DER_NO_PERM
-									      : -DER_AGAIN;
+			return read_der(rc);
 		as_before &= is_entry(rc, &found, name->had, name->had_oid, &name->had_ctime);
 		as_wanted &= is_entry(rc, &found, name->state == KEPT_THERE, name->entry.oid, &name->entry.ctime);
 	}
@@ -221,6 +231,22 @@ names_guard(struct sending *s)
 	return s->compares ? names_compare(s) : rc;
 }
 
+/** EXIST: somebody has made something in a directory that is to go */
+static int
+dirs_guard(const struct sending *s)
+{
+	const struct kept_name *name;
+	bool                    empty = true;
+	int                     err = 0;
+
+	d_list_for_each(name, &s->dir->batch, link)
+		if (err == 0 && empty && name->had_dir && !kept_name_is_stored(name))
+			err = dfs_dir_is_empty(s->ls->dfs, s->th, name->had_oid, &empty);
+	if (err != 0)
+		return read_der(err);
+	return empty ? 0 : -DER_EXIST;
+}
+
 static int
 names_try(struct sending *s)
 {
@@ -230,6 +256,8 @@ names_try(struct sending *s)
 	if (rc != 0)
 		return rc;
 	rc = names_guard(s);
+	if (rc == 0)
+		rc = dirs_guard(s);
 	d_list_for_each(name, &s->dir->batch, link) {
 		if (rc == 0 && err == 0 && name->had)
 			err = dfs_entry_remove(s->oh, s->th, name->text);
@@ -241,7 +269,8 @@ names_try(struct sending *s)
 	if ((rc == 0 || rc == -DER_ALREADY) && daos_tx_hdl2epoch(s->th, &s->epoch) != 0)
 		s->epoch = 0; /* all of it cancelled out */
 	(void)daos_tx_close(s->th, NULL);
-	return rc == -DER_ALREADY ? 0 : rc;
+	s->found = rc == -DER_ALREADY;
+	return s->found ? 0 : rc;
 }
 
 static int
@@ -297,7 +326,7 @@ static void
 name_lose(struct dfs_leases *ls, struct kept_name *name)
 {
 	bool        is_there = name->state == KEPT_THERE;
-	bool        is_amended = is_there && name->had && dfs_same_oid(name->had_oid, name->entry.oid);
+	bool        is_amended = kept_name_is_stored(name);
 	const char *what = is_there ? "made" : "removed";
 
 	if (name->had || is_there)
@@ -331,9 +360,9 @@ gone_end(struct dfs_leases *ls, struct kept_file *file, bool stays)
 		kept_file_put(ls, file);
 }
 
-/** @rc: 0 it is stored; else it is lost. */
+/** @rc: 0 it is stored; else it is lost. @found: it may be others who took its names away, to give the files other ones */
 static void
-batch_end(struct dfs_leases *ls, struct kept_dir *dir, int rc)
+batch_end(struct dfs_leases *ls, struct kept_dir *dir, int rc, bool found)
 {
 	bool              lasts = plat_boot_ns() < dir->lease->until_ns;
 	struct kept_name *name;
@@ -359,15 +388,55 @@ batch_end(struct dfs_leases *ls, struct kept_dir *dir, int rc)
 	while ((file = d_list_first(&dir->batch_gone, struct kept_file, link)) != NULL) {
 		file->has_data |= !lasts && S_ISREG(file->mode); /* others may have written to it */
 		gone_end(ls, file,
-			 rc != 0 || (S_ISDIR(file->mode) && (!lasts || (file->as_dir != NULL && !file->as_dir->complete))));
+			 rc != 0 || (found && !lasts) ||
+				 (S_ISDIR(file->mode) && (!lasts || (file->as_dir != NULL && !file->as_dir->complete))));
 	}
 	dir->unsure = false;
 	dir->done_nr = dir->taken_nr;
 }
 
+/** Without the lock. ENOENT: it is not under that name */
+static int
+entry_confirm(dfs_t *dfs, const dfs_obj_t *dir)
+{
+	struct dfs_entry entry;
+	daos_handle_t    oh;
+	int              err = dfs_parent_open(dfs, dir, false, &oh);
+
+	if (err != 0)
+		return err;
+	err = dfs_entry_fetch(oh, dir->name, false, &entry);
+	(void)daos_obj_close(oh, NULL);
+	return err == 0 && !dfs_same_oid(entry.oid, dir->oid) ? ENOENT : err;
+}
+
+/** Its batch was stored when the lease had run out: others may have found it empty, and removed it. Returns a DER. */
+static int
+dir_confirm(struct dfs_leases *ls, struct kept_dir *dir)
+{
+	dfs_obj_t obj = kept_dir_object(ls, dir);
+	int       err;
+
+	if (dir->removed || dir->cut || dfs_same_oid(dir->oid, ls->dfs->root.oid) ||
+	    (dir->entry != NULL && !kept_name_is_stored(dir->entry)))
+		return 0;
+	kept_unlock(ls);
+	err = entry_confirm(ls->dfs, &obj);
+	kept_lock(ls);
+	if (err != ENOENT)
+		return err == 0 ? 0 : read_der(err);
+	if (!dir->removed) {
+		D_ERROR("others have moved or removed directory \"%s\" since its lease ran out; if it is gone, "
+			"`daos fs check' finds what was made in it\n",
+			dir->name);
+		dir->cut = true;
+	}
+	return 0;
+}
+
 /** Returns a DER. */
 static int
-batch_send(struct dfs_leases *ls, struct kept_dir *dir)
+batch_send(struct dfs_leases *ls, struct kept_dir *dir, bool *ret_found)
 {
 	struct sending    s = {.ls = ls, .dir = dir};
 	struct kept_file *file;
@@ -386,6 +455,9 @@ batch_send(struct dfs_leases *ls, struct kept_dir *dir)
 	rc = names_send(&s);
 	kept_lock(ls);
 	dir->epoch = MAX_OF(dir->epoch, s.epoch);
+	*ret_found = s.found;
+	if (rc == 0 && dir->there_nr > 0 && plat_boot_ns() >= dir->lease->until_ns)
+		rc = dir_confirm(ls, dir);
 	return rc == 0 && D_PLANTED(D_PLANTED_NAME_FIRST) ? batch_bytes(ls, dir) : rc;
 }
 
@@ -395,16 +467,18 @@ batches_send(struct dfs_leases *ls, struct kept_dir *dir, uint64_t wanted_nr)
 	int rc = 0;
 
 	while (rc == 0 && dir->done_nr < wanted_nr && kept_has_unsent(dir)) {
+		bool found = false;
+
 		if (dir->sending) {
 			kept_wait(ls, &ls->changed, NSEC_PER_SEC);
 			continue;
 		}
 		(void)kept_batch_take(dir);
 		dir->sending = true;
-		rc = batch_send(ls, dir);
+		rc = batch_send(ls, dir, &found);
 		dir->sending = false;
 		if (rc == 0 || !is_passing(rc) || ls->stopping) {
-			batch_end(ls, dir, rc);
+			batch_end(ls, dir, rc, found);
 			rc = 0;
 		}
 		ult_cond_broadcast(&ls->changed);
@@ -465,7 +539,7 @@ entry_recall(struct dfs_leases *ls, const struct kept_dir *dir, uint32_t turn, c
 void
 kept_time_send(struct dfs_leases *ls, struct kept_dir *dir)
 {
-	dfs_obj_t        obj = {.dfs = ls->dfs, .oid = dir->oid, .mode = S_IFDIR, .parent_oid = dir->parent_oid};
+	dfs_obj_t        obj;
 	struct dfs_entry entry = {0};
 	bool             was_set, was_known;
 	uint32_t         turn;
@@ -479,7 +553,7 @@ kept_time_send(struct dfs_leases *ls, struct kept_dir *dir)
 	dir->time_due = false;
 	if (!kept_is_valid(dir) && !was_set)
 		return;
-	snprintf(obj.name, sizeof(obj.name), "%s", dir->name);
+	obj = kept_dir_object(ls, dir);
 	entry.mtime = dir->mtime;
 	entry.epoch = dir->epoch;
 	was_known = dir->entry != NULL && dir->entry->state == KEPT_THERE;

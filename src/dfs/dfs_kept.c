@@ -144,6 +144,27 @@ kept_dir_new(struct dfs_leases *ls, struct kept_lease *lease, daos_obj_id_t oid,
 	return dir;
 }
 
+dfs_obj_t
+kept_dir_object(const struct dfs_leases *ls, const struct kept_dir *dir)
+{
+	dfs_obj_t obj = {.dfs = ls->dfs, .oid = dir->oid, .mode = S_IFDIR, .parent_oid = dir->parent_oid};
+
+	snprintf(obj.name, sizeof(obj.name), "%s", dir->name);
+	return obj;
+}
+
+void
+kept_dir_follow(struct kept_dir *dir, const dfs_obj_t *obj)
+{
+	char *name = dfs_same_oid(dir->parent_oid, obj->parent_oid) && strcmp(dir->name, obj->name) == 0 ? NULL : strdup(obj->name);
+
+	if (name == NULL)
+		return;
+	free(dir->name);
+	dir->name = name;
+	dir->parent_oid = obj->parent_oid;
+}
+
 static void
 name_free(struct dfs_leases *ls, struct kept_name *name)
 {
@@ -240,6 +261,12 @@ kept_name_set(struct kept_name *name, enum kept_state state)
 	name->state = state;
 	free(name->entry.value);
 	name->entry.value = NULL;
+}
+
+bool
+kept_name_is_stored(const struct kept_name *name)
+{
+	return d_list_empty(&name->link) || (name->had && name->state == KEPT_THERE && dfs_same_oid(name->had_oid, name->entry.oid));
 }
 
 void

@@ -10,7 +10,7 @@
  *  3. A directory has one batch at a time, whose names do not change. It is stored whole: after the bytes of its files, and after
  *     the batches of the directories that it removes.
  *  4. A batch replaces only what memory knew: the lease says so, or it is compared.
- *  5. What lost its name is destroyed only after that is stored.
+ *  5. What lost its name is destroyed only after that is stored, by this mount.
  *  6. Nothing is learnt from engines while a call of this mount changes the directory there.
  */
 #pragma once
@@ -81,6 +81,7 @@ struct kept_name {
 	bool               in_batch;
 	bool               plain; /**< it has no extended attributes */
 	bool               had;   /**< of a change: the engines have an entry, this one: */
+	bool               had_dir;
 	daos_obj_id_t      had_oid;
 	struct timespec    had_ctime;
 	struct kept_file  *file;  /**< a reference; NULL: not made under this lease */
@@ -165,6 +166,10 @@ struct kept_dir *kept_dir_find(struct dfs_leases *ls, daos_obj_id_t oid);
 /** NULL: no memory */
 struct kept_dir *kept_dir_new(struct dfs_leases *ls, struct kept_lease *lease, daos_obj_id_t oid, daos_obj_id_t parent,
 			      const char *name);
+/** Enough of one to find its entry. */
+dfs_obj_t kept_dir_object(const struct dfs_leases *ls, const struct kept_dir *dir);
+/** It is where @obj says. Without memory it keeps its old name. */
+void kept_dir_follow(struct kept_dir *dir, const dfs_obj_t *obj);
 /** It has nothing unsent. */
 void kept_dir_forget(struct dfs_leases *ls, struct kept_dir *dir);
 void kept_dir_put(struct kept_dir *dir);
@@ -174,6 +179,8 @@ struct kept_name *kept_name_find(const struct kept_dir *dir, const char *text);
 struct kept_name *kept_name_get(struct dfs_leases *ls, struct kept_dir *dir, const char *text);
 /** Frees its value. */
 void kept_name_set(struct kept_name *name, enum kept_state state);
+/** The engines have an entry of it for the same file: no more than attributes are unsent. */
+bool kept_name_is_stored(const struct kept_name *name);
 /** Its file is the engines' from here on. */
 void kept_name_disown(struct dfs_leases *ls, struct kept_name *name);
 /** It has no change that is unsent any more. May free it. */

@@ -192,6 +192,7 @@ name_amend(struct dfs_leases *ls, struct kept_name *name, size_t value_bytes)
 
 	if (d_list_empty(&name->link)) {
 		name->had = name->state == KEPT_THERE;
+		name->had_dir = name->had && S_ISDIR(name->entry.mode);
 		name->had_oid = name->entry.oid;
 		name->had_ctime = name->entry.ctime;
 		d_list_add_tail(&name->link, &dir->changed);

@@ -389,12 +389,16 @@ dfs_lease_want(dfs_obj_t *dir)
 {
 	struct dfs_leases *ls = dir->dfs->leases;
 	struct kept_lease *lease;
+	struct kept_dir   *kept;
 
 	if (ls == NULL || dfs_may_have_quotas(dir->dfs))
 		return;
 	kept_lock(ls);
 	kept_room_look(ls);
-	if (kept_dir_find(ls, dir->oid) == NULL && !ls->stopping &&
+	kept = kept_dir_find(ls, dir->oid);
+	if (kept != NULL && kept->depth == 0) /* renaming one that was made ends its lease */
+		kept_dir_follow(kept, dir);
+	if (kept == NULL && !ls->stopping &&
 	    plat_boot_ns() >= MAX_OF(ls->full_ns, kept_slot(ls, dir->oid)->refused_ns)) {
 		if (ls->lease_nr < LEASE_NR_MAX)
 			lease_take(ls, dir);

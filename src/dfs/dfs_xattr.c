@@ -326,11 +326,21 @@ set_acl_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
 static int
 set_acl(dfs_t *dfs, dfs_obj_t *obj, struct xattr *x)
 {
+	struct dfs_entry entry;
+	bool             plain;
+
 	if (S_ISLNK(obj->mode))
 		return ENOTSUP;
 	if (!is_access_acl(x) && !S_ISDIR(obj->mode))
 		return EACCES;
-	return dfs_acl_is_valid(x->value, x->bytes) ? dfs_with_entry(dfs, obj, DFS_USE_XATTRS, set_acl_at, x) : EINVAL;
+	if (!dfs_acl_is_valid(x->value, x->bytes))
+		return EINVAL;
+	if (is_access_acl(x) && !dfs_acl_is_extended(x->bytes) && dfs_kept_entry(obj, &entry, &plain) == 0 && plain) {
+		struct stat st = {.st_mode = dfs_acl_to_mode(x->value, x->bytes, entry.mode)};
+
+		return dfs_osetattr(dfs, obj, &st, DFS_SET_ATTR_MODE); /* cp -p sets modes this way */
+	}
+	return dfs_with_entry(dfs, obj, DFS_USE_XATTRS, set_acl_at, x);
 }
 
 int

@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Mounts with leases: what others see, what is durable, and what becomes of it when holders and engines fail."""
-import contextlib, errno, os, pathlib, random, shutil, signal, subprocess, threading
+import contextlib, errno, os, pathlib, random, shutil, signal, struct, subprocess, threading
 import cluster
 from cluster import Cluster, wait_until
 
 cluster.isolate()
 cluster.leases = True
 LONG_AGO = 1000000
+MODE_710 = struct.pack('<I' + 'HHi' * 3, 2, 0x01, 7, -1, 0x04, 1, -1, 0x20, 0, -1)
 
 
 def start(c, size='700MB', cached=()):
@@ -159,7 +160,7 @@ def times_are_those_of_the_calls_and_stay():
 
 @cluster.test
 def attributes_of_what_was_sent_change_without_the_engine():
-    """As tar sets those of a directory when it has left it."""
+    """As tar sets those of a directory when it has left it; cp -p sets the mode by an access control list."""
     with Cluster() as c:
         start(c, cached=('attr', 'dentry'))
         one, other = leased(c), plain(c)
@@ -170,7 +171,7 @@ def attributes_of_what_was_sent_change_without_the_engine():
         with engine_stopped(c):
             for path in (one / 'top/d/f', one / 'top/d'):
                 os.utime(path, (1, 2))
-                path.chmod(0o710)
+                os.setxattr(path, 'system.posix_acl_access', MODE_710)
         for st in ((other / 'top/d/f').stat(), (other / 'top/d').stat()):
             assert (st.st_mode & 0o777, st.st_atime, st.st_mtime) == (0o710, 1, 2), st
         assert (other / 'top').stat().st_mtime_ns == before
@@ -333,6 +334,36 @@ def a_holder_that_was_away_removes_nothing_that_others_have_made():
         assert stalled(c, one, (one / 'theirs').unlink, replace) == errno.EIO
         assert (other / 'theirs').read_text() == 'new'
         wait_until('the holder sees it', lambda: (one / 'theirs').exists())
+
+
+@cluster.test
+def a_holder_that_was_away_removes_no_directory_that_others_have_filled():
+    with Cluster() as c:
+        start(c, cached=('attr', 'dentry'))
+        one, other = leased(c), plain(c)
+        result = stalled(c, one, (one / 'fresh').rmdir, lambda: (other / 'fresh/new').write_text('new'))
+        assert (other / 'fresh/new').read_text() == 'new' and result == errno.EIO
+
+
+@cluster.test
+def a_holder_that_was_away_destroys_no_file_that_others_have_moved():
+    with Cluster() as c:
+        start(c, cached=('attr', 'dentry'))
+        one, other = leased(c), plain(c)
+        stalled(c, one, (one / 'kept').unlink, lambda: (other / 'kept').rename(other / 'moved'))
+        unmount(c, one)
+        assert (other / 'moved').read_text() == 'kept'
+
+
+@cluster.test
+def a_holder_that_was_away_hears_that_its_directory_is_gone():
+    with Cluster() as c:
+        start(c, cached=('attr', 'dentry'))
+        one, other, fds = leased(c), plain(c), []
+        stalled(c, one, lambda: fds.append(os.open(one / 'fresh/new', os.O_CREAT | os.O_WRONLY)), (other / 'fresh').rmdir)
+        result = outcome(os.fsync, fds[0])
+        outcome(os.close, fds[0])
+        assert result == errno.EIO, result
 
 
 @cluster.test
