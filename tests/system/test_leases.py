@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Mounts with leases: what others see, what is durable, and what becomes of it when holders and engines fail."""
-import contextlib, errno, os, pathlib, random, shutil, signal, struct, subprocess, threading
+import contextlib, errno, os, pathlib, random, shutil, signal, struct, subprocess, threading, time
 import cluster
 from cluster import Cluster, wait_until
 
 cluster.isolate()
 cluster.leases = True
+LEASE_S = 4
 LONG_AGO = 1000000
 MODE_710 = struct.pack('<I' + 'HHi' * 3, 2, 0x01, 7, -1, 0x04, 1, -1, 0x20, 0, -1)
 
@@ -70,7 +71,7 @@ def random_call(rng):
         return '/'.join(rng.choice('abc') for _ in range(rng.randint(1, 3))) + rng.choice(('', '', '.1', '.2'))
 
     a, b, data = path(), path(), rng.randbytes(rng.choice((0, 10, 5000, 300000)))
-    near, time, mode = a[:-1] + '3', rng.randrange(LONG_AGO), 0o700 | rng.randrange(0o100)
+    near, when, mode = a[:-1] + '3', rng.randrange(LONG_AGO), 0o700 | rng.randrange(0o100)
 
     def append(top):
         with open(top / a, 'ab') as f:
@@ -80,7 +81,7 @@ def random_call(rng):
                        lambda top: (top / a).mkdir(), lambda top: (top / a).mkdir(), lambda top: (top / a).rmdir(),
                        lambda top: (top / a).unlink(), lambda top: (top / a).rename(top / b), lambda top: (top / a).rename(top / near),
                        lambda top: (top / near).rename(top / a), lambda top: (top / a).chmod(mode),
-                       lambda top: os.utime(top / a, (1, time)), lambda top: os.utime((top / a).parent, (1, time)), lambda top: sync(top / a),
+                       lambda top: os.utime(top / a, (1, when)), lambda top: os.utime((top / a).parent, (1, when)), lambda top: sync(top / a),
                        lambda top: os.truncate(top / a, 7), lambda top: os.link(top / a, top / b),
                        lambda top: shutil.rmtree(top / a), lambda top: (top / f'{a}.link').symlink_to('nowhere')))
 
@@ -192,7 +193,7 @@ def attributes_that_were_synced_outlive_their_mount():
         os.kill(daemon_of(one), signal.SIGKILL)
         c.run('fusermount3', '-uz', one)
         c.mounts.remove(one)
-        assert {(mode & 0o777, time) for mode, time, _ in state(other).values()} == {(0o710, 2)}
+        assert {(mode & 0o777, when) for mode, when, _ in state(other).values()} == {(0o710, 2)}
 
 
 @cluster.test
@@ -336,34 +337,106 @@ def a_holder_that_was_away_removes_nothing_that_others_have_made():
         wait_until('the holder sees it', lambda: (one / 'theirs').exists())
 
 
-@cluster.test
-def a_holder_that_was_away_removes_no_directory_that_others_have_filled():
-    with Cluster() as c:
-        start(c, cached=('attr', 'dentry'))
-        one, other = leased(c), plain(c)
-        result = stalled(c, one, (one / 'fresh').rmdir, lambda: (other / 'fresh/new').write_text('new'))
-        assert (other / 'fresh/new').read_text() == 'new' and result == errno.EIO
+def calls_that_meet(who):
+    """Those that a holder makes in memory, and those that only others make."""
+    def create(top, name):
+        with open(top / name, 'x') as f:
+            f.write(who)
+
+    mode, when = (0o600, 1000) if who == 'holder' else (0o604, 2000)
+    return {
+        'unlink': lambda top: (top / 'f').unlink(),
+        'rmdir': lambda top: (top / 'd').rmdir(),
+        'rename': lambda top: (top / 'f').rename(top / 'new'),
+        'replace': lambda top: (top / 'g').rename(top / 'f'),
+        'create': lambda top: create(top, 'new'),
+        'fill': lambda top: create(top, f'd/{who}'),
+        'mkdir': lambda top: (top / 'new').mkdir(),
+        'chmod': lambda top: (top / 'f').chmod(mode),
+        'utime': lambda top: os.utime(top / 'f', (1, when)),
+        'chmod a directory': lambda top: (top / 'd').chmod(mode | 0o100),
+    }, {
+        'move': lambda top: (top / 'f').rename(top / 'd/f'),
+        'move a directory': lambda top: (top / 'd').rename(top / 'new'),
+        'link': lambda top: os.link(top / 'f', top / 'link'),
+        'write': lambda top: (top / 'f').write_text(who),
+    }
 
 
 @cluster.test
-def a_holder_that_was_away_destroys_no_file_that_others_have_moved():
+def each_call_of_a_holder_that_is_away_meets_each_call_of_others():
+    """The end is that of one after the other. Or the holder's is dropped, and its fsync says so."""
+    def begin(top):
+        (top / 'd').mkdir(parents=True)
+        for name in 'fg':
+            (top / name).write_text(name)
+        return top
+
+    def local_end(name, *calls):
+        top = begin(c.dir / 'local' / name)
+        return [outcome(call, top) for call in calls], state(top)
+
+    ours, theirs = calls_that_meet('holder')[0], {name: call for some in calls_that_meet('other') for name, call in some.items()}
+    cases = {f'{a}, {b}': (ours[a], theirs[b]) for a in ours for b in theirs}
     with Cluster() as c:
         start(c, cached=('attr', 'dentry'))
         one, other = leased(c), plain(c)
-        stalled(c, one, (one / 'kept').unlink, lambda: (other / 'kept').rename(other / 'moved'))
+        fds = {name: [os.open(path, os.O_RDONLY) for path in (begin(one / name), one / name / 'd')] for name in cases}
+        for name in cases:
+            os.fsync(fds[name][0])
+        said = {}
+        stalled(c, one, lambda: [call(one / name) for name, (call, _) in cases.items()],
+                lambda: said.update({name: outcome(call, other / name) for name, (_, call) in cases.items()}))
+        told = {name: errno.EIO in [outcome(os.fsync, fd) for fd in fds[name]] for name in cases}
+        for fd in (fd for pair in fds.values() for fd in pair):
+            os.close(fd)
         unmount(c, one)
-        assert (other / 'moved').read_text() == 'kept'
+        wrong = {}
+        for name, (first, second) in cases.items():
+            end = state(other / name)
+            allowed = [local_end(f'{name} 1', first, second)]
+            (theirs_said, ours_said), reverse = local_end(f'{name} 2', second, first)
+            if ours_said == 0 or (ours_said == errno.ENOENT and first in (ours['unlink'], ours['rmdir'])):
+                allowed.append(([0, theirs_said], reverse))
+            if told[name]:
+                allowed.append(([0, theirs_said], local_end(f'{name} 3', second)[1]))
+            if ([0, said[name]], end) not in allowed:
+                wrong[name] = (said[name], told[name], end)
+        assert not wrong, wrong
 
 
 @cluster.test
-def a_holder_that_was_away_hears_that_its_directory_is_gone():
+def a_holder_that_was_away_does_not_answer_from_memory():
+    """Not even a call that has waited for it, and so comes before any word of the engines."""
     with Cluster() as c:
         start(c, cached=('attr', 'dentry'))
-        one, other, fds = leased(c), plain(c), []
-        stalled(c, one, lambda: fds.append(os.open(one / 'fresh/new', os.O_CREAT | os.O_WRONLY)), (other / 'fresh').rmdir)
-        result = outcome(os.fsync, fds[0])
-        outcome(os.close, fds[0])
-        assert result == errno.EIO, result
+        one, other, asking = leased(c), plain(c), []
+
+        def meanwhile():
+            (other / 'fresh/new').touch()
+            asking.append(subprocess.Popen(['test', '-e', one / 'fresh/new']))
+            stat = pathlib.Path(f'/proc/{asking[0].pid}/stat')
+            wait_until('it waits for the mount', lambda: stat.read_text().split()[2] == 'S')
+
+        stalled(c, one, (one / 'kept').unlink, meanwhile)
+        assert asking[0].wait() == 0
+
+
+@cluster.test
+def an_engine_that_starts_again_waits_until_its_leases_have_run_out():
+    with Cluster() as c:
+        start(c)
+        one, other = leased(c), plain(c)
+        pid = daemon_of(one)
+        (one / 'lent').mkdir()
+        os.kill(pid, signal.SIGSTOP)
+        try:
+            begin = time.monotonic()
+            os.kill(c.engine_pid(), signal.SIGKILL)
+            (other / 'new').mkdir()
+            assert time.monotonic() - begin >= LEASE_S
+        finally:
+            os.kill(pid, signal.SIGCONT)
 
 
 @cluster.test
