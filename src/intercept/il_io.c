@@ -23,6 +23,7 @@
 #include "intercept/il_client.h"
 #include "intercept/il_file.h"
 #include "intercept/il_memory.h"
+#include "intercept/il_options.h"
 #include "intercept/il_report.h"
 
 #define CALL_BYTES_MAX ((size_t)0x7ffff000) /* Linux moves no more in one call */
@@ -106,6 +107,15 @@ mount_tell(const struct call *c, off_t offset, size_t bytes)
 	return ioctl(c->fd, DFUSE_IOCTL_BYPASS_WROTE, &range) == 0;
 }
 
+/** A sync is a request to a mount with leases even if no page has changed. A writer needs it, for the kernel's times. */
+static int
+pages_send(const struct call *c)
+{
+	if (c->write || !il_options.pages_wait)
+		return fdatasync(c->fd);
+	return sync_file_range(c->fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER);
+}
+
 static bool
 part_by_client(struct call *c, size_t end)
 {
@@ -114,7 +124,7 @@ part_by_client(struct call *c, size_t end)
 	int    rc;
 
 	/* What the kernel holds back comes first. It tells of a failure only once, so this call must, whatever it has done. */
-	if (fdatasync(c->fd) != 0) {
+	if (pages_send(c) != 0) {
 		c->done = 0;
 		return part_failed(c);
 	}

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 #include "base/util.h"
 
@@ -24,6 +25,19 @@ number_get(const char *name, long min, long *ret_value)
 	return false;
 }
 
+static bool
+kernel_is_at_least(long major, long minor)
+{
+	struct utsname system;
+	char          *end;
+	long           own;
+
+	if (uname(&system) != 0)
+		return false;
+	own = strtol(system.release, &end, 10);
+	return own > major || (own == major && *end == '.' && strtol(end + 1, NULL, 10) >= minor);
+}
+
 __attribute__((constructor)) static void
 options_read(void)
 {
@@ -37,6 +51,7 @@ options_read(void)
 		il_options.ctx_nr_max = value == 0 ? 1 : (uint32_t)MIN_OF(value, (long)INT32_MAX);
 	il_options.eager = number_get("D_IL_EAGER", 0, &value) && value != 0;
 	il_options.eager_names = il_options.eager || (number_get("D_IL_NO_BYPASS", 0, &value) && value != 0);
+	il_options.pages_wait = kernel_is_at_least(6, 16);
 	if (il_options.report && secure_getenv("D_IL_MOUNT_POINT") != NULL)
 		dprintf(STDERR_FILENO, "[" IL_LIBRARY "] D_IL_MOUNT_POINT is ignored: mount the container there with dfuse\n");
 	errno = saved_errno;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** The environment variables (docs/interception.md), as they were when the program started. */
+/** The environment variables (docs/interception.md), as they were when the program started; and what the kernel is like. */
 #pragma once
 
 #include <stdbool.h>
@@ -11,6 +11,7 @@ struct il_options {
 	uint32_t ctx_nr_max;  /**< D_IL_MAX_EQ; 0: the client's default */
 	bool     eager;       /**< D_IL_EAGER */
 	bool     eager_names; /**< the same, or D_IL_NO_BYPASS */
+	bool     pages_wait;  /**< the kernel counts a page of a mount as written when dfuse has answered, not before: Linux 6.16 */
 };
 
 extern struct il_options il_options;

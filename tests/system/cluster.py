@@ -9,7 +9,7 @@ that ports are free, nothing outlives the test, and nothing of the machine is to
     cluster.main()
 
 and prints `ok NAME` or `not ok NAME: why` for each test."""
-import contextlib, fcntl, json, os, pathlib, shutil, signal, subprocess, sys, tempfile, time, traceback
+import contextlib, fcntl, json, os, pathlib, shutil, signal, subprocess, sys, tempfile, threading, time, traceback, typing
 
 top = pathlib.Path(__file__).resolve().parent.parent.parent
 build = pathlib.Path(os.environ.get('BUILD', top / 'build'))
@@ -81,6 +81,31 @@ def kernel_offers_io_uring(value):
             yield
         finally:
             os.pwrite(switch.fileno(), before, 0)
+
+
+def daemon_of(mnt: pathlib.Path) -> int:
+    for proc in pathlib.Path('/proc').glob('[0-9]*'):
+        try:
+            words = (proc / 'cmdline').read_bytes().split(b'\0')
+        except OSError:
+            continue
+        if words[0].endswith(b'dfuse') and os.fsencode(mnt) in words:
+            return int(proc.name)
+    raise AssertionError(f'nobody serves {mnt}')
+
+
+@contextlib.contextmanager
+def stopped(pid: int) -> typing.Iterator[None]:
+    """Fails if what is done meanwhile waits for that process."""
+    os.kill(pid, signal.SIGSTOP)
+    rescue = threading.Timer(20, os.kill, (pid, signal.SIGCONT))
+    rescue.start()
+    try:
+        yield
+        assert rescue.is_alive(), 'a call has waited for the process that is stopped'
+    finally:
+        rescue.cancel()
+        os.kill(pid, signal.SIGCONT)
 
 
 class Result:

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """libioil: programs get the same results with it as without, and their data does not pass the mount."""
-import atexit, fcntl, functools, os, pathlib, re, signal, struct, sys
+import atexit, contextlib, fcntl, functools, os, pathlib, re, signal, struct, subprocess, sys
 import cluster
 
 cluster.isolate()
@@ -57,6 +57,22 @@ def data_goes_past_the_mount() -> None:
         assert counts(r) == (4, 0, 1) and r.err.count('Intercepting read') == 4, r
         assert data_requests(mount) == before
         assert (c.dir / 'back').read_bytes() == (mount / 'dd').read_bytes() == data
+
+
+@cluster.test
+def reads_need_no_request_of_the_mount() -> None:
+    if tuple(int(n) for n in re.findall(r'\d+', os.uname().release)[:2]) < (6, 16):
+        return
+    mnt = system().dir / 'cached'
+    (mnt / 'unasked').write_bytes(bytes(2 * MIB))
+    code = f'import os\nfd = os.open("{mnt}/unasked", os.O_RDONLY)\nwhile input():\n    print(len(os.pread(fd, 4096, 0)), flush=True)'
+    env = {**system().env, 'LD_PRELOAD': str(LIBRARY), 'D_IL_EAGER': '1'}
+    with subprocess.Popen([sys.executable, '-c', code], env=env, text=True, bufsize=1, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as p:
+        for meanwhile in (contextlib.nullcontext(), cluster.stopped(cluster.daemon_of(mnt))):
+            with meanwhile:
+                p.stdin.write('read\n')
+                assert p.stdout.readline() == '4096\n'
+        p.stdin.write('\n')
 
 
 @cluster.test

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Mounts with leases: what others see, what is durable, and what becomes of it when holders and engines fail."""
-import contextlib, errno, os, pathlib, random, shutil, signal, struct, subprocess, threading, time
+import errno, os, pathlib, random, shutil, signal, struct, subprocess, threading, time
 import cluster
-from cluster import Cluster, wait_until
+from cluster import Cluster, daemon_of, wait_until
 
 cluster.isolate()
 cluster.leases = True
@@ -27,17 +27,6 @@ def leased(c, name='mnt'):
 def plain(c, name='plain'):
     """Each call asks the engines."""
     return c.mount('tank', 'home', '--disable-caching', name=name)
-
-
-def daemon_of(mnt):
-    for proc in pathlib.Path('/proc').glob('[0-9]*'):
-        try:
-            words = (proc / 'cmdline').read_bytes().split(b'\0')
-        except OSError:
-            continue
-        if words[0].endswith(b'dfuse') and os.fsencode(mnt) in words:
-            return int(proc.name)
-    raise AssertionError(f'nobody serves {mnt}')
 
 
 def unmount(c, mnt):
@@ -94,21 +83,6 @@ def outcome(call, top):
     return 0
 
 
-@contextlib.contextmanager
-def engine_stopped(c):
-    """Fails if what is done meanwhile waits for it."""
-    engine = c.engine_pid()
-    os.kill(engine, signal.SIGSTOP)
-    rescue = threading.Timer(20, os.kill, (engine, signal.SIGCONT))
-    rescue.start()
-    try:
-        yield
-        assert rescue.is_alive(), 'a call has waited for the engine'
-    finally:
-        rescue.cancel()
-        os.kill(engine, signal.SIGCONT)
-
-
 @cluster.test
 def who_looks_sees_what_the_holder_has_done():
     """Random calls, as on a local disk; with two copies, where the other mount may ask either."""
@@ -134,7 +108,7 @@ def a_new_directory_is_listed_without_its_engine():
         one = leased(c)
         (one / 'd').mkdir()
         os.stat(one / 'd')
-        with engine_stopped(c):
+        with cluster.stopped(c.engine_pid()):
             (one / 'd/dir').mkdir()
             (one / 'd/link').symlink_to('nowhere')
             for name in ('file', 'gone'):
@@ -169,7 +143,7 @@ def attributes_of_what_was_sent_change_without_the_engine():
         (one / 'top/d/f').touch()
         sync(one / 'top/d')
         before = (one / 'top').stat().st_mtime_ns
-        with engine_stopped(c):
+        with cluster.stopped(c.engine_pid()):
             for path in (one / 'top/d/f', one / 'top/d'):
                 os.utime(path, (1, 2))
                 os.setxattr(path, 'system.posix_acl_access', MODE_710)
