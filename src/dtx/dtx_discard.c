@@ -108,7 +108,7 @@ left_cb(const uuid_t cont, const struct dtx_id *id, daos_epoch_t epoch, daos_uni
 	int              rc;
 
 	(void)epoch;
-	if (uuid_compare(cont, ids->cont) != 0)
+	if (uuid_compare(cont, ids->cont) != 0 || daos_obj_id_is_nil(oid.id_pub))
 		return 0;
 	rc = goes(ids->child, oid, ids->which, &is);
 	if (rc != 0 || !is)

@@ -170,8 +170,11 @@ led_by_cb(const uuid_t cont_uuid, const struct dtx_id *id, daos_epoch_t epoch, d
 {
 	struct led_by   *led = arg;
 	struct dtx_group group;
-	int              rc = dtx_group_find(led->tgt->child, oid.id_pub, oid.id_shard, &group);
+	int              rc;
 
+	if (daos_obj_id_is_nil(oid.id_pub)) /* dtx_settle() drops it */
+		return 0;
+	rc = dtx_group_find(led->tgt->child, oid.id_pub, oid.id_shard, &group);
 	if (rc != 0 || group.leader.rank != led->who.rank || group.leader.tgt_idx != led->who.tgt_idx)
 		return rc;
 	if (led->nr == led->room)

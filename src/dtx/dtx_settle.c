@@ -164,6 +164,17 @@ ask_all(struct dtx_tgt *tgt, const struct dtx_group *group, const struct dtx_ref
 	return 0;
 }
 
+/** The part of a group that its transaction has only read. It names no group, and either end leaves the same. */
+MAY_YIELD static int
+empty_drop(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_ref *ref)
+{
+	int rc = 0;
+
+	if (dtx_ref_state(cont, ref) == DTX_REF_PREPARED && dtx_attempt_find(tgt, &ref->id) == NULL)
+		rc = vos_dtx_abort(cont, &ref->id);
+	return rc == -DER_NONEXIST ? 0 : rc;
+}
+
 MAY_YIELD static int
 resolve(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_ref *ref)
 {
@@ -176,7 +187,7 @@ resolve(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_ref *ref)
 	int                rc;
 
 	if (!vos_dtx_first_op(cont, &ref->id, &oid, &dkey))
-		return 0;
+		return empty_drop(tgt, cont, ref);
 	rc = dtx_group_find(tgt->child, oid.id_pub, oid.id_shard, &group);
 	if (rc != 0 || !group.leads || dtx_attempt_find(tgt, &ref->id) != NULL)
 		return rc;

@@ -761,8 +761,7 @@ cont_prepared_list(struct vos_pool *pool, struct vos_cont_df *cont, vos_prepared
 		const struct vos_dtx_df    *rec = umem_ptr(pool->umem, ent->value);
 		const struct vos_dtx_op_df *op = rec->ops == UMEM_NULL ? NULL : umem_ptr(pool->umem, rec->ops);
 
-		if (op != NULL)
-			rc = cb(cont->uuid, &rec->id, rec->epoch, op->oid, arg);
+		rc = cb(cont->uuid, &rec->id, rec->epoch, op == NULL ? (daos_unit_oid_t){0} : op->oid, arg);
 	}
 	return rc;
 }

@@ -63,7 +63,7 @@ enum vos_dtx_state { VOS_DTX_UNKNOWN, VOS_DTX_PREPARED, VOS_DTX_COMMITTED };
 /** @ret_epoch may be NULL; set unless unknown. */
 enum vos_dtx_state vos_dtx_check(struct vos_cont *cont, const struct dtx_id *id, daos_epoch_t *ret_epoch);
 /** What a prepared transaction changes first; @ret_dkey, empty for a punch of the object, is valid until the next yield. False: it
- *  is not prepared. */
+ *  is not prepared, or changes nothing. */
 bool vos_dtx_first_op(struct vos_cont *cont, const struct dtx_id *id, daos_unit_oid_t *ret_oid, daos_key_t *ret_dkey);
 /** The transaction for which this xstream's last operation on @cont got -DER_INPROGRESS; ask before yielding. */
 void vos_dtx_blocker(const struct vos_cont *cont, struct dtx_id *ret_id);
@@ -113,6 +113,6 @@ int vos_pool_set_read_floor(struct vos_pool *pool, daos_epoch_t epoch) MUST_CHEC
 /* ---- of a whole pool ---- */
 
 uint64_t vos_pool_prepared_nr(const struct vos_pool *pool);
-/** Prepared transactions of all containers, open or not; @oid: what each changes first. @cb as in vos_dtx_list(). */
+/** Prepared transactions of all containers, open or not; @oid: what each changes first, nil: nothing. @cb as in vos_dtx_list(). */
 typedef int (*vos_prepared_cb_t)(const uuid_t cont, const struct dtx_id *id, daos_epoch_t epoch, daos_unit_oid_t oid, void *arg);
 int vos_pool_prepared_list(struct vos_pool *pool, vos_prepared_cb_t cb, void *arg) MUST_CHECK;

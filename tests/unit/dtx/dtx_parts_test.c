@@ -236,6 +236,38 @@ test_every_moment(void **state)
 	}
 }
 
+static void
+run_only_read(void)
+{
+	tx_start(1, 1);
+	tx.part.dkey = DW_NO_OPS;
+	while (!tx.ended)
+		ult_sleep_ns(NSEC_PER_USEC);
+	dw_down(strike.victim);
+	if (strike.excluded)
+		dw_map_set(strike.victim, PO_COMP_ST_DOWN);
+	else
+		dw_up(strike.victim);
+	ult_join(tx.ult);
+	ult_join(tx.part_ult);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(tx.rc, 0);
+	for (uint32_t i = 0; i < 5; i++)
+		if (!strike.excluded || i != strike.victim)
+			assert_int_not_equal(dw_rec(i, &tx.part.id).now.state, VOS_DTX_PREPARED);
+}
+
+/** Its record does not say of which group it is. */
+static void
+test_part_that_only_reads(void **state)
+{
+	for (uint32_t i = 0; i < 4 * 2; i++) {
+		strike.victim = i / 2;
+		strike.excluded = i % 2 != 0;
+		dw_run(5, run_only_read);
+	}
+}
+
 /* ---- what is there of an earlier attempt when a part arrives ---- */
 
 static struct earlier {
@@ -494,6 +526,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_all_or_nothing),
 		cmocka_unit_test(test_every_moment),
+		cmocka_unit_test(test_part_that_only_reads),
 		cmocka_unit_test(test_earlier_attempts),
 		cmocka_unit_test(test_attempts_meet),
 		cmocka_unit_test(test_reads),

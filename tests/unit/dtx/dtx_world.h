@@ -28,6 +28,7 @@ struct dw_seen {
 	enum vos_dtx_state state;
 	bool               applied; /**< what it did shows; it stays so when the id is forgotten */
 };
+#define DW_NO_OPS 0xfffffffeu /* in place of a dkey: the transaction has only read in this group */
 struct dw_rec {
 	struct dtx_id   id;
 	daos_epoch_t    epoch;

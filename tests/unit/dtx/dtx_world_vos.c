@@ -201,7 +201,7 @@ vos_dtx_first_op(struct vos_cont *cont, const struct dtx_id *id, daos_unit_oid_t
 {
 	struct dw_rec *rec = known_rec(cont, id, VOS_DTX_PREPARED);
 
-	if (rec == NULL)
+	if (rec == NULL || rec->dkey == DW_NO_OPS)
 		return false;
 	*ret_oid = rec->oid;
 	d_iov_set(ret_dkey, &rec->dkey, sizeof(rec->dkey));
@@ -325,7 +325,8 @@ vos_pool_prepared_list(struct vos_pool *pool, vos_prepared_cb_t cb, void *arg)
 		const struct dw_rec *rec = &pool->recs[i];
 
 		if (rec->now.state == VOS_DTX_PREPARED)
-			rc = cb(tgt->conts[rec->cont].uuid, &rec->id, rec->epoch, rec->oid, arg);
+			rc = cb(tgt->conts[rec->cont].uuid, &rec->id, rec->epoch,
+				rec->dkey == DW_NO_OPS ? (daos_unit_oid_t){0} : rec->oid, arg);
 	}
 	return rc;
 }
