@@ -3,6 +3,7 @@
  * Mounts with leases of one file system. Each worker replaces a file of its own again and again, as an editor does, in one of two
  * directories that all share, and reads those of others. Each directory has one more file, which all of its workers replace. Who
  * reads gets a whole version, and none older than the last one that was synced; without faults, than the last one that was written.
+ * Now and then a worker gives a directory of its own a new mode and time, or removes it; what it has synced it finds again.
  */
 #include "sim.h"
 
@@ -114,11 +115,16 @@ tasks_end(const struct sim_client *sc)
 
 /* ---- calls ---- */
 
+struct nest {
+	uint32_t life_nr, begun, synced; /* synced 0: it is not there */
+};
+
 struct mount {
 	struct sim_worker *w;
 	daos_handle_t      coh;
 	dfs_t             *dfs;
 	dfs_obj_t         *dirs[2];
+	struct nest        nest;
 	uint32_t           words[WORDS_MAX];
 };
 
@@ -240,6 +246,48 @@ file_check(struct mount *m, uint32_t id)
 		SIM_CHECK(m->words[i] == m->words[0] + i, "word %u of %s is of another version", i, name);
 }
 
+/* ---- a worker's own directory ---- */
+
+/** Of one that has got a name and is synced: its time is then stored after its batches. */
+static int
+nest_mark(struct mount *m, dfs_obj_t *nest)
+{
+	struct stat st = {.st_mode = 0700 | (m->nest.begun + 1) % 0100, .st_mtime = m->nest.begun + 1};
+	int         err = dfs_mkdir(m->dfs, nest, "egg", 0755, OC_UNKNOWN);
+
+	if (err == 0 || err == EEXIST)
+		err = dfs_obj_sync(nest);
+	if (err == 0)
+		err = dfs_osetattr(m->dfs, nest, &st, DFS_SET_ATTR_MODE | DFS_SET_ATTR_MTIME);
+	m->nest.begun++;
+	if (err == 0 && (err = dfs_obj_sync(nest)) == 0)
+		m->nest.synced = m->nest.begun;
+	return err;
+}
+
+static int
+nest_change(struct mount *m)
+{
+	dfs_obj_t  *dir = m->dirs[m->w->id % 2], *nest;
+	uint32_t    synced = m->nest.synced;
+	char        name[32];
+	struct stat st = {0};
+	int         err;
+
+	snprintf(name, sizeof(name), "nest%u.%u.%u", m->w->id, m->w->sc->life_nr, m->nest.life_nr);
+	dfs_lease_want(dir);
+	err = dfs_open_stat(m->dfs, dir, name, S_IFDIR | 0755, O_RDWR | (synced == 0 ? O_CREAT : 0), OC_UNKNOWN, 0, NULL, &nest, &st);
+	SIM_CHECK(synced == 0 || (err != ENOENT && (err != 0 || (st.st_mtime == synced && (st.st_mode & 0777) == (0700 | synced % 0100)))),
+		  "%s was synced with mode and time %u, and has %o and %ld: %s", name, synced, st.st_mode, (long)st.st_mtime, strerror(err));
+	m->nest.synced = 0;
+	if (err == 0) {
+		err = synced != 0 && psim_below(2) == 0 ? dfs_remove(m->dfs, dir, name, true, NULL) : nest_mark(m, nest);
+		(void)dfs_release(nest);
+	}
+	m->nest.life_nr += m->nest.synced == 0; /* whatever became of it */
+	return err;
+}
+
 /* ---- lives ---- */
 
 static int
@@ -289,6 +337,9 @@ step(struct mount *m)
 		file_check(m, id);
 	} else if (kind == 6) {
 		psim_sleep_ns(psim_below(8 * SIM_SEC)); /* another one has the directory to himself */
+	} else if (kind > 36) {
+		sim_call_begin(m->w, "changing a directory");
+		(void)call_end(m->w, nest_change(m), sim.fault_nr > 0 ? ENOENT : 0);
 	} else {
 		sim_call_begin(m->w, "replacing a file");
 		(void)call_end(m->w, replace(m, id, kind < 12), sim.fault_nr > 0 ? ENOENT : 0);

@@ -8,6 +8,8 @@
 
 #include <stdatomic.h>
 #include "object/obj_client.h"
+#include "platform/platform.h"
+#include "ult/ult.h"
 
 static void
 key_set(d_iov_t *key, const char *name)
@@ -189,7 +191,16 @@ dfs_entry_remove(daos_handle_t parent_oh, daos_handle_t th, const char *name)
 
 /* ---- transactions ---- */
 
-#define TRY_NR_MAX 100u
+#define TRY_NR_MAX   100u
+#define QUICK_TRY_NR 8u
+#define PAUSE_NS     (50 * NSEC_PER_USEC) /* at most, before the first try that is not quick; up to 1,024 times that later */
+
+/** Not inlined, so that scripts/check-yield finds its boundary in the call graph. */
+__attribute__((noinline)) void
+dfs_pause(uint64_t ns)
+{
+	ult_sleep_ns(ns);
+}
 
 /** EAGAIN: something that it looked at, a name that came or went, has changed. */
 static int
@@ -211,13 +222,17 @@ tx_try(dfs_t *dfs, int (*fn)(daos_handle_t th, void *arg), void *arg, daos_epoch
 	return rc == ERESTART ? EAGAIN : rc;
 }
 
+/** Pauses let rivals pass, and the clock of the engine that is read first catch up with changes that a faster one has stamped. */
 static int
 tx_run(dfs_t *dfs, int (*fn)(daos_handle_t th, void *arg), void *arg, daos_epoch_t *ret_epoch)
 {
 	int rc = EAGAIN;
 
-	for (unsigned tries = 0; rc == EAGAIN && tries < TRY_NR_MAX; tries++)
+	for (unsigned tries = 0; rc == EAGAIN && tries < TRY_NR_MAX; tries++) {
+		if (tries >= QUICK_TRY_NR)
+			dfs_pause(plat_random() % (PAUSE_NS << MIN_OF(tries - QUICK_TRY_NR, 10u)));
 		rc = tx_try(dfs, fn, arg, ret_epoch);
+	}
 	return rc == EAGAIN ? EBUSY : rc;
 }
 

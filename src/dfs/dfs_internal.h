@@ -120,6 +120,8 @@ int dfs_entry_fetch_tx(daos_handle_t parent_oh, daos_handle_t th, const char *na
 int dfs_tx_run(dfs_t *dfs, int (*fn)(daos_handle_t th, void *arg), void *arg) MUST_CHECK;
 /** The same for changes of names in two directories, or twice the same, which learn when that was: dfs_obj_changed_at(). */
 int dfs_tx_run_in(dfs_obj_t *dir1, dfs_obj_t *dir2, int (*fn)(daos_handle_t th, void *arg), void *arg) MUST_CHECK;
+/** Blocks a thread and yields a ULT, as all calls that wait for engines do. */
+void dfs_pause(uint64_t ns);
 void dfs_obj_note_change(dfs_obj_t *obj, daos_epoch_t epoch);
 /** The inode as it is stored, and whether there is the text of a link. ENOENT */
 int dfs_entry_fetch_raw(daos_handle_t parent_oh, const char *name, uint8_t ret_bytes[DFS_INODE_BYTES], bool *ret_is_link) MUST_CHECK;

@@ -291,6 +291,7 @@ name_drop(struct dfs_leases *ls, dfs_obj_t *parent, struct kept_name *name, stru
 		file->refs += name->file == NULL; /* else that of the name */
 	}
 	name_touch(ls, parent, name, 0);
+	name->dir->weight += name->child != NULL ? 2 : 0; /* so that a batch stays below OBJ_TX_GRP_NR_MAX */
 	file->name = NULL;
 	file->leaving = true;
 	file->stays = file->unwanted = false;
@@ -311,7 +312,7 @@ name_drop(struct dfs_leases *ls, dfs_obj_t *parent, struct kept_name *name, stru
 	return true;
 }
 
-/** Hard links are counted elsewhere, and only of a directory that was made here it is known that it is empty. */
+/** Hard links are counted elsewhere, and only of a directory that was made here it is known that it is empty. Its batch reads it. */
 static bool
 may_drop(const struct kept_name *name, mode_t type)
 {
@@ -319,7 +320,7 @@ may_drop(const struct kept_name *name, mode_t type)
 
 	if (name->state != KEPT_THERE || name->entry.is_pointer || S_ISDIR(name->entry.mode) != (type == S_IFDIR))
 		return false;
-	return type != S_IFDIR || (child != NULL && child->complete && child->there_nr == 0);
+	return type != S_IFDIR || (child != NULL && child->complete && child->there_nr == 0 && daos_obj_id2grp_nr(child->oid) == 1);
 }
 
 int

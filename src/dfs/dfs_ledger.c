@@ -192,16 +192,6 @@ dfs_account_above(uint64_t dir, const struct dfs_account *account, unsigned dept
 
 /* ---- waiting; not inlined, so that scripts/check-yield finds its boundary in the call graph ---- */
 
-__attribute__((noinline)) void
-dfs_ledger_pause(uint64_t ns)
-{
-	struct ult_eventual never;
-	int                 ignored;
-
-	ult_eventual_init(&never);
-	(void)!ult_eventual_timedwait(&never, ns, &ignored);
-}
-
 /** Blocks a thread and yields a ULT. */
 __attribute__((noinline)) static void
 dfs_ledger_wait(struct ult_mutex *mutex)
@@ -233,7 +223,7 @@ patient_try(daos_handle_t th, void *arg)
 	struct patient *p = arg;
 
 	if (p->try_nr > 0)
-		dfs_ledger_pause(plat_random() % ((uint64_t)RETRY_PAUSE_NS << MIN_OF(p->try_nr, 10u)));
+		dfs_pause(plat_random() % ((uint64_t)RETRY_PAUSE_NS << MIN_OF(p->try_nr, 10u)));
 	p->try_nr++;
 	return p->fn(th, p->arg);
 }

@@ -60,10 +60,8 @@ int dfs_account_set(dfs_t *dfs, const struct dfs_account_setting *setting) MUST_
 /** The next account of a chain of directories that has @dir as its @depth-th; 0 after the root. */
 uint64_t dfs_account_above(uint64_t dir, const struct dfs_account *account, unsigned depth);
 
-/** dfs_tx_run() for rows that many want: it pauses before it tries again. */
+/** dfs_tx_run() for rows that many want: it pauses from the second try on. */
 int  dfs_ledger_tx(dfs_t *dfs, int (*fn)(daos_handle_t th, void *arg), void *arg) MUST_CHECK;
-/** Blocks a thread and yields a ULT, as all calls that wait for engines do; so does dfs_ledger_lock(). */
-void dfs_ledger_pause(uint64_t ns);
 
 /* ---- a mount's part ---- */
 

@@ -285,7 +285,7 @@ quotas_begin(dfs_t *dfs)
 		rc = daos_der2errno(daos_cont_query(dfs->coh, &info, NULL, NULL));
 	if (rc == 0 && info.ci_nhandles > 1) {
 		rc = visit(&dfs->root, mark_one, NULL);
-		dfs_ledger_pause(NOTICE_NS);
+		dfs_pause(NOTICE_NS);
 	}
 	return rc;
 }
