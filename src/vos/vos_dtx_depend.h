@@ -18,3 +18,8 @@ int vos_dtx_kinds_check(struct vos_cont *cont, const struct vos_cond *cond) MUST
 int vos_dtx_list_check(const struct vos_iter_param *param, enum vos_iter_type type) MUST_CHECK;
 int vos_dtx_query_check(struct vos_cont *cont, daos_unit_oid_t oid, uint32_t flags,
 			daos_epoch_t epoch, const daos_key_t *dkey) MUST_CHECK;
+/**
+ * The newest change of an object that is prepared, up to @epoch; 0: none. It counts as made, for its client may have an answer.
+ * To wait for its end would take for ever where an object is changed all the time.
+ */
+daos_epoch_t vos_dtx_newest(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch);

@@ -228,6 +228,7 @@ vos_obj_query_key(struct vos_cont *cont, daos_unit_oid_t oid, uint32_t flags, da
 				.dkey = dkey,
 				.akey = akey};
 	struct vos_obj_df *obj;
+	daos_epoch_t       newest;
 	int		   rc;
 
 	D_ASSERT_OWNED(cont->pool);
@@ -239,12 +240,13 @@ vos_obj_query_key(struct vos_cont *cont, daos_unit_oid_t oid, uint32_t flags, da
 	if (rc != 0)
 		return rc;
 	obj = vos_obj_find(cont->pool, cont->df, &oid);
-	if (obj != NULL && ret_max_write != NULL)
-		*ret_max_write = vos_ver_max(vos_inc_change(&obj->inc),
-					     vos_inc_punch_last(cont->pool->umem, &obj->inc))
-				     .epoch;
+	newest = flags == 0 && cont->dtx != NULL ? vos_dtx_newest(cont, oid, epoch) : 0;
+	if (obj != NULL)
+		newest = MAX_OF(newest, vos_ver_max(vos_inc_change(&obj->inc), vos_inc_punch_last(cont->pool->umem, &obj->inc)).epoch);
+	if (ret_max_write != NULL && (obj != NULL || newest != 0))
+		*ret_max_write = newest;
 	if (flags == 0)
-		return vos_sighted(cont->pool, obj == NULL ? -DER_NONEXIST : 0);
+		return vos_sighted(cont->pool, obj == NULL && newest == 0 ? -DER_NONEXIST : 0);
 	vos_cont_get(cont);
 	rc = query_run(&q);
 	vos_cont_close(cont);

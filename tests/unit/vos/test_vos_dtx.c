@@ -186,6 +186,24 @@ aborting_and_rolling_back_leave_nothing(void **state)
 	rig_fini(&rig);
 }
 
+/** A member hears of the commit after the client does. */
+static void
+the_newest_change_may_be_prepared(void **state)
+{
+	struct dtx_id id = id_of(7);
+	daos_epoch_t  newest = 0;
+	struct rig    rig;
+
+	rig_init(&rig, RIG_RAM, &small);
+	assert_int_equal(two_puts(&rig, 7, 10, 'b', VOS_DTX_PREPARE), 0);
+	assert_int_equal(vos_obj_query_key(rig.cont, oid_a(), 0, DAOS_EPOCH_MAX, NULL, NULL, NULL, NULL, &newest), 0);
+	assert_int_equal(newest, 10);
+	assert_int_equal(vos_obj_query_key(rig.cont, oid_a(), 0, 9, NULL, NULL, NULL, NULL, &newest), -DER_NONEXIST);
+	assert_int_equal(vos_dtx_abort(rig.cont, &id), 0);
+	assert_int_equal(vos_obj_query_key(rig.cont, oid_a(), 0, DAOS_EPOCH_MAX, NULL, NULL, NULL, NULL, &newest), -DER_NONEXIST);
+	rig_fini(&rig);
+}
+
 static void
 one_failing_operation_takes_all_back(void **state)
 {
@@ -882,6 +900,7 @@ group(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(prepared_is_invisible_and_holds_readers_back),
 	    cmocka_unit_test(aborting_and_rolling_back_leave_nothing),
+	    cmocka_unit_test(the_newest_change_may_be_prepared),
 	    cmocka_unit_test(one_failing_operation_takes_all_back),
 	    cmocka_unit_test(conditions_see_what_their_transaction_did_before),
 	    cmocka_unit_test(two_record_sizes_in_one_array_are_refused),
