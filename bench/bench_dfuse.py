@@ -79,10 +79,12 @@ def names(c, mnt, jobs=(('', 1), ('8', 8))):
 def tree(c, mnt):
     c.run('tar', '-cf', '/dev/zero', TREE, check=True)  # into memory
     out = {}
-    for name, command in (('copy_tree', ['cp', '-r', TREE]), ('remove_tree', ['rm', '-r'])):
+    for name, command, top in (('copy_tree', ['cp', '-r', TREE], 'include'), ('remove_tree', ['rm', '-r'], 'include'),
+                               ('archive_tree', ['cp', '-a', TREE], 'archive')):
         begin = time.monotonic()
-        c.run(*command, mnt / 'include', check=True, timeout=600)
+        c.run(*command, mnt / top, check=True, timeout=600)
         out[name] = (time.monotonic() - begin) * 1000
+    shutil.rmtree(mnt / 'archive')
     return out
 
 

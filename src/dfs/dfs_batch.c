@@ -528,7 +528,8 @@ entry_recall(struct dfs_leases *ls, const struct kept_dir *dir, uint32_t turn, c
 	const struct kept_slot *slot = kept_slot(ls, dir->parent_oid);
 	struct kept_name       *name = dir->entry;
 
-	if (name == NULL || name->state != KEPT_UNKNOWN || slot->turn != turn + 1 || slot->call_nr > 0 || !kept_takes_changes(ls, name->dir))
+	if (name == NULL || name->state != KEPT_UNKNOWN || slot->turn != turn + 1 || slot->call_nr > 0 ||
+	    !kept_takes_changes(ls, name->dir))
 		return;
 	kept_name_set(name, KEPT_THERE);
 	name->entry.mtime = stored->mtime;

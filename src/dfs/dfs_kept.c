@@ -266,7 +266,8 @@ kept_name_set(struct kept_name *name, enum kept_state state)
 bool
 kept_name_is_stored(const struct kept_name *name)
 {
-	return d_list_empty(&name->link) || (name->had && name->state == KEPT_THERE && dfs_same_oid(name->had_oid, name->entry.oid));
+	return d_list_empty(&name->link) ||
+	       (name->had && name->state == KEPT_THERE && dfs_same_oid(name->had_oid, name->entry.oid));
 }
 
 void

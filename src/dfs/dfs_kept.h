@@ -23,9 +23,9 @@
 
 #define KEPT_SLOT_NR    1024u
 #define KEPT_LOST_NR    256u
-#define KEPT_DEPTH_MAX  32u          /* of directories that were made, below the lent one */
-#define KEPT_WEIGHT     256u         /* of changes: so much is sent without waiting for more */
-#define KEPT_HELD_BYTES (8u << 20)   /* of a mount: engines lend only while they have room for more */
+#define KEPT_DEPTH_MAX  32u           /* of directories that were made, below the lent one */
+#define KEPT_WEIGHT     256u          /* of changes: so much is sent without waiting for more */
+#define KEPT_HELD_BYTES (8u << 20)    /* of a mount: engines lend only while they have room for more */
 #define KEPT_FILE_BYTES (1020u << 10) /* larger files are written as they come; less than the first write of one */
 
 struct kept_lease {

@@ -320,7 +320,8 @@ may_drop(const struct kept_name *name, mode_t type)
 
 	if (name->state != KEPT_THERE || name->entry.is_pointer || S_ISDIR(name->entry.mode) != (type == S_IFDIR))
 		return false;
-	return type != S_IFDIR || (child != NULL && child->complete && child->there_nr == 0 && daos_obj_id2grp_nr(child->oid) == 1);
+	return type != S_IFDIR ||
+	       (child != NULL && child->complete && child->there_nr == 0 && daos_obj_id2grp_nr(child->oid) == 1);
 }
 
 int

@@ -61,7 +61,7 @@ struct dfuse_cont {
 	struct dfuse_holder  holder; /* not of a snapshot */
 	bool                 wb_cache;
 	bool                 read_only; /* by the command line, or since the user may not write */
-	bool                 exported; /* it is the root of a mount with --export */
+	bool                 exported;  /* it is the root of a mount with --export */
 
 	_Atomic bool     quota_untold;  /* a ULT is going to tell the accounts */
 	_Atomic uint64_t quota_warn_ns; /* no further warning until then */
@@ -362,7 +362,7 @@ dfuse_file_reached(struct dfuse_inode *inode, off_t end)
 		;
 }
 
-/* ---- files of which the kernel knows more than the engines: dfuse_marks.c ---- */
+/* ---- what the kernel or a lease knows more of than the engines: dfuse_marks.c ---- */
 
 /** Without shared memory there are none. Ended after the inodes. */
 void dfuse_marks_init(struct dfuse *d);

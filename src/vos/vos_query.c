@@ -242,7 +242,8 @@ vos_obj_query_key(struct vos_cont *cont, daos_unit_oid_t oid, uint32_t flags, da
 	obj = vos_obj_find(cont->pool, cont->df, &oid);
 	newest = flags == 0 && cont->dtx != NULL ? vos_dtx_newest(cont, oid, epoch) : 0;
 	if (obj != NULL)
-		newest = MAX_OF(newest, vos_ver_max(vos_inc_change(&obj->inc), vos_inc_punch_last(cont->pool->umem, &obj->inc)).epoch);
+		newest = MAX_OF(newest,
+				vos_ver_max(vos_inc_change(&obj->inc), vos_inc_punch_last(cont->pool->umem, &obj->inc)).epoch);
 	if (ret_max_write != NULL && (obj != NULL || newest != 0))
 		*ret_max_write = newest;
 	if (flags == 0)

@@ -898,22 +898,22 @@ static int
 group(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(prepared_is_invisible_and_holds_readers_back),
-	    cmocka_unit_test(aborting_and_rolling_back_leave_nothing),
-	    cmocka_unit_test(the_newest_change_may_be_prepared),
-	    cmocka_unit_test(one_failing_operation_takes_all_back),
-	    cmocka_unit_test(conditions_see_what_their_transaction_did_before),
-	    cmocka_unit_test(two_record_sizes_in_one_array_are_refused),
-	    cmocka_unit_test(listing_depends_on_what_appears_or_goes),
-	    cmocka_unit_test(records_and_ids_survive_restarts),
-	    cmocka_unit_test(many_are_committed_with_one_wait),
-	    cmocka_unit_test(leaked_records_are_resolved_and_ids_trimmed),
-	    cmocka_unit_test(a_sweep_goes_round_and_forgets_what_may_go),
-	    cmocka_unit_test(aggregation_stops_before_what_is_prepared),
-	    cmocka_unit_test(writes_below_a_read_restart),
-	    cmocka_unit_test(objects_listed_stay_as_they_were),
-	    cmocka_unit_test(many_reads_push_others_out_but_none_is_forgotten),
-	    cmocka_unit_test(concurrent_transactions_are_serializable),
+		cmocka_unit_test(prepared_is_invisible_and_holds_readers_back),
+		cmocka_unit_test(aborting_and_rolling_back_leave_nothing),
+		cmocka_unit_test(the_newest_change_may_be_prepared),
+		cmocka_unit_test(one_failing_operation_takes_all_back),
+		cmocka_unit_test(conditions_see_what_their_transaction_did_before),
+		cmocka_unit_test(two_record_sizes_in_one_array_are_refused),
+		cmocka_unit_test(listing_depends_on_what_appears_or_goes),
+		cmocka_unit_test(records_and_ids_survive_restarts),
+		cmocka_unit_test(many_are_committed_with_one_wait),
+		cmocka_unit_test(leaked_records_are_resolved_and_ids_trimmed),
+		cmocka_unit_test(a_sweep_goes_round_and_forgets_what_may_go),
+		cmocka_unit_test(aggregation_stops_before_what_is_prepared),
+		cmocka_unit_test(writes_below_a_read_restart),
+		cmocka_unit_test(objects_listed_stay_as_they_were),
+		cmocka_unit_test(many_reads_push_others_out_but_none_is_forgotten),
+		cmocka_unit_test(concurrent_transactions_are_serializable),
 	};
 
 	return cmocka_run_group_tests_name("vos/dtx", tests, NULL, NULL);
