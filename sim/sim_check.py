@@ -54,7 +54,7 @@ planted += [(15, replicated('--clients 8 --faults network --only leader --work m
 planted += [(39, replicated('--ec 2 --clients 2 --faults none --work stripes')),
             (41, replicated('--ec 2 --clients 2 --faults none --work stripes'))]
 # Those that take longer: make soak looks for them.
-planted_slow = [(46, leased('--faults crash --only client-kill --seconds 200 --nodes 1')),
+planted_slow = [(46, leased('--faults storm --only client-kill --seconds 200 --nodes 1')),
                 (48, leased('--faults storm --only pause,partition --seconds 200 --nodes 1')),
                 (40, replicated('--ec 2 --seconds 600 --faults network --only slow-link --work stripes')),
                 (42, replicated('--nodes 4 --seconds 300 --faults storm --work map,stripes')),
