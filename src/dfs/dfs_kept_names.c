@@ -312,7 +312,7 @@ name_drop(struct dfs_leases *ls, dfs_obj_t *parent, struct kept_name *name, stru
 	return true;
 }
 
-/** Hard links are counted elsewhere, and only of a directory that was made here it is known that it is empty. Its batch reads it. */
+/** Hard links are counted elsewhere, and only a directory that was made here is known to be empty. Its batch reads it. */
 static bool
 may_drop(const struct kept_name *name, mode_t type)
 {
