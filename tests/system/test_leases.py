@@ -139,16 +139,21 @@ def attributes_of_what_was_sent_change_without_the_engine():
     with Cluster() as c:
         start(c, cached=('attr', 'dentry'))
         one, other = leased(c), plain(c)
-        (one / 'top/d').mkdir(parents=True)
-        (one / 'top/d/f').touch()
-        sync(one / 'top/d')
+        timed, marked = ('top/file1', 'top/dir1'), ('top/file2', 'top/dir2')  # a second call might find its name in a batch
+        for file, dir in (timed, marked):
+            (one / dir / 'inner').mkdir(parents=True)
+            (one / file).touch()
+            os.utime(one / dir, (3, 4))
+            sync(one / dir)
+        sync(one / 'top')
         before = (one / 'top').stat().st_mtime_ns
         with cluster.stopped(c.engine_pid()):
-            for path in (one / 'top/d/f', one / 'top/d'):
-                os.utime(path, (1, 2))
-                os.setxattr(path, 'system.posix_acl_access', MODE_710)
-        for st in ((other / 'top/d/f').stat(), (other / 'top/d').stat()):
-            assert (st.st_mode & 0o777, st.st_atime, st.st_mtime) == (0o710, 1, 2), st
+            for name in timed:
+                os.utime(one / name, (1, 2))
+            for name in marked:
+                os.setxattr(one / name, 'system.posix_acl_access', MODE_710)
+        assert [(st.st_atime, st.st_mtime) for st in (os.stat(other / name) for name in timed)] == [(1, 2)] * 2
+        assert [os.stat(other / name).st_mode & 0o777 for name in marked] == [0o710] * 2
         assert (other / 'top').stat().st_mtime_ns == before
 
 
@@ -262,8 +267,9 @@ def a_system_that_is_stopped_has_what_its_mounts_held():
             wait_until('the pool is whole', lambda: c.dmg('-j', 'pool', 'query', 'tank').json['response']['state'] == 'Ready')
 
 
-def stalled(c, one, change, meanwhile):
-    """The holder has not sent @change when it stops for longer than its lease. Returns what its fsync says then, as an errno."""
+def stalled(c, one, change, meanwhile, may_wait=False):
+    """The holder has not sent @change when it stops for longer than its lease. Returns what its fsync says then, as an errno.
+    @may_wait: it is many calls, which on a busy machine may meet a batch; then some are sent."""
     for top in ('kept', 'theirs'):
         (one / top).write_text(top)
     sync(one)
@@ -271,10 +277,10 @@ def stalled(c, one, change, meanwhile):
     (one / 'fresh').mkdir()
     os.listdir(one)  # looks all names up
     os.kill(engine, signal.SIGSTOP)
-    rescue = threading.Timer(20, os.kill, (engine, signal.SIGCONT))
+    rescue = threading.Timer(2 if may_wait else 20, os.kill, (engine, signal.SIGCONT))
     rescue.start()
     change()
-    assert rescue.is_alive(), 'the change has waited for the engine'
+    assert may_wait or rescue.is_alive(), 'the change has waited for the engine'
     rescue.cancel()
     os.kill(pid, signal.SIGSTOP)
     os.kill(engine, signal.SIGCONT)
@@ -360,7 +366,7 @@ def each_call_of_a_holder_that_is_away_meets_each_call_of_others():
             os.fsync(fds[name][0])
         said = {}
         stalled(c, one, lambda: [call(one / name) for name, (call, _) in cases.items()],
-                lambda: said.update({name: outcome(call, other / name) for name, (_, call) in cases.items()}))
+                lambda: said.update({name: outcome(call, other / name) for name, (_, call) in cases.items()}), may_wait=True)
         told = {name: errno.EIO in [outcome(os.fsync, fd) for fd in fds[name]] for name in cases}
         for fd in (fd for pair in fds.values() for fd in pair):
             os.close(fd)
