@@ -411,7 +411,7 @@ dir_time_set(struct dfs_leases *ls, struct kept_dir *dir, struct timespec mtime)
 
 /** A time counts until the data is newer than the epoch beside it. False: that is not known, and nothing has changed. */
 static bool
-time_set(struct dfs_leases *ls, struct kept_name *name, const struct dfs_entry *entry, enum dfs_kept_time how)
+name_time_set(struct dfs_leases *ls, struct kept_name *name, const struct dfs_entry *entry, enum dfs_kept_time how)
 {
 	if (S_ISDIR(name->entry.mode) && !dir_time_set(ls, name->child, entry->mtime))
 		return false;
@@ -436,7 +436,7 @@ dfs_kept_change(dfs_obj_t *obj, const struct dfs_entry *entry, enum dfs_kept_tim
 	name = name_of(ls, obj);
 	if (name != NULL && d_list_empty(&name->link))
 		kept_dir_turn(ls, name->dir);
-	if (may_amend(ls, name) && (how == DFS_KEPT_NO_TIME || time_set(ls, name, entry, how))) {
+	if (may_amend(ls, name) && (how == DFS_KEPT_NO_TIME || name_time_set(ls, name, entry, how))) {
 		if (d_list_empty(&name->link))
 			name_amend(ls, name, name->entry.value == NULL ? 0 : name->entry.size);
 		name->entry.mode = entry->mode;

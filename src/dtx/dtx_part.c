@@ -11,7 +11,8 @@
  *
  * A part's record notes who decides. Whoever finds one that nobody carries out any more asks there. What the decider's group does
  * not know was never committed, and never will be: a decider that was replaced cannot have its members store anything. So the id
- * of a transaction stays in its decider's group until all parts are committed durably. A part that only reads is just dropped.
+ * of a transaction stays in its decider's group until all parts are committed durably. A part that only reads, and that nobody
+ * carries out any more, is dropped without asking.
  *
  * Invariants:
  *  1. A part is promised when all members of its group have it, and no earlier change of its dkey is under way.

@@ -95,14 +95,14 @@ def daemon_of(mnt: pathlib.Path) -> int:
 
 
 @contextlib.contextmanager
-def stopped(pid: int) -> typing.Iterator[None]:
-    """Fails if what is done meanwhile waits for that process."""
+def stopped(pid: int, may_wait: bool = False) -> typing.Iterator[None]:
+    """Fails if what is done meanwhile waits for that process. With @may_wait the process goes on after 2 s instead."""
     os.kill(pid, signal.SIGSTOP)
-    rescue = threading.Timer(20, os.kill, (pid, signal.SIGCONT))
+    rescue = threading.Timer(2 if may_wait else 20, os.kill, (pid, signal.SIGCONT))
     rescue.start()
     try:
         yield
-        assert rescue.is_alive(), 'a call has waited for the process that is stopped'
+        assert may_wait or rescue.is_alive(), 'a call has waited for the process that is stopped'
     finally:
         rescue.cancel()
         os.kill(pid, signal.SIGCONT)

@@ -276,15 +276,10 @@ def stalled(c, one, change, meanwhile, may_wait=False):
     pid, engine, fd = daemon_of(one), c.engine_pid(), os.open(one, os.O_RDONLY)
     (one / 'fresh').mkdir()
     os.listdir(one)  # looks all names up
-    os.kill(engine, signal.SIGSTOP)
-    rescue = threading.Timer(2 if may_wait else 20, os.kill, (engine, signal.SIGCONT))
-    rescue.start()
-    change()
-    assert may_wait or rescue.is_alive(), 'the change has waited for the engine'
-    rescue.cancel()
-    os.kill(pid, signal.SIGSTOP)
-    os.kill(engine, signal.SIGCONT)
     try:
+        with cluster.stopped(engine, may_wait):
+            change()
+            os.kill(pid, signal.SIGSTOP)
         meanwhile()
     finally:
         os.kill(pid, signal.SIGCONT)

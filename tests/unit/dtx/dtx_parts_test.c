@@ -124,6 +124,17 @@ assert_all_or_nothing(void)
 
 /* ---- who dies when ---- */
 
+/** It comes back at once, unless it is @excluded. */
+static void
+target_fail(uint32_t victim, bool excluded)
+{
+	dw_down(victim);
+	if (excluded)
+		dw_map_set(victim, PO_COMP_ST_DOWN);
+	else
+		dw_up(victim);
+}
+
 enum moment { PROMISED, DECIDED, MOMENT_NR };
 static struct death {
 	const char *name;
@@ -165,13 +176,8 @@ run_death(void)
 		ult_sleep_ns(NSEC_PER_USEC);
 	while (death.moment == DECIDED && !tx.ended)
 		ult_sleep_ns(NSEC_PER_USEC);
-	if (death.victim >= 0) {
-		dw_down((uint32_t)death.victim);
-		if (death.excluded)
-			dw_map_set((uint32_t)death.victim, PO_COMP_ST_DOWN);
-		else
-			dw_up((uint32_t)death.victim);
-	}
+	if (death.victim >= 0)
+		target_fail((uint32_t)death.victim, death.excluded);
 	ult_join(tx.ult);
 	ult_join(tx.part_ult);
 	assert_int_equal(ult_eventual_timedwait(&tx.promised, 0, &value), 0);
@@ -211,11 +217,7 @@ run_moment(void)
 
 	tx_start(1, 1);
 	ult_sleep_ns(strike.step * STEP_NS + (strike.step > STEPS / 2 ? 4 * NSEC_PER_MSEC : 0));
-	dw_down(strike.victim);
-	if (strike.excluded)
-		dw_map_set(strike.victim, PO_COMP_ST_DOWN);
-	else
-		dw_up(strike.victim);
+	target_fail(strike.victim, strike.excluded);
 	ult_join(tx.ult);
 	if (tx.part_ult != NULL)
 		ult_join(tx.part_ult);
@@ -243,11 +245,7 @@ run_only_read(void)
 	tx.part.dkey = DW_NO_OPS;
 	while (!tx.ended)
 		ult_sleep_ns(NSEC_PER_USEC);
-	dw_down(strike.victim);
-	if (strike.excluded)
-		dw_map_set(strike.victim, PO_COMP_ST_DOWN);
-	else
-		dw_up(strike.victim);
+	target_fail(strike.victim, strike.excluded);
 	ult_join(tx.ult);
 	ult_join(tx.part_ult);
 	ult_sleep_ns(60 * NSEC_PER_SEC);
