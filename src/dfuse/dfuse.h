@@ -138,7 +138,6 @@ struct dfuse_inode {
 	uint32_t                 cached_nr;    /* of these: that use the kernel's pages */
 	uint32_t                 wb_writer_nr; /* of these: that write through them */
 	bool                wrote;   /* since it was opened */
-	uint64_t            write_ns; /* wall clock, of the last write */
 	uint64_t                 written_bytes; /* since st_blocks was asked for or told: that much it may have grown */
 	bool                     ctime_stored;  /* by a change after which the kernel sends its times */
 	bool                gone_set;
@@ -152,7 +151,8 @@ struct dfuse_inode {
 	struct dfuse_subdirs     subdirs;
 	off_t               kernel_size; /* with write-back the kernel goes by what it was told first, */
 	struct timespec     kernel_mtime; /* and by its own writes */
-	struct timespec          told_mtime;   /* what it last said was the time of those */
+	struct dfs_times         told;         /* what it last said were its times */
+	_Atomic bool             told_due;     /* they are to be stored for what was written */
 	daos_epoch_t             seen_at;      /* newest change of its data, as last asked for */
 	daos_epoch_t             pages_at;     /* the kernel's pages have all changes up to this one, and our own */
 	bool                     pages_passed; /* something was written past them */
@@ -300,6 +300,15 @@ MAY_YIELD int dfuse_lookup(struct dfuse *d, struct dfuse_inode *parent, const ch
 nlink_t dfuse_subdirs_links(struct dfuse_inode *dir, const struct stat *st);
 /** A call that began at @begin_ns gave it @by more subdirectories. @param begin_ns  0: count again */
 MAY_YIELD void dfuse_subdirs_changed(struct dfuse_inode *dir, int by, uint64_t begin_ns);
+
+/* ---- the kernel's times: dfuse_times.c ---- */
+
+/** A name or an extended attribute of it has changed. With the lock held for writing. */
+void dfuse_times_changed(struct dfuse *d, struct dfuse_inode *inode);
+/** Of a request to set attributes. True: it only tells the kernel's times, and @st is its answer. */
+MAY_YIELD bool dfuse_times_take(struct dfuse *d, struct dfuse_inode *inode, int to_set, bool is_open, struct stat *st);
+/** A program closes it. */
+MAY_YIELD void dfuse_times_settle(struct dfuse_inode *inode);
 
 /* ---- the kernel's pages: dfuse_pages.c, dfuse_tell.c ---- */
 

@@ -61,8 +61,7 @@ dfuse_acl_set(fuse_req_t req, struct dfuse_inode *inode, const char *name, const
 				     : dfs_xattr_set(inode->cont->dfs, inode->obj, name, acl, bytes, 0);
 	if (rc == 0) {
 		inode->st.st_mode = is_access ? dfs_acl_to_mode(acl, bytes, st.st_mode) : st.st_mode;
-		inode->st.st_ctim = dfs_now();
-		inode->ctime_stored = true;
+		dfuse_times_changed(dfuse_of(req), inode);
 	}
 	ult_rwlock_unlock(&inode->lock);
 	return rc;

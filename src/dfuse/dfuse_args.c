@@ -100,12 +100,12 @@ static const char *const mount_opts_ignored[] = {
 	"atime",
 	"relatime",
 	"norelatime",
+	"nodiratime",
 	"default_permissions",
 	"leases",
 };
 /** Options the kernel's mount takes. */
-static const char *const mount_opts_passed[] = {"noexec", "nodev", "nosuid", "sync", "dirsync", "noatime",
-						"nodiratime"};
+static const char *const mount_opts_passed[] = {"noexec", "nodev", "nosuid", "sync", "dirsync", "noatime"};
 
 static bool
 is_word(const char *opt, size_t len, const char *word)
@@ -126,6 +126,13 @@ static bool
 has_prefix(const char *opt, size_t len, const char *prefix)
 {
 	return len >= strlen(prefix) && memcmp(opt, prefix, strlen(prefix)) == 0;
+}
+
+/** To libfuse a backslash would make the next option a part of the name. */
+static bool
+is_fs_name(const char *opt, size_t len)
+{
+	return has_prefix(opt, len, "fsname=") && len > strlen("fsname=") && memchr(opt, '\\', len) == NULL;
 }
 
 static int
@@ -159,7 +166,7 @@ mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t e
 		a->exported = true;
 	} else if (is_word(opt, len, "allow_other")) {
 		a->allow_other = true;
-	} else if (is_among(opt, len, mount_opts_passed, ARRAY_NR(mount_opts_passed))) {
+	} else if (is_among(opt, len, mount_opts_passed, ARRAY_NR(mount_opts_passed)) || is_fs_name(opt, len)) {
 		if (used + len + 2 > sizeof(a->fuse_opts)) {
 			snprintf(err, err_bytes, "too many mount options");
 			return EINVAL;

@@ -5,7 +5,6 @@
 #include <fcntl.h>
 #include <unistd.h>
 #include "dfuse/dfuse_names.h"
-#include "platform/platform.h"
 
 /* ---- opening ---- */
 
@@ -169,6 +168,8 @@ dfuse_op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	struct dfuse *d = dfuse_of(req);
 
 	dfuse_locks_release(dfuse_inode_of(d, ino), fi->fh);
+	if (fi->fh & DFUSE_FH_WRITES) /* it may have been mapped since it was closed */
+		dfuse_times_settle(dfuse_inode_of(d, ino));
 	dfuse_inode_close(d, dfuse_inode_of(d, ino), fi->fh);
 	dfuse_reply_err(req, 0);
 }
@@ -261,7 +262,6 @@ write_at(struct dfuse_inode *inode, void *buf, size_t bytes, off_t off)
 void
 dfuse_file_wrote(struct dfuse_inode *inode, uint64_t bytes)
 {
-	__atomic_store_n(&inode->write_ns, plat_realtime_ns(), __ATOMIC_RELAXED);
 	__atomic_store_n(&inode->wrote, true, __ATOMIC_RELAXED);
 	__atomic_fetch_add(&inode->written_bytes, bytes, __ATOMIC_RELAXED);
 }
@@ -293,6 +293,8 @@ dfuse_op_write_buf(fuse_req_t req, fuse_ino_t ino, struct fuse_bufvec *bufv, off
 	if (rc == 0 && !fi->writepage && (fi->flags & O_DSYNC)) /* past its pages the kernel sends no fsync */
 		rc = dfuse_inode_sync(inode);
 	dfuse_file_wrote(inode, rc == 0 ? bytes : 0);
+	if (fi->writepage && d->wb_cache) /* their time may have come before them */
+		inode->told_due = true;
 	if (rc == 0 && passes)
 		dfuse_pages_passed(d, inode, off, at, bytes);
 	else if (rc == 0)

@@ -389,6 +389,14 @@ dfuse_inode_learn(struct dfuse_inode *inode, const struct stat *st)
 	inode->st_until_ns = inode->asked_ns + MIN_OF(inode->cont->caching.attr_sec, 3600U) * NSEC_PER_SEC;
 }
 
+/** Is a change of ours missing in what was learnt? If it is not, others may have set an earlier time since. */
+static bool
+is_news(const struct dfuse_inode *inode, daos_epoch_t epoch, const struct timespec *mtime)
+{
+	return epoch > MAX_OF(inode->set_at, inode->seen_at) &&
+	       dfs_is_later(mtime, S_ISDIR(inode->st.st_mode) ? &inode->st.st_ctim : &inode->st.st_mtim);
+}
+
 void
 dfuse_inode_known(struct dfuse_inode *inode, struct stat *ret_st)
 {
@@ -403,7 +411,7 @@ dfuse_inode_known(struct dfuse_inode *inode, struct stat *ret_st)
 		st->st_size = MAX_OF(st->st_size, dfuse_file_size(inode));
 		st->st_blocks = MIN_OF(st->st_blocks + (blkcnt_t)(written + 511) / 512, (st->st_size + 511) / 512);
 	}
-	if (dfs_obj_changed_at(inode->obj, &epoch, &mtime) == 0 && epoch > inode->set_at && dfs_is_later(&mtime, &st->st_mtim)) {
+	if (dfs_obj_changed_at(inode->obj, &epoch, &mtime) == 0 && is_news(inode, epoch, &mtime)) {
 		st->st_mtim = mtime;
 		if (dfs_is_later(&mtime, &st->st_ctim))
 			st->st_ctim = mtime;
@@ -575,6 +583,7 @@ dfuse_inode_gone(struct dfuse *d, struct dfuse_cont *cont, struct dfs_gone *gone
 		gone->found = inode->open_nr == 0;
 	} else {
 		inode->st_until_ns = 0; /* it has other names, and one less */
+		dfuse_times_changed(d, inode);
 	}
 	ult_rwlock_unlock(&inode->lock);
 	dfuse_inode_put(d, inode, 1);

@@ -429,15 +429,18 @@ dfuse_op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct dfuse        *d = dfuse_of(req);
 	struct dfuse_locked *f = dfuse_inode_of(d, ino)->locked;
-	int                  rc = d->locks == NULL ? ENOSYS : 0; /* then the kernel does not ask again */
+	bool                 is_needed = d->locks != NULL || (d->wb_cache && !d->args.read_only);
+	int                  rc = is_needed ? 0 : ENOSYS; /* then the kernel does not ask again */
 
 	if (f != NULL && !dfuse_tell_is_self(d, fuse_req_ctx(req)->pid)) {
 		ult_mutex_lock(&f->lock);
 		rc = give_up(f, (struct dfs_lock){.owner = fi->lock_owner, .last = DFS_LOCK_END});
 		ult_mutex_unlock(&f->lock);
 	}
-	if (fi->fh & DFUSE_FH_WRITES) /* the release comes when the program has gone on */
+	if (fi->fh & DFUSE_FH_WRITES) { /* the release comes when the program has gone on */
+		dfuse_times_settle(dfuse_inode_of(d, ino));
 		dfs_quota_settle(dfuse_inode_of(d, ino)->obj);
+	}
 	fuse_reply_err(req, rc);
 }
 

@@ -168,29 +168,45 @@ set_gone(struct dfuse_inode *inode, struct stat *st, int flags)
 	return 0; /* times of what is unlinked are sent by the kernel when it forgets it: not worth a search for its size */
 }
 
-static MAY_YIELD int
-set_attr(struct dfuse_inode *inode, struct stat *st, int flags)
+/** With write-back the kernel takes from the answer neither a size nor a time of modification that it has not set. */
+static int
+set_named(const struct dfuse *d, struct dfuse_inode *inode, struct stat *st, int flags)
 {
-	struct timespec mtime;
+	bool takes_all = !d->wb_cache || !S_ISREG(inode->st.st_mode);
+	int  rc = dfs_osetattr(inode->cont->dfs, inode->obj, st, flags);
+
+	if (rc == ENOENT && (flags & ~DFS_SET_ATTR_CTIME) == DFS_SET_ATTR_MTIME) { /* others moved what was written here */
+		inode->kernel_mtime = st->st_mtim;
+		dfuse_inode_known(inode, st);
+		return 0;
+	}
+	if (rc != 0)
+		return rc;
+	dfuse_inode_learn(inode, st);
+	*st = inode->st;
+	if (takes_all || (flags & DFS_SET_ATTR_SIZE))
+		inode->kernel_size = st->st_size;
+	if (takes_all || (flags & (DFS_SET_ATTR_SIZE | DFS_SET_ATTR_MTIME)))
+		inode->kernel_mtime = st->st_mtim;
+	return 0;
+}
+
+static MAY_YIELD int
+set_attr(const struct dfuse *d, struct dfuse_inode *inode, struct stat *st, int flags)
+{
+	struct timespec mtime, ctime = st->st_ctim;
 	int             rc = flags & DFS_SET_ATTR_SIZE ? dfuse_locks_check(inode) : 0;
 
 	if (rc != 0)
 		return rc;
 	ult_rwlock_wrlock(&inode->lock);
-	if (inode->gone_set) {
-		rc = set_gone(inode, st, flags);
-	} else {
-		rc = dfs_osetattr(inode->cont->dfs, inode->obj, st, flags);
-		if (rc == 0) {
-			dfuse_inode_learn(inode, st);
-			*st = inode->st;
-			inode->kernel_size  = st->st_size;
-			inode->kernel_mtime = st->st_mtim;
-		}
-	}
+	rc = inode->gone_set ? set_gone(inode, st, flags) : set_named(d, inode, st, flags);
+	if (rc == 0 && (flags & DFS_SET_ATTR_CTIME))
+		inode->told.ctime = ctime;
 	if (rc == 0 && (flags & DFS_SET_ATTR_MTIME)) {
 		(void)!dfs_obj_changed_at(inode->obj, &inode->set_at, &mtime);
-		inode->told_mtime = (struct timespec){0};
+		inode->told.mtime = inode->kernel_mtime;
+		inode->told_due = false;
 	}
 	ult_rwlock_unlock(&inode->lock);
 	return rc;
@@ -211,62 +227,11 @@ dfuse_priv_kill(struct dfuse *d, struct dfuse_inode *inode)
 	if (mode == inode->st.st_mode)
 		return;
 	st = (struct stat){.st_mode = mode};
-	rc = set_attr(inode, &st, DFS_SET_ATTR_MODE);
+	rc = set_attr(d, inode, &st, DFS_SET_ATTR_MODE);
 	if (rc != 0)
 		D_WARN("set-user-ID bits of a file that changed stay: %s\n", strerror(rc));
 	else
 		dfuse_attrs_drop(d, inode); /* else who runs it now would still get the bits */
-}
-
-/** What the kernel was told, with the time it told us. */
-static MAY_YIELD int
-told_time(struct dfuse_inode *inode, struct stat *st)
-{
-	struct timespec mtim = st->st_mtim;
-
-	ult_rwlock_wrlock(&inode->lock);
-	inode->kernel_mtime = inode->told_mtime = mtim;
-	dfuse_inode_known(inode, st);
-	st->st_mtim = st->st_ctim = mtim;
-	ult_rwlock_unlock(&inode->lock);
-	return 0;
-}
-
-/**
- * With write-back caching the kernel keeps the time of its writes and, when it has written them, sends it. The epoch of
- * those writes says the same, so nothing need be recorded: a file that is copied costs one change of its entry, not two.
- * A time that somebody set differs from that of the last write, or comes without one.
- */
-static bool
-is_time_of_write(struct dfuse *d, const struct dfuse_inode *inode, const struct stat *attr, int to_set)
-{
-	const int kept = FUSE_SET_ATTR_MTIME | FUSE_SET_ATTR_CTIME;
-	int64_t   apart_ns;
-
-	if (!d->wb_cache || (to_set & ~kept) != 0 || (to_set & kept) != kept ||
-	    !__atomic_load_n(&inode->wrote, __ATOMIC_RELAXED))
-		return false;
-	apart_ns = (int64_t)__atomic_load_n(&inode->write_ns, __ATOMIC_RELAXED) -
-		   ((int64_t)attr->st_mtim.tv_sec * 1000000000 + attr->st_mtim.tv_nsec);
-	return apart_ns > -1000000000 && apart_ns < 1000000000;
-}
-
-/** After a rename, a link or an access list the kernel sends its times, too. The change has stored its own. Fills @st if so. */
-static MAY_YIELD bool
-is_time_of_change(struct dfuse_inode *inode, struct stat *st, int to_set)
-{
-	struct timespec mtim = st->st_mtim;
-	bool            stored;
-
-	ult_rwlock_wrlock(&inode->lock);
-	stored = inode->ctime_stored && to_set == (FUSE_SET_ATTR_MTIME | FUSE_SET_ATTR_CTIME) &&
-		 (dfs_is_same_time(&mtim, &inode->kernel_mtime) ||
-		  (mtim.tv_sec != 0 && dfs_is_same_time(&mtim, &inode->told_mtime)));
-	inode->ctime_stored = false;
-	if (stored)
-		dfuse_inode_known(inode, st);
-	ult_rwlock_unlock(&inode->lock);
-	return stored;
 }
 
 MAY_YIELD void
@@ -286,16 +251,12 @@ dfuse_op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 		st.st_atim = to_set & FUSE_SET_ATTR_MTIME_NOW ? st.st_mtim : dfs_now();
 	if (inode->cont == NULL)
 		rc = EROFS;
-	else if (is_time_of_change(inode, &st, to_set))
+	else if (dfuse_times_take(dfuse_of(req), inode, to_set, fi != NULL, &st))
 		rc = 0;
-	else if (fi != NULL && is_time_of_write(dfuse_of(req), inode, attr, to_set))
-		rc = told_time(inode, &st);
 	else if (flags == 0)
 		rc = dfuse_inode_stat(inode, &st);
 	else
-		rc = set_attr(inode, &st, flags);
-	if (rc == ENOENT && flags == DFS_SET_ATTR_MTIME) /* others removed or renamed what was written here */
-		rc = told_time(inode, &st);
+		rc = set_attr(dfuse_of(req), inode, &st, flags | (to_set & FUSE_SET_ATTR_CTIME ? DFS_SET_ATTR_CTIME : 0));
 	if (rc != 0)
 		dfuse_reply_err(req, rc);
 	else
@@ -415,7 +376,7 @@ dfuse_op_readlink(fuse_req_t req, fuse_ino_t ino)
 }
 
 static MAY_YIELD int
-add_name(struct dfuse_inode *inode, struct dfuse_inode *dir, const char *name, struct stat *ret_st)
+add_name(struct dfuse *d, struct dfuse_inode *inode, struct dfuse_inode *dir, const char *name, struct stat *ret_st)
 {
 	int rc;
 
@@ -423,7 +384,8 @@ add_name(struct dfuse_inode *inode, struct dfuse_inode *dir, const char *name, s
 	rc = inode->gone_set ? dfuse_tmpfile_name(inode, dir, name) : dfs_hard_link(dir->cont->dfs, inode->obj, dir->obj, name);
 	if (rc == 0 && dfuse_inode_ask(inode) != 0)
 		inode->st.st_nlink++; /* the link is made all the same */
-	inode->ctime_stored = rc == 0;
+	if (rc == 0)
+		dfuse_times_changed(d, inode);
 	dfuse_inode_known(inode, ret_st);
 	ult_rwlock_unlock(&inode->lock);
 	return rc;
@@ -438,7 +400,7 @@ dfuse_op_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t new_parent, const char 
 	int                 rc;
 
 	dfuse_missing_forget(&dir->missing, new_name);
-	rc = dir->cont == NULL || dir->cont != inode->cont ? EXDEV : add_name(inode, dir, new_name, &st);
+	rc = dir->cont == NULL || dir->cont != inode->cont ? EXDEV : add_name(d, inode, dir, new_name, &st);
 	dfuse_missing_forget(&dir->missing, new_name);
 	if (rc != 0) {
 		dfuse_reply_err(req, rc);
@@ -515,8 +477,7 @@ follow_rename(struct dfuse *d, struct dfuse_inode *from, struct dfuse_inode *dir
 	inode = CONTAINER_OF(e, struct dfuse_inode, ie);
 	ult_rwlock_wrlock(&inode->lock);
 	dfuse_inode_rename(inode, dir, name);
-	inode->st.st_ctim = dfs_now();
-	inode->ctime_stored = d->wb_cache && S_ISREG(mode);
+	dfuse_times_changed(d, inode);
 	ult_rwlock_unlock(&inode->lock);
 	dfuse_inode_put(d, inode, 1);
 }

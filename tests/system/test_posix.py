@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Programs that need more than plain files: hard links, and locks between processes and mounts, some of which die."""
-import concurrent.futures, contextlib, errno, fcntl, os, signal, sqlite3, subprocess, sys
+import concurrent.futures, contextlib, errno, fcntl, os, pathlib, signal, sqlite3, subprocess, sys
 import cluster
 from cluster import Cluster, wait_until
 
@@ -146,6 +146,20 @@ def hard_links_are_kept():
             assert (place / 'link').samefile(place / 'repo/file') and (place / 'link').stat().st_nlink == link_nr
             assert (place / 'repo/.git/HEAD').stat().st_nlink == link_nr - 1
             c.run('git', '-C', place / 'clone', 'fsck', check=True)
+
+
+@cluster.test
+def each_option_of_the_manual_mounts():
+    listed = (cluster.top / 'docs/man/dfuse.8').read_text().partition('As mount(8) gives them:')[2].partition('\n')[0]
+    options = [word for word in listed.replace(',', ' ').split() if not word.endswith('=')]
+    assert 'nodiratime' in options, options
+    with Cluster() as c:
+        c.up().pool()
+        c.cont()
+        for option in options:
+            mnt = c.mount('tank', 'home', '-o', f'{option},fsname=tank/home')
+            assert f'tank/home {mnt} ' in pathlib.Path('/proc/mounts').read_text(), option
+            c.umount(mnt)
 
 
 cluster.main()

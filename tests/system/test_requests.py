@@ -17,7 +17,7 @@ def write(path: str) -> None:
 # With two targets; each step works on what those before it left.
 STEPS: list[tuple[str, typing.Callable[[str], object], int]] = [
     ('create', lambda p: os.close(os.open(p + '.empty', os.O_CREAT | os.O_WRONLY)), 2),
-    ('create and write', lambda p: write(p + '.new'), 3),
+    ('create and write', lambda p: write(p + '.new'), 5),
     ('rename what was just written', lambda p: os.rename(p + '.new', p + '.old'), 5),
     ('chmod', lambda p: os.chmod(p + '.old', 0o600), 4),
     ('set times', lambda p: os.utime(p + '.old', (1, 2)), 4),

@@ -102,6 +102,8 @@ options_one_by_one(void **state)
 	assert_int_equal(parse("/mnt -o ro,multi_user,noexec,nosuid,allow_other", &a), 0);
 	assert_true(a.read_only && a.multi_user && a.allow_other);
 	assert_string_equal(a.fuse_opts, ",noexec,nosuid");
+	assert_int_equal(parse("/mnt -o fsname=tank/home,nodev", &a), 0);
+	assert_string_equal(a.fuse_opts, ",fsname=tank/home,nodev");
 	assert_int_equal(parse("--help", &a), 0);
 	assert_true(a.show_help);
 	assert_int_equal(parse("-v", &a), 0);
@@ -112,9 +114,23 @@ static void
 options_refused(void **state)
 {
 	static const char *const lines[] = {
-	    "", "--pool p --container c", "/mnt p c d", "--container c /mnt", "--path /x --pool p /mnt",
-	    "--nonsense /mnt", "-m", "-t 0 /mnt", "-t x /mnt", "-t 99999 /mnt", "-e -1 /mnt", "--pool= /mnt",
-	    "/mnt -o bogus", "/mnt -o pool=", "-G a-system-name-that-is-too-long /mnt",
+		"",
+		"--pool p --container c",
+		"/mnt p c d",
+		"--container c /mnt",
+		"--path /x --pool p /mnt",
+		"--nonsense /mnt",
+		"-m",
+		"-t 0 /mnt",
+		"-t x /mnt",
+		"-t 99999 /mnt",
+		"-e -1 /mnt",
+		"--pool= /mnt",
+		"/mnt -o bogus",
+		"/mnt -o pool=",
+		"-G a-system-name-that-is-too-long /mnt",
+		"/mnt -o fsname=",
+		"/mnt -o fsname=a\\,nodev",
 	};
 	struct dfuse_args a;
 
