@@ -76,6 +76,7 @@ struct dfuse_tell {
 	struct dfuse_inode *inode;
 	struct stat         st;
 	daos_epoch_t        seen;
+	off_t               believed; /* the kernel's size when @st was taken */
 	bool                resize;
 	_Atomic bool        found; /* the thread's lookup came to us: it opened this file, and no other of that name */
 };
@@ -351,7 +352,7 @@ int dfuse_self_call(int (*fn)(void *arg), void *arg);
 bool dfuse_tell_is_self(struct dfuse *d, pid_t pid);
 /** Answer its requests; false: it is another's. */
 bool dfuse_tell_lookup(fuse_req_t req, fuse_ino_t parent, const char *name);
-bool dfuse_tell_setattr(fuse_req_t req);
+bool dfuse_tell_setattr(fuse_req_t req, int to_set);
 /** Its data has changed just now, or may have; @bytes were stored. */
 void dfuse_file_wrote(struct dfuse_inode *inode, uint64_t bytes);
 /** How long the kernel believes a file to be. */

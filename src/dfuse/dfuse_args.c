@@ -172,6 +172,9 @@ mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t e
 			return EINVAL;
 		}
 		snprintf(a->fuse_opts + used, sizeof(a->fuse_opts) - used, ",%.*s", (int)len, opt);
+	} else if (is_word(opt, len, "remount")) {
+		snprintf(err, err_bytes, "the kernel remounts without dfuse: add -i, as in `mount -i -o remount,ro DIR`");
+		return EINVAL;
 	} else {
 		snprintf(err, err_bytes, "mount option %.*s is not known; see dfuse --help", (int)len, opt);
 		return EINVAL;

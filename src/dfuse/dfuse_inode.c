@@ -14,6 +14,8 @@
 #include "platform/platform.h"
 
 #define DAY_SEC 86400
+/* The kernel's clock for files moves in ticks: by it a file is written before it was made. */
+#define KERNEL_LAG_NS 20000000
 
 int
 dfuse_errno(int err)
@@ -459,8 +461,13 @@ dfuse_inode_stat(struct dfuse_inode *inode, struct stat *ret_st)
 static bool
 atime_is_due(const struct dfuse_inode *inode, const struct stat *st, struct timespec now)
 {
+	struct timespec changed = st->st_ctim;
+
+	changed.tv_nsec += KERNEL_LAG_NS;
+	if (changed.tv_nsec >= (long)NSEC_PER_SEC)
+		changed = (struct timespec){changed.tv_sec + (changed.tv_sec < INT64_MAX), changed.tv_nsec - (long)NSEC_PER_SEC};
 	return st->st_atim.tv_sec <= now.tv_sec - DAY_SEC ||
-	       (!dfs_is_later(&st->st_atim, &st->st_ctim) && dfs_is_later(&st->st_ctim, &inode->read_ctime));
+	       (!dfs_is_later(&st->st_atim, &changed) && dfs_is_later(&st->st_ctim, &inode->read_ctime));
 }
 
 MAY_YIELD void
@@ -468,6 +475,7 @@ dfuse_inode_accessed(struct dfuse *d, struct dfuse_inode *inode, int flags)
 {
 	struct timespec now;
 	struct stat     st;
+	bool            is_due;
 
 	if (!d->args.atime || inode->cont == NULL || inode->cont->read_only || (flags & O_NOATIME) ||
 	    (flags & O_ACCMODE) == O_WRONLY)
@@ -475,13 +483,16 @@ dfuse_inode_accessed(struct dfuse *d, struct dfuse_inode *inode, int flags)
 	now = dfs_now();
 	ult_rwlock_wrlock(&inode->lock);
 	dfuse_inode_known(inode, &st);
-	if (atime_is_due(inode, &st, now) && !(S_ISDIR(st.st_mode) && d->args.no_dir_atime)) {
+	is_due = atime_is_due(inode, &st, now) && !(S_ISDIR(st.st_mode) && d->args.no_dir_atime);
+	if (is_due) {
 		if (!inode->gone_set)
 			(void)!dfs_accessed(inode->cont->dfs, inode->obj, now); /* no reason for a read to fail */
 		inode->st.st_atim = now;
 		inode->read_ctime = st.st_ctim;
 	}
 	ult_rwlock_unlock(&inode->lock);
+	if (is_due) /* the kernel asks again only after reads that came here */
+		dfuse_attrs_drop(d, inode);
 }
 
 /* ---- opening, closing, losing the name ---- */
@@ -496,7 +507,7 @@ count_open(struct dfuse_inode *inode, uint64_t fh, int by)
 	inode->cached_nr += (uint32_t)by;
 	inode->pages_passed &= by < 0; /* the kernel forgot them when it opened */
 	if (fh & DFUSE_FH_WRITES)
-		inode->wb_writer_nr += (uint32_t)by;
+		__atomic_fetch_add(&inode->wb_writer_nr, (uint32_t)by, __ATOMIC_RELAXED);
 }
 
 MAY_YIELD int

@@ -242,7 +242,7 @@ dfuse_op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 	struct stat         st    = *attr;
 	int                 flags = set_flags(to_set), rc;
 
-	if (UNLIKELY(dfuse_tell_setattr(req)))
+	if (UNLIKELY(dfuse_tell_setattr(req, to_set)))
 		return;
 	dfuse_mark_set(dfuse_of(req), inode);
 	if (to_set & FUSE_SET_ATTR_MTIME_NOW)

@@ -15,6 +15,7 @@
  *   4. Few wait at once, so that the helper's requests find a place among those under way.
  *   5. Who uses our own mount does not have the device open. When dfuse is killed, the kernel ends the requests that wait only
  *      once that is closed, and it is closed only once they have ended.
+ *   6. A size is not told if programs have changed it since it was taken: it would undo what they did.
  */
 #include "dfuse/dfuse.h"
 
@@ -58,14 +59,27 @@ dfuse_tell_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 	return true;
 }
 
+/** Invariants 3 and 6. The kernel holds the file's lock: no call that changes its size is under way. */
+static bool
+resize_now(struct dfuse_tell *t)
+{
+	if (__atomic_load_n(&t->inode->wb_writer_nr, __ATOMIC_RELAXED) > 0 && !t->inode->cut_by_others)
+		return false;
+	return __atomic_compare_exchange_n(&t->inode->kernel_size, &t->believed, t->st.st_size, false, __ATOMIC_RELAXED,
+					   __ATOMIC_RELAXED);
+}
+
 bool
-dfuse_tell_setattr(fuse_req_t req)
+dfuse_tell_setattr(fuse_req_t req, int to_set)
 {
 	struct dfuse *d = dfuse_of(req);
 
 	if (!dfuse_tell_is_self(d, fuse_req_ctx(req)->pid))
 		return false;
-	fuse_reply_attr(req, &d->tell.st, 0);
+	if ((to_set & FUSE_SET_ATTR_SIZE) && !resize_now(&d->tell))
+		fuse_reply_err(req, EAGAIN);
+	else
+		fuse_reply_attr(req, &d->tell.st, 0);
 	return true;
 }
 
@@ -155,9 +169,10 @@ tell_prepare(struct dfuse *d, struct dfuse_inode *inode)
 	behind = !inode->gone_set && dfuse_inode_is_behind(inode);
 	if (behind) {
 		t->inode = inode;
+		t->believed = dfuse_file_size(inode);
 		dfuse_inode_known(inode, &t->st);
 		t->seen = inode->seen_at;
-		t->resize = inode->cut_by_others || inode->kernel_size != t->st.st_size;
+		t->resize = inode->cut_by_others || t->believed != t->st.st_size;
 		inode->time_passed = false; /* what is written from here on is told the next time */
 	}
 	ult_rwlock_unlock(&inode->lock);
@@ -169,7 +184,6 @@ tell_done(struct dfuse_inode *inode, const struct dfuse_tell *t)
 {
 	ult_rwlock_wrlock(&inode->lock);
 	inode->pages_at = MAX_OF(inode->pages_at, t->seen);
-	inode->kernel_size = t->st.st_size;
 	inode->kernel_mtime = t->st.st_mtim;
 	ult_rwlock_unlock(&inode->lock);
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """With write-back the kernel has sizes and times of its own. What programs have seen of them is what is stored, and stays."""
-import contextlib, mmap, os, pathlib
+import concurrent.futures, contextlib, mmap, os, pathlib, subprocess
 import cluster
 from cluster import Cluster, wait_until
 
@@ -138,6 +138,40 @@ def a_time_that_others_set_is_seen_where_it_was_written():
                 os.utime(mnt / name, (5, 6))
             assert (os.fstat(file.fileno()).st_mtime, os.fstat(directory).st_mtime) == (6, 6)
             os.close(directory)
+
+
+@cluster.test
+def a_file_that_grows_past_the_cache_never_seems_shorter():
+    """Each stat makes dfuse tell the kernel a time and a size, while the next write is under way."""
+    def grow(fd):
+        block = mmap.mmap(-1, 4096)
+        for end in range(4096, 3000 * 4096, 4096):
+            os.write(fd, block)
+            written[0] = end
+
+    with mounts() as (mnt, _), concurrent.futures.ThreadPoolExecutor() as pool:
+        for flag in (os.O_DIRECT, os.O_APPEND):
+            fd, written, short = os.open(mnt / str(flag), os.O_WRONLY | os.O_CREAT | flag), [0], 0
+            writer = pool.submit(grow, fd)
+            while not writer.done():
+                short += written[0] > os.fstat(fd).st_size
+            writer.result()
+            os.close(fd)
+            assert short == 0, short
+
+
+@cluster.test
+def reading_from_the_cache_shows_its_access_time_at_once():
+    def access_time(path):
+        return subprocess.check_output(['stat', '-c', '%.9X', path])  # asks for that alone
+
+    with mounts('-o', 'relatime') as (mnt, _):
+        for name in range(10):
+            path = mnt / str(name)
+            write(path)
+            made = access_time(path)
+            path.read_bytes()
+            assert access_time(path) > made, name
 
 
 cluster.main()

@@ -127,6 +127,7 @@ options_refused(void **state)
 		"-e -1 /mnt",
 		"--pool= /mnt",
 		"/mnt -o bogus",
+		"/mnt -o remount,ro",
 		"/mnt -o pool=",
 		"-G a-system-name-that-is-too-long /mnt",
 		"/mnt -o fsname=",
