@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * Times of a caller that holds writes back. It has shown programs when they wrote; the epoch of the write is later, and would
- * stand for that (dfs_stat.c). So its time is recorded beside the epoch of its own last write: what others wrote since still counts.
+ * stand for that (dfs_stat.c). So its time is recorded beside the epoch of its own last write: what others wrote since counts.
  */
 #include "dfs/dfs_lease.h"
 

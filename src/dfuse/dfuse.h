@@ -153,6 +153,7 @@ struct dfuse_inode {
 	off_t               kernel_size; /* with write-back the kernel goes by what it was told first, */
 	struct timespec     kernel_mtime; /* and by its own writes */
 	struct dfs_times         told;         /* what it last said were its times */
+	struct timespec          open_ctime;   /* when it was opened for writing: others may have seen that */
 	_Atomic bool             told_due;     /* they are to be stored for what was written */
 	daos_epoch_t             seen_at;      /* newest change of its data, as last asked for */
 	daos_epoch_t             pages_at;     /* the kernel's pages have all changes up to this one, and our own */
@@ -308,6 +309,8 @@ MAY_YIELD void dfuse_subdirs_changed(struct dfuse_inode *dir, int by, uint64_t b
 void dfuse_times_changed(struct dfuse *d, struct dfuse_inode *inode);
 /** Of a request to set attributes. True: it only tells the kernel's times, and @st is its answer. */
 MAY_YIELD bool dfuse_times_take(struct dfuse *d, struct dfuse_inode *inode, int to_set, bool is_open, struct stat *st);
+/** A program has opened it, and it was there before. */
+MAY_YIELD void dfuse_times_open(struct dfuse_inode *inode, uint64_t fh);
 /** A program closes it. */
 MAY_YIELD void dfuse_times_settle(struct dfuse_inode *inode);
 

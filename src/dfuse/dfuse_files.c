@@ -51,6 +51,8 @@ open_file(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, struct fuse_fil
 		rc = dfuse_pages_open(d, inode, pid, true, fi);
 	if (rc == 0)
 		rc = dfuse_file_open(d, inode, pid, fi->fh);
+	if (rc == 0)
+		dfuse_times_open(inode, fi->fh);
 	if (rc == 0 && fi->keep_cache) /* reads may not come here */
 		dfuse_inode_accessed(d, inode, fi->flags);
 	if (rc == 0 && (fi->flags & O_TRUNC)) {

@@ -4,7 +4,8 @@
  * them:
  *
  *   - when it has written pages. These times are stored, or they would change by themselves once it forgets the file. That is
- *     free under a lease. Else it waits for close, so that an fsync stays one durable write;
+ *     free under a lease. Else it waits for close, so that an fsync stays one durable write. But the kernel's clock moves in
+ *     ticks: a time that is no later than the one the file was opened with would hide the change, so the write's own is left;
  *
  *   - after a change of names or extended attributes. That has stored a time of change, a moment earlier, which is corrected only
  *     if it is free. The time of modification is left: others may have written since the kernel learnt it.
@@ -47,7 +48,8 @@ is_time_of_write(struct dfuse_inode *inode, const struct timespec *mtime)
 static bool
 told_counts(const struct dfuse_inode *inode)
 {
-	return !inode->time_passed && !inode->gone_set && dfs_is_same_time(&inode->told.mtime, &inode->kernel_mtime);
+	return !inode->time_passed && !inode->gone_set && dfs_is_same_time(&inode->told.mtime, &inode->kernel_mtime) &&
+	       dfs_is_later(&inode->told.mtime, &inode->open_ctime);
 }
 
 /** No epoch so far stands for its time any more. */
@@ -81,6 +83,21 @@ change_told(struct dfuse_inode *inode, const struct dfs_times *times)
 }
 
 /* ---- requests ---- */
+
+MAY_YIELD void
+dfuse_times_open(struct dfuse_inode *inode, uint64_t fh)
+{
+	struct stat st;
+
+	if (!(fh & DFUSE_FH_WRITES))
+		return;
+	ult_rwlock_wrlock(&inode->lock);
+	if (inode->wb_writer_nr == 1) {
+		dfuse_inode_known(inode, &st);
+		inode->open_ctime = st.st_ctim;
+	}
+	ult_rwlock_unlock(&inode->lock);
+}
 
 MAY_YIELD bool
 dfuse_times_take(struct dfuse *d, struct dfuse_inode *inode, int to_set, bool is_open, struct stat *st)

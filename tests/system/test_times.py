@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """With write-back the kernel has sizes and times of its own. What programs have seen of them is what is stored, and stays."""
-import concurrent.futures, contextlib, mmap, os, pathlib, subprocess
+import concurrent.futures, contextlib, mmap, os, pathlib, subprocess, time
 import cluster
 from cluster import Cluster, wait_until
 
 cluster.isolate()
 cluster.leases = True
 LARGE = 3 << 20
+CLOCK_REALTIME_COARSE = 5
 
 
 @contextlib.contextmanager
@@ -30,8 +31,15 @@ def write_twice(path):
     write(path, before_close=lambda fd: (os.fsync(fd), os.write(fd, b'more'), os.fsync(fd)))
 
 
+def next_tick():
+    """The kernel's clock for files passes this moment."""
+    now = time.time_ns()
+    wait_until('the clock ticks', lambda: time.clock_gettime_ns(CLOCK_REALTIME_COARSE) > now)
+
+
 def write_mapped(path):
     write(path)
+    next_tick()
     with open(path, 'r+b') as file, mmap.mmap(file.fileno(), 0) as memory:
         memory[:4] = b'more'
 
@@ -69,6 +77,7 @@ def times_stay(*options):
             (plain / top).mkdir()
         for name in CHANGES | LATE_CHANGES:
             write(plain / 'old' / name)
+        next_tick()
         seen = {}
         for top in ('new', 'old'):
             for name, change in (CHANGES | LATE_CHANGES).items():
