@@ -4,6 +4,7 @@
  * directories that all share, and reads those of others. Each directory has one more file, which all of its workers replace. Who
  * reads gets a whole version, and none older than the last one that was synced; without faults, than the last one that was written.
  * Now and then a worker gives a directory of its own a new mode and time, or removes it; what it has synced it finds again.
+ * It does the same to a file that stays, whose extended attribute must stay, too.
  */
 #include "sim.h"
 
@@ -26,7 +27,7 @@
 static struct versions {
 	uint32_t begun, written, synced;
 	uint32_t reader_nr; /* that have opened one: it is destroyed when there is none */
-} files[COMMON + 2];
+} files[COMMON + 2], stones[WORKER_MAX];
 /** Of the common files' recent versions: the newest one that had begun when it was written; 0: it may yet be. */
 static uint32_t written_at[2][RECENT_NR];
 static bool     created;
@@ -291,6 +292,66 @@ nest_change(struct mount *m)
 	return err;
 }
 
+/* ---- a worker's file that stays ---- */
+
+/** Its time counts the changes, and its mode follows that. */
+static int
+stone_check(struct mount *m, uint32_t id, const char *name, dfs_obj_t **ret_obj)
+{
+	struct versions before = stones[id];
+	daos_size_t     bytes = 0;
+	struct stat     st;
+	int             err = dfs_lookup_rel(m->dfs, m->dirs[id % 2], name, O_RDWR, ret_obj, NULL, &st);
+
+	if (err != 0 || before.synced == 0)
+		return err;
+	SIM_CHECK(st.st_mtime >= (sim.fault_nr == 0 ? before.written : before.synced) && st.st_mtime <= stones[id].begun &&
+			  (st.st_mode & 0777) == (0700 | st.st_mtime % 0100),
+		  "%s has mode %o and time %ld: %u was synced, %u set", name, st.st_mode, (long)st.st_mtime, before.synced,
+		  before.written);
+	if (psim_below(4) == 0)
+		SIM_CHECK(dfs_getxattr(m->dfs, *ret_obj, "user.kind", NULL, &bytes) != ENODATA, "%s has lost its attribute", name);
+	return 0;
+}
+
+static int
+stone_mark(struct mount *m, dfs_obj_t *obj, struct versions *stone)
+{
+	uint32_t    version = ++stone->begun;
+	struct stat st = {.st_mode = 0700 | version % 0100, .st_mtime = version};
+	int         err = stone->synced == 0 ? dfs_setxattr(m->dfs, obj, "user.kind", "stone", 5, 0) : 0;
+
+	if (err == 0)
+		err = dfs_osetattr(m->dfs, obj, &st, DFS_SET_ATTR_MODE | DFS_SET_ATTR_MTIME);
+	if (err == 0)
+		stone->written = version;
+	if (err == 0 && psim_below(2) == 0 && (err = dfs_obj_sync(obj)) == 0)
+		stone->synced = version;
+	return err;
+}
+
+static int
+stone_step(struct mount *m, uint32_t id)
+{
+	bool       is_own = id == m->w->id;
+	dfs_obj_t *obj;
+	char       name[16];
+	int        err;
+
+	snprintf(name, sizeof(name), "stone%u", id);
+	if (is_own)
+		dfs_lease_want(m->dirs[id % 2]);
+	err = stone_check(m, id, name, &obj);
+	if (err == ENOENT && is_own && stones[id].synced == 0)
+		err = dfs_open(m->dfs, m->dirs[id % 2], name, S_IFREG | 0644, O_CREAT | O_RDWR, OC_UNKNOWN, 4096, NULL, &obj);
+	if (err != 0)
+		return err;
+	if (is_own)
+		err = stone_mark(m, obj, &stones[id]);
+	(void)dfs_release(obj);
+	return err;
+}
+
 /* ---- lives ---- */
 
 static int
@@ -332,7 +393,7 @@ mount_open(struct mount *m)
 static void
 step(struct mount *m)
 {
-	uint32_t kind = psim_below(40), id = psim_below(4) == 0 ? COMMON + m->w->id % 2 : m->w->id;
+	uint32_t kind = psim_below(45), id = psim_below(4) == 0 ? COMMON + m->w->id % 2 : m->w->id;
 
 	if (kind == 0) {
 		file_check(m, psim_below(2 * sim.opts.client_nr));
@@ -340,6 +401,9 @@ step(struct mount *m)
 		file_check(m, id);
 	} else if (kind == 6) {
 		psim_sleep_ns(psim_below(8 * SIM_SEC)); /* another one has the directory to himself */
+	} else if (kind >= 40) {
+		sim_call_begin(m->w, "changing attributes");
+		(void)call_end(m->w, stone_step(m, psim_below(8) == 0 ? psim_below(2 * sim.opts.client_nr) : m->w->id), ENOENT);
 	} else if (kind > 36) {
 		sim_call_begin(m->w, "changing a directory");
 		(void)call_end(m->w, nest_change(m), sim.fault_nr > 0 ? ENOENT : 0);

@@ -248,6 +248,17 @@ dirs_guard(const struct sending *s)
 }
 
 static int
+name_store(const struct sending *s, const struct kept_name *name)
+{
+	int err;
+
+	if (name->fields != 0)
+		return dfs_entry_change_tx(s->oh, s->th, name->text, name->fields, &name->entry);
+	err = name->had ? dfs_entry_remove(s->oh, s->th, name->text) : 0;
+	return err == 0 && name->state == KEPT_THERE ? dfs_entry_insert_tx(s->oh, s->th, name->text, &name->entry) : err;
+}
+
+static int
 names_try(struct sending *s)
 {
 	const struct kept_name *name;
@@ -258,12 +269,9 @@ names_try(struct sending *s)
 	rc = names_guard(s);
 	if (rc == 0)
 		rc = dirs_guard(s);
-	d_list_for_each(name, &s->dir->batch, link) {
-		if (rc == 0 && err == 0 && name->had)
-			err = dfs_entry_remove(s->oh, s->th, name->text);
-		if (rc == 0 && err == 0 && name->state == KEPT_THERE)
-			err = dfs_entry_insert_tx(s->oh, s->th, name->text, &name->entry);
-	}
+	d_list_for_each(name, &s->dir->batch, link)
+		if (rc == 0 && err == 0)
+			err = name_store(s, name);
 	if (rc == 0)
 		rc = err != 0 ? daos_errno2der(err) : daos_tx_commit(s->th, NULL);
 	if ((rc == 0 || rc == -DER_ALREADY) && daos_tx_hdl2epoch(s->th, &s->epoch) != 0)

@@ -153,8 +153,9 @@ dfs_quiet_update(daos_handle_t parent_oh, uint64_t conds, d_iov_t *dkey, unsigne
 	return client_run(dc_obj_update_quiet_task, &args, sizeof(args), NULL);
 }
 
-int
-dfs_entry_change_tx(daos_handle_t oh, daos_handle_t th, const char *name, uint32_t fields, const struct dfs_entry *entry)
+/** @param args  where, and in which transaction */
+static int
+entry_change(daos_obj_update_t args, bool quiet, const char *name, uint32_t fields, const struct dfs_entry *entry)
 {
 	uint8_t     bytes[DFS_INODE_BYTES];
 	daos_recx_t recxs[DFS_F_NR];
@@ -169,9 +170,24 @@ dfs_entry_change_tx(daos_handle_t oh, daos_handle_t th, const char *name, uint32
 	inode_iod(&iod, recxs);
 	iod.iod_nr = dfs_fields_extents(fields, bytes, recxs, iovs);
 	sgl.sg_nr = iod.iod_nr;
-	if (daos_handle_is_valid(th))
-		return daos_der2errno(daos_obj_update(oh, th, DAOS_COND_AKEY_UPDATE, &dkey, 1, &iod, &sgl, NULL));
-	return daos_der2errno(dfs_quiet_update(oh, DAOS_COND_AKEY_UPDATE, &dkey, 1, &iod, &sgl));
+	args.flags = DAOS_COND_AKEY_UPDATE;
+	args.dkey = &dkey;
+	args.nr = 1;
+	args.iods = &iod;
+	args.sgls = &sgl;
+	return daos_der2errno(client_run(quiet ? dc_obj_update_quiet_task : dc_obj_update_task, &args, sizeof(args), NULL));
+}
+
+int
+dfs_entry_change_tx(daos_handle_t oh, daos_handle_t th, const char *name, uint32_t fields, const struct dfs_entry *entry)
+{
+	return entry_change((daos_obj_update_t){.oh = oh, .th = th}, true, name, fields, entry);
+}
+
+int
+dfs_row_change(const struct dfs_row *row, daos_handle_t th, uint32_t fields, const struct dfs_entry *entry)
+{
+	return entry_change((daos_obj_update_t){.oh = row->oh, .th = th}, false, row->key, fields, entry);
 }
 
 int

@@ -134,7 +134,7 @@ int dfs_entry_insert_with(daos_handle_t parent_oh, const char *name, const struc
 /** Change the fields of @fields (DFS_FIELD_* bits). ENOENT, also of a pointer */
 int dfs_entry_change(daos_handle_t parent_oh, const char *name, uint32_t fields,
 		     const struct dfs_entry *entry) MUST_CHECK;
-/** The same in a transaction, where it counts as a change of the object: for tables. */
+/** The same in a transaction. */
 int dfs_entry_change_tx(daos_handle_t oh, daos_handle_t th, const char *name, uint32_t fields,
 			const struct dfs_entry *entry) MUST_CHECK;
 /** As daos_obj_update() of what is in an entry: the directory's time of modification stays. Returns a DER. */
@@ -165,6 +165,8 @@ struct dfs_row {
 	daos_handle_t oh;
 	char          key[18];
 };
+/** As dfs_entry_change_tx(), but it counts as a change of the table. */
+int dfs_row_change(const struct dfs_row *row, daos_handle_t th, uint32_t fields, const struct dfs_entry *entry) MUST_CHECK;
 /** What rows are about: the first letter of their keys. */
 enum dfs_row_kind {
 	DFS_ROW_ENTRY = 'e',  /**< by inode number */

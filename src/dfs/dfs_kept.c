@@ -290,6 +290,7 @@ kept_name_settle(struct dfs_leases *ls, struct kept_name *name)
 	ls->debt_nr -= !d_list_empty(&name->link);
 	d_list_del(&name->link);
 	name->in_batch = false;
+	name->fields = 0;
 	if (name->state == KEPT_MISSING && name->dir->complete)
 		name_free(ls, name);
 }

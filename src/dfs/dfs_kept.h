@@ -79,8 +79,9 @@ struct kept_name {
 	enum kept_state    state;
 	struct dfs_entry   entry; /**< owns its value */
 	bool               in_batch;
-	bool               plain; /**< it has no extended attributes */
-	bool               had;   /**< of a change: the engines have an entry, this one: */
+	bool               plain;  /**< it has no extended attributes */
+	uint32_t           fields; /**< of a change: only these are sent; 0: all of it */
+	bool               had;    /**< of a change: the engines have an entry, this one: */
 	bool               had_dir;
 	daos_obj_id_t      had_oid;
 	struct timespec    had_ctime;

@@ -41,7 +41,7 @@ name_send(struct dfs_leases *ls, daos_obj_id_t oid, const char *text)
 
 /** Ask the engines, and remember their answer if nothing can have come between (invariant 6). */
 static int
-name_load(struct dfs_leases *ls, dfs_obj_t *parent, struct kept_dir *dir, const char *text, struct dfs_entry *ret_entry)
+name_load(struct dfs_leases *ls, daos_handle_t oh, struct kept_dir *dir, const char *text, struct dfs_entry *ret_entry)
 {
 	const struct kept_slot *slot = kept_slot(ls, dir->oid);
 	uint32_t                turn = slot->turn;
@@ -50,7 +50,7 @@ name_load(struct dfs_leases *ls, dfs_obj_t *parent, struct kept_dir *dir, const 
 
 	dir->refs++;
 	kept_unlock(ls);
-	rc = dfs_entry_fetch(parent->oh, text, true, ret_entry);
+	rc = dfs_entry_fetch(oh, text, true, ret_entry);
 	kept_lock(ls);
 	name = (rc == 0 || rc == ENOENT) && slot->turn == turn && slot->call_nr == 0 && kept_is_valid(dir)
 		       ? kept_name_get(ls, dir, text)
@@ -88,7 +88,7 @@ dfs_kept_fetch(dfs_obj_t *parent, const char *text, bool value, struct dfs_entry
 		kept_unlock(ls);
 		return rc != 0 ? rc : dfs_entry_fetch(parent->oh, text, value, ret_entry);
 	}
-	rc = is_known(dir, name) ? entry_copy(name, value, ret_entry) : name_load(ls, parent, dir, text, ret_entry);
+	rc = is_known(dir, name) ? entry_copy(name, value, ret_entry) : name_load(ls, parent->oh, dir, text, ret_entry);
 	kept_unlock(ls);
 	if (rc == 0 && !value) {
 		free(ret_entry->value);
@@ -124,6 +124,25 @@ dfs_kept_entry(dfs_obj_t *obj, struct dfs_entry *ret_entry, bool *ret_plain)
 	*ret_plain = name != NULL && name->plain;
 	kept_unlock(ls);
 	return rc;
+}
+
+void
+dfs_kept_learn(dfs_obj_t *obj)
+{
+	struct dfs_leases *ls = obj->dfs->leases;
+	struct dfs_entry   entry;
+	struct kept_dir   *dir;
+	daos_handle_t      oh;
+
+	if (ls == NULL || obj->in_table || dfs_parent_open(obj->dfs, obj, false, &oh) != 0)
+		return;
+	kept_lock(ls);
+	dir = kept_dir_find(ls, obj->parent_oid);
+	if (kept_takes_changes(ls, dir) && !is_known(dir, kept_name_find(dir, obj->name)) &&
+	    name_load(ls, oh, dir, obj->name, &entry) == 0)
+		free(entry.value);
+	kept_unlock(ls);
+	(void)daos_obj_close(oh, NULL);
 }
 
 struct listing {
@@ -176,7 +195,7 @@ name_to_change(struct dfs_leases *ls, dfs_obj_t *parent, const char *text, bool 
 	struct dfs_entry  entry;
 
 	if (may_ask && kept_takes_changes(ls, dir) && !is_known(dir, kept_name_find(dir, text))) {
-		if (name_load(ls, parent, dir, text, &entry) == 0)
+		if (name_load(ls, parent->oh, dir, text, &entry) == 0)
 			free(entry.value);
 		dir = kept_dir_find(ls, parent->oid);
 	}
@@ -184,9 +203,9 @@ name_to_change(struct dfs_leases *ls, dfs_obj_t *parent, const char *text, bool 
 	return name == NULL || name->state == KEPT_UNKNOWN || name->in_batch ? NULL : name;
 }
 
-/** Before its entry changes. The batch will move the time of its directory, which is then stored again. */
+/** Before @fields of its entry change. With 0 it is replaced: that moves the time of its directory, which is then stored again. */
 static void
-name_amend(struct dfs_leases *ls, struct kept_name *name, size_t value_bytes)
+name_amend(struct dfs_leases *ls, struct kept_name *name, uint32_t fields, size_t value_bytes)
 {
 	struct kept_dir *dir = name->dir;
 
@@ -200,7 +219,8 @@ name_amend(struct dfs_leases *ls, struct kept_name *name, size_t value_bytes)
 	}
 	ls->changed_ns = dir->lease->used_ns;
 	dir->weight += 1 + (uint32_t)(value_bytes / WEIGHT_BYTES);
-	dir->time_due = true;
+	name->fields = fields;
+	dir->time_due |= fields == 0;
 	kept_dir_queue(ls, dir, dir->weight >= 2 * KEPT_WEIGHT);
 }
 
@@ -210,7 +230,7 @@ name_touch(struct dfs_leases *ls, dfs_obj_t *parent, struct kept_name *name, siz
 {
 	struct kept_dir *dir = name->dir;
 
-	name_amend(ls, name, value_bytes);
+	name_amend(ls, name, 0, value_bytes);
 	dir->mtime = kept_now(parent);
 	dir->touched = dir->knows_time = true;
 	dir->time_set = false;
@@ -386,13 +406,26 @@ dfs_kept_rename(dfs_obj_t *parent, const char *text, const char *new_text, daos_
 
 /* ---- attributes ---- */
 
-/** An entry that was sent is sent again as a whole, if memory has all of it, and the time of its directory. */
 static bool
 may_amend(const struct dfs_leases *ls, const struct kept_name *name)
 {
 	if (name == NULL || name->in_batch || name->dir->lease->ending)
 		return false;
-	return !d_list_empty(&name->link) || (name->plain && name->dir->knows_time && kept_takes_changes(ls, name->dir));
+	return !d_list_empty(&name->link) || kept_takes_changes(ls, name->dir);
+}
+
+/** If memory has all of it, and the time of its directory: after a change of fields the next batches must compare their names. */
+static bool
+is_sent_whole(const struct kept_name *name)
+{
+	return name->plain && name->dir->knows_time;
+}
+
+static uint32_t
+fields_of(const struct dfs_entry *entry, enum dfs_kept_time how)
+{
+	return DFS_FIELD(MODE) | DFS_FIELD(UID) | DFS_FIELD(GID) | DFS_FIELDS_CTIME | (entry->has_atime ? DFS_FIELDS_ATIME : 0) |
+	       (how != DFS_KEPT_NO_TIME ? DFS_FIELDS_MTIME : 0);
 }
 
 /** That of a directory with changes follows its last batch. False: not in memory. */
@@ -438,7 +471,10 @@ dfs_kept_change(dfs_obj_t *obj, const struct dfs_entry *entry, enum dfs_kept_tim
 		kept_dir_turn(ls, name->dir);
 	if (may_amend(ls, name) && (how == DFS_KEPT_NO_TIME || name_time_set(ls, name, entry, how))) {
 		if (d_list_empty(&name->link))
-			name_amend(ls, name, name->entry.value == NULL ? 0 : name->entry.size);
+			name_amend(ls, name, is_sent_whole(name) ? 0 : fields_of(entry, how),
+				   name->entry.value == NULL ? 0 : name->entry.size);
+		else if (name->fields != 0)
+			name->fields |= fields_of(entry, how);
 		name->entry.mode = entry->mode;
 		name->entry.uid = entry->uid;
 		name->entry.gid = entry->gid;

@@ -133,7 +133,7 @@ count_names(dfs_t *dfs, daos_handle_t th, daos_obj_id_t oid, int by, struct dfs_
 		if (ret_entry->link_nr == 0)
 			rc = dfs_entry_remove(row.oh, th, row.key);
 		else
-			rc = dfs_entry_change_tx(row.oh, th, row.key, DFS_FIELD(LINK_NR) | DFS_FIELDS_CTIME, ret_entry);
+			rc = dfs_row_change(&row, th, DFS_FIELD(LINK_NR) | DFS_FIELDS_CTIME, ret_entry);
 	}
 	dfs_row_close(&row);
 	return rc;

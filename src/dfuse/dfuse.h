@@ -150,6 +150,7 @@ struct dfuse_inode {
 	struct timespec          read_ctime;  /* its time of change when reading last set the access time */
 	struct dfuse_missing missing;    /* of a directory */
 	struct dfuse_subdirs     subdirs;
+	_Atomic uint64_t         child_set_ns; /* when attributes of something in it were set last */
 	off_t               kernel_size; /* with write-back the kernel goes by what it was told first, */
 	struct timespec     kernel_mtime; /* and by its own writes */
 	struct dfs_times         told;         /* what it last said were its times */
@@ -242,6 +243,8 @@ int dfuse_leases_init(const struct dfuse *d, struct dfuse_cont *cont) MUST_CHECK
 MAY_YIELD void dfuse_leases_stop(struct dfuse *d);
 /** A name of it is about to change. */
 MAY_YIELD void dfuse_lease_want(struct dfuse_inode *dir);
+/** A program is about to change its attributes. */
+MAY_YIELD void dfuse_lease_want_above(struct dfuse *d, struct dfuse_inode *inode);
 /** dfs_obj_sync(), dfs_obj_publish() */
 MAY_YIELD int  dfuse_inode_sync(struct dfuse_inode *inode) MUST_CHECK;
 MAY_YIELD int  dfuse_inode_publish(struct dfuse_inode *inode) MUST_CHECK;
@@ -471,7 +474,9 @@ void  dfuse_io_arrived(struct dfuse *d, void *message, size_t bytes);
 /** Serve until the mount ends. Returns an errno. */
 MAY_YIELD int dfuse_loop(struct dfuse *d) MUST_CHECK;
 /** A change of owner or data takes set-user-ID and set-group-ID bits away. */
-MAY_YIELD void dfuse_priv_kill(struct dfuse *d, struct dfuse_inode *inode);
+MAY_YIELD void dfuse_priv_kill(struct dfuse *d, struct dfuse_inode *inode, const struct fuse_ctx *who);
+/** Only root and the file's group keep the set-group-ID bit when they change it. */
+MAY_YIELD bool dfuse_loses_sgid(const struct fuse_ctx *who, const struct stat *st);
 
 /** Mount, tell @ready, serve until the mount ends. Returns an exit status. */
 MAY_YIELD int dfuse_serve(struct dfuse *d, void (*ready)(void *arg), void *arg) MUST_CHECK;

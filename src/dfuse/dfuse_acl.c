@@ -4,36 +4,6 @@
 
 #include "dfs/dfs_acl.h"
 
-struct membership {
-	fuse_req_t req;
-	gid_t      gid;
-};
-
-/** Reads /proc: not on a worker. */
-static int
-is_member_run(void *arg)
-{
-	const struct membership *m = arg;
-	gid_t                   *groups = malloc(NGROUPS_MAX * sizeof(*groups));
-	int                      nr = groups == NULL ? 0 : fuse_req_getgroups(m->req, NGROUPS_MAX, groups);
-	bool                     found = false;
-
-	for (int i = 0; i < nr && i < NGROUPS_MAX; i++)
-		found |= groups[i] == m->gid;
-	free(groups);
-	return found;
-}
-
-/** As with chmod(2), only root and the file's group keep the set-group-ID bit. */
-static MAY_YIELD bool
-loses_sgid(fuse_req_t req, const struct stat *st)
-{
-	const struct fuse_ctx *ctx = fuse_req_ctx(req);
-	struct membership      m = {req, st->st_gid};
-
-	return (st->st_mode & S_ISGID) && ctx->uid != 0 && ctx->gid != m.gid && ult_offload(is_member_run, &m) != 1;
-}
-
 static int
 set_gone(struct dfuse_inode *inode, const char *name, const void *acl, size_t bytes)
 {
@@ -46,7 +16,8 @@ set_gone(struct dfuse_inode *inode, const char *name, const void *acl, size_t by
 MAY_YIELD int
 dfuse_acl_set(fuse_req_t req, struct dfuse_inode *inode, const char *name, const void *acl, size_t bytes)
 {
-	bool        is_access = strcmp(name, DFS_ACL_ACCESS) == 0, clears = is_access && loses_sgid(req, &inode->st);
+	bool        is_access = strcmp(name, DFS_ACL_ACCESS) == 0;
+	bool        clears = is_access && dfuse_loses_sgid(fuse_req_ctx(req), &inode->st);
 	struct stat st;
 	int         rc = dfs_acl_is_valid(acl, bytes) ? 0 : EINVAL;
 

@@ -148,7 +148,7 @@ dfuse_op_copy_file_range(fuse_req_t req, fuse_ino_t from, off_t from_at, struct 
 	dfuse_itable_get(d->itable, &c.from->ie); /* the request outlives a program that is killed */
 	dfuse_itable_get(d->itable, &c.to->ie);
 	if (d->kills_priv && fuse_req_ctx(req)->uid != 0) /* the kernel says so of writes alone */
-		dfuse_priv_kill(d, c.to);
+		dfuse_priv_kill(d, c.to, fuse_req_ctx(req));
 	dfuse_inode_accessed(d, c.from, O_RDONLY);
 	rc = range_copy(&c);
 	if (rc == 0 && c.bytes > 0)

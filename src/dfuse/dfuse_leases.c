@@ -2,6 +2,10 @@
 /** A mount with leases: libdfs keeps changes of directories in memory, its tasks are ULTs of the workers, and fsync matters. */
 #include "dfuse/dfuse.h"
 
+#include "platform/platform.h"
+
+#define SERIES_NS (100 * NSEC_PER_MSEC)
+
 int
 dfuse_leases_init(const struct dfuse *d, struct dfuse_cont *cont)
 {
@@ -54,6 +58,29 @@ MAY_YIELD void
 dfuse_lease_want(struct dfuse_inode *dir)
 {
 	(void)with_name(dir, want);
+}
+
+/** A lease costs more than one change saves: it is for the second of a series, as by chown -R. */
+MAY_YIELD void
+dfuse_lease_want_above(struct dfuse *d, struct dfuse_inode *inode)
+{
+	uint64_t             now_ns = plat_now_ns();
+	struct dfuse_ientry *e;
+	struct dfuse_inode  *dir;
+	daos_obj_id_t        oid;
+
+	if (inode->cont == NULL || inode->cont->lent_to == NULL)
+		return;
+	ult_rwlock_rdlock(&inode->lock);
+	(void)dfs_obj_where(inode->obj, &oid);
+	ult_rwlock_unlock(&inode->lock);
+	e = dfuse_itable_find(d->itable, inode->cont, oid);
+	if (e == NULL)
+		return;
+	dir = CONTAINER_OF(e, struct dfuse_inode, ie);
+	if (atomic_exchange(&dir->child_set_ns, now_ns) + SERIES_NS > now_ns)
+		dfuse_lease_want(dir);
+	dfuse_inode_put(d, dir, 1);
 }
 
 MAY_YIELD int

@@ -339,7 +339,7 @@ request_run(void *arg)
 	r->run = (struct dfuse_running_req){.unique = hdr->unique, .pid = (pid_t)hdr->pid};
 	dfuse_running_add(&d->running, &r->run);
 	if (d->kills_priv && kills_priv(&r->buf) && !dfuse_tell_is_self(d, (pid_t)hdr->pid))
-		dfuse_priv_kill(d, dfuse_inode_of(d, hdr->nodeid));
+		dfuse_priv_kill(d, dfuse_inode_of(d, hdr->nodeid), &(struct fuse_ctx){hdr->uid, hdr->gid, (pid_t)hdr->pid});
 	w->begun = r;
 	fuse_session_process_buf(d->session, &r->buf);
 	dfuse_running_del(&d->running, &r->run);

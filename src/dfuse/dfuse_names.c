@@ -186,7 +186,7 @@ set_named(const struct dfuse *d, struct dfuse_inode *inode, struct stat *st, int
 	*st = inode->st;
 	if (takes_all || (flags & DFS_SET_ATTR_SIZE))
 		inode->kernel_size = st->st_size;
-	if (takes_all || (flags & (DFS_SET_ATTR_SIZE | DFS_SET_ATTR_MTIME)))
+	if (takes_all || (flags & DFS_SET_ATTR_MTIME))
 		inode->kernel_mtime = st->st_mtim;
 	return 0;
 }
@@ -213,7 +213,7 @@ set_attr(const struct dfuse *d, struct dfuse_inode *inode, struct stat *st, int 
 }
 
 MAY_YIELD void
-dfuse_priv_kill(struct dfuse *d, struct dfuse_inode *inode)
+dfuse_priv_kill(struct dfuse *d, struct dfuse_inode *inode, const struct fuse_ctx *who)
 {
 	mode_t      mode = inode->st.st_mode;
 	struct stat st;
@@ -221,7 +221,7 @@ dfuse_priv_kill(struct dfuse *d, struct dfuse_inode *inode)
 
 	if (inode->cont == NULL || S_ISDIR(mode) || inode->cont->read_only)
 		return;
-	if (mode & S_IXGRP) /* else the bit stands for mandatory locks */
+	if ((mode & S_IXGRP) || dfuse_loses_sgid(who, &inode->st))
 		mode &= ~(mode_t)S_ISGID;
 	mode &= ~(mode_t)S_ISUID;
 	if (mode == inode->st.st_mode)
@@ -245,6 +245,8 @@ dfuse_op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 	if (UNLIKELY(dfuse_tell_setattr(req, to_set)))
 		return;
 	dfuse_mark_set(dfuse_of(req), inode);
+	if (flags & (DFS_SET_ATTR_MODE | DFS_SET_ATTR_UID | DFS_SET_ATTR_GID | DFS_SET_ATTR_ATIME))
+		dfuse_lease_want_above(dfuse_of(req), inode);
 	if (to_set & FUSE_SET_ATTR_MTIME_NOW)
 		st.st_mtim = dfs_now();
 	if (to_set & FUSE_SET_ATTR_ATIME_NOW)

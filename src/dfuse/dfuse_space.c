@@ -152,7 +152,7 @@ dfuse_op_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t offset, off_t
 
 	(void)fi;
 	if (d->kills_priv && fuse_req_ctx(req)->uid != 0) /* the kernel says so of writes alone */
-		dfuse_priv_kill(d, inode);
+		dfuse_priv_kill(d, inode, fuse_req_ctx(req));
 	__atomic_store_n(&inode->wrote, true, __ATOMIC_RELAXED);
 	rc = dfuse_locks_check(inode);
 	if (rc == 0)

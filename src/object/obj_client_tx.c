@@ -259,9 +259,10 @@ static int
 add_update(struct obj_tx *tx, const struct obj_op *op)
 {
 	const daos_obj_rw_t *args = op->args;
+	struct obj_tx_op     one = {.kind = OBJ_TX_UPDATE, .dkey = *args->dkey, .data = op->data, .iods = {args->nr, args->iods}};
 
-	return op_add(tx, &tx->ops, op->obj, op->part1.grp,
-		      (struct obj_tx_op){.kind = OBJ_TX_UPDATE, .conds = op->conds, .dkey = *args->dkey, .data = op->data, .iods = {.nr = args->nr, .v = args->iods}});
+	one.conds = op->conds | (op->req_flags & OBJ_RF_QUIET ? OBJ_TX_QUIET : 0);
+	return op_add(tx, &tx->ops, op->obj, op->part1.grp, one);
 }
 
 /** Of the object, of dkeys or akeys: as prepared for a request to each group. */

@@ -115,6 +115,7 @@ struct obj_kds   { uint32_t nr; daos_key_desc_t *v; };
 
 /** An operation of a transaction, or what one read and must not have changed since. */
 enum obj_tx_kind { OBJ_TX_UPDATE, OBJ_TX_PUNCH, OBJ_TX_READ };
+#define OBJ_TX_QUIET (1ull << 63) /**< among the conditions of an update: as OBJ_RF_QUIET */
 struct obj_tx_op {
 	uint32_t        kind;
 	daos_unit_oid_t oid;

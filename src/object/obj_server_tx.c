@@ -33,7 +33,7 @@ check_op(const struct obj_tx_op *op, bool sealed)
 {
 	struct obj_sealed parts = {.payloads = op->data};
 	daos_obj_id_t     oid = op->oid.id_pub;
-	uint64_t          bytes = 0;
+	uint64_t          bytes = 0, conds = op->kind == OBJ_TX_UPDATE ? op->conds & ~OBJ_TX_QUIET : op->conds;
 	int               rc = op->dkey.iov_len == 0 ? 0 : obj_dkey_check(oid, &op->dkey);
 
 	if (rc == 0 && sealed && op->kind != OBJ_TX_UPDATE)
@@ -42,7 +42,7 @@ check_op(const struct obj_tx_op *op, bool sealed)
 		return -DER_INVAL;
 	if (rc != 0 || op->kind == OBJ_TX_READ)
 		return rc;
-	rc = obj_conds_check(op->conds, op->kind == OBJ_TX_PUNCH ? DAOS_COND_PUNCH : OBJ_CONDS_UPDATE);
+	rc = obj_conds_check(conds, op->kind == OBJ_TX_PUNCH ? DAOS_COND_PUNCH : OBJ_CONDS_UPDATE);
 	for (uint32_t i = 0; rc == 0 && i < op->akeys.nr; i++)
 		rc = obj_akey_check(oid, &op->akeys.v[i]);
 	if (rc != 0 || op->kind == OBJ_TX_PUNCH)
@@ -50,7 +50,7 @@ check_op(const struct obj_tx_op *op, bool sealed)
 										: 0;
 	rc = op->kind == OBJ_TX_UPDATE && op->dkey.iov_len > 0 ? 0 : -DER_INVAL;
 	if (rc == 0)
-		rc = obj_iods_check(oid, OBJ_IO_UPDATE, op->conds, op->iods.nr, op->iods.v);
+		rc = obj_iods_check(oid, OBJ_IO_UPDATE, conds, op->iods.nr, op->iods.v);
 	if (rc == 0)
 		rc = obj_iods_bytes(op->iods.nr, op->iods.v, &bytes);
 	if (rc == 0 && sealed)
@@ -120,8 +120,9 @@ judge_tx(struct obj_call *call, struct vos_dtx *dtx, uint64_t flags, struct vos_
 	for (uint32_t i = 0; i < in->ops.nr && rc == 0 && keeps; i++) {
 		const struct obj_tx_op *op = &in->ops.v[i];
 		const daos_key_t       *dkey = op->dkey.iov_len == 0 ? NULL : &op->dkey;
-		uint64_t                how = flags | (judged ? 0 : op->conds);
+		uint64_t                how = flags | (judged ? 0 : op->conds & DAOS_COND_MASK);
 
+		how |= op->conds & OBJ_TX_QUIET ? VOS_UPDATE_QUIET : 0;
 		if (op->kind == OBJ_TX_UPDATE)
 			rc = call->cells ? obj_ec_tx_keys(call, dtx, op, how)
 					 : add_update(dtx, op, how, in->hdr.flags & OBJ_RF_SEALED);

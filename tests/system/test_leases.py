@@ -66,12 +66,18 @@ def random_call(rng):
         with open(top / a, 'ab') as f:
             f.write(data)
 
+    def cut(top):
+        if (top / a).stat().st_size != 7:
+            return os.truncate(top / a, 7)
+        with open(top / a, 'r+b') as f:  # truncate(2) to the same size leaves the time of any FUSE file with write-back
+            return f.truncate(7)
+
     return rng.choice((lambda top: (top / a).write_bytes(data), lambda top: (top / a).write_bytes(data), append,
                        lambda top: (top / a).mkdir(), lambda top: (top / a).mkdir(), lambda top: (top / a).rmdir(),
                        lambda top: (top / a).unlink(), lambda top: (top / a).rename(top / b), lambda top: (top / a).rename(top / near),
                        lambda top: (top / near).rename(top / a), lambda top: (top / a).chmod(mode),
                        lambda top: os.utime(top / a, (1, when)), lambda top: os.utime((top / a).parent, (1, when)), lambda top: sync(top / a),
-                       lambda top: os.truncate(top / a, 7), lambda top: os.link(top / a, top / b),
+                       cut, lambda top: os.link(top / a, top / b),
                        lambda top: shutil.rmtree(top / a), lambda top: (top / f'{a}.link').symlink_to('nowhere')))
 
 
@@ -92,13 +98,16 @@ def who_looks_sees_what_the_holder_has_done():
         one, other, local, rng = leased(c), plain(c), c.dir / 'local', random.Random(seed)
         local.mkdir()
         for n in range(int(os.environ.get('ROUNDS', '40'))):
-            for top in (one, local):
+            for top in (other if n % 3 == 2 else one, local):
                 (top / str(n)).mkdir()
+            for call in [random_call(rng) for _ in range(100 if n % 3 == 2 else 0)]:  # the holder finds files that it has not made
+                assert outcome(call, other / str(n)) == outcome(call, local / str(n)), f'seed {seed}, round {n}'
             for _ in range(rng.choice((5, 50, 300))):
                 call = random_call(rng)
                 assert outcome(call, one / str(n)) == outcome(call, local / str(n)), f'seed {seed}, round {n}'
-            assert state(other / str(n)) == state(local / str(n)), f'seed {seed}, round {n}'
-            assert state(one / str(n)) == state(local / str(n)), f'seed {seed}, round {n}'
+            for top in (other, one):
+                apart = state(top / str(n)).items() ^ state(local / str(n)).items()
+                assert not apart, f'seed {seed}, round {n}, {top.name}: {sorted((name, st[:2]) for name, st in apart)}'
 
 
 @cluster.test
@@ -155,6 +164,41 @@ def attributes_of_what_was_sent_change_without_the_engine():
         assert [(st.st_atime, st.st_mtime) for st in (os.stat(other / name) for name in timed)] == [(1, 2)] * 2
         assert [os.stat(other / name).st_mode & 0o777 for name in marked] == [0o710] * 2
         assert (other / 'top').stat().st_mtime_ns == before
+
+
+@cluster.test
+def attributes_of_old_files_change_in_memory_and_the_rest_stays():
+    def attributes(top):
+        return {path.name: (st.st_mode, st.st_atime, st.st_mtime, st.st_size, os.listxattr(path, follow_symlinks=False))
+                for path in top.iterdir() for st in [path.lstat()]}
+
+    def make(top):
+        (top / 'dir').mkdir(parents=True)
+        (top / 'symlink').symlink_to('nowhere')
+        os.mkfifo(top / 'fifo')
+        for name in ('file', 'marked', 'linked'):
+            (top / name).write_text(name)
+        os.setxattr(top / 'marked', 'user.a', b'b')
+        os.link(top / 'linked', top / 'link')
+        os.utime(top, (3, 4))
+
+    with Cluster() as c:
+        start(c, cached=('attr', 'dentry'))
+        one, other, local = leased(c) / 'top', plain(c) / 'top', c.dir / 'local'
+        make(other)
+        make(local)
+        for top in (local, one):
+            for path in list(top.iterdir()):
+                os.utime(path, (1, 2), follow_symlinks=False)
+                if not path.is_symlink():
+                    path.chmod(0o710)
+        (one / 'fifo').chmod(0o710)
+        sync(one)
+        with cluster.stopped(c.engine_pid()):  # of the others the engine is asked for the size
+            for top in (local, one):
+                (top / 'fifo').chmod(0o604)
+        assert attributes(other) == attributes(local)
+        assert other.stat().st_mtime == 4
 
 
 @cluster.test
@@ -310,6 +354,22 @@ def a_holder_that_was_away_removes_nothing_that_others_have_made():
         assert stalled(c, one, (one / 'theirs').unlink, replace) == errno.EIO
         assert (other / 'theirs').read_text() == 'new'
         wait_until('the holder sees it', lambda: (one / 'theirs').exists())
+
+
+@cluster.test
+def a_holder_that_was_away_changes_no_attributes_of_what_others_have_made():
+    def replace():
+        os.mkfifo(other / 'new', 0o600)
+        (other / 'new').rename(other / 'old')
+
+    with Cluster() as c:
+        start(c, cached=('attr', 'dentry'))
+        one, other = leased(c), plain(c)
+        os.mkfifo(other / 'old')
+        (one / 'first').touch()
+        (one / 'old').chmod(0o640)
+        assert stalled(c, one, lambda: (one / 'old').chmod(0o666), replace) == errno.EIO
+        assert (other / 'old').stat().st_mode & 0o777 == 0o600
 
 
 def calls_that_meet(who):

@@ -170,6 +170,26 @@ sticky_bits_and_groups(void **state)
 	become(0, 0);
 }
 
+/** Also of a file that its group may not run. */
+static void
+strangers_take_the_group_bit(void **state)
+{
+	for (gid_t more = 50; more <= 51; more++) {
+		for (int way = 0; way < 3; way++) {
+			int fd = open(TWO("marked"), O_CREAT | O_WRONLY, 0666);
+
+			succeeds(fchown(fd, 0, 50));
+			succeeds(fchmod(fd, 02666));
+			become(1000, more);
+			succeeds(way == 0 ? (int)write(fd, "x", 1) : way == 1 ? ftruncate(fd, 5)
+									      : fallocate(fd, 0, 0, 9));
+			become(0, 0);
+			close(fd);
+			assert_int_equal(stat_of(TWO("marked")).st_mode, S_IFREG | (more == 50 ? 02666 : 0666));
+		}
+	}
+}
+
 static int
 name_it(int fd, const char *path)
 {
@@ -434,6 +454,7 @@ main(int argc, char **argv)
 		cmocka_unit_test(links_of_directories),
 		cmocka_unit_test(listings_have_numbers),
 		cmocka_unit_test(sticky_bits_and_groups),
+		cmocka_unit_test(strangers_take_the_group_bit),
 		cmocka_unit_test(files_that_are_named_later),
 		cmocka_unit_test(access_lists),
 		cmocka_unit_test(default_lists),
