@@ -19,6 +19,7 @@ from others import Gluster
 cluster.isolate()
 cluster.leases = True
 FILES = 2000
+LEASE_ENDS_S = 4
 PARTS = os.environ.get('PARTS', 'data,names,tree,pil4dfs,gluster').split(',')
 URING = os.environ.get('FUSE_URING', 'Y') if os.access(cluster.URING_SWITCH, os.W_OK) else None
 # The pass-through keeps a descriptor for each file. Where it may not have enough, the tree is a part of /usr/include.
@@ -80,7 +81,9 @@ def tree(c, mnt):
     c.run('tar', '-cf', '/dev/zero', TREE, check=True)  # into memory
     out = {}
     for name, command, top in (('copy_tree', ['cp', '-r', TREE], 'include'), ('remove_tree', ['rm', '-r'], 'include'),
-                               ('archive_tree', ['cp', '-a', TREE], 'archive')):
+                               ('archive_tree', ['cp', '-a', TREE], 'archive'), ('chmod_tree', ['chmod', '-R', 'g+w'], 'archive')):
+        if name == 'chmod_tree':
+            time.sleep(LEASE_ENDS_S)  # the files are old
         begin = time.monotonic()
         c.run(*command, mnt / top, check=True, timeout=600)
         out[name] = (time.monotonic() - begin) * 1000
