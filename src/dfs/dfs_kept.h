@@ -12,6 +12,7 @@
  *  4. A batch replaces only what memory knew: the lease says so, or it is compared.
  *  5. What lost its name is destroyed only after that is stored, by this mount.
  *  6. Nothing is learnt from engines while a call of this mount changes the directory there.
+ *  7. A change of mode or owner is stored before what is written through the same object afterwards.
  */
 #pragma once
 

@@ -120,15 +120,34 @@ dir_release(struct dfs_leases *ls, struct kept_dir *dir)
 	return rc;
 }
 
+/** Invariant 7: else a crash could leave a secret readable, or a stranger's bytes set-user-ID. Without the lock. */
+static int
+rights_send(dfs_obj_t *obj)
+{
+	uint32_t      nr = obj->rights_nr;
+	daos_obj_id_t dir;
+	int           rc;
+
+	if (nr == obj->rights_sent_nr)
+		return 0;
+	kept_lock(obj->dfs->leases);
+	dir = obj->rights_dir;
+	kept_unlock(obj->dfs->leases);
+	rc = dfs_kept_send(obj->dfs, dir);
+	if (rc == 0)
+		obj->rights_sent_nr = nr;
+	return rc;
+}
+
 int
 dfs_kept_release(dfs_obj_t *obj)
 {
 	struct dfs_leases *ls = obj->dfs->leases;
 	struct kept_dir   *dir;
-	int                rc = 0;
+	int                rc = rights_send(obj);
 
-	if (ls == NULL || (obj->kept == NULL && !S_ISDIR(obj->mode)))
-		return 0;
+	if (rc != 0 || ls == NULL || (obj->kept == NULL && !S_ISDIR(obj->mode)))
+		return rc;
 	kept_lock(ls);
 	if (obj->kept != NULL)
 		rc = file_release(ls, obj->kept);
@@ -210,10 +229,10 @@ dfs_kept_write(dfs_obj_t *obj, const d_sg_list_t *sgl, daos_off_t *off)
 	struct kept_file  *file = obj->kept;
 	const d_iov_t     *iov = sgl->sg_nr == 1 && sgl->sg_iovs->iov_len > 0 ? sgl->sg_iovs : NULL;
 	daos_off_t         at;
-	int                rc = 0;
+	int                rc = rights_send(obj);
 
-	if (file == NULL)
-		return DFS_NOT_KEPT;
+	if (rc != 0 || file == NULL)
+		return rc != 0 ? rc : DFS_NOT_KEPT;
 	kept_lock(ls);
 	at = *off == DFS_KEPT_AT_END ? file->size : *off;
 	if (iov != NULL && file_make_room(ls, file, at, iov->iov_len)) {

@@ -475,6 +475,11 @@ dfs_kept_change(dfs_obj_t *obj, const struct dfs_entry *entry, enum dfs_kept_tim
 				   name->entry.value == NULL ? 0 : name->entry.size);
 		else if (name->fields != 0)
 			name->fields |= fields_of(entry, how);
+		if (S_ISREG(entry->mode) && kept_name_is_stored(name) &&
+		    (name->entry.mode != entry->mode || name->entry.uid != entry->uid || name->entry.gid != entry->gid)) {
+			obj->rights_dir = name->dir->oid;
+			obj->rights_nr++;
+		}
 		name->entry.mode = entry->mode;
 		name->entry.uid = entry->uid;
 		name->entry.gid = entry->gid;

@@ -220,6 +220,23 @@ def attributes_that_were_synced_outlive_their_mount():
 
 
 @cluster.test
+def what_is_written_after_chmod_never_has_the_old_mode():
+    with Cluster() as c:
+        start(c)
+        one, other = leased(c), plain(c)
+        (other / 'f').write_text('public')
+        (one / 'first').touch()
+        pid, fd = daemon_of(one), os.open(one / 'f', os.O_WRONLY | os.O_APPEND)
+        os.fchmod(fd, 0o600)
+        os.write(fd, b', secret')
+        os.kill(pid, signal.SIGKILL)
+        outcome(os.close, fd)
+        c.run('fusermount3', '-uz', one)
+        c.mounts.remove(one)
+        assert ((other / 'f').read_text(), (other / 'f').stat().st_mode & 0o777) == ('public, secret', 0o600)
+
+
+@cluster.test
 def a_name_is_made_by_one_of_those_that_fight_for_it():
     with Cluster(engines=2) as c:
         start(c)
