@@ -46,10 +46,11 @@ struct dfs_obj {
 	_Atomic bool     in_table;               /**< its entry is known to be there, not under its name */
 	_Atomic bool     has_acl;                /**< as its entry said when it was last fetched */
 
-	_Atomic daos_epoch_t tx_at;                     /**< the newest change through it that @oh has not seen: in a transaction, or in memory */
-	struct kept_file    *kept;                      /**< a reference; NULL: it is no file that was made under a lease */
-	_Atomic uint32_t     rights_nr, rights_sent_nr; /**< changes of its mode or owner in memory; of these: known to be sent */
-	daos_obj_id_t        rights_dir;                /**< where the last one was made */
+	_Atomic daos_epoch_t tx_at; /**< the newest change through it that @oh has not seen: in a transaction, or in memory */
+	struct kept_file    *kept;  /**< a reference; NULL: it is no file that was made under a lease */
+
+	_Atomic uint32_t rights_nr, rights_sent_nr; /**< changes of its mode or owner in memory; those known to be sent */
+	daos_obj_id_t    rights_dir;                /**< where the last one was made */
 
 	_Atomic enum dfs_unsettled unsettled;
 	_Atomic uint64_t           charged_bytes, charged_ns; /**< of a file under quotas: as last seen, and when */

@@ -3,6 +3,13 @@
 #include "dfuse/dfuse_names.h"
 
 #include "dfs/dfs_acl.h"
+#include "dfuse/dfuse_groups.h"
+
+MAY_YIELD bool
+dfuse_loses_sgid(const struct fuse_ctx *who, const struct stat *st)
+{
+	return (st->st_mode & S_ISGID) && who->uid != 0 && who->gid != st->st_gid && !dfuse_groups_have(who->pid, st->st_gid);
+}
 
 static int
 set_gone(struct dfuse_inode *inode, const char *name, const void *acl, size_t bytes)

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** The groups of a program, which requests do not carry. */
-#include "dfuse/dfuse.h"
+/** Groups of a program are read from /proc, which may block: not on a worker. */
+#include "dfuse/dfuse_groups.h"
 
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include "ult/ult.h"
 
 #define GROUPS_LABEL "Groups:"
 
@@ -22,7 +25,6 @@ is_listed(const char *numbers, gid_t gid)
 	}
 }
 
-/** Reads /proc: not on a worker. A program that cannot be seen is no member. */
 static int
 is_member_run(void *arg)
 {
@@ -44,9 +46,7 @@ is_member_run(void *arg)
 }
 
 MAY_YIELD bool
-dfuse_loses_sgid(const struct fuse_ctx *who, const struct stat *st)
+dfuse_groups_have(pid_t pid, gid_t gid)
 {
-	struct membership m = {who->pid, st->st_gid};
-
-	return (st->st_mode & S_ISGID) && who->uid != 0 && who->gid != m.gid && ult_offload(is_member_run, &m) != 1;
+	return ult_offload(is_member_run, &(struct membership){pid, gid}) == 1;
 }
