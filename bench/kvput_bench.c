@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** kvput_bench POOL CONT NUMBER IN_FLIGHT: store so many short values under text keys, with events; prints how many a second. */
+/**
+ * kvput_bench POOL CONT NUMBER IN_FLIGHT [BYTES]: store so many values under text keys, with events; prints how many a second.
+ * Without BYTES a value is its key. It uses the public API alone, so it runs with the libdaos of any release.
+ */
 #include <daos.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,14 +34,18 @@ struct run {
 	daos_handle_t kv, queue;
 	char (*keys)[TEXT_BYTES];
 	uint32_t nr, next;
+	char    *value; /* NULL: the key */
+	size_t   bytes;
 };
 
 static void
 put_next(struct run *r, daos_event_t *ev)
 {
+	const char *key = r->keys[r->next++];
+	const char *value = r->value != NULL ? r->value : key;
+
 	must(daos_event_init(ev, r->queue, NULL), "event");
-	must(daos_kv_put(r->kv, DAOS_TX_NONE, 0, r->keys[r->next], strlen(r->keys[r->next]), r->keys[r->next], ev), "put");
-	r->next++;
+	must(daos_kv_put(r->kv, DAOS_TX_NONE, 0, key, r->value != NULL ? r->bytes : strlen(key), value, ev), "put");
 }
 
 static void
@@ -72,9 +79,15 @@ main(int argc, char **argv)
 	uint32_t      in_flight;
 	double        begin;
 
-	if (argc != 5 || (r.nr = (uint32_t)atoi(argv[3])) == 0 || (in_flight = (uint32_t)atoi(argv[4])) == 0 || in_flight > IN_FLIGHT_MAX) {
-		fprintf(stderr, "usage: kvput_bench POOL CONT NUMBER IN_FLIGHT(1-%d)\n", IN_FLIGHT_MAX);
+	if (argc < 5 || argc > 6 || (r.nr = (uint32_t)atoi(argv[3])) == 0 || (in_flight = (uint32_t)atoi(argv[4])) == 0 ||
+	    in_flight > IN_FLIGHT_MAX) {
+		fprintf(stderr, "usage: kvput_bench POOL CONT NUMBER IN_FLIGHT(1-%d) [BYTES]\n", IN_FLIGHT_MAX);
 		return 2;
+	}
+	if (argc == 6) {
+		r.bytes = strtoul(argv[5], NULL, 0);
+		r.value = calloc(1, r.bytes);
+		must(r.value == NULL ? -DER_NOMEM : 0, "value");
 	}
 	must(daos_init(), "init");
 	must(daos_pool_connect(argv[1], NULL, DAOS_PC_RW, &poh, NULL, NULL), "pool");
@@ -91,6 +104,7 @@ main(int argc, char **argv)
 	put_all(&r, in_flight);
 	printf("%.0f\n", r.nr / (now() - begin));
 	free(r.keys);
+	free(r.value);
 	must(daos_eq_destroy(r.queue, 0), "queue");
 	must(daos_kv_close(r.kv, NULL), "store");
 	must(daos_cont_close(coh, NULL), "container");
