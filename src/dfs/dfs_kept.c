@@ -259,6 +259,7 @@ kept_name_set(struct kept_name *name, enum kept_state state)
 {
 	name->dir->there_nr += (state != KEPT_MISSING) - (name->state != KEPT_MISSING);
 	name->state = state;
+	name->listed = state == KEPT_THERE;
 	free(name->entry.value);
 	name->entry.value = NULL;
 }

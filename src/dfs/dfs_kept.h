@@ -80,6 +80,7 @@ struct kept_name {
 	enum kept_state    state;
 	struct dfs_entry   entry; /**< owns its value */
 	bool               in_batch;
+	bool               listed; /**< `entry' has its type and object: it is there, or unknown in attributes only */
 	bool               plain;  /**< it has no extended attributes */
 	uint32_t           fields; /**< of a change: only these are sent; 0: all of it */
 	bool               had;    /**< of a change: the engines have an entry, this one: */

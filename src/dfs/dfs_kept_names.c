@@ -153,7 +153,9 @@ struct listing {
 static int
 name_is_unknown(struct d_hash_node *node, void *arg)
 {
-	return CONTAINER_OF(node, struct kept_name, node)->state == KEPT_UNKNOWN;
+	const struct kept_name *name = CONTAINER_OF(node, struct kept_name, node);
+
+	return name->state == KEPT_UNKNOWN && !name->listed;
 }
 
 static int
@@ -162,7 +164,7 @@ name_list(struct d_hash_node *node, void *arg)
 	const struct kept_name *name = CONTAINER_OF(node, struct kept_name, node);
 	const struct listing   *to = arg;
 
-	if (name->state != KEPT_THERE)
+	if (!name->listed)
 		return 0;
 	return to->cb(to->arg, name->text, name->entry.is_pointer ? 0 : name->entry.mode & S_IFMT, dfs_oid2ino(name->entry.oid));
 }
@@ -532,7 +534,10 @@ dfs_kept_enter(dfs_t *dfs, daos_obj_id_t oid, const char *text, enum dfs_use use
 	dir = rc != 0 || use == DFS_USE_READ ? NULL : kept_dir_find(ls, oid);
 	name = dir == NULL ? NULL : kept_name_get(ls, dir, text);
 	if (name != NULL) {
+		bool stays = name->listed && use != DFS_USE_NAME;
+
 		kept_name_set(name, KEPT_UNKNOWN);
+		name->listed = stays;
 		name->plain &= use == DFS_USE_ATTRS;
 		if (use == DFS_USE_NAME)
 			kept_name_disown(ls, name);

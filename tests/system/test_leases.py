@@ -128,6 +128,31 @@ def a_new_directory_is_listed_without_its_engine():
 
 
 @cluster.test
+def a_listing_stays_in_memory_when_attributes_change_at_the_engine():
+    with Cluster() as c:
+        start(c, cached=('attr', 'dentry'))
+        log = c.dir / 'requests.txt'
+        one = c.mount(env={'D_LOG_FILE': str(log), 'D_LOG_MASK': 'ERR,rpc=DEBUG', 'D_LOG_FLUSH': 'DEBUG'})
+
+        def listing(top):
+            before = log.read_text().count('obj_pipe id')
+            listed = {e.name: (e.inode(), e.is_dir()) for e in os.scandir(top / 'd')}
+            return listed, log.read_text().count('obj_pipe id') > before
+
+        (one / 'd/dir').mkdir(parents=True)
+        for name in ('file', 'moved'):
+            (one / 'd' / name).touch()
+        for name in ('dir', 'file', 'moved'):
+            os.setxattr(one / 'd' / name, 'user.a', b'b')
+        listed, asked = listing(one)
+        assert len(listed) == 3 and not asked, listed
+        os.setxattr(one / 'd/moved', 'user.a', b'c')
+        os.rename(one / 'd/moved', one / 'moved')
+        del listed['moved']
+        assert listing(one) == (listed, True) and listing(plain(c))[0] == listed
+
+
+@cluster.test
 def times_are_those_of_the_calls_and_stay():
     with Cluster() as c:
         start(c)
