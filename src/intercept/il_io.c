@@ -107,7 +107,7 @@ mount_tell(const struct call *c, off_t offset, size_t bytes)
 	return ioctl(c->fd, DFUSE_IOCTL_BYPASS_WROTE, &range) == 0;
 }
 
-/** A sync is a request to a mount with leases even if no page has changed. A writer needs it, for the kernel's times. */
+/** A sync is a request to a mount with leases even if no page has changed. A writer needs it, for unsent times and modes. */
 static int
 pages_send(const struct call *c)
 {

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Mounts with leases: what others see, what is durable, and what becomes of it when holders and engines fail."""
-import errno, os, pathlib, random, shutil, signal, struct, subprocess, threading, time
+import errno, os, pathlib, random, shutil, signal, struct, subprocess, sys, threading, time
 import cluster
 from cluster import Cluster, daemon_of, wait_until
 
@@ -259,6 +259,26 @@ def what_is_written_after_chmod_never_has_the_old_mode():
         c.run('fusermount3', '-uz', one)
         c.mounts.remove(one)
         assert ((other / 'f').read_text(), (other / 'f').stat().st_mode & 0o777) == ('public, secret', 0o600)
+
+
+@cluster.test
+def what_a_library_writes_after_chmod_never_has_the_old_mode():
+    with Cluster() as c:
+        start(c)
+        one, other = leased(c), plain(c)
+        (other / 'f').write_text('public')
+        (one / 'first').touch()
+        code = f"""import os
+fd = os.open('{one}/f', os.O_WRONLY | os.O_DIRECT)
+os.pwrite(fd, b'P', 0)
+os.fchmod(fd, 0o600)
+os.pwrite(fd, b'secret', 0)
+os.kill({daemon_of(one)}, 9)"""
+        library = cluster.build.resolve() / 'src/intercept/libioil.so'
+        c.run(sys.executable, '-c', code, env={'LD_PRELOAD': str(library), 'D_IL_EAGER': '1'})
+        c.run('fusermount3', '-uz', one)
+        c.mounts.remove(one)
+        assert ((other / 'f').read_text(), (other / 'f').stat().st_mode & 0o777) == ('secret', 0o600)
 
 
 @cluster.test
