@@ -10,8 +10,13 @@ Rows pil4dfs.* compare programs with libpil4dfs and without, on one mount.
 
 Rows gluster.* compare the mount with one of GlusterFS; that needs root. OPTIONS=dirsync mounts without leases.
 
-PARTS=data,names,tree,pil4dfs,gluster chooses among the rows. dfuse uses io_uring if root can let the kernel offer it, unless FUSE_URING=N."""
-import json, os, pathlib, resource, shutil, sys, time
+Rows bound.* say what FUSE leaves of the goals, without dfuse: the pass-through with O_DIRECT against the device, and the
+pass-through over tmpfs against the one over the disk.
+
+PARTS=data,names,tree,pil4dfs,gluster,bound chooses among the rows. dfuse uses io_uring if root can let the kernel offer it,
+unless FUSE_URING=N."""
+import contextlib, json, os, pathlib, resource, shutil, sys, time
+from collections.abc import Iterator
 from measure import compare, file_unit
 import cluster
 from others import Gluster
@@ -20,7 +25,7 @@ cluster.isolate()
 cluster.leases = True
 FILES = 2000
 LEASE_ENDS_S = 4
-PARTS = os.environ.get('PARTS', 'data,names,tree,pil4dfs,gluster').split(',')
+PARTS = os.environ.get('PARTS', 'data,names,tree,pil4dfs,gluster,bound').split(',')
 URING = os.environ.get('FUSE_URING', 'Y') if os.access(cluster.URING_SWITCH, os.W_OK) else None
 # The pass-through keeps a descriptor for each file. Where it may not have enough, the tree is a part of /usr/include.
 FD_NR = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
@@ -49,10 +54,13 @@ def drop_caches(what='3'):
         pass
 
 
+def random_rate(c: cluster.Cluster, dir: pathlib.Path, *options: str) -> float:
+    return float(fio(c, dir, 'random', *options, '--bs=4k', '--time_based', '--runtime=1')[1])
+
+
 def random_io(c, dir, *direct):
     """Reads, and durable writes, a second."""
-    timed = ('--bs=4k', '--time_based', '--runtime=1', *direct)
-    return fio(c, dir, 'rr', '--rw=randread', *timed)[1], fio(c, dir, 'rw', '--rw=randwrite', '--sync=dsync', *timed)[1]
+    return random_rate(c, dir, '--rw=randread', *direct), random_rate(c, dir, '--rw=randwrite', '--sync=dsync', *direct)
 
 
 def data(c, mnt, uncached, local):
@@ -111,6 +119,32 @@ def preloaded(c, mnt, library):
     return out
 
 
+@contextlib.contextmanager
+def passed_through(c: cluster.Cluster, back: pathlib.Path) -> Iterator[tuple[pathlib.Path, pathlib.Path]]:
+    """Two mounts of a new folder: the usual one, and one without caching."""
+    mounts = c.dir / 'ref', c.dir / 'ref-uncached'
+    back.mkdir()
+    for dir, more in zip(mounts, ('', ',cache=never')):
+        dir.mkdir(exist_ok=True)
+        c.run(c.dir / 'passthrough', '-o', f'source={back}{more}', dir, check=True)
+        c.mounts.append(dir)
+    yield mounts
+    for dir in mounts:
+        c.umount(dir)
+    shutil.rmtree(back)
+
+
+def bounds(c: cluster.Cluster, through_fuse: bool) -> dict[str, float]:
+    back = c.dir / 'back'
+    with passed_through(c, back) as (_, uncached):
+        fio(c, back, 'sw', '--rw=write', '--bs=1m', '--end_fsync=1', '--direct=1')
+        dir, direct_writes = (uncached, []) if through_fuse else (back, ['--direct=1'])
+        out = {'randread4k_device': random_rate(c, dir, '--rw=randread', '--direct=1'),
+               'randwrite4k_device': random_rate(c, dir, '--rw=randwrite', '--sync=dsync', *direct_writes)}
+    with passed_through(c, c.dir / 'memory/back' if through_fuse else back) as (mnt, _):
+        return {**out, **names(c, mnt, [('8', 8)])}
+
+
 with cluster.Cluster(disk='3GiB') as c:
     c.up()
     c.pool('tank', '2500MB', '--tier-ratio', '30')
@@ -126,19 +160,15 @@ with cluster.Cluster(disk='3GiB') as c:
         return out
 
     def reference(n):
-        back, m, uncached = c.dir / f'back{n}', c.dir / f'ref{n}', c.dir / f'ref{n}-uncached'
-        back.mkdir()
-        for dir, options in ((m, f'source={back}'), (uncached, f'source={back},cache=never')):
-            dir.mkdir()
-            c.run(c.dir / 'passthrough', '-o', options, dir, check=True)
-            c.mounts.append(dir)
-        out = measure(c, m, uncached, back)
-        c.umount(uncached)
-        c.umount(m)
-        shutil.rmtree(back)
-        return out
+        with passed_through(c, c.dir / 'back') as (m, uncached):
+            return measure(c, m, uncached, c.dir / 'back')
 
     compare(sys.argv[1], 'dfuse', lambda name: 'ms' if name.endswith('_tree') else file_unit(name), ours, reference, GOALS)
+    if 'bound' in PARTS:
+        (c.dir / 'memory').mkdir()
+        c.run('mount', '-t', 'tmpfs', 'memory', c.dir / 'memory', check=True)
+        compare(sys.argv[1], 'bound', file_unit, lambda n: bounds(c, True), lambda n: bounds(c, False))
+        c.run('umount', c.dir / 'memory', check=True)
     if 'gluster' in PARTS and os.access(cluster.URING_SWITCH, os.W_OK):  # root, not only in a namespace
         print(f'  settings of GlusterFS: {Gluster.SETTINGS}')
         with Gluster(c.dir / 'gluster') as gluster:

@@ -134,6 +134,7 @@ main(int argc, char **argv)
 		return 0;
 	}
 	oh = object_open(argv[3]);
+	BENCH_CHECK(op_start(oh, &ops[0], UINT64_MAX, true, NULL) == 0); /* connecting does not count */
 	printf("{\"update\": %.1f, ", rate(oh, true));
 	if (argc == 8)
 		op_nr = MAX_OF(strtoull(argv[7], NULL, 0), key_nr);
