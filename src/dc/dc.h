@@ -38,7 +38,7 @@ struct client_attr {
 	const char *agent_dir; /**< of its socket; NULL: $DAOS_AGENT_DRPC_DIR or the default */
 	const struct dc_module *const *modules; /**< [module_nr]; borrowed until client_destroy() */
 	uint32_t    module_nr;
-	uint32_t    sync_ctx_nr_max; /**< contexts of waiting calls; 0: 8 */
+	uint32_t                       sync_ctx_nr_max; /**< contexts of waiting calls, up to 8; 0: one for each core */
 
 	/** With a provider no agent is asked: what it would tell is given here. */
 	const char *provider;

@@ -145,9 +145,10 @@ client_alloc(const struct client_attr *attr)
 	cl->id = plat_random() | 1;
 	cl->modules = attr->modules;
 	cl->module_nr = attr->module_nr;
-	cl->sync_ctx_nr_max = DC_SYNC_CTX_NR_MAX;
-	if (attr->sync_ctx_nr_max != 0)
-		cl->sync_ctx_nr_max = MIN_OF(attr->sync_ctx_nr_max, (uint32_t)DC_SYNC_CTX_NR_MAX);
+	cl->sync_ctx_nr_max = attr->sync_ctx_nr_max;
+	if (cl->sync_ctx_nr_max == 0) /* more than can run only add threads that poll, and must be woken by engines */
+		cl->sync_ctx_nr_max = MAX_OF(plat_core_nr(), (uint32_t)DC_SYNC_CTX_NR_MIN);
+	cl->sync_ctx_nr_max = MIN_OF(cl->sync_ctx_nr_max, (uint32_t)DC_SYNC_CTX_NR_MAX);
 	pthread_mutex_init(&cl->lock, NULL);
 	d_list_init(&cl->eqs);
 	d_list_init(&cl->xs_ctxs);

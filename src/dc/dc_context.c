@@ -4,7 +4,7 @@
  *
  * Any number of threads use a context. Who waits progresses it: polls and, when nothing comes for a
  * while, blocks on CART's descriptor and on wakefd without holding the lock. One thread blocks
- * there, the others wait for the condition variable. Short waits spin: waking a thread costs more
+ * there, and the others follow it: each waits until it is told. Short waits spin: waking a thread costs more
  * than most round trips. How long adapts to what came of it (base/spin.h).
  *
  * Invariants:
@@ -18,8 +18,9 @@
  *    until it is back.
  * 5. The context of an xstream (dc_xs.c) is used by that xstream alone: its scheduler progresses it,
  *    and who waits is a ULT that yields.
- * 6. Of a context that is `closing` nothing but lock, waiters and that flag is used: its network
+ * 6. Of a context that is `closing` nothing but lock, followers and that flag is used: its network
  *    context and scheduler end. Its tasks, wherever they are scheduled, end with -DER_CANCELED.
+ * 7. While there are followers, some thread will progress the context: it is in wait_locked(), or was woken to come back there.
  */
 #define D_LOGFAC LOG_FAC_CLIENT
 #include "base/log.h"
@@ -28,6 +29,12 @@
 #include "tse/tse.h"
 
 #define NESTED_NAP_NS (100 * NSEC_PER_USEC)
+
+struct follower {
+	d_list_t       link; /**< empty: it was woken */
+	const bool    *done; /**< all that it waits for; NULL: it has to look itself */
+	pthread_cond_t woken;
+};
 
 /** What runs in a context does so under its lock: invariant 1. */
 static void
@@ -88,7 +95,6 @@ static int
 dc_ctx_sync_init(struct dc_ctx *dctx)
 {
 	pthread_mutexattr_t mattr;
-	pthread_condattr_t  cattr;
 
 	dctx->wakefd = plat_event_open();
 	if (dctx->wakefd < 0) {
@@ -101,10 +107,7 @@ dc_ctx_sync_init(struct dc_ctx *dctx)
 	pthread_mutexattr_settype(&mattr, PTHREAD_MUTEX_RECURSIVE);
 	pthread_mutex_init(&dctx->lock, &mattr);
 	pthread_mutexattr_destroy(&mattr);
-	pthread_condattr_init(&cattr);
-	pthread_condattr_setclock(&cattr, CLOCK_MONOTONIC);
-	pthread_cond_init(&dctx->waiters, &cattr);
-	pthread_condattr_destroy(&cattr);
+	d_list_init(&dctx->followers);
 	d_list_init(&dctx->timers);
 	d_list_init(&dctx->ult_waiters);
 	d_spin_init(&dctx->spin, PLAT_SPIN_PAYS ? DC_SPIN_NS_MAX : 0);
@@ -114,7 +117,6 @@ dc_ctx_sync_init(struct dc_ctx *dctx)
 static void
 dc_ctx_sync_fini(struct dc_ctx *dctx)
 {
-	pthread_cond_destroy(&dctx->waiters);
 	pthread_mutex_destroy(&dctx->lock);
 	plat_fd_close(dctx->wakefd);
 }
@@ -208,16 +210,27 @@ dc_ctx_unlock(struct dc_ctx *dctx)
 	pthread_mutex_unlock(&dctx->lock);
 }
 
+static void
+follower_wake(struct dc_ctx *dctx, struct follower *f)
+{
+	d_list_del(&f->link);
+	dctx->woken_nr++;
+	pthread_cond_signal(&f->woken);
+}
+
 void
 dc_ctx_notify(struct dc_ctx *dctx)
 {
+	struct follower *f, *next;
+
 	held_check(dctx);
 	if (dctx->xs != NULL) {
 		dc_xs_notify(dctx);
 		return;
 	}
-	if (dctx->waiter_nr > 0)
-		pthread_cond_broadcast(&dctx->waiters);
+	d_list_for_each_safe(f, next, &dctx->followers, link)
+		if (f->done == NULL || *f->done)
+			follower_wake(dctx, f);
 	if (dctx->sleeping && !dctx->notified)
 		dctx->notified = plat_event_set(dctx->wakefd);
 }
@@ -307,10 +320,11 @@ dc_ctx_sleep(struct dc_ctx *dctx, uint64_t deadline_ns)
 
 /** Another thread blocks on the descriptors: wait for it. */
 static void
-dc_ctx_follow(struct dc_ctx *dctx, uint64_t deadline_ns)
+dc_ctx_follow(struct dc_ctx *dctx, uint64_t deadline_ns, const bool *done)
 {
-	struct timespec ts = {.tv_sec = deadline_ns / NSEC_PER_SEC,
-			      .tv_nsec = deadline_ns % NSEC_PER_SEC};
+	struct timespec    ts = {.tv_sec = deadline_ns / NSEC_PER_SEC, .tv_nsec = deadline_ns % NSEC_PER_SEC};
+	struct follower    f = {.done = done};
+	pthread_condattr_t attr;
 
 	if (dctx->depth > 1) {
 		/* a callback: it alone progresses the network, and whoever sleeps may do so until something comes of that */
@@ -320,14 +334,26 @@ dc_ctx_follow(struct dc_ctx *dctx, uint64_t deadline_ns)
 		dc_ctx_retake(dctx, depth);
 		return;
 	}
-	dctx->waiter_nr++;
+	pthread_condattr_init(&attr);
+	pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
+	pthread_cond_init(&f.woken, &attr);
+	pthread_condattr_destroy(&attr);
+	d_list_add_tail(&f.link, &dctx->followers);
 	dctx->depth--;
 	if (deadline_ns == UINT64_MAX)
-		pthread_cond_wait(&dctx->waiters, &dctx->lock);
+		pthread_cond_wait(&f.woken, &dctx->lock);
 	else
-		pthread_cond_timedwait(&dctx->waiters, &dctx->lock, &ts);
+		pthread_cond_timedwait(&f.woken, &dctx->lock, &ts);
 	dctx->depth++;
-	dctx->waiter_nr--;
+	dctx->woken_nr -= d_list_empty(&f.link);
+	d_list_del(&f.link);
+	pthread_cond_destroy(&f.woken);
+}
+
+static bool
+is_done(void *done)
+{
+	return *(const bool *)done;
 }
 
 static int
@@ -359,7 +385,7 @@ wait_locked(struct dc_ctx *dctx, uint64_t deadline_ns, bool (*cond)(void *arg), 
 		if (slept == 0)
 			slept = now;
 		if (dctx->sleeping)
-			dc_ctx_follow(dctx, deadline_ns);
+			dc_ctx_follow(dctx, deadline_ns, cond == is_done ? arg : NULL);
 		else
 			dc_ctx_sleep(dctx, deadline_ns);
 	}
@@ -386,11 +412,16 @@ dc_ctx_wait(struct dc_ctx *dctx, int64_t timeout_us, bool (*cond)(void *arg), vo
 		return rc;
 	}
 	rc = wait_locked(dctx, deadline, cond, arg);
-	/* one of the others has to block on the descriptors now */
-	if (dctx->waiter_nr > 0 && !dctx->sleeping)
-		pthread_cond_broadcast(&dctx->waiters);
+	if (!dctx->sleeping && dctx->woken_nr == 0 && !d_list_empty(&dctx->followers)) /* invariant 7 */
+		follower_wake(dctx, d_list_entry(dctx->followers.prev, struct follower, link));
 	dc_ctx_unlock(dctx);
 	return rc;
+}
+
+int
+dc_ctx_wait_done(struct dc_ctx *dctx, bool *done)
+{
+	return dc_ctx_wait(dctx, -1, is_done, done);
 }
 
 /* ---- which context ---- */

@@ -12,6 +12,7 @@
 
 struct plat_thread;
 
+#define DC_SYNC_CTX_NR_MIN    2 /* one thread's long callback need not hold up the next thread */
 #define DC_SYNC_CTX_NR_MAX    8
 #define DC_MODULE_NR          16
 #define DC_SPIN_NS_MAX        400000 /* an update that a fast disk flushes is often shorter */
@@ -27,8 +28,8 @@ struct dc_ctx {
 	pthread_mutex_t lock;  /* recursive; guards all below and whatever runs in the context */
 	uint32_t        depth; /* how often its holder took it */
 	d_list_t        timers; /* struct dc_timer, earliest first */
-	pthread_cond_t  waiters;
-	uint32_t        waiter_nr;
+	d_list_t          followers; /* threads that wait while another one is `sleeping'; the last will wait longest */
+	uint32_t          woken_nr;  /* of them, and not back yet */
 	bool            sleeping; /* a thread blocks on the descriptors, without the lock */
 	bool            notified; /* and was told to come back */
 	bool            closing;  /* it ends: nothing is sent any more, crt and sched may be gone */
@@ -50,6 +51,8 @@ void dc_ctx_destroy(struct dc_ctx *dctx);
 bool dc_ctx_may_wait(struct dc_ctx *dctx);
 /** Something that a waiter may wait for has happened. Under the lock. */
 void dc_ctx_notify(struct dc_ctx *dctx);
+/** dc_ctx_wait() for a flag that is set under the lock. What else happens does not wake the thread. */
+int dc_ctx_wait_done(struct dc_ctx *dctx, bool *done);
 /** One round of progress. Under the lock, outside of callbacks. Returns the number of network events. */
 int  dc_ctx_poll(struct dc_ctx *dctx);
 /** When who blocks has to look again even if nothing arrives, at most @deadline_ns. Under the lock. */

@@ -177,12 +177,6 @@ dc_task_reset(tse_task_t *task, tse_task_func_t func)
 	return rc;
 }
 
-static bool
-waiter_done(void *arg)
-{
-	return ((struct dc_waiter *)arg)->done;
-}
-
 /** Schedule it; if that fails without ending the task, end it. */
 static void
 dc_task_start(tse_task_t *task, bool instant)
@@ -213,7 +207,7 @@ dc_task_run_wait(tse_task_t *task, struct dc_task_rec *rec, bool instant)
 	}
 	dc_task_start(task, instant);
 	dc_ctx_unlock(dctx);
-	rc = dc_ctx_wait(dctx, -1, waiter_done, &waiter);
+	rc = dc_ctx_wait_done(dctx, &waiter.done);
 	D_ASSERT(rc == 0);
 	return waiter.rc;
 }

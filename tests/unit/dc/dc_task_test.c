@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Tasks of calls: waiting, threads, schedulers of the user, several clients. */
+#include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -214,7 +215,64 @@ threads_use_different_contexts(void **state)
 	threads_wait_side_by_side(state);
 	for (uint32_t i = 0; i < DC_SYNC_CTX_NR_MAX; i++)
 		nr += dt.cl->sync_ctxs[i] != NULL;
-	assert_int_equal(nr, DC_SYNC_CTX_NR_MAX);
+	assert_int_equal(nr, MIN_OF(MAX_OF(plat_core_nr(), DC_SYNC_CTX_NR_MIN), DC_SYNC_CTX_NR_MAX));
+}
+
+struct flag_waiter {
+	struct plat_thread *thread;
+	struct dc_ctx      *dctx;
+	bool                done;
+	int                 rc;
+};
+
+static void
+flag_waiter_run(void *arg)
+{
+	struct flag_waiter *w = arg;
+
+	w->rc = dc_ctx_wait_done(w->dctx, &w->done);
+}
+
+/** Returns with the lock, when one thread blocks on the descriptors and @nr follow it. */
+static void
+lock_with_followers(struct dc_ctx *dctx, uint32_t nr)
+{
+	for (;; dc_ctx_unlock(dctx), sched_yield()) {
+		uint32_t found = 0;
+
+		dc_ctx_lock(dctx);
+		for (d_list_t *at = dctx->followers.next; at != &dctx->followers; at = at->next)
+			found++;
+		if (dctx->sleeping && !dctx->notified && found == nr)
+			return;
+	}
+}
+
+static void
+only_who_is_done_is_woken_and_another_takes_over(void **state)
+{
+	static const uint32_t ends[] = {2, 0, 1, 3}; /* a follower first, then the one that blocks */
+	struct flag_waiter    w[ARRAY_NR(ends)];
+	struct dc_ctx        *dctx;
+
+	assert_int_equal(dc_ctx_create(dt.cl, &dctx), 0);
+	d_spin_init(&dctx->spin, 0);
+	for (uint32_t i = 0; i < ARRAY_NR(w); i++) {
+		w[i] = (struct flag_waiter){.dctx = dctx, .rc = 1};
+		assert_int_equal(plat_thread_create("waiter", flag_waiter_run, &w[i], &w[i].thread), 0);
+		lock_with_followers(dctx, i);
+		dc_ctx_unlock(dctx);
+	}
+	for (uint32_t i = 0; i < ARRAY_NR(w); i++) {
+		lock_with_followers(dctx, ARRAY_NR(w) - 1 - i);
+		w[ends[i]].done = true;
+		dc_ctx_notify(dctx);
+		assert_in_range(dctx->woken_nr, i == 0, 1);
+		dc_ctx_unlock(dctx);
+		plat_thread_join(w[ends[i]].thread);
+		assert_int_equal(w[ends[i]].rc, 0);
+	}
+	dc_ctx_destroy(dctx);
 }
 
 struct launcher {
@@ -389,6 +447,7 @@ main(void)
 		CASE(waiting_call_is_usable_after_network_error),
 		CASE(threads_wait_side_by_side),
 		CASE(threads_use_different_contexts),
+		CASE(only_who_is_done_is_woken_and_another_takes_over),
 		CASE(call_of_another_thread_wakes_poll),
 		CASE(scheduler_of_the_user),
 		CASE(parts_share_context),
