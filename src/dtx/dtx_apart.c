@@ -11,6 +11,7 @@
  *  1. What it lacks was committed, by each who leads one of its groups when it returns, under a map in which it was out.
  *  2. What is prepared or under way there at that time may still be committed: its epochs count, too.
  *  3. What the returning target had only prepared may have been committed or dropped: it is taken away, and copied if need be.
+ *     Not before its epoch is noted: the others forget ids without it, so nobody can tell it which.
  *  4. The epoch from which it copies is durable before anything is taken away, and until the target has everything
  *     (vos_pool_whole_to()): its engine may die between.
  *  5. Nobody has merged versions from there on: what was deleted would not be seen.
@@ -72,9 +73,12 @@ earliest_prepared(const struct ds_pool_child *child, daos_epoch_t *epoch)
 	return MIN_OF(vos_pool_prepared_list(child->spc_vos, earliest_cb, epoch), 0);
 }
 
-/** The earliest epoch that may be missing at a target which is out of service since map version @version; 0: who knows. */
+/**
+ * The earliest epoch that may be missing at a target which is out of service since map version @version; 0: who knows.
+ * @param known  from there on it copies in any case
+ */
 static int
-lacks_since(struct dtx_tgt *tgt, uint64_t version, daos_epoch_t *ret_epoch)
+lacks_since(struct dtx_tgt *tgt, uint64_t version, daos_epoch_t known, daos_epoch_t *ret_epoch)
 {
 	daos_epoch_t        now = hlc_get(dss_hlc(tgt->child->spc_pool->sp_engine)), epoch;
 	struct dtx_attempt *att;
@@ -87,7 +91,7 @@ lacks_since(struct dtx_tgt *tgt, uint64_t version, daos_epoch_t *ret_epoch)
 			epoch = MIN_OF(epoch, att->epoch);
 	rc = earliest_prepared(tgt->child, &epoch);
 	dtx_marks_floor(tgt, now); /* no part of a transaction comes with an earlier epoch */
-	if (tgt->apart.from >= version || vos_pool_merged_max(tgt->child->spc_vos) >= epoch)
+	if (tgt->apart.from >= version || vos_pool_merged_max(tgt->child->spc_vos) >= MIN_OF(epoch, known))
 		epoch = 0;
 	*ret_epoch = epoch;
 	return rc;
@@ -97,13 +101,14 @@ int
 dtx_answer_lacks(struct dtx_tgt *tgt, crt_rpc_t *rpc)
 {
 	const struct dtx_call_in *in = rpc->cr_input;
+	const struct dtx_ref     *asked = in->refs.iov_buf;
 	struct dtx_ref           *ref = crt_req_alloc(rpc, sizeof(*ref));
 	int                       rc;
 
 	if (ref == NULL || in->refs.iov_len != sizeof(*ref))
 		return ref == NULL ? -DER_NOMEM : -DER_PROTO;
 	memset(ref, 0, sizeof(*ref));
-	rc = lacks_since(tgt, ((const struct dtx_ref *)in->refs.iov_buf)->epoch, &ref->epoch);
+	rc = lacks_since(tgt, asked->epoch, asked->id.hlc != 0 ? asked->id.hlc : DAOS_EPOCH_MAX, &ref->epoch);
 	d_iov_set(&((struct dtx_call_out *)rpc->cr_output)->refs, ref, sizeof(*ref));
 	return rc;
 }
@@ -117,9 +122,10 @@ own_target(const struct ds_pool_child *child, const struct pool_map *map)
 }
 
 MAY_YIELD int
-dtx_lacks_of(struct ds_pool_child *child, const struct dtx_member *from, uint32_t version, daos_epoch_t *ret_epoch)
+dtx_lacks_of(struct ds_pool_child *child, const struct dtx_member *from, uint32_t version, daos_epoch_t known,
+	     daos_epoch_t *ret_epoch)
 {
-	struct dtx_ref       ref = {.epoch = version};
+	struct dtx_ref       ref = {.epoch = version, .id.hlc = known};
 	struct dtx_call_out *out;
 	crt_rpc_t           *rpc;
 	int                  rc = dtx_call(child->spc_dtx, from, DTX_LACKS, &ref, 1, &rpc);
@@ -144,7 +150,7 @@ ask_others(struct ds_pool_child *child, const struct pool_map *map, const struct
 
 		if ((tgt->status & PO_ST_HAS_ALL) == 0)
 			continue;
-		rc = dtx_lacks_of(child, &(struct dtx_member){tgt->rank, tgt->tgt_idx}, own->fseq, &one);
+		rc = dtx_lacks_of(child, &(struct dtx_member){tgt->rank, tgt->tgt_idx}, own->fseq, *epoch, &one);
 		*epoch = MIN_OF(*epoch, one);
 	}
 	return rc;

@@ -28,6 +28,12 @@ dtx_target_is_stale(const struct ds_pool_child *child)
 }
 
 bool
+dtx_target_is_told(const struct ds_pool_child *child)
+{
+	return (own_status(child) & PO_ST_SERVES) != 0 && !dtx_target_is_stale(child);
+}
+
+bool
 dtx_member_is_stale(const struct ds_pool_child *child, const struct dtx_group *group)
 {
 	return !child->spc_dtx->emptied && (own_status(child) == PO_COMP_ST_UP || !group->full);

@@ -188,6 +188,8 @@ void dtx_lease_heard(struct dtx_peer *peer, uint64_t sent_ns, uint32_t version, 
 MAY_YIELD void dtx_hold(struct dtx_tgt *tgt);
 
 /* dtx_fill.c */
+/** By its map, leaders keep the id of each change that it has prepared until it has heard the end. */
+bool dtx_target_is_told(const struct ds_pool_child *child);
 /** What is known here of an attempt that the map's other members ask about while this target is filled. */
 int dtx_filling_state(const struct dtx_tgt *tgt, const struct dtx_ref *ref, uint32_t *state) MUST_CHECK;
 int dtx_answer_conts(struct dtx_tgt *tgt, crt_rpc_t *rpc) MUST_CHECK;

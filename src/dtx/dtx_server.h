@@ -207,8 +207,11 @@ MAY_YIELD int dtx_target_clean(struct ds_pool_child *child) MUST_CHECK;
 MAY_YIELD uint32_t dtx_target_widest(struct ds_pool_child *child);
 /** It has everything. */
 void dtx_target_filled(struct ds_pool_child *child);
-/** From which epoch on a target that left with version @version of the map may lack changes of @from; 0: nobody knows. */
-MAY_YIELD int dtx_lacks_of(struct ds_pool_child *child, const struct dtx_member *from, uint32_t version,
+/**
+ * From which epoch on a target that left with version @version of the map may lack changes of @from; 0: nobody knows.
+ * @param known  it copies from there on in any case: 0 is the answer, too, if @from has merged versions since
+ */
+MAY_YIELD int dtx_lacks_of(struct ds_pool_child *child, const struct dtx_member *from, uint32_t version, daos_epoch_t known,
 			   daos_epoch_t *ret_epoch) MUST_CHECK;
 /** Being filled, and not emptied: it may take nothing. */
 bool dtx_target_is_stale(const struct ds_pool_child *child);

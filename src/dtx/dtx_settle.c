@@ -356,8 +356,8 @@ ask_leader(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_ref *ref
 	crt_req_decref(rpc);
 	if (!map_is(tgt, group.version) || dtx_ref_state(cont, ref) != DTX_REF_PREPARED || state == DTX_REF_PREPARED)
 		return 0;
-	if (state != DTX_REF_COMMITTED)
-		return vos_dtx_abort(cont, &ref->id);
+	if (state != DTX_REF_COMMITTED) /* or forgotten, if this target was not waited for: dtx_apart.c, invariant 3 */
+		return dtx_target_is_told(tgt->child) ? vos_dtx_abort(cont, &ref->id) : 0;
 	dtx_apart_note(tgt, ref->epoch);
 	return vos_dtx_commit(cont, &ref->id);
 }

@@ -722,9 +722,12 @@ MAY_YIELD static int
 source_check(struct fill *fill, uint32_t left)
 {
 	daos_epoch_t epoch = 0;
-	int          rc = fill->since == 0 || fill->merging ? 0 : dtx_lacks_of(fill->child, &fill->from, left, &epoch);
+	int          rc;
 
-	return rc == 0 && epoch < fill->since && !fill->merging ? -DER_UNINIT : rc;
+	if (fill->since == 0 || fill->merging)
+		return 0;
+	rc = dtx_lacks_of(fill->child, &fill->from, left, fill->since, &epoch);
+	return rc == 0 && epoch < fill->since ? -DER_UNINIT : rc;
 }
 
 MAY_YIELD static int

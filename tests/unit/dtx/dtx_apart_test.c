@@ -185,6 +185,63 @@ test_prepared(void **state)
 	dw_run(3, run_prepared);
 }
 
+/** It leaves with a change prepared that the others have committed, and forget without waiting for it. Returns its epoch. */
+static daos_epoch_t
+leave_untold(void)
+{
+	struct dw_change change = {.id = dw_id(1), .oid = dw_oid_led_by(0, 3, 0), .dkey = 1, .epoch = 50};
+
+	dw.tgts[2].vos.whole_to = DAOS_EPOCH_MAX;
+	leave();
+	dw_put(2, &change, VOS_DTX_PREPARED);
+	dw_up(2);
+	dw_be(2);
+	dtx_stored(&dw_self()->child);
+	return change.epoch;
+}
+
+static daos_epoch_t
+copies_since(void)
+{
+	daos_epoch_t since;
+
+	assert_int_equal(dtx_target_empty(&dw_self()->child), 0);
+	dw_map_set(2, PO_COMP_ST_UP);
+	assert_int_equal(dtx_target_fill_begin(&dw_self()->child, 1000, &since), 0);
+	dw_be(0);
+	return since;
+}
+
+/** It runs for a while before it returns. That its leader knows nothing of the change does not mean that it was dropped. */
+static void
+run_forgotten(void)
+{
+	daos_epoch_t epoch = leave_untold();
+
+	ult_sleep_ns(10 * NSEC_PER_SEC);
+	assert_int_equal(copies_since(), epoch);
+}
+
+static void
+test_forgotten(void **state)
+{
+	dw_run(3, run_forgotten);
+}
+
+/** Nothing else has changed, and the others have merged that change: if it was a punch, no copy would show it. */
+static void
+run_prepared_is_merged(void)
+{
+	dw.tgts[1].conts[0].merged = leave_untold();
+	assert_int_equal(copies_since(), 0);
+}
+
+static void
+test_prepared_is_merged(void **state)
+{
+	dw_run(3, run_prepared_is_merged);
+}
+
 /** What is under way when it asks may be committed without it. */
 static void
 run_under_way(void)
@@ -254,6 +311,8 @@ main(void)
 		cmocka_unit_test(test_returns),
 		cmocka_unit_test(test_moved_away),
 		cmocka_unit_test(test_prepared),
+		cmocka_unit_test(test_forgotten),
+		cmocka_unit_test(test_prepared_is_merged),
 		cmocka_unit_test(test_under_way),
 		cmocka_unit_test(test_whole_again),
 	};
