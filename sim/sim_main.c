@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -72,30 +73,29 @@ run_here(struct sim_opts opts, const char *trace_path, struct report *report)
 
 struct child {
 	pid_t           pid;
-	int             out, err; /* pipes: the report, what it says of a failure */
+	int             out; /* a pipe for the report */
+	int             err; /* a file for what it says of a failure: a pipe could fill up */
+	bool            ended;
+	int             status;
 	struct sim_opts opts;
 };
 
 static int
 child_start(struct child *child, const struct sim_opts *opts, const char *trace_path)
 {
-	int           out[2], err[2];
+	int           out[2], err = memfd_create("stderr", 0);
 	struct report report = {0};
 
 	fflush(stdout);
-	if (pipe(out) != 0 || pipe(err) != 0)
+	if (err < 0 || pipe(out) != 0)
 		return -1;
-	child->opts = *opts;
-	child->pid = fork();
+	*child = (struct child){.pid = fork(), .out = out[0], .err = err, .opts = *opts};
 	if (child->pid != 0) {
 		close(out[1]);
-		close(err[1]);
-		child->out = out[0];
-		child->err = err[0];
 		return child->pid > 0 ? 0 : -1;
 	}
 	alarm(opts->scale ? SCALE_HANG_S : HANG_S + opts->run_ns / SIM_SEC / HANG_RATIO);
-	dup2(err[1], STDERR_FILENO);
+	dup2(err, STDERR_FILENO);
 	run_here(*opts, trace_path, &report);
 	fflush(stdout);
 	if (write(out[1], &report, sizeof(report)) != sizeof(report))
@@ -111,6 +111,7 @@ err_read(int fd, char *text, size_t bytes)
 	ssize_t n;
 	size_t  len = 0;
 
+	(void)lseek(fd, 0, SEEK_SET);
 	while ((n = read(fd, buf + len, sizeof(buf) - 1 - len)) > 0) {
 		len += n;
 		if (len == sizeof(buf) - 1) { /* keep the end */
@@ -130,15 +131,16 @@ err_read(int fd, char *text, size_t bytes)
 static int
 child_end(struct child *child, struct report *report)
 {
-	int status = 0;
+	int status = child->status;
 
+	if (!child->ended)
+		(void)waitpid(child->pid, &status, 0);
 	*report = (struct report){0};
 	if (read(child->out, report, sizeof(*report)) != sizeof(*report))
 		report->real_s = 0;
 	err_read(child->err, report->text, sizeof(report->text));
 	close(child->out);
 	close(child->err);
-	(void)waitpid(child->pid, &status, 0);
 	if (WIFSIGNALED(status))
 		snprintf(report->text + strlen(report->text), sizeof(report->text) - strlen(report->text),
 			 WTERMSIG(status) == SIGALRM ? " (it hangs)" : " (signal %d)", WTERMSIG(status));
@@ -298,6 +300,25 @@ summary(const struct cli *cli, const struct tally *t)
 	       (unsigned long)t->step_nr, (unsigned long)t->raft_nr);
 }
 
+/** Until one of the @nr from @at on has ended. False: none was among them. */
+static bool
+children_await(struct child *children, uint32_t at, uint32_t nr)
+{
+	int   status = 0;
+	pid_t pid = wait(&status);
+
+	for (uint32_t i = 0; i < nr; i++) {
+		struct child *child = &children[(at + i) % JOB_NR_MAX];
+
+		if (child->pid != pid || child->ended)
+			continue;
+		child->ended = true;
+		child->status = status;
+		return true;
+	}
+	return false;
+}
+
 static int
 run_all(struct cli *cli)
 {
@@ -305,24 +326,26 @@ run_all(struct cli *cli)
 	struct tally t = {.hashes = cli->hash_path == NULL ? NULL : fopen(cli->hash_path, "w")};
 	double       begin_s = now_s();
 	uint64_t     seed = cli->seed_first;
-	uint32_t     at = 0, running = 0;
+	uint32_t     at = 0, started = 0, running = 0; /* started: and not tallied */
 
 	for (;;) {
 		bool more = seed <= cli->seed_last && t.failed_nr < cli->fail_max &&
 			    (cli->budget_s == 0 || now_s() - begin_s < cli->budget_s);
 
-		if (more && running < cli->job_nr) {
+		if (started > 0 && children[at].ended) {
+			run_tally(cli, &t, &children[at]); /* the oldest: lines keep the order of seeds */
+			at = (at + 1) % JOB_NR_MAX;
+			started--;
+		} else if (more && running < cli->job_nr && started < JOB_NR_MAX) {
 			cli->opts.seed = seed++;
-			if (child_start(&children[(at + running) % JOB_NR_MAX], &cli->opts, cli->trace_path) != 0)
+			if (child_start(&children[(at + started++) % JOB_NR_MAX], &cli->opts, cli->trace_path) != 0)
 				return 1;
 			running++;
-			continue;
-		}
-		if (running == 0)
+		} else if (running > 0) {
+			running -= children_await(children, at, started);
+		} else {
 			break;
-		run_tally(cli, &t, &children[at]); /* the oldest: lines keep the order of seeds */
-		at = (at + 1) % JOB_NR_MAX;
-		running--;
+		}
 	}
 	if (t.hashes != NULL)
 		fclose(t.hashes);
