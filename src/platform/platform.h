@@ -121,7 +121,7 @@ void  *plat_map_stack(size_t bytes); /**< the lowest page is a guard */
 void   plat_map_back(void *pages, size_t bytes);
 /** Whole pages of maps: their memory is given back, and they read as zeroes. */
 void plat_map_drop(const struct iovec *ranges, uint32_t nr);
-/** For tests: while @on, touching these whole pages is a crash. */
+/** For tests: while @on, touching these whole pages is a crash. What they held may be lost. */
 void plat_map_guard(void *pages, size_t bytes, bool on);
 /** Memory of this map is given back page by page: huge ones would only be in the way. */
 void   plat_map_small_pages(void *map, size_t bytes);
