@@ -2,6 +2,7 @@
 /** daos_sim: runs seeds, each in a process of its own, tells which failed, and makes a failure small. */
 #include "sim_cli.h"
 
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -427,6 +428,7 @@ main(int argc, char **argv)
 			   .shrink = true};
 
 	tzset(); /* else an engine that logs allocates the time zone, and leaks it */
+	signal(SIGCHLD, SIG_DFL); /* if whoever started us ignores it, wait() learns of no run's end */
 	setvbuf(stdout, out_buf, _IOLBF, sizeof(out_buf));
 	setenv("D_LOG_MASK", "CRIT", 0);
 	if (cli_parse(&cli, argc, argv) != 0)
