@@ -317,7 +317,9 @@ rank_space(struct pool_svc *svc, d_rank_t rank, crt_rpc_t **ret_rpc, struct tgt_
 	if (rc != 0)
 		return rc;
 	uuid_copy(((struct pool_tgt_query_in *)rpc->cr_input)->pool.b, svc->ps_rsvc.rs_uuid);
-	rc = dss_rpc_send(rpc);
+	rc = crt_req_set_timeout(rpc, TELL_TIMEOUT_S); /* all healing of the pool waits for the answer */
+	if (rc == 0)
+		rc = dss_rpc_send(rpc);
 	out = rpc->cr_output;
 	if (rc == 0)
 		rc = out->rc;

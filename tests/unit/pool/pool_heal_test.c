@@ -520,6 +520,26 @@ test_order_of_return(void **state)
 	run(5, 2, run_any_returns_first);
 }
 
+/** A request that is lost keeps the service from its other work for seconds, not for a minute. */
+static void
+run_question_is_lost(void)
+{
+	two_move_away();
+	sw.ranks[1].silent = true;
+	ult_sleep_ns(11 * NSEC_PER_SEC); /* each of the two has been looked for */
+	sw.ranks[1].silent = false;
+	sw_rank_up(1, false);
+	sw_rank_up(2, false);
+	ult_sleep_ns(20 * NSEC_PER_SEC);
+	assert_all_in();
+}
+
+static void
+test_question_is_lost(void **state)
+{
+	run(5, 2, run_question_is_lost);
+}
+
 /* ---- all of it, at random ---- */
 
 static uint64_t seed;
@@ -612,6 +632,7 @@ main(void)
 		cmocka_unit_test(test_held_and_lost),
 		cmocka_unit_test(test_two_return_at_once),
 		cmocka_unit_test(test_order_of_return),
+		cmocka_unit_test(test_question_is_lost),
 		cmocka_unit_test(test_at_random),
 	};
 

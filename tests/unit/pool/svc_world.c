@@ -325,11 +325,19 @@ serve(d_rank_t rank, crt_rpc_t *rpc)
 	return 0;
 }
 
+struct request {
+	crt_rpc_t rpc;
+	uint32_t  timeout_s;
+};
+
 int
 crt_req_create(crt_context_t ctx, const crt_endpoint_t *ep, crt_opcode_t opc, crt_rpc_t **ret_rpc)
 {
+	struct request *req = sw_keep(NULL, sizeof(*req));
+
 	(void)ctx;
-	*ret_rpc = sw_keep(NULL, sizeof(**ret_rpc));
+	req->timeout_s = 60;
+	*ret_rpc = &req->rpc;
 	**ret_rpc = (crt_rpc_t){.cr_ep = *ep, .cr_opc = opc, .cr_input = sw_keep(NULL, 512), .cr_output = sw_keep(NULL, 512)};
 	return 0;
 }
@@ -343,7 +351,7 @@ crt_req_set_input(crt_rpc_t *rpc, const void *in, size_t bytes)
 int
 crt_req_set_timeout(crt_rpc_t *rpc, uint32_t timeout_s)
 {
-	(void)rpc;
+	CONTAINER_OF(rpc, struct request, rpc)->timeout_s = timeout_s;
 	return timeout_s == 0 ? -DER_INVAL : 0;
 }
 
@@ -357,6 +365,10 @@ MAY_YIELD int
 dss_rpc_send(crt_rpc_t *rpc)
 {
 	ult_sleep_ns(20 * NSEC_PER_USEC);
+	if (rpc->cr_ep.ep_rank < sw.rank_nr && sw.ranks[rpc->cr_ep.ep_rank].silent) {
+		ult_sleep_ns(CONTAINER_OF(rpc, struct request, rpc)->timeout_s * NSEC_PER_SEC);
+		return -DER_TIMEDOUT;
+	}
 	return sw.serve != NULL ? sw.serve(rpc->cr_ep.ep_rank, rpc) : serve(rpc->cr_ep.ep_rank, rpc);
 }
 
@@ -371,6 +383,8 @@ dss_rpc_multicast(struct dss_xstream *dx, const struct dss_cast *cast)
 		ep.ep_rank = cast->ranks->rl_ranks[i];
 		assert_int_equal(crt_req_create(dx->dx_ctx, &ep, cast->opc, &rpc), 0);
 		memcpy(rpc->cr_input, cast->in, cast->in_bytes);
+		if (cast->timeout_s != 0)
+			assert_int_equal(crt_req_set_timeout(rpc, cast->timeout_s), 0);
 		one = dss_rpc_send(rpc);
 		one = cast->done(rpc, ep.ep_rank, one, cast->arg);
 		rc = rc != 0 ? rc : one;

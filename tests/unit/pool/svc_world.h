@@ -28,6 +28,7 @@
 struct sw_rank {
 	bool     up;
 	bool     absent;     /**< it is down, and the control plane says so */
+	bool     silent;     /**< requests to it are lost, and nobody has found it dead */
 	uint32_t version;    /**< of the map it was told last; 0: none since it started */
 	uint32_t shard_nr;   /**< 0: it has lost its disks */
 	bool     emptied;    /**< since its engine started */
