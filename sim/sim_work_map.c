@@ -281,62 +281,65 @@ value_io(daos_handle_t oh, uint32_t *value, bool write)
 		     : daos_obj_fetch(oh, DAOS_TX_NONE, 0, &dkey, 1, &iod, &sgl, NULL, NULL);
 }
 
-/** The object's handle and target; false: time is over. */
+/** By the map that the client has. */
+static const struct map_tgt *
+obj_target(struct sim_worker *w, daos_handle_t oh)
+{
+	d_rank_t rank = 0;
+	uint32_t idx = 0, nr = 1;
+
+	SIM_CHECK(dc_obj_shards(w->sc->cl, oh, &nr, &rank, &idx) == 0 && nr == 1, "the object is not on one target");
+	return tgt_of(rank, idx);
+}
+
+/** False: time is over. */
 static bool
-obj_open(struct sim_worker *w, uint32_t i, daos_handle_t *ret_oh, struct map_tgt **ret_tgt)
+obj_open(struct sim_worker *w, uint32_t i, daos_handle_t *ret_oh)
 {
 	struct map_obj *o = &model_of(w)->objs[i];
 	daos_obj_id_t   oid = {.lo = ((w->id + 1ull) << 32) + ((uint64_t)o->life << 8) + i};
-	d_rank_t        rank = 0;
-	uint32_t        idx = 0, nr = 1;
 
 	SIM_RETRY(w, "making an object ID", daos_obj_generate_oid(w->coh, &oid, 0, OC_S1, 0, 0));
 	SIM_RETRY(w, "opening an object", daos_obj_open(w->coh, oid, DAOS_OO_RW, ret_oh, NULL));
-	if (!daos_handle_is_valid(*ret_oh))
-		return false;
-	SIM_CHECK(dc_obj_shards(w->sc->cl, *ret_oh, &nr, &rank, &idx) == 0 && nr == 1, "the object is not on one target");
-	*ret_tgt = tgt_of(rank, idx);
-	return true;
+	return daos_handle_is_valid(*ret_oh);
 }
 
-/** One call; @ret_rc. False: an error that a fault excuses. */
-static bool
-obj_call(struct sim_worker *w, daos_handle_t oh, const struct map_tgt *tgt, uint32_t *value, bool write, int *ret_rc)
+/** One call, which may learn that the object has moved. Returns its rc. */
+static int
+obj_call(struct sim_worker *w, daos_handle_t oh, uint32_t *value, bool write)
 {
-	uint64_t out_nr;
-	bool     ok;
+	const struct map_tgt *tgt = obj_target(w, oh);
+	uint64_t              out_nr;
+	int                   rc;
 
 	sim_call_begin(w, write ? "writing to a target" : "reading from a target");
 	out_nr = tgt->out_nr;
-	*ret_rc = value_io(oh, value, write);
-	SIM_CHECK(*ret_rc != 0 || out_nr == 0 || out_nr != tgt->out_nr,
+	rc = value_io(oh, value, write);
+	SIM_CHECK(rc != 0 || out_nr == 0 || out_nr != tgt->out_nr || obj_target(w, oh) != tgt,
 		  "worker %u: %s succeeds, but target %u of rank %u was excluded before it began", w->id, w->doing,
 		  (uint32_t)(tgt - tgts) % sim.opts.tgt_nr, (uint32_t)(tgt - tgts) / sim.opts.tgt_nr);
-	ok = sim_call_end(w, *ret_rc, sim.verifying ? 0 : -DER_RF);
-	return ok;
+	(void)sim_call_end(w, rc, sim.verifying ? 0 : -DER_RF);
+	return rc;
 }
 
 static void
-obj_write(struct sim_worker *w, struct map_obj *o, daos_handle_t oh, const struct map_tgt *tgt)
+obj_write(struct sim_worker *w, struct map_obj *o, daos_handle_t oh)
 {
 	uint32_t value = (w->id + 1) << 20 | ++model_of(w)->value_next;
-	int      rc;
 
 	o->unsure[o->unsure_nr++] = value;
-	(void)obj_call(w, oh, tgt, &value, true, &rc);
-	if (rc == 0) {
+	if (obj_call(w, oh, &value, true) == 0) {
 		o->unsure_nr--;
 		o->value = value;
 	}
 }
 
 static void
-obj_read(struct sim_worker *w, struct map_obj *o, daos_handle_t oh, const struct map_tgt *tgt)
+obj_read(struct sim_worker *w, struct map_obj *o, daos_handle_t oh)
 {
 	uint32_t value = 0;
-	int      rc;
+	int      rc = obj_call(w, oh, &value, false);
 
-	(void)obj_call(w, oh, tgt, &value, false, &rc);
 	if (rc == 0 && value == 0 && is_lost(o))
 		*o = (struct map_obj){.life = o->life + 1};
 	SIM_CHECK(rc != 0 || may_show(o, value), "worker %u: an object has value %x, the last written is %x", w->id, value,
@@ -348,18 +351,17 @@ obj_visit(struct sim_worker *w, uint32_t i, bool write)
 {
 	struct map_obj *o = &model_of(w)->objs[i];
 	daos_handle_t   oh = DAOS_HDL_INVAL;
-	struct map_tgt *tgt;
 
 	if (o->unsure_nr == UNSURE_MAX)
 		*o = (struct map_obj){.life = o->life + 1};
-	if (!obj_open(w, i, &oh, &tgt))
+	if (!obj_open(w, i, &oh))
 		return;
 	if (is_lost(o))
 		*o = (struct map_obj){.life = o->life + 1};
 	else if (write)
-		obj_write(w, o, oh, tgt);
+		obj_write(w, o, oh);
 	else
-		obj_read(w, o, oh, tgt);
+		obj_read(w, o, oh);
 	(void)daos_obj_close(oh, NULL);
 }
 
