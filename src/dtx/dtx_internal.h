@@ -135,6 +135,8 @@ MAY_YIELD int dtx_whole_reckon(struct ds_pool_child *child, daos_epoch_t *ret_ep
 
 /* dtx_place.c */
 void dtx_places_free(struct dtx_tgt *tgt);
+
+struct dtx_member dtx_member_self(const struct ds_pool_child *child);
 /** The group of something prepared; -DER_NONEXIST: it is not prepared any more. */
 int dtx_group_of(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_id *id, struct dtx_group *ret_group) MUST_CHECK;
 

@@ -9,15 +9,15 @@
  *                commits its part
  *                   ─────── the outcome ─────▶ they commit theirs
  *
- * A part's record notes who decides. Whoever finds one that nobody carries out any more asks there. What the decider's group does
- * not know was never committed, and never will be: a decider that was replaced cannot have its members store anything. So the id
- * of a transaction stays in its decider's group until all parts are committed durably. A part that only reads, and that nobody
- * carries out any more, is dropped without asking.
+ * A part's record notes who decides. Whoever finds one that nobody carries out any more asks there. What the leader of that group
+ * does not know was never committed. So the id of a transaction stays in its decider's group until all parts are committed
+ * durably. A part that only reads, and that nobody carries out any more, is dropped without asking.
  *
  * Invariants:
  *  1. A part is promised when all members of its group have it, and no earlier change of its dkey is under way.
  *  2. Its epoch is later than all changes and reads of its dkey; else the decider takes a later one.
  *  3. Who waits, waits for earlier epochs only.
+ *  4. A promised part that changes something is dropped when no member of the decider's group has the transaction or takes it.
  */
 #define D_LOGFAC LOG_FAC_DTX
 #include <daos_errno.h>
@@ -159,6 +159,18 @@ dtx_part_decide(struct dtx_lead *lead, enum dtx_ref_state outcome)
 		ult_eventual_set(&lead->decided, 0);
 }
 
+/** Its members may have what its leader lacks, and would commit it if that were lost. Invariant 4. */
+MAY_YIELD static int
+decider_drop(struct dtx_tgt *tgt, const struct dtx_group *group, const struct dtx_ref *ref)
+{
+	struct dtx_member self = dtx_member_self(tgt->child);
+	int               rc = group->member ? dtx_call(tgt, &self, DTX_DROP, ref, 1, NULL) : 0;
+
+	for (uint32_t i = 0; i < group->nr && rc == 0; i++)
+		rc = dtx_call(tgt, &group->others[i], DTX_DROP, ref, 1, NULL);
+	return rc == 0 && tgt->child->spc_pool->sp_map_version != group->version ? -DER_STALE : rc;
+}
+
 /** One who leads the decider's group by now says what became of it. PREPARED: nobody knows yet. */
 MAY_YIELD static enum dtx_ref_state
 decider_ask(struct dtx_tgt *tgt, const struct dtx_note *note, const uuid_t cont, daos_epoch_t epoch)
@@ -179,7 +191,7 @@ decider_ask(struct dtx_tgt *tgt, const struct dtx_note *note, const uuid_t cont,
 	if (((struct dtx_call_out *)rpc->cr_output)->refs.iov_len == sizeof(*answer))
 		state = answer->state;
 	crt_req_decref(rpc);
-	return state;
+	return state == DTX_REF_UNKNOWN && decider_drop(tgt, &group, &ref) != 0 ? DTX_REF_PREPARED : state;
 }
 
 MAY_YIELD int

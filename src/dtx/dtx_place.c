@@ -59,6 +59,12 @@ member_of(const struct pl_shard *shard)
 	return (struct dtx_member){.rank = shard->rank, .tgt_idx = shard->tgt_idx};
 }
 
+struct dtx_member
+dtx_member_self(const struct ds_pool_child *child)
+{
+	return (struct dtx_member){.rank = crt_rank_self(dss_crt(child->spc_pool->sp_engine)), .tgt_idx = child->spc_tgt_idx};
+}
+
 /** Members to which data of the group moves: they get all changes, and tell nothing. */
 static void
 add_next(const struct pl_layout *lo, uint32_t grp, const struct dtx_member *self, struct dtx_group *group)
@@ -76,12 +82,6 @@ add_next(const struct pl_layout *lo, uint32_t grp, const struct dtx_member *self
 }
 
 /* ---- groups of cells ---- */
-
-static struct dtx_member
-self_of(const struct ds_pool_child *child)
-{
-	return (struct dtx_member){.rank = crt_rank_self(dss_crt(child->spc_pool->sp_engine)), .tgt_idx = child->spc_tgt_idx};
-}
 
 static bool
 shard_is(const struct pl_shard *shard, const struct dtx_member *who)
@@ -140,7 +140,7 @@ shard_returns(struct ds_pool *pool, const struct pl_layout *lo, const struct pl_
 int
 dtx_cells_find(struct ds_pool_child *child, daos_unit_oid_t oid, struct dtx_cells *ret_cells)
 {
-	struct dtx_member       self = self_of(child);
+	struct dtx_member       self = dtx_member_self(child);
 	const struct pl_layout *lo;
 	int                     rc = layout_get(child->spc_dtx, oid.id_pub, &lo);
 
@@ -181,7 +181,7 @@ dtx_cells_check(const struct dtx_cells *cells)
 int
 dtx_group_find(struct ds_pool_child *child, daos_obj_id_t oid, uint32_t grp, struct dtx_group *ret_group)
 {
-	struct dtx_member       self = self_of(child);
+	struct dtx_member       self = dtx_member_self(child);
 	bool                    cells = uoid_has_cells(grp);
 	const struct pl_layout *lo;
 	const struct pl_shard  *leader;

@@ -86,12 +86,18 @@ decider_ult(void *arg)
 
 /** The group that decides is led by target 0, the other by target 1. */
 static void
-tx_start(uint32_t nr, uint32_t csum)
+tx_make(uint32_t nr, uint32_t csum)
 {
 	memset(&tx, 0, sizeof(tx));
 	tx.decider = (struct dw_change){.id = dw_id(nr), .oid = dw_oid_led_by(0, 3, 0), .csum = csum, .note = &own_note};
 	tx.note = (struct dtx_note){.oid = tx.decider.oid, .id = tx.decider.id};
 	tx.part = (struct dw_change){.id = dtx_part_id(&tx.decider.id, 1), .oid = dw_oid_led_by(1, 3, 0), .dkey = 7, .csum = 1, .note = &tx.note};
+}
+
+static void
+tx_start(uint32_t nr, uint32_t csum)
+{
+	tx_make(nr, csum);
 	assert_int_equal(ult_create(NULL, ULT_POOL_GENERIC, decider_ult, NULL, 0, &tx.ult), 0);
 }
 
@@ -264,6 +270,47 @@ test_part_that_only_reads(void **state)
 		strike.excluded = i % 2 != 0;
 		dw_run(5, run_only_read);
 	}
+}
+
+/** All members of its group but the leader have it prepared. */
+static void
+put_beside_leader(const struct dw_change *change)
+{
+	struct dtx_group group;
+
+	assert_int_equal(dtx_group_find(&dw.tgts[dw_leader(change->oid)].child, change->oid.id_pub, change->oid.id_shard, &group), 0);
+	for (uint32_t i = 0; i < group.nr; i++)
+		dw_put(group.others[i].rank, change, VOS_DTX_PREPARED);
+}
+
+/** Who leads the decider's group never got what its members have. It tells a part so, and is lost: they must not commit it. */
+static void
+run_no_stays_no(void)
+{
+	tx_make(1, 1);
+	tx.decider.epoch = tx.part.epoch = 50;
+	put_beside_leader(&tx.decider);
+	put_beside_leader(&tx.part);
+	dw_put(1, &tx.part, VOS_DTX_PREPARED);
+	dw_trouble(DTX_DROP, strike.step, DW_LOST);
+	dw_be(1);
+	assert_int_equal(dtx_settle(dw_self()->child.spc_dtx), 0);
+	assert_int_equal(dw_rec(1, &tx.part.id).now.state, strike.step == 0 ? VOS_DTX_UNKNOWN : VOS_DTX_PREPARED);
+	target_fail(0, true);
+	for (uint32_t i = 1; i < dw.tgt_nr; i++) {
+		dw_be(i);
+		dtx_stored(&dw_self()->child);
+	}
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(assert_all_or_nothing(), strike.step != 0);
+}
+
+static void
+test_no_stays_no(void **state)
+{
+	for (strike.step = 0; strike.step <= 1; strike.step++) /* requests that are lost */
+		for (uint32_t tgt_nr = 3; tgt_nr <= 5; tgt_nr++)
+			dw_run(tgt_nr, run_no_stays_no);
 }
 
 /* ---- what is there of an earlier attempt when a part arrives ---- */
@@ -525,6 +572,7 @@ main(void)
 		cmocka_unit_test(test_all_or_nothing),
 		cmocka_unit_test(test_every_moment),
 		cmocka_unit_test(test_part_that_only_reads),
+		cmocka_unit_test(test_no_stays_no),
 		cmocka_unit_test(test_earlier_attempts),
 		cmocka_unit_test(test_attempts_meet),
 		cmocka_unit_test(test_reads),
