@@ -83,9 +83,10 @@ leg_start(struct dss_xstream *dx, const struct cast_call *call, d_rank_t rank, s
 
 	if (rc != 0)
 		return rc;
-	rc = call->fill(rpc, call->fill_arg);
-	if (rc == 0 && call->timeout_ns != 0)
+	if (call->timeout_ns != 0) /* first: a relay is told how much time it has */
 		rc = crt_req_set_timeout_ns(rpc, call->timeout_ns);
+	if (rc == 0)
+		rc = call->fill(rpc, call->fill_arg);
 	if (rc != 0) {
 		crt_req_decref(rpc);
 		return rc;
@@ -322,6 +323,7 @@ relays_ask(struct relayed *r, d_rank_list_t *relays)
 {
 	struct cast_call call = {.tag = DSS_TAG_SYS,
 				 .opc = DSS_CAST_OPC,
+				 .timeout_ns = r->call->timeout_ns,
 				 .fill = slice_fill,
 				 .fill_arg = r,
 				 .done = slice_done,

@@ -7,6 +7,7 @@
 #include <string.h>
 #include "base/rank_list.h"
 #include "engine/engine_cast.h"
+#include "platform/platform.h"
 
 #define ENGINE_NR 7u
 
@@ -17,6 +18,7 @@ CRT_RPC_DEFINE(test_add, TEST_ADD_IN, TEST_ADD_OUT)
 #define ADD_OPC CRT_OPC(CRT_MOD_SEC, 1, 0)
 
 static uint32_t ran_nr[ENGINE_NR]; /* by rank; each on its own engine's xstream */
+static _Atomic bool held;          /* rank 5 does not answer while it is set, for up to 30 s */
 
 MAY_YIELD static void
 add_handler(crt_rpc_t *rpc)
@@ -26,6 +28,8 @@ add_handler(crt_rpc_t *rpc)
 
 	out->rank = crt_rank_self(dss_crt(dss_engine()));
 	__atomic_fetch_add(&ran_nr[out->rank], 1, __ATOMIC_SEQ_CST);
+	for (uint32_t i = 0; out->rank == 5 && held && i < 3000; i++)
+		ult_sleep_ns(10 * NSEC_PER_MSEC);
 	out->sum = in->number + out->rank;
 	out->text = in->text;
 	if (rpc->cr_ep.ep_rank == CRT_NO_RANK)
@@ -59,6 +63,7 @@ static const struct dss_module *const modules[] = {&add_module, NULL};
 struct cast {
 	const d_rank_list_t *ranks;
 	bool                 once, fail;
+	uint32_t             timeout_s;
 	char                 text[300];
 	int                  rcs[2 * ENGINE_NR]; /* by rank: what done() was told */
 	uint32_t             told[2 * ENGINE_NR];
@@ -92,6 +97,7 @@ cast_ult(void *arg)
 				  .opc = ADD_OPC,
 				  .in = &in,
 				  .in_bytes = sizeof(in),
+				  .timeout_s = cast->timeout_s,
 				  .once = cast->once,
 				  .done = add_done,
 				  .arg = cast};
@@ -217,6 +223,19 @@ some_are_dead(void **state)
 	}
 }
 
+static void
+relays_keep_to_the_timeout(void **state)
+{
+	struct et_world *w = *state;
+	struct cast      cast = {.timeout_s = 2};
+
+	start_all(w, 1);
+	held = true;
+	cast_run(w, ENGINE_NR, &cast);
+	held = false;
+	assert_int_equal(cast.rcs[5], -DER_TIMEDOUT);
+}
+
 /** A rank nobody knows, and one the relay does not know. */
 static void
 unknown_ranks(void **state)
@@ -336,6 +355,7 @@ main(int argc, char **argv)
 	    cmocka_unit_test_setup_teardown(directly, setup, teardown),
 	    cmocka_unit_test_setup_teardown(one_fails, setup, teardown),
 	    cmocka_unit_test_setup_teardown(some_are_dead, setup, teardown),
+	    cmocka_unit_test_setup_teardown(relays_keep_to_the_timeout, setup, teardown),
 	    cmocka_unit_test_setup_teardown(unknown_ranks, setup, teardown),
 	    cmocka_unit_test_setup_teardown(clients_may_not, setup, teardown),
 	    cmocka_unit_test_setup_teardown(nonsense_is_refused, setup, teardown),
