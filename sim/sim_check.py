@@ -132,6 +132,9 @@ say(code == 0, f'the first transaction comes while changes wait for space, seeds
 code, out = sim('--faults', 'crash', '--only', 'lose,crash-io,kill,power', '--rf', '1', '--nodes', '4', '--work', 'keys', '--seeds', '1..8',
                 '--seconds', '200', '--jobs', jobs)
 say(code == 0, f'engines die while they replace what a lost disk had, seeds 1..8: {last(out)}', out[-3000:])
+code, out = sim(*'--nodes 1 --clients 1 --faults storm --only clock,kill,power --work array,life --seconds 200 --cache 65536 --seeds 1..60'.split(),
+                '--jobs', jobs)
+say(code == 0, f'the only engine starts with a clock that was set back, seeds 1..60: {last(out)}', out[-3000:])
 code, out = sim('--faults', 'years', '--clients', '3', '--seeds', '1..4', '--seconds', '5400', '--jobs', jobs)
 say(code == 0, f'disks are lost again and again, ranks join and leave, seeds 1..4: {last(out)}', out[-3000:])
 code, out = sim('--scale', '3,40,200', '--json')

@@ -83,6 +83,7 @@ snaps_set(struct cont_child *cc, struct cont_snaps snaps)
 		vos_cont_set_floor(cc->cc_vos, snaps.epochs.v[i]);
 		cc->cc_snap_newest = MAX_OF(cc->cc_snap_newest, snaps.epochs.v[i]);
 	}
+	(void)!hlc_follow(dss_hlc(dss_engine()), cc->cc_snap_newest); /* all may have died before any was told of it */
 	return vos_cont_set_snapshots(cc->cc_vos, snaps.epochs.v, snaps.epochs.nr);
 }
 

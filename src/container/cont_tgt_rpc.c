@@ -116,11 +116,17 @@ MAY_YIELD static int
 snaps_one(struct cont_tgt *tgt, const void *vin)
 {
 	const struct cont_tgt_snaps_in *in = vin;
+	int                             rc;
 
-	if (in->snaps.version != 0)
-		return cont_tgt_set_snaps(tgt, in->cont.b, in->snaps);
-	ds_pool_recall(tgt->pool, in->cont.b);
-	return 0;
+	if (in->snaps.version == 0) {
+		ds_pool_recall(tgt->pool, in->cont.b);
+		return 0;
+	}
+	rc = cont_tgt_set_snaps(tgt, in->cont.b, in->snaps);
+	/* The engine's next life begins after the snapshot, whatever its clock says. A shard that can't write leaves that to others. */
+	if (rc == 0 && in->snaps.epochs.nr > 0)
+		(void)!vos_pool_epoch_reserve(tgt->pool->spc_vos, in->snaps.epochs.v[in->snaps.epochs.nr - 1]);
+	return rc;
 }
 
 MAY_YIELD void

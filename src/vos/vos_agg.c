@@ -426,9 +426,10 @@ agg_spots(struct agg *agg)
 static int
 cont_set_epochs(struct vos_cont *cont, daos_epoch_t hae, daos_epoch_t floor)
 {
-	int rc;
+	int rc = vos_epoch_note(cont->pool, floor);
 
-	rc = umem_tx_add(cont->pool->umem, &cont->df->hae, 2 * sizeof(uint64_t));
+	if (rc == 0)
+		rc = umem_tx_add(cont->pool->umem, &cont->df->hae, 2 * sizeof(uint64_t));
 	if (rc == 0) {
 		cont->df->hae = hae;
 		cont->df->floor = MAX_OF(cont->df->floor, floor);

@@ -445,6 +445,23 @@ writes_below_the_floor_are_refused(void **state)
 	rig_fini(&rig);
 }
 
+/** A clock that was set back begins above the floor, or nothing could be written until it has caught up. */
+static void
+the_floor_counts_as_stored(void **state)
+{
+	const uint64_t late = 1ull << 50;
+	struct rig     rig;
+
+	rig_init(&rig, RIG_VOLATILE, &(struct rig_size){4 << 20, 0});
+	assert_int_equal(value_write(rig.cont, "d", "a", 10, 0, "abc", 4), 0);
+	assert_int_equal(vos_aggregate(rig.cont, late, NULL, NULL), 0);
+	rig_reopen(&rig);
+	assert_true(vos_pool_epoch_max(rig.pool) >= late);
+	assert_int_equal(vos_cont_set_merged(rig.cont, 2 * late), 0);
+	assert_true(vos_pool_epoch_max(rig.pool) >= 2 * late);
+	rig_fini(&rig);
+}
+
 /** Record size of what is at @idx. */
 static uint64_t
 record_size(struct vos_cont *cont, uint64_t dkey, uint64_t epoch, uint64_t idx)
@@ -845,6 +862,7 @@ group(void)
 		cmocka_unit_test(bad_arguments_are_refused),
 		cmocka_unit_test(one_kind_of_value_an_akey),
 		cmocka_unit_test(writes_below_the_floor_are_refused),
+		cmocka_unit_test(the_floor_counts_as_stored),
 		cmocka_unit_test(nothing_has_no_record_size),
 		cmocka_unit_test(newest_change_without_a_key_query),
 		cmocka_unit_test(quiet_changes),
