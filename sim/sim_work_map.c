@@ -129,6 +129,8 @@ static bool
 pick_with_replicas(struct change *c)
 {
 	c->idx_nr = 0;
+	if (sim_newest_map() == NULL) /* nobody can say who has joined */
+		return false;
 	if (newcomer() != CRT_NO_RANK) {
 		c->rank = newcomer();
 		c->what = POOL_MAP_EXTEND;
@@ -161,8 +163,10 @@ static bool
 reintegrate_all(void)
 {
 	struct change join = {.what = POOL_MAP_EXTEND, .rank = newcomer()};
-	bool          all = join.rank == CRT_NO_RANK || change(&join) == 0;
+	bool          all = true;
 
+	if (sim_newest_map() == NULL || (join.rank != CRT_NO_RANK && change(&join) != 0))
+		return false;
 	for (d_rank_t r = 0; r < sim.opts.engine_nr; r++) {
 		struct change c = {.what = POOL_MAP_REINTEGRATE, .rank = r};
 
