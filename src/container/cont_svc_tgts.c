@@ -43,6 +43,7 @@ cast_all(struct cast *cast, uint32_t idx, const void *in, size_t in_bytes)
 			       .in = in,
 			       .in_bytes = in_bytes,
 			       .timeout_s = cast->again ? AGAIN_TIMEOUT_S : 0,
+			       .once = idx == CONT_TGT_OPEN, /* by then it may be closed, or destroyed */
 			       .done = cast_done,
 			       .arg = cast};
 	d_rank_list_t  *ranks;

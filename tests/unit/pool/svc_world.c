@@ -306,6 +306,8 @@ serve(d_rank_t rank, crt_rpc_t *rpc)
 		break;
 	case POOL_OPC(POOL_TGT_HEAL):
 		*rc = serve_heal(r, rpc->cr_input);
+		if (*rc == 0 && ((const struct pool_tgt_heal_in *)rpc->cr_input)->what == POOL_HEAL_CLEAN)
+			r->cleaned = r->version;
 		break;
 	case POOL_OPC(POOL_TGT_IDS):
 		*rc = serve_ids(r, rpc->cr_input, rpc->cr_output);
@@ -379,6 +381,8 @@ dss_rpc_multicast(struct dss_xstream *dx, const struct dss_cast *cast)
 	crt_rpc_t     *rpc;
 	int            rc = 0, one;
 
+	if (!cast->once)
+		sw.repeatable = cast->opc;
 	for (uint32_t i = 0; i < cast->ranks->rl_nr; i++) {
 		ep.ep_rank = cast->ranks->rl_ranks[i];
 		assert_int_equal(crt_req_create(dx->dx_ctx, &ep, cast->opc, &rpc), 0);

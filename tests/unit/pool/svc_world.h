@@ -34,6 +34,7 @@ struct sw_rank {
 	bool     emptied;    /**< since its engine started */
 	uint32_t heal_asked; /**< for this version and purpose it works */
 	uint32_t filled;     /**< by this version it got all that it lacked */
+	uint32_t cleaned;    /**< by this version it was asked to take away what is elsewhere */
 	uint32_t refuses;    /**< an opcode that it answers with refuse_rc */
 	int      refuse_rc;
 	uint32_t snap_nr;  /**< snapshots it was told of last, of any container */
@@ -56,6 +57,7 @@ extern struct sw {
 	uint32_t         heal_off;                   /**< enum dss_heal: what the system leaves to the administrator */
 	struct d_faults *faults;                     /**< of the engine of the service; NULL: none */
 	bool             unknown;                    /**< if it is a commit, it is done all the same */
+	crt_opcode_t     repeatable;                 /**< the last request to many that is sent again when a relay is lost */
 	void (*committed)(void);                     /**< called after each commit; may be NULL */
 	int (*serve)(d_rank_t rank, crt_rpc_t *rpc); /**< NULL, or in place of the engines; returns what the transport does */
 } sw;
