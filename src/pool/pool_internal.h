@@ -143,9 +143,9 @@ struct dtx_id pool_op_id(const crt_rpc_t *rpc);
 /* pool_svc_tgts.c: the service and its targets */
 /**
  * Send map, replicas and properties to all engines of the pool; failures are logged, engines ask when they need it.
- * @untold  who could not be told; room for all ranks; may be NULL
+ * @ret_untold  who could not be told, to be free()d; its v is NULL if that is not known. May be NULL
  */
-MAY_YIELD void pool_svc_distribute(struct pool_svc *svc, struct crt_u32_array *untold);
+MAY_YIELD void pool_svc_distribute(struct pool_svc *svc, struct crt_u32_array *ret_untold);
 /** How many shards a rank has now. */
 MAY_YIELD int  pool_rank_shards(struct pool_svc *svc, d_rank_t rank, uint32_t *ret_nr) MUST_CHECK;
 /** The engine of @rank has lost its disks: make its shards anew, as large as those of @like. */
@@ -162,7 +162,7 @@ MAY_YIELD int pool_op_map_change(struct pool_svc *svc, crt_rpc_t *rpc);
 void pool_rank_news(struct engine *eng, d_rank_t rank, bool alive);
 /** How many nodes may fail. */
 /** A rank gets shards as large as those of another: of one in service, if there is any. */
-MAY_YIELD int pool_shards_make(struct pool_svc *svc, const struct pool_map *map, d_rank_t rank, uint32_t tgt_nr) MUST_CHECK;
+MAY_YIELD int pool_shards_make(struct pool_svc *svc, d_rank_t rank, uint32_t tgt_nr) MUST_CHECK;
 MAY_YIELD int pool_svc_redun_fac(struct pool_svc *svc, uint32_t *ret_redun_fac) MUST_CHECK;
 MAY_YIELD int pool_svc_num_prop(struct pool_svc *svc, uint32_t type, uint64_t *ret_value) MUST_CHECK;
 

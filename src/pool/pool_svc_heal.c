@@ -125,15 +125,13 @@ pool_heal_ask(struct heal *heal, d_rank_t rank, enum pool_heal what, uint32_t ve
 }
 
 MAY_YIELD bool
-pool_heal_tell(struct pool_svc *svc, const struct pool_map *map)
+pool_heal_tell(struct pool_svc *svc)
 {
-	struct crt_u32_array untold = {.v = calloc(pool_map_rank_nr(map), sizeof(uint32_t))};
-	bool                 all = untold.v != NULL;
+	struct crt_u32_array untold;
+	bool                 all;
 
-	if (!all)
-		return false;
 	pool_svc_distribute(svc, &untold);
-	D_ASSERT(untold.nr <= pool_map_rank_nr(map));
+	all = untold.v != NULL;
 	for (uint32_t i = 0; i < untold.nr; i++)
 		all = all && !pool_svc_rank_is_in(svc, untold.v[i]);
 	free(untold.v);
@@ -152,7 +150,7 @@ fill_step(struct heal *heal, struct pool_svc *svc, const struct pool_map *map, d
 
 	D_ASSERT(heal->version <= version);
 	if (heal->version != version) {
-		if (!pool_heal_tell(svc, map))
+		if (!pool_heal_tell(svc))
 			return HEAL_PAUSE_NS;
 		heal->version = version;
 		heal->epoch = hlc_get(dss_hlc(heal->eng));
@@ -167,14 +165,16 @@ fill_step(struct heal *heal, struct pool_svc *svc, const struct pool_map *map, d
 	if (rc != 0)
 		return rc == -DER_NOSPACE ? FULL_PAUSE_NS : HEAL_PAUSE_NS;
 	D_NOTE("pool " DF_UUID ": rank %u is in service, map version %u", DP_UUID(heal->pool), rank, pool_map_version(svc->ps_map));
+	heal->unclean = heal->unclean || pool_map_stirred(map) != 0; /* others kept what a move had brought them of its objects */
 	pool_svc_distribute(svc, NULL);
 	return 0;
 }
 
 MAY_YIELD int
-pool_shards_make(struct pool_svc *svc, const struct pool_map *map, d_rank_t rank, uint32_t tgt_nr)
+pool_shards_make(struct pool_svc *svc, d_rank_t rank, uint32_t tgt_nr)
 {
-	int rc = -DER_AGAIN;
+	struct pool_map *map = pool_map_addref(svc->ps_map);
+	int              rc = -DER_AGAIN;
 
 	for (int any = 0; any <= 1; any++) {
 		for (uint32_t i = 0; i < pool_map_rank_nr(map) && rc != 0; i++) {
@@ -184,6 +184,7 @@ pool_shards_make(struct pool_svc *svc, const struct pool_map *map, d_rank_t rank
 				rc = pool_rank_remake(svc, like->rank, rank, tgt_nr);
 		}
 	}
+	pool_map_decref(map);
 	return rc;
 }
 
@@ -195,7 +196,7 @@ pool_heal_remake(struct pool_svc *svc, const struct pool_map *map, const struct 
 
 	if (fseq != 1)
 		return rank_change(svc, map, dom->rank, PO_ST_FAILED, PO_COMP_ST_DOWN | PO_ST_LOST);
-	rc = pool_shards_make(svc, map, dom->rank, dom->tgt_nr);
+	rc = pool_shards_make(svc, dom->rank, dom->tgt_nr);
 	if (rc == 0)
 		D_NOTE("pool " DF_UUID ": rank %u has lost its disks and gets new shards; what was stored once, there, is lost",
 		       DP_UUID(svc->ps_rsvc.rs_uuid), dom->rank);
@@ -219,7 +220,7 @@ return_step(struct heal *heal, struct pool_svc *svc, const struct pool_map *map)
 		if (!pool_may_return(map, dom, fseq))
 			continue;
 		heal->next = (heal->next + i) % nr;
-		if (redun_fac > 0 && !pool_heal_tell(svc, map)) /* invariant 5 */
+		if (redun_fac > 0 && !pool_heal_tell(svc)) /* invariant 5 */
 			return AWAY_PAUSE_NS;
 		rc = pool_heal_ask(heal, dom->rank, POOL_HEAL_EMPTY, pool_map_version(map), 0, NULL);
 		if (rc == -DER_NONEXIST && fseq != UINT32_MAX)
@@ -312,13 +313,13 @@ pool_svc_rank_died(struct pool_svc *svc, d_rank_t rank, bool lost)
 /** The service leads since a moment ago, or a rank was restarted: who is dead, or came back without what it had? Ranks that start
  *  get a while. False: look again. */
 MAY_YIELD static bool
-greet_all(struct heal *heal, struct pool_svc *svc, const struct pool_map *map)
+greet_all(struct heal *heal, struct pool_svc *svc)
 {
-	struct crt_u32_array untold = {.v = calloc(pool_map_rank_nr(map), sizeof(uint32_t))};
+	struct crt_u32_array untold;
 	bool                 late = plat_boot_ns() >= heal->begun_ns + START_WAIT_NS;
 	bool                 all = true;
 
-	pool_svc_distribute(svc, untold.v == NULL ? NULL : &untold);
+	pool_svc_distribute(svc, &untold);
 	for (int left = 0; left <= 1; left++) { /* who left may be back soon: the others that are dead come first */
 		for (uint32_t i = 0; i < untold.nr; i++) {
 			uint32_t shard_nr;
@@ -374,7 +375,7 @@ heal_step(struct heal *heal, struct pool_svc *svc)
 		heal->begun_ns = plat_boot_ns();
 	}
 	if (!heal->told) {
-		heal->told = greet_all(heal, svc, map);
+		heal->told = greet_all(heal, svc);
 		wait = heal->told ? 0 : AWAY_PAUSE_NS;
 	}
 	if (wait == UINT64_MAX && pool_map_moves(map))

@@ -257,7 +257,7 @@ make_shards(struct pool_svc *svc, const struct pool_map_change_in *in)
 			return -DER_EXIST;
 		rc = pool_rank_shards(svc, rank, &nr);
 		if (rc == -DER_NONEXIST)
-			rc = pool_shards_make(svc, svc->ps_map, rank, pool_map_domain(svc->ps_map, 0)->tgt_nr);
+			rc = pool_shards_make(svc, rank, pool_map_domain(svc->ps_map, 0)->tgt_nr);
 		if (rc != 0)
 			D_ERROR("pool " DF_UUID ": rank %u can't join it: " DF_RC, DP_UUID(in->pool.b), rank, DP_RC(rc));
 	}
@@ -269,13 +269,17 @@ MAY_YIELD static int
 tell(struct pool_svc *svc, crt_rpc_t *rpc)
 {
 	struct pool_map_change_out *out = rpc->cr_output;
+	struct crt_u32_array        untold;
 
 	out->map_version = pool_map_version(svc->ps_map);
-	out->untold.v = crt_req_alloc(rpc, pool_map_rank_nr(svc->ps_map) * sizeof(uint32_t));
-	if (out->untold.v == NULL)
-		return -DER_NOMEM;
-	pool_svc_distribute(svc, &out->untold);
-	return 0;
+	pool_svc_distribute(svc, &untold);
+	out->untold.v = untold.v == NULL ? NULL : crt_req_alloc(rpc, untold.nr * sizeof(*untold.v) + 1);
+	if (out->untold.v != NULL) {
+		memcpy(out->untold.v, untold.v, untold.nr * sizeof(*untold.v));
+		out->untold.nr = untold.nr;
+	}
+	free(untold.v);
+	return out->untold.v == NULL ? -DER_NOMEM : 0;
 }
 
 /** Until the targets have everything again, or it takes too long to wait for. */
@@ -384,10 +388,8 @@ others_answer(struct pool_svc *svc, d_rank_t rank)
 	bool                 all;
 
 	if (svc->ps_map != NULL)
-		untold.v = calloc(pool_map_rank_nr(svc->ps_map), sizeof(uint32_t));
-	all = untold.v != NULL;
-	if (all)
 		pool_svc_distribute(svc, &untold);
+	all = untold.v != NULL;
 	for (uint32_t i = 0; i < untold.nr; i++)
 		all = all && (untold.v[i] == rank || !pool_svc_rank_is_in(svc, untold.v[i]));
 	free(untold.v);

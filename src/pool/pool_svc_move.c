@@ -101,7 +101,7 @@ all_know(struct heal *heal, struct pool_svc *svc, const struct pool_map *map)
 	D_ASSERT(heal->version <= pool_map_version(map));
 	if (heal->version == pool_map_version(map))
 		return true;
-	if (!pool_heal_tell(svc, map))
+	if (!pool_heal_tell(svc))
 		return false;
 	heal->version = pool_map_version(map);
 	heal->epoch = hlc_get(dss_hlc(heal->eng));
@@ -268,7 +268,7 @@ back_prepare(struct heal *heal, struct pool_svc *svc, const struct pool_map *map
 	uint32_t shard_nr;
 	int      rc = pool_rank_shards(svc, dom->rank, &shard_nr);
 
-	if ((rc == 0 || rc == -DER_NONEXIST) && !pool_heal_tell(svc, map)) /* nothing is taken away while others may lack it */
+	if ((rc == 0 || rc == -DER_NONEXIST) && !pool_heal_tell(svc)) /* nothing is taken away while others may lack it */
 		return -DER_STALE;
 	if (rc == 0) /* before: an engine does one thing at a time */
 		rc = all_do(heal, map, POOL_HEAL_CLEAN, 0);

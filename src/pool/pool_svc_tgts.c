@@ -69,7 +69,7 @@ pool_svc_ranks_all(struct pool_svc *svc, d_rank_list_t **ret_ranks)
 struct update_cast {
 	struct pool_tgt_update_in in;
 	uint32_t                  version;
-	struct crt_u32_array     *untold; /**< may be NULL */
+	struct crt_u32_array      untold; /**< without v, nobody asks for them */
 	struct pool_svc          *svc;
 };
 
@@ -84,8 +84,8 @@ update_done(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 		return 0;
 	D_INFO("pool " DF_UUID ": rank %u was not told map version %u: " DF_RC, DP_UUID(cast->in.pool.b), rank, cast->version,
 	       DP_RC(rc));
-	if (cast->untold != NULL)
-		cast->untold->v[cast->untold->nr++] = rank;
+	if (cast->untold.v != NULL)
+		cast->untold.v[cast->untold.nr++] = rank;
 	else if (rc == -DER_NONEXIST && pool_svc_rank_is_in(cast->svc, rank)) /* it has lost its disks, unnoticed */
 		pool_svc_greet(cast->svc);
 	return 0;
@@ -132,18 +132,20 @@ update_prepare(struct pool_svc *svc, struct update_cast *cast, d_rank_list_t **r
 	return rc != 0 ? rc : pool_svc_ranks_all(svc, ret_ranks);
 }
 
-/** None of them knows. */
+/** Room for all ranks, as of the present map: it may grow at any yield. @all: none of them knows. */
 static void
-all_untold(struct pool_svc *svc, struct crt_u32_array *untold)
+untold_make(const struct pool_svc *svc, bool all, struct crt_u32_array *untold)
 {
-	for (untold->nr = 0; untold->nr < pool_map_rank_nr(svc->ps_map); untold->nr++)
+	free(untold->v);
+	*untold = (struct crt_u32_array){.v = calloc(pool_map_rank_nr(svc->ps_map), sizeof(*untold->v))};
+	for (; all && untold->v != NULL && untold->nr < pool_map_rank_nr(svc->ps_map); untold->nr++)
 		untold->v[untold->nr] = pool_map_domain(svc->ps_map, untold->nr)->rank;
 }
 
 MAY_YIELD void
-pool_svc_distribute(struct pool_svc *svc, struct crt_u32_array *untold)
+pool_svc_distribute(struct pool_svc *svc, struct crt_u32_array *ret_untold)
 {
-	struct update_cast cast = {.untold = untold, .svc = svc};
+	struct update_cast cast = {.svc = svc};
 	struct dss_cast    all = {.tag = DSS_TAG_SYS,
 				  .opc = POOL_OPC(POOL_TGT_UPDATE),
 				  .in = &cast.in,
@@ -158,12 +160,16 @@ pool_svc_distribute(struct pool_svc *svc, struct crt_u32_array *untold)
 	uuid_copy(cast.in.pool.b, svc->ps_rsvc.rs_uuid);
 	rc = update_prepare(svc, &cast, &ranks);
 	all.ranks = ranks;
+	if (ret_untold != NULL)
+		untold_make(svc, false, &cast.untold);
 	if (rc == 0)
 		rc = dss_rpc_multicast(dss_self(), &all);
 	if (rc != 0)
 		D_ERROR("pool " DF_UUID ": its engines were not told the map: " DF_RC, DP_UUID(cast.in.pool.b), DP_RC(rc));
-	if (rc != 0 && untold != NULL)
-		all_untold(svc, untold);
+	if (rc != 0 && ret_untold != NULL)
+		untold_make(svc, true, &cast.untold);
+	if (ret_untold != NULL)
+		*ret_untold = cast.untold;
 	free(cast.in.map.iov_buf);
 	free(cast.in.props.iov_buf);
 	d_rank_list_free(cast.in.svc_ranks);

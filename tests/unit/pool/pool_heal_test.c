@@ -540,6 +540,60 @@ test_question_is_lost(void **state)
 	run(5, 2, run_question_is_lost);
 }
 
+/** What was copied of a rank in vain stays while it is away, for nobody else has it. It goes when the rank is back. */
+static void
+run_cleaned_after_return(void)
+{
+	two_move_away();
+	sw_rank_up(1, false);
+	sw_rank_up(2, false);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	sw.svc->ps_rebuild = POOL_REBUILD_NOT;
+	sw_rank_down(3);
+	ult_sleep_ns(10 * NSEC_PER_SEC);
+	sw_rank_up(3, false);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_all_in();
+	assert_int_equal(sw.ranks[0].cleaned, pool_map_version(sw.svc->ps_map));
+}
+
+static void
+test_cleaned_after_return(void **state)
+{
+	run(5, 2, run_cleaned_after_return);
+}
+
+/* ---- ranks that join ---- */
+
+MAY_YIELD static void
+first_dies(void *arg)
+{
+	ult_sleep_ns(NSEC_PER_SEC);
+	sw_rank_down(0);
+	sw.ranks[0].silent = false;
+}
+
+/** The map is replaced while the service waits to hear how large shards are. */
+static void
+run_map_changes_under_a_join(void)
+{
+	struct ult *ult;
+
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	sw.ranks[sw.rank_nr++] = (struct sw_rank){.up = true};
+	sw.ranks[0].silent = true;
+	assert_int_equal(ult_create(NULL, ULT_POOL_GENERIC, first_dies, NULL, 0, &ult), 0);
+	assert_int_equal(change(POOL_MAP_EXTEND, 3, false), 0);
+	ult_join(ult);
+	assert_int_equal(sw.ranks[3].shard_nr, SW_TGTS);
+}
+
+static void
+test_map_changes_under_a_join(void **state)
+{
+	run(3, 1, run_map_changes_under_a_join);
+}
+
 /* ---- all of it, at random ---- */
 
 static uint64_t seed;
@@ -633,6 +687,8 @@ main(void)
 		cmocka_unit_test(test_two_return_at_once),
 		cmocka_unit_test(test_order_of_return),
 		cmocka_unit_test(test_question_is_lost),
+		cmocka_unit_test(test_cleaned_after_return),
+		cmocka_unit_test(test_map_changes_under_a_join),
 		cmocka_unit_test(test_at_random),
 	};
 
