@@ -158,6 +158,8 @@ struct raft {
 	/* configurations: the newest in the log, and the one before, which is committed */
 	struct raft_conf conf, conf_old;
 	uint64_t         conf_index, conf_old_index;
+	struct raft_conf conf_kept; /**< the newest before the last write, which may bring several and fail */
+	uint64_t         conf_kept_index;
 
 	/* time */
 	uint64_t stamp;      /**< of this input; grows with each */

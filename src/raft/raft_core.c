@@ -133,6 +133,8 @@ raft_store(struct raft *r, const struct raft_entry *entries, uint32_t nr)
 	act->entries = entries;
 	act->entry_nr = nr;
 	act->epoch = r->epoch;
+	r->conf_kept = r->conf;
+	r->conf_kept_index = r->conf_index;
 	for (uint32_t i = 0; i < nr; i++)
 		note_entry(r, &entries[i]);
 }
@@ -321,6 +323,10 @@ raft_not_stored(struct raft *r, uint64_t now_ns, uint64_t index)
 {
 	raft_begin(r, now_ns);
 	D_ASSERT(index > r->commit && index > r->stored);
+	if (index <= r->conf_old_index) {
+		r->conf_old = r->conf_kept;
+		r->conf_old_index = r->conf_kept_index;
+	}
 	raft_forget(r, index);
 	if (r->state == RAFT_LEADER && index <= r->lead_index)
 		raft_lead_end(r, now_ns);

@@ -691,6 +691,31 @@ test_no_space(void **state)
 	assert_int_equal(nodes[3].raft.stored, index);
 }
 
+/** One that lags gets two changes in one message, and can't store them. */
+static void
+test_no_space_for_changes(void **state)
+{
+	char              bytes[2][RAFT_CONF_BYTES_MAX];
+	struct raft_entry entries[2];
+	struct raft_msg   m = {.type = RAFT_APPEND, .from = 1, .to = 2, .term = 2, .log_term = 2, .entry_nr = 2, .entries = entries};
+	struct raft      *r = &nodes[2].raft;
+	struct raft_conf  conf;
+
+	begin_led(3, 2);
+	m.index = r->log.last;
+	conf = first_conf;
+	for (int i = 0; i < 2; i++) {
+		conf.nr--;
+		entries[i] = (struct raft_entry){.term = 2, .type = RAFT_CHANGE, .data = bytes[i]};
+		entries[i].len = (uint32_t)raft_conf_encode(&conf, bytes[i]);
+	}
+	assert_int_equal(raft_receive(r, now_ns, &m), 0);
+	raft_not_stored(r, now_ns, m.index + 1);
+	assert_int_equal(r->conf.nr, 5);
+	assert_int_equal(raft_receive(r, now_ns, &m), 0);
+	assert_int_equal(r->conf.nr, 3);
+}
+
 /* ---- what no sound peer says ---- */
 
 static void
@@ -772,6 +797,7 @@ main(void)
 		cmocka_unit_test_teardown(test_reads, end),
 		cmocka_unit_test_teardown(test_no_memory, end),
 		cmocka_unit_test_teardown(test_no_space, end),
+		cmocka_unit_test_teardown(test_no_space_for_changes, end),
 		cmocka_unit_test_teardown(test_nonsense, end),
 		cmocka_unit_test_teardown(test_bad_store, end),
 	};
