@@ -5,7 +5,7 @@
  * A rank is *fit* when a target of it serves, or is about to. Replicas on ranks that are not, or on faulty devices, are
  * replaced. One comes before another one goes, so there are never fewer than before. Where no rank is left to take
  * one, a single replica that is unfit may stay: with it the number is odd, so its vote raises no majority, and if it returns
- * while another one is lost, the service goes on.
+ * while another one is lost, the service goes on. Of three none goes while a rank could take its place: two survive no loss.
  */
 #include "pool/pool_svc_plan.h"
 
@@ -185,7 +185,7 @@ pool_svc_plan(const struct pool_svc_want *want, d_rank_t *ret_rank)
 	if (c.filling)
 		return POOL_SVC_WAIT;
 	*ret_rank = best;
-	if (best != CRT_NO_RANK && c.fit_nr < wanted)
+	if (best != CRT_NO_RANK && (c.fit_nr < wanted || (goal >= 3 && want->nr == 3 && unfit_goes(want, &c))))
 		return POOL_SVC_ADD;
 	*ret_rank = c.unfit;
 	if (unfit_goes(want, &c))

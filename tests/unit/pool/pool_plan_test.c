@@ -141,6 +141,17 @@ test_cases(void **state)
 	}
 }
 
+/** Two replicas survive no loss: if a rank is left, it gets one before one of three goes. */
+static void
+test_not_down_to_two(void **state)
+{
+	struct sys s = begin("0123", "02", "201", 1);
+
+	while (step(&s))
+		assert_true(s.nr >= 3);
+	pool_map_decref(s.map);
+}
+
 /** What was lost with its disk goes first; a rank that refuses is left out. */
 static void
 test_lost_and_barred(void **state)
@@ -257,6 +268,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_cases),
+		cmocka_unit_test(test_not_down_to_two),
 		cmocka_unit_test(test_lost_and_barred),
 		cmocka_unit_test(test_faulty),
 		cmocka_unit_test(test_silent),
