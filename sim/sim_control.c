@@ -153,8 +153,10 @@ tell_thread(void *arg)
 	struct tell *tell = arg;
 	int          rc;
 
-	if (group_set(tell->node, &rc))
-		SIM_CHECK(rc == 0 || rc == -DER_GRPVER || rc == -DER_NOMEM, "the group map is refused: " DF_RC, DP_RC(rc));
+	while (group_set(tell->node, &rc) && rc != 0 && rc != -DER_GRPVER) {
+		SIM_CHECK(rc == -DER_NOMEM, "the group map is refused: " DF_RC, DP_RC(rc));
+		psim_sleep_ns(SIM_SEC);
+	}
 }
 
 static void

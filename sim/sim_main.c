@@ -427,7 +427,7 @@ main(int argc, char **argv)
 			   .fail_max = UINT32_MAX,
 			   .shrink = true};
 
-	tzset(); /* else an engine that logs allocates the time zone, and leaks it */
+	tzset();                  /* else an engine that logs allocates the time zone, and leaks it */
 	signal(SIGCHLD, SIG_DFL); /* if whoever started us ignores it, wait() learns of no run's end */
 	setvbuf(stdout, out_buf, _IOLBF, sizeof(out_buf));
 	setenv("D_LOG_MASK", "CRIT", 0);

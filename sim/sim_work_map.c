@@ -81,6 +81,7 @@ change(struct change *c)
 {
 	static const char *const names[] = {"exclude", "reintegrate", "drain", "extend"};
 	bool                     exclude = c->what == POOL_MAP_EXCLUDE;
+	uint64_t                 begin_ns = psim_now();
 	int                      rc;
 
 	change_note(c, true, 0); /* nobody knows */
@@ -89,6 +90,10 @@ change(struct change *c)
 	sim_log("%s target %d of rank %u: %d, %u ranks not told", names[c->what],
 		c->idx_nr == 0 ? -1 : (int)c->idx, c->rank, rc, c->untold_nr);
 	if (rc == -DER_RF && sim.opts.redun_fac > 0) /* others have failed meanwhile */
+		return rc;
+	if (rc != 0 && sim_fault_excuses(rc, begin_ns))
+		return rc;
+	if (rc == -DER_EXIST && c->what == POOL_MAP_EXTEND) /* by an earlier call, whose map no engine has yet */
 		return rc;
 	SIM_CHECK(rc == 0 || daos_rc_ask_again(rc) || rc == -DER_CANCELED || rc == -DER_NO_SERVICE || rc == -DER_TX_UNCERTAIN,
 		  "a change of the pool map ends with " DF_RC, DP_RC(rc));

@@ -98,7 +98,8 @@ static void
 run_open(void)
 {
 	begin();
-	assert_int_not_equal(sw.repeatable, CONT_OPC(CONT_TGT_OPEN)); /* a minute later it would bring both handle and shards back */
+	assert_int_not_equal(sw.repeatable,
+			     CONT_OPC(CONT_TGT_OPEN)); /* a minute later it would bring both handle and shards back */
 	assert_int_equal(destroy_box(false), -DER_BUSY);
 	assert_int_equal(query(100), 0);
 	assert_int_equal(shard_nr(), RANKS);

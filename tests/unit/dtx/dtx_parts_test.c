@@ -278,7 +278,8 @@ put_beside_leader(const struct dw_change *change)
 {
 	struct dtx_group group;
 
-	assert_int_equal(dtx_group_find(&dw.tgts[dw_leader(change->oid)].child, change->oid.id_pub, change->oid.id_shard, &group), 0);
+	assert_int_equal(dtx_group_find(&dw.tgts[dw_leader(change->oid)].child, change->oid.id_pub, change->oid.id_shard, &group),
+			 0);
 	for (uint32_t i = 0; i < group.nr; i++)
 		dw_put(group.others[i].rank, change, VOS_DTX_PREPARED);
 }

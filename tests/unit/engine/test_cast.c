@@ -18,7 +18,7 @@ CRT_RPC_DEFINE(test_add, TEST_ADD_IN, TEST_ADD_OUT)
 #define ADD_OPC CRT_OPC(CRT_MOD_SEC, 1, 0)
 
 static uint32_t ran_nr[ENGINE_NR]; /* by rank; each on its own engine's xstream */
-static _Atomic bool held;          /* rank 5 does not answer while it is set, for up to 30 s */
+static _Atomic bool held;              /* rank 5 does not answer while it is set, for up to 30 s */
 
 MAY_YIELD static void
 add_handler(crt_rpc_t *rpc)
@@ -351,14 +351,14 @@ int
 main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test_setup_teardown(all_answer, setup, teardown),
-	    cmocka_unit_test_setup_teardown(directly, setup, teardown),
-	    cmocka_unit_test_setup_teardown(one_fails, setup, teardown),
-	    cmocka_unit_test_setup_teardown(some_are_dead, setup, teardown),
-	    cmocka_unit_test_setup_teardown(relays_keep_to_the_timeout, setup, teardown),
-	    cmocka_unit_test_setup_teardown(unknown_ranks, setup, teardown),
-	    cmocka_unit_test_setup_teardown(clients_may_not, setup, teardown),
-	    cmocka_unit_test_setup_teardown(nonsense_is_refused, setup, teardown),
+		cmocka_unit_test_setup_teardown(all_answer, setup, teardown),
+		cmocka_unit_test_setup_teardown(directly, setup, teardown),
+		cmocka_unit_test_setup_teardown(one_fails, setup, teardown),
+		cmocka_unit_test_setup_teardown(some_are_dead, setup, teardown),
+		cmocka_unit_test_setup_teardown(relays_keep_to_the_timeout, setup, teardown),
+		cmocka_unit_test_setup_teardown(unknown_ranks, setup, teardown),
+		cmocka_unit_test_setup_teardown(clients_may_not, setup, teardown),
+		cmocka_unit_test_setup_teardown(nonsense_is_refused, setup, teardown),
 	};
 
 	if (argc > 1)
