@@ -123,7 +123,7 @@ snaps_one(struct cont_tgt *tgt, const void *vin)
 		return 0;
 	}
 	rc = cont_tgt_set_snaps(tgt, in->cont.b, in->snaps);
-	/* The engine's next life begins after the snapshot, whatever its clock says. A shard that can't write leaves that to others. */
+	/* The engine's next life begins after it, whatever the clock says. A shard that can't write leaves that to others. */
 	if (rc == 0 && in->snaps.epochs.nr > 0)
 		(void)!vos_pool_epoch_reserve(tgt->pool->spc_vos, in->snaps.epochs.v[in->snaps.epochs.nr - 1]);
 	return rc;
