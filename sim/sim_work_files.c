@@ -235,7 +235,13 @@ resolve_name(struct sim_worker *w, dfs_t *dfs)
 		*f = (struct file){.oid = oid};
 		return true;
 	}
-	/* It may be under way still, at members other than the one that was read. A change of the name comes after it. */
+	/* It may be under way still, at members other than the one that was read. A change of the name comes after it; removing
+	 * a name that is not there is none. */
+	if (!is_there(f)) {
+		sim_call_begin(w, "creating what may be there");
+		if (!call_end(w, with_file(dfs, m->a, O_CREAT | O_EXCL | O_RDWR, io_id, &(struct file_io){0}), EEXIST))
+			return false;
+	}
 	name_of(m->a, name, sizeof(name));
 	sim_call_begin(w, "removing what may be there");
 	if (!call_end(w, dfs_remove(dfs, NULL, name, false, NULL), ENOENT))
