@@ -160,9 +160,9 @@ MAY_YIELD int pool_op_map_change(struct pool_svc *svc, crt_rpc_t *rpc);
 /** A rank was found dead: pools whose service leads here go on without it, where they can. Or it was restarted: has it lost its
  *  disks? On any xstream. */
 void pool_rank_news(struct engine *eng, d_rank_t rank, bool alive);
-/** How many nodes may fail. */
 /** A rank gets shards as large as those of another: of one in service, if there is any. */
 MAY_YIELD int pool_shards_make(struct pool_svc *svc, d_rank_t rank, uint32_t tgt_nr) MUST_CHECK;
+/** How many nodes may fail. */
 MAY_YIELD int pool_svc_redun_fac(struct pool_svc *svc, uint32_t *ret_redun_fac) MUST_CHECK;
 MAY_YIELD int pool_svc_num_prop(struct pool_svc *svc, uint32_t type, uint64_t *ret_value) MUST_CHECK;
 
