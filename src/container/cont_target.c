@@ -83,7 +83,8 @@ snaps_set(struct cont_child *cc, struct cont_snaps snaps)
 		vos_cont_set_floor(cc->cc_vos, snaps.epochs.v[i]);
 		cc->cc_snap_newest = MAX_OF(cc->cc_snap_newest, snaps.epochs.v[i]);
 	}
-	(void)!hlc_follow(dss_hlc(dss_engine()), cc->cc_snap_newest); /* all may have died before any was told of it */
+	/* All engines may have died before any was told of it. */
+	(void)!hlc_follow(dss_hlc(cc->cc_tgt->pool->spc_pool->sp_engine), cc->cc_snap_newest);
 	return vos_cont_set_snapshots(cc->cc_vos, snaps.epochs.v, snaps.epochs.nr);
 }
 
@@ -117,14 +118,13 @@ child_get(struct cont_tgt *tgt, const uuid_t cont, struct cont_snaps snaps, stru
 	}
 	cc = calloc(1, sizeof(*cc));
 	if (cc != NULL)
-		cc->cc_vos = vos;
+		*cc = (struct cont_child){.cc_vos = vos, .cc_tgt = tgt};
 	rc = cc == NULL ? -DER_NOMEM : snaps_set(cc, snaps);
 	if (rc != 0) {
 		vos_cont_close(vos);
 		free(cc);
 		return rc;
 	}
-	cc->cc_tgt = tgt;
 	cc->cc_ref = 1;
 	uuid_copy(cc->cc_uuid, cont);
 	D_ASSERT(child_find(tgt, cont) == NULL);
