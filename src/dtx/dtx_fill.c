@@ -257,6 +257,26 @@ ids_cb(const struct dtx_id *id, daos_epoch_t epoch, void *arg)
 	return ids->nr == DTX_REF_NR_MAX ? 1 : 0;
 }
 
+struct undecided {
+	struct dtx_tgt       *tgt;
+	const struct dtx_ref *up_to;
+};
+
+/** A part whose decider is silent outlasts dtx_settle(). It may be committed later, and who is filled would never get it. */
+static int
+undecided_cb(const uuid_t cont, const struct dtx_id *id, daos_epoch_t epoch, daos_unit_oid_t oid, void *arg)
+{
+	const struct undecided *u = arg;
+	struct dtx_group        group;
+	int                     rc;
+
+	if (epoch > u->up_to->epoch || uuid_compare(cont, u->up_to->cont) != 0 || daos_obj_id_is_nil(oid.id_pub) ||
+	    dtx_attempt_find(u->tgt, id) != NULL)
+		return 0;
+	rc = dtx_group_find(u->tgt->child, oid.id_pub, oid.id_shard, &group);
+	return rc == 0 && group.leads && group.nr > group.full_nr && !dtx_group_is_short(&group) ? -DER_AGAIN : rc;
+}
+
 MAY_YIELD int
 dtx_answer_ids(struct dtx_tgt *tgt, crt_rpc_t *rpc)
 {
@@ -275,6 +295,8 @@ dtx_answer_ids(struct dtx_tgt *tgt, crt_rpc_t *rpc)
 		dtx_plain_await(tgt);
 	dtx_changes_await(tgt, ids.after->cont, ids.after->epoch);
 	rc = dtx_settle(tgt);
+	if (rc == 0)
+		rc = vos_pool_prepared_list(tgt->child->spc_vos, undecided_cb, &(struct undecided){tgt, ids.after});
 	if (rc == 0)
 		rc = vos_cont_open(tgt->child->spc_vos, ids.after->cont, &cont);
 	if (rc != 0)

@@ -314,6 +314,37 @@ test_no_stays_no(void **state)
 			dw_run(tgt_nr, run_no_stays_no);
 }
 
+/** A part that a leader before left behind has no end while its decider is silent. Who is filled would not get it. */
+static void
+run_fill_waits_for_a_part(void)
+{
+	struct dw_tgt    *filled = &dw.tgts[2];
+	struct dtx_member from = {.rank = 1};
+
+	dw_map_set(2, PO_COMP_ST_DOWN);
+	dw_be(2);
+	assert_int_equal(dtx_target_empty(&filled->child), 0);
+	dw_map_set(2, PO_COMP_ST_UP);
+	filled->child.spc_dtx->fill_epoch = 100;
+	tx_make(1, 1);
+	tx.decider.epoch = tx.part.epoch = 50;
+	for (uint32_t i = 0; i < 2; i++) {
+		dw_put(i, &tx.decider, VOS_DTX_COMMITTED);
+		dw_put(i, &tx.part, VOS_DTX_PREPARED);
+	}
+	dw_trouble(DTX_OUTCOME, 1, DW_BROKEN);
+	assert_int_equal(dtx_ids_copy(&filled->child, &from, &filled->conts[0], filled->conts[0].uuid), -DER_AGAIN);
+	assert_int_equal(dtx_ids_copy(&filled->child, &from, &filled->conts[0], filled->conts[0].uuid), 0);
+	assert_true(dw_rec(1, &tx.part.id).now.applied);
+	ult_sleep_ns(NSEC_PER_SEC);
+}
+
+static void
+test_fill_waits_for_a_part(void **state)
+{
+	dw_run(3, run_fill_waits_for_a_part);
+}
+
 /* ---- what is there of an earlier attempt when a part arrives ---- */
 
 static struct earlier {
@@ -574,6 +605,7 @@ main(void)
 		cmocka_unit_test(test_every_moment),
 		cmocka_unit_test(test_part_that_only_reads),
 		cmocka_unit_test(test_no_stays_no),
+		cmocka_unit_test(test_fill_waits_for_a_part),
 		cmocka_unit_test(test_earlier_attempts),
 		cmocka_unit_test(test_attempts_meet),
 		cmocka_unit_test(test_reads),
