@@ -678,7 +678,8 @@ merged_copy(struct fill *fill)
 MAY_YIELD static int
 cont_copy(struct fill *fill)
 {
-	int rc = vos_cont_create(fill->child->spc_vos, fill->cont);
+	/* Under a newer map the service may have had it destroyed for the last time (container/cont_svc_gone.c). */
+	int rc = fill_is_over(fill) ? -DER_AGAIN : vos_cont_create(fill->child->spc_vos, fill->cont);
 
 	if (rc == 0 || rc == -DER_EXIST)
 		rc = vos_cont_open(fill->child->spc_vos, fill->cont, &fill->vos);
