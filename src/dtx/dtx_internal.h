@@ -171,6 +171,9 @@ daos_epoch_t dtx_changed_at(const struct dtx_tgt *tgt, const daos_unit_oid_t *oi
 daos_epoch_t dtx_read_at(const struct dtx_tgt *tgt, const daos_unit_oid_t *oid, uint64_t dkey_hash);
 
 /* dtx_news.c */
+/** Has a member yet to confirm that it has committed it? */
+bool dtx_is_being_told(struct dtx_tgt *tgt, const struct dtx_id *id);
+
 struct dtx_peer *dtx_peer_get(struct dtx_tgt *tgt, const struct dtx_member *who); /**< NULL: no memory */
 /** @ref was committed here: the others are told in passing, and the id is kept until all have confirmed. */
 struct dtx_told *dtx_tell_committed(struct dtx_tgt *tgt, const struct dtx_group *group, const struct dtx_ref *ref, enum dtx_needs needs);

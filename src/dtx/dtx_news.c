@@ -205,6 +205,19 @@ dtx_tell_committed(struct dtx_tgt *tgt, const struct dtx_group *group, const str
 	return needs == DTX_NEEDS_PARTS ? told : NULL;
 }
 
+bool
+dtx_is_being_told(struct dtx_tgt *tgt, const struct dtx_id *id)
+{
+	struct dtx_peer *peer;
+	struct dtx_tell *tell;
+
+	d_list_for_each(peer, &tgt->peers, link)
+		d_list_for_each(tell, &peer->told, link)
+			if (dtx_id_cmp(&tell->told->ref.id, id) == 0)
+				return true;
+	return false;
+}
+
 void
 dtx_news_free(struct dtx_tgt *tgt)
 {

@@ -232,6 +232,15 @@ dtx_part_end(struct dtx_lead *lead, const struct dtx_note *note)
 
 /* ---- the outcome, from the decider ---- */
 
+/** Readers do not wait for the record of a commit, so vos_cont_wait_durable() does not either. */
+MAY_YIELD static int
+own_commit_await(struct vos_cont *cont, const struct dtx_ref *ref)
+{
+	int one;
+
+	return vos_dtx_commit_many(cont, &ref->id, 1, &one);
+}
+
 /** All members of the group have committed it, durably. */
 MAY_YIELD static int
 members_commit(struct dtx_tgt *tgt, struct vos_cont *cont, daos_unit_oid_t oid, const struct dtx_ref *ref)
@@ -241,7 +250,7 @@ members_commit(struct dtx_tgt *tgt, struct vos_cont *cont, daos_unit_oid_t oid, 
 
 	for (uint32_t i = 0; i < group.nr && rc == 0; i++)
 		rc = dtx_call(tgt, &group.others[i], DTX_COMMIT, ref, 1, NULL);
-	return rc != 0 ? rc : vos_cont_wait_durable(cont);
+	return rc != 0 ? rc : own_commit_await(cont, ref);
 }
 
 MAY_YIELD int
@@ -272,6 +281,8 @@ dtx_part_told(struct dtx_tgt *tgt, const struct dtx_ref *refs, uint32_t nr)
 		rc = -DER_AGAIN;
 	if (rc == 0 && ref->state == DTX_REF_COMMITTED && !daos_obj_id_is_nil(oid.id_pub))
 		rc = members_commit(tgt, cont, oid, ref);
+	else if (rc == 0 && ref->state == DTX_REF_COMMITTED) /* it was committed before, which may be a moment ago */
+		rc = dtx_is_being_told(tgt, &ref->id) ? -DER_AGAIN : own_commit_await(cont, ref);
 	vos_cont_close(cont);
 	return rc;
 }

@@ -510,13 +510,12 @@ vos_dtx_commit_many(struct vos_cont *cont, const struct dtx_id *ids, uint32_t nr
 	for (i = 0; i < nr; i++) {
 		struct vos_dtx_df *rec = vos_dtx_rec_find(cont->pool, cont->df, &ids[i]);
 
-		rcs[i] = 0;
-		if (rec != NULL)
+		if (rec != NULL) {
 			rcs[i] = record_end_async(cont, rec, true, &seq);
-		else if (vos_dtx_check(cont, &ids[i], NULL) == VOS_DTX_COMMITTED)
-			seq = umem_last_seq(cont->pool->umem);
-		else
-			rcs[i] = -DER_NONEXIST;
+			continue;
+		}
+		rcs[i] = vos_dtx_check(cont, &ids[i], NULL) == VOS_DTX_COMMITTED ? 0 : -DER_NONEXIST;
+		seq = umem_last_seq(cont->pool->umem); /* it may have been committed, and forgotten, a moment ago */
 	}
 	umem_await_batch(cont->pool->umem, seq);
 	rc = vos_tx_wait(cont->pool, seq);

@@ -345,6 +345,32 @@ test_fill_waits_for_a_part(void **state)
 	dw_run(3, run_fill_waits_for_a_part);
 }
 
+/** The decider forgets the transaction when it has an answer. That to a second copy of its word has to mean as much. */
+static void
+run_told_again(void)
+{
+	struct dtx_ref ref;
+
+	tx_start(1, 1);
+	dw_trouble(DTX_COMMIT, 99, DW_LOST);
+	ult_join(tx.ult);
+	ult_join(tx.part_ult);
+	ref = dw_ref(&tx.part);
+	ref.state = DTX_REF_COMMITTED;
+	dw_be(1);
+	assert_int_equal(dtx_part_told(dw_self()->child.spc_dtx, &ref, 1), -DER_AGAIN); /* its members have not heard */
+	dw.fate = NULL;
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(dtx_part_told(dw_self()->child.spc_dtx, &ref, 1), 0);
+	assert_true(dw_rec(1, &tx.part.id).kept.applied);
+}
+
+static void
+test_told_again(void **state)
+{
+	dw_run(3, run_told_again);
+}
+
 /* ---- what is there of an earlier attempt when a part arrives ---- */
 
 static struct earlier {
@@ -606,6 +632,7 @@ main(void)
 		cmocka_unit_test(test_part_that_only_reads),
 		cmocka_unit_test(test_no_stays_no),
 		cmocka_unit_test(test_fill_waits_for_a_part),
+		cmocka_unit_test(test_told_again),
 		cmocka_unit_test(test_earlier_attempts),
 		cmocka_unit_test(test_attempts_meet),
 		cmocka_unit_test(test_reads),
