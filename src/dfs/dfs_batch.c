@@ -533,11 +533,9 @@ kept_way_send(struct dfs_leases *ls, struct kept_dir *dir, bool all)
 static void
 entry_recall(struct dfs_leases *ls, const struct kept_dir *dir, uint32_t turn, const struct dfs_entry *stored)
 {
-	const struct kept_slot *slot = kept_slot(ls, dir->parent_oid);
-	struct kept_name       *name = dir->entry;
+	struct kept_name *name = dir->entry;
 
-	if (name == NULL || name->state != KEPT_UNKNOWN || slot->turn != turn + 1 || slot->call_nr > 0 ||
-	    !kept_takes_changes(ls, name->dir))
+	if (name == NULL || name->state != KEPT_UNKNOWN || name->turn != turn + 1 || !kept_takes_changes(ls, name->dir))
 		return;
 	kept_name_set(name, KEPT_THERE);
 	name->entry.mtime = stored->mtime;
@@ -566,7 +564,7 @@ kept_time_send(struct dfs_leases *ls, struct kept_dir *dir)
 	entry.mtime = dir->mtime;
 	entry.epoch = dir->epoch;
 	was_known = dir->entry != NULL && dir->entry->state == KEPT_THERE;
-	turn = kept_slot(ls, dir->parent_oid)->turn;
+	turn = was_known ? dir->entry->turn : 0;
 	dir->timing = true;
 	kept_unlock(ls);
 	rc = dfs_obj_change(ls->dfs, &obj, DFS_FIELDS_MTIME, &entry); /* it may have been renamed */

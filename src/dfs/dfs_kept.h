@@ -79,6 +79,7 @@ struct kept_name {
 	struct kept_dir   *dir;
 	enum kept_state    state;
 	struct dfs_entry   entry; /**< owns its value */
+	uint32_t           turn;  /**< goes up with each call that changes it in the engines */
 	bool               in_batch;
 	bool               listed; /**< `entry' has its type and object: it is there, or unknown in attributes only */
 	bool               plain;  /**< it has no extended attributes */

@@ -2,6 +2,8 @@
 /** Names under a lease: looked up, made, removed and renamed in memory; and making way for calls that go to the engines. */
 #include "dfs/dfs_kept.h"
 
+#include "platform/platform.h"
+
 #define WEIGHT_BYTES 256u /* of a link's text count as one more change */
 
 /* ---- looking ---- */
@@ -126,23 +128,39 @@ dfs_kept_entry(dfs_obj_t *obj, struct dfs_entry *ret_entry, bool *ret_plain)
 	return rc;
 }
 
-void
+/** Until its entry is not on its way to the engines, in a batch or with its time. */
+static int
+entry_await(struct dfs_leases *ls, const dfs_obj_t *obj)
+{
+	const struct kept_name *name = name_of(ls, obj);
+	const struct kept_dir  *dir;
+	int                     rc = name != NULL && name->in_batch ? name_send(ls, obj->parent_oid, obj->name) : 0;
+
+	while (rc == 0 && (dir = kept_dir_find(ls, obj->oid)) != NULL && dir->timing)
+		kept_wait(ls, &ls->changed, NSEC_PER_SEC);
+	return rc;
+}
+
+int
 dfs_kept_learn(dfs_obj_t *obj)
 {
 	struct dfs_leases *ls = obj->dfs->leases;
 	struct dfs_entry   entry;
 	struct kept_dir   *dir;
 	daos_handle_t      oh;
+	int                rc;
 
 	if (ls == NULL || obj->in_table || dfs_parent_open(obj->dfs, obj, false, &oh) != 0)
-		return;
+		return 0;
 	kept_lock(ls);
+	rc = entry_await(ls, obj);
 	dir = kept_dir_find(ls, obj->parent_oid);
-	if (kept_takes_changes(ls, dir) && !is_known(dir, kept_name_find(dir, obj->name)) &&
+	if (rc == 0 && kept_takes_changes(ls, dir) && !is_known(dir, kept_name_find(dir, obj->name)) &&
 	    name_load(ls, oh, dir, obj->name, &entry) == 0)
 		free(entry.value);
 	kept_unlock(ls);
 	(void)daos_obj_close(oh, NULL);
+	return rc;
 }
 
 struct listing {
@@ -537,6 +555,7 @@ dfs_kept_enter(dfs_t *dfs, daos_obj_id_t oid, const char *text, enum dfs_use use
 		bool stays = name->listed && use != DFS_USE_NAME;
 
 		kept_name_set(name, KEPT_UNKNOWN);
+		name->turn++;
 		name->listed = stays;
 		name->plain &= use == DFS_USE_ATTRS;
 		if (use == DFS_USE_NAME)

@@ -31,8 +31,8 @@ void dfs_kept_detach(dfs_obj_t *obj);
 int dfs_kept_fetch(dfs_obj_t *dir, const char *name, bool value, struct dfs_entry *ret_entry) MUST_CHECK;
 /** The entry of an open object. @param ret_plain  it is known to have no extended attributes */
 int dfs_kept_entry(dfs_obj_t *obj, struct dfs_entry *ret_entry, bool *ret_plain) MUST_CHECK;
-/** Memory gets to know that entry, if it could change it. */
-void dfs_kept_learn(dfs_obj_t *obj);
+/** Memory gets to know that entry, if it could change it. Waits while it is being sent; an error is of that. */
+int dfs_kept_learn(dfs_obj_t *obj) MUST_CHECK;
 /** Size and time of what @entry stands for; its time of modification becomes the true one. */
 int dfs_kept_data(dfs_t *dfs, struct dfs_entry *entry, struct client_array_usage *ret_data) MUST_CHECK;
 /** All names at once. @cb must not wait. */

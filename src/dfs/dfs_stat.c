@@ -390,10 +390,10 @@ set_kept(dfs_obj_t *obj, const struct setting *set)
 	struct client_array_usage data;
 	struct dfs_entry          entry;
 	bool                      plain;
+	int                       rc = set->flags & DFS_SET_ATTR_SIZE ? DFS_NOT_KEPT : dfs_kept_learn(obj);
 
-	if (set->flags & DFS_SET_ATTR_SIZE)
-		return DFS_NOT_KEPT;
-	dfs_kept_learn(obj);
+	if (rc != 0)
+		return rc;
 	if (dfs_kept_entry(obj, &entry, &plain) != 0 || dfs_entry_has_acl(&entry))
 		return DFS_NOT_KEPT;
 	if (how == DFS_KEPT_TIME && S_ISREG(obj->mode) && dfs_kept_data(obj->dfs, &entry, &data) != 0) {
