@@ -3,7 +3,7 @@
  * How long to spin before blocking, learnt from what came of it. Waking a thread costs 40 to 100 us
  * on a small virtual machine, so an answer that comes sooner is better spun for. But where whoever
  * should answer waits for this very core, spinning is what keeps the answer away. So after D_SPIN_KEEP_NS a thread offers its
- * core to others between two looks (platform/platform_spin.h).
+ * core to others between two looks (platform/platform_spin.h); if the last offer was taken, from the first look on.
  *
  *   a sleep so short that spinning might have caught it   spin twice as long, up to ns_max
  *   a long sleep                                          spin half as long
@@ -26,6 +26,7 @@
 #define D_SPIN_VAIN_NR      4
 #define D_SPIN_HOLD_NR      256
 #define D_SPIN_KEEP_NS      10000
+#define D_SPIN_TAKEN_NS     2500 /* longer than an offer that nobody takes, shorter than two switches and a look */
 #define D_SPIN_LOST_NS      700000
 #define D_SPIN_LOST_NR      1024
 #define D_SPIN_DEBT_NR      128
@@ -37,6 +38,7 @@ struct d_spin {
 	uint32_t vain_nr;
 	uint32_t hold_nr;
 	uint32_t debt_nr;
+	bool     shared; /**< somebody took the core when it was offered last */
 };
 
 /** @ns_max 0: never spin. */
@@ -54,10 +56,18 @@ d_spin_paid(struct d_spin *s)
 	s->debt_nr -= s->debt_nr > 0;
 }
 
-/** It offered its core to others, and had it again after @away_ns. */
+/** So long it spins before it offers its core to others. */
+static inline uint64_t
+d_spin_keep_ns(const struct d_spin *s)
+{
+	return s->shared ? 0 : D_SPIN_KEEP_NS;
+}
+
+/** It offered its core to others, and had it again after @away_ns; 0: it did not. */
 static inline void
 d_spin_gave_way(struct d_spin *s, uint64_t away_ns)
 {
+	s->shared = away_ns >= D_SPIN_TAKEN_NS;
 	if (away_ns >= D_SPIN_LOST_NS)
 		*s = (struct d_spin){.ns_max = s->ns_max,
 				     .hold_nr = MAX_OF(s->debt_nr, (uint32_t)D_SPIN_FIRST_NR),

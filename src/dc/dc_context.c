@@ -376,8 +376,10 @@ wait_locked(struct dc_ctx *dctx, uint64_t deadline_ns, bool (*cond)(void *arg), 
 		if (now >= deadline_ns)
 			return -DER_TIMEDOUT;
 		if (slept == 0 && now - start < dctx->spin.ns) {
+			uint64_t keep_ns = start + d_spin_keep_ns(&dctx->spin);
+
 			dc_ctx_unlock(dctx); /* let others in */
-			away_ns = plat_spin_pause(start, now);
+			away_ns = plat_spin_pause(keep_ns, now);
 			dc_ctx_lock(dctx);
 			d_spin_gave_way(&dctx->spin, away_ns);
 			continue;

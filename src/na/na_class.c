@@ -137,6 +137,8 @@ na_ep_progress(struct na_ep *ep, uint32_t event_nr)
 
 	if (local == NULL)
 		return ep->cls->ep_progress(ep, event_nr);
+	if (UNLIKELY(local->slept) && !local->armed && (nr = na_local_wake(local, event_nr)) > 0)
+		return nr;
 	nr = na_local_progress(local, event_nr);
 	if (!primary_due(local))
 		return nr;

@@ -116,6 +116,7 @@ struct na_local {
 	d_list_t           rma_failed; /* struct na_rma, rc is set */
 	d_list_t            rmas_hinted; /* struct na_rma for the provider, unless a link can do it */
 	bool               look;    /* at the sockets, now */
+	bool                slept;   /* and has not polled since */
 	bool               stuck;   /* a parked link has something to do */
 	bool               armed;   /* somebody sleeps: links stay parked, whoever polls and sends */
 	uint32_t           look_nr; /* polls since the last look */
@@ -165,6 +166,8 @@ void local_shakes_expire(struct na_local *local);
 
 /* na_local_io.c: progress, messages */
 int  na_local_progress(struct na_local *local, uint32_t event_nr);
+/** The first poll after a sleep: what links have that were busy of late, without a system call. Returns events. */
+int na_local_wake(struct na_local *local, uint32_t event_nr);
 /** False: there is something to do. True: the descriptor will tell. */
 bool na_local_arm(struct na_local *local);
 bool na_local_busy(struct na_local *local);

@@ -222,8 +222,8 @@ link_look(struct local_link *l)
 	}
 	do
 		n = recv(l->fd, pokes, sizeof(pokes), MSG_DONTWAIT);
-	while (n > 0);
-	if (n == 0 || (errno != EAGAIN && errno != EINTR))
+	while (n == sizeof(pokes)); /* an end behind them shows at the next look */
+	if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR))
 		l->hung_up = true;
 	local_link_activate(l);
 }
@@ -299,17 +299,13 @@ look_is_due(struct na_local *local)
 	       (d_list_empty(&local->active) && !d_list_empty(&local->parked));
 }
 
-int
-na_local_progress(struct na_local *local, uint32_t event_nr)
+static int
+links_poll(struct na_local *local, uint32_t event_nr)
 {
 	int64_t            budget = LOCAL_COPY_BYTES;
 	struct local_link *l, *next;
 	int                nr = 0;
 
-	if (UNLIKELY(local->look) && !local->armed)
-		dozers_activate(local);
-	if (look_is_due(local))
-		look(local);
 	d_list_for_each_safe(l, next, &local->active, link) {
 		nr += link_poll(l, event_nr, &budget);
 		if (nr >= event_nr)
@@ -330,7 +326,25 @@ na_local_progress(struct na_local *local, uint32_t event_nr)
 	return nr;
 }
 
+int
+na_local_progress(struct na_local *local, uint32_t event_nr)
+{
+	if (look_is_due(local))
+		look(local);
+	return links_poll(local, event_nr);
+}
+
 /* ---- sleeping ---- */
+
+/** The look stays due, so nobody sleeps again before it. */
+int
+na_local_wake(struct na_local *local, uint32_t event_nr)
+{
+	D_ASSERT(local->slept && !local->armed);
+	local->slept = false;
+	dozers_activate(local);
+	return links_poll(local, event_nr);
+}
 
 bool
 na_local_busy(struct na_local *local)
@@ -374,7 +388,8 @@ na_local_arm(struct na_local *local)
 		}
 	}
 	local->primary_skip = local->primary_every; /* it may be what ends the sleep */
-	local->look  = true; /* first thing after the sleep */
+	local->look = true;
+	local->slept = true;
 	local->armed = true;
 	return true;
 }

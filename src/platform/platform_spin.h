@@ -6,11 +6,11 @@
 #include "base/spin.h"
 #include "platform/platform.h"
 
-/** The thread has spun since @begun_ns, and it is @now_ns. Returns for how long it gave its core away: for d_spin_gave_way(). */
+/** The thread keeps its core until @keep_ns, and it is @now_ns. Returns for how long it gave it away: for d_spin_gave_way(). */
 static inline uint64_t
-plat_spin_pause(uint64_t begun_ns, uint64_t now_ns)
+plat_spin_pause(uint64_t keep_ns, uint64_t now_ns)
 {
-	if (!PLAT_SPIN_PAYS || now_ns - begun_ns < D_SPIN_KEEP_NS) {
+	if (!PLAT_SPIN_PAYS || now_ns < keep_ns) {
 		plat_cpu_relax();
 		return 0;
 	}

@@ -655,7 +655,7 @@ xs_loop(struct ult_xs *xs)
 			continue;
 		}
 		spin = !waits_for_kernel(xs);
-		if (spin && idle_since_ns != 0 && ++idle_nr % IDLE_CYCLE_NR != 0 && xs->spin.ns != 0)
+		if (spin && !xs->spin.shared && idle_since_ns != 0 && ++idle_nr % IDLE_CYCLE_NR != 0 && xs->spin.ns != 0)
 			continue;
 		now_ns = plat_now_ns();
 		if (idle_since_ns == 0)
@@ -664,7 +664,7 @@ xs_loop(struct ult_xs *xs)
 			xs_block(xs, spin);
 			idle_since_ns = 0;
 		} else {
-			d_spin_gave_way(&xs->spin, plat_spin_pause(idle_since_ns, now_ns));
+			d_spin_gave_way(&xs->spin, plat_spin_pause(idle_since_ns + d_spin_keep_ns(&xs->spin), now_ns));
 		}
 	}
 }

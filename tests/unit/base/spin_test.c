@@ -78,6 +78,20 @@ a_machine_that_stands_still_now_and_then_costs_a_few_sleeps(void **state)
 	}
 }
 
+static void
+a_core_is_offered_at_once_while_others_take_it(void **state)
+{
+	struct d_spin spin;
+
+	d_spin_init(&spin, NS_MAX);
+	assert_int_equal(d_spin_keep_ns(&spin), D_SPIN_KEEP_NS);
+	d_spin_gave_way(&spin, D_SPIN_TAKEN_NS);
+	d_spin_paid(&spin);
+	assert_int_equal(d_spin_keep_ns(&spin), 0);
+	d_spin_gave_way(&spin, D_SPIN_TAKEN_NS / 4);
+	assert_int_equal(d_spin_keep_ns(&spin), D_SPIN_KEEP_NS);
+}
+
 int
 main(void)
 {
@@ -86,6 +100,7 @@ main(void)
 		cmocka_unit_test(spinning_in_vain_is_given_up_for_a_while),
 		cmocka_unit_test(nobody_spins_beside_a_thread_that_computes),
 		cmocka_unit_test(a_machine_that_stands_still_now_and_then_costs_a_few_sleeps),
+		cmocka_unit_test(a_core_is_offered_at_once_while_others_take_it),
 	};
 
 	return cmocka_run_group_tests_name("base/spin", tests, NULL, NULL);

@@ -641,6 +641,30 @@ one_poll_finds_a_message_after_a_sleep(void **state)
 	pair_close(&p);
 }
 
+static void
+what_ends_a_sleep_comes_before_the_sockets_and_they_next(void **state)
+{
+	struct pair   p;
+	struct na_ep *ep;
+
+	pair_open(&p);
+	ep = p.s[1].ep;
+	while (!na_ep_arm(ep))
+		na_ep_progress(ep, 8);
+	for (uint32_t nr = 1; nr <= 2; nr++) {
+		struct pollfd poke = {.fd = na_ep_link_fd(ep), .events = POLLIN};
+
+		side_send(&p.s[0], 5, 64);
+		na_ep_disarm(ep);
+		na_ep_progress(ep, 8);
+		assert_int_equal(p.s[1].recv_nr, nr);
+		assert_int_equal(poll(&poke, 1, 0), nr == 1);
+		if (nr == 1)
+			assert_false(na_ep_arm(ep));
+	}
+	pair_close(&p);
+}
+
 /* ---- other processes ---- */
 
 struct shared {
@@ -982,6 +1006,7 @@ main(int argc, char **argv)
 		cmocka_unit_test(wake_ups_for_space),
 		cmocka_unit_test(idle_is_parked),
 		cmocka_unit_test(one_poll_finds_a_message_after_a_sleep),
+		cmocka_unit_test(what_ends_a_sleep_comes_before_the_sockets_and_they_next),
 		cmocka_unit_test(peer_killed),
 		cmocka_unit_test(same_user),
 		cmocka_unit_test(other_users),
