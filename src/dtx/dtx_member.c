@@ -89,12 +89,16 @@ commit_some(struct dtx_tgt *tgt, struct vos_cont *cont, struct refs refs)
 MAY_YIELD static int
 forget_some(struct dtx_tgt *tgt, struct vos_cont *cont, struct refs refs)
 {
-	int rc = 0;
+	struct dtx_id ids[VOS_DTX_FORGET_MAX];
+	int           rc = 0;
 
 	(void)tgt;
-	for (uint32_t i = 0; i < refs.nr && rc == 0; i++)
-		if (dtx_ref_state(cont, &refs.v[i]) == DTX_REF_COMMITTED)
-			rc = vos_dtx_forget(cont, &refs.v[i].id);
+	for (uint32_t i = 0, nr; i < refs.nr && rc == 0;) {
+		for (nr = 0; i < refs.nr && nr < ARRAY_NR(ids); i++)
+			if (dtx_ref_state(cont, &refs.v[i]) == DTX_REF_COMMITTED)
+				ids[nr++] = refs.v[i].id;
+		rc = vos_dtx_forget(cont, ids, nr);
+	}
 	return rc;
 }
 

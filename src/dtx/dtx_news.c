@@ -14,7 +14,7 @@
 
 #define GATHER_NS   (4 * NSEC_PER_MSEC)
 #define PAUSE_NS    (100 * NSEC_PER_MSEC)
-#define FORGET_EACH 64u
+#define FORGET_EACH 128u /**< more than come between two calls, so that what has piled up goes */
 
 /* ---- peers ---- */
 
@@ -77,26 +77,39 @@ may_forget(const struct dtx_tgt *tgt, const struct dtx_told *told)
 
 static void peer_queue_forget(struct dtx_peer *peer, const struct dtx_ref *ref);
 
-MAY_YIELD void
-dtx_forget_some(struct ds_pool_child *child)
+/** The oldest ones, as far as they are of one container. Returns how many. */
+MAY_YIELD static uint32_t
+forget_run(struct dtx_tgt *tgt)
 {
-	struct dtx_tgt  *tgt = child->spc_dtx;
+	struct dtx_id    ids[VOS_DTX_FORGET_MAX];
 	struct dtx_told *told;
 	struct vos_cont *cont;
+	uuid_t           cont_uuid;
+	uint32_t         nr = 0;
 
-	for (uint32_t i = 0; tgt != NULL && i < FORGET_EACH; i++) {
-		told = d_list_first(&tgt->closed, struct dtx_told, link);
-		if (told == NULL || !may_forget(tgt, told))
-			return;
+	while (nr < ARRAY_NR(ids) && (told = d_list_first(&tgt->closed, struct dtx_told, link)) != NULL && may_forget(tgt, told) &&
+	       (nr == 0 || uuid_compare(cont_uuid, told->ref.cont) == 0)) {
 		d_list_del(&told->link);
 		for (uint32_t m = 0; m < told->member_nr; m++)
 			peer_queue_forget(told->members[m], &told->ref);
-		if (vos_cont_open(tgt->child->spc_vos, told->ref.cont, &cont) == 0) {
-			(void)!vos_dtx_forget(cont, &told->ref.id);
-			vos_cont_close(cont);
-		}
+		uuid_copy(cont_uuid, told->ref.cont);
+		ids[nr++] = told->ref.id;
 		free(told);
 	}
+	if (nr > 0 && vos_cont_open(tgt->child->spc_vos, cont_uuid, &cont) == 0) {
+		(void)!vos_dtx_forget(cont, ids, nr);
+		vos_cont_close(cont);
+	}
+	return nr;
+}
+
+MAY_YIELD void
+dtx_forget_some(struct ds_pool_child *child)
+{
+	struct dtx_tgt *tgt = child->spc_dtx;
+
+	for (uint32_t done = 0, nr = 1; tgt != NULL && nr > 0 && done < FORGET_EACH; done += nr)
+		nr = forget_run(tgt);
 }
 
 /* ---- telling ---- */

@@ -721,15 +721,19 @@ vos_dtx_note(struct vos_cont *cont, const struct dtx_id *id, daos_epoch_t epoch)
 }
 
 MAY_YIELD int
-vos_dtx_forget(struct vos_cont *cont, const struct dtx_id *id)
+vos_dtx_forget(struct vos_cont *cont, const struct dtx_id *ids, uint32_t nr)
 {
 	struct vos_btree tree = vos_dtx_committed_tree(cont->pool, cont->df);
 	uint64_t         seq = 0;
+	int              rc = 0;
 
-	if (vos_btree_find(&tree, id) == NULL)
-		return 0;
+	D_ASSERT(nr <= VOS_DTX_FORGET_MAX);
 	vos_tx_begin(cont->pool);
-	return vos_tx_end_settled(cont->pool, NULL, vos_btree_delete(&tree, id), &seq);
+	for (uint32_t i = 0; i < nr && rc == 0; i++) {
+		rc = vos_btree_delete(&tree, &ids[i]);
+		rc = rc == -DER_NONEXIST ? 0 : rc;
+	}
+	return vos_tx_end_settled(cont->pool, NULL, rc, &seq);
 }
 
 /* ---- of a whole pool ---- */

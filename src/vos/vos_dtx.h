@@ -83,8 +83,9 @@ typedef bool (*vos_dtx_may_go_t)(const struct dtx_id *id, daos_epoch_t epoch, vo
 MAY_YIELD int vos_dtx_sweep(struct vos_cont *cont, uint32_t nr, vos_dtx_may_go_t may_go, void *arg) MUST_CHECK;
 /** Transaction @id was committed at @epoch, elsewhere: what it did is copied. Not waited for. */
 MAY_YIELD int vos_dtx_note(struct vos_cont *cont, const struct dtx_id *id, daos_epoch_t epoch) MUST_CHECK;
-/** Forget the id of a committed transaction. Not waited for. */
-MAY_YIELD int vos_dtx_forget(struct vos_cont *cont, const struct dtx_id *id) MUST_CHECK;
+#define VOS_DTX_FORGET_MAX 64u
+/** Forget those of @ids [nr] that are committed, all or none. Not waited for. Neighbours take far less log together than alone. */
+MAY_YIELD int vos_dtx_forget(struct vos_cont *cont, const struct dtx_id *ids, uint32_t nr) MUST_CHECK;
 struct vos_dtx_stat {
 	uint64_t prepared_nr, committed_nr;
 	daos_epoch_t prepared_epoch_min; /**< DAOS_EPOCH_MAX: none; aggregation stops before it */

@@ -266,13 +266,14 @@ vos_dtx_abort(struct vos_cont *cont, const struct dtx_id *id)
 }
 
 MAY_YIELD int
-vos_dtx_forget(struct vos_cont *cont, const struct dtx_id *id)
+vos_dtx_forget(struct vos_cont *cont, const struct dtx_id *ids, uint32_t nr)
 {
-	struct dw_rec *rec = known_rec(cont, id, VOS_DTX_COMMITTED);
+	for (uint32_t i = 0; i < nr; i++) {
+		struct dw_rec *rec = known_rec(cont, &ids[i], VOS_DTX_COMMITTED);
 
-	if (rec == NULL)
-		return -DER_NONEXIST;
-	rec->now.state = VOS_DTX_UNKNOWN;
+		if (rec != NULL)
+			rec->now.state = VOS_DTX_UNKNOWN;
+	}
 	return 0;
 }
 

@@ -449,6 +449,29 @@ a_sweep_goes_round_and_forgets_what_may_go(void **state)
 }
 
 static void
+of_many_ids_the_committed_ones_are_forgotten(void **state)
+{
+	struct dtx_id       ids[VOS_DTX_FORGET_MAX];
+	struct vos_dtx_stat stat;
+	struct rig          rig;
+
+	rig_init(&rig, RIG_RAM, &small);
+	for (uint64_t i = 101; i <= 200; i++)
+		assert_int_equal(two_puts(&rig, (int)i, 10 * i, 'c', i == 200 ? VOS_DTX_PREPARE : VOS_DTX_COMMIT), 0);
+	for (int i = 0; i < ARRAY_NR(ids); i++) /* unknown ones first and last */
+		ids[i] = id_of(90 + 2 * i);
+	assert_int_equal(vos_dtx_forget(rig.cont, ids, 0), 0);
+	assert_int_equal(vos_dtx_forget(rig.cont, ids, ARRAY_NR(ids)), 0);
+	for (int i = 0; i < ARRAY_NR(ids); i++)
+		assert_int_not_equal(vos_dtx_check(rig.cont, &ids[i], NULL), VOS_DTX_COMMITTED);
+	vos_dtx_stat(rig.cont, &stat);
+	assert_int_equal(stat.committed_nr, 50);
+	assert_int_equal(stat.prepared_nr, 1);
+	assert_int_equal(vos_pool_check(rig.pool), 0);
+	rig_fini(&rig);
+}
+
+static void
 aggregation_stops_before_what_is_prepared(void **state)
 {
 	struct vos_cont_info info;
@@ -909,6 +932,7 @@ group(void)
 		cmocka_unit_test(many_are_committed_with_one_wait),
 		cmocka_unit_test(leaked_records_are_resolved_and_ids_trimmed),
 		cmocka_unit_test(a_sweep_goes_round_and_forgets_what_may_go),
+		cmocka_unit_test(of_many_ids_the_committed_ones_are_forgotten),
 		cmocka_unit_test(aggregation_stops_before_what_is_prepared),
 		cmocka_unit_test(writes_below_a_read_restart),
 		cmocka_unit_test(objects_listed_stay_as_they_were),
