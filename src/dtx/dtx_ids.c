@@ -26,21 +26,11 @@ earliest_cb(const uuid_t cont, const struct dtx_id *id, daos_epoch_t epoch, daos
 MAY_YIELD static int
 ends_await(struct dtx_tgt *tgt, daos_epoch_t before)
 {
-	struct dtx_ref   at = {0};
-	struct vos_cont *cont;
-	int              rc = 0;
+	struct dtx_ref at = {0};
 
-	while (rc == 0 && dtx_next_cont(tgt->child, &at)) {
+	while (dtx_next_cont(tgt->child, &at))
 		dtx_changes_await(tgt, at.cont, before);
-		rc = vos_cont_open(tgt->child->spc_vos, at.cont, &cont);
-		if (rc == 0) {
-			rc = vos_cont_wait_durable(cont);
-			vos_cont_close(cont);
-		} else if (rc == -DER_NONEXIST) {
-			rc = 0;
-		}
-	}
-	return rc;
+	return vos_dtx_mark_wait(tgt->child->spc_vos, vos_dtx_mark(tgt->child->spc_vos));
 }
 
 MAY_YIELD int

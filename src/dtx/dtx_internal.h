@@ -53,7 +53,8 @@ enum dtx_needs {
 /** A committed change whose id is still needed: members that have not committed it durably may ask. */
 struct dtx_told {
 	enum dtx_needs   needs;
-	bool             cells; /**< the change wrote some: a member that is away may be needed with what it has prepared */
+	struct dtx_told *whole; /**< of a part, at its decider: the transaction, which waits for this */
+	bool             frail; /**< cells, or such a part: a member that is away may be needed with what it has prepared */
 	bool             stays; /**< so it is: the id is not forgotten */
 	d_list_t         link;  /**< dtx_tgt.closed, once all have confirmed */
 	struct dtx_ref   ref;
@@ -99,6 +100,7 @@ struct dtx_tgt {
 	struct ult_cond       held;         /**< one of them reads no more; with held_lock */
 	struct ult_mutex      held_lock;
 	struct dtx_place      places[DTX_PLACE_NR];
+	d_list_t              resolving; /**< changes that are being given an end: dtx_settle.c */
 	struct ult_mutex      settle_lock;
 	uint32_t              settled; /**< version of the map under which all prepared before has an end */
 	d_list_t              closed;  /**< struct dtx_told: committed everywhere, the client may ask */
@@ -171,8 +173,8 @@ daos_epoch_t dtx_changed_at(const struct dtx_tgt *tgt, const daos_unit_oid_t *oi
 daos_epoch_t dtx_read_at(const struct dtx_tgt *tgt, const daos_unit_oid_t *oid, uint64_t dkey_hash);
 
 /* dtx_news.c */
-/** Has a member yet to confirm that it has committed it? */
-bool dtx_is_being_told(struct dtx_tgt *tgt, const struct dtx_id *id);
+/** The leader of @group has committed its part @ref of @whole, whose id is kept until all members have done so durably. */
+void dtx_tell_part(struct dtx_tgt *tgt, const struct dtx_group *group, const struct dtx_ref *ref, struct dtx_told *whole);
 
 struct dtx_peer *dtx_peer_get(struct dtx_tgt *tgt, const struct dtx_member *who); /**< NULL: no memory */
 /** @ref was committed here: the others are told in passing, and the id is kept until all have confirmed. */

@@ -462,11 +462,25 @@ is_left(int rc)
 	return rc == -DER_STALE || rc == -DER_SHUTDOWN || rc == -DER_AGAIN;
 }
 
+/** It has failed with @rc. Nobody hears that while a member may have it still (invariant 2 of README.md). */
+MAY_YIELD static int
+drop(struct dtx_lead *lead, int rc)
+{
+	struct dtx_ref ref = ref_of(&lead->att);
+	int            drop_rc;
+
+	if (is_left(rc))
+		return rc;
+	drop_rc = dtx_drop_everywhere(lead->tgt, &lead->group, lead->hdl->sch_vos, lead->oid, &ref);
+	if (drop_rc == 0)
+		return rc;
+	return is_left(drop_rc) ? drop_rc : -DER_AGAIN;
+}
+
 MAY_YIELD int
 dtx_lead_end(struct dtx_lead *lead, int rc, uint32_t csum)
 {
 	struct dtx_ref ref = ref_of(&lead->att);
-	int            drop_rc;
 
 	lead_check(lead);
 	if (lead->asks == NULL && lead->ops != NULL && rc == 0)
@@ -487,10 +501,8 @@ dtx_lead_end(struct dtx_lead *lead, int rc, uint32_t csum)
 	if (rc == 0)
 		rc = commit(lead);
 	asks_end(lead);
-	if (rc != 0 && !is_left(rc)) {
-		drop_rc = dtx_drop_everywhere(lead->tgt, &lead->group, lead->hdl->sch_vos, lead->oid, &ref);
-		rc = drop_rc != 0 ? drop_rc : rc;
-	}
+	if (rc != 0)
+		rc = drop(lead, rc);
 	for (uint32_t i = 0; i < lead->ask_nr; i++)
 		D_ASSERT(lead->asks[i].rpc == NULL); /* invariant 5 */
 	attempt_close(lead->tgt, &lead->att);
@@ -506,15 +518,9 @@ dtx_lead_end(struct dtx_lead *lead, int rc, uint32_t csum)
 MAY_YIELD static int
 part_drop(struct dtx_lead *lead, int rc)
 {
-	struct dtx_ref ref = ref_of(&lead->att);
-	int            drop_rc;
-
 	if (lead->ops != NULL)
 		asks_end(lead);
-	if (!is_left(rc)) {
-		drop_rc = dtx_drop_everywhere(lead->tgt, &lead->group, lead->hdl->sch_vos, lead->oid, &ref);
-		rc = drop_rc != 0 ? drop_rc : rc;
-	}
+	rc = drop(lead, rc);
 	attempt_close(lead->tgt, &lead->att);
 	if (is_left(rc))
 		dtx_look_after(lead->tgt);

@@ -161,6 +161,12 @@ answer_states(struct dtx_tgt *tgt, crt_rpc_t *rpc, struct refs refs, bool leads)
 	return 0;
 }
 
+MAY_YIELD static int
+durable_await(struct dtx_tgt *tgt, struct vos_cont *cont, struct refs refs)
+{
+	return vos_cont_wait_durable(cont);
+}
+
 struct led_by {
 	struct dtx_tgt   *tgt;
 	struct dtx_member who;
@@ -245,7 +251,8 @@ serve(struct dtx_tgt *tgt, crt_rpc_t *rpc)
 		rc = dtx_settle(tgt);
 		return rc != 0 ? rc : answer_states(tgt, rpc, refs, true);
 	case DTX_QUERY:
-		return answer_states(tgt, rpc, refs, false);
+		rc = answer_states(tgt, rpc, refs, false);
+		return rc != 0 ? rc : each_cont(tgt, refs, durable_await);
 	case DTX_HELLO:
 		return answer_hello(tgt, rpc);
 	case DTX_OUTCOME:

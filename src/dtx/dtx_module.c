@@ -64,6 +64,7 @@ child_open(struct ds_pool_child *child)
 	d_list_init(&tgt->peers);
 	d_hash_init(&tgt->peer_tab, peer_eq);
 	d_list_init(&tgt->closed);
+	d_list_init(&tgt->resolving);
 	ult_mutex_init(&tgt->settle_lock);
 	ult_mutex_init(&tgt->held_lock);
 	ult_cond_init(&tgt->held);

@@ -2,7 +2,7 @@
 /**
  * Members hear of commits some milliseconds later, many at a time. A committed change's id is needed until all members have
  * committed it durably, for a new leader may ask, and until its client has its answer, for that may ask, too. Then all
- * forget it.
+ * forget it. The decider of a transaction tells the members of its parts the same way, to learn when they ask no more.
  */
 #define D_LOGFAC LOG_FAC_DTX
 #include <daos_errno.h>
@@ -56,9 +56,18 @@ peer_serves(const struct dtx_peer *peer)
 void
 dtx_told_confirmed(struct dtx_tgt *tgt, struct dtx_told *told)
 {
-	D_ASSERT(told->left > 0);
+	struct dtx_told *whole = told->whole;
+
+	D_ASSERT(told->left > 0 && (whole == NULL || whole->left > 0));
 	if (--told->left > 0)
 		return;
+	if (whole != NULL) {
+		whole->stays |= told->stays;
+		free(told);
+		told = whole;
+		if (--told->left > 0)
+			return;
+	}
 	if (told->needs == DTX_NEEDS_EVER || told->stays)
 		free(told); /* the id is left to dtx_ids.c */
 	else
@@ -121,6 +130,7 @@ tell_commits(struct dtx_peer *peer)
 	struct dtx_tell *tell;
 	struct dtx_ref  *refs;
 	uint32_t         nr = 0;
+	uint64_t         own = vos_dtx_mark(peer->tgt->child->spc_vos);
 	bool             serves = peer_serves(peer);
 	int              rc;
 
@@ -135,12 +145,14 @@ tell_commits(struct dtx_peer *peer)
 	}
 	rc = serves && !D_PLANTED(D_PLANTED_FORGET_EARLY) ? dtx_call(peer->tgt, &peer->who, DTX_COMMIT, refs, nr, NULL) : 0;
 	free(refs);
+	if (rc == 0) /* the leader is a member, too */
+		rc = vos_dtx_mark_wait(peer->tgt->child->spc_vos, own);
 	while (rc == 0 && nr-- > 0) {
 		tell = d_list_first(&peer->told, struct dtx_tell, link);
 		d_list_del(&tell->link);
 		D_ASSERT(peer->told_nr > 0);
 		peer->told_nr--;
-		tell->told->stays |= tell->told->cells && !serves;
+		tell->told->stays |= tell->told->frail && !serves;
 		dtx_told_confirmed(peer->tgt, tell->told);
 	}
 	return rc;
@@ -191,22 +203,26 @@ peer_queue_forget(struct dtx_peer *peer, const struct dtx_ref *ref)
 	peer_tell(peer);
 }
 
-struct dtx_told *
-dtx_tell_committed(struct dtx_tgt *tgt, const struct dtx_group *group, const struct dtx_ref *ref, enum dtx_needs needs)
+/** News for the others of @group, and @and_self for this target. The caller owes it one confirmation. NULL: no memory */
+static struct dtx_told *
+told_queue(struct dtx_tgt *tgt, const struct dtx_group *group, bool and_self, const struct dtx_ref *ref)
 {
-	struct dtx_told *told = calloc(1, sizeof(*told) + group->nr * (sizeof(told->members[0]) + sizeof(struct dtx_tell)));
-	struct dtx_tell *tells;
+	struct dtx_member self = dtx_member_self(tgt->child);
+	uint32_t          nr = group->nr + and_self;
+	struct dtx_told  *told = calloc(1, sizeof(*told) + nr * (sizeof(struct dtx_peer *) + sizeof(struct dtx_tell)));
+	struct dtx_tell  *tells;
 
-	(void)hlc_past_reading(&tgt->past, ref->epoch, plat_now_ns(), DTX_ID_LIFE_NS);
 	if (told == NULL)
-		return NULL; /* members ask for what they have for long, and the id is left to dtx_ids.c */
-	*told = (struct dtx_told){.ref = *ref, .left = 1 + (needs == DTX_NEEDS_PARTS), .needs = needs, .cells = group->data_nr > 0};
-	tells = (struct dtx_tell *)(told->members + group->nr);
-	for (uint32_t i = 0; i < group->nr; i++) {
-		struct dtx_peer *peer = dtx_peer_get(tgt, &group->others[i]);
+		return NULL;
+	*told = (struct dtx_told){.ref = *ref, .left = 1};
+	tells = (struct dtx_tell *)(told->members + nr);
+	for (uint32_t i = 0; i < nr; i++) {
+		struct dtx_peer *peer = dtx_peer_get(tgt, i < group->nr ? &group->others[i] : &self);
 
-		if (peer == NULL)
+		if (peer == NULL) {
+			told->stays = true;
 			continue;
+		}
 		told->members[told->member_nr++] = peer;
 		told->left++;
 		tells[i].told = told;
@@ -214,21 +230,38 @@ dtx_tell_committed(struct dtx_tgt *tgt, const struct dtx_group *group, const str
 		peer->told_nr++;
 		peer_tell(peer);
 	}
-	dtx_told_confirmed(tgt, told);
-	return needs == DTX_NEEDS_PARTS ? told : NULL;
+	return told;
 }
 
-bool
-dtx_is_being_told(struct dtx_tgt *tgt, const struct dtx_id *id)
+struct dtx_told *
+dtx_tell_committed(struct dtx_tgt *tgt, const struct dtx_group *group, const struct dtx_ref *ref, enum dtx_needs needs)
 {
-	struct dtx_peer *peer;
-	struct dtx_tell *tell;
+	struct dtx_told *told = told_queue(tgt, group, false, ref);
 
-	d_list_for_each(peer, &tgt->peers, link)
-		d_list_for_each(tell, &peer->told, link)
-			if (dtx_id_cmp(&tell->told->ref.id, id) == 0)
-				return true;
-	return false;
+	(void)hlc_past_reading(&tgt->past, ref->epoch, plat_now_ns(), DTX_ID_LIFE_NS);
+	if (told == NULL)
+		return NULL; /* members ask for what they have for long, and the id is left to dtx_ids.c */
+	told->needs = needs;
+	told->frail = group->data_nr > 0;
+	if (needs == DTX_NEEDS_PARTS)
+		return told;
+	dtx_told_confirmed(tgt, told);
+	return NULL;
+}
+
+void
+dtx_tell_part(struct dtx_tgt *tgt, const struct dtx_group *group, const struct dtx_ref *ref, struct dtx_told *whole)
+{
+	struct dtx_told *told = told_queue(tgt, group, group->member, ref);
+
+	if (told == NULL) {
+		whole->stays = true;
+		return;
+	}
+	whole->left++;
+	told->whole = whole;
+	told->frail = true;
+	dtx_told_confirmed(tgt, told);
 }
 
 void

@@ -11,7 +11,8 @@
  *
  * A part's record notes who decides. Whoever finds one that nobody carries out any more asks there. What the leader of that group
  * does not know was never committed. So the id of a transaction stays in its decider's group until all parts are committed
- * durably. A part that only reads, and that nobody carries out any more, is dropped without asking.
+ * durably, by all who could lead them. The decider hears that from each itself: a leader that has started again does not know.
+ * A part that only reads, and that nobody carries out any more, is dropped without asking.
  *
  * Invariants:
  *  1. A part is promised when all members of its group have it, and no earlier change of its dkey is under way.
@@ -232,35 +233,14 @@ dtx_part_end(struct dtx_lead *lead, const struct dtx_note *note)
 
 /* ---- the outcome, from the decider ---- */
 
-/** Readers do not wait for the record of a commit, so vos_cont_wait_durable() does not either. */
-MAY_YIELD static int
-own_commit_await(struct vos_cont *cont, const struct dtx_ref *ref)
-{
-	int one;
-
-	return vos_dtx_commit_many(cont, &ref->id, 1, &one);
-}
-
-/** All members of the group have committed it, durably. */
-MAY_YIELD static int
-members_commit(struct dtx_tgt *tgt, struct vos_cont *cont, daos_unit_oid_t oid, const struct dtx_ref *ref)
-{
-	struct dtx_group group;
-	int              rc = dtx_group_find(tgt->child, oid.id_pub, oid.id_shard, &group);
-
-	for (uint32_t i = 0; i < group.nr && rc == 0; i++)
-		rc = dtx_call(tgt, &group.others[i], DTX_COMMIT, ref, 1, NULL);
-	return rc != 0 ? rc : own_commit_await(cont, ref);
-}
-
+/** With success the decider knows who has the part: the members by its own map. */
 MAY_YIELD int
 dtx_part_told(struct dtx_tgt *tgt, const struct dtx_ref *refs, uint32_t nr)
 {
 	const struct dtx_ref *ref = refs;
 	struct dtx_attempt   *att;
 	struct vos_cont      *cont;
-	daos_unit_oid_t       oid = {0};
-	daos_key_t            dkey;
+	uint32_t              version = tgt->child->spc_pool->sp_map_version;
 	int                   rc;
 
 	if (nr != 1 || (ref->state != DTX_REF_COMMITTED && ref->state != DTX_REF_UNKNOWN))
@@ -270,19 +250,13 @@ dtx_part_told(struct dtx_tgt *tgt, const struct dtx_ref *refs, uint32_t nr)
 		return rc == -DER_NONEXIST ? 0 : rc;
 	att = dtx_attempt_find(tgt, &ref->id);
 	if (att != NULL && att->epoch == ref->epoch) {
-		oid = CONTAINER_OF(att, struct dtx_lead, att)->oid;
 		dtx_part_decide(CONTAINER_OF(att, struct dtx_lead, att), ref->state);
 		dtx_attempt_wait(att);
 	} else if (dtx_ref_state(cont, ref) == DTX_REF_PREPARED) { /* of a leader before us */
-		(void)vos_dtx_first_op(cont, &ref->id, &oid, &dkey);
 		rc = dtx_settle(tgt);
 	}
-	if (rc == 0 && dtx_ref_state(cont, ref) == DTX_REF_PREPARED)
+	if (rc == 0 && (dtx_ref_state(cont, ref) == DTX_REF_PREPARED || tgt->child->spc_pool->sp_map_version != version))
 		rc = -DER_AGAIN;
-	if (rc == 0 && ref->state == DTX_REF_COMMITTED && !daos_obj_id_is_nil(oid.id_pub))
-		rc = members_commit(tgt, cont, oid, ref);
-	else if (rc == 0 && ref->state == DTX_REF_COMMITTED) /* it was committed before, which may be a moment ago */
-		rc = dtx_is_being_told(tgt, &ref->id) ? -DER_AGAIN : own_commit_await(cont, ref);
 	vos_cont_close(cont);
 	return rc;
 }
@@ -307,7 +281,10 @@ tell_part(struct telling *t, uint32_t i)
 	ref.id = dtx_part_id(&t->ref.id, i + 1);
 	if (rc != 0 || group.leader.rank == CRT_NO_RANK)
 		return rc != 0 ? rc : -DER_AGAIN;
-	return dtx_call(t->tgt, &group.leader, DTX_END, &ref, 1, NULL);
+	rc = dtx_call(t->tgt, &group.leader, DTX_END, &ref, 1, NULL);
+	if (rc == 0 && t->told != NULL)
+		dtx_tell_part(t->tgt, &group, &ref, t->told);
+	return rc;
 }
 
 MAY_YIELD static void

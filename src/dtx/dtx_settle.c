@@ -175,8 +175,29 @@ empty_drop(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_ref *ref
 	return rc == -DER_NONEXIST ? 0 : rc;
 }
 
+/** All others have it. The rest is as for a change that is led here: invariants 1, 5 and 10 of README.md. */
 MAY_YIELD static int
-resolve(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_ref *ref)
+left_commit(struct dtx_tgt *tgt, const struct dtx_group *group, struct vos_cont *cont, const struct dtx_ref *ref,
+	    enum dtx_needs needs)
+{
+	int rc = vos_cont_wait_durable(cont);
+
+	if (rc != 0)
+		return rc;
+	dtx_hold(tgt);
+	if (tgt->stopping || !map_is(tgt, group->version))
+		return tgt->stopping ? -DER_SHUTDOWN : -DER_AGAIN;
+	if (dtx_ref_state(cont, ref) == DTX_REF_UNKNOWN)
+		return 0;
+	dtx_apart_note(tgt, ref->epoch);
+	rc = vos_dtx_commit_async(cont, &ref->id);
+	if (rc == 0)
+		(void)dtx_tell_committed(tgt, group, ref, needs);
+	return rc == -DER_NOSPACE || rc == -DER_NOMEM ? -DER_AGAIN : rc; /* there is no way back: who waits for it asks again */
+}
+
+MAY_YIELD static int
+resolve_alone(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_ref *ref)
 {
 	struct dtx_group   group;
 	enum dtx_ref_state outcome = DTX_REF_COMMITTED;
@@ -203,15 +224,41 @@ resolve(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_ref *ref)
 		return 0;
 	all = all && outcome == DTX_REF_COMMITTED;
 	D_INFO("change " DF_DTI " of a leader before is %s", DP_DTI(&ref->id), all ? "committed" : "dropped");
-	if (!all)
-		return dtx_drop_everywhere(tgt, &group, cont, oid, ref);
-	dtx_apart_note(tgt, ref->epoch);
-	rc = vos_dtx_commit_async(cont, &ref->id);
-	if (rc == 0)
-		(void)dtx_tell_committed(tgt, &group, ref, needs);
-	if (rc == -DER_NOSPACE || rc == -DER_NOMEM) /* there is no way back: who waits for it asks again */
-		return -DER_AGAIN;
-	return rc == -DER_NONEXIST ? 0 : rc;
+	return all ? left_commit(tgt, &group, cont, ref, needs) : dtx_drop_everywhere(tgt, &group, cont, oid, ref);
+}
+
+struct resolving {
+	d_list_t      link;
+	struct dtx_id id;
+};
+
+static bool
+is_resolving(struct dtx_tgt *tgt, const struct dtx_id *id)
+{
+	struct resolving *other;
+
+	d_list_for_each(other, &tgt->resolving, link)
+		if (dtx_id_cmp(&other->id, id) == 0)
+			return true;
+	return false;
+}
+
+/** One at a time for each change: a member that gets it late says no to the first who asks, and yes to the second. */
+MAY_YIELD static int
+resolve(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_ref *ref)
+{
+	struct resolving self = {.id = ref->id};
+	int              rc;
+
+	while (is_resolving(tgt, &ref->id))
+		if (!dtx_pause(tgt->child, PAUSE_NS))
+			return -DER_SHUTDOWN;
+	if (dtx_ref_state(cont, ref) != DTX_REF_PREPARED)
+		return 0;
+	d_list_add(&self.link, &tgt->resolving);
+	rc = resolve_alone(tgt, cont, ref);
+	d_list_del(&self.link);
+	return rc;
 }
 
 MAY_YIELD int
@@ -225,8 +272,7 @@ dtx_settle_one(struct dtx_tgt *tgt, const struct dtx_ref *refs, uint32_t nr)
 	rc = vos_cont_open(tgt->child->spc_vos, refs->cont, &cont);
 	if (rc != 0)
 		return rc == -DER_NONEXIST ? 0 : rc;
-	if (dtx_ref_state(cont, refs) == DTX_REF_PREPARED)
-		rc = resolve(tgt, cont, refs);
+	rc = resolve(tgt, cont, refs);
 	vos_cont_close(cont);
 	return rc;
 }

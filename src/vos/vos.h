@@ -135,7 +135,7 @@ bool vos_cont_epoch_kept(const struct vos_cont *cont, daos_epoch_t epoch);
 /** May a snapshot be taken at @epoch? Not when what it would show was merged, or is being merged.
  */
 bool vos_cont_epoch_whole(const struct vos_cont *cont, daos_epoch_t epoch);
-/** Until all that was committed so far is durable: an answer then shows nothing a crash could take back. */
+/** Until an answer shows nothing that a crash could take back. What was prepared may be only that again: vos_dtx_mark(). */
 MAY_YIELD int vos_cont_wait_durable(struct vos_cont *cont) MUST_CHECK;
 
 /* ---- metadata that is not in memory ---- */

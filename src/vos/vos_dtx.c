@@ -499,6 +499,19 @@ vos_dtx_commit_async(struct vos_cont *cont, const struct dtx_id *id)
 	return vos_sighted(cont->pool, vos_dtx_check(cont, id, NULL) == VOS_DTX_COMMITTED ? 0 : -DER_NONEXIST);
 }
 
+uint64_t
+vos_dtx_mark(const struct vos_pool *pool)
+{
+	return umem_last_seq(pool->umem);
+}
+
+MAY_YIELD int
+vos_dtx_mark_wait(struct vos_pool *pool, uint64_t mark)
+{
+	umem_await_batch(pool->umem, mark);
+	return vos_tx_wait(pool, mark);
+}
+
 MAY_YIELD int
 vos_dtx_commit_many(struct vos_cont *cont, const struct dtx_id *ids, uint32_t nr, int *rcs)
 {
@@ -517,8 +530,7 @@ vos_dtx_commit_many(struct vos_cont *cont, const struct dtx_id *ids, uint32_t nr
 		rcs[i] = vos_dtx_check(cont, &ids[i], NULL) == VOS_DTX_COMMITTED ? 0 : -DER_NONEXIST;
 		seq = umem_last_seq(cont->pool->umem); /* it may have been committed, and forgotten, a moment ago */
 	}
-	umem_await_batch(cont->pool->umem, seq);
-	rc = vos_tx_wait(cont->pool, seq);
+	rc = vos_dtx_mark_wait(cont->pool, seq);
 	vos_cont_close(cont);
 	return rc;
 }

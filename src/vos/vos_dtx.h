@@ -83,6 +83,10 @@ typedef bool (*vos_dtx_may_go_t)(const struct dtx_id *id, daos_epoch_t epoch, vo
 MAY_YIELD int vos_dtx_sweep(struct vos_cont *cont, uint32_t nr, vos_dtx_may_go_t may_go, void *arg) MUST_CHECK;
 /** Transaction @id was committed at @epoch, elsewhere: what it did is copied. Not waited for. */
 MAY_YIELD int vos_dtx_note(struct vos_cont *cont, const struct dtx_id *id, daos_epoch_t epoch) MUST_CHECK;
+/** Stands for all changes so far, also for the commits that vos_cont_wait_durable() leaves out. */
+uint64_t vos_dtx_mark(const struct vos_pool *pool);
+/** Until these are durable. It costs no flush of its own, and so may take 20 ms. */
+MAY_YIELD int vos_dtx_mark_wait(struct vos_pool *pool, uint64_t mark) MUST_CHECK;
 #define VOS_DTX_FORGET_MAX 64u
 /** Forget those of @ids [nr] that are committed, all or none. Not waited for. Neighbours take far less log together than alone. */
 MAY_YIELD int vos_dtx_forget(struct vos_cont *cont, const struct dtx_id *ids, uint32_t nr) MUST_CHECK;

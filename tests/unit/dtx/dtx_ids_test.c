@@ -94,6 +94,23 @@ test_forget(void **state)
 	dw_run(3, run_forget);
 }
 
+static void
+run_a_commit_is_durable_before_its_id_is_given_up(void)
+{
+	struct dw_change left = {.id = dw_id(1), .oid = dw_oid_led_by(0, 3, 0), .dkey = 1, .epoch = 60};
+
+	assert_int_equal(dw_store(&dw.tgts[0], &left, VOS_DTX_PREPARED), 0);
+	assert_int_equal(vos_dtx_commit_async(&dw.tgts[0].conts[0], &left.id), 0);
+	assert_int_equal(look(0, 100).needed, 100);
+	assert_true(dw_rec(0, &left.id).kept.applied);
+}
+
+static void
+test_a_commit_is_durable_before_its_id_is_given_up(void **state)
+{
+	dw_run(3, run_a_commit_is_durable_before_its_id_is_given_up);
+}
+
 int
 main(void)
 {
@@ -101,6 +118,7 @@ main(void)
 		cmocka_unit_test(test_old),
 		cmocka_unit_test(test_needed),
 		cmocka_unit_test(test_forget),
+		cmocka_unit_test(test_a_commit_is_durable_before_its_id_is_given_up),
 	};
 
 	return cmocka_run_group_tests_name("dtx/ids", tests, NULL, NULL);

@@ -384,6 +384,49 @@ test_ids_are_forgotten(void **state)
 	dw_run(3, run_ids);
 }
 
+/** Else it would find the change prepared, hear that nobody else knows it, and drop it. */
+static void
+run_leader_is_durable_before_others_forget(void)
+{
+	struct dw_change change = {.id = dw_id(1), .oid = dw_oid_led_by(0, 3, 0), .csum = 1};
+
+	client_has_answers = true;
+	dtx_set_settled_fn(dw.tgts[0].eng, is_settled);
+	assert_int_equal(dw_change(&change), 0);
+	ult_sleep_ns(NSEC_PER_SEC);
+	dtx_forget_some(&dw.tgts[0].child);
+	ult_sleep_ns(NSEC_PER_SEC);
+	assert_int_equal(dw_rec(1, &change.id).now.state, VOS_DTX_UNKNOWN);
+	dw_down(0);
+	dw_up(0);
+	ult_sleep_ns(10 * NSEC_PER_SEC);
+	assert_true(dw_rec(0, &change.id).now.applied);
+}
+
+static void
+test_leader_is_durable_before_others_forget(void **state)
+{
+	dw_run(3, run_leader_is_durable_before_others_forget);
+}
+
+/** Invariant 2. */
+static void
+run_no_failure_is_told_of_what_stays(void)
+{
+	struct dw_change change = {.id = dw_id(1), .oid = dw_oid_led_by(0, 3, 0), .csum = 2};
+
+	dw.tgts[0].vos.abort_full_nr = 1;
+	assert_int_equal(dw_change(&change), -DER_AGAIN);
+	ult_sleep_ns(10 * NSEC_PER_SEC);
+	assert_all(&change, 3, false);
+}
+
+static void
+test_no_failure_is_told_of_what_stays(void **state)
+{
+	dw_run(3, run_no_failure_is_told_of_what_stays);
+}
+
 int
 main(void)
 {
@@ -399,6 +442,8 @@ main(void)
 		cmocka_unit_test(test_order_of_a_dkey),
 		cmocka_unit_test(test_same_change_twice),
 		cmocka_unit_test(test_ids_are_forgotten),
+		cmocka_unit_test(test_leader_is_durable_before_others_forget),
+		cmocka_unit_test(test_no_failure_is_told_of_what_stays),
 	};
 
 	return cmocka_run_group_tests_name("dtx/lead", tests, NULL, NULL);

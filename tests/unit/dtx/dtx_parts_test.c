@@ -345,30 +345,75 @@ test_fill_waits_for_a_part(void **state)
 	dw_run(3, run_fill_waits_for_a_part);
 }
 
-/** The decider forgets the transaction when it has an answer. That to a second copy of its word has to mean as much. */
+static bool
+is_settled(const struct dtx_id *id)
+{
+	return true;
+}
+
+/** The part's leader is heard by the decider only, and not at first. */
+static enum dw_fate
+leader_is_not_heard(const struct dw_msg *msg)
+{
+	if (msg->op == DTX_END && dw.op_nr[DTX_END] == 1)
+		return DW_NO_REPLY;
+	return msg->op == DTX_ASK || (msg->op == DTX_COMMIT && msg->from == 1) ? DW_LOST : DW_ARRIVES;
+}
+
+/** A part's leader commits, and may start again, before its members hear of it. It is lost when the decider has forgotten all. */
 static void
 run_told_again(void)
 {
-	struct dtx_ref ref;
-
+	dtx_set_settled_fn(dw.tgts[0].eng, is_settled);
 	tx_start(1, 1);
-	dw_trouble(DTX_COMMIT, 99, DW_LOST);
+	dw.fate = leader_is_not_heard;
 	ult_join(tx.ult);
 	ult_join(tx.part_ult);
-	ref = dw_ref(&tx.part);
-	ref.state = DTX_REF_COMMITTED;
-	dw_be(1);
-	assert_int_equal(dtx_part_told(dw_self()->child.spc_dtx, &ref, 1), -DER_AGAIN); /* its members have not heard */
-	dw.fate = NULL;
-	ult_sleep_ns(60 * NSEC_PER_SEC);
-	assert_int_equal(dtx_part_told(dw_self()->child.spc_dtx, &ref, 1), 0);
+	if (strike.step == 1) {
+		dw_store_flush(&dw.tgts[1]);
+		target_fail(1, false);
+	}
+	ult_sleep_ns(30 * NSEC_PER_SEC);
+	dtx_forget_some(&dw.tgts[0].child);
+	assert_int_equal(dw_rec(0, &tx.decider.id).now.state, VOS_DTX_UNKNOWN);
 	assert_true(dw_rec(1, &tx.part.id).kept.applied);
+	target_fail(1, true);
+	dw.fate = NULL;
+	ult_sleep_ns(30 * NSEC_PER_SEC);
+	assert_true(assert_all_or_nothing());
 }
 
 static void
 test_told_again(void **state)
 {
-	dw_run(3, run_told_again);
+	for (uint32_t tgt_nr = 3; tgt_nr <= 5; tgt_nr++)
+		for (uint32_t i = 0; i <= 1; i++) {
+			strike.step = 1 - i;
+			dw_run(tgt_nr, run_told_again);
+		}
+}
+
+/** It may be the only one that has the part, and ask when it is back. */
+static void
+run_id_stays_for_who_left_unconfirmed(void)
+{
+	dtx_set_settled_fn(dw.tgts[0].eng, is_settled);
+	tx_start(1, 1);
+	dw_trouble(DTX_COMMIT, 99, DW_LOST);
+	ult_join(tx.ult);
+	ult_join(tx.part_ult);
+	ult_sleep_ns(NSEC_PER_SEC);
+	target_fail(1, true);
+	dw.fate = NULL;
+	ult_sleep_ns(30 * NSEC_PER_SEC);
+	dtx_forget_some(&dw.tgts[0].child);
+	assert_int_equal(dw_rec(0, &tx.decider.id).now.state, VOS_DTX_COMMITTED);
+}
+
+static void
+test_id_stays_for_who_left_unconfirmed(void **state)
+{
+	dw_run(3, run_id_stays_for_who_left_unconfirmed);
 }
 
 /* ---- what is there of an earlier attempt when a part arrives ---- */
@@ -633,6 +678,7 @@ main(void)
 		cmocka_unit_test(test_no_stays_no),
 		cmocka_unit_test(test_fill_waits_for_a_part),
 		cmocka_unit_test(test_told_again),
+		cmocka_unit_test(test_id_stays_for_who_left_unconfirmed),
 		cmocka_unit_test(test_earlier_attempts),
 		cmocka_unit_test(test_attempts_meet),
 		cmocka_unit_test(test_reads),

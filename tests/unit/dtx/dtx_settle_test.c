@@ -257,6 +257,94 @@ test_maps_differ(void **state)
 	}
 }
 
+/* ---- what a commit of what was left needs ---- */
+
+static struct dw_change left_one;
+
+/** The first @have_nr targets have it, on its way to their logs. */
+static void
+leave_one(uint32_t have_nr)
+{
+	left_one = (struct dw_change){.id = dw_id(1), .oid = dw_oid_led_by(0, dw.tgt_nr, 0), .epoch = 50};
+	for (uint32_t i = 0; i < have_nr; i++)
+		dw_put(i, &left_one, VOS_DTX_PREPARED);
+}
+
+static void
+run_what_is_not_durable_does_not_count(void)
+{
+	leave_one(3);
+	assert_int_equal(dtx_settle(dw_self()->child.spc_dtx), 0);
+	assert_true(dw_rec(0, &left_one.id).now.applied);
+	for (uint32_t i = 0; i < 3; i++)
+		assert_int_not_equal(dw_rec(i, &left_one.id).kept.state, VOS_DTX_UNKNOWN);
+	ult_sleep_ns(NSEC_PER_SEC);
+}
+
+static void
+test_what_is_not_durable_does_not_count(void **state)
+{
+	dw_run(3, run_what_is_not_durable_does_not_count);
+}
+
+/** Invariant 10: the one that has left lacks the change, and reads on. */
+static void
+run_leases_of_who_left_are_waited_for(void)
+{
+	uint64_t answered_ns;
+
+	ult_sleep_ns(10 * NSEC_PER_SEC);
+	leave_one(1);
+	dw_be(1);
+	answered_ns = plat_boot_ns();
+	assert_int_equal(dtx_lease(&dw_self()->child, left_one.oid, dw_self()->pool.sp_map_version), 0);
+	dw_be(0);
+	dw.tgts[1].deaf = true;
+	dw_trouble(DTX_KNOWS, 99, DW_LOST);
+	dw_map_set(1, PO_COMP_ST_DOWN);
+	assert_int_equal(dtx_await(&dw_self()->hdls[0], &left_one.id), 0);
+	assert_true(dw_rec(0, &left_one.id).now.applied);
+	assert_true(plat_boot_ns() >= answered_ns + 3 * NSEC_PER_SEC);
+}
+
+static void
+test_leases_of_who_left_are_waited_for(void **state)
+{
+	dw_run(2, run_leases_of_who_left_are_waited_for);
+}
+
+MAY_YIELD static void
+settle_ult(void *arg)
+{
+	assert_int_equal(dtx_settle(dw_self()->child.spc_dtx), 0);
+}
+
+/** A member has said no, and gets the change before it is told to drop it. A part asks for the outcome just then. */
+static void
+run_one_change_is_not_settled_twice_at_once(void)
+{
+	struct dtx_ref ref;
+	struct ult    *first;
+
+	leave_one(1);
+	ref = dw_ref(&left_one);
+	dw_trouble(DTX_DROP, 1, DW_LOST);
+	assert_int_equal(ult_create(NULL, ULT_POOL_GENERIC, settle_ult, NULL, 0, &first), 0);
+	ult_sleep_ns(NSEC_PER_SEC);
+	dw_put(1, &left_one, VOS_DTX_PREPARED);
+	dw_trouble(DTX_COMMIT, 2, DW_LOST);
+	assert_int_equal(dtx_settle_one(dw_self()->child.spc_dtx, &ref, 1), 0);
+	ult_join(first);
+	ult_sleep_ns(20 * NSEC_PER_SEC);
+	assert_int_equal(dw_rec(0, &left_one.id).now.applied, dw_rec(1, &left_one.id).now.applied);
+}
+
+static void
+test_one_change_is_not_settled_twice_at_once(void **state)
+{
+	dw_run(2, run_one_change_is_not_settled_twice_at_once);
+}
+
 int
 main(void)
 {
@@ -267,6 +355,9 @@ main(void)
 		cmocka_unit_test(test_await),
 		cmocka_unit_test(test_container_is_destroyed),
 		cmocka_unit_test(test_maps_differ),
+		cmocka_unit_test(test_what_is_not_durable_does_not_count),
+		cmocka_unit_test(test_leases_of_who_left_are_waited_for),
+		cmocka_unit_test(test_one_change_is_not_settled_twice_at_once),
 	};
 
 	return cmocka_run_group_tests_name("dtx/settle", tests, NULL, NULL);

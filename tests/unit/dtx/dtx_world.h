@@ -46,6 +46,7 @@ struct vos_pool {
 	daos_epoch_t  whole_to;       /**< vos_pool_whole_to() */
 	uint32_t      full_nr;        /**< so many changes more find no space, */
 	uint32_t      commit_full_nr; /**< and so many commits */
+	uint32_t      abort_full_nr;
 	uint32_t      open_nr;        /**< containers */
 };
 struct vos_cont {

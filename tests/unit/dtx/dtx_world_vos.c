@@ -144,10 +144,30 @@ vos_cont_query(struct vos_cont *cont, struct vos_cont_info *info)
 	*info = (struct vos_cont_info){.hae = cont->merged};
 }
 
+/** Not for the commit of what was prepared. */
 MAY_YIELD int
 vos_cont_wait_durable(struct vos_cont *cont)
 {
-	write_log(cont->tgt);
+	const struct vos_pool *pool = &cont->tgt->vos;
+	bool                   waits = false;
+
+	for (const struct dw_rec *rec = pool->recs; rec < pool->recs + pool->rec_nr; rec++)
+		waits |= rec->now.state != rec->kept.state && !(rec->now.applied && rec->kept.state != VOS_DTX_UNKNOWN);
+	if (waits)
+		write_log(cont->tgt);
+	return 0;
+}
+
+uint64_t
+vos_dtx_mark(const struct vos_pool *pool)
+{
+	return 0;
+}
+
+MAY_YIELD int
+vos_dtx_mark_wait(struct vos_pool *pool, uint64_t mark)
+{
+	write_log(CONTAINER_OF(pool, struct dw_tgt, vos));
 	return 0;
 }
 
@@ -260,6 +280,8 @@ vos_dtx_abort(struct vos_cont *cont, const struct dtx_id *id)
 		return -DER_NONEXIST;
 	if (rec->now.state == VOS_DTX_COMMITTED)
 		return -DER_ALREADY;
+	if (take_room(&cont->tgt->vos.abort_full_nr) != 0)
+		return -DER_NOSPACE;
 	rec->now.state = VOS_DTX_UNKNOWN;
 	write_log(cont->tgt);
 	return 0;
