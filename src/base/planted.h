@@ -57,7 +57,11 @@
 	X(D_PLANTED_GIVE_EARLY, "a lease is given back before its changes are sent")                                   \
 	X(D_PLANTED_NAME_FIRST, "a batch stores names before the bytes of their files")                                \
 	X(D_PLANTED_SYNC_LATE, "fsync does not wait for the batch")                                                    \
-	X(D_PLANTED_NO_COMPARE, "a batch replaces names that others have changed since its lease ran out")
+	X(D_PLANTED_NO_COMPARE, "a batch replaces names that others have changed since its lease ran out")         \
+	X(D_PLANTED_LOOSE_YES, "a member tells a new leader of a change that is not in its log yet")                   \
+	X(D_PLANTED_OWN_COMMIT, "members forget an id before their leader's commit is durable")                        \
+	X(D_PLANTED_PART_UNHEARD, "a transaction's id is forgotten before the commits of its parts are durable")     \
+	X(D_PLANTED_UNCONFIRMED, "a transaction that only reads is committed without asking")
 
 #define D_PLANTED_ENUM(name, text) name,
 enum d_planted { D_PLANTED_NONE, D_PLANTED_LIST(D_PLANTED_ENUM) D_PLANTED_END };

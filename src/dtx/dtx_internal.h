@@ -102,6 +102,7 @@ struct dtx_tgt {
 	struct dtx_place      places[DTX_PLACE_NR];
 	d_list_t              resolving; /**< changes that are being given an end: dtx_settle.c */
 	struct ult_mutex      settle_lock;
+	uint32_t              floored; /**< version of the map for which dtx_marks_renew() was done */
 	uint32_t              settled; /**< version of the map under which all prepared before has an end */
 	d_list_t              closed;  /**< struct dtx_told: committed everywhere, the client may ask */
 	struct dtx_gone      *gone;    /**< [DTX_GONE_NR] by hash of the id; NULL: nothing was dropped */
@@ -146,6 +147,8 @@ int dtx_group_of(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_id
 struct dtx_attempt *dtx_attempt_find(const struct dtx_tgt *tgt, const struct dtx_id *id);
 /** Until it has ended. */
 MAY_YIELD void dtx_attempt_wait(struct dtx_attempt *att);
+/** Is a change of its dkey under way at its epoch, or a later one? */
+bool dtx_has_later(struct dtx_tgt *tgt, const struct dtx_attempt *att);
 /** Until all changes of its dkey that have earlier epochs have ended. */
 MAY_YIELD void dtx_wait_before(struct dtx_tgt *tgt, struct dtx_attempt *att);
 /** What precedes the epoch: this target leads, and has taken over. */
@@ -164,6 +167,8 @@ MAY_YIELD int dtx_part_outcome(struct dtx_tgt *tgt, struct vos_cont *cont, const
 MAY_YIELD int dtx_part_told(struct dtx_tgt *tgt, const struct dtx_ref *refs, uint32_t nr) MUST_CHECK;
 
 /* dtx_marks.c */
+/** Under a new map: who led before may have served reads and changes that are not noted here. */
+void dtx_marks_renew(struct dtx_tgt *tgt);
 /** Until changes that are not led have ended: no new ones begin. */
 MAY_YIELD void dtx_plain_await(struct dtx_tgt *tgt);
 void         dtx_marks_floor(struct dtx_tgt *tgt, daos_epoch_t epoch);

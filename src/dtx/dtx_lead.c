@@ -75,6 +75,17 @@ attempts_meet(const struct dtx_attempt *a, const struct dtx_attempt *b)
 	       (a->dkey_hash == 0 || b->dkey_hash == 0 || a->dkey_hash == b->dkey_hash);
 }
 
+bool
+dtx_has_later(struct dtx_tgt *tgt, const struct dtx_attempt *att)
+{
+	struct dtx_attempt *other;
+
+	d_list_for_each(other, bucket_of(tgt, &att->oid), link)
+		if (other->epoch >= att->epoch && attempts_meet(other, att))
+			return true;
+	return false;
+}
+
 int
 dtx_attempt_open_at(struct dtx_tgt *tgt, struct dtx_attempt *att, daos_epoch_t epoch)
 {
@@ -469,11 +480,10 @@ drop(struct dtx_lead *lead, int rc)
 	struct dtx_ref ref = ref_of(&lead->att);
 	int            drop_rc;
 
-	if (is_left(rc))
-		return rc;
-	drop_rc = dtx_drop_everywhere(lead->tgt, &lead->group, lead->hdl->sch_vos, lead->oid, &ref);
+	drop_rc = is_left(rc) ? rc : dtx_drop_everywhere(lead->tgt, &lead->group, lead->hdl->sch_vos, lead->oid, &ref);
 	if (drop_rc == 0)
 		return rc;
+	dtx_mark_changed(lead->tgt, &lead->att); /* settling may commit it */
 	return is_left(drop_rc) ? drop_rc : -DER_AGAIN;
 }
 

@@ -109,6 +109,19 @@ dtx_marks_floor(struct dtx_tgt *tgt, daos_epoch_t epoch)
 }
 
 void
+dtx_marks_renew(struct dtx_tgt *tgt)
+{
+	const struct ds_pool *pool = tgt->child->spc_pool;
+	uint32_t              version = pool->sp_map_version;
+
+	if (tgt->floored == version || D_PLANTED(D_PLANTED_LOW_CLOCK))
+		return;
+	tgt->floored = version;
+	(void)!hlc_follow(dss_hlc(pool->sp_engine), pool->sp_map_clock + DTX_AHEAD);
+	dtx_marks_floor(tgt, hlc_get(dss_hlc(pool->sp_engine)));
+}
+
+void
 dtx_mark_changed(struct dtx_tgt *tgt, const struct dtx_attempt *att)
 {
 	if (tgt->marks != NULL)

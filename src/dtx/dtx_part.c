@@ -70,6 +70,7 @@ dtx_read_begin(struct ds_pool_child *child, const uuid_t cont, daos_unit_oid_t o
 
 	if (rc != 0)
 		return rc;
+	dtx_marks_renew(tgt);
 	if (*epoch == 0)
 		*epoch = hlc_get(dss_hlc(child->spc_pool->sp_engine));
 	else if (hlc_merge(dss_hlc(child->spc_pool->sp_engine), *epoch) != 0)
@@ -80,8 +81,8 @@ dtx_read_begin(struct ds_pool_child *child, const uuid_t cont, daos_unit_oid_t o
 	if (rc != 0)
 		return rc;
 	dtx_wait_before(tgt, &self);
-	if (dtx_changed_at(tgt, &oid, self.dkey_hash) > *epoch)
-		return -DER_TX_RESTART;
+	if (dtx_changed_at(tgt, &oid, self.dkey_hash) > *epoch || dtx_has_later(tgt, &self))
+		return -DER_TX_RESTART; /* a part is under way still when its client has the answer */
 	dtx_mark_read(tgt, &oid, self.dkey_hash, *epoch);
 	return 0;
 }
@@ -282,7 +283,7 @@ tell_part(struct telling *t, uint32_t i)
 	if (rc != 0 || group.leader.rank == CRT_NO_RANK)
 		return rc != 0 ? rc : -DER_AGAIN;
 	rc = dtx_call(t->tgt, &group.leader, DTX_END, &ref, 1, NULL);
-	if (rc == 0 && t->told != NULL)
+	if (rc == 0 && t->told != NULL && !D_PLANTED(D_PLANTED_PART_UNHEARD))
 		dtx_tell_part(t->tgt, &group, &ref, t->told);
 	return rc;
 }

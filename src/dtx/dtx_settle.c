@@ -305,10 +305,7 @@ dtx_settle(struct dtx_tgt *tgt)
 
 	ult_mutex_lock(&tgt->settle_lock);
 	version = tgt->child->spc_pool->sp_map_version;
-	if (tgt->settled != version && !D_PLANTED(D_PLANTED_LOW_CLOCK)) { /* who led before may have served reads that we know nothing of */
-		(void)!hlc_follow(dss_hlc(tgt->child->spc_pool->sp_engine), tgt->child->spc_pool->sp_map_clock + DTX_AHEAD);
-		dtx_marks_floor(tgt, hlc_get(dss_hlc(tgt->child->spc_pool->sp_engine)));
-	}
+	dtx_marks_renew(tgt);
 	rc = version == 0 ? -DER_AGAIN : settle_all(tgt);
 	if (rc == 0)
 		tgt->settled = version;

@@ -13,7 +13,8 @@ endforeach
 object_client_lib = static_library('daos_object_client', 'obj_client_sealed.c', 'obj_ec_client.c',
   'obj_client.c', 'obj_client_enum.c', 'obj_client_io.c',
   'obj_client_lease.c',
-  'obj_client_keys.c', 'obj_client_map.c', 'obj_client_members.c', 'obj_client_pipe.c', 'obj_client_tx.c', 'obj_op.c', 'obj_place.c', include_directories: inc, pic: true, dependencies: object_client_deps)
+  'obj_client_keys.c', 'obj_client_map.c', 'obj_client_members.c', 'obj_client_own.c', 'obj_client_pipe.c', 'obj_client_tx.c',
+  'obj_op.c', 'obj_place.c', include_directories: inc, pic: true, dependencies: object_client_deps)
 object_client_dep = declare_dependency(link_with: object_client_lib, dependencies: object_client_deps)
 
 if not has_server

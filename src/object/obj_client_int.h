@@ -141,6 +141,7 @@ struct obj_op {
 	void                     *buf;       /**< the kind's own memory, freed with the operation */
 	d_iov_t                   data;      /**< update: values that travel inline */
 	struct obj_sealing       *sealing;   /**< NULL, or obj_client_sealed.h's */
+	struct obj_own           *own;       /**< NULL, or obj_client_own.c's */
 	int (*late)(struct obj_op *op);      /**< not NULL: what obj_late.h leaves until a request is sent is still to do */
 	d_sg_list_t               late_values;
 	struct crt_u64_array      rooms;     /**< as in the request */
@@ -185,5 +186,15 @@ int obj_tx_change(struct dc_tx *tx, struct obj_op *op) MUST_CHECK;
 int obj_tx_look(struct dc_tx *tx, struct obj_op *op) MUST_CHECK;
 /** It was answered with @rc, as of @epoch. Returns the result. */
 int obj_tx_looked(struct dc_tx *tx, struct obj_op *op, struct obj_part *part, daos_epoch_t epoch, int rc) MUST_CHECK;
-/** What the transaction wrote over what a fetch found. */
-int obj_tx_overlay(struct dc_tx *tx, struct obj_op *op) MUST_CHECK;
+/** Also without an answer, or before anything was sent. */
+void obj_tx_commit_ended(struct dc_tx *tx);
+
+/* ---- a transaction's fetch of what it has changed (obj_client_own.c) ---- */
+
+/** If it is one, it gets obj_op.own, and other arguments and conditions. */
+int obj_own_ask(struct obj_op *op, bool sizes_only) MUST_CHECK;
+/** The server has sent values, and its answer fits these arguments. */
+int obj_own_found(struct obj_own *own, const struct obj_rw_out *out) MUST_CHECK;
+/** The results, into the program's arguments. */
+int  obj_own_answer(struct obj_op *op, int server_rc) MUST_CHECK;
+void obj_own_free(struct obj_own *own);

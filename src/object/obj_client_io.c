@@ -288,6 +288,9 @@ prepare_fetch(struct obj_op *op)
 	int            rc;
 
 	rc = prepare_rw(op, OBJ_IO_FETCH);
+	if (rc == 0 && op->tx != NULL)
+		rc = obj_own_ask(op, !has_buffers(args));
+	args = op->args;
 	if (rc == 0 && (op->req_flags & OBJ_RF_SEALED))
 		rc = obj_sealed_fetch(op);
 	if (rc != 0)
@@ -379,6 +382,8 @@ take_values(struct obj_op *op, const struct obj_rw_out *out)
 			src = is_inline(op) ? src + runs[r].len : src;
 		runs += nr;
 	}
+	if (rc == 0 && op->own != NULL)
+		return obj_own_found(op->own, out);
 	return rc == 0 && args->ioms != NULL ? take_maps(args, out) : rc;
 }
 

@@ -3,11 +3,13 @@
  * Transactions on the client. Changes are kept here, with copies of their keys and values, until daos_tx_commit() sends all of
  * them in one request. Reads ask the servers, and then show what the transaction itself wrote. The first read chooses the epoch;
  * the others see the container as of then, or -DER_TX_RESTART when something they need has changed since. The commit names what
- * was read, and fails likewise if that is not the newest state any more.
+ * was read, and fails likewise if that is not the newest state any more. So does that of a transaction which only reads: epochs
+ * are of several clocks, and at its own it may see a change that was begun after the end of one that it does not see.
  *
  * Invariants:
  *  1. Operations are in the order in which they were made.
  *  2. Once it was committed, aborted, or asked to restart, it takes nothing more until daos_tx_restart().
+ *  3. Nothing of it changes while a commit is under way, which borrows its operations.
  */
 #define D_LOGFAC LOG_FAC_OBJECT
 #include "base/list.h"
@@ -18,27 +20,8 @@
 #include <daos_api.h>
 #include <daos_errno.h>
 #include <stdlib.h>
-#include "base/iov.h"
-#include "object/obj_check.h"
-
-struct tx_op {
-	d_list_t         link;
-	struct dc_obj   *obj; /**< a reference */
-	struct obj_tx_op op;
-	char            *mem; /**< keys, extents and values */
-};
-enum tx_state { TX_OPEN, TX_COMMITTED, TX_ABORTED, TX_RESTARTS };
-struct obj_tx {
-	pthread_mutex_t lock;
-	bool            read_only;
-	enum tx_state   state;
-	d_list_t        ops;   /**< struct tx_op: changes */
-	d_list_t        reads; /**< the same, of kind OBJ_TX_READ */
-	uint32_t        nr;    /**< of both */
-	uint64_t        bytes;
-	daos_epoch_t    epoch; /**< 0: nothing was read */
-	bool            mixed; /**< reads that began together chose several */
-};
+#include "base/planted.h"
+#include "object/obj_client_tx.h"
 
 static void
 tx_check(const struct obj_tx *tx)
@@ -46,13 +29,6 @@ tx_check(const struct obj_tx *tx)
 	D_ASSERT(tx->nr <= OBJ_TX_OP_NR_MAX && tx->bytes <= OBJ_TX_BYTES_MAX);
 	D_ASSERT(tx->nr > 0 || (d_list_empty(&tx->ops) && d_list_empty(&tx->reads)));
 	D_ASSERT(!tx->read_only || d_list_empty(&tx->ops));
-	D_ASSERT(tx->epoch != 0 || !tx->mixed);
-}
-
-static bool
-key_is(const daos_key_t *a, const daos_key_t *b)
-{
-	return a->iov_len == b->iov_len && (a->iov_len == 0 || memcmp(a->iov_buf, b->iov_buf, a->iov_len) == 0);
 }
 
 /* ---- life ---- */
@@ -78,7 +54,6 @@ tx_clear(struct obj_tx *tx)
 	tx->nr = 0;
 	tx->bytes = 0;
 	tx->epoch = 0;
-	tx->mixed = false;
 }
 
 static void
@@ -138,7 +113,7 @@ tx_reset(tse_task_t *task, daos_handle_t th, enum tx_state state)
 		return end_task(task, -DER_NO_HDL);
 	}
 	pthread_mutex_lock(&tx->lock);
-	if (tx->state == TX_COMMITTED || (tx->state == TX_ABORTED && state == TX_OPEN)) {
+	if (tx->state == TX_COMMITTING || tx->state == TX_COMMITTED || (tx->state == TX_ABORTED && state == TX_OPEN)) {
 		rc = -DER_NO_PERM;
 	} else {
 		tx_clear(tx);
@@ -345,158 +320,22 @@ obj_tx_looked(struct dc_tx *dtx, struct obj_op *op, struct obj_part *part, daos_
 	struct obj_tx   *tx = dtx->dt_data;
 	struct obj_tx_op what = {.kind = OBJ_TX_READ, .epoch = epoch, .oid = {.id_pub = op->obj->oid, .id_shard = part->grp}};
 
+	if (op->kind->opc == OBJ_OPC_TX) /* its commit, which reads nothing new */
+		return rc;
 	if (rc == -DER_EP_OLD) /* it took so long that its view was reclaimed */
 		rc = -DER_TX_RESTART;
 	if (op->kind->opc == OBJ_OPC_FETCH)
 		what.dkey = *((daos_obj_rw_t *)op->args)->dkey;
 	pthread_mutex_lock(&tx->lock);
-	if (rc == -DER_TX_RESTART) {
+	if (tx->state == TX_COMMITTING || tx->state == TX_COMMITTED) { /* without this read */
+		rc = -DER_NO_PERM;
+	} else if (rc == -DER_TX_RESTART) {
 		tx->state = TX_RESTARTS;
 	} else {
-		tx->mixed |= tx->epoch != 0 && tx->epoch != epoch;
 		tx->epoch = tx->epoch == 0 ? epoch : tx->epoch;
 		op->epoch = epoch;
 		if (!is_read(tx, &what) && op_add(tx, &tx->reads, op->obj, part->grp, what) != 0)
 			rc = -DER_NOMEM;
-	}
-	pthread_mutex_unlock(&tx->lock);
-	return rc;
-}
-
-/* ---- its own writes ---- */
-
-/** A value of a fetch, as it is being put together. */
-struct value {
-	daos_iod_t  *iod;
-	d_sg_list_t *sgl; /**< NULL: sizes alone */
-	size_t       end; /**< of the bytes found */
-};
-
-static int
-put_at(struct value *v, uint64_t off, const char *src, size_t len)
-{
-	struct d_sgl_pos pos = {0};
-
-	if (v->sgl == NULL || v->sgl->sg_nr == 0)
-		return 0;
-	while (pos.iov_idx < v->sgl->sg_nr && off >= v->sgl->sg_iovs[pos.iov_idx].iov_buf_len)
-		off -= v->sgl->sg_iovs[pos.iov_idx++].iov_buf_len;
-	pos.iov_off = off;
-	return d_sgl_copy_in(v->sgl, &pos, src, len) == 0 ? 0 : -DER_REC2BIG;
-}
-
-/** What two extents share, from one's bytes into the other's place. */
-static int
-put_extents(struct value *v, const daos_iod_t *from, const char *src)
-{
-	uint64_t rsize = from->iod_size, src_off = 0;
-	int      rc = 0;
-
-	for (uint32_t i = 0; i < from->iod_nr; src_off += from->iod_recxs[i++].rx_nr * rsize) {
-		const daos_recx_t *a = &from->iod_recxs[i];
-		uint64_t           to_off = 0;
-
-		for (uint32_t k = 0; k < v->iod->iod_nr && rc == 0; to_off += v->iod->iod_recxs[k++].rx_nr * rsize) {
-			const daos_recx_t *b = &v->iod->iod_recxs[k];
-			uint64_t           lo = MAX_OF(a->rx_idx, b->rx_idx);
-			uint64_t           hi = MIN_OF(a->rx_idx + a->rx_nr, b->rx_idx + b->rx_nr);
-
-			if (lo >= hi)
-				continue;
-			rc = put_at(v, to_off + (lo - b->rx_idx) * rsize, src + src_off + (lo - a->rx_idx) * rsize,
-				    (hi - lo) * rsize);
-			v->end = MAX_OF(v->end, to_off + (hi - b->rx_idx) * rsize);
-		}
-	}
-	return rc;
-}
-
-static int
-put_update(struct value *v, const struct obj_tx_op *op)
-{
-	const char *src = op->data.iov_buf;
-	uint64_t    bytes;
-	int         rc = 0;
-
-	for (uint32_t i = 0; i < op->iods.nr && rc == 0; i++) {
-		const daos_iod_t *from = &op->iods.v[i];
-
-		rc = obj_iod_bytes(from, &bytes);
-		if (rc != 0)
-			return rc;
-		if (key_is(&from->iod_name, &v->iod->iod_name) && from->iod_type == v->iod->iod_type) {
-			if (from->iod_type == DAOS_IOD_SINGLE) {
-				rc = put_at(v, 0, src, bytes);
-				v->end = bytes;
-			} else if (from->iod_size > 0) {
-				rc = put_extents(v, from, src);
-			}
-			if (from->iod_size > 0 || from->iod_type == DAOS_IOD_SINGLE)
-				v->iod->iod_size = from->iod_size;
-		}
-		src += bytes;
-	}
-	return rc;
-}
-
-/** Bytes that were there read as zeros. */
-static int
-put_punch(struct value *v, const struct obj_tx_op *op)
-{
-	static const char zeros[4096];
-	bool              hit = op->akeys.nr == 0;
-	int               rc = 0;
-
-	for (uint32_t i = 0; i < op->akeys.nr; i++)
-		hit |= key_is(&op->akeys.v[i], &v->iod->iod_name);
-	if (!hit)
-		return 0;
-	for (size_t off = 0, len; off < v->end && rc == 0; off += len) {
-		len = MIN_OF(v->end - off, sizeof(zeros));
-		rc = put_at(v, off, zeros, len);
-	}
-	v->end = 0;
-	v->iod->iod_size = 0;
-	return rc;
-}
-
-static int
-value_overlay(const struct obj_tx *tx, const struct obj_op *op, struct value *v)
-{
-	const daos_obj_rw_t *args = op->args;
-	bool                 touched = false;
-	const struct tx_op  *own;
-	int                  rc = 0;
-
-	d_list_for_each(own, &tx->ops, link) {
-		if (memcmp(&own->op.oid.id_pub, &op->obj->oid, sizeof(op->obj->oid)) != 0 ||
-		    own->op.oid.id_shard != op->part1.grp || (own->op.dkey.iov_len > 0 && !key_is(&own->op.dkey, args->dkey)))
-			continue;
-		touched = true;
-		rc = own->op.kind == OBJ_TX_UPDATE ? put_update(v, &own->op) : put_punch(v, &own->op);
-		if (rc != 0)
-			return rc;
-	}
-	if (!touched || v->sgl == NULL)
-		return 0;
-	v->sgl->sg_nr_out = 0;
-	return v->end == 0 ? 0 : d_sgl_set_data_bytes(v->sgl, v->end);
-}
-
-int
-obj_tx_overlay(struct dc_tx *dtx, struct obj_op *op)
-{
-	const daos_obj_rw_t *args = op->args;
-	struct obj_tx       *tx = dtx->dt_data;
-	int                  rc = 0;
-
-	pthread_mutex_lock(&tx->lock);
-	for (uint32_t i = 0; i < args->nr && rc == 0; i++) {
-		struct value v = {.iod = &args->iods[i], .sgl = args->sgls == NULL ? NULL : &args->sgls[i]};
-
-		if (v.sgl != NULL && v.sgl->sg_nr_out > 0)
-			v.end = d_sgl_data_bytes(v.sgl);
-		rc = value_overlay(tx, op, &v);
 	}
 	pthread_mutex_unlock(&tx->lock);
 	return rc;
@@ -593,6 +432,17 @@ finish_commit(struct obj_op *op, int rc)
 	return rc;
 }
 
+void
+obj_tx_commit_ended(struct dc_tx *dtx)
+{
+	struct obj_tx *tx = dtx->dt_data;
+
+	pthread_mutex_lock(&tx->lock);
+	if (tx->state == TX_COMMITTING)
+		tx->state = TX_OPEN;
+	pthread_mutex_unlock(&tx->lock);
+}
+
 static const struct obj_op_kind commit_kind = {.opc = OBJ_OPC_TX,
 					       .changes = true,
 					       .prepare = prepare_commit,
@@ -600,18 +450,81 @@ static const struct obj_op_kind commit_kind = {.opc = OBJ_OPC_TX,
 					       .answer = answer_commit,
 					       .finish = finish_commit};
 
-/** Without changes there is nothing to ask: all that was read was there at one epoch. */
-static int
-commit_reads(struct obj_tx *tx)
-{
-	int rc = usable(tx);
+/* ---- commit without changes: a round for each object, a part for each of its groups ---- */
 
-	if (rc == 0 && tx->mixed)
-		rc = -DER_TX_RESTART;
-	tx->state = rc == 0 ? TX_COMMITTED : rc == -DER_TX_RESTART ? TX_RESTARTS
-								   : tx->state;
-	return rc;
+/** In obj_op.buf, by group. What they refer to is the transaction's. */
+struct reads {
+	uint32_t         nr, done_nr;
+	struct dc_obj  **objs; /**< behind v */
+	struct obj_tx_op v[];
+};
+
+static void
+reads_next(struct obj_op *op)
+{
+	struct reads *reads = op->buf;
+
+	dc_obj_get(reads->objs[reads->done_nr]);
+	dc_obj_put(op->obj);
+	op->obj = reads->objs[reads->done_nr];
+	for (op->part_nr = 0; reads->done_nr < reads->nr; reads->done_nr++) {
+		daos_unit_oid_t oid = reads->v[reads->done_nr].oid;
+
+		if (memcmp(&oid.id_pub, &op->obj->oid, sizeof(oid.id_pub)) != 0)
+			break;
+		if (op->part_nr == 0 || op->parts[op->part_nr - 1].grp != oid.id_shard)
+			op->parts[op->part_nr++] = (struct obj_part){.op = op, .grp = oid.id_shard, .first = reads->done_nr};
+		op->parts[op->part_nr - 1].nr++;
+	}
 }
+
+static int
+prepare_confirm(struct obj_op *op)
+{
+	const struct obj_tx *tx = op->tx->dt_data;
+	struct obj_tx_op   **sorted = calloc(tx->nr, sizeof(struct obj_tx_op *));
+	struct reads        *reads = calloc(1, sizeof(*reads) + tx->nr * (sizeof(reads->v[0]) + sizeof(struct dc_obj *)));
+	struct tx_op        *read;
+
+	op->buf = reads;
+	op->req_flags = OBJ_RF_TX;
+	if (sorted == NULL || reads == NULL || obj_op_set_parts(op, tx->nr) != 0) {
+		free(sorted);
+		return -DER_NOMEM;
+	}
+	reads->objs = (struct dc_obj **)(reads->v + tx->nr);
+	d_list_for_each(read, &tx->reads, link)
+		sorted[reads->nr++] = &read->op;
+	qsort(sorted, reads->nr, sizeof(struct obj_tx_op *), op_cmp);
+	for (uint32_t i = 0; i < reads->nr; i++) {
+		reads->v[i] = *sorted[i];
+		reads->objs[i] = CONTAINER_OF(sorted[i], struct tx_op, op)->obj;
+	}
+	free(sorted);
+	reads_next(op);
+	return 0;
+}
+
+static int
+fill_confirm(struct obj_op *op, struct obj_part *part, void *in)
+{
+	((struct obj_tx_in *)in)->ops = (struct obj_tx_ops){.nr = part->nr, .v = ((struct reads *)op->buf)->v + part->first};
+	return 0;
+}
+
+static int
+finish_confirm(struct obj_op *op, int rc)
+{
+	const struct reads *reads = op->buf;
+
+	if (rc != 0 || reads->done_nr == reads->nr)
+		return finish_commit(op, rc);
+	reads_next(op);
+	return OBJ_OP_NEXT;
+}
+
+static const struct obj_op_kind confirm_kind = {
+	.opc = OBJ_OPC_TX, .prepare = prepare_confirm, .fill = fill_confirm, .finish = finish_confirm};
 
 int
 dc_tx_commit_task(tse_task_t *task)
@@ -620,6 +533,7 @@ dc_tx_commit_task(tse_task_t *task)
 	struct dc_tx           *dtx;
 	struct obj_tx          *tx;
 	struct dc_obj          *obj = NULL;
+	bool                    changes;
 	int                     rc;
 
 	if (tse_task_get_priv_internal(task) != NULL) /* another try */
@@ -632,14 +546,17 @@ dc_tx_commit_task(tse_task_t *task)
 	}
 	pthread_mutex_lock(&tx->lock);
 	rc = usable(tx);
-	if (rc == 0 && d_list_empty(&tx->ops))
-		rc = commit_reads(tx);
+	changes = !d_list_empty(&tx->ops);
+	if (rc == 0 && !changes && (tx->nr <= 1 || D_PLANTED(D_PLANTED_UNCONFIRMED))) /* one read is of one moment */
+		tx->state = TX_COMMITTED;
 	else if (rc == 0)
-		obj = d_list_first(&tx->ops, struct tx_op, link)->obj;
+		obj = d_list_first(changes ? &tx->ops : &tx->reads, struct tx_op, link)->obj;
+	if (obj != NULL)
+		tx->state = TX_COMMITTING;
 	pthread_mutex_unlock(&tx->lock);
 	if (obj != NULL) {
 		dc_obj_get(obj);
-		return obj_op_run_on(task, &commit_kind, obj, dtx);
+		return obj_op_run_on(task, changes ? &commit_kind : &confirm_kind, obj, dtx);
 	}
 	dc_tx_put(dtx);
 	return end_task(task, rc);

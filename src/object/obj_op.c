@@ -110,6 +110,8 @@ op_put(struct obj_op *op)
 	free(op->buf);
 	if (op->sealing != NULL)
 		obj_sealing_free(op->sealing);
+	if (op->own != NULL)
+		obj_own_free(op->own);
 	if (op->obj != NULL)
 		dc_obj_put(op->obj);
 	dc_tx_put(op->tx);
@@ -123,6 +125,8 @@ op_task_ended(tse_task_t *task, void *arg)
 
 	D_ASSERT(op->task == task);
 	op->task = NULL;
+	if (op->kind->opc == OBJ_OPC_TX)
+		obj_tx_commit_ended(op->tx);
 	op_put(op);
 	return 0;
 }
@@ -542,8 +546,8 @@ round_end(struct obj_op *op)
 		rc = OBJ_OP_NEXT;
 	else if (op->kind->finish != NULL)
 		rc = op->kind->finish(op, rc);
-	if (rc == 0 && (op->req_flags & OBJ_RF_TX) && op->kind->opc == OBJ_OPC_FETCH)
-		rc = obj_tx_overlay(op->tx, op);
+	if (rc != OBJ_OP_NEXT && op->own != NULL)
+		rc = obj_own_answer(op, rc);
 	if (rc == OBJ_OP_NEXT) {
 		round_begin(op);
 		return;
@@ -683,6 +687,7 @@ obj_op_run_on(tse_task_t *task, const struct obj_op_kind *kind, struct dc_obj *o
 			op->tx = tx;
 			rc = kind->prepare(op);
 		} else {
+			obj_tx_commit_ended(tx);
 			dc_tx_put(tx);
 		}
 	}

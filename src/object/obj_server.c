@@ -265,8 +265,10 @@ begin_tx_look(struct obj_call *call)
 		CRT_OPC_IDX(call->rpc->cr_opc) == OBJ_OPC_FETCH ? &((struct obj_rw_in *)call->rpc->cr_input)->dkey : NULL;
 	int rc;
 
-	call->epoch = call->in->epoch;
 	call->joint = true;
+	if (CRT_OPC_IDX(call->rpc->cr_opc) == OBJ_OPC_TX) /* each of its reads has an epoch */
+		return 0;
+	call->epoch = call->in->epoch;
 	rc = dtx_read_begin(call->hdl->sch_pool, call->in->cont.b, call->in->oid, dkey, &call->epoch);
 	call->out->epoch = call->epoch;
 	return rc;
@@ -422,7 +424,9 @@ sweep(struct obj_call *call)
 {
 	int rc;
 
-	if (call->access != OBJ_CHANGES || call->replayed || call->member || ++call->tls->unswept_nr < OBJ_SWEEP_EACH)
+	if (call->access != OBJ_CHANGES || call->replayed || call->member)
+		return;
+	if (++call->tls->unswept_nr < OBJ_SWEEP_EACH && plat_pick(2) == 0) /* any moment is right */
 		return;
 	call->tls->unswept_nr = 0;
 	(void)hlc_past_reading(&call->tls->past, call->epoch, plat_now_ns(), OBJ_ID_LIFE_NS);

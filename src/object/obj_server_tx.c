@@ -5,6 +5,7 @@
  *
  *     request of       | contains      | is carried out
  *     a client         | all groups    | here the first, the others as parts
+ *     a client (TX)    | one group     | as a look: are these reads still the newest?
  *     a decider (PART) | one group     | prepared, until the decider tells the outcome
  *     a leader (MEMBER)| one group     | prepared
  */
@@ -356,6 +357,24 @@ do_tx(struct obj_call *call, const void *vin)
 	return rc;
 }
 
+static MAY_YIELD int
+confirm_reads(struct obj_call *call, const void *vin)
+{
+	const struct obj_tx_in *in = vin;
+	uint32_t                grp_nr;
+	int                     rc = check_tx(in, &grp_nr);
+
+	for (uint32_t i = 0; i < in->ops.nr && rc == 0; i++) {
+		const struct obj_tx_op *op = &in->ops.v[i];
+		daos_epoch_t            epoch = op->epoch;
+
+		if (grp_nr > 1 || op->kind != OBJ_TX_READ)
+			return -DER_PROTO;
+		rc = dtx_read_begin(call->hdl->sch_pool, in->hdr.cont.b, op->oid, op->dkey.iov_len == 0 ? NULL : &op->dkey, &epoch);
+	}
+	return rc;
+}
+
 /* ---- a part ---- */
 
 /** From the leader that decides: is the map the same, and do we lead? */
@@ -436,16 +455,17 @@ serve_part(struct obj_call *call, int rc)
 MAY_YIELD void
 ds_obj_tx_hdlr(crt_rpc_t *rpc)
 {
+	bool            looks = (((const struct obj_hdr *)rpc->cr_input)->flags & OBJ_RF_TX) != 0;
 	struct obj_call call;
 	int             rc;
 
 	crt_req_addref(rpc); /* a part goes on after its answer */
-	rc = obj_call_begin(&call, rpc, OBJ_CHANGES);
+	rc = obj_call_begin(&call, rpc, looks ? OBJ_READS : OBJ_CHANGES);
 	if (call.part) {
 		serve_part(&call, rc);
 	} else {
 		if (rc == 0 && !call.replayed)
-			rc = obj_call_change(&call, do_tx);
+			rc = looks ? obj_call_look(&call, confirm_reads) : obj_call_change(&call, do_tx);
 		obj_call_end(&call, rc);
 	}
 	crt_req_decref(rpc);

@@ -668,6 +668,39 @@ test_names_of_parts(void **state)
 	free(ids);
 }
 
+/** The client may have its answer though the part has not ended; and a member that comes to lead has noted no changes. */
+static void
+run_no_read_passes_under_what_is_acknowledged(void)
+{
+	daos_key_t   dkey = {.iov_buf = &tx.part.dkey, .iov_len = sizeof(tx.part.dkey)};
+	daos_epoch_t epoch;
+
+	for (uint32_t i = dw.tgt_nr; i-- > 0;) {
+		dw_be(i);
+		assert_int_equal(dtx_settle(dw_self()->child.spc_dtx), 0);
+		assert_int_equal(dtx_watch(&dw_self()->child), 0);
+	}
+	ult_sleep_ns(10 * NSEC_PER_SEC);
+	dw_trouble(DTX_END, 1, DW_LOST);
+	tx_start(1, 1);
+	ult_join(tx.ult);
+	assert_int_equal(tx.rc, 0);
+	if (strike.step == 1)
+		target_fail(1, true);
+	dw_be(dw_leader(tx.part.oid));
+	epoch = tx.part.epoch - 1;
+	assert_int_equal(dtx_read_begin(&dw_self()->child, dw_self()->conts[0].uuid, tx.part.oid, &dkey, &epoch), -DER_TX_RESTART);
+	ult_join(tx.part_ult);
+	ult_sleep_ns(30 * NSEC_PER_SEC);
+}
+
+static void
+test_no_read_passes_under_what_is_acknowledged(void **state)
+{
+	for (strike.step = 0; strike.step <= 1; strike.step++)
+		dw_run(3, run_no_read_passes_under_what_is_acknowledged);
+}
+
 int
 main(void)
 {
@@ -685,6 +718,7 @@ main(void)
 		cmocka_unit_test(test_read_ahead),
 		cmocka_unit_test(test_marks),
 		cmocka_unit_test(test_names_of_parts),
+		cmocka_unit_test(test_no_read_passes_under_what_is_acknowledged),
 	};
 
 	return cmocka_run_group_tests_name("dtx/parts", tests, NULL, NULL);

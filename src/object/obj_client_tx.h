@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** A transaction as its client keeps it: what obj_client_tx.c and obj_client_own.c share. */
+#pragma once
+
+#include <string.h>
+#include "object/obj_client_int.h"
+
+struct tx_op {
+	d_list_t         link;
+	struct dc_obj   *obj; /**< a reference */
+	struct obj_tx_op op;
+	char            *mem; /**< keys, extents and values */
+};
+enum tx_state { TX_OPEN, TX_COMMITTING, TX_COMMITTED, TX_ABORTED, TX_RESTARTS };
+struct obj_tx {
+	pthread_mutex_t lock;
+	bool            read_only;
+	enum tx_state   state;
+	d_list_t        ops;   /**< struct tx_op: changes */
+	d_list_t        reads; /**< the same, of kind OBJ_TX_READ */
+	uint32_t        nr;    /**< of both */
+	uint64_t        bytes;
+	daos_epoch_t    epoch; /**< 0: nothing was read */
+};
+
+static inline bool
+key_is(const daos_key_t *a, const daos_key_t *b)
+{
+	return a->iov_len == b->iov_len && (a->iov_len == 0 || memcmp(a->iov_buf, b->iov_buf, a->iov_len) == 0);
+}
