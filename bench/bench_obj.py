@@ -41,10 +41,10 @@ def flush_us(system: cluster.Cluster, writers: int) -> float:
     return sum(1e6 / json.loads(p.communicate()[0])['rate'] for p in running) / writers
 
 
-def least_us(system: cluster.Cluster, copies: int) -> float:
-    """Of a client, a leader and members that only pass the word, write 4 KiB and flush; the better of two ways to wait."""
+def least_us(system: cluster.Cluster, copies: int, blocks: int) -> float:
+    """Of a client, a leader and members that only pass the word, write blocks of 4 KiB and flush; the better of two ways to wait."""
     files = [system.dir / f'raw{i}' for i in range(copies)]
-    return 1e6 / max(float(output([cluster.build / 'bench/least_bench', waiting, 4096, NUMBER, *files])['update'])
+    return 1e6 / max(float(output([cluster.build / 'bench/least_bench', waiting, blocks * 4096, NUMBER, *files])['update'])
                      for waiting in ('poll', 'sleep'))
 
 
@@ -58,7 +58,8 @@ def measure_round(ours: Ours, figures: Figures) -> None:
     for copies in (1, 2, 3):
         note(figures, f'bare{copies}', request + flush_us(ours.system, copies))
         if copies > 1:
-            note(figures, f'least{copies}', least_us(ours.system, copies))
+            note(figures, f'least{copies}', least_us(ours.system, copies, 1))
+            note(figures, f'least4k{copies}', least_us(ours.system, copies, 2))  # the value, and what says whose it is
     for label, size in SIZES.items():
         for kind in ('S1', 'RP_2G1', 'RP_3G1'):
             rates = ours.rates(kind, size, fetches=NUMBER * 20)
@@ -80,7 +81,8 @@ def costs(out: str, ours: Ours) -> None:
             if copies > 1:
                 record(out, f'obj.fetch{label}.{kind[:4]}', '1/s', figures[f'fetch{label}.{kind}'], figures[f'fetch{label}.S1'], '>= 0.9')
     for copies in (2, 3):
-        record(out, f'obj.least.RP_{copies}', 'us', figures[f'least{copies}'], figures[f'bare{copies}'])
+        for name in ('least', 'least4k'):
+            record(out, f'obj.{name}.RP_{copies}', 'us', figures[f'{name}{copies}'], figures[f'bare{copies}'])
     record(out, 'obj.transaction', 'us', figures['pair'], figures['update64.RP_2G1'], '<= 1.8')
 
 
