@@ -5,7 +5,7 @@ sim_commit_h = vcs_tag(command: ['git', 'describe', '--always', '--dirty'], inpu
 daos_sim = executable('daos_sim', sim_commit_h, 'sim_bugs.c', 'sim_cli.c', 'sim_client.c', 'sim_control.c', 'sim_cores.c', 'sim_crowd.c', 'sim_director.c',
   'sim_engine.c', 'sim_equal.c', 'sim_fault.c', 'sim_history.c', 'sim_limits.c', 'sim_load.c', 'sim_lose.c',
   'sim_main.c', 'sim_pools.c', 'sim_raft.c', 'sim_scale.c',
-  'sim_scale_tree.c', 'sim_seal.c', 'sim_work.c',
+  'sim_scale_tree.c', 'sim_seal.c', 'sim_serial.c', 'sim_work.c',
   'sim_work_array.c', 'sim_work_bank.c', 'sim_work_files.c', 'sim_work_full.c', 'sim_work_keys.c',
   'sim_work_leases.c', 'sim_work_life.c', 'sim_work_map.c', 'sim_work_stripes.c', 'sim_world.c', 'sim_years.c',
   include_directories: inc, link_args: sim_wraps,

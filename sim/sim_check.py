@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """What make check asks of the simulation: a seed determines the run, whatever the compiler; fixed seeds and fresh ones
 pass; planted bugs are found. Prints `ok NAME` and `not ok NAME: why`."""
-import json, math, os, pathlib, re, subprocess, sys, tempfile
+import json, math, os, pathlib, re, subprocess, sys, tempfile, time
 
 top = pathlib.Path(__file__).resolve().parent.parent
 build = os.environ.get('BUILD', 'build')
@@ -49,6 +49,8 @@ planted += [(15, replicated('--clients 8 --faults network --only leader --work m
             (31, ['--rf', '1', '--nodes', '2', '--targets', '1', '--faults', 'none', '--work', 'keys', '--seconds', '600']),
             (32, replicated('--faults none --work map,keys')), (33, replicated('--faults network --only flaky --work keys')),
             (34, replicated('--faults network --only leader --work map,keys')),
+            (49, replicated('--nodes 2 --targets 1 --clients 10 --cache 65536 --faults outage --only stall --work keys --seconds 300')),
+            (50, replicated('--rf 0 --nodes 6 --clients 8 --cache 65536 --faults network --only slow-link,clock --work bank')),
             (38, replicated('--seal --faults none --work map,files'))]
 # Of erasure-coded ones.
 planted += [(39, replicated('--ec 2 --clients 2 --faults none --work stripes')),
@@ -97,8 +99,9 @@ def last(text):
 def find(bugs):
     """Stops at the first seed that finds the bug. One in 15 does for the rarest, so hundreds are there for bad luck."""
     for bug, options in bugs:
+        begin = time.monotonic()
         code, out = sim('--bug', str(bug), '--seeds', '1..400', '--failures', '1', '--jobs', jobs, '--no-shrink', *options)
-        say(code != 0 and 'FAILED' in out, f'planted bug {bug} is found', last(out))
+        say(code != 0 and 'FAILED' in out, f'planted bug {bug} is found, in {time.monotonic() - begin:.0f} s', last(out))
 
 
 if sys.argv[1:] == ['planted']:  # nothing else, but all of them
@@ -119,7 +122,8 @@ code, out = sim('--seeds', fixed, '--jobs', jobs)
 say(code == 0, f'seeds {fixed}: {last(out)}', out[-3000:])
 code, out = sim('--fresh', fresh_s, '--jobs', jobs)
 say(code == 0, f'fresh seeds: {last(out)}', out[-3000:])
-for profile, seeds, seconds in (('disk', '1..3', '150'), ('memory', '1..6', '120'), ('full', '1..2', '120'), ('rot', '1..8', '120'), ('ruin', '1..3', '120')):
+for profile, seeds, seconds in (('disk', '1..3', '150'), ('memory', '1..6', '120'), ('full', '1..2', '120'), ('rot', '1..8', '120'), ('ruin', '1..3', '120'),
+                                ('outage', '1..8', '150')):
     code, out = sim('--faults', profile, '--seeds', seeds, '--seconds', seconds, '--jobs', jobs)
     say(code == 0, f'faults {profile}, seeds {seeds}: {last(out)}', out[-3000:])
 for profile, seeds in (('storm', '1..4'), ('rot', '1..2')):

@@ -39,6 +39,8 @@ const char *const sim_fault_names[SIM_F_NR] = {
 	[SIM_F_LEADER] = "leader",
 	[SIM_F_PAUSE] = "pause",
 	[SIM_F_LOSE] = "lose",
+	[SIM_F_STALL] = "stall",
+	[SIM_F_BLACKOUT] = "blackout",
 };
 
 struct profile {
@@ -64,6 +66,9 @@ static const struct profile profiles[] = {
 	 {CRASHES(30, 40, 90, 40), LINKS(40, 50, 10, 20, 20), SPLITS(80, 60), [SIM_F_SLOW_DISK] = 20, [SIM_F_SHORT_IO] = 20,
 	  [SIM_F_CLIENT_KILL] = 30, [SIM_F_CLOCK] = 20, [SIM_F_PAUSE] = 40,
 	  [SIM_F_LOSE] = 10}},
+	{"outage",
+	 {CRASHES(40, 40, 0, 0), LINKS(0, 60, 0, 0, 0), [SIM_F_CLOCK] = 60, [SIM_F_LOSE] = 40, [SIM_F_STALL] = 15,
+	  [SIM_F_BLACKOUT] = 60}},
 	{"memory", {CRASHES(60, 0, 0, 0), [SIM_F_NO_MEMORY] = 8}},
 	{"full", {CRASHES(60, 60, 0, 0), [SIM_F_CLIENT_KILL] = 60}, .fills = true},
 	{"rot", {CRASHES(60, 60, 90, 0), [SIM_F_ROT] = 2}},
@@ -220,6 +225,26 @@ memory_mend(uint32_t rank)
 }
 
 static void
+power_cut(struct sim_engine *se)
+{
+	disk_mend(se->rank);
+	if (se->state != SIM_ENGINE_DOWN)
+		sim_engine_kill(se, true);
+}
+
+/** The disk answers again; or its host, or all hosts, lose power first. */
+static void
+stall_end(uint32_t rank)
+{
+	uint64_t how = psim_below(4);
+
+	disk_mend(rank);
+	for (uint32_t i = 0; i < sim.opts.engine_nr; i++)
+		if (how == 0 || (how == 1 && i == rank))
+			power_cut(&sim.engines[i]);
+}
+
+static void
 mend_now(enum sim_fault_kind kind, uint32_t a, uint32_t b)
 {
 	switch (kind) {
@@ -246,6 +271,12 @@ mend_now(enum sim_fault_kind kind, uint32_t a, uint32_t b)
 	case SIM_F_CRASH_IO:
 	case SIM_F_SHORT_IO:
 		disk_mend(a);
+		break;
+	case SIM_F_STALL:
+		stall_end(a);
+		break;
+	case SIM_F_BLACKOUT:
+		power_cut(&sim.engines[a]);
 		break;
 	case SIM_F_NO_MEMORY:
 		memory_mend(a);
@@ -444,6 +475,32 @@ strike_disk(enum sim_fault_kind kind)
 	return true;
 }
 
+/** A disk takes seconds for a request, so its engine knows much that is not durable. Often another one fails meanwhile. */
+static bool
+strike_stall(void)
+{
+	uint32_t              rank = psim_below(sim.opts.engine_nr);
+	struct bio_sim_policy bad = disk_fine();
+
+	bad.slow_x = psim_between(2000, 40000);
+	bio_sim_set_policy(sim.engines[rank].disk, &bad);
+	if (psim_below(2) == 0)
+		mend_after(SIM_F_BLACKOUT, psim_below(sim.opts.engine_nr), 0, psim_below(SIM_SEC));
+	mend_after(SIM_F_STALL, rank, 0, psim_between(SIM_SEC / 2, 6 * SIM_SEC));
+	return true;
+}
+
+/** All engines lose power, at one moment or one after the other. */
+static bool
+strike_blackout(void)
+{
+	uint64_t within_ns = psim_below(2) == 0 ? 1 : psim_between(SIM_MS, SIM_SEC / 2);
+
+	for (uint32_t rank = 0; rank < sim.opts.engine_nr; rank++)
+		mend_after(SIM_F_BLACKOUT, rank, 0, psim_below(within_ns));
+	return true;
+}
+
 static bool
 strike_memory(void)
 {
@@ -560,6 +617,10 @@ strike(enum sim_fault_kind kind)
 		return strike_pause();
 	case SIM_F_LOSE:
 		return sim_lose_strike();
+	case SIM_F_STALL:
+		return strike_stall();
+	case SIM_F_BLACKOUT:
+		return strike_blackout();
 	case SIM_F_NO_MEMORY:
 		return strike_memory();
 	case SIM_F_ROT:

@@ -2,90 +2,157 @@
 /**
  * Accounts in one object, spread over its groups, that all clients move money between, in transactions. Whoever reads all of them
  * in one transaction finds as much as there ever was, whatever fails in between. An account without a value has START.
+ * The history of all transactions is strictly serializable (sim_serial.c).
  */
 #include "sim.h"
 
 #include <daos_errno.h>
+#include "sim_serial.h"
 
-#define ACCOUNT_NR 12u
+#define ACCOUNT_NR SIM_SERIAL_KEY_NR
 #define START      1000
 #define BANK_LO    0xba4bull
+#define DAWDLE_NS  (100 * SIM_MS)
+
+struct account {
+	int64_t  money;
+	uint64_t writer;
+};
+
+/** One try of a transaction. */
+struct visit {
+	daos_handle_t oh, th;
+	uint32_t      nr;                /**< in the history */
+	uint32_t      order[ACCOUNT_NR]; /**< it uses the first ones */
+};
 
 static int
-account_io(daos_handle_t oh, daos_handle_t th, uint32_t i, int64_t *money, bool write)
+account_io(const struct visit *v, uint32_t i, struct account *account, bool write)
 {
 	char        name[16];
 	daos_key_t  dkey;
-	daos_iod_t  iod = {.iod_type = DAOS_IOD_SINGLE, .iod_size = sizeof(*money), .iod_nr = 1};
+	daos_iod_t  iod = {.iod_type = DAOS_IOD_SINGLE, .iod_size = sizeof(*account), .iod_nr = 1};
 	d_iov_t     iov;
 	d_sg_list_t sgl = {.sg_nr = 1, .sg_iovs = &iov};
 	int         rc;
 
 	d_iov_set(&dkey, name, snprintf(name, sizeof(name), "account %u", i));
 	d_iov_set(&iod.iod_name, "money", 5);
-	d_iov_set(&iov, money, sizeof(*money));
+	d_iov_set(&iov, account, sizeof(*account));
 	if (write)
-		return daos_obj_update(oh, th, 0, &dkey, 1, &iod, &sgl, NULL);
-	rc = daos_obj_fetch(oh, th, 0, &dkey, 1, &iod, &sgl, NULL, NULL);
+		return daos_obj_update(v->oh, v->th, 0, &dkey, 1, &iod, &sgl, NULL);
+	rc = daos_obj_fetch(v->oh, v->th, 0, &dkey, 1, &iod, &sgl, NULL, NULL);
 	if (rc == 0 && iod.iod_size == 0)
-		*money = START;
+		*account = (struct account){.money = START};
 	return rc;
 }
 
-/** Move something; all reads and writes are the transaction's. */
+/** Its first @nr accounts. Some take their time, so that whole transactions of others fall between two reads. */
 static int
-transfer(daos_handle_t oh, daos_handle_t th)
+accounts_read(const struct visit *v, uint32_t nr, struct account *accounts)
 {
-	uint32_t from = psim_below(ACCOUNT_NR), to = (from + 1 + psim_below(ACCOUNT_NR - 1)) % ACCOUNT_NR;
-	int64_t  a, b, sum = (int64_t)psim_below(50);
-	int      rc = account_io(oh, th, from, &a, false);
+	for (uint32_t i = 0; i < nr; i++) {
+		int rc = account_io(v, v->order[i], &accounts[i], false);
 
-	if (rc == 0)
-		rc = account_io(oh, th, to, &b, false);
-	if (rc != 0)
-		return rc;
-	a -= sum;
-	b += sum;
-	sim_log("account %u has %ld, account %u %ld, if %ld is moved", from, (long)a, to, (long)b, (long)sum);
-	rc = account_io(oh, th, from, &a, true);
-	return rc != 0 ? rc : account_io(oh, th, to, &b, true);
+		if (rc != 0)
+			return rc;
+		sim_serial_read(v->nr, v->order[i], (uint32_t)accounts[i].writer);
+		sim_log("transaction %u: account %u has %ld, of %u", v->nr, v->order[i], (long)accounts[i].money,
+			(unsigned)accounts[i].writer);
+		if (nr < ACCOUNT_NR && psim_below(4) == 0)
+			psim_sleep_ns(psim_delay(DAWDLE_NS));
+	}
+	return 0;
+}
+
+/** Between two accounts, or nothing with one; it may read one more than it writes. */
+static int
+transfer(const struct visit *v)
+{
+	struct account accounts[3] = {0};
+	uint32_t       nr = psim_below(4) == 0 ? 1 : 2;
+	int64_t        sum = nr == 1 ? 0 : (int64_t)psim_below(50);
+	int            rc = accounts_read(v, nr + (psim_below(3) == 0), accounts);
+
+	for (uint32_t i = 0; i < nr && rc == 0; i++) {
+		accounts[i] = (struct account){accounts[i].money + (i == 0 ? -sum : sum), v->nr};
+		sim_serial_write(v->nr, v->order[i]);
+		rc = account_io(v, v->order[i], &accounts[i], true);
+	}
+	return rc;
 }
 
 static int
-count(daos_handle_t oh, daos_handle_t th, int64_t *ret_sum)
+glance(const struct visit *v)
 {
-	int64_t money;
-	int     rc = 0;
+	struct account accounts[3];
 
-	*ret_sum = 0;
-	for (uint32_t i = 0; i < ACCOUNT_NR && rc == 0; i++) {
-		rc = account_io(oh, th, i, &money, false);
-		*ret_sum += money;
-		sim_log("account %u: %ld", i, (long)money);
+	return accounts_read(v, psim_between(1, ARRAY_NR(accounts)), accounts);
+}
+
+/** Reads show one moment, also if the commit fails. */
+static int
+count(const struct visit *v)
+{
+	struct account accounts[ACCOUNT_NR];
+	int64_t        sum = 0;
+	int            rc = accounts_read(v, ACCOUNT_NR, accounts);
+
+	for (uint32_t i = 0; i < ACCOUNT_NR && rc == 0; i++)
+		sum += accounts[i].money;
+	SIM_CHECK(rc != 0 || sum == (int64_t)ACCOUNT_NR * START, "transaction %u counts %ld, there is %d", v->nr, (long)sum,
+		  (int)ACCOUNT_NR * START);
+	return rc;
+}
+
+static const struct errand {
+	const char *name;
+	int (*run)(const struct visit *v);
+	uint64_t flags;
+} errands[] = {
+	{"counting all money", count, DAOS_TF_RDONLY},
+	{"reading some accounts", glance, DAOS_TF_RDONLY},
+	{"moving money", transfer},
+	{"moving money", transfer},
+	{"moving money", transfer},
+};
+
+static int
+errand_try(const struct errand *errand, daos_handle_t oh, daos_handle_t th)
+{
+	struct visit v = {oh, th, sim_serial_begin()};
+	int          rc;
+
+	for (uint32_t i = 0; i < ACCOUNT_NR; i++) {
+		uint32_t other = psim_below(i + 1);
+
+		v.order[i] = v.order[other];
+		v.order[other] = i;
 	}
+	rc = errand->run(&v);
+	if (rc == 0)
+		rc = daos_tx_commit(th, NULL);
+	if (rc == 0)
+		sim_serial_committed(v.nr);
+	else if (rc == -DER_TX_RESTART)
+		sim_serial_refused(v.nr);
+	sim_log("transaction %u ends: %d", v.nr, rc);
 	return rc;
 }
 
 /** One transaction, begun again as long as others are in its way and there is time. */
 static void
-transact(struct sim_worker *w, daos_handle_t oh, bool counts)
+transact(struct sim_worker *w, daos_handle_t oh, const struct errand *errand)
 {
 	daos_handle_t th;
-	int64_t       sum = 0;
-	int           rc = daos_tx_open(w->coh, &th, counts ? DAOS_TF_RDONLY : 0, NULL);
+	int           rc = daos_tx_open(w->coh, &th, errand->flags, NULL);
 
 	SIM_CHECK(rc == 0, "a transaction cannot be opened: " DF_RC, DP_RC(rc));
 	do {
-		sim_call_begin(w, counts ? "counting all money" : "moving money");
-		rc = counts ? count(oh, th, &sum) : transfer(oh, th);
-		if (rc == 0)
-			rc = daos_tx_commit(th, NULL);
+		sim_call_begin(w, errand->name);
+		rc = errand_try(errand, oh, th);
 		(void)sim_call_end(w, rc, -DER_TX_RESTART);
-		if (rc == -DER_TX_RESTART)
-			rc = daos_tx_restart(th, NULL) == 0 ? -DER_TX_RESTART : 0;
-	} while (rc == -DER_TX_RESTART && !sim_work_over(w));
-	SIM_CHECK(rc != 0 || !counts || sum == (int64_t)ACCOUNT_NR * START, "worker %u counts %ld, there is %d", w->id, (long)sum,
-		  (int)ACCOUNT_NR * START);
+	} while (rc == -DER_TX_RESTART && daos_tx_restart(th, NULL) == 0 && !sim_work_over(w));
 	(void)daos_tx_close(th, NULL);
 }
 
@@ -106,7 +173,7 @@ bank_run(struct sim_worker *w)
 	daos_handle_t oh = bank_open(w);
 
 	while (!sim_work_over(w))
-		transact(w, oh, psim_below(3) == 0);
+		transact(w, oh, &errands[psim_below(ARRAY_NR(errands))]);
 	(void)daos_obj_close(oh, NULL);
 }
 
@@ -115,7 +182,8 @@ bank_verify(struct sim_worker *w)
 {
 	daos_handle_t oh = bank_open(w);
 
-	transact(w, oh, true);
+	transact(w, oh, &errands[0]);
+	sim_serial_check();
 	(void)daos_obj_close(oh, NULL);
 }
 

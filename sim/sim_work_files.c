@@ -453,7 +453,11 @@ files_open(struct sim_worker *w, daos_handle_t *ret_coh, dfs_t **ret_dfs)
 	while (!m->created && !sim_work_over(w)) {
 		sim_call_begin(w, "creating a file system");
 		err = dfs_cont_create_with_label(w->poh, label, &attr, NULL, NULL, NULL);
-		m->created = call_end(w, err, EEXIST);
+		m->created = call_end(w, err, EEXIST) && err == 0;
+		if (err == EEXIST) { /* of a try that failed: it may lack its superblock */
+			sim_call_begin(w, "destroying a file system");
+			(void)sim_call_end(w, daos_cont_destroy(w->poh, label, 1, NULL), -DER_NONEXIST);
+		}
 	}
 	SIM_RETRY(w, "opening a container", daos_cont_open(w->poh, label, DAOS_COO_RW, ret_coh, NULL, NULL));
 	if (!daos_handle_is_valid(*ret_coh)) /* given up: faults are over, and it is time to end */

@@ -59,8 +59,6 @@
 	X(D_PLANTED_SYNC_LATE, "fsync does not wait for the batch")                                                    \
 	X(D_PLANTED_NO_COMPARE, "a batch replaces names that others have changed since its lease ran out")         \
 	X(D_PLANTED_LOOSE_YES, "a member tells a new leader of a change that is not in its log yet")                   \
-	X(D_PLANTED_OWN_COMMIT, "members forget an id before their leader's commit is durable")                        \
-	X(D_PLANTED_PART_UNHEARD, "a transaction's id is forgotten before the commits of its parts are durable")     \
 	X(D_PLANTED_UNCONFIRMED, "a transaction that only reads is committed without asking")
 
 #define D_PLANTED_ENUM(name, text) name,

@@ -145,7 +145,7 @@ tell_commits(struct dtx_peer *peer)
 	}
 	rc = serves && !D_PLANTED(D_PLANTED_FORGET_EARLY) ? dtx_call(peer->tgt, &peer->who, DTX_COMMIT, refs, nr, NULL) : 0;
 	free(refs);
-	if (rc == 0 && !D_PLANTED(D_PLANTED_OWN_COMMIT)) /* the leader is a member, too */
+	if (rc == 0) /* the leader is a member, too */
 		rc = vos_dtx_mark_wait(peer->tgt->child->spc_vos, own);
 	while (rc == 0 && nr-- > 0) {
 		tell = d_list_first(&peer->told, struct dtx_tell, link);

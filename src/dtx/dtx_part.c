@@ -283,7 +283,7 @@ tell_part(struct telling *t, uint32_t i)
 	if (rc != 0 || group.leader.rank == CRT_NO_RANK)
 		return rc != 0 ? rc : -DER_AGAIN;
 	rc = dtx_call(t->tgt, &group.leader, DTX_END, &ref, 1, NULL);
-	if (rc == 0 && t->told != NULL && !D_PLANTED(D_PLANTED_PART_UNHEARD))
+	if (rc == 0 && t->told != NULL)
 		dtx_tell_part(t->tgt, &group, &ref, t->told);
 	return rc;
 }
