@@ -147,8 +147,8 @@ int dtx_group_of(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_id
 struct dtx_attempt *dtx_attempt_find(const struct dtx_tgt *tgt, const struct dtx_id *id);
 /** Until it has ended. */
 MAY_YIELD void dtx_attempt_wait(struct dtx_attempt *att);
-/** Is a change of its dkey under way at its epoch, or a later one? */
-bool dtx_has_later(struct dtx_tgt *tgt, const struct dtx_attempt *att);
+/** Is a part of its dkey promised at its epoch, or a later one? */
+bool dtx_has_later_part(struct dtx_tgt *tgt, const struct dtx_attempt *att);
 /** Until all changes of its dkey that have earlier epochs have ended. */
 MAY_YIELD void dtx_wait_before(struct dtx_tgt *tgt, struct dtx_attempt *att);
 /** What precedes the epoch: this target leads, and has taken over. */

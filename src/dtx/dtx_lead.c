@@ -76,12 +76,12 @@ attempts_meet(const struct dtx_attempt *a, const struct dtx_attempt *b)
 }
 
 bool
-dtx_has_later(struct dtx_tgt *tgt, const struct dtx_attempt *att)
+dtx_has_later_part(struct dtx_tgt *tgt, const struct dtx_attempt *att)
 {
 	struct dtx_attempt *other;
 
 	d_list_for_each(other, bucket_of(tgt, &att->oid), link)
-		if (other->epoch >= att->epoch && attempts_meet(other, att))
+		if (other->epoch >= att->epoch && attempts_meet(other, att) && CONTAINER_OF(other, struct dtx_lead, att)->promised)
 			return true;
 	return false;
 }

@@ -81,7 +81,7 @@ dtx_read_begin(struct ds_pool_child *child, const uuid_t cont, daos_unit_oid_t o
 	if (rc != 0)
 		return rc;
 	dtx_wait_before(tgt, &self);
-	if (dtx_changed_at(tgt, &oid, self.dkey_hash) > *epoch || dtx_has_later(tgt, &self))
+	if (dtx_changed_at(tgt, &oid, self.dkey_hash) > *epoch || dtx_has_later_part(tgt, &self))
 		return -DER_TX_RESTART; /* a part is under way still when its client has the answer */
 	dtx_mark_read(tgt, &oid, self.dkey_hash, *epoch);
 	return 0;

@@ -701,6 +701,31 @@ test_no_read_passes_under_what_is_acknowledged(void **state)
 		dw_run(3, run_no_read_passes_under_what_is_acknowledged);
 }
 
+/** Nobody has its answer. Else a reader would never get past writers that overlap. */
+static void
+run_a_read_passes_under_a_plain_change(void)
+{
+	struct dw_tgt    *tgt = dw_self();
+	daos_unit_oid_t   oid = dw_oid_led_by(0, 3, 0);
+	struct dw_started s;
+	daos_epoch_t      epoch = 0;
+
+	assert_int_equal(dtx_read_begin(&tgt->child, tgt->conts[0].uuid, oid, NULL, &epoch), 0);
+	dw_trouble(DW_STORE, 1, DW_LOST);
+	dw_start(&s, (struct dw_change){.id = dw_id(1), .oid = oid, .dkey = 7, .csum = 1});
+	ult_sleep_ns(NSEC_PER_MSEC);
+	assert_true(s.change.epoch > epoch);
+	assert_int_equal(dtx_read_begin(&tgt->child, tgt->conts[0].uuid, oid, NULL, &epoch), 0);
+	ult_join(s.ult);
+	ult_sleep_ns(NSEC_PER_SEC);
+}
+
+static void
+test_a_read_passes_under_a_plain_change(void **state)
+{
+	dw_run(3, run_a_read_passes_under_a_plain_change);
+}
+
 int
 main(void)
 {
@@ -719,6 +744,7 @@ main(void)
 		cmocka_unit_test(test_marks),
 		cmocka_unit_test(test_names_of_parts),
 		cmocka_unit_test(test_no_read_passes_under_what_is_acknowledged),
+		cmocka_unit_test(test_a_read_passes_under_a_plain_change),
 	};
 
 	return cmocka_run_group_tests_name("dtx/parts", tests, NULL, NULL);
