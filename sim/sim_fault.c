@@ -484,8 +484,11 @@ strike_stall(void)
 
 	bad.slow_x = psim_between(2000, 40000);
 	bio_sim_set_policy(sim.engines[rank].disk, &bad);
-	if (psim_below(2) == 0)
-		mend_after(SIM_F_BLACKOUT, psim_below(sim.opts.engine_nr), 0, psim_below(SIM_SEC));
+	if (psim_below(2) == 0) {
+		uint64_t after_ns = psim_below(SIM_SEC); /* not among the arguments, whose order is the compiler's */
+
+		mend_after(SIM_F_BLACKOUT, psim_below(sim.opts.engine_nr), 0, after_ns);
+	}
 	mend_after(SIM_F_STALL, rank, 0, psim_between(SIM_SEC / 2, 6 * SIM_SEC));
 	return true;
 }
