@@ -559,7 +559,8 @@ dtx_part_finish(struct dtx_lead *lead)
 		rc = all_have_it(lead, 0);
 		if (rc == 0 || is_left(rc))
 			break;
-		rc = rc == -DER_NONEXIST ? -DER_AGAIN : 0; /* its container is being destroyed, or was never there */
+		/* A new member lacks the container, or has merged past the epoch: settling ends the part, and it gets a copy. */
+		rc = rc == -DER_NONEXIST || rc == -DER_EP_OLD ? -DER_AGAIN : 0;
 		ult_sleep_ns(LOOK_NS);
 	}
 	if (rc == 0)

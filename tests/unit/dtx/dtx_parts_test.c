@@ -668,13 +668,10 @@ test_names_of_parts(void **state)
 	free(ids);
 }
 
-/** The client may have its answer though the part has not ended; and a member that comes to lead has noted no changes. */
+/** It is acknowledged, and its part is only promised. */
 static void
-run_no_read_passes_under_what_is_acknowledged(void)
+tx_commit_untold(void)
 {
-	daos_key_t   dkey = {.iov_buf = &tx.part.dkey, .iov_len = sizeof(tx.part.dkey)};
-	daos_epoch_t epoch;
-
 	for (uint32_t i = dw.tgt_nr; i-- > 0;) {
 		dw_be(i);
 		assert_int_equal(dtx_settle(dw_self()->child.spc_dtx), 0);
@@ -685,6 +682,16 @@ run_no_read_passes_under_what_is_acknowledged(void)
 	tx_start(1, 1);
 	ult_join(tx.ult);
 	assert_int_equal(tx.rc, 0);
+}
+
+/** The client may have its answer though the part has not ended; and a member that comes to lead has noted no changes. */
+static void
+run_no_read_passes_under_what_is_acknowledged(void)
+{
+	daos_key_t   dkey = {.iov_buf = &tx.part.dkey, .iov_len = sizeof(tx.part.dkey)};
+	daos_epoch_t epoch;
+
+	tx_commit_untold();
 	if (strike.step == 1)
 		target_fail(1, true);
 	dw_be(dw_leader(tx.part.oid));
@@ -726,6 +733,32 @@ test_a_read_passes_under_a_plain_change(void **state)
 	dw_run(3, run_a_read_passes_under_a_plain_change);
 }
 
+/** A member comes back while a part is promised, and has merged versions past it. Its copy waits for the part's end. */
+static void
+run_a_part_is_too_old_for_who_is_filled(void)
+{
+	struct dw_tgt    *filled = &dw.tgts[2];
+	struct dtx_member from = {.rank = 1};
+
+	dw_map_set(2, PO_COMP_ST_DOWN);
+	tx_commit_untold();
+	dw_be(2);
+	assert_int_equal(dtx_target_empty(&filled->child), 0);
+	filled->conts[0].merged = filled->child.spc_dtx->fill_epoch = tx.part.epoch + 1;
+	dw_map_set(2, PO_COMP_ST_UP);
+	assert_int_equal(dtx_ids_copy(&filled->child, &from, &filled->conts[0], filled->conts[0].uuid), 0);
+	assert_true(dw_rec(1, &tx.part.id).now.applied); /* where the copy finds it */
+	ult_join(tx.part_ult);
+	ult_sleep_ns(30 * NSEC_PER_SEC);
+	assert_true(assert_all_or_nothing());
+}
+
+static void
+test_a_part_is_too_old_for_who_is_filled(void **state)
+{
+	dw_run(3, run_a_part_is_too_old_for_who_is_filled);
+}
+
 int
 main(void)
 {
@@ -745,6 +778,7 @@ main(void)
 		cmocka_unit_test(test_names_of_parts),
 		cmocka_unit_test(test_no_read_passes_under_what_is_acknowledged),
 		cmocka_unit_test(test_a_read_passes_under_a_plain_change),
+		cmocka_unit_test(test_a_part_is_too_old_for_who_is_filled),
 	};
 
 	return cmocka_run_group_tests_name("dtx/parts", tests, NULL, NULL);

@@ -95,6 +95,8 @@ dw_store(struct dw_tgt *tgt, const struct dw_change *change, enum vos_dtx_state 
 
 	if (rec != NULL && rec->now.state != VOS_DTX_UNKNOWN)
 		return rec->now.state == VOS_DTX_PREPARED ? -DER_EXIST : -DER_ALREADY;
+	if (change->epoch <= tgt->conts[change->cont].merged)
+		return -DER_EP_OLD;
 	rc = take_room(&tgt->vos.full_nr);
 	if (rc != 0)
 		return rc;
