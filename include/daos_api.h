@@ -50,7 +50,8 @@ daos_tx_open(daos_handle_t coh, daos_handle_t *th, uint64_t flags, daos_event_t 
 
 /**
  * Carry out all changes, at one moment. Their conditions count as of then. Errors: -DER_TX_RESTART something that was read has
- * changed | those of the changes: then none was made, and the transaction is over.
+ * changed | those of the changes: then none was made, and the transaction is over. Without changes it checks the reads alone.
+ * While it is under way, reads, changes, abort and restart return -DER_NO_PERM.
  */
 int
 daos_tx_commit(daos_handle_t th, daos_event_t *ev);

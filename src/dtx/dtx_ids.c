@@ -9,7 +9,7 @@
 #include "dtx/dtx_internal.h"
 #include "platform/platform.h"
 
-#define BATCH_NR 64u
+#define BATCH_NR VOS_DTX_FORGET_MAX
 
 /* ---- what is needed ---- */
 
@@ -78,8 +78,8 @@ cont_forget(const struct dtx_tgt *tgt, struct vos_cont *cont, daos_epoch_t befor
 		batch.nr = 0;
 		rc = vos_dtx_list(cont, VOS_DTX_COMMITTED, batch_cb, &batch);
 		rc = MIN_OF(rc, 0);
-		for (uint32_t i = 0; i < batch.nr && rc == 0; i += VOS_DTX_FORGET_MAX)
-			rc = vos_dtx_forget(cont, &batch.ids[i], MIN_OF(batch.nr - i, VOS_DTX_FORGET_MAX));
+		if (rc == 0 && batch.nr > 0)
+			rc = vos_dtx_forget(cont, batch.ids, batch.nr);
 		ult_yield();
 	}
 	return rc;

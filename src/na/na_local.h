@@ -116,7 +116,7 @@ struct na_local {
 	d_list_t           rma_failed; /* struct na_rma, rc is set */
 	d_list_t            rmas_hinted; /* struct na_rma for the provider, unless a link can do it */
 	bool               look;    /* at the sockets, now */
-	bool                slept;   /* and has not polled since */
+	bool                slept;   /* it was armed, and na_local_wake() is due */
 	bool               stuck;   /* a parked link has something to do */
 	bool               armed;   /* somebody sleeps: links stay parked, whoever polls and sends */
 	uint32_t           look_nr; /* polls since the last look */

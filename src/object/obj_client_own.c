@@ -37,7 +37,7 @@ static bool
 meets_dkey(const struct obj_tx_op *change, const struct obj_op *op)
 {
 	return memcmp(&change->oid.id_pub, &op->obj->oid, sizeof(op->obj->oid)) == 0 && change->oid.id_shard == op->part1.grp &&
-	       (change->dkey.iov_len == 0 || key_is(&change->dkey, ((const daos_obj_rw_t *)op->args)->dkey));
+	       (change->dkey.iov_len == 0 || d_iov_equal(&change->dkey, ((const daos_obj_rw_t *)op->args)->dkey));
 }
 
 static bool
@@ -46,7 +46,7 @@ punches(const struct obj_tx_op *change, const daos_key_t *akey)
 	bool hit = change->akeys.nr == 0;
 
 	for (uint32_t i = 0; i < change->akeys.nr; i++)
-		hit |= key_is(&change->akeys.v[i], akey);
+		hit |= d_iov_equal(&change->akeys.v[i], akey);
 	return change->kind == OBJ_TX_PUNCH && hit;
 }
 
@@ -72,7 +72,7 @@ changes_each(const struct obj_op *op, struct value *v, change_fn_t fn)
 			const daos_iod_t *from = &own->op.iods.v[i];
 
 			rc = obj_iod_bytes(from, &bytes);
-			if (rc == 0 && key_is(&from->iod_name, &v->iod->iod_name) && from->iod_type == v->iod->iod_type)
+			if (rc == 0 && d_iov_equal(&from->iod_name, &v->iod->iod_name) && from->iod_type == v->iod->iod_type)
 				rc = fn(v, nr++, from, (const char *)own->op.data.iov_buf + off);
 		}
 	}

@@ -20,6 +20,7 @@
 #include <daos_api.h>
 #include <daos_errno.h>
 #include <stdlib.h>
+#include "base/iov.h"
 #include "base/planted.h"
 #include "object/obj_client_tx.h"
 
@@ -309,7 +310,7 @@ is_read(const struct obj_tx *tx, const struct obj_tx_op *what)
 
 	d_list_for_each(op, &tx->reads, link)
 		if (memcmp(&op->op.oid, &what->oid, sizeof(what->oid)) == 0 && op->op.epoch == what->epoch &&
-		    key_is(&op->op.dkey, &what->dkey))
+		    d_iov_equal(&op->op.dkey, &what->dkey))
 			return true;
 	return false;
 }

@@ -2,7 +2,6 @@
 /** A transaction as its client keeps it: what obj_client_tx.c and obj_client_own.c share. */
 #pragma once
 
-#include <string.h>
 #include "object/obj_client_int.h"
 
 struct tx_op {
@@ -22,9 +21,3 @@ struct obj_tx {
 	uint64_t        bytes;
 	daos_epoch_t    epoch; /**< 0: nothing was read */
 };
-
-static inline bool
-key_is(const daos_key_t *a, const daos_key_t *b)
-{
-	return a->iov_len == b->iov_len && (a->iov_len == 0 || memcmp(a->iov_buf, b->iov_buf, a->iov_len) == 0);
-}

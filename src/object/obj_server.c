@@ -426,7 +426,7 @@ sweep(struct obj_call *call)
 
 	if (call->access != OBJ_CHANGES || call->replayed || call->member)
 		return;
-	if (++call->tls->unswept_nr < OBJ_SWEEP_EACH && plat_pick(2) == 0) /* any moment is right */
+	if (++call->tls->unswept_nr < OBJ_SWEEP_EACH && plat_pick(2) == 0) /* any moment is right: the simulation picks many */
 		return;
 	call->tls->unswept_nr = 0;
 	(void)hlc_past_reading(&call->tls->past, call->epoch, plat_now_ns(), OBJ_ID_LIFE_NS);

@@ -94,10 +94,6 @@ def daemon_of(mnt: pathlib.Path) -> int:
     raise AssertionError(f'nobody serves {mnt}')
 
 
-class Waited(AssertionError):
-    pass
-
-
 @contextlib.contextmanager
 def stopped(pid: int, may_wait: bool = False) -> typing.Iterator[None]:
     """Fails if what is done meanwhile waits for that process. With @may_wait the process goes on after 2 s instead."""
@@ -106,8 +102,7 @@ def stopped(pid: int, may_wait: bool = False) -> typing.Iterator[None]:
     rescue.start()
     try:
         yield
-        if not may_wait and not rescue.is_alive():
-            raise Waited('a call has waited for the process that is stopped')
+        assert may_wait or rescue.is_alive(), 'a call has waited for the process that is stopped'
     finally:
         rescue.cancel()
         os.kill(pid, signal.SIGCONT)

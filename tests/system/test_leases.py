@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Mounts with leases: what others see, what is durable, and what becomes of it when holders and engines fail."""
-import concurrent.futures, contextlib, errno, functools, os, pathlib, random, shutil, signal, struct, subprocess, sys, threading, time
+import concurrent.futures, errno, os, pathlib, random, shutil, signal, struct, subprocess, sys, threading, time
 import cluster
 from cluster import Cluster, daemon_of, wait_until
 
@@ -41,18 +41,6 @@ def sync(path):
         os.fsync(fd)
     finally:
         os.close(fd)
-
-
-def in_memory(test):
-    """For a test of calls that need no engine. By design one does if a batch takes its name between two of its requests, or the machine
-    stands still until the lease ends. That is rare, so the test has three tries; no other failure is forgiven."""
-    @functools.wraps(test)
-    def tries():
-        for _ in range(2):
-            with contextlib.suppress(cluster.Waited):
-                return test()
-        return test()
-    return tries
 
 
 def state(top):
@@ -123,7 +111,6 @@ def who_looks_sees_what_the_holder_has_done():
 
 
 @cluster.test
-@in_memory
 def a_new_directory_is_listed_without_its_engine():
     with Cluster() as c:
         start(c, cached=('attr', 'dentry'))
@@ -181,7 +168,6 @@ def times_are_those_of_the_calls_and_stay():
 
 
 @cluster.test
-@in_memory
 def attributes_of_what_was_sent_change_without_the_engine():
     """As tar sets those of a directory when it has left it; cp -p sets the mode by an access control list."""
     with Cluster() as c:
@@ -206,7 +192,6 @@ def attributes_of_what_was_sent_change_without_the_engine():
 
 
 @cluster.test
-@in_memory
 def directories_whose_times_are_sent_at_once_stay_in_memory():
     with Cluster() as c, concurrent.futures.ThreadPoolExecutor(8) as threads:
         start(c, cached=('attr', 'dentry'))
@@ -223,7 +208,6 @@ def directories_whose_times_are_sent_at_once_stay_in_memory():
 
 
 @cluster.test
-@in_memory
 def attributes_of_old_files_change_in_memory_and_the_rest_stays():
     def attributes(top):
         return {path.name: (st.st_mode, st.st_atime, st.st_mtime, st.st_size, os.listxattr(path, follow_symlinks=False))
@@ -428,7 +412,6 @@ def stalled(c, one, change, meanwhile, may_wait=False):
 
 
 @cluster.test
-@in_memory
 def a_holder_that_was_away_sends_what_nobody_has_touched():
     with Cluster() as c:
         start(c, cached=('attr', 'dentry'))
@@ -438,7 +421,6 @@ def a_holder_that_was_away_sends_what_nobody_has_touched():
 
 
 @cluster.test
-@in_memory
 def a_holder_that_was_away_removes_nothing_that_others_have_made():
     def replace():
         (other / 'new').write_text('new')
@@ -453,7 +435,6 @@ def a_holder_that_was_away_removes_nothing_that_others_have_made():
 
 
 @cluster.test
-@in_memory
 def a_holder_that_was_away_changes_no_attributes_of_what_others_have_made():
     def replace():
         os.mkfifo(other / 'new', 0o600)
@@ -538,7 +519,6 @@ def each_call_of_a_holder_that_is_away_meets_each_call_of_others():
 
 
 @cluster.test
-@in_memory
 def a_holder_that_was_away_does_not_answer_from_memory():
     """Not even a call that has waited for it, and so comes before any word of the engines."""
     with Cluster() as c:
@@ -573,7 +553,6 @@ def an_engine_that_starts_again_waits_until_its_leases_have_run_out():
 
 
 @cluster.test
-@in_memory
 def a_file_whose_removal_is_lost_keeps_its_bytes():
     with Cluster() as c:
         start(c, cached=('attr', 'dentry'))
