@@ -8,6 +8,7 @@
  *  3. An answer counts under the version of the map it was given for. [5]
  *  4. It is committed when all full members of the present map have it and all earlier changes of its dkey have ended. [8]
  *  5. Requests under way refer to the lead and to what the client sent: all have ended before dtx_lead_end() returns.
+ *  6. Once 4 holds it is never dropped: its client gets the answer before this target's trees have the change.
  */
 #define D_LOGFAC LOG_FAC_DTX
 #include <daos_errno.h>
@@ -447,6 +448,7 @@ needs_of(const struct dtx_lead *lead)
 	return lead->decides ? DTX_NEEDS_PARTS : DTX_NEEDS_CLIENT;
 }
 
+/** AGAIN: it cannot be done here for now. All have it, so it stays prepared, and settling commits it (invariant 6). */
 MAY_YIELD static int
 commit(struct dtx_lead *lead)
 {
@@ -454,14 +456,17 @@ commit(struct dtx_lead *lead)
 	int            rc;
 
 	dtx_apart_note(lead->tgt, lead->att.epoch);
+	dtx_mark_changed(lead->tgt, &lead->att);
+	if (lead->ops != NULL && lead->ops->stored != NULL)
+		lead->ops->stored(lead->arg);
 	do {
 		rc = vos_dtx_commit_async(lead->hdl->sch_vos, &lead->att.id);
 		if (rc == -DER_NOSPACE || rc == -DER_NOMEM)
 			ult_sleep_ns(LOOK_NS); /* there is no way back: it has room of its own as soon as others end */
 	} while ((rc == -DER_NOSPACE || rc == -DER_NOMEM) && !lead->tgt->stopping);
 	if (rc != 0)
-		return rc;
-	dtx_mark_changed(lead->tgt, &lead->att);
+		return -DER_AGAIN;
+	dtx_mark_changed(lead->tgt, &lead->att); /* the first transaction may have come meanwhile */
 	lead->told = dtx_tell_committed(lead->tgt, &lead->group, &ref, needs_of(lead));
 	return 0;
 }

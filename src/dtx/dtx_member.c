@@ -293,6 +293,8 @@ dtx_call_handler(crt_rpc_t *rpc)
 		rc = -DER_PROTO;
 	else
 		rc = dtx_refs_align(rpc, &in->refs);
+	if (rc == 0 && (in->op == DTX_COMMIT || in->op == DTX_FORGET))
+		ult_yield(); /* no client waits for news: a change that has become durable meanwhile is answered first */
 	if (rc == 0) {
 		child = ds_pool_child_lookup(in->pool.b);
 		rc = child == NULL || child->spc_dtx == NULL ? -DER_AGAIN : serve(child->spc_dtx, rpc);

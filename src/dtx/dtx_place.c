@@ -6,6 +6,7 @@
 #define D_LOGFAC LOG_FAC_DTX
 #include <daos_errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include "base/planted.h"
 #include "dtx/dtx_internal.h"
 
@@ -193,9 +194,9 @@ dtx_group_find(struct ds_pool_child *child, daos_obj_id_t oid, uint32_t grp, str
 	if (rc != 0)
 		return rc;
 	leader = pl_group_leader(lo, grp);
-	*ret_group = (struct dtx_group){.version = lo->map_version, .leader = {.rank = CRT_NO_RANK}};
-	if (leader != NULL)
-		ret_group->leader = member_of(leader);
+	memset(ret_group, 0, offsetof(struct dtx_group, others)); /* those are most of it, and each read comes here twice */
+	ret_group->version = lo->map_version;
+	ret_group->leader = leader != NULL ? member_of(leader) : (struct dtx_member){.rank = CRT_NO_RANK};
 	ret_group->leads = ret_group->leader.rank == self.rank && ret_group->leader.tgt_idx == self.tgt_idx;
 	if (cells)
 		add_holders(lo, grp, &self, ret_group);

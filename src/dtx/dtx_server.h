@@ -82,6 +82,8 @@ struct dtx_request_ops {
 	/** What the answer says. An error as a positive number: the member can't get the values, as its client may have died.
 	 *  *ret_csum: of the values as they came there, 0: unknown. */
 	int (*answer)(void *arg, crt_rpc_t *rpc, uint32_t *ret_csum) MUST_CHECK;
+	/** All members have it, and nothing takes it back: its client may hear so, while it is put into the trees here. Or NULL. */
+	void (*stored)(void *arg);
 };
 struct dtx_ask;
 struct dtx_told;
@@ -121,7 +123,8 @@ void dtx_lead_send(struct dtx_lead *lead, const struct dtx_request_ops *ops, voi
 /**
  * @param rc   0: it is prepared here | what went wrong before
  * @param csum of the values as they came here
- * Returns when it is committed, or gone everywhere. Errors: STALE another target leads by now and settles it.
+ * Returns when it is committed, or gone everywhere. Errors: STALE another target leads by now and settles it | AGAIN, SHUTDOWN it is
+ * left to settling here; if ops->stored() was called, that commits it.
  */
 MAY_YIELD int dtx_lead_end(struct dtx_lead *lead, int rc, uint32_t csum) MUST_CHECK;
 

@@ -61,7 +61,16 @@ member_answer(void *arg, crt_rpc_t *rpc, uint32_t *ret_csum)
 	return hdr->rc;
 }
 
-static const struct dtx_request_ops member_ops = {.make = member_request, .answer = member_answer};
+static void
+members_have_it(void *arg)
+{
+	struct obj_call *call = arg;
+
+	if (!call->part) /* its answer was the promise */
+		obj_call_answer(call, 0);
+}
+
+static const struct dtx_request_ops member_ops = {.make = member_request, .answer = member_answer, .stored = members_have_it};
 
 /* ---- carrying out ---- */
 

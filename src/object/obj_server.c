@@ -395,11 +395,22 @@ shows_state(const struct obj_call *call, int rc)
 	return rc == -DER_EXIST || rc == -DER_NONEXIST;
 }
 
-static void
-reply(struct obj_call *call)
+void
+obj_call_answer(struct obj_call *call, int rc)
 {
-	int rc = crt_reply_send(call->rpc);
-
+	D_ASSERT(!call->answered);
+	call->answered = true;
+	if (call->ent != NULL)
+		obj_resend_end(&call->tls->resend, call->ent, rc, call->epoch, !daos_rc_is_undone(rc));
+	if (!call->replayed)
+		log_failure(call, rc);
+	call->out->rc = rc;
+	obj_metrics_end(call, rc);
+	if (UNLIKELY(call->pass.given))
+		ds_cont_limit_leave(call->hdl, &call->pass, rc == 0 && !call->replayed ? obj_call_user_bytes(call) : 0);
+	if (call->paced_ns != 0)
+		obj_pace_end(&call->tls->pace, call->paced_ns);
+	rc = crt_reply_send(call->rpc);
 	if (rc != 0)
 		D_WARN("%s of object " DF_UOID ": the reply could not be sent: " DF_RC "; the client "
 		       "will ask again", obj_opc_name(CRT_OPC_IDX(call->rpc->cr_opc)),
@@ -437,13 +448,12 @@ sweep(struct obj_call *call)
 			DP_RC(rc));
 }
 
-MAY_YIELD void
-obj_call_end(struct obj_call *call, int rc)
+/** What is answered for @rc, once that may be told. */
+static MAY_YIELD int
+result_of(struct obj_call *call, int rc)
 {
 	int wait_rc;
 
-	D_ASSERT(call->ent == NULL || call->access == OBJ_CHANGES);
-	obj_lease_change_end(call);
 	if (rc == -DER_EP_OLD && call->access == OBJ_CHANGES && !call->member)
 		rc = -DER_AGAIN; /* a snapshot was taken, or space reclaimed, since it began: it changed nothing, and needs a new epoch */
 	if ((rc == -DER_NVME_IO || rc == -DER_IO) && call->access == OBJ_CHANGES && call->joint && !call->member)
@@ -456,17 +466,16 @@ obj_call_end(struct obj_call *call, int rc)
 		call->out->map_version = call->hdl->sch_pool->spc_pool->sp_map_version;
 	if (rc == 0 && call->member)
 		dtx_answering(call->hdl->sch_pool, &call->leader, crt_req_life(call->rpc));
-	if (call->ent != NULL)
-		obj_resend_end(&call->tls->resend, call->ent, rc, call->epoch, !daos_rc_is_undone(rc));
-	if (!call->replayed)
-		log_failure(call, rc);
-	call->out->rc = rc;
-	obj_metrics_end(call, rc);
-	if (UNLIKELY(call->pass.given))
-		ds_cont_limit_leave(call->hdl, &call->pass, rc == 0 && !call->replayed ? obj_call_user_bytes(call) : 0);
-	if (call->paced_ns != 0)
-		obj_pace_end(&call->tls->pace, call->paced_ns);
-	reply(call);
+	return rc;
+}
+
+MAY_YIELD void
+obj_call_end(struct obj_call *call, int rc)
+{
+	D_ASSERT(call->ent == NULL || call->access == OBJ_CHANGES);
+	obj_lease_change_end(call);
+	if (!call->answered)
+		obj_call_answer(call, result_of(call, rc));
 	if (call->hdl != NULL) {
 		sweep(call);
 		ds_cont_hdl_put(call->hdl);

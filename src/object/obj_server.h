@@ -41,6 +41,7 @@ struct obj_call {
 	struct dtx_id          dti;   /**< of a change: goes with it into the container */
 	uint64_t               epoch; /**< of a change: now; of a look: as asked, or the newest */
 	bool                   replayed; /**< carried out before: rc and epoch of then are in @out */
+	bool                   answered; /**< the reply is sent */
 	bool                   copies;   /**< a look of an engine that copies all there is */
 	bool                   joint;    /**< several targets store the object */
 	bool                   follows;  /**< a look at a member that does not lead: it knows what is committed, not what will be */
@@ -117,6 +118,8 @@ MAY_YIELD int obj_call_open(struct obj_call *call, crt_rpc_t *rpc) MUST_CHECK;
 int obj_call_place(struct obj_call *call) MUST_CHECK;
 /** Of a change, once it has its handle: obj_server_warm.c. IO */
 MAY_YIELD int obj_call_warm(struct obj_call *call) MUST_CHECK;
+/** Reply at once; obj_call_end() follows, and says nothing more. */
+void obj_call_answer(struct obj_call *call, int rc);
 /** Reply @rc with what the handler filled in. */
 MAY_YIELD void obj_call_end(struct obj_call *call, int rc);
 /** Look at the state, again as long as changes that the answer depends on are under way. */

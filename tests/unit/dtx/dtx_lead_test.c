@@ -55,6 +55,7 @@ run_fault(void)
 	for (uint32_t i = 0; i < dw.tgt_nr; i++)
 		dw.tgts[i].vos.full_nr = (fault.full >> i & 1) * fault.full_nr;
 	assert_int_equal(dw_change(&change), fault.rc);
+	assert_int_equal(change.answered, fault.rc == 0);
 	if (fault.rc == 0)
 		assert_true(dw_rec(0, &change.id).now.applied);
 	else
@@ -427,6 +428,24 @@ test_no_failure_is_told_of_what_stays(void **state)
 	dw_run(3, run_no_failure_is_told_of_what_stays);
 }
 
+static void
+run_answered_change_stays(void)
+{
+	struct dw_change change = {.id = dw_id(1), .oid = dw_oid_led_by(0, 3, 0), .csum = 1};
+
+	dw_self()->vos.commit_rc = -DER_IO;
+	assert_int_equal(dw_change(&change), -DER_AGAIN);
+	assert_true(change.answered);
+	ult_sleep_ns(10 * NSEC_PER_SEC);
+	assert_all(&change, 3, true);
+}
+
+static void
+test_answered_change_stays_though_its_leader_cannot_commit(void **state)
+{
+	dw_run(3, run_answered_change_stays);
+}
+
 int
 main(void)
 {
@@ -444,6 +463,7 @@ main(void)
 		cmocka_unit_test(test_ids_are_forgotten),
 		cmocka_unit_test(test_leader_is_durable_before_others_forget),
 		cmocka_unit_test(test_no_failure_is_told_of_what_stays),
+		cmocka_unit_test(test_answered_change_stays_though_its_leader_cannot_commit),
 	};
 
 	return cmocka_run_group_tests_name("dtx/lead", tests, NULL, NULL);

@@ -437,7 +437,16 @@ request_answer(void *arg, crt_rpc_t *rpc, uint32_t *ret_csum)
 	return out->rc;
 }
 
-const struct dtx_request_ops dw_request_ops = {.make = request_make, .answer = request_answer};
+static void
+request_stored(void *arg)
+{
+	struct dw_change *change = arg;
+
+	assert_false(change->answered);
+	change->answered = true;
+}
+
+const struct dtx_request_ops dw_request_ops = {.make = request_make, .answer = request_answer, .stored = request_stored};
 
 MAY_YIELD int
 dw_change(struct dw_change *change)
@@ -449,6 +458,7 @@ dw_change(struct dw_change *change)
 	int             rc;
 
 	tgt->child.spc_ref++;
+	change->answered = false;
 	rc = dtx_lead_begin(&lead, &tgt->hdls[change->cont], &change->id, change->oid, change->dkey == 0 ? NULL : &dkey,
 			    change->conditional);
 	if (rc == 0) {

@@ -47,6 +47,7 @@ struct vos_pool {
 	uint32_t      full_nr;        /**< so many changes more find no space, */
 	uint32_t      commit_full_nr; /**< and so many commits */
 	uint32_t      abort_full_nr;
+	int           commit_rc; /**< of the next commit */
 	uint32_t      open_nr; /**< containers */
 };
 struct vos_cont {
@@ -137,7 +138,8 @@ struct dw_change {
 	uint32_t               csum; /**< of the values at the leader; members find 1 */
 	bool                   conditional;
 	const struct dtx_note *note;
-	daos_epoch_t           epoch; /**< set when it has one */
+	daos_epoch_t           epoch;    /**< set when it has one */
+	bool                   answered; /**< set when its leader says that all have it */
 };
 /** The same in a ULT of its own. */
 struct dw_started {

@@ -248,7 +248,8 @@ vos_dtx_commit_async(struct vos_cont *cont, const struct dtx_id *id)
 		return -DER_NONEXIST;
 	if (rec->now.state == VOS_DTX_COMMITTED)
 		return 0;
-	rc = take_room(&cont->tgt->vos.commit_full_nr);
+	rc = cont->tgt->vos.commit_rc != 0 ? cont->tgt->vos.commit_rc : take_room(&cont->tgt->vos.commit_full_nr);
+	cont->tgt->vos.commit_rc = 0;
 	if (rc == 0)
 		rec->now = (struct dw_seen){VOS_DTX_COMMITTED, true};
 	return rc;
