@@ -11,7 +11,7 @@ foreach dep : ['pool_client_dep', 'container_client_dep']
   endif
 endforeach
 object_client_lib = static_library('daos_object_client', 'obj_client_sealed.c', 'obj_ec_client.c',
-  'obj_client.c', 'obj_client_enum.c', 'obj_client_io.c',
+  'obj_client.c', 'obj_client_draft.c', 'obj_client_enum.c', 'obj_client_io.c',
   'obj_client_lease.c',
   'obj_client_keys.c', 'obj_client_map.c', 'obj_client_members.c', 'obj_client_own.c', 'obj_client_pipe.c', 'obj_client_tx.c',
   'obj_op.c', 'obj_place.c', include_directories: inc, pic: true, dependencies: object_client_deps)
@@ -27,7 +27,7 @@ if is_variable('container_dep')
 endif
 object_lib = static_library('daos_object', 'obj_parcels.c', 'obj_peer_sealed.c', 'obj_server_late.c', 'obj_server_sealed.c', 'obj_server_warm.c',
   'obj_ec_cells.c', 'obj_ec_fold.c', 'obj_ec_mend.c', 'obj_ec_read.c', 'obj_ec_write.c', 'obj_lease.c',
-  'obj_change.c', 'obj_lend.c', 'obj_fill.c', 'obj_metrics.c', 'obj_pace.c', 'obj_peer.c', 'obj_server.c', 'obj_server_enum.c', 'obj_server_io.c', 'obj_server_limit.c', 'obj_server_map.c', 'obj_server_pipe.c', 'obj_server_tx.c',
+  'obj_change.c', 'obj_lend.c', 'obj_fill.c', 'obj_metrics.c', 'obj_pace.c', 'obj_peer.c', 'obj_server.c', 'obj_server_draft.c', 'obj_server_enum.c', 'obj_server_io.c', 'obj_server_limit.c', 'obj_server_map.c', 'obj_server_pipe.c', 'obj_server_tx.c',
   include_directories: inc, pic: true, dependencies: object_deps)
 object_dep = declare_dependency(link_with: object_lib, dependencies: object_deps)
 

@@ -81,7 +81,7 @@ typedef struct {
 	const struct obj_pipe     *pipe;
 } dc_obj_pipe_t;
 int dc_obj_pipe_task(tse_task_t *task);
-/** Are the arguments sound, and the object's values compressed or encrypted, so that its targets cannot run the pipeline? */
+/** Are the arguments sound, and can the targets not run it: values are compressed or encrypted, or its transaction has some? */
 bool dc_obj_pipe_is_local(struct client *cl, const dc_obj_pipe_t *args);
 struct obj_pipe_sum;
 /** Tell the caller how many dkeys were found, and the sums. */

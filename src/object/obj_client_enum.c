@@ -147,9 +147,10 @@ prepare_list_dkey(struct obj_op *op)
 		rc = obj_grp_nr(op->obj, &nr);
 	if (rc == 0 && args->anchor->da_shard >= nr)
 		rc = -DER_INVAL;
-	if (rc == 0)
-		set_list_part(op, args->anchor->da_shard);
-	return rc;
+	if (rc != 0)
+		return rc;
+	set_list_part(op, args->anchor->da_shard);
+	return obj_draft_take(op, NULL);
 }
 
 /** At the end of a shard go on with the next. */
@@ -280,9 +281,10 @@ prepare_list_akey(struct obj_op *op)
 		rc = obj_dkey_check(op->obj->oid, args->dkey);
 	if (rc == 0)
 		rc = obj_dkey_grp(op->obj, args->dkey, &grp);
-	if (rc == 0)
-		set_list_part(op, grp);
-	return rc;
+	if (rc != 0)
+		return rc;
+	set_list_part(op, grp);
+	return obj_draft_take(op, args->dkey);
 }
 
 static const struct obj_op_kind list_akey_kind = {.opc = OBJ_OPC_ENUM_AKEY,
@@ -322,7 +324,7 @@ prepare_list_recx(struct obj_op *op)
 		return rc;
 	op->req_flags |= args->incr_order ? 0 : OBJ_RF_REVERSE;
 	set_list_part(op, grp);
-	return 0;
+	return obj_draft_take(op, args->dkey);
 }
 
 static int

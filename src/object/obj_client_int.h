@@ -142,6 +142,7 @@ struct obj_op {
 	d_iov_t                   data;      /**< update: values that travel inline */
 	struct obj_sealing       *sealing;   /**< NULL, or obj_client_sealed.h's */
 	struct obj_own           *own;       /**< NULL, or obj_client_own.c's */
+	struct obj_draft         *draft;     /**< NULL, or obj_client_draft.c's */
 	int (*late)(struct obj_op *op);      /**< not NULL: what obj_late.h leaves until a request is sent is still to do */
 	d_sg_list_t               late_values;
 	struct crt_u64_array      rooms;     /**< as in the request */
@@ -188,6 +189,18 @@ int obj_tx_look(struct dc_tx *tx, struct obj_op *op) MUST_CHECK;
 int obj_tx_looked(struct dc_tx *tx, struct obj_op *op, struct obj_part *part, daos_epoch_t epoch, int rc) MUST_CHECK;
 /** Also without an answer, or before anything was sent. */
 void obj_tx_commit_ended(struct dc_tx *tx);
+
+/* ---- a transaction's changes, for the servers that answer its looks (obj_client_draft.c) ---- */
+
+/** If @op is a look of a transaction that has changed @dkey (NULL: any of the object), it gets obj_op.draft. NOMEM */
+int  obj_draft_take(struct obj_op *op, const daos_key_t *dkey) MUST_CHECK;
+/** The same for a fetch, whose conditions go with the draft; without any it needs none. */
+int  obj_draft_take_conds(struct obj_op *op) MUST_CHECK;
+/** What it has for the group of the request. */
+void obj_draft_put(const struct obj_draft *draft, struct obj_hdr *hdr);
+void obj_draft_free(struct obj_draft *draft);
+/** Is @th a transaction that has changed the object? */
+bool obj_has_draft(struct dc_obj *obj, daos_handle_t th);
 
 /* ---- a transaction's fetch of what it has changed (obj_client_own.c) ---- */
 

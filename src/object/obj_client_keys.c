@@ -272,6 +272,8 @@ prepare_query(struct obj_op *op)
 	int                   rc;
 
 	rc = check_query(op, args);
+	if (rc == 0 && args->flags != 0)
+		rc = obj_draft_take(op, args->flags & DAOS_GET_DKEY ? NULL : args->dkey);
 	if (rc != 0)
 		return rc;
 	if (args->flags == 0 || (args->flags & DAOS_GET_DKEY))

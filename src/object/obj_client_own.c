@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * A transaction fetches from a dkey that it has changed. The server knows nothing of that, so it gets another question: without
- * the values that were replaced, whose old size must not matter, and without the conditions that the changes decide. Then the
- * changes are laid over its answer, in their order. Whether punches of akeys or extents have left anything of a key is not known
- * here: it counts as there.
+ * the values that were replaced, whose old size must not matter. Then the changes are laid over its answer, in their order.
+ * Conditions are judged by the server, through a draft (obj_client_draft.c): it alone knows what punches have left of a key.
  */
 #define D_LOGFAC LOG_FAC_OBJECT
 #include <daos_errno.h>
@@ -16,10 +15,9 @@
 /** A value of the fetch, as it is being put together. */
 struct value {
 	daos_iod_t     *iod;
-	d_sg_list_t    *sgl;     /**< NULL: sizes alone */
-	uint32_t        old_nr;  /**< so many of its changes are replaced by later ones */
-	bool            asked;   /**< what the server has shows */
-	bool            written; /**< since it was replaced last */
+	d_sg_list_t    *sgl;    /**< NULL: sizes alone */
+	uint32_t        old_nr; /**< so many of its changes are replaced by later ones */
+	bool            asked;  /**< what the server has shows */
 	struct obj_run *runs;
 	uint32_t        run_nr;
 };
@@ -36,8 +34,7 @@ struct obj_own {
 static bool
 meets_dkey(const struct obj_tx_op *change, const struct obj_op *op)
 {
-	return memcmp(&change->oid.id_pub, &op->obj->oid, sizeof(op->obj->oid)) == 0 && change->oid.id_shard == op->part1.grp &&
-	       (change->dkey.iov_len == 0 || d_iov_equal(&change->dkey, ((const daos_obj_rw_t *)op->args)->dkey));
+	return change->oid.id_shard == op->part1.grp && obj_tx_op_meets(change, op->obj, ((const daos_obj_rw_t *)op->args)->dkey);
 }
 
 static bool
@@ -86,52 +83,38 @@ change_note(struct value *v, uint32_t nr, const daos_iod_t *from, const char *sr
 {
 	if (from == NULL || from->iod_type == DAOS_IOD_SINGLE) {
 		v->old_nr = nr;
-		v->asked = v->written = false;
+		v->asked = false;
 	}
-	v->written |= from != NULL && from->iod_size > 0;
 	return 0;
 }
 
-enum dkey_state { DKEY_UNTOUCHED, DKEY_AS_STORED, DKEY_THERE, DKEY_GONE };
-
-static enum dkey_state
-dkey_state(const struct obj_op *op)
+static bool
+dkey_is_changed(const struct obj_op *op)
 {
 	const struct obj_tx *tx = op->tx->dt_data;
 	const struct tx_op  *own;
-	enum dkey_state      state = DKEY_UNTOUCHED;
 
-	d_list_for_each(own, &tx->ops, link) {
-		if (!meets_dkey(&own->op, op))
-			continue;
-		if (own->op.kind == OBJ_TX_UPDATE && own->op.data.iov_len > 0)
-			state = DKEY_THERE;
-		else if (own->op.kind == OBJ_TX_PUNCH && own->op.akeys.nr == 0)
-			state = DKEY_GONE;
-		else if (state == DKEY_UNTOUCHED)
-			state = DKEY_AS_STORED;
-	}
-	return state;
+	d_list_for_each(own, &tx->ops, link)
+		if (meets_dkey(&own->op, op))
+			return true;
+	return false;
 }
 
 static int
 value_ask(const struct obj_op *op, struct value *v, daos_obj_rw_t *asked)
 {
-	int      rc = changes_each(op, v, change_note);
-	uint64_t conds = op->conds & DAOS_COND_PER_AKEY ? v->iod->iod_flags : op->conds;
+	int rc = changes_each(op, v, change_note);
 
-	conds = v->written ? 0 : conds & DAOS_COND_AKEY_FETCH;
 	if (rc != 0 || !v->asked)
-		return rc == 0 && conds != 0 ? -DER_NONEXIST : rc;
+		return rc;
 	if (v->sgl != NULL)
 		asked->sgls[asked->nr] = *v->sgl;
-	asked->iods[asked->nr] = *v->iod;
-	asked->iods[asked->nr++].iod_flags = conds;
+	asked->iods[asked->nr++] = *v->iod;
 	return 0;
 }
 
 static int
-question_make(struct obj_op *op, bool sizes_only, enum dkey_state state)
+question_make(struct obj_op *op, bool sizes_only)
 {
 	daos_obj_rw_t  *args = op->args;
 	struct obj_own *own = calloc(1, sizeof(*own) + args->nr * sizeof(struct value));
@@ -151,11 +134,10 @@ question_make(struct obj_op *op, bool sizes_only, enum dkey_state state)
 		if (rc != 0)
 			return rc;
 	}
-	if (own->asked.nr == 0) { /* some size, for the condition of the dkey */
+	if (own->asked.nr == 0) /* some size: a request has a value */
 		own->asked.iods[own->asked.nr++] = args->iods[0];
-		own->asked.iods[0].iod_flags = 0;
-	}
-	op->conds = DAOS_COND_PER_AKEY | (state == DKEY_AS_STORED ? op->conds & DAOS_COND_DKEY_FETCH : 0);
+	if (op->draft != NULL) /* it has them */
+		op->conds = 0;
 	op->args = &own->asked;
 	return 0;
 }
@@ -163,16 +145,12 @@ question_make(struct obj_op *op, bool sizes_only, enum dkey_state state)
 int
 obj_own_ask(struct obj_op *op, bool sizes_only)
 {
-	struct obj_tx  *tx = op->tx->dt_data;
-	enum dkey_state state;
-	int             rc = 0;
+	struct obj_tx *tx = op->tx->dt_data;
+	int            rc = obj_draft_take_conds(op);
 
 	pthread_mutex_lock(&tx->lock);
-	state = dkey_state(op);
-	if (state == DKEY_GONE && (op->conds & DAOS_COND_DKEY_FETCH))
-		rc = -DER_NONEXIST;
-	else if (state != DKEY_UNTOUCHED)
-		rc = question_make(op, sizes_only, state);
+	if (rc == 0 && dkey_is_changed(op))
+		rc = question_make(op, sizes_only);
 	pthread_mutex_unlock(&tx->lock);
 	return rc;
 }

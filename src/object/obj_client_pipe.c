@@ -60,7 +60,7 @@ dc_obj_pipe_is_local(struct client *cl, const dc_obj_pipe_t *args)
 
 	if (obj == NULL)
 		return false;
-	is = dc_cont_is_opaque(obj->cont) && check_args(args, obj->oid) == 0 &&
+	is = (dc_cont_is_opaque(obj->cont) || obj_has_draft(obj, args->run->th)) && check_args(args, obj->oid) == 0 &&
 	     (args->run->dkey == NULL || obj_dkey_check(obj->oid, args->run->dkey) == 0);
 	dc_obj_put(obj);
 	return is;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * Transactions on the client. Changes are kept here, with copies of their keys and values, until daos_tx_commit() sends all of
- * them in one request. Reads ask the servers, and then show what the transaction itself wrote. The first read chooses the epoch;
+ * them in one request. Reads show them, too (obj_client_own.c, obj_client_draft.c). The first read chooses the epoch;
  * the others see the container as of then, or -DER_TX_RESTART when something they need has changed since. The commit names what
  * was read, and fails likewise if that is not the newest state any more. So does that of a transaction which only reads: epochs
  * are of several clocks, and at its own it may see a change that was begun after the end of one that it does not see.
@@ -34,6 +34,16 @@ tx_check(const struct obj_tx *tx)
 
 /* ---- life ---- */
 
+void
+obj_tx_op_put(struct tx_op *op)
+{
+	if (atomic_fetch_sub(&op->ref, 1) > 1)
+		return;
+	dc_obj_put(op->obj);
+	free(op->mem);
+	free(op);
+}
+
 static void
 ops_free(d_list_t *ops)
 {
@@ -41,9 +51,7 @@ ops_free(d_list_t *ops)
 
 	while ((op = d_list_first(ops, struct tx_op, link)) != NULL) {
 		d_list_del(&op->link);
-		dc_obj_put(op->obj);
-		free(op->mem);
-		free(op);
+		obj_tx_op_put(op);
 	}
 }
 
@@ -223,6 +231,7 @@ op_add(struct obj_tx *tx, d_list_t *list, struct dc_obj *obj, uint32_t grp, stru
 		free(op);
 		return rc;
 	}
+	op->ref = 1;
 	op->obj = obj;
 	dc_obj_get(obj);
 	d_list_add_tail(&op->link, list);
@@ -287,6 +296,13 @@ obj_tx_change(struct dc_tx *dtx, struct obj_op *op)
 }
 
 /* ---- reading ---- */
+
+bool
+obj_tx_op_meets(const struct obj_tx_op *change, const struct dc_obj *obj, const daos_key_t *dkey)
+{
+	return memcmp(&change->oid.id_pub, &obj->oid, sizeof(obj->oid)) == 0 &&
+	       (dkey == NULL || change->dkey.iov_len == 0 || d_iov_equal(&change->dkey, dkey));
+}
 
 int
 obj_tx_look(struct dc_tx *dtx, struct obj_op *op)

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** A transaction as its client keeps it: what obj_client_tx.c and obj_client_own.c share. */
+/** A transaction as its client keeps it: what obj_client_tx.c, obj_client_own.c and obj_client_draft.c share. */
 #pragma once
 
 #include "object/obj_client_int.h"
 
 struct tx_op {
 	d_list_t         link;
+	_Atomic uint32_t ref; /**< the transaction, and looks that are under way with it */
 	struct dc_obj   *obj; /**< a reference */
 	struct obj_tx_op op;
 	char            *mem; /**< keys, extents and values */
@@ -21,3 +22,7 @@ struct obj_tx {
 	uint64_t        bytes;
 	daos_epoch_t    epoch; /**< 0: nothing was read */
 };
+
+void obj_tx_op_put(struct tx_op *op);
+/** Is @change one of @obj and, unless that is NULL, of @dkey or all of the object? */
+bool obj_tx_op_meets(const struct obj_tx_op *change, const struct dc_obj *obj, const daos_key_t *dkey);

@@ -112,6 +112,8 @@ op_put(struct obj_op *op)
 		obj_sealing_free(op->sealing);
 	if (op->own != NULL)
 		obj_own_free(op->own);
+	if (op->draft != NULL)
+		obj_draft_free(op->draft);
 	if (op->obj != NULL)
 		dc_obj_put(op->obj);
 	dc_tx_put(op->tx);
@@ -187,6 +189,8 @@ fill_hdr(struct obj_part *part, const struct obj_where *where, struct obj_hdr *h
 	};
 	if (!op->kind->changes) /* it may have a lease */
 		uuid_copy(hdr->dti.uuid, obj_client_of(op->obj->cl)->uuid);
+	if (op->draft != NULL)
+		obj_draft_put(op->draft, hdr);
 	uuid_copy(hdr->pool.b, cont->dc_pool->dp_uuid);
 	uuid_copy(hdr->cont.b, cont->dc_uuid);
 	uuid_copy(hdr->hdl.b, cont->dc_hdl);

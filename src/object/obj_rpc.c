@@ -52,7 +52,7 @@ crt_proc_obj_hdr(struct crt_proc *p, struct obj_hdr *h)
 	if (rc == 0 && crt_proc_op(p) == CRT_PROC_DECODE &&
 	    ((h->flags & ~(uint32_t)OBJ_RF_MASK) || (h->conds & ~(uint64_t)DAOS_COND_MASK)))
 		rc = -DER_PROTO;
-	return rc;
+	return rc == 0 && UNLIKELY(h->flags & OBJ_RF_DRAFT) ? crt_proc_obj_tx_ops(p, &h->draft) : rc;
 }
 
 int

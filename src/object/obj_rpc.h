@@ -87,10 +87,15 @@ enum obj_req_flags {
 	OBJ_RF_FOLD = 1 << 15,     /**< update, of a leader to itself (obj_ec_fold.c): only if @epoch is the newest in it */
 	OBJ_RF_MEND = 1 << 16,     /**< OBJ_OPC_CELLS: the bulk has the bytes as they should be */
 	OBJ_RF_LATE = 1 << 17,     /**< update: its checksums are at the end of the bulk, soon: obj_late.h */
+	OBJ_RF_DRAFT = 1 << 18,    /**< with OBJ_RF_TX: the header has a draft */
 	OBJ_RF_SEALED = 1 << 23,   /**< values are parcels, and keys have checksums: obj_sealed.h */
-	OBJ_RF_MASK = ((1 << 18) - 1) | OBJ_RF_SEALED,
+	OBJ_RF_MASK = ((1 << 19) - 1) | OBJ_RF_SEALED,
 };
 
+struct obj_tx_ops {
+	uint32_t          nr;
+	struct obj_tx_op *v;
+};
 struct obj_hdr {
 	crt_uuid_t      pool, cont, hdl;
 	daos_unit_oid_t oid;
@@ -100,6 +105,9 @@ struct obj_hdr {
 	uint64_t        epoch;       /**< 0: now */
 	struct dtx_id   dti;         /**< names a change, so that its second copy is not applied again; of a look only the client */
 	uint64_t        settled;     /**< all changes of this client that began before have been answered */
+	/** With OBJ_RF_DRAFT: what the transaction has changed in the group, without the values. An OBJ_TX_READ is a condition of
+	 *  a fetch: its akeys, or without any its dkey, must be there after these changes. */
+	struct obj_tx_ops draft;
 };
 struct obj_rhdr {
 	int32_t  rc;
@@ -125,10 +133,6 @@ struct obj_tx_op {
 	struct obj_iods iods;  /**< update */
 	struct obj_keys akeys; /**< punch; none: the dkey */
 	d_iov_t         data;  /**< update: the values, one after the other */
-};
-struct obj_tx_ops {
-	uint32_t          nr;
-	struct obj_tx_op *v;
 };
 #define OBJ_TX_OP_NR_MAX  65536u
 #define OBJ_TX_GRP_NR_MAX 1024u

@@ -28,6 +28,7 @@
 #include "placement/pl_class.h"
 #include "platform/platform.h"
 #include "security/sec_capas.h"
+#include "vos/vos_draft.h"
 
 #define OBJ_RESEND_ENDED_MAX  8192
 #define OBJ_RESEND_CLIENT_MAX 16384
@@ -271,7 +272,7 @@ begin_tx_look(struct obj_call *call)
 	call->epoch = call->in->epoch;
 	rc = dtx_read_begin(call->hdl->sch_pool, call->in->cont.b, call->in->oid, dkey, &call->epoch);
 	call->out->epoch = call->epoch;
-	return rc;
+	return rc == 0 && (call->in->flags & OBJ_RF_DRAFT) ? obj_call_draft(call) : rc;
 }
 
 /** A leader's own update (obj_ec_fold.c), there and at the other members: no user's handle stands behind it. */
@@ -474,6 +475,7 @@ obj_call_end(struct obj_call *call, int rc)
 {
 	D_ASSERT(call->ent == NULL || call->access == OBJ_CHANGES);
 	obj_lease_change_end(call);
+	vos_draft_free(call->draft);
 	if (!call->answered)
 		obj_call_answer(call, result_of(call, rc));
 	if (call->hdl != NULL) {

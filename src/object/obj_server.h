@@ -61,6 +61,7 @@ struct obj_call {
 	uint64_t               paced_ns;  /**< of a copy that may go on; 0: it has not come so far */
 	uint64_t               bytes;     /**< of values that are stored or read */
 	uint64_t               far_bytes; /**< of a fetch: read from other members besides */
+	struct vos_draft      *draft;     /**< of a look with OBJ_RF_DRAFT; NULL: none */
 	struct ds_cont_pass    pass;
 	struct obj_lease_slot *slot; /**< that counts it as a change under way; NULL: none */
 };
@@ -131,6 +132,12 @@ uint64_t obj_call_user_bytes(const struct obj_call *call);
  * again. */
 MAY_YIELD int obj_call_change(struct obj_call *call,
 			      int (*change)(struct obj_call *call, const void *in)) MUST_CHECK;
+
+/* obj_server_draft.c */
+/** Makes call->draft of the header's. INVAL | REC2BIG | NOMEM */
+int           obj_call_draft(struct obj_call *call) MUST_CHECK;
+/** Do the conditions hold that came with it? NONEXIST */
+MAY_YIELD int obj_draft_conds_check(struct obj_call *call) MUST_CHECK;
 
 /* obj_server_late.c */
 /** Of an update whose parts and cells are known: make room for call->late, if it has OBJ_RF_LATE. PROTO | NOMEM */

@@ -12,6 +12,7 @@
 #include "object/obj_check.h"
 #include "object/obj_ec_server.h"
 #include "object/obj_pack.h"
+#include "vos/vos_draft.h"
 
 /* ---- lists ---- */
 
@@ -231,7 +232,8 @@ do_enum(struct obj_call *call, const void *vin)
 	if (rc != 0)
 		return rc;
 	out->anchor = in->anchor;
-	rc = vos_iterate(&param, st.type, &out->anchor, enum_cb, &st);
+	rc = call->draft != NULL ? vos_draft_iterate(call->draft, &param, st.type, &out->anchor, enum_cb, &st)
+				 : vos_iterate(&param, st.type, &out->anchor, enum_cb, &st);
 	if (rc == ENUM_FULL && st.pack.nr == 0 && st.recx_nr == 0) {
 		out->need = st.pack.need;
 		return -DER_KEY2BIG;
@@ -419,8 +421,11 @@ do_query(struct obj_call *call, const void *vin)
 		rc = query_key_room(call->rpc, &in->akey, (in->query & DAOS_GET_AKEY) != 0, &akey);
 	if (rc != 0)
 		return rc;
-	rc = vos_obj_query_key(obj_call_vos(call), in->hdr.oid, in->query, call->epoch, &dkey, &akey,
-			       &recx, &cell, &max_write);
+	if (call->draft != NULL)
+		rc = vos_draft_query_key(call->draft, in->query, call->epoch, &dkey, &akey, &recx, &cell, &max_write);
+	else
+		rc = vos_obj_query_key(obj_call_vos(call), in->hdr.oid, in->query, call->epoch, &dkey, &akey, &recx, &cell,
+				       &max_write);
 	out->max_epoch = max_write;
 	if (rc != 0)
 		return rc;

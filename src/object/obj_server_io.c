@@ -411,6 +411,8 @@ do_fetch(struct obj_call *call, const void *vin)
 	int            rc;
 
 	rc = check_fetch(in, &call->parts);
+	if (rc == 0 && UNLIKELY(call->draft != NULL))
+		rc = obj_draft_conds_check(call);
 	if (rc != 0)
 		return rc;
 	if (in->hdr.flags & OBJ_RF_SIZE_ONLY)

@@ -194,6 +194,8 @@ struct vos_key_probe {
 	uint8_t	    kind;
 	int8_t	    edge; /**< -1, 1: before, after all keys of this order number */
 };
+/** The order of the trees, for two keys of one kind. */
+int               vos_key_probe_cmp(const struct vos_key_probe *a, const struct vos_key_probe *b);
 enum vos_key_kind vos_dkey_kind(daos_unit_oid_t oid);
 enum vos_key_kind vos_akey_kind(daos_unit_oid_t oid);
 /** Errors: INVAL empty, or not 8 bytes for an integer | KEY2BIG */

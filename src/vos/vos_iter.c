@@ -2,32 +2,15 @@
 /**
  * Iteration. Nothing but the anchor lives across a yield: it holds the last key returned (or the
  * next offset), and each slice finds its way again from the container down. So whatever is inserted
- * or removed meanwhile, what stays is listed exactly once.
- *
- * A key longer than the anchor is kept as prefix, order number and a second hash. Should such a key
- * be removed between two calls, a hashed list goes on behind its order number; a lexical one begins
- * again at the first key with that prefix, and may list some of those twice.
+ * or removed meanwhile, what stays is listed exactly once; but see vos_anchor.c for long keys.
  */
 #define D_LOGFAC LOG_FAC_VOS
 
 #include <string.h>
-#include <xxhash.h>
 #include "base/log.h"
 #include "vos/vos_dtx_depend.h"
 #include "vos/vos_iter_int.h"
 #include "vos/vos_parcel.h"
-
-#define ANCHOR_KEY_MAX 80u
-#define ANCHOR_SEED    0x616e63686f72ULL
-
-struct iter_anchor {
-	uint32_t key_bytes;
-	uint32_t reserved;
-	uint64_t ord;
-	uint64_t hash; /**< of the whole key, seeded */
-	uint8_t	 key[ANCHOR_KEY_MAX];
-};
-_Static_assert(sizeof(struct iter_anchor) <= DAOS_ANCHOR_BUF_MAX, "anchor buffer");
 
 enum { ITER_MORE = 0, ITER_STOP = 1, ITER_REFUSED = INT32_MIN };
 
@@ -38,92 +21,6 @@ anchor_set_eof(daos_anchor_t *anchor)
 }
 
 /* ---- keys ---- */
-
-static void
-anchor_set_key(daos_anchor_t *anchor, const struct vos_key_ent_df *ent,
-	       const struct vos_key_df *key)
-{
-	struct iter_anchor a = {.key_bytes = key->key_bytes, .ord = ent->ord};
-
-	memcpy(a.key, vos_key_bytes(key), MIN_OF(key->key_bytes, ANCHOR_KEY_MAX));
-	if (key->key_bytes > ANCHOR_KEY_MAX)
-		a.hash = XXH3_64bits_withSeed(vos_key_bytes(key), key->key_bytes, ANCHOR_SEED);
-	memcpy(anchor->da_buf, &a, sizeof(a));
-	anchor->da_type = DAOS_ANCHOR_TYPE_KEY;
-}
-
-static bool
-anchor_is_key(const struct iter_anchor *a, const struct vos_key_df *key)
-{
-	return key->key_bytes == a->key_bytes &&
-	       XXH3_64bits_withSeed(vos_key_bytes(key), key->key_bytes, ANCHOR_SEED) == a->hash;
-}
-
-/** First entry behind a key the anchor could not hold whole. */
-static struct vos_key_ent_df *
-long_key_seek(const struct vos_btree *tree, const struct iter_anchor *a, enum vos_key_kind kind,
-	      struct vos_btree_cur *cur)
-{
-	struct vos_key_probe   probe = {.ord = a->ord,
-					.buf = a->key,
-					.bytes = ANCHOR_KEY_MAX,
-					.kind = kind,
-					.edge = kind == VOS_KEY_LEX ? 0 : -1};
-	struct vos_key_ent_df *ent;
-
-	for (ent = vos_btree_probe(tree, VOS_BTREE_GE, &probe, cur); ent != NULL;
-	     ent = vos_btree_next(tree, cur)) {
-		struct vos_key_df *key = umem_ptr(tree->umem, ent->key);
-
-		if (ent->ord != a->ord)
-			break;
-		if (anchor_is_key(a, key))
-			return vos_btree_next(tree, cur);
-		if (kind == VOS_KEY_LEX &&
-		    (key->key_bytes < ANCHOR_KEY_MAX ||
-		     memcmp(vos_key_bytes(key), a->key, ANCHOR_KEY_MAX) != 0))
-			break;
-	}
-	if (kind != VOS_KEY_LEX) {
-		probe.edge = 1;
-		return vos_btree_probe(tree, VOS_BTREE_GT, &probe, cur);
-	}
-	return vos_btree_probe(tree, VOS_BTREE_GE, &probe, cur);
-}
-
-/** From a key on that somebody named: its length, 4 bytes, then the key. */
-static struct vos_key_ent_df *
-named_key_seek(const struct vos_btree *tree, const daos_anchor_t *anchor, enum vos_key_kind kind, struct vos_btree_cur *cur)
-{
-	struct vos_key_probe probe;
-	uint32_t             bytes;
-	daos_key_t           key;
-
-	memcpy(&bytes, anchor->da_buf, sizeof(bytes));
-	d_iov_set(&key, (void *)(anchor->da_buf + sizeof(bytes)), MIN_OF(bytes, DAOS_ANCHOR_BUF_MAX - sizeof(bytes)));
-	if (vos_key_probe_init(&probe, kind, &key) != 0)
-		return vos_btree_probe(tree, VOS_BTREE_FIRST, NULL, cur);
-	return vos_btree_probe(tree, VOS_BTREE_GE, &probe, cur);
-}
-
-static struct vos_key_ent_df *
-key_seek(const struct vos_btree *tree, const daos_anchor_t *anchor, enum vos_key_kind kind,
-	 struct vos_btree_cur *cur)
-{
-	struct iter_anchor   a;
-	struct vos_key_probe probe;
-
-	if (anchor->da_type == DAOS_ANCHOR_TYPE_ZERO)
-		return vos_btree_probe(tree, VOS_BTREE_FIRST, NULL, cur);
-	if (anchor->da_type == DAOS_ANCHOR_TYPE_HKEY)
-		return named_key_seek(tree, anchor, kind, cur);
-	memcpy(&a, anchor->da_buf, sizeof(a));
-	if (a.key_bytes > ANCHOR_KEY_MAX)
-		return long_key_seek(tree, &a, kind, cur);
-	probe =
-	    (struct vos_key_probe){.ord = a.ord, .buf = a.key, .bytes = a.key_bytes, .kind = kind};
-	return vos_btree_probe(tree, VOS_BTREE_GT, &probe, cur);
-}
 
 static bool
 key_visible(struct vos_pool *pool, struct vos_key_df *key, daos_epoch_t epoch, struct vos_ver punch)
@@ -146,7 +43,7 @@ keys_slice(struct vos_iter *it, struct vos_btree_df *df, enum vos_key_kind kind,
 {
 	struct vos_btree       tree = vos_key_tree(it->pool, df);
 	struct vos_btree_cur   cur;
-	struct vos_key_ent_df *ent = key_seek(&tree, it->anchor, kind, &cur);
+	struct vos_key_ent_df *ent = vos_anchor_seek(it->anchor, &tree, kind, &cur);
 	struct vos_key_ent_df *last = NULL;
 	uint32_t	       nr;
 	int		       rc = 0;
@@ -172,8 +69,11 @@ keys_slice(struct vos_iter *it, struct vos_btree_df *df, enum vos_key_kind kind,
 		last = ent;
 		ent = vos_btree_next(&tree, &cur);
 	}
-	if (last != NULL)
-		anchor_set_key(it->anchor, last, vos_key_of(it->pool, last));
+	if (last != NULL) {
+		const struct vos_key_df *key = vos_key_of(it->pool, last);
+
+		vos_anchor_set_key(it->anchor, &(struct vos_key_probe){.ord = last->ord, .buf = vos_key_bytes(key), .bytes = key->key_bytes});
+	}
 	if (ent == NULL && rc == 0)
 		anchor_set_eof(it->anchor);
 	return rc;
@@ -354,16 +254,13 @@ static int
 recx_slice(struct vos_iter *it)
 {
 	bool		    reverse = it->param->reverse;
-	uint64_t	    edge = reverse ? 0 : UINT64_MAX;
-	uint64_t	    at = UINT64_MAX - edge;
+	uint64_t            at = vos_anchor_offset(it->anchor, reverse);
 	struct vos_ext_list list = {0};
 	struct vos_key_df  *akey;
 	struct vos_view	    view;
-	uint64_t	    done = edge;
+	uint64_t            done = reverse ? 0 : UINT64_MAX;
 	int		    rc;
 
-	if (it->anchor->da_type != DAOS_ANCHOR_TYPE_ZERO)
-		memcpy(&at, it->anchor->da_buf, sizeof(at));
 	rc = akey_enter(it, &akey, &view);
 	if (rc == 0 && akey != NULL && akey->type == VOS_AKEY_ARRAY) {
 		struct vos_evt evt = vos_akey_evt(it->pool, akey);
@@ -378,10 +275,7 @@ recx_slice(struct vos_iter *it)
 	vos_ext_list_fini(&list);
 	if (rc == 0)
 		at = done;
-	memcpy(it->anchor->da_buf, &at, sizeof(at));
-	it->anchor->da_type = DAOS_ANCHOR_TYPE_KEY;
-	if (at == edge && rc >= 0)
-		anchor_set_eof(it->anchor);
+	vos_anchor_set_offset(it->anchor, at, reverse);
 	return rc;
 }
 

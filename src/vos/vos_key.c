@@ -119,12 +119,27 @@ vos_key_pos_fini(struct vos_key_pos *pos)
 }
 
 static int
+bytes_cmp(const void *buf, uint32_t bytes, const struct vos_key_probe *p)
+{
+	int c = memcmp(buf, p->buf, MIN_OF(bytes, p->bytes));
+
+	return c != 0 ? c : (bytes > p->bytes) - (bytes < p->bytes);
+}
+
+int
+vos_key_probe_cmp(const struct vos_key_probe *a, const struct vos_key_probe *b)
+{
+	if (a->ord != b->ord)
+		return a->ord < b->ord ? -1 : 1;
+	return a->kind == VOS_KEY_U64 ? 0 : bytes_cmp(a->buf, a->bytes, b);
+}
+
+static int
 key_cmp(const struct umem *u, const void *ent, const void *key)
 {
 	const struct vos_key_ent_df *e = ent;
 	const struct vos_key_probe  *p = key;
 	const struct vos_key_df	    *k;
-	int			     c;
 
 	if (e->ord != p->ord)
 		return e->ord < p->ord ? -1 : 1;
@@ -133,10 +148,7 @@ key_cmp(const struct umem *u, const void *ent, const void *key)
 	if (p->kind == VOS_KEY_U64)
 		return 0;
 	k = umem_ptr(u, e->key);
-	c = memcmp(vos_key_bytes(k), p->buf, MIN_OF(k->key_bytes, p->bytes));
-	if (c != 0)
-		return c;
-	return k->key_bytes < p->bytes ? -1 : k->key_bytes > p->bytes;
+	return bytes_cmp(vos_key_bytes(k), k->key_bytes, p);
 }
 
 static int

@@ -9,6 +9,7 @@
 #include <string.h>
 #include "base/log.h"
 #include "vos/vos_dtx_depend.h"
+#include "vos/vos_iter_int.h"
 
 #define SLICE_NR 64u
 
@@ -23,7 +24,8 @@ struct query {
 	uint64_t	  found_dkey;
 	uint64_t	  found_akey;
 	struct vos_ext	  found_ext;
-	bool              started; /**< found_dkey is where it goes on */
+	bool              started;   /**< found_dkey is where it goes on */
+	const uint64_t   *akey_from; /**< akeys are further in than this one; NULL: any */
 };
 
 static bool
@@ -92,7 +94,7 @@ akeys_query(struct query *q, struct vos_key_df *dkey, struct vos_ver punch)
 		akey = vos_key_find(q->pool, &dkey->akeys, &probe);
 		return akey == NULL ? -DER_NONEXIST : akey_query(q, akey, punch);
 	}
-	for (ent = int_key_next(q, &dkey->akeys, NULL); ent != NULL && rc == -DER_NONEXIST;
+	for (ent = int_key_next(q, &dkey->akeys, q->akey_from); ent != NULL && rc == -DER_NONEXIST;
 	     ent = int_key_next(q, &dkey->akeys, &q->found_akey)) {
 		q->found_akey = ent->ord;
 		rc = vos_sighted(q->pool, akey_query(q, vos_key_of(q->pool, ent), punch));
@@ -182,6 +184,28 @@ query_run(struct query *q)
 		if (rc != 0)
 			break;
 	}
+	return rc;
+}
+
+MAY_YIELD int
+vos_int_key_next(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, const daos_key_t *dkey, bool max, bool further,
+		 uint64_t *key)
+{
+	struct query q = {.cont = cont,
+			  .pool = cont->pool,
+			  .oid = oid,
+			  .epoch = epoch,
+			  .flags = (dkey == NULL ? DAOS_GET_DKEY : DAOS_GET_AKEY) | (max ? DAOS_GET_MAX : DAOS_GET_MIN),
+			  .dkey = dkey,
+			  .found_dkey = *key,
+			  .started = further,
+			  .akey_from = further ? key : NULL};
+	int          rc = vos_warm(cont->pool, step_look, &q);
+
+	if (rc == 0)
+		rc = query_run(&q);
+	if (rc == 0)
+		*key = dkey == NULL ? q.found_dkey : q.found_akey;
 	return rc;
 }
 

@@ -16,6 +16,7 @@
 static struct testcluster *tc;
 static struct client      *client;
 static daos_handle_t       poh, coh, oh;
+static daos_handle_t       th; /* of rows that are put, and of runs */
 
 /** Row i: dkey "row-i", akey "number" i - 100 (8 bytes, none where i is a multiple of 10), akey "bytes" an array of 4 + i % 4. */
 static int64_t
@@ -41,7 +42,7 @@ row_put(int i)
 	d_iov_set(&key, name, (size_t)snprintf(name, sizeof(name), "row-%d", i));
 	d_iov_set(&iovs[0], bytes, recx.rx_nr);
 	d_iov_set(&iovs[1], &number, sizeof(number));
-	assert_int_equal(daos_obj_update(oh, DAOS_TX_NONE, 0, &key, i % 10 == 0 ? 1 : 2, iods, sgls, NULL), 0);
+	assert_int_equal(daos_obj_update(oh, th, 0, &key, i % 10 == 0 ? 1 : 2, iods, sgls, NULL), 0);
 }
 
 static int
@@ -134,7 +135,7 @@ run(daos_pipeline_t *pipe, uint32_t room, bool *seen)
 
 		d_iov_set(&key_iov, keys, sizeof(keys));
 		d_iov_set(&data_iov, data, sizeof(data));
-		assert_int_equal(daos_pipeline_run(coh, oh, pipe, DAOS_TX_NONE, 0, NULL, &iod_nr, both, &anchor, &nr, kds, &key_sgl,
+		assert_int_equal(daos_pipeline_run(coh, oh, pipe, th, 0, NULL, &iod_nr, both, &anchor, &nr, kds, &key_sgl,
 						   &data_sgl, sizes, NULL, &stats, NULL),
 				 0);
 		assert_true(nr <= room && (nr > 0 || daos_anchor_is_eof(&anchor)));
@@ -280,6 +281,28 @@ wrong_pipelines_are_refused(void **state)
 	assert_int_equal(daos_filter_add(&f, NULL), -DER_INVAL);
 }
 
+static void
+a_transaction_finds_its_own_rows(void **state)
+{
+	daos_pipeline_t pipe;
+	daos_epoch_t    epoch;
+	static bool     seen[ROW_NR];
+	int             rc;
+
+	daos_pipeline_init(&pipe);
+	assert_int_equal(daos_tx_open(coh, &th, 0, NULL), 0);
+	rc = daos_obj_query_max_epoch(oh, th, &epoch, NULL); /* a target's first transaction may have to begin again */
+	assert_true(rc == 0 || rc == -DER_TX_RESTART);
+	assert_int_equal(daos_tx_restart(th, NULL), 0);
+	assert_int_equal(daos_obj_punch(oh, th, 0, NULL), 0);
+	row_put(7);
+	row_put(11);
+	assert_int_equal(run(&pipe, 16, seen), 2);
+	assert_true(seen[7] && seen[11]);
+	assert_int_equal(daos_tx_close(th, NULL), 0);
+	th = DAOS_TX_NONE;
+}
+
 int
 main(void)
 {
@@ -287,6 +310,7 @@ main(void)
 		cmocka_unit_test(conditions_choose_rows),
 		cmocka_unit_test(sums_are_of_all_targets),
 		cmocka_unit_test(wrong_pipelines_are_refused),
+		cmocka_unit_test(a_transaction_finds_its_own_rows),
 	};
 
 	return cmocka_run_group_tests_name("client/pipe", tests, start, stop);

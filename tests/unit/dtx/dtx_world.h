@@ -48,7 +48,7 @@ struct vos_pool {
 	uint32_t      commit_full_nr; /**< and so many commits */
 	uint32_t      abort_full_nr;
 	int           commit_rc; /**< of the next commit */
-	uint32_t      open_nr; /**< containers */
+	uint32_t      open_nr;   /**< containers */
 };
 struct vos_cont {
 	struct dw_tgt *tgt;

@@ -4,6 +4,8 @@
 #include <cmocka.h>
 #include <daos.h>
 #include <daos_errno.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define OBJ_NR 4u
@@ -300,30 +302,34 @@ io_draw(struct io *io, bool update, unsigned seed)
 }
 
 static int
+change_drawn(daos_handle_t obj, daos_handle_t th, daos_key_t *dkey, struct io *io, unsigned seed)
+{
+	if (seed % 8 == 0)
+		return daos_obj_punch_dkeys(obj, th, 0, 1, dkey, NULL);
+	if (seed % 8 == 1)
+		return daos_obj_punch_akeys(obj, th, 0, dkey, 1, &io->iods[0].iod_name, NULL);
+	if (seed % 8 < 4)
+		io->iods[0].iod_size = 0;
+	return daos_obj_update(obj, th, 0, dkey, io->nr, io->iods, io->sgls, NULL);
+}
+
+static int
 change_at_random(daos_handle_t obj, daos_handle_t th, daos_key_t *dkey, unsigned seed)
 {
 	struct io io;
 
 	io_draw(&io, true, seed);
-	if (seed % 8 == 0)
-		return daos_obj_punch_dkeys(obj, th, 0, 1, dkey, NULL);
-	if (seed % 8 == 1)
-		return daos_obj_punch_akeys(obj, th, 0, dkey, 1, &io.iods[0].iod_name, NULL);
-	if (seed % 8 < 4)
-		io.iods[0].iod_size = 0;
-	return daos_obj_update(obj, th, 0, dkey, io.nr, io.iods, io.sgls, NULL);
+	return change_drawn(obj, th, dkey, &io, seed);
 }
 
 static void
-assert_fetches_alike(daos_handle_t th, daos_key_t *dkey, unsigned seed, bool with_conds)
+assert_fetches_alike(daos_handle_t th, daos_key_t *dkey, unsigned seed)
 {
 	struct io got, want;
 	int       rc;
 
 	io_draw(&want, false, seed);
 	io_draw(&got, false, seed);
-	if (!with_conds)
-		got.conds = want.conds = 0;
 	rc = daos_obj_fetch(oh[0], DAOS_TX_NONE, want.conds, dkey, want.nr, want.iods, want.sgls, want.ioms, NULL);
 	assert_int_equal(daos_obj_fetch(oh[1], th, got.conds, dkey, got.nr, got.iods, got.sgls, got.ioms, NULL), rc);
 	for (uint32_t i = 0; i < want.nr && rc != -DER_NONEXIST; i++) {
@@ -347,7 +353,6 @@ test_own_changes_read_as_stored_ones(void **state)
 		daos_handle_t th = tx_open(0);
 		daos_key_t    dkey;
 		unsigned      seed = round;
-		bool          pieces = false; /* were taken away: conditions do not see whether any is left */
 
 		d_iov_set(&dkey, &round, sizeof(round));
 		for (unsigned step = 0; step < 7; step++) {
@@ -356,15 +361,358 @@ test_own_changes_read_as_stored_ones(void **state)
 
 			assert_int_equal(change_at_random(oh[0], DAOS_TX_NONE, &dkey, change), 0);
 			assert_int_equal(change_at_random(oh[1], in, &dkey, change), 0);
-			if (daos_handle_is_valid(in) && change % 8 < 4)
-				pieces = change % 8 != 0;
-			assert_fetches_alike(in, &dkey, rand_r(&seed), !pieces);
+			assert_fetches_alike(in, &dkey, rand_r(&seed));
 		}
 		assert_int_equal(daos_tx_commit(th, NULL), 0);
 		assert_int_equal(daos_tx_close(th, NULL), 0);
 		for (unsigned i = 0; i < 4; i++)
-			assert_fetches_alike(DAOS_TX_NONE, &dkey, rand_r(&seed), true);
+			assert_fetches_alike(DAOS_TX_NONE, &dkey, rand_r(&seed));
 	}
+}
+
+/* ---- it lists and finds what everybody does after its commit ---- */
+
+#define DKEY_NR    6u
+#define PREFIX_LEN 100u /* more than an anchor holds */
+
+struct key {
+	daos_key_t iov;
+	char       bytes[PREFIX_LEN + 2];
+};
+
+/** An object that is looked at, and what was seen. */
+struct view {
+	daos_handle_t oh, th;
+	bool          integers;
+	uint32_t      page_nr; /**< entries that a call may list */
+	FILE         *seen;
+};
+
+/** Of other keys every second one is long, and they differ at their ends. */
+static daos_key_t *
+key_make(struct key *key, bool integer, uint64_t nr)
+{
+	size_t bytes = nr % 2 == 0 ? sizeof(key->bytes) : 1;
+
+	memset(key->bytes, 'k', sizeof(key->bytes));
+	key->bytes[bytes - 1] = (char)('h' + nr);
+	if (integer)
+		memcpy(key->bytes, &nr, sizeof(nr));
+	d_iov_set(&key->iov, key->bytes, integer ? sizeof(nr) : bytes);
+	return &key->iov;
+}
+
+static void
+key_print(const struct view *v, const daos_key_t *key)
+{
+	const unsigned char *bytes = key->iov_buf;
+
+	fprintf(v->seen, " %zu:%u", key->iov_len, key->iov_len == 0 ? 0 : bytes[v->integers ? 0 : key->iov_len - 1]);
+}
+
+/** Where extents that touch are cut is not compared. */
+static void
+extents_see(const struct view *v, daos_key_t *dkey, daos_key_t *akey, bool rising)
+{
+	daos_anchor_t anchor = {0};
+	daos_recx_t   recxs[RECORD_NR];
+
+	while (!daos_anchor_is_eof(&anchor)) {
+		daos_size_t size = 0;
+		uint32_t    nr = v->page_nr;
+
+		assert_int_equal(daos_obj_list_recx(v->oh, v->th, dkey, akey, &size, &nr, recxs, NULL, &anchor, rising, NULL), 0);
+		for (uint32_t i = 0; i < nr; i++) {
+			assert_int_equal(size, RECORD_LEN);
+			for (uint64_t k = 0; k < recxs[i].rx_nr; k++)
+				fprintf(v->seen, ",%u", (unsigned)(recxs[i].rx_idx + (rising ? k : recxs[i].rx_nr - 1 - k)));
+		}
+	}
+}
+
+/** All dkeys, or the akeys of @dkey, with what is below them. */
+static void
+keys_see(const struct view *v, daos_key_t *dkey)
+{
+	daos_anchor_t   anchor = {0};
+	daos_key_desc_t kds[DKEY_NR];
+	char            buf[DKEY_NR * sizeof(struct key)];
+	d_iov_t         iov;
+	d_sg_list_t     sgl = {.sg_nr = 1, .sg_iovs = &iov};
+
+	while (!daos_anchor_is_eof(&anchor)) {
+		uint32_t nr = v->page_nr;
+		char    *at = buf;
+
+		d_iov_set(&iov, buf, sizeof(buf));
+		assert_int_equal(dkey == NULL ? daos_obj_list_dkey(v->oh, v->th, &nr, kds, &sgl, &anchor, NULL)
+					      : daos_obj_list_akey(v->oh, v->th, dkey, &nr, kds, &sgl, &anchor, NULL),
+				 0);
+		for (uint32_t i = 0; i < nr; at += kds[i++].kd_key_len) {
+			daos_key_t key;
+
+			d_iov_set(&key, at, kds[i].kd_key_len);
+			key_print(v, &key);
+			fprintf(v->seen, "/%u(", kds[i].kd_val_type);
+			if (dkey == NULL)
+				keys_see(v, &key);
+			for (int rising = 0; dkey != NULL && rising < 2; rising++)
+				extents_see(v, dkey, &key, rising);
+			fputc(')', v->seen);
+		}
+	}
+}
+
+static void
+queries_see(const struct view *v, unsigned seed)
+{
+	for (uint32_t i = 2; i < 16; i++) {
+		uint64_t flags = (i & 1 ? DAOS_GET_MAX : DAOS_GET_MIN) | (i & 2 ? DAOS_GET_DKEY : 0) | (i & 4 ? DAOS_GET_AKEY : 0) |
+				 (i & 8 ? DAOS_GET_RECX : 0);
+		struct key  dkey, akey;
+		daos_recx_t recx = {0};
+
+		if (!v->integers && (flags & (DAOS_GET_DKEY | DAOS_GET_AKEY)))
+			continue;
+		assert_int_equal(daos_obj_query_key(v->oh, v->th, flags, key_make(&dkey, v->integers, rand_r(&seed) % DKEY_NR),
+						    key_make(&akey, v->integers, rand_r(&seed) % AKEY_NR), &recx, NULL),
+				 0);
+		key_print(v, &dkey.iov);
+		key_print(v, &akey.iov);
+		fprintf(v->seen, "=%u", (unsigned)(recx.rx_idx + (flags & DAOS_GET_MAX ? recx.rx_nr : 0)));
+	}
+}
+
+/** free() it. */
+static char *
+all_see(struct view v, unsigned seed)
+{
+	char  *text = NULL;
+	size_t bytes;
+
+	v.seen = open_memstream(&text, &bytes);
+	assert_non_null(v.seen);
+	keys_see(&v, NULL);
+	queries_see(&v, seed);
+	assert_int_equal(fclose(v.seen), 0);
+	return text;
+}
+
+static int
+any_key_change(const struct view *v, daos_handle_t th, unsigned seed)
+{
+	struct key dkey, akeys[AKEY_NR];
+	struct io  io;
+
+	if (seed % 41 == 0)
+		return daos_obj_punch(v->oh, th, 0, NULL);
+	io_draw(&io, true, seed);
+	for (uint32_t i = 0; i < io.nr; i++)
+		io.iods[i].iod_name = *key_make(&akeys[i], v->integers, *(char *)io.iods[i].iod_name.iov_buf - 'a');
+	return change_drawn(v->oh, th, key_make(&dkey, v->integers, seed / 8 % DKEY_NR), &io, seed);
+}
+
+/** A target's first transaction may be asked to begin again: those of the object have had theirs. */
+static daos_handle_t
+object_make(enum daos_otype_t type, daos_oclass_id_t class_id)
+{
+	static uint64_t nr = OBJ_NR;
+	daos_obj_id_t   oid = {.lo = ++nr};
+	daos_handle_t   obj, th = tx_open(0);
+	daos_epoch_t    epoch;
+	int             rc;
+
+	assert_int_equal(daos_obj_generate_oid(coh, &oid, type, class_id, 0, 0), 0);
+	assert_int_equal(daos_obj_open(coh, oid, DAOS_OO_RW, &obj, NULL), 0);
+	rc = daos_obj_query_max_epoch(obj, th, &epoch, NULL);
+	assert_true(rc == 0 || rc == -DER_TX_RESTART);
+	assert_int_equal(daos_tx_close(th, NULL), 0);
+	return obj;
+}
+
+static void
+test_lists_and_queries_show_own_changes(void **state)
+{
+	static const enum daos_otype_t types[] = {DAOS_OT_MULTI_HASHED, DAOS_OT_MULTI_LEXICAL, DAOS_OT_MULTI_UINT64};
+	static const daos_oclass_id_t  classes[] = {OC_S1, OC_RP_2G2, OC_EC_2P1G1, OC_SX};
+
+	for (unsigned kind = 0; kind < ARRAY_NR(types) * ARRAY_NR(classes); kind++) {
+		struct view v = {.oh = object_make(types[kind % 3], classes[kind % 4]), .integers = types[kind % 3] == DAOS_OT_MULTI_UINT64};
+		unsigned    seed = kind;
+
+		for (unsigned round = 0; round < 30; round++) {
+			char *within, *after;
+
+			v.th = tx_open(0);
+			v.page_nr = 1 + rand_r(&seed) % DKEY_NR;
+			for (unsigned nr = 1 + rand_r(&seed) % 12; nr > 0; nr--)
+				assert_int_equal(any_key_change(&v, v.th, rand_r(&seed)), 0);
+			within = all_see(v, seed);
+			assert_int_equal(daos_tx_commit(v.th, NULL), 0);
+			assert_int_equal(daos_tx_close(v.th, NULL), 0);
+			v.th = DAOS_TX_NONE;
+			after = all_see(v, seed);
+			assert_string_equal(within, after);
+			free(within);
+			free(after);
+		}
+		assert_int_equal(daos_obj_close(v.oh, NULL), 0);
+	}
+}
+
+static void
+key_put(daos_handle_t obj, daos_handle_t th, uint64_t nr)
+{
+	struct key dkey;
+	struct io  io;
+
+	io_draw(&io, true, nr);
+	assert_int_equal(daos_obj_update(obj, th, 0, key_make(&dkey, false, nr), io.nr, io.iods, io.sgls, NULL), 0);
+}
+
+/** Stored keys and own ones alternate, and begin alike. Returns how many were listed, which must be in order. */
+static uint32_t
+long_keys_list(daos_handle_t obj, daos_handle_t th, bool punches)
+{
+	daos_anchor_t anchor = {0};
+	uint32_t      listed_nr = 0;
+
+	while (!daos_anchor_is_eof(&anchor)) {
+		struct key      got, want;
+		daos_key_desc_t kd;
+		d_sg_list_t     sgl = {.sg_nr = 1, .sg_iovs = key_make(&got, false, 0)};
+		uint32_t        nr = 1;
+
+		assert_int_equal(daos_obj_list_dkey(obj, th, &nr, &kd, &sgl, &anchor, NULL), 0);
+		if (nr == 0)
+			continue;
+		key_make(&want, false, 2 * listed_nr++);
+		assert_memory_equal(got.bytes, want.bytes, sizeof(want.bytes));
+		if (punches)
+			assert_int_equal(daos_obj_punch_dkeys(obj, th, 0, 1, &got.iov, NULL), 0);
+	}
+	return listed_nr;
+}
+
+static void
+test_a_list_goes_on_behind_keys_that_it_punches(void **state)
+{
+	daos_handle_t obj = object_make(DAOS_OT_DKEY_LEXICAL, OC_RP_2G1), th = tx_open(0);
+
+	for (uint64_t i = 0; i < 10; i++)
+		key_put(obj, i % 2 == 0 ? th : DAOS_TX_NONE, 2 * i);
+	assert_int_equal(long_keys_list(obj, th, false), 10);
+	assert_int_equal(long_keys_list(obj, th, true), 10);
+	assert_int_equal(long_keys_list(obj, th, false), 0);
+	assert_int_equal(daos_tx_close(th, NULL), 0);
+	assert_int_equal(daos_obj_close(obj, NULL), 0);
+}
+
+/** Every @step-th record from @first on; @rsize 0: holes. */
+static int
+records_put(daos_handle_t obj, daos_handle_t th, daos_key_t *key, uint32_t first, uint32_t step, uint32_t nr, uint64_t rsize)
+{
+	daos_recx_t *recxs = calloc(nr, sizeof(*recxs));
+	daos_iod_t   iod = {.iod_name = *key, .iod_type = DAOS_IOD_ARRAY, .iod_size = rsize, .iod_nr = nr, .iod_recxs = recxs};
+	d_iov_t      iov;
+	int          rc;
+
+	d_iov_set(&iov, recxs, nr); /* any bytes */
+	for (uint32_t i = 0; i < nr; i++)
+		recxs[i] = (daos_recx_t){first + (uint64_t)i * step, 1};
+	rc = daos_obj_update(obj, th, 0, key, 1, &iod, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, NULL);
+	free(recxs);
+	return rc;
+}
+
+static void
+test_many_own_extents(void **state)
+{
+	daos_handle_t obj = object_make(DAOS_OT_MULTI_HASHED, OC_S1), th = tx_open(0);
+	struct key    key;
+	daos_recx_t   recx;
+	daos_key_t   *name = key_make(&key, false, 1);
+
+	assert_int_equal(records_put(obj, DAOS_TX_NONE, name, 0, 2, 1000, 1), 0);
+	assert_int_equal(records_put(obj, th, name, 2, 2, 999, 0), 0);
+	assert_int_equal(daos_obj_query_key(obj, th, DAOS_GET_MAX | DAOS_GET_RECX, name, name, &recx, NULL), 0);
+	assert_int_equal(recx.rx_idx, 0);
+	assert_int_equal(recx.rx_nr, 1);
+	assert_int_equal(records_put(obj, th, name, 1, 2, 65536, 1), 0);
+	assert_int_equal(daos_obj_query_key(obj, th, DAOS_GET_MAX | DAOS_GET_RECX, name, name, &recx, NULL), -DER_REC2BIG);
+	assert_int_equal(daos_tx_close(th, NULL), 0);
+	assert_int_equal(daos_obj_close(obj, NULL), 0);
+}
+
+static int
+cells_move(daos_handle_t array, daos_handle_t th, bool writes, char *cells, uint64_t nr)
+{
+	daos_array_iod_t iod = {.arr_nr = 1, .arr_rgs = &(daos_range_t){.rg_len = nr}};
+	d_iov_t          iov;
+	d_sg_list_t      sgl = {.sg_nr = 1, .sg_iovs = &iov};
+
+	d_iov_set(&iov, cells, nr);
+	return writes ? daos_array_write(array, th, &iod, &sgl, NULL) : daos_array_read(array, th, &iod, &sgl, NULL);
+}
+
+static void
+assert_array_is(daos_handle_t array, daos_handle_t th, const char *want)
+{
+	char        got[32] = {0};
+	daos_size_t size;
+
+	assert_int_equal(daos_array_get_size(array, th, &size, NULL), 0);
+	assert_int_equal(size, strlen(want));
+	assert_int_equal(cells_move(array, th, false, got, size), 0);
+	assert_string_equal(got, want);
+}
+
+static void
+test_an_array_is_cut_where_it_was_written(void **state)
+{
+	daos_handle_t array, th = tx_open(0);
+	daos_obj_id_t oid = {.lo = 1000};
+	char          cells[] = "abcdefghijklmnop";
+
+	assert_int_equal(daos_obj_close(object_make(DAOS_OT_MULTI_HASHED, OC_SX), NULL), 0);
+	assert_int_equal(daos_array_generate_oid(coh, &oid, true, OC_RP_2GX, 0, 0), 0);
+	assert_int_equal(daos_array_create(coh, oid, DAOS_TX_NONE, 1, 4, &array, NULL), 0);
+	assert_int_equal(cells_move(array, DAOS_TX_NONE, true, cells + 13, 3), 0);
+	assert_int_equal(cells_move(array, th, true, cells, 16), 0);
+	assert_array_is(array, th, cells);
+	assert_int_equal(daos_array_set_size(array, th, 6, NULL), 0);
+	assert_array_is(array, th, "abcdef");
+	assert_array_is(array, DAOS_TX_NONE, "nop");
+	assert_int_equal(daos_tx_commit(th, NULL), 0);
+	assert_array_is(array, DAOS_TX_NONE, "abcdef");
+	assert_int_equal(daos_tx_close(th, NULL), 0);
+	assert_int_equal(daos_array_close(array, NULL), 0);
+}
+
+/** The list has its changes still. */
+static void
+test_abort_while_a_list_is_under_way(void **state)
+{
+	daos_handle_t   obj = object_make(DAOS_OT_MULTI_HASHED, OC_SX), th = tx_open(0), queue;
+	daos_event_t    event, *done;
+	daos_anchor_t   anchor = {0};
+	daos_key_desc_t kd;
+	struct key      got;
+	d_sg_list_t     sgl = {.sg_nr = 1, .sg_iovs = key_make(&got, false, 0)};
+	uint32_t        nr = 1;
+
+	key_put(obj, th, 1);
+	assert_int_equal(daos_eq_create(&queue), 0);
+	assert_int_equal(daos_event_init(&event, queue, NULL), 0);
+	assert_int_equal(daos_obj_list_dkey(obj, th, &nr, &kd, &sgl, &anchor, &event), 0);
+	assert_int_equal(daos_tx_abort(th, NULL), 0);
+	assert_int_equal(daos_eq_poll(queue, 1, DAOS_EQ_WAIT, 1, &done), 1);
+	assert_int_equal(done->ev_error, 0);
+	assert_int_equal(nr, 1);
+	assert_int_equal(daos_event_fini(&event), 0);
+	assert_int_equal(daos_eq_destroy(queue, 0), 0);
+	assert_int_equal(daos_tx_close(th, NULL), 0);
+	assert_int_equal(daos_obj_close(obj, NULL), 0);
 }
 
 static void
@@ -419,6 +767,11 @@ main(void)
 		cmocka_unit_test(test_one_that_reads_needs_all_unchanged_at_its_commit),
 		cmocka_unit_test(test_reads_and_commit_with_events),
 		cmocka_unit_test(test_own_changes_read_as_stored_ones),
+		cmocka_unit_test(test_lists_and_queries_show_own_changes),
+		cmocka_unit_test(test_a_list_goes_on_behind_keys_that_it_punches),
+		cmocka_unit_test(test_many_own_extents),
+		cmocka_unit_test(test_an_array_is_cut_where_it_was_written),
+		cmocka_unit_test(test_abort_while_a_list_is_under_way),
 	};
 
 	return cmocka_run_group_tests(tests, start, stop);

@@ -2,11 +2,11 @@
 vos_test_util = static_library('vos_test_util', 'vos_test_util.c', include_directories: inc,
   dependencies: [vos_dep, cmocka_dep])
 few_pages = {'TEST_CACHE_BYTES': '49152'}
-foreach name : ['paged', 'btree', 'evtree', 'model', 'ops', 'crash', 'dtx', 'power', 'prepare', 'mend', 'shelf', 'lend']
+foreach name : ['paged', 'btree', 'evtree', 'model', 'ops', 'crash', 'dtx', 'power', 'prepare', 'mend', 'shelf', 'lend', 'draft']
   exe = executable('test_vos_' + name, 'test_vos_' + name + '.c', include_directories: inc,
     link_with: vos_test_util, dependencies: [vos_dep, cmocka_dep])
   test('vos/' + name, exe, suite: 'vos', protocol: 'exitcode', timeout: 300)
-  if name in ['model', 'ops', 'dtx', 'power', 'mend']
+  if name in ['model', 'ops', 'dtx', 'power', 'mend', 'draft']
     test('vos/' + name + '_paged', exe, suite: 'vos', protocol: 'exitcode', timeout: 300, env: few_pages)
   endif
 endforeach
