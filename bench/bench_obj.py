@@ -13,7 +13,10 @@ from measure import ROUNDS, record  # noqa: E402
 import cluster  # noqa: E402
 from others import Ceph, Redis  # noqa: E402
 
+KINDS = ((1, 'S1'), (2, 'RP_2G1'), (3, 'RP_3G1'))
 SIZES = {'64': 64, '4k': 4096}
+# Blocks of log that an update writes, and blocks that it keeps. A value of 4 KiB is one; what says whose it is takes another.
+LEAST = {'least': (1, 0), 'least4k': (2, 0), 'kept4k': (2, 1)}
 NUMBER = int(os.environ.get('OBJ_BENCH_NUMBER', '3000'))
 Figures = dict[str, list[float]]
 
@@ -30,7 +33,7 @@ class Ours:
     def __init__(self, system: cluster.Cluster) -> None:
         self.system = system
 
-    def rates(self, kind: str, size: int, in_flight: int = 1, number: int = NUMBER, fetches: int = 0) -> dict[str, float]:
+    def rates(self, kind: str, size: int, in_flight: int = 1, number: int = NUMBER, fetches: int = 0) -> typing.Any:
         return output([cluster.build / 'bench/obj_bench', 'tank', 'bench', kind, size, in_flight, number, fetches], env=self.system.env)
 
 
@@ -41,10 +44,10 @@ def flush_us(system: cluster.Cluster, writers: int) -> float:
     return sum(1e6 / json.loads(p.communicate()[0])['rate'] for p in running) / writers
 
 
-def least_us(system: cluster.Cluster, copies: int, blocks: int) -> float:
+def least_us(system: cluster.Cluster, copies: int, blocks: int, kept: int) -> float:
     """Of a client, a leader and members that only pass the word, write blocks of 4 KiB and flush; the better of two ways to wait."""
     files = [system.dir / f'raw{i}' for i in range(copies)]
-    return 1e6 / max(float(output([cluster.build / 'bench/least_bench', waiting, blocks * 4096, NUMBER, *files])['update'])
+    return 1e6 / max(float(output([cluster.build / 'bench/least_bench', waiting, blocks * 4096, kept * 4096, NUMBER, *files])['update'])
                      for waiting in ('poll', 'sleep'))
 
 
@@ -54,18 +57,19 @@ def rpc_us() -> float:
 
 
 def measure_round(ours: Ours, figures: Figures) -> None:
+    """What is compared runs close together."""
     request = rpc_us()
-    for copies in (1, 2, 3):
+    for copies, kind in KINDS:
+        note(figures, f'update64.{kind}', 1e6 / ours.rates(kind, 64)['update'])
         note(figures, f'bare{copies}', request + flush_us(ours.system, copies))
-        if copies > 1:
-            note(figures, f'least{copies}', least_us(ours.system, copies, 1))
-            note(figures, f'least4k{copies}', least_us(ours.system, copies, 2))  # the value, and what says whose it is
+        note(figures, f'update4k.{kind}', 1e6 / ours.rates(kind, 4096)['update'])
+        if copies == 2:
+            note(figures, 'pair', 1e6 / ours.rates('pair', 64)['update'])
+        for name, blocks in LEAST.items() if copies > 1 else ():
+            note(figures, f'{name}{copies}', least_us(ours.system, copies, *blocks))
     for label, size in SIZES.items():
-        for kind in ('S1', 'RP_2G1', 'RP_3G1'):
-            rates = ours.rates(kind, size, fetches=NUMBER * 20)
-            note(figures, f'update{label}.{kind}', 1e6 / rates['update'])
-            note(figures, f'fetch{label}.{kind}', rates['fetch'])
-    note(figures, 'pair', 1e6 / ours.rates('pair', 64)['update'])
+        for (_, kind), rate in zip(KINDS, ours.rates('turns', size, fetches=NUMBER * 20)):
+            note(figures, f'fetch{label}.{kind}', rate)
 
 
 def costs(out: str, ours: Ours) -> None:
@@ -75,13 +79,13 @@ def costs(out: str, ours: Ours) -> None:
     for _ in range(ROUNDS):
         measure_round(ours, figures)
     for label in SIZES:
-        for copies, kind in ((1, 'S1'), (2, 'RP_2G1'), (3, 'RP_3G1')):
+        for copies, kind in KINDS:
             goal = '<= 1.3' if copies > 1 or label == '4k' else '<= 1.15'
             record(out, f'obj.update{label}.{kind[:4].rstrip("G")}', 'us', figures[f'update{label}.{kind}'], figures[f'bare{copies}'], goal)
             if copies > 1:
                 record(out, f'obj.fetch{label}.{kind[:4]}', '1/s', figures[f'fetch{label}.{kind}'], figures[f'fetch{label}.S1'], '>= 0.9')
     for copies in (2, 3):
-        for name in ('least', 'least4k'):
+        for name in LEAST:
             record(out, f'obj.{name}.RP_{copies}', 'us', figures[f'{name}{copies}'], figures[f'bare{copies}'])
     record(out, 'obj.transaction', 'us', figures['pair'], figures['update64.RP_2G1'], '<= 1.8')
 

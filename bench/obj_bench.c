@@ -4,6 +4,7 @@
  *
  *     obj_bench POOL CONTAINER CLASS BYTES IN_FLIGHT NUMBER [FETCHES]
  *     obj_bench POOL CONTAINER pair BYTES 1 NUMBER      transactions that write two objects, each stored once, on two engines
+ *     obj_bench POOL CONTAINER turns BYTES 1 NUMBER FETCHES     fetches of one, two and three copies in short turns; prints [1/s, ...]
  *
  * Prints {"update": 1/s, "fetch": 1/s}. Each update writes a key of its own, each fetch reads one of those: each
  * once, or with FETCHES so many that are chosen at random.
@@ -14,11 +15,13 @@
 #include "object/obj_client.h"
 
 #define IN_FLIGHT_MAX 64
+#define TURN_NR       20
 
 static daos_handle_t poh, coh, queue;
 static struct op     ops[IN_FLIGHT_MAX];
 static uint64_t      op_nr, key_nr, value_bytes;
 static uint32_t      in_flight;
+static bool          at_random;
 
 static daos_handle_t
 object_open(const char *class_name)
@@ -40,7 +43,7 @@ op_start(daos_handle_t oh, struct op *op, uint64_t key, bool update, daos_event_
 static uint64_t
 key_of(uint64_t i)
 {
-	return (op_nr == key_nr ? i : (uint64_t)random() % key_nr) * 0x9e3779b97f4a7c15ULL;
+	return (at_random ? (uint64_t)random() % key_nr : i) * 0x9e3779b97f4a7c15ULL;
 }
 
 static void
@@ -107,13 +110,33 @@ pair_rate(void)
 	return (double)op_nr * 1e9 / (double)(bench_now_ns() - begin_ns);
 }
 
+/** The speed of a virtual machine changes more from second to second than these differ. */
+static void
+fetches_in_turns(uint64_t fetch_nr)
+{
+	static const char *const classes[] = {"S1", "RP_2G1", "RP_3G1"};
+	daos_handle_t            ohs[ARRAY_NR(classes)];
+	double                   each_s[ARRAY_NR(classes)] = {0};
+
+	for (uint32_t i = 0; i < ARRAY_NR(classes); i++) {
+		ohs[i] = object_open(classes[i]);
+		(void)rate(ohs[i], true);
+	}
+	op_nr = MAX_OF(fetch_nr / TURN_NR, (uint64_t)1);
+	at_random = true;
+	for (uint32_t turn = 0; turn < TURN_NR; turn++)
+		for (uint32_t i = 0; i < ARRAY_NR(classes); i++)
+			each_s[i] += 1 / rate(ohs[i], false) / TURN_NR;
+	printf("[%.1f, %.1f, %.1f]\n", 1 / each_s[0], 1 / each_s[1], 1 / each_s[2]);
+}
+
 int
 main(int argc, char **argv)
 {
 	daos_handle_t oh;
 
 	if (argc != 7 && argc != 8) {
-		fprintf(stderr, "usage: obj_bench POOL CONTAINER CLASS|pair BYTES IN_FLIGHT NUMBER [FETCHES]\n");
+		fprintf(stderr, "usage: obj_bench POOL CONTAINER CLASS|pair|turns BYTES IN_FLIGHT NUMBER [FETCHES]\n");
 		return 2;
 	}
 	value_bytes = strtoull(argv[4], NULL, 0);
@@ -133,11 +156,16 @@ main(int argc, char **argv)
 		printf("{\"update\": %.1f}\n", pair_rate());
 		return 0;
 	}
+	if (strcmp(argv[3], "turns") == 0 && argc == 8) {
+		fetches_in_turns(strtoull(argv[7], NULL, 0));
+		return 0;
+	}
 	oh = object_open(argv[3]);
 	BENCH_CHECK(op_start(oh, &ops[0], UINT64_MAX, true, NULL) == 0); /* connecting does not count */
 	printf("{\"update\": %.1f, ", rate(oh, true));
 	if (argc == 8)
 		op_nr = MAX_OF(strtoull(argv[7], NULL, 0), key_nr);
+	at_random = op_nr > key_nr;
 	printf("\"fetch\": %.1f}\n", rate(oh, false));
 	return 0;
 }
