@@ -38,6 +38,9 @@
 #define OBJ_SWEEP_EACH   64u  /**< changes of a target */
 #define OBJ_SWEEP_IDS    128u /**< more than came since the last time, so that few stay */
 
+#define OBJ_RECLAIM_SHARE  4u /**< between two tries of a change without space, reclaiming gets so many times as long as one took */
+#define OBJ_RECLAIM_NS_MAX NSEC_PER_SEC
+
 _Static_assert(OBJ_TAG_OF_TGT(0) == DSS_TAG_TGT0, "clients know where targets listen");
 
 /** The module's data for an engine. */
@@ -512,19 +515,32 @@ obj_call_look(struct obj_call *call, int (*look)(struct obj_call *call, const vo
 	return rc;
 }
 
+/** A try that began at @begun_ns found no space. Trying takes the time of the xstream that reclaims, and a change may be large. */
+static MAY_YIELD int
+space_await(struct obj_call *call, uint64_t begun_ns, uint64_t *since)
+{
+	uint64_t now_ns = plat_now_ns(), until_ns = now_ns + MIN_OF(OBJ_RECLAIM_SHARE * (now_ns - begun_ns), OBJ_RECLAIM_NS_MAX);
+	int      rc = ds_cont_reclaim(call->hdl, since);
+
+	while (rc == 0 && plat_now_ns() < until_ns && ds_cont_reclaim(call->hdl, since) == 0)
+		;
+	return rc;
+}
+
 MAY_YIELD int
 obj_call_change(struct obj_call *call, int (*change)(struct obj_call *call, const void *in))
 {
-	uint64_t since = 0;
+	uint64_t since = 0, begun_ns = call->begun_ns;
 	int      rc;
 
 	call_check(call);
 	D_ASSERT(call->access == OBJ_CHANGES && (call->member || call->dti.hlc != 0)); /* invariant 2 */
 	rc = change(call, call->in);
 	while (rc == -DER_NOSPACE) {
-		rc = ds_cont_reclaim(call->hdl, &since);
+		rc = space_await(call, begun_ns, &since);
 		if (rc != 0)
 			return rc;
+		begun_ns = plat_now_ns();
 		/* What came back was merged up to some moment since: no change may come before it. The epoch of a member is its
 		 * leader's, who may have given up meanwhile; if it is too old by now, EP_OLD tells the leader to begin anew. */
 		if (!call->member)

@@ -5,10 +5,13 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <cmocka.h>
+#include <stdatomic.h>
+#include <stdlib.h>
 #include <string.h>
 #include <daos.h>
 #include "object_calls.h"
 #include "testcluster.h"
+#include "vos/vos_dtx.h"
 
 #define BIG_BYTES (4u << 20)
 #define NR_MAX    64
@@ -161,6 +164,49 @@ test_more_than_the_log_holds(void **state)
 	assert_int_equal(daos_pool_disconnect(small_poh, NULL), 0);
 }
 
+static _Atomic uint32_t try_nr;
+
+__typeof__(vos_dtx_begin) __real_vos_dtx_begin, __wrap_vos_dtx_begin;
+
+int
+__wrap_vos_dtx_begin(struct vos_cont *cont, const struct dtx_id *id, daos_epoch_t epoch, struct vos_dtx **ret_dtx)
+{
+	try_nr++;
+	return __real_vos_dtx_begin(cont, id, epoch, ret_dtx);
+}
+
+/** Every second byte. */
+static int
+extents_put(uint32_t nr)
+{
+	daos_recx_t *recxs = calloc(nr, sizeof(*recxs));
+	daos_iod_t   iod = {.iod_type = DAOS_IOD_ARRAY, .iod_size = 1, .iod_nr = nr, .iod_recxs = recxs};
+	d_iov_t      iov;
+	int          rc;
+
+	assert_non_null(recxs);
+	for (uint32_t i = 0; i < nr; i++)
+		recxs[i] = (daos_recx_t){2 * (uint64_t)i, 1};
+	d_iov_set(&iod.iod_name, "extents", 7);
+	d_iov_set(&iov, big, nr);
+	rc = daos_obj_update(oh, DAOS_TX_NONE, 0, &iod.iod_name, 1, &iod, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, NULL);
+	free(recxs);
+	return rc;
+}
+
+/** Tried again after each of the hundreds of steps of reclaiming, it would keep the target busy for a minute. */
+static void
+a_change_that_is_long_to_try_leaves_time_for_reclaiming(void **state)
+{
+	assert_int_equal(daos_obj_punch(oh, DAOS_TX_NONE, 0, NULL), 0);
+	assert_int_equal(extents_put(100000), 0);
+	assert_int_equal(daos_obj_punch(oh, DAOS_TX_NONE, 0, NULL), 0);
+	try_nr = 0;
+	assert_int_equal(extents_put(500000), -DER_NOSPACE);
+	print_message("%u tries\n", try_nr);
+	assert_in_range(try_nr, 1, 60);
+}
+
 int
 main(void)
 {
@@ -168,6 +214,7 @@ main(void)
 		cmocka_unit_test(test_deleted_space_serves_the_next_write),
 		cmocka_unit_test(test_snapshots_are_spared),
 		cmocka_unit_test(test_more_than_the_log_holds),
+		cmocka_unit_test(a_change_that_is_long_to_try_leaves_time_for_reclaiming),
 	};
 
 	return cmocka_run_group_tests(tests, start, stop);
