@@ -75,8 +75,11 @@ serve(struct member *self, int led_nr, const char *path)
 		await(&self->asked, nr);
 		for (int i = 1; i <= led_nr; i++)
 			tell(&self[i].asked, nr);
-		if (kept_bytes > 0 && nr % LOAD_NR == 0)
-			BENCH_CHECK(pwrite(fd, buf, load_bytes, st.st_size + (off_t)((nr - LOAD_NR) * kept_bytes)) == (ssize_t)load_bytes);
+		if (kept_bytes > 0 && nr % LOAD_NR == 0) {
+			off_t place = st.st_size + (off_t)((nr - LOAD_NR) * kept_bytes);
+
+			BENCH_CHECK(pwrite(fd, buf, load_bytes, place) == (ssize_t)load_bytes);
+		}
 		BENCH_CHECK(pwrite(fd, buf, write_bytes, (off_t)(nr * write_bytes)) == (ssize_t)write_bytes && fdatasync(fd) == 0);
 		for (int i = 1; i <= led_nr; i++)
 			await(&self[i].answered, nr);

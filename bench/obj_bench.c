@@ -4,7 +4,7 @@
  *
  *     obj_bench POOL CONTAINER CLASS BYTES IN_FLIGHT NUMBER [FETCHES]
  *     obj_bench POOL CONTAINER pair BYTES 1 NUMBER      transactions that write two objects, each stored once, on two engines
- *     obj_bench POOL CONTAINER turns BYTES 1 NUMBER FETCHES     fetches of one, two and three copies in short turns; prints [1/s, ...]
+ *     obj_bench POOL CONTAINER turns BYTES 1 NUMBER FETCHES     fetches of 1, 2 and 3 copies in turns: [1/s, 1/s, 1/s]
  *
  * Prints {"update": 1/s, "fetch": 1/s}. Each update writes a key of its own, each fetch reads one of those: each
  * once, or with FETCHES so many that are chosen at random.

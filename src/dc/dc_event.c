@@ -15,10 +15,8 @@
  * An event that was finished may be used again, as one without parent on the same queue: programs
  * do.
  */
-#define D_LOGFAC LOG_FAC_CLIENT
 #include <stdlib.h>
 #include "base/errno_map.h"
-#include "base/log.h"
 #include "dc/dc_internal.h"
 
 static int event_init_alone(struct dc_evx *evx, daos_handle_t eqh);

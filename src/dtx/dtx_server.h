@@ -123,8 +123,8 @@ void dtx_lead_send(struct dtx_lead *lead, const struct dtx_request_ops *ops, voi
 /**
  * @param rc   0: it is prepared here | what went wrong before
  * @param csum of the values as they came here
- * Returns when it is committed, or gone everywhere. Errors: STALE another target leads by now and settles it | AGAIN, SHUTDOWN it is
- * left to settling here; if ops->stored() was called, that commits it.
+ * Returns when it is committed, or gone everywhere. Errors: STALE another target leads by now and settles it |
+ * AGAIN, SHUTDOWN it is left to settling here; if ops->stored() was called, that commits it.
  */
 MAY_YIELD int dtx_lead_end(struct dtx_lead *lead, int rc, uint32_t csum) MUST_CHECK;
 

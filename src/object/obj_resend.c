@@ -5,13 +5,11 @@
  * belongs to one ULT, which ends it. 4. Clients are on by_use, client_nr <= client_max; what one has settled
  * never falls.
  */
-#define D_LOGFAC LOG_FAC_OBJECT
 #include "object/obj_resend.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <daos_errno.h>
-#include "base/log.h"
 
 struct obj_resend_ent {
 	struct d_hash_node node;

@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Attribute calls of pools; and what attribute and property calls of pools and containers share. */
-#define D_LOGFAC LOG_FAC_POOL
 #include <stdlib.h>
 #include <daos_errno.h>
-#include "base/log.h"
 #include "base/prop_table.h"
 #include "dc/dc_call.h"
 #include "pool/pool_client_int.h"

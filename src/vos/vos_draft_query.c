@@ -16,7 +16,13 @@ struct query {
 /** Does the key that q->param names have it? NONEXIST */
 typedef MAY_YIELD int (*try_fn_t)(struct query *q);
 
-/** The next key of the draft further in than those before; *@at counts them. NULL: there is none. */
+static bool
+is_further_out(const struct query *q, uint64_t a, uint64_t b)
+{
+	return q->param.reverse ? a > b : a < b;
+}
+
+/** The key of the draft that has @at others further out. NULL: there is none. */
 static const struct draft_key *
 drafted_next(const struct query *q, const struct draft_key *above, uint32_t at)
 {
@@ -36,7 +42,7 @@ keys_try(struct query *q, const struct draft_key *above, const daos_key_t *dkey,
 	key->iov_len = sizeof(stored);
 	for (uint32_t nr = 1; stored_rc == 0 || stored_rc == -DER_NONEXIST; nr++) {
 		const struct draft_key *own = drafted_next(q, above, at);
-		bool                    is_own = own != NULL && (stored_rc != 0 || (p->reverse ? own->probe.ord >= stored : own->probe.ord <= stored));
+		bool                    is_own = own != NULL && (stored_rc != 0 || !is_further_out(q, stored, own->probe.ord));
 		uint64_t                tried = is_own ? own->probe.ord : stored;
 		int                     rc;
 

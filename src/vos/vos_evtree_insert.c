@@ -1,11 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Writing into the extent tree: cutting what is overwritten, placing what comes late. Theory:
  * vos_evtree.c. */
-#define D_LOGFAC LOG_FAC_VOS
-
 #include <stdlib.h>
 #include <string.h>
-#include "base/log.h"
 #include "vos/vos_evtree_int.h"
 #include "vos/vos_parcel.h"
 
