@@ -466,7 +466,6 @@ commit(struct dtx_lead *lead)
 	} while ((rc == -DER_NOSPACE || rc == -DER_NOMEM) && !lead->tgt->stopping);
 	if (rc != 0)
 		return -DER_AGAIN;
-	dtx_mark_changed(lead->tgt, &lead->att); /* the first transaction may have come meanwhile */
 	lead->told = dtx_tell_committed(lead->tgt, &lead->group, &ref, needs_of(lead));
 	return 0;
 }

@@ -167,7 +167,7 @@ dtx_lease(struct ds_pool_child *child, daos_unit_oid_t oid, uint32_t version)
 {
 	struct dtx_tgt  *tgt = child->spc_dtx;
 	struct dtx_group group;
-	uint64_t         now_ns = plat_boot_ns();
+	uint64_t         now_ns = plat_boot_ns(); /* the state was looked at before: a lease need not last longer */
 	int              rc = dtx_group_find(child, oid.id_pub, oid.id_shard, &group);
 
 	if (D_PLANTED(D_PLANTED_NO_LEASE))
@@ -179,7 +179,7 @@ dtx_lease(struct ds_pool_child *child, daos_unit_oid_t oid, uint32_t version)
 
 		if (peer == NULL)
 			return -DER_NOMEM;
-		if (is_fresh(peer, group.version, now_ns)) /* it counts when the state was looked at: before */
+		if (is_fresh(peer, group.version, now_ns))
 			continue;
 		rc = dtx_call(tgt, &peer->who, DTX_PING, NULL, 0, NULL);
 		if (rc == -DER_STALE || child->spc_pool->sp_map_version != group.version)

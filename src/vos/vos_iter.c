@@ -71,8 +71,9 @@ keys_slice(struct vos_iter *it, struct vos_btree_df *df, enum vos_key_kind kind,
 	}
 	if (last != NULL) {
 		const struct vos_key_df *key = vos_key_of(it->pool, last);
+		struct vos_key_probe     probe = {.ord = last->ord, .buf = vos_key_bytes(key), .bytes = key->key_bytes};
 
-		vos_anchor_set_key(it->anchor, &(struct vos_key_probe){.ord = last->ord, .buf = vos_key_bytes(key), .bytes = key->key_bytes});
+		vos_anchor_set_key(it->anchor, &probe);
 	}
 	if (ent == NULL && rc == 0)
 		anchor_set_eof(it->anchor);
