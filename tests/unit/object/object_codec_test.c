@@ -84,6 +84,7 @@ random_hdr(struct obj_hdr *h)
 	fill_random(h, sizeof(*h));
 	h->flags &= OBJ_RF_MASK;
 	h->conds &= DAOS_COND_MASK;
+	memset(&h->draft, 0, sizeof(h->draft));
 }
 
 static void
