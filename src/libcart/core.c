@@ -6,7 +6,6 @@
 #include <string.h>
 #include <unistd.h>
 #include "base/hlc.h"
-#include "cart/crt_internal.h"
 #include "libcart/core_proto.h"
 #include "platform/platform.h"
 

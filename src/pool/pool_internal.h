@@ -10,6 +10,10 @@
 #include "pool/pool_rules.h"
 #include "pool/pool_svc.h"
 
+struct pool_destroyed {
+	uuid_t   uuid;
+	uint64_t sent; /**< the HLC of the request */
+};
 /** The module's data for an engine. */
 struct pool_module {
 	pthread_mutex_t                lock;  /**< pools, and map, ranks of each; held briefly, never over a yield */
@@ -24,6 +28,11 @@ struct pool_module {
 	struct ult_eventual            heal_stop;        /**< set with heal_stopping: for who pauses */
 	struct ult_eventual            heal_over;        /**< set when the last has ended after that */
 	struct ult_timer               sampler;          /**< on xstream 0 (pool_metrics.h) */
+
+	/* pool_tgt_make.c */
+	struct ult_mutex      making[16];    /**< by UUID; taken before start_stop */
+	struct pool_destroyed destroyed[64]; /**< the last ones, a ring */
+	uint64_t              destroyed_nr;
 
 	const struct ds_pool_obj_ops *_Atomic obj_ops; /**< NULL: the object module is not loaded */
 };
@@ -63,13 +72,6 @@ extern struct dss_module_key pool_module_key;
 MAY_YIELD int  pool_start(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr) MUST_CHECK;
 MAY_YIELD void pool_stop(struct engine *eng, const uuid_t uuid);
 MAY_YIELD void pool_stop_all(struct engine *eng);
-/** Make the shards and open them; all or nothing. */
-MAY_YIELD int  pool_tgts_create(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr, const struct vos_pool_size *size) MUST_CHECK;
-/** vos_pool_create() on the calling target, on the devices that dss_stores_choose() gave it. */
-MAY_YIELD int  pool_shard_create(const struct vos_store *on, const uuid_t uuid, const struct vos_pool_size *size) MUST_CHECK;
-MAY_YIELD int  pool_tgts_destroy(struct engine *eng, const uuid_t uuid) MUST_CHECK;
-/** Of BIO_TGT_SYS: the pool's shards are being made; or they were when the engine ended, and are to be destroyed. */
-#define POOL_MAKING_ROLE BIO_ROLE_DATA
 /** Four numbers a target: see POOL_QUERY_TGTS. @ret_v is free()d. Their pool_scrub_counts() are added to @scrub, unless NULL. */
 MAY_YIELD int  pool_tgts_space(struct engine *eng, const uuid_t uuid, uint64_t **ret_v, uint32_t *ret_nr, uint64_t *scrub) MUST_CHECK;
 /** Act upon what of the properties concerns targets. */
@@ -92,6 +94,17 @@ MAY_YIELD void pool_tgt_heal_handler(crt_rpc_t *rpc);
 MAY_YIELD void pool_heal_stop(struct pool_module *pm);
 /** A ULT that was counted in heal_nr ends. */
 void pool_heal_left(struct pool_module *pm);
+
+/* pool_tgt_make.c */
+/** Make the shards and open them; all or nothing. @sent: the HLC of the request. CANCELED: one sent later has destroyed them */
+MAY_YIELD int pool_tgts_create(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr, const struct vos_pool_size *size,
+			       uint64_t sent) MUST_CHECK;
+/** vos_pool_create() on the calling target, on the devices that dss_stores_choose() gave it. */
+MAY_YIELD int pool_shard_create(const struct vos_store *on, const uuid_t uuid, const struct vos_pool_size *size) MUST_CHECK;
+/** @sent: 0 if there is no request */
+MAY_YIELD int pool_tgts_destroy(struct engine *eng, const uuid_t uuid, uint64_t sent) MUST_CHECK;
+/** Of BIO_TGT_SYS: the pool's shards are being made; or they were when the engine ended, and are to be destroyed. */
+#define POOL_MAKING_ROLE BIO_ROLE_DATA
 
 /* pool_tgt_disk.c */
 /** A device of this engine is faulty: its pools go on without it, where they can. Any xstream. */

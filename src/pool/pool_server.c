@@ -79,6 +79,8 @@ pool_init(struct engine *eng)
 	pthread_mutex_init(&pm->lock, NULL);
 	d_list_init(&pm->pools);
 	ult_mutex_init(&pm->start_stop);
+	for (size_t i = 0; i < ARRAY_NR(pm->making); i++)
+		ult_mutex_init(&pm->making[i]);
 	ult_eventual_init(&pm->heal_stop);
 	ult_eventual_init(&pm->heal_over);
 	pm->rebuild_after_ns = rebuild_after_ns();
@@ -199,7 +201,7 @@ unmake_unfinished(struct engine *eng)
 	for (uint32_t i = 0; i < found.nr && rc == 0; i++) {
 		D_NOTE("pool " DF_UUID ": the engine ended while its shards were being made; what there is of them is removed",
 		       DP_UUID(found.v[i]));
-		rc = pool_tgts_destroy(eng, found.v[i]);
+		rc = pool_tgts_destroy(eng, found.v[i], 0);
 	}
 	free(found.v);
 	return rc;

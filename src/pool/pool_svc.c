@@ -308,11 +308,16 @@ create_first(const struct pool_svc_create_in *in)
 {
 	struct pool_create_arg arg = {.ranks = in->ranks, .nodes = in->nodes.nr > 0 ? in->nodes.v : NULL, .tgts_per_rank = in->tgts_per_rank};
 	daos_prop_t           *prop = NULL;
+	struct ds_pool        *pool;
 	int                    rc;
 
 	if (in->ranks == NULL || in->ranks->rl_nr == 0 || in->tgts_per_rank == 0 ||
 	    (in->nodes.nr != 0 && in->nodes.nr != in->ranks->rl_nr) || (in->groups.nr != 0 && in->groups.nr != in->ranks->rl_nr))
 		return -DER_INVAL;
+	pool = ds_pool_lookup(dss_engine(), in->pool.b);
+	if (pool == NULL) /* this comes late, and the creation was undone */
+		return pool_module_of(dss_engine())->set_up ? -DER_NONEXIST : -DER_AGAIN;
+	ds_pool_put(pool);
 	arg.groups = in->groups.nr > 0 ? in->groups.v : NULL;
 	rc = prop_list_decode(in->props.iov_buf, in->props.iov_len, &prop);
 	if (rc == 0) {

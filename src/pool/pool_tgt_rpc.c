@@ -30,7 +30,7 @@ pool_tgt_create_handler(crt_rpc_t *rpc)
 		size = (struct vos_pool_size){.meta_bytes = in->meta_bytes / in->tgt_nr,
 					      .data_bytes = in->data_bytes / in->tgt_nr,
 					      .csums = true};
-		rc = pool_tgts_create(dss_engine(), in->pool.b, in->tgt_nr, &size);
+		rc = pool_tgts_create(dss_engine(), in->pool.b, in->tgt_nr, &size, crt_req_hlc(rpc));
 	}
 	if (rc != 0)
 		D_ERROR("pool " DF_UUID ": %u targets with %lu bytes for metadata and %lu for data cannot be made here: "
@@ -46,7 +46,7 @@ pool_tgt_destroy_handler(crt_rpc_t *rpc)
 	struct pool_tgt_destroy_in  *in = rpc->cr_input;
 	struct pool_tgt_destroy_out *out = rpc->cr_output;
 
-	out->rc = from_client(rpc) ? -DER_NO_PERM : pool_tgts_destroy(dss_engine(), in->pool.b);
+	out->rc = from_client(rpc) ? -DER_NO_PERM : pool_tgts_destroy(dss_engine(), in->pool.b, crt_req_hlc(rpc));
 	/* The service may have made a replica here after it was asked to end; where no targets are, it makes none. */
 	if (out->rc == 0)
 		out->rc = rsvc_stop(dss_engine(), RSVC_CLASS_POOL, in->pool.b, true);

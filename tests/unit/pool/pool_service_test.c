@@ -545,6 +545,16 @@ free_space(struct fixture *f, uint64_t *ret_meta, uint64_t *ret_data)
 }
 
 static void
+assert_space_is(struct fixture *f, const uint64_t *before)
+{
+	uint64_t after[2];
+
+	free_space(f, &after[0], &after[1]);
+	assert_int_equal(before[0], after[0]);
+	assert_int_equal(before[1], after[1]);
+}
+
+static void
 create_without_room_leaves_nothing(void **state)
 {
 	struct fixture   *f = *state;
@@ -552,22 +562,21 @@ create_without_room_leaves_nothing(void **state)
 	d_rank_list_t     ranks = {.rl_ranks = &zero, .rl_nr = 1};
 	struct create_job job = {.req = {.ranks = &ranks, .svc_ranks = &ranks, .tgts_per_rank = 2,
 					 .meta_bytes = 64ull << 20, .data_bytes = 1ull << 40}};
-	uint64_t          before[2], after[2];
+	uint64_t          before[2];
 
 	plat_uuid_generate(job.req.uuid);
 	free_space(f, &before[0], &before[1]);
 	assert_int_equal(on_engine(f, create_ult, &job), -DER_NOSPACE);
 	assert_true(strlen(job.req.message) > 0);
-	free_space(f, &after[0], &after[1]);
-	assert_int_equal(before[0], after[0]);
-	assert_int_equal(before[1], after[1]);
+	assert_space_is(f, before);
 	assert_null(ds_pool_lookup(tc_engine(f->tc, 0), job.req.uuid));
 }
 
 struct race {
-	uuid_t uuid;
-	bool   begun;
-	int    rc;
+	uuid_t   uuid;
+	uint64_t sent;
+	bool     begun;
+	int      rc;
 };
 
 static MAY_YIELD void
@@ -577,7 +586,7 @@ make_shards(void *arg)
 	struct race         *race = arg;
 
 	race->begun = true;
-	race->rc = pool_tgts_create(dss_engine(), race->uuid, 2, &size);
+	race->rc = pool_tgts_create(dss_engine(), race->uuid, 2, &size, race->sent);
 }
 
 /** A creation is under way when all pools are stopped. */
@@ -607,6 +616,95 @@ no_pool_starts_after_the_last_stop(void **state)
 	assert_int_equal(on_engine(f, race_ult, &race), -DER_SHUTDOWN);
 	assert_true(race.rc == 0 || race.rc == -DER_SHUTDOWN);
 	assert_null(ds_pool_lookup(tc_engine(f->tc, 0), race.uuid));
+}
+
+static MAY_YIELD int
+make_ult(void *arg)
+{
+	make_shards(arg);
+	return ((struct race *)arg)->rc;
+}
+
+static MAY_YIELD int
+unmake_ult(void *arg)
+{
+	struct race *race = arg;
+
+	return pool_tgts_destroy(dss_engine(), race->uuid, race->sent);
+}
+
+static MAY_YIELD int
+make_and_unmake_ult(void *arg)
+{
+	struct race *race = arg;
+	struct ult  *ult;
+	int          rc = ult_create(NULL, ULT_POOL_GENERIC, make_shards, race, 0, &ult);
+
+	if (rc != 0)
+		return rc;
+	while (!race->begun)
+		ult_yield();
+	rc = unmake_ult(race);
+	ult_join(ult);
+	return rc;
+}
+
+/** Seed 500036. */
+static void
+destroy_waits_for_a_creation_under_way(void **state)
+{
+	struct fixture *f = *state;
+	struct race     race;
+	uint64_t        before[2];
+
+	free_space(f, &before[0], &before[1]);
+	for (int i = 0; i < 10; i++) {
+		race = (struct race){0};
+		plat_uuid_generate(race.uuid);
+		assert_int_equal(on_engine(f, make_and_unmake_ult, &race), 0);
+		assert_int_equal(race.rc, 0);
+		assert_null(ds_pool_lookup(tc_engine(f->tc, 0), race.uuid));
+		assert_space_is(f, before);
+	}
+}
+
+static MAY_YIELD int
+first_replica_ult(void *arg)
+{
+	d_rank_t                  zero = 0;
+	d_rank_list_t             ranks = {.rl_ranks = &zero, .rl_nr = 1};
+	crt_endpoint_t            ep = {.ep_rank = 0, .ep_tag = DSS_TAG_SYS};
+	struct pool_svc_create_in in = {.svc_ranks = &ranks, .ranks = &ranks, .tgts_per_rank = 2, .bytes = POOL_SVC_BYTES};
+	crt_rpc_t                *rpc;
+	int                       rc = crt_req_create(dss_self()->dx_ctx, &ep, POOL_OPC(POOL_SVC_CREATE), &rpc);
+
+	if (rc != 0)
+		return rc;
+	uuid_copy(in.pool.b, ((struct race *)arg)->uuid);
+	*(struct pool_svc_create_in *)rpc->cr_input = in;
+	rc = dss_rpc_send(rpc);
+	if (rc == 0)
+		rc = ((struct pool_svc_create_out *)rpc->cr_output)->rc;
+	crt_req_decref(rpc);
+	return rc;
+}
+
+static void
+creation_that_was_overtaken_makes_nothing(void **state)
+{
+	struct fixture *f = *state;
+	struct race     race = {.sent = 20};
+	uint64_t        before[2];
+
+	plat_uuid_generate(race.uuid);
+	free_space(f, &before[0], &before[1]);
+	assert_int_equal(on_engine(f, unmake_ult, &race), 0);
+	race.sent = 19;
+	assert_int_equal(on_engine(f, make_ult, &race), -DER_CANCELED);
+	assert_int_equal(on_engine(f, first_replica_ult, &race), -DER_NONEXIST);
+	assert_space_is(f, before);
+	race.sent = 21; /* the UUID is used again */
+	assert_int_equal(on_engine(f, make_ult, &race), 0);
 }
 
 static void
@@ -721,29 +819,32 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    ONE(connect_by_label_and_uuid),
-	    ONE(connect_refuses_wrong_names),
-	    ONE(connect_exclusively),
-	    ONE(disconnect_twice),
-	    ONE(handle_survives_restart),
-	    ONE(query_tells_space_and_targets),
-	    ONE(connect_fills_info),
-	    ONE(query_has_all_properties),
-	    ONE(query_single_property),
-	    ONE(attributes),
-	    ONE(attributes_need_permission),
-	    ONE(drpc_malformed_is_refused),
-	    ONE(drpc_query),
-	    ONE(drpc_query_targets),
-	    ONE(drpc_properties),
-	    ONE(acl_takes_and_gives_permission),
-	    ONE(evict_closes_handles),
-	    ONE(create_without_room_leaves_nothing), ONE(no_pool_starts_after_the_last_stop),
-	    ONE(create_checks_its_request),
-	    ONE(destroy_refuses_what_is_in_use),
-	    THREE(three_engines_are_one_pool),
-	    THREE(three_engines_one_away),
-	    THREE(three_engines_all_restart),
+		ONE(connect_by_label_and_uuid),
+		ONE(connect_refuses_wrong_names),
+		ONE(connect_exclusively),
+		ONE(disconnect_twice),
+		ONE(handle_survives_restart),
+		ONE(query_tells_space_and_targets),
+		ONE(connect_fills_info),
+		ONE(query_has_all_properties),
+		ONE(query_single_property),
+		ONE(attributes),
+		ONE(attributes_need_permission),
+		ONE(drpc_malformed_is_refused),
+		ONE(drpc_query),
+		ONE(drpc_query_targets),
+		ONE(drpc_properties),
+		ONE(acl_takes_and_gives_permission),
+		ONE(evict_closes_handles),
+		ONE(create_without_room_leaves_nothing),
+		ONE(no_pool_starts_after_the_last_stop),
+		ONE(destroy_waits_for_a_creation_under_way),
+		ONE(creation_that_was_overtaken_makes_nothing),
+		ONE(create_checks_its_request),
+		ONE(destroy_refuses_what_is_in_use),
+		THREE(three_engines_are_one_pool),
+		THREE(three_engines_one_away),
+		THREE(three_engines_all_restart),
 	};
 
 	return cmocka_run_group_tests_name("pool service", tests, NULL, NULL);

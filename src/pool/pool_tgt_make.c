@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * Making and unmaking the shards of a pool on an engine; on xstream 0.
+ *
+ * Whoever asked for shards may be gone, and another has asked to destroy what there is. An engine that stood still meanwhile
+ * gets both requests at once, in any order. Nobody will ask a second time, so:
+ *  1. Shards of one pool are made and unmade in turns.
+ *  2. A request to make them that was sent before one to destroy them is refused. A later one may use the UUID again.
+ */
+#define D_LOGFAC LOG_FAC_POOL
+#include <daos_errno.h>
+#include "base/log.h"
+#include "pool/pool_internal.h"
+
+MAY_YIELD int
+pool_shard_create(const struct vos_store *on, const uuid_t pool, const struct vos_pool_size *size)
+{
+	struct vos_store *own = &dss_self()->dx_store, store = *own;
+
+	if (own->wal == NULL) /* volatile: the store itself keeps it */
+		return vos_pool_create(own, pool, size);
+	store.wal = on->wal;
+	store.meta = on->meta;
+	store.data = on->data;
+	return vos_pool_create(&store, pool, size);
+}
+
+struct tgts_make {
+	const unsigned char        *uuid;
+	uint32_t                    tgt_nr;
+	const struct vos_pool_size *size;
+	struct vos_store           *stores; /* [tgt_nr] the devices that were chosen */
+	bool                       *made; /* [targets of the engine] by this call */
+};
+
+MAY_YIELD static int
+make_on(void *arg, uint32_t tgt)
+{
+	struct tgts_make *make = arg;
+	int               rc;
+
+	if (tgt >= make->tgt_nr)
+		return 0;
+	rc = pool_shard_create(&make->stores[tgt], make->uuid, make->size);
+	make->made[tgt] = rc == 0;
+	return rc;
+}
+
+MAY_YIELD static int
+unmake_on(void *arg, uint32_t tgt)
+{
+	struct tgts_make *make = arg;
+	int               rc;
+
+	if (make->made != NULL && !make->made[tgt])
+		return 0;
+	rc = vos_pool_destroy(&dss_self()->dx_store, make->uuid);
+	return rc == -DER_NONEXIST ? 0 : rc;
+}
+
+/**
+ * While shards are being made a small blob says so. Should the engine end meanwhile, its next start takes away what there is:
+ * later nobody could tell pieces that never were whole from damaged shards.
+ */
+struct mark {
+	struct bio_dev    *dev;
+	struct bio_blob_id id;
+	bool               set;
+};
+
+static int
+mark_blocking(void *arg)
+{
+	struct mark *mark = arg;
+
+	return mark->set ? bio_blob_create(mark->dev, &mark->id, BIO_CLUSTER_BYTES) : bio_blob_destroy(mark->dev, &mark->id);
+}
+
+MAY_YIELD static int
+mark_set(const uuid_t uuid, bool set)
+{
+	struct mark mark = {.id = {.tgt = BIO_TGT_SYS, .role = POOL_MAKING_ROLE}, .set = set};
+	int         rc;
+
+	D_ASSERT_SYS_XS();
+	uuid_copy(mark.id.pool, uuid);
+	mark.dev = set ? dss_self()->dx_store.meta : vos_store_dev(&dss_self()->dx_store, &mark.id);
+	if (mark.dev == NULL)
+		return 0;
+	rc = ult_offload(mark_blocking, &mark);
+	return rc == (set ? -DER_NOSPACE : -DER_NONEXIST) ? 0 : rc; /* the last room is for the pool */
+}
+
+static void
+make_fini(struct tgts_make *make)
+{
+	free(make->made);
+	free(make->stores);
+}
+
+static int
+make_init(struct engine *eng, struct tgts_make *make)
+{
+	struct vos_pool_size space;
+
+	make->made = calloc(dss_tgt_nr(eng), sizeof(*make->made));
+	make->stores = calloc(make->tgt_nr, sizeof(*make->stores));
+	vos_pool_space(make->size, &space);
+	return make->made == NULL || make->stores == NULL ? -DER_NOMEM
+							  : dss_stores_choose(eng, make->tgt_nr, NULL, &space, make->stores);
+}
+
+MAY_YIELD static int
+make_all(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr, const struct vos_pool_size *size)
+{
+	struct tgts_make make = {.uuid = uuid, .tgt_nr = tgt_nr, .size = size};
+	int              rc, undo;
+
+	if (tgt_nr == 0 || tgt_nr > dss_tgt_nr(eng))
+		return -DER_INVAL;
+	rc = make_init(eng, &make);
+	if (rc == 0)
+		rc = mark_set(uuid, true);
+	if (rc != 0) {
+		make_fini(&make);
+		return rc;
+	}
+	rc = dss_tgt_collective(eng, make_on, &make);
+	if (rc == 0)
+		rc = mark_set(uuid, false);
+	if (rc == 0)
+		rc = pool_start(eng, uuid, tgt_nr);
+	if (rc != 0) {
+		undo = dss_tgt_collective(eng, unmake_on, &make);
+		if (undo == 0)
+			undo = mark_set(uuid, false);
+		if (undo != 0)
+			D_ERROR("pool " DF_UUID ": shards of a failed creation remain: " DF_RC ". Destroy the pool.",
+				DP_UUID(uuid), DP_RC(undo));
+	}
+	make_fini(&make);
+	return rc;
+}
+
+static struct ult_mutex *
+turn_of(struct pool_module *pm, const uuid_t uuid)
+{
+	return &pm->making[uuid[0] % ARRAY_NR(pm->making)];
+}
+
+static bool
+destroyed_since(const struct pool_module *pm, const uuid_t uuid, uint64_t hlc)
+{
+	for (size_t i = 0; i < ARRAY_NR(pm->destroyed); i++)
+		if (pm->destroyed[i].sent > hlc && uuid_compare(pm->destroyed[i].uuid, uuid) == 0)
+			return true;
+	return false;
+}
+
+MAY_YIELD int
+pool_tgts_create(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr, const struct vos_pool_size *size, uint64_t sent)
+{
+	struct pool_module *pm = pool_module_of(eng);
+	int                 rc;
+
+	D_ASSERT_SYS_XS();
+	ult_mutex_lock(turn_of(pm, uuid));
+	rc = destroyed_since(pm, uuid, sent) ? -DER_CANCELED : make_all(eng, uuid, tgt_nr, size);
+	ult_mutex_unlock(turn_of(pm, uuid));
+	return rc;
+}
+
+MAY_YIELD int
+pool_tgts_destroy(struct engine *eng, const uuid_t uuid, uint64_t sent)
+{
+	struct pool_module    *pm = pool_module_of(eng);
+	struct pool_destroyed *note = &pm->destroyed[pm->destroyed_nr++ % ARRAY_NR(pm->destroyed)];
+	struct tgts_make       make = {.uuid = uuid};
+	int                    rc;
+
+	D_ASSERT_SYS_XS();
+	uuid_copy(note->uuid, uuid);
+	note->sent = sent;
+	ult_mutex_lock(turn_of(pm, uuid));
+	pool_stop(eng, uuid);
+	rc = dss_tgt_collective(eng, unmake_on, &make);
+	if (rc == 0)
+		rc = mark_set(uuid, false);
+	ult_mutex_unlock(turn_of(pm, uuid));
+	return rc;
+}
