@@ -30,7 +30,7 @@ struct tgts_make {
 	uint32_t                    tgt_nr;
 	const struct vos_pool_size *size;
 	struct vos_store           *stores; /* [tgt_nr] the devices that were chosen */
-	bool                       *made; /* [targets of the engine] by this call */
+	bool                       *made;   /* [targets of the engine] by this call */
 };
 
 MAY_YIELD static int
