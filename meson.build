@@ -43,7 +43,9 @@ gnutls_dep = dependency('gnutls', required: has_server)
 cyaml_dep = [dependency('libcyaml'), dependency('yaml-0.1')]
 fuse_dep = dependency('fuse3')
 xxhash_dep = dependency('libxxhash')
-cmocka_dep = dependency('cmocka', required: has_tests or get_option('sim'))
+# Tests are most of the lines to compile, and little of the time to run, so they are compiled with less optimization.
+cmocka_dep = declare_dependency(dependencies: dependency('cmocka', required: has_tests or get_option('sim')),
+  compile_args: get_option('sim') ? [] : ['-O0', '-g1'])
 boost_context_dep = cc.find_library('boost_context')
 
 # Layers, lowest first: a folder may use only what stands before it (scripts/check-layers).

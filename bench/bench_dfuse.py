@@ -22,7 +22,6 @@ import cluster
 from others import Gluster
 
 cluster.isolate()
-cluster.leases = True
 FILES = 2000
 LEASE_ENDS_S = 4
 PARTS = os.environ.get('PARTS', 'data,names,tree,pil4dfs,gluster,bound').split(',')

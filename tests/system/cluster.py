@@ -1,57 +1,47 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-"""Real processes for system tests: servers, agent, mounts, in a network, mount and process namespace of their own, so
-that ports are free, nothing outlives the test, and nothing of the machine is touched. A test script does
+"""A system of real processes (servers, an agent and mounts) for system tests and benchmarks.
 
-    import cluster
-    cluster.isolate()                 # runs the script again inside the namespaces
-    @cluster.test
-    def name(): ...
-    cluster.main()
-
-and prints `ok NAME` or `not ok NAME: why` for each test."""
-import contextlib, fcntl, json, os, pathlib, shutil, signal, subprocess, sys, tempfile, threading, time, traceback, typing
+The processes run in network, mount and process namespaces of their own. All ports are therefore free, and nothing outlives a test.
+conftest.py enters the namespaces for tests. Any other program calls isolate() first."""
+import contextlib, fcntl, functools, json, os, pathlib, re, shutil, signal, subprocess, sys, tempfile, threading, time, typing
 
 top = pathlib.Path(__file__).resolve().parent.parent.parent
 build = pathlib.Path(os.environ.get('BUILD', top / 'build'))
 bindir = build / 'bin'
-tests = []
-# Most tests count on a file being stored when its call has returned. Those of the mount itself set this, and get its default.
-leases = os.environ.get('LEASES') == 'Y'
 URING_SWITCH = '/sys/module/fuse/parameters/enable_uring'
+shared_clusters = {}
 
 
-def isolate(user=False):
-    """Run this script again in namespaces of its own. With user=True as an ordinary user of a user namespace."""
+def isolate():
+    """Runs this program again in namespaces of its own. An ordinary user becomes root of a user namespace."""
     if os.environ.get('CLUSTER_ISOLATED'):
         subprocess.run(['ip', 'link', 'set', 'lo', 'up'], check=True)
         return
     cmd = ['unshare', '--net', '--mount', '--pid', '--ipc', '--fork', '--kill-child', '--mount-proc']
-    if user or os.geteuid() != 0:
+    if os.geteuid() != 0:
         cmd += ['--user', '--map-root-user']
     os.environ['CLUSTER_ISOLATED'] = '1'
-    os.execvp('unshare', cmd + [sys.executable] + sys.argv)
+    os.execvp('unshare', cmd + [sys.executable] + sys.orig_argv[1:])
 
 
-def test(fn):
-    tests.append(fn)
-    return fn
+def shared(start):
+    """Decorates a function that starts a cluster, so that the tests of a file share that cluster.
+    The shared cluster ends with the file. It ends earlier if a test creates another cluster, because both use the same ports."""
+    @functools.wraps(start)
+    def running():
+        if start not in shared_clusters:
+            shared_clusters[start] = start()
+        return shared_clusters[start]
+    return running
 
 
-def main():
-    bad = 0
-    chosen = sys.argv[1:]
-    for fn in tests:
-        if chosen and fn.__name__ not in chosen:
-            continue
-        begin = time.monotonic()
-        try:
-            fn()
-            print(f'ok {fn.__name__}', flush=True)
-        except Exception as e:
-            bad += 1
-            traceback.print_exc(file=sys.stdout)
-            print(f'not ok {fn.__name__}: {str(e)[-1200:]!r} after {time.monotonic() - begin:.1f} s', flush=True)
-    sys.exit(bad > 0)
+def end_shared():
+    while shared_clusters:
+        shared_clusters.popitem()[1].close()
+
+
+def kernel_version():
+    return tuple(int(n) for n in re.findall(r'\d+', os.uname().release)[:2])
 
 
 def wait_until(what, condition, limit=60):
@@ -125,6 +115,7 @@ class Cluster:
     `fabric` is its fabric_security; CLUSTER_FABRIC sets it for any test."""
 
     def __init__(self, engines=1, targets=2, disk='1GiB', secure=False, ram=None, providers=('ofi+tcp',), fabric=None, helpers=0):
+        end_shared()
         self.fabric = fabric or os.environ.get('CLUSTER_FABRIC')
         secure = secure or bool(self.fabric)
         self.dir = pathlib.Path(tempfile.mkdtemp(prefix='daos-test-'))
@@ -329,7 +320,7 @@ engines:
         mnt = self.dir / name
         mnt.mkdir(exist_ok=True)
         with kernel_offers_io_uring(io_uring):
-            self.run('dfuse', '-m', mnt, '--pool', pool, '--container', cont, *more, *([] if leases else ['-o', 'dirsync']), check=True, env=env)
+            self.run('dfuse', '-m', mnt, '--pool', pool, '--container', cont, *more, check=True, env=env)
             self.mounts.append(mnt)
             if io_uring is not None:
                 with contextlib.suppress(OSError):  # answered once the session has begun

@@ -1,12 +1,9 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """`daos_server start --auto`: a system from nothing, in a folder, a file or a disk, which an ordinary user may start, too."""
 import pathlib, socket, subprocess
 
 import cluster
 from cluster import wait_until
-
-cluster.isolate()
 
 
 class Auto(cluster.Cluster):
@@ -44,8 +41,7 @@ class Auto(cluster.Cluster):
         self.stop('agent')
 
 
-@cluster.test
-def in_a_folder():
+def test_in_a_folder():
     with Auto() as c:
         c.start_auto('--size', '1GB')
         c.use()
@@ -57,8 +53,7 @@ def in_a_folder():
         assert 'tank' in pools.out, pools
 
 
-@cluster.test
-def in_a_file():
+def test_in_a_file():
     with Auto() as c:
         image = c.dir / 'disk.img'
         image.write_bytes(b'my thesis')
@@ -75,8 +70,7 @@ def in_a_file():
         c.start_auto('--storage', image)
 
 
-@cluster.test
-def a_unit_has_started_when_pools_can_be_made():
+def test_a_unit_has_started_when_pools_can_be_made():
     with Auto() as c, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notify:
         notify.bind(str(c.dir / 'notify'))
         notify.settimeout(90)
@@ -92,8 +86,7 @@ def a_unit_has_started_when_pools_can_be_made():
         c.stop('server0', limit=20)
 
 
-@cluster.test
-def what_is_there_stays():
+def test_what_is_there_stays():
     with Auto() as c:
         c.home.mkdir()
         c.refused('no size such as', '--size', 'much')
@@ -114,8 +107,7 @@ def embedded_example(c: Auto, *libraries: str) -> pathlib.Path:
     return c.dir / 'embedded'
 
 
-@cluster.test
-def the_folder_of_an_embedded_system() -> None:
+def test_the_folder_of_an_embedded_system() -> None:
     """Program and server have it by turns, and each finds what the other did."""
     with Auto() as c:
         program, folder = embedded_example(c, 'embed/libdaos_embed.so'), c.dir / 'store'
@@ -138,12 +130,8 @@ def the_folder_of_an_embedded_system() -> None:
         assert c.run(program, folder, check=True).out == 'run 3\n'
 
 
-@cluster.test
-def an_embedded_program_that_has_both_libraries() -> None:
+def test_an_embedded_program_that_has_both_libraries() -> None:
     with Auto() as c:
         r = c.run(embedded_example(c, 'dfs/libdaos.so', 'embed/libdaos_embed.so'), c.dir / 'store', env={'D_LOG_FILE': ''})
         assert r.rc == 1 and '-ldaos_embed in place of -ldaos' in r.err, r
         assert c.run(embedded_example(c, 'embed/libdaos_embed.so', 'dfs/libdaos.so'), c.dir / 'store', check=True).out == 'run 1\n'
-
-
-cluster.main()

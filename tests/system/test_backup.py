@@ -1,14 +1,11 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """daos container backup and restore: a container is backed up twice, destroyed and restored, to and from folders and S3; what is damaged."""
 import hashlib, os, pathlib, shutil, stat, sys
 
 import cluster
-cluster.isolate()
-cluster.leases = True
-from cluster import Cluster, wait_until  # noqa: E402
+from cluster import Cluster, wait_until
 sys.path.insert(0, str(cluster.top / 'tests/formats'))
-from stored import objects_program  # noqa: E402
+from stored import objects_program
 
 
 def everything(path):
@@ -78,8 +75,7 @@ def restored(c, place, label, *more, env=None):
     return found
 
 
-@cluster.test
-def files_in_a_folder():
+def test_files_in_a_folder():
     with Cluster(disk='2GiB') as c:
         c.up()
         c.pool(size='1500MB')
@@ -103,8 +99,7 @@ def files_in_a_folder():
         assert r['number'] == 3 and r['since'] == 0, r
 
 
-@cluster.test
-def keys_of_all_kinds():
+def test_keys_of_all_kinds():
     """A container that holds no files: objects of every kind, and every value under a key."""
     with Cluster(disk='2GiB') as c:
         c.up()
@@ -142,8 +137,7 @@ def keys_of_all_kinds():
         assert c.daos('kv', 'get', 'tank', 'named', 'x', check=True).out.strip() == 'y'
 
 
-@cluster.test
-def to_an_s3_server():
+def test_to_an_s3_server():
     """The one of a pool: so backups go to another system, too."""
     with Cluster(disk='2GiB') as c:
         c.up()
@@ -165,8 +159,7 @@ def to_an_s3_server():
         assert r.rc == 1 and 'SignatureDoesNotMatch' in r.err, r
 
 
-@cluster.test
-def what_is_damaged_is_refused():
+def test_what_is_damaged_is_refused():
     with Cluster(disk='2GiB') as c:
         c.up()
         c.pool(size='1500MB')
@@ -188,7 +181,3 @@ def what_is_damaged_is_refused():
         shutil.copytree(place, c.dir / 'copy')
         c.daos('cont', 'restore', 'tank', 'x', '--from', c.dir / 'copy', check=True)
         assert c.daos('cont', 'backup', 'tank', 'home', '--to', '/proc/none').rc == 1
-
-
-if __name__ == '__main__':
-    cluster.main()

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """More small files than the metadata holds, and helpers that take work from a target."""
 import concurrent.futures
@@ -6,10 +5,8 @@ import os
 import random
 import signal
 
-import cluster
 from cluster import Cluster, wait_until
 
-cluster.isolate()
 FILE_NR, FILE_BYTES = 6000, 3900
 
 
@@ -22,8 +19,7 @@ def content(idx: int, size: int = FILE_BYTES) -> bytes:
     return random.Random(idx).randbytes(size)
 
 
-@cluster.test
-def small_files_outgrow_the_metadata() -> None:
+def test_small_files_outgrow_the_metadata() -> None:
     with Cluster(targets=1) as c:
         c.up()
         c.dmg('pool', 'create', 'tank', '--scm-size', '20MiB', '--nvme-size', '128MiB', check=True)
@@ -41,8 +37,7 @@ def small_files_outgrow_the_metadata() -> None:
         wait_until('the metrics tell', lambda: metric(c, 'pool', 'nvme_packed') > FILE_NR * FILE_BYTES // 2)
 
 
-@cluster.test
-def a_helper_takes_checksums() -> None:
+def test_a_helper_takes_checksums() -> None:
     with Cluster(targets=1, helpers=1) as c:
         c.up()
         c.pool()
@@ -56,6 +51,3 @@ def a_helper_takes_checksums() -> None:
         with concurrent.futures.ThreadPoolExecutor(8) as pool:
             assert all(pool.map(write_and_read, range(48)))
         wait_until('the metrics tell', lambda: metric(c, 'sched', 'xs_3/borrowed') > 0)
-
-
-cluster.main()

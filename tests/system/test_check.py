@@ -1,11 +1,8 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """dmg check: finds and repairs what disagrees between the system database, pools, containers and targets."""
 import json, pathlib
-import cluster
 from cluster import Cluster, wait_until
 
-cluster.isolate()
 
 # Of enum check_class and enum check_action
 ON_MS, ON_ENGINE, LABEL, DOWN, CONT = 4, 5, 7, 9, 11
@@ -59,8 +56,7 @@ def labels(c):
     return sorted(p['label'] for p in c.dmg('-j', 'pool', 'list', check=True).json['response']['pools'])
 
 
-@cluster.test
-def pools_the_database_lost_or_invented():
+def test_pools_the_database_lost_or_invented():
     with Cluster(engines=2, disk='2GiB') as c:
         c.up()
         kept, named = c.pool('kept', '300MB')['uuid'], c.pool('named', '300MB')['uuid']
@@ -108,8 +104,7 @@ def pools_the_database_lost_or_invented():
         c.dmg('pool', 'destroy', 'kept', '--recursive', check=True)
 
 
-@cluster.test
-def containers_that_a_rank_still_has():
+def test_containers_that_a_rank_still_has():
     with Cluster(engines=2, disk='2GiB') as c:
         c.up()
         pool = c.pool(size='300MB')
@@ -128,6 +123,3 @@ def containers_that_a_rank_still_has():
         assert set(reports) == {(DOWN, pool['uuid'])}, reports
         assert check(c) == {}
         assert c.daos('-j', 'cont', 'query', 'tank', 'home', check=True).json['response']['container_uuid'] == home
-
-
-cluster.main()

@@ -1,11 +1,8 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The commands of FEATURES 1.15 as they are written there, old spellings included, and the fields of their output."""
 import base64, os, pathlib, re, signal
 import cluster
 from cluster import Cluster, wait_until
-
-cluster.isolate()
 
 
 def has(text, *patterns):
@@ -13,30 +10,16 @@ def has(text, *patterns):
         assert re.search(p, text, re.M), f'{p!r} is not in:\n{text}'
 
 
-shared = None
-
-
+@cluster.shared
 def system():
     """One system for the tests that only read or make things of their own."""
-    global shared
-    if shared is None:
-        shared = Cluster(disk='3GiB').up()
-        shared.pool('sxb', '1g')
-    return shared
+    c = Cluster(disk='3GiB').up()
+    c.pool('sxb', '1g')
+    return c
 
 
-def alone():
-    """For tests that need a system of their own: end the shared one, its ports are theirs."""
-    global shared
-    if shared is not None:
-        shared.close()
-        shared = None
-    return Cluster
-
-
-@cluster.test
-def cli_1_2_3_start_and_clean_stop():
-    with alone()() as c:
+def test_cli_1_2_3_start_and_clean_stop():
+    with Cluster() as c:
         c.up()
         engine = c.engine_pid()
         server, agent = c.procs['server0'].pid, c.procs['agent'].pid
@@ -49,8 +32,7 @@ def cli_1_2_3_start_and_clean_stop():
         c.up(format=False)
 
 
-@cluster.test
-def cli_4_scan_by_abbreviation():
+def test_cli_4_scan_by_abbreviation():
     c = system()
     has(c.dmg('sto', 'scan', check=True).out, r'^localhost:10001 ', r'1 device')
     has(c.dmg('storage', 'scan', '-v', check=True).out, r'disk0', r'wal,meta,data')
@@ -59,9 +41,8 @@ def cli_4_scan_by_abbreviation():
     assert r['status'] == 0 and r['error'] is None and r['response']['host_responses'], r
 
 
-@cluster.test
-def cli_4_pools_and_space_of_devices():
-    with alone()() as c:
+def test_cli_4_pools_and_space_of_devices():
+    with Cluster() as c:
         c.up()
         before = c.dmg('-j', 'storage', 'query', 'usage', check=True).json['response']['host_responses']['localhost:10001']['engines']
         assert c.dmg('storage', 'query', 'list-pools', check=True).out.count('No pools found') == 1
@@ -89,18 +70,16 @@ def cli_4_pools_and_space_of_devices():
         assert c.dmg('-j', 'storage', 'led', 'identify', dev).json['status'] == -2037
 
 
-@cluster.test
-def cli_5_format_insecure():
-    with alone()() as c:
+def test_cli_5_format_insecure():
+    with Cluster() as c:
         c.start_server()
         c.start_agent()
         has(c.dmg('-i', 'storage', 'format', check=True).out, r'CREATED')
         c.wait_joined()
 
 
-@cluster.test
-def cli_6_erase():
-    with alone()() as c:
+def test_cli_6_erase():
+    with Cluster() as c:
         c.up()
         c.pool()
         r = c.dmg('system', 'erase')
@@ -113,8 +92,7 @@ def cli_6_erase():
         assert c.dmg('-j', 'pool', 'list', check=True).json['response']['pools'] == []
 
 
-@cluster.test
-def cli_7_system_query_verbose():
+def test_cli_7_system_query_verbose():
     c = system()
     has(c.dmg('system', 'query', '-v', check=True).out, r'^Rank +UUID +Control Address +Fault Domain +State +Reason',
         r'^0 +[0-9a-f-]{36} +127\.0\.0\.1:10001 +.*Joined')
@@ -123,8 +101,7 @@ def cli_7_system_query_verbose():
     assert {'addr', 'state', 'rank', 'uuid', 'fabric_uri', 'incarnation', 'fault_domain'} <= set(m), m
 
 
-@cluster.test
-def cli_8_pool_create_both_ways():
+def test_cli_8_pool_create_both_ways():
     c = system()
     out = c.dmg('pool', 'create', 'auto', '-z', '200MB', check=True).out
     has(out, r'UUID +: [0-9a-f-]{36}', r'Service Leader +: 0', r'Storage Ranks +: 0', r'Total Size +: 200 MB',
@@ -139,8 +116,7 @@ def cli_8_pool_create_both_ways():
     assert names == ['sxb'], names
 
 
-@cluster.test
-def cli_9_pool_list_and_query():
+def test_cli_9_pool_list_and_query():
     c = system()
     has(c.dmg('pool', 'list', check=True).out, r'^Pool +Size +State +Used +Imbalance +Disabled', r'^sxb ')
     for v in ('-v', '--verbose'):
@@ -163,8 +139,7 @@ def cli_9_pool_list_and_query():
     assert by_uuid['uuid'] == q['uuid']
 
 
-@cluster.test
-def cli_10_container_create_all_forms():
+def test_cli_10_container_create_all_forms():
     c = system()
     c.daos('cont', 'create', '--oclass=SX', '--properties=rf:0', '--type', 'POSIX', '--pool', 'sxb', '--label', 'one', check=True)
     c.daos('container', 'create', '--pool', 'sxb', '--type', 'POSIX', '--label', 'two', check=True)
@@ -180,8 +155,7 @@ def cli_10_container_create_all_forms():
     assert c.daos('-j', 'cont', 'list', 'sxb', check=True).json['response'] == []
 
 
-@cluster.test
-def cli_11_container_query_all_forms():
+def test_cli_11_container_query_all_forms():
     c = system()
     c.cont('sxb', 'q')
     for args in (('container', '--verbose', 'query', '-p', 'sxb', '-c', 'q'), ('container', 'query', 'sxb', 'q', '--verbose'),
@@ -198,8 +172,7 @@ def cli_11_container_query_all_forms():
     c.daos('cont', 'destroy', 'sxb', 'q', check=True)
 
 
-@cluster.test
-def cli_12_container_properties():
+def test_cli_12_container_properties():
     c = system()
     c.cont('sxb', 'props')
     out = c.daos('cont', 'get-prop', 'sxb', 'props', check=True).out
@@ -222,8 +195,7 @@ def cli_12_container_properties():
     c.daos('cont', 'destroy', 'sxb', 'renamed', check=True)
 
 
-@cluster.test
-def cli_13_log_masks():
+def test_cli_13_log_masks():
     c = system()
     has(c.dmg('server', 'set-logmasks', 'ERR,mgmt=debug,cart=debug,hg=debug,external=debug,object=debug', check=True).out, r'rank 0: .*mgmt=DEBUG')
     shown = c.dmg('server', 'set-logmasks', '--help', check=True).out
@@ -232,13 +204,11 @@ def cli_13_log_masks():
     c.dmg('server', 'set-logmasks', check=True)
 
 
-@cluster.test
-def cli_14_leader():
+def test_cli_14_leader():
     has(system().dmg('sys', 'leader-query', check=True).out, r'Current Leader: 127\.0\.0\.1:10001')
 
 
-@cluster.test
-def cli_15_18_mount_with_abbreviations():
+def test_cli_15_18_mount_with_abbreviations():
     c = system()
     c.cont('sxb', 'm')
     for i, args in enumerate((('--mountpoint={}', '--pool=sxb', '--cont=m'), ('--m={}', '--pool=sxb', '--cont=m'), ('{}', 'sxb', 'm'))):
@@ -259,8 +229,7 @@ def cli_15_18_mount_with_abbreviations():
     c.daos('cont', 'destroy', 'sxb', 'm', check=True)
 
 
-@cluster.test
-def cli_17_mount_by_mount_8():
+def test_cli_17_mount_by_mount_8():
     c = system()
     c.cont('sxb', 'f')
     mnt = c.dir / 'fstab'
@@ -281,8 +250,7 @@ def cli_17_mount_by_mount_8():
     c.daos('cont', 'destroy', 'sxb', 'f', check=True)
 
 
-@cluster.test
-def containers_linked_at_paths():
+def test_containers_linked_at_paths():
     c = system()
     c.cont('sxb', 'outer')
     mnt = c.mount('sxb', 'outer')
@@ -304,8 +272,7 @@ def containers_linked_at_paths():
     c.daos('cont', 'destroy', 'sxb', 'outer', check=True)
 
 
-@cluster.test
-def pool_properties_and_acl():
+def test_pool_properties_and_acl():
     c = system()
     has(c.dmg('pool', 'get-prop', 'sxb', check=True).out, r'\(label\) +sxb', r'\(space_rb\) ', r'\(reclaim\) +lazy', r'\(ec_cell_sz\) ')
     c.dmg('pool', 'set-prop', 'sxb', 'reclaim:disabled', check=True)
@@ -318,9 +285,8 @@ def pool_properties_and_acl():
     c.dmg('pool', 'set-prop', 'sxb', 'reclaim:lazy', check=True)
 
 
-@cluster.test
-def pool_targets_out_of_service_and_back():
-    with alone()() as c:
+def test_pool_targets_out_of_service_and_back():
+    with Cluster() as c:
         c.up()
         c.pool()
         c.cont('tank', 'home', '--file-oclass', 'SX')
@@ -354,9 +320,8 @@ def pool_targets_out_of_service_and_back():
         assert c.dmg('pool', 'exclude', 'tank').rc == 2
 
 
-@cluster.test
-def snapshots():
-    with alone()() as c:
+def test_snapshots():
+    with Cluster() as c:
         c.up()
         c.pool()
         c.cont()
@@ -371,8 +336,7 @@ def snapshots():
             assert c.daos('cont', 'destroy-snap', 'tank', 'home', *wrong).rc == 2, wrong
 
 
-@cluster.test
-def values_by_key():
+def test_values_by_key():
     c = system()
     c.daos('cont', 'create', 'sxb', 'keys', check=True)
     at = ('sxb', 'keys')
@@ -398,8 +362,7 @@ def values_by_key():
         assert r.rc == 1 and "no key 'hello'" in r.err and r.out == '', r
 
 
-@cluster.test
-def stores_of_keys():
+def test_stores_of_keys():
     c = system()
     c.daos('cont', 'create', 'sxb', 'stores', check=True)
     at = ('sxb', 'stores')
@@ -416,9 +379,8 @@ def stores_of_keys():
     assert sorted(c.daos('kv', 'list', '-0', '-s', 'lines', *at, check=True).out.split('\0')) == ['', 'line 0\n', 'line 1\n', 'line 2\n']
 
 
-@cluster.test
-def system_stop_and_start():
-    with alone()() as c:
+def test_system_stop_and_start():
+    with Cluster() as c:
         c.up()
         c.pool()
         c.cont()
@@ -428,8 +390,7 @@ def system_stop_and_start():
         c.daos('cont', 'query', 'tank', 'home', check=True)
 
 
-@cluster.test
-def help_on_every_level():
+def test_help_on_every_level():
     c = Cluster()
 
     def walk(program, *words):
@@ -454,8 +415,7 @@ def completed(c, line):
     return r.out.split()
 
 
-@cluster.test
-def lines_are_completed():
+def test_lines_are_completed():
     c = Cluster()
     assert completed(c, 'dmg po') == ['pool']
     assert completed(c, 'dmg pool que') == ['query', 'query-targets']
@@ -470,21 +430,11 @@ def lines_are_completed():
     c.close()
 
 
-@cluster.test
-def certificates_all_the_way():
-    with alone()(secure=True) as c:
+def test_certificates_all_the_way():
+    with Cluster(secure=True) as c:
         c.up()
         c.pool()
         c.cont()
         m = c.mount()
         (m / 'f').write_text('signed')
         assert (m / 'f').read_text() == 'signed'
-
-
-@cluster.test
-def zz_close():
-    if shared:
-        shared.close()
-
-
-cluster.main()

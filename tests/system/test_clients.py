@@ -1,11 +1,9 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Client processes that end as they please: what they leave open is closed, what others use is not."""
 import subprocess
 import cluster
 from cluster import Cluster, IdleClients, wait_until
 
-cluster.isolate()
 
 # Opens a container, forks, and ends; the child holds what it inherited until its input ends.
 FORKS = r'''
@@ -201,8 +199,7 @@ def destroyed(c, name):
     return r.rc == 0
 
 
-@cluster.test
-def handles_of_a_killed_program_are_closed():
+def test_handles_of_a_killed_program_are_closed():
     with Cluster() as c:
         c.up()
         c.pool()
@@ -216,8 +213,7 @@ def handles_of_a_killed_program_are_closed():
             wait_until('the container is free', lambda: destroyed(c, 'home'))
 
 
-@cluster.test
-def a_forked_process_keeps_what_it_has():
+def test_a_forked_process_keeps_what_it_has():
     with Cluster() as c:
         c.up()
         c.pool()
@@ -231,8 +227,7 @@ def a_forked_process_keeps_what_it_has():
         wait_until('the container is free', lambda: destroyed(c, 'home'))
 
 
-@cluster.test
-def processes_share_handles():
+def test_processes_share_handles():
     with Cluster(engines=2) as c:
         c.up()
         c.pool()
@@ -241,8 +236,7 @@ def processes_share_handles():
         assert destroyed(c, 'home'), 'a handle was left open'
 
 
-@cluster.test
-def a_forked_process_starts_anew():
+def test_a_forked_process_starts_anew():
     with Cluster() as c:
         c.up()
         c.pool()
@@ -251,8 +245,7 @@ def a_forked_process_starts_anew():
         assert out[0] == 'daos_server' and out[2:] == ['1', '1'], out
 
 
-@cluster.test
-def eviction_can_be_turned_off():
+def test_eviction_can_be_turned_off():
     with Cluster() as c:
         with open(c.dir / 'agent.yml', 'a') as f:
             f.write('disable_auto_evict: true\n')
@@ -265,6 +258,3 @@ def eviction_can_be_turned_off():
         c.daos('cont', 'query', 'tank', 'home', check=True)
         assert not destroyed(c, 'home'), 'the handle was closed all the same'
         assert c.dmg('-j', 'pool', 'evict', 'tank', check=True).json['response']['count'] == 1
-
-
-cluster.main()

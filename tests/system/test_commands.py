@@ -1,30 +1,25 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """What commands do that no other script is about; scripts/check-commands finds those without a test."""
 import os, signal, subprocess
 import cluster
 from cluster import Cluster, wait_until
 
-cluster.isolate()
 os.environ['DAOS_REBUILD_AFTER'] = '1'
-shared = None
 
 
+@cluster.shared
 def system():
-    global shared
-    if shared is None:
-        shared = Cluster(disk='3GiB').up()
-        shared.pool(size='1g')
-        shared.cont()
-    return shared
+    c = Cluster(disk='3GiB').up()
+    c.pool(size='1g')
+    c.cont()
+    return c
 
 
 def answer(run, *args):
     return run('-j', *args, check=True).json['response']
 
 
-@cluster.test
-def attributes_of_the_system():
+def test_attributes_of_the_system():
     c = system()
     c.dmg('system', 'set-attr', 'colour:red,shape:round', check=True)
     found = lambda *keys: answer(c.dmg, 'system', 'get-attr', *keys)['attributes']
@@ -40,8 +35,7 @@ def attributes_of_the_system():
     assert found() == {'colour': 'blue'}
 
 
-@cluster.test
-def properties_of_the_system():
+def test_properties_of_the_system():
     c = system()
     found = lambda *keys: c.dmg('-j', 'system', 'get-prop', *keys, check=True).json['response']['properties']
     before = found()
@@ -52,16 +46,14 @@ def properties_of_the_system():
     assert found() == before
 
 
-@cluster.test
-def pools_of_the_system():
+def test_pools_of_the_system():
     c = system()
     pool = answer(c.daos, 'pool', 'query', 'tank')['uuid']
     assert [(p['label'], p['uuid']) for p in answer(c.dmg, 'system', 'list-pools')['pools']] == [('tank', pool)]
     assert 'tank' in c.dmg('system', 'list-pools', '-n', check=True).out and pool in c.dmg('system', 'list-pools', '-v', check=True).out
 
 
-@cluster.test
-def owners_that_an_administrator_gives():
+def test_owners_that_an_administrator_gives():
     c = system()
     (c.dir / 'acl').write_text('A::OWNER@:rwdtTaAo\nA::root@:rwdtTaAo\n')
     c.cont('tank', 'given', '--acl-file', c.dir / 'acl')
@@ -71,8 +63,7 @@ def owners_that_an_administrator_gives():
     assert c.dmg('cont', 'set-owner', 'tank', 'nowhere', '-u', 'daemon@').rc == 1
 
 
-@cluster.test
-def access_lists_are_replaced():
+def test_access_lists_are_replaced():
     c = system()
     c.cont('tank', 'replaced')
     (c.dir / 'list').write_text('A::OWNER@:rwdtTaAo\nA::bob@:r\n')
@@ -83,8 +74,7 @@ def access_lists_are_replaced():
     assert len(answer(c.daos, 'cont', 'get-acl', 'tank', 'replaced')['entries']) == 2
 
 
-@cluster.test
-def attributes_of_a_pool():
+def test_attributes_of_a_pool():
     c = system()
     c.daos('pool', 'set-attr', 'tank', 'a:1,b:two', check=True)
     assert answer(c.daos, 'pool', 'list-attr', 'tank') == ['a', 'b']
@@ -93,8 +83,7 @@ def attributes_of_a_pool():
     assert c.daos('pool', 'get-attr', 'tank', 'a').rc == 1
 
 
-@cluster.test
-def where_an_object_is():
+def test_where_an_object_is():
     c = system()
     c.daos('kv', 'put', 'tank', 'home', 'key', 'value', check=True)
     for oid in c.daos('cont', 'list-objects', 'tank', 'home', check=True).out.split():
@@ -103,16 +92,14 @@ def where_an_object_is():
     assert c.daos('object', 'query', 'tank', 'home', 'nonsense').rc == 2
 
 
-@cluster.test
-def interfaces_of_a_host():
+def test_interfaces_of_a_host():
     c = system()
     found = answer(lambda *a, **kw: c.run('daos_server', *a, **kw), 'network', 'scan', '--provider', 'ofi+tcp')
     assert 'lo' in str(found) and 'ofi+tcp' in str(found), found
     assert 'lo' in c.run('daos_server', 'network', 'scan', check=True).out
 
 
-@cluster.test
-def versions():
+def test_versions():
     c = system()
     want = answer(c.daos, 'version')['version']
     assert want in c.dmg('version', check=True).out and want in c.run('daos_server', 'version', check=True).out
@@ -120,8 +107,7 @@ def versions():
     assert '.SS dmg pool create' in c.dmg('manpage', check=True).out
 
 
-@cluster.test
-def agents():
+def test_agents():
     """One that is started by name serves clients, and says so."""
     c = system()
     c.stop('agent')
@@ -132,12 +118,7 @@ def agents():
     c.daos('pool', 'query', 'tank', check=True)
 
 
-@cluster.test
-def a_pool_rebuilds_when_told():
-    global shared
-    if shared is not None:
-        shared.close()
-        shared = None
+def test_a_pool_rebuilds_when_told():
     with Cluster(engines=4, targets=1) as c:
         c.up()
         c.pool('tank', '700MB', '--properties=rd_fac:1')
@@ -152,8 +133,7 @@ def a_pool_rebuilds_when_told():
         assert c.dmg('pool', 'rebuild', 'stop', 'nowhere').rc == 1
 
 
-@cluster.test
-def a_check_is_stopped():
+def test_a_check_is_stopped():
     """Between two pools: the service of the first is slow to answer."""
     with Cluster(engines=2, disk='3GiB') as c:
         c.up()
@@ -170,6 +150,3 @@ def a_check_is_stopped():
         assert p.wait(120) == 0 and status() == 'STOPPED', status()
         c.dmg('check', 'start', check=True)
         assert status() == 'COMPLETED'
-
-
-cluster.main()

@@ -1,35 +1,13 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The web console: in Debian's chromium (tests/console/browser.mjs says what is clicked), and what other programs may ask of it.
 SHOTS=dir only takes pictures for the documentation."""
-import http.client, json, os, pathlib, shutil, ssl, subprocess
+import http.client, json, os, pathlib, ssl, subprocess
 
-import cluster
+import pytest
+from cluster import Cluster, wait_until
 
 top = pathlib.Path(__file__).resolve().parent.parent.parent
 modules = pathlib.Path(os.environ.get('BUILD', top / 'build')).resolve() / 'console-modules'
-
-
-def install():
-    """playwright-core, where it is missing or of another version. There is no network after isolate()."""
-    modules.mkdir(parents=True, exist_ok=True)
-    lock = modules / 'package-lock.json'
-    wanted = top / 'tests/console/package-lock.json'
-    if lock.exists() and lock.read_bytes() == wanted.read_bytes() and (modules / 'node_modules/playwright-core').exists():
-        return
-    shutil.copy(top / 'tests/console/package.json', modules)
-    p = subprocess.run(['npm', 'ci', '--no-audit', '--no-fund', f'--prefix={modules}'], stdin=subprocess.DEVNULL,
-                       capture_output=True, text=True) if shutil.copy(wanted, lock) else None
-    if p.returncode != 0:
-        lock.unlink()
-        raise SystemExit(f'not ok install: npm cannot install playwright-core: {p.stderr[-800:]!r}')
-
-
-if not os.environ.get('CLUSTER_ISOLATED'):
-    install()
-cluster.isolate()
-from cluster import Cluster, wait_until  # noqa: E402
-
 PORT = 8443
 PASSWORD = 'correct horse'
 
@@ -123,11 +101,15 @@ def pictures():
         browse(c, load=load, drain=lambda: c.dmg('pool', 'drain', 'tank', '--ranks=2', check=True))
 
 
-cluster.test(pictures if os.environ.get('SHOTS') else pages_in_a_browser)
+@pytest.mark.skipif(not (modules / 'node_modules/playwright-core').exists(), reason='needs tests/console/install')
+def test_pages_in_a_browser():
+    if os.environ.get('SHOTS'):
+        pictures()
+    else:
+        pages_in_a_browser()
 
 
-@cluster.test
-def who_may_log_in():
+def test_who_may_log_in():
     with ConsoleCluster(secure=True).up() as c:
         v = Visitor(c)
         assert v.ask('GET', '/')[0] == 200 and v.headers['X-Content-Type-Options'] == 'nosniff'
@@ -159,8 +141,7 @@ def who_may_log_in():
         assert status == 409 and 'wait some seconds' in answer['error'], answer
 
 
-@cluster.test
-def what_it_needs():
+def test_what_it_needs():
     with ConsoleCluster().up() as c:
         v = Visitor(c)
         assert v.login(user='ann', password=PASSWORD)[0] == 200 and 'Secure' not in v.headers['Set-Cookie']
@@ -179,8 +160,7 @@ def what_it_needs():
             assert r.rc == 1 and why in r.err, r
 
 
-@cluster.test
-def users_and_their_rights():
+def test_users_and_their_rights():
     with ConsoleCluster(secure=True).up() as c:
         ann, bob = Visitor(c), Visitor(c)
         assert ann.login(user='ann', password=PASSWORD)[0] == 200 and bob.login(user='bob', password=PASSWORD)[0] == 200
@@ -246,6 +226,3 @@ def users_and_their_rights():
         assert Visitor(c).login(user='ann', password=PASSWORD)[0] == 200
         c.stop('server0')
         assert pid() == []
-
-
-cluster.main()

@@ -1,15 +1,11 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """`daos container check` finds copies that differ, and none where a rank is away or was."""
 import pathlib, re, signal
 import cluster
 from cluster import wait_until
 
-cluster.isolate()
 
-
-@cluster.test
-def check_compares_copies():
+def test_check_compares_copies():
     """Copies are alike, also while a rank is away; what one of them lost is reported with the object, and the log says where."""
     with cluster.Cluster(engines=2, targets=1) as c:
         c.up()
@@ -54,6 +50,3 @@ def check_compares_copies():
         for more in (), ('--epc', snap):
             r = c.daos('-j', 'cont', 'check', 'tank', 'home', *more, check=True).json['response']
             assert r['checked'] > 1 and r['inconsistent'] == 0, (more, r)
-
-
-cluster.main()

@@ -1,21 +1,16 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Commands of `daos container` beyond those of test_cli.py: each is judged by what it changed."""
 import os
 import cluster
 from cluster import Cluster
 
-cluster.isolate()
-shared = None
 
-
+@cluster.shared
 def system():
-    global shared
-    if shared is None:
-        shared = Cluster(disk='3GiB').up()
-        shared.pool(size='1g')
-        shared.cont()
-    return shared
+    c = Cluster(disk='3GiB').up()
+    c.pool(size='1g')
+    c.cont()
+    return c
 
 
 def cont(c, *args, **kw):
@@ -26,8 +21,7 @@ def cont_json(c, *args):
     return c.daos('-j', 'cont', *args, check=True).json['response']
 
 
-@cluster.test
-def a_path_linked_to_a_container():
+def test_a_path_linked_to_a_container():
     c = system()
     m = c.mount()
     path = c.dir / 'mnt/linked'
@@ -47,8 +41,7 @@ def a_path_linked_to_a_container():
     c.umount(m)
 
 
-@cluster.test
-def handles_are_evicted():
+def test_handles_are_evicted():
     c = system()
     m = c.mount()
     (m / 'f').write_text('x')
@@ -62,8 +55,7 @@ def handles_are_evicted():
     c.umount(m)
 
 
-@cluster.test
-def owners_of_containers_with_files():
+def test_owners_of_containers_with_files():
     c = system()
     (c.dir / 'acl').write_text('A::OWNER@:rwdtTaAo\nA::root@:rwdtTaAo\n')
     c.cont('tank', 'owned', '--acl-file', c.dir / 'acl')
@@ -78,8 +70,7 @@ def owners_of_containers_with_files():
     assert cont(c, 'set-owner', 'tank', 'owned', '--user', 'root', '--uid', '0').rc == 2
 
 
-@cluster.test
-def single_entries_of_access_lists():
+def test_single_entries_of_access_lists():
     c = system()
     c.cont('tank', 'listed')
     before = cont_json(c, 'get-acl', 'tank', 'listed')['entries']
@@ -101,8 +92,7 @@ def order(entry):
     return ['OWNER@', None, 'GROUP@', 'EVERYONE@'].index(who if who.isupper() else None)
 
 
-@cluster.test
-def a_clone_has_all_of_the_container():
+def test_a_clone_has_all_of_the_container():
     c = system()
     c.cont('tank', 'original')
     mnt = c.mount(cont='original', name='original')
@@ -130,8 +120,7 @@ def a_clone_has_all_of_the_container():
     assert c.daos('-j', 'cont', 'stat', 'tank', 'original', check=True).json['response']['objects'] == len(mine)
 
 
-@cluster.test
-def a_rollback_brings_back_a_snapshot():
+def test_a_rollback_brings_back_a_snapshot():
     c = system()
     c.cont('tank', 'past')
     mnt = c.mount(cont='past', name='past')
@@ -155,12 +144,3 @@ def a_rollback_brings_back_a_snapshot():
         mnt = c.mount(cont='past', name='past')
         assert cluster.tree(mnt) == before
         c.umount(mnt)
-
-
-@cluster.test
-def zz_close():
-    if shared:
-        shared.close()
-
-
-cluster.main()

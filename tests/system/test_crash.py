@@ -1,19 +1,14 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """kill -9 of the engine in the middle of a copy, at a random moment, 20 times: what was synced is there, what is there is
 whole, and the file system is consistent. A file that was not synced may be missing, short or empty, never wrong."""
 import os, random, signal, subprocess
-import cluster
 from cluster import Cluster, wait_until
 from copier import Copier, check
 
-cluster.isolate()
-cluster.leases = True
 ROUNDS = int(os.environ.get('ROUNDS', '20'))
 
 
-@cluster.test
-def kill_the_engine_in_the_middle_of_a_copy():
+def test_kill_the_engine_in_the_middle_of_a_copy():
     rnd = random.Random(int(os.environ.get('SEED', '0')) or None)
     with Cluster(disk='3GiB') as c:
         c.up()
@@ -39,8 +34,7 @@ def kill_the_engine_in_the_middle_of_a_copy():
             subprocess.run(['rm', '-r', root], check=True)
 
 
-@cluster.test
-def power_off_everything_while_writing():
+def test_power_off_everything_while_writing():
     """All processes killed at once; started again, what was synced is there."""
     rnd = random.Random(int(os.environ.get('SEED', '0')) or None)
     with Cluster(disk='2GiB') as c:
@@ -60,6 +54,3 @@ def power_off_everything_while_writing():
         c.up(format=False)
         assert copier.p.wait(250) == 0
         check(m, copier)
-
-
-cluster.main()

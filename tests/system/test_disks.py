@@ -1,11 +1,8 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Single disks of engines fail: their targets leave the pools, and the data is copied to others."""
 import os
-import cluster
 from cluster import Cluster, wait_until
 
-cluster.isolate()
 os.environ['DAOS_REBUILD_AFTER'] = '1'
 
 
@@ -66,8 +63,7 @@ def lose_disk(name, rank):
         check(m, 60)
 
 
-@cluster.test
-def a_disk_fails():
+def test_a_disk_fails():
     lose_disk('disk1b', 1)
 
 
@@ -87,8 +83,7 @@ class Disks(Cluster):
             self.wait_joined(1)
 
 
-@cluster.test
-def a_disk_is_added():
+def test_a_disk_is_added():
     """In front of the old one: what is there is found, and new pools use both."""
     with Disks(engines=1, targets=2, disk='1GiB') as c:
         c.up()
@@ -154,18 +149,15 @@ def replace_disk(name, rank):
         check(m, 60)
 
 
-@cluster.test
-def a_disk_is_replaced():
+def test_a_disk_is_replaced():
     replace_disk('disk1b', 1)
 
 
-@cluster.test
-def the_disk_of_services_is_replaced():
+def test_the_disk_of_services_is_replaced():
     replace_disk('disk0', 0)
 
 
-@cluster.test
-def the_disk_of_services_fails():
+def test_the_disk_of_services_fails():
     with TwoDisks(engines=1) as c:
         c.up()
         c.pool()
@@ -173,6 +165,3 @@ def the_disk_of_services_fails():
         wait_until('the pool cannot go on without it', lambda: 'cannot go on without them' in (c.dir / 'engine0.log').read_text())
         assert pool(c)['disabled_targets'] == 0
     lose_disk('disk0', 0)
-
-
-cluster.main()

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Erasure-coded files survive the loss of engines, and take the space that their class says. EC_TEST_MIB: how much is written."""
 import json
@@ -8,10 +7,8 @@ import pathlib
 import random
 import typing
 
-import cluster
 from cluster import Cluster, wait_until
 
-cluster.isolate()
 os.environ['DAOS_REBUILD_AFTER'] = '1'
 MIB = 1 << 20
 FILE_BYTES = 8 * MIB + 12345
@@ -49,8 +46,7 @@ def check(m: pathlib.Path, number: int) -> None:
         assert (m / f'file{n}').read_bytes() == content(n), n
 
 
-@cluster.test
-def files_survive_an_engine_in_half_as_much_again() -> None:
+def test_files_survive_an_engine_in_half_as_much_again() -> None:
     with Cluster(engines=4, targets=2, disk='2GiB') as c:
         c.up()
         c.pool('tank', '6400MB', '--properties=rd_fac:1')
@@ -82,8 +78,7 @@ def files_survive_an_engine_in_half_as_much_again() -> None:
         assert c.daos('-j', 'container', 'query', 'tank', 'home', check=True).json['response']['file_cells_lacking'] == 1
 
 
-@cluster.test
-def an_exclusion_is_refused_after_which_no_rank_could_come_back() -> None:
+def test_an_exclusion_is_refused_after_which_no_rank_could_come_back() -> None:
     with Cluster(engines=6, targets=1, disk='1GiB') as c:
         c.up()
         c.pool('tank', '3GB', '--properties=rd_fac:2')
@@ -105,8 +100,7 @@ class Racks(Cluster):
         return f'fault_path: /rack{i % 2}/host{i}\n' + super().server_config(i)
 
 
-@cluster.test
-def new_file_systems_choose_erasure_code_where_there_is_room() -> None:
+def test_new_file_systems_choose_erasure_code_where_there_is_room() -> None:
     with Racks(engines=5, targets=1, disk='1GiB') as c:
         c.up()
         c.pool('tank', '3GB', '--properties=rd_fac:1,perf_domain:group,ec_pda:2')
@@ -125,6 +119,3 @@ def new_file_systems_choose_erasure_code_where_there_is_room() -> None:
         c.cont('tank', 'same', '--properties=ec_pda:2')
         other = c.daos('container', 'create', 'tank', 'other', '--properties=ec_pda:1')
         assert other.rc != 0 and 'DER_NOTSUPPORTED' in other.out + other.err, other
-
-
-cluster.main()

@@ -1,11 +1,7 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """What goes wrong outside gets one clear message that names the thing and the remedy, and loses nothing."""
 import os
-import cluster
 from cluster import Cluster, wait_until
-
-cluster.isolate()
 
 
 def refuses(r, *words):
@@ -25,36 +21,31 @@ def server_refuses(c, *words):
         assert w.lower() in text.lower(), f'{w!r} is not in {text!r}'
 
 
-@cluster.test
-def configuration_that_is_no_yaml():
+def test_configuration_that_is_no_yaml():
     with Cluster() as c:
         c.server_yml(0).write_text('name: [\n')
         server_refuses(c, str(c.server_yml(0)), 'line')
 
 
-@cluster.test
-def configuration_with_an_unknown_key():
+def test_configuration_with_an_unknown_key():
     with Cluster() as c:
         c.server_yml(0).write_text(c.server_config(0) + 'no_such_key: 1\n')
         server_refuses(c, 'no_such_key')
 
 
-@cluster.test
-def configuration_of_the_wrong_type():
+def test_configuration_of_the_wrong_type():
     with Cluster() as c:
         c.server_yml(0).write_text(c.server_config(0).replace('targets: 2', 'targets: many'))
         server_refuses(c, 'targets', 'many')
 
 
-@cluster.test
-def configuration_out_of_range():
+def test_configuration_out_of_range():
     with Cluster() as c:
         c.server_yml(0).write_text(c.server_config(0).replace('targets: 2', 'targets: 0'))
         server_refuses(c, 'targets', '1 to 128')
 
 
-@cluster.test
-def log_mask_that_is_not_understood():
+def test_log_mask_that_is_not_understood():
     with Cluster() as c:
         c.server_yml(0).write_text(c.server_config(0).replace('log_mask: ERR', 'log_mask: LOUD'))
         r = c.run('daos_server', 'config', 'check', '-o', c.server_yml(0), check=True)
@@ -63,36 +54,31 @@ def log_mask_that_is_not_understood():
         assert "log_mask 'LOUD' is not understood" in c.console('server0')
 
 
-@cluster.test
-def configuration_missing():
+def test_configuration_missing():
     with Cluster() as c:
         c.server_yml(0).unlink()
         server_refuses(c, 'server0.yml')
 
 
-@cluster.test
-def port_in_use():
+def test_port_in_use():
     import socket
     with Cluster() as c, socket.create_server(('0.0.0.0', 10001)):
         server_refuses(c, '10001', 'another program')
 
 
-@cluster.test
-def certificate_missing():
+def test_certificate_missing():
     with Cluster(secure=True) as c:
         (c.dir / 'certs/server.crt').unlink()
         server_refuses(c, 'server.crt', 'cert generate')
 
 
-@cluster.test
-def key_open_to_others():
+def test_key_open_to_others():
     with Cluster(secure=True) as c:
         (c.dir / 'certs/server.key').chmod(0o644)
         server_refuses(c, 'server.key', 'chmod')
 
 
-@cluster.test
-def certificate_of_another_ca():
+def test_certificate_of_another_ca():
     with Cluster(secure=True) as c:
         c.start_server()
         c.run('daos_server', 'cert', 'generate', '-d', c.dir / 'other', check=True)
@@ -102,8 +88,7 @@ def certificate_of_another_ca():
         refuses(c.dmg('system', 'query'), 'certificate')
 
 
-@cluster.test
-def certificate_of_the_wrong_role():
+def test_certificate_of_the_wrong_role():
     with Cluster(secure=True) as c:
         c.start_server()
         yml = c.dir / 'dmg.yml'
@@ -111,36 +96,31 @@ def certificate_of_the_wrong_role():
         refuses(c.dmg('system', 'query'), "'agent'", 'may not')
 
 
-@cluster.test
-def insecure_client_of_a_secure_server():
+def test_insecure_client_of_a_secure_server():
     with Cluster(secure=True) as c:
         c.start_server()
         refuses(c.dmg('-i', 'system', 'query'), 'HTTPS')
 
 
-@cluster.test
-def server_that_does_not_run():
+def test_server_that_does_not_run():
     with Cluster() as c:
         refuses(c.dmg('system', 'query'), 'localhost', 'is daos_server running')
 
 
-@cluster.test
-def unformatted_storage():
+def test_unformatted_storage():
     with Cluster() as c:
         c.start_server()
         refuses(c.dmg('pool', 'create', 'tank', '-z', '1g'), 'storage format')
 
 
-@cluster.test
-def formatting_twice():
+def test_formatting_twice():
     with Cluster() as c:
         c.up()
         r = c.dmg('storage', 'format')
         refuses(r, 'system stop')
 
 
-@cluster.test
-def damaged_superblock():
+def test_damaged_superblock():
     with Cluster() as c:
         c.up()
         c.down()
@@ -158,8 +138,7 @@ def damaged_superblock():
         c.up(format=False)
 
 
-@cluster.test
-def damaged_system_database():
+def test_damaged_system_database():
     with Cluster() as c:
         c.up()
         c.down()
@@ -190,8 +169,7 @@ def disk_flip(path, at, bits=0xff):
         f.write(bytes([b[0] ^ bits]))
 
 
-@cluster.test
-def damaged_device_superblock():
+def test_damaged_device_superblock():
     """One damaged copy is survived; both are refused with the device's name; restored bytes bring everything back."""
     with Cluster() as c:
         with_data(c)
@@ -211,8 +189,7 @@ def damaged_device_superblock():
         assert (m / 'file').read_bytes() == b'important' * 10000
 
 
-@cluster.test
-def truncated_device():
+def test_truncated_device():
     with Cluster() as c:
         with_data(c)
         disk = c.dir / 'disk0'
@@ -231,8 +208,7 @@ def truncated_device():
         assert (m / 'file').read_bytes() == b'important' * 10000
 
 
-@cluster.test
-def wrong_names():
+def test_wrong_names():
     with Cluster() as c:
         c.up()
         c.pool()
@@ -253,8 +229,7 @@ def wrong_names():
         refuses(c.daos('cont', 'frobnicate'), 'frobnicate')
 
 
-@cluster.test
-def pool_larger_than_storage():
+def test_pool_larger_than_storage():
     with Cluster() as c:
         c.up()
         refuses(c.dmg('pool', 'create', 'tank', '-z', '100g'), 'tank', 'the largest pool that fits')
@@ -267,8 +242,7 @@ def devices(c, *args):
     return [dev for host in hosts.values() for dev in host['bdevs']]
 
 
-@cluster.test
-def faulty_device():
+def test_faulty_device():
     """It is said, by whoever is asked; the engine itself goes on, and takes the device again when it is started anew."""
     with Cluster() as c:
         c.up()
@@ -298,8 +272,7 @@ class LimitedDevices(Cluster):
         return super().server_config(i).replace('bdev_size:', 'bdev_auto_faulty: {enable: true, max_csum_errs: 5}, bdev_size:')
 
 
-@cluster.test
-def device_limits():
+def test_device_limits():
     """What daos_server.yml says of when a device is faulty reaches the engine."""
     with LimitedDevices() as c:
         c.up()
@@ -310,8 +283,7 @@ def device_limits():
         refuses(c.dmg('storage', 'query', 'device-health', '--uuid', '1c9e3f6a-0d0c-4f45-9a53-5a4d2a7f3a11'), 'list-devices')
 
 
-@cluster.test
-def full_pool_says_enospc():
+def test_full_pool_says_enospc():
     with Cluster() as c:
         c.up()
         c.pool(size='300MB')
@@ -330,8 +302,7 @@ def full_pool_says_enospc():
         c.run('dd', 'if=/dev/zero', f'of={m}/again', 'bs=1M', 'count=50', check=True)
 
 
-@cluster.test
-def dead_agent():
+def test_dead_agent():
     with Cluster() as c:
         c.up()
         c.pool()
@@ -341,8 +312,7 @@ def dead_agent():
         c.daos('pool', 'query', 'tank', check=True)
 
 
-@cluster.test
-def removed_agent_socket():
+def test_removed_agent_socket():
     with Cluster() as c:
         c.up()
         c.pool()
@@ -351,8 +321,7 @@ def removed_agent_socket():
         c.daos('pool', 'query', 'tank', check=True)
 
 
-@cluster.test
-def expired_certificates():
+def test_expired_certificates():
     """They are called expired, by whoever meets one; renewed ones of the same authority work beside old ones."""
     with Cluster(secure=True) as c:
         certs = c.dir / 'certs'
@@ -388,8 +357,7 @@ def expired_certificates():
         wait_until('the server says so', lambda: 'server.crt expired on 2021-02-03' in c.console('server0'))
 
 
-@cluster.test
-def fabric_that_is_not_there():
+def test_fabric_that_is_not_there():
     """Found before anything is formatted, by the start and by the command that only looks."""
     with Cluster() as c:
         good = c.server_config(0)
@@ -402,8 +370,7 @@ def fabric_that_is_not_there():
             server_refuses(c, *words)
 
 
-@cluster.test
-def dead_engine():
+def test_dead_engine():
     with Cluster() as c:
         c.up()
         c.pool()
@@ -417,14 +384,10 @@ def dead_engine():
         c.daos('cont', 'query', 'tank', 'home', check=True)
 
 
-@cluster.test
-def second_server_on_the_same_sockets():
+def test_second_server_on_the_same_sockets():
     with Cluster() as c:
         c.start_server()
         other = c.dir / 'other.yml'
         other.write_text(c.server_config(0).replace('port: 10001\n', 'port: 10002\n', 1))
         r = c.run('daos_server', 'start', '-o', other, timeout=30)
         refuses(r, 'daos_server.sock', 'another daos_server')
-
-
-cluster.main()

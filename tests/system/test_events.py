@@ -1,11 +1,8 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Events of ranks and pools: in the logs, and in `dmg system events`."""
 import os, signal
-import cluster
 from cluster import Cluster, wait_until
 
-cluster.isolate()
 os.environ['DAOS_REBUILD_AFTER'] = '1'
 
 
@@ -18,8 +15,7 @@ def ids(c, *args):
     return [e['id'] for e in events(c, *args)]
 
 
-@cluster.test
-def a_rank_is_lost_and_its_data_copied():
+def test_a_rank_is_lost_and_its_data_copied():
     with Cluster(engines=3, targets=1, disk='2GiB') as c:
         c.up()
         joined = [e for e in events(c) if e['id'] == 'swim_rank_alive']
@@ -47,8 +43,7 @@ def a_rank_is_lost_and_its_data_copied():
         assert c.dmg('system', 'events', '--last=few').rc == 2
 
 
-@cluster.test
-def an_engine_dies_on_another_host():
+def test_an_engine_dies_on_another_host():
     with Cluster(engines=2, targets=1) as c:
         c.up()
         os.kill(c.engine_pid(1), signal.SIGKILL)
@@ -56,8 +51,7 @@ def an_engine_dies_on_another_host():
         assert (died[0]['rank'], died[0]['severity']) == (1, 'ERROR') and 'killed by signal 9' in died[0]['msg'], died
 
 
-@cluster.test
-def a_pool_gets_full():
+def test_a_pool_gets_full():
     with Cluster(targets=2) as c:
         c.up()
         c.pool('tank', '500MB')
@@ -70,6 +64,3 @@ def a_pool_gets_full():
             (m / f'file{i}').write_bytes(b'x' * 10_000_000)
         low = wait_until('a warning', lambda: [e for e in events(c) if e['id'] == 'pool_space_low'])
         assert len(low) == 1 and low[0]['severity'] == 'WARNING' and '80 % full' in low[0]['msg'], low
-
-
-cluster.main()

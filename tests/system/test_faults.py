@@ -1,11 +1,8 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """dmg faults and daos faults: what they break is found by the checker, and repaired."""
 import json
-import cluster
 from cluster import Cluster
 
-cluster.isolate()
 
 # Of enum check_class and enum check_action
 ON_MS, ON_ENGINE, SVCL, POOL_LABEL, CONT, CONT_LABEL = 4, 5, 6, 7, 11, 12
@@ -30,8 +27,7 @@ def labels(c):
     return sorted(p['label'] for p in c.dmg('-j', 'pool', 'list', check=True).json['response']['pools'])
 
 
-@cluster.test
-def of_the_system_database():
+def test_of_the_system_database():
     with Cluster(engines=2, disk='2GiB') as c:
         start(c)
         pool = c.pool('tank', '300MB')['uuid']
@@ -62,8 +58,7 @@ def of_the_system_database():
         assert 'NONSENSE' in c.dmg('faults', 'mgmt-svc', 'pool', 'other', 'NONSENSE').err
 
 
-@cluster.test
-def of_the_engines():
+def test_of_the_engines():
     with Cluster(engines=2, disk='2GiB') as c:
         start(c)
         pool = c.pool('tank', '300MB')['uuid']
@@ -76,8 +71,7 @@ def of_the_engines():
         assert check(c)[ON_ENGINE, pool]['action'] == DISCARD and labels(c) == []
 
 
-@cluster.test
-def reports():
+def test_reports():
     with Cluster(engines=1) as c:
         start(c)
         c.dmg('faults', 'add-checker-report', '--class', 'POOL_BAD_LABEL', check=True)
@@ -99,8 +93,7 @@ def reports():
         assert len(query()) == 2
 
 
-@cluster.test
-def of_containers():
+def test_of_containers():
     with Cluster(engines=2, disk='2GiB') as c:
         start(c)
         c.pool('tank', '300MB')
@@ -125,8 +118,7 @@ def of_containers():
         assert check(c) == {}
 
 
-@cluster.test
-def set_param():
+def test_set_param():
     with Cluster(engines=1) as c:
         start(c)
         c.pool('tank', '300MB')
@@ -150,8 +142,7 @@ def set_param():
         assert param('-l', 'DAOS_CHK_CONT_ORPHAN', '-r', 7).rc == 1
 
 
-@cluster.test
-def refused_unless_allowed():
+def test_refused_unless_allowed():
     """Nobody can break a system that was not started for it."""
     with Cluster(engines=1) as c:
         c.up()
@@ -163,6 +154,3 @@ def refused_unless_allowed():
                   c.daos('faults', 'container', 'tank', 'home', '-l', 'DAOS_CHK_CONT_ORPHAN')):
             assert r.rc == 1 and 'CRT_CTL_ENABLE' in r.err, r
         c.daos('cont', 'query', 'tank', 'home', check=True)
-
-
-cluster.main()

@@ -1,12 +1,7 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Real files through a real mount: what is written is read, on one server and on three."""
 import errno, os, random, shutil, stat
-import cluster
 from cluster import Cluster, tree
-
-cluster.isolate()
-cluster.leases = True
 
 
 def expect_errno(number, fn, *args):
@@ -18,8 +13,7 @@ def expect_errno(number, fn, *args):
     raise AssertionError(f'no error where {errno.errorcode[number]} was expected')
 
 
-@cluster.test
-def copy_a_tree_and_compare():
+def test_copy_a_tree_and_compare():
     with Cluster() as c:
         c.up()
         c.pool()
@@ -35,8 +29,7 @@ def copy_a_tree_and_compare():
         assert os.listdir(m) == []
 
 
-@cluster.test
-def survives_a_restart_of_everything():
+def test_survives_a_restart_of_everything():
     with Cluster() as c:
         c.up()
         c.pool()
@@ -55,8 +48,7 @@ def survives_a_restart_of_everything():
         assert os.getxattr(m / 'd/file', 'user.k') == b'v'
 
 
-@cluster.test
-def three_servers_form_one_system():
+def test_three_servers_form_one_system():
     with Cluster(engines=3) as c:
         c.up()
         members = c.dmg('-j', 'system', 'query', check=True).json['response']['members']
@@ -80,8 +72,7 @@ def three_servers_form_one_system():
                 assert used >= 1 << 20, f'rank {rank}: a target holds {used} bytes of the file: {infos}'
 
 
-@cluster.test
-def random_operations_agree_with_a_local_file_system():
+def test_random_operations_agree_with_a_local_file_system():
     """The same operations on the mount and on a local directory give the same results and the same trees."""
     rnd = random.Random(int(os.environ.get('SEED', '7')))
     with Cluster() as c:
@@ -169,8 +160,7 @@ def random_operations_agree_with_a_local_file_system():
         assert tree(m) == tree(ref)
 
 
-@cluster.test
-def posix_errors():
+def test_posix_errors():
     with Cluster() as c:
         c.up()
         c.pool()
@@ -192,8 +182,7 @@ def posix_errors():
         expect_errno(errno.ENODATA, os.getxattr, m / 'd/f', 'user.none')
 
 
-@cluster.test
-def two_mounts_see_each_other():
+def test_two_mounts_see_each_other():
     with Cluster() as c:
         c.up()
         c.pool()
@@ -208,8 +197,7 @@ def two_mounts_see_each_other():
         assert sorted(os.listdir(b)) == ['g']
 
 
-@cluster.test
-def many_files_in_one_directory():
+def test_many_files_in_one_directory():
     with Cluster() as c:
         c.up()
         c.pool()
@@ -222,6 +210,3 @@ def many_files_in_one_directory():
         for n in sorted(names)[::2]:
             (m / n).unlink()
         assert set(os.listdir(m)) == set(sorted(names)[1::2])
-
-
-cluster.main()

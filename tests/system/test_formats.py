@@ -1,16 +1,18 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """What earlier releases wrote opens, and is as it was: every system that is kept in tests/formats."""
 import pathlib, sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / 'formats'))
 import stored
-from stored import cluster
-
-cluster.isolate()
+import pytest
 
 
-def reads(archive):
+ARCHIVES = sorted(stored.here.glob('*.tar.zst'))
+assert ARCHIVES, 'tests/formats has no stored system'
+
+
+@pytest.mark.parametrize('archive', ARCHIVES, ids=lambda path: path.name.split('.')[0])
+def test_release_opens(archive):
     with stored.new_cluster() as c:
         stored.unpack(c, archive)
         c.up(format=False)
@@ -26,13 +28,3 @@ def reads(archive):
         (m / 'second name').hardlink_to(old)
         assert old.stat().st_nlink == 2 and (m / 'second name').read_bytes() == old.read_bytes()
         c.run(stored.objects_program(c), 'check', 'tank', 'objects', check=True)
-
-
-archives = sorted(stored.here.glob('*.tar.zst'))
-assert archives, 'nothing is kept in tests/formats'
-for path in archives:
-    def opens(archive=path):
-        reads(archive)
-    opens.__name__ = 'release_' + path.name.split('.')[0]
-    cluster.test(opens)
-cluster.main()

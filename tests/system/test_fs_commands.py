@@ -1,24 +1,18 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Commands of `daos filesystem`: each is judged by what it changed, seen through a mount."""
 import os, stat, sys
 import cluster
 from cluster import Cluster, tree
 
-cluster.isolate()
-cluster.leases = True
-shared = None
 
-
+@cluster.shared
 def system():
     """One system with a pool, a container and a mount of it."""
-    global shared
-    if shared is None:
-        shared = Cluster(disk='3GiB').up()
-        shared.pool(size='1g')
-        shared.cont()
-        shared.mount()
-    return shared
+    c = Cluster(disk='3GiB').up()
+    c.pool(size='1g')
+    c.cont()
+    c.mount()
+    return c
 
 
 def fs(c, *args, **kw):
@@ -42,8 +36,7 @@ def make_tree(top):
     (top / 'a/b/file').chmod(0o640)
 
 
-@cluster.test
-def attributes_of_what_is_made_in_a_directory():
+def test_attributes_of_what_is_made_in_a_directory():
     c = system()
     m = c.dir / 'mnt'
     (m / 'like').mkdir()
@@ -72,8 +65,7 @@ def attributes_of_what_is_made_in_a_directory():
         assert r.rc == 2 and why in r.err, (words, r)
 
 
-@cluster.test
-def permissions():
+def test_permissions():
     c = system()
     m = c.dir / 'mnt'
     (m / 'mode').touch()
@@ -84,8 +76,7 @@ def permissions():
     c.umount(m2)
 
 
-@cluster.test
-def copies_in_out_and_between():
+def test_copies_in_out_and_between():
     c = system()
     src = c.dir / 'src'
     src.mkdir()
@@ -109,8 +100,7 @@ def copies_in_out_and_between():
     c.umount(m)
 
 
-@cluster.test
-def scan_counts_files():
+def test_scan_counts_files():
     c = system()
     c.cont('tank', 'counted')
     m = c.mount('tank', 'counted', name='counted')
@@ -125,8 +115,7 @@ def scan_counts_files():
     assert fs(c, 'scan', 'tank', 'counted', '-n', '/none').rc == 1
 
 
-@cluster.test
-def repairs():
+def test_repairs():
     c = system()
     c.cont('tank', 'broken', '--chunk-size', '2MiB')
     m = c.mount('tank', 'broken', name='broken')
@@ -170,8 +159,7 @@ ok(lib.dfs_fini())
 """
 
 
-@cluster.test
-def what_no_name_leads_to():
+def test_what_no_name_leads_to():
     c = system()
     c.cont('tank', 'leaky', '--chunk-size', '128KiB')
     m = c.mount('tank', 'leaky', name='leaky')
@@ -204,8 +192,7 @@ def what_no_name_leads_to():
     assert 'failed data consistency check = 0' in fs(c, 'check', 'tank', 'leaky', '--flags', 'verify', check=True).out
 
 
-@cluster.test
-def memory_of_a_mount():
+def test_memory_of_a_mount():
     c = system()
     m = c.dir / 'mnt'
     (m / 'seen').write_text('x')
@@ -218,12 +205,3 @@ def memory_of_a_mount():
     assert (m / 'seen').read_text() == 'x'
     r = fs(c, 'query', c.dir)
     assert r.rc == 1 and 'not in a mount' in r.err, r
-
-
-@cluster.test
-def zz_close():
-    if shared:
-        shared.close()
-
-
-cluster.main()

@@ -1,11 +1,7 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """What an operator asks says what is out of reach, promises nothing that is not there, and takes nothing away unasked."""
 import shutil, signal, time
-import cluster
 from cluster import Cluster, wait_until
-
-cluster.isolate()
 
 
 def refuses(r, *words):
@@ -20,8 +16,7 @@ def says(r, *words):
         assert w in r.out, f'{w!r} is not in {r}'
 
 
-@cluster.test
-def dead_rank_is_shown():
+def test_dead_rank_is_shown():
     """By dmg and by daos, of pool and container, at once and again when it is back."""
     with Cluster(engines=3, targets=1) as c:
         c.up()
@@ -45,8 +40,7 @@ def dead_rank_is_shown():
         wait_until('the agent knows', lambda: 'within reach' not in c.daos('cont', 'query', 'tank', 'home', check=True).out)
 
 
-@cluster.test
-def lost_redundancy_is_shown():
+def test_lost_redundancy_is_shown():
     """By the pool, and by containers that lost more than their redundancy factor allows; all is well when the rank is back."""
     with Cluster(engines=3, targets=1) as c:
         c.up()
@@ -69,8 +63,7 @@ def lost_redundancy_is_shown():
         says(c.daos('cont', 'get-prop', 'tank', 'once', '--properties=status'), 'HEALTHY')
 
 
-@cluster.test
-def excluding_what_holds_data_wants_force():
+def test_excluding_what_holds_data_wants_force():
     """More than the redundancy factor of the pool allows."""
     with Cluster(engines=2, targets=1) as c:
         c.up()
@@ -83,8 +76,7 @@ def excluding_what_holds_data_wants_force():
         says(c.dmg('pool', 'query', 'tank'), 'disabled=0')
 
 
-@cluster.test
-def properties_without_effect_are_refused():
+def test_properties_without_effect_are_refused():
     """Each with its reason; what is as by default passes."""
     with Cluster(disk='2GiB') as c:
         c.up()
@@ -101,8 +93,7 @@ def properties_without_effect_are_refused():
         assert props['rd_fac'] == '0' and props['space_rb'] in ('3', '3%'), props
 
 
-@cluster.test
-def fuller_tier_is_what_counts():
+def test_fuller_tier_is_what_counts():
     """Small values fill the metadata, though the data tier is empty."""
     with Cluster(targets=1) as c:
         c.up()
@@ -117,8 +108,7 @@ def fuller_tier_is_what_counts():
         says(c.dmg('pool', 'list'), f' {used[0]}% ')
 
 
-@cluster.test
-def all_of_the_space():
+def test_all_of_the_space():
     """100% is what fits beside the pool's service, on small disks and with several targets; what is said to be usable is."""
     for disk, targets in (('256MiB', 1), ('1GiB', 3)):
         with Cluster(disk=disk, targets=targets) as c:
@@ -144,8 +134,7 @@ def pools_of(c, i):
     return {p['uuid'] for host in r.json['response']['host_responses'].values() for p in host['pools']} if r.rc == 0 else None
 
 
-@cluster.test
-def pool_of_a_lost_rank_is_destroyed():
+def test_pool_of_a_lost_rank_is_destroyed():
     """With --force at once, without it when the system has excluded the rank; what is left there goes when it comes back."""
     with Cluster(engines=3, targets=1) as c:
         c.up()
@@ -163,8 +152,7 @@ def pool_of_a_lost_rank_is_destroyed():
         wait_until('the log says it', lambda: c.console('server0').count(f'removed from rank {rank}') == 2)
 
 
-@cluster.test
-def pool_that_lost_its_service_is_destroyed():
+def test_pool_that_lost_its_service_is_destroyed():
     """Nobody can say whether it is in use, so --force is needed."""
     with Cluster(engines=3, targets=1) as c:
         c.up()
@@ -191,8 +179,7 @@ def within(seconds, ask):
     return r
 
 
-@cluster.test
-def lost_service_is_told_soon():
+def test_lost_service_is_told_soon():
     """By dmg and by daos, with the cause: the rank that had it is away, or its device is faulty."""
     with Cluster(engines=3, targets=1) as c:
         c.up()
@@ -221,8 +208,7 @@ def lose_storage(c, i):
     c.start_server(i)
 
 
-@cluster.test
-def lost_storage_is_replaced():
+def test_lost_storage_is_replaced():
     """--replace keeps the rank. Without it there is a new one, and the old one, which seemed alive, is in nobody's way."""
     with Cluster(engines=3, targets=1) as c:
         def members():
@@ -264,8 +250,7 @@ int main(int argc, char **argv)
 """
 
 
-@cluster.test
-def refused_io_uring_is_told():
+def test_refused_io_uring_is_told():
     """As containers refuse it by default: everything works, and who asks why it is slow finds out."""
     with Cluster() as c:
         (c.dir / 'no_uring.c').write_text(NO_URING)
@@ -280,16 +265,14 @@ def refused_io_uring_is_told():
         c.cont()
 
 
-@cluster.test
-def metadata_larger_than_memory():
+def test_metadata_larger_than_memory():
     """Refused when the pool is made, not when it has filled up."""
     with Cluster(disk='1GiB') as c:
         c.up()
         refuses(c.dmg('pool', 'create', 'tank', '--scm-size', '900TB', '--nvme-size', '10MB'), 'kept in memory', '--scm-size')
 
 
-@cluster.test
-def another_system_than_is_named():
+def test_another_system_than_is_named():
     """Its name, where a configuration gives one, is compared; where none does, the agent's system is meant."""
     with Cluster() as c:
         c.server_yml(0).write_text(c.server_config(0).replace('name: daos_server', 'name: alpha'))
@@ -303,8 +286,7 @@ def another_system_than_is_named():
         c.dmg('pool', 'list', check=True)
 
 
-@cluster.test
-def ipv6_alone():
+def test_ipv6_alone():
     """Management, engines and clients over an interface that has no other addresses."""
     with Cluster() as c:
         for cmd in ('ip link add six0 type veth peer name six1', 'ip addr add fd00::1/64 dev six0 nodad', 'ip link set six0 up', 'ip link set six1 up'):
@@ -325,8 +307,7 @@ def ipv6_alone():
         assert (m / 'f').read_bytes() == b'6' * 1000000
 
 
-@cluster.test
-def new_clients_while_the_database_host_is_down():
+def test_new_clients_while_the_database_host_is_down():
     """Pools are found on the other hosts, also one that nobody asked for there; and what is missing is seen."""
     with Cluster(engines=3, targets=1) as c:
         c.up()
@@ -336,6 +317,3 @@ def new_clients_while_the_database_host_is_down():
         says(c.daos('pool', 'query', 'tank'), 'state=Degraded', 'Data redundancy: degraded')
         assert c.daos('-j', 'cont', 'list', 'tank', check=True).json['response'][0]['label'] == 'home'
         refuses(c.dmg('pool', 'list'), 'localhost:10001')
-
-
-cluster.main()

@@ -1,28 +1,15 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Commands about hosts: configurations that are generated, logs that are collected, disks and their drivers, the system database."""
 import json, os, pathlib, shutil, tarfile
 import cluster
 from cluster import Cluster, wait_until
 
-cluster.isolate()
-shared = None
 
-
+@cluster.shared
 def system():
-    global shared
-    if shared is None:
-        shared = Cluster(engines=2, disk='1GiB').up()
-        shared.pool(size='300MB')
-    return shared
-
-
-def alone():
-    global shared
-    if shared is not None:
-        shared.close()
-        shared = None
-    return Cluster
+    c = Cluster(engines=2, disk='1GiB').up()
+    c.pool(size='300MB')
+    return c
 
 
 def sysfs(top):
@@ -47,8 +34,7 @@ def sysfs(top):
     return {'SYSFS_PATH': str(top)}
 
 
-@cluster.test
-def a_generated_configuration_starts():
+def test_a_generated_configuration_starts():
     c = system()
     for cmd in (['daos_server', 'config', 'generate'], ['dmg', '-o', c.dir / 'dmg.yml', 'config', 'generate', '-r', 'localhost']):
         text = c.run(*cmd, check=True).out
@@ -69,15 +55,13 @@ def a_generated_configuration_starts():
     assert c.run('daos_server', 'config', 'generate', '-e', 'x').rc == 2
 
 
-@cluster.test
-def storage_formatted_at_the_start():
-    with alone()() as c:
+def test_storage_formatted_at_the_start():
+    with Cluster() as c:
         c.start('server0', 'daos_server', 'start', '-o', c.server_yml(0), '--auto-format', env={'D_LOG_FILE': ''})
         wait_until('the engine joined', lambda: c.joined() == 1, 90)
 
 
-@cluster.test
-def logs_are_collected():
+def test_logs_are_collected():
     c = system()
     r = c.dmg('-j', 'support', 'collect-log', '-t', c.dir / 'all', check=True).json['response']
     assert r['failed'] == 0 and r['files'] > 10, r
@@ -101,8 +85,7 @@ def logs_are_collected():
     assert c.dmg('support', 'collect-log', '-D', 'yesterday').rc == 2
 
 
-@cluster.test
-def persistent_memory():
+def test_persistent_memory():
     """ndctl makes and removes the block devices: one that notes what it is told."""
     c = Cluster()
     env = sysfs(c.dir / 'sys')
@@ -128,8 +111,7 @@ def persistent_memory():
     c.close()
 
 
-@cluster.test
-def disks_and_their_drivers():
+def test_disks_and_their_drivers():
     c = Cluster()
     env = sysfs(c.dir / 'sys')
     scan = c.run('daos_server', '-j', 'nvme', 'scan', env=env, check=True).json['response']
@@ -152,9 +134,8 @@ def disks_and_their_drivers():
     c.close()
 
 
-@cluster.test
-def leds_and_drivers_of_running_servers():
-    with alone()() as c:
+def test_leds_and_drivers_of_running_servers():
+    with Cluster() as c:
         env = sysfs(c.dir / 'sys')
         (c.dir / 'sys/block/disk0/device').mkdir(parents=True)
         (c.dir / 'sys/block/disk0/device/address').write_text('0000:01:00.0\n')
@@ -175,9 +156,8 @@ def leds_and_drivers_of_running_servers():
         assert r.rc == 1 and 'no NVMe controller' in r.err, r
 
 
-@cluster.test
-def the_system_database_moves():
-    with alone()() as c:
+def test_the_system_database_moves():
+    with Cluster() as c:
         c.up()
         c.pool(size='300MB')
         assert 'v2.' in c.run('daos_agent', '-o', c.dir / 'agent.yml', 'server-version', check=True).out
@@ -202,12 +182,3 @@ def the_system_database_moves():
         c.dmg('system', 'start', check=True)
         c.wait_joined()
         assert [p['label'] for p in c.dmg('-j', 'pool', 'list', check=True).json['response']['pools']] == ['tank']
-
-
-@cluster.test
-def zz_close():
-    if shared:
-        shared.close()
-
-
-cluster.main()

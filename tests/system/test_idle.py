@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """What an idle system costs: server, engine, agent and a mount, over a minute. SECONDS=n measures another time."""
 import os, pathlib, time
@@ -6,7 +5,6 @@ import os, pathlib, time
 import cluster
 from cluster import wait_until
 
-cluster.isolate()
 SECONDS = float(os.environ.get('SECONDS', 60))
 
 
@@ -18,8 +16,7 @@ def cpu_seconds(pids):
     return total / os.sysconf('SC_CLK_TCK')
 
 
-@cluster.test
-def idle_system_uses_under_1_percent_of_a_core():
+def test_idle_system_uses_under_1_percent_of_a_core():
     with cluster.Cluster() as c:
         c.up()
         c.pool()
@@ -48,6 +45,3 @@ def cpu_quiet(pids):
     before = cpu_seconds(pids)
     time.sleep(0.5)
     return cpu_seconds(pids) - before < 0.01
-
-
-cluster.main()

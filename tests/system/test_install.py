@@ -1,11 +1,9 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """`make install` puts things where Debian expects them, and a program written for DAOS compiles with pkg-config and runs."""
 import json, os, pathlib, re, shutil, socket
 import cluster
 from cluster import Cluster
 
-cluster.isolate()
 
 examples = {
     'hello_daos': 'object: hello, daos\narray: 12 bytes\nkv: hello, daos\nfile: 12 bytes\n',
@@ -18,8 +16,7 @@ examples = {
 }
 
 
-@cluster.test
-def examples_compile_against_the_installed_tree_and_run():
+def test_examples_compile_against_the_installed_tree_and_run():
     with Cluster() as c:
         dest = c.dir / 'dest'
         c.run('meson', 'install', '-C', cluster.build, '--no-rebuild', '--destdir', dest, check=True)
@@ -50,8 +47,7 @@ def examples_compile_against_the_installed_tree_and_run():
             assert r.rc == 1 and 'nosuch' in r.err, (name, r)
 
 
-@cluster.test
-def installed_programs_serve_by_themselves():
+def test_installed_programs_serve_by_themselves():
     """The tree moved elsewhere still finds its engine, modules and libraries; units start what is installed."""
     with Cluster() as c:
         dest = c.dir / 'dest'
@@ -79,8 +75,7 @@ def installed_to(c, checkout, prefix):
     return set(json.loads(c.run('meson', 'introspect', '--installed', checkout / 'b', check=True).out).values())
 
 
-@cluster.test
-def another_prefix_after_an_earlier_build():
+def test_another_prefix_after_an_earlier_build():
     """Everything goes below the prefix that is asked for last, in a checkout that was moved as well."""
     with Cluster() as c:
         here, there = c.dir / 'here', c.dir / 'there'
@@ -94,12 +89,8 @@ def another_prefix_after_an_earlier_build():
         assert '/opt/daos/bin/dmg' in files and '/opt/daos/lib/systemd/system/daos_server.service' in files, files
 
 
-@cluster.test
-def run_notices_a_server_that_ended():
+def test_run_notices_a_server_that_ended():
     """With its reason, and without waiting for what will not come."""
     with Cluster() as c, socket.create_server(('0.0.0.0', 10001)):
         r = c.run('bash', cluster.top / 'scripts/run', env={'DAOS_RUN_DIR': str(c.dir / 'run'), 'BUILD': str(cluster.build), 'DAOS_RUN_GIB': '1'})
         assert r.rc == 1 and 'server0 has ended' in r.err and 'another program uses it' in r.err and 'within' not in r.err, r
-
-
-cluster.main()

@@ -1,21 +1,18 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """libioil: programs get the same results with it as without, and their data does not pass the mount."""
-import atexit, contextlib, fcntl, functools, os, pathlib, re, signal, struct, subprocess, sys
+import contextlib, fcntl, os, pathlib, re, signal, struct, subprocess, sys
+import pytest
 import cluster
 
-cluster.isolate()
-cluster.leases = True
 MIB = 1 << 20
 LIBRARY = cluster.build.resolve() / 'src/intercept/libioil.so'
 MOUNTS = {'cached': [], 'write-through': ['--disable-wb-cache'], 'uncached': ['--disable-caching']}
 
 
-@functools.cache
+@cluster.shared
 def system() -> cluster.Cluster:
     """One for all tests, each of which has files of its own."""
     c = cluster.Cluster()
-    atexit.register(c.close)
     c.up().pool()
     for name, options in MOUNTS.items():
         c.cont('tank', name)
@@ -45,8 +42,7 @@ def data_requests(mount: pathlib.Path) -> int:
     return by_name[b'READ'] + by_name[b'WRITE']
 
 
-@cluster.test
-def data_goes_past_the_mount() -> None:
+def test_data_goes_past_the_mount() -> None:
     c, data = system(), os.urandom(4 * MIB)
     (c.dir / 'source').write_bytes(data)
     for mount in c.mounts:
@@ -59,10 +55,8 @@ def data_goes_past_the_mount() -> None:
         assert (c.dir / 'back').read_bytes() == (mount / 'dd').read_bytes() == data
 
 
-@cluster.test
-def reads_need_no_request_of_the_mount() -> None:
-    if tuple(int(n) for n in re.findall(r'\d+', os.uname().release)[:2]) < (6, 16):
-        return
+@pytest.mark.skipif(cluster.kernel_version() < (6, 16), reason='needs Linux 6.16')
+def test_reads_need_no_request_of_the_mount() -> None:
     mnt = system().dir / 'cached'
     (mnt / 'unasked').write_bytes(bytes(2 * MIB))
     code = f'import os\nfd = os.open("{mnt}/unasked", os.O_RDONLY)\nwhile input():\n    print(len(os.pread(fd, 4096, 0)), flush=True)'
@@ -75,8 +69,7 @@ def reads_need_no_request_of_the_mount() -> None:
         p.stdin.write('\n')
 
 
-@cluster.test
-def small_files_cost_no_connection() -> None:
+def test_small_files_cost_no_connection() -> None:
     small = system().dir / 'cached/small'
     small.write_text('small\n')
     r = run('grep', '-h', '', small, '/proc/self/maps', D_IL_MAX_EQ='many')
@@ -84,67 +77,56 @@ def small_files_cost_no_connection() -> None:
     assert 'D_IL_MAX_EQ=many is ignored' in r.err, r
 
 
-@cluster.test
-def calls_and_streams_as_on_a_local_file() -> None:
+def test_calls_and_streams_as_on_a_local_file() -> None:
     for mount in MOUNTS:
         for name in ('random_calls', 'streams'):
             r = program(name, mount)
             assert min(counts(r)) > 0, (name, mount, r)
 
 
-@cluster.test
-def mapped_files() -> None:
+def test_mapped_files() -> None:
     assert counts(program('mapped'))[:2] == (1, 2)
 
 
-@cluster.test
-def threads_fork_and_exec() -> None:
+def test_threads_fork_and_exec() -> None:
     for mount in ('cached', 'uncached'):
         r = program('family', mount)
         assert counts(r)[1] >= 16 and 'and 8 writes' in r.err and 'through the mount' not in r.err, r
 
 
-@cluster.test
-def sizes_are_known_at_once() -> None:
+def test_sizes_are_known_at_once() -> None:
     for mount in MOUNTS:
         assert counts(program('growing', mount))[1] >= 59
 
 
-@cluster.test
-def a_killed_program_loses_nothing() -> None:
+def test_a_killed_program_loses_nothing() -> None:
     assert program('killed', check=False).rc == -signal.SIGKILL
     assert (system().dir / 'cached/killed').read_bytes() == b'k' * MIB
 
 
-@cluster.test
-def descriptors_and_signals_stay_the_programs() -> None:
+def test_descriptors_and_signals_stay_the_programs() -> None:
     r = program('own_descriptors')
     assert counts(r) == (0, 3, 2) and 'the client has ended' in r.err, r
 
 
-@cluster.test
-def the_kernel_refuses_what_it_must() -> None:
+def test_the_kernel_refuses_what_it_must() -> None:
     assert counts(program('refusals'))[:2] == (1, 1)
 
 
-@cluster.test
-def modification_times() -> None:
+def test_modification_times() -> None:
     for mount in MOUNTS:
         assert counts(program('times', mount)) == (0, 3, 1)
 
 
-@cluster.test
-def removed_file() -> None:
+def test_removed_file() -> None:
     assert counts(program('without_a_name')) == (1, 1, 1)
 
 
-@cluster.test
-def program_with_libdaos() -> None:
+def test_program_with_libdaos() -> None:
     assert counts(program('beside_libdaos', 'cached', cluster.build.resolve() / 'src/dfs/libdaos.so.2')) == (0, 2, 1)
 
 
-@cluster.test
-def snapshot() -> None:
+def test_snapshot() -> None:
     c = system()
     (c.dir / 'cached/old').write_text('o' * MIB)
     c.daos('cont', 'create-snap', 'tank', 'cached', '--snap', 'then', check=True)
@@ -153,16 +135,14 @@ def snapshot() -> None:
     assert r.out == 'o' * MIB and counts(r) == (1, 0, 1), r
 
 
-@cluster.test
-def without_an_agent_the_mount_serves() -> None:
+def test_without_an_agent_the_mount_serves() -> None:
     c = system()
     r = run('dd', 'if=/dev/zero', f'of={c.dir}/cached/alone', 'bs=1M', 'count=2', DAOS_AGENT_DRPC_DIR=str(c.dir))
     assert counts(r) == (0, 0, 0) and r.err.count('does daos_agent run') == 1, r
     assert (c.dir / 'cached/alone').read_bytes() == bytes(2 * MIB)
 
 
-@cluster.test
-def rights_are_the_users_own() -> None:
+def test_rights_are_the_users_own() -> None:
     """The mount keeps what it had when it opened the container."""
     c = system()
     c.cont('tank', 'guarded')
@@ -177,6 +157,3 @@ def rights_are_the_users_own() -> None:
             assert (mount / rights).read_bytes() == b'g' * MIB
     finally:
         c.umount(mount)
-
-
-cluster.main()

@@ -1,12 +1,9 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Mounts with leases: what others see, what is durable, and what becomes of it when holders and engines fail."""
 import concurrent.futures, errno, os, pathlib, random, shutil, signal, struct, subprocess, sys, threading, time
 import cluster
 from cluster import Cluster, daemon_of, wait_until
 
-cluster.isolate()
-cluster.leases = True
 LEASE_S = 4
 LONG_AGO = 1000000
 MODE_710 = struct.pack('<I' + 'HHi' * 3, 2, 0x01, 7, -1, 0x04, 1, -1, 0x20, 0, -1)
@@ -89,8 +86,7 @@ def outcome(call, top):
     return 0
 
 
-@cluster.test
-def who_looks_sees_what_the_holder_has_done():
+def test_who_looks_sees_what_the_holder_has_done():
     """Random calls, as on a local disk; with two copies, where the other mount may ask either."""
     seed = int(os.environ.get('SEED', '1'))
     with Cluster(engines=2) as c:
@@ -110,8 +106,7 @@ def who_looks_sees_what_the_holder_has_done():
                 assert not apart, f'seed {seed}, round {n}, {top.name}: {sorted((name, st[:2]) for name, st in apart)}'
 
 
-@cluster.test
-def a_new_directory_is_listed_without_its_engine():
+def test_a_new_directory_is_listed_without_its_engine():
     with Cluster() as c:
         start(c, cached=('attr', 'dentry'))
         one = leased(c)
@@ -127,8 +122,7 @@ def a_new_directory_is_listed_without_its_engine():
         assert listed == {e.name: (e.inode(), e.is_dir(), e.is_symlink()) for e in os.scandir(plain(c) / 'd')} and len(listed) == 3
 
 
-@cluster.test
-def a_listing_stays_in_memory_when_attributes_change_at_the_engine():
+def test_a_listing_stays_in_memory_when_attributes_change_at_the_engine():
     with Cluster() as c:
         start(c, cached=('attr', 'dentry'))
         log = c.dir / 'requests.txt'
@@ -152,8 +146,7 @@ def a_listing_stays_in_memory_when_attributes_change_at_the_engine():
         assert listing(one) == (listed, True) and listing(plain(c))[0] == listed
 
 
-@cluster.test
-def times_are_those_of_the_calls_and_stay():
+def test_times_are_those_of_the_calls_and_stay():
     with Cluster() as c:
         start(c)
         one, other = leased(c), plain(c)
@@ -167,8 +160,7 @@ def times_are_those_of_the_calls_and_stay():
         assert (other / 'd').stat().st_mtime_ns == before
 
 
-@cluster.test
-def attributes_of_what_was_sent_change_without_the_engine():
+def test_attributes_of_what_was_sent_change_without_the_engine():
     """As tar sets those of a directory when it has left it; cp -p sets the mode by an access control list."""
     with Cluster() as c:
         start(c, cached=('attr', 'dentry'))
@@ -191,8 +183,7 @@ def attributes_of_what_was_sent_change_without_the_engine():
         assert (other / 'top').stat().st_mtime_ns == before
 
 
-@cluster.test
-def directories_whose_times_are_sent_at_once_stay_in_memory():
+def test_directories_whose_times_are_sent_at_once_stay_in_memory():
     with Cluster() as c, concurrent.futures.ThreadPoolExecutor(8) as threads:
         start(c, cached=('attr', 'dentry'))
         one = leased(c)
@@ -207,8 +198,7 @@ def directories_whose_times_are_sent_at_once_stay_in_memory():
         assert [(st.st_mode & 0o777, st.st_mtime) for st in map(os.stat, (plain(c) / 'top').iterdir())] == [(0o710, 4)] * 16
 
 
-@cluster.test
-def attributes_of_old_files_change_in_memory_and_the_rest_stays():
+def test_attributes_of_old_files_change_in_memory_and_the_rest_stays():
     def attributes(top):
         return {path.name: (st.st_mode, st.st_atime, st.st_mtime, st.st_size, os.listxattr(path, follow_symlinks=False))
                 for path in top.iterdir() for st in [path.lstat()]}
@@ -242,8 +232,7 @@ def attributes_of_old_files_change_in_memory_and_the_rest_stays():
         assert other.stat().st_mtime == 4
 
 
-@cluster.test
-def attributes_that_were_synced_outlive_their_mount():
+def test_attributes_that_were_synced_outlive_their_mount():
     with Cluster() as c:
         start(c)
         one, other = leased(c), plain(c)
@@ -260,8 +249,7 @@ def attributes_that_were_synced_outlive_their_mount():
         assert {(mode & 0o777, when) for mode, when, _ in state(other).values()} == {(0o710, 2)}
 
 
-@cluster.test
-def what_is_written_after_chmod_never_has_the_old_mode():
+def test_what_is_written_after_chmod_never_has_the_old_mode():
     with Cluster() as c:
         start(c)
         one, other = leased(c), plain(c)
@@ -277,8 +265,7 @@ def what_is_written_after_chmod_never_has_the_old_mode():
         assert ((other / 'f').read_text(), (other / 'f').stat().st_mode & 0o777) == ('public, secret', 0o600)
 
 
-@cluster.test
-def what_a_library_writes_after_chmod_never_has_the_old_mode():
+def test_what_a_library_writes_after_chmod_never_has_the_old_mode():
     with Cluster() as c:
         start(c)
         one, other = leased(c), plain(c)
@@ -297,8 +284,7 @@ os.kill({daemon_of(one)}, 9)"""
         assert ((other / 'f').read_text(), (other / 'f').stat().st_mode & 0o777) == ('secret', 0o600)
 
 
-@cluster.test
-def a_name_is_made_by_one_of_those_that_fight_for_it():
+def test_a_name_is_made_by_one_of_those_that_fight_for_it():
     with Cluster(engines=2) as c:
         start(c)
         mounts, won = [leased(c, 'one'), leased(c, 'two'), plain(c)], []
@@ -322,8 +308,7 @@ def a_name_is_made_by_one_of_those_that_fight_for_it():
         assert all((mounts[2] / f'f{i}').read_text() == str(idx) for i, idx in won)
 
 
-@cluster.test
-def what_was_synced_outlives_its_mount_and_the_engine():
+def test_what_was_synced_outlives_its_mount_and_the_engine():
     with Cluster() as c:
         start(c)
         one, other = leased(c), plain(c)
@@ -344,8 +329,7 @@ def what_was_synced_outlives_its_mount_and_the_engine():
         assert (other / 'a/at_once').read_text() == 'at once'
 
 
-@cluster.test
-def a_holder_loses_nothing_when_its_engine_starts_again():
+def test_a_holder_loses_nothing_when_its_engine_starts_again():
     with Cluster() as c:
         start(c)
         one, other = leased(c), plain(c)
@@ -361,8 +345,7 @@ def a_holder_loses_nothing_when_its_engine_starts_again():
         assert {p.name: p.read_text() for p in (other / 'd').iterdir()} == {str(i): str(i) for i in range(1500) if i % 3 != 0}
 
 
-@cluster.test
-def a_system_that_is_stopped_has_what_its_mounts_held():
+def test_a_system_that_is_stopped_has_what_its_mounts_held():
     """The mount never gets another chance, as when all hosts are switched off."""
     with Cluster(engines=2) as c:
         start(c)
@@ -411,8 +394,7 @@ def stalled(c, one, change, meanwhile, may_wait=False):
     return result
 
 
-@cluster.test
-def a_holder_that_was_away_sends_what_nobody_has_touched():
+def test_a_holder_that_was_away_sends_what_nobody_has_touched():
     with Cluster() as c:
         start(c, cached=('attr', 'dentry'))
         one, other = leased(c), plain(c)
@@ -420,8 +402,7 @@ def a_holder_that_was_away_sends_what_nobody_has_touched():
         assert sorted(os.listdir(other)) == ['fresh', 'new', 'theirs']
 
 
-@cluster.test
-def a_holder_that_was_away_removes_nothing_that_others_have_made():
+def test_a_holder_that_was_away_removes_nothing_that_others_have_made():
     def replace():
         (other / 'new').write_text('new')
         (other / 'new').rename(other / 'theirs')
@@ -434,8 +415,7 @@ def a_holder_that_was_away_removes_nothing_that_others_have_made():
         wait_until('the holder sees it', lambda: (one / 'theirs').exists())
 
 
-@cluster.test
-def a_holder_that_was_away_changes_no_attributes_of_what_others_have_made():
+def test_a_holder_that_was_away_changes_no_attributes_of_what_others_have_made():
     def replace():
         os.mkfifo(other / 'new', 0o600)
         (other / 'new').rename(other / 'old')
@@ -476,8 +456,7 @@ def calls_that_meet(who):
     }
 
 
-@cluster.test
-def each_call_of_a_holder_that_is_away_meets_each_call_of_others():
+def test_each_call_of_a_holder_that_is_away_meets_each_call_of_others():
     """The end is that of one after the other. Or the holder's is dropped, and its fsync says so."""
     def begin(top):
         (top / 'd').mkdir(parents=True)
@@ -518,8 +497,7 @@ def each_call_of_a_holder_that_is_away_meets_each_call_of_others():
         assert not wrong, wrong
 
 
-@cluster.test
-def a_holder_that_was_away_does_not_answer_from_memory():
+def test_a_holder_that_was_away_does_not_answer_from_memory():
     """Not even a call that has waited for it, and so comes before any word of the engines."""
     with Cluster() as c:
         start(c, cached=('attr', 'dentry'))
@@ -535,8 +513,7 @@ def a_holder_that_was_away_does_not_answer_from_memory():
         assert asking[0].wait() == 0
 
 
-@cluster.test
-def an_engine_that_starts_again_waits_until_its_leases_have_run_out():
+def test_an_engine_that_starts_again_waits_until_its_leases_have_run_out():
     with Cluster() as c:
         start(c)
         one, other = leased(c), plain(c)
@@ -552,8 +529,7 @@ def an_engine_that_starts_again_waits_until_its_leases_have_run_out():
             os.kill(pid, signal.SIGCONT)
 
 
-@cluster.test
-def a_file_whose_removal_is_lost_keeps_its_bytes():
+def test_a_file_whose_removal_is_lost_keeps_its_bytes():
     with Cluster() as c:
         start(c, cached=('attr', 'dentry'))
         one, other = leased(c), plain(c)
@@ -564,8 +540,7 @@ def a_file_whose_removal_is_lost_keeps_its_bytes():
         assert (other / 'open').read_text() == 'open'
 
 
-@cluster.test
-def a_snapshot_has_what_programs_had_finished():
+def test_a_snapshot_has_what_programs_had_finished():
     with Cluster() as c:
         start(c)
         one = leased(c)
@@ -575,8 +550,7 @@ def a_snapshot_has_what_programs_had_finished():
         assert (one / '.snapshots/now/d/f').read_text() == 'finished'
 
 
-@cluster.test
-def an_unmount_sends_all_and_removing_leaves_no_objects():
+def test_an_unmount_sends_all_and_removing_leaves_no_objects():
     with Cluster() as c:
         start(c)
         one = leased(c)
@@ -591,8 +565,7 @@ def an_unmount_sends_all_and_removing_leaves_no_objects():
         assert list(c.mount().glob('lost+found/*/*')) == []
 
 
-@cluster.test
-def a_pool_that_fills_says_so_to_the_program():
+def test_a_pool_that_fills_says_so_to_the_program():
     """Nothing that was acknowledged is lost for want of room."""
     with Cluster() as c:
         start(c, '400MB')
@@ -604,8 +577,7 @@ def a_pool_that_fills_says_so_to_the_program():
         assert all((other / str(i)).stat().st_size == len(data) for i in range(nr))
 
 
-@cluster.test
-def one_full_target_among_empty_ones_says_so_to_the_program():
+def test_one_full_target_among_empty_ones_says_so_to_the_program():
     """Whichever target is full, one of the directories is likely to be on another."""
     with Cluster(targets=4) as c:
         start(c, '800MB')
@@ -623,6 +595,3 @@ def one_full_target_among_empty_ones_says_so_to_the_program():
             made = [i for i in range(12) if outcome(lambda path: path.write_bytes(data), one / name / str(i)) == 0]
             sync(one / name)
             assert made and all((other / name / str(i)).read_bytes() == data for i in made)
-
-
-cluster.main()

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Metrics: of three servers on one host, read by daos_metrics, dmg and Prometheus; alert rules and the dashboard work on them."""
 import json, re, urllib.request
@@ -6,7 +5,6 @@ import json, re, urllib.request
 import cluster
 from cluster import wait_until
 
-cluster.isolate()
 PORT = 9191
 
 
@@ -39,8 +37,7 @@ def promtool(c, *args, **kw):
     return c.run('promtool', *args, **kw)
 
 
-@cluster.test
-def three_servers_of_one_host():
+def test_three_servers_of_one_host():
     """Prometheus reads them with the configuration that dmg writes, and every query of the dashboard has an answer."""
     with Measured(engines=3) as c:
         c.up()
@@ -82,8 +79,7 @@ def queries():
     return found
 
 
-@cluster.test
-def text_for_prometheus():
+def test_text_for_prometheus():
     with Measured(engines=2) as c:
         c.up()
         c.pool()
@@ -117,8 +113,7 @@ def text_for_prometheus():
         assert c.run('curl', '-s', '-o', '/dev/null', '-w', '%{http_code}', '-d', 'x', f'http://localhost:{PORT}/metrics').out == '405'
 
 
-@cluster.test
-def commands():
+def test_commands():
     with Measured() as c:
         c.up()
         c.pool()
@@ -173,8 +168,7 @@ def csv(c, *args):
     return {line.split(',')[0]: line.split(',') for line in lines[1:]}
 
 
-@cluster.test
-def a_port_that_another_server_has():
+def test_a_port_that_another_server_has():
     with Measured(engines=2) as c:
         c.start_server(0)
         c.server_yml(1).write_text(c.server_config(1).replace(f'telemetry_port: {PORT + 1}', f'telemetry_port: {PORT}'))
@@ -182,14 +176,10 @@ def a_port_that_another_server_has():
         assert p.wait(60) == 1 and f'cannot listen on telemetry_port {PORT}' in c.console('server1'), c.console('server1')
 
 
-@cluster.test
-def alert_rules():
+def test_alert_rules():
     with cluster.Cluster() as c:
         rules = c.dir / 'rules.yml'
         text = (cluster.top / 'tests/system/alerts_test.yml').read_text()
         rules.write_text(text.replace('RULES', str(cluster.top / 'utils/prometheus/daos_alerts.yml')))
         r = promtool(c, 'test', 'rules', rules)
         assert r.rc == 0, r
-
-
-cluster.main()

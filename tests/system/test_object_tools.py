@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Programs that work on objects: obj_ctl changes and shows keys, in a container and in a file; daos_perf measures
 and checks a load; daos_racer checks what is left of a race."""
@@ -6,7 +5,6 @@ import pathlib, re, tempfile
 import cluster
 from cluster import Cluster, wait_until
 
-cluster.isolate()
 OBJ_CTL, DAOS_PERF, DAOS_RACER = (cluster.build / 'bin' / name for name in ('obj_ctl', 'daos_perf', 'daos_racer'))
 
 
@@ -38,8 +36,7 @@ def ctl_refuses(run):
     assert run(lines('list o=9')).out == 'total 0 keys\n'
 
 
-@cluster.test
-def obj_ctl_file():
+def test_obj_ctl_file():
     """The store of one target: a file keeps what was done; epochs tell versions apart; without a file all is in memory."""
     with tempfile.TemporaryDirectory() as d:
         file = pathlib.Path(d) / 'store'
@@ -64,8 +61,7 @@ def obj_ctl_file():
         assert r.rc == 1 and str(text) in r.err and text.read_text().startswith('no device'), r
 
 
-@cluster.test
-def obj_ctl_container():
+def test_obj_ctl_container():
     """A container that is there, seen by others, too; one of its own, which is gone afterwards."""
     with Cluster(disk='2GiB') as c:
         c.up()
@@ -95,8 +91,7 @@ def figures(out):
     return found
 
 
-@cluster.test
-def daos_perf():
+def test_daos_perf():
     """Figures that fit each other; values that others changed are found; a run with the same seed finds the same objects."""
     with Cluster(disk='2GiB') as c:
         c.up()
@@ -154,8 +149,7 @@ def perf_refuses(run):
         assert r.rc == 2 and why in r.err and r.out == '', (args, r)
 
 
-@cluster.test
-def daos_racer():
+def test_daos_racer():
     """Two engines, so that objects have replicas. A value that nobody could have written, put there by hand, is found."""
     with Cluster(engines=2, targets=1, disk='2GiB') as c:
         c.up()
@@ -188,4 +182,3 @@ class Plain:
 
 
 plain = Plain()
-cluster.main()

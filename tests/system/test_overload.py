@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Many processes at once, and the commands for limits. What rates come of a limit is measured in the simulation."""
 import contextlib, os, pathlib, re, subprocess
@@ -6,7 +5,6 @@ from collections.abc import Iterator
 import cluster
 from cluster import Cluster, wait_until
 
-cluster.isolate()
 PROCESS_NR = int(os.environ.get('PROCESSES', '12'))
 ROUND_NR = 200  # of a process, on average
 TARGET_MIB, CLIENT_MIB = 256, 1  # the bounds of docs/overload.md
@@ -44,8 +42,7 @@ def busy_clients(c: Cluster, nr: int) -> Iterator[list[int]]:
     rounds += map(int, said)
 
 
-@cluster.test
-def many_processes_at_once() -> None:
+def test_many_processes_at_once() -> None:
     with Cluster(targets=1) as c:
         c.up()
         c.pool('tank', '700MB', '--tier-ratio=30,70')
@@ -69,8 +66,7 @@ def limits(c: Cluster, *names: str) -> list[dict[str, str]]:
     return [{p['name']: p['value'] for p in a.json['response'] if p['name'] in ('max_iops', 'max_bw')} for a in answers]
 
 
-@cluster.test
-def limits_are_set_shown_and_kept() -> None:
+def test_limits_are_set_shown_and_kept() -> None:
     with Cluster(targets=2) as c:
         c.up()
         c.pool('tank', '700MB', '--properties=max_bw:1.5GiB/s')
@@ -95,6 +91,3 @@ def limits_are_set_shown_and_kept() -> None:
         with busy_clients(c, 2):
             wait_until('they work', lambda: counted(c, 'ops/update') > updates + 100)
         assert counted(c, 'limits/delayed') == delayed
-
-
-cluster.main()

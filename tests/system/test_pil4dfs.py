@@ -1,22 +1,18 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """libpil4dfs: programs get the same answers with it as without, and the mount is not asked. Reads and writes: test_intercept.py"""
-import atexit, fcntl, functools, os, pathlib, re, shutil, struct, sys, textwrap
+import fcntl, os, pathlib, re, shutil, struct, sys, textwrap
+import pytest
 import cluster
 
-cluster.isolate()
 LIBRARY = cluster.build.resolve() / 'src/intercept/libpil4dfs.so'
-if tuple(int(n) for n in re.findall(r'\d+', os.uname().release)[:2]) < (6, 8):
-    print('# skipped: needs Linux 6.8')
-    sys.exit(0)
+pytestmark = pytest.mark.skipif(cluster.kernel_version() < (6, 8), reason='needs Linux 6.8')
 ROOT = pathlib.Path('/proc/self/uid_map').read_text().split()[2] != '1'  # there are other users
 
 
-@functools.cache
+@cluster.shared
 def system() -> cluster.Cluster:
     """On `mnt` the kernel remembers directories and no other names, however slow the machine is. `maker` is a second mount."""
     c = cluster.Cluster()
-    atexit.register(c.close)
     c.dir.chmod(0o755)
     c.up().pool()
     c.cont('tank', 'home', '--chunk-size', '300000')
@@ -54,8 +50,7 @@ def lookups_of_the_mount() -> int:
     return {name.rstrip(b'\0'): nr for nr, name in struct.iter_unpack('Q16s', stats)}[b'LOOKUP']
 
 
-@cluster.test
-def the_same_answers_as_the_kernel() -> None:
+def test_the_same_answers_as_the_kernel() -> None:
     made, used = folder('same')
     (made / 'dir/sub').mkdir(parents=True)
     (made / 'dir/inner').write_bytes(bytes(700000))
@@ -85,8 +80,7 @@ def the_same_answers_as_the_kernel() -> None:
     assert ours.out == run(*statx, LD_PRELOAD='').out and looked_up(ours) == [5], ours
 
 
-@cluster.test
-def the_mount_is_not_asked() -> None:
+def test_the_mount_is_not_asked() -> None:
     made, used = folder('past')
     for i in range(20):
         (made / str(i)).touch()
@@ -95,8 +89,7 @@ def the_mount_is_not_asked() -> None:
     assert looked_up(r) == [40] and lookups_of_the_mount() == before, r
 
 
-@cluster.test
-def what_the_kernel_has_not_sent_counts() -> None:
+def test_what_the_kernel_has_not_sent_counts() -> None:
     made, used = folder('unsent')
     r = python(used, '''
         os.path.exists('none')
@@ -107,13 +100,10 @@ def what_the_kernel_has_not_sent_counts() -> None:
     assert looked_up(r) == [1], r
 
 
-@cluster.test
-def a_directory_that_is_lent_to_the_mount_stays_so() -> None:
+def test_a_directory_that_is_lent_to_the_mount_stays_so() -> None:
     """Whether the library knows it from before or not. A lookup at the engines would end the lease."""
     c = system()
-    cluster.leases, before = True, cluster.leases
     lent = c.mount(name='lent') / 'lent'
-    cluster.leases = before
     (c.dir / 'maker/lent').mkdir()
     os.stat(f'{lent}/.')
     r = python(lent, '''
@@ -128,8 +118,7 @@ def a_directory_that_is_lent_to_the_mount_stays_so() -> None:
     cluster.wait_until('the lease has ended', lambda: looked_up(python(lent, 'os.path.exists("none")')) == [1])
 
 
-@cluster.test
-def directories_that_may_not_be_searched() -> None:
+def test_directories_that_may_not_be_searched() -> None:
     if not ROOT:
         return
     made, used = folder('closed')
@@ -148,8 +137,7 @@ def directories_that_may_not_be_searched() -> None:
     assert looked_up(r) == [1], r
 
 
-@cluster.test
-def a_file_that_is_mounted_on() -> None:
+def test_a_file_that_is_mounted_on() -> None:
     made, used = folder('covered')
     (system().dir / 'cover').write_text('more than five')
     system().run('mount', '--bind', system().dir / 'cover', used / 'file', check=True)
@@ -160,8 +148,7 @@ def a_file_that_is_mounted_on() -> None:
         system().run('umount', used / 'file', check=True)
 
 
-@cluster.test
-def another_container_in_the_same_place() -> None:
+def test_another_container_in_the_same_place() -> None:
     c = system()
     for name in ('first', 'second'):
         c.cont('tank', name)
@@ -179,8 +166,7 @@ def another_container_in_the_same_place() -> None:
     assert looked_up(r)[-1] >= 2, r
 
 
-@cluster.test
-def threads_and_children() -> None:
+def test_threads_and_children() -> None:
     r = python(folder('family')[1], '''
         import concurrent.futures
         def look(job):
@@ -192,8 +178,7 @@ def threads_and_children() -> None:
     assert min(looked_up(r)) >= 50 and max(looked_up(r)) >= 251, r
 
 
-@cluster.test
-def only_many_lookups_are_worth_a_connection() -> None:
+def test_only_many_lookups_are_worth_a_connection() -> None:
     code = 'any(os.path.exists(str(i)) for i in range({}))\nprint("libfabric" in open("/proc/self/maps").read())'
     used = folder('few')[1]
     assert python(used, code.format(100), D_IL_NO_BYPASS='0').out == 'False\n'
@@ -202,8 +187,7 @@ def only_many_lookups_are_worth_a_connection() -> None:
     assert 'does daos_agent run' in r.err and not looked_up(r), r
 
 
-@cluster.test
-def usual_programs() -> None:
+def test_usual_programs() -> None:
     """Those that are installed. Only in `make soak` does each connect, since that takes its time."""
     c = system()
     (c.dir / 'maker/work').mkdir()
@@ -221,6 +205,3 @@ def usual_programs() -> None:
             eager = os.environ.get('PIL4DFS_EAGER', '0')
             r = run('sh', '-ec', f'cd {c.dir}/maker/work; {commands}', D_IL_NO_BYPASS=eager, D_IL_EAGER=eager)
             assert 'going through the mount' not in r.err, (program, r)
-
-
-cluster.main()

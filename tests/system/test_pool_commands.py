@@ -1,19 +1,14 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Commands of `daos pool` and `daos health`: what they say is what the system is."""
 import cluster
 from cluster import Cluster
 
-cluster.isolate()
-shared = None
 
-
+@cluster.shared
 def system():
-    global shared
-    if shared is None:
-        shared = Cluster(engines=2, disk='2GiB').up()
-        shared.pool(size='1g')
-    return shared
+    c = Cluster(engines=2, disk='2GiB').up()
+    c.pool(size='1g')
+    return c
 
 
 def acl(c, text):
@@ -22,8 +17,7 @@ def acl(c, text):
     return path
 
 
-@cluster.test
-def targets_of_a_rank():
+def test_targets_of_a_rank():
     c = system()
     got = c.daos('-j', 'pool', 'query-targets', 'tank', '--rank', '1', check=True).json['response']
     want = c.dmg('-j', 'pool', 'query-targets', 'tank', '--rank', '1', '--target-idx', '0-1', check=True).json['response']['infos']
@@ -38,8 +32,7 @@ def targets_of_a_rank():
     assert c.daos('pool', 'query-targets', 'tank').rc == 2
 
 
-@cluster.test
-def a_pool_tests_itself():
+def test_a_pool_tests_itself():
     c = system()
     steps = c.daos('-j', 'pool', 'autotest', 'tank', '-D', '1', check=True).json['response']
     assert all(s['status'] == 'PASS' for s in steps), steps
@@ -50,8 +43,7 @@ def a_pool_tests_itself():
     assert 'All steps passed' in out and out.count('SKIP') == 3, out
 
 
-@cluster.test
-def the_network_is_measured():
+def test_the_network_is_measured():
     c = system()
     r = c.daos('-j', 'health', 'net-test', '-c', '100', '-s', '1KiB', check=True).json['response']
     assert '"rpcs": 100' in str(r).replace("'", '"'), r
@@ -59,8 +51,7 @@ def the_network_is_measured():
     assert 'b1048576' in out and 'RPC Failures: 0' in out and '1:0 - ' in out and '0:0 - ' not in out, out
 
 
-@cluster.test
-def pools_one_may_use():
+def test_pools_one_may_use():
     c = system()
     c.pool('closed', '300MB')
     c.dmg('pool', 'overwrite-acl', 'closed', '-a', acl(c, 'A::OWNER@:\nA:G:GROUP@:'), check=True)
@@ -76,8 +67,7 @@ def pools_one_may_use():
     assert 'SvcReps' in c.daos('pool', 'ls', '-v', check=True).out
 
 
-@cluster.test
-def health_of_all_there_is():
+def test_health_of_all_there_is():
     c = system()
     c.cont('tank', 'well')
     version = c.daos('-j', 'version', check=True).json['response']['version']
@@ -89,12 +79,3 @@ def health_of_all_there_is():
     assert {x['container_label']: x['health'] for x in found['pool_containers'][pool]}['well'] == 'HEALTHY'
     out = c.daos('health', 'check', check=True).out
     assert 'tank: Healthy (' in out and 'well: Healthy\n' in out, out
-
-
-@cluster.test
-def zz_close():
-    if shared:
-        shared.close()
-
-
-cluster.main()

@@ -1,12 +1,8 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Programs that need more than plain files: hard links, and locks between processes and mounts, some of which die."""
 import concurrent.futures, contextlib, errno, fcntl, os, pathlib, signal, sqlite3, subprocess, sys
 import cluster
 from cluster import Cluster, wait_until
-
-cluster.isolate()
-cluster.leases = True
 
 
 @contextlib.contextmanager
@@ -43,8 +39,7 @@ def holder(path, then='input()', env=None):
             p.kill()
 
 
-@cluster.test
-def locks_between_processes():
+def test_locks_between_processes():
     with system() as c:
         one, two = c.mount(), c.mount(name='two')
         (one / 'f').touch()
@@ -71,8 +66,7 @@ def locks_between_processes():
         assert [w.result() for w in waiters] == [None] * 150
 
 
-@cluster.test
-def locks_end_with_their_mount():
+def test_locks_end_with_their_mount():
     with system() as c:
         stays, fails = c.mount(), c.dir / 'fails'
         (stays / 'f').write_text('old')
@@ -105,8 +99,7 @@ def count_up(path, mode):
             db.executescript('begin immediate; insert into t select count(*), randomblob(5000) from t; commit')
 
 
-@cluster.test
-def sqlite_from_two_mounts():
+def test_sqlite_from_two_mounts():
     with system() as c:
         one, two = c.mount(), c.mount(name='two')
         for mode in 'delete', 'truncate', 'persist', 'memory', 'off', 'wal':
@@ -120,8 +113,7 @@ def sqlite_from_two_mounts():
                 assert db.execute('select count(*), max(nr) from t').fetchall() == [(30, 29)], mode
 
 
-@cluster.test
-def hard_links_are_kept():
+def test_hard_links_are_kept():
     with system() as c:
         m = c.mount('tank', 'home', '--export')  # so that the check meets its rows, too
         (m / 'repo').mkdir()
@@ -148,8 +140,7 @@ def hard_links_are_kept():
             c.run('git', '-C', place / 'clone', 'fsck', check=True)
 
 
-@cluster.test
-def each_option_of_the_manual_mounts():
+def test_each_option_of_the_manual_mounts():
     listed = (cluster.top / 'docs/man/dfuse.8').read_text().partition('As mount(8) gives them:')[2].partition('\n')[0]
     options = [word for word in listed.replace(',', ' ').split() if not word.endswith('=')]
     assert 'nodiratime' in options, options
@@ -160,6 +151,3 @@ def each_option_of_the_manual_mounts():
             mnt = c.mount('tank', 'home', '-o', f'{option},fsname=tank/home')
             assert f'tank/home {mnt} ' in pathlib.Path('/proc/mounts').read_text(), option
             c.umount(mnt)
-
-
-cluster.main()

@@ -1,11 +1,8 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """How far copying is, and why it waits: `dmg pool query`, and --wait of the commands that begin it."""
 import os, pty, signal, subprocess
-import cluster
 from cluster import Cluster, wait_until
 
-cluster.isolate()
 os.environ['DAOS_REBUILD_AFTER'] = '300'
 
 
@@ -23,8 +20,7 @@ def filled(c, files=60, size=500_000):
     return m
 
 
-@cluster.test
-def commands_wait_until_data_was_copied():
+def test_commands_wait_until_data_was_copied():
     with Cluster(engines=4, targets=1, disk='2GiB') as c:
         filled(c)
         r = c.dmg('pool', 'drain', 'tank', '--ranks=2', '--wait', check=True)
@@ -41,8 +37,7 @@ def commands_wait_until_data_was_copied():
         assert 'all data is where it should be' in r.out and pool(c)['disabled_ranks'] == '', r
 
 
-@cluster.test
-def a_terminal_shows_a_bar_and_can_interrupt_it():
+def test_a_terminal_shows_a_bar_and_can_interrupt_it():
     with Cluster(engines=4, targets=1, disk='2GiB') as c:
         filled(c, 200)
         ours, theirs = pty.openpty()
@@ -62,8 +57,7 @@ def a_terminal_shows_a_bar_and_can_interrupt_it():
         wait_until('it went on', lambda: pool(c)['disabled_ranks'] == '[2]' and pool(c)['rebuild']['state'] == 'done', 120)
 
 
-@cluster.test
-def what_cannot_be_copied_says_why():
+def test_what_cannot_be_copied_says_why():
     with Cluster(engines=2, targets=1) as c:
         c.up()
         c.pool('tank', '500MB', '--properties=rd_fac:1')
@@ -71,6 +65,3 @@ def what_cannot_be_copied_says_why():
         assert r.rc == 1 and 'too few nodes are left' in r.err and 'dmg pool extend tank' in r.err, r
         assert pool(c)['rebuild']['next'] == 'waits'
         assert any('too few nodes' in n for n in pool(c)['notes']), pool(c)
-
-
-cluster.main()

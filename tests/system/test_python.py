@@ -1,22 +1,17 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The Python package, in processes of their own: what one stores another finds."""
 import sys
 import cluster
 from cluster import Cluster
 
-cluster.isolate()
-shared = None
 
-
+@cluster.shared
 def system():
-    global shared
-    if shared is None:
-        shared = Cluster(disk='2GiB').up()
-        shared.pool(size='1GB')
-        shared.cont('tank', 'things', '--type', 'PYTHON')
-        shared.env['PYTHONPATH'] = str(cluster.build / 'python')
-    return shared
+    c = Cluster(disk='2GiB').up()
+    c.pool(size='1GB')
+    c.cont('tank', 'things', '--type', 'PYTHON')
+    c.env['PYTHONPATH'] = str(cluster.build / 'python')
+    return c
 
 
 def python(code, check=True):
@@ -24,8 +19,7 @@ def python(code, check=True):
     return c.run(sys.executable, '-X', 'dev', '-c', 'import pydaos\ncont = pydaos.DCont("tank", "things")\n' + code, check=check).out
 
 
-@cluster.test
-def dictionaries():
+def test_dictionaries():
     python('''
 pets = cont.dict('pets', {'dog': 'bark', b'cat': b'meow', 'fish': None, 'snake': ''})
 pets['cow'] = 'm' * 3_000_000
@@ -80,8 +74,7 @@ assert 'many' not in cont
 ''')
 
 
-@cluster.test
-def arrays():
+def test_arrays():
     python('''
 import array
 a = cont.array('squares', [i * i for i in range(300_000)])
@@ -179,8 +172,7 @@ if pydaos.torch._data is not None:
 """
 
 
-@cluster.test
-def files_for_pytorch():
+def test_files_for_pytorch():
     """With PyTorch's own loader, where Debian's python3-torch is installed."""
     c = system()
     c.cont('tank', 'images')
@@ -199,24 +191,21 @@ def files_for_pytorch():
         print(c.run(interpreter, '-c', code, check=True).out)
 
 
-@cluster.test
-def examples_of_the_documentation():
+def test_examples_of_the_documentation():
     c = system()
     c.cont('tank', 'notes', '--type', 'PYTHON')
     c.cont('tank', 'models')
     c.run(sys.executable, '-m', 'doctest', cluster.top / 'docs/python.md', check=True)
 
 
-@cluster.test
-def handles_are_closed():
+def test_handles_are_closed():
     c = system()
     c.cont('tank', 'left', '--type', 'PYTHON')
     c.run(sys.executable, '-c', 'import pydaos; c = pydaos.DCont("tank", "left"); d = c.dict("d", {"a": "b"})', check=True)
     c.daos('cont', 'destroy', 'tank', 'left', check=True)  # with an open handle it would be refused
 
 
-@cluster.test
-def what_is_no_such_container():
+def test_what_is_no_such_container():
     c = system()
     c.cont('tank', 'files')
     for names in ('"tank", "files"', '"tank", "none"', '"none", "none"', 'None, "things"', 'path="/tmp"'):
@@ -224,12 +213,3 @@ def what_is_no_such_container():
         assert r.out.strip(), names
     r = c.run(sys.executable, '-c', 'import pydaos; pydaos.DCont("tank", "things")', env={'DAOS_AGENT_DRPC_DIR': str(c.dir / 'nowhere')})
     assert r.rc == 1 and 'does daos_agent run' in r.err, r
-
-
-@cluster.test
-def zz_close():
-    if shared:
-        shared.close()
-
-
-cluster.main()

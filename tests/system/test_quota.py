@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Quotas as people meet them: the commands, two mounts that were there before, df, a mount that dies."""
 import errno, os, pathlib, signal
@@ -6,8 +5,6 @@ from collections.abc import Callable
 import cluster
 from cluster import Cluster, wait_until
 
-cluster.isolate()
-cluster.leases = True
 MIB = 1 << 20
 
 
@@ -66,8 +63,7 @@ def mistakes_are_named(c: Cluster) -> None:
     assert r.rc == 1 and 'ask its owner' in r.err, r
 
 
-@cluster.test
-def quotas_on_mounts() -> None:
+def test_quotas_on_mounts() -> None:
     with Cluster() as c:
         c.up()
         c.pool()
@@ -102,6 +98,3 @@ def quotas_on_mounts() -> None:
         c.daos('fs', 'remove-quota', '--path', one, '--all', check=True)
         (one / 'tenth').mkdir()
         assert usage(c, 'tank', 'home') == {}
-
-
-cluster.main()

@@ -1,11 +1,9 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Redundancy is restored on the engines that are left: they are lost one after the other, and not replaced."""
 import json, os
 import cluster, copier as copies
 from cluster import Cluster, wait_until
 
-cluster.isolate()
 os.environ['DAOS_REBUILD_AFTER'] = '1'
 
 
@@ -34,8 +32,7 @@ def check(m, number):
         assert (m / f'file{n}').read_bytes() == content(n), n
 
 
-@cluster.test
-def engines_are_lost_one_after_the_other():
+def test_engines_are_lost_one_after_the_other():
     with Cluster(engines=4, targets=1, disk='2GiB') as c:
         c.up()
         c.pool('tank', '6400MB', '--properties=rd_fac:1')
@@ -51,8 +48,7 @@ def engines_are_lost_one_after_the_other():
         check(m, 250)
 
 
-@cluster.test
-def a_rank_is_drained_and_comes_back():
+def test_a_rank_is_drained_and_comes_back():
     with Cluster(engines=3, targets=1, disk='2GiB') as c:
         c.up()
         c.pool('tank', '4800MB', '--properties=rd_fac:1')
@@ -71,8 +67,7 @@ def a_rank_is_drained_and_comes_back():
         check(m, 250)
 
 
-@cluster.test
-def a_pool_grows():
+def test_a_pool_grows():
     with Cluster(engines=4, targets=2, disk='3GiB') as c:
         c.up()
         c.pool('tank', '3200MB', '--properties=rd_fac:1', '--ranks=0,1')
@@ -94,8 +89,7 @@ def a_pool_grows():
         check(m, 300)
 
 
-@cluster.test
-def what_is_stored_once_moves_while_files_are_written():
+def test_what_is_stored_once_moves_while_files_are_written():
     """To ranks that are added, off one that is drained, and back."""
     with Cluster(engines=3, targets=1, disk='3GiB') as c:
         c.up()
@@ -117,6 +111,3 @@ def what_is_stored_once_moves_while_files_are_written():
         wide = c.mount(cont='wide', name='wide')
         (wide / 'file').write_text('on all ranks')
         assert 'Object Class = S3' in c.daos('fs', 'get-attr', '--path', wide / 'file', check=True).out
-
-
-cluster.main()

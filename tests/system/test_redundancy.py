@@ -1,13 +1,10 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Engines are lost for good in the middle of a copy, as many as the redundancy factor allows: the copy goes on without an
 error, and all files are whole. ROUNDS: how often; the lost engines come back on empty disks in between."""
 import os, random, re, signal, subprocess
-import cluster
 from cluster import Cluster, wait_until
 from copier import Copier, check
 
-cluster.isolate()
 ROUNDS = int(os.environ.get('ROUNDS', '1'))
 
 
@@ -52,18 +49,15 @@ def lose_while_copying(engines, redun_fac):
             subprocess.run(['rm', '-r', root], check=True)
 
 
-@cluster.test
-def one_of_three_engines_is_lost():
+def test_one_of_three_engines_is_lost():
     lose_while_copying(3, 1)
 
 
-@cluster.test
-def two_of_five_engines_are_lost():
+def test_two_of_five_engines_are_lost():
     lose_while_copying(5, 2)
 
 
-@cluster.test
-def an_engine_that_hangs_is_started_again():
+def test_an_engine_that_hangs_is_started_again():
     with Cluster(engines=3, targets=1, disk='2GiB') as c:
         c.up()
         c.pool('tank', '4800MB', '--properties=rd_fac:1')
@@ -77,8 +71,7 @@ def an_engine_that_hangs_is_started_again():
         assert (m / 'meanwhile').read_text() == 'there'
 
 
-@cluster.test
-def an_engine_that_was_away_copies_what_it_missed():
+def test_an_engine_that_was_away_copies_what_it_missed():
     def write(numbers):
         for i in numbers:
             (m / f'file{i}').write_bytes(f'{i} '.encode() * 3000)
@@ -104,6 +97,3 @@ def an_engine_that_was_away_copies_what_it_missed():
         for n in range(220):
             assert n == 7 or (m / f'file{n}').read_bytes() == f'{n} '.encode() * 3000, n
         assert not (m / 'file7').exists()
-
-
-cluster.main()

@@ -1,15 +1,12 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The system database on three hosts, each with a network namespace of its own: whichever is lost, the system goes on."""
 import os
 import pathlib
 import re
 import signal
-import cluster
 from cluster import wait_until
 from hosts import Hosts
 
-cluster.isolate()
 SOON = float(os.environ.get('SOON', 30))  # seconds until the others have taken over: 3 on a machine that does nothing else
 
 
@@ -25,8 +22,7 @@ def silent(c):
     return c.dmg('-j', 'system', 'leader-query', check=True).json['response']['down_replicas']
 
 
-@cluster.test
-def any_host_may_be_lost():
+def test_any_host_may_be_lost():
     """Each in turn, then all, then the leader is cut off. Meanwhile another rank is stopped, and started when the host is lost."""
     with Hosts() as c:
         c.up()
@@ -73,8 +69,7 @@ def ask_in_vain(c):
     return leader, engine
 
 
-@cluster.test
-def a_server_ends_while_it_asks_another():
+def test_a_server_ends_while_it_asks_another():
     """What it asks for takes long, or gets no answer: then nobody waits for that."""
     with Hosts() as c:
         c.up()
@@ -83,8 +78,7 @@ def a_server_ends_while_it_asks_another():
         os.kill(engine, signal.SIGCONT)
 
 
-@cluster.test
-def a_question_under_way_outlives_a_leader_that_is_cut_off():
+def test_a_question_under_way_outlives_a_leader_that_is_cut_off():
     """Nothing tells the one who asks that there will be no answer."""
     with Hosts() as c:
         c.up()
@@ -96,8 +90,7 @@ def a_question_under_way_outlives_a_leader_that_is_cut_off():
         c.cut_off(leader, False)
 
 
-@cluster.test
-def one_host_becomes_three():
+def test_one_host_becomes_three():
     """Its database is taken over. A lost copy is made anew, and one copy is enough to begin again."""
     with Hosts(replicas=1) as c:
         c.up()
@@ -125,6 +118,3 @@ def one_host_becomes_three():
             c.start_server(i)
         c.wait_joined()
         assert c.pools() == ['later', 'tank']
-
-
-cluster.main()

@@ -1,10 +1,8 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """How many requests to engines the calls on a mount take (the table in docs/performance.md)."""
 import os, pathlib, re, typing
 import cluster
 
-cluster.isolate()
 FILES = 20
 
 
@@ -31,8 +29,7 @@ def sent(log: pathlib.Path) -> int:
     return len(re.findall(r'obj_\w+ id \S+ to rank \d+ tag \d+: sent', log.read_text()))
 
 
-@cluster.test
-def requests_of_each_call() -> None:
+def test_requests_of_each_call() -> None:
     with cluster.Cluster() as c:
         c.up().pool()
         c.cont()
@@ -49,6 +46,3 @@ def requests_of_each_call() -> None:
         assert found == {name: nr for name, _, nr in STEPS}, found
         seen = os.stat(c.mount(name='other') / '0')
         assert (seen.st_mode & 0o777, seen.st_size, seen.st_atime, seen.st_mtime) == (0o600, 3000, 1, 2), seen
-
-
-cluster.main()

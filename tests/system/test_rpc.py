@@ -1,12 +1,9 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The network layer of real engines: who dies is found dead and excluded, who returns is a member again; the tools that
 measure it and look into it."""
 import os, re, signal, time
-import cluster
 from cluster import Cluster, IdleClients, wait_until
 
-cluster.isolate()
 SWIM = {'SWIM_PROTOCOL_PERIOD_LEN': '200', 'SWIM_SUSPECT_TIMEOUT': '1600', 'SWIM_PING_TIMEOUT': '180'}
 
 
@@ -21,8 +18,7 @@ def rank_of(c, i):
     return next(m['rank'] for m in members if m['fabric_uri'].endswith(f':{31416 + 100 * i}'))
 
 
-@cluster.test
-def death_is_found():
+def test_death_is_found():
     """The host of an engine is gone, with its server: nobody says so, the other engines find out."""
     with Cluster(engines=3, targets=1) as c:
         c.env.update(SWIM)
@@ -38,8 +34,7 @@ def death_is_found():
         assert states(c)[rank] == 'Joined'
 
 
-@cluster.test
-def cut_off_returns():
+def test_cut_off_returns():
     """An engine that stood still for so long that it was excluded finds out, ends, and joins anew."""
     with Cluster(engines=3, targets=1) as c:
         c.env.update(SWIM)
@@ -52,8 +47,7 @@ def cut_off_returns():
         assert c.engine_pid(1) != pid
 
 
-@cluster.test
-def self_test():
+def test_self_test():
     """Sizes inline and bulk, from here and from one engine to another; old and new spellings of options."""
     with Cluster(engines=2, targets=1) as c:
         c.up()
@@ -78,8 +72,7 @@ def self_test():
         assert '--endpoint' in c.run('self_test', '--help').out
 
 
-@cluster.test
-def cart_ctl():
+def test_cart_ctl():
     with Cluster(engines=2, targets=2) as c:
         c.env['CRT_CTL_ENABLE'] = '1'
         c.up()
@@ -124,8 +117,7 @@ def cpu_at_rest(pid):
     return (ticks() - before) / os.sysconf('SC_CLK_TCK') / 10
 
 
-@cluster.test
-def idle():
+def test_idle():
     """An engine with nothing to do uses next to nothing of a CPU, SWIM included."""
     with Cluster(engines=1, targets=2) as c:
         c.up()
@@ -133,8 +125,7 @@ def idle():
         assert used < 0.01, f'{used * 100:.1f} % of a CPU'
 
 
-@cluster.test
-def idle_with_clients():
+def test_idle_with_clients():
     """Eight xstreams and a hundred connected processes: no CPU at rest, and each is answered at once when it wants something.
     How soon exactly, a machine shared with others cannot say: `rpc.first_get_after_idle_p99` of `make bench` does."""
     with Cluster(engines=1, targets=6) as c:
@@ -155,8 +146,7 @@ def refused_by_agent(c, agent):
     assert 'the system has no provider 2; it has 0 (ofi+tcp), 1 (ofi+net)' in c.console(agent), c.console(agent)
 
 
-@cluster.test
-def secondary_provider():
+def test_secondary_provider():
     """Engines serve clients over two providers at once: what goes in by one comes out by the other, bulk transfers included."""
     providers = ('ofi+tcp', 'ofi+net')
     with Cluster(engines=2, targets=1, providers=providers) as c:
@@ -196,6 +186,3 @@ def secondary_provider():
             mnt = c.mount(name=f'out{i}', env=env[1 - i])
             assert (mnt / f'file{i}').read_bytes() == data[i], f'what provider {i} wrote reads differently by the other'
             c.umount(mnt)
-
-
-cluster.main()

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The system of `make run ENGINES=3` survives the loss of its first server. With ENGINES=5 it gets two more, and its pool is
 extended, drained and reintegrated while files are written. FILES: so many are there before; from 10,000 on it is also looked
@@ -14,7 +13,6 @@ import cluster
 import copier as copies
 from cluster import wait_until
 
-cluster.isolate()
 FILES = int(os.environ.get('FILES', '200'))
 FILE_BYTES = 64 << 10
 
@@ -67,8 +65,7 @@ def goes_on(copier):
     assert not copier.error, f'the program saw {copier.error}'
 
 
-@cluster.test
-def the_first_server_may_be_lost():
+def test_the_first_server_may_be_lost():
     with three_engines() as (run, root):
         copier = copies.Copier(run.c, root, 1)
         goes_on(copier)
@@ -81,8 +78,7 @@ def the_first_server_may_be_lost():
         print(f'{len(copier.synced)} files, a pause of {copier.pause_s} s', flush=True)
 
 
-@cluster.test
-def two_engines_are_added_under_load():
+def test_two_engines_are_added_under_load():
     with three_engines() as (run, root), concurrent.futures.ThreadPoolExecutor(8) as threads:
         old = [root.parent / f'old{i}' for i in range(FILES)]
         list(threads.map(lambda i: old[i].write_bytes(copies.content(i, FILE_BYTES)), range(FILES)))
@@ -98,6 +94,3 @@ def two_engines_are_added_under_load():
         assert not copier.error, f'the program saw {copier.error}'
         copies.check(root, copier)
         assert all(threads.map(lambda i: old[i].read_bytes() == copies.content(i, FILE_BYTES), range(FILES)))
-
-
-cluster.main()

@@ -1,13 +1,11 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """daos_s3 as clients know it. Sixty operations are done by each client of S3_CLIENTS, "boto3,rclone,s3cmd,aws", and looked at on a mount
 of the bucket, too. Without it by boto3 and rclone: the others take minutes. Then what only some clients can ask for."""
 import hashlib, http.client, json, os, subprocess, time
 
-import cluster
-cluster.isolate()
-from cluster import Cluster, tree, wait_until  # noqa: E402
-from s3_clients import Aws, Boto, Rclone, Refused, S3cmd, download  # noqa: E402
+import pytest
+from cluster import Cluster, tree, wait_until
+from s3_clients import Aws, Boto, Rclone, Refused, S3cmd, download
 
 CLIENTS = [c for c in (Boto, Aws, S3cmd, Rclone) if c.name in os.environ.get('S3_CLIENTS', 'boto3,rclone').split(',')]
 
@@ -448,8 +446,7 @@ def remove_the_bucket(w):
 assert len(operations) == 60, len(operations)
 
 
-@cluster.test
-def sixty_operations():
+def test_sixty_operations():
     bad = []
     with Cluster(disk='3GiB') as c:
         c.up()
@@ -469,24 +466,26 @@ def sixty_operations():
 
 # ---- what only some clients can ask for ----
 
-def gateway(fn):
-    """A test with a gateway of its own, and user ann."""
-    def run():
-        with Cluster(disk='3GiB') as c:
-            c.up()
-            c.pool(size='2GB')
-            g = Gateway(c)
-            fn(g, g.boto('ann'))
-    run.__name__ = fn.__name__
-    return cluster.test(run)
+@pytest.fixture
+def g():
+    """A system with a gateway, for one test."""
+    with Cluster(disk='3GiB') as c:
+        c.up()
+        c.pool(size='2GB')
+        yield Gateway(c)
+
+
+@pytest.fixture
+def k(g):
+    """The client of user ann."""
+    return g.boto('ann')
 
 
 def body(k, **args):
     return k.call('get_object', **args)['Body'].read()
 
 
-@gateway
-def versions(g, k):
+def test_versions(g, k):
     b = {'Bucket': 'old-ones'}
     k.make_bucket('old-ones')
     k.call('put_object', **b, Key='a/x', Body=b'0')  # before there are versions: "null"
@@ -523,8 +522,7 @@ def versions(g, k):
     k.remove_bucket('old-ones')
 
 
-@gateway
-def uploads_in_parts(g, k):
+def test_uploads_in_parts(g, k):
     part = os.urandom(5 << 20)
     up = {'Bucket': 'parts', 'Key': 'a/joined'}
     k.make_bucket('parts')
@@ -563,8 +561,7 @@ def uploads_in_parts(g, k):
     k.remove_bucket('parts')
 
 
-@gateway
-def large_parts_are_joined_while_the_client_waits(g, k):
+def test_large_parts_are_joined_while_the_client_waits(g, k):
     """More than is joined before the answer begins."""
     part = os.urandom(30 << 20)
     k.make_bucket('large')
@@ -575,8 +572,7 @@ def large_parts_are_joined_while_the_client_waits(g, k):
     assert hashlib.md5(k.get('large', 'x')).digest() == hashlib.md5(part * 6).digest()
 
 
-@gateway
-def conditions(g, k):
+def test_conditions(g, k):
     b = {'Bucket': 'conditions', 'Key': 'x'}
     k.make_bucket('conditions')
     tag = k.call('put_object', **b, Body=b'x')['ETag']
@@ -595,8 +591,7 @@ def conditions(g, k):
     assert k.call('head_object', **b)['Metadata'] == {'new': 'one'}
 
 
-@gateway
-def tags(g, k):
+def test_tags(g, k):
     b = {'Bucket': 'tags', 'Key': 'x'}
     k.make_bucket('tags')
     k.call('put_object', **b, Body=b'', Tagging='colour=dark%20green&b=')
@@ -612,8 +607,7 @@ def tags(g, k):
     assert k.call('get_bucket_tagging', Bucket='tags')['TagSet'] == one
 
 
-@gateway
-def policies(g, k):
+def test_policies(g, k):
     eve = g.boto('eve')
     k.make_bucket('shared')
     for key in ('public/a', 'secret'):
@@ -639,8 +633,7 @@ def policies(g, k):
     assert code(lambda: eve.make_bucket('shared')) == 'BucketAlreadyExists'
 
 
-@gateway
-def lifecycle(g, k):
+def test_lifecycle(g, k):
     b = {'Bucket': 'cycle'}
     k.make_bucket('cycle')
     Gateway(g.c, '--lifecycle-interval', 1, name='weblife')  # another one may do it
@@ -669,8 +662,7 @@ def request(g, method, path, headers=None, body=None):
     return r.status, dict(r.getheaders()), r.read()
 
 
-@gateway
-def other_origins(g, k):
+def test_other_origins(g, k):
     k.make_bucket('cors')
     ask = {'Origin': 'http://a.example', 'Access-Control-Request-Method': 'PUT', 'Access-Control-Request-Headers': 'content-type'}
     assert request(g, 'OPTIONS', '/cors/x', ask)[0] == 403
@@ -683,8 +675,7 @@ def other_origins(g, k):
     assert k.call('get_bucket_cors', Bucket='cors')['CORSRules'][0]['AllowedMethods'] == ['PUT', 'GET']
 
 
-@gateway
-def bad_requests(g, k):
+def test_bad_requests(g, k):
     """Each gets an answer, and the gateway goes on."""
     k.make_bucket('bad')
     sign = {'x-amz-date': time.strftime('%Y%m%dT%H%M%SZ', time.gmtime()), 'x-amz-content-sha256': 'UNSIGNED-PAYLOAD'}
@@ -701,8 +692,7 @@ def bad_requests(g, k):
     assert k.keys('bad') == [] and 'bad' in k.buckets()
 
 
-@gateway
-def a_bucket_that_others_destroy(g, k):
+def test_a_bucket_that_others_destroy(g, k):
     k.make_bucket('gone')
     k.call('put_object', Bucket='gone', Key='x', Body=b'x')
     g.c.daos('cont', 'destroy', 'tank', 'gone', '--force', check=True)
@@ -712,8 +702,7 @@ def a_bucket_that_others_destroy(g, k):
     wait_until('nobody has it open', lambda: g.c.daos('cont', 'destroy', 'tank', 'gone').rc == 0)
 
 
-@gateway
-def users(g, k):
+def test_users(g, k):
     run = g.c.run
     assert [u['name'] for u in run('daos_s3', '-j', 'user', 'list', 'tank', check=True).json['response']] == ['ann']
     assert 'exists' in run('daos_s3', 'user', 'add', 'tank', 'ann').err
@@ -730,8 +719,7 @@ def users(g, k):
     assert [line for line in acl.splitlines() if line and line[0] != '#'] == ['A::OWNER@:rwdtTaAo'], acl
 
 
-@cluster.test
-def https():
+def test_https():
     with Cluster() as c:
         c.up()
         c.pool()
@@ -747,7 +735,3 @@ def https():
         data = os.urandom(3 << 20)
         s3.put_object(Bucket='tls', Key='x', Body=data)  # over HTTPS its content is not signed
         assert s3.get_object(Bucket='tls', Key='x')['Body'].read() == data
-
-
-if __name__ == '__main__':
-    cluster.main()

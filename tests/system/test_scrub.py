@@ -1,11 +1,9 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Bits turn on the disk of an engine that runs: nobody reads a wrong byte, and the blocks get their bytes back from other copies."""
 import errno, mmap, os, random, re
 import cluster
 from cluster import wait_until
 
-cluster.isolate()
 BLOCK, MARK = 4096, b'a block of a file'
 rnd = random.Random(int(os.environ.get('SEED', '1')))
 
@@ -71,18 +69,15 @@ def thousand_bits(*cont_options):
         wait_until('and that no other could take its data', lambda: 'scrub_thresh, and stays in service' in c.dmg('system', 'events').out)
 
 
-@cluster.test
-def a_thousand_bits_are_found_and_mended():
+def test_a_thousand_bits_are_found_and_mended():
     thousand_bits()
 
 
-@cluster.test
-def a_thousand_bits_are_mended_in_a_container_with_checksums():
+def test_a_thousand_bits_are_mended_in_a_container_with_checksums():
     thousand_bits('--properties=cksum:crc32')
 
 
-@cluster.test
-def a_target_is_drained_at_the_threshold_that_the_system_gives_its_pools():
+def test_a_target_is_drained_at_the_threshold_that_the_system_gives_its_pools():
     def scrubbing(pool):
         return [p['value'] for p in c.dmg('-j', 'pool', 'get-prop', pool, 'scrub,scrub_thresh').json['response']]
 
@@ -107,8 +102,7 @@ def a_target_is_drained_at_the_threshold_that_the_system_gives_its_pools():
         assert path.read_bytes() == data
 
 
-@cluster.test
-def a_block_that_is_lost_holds_up_no_copying():
+def test_a_block_that_is_lost_holds_up_no_copying():
     """It is lost on the new place, too, and nothing else is."""
     with cluster.Cluster(engines=2, targets=1, disk='512MiB') as c:
         c.up()
@@ -154,8 +148,7 @@ def turn_bits_of_small_values(disk, only=None):
         m.flush()
 
 
-@cluster.test
-def an_engine_with_damaged_metadata_is_filled_anew():
+def test_an_engine_with_damaged_metadata_is_filled_anew():
     with cluster.Cluster(engines=2, targets=2, disk='256MiB') as c:
         c.up()
         c.pool('tank', '200MB', '--properties=rd_fac:1')
@@ -174,8 +167,7 @@ def an_engine_with_damaged_metadata_is_filled_anew():
         assert {name: (mnt / name).read_bytes() for name in files} == files
 
 
-@cluster.test
-def damaged_metadata_without_a_copy_is_left_alone():
+def test_damaged_metadata_without_a_copy_is_left_alone():
     with cluster.Cluster(engines=1, targets=2, disk='256MiB') as c:
         c.up()
         c.pool('tank', '100MB')
@@ -214,8 +206,7 @@ def beyond_the_cache(c, *properties):
     return files, c.mount('tank', 'home', '--disable-caching')
 
 
-@cluster.test
-def a_damaged_page_is_found_by_the_scrubber_and_its_target_filled_anew():
+def test_a_damaged_page_is_found_by_the_scrubber_and_its_target_filled_anew():
     with cluster.Cluster(engines=2, targets=1, disk='256MiB') as c:
         files, mnt = beyond_the_cache(c, '--properties=rd_fac:1')
         assert {name: (mnt / name).read_bytes() for name in files} == files
@@ -226,8 +217,7 @@ def a_damaged_page_is_found_by_the_scrubber_and_its_target_filled_anew():
         assert {name: (mnt / name).read_bytes() for name in files} == files
 
 
-@cluster.test
-def a_damaged_page_without_a_copy_takes_only_what_it_holds():
+def test_a_damaged_page_without_a_copy_takes_only_what_it_holds():
     with cluster.Cluster(engines=1, targets=1, disk='256MiB') as c:
         files, mnt = beyond_the_cache(c)
         lost = []
@@ -241,6 +231,3 @@ def a_damaged_page_without_a_copy_takes_only_what_it_holds():
         wait_until('an event says so', lambda: 'It serves what it can read' in c.dmg('system', 'events').out)
         (mnt / 'new').write_text('written')
         assert (mnt / 'new').read_text() == 'written'
-
-
-cluster.main()

@@ -1,11 +1,8 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Containers with checksums, compression and encryption, through mounts and commands."""
 import os, pathlib, random
-import cluster
 from cluster import Cluster
 
-cluster.isolate()
 rnd = random.Random(int(os.environ.get('SEED', '1')))
 MIB = 1 << 20
 
@@ -27,8 +24,7 @@ def pieces_in(disk: pathlib.Path, files: list[bytes]) -> int:
     return found
 
 
-@cluster.test
-def storage_holds_nothing_of_encrypted_files():
+def test_storage_holds_nothing_of_encrypted_files():
     """Small files are in heap and log, large ones on the data blob. A plain container shows that the search finds what is there."""
     with Cluster(targets=1, disk='512MiB') as c:
         c.up()
@@ -51,8 +47,7 @@ def storage_holds_nothing_of_encrypted_files():
         assert pieces_in(c.dir / 'disk0', [*written['xts'], *written['gcm'], key.read_bytes()]) == 0
 
 
-@cluster.test
-def a_secret_is_changed_and_a_clone_is_encrypted_too():
+def test_a_secret_is_changed_and_a_clone_is_encrypted_too():
     with Cluster(targets=1, disk='512MiB') as c:
         c.up()
         c.pool('tank', '300MB')
@@ -93,8 +88,7 @@ def spoil(disk: pathlib.Path, found_by: bytes) -> None:
                 return
 
 
-@cluster.test
-def parcels_move_to_another_rank_as_they_are():
+def test_parcels_move_to_another_rank_as_they_are():
     """With a snapshot, chunks that were cut by later writes, and a chunk that is lost: which stays so, and holds up nothing."""
     with Cluster(engines=2, targets=1, disk='512MiB') as c:
         c.up()
@@ -127,6 +121,3 @@ def parcels_move_to_another_rank_as_they_are():
             except OSError:
                 os.pwrite(f.fileno(), other[3 * 32768:4 * 32768], 3 * 32768)
         assert (summed / 'file').read_bytes() == other
-
-
-cluster.main()

@@ -1,11 +1,8 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """fabric_security with real servers, agents and mounts: docs/security.md."""
 import contextlib, hmac, os, re, signal, socket, struct, threading, time
-import cluster
 from cluster import Cluster, wait_until
 
-cluster.isolate()
 PASS = re.compile(rb'\x3a\x38.{56}', re.S)  # field 7 of the agent's answer
 NO_LINKS = {'DAOS_LOCAL_SHM': '0'}
 
@@ -56,8 +53,7 @@ def ending_at(c, end_s):
     return change
 
 
-@cluster.test
-def programs_without_a_valid_pass_are_refused():
+def test_programs_without_a_valid_pass_are_refused():
     with Cluster(fabric='signed') as c:
         c.up()
         c.pool()
@@ -90,8 +86,7 @@ def packets_while(action):
                 return b''.join(seen)
 
 
-@cluster.test
-def files_cross_the_network_encrypted_and_survive_a_crash():
+def test_files_cross_the_network_encrypted_and_survive_a_crash():
     text = b'nobody is to read this line\n'
     for fabric in ('signed', 'encrypted'):
         with Cluster(engines=2, targets=1, fabric=fabric) as c:
@@ -111,8 +106,7 @@ def files_cross_the_network_encrypted_and_survive_a_crash():
             assert (m / 'f2').read_bytes() == text * 100000
 
 
-@cluster.test
-def a_wrong_configuration_is_named():
+def test_a_wrong_configuration_is_named():
     with Cluster(fabric='signed') as c:
         good, key = c.server_yml(0).read_text(), c.dir / 'certs/fabric.key'
 
@@ -127,6 +121,3 @@ def a_wrong_configuration_is_named():
         assert 'chmod 600' in refusal()
         key.unlink()
         assert 'openssl rand' in refusal()
-
-
-cluster.main()

@@ -1,11 +1,7 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The service of a pool keeps its replicas: engines that have one are lost one after the other, and others take their place."""
 import os, signal
-import cluster
 from cluster import Cluster, wait_until
-
-cluster.isolate()
 
 
 def replicas(c):
@@ -31,8 +27,7 @@ def serves(c, value):
     assert value in c.daos('pool', 'get-attr', 'tank', 'last', check=True).out
 
 
-@cluster.test
-def lost_replicas_are_replaced():
+def test_lost_replicas_are_replaced():
     os.environ['CLUSTER_LOG'] = 'NOTE'
     with Cluster(engines=5, targets=1) as c:
         c.up()
@@ -56,8 +51,7 @@ def lost_replicas_are_replaced():
         serves(c, 'excluded')
 
 
-@cluster.test
-def as_many_as_the_property_says():
+def test_as_many_as_the_property_says():
     with Cluster(engines=3, targets=1) as c:
         c.up()
         c.pool('tank', '1GB', '--properties=svc_rf:0')
@@ -65,8 +59,7 @@ def as_many_as_the_property_says():
         assert c.dmg('pool', 'set-prop', 'tank', 'svc_rf:1').rc != 0 # fixed when the pool is made
 
 
-@cluster.test
-def a_pool_that_grows_gets_more():
+def test_a_pool_that_grows_gets_more():
     with Cluster(engines=3, targets=1) as c:
         c.up()
         c.pool('tank', '400MB', '--ranks=1')
@@ -74,6 +67,3 @@ def a_pool_that_grows_gets_more():
         c.dmg('pool', 'extend', 'tank', '--ranks=0,2', check=True)
         wait_replicas(c, 3)
         serves(c, 'more')
-
-
-cluster.main()

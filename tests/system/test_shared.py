@@ -1,12 +1,7 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Programs that share files, on one machine and on two, and what they do when an engine is away."""
 import contextlib, errno, glob, os, signal, sqlite3, subprocess, sys
-import cluster
 from cluster import Cluster, wait_until
-
-cluster.isolate()
-cluster.leases = True
 
 
 def state_of(pid):
@@ -15,8 +10,7 @@ def state_of(pid):
         return f.read().rsplit(')', 1)[1].split()[0]
 
 
-@cluster.test
-def programs_can_be_killed_while_an_engine_is_away():
+def test_programs_can_be_killed_while_an_engine_is_away():
     with Cluster() as c:
         c.up()
         c.pool()
@@ -52,8 +46,7 @@ signal.setitimer(signal.ITIMER_REAL, 0)  # Python takes the handler away before 
         assert files[0].read_text() == 'x'
 
 
-@cluster.test
-def a_database_with_a_shared_log_works_without_caching():
+def test_a_database_with_a_shared_log_works_without_caching():
     """SQLite's WAL mode maps a file that its programs share."""
     with Cluster() as c:
         c.up()
@@ -79,8 +72,7 @@ for i in range(10):
         db.close()
 
 
-@cluster.test
-def machines_append_to_one_log():
+def test_machines_append_to_one_log():
     """With and without caching, at the same time: no line is lost or torn."""
     with Cluster() as c:
         c.up()
@@ -104,8 +96,7 @@ for i in range(100):
             assert seen == [100] * 6, seen
 
 
-@cluster.test
-def space_is_told_as_it_is():
+def test_space_is_told_as_it_is():
     """What df calls available can be written, and more than that is refused; a sparse file takes what is in it."""
     with Cluster() as c:
         c.up()
@@ -149,8 +140,7 @@ def stops_in_its_mount(pid):
     return False
 
 
-@cluster.test
-def a_mount_that_is_killed_while_it_tells_the_kernel_ends():
+def test_a_mount_that_is_killed_while_it_tells_the_kernel_ends():
     """Each lock is granted after the kernel has got the file's new size, through the mount itself."""
     grow = 'import sys\nf = open(sys.argv[1], "ab", 0)\nwhile f.write(b"x"): pass'
     lock = 'import fcntl, sys\nf = open(sys.argv[1], "rb")\nwhile 1: fcntl.flock(f, fcntl.LOCK_EX); fcntl.flock(f, fcntl.LOCK_UN)'
@@ -174,6 +164,3 @@ def a_mount_that_is_killed_while_it_tells_the_kernel_ends():
             finally:
                 c.run('umount', '--force', '--lazy', '--no-canonicalize', mnt)
                 c.stop('grow')
-
-
-cluster.main()

@@ -1,42 +1,35 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Snapshots of file systems: by command, on a mount of their own, in .snapshots, and through libdfs."""
 import errno, os, sys
 import cluster
 from cluster import Cluster, tree
 
-cluster.isolate()
-cluster.leases = True
-shared = None
 
-
+@cluster.shared
 def system():
     """A container whose state of monday, tuesday and now differ."""
-    global shared
-    if shared is None:
-        shared = c = Cluster(engines=2, disk='2GiB').up()
-        c.pool(size='1g')
-        c.cont()
-        m = c.mount()
-        (m / 'dir').mkdir()
-        (m / 'dir/file').write_bytes(b'monday' * 100000)
-        (m / 'gone').write_text('soon')
-        c.monday = tree(m)
-        c.epoch = snap(c, '--snap', 'monday')
-        (m / 'dir/file').write_bytes(b'tuesday' * 1000)
-        (m / 'gone').unlink()
-        c.tuesday = tree(m)
-        c.second = snap(c)
-        (m / 'dir/new').write_text('now')
-    return shared
+    c = Cluster(engines=2, disk='2GiB').up()
+    c.pool(size='1g')
+    c.cont()
+    m = c.mount()
+    (m / 'dir').mkdir()
+    (m / 'dir/file').write_bytes(b'monday' * 100000)
+    (m / 'gone').write_text('soon')
+    c.monday = tree(m)
+    c.epoch = snap(c, '--snap', 'monday')
+    (m / 'dir/file').write_bytes(b'tuesday' * 1000)
+    (m / 'gone').unlink()
+    c.tuesday = tree(m)
+    c.second = snap(c)
+    (m / 'dir/new').write_text('now')
+    return c
 
 
 def snap(c, *args):
     return c.daos('-j', 'cont', 'create-snap', 'tank', 'home', *args, check=True).json['response']['epoch']
 
 
-@cluster.test
-def names():
+def test_names():
     c = system()
     listed = c.daos('-j', 'cont', 'list-snap', 'tank', 'home', check=True).json['response']
     assert [(s['epoch'], s['name']) for s in listed] == [(c.epoch, 'monday'), (c.second, '')], listed
@@ -49,8 +42,7 @@ def names():
     assert len(c.daos('-j', 'cont', 'list-snap', 'tank', 'home', check=True).json['response']) == 2
 
 
-@cluster.test
-def a_mount_of_a_snapshot():
+def test_a_mount_of_a_snapshot():
     c = system()
     for option, want in ((['--snap', 'monday'], c.monday), ([f'--snap-epoch={c.second:#x}'], c.tuesday), (['-s', 'monday'], c.monday)):
         m = c.mount('tank', 'home', *option, name='then')
@@ -66,8 +58,7 @@ def a_mount_of_a_snapshot():
     assert r.rc == 1 and 'no such snapshot' in r.err, r
 
 
-@cluster.test
-def snapshots_in_the_mount():
+def test_snapshots_in_the_mount():
     c = system()
     m = c.dir / 'mnt'
     assert '.snapshots' not in os.listdir(m)
@@ -82,8 +73,7 @@ def snapshots_in_the_mount():
     assert (c.dir / 'back').read_text() == 'soon'
 
 
-@cluster.test
-def snapshots_through_the_library():
+def test_snapshots_through_the_library():
     c = system()
     program = f'''
 import ctypes
@@ -104,8 +94,7 @@ assert d.dfs_fini() == 0
     c.run(sys.executable, '-c', program, check=True)
 
 
-@cluster.test
-def mounts_that_share_handles():
+def test_mounts_that_share_handles():
     c = system()
     before = c.daos('-j', 'cont', 'query', 'tank', 'home', check=True).json['response']['num_handles']
     first = c.mount('tank', 'home', '--dump-handles', c.dir / 'handles', name='first')
@@ -122,12 +111,3 @@ def mounts_that_share_handles():
     c.umount(first)
     (c.dir / 'wrong').write_text('x' * 100)
     assert c.run('dfuse', '-m', second, '--read-handles', c.dir / 'wrong').rc == 1
-
-
-@cluster.test
-def zz_close():
-    if shared:
-        shared.close()
-
-
-cluster.main()

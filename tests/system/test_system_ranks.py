@@ -1,11 +1,8 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """`dmg system` about ranks and all pools: exclude, drain, reintegrate, rebuild, self-heal and cleanup."""
 import os, signal, socket
-import cluster
 from cluster import Cluster, wait_until
 
-cluster.isolate()
 os.environ['DAOS_REBUILD_AFTER'] = '1'
 
 
@@ -24,8 +21,7 @@ def refused(r, *words):
         assert word in r.err, r
 
 
-@cluster.test
-def excluded_ranks_stay_out():
+def test_excluded_ranks_stay_out():
     with Cluster(engines=3, targets=1) as c:
         c.up()
         c.pool('tank', '700MB', '--properties=rd_fac:1')
@@ -54,8 +50,7 @@ def excluded_ranks_stay_out():
         wait_until('in the pool, too', lambda: pool(c)['state'] == 'Ready')
 
 
-@cluster.test
-def ranks_leave_all_pools_and_return():
+def test_ranks_leave_all_pools_and_return():
     with Cluster(engines=4, targets=1, disk='2GiB') as c:
         c.up()
         c.pool('tank', '1600MB', '--properties=rd_fac:1')
@@ -79,8 +74,7 @@ def ranks_leave_all_pools_and_return():
         assert (m / 'file').read_bytes() == b'x' * 100000
 
 
-@cluster.test
-def the_system_heals_as_its_property_says():
+def test_the_system_heals_as_its_property_says():
     with Cluster(engines=4, targets=1) as c:
         c.up()
         c.pool('tank', '700MB', '--properties=rd_fac:1')
@@ -112,8 +106,7 @@ def the_system_heals_as_its_property_says():
         assert r == [{'id': 'tank', 'op_code': 2, 'errored': False, 'msg': ''}], r
 
 
-@cluster.test
-def handles_of_a_machine_are_closed():
+def test_handles_of_a_machine_are_closed():
     with Cluster() as c:
         c.up()
         c.pool()
@@ -124,6 +117,3 @@ def handles_of_a_machine_are_closed():
         (m / 'file').write_bytes(b'still there')
         r = c.dmg('-j', 'system', 'cleanup', socket.gethostname(), check=True).json['response']['results']
         assert len(r) == 1 and r[0]['status'] == 0 and r[0]['count'] >= 1, r
-
-
-cluster.main()

@@ -1,12 +1,8 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """With write-back the kernel has sizes and times of its own. What programs have seen of them is what is stored, and stays."""
 import concurrent.futures, contextlib, mmap, os, pathlib, subprocess, time
-import cluster
 from cluster import Cluster, wait_until
 
-cluster.isolate()
-cluster.leases = True
 LARGE = 3 << 20
 CLOCK_REALTIME_COARSE = 5
 
@@ -90,18 +86,15 @@ def times_stay(*options):
         assert not moved, moved
 
 
-@cluster.test
-def times_stay_under_leases():
+def test_times_stay_under_leases():
     times_stay()
 
 
-@cluster.test
-def times_stay_without_leases():
+def test_times_stay_without_leases():
     times_stay('-o', 'dirsync,local_locks')
 
 
-@cluster.test
-def closing_leaves_what_others_did_since():
+def test_closing_leaves_what_others_did_since():
     with mounts() as (mnt, plain):
         for change in (lambda p: os.utime(p, (5, 6)), lambda p: write(p, flags=os.O_APPEND), lambda p: os.chmod(p, 0o600)):
             write(plain / 'f')
@@ -116,8 +109,7 @@ def closing_leaves_what_others_did_since():
             assert after.st_mtime_ns == theirs.st_mtime_ns or theirs.st_mtime_ns == before.st_mtime_ns
 
 
-@cluster.test
-def attributes_are_changed_after_others_wrote():
+def test_attributes_are_changed_after_others_wrote():
     """The kernel takes neither size nor time from the answer, and sends the time that it has."""
     changes = {'mode': lambda fd: os.fchmod(fd, 0o600), 'owner': lambda fd: os.fchown(fd, 0, 0),
                'set': lambda fd: os.setxattr(fd, 'user.b', b'c'), 'removed': lambda fd: os.removexattr(fd, 'user.a')}
@@ -136,8 +128,7 @@ def attributes_are_changed_after_others_wrote():
             wait_until(f'the time of "{name}" is seen', lambda name=name: os.stat(mnt / name).st_mtime_ns == written[name])
 
 
-@cluster.test
-def a_time_that_others_set_is_seen_where_it_was_written():
+def test_a_time_that_others_set_is_seen_where_it_was_written():
     with mounts() as (mnt, plain):
         (plain / 'd').mkdir()
         write(plain / 'd' / 'f')
@@ -149,8 +140,7 @@ def a_time_that_others_set_is_seen_where_it_was_written():
             os.close(directory)
 
 
-@cluster.test
-def a_file_that_grows_past_the_cache_never_seems_shorter():
+def test_a_file_that_grows_past_the_cache_never_seems_shorter():
     """Each stat makes dfuse tell the kernel a time and a size, while the next write is under way."""
     def grow(fd):
         block = mmap.mmap(-1, 4096)
@@ -169,8 +159,7 @@ def a_file_that_grows_past_the_cache_never_seems_shorter():
             assert short == 0, short
 
 
-@cluster.test
-def reading_from_the_cache_shows_its_access_time_at_once():
+def test_reading_from_the_cache_shows_its_access_time_at_once():
     def access_time(path):
         return subprocess.check_output(['stat', '-c', '%.9X', path])  # asks for that alone
 
@@ -181,6 +170,3 @@ def reading_from_the_cache_shows_its_access_time_at_once():
             made = access_time(path)
             path.read_bytes()
             assert access_time(path) > made, name
-
-
-cluster.main()

@@ -1,15 +1,11 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The commands of docs/tour.md, as they stand there, in one shell after `make run`."""
 import re
 
 import cluster
 
-cluster.isolate()
 
-
-@cluster.test
-def the_tour_works_as_written() -> None:
+def test_the_tour_works_as_written() -> None:
     commands = re.findall(r'^    (\S.*)$', (cluster.top / 'docs/tour.md').read_text(), re.M)
     with cluster.Cluster() as c:  # for its directory, which stands for the checkout
         (c.dir / 'build').symlink_to(cluster.build.resolve())
@@ -26,6 +22,3 @@ def the_tour_works_as_written() -> None:
             cluster.wait_until('the killed engine is back', lambda: log.read_text().count('joined as rank') > 1)
         finally:
             c.run(cluster.top / 'scripts/stop', env=run, check=True)
-
-
-cluster.main()

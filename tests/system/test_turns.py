@@ -1,14 +1,10 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Five hosts lose their storage one after the other, while a program writes files: in the end nothing is where it was."""
 import os, shutil, signal, time
-import cluster
 from cluster import wait_until
 from copier import Copier, check
 from hosts import Hosts
 
-cluster.isolate()
-cluster.leases = True
 NR = 5
 
 
@@ -34,8 +30,7 @@ def replace(c, i):
     c.wait_joined()
 
 
-@cluster.test
-def each_host_loses_its_storage():
+def test_each_host_loses_its_storage():
     with Hosts(nr=NR, disk='2GiB') as c:
         c.up()
         c.pool('tank', f'{1600 * NR}MB', '--properties=rd_fac:1')
@@ -60,14 +55,10 @@ def each_host_loses_its_storage():
         check(root, copier)
 
 
-@cluster.test
-def a_host_has_new_disks_before_anybody_finds_it_dead():
+def test_a_host_has_new_disks_before_anybody_finds_it_dead():
     with Hosts(nr=3, disk='512MiB') as c:
         c.up()
         c.pool('tank', '300MB', '--properties=rd_fac:1,svc_rf:0')
         destroy(c, 2)
         replace(c, 2)
         wait_until('it is filled', lambda: 'pool_rebuild_finished' in c.dmg('system', 'events').out and redundant(c))
-
-
-cluster.main()

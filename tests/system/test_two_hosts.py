@@ -1,13 +1,9 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Mounts on two hosts append, lock, create and rename in one container, and are killed in turn while they have leases. ROUNDS, SEED."""
 import os, random, sys
-import cluster
 import sharer
 from cluster import wait_until
 from hosts import Hosts
-
-cluster.isolate()
 
 
 class Life:
@@ -38,8 +34,7 @@ class Life:
         assert self.c.stop(f'program{self.host}') == 0, self.c.console(f'program{self.host}')
 
 
-@cluster.test
-def what_mounts_share_stays_whole_when_they_are_killed():
+def test_what_mounts_share_stays_whole_when_they_are_killed():
     seed = int(os.environ.get('SEED', '1'))
     rng = random.Random(seed)
     with Hosts(replicas=1, nr=2) as c:
@@ -59,6 +54,3 @@ def what_mounts_share_stays_whole_when_they_are_killed():
             life.go_on(30)
             life.end()
         sharer.check(judge, c.dir.glob('journal*'))
-
-
-cluster.main()

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Hosts get another release one by one, while a program writes files. OLD: folder with the programs of the earlier release;
 without it, hosts are restarted with the same."""
@@ -8,7 +7,6 @@ from cluster import wait_until
 from copier import Copier, check
 from hosts import Hosts
 
-cluster.isolate()
 OLD = os.environ.get('OLD', str(cluster.bindir))
 
 
@@ -27,8 +25,7 @@ def redundant(c):
     return 'Data redundancy: normal' in c.dmg('pool', 'query', 'tank').out
 
 
-@cluster.test
-def hosts_are_upgraded_one_by_one():
+def test_hosts_are_upgraded_one_by_one():
     with Releases(disk='2GiB') as c:
         c.up()
         c.pool('tank', '4800MB', '--properties=rd_fac:1')
@@ -56,6 +53,3 @@ def hosts_are_upgraded_one_by_one():
         assert not copier.error, f'the program saw {copier.error}'
         check(root, copier)
         check(other / 'files', copier)
-
-
-cluster.main()

@@ -1,21 +1,17 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Mounts whose requests come through io_uring: queues that are full, signals, and ends."""
-import atexit, contextlib, errno, fcntl, functools, mmap, os, pathlib, signal, sys, typing
+import contextlib, errno, fcntl, functools, mmap, os, pathlib, signal, typing
+import pytest
 import cluster
 from cluster import wait_until
 
-cluster.isolate()
 MIB = 1 << 20
-if not os.access(cluster.URING_SWITCH, os.W_OK):
-    print(f'# skipped: needs root and a kernel with {cluster.URING_SWITCH}')
-    sys.exit(0)
+pytestmark = pytest.mark.skipif(not os.access(cluster.URING_SWITCH, os.W_OK), reason=f'needs root and {cluster.URING_SWITCH}')
 
 
-@functools.cache
+@cluster.shared
 def system() -> cluster.Cluster:
     c = cluster.Cluster()
-    atexit.register(c.close)
     c.up().pool()
     c.cont()
     return c
@@ -70,8 +66,7 @@ def end_of(pid: int) -> int:
     return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
 
 
-@cluster.test
-def the_log_says_which_way_requests_come() -> None:
+def test_the_log_says_which_way_requests_come() -> None:
     for name, options, offered, way in (('ring', ['-t', '3'], 'Y', 'io_uring'), ('off', [], 'N', '/dev/fuse: io_uring needs'),
                                         ('refused', ['-o', 'no_io_uring'], 'Y', '/dev/fuse, as the options')):
         m, data, cores = Mount(name, *options, '--disable-caching', offered=offered), os.urandom(3 * MIB + 5), os.sched_getaffinity(0)
@@ -85,8 +80,7 @@ def the_log_says_which_way_requests_come() -> None:
         wait_until('dfuse ends', lambda: text_of(f'/proc/{m.pid}/cmdline') == '')
 
 
-@cluster.test
-def an_unlock_behind_a_full_queue_of_waiters() -> None:
+def test_an_unlock_behind_a_full_queue_of_waiters() -> None:
     m = Mount('full')
     holder, *others = [os.open(m.path / 'full', os.O_CREAT | os.O_RDWR) for _ in range(21)]
     fcntl.flock(holder, fcntl.LOCK_EX)
@@ -98,8 +92,7 @@ def an_unlock_behind_a_full_queue_of_waiters() -> None:
         os.close(fd)
 
 
-@cluster.test
-def a_signal_before_the_request_is_handed_out() -> None:
+def test_a_signal_before_the_request_is_handed_out() -> None:
     m = Mount('early')
     holder, other = [os.open(m.path / 'early', os.O_CREAT | os.O_RDWR) for _ in range(2)]
     fcntl.flock(holder, fcntl.LOCK_EX)
@@ -112,8 +105,7 @@ def a_signal_before_the_request_is_handed_out() -> None:
     os.close(other)
 
 
-@cluster.test
-def the_write_of_a_killed_program_keeps_its_data() -> None:
+def test_the_write_of_a_killed_program_keeps_its_data() -> None:
     """The second write comes into the entry that the first had."""
     m, fds, pids = Mount('killed', '--disable-caching'), [], []
     for letter in 'ab':
@@ -133,8 +125,7 @@ def the_write_of_a_killed_program_keeps_its_data() -> None:
         os.close(fd)
 
 
-@cluster.test
-def programs_go_on_when_dfuse_ends() -> None:
+def test_programs_go_on_when_dfuse_ends() -> None:
     for sig in (signal.SIGTERM, signal.SIGKILL):
         m = Mount(f'ends{sig}', '--enable-local-flock')
         with stopped(m.pid):
@@ -146,6 +137,3 @@ def programs_go_on_when_dfuse_ends() -> None:
         assert (str(m.path) in text_of('/proc/self/mounts')) == (sig == signal.SIGKILL)
         if sig == signal.SIGTERM:
             system().mounts.remove(m.path)
-
-
-cluster.main()

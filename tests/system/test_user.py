@@ -1,10 +1,7 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """An ordinary user, no root: the whole of `make run`, with and without a /dev/fuse that is open to users."""
 import os, pathlib, pwd, shutil, subprocess, tempfile
 import cluster
-
-cluster.isolate()
 
 
 def as_nobody(dir, *cmd, timeout=600):
@@ -44,8 +41,7 @@ def open_fuse(mode):
     subprocess.run(['mount', '--bind', node, '/dev/fuse'], check=True)
 
 
-@cluster.test
-def run_without_a_fuse_device_for_users():
+def test_run_without_a_fuse_device_for_users():
     dir = workplace()
     bind_readable(dir)
     open_fuse('0600')
@@ -57,8 +53,7 @@ def run_without_a_fuse_device_for_users():
     assert p.returncode == 0, p.stdout
 
 
-@cluster.test
-def run_with_a_fuse_device_for_users():
+def test_run_with_a_fuse_device_for_users():
     dir = workplace()
     bind_readable(dir)
     open_fuse('0666')
@@ -71,6 +66,3 @@ def run_with_a_fuse_device_for_users():
     stats = [x.read_text().split() for x in pathlib.Path('/proc').glob('[0-9]*/stat')]
     left = [s[:3] for s in stats if s[1] in names and s[2] != 'Z']  # what ended stays a zombie: nobody here waits for it
     assert left == [], left
-
-
-cluster.main()

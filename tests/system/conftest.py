@@ -1,0 +1,32 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""Runs pytest in namespaces of its own, and gives each test file a new network and a new mount table."""
+import ctypes, os, subprocess
+import pytest
+import cluster
+
+CLONE_FS, CLONE_NEWNS, CLONE_NEWNET = 0x200, 0x20000, 0x40000000
+libc = ctypes.CDLL(None, use_errno=True)
+
+
+def require_zero(result):
+    if result != 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_cmdline_main():
+    cluster.isolate()
+
+
+@pytest.fixture(autouse=True, scope='module')
+def namespaces_of_the_file():
+    """Interfaces and mounts that one file leaves behind do not reach the next file."""
+    folder = os.getcwd()
+    with open('/proc/thread-self/ns/mnt') as mounts:
+        require_zero(libc.unshare(CLONE_NEWNS | CLONE_NEWNET))
+        subprocess.run(['ip', 'link', 'set', 'lo', 'up'], check=True)
+        yield
+        cluster.end_shared()
+        require_zero(libc.unshare(CLONE_FS))  # setns() refuses a thread that shares its working directory with other threads
+        require_zero(libc.setns(mounts.fileno(), CLONE_NEWNS))
+    os.chdir(folder)
