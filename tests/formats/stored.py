@@ -77,19 +77,22 @@ def differences(top: pathlib.Path) -> list[str]:
 def objects_program(c: cluster.Cluster) -> pathlib.Path:
     """Built against the headers and the library of the build that is tested."""
     source = json.loads((cluster.build / 'meson-info/meson-info.json').read_text())['directories']['source']
-    program, lib = c.dir / 'stored_objects', cluster.build / 'src/client'
+    program, lib = c.dir / 'stored_objects', cluster.build / 'src/dfs'
     c.run('gcc', '-Wall', f'-I{source}/include', here / 'stored_objects.c', '-o', program, f'-L{lib}', '-ldaos', f'-Wl,-rpath,{lib}', check=True)
     return program
 
 
-def new_cluster() -> cluster.Cluster:
-    return cluster.Cluster(disk='256MiB', targets=2)
+def new_cluster(engines: int = 1) -> cluster.Cluster:
+    return cluster.Cluster(engines=engines, disk='256MiB' if engines == 1 else '512MiB', targets=2)
 
 
 def pack(c: cluster.Cluster, archive: pathlib.Path) -> None:
-    c.run('cp', '--sparse=always', c.dir / 'disk0', c.dir / 'disk0.sparse', check=True)
-    (c.dir / 'disk0.sparse').rename(c.dir / 'disk0')
-    c.run('tar', '-C', c.dir, '--sparse', '--owner=0', '--group=0', '-I', 'zstd -19', '-cf', archive, 'engine0', 'disk0', check=True)
+    names = [f'{kind}{i}' for i in range(c.engines) for kind in ('engine', 'disk')] + [p.name for p in c.dir.glob('backup')]
+    for disk in c.dir.glob('disk?'):
+        c.run('cp', '--sparse=always', disk, c.dir / 'sparse', check=True)
+        (c.dir / 'sparse').rename(disk)
+    c.run('tar', '-C', c.dir, '--sparse', '--owner=0', '--group=0', '-I', 'zstd -19 --long=27', '-cf', archive, *names, check=True,
+          timeout=600)
 
 
 def unpack(c: cluster.Cluster, archive: pathlib.Path) -> None:

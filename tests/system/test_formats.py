@@ -3,15 +3,31 @@
 import pathlib, sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / 'formats'))
-import stored
+import stored, stored_features
 import pytest
 
 
 ARCHIVES = sorted(stored.here.glob('*.tar.zst'))
-assert ARCHIVES, 'tests/formats has no stored system'
+CLUSTERS = [path for path in ARCHIVES if '-cluster' in path.name]
+SINGLE_ENGINES = [path for path in ARCHIVES if path not in CLUSTERS]
+assert CLUSTERS and SINGLE_ENGINES, 'tests/formats lacks a stored system'
 
 
-@pytest.mark.parametrize('archive', ARCHIVES, ids=lambda path: path.name.split('.')[0])
+def name_of(archive):
+    return archive.name.split('.')[0]
+
+
+@pytest.mark.parametrize('archive', CLUSTERS, ids=name_of)
+def test_cluster_of_a_release_opens(archive):
+    with stored.new_cluster(engines=3) as c:
+        stored.unpack(c, archive)
+        c.up(format=False)
+        stored_features.check(c)
+        c.dmg('system', 'stop', '--ranks', 1, '--force', check=True)  # now the other replicas and the parity are read
+        stored_features.check_containers(c)
+
+
+@pytest.mark.parametrize('archive', SINGLE_ENGINES, ids=name_of)
 def test_release_opens(archive):
     with stored.new_cluster() as c:
         stored.unpack(c, archive)

@@ -1,11 +1,15 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-"""Hosts get another release one by one, while a program writes files. OLD: folder with the programs of the earlier release;
-without it, hosts are restarted with the same."""
-import os, signal, time
+"""A system is upgraded from an earlier release. OLD is the folder with the programs of that release; without it, hosts are restarted
+with the same programs. tests/formats/release names the test that applies to each release, and scripts/soak runs it."""
+import os, signal, sys, time
+import pytest
 import cluster
 from cluster import wait_until
 from copier import Copier, check
 from hosts import Hosts
+
+sys.path.insert(0, str(cluster.top / 'tests/formats'))
+import stored, stored_features
 
 OLD = os.environ.get('OLD', str(cluster.bindir))
 
@@ -25,31 +29,66 @@ def redundant(c):
     return 'Data redundancy: normal' in c.dmg('pool', 'query', 'tank').out
 
 
-def test_hosts_are_upgraded_one_by_one():
+def upgrade_under_load(c):
+    """Hosts get the new release one by one, while a program writes files."""
+    c.cont()
+    root = c.mount(env=c.old_env()) / 'files'
+    root.mkdir()
+    copier = Copier(c, root, int(os.environ.get('SEED', '0')) or int(time.time()))
+    c.new = True
+    for i in range(3):
+        n, begin = len(copier.synced), time.monotonic()
+        c.stop(f'server{i}')
+        c.start_again(i)
+        wait_until('the program goes on', lambda: len(copier.synced) > n + 20 or copier.error, 120)
+        wait_until('copies of everything', lambda: redundant(c), 120)
+        print(f'host {i} is upgraded: a pause of {copier.pause_since(begin):.1f} s', flush=True)
+        if i == 0: # clients of both releases, engines of both
+            other = c.mount(name='other')
+            (other / 'by a new client').write_text('new')
+            assert (root.parent / 'by a new client').read_text() == 'new'
+    c.stop('agent', signal.SIGTERM)
+    c.start_agent()
+    n = len(copier.synced)
+    wait_until('a client of the earlier release goes on', lambda: len(copier.synced) > n + 20 or copier.error, 120)
+    copier.stop()
+    assert not copier.error, f'the program saw {copier.error}'
+    check(root, copier)
+    check(other / 'files', copier)
+
+
+def test_one_by_one():
+    if 'OLD' not in os.environ:
+        pytest.skip('without OLD, test_with_all_features covers this')
     with Releases(disk='2GiB') as c:
         c.up()
         c.pool('tank', '4800MB', '--properties=rd_fac:1')
+        upgrade_under_load(c)
+
+
+def test_with_all_features():
+    with Releases(disk='2GiB') as c:
+        c.up()
+        c.pool('tank', '4800MB', '--properties=rd_fac:1')
+        stored_features.write(c, c.old_env())
+        upgrade_under_load(c)
+        stored_features.check_containers(c, c.old_env())
+        stored_features.check(c)
+
+
+def test_all_at_once():
+    """For a release whose engines cannot work together with later ones."""
+    with stored.new_cluster() as c:
+        new_path, c.env['PATH'] = c.env['PATH'], f'{OLD}:{os.environ["PATH"]}'
+        c.up()
+        c.pool(size='100MB')
         c.cont()
-        root = c.mount(env=c.old_env()) / 'files'
-        root.mkdir()
-        copier = Copier(c, root, int(os.environ.get('SEED', '0')) or int(time.time()))
-        c.new = True
-        for i in range(3):
-            n, begin = len(copier.synced), time.monotonic()
-            c.stop(f'server{i}')
-            c.start_again(i)
-            wait_until('the program goes on', lambda: len(copier.synced) > n + 20 or copier.error, 120)
-            wait_until('copies of everything', lambda: redundant(c), 120)
-            print(f'host {i} is upgraded: a pause of {copier.pause_since(begin):.1f} s', flush=True)
-            if i == 0: # clients of both releases, engines of both
-                other = c.mount(name='other')
-                (other / 'by a new client').write_text('new')
-                assert (root.parent / 'by a new client').read_text() == 'new'
-        c.stop('agent', signal.SIGTERM)
-        c.start_agent()
-        n = len(copier.synced)
-        wait_until('a client of the earlier release goes on', lambda: len(copier.synced) > n + 20 or copier.error, 120)
-        copier.stop()
-        assert not copier.error, f'the program saw {copier.error}'
-        check(root, copier)
-        check(other / 'files', copier)
+        m = c.mount()
+        stored.write_tree(m)
+        stored_features.sync(m, *(p for p in m.rglob('*') if not p.is_symlink()))
+        c.umount(m)
+        c.dmg('system', 'stop', check=True)
+        c.down()
+        c.env['PATH'] = new_path
+        c.up(format=False)
+        assert stored.differences(c.mount()) == []
