@@ -19,7 +19,8 @@ alive() {
 	[ "${stat:0:1}" != Z ]
 }
 pid_of() { cat "$state/pid/$1" 2>/dev/null || true; }
-mounted() { mountpoint -q "$mnt" 2>/dev/null; }
+# By the table of mounts: a mount whose dfuse has died cannot be examined, but has to be unmounted.
+mounted() { grep -qsF " ${mnt// /\\040} " /proc/self/mounts; }
 
 # start NAME LOG COMMAND...: in the background, its pid in pid/NAME.
 declare -A started=() # the logs of what was, by name

@@ -10,4 +10,4 @@ grep -q 'PASSED.*test' <<<"$("$bin/eq_test" 2>&1)"
 rc=0
 out=$("$bin/vos_tests" --no-such 2>&1) || rc=$?
 [ $rc = 2 ] && grep -q 'vos_tests -p' <<<"$out"
-"$bin/daos_test" --help | grep -q libdaos
+"$bin/daos_test" --help | grep libdaos >/dev/null
