@@ -17,6 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/util.h"
 #include "control/common/ctl_config.h"
 #include "control/common/ctl_dir.h"
@@ -88,38 +89,83 @@ identity_fini(struct identity *id)
 	X509_free(id->cert);
 }
 
-/** Exactly these permissions, whatever the umask; never over a file that is there unless it was removed before. */
-static FILE *
-create_file(const char *dir, const char *name, const char *suffix, mode_t mode, char *error, size_t error_bytes)
-{
-	char  path[4200];
-	FILE *f;
-	int   fd;
+/** A file is written under a temporary name, so that a failure leaves the present key or certificate as it is. */
+struct new_file {
+	FILE *stream;
+	char  path[4200], temporary[4210];
+};
 
-	snprintf(path, sizeof(path), "%s/%s.%s", dir, name, suffix);
-	unlink(path);
-	fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
-	f = fd >= 0 ? fdopen(fd, "w") : NULL;
-	if (f == NULL || fchmod(fd, mode) != 0)
-		snprintf(error, error_bytes, "cannot create %s: %s", path, strerror(errno));
-	return f;
+/** The file gets exactly the permissions of @mode, whatever the umask. */
+static int
+new_file_open(struct new_file *f, const char *dir, const char *name, const char *suffix, mode_t mode, char *error,
+	      size_t error_bytes)
+{
+	int fd;
+
+	snprintf(f->path, sizeof(f->path), "%s/%s.%s", dir, name, suffix);
+	snprintf(f->temporary, sizeof(f->temporary), "%s.partial", f->path);
+	unlink(f->temporary);
+	fd = open(f->temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+	f->stream = fd >= 0 && fchmod(fd, mode) == 0 ? fdopen(fd, "w") : NULL;
+	if (f->stream != NULL)
+		return 0;
+	snprintf(error, error_bytes, "cannot create %s: %s", f->path, strerror(errno));
+	if (fd >= 0)
+		close(fd);
+	return -DER_NO_PERM;
+}
+
+/** Makes the content durable and closes the stream. @written: the caller's writes succeeded. */
+static int
+new_file_close(struct new_file *f, bool written, char *error, size_t error_bytes)
+{
+	bool ok = written && fflush(f->stream) == 0 && fsync(fileno(f->stream)) == 0;
+
+	if (fclose(f->stream) == 0 && ok)
+		return 0;
+	snprintf(error, error_bytes, "cannot write %s: %s", f->path, strerror(errno));
+	unlink(f->temporary);
+	return -DER_IO;
+}
+
+/** Gives a closed file its name. */
+static int
+new_file_publish(const struct new_file *f, char *error, size_t error_bytes)
+{
+	int err = rename(f->temporary, f->path) == 0 ? d_file_sync_name(f->path) : errno;
+
+	if (err == 0)
+		return 0;
+	snprintf(error, error_bytes, "cannot write %s: %s", f->path, strerror(err));
+	unlink(f->temporary);
+	return -DER_IO;
+}
+
+static int
+stage_certificate(struct new_file *f, X509 *cert, const char *dir, const char *name, char *error, size_t error_bytes)
+{
+	int rc = new_file_open(f, dir, name, "crt", 0644, error, error_bytes);
+
+	return rc != 0 ? rc : new_file_close(f, PEM_write_X509(f->stream, cert), error, error_bytes);
 }
 
 static int
 write_identity(const struct identity *id, const char *dir, const char *name, char *error, size_t error_bytes)
 {
-	FILE *f = create_file(dir, name, "key", 0400, error, error_bytes);
-	int   ok;
+	struct new_file key, cert;
+	int             rc = new_file_open(&key, dir, name, "key", 0400, error, error_bytes);
 
-	if (f == NULL)
-		return -DER_NO_PERM;
-	ok = PEM_write_PrivateKey(f, id->key, NULL, NULL, 0, NULL, NULL);
-	ok = fclose(f) == 0 && ok;
-	f = ok ? create_file(dir, name, "crt", 0644, error, error_bytes) : NULL;
-	if (f == NULL)
-		return -DER_NO_PERM;
-	ok = PEM_write_X509(f, id->cert);
-	return fclose(f) == 0 && ok ? 0 : -DER_IO;
+	if (rc == 0)
+		rc = new_file_close(&key, PEM_write_PrivateKey(key.stream, id->key, NULL, NULL, 0, NULL, NULL), error, error_bytes);
+	if (rc != 0)
+		return rc;
+	rc = stage_certificate(&cert, id->cert, dir, name, error, error_bytes);
+	if (rc != 0) {
+		unlink(key.temporary);
+		return rc;
+	}
+	rc = new_file_publish(&key, error, error_bytes);
+	return rc != 0 ? rc : new_file_publish(&cert, error, error_bytes);
 }
 
 static int
@@ -156,24 +202,43 @@ make_roles(const char *dir, const char *system, const struct identity *ca, char 
 static int
 make_fabric_key(const char *dir, char *error, size_t error_bytes)
 {
-	uint8_t secret[NA_KEY_BYTES];
-	FILE   *f = na_random(secret, sizeof(secret)) == 0 ? create_file(dir, "fabric", "key", 0600, error, error_bytes) : NULL;
+	uint8_t         secret[NA_KEY_BYTES];
+	struct new_file f;
+	int             rc = na_random(secret, sizeof(secret));
 
-	if (f == NULL)
-		return -DER_IO;
+	if (rc != 0)
+		snprintf(error, error_bytes, "the system has no random numbers for fabric.key");
+	else
+		rc = new_file_open(&f, dir, "fabric", "key", 0600, error, error_bytes);
+	if (rc != 0)
+		return rc;
 	for (size_t i = 0; i < sizeof(secret); i++)
-		fprintf(f, "%02x", secret[i]);
-	fputc('\n', f);
-	if (fclose(f) == 0)
-		return 0;
-	snprintf(error, error_bytes, "cannot write %s/fabric.key: %s", dir, strerror(errno));
-	return -DER_IO;
+		fprintf(f.stream, "%02x", secret[i]);
+	rc = new_file_close(&f, fputc('\n', f.stream) != EOF, error, error_bytes);
+	return rc != 0 ? rc : new_file_publish(&f, error, error_bytes);
+}
+
+/** The first of the files of `cert generate` that exists in @dir, or NULL. A link counts even if its target is not mounted. */
+static const char *
+existing_file(const char *dir)
+{
+	static const char *const names[] = {"daosCA.key", "daosCA.crt", "server.key", "server.crt", "agent.key",
+					    "agent.crt", "admin.key", "admin.crt", "fabric.key"};
+	char                     path[4200];
+	struct stat              st;
+
+	for (size_t i = 0; i < ARRAY_NR(names); i++) {
+		snprintf(path, sizeof(path), "%s/%s", dir, names[i]);
+		if (lstat(path, &st) == 0)
+			return names[i];
+	}
+	return NULL;
 }
 
 int
 server_certs_generate(const char *dir, const char *system, bool force, char *error, size_t error_bytes)
 {
-	char            path[4200];
+	const char     *existing = force ? NULL : existing_file(dir);
 	struct identity ca;
 	int             rc;
 
@@ -181,12 +246,12 @@ server_certs_generate(const char *dir, const char *system, bool force, char *err
 		snprintf(error, error_bytes, "cannot create %s: %s", dir, strerror(errno));
 		return -DER_NO_PERM;
 	}
-	snprintf(path, sizeof(path), "%s/daosCA.key", dir);
-	if (!force && access(path, F_OK) == 0) {
-		snprintf(error, error_bytes,
-			 "%s has certificates already; `daos_server cert renew` makes new ones of the same authority, "
-			 "--force a new authority, and every host then needs the new ones at once",
-			 dir);
+	if (existing != NULL) {
+		snprintf(
+			error, error_bytes,
+			"%s has certificates already (%s), and nothing was changed. `daos_server cert renew` makes new ones of the "
+			"same authority. --force replaces the authority and all keys; every host then needs the new ones at once",
+			dir, existing);
 		return -DER_EXIST;
 	}
 	rc = make(dir, "daosCA", "DAOS CA", system, NULL, &ca, error, error_bytes);
@@ -247,8 +312,8 @@ ends_within(const X509 *cert, long days)
 static int
 prolong_ca(const char *dir, struct identity *ca, char *error, size_t error_bytes)
 {
-	FILE *f;
-	int   ok;
+	struct new_file f;
+	int             rc;
 
 	if (!ASN1_INTEGER_set_uint64(X509_get_serialNumber(ca->cert), plat_random() >> 1) ||
 	    !X509_gmtime_adj(X509_getm_notBefore(ca->cert), -300) ||
@@ -256,11 +321,8 @@ prolong_ca(const char *dir, struct identity *ca, char *error, size_t error_bytes
 		snprintf(error, error_bytes, "OpenSSL could not renew the authority's certificate");
 		return -DER_MISC;
 	}
-	f = create_file(dir, "daosCA", "crt", 0644, error, error_bytes);
-	if (f == NULL)
-		return -DER_NO_PERM;
-	ok = PEM_write_X509(f, ca->cert);
-	return fclose(f) == 0 && ok ? 0 : -DER_IO;
+	rc = stage_certificate(&f, ca->cert, dir, "daosCA", error, error_bytes);
+	return rc != 0 ? rc : new_file_publish(&f, error, error_bytes);
 }
 
 int

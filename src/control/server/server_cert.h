@@ -4,7 +4,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/** daosCA, server, agent, admin (.crt, .key) in @dir, which is made. EXIST: they are there and not @force. */
+/** daosCA, server, agent, admin (.crt, .key) and fabric.key in @dir, which is made. EXIST: any of them exists, without @force. */
 int server_certs_generate(const char *dir, const char *system, bool force, char *error, size_t error_bytes)
 	__attribute__((warn_unused_result));
 /**
