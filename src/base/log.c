@@ -26,6 +26,7 @@
 #include <time.h>
 #include <unistd.h>
 #include "base/errno_map.h"
+#include "base/log_reopen.h"
 #include "base/log_watch.h"
 
 #define LOG_LINE_BYTES        2048
@@ -300,6 +301,25 @@ log_file_rotate(void)
 		return;
 	}
 	close(old_fd);
+}
+
+int
+d_log_file_reopen(void)
+{
+	int old_fd, rc = 0;
+
+	pthread_mutex_lock(&logger.lock);
+	old_fd = logger.fd;
+	if (old_fd != STDERR_FILENO)
+		rc = log_file_open(false);
+	if (logger.fd != old_fd)
+		close(old_fd);
+	pthread_mutex_unlock(&logger.lock);
+	if (rc != 0)
+		D_ERROR("cannot reopen the log file %s, so the log continues here: " DF_RC, logger.path, DP_RC(rc));
+	else if (old_fd != STDERR_FILENO)
+		D_NOTE("the log file was reopened");
+	return rc;
 }
 
 static int

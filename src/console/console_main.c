@@ -11,6 +11,7 @@
 
 #define D_LOGFAC LOG_FAC_CONTROL
 #include "base/log.h"
+#include "base/log_reopen.h"
 #include "console/console_http.h"
 #include "console/console_metrics.h"
 #include "control/common/cli.h"
@@ -78,6 +79,7 @@ serve(struct cli *cli, struct console *con)
 	sigemptyset(&set);
 	sigaddset(&set, SIGTERM);
 	sigaddset(&set, SIGINT);
+	sigaddset(&set, SIGHUP);
 	pthread_sigmask(SIG_BLOCK, &set, NULL);
 	(void)signal(SIGPIPE, SIG_IGN);
 	rc = start(con);
@@ -87,7 +89,8 @@ serve(struct cli *cli, struct console *con)
 													     : con->address,
 				     con->port, at, sizeof(at)));
 		(void)fflush(stdout);
-		sigwait(&set, &sig);
+		while (sigwait(&set, &sig) == 0 && sig == SIGHUP)
+			(void)d_log_file_reopen();
 		(void)alarm(END_S);
 	}
 	stop(con);
@@ -123,6 +126,7 @@ run(struct cli *cli)
 		return cli_fail(cli, CLI_FAILED, rc, "its log cannot be opened");
 	curl_global_init(CURL_GLOBAL_DEFAULT);
 	rc = serve(cli, &con);
+	clearerr(stdout); /* a lost message is not a failure of a daemon */
 	curl_global_cleanup();
 	d_log_fini();
 	return rc;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * daos_engine: an engine as a process. The main thread parses the command line, starts the engine, tells
- * daos_server that it is ready, and from then on only waits for SIGTERM or SIGINT; all other threads have
- * signals blocked. A signal that comes during the start-up is kept until it is over.
+ * daos_server that it is ready, and from then on only waits for SIGTERM or SIGINT, and reopens the log
+ * on SIGHUP. All other threads have signals blocked. A signal that comes during the start-up is kept until it is over.
  *
  * Exit codes: 0 stopped as asked, or done; 1 it failed; 2 wrong command line. With --format and --erase the
  * last line printed says what happened.
@@ -13,6 +13,7 @@
 #include <stdarg.h>
 #include "base/hlc.h"
 #include "base/log.h"
+#include "base/log_reopen.h"
 #include "base/version.h"
 #include "drpc/drpc.h"
 #include "drpc/mgmt.pb-c.h"
@@ -37,6 +38,7 @@ block_signals(sigset_t *ret_waited)
 	sigemptyset(ret_waited);
 	sigaddset(ret_waited, SIGTERM);
 	sigaddset(ret_waited, SIGINT);
+	sigaddset(ret_waited, SIGHUP);
 }
 
 static bool
@@ -124,8 +126,8 @@ run(const struct engine_options *opts, const sigset_t *signals)
 		engine_stop(eng);
 		return EXIT_FAILED;
 	}
-	while (sigwait(signals, &sig) != 0)
-		;
+	while (sigwait(signals, &sig) == 0 && sig == SIGHUP)
+		(void)d_log_file_reopen();
 	D_NOTE("%s: signal %d", opts->name, sig);
 	engine_stop(eng);
 	return EXIT_OK;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** The log and assertions of <gurt/debug.h>. */
 #include <gurt/debug.h>
+#include "base/log_reopen.h"
 #include "gurt/gurt_wrap.h"
 
 #define TEXT_BYTES 4096
@@ -47,6 +48,12 @@ void
 d_log_sync(void)
 {
 	/* each line is written when it is logged */
+}
+
+int
+d_log_reopen(void)
+{
+	return d_log_file_reopen();
 }
 
 void

@@ -2,6 +2,7 @@
 /** daos_s3: a pool's containers as buckets, for whoever speaks S3. */
 #include <daos.h>
 #include <errno.h>
+#include <gurt/dlog.h>
 #include <jansson.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -92,7 +93,9 @@ serve(struct cli *cli, struct s3_gateway *gw, const struct s3_listen *l, uint32_
 	       l->address == NULL ? "*" : l->address, s3_http_port(gw));
 	fflush(stdout);
 	ctl_notify_ready();
-	sigwait(signals, &sig);
+	while (sigwait(signals, &sig) == 0 && sig == SIGHUP)
+		(void)d_log_reopen();
+	clearerr(stdout); /* a lost message is not a failure of a daemon */
 	s3_http_stop(gw);
 	s3_keeper_stop(&keeper);
 	return CLI_OK;
@@ -117,6 +120,7 @@ run_start(struct cli *cli)
 	sigemptyset(&signals);
 	sigaddset(&signals, SIGTERM);
 	sigaddset(&signals, SIGINT);
+	sigaddset(&signals, SIGHUP);
 	pthread_sigmask(SIG_BLOCK, &signals, NULL);
 	signal(SIGPIPE, SIG_IGN);
 	if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
