@@ -84,6 +84,8 @@ run_login(struct con_req *r)
 		rc = con_login(r->con, con_text(r, "user"), con_text(r, "password"), &s, r->error);
 	if (rc == 0)
 		enter(r, s);
+	else if (rc == -DER_BUSY && r->error[0] == '\0')
+		con_fail(r, rc, "the console has too many sessions; try again when another user has logged out");
 	return rc;
 }
 

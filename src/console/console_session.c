@@ -7,30 +7,42 @@
 #include <string.h>
 #include <daos_errno.h>
 
+#include "base/crc32c.h"
 #include "console/console_client.h"
 #include "dc/dc.h"
 #include "platform/platform.h"
 
-#define SESSION_MAX 256
-#define IDLE_NS     (3600 * NSEC_PER_SEC)
-#define LIFE_NS     (12 * 3600 * NSEC_PER_SEC)
-#define CHECK_NS    (30 * NSEC_PER_SEC) /* whether the user is still there */
-#define WRONG_FREE  5                   /* wrong passwords of a name; then there is a pause after each */
-#define WRONG_NS    (5 * NSEC_PER_SEC)
-#define WRONG_NR    64
+#define SESSION_MAX      256
+#define USER_SESSION_MAX 16 /* of one user; another login ends the one that was used least recently */
+#define IDLE_NS          (3600 * NSEC_PER_SEC)
+#define LIFE_NS          (12 * 3600 * NSEC_PER_SEC)
+#define CHECK_NS         (30 * NSEC_PER_SEC) /* whether the user is still there */
+#define WRONG_FREE       5                   /* wrong passwords of a name; then there is a pause after each */
+#define WRONG_NS         (5 * NSEC_PER_SEC)
+#define UNKNOWN_NR       4096
 
-/** A name that somebody guesses at. */
+/** The wrong passwords that were given for a name since its last login. */
 struct wrong {
-	char     user[64];
 	uint32_t nr;
 	uint64_t at_ns;
 };
 
+struct user_wrong {
+	struct user_wrong *next;
+	char               user[64];
+	struct wrong       wrong;
+};
+
+/**
+ * No count of wrong passwords is ever dropped to make room. Each real user has a count. Names without a user share counts by their
+ * hash, so they cause the same pauses and do not reveal which names exist.
+ */
 struct con_sessions {
 	pthread_mutex_t     lock;
 	struct con_session *all[SESSION_MAX];
-	pthread_mutex_t     hashing; /**< one at a time: each takes memory and a core */
-	struct wrong        wrong[WRONG_NR];
+	pthread_mutex_t     hashing; /**< one at a time: each takes memory and a core. It also protects what follows. */
+	struct user_wrong  *users;
+	struct wrong        unknown[UNKNOWN_NR];
 };
 
 int
@@ -54,6 +66,10 @@ con_sessions_close(struct console *con)
 	for (uint32_t i = 0; i < SESSION_MAX; i++)
 		if (all->all[i] != NULL)
 			con_logout(con, all->all[i]);
+	for (struct user_wrong *u = all->users, *next; u != NULL; u = next) {
+		next = u->next;
+		free(u);
+	}
 	pthread_mutex_destroy(&all->lock);
 	pthread_mutex_destroy(&all->hashing);
 	free(all);
@@ -149,11 +165,31 @@ make_token(char token[CON_TOKEN_BYTES])
 	return true;
 }
 
+/**
+ * The slot for a new session of @user; SESSION_MAX if there is none. For a user at the limit, it is the slot of that user's session
+ * that was used least recently. With the lock.
+ */
+static uint32_t
+slot_for(const struct con_sessions *all, const char *user)
+{
+	uint32_t empty = SESSION_MAX, oldest = SESSION_MAX, own_nr = 0;
+
+	for (uint32_t i = 0; i < SESSION_MAX; i++) {
+		if (all->all[i] == NULL) {
+			empty = i;
+		} else if (strcmp(all->all[i]->user, user) == 0) {
+			if (own_nr++ == 0 || all->all[i]->used_ns < all->all[oldest]->used_ns)
+				oldest = i;
+		}
+	}
+	return own_nr >= USER_SESSION_MAX || empty == SESSION_MAX ? oldest : empty;
+}
+
 int
 con_login_as(struct console *con, const char *user, bool admin, const char *hash, struct con_session **ret_session)
 {
-	struct con_session *s = calloc(1, sizeof(*s));
-	uint32_t            i = 0;
+	struct con_session *s = calloc(1, sizeof(*s)), *replaced = NULL;
+	uint32_t            i;
 
 	if (s == NULL || !make_token(s->token)) {
 		free(s);
@@ -167,13 +203,14 @@ con_login_as(struct console *con, const char *user, bool admin, const char *hash
 	snprintf(s->hash, sizeof(s->hash), "%s", hash != NULL ? hash : "");
 	s->begin_ns = s->used_ns = s->checked_ns = plat_now_ns();
 	pthread_mutex_lock(&con->sessions->lock);
-	while (i < SESSION_MAX && con->sessions->all[i] != NULL)
-		i++;
+	i = slot_for(con->sessions, user);
 	if (i < SESSION_MAX) {
+		replaced = con->sessions->all[i];
 		con->sessions->all[i] = s;
 		s->ref_nr = 2;
 	}
 	pthread_mutex_unlock(&con->sessions->lock);
+	con_session_put(con, replaced);
 	if (i == SESSION_MAX) {
 		session_free(s);
 		return -DER_BUSY;
@@ -205,21 +242,25 @@ hash_of(const json_t *user)
 	return hash != NULL ? hash : "";
 }
 
-/** The entry of a name, or the oldest one, which is its from now on. With the lock `hashing`. */
+/** With the lock `hashing`. NULL: out of memory. */
 static struct wrong *
-wrong_of(struct con_sessions *all, const char *user)
+wrong_of(struct con_sessions *all, const char *user, bool exists)
 {
-	struct wrong *oldest = &all->wrong[0];
+	struct user_wrong *u = all->users;
 
-	for (uint32_t i = 0; i < WRONG_NR; i++) {
-		if (strcmp(all->wrong[i].user, user) == 0)
-			return &all->wrong[i];
-		if (all->wrong[i].at_ns < oldest->at_ns)
-			oldest = &all->wrong[i];
-	}
-	*oldest = (struct wrong){0};
-	snprintf(oldest->user, sizeof(oldest->user), "%s", user);
-	return oldest;
+	if (!exists)
+		return &all->unknown[d_crc32c(0, user, strlen(user)) % UNKNOWN_NR];
+	while (u != NULL && strcmp(u->user, user) != 0)
+		u = u->next;
+	if (u != NULL)
+		return &u->wrong;
+	u = calloc(1, sizeof(*u));
+	if (u == NULL)
+		return NULL;
+	snprintf(u->user, sizeof(u->user), "%s", user);
+	u->next = all->users;
+	all->users = u;
+	return &u->wrong;
 }
 
 /** BUSY: too many were wrong, so it is not looked at. */
@@ -230,8 +271,8 @@ check_password(struct con_sessions *all, const char *user, const char *password,
 	int           rc = -DER_BUSY;
 
 	pthread_mutex_lock(&all->hashing);
-	wrong = wrong_of(all, user);
-	if (wrong->nr < WRONG_FREE || plat_now_ns() - wrong->at_ns > WRONG_NS) {
+	wrong = wrong_of(all, user, hash != NULL);
+	if (wrong != NULL && (wrong->nr < WRONG_FREE || plat_now_ns() - wrong->at_ns > WRONG_NS)) {
 		rc = ctl_password_is(password, hash) ? 0 : -DER_NO_PERM;
 		wrong->nr = rc == 0 ? 0 : wrong->nr + 1;
 		wrong->at_ns = plat_now_ns();
