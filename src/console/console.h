@@ -16,6 +16,7 @@
 #include "control/common/ctl_config.h"
 
 struct MHD_Daemon;
+struct ctl_admission;
 struct con_calls;
 struct con_sessions;
 struct con_samples;
@@ -32,9 +33,10 @@ struct console {
 	struct ctl_transport admin;                  /**< what to call the API with */
 	char                *agent_cert, *agent_key; /**< PEM: vouch for users; NULL: insecure */
 
-	struct con_calls    *calls;
-	struct con_sessions *sessions;
-	struct con_samples  *samples;
-	struct MHD_Daemon   *http;
-	char                *pem_cert, *pem_key, *pem_ca;
+	struct con_calls     *calls;
+	struct con_sessions  *sessions;
+	struct con_samples   *samples;
+	struct MHD_Daemon    *http;
+	struct ctl_admission *admission;
+	char                 *pem_cert, *pem_key, *pem_ca;
 };

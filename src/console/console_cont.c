@@ -11,6 +11,7 @@
 #include "console/console_open.h"
 #include "console/console_ops.h"
 #include "control/common/cli_text.h"
+#include "control/common/ctl_acl.h"
 
 #define CONT_MAX 65536
 
@@ -194,6 +195,22 @@ con_run_cont_create(struct con_req *r)
 }
 
 static int
+parse_acl_entry(struct con_req *r, const char *text, struct daos_acl **ret_acl)
+{
+	json_t *given = json_pack("[s]", text), *entries;
+	char    why[CTL_ACL_WHY_BYTES];
+	int     rc = ctl_acl_check(given, CTL_ACL_CONT, &entries, why);
+
+	json_decref(given);
+	if (rc != 0)
+		return con_fail(r, rc, "that is no access control entry: %s", why);
+	text = json_string_value(json_array_get(entries, 0));
+	rc = daos_acl_from_strs(&text, 1, ret_acl);
+	json_decref(entries);
+	return rc;
+}
+
+static int
 set_acl(struct con_req *r, daos_handle_t coh)
 {
 	const char                  *entry = con_text(r, "acl_entry"), *gone = con_text(r, "acl_remove");
@@ -203,8 +220,9 @@ set_acl(struct con_req *r, daos_handle_t coh)
 	int                          rc = 0;
 
 	if (entry[0] != '\0') {
-		if (daos_acl_from_strs(&entry, 1, &acl) != 0)
-			return con_fail(r, -DER_INVAL, "'%.200s' is no access control entry, such as A::bob@:rw", entry);
+		rc = parse_acl_entry(r, entry, &acl);
+		if (rc != 0)
+			return rc;
 		rc = daos_cont_update_acl(coh, acl, NULL);
 		daos_acl_free(acl);
 	}

@@ -15,12 +15,14 @@
 #include "console/console_assets.h"
 #include "console/console_ops.h"
 #include "control/common/ctl_addr.h"
+#include "control/common/ctl_admission.h"
 #include "control/common/ctl_cert.h"
 
 #define BODY_MAX        (1u << 20)
+#define LOGIN_BODY_MAX  (8u << 10) /* of a request without a session */
 #define CONNECTIONS_MAX 256u
 #define BUFFER_BYTES    (512u << 10) /* of a connection: uploads come in pieces of about that */
-#define TIMEOUT_S       120u
+#define IDLE_S          120u         /* of a connection with a session */
 
 /** The pages load nothing from elsewhere, run no script in themselves, and are in nobody's frame. */
 static const char *const safe_headers[][2] = {
@@ -173,6 +175,8 @@ find_session(struct con_req *r)
 
 	if (token != NULL)
 		r->session = con_session_get(r->con, token);
+	if (r->session != NULL)
+		ctl_admission_authenticated(r->conn, IDLE_S);
 }
 
 /** What can be said before the body comes. */
@@ -199,10 +203,11 @@ route(struct con_req *r, const char *method, const char *url)
 static void
 take_json(struct con_req *r, const char *data, size_t bytes)
 {
-	char *bigger = r->data_bytes + bytes > BODY_MAX ? NULL : realloc(r->data, r->data_bytes + bytes);
+	size_t bytes_max = r->session != NULL ? BODY_MAX : LOGIN_BODY_MAX;
+	char  *bigger = r->data_bytes + bytes > bytes_max ? NULL : realloc(r->data, r->data_bytes + bytes);
 
 	if (bigger == NULL) {
-		r->rc = con_fail(r, -DER_INVAL, "the request is larger than 1 MiB");
+		r->rc = con_fail(r, -DER_INVAL, "the request is larger than %s", r->session != NULL ? "1 MiB" : "8 KiB");
 		return;
 	}
 	memcpy(bigger + r->data_bytes, data, bytes);
@@ -322,13 +327,15 @@ listen_at(const struct console *con, struct sockaddr_storage *at, unsigned *flag
 int
 con_http_start(struct console *con)
 {
-	unsigned                flags = MHD_USE_THREAD_PER_CONNECTION | MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_ITC;
-	struct MHD_OptionItem   tls[5];
+	unsigned                flags = MHD_USE_THREAD_PER_CONNECTION | MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC;
+	struct MHD_OptionItem   tls[5], limits[CTL_ADMISSION_OPTION_NR];
 	struct sockaddr_storage at;
 	int                     rc = con->cert != NULL ? load_certs(con) : 0;
 
 	if (rc == 0)
 		rc = listen_at(con, &at, &flags);
+	if (rc == 0)
+		rc = ctl_admission_create(CONNECTIONS_MAX, limits, &con->admission);
 	if (rc != 0)
 		return rc;
 	tls_options(con, tls);
@@ -336,7 +343,7 @@ con_http_start(struct console *con)
 	con->http =
 		MHD_start_daemon(flags | (con->cert != NULL ? MHD_USE_TLS : 0), (uint16_t)con->port, NULL, NULL, on_request, con,
 				 MHD_OPTION_SOCK_ADDR, &at, MHD_OPTION_NOTIFY_COMPLETED, on_end, NULL,
-				 MHD_OPTION_CONNECTION_TIMEOUT, TIMEOUT_S, MHD_OPTION_CONNECTION_LIMIT, CONNECTIONS_MAX,
+				 MHD_OPTION_ARRAY, limits,
 				 MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)BUFFER_BYTES, MHD_OPTION_ARRAY, tls, MHD_OPTION_END);
 	if (con->http != NULL)
 		return 0;
@@ -353,6 +360,8 @@ con_http_stop(struct console *con)
 	if (con->http != NULL)
 		MHD_stop_daemon(con->http);
 	con->http = NULL;
+	ctl_admission_destroy(con->admission);
+	con->admission = NULL;
 	free(con->pem_cert);
 	free(con->pem_key);
 	free(con->pem_ca);

@@ -22,6 +22,7 @@
 
 #define D_LOGFAC LOG_FAC_CONTROL
 #include "base/log.h"
+#include "base/log_reopen.h"
 #include "control/agent/agent_attach.h"
 #include "control/agent/agent_watch.h"
 #include "control/common/cli.h"
@@ -476,7 +477,7 @@ open_agent(struct cli *cli, struct agent *ag)
 	return CLI_OK;
 }
 
-/** Signals that end the agent, as a descriptor. */
+/** The signals that the agent handles, as a descriptor. */
 static int
 signals_fd(void)
 {
@@ -485,9 +486,25 @@ signals_fd(void)
 	sigemptyset(&set);
 	sigaddset(&set, SIGTERM);
 	sigaddset(&set, SIGINT);
+	sigaddset(&set, SIGHUP);
 	sigprocmask(SIG_BLOCK, &set, NULL);
 	signal(SIGPIPE, SIG_IGN);
-	return signalfd(-1, &set, SFD_CLOEXEC);
+	return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+}
+
+/** Reads a pending signal. SIGHUP reopens the log; any other signal ends the agent. */
+static bool
+signal_ends_agent(int sig_fd)
+{
+	struct signalfd_siginfo info;
+
+	if (read(sig_fd, &info, sizeof(info)) != sizeof(info))
+		return false;
+	if (info.ssi_signo == SIGHUP)
+		(void)d_log_file_reopen();
+	else
+		ctl_http_end_soon();
+	return info.ssi_signo != SIGHUP;
 }
 
 static int
@@ -525,7 +542,7 @@ serve_clients(struct agent *ag, int sig_fd, int watch_fd)
 	bool          unread = false; /* clients may have said more */
 
 	cert_expired(ag);
-	while (!(fds[1].revents & POLLIN)) {
+	while (!(fds[1].revents & POLLIN) || !signal_ends_agent(sig_fd)) {
 		int nr = poll(fds, ARRAY_NR(fds), unread ? 0 : DAY_MS);
 
 		if (nr == 0 && unread && ag->watch != NULL)
@@ -594,6 +611,7 @@ run_start(struct cli *cli)
 
 	if (rc == CLI_OK)
 		rc = serve(cli, &ag);
+	clearerr(stdout); /* a lost message is not a failure of a daemon */
 	close_agent(&ag);
 	return rc;
 }
@@ -699,7 +717,7 @@ run_support(struct cli *cli)
 			    false);
 		support_add(list, "logs", cfg->log_file, true);
 		support_add(list, "logs", getenv("D_LOG_FILE"), true);
-		support_add(list, "extra", cli_get(cli, "extra-logs-dir"), true);
+		support_add_extra(list, cli_get(cli, "extra-logs-dir"));
 		support_add_system(list);
 		if (support_store(&s, host, list, support_read_here, NULL) != 0)
 			rc = cli_fail(cli, CLI_FAILED, -DER_IO, "stopped; what was collected is in %s", s.folder);

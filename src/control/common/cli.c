@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
+#include <errno.h>
 #include <jansson.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -77,13 +78,29 @@ print_help(const struct cli *cli, FILE *f)
 
 /* ---- output ---- */
 
+/** A message may quote bytes that are not UTF-8, or be cut inside a character. JSON cannot hold those. */
+static json_t *
+message_json(const char *text)
+{
+	json_t *value = json_string(text);
+	char   *ascii = value == NULL ? strdup(text) : NULL;
+
+	for (char *p = ascii; p != NULL && *p != '\0'; p++)
+		if ((unsigned char)*p > '~')
+			*p = '?';
+	if (ascii != NULL)
+		value = json_string(ascii);
+	free(ascii);
+	return value;
+}
+
 int
 cli_json_out(struct cli *cli, struct json_t *response, const char *error, int status)
 {
 	json_t *doc = json_object();
 
 	json_object_set_new(doc, "response", response ? response : json_null());
-	json_object_set_new(doc, "error", error ? json_string(error) : json_null());
+	json_object_set_new(doc, "error", error ? message_json(error) : json_null());
 	json_object_set_new(doc, "status", json_integer(status));
 	json_dumpf(doc, stdout, JSON_INDENT(2) | JSON_PRESERVE_ORDER);
 	putchar('\n');
@@ -350,8 +367,8 @@ cli_arg(const struct cli *cli, int i)
 	return i < cli->arg_nr ? cli->args[i] : NULL;
 }
 
-int
-cli_main(const struct cli_program *program, int argc, char **argv, void *data)
+static int
+parse_and_run(const struct cli_program *program, int argc, char **argv, void *data)
 {
 	struct cli            cli = {.program = program, .data = data, .out = stdout};
 	const struct cli_cmd *leaf;
@@ -388,4 +405,18 @@ cli_main(const struct cli_program *program, int argc, char **argv, void *data)
 	if (rc == CLI_OK && program->before != NULL)
 		rc = program->before(&cli);
 	return rc == CLI_OK ? leaf->run(&cli) : rc;
+}
+
+int
+cli_main(const struct cli_program *program, int argc, char **argv, void *data)
+{
+	int rc = parse_and_run(program, argc, argv, data);
+	int err = fflush(stdout) == 0 ? 0 : errno;
+
+	/* Lost output, for example on a full disk, is a failure. A daemon clears the stream's error before it returns. */
+	if ((err == 0 && !ferror(stdout)) || rc > CLI_OK)
+		return rc;
+	fprintf(stderr, "ERROR: %s: cannot write to standard output%s%s\n", program->name, err != 0 ? ": " : "",
+		err != 0 ? strerror(err) : "");
+	return CLI_FAILED;
 }

@@ -154,6 +154,22 @@ ctl_iface_addr(const char *iface, int family, struct sockaddr_storage *ret_addr)
 	return found != NULL ? 0 : -DER_NONEXIST;
 }
 
+int
+ctl_iface_or_ip(const char *iface, int family, struct sockaddr_storage *ret_addr)
+{
+	return ctl_iface_addr(iface, family, ret_addr) == 0 ? 0 : ctl_host_resolve_ip(iface, ret_addr);
+}
+
+bool
+ctl_host_is_loopback(const char *host)
+{
+	struct sockaddr_storage at;
+
+	if (ctl_host_resolve_ip(host, &at) == 0)
+		return ctl_addr_is_loopback(&at);
+	return strcasecmp(host, "localhost") == 0 || strncasecmp(host, "localhost.", 10) == 0 || strcmp(host, "ip6-localhost") == 0;
+}
+
 bool
 ctl_addr_is_loopback(const struct sockaddr_storage *addr)
 {

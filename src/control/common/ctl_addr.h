@@ -28,6 +28,10 @@ int   ctl_host_resolve(const char *host, struct sockaddr_storage *ret_addr) MUST
 int   ctl_host_resolve_ip(const char *ip, struct sockaddr_storage *ret_addr) MUST_CHECK;
 /** The interface's address: of @family when it has one, else of the other; link-local ones do not count. Errors: NONEXIST */
 int   ctl_iface_addr(const char *iface, int family, struct sockaddr_storage *ret_addr) MUST_CHECK;
+/** The same for a value of fabric_iface, which is an interface or one of its addresses. Errors: NONEXIST */
+int   ctl_iface_or_ip(const char *iface, int family, struct sockaddr_storage *ret_addr) MUST_CHECK;
+/** Does the text itself mean loopback, as "localhost" and "127.0.0.1" do? No name is resolved. */
+bool  ctl_host_is_loopback(const char *host);
 bool  ctl_addr_is_loopback(const struct sockaddr_storage *addr);
 /** Is it one of this machine's? */
 bool  ctl_addr_is_local(const struct sockaddr_storage *addr);

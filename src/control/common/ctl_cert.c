@@ -65,8 +65,7 @@ ctl_pem_read(const char *path, bool secret, char **ret_text, char *why, size_t w
 	size_t      n;
 
 	if (f == NULL || fstat(fileno(f), &st) != 0 || st.st_size > PEM_MAX) {
-		snprintf(why, why_bytes,
-			 "cannot read %s: %s; make certificates with `daos_server cert generate`, or set allow_insecure", path,
+		snprintf(why, why_bytes, "cannot read %s: %s; " CTL_CERT_MISSING_ADVICE, path,
 			 f != NULL ? "it is too large" : strerror(errno));
 		if (f != NULL)
 			(void)fclose(f);

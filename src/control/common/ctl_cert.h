@@ -7,6 +7,11 @@
 
 #include "base/util.h"
 
+/** The end of a message about a certificate or key that cannot be read. */
+#define CTL_CERT_MISSING_ADVICE \
+	"copy it from the host where the system's certificates were made. For a new system, make them with " \
+	"`daos_server cert generate`, or set `transport_config: {allow_insecure: true}`"
+
 #define CTL_CERT_WARN_DAYS 30
 
 enum ctl_cert_state { CTL_CERT_GOOD, CTL_CERT_ENDS_SOON, CTL_CERT_EXPIRED };

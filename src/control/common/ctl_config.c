@@ -11,6 +11,7 @@
 #include "base/util.h"
 #include "control/common/ctl_addr.h"
 #include "control/common/ctl_config.h"
+#include "control/common/ctl_file.h"
 
 const cyaml_strval_t ctl_bools[CTL_BOOL_NR] = {{"true", 1}, {"false", 0}, {"yes", 1}, {"no", 0}, {"on", 1}, {"off", 0}, {"y", 1}, {"n", 0}, {"1", 1}, {"0", 0}};
 
@@ -58,8 +59,9 @@ config_of(struct iovec *errors)
 	return (cyaml_config_t){.log_fn = log_to_buf, .log_ctx = errors, .mem_fn = cyaml_mem, .log_level = CYAML_LOG_ERROR};
 }
 
-int
-ctl_config_load(const char *path, const cyaml_schema_value_t *schema, void **ret_config, char *errors, size_t errors_bytes)
+static int
+load_content(const char *data, size_t bytes, const cyaml_schema_value_t *schema, void **ret_config, char *errors,
+	     size_t errors_bytes)
 {
 	struct iovec   buf = {errors, errors_bytes};
 	cyaml_config_t cfg = config_of(&buf);
@@ -68,10 +70,10 @@ ctl_config_load(const char *path, const cyaml_schema_value_t *schema, void **ret
 	int            rc;
 
 	errors[0] = '\0';
-	rc = ctl_yaml_check(path, schema, errors, errors_bytes);
+	rc = ctl_yaml_check(data, bytes, schema, errors, errors_bytes);
 	if (rc != 0)
 		return rc;
-	err = cyaml_load_file(path, &cfg, schema, (cyaml_data_t **)&config, NULL);
+	err = cyaml_load_data((const uint8_t *)data, bytes, &cfg, schema, (cyaml_data_t **)&config, NULL);
 	if (err != CYAML_OK) {
 		if (errors[0] == '\0')
 			snprintf(errors, errors_bytes, "%s", cyaml_strerror(err));
@@ -83,6 +85,20 @@ ctl_config_load(const char *path, const cyaml_schema_value_t *schema, void **ret
 	}
 	*ret_config = config;
 	return 0;
+}
+
+int
+ctl_config_load(const char *path, const cyaml_schema_value_t *schema, void **ret_config, char *errors, size_t errors_bytes)
+{
+	char  *data;
+	size_t bytes;
+	int    rc = ctl_file_read(path, &data, &bytes, errors, errors_bytes);
+
+	if (rc != 0)
+		return rc;
+	rc = load_content(data, bytes, schema, ret_config, errors, errors_bytes);
+	free(data);
+	return rc;
 }
 
 void

@@ -340,6 +340,9 @@ ctl_generate_parse(struct cli *cli, struct ctl_generate *g)
 		g->replicas = "localhost";
 	if (nr != NULL && (strspn(nr, "0123456789") != strlen(nr) || g->engine_nr == 0 || g->engine_nr > ENGINE_NR_MAX))
 		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--num-engines=%s: wanted a number from 1 to %d", nr, ENGINE_NR_MAX);
+	if (g->fabric_ports != NULL && g->fabric_ports[strspn(g->fabric_ports, "0123456789, ")] != '\0')
+		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--fabric-ports=%s: wanted numbers such as 31416,32416",
+				g->fabric_ports);
 	if (net_class != NULL && strcmp(net_class, "ethernet") != 0 && strcmp(net_class, "infiniband") != 0)
 		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--net-class=%s: wanted ethernet or infiniband", net_class);
 	return CLI_OK;

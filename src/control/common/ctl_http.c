@@ -12,6 +12,7 @@
 
 #include "base/util.h"
 #include "control/common/ctl_addr.h"
+#include "control/common/ctl_cert.h"
 #include "control/common/ctl_http.h"
 #include "platform/platform.h"
 
@@ -22,6 +23,7 @@
 #define SILENT_ROUNDS  20    /* then hosts that took too long are asked again */
 #define PATIENCE_MS    8000
 #define ELECTING_US    100000 /* between two questions who leads */
+#define BUSY_LEADER_MS 3000   /* a silent leader that replicas still name after this time is busy, not lost */
 #define ENDING_MS      2000   /* a call of a program that ends */
 
 static uint64_t ending_ns; /* since when this program ends; 0: it does not */
@@ -115,10 +117,7 @@ check_files(const struct ctl_transport *t, char *errors, size_t errors_bytes)
 	for (i = 0; i < ARRAY_NR(files); i++) {
 		if (access(files[i], R_OK) == 0)
 			continue;
-		snprintf(errors, errors_bytes,
-			 "cannot read %s: %s; make certificates with `daos_server cert generate`, or allow insecure operation "
-			 "(transport_config: allow_insecure: true)",
-			 files[i], strerror(errno));
+		snprintf(errors, errors_bytes, "cannot read %s: %s; " CTL_CERT_MISSING_ADVICE, files[i], strerror(errno));
 		return -DER_NO_CERT;
 	}
 	if (stat(t->key, &st) == 0 && (st.st_mode & 037) != 0) {
@@ -376,6 +375,7 @@ struct ms_call {
 	json_t            *hints;      /**< the first answer of one that does not lead */
 	json_t            *silent;     /**< hosts that took too long: {host: true}; they are not waited for again */
 	bool               electing;   /**< one of several replicas answered: soon one will lead, if none does */
+	uint64_t           busy_ns;    /**< from this time on, a silent leader counts as busy */
 	char               says[1024]; /**< what it said */
 };
 
@@ -410,8 +410,14 @@ ms_ask(struct ms_call *c, const char *host, bool follow)
 		snprintf(c->says, sizeof(c->says), "%s", c->errors);
 		curl_easy_setopt(c->http->curl, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_ONE_MS);
 	}
-	if (follow && json_is_string(leader))
+	if (follow && json_is_string(leader)) {
+		if (plat_now_ns() >= c->busy_ns) { /* thousands of agents may be ahead of us */
+			json_object_del(c->silent, json_string_value(leader));
+			curl_easy_setopt(c->http->curl, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_MS);
+		}
 		rc = ms_ask(c, json_string_value(leader), false);
+		curl_easy_setopt(c->http->curl, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_ONE_MS);
+	}
 	if (c->hints == NULL)
 		c->hints = response;
 	else
@@ -444,17 +450,31 @@ int
 ctl_ms_call(struct ctl_http *http, const char *const *hosts, uint32_t host_nr, uint32_t port_default, const char *method,
 	    const json_t *request, json_t **ret_response, char *errors, size_t errors_bytes)
 {
-	struct ms_call c = {.http = http, .hosts = hosts, .host_nr = host_nr, .port_default = port_default, .method = method, .request = request, .ret_response = ret_response, .errors = errors, .errors_bytes = errors_bytes, .silent = json_object()};
-	uint64_t       end = 0;
-	int            rc;
+	struct ms_call c = {
+		.http = http,
+		.hosts = hosts,
+		.host_nr = host_nr,
+		.port_default = port_default,
+		.method = method,
+		.request = request,
+		.ret_response = ret_response,
+		.errors = errors,
+		.errors_bytes = errors_bytes,
+		.silent = json_object(),
+		.busy_ns = UINT64_MAX,
+	};
+	uint64_t end = 0;
+	int      rc;
 
 	snprintf(errors, errors_bytes, "no host to ask");
 	if (host_nr > 1)
 		curl_easy_setopt(http->curl, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_ONE_MS);
 	for (uint32_t round = 1;; round++) {
 		rc = ms_ask_all(&c);
-		if (round == 1) /* a leader may have worked on it for long, and then have lost its office */
+		if (round == 1) { /* a leader may have worked on it for long, and then have lost its office */
 			end = plat_now_ns() + http->patience_ms * NSEC_PER_MSEC;
+			c.busy_ns = plat_now_ns() + BUSY_LEADER_MS * NSEC_PER_MSEC;
+		}
 		if (!try_next(&c, rc) || !c.electing || plat_now_ns() >= end || is_ending())
 			break;
 		if (round % SILENT_ROUNDS == 0)

@@ -45,6 +45,15 @@ support_add(json_t *list, const char *folder, const char *path, bool log)
 }
 
 void
+support_add_extra(json_t *list, const char *path)
+{
+	if (path != NULL && access(path, R_OK) != 0)
+		json_array_append_new(list, json_pack("{s:s, s:s, s:b}", "name", "extra-logs-dir", "path", path, "log", 0));
+	else
+		support_add(list, "extra", path, true);
+}
+
+void
 support_add_command(json_t *list, const char *name, const char *command)
 {
 	char  *text = NULL, buf[4096], path[512];
@@ -224,6 +233,9 @@ support_begin(struct cli *cli, const char *kind, struct support *s)
 		rc = parse_time(cli, "end-date", "log-end-time", s->range.to);
 	if (rc != CLI_OK)
 		return rc;
+	if (!support_wants(cli, "admin") && !support_wants(cli, "control") && !support_wants(cli, "server"))
+		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--log-type=%s: wanted admin, control or server",
+				cli_get(cli, "log-type"));
 	s->archive = cli_has(cli, "archive");
 	s->stop = cli_has(cli, "stop-on-error");
 	gmtime_r(&now, &tm);

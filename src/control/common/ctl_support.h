@@ -15,6 +15,8 @@
 
 /** Add a file, or all files of a directory. @list: [{"name", "path", "log"}] */
 void support_add(json_t *list, const char *folder, const char *path, bool log);
+/** Add the directory of --extra-logs-dir; NULL: none. If it is missing, storing it fails, so that the user hears of it. */
+void support_add_extra(json_t *list, const char *path);
 /** Add what a command prints, now. */
 void support_add_command(json_t *list, const char *name, const char *command);
 /** Add what this host is like: kernel, memory, disks, network. */

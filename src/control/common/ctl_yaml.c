@@ -11,6 +11,7 @@
 #include <yaml.h>
 
 #include "base/util.h"
+#include "control/common/ctl_yaml_limits.h"
 
 struct checker {
 	yaml_document_t *doc;
@@ -191,44 +192,61 @@ check_value(const struct checker *c, const yaml_node_t *node, const char *key, c
 
 /* ---- the file ---- */
 
-/** Where the reader stopped, as a line: it only tells a place among the bytes. */
+struct source {
+	const char *data;
+	size_t      bytes;
+};
+
+/** The number of the line that holds the byte at @offset. */
 static size_t
-line_at(FILE *f, size_t offset)
+line_at(const struct source *src, size_t offset)
 {
 	size_t line = 1;
-	int    ch;
 
-	rewind(f);
-	while (offset-- > 0 && (ch = fgetc(f)) != EOF)
-		line += ch == '\n';
+	for (size_t i = 0; i < MIN_OF(offset, src->bytes); i++)
+		line += src->data[i] == '\n';
 	return line;
 }
 
+static bool
+line_is_indented_by_tab(const struct source *src, size_t line)
+{
+	const char *at = src->data;
+
+	while (at != NULL && --line > 0) {
+		at = strchr(at, '\n');
+		at = at != NULL ? at + 1 : NULL;
+	}
+	return at != NULL && at[strspn(at, " -")] == '\t';
+}
+
 static int
-explain_parser(const yaml_parser_t *parser, FILE *f, char *errors, size_t errors_bytes)
+explain_parser(const yaml_parser_t *parser, const struct source *src, char *errors, size_t errors_bytes)
 {
 	const char *problem = parser->problem != NULL ? parser->problem : "not readable";
+	size_t      line = parser->problem_mark.line + 1;
 
 	if (parser->error == YAML_MEMORY_ERROR) {
 		snprintf(errors, errors_bytes, "out of memory");
 		return -DER_NOMEM;
 	}
 	if (parser->error == YAML_READER_ERROR)
-		snprintf(errors, errors_bytes, "line %zu: %s: save the file as UTF-8", line_at(f, parser->problem_offset), problem);
-	else if (strstr(problem, "tab character") != NULL)
-		snprintf(errors, errors_bytes, "line %zu: a tab: indent with spaces", parser->problem_mark.line + 1);
+		snprintf(errors, errors_bytes, "line %zu: %s: save the file as UTF-8", line_at(src, parser->problem_offset),
+			 problem);
+	else if (strstr(problem, "tab character") != NULL || line_is_indented_by_tab(src, line))
+		snprintf(errors, errors_bytes, "line %zu: a tab: indent with spaces", line);
 	else if (strstr(problem, "cannot start any token") != NULL)
 		snprintf(errors, errors_bytes,
-			 "line %zu: no value can begin so: put the text in quotes; Markdown's ``` does not belong here",
-			 parser->problem_mark.line + 1);
+			 "line %zu: no value can begin so: put the text in quotes; Markdown's ``` does not belong here", line);
 	else
-		snprintf(errors, errors_bytes, "line %zu: %s", parser->problem_mark.line + 1, problem);
+		snprintf(errors, errors_bytes, "line %zu: %s", line, problem);
 	return -DER_INVAL;
 }
 
 /** The one document that there may be. */
 static int
-check_document(yaml_parser_t *parser, FILE *f, const cyaml_schema_value_t *schema, char *errors, size_t errors_bytes)
+check_document(yaml_parser_t *parser, const struct source *src, const cyaml_schema_value_t *schema, char *errors,
+	       size_t errors_bytes)
 {
 	yaml_document_t doc, more;
 	struct checker  c = {.doc = &doc, .errors = errors, .bytes = errors_bytes};
@@ -236,7 +254,7 @@ check_document(yaml_parser_t *parser, FILE *f, const cyaml_schema_value_t *schem
 	int             rc = 0;
 
 	if (!yaml_parser_load(parser, &doc))
-		return explain_parser(parser, f, errors, errors_bytes);
+		return explain_parser(parser, src, errors, errors_bytes);
 	root = yaml_document_get_root_node(&doc);
 	if (root == NULL || (root->type == YAML_SCALAR_NODE && root->data.scalar.length == 0)) {
 		snprintf(errors, errors_bytes, "nothing is in the file");
@@ -248,7 +266,7 @@ check_document(yaml_parser_t *parser, FILE *f, const cyaml_schema_value_t *schem
 	if (rc != 0)
 		return rc;
 	if (!yaml_parser_load(parser, &more))
-		return explain_parser(parser, f, errors, errors_bytes);
+		return explain_parser(parser, src, errors, errors_bytes);
 	root = yaml_document_get_root_node(&more);
 	if (root != NULL)
 		rc = refuse(&c, root, "", "a second document begins: there may be one `---`, at the top");
@@ -257,25 +275,20 @@ check_document(yaml_parser_t *parser, FILE *f, const cyaml_schema_value_t *schem
 }
 
 int
-ctl_yaml_check(const char *path, const cyaml_schema_value_t *schema, char *errors, size_t errors_bytes)
+ctl_yaml_check(const char *data, size_t bytes, const cyaml_schema_value_t *schema, char *errors, size_t errors_bytes)
 {
-	FILE         *f = fopen(path, "re");
-	yaml_parser_t parser;
-	int           rc;
+	const struct source src = {data, bytes};
+	yaml_parser_t       parser;
+	int                 rc = ctl_yaml_check_limits(data, bytes, errors, errors_bytes);
 
-	if (f == NULL) {
-		snprintf(errors, errors_bytes, "%s", strerror(errno));
-		return errno == ENOENT ? -DER_NONEXIST : errno == EACCES ? -DER_NO_PERM
-									 : -DER_INVAL;
-	}
+	if (rc != 0)
+		return rc;
 	if (!yaml_parser_initialize(&parser)) {
-		fclose(f);
 		snprintf(errors, errors_bytes, "out of memory");
 		return -DER_NOMEM;
 	}
-	yaml_parser_set_input_file(&parser, f);
-	rc = check_document(&parser, f, schema, errors, errors_bytes);
+	yaml_parser_set_input_string(&parser, (const unsigned char *)data, bytes);
+	rc = check_document(&parser, &src, schema, errors, errors_bytes);
 	yaml_parser_delete(&parser);
-	fclose(f);
 	return rc;
 }

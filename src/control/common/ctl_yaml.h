@@ -12,8 +12,9 @@
 #define CTL_FLAG_NOT_ZERO ((enum cyaml_flag)(1 << 24))
 
 /**
+ * @param data    the content of the file, followed by a NUL
  * @param errors  "line 4: port: 'many' is no whole number"
- * Errors: INVAL | NOMEM | NONEXIST, NO_PERM the file cannot be opened
+ * Errors: INVAL | NOMEM
  */
-int ctl_yaml_check(const char *path, const cyaml_schema_value_t *schema, char *errors, size_t errors_bytes)
+int ctl_yaml_check(const char *data, size_t bytes, const cyaml_schema_value_t *schema, char *errors, size_t errors_bytes)
 	__attribute__((warn_unused_result));

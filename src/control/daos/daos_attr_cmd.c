@@ -132,16 +132,19 @@ show(struct cli *cli, const struct attr_ops *ops, daos_handle_t hdl, const char 
 static int
 show_all(struct cli *cli, const struct attr_ops *ops, daos_handle_t hdl, bool values, const char *what, const char *name)
 {
-	const char *ptrs[1024];
-	char       *names, *p;
-	size_t      bytes;
-	int         nr = 0, rc = list_names(ops, hdl, &names, &bytes);
+	const char **ptrs;
+	char        *names;
+	size_t       bytes;
+	int          nr = 0, rc = list_names(ops, hdl, &names, &bytes);
 
 	if (rc != 0)
 		return daos_cli_error(cli, "attributes of", name, rc);
-	for (p = names; p < names + bytes && *p != '\0' && nr < ARRAY_NR(ptrs); p += strlen(p) + 1)
+	ptrs = calloc(bytes / 2 + 1, sizeof(*ptrs)); /* a name takes at least two bytes */
+	for (char *p = names; ptrs != NULL && p < names + bytes && *p != '\0'; p += strlen(p) + 1)
 		ptrs[nr++] = p;
-	rc = show(cli, ops, hdl, ptrs, nr, values, what, name);
+	rc = ptrs != NULL ? show(cli, ops, hdl, ptrs, nr, values, what, name)
+			  : daos_cli_error(cli, "attributes of", name, -DER_NOMEM);
+	free(ptrs);
 	free(names);
 	return rc;
 }
@@ -188,11 +191,10 @@ attr_run(struct cli *cli, enum attr_verb verb, const struct attr_ops *ops, daos_
 {
 	struct daos_cli *s = cli->data;
 	const char      *text = cli_has(cli, "attr") ? cli_get(cli, "attr") : cli_arg(cli, s->arg_first);
-	char             joined[8192];
 
-	if (cli_has(cli, "value")) { /* --attr=NAME --value=TEXT, the older form */
-		snprintf(joined, sizeof(joined), "%s:%s", text ? text : "", cli_get(cli, "value"));
-		text = joined;
-	}
+	if (cli_has(cli, "value") && (verb != ATTR_SET || text == NULL || text[0] == '\0'))
+		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--value is for set-attr, together with the name of an attribute");
+	if (cli_has(cli, "value")) /* --attr=NAME --value=TEXT, the older form: the text is taken as it is */
+		return change(cli, verb, ops, hdl, &(struct attr_list){.nr = 1, .names = {text}, .values = {cli_get(cli, "value")}});
 	return attr_run_text(cli, verb, ops, hdl, what, name, text);
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/util.h"
+#include "control/common/cli_number.h"
 #include "control/daos/daos_pool_cmd.h"
 #include "platform/platform.h"
 
@@ -311,17 +312,19 @@ prepare(struct autotest *t)
 int
 pool_run_autotest(struct cli *cli)
 {
-	const char     *limit = cli_get(cli, "deadline-limit");
+	uint32_t        limit_s = DEADLINE_S;
 	struct autotest t = {.cli = cli, .steps = json_array()};
-	int             failed, err, rc;
+	int             failed, err, rc = cli_get_number(cli, "deadline-limit", 1, UINT32_MAX, &limit_s);
 
-	if (limit != NULL && (limit[0] < '1' || limit[0] > '9'))
-		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--deadline-limit=%s: wanted seconds", limit);
+	if (rc != CLI_OK) {
+		json_decref(t.steps);
+		return rc;
+	}
 	rc = daos_cli_open(cli, WANT_POOL, DAOS_PC_RW, 0);
 	if (rc == CLI_OK && (err = prepare(&t)) != 0)
 		rc = daos_cli_error(cli, "start of", "the test", err);
 	if (rc == CLI_OK) {
-		failed = run_steps(&t, limit != NULL ? (uint64_t)atoi(limit) : DEADLINE_S);
+		failed = run_steps(&t, limit_s);
 		if (cli->json)
 			cli_json_out(cli, json_incref(t.steps), failed > 0 ? "some steps failed" : NULL,
 				     failed > 0 ? -DER_MISC : 0);

@@ -84,13 +84,13 @@ daos_cli_chunk_size(struct cli *cli, uint64_t *ret_bytes)
 }
 
 static int
-add_acl_file(struct cli *cli, const char *path, struct daos_prop_entry *entry)
+add_acl_file(struct cli *cli, struct daos_prop_entry *entry)
 {
 	struct daos_acl *acl;
-	int              rc = cont_acl_from_file(path, &acl);
+	int              rc = cont_acl_from_options(cli, &acl);
 
-	if (rc != 0)
-		return cli_fail(cli, CLI_USAGE, rc, "ACL file %s: %s", path, rc == -DER_NONEXIST ? "cannot be read" : d_errdesc(rc));
+	if (rc != CLI_OK)
+		return rc;
 	entry->dpe_type = DAOS_PROP_CO_ACL;
 	entry->dpe_val_ptr = acl;
 	return CLI_OK;
@@ -137,7 +137,7 @@ build_props(struct cli *cli, struct create_args *a)
 		all->dpp_nr++;
 	}
 	if (rc == 0 && cli_has(cli, "acl-file")) {
-		rc = add_acl_file(cli, cli_get(cli, "acl-file"), e);
+		rc = add_acl_file(cli, e);
 		all->dpp_nr += rc == CLI_OK;
 		return rc;
 	}

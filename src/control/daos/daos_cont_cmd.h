@@ -10,8 +10,8 @@
 int cont_print_info(struct cli *cli, bool created);
 /** "rf:1,label:x" into a list, taken by the caller. Prints errors; returns an exit code. */
 int cont_props_parse(struct cli *cli, const char *text, daos_prop_t **ret_props);
-/** Entries of a file, one a line, '#' comments. Taken, daos_acl_free(). Errors: NONEXIST | INVAL | NOMEM. */
-int cont_acl_from_file(const char *path, struct daos_acl **ret_acl);
+/** The list that --acl-file or --entry gives; the caller calls daos_acl_free(). Prints errors; returns an exit code. */
+int cont_acl_from_options(struct cli *cli, struct daos_acl **ret_acl);
 /** Positive errno of the POSIX layers as -DER_*. */
 int daos_errno_to_der(int err);
 

@@ -7,6 +7,7 @@
 #include "base/errno_map.h"
 #include "base/prop_table.h"
 #include "base/util.h"
+#include "control/common/ctl_acl.h"
 #include "control/common/pool_print.h"
 #include "control/daos/daos_cont_cmd.h"
 
@@ -98,7 +99,7 @@ acl_text(struct daos_acl *acl, char *buf, size_t bytes)
 static void
 add_prop(json_t *doc, const struct prop_desc *desc, const struct daos_prop_entry *entry)
 {
-	char text[4096] = "";
+	char text[2 * DAOS_ACL_MAX_ACE_LEN] = ""; /* holds the largest access control list */
 
 	if (desc->kind == PROP_KIND_ACL)
 		acl_text(entry->dpe_val_ptr, text, sizeof(text));
@@ -278,26 +279,19 @@ cont_run_set_prop(struct cli *cli)
 /* ---- ACL and owner ---- */
 
 int
-cont_acl_from_file(const char *path, struct daos_acl **ret_acl)
+cont_acl_from_options(struct cli *cli, struct daos_acl **ret_acl)
 {
-	const char *entries[1024];
-	char        line[1024];
-	size_t      nr = 0;
-	FILE       *f = fopen(path, "r");
-	int         rc;
+	const char **strings;
+	json_t      *entries;
+	int          err, rc = ctl_acl_from_options(cli, CTL_ACL_CONT, &entries);
 
-	if (f == NULL)
-		return -DER_NONEXIST;
-	while (nr < ARRAY_NR(entries) && fgets(line, sizeof(line), f) != NULL) {
-		line[strcspn(line, "\r\n")] = '\0';
-		if (line[0] != '\0' && line[0] != '#')
-			entries[nr++] = strdup(line);
-	}
-	fclose(f);
-	rc = daos_acl_from_strs(entries, nr, ret_acl);
-	while (nr > 0)
-		free((void *)entries[--nr]);
-	return rc;
+	if (rc != CLI_OK)
+		return rc;
+	strings = ctl_acl_strings(entries);
+	err = strings != NULL ? daos_acl_from_strs(strings, json_array_size(entries), ret_acl) : -DER_NOMEM;
+	free(strings);
+	json_decref(entries);
+	return err == 0 ? CLI_OK : cli_fail(cli, CLI_FAILED, err, "access control list: %s", d_errdesc(err));
 }
 
 static int
@@ -306,35 +300,30 @@ print_acl(struct cli *cli, daos_prop_t *prop)
 	struct daos_prop_entry *acl = daos_prop_entry_get(prop, DAOS_PROP_CO_ACL);
 	struct daos_prop_entry *user = daos_prop_entry_get(prop, DAOS_PROP_CO_OWNER);
 	struct daos_prop_entry *group = daos_prop_entry_get(prop, DAOS_PROP_CO_OWNER_GROUP);
-	FILE                   *f = stdout;
+	struct daos_cli        *s = cli->data;
+	json_t                 *list, *doc;
+	char                  **strs = NULL;
+	size_t                  nr = 0;
+	int                     rc = acl != NULL && acl->dpe_val_ptr != NULL ? daos_acl_to_strs(acl->dpe_val_ptr, &strs, &nr) : 0;
 
-	if (cli->json) {
-		char  **strs = NULL;
-		size_t  nr = 0, i;
-		json_t *list = json_array();
-
-		if (acl != NULL && acl->dpe_val_ptr != NULL && daos_acl_to_strs(acl->dpe_val_ptr, &strs, &nr) != 0)
-			nr = 0;
-		for (i = 0; i < nr; i++) {
-			json_array_append_new(list, json_string(strs[i]));
-			free(strs[i]);
-		}
-		free(strs);
-		cli_json_out(cli, json_pack("{s:o, s:s, s:s}", "entries", list, "owner_user", user ? user->dpe_str : "",
-					    "owner_group", group ? group->dpe_str : ""), NULL, 0);
-		return CLI_OK;
+	if (rc != 0)
+		return daos_cli_error(cli, "access control list of container", s->cont, rc);
+	list = json_array();
+	for (size_t i = 0; i < nr; i++) {
+		/* A program may have stored a name that is not UTF-8. Only JSON cannot show it. */
+		if (json_array_append_new(list, cli->json ? json_string(strs[i]) : json_string_nocheck(strs[i])) != 0)
+			rc = -DER_INVAL;
+		free(strs[i]);
 	}
-	if (cli_has(cli, "outfile")) {
-		f = fopen(cli_get(cli, "outfile"), cli_has(cli, "force") ? "w" : "wx");
-		if (f == NULL)
-			return cli_fail(cli, CLI_FAILED, -DER_EXIST, "%s: %m (--force overwrites)", cli_get(cli, "outfile"));
-	}
-	fprintf(f, "# Owner: %s\n# Owner Group: %s\n# Entries:\n", user ? user->dpe_str : "", group ? group->dpe_str : "");
-	if (acl != NULL && acl->dpe_val_ptr != NULL)
-		daos_acl_to_stream(f, acl->dpe_val_ptr, cli_has(cli, "verbose"));
-	if (f != stdout)
-		fclose(f);
-	return CLI_OK;
+	free(strs);
+	doc = json_pack("{s:o, s:s, s:s}", "entries", list, "owner_user", user ? user->dpe_str : "", "owner_group",
+			group ? group->dpe_str : "");
+	if (rc == 0 && doc != NULL)
+		rc = ctl_acl_print(cli, doc);
+	else
+		rc = cli_fail(cli, CLI_FAILED, -DER_INVAL, "the access control list of %s has a name that is not UTF-8", s->cont);
+	json_decref(doc);
+	return rc;
 }
 
 int
@@ -362,17 +351,15 @@ cont_run_overwrite_acl(struct cli *cli)
 
 	if (!cli_has(cli, "acl-file"))
 		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "option --acl-file is required");
+	rc = cont_acl_from_options(cli, &acl);
+	if (rc != CLI_OK)
+		return rc;
 	rc = daos_cli_open(cli, WANT_POOL | WANT_CONT, DAOS_PC_RW, DAOS_COO_RW);
 	if (rc == CLI_OK) {
-		err = cont_acl_from_file(cli_get(cli, "acl-file"), &acl);
-		if (err == 0)
-			err = daos_cont_overwrite_acl(s->coh, acl, NULL);
-		daos_acl_free(acl);
-		if (err != 0)
-			rc = daos_cli_error(cli, "access control list of container", s->cont, err);
-		else if (cli->json)
-			cli_json_out(cli, NULL, NULL, 0);
+		err = daos_cont_overwrite_acl(s->coh, acl, NULL);
+		rc = err != 0 ? daos_cli_error(cli, "access control list of container", s->cont, err) : daos_cli_done(cli);
 	}
+	daos_acl_free(acl);
 	daos_cli_close(cli);
 	return rc;
 }
@@ -393,21 +380,19 @@ show_acl(struct cli *cli)
 int
 cont_run_update_acl(struct cli *cli)
 {
-	const char      *file = cli_get(cli, "acl-file"), *entry = cli_get(cli, "entry");
 	struct daos_cli *s = cli->data;
 	struct daos_acl *acl = NULL;
-	int              err, rc;
+	int              err, rc = cont_acl_from_options(cli, &acl);
 
-	if ((file == NULL) == (entry == NULL))
-		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "give --entry or --acl-file");
-	err = file != NULL ? cont_acl_from_file(file, &acl) : daos_acl_from_strs(&entry, 1, &acl);
-	if (err != 0)
-		return cli_fail(cli, CLI_USAGE, err, "%s: %s", file != NULL ? file : entry,
-				err == -DER_NONEXIST ? "cannot be read" : "no access control entry, such as A::bob@:rw");
+	if (rc != CLI_OK)
+		return rc;
 	rc = daos_cli_open(cli, WANT_POOL | WANT_CONT, DAOS_PC_RW, DAOS_COO_RW);
 	if (rc == CLI_OK) {
 		err = daos_cont_update_acl(s->coh, acl, NULL);
-		rc = err != 0 ? daos_cli_error(cli, "access control list of container", s->cont, err) : show_acl(cli);
+		if (err == -DER_INVAL) /* the entries themselves are valid */
+			rc = cli_fail(cli, CLI_FAILED, err, "container %s: " CTL_ACL_FULL_TEXT, s->cont);
+		else
+			rc = err != 0 ? daos_cli_error(cli, "access control list of container", s->cont, err) : show_acl(cli);
 	}
 	daos_acl_free(acl);
 	daos_cli_close(cli);

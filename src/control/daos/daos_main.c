@@ -120,6 +120,18 @@ name_new_path(struct cli *cli, const char *path)
 	return rc;
 }
 
+/** With --path, --pool or --cont, a pool or container that is also given as an argument would be ignored. */
+static int
+check_surplus_args(struct cli *cli, int want)
+{
+	int         own_max = cli->path[cli->depth - 1]->arg_max - (want & WANT_CONT ? 2 : 1);
+	const char *surplus = own_max >= 0 ? cli_arg(cli, state(cli)->arg_first + own_max) : NULL;
+
+	if (surplus == NULL)
+		return CLI_OK;
+	return cli_fail(cli, CLI_USAGE, -DER_INVAL, "unexpected argument '%s': name the pool and the container only once", surplus);
+}
+
 static int
 name_args(struct cli *cli, int want)
 {
@@ -135,7 +147,7 @@ name_args(struct cli *cli, int want)
 	if (path != NULL && (want & WANT_NEW_PATH))
 		return name_new_path(cli, path);
 	if (path != NULL)
-		return resolve_path(cli, path, want);
+		return check_surplus_args(cli, want) ?: resolve_path(cli, path, want);
 	if (s->pool == NULL)
 		s->pool = cli_arg(cli, s->arg_first++);
 	if (s->pool == NULL)
@@ -144,7 +156,7 @@ name_args(struct cli *cli, int want)
 		s->cont = cli_arg(cli, s->arg_first++);
 	if ((want & WANT_CONT) && s->cont == NULL)
 		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "which container? give its label or UUID; see --help");
-	return CLI_OK;
+	return check_surplus_args(cli, want);
 }
 
 int

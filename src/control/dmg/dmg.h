@@ -38,7 +38,10 @@ int dmg_ms(struct cli *cli, const char *method, json_t *request, json_t **ret_re
  * The response is {"host_responses": {host: response}, "host_errors": {host: text}}; all failed: an exit code.
  */
 int dmg_hosts(struct cli *cli, const char *method, json_t *request, json_t **ret_response);
-/** With -j print @response (taken) and return its exit code; without it return -1 and leave it to the caller. */
+/**
+ * With -j print @response (taken) and return its exit code; without it return -1 and leave it to the caller.
+ * The exit code and the document's status say failure if any host, rank or pool in the response failed.
+ */
 int dmg_json_done(struct cli *cli, json_t *response);
 /** Print "host: text" of host_errors to stderr; CLI_FAILED if there was one. */
 int dmg_print_host_errors(const json_t *response);
@@ -50,5 +53,7 @@ uint64_t    jint(const json_t *obj, const char *key);
 char       *jranks(const json_t *array);
 /** Parse an option that names ranks into a JSON array in @request[key]. */
 int dmg_put_ranks(struct cli *cli, const char *opt, json_t *request, const char *key);
+/** --ranks and --rank-hosts as "ranks" and "hosts" of @request, with ranges of hosts expanded. An exit code. */
+int dmg_put_selection(struct cli *cli, json_t *request);
 /** "k:v,k2:v2" into [{"name","value"}]. */
 int dmg_put_props(struct cli *cli, const char *text, json_t *request, const char *key);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "control/common/cli_text.h"
+#include "control/common/ctl_hostlist.h"
 #include "control/dmg/dmg.h"
 
 static int
@@ -39,7 +40,7 @@ static const struct cli_opt global_opts[] = {
 	{"json", 'j', CLI_FLAG, NULL, "print JSON"},
 	{"json-logging", 'J', CLI_FLAG, NULL, "log in JSON"},
 	{"config-path", 'o', CLI_VALUE, "PATH", "configuration (default ~/.daos_control.yml, /etc/daos/daos_control.yml)"},
-	{"host-list", 'l', CLI_VALUE, "HOSTS", "host[:port],... to ask instead of the configured ones", .adds = true},
+	{"host-list", 'l', CLI_VALUE, "HOSTS", "hosts to ask instead of the configured ones: host[:port],node[1-3]", .adds = true},
 	{"allow-proxy", 0, CLI_FLAG, NULL, "accepted for compatibility: proxies are never used", .hidden = true},
 	{0}};
 
@@ -63,23 +64,26 @@ static const struct cli_cmd cmds[] = {
 
 /* ---- calls ---- */
 
+/** Replaces the configured hosts by those of --host-list. An exit code. */
 static int
-split_hosts(const char *text, const char ***ret_hosts, uint32_t *ret_nr)
+use_host_list(struct cli *cli, struct ctl_client_config *config)
 {
-	char        *copy = strdup(text), *word, *save = NULL;
-	const char **hosts = calloc(strlen(text) / 2 + 1, sizeof(*hosts));
-	uint32_t     nr = 0;
+	char         why[512], *text, *save = NULL;
+	const char **hosts;
+	int          rc = ctl_hostlist_expand(cli_get(cli, "host-list"), &text, why, sizeof(why));
 
-	if (copy == NULL || hosts == NULL) {
-		free(copy);
-		free(hosts);
-		return -DER_NOMEM;
+	if (rc != 0)
+		return cli_fail(cli, CLI_USAGE, rc, "--host-list: %s", why);
+	hosts = calloc(strlen(text) / 2 + 1, sizeof(*hosts));
+	if (hosts == NULL) {
+		free(text);
+		return cli_fail(cli, CLI_FAILED, -DER_NOMEM, "out of memory");
 	}
-	for (word = strtok_r(copy, ", ", &save); word != NULL; word = strtok_r(NULL, ", ", &save))
-		hosts[nr++] = word;
-	*ret_hosts = hosts; /* the copy lives as long as the process: this is a command */
-	*ret_nr = nr;
-	return 0;
+	config->hostlist = hosts; /* the text lives as long as the process: this is a command */
+	config->hostlist_count = 0;
+	for (char *host = strtok_r(text, ",", &save); host != NULL; host = strtok_r(NULL, ",", &save))
+		hosts[config->hostlist_count++] = host;
+	return CLI_OK;
 }
 
 static int
@@ -97,8 +101,9 @@ before(struct cli *cli)
 		return cli_fail(cli, CLI_FAILED, rc, "configuration %s: %s", path ? path : "of dmg", errors);
 	if (cli_has(cli, "insecure"))
 		dmg->config->transport_config->allow_insecure = true;
-	if (cli_has(cli, "host-list") && split_hosts(cli_get(cli, "host-list"), &dmg->config->hostlist, &dmg->config->hostlist_count) != 0)
-		return cli_fail(cli, CLI_FAILED, -DER_NOMEM, "out of memory");
+	rc = cli_has(cli, "host-list") ? use_host_list(cli, dmg->config) : CLI_OK;
+	if (rc != CLI_OK)
+		return rc;
 	if (cli->path[0]->subs == dmg_telemetry_cmds) /* their port wants no certificates */
 		return CLI_OK;
 	rc = ctl_http_open(dmg->config->transport_config, 300, &dmg->http, errors, sizeof(errors));
@@ -187,14 +192,34 @@ dmg_hosts(struct cli *cli, const char *method, json_t *request, json_t **ret_res
 	return CLI_OK;
 }
 
+/** Does a list of "results", here or in a part of the response, have one that failed? */
+static bool
+has_failed_result(json_t *part)
+{
+	const char *key;
+	json_t     *item;
+	size_t      i;
+	bool        failed = false;
+
+	json_array_foreach(json_object_get(part, "results"), i, item)
+		failed = failed || json_is_true(json_object_get(item, "errored")) || jint(item, "status") != 0;
+	json_array_foreach(json_object_get(part, "responses"), i, item)
+		failed = failed || has_failed_result(item);
+	json_object_foreach(json_object_get(part, "host_responses"), key, item)
+		failed = failed || has_failed_result(item);
+	return failed;
+}
+
 int
 dmg_json_done(struct cli *cli, json_t *response)
 {
-	bool failed = json_object_size(json_object_get(response, "host_errors")) > 0;
+	bool failed;
 
 	if (!cli->json)
 		return -1;
-	cli_json_out(cli, response, NULL, 0);
+	failed = json_object_size(json_object_get(response, "host_errors")) > 0 || has_failed_result(response);
+	cli_json_out(cli, response, failed ? "the command failed on some hosts, ranks or pools; the response says which" : NULL,
+		     failed ? -DER_MISC : 0);
 	return failed ? CLI_FAILED : CLI_OK;
 }
 
@@ -251,11 +276,33 @@ dmg_put_ranks(struct cli *cli, const char *opt, json_t *request, const char *key
 		return CLI_OK;
 	if (text_parse_ranks(cli_get(cli, opt), &ranks, &nr) != 0)
 		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--%s=%s is no list of ranks such as 0-3,5", opt, cli_get(cli, opt));
+	if (nr == 0) { /* the server would take an empty list for all; it usually comes from a shell variable that is not set */
+		free(ranks);
+		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--%s is empty: give a list such as 0-3,5, or leave the option out",
+				opt);
+	}
 	array = json_array();
 	for (i = 0; i < nr; i++)
 		json_array_append_new(array, json_integer(ranks[i]));
 	free(ranks);
 	json_object_set_new(request, key, array);
+	return CLI_OK;
+}
+
+int
+dmg_put_selection(struct cli *cli, json_t *request)
+{
+	char why[512], *hosts = NULL;
+	int  rc = dmg_put_ranks(cli, "ranks", request, "ranks"); /* checks the list, which the server takes as text */
+
+	if (rc != CLI_OK)
+		return rc;
+	rc = cli_has(cli, "rank-hosts") ? ctl_hostlist_expand(cli_get(cli, "rank-hosts"), &hosts, why, sizeof(why)) : 0;
+	if (rc != 0)
+		return cli_fail(cli, CLI_USAGE, rc, "--rank-hosts: %s", why);
+	json_object_set_new(request, "ranks", json_string(cli_has(cli, "ranks") ? cli_get(cli, "ranks") : ""));
+	json_object_set_new(request, "hosts", json_string(hosts != NULL ? hosts : ""));
+	free(hosts);
 	return CLI_OK;
 }
 

@@ -4,7 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "control/common/cli_number.h"
 #include "control/common/cli_text.h"
+#include "control/common/ctl_acl.h"
 #include "control/common/pool_print.h"
 #include "control/dmg/dmg.h"
 
@@ -83,39 +85,25 @@ put_sizes(struct cli *cli, json_t *req)
 }
 
 static int
-put_acl_file(struct cli *cli, const char *path, json_t *req, const char *key)
+put_acl(struct cli *cli, json_t *req, const char *key)
 {
-	FILE   *f = fopen(path, "r");
-	char    line[1024];
-	json_t *entries = json_array();
+	json_t *entries;
+	int     rc = ctl_acl_from_options(cli, CTL_ACL_POOL, &entries);
 
-	if (f == NULL) {
-		json_decref(entries);
-		return cli_fail(cli, CLI_FAILED, -DER_NONEXIST, "ACL file %s: %m", path);
-	}
-	while (fgets(line, sizeof(line), f) != NULL) {
-		line[strcspn(line, "\r\n")] = '\0';
-		if (line[0] != '\0' && line[0] != '#')
-			json_array_append_new(entries, json_string(line));
-	}
-	fclose(f);
-	json_object_set_new(req, key, entries);
-	return CLI_OK;
+	if (rc == CLI_OK)
+		json_object_set_new(req, key, entries);
+	return rc;
 }
 
 static int
 put_number(struct cli *cli, const char *opt, json_t *req, const char *key)
 {
-	char         *end;
-	unsigned long value;
+	uint32_t value = 0;
+	int      rc = cli_get_number(cli, opt, 1, UINT32_MAX, &value);
 
-	if (!cli_has(cli, opt))
-		return CLI_OK;
-	value = strtoul(cli_get(cli, opt), &end, 10);
-	if (*end != '\0' || end == cli_get(cli, opt) || value == 0 || value > UINT32_MAX)
-		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--%s=%s: wanted a number above 0", opt, cli_get(cli, opt));
-	json_object_set_new(req, key, json_integer((json_int_t)value));
-	return CLI_OK;
+	if (value != 0)
+		json_object_set_new(req, key, json_integer(value));
+	return rc;
 }
 
 static int
@@ -144,7 +132,7 @@ create_request(struct cli *cli, json_t *req)
 	if (rc == CLI_OK && cli_has(cli, "properties"))
 		rc = dmg_put_props(cli, cli_get(cli, "properties"), req, "properties");
 	if (rc == CLI_OK && cli_has(cli, "acl-file"))
-		rc = put_acl_file(cli, cli_get(cli, "acl-file"), req, "acl");
+		rc = put_acl(cli, req, "acl");
 	return rc;
 }
 
@@ -333,10 +321,13 @@ static int
 run_query_targets(struct cli *cli)
 {
 	json_t *req = id_request(cli), *resp, *info;
-	size_t  i;
-	int     rc = dmg_put_ranks(cli, "target-idx", req, "targets");
+	size_t   i;
+	uint32_t rank = 0;
+	int      rc = cli_get_number(cli, "rank", 0, UINT32_MAX, &rank);
 
-	json_object_set_new(req, "rank", json_integer(atoi(cli_get(cli, "rank"))));
+	if (rc == CLI_OK)
+		rc = dmg_put_ranks(cli, "target-idx", req, "targets");
+	json_object_set_new(req, "rank", json_integer(rank));
 	if (rc != CLI_OK) {
 		json_decref(req);
 		return rc;
@@ -354,6 +345,18 @@ static int
 wait_if_asked(struct cli *cli)
 {
 	return cli_has(cli, "wait") ? dmg_wait(cli, cli_arg(cli, 0)) : CLI_OK;
+}
+
+/** With -j there is one document, so it follows the wait, which may fail. @resp is taken. */
+static int
+wait_then_print_json(struct cli *cli, json_t *resp)
+{
+	int rc = wait_if_asked(cli);
+
+	if (rc == CLI_OK)
+		return dmg_json_done(cli, resp);
+	json_decref(resp);
+	return rc;
 }
 
 /** exclude, reintegrate, drain, extend. */
@@ -375,8 +378,8 @@ run_ranks(struct cli *cli)
 	}
 	json_object_set_new(req, "force", json_boolean(cli_has(cli, "force")));
 	rc = dmg_ms(cli, (const char *)cmd->data, req, &resp);
-	if (rc != 0 || (rc = dmg_json_done(cli, resp)) >= 0)
-		return rc != CLI_OK ? rc : wait_if_asked(cli);
+	if (rc != CLI_OK || cli->json)
+		return rc != CLI_OK ? rc : wait_then_print_json(cli, resp);
 	printf("Pool-%s command succeeded, map version %u\n", cmd->name, (unsigned)jint(resp, "version"));
 	untold = jranks(json_object_get(resp, "untold_ranks"));
 	if (untold != NULL && untold[0] != '\0')
@@ -393,8 +396,8 @@ run_rebuild(struct cli *cli)
 	json_t               *resp;
 	int                   rc = dmg_ms(cli, (const char *)cmd->data, id_request(cli), &resp);
 
-	if (rc != 0 || (rc = dmg_json_done(cli, resp)) >= 0)
-		return rc != CLI_OK ? rc : wait_if_asked(cli);
+	if (rc != CLI_OK || cli->json)
+		return rc != CLI_OK ? rc : wait_then_print_json(cli, resp);
 	printf("Pool-rebuild %s command succeeded\n", cmd->name);
 	json_decref(resp);
 	return wait_if_asked(cli);
@@ -445,27 +448,10 @@ run_set_prop(struct cli *cli)
 static int
 acl_done(struct cli *cli, json_t *resp)
 {
-	FILE   *f = stdout;
-	json_t *e;
-	size_t  i;
-	int     rc = dmg_json_done(cli, resp);
+	int rc = ctl_acl_print(cli, resp);
 
-	if (rc >= 0)
-		return rc;
-	if (cli_has(cli, "outfile")) {
-		f = fopen(cli_get(cli, "outfile"), cli_has(cli, "force") ? "w" : "wx");
-		if (f == NULL) {
-			json_decref(resp);
-			return cli_fail(cli, CLI_FAILED, -DER_EXIST, "%s: %m (--force overwrites)", cli_get(cli, "outfile"));
-		}
-	}
-	fprintf(f, "# Owner: %s\n# Owner Group: %s\n# Entries:\n", jstr(resp, "owner_user"), jstr(resp, "owner_group"));
-	json_array_foreach(json_object_get(resp, "entries"), i, e)
-		fprintf(f, "%s\n", json_string_value(e));
-	if (f != stdout)
-		fclose(f);
 	json_decref(resp);
-	return CLI_OK;
+	return rc;
 }
 
 /** The command's data is the method. */
@@ -475,14 +461,10 @@ run_acl(struct cli *cli)
 	json_t *req = id_request(cli), *resp;
 	int     rc = CLI_OK;
 
-	if (cli_has(cli, "acl-file"))
-		rc = put_acl_file(cli, cli_get(cli, "acl-file"), req, "entries");
-	else if (cli_has(cli, "entry"))
-		json_object_set_new(req, "entries", json_pack("[s]", cli_get(cli, "entry")));
-	else if (cli_has(cli, "principal"))
+	if (cli_has(cli, "principal"))
 		json_object_set_new(req, "principal", json_string(cli_get(cli, "principal")));
-	else if (strcmp(cli->path[cli->depth - 1]->name, "update-acl") == 0)
-		rc = cli_fail(cli, CLI_USAGE, -DER_INVAL, "give --acl-file or --entry");
+	else if (strcmp(cli->path[cli->depth - 1]->name, "get-acl") != 0)
+		rc = put_acl(cli, req, "entries");
 	if (rc != CLI_OK) {
 		json_decref(req);
 		return rc;
@@ -533,7 +515,7 @@ static const struct cli_opt ranks_opts[] = {RANKS_OPTS, DMG_WAIT_OPT, {0}};
 static const struct cli_opt rebuild_start_opts[] = {DMG_WAIT_OPT, {0}};
 static const struct cli_opt get_acl_opts[] = {{"outfile", 'O', CLI_VALUE, "PATH", "write it there"},
 					      {"force", 'f', CLI_FLAG, NULL, "overwrite the file"},
-					      {"verbose", 'v', CLI_FLAG, NULL, ""},
+					      {"verbose", 'v', CLI_FLAG, NULL, "explain each entry in a comment"},
 					      {0}};
 static const struct cli_opt set_acl_opts[] = {{"acl-file", 'a', CLI_VALUE, "PATH", "entries, one a line", true}, {0}};
 static const struct cli_opt update_acl_opts[] = {{"acl-file", 'a', CLI_VALUE, "PATH", "entries, one a line"},

@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "base/util.h"
+#include "control/common/cli_number.h"
 #include "control/common/cli_text.h"
 #include "control/dmg/dmg.h"
 #include "platform/platform.h"
@@ -229,8 +230,10 @@ static int
 run_list_devices(struct cli *cli)
 {
 	json_t *resp;
-	int     rc = dmg_hosts(cli, "host/storage-scan", json_pack("{s:b, s:b}", "verbose", 1, "nvme_health", 1), &resp);
+	int     rc = cli_get_number(cli, "rank", 0, UINT32_MAX, &(uint32_t){0});
 
+	if (rc == CLI_OK)
+		rc = dmg_hosts(cli, "host/storage-scan", json_pack("{s:b, s:b}", "verbose", 1, "nvme_health", 1), &resp);
 	if (rc != 0)
 		return rc;
 	devices_choose(cli, resp);
@@ -266,9 +269,10 @@ run_device_health(struct cli *cli)
 		return rc;
 	devices_choose(cli, resp);
 	nr = devices_count(resp);
-	rc = dmg_json_done(cli, resp);
+	rc = nr > 0 ? dmg_json_done(cli, resp) : -1;
 	if (rc < 0) {
-		print_all_health(resp);
+		if (!cli->json)
+			print_all_health(resp);
 		rc = dmg_print_host_errors(resp);
 		json_decref(resp);
 	}
@@ -309,7 +313,7 @@ run_set_faulty(struct cli *cli)
 	if (rc != 0)
 		return rc;
 	status = faulty_status(resp);
-	rc     = dmg_json_done(cli, resp);
+	rc = status == 0 ? dmg_json_done(cli, resp) : -1;
 	if (rc < 0)
 		json_decref(resp);
 	if (status != 0)
@@ -381,8 +385,10 @@ static int
 run_list_pools(struct cli *cli)
 {
 	json_t *resp;
-	int     rc = dmg_hosts(cli, "host/storage-pools", json_object(), &resp);
+	int     rc = cli_get_number(cli, "rank", 0, UINT32_MAX, &(uint32_t){0});
 
+	if (rc == CLI_OK)
+		rc = dmg_hosts(cli, "host/storage-pools", json_object(), &resp);
 	if (rc != 0)
 		return rc;
 	pools_choose(cli, resp);
@@ -559,8 +565,9 @@ run_led(struct cli *cli)
 	json_object_foreach((json_t *)host_responses(resp), host, one)
 		json_array_foreach(json_object_get(one, "leds"), k, led)
 			printf("%s: %s LED:%s\n", host, jstr(led, "device"), jstr(led, "state"));
+	rc = dmg_print_host_errors(resp);
 	json_decref(resp);
-	return CLI_OK;
+	return rc;
 }
 
 static int

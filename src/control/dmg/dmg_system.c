@@ -9,20 +9,24 @@
 #include "control/common/pool_print.h"
 #include "control/dmg/dmg.h"
 
-static json_t *
-ranks_request(struct cli *cli)
+/** Calls a method for the ranks that the options select. An exit code. */
+static int
+call_for_ranks(struct cli *cli, const char *method, json_t **ret_resp)
 {
 	json_t *req = json_object();
+	int     rc = dmg_put_selection(cli, req);
 
-	json_object_set_new(req, "ranks", json_string(cli_has(cli, "ranks") ? cli_get(cli, "ranks") : ""));
-	json_object_set_new(req, "hosts", json_string(cli_has(cli, "rank-hosts") ? cli_get(cli, "rank-hosts") : ""));
+	if (rc != CLI_OK) {
+		json_decref(req);
+		return rc;
+	}
 	json_object_set_new(req, "force", json_boolean(cli_has(cli, "force")));
 	json_object_set_new(req, "ignore_admin_excluded", json_boolean(cli_has(cli, "ignore-admin-excluded")));
 	if (cli_has(cli, "with-states"))
 		json_object_set_new(req, "states", json_string(cli_get(cli, "with-states")));
 	if (cli_has(cli, "not-ok"))
 		json_object_set_new(req, "not_ok", json_true());
-	return req;
+	return dmg_ms(cli, method, req, ret_resp);
 }
 
 static void
@@ -108,15 +112,11 @@ print_heal_off(const char *policy)
 		printf("System property self_heal flag%s disabled: %s\n", nr > 1 ? "s" : "", off);
 }
 
-static int
-run_query(struct cli *cli)
+static void
+print_query(struct cli *cli, const json_t *resp)
 {
-	json_t *resp, *members;
-	int     rc = dmg_ms(cli, "system/query", ranks_request(cli), &resp);
+	const json_t *members = json_object_get(resp, "members");
 
-	if (rc != 0 || (rc = dmg_json_done(cli, resp)) >= 0)
-		return rc;
-	members = json_object_get(resp, "members");
 	if (json_array_size(members) == 0)
 		printf("Query matches no ranks in system\n");
 	else if (cli_has(cli, "verbose"))
@@ -129,8 +129,26 @@ run_query(struct cli *cli)
 		printf("Unknown hosts: %s\n", jstr(resp, "absenthosts"));
 	print_heal_off(jstr(resp, "sys_self_heal_policy"));
 	notes_print("", json_object_get(resp, "notes"), stdout);
+}
+
+static int
+run_query(struct cli *cli)
+{
+	static const char unknown[] = "the system does not have all the ranks and hosts that were named";
+	json_t           *resp;
+	bool              complete;
+	int               rc = call_for_ranks(cli, "system/query", &resp);
+
+	if (rc != CLI_OK)
+		return rc;
+	complete = jstr(resp, "absentranks")[0] == '\0' && jstr(resp, "absenthosts")[0] == '\0';
+	if (cli->json) {
+		cli_json_out(cli, resp, complete ? NULL : unknown, complete ? 0 : -DER_NONEXIST);
+		return complete ? CLI_OK : CLI_FAILED;
+	}
+	print_query(cli, resp);
 	json_decref(resp);
-	return CLI_OK;
+	return complete ? CLI_OK : cli_fail(cli, CLI_FAILED, -DER_NONEXIST, "%s", unknown);
 }
 
 static int
@@ -142,6 +160,11 @@ results_done(struct cli *cli, json_t *resp)
 
 	json_array_foreach(results, i, r)
 		failed += json_is_true(json_object_get(r, "errored"));
+	if (json_array_size(results) == 0 && (cli_has(cli, "ranks") || cli_has(cli, "rank-hosts")) &&
+	    !cli_has(cli, "ignore-admin-excluded")) {
+		json_decref(resp);
+		return cli_fail(cli, CLI_FAILED, -DER_NONEXIST, "no server has such a rank; `dmg system query -v` lists the ranks");
+	}
 	rc = dmg_json_done(cli, resp);
 	if (rc >= 0)
 		return failed ? CLI_FAILED : rc;
@@ -159,7 +182,7 @@ static int
 run_ranks(struct cli *cli)
 {
 	json_t *resp;
-	int     rc = dmg_ms(cli, (const char *)cli->path[cli->depth - 1]->data, ranks_request(cli), &resp);
+	int     rc = call_for_ranks(cli, (const char *)cli->path[cli->depth - 1]->data, &resp);
 
 	return rc != 0 ? rc : results_done(cli, resp);
 }

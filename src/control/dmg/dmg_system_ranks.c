@@ -12,14 +12,18 @@
 static json_t *
 named_ranks(struct cli *cli, int *ret_rc)
 {
-	bool ranks = cli_has(cli, "ranks"), hosts = cli_has(cli, "rank-hosts");
+	bool    ranks = cli_has(cli, "ranks"), hosts = cli_has(cli, "rank-hosts");
+	json_t *req = json_object();
 
 	if (ranks && hosts)
 		*ret_rc = cli_fail(cli, CLI_USAGE, -DER_INVAL, "--ranks and --rank-hosts options cannot be set together");
 	else if (!ranks && !hosts)
 		*ret_rc = cli_fail(cli, CLI_USAGE, -DER_INVAL, "no ranks or hosts specified: give --ranks or --rank-hosts");
 	else
-		return json_pack("{s:s, s:s}", "ranks", ranks ? cli_get(cli, "ranks") : "", "hosts", hosts ? cli_get(cli, "rank-hosts") : "");
+		*ret_rc = dmg_put_selection(cli, req);
+	if (*ret_rc == CLI_OK)
+		return req;
+	json_decref(req);
 	return NULL;
 }
 
@@ -118,7 +122,7 @@ dmg_run_system_drain(struct cli *cli)
 	struct text_table *t;
 	json_t            *req, *resp, *responses, *one;
 	size_t             i;
-	int                rc = CLI_OK;
+	int                rc = CLI_OK, wait_rc = CLI_OK;
 
 	req = named_ranks(cli, &rc);
 	if (req == NULL)
@@ -127,21 +131,22 @@ dmg_run_system_drain(struct cli *cli)
 	rc = dmg_ms(cli, "system/drain", req, &resp);
 	if (rc != 0)
 		return rc;
-	responses = json_incref(json_object_get(resp, "responses"));
-	if (dmg_json_done(cli, resp) < 0) {
+	responses = json_object_get(resp, "responses");
+	if (!cli->json) {
 		t = text_table_new(4, (const char *[]){"Pool", "Ranks", "Result", "Reason"});
 		json_array_foreach(responses, i, one)
 			add_rows(t, jstr(one, "id"), json_object_get(one, "results"));
 		text_table_print(t, stdout);
 		text_table_free(t);
-		json_decref(resp);
 	}
 	rc = drain_errors(cli, responses);
 	json_array_foreach(responses, i, one)
-		if (rc == CLI_OK && cli_has(cli, "wait"))
-			rc = dmg_wait(cli, jstr(one, "id"));
-	json_decref(responses);
-	return rc;
+		if (rc == CLI_OK && wait_rc == CLI_OK && cli_has(cli, "wait"))
+			wait_rc = dmg_wait(cli, jstr(one, "id"));
+	/* A wait that failed has printed the one document. */
+	if (wait_rc != CLI_OK || dmg_json_done(cli, resp) < 0)
+		json_decref(resp);
+	return rc != CLI_OK ? rc : wait_rc;
 }
 
 /* ---- rebuild ---- */

@@ -70,6 +70,7 @@ struct server_engine {
 struct server_db;
 struct server_ms;
 struct server_console;
+struct ctl_admission;
 struct server {
 	struct server_config   *cfg;
 	struct na_secrets       secrets; /**< of fabric_key; none with fabric_security none */
@@ -98,7 +99,8 @@ struct server {
 	int                     wake_fd;   /**< eventfd: wakes the dRPC thread to quit */
 	struct plat_thread     *drpc_thread;
 	struct MHD_Daemon      *http, *metrics; /**< NULL: none */
-	struct server_console  *console;        /**< NULL: none */
+	struct ctl_admission   *http_admission, *metrics_admission;
+	struct server_console  *console; /**< NULL: none */
 	char                   *http_cert, *http_key, *http_ca;
 };
 
@@ -122,6 +124,8 @@ int  server_listen_addr(const struct server_config *cfg, uint32_t port, struct s
 
 /* ---- server_methods.c ---- */
 enum caller { CALLER_ADMIN = 1, CALLER_AGENT = 2, CALLER_SERVER = 4 };
+/** Who may call the method, as bits of enum caller; 0: there is none of that name. */
+unsigned server_method_callers(const char *name);
 /** Run the method; -DER_NONEXIST: none of that name, -DER_NO_PERM: not for this caller. */
 int  server_method_run(struct server *srv, const char *name, enum caller caller, json_t *request, struct answer *a);
 
@@ -130,6 +134,8 @@ int  server_engines_start(struct server *srv) MUST_CHECK;
 /** Stop all and end their threads. Other threads may still look at them. */
 void server_engines_stop(struct server *srv);
 void server_engines_free(struct server *srv);
+/** Sends a signal to each engine that runs. Without the lock. */
+void server_engines_signal(struct server *srv, int sig);
 /** Ask it to run; the engine's thread does the rest. With the lock. */
 void server_engine_want(struct server_engine *eng, bool want);
 /** Wait until it runs and has joined (or stands still, for stopping), ends again and again, or time is over. Without the lock. */

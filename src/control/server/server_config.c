@@ -104,6 +104,7 @@ static const cyaml_schema_field_t config_fields[] = {
 	STR("control_log_file", struct server_config, control_log_file),
 	CYAML_FIELD_IGNORE("control_log_json", OPT),
 	CYAML_FIELD_IGNORE("helper_log_file", OPT),
+	CYAML_FIELD_IGNORE("firmware_helper_log_file", OPT),
 	CYAML_FIELD_UINT("telemetry_port", OPT, struct server_config, telemetry_port),
 	CYAML_FIELD_UINT("console_port", OPT, struct server_config, console_port),
 	STR("console_cert", struct server_config, console_cert),
@@ -248,9 +249,8 @@ check_endpoints(struct checker *c, const uint32_t *endpoints, uint32_t nr, uint3
 	return 0;
 }
 
-/** So many ports from the first on does an engine use of each provider: one for each stream. */
-static uint64_t
-port_nr(const struct server_engine_config *eng)
+uint64_t
+server_engine_port_nr(const struct server_engine_config *eng)
 {
 	return (uint64_t)eng->targets + eng->nr_xs_helpers + SYSTEM_STREAM_NR;
 }
@@ -268,10 +268,14 @@ check_pair(struct checker *c, const struct server_config *cfg, uint32_t k, uint3
 		for (m = 0; m < b->fabric.nr; m++) {
 			const struct server_provider *p = &a->fabric.of[n], *q = &b->fabric.of[m];
 
-			if (strcmp(p->iface, q->iface) == 0 && p->port < q->port + port_nr(b) && q->port < p->port + port_nr(a))
-				return refuse(c, "engines[%u] and engines[%u]: fabric_iface_port %u and %u overlap on %s: they use %llu and %llu "
-					      "ports from there on, set them farther apart", k, i, p->port, q->port, p->iface,
-					      (unsigned long long)port_nr(a), (unsigned long long)port_nr(b));
+			if (strcmp(p->iface, q->iface) == 0 && p->port < q->port + server_engine_port_nr(b) &&
+			    q->port < p->port + server_engine_port_nr(a))
+				return refuse(c,
+					      "engines[%u] and engines[%u]: fabric_iface_port %u and %u overlap on %s: they use "
+					      "%llu and %llu "
+					      "ports from there on, set them farther apart",
+					      k, i, p->port, q->port, p->iface, (unsigned long long)server_engine_port_nr(a),
+					      (unsigned long long)server_engine_port_nr(b));
 		}
 	}
 	return 0;
@@ -283,7 +287,8 @@ check_fabric(struct checker *c, const struct server_config *cfg, struct server_e
 	char why[1024], where[32];
 
 	snprintf(where, sizeof(where), "engines[%u]: ", e);
-	if (server_fabric_parse(cfg->provider, eng->fabric_iface, eng->fabric_iface_port, port_nr(eng), &eng->fabric, why, sizeof(why)) != 0)
+	if (server_fabric_parse(cfg->provider, eng->fabric_iface, eng->fabric_iface_port, server_engine_port_nr(eng), &eng->fabric,
+				why, sizeof(why)) != 0)
 		return refuse(c, "%s%s", where, why);
 	return check_endpoints(c, eng->secondary_endpoints, eng->secondary_endpoints_count, eng->fabric.nr - 1, where);
 }
@@ -300,13 +305,13 @@ check_engine(struct checker *c, const struct server_config *cfg, uint32_t e)
 	rc = check_fabric(c, cfg, eng, e);
 	if (rc != 0)
 		return rc;
-	if (server_ram_tier(eng) == NULL)
-		return refuse(c, "engines[%u]: storage has no tier of class ram", e);
 	for (i = 0; i < eng->storage_count; i++) {
 		rc = check_tier(c, &eng->storage[i], e, i, &roles);
 		if (rc != 0)
 			return rc;
 	}
+	if (server_ram_tier(eng) == NULL)
+		return refuse(c, "engines[%u]: storage has no tier of class ram", e);
 	if (roles != 0 && roles != 7)
 		return refuse(c, "engines[%u]: the tiers' bdev_roles leave out one of wal, meta, data", e);
 	return 0;

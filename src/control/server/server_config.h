@@ -83,6 +83,8 @@ void server_config_free(struct server_config *config);
 int  server_size(const char *text, uint64_t *ret_bytes) __attribute__((warn_unused_result));
 /** The tier of class ram; every engine has one. */
 const struct server_tier *server_ram_tier(const struct server_engine_config *engine);
+/** How many consecutive ports an engine uses of each provider: one for each stream. */
+uint64_t server_engine_port_nr(const struct server_engine_config *eng);
 /** Role bits (1 wal, 2 meta, 4 data) of a device tier. */
 uint32_t server_tier_roles(const struct server_tier *tier);
 /** Directory of the system database: control_metadata, or the first engine's own. */

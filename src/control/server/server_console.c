@@ -42,12 +42,13 @@ exec_console(const struct server *srv)
 	char                        binary[4200], port[16], address[INET6_ADDRSTRLEN], certs[4096];
 	const char                 *argv[24];
 	struct sockaddr_storage     at;
-	sigset_t                    none;
+	sigset_t                    blocked;
 	int                         n = 0;
 
 	prctl(PR_SET_PDEATHSIG, SIGTERM);
-	sigemptyset(&none);
-	sigprocmask(SIG_SETMASK, &none, NULL);
+	sigemptyset(&blocked);
+	sigaddset(&blocked, SIGHUP); /* it would end the child if it came before the child handles it */
+	sigprocmask(SIG_SETMASK, &blocked, NULL);
 	(void)ctl_program_find("console/daos_console", binary, sizeof(binary));
 	snprintf(port, sizeof(port), "%u", cfg->console_port);
 	if (server_listen_addr(cfg, cfg->console_port, &at) != 0)
@@ -167,6 +168,19 @@ server_console_start(struct server *srv)
 	}
 	srv->console = con;
 	return 0;
+}
+
+void
+server_console_signal(struct server *srv, int sig)
+{
+	struct server_console *con = srv->console;
+
+	if (con == NULL)
+		return;
+	pthread_mutex_lock(&con->lock);
+	if (con->pid != 0)
+		kill(con->pid, sig);
+	pthread_mutex_unlock(&con->lock);
 }
 
 void

@@ -9,3 +9,5 @@ struct server;
 /** Does nothing without a port. A console that cannot serve is no reason for a server not to. Errors: NOMEM */
 int  server_console_start(struct server *srv) MUST_CHECK;
 void server_console_stop(struct server *srv);
+/** Sends a signal to the console, if it runs. */
+void server_console_signal(struct server *srv, int sig);

@@ -4,7 +4,7 @@
  *
  *     {"crc32c": 123, "db": {"version": 1, "system": "daos_server", "uuid": "..", "map_version": 7,
  *      "members": [{"rank", "uuid", "addr", "idx", "uri", "secondary_uris", "nctxs", "incarnation", "state", "info",
- *      "fault_domain"}],
+ *      "fault_domain", "host"}],
  *      "pools": [{"uuid", "label", "svc_reps", "ranks", "tier_bytes", "state"}],
  *      "left": [{"uuid", "label", "ranks"}], "check": {}, "props": {}, "attrs": {}}}
  *
@@ -14,6 +14,7 @@
  * "users": of the web console (server_users.h). May be absent.
  * "raft": of a database that several hosts keep (server_log.h). Absent, when one does.
  * "dead", of a member: true while it is found dead, and self_heal does not exclude it. Else absent.
+ * "host", of a member: the name of its machine. Absent if its server is of an earlier release.
  * "secondary_uris", by secondary provider: absent from members that joined before the field was there.
  *
  * The checksum is that of the "db" member printed compactly with sorted keys. A change is durable when

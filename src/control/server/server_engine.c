@@ -90,13 +90,14 @@ exec_engine(const struct server_engine *eng, const char *bdevs)
 	const struct server_tier   *ram = server_ram_tier(eng->cfg);
 	uint64_t                    heap_bytes = 0;
 	const char                 *argv[32];
-	sigset_t                    none;
+	sigset_t                    blocked;
 	int                         n = 0;
 
 	prctl(PR_SET_PDEATHSIG, SIGTERM);
 	(void)setpgid(0, 0); /* Ctrl-C is for the server, which stops its engines in order */
-	sigemptyset(&none);
-	sigprocmask(SIG_SETMASK, &none, NULL);
+	sigemptyset(&blocked);
+	sigaddset(&blocked, SIGHUP); /* it would end the child if it came before the child handles it */
+	sigprocmask(SIG_SETMASK, &blocked, NULL);
 	server_engine_binary(binary, sizeof(binary));
 	snprintf(targets, sizeof(targets), "%u", eng->cfg->targets);
 	snprintf(helpers, sizeof(helpers), "%u", eng->cfg->nr_xs_helpers);
@@ -247,6 +248,15 @@ secondary_uris_json(const struct server_engine *eng)
 	return list;
 }
 
+static json_t *
+own_host_name(void)
+{
+	char name[256] = "";
+
+	(void)gethostname(name, sizeof(name) - 1);
+	return json_string(name);
+}
+
 /** It is ready: ask the MS for its rank, tell it, set it up. Without the lock. */
 static int
 join_engine(struct server_engine *eng)
@@ -263,6 +273,7 @@ join_engine(struct server_engine *eng)
 	req = json_pack("{s:s, s:I, s:s, s:i, s:i, s:I, s:s, s:s}", "uuid", uuid, "rank", (json_int_t)eng->rank, "uri", eng->uri, "nctxs",
 			(int)eng->nctxs, "idx", (int)eng->idx, "incarnation", (json_int_t)eng->incarnation, "addr", srv->addr,
 			"fault_domain", srv->cfg->fault_path ? srv->cfg->fault_path : "");
+	json_object_set_new(req, "host", own_host_name());
 	json_object_set_new(req, "ntgts", json_integer(eng->ntgts));
 	json_object_set_new(req, "replace", json_boolean(eng->replace));
 	json_object_set_new(req, "secondary_uris", secondary_uris_json(eng));
@@ -462,6 +473,16 @@ server_engine_kill(struct server_engine *eng)
 {
 	if (eng->pid != 0)
 		kill(eng->pid, SIGKILL);
+}
+
+void
+server_engines_signal(struct server *srv, int sig)
+{
+	pthread_mutex_lock(&srv->lock);
+	for (uint32_t i = 0; i < srv->cfg->engines_count; i++)
+		if (srv->engines[i].pid != 0 && !srv->engines[i].exited)
+			kill(srv->engines[i].pid, sig);
+	pthread_mutex_unlock(&srv->lock);
 }
 
 int

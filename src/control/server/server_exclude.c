@@ -50,7 +50,7 @@ method_system_exclude(struct server *srv, json_t *req, struct answer *a)
 	struct server_selection        sel;
 	bool                           clear = json_is_true(json_object_get(req, "clear"));
 	json_t                        *results = NULL;
-	int                            rc = server_selection_init(req, &sel, a);
+	int                            rc = server_selection_init(srv, req, &sel, a);
 
 	if (rc != 0)
 		return rc;

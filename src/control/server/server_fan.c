@@ -137,26 +137,69 @@ server_fan_out(struct server *srv, const struct server_selection *sel, const str
 
 /* ---- methods ---- */
 
-/** Who names a rank that an administrator has excluded is told, unless it is to be passed over. */
+static bool
+has_result(const json_t *results, const json_t *member)
+{
+	const json_t *r;
+	size_t        i;
+
+	json_array_foreach(results, i, r)
+		if (db_int(r, "rank") == db_int(member, "rank"))
+			return true;
+	return false;
+}
+
+/**
+ * A host reports only on the ranks that it has. Adds a failure for each rank that had to be started or stopped, and that the server
+ * at its address does not have. A rank whose storage was formatted stays in the database as excluded, and no host has it.
+ */
+static void
+add_missing_results(struct server *srv, const struct server_selection *sel, const struct server_fan *fan, json_t *results)
+{
+	bool    starts = strcmp(fan->action, "start") == 0;
+	json_t *m;
+	size_t  i;
+
+	pthread_mutex_lock(&srv->lock);
+	json_array_foreach(server_db_members(srv->db), i, m) {
+		bool needed = starts ? sel->nr > 0 || strcmp(db_str(m, "state"), "excluded") != 0 : server_member_serves(m);
+
+		if (needed && server_selected(sel, m) && !has_result(results, m))
+			json_array_append_new(results,
+					      json_pack("{s:s, s:O, s:s, s:b, s:o, s:s}", "addr", db_str(m, "addr"), "rank",
+							json_object_get(m, "rank"), "action", fan->action, "errored", 1, "msg",
+							json_sprintf("the server at %s does not have this rank", db_str(m, "addr")),
+							"state", "Unknown"));
+	}
+	pthread_mutex_unlock(&srv->lock);
+}
+
+/** Nothing is done if a named rank or host is unknown, or is excluded by an administrator and not to be passed over. */
 static int
 start_or_stop(struct server *srv, json_t *req, const struct server_fan *fan, struct answer *a)
 {
 	struct server_selection sel;
 	bool                    pass_over = json_is_true(json_object_get(req, "ignore_admin_excluded"));
-	int                     rc = server_selection_init(req, &sel, a);
+	json_t                 *results;
+	int                     rc = server_selection_init(srv, req, &sel, a);
 
 	if (rc != 0)
 		return rc;
-	if (server_selection_names(&sel) && !pass_over) {
+	if (server_selection_names(&sel)) {
 		pthread_mutex_lock(&srv->lock);
-		rc = server_selection_admits(srv, &sel, a);
+		rc = server_selection_check(srv, &sel, a);
+		if (rc == 0 && !pass_over)
+			rc = server_selection_admits(srv, &sel, a);
 		pthread_mutex_unlock(&srv->lock);
 	}
 	sel.but_excluded = true;
 	if (rc == 0 && fan->before != NULL)
 		json_decref(server_fan_out(srv, &sel, fan->before));
-	if (rc == 0)
-		a->response = json_pack("{s:o}", "results", server_fan_out(srv, &sel, fan));
+	if (rc == 0) {
+		results = server_fan_out(srv, &sel, fan);
+		add_missing_results(srv, &sel, fan, results);
+		a->response = json_pack("{s:o}", "results", results);
+	}
 	server_selection_free(&sel);
 	return rc;
 }
@@ -177,7 +220,7 @@ stops_all(struct server *srv, const json_t *req)
 	size_t                  i;
 	bool                    all = true;
 
-	if (server_selection_init(req, &sel, &a) != 0)
+	if (server_selection_init(srv, req, &sel, &a) != 0)
 		return false;
 	pthread_mutex_lock(&srv->lock);
 	json_array_foreach(server_db_members(srv->db), i, m)

@@ -95,12 +95,15 @@ server_support_files(const struct server_config *cfg, const char *config_path, b
 		support_add(list, "logs", cfg->engines[i].log_file, true);
 }
 
-/** Directories from which administrators may take more. */
-static void
+/** Administrators may take more files, but only from below /var/log. @dir "": none. Returns false for another directory. */
+static bool
 add_extra(json_t *list, const char *dir)
 {
-	if (strncmp(dir, "/var/log/", 9) == 0 && strstr(dir, "..") == NULL)
-		support_add(list, "extra", dir, true);
+	bool allowed = strncmp(dir, "/var/log/", 9) == 0 && strstr(dir, "..") == NULL;
+
+	if (allowed)
+		support_add_extra(list, dir);
+	return allowed || dir[0] == '\0';
 }
 
 /** {"control", "engines", "system": bool, "extra": dir}: {"items": [...]} */
@@ -111,7 +114,11 @@ method_support_list(struct server *srv, json_t *req, struct answer *a)
 
 	server_support_files(srv->cfg, NULL, json_is_true(json_object_get(req, "control")),
 			     json_is_true(json_object_get(req, "engines")), list);
-	add_extra(list, db_str(req, "extra"));
+	if (!add_extra(list, db_str(req, "extra"))) {
+		json_decref(list);
+		return answer_fail(a, -DER_NO_PERM, "--extra-logs-dir %s: a server gives out only directories below /var/log/",
+				   db_str(req, "extra"));
+	}
 	if (json_is_true(json_object_get(req, "system")))
 		support_add_system(list);
 	a->response = json_pack("{s:o}", "items", list);

@@ -99,6 +99,24 @@ is_meant(struct cli *cli, const char *pci)
 	return (allow == NULL || strstr(allow, pci) != NULL) && (block == NULL || strstr(block, pci) == NULL);
 }
 
+/** Is each of the PCI addresses in @wanted that of a controller in @list? */
+static bool
+has_controllers(const json_t *list, const char *wanted)
+{
+	for (size_t n; *wanted != '\0'; wanted += n + strspn(wanted + n, ", ")) {
+		const json_t *one;
+		size_t        i;
+		bool          found = false;
+
+		n = strcspn(wanted, ", ");
+		json_array_foreach(list, i, one)
+			found = found || (strlen(db_str(one, "pci")) == n && strncmp(db_str(one, "pci"), wanted, n) == 0);
+		if (!found)
+			return false;
+	}
+	return true;
+}
+
 /** Engines use block devices: controllers belong to the kernel's driver, before and after. */
 static int
 run_nvme_bind(struct cli *cli)
@@ -108,6 +126,12 @@ run_nvme_bind(struct cli *cli)
 	char     errors[512];
 	size_t   i;
 
+	if (cli_arg(cli, 0) != NULL && !has_controllers(list, cli_arg(cli, 0))) {
+		json_decref(list);
+		return cli_fail(cli, CLI_FAILED, -DER_NONEXIST,
+				"not all of %s are NVMe controllers of this host; `daos_server nvme scan` lists them",
+				cli_arg(cli, 0));
+	}
 	json_array_foreach(list, i, one) {
 		if (!is_meant(cli, db_str(one, "pci")) || strcmp(db_str(one, "driver"), "nvme") == 0)
 			continue;
@@ -203,6 +227,11 @@ run_scm_change(struct cli *cli)
 	size_t  i;
 	int     failed = 0, done = 0;
 
+	if (!prepare && cli_has(cli, "socket"))
+		return cli_fail(
+			cli, CLI_USAGE, -DER_NOTSUPPORTED,
+			"--socket is not supported: `scm reset` erases the persistent memory of all sockets. For one region, "
+			"use `ndctl destroy-namespace`");
 	scan_scm(&regions, &spaces);
 	json_array_foreach(regions, i, one) {
 		char cmd[128];
@@ -249,7 +278,7 @@ run_support(struct cli *cli)
 	gethostname(host, sizeof(host) - 1);
 	list = json_array();
 	server_support_files(cfg, path, support_wants(cli, "control"), support_wants(cli, "server"), list);
-	support_add(list, "extra", cli_get(cli, "extra-logs-dir"), true);
+	support_add_extra(list, cli_get(cli, "extra-logs-dir"));
 	if (!cli_has(cli, "log-type"))
 		support_add_system(list);
 	if (support_store(&s, host, list, support_read_here, NULL) != 0)

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** HTTPS: one thread a connection (libmicrohttpd), client certificates checked by GnuTLS against our CA. */
+/**
+ * The management port: HTTPS with one thread a connection (libmicrohttpd). GnuTLS checks client certificates against our CA.
+ *
+ * The certificate and the method are checked as soon as the headers have arrived. The body of a refused request is never read.
+ * An agent's connection is closed once it has its reply, because a system has thousands of agents and each calls seldom.
+ */
 #include <daos_errno.h>
 #include <errno.h>
 #include <arpa/inet.h>
@@ -9,20 +14,31 @@
 #include <unistd.h>
 
 #include "control/common/ctl_addr.h"
+#include "control/common/ctl_admission.h"
 #include "control/common/ctl_cert.h"
 #include "control/common/ctl_peer.h"
 #include "control/server/server.h"
 
-#define BODY_MAX (16u << 20)
+#define BODY_MAX       (16u << 20)
+#define AGENT_BODY_MAX (64u << 10)
+#define CONNECTION_MAX 16384u
+#define IDLE_S         120u
+#define AGENT_IDLE_S   10u /* while it asks again and again for a leader */
 
 struct request {
-	char  *data;
-	size_t len;
-	bool   too_large;
+	unsigned callers; /**< enum caller: what the certificate allows */
+	char    *data;
+	size_t   len, len_max;
+	bool     too_large;
+};
+
+enum after_reply {
+	KEEP_CONNECTION,
+	CLOSE_CONNECTION,
 };
 
 static enum MHD_Result
-reply_json(struct MHD_Connection *conn, unsigned status, json_t *doc)
+reply_json(struct MHD_Connection *conn, unsigned status, json_t *doc, enum after_reply after)
 {
 	char                *text = json_dumps(doc, JSON_COMPACT);
 	struct MHD_Response *resp;
@@ -37,6 +53,8 @@ reply_json(struct MHD_Connection *conn, unsigned status, json_t *doc)
 		return MHD_NO;
 	}
 	MHD_add_response_header(resp, "Content-Type", "application/json");
+	if (after == CLOSE_CONNECTION)
+		MHD_add_response_header(resp, "Connection", "close");
 	rc = MHD_queue_response(conn, status, resp);
 	MHD_destroy_response(resp);
 	return rc;
@@ -45,7 +63,7 @@ reply_json(struct MHD_Connection *conn, unsigned status, json_t *doc)
 static enum MHD_Result
 reply_error(struct MHD_Connection *conn, unsigned http, int status, const char *text)
 {
-	return reply_json(conn, http, json_pack("{s:i, s:n, s:s}", "status", status, "response", "error", text));
+	return reply_json(conn, http, json_pack("{s:i, s:n, s:s}", "status", status, "response", "error", text), CLOSE_CONNECTION);
 }
 
 static unsigned
@@ -66,39 +84,71 @@ caller_of(const struct server *srv, struct MHD_Connection *conn, struct ctl_peer
 	return ctl_peer_is_admin(peer) ? CALLER_ADMIN : 0;
 }
 
+/** Decides on the headers alone. A reply from here ends the request and its connection. */
 static enum MHD_Result
-run(struct server *srv, struct MHD_Connection *conn, const char *url, struct request *r)
+admit_request(struct server *srv, struct MHD_Connection *conn, const char *url, const char *method, struct request *r)
 {
-	struct answer a = {0};
-	json_error_t  jerr;
-	json_t       *req, *resp;
 	struct ctl_peer peer = {0};
 	char            text[1024];
-	unsigned        callers = caller_of(srv, conn, &peer);
-	int           rc = -DER_NO_PERM;
+	unsigned        allowed;
+
+	if (strcmp(method, "POST") != 0)
+		return reply_error(conn, MHD_HTTP_METHOD_NOT_ALLOWED, -DER_INVAL, "methods are called with POST /v1/<method>");
+	if (strncmp(url, "/v1/", 4) != 0)
+		return reply_error(conn, MHD_HTTP_NOT_FOUND, -DER_NONEXIST, "methods are at /v1/<method>");
+	r->callers = caller_of(srv, conn, &peer);
+	allowed = server_method_callers(url + 4);
+	if (peer.why[0] != '\0')
+		return reply_error(conn, MHD_HTTP_FORBIDDEN, -DER_NO_PERM, peer.why);
+	if (r->callers != 0 && allowed == 0)
+		return reply_error(conn, MHD_HTTP_NOT_FOUND, -DER_NONEXIST, "no such method");
+	if (!(r->callers & allowed)) {
+		snprintf(text, sizeof(text), "a certificate for '%s' may not call %s", peer.cn, url + 4);
+		return reply_error(conn, MHD_HTTP_FORBIDDEN, -DER_NO_PERM, text);
+	}
+	r->len_max = r->callers == CALLER_AGENT ? AGENT_BODY_MAX : BODY_MAX;
+	ctl_admission_authenticated(conn, r->callers == CALLER_AGENT ? AGENT_IDLE_S : IDLE_S);
+	return MHD_YES;
+}
+
+static enum MHD_Result
+run_request(struct server *srv, struct MHD_Connection *conn, const char *name, const struct request *r)
+{
+	struct answer a = {0};
+	json_t       *req, *resp;
+	bool          of_agent = r->callers & server_method_callers(name) & CALLER_AGENT; /* without certificates, it may be one */
+	int           rc;
 
 	if (r->too_large)
-		return reply_error(conn, MHD_HTTP_CONTENT_TOO_LARGE, -DER_REC2BIG, "the request is larger than 16 MiB");
-	req = json_loadb(r->data ? r->data : "{}", r->data ? r->len : 2, 0, &jerr);
+		return reply_error(conn, MHD_HTTP_CONTENT_TOO_LARGE, -DER_REC2BIG,
+				   r->len_max == BODY_MAX ? "the request is larger than 16 MiB"
+							  : "the request is larger than 64 KiB");
+	req = json_loadb(r->data ? r->data : "{}", r->data ? r->len : 2, 0, NULL);
 	if (!json_is_object(req)) {
 		json_decref(req);
 		return reply_error(conn, MHD_HTTP_BAD_REQUEST, -DER_INVAL, "the request's body is no JSON object");
 	}
-	if (callers != 0)
-		rc = server_method_run(srv, url + 4, callers, req, &a);
+	rc = server_method_run(srv, name, r->callers, req, &a);
 	json_decref(req);
-	if (rc == -DER_NONEXIST)
-		return reply_error(conn, MHD_HTTP_NOT_FOUND, -DER_NONEXIST, "no such method");
-	if (rc == -DER_NO_PERM) {
-		if (peer.why[0] != '\0')
-			snprintf(text, sizeof(text), "%s", peer.why);
-		else
-			snprintf(text, sizeof(text), "a certificate for '%s' may not call %s", peer.cn, url + 4);
-		return reply_error(conn, MHD_HTTP_FORBIDDEN, -DER_NO_PERM, text);
-	}
+	if (rc != 0) /* admit_request() has refused all of these */
+		return MHD_NO;
 	resp = json_pack("{s:i, s:o, s:o}", "status", a.status, "response", a.response ? a.response : json_null(), "error",
 			 a.status ? json_string(a.error) : json_null());
-	return reply_json(conn, MHD_HTTP_OK, resp);
+	return reply_json(conn, MHD_HTTP_OK, resp, of_agent && a.status != -DER_NOTLEADER ? CLOSE_CONNECTION : KEEP_CONNECTION);
+}
+
+static void
+append_body(struct request *r, const char *data, size_t bytes)
+{
+	char *bigger = r->len + bytes > r->len_max ? NULL : realloc(r->data, r->len + bytes);
+
+	if (bigger == NULL) {
+		r->too_large = true;
+		return;
+	}
+	memcpy(bigger + r->len, data, bytes);
+	r->data = bigger;
+	r->len += bytes;
 }
 
 static enum MHD_Result
@@ -110,26 +160,15 @@ handle(void *cls, struct MHD_Connection *conn, const char *url, const char *meth
 	if (r == NULL) {
 		r = calloc(1, sizeof(*r));
 		*con_cls = r;
-		return r ? MHD_YES : MHD_NO;
+		return r != NULL ? admit_request(cls, conn, url, method, r) : MHD_NO;
 	}
-	if (*data_bytes > 0) {
-		char *bigger = r->len + *data_bytes > BODY_MAX ? NULL : realloc(r->data, r->len + *data_bytes);
-
-		if (bigger == NULL) {
-			r->too_large = true;
-		} else {
-			memcpy(bigger + r->len, data, *data_bytes);
-			r->data = bigger;
-			r->len += *data_bytes;
-		}
-		*data_bytes = 0;
-		return MHD_YES;
-	}
-	if (strcmp(method, "POST") != 0)
-		return reply_error(conn, MHD_HTTP_METHOD_NOT_ALLOWED, -DER_INVAL, "methods are called with POST /v1/<method>");
-	if (strncmp(url, "/v1/", 4) != 0)
-		return reply_error(conn, MHD_HTTP_NOT_FOUND, -DER_NONEXIST, "methods are at /v1/<method>");
-	return run(cls, conn, url, r);
+	if (r->len_max == 0) /* it was not admitted */
+		return MHD_NO;
+	if (*data_bytes == 0)
+		return run_request(cls, conn, url + 4, r);
+	append_body(r, data, *data_bytes);
+	*data_bytes = 0;
+	return MHD_YES;
 }
 
 static void
@@ -191,18 +230,21 @@ int
 server_http_start(struct server *srv)
 {
 	const struct ctl_transport *t = &srv->cfg->transport_config;
-	unsigned                    flags = MHD_USE_THREAD_PER_CONNECTION | MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_ITC;
+	unsigned                    flags = MHD_USE_THREAD_PER_CONNECTION | MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC;
+	struct MHD_OptionItem       limits[CTL_ADMISSION_OPTION_NR];
 	struct sockaddr_storage     sa;
 	int                         rc = server_listen_addr(srv->cfg, srv->cfg->port, &sa);
 
+	if (rc == 0)
+		rc = ctl_admission_create(CONNECTION_MAX, limits, &srv->http_admission);
 	if (rc != 0)
 		return rc;
 	if (sa.ss_family == AF_INET6)
 		flags |= MHD_USE_DUAL_STACK;
 	if (t->allow_insecure) {
-		srv->http = MHD_start_daemon(flags, (uint16_t)srv->cfg->port, NULL, NULL, handle, srv, MHD_OPTION_SOCK_ADDR, &sa,
-					     MHD_OPTION_NOTIFY_COMPLETED, completed, NULL, MHD_OPTION_CONNECTION_TIMEOUT, 120u,
-					     MHD_OPTION_CONNECTION_LIMIT, 512u, MHD_OPTION_END);
+		srv->http =
+			MHD_start_daemon(flags, (uint16_t)srv->cfg->port, NULL, NULL, handle, srv, MHD_OPTION_SOCK_ADDR, &sa,
+					 MHD_OPTION_NOTIFY_COMPLETED, completed, NULL, MHD_OPTION_ARRAY, limits, MHD_OPTION_END);
 	} else {
 		rc = read_file(t->ca_cert, false, &srv->http_ca);
 		if (rc == 0)
@@ -212,12 +254,12 @@ server_http_start(struct server *srv)
 		if (rc != 0)
 			return rc;
 		errno = 0;
-		srv->http = MHD_start_daemon(flags | MHD_USE_TLS, (uint16_t)srv->cfg->port, NULL, NULL, handle, srv,
-					     MHD_OPTION_SOCK_ADDR, &sa, MHD_OPTION_HTTPS_MEM_KEY, srv->http_key,
-					     MHD_OPTION_HTTPS_MEM_CERT, srv->http_cert, MHD_OPTION_HTTPS_MEM_TRUST, srv->http_ca,
-					     MHD_OPTION_HTTPS_PRIORITIES, "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2",
-					     MHD_OPTION_NOTIFY_COMPLETED, completed, NULL, MHD_OPTION_CONNECTION_TIMEOUT, 120u,
-					     MHD_OPTION_CONNECTION_LIMIT, 512u, MHD_OPTION_END);
+		srv->http =
+			MHD_start_daemon(flags | MHD_USE_TLS, (uint16_t)srv->cfg->port, NULL, NULL, handle, srv,
+					 MHD_OPTION_SOCK_ADDR, &sa, MHD_OPTION_HTTPS_MEM_KEY, srv->http_key,
+					 MHD_OPTION_HTTPS_MEM_CERT, srv->http_cert, MHD_OPTION_HTTPS_MEM_TRUST, srv->http_ca,
+					 MHD_OPTION_HTTPS_PRIORITIES, "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2",
+					 MHD_OPTION_NOTIFY_COMPLETED, completed, NULL, MHD_OPTION_ARRAY, limits, MHD_OPTION_END);
 	}
 	if (srv->http == NULL) {
 		server_say("cannot listen on port %u: %s; %s", srv->cfg->port, strerror(errno),
@@ -234,6 +276,8 @@ server_http_stop(struct server *srv)
 	if (srv->http != NULL)
 		MHD_stop_daemon(srv->http);
 	srv->http = NULL;
+	ctl_admission_destroy(srv->http_admission);
+	srv->http_admission = NULL;
 	free(srv->http_ca);
 	free(srv->http_cert);
 	free(srv->http_key);

@@ -12,7 +12,9 @@
 
 #define D_LOGFAC LOG_FAC_CONTROL
 #include "base/log.h"
+#include "base/log_reopen.h"
 #include "control/common/cli.h"
+#include "control/common/cli_number.h"
 #include "control/common/ctl_addr.h"
 #include "control/common/ctl_cert.h"
 #include "control/common/ctl_dir.h"
@@ -28,6 +30,7 @@
 #include "control/server/server_known.h"
 #include "control/server/server_lead.h"
 #include "control/server/server_metrics.h"
+#include "control/server/server_preflight.h"
 
 #define JOIN_MAX_S 60 /**< so long a start waits for engines */
 
@@ -48,7 +51,8 @@ find_self(struct server *srv)
 		return rc;
 	}
 	self = at;
-	if ((cfg->control_iface != NULL || !ctl_addr_is_loopback(&at)) && ctl_iface_addr(iface, at.ss_family, &self) != 0) {
+	/* A name that resolves to loopback proves nothing: Debian's /etc/hosts maps the host's own name to 127.0.1.1. */
+	if ((cfg->control_iface != NULL || !srv->replicas.loopback_only) && ctl_iface_or_ip(iface, at.ss_family, &self) != 0) {
 		server_say("interface %s does not exist or has no address; check control_iface and fabric_iface", iface);
 		return -DER_NONEXIST;
 	}
@@ -109,22 +113,27 @@ stop_all(struct server *srv)
 	server_ms_close(srv);
 }
 
-static void
-warn_of_mask(const char *key, const char *mask)
-{
-	if (mask != NULL && !d_log_masks_ok(mask))
-		server_say("WARNING: %s '%s' is not understood, and not used: wanted such as ERR, or ERR,vos=DEBUG", key, mask);
-}
-
 /** A log mask is no reason not to start. */
 static void
-warn_of_masks(const struct server_config *cfg)
+print_warnings(const json_t *texts)
 {
-	uint32_t i;
+	const json_t *text;
+	size_t        i;
 
-	warn_of_mask("control_log_mask", cfg->control_log_mask);
-	for (i = 0; i < cfg->engines_count; i++)
-		warn_of_mask("engines: log_mask", cfg->engines[i].log_mask);
+	json_array_foreach(texts, i, text)
+		server_say("WARNING: %s", json_string_value(text));
+}
+
+/** What `config check` refuses does not prevent a start: with a missing disk, for example, the other engines can still serve. */
+static void
+warn_of_config(const struct server_config *cfg)
+{
+	struct server_preflight found;
+
+	server_preflight_run(cfg, &found);
+	print_warnings(found.errors);
+	print_warnings(found.warnings);
+	server_preflight_free(&found);
 }
 
 /** Those that end soon, or have ended, are told of at the start and every day. */
@@ -140,8 +149,22 @@ warn_of_certs(const struct server_config *cfg)
 			server_say("WARNING: %s", text);
 }
 
+/** The engines and the console have log files of their own, or their own descriptors of the server's. */
+static void
+reopen_logs(struct server *srv)
+{
+	int rc = d_log_file_reopen();
+
+	if (rc != 0)
+		server_say("WARNING: control_log_file cannot be reopened: %s; the log continues in the old file", d_errdesc(rc));
+	server_engines_signal(srv, SIGHUP);
+	server_console_signal(srv, SIGHUP);
+	server_say("SIGHUP: log files are reopened; a changed configuration takes effect at the next start");
+}
+
+/** Returns the signal that stops the server. */
 static int
-wait_signal(const struct server *srv, const sigset_t *set)
+wait_signal(struct server *srv, const sigset_t *set)
 {
 	const struct timespec day = {.tv_sec = 86400};
 	int                   sig;
@@ -149,7 +172,9 @@ wait_signal(const struct server *srv, const sigset_t *set)
 	do {
 		warn_of_certs(srv->cfg);
 		sig = sigtimedwait(set, NULL, &day);
-	} while (sig < 0);
+		if (sig == SIGHUP)
+			reopen_logs(srv);
+	} while (sig < 0 || sig == SIGHUP);
 	return sig;
 }
 
@@ -185,13 +210,14 @@ serve(struct server_config *cfg, bool formats)
 	sigemptyset(&set);
 	sigaddset(&set, SIGTERM);
 	sigaddset(&set, SIGINT);
+	sigaddset(&set, SIGHUP);
 	sigaddset(&set, SIGPIPE);
 	pthread_sigmask(SIG_BLOCK, &set, NULL);
 	sigdelset(&set, SIGPIPE);
 	pthread_mutex_init(&srv.lock, NULL);
 	pthread_cond_init(&srv.changed, NULL);
 	pthread_cond_init(&srv.tell, NULL);
-	warn_of_masks(cfg);
+	warn_of_config(cfg);
 	rc = start_all(&srv);
 	if (rc == 0) {
 		server_say("DAOS Control Server v%s (pid %d) listening on %s%s; %u engine%s%s", CLI_VERSION, getpid(), srv.addr,
@@ -243,6 +269,26 @@ prepare_auto(struct cli *cli, const char *path, bool *ret_formats)
 	return rc == 0 ? CLI_OK : cli_fail(cli, CLI_FAILED, rc, "--auto: %s", error);
 }
 
+/** The options of `start` that replace keys of the configuration. An exit code. */
+static int
+apply_options(struct cli *cli, struct server_config *cfg)
+{
+	int rc = cli_get_number(cli, "port", 0, UINT32_MAX, &cfg->port);
+
+	if (cli_has(cli, "insecure"))
+		cfg->transport_config.allow_insecure = true;
+	if (cli_has(cli, "group"))
+		cfg->name = strdup(cli_get(cli, "group"));
+	if (cli_has(cli, "socket_dir"))
+		cfg->socket_dir = whole_path(cli_get(cli, "socket_dir"));
+	for (uint32_t i = 0; i < cfg->engines_count && rc == CLI_OK; i++) {
+		rc = cli_get_number(cli, "targets", 0, UINT32_MAX, &cfg->engines[i].targets);
+		if (rc == CLI_OK)
+			rc = cli_get_number(cli, "xshelpernr", 0, UINT32_MAX, &cfg->engines[i].nr_xs_helpers);
+	}
+	return rc;
+}
+
 static int
 run_start(struct cli *cli)
 {
@@ -252,26 +298,16 @@ run_start(struct cli *cli)
 	char                  errors[2048];
 	bool                  formats;
 	int                   rc = prepare_auto(cli, path, &formats);
-	uint32_t              i;
 
 	if (rc != CLI_OK)
 		return rc;
 	rc = server_config_load(path, &cfg, errors, sizeof(errors));
 	if (rc != 0)
 		return cli_fail(cli, CLI_FAILED, rc, "configuration %s: %s", path, errors);
-	if (cli_has(cli, "insecure"))
-		cfg->transport_config.allow_insecure = true;
-	if (cli_has(cli, "port"))
-		cfg->port = (uint32_t)atoi(cli_get(cli, "port"));
-	if (cli_has(cli, "group"))
-		cfg->name = strdup(cli_get(cli, "group"));
-	if (cli_has(cli, "socket_dir"))
-		cfg->socket_dir = whole_path(cli_get(cli, "socket_dir"));
-	for (i = 0; i < cfg->engines_count; i++) {
-		if (cli_has(cli, "targets"))
-			cfg->engines[i].targets = (uint32_t)atoi(cli_get(cli, "targets"));
-		if (cli_has(cli, "xshelpernr"))
-			cfg->engines[i].nr_xs_helpers = (uint32_t)atoi(cli_get(cli, "xshelpernr"));
+	rc = apply_options(cli, cfg);
+	if (rc != CLI_OK) {
+		server_config_free(cfg);
+		return rc;
 	}
 	rc = server_config_check(cfg, errors, sizeof(errors)); /* what the command line changed */
 	if (rc == 0)
@@ -290,6 +326,7 @@ run_start(struct cli *cli)
 	rc = serve(cfg, formats);
 	if (rc != 0)
 		rc = cli_fail(cli, CLI_FAILED, rc, "cannot start: %s", d_errdesc(rc));
+	clearerr(stdout); /* a lost message is not a failure of a daemon */
 	curl_global_cleanup();
 	d_log_fini();
 	server_config_free(cfg);
@@ -298,50 +335,50 @@ run_start(struct cli *cli)
 
 /* ---- the other commands ---- */
 
-/** Of what is no fault of the file, but will not do. */
+/** Prints what a check of this host has found. An exit code. */
 static int
-check_surroundings(const struct server_config *cfg, char *errors, size_t errors_bytes)
+report_check(struct cli *cli, const char *path, const struct server_config *cfg, const struct server_preflight *found)
 {
-	const struct ctl_transport *t = &cfg->transport_config;
-	const char *const           files[] = {t->ca_cert, t->cert, t->key};
-	char                        expired[4400];
-	uint32_t                    i;
-	int                         rc = server_network_check(cfg, errors, errors_bytes);
+	size_t error_nr = json_array_size(found->errors), len = 0;
+	char   errors[4000] = "";
 
-	for (i = 0; i < ARRAY_NR(files) && rc == 0 && !t->allow_insecure; i++) {
-		if (access(files[i], R_OK) != 0) {
-			snprintf(errors, errors_bytes,
-				 "cannot read %s: %s; make certificates with `daos_server cert generate`, or set "
-				 "allow_insecure",
-				 files[i], strerror(errno));
-			rc = -DER_NO_CERT;
-		} else if (ctl_cert_state(files[i], expired, sizeof(expired)) == CTL_CERT_EXPIRED) {
-			snprintf(errors, errors_bytes, "%s", expired);
-			rc = -DER_BAD_CERT;
-		}
-	}
-	return rc != 0 ? rc : server_config_secrets(cfg, &(struct na_secrets){0}, errors, errors_bytes);
+	if (!cli->json)
+		print_warnings(found->warnings);
+	for (size_t i = 0; i < error_nr && len < sizeof(errors); i++)
+		len += (size_t)snprintf(errors + len, sizeof(errors) - len, "%s%s", error_nr > 1 ? "\n  " : "",
+					json_string_value(json_array_get(found->errors, i)));
+	if (found->status != 0)
+		return cli_fail(cli, CLI_FAILED, found->status, "configuration %s: %s", path, errors);
+	if (cli->json)
+		return cli_json_out(cli, json_pack("{s:s, s:O}", "config", path, "warnings", found->warnings), NULL, 0);
+	printf("%s is right%s: system %s, %u engine%s, provider %s\n", path,
+	       json_array_size(found->warnings) > 0 ? " apart from the warnings above" : "", cfg->name, cfg->engines_count,
+	       cfg->engines_count == 1 ? "" : "s", cfg->provider);
+	return CLI_OK;
 }
 
 static int
 run_check(struct cli *cli)
 {
-	const char           *path = cli_has(cli, "config") ? cli_get(cli, "config") : CONFIG_PATH;
-	struct server_config *cfg = NULL;
-	char                  errors[4500];
-	int                   rc = server_config_load(path, &cfg, errors, sizeof(errors));
+	const char             *path = cli_has(cli, "config") ? cli_get(cli, "config") : CONFIG_PATH;
+	struct server_config   *cfg = NULL;
+	struct server_preflight found;
+	char                    errors[4500];
+	int                     rc = server_config_load(path, &cfg, errors, sizeof(errors));
 
 	if (rc == 0)
-		rc = check_surroundings(cfg, errors, sizeof(errors));
-	if (rc == 0 && !cli->json)
-		warn_of_masks(cfg);
-	if (rc == 0 && !cli->json)
-		printf("%s is right: system %s, %u engine%s, provider %s\n", path, cfg->name, cfg->engines_count,
-		       cfg->engines_count == 1 ? "" : "s", cfg->provider);
+		rc = server_network_check(cfg, errors, sizeof(errors));
+	if (rc == 0)
+		rc = server_config_secrets(cfg, &(struct na_secrets){0}, errors, sizeof(errors));
+	if (rc == 0) {
+		server_preflight_run(cfg, &found);
+		rc = report_check(cli, path, cfg, &found);
+		server_preflight_free(&found);
+	} else {
+		rc = cli_fail(cli, CLI_FAILED, rc, "configuration %s: %s", path, errors);
+	}
 	server_config_free(cfg);
-	if (rc != 0)
-		return cli_fail(cli, CLI_FAILED, rc, "configuration %s: %s", path, errors);
-	return cli->json ? cli_json_out(cli, json_pack("{s:s}", "config", path), NULL, 0) : CLI_OK;
+	return rc;
 }
 
 static int
@@ -368,9 +405,11 @@ run_cert(struct cli *cli)
 	printf("Certificates are in %s:\n"
 	       "  daosCA.crt              on every host\n"
 	       "  server.crt, server.key  on servers\n"
+	       "  fabric.key              on servers, for fabric_security\n"
 	       "  agent.crt, agent.key    on clients, readable by who runs daos_agent\n"
 	       "  admin.crt, admin.key    where dmg runs\n"
-	       "  daosCA.key              nowhere else: whoever has it can make certificates\n", dir);
+	       "  daosCA.key              nowhere else: whoever has it can make certificates\n",
+	       dir);
 	return CLI_OK;
 }
 

@@ -294,29 +294,41 @@ static const struct method {
 	{"faults/pool-svc", CALLER_ADMIN, true, method_fault_pool_svc},
 };
 
+static const struct method *
+find_method(const char *name)
+{
+	for (size_t i = 0; i < ARRAY_NR(methods); i++)
+		if (strcmp(methods[i].name, name) == 0)
+			return &methods[i];
+	return NULL;
+}
+
+unsigned
+server_method_callers(const char *name)
+{
+	const struct method *method = find_method(name);
+
+	return method != NULL ? method->callers : 0;
+}
+
 int
 server_method_run(struct server *srv, const char *name, enum caller caller, json_t *request, struct answer *a)
 {
-	const char *sys = db_str(request, "sys");
-	size_t      i;
+	const struct method *method = find_method(name);
+	const char          *sys = db_str(request, "sys");
 
-	for (i = 0; i < ARRAY_NR(methods); i++) {
-		if (strcmp(methods[i].name, name) != 0)
-			continue;
-		if (!(methods[i].callers & caller))
-			return -DER_NO_PERM;
-		if (sys[0] != '\0' && strcmp(sys, srv->cfg->name) != 0) {
-			answer_fail(a, -DER_NONEXIST,
-				    "this is system '%s', not '%s': check `name` in the configuration of who asks", srv->cfg->name,
-				    sys);
-		} else if (methods[i].ms && !server_leads(srv)) {
-			server_ms_redirect(srv, a);
-		} else {
-			a->status = methods[i].run(srv, request, a);
-		}
-		if (a->status != 0 && a->error[0] == '\0')
-			snprintf(a->error, sizeof(a->error), "%s: %s", name, d_errdesc(a->status));
-		return 0;
-	}
-	return -DER_NONEXIST;
+	if (method == NULL)
+		return -DER_NONEXIST;
+	if (!(method->callers & caller))
+		return -DER_NO_PERM;
+	if (sys[0] != '\0' && strcmp(sys, srv->cfg->name) != 0)
+		answer_fail(a, -DER_NONEXIST, "this is system '%s', not '%s': check `name` in the configuration of who asks",
+			    srv->cfg->name, sys);
+	else if (method->ms && !server_leads(srv))
+		server_ms_redirect(srv, a);
+	else
+		a->status = method->run(srv, request, a);
+	if (a->status != 0 && a->error[0] == '\0')
+		snprintf(a->error, sizeof(a->error), "%s: %s", name, d_errdesc(a->status));
+	return 0;
 }

@@ -3,6 +3,7 @@
  * A request reads the engines' shared memory, so they do nothing for it. An engine that has ended is left out, whatever its memory
  * still says.
  */
+#include "control/common/ctl_admission.h"
 #include "control/server/server_metrics.h"
 
 #include <arpa/inet.h>
@@ -20,6 +21,8 @@
 #include "control/server/server_lead.h"
 #include "control/server/server_prom.h"
 #include "platform/platform.h"
+
+#define CONNECTION_MAX 64u
 
 /** An engine as it was when a request came. */
 struct seen {
@@ -238,19 +241,21 @@ int
 server_metrics_start(struct server *srv)
 {
 	uint32_t                port = srv->cfg->telemetry_port;
-	unsigned                flags = MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_ITC;
+	unsigned                flags = MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC;
+	struct MHD_OptionItem   limits[CTL_ADMISSION_OPTION_NR];
 	struct sockaddr_storage sa;
 	int                     rc;
 
 	if (port == 0)
 		return 0;
 	rc = server_listen_addr(srv->cfg, port, &sa);
+	if (rc == 0)
+		rc = ctl_admission_create(CONNECTION_MAX, limits, &srv->metrics_admission);
 	if (rc != 0)
 		return rc;
 	errno = 0;
 	srv->metrics = MHD_start_daemon(flags | (sa.ss_family == AF_INET6 ? MHD_USE_DUAL_STACK : 0), (uint16_t)port, NULL, NULL,
-					handle, srv, MHD_OPTION_SOCK_ADDR, &sa, MHD_OPTION_CONNECTION_TIMEOUT, 30u,
-					MHD_OPTION_CONNECTION_LIMIT, 64u, MHD_OPTION_END);
+					handle, srv, MHD_OPTION_SOCK_ADDR, &sa, MHD_OPTION_ARRAY, limits, MHD_OPTION_END);
 	if (srv->metrics != NULL)
 		return 0;
 	server_say("cannot listen on telemetry_port %u: %s%s", port, strerror(errno),
@@ -264,4 +269,6 @@ server_metrics_stop(struct server *srv)
 	if (srv->metrics != NULL)
 		MHD_stop_daemon(srv->metrics);
 	srv->metrics = NULL;
+	ctl_admission_destroy(srv->metrics_admission);
+	srv->metrics_admission = NULL;
 }

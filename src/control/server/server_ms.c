@@ -225,7 +225,7 @@ join_member(struct server *srv, const json_t *req, struct answer *a)
 int
 method_join(struct server *srv, json_t *req, struct answer *a)
 {
-	static const char *const copied[] = {"addr", "idx", "uri", "nctxs", "ntgts", "incarnation", "fault_domain"};
+	static const char *const copied[] = {"addr", "idx", "uri", "nctxs", "ntgts", "incarnation", "fault_domain", "host"};
 	json_t                  *m;
 	bool                     others;
 	size_t                   i;
@@ -386,9 +386,9 @@ method_system_query(struct server *srv, json_t *req, struct answer *a)
 {
 	struct server_selection sel;
 	json_t                 *members = json_array(), *m;
-	char                   *ranks, *hosts;
+	char                   *ranks;
 	size_t                  i;
-	int                     rc = server_selection_init(req, &sel, a);
+	int                     rc = server_selection_init(srv, req, &sel, a);
 
 	if (rc != 0) {
 		json_decref(members);
@@ -399,22 +399,20 @@ method_system_query(struct server *srv, json_t *req, struct answer *a)
 		if (!server_selected(&sel, m))
 			continue;
 		json_array_append_new(members,
-				      json_pack("{s:s, s:o, s:s, s:O, s:I, s:s, s:s, s:I, s:s, s:o}", "addr", db_str(m, "addr"),
+				      json_pack("{s:s, s:o, s:s, s:O, s:I, s:s, s:s, s:I, s:s, s:o, s:s}", "addr", db_str(m, "addr"),
 						"state", shown_state(srv, m), "fault_domain", db_str(m, "fault_domain"), "rank",
 						json_object_get(m, "rank"), "incarnation", (json_int_t)db_int(m, "incarnation"),
 						"uuid", db_str(m, "uuid"), "fabric_uri", db_str(m, "uri"), "fabric_contexts",
 						(json_int_t)db_int(m, "nctxs"), "info", db_str(m, "info"), "secondary_uris",
-						server_secondary_uris(m)));
+						server_secondary_uris(m), "host", db_str(m, "host")));
 	}
 	ranks = server_absent_ranks(srv, &sel);
-	hosts = server_absent_hosts(srv, &sel);
 	a->response =
 		json_pack("{s:o, s:s, s:s, s:o, s:s, s:o}", "members", members, "absentranks", ranks ? ranks : "", "absenthosts",
-			  hosts ? hosts : "", "providers", server_attach_providers(srv->cfg), "sys_self_heal_policy",
+			  sel.absent_hosts, "providers", server_attach_providers(srv->cfg), "sys_self_heal_policy",
 			  server_heal_policy(server_db_doc(srv->db)), "notes", server_notes_system(server_db_members(srv->db)));
 	pthread_mutex_unlock(&srv->lock);
 	free(ranks);
-	free(hosts);
 	server_selection_free(&sel);
 	return 0;
 }

@@ -43,7 +43,7 @@ check_provider(const struct server_provider *p, uint32_t engine, char *errors, s
 	char                    here[512];
 	struct na              *na;
 
-	if (ctl_iface_addr(p->iface, AF_INET, &addr) != 0 && ctl_host_resolve_ip(p->iface, &addr) != 0) {
+	if (ctl_iface_or_ip(p->iface, AF_INET, &addr) != 0) {
 		list_interfaces(here, sizeof(here));
 		snprintf(errors, errors_bytes,
 			 "engines[%u]: fabric_iface: '%s' does not exist here, or has no address; there are %s", engine, p->iface,

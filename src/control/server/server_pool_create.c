@@ -11,6 +11,7 @@
 
 #include "base/crc32c.h"
 #include "control/common/cli_text.h"
+#include "control/common/ctl_acl.h"
 #include "control/server/server_db.h"
 #include "control/server/server_known.h"
 #include "control/server/server_lead.h"
@@ -28,7 +29,7 @@ struct create {
 	struct rank_array   nodes;  /**< of each of ranks */
 	struct rank_array   groups; /**< the same */
 	struct pool_props   props;
-	char               *acl[1024];
+	json_t             *acl; /**< owns the strings of msg.acl */
 };
 
 /** The ranks it will span: those named, or num_ranks of the joined ones, or all of them. */
@@ -278,14 +279,37 @@ principal(char *buf, size_t bytes, const char *given)
 		 strchr(given, '@') ? "" : "@");
 }
 
+/** Without entries, the pool gets the default list. */
+static int
+put_acl(const json_t *list, struct create *c, struct answer *a)
+{
+	char why[CTL_ACL_WHY_BYTES];
+	int  rc;
+
+	if (list == NULL || json_is_null(list) || (json_is_array(list) && json_array_size(list) == 0))
+		return 0;
+	rc = ctl_acl_check(list, CTL_ACL_POOL, &c->acl, why);
+	if (rc != 0)
+		return answer_fail(a, rc, "acl: %s", why);
+	c->msg.acl = (char **)ctl_acl_strings(c->acl);
+	c->msg.n_acl = json_array_size(c->acl);
+	return c->msg.acl != NULL ? 0 : -DER_NOMEM;
+}
+
+static void
+create_free(struct create *c)
+{
+	free(c->msg.acl);
+	json_decref(c->acl);
+	free(c);
+}
+
 static int
 create_fill(struct server *srv, const json_t *req, struct create *c, struct answer *a)
 {
-	const json_t *acl = json_object_get(req, "acl");
-	json_t       *defaults;
-	uuid_t        uuid;
-	size_t        i;
-	int           rc;
+	json_t *defaults;
+	uuid_t  uuid;
+	int     rc;
 
 	mgmt__pool_create_req__init(&c->msg);
 	plat_uuid_generate(uuid);
@@ -319,12 +343,7 @@ create_fill(struct server *srv, const json_t *req, struct create *c, struct answ
 	c->msg.groups = c->groups.v;
 	c->msg.n_svc_ranks = c->svc.n;
 	c->msg.svc_ranks = c->svc.v;
-	c->msg.acl = c->acl;
-	c->msg.n_acl = MIN_OF(json_array_size(acl), ARRAY_NR(c->acl));
-	for (i = 0; i < c->msg.n_acl; i++)
-		if ((c->acl[i] = (char *)json_string_value(json_array_get(acl, i))) == NULL)
-			return answer_fail(a, -DER_INVAL, "acl: an entry is no text");
-	return 0;
+	return put_acl(json_object_get(req, "acl"), c, a);
 }
 
 /** Record the pool as being created; refuses a label or UUID that is taken. */
@@ -409,7 +428,7 @@ method_pool_create(struct server *srv, json_t *req, struct answer *a)
 	if (rc == 0)
 		rc = create_record(srv, c, a);
 	if (rc != 0) {
-		free(c);
+		create_free(c);
 		return rc;
 	}
 	principal(user, sizeof(user), db_str(req, "user"));
@@ -430,6 +449,6 @@ method_pool_create(struct server *srv, json_t *req, struct answer *a)
 	}
 	if (msg != NULL)
 		protobuf_c_message_free_unpacked(msg, NULL);
-	free(c);
+	create_free(c);
 	return rc;
 }

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include <daos_errno.h>
+#include <daos_security.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/prop_table.h"
 #include "control/common/cli_text.h"
+#include "control/common/ctl_acl.h"
 #include "control/server/server_db.h"
 #include "control/server/server_known.h"
 #include "control/server/server_pool_call.h"
@@ -224,61 +226,97 @@ method_pool_set_prop(struct server *srv, json_t *req, struct answer *a)
 
 /* ---- access control lists, owners ---- */
 
+/** @entries  checked by ctl_acl_check(); NULL if the method takes none */
 static int
-acl_call(struct server *srv, json_t *req, int method, struct answer *a)
+acl_call(struct server *srv, json_t *req, int method, const json_t *entries, struct answer *a)
 {
 	Mgmt__AclReq     msg = MGMT__ACL_REQ__INIT;
 	Mgmt__AclResp   *resp;
 	struct pool_call c;
-	json_t          *list = json_object_get(req, "entries"), *e;
-	char            *entries[1024];
-	size_t           i;
+	json_t          *list;
 	int              rc = pool_call_begin(srv, req, &c, a);
 
 	if (rc != 0)
 		return rc;
-	json_array_foreach(list, i, e)
-		if (json_is_string(e) && msg.n_entries < ARRAY_NR(entries))
-			entries[msg.n_entries++] = (char *)json_string_value(e);
-	msg.entries = entries;
+	msg.entries = (char **)ctl_acl_strings(entries);
+	msg.n_entries = json_array_size(entries);
 	msg.principal = (char *)db_str(req, "principal");
 	msg.uuid = (char *)db_str(c.rec, "uuid");
 	msg.n_svc_ranks = c.svc.n;
 	msg.svc_ranks = c.svc.v;
-	rc = pool_call_send(&c, method, &msg.base, &mgmt__acl_resp__descriptor, a);
+	rc = msg.entries != NULL ? pool_call_send(&c, method, &msg.base, &mgmt__acl_resp__descriptor, a) : -DER_NOMEM;
 	if (rc == 0) {
 		resp = (Mgmt__AclResp *)c.resp;
 		list = json_array();
-		for (i = 0; i < resp->n_entries; i++)
+		for (size_t i = 0; i < resp->n_entries; i++)
 			json_array_append_new(list, json_string(resp->entries[i]));
 		a->response = json_pack("{s:o, s:s, s:s}", "entries", list, "owner_user", resp->owner_user, "owner_group", resp->owner_group);
 	}
+	free(msg.entries);
 	pool_call_end(&c);
+	return rc;
+}
+
+/** The engine replies to a change without the owners, so a second call fetches them. The change stands even if that call fails. */
+static int
+acl_change(struct server *srv, json_t *req, int method, const json_t *entries, struct answer *a)
+{
+	struct answer current = {0};
+	int           rc = acl_call(srv, req, method, entries, a);
+
+	if (rc == 0 && acl_call(srv, req, DRPC_METHOD_MGMT_POOL_GET_ACL, NULL, &current) == 0) {
+		json_object_set(a->response, "owner_user", json_object_get(current.response, "owner_user"));
+		json_object_set(a->response, "owner_group", json_object_get(current.response, "owner_group"));
+	}
+	json_decref(current.response);
+	return rc;
+}
+
+static int
+acl_set_entries(struct server *srv, json_t *req, int method, struct answer *a)
+{
+	char    why[CTL_ACL_WHY_BYTES];
+	json_t *entries;
+	int     rc = ctl_acl_check(json_object_get(req, "entries"), CTL_ACL_POOL, &entries, why);
+
+	if (rc != 0)
+		return answer_fail(a, rc, "access control list: %s", why);
+	rc = acl_change(srv, req, method, entries, a);
+	json_decref(entries);
+	if (rc == -DER_INVAL && method == DRPC_METHOD_MGMT_POOL_UPDATE_ACL && db_str(req, "id")[0] != '\0')
+		answer_fail(a, rc, "pool %s: " CTL_ACL_FULL_TEXT, db_str(req, "id"));
 	return rc;
 }
 
 int
 method_pool_get_acl(struct server *srv, json_t *req, struct answer *a)
 {
-	return acl_call(srv, req, DRPC_METHOD_MGMT_POOL_GET_ACL, a);
+	return acl_call(srv, req, DRPC_METHOD_MGMT_POOL_GET_ACL, NULL, a);
 }
 
 int
 method_pool_overwrite_acl(struct server *srv, json_t *req, struct answer *a)
 {
-	return acl_call(srv, req, DRPC_METHOD_MGMT_POOL_OVERWRITE_ACL, a);
+	return acl_set_entries(srv, req, DRPC_METHOD_MGMT_POOL_OVERWRITE_ACL, a);
 }
 
 int
 method_pool_update_acl(struct server *srv, json_t *req, struct answer *a)
 {
-	return acl_call(srv, req, DRPC_METHOD_MGMT_POOL_UPDATE_ACL, a);
+	return acl_set_entries(srv, req, DRPC_METHOD_MGMT_POOL_UPDATE_ACL, a);
 }
 
 int
 method_pool_delete_acl(struct server *srv, json_t *req, struct answer *a)
 {
-	return acl_call(srv, req, DRPC_METHOD_MGMT_POOL_DELETE_ACL, a);
+	enum daos_acl_principal_type type;
+	char                        *name;
+
+	if (daos_acl_principal_from_str(db_str(req, "principal"), &type, &name) != 0)
+		return answer_fail(a, -DER_INVAL, "'%s' is not a principal, such as u:bob@, g:staff@, OWNER@, GROUP@ or EVERYONE@",
+				   db_str(req, "principal"));
+	free(name);
+	return acl_change(srv, req, DRPC_METHOD_MGMT_POOL_DELETE_ACL, NULL, a);
 }
 
 int

@@ -6,6 +6,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "control/common/ctl_addr.h"
 #include "control/common/ctl_http.h"
@@ -24,9 +25,20 @@ compare(const void *a, const void *b)
 	return strcmp(a, b);
 }
 
-/** Where @name is, and whether that is here. */
+/** Compares the part before the first dot with that of this machine's name. */
+static bool
+is_own_name(const char *host)
+{
+	char   own[256] = "";
+	size_t len = strcspn(host, ".");
+
+	return gethostname(own, sizeof(own) - 1) == 0 && strcspn(own, ".") == len && strncasecmp(own, host, len) == 0;
+}
+
+/** Finds the address of replica @i, and whether it is this server. Errors: NONEXIST the name does not resolve | INVAL */
 static int
-locate(const struct server_config *cfg, struct server_replicas *r, uint32_t i, char *errors, size_t errors_bytes)
+locate(const struct server_config *cfg, struct server_replicas *r, uint32_t i, struct sockaddr_storage *ret_at, char *errors,
+       size_t errors_bytes)
 {
 	struct sockaddr_storage at;
 	struct ctl_addr         addr;
@@ -37,8 +49,12 @@ locate(const struct server_config *cfg, struct server_replicas *r, uint32_t i, c
 		return rc;
 	if (ctl_host_resolve(addr.host, &at) != 0) {
 		snprintf(errors, errors_bytes, "host %s cannot be resolved; check the name, or give an address", addr.host);
-		return -DER_NONEXIST;
+		ctl_addr_text(addr.host, addr.port, r->addrs[i], sizeof(r->addrs[i]));
+		return addr.port == cfg->port && is_own_name(addr.host) ? -DER_INVAL : -DER_NONEXIST;
 	}
+	if (ret_at->ss_family == AF_UNSPEC || (ctl_addr_is_loopback(ret_at) && !ctl_addr_is_loopback(&at)))
+		*ret_at = at;
+	r->loopback_only = r->loopback_only && ctl_host_is_loopback(addr.host);
 	ctl_addr_text(ctl_ip_text(&at, ip, sizeof(ip)), addr.port, r->addrs[i], sizeof(r->addrs[i]));
 	if (addr.port != cfg->port || !ctl_addr_is_local(&at))
 		return 0;
@@ -55,6 +71,7 @@ server_replicas_find(const struct server_config *cfg, struct server_replicas *r,
 		     size_t errors_bytes)
 {
 	struct ctl_addr addr;
+	uint32_t        unresolved_nr = 0;
 	int             rc = 0;
 
 	memset(r, 0, sizeof(*r));
@@ -68,10 +85,14 @@ server_replicas_find(const struct server_config *cfg, struct server_replicas *r,
 	}
 	if (rc == 0)
 		qsort(r->names, r->nr, sizeof(r->names[0]), compare);
-	for (uint32_t i = 0; i < r->nr && rc == 0; i++)
-		rc = locate(cfg, r, i, errors, errors_bytes);
-	if (rc == 0 && ctl_addr_parse(r->names[0], cfg->port, &addr, errors, errors_bytes) == 0)
-		rc = ctl_host_resolve(addr.host, ret_at);
+	r->loopback_only = true;
+	ret_at->ss_family = AF_UNSPEC;
+	for (uint32_t i = 0; i < r->nr && rc == 0; i++) {
+		rc = locate(cfg, r, i, ret_at, errors, errors_bytes);
+		if (rc == -DER_NONEXIST &&
+		    ++unresolved_nr <= r->nr / 2) /* a majority is enough; each call resolves the name again */
+			rc = 0;
+	}
 	return rc;
 }
 

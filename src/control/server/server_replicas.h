@@ -11,10 +11,15 @@
 struct server_replicas {
 	uint32_t nr;
 	uint32_t self;                            /**< the id of the replica on this host; 0: none is */
+	bool     loopback_only;                   /**< all are named as "localhost" or the like: the system has one machine */
 	char     names[SERVER_REPLICAS_MAX][300]; /**< "host:port" as configured, sorted: an id is a place here, from 1 */
 	char     addrs[SERVER_REPLICAS_MAX][300]; /**< "10.0.0.1:10001", as members have it */
 };
-/** @ret_at  address of the first. Errors: NONEXIST, INVAL: @errors says which host, and why */
+/**
+ * Fewer than half of the names may fail to resolve, unless one of them is this machine's.
+ * @ret_at  the address of one replica; a loopback address only if all have one
+ * Errors: NONEXIST, INVAL: @errors says which host, and why
+ */
 int     server_replicas_find(const struct server_config *cfg, struct server_replicas *ret_replicas, struct sockaddr_storage *ret_at,
 			     char *errors, size_t errors_bytes) MUST_CHECK;
 /** ["host:port"]; new. */

@@ -96,7 +96,7 @@ ranks_wanted(struct server *srv, const json_t *req, struct rank_array *wanted, s
 	struct server_selection sel;
 	json_t                 *m;
 	size_t                  i;
-	int                     rc = server_selection_init(req, &sel, a);
+	int                     rc = server_selection_init(srv, req, &sel, a);
 
 	if (rc != 0)
 		return rc;

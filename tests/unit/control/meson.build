@@ -6,6 +6,9 @@ control_tests = {
   'cli': [],
   'text': [],
   'config': [],
+  'acl': [],
+  'hostlist': [],
+  'yaml_limits': [],
   'password': [],
   'server_config': files('../../../src/control/server/server_config.c', '../../../src/control/server/server_fabric.c'),
   'prom': files('../../../src/control/server/server_prom.c'),
@@ -32,7 +35,7 @@ test('control/server_raft', executable('control_server_raft_test', 'control_serv
   protocol: 'exitcode', timeout: 120)
 foreach name, sources : control_tests
   exe = executable('control_' + name + '_test', ['control_' + name + '_test.c', sources], include_directories: inc,
-    link_with: control_test_util, dependencies: [ctl_common_dep, drpc_dep, na_dep, cmocka_dep],
+    link_with: control_test_util, dependencies: [ctl_common_dep, security_dep, drpc_dep, na_dep, cmocka_dep],
     c_args: ['-DSOURCE_DIR="' + meson.project_source_root() + '"'])
   test('control/' + name, exe, suite: 'control', protocol: 'exitcode', timeout: 120)
 endforeach

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** Options whose value is a number. */
+#pragma once
+
+#include <stdint.h>
+
+#include "base/util.h"
+
+struct cli;
+
+/**
+ * Reads option @name as a decimal number from @min to @max. Without the option, @value stays as it is.
+ * Prints an error for any other text, and returns an exit code.
+ */
+int cli_get_number(struct cli *cli, const char *name, uint32_t min, uint32_t max, uint32_t *value) MUST_CHECK;
