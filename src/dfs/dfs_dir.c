@@ -7,6 +7,7 @@
  * empty any more its name is put back.
  */
 #include "dfs/dfs_charge.h"
+#include "dfs/dfs_expect.h"
 #include "dfs/dfs_lease.h"
 
 #define LIST_NR_MAX 1024
@@ -259,6 +260,7 @@ struct unlinking {
 	dfs_obj_t              *parent;
 	const char             *name;
 	mode_t                  type;
+	ino_t                   expected;
 	struct dfs_entry        entry; /**< as it was found */
 	struct dfs_entry_image *image; /**< of a directory, to put it back */
 	struct dfs_gone         gone;
@@ -275,6 +277,8 @@ unlink_tx(daos_handle_t th, void *arg)
 	u->image = NULL;
 	if (rc == 0)
 		rc = unlink_type_check(u->type, u->entry.mode);
+	if (rc == 0)
+		rc = dfs_expect_check(u->expected, dfs_oid2ino(u->entry.oid));
 	if (rc == 0 && u->type == S_IFDIR)
 		rc = dfs_dir_is_empty(u->dfs, th, u->entry.oid, &empty);
 	if (rc == 0 && !empty)
@@ -327,6 +331,26 @@ dfs_unlink(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t type, struct 
 	if (rc == 0)
 		*ret_gone = u.gone;
 	return rc;
+}
+
+int
+dfs_remove_if(dfs_t *dfs, dfs_obj_t *parent, const char *name, ino_t expected)
+{
+	struct unlinking u = {.dfs = dfs, .name = name, .expected = expected};
+	int              rc = dfs_parent_check(dfs, &parent);
+
+	if (rc == 0)
+		rc = dfs_name_check(name);
+	if (rc == 0)
+		rc = dfs_write_check(dfs);
+	if (rc != 0)
+		return rc;
+	u.parent = parent;
+	rc = dfs_kept_enter(dfs, parent->oid, name, DFS_USE_NAME);
+	if (rc == 0)
+		rc = dfs_tx_run_in(parent, parent, unlink_tx, &u);
+	dfs_kept_leave(dfs, parent->oid, DFS_USE_NAME, rc);
+	return rc != 0 ? rc : dfs_gone_destroy(dfs, &u.gone);
 }
 
 static int

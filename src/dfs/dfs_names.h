@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * The names of a directory, or of two at once, that come next in the order of S3: a directory counts as its name with a
- * slash, so that "a-b" comes before "a/". Only public functions are used: the S3 gateway has a copy of its own.
+ * slash, so that "a-b" comes before "a/".
  */
 #pragma once
 

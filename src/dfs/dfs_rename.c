@@ -8,6 +8,7 @@
  */
 #include "base/planted.h"
 #include "dfs/dfs_charge.h"
+#include "dfs/dfs_expect.h"
 #include "dfs/dfs_lease.h"
 
 struct move {
@@ -15,6 +16,7 @@ struct move {
 	dfs_obj_t              *parent, *new_parent;
 	const char             *name, *new_name;
 	bool                    no_replace;
+	ino_t                   expected, new_expected;
 	struct dfs_entry_image *src, *dst; /* dst NULL: a new name */
 	struct dfs_gone         gone;      /* what had the new name */
 };
@@ -77,7 +79,9 @@ target_load(struct move *m, daos_handle_t th)
 	m->dst = NULL;
 	rc = dfs_image_load(m->new_parent->oh, th, m->new_name, &m->dst);
 	if (rc == ENOENT)
-		return 0;
+		return dfs_expect_check(m->new_expected, DFS_EXPECT_NONE);
+	if (rc == 0)
+		rc = dfs_expect_check(m->new_expected, dfs_oid2ino(dfs_image_entry(m->dst)->oid));
 	if (rc == 0 && m->no_replace)
 		rc = EEXIST;
 	return rc != 0 || dfs_same_oid(dfs_image_entry(m->src)->oid, dfs_image_entry(m->dst)->oid) ? rc : replace_check(m, th);
@@ -111,6 +115,8 @@ move_tx(daos_handle_t th, void *arg)
 	m->src = NULL;
 	m->gone = (struct dfs_gone){0};
 	rc = dfs_image_load(m->parent->oh, th, m->name, &m->src);
+	if (rc == 0)
+		rc = dfs_expect_check(m->expected, dfs_oid2ino(dfs_image_entry(m->src)->oid));
 	if (rc != 0)
 		return rc;
 	if (dfs_same_oid(m->parent->oid, m->new_parent->oid) && strcmp(m->name, m->new_name) == 0)
@@ -127,13 +133,32 @@ move_tx(daos_handle_t th, void *arg)
 	return names_change(m, th);
 }
 
+/** The transaction, with its accounting for quotas. */
+static int
+move_run(struct move *m, daos_obj_id_t *ret_oid, struct dfs_gone *ret_gone)
+{
+	struct dfs_booking hold = {0};
+	int                rc = dfs_hold_move(m->parent, m->name, m->new_parent, NULL, &hold);
+
+	if (rc == 0)
+		rc = names_run(m->parent, m->name, m->new_parent, m->new_name, move_tx, m);
+	if (rc == 0) {
+		*ret_oid = dfs_image_entry(m->src)->oid;
+		*ret_gone = m->gone;
+		dfs_charge_moved(m->new_parent, m->new_name, *ret_oid, &hold);
+	}
+	dfs_booking_cancel(m->dfs, &hold);
+	dfs_image_free(m->src);
+	dfs_image_free(m->dst);
+	return rc;
+}
+
 int
 dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_parent,
 	   const char *new_name, unsigned int flags, daos_obj_id_t *ret_oid,
 	   struct dfs_gone *ret_gone)
 {
 	struct move     m    = {.dfs = dfs, .name = name, .new_name = new_name};
-	struct dfs_booking hold = {0};
 	int             rc;
 
 	if (flags & ~(unsigned int)RENAME_NOREPLACE)
@@ -147,18 +172,23 @@ dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_paren
 	m.parent     = parent;
 	m.new_parent = new_parent;
 	m.no_replace = flags & RENAME_NOREPLACE;
-	rc = dfs_hold_move(parent, name, new_parent, NULL, &hold);
+	return move_run(&m, ret_oid, ret_gone);
+}
+
+int
+dfs_move_if(dfs_t *dfs, dfs_obj_t *parent, const char *name, ino_t expected, dfs_obj_t *new_parent, const char *new_name,
+	    ino_t new_expected)
+{
+	struct move     m = {.dfs = dfs, .name = name, .new_name = new_name, .expected = expected, .new_expected = new_expected};
+	struct dfs_gone gone;
+	daos_obj_id_t   moved;
+	int             rc = names_check(dfs, &parent, name, &new_parent, new_name);
+
+	m.parent = parent;
+	m.new_parent = new_parent;
 	if (rc == 0)
-		rc = names_run(parent, name, new_parent, new_name, move_tx, &m);
-	if (rc == 0) {
-		*ret_oid  = dfs_image_entry(m.src)->oid;
-		*ret_gone = m.gone;
-		dfs_charge_moved(new_parent, new_name, *ret_oid, &hold);
-	}
-	dfs_booking_cancel(dfs, &hold);
-	dfs_image_free(m.src);
-	dfs_image_free(m.dst);
-	return rc;
+		rc = move_run(&m, &moved, &gone);
+	return rc != 0 ? rc : dfs_gone_destroy(dfs, &gone);
 }
 
 int
@@ -182,7 +212,8 @@ dfs_move(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_parent,
 struct exchange {
 	dfs_obj_t    *parents[2];
 	const char   *names[2];
-	daos_obj_id_t oids[2]; /* that have them afterwards; 0: as before */
+	ino_t         expected; /* at the second name */
+	daos_obj_id_t oids[2];  /* that have them afterwards; 0: as before */
 };
 
 static int
@@ -194,6 +225,8 @@ exchange_tx(daos_handle_t th, void *arg)
 
 	if (rc == 0)
 		rc = dfs_image_load(x->parents[1]->oh, th, x->names[1], &b);
+	if (rc == 0)
+		rc = dfs_expect_check(x->expected, dfs_oid2ino(dfs_image_entry(b)->oid));
 	if (rc == 0 && (dfs_same_oid(dfs_image_entry(a)->oid, x->parents[1]->oid) ||
 			dfs_same_oid(dfs_image_entry(b)->oid, x->parents[0]->oid)))
 		rc = EINVAL; /* one would get into itself */
@@ -217,8 +250,14 @@ int
 dfs_exchange(dfs_t *dfs, dfs_obj_t *parent1, const char *name1, dfs_obj_t *parent2,
 	     const char *name2)
 {
+	return dfs_exchange_if(dfs, parent1, name1, parent2, name2, DFS_EXPECT_ANY);
+}
+
+int
+dfs_exchange_if(dfs_t *dfs, dfs_obj_t *parent1, const char *name1, dfs_obj_t *parent2, const char *name2, ino_t expected2)
+{
 	int                rc = names_check(dfs, &parent1, name1, &parent2, name2);
-	struct exchange    x = {.parents = {parent1, parent2}, .names = {name1, name2}};
+	struct exchange    x = {.parents = {parent1, parent2}, .names = {name1, name2}, .expected = expected2};
 	struct dfs_booking hold = {0};
 
 	if (rc == 0)
