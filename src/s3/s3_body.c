@@ -9,7 +9,8 @@
 
 #define OBJECT_MAX (5ull << 40)
 
-static const char streaming[] = "STREAMING-";
+static const char streaming[] =
+	"STREAMING-UNSIGNED-PAYLOAD-TRAILER STREAMING-AWS4-HMAC-SHA256-PAYLOAD STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER";
 
 static bool
 is_hash(const char *text)
@@ -17,23 +18,48 @@ is_hash(const char *text)
 	return strlen(text) == S3_SHA256_TEXT - 1;
 }
 
+/** The SDK for JavaScript presigns uploads with the CRC of an empty body, because it does not know the body yet. */
+static bool
+is_placeholder(const struct s3_req *r, const char *name)
+{
+	const char *value = s3_arg(r, name);
+
+	return value != NULL && value[strspn(value, "A=")] == '\0';
+}
+
+enum s3_code
+s3_body_sum_kind(struct s3_req *r, enum s3_sum_kind *ret_kind)
+{
+	*ret_kind = S3_SUM_NONE;
+	for (enum s3_sum_kind k = S3_SUM_CRC32; s3_sum_header(k) != NULL; k++) {
+		if (s3_header(r, s3_sum_header(k)) == NULL || is_placeholder(r, s3_sum_header(k)))
+			continue;
+		if (*ret_kind != S3_SUM_NONE)
+			return s3_fail(r, S3_INVALID_REQUEST, "A request can have only one x-amz-checksum-* header");
+		*ret_kind = k;
+	}
+	return S3_OK;
+}
+
 /** A checksum in a header, or announced to come behind the body. */
 static enum s3_code
 start_sum(struct s3_req *r)
 {
 	const char      *trailer = s3_header(r, "x-amz-trailer");
-	enum s3_sum_kind kind = trailer == NULL ? S3_SUM_NONE : s3_sum_kind_of(trailer);
+	enum s3_sum_kind kind = S3_SUM_NONE, behind = trailer == NULL ? S3_SUM_NONE : s3_sum_kind_of(trailer);
+	enum s3_code     code = r->op->body == S3_PART_LIST ? S3_OK : s3_body_sum_kind(r, &kind);
 
-	for (enum s3_sum_kind k = S3_SUM_CRC32; kind == S3_SUM_NONE && s3_sum_header(k) != NULL; k++)
-		if (s3_header(r, s3_sum_header(k)) != NULL)
-			kind = k;
-	return s3_sum_init(&r->sum, kind) ? S3_OK : S3_INTERNAL;
+	if (code != S3_OK)
+		return code;
+	if (kind != S3_SUM_NONE && behind != S3_SUM_NONE && kind != behind)
+		return s3_fail(r, S3_INVALID_REQUEST, "A request can have only one checksum, in a header or in a trailer");
+	return s3_sum_init(&r->sum, kind == S3_SUM_NONE ? behind : kind) ? S3_OK : S3_INTERNAL;
 }
 
 static enum s3_code
 start_hashes(struct s3_req *r)
 {
-	r->chunked = strncmp(r->payload, streaming, strlen(streaming)) == 0;
+	r->chunked = s3_words_have(streaming, r->payload);
 	if (r->chunked) {
 		bool is_signed = strstr(r->payload, "UNSIGNED") == NULL;
 
@@ -45,6 +71,9 @@ start_hashes(struct s3_req *r)
 		r->sha = EVP_MD_CTX_new();
 		if (r->sha == NULL || EVP_DigestInit_ex(r->sha, EVP_sha256(), NULL) != 1)
 			return S3_INTERNAL;
+	} else if (strcmp(r->payload, "UNSIGNED-PAYLOAD") != 0) {
+		return s3_fail(r, S3_INVALID_ARGUMENT, "x-amz-content-sha256 is a SHA-256, UNSIGNED-PAYLOAD, or one of: %s",
+			       streaming);
 	}
 	return start_sum(r);
 }
@@ -77,6 +106,7 @@ sink(void *arg, const void *data, size_t len)
 {
 	struct s3_req *r = arg;
 
+	r->content_bytes += len;
 	s3_sum_add(&r->sum, data, len);
 	if (r->file != NULL) {
 		s3_new_write(r->file, data, len);
@@ -104,11 +134,14 @@ check_sum(struct s3_req *r)
 {
 	const char *name = s3_sum_header(r->sum.kind), *wanted = name == NULL ? NULL : s3_header(r, name);
 	char        text[S3_SUM_TEXT_MAX], trailer[S3_SUM_TEXT_MAX];
+	bool        behind = name != NULL && r->chunked && s3_chunks_trailer(&r->chunks, name, trailer, sizeof(trailer));
 
+	if (r->chunks.trailer_nr > (behind ? 1u : 0u))
+		return s3_fail(r, S3_INVALID_REQUEST, "The body has a trailer that x-amz-trailer does not announce");
 	if (name == NULL)
 		return S3_OK;
 	s3_sum_end(&r->sum, text);
-	if (r->chunked && s3_chunks_trailer(&r->chunks, name, trailer, sizeof(trailer)))
+	if (behind)
 		wanted = trailer;
 	if (wanted == NULL || strcmp(wanted, text) != 0)
 		return s3_fail(r, S3_BAD_DIGEST, "%s is %s, the body's is %s", name, wanted == NULL ? "missing" : wanted, text);
@@ -147,6 +180,19 @@ check_md5(struct s3_req *r)
 										    : S3_BAD_DIGEST;
 }
 
+static enum s3_code
+check_content(struct s3_req *r)
+{
+	const char *text = s3_header(r, "x-amz-decoded-content-length");
+	uint64_t    bytes;
+
+	if (text != NULL && (!s3_number_parse(text, &bytes) || bytes != r->content_bytes))
+		return s3_fail(r, S3_INCOMPLETE_BODY, "The content is not as long as x-amz-decoded-content-length says");
+	if (r->content_bytes > 0 && s3_header(r, "x-amz-copy-source") != NULL)
+		return s3_fail(r, S3_INVALID_REQUEST, "A request has either x-amz-copy-source or a body");
+	return S3_OK;
+}
+
 void
 s3_body_end(struct s3_req *r)
 {
@@ -155,11 +201,28 @@ s3_body_end(struct s3_req *r)
 	if (r->code == S3_OK && r->chunked && !s3_chunks_ended(&r->chunks))
 		r->code = S3_INCOMPLETE_BODY;
 	if (r->code == S3_OK)
+		r->code = check_content(r);
+	if (r->code == S3_OK)
 		r->code = check_sha(r);
 	if (r->code == S3_OK)
 		r->code = check_md5(r);
 	if (r->code == S3_OK)
 		r->code = check_sum(r);
+}
+
+enum s3_code
+s3_body_document(struct s3_req *r, const struct s3_xml_shape *shapes, struct s3_xml **ret_doc)
+{
+	char why[300];
+
+	*ret_doc = s3_xml_read(r->body.data, r->body.len, shapes[0].name);
+	if (*ret_doc == NULL)
+		return s3_fail(r, S3_MALFORMED_XML, "The body is not an XML document %s", shapes[0].name);
+	if (s3_xml_fits(*ret_doc, shapes, why, sizeof(why)))
+		return S3_OK;
+	s3_xml_free(*ret_doc);
+	*ret_doc = NULL;
+	return s3_fail(r, S3_NOT_IMPLEMENTED, "Nothing was done: %s", why);
 }
 
 void

@@ -5,11 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/crc32c.h"
 #include "platform/platform.h"
 #include "s3/s3_text.h"
 
 #define CONFIG_NS     NSEC_PER_SEC
-#define IDLE_NS       (5 * NSEC_PER_SEC)
+#define IDLE_NS       (2 * NSEC_PER_SEC)
 #define CONFIG_MAX    (256u << 10)
 #define DS3_CONTAINER "_METADATA" /* of libds3: users, not files */
 
@@ -40,6 +41,8 @@ bucket_free(struct s3_bucket *b)
 		(void)dfs_disconnect(b->dfs);
 	json_decref(b->config);
 	pthread_rwlock_destroy(&b->dirs);
+	for (unsigned i = 0; i < S3_KEY_LOCK_NR; i++)
+		pthread_mutex_destroy(&b->key_locks[i]);
 	free(b);
 }
 
@@ -65,7 +68,7 @@ s3_pool_tidy(struct s3_pool *p)
 
 	pthread_mutex_lock(&p->lock);
 	d_list_for_each_safe(b, next, &p->buckets, link)
-		if (b->ref_nr == 0 && now_ns - b->used_ns > IDLE_NS) {
+		if (b->ref_nr == 0 && now_ns > b->used_ns + IDLE_NS) {
 			d_list_del(&b->link);
 			bucket_free(b);
 		}
@@ -143,6 +146,9 @@ bucket_open(struct s3_pool *p, const char *name, struct s3_bucket **ret_bucket)
 	if (b == NULL)
 		return ENOMEM;
 	pthread_rwlock_init(&b->dirs, NULL);
+	for (unsigned i = 0; i < S3_KEY_LOCK_NR; i++)
+		pthread_mutex_init(&b->key_locks[i], NULL);
+	b->config_ns = plat_now_ns();
 	snprintf(b->name, sizeof(b->name), "%s", name);
 	rc = dfs_connect(p->name, p->sys, name, O_RDWR, NULL, &b->dfs);
 	if (rc == 0)
@@ -151,37 +157,51 @@ bucket_open(struct s3_pool *p, const char *name, struct s3_bucket **ret_bucket)
 		bucket_free(b);
 		return rc;
 	}
-	b->config_ns = plat_now_ns();
 	*ret_bucket = b;
 	return 0;
 }
 
-/** It may have been destroyed meanwhile, and one of its name made. Called without the lock, by one user of @b. */
-static bool
-is_still_there(struct s3_pool *p, struct s3_bucket *b)
+bool
+s3_bucket_refresh(struct s3_pool *p, struct s3_bucket *b)
 {
-	json_t *config = NULL, *old = NULL;
-	int     rc = config_read(b->dfs, &config);
+	uint64_t begin_ns = plat_now_ns();
+	json_t  *config = NULL;
+	bool     fresh;
+	int      rc;
 
 	pthread_mutex_lock(&p->lock);
-	if (rc == 0) {
-		old = b->config;
-		b->config = config;
-	} else if (!b->gone) {
+	fresh = begin_ns <= b->config_ns + CONFIG_NS;
+	pthread_mutex_unlock(&p->lock);
+	if (fresh)
+		return true;
+	rc = config_read(b->dfs, &config);
+	pthread_mutex_lock(&p->lock);
+	if (rc == 0 && begin_ns > b->config_ns) { /* else a newer one has come meanwhile */
+		json_decref(b->config);
+		b->config = json_incref(config);
+		b->config_ns = begin_ns;
+	} else if (rc != 0 && !b->gone) { /* it may have been destroyed, and another of its name made */
 		b->gone = true;
 		d_list_del(&b->link);
 	}
 	pthread_mutex_unlock(&p->lock);
-	json_decref(old);
+	json_decref(config);
 	return rc == 0;
+}
+
+void
+s3_bucket_await_gateways(void)
+{
+	struct timespec left = {.tv_sec = CONFIG_NS / NSEC_PER_SEC, .tv_nsec = CONFIG_NS % NSEC_PER_SEC};
+
+	while (nanosleep(&left, &left) != 0 && errno == EINTR)
+		;
 }
 
 static enum s3_code
 get_once(struct s3_pool *p, const char *name, struct s3_bucket **ret_bucket)
 {
 	struct s3_bucket *b;
-	uint64_t          now_ns = plat_now_ns();
-	bool              check = false;
 	int               rc = 0;
 
 	pthread_mutex_lock(&p->lock);
@@ -190,18 +210,13 @@ get_once(struct s3_pool *p, const char *name, struct s3_bucket **ret_bucket)
 		rc = bucket_open(p, name, &b);
 		if (rc == 0)
 			d_list_add(&b->link, &p->buckets);
-	} else {
-		check = now_ns - b->config_ns > CONFIG_NS;
 	}
-	if (rc == 0) {
+	if (rc == 0)
 		b->ref_nr++;
-		b->used_ns = now_ns;
-		b->config_ns = check ? now_ns : b->config_ns;
-	}
 	pthread_mutex_unlock(&p->lock);
 	if (rc != 0)
 		return rc == ENOENT || rc == EINVAL ? S3_NO_SUCH_BUCKET : s3_error_of(rc);
-	if (check && !is_still_there(p, b)) {
+	if (!s3_bucket_refresh(p, b)) {
 		s3_bucket_put(p, b);
 		return S3_NO_SUCH_BUCKET;
 	}
@@ -231,18 +246,46 @@ s3_bucket_hold(struct s3_pool *p, struct s3_bucket *b)
 }
 
 void
-s3_bucket_put(struct s3_pool *p, struct s3_bucket *b)
+s3_bucket_put_idle(struct s3_pool *p, struct s3_bucket *b)
 {
 	bool last;
 
-	if (b == NULL)
-		return;
 	pthread_mutex_lock(&p->lock);
 	last = --b->ref_nr == 0 && b->gone;
-	b->used_ns = plat_now_ns();
 	pthread_mutex_unlock(&p->lock);
 	if (last)
 		bucket_free(b);
+}
+
+void
+s3_bucket_put(struct s3_pool *p, struct s3_bucket *b)
+{
+	if (b == NULL)
+		return;
+	pthread_mutex_lock(&p->lock);
+	b->used_ns = plat_now_ns();
+	pthread_mutex_unlock(&p->lock);
+	s3_bucket_put_idle(p, b);
+}
+
+void
+s3_bucket_close_unused(struct s3_pool *p, const char *name)
+{
+	struct s3_bucket *b = find(p, name);
+
+	if (b != NULL && b->ref_nr == 0) {
+		d_list_del(&b->link);
+		bucket_free(b);
+	}
+}
+
+pthread_mutex_t *
+s3_bucket_lock_key(struct s3_bucket *b, const char *key)
+{
+	pthread_mutex_t *lock = &b->key_locks[d_crc32c(0, key, strlen(key)) % S3_KEY_LOCK_NR];
+
+	pthread_mutex_lock(lock);
+	return lock;
 }
 
 json_t *
@@ -270,21 +313,22 @@ s3_bucket_configure(struct s3_pool *p, struct s3_bucket *b, const char *member, 
 		json_object_del(config, member);
 	if (rc == 0)
 		rc = config_write(b->dfs, config);
-	pthread_rwlock_unlock(&b->dirs);
 	json_decref(value);
 	pthread_mutex_lock(&p->lock);
 	if (rc == 0) {
 		json_t *old = b->config;
 
 		b->config = config;
+		b->config_ns = plat_now_ns();
 		config = old;
 	}
 	pthread_mutex_unlock(&p->lock);
+	pthread_rwlock_unlock(&b->dirs);
 	json_decref(config);
 	return rc == E2BIG ? S3_ENTITY_TOO_LARGE : s3_error_of(rc);
 }
 
-/* ---- creating, destroying, listing ---- */
+/* ---- creating and listing ---- */
 
 enum s3_code
 s3_bucket_create(struct s3_pool *p, const char *name, const char *owner)
@@ -309,29 +353,10 @@ s3_bucket_create(struct s3_pool *p, const char *name, const char *owner)
 		rc = config_write(dfs, config);
 		(void)dfs_disconnect(dfs);
 		if (rc != 0)
-			(void)daos_cont_destroy(p->poh, name, 1, NULL);
+			(void)daos_cont_destroy(p->poh, name, 0, NULL);
 	}
 	json_decref(config);
 	return s3_error_of(rc);
-}
-
-enum s3_code
-s3_bucket_destroy(struct s3_pool *p, const char *name)
-{
-	struct s3_bucket *b;
-	int               rc;
-
-	pthread_mutex_lock(&p->lock);
-	b = find(p, name);
-	if (b != NULL) {
-		d_list_del(&b->link);
-		b->gone = true;
-		if (b->ref_nr == 0)
-			bucket_free(b);
-	}
-	rc = daos_cont_destroy(p->poh, name, 1, NULL);
-	pthread_mutex_unlock(&p->lock);
-	return rc == -DER_NONEXIST ? S3_NO_SUCH_BUCKET : s3_error_of(daos_der2errno(rc));
 }
 
 /** What to list of a container; NULL: it is no bucket, or not for us. */
@@ -353,7 +378,7 @@ describe(struct s3_pool *p, const char *name)
 	found = json_pack("{s:s, s:s, s:O*}", "name", name, "created", created == NULL ? "" : created, "owner",
 			  json_object_get(config, "owner"));
 	json_decref(config);
-	s3_bucket_put(p, b);
+	s3_bucket_put_idle(p, b);
 	return found;
 }
 

@@ -20,11 +20,14 @@
 #define S3_HIDDEN "/.daos_s3"
 #define S3_ATTR   "s3"
 
+#define S3_KEY_LOCK_NR 64
+
 struct s3_bucket {
 	char             name[DAOS_PROP_MAX_LABEL_BUF_LEN];
 	dfs_t           *dfs;
 	pthread_rwlock_t dirs;       /**< held to write: directories are removed; to read: names are made in them */
 	dfs_obj_t       *hidden_new; /**< the directory of files that are being written */
+	pthread_mutex_t  key_locks[S3_KEY_LOCK_NR];
 	/* Under the lock of struct s3_pool: */
 	d_list_t link;
 	uint32_t ref_nr;
@@ -51,15 +54,23 @@ enum s3_code s3_bucket_get(struct s3_pool *p, const char *name, struct s3_bucket
 /** For one more user of it. */
 struct s3_bucket *s3_bucket_hold(struct s3_pool *p, struct s3_bucket *b);
 void         s3_bucket_put(struct s3_pool *p, struct s3_bucket *b);
-/** Its configuration as of at most a second ago; json_decref(). */
+/** The same after the gateway's own use, which must not keep a bucket open. */
+void s3_bucket_put_idle(struct s3_pool *p, struct s3_bucket *b);
+/** Close the bucket of that name now, unless a request uses it. With p->lock held. */
+void s3_bucket_close_unused(struct s3_pool *p, const char *name);
+/** Lock out this gateway's other changes of @key. Comes before b->dirs. Returns the mutex to unlock. */
+pthread_mutex_t *s3_bucket_lock_key(struct s3_bucket *b, const char *key);
+/** For a user that has held the bucket for long: read the configuration again if it is older than a second. false: that failed */
+bool s3_bucket_refresh(struct s3_pool *p, struct s3_bucket *b) MUST_CHECK;
+/** Wait until all gateways use the configuration that is stored now. */
+void s3_bucket_await_gateways(void);
+/** Its configuration, at most a second older than s3_bucket_get() or s3_bucket_refresh(); json_decref(). */
 json_t *s3_bucket_config(struct s3_pool *p, struct s3_bucket *b);
 /** Set a member of the configuration, or remove it: @value NULL. Takes @value. */
 enum s3_code s3_bucket_configure(struct s3_pool *p, struct s3_bucket *b, const char *member, json_t *value);
 
 /** A container of that name. @owner NULL: all users'. */
 enum s3_code s3_bucket_create(struct s3_pool *p, const char *name, const char *owner);
-/** With all in it. */
-enum s3_code s3_bucket_destroy(struct s3_pool *p, const char *name);
 /** [{"name", "created", "owner"}] by name; json_decref(). */
 enum s3_code s3_pool_list(struct s3_pool *p, json_t **ret_list);
 

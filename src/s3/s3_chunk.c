@@ -83,13 +83,14 @@ check_trailer(struct s3_chunks *c, const char *claimed)
 	return strcmp(signature, claimed) == 0 ? S3_OK : S3_SIGNATURE;
 }
 
-/** An empty line ends the body. */
+/** An empty line ends the body, unless the trailer's signature is still to come: minio-go sends an empty line before that. */
 static enum s3_code
 take_trailer(struct s3_chunks *c)
 {
 	if (c->line_len == 0) {
-		c->state = S3_CHUNK_END;
-		return c->auth != NULL && c->trailer_len > 0 && !c->trailer_signed ? S3_SIGNATURE : S3_OK;
+		if (c->auth == NULL || c->trailer_len == 0 || c->trailer_signed)
+			c->state = S3_CHUNK_END;
+		return S3_OK;
 	}
 	if (strncasecmp(c->line, TRAILER_SIGNATURE, strlen(TRAILER_SIGNATURE)) == 0)
 		return check_trailer(c, c->line + strlen(TRAILER_SIGNATURE));
@@ -98,6 +99,7 @@ take_trailer(struct s3_chunks *c)
 	memcpy(c->trailer + c->trailer_len, c->line, c->line_len);
 	c->trailer_len += c->line_len;
 	c->trailer[c->trailer_len++] = '\n';
+	c->trailer_nr++;
 	return S3_OK;
 }
 
@@ -148,9 +150,10 @@ s3_chunks_feed(struct s3_chunks *c, const char *data, size_t len, s3_sink_t sink
 	while (len > 0 && code == S3_OK) {
 		size_t used;
 
-		if (c->state == S3_CHUNK_END)
-			return S3_INVALID_REQUEST;
-		if (c->state != S3_CHUNK_DATA) {
+		if (c->state == S3_CHUNK_END) { /* some clients send more empty lines */
+			used = 1;
+			code = *data == '\r' || *data == '\n' ? S3_OK : S3_INVALID_REQUEST;
+		} else if (c->state != S3_CHUNK_DATA) {
 			bool whole;
 
 			used = take_line(c, data, len, &whole, &code);

@@ -26,6 +26,7 @@ struct s3_chunks {
 	size_t                line_len;
 	char                  trailer[S3_TRAILER_MAX]; /**< "name:value\n" each, but for the signature */
 	size_t                trailer_len;
+	uint32_t              trailer_nr; /**< lines in @trailer */
 	bool                  trailer_signed;
 };
 

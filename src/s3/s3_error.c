@@ -40,6 +40,9 @@ s3_error_of(int err)
 		return S3_NO_SPACE;
 	case EINVAL:
 		return S3_INVALID_ARGUMENT;
+	case EBUSY:
+	case ESTALE:
+		return S3_TOO_MANY;
 	default:
 		return S3_INTERNAL;
 	}

@@ -10,6 +10,7 @@
 	X(BUCKET_EXISTS, "BucketAlreadyExists", 409, "The name is taken: by a bucket of another user, or by a container that holds no files") \
 	X(BUCKET_OWNED, "BucketAlreadyOwnedByYou", 409, "You have this bucket already") \
 	X(BUCKET_NOT_EMPTY, "BucketNotEmpty", 409, "The bucket has objects, or versions of them: delete these first") \
+	X(CONFLICT, "ConditionalRequestConflict", 409, "Other requests kept changing the object: try again") \
 	X(CONTENT_SHA256, "XAmzContentSHA256Mismatch", 400, "The body is not what x-amz-content-sha256 says") \
 	X(ENTITY_TOO_LARGE, "EntityTooLarge", 400, "The object is larger than 5 TiB, or the body larger than this request can have") \
 	X(ENTITY_TOO_SMALL, "EntityTooSmall", 400, "All parts but the last need at least 5 MiB") \
@@ -22,6 +23,7 @@
 	X(INVALID_DIGEST, "InvalidDigest", 400, "The checksum is none") \
 	X(INVALID_KEY, "InvalidObjectName", 400, "A bucket is a file system, where no file can have this name") \
 	X(INVALID_PART, "InvalidPart", 400, "A part was not uploaded, or has another ETag") \
+	X(INVALID_PART_NUMBER, "InvalidPartNumber", 416, "The object has no part of this number") \
 	X(INVALID_PART_ORDER, "InvalidPartOrder", 400, "Parts are listed by ascending number") \
 	X(INVALID_RANGE, "InvalidRange", 416, "The object ends before the range begins") \
 	X(INVALID_REQUEST, "InvalidRequest", 400, "The request cannot be done") \

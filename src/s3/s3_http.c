@@ -85,6 +85,7 @@ on_end(void *cls, struct MHD_Connection *conn, void **con_cls, enum MHD_RequestT
 	s3_bucket_put(&r->gw->pool, r->b);
 	s3_text_fini(&r->headers);
 	s3_text_fini(&r->out);
+	s3_headers_fini(&r->sent);
 	s3_uri_fini(&r->uri);
 	free(r->bucket);
 	free(r->target);
@@ -139,7 +140,8 @@ resolve(const struct s3_listen *l, struct sockaddr_storage *ret_addr, char *why,
 bool
 s3_http_start(struct s3_gateway *gw, const struct s3_listen *l, char *why, size_t why_bytes)
 {
-	unsigned                flags = MHD_USE_THREAD_PER_CONNECTION | MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_ITC;
+	/* With select() instead of poll(), the library would refuse all sockets above 1023. */
+	unsigned                flags = MHD_USE_THREAD_PER_CONNECTION | MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC;
 	struct sockaddr_storage addr;
 	struct MHD_OptionItem   tls[] = {{MHD_OPTION_END, 0, NULL}, {MHD_OPTION_END, 0, NULL}, {MHD_OPTION_END, 0, NULL}, {MHD_OPTION_END, 0, NULL}};
 

@@ -6,86 +6,22 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dfs/dfs_names.h"
+#include "s3/s3_rule.h"
 #include "s3/s3_upload.h"
-#include "s3/s3_xml.h"
 
 #define DAY_S     86400
-#define TICK_S    2
+#define TICK_S    1
 #define LEFT_S    DAY_S /* what a request that broke off left behind is that old */
 #define REMOVE_AT 1000u /* objects between two looks at the bucket */
 
-/* ---- rules ---- */
+/* ---- which objects ---- */
 
 static bool
-is_days(const char *text)
+is_meant(const struct s3_rule *rule, const struct s3_object *obj)
 {
-	return text[0] != '\0' && strspn(text, "0123456789") == strlen(text) && strlen(text) < 7 && atoi(text) > 0;
-}
-
-static const char *
-check_rule(const struct s3_xml *rule)
-{
-	static const char *const actions[] = {"Expiration", "NoncurrentVersionExpiration", "AbortIncompleteMultipartUpload"};
-	const struct s3_xml     *expiration = s3_xml_child(rule, "Expiration");
-	const char              *status = s3_xml_text(rule, "Status");
-	time_t                   date;
-	bool                     any = false;
-
-	if (strcmp(status, "Enabled") != 0 && strcmp(status, "Disabled") != 0)
-		return "a rule's Status is Enabled or Disabled";
-	if (s3_xml_child(rule, "Transition") != NULL || s3_xml_child(rule, "NoncurrentVersionTransition") != NULL)
-		return "there are no other storage classes to move objects to";
-	for (size_t i = 0; i < ARRAY_NR(actions); i++)
-		any |= s3_xml_child(rule, actions[i]) != NULL;
-	if (!any)
-		return "a rule says nothing to do";
-	if (s3_xml_child(expiration, "Days") != NULL && !is_days(s3_xml_text(expiration, "Days")))
-		return "Days is a number above 0";
-	if (s3_xml_child(expiration, "Date") != NULL && !s3_time_parse(s3_xml_text(expiration, "Date"), &date))
-		return "Date is no date";
-	if (s3_xml_child(rule, actions[1]) != NULL && !is_days(s3_xml_text(s3_xml_child(rule, actions[1]), "NoncurrentDays")))
-		return "NoncurrentDays is a number above 0";
-	if (s3_xml_child(rule, actions[2]) != NULL && !is_days(s3_xml_text(s3_xml_child(rule, actions[2]), "DaysAfterInitiation")))
-		return "DaysAfterInitiation is a number above 0";
-	return NULL;
-}
-
-const char *
-s3_lifecycle_check(const char *data, size_t len)
-{
-	struct s3_xml       *doc = s3_xml_read(data, len, "LifecycleConfiguration");
-	const struct s3_xml *rule = s3_xml_child(doc, "Rule");
-	const char          *wrong = rule == NULL ? "it has no Rule" : NULL;
-
-	for (; wrong == NULL && rule != NULL; rule = s3_xml_next(rule))
-		wrong = check_rule(rule);
-	s3_xml_free(doc);
-	return wrong;
-}
-
-/** Filter has a prefix, a tag, sizes, or And with several of them; older documents have a Prefix beside it. */
-static const struct s3_xml *
-filter_of(const struct s3_xml *rule)
-{
-	const struct s3_xml *filter = s3_xml_child(rule, "Filter"), *all = s3_xml_child(filter, "And");
-
-	return all != NULL ? all : filter != NULL ? filter
-						  : rule;
-}
-
-static bool
-is_meant(const struct s3_xml *filter, const char *key, const struct s3_object *obj)
-{
-	const char *prefix = s3_xml_text(filter, "Prefix"), *above = s3_xml_text(filter, "ObjectSizeGreaterThan"),
-		   *below = s3_xml_text(filter, "ObjectSizeLessThan");
-
-	if (strncmp(key, prefix, strlen(prefix)) != 0)
+	if ((uint64_t)obj->st.st_size < rule->size_min || (uint64_t)obj->st.st_size >= rule->size_end)
 		return false;
-	if ((above[0] != '\0' && (uint64_t)obj->st.st_size <= strtoull(above, NULL, 10)) ||
-	    (below[0] != '\0' && (uint64_t)obj->st.st_size >= strtoull(below, NULL, 10)))
-		return false;
-	for (const struct s3_xml *tag = s3_xml_child(filter, "Tag"); tag != NULL; tag = s3_xml_next(tag)) {
+	for (const struct s3_xml *tag = rule->tags; tag != NULL; tag = s3_xml_next(tag)) {
 		const char *value = json_string_value(json_object_get(json_object_get(obj->meta, "tags"), s3_xml_text(tag, "Key")));
 
 		if (value == NULL || strcmp(value, s3_xml_text(tag, "Value")) != 0)
@@ -94,50 +30,62 @@ is_meant(const struct s3_xml *filter, const char *key, const struct s3_object *o
 	return true;
 }
 
+/** @days 0: never. */
 static bool
-is_due(const struct s3_xml *expiration, time_t stored, time_t now)
+have_passed(uint64_t days, time_t since, time_t now)
 {
-	const char *days = s3_xml_text(expiration, "Days"), *text = s3_xml_text(expiration, "Date");
-	time_t      date;
-
-	if (days[0] != '\0')
-		return now - stored >= (time_t)atoi(days) * DAY_S;
-	return text[0] != '\0' && s3_time_parse(text, &date) && now >= date;
+	return days > 0 && now - since >= (time_t)days * DAY_S;
 }
 
-/* ---- objects ---- */
+static bool
+is_expired(const struct s3_rule *rule, time_t stored, time_t now)
+{
+	return rule->expires_at_date ? now >= rule->expire_date : have_passed(rule->expire_days, stored, now);
+}
 
-/** Keys to remove, found by one look at the bucket and removed after it. */
+/** One rule's pass over a bucket. It lists a batch of what is due, and then removes it. */
 struct sweep {
-	struct s3_bucket    *b;
-	const struct s3_xml *rule;
-	time_t               now, newer; /**< when the version before was stored, which made the next one old */
-	const char          *key;
-	json_t              *due; /**< [[key, version or null]] */
+	struct s3_pool       *pool;
+	struct s3_bucket     *b;
+	const json_t         *lifecycle; /**< the document that has the rule */
+	const struct s3_rule *rule;
+	time_t                now;
+	json_t               *due; /**< [[key, version or null, inode number]] */
+	/* Of the key that is being listed. */
+	const char *key;
+	time_t      newer;         /**< when the version before was stored, which made the next one noncurrent */
+	uint64_t    noncurrent_nr; /**< so far */
+	uint64_t    content_nr;    /**< those of them that the filter selects and that are not delete markers */
+	json_t     *mark;          /**< as in @due, if the newest version is a delete marker */
 };
 
-static void
-add_due(struct sweep *s, const char *id)
+static json_t *
+due_entry(const struct sweep *s, const char *id, const struct s3_object *obj)
 {
-	json_array_append_new(s->due, json_pack("[s, s?]", s->key, id));
+	return json_pack("[s, s?, I]", s->key, id, (json_int_t)obj->st.st_ino);
 }
 
 static int
 look_at_version(void *arg, const struct s3_object *obj, bool newest)
 {
-	struct sweep        *s = arg;
-	const struct s3_xml *expiration = s3_xml_child(s->rule, "Expiration"),
-			    *old = s3_xml_child(s->rule, "NoncurrentVersionExpiration");
-	bool   meant = is_meant(filter_of(s->rule), s->key, obj);
-	time_t since = s->newer;
+	struct sweep *s = arg;
+	time_t        since = s->newer;
 
 	s->newer = obj->st.st_mtim.tv_sec;
-	if (!meant)
+	s->noncurrent_nr += !newest;
+	if (!is_meant(s->rule, obj))
 		return 0;
-	if (newest && !s3_version_is_mark(obj) && expiration != NULL && is_due(expiration, obj->st.st_mtim.tv_sec, s->now))
-		add_due(s, NULL);
-	if (!newest && old != NULL && s->now - since >= (time_t)atoi(s3_xml_text(old, "NoncurrentDays")) * DAY_S)
-		add_due(s, s3_version_of(obj));
+	if (newest && s3_version_is_mark(obj))
+		s->mark = due_entry(s, s3_version_of(obj), obj);
+	else if (newest && is_expired(s->rule, obj->st.st_mtim.tv_sec, s->now))
+		json_array_append_new(s->due, due_entry(s, NULL, obj));
+	if (newest)
+		return 0;
+	/* Delete markers do not count towards the versions to keep: the user wants that many contents. */
+	s->content_nr += !s3_version_is_mark(obj);
+	if (s->content_nr + s3_version_is_mark(obj) > s->rule->noncurrent_kept &&
+	    have_passed(s->rule->noncurrent_days, since, s->now))
+		json_array_append_new(s->due, due_entry(s, s3_version_of(obj), obj));
 	return 0;
 }
 
@@ -145,78 +93,125 @@ static int
 look_at(void *arg, const struct s3_list_item *item)
 {
 	struct sweep *s = arg;
+	int           rc;
 
 	if (item->folder)
 		return 0;
 	s->key = item->key;
 	s->newer = s->now;
-	(void)s3_version_each(s->b, item, look_at_version, s);
+	s->noncurrent_nr = s->content_nr = 0;
+	s->mark = NULL;
+	rc = s3_version_each(s->b, item, look_at_version, s);
+	if (rc == 0 && s->rule->expire_markers && s->mark != NULL && s->noncurrent_nr == 0)
+		json_array_append(s->due, s->mark);
+	json_decref(s->mark);
 	return json_array_size(s->due) >= REMOVE_AT ? S3_LIST_STOP : 0;
 }
 
+/* ---- removing ---- */
+
+/** Only the file that was listed: a client may have stored another one at its key since. */
 static void
-remove_due(struct sweep *s, const json_t *config)
+remove_entry(struct s3_bucket *b, const json_t *entry, enum s3_versioning how)
 {
-	enum s3_versioning how = s3_versioning_of(config);
-	json_t            *one;
-	size_t             i;
+	const char              *key = json_string_value(json_array_get(entry, 0));
+	struct s3_version_choice choice = {
+		.id = json_string_value(json_array_get(entry, 1)),
+		.expected = (ino_t)json_integer_value(json_array_get(entry, 2)),
+		.noncurrent_only = true,
+	};
+	char mark_id[S3_VERSION_BYTES];
+	bool mark;
 
-	json_array_foreach(s->due, i, one) {
-		const char *key = json_string_value(json_array_get(one, 0)), *id = json_string_value(json_array_get(one, 1));
-		char        mark_id[S3_VERSION_BYTES];
-		bool        mark;
+	if (choice.id != NULL)
+		(void)s3_version_remove(b, key, &choice, &mark);
+	else if (how == S3_VERSIONS_NONE)
+		(void)s3_object_remove(b, key, choice.expected);
+	else
+		(void)s3_version_delete(b, key, how, choice.expected, mark_id);
+}
 
-		if (id != NULL)
-			(void)s3_version_remove(s->b, key, id, &mark);
-		else if (how == S3_VERSIONS_NONE)
-			(void)s3_object_remove(s->b, key);
-		else
-			(void)s3_version_delete(s->b, key, how, mark_id);
+/** false: the owner has changed the rules meanwhile. */
+static bool
+remove_due(struct sweep *s)
+{
+	json_t *entry;
+	size_t  i;
+
+	json_array_foreach(s->due, i, entry) {
+		json_t *config = s3_bucket_refresh(s->pool, s->b) ? s3_bucket_config(s->pool, s->b) : NULL;
+		bool    same = json_equal(json_object_get(config, "lifecycle"), s->lifecycle);
+
+		if (same)
+			remove_entry(s->b, entry, s3_versioning_of(config));
+		json_decref(config);
+		if (!same)
+			return false;
 	}
+	return true;
 }
 
 static void
-abort_uploads(struct s3_bucket *b, const struct s3_xml *rule, time_t now)
+abort_uploads(const struct sweep *s)
 {
-	const struct s3_xml *abort = s3_xml_child(rule, "AbortIncompleteMultipartUpload");
-	const char          *prefix = s3_xml_text(filter_of(rule), "Prefix");
-	json_t              *list, *u;
-	size_t               i;
-	time_t               began;
+	json_t *list, *u;
+	size_t  i;
+	time_t  began;
 
-	if (abort == NULL || s3_upload_list(b, &list) != 0)
+	if (s->rule->abort_days == 0 || s3_upload_list(s->b, &list) != 0)
 		return;
 	json_array_foreach(list, i, u)
-		if (strncmp(json_string_value(json_object_get(u, "key")), prefix, strlen(prefix)) == 0 &&
+		if (strncmp(json_string_value(json_object_get(u, "key")), s->rule->prefix, strlen(s->rule->prefix)) == 0 &&
 		    s3_time_parse(json_string_value(json_object_get(u, "created")), &began) &&
-		    now - began >= (time_t)atoi(s3_xml_text(abort, "DaysAfterInitiation")) * DAY_S)
-			(void)s3_upload_remove(b, json_string_value(json_object_get(u, "id")));
+		    have_passed(s->rule->abort_days, began, s->now))
+			(void)s3_upload_remove(s->b, json_string_value(json_object_get(u, "id")));
 	json_decref(list);
 }
 
 static void
-apply_rule(struct s3_bucket *b, const json_t *config, const struct s3_xml *rule, time_t now)
+apply_rule(struct sweep *s)
 {
-	struct s3_list_args args = {.prefix = s3_xml_text(filter_of(rule), "Prefix"), .delimiter = "", .after = "", .max = UINT32_MAX, .versions = true};
-	struct sweep        s = {.b = b, .rule = rule, .now = now};
 	char                after[S3_KEY_MAX + 1] = "";
+	const char         *prefix = s->rule->prefix;
+	struct s3_list_args args = {.prefix = prefix, .delimiter = "", .after = after, .max = UINT32_MAX, .versions = true};
 	bool                more = true;
 
-	abort_uploads(b, rule, now);
+	abort_uploads(s);
 	while (more) {
 		const char *last;
 
-		s.due = json_array();
-		args.after = after;
-		if (s3_list(b, &args, look_at, &s, &more) != 0)
+		s->due = json_array();
+		if (s3_list(s->b, &args, look_at, s, &more) != 0)
 			more = false;
-		remove_due(&s, config);
-		last = json_string_value(json_array_get(json_array_get(s.due, json_array_size(s.due) - 1), 0));
-		more = more && last != NULL;
+		last = json_string_value(json_array_get(json_array_get(s->due, json_array_size(s->due) - 1), 0));
+		more = remove_due(s) && more && last != NULL;
 		if (more)
 			snprintf(after, sizeof(after), "%s", last);
-		json_decref(s.due);
+		json_decref(s->due);
 	}
+}
+
+/** Earlier releases stored rules that are refused today. These delete nothing. */
+static void
+apply_rules(struct s3_pool *pool, struct s3_bucket *b, time_t now)
+{
+	json_t        *config = s3_bucket_config(pool, b);
+	struct s3_rule rule;
+	struct sweep   s = {.pool = pool, .b = b, .lifecycle = json_object_get(config, "lifecycle"), .rule = &rule, .now = now};
+	struct s3_xml *doc = s3_xml_read(json_string_value(s.lifecycle), json_string_length(s.lifecycle), "LifecycleConfiguration");
+	char           why[256];
+	unsigned       nr = 0;
+
+	for (const struct s3_xml *x = s3_xml_child(doc, "Rule"); x != NULL; x = s3_xml_next(x)) {
+		nr++;
+		if (!s3_rule_read(x, &rule, why, sizeof(why)))
+			fprintf(stderr, "daos_s3: bucket %s: lifecycle rule %u is not applied: %s. Put the lifecycle again\n",
+				b->name, nr, why);
+		else if (rule.enabled)
+			apply_rule(&s);
+	}
+	s3_xml_free(doc);
+	json_decref(config);
 }
 
 static void
@@ -230,22 +225,12 @@ apply_all(struct s3_gateway *gw)
 		return;
 	json_array_foreach(list, i, one) {
 		struct s3_bucket *b;
-		struct s3_xml    *doc;
-		const char       *text;
-		json_t           *config;
 
 		if (s3_bucket_get(&gw->pool, json_string_value(json_object_get(one, "name")), &b) != S3_OK)
 			continue;
-		config = s3_bucket_config(&gw->pool, b);
-		text = json_string_value(json_object_get(config, "lifecycle"));
-		doc = text == NULL ? NULL : s3_xml_read(text, strlen(text), "LifecycleConfiguration");
-		for (const struct s3_xml *rule = s3_xml_child(doc, "Rule"); rule != NULL; rule = s3_xml_next(rule))
-			if (strcmp(s3_xml_text(rule, "Status"), "Enabled") == 0)
-				apply_rule(b, config, rule, now);
-		s3_xml_free(doc);
-		json_decref(config);
+		apply_rules(&gw->pool, b, now);
 		s3_new_tidy(b, now - LEFT_S);
-		s3_bucket_put(&gw->pool, b);
+		s3_bucket_put_idle(&gw->pool, b);
 	}
 	json_decref(list);
 }

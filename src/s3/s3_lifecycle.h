@@ -1,11 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** Rules by which objects, versions and uploads end, and the thread that ends them. */
+/** The thread that applies lifecycle rules (s3_rule.h) to objects, versions and uploads. */
 #pragma once
 
 #include "s3/s3_request.h"
-
-/** Check a document LifecycleConfiguration. NULL: it is good; else what is wrong. */
-const char *s3_lifecycle_check(const char *data, size_t len);
 
 struct s3_keeper {
 	struct s3_gateway *gw;

@@ -330,13 +330,3 @@ s3_list(struct s3_bucket *b, const struct s3_list_args *args, s3_list_cb_t cb, v
 	free(w);
 	return rc == S3_LIST_STOP || rc == ENOENT ? 0 : rc;
 }
-
-int
-s3_list_any(struct s3_bucket *b, bool versions, bool *ret_any)
-{
-	struct s3_list_args args = {.prefix = "", .delimiter = "", .after = "", .max = 1, .versions = versions};
-	bool                more;
-
-	*ret_any = false;
-	return s3_list(b, &args, found_one, ret_any, &more);
-}

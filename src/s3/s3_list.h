@@ -42,5 +42,3 @@ typedef int (*s3_list_cb_t)(void *arg, const struct s3_list_item *item);
 
 /** @param ret_more  there are others behind the last one */
 int s3_list(struct s3_bucket *b, const struct s3_list_args *args, s3_list_cb_t cb, void *arg, bool *ret_more);
-/** Whether there is any object, or version of one. */
-int s3_list_any(struct s3_bucket *b, bool versions, bool *ret_any);

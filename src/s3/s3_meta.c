@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "s3/s3_xml.h"
 
@@ -34,21 +33,17 @@ struct user_meta {
 	size_t  bytes;
 };
 
-static enum MHD_Result
-take_user(void *cls, enum MHD_ValueKind kind, const char *name, const char *value)
+static void
+take_user(struct user_meta *u, const char *name, const char *value)
 {
-	struct user_meta *u = cls;
-	char              key[256];
-	size_t            len = strlen(USER_PREFIX);
+	const char *key;
 
-	if (strncasecmp(name, USER_PREFIX, len) != 0)
-		return MHD_YES;
-	u->bytes += strlen(name) - len + (value == NULL ? 0 : strlen(value));
-	snprintf(key, sizeof(key), "%s", name + len);
-	for (char *c = key; *c != '\0'; c++)
-		*c = (char)(*c >= 'A' && *c <= 'Z' ? *c + 32 : *c);
+	if (strncmp(name, USER_PREFIX, strlen(USER_PREFIX)) != 0)
+		return;
+	key = name + strlen(USER_PREFIX);
+	u->bytes += strlen(key) + strlen(value);
 	/* Headers are bytes; what is no UTF-8 is kept as if it were Latin-1, which names every byte. */
-	if (json_object_set_new(u->all, key, json_string(value == NULL ? "" : value)) != 0) {
+	if (json_object_set_new(u->all, key, json_string(value)) != 0) {
 		struct s3_text t = {0};
 
 		for (const unsigned char *p = (const unsigned char *)value; *p != '\0'; p++)
@@ -59,7 +54,6 @@ take_user(void *cls, enum MHD_ValueKind kind, const char *name, const char *valu
 		json_object_set_new(u->all, key, json_string(t.data == NULL ? "" : t.data));
 		s3_text_fini(&t);
 	}
-	return MHD_YES;
 }
 
 /** Without "aws-chunked", which says how the body came. */
@@ -100,32 +94,17 @@ read_headers(const struct s3_req *r)
 }
 
 enum s3_code
-s3_meta_check(struct s3_req *r)
-{
-	static const char *const wishes[] = {"x-amz-server-side-encryption",
-					     "x-amz-server-side-encryption-customer-algorithm",
-					     "x-amz-object-lock-mode",
-					     "x-amz-object-lock-retain-until-date",
-					     "x-amz-object-lock-legal-hold"};
-	const char              *acl = s3_header(r, "x-amz-acl");
-
-	for (size_t i = 0; i < ARRAY_NR(wishes); i++)
-		if (s3_header(r, wishes[i]) != NULL)
-			return s3_fail(r, S3_NOT_IMPLEMENTED, "The gateway does not do what %s asks for", wishes[i]);
-	if (acl != NULL && strcmp(acl, "private") != 0 && strcmp(acl, "bucket-owner-full-control") != 0)
-		return s3_fail(r, S3_NOT_IMPLEMENTED, "Access lists are always private here: give rights with a bucket policy");
-	return S3_OK;
-}
-
-enum s3_code
 s3_meta_read(struct s3_req *r, json_t **ret_meta)
 {
 	struct user_meta user = {.all = json_object()};
 	const char      *tagging = s3_header(r, "x-amz-tagging");
 	json_t          *meta = json_object(), *tags = NULL;
-	enum s3_code     code = s3_meta_check(r);
+	enum s3_code     code = S3_OK;
 
-	MHD_get_connection_values(r->conn, MHD_HEADER_KIND, take_user, &user);
+	for (uint32_t i = 0; i < r->sent.nr; i++)
+		take_user(&user, r->sent.all[i].name, r->sent.all[i].value);
+	if (tagging != NULL && tagging[0] != '\0')
+		code = s3_permit_unless_denied(r, "s3:PutObjectTagging", &(struct s3_resource){r->bucket, r->config, r->key});
 	if (code == S3_OK && tagging != NULL)
 		code = s3_tags_from_header(r, tagging, &tags);
 	if (code == S3_OK && user.bytes > USER_MAX)
@@ -184,9 +163,8 @@ s3_meta_write(struct s3_req *r, const struct s3_object *obj)
 
 /* ---- conditions ---- */
 
-/** Is the ETag, or "*", in a list of them? */
-static bool
-has_etag(const char *list, const char *etag)
+bool
+s3_meta_has_etag(const char *list, const char *etag)
 {
 	for (const char *p = list; *p != '\0';) {
 		size_t len;
@@ -220,11 +198,14 @@ s3_meta_conditions(struct s3_req *r, const char *prefix, const struct s3_object 
 	bool   reads = prefix[0] == '\0' && (strcmp(r->method, "GET") == 0 || strcmp(r->method, "HEAD") == 0);
 	time_t t;
 
-	if (match != NULL && !has_etag(match, obj->etag))
+	/* HTTP has readers ignore a date that is not valid. A copy would overwrite its destination against the client's wish. */
+	if (!reads && ((since != NULL && !s3_time_parse(since, &t)) || (unmodified != NULL && !s3_time_parse(unmodified, &t))))
+		return s3_fail(r, S3_INVALID_ARGUMENT, "The date of a condition must look like Sat, 31 Jan 2026 12:00:00 GMT");
+	if (match != NULL && !s3_meta_has_etag(match, obj->etag))
 		return S3_PRECONDITION_FAILED;
 	if (match == NULL && unmodified != NULL && s3_time_parse(unmodified, &t) && obj->st.st_mtim.tv_sec > t)
 		return S3_PRECONDITION_FAILED;
-	if (none != NULL && has_etag(none, obj->etag))
+	if (none != NULL && s3_meta_has_etag(none, obj->etag))
 		return reads ? S3_NOT_MODIFIED : S3_PRECONDITION_FAILED;
 	if (none == NULL && since != NULL && s3_time_parse(since, &t) && obj->st.st_mtim.tv_sec <= t)
 		return reads ? S3_NOT_MODIFIED : S3_PRECONDITION_FAILED;
@@ -271,9 +252,15 @@ s3_tags_from_header(struct s3_req *r, const char *text, json_t **ret_tags)
 enum s3_code
 s3_tags_from_xml(struct s3_req *r, uint32_t max, json_t **ret_tags)
 {
-	struct s3_xml *doc = s3_xml_read(r->body.data, r->body.len, "Tagging");
+	static const struct s3_xml_shape shapes[] = {
+		{"Tagging", "TagSet"},
+		{"TagSet", NULL, "Tag"},
+		{"Tag", "Key Value"},
+		{0},
+	};
+	struct s3_xml *doc;
 	json_t        *tags = json_object();
-	enum s3_code   code = doc == NULL ? S3_MALFORMED_XML : S3_OK;
+	enum s3_code   code = s3_body_document(r, shapes, &doc);
 
 	for (const struct s3_xml *x = s3_xml_child(s3_xml_child(doc, "TagSet"), "Tag"); code == S3_OK && x != NULL;
 	     x = s3_xml_next(x))

@@ -4,12 +4,12 @@
 
 #include "s3/s3_request.h"
 
-/** Refuse what a request wants beside storing and is not done here: to be encrypted, locked, or open to others. */
-enum s3_code s3_meta_check(struct s3_req *r);
 /** Headers, user metadata and tags of a request that stores an object; json_decref(). */
 enum s3_code s3_meta_read(struct s3_req *r, json_t **ret_meta);
 /** The same as headers of the answer, with ETag, size's kin and times. */
 void s3_meta_write(struct s3_req *r, const struct s3_object *obj);
+/** Is @etag, or "*", in a list of them? */
+bool s3_meta_has_etag(const char *list, const char *etag);
 /** If-Match and its like. NOT_MODIFIED | PRECONDITION_FAILED. @prefix "" or "x-amz-copy-source-" */
 enum s3_code s3_meta_conditions(struct s3_req *r, const char *prefix, const struct s3_object *obj);
 

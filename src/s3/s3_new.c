@@ -35,6 +35,7 @@ s3_new_open(struct s3_bucket *b, struct s3_new **ret_new)
 {
 	struct s3_new *n = calloc(1, sizeof(*n));
 	dfs_obj_t     *dir = NULL;
+	daos_obj_id_t  oid;
 	uuid_t         uuid;
 	int            rc = n == NULL ? ENOMEM : dir_of(b, &dir);
 
@@ -50,11 +51,13 @@ s3_new_open(struct s3_bucket *b, struct s3_new **ret_new)
 		rc = ENOMEM;
 	if (rc == 0)
 		rc = dfs_open(b->dfs, dir, n->name, S_IFREG | 0644, O_RDWR | O_CREAT | O_EXCL, 0, 0, NULL, &n->file);
+	if (rc == 0)
+		rc = dfs_obj2id(n->file, &oid);
 	if (rc != 0) {
-		n->name[0] = '\0';
 		s3_new_close(n);
 		return rc;
 	}
+	n->ino = dfs_oid2ino(oid);
 	*ret_new = n;
 	return 0;
 }
@@ -175,13 +178,12 @@ s3_new_describe(struct s3_new *n, json_t *meta)
 }
 
 int
-s3_new_move(struct s3_new *n, dfs_obj_t *dir, const char *name)
+s3_new_move(struct s3_new *n, dfs_obj_t *dir, const char *name, ino_t expected)
 {
 	struct stat st;
-	int         rc = dfs_move(n->b->dfs, n->b->hidden_new, n->name, dir, name, NULL);
+	int         rc = dfs_move_if(n->b->dfs, n->b->hidden_new, n->name, DFS_EXPECT_ANY, dir, name, expected);
 
-	if (rc == 0)
-		n->name[0] = '\0';
+	n->moved = rc == 0;
 	/* A name that is a directory's is refused by different errors. */
 	if (rc != 0 && dfs_stat(n->b->dfs, dir, name, &st) == 0 && S_ISDIR(st.st_mode))
 		rc = EISDIR;
@@ -189,19 +191,19 @@ s3_new_move(struct s3_new *n, dfs_obj_t *dir, const char *name)
 }
 
 int
-s3_new_commit(struct s3_new *n, const char *key)
+s3_new_commit(struct s3_new *n, const char *key, const struct s3_place *place, ino_t expected)
 {
-	struct s3_place place;
-	int             rc;
+	int rc = s3_new_move(n, place->dir, place->name, expected);
 
-	pthread_rwlock_rdlock(&n->b->dirs);
-	rc = s3_place_find(n->b, key, true, &place);
-	if (rc == 0) {
-		rc = s3_new_move(n, place.dir, place.name);
-		s3_place_end(&place);
-	}
-	pthread_rwlock_unlock(&n->b->dirs);
-	return rc;
+	/* Another gateway or a mount may have removed the folder while it was still empty. Nobody would find the file there. */
+	if (rc == 0)
+		rc = s3_place_check(n->b, key, place);
+	if (rc != ENOENT || !n->moved)
+		return rc;
+	if (dfs_move_if(n->b->dfs, place->dir, place->name, n->ino, n->b->hidden_new, n->name, DFS_EXPECT_NONE) != 0)
+		return EBUSY;
+	n->moved = false;
+	return ENOENT;
 }
 
 void
@@ -213,10 +215,13 @@ s3_new_close(struct s3_new *n)
 		wait_for(n, &n->bufs[i]);
 		free(n->bufs[i].data);
 	}
-	if (n->file != NULL)
+	if (n->file != NULL) {
 		(void)dfs_release(n->file);
-	if (n->name[0] != '\0')
-		(void)dfs_remove(n->b->dfs, n->b->hidden_new, n->name, false, NULL);
+		/* After an exchange whose answer was lost, the name can have an older version of the object. That one must stay. */
+		if (!n->moved && dfs_remove_if(n->b->dfs, n->b->hidden_new, n->name, n->ino) == ESTALE)
+			fprintf(stderr, "daos_s3: bucket %s: for a day, an older version is the file " S3_HIDDEN "/new/%s\n",
+				n->b->name, n->name);
+	}
 	EVP_MD_CTX_free(n->md5);
 	free(n);
 }

@@ -16,6 +16,8 @@ struct s3_new {
 	struct s3_bucket *b;
 	dfs_obj_t        *file;
 	char              name[40];
+	ino_t             ino;
+	bool              moved; /**< @name is not its name any more */
 	uint64_t          size;
 	EVP_MD_CTX       *md5; /**< of all bytes; NULL: none is wanted */
 	uint32_t          buf; /**< the one that is being filled */
@@ -40,9 +42,9 @@ void s3_new_md5(struct s3_new *n, char ret_hex[33]);
 /** After s3_new_flush(): keep @meta with it, with its "etag", and size and time, which are added. */
 int s3_new_describe(struct s3_new *n, json_t *meta);
 /** Make it the file @name in @dir. */
-int s3_new_move(struct s3_new *n, dfs_obj_t *dir, const char *name);
-/** Make it the object @key. */
-int s3_new_commit(struct s3_new *n, const char *key);
+int s3_new_move(struct s3_new *n, dfs_obj_t *dir, const char *name, ino_t expected);
+/** Make it the object @key, whose place is @place. ENOENT: its folder was removed meanwhile; find the place again */
+int s3_new_commit(struct s3_new *n, const char *key, const struct s3_place *place, ino_t expected);
 /** In any case at the end; removes it unless it was moved. NULL is allowed. */
 void s3_new_close(struct s3_new *n);
 /** Remove files that were begun before @before, and that nobody will finish. */

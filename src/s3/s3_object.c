@@ -8,6 +8,8 @@
 
 #include "platform/platform.h"
 
+#define OPEN_TRY_NR 32
+
 enum s3_code
 s3_key_check(const char *key)
 {
@@ -102,6 +104,30 @@ s3_place_end(struct s3_place *place)
 	place->dir = NULL;
 }
 
+static bool
+is_same_file(dfs_obj_t *a, dfs_obj_t *b)
+{
+	daos_obj_id_t x, y;
+
+	return dfs_obj2id(a, &x) == 0 && dfs_obj2id(b, &y) == 0 && x.lo == y.lo && x.hi == y.hi;
+}
+
+int
+s3_place_check(struct s3_bucket *b, const char *key, const struct s3_place *place)
+{
+	struct s3_place now;
+	int             rc;
+
+	if (place->dir == NULL)
+		return 0;
+	rc = s3_place_find(b, key, false, &now);
+	if (rc != 0)
+		return rc == ENOTDIR ? ENOENT : rc;
+	rc = is_same_file(now.dir, place->dir) ? 0 : ENOENT;
+	s3_place_end(&now);
+	return rc;
+}
+
 /* ---- opening ---- */
 
 static int
@@ -167,8 +193,22 @@ set_etag(struct s3_object *obj)
 			 (uint32_t)obj->st.st_ino, (uint32_t)obj->st.st_size);
 }
 
-int
-s3_object_open_at(struct s3_bucket *b, dfs_obj_t *dir, const char *name, bool folder, struct s3_object *ret_obj)
+/** ESTALE: the name has another file now. */
+static int
+check_name(struct s3_bucket *b, dfs_obj_t *dir, const char *name, dfs_obj_t *file)
+{
+	dfs_obj_t *now;
+	int        rc = dfs_lookup_rel(b->dfs, dir, name, O_RDONLY | O_NOFOLLOW, &now, NULL, NULL);
+
+	if (rc != 0)
+		return rc;
+	rc = is_same_file(now, file) ? 0 : ESTALE;
+	(void)dfs_release(now);
+	return rc;
+}
+
+static int
+open_once(struct s3_bucket *b, dfs_obj_t *dir, const char *name, bool folder, struct s3_object *ret_obj)
 {
 	bool   implied = false;
 	mode_t mode;
@@ -184,6 +224,9 @@ s3_object_open_at(struct s3_bucket *b, dfs_obj_t *dir, const char *name, bool fo
 		rc = is_implied(b, ret_obj->file, &implied);
 	if (rc == 0)
 		rc = implied ? ENOENT : read_meta(b, ret_obj->file, &ret_obj->meta);
+	/* Entry, size and metadata are three reads. If they disagree, a mount changed the file, or it was replaced in between. */
+	if (rc == 0 && !folder && !s3_object_is_as_stored(ret_obj))
+		rc = check_name(b, dir, name, ret_obj->file);
 	if (rc != 0) {
 		s3_object_close(ret_obj);
 		return rc;
@@ -192,6 +235,16 @@ s3_object_open_at(struct s3_bucket *b, dfs_obj_t *dir, const char *name, bool fo
 		ret_obj->st.st_size = 0;
 	set_etag(ret_obj);
 	return 0;
+}
+
+int
+s3_object_open_at(struct s3_bucket *b, dfs_obj_t *dir, const char *name, bool folder, struct s3_object *ret_obj)
+{
+	int rc = ESTALE;
+
+	for (unsigned tries = 0; rc == ESTALE && tries < OPEN_TRY_NR; tries++)
+		rc = open_once(b, dir, name, folder, ret_obj);
+	return rc == ESTALE ? EBUSY : rc;
 }
 
 int
@@ -239,11 +292,19 @@ s3_object_read(struct s3_bucket *b, struct s3_object *obj, uint64_t off, void *b
 
 	d_iov_set(&iov, buf, len);
 	rc = dfs_read(b->dfs, obj->file, &sgl, off, &got, NULL);
-	return rc != 0 ? rc : got == len ? 0
-					 : EIO;
+	return rc == 0 && got != len ? ESTALE : rc;
 }
 
 /* ---- removing ---- */
+
+int
+s3_dir_remove(struct s3_bucket *b, dfs_obj_t *parent, const char *name)
+{
+	struct dfs_gone gone;
+	int             rc = dfs_unlink(b->dfs, parent, name, S_IFDIR, &gone);
+
+	return rc != 0 ? rc : dfs_gone_destroy(b->dfs, &gone);
+}
 
 /** Remove folders above @key that are empty and no objects, from the last one up. */
 static void
@@ -274,7 +335,7 @@ prune(struct s3_bucket *b, const char *key)
 			(void)dfs_release(dir);
 		}
 		if (rc == 0 && implied)
-			rc = dfs_remove(b->dfs, place.dir, place.name, false, NULL);
+			rc = s3_dir_remove(b, place.dir, place.name);
 		s3_place_end(&place);
 		if (rc != 0 || !implied)
 			return;
@@ -300,7 +361,7 @@ remove_folder(struct s3_bucket *b, struct s3_place *place)
 
 	if (rc != 0)
 		return rc;
-	rc = dfs_remove(b->dfs, place->dir, place->name, false, NULL);
+	rc = s3_dir_remove(b, place->dir, place->name);
 	if (rc == ENOTEMPTY)
 		rc = dfs_setxattr(b->dfs, obj.file, S3_XATTR_IMPLIED, "1", 1, 0);
 	s3_object_close(&obj);
@@ -308,7 +369,7 @@ remove_folder(struct s3_bucket *b, struct s3_place *place)
 }
 
 int
-s3_object_remove(struct s3_bucket *b, const char *key)
+s3_object_remove(struct s3_bucket *b, const char *key, ino_t expected)
 {
 	bool            folder = key[0] != '\0' && key[strlen(key) - 1] == '/';
 	struct s3_place place;
@@ -324,7 +385,7 @@ s3_object_remove(struct s3_bucket *b, const char *key)
 	} else {
 		rc = dfs_stat(b->dfs, place.dir, place.name, &st);
 		if (rc == 0)
-			rc = S_ISREG(st.st_mode) ? dfs_remove(b->dfs, place.dir, place.name, false, NULL) : ENOENT;
+			rc = S_ISREG(st.st_mode) ? dfs_remove_if(b->dfs, place.dir, place.name, expected) : ENOENT;
 	}
 	s3_place_end(&place);
 	if (rc == 0)

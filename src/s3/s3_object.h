@@ -11,9 +11,14 @@
  *     user                {"name": "value"}: x-amz-meta-name
  *     tags                {"key": "value"}
  *     version             of a bucket with versions; "null" is a name, too
+ *     parts               [[size, count], ...]: the parts that it was uploaded in (s3_parts.h)
+ *
+ * Functions that change a key take @expected: the inode number of the file that must be at the key, DFS_EXPECT_NONE or
+ * DFS_EXPECT_ANY. They return ESTALE, and change nothing, if the key has something else.
  */
 #pragma once
 
+#include "dfs/dfs_expect.h"
 #include "s3/s3_bucket.h"
 
 #define S3_XATTR         "user.s3"
@@ -39,6 +44,8 @@ struct s3_place {
 /** @param create  with what is missing of the way. Returns 0 or an errno */
 int  s3_place_find(struct s3_bucket *b, const char *key, bool create, struct s3_place *ret_place);
 void s3_place_end(struct s3_place *place);
+/** ENOENT: the directory of @place is not the directory of @key any more. */
+int s3_place_check(struct s3_bucket *b, const char *key, const struct s3_place *place);
 
 /** Open what @name is in @dir: a file, or with @folder a directory that is an object. Errors: ENOENT | others of libdfs */
 int  s3_object_open_at(struct s3_bucket *b, dfs_obj_t *dir, const char *name, bool folder, struct s3_object *ret_obj);
@@ -48,11 +55,13 @@ bool s3_object_is_as_stored(const struct s3_object *obj);
 void s3_object_close(struct s3_object *obj);
 /** Store its changed @meta. */
 int s3_object_keep_meta(struct s3_bucket *b, struct s3_object *obj);
-/** Read all @len bytes, or EIO: it became shorter meanwhile. */
+/** Read all @len bytes, or ESTALE: it was replaced or became shorter meanwhile. */
 int s3_object_read(struct s3_bucket *b, struct s3_object *obj, uint64_t off, void *buf, size_t len);
 
+/** Remove an empty directory, and never a file of that name. ENOTEMPTY | ENOTDIR */
+int s3_dir_remove(struct s3_bucket *b, dfs_obj_t *parent, const char *name);
 /** Remove an object, and folders above that only it needed. ENOENT */
-int s3_object_remove(struct s3_bucket *b, const char *key);
+int s3_object_remove(struct s3_bucket *b, const char *key, ino_t expected);
 /** The same after somebody else took the last name out of the folder of @key. */
 void s3_object_prune(struct s3_bucket *b, const char *key);
 /** Make a folder an object. */

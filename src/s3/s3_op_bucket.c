@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** Operations on buckets and what is in them: create, delete, list, delete many objects. */
+/** Operations on buckets and what is in them: create, delete, list. */
 #include <errno.h>
 #include <inttypes.h>
 #include <openssl/evp.h>
@@ -7,23 +7,46 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "s3/s3_destroy.h"
 #include "s3/s3_store.h"
-#include "s3/s3_xml.h"
 
-#define KEYS_MAX   1000u
-#define DELETE_MAX 1000u
-#define XML_HEAD   "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
-#define XMLNS      " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">"
+#define KEYS_MAX 1000u
+#define XML_HEAD "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
+#define XMLNS    " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">"
+
+static const char *
+arg_or(const struct s3_req *r, const char *name)
+{
+	const char *value = s3_arg(r, name);
+
+	return value == NULL ? "" : value;
+}
 
 /* ---- buckets ---- */
 
+static bool
+is_listed(const struct s3_req *r, const json_t *bucket)
+{
+	const char *name = json_string_value(json_object_get(bucket, "name")), *prefix = arg_or(r, "prefix");
+	const char *owner = json_string_value(json_object_get(bucket, "owner"));
+
+	if (owner != NULL && strcmp(owner, r->user.name) != 0 && !r->user.admin)
+		return false;
+	return strncmp(name, prefix, strlen(prefix)) == 0 && strcmp(name, arg_or(r, "continuation-token")) > 0;
+}
+
+/** The continuation token is the last name of the page. */
 static enum s3_code
 list_buckets(struct s3_req *r)
 {
-	json_t      *list, *one;
+	const char  *last = "";
+	json_t      *list = NULL, *one;
 	size_t       i;
-	enum s3_code code = s3_pool_list(&r->gw->pool, &list);
+	uint32_t     max, nr = 0;
+	enum s3_code code = s3_arg_number(r, "max-buckets", INT32_MAX, INT32_MAX, &max);
 
+	if (code == S3_OK)
+		code = s3_pool_list(&r->gw->pool, &list);
 	if (code != S3_OK)
 		return code;
 	s3_text_str(&r->out, XML_HEAD "<ListAllMyBucketsResult" XMLNS "<Owner>");
@@ -31,16 +54,20 @@ list_buckets(struct s3_req *r)
 	s3_text_tag(&r->out, "DisplayName", r->user.name);
 	s3_text_str(&r->out, "</Owner><Buckets>");
 	json_array_foreach(list, i, one) {
-		const char *owner = json_string_value(json_object_get(one, "owner"));
-
-		if (owner != NULL && strcmp(owner, r->user.name) != 0 && !r->user.admin)
+		if (!is_listed(r, one) || ++nr > max)
 			continue;
+		last = json_string_value(json_object_get(one, "name"));
 		s3_text_str(&r->out, "<Bucket>");
-		s3_text_tag(&r->out, "Name", json_string_value(json_object_get(one, "name")));
+		s3_text_tag(&r->out, "Name", last);
 		s3_text_tag(&r->out, "CreationDate", json_string_value(json_object_get(one, "created")));
 		s3_text_str(&r->out, "</Bucket>");
 	}
-	s3_text_str(&r->out, "</Buckets></ListAllMyBucketsResult>\n");
+	s3_text_str(&r->out, "</Buckets>");
+	if (nr > max)
+		s3_text_tag(&r->out, "ContinuationToken", last);
+	if (s3_arg(r, "prefix") != NULL)
+		s3_text_tag(&r->out, "Prefix", s3_arg(r, "prefix"));
+	s3_text_str(&r->out, "</ListAllMyBucketsResult>\n");
 	json_decref(list);
 	return S3_OK;
 }
@@ -58,6 +85,10 @@ is_bucket_name(const char *name)
 static enum s3_code
 create_bucket(struct s3_req *r)
 {
+	static const struct s3_xml_shape shapes[] = {
+		{"CreateBucketConfiguration", "LocationConstraint"},
+		{0},
+	};
 	struct s3_xml    *doc = NULL;
 	struct s3_bucket *b;
 	char              location[80];
@@ -65,15 +96,10 @@ create_bucket(struct s3_req *r)
 
 	if (!is_bucket_name(r->bucket))
 		return S3_INVALID_BUCKET_NAME;
-	code = s3_meta_check(r);
+	code = r->body.len > 0 ? s3_body_document(r, shapes, &doc) : S3_OK; /* any region will do */
+	s3_xml_free(doc);
 	if (code != S3_OK)
 		return code;
-	if (r->body.len > 0) {
-		doc = s3_xml_read(r->body.data, r->body.len, "CreateBucketConfiguration");
-		if (doc == NULL)
-			return S3_MALFORMED_XML;
-		s3_xml_free(doc);
-	}
 	code = s3_bucket_create(&r->gw->pool, r->bucket, r->user.name);
 	if (code == S3_BUCKET_EXISTS && s3_bucket_get(&r->gw->pool, r->bucket, &b) == S3_OK) {
 		json_t     *config = s3_bucket_config(&r->gw->pool, b);
@@ -92,15 +118,16 @@ create_bucket(struct s3_req *r)
 static enum s3_code
 delete_bucket(struct s3_req *r)
 {
-	bool any;
-	int  rc = s3_list_any(r->b, true, &any);
+	struct s3_bucket *b = r->b;
 
-	if (rc != 0)
-		return s3_fail_errno(r, rc);
-	if (any)
-		return S3_BUCKET_NOT_EMPTY;
+	if (json_object_get(r->config, "owner") == NULL && !r->user.admin)
+		return s3_fail(
+			r, S3_ACCESS_DENIED,
+			"Access denied: this container was not made through S3. An administrator can delete it, or its owner with "
+			"`daos container destroy`");
+	r->b = NULL;
 	r->status = MHD_HTTP_NO_CONTENT;
-	return s3_bucket_destroy(&r->gw->pool, r->bucket);
+	return s3_bucket_destroy(&r->gw->pool, b, r->detail, sizeof(r->detail));
 }
 
 static enum s3_code
@@ -120,6 +147,7 @@ struct listing {
 	bool                url, owner;
 	struct s3_text      rows, prefixes, last;
 	const char         *version_after; /**< of the key @args.after */
+	bool                after_is_gone; /**< that version was deleted since the last page */
 	char                last_version[S3_VERSION_BYTES];
 	const char         *key; /**< that s3_version_each() is at */
 };
@@ -192,14 +220,6 @@ list_one(void *arg, const struct s3_list_item *item)
 	s3_object_close(&obj);
 	keep_last(l, item->key);
 	return 0;
-}
-
-static const char *
-arg_or(const struct s3_req *r, const char *name)
-{
-	const char *value = s3_arg(r, name);
-
-	return value == NULL ? "" : value;
 }
 
 static enum s3_code
@@ -296,6 +316,8 @@ list_v2(struct s3_req *r)
 	enum s3_code   code = listing_start(r, "max-keys", &l);
 	int            rc;
 
+	if (code == S3_OK && strcmp(arg_or(r, "list-type"), "2") != 0)
+		code = s3_fail(r, S3_NOT_IMPLEMENTED, "list-type can only be 2");
 	if (code == S3_OK && token != NULL)
 		code = read_token(r, token, after);
 	if (code != S3_OK)
@@ -316,12 +338,6 @@ list_v2(struct s3_req *r)
 	return listing_end(&l, "ListBucketResult", rc);
 }
 
-static enum s3_code
-list_objects(struct s3_req *r)
-{
-	return strcmp(arg_or(r, "list-type"), "2") == 0 ? list_v2(r) : list_v1(r);
-}
-
 /* ---- versions ---- */
 
 static int
@@ -330,6 +346,8 @@ list_version(void *arg, const struct s3_object *obj, bool newest)
 	struct listing *l = arg;
 	const char     *tag = s3_version_is_mark(obj) ? "DeleteMarker" : "Version";
 
+	if (l->version_after != NULL && l->after_is_gone && !s3_version_is_newer(obj, l->version_after))
+		l->version_after = NULL;
 	if (l->version_after != NULL) { /* those up to this one were listed before */
 		if (strcmp(s3_version_of(obj), l->version_after) == 0)
 			l->version_after = NULL;
@@ -371,10 +389,19 @@ list_rest(struct listing *l, const char *key, const char *id, bool *ret_more)
 	char                dir[S3_KEY_MAX + 16];
 	struct s3_place     place = {0};
 	struct s3_list_item item = {.key = key, .name = place.name};
+	struct s3_object    last;
 	int                 rc;
 
-	if (id[0] == '\0' || s3_key_check(key) != S3_OK)
+	if (id[0] == '\0' || s3_key_check(key) != S3_OK || key[strlen(key) - 1] == '/')
 		return 0;
+	if (strncmp(key, l->args.prefix, strlen(l->args.prefix)) != 0)
+		return 0; /* a policy may allow only this prefix */
+	rc = s3_version_open(l->r->b, key, id, &last);
+	if (rc == 0)
+		s3_object_close(&last);
+	else if (rc != ENOENT)
+		return rc;
+	l->after_is_gone = rc == ENOENT;
 	snprintf(dir, sizeof(dir), "versions/%s", key);
 	item.now = s3_place_find(l->r->b, key, false, &place) == 0;
 	item.dir = place.dir;
@@ -416,80 +443,22 @@ list_versions(struct s3_req *r)
 	return listing_end(&l, "ListVersionsResult", rc == S3_LIST_STOP ? 0 : rc);
 }
 
-/* ---- deleting many ---- */
+/* "metadata" is MinIO's and "allow-unordered" Ceph's. Their clients take an ordinary list, too. */
+#define LIST_ARGS    "prefix delimiter encoding-type max-keys metadata allow-unordered "
+#define LIST_HEADERS "x-amz-optional-object-attributes"
 
-static void
-delete_answer(struct s3_req *r, const char *key, const char *id, enum s3_code code, const char *mark_id, bool quiet)
-{
-	if (code == S3_OK && quiet)
-		return;
-	s3_text_str(&r->out, code == S3_OK ? "<Deleted>" : "<Error>");
-	s3_text_tag(&r->out, "Key", key);
-	if (id[0] != '\0')
-		s3_text_tag(&r->out, "VersionId", id);
-	if (code != S3_OK) {
-		s3_text_tag(&r->out, "Code", s3_error(code)->name);
-		s3_text_tag(&r->out, "Message", s3_error(code)->text);
-	} else if (mark_id[0] != '\0') {
-		s3_text_str(&r->out, "<DeleteMarker>true</DeleteMarker>");
-		s3_text_tag(&r->out, "DeleteMarkerVersionId", mark_id);
-	}
-	s3_text_str(&r->out, code == S3_OK ? "</Deleted>" : "</Error>");
-}
-
-static void
-delete_one(struct s3_req *r, const char *key, const char *id, bool quiet)
-{
-	enum s3_versioning how = s3_versioning_of(r->config);
-	char               mark_id[S3_VERSION_BYTES] = "";
-	bool               mark = false;
-	int                rc = 0;
-
-	if (!s3_may(r, id[0] == '\0' ? "s3:DeleteObject" : "s3:DeleteObjectVersion", r->b, r->config, key)) {
-		delete_answer(r, key, id, S3_ACCESS_DENIED, "", quiet);
-		return;
-	}
-	if (s3_key_check(key) != S3_OK)
-		rc = ENOENT;
-	else if (id[0] != '\0' && !(strcmp(id, "null") == 0 && how == S3_VERSIONS_NONE))
-		rc = s3_version_remove(r->b, key, id, &mark);
-	else if (how == S3_VERSIONS_NONE || key[strlen(key) - 1] == '/')
-		rc = s3_object_remove(r->b, key);
-	else
-		rc = s3_version_delete(r->b, key, how, mark_id);
-	if (mark)
-		snprintf(mark_id, sizeof(mark_id), "%s", id);
-	delete_answer(r, key, id, rc == 0 || rc == ENOENT ? S3_OK : s3_fail_errno(r, rc), mark_id, quiet);
-}
-
-static enum s3_code
-delete_many(struct s3_req *r)
-{
-	struct s3_xml       *doc = s3_xml_read(r->body.data, r->body.len, "Delete");
-	const struct s3_xml *first = s3_xml_child(doc, "Object");
-	bool                 quiet = strcmp(s3_xml_text(doc, "Quiet"), "true") == 0;
-	uint32_t             nr = 0;
-
-	for (const struct s3_xml *x = first; x != NULL; x = s3_xml_next(x))
-		nr++;
-	if (nr == 0 || nr > DELETE_MAX) {
-		s3_xml_free(doc);
-		return s3_fail(r, S3_MALFORMED_XML, "The body is no document Delete with 1 to 1000 objects");
-	}
-	s3_text_str(&r->out, XML_HEAD "<DeleteResult" XMLNS);
-	for (const struct s3_xml *x = first; x != NULL; x = s3_xml_next(x))
-		delete_one(r, s3_xml_text(x, "Key"), s3_xml_text(x, "VersionId"), quiet);
-	s3_text_str(&r->out, "</DeleteResult>\n");
-	s3_xml_free(doc);
-	return S3_OK;
-}
+static const char buckets_args[] = "prefix max-buckets continuation-token bucket-region";
+static const char versions_args[] = LIST_ARGS "key-marker version-id-marker";
+static const char v1_args[] = LIST_ARGS "marker";
+static const char v2_args[] = LIST_ARGS "continuation-token start-after fetch-owner";
+static const char create_headers[] = "x-amz-bucket-object-lock-enabled x-amz-object-ownership x-amz-bucket-namespace";
 
 const struct s3_op s3_bucket_ops[] = {
-	{"GET", S3_SERVICE, NULL, "s3:ListAllMyBuckets", S3_NO_BODY, list_buckets},
-	{"GET", S3_BUCKET, "versions", "s3:ListBucketVersions", S3_NO_BODY, list_versions},
-	{"POST", S3_BUCKET, "delete", "", S3_DOCUMENT, delete_many}, /* each key is asked for */
-	{"GET", S3_BUCKET, NULL, "s3:ListBucket", S3_NO_BODY, list_objects},
+	{"GET", S3_SERVICE, NULL, "s3:ListAllMyBuckets", S3_NO_BODY, list_buckets, .takes = {buckets_args}},
+	{"GET", S3_BUCKET, "versions", "s3:ListBucketVersions", S3_NO_BODY, list_versions, .takes = {versions_args, LIST_HEADERS}},
+	{"GET", S3_BUCKET, "list-type", "s3:ListBucket", S3_NO_BODY, list_v2, .takes = {v2_args, LIST_HEADERS}},
+	{"GET", S3_BUCKET, NULL, "s3:ListBucket", S3_NO_BODY, list_v1, .takes = {v1_args, LIST_HEADERS}},
 	{"HEAD", S3_BUCKET, NULL, "s3:ListBucket", S3_NO_BODY, head_bucket},
-	{"PUT", S3_BUCKET, NULL, "s3:CreateBucket", S3_DOCUMENT, create_bucket},
+	{"PUT", S3_BUCKET, NULL, "s3:CreateBucket", S3_DOCUMENT, create_bucket, .takes = {NULL, create_headers}},
 	{"DELETE", S3_BUCKET, NULL, "s3:DeleteBucket", S3_NO_BODY, delete_bucket},
 	{0}};

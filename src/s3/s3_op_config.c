@@ -7,10 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "s3/s3_lifecycle.h"
-#include "s3/s3_meta.h"
 #include "s3/s3_policy.h"
-#include "s3/s3_xml.h"
+#include "s3/s3_rule.h"
+#include "s3/s3_store.h"
 
 #define XML_HEAD "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
 #define XMLNS    " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\""
@@ -59,16 +58,25 @@ get_versioning(struct s3_req *r)
 static enum s3_code
 put_versioning(struct s3_req *r)
 {
-	struct s3_xml *doc = s3_xml_read(r->body.data, r->body.len, "VersioningConfiguration");
+	static const struct s3_xml_shape shapes[] = {
+		{"VersioningConfiguration", "Status MfaDelete MFADelete"},
+		{0},
+	};
+	struct s3_xml *doc;
+	enum s3_code   code = s3_body_document(r, shapes, &doc);
 	const char    *status = s3_xml_text(doc, "Status");
-	enum s3_code   code;
 
-	if (strcmp(status, "Enabled") != 0 && strcmp(status, "Suspended") != 0)
-		code = S3_MALFORMED_XML;
-	else if (strcmp(s3_xml_text(doc, "MfaDelete"), "Enabled") == 0)
+	if (code != S3_OK)
+		return code;
+	if (!s3_words_have("Enabled Suspended", status))
+		code = s3_fail(r, S3_MALFORMED_XML, "Status is Enabled or Suspended");
+	else if (strcmp(s3_xml_text(doc, "MfaDelete"), "Enabled") == 0 || strcmp(s3_xml_text(doc, "MFADelete"), "Enabled") == 0)
 		code = s3_fail(r, S3_NOT_IMPLEMENTED, "The gateway has no MFA");
 	else
 		code = s3_bucket_configure(&r->gw->pool, r->b, "versioning", json_string(status));
+	/* A gateway that has not seen the change would still overwrite objects without keeping them. */
+	if (code == S3_OK && strcmp(status, "Enabled") == 0)
+		s3_bucket_await_gateways();
 	s3_xml_free(doc);
 	return code;
 }
@@ -92,7 +100,7 @@ get_policy(struct s3_req *r)
 static enum s3_code
 put_policy(struct s3_req *r)
 {
-	char    why[400];
+	char    why[450];
 	json_t *policy = s3_policy_read(r->body.data == NULL ? "" : r->body.data, r->body.len, r->bucket, why, sizeof(why));
 
 	if (policy == NULL)
@@ -130,9 +138,11 @@ get_lifecycle(struct s3_req *r)
 static enum s3_code
 put_lifecycle(struct s3_req *r)
 {
-	const char *wrong = s3_lifecycle_check(r->body.data, r->body.len);
+	char why[400];
 
-	return wrong != NULL ? s3_fail(r, S3_MALFORMED_XML, "The lifecycle cannot be used: %s", wrong) : put_text(r, "lifecycle");
+	if (!s3_rules_check(r->body.data, r->body.len, why, sizeof(why)))
+		return s3_fail(r, S3_MALFORMED_XML, "The lifecycle cannot be used: %s", why);
+	return put_text(r, "lifecycle");
 }
 
 static enum s3_code
@@ -150,11 +160,19 @@ get_cors(struct s3_req *r)
 static enum s3_code
 put_cors(struct s3_req *r)
 {
+	static const struct s3_xml_shape shapes[] = {
+		{"CORSConfiguration", NULL, "CORSRule"},
+		{"CORSRule", "ID MaxAgeSeconds", "AllowedHeader AllowedMethod AllowedOrigin ExposeHeader"},
+		{0},
+	};
 	static const char *const methods = " GET PUT POST DELETE HEAD ";
-	struct s3_xml           *doc = s3_xml_read(r->body.data, r->body.len, "CORSConfiguration");
+	struct s3_xml           *doc;
+	enum s3_code             code = s3_body_document(r, shapes, &doc);
 	const struct s3_xml     *rule = s3_xml_child(doc, "CORSRule");
 	const char              *wrong = rule == NULL ? "it has no CORSRule" : NULL;
 
+	if (code != S3_OK)
+		return code;
 	for (; rule != NULL && wrong == NULL; rule = s3_xml_next(rule)) {
 		if (s3_xml_child(rule, "AllowedOrigin") == NULL || s3_xml_child(rule, "AllowedMethod") == NULL)
 			wrong = "a rule needs AllowedOrigin and AllowedMethod";
@@ -212,12 +230,27 @@ get_location(struct s3_req *r)
 	return S3_OK;
 }
 
+/** Does the object exist, if the request names one? */
+static enum s3_code
+check_exists(struct s3_req *r)
+{
+	struct s3_object obj = {0};
+	enum s3_code     code = r->op->level == S3_OBJECT ? s3_store_open(r, &obj) : S3_OK;
+
+	if (code == S3_OK)
+		s3_object_close(&obj);
+	return code;
+}
+
 /** The owner has all rights; others have those of the policy, which lists cannot show. */
 static enum s3_code
 get_acl(struct s3_req *r)
 {
-	const char *owner = json_string_value(json_object_get(r->config, "owner"));
+	const char  *owner = json_string_value(json_object_get(r->config, "owner"));
+	enum s3_code code = check_exists(r);
 
+	if (code != S3_OK)
+		return code;
 	owner = owner == NULL ? r->user.name : owner;
 	s3_text_str(&r->out, XML_HEAD "<AccessControlPolicy" XMLNS "><Owner>");
 	s3_text_tag(&r->out, "ID", owner);
@@ -235,7 +268,7 @@ put_acl(struct s3_req *r)
 {
 	if (r->body.len > 0) /* a list of grants */
 		return s3_fail(r, S3_NOT_IMPLEMENTED, "Access lists are always private here: give rights with a bucket policy");
-	return s3_meta_check(r);
+	return check_exists(r);
 }
 
 static enum s3_code
@@ -273,15 +306,21 @@ get_missing(struct s3_req *r)
 	return S3_NOT_IMPLEMENTED;
 }
 
+/* These make no difference: the owner can always change the policy, and no object moves to another storage class. */
+static const char policy_headers[] = "x-amz-confirm-remove-self-bucket-access";
+static const char rule_headers[] = "x-amz-transition-default-minimum-object-size";
+/* MinIO's client always asks for the time of the last change, and does without it. */
+static const char rule_args[] = "withUpdatedAt";
+
 const struct s3_op s3_config_ops[] = {
 	{"GET", S3_BUCKET, "versioning", "s3:GetBucketVersioning", S3_NO_BODY, get_versioning},
 	{"PUT", S3_BUCKET, "versioning", "s3:PutBucketVersioning", S3_DOCUMENT, put_versioning},
 	{"GET", S3_BUCKET, "policy", "s3:GetBucketPolicy", S3_NO_BODY, get_policy, true},
-	{"PUT", S3_BUCKET, "policy", "s3:PutBucketPolicy", S3_DOCUMENT, put_policy, true},
+	{"PUT", S3_BUCKET, "policy", "s3:PutBucketPolicy", S3_DOCUMENT, put_policy, true, {NULL, policy_headers}},
 	{"DELETE", S3_BUCKET, "policy", "s3:DeleteBucketPolicy", S3_NO_BODY, delete_policy, true},
 	{"GET", S3_BUCKET, "policyStatus", "s3:GetBucketPolicyStatus", S3_NO_BODY, get_policy_status, true},
-	{"GET", S3_BUCKET, "lifecycle", "s3:GetLifecycleConfiguration", S3_NO_BODY, get_lifecycle},
-	{"PUT", S3_BUCKET, "lifecycle", "s3:PutLifecycleConfiguration", S3_DOCUMENT, put_lifecycle},
+	{"GET", S3_BUCKET, "lifecycle", "s3:GetLifecycleConfiguration", S3_NO_BODY, get_lifecycle, .takes = {rule_args}},
+	{"PUT", S3_BUCKET, "lifecycle", "s3:PutLifecycleConfiguration", S3_DOCUMENT, put_lifecycle, .takes = {NULL, rule_headers}},
 	{"DELETE", S3_BUCKET, "lifecycle", "s3:PutLifecycleConfiguration", S3_NO_BODY, delete_lifecycle},
 	{"GET", S3_BUCKET, "cors", "s3:GetBucketCORS", S3_NO_BODY, get_cors},
 	{"PUT", S3_BUCKET, "cors", "s3:PutBucketCORS", S3_DOCUMENT, put_cors},
@@ -292,8 +331,8 @@ const struct s3_op s3_config_ops[] = {
 	{"GET", S3_BUCKET, "location", "s3:GetBucketLocation", S3_NO_BODY, get_location},
 	{"GET", S3_BUCKET, "acl", "s3:GetBucketAcl", S3_NO_BODY, get_acl},
 	{"PUT", S3_BUCKET, "acl", "s3:PutBucketAcl", S3_DOCUMENT, put_acl},
-	{"GET", S3_OBJECT, "acl", "s3:GetObjectAcl", S3_NO_BODY, get_acl},
-	{"PUT", S3_OBJECT, "acl", "s3:PutObjectAcl", S3_DOCUMENT, put_acl},
+	{"GET", S3_OBJECT, "acl", "s3:GetObjectAcl", S3_NO_BODY, get_acl, .takes = {"versionId"}},
+	{"PUT", S3_OBJECT, "acl", "s3:PutObjectAcl", S3_DOCUMENT, put_acl, .takes = {"versionId"}},
 	{"GET", S3_BUCKET, "logging", "s3:GetBucketLogging", S3_NO_BODY, get_empty},
 	{"GET", S3_BUCKET, "notification", "s3:GetBucketNotification", S3_NO_BODY, get_empty},
 	{"GET", S3_BUCKET, "accelerate", "s3:GetAccelerateConfiguration", S3_NO_BODY, get_empty},

@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** Operations on objects: get, put, copy, delete, tags. */
+/** Operations on objects: get, put, copy, tags. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "s3/s3_parts.h"
 #include "s3/s3_store.h"
 
 #define BLOCK_BYTES (1u << 20)
+#define GET_TRY_NR  32
+#define EMPTY_ETAG  "d41d8cd98f00b204e9800998ecf8427e"
 
 /* ---- reading ---- */
 
@@ -124,7 +127,43 @@ answer_stream(struct s3_req *r, struct s3_object *obj, uint64_t begin, uint64_t 
 }
 
 static enum s3_code
-get_object(struct s3_req *r)
+select_part(struct s3_req *r, const struct s3_object *obj, uint64_t *begin, uint64_t *len)
+{
+	struct s3_part_range range;
+	uint32_t             number;
+	char                 text[16];
+	enum s3_code         code = s3_arg_number(r, "partNumber", 0, UINT32_MAX, &number);
+
+	if (code != S3_OK)
+		return code;
+	if (number == 0 || s3_header(r, "Range") != NULL)
+		return s3_fail(r, S3_INVALID_ARGUMENT, "partNumber is 1 or more, and does not go with Range");
+	if (!s3_parts_find(obj, number, &range))
+		return S3_INVALID_PART_NUMBER;
+	snprintf(text, sizeof(text), "%u", range.part_nr);
+	if (range.part_nr > 0)
+		s3_set_header(r, "x-amz-mp-parts-count", text);
+	if (range.len > 0)
+		r->status = MHD_HTTP_PARTIAL_CONTENT;
+	*begin = range.begin;
+	*len = range.len;
+	return S3_OK;
+}
+
+/** A client that resumes a download wants the range only if the object is still the same, and otherwise all of it. */
+static bool
+is_range_wanted(const struct s3_req *r, const struct s3_object *obj)
+{
+	const char *same = s3_header(r, "If-Range");
+	time_t      t;
+
+	if (same == NULL)
+		return true;
+	return s3_time_parse(same, &t) ? t == obj->st.st_mtim.tv_sec : s3_meta_has_etag(same, obj->etag);
+}
+
+static enum s3_code
+get_once(struct s3_req *r)
 {
 	struct s3_object obj;
 	uint64_t         begin = 0, len, size;
@@ -135,7 +174,9 @@ get_object(struct s3_req *r)
 	s3_meta_write(r, &obj);
 	size = len = (uint64_t)obj.st.st_size;
 	code = s3_meta_conditions(r, "", &obj);
-	if (code == S3_OK)
+	if (code == S3_OK && s3_arg(r, "partNumber") != NULL)
+		code = select_part(r, &obj, &begin, &len);
+	else if (code == S3_OK && is_range_wanted(r, &obj))
 		code = parse_range(r, s3_header(r, "Range"), size, &begin, &len);
 	if (code != S3_OK) {
 		s3_object_close(&obj);
@@ -143,6 +184,20 @@ get_object(struct s3_req *r)
 	}
 	set_range(r, begin, len, size);
 	return len <= BLOCK_BYTES ? answer_whole(r, &obj, begin, len) : answer_stream(r, &obj, begin, len);
+}
+
+/** If the object is replaced while it is read, read the new one. */
+static enum s3_code
+get_object(struct s3_req *r)
+{
+	enum s3_code code = S3_TOO_MANY;
+
+	for (unsigned tries = 0; code == S3_TOO_MANY && tries < GET_TRY_NR; tries++) {
+		s3_text_fini(&r->headers);
+		r->status = 0;
+		code = get_once(r);
+	}
+	return code;
 }
 
 static enum s3_code
@@ -172,19 +227,22 @@ get_attributes(struct s3_req *r)
 
 /* ---- storing ---- */
 
+/** Takes @meta. */
 static enum s3_code
-put_folder(struct s3_req *r, json_t *meta)
+put_folder(struct s3_req *r, json_t *meta, uint64_t content_bytes)
 {
-	int rc = 0;
+	pthread_mutex_t *lock = s3_bucket_lock_key(r->b, r->key);
+	enum s3_code     code = s3_store_may_replace(r, NULL);
 
-	if (r->body.len > 0) {
-		json_decref(meta);
-		return s3_fail(r, S3_INVALID_ARGUMENT, "A key that ends with a slash is a folder, which has no content");
-	}
-	rc = s3_folder_make(r->b, r->key, meta);
+	if (code == S3_OK && content_bytes > 0)
+		code = s3_fail(r, S3_INVALID_ARGUMENT, "A key that ends with a slash is a folder, which has no content");
+	if (code == S3_OK)
+		code = s3_fail_errno(r, s3_folder_make(r->b, r->key, meta));
+	pthread_mutex_unlock(lock);
 	json_decref(meta);
-	s3_set_header(r, "ETag", "\"d41d8cd98f00b204e9800998ecf8427e\"");
-	return rc != 0 ? s3_fail_errno(r, rc) : S3_OK;
+	if (code == S3_OK)
+		s3_set_header(r, "ETag", "\"" EMPTY_ETAG "\"");
+	return code;
 }
 
 static void
@@ -221,26 +279,46 @@ merge_meta(const struct s3_req *r, json_t *own, const json_t *source)
 	return own;
 }
 
-/** Onto itself: only what is known of it changes. */
+/** Onto itself: only what is known of it changes. Takes @meta. */
 static enum s3_code
 change_meta(struct s3_req *r, struct s3_source *s, json_t *meta)
 {
-	static const char *const stays[] = {"etag", "size", "mtime", "version"};
+	static const char *const stays[] = {"etag", "size", "mtime", "version", "parts"};
+	pthread_mutex_t         *lock;
+	enum s3_code             code;
 	int                      rc;
 
-	if (s3_header(r, "x-amz-metadata-directive") == NULL && s3_header(r, "x-amz-tagging-directive") == NULL) {
-		json_decref(meta);
-		return s3_fail(r, S3_INVALID_REQUEST,
-			       "An object is copied onto itself only to change its metadata: x-amz-metadata-directive: REPLACE");
-	}
 	for (size_t i = 0; i < ARRAY_NR(stays); i++)
 		if (json_object_get(s->obj.meta, stays[i]) != NULL)
 			json_object_set(meta, stays[i], json_object_get(s->obj.meta, stays[i]));
 	json_decref(s->obj.meta);
 	s->obj.meta = meta;
+	if (s3_header(r, "x-amz-metadata-directive") == NULL && s3_header(r, "x-amz-tagging-directive") == NULL)
+		return s3_fail(r, S3_INVALID_REQUEST,
+			       "An object is copied onto itself only to change its metadata: x-amz-metadata-directive: REPLACE");
+	code = s3_meta_conditions(r, "", &s->obj);
+	if (code != S3_OK)
+		return code;
+	lock = s3_bucket_lock_key(r->b, r->key);
 	rc = s3_object_keep_meta(s->b, &s->obj);
+	pthread_mutex_unlock(lock);
 	write_copied(r, s->obj.etag, s->obj.st.st_mtim);
-	return rc != 0 ? s3_fail_errno(r, rc) : S3_OK;
+	return s3_fail_errno(r, rc == ENOENT ? ESTALE : rc); /* the key has another file by now */
+}
+
+/** A copy must not show tags that the user is denied to read, or set tags that the user is denied to set. */
+static enum s3_code
+permit_copied_tags(struct s3_req *r, const struct s3_source *s)
+{
+	const char  *directive = s3_header(r, "x-amz-tagging-directive");
+	enum s3_code code;
+
+	if (json_object_size(json_object_get(s->obj.meta, "tags")) == 0 || (directive != NULL && strcmp(directive, "REPLACE") == 0))
+		return S3_OK;
+	code = s3_permit_unless_denied(r, "s3:GetObjectTagging", &(struct s3_resource){s->b->name, s->config, s->key, s->version});
+	if (code == S3_OK)
+		code = s3_permit_unless_denied(r, "s3:PutObjectTagging", &(struct s3_resource){r->bucket, r->config, r->key});
+	return code;
 }
 
 static enum s3_code
@@ -252,6 +330,8 @@ copy_object(struct s3_req *r, json_t *meta)
 	enum s3_code     code = s3_source_open(r, &s);
 	int              rc = 0;
 
+	if (code == S3_OK)
+		code = permit_copied_tags(r, &s);
 	if (code != S3_OK) {
 		json_decref(meta);
 		s3_source_close(r, &s);
@@ -259,14 +339,14 @@ copy_object(struct s3_req *r, json_t *meta)
 	}
 	meta = merge_meta(r, meta, s.obj.meta);
 	if (r->key[strlen(r->key) - 1] == '/') {
-		code = put_folder(r, meta);
-		write_copied(r, "d41d8cd98f00b204e9800998ecf8427e", s.obj.st.st_mtim);
+		code = put_folder(r, meta, (uint64_t)s.obj.st.st_size);
+		write_copied(r, EMPTY_ETAG, s.obj.st.st_mtim);
 	} else if (s.b == r->b && s.version == NULL && strcmp(s.key, r->key) == 0 && s3_versioning_of(r->config) == S3_VERSIONS_NONE) {
 		code = change_meta(r, &s, meta);
 	} else {
 		rc = s3_new_open(r->b, &r->file);
 		if (rc == 0)
-			rc = s3_copy_bytes(s.b, &s.obj, 0, (uint64_t)s.obj.st.st_size, r->file);
+			rc = s3_copy_bytes(s.b, &s.obj, 0, (uint64_t)s.obj.st.st_size, r->file, NULL);
 		if (rc == 0)
 			rc = s3_new_flush(r->file);
 		if (rc == 0) {
@@ -287,44 +367,15 @@ static enum s3_code
 put_object(struct s3_req *r)
 {
 	json_t      *meta;
-	enum s3_code code = s3_meta_read(r, &meta);
+	enum s3_code code = s3_source_check_absent(r);
 
+	if (code == S3_OK)
+		code = s3_meta_read(r, &meta);
 	if (code != S3_OK)
 		return code;
 	if (s3_header(r, "x-amz-copy-source") != NULL)
 		return copy_object(r, meta);
-	return r->file == NULL ? put_folder(r, meta) : s3_store_commit(r, meta, NULL);
-}
-
-/* ---- deleting ---- */
-
-static enum s3_code
-delete_object(struct s3_req *r)
-{
-	const char        *id = s3_arg(r, "versionId");
-	enum s3_versioning how = s3_versioning_of(r->config);
-	char               new_id[S3_VERSION_BYTES];
-	bool               mark = false;
-	int                rc;
-
-	r->status = MHD_HTTP_NO_CONTENT;
-	if (s3_key_check(r->key) != S3_OK)
-		return S3_OK; /* there cannot be such an object */
-	if (id != NULL && strcmp(id, "null") == 0 && how == S3_VERSIONS_NONE)
-		id = NULL;
-	if (id != NULL) {
-		rc = s3_version_remove(r->b, r->key, id, &mark);
-		s3_set_header(r, "x-amz-version-id", id);
-	} else if (how == S3_VERSIONS_NONE || r->key[strlen(r->key) - 1] == '/') {
-		rc = s3_object_remove(r->b, r->key);
-	} else {
-		rc = s3_version_delete(r->b, r->key, how, new_id);
-		s3_set_header(r, "x-amz-version-id", new_id);
-		mark = true;
-	}
-	if (mark)
-		s3_set_header(r, "x-amz-delete-marker", "true");
-	return rc == 0 || rc == ENOENT ? S3_OK : s3_fail_errno(r, rc);
+	return r->file == NULL ? put_folder(r, meta, r->body.len) : s3_store_commit(r, meta, NULL);
 }
 
 /* ---- tags and rights ---- */
@@ -342,25 +393,25 @@ get_tags(struct s3_req *r)
 	return S3_OK;
 }
 
-/** Takes @tags; NULL: none. */
+/** Takes @tags; NULL: none. The lock keeps a PUT from replacing the file between the read and the write of its metadata. */
 static enum s3_code
 set_tags(struct s3_req *r, json_t *tags)
 {
+	pthread_mutex_t *lock = s3_bucket_lock_key(r->b, r->key);
 	struct s3_object obj;
 	enum s3_code     code = s3_store_open(r, &obj);
-	int              rc;
 
-	if (code != S3_OK) {
-		json_decref(tags);
-		return code;
+	if (code == S3_OK) {
+		if (tags == NULL)
+			json_object_del(obj.meta, "tags");
+		else
+			json_object_set(obj.meta, "tags", tags);
+		code = s3_fail_errno(r, s3_object_keep_meta(r->b, &obj));
+		s3_object_close(&obj);
 	}
-	if (tags == NULL)
-		json_object_del(obj.meta, "tags");
-	else
-		json_object_set_new(obj.meta, "tags", tags);
-	rc = s3_object_keep_meta(r->b, &obj);
-	s3_object_close(&obj);
-	return rc != 0 ? s3_fail_errno(r, rc) : S3_OK;
+	pthread_mutex_unlock(lock);
+	json_decref(tags);
+	return code;
 }
 
 static enum s3_code
@@ -379,13 +430,19 @@ delete_tags(struct s3_req *r)
 	return set_tags(r, NULL);
 }
 
+#define GET_ARGS \
+	"versionId partNumber response-cache-control response-content-disposition response-content-encoding " \
+	"response-content-language response-content-type response-expires"
+#define GET_HEADERS "if-match if-unmodified-since"
+#define PUT_HEADERS (S3_TAKES_METADATA S3_TAKES_CONDITION S3_TAKES_SOURCE)
+#define ATTRIBUTES  "x-amz-object-attributes x-amz-max-parts x-amz-part-number-marker"
+
 const struct s3_op s3_object_ops[] = {
-	{"GET", S3_OBJECT, "tagging", "s3:GetObjectTagging", S3_NO_BODY, get_tags},
-	{"PUT", S3_OBJECT, "tagging", "s3:PutObjectTagging", S3_DOCUMENT, put_tags},
-	{"DELETE", S3_OBJECT, "tagging", "s3:DeleteObjectTagging", S3_NO_BODY, delete_tags},
-	{"GET", S3_OBJECT, "attributes", "s3:GetObjectAttributes", S3_NO_BODY, get_attributes},
-	{"GET", S3_OBJECT, NULL, "s3:GetObject", S3_NO_BODY, get_object},
-	{"HEAD", S3_OBJECT, NULL, "s3:GetObject", S3_NO_BODY, get_object},
-	{"PUT", S3_OBJECT, NULL, "s3:PutObject", S3_FILE, put_object},
-	{"DELETE", S3_OBJECT, NULL, "s3:DeleteObject", S3_NO_BODY, delete_object},
+	{"GET", S3_OBJECT, "tagging", "s3:GetObjectTagging", S3_NO_BODY, get_tags, .takes = {"versionId"}},
+	{"PUT", S3_OBJECT, "tagging", "s3:PutObjectTagging", S3_DOCUMENT, put_tags, .takes = {"versionId"}},
+	{"DELETE", S3_OBJECT, "tagging", "s3:DeleteObjectTagging", S3_NO_BODY, delete_tags, .takes = {"versionId"}},
+	{"GET", S3_OBJECT, "attributes", "s3:GetObjectAttributes", S3_NO_BODY, get_attributes, .takes = {"versionId", ATTRIBUTES}},
+	{"GET", S3_OBJECT, NULL, "s3:GetObject", S3_NO_BODY, get_object, .takes = {GET_ARGS, GET_HEADERS}},
+	{"HEAD", S3_OBJECT, NULL, "s3:GetObject", S3_NO_BODY, get_object, .takes = {GET_ARGS, GET_HEADERS}},
+	{"PUT", S3_OBJECT, NULL, "s3:PutObject", S3_FILE, put_object, .takes = {NULL, PUT_HEADERS}},
 	{0}};

@@ -7,9 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "s3/s3_parts.h"
 #include "s3/s3_store.h"
-#include "s3/s3_upload.h"
-#include "s3/s3_xml.h"
 
 #define XML_HEAD       "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
 #define XMLNS          " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">"
@@ -90,7 +89,7 @@ copy_part(struct s3_req *r)
 	if (code == S3_OK) {
 		rc = s3_new_open(r->b, &r->file);
 		if (rc == 0)
-			rc = s3_copy_bytes(s.b, &s.obj, off, len, r->file);
+			rc = s3_copy_bytes(s.b, &s.obj, off, len, r->file, NULL);
 		code = rc != 0 ? s3_fail_errno(r, rc) : S3_OK;
 	}
 	s3_source_close(r, &s);
@@ -126,6 +125,8 @@ put_part(struct s3_req *r)
 
 	if (code == S3_OK && (nr == 0 || nr > S3_PARTS_MAX))
 		code = s3_fail(r, S3_INVALID_ARGUMENT, "partNumber is from 1 to %u", S3_PARTS_MAX);
+	if (code == S3_OK)
+		code = s3_source_check_absent(r);
 	if (code == S3_OK)
 		code = open_upload(r, &u);
 	if (code != S3_OK)
@@ -214,6 +215,10 @@ struct joining {
 	char             etag[S3_ETAG_BYTES];
 	size_t           sent;
 	bool             began, done;
+
+	struct s3_xml       *doc;
+	const struct s3_xml *listed; /**< the element of part @at */
+	struct s3_join_sum   sums;
 };
 
 static void
@@ -222,6 +227,8 @@ joining_free(void *cls)
 	struct joining *j = cls;
 
 	s3_upload_close(&j->u);
+	s3_join_sum_fini(&j->sums);
+	s3_xml_free(j->doc);
 	free(j->parts);
 	free(j);
 }
@@ -271,35 +278,50 @@ join_etags(struct joining *j)
 	return S3_OK;
 }
 
+/** Copy the next @nr bytes of the current part. */
+static enum s3_code
+join_bytes(struct joining *j, uint64_t nr)
+{
+	const struct s3_part *part = &j->parts[j->at];
+	char                  name[S3_PART_BYTES];
+	struct s3_object      obj;
+	int                   rc;
+
+	snprintf(name, sizeof(name), S3_PART_NAME, part->nr);
+	rc = s3_object_open_at(j->r->b, j->u.dir, name, false, &obj);
+	if (rc == 0) {
+		rc = strcmp(obj.etag, part->etag) != 0 ? ESTALE : s3_copy_bytes(j->r->b, &obj, j->off, nr, j->r->file, &j->sums);
+		s3_object_close(&obj);
+	}
+	if (rc == ESTALE || rc == ENOENT)
+		return s3_fail(j->r, S3_INVALID_PART, "Part %u was replaced or removed during the completion", part->nr);
+	return s3_fail_errno(j->r, rc);
+}
+
 /** Copy up to @budget bytes. */
 static enum s3_code
 join_some(struct joining *j, uint64_t budget)
 {
-	struct s3_bucket *b = j->r->b;
+	enum s3_code code = S3_OK;
 
-	while (j->at < j->nr && budget > 0) {
-		struct s3_part  *part = &j->parts[j->at];
-		uint64_t         nr = MIN_OF(part->size - j->off, budget);
-		char             name[S3_PART_BYTES];
-		struct s3_object obj;
-		int              rc;
+	while (code == S3_OK && j->at < j->nr && budget > 0) {
+		const struct s3_part *part = &j->parts[j->at];
+		uint64_t              nr = MIN_OF(part->size - j->off, budget);
 
-		snprintf(name, sizeof(name), S3_PART_NAME, part->nr);
-		rc = s3_object_open_at(b, j->u.dir, name, false, &obj);
-		if (rc == 0) {
-			rc = s3_copy_bytes(b, &obj, j->off, nr, j->r->file);
-			s3_object_close(&obj);
-		}
-		if (rc != 0)
-			return s3_fail_errno(j->r, rc);
+		if (j->off == 0)
+			code = s3_join_sum_begin_part(j->r, &j->sums, j->listed);
+		if (code == S3_OK)
+			code = join_bytes(j, nr);
 		j->off += nr;
 		budget -= nr;
-		if (j->off == part->size) {
+		if (code == S3_OK && j->off == part->size) {
+			code = s3_join_sum_end_part(j->r, &j->sums, part->nr);
+			j->listed = s3_xml_next(j->listed);
 			j->off = 0;
 			j->at++;
 		}
 	}
-	return S3_OK;
+	return code;
 }
 
 /** All parts are in the file. */
@@ -308,8 +330,12 @@ finish(struct joining *j)
 {
 	struct s3_req *r = j->r;
 	char           quoted[S3_ETAG_BYTES + 2], location[2048];
-	enum s3_code   code = s3_store_commit(r, json_incref(json_object_get(j->u.meta, "object")), j->etag);
+	json_t        *meta = json_object_get(j->u.meta, "object");
+	enum s3_code   code = s3_join_sum_end(r, &j->sums);
 
+	s3_parts_describe(meta, j->parts, j->nr);
+	if (code == S3_OK)
+		code = s3_store_commit(r, json_incref(meta), j->etag);
 	if (code != S3_OK)
 		return code;
 	(void)s3_upload_remove(r->b, j->u.id);
@@ -365,26 +391,66 @@ joining_read(void *cls, uint64_t pos, char *buf, size_t max)
 }
 
 static enum s3_code
-start_joining(struct joining *j)
+check_size(struct joining *j)
 {
-	struct s3_req  *r = j->r;
-	struct s3_xml  *doc = s3_xml_read(r->body.data, r->body.len, "CompleteMultipartUpload");
+	const char *text = s3_header(j->r, "x-amz-mp-object-size");
+	uint64_t    wanted, size = 0;
+
+	for (uint32_t i = 0; i < j->nr; i++)
+		size += j->parts[i].size;
+	if (text != NULL && (!s3_number_parse(text, &wanted) || wanted != size))
+		return s3_fail(j->r, S3_INVALID_REQUEST, "The parts have %" PRIu64 " bytes, which is not x-amz-mp-object-size",
+			       size);
+	return S3_OK;
+}
+
+/** Read which parts the client wants. */
+static enum s3_code
+read_part_list(struct joining *j)
+{
+	static const struct s3_xml_shape shapes[] = {
+		{"CompleteMultipartUpload", NULL, "Part"},
+		{"Part", "PartNumber ETag Size LastModified " S3_PART_SUMS}, /* some clients repeat all that ListParts said */
+		{0},
+	};
 	struct s3_part *have = NULL;
 	uint32_t        have_nr = 0;
-	enum s3_code    code = doc == NULL ? S3_MALFORMED_XML : open_upload(r, &j->u);
-	int             rc = code == S3_OK ? s3_upload_parts(r->b, &j->u, &have, &have_nr) : 0;
+	enum s3_code    code = s3_body_document(j->r, shapes, &j->doc);
 
-	if (rc == 0 && code == S3_OK) {
-		j->parts = calloc(have_nr + 1, sizeof(*j->parts));
-		code = j->parts == NULL ? S3_INTERNAL : choose_parts(j, doc, have, have_nr);
-	}
+	if (code == S3_OK)
+		code = open_upload(j->r, &j->u);
+	if (code == S3_OK)
+		code = s3_fail_errno(j->r, s3_upload_parts(j->r->b, &j->u, &have, &have_nr));
+	if (code != S3_OK)
+		return code;
+	j->listed = s3_xml_child(j->doc, "Part");
+	j->parts = calloc(have_nr + 1, sizeof(*j->parts));
+	code = j->parts == NULL ? S3_INTERNAL : choose_parts(j, j->doc, have, have_nr);
 	free(have);
-	s3_xml_free(doc);
-	if (rc == 0 && code == S3_OK)
+	return code;
+}
+
+static enum s3_code
+start_joining(struct joining *j)
+{
+	struct s3_req *r = j->r;
+	enum s3_code   code = read_part_list(j);
+
+	if (code == S3_OK)
+		code = check_size(j);
+	if (code == S3_OK)
 		code = join_etags(j);
-	if (rc == 0 && code == S3_OK)
-		rc = s3_new_open(r->b, &r->file);
-	return rc != 0 ? s3_fail_errno(r, rc) : code;
+	if (code == S3_OK) /* while the answer can still have an error's status; the commit tests them again */
+		code = s3_store_may_replace(r, NULL);
+	if (code == S3_OK)
+		code = s3_join_sum_start(r, &j->sums);
+	if (code == S3_OK)
+		code = s3_fail_errno(r, s3_new_open(r->b, &r->file));
+	if (code == S3_OK) { /* the ETag comes from the parts' ETags */
+		EVP_MD_CTX_free(r->file->md5);
+		r->file->md5 = NULL;
+	}
+	return code;
 }
 
 static enum s3_code
@@ -507,11 +573,18 @@ list_uploads(struct s3_req *r)
 	return S3_OK;
 }
 
+/* Some clients repeat the object's metadata with each part and with the completion. As in S3, that of the beginning counts. */
+#define PART_HEADERS     (S3_TAKES_METADATA S3_TAKES_SOURCE "x-amz-copy-source-range")
+#define COMPLETE_HEADERS (S3_TAKES_METADATA S3_TAKES_CONDITION "x-amz-mp-object-size")
+
+#define UPLOADS_ARGS "prefix delimiter encoding-type key-marker upload-id-marker max-uploads"
+#define PARTS_ARGS   "max-parts part-number-marker encoding-type"
+
 const struct s3_op s3_upload_ops[] = {
-	{"GET", S3_BUCKET, "uploads", "s3:ListBucketMultipartUploads", S3_NO_BODY, list_uploads},
-	{"POST", S3_OBJECT, "uploads", "s3:PutObject", S3_NO_BODY, begin_upload},
-	{"PUT", S3_OBJECT, "uploadId", "s3:PutObject", S3_FILE, put_part},
-	{"GET", S3_OBJECT, "uploadId", "s3:ListMultipartUploadParts", S3_NO_BODY, list_parts},
-	{"POST", S3_OBJECT, "uploadId", "s3:PutObject", S3_DOCUMENT, complete_upload},
+	{"GET", S3_BUCKET, "uploads", "s3:ListBucketMultipartUploads", S3_NO_BODY, list_uploads, .takes = {UPLOADS_ARGS}},
+	{"POST", S3_OBJECT, "uploads", "s3:PutObject", S3_NO_BODY, begin_upload, .takes = {NULL, S3_TAKES_METADATA}},
+	{"PUT", S3_OBJECT, "uploadId", "s3:PutObject", S3_FILE, put_part, .takes = {"partNumber", PART_HEADERS}},
+	{"GET", S3_OBJECT, "uploadId", "s3:ListMultipartUploadParts", S3_NO_BODY, list_parts, .takes = {PARTS_ARGS}},
+	{"POST", S3_OBJECT, "uploadId", "s3:PutObject", S3_PART_LIST, complete_upload, .takes = {NULL, COMPLETE_HEADERS}},
 	{"DELETE", S3_OBJECT, "uploadId", "s3:AbortMultipartUpload", S3_NO_BODY, abort_upload},
 	{0}};

@@ -1,16 +1,66 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** What a policy says about a request. */
 #include "s3/s3_policy.h"
 
 #include <arpa/inet.h>
+#include <ctype.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
-#define ARN_BUCKET "arn:aws:s3:::"
+#include "s3/s3_action.h"
+#include "s3/s3_policy_terms.h"
+#include "s3/s3_text.h"
 
-bool
-s3_policy_like(const char *pattern, const char *text)
+#define VARIABLE      "${"
+#define NO_VARIABLES  "the gateway does not implement policy variables: write a statement for each user"
+#define USER_NAME_SET "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.@+"
+
+/** Ordered, so that "and" is the minimum and "or" the maximum. */
+enum match { MATCH_NO, MATCH_UNCLEAR, MATCH_YES };
+
+static enum match
+match_if(bool matches)
+{
+	return matches ? MATCH_YES : MATCH_NO;
+}
+
+static enum match
+match_not(enum match m)
+{
+	return m == MATCH_UNCLEAR ? m : match_if(m == MATCH_NO);
+}
+
+static enum match
+match_both(enum match a, enum match b)
+{
+	return a < b ? a : b;
+}
+
+static enum match
+match_either(enum match a, enum match b)
+{
+	return a > b ? a : b;
+}
+
+/** Does a string match, or one of a list of strings? */
+static enum match
+match_any(const json_t *value, enum match (*match_one)(const char *text, const void *arg), const void *arg)
+{
+	enum match m = s3_term_nr(value) == 0 ? MATCH_UNCLEAR : MATCH_NO;
+
+	for (size_t i = 0; i < s3_term_nr(value); i++) {
+		const char *text = json_string_value(s3_term_at(value, i));
+
+		m = match_either(m, text == NULL ? MATCH_UNCLEAR : match_one(text, arg));
+	}
+	return m;
+}
+
+/* ---- wildcards ---- */
+
+static bool
+is_like_with(const char *pattern, const char *text, bool any_case)
 {
 	const char *star = NULL, *retry = NULL;
 
@@ -18,7 +68,8 @@ s3_policy_like(const char *pattern, const char *text)
 		if (*pattern == '*') {
 			star = pattern++;
 			retry = text;
-		} else if (*pattern == '?' || *pattern == *text) {
+		} else if (*pattern == '?' || *pattern == *text ||
+			   (any_case && tolower((unsigned char)*pattern) == tolower((unsigned char)*text))) {
 			pattern++;
 			text++;
 		} else if (star != NULL) {
@@ -31,77 +82,90 @@ s3_policy_like(const char *pattern, const char *text)
 	return pattern[strspn(pattern, "*")] == '\0';
 }
 
-/** Call @is_it for a string, or for each of a list, until one is. */
-static bool
-any(const json_t *value, bool (*is_it)(const char *text, const void *arg), const void *arg)
+bool
+s3_policy_like(const char *pattern, const char *text)
 {
-	size_t  i;
-	json_t *one;
+	return is_like_with(pattern, text, false);
+}
 
-	if (json_is_string(value))
-		return is_it(json_string_value(value), arg);
-	json_array_foreach(value, i, one)
-		if (is_it(json_string_value(one), arg))
-			return true;
-	return false;
+bool
+s3_term_like_any_case(const char *pattern, const char *text)
+{
+	return is_like_with(pattern, text, true);
 }
 
 /* ---- conditions ---- */
 
-static bool
-same_net(const char *net, const char *ip)
-{
-	char        addr[INET6_ADDRSTRLEN];
-	const char *slash = strchr(net, '/');
-	uint8_t     a[16], b[16];
-	int         family = strchr(net, ':') != NULL ? AF_INET6 : AF_INET, all = family == AF_INET ? 32 : 128;
-	int         bits = slash == NULL ? all : atoi(slash + 1);
+struct network {
+	int      family;
+	uint8_t  bytes[16];
+	uint64_t bits;
+};
 
-	snprintf(addr, sizeof(addr), "%.*s", (int)(slash == NULL ? strlen(net) : (size_t)(slash - net)), net);
-	if (inet_pton(family, addr, a) != 1 || inet_pton(family, ip, b) != 1 || bits < 0 || bits > all)
+/** "10.1.0.0/16", "::1" */
+static bool
+parse_network(const char *text, struct network *ret_net)
+{
+	char     addr[INET6_ADDRSTRLEN];
+	size_t   len = strcspn(text, "/");
+	uint64_t all = strchr(text, ':') != NULL ? 128 : 32;
+
+	*ret_net = (struct network){.family = all == 32 ? AF_INET : AF_INET6, .bits = all};
+	if (len >= sizeof(addr) || (text[len] == '/' && !s3_number_parse(text + len + 1, &ret_net->bits)))
 		return false;
-	return memcmp(a, b, (size_t)bits / 8) == 0 && (bits % 8 == 0 || ((a[bits / 8] ^ b[bits / 8]) >> (8 - bits % 8)) == 0);
+	snprintf(addr, sizeof(addr), "%.*s", (int)len, text);
+	return ret_net->bits <= all && inet_pton(ret_net->family, addr, ret_net->bytes) == 1;
 }
 
 static bool
-is_equal(const char *text, const void *arg)
+is_in_network(const char *text, const char *ip)
 {
-	return strcmp(text, arg) == 0;
+	struct network net;
+	uint8_t        have[16];
+	size_t         whole, rest;
+
+	if (!parse_network(text, &net) || inet_pton(net.family, ip, have) != 1)
+		return false;
+	whole = net.bits / 8;
+	rest = net.bits % 8;
+	return memcmp(net.bytes, have, whole) == 0 && (rest == 0 || ((net.bytes[whole] ^ have[whole]) >> (8 - rest)) == 0);
 }
 
 static bool
-is_equal_any_case(const char *text, const void *arg)
+is_equal(const char *text, const char *value)
 {
-	return strcasecmp(text, arg) == 0;
+	return strcmp(text, value) == 0;
 }
 
 static bool
-is_like(const char *text, const void *arg)
+is_equal_any_case(const char *text, const char *value)
 {
-	return s3_policy_like(text, arg);
+	return strcasecmp(text, value) == 0;
 }
 
-static bool
-is_in_net(const char *text, const void *arg)
-{
-	return same_net(text, arg);
-}
-
-static const struct operator
-{
+static const struct comparison {
 	const char *name;
-	bool (*is_it)(const char *, const void *);
-	bool negative;
-}
-operators[] = {
-	{"StringEquals", is_equal, false}, {"StringNotEquals", is_equal, true}, {"StringEqualsIgnoreCase", is_equal_any_case, false}, {"StringNotEqualsIgnoreCase", is_equal_any_case, true}, {"StringLike", is_like, false}, {"StringNotLike", is_like, true}, {"IpAddress", is_in_net, false}, {"NotIpAddress", is_in_net, true}, {"Bool", is_equal_any_case, false}};
+	bool (*holds)(const char *text, const char *value);
+	bool        negative;
+	const char *only_key; /**< NULL: it compares all keys */
+} comparisons[] = {
+	{"StringEquals", is_equal, false},
+	{"StringNotEquals", is_equal, true},
+	{"StringEqualsIgnoreCase", is_equal_any_case, false},
+	{"StringNotEqualsIgnoreCase", is_equal_any_case, true},
+	{"StringLike", s3_policy_like, false},
+	{"StringNotLike", s3_policy_like, true},
+	{"IpAddress", is_in_network, false, "aws:SourceIp"},
+	{"NotIpAddress", is_in_network, true, "aws:SourceIp"},
+	{"Bool", is_equal_any_case, false, "aws:SecureTransport"},
+};
 
-static const struct operator*
-	find_operator(const char *name)
+static const struct comparison *
+find_comparison(const char *name)
 {
-	for (size_t i = 0; i < ARRAY_NR(operators); i++)
-		if (strcmp(operators[i].name, name) == 0)
-			return &operators[i];
+	for (size_t i = 0; i < ARRAY_NR(comparisons); i++)
+		if (strcmp(comparisons[i].name, name) == 0)
+			return &comparisons[i];
 	return NULL;
 }
 
@@ -111,7 +175,15 @@ value_of(const struct s3_ask *ask, const char *key, const char **ret_value)
 {
 	const struct {
 		const char *key, *value;
-	} keys[] = {{"aws:SourceIp", ask->ip}, {"aws:SecureTransport", ask->secure ? "true" : "false"}, {"aws:username", ask->user}, {"aws:UserAgent", ask->agent}, {"aws:Referer", ask->referer}, {"s3:prefix", ask->prefix}, {"s3:delimiter", ask->delimiter}};
+	} keys[] = {
+		{"aws:SourceIp", ask->ip},
+		{"aws:SecureTransport", ask->secure ? "true" : "false"},
+		{"aws:username", ask->user},
+		{"aws:UserAgent", ask->agent},
+		{"aws:Referer", ask->referer},
+		{"s3:prefix", ask->prefix},
+		{"s3:delimiter", ask->delimiter},
+	};
 
 	for (size_t i = 0; i < ARRAY_NR(keys); i++)
 		if (strcasecmp(keys[i].key, key) == 0) {
@@ -121,66 +193,188 @@ value_of(const struct s3_ask *ask, const char *key, const char **ret_value)
 	return false;
 }
 
-static bool
-conditions_hold(const json_t *condition, const struct s3_ask *ask)
+const char *
+s3_term_check_condition(const char *op, const char *key, const char *text)
 {
-	const char *name, *key, *value = NULL;
+	static const struct s3_ask nobody;
+	const struct comparison   *c = find_comparison(op);
+	const char                *value;
+	struct network             net;
+
+	if (c == NULL)
+		return "the operators are String(Not)Equals(IgnoreCase), String(Not)Like, (Not)IpAddress and Bool";
+	if (!value_of(&nobody, key, &value))
+		return "the keys are aws:SourceIp, aws:SecureTransport, aws:username, aws:UserAgent, aws:Referer, s3:prefix and "
+		       "s3:delimiter";
+	if (c->only_key != NULL && strcasecmp(c->only_key, key) != 0)
+		return "(Not)IpAddress goes with aws:SourceIp, and Bool with aws:SecureTransport";
+	if (strstr(text, VARIABLE) != NULL)
+		return NO_VARIABLES;
+	if (c->holds == is_in_network && !parse_network(text, &net))
+		return "write an address or a network, such as 192.168.1.0/24";
+	if (c->holds != is_in_network && strcasecmp(key, "aws:SourceIp") == 0 && strchr(text, '/') != NULL)
+		return "compare a network with IpAddress or NotIpAddress";
+	if (strcasecmp(key, "aws:SecureTransport") == 0 && !c->holds(text, "true") && !c->holds(text, "false"))
+		return "write true or false";
+	return NULL;
+}
+
+/** One key of a condition, with the request's value. */
+struct key_test {
+	const struct comparison *comparison;
+	const char              *key, *value;
+};
+
+static enum match
+match_value(const char *text, const void *arg)
+{
+	const struct key_test *t = arg;
+
+	if (s3_term_check_condition(t->comparison->name, t->key, text) != NULL)
+		return MATCH_UNCLEAR;
+	/* What a request does not have is not equal to anything. */
+	return match_if(t->value != NULL && t->comparison->holds(text, t->value));
+}
+
+static enum match
+match_conditions(const json_t *condition, const struct s3_ask *ask)
+{
+	enum match  all = MATCH_YES;
+	const char *name, *key;
 	json_t     *tests, *wanted;
 
 	json_object_foreach((json_t *)condition, name, tests) {
-		const struct operator* op = find_operator(name);
-
 		json_object_foreach(tests, key, wanted) {
-			if (op == NULL || !value_of(ask, key, &value))
-				return false;
-			/* What a request does not have is not equal to anything. */
-			if ((value != NULL && any(wanted, op->is_it, value)) == op->negative)
-				return false;
+			struct key_test t = {.comparison = find_comparison(name), .key = key};
+			enum match      m = MATCH_UNCLEAR;
+
+			if (t.comparison != NULL && value_of(ask, key, &t.value))
+				m = match_any(wanted, match_value, &t);
+			all = match_both(all, t.comparison != NULL && t.comparison->negative ? match_not(m) : m);
 		}
 	}
-	return true;
+	return all;
+}
+
+/* ---- principals, actions, resources ---- */
+
+/** Of a name, or of an ARN that ends with "user/name". */
+static const char *
+user_name_of(const char *text)
+{
+	const char *user = strstr(text, ":user/");
+
+	return user == NULL ? text : user + strlen(":user/");
+}
+
+const char *
+s3_term_check_user(const char *text)
+{
+	const char *name = user_name_of(text);
+
+	if (strcmp(text, "*") == 0 || (name[0] != '\0' && name[strspn(name, USER_NAME_SET)] == '\0'))
+		return NULL;
+	return "a principal is \"*\", the name of a user, or an ARN that ends with user/NAME";
+}
+
+static enum match
+match_user(const char *text, const void *user)
+{
+	if (s3_term_check_user(text) != NULL)
+		return MATCH_UNCLEAR;
+	return match_if(strcmp(text, "*") == 0 || strcmp(user_name_of(text), user) == 0);
+}
+
+static enum match
+match_principal(const json_t *principal, const char *user)
+{
+	if (!json_is_object(principal))
+		return match_any(principal, match_user, user);
+	return match_either(match_any(json_object_get(principal, "AWS"), match_user, user),
+			    json_object_size(principal) > 1 ? MATCH_UNCLEAR : MATCH_NO);
+}
+
+const char *
+s3_term_check_action(const char *text)
+{
+	for (const struct s3_action *a = s3_actions; a->name != NULL; a++)
+		if (s3_term_like_any_case(text, a->name))
+			return NULL;
+	return "S3 has no such action; actions look like s3:GetObject or s3:Get*";
+}
+
+/** s3_policy_read() corrects the case of letters. Only an earlier release, which then ignored the action, stored another case. */
+static enum match
+match_action(const char *text, const void *action)
+{
+	if (s3_policy_like(text, action))
+		return MATCH_YES;
+	return s3_term_like_any_case(text, action) || s3_term_check_action(text) != NULL ? MATCH_UNCLEAR : MATCH_NO;
+}
+
+static enum match
+match_actions(const json_t *s, const char *action)
+{
+	if (json_object_get(s, "Action") != NULL)
+		return match_any(json_object_get(s, "Action"), match_action, action);
+	return match_not(match_any(json_object_get(s, "NotAction"), match_action, action));
+}
+
+const char *
+s3_term_check_resource(const char *text)
+{
+	if (strstr(text, VARIABLE) != NULL)
+		return NO_VARIABLES;
+	if (strcmp(text, "*") != 0 && strncmp(text, S3_ARN_PREFIX, strlen(S3_ARN_PREFIX)) != 0)
+		return "a resource looks like " S3_ARN_PREFIX "BUCKET or " S3_ARN_PREFIX "BUCKET/*";
+	return NULL;
+}
+
+static enum match
+match_resource(const char *text, const void *arn)
+{
+	size_t known = strcspn(text, "$*?");
+
+	if (s3_term_check_resource(text) == NULL)
+		return match_if(s3_policy_like(text, arn));
+	/* What comes before a variable is clear. */
+	if (strncmp(text, S3_ARN_PREFIX, strlen(S3_ARN_PREFIX)) == 0 && strncmp(text, arn, known) != 0)
+		return MATCH_NO;
+	return MATCH_UNCLEAR;
+}
+
+static enum match
+match_resources(const json_t *s, const struct s3_ask *ask)
+{
+	char arn[2048];
+
+	snprintf(arn, sizeof(arn), S3_ARN_PREFIX "%s%s%s", ask->bucket, ask->key[0] == '\0' ? "" : "/", ask->key);
+	if (json_object_get(s, "Resource") != NULL)
+		return match_any(json_object_get(s, "Resource"), match_resource, arn);
+	return match_not(match_any(json_object_get(s, "NotResource"), match_resource, arn));
 }
 
 /* ---- statements ---- */
 
 static bool
-is_action(const char *text, const void *arg)
+is_allow(const json_t *s)
 {
-	return s3_policy_like(text, arg) || strcmp(text, "*") == 0;
+	const char *effect = json_string_value(json_object_get(s, "Effect"));
+
+	return effect != NULL && strcmp(effect, "Allow") == 0;
 }
 
-static bool
-is_resource(const char *text, const void *arg)
+static enum match
+match_statement(const json_t *s, const struct s3_ask *ask)
 {
-	const struct s3_ask *ask = arg;
-	char                 name[2048];
+	enum match m = match_actions(s, ask->action);
 
-	snprintf(name, sizeof(name), ARN_BUCKET "%s%s%s", ask->bucket, ask->key[0] == '\0' ? "" : "/", ask->key);
-	return s3_policy_like(text, name);
-}
-
-/** "*", a name, or an ARN that ends with "user/name". */
-static bool
-is_user(const char *text, const void *arg)
-{
-	const char *user = strstr(text, ":user/");
-
-	return strcmp(text, "*") == 0 || (*(const char *)arg != '\0' && strcmp(user == NULL ? text : user + 6, arg) == 0);
-}
-
-static bool
-applies(const json_t *s, const struct s3_ask *ask)
-{
-	const json_t *principal = json_object_get(s, "Principal"), *action = json_object_get(s, "Action"),
-		     *resource = json_object_get(s, "Resource");
-
-	if (!any(json_is_object(principal) ? json_object_get(principal, "AWS") : principal, is_user, ask->user))
-		return false;
-	if (action != NULL ? !any(action, is_action, ask->action) : any(json_object_get(s, "NotAction"), is_action, ask->action))
-		return false;
-	if (resource != NULL ? !any(resource, is_resource, ask) : any(json_object_get(s, "NotResource"), is_resource, ask))
-		return false;
-	return conditions_hold(json_object_get(s, "Condition"), ask);
+	/* Otherwise ?versionId would get around a Deny of s3:GetObject or s3:DeleteObject. */
+	if (!is_allow(s))
+		m = match_either(m, match_actions(s, s3_action_on_current(ask->action)));
+	m = match_both(m, match_principal(json_object_get(s, "Principal"), ask->user));
+	m = match_both(m, match_resources(s, ask));
+	return match_both(m, match_conditions(json_object_get(s, "Condition"), ask));
 }
 
 enum s3_verdict
@@ -191,13 +385,32 @@ s3_policy_ask(const json_t *policy, const struct s3_ask *ask)
 	size_t          i;
 
 	json_array_foreach(json_object_get(policy, "Statement"), i, s) {
-		if (!applies(s, ask))
-			continue;
-		if (strcmp(json_string_value(json_object_get(s, "Effect")), "Deny") == 0)
-			return S3_DENY;
-		verdict = S3_ALLOW;
+		enum match m = match_statement(s, ask);
+
+		if (!is_allow(s) && m != MATCH_NO)
+			return m == MATCH_YES ? S3_DENY : S3_DENY_UNCLEAR;
+		if (m == MATCH_YES)
+			verdict = S3_ALLOW;
 	}
 	return verdict;
+}
+
+/** Do the conditions test something that a stranger cannot choose: the address or the user's name? */
+static bool
+limits_callers(const json_t *condition)
+{
+	const char *name, *key;
+	json_t     *tests, *wanted;
+
+	json_object_foreach((json_t *)condition, name, tests) {
+		const struct comparison *c = find_comparison(name);
+
+		json_object_foreach(tests, key, wanted)
+			if (c != NULL && !c->negative &&
+			    (is_equal_any_case(key, "aws:SourceIp") || is_equal_any_case(key, "aws:username")))
+				return true;
+	}
+	return false;
 }
 
 bool
@@ -206,118 +419,9 @@ s3_policy_is_public(const json_t *policy)
 	json_t *s;
 	size_t  i;
 
-	json_array_foreach(json_object_get(policy, "Statement"), i, s) {
-		const json_t *principal = json_object_get(s, "Principal");
-
-		if (strcmp(json_string_value(json_object_get(s, "Effect")), "Allow") == 0 &&
-		    json_object_get(s, "Condition") == NULL &&
-		    any(json_is_object(principal) ? json_object_get(principal, "AWS") : principal, is_user, ""))
+	json_array_foreach(json_object_get(policy, "Statement"), i, s)
+		if (is_allow(s) && match_principal(json_object_get(s, "Principal"), "") == MATCH_YES &&
+		    !limits_callers(json_object_get(s, "Condition")))
 			return true;
-	}
 	return false;
-}
-
-/* ---- checking a new one ---- */
-
-static bool
-is_strings(const json_t *value)
-{
-	size_t  i;
-	json_t *one;
-
-	json_array_foreach(value, i, one)
-		if (!json_is_string(one))
-			return false;
-	return json_is_string(value) || (json_is_array(value) && json_array_size(value) > 0);
-}
-
-static bool
-is_ours(const char *text, const void *arg)
-{
-	size_t len = strlen(ARN_BUCKET);
-
-	/* The part that names the bucket can have wildcards. */
-	if (strncmp(text, ARN_BUCKET, len) != 0)
-		return strcmp(text, "*") == 0;
-	return s3_policy_like(text + len, arg) || (strncmp(text + len, arg, strlen(arg)) == 0 && text[len + strlen(arg)] == '/') ||
-	       text[len] == '*';
-}
-
-static const char *
-check_condition(const json_t *condition)
-{
-	static const struct s3_ask nobody;
-	const char                *name, *key, *value;
-	json_t                    *tests, *wanted;
-
-	if (condition != NULL && !json_is_object(condition))
-		return "Condition is no object";
-	json_object_foreach((json_t *)condition, name, tests) {
-		if (find_operator(name) == NULL || !json_is_object(tests))
-			return "a condition has an operator that is not known here: there are String(Not)Equals(IgnoreCase), "
-			       "String(Not)Like, (Not)IpAddress, Bool";
-		json_object_foreach(tests, key, wanted)
-			if (!value_of(&nobody, key, &value) || !is_strings(wanted))
-				return "a condition has a key that is not known here: there are aws:SourceIp, aws:SecureTransport, "
-				       "aws:username, aws:UserAgent, aws:Referer, s3:prefix, s3:delimiter";
-	}
-	return NULL;
-}
-
-static const char *
-check_statement(const json_t *s, const char *bucket)
-{
-	static const char *const members[] = {"Sid", "Effect", "Principal", "Action", "NotAction", "Resource", "NotResource", "Condition"};
-	const char              *effect = json_string_value(json_object_get(s, "Effect")), *name;
-	const json_t            *principal = json_object_get(s, "Principal"), *resource = json_object_get(s, "Resource");
-	json_t                  *value;
-
-	json_object_foreach((json_t *)s, name, value) {
-		size_t i = 0;
-
-		while (i < ARRAY_NR(members) && strcmp(members[i], name) != 0)
-			i++;
-		if (i == ARRAY_NR(members))
-			return "a statement has a member that is not known here";
-	}
-	if (effect == NULL || (strcmp(effect, "Allow") != 0 && strcmp(effect, "Deny") != 0))
-		return "Effect must be Allow or Deny";
-	if (!is_strings(json_is_object(principal) ? json_object_get(principal, "AWS") : principal))
-		return "Principal must be \"*\", or {\"AWS\": ...} with names of users";
-	if (!is_strings(json_object_get(s, "Action")) == !is_strings(json_object_get(s, "NotAction")))
-		return "a statement needs either Action or NotAction";
-	if (!is_strings(resource) == !is_strings(json_object_get(s, "NotResource")))
-		return "a statement needs either Resource or NotResource";
-	if (resource != NULL && !any(resource, is_ours, bucket))
-		return "Resource does not name this bucket: arn:aws:s3:::BUCKET or arn:aws:s3:::BUCKET/*";
-	return check_condition(json_object_get(s, "Condition"));
-}
-
-json_t *
-s3_policy_read(const char *data, size_t len, const char *bucket, char *why, size_t why_bytes)
-{
-	json_error_t err;
-	json_t      *policy = json_loadb(data, len, JSON_REJECT_DUPLICATES, &err), *list = json_object_get(policy, "Statement"), *s;
-	const char  *wrong = NULL;
-	size_t       i;
-
-	if (policy == NULL) {
-		snprintf(why, why_bytes, "line %d: %s", err.line, err.text);
-		return NULL;
-	}
-	if (json_is_object(list)) { /* one alone needs no list */
-		s = json_pack("[O]", list);
-		json_object_set_new(policy, "Statement", s);
-		list = s;
-	}
-	if (!json_is_array(list) || json_array_size(list) == 0)
-		wrong = "there is no Statement";
-	json_array_foreach(list, i, s)
-		wrong = wrong != NULL ? wrong : !json_is_object(s) ? "a statement is no object"
-								   : check_statement(s, bucket);
-	if (wrong == NULL)
-		return policy;
-	snprintf(why, why_bytes, "%s", wrong);
-	json_decref(policy);
-	return NULL;
 }

@@ -8,11 +8,13 @@
 
 #include <microhttpd.h>
 
+#include "s3/s3_accept.h"
 #include "s3/s3_chunk.h"
 #include "s3/s3_sum.h"
 #include "s3/s3_text.h"
 #include "s3/s3_user.h"
 #include "s3/s3_version.h"
+#include "s3/s3_xml.h"
 
 #define S3_BODY_MAX (4u << 20) /**< of requests that are documents */
 
@@ -28,7 +30,12 @@ struct s3_gateway {
 struct s3_req;
 
 enum s3_level { S3_SERVICE, S3_BUCKET, S3_OBJECT };
-enum s3_body_kind { S3_NO_BODY, S3_DOCUMENT, S3_FILE };
+enum s3_body_kind {
+	S3_NO_BODY,
+	S3_DOCUMENT,
+	S3_PART_LIST, /**< a document, but the x-amz-checksum-* headers describe the object */
+	S3_FILE,
+};
 
 /** What a request can ask for: found by method, level and the parameter that names a part of the resource. */
 struct s3_op {
@@ -38,7 +45,8 @@ struct s3_op {
 	const char       *action; /**< what a policy calls it; "": @run asks for itself */
 	enum s3_body_kind body;
 	enum s3_code (*run)(struct s3_req *r);
-	bool owner; /**< no policy can take it from the bucket's owner */
+	bool            owner; /**< no policy can take it from the bucket's owner */
+	struct s3_takes takes;
 };
 
 struct s3_req {
@@ -49,6 +57,7 @@ struct s3_req {
 	char                   id[17];
 	bool                   started;
 	struct s3_uri          uri;
+	struct s3_headers      sent;   /**< the request's headers */
 	char                  *bucket; /**< "": none */
 	const char            *key;
 	struct s3_auth         auth;
@@ -67,6 +76,7 @@ struct s3_req {
 	EVP_MD_CTX      *sha;
 	struct s3_sum    sum;
 	uint64_t         want_bytes, got_bytes; /**< as they come over the network; UINT64_MAX: not known */
+	uint64_t         content_bytes;         /**< without the framing of aws-chunked */
 	struct s3_text   body;                  /**< of S3_DOCUMENT */
 	struct s3_new   *file;                  /**< of S3_FILE */
 
@@ -92,23 +102,47 @@ enum s3_code s3_fail(struct s3_req *r, enum s3_code code, const char *fmt, ...) 
 /** End with what libdfs returned: @err 0 is S3_OK. */
 enum s3_code s3_fail_errno(struct s3_req *r, int err);
 void         s3_set_header(struct s3_req *r, const char *name, const char *value);
-/** May the user do this? */
-bool s3_may(const struct s3_req *r, const char *action, struct s3_bucket *b, const json_t *config, const char *key);
+
+/* ---- s3_permit.c ---- */
+
+/** What a request wants to do something to. */
+struct s3_resource {
+	const char   *bucket;
+	const json_t *config;
+	const char   *key;     /**< "": the bucket itself */
+	const char   *version; /**< NULL: the current object */
+};
+
+/** May the user do @action, or for a version the action that goes with it? ACCESS_DENIED */
+enum s3_code s3_permit(struct s3_req *r, const char *action, const struct s3_resource *on) MUST_CHECK;
+/** For what a request does on the side, such as setting tags: only a Deny stops it. */
+enum s3_code s3_permit_unless_denied(struct s3_req *r, const char *action, const struct s3_resource *on) MUST_CHECK;
+/** If the request has the header @name, it must name the owner in @config. */
+enum s3_code s3_permit_owner(struct s3_req *r, const char *name, const json_t *config) MUST_CHECK;
+/** May the user run r->op? */
+enum s3_code s3_permit_op(struct s3_req *r) MUST_CHECK;
 
 /* ---- s3_route.c ---- */
 
 /** Find out what is asked for, by whom, and whether it may be. Sets r->code. */
 void s3_route(struct s3_req *r);
 /** Tables of operations; each ends with a zeroed entry. */
-extern const struct s3_op s3_bucket_ops[], s3_config_ops[], s3_object_ops[], s3_upload_ops[];
+extern const struct s3_op s3_bucket_ops[], s3_config_ops[], s3_delete_ops[], s3_object_ops[], s3_upload_ops[];
 
 /* ---- s3_body.c ---- */
 
+/** The kind of the request's x-amz-checksum-* header, if it has one. INVALID_REQUEST: it has several */
+enum s3_code s3_body_sum_kind(struct s3_req *r, enum s3_sum_kind *ret_kind);
 void s3_body_start(struct s3_req *r);
 void s3_body_take(struct s3_req *r, const char *data, size_t len);
 /** The last byte was there: compare all checksums. */
 void s3_body_end(struct s3_req *r);
 void s3_body_fini(struct s3_req *r);
+/**
+ * The body as XML, whose root is the first row of @shapes; s3_xml_free(). @ret_doc is NULL after an error.
+ * MALFORMED_XML | NOT_IMPLEMENTED it has elements that are not in @shapes
+ */
+enum s3_code s3_body_document(struct s3_req *r, const struct s3_xml_shape *shapes, struct s3_xml **ret_doc) MUST_CHECK;
 
 /* ---- s3_reply.c ---- */
 

@@ -1,19 +1,18 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** What is asked for, by whom, and whether that is allowed. */
-#include <arpa/inet.h>
+/** Which operation a request asks for, and who signed it. */
+#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
-#include "s3/s3_policy.h"
 #include "s3/s3_store.h"
 
 const char *
 s3_header(const struct s3_req *r, const char *name)
 {
-	return MHD_lookup_connection_value(r->conn, MHD_HEADER_KIND, name);
+	return s3_headers_get(&r->sent, name);
 }
 
 const char *
@@ -55,86 +54,32 @@ s3_fail_errno(struct s3_req *r, int err)
 {
 	enum s3_code code = s3_error_of(err);
 
-	if (code == S3_INTERNAL)
+	if (code == S3_INTERNAL || err == EBUSY)
 		fprintf(stderr, "daos_s3: request %s: %s %s: %s\n", r->id, r->method, r->bucket, strerror(err));
 	return code;
 }
 
-/* ---- permission ---- */
-
-static void
-peer_ip(const struct s3_req *r, char ip[INET6_ADDRSTRLEN])
-{
-	const union MHD_ConnectionInfo *info = MHD_get_connection_info(r->conn, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
-
-	ip[0] = '\0';
-	if (info != NULL && info->client_addr->sa_family == AF_INET)
-		inet_ntop(AF_INET, &((const struct sockaddr_in *)info->client_addr)->sin_addr, ip, INET6_ADDRSTRLEN);
-	else if (info != NULL && info->client_addr->sa_family == AF_INET6)
-		inet_ntop(AF_INET6, &((const struct sockaddr_in6 *)info->client_addr)->sin6_addr, ip, INET6_ADDRSTRLEN);
-	if (strncmp(ip, "::ffff:", 7) == 0)
-		memmove(ip, ip + 7, strlen(ip + 7) + 1);
-}
-
-/** A bucket without an owner, as containers that were not made here are, belongs to all users. */
-static bool
-is_owner(const struct s3_req *r, const json_t *config)
-{
-	const char *owner = json_string_value(json_object_get(config, "owner"));
-
-	return r->user.name[0] != '\0' && (owner == NULL || strcmp(owner, r->user.name) == 0);
-}
-
-bool
-s3_may(const struct s3_req *r, const char *action, struct s3_bucket *b, const json_t *config, const char *key)
-{
-	char                ip[INET6_ADDRSTRLEN];
-	const struct s3_ask ask = {.user = r->user.name,
-				   .action = action,
-				   .bucket = b->name,
-				   .key = key,
-				   .ip = ip,
-				   .secure = r->gw->secure,
-				   .prefix = s3_arg(r, "prefix"),
-				   .delimiter = s3_arg(r, "delimiter"),
-				   .agent = s3_header(r, "User-Agent"),
-				   .referer = s3_header(r, "Referer")};
-	enum s3_verdict     verdict;
-
-	if (r->user.admin)
-		return true;
-	peer_ip(r, ip);
-	verdict = s3_policy_ask(json_object_get(config, "policy"), &ask);
-	return verdict == S3_ALLOW || (verdict == S3_SILENT && is_owner(r, config));
-}
-
-static enum s3_code
-permit(struct s3_req *r)
-{
-	if (r->op->level == S3_SERVICE || strcmp(r->op->action, "s3:CreateBucket") == 0)
-		return r->user.name[0] == '\0' ? S3_ACCESS_DENIED : S3_OK;
-	if (r->op->action[0] == '\0' || (r->op->owner && is_owner(r, r->config)))
-		return S3_OK;
-	return s3_may(r, r->op->action, r->b, r->config, r->key) ? S3_OK : S3_ACCESS_DENIED;
-}
-
 /* ---- who ---- */
 
-static const char *
-signed_header(const void *arg, const char *name)
+static enum MHD_Result
+take_header(void *cls, enum MHD_ValueKind kind, const char *name, const char *value)
 {
-	return s3_header(arg, name);
+	struct s3_req *r = cls;
+
+	if (s3_headers_add(&r->sent, name, value == NULL ? "" : value))
+		return MHD_YES;
+	r->code = s3_fail(r, S3_INVALID_ARGUMENT, "The request has more than %u headers", S3_HEADERS_MAX);
+	return MHD_NO;
 }
 
 static enum s3_code
 authenticate(struct s3_req *r)
 {
-	const struct s3_signed what = {.method = r->method, .uri = &r->uri, .header = signed_header, .arg = r, .host_bucket = r->key == r->uri.path + 1 && r->bucket[0] != '\0' ? r->bucket : NULL};
-	const char            *payload = s3_header(r, "x-amz-content-sha256");
+	const char            *in_host = r->key == r->uri.path + 1 && r->bucket[0] != '\0' ? r->bucket : NULL;
+	const struct s3_signed what = {.method = r->method, .uri = &r->uri, .headers = &r->sent, .host_bucket = in_host};
+	const char            *payload = s3_header(r, "x-amz-content-sha256"), *uncovered;
 	enum s3_code           code = s3_auth_read(&what, &r->auth);
 
-	if (payload == NULL)
-		payload = r->auth.kind == S3_AUTH_PRESIGNED ? s3_arg(r, "X-Amz-Content-Sha256") : NULL;
 	if (payload != NULL && strlen(payload) >= sizeof(r->payload))
 		return s3_fail(r, S3_INVALID_ARGUMENT, "x-amz-content-sha256 is none of the values it can have");
 	snprintf(r->payload, sizeof(r->payload), "%s", payload == NULL ? "UNSIGNED-PAYLOAD" : payload);
@@ -144,6 +89,9 @@ authenticate(struct s3_req *r)
 		return s3_fail(r, code, "The signature's parameters cannot be understood");
 	if (r->auth.kind == S3_AUTH_NONE)
 		return S3_OK;
+	uncovered = s3_auth_uncovered(&what, &r->auth, r->op == NULL ? NULL : r->op->arg);
+	if (uncovered != NULL)
+		return s3_fail(r, S3_ACCESS_DENIED, "The request has %.100s, which its signature does not cover", uncovered);
 	code = s3_user_find(&r->gw->users, r->auth.access_key, &r->user);
 	if (code == S3_OK)
 		code = s3_auth_check(&what, &r->auth, r->user.secret_key, r->payload, time(NULL));
@@ -176,36 +124,47 @@ split_path(struct s3_req *r)
 	return r->bucket != NULL;
 }
 
-static const struct s3_op *
-find_op(const struct s3_req *r, enum s3_level level, bool *ret_other_method)
+static enum s3_level
+level_of(const struct s3_req *r)
 {
-	const struct s3_op *const tables[] = {s3_config_ops, s3_upload_ops, s3_object_ops, s3_bucket_ops};
-
-	/* A part of a resource is never taken for the whole: DELETE ?encryption must not delete the bucket. */
-	for (int with_arg = 1; with_arg >= 0 && !*ret_other_method; with_arg--)
-		for (size_t i = 0; i < ARRAY_NR(tables); i++)
-			for (const struct s3_op *op = tables[i]; op->method != NULL; op++) {
-				if (op->level != level || (op->arg != NULL) != with_arg ||
-				    (op->arg != NULL && s3_arg(r, op->arg) == NULL))
-					continue;
-				if (strcmp(op->method, r->method) == 0)
-					return op;
-				*ret_other_method = true;
-			}
-	return NULL;
+	if (r->bucket[0] == '\0')
+		return S3_SERVICE;
+	return r->key[0] == '\0' ? S3_BUCKET : S3_OBJECT;
 }
 
-/** What part of a resource is asked for that there is none of here: "?torrent". */
-static const char *
-unknown_arg(const struct s3_req *r)
+/** The operation that a parameter names, or else the one without a parameter. That one then refuses parameters it does not know. */
+static const struct s3_op *
+find_op(const struct s3_req *r)
 {
-	static const char *const parts[] = {"torrent", "restore", "select", "legal-hold", "retention", "inventory", "analytics", "metrics",
-					    "intelligent-tiering", "append", "renameObject"};
+	const struct s3_op *const tables[] = {s3_config_ops, s3_upload_ops, s3_object_ops, s3_bucket_ops, s3_delete_ops};
+	const struct s3_op       *plain = NULL;
+	enum s3_level             level = level_of(r);
 
-	for (size_t i = 0; i < ARRAY_NR(parts); i++)
-		if (s3_arg(r, parts[i]) != NULL)
-			return parts[i];
-	return NULL;
+	for (size_t i = 0; i < ARRAY_NR(tables); i++)
+		for (const struct s3_op *op = tables[i]; op->method != NULL; op++) {
+			if (op->level != level || strcmp(op->method, r->method) != 0)
+				continue;
+			if (op->arg == NULL)
+				plain = op;
+			else if (s3_arg(r, op->arg) != NULL)
+				return op;
+		}
+	return plain;
+}
+
+/** Is all of the request understood? */
+static enum s3_code
+accept_request(struct s3_req *r)
+{
+	struct s3_offer offer = {.method = r->method, .uri = &r->uri, .headers = &r->sent};
+
+	if (r->op == NULL && !s3_words_have("GET HEAD PUT POST DELETE", r->method))
+		return S3_METHOD_NOT_ALLOWED;
+	if (r->op == NULL)
+		return s3_fail(r, S3_NOT_IMPLEMENTED, "The gateway does not implement this %s request, and did nothing", r->method);
+	offer.selector = r->op->arg;
+	offer.web_link = r->auth.kind == S3_AUTH_NONE && strcmp(r->op->action, "s3:GetObject") == 0;
+	return s3_accept(&offer, &r->op->takes, r->detail, sizeof(r->detail));
 }
 
 static enum s3_code
@@ -221,29 +180,28 @@ open_bucket(struct s3_req *r)
 static enum s3_code
 route(struct s3_req *r)
 {
-	enum s3_level level;
-	bool          other_method = false;
-	enum s3_code  code = authenticate(r);
+	enum s3_code code;
 
-	if (code != S3_OK)
-		return code;
-	level = r->bucket[0] == '\0' ? S3_SERVICE : r->key[0] == '\0' ? S3_BUCKET
-								      : S3_OBJECT;
-	if (unknown_arg(r) != NULL)
-		return s3_fail(r, S3_NOT_IMPLEMENTED, "The gateway has no ?%s", unknown_arg(r));
-	r->op = find_op(r, level, &other_method);
-	if (r->op == NULL)
-		return other_method ? S3_METHOD_NOT_ALLOWED : S3_NOT_IMPLEMENTED;
-	if (level != S3_SERVICE && strcmp(r->op->action, "s3:CreateBucket") != 0)
+	if (!s3_headers_add_query(&r->sent, &r->uri))
+		return s3_fail(r, S3_ACCESS_DENIED,
+			       "An x-amz-* parameter differs from the header of its name, or cannot be a header");
+	r->op = find_op(r);
+	code = authenticate(r);
+	if (code == S3_OK)
+		code = accept_request(r);
+	if (code == S3_OK && r->op->level != S3_SERVICE && strcmp(r->op->action, "s3:CreateBucket") != 0)
 		code = open_bucket(r);
 	if (code == S3_OK)
-		code = permit(r);
+		code = s3_permit_op(r);
 	return code == S3_OK && r->op->body == S3_FILE ? s3_store_check_key(r, r->key) : code;
 }
 
 void
 s3_route(struct s3_req *r)
 {
+	MHD_get_connection_values(r->conn, MHD_HEADER_KIND, take_header, r);
+	if (r->code != S3_OK)
+		return;
 	if (!s3_uri_parse(r->target, &r->uri))
 		r->code =
 			s3_fail(r, S3_INVALID_ARGUMENT, "The address has escapes that are none, or a NUL, or too many parameters");

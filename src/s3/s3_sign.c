@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "s3/s3_text.h"
 
@@ -95,7 +96,7 @@ read_old(const struct s3_signed *what, struct s3_auth *auth)
 enum s3_code
 s3_auth_read(const struct s3_signed *what, struct s3_auth *ret_auth)
 {
-	const char *text = what->header(what->arg, "Authorization"), *date = what->header(what->arg, "x-amz-date");
+	const char *text = s3_headers_get(what->headers, "Authorization"), *date = s3_headers_get(what->headers, "x-amz-date");
 	char        credential[300];
 	struct tm   tm;
 	time_t      t;
@@ -117,7 +118,7 @@ s3_auth_read(const struct s3_signed *what, struct s3_auth *ret_auth)
 		snprintf(ret_auth->date, sizeof(ret_auth->date), "%s", date);
 		return S3_OK;
 	}
-	date = what->header(what->arg, "Date");
+	date = s3_headers_get(what->headers, "Date");
 	if (date == NULL || !s3_time_parse(date, &t))
 		return S3_ACCESS_DENIED;
 	strftime(ret_auth->date, sizeof(ret_auth->date), "%Y%m%dT%H%M%SZ", gmtime_r(&t, &tm));
@@ -126,10 +127,17 @@ s3_auth_read(const struct s3_signed *what, struct s3_auth *ret_auth)
 
 /* ---- what is signed ---- */
 
+/** "name=value" each, ordered by name and then by value: "a=" comes before "a-b=". */
 static int
 by_name(const void *a, const void *b)
 {
-	return strcmp(*(char *const *)a, *(char *const *)b);
+	const char *x = *(char *const *)a, *y = *(char *const *)b;
+	size_t      x_len = strcspn(x, "="), y_len = strcspn(y, "=");
+	int         order = strncmp(x, y, MIN_OF(x_len, y_len));
+
+	if (order != 0 || x_len == y_len)
+		return strcmp(x, y);
+	return x_len < y_len ? -1 : 1;
 }
 
 static void
@@ -188,7 +196,7 @@ add_headers(struct s3_text *t, const struct s3_signed *what, const char *names)
 		if (len >= sizeof(name))
 			return false;
 		snprintf(name, sizeof(name), "%.*s", (int)len, p);
-		value = what->header(what->arg, name);
+		value = s3_headers_get(what->headers, name);
 		add_header(t, name, value == NULL ? "" : value);
 		has_host |= strcmp(name, "host") == 0;
 		p += len + (p[len] == ';');
@@ -249,14 +257,72 @@ check_time(const struct s3_auth *auth, time_t now)
 static bool
 is_old_part(const char *name)
 {
-	static const char *const names[] = {"acl", "cors", "delete", "lifecycle", "location", "logging",
-					    "notification", "partNumber", "policy", "requestPayment", "tagging", "torrent",
-					    "uploadId", "uploads", "versionId", "versioning", "versions", "website"};
+	return s3_words_have("accelerate acl cors delete lifecycle location logging notification object-lock partNumber policy "
+			     "replication requestPayment response-* tagging torrent uploadId uploads versionId versioning versions "
+			     "website",
+			     name);
+}
 
-	for (size_t i = 0; i < ARRAY_NR(names); i++)
-		if (strcmp(names[i], name) == 0)
+/** Is @name in a list like "host;x-amz-date"? */
+static bool
+is_listed(const char *names, const char *name)
+{
+	for (const char *p = names; *p != '\0'; p += *p == ';') {
+		size_t len = strcspn(p, ";");
+
+		if (len == strlen(name) && strncasecmp(p, name, len) == 0)
 			return true;
-	return strncmp(name, "response-", 9) == 0;
+		p += len;
+	}
+	return false;
+}
+
+static bool
+is_in_query(const struct s3_uri *uri, const char *name)
+{
+	for (uint32_t i = 0; i < uri->arg_nr; i++)
+		if (strcasecmp(uri->args[i].name, name) == 0 && !s3_is_signature_arg(uri->args[i].name))
+			return true;
+	return false;
+}
+
+const char *
+s3_auth_uncovered(const struct s3_signed *what, const struct s3_auth *auth, const char *selector)
+{
+	if (auth->kind == S3_AUTH_NONE)
+		return NULL;
+	if (auth->kind == S3_AUTH_OLD) /* it covers all x-amz-* headers. Both kinds of listing need the same right */
+		return selector == NULL || is_old_part(selector) || strcmp(selector, "list-type") == 0 ? NULL : selector;
+	for (uint32_t i = 0; i < what->headers->nr; i++) {
+		const char *name = what->headers->all[i].name;
+
+		/* The query and the hash of the payload are always signed. */
+		if (s3_is_amz_name(name) && !is_listed(auth->headers, name) && !is_in_query(what->uri, name) &&
+		    strcmp(name, "x-amz-content-sha256") != 0)
+			return name;
+	}
+	return NULL;
+}
+
+static int
+by_header_name(const void *a, const void *b)
+{
+	return strcmp(((const struct s3_header *)a)->name, ((const struct s3_header *)b)->name);
+}
+
+/** Version 2 signs all x-amz-* headers, ordered by name. */
+static void
+add_old_headers(struct s3_text *t, const struct s3_headers *headers)
+{
+	struct s3_header sorted[S3_HEADERS_MAX];
+	uint32_t         nr = 0;
+
+	for (uint32_t i = 0; i < headers->nr; i++)
+		if (s3_is_amz_name(headers->all[i].name))
+			sorted[nr++] = headers->all[i];
+	qsort(sorted, nr, sizeof(sorted[0]), by_header_name);
+	for (uint32_t i = 0; i < nr; i++)
+		s3_text_fmt(t, "%s:%s\n", sorted[i].name, sorted[i].value);
 }
 
 static int
@@ -286,7 +352,7 @@ add_old_resource(struct s3_text *t, const struct s3_signed *what)
 static enum s3_code
 check_old(const struct s3_signed *what, const struct s3_auth *auth, const char *secret, time_t now)
 {
-	const char    *md5 = what->header(what->arg, "Content-MD5"), *type = what->header(what->arg, "Content-Type");
+	const char    *md5 = s3_headers_get(what->headers, "Content-MD5"), *type = s3_headers_get(what->headers, "Content-Type");
 	struct s3_text t = {0};
 	uint8_t        mac[EVP_MAX_MD_SIZE];
 	unsigned       len = 0;
@@ -295,6 +361,7 @@ check_old(const struct s3_signed *what, const struct s3_auth *auth, const char *
 	if (strspn(auth->date, "0123456789") != strlen(auth->date) || now > strtoll(auth->date, NULL, 10))
 		return S3_ACCESS_DENIED;
 	s3_text_fmt(&t, "%s\n%s\n%s\n%s\n", what->method, md5 == NULL ? "" : md5, type == NULL ? "" : type, auth->date);
+	add_old_headers(&t, what->headers);
 	add_old_resource(&t, what);
 	if (!t.failed)
 		HMAC(EVP_sha1(), secret, (int)strlen(secret), (const unsigned char *)t.data, t.len, mac, &len);
@@ -316,6 +383,8 @@ s3_auth_check(const struct s3_signed *what, struct s3_auth *auth, const char *se
 		return check_old(what, auth, secret, now);
 	if (code != S3_OK)
 		return code;
+	if (s3_auth_uncovered(what, auth, NULL) != NULL)
+		return S3_ACCESS_DENIED;
 	s3_text_fmt(&t, "%s\n", what->method);
 	s3_text_url(&t, what->uri->path, strlen(what->uri->path), "/");
 	s3_text_str(&t, "\n");

@@ -9,18 +9,17 @@
 #include <time.h>
 
 #include "s3/s3_error.h"
-#include "s3/s3_uri.h"
+#include "s3/s3_headers.h"
 
 #define S3_SHA256_BYTES 32
 #define S3_SHA256_TEXT  65
 
 /** What a signature covers. */
 struct s3_signed {
-	const char          *method;
-	const struct s3_uri *uri;
-	const char *(*header)(const void *arg, const char *name); /**< NULL: it has none */
-	const void *arg;
-	const char *host_bucket; /**< the bucket, if the host's name has it and not the path; else NULL */
+	const char              *method;
+	const struct s3_uri     *uri;
+	const struct s3_headers *headers;     /**< with those that came as parameters: s3_headers_add_query() */
+	const char              *host_bucket; /**< the bucket, if the host's name has it and not the path; else NULL */
 };
 
 enum s3_auth_kind { S3_AUTH_NONE, S3_AUTH_HEADER, S3_AUTH_PRESIGNED, S3_AUTH_OLD };
@@ -38,7 +37,12 @@ struct s3_auth {
 
 /** Read who signed and how. S3_OK with S3_AUTH_NONE: nobody did. */
 enum s3_code s3_auth_read(const struct s3_signed *what, struct s3_auth *ret_auth);
-/** Compare the signature with that of @secret; @auth gets the key for chunks. @payload is x-amz-content-sha256's value. */
+/** The name of an x-amz-* header or an operation's @selector that the signature does not cover; NULL: it covers all. */
+const char *s3_auth_uncovered(const struct s3_signed *what, const struct s3_auth *auth, const char *selector);
+/**
+ * Compare the signature with that of @secret; @auth gets the key for chunks. @payload is x-amz-content-sha256's value.
+ * ACCESS_DENIED: it has expired, or an x-amz-* header is not signed
+ */
 enum s3_code s3_auth_check(const struct s3_signed *what, struct s3_auth *auth, const char *secret, const char *payload, time_t now);
 
 /**

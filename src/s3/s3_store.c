@@ -42,22 +42,41 @@ s3_store_open(struct s3_req *r, struct s3_object *ret_obj)
 }
 
 enum s3_code
-s3_store_may_replace(struct s3_req *r)
+s3_store_may_replace(struct s3_req *r, ino_t *ret_expected)
 {
 	struct s3_object obj;
-	enum s3_code     code;
-	int              rc;
+	enum s3_code     code = S3_OK;
+	ino_t            expected = DFS_EXPECT_ANY;
 
-	if (s3_header(r, "If-None-Match") == NULL && s3_header(r, "If-Match") == NULL)
-		return S3_OK;
-	rc = s3_object_open(r->b, r->key, &obj);
-	if (rc == ENOENT)
-		return s3_header(r, "If-Match") != NULL ? S3_NO_SUCH_KEY : S3_OK;
-	if (rc != 0)
-		return s3_fail_errno(r, rc);
-	code = s3_meta_conditions(r, "", &obj);
-	s3_object_close(&obj);
+	if (s3_header(r, "If-None-Match") != NULL || s3_header(r, "If-Match") != NULL) {
+		int rc = s3_object_open(r->b, r->key, &obj);
+
+		if (rc == 0) {
+			expected = obj.st.st_ino;
+			code = s3_meta_conditions(r, "", &obj);
+			s3_object_close(&obj);
+		} else if (rc == ENOENT && s3_header(r, "If-Match") == NULL) {
+			expected = DFS_EXPECT_NONE;
+		} else {
+			code = s3_fail_errno(r, rc);
+		}
+	}
+	if (ret_expected != NULL)
+		*ret_expected = expected;
 	return code;
+}
+
+enum s3_code
+s3_store_versioning(struct s3_req *r, enum s3_versioning *ret_how)
+{
+	json_t *config;
+
+	if (!s3_bucket_refresh(&r->gw->pool, r->b))
+		return s3_fail(r, S3_INTERNAL, "The bucket's settings cannot be read: try again");
+	config = s3_bucket_config(&r->gw->pool, r->b);
+	*ret_how = s3_versioning_of(config);
+	json_decref(config);
+	return S3_OK;
 }
 
 enum s3_code
@@ -74,10 +93,31 @@ s3_store_check_md5(struct s3_req *r, const char *hex)
 										    : S3_BAD_DIGEST;
 }
 
+/** The rename checks that the key still has the file that met the conditions. If not, they are tested again. */
+static enum s3_code
+commit_if_allowed(struct s3_req *r, json_t *meta, char ret_id[S3_VERSION_BYTES])
+{
+	for (unsigned tries = 0; tries < S3_CONDITION_TRY_NR; tries++) {
+		enum s3_versioning how = S3_VERSIONS_NONE;
+		ino_t              expected = DFS_EXPECT_ANY;
+		enum s3_code       code = s3_store_versioning(r, &how);
+		int                rc;
+
+		if (code == S3_OK)
+			code = s3_store_may_replace(r, &expected);
+		if (code != S3_OK)
+			return code;
+		rc = s3_version_commit(r->file, r->key, how, meta, expected, ret_id);
+		if (rc != ESTALE)
+			return s3_fail_errno(r, rc);
+	}
+	return S3_CONFLICT;
+}
+
 enum s3_code
 s3_store_commit(struct s3_req *r, json_t *meta, const char *etag)
 {
-	char         hex[S3_ETAG_BYTES] = "", quoted[S3_ETAG_BYTES + 2], id[S3_VERSION_BYTES];
+	char         hex[S3_ETAG_BYTES] = "", quoted[S3_ETAG_BYTES + 2], id[S3_VERSION_BYTES] = "";
 	int          rc = s3_new_flush(r->file);
 	enum s3_code code = rc != 0 ? s3_fail_errno(r, rc) : S3_OK;
 
@@ -86,12 +126,12 @@ s3_store_commit(struct s3_req *r, json_t *meta, const char *etag)
 		code = s3_store_check_md5(r, hex);
 		etag = hex;
 	}
-	if (code == S3_OK)
-		code = s3_store_may_replace(r);
 	if (code == S3_OK) {
+		pthread_mutex_t *lock = s3_bucket_lock_key(r->b, r->key);
+
 		json_object_set_new(meta, "etag", json_string(etag));
-		rc = s3_version_commit(r->file, r->key, s3_versioning_of(r->config), meta, id);
-		code = rc != 0 ? s3_fail_errno(r, rc) : S3_OK;
+		code = commit_if_allowed(r, meta, id);
+		pthread_mutex_unlock(lock);
 	}
 	json_decref(meta);
 	if (code != S3_OK)
@@ -112,11 +152,13 @@ parse_source(struct s3_req *r, struct s3_source *s)
 	const char *text = s3_header(r, "x-amz-copy-source"), *query = strstr(text, "?versionId=");
 	size_t      len = query == NULL ? strlen(text) : (size_t)(query - text);
 	char       *slash;
+	ssize_t     decoded;
 
 	s->buf = malloc(strlen(text) + 1);
 	if (s->buf == NULL)
 		return S3_INTERNAL;
-	if (s3_url_decode(text, len, false, s->buf) < 0)
+	decoded = s3_url_decode(text, len, false, s->buf);
+	if (decoded < 0 || strlen(s->buf) != (size_t)decoded)
 		return s3_fail(r, S3_INVALID_ARGUMENT, "x-amz-copy-source has escapes that are none");
 	memmove(s->buf, s->buf + (s->buf[0] == '/'), strlen(s->buf) + (s->buf[0] != '/'));
 	slash = strchr(s->buf, '/');
@@ -129,10 +171,20 @@ parse_source(struct s3_req *r, struct s3_source *s)
 }
 
 enum s3_code
+s3_source_check_absent(struct s3_req *r)
+{
+	if (s3_header(r, "x-amz-copy-source") != NULL)
+		return S3_OK;
+	for (uint32_t i = 0; i < r->sent.nr; i++)
+		if (s3_words_have("x-amz-copy-source-*", r->sent.all[i].name))
+			return s3_fail(r, S3_INVALID_ARGUMENT, "%s needs x-amz-copy-source", r->sent.all[i].name);
+	return S3_OK;
+}
+
+enum s3_code
 s3_source_open(struct s3_req *r, struct s3_source *ret_source)
 {
 	enum s3_code code;
-	json_t      *config;
 	int          rc;
 
 	*ret_source = (struct s3_source){0};
@@ -141,10 +193,11 @@ s3_source_open(struct s3_req *r, struct s3_source *ret_source)
 		code = s3_bucket_get(&r->gw->pool, ret_source->buf, &ret_source->b);
 	if (code != S3_OK)
 		return code;
-	config = s3_bucket_config(&r->gw->pool, ret_source->b);
-	if (!s3_may(r, "s3:GetObject", ret_source->b, config, ret_source->key))
-		code = S3_ACCESS_DENIED;
-	json_decref(config);
+	ret_source->config = s3_bucket_config(&r->gw->pool, ret_source->b);
+	code = s3_permit_owner(r, "x-amz-source-expected-bucket-owner", ret_source->config);
+	if (code == S3_OK)
+		code = s3_permit(r, "s3:GetObject",
+				 &(struct s3_resource){ret_source->buf, ret_source->config, ret_source->key, ret_source->version});
 	if (code != S3_OK)
 		return code;
 	rc = ret_source->version == NULL ? s3_object_open(ret_source->b, ret_source->key, &ret_source->obj)
@@ -166,11 +219,12 @@ s3_source_close(struct s3_req *r, struct s3_source *source)
 {
 	s3_object_close(&source->obj);
 	s3_bucket_put(&r->gw->pool, source->b);
+	json_decref(source->config);
 	free(source->buf);
 }
 
 int
-s3_copy_bytes(struct s3_bucket *b, struct s3_object *from, uint64_t off, uint64_t len, struct s3_new *to)
+s3_copy_bytes(struct s3_bucket *b, struct s3_object *from, uint64_t off, uint64_t len, struct s3_new *to, struct s3_join_sum *sums)
 {
 	char *buf = malloc(COPY_BYTES);
 	int   rc = buf == NULL ? ENOMEM : 0;
@@ -181,6 +235,8 @@ s3_copy_bytes(struct s3_bucket *b, struct s3_object *from, uint64_t off, uint64_
 		rc = s3_object_read(b, from, off, buf, nr);
 		if (rc == 0)
 			s3_new_write(to, buf, nr);
+		if (rc == 0 && sums != NULL)
+			s3_join_sum_add(sums, buf, nr);
 		off += nr;
 		len -= nr;
 	}

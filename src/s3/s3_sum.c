@@ -3,6 +3,7 @@
 
 #include <isa-l/crc.h>
 #include <pthread.h>
+#include <string.h>
 #include <strings.h>
 
 #include "base/crc32c.h"
@@ -13,6 +14,8 @@ static const char *const headers[] = {
 	[S3_SUM_CRC64NVME] = "x-amz-checksum-crc64nvme",
 	[S3_SUM_SHA1] = "x-amz-checksum-sha1",
 	[S3_SUM_SHA256] = "x-amz-checksum-sha256",
+	[S3_SUM_SHA512] = "x-amz-checksum-sha512",
+	[S3_SUM_MD5] = "x-amz-checksum-md5",
 };
 
 const char *
@@ -26,6 +29,15 @@ s3_sum_kind_of(const char *header)
 {
 	for (enum s3_sum_kind kind = S3_SUM_CRC32; kind < ARRAY_NR(headers); kind++)
 		if (strcasecmp(headers[kind], header) == 0)
+			return kind;
+	return S3_SUM_NONE;
+}
+
+enum s3_sum_kind
+s3_sum_kind_named(const char *algorithm)
+{
+	for (enum s3_sum_kind kind = S3_SUM_CRC32; kind < ARRAY_NR(headers); kind++)
+		if (strcasecmp(headers[kind] + strlen("x-amz-checksum-"), algorithm) == 0)
 			return kind;
 	return S3_SUM_NONE;
 }
@@ -57,6 +69,24 @@ crc64(uint64_t crc, const uint8_t *data, size_t len)
 
 /* ---- all of them ---- */
 
+/** NULL: it is a CRC. */
+static const EVP_MD *
+digest_of(enum s3_sum_kind kind)
+{
+	switch (kind) {
+	case S3_SUM_SHA1:
+		return EVP_sha1();
+	case S3_SUM_SHA256:
+		return EVP_sha256();
+	case S3_SUM_SHA512:
+		return EVP_sha512();
+	case S3_SUM_MD5:
+		return EVP_md5();
+	default:
+		return NULL;
+	}
+}
+
 bool
 s3_sum_init(struct s3_sum *s, enum s3_sum_kind kind)
 {
@@ -65,10 +95,10 @@ s3_sum_init(struct s3_sum *s, enum s3_sum_kind kind)
 	*s = (struct s3_sum){.kind = kind};
 	if (kind == S3_SUM_CRC64NVME)
 		return pthread_once(&once, crc64_make) == 0;
-	if (kind != S3_SUM_SHA1 && kind != S3_SUM_SHA256)
+	if (digest_of(kind) == NULL)
 		return true;
 	s->ctx = EVP_MD_CTX_new();
-	return s->ctx != NULL && EVP_DigestInit_ex(s->ctx, kind == S3_SUM_SHA1 ? EVP_sha1() : EVP_sha256(), NULL) == 1;
+	return s->ctx != NULL && EVP_DigestInit_ex(s->ctx, digest_of(kind), NULL) == 1;
 }
 
 void
@@ -87,6 +117,12 @@ s3_sum_add(struct s3_sum *s, const void *data, size_t len)
 void
 s3_sum_end(struct s3_sum *s, char ret_text[S3_SUM_TEXT_MAX])
 {
+	s3_sum_end_part(s, NULL, ret_text);
+}
+
+void
+s3_sum_end_part(struct s3_sum *s, struct s3_sum *composite, char ret_text[S3_SUM_TEXT_MAX])
+{
 	uint8_t  bytes[EVP_MAX_MD_SIZE];
 	unsigned len = s->kind == S3_SUM_CRC64NVME ? 8 : 4;
 
@@ -94,6 +130,8 @@ s3_sum_end(struct s3_sum *s, char ret_text[S3_SUM_TEXT_MAX])
 		bytes[i] = (uint8_t)(s->crc >> 8 * (len - 1 - i));
 	if (s->ctx != NULL)
 		EVP_DigestFinal_ex(s->ctx, bytes, &len);
+	if (composite != NULL)
+		s3_sum_add(composite, bytes, len);
 	EVP_EncodeBlock((unsigned char *)ret_text, bytes, (int)len);
 	s3_sum_fini(s);
 }

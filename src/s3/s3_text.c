@@ -178,6 +178,30 @@ s3_url_decode(const char *text, size_t len, bool plus, char *buf)
 	return (ssize_t)n;
 }
 
+bool
+s3_words_have(const char *words, const char *word)
+{
+	for (const char *p = words + strspn(words, " "); *p != '\0'; p += strspn(p, " ")) {
+		size_t len = strcspn(p, " ");
+
+		if (p[len - 1] == '*' ? strncmp(p, word, len - 1) == 0 : strncmp(p, word, len) == 0 && word[len] == '\0')
+			return true;
+		p += len;
+	}
+	return false;
+}
+
+bool
+s3_number_parse(const char *text, uint64_t *ret_value)
+{
+	size_t len = strspn(text, "0123456789");
+
+	if (len == 0 || len > 18 || text[len] != '\0')
+		return false;
+	*ret_value = strtoull(text, NULL, 10);
+	return true;
+}
+
 void
 s3_hex(const uint8_t *bytes, size_t len, char *ret_hex)
 {

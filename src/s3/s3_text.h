@@ -31,6 +31,11 @@ void s3_text_url(struct s3_text *t, const char *text, size_t len, const char *ke
  */
 ssize_t s3_url_decode(const char *text, size_t len, bool plus, char *buf);
 
+/** Is @word one of @words, which spaces separate? A word that ends with "*" stands for all that begin so. */
+bool s3_words_have(const char *words, const char *word);
+/** Only decimal digits, at most 18. false: it is something else */
+bool s3_number_parse(const char *text, uint64_t *ret_value);
+
 void s3_hex(const uint8_t *bytes, size_t len, char *ret_hex);
 /** @hex of 2 * @len digits. false: it is none */
 bool s3_unhex(const char *hex, uint8_t *ret_bytes, size_t len);

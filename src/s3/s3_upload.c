@@ -173,7 +173,7 @@ s3_upload_keep(struct s3_upload *u, uint32_t nr, struct s3_new *n, const char *e
 
 	snprintf(name, sizeof(name), S3_PART_NAME, nr);
 	json_decref(meta);
-	return rc != 0 ? rc : s3_new_move(n, u->dir, name);
+	return rc != 0 ? rc : s3_new_move(n, u->dir, name, DFS_EXPECT_ANY);
 }
 
 int

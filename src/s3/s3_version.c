@@ -10,6 +10,8 @@
 #include "platform/platform.h"
 #include "dfs/dfs_names.h"
 
+#define TRY_NR 100 /* when other gateways change the same key */
+
 enum s3_versioning
 s3_versioning_of(const json_t *config)
 {
@@ -53,6 +55,15 @@ name_of(const struct s3_object *obj, char name[S3_VERSION_BYTES + 1])
 		snprintf(name, S3_VERSION_BYTES + 1, "@%016" PRIx64 "null", UINT64_MAX - ns);
 	else
 		snprintf(name, S3_VERSION_BYTES + 1, "@%s", id);
+}
+
+bool
+s3_version_is_newer(const struct s3_object *obj, const char *id)
+{
+	char name[S3_VERSION_BYTES + 1];
+
+	name_of(obj, name);
+	return strcmp(id, "null") != 0 && strcmp(name + 1, id) < 0;
 }
 
 static int
@@ -127,42 +138,82 @@ archive(struct s3_bucket *b, const char *key, const struct s3_object *obj, dfs_o
 	if (rc != 0)
 		return rc;
 	name_of(obj, to);
-	rc = dfs_move(b->dfs, from, name, dir, to, NULL);
+	rc = dfs_move_if(b->dfs, from, name, obj->st.st_ino, dir, to, DFS_EXPECT_ANY);
 	(void)dfs_release(dir);
 	return rc;
 }
 
 /* ---- storing ---- */
 
-/** Change places with what is there, then keep that. With versions suspended a "null" is not kept. */
+/** Exchange the new file with @old, and then keep @old among the older versions. If that fails, undo the exchange. */
 static int
-replace(struct s3_new *n, const char *key, struct s3_place *place, enum s3_versioning how)
+supersede(struct s3_new *n, const char *key, const struct s3_place *place, const struct s3_object *old)
 {
 	struct s3_bucket *b = n->b;
-	struct s3_object  old;
-	int               rc = s3_object_open_at(b, place->dir, place->name, false, &old);
+	int               rc = dfs_exchange_if(b->dfs, b->hidden_new, n->name, place->dir, place->name, old->st.st_ino);
 
-	if (rc == ENOENT || (rc == 0 && how == S3_VERSIONS_SUSPENDED && strcmp(s3_version_of(&old), "null") == 0)) {
-		if (rc == 0)
-			s3_object_close(&old);
-		return s3_new_move(n, place->dir, place->name);
+	if (rc != 0)
+		return rc;
+	rc = EBUSY;
+	for (unsigned tries = 0; (rc == EBUSY || rc == ENOENT) && tries < TRY_NR; tries++)
+		rc = archive(b, key, old, b->hidden_new, n->name);
+	n->moved = rc == 0;
+	if (rc != 0 && dfs_exchange_if(b->dfs, b->hidden_new, n->name, place->dir, place->name, n->ino) != 0)
+		return EIO;
+	return rc;
+}
+
+/** In a bucket with versions. With versions suspended a "null" is not kept. */
+static int
+replace(struct s3_new *n, const char *key, const struct s3_place *place, enum s3_versioning how, ino_t expected)
+{
+	struct s3_object old;
+	struct stat      st;
+	int              rc = s3_object_open_at(n->b, place->dir, place->name, false, &old);
+
+	if (rc == ENOENT) {
+		bool is_link = dfs_stat(n->b->dfs, place->dir, place->name, &st) == 0 && !S_ISREG(st.st_mode);
+
+		rc = dfs_expect_check(expected, DFS_EXPECT_NONE);
+		return rc != 0 ? rc : s3_new_commit(n, key, place, is_link ? st.st_ino : DFS_EXPECT_NONE);
 	}
 	if (rc != 0)
 		return rc;
-	rc = dfs_exchange(b->dfs, b->hidden_new, n->name, place->dir, place->name);
-	if (rc == 0)
-		rc = archive(b, key, &old, b->hidden_new, n->name);
-	if (rc == 0)
-		n->name[0] = '\0';
+	rc = dfs_expect_check(expected, old.st.st_ino);
+	if (rc == 0 && how == S3_VERSIONS_SUSPENDED && strcmp(s3_version_of(&old), "null") == 0)
+		rc = s3_new_move(n, place->dir, place->name, old.st.st_ino);
+	else if (rc == 0)
+		rc = supersede(n, key, place, &old);
 	s3_object_close(&old);
 	return rc;
 }
 
-int
-s3_version_commit(struct s3_new *n, const char *key, enum s3_versioning how, json_t *meta, char ret_id[S3_VERSION_BYTES])
+static int
+commit_once(struct s3_new *n, const char *key, enum s3_versioning how, ino_t expected)
 {
 	struct s3_place place;
 	int             rc;
+
+	if (how == S3_VERSIONS_NONE)
+		pthread_rwlock_rdlock(&n->b->dirs);
+	else
+		pthread_rwlock_wrlock(&n->b->dirs);
+	rc = s3_place_find(n->b, key, true, &place);
+	if (rc == 0) {
+		rc = how == S3_VERSIONS_NONE ? s3_new_commit(n, key, &place, expected) : replace(n, key, &place, how, expected);
+		s3_place_end(&place);
+	}
+	if (rc == 0 && how == S3_VERSIONS_SUSPENDED)
+		rc = drop_null(n->b, key);
+	pthread_rwlock_unlock(&n->b->dirs);
+	return rc;
+}
+
+int
+s3_version_commit(struct s3_new *n, const char *key, enum s3_versioning how, json_t *meta, ino_t expected,
+		  char ret_id[S3_VERSION_BYTES])
+{
+	int rc;
 
 	ret_id[0] = '\0';
 	if (how == S3_VERSIONS_ON)
@@ -172,18 +223,14 @@ s3_version_commit(struct s3_new *n, const char *key, enum s3_versioning how, jso
 	if (how == S3_VERSIONS_ON)
 		json_object_set_new(meta, "version", json_string(ret_id));
 	rc = s3_new_describe(n, meta);
-	if (rc != 0 || how == S3_VERSIONS_NONE)
-		return rc != 0 ? rc : s3_new_commit(n, key);
-	pthread_rwlock_wrlock(&n->b->dirs);
-	rc = s3_place_find(n->b, key, true, &place);
-	if (rc == 0) {
-		rc = replace(n, key, &place, how);
-		s3_place_end(&place);
+	if (rc != 0)
+		return rc;
+	for (unsigned tries = 0; tries < TRY_NR; tries++) {
+		rc = commit_once(n, key, how, expected);
+		if (rc != ENOENT && (rc != ESTALE || expected != DFS_EXPECT_ANY))
+			return rc;
 	}
-	if (rc == 0 && how == S3_VERSIONS_SUSPENDED)
-		rc = drop_null(n->b, key);
-	pthread_rwlock_unlock(&n->b->dirs);
-	return rc;
+	return EBUSY;
 }
 
 /* ---- deleting ---- */
@@ -216,30 +263,31 @@ put_mark(struct s3_bucket *b, const char *key, const char *id)
 	return rc;
 }
 
-/** Take the newest version away from its name. */
+/** Take the newest version away from its name. ENOENT: there is none */
 static int
-retire(struct s3_bucket *b, const char *key, enum s3_versioning how)
+retire(struct s3_bucket *b, const char *key, enum s3_versioning how, ino_t expected)
 {
 	struct s3_place  place;
 	struct s3_object old;
 	int              rc = s3_place_find(b, key, false, &place);
 
 	if (rc != 0)
-		return rc == ENOENT || rc == ENOTDIR ? 0 : rc;
+		return rc == ENOTDIR ? ENOENT : rc;
 	rc = s3_object_open_at(b, place.dir, place.name, false, &old);
 	if (rc == 0) {
-		if (how == S3_VERSIONS_SUSPENDED && strcmp(s3_version_of(&old), "null") == 0)
-			rc = dfs_remove(b->dfs, place.dir, place.name, false, NULL);
-		else
+		rc = dfs_expect_check(expected, old.st.st_ino);
+		if (rc == 0 && how == S3_VERSIONS_SUSPENDED && strcmp(s3_version_of(&old), "null") == 0)
+			rc = dfs_remove_if(b->dfs, place.dir, place.name, old.st.st_ino);
+		else if (rc == 0)
 			rc = archive(b, key, &old, place.dir, place.name);
 		s3_object_close(&old);
 	}
 	s3_place_end(&place);
-	return rc == ENOENT ? 0 : rc;
+	return rc;
 }
 
 int
-s3_version_delete(struct s3_bucket *b, const char *key, enum s3_versioning how, char ret_id[S3_VERSION_BYTES])
+s3_version_delete(struct s3_bucket *b, const char *key, enum s3_versioning how, ino_t expected, char ret_id[S3_VERSION_BYTES])
 {
 	int rc;
 
@@ -248,9 +296,11 @@ s3_version_delete(struct s3_bucket *b, const char *key, enum s3_versioning how, 
 	else
 		snprintf(ret_id, S3_VERSION_BYTES, "null");
 	pthread_rwlock_wrlock(&b->dirs);
-	rc = how == S3_VERSIONS_SUSPENDED ? drop_null(b, key) : 0;
-	if (rc == 0)
-		rc = retire(b, key, how);
+	rc = retire(b, key, how, expected);
+	if (rc == ENOENT)
+		rc = dfs_expect_check(expected, DFS_EXPECT_NONE);
+	if (rc == 0 && how == S3_VERSIONS_SUSPENDED)
+		rc = drop_null(b, key);
 	if (rc == 0)
 		rc = put_mark(b, key, ret_id);
 	pthread_rwlock_unlock(&b->dirs);
@@ -291,6 +341,18 @@ s3_version_open(struct s3_bucket *b, const char *key, const char *id, struct s3_
 	return rc != 0 && rc != ENOENT ? rc : open_older(b, key, id, ret_obj);
 }
 
+/** If another gateway has just stored a newer version at @place, that one stays. */
+static int
+move_to_vacant(struct s3_bucket *b, dfs_obj_t *dir, const char *name, const struct s3_place *place)
+{
+	struct stat st;
+	int         rc = dfs_move_if(b->dfs, dir, name, DFS_EXPECT_ANY, place->dir, place->name, DFS_EXPECT_NONE);
+
+	if (rc != ESTALE)
+		return rc;
+	return dfs_stat(b->dfs, place->dir, place->name, &st) == 0 && !S_ISREG(st.st_mode) ? EEXIST : 0;
+}
+
 /** Make the newest of the older versions the object, unless that is a mark. */
 static int
 promote(struct s3_bucket *b, const char *key)
@@ -312,7 +374,7 @@ promote(struct s3_bucket *b, const char *key)
 		s3_object_close(&obj);
 		rc = mark ? ENOENT : s3_place_find(b, key, true, &place);
 		if (rc == 0) {
-			rc = dfs_move(b->dfs, dir, name, place.dir, place.name, NULL);
+			rc = move_to_vacant(b, dir, name, &place);
 			s3_place_end(&place);
 		}
 	}
@@ -350,22 +412,38 @@ tidy(struct s3_bucket *b, const char *key)
 		*slash = '\0';
 		if (s3_bucket_hidden(b, path, false, &dir) != 0)
 			return;
-		rc = dfs_remove(b->dfs, dir, slash + 1, false, NULL);
+		rc = s3_dir_remove(b, dir, slash + 1);
 		(void)dfs_release(dir);
 		if (rc != 0)
 			return;
 	}
 }
 
+static int
+remove_current(struct s3_bucket *b, const char *key, const struct s3_object *obj)
+{
+	struct s3_place place;
+	int             rc = s3_place_find(b, key, false, &place);
+
+	if (rc != 0)
+		return rc;
+	if (S_ISDIR(obj->st.st_mode))
+		rc = s3_dir_remove(b, place.dir, place.name);
+	else
+		rc = dfs_remove_if(b->dfs, place.dir, place.name, obj->st.st_ino);
+	s3_place_end(&place);
+	return rc;
+}
+
 int
-s3_version_remove(struct s3_bucket *b, const char *key, const char *id, bool *ret_mark)
+s3_version_remove(struct s3_bucket *b, const char *key, const struct s3_version_choice *choice, bool *ret_mark)
 {
 	struct s3_object obj, now;
 	bool             newest, absent;
 	int              rc;
 
 	pthread_rwlock_wrlock(&b->dirs);
-	rc = s3_version_open(b, key, id, &obj);
+	rc = s3_version_open(b, key, choice->id, &obj);
 	if (rc != 0) {
 		pthread_rwlock_unlock(&b->dirs);
 		return rc;
@@ -376,18 +454,11 @@ s3_version_remove(struct s3_bucket *b, const char *key, const char *id, bool *re
 	newest = rc == 0 && now.st.st_ino == obj.st.st_ino;
 	if (rc == 0)
 		s3_object_close(&now);
+	if (rc == 0 || absent)
+		rc = newest && choice->noncurrent_only ? ESTALE : dfs_expect_check(choice->expected, obj.st.st_ino);
+	if (rc == 0)
+		rc = newest ? remove_current(b, key, &obj) : remove_older(b, key, choice->id);
 	s3_object_close(&obj);
-	if (newest) {
-		struct s3_place place;
-
-		rc = s3_place_find(b, key, false, &place);
-		if (rc == 0) {
-			rc = dfs_remove(b->dfs, place.dir, place.name, false, NULL);
-			s3_place_end(&place);
-		}
-	} else if (rc == 0 || absent) {
-		rc = remove_older(b, key, id);
-	}
 	if (rc == 0 && (newest || absent))
 		rc = promote(b, key);
 	tidy(b, key);

@@ -20,14 +20,23 @@ const char *s3_version_of(const struct s3_object *obj);
 bool        s3_version_is_mark(const struct s3_object *obj);
 
 /** Make @n the object @key, and keep what was there as @how says. @ret_id: "", or the new ID; it is also in @n's description. */
-int s3_version_commit(struct s3_new *n, const char *key, enum s3_versioning how, json_t *meta, char ret_id[S3_VERSION_BYTES]);
+int s3_version_commit(struct s3_new *n, const char *key, enum s3_versioning how, json_t *meta, ino_t expected,
+		      char ret_id[S3_VERSION_BYTES]);
 /** Leave a mark. */
-int s3_version_delete(struct s3_bucket *b, const char *key, enum s3_versioning how, char ret_id[S3_VERSION_BYTES]);
+int s3_version_delete(struct s3_bucket *b, const char *key, enum s3_versioning how, ino_t expected, char ret_id[S3_VERSION_BYTES]);
 
 /** ENOENT: there is no such version. A mark is opened, too. */
 int s3_version_open(struct s3_bucket *b, const char *key, const char *id, struct s3_object *ret_obj);
-/** For good. The version before it becomes the object if it was the newest. */
-int s3_version_remove(struct s3_bucket *b, const char *key, const char *id, bool *ret_mark);
+/** Which version to remove. */
+struct s3_version_choice {
+	const char *id;
+	ino_t       expected;        /**< its file */
+	bool        noncurrent_only; /**< ESTALE if it is the current object */
+};
+/** Permanently. The version before it becomes the object if it was the newest. */
+int s3_version_remove(struct s3_bucket *b, const char *key, const struct s3_version_choice *choice, bool *ret_mark);
+/** Was @obj stored after the version @id, which need not exist any more? */
+bool s3_version_is_newer(const struct s3_object *obj, const char *id);
 
 /** Called for each version of a key, the newest first. Return 0, or something to end with. */
 typedef int (*s3_version_cb_t)(void *arg, const struct s3_object *obj, bool newest);

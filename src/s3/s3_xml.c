@@ -2,8 +2,11 @@
 #include "s3/s3_xml.h"
 
 #include <expat.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#include "s3/s3_text.h"
 
 #define DEPTH_MAX 16
 #define NODES_MAX 100000u
@@ -117,6 +120,34 @@ s3_xml_free(struct s3_xml *x)
 		free(x);
 		x = next;
 	}
+}
+
+bool
+s3_xml_fits(const struct s3_xml *x, const struct s3_xml_shape *shapes, char *why, size_t why_bytes)
+{
+	const struct s3_xml_shape *shape = shapes;
+
+	while (shape->name != NULL && strcmp(shape->name, x->name) != 0)
+		shape++;
+	if (shape->name != NULL && x->text[strspn(x->text, " \t\r\n")] != '\0') {
+		snprintf(why, why_bytes, "%s has text where elements belong", x->name);
+		return false;
+	}
+	for (const struct s3_xml *child = x->first; child != NULL; child = child->next) {
+		bool once = shape->once != NULL && s3_words_have(shape->once, child->name);
+
+		if (!once && (shape->many == NULL || !s3_words_have(shape->many, child->name))) {
+			snprintf(why, why_bytes, "the gateway does not implement %.100s in %s", child->name, x->name);
+			return false;
+		}
+		if (once && s3_xml_next(child) != NULL) {
+			snprintf(why, why_bytes, "%s has more than one %s", x->name, child->name);
+			return false;
+		}
+		if (!s3_xml_fits(child, shapes, why, why_bytes)) /* as deep as DEPTH_MAX */
+			return false;
+	}
+	return true;
 }
 
 const struct s3_xml *

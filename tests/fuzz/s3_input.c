@@ -4,8 +4,10 @@
 #include <string.h>
 
 #include "fuzz_replay.h"
+#include "s3/s3_accept.h"
 #include "s3/s3_chunk.h"
 #include "s3/s3_policy.h"
+#include "s3/s3_rule.h"
 #include "s3/s3_text.h"
 #include "s3/s3_xml.h"
 
@@ -14,27 +16,52 @@ fuzz_start(void)
 {
 }
 
-static const char *
-header(const void *arg, const char *name)
+/** Lines "name:value"; one without a colon is the header that says who signed. */
+static bool
+read_headers(char *lines, struct s3_headers *headers)
 {
-	return strcmp(name, "Authorization") == 0 ? arg : "20130524T000000Z";
+	bool good = s3_headers_add(headers, "x-amz-date", "20130524T000000Z");
+
+	while (good && lines != NULL) {
+		char *value = strsep(&lines, "\n"), *name = strsep(&value, ":");
+
+		good = value == NULL ? s3_headers_add(headers, "Authorization", name) : s3_headers_add(headers, name, value);
+	}
+	return good;
 }
 
-/** A line: target; the rest is the header that says who signed. */
+/** A line with the target, and then headers. */
 static void
 request(char *text)
 {
-	struct s3_uri    uri;
-	struct s3_auth   auth;
-	char            *line = strchr(text, '\n');
-	struct s3_signed what = {.method = "GET", .uri = &uri, .header = header, .arg = line == NULL ? NULL : line + 1};
+	const struct s3_takes  takes = {"versionId response-*", S3_TAKES_SOURCE};
+	struct s3_uri          uri;
+	struct s3_auth         auth;
+	struct s3_headers      headers = {0};
+	const struct s3_signed what = {.method = "GET", .uri = &uri, .headers = &headers};
+	const struct s3_offer  offer = {.method = "GET", .uri = &uri, .headers = &headers};
+	const char            *target = strsep(&text, "\n");
+	char                   why[400] = "";
 
-	if (line != NULL)
-		*line = '\0';
-	if (s3_uri_parse(text, &uri) && s3_auth_read(&what, &auth) == S3_OK && auth.kind != S3_AUTH_NONE &&
-	    s3_auth_check(&what, &auth, "secret", "UNSIGNED-PAYLOAD", 1369353600) == S3_OK)
-		abort(); /* nobody can know the signature */
+	if (s3_uri_parse(target, &uri) && read_headers(text, &headers) && s3_headers_add_query(&headers, &uri)) {
+		if (s3_auth_read(&what, &auth) == S3_OK && auth.kind != S3_AUTH_NONE &&
+		    s3_auth_check(&what, &auth, "secret", "UNSIGNED-PAYLOAD", 1369353600) == S3_OK)
+			abort(); /* nobody can know the signature */
+		if ((s3_accept(&offer, &takes, why, sizeof(why)) == S3_OK) != (why[0] == '\0'))
+			abort();
+	}
+	s3_headers_fini(&headers);
 	s3_uri_fini(&uri);
+}
+
+static void
+document(const char *data, size_t size)
+{
+	char why[400] = "";
+
+	s3_xml_free(s3_xml_read(data, size, "Delete"));
+	if (s3_rules_check(data, size, why, sizeof(why)) != (why[0] == '\0'))
+		abort();
 }
 
 static enum s3_code
@@ -76,10 +103,12 @@ policy(const char *data, size_t size)
 
 	if ((p == NULL) != (why[0] != '\0'))
 		abort();
-	if (p != NULL) {
-		(void)s3_policy_ask(p, &ask);
-		(void)s3_policy_is_public(p);
-	}
+	if (p != NULL && s3_policy_ask(p, &ask) == S3_DENY_UNCLEAR)
+		abort(); /* what is accepted is understood */
+	if (p == NULL)   /* an earlier release may have stored it */
+		p = json_loadb(data, size, 0, NULL);
+	(void)s3_policy_ask(p, &ask);
+	(void)s3_policy_is_public(p);
 	json_decref(p);
 }
 
@@ -97,7 +126,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	else if (data[0] % 5 == 1)
 		pieces((const char *)data + 1, size - 1);
 	else if (data[0] % 5 == 2)
-		s3_xml_free(s3_xml_read((const char *)data + 1, size - 1, "Delete"));
+		document((const char *)data + 1, size - 1);
 	else if (data[0] % 5 == 3)
 		policy((const char *)data + 1, size - 1);
 	else

@@ -11,7 +11,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "s3/s3_chunk.h"
 #include "s3/s3_policy.h"
@@ -24,31 +23,35 @@
 #define SCOPE  "Credential=AKIAIOSFODNN7EXAMPLE/20130524/us-east-1/s3/aws4_request"
 
 /** "name: value" each. */
-static const char *
-header(const void *arg, const char *name)
+static void
+read_lines(const char *const *lines, struct s3_headers *ret_headers)
 {
-	const char *const *lines = arg;
+	*ret_headers = (struct s3_headers){0};
+	for (; *lines != NULL; lines++) {
+		char *name = strndup(*lines, strcspn(*lines, ":"));
 
-	for (; *lines != NULL; lines++)
-		if (strncasecmp(*lines, name, strlen(name)) == 0 && (*lines)[strlen(name)] == ':')
-			return *lines + strlen(name) + 2;
-	return NULL;
+		assert_true(s3_headers_add(ret_headers, name, *lines + strlen(name) + 1));
+		free(name);
+	}
 }
 
 static enum s3_code
 check(const char *method, const char *target, const char *const *headers, const char *payload, const char *secret, int late_s)
 {
-	struct s3_uri    uri;
-	struct s3_signed what = {.method = method, .uri = &uri, .header = header, .arg = headers};
-	struct s3_auth   auth;
-	time_t           now;
-	enum s3_code     code;
+	struct s3_uri     uri;
+	struct s3_headers sent;
+	struct s3_signed  what = {.method = method, .uri = &uri, .headers = &sent};
+	struct s3_auth    auth;
+	time_t            now;
+	enum s3_code      code;
 
 	assert_true(s3_time_parse_amz("20130524T000000Z", &now));
 	assert_true(s3_uri_parse(target, &uri));
-	code = s3_auth_read(&what, &auth);
+	read_lines(headers, &sent);
+	code = s3_headers_add_query(&sent, &uri) ? s3_auth_read(&what, &auth) : S3_ACCESS_DENIED;
 	if (code == S3_OK)
 		code = s3_auth_check(&what, &auth, secret, payload, now + late_s);
+	s3_headers_fini(&sent);
 	s3_uri_fini(&uri);
 	return code;
 }
@@ -84,6 +87,7 @@ signatures_of_the_reference(void **state)
 		signed_list,
 		NULL};
 	static const char *const none[] = {"Host: examplebucket.s3.amazonaws.com", NULL};
+	static const char *const copy[] = {"Host: examplebucket.s3.amazonaws.com", "X-Amz-Copy-Source: /private/pay", NULL};
 	static const char        presigned[] =
 		"/test.txt?X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential=AKIAIOSFODNN7EXAMPLE%2F20130524%2Fus-east-1%2Fs3%2F"
 		"aws4_request&X-Amz-Date=20130524T000000Z&X-Amz-Expires=86400&X-Amz-SignedHeaders=host"
@@ -101,6 +105,7 @@ signatures_of_the_reference(void **state)
 	assert_int_equal(check("GET", "/?prefix=J&max-keys=%32", list, EMPTY, SECRET, 0), S3_OK);
 	assert_int_equal(check("GET", presigned, none, "UNSIGNED-PAYLOAD", SECRET, 86400), S3_OK);
 	assert_int_equal(check("GET", presigned, none, "UNSIGNED-PAYLOAD", SECRET, 86401), S3_ACCESS_DENIED);
+	assert_int_equal(check("GET", presigned, copy, "UNSIGNED-PAYLOAD", SECRET, 0), S3_ACCESS_DENIED);
 	assert_int_equal(check("PUT", presigned, none, "UNSIGNED-PAYLOAD", SECRET, 0), S3_SIGNATURE);
 }
 
@@ -161,7 +166,8 @@ signed_pieces(void **state)
 					  "Content-Length: 66824",
 					  NULL};
 	struct s3_uri            uri;
-	struct s3_signed         what = {.method = "PUT", .uri = &uri, .header = header, .arg = put};
+	struct s3_headers        sent;
+	struct s3_signed         what = {.method = "PUT", .uri = &uri, .headers = &sent};
 	struct s3_text           body = {0}, out = {0};
 	struct s3_auth           auth;
 	char                     letters[65537];
@@ -176,6 +182,7 @@ signed_pieces(void **state)
 	s3_text_str(&body, "0;chunk-signature=b6c6ea8a5354eaf15b3cb7646744f4275b71ea724fed81ceb9323e279d449df9\r\n\r\n");
 	assert_true(s3_time_parse_amz("20130524T000000Z", &now));
 	assert_true(s3_uri_parse("/examplebucket/chunkObject.txt", &uri));
+	read_lines(put, &sent);
 	assert_int_equal(s3_auth_read(&what, &auth), S3_OK);
 	assert_int_equal(s3_auth_check(&what, &auth, SECRET, "STREAMING-AWS4-HMAC-SHA256-PAYLOAD", now), S3_OK);
 	for (size_t step = 1; step < 100000; step = step * 7 + 1) {
@@ -188,6 +195,7 @@ signed_pieces(void **state)
 	body.data[100] = 'a';
 	assert_int_equal(feed(&auth, body.data, body.len - 100, 4096, &out, NULL), S3_INCOMPLETE_BODY);
 	s3_uri_fini(&uri);
+	s3_headers_fini(&sent);
 	s3_text_fini(&body);
 	s3_text_fini(&out);
 }
@@ -196,6 +204,7 @@ static void
 pieces_with_a_trailer(void **state)
 {
 	static const char        body[] = "5\r\nhello\r\n6\r\n world\r\n0\r\nx-amz-checksum-crc32:DUoRhQ==\r\n\r\n";
+	static const char        minio[] = "b\r\nhello world\r\n0\r\nx-amz-checksum-crc32:DUoRhQ==\n\r\n\r\n";
 	static const char *const bad[] = {"x\r\n", "5\r\nhello!\r\n0\r\n\r\n", "fffffffffffffffff\r\n", "5\r\nhello\r\n0\r\n\r\nmore", "-5\r\n"};
 	struct s3_text           out = {0};
 	struct s3_sum            sum;
@@ -206,6 +215,8 @@ pieces_with_a_trailer(void **state)
 	assert_true(s3_sum_init(&sum, s3_sum_kind_of("x-amz-checksum-crc32")));
 	s3_sum_add(&sum, out.data, out.len);
 	s3_sum_end(&sum, text);
+	assert_string_equal(text, trailer);
+	assert_int_equal(feed(NULL, minio, strlen(minio), 1, &out, trailer), S3_OK);
 	assert_string_equal(text, trailer);
 	for (size_t i = 0; i < ARRAY_NR(bad); i++)
 		assert_int_equal(feed(NULL, bad[i], strlen(bad[i]), 2, &out, NULL), S3_INVALID_REQUEST);

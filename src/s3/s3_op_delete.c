@@ -1,0 +1,183 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** Operations that delete objects and versions: one, or up to 1,000 at once. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "s3/s3_store.h"
+
+#define DELETE_MAX 1000u
+
+/** One object or version to delete. */
+struct deletion {
+	const char *key;
+	const char *version; /**< NULL: the current object */
+	const char *etags;   /**< the condition, as in If-Match; NULL: none */
+	/* The result. */
+	bool mark;                      /**< a delete marker was made or removed */
+	char mark_id[S3_VERSION_BYTES]; /**< of one that was made */
+};
+
+/** @param ret_expected  the file that meets the condition */
+static enum s3_code
+test_condition(struct s3_req *r, const struct deletion *d, ino_t *ret_expected)
+{
+	struct s3_object obj;
+	bool             holds;
+	int              rc;
+
+	*ret_expected = DFS_EXPECT_ANY;
+	if (d->etags == NULL)
+		return S3_OK;
+	rc = d->version == NULL ? s3_object_open(r->b, d->key, &obj) : s3_version_open(r->b, d->key, d->version, &obj);
+	if (rc != 0)
+		return s3_fail_errno(r, rc);
+	holds = !s3_version_is_mark(&obj) && s3_meta_has_etag(d->etags, obj.etag);
+	*ret_expected = obj.st.st_ino;
+	s3_object_close(&obj);
+	return holds ? S3_OK : S3_PRECONDITION_FAILED;
+}
+
+static int
+delete_expected(struct s3_bucket *b, struct deletion *d, enum s3_versioning how, ino_t expected)
+{
+	int rc;
+
+	if (s3_key_check(d->key) != S3_OK)
+		return ENOENT; /* there cannot be such an object */
+	if (d->version != NULL && (how != S3_VERSIONS_NONE || strcmp(d->version, "null") != 0))
+		return s3_version_remove(b, d->key, &(struct s3_version_choice){.id = d->version, .expected = expected}, &d->mark);
+	if (how == S3_VERSIONS_NONE || d->key[strlen(d->key) - 1] == '/')
+		return s3_object_remove(b, d->key, expected);
+	rc = s3_version_delete(b, d->key, how, expected, d->mark_id);
+	d->mark = rc == 0;
+	return rc;
+}
+
+static enum s3_code
+delete_locked(struct s3_req *r, struct deletion *d)
+{
+	for (unsigned tries = 0; tries < S3_CONDITION_TRY_NR; tries++) {
+		enum s3_versioning how = S3_VERSIONS_NONE;
+		ino_t              expected = DFS_EXPECT_ANY;
+		enum s3_code       code = s3_store_versioning(r, &how);
+		int                rc;
+
+		if (code == S3_OK)
+			code = test_condition(r, d, &expected);
+		if (code != S3_OK)
+			return code;
+		rc = delete_expected(r->b, d, how, expected);
+		if (rc == ENOENT && d->etags == NULL)
+			return S3_OK;
+		if (rc != ESTALE)
+			return s3_fail_errno(r, rc);
+	}
+	return d->etags == NULL ? S3_TOO_MANY : S3_CONFLICT;
+}
+
+static enum s3_code
+delete_key(struct s3_req *r, struct deletion *d)
+{
+	pthread_mutex_t *lock = s3_bucket_lock_key(r->b, d->key);
+	enum s3_code     code = delete_locked(r, d);
+
+	pthread_mutex_unlock(lock);
+	return code;
+}
+
+static enum s3_code
+delete_object(struct s3_req *r)
+{
+	struct deletion d = {.key = r->key, .version = s3_arg(r, "versionId"), .etags = s3_header(r, "If-Match")};
+	enum s3_code    code = delete_key(r, &d);
+
+	if (code != S3_OK)
+		return code;
+	r->status = MHD_HTTP_NO_CONTENT;
+	if (d.version != NULL || d.mark)
+		s3_set_header(r, "x-amz-version-id", d.version != NULL ? d.version : d.mark_id);
+	if (d.mark)
+		s3_set_header(r, "x-amz-delete-marker", "true");
+	return S3_OK;
+}
+
+/* ---- many ---- */
+
+static void
+write_result(struct s3_req *r, const struct deletion *d, enum s3_code code)
+{
+	s3_text_str(&r->out, code == S3_OK ? "<Deleted>" : "<Error>");
+	s3_text_tag(&r->out, "Key", d->key);
+	if (d->version != NULL)
+		s3_text_tag(&r->out, "VersionId", d->version);
+	if (code != S3_OK) {
+		s3_text_tag(&r->out, "Code", s3_error(code)->name);
+		s3_text_tag(&r->out, "Message", r->detail[0] != '\0' ? r->detail : s3_error(code)->text);
+	} else if (d->mark) {
+		s3_text_str(&r->out, "<DeleteMarker>true</DeleteMarker>");
+		s3_text_tag(&r->out, "DeleteMarkerVersionId", d->version != NULL ? d->version : d->mark_id);
+	}
+	s3_text_str(&r->out, code == S3_OK ? "</Deleted>" : "</Error>");
+}
+
+/** NULL: there is no such child, or it is empty. */
+static const char *
+optional_text(const struct s3_xml *x, const char *name)
+{
+	return s3_xml_text(x, name)[0] == '\0' ? NULL : s3_xml_text(x, name);
+}
+
+static void
+delete_listed(struct s3_req *r, const struct s3_xml *x, bool quiet)
+{
+	struct deletion d = {
+		.key = s3_xml_text(x, "Key"),
+		.version = optional_text(x, "VersionId"),
+		.etags = optional_text(x, "ETag"),
+	};
+	enum s3_code    code = s3_permit(r, "s3:DeleteObject", &(struct s3_resource){r->bucket, r->config, d.key, d.version});
+
+	if (code == S3_OK)
+		code = delete_key(r, &d);
+	if (code != S3_OK || !quiet)
+		write_result(r, &d, code);
+	r->detail[0] = '\0';
+}
+
+static enum s3_code
+delete_many(struct s3_req *r)
+{
+	static const struct s3_xml_shape shapes[] = {
+		{"Delete", "Quiet", "Object"},
+		{"Object", "Key VersionId ETag"},
+		{0},
+	};
+	struct s3_xml *doc;
+	enum s3_code   code = s3_body_document(r, shapes, &doc);
+	uint32_t       nr = 0;
+
+	if (code != S3_OK)
+		return code;
+	for (const struct s3_xml *x = s3_xml_child(doc, "Object"); x != NULL; x = s3_xml_next(x))
+		nr++;
+	if (nr == 0 || nr > DELETE_MAX) {
+		s3_xml_free(doc);
+		return s3_fail(r, S3_MALFORMED_XML, "The document must list 1 to 1000 objects");
+	}
+	s3_text_str(&r->out,
+		    "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<DeleteResult xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">");
+	for (const struct s3_xml *x = s3_xml_child(doc, "Object"); x != NULL; x = s3_xml_next(x))
+		delete_listed(r, x, strcmp(s3_xml_text(doc, "Quiet"), "true") == 0);
+	s3_text_str(&r->out, "</DeleteResult>\n");
+	s3_xml_free(doc);
+	return S3_OK;
+}
+
+/* No object has a retention, so there is none to bypass. */
+#define BYPASS "x-amz-bypass-governance-retention"
+
+const struct s3_op s3_delete_ops[] = {
+	{"DELETE", S3_OBJECT, NULL, "s3:DeleteObject", S3_NO_BODY, delete_object, .takes = {"versionId", "if-match " BYPASS}},
+	{"POST", S3_BUCKET, "delete", "", S3_DOCUMENT, delete_many, .takes = {NULL, BYPASS}}, /* it asks for each key */
+	{0}};

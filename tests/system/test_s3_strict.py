@@ -1,0 +1,417 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""The S3 gateway does only what a request asks for, and only for users who may. Two gateways serve one pool."""
+import base64, collections, concurrent.futures, hashlib, http.client, itertools, json, os, resource, sys, threading, time
+import urllib.parse, zlib
+
+import pytest
+from cluster import Cluster, build, wait_until
+from s3_clients import Boto, Refused
+from test_s3 import Gateway, code
+
+import botocore.auth, botocore.awsrequest, botocore.credentials, botocore.session  # on the path that s3_clients has set
+
+Reply = collections.namedtuple('Reply', 'status headers body')
+MIB = 1 << 20
+# `daos container set-attr` cannot set a value with commas.
+SET_ATTRIBUTE = """
+import sys
+from ctypes import CDLL, byref, c_char_p, c_size_t, c_uint64
+daos, bucket, text, pool, cont, read_write = CDLL(sys.argv[1]), sys.argv[2].encode(), sys.argv[3].encode(), c_uint64(), c_uint64(), 2
+assert daos.daos_init() == 0 and daos.daos_pool_connect2(b'tank', None, read_write, byref(pool), None, None) == 0
+assert daos.daos_cont_open2(pool, bucket, read_write, byref(cont), None, None) == 0
+assert daos.daos_cont_set_attr(cont, 1, byref(c_char_p(b's3')), byref(c_char_p(text)), byref(c_size_t(len(text))), None) == 0
+assert daos.daos_cont_close(cont, None) == 0 and daos.daos_pool_disconnect(pool, None) == 0
+"""
+
+
+def send(method, url, body=b'', headers=None):
+    u = urllib.parse.urlsplit(url)
+    conn = http.client.HTTPConnection(u.netloc, timeout=60)
+    conn.request(method, url.split(u.netloc, 1)[1], body, headers or {})
+    r = conn.getresponse()
+    reply = Reply(r.status, r.headers, r.read())
+    conn.close()
+    return reply
+
+
+class Site:
+    """ann owns the buckets, bob is another user. The second gateway applies lifecycle rules every second."""
+    def __init__(self, c):
+        self.c, self.gateways = c, [Gateway(c), Gateway(c, '--lifecycle-interval', 1, name='web2')]
+        self.url, keys = self.gateways[0].url, self.gateways[0].user('ann')
+        self.keys = botocore.credentials.Credentials(*keys)
+        self.ann, self.bob = self.gateways[0].client(Boto, keys), self.gateways[0].boto('bob')
+        self.numbers = itertools.count()
+
+    def signed(self, method, path, body=b'', headers=None, gateway=0):
+        request = botocore.awsrequest.AWSRequest(method, self.gateways[gateway % 2].url + path, data=body, headers=headers)
+        botocore.auth.S3SigV4Auth(self.keys, 's3', 'us-east-1').add_auth(request)
+        return send(method, request.url, body, dict(request.headers))
+
+    def presigned(self, method, path, signer=botocore.auth.S3SigV4QueryAuth, headers=None):
+        request = botocore.awsrequest.AWSRequest(method, self.url + path, headers=headers)
+        (signer(self.keys) if signer is botocore.auth.HmacV1QueryAuth else signer(self.keys, 's3', 'us-east-1')).add_auth(request)
+        return request.url
+
+    def bucket(self, versions=False):
+        name = f'bucket-{next(self.numbers)}'
+        self.ann.make_bucket(name)
+        if versions:
+            self.ann.call('put_bucket_versioning', Bucket=name, VersioningConfiguration={'Status': 'Enabled'})
+        return name
+
+    def put(self, bucket, key, body=b'precious', **more):
+        return self.ann.call('put_object', Bucket=bucket, Key=key, Body=body, **more)
+
+    def policy(self, bucket, *statements):
+        self.ann.call('put_bucket_policy', Bucket=bucket, Policy=json.dumps(policy_of(bucket, *statements)))
+
+    def store_settings(self, bucket, **settings):
+        """Without the checks of this release."""
+        text = json.dumps({'owner': 'ann', **settings})
+        self.c.run(sys.executable, '-c', SET_ATTRIBUTE, build / 'src/dfs/libdaos.so.2', bucket, text, check=True)
+
+    def versions(self, bucket):
+        r = self.ann.call('list_object_versions', Bucket=bucket)
+        return [(v['Key'], v['VersionId']) for v in r.get('Versions', []) + r.get('DeleteMarkers', [])]
+
+
+def policy_of(bucket, *statements):
+    return {'Statement': [{'Effect': effect, 'Principal': '*', 'Action': action, 'Resource': f'arn:aws:s3:::{bucket}/*'}
+                          for effect, action in statements]}
+
+
+def together(nr, work):
+    gate = threading.Barrier(nr)
+
+    def run(i):
+        gate.wait()
+        return work(i)
+    with concurrent.futures.ThreadPoolExecutor(nr) as pool:
+        return list(pool.map(run, range(nr)))
+
+
+@pytest.fixture(scope='module')
+def site():
+    with Cluster(disk='3GiB') as c:
+        c.up()
+        c.pool(size='2GB')
+        yield Site(c)
+
+
+# ---- what is not understood is refused ----
+
+IMPLEMENTED = set('''AbortMultipartUpload CompleteMultipartUpload CopyObject CreateBucket CreateMultipartUpload DeleteBucket
+    DeleteBucketCors DeleteBucketLifecycle DeleteBucketPolicy DeleteBucketTagging DeleteObject DeleteObjectTagging DeleteObjects
+    GetBucketAccelerateConfiguration GetBucketAcl GetBucketCors GetBucketEncryption GetBucketLifecycle
+    GetBucketLifecycleConfiguration GetBucketLocation GetBucketLogging GetBucketNotification GetBucketNotificationConfiguration
+    GetBucketOwnershipControls GetBucketPolicy GetBucketPolicyStatus GetBucketReplication GetBucketRequestPayment GetBucketTagging
+    GetBucketVersioning GetBucketWebsite GetObject GetObjectAcl GetObjectAttributes GetObjectLockConfiguration GetObjectTagging
+    GetPublicAccessBlock HeadBucket HeadObject ListBuckets ListMultipartUploads ListObjectVersions ListObjects ListObjectsV2 ListParts
+    PutBucketAcl PutBucketCors PutBucketLifecycle PutBucketLifecycleConfiguration PutBucketPolicy PutBucketTagging
+    PutBucketVersioning PutObject PutObjectAcl PutObjectTagging UploadPart UploadPartCopy'''.split())
+# Prefixes of the headers that the gateway refuses. It must accept all others that botocore knows for an implemented operation.
+REFUSED = ('x-amz-server-side-encryption', 'x-amz-copy-source-server-side-encryption', 'x-amz-grant-', 'x-amz-object-lock-', 'x-amz-mfa',
+           'x-amz-write-offset-bytes', 'x-amz-if-match-', 'x-amz-checksum-xxhash')
+
+
+def operations():
+    model = botocore.session.Session().get_service_model('s3')  # a client changes the paths in its own copy
+    return [model.operation_model(name) for name in model.operation_names if name != 'ListDirectoryBuckets']
+
+
+def members(op, location):
+    shapes = op.input_shape.members.items() if op.input_shape else ()
+    return {name: shape.serialization['name'] for name, shape in shapes if shape.serialization.get('location') == location}
+
+
+def path_of(op, bucket, *args):
+    path, _, query = op.http['requestUri'].replace('{Bucket}', bucket).replace('{Key+}', 'k').partition('?')
+    required = [arg for name, arg in members(op, 'querystring').items() if name in op.input_shape.required_members]
+    query = '&'.join(filter(None, [query, *(f'{arg}=1' for arg in {*required, *args})]))
+    return path + ('?' + query if query else '')
+
+
+def test_operations_that_are_missing_change_nothing(site):
+    full, empty = site.bucket(), site.bucket()
+    site.put(full, 'k')
+    requests = [(op.http['method'], path_of(op, full if '{Key+}' in op.http['requestUri'] else empty))
+                for op in operations() if op.name not in IMPLEMENTED]
+    requests += [(method, f'{path}?{query}') for method in ('GET', 'PUT', 'POST', 'DELETE') for path in (f'/{full}/k', f'/{empty}')
+                 for query in ('annotation&annotationName=a', 'metadataConfiguration', 'future=1')]
+    requests += [('PUT', f'/{full}/k?{query}') for query in ('encryption', 'partNumber=1', 'versionId=null')]
+    assert {(m, path): status for m, path in requests if (status := site.signed(m, path, b'<x/>').status) != 501} == {}
+    assert site.ann.get(full, 'k') == b'precious' and empty in site.ann.buckets()
+
+
+def test_each_parameter_and_header_is_taken_or_refused(site):
+    """The bucket's name is not valid, so a request that is understood ends with another error than 501."""
+    wrong = []
+    for op in (op for op in operations() if op.name in IMPLEMENTED):
+        if site.signed(op.http['method'], path_of(op, '_', *members(op, 'querystring').values())).status == 501:
+            wrong.append((op.name, 'parameters'))
+        for header in [*members(op, 'header').values(), 'x-amz-future']:
+            reply = site.signed(op.http['method'], path_of(op, '_'), headers={header: '0' if header == 'Content-Length' else ''})
+            if (reply.status == 501) != header.lower().startswith((*REFUSED, 'x-amz-future')):
+                wrong.append((op.name, header, reply.body))
+    assert wrong == []
+    assert site.signed('GET', '/_?lifecycle=&withUpdatedAt=true').status == 404  # as MinIO's client asks
+
+
+def test_wishes_are_not_ignored(site):
+    b = site.bucket()
+    site.put(b, 'k')
+    for headers in ({'x-amz-write-offset-bytes': '8'}, {'Content-Range': 'bytes 8-8/9'}, {'x-amz-storage-class': 'GLACIER'},
+                    {'x-amz-checksum-xxhash3': 'AAAAAAAAAAE='}, {'If-Unmodified-Since': 'Sat, 31 Jan 2015 12:00:00 GMT'}):
+        assert site.signed('PUT', f'/{b}/k', b'x', headers).status == 501, headers
+    for headers in ({'x-amz-checksum-sha512': base64.b64encode(bytes(64)).decode()}, {'x-amz-decoded-content-length': '2'},
+                    {'x-amz-copy-source': f'{b}/k'}, {'x-amz-copy-source-if-match': '"0"'}):
+        assert site.signed('PUT', f'/{b}/k', b'x', headers).status == 400, headers
+    assert site.signed('DELETE', f'/{b}/k', headers={'x-amz-expected-bucket-owner': 'bob'}).status == 403
+    assert site.signed('POST', f'/{b}?delete', b'<Delete><Object><Key>k</Key><Size>1</Size></Object></Delete>').status == 501
+    assert code(lambda: site.ann.copy(b, 'k', b, 'archive/')) == 'InvalidArgument'
+    assert code(lambda: site.ann.call('create_bucket', Bucket='locked', ObjectLockEnabledForBucket=True)) == 'NotImplemented'
+    assert site.ann.keys(b) == ['k'] and site.ann.get(b, 'k') == b'precious' and 'locked' not in site.ann.buckets()
+
+
+def test_a_download_resumes_only_on_the_same_object(site):
+    b = site.bucket()
+    old, new = site.put(b, 'k', b'old')['ETag'], site.put(b, 'k', b'new')['ETag']
+    assert site.signed('GET', f'/{b}/k', headers={'Range': 'bytes=1-', 'If-Range': old}).body == b'new'
+    assert site.signed('GET', f'/{b}/k', headers={'Range': 'bytes=1-', 'If-Range': new}).body == b'ew'
+
+
+def crc32(data):
+    return base64.b64encode(zlib.crc32(data).to_bytes(4, 'big')).decode()
+
+
+@pytest.mark.parametrize('kind', ['whole', 'composite'])
+def test_parts_keep_their_numbers_and_checksums_count(site, kind):
+    b, pieces = site.bucket(), [b'a' * 5 * MIB, b'b' * 5 * MIB, b'tail']
+    up = {'Bucket': b, 'Key': 'k', 'UploadId': site.ann.call('create_multipart_upload', Bucket=b, Key='k')['UploadId']}
+    parts = [{'PartNumber': n, 'ETag': site.ann.call('upload_part', **up, PartNumber=n, Body=piece)['ETag'], 'ChecksumCRC32': crc32(piece)}
+             for n, piece in enumerate(pieces, 1)]
+    right = crc32(b''.join(pieces)) if kind == 'whole' else crc32(b''.join(base64.b64decode(crc32(p)) for p in pieces)) + '-3'
+
+    def complete(checksum, listed):
+        return code(lambda: site.ann.call('complete_multipart_upload', **up, ChecksumCRC32=checksum, MultipartUpload={'Parts': listed}))
+    assert complete(crc32(b'other'), parts) == 'BadDigest'
+    assert complete(right, [{**parts[0], 'ChecksumCRC32': crc32(b'other')}, *parts[1:]]) == 'InvalidPart'
+    assert complete(right, parts) is None
+    for n, piece in enumerate(pieces, 1):
+        r = site.ann.call('get_object', Bucket=b, Key='k', PartNumber=n)
+        assert r['Body'].read() == piece and r['PartsCount'] == 3
+    site.put(b, 'plain')
+    assert [site.signed('GET', f'/{b}/{path}').status for path in ('k?partNumber=4', 'plain?partNumber=2')] == [416, 416]
+    assert site.signed('GET', f'/{b}/plain?partNumber=1').body == b'precious'
+
+
+# ---- rights ----
+
+@pytest.mark.parametrize('signer', [botocore.auth.S3SigV4QueryAuth, botocore.auth.HmacV1QueryAuth])
+def test_a_presigned_url_does_only_what_was_signed(site, signer):
+    b = site.bucket()
+    site.put(b, 'private')
+    url = site.presigned('PUT', f'/{b}/inbox', signer)
+    assert send('PUT', url, headers={'x-amz-copy-source': f'{b}/private'}).status == 403
+    assert send('PUT', f'{url}&x-amz-copy-source={b}/private').status == 403
+    assert send('GET', site.presigned('GET', f'/{b}/private', signer) + '&attributes').status == 403
+    assert site.ann.keys(b) == ['private']
+    meta = {'x-amz-meta-user': 'ann', 'x-amz-meta-user-id': '7'}
+    assert send('PUT', site.presigned('PUT', f'/{b}/inbox', signer, meta), b'x', meta).status == 200
+    assert site.ann.stat(b, 'inbox').meta == {'user': 'ann', 'user-id': '7'}
+
+
+def test_a_presigned_url_as_the_sdk_for_javascript_makes_it(site):
+    b = site.bucket()
+    query = 'x-amz-meta-user=ann&x-amz-meta-user-id=7&x-amz-checksum-crc32=AAAAAA%3D%3D&x-amz-sdk-checksum-algorithm=CRC32&x-id=PutObject'
+    url = site.presigned('PUT', f'/{b}/k?{query}')
+    assert send('PUT', url, b'x', {'x-amz-meta-user': 'eve'}).status == 403
+    assert send('PUT', url, b'x').status == 200
+    assert site.ann.stat(b, 'k').meta == {'user': 'ann', 'user-id': '7'}
+
+
+def test_versions_have_their_own_actions(site):
+    b, inbox = site.bucket(versions=True), 'bobs-inbox'
+    site.bob.make_bucket(inbox)
+    old = {'Bucket': b, 'Key': 'k', 'VersionId': site.put(b, 'k', b'withdrawn')['VersionId']}
+    site.put(b, 'k', b'public')
+    calls = {'s3:GetObjectVersion': lambda: site.bob.call('copy_object', Bucket=inbox, Key='k', CopySource=old),
+             's3:GetObjectVersionTagging': lambda: site.bob.call('get_object_tagging', **old),
+             's3:DeleteObjectVersionTagging': lambda: site.bob.call('delete_object_tagging', **old),
+             's3:GetObjectVersionAcl': lambda: site.bob.call('get_object_acl', **old),
+             's3:DeleteObjectVersion': lambda: site.bob.call('delete_object', **old)}
+    site.policy(b, ('Allow', 's3:GetObject'))
+    assert send('GET', f'{site.url}/{b}/k?v=2').body == b'public'
+    assert send('GET', f'{site.url}/{b}/k?versionId={old["VersionId"]}').status == 403
+    for action, call in calls.items():
+        current = action.replace('Version', '')
+        for statements in ([('Allow', current)], [('Allow', 's3:*'), ('Deny', action.lower())], [('Allow', 's3:*'), ('Deny', current)]):
+            site.policy(b, *statements)
+            assert code(call) == 'AccessDenied', statements
+        site.policy(b, ('Allow', action))
+        assert code(call) is None, action
+
+
+def test_a_marker_does_not_lead_out_of_the_prefix(site):
+    b = site.bucket()
+    site.put(b, 'secret')
+    assert 'Versions' not in site.ann.call('list_object_versions', Bucket=b, Prefix='public/', KeyMarker='secret', VersionIdMarker='0')
+
+
+def test_a_deny_of_tagging_covers_tags_in_a_put(site):
+    b = site.bucket()
+    site.policy(b, ('Deny', 's3:PutObjectTagging'))
+    assert code(lambda: site.put(b, 'k', Tagging='a=b')) == 'AccessDenied' and code(lambda: site.put(b, 'k')) is None
+
+
+def test_a_stored_deny_that_is_not_understood_denies(site):
+    b = site.bucket()
+    site.put(b, 'k')
+    statements = ('Allow', 's3:GetObject'), ('Deny', 's3:GetObjects')
+    assert code(lambda: site.policy(b, *statements)) == 'MalformedPolicy'
+    site.store_settings(b, policy=policy_of(b, *statements))
+    wait_until('the gateway has the policy', lambda: site.signed('GET', f'/{b}?policy').status == 200)
+    reply = send('GET', f'{site.url}/{b}/k')
+    assert reply.status == 403 and b'does not understand' in reply.body
+    site.ann.call('delete_bucket_policy', Bucket=b)
+    assert site.ann.get(b, 'k') == b'precious'
+
+
+# ---- lifecycle ----
+
+def test_lifecycle_keeps_newer_versions_and_removes_lone_markers(site):
+    b = site.bucket(versions=True)
+    ids = [site.put(b, 'k', b'%d' % n)['VersionId'] for n in range(6)]
+    site.put(b, 'hidden')
+    for key in ('hidden', 'lone'):
+        site.ann.delete(b, key)
+    mount, long_ago = site.c.mount('tank', b), time.time() - 3 * 86400
+    for path in [mount / 'k', *(mount / '.daos_s3/versions/k').iterdir()]:
+        os.utime(path, (long_ago, long_ago))
+    site.c.umount(mount)
+    site.ann.call('put_bucket_lifecycle_configuration', Bucket=b, LifecycleConfiguration={'Rules': [{
+        'Status': 'Enabled', 'Filter': {}, 'Expiration': {'ExpiredObjectDeleteMarker': True},
+        'NoncurrentVersionExpiration': {'NoncurrentDays': 1, 'NewerNoncurrentVersions': 3}}]})
+    wait_until('the last key is done', lambda: 'lone' not in dict(site.versions(b)))
+    assert [v for key, v in site.versions(b) if key == 'k'] == ids[:1:-1]
+    assert [key for key, _ in site.versions(b)].count('hidden') == 2
+
+
+def test_a_stored_rule_that_is_not_understood_deletes_nothing(site):
+    b = site.bucket()
+    for key in ('kept', 'tmp/x'):
+        site.put(b, key)
+    rule = '<Rule><Status>Enabled</Status>{}<Expiration><Date>2020-01-01</Date></Expiration></Rule>'
+    rules = rule.format('<Prefix>logs/</Prefix><Filter/>') + rule.format('<Filter><Prefix>tmp/</Prefix></Filter>')
+    document = f'<LifecycleConfiguration>{rules}</LifecycleConfiguration>'
+    assert site.signed('PUT', f'/{b}?lifecycle', document.encode()).status == 400
+    site.store_settings(b, lifecycle=document)
+    wait_until('the second rule is applied', lambda: 'tmp/x' not in site.ann.keys(b))
+    assert site.ann.keys(b) == ['kept'] and f'{b}: lifecycle rule 1 is not applied' in site.c.console('web2')
+
+
+# ---- deleting buckets ----
+
+def test_a_bucket_with_what_s3_does_not_list_stays(site):
+    b = site.bucket()
+    mount = site.c.mount('tank', b)
+    assert code(lambda: site.ann.remove_bucket(b)) == 'InvalidBucketState'
+    (mount / 'link').symlink_to('somewhere')
+    with pytest.raises(Refused, match='BucketNotEmpty.*symbolic link'):
+        site.ann.remove_bucket(b)
+    site.c.daos('cont', 'create-snap', 'tank', b, '--snap', 'kept', check=True)
+    (mount / 'link').unlink()
+    site.c.umount(mount)
+    with pytest.raises(Refused, match='BucketNotEmpty.*snapshots'):
+        site.ann.remove_bucket(b)
+    site.c.daos('cont', 'destroy-snap', 'tank', b, '--snap', 'kept', check=True)
+    assert site.signed('HEAD', f'/{b}', gateway=1).status == 200
+    site.ann.remove_bucket(b)  # it waits for the other gateway to close the bucket
+
+
+def test_only_an_administrator_deletes_a_container_that_s3_did_not_make(site):
+    site.c.cont(label='foreign')
+    assert code(lambda: site.ann.remove_bucket('foreign')) == 'AccessDenied'
+    site.gateways[0].boto('root', '--admin').remove_bucket('foreign')
+
+
+def test_a_bucket_is_not_deleted_under_an_upload(site):
+    b = site.bucket()
+    url = urllib.parse.urlsplit(site.presigned('PUT', f'/{b}/k'))
+    conn = http.client.HTTPConnection(url.netloc, timeout=60)
+    conn.request('PUT', f'{url.path}?{url.query}', headers={'Content-Length': '1', 'Expect': '100-continue'})
+    assert conn.sock.recv(100).startswith(b'HTTP/1.1 100')
+    _, deletion = together(2, lambda i: site.signed('DELETE', f'/{b}') if i else conn.send(b'x'))
+    assert (conn.getresponse().status, deletion.status) == (200, 409) and site.ann.get(b, 'k') == b'x'
+
+
+# ---- writers at the same time ----
+
+@pytest.mark.parametrize('versions', [False, True])
+def test_conditions_hold_across_gateways(site, versions):
+    b = site.bucket(versions)
+    for n in range(6):
+        path = f'/{b}/log/{n}'
+
+        def race(method, headers, step):
+            replies = together(6, lambda i: site.signed(method, path, b'' if method == 'DELETE' else b'%d.%d' % (step, i), headers, i))
+            winners = [r for r in replies if r.status < 300]
+            assert len(winners) == 1 and {r.status for r in replies if r.status >= 300} <= {404, 412}, replies
+            return winners[0].headers['ETag']
+        first = race('PUT', {'If-None-Match': '*'}, 1)
+        second = race('PUT', {'If-Match': first}, 2)
+        assert site.signed('DELETE', path, headers={'If-Match': first}).status == 412
+        listed = f'<Delete><Object><Key>log/{n}</Key><ETag>{first}</ETag></Object></Delete>'
+        assert b'PreconditionFailed' in site.signed('POST', f'/{b}?delete', listed.encode()).body
+        race('DELETE', {'If-Match': second}, 3)
+
+
+def test_two_gateways_keep_all_versions(site):
+    b = site.bucket(versions=True)
+    runs = together(4, lambda i: [(body, site.signed('PUT', f'/{b}/k', body, gateway=i)) for body in (b'%d.%d' % (i, n) for n in range(15))])
+    for body, reply in itertools.chain(*runs):
+        assert site.signed('GET', f'/{b}/k?versionId={reply.headers["x-amz-version-id"]}').body == body
+    for page in site.ann.s3.get_paginator('list_object_versions').paginate(Bucket=b, MaxKeys=7):
+        for v in page.get('Versions', []):
+            site.ann.call('delete_object', Bucket=b, Key='k', VersionId=v['VersionId'])
+    assert site.versions(b) == []
+
+
+def test_a_reader_gets_one_whole_object(site):
+    b = site.bucket()
+
+    def put(n):
+        assert site.signed('PUT', f'/{b}/k', bytes([n]) * (1000 + n), {'x-amz-meta-n': str(n)}).status == 200
+
+    def get(gateway):
+        status, headers, body = site.signed('GET', f'/{b}/k', gateway=gateway)
+        n = int(headers['x-amz-meta-n'])
+        assert (status, body, headers['ETag']) == (200, bytes([n]) * (1000 + n), f'"{hashlib.md5(body).hexdigest()}"')
+
+    def tag(_):
+        assert site.signed('PUT', f'/{b}/k?tagging', b'<Tagging><TagSet/></Tagging>').status == 200
+    put(0)
+    together(4, lambda i: [(put, get, get, tag)[i](n) for n in range(80)])
+
+
+def test_a_write_survives_the_removal_of_its_folder(site):
+    b = site.bucket()
+    for n in range(60):
+        site.put(b, f'{n}/old')
+        _, put = together(2, lambda i: site.signed('PUT', f'/{b}/{n}/new', b'x') if i else site.signed('DELETE', f'/{b}/{n}/old', gateway=1))
+        assert put.status == 503 or site.ann.get(b, f'{n}/new') == b'x'
+
+
+def test_sockets_above_1023_are_served(site):
+    if resource.getrlimit(resource.RLIMIT_NOFILE)[1] < 2048:
+        pytest.skip('the hard limit of descriptors is too low')
+    fill = 'ulimit -n 2048; for ((fd = 10; fd < 1100; fd++)); do eval "exec $fd</dev/null"; done; exec daos_s3 start tank --port 0'
+    site.c.start('crowded', 'bash', '-c', fill)
+    wait_until('the gateway listens', lambda: ' is at ' in site.c.console('crowded'))
+    url = site.c.console('crowded').split(' is at ')[1].split()[0]
+    clients = [http.client.HTTPConnection(url.split('//')[1], timeout=30) for _ in range(20)]
+    for conn in clients:
+        conn.request('GET', '/')
+        assert conn.getresponse().status == 403
+    site.c.stop('crowded')
