@@ -118,6 +118,40 @@ cont_agg_forget(struct cont_child *cc)
 	cont_child_put(cc);
 }
 
+MAY_YIELD static void
+collect(struct cont_tgt *tgt)
+{
+	int left = 1;
+
+	tgt->gc = false;
+	while (left > 0 && !tgt->stopping) {
+		left = vos_gc(tgt->pool->spc_vos, GC_CREDITS);
+		nudge(tgt);
+		if (tgt->reclaim.waiters > 0)
+			ult_yield();
+		else if (left > 0)
+			(void)pause_for(tgt, GC_PAUSE_NS);
+	}
+	if (left < 0)
+		D_ERROR("pool " DF_UUID " target %u: freed space cannot be collected: " DF_RC,
+			DP_UUID(tgt->pool->spc_pool->sp_uuid), tgt->pool->spc_tgt_idx, DP_RC(left));
+}
+
+/** Aggregation queues what it unlinks. When the heap has no space for a longer queue, the queue is emptied first. */
+MAY_YIELD static int
+aggregate_and_collect(struct cont_tgt *tgt, struct cont_child *cc, daos_epoch_t epoch)
+{
+	int rc = vos_aggregate(cc->cc_vos, epoch, should_stop, cc);
+
+	while (rc == -DER_NOSPACE && vos_gc(tgt->pool->spc_vos, 0) > 0) {
+		collect(tgt);
+		if (vos_gc(tgt->pool->spc_vos, 0) != 0 || should_stop(cc))
+			break;
+		rc = vos_aggregate(cc->cc_vos, epoch, should_stop, cc);
+	}
+	return rc;
+}
+
 /** One container. Returns whether something was merged. */
 MAY_YIELD static bool
 pass_one(struct cont_tgt *tgt, struct cont_child *cc, daos_epoch_t epoch)
@@ -131,7 +165,7 @@ pass_one(struct cont_tgt *tgt, struct cont_child *cc, daos_epoch_t epoch)
 		return false;
 	}
 	vos_cont_query(cc->cc_vos, &before);
-	rc = epoch <= before.hae ? 0 : vos_aggregate(cc->cc_vos, epoch, should_stop, cc);
+	rc = epoch <= before.hae ? 0 : aggregate_and_collect(tgt, cc, epoch);
 	vos_cont_query(cc->cc_vos, &after);
 	merged = before.used_bytes != after.used_bytes || before.obj_nr != after.obj_nr;
 	if (rc != 0 && rc != -DER_CANCELED && rc != -DER_BUSY)
@@ -196,27 +230,8 @@ pass(struct cont_tgt *tgt, daos_epoch_t epoch)
 		cont_child_put(cc);
 		cc = next;
 	}
-	tgt->gc |= merged;
+	tgt->gc |= vos_gc(tgt->pool->spc_vos, 0) > 0; /* unlinked keys are in the queue, too, and do not count as merged */
 	return merged;
-}
-
-MAY_YIELD static void
-collect(struct cont_tgt *tgt)
-{
-	int left = 1;
-
-	tgt->gc = false;
-	while (left > 0 && !tgt->stopping) {
-		left = vos_gc(tgt->pool->spc_vos, GC_CREDITS);
-		nudge(tgt);
-		if (tgt->reclaim.waiters > 0)
-			ult_yield();
-		else if (left > 0)
-			(void)pause_for(tgt, GC_PAUSE_NS);
-	}
-	if (left < 0)
-		D_ERROR("pool " DF_UUID " target %u: freed space cannot be collected: " DF_RC,
-			DP_UUID(tgt->pool->spc_pool->sp_uuid), tgt->pool->spc_tgt_idx, DP_RC(left));
 }
 
 /** Who waits for space? Then it is time for that alone. */

@@ -462,8 +462,8 @@ commit(struct dtx_lead *lead)
 	do {
 		rc = vos_dtx_commit_async(lead->hdl->sch_vos, &lead->att.id);
 		if (rc == -DER_NOSPACE || rc == -DER_NOMEM)
-			ult_sleep_ns(LOOK_NS); /* there is no way back: it has room of its own as soon as others end */
-	} while ((rc == -DER_NOSPACE || rc == -DER_NOMEM) && !lead->tgt->stopping);
+			ult_sleep_ns(LOOK_NS); /* it cannot be aborted any more: wait for others to free space */
+	} while ((rc == -DER_NOSPACE || rc == -DER_NOMEM) && !lead->tgt->stopping && !ds_cont_is_ending(lead->hdl));
 	if (rc != 0)
 		return -DER_AGAIN;
 	lead->told = dtx_tell_committed(lead->tgt, &lead->group, &ref, needs_of(lead));

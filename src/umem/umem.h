@@ -141,6 +141,8 @@ void umem_guest_leave(struct umem *u);
 
 /* ---- transactions ---- */
 void umem_tx_begin(struct umem *u);
+/** Allocations of the open transaction fail with NOSPACE rather than leave less than @bytes unclaimed (in whole chunks). */
+void umem_tx_leave_free(struct umem *u, uint64_t bytes);
 /** Before changing [ptr, ptr+bytes): keep the old bytes for abort, log the new ones at commit. Overlaps are fine. */
 int  umem_tx_add(struct umem *u, void *ptr, size_t bytes) MUST_CHECK;
 /** Zeroed, 16-byte aligned, logged as a whole at commit. -DER_NOSPACE -> the caller aborts. */

@@ -193,7 +193,7 @@ back_with_memory(struct umem_heap *h, uint32_t chunk, uint32_t chunk_nr)
 int
 heap_chunks_take(struct umem_heap *h, struct umem_chunk_df df, uint32_t *ret_chunk)
 {
-	uint32_t chunk = span_find(h, df.chunk_nr);
+	uint32_t chunk = h->free_chunk_nr < h->spare_chunk_nr + df.chunk_nr ? 0 : span_find(h, df.chunk_nr);
 	uint32_t had = h->chunks[chunk].span_nr;
 	int      rc = chunk == 0 ? -DER_NOSPACE : umem_tx_add(h->u, &h->tab[chunk], sizeof(df));
 

@@ -37,6 +37,7 @@ struct umem_heap {
 	uint32_t              backed_nr; /**< chunks below have had their memory, or will get it page by page */
 	uint64_t              used_bytes;
 	uint64_t              free_chunk_nr;
+	uint64_t              spare_chunk_nr;         /**< free chunks that the open transaction must not take */
 	d_list_t              partial[UMEM_CLASS_NR]; /**< runs with a free slot */
 	d_list_t              roomy;                  /**< chunks of trays that are worth filling */
 	d_list_t              tight[HEAP_TRAY_ALLOC_GRANULES]; /**< the others that have room, by their longest hole */

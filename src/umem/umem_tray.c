@@ -126,11 +126,12 @@ static struct heap_chunk *
 chunk_choose(struct umem_heap *h, uint32_t nr, uint32_t try_nr)
 {
 	bool scarce = h->free_chunk_nr < h->chunk_nr / SPARE_PARTS;
+	bool can_grow = h->free_chunk_nr > h->spare_chunk_nr;
 
-	for (uint32_t i = nr - 1; (h->free_chunk_nr == 0 || (scarce && try_nr < TRY_MAX)) && i < HEAP_TRAY_ALLOC_GRANULES; i++)
+	for (uint32_t i = nr - 1; (!can_grow || (scarce && try_nr < TRY_MAX)) && i < HEAP_TRAY_ALLOC_GRANULES; i++)
 		if (!d_list_empty(&h->tight[i]))
 			return d_list_first(&h->tight[i], struct heap_chunk, link);
-	if (h->free_chunk_nr > 0 && try_nr >= 2 * TRY_MAX)
+	if (can_grow && try_nr >= 2 * TRY_MAX)
 		return NULL;
 	return d_list_first(&h->roomy, struct heap_chunk, link);
 }

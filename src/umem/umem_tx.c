@@ -106,6 +106,14 @@ umem_tx_begin(struct umem *u)
 	tx->fresh_nr = 0;
 	tx->fresh = (struct tx_seen){0};
 	tx->tray_words = NULL;
+	u->heap.spare_chunk_nr = 0;
+}
+
+void
+umem_tx_leave_free(struct umem *u, uint64_t bytes)
+{
+	D_ASSERT(u->tx.active);
+	u->heap.spare_chunk_nr = bytes / UMEM_CHUNK_BYTES;
 }
 
 static uint32_t

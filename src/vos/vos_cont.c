@@ -90,23 +90,42 @@ vos_cont_wait_closed(struct vos_pool *pool, const uuid_t uuid, uint64_t ns)
 	return rc;
 }
 
-MAY_YIELD int
-vos_cont_destroy(struct vos_pool *pool, const uuid_t uuid)
+static int
+cont_unlink(struct vos_pool *pool, struct vos_cont_df *df)
 {
-	struct vos_btree    tree = vos_cont_tree(pool);
-	struct vos_cont_df *df = cont_find(pool, uuid);
-	int		    rc;
+	struct vos_btree tree = vos_cont_tree(pool);
+	int              rc = vos_btree_delete(&tree, df->uuid);
 
-	D_ASSERT_OWNED(pool);
+	return rc != 0 ? rc : vos_gc_add(pool, VOS_GC_CONT, df, df);
+}
+
+/** Run @step on a container that nobody has open, in one transaction. */
+MAY_YIELD static int
+destroy_step(struct vos_pool *pool, const uuid_t uuid, int (*step)(struct vos_pool *pool, struct vos_cont_df *df))
+{
+	struct vos_cont_df *df = cont_find(pool, uuid);
+
 	if (df == NULL)
 		return vos_sighted(pool, -DER_NONEXIST);
 	if (cont_open_find(pool, df) != NULL)
 		return -DER_BUSY;
 	vos_tx_begin(pool);
-	rc = vos_btree_delete(&tree, uuid);
-	if (rc == 0)
-		rc = vos_gc_add(pool, VOS_GC_CONT, df, df);
-	return vos_tx_end(pool, NULL, rc);
+	return vos_tx_end(pool, df, step(pool, df));
+}
+
+MAY_YIELD int
+vos_cont_destroy(struct vos_pool *pool, const uuid_t uuid)
+{
+	int rc;
+
+	D_ASSERT_OWNED(pool);
+	/* If the heap has no space for the entry in the garbage queue, the container's own objects make some. */
+	while ((rc = destroy_step(pool, uuid, cont_unlink)) == -DER_NOSPACE) {
+		rc = destroy_step(pool, uuid, vos_gc_cont_slice);
+		if (rc != 0)
+			break;
+	}
+	return rc;
 }
 
 int

@@ -16,8 +16,8 @@
  * nothing of it is in the trees, so nothing of it can be seen, and aborting has nothing to undo.
  * Committing does all operations of the record, removes it and notes the id, in one transaction of
  * the heap; what was checked when it was prepared still holds, since writes that would change it
- * wait (vos_dtx_update_check). So a commit fails for lack of space or memory at most, and can be
- * repeated.
+ * wait (vos_dtx_update_check). The heap space that the commit needs is kept free (vos_headroom.c).
+ * A commit that fails for lack of space or memory all the same can be repeated.
  *
  * Differs from DAOS, where preparing inserts into the trees what readers must then tell apart, and
  * committing marks it: here readers pay nothing where nothing is prepared, and an abort frees at
@@ -37,6 +37,7 @@
 #include "vos/vos_dtx_index.h"
 #include "vos/vos_dtx_own.h"
 #include "vos/vos_dtx_ts.h"
+#include "vos/vos_headroom.h"
 #include "vos/vos_io.h"
 #include "vos/vos_sealed.h"
 
@@ -378,14 +379,16 @@ dtx_prepare(struct vos_dtx *dtx)
 {
 	struct vos_cont	    *cont = dtx->cont;
 	struct vos_dtx_prep *prep = NULL;
-	struct vos_dtx_df   *rec;
+	struct vos_dtx_df   *rec = NULL;
 	int		     rc;
 
 	rc = vos_dtx_prep_new(dtx->op_nr, &prep);
 	if (rc != 0)
 		return rc;
-	vos_tx_begin(cont->pool);
-	rc = record_make(dtx, &rec);
+	vos_change_begin(cont->pool);
+	rc = vos_change_check(cont->pool, record_make(dtx, &rec));
+	if (rc == 0)
+		rc = vos_commit_need_admit(cont, rec, &prep->need);
 	if (rc == 0)
 		rc = vos_dtx_index_make(cont);
 	if (rc != 0) {
@@ -407,7 +410,7 @@ dtx_commit(struct vos_dtx *dtx)
 	struct vos_dtx_op *op;
 	int		   rc = 0;
 
-	vos_tx_begin(dtx->cont->pool);
+	vos_change_begin(dtx->cont->pool);
 	d_list_for_each (op, &dtx->ops, link) {
 		rc = op->io != NULL ? vos_update_apply(op->io) : vos_punch_apply(&op->punch);
 		if (rc != 0)
@@ -415,7 +418,7 @@ dtx_commit(struct vos_dtx *dtx)
 	}
 	if (rc == 0)
 		rc = vos_dtx_committed_add(dtx->cont, &dtx->id, dtx->epoch);
-	return vos_tx_end(dtx->cont->pool, dtx->cont->df, rc);
+	return vos_tx_end(dtx->cont->pool, dtx->cont->df, vos_change_check(dtx->cont->pool, rc));
 }
 
 MAY_YIELD int

@@ -15,6 +15,7 @@
 #include <xxhash.h>
 #include "base/log.h"
 #include "vos/vos_dtx_index.h"
+#include "vos/vos_headroom.h"
 
 int
 vos_dtx_prep_new(uint32_t op_nr, struct vos_dtx_prep **ret_prep)
@@ -86,6 +87,8 @@ vos_dtx_index_add(struct vos_cont *cont, struct vos_dtx_prep *prep, struct vos_d
 	prep->rec_bytes = sizeof(*rec) + rec->note_bytes;
 	umem_pin(cont->pool->umem, rec, prep->rec_bytes);
 	d_list_add_tail(&prep->link, &index->preps);
+	cont->pool->commit_need.bytes += prep->need.bytes;
+	cont->pool->commit_need.span_bytes += prep->need.span_bytes;
 	for (i = 0; i < prep->op_nr; i++) {
 		const struct vos_dtx_op_df *op = umem_ptr(cont->pool->umem, off);
 
@@ -133,6 +136,8 @@ prep_unlink(struct vos_cont *cont, struct vos_dtx_prep *prep)
 	}
 	umem_unpin(cont->pool->umem, prep->rec, prep->rec_bytes);
 	d_list_del(&prep->link);
+	cont->pool->commit_need.bytes -= prep->need.bytes;
+	cont->pool->commit_need.span_bytes -= prep->need.span_bytes;
 }
 
 static void
@@ -197,6 +202,7 @@ vos_dtx_index_load(struct vos_cont *cont)
 			vos_dtx_index_free(cont);
 			return rc;
 		}
+		prep->need = vos_commit_need_of(cont, rec);
 		vos_dtx_index_add(cont, prep, rec);
 	}
 	if (umem_sight(cont->pool->umem) != 0)

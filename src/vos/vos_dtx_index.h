@@ -17,6 +17,7 @@ struct vos_dtx_prep_op {
 struct vos_dtx_prep {
 	struct vos_dtx_df     *rec; /**< pinned, with its operations, while it is in the index */
 	uint64_t               rec_bytes;
+	struct vos_commit_need need; /**< set before it is added; part of the pool's sum while it is in the index */
 	d_list_t               link;
 	uint32_t               op_nr;
 	struct vos_dtx_prep_op ops[];

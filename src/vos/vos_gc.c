@@ -136,6 +136,15 @@ cont_drain(struct vos_pool *pool, struct vos_cont_df *cont, uint32_t *credits)
 	return rc != 0 ? rc : vos_dtx_drain(pool, cont, credits);
 }
 
+int
+vos_gc_cont_slice(struct vos_pool *pool, struct vos_cont_df *cont)
+{
+	uint32_t credits = VOS_GC_SLICE;
+	int      rc = cont_drain(pool, cont, &credits);
+
+	return rc == 0 && credits == VOS_GC_SLICE ? -DER_NOSPACE : rc;
+}
+
 static int
 key_drain(struct vos_pool *pool, struct vos_key_df *key, uint32_t *credits)
 {

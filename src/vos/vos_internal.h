@@ -59,6 +59,12 @@ struct vos_shelf {
 };
 #define VOS_SHELF_UNKNOWN_BYTES (UINT64_MAX / 2)
 
+/** Heap space that commits of prepared transactions will allocate: vos_headroom.c. */
+struct vos_commit_need {
+	uint64_t bytes;
+	uint64_t span_bytes; /**< the part of them that must be contiguous */
+};
+
 struct vos_pool {
 	struct vos_store   *store; /**< borrowed; outlives the pool */
 	struct ult_xs      *xs;    /**< that opened it, and alone uses it */
@@ -93,6 +99,9 @@ struct vos_pool {
 	struct vos_damage     damage;
 	struct vos_shelf      shelf;
 	struct vos_ts	     *ts; /**< NULL: no transaction has read yet */
+
+	struct vos_commit_need commit_need;     /**< of all prepared transactions of open containers */
+	bool                   had_commit_span; /**< its contiguous part was free when the open transaction began */
 };
 
 /** For each entry of VOS. */
@@ -171,6 +180,8 @@ void vos_read_put(struct vos_pool *pool, struct vos_reader *reader);
 /** Make blocks freed so far reusable: waits for the log and for present readers. False if there are
  * none. */
 MAY_YIELD bool vos_space_drain(struct vos_pool *pool);
+/** Bytes of the heap that updates leave free. */
+uint64_t vos_heap_reserve(const struct vos_pool *pool);
 /** NOSPACE when an update of about this size would touch the reserve, which is there for copies of what others have (@copy): they
  * leave one percent. */
 int vos_space_admit(struct vos_pool *pool, uint64_t heap_bytes, uint64_t blk_nr, bool copy) MUST_CHECK;
@@ -393,6 +404,8 @@ MAY_YIELD bool vos_lend(struct vos_pool *pool, bool (*slice)(void *arg), void *a
 
 /* ---- reclaim (vos_gc.c) ---- */
 
+/** Free a few parts of a container that is not in the queue; inside a transaction. NOSPACE: it has no parts left. */
+int vos_gc_cont_slice(struct vos_pool *pool, struct vos_cont_df *cont) MUST_CHECK;
 /** Queue something unlinked; inside the same transaction. */
 int vos_gc_add(struct vos_pool *pool, enum vos_gc_kind kind, void *what,
 	       struct vos_cont_df *cont) MUST_CHECK;

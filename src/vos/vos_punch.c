@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "vos/vos_dtx_depend.h"
 #include "vos/vos_dtx_ts.h"
+#include "vos/vos_headroom.h"
 #include "vos/vos_internal.h"
 
 int
@@ -165,8 +166,8 @@ vos_obj_punch(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, ui
 	if (rc != 0)
 		return vos_sighted(cont->pool, rc);
 	vos_cont_get(cont);
-	vos_tx_begin(cont->pool);
-	rc = vos_tx_end(cont->pool, cont->df, vos_punch_apply(&p));
+	vos_change_begin(cont->pool);
+	rc = vos_tx_end(cont->pool, cont->df, vos_change_check(cont->pool, vos_punch_apply(&p)));
 	vos_cont_close(cont);
 	return rc;
 }

@@ -20,8 +20,9 @@
 #include "base/planted.h"
 #include "vos/vos_internal.h"
 
-#define EPOCH_MAX_STEP      (1ull << 31)   /**< 134 ms of the hybrid clock: how often the root changes for it */
+#define EPOCH_MAX_STEP         (1ull << 31)   /**< 134 ms of the hybrid clock: how often the root changes for it */
 #define HEAP_SPAN_BYTES_MIN (256ull << 10) /**< kept in one piece, if the reserve is as large */
+#define HEAP_RESERVE_BYTES_MIN (512ull << 10) /**< whatever the pool's property says; less in a very small heap */
 
 /** Generations only grow, and none is visible that a crash could take back, or that a reader looked at. */
 static void
@@ -282,6 +283,14 @@ full_note(struct vos_pool *pool, int tier, uint64_t total, uint64_t free_nr)
 	pool->full_fn(pool->full_arg);
 }
 
+uint64_t
+vos_heap_reserve(const struct vos_pool *pool)
+{
+	uint64_t heap_bytes = umem_heap_size(pool->umem);
+
+	return MAX_OF(heap_bytes / 100 * pool->reserve_pct, MIN_OF(heap_bytes / 32, (uint64_t)HEAP_RESERVE_BYTES_MIN));
+}
+
 int
 vos_space_admit(struct vos_pool *pool, uint64_t heap_bytes, uint64_t blk_nr, bool copy)
 {
@@ -290,7 +299,7 @@ vos_space_admit(struct vos_pool *pool, uint64_t heap_bytes, uint64_t blk_nr, boo
 	uint64_t        reserve, span;
 
 	full_note(pool, 0, umem_heap_size(pool->umem), umem_free_bytes(pool->umem));
-	reserve = umem_heap_size(pool->umem) / 100 * pct;
+	reserve = copy ? umem_heap_size(pool->umem) / 100 * pct : vos_heap_reserve(pool);
 	span = MIN_OF(reserve, (uint64_t)HEAP_SPAN_BYTES_MIN);
 	/* Free bytes may be slots of sizes nobody wants; what is in one piece serves any. Once that is gone, chunks come free
 	 * between those that stay, and have to do. */

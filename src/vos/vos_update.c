@@ -20,6 +20,7 @@
 #include "bio/bio_group.h"
 #include "vos/vos_dtx_depend.h"
 #include "vos/vos_dtx_ts.h"
+#include "vos/vos_headroom.h"
 #include "vos/vos_io.h"
 #include "vos/vos_move.h"
 #include "vos/vos_parcel.h"
@@ -243,11 +244,24 @@ csums_look(void *arg)
 		vos_csum_look(io->cont->pool, ext->blk_off, ext->blk_nr);
 }
 
+/** Such an update frees space, so it may use the reserve as other punches do. */
+static bool
+only_punches(const struct vos_io *io)
+{
+	for (uint32_t i = 0; i < io->seg_nr; i++)
+		if (io->segs[i].media != VOS_MEDIA_HOLE)
+			return false;
+	return true;
+}
+
 static int
 space_reserve(struct vos_io *io)
 {
-	int rc = vos_space_admit(io->cont->pool, heap_estimate(io), io->blk_nr, io->cond.flags & VOS_UPDATE_COPY);
+	int rc;
 
+	if (only_punches(io))
+		return 0;
+	rc = vos_space_admit(io->cont->pool, heap_estimate(io), io->blk_nr, io->cond.flags & VOS_UPDATE_COPY);
 	if (rc == 0)
 		rc = blocks_reserve(io);
 	if (rc == 0 && io->blk_nr > 0) /* they are read while the bytes come and are written */
@@ -763,8 +777,8 @@ vos_update_end(struct vos_io *io, int rc)
 	if (rc == 0 && UNLIKELY(io->cont->pool->ts != NULL))
 		rc = vos_dtx_update_is_new(io->cont, &io->cond, 0);
 	if (rc == 0) {
-		vos_tx_begin(io->cont->pool);
-		rc = vos_tx_end(io->cont->pool, io->cont->df, vos_update_apply(io));
+		vos_change_begin(io->cont->pool);
+		rc = vos_tx_end(io->cont->pool, io->cont->df, vos_change_check(io->cont->pool, vos_update_apply(io)));
 	} else {
 		rc = vos_sighted(io->cont->pool, rc);
 	}

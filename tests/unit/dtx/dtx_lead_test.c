@@ -134,10 +134,34 @@ run_full_commit(void)
 	assert_true(dw_rec(0, &change.id).now.applied);
 }
 
+/** The leader has the container open meanwhile, so it must give up when the container is to be destroyed. */
+static void
+run_full_commit_meets_destroy(void)
+{
+	struct dw_change  change = {.id = dw_id(1), .oid = dw_oid_led_by(0, 2, 0), .csum = 1};
+	struct dw_started s;
+
+	dw_start(&s, change);
+	while (dw_rec(0, &change.id).now.state != VOS_DTX_PREPARED)
+		ult_yield();
+	dw.tgts[0].vos.commit_full_nr = UINT32_MAX;
+	ult_sleep_ns(NSEC_PER_SEC);
+	assert_int_equal(s.ended_ns, 0);
+	dw.tgts[0].destroys = true;
+	ult_sleep_ns(NSEC_PER_SEC);
+	assert_int_not_equal(s.ended_ns, 0);
+	ult_join(s.ult);
+	dw.tgts[0].destroys = false;
+	dw.tgts[0].vos.commit_full_nr = 0;
+	ult_sleep_ns(10 * NSEC_PER_SEC);
+	assert_true(dw_rec(0, &change.id).now.applied);
+}
+
 static void
 test_commit_without_space(void **state)
 {
 	dw_run(3, run_full_commit);
+	dw_run(3, run_full_commit_meets_destroy);
 }
 
 /* ---- members leave ---- */

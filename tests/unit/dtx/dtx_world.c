@@ -166,6 +166,12 @@ ds_pool_child_put(struct ds_pool_child *child)
 	child->spc_ref--;
 }
 
+bool
+ds_cont_is_ending(const struct ds_cont_hdl *hdl)
+{
+	return dw_self()->destroys;
+}
+
 struct pool_map *
 ds_pool_map_get(struct ds_pool *pool)
 {

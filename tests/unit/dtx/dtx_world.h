@@ -62,9 +62,10 @@ struct vos_cont {
 struct dw_tgt {
 	uint32_t             rank;
 	bool                 up;
-	bool                 deaf;  /**< it gets no new map until it asks for one */
-	uint32_t             life;  /**< goes up with each start */
-	uint32_t             ended; /**< all know that this life of it has ended */
+	bool                 deaf;     /**< it gets no new map until it asks for one */
+	bool                 destroys; /**< its containers are being destroyed */
+	uint32_t             life;     /**< goes up with each start */
+	uint32_t             ended;    /**< all know that this life of it has ended */
 	struct engine       *eng;
 	struct dss_xstream   dx;
 	struct ds_pool       pool;
