@@ -231,6 +231,9 @@ open_done(tse_task_t *task, crt_rpc_t *rpc, int rc, void *arg)
 	struct dc_cont         *cont = arg;
 	daos_handle_t           coh;
 
+	if (rc == -DER_RF && !(args->flags & DAOS_COO_RO_MDSTATS)) /* tools that only inspect it say so themselves */
+		D_ERROR("the container cannot be opened: a rollback, clone or restore of it has not finished; "
+			"`daos container query` says what to do");
 	if (rc == 0)
 		rc = open_take(cont, rpc->cr_output, &coh);
 	if (rc == 0) {

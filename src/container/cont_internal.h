@@ -81,6 +81,8 @@ MAY_YIELD int cont_op_acl_change(struct pool_svc *svc, crt_rpc_t *rpc);
 MAY_YIELD int cont_op_attr(struct pool_svc *svc, crt_rpc_t *rpc);
 /** Information of a container. */
 MAY_YIELD int cont_info_fill(struct rdb_tx *tx, crt_rpc_t *rpc, const uuid_t cont, daos_cont_info_t *ret_info) MUST_CHECK;
+/** RF: the container has the mark of cont_unfinished.h */
+MAY_YIELD int cont_check_finished(struct rdb_tx *tx, const uuid_t cont) MUST_CHECK;
 
 /* cont_svc_seal.c */
 /** Keep @seal of a new container, which must be what its properties ask for. INVAL | NOTSUPPORTED there is none */

@@ -290,6 +290,8 @@ open_new(struct pool_svc *svc, struct rdb_tx *tx, const struct cont_open_in *in,
 	struct cont_df df;
 	int            rc = decide(hdl, prop, in->flags, &o->df.capas);
 
+	if (rc == 0 && !(in->flags & DAOS_COO_FORCE))
+		rc = cont_check_finished(tx, o->cont);
 	if (rc == 0)
 		rc = make_way(tx, in->flags, hdl, o);
 	if (rc != 0)

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/prop_table.h"
 #include "container/cont_internal.h"
+#include "container/cont_unfinished.h"
 
 /* ---- of a new container ---- */
 
@@ -186,9 +187,26 @@ add_next_oid(struct rdb_tx *tx, const uuid_t cont, daos_prop_t *prop)
 	return rc;
 }
 
-/** So is the status: a container is unclean while more ranks are out of service than its redundancy factor allows. */
+MAY_YIELD int
+cont_check_finished(struct rdb_tx *tx, const uuid_t cont)
+{
+	struct rdb_path path = pool_path_uuid_kvs(CONT_KVS_CONT, cont, CONT_SUB_ATTRS);
+	d_iov_t         key, value = {0};
+	int             rc;
+
+	d_iov_set(&key, CONT_ATTR_UNFINISHED, strlen(CONT_ATTR_UNFINISHED));
+	rc = rdb_tx_lookup(tx, &path, &key, &value);
+	if (rc == 0)
+		return -DER_RF;
+	return rc == -DER_NONEXIST ? 0 : rc;
+}
+
+/**
+ * The status is not stored either. A container is unclean while more ranks are out of service than its redundancy factor allows,
+ * and while it is marked as unfinished. The mark does not count for an exclusive handle: a rollback must see failed ranks.
+ */
 MAY_YIELD static int
-add_status(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, daos_prop_t *prop)
+add_status(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, uint64_t open_flags, daos_prop_t *prop)
 {
 	static const uint32_t   type = DAOS_PROP_CO_REDUN_FAC;
 	struct rdb_path         path = cont_props_path(cont);
@@ -199,10 +217,13 @@ add_status(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, daos_prop
 
 	if (status == NULL)
 		return 0;
-	rc = pool_props_get(tx, &path, true, &type, 1, &redun);
+	rc = open_flags & DAOS_COO_EX ? 0 : cont_check_finished(tx, cont);
+	is_whole = rc == 0;
+	if (rc == 0 || rc == -DER_RF)
+		rc = pool_props_get(tx, &path, true, &type, 1, &redun);
 	if (rc != 0)
 		return rc;
-	is_whole = pool_svc_failed_nr(svc) <= redun->dpp_entries[0].dpe_val;
+	is_whole = is_whole && pool_svc_failed_nr(svc) <= redun->dpp_entries[0].dpe_val;
 	status->dpe_val =
 		DAOS_PROP_CO_STATUS_VAL(is_whole ? DAOS_PROP_CO_HEALTHY : DAOS_PROP_CO_UNCLEAN, 0, pool_map_version(svc->ps_map));
 	daos_prop_free(redun);
@@ -228,7 +249,7 @@ query_tx(struct pool_svc *svc, struct rdb_tx *tx, crt_rpc_t *rpc)
 		return rc;
 	rc = may_see(df.capas, prop) ? add_next_oid(tx, in->cont.b, prop) : -DER_NO_PERM;
 	if (rc == 0)
-		rc = add_status(svc, tx, in->cont.b, prop);
+		rc = add_status(svc, tx, in->cont.b, df.flags, prop);
 	if (rc == 0)
 		rc = pool_props_reply(rpc, prop, &out->props);
 	daos_prop_free(prop);

@@ -53,6 +53,14 @@ typedef struct {
 } dc_obj_query_used_t;
 int dc_obj_query_used_task(tse_task_t *task);
 
+/** daos_obj_query_changes() */
+typedef struct {
+	daos_handle_t oh;
+	daos_epoch_t *ret_epoch;
+	uint32_t     *ret_grp_nr;
+} dc_obj_query_changes_t;
+int dc_obj_query_changes_task(tse_task_t *task);
+
 /** Where an array has data whose cell i is record i % chunk_cells of integer dkey i / chunk_cells + 1. */
 typedef struct {
 	daos_handle_t     oh, th;

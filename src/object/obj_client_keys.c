@@ -417,3 +417,53 @@ dc_obj_query_used_task(tse_task_t *task)
 
 	return obj_op_run(task, &query_used_kind, args->query.oh, args->query.th, 0);
 }
+
+/* ---- the last change of any kind ---- */
+
+static int
+fill_query_changes(struct obj_op *op, struct obj_part *part, void *in)
+{
+	(void)op;
+	(void)part;
+	((struct obj_query_in *)in)->query = OBJ_QUERY_LAST_CHANGE;
+	return 0;
+}
+
+static int
+answer_query_changes(struct obj_op *op, struct obj_part *part, void *out_, int rc)
+{
+	const struct obj_query_out *out = out_;
+
+	(void)part;
+	if (rc != 0)
+		return rc == -DER_INVAL ? -DER_NOTSUPPORTED : rc;
+	op->newest = MAX_OF(op->newest, out->max_epoch);
+	op->found_nr += out->used != 0;
+	return 0;
+}
+
+static int
+finish_query_changes(struct obj_op *op, int rc)
+{
+	const dc_obj_query_changes_t *args = op->args;
+
+	if (rc == 0) {
+		*args->ret_epoch = op->newest;
+		*args->ret_grp_nr = op->found_nr;
+	}
+	return rc;
+}
+
+static const struct obj_op_kind query_changes_kind = {.opc = OBJ_OPC_QUERY_KEY,
+						      .prepare = obj_op_set_all_grps,
+						      .fill = fill_query_changes,
+						      .answer = answer_query_changes,
+						      .finish = finish_query_changes};
+
+int
+dc_obj_query_changes_task(tse_task_t *task)
+{
+	const dc_obj_query_changes_t *args = dc_task_get_args(task);
+
+	return obj_op_run(task, &query_changes_kind, args->oh, DAOS_TX_NONE, 0);
+}

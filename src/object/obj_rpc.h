@@ -180,7 +180,9 @@ CRT_RPC_DECLARE(obj_punch, OBJ_PUNCH_IN, OBJ_PUNCH_OUT)
 	F(uint32_t, code) F(u64s, deaths)
 CRT_RPC_DECLARE(obj_enum, OBJ_ENUM_IN, OBJ_ENUM_OUT)
 
-/** @query: DAOS_GET_*; 0: the newest epoch alone. */
+/** A query for max_epoch that also counts quiet changes; `used` is 1 if the shard has data. Older engines reply -DER_INVAL. */
+#define OBJ_QUERY_LAST_CHANGE (1u << 31)
+/** @query: DAOS_GET_*, or OBJ_QUERY_LAST_CHANGE; 0: the newest epoch alone. */
 #define OBJ_QUERY_IN(F) F(obj_hdr, hdr) F(uint32_t, query) F(iov, dkey) F(iov, akey)
 #define OBJ_QUERY_OUT(F)                                                                           \
 	F(obj_rhdr, hdr) F(iov, dkey) F(iov, akey) F(obj_recx, recx) F(uint64_t, cell_size)        \

@@ -387,6 +387,17 @@ query_newest(struct obj_call *call, const struct obj_query_in *in)
 	return rc == -DER_NONEXIST ? 0 : rc;
 }
 
+MAY_YIELD static int
+query_last_change(struct obj_call *call, const struct obj_query_in *in)
+{
+	struct obj_query_out *out = call->rpc->cr_output;
+	bool                  has_data = false;
+	int                   rc = vos_obj_last_change(obj_call_vos(call), in->hdr.oid, &out->max_epoch, &has_data);
+
+	out->used = has_data;
+	return rc;
+}
+
 /** How much of an array is there: not worth an error. */
 MAY_YIELD static uint64_t
 query_used(struct obj_call *call, const struct obj_query_in *in)
@@ -412,6 +423,8 @@ do_query(struct obj_call *call, const void *vin)
 	daos_epoch_t          max_write = 0;
 	int                   rc;
 
+	if (in->query == OBJ_QUERY_LAST_CHANGE)
+		return query_last_change(call, in);
 	rc = check_query(in);
 	if (rc == 0 && in->query == 0)
 		return query_newest(call, in);

@@ -266,6 +266,10 @@ MAY_YIELD int vos_iterate(const struct vos_iter_param *param, enum vos_iter_type
  *  Flags 0: that alone, prepared ones included; keys and recx may be NULL. -DER_NONEXIST. */
 MAY_YIELD int vos_obj_query_key(struct vos_cont *cont, daos_unit_oid_t oid, uint32_t flags, daos_epoch_t epoch, daos_key_t *dkey, daos_key_t *akey,
 				daos_recx_t *recx, daos_size_t *ret_cell_size, daos_epoch_t *ret_max_write) MUST_CHECK;
+/** No change of the object, quiet and prepared ones included, is later than *@ret_epoch (0: there is no record of the object).
+ *  *@ret_has_data: it has a visible value, or a prepared change. */
+MAY_YIELD int vos_obj_last_change(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t *ret_epoch,
+				  bool *ret_has_data) MUST_CHECK;
 
 /* ---- arrays cut into chunks: cell i of the array is record i % chunk_cells of integer dkey i / chunk_cells + 1 ---- */
 struct vos_array_map {

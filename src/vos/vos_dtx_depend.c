@@ -381,13 +381,13 @@ vos_dtx_query_check(struct vos_cont *cont, daos_unit_oid_t oid, uint32_t flags, 
 }
 
 daos_epoch_t
-vos_dtx_newest(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch)
+vos_dtx_newest(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, bool with_quiet)
 {
 	struct vos_dtx_prep_op *op;
 	daos_epoch_t            newest = 0;
 
 	d_list_for_each(op, vos_dtx_index_obj(cont->dtx, &oid), by_obj)
-		if (op->prep->rec->epoch <= epoch && same_oid(op, oid) && op->df->kind != VOS_DTX_UPDATE_QUIET)
+		if (op->prep->rec->epoch <= epoch && same_oid(op, oid) && (with_quiet || op->df->kind != VOS_DTX_UPDATE_QUIET))
 			newest = MAX_OF(newest, op->prep->rec->epoch);
 	return newest;
 }

@@ -22,4 +22,4 @@ int vos_dtx_query_check(struct vos_cont *cont, daos_unit_oid_t oid, uint32_t fla
  * The newest change of an object that is prepared, up to @epoch; 0: none. It counts as made, for its client may have an answer.
  * To wait for its end would take for ever where an object is changed all the time.
  */
-daos_epoch_t vos_dtx_newest(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch);
+daos_epoch_t vos_dtx_newest(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, bool with_quiet);

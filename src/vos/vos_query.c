@@ -264,7 +264,7 @@ vos_obj_query_key(struct vos_cont *cont, daos_unit_oid_t oid, uint32_t flags, da
 	if (rc != 0)
 		return rc;
 	obj = vos_obj_find(cont->pool, cont->df, &oid);
-	newest = flags == 0 && cont->dtx != NULL ? vos_dtx_newest(cont, oid, epoch) : 0;
+	newest = flags == 0 && cont->dtx != NULL ? vos_dtx_newest(cont, oid, epoch, false) : 0;
 	if (obj != NULL)
 		newest = MAX_OF(newest,
 				vos_ver_max(vos_inc_change(&obj->inc), vos_inc_punch_last(cont->pool->umem, &obj->inc)).epoch);
@@ -287,4 +287,27 @@ vos_obj_query_key(struct vos_cont *cont, daos_unit_oid_t oid, uint32_t flags, da
 			*ret_cell_size = q.found_ext.rsize;
 	}
 	return 0;
+}
+
+MAY_YIELD int
+vos_obj_last_change(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t *ret_epoch, bool *ret_has_data)
+{
+	struct query       q = {.cont = cont, .pool = cont->pool, .oid = oid};
+	struct vos_obj_df *obj;
+	daos_epoch_t       last;
+	int                rc;
+
+	D_ASSERT_OWNED(cont->pool);
+	rc = vos_warm(cont->pool, step_look, &q);
+	if (rc != 0)
+		return rc;
+	obj = vos_obj_find(cont->pool, cont->df, &oid);
+	last = cont->dtx != NULL ? vos_dtx_newest(cont, oid, DAOS_EPOCH_MAX, true) : 0;
+	*ret_has_data = last != 0 || (obj != NULL && vos_obj_visible(cont->pool, obj, DAOS_EPOCH_MAX));
+	if (obj != NULL) {
+		last = MAX_OF(last, vos_inc_newest(&obj->inc));
+		last = MAX_OF(last, vos_inc_punch_last(cont->pool->umem, &obj->inc).epoch);
+	}
+	*ret_epoch = last;
+	return vos_sighted(cont->pool, 0);
 }

@@ -127,7 +127,8 @@ def check_bucket(s3) -> None:
     listed = s3.list_object_versions(Bucket='bucket')
     bodies = [s3.get_object(Bucket='bucket', Key=v['Key'], VersionId=v['VersionId'])['Body'].read() for v in listed['Versions']]
     assert bodies == [b'two', b'one', b'old'] and [v['Key'] for v in listed['DeleteMarkers']] == ['deleted']
-    upload = {'Bucket': 'bucket', 'Key': 'unfinished', 'UploadId': s3.list_multipart_uploads(Bucket='bucket')['Uploads'][0]['UploadId']}
+    upload_id = s3.list_multipart_uploads(Bucket='bucket')['Uploads'][0]['UploadId']
+    upload = {'Bucket': 'bucket', 'Key': 'unfinished', 'UploadId': upload_id}
     parts = [{'PartNumber': p['PartNumber'], 'ETag': p['ETag']} for p in s3.list_parts(**upload)['Parts']]
     s3.complete_multipart_upload(**upload, MultipartUpload={'Parts': parts})
     assert s3.get_object(Bucket='bucket', Key='unfinished')['Body'].read() == data('part', 100_000)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-"""A system is upgraded from an earlier release. OLD is the folder with the programs of that release; without it, hosts are restarted
-with the same programs. tests/formats/release names the test that applies to each release, and scripts/soak runs it."""
+"""A system is upgraded from an earlier release. OLD is the folder with the programs of that release; without it, hosts are
+restarted with the same programs. tests/formats/release names the tests for each release, and scripts/soak runs them."""
 import os, signal, sys, time
 import pytest
 import cluster
@@ -74,6 +74,31 @@ def test_with_all_features():
         upgrade_under_load(c)
         stored_features.check_containers(c, c.old_env())
         stored_features.check(c)
+
+
+def test_backups_between_releases():
+    """A new `daos` gets no wrong answer from old engines, and an old one restores what a new one wrote."""
+    if 'OLD' not in os.environ:
+        pytest.skip('needs the programs of an earlier release')
+    with stored.new_cluster() as c:
+        new, c.env['PATH'] = {'PATH': c.env['PATH']}, f'{OLD}:{os.environ["PATH"]}'
+        c.up()
+        c.pool(size='100MB')
+        c.cont()
+        m = c.mount()
+        (m / 'file').write_text('text')
+        c.daos('cont', 'create-snap', 'tank', 'home', '--snap', 'first', check=True)
+        for env, mode in (None, 0o600), (new, 0o640), (new, 0o604):
+            (m / 'file').chmod(mode)
+            c.daos('cont', 'backup', 'tank', 'home', '--to', c.dir / 'backup', check=True, env=env)
+        c.daos('cont', 'restore', 'tank', 'copy', '--from', c.dir / 'backup', check=True)
+        assert (c.mount(cont='copy', name='copy') / 'file').stat().st_mode & 0o777 == 0o604
+        c.umount(m)
+        wait_until('the mount has closed the container', lambda: c.daos('fs', 'check', 'tank', 'home').rc == 0)
+        r = c.daos('cont', 'rollback', 'tank', 'home', '--snap', 'first', env=new)
+        assert r.rc == 0 or 'Upgrade the servers' in r.err, r
+        c.daos('cont', 'rollback', 'tank', 'home', '--snap', 'first', '--force', check=True, env=new)
+        assert (c.mount() / 'file').stat().st_mode & 0o777 == 0o644
 
 
 def test_all_at_once():

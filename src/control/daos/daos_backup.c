@@ -1,24 +1,22 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "control/daos/daos_backup.h"
 
-#include <daos_fs.h>
-#include <errno.h>
-#include <fcntl.h>
+#include <daos_changes.h>
 #include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-#include "base/errno_map.h"
 #include "base/prop_table.h"
 #include "control/daos/daos_like.h"
 #include "control/daos/daos_obj_copy.h"
 #include "control/daos/daos_table.h"
+#include "control/daos/daos_times.h"
 
 #define FORMAT 1
 
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "structs are stored as they are");
-_Static_assert(sizeof(struct backup_object) == 40 && sizeof(struct backup_value) == 40 && sizeof(struct backup_time) == 24,
+_Static_assert(sizeof(struct backup_object) == 40 && sizeof(struct backup_value) == 40 && sizeof(struct file_time) == 24,
 	       "no padding");
 
 /* ---- reading what there is ---- */
@@ -95,6 +93,17 @@ backup_objects(struct store *store, uint32_t nr, const json_t *desc, struct back
 	return backup_list(store, nr, desc, "objects", sizeof(struct backup_object), (void **)ret_objects, ret_nr, why);
 }
 
+const char *
+backup_doubt(const json_t *desc)
+{
+	if (json_is_true(json_object_get(desc, "incomplete")))
+		return "may lack objects: more ranks had failed than the container's redundancy factor allows";
+	if (json_object_get(desc, "groups") == NULL && json_integer_value(json_object_get(desc, "since")) != 0)
+		return "is an increment that an earlier release wrote. It may lack changes of modes, owners and extended "
+		       "attributes, and may contain data that had been deleted";
+	return NULL;
+}
+
 static int
 by_oid(const void *a, const void *b)
 {
@@ -109,9 +118,11 @@ by_oid(const void *a, const void *b)
 struct writing {
 	daos_handle_t         coh, th;
 	struct backup_stats  *stats;
+	daos_epoch_t          epoch;
 	daos_epoch_t          since; /**< of the last backup; 0: none */
 	struct backup_object *old, *now;
-	uint64_t              old_nr, now_nr, now_room;
+	uint32_t             *old_groups, *now_groups;
+	uint64_t              old_nr, now_nr;
 	struct stream_out     data;
 	char                 *why;
 };
@@ -135,27 +146,36 @@ write_value(void *arg, daos_key_t *dkey, daos_iod_t *iod, void *data, size_t byt
 		       : -DER_IO;
 }
 
-/** Where the last backup has it, if it did not change since. */
+/** An engine that cannot tell makes the object count as changed after every epoch. */
 static int
-find_old(struct writing *w, daos_obj_id_t oid, const struct backup_object **ret_old)
+query_changes(struct writing *w, daos_obj_id_t oid, struct daos_obj_changes *ret_changes)
 {
-	const struct backup_object key = {.hi = oid.hi, .lo = oid.lo}, *old;
-	daos_epoch_t               newest = 0;
-	daos_handle_t              oh;
-	int                        rc;
+	daos_handle_t oh;
+	int           rc = daos_obj_open(w->coh, oid, DAOS_OO_RO, &oh, NULL);
 
-	*ret_old = NULL;
-	old = w->since == 0 || w->old_nr == 0 ? NULL : bsearch(&key, w->old, w->old_nr, sizeof(key), by_oid);
-	if (old == NULL)
-		return 0;
-	rc = daos_obj_open(w->coh, oid, DAOS_OO_RO, &oh, NULL);
 	if (rc != 0)
 		return rc;
-	rc = daos_obj_query_max_epoch(oh, DAOS_TX_NONE, &newest, NULL);
+	rc = daos_obj_query_changes(oh, ret_changes);
 	(void)daos_obj_close(oh, NULL);
-	if (rc == 0 && newest <= w->since)
-		*ret_old = old;
-	return rc;
+	if (rc != -DER_NOTSUPPORTED)
+		return rc;
+	*ret_changes = (struct daos_obj_changes){.oc_epoch = DAOS_EPOCH_MAX};
+	if (w->since != 0)
+		w->stats->notice =
+			"engines of an earlier release cannot tell which objects have changed: all of theirs were written";
+	return 0;
+}
+
+/** Where the last backup has the object, if it has not changed since. <daos_changes.h> explains the rule. */
+static const struct backup_object *
+find_unchanged(const struct writing *w, daos_obj_id_t oid, const struct daos_obj_changes *changes)
+{
+	const struct backup_object key = {.hi = oid.hi, .lo = oid.lo}, *old;
+
+	if (w->since == 0 || w->old_nr == 0 || changes->oc_epoch > w->since || changes->oc_group_nr == 0)
+		return NULL;
+	old = bsearch(&key, w->old, w->old_nr, sizeof(key), by_oid);
+	return old != NULL && w->old_groups[old - w->old] == changes->oc_group_nr ? old : NULL;
 }
 
 static int
@@ -164,81 +184,21 @@ write_object(daos_obj_id_t oid, void *arg)
 	struct writing             *w = arg;
 	struct backup_object        made = {.hi = oid.hi, .lo = oid.lo, .off = w->data.bytes, .backup = w->stats->nr};
 	const struct backup_object *old;
-	int                         rc = find_old(w, oid, &old);
+	struct daos_obj_changes     changes;
+	int                         rc = query_changes(w, oid, &changes);
 
-	if (rc == 0 && old == NULL) {
+	if (rc != 0)
+		return rc;
+	old = find_unchanged(w, oid, &changes);
+	if (old == NULL) {
 		rc = obj_read(w->coh, w->th, oid, write_value, w);
 		made.bytes = w->data.bytes - made.off;
 		w->stats->changed_nr++;
 	}
-	if (rc != 0)
-		return rc;
-	if (w->now_nr == w->now_room) {
-		uint64_t              room = 2 * w->now_room + 1024;
-		struct backup_object *more = realloc(w->now, room * sizeof(*more));
-
-		if (more == NULL)
-			return -DER_NOMEM;
-		w->now = more;
-		w->now_room = room;
-	}
+	w->now_groups[w->now_nr] = changes.oc_epoch <= w->epoch ? changes.oc_group_nr : 0;
 	w->now[w->now_nr++] = old != NULL ? *old : made;
 	w->stats->obj_nr++;
-	return 0;
-}
-
-/** Times of all below a directory; of a container without files there are none. */
-static int
-write_times(dfs_t *dfs, dfs_obj_t *dir, struct stream_out *out)
-{
-	enum { AT_ONCE = 64 };
-	struct dirent *entries = calloc(AT_ONCE, sizeof(*entries));
-	struct stat   *stats = calloc(AT_ONCE, sizeof(*stats));
-	daos_anchor_t  anchor = {0};
-	int            rc = entries == NULL || stats == NULL ? ENOMEM : 0;
-
-	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
-		uint32_t nr = AT_ONCE;
-
-		rc = dfs_readdirplus(dfs, dir, &anchor, &nr, entries, stats);
-		for (uint32_t i = 0; rc == 0 && i < nr; i++) {
-			const struct backup_time t = {.ino = stats[i].st_ino, .s = stats[i].st_mtim.tv_sec, .ns = (uint64_t)stats[i].st_mtim.tv_nsec};
-			dfs_obj_t               *sub;
-
-			rc = stream_out_add(out, &t, sizeof(t)) ? 0 : EIO;
-			if (rc != 0 || !S_ISDIR(stats[i].st_mode))
-				continue;
-			rc = dfs_lookup_rel(dfs, dir, entries[i].d_name, O_RDONLY | O_NOFOLLOW, &sub, NULL, NULL);
-			if (rc == 0) {
-				rc = write_times(dfs, sub, out);
-				(void)dfs_release(sub);
-			}
-		}
-	}
-	free(entries);
-	free(stats);
 	return rc;
-}
-
-static int
-write_all_times(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, struct stream_out *out)
-{
-	struct backup_time t;
-	struct stat        st;
-	dfs_obj_t         *root;
-	dfs_t             *dfs;
-	int                rc = dfs_mount_snap(poh, coh, O_RDONLY, epoch, NULL, &dfs);
-
-	if (rc != 0)
-		return daos_errno2der(rc);
-	rc = dfs_lookup(dfs, "/", O_RDONLY, &root, NULL, &st);
-	if (rc == 0) {
-		t = (struct backup_time){.ino = st.st_ino, .s = st.st_mtim.tv_sec, .ns = (uint64_t)st.st_mtim.tv_nsec};
-		rc = stream_out_add(out, &t, sizeof(t)) ? write_times(dfs, root, out) : EIO;
-		(void)dfs_release(root);
-	}
-	(void)dfs_umount(dfs);
-	return daos_errno2der(rc);
 }
 
 /* ---- properties and attributes, as text ---- */
@@ -314,61 +274,150 @@ attrs_read(daos_handle_t coh, json_t *attrs)
 
 /* ---- a backup ---- */
 
-/** The last one, if the new one can build on it. */
+/** Is there a complete backup @nr? A failure of the store leaves a text in @why. */
+static bool
+backup_exists(struct store *store, uint32_t nr, char why[BACKUP_WHY])
+{
+	char             name[32];
+	void            *data = NULL;
+	size_t           bytes;
+	enum store_found found;
+
+	snprintf(name, sizeof(name), "%06u/backup.json", nr);
+	found = store_get(store, name, &data, &bytes, why, BACKUP_WHY);
+	free(data);
+	return found == STORE_FOUND;
+}
+
+/** Are all backups still there that the objects of the last one refer to? */
+static int
+check_chain(struct writing *w, struct store *store, uint32_t last_nr)
+{
+	bool *checked = calloc((size_t)last_nr + 1, sizeof(*checked));
+	int   rc = checked == NULL ? -DER_NOMEM : 0;
+
+	for (uint64_t i = 0; rc == 0 && i < w->old_nr; i++) {
+		uint64_t nr = w->old[i].backup;
+
+		if (nr > last_nr || (!checked[nr] && !backup_exists(store, (uint32_t)nr, w->why)))
+			rc = w->why[0] != '\0' ? -DER_IO : -DER_NONEXIST;
+		else
+			checked[nr] = true;
+	}
+	free(checked);
+	return rc;
+}
+
+/** Make the new backup an increment of backup @nr, unless that one is not a safe base. */
+static int
+build_on(struct writing *w, struct store *store, uint32_t nr, const json_t *last)
+{
+	uint64_t group_nr = 0;
+	int      rc;
+
+	if (json_object_get(last, "groups") == NULL) {
+		w->stats->notice = "an earlier release wrote the last backup, which may lack changes: this one is a full backup";
+		return 0;
+	}
+	if (!backup_objects(store, nr, last, &w->old, &w->old_nr, w->why) ||
+	    !backup_list(store, nr, last, "groups", sizeof(*w->old_groups), (void **)&w->old_groups, &group_nr, w->why))
+		return -DER_IO;
+	if (group_nr != w->old_nr) {
+		snprintf(w->why, BACKUP_WHY, "backup %u is damaged: its lists differ in length; use --full", nr);
+		return -DER_IO;
+	}
+	rc = check_chain(w, store, nr);
+	if (rc == -DER_NONEXIST) {
+		w->stats->notice = "a backup that the last one builds on is missing: this one is a full backup";
+		return 0;
+	}
+	w->since = (daos_epoch_t)json_integer_value(json_object_get(last, "epoch"));
+	w->stats->since = nr;
+	return rc;
+}
+
+/** Choose the number of the new backup, and its base. */
 static int
 find_last(struct writing *w, struct store *store, const char *uuid, bool full)
 {
 	uint32_t    nr = 0;
 	json_t     *last = backup_read(store, 0, &nr, w->why);
 	const char *of = json_string_value(json_object_get(last, "container"));
-	int         rc = last == NULL && w->why[0] != '\0' ? -DER_IO : 0;
+	int         rc;
 
 	w->stats->nr = nr + 1;
-	if (last != NULL && !full && (of == NULL || strcmp(of, uuid) != 0)) {
+	while (w->why[0] == '\0' && backup_exists(store, w->stats->nr, w->why)) /* the file "latest" is old, or was lost */
+		w->stats->nr++;
+	rc = w->why[0] != '\0' ? -DER_IO : 0;
+	if (rc == 0 && last != NULL && !full && (of == NULL || strcmp(of, uuid) != 0)) {
 		snprintf(w->why, BACKUP_WHY,
 			 "the backups there are of another container, %s: choose another place, or --full to go on there",
 			 of == NULL ? "" : of);
 		rc = -DER_EXIST;
 	}
-	if (rc == 0 && last != NULL && !full) {
-		w->since = (daos_epoch_t)json_integer_value(json_object_get(last, "epoch"));
-		w->stats->since = nr;
-		rc = backup_objects(store, nr, last, &w->old, &w->old_nr, w->why) ? 0 : -DER_IO;
-	}
+	if (rc == 0 && last != NULL && !full)
+		rc = build_on(w, store, nr, last);
 	json_decref(last);
 	return rc;
 }
 
-/** All streams; their descriptions go to @desc. */
+/** Write an array as the stream @kind; its description goes to @desc. */
+static int
+write_list(struct writing *w, struct store *store, const char *kind, const void *list, size_t bytes, json_t *desc)
+{
+	struct stream_out out = {0};
+	json_t           *written = NULL;
+
+	if (stream_out_open(&out, store, w->stats->nr, kind, w->why, BACKUP_WHY) && stream_out_add(&out, list, bytes))
+		written = stream_out_end(&out);
+	stream_out_close(&out);
+	return json_object_set_new(desc, kind, written) == 0 ? 0 : -DER_IO;
+}
+
+/** All streams; their descriptions go to @desc. The table is sorted as the list of objects must be. */
 static int
 write_streams(struct writing *w, daos_handle_t poh, struct obj_table *t, bool files, struct store *store, json_t *desc)
 {
-	struct stream_out out = {0};
-	json_t           *one;
-	int               rc = stream_out_open(&w->data, store, w->stats->nr, "data", w->why, BACKUP_WHY) ? 0 : -DER_NOMEM;
+	struct file_times times = {0};
+	int               rc;
 
+	w->now = calloc(t->oids.nr + 1, sizeof(*w->now));
+	w->now_groups = calloc(t->oids.nr + 1, sizeof(*w->now_groups));
+	if (w->now == NULL || w->now_groups == NULL || !stream_out_open(&w->data, store, w->stats->nr, "data", w->why, BACKUP_WHY))
+		return -DER_NOMEM;
+	rc = files ? file_times_read(poh, w->coh, t->epoch, &times) : 0; /* first: a later write changes the time that is read */
+	if (rc == 0)
+		rc = write_list(w, store, "times", times.v, times.nr * sizeof(*times.v), desc);
+	free(times.v);
 	if (rc == 0)
 		rc = table_each(t, write_object, w);
-	if (rc != 0)
-		return rc;
 	w->stats->bytes = w->data.bytes;
-	one = stream_out_end(&w->data);
-	json_object_set_new(desc, "data", one);
-	if (w->now_nr > 0)
-		qsort(w->now, w->now_nr, sizeof(*w->now), by_oid);
-	if (one == NULL || !stream_out_open(&out, store, w->stats->nr, "objects", w->why, BACKUP_WHY))
-		return -DER_IO;
-	one = stream_out_add(&out, w->now, w->now_nr * sizeof(*w->now)) ? stream_out_end(&out) : NULL;
-	stream_out_close(&out);
-	json_object_set_new(desc, "objects", one);
-	if (one == NULL || !stream_out_open(&out, store, w->stats->nr, "times", w->why, BACKUP_WHY))
-		return -DER_IO;
-	rc = files ? write_all_times(poh, w->coh, t->epoch, &out) : 0;
-	one = rc == 0 ? stream_out_end(&out) : NULL;
-	stream_out_close(&out);
-	json_object_set_new(desc, "times", one);
-	return rc != 0 ? rc : one == NULL ? -DER_IO
-					  : 0;
+	if (rc == 0 && json_object_set_new(desc, "data", stream_out_end(&w->data)) != 0)
+		rc = -DER_IO;
+	if (rc == 0)
+		rc = write_list(w, store, "objects", w->now, w->now_nr * sizeof(*w->now), desc);
+	return rc != 0 ? rc : write_list(w, store, "groups", w->now_groups, w->now_nr * sizeof(*w->now_groups), desc);
+}
+
+/** Everything of the snapshot that @t lists. */
+static int
+write_snapshot(struct writing *w, daos_handle_t poh, struct obj_table *t, struct store *store, json_t *desc)
+{
+	json_t  *attrs = json_array(), *props = NULL;
+	uint64_t layout = 0;
+	int      rc = props_read(w->coh, &props, &layout);
+
+	w->th = t->th;
+	w->epoch = t->epoch;
+	if (rc == 0)
+		rc = attrs_read(w->coh, attrs);
+	json_object_set_new(desc, "epoch", json_integer((json_int_t)t->epoch));
+	json_object_set_new(desc, "time", json_integer((json_int_t)time(NULL)));
+	json_object_set_new(desc, "since", json_integer(w->stats->since));
+	json_object_set_new(desc, "incomplete", json_boolean(table_may_lack_objects(w->coh)));
+	json_object_set_new(desc, "properties", props);
+	json_object_set_new(desc, "attributes", attrs);
+	return rc != 0 ? rc : write_streams(w, poh, t, layout == DAOS_PROP_CO_LAYOUT_POSIX, store, desc);
 }
 
 static int
@@ -393,13 +442,16 @@ backup_write(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, bool full
 	struct writing   w = {.coh = coh, .stats = stats, .why = why};
 	daos_cont_info_t info = {0};
 	struct obj_table t = {0};
-	json_t          *desc = json_object(), *attrs = json_array(), *props = NULL;
+	json_t          *desc = json_object();
 	char             uuid[37];
-	uint64_t         layout = 0;
 	int              closed, rc = daos_cont_query(coh, &info, NULL, NULL);
 
 	why[0] = '\0';
 	uuid_unparse_lower(info.ci_uuid, uuid);
+	json_object_set_new(desc, "format", json_integer(FORMAT));
+	json_object_set_new(desc, "container", json_string(uuid));
+	if (rc == 0 && !store_lock(store, why, BACKUP_WHY))
+		rc = -DER_IO;
 	if (rc == 0)
 		rc = find_last(&w, store, uuid, full);
 	if (epoch != 0 && epoch < w.since) { /* what changed in between is in the last one */
@@ -409,31 +461,18 @@ backup_write(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, bool full
 	if (rc == 0)
 		rc = table_open(coh, epoch, &t);
 	if (rc == 0) {
-		rc = daos_tx_open_snap(coh, t.epoch, &w.th, NULL);
-		if (rc == 0)
-			rc = props_read(coh, &props, &layout);
-		if (rc == 0)
-			rc = attrs_read(coh, attrs);
-		json_object_set_new(desc, "format", json_integer(FORMAT));
-		json_object_set_new(desc, "container", json_string(uuid));
-		json_object_set_new(desc, "epoch", json_integer((json_int_t)t.epoch));
-		json_object_set_new(desc, "time", json_integer((json_int_t)time(NULL)));
-		json_object_set_new(desc, "since", json_integer(stats->since));
-		json_object_set_new(desc, "properties", props);
-		json_object_set(desc, "attributes", attrs);
-		if (rc == 0)
-			rc = write_streams(&w, poh, &t, layout == DAOS_PROP_CO_LAYOUT_POSIX, store, desc);
-		if (daos_handle_is_valid(w.th))
-			(void)daos_tx_close(w.th, NULL);
+		rc = write_snapshot(&w, poh, &t, store, desc);
 		closed = table_close(&t);
 		rc = rc != 0 ? rc : closed;
 	}
 	if (rc == 0)
 		rc = publish(store, stats->nr, desc, why);
+	stats->doubt = backup_doubt(desc);
 	stream_out_close(&w.data);
 	free(w.old);
+	free(w.old_groups);
 	free(w.now);
-	json_decref(attrs);
+	free(w.now_groups);
 	json_decref(desc);
 	return rc;
 }

@@ -2,14 +2,18 @@
 /**
  * Backups of containers, of whatever type. A place has those of one container, numbered from 1:
  *
+ *     lock                    empty; in a folder, the writer holds a flock() on it
  *     latest                  {"number": 2}, written last
  *     000002/backup.json      struct backup: container, epoch, properties, attributes, checksums of the streams
  *     000002/data.*           stream: values of the objects that changed since backup 1
  *     000002/objects.*        stream: struct backup_object each, of all objects there were, sorted by ID
- *     000002/times.*          stream: struct backup_time each, of files and directories
+ *     000002/groups.*         stream: for each of those objects a uint32_t, its oc_group_nr (<daos_changes.h>); 0: not known
+ *     000002/times.*          stream: struct file_time each, of files and directories
  *
  * An object that did not change is where an earlier backup has it, so each backup is whole together with those before. In a
  * stream a value is a struct backup_value, its keys, and its bytes. All numbers are little endian.
+ *
+ * Backups of release 3480b63 and earlier have no groups. Their increments missed some changes, so no backup builds on them.
  */
 #pragma once
 
@@ -31,13 +35,6 @@ struct backup_value {
 	uint64_t idx, nr; /**< of an array */
 };
 
-/** What attributes of files say of their last change. */
-struct backup_time {
-	uint64_t ino;
-	int64_t  s;
-	uint64_t ns;
-};
-
 #define BACKUP_WHY 2048
 
 /** Read the description of a backup, or with @nr 0 of the latest. NULL with why[0] == 0: there is none. json_decref() */
@@ -49,9 +46,14 @@ bool backup_objects(struct store *store, uint32_t nr, const json_t *desc, struct
 bool backup_list(struct store *store, uint32_t nr, const json_t *desc, const char *kind, size_t size, void **ret_list, uint64_t *ret_nr, char why[BACKUP_WHY]) MUST_CHECK;
 
 struct backup_stats {
-	uint32_t nr, since; /**< @since 0: everything was written */
-	uint64_t obj_nr, changed_nr, bytes;
+	uint32_t    nr, since; /**< @since 0: everything was written */
+	uint64_t    obj_nr, changed_nr, bytes;
+	const char *notice; /**< why more was written than what has changed; NULL: it was not */
+	const char *doubt;  /**< backup_doubt() */
 };
+
+/** Why a backup may differ from the container that it was taken of, as a static text that follows "backup N". NULL: no reason */
+const char *backup_doubt(const json_t *desc);
 
 /**
  * Write the next backup.

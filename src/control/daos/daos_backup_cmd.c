@@ -26,6 +26,25 @@ fail(struct cli *cli, const char *what, const char *name, int rc, const char *wh
 
 /* ---- backup ---- */
 
+static int
+report_backup(struct cli *cli, const struct backup_stats *stats)
+{
+	char size[32];
+
+	if (stats->notice != NULL)
+		fprintf(stderr, "Note: %s\n", stats->notice);
+	if (stats->doubt != NULL)
+		return cli_fail(cli, CLI_FAILED, -DER_RF, "backup %u was written, but it %s", stats->nr, stats->doubt);
+	if (cli->json)
+		return daos_cli_json(cli, json_pack("{s:i, s:i, s:I, s:I, s:I}", "number", stats->nr, "since", stats->since,
+						    "objects", (json_int_t)stats->obj_nr, "changed", (json_int_t)stats->changed_nr,
+						    "bytes", (json_int_t)stats->bytes));
+	printf("backup %u: %llu objects, of which %llu with %s %s\n", stats->nr, (unsigned long long)stats->obj_nr,
+	       (unsigned long long)stats->changed_nr, text_ibytes(stats->bytes, size, sizeof(size)),
+	       stats->since == 0 ? "were written" : "changed since the last one");
+	return CLI_OK;
+}
+
 int
 cont_run_backup(struct cli *cli)
 {
@@ -33,7 +52,7 @@ cont_run_backup(struct cli *cli)
 	struct backup_stats stats = {0};
 	struct store       *store;
 	daos_epoch_t        epoch = 0;
-	char                why[BACKUP_WHY] = "", size[32];
+	char                why[BACKUP_WHY] = "";
 	int                 err, rc = open_store(cli, "to", &store);
 
 	if (rc != CLI_OK)
@@ -43,15 +62,7 @@ cont_run_backup(struct cli *cli)
 		rc = cont_find_snap(cli, &epoch);
 	if (rc == CLI_OK) {
 		err = backup_write(s->poh, s->coh, epoch, cli_has(cli, "full"), store, &stats, why);
-		if (err != 0)
-			rc = fail(cli, "backup of container", s->cont, err, why);
-		else if (!cli->json)
-			printf("backup %u: %llu objects, of which %llu with %s %s\n", stats.nr, (unsigned long long)stats.obj_nr,
-			       (unsigned long long)stats.changed_nr, text_ibytes(stats.bytes, size, sizeof(size)),
-			       stats.since == 0 ? "were written" : "changed since the last one");
-		if (err == 0 && cli->json)
-			rc = daos_cli_json(cli, json_pack("{s:i, s:i, s:I, s:I, s:I}", "number", stats.nr, "since", stats.since, "objects", (json_int_t)stats.obj_nr, "changed",
-							  (json_int_t)stats.changed_nr, "bytes", (json_int_t)stats.bytes));
+		rc = err != 0 ? fail(cli, "backup of container", s->cont, err, why) : report_backup(cli, &stats);
 	}
 	daos_cli_close(cli);
 	store_close(store);
@@ -92,6 +103,8 @@ cont_run_restore(struct cli *cli)
 		const char *label = cli_arg(cli, s->arg_first);
 
 		err = backup_restore(s->poh, label, nr, store, name, &stats, why);
+		if (err == 0 && stats.doubt != NULL)
+			fprintf(stderr, "Warning: backup %u %s\n", stats.nr, stats.doubt);
 		if (err != 0)
 			rc = fail(cli, "restore to pool", s->pool, err, why);
 		else if (!cli->json)
@@ -116,10 +129,11 @@ describe(uint32_t nr, const json_t *desc)
 
 	if (gmtime_r(&when, &tm) != NULL)
 		strftime(text, sizeof(text), "%Y-%m-%d %H:%M:%S", &tm);
-	return json_pack("{s:i, s:s, s:s*, s:I, s:I}", "number", nr, "time", text, "container",
+	return json_pack("{s:i, s:s, s:s*, s:I, s:I, s:s*}", "number", nr, "time", text, "container",
 			 json_string_value(json_object_get(desc, "container")), "since",
 			 json_integer_value(json_object_get(desc, "since")), "bytes",
-			 json_integer_value(json_object_get(json_object_get(desc, "data"), "bytes")));
+			 json_integer_value(json_object_get(json_object_get(desc, "data"), "bytes")), "warning",
+			 backup_doubt(desc));
 }
 
 static void
@@ -141,6 +155,10 @@ print_list(const json_t *list)
 	}
 	text_table_print(table, stdout);
 	text_table_free(table);
+	json_array_foreach(list, i, one)
+		if (json_object_get(one, "warning") != NULL)
+			printf("Warning: backup %d %s\n", (int)json_integer_value(json_object_get(one, "number")),
+			       json_string_value(json_object_get(one, "warning")));
 }
 
 int

@@ -1,21 +1,23 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** daos container: clone, rollback. Both copy the objects of a snapshot, whatever the container's type. */
+/** daos container: clone. It copies the objects of a snapshot, whatever the container's type. */
 #include <daos_uns.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/errno_map.h"
+#include "base/prop_table.h"
 #include "control/daos/daos_cont_cmd.h"
 #include "control/daos/daos_like.h"
 #include "control/daos/daos_obj_copy.h"
 #include "control/daos/daos_table.h"
-
-/* ---- clone ---- */
+#include "control/daos/daos_times.h"
+#include "control/daos/daos_unfinished.h"
 
 struct end {
 	struct duns_attr_t attr;
 	daos_handle_t      poh, coh;
 	const char        *link; /**< a path to be made for it */
+	bool               has_files;
 };
 
 static void
@@ -28,7 +30,10 @@ end_close(struct end *e)
 	duns_destroy_attr(&e->attr);
 }
 
-/** Make the destination like the source, and open it. */
+/**
+ * Make the destination like the source, and open it. The snapshot must exist already: the properties say which object IDs are
+ * in use, and the copy would hand out again an ID that was allocated between this query and a later snapshot.
+ */
 static int
 create(struct end *src, struct end *dst, uuid_t ret_uuid)
 {
@@ -39,6 +44,7 @@ create(struct end *src, struct end *dst, uuid_t ret_uuid)
 
 	if (rc != 0)
 		return rc;
+	dst->has_files = prop_list_num(props, DAOS_PROP_CO_LAYOUT_TYPE, 0) == DAOS_PROP_CO_LAYOUT_POSIX;
 	rc = like_set_label(&props, label);
 	if (rc == 0)
 		rc = daos_cont_create(dst->poh, (uuid_t *)ret_uuid, props, NULL);
@@ -89,22 +95,58 @@ copy_one(daos_obj_id_t oid, void *arg)
 	return obj_copy_run(arg, oid);
 }
 
+/** A damaged file system is cloned all the same, for example to try a repair on the copy. */
 static int
-copy_objects(struct end *src, struct end *dst)
+copy_times(struct end *src, struct end *dst, daos_epoch_t epoch)
 {
-	struct obj_copy  c = {.src = src->coh, .dst = dst->coh};
-	struct obj_table t;
-	int              closed, rc = table_open(src->coh, 0, &t);
+	struct file_times times = {0};
+	int               rc = 0, read_rc = file_times_read(src->poh, src->coh, epoch, &times);
 
-	if (rc != 0)
-		return rc;
-	rc = daos_tx_open_snap(src->coh, t.epoch, &c.th, NULL);
-	if (rc == 0) {
-		rc = table_each(&t, copy_one, &c);
-		(void)daos_tx_close(c.th, NULL);
-	}
-	closed = table_close(&t);
-	return rc != 0 ? rc : closed;
+	if (read_rc == 0)
+		rc = file_times_write(dst->poh, dst->coh, &times);
+	else
+		fprintf(stderr, "The files of the source cannot be listed (%s): those of the copy have new modification times\n",
+			d_errstr(read_rc));
+	free(times.v);
+	return rc;
+}
+
+static int
+copy_content(struct end *src, struct end *dst, struct obj_table *t)
+{
+	struct obj_copy c = {.src = src->coh, .th = t->th, .dst = dst->coh};
+	int             rc = unfinished_mark(dst->coh, &(struct cont_unfinished_df){.kind = CONT_UNFINISHED_CLONE});
+
+	if (rc == 0)
+		rc = copy_attrs(src->coh, dst->coh);
+	if (rc == 0)
+		rc = table_each(t, copy_one, &c);
+	if (rc == 0 && dst->has_files)
+		rc = copy_times(src, dst, t->epoch);
+	return rc != 0 ? rc : unfinished_clear(dst->coh);
+}
+
+/** Make and fill the destination. After an error nothing of it is left. An exit code. */
+static int
+copy_to_new(struct cli *cli, struct end *src, struct end *dst, struct obj_table *t, char ret_uuid[37])
+{
+	uuid_t made = {0};
+	int    err = daos_pool_connect(dst->attr.da_pool, cli_get(cli, "sys-name"), DAOS_PC_RW, &dst->poh, NULL, NULL);
+
+	if (err == 0)
+		err = create(src, dst, made);
+	if (err != 0)
+		return daos_cli_error(cli, "destination", cli_get(cli, "dst"), err);
+	uuid_text(made, ret_uuid);
+	err = copy_content(src, dst, t);
+	if (err == 0 && dst->link != NULL)
+		err = daos_errno2der(duns_link_cont(dst->poh, ret_uuid, dst->link));
+	if (err == 0)
+		return CLI_OK;
+	(void)daos_cont_close(dst->coh, NULL);
+	dst->coh = DAOS_HDL_INVAL;
+	(void)daos_cont_destroy(dst->poh, ret_uuid, 1, NULL);
+	return daos_cli_error(cli, "copy to", cli_get(cli, "dst"), err);
 }
 
 /** A destination that is no path yet becomes one, in the pool of the source. */
@@ -133,36 +175,35 @@ resolve(struct cli *cli, struct end *src, struct end *dst)
 static int
 clone_cont(struct cli *cli, struct end *src, struct end *dst)
 {
-	const char *sys = cli_get(cli, "sys-name");
-	char        uuid[37];
-	uuid_t      made = {0};
-	json_t     *doc;
-	int         err, rc = resolve(cli, src, dst);
+	struct obj_table t;
+	char             uuid[37];
+	bool             incomplete;
+	json_t          *doc;
+	int              err, rc = resolve(cli, src, dst);
 
 	if (rc != CLI_OK)
 		return rc;
-	err = daos_pool_connect(src->attr.da_pool, sys, DAOS_PC_RW, &src->poh, NULL, NULL);
+	err = daos_pool_connect(src->attr.da_pool, cli_get(cli, "sys-name"), DAOS_PC_RW, &src->poh, NULL, NULL);
 	if (err == 0)
 		err = daos_cont_open(src->poh, src->attr.da_cont, DAOS_COO_RW, &src->coh, NULL, NULL);
+	if (err == -DER_RF)
+		return unfinished_explain(cli, src->poh, src->attr.da_pool, src->attr.da_cont);
+	if (err == 0)
+		err = table_open(src->coh, 0, &t);
 	if (err != 0)
 		return daos_cli_error(cli, "source", cli_get(cli, "src"), err);
-	err = daos_pool_connect(dst->attr.da_pool, sys, DAOS_PC_RW, &dst->poh, NULL, NULL);
-	if (err == 0)
-		err = create(src, dst, made);
+	incomplete = table_may_lack_objects(src->coh);
+	rc = copy_to_new(cli, src, dst, &t, uuid);
+	err = table_close(&t);
+	if (rc != CLI_OK)
+		return rc;
 	if (err != 0)
-		return daos_cli_error(cli, "destination", cli_get(cli, "dst"), err);
-	uuid_text(made, uuid);
-	err = copy_attrs(src->coh, dst->coh);
-	if (err == 0)
-		err = copy_objects(src, dst);
-	if (err == 0 && dst->link != NULL)
-		err = daos_errno2der(duns_link_cont(dst->poh, uuid, dst->link));
-	if (err != 0) { /* a part of a container is of no use */
-		(void)daos_cont_close(dst->coh, NULL);
-		dst->coh = DAOS_HDL_INVAL;
-		(void)daos_cont_destroy(dst->poh, uuid, 1, NULL);
-		return daos_cli_error(cli, "copy to", cli_get(cli, "dst"), err);
-	}
+		return daos_cli_error(cli, "the copy is complete, but a temporary snapshot is left in", cli_get(cli, "src"), err);
+	if (incomplete)
+		return cli_fail(cli, CLI_FAILED, -DER_RF,
+				"container %s was written, but it may lack objects: more ranks have failed than the source's "
+				"redundancy factor allows",
+				uuid);
 	if (!cli->json)
 		printf("Successfully copied to destination container %s\n",
 		       dst->attr.da_cont[0] != '\0' ? dst->attr.da_cont : uuid);
@@ -184,92 +225,5 @@ cont_run_clone(struct cli *cli)
 	end_close(&dst);
 	end_close(&src);
 	(void)daos_fini();
-	return rc;
-}
-
-/* ---- rollback ---- */
-
-struct rollback {
-	struct obj_copy copy;
-	daos_epoch_t    epoch;
-	uint64_t        changed_nr;
-};
-
-/** Did it change after the snapshot? */
-static int
-is_changed(struct rollback *r, daos_handle_t oh, bool *ret_changed)
-{
-	daos_epoch_t newest = 0;
-	int          rc = daos_obj_query_max_epoch(oh, DAOS_TX_NONE, &newest, NULL);
-
-	*ret_changed = newest > r->epoch;
-	return rc;
-}
-
-/** Empty it, and copy what the snapshot has. Done again after an error this comes to the same. */
-static int
-restore_one(daos_obj_id_t oid, void *arg)
-{
-	struct rollback *r = arg;
-	daos_handle_t    oh;
-	bool             changed;
-	int              rc = daos_obj_open(r->copy.dst, oid, DAOS_OO_RW, &oh, NULL);
-
-	if (rc != 0)
-		return rc;
-	rc = is_changed(r, oh, &changed);
-	if (rc == 0 && changed)
-		rc = daos_obj_punch(oh, DAOS_TX_NONE, 0, NULL);
-	(void)daos_obj_close(oh, NULL);
-	if (rc != 0 || !changed)
-		return rc;
-	r->changed_nr++;
-	return obj_copy_run(&r->copy, oid);
-}
-
-/** Objects of now, with those that came after the snapshot; then those that are gone since. */
-static int
-roll(daos_handle_t coh, struct rollback *r)
-{
-	const daos_epoch_t epochs[] = {0, r->epoch};
-	struct obj_table   t;
-	size_t             i;
-	int                closed, rc = daos_tx_open_snap(coh, r->epoch, &r->copy.th, NULL);
-
-	if (rc != 0)
-		return rc;
-	r->copy.src = r->copy.dst = coh;
-	for (i = 0; rc == 0 && i < ARRAY_NR(epochs); i++) {
-		rc = table_open(coh, epochs[i], &t);
-		if (rc != 0)
-			break;
-		rc = table_each(&t, restore_one, r);
-		closed = table_close(&t);
-		rc = rc != 0 ? rc : closed;
-	}
-	(void)daos_tx_close(r->copy.th, NULL);
-	return rc;
-}
-
-int
-cont_run_rollback(struct cli *cli)
-{
-	struct daos_cli *s = cli->data;
-	struct rollback  r = {0};
-	int              err, rc = daos_cli_open(cli, WANT_POOL | WANT_CONT, DAOS_PC_RW, DAOS_COO_EX);
-
-	if (rc == CLI_OK)
-		rc = cont_find_snap(cli, &r.epoch);
-	if (rc == CLI_OK) {
-		err = roll(s->coh, &r);
-		if (err != 0)
-			rc = daos_cli_error(cli, "container", s->cont, err);
-		else if (!cli->json)
-			printf("Container %s is as it was at snapshot %#llx; %llu objects had changed\n", s->cont,
-			       (unsigned long long)r.epoch, (unsigned long long)r.changed_nr);
-		if (err == 0)
-			rc = daos_cli_done(cli);
-	}
-	daos_cli_close(cli);
 	return rc;
 }

@@ -614,6 +614,8 @@ static const struct cli_opt check_opts[] = {
 	{"epc", 'e', CLI_VALUE, "EPOCH", "as a snapshot has them, instead of now"}, POOL_CONT_OPTS, {0}};
 static const struct cli_opt rollback_opts[] = {{"snap", 's', CLI_VALUE, "NAME", "the snapshot's name"},
 					       {"epc", 'e', CLI_VALUE, "EPOCH", "the snapshot's, as list-snaps shows it"},
+					       {"force", 'f', CLI_FLAG, NULL, "skip the checks, and keep no snapshot to undo it"},
+					       {"abandon", 0, CLI_FLAG, NULL, "keep what an interrupted rollback has left"},
 					       POOL_CONT_OPTS,
 					       {0}};
 static const struct cli_opt clone_opts[] = {

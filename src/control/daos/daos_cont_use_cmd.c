@@ -37,7 +37,7 @@ int
 cont_run_evict(struct cli *cli)
 {
 	unsigned flags = cli_has(cli, "all") ? DAOS_COO_EVICT_ALL | DAOS_COO_EX : DAOS_COO_EVICT | DAOS_COO_RO;
-	int      rc = daos_cli_open(cli, WANT_POOL | WANT_CONT, DAOS_PC_RW, flags);
+	int      rc = daos_cli_open(cli, WANT_POOL | WANT_CONT, DAOS_PC_RW, flags | DAOS_COO_FORCE); /* after a rollback died */
 
 	if (rc == CLI_OK)
 		rc = daos_cli_done(cli);

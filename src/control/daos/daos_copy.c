@@ -80,12 +80,37 @@ copy_mode(struct copy *c, const char *dst, mode_t mode)
 	return 0;
 }
 
+/** Whatever the names are: a container has a label and a UUID, and a file may have links. */
+static bool
+is_same_file(const struct copy *c, const struct stat *of_src, const struct stat *of_dst)
+{
+	return uuid_compare(c->src->cont_uuid, c->dst->cont_uuid) == 0 && of_src->st_dev == of_dst->st_dev &&
+	       of_src->st_ino == of_dst->st_ino;
+}
+
+/** The copy belongs to whoever copies. With these bits it would run with that user's rights, not with those of the owner. */
+static mode_t
+mode_of_copy(struct copy *c, const char *dst, const struct stat *st)
+{
+	mode_t      mode = st->st_mode;
+	struct stat made;
+
+	if ((mode & (S_ISUID | S_ISGID)) == 0)
+		return mode;
+	if (place_stat_target(c->dst, dst, &made) != 0)
+		return mode & ~(mode_t)(S_ISUID | S_ISGID);
+	return mode & ~(mode_t)((made.st_uid != st->st_uid ? S_ISUID : 0) | (made.st_gid != st->st_gid ? S_ISGID : 0));
+}
+
 static int
 copy_file(struct copy *c, const char *src, const char *dst, const struct stat *st)
 {
 	struct place_file from, to;
+	struct stat       there;
 	int               rc, rc_close;
 
+	if (place_stat_target(c->dst, dst, &there) == 0 && is_same_file(c, st, &there))
+		return note(c, dst, EINVAL); /* opening it for writing would empty the source */
 	rc = note(c, src, place_file_open(c->src, src, false, 0, &from));
 	if (rc != 0)
 		return rc;
@@ -97,7 +122,7 @@ copy_file(struct copy *c, const char *src, const char *dst, const struct stat *s
 	}
 	(void)!place_file_close(c->src, &from);
 	if (rc == 0)
-		rc = copy_mode(c, dst, st->st_mode);
+		rc = copy_mode(c, dst, mode_of_copy(c, dst, st));
 	c->stats.file_nr += rc == 0;
 	return rc;
 }
@@ -143,6 +168,10 @@ copy_dir(struct copy *c, char *src, char *dst, int depth, const struct stat *st)
 
 	if (rc == EEXIST && place_stat(c->dst, dst, &there) == 0 && S_ISDIR(there.st_mode))
 		rc = 0;
+	if (rc == 0 && depth == 0)
+		rc = place_stat(c->dst, dst, &c->top);
+	if (rc == 0 && is_same_file(c, st, &c->top))
+		rc = EINVAL;
 	rc = note(c, dst, rc);
 	if (rc == 0)
 		rc = note(c, src, place_list(c->src, src, copy_child, &level));

@@ -15,7 +15,9 @@ struct copy {
 	struct copy_stats stats;
 	char              failed[PATH_MAX]; /**< where an error came up */
 	char             *buf;              /**< internal */
+	struct stat       top;              /**< internal: the directory that is written first */
 };
 
-/** As `cp -r`: into the destination if that is a directory. Links are copied as such. EINVAL: a directory into itself */
+/** As `cp -r`: into the destination if that is a directory. Links are copied as such. EINVAL: a file onto itself, or a
+ *  directory into itself */
 int copy_run(struct copy *c) MUST_CHECK;

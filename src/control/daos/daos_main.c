@@ -12,6 +12,7 @@
 #include "control/daos/daos_fault_cmd.h"
 #include "control/daos/daos_health_cmd.h"
 #include "control/daos/daos_place.h"
+#include "control/daos/daos_unfinished.h"
 
 static struct daos_cli *
 state(struct cli *cli)
@@ -190,7 +191,9 @@ daos_cli_open(struct cli *cli, int want, unsigned pool_flags, unsigned cont_flag
 	rc = daos_cont_open(s->poh, s->cont, cont_flags, &s->coh, NULL, NULL);
 	if (rc == -DER_NO_PERM &&
 	    (cont_flags & DAOS_COO_RW)) /* an owner may change the list whatever it says */
-		rc = daos_cont_open(s->poh, s->cont, DAOS_COO_RO, &s->coh, NULL, NULL);
+		rc = daos_cont_open(s->poh, s->cont, DAOS_COO_RO | (cont_flags & DAOS_COO_FORCE), &s->coh, NULL, NULL);
+	if (rc == -DER_RF)
+		return unfinished_explain(cli, s->poh, s->pool, s->cont);
 	return rc == 0 ? CLI_OK : daos_cli_error(cli, "container", s->cont, rc);
 }
 

@@ -13,6 +13,7 @@
 /** An object while it is read. */
 struct job {
 	daos_handle_t src, th;
+	daos_key_t   *dkey; /**< that is being read */
 	obj_put_t     put;
 	void         *arg;
 	char         *buf;
@@ -84,6 +85,7 @@ copy_array(struct job *j, daos_key_t *dkey, daos_key_t *akey)
 
 /** A list of keys under way: dkeys, or those of one. */
 struct keys {
+	daos_handle_t   oh, th;
 	daos_key_t     *dkey; /**< NULL: of the object */
 	daos_anchor_t   anchor;
 	daos_key_desc_t kds[KEYS_AT_ONCE];
@@ -93,7 +95,7 @@ struct keys {
 };
 
 static int
-list_once(struct job *j, struct keys *k)
+list_once(struct keys *k)
 {
 	d_iov_t     iov;
 	d_sg_list_t sgl = {.sg_nr = 1, .sg_iovs = &iov};
@@ -101,14 +103,14 @@ list_once(struct job *j, struct keys *k)
 	k->nr = KEYS_AT_ONCE;
 	d_iov_set(&iov, k->buf, k->room);
 	if (k->dkey != NULL)
-		return daos_obj_list_akey(j->src, j->th, k->dkey, &k->nr, k->kds, &sgl, &k->anchor, NULL);
-	return daos_obj_list_dkey(j->src, j->th, &k->nr, k->kds, &sgl, &k->anchor, NULL);
+		return daos_obj_list_akey(k->oh, k->th, k->dkey, &k->nr, k->kds, &sgl, &k->anchor, NULL);
+	return daos_obj_list_dkey(k->oh, k->th, &k->nr, k->kds, &sgl, &k->anchor, NULL);
 }
 
 static int
-list_more(struct job *j, struct keys *k)
+list_more(struct keys *k)
 {
-	int   rc = list_once(j, k);
+	int   rc = list_once(k);
 	char *more;
 
 	while (rc == -DER_KEY2BIG) {
@@ -117,13 +119,13 @@ list_more(struct job *j, struct keys *k)
 			return -DER_NOMEM;
 		k->buf = more;
 		k->room = k->kds[0].kd_key_len;
-		rc = list_once(j, k);
+		rc = list_once(k);
 	}
 	return rc;
 }
 
-static int
-each_key(struct job *j, daos_key_t *dkey, int (*fn)(struct job *j, daos_key_t *dkey, daos_key_t *key, const daos_key_desc_t *kd))
+int
+obj_each_key(daos_handle_t oh, daos_handle_t th, daos_key_t *dkey, obj_key_cb_t cb, void *arg)
 {
 	struct keys *k = calloc(1, sizeof(*k));
 	daos_key_t   key;
@@ -135,12 +137,14 @@ each_key(struct job *j, daos_key_t *dkey, int (*fn)(struct job *j, daos_key_t *d
 		char    *at;
 		uint32_t i;
 
+		k->oh = oh;
+		k->th = th;
 		k->dkey = dkey;
-		rc = list_more(j, k);
+		rc = list_more(k);
 		at = k->buf;
 		for (i = 0; rc == 0 && i < k->nr; i++) {
 			d_iov_set(&key, at, k->kds[i].kd_key_len);
-			rc = fn(j, dkey, &key, &k->kds[i]);
+			rc = cb(arg, &key, &k->kds[i]);
 			at += k->kds[i].kd_key_len;
 		}
 	}
@@ -151,15 +155,20 @@ each_key(struct job *j, daos_key_t *dkey, int (*fn)(struct job *j, daos_key_t *d
 }
 
 static int
-copy_akey(struct job *j, daos_key_t *dkey, daos_key_t *akey, const daos_key_desc_t *kd)
+copy_akey(void *arg, daos_key_t *akey, const daos_key_desc_t *kd)
 {
-	return kd->kd_val_type == DAOS_IOD_ARRAY ? copy_array(j, dkey, akey) : copy_single(j, dkey, akey);
+	struct job *j = arg;
+
+	return kd->kd_val_type == DAOS_IOD_ARRAY ? copy_array(j, j->dkey, akey) : copy_single(j, j->dkey, akey);
 }
 
 static int
-copy_dkey(struct job *j, daos_key_t *none, daos_key_t *dkey, const daos_key_desc_t *kd)
+copy_dkey(void *arg, daos_key_t *dkey, const daos_key_desc_t *kd)
 {
-	return each_key(j, dkey, copy_akey);
+	struct job *j = arg;
+
+	j->dkey = dkey;
+	return obj_each_key(j->src, j->th, dkey, copy_akey, j);
 }
 
 int
@@ -170,7 +179,7 @@ obj_read(daos_handle_t coh, daos_handle_t th, daos_obj_id_t oid, obj_put_t put, 
 
 	if (rc != 0)
 		return rc;
-	rc = each_key(&j, NULL, copy_dkey);
+	rc = obj_each_key(j.src, th, NULL, copy_dkey, &j);
 	(void)daos_obj_close(j.src, NULL);
 	free(j.buf);
 	return rc;

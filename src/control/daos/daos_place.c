@@ -12,6 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/errno_map.h"
+
 #define SNAPS_DIR      "/.snapshots/" /* dfuse/dfuse_snap.h */
 #define OR_ERRNO(call) ((call) == 0 ? 0 : errno)
 
@@ -65,12 +67,34 @@ place_parse(const char *text, struct place *p)
 	return rc;
 }
 
+static int
+query_cont_uuid(struct place *p)
+{
+	daos_cont_info_t info = {0};
+	daos_handle_t    coh;
+	dfs_t           *dfs;
+	int              rc = dfs_sys2base(p->sys, &dfs);
+
+	if (rc == 0)
+		rc = dfs_cont_get(dfs, &coh);
+	if (rc != 0)
+		return rc;
+	rc = daos_der2errno(daos_cont_query(coh, &info, NULL, NULL));
+	(void)dfs_cont_put(dfs, coh);
+	uuid_copy(p->cont_uuid, info.ci_uuid);
+	return rc;
+}
+
 int
 place_open(struct place *p, const char *sys, dfs_attr_t *attr)
 {
 	int flags = (attr == NULL ? O_RDONLY : O_RDWR | O_CREAT) | DFS_BALANCED;
+	int rc;
 
-	return p->cont[0] == '\0' ? 0 : dfs_sys_connect(p->pool, sys, p->cont, flags, 0, attr, &p->sys);
+	if (p->cont[0] == '\0')
+		return 0;
+	rc = dfs_sys_connect(p->pool, sys, p->cont, flags, 0, attr, &p->sys);
+	return rc != 0 ? rc : query_cont_uuid(p);
 }
 
 void
@@ -87,6 +111,12 @@ int
 place_stat(struct place *p, const char *path, struct stat *st)
 {
 	return p->sys != NULL ? dfs_sys_stat(p->sys, path, O_NOFOLLOW, st) : OR_ERRNO(lstat(path, st));
+}
+
+int
+place_stat_target(struct place *p, const char *path, struct stat *st)
+{
+	return p->sys != NULL ? dfs_sys_stat(p->sys, path, 0, st) : OR_ERRNO(stat(path, st));
 }
 
 int

@@ -11,6 +11,7 @@
 struct place {
 	char       pool[DAOS_PROP_MAX_LABEL_BUF_LEN], cont[DAOS_PROP_MAX_LABEL_BUF_LEN]; /**< "": local */
 	char       path[PATH_MAX];                                                       /**< in the container, if there is one */
+	uuid_t     cont_uuid;                                                            /**< zeroed: local */
 	dfs_sys_t *sys;                                                                  /**< NULL: local */
 };
 
@@ -28,6 +29,7 @@ int  place_open(struct place *p, const char *sys, dfs_attr_t *attr) MUST_CHECK;
 void place_close(struct place *p);
 
 int place_stat(struct place *p, const char *path, struct stat *ret_st) MUST_CHECK; /**< a link itself */
+int place_stat_target(struct place *p, const char *path, struct stat *ret_st) MUST_CHECK; /**< what a link points to */
 int place_mkdir(struct place *p, const char *path, mode_t mode) MUST_CHECK;
 int place_chmod(struct place *p, const char *path, mode_t mode) MUST_CHECK;
 /** @param ret_text  [PATH_MAX] */

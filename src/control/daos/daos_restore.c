@@ -3,17 +3,15 @@
  * Making a container from a backup: its properties and attributes, all objects, then the times of files, which storing
  * them has changed.
  */
-#include <daos_fs.h>
-#include <errno.h>
-#include <fcntl.h>
 #include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/errno_map.h"
 #include "base/prop_table.h"
 #include "control/daos/daos_backup.h"
 #include "control/daos/daos_like.h"
+#include "control/daos/daos_times.h"
+#include "control/daos/daos_unfinished.h"
 
 #define VALUE_MAX (1u << 30)
 
@@ -169,91 +167,19 @@ restore_objects(struct restoring *r, const json_t *desc)
 
 /* ---- times ---- */
 
-struct times {
-	struct backup_time *all;
-	uint64_t            nr;
-};
-
-static int
-by_ino(const void *a, const void *b)
-{
-	const struct backup_time *x = a, *y = b;
-
-	return x->ino < y->ino ? -1 : x->ino > y->ino;
-}
-
-static int
-set_time(dfs_t *dfs, dfs_obj_t *obj, const struct stat *st, const struct times *times)
-{
-	const struct backup_time  key = {.ino = st->st_ino};
-	const struct backup_time *t = times->nr == 0 ? NULL : bsearch(&key, times->all, times->nr, sizeof(key), by_ino);
-	struct stat               set = *st;
-
-	if (t == NULL)
-		return 0;
-	set.st_mtim = (struct timespec){.tv_sec = t->s, .tv_nsec = (long)t->ns};
-	return dfs_osetattr(dfs, obj, &set, DFS_SET_ATTR_MTIME);
-}
-
-/** Of all in a directory, and below. */
-static int
-set_times(dfs_t *dfs, dfs_obj_t *dir, const struct times *times)
-{
-	enum { AT_ONCE = 64 };
-	struct dirent *entries = calloc(AT_ONCE, sizeof(*entries));
-	daos_anchor_t  anchor = {0};
-	int            rc = entries == NULL ? ENOMEM : 0;
-
-	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
-		uint32_t nr = AT_ONCE;
-
-		rc = dfs_readdir(dfs, dir, &anchor, &nr, entries);
-		for (uint32_t i = 0; rc == 0 && i < nr; i++) {
-			struct stat st;
-			dfs_obj_t  *obj;
-
-			rc = dfs_lookup_rel(dfs, dir, entries[i].d_name, O_RDWR | O_NOFOLLOW, &obj, NULL, &st);
-			if (rc != 0)
-				break;
-			rc = S_ISDIR(st.st_mode) ? set_times(dfs, obj, times) : 0;
-			if (rc == 0)
-				rc = set_time(dfs, obj, &st, times);
-			(void)dfs_release(obj);
-		}
-	}
-	free(entries);
-	return rc;
-}
-
 static int
 restore_times(daos_handle_t poh, struct restoring *r, const json_t *desc)
 {
-	struct times times = {0};
-	struct stat  st;
-	dfs_obj_t   *root;
-	dfs_t       *dfs;
-	int          rc;
+	struct file_times times = {0};
+	uint64_t          nr;
+	int               rc;
 
-	if (!backup_list(r->store, r->stats->nr, desc, "times", sizeof(struct backup_time), (void **)&times.all, &times.nr, r->why))
+	if (!backup_list(r->store, r->stats->nr, desc, "times", sizeof(*times.v), (void **)&times.v, &nr, r->why))
 		return -DER_IO;
-	if (times.nr == 0) {
-		free(times.all);
-		return 0;
-	}
-	qsort(times.all, times.nr, sizeof(*times.all), by_ino);
-	rc = dfs_mount(poh, r->coh, O_RDWR | DFS_BALANCED, &dfs);
-	if (rc == 0) {
-		rc = dfs_lookup(dfs, "/", O_RDWR, &root, NULL, &st);
-		if (rc == 0) {
-			rc = set_times(dfs, root, &times);
-			if (rc == 0)
-				rc = set_time(dfs, root, &st, &times);
-			(void)dfs_release(root);
-		}
-		(void)dfs_umount(dfs);
-	}
-	free(times.all);
-	return daos_errno2der(rc);
+	times.nr = nr;
+	rc = file_times_write(poh, r->coh, &times);
+	free(times.v);
+	return rc;
 }
 
 /* ---- the container ---- */
@@ -326,6 +252,7 @@ backup_restore(daos_handle_t poh, const char *label, uint32_t nr, struct store *
 			snprintf(why, BACKUP_WHY, "there are no backups");
 		return -DER_NONEXIST;
 	}
+	stats->doubt = backup_doubt(desc);
 	rc = create(poh, label, desc, ret_name, why);
 	if (rc != 0) {
 		json_decref(desc);
@@ -333,11 +260,15 @@ backup_restore(daos_handle_t poh, const char *label, uint32_t nr, struct store *
 	}
 	rc = daos_cont_open(poh, ret_name, DAOS_COO_RW, &r.coh, NULL, NULL);
 	if (rc == 0) {
-		rc = restore_attrs(r.coh, desc);
+		rc = unfinished_mark(r.coh, &(struct cont_unfinished_df){.kind = CONT_UNFINISHED_RESTORE});
+		if (rc == 0)
+			rc = restore_attrs(r.coh, desc);
 		if (rc == 0)
 			rc = restore_objects(&r, desc);
 		if (rc == 0)
 			rc = restore_times(poh, &r, desc);
+		if (rc == 0)
+			rc = unfinished_clear(r.coh);
 		(void)daos_cont_close(r.coh, NULL);
 	}
 	if (rc != 0) /* a part of a container is of no use */

@@ -6,6 +6,7 @@
 
 #include "control/common/cli_text.h"
 #include "control/daos/daos_cont_cmd.h"
+#include "control/daos/daos_unfinished.h"
 
 #define SNAPS_AT_ONCE 64
 
@@ -201,12 +202,17 @@ cont_find_snap(struct cli *cli, daos_epoch_t *ret_epoch)
 static int
 destroy(struct cli *cli)
 {
-	struct daos_cli   *s = cli->data;
-	daos_epoch_range_t range;
-	int                rc = parse_range(cli, &range);
+	struct daos_cli          *s = cli->data;
+	daos_epoch_range_t        range;
+	struct cont_unfinished_df mark;
+	int                       rc = parse_range(cli, &range);
 
 	if (rc != CLI_OK)
 		return rc;
+	if (unfinished_read(s->coh, &mark) == 0 && range.epr_lo <= mark.target && mark.target <= range.epr_hi)
+		return cli_fail(cli, CLI_FAILED, -DER_BUSY,
+				"container %s: an unfinished rollback needs snapshot %#llx; finish the rollback first", s->cont,
+				(unsigned long long)mark.target);
 	rc = daos_cont_destroy_snap(s->coh, range, NULL);
 	if (rc != 0)
 		return daos_cli_error(cli, "snapshot of container", s->cont, rc);
@@ -220,7 +226,8 @@ cont_run_snap(struct cli *cli)
 	enum snap_verb verb = cli->path[cli->depth - 1]->data;
 	bool           write = verb != SNAP_LIST;
 	unsigned       pool_flags = write ? DAOS_PC_RW : DAOS_PC_RO;
-	int            rc = daos_cli_open(cli, WANT_POOL | WANT_CONT, pool_flags, write ? DAOS_COO_RW : DAOS_COO_RO);
+	unsigned       force = verb == SNAP_CREATE ? 0 : DAOS_COO_FORCE; /* to make space for an unfinished rollback */
+	int            rc = daos_cli_open(cli, WANT_POOL | WANT_CONT, pool_flags, (write ? DAOS_COO_RW : DAOS_COO_RO) | force);
 
 	if (rc == CLI_OK)
 		rc = verb == SNAP_CREATE ? create(cli) : verb == SNAP_LIST ? list(cli)

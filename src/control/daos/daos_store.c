@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -21,6 +22,8 @@ struct store {
 	char  place[PATH_MAX]; /**< a folder, or the address before a file's name */
 	CURL *curl;            /**< NULL: a folder */
 	char  keys[512], region[128];
+	char *token_header; /**< of temporary credentials; NULL: none */
+	int   lock_fd;      /**< -1: none */
 };
 
 /* ---- folders ---- */
@@ -33,10 +36,12 @@ make_folders(char *path)
 			int rc;
 
 			*p = '\0';
-			rc = mkdir(path, 0700);
+			rc = mkdir(path, 0700) == 0 ? d_file_sync_name(path) : errno;
 			*p = '/';
-			if (rc != 0 && errno != EEXIST)
+			if (rc != 0 && rc != EEXIST) {
+				errno = rc;
 				return false;
+			}
 		}
 	return true;
 }
@@ -181,6 +186,11 @@ call_once(struct store *s, const char *url, struct transfer *t, char *error)
 	long               status = 0;
 	CURLcode           rc;
 
+	if (headers != NULL && s->token_header != NULL && curl_slist_append(headers, s->token_header) == NULL) {
+		snprintf(error, CURL_ERROR_SIZE, "out of memory");
+		curl_slist_free_all(headers);
+		return 0;
+	}
 	snprintf(provider, sizeof(provider), "aws:amz:%s:s3", s->region);
 	curl_easy_reset(s->curl);
 	curl_easy_setopt(s->curl, CURLOPT_URL, url);
@@ -268,6 +278,27 @@ is_plain(const char *text)
 	return text[strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.~/")] == '\0';
 }
 
+/** libcurl signs this header with the others. */
+static bool
+take_session_token(struct store *s, char *why, size_t why_bytes)
+{
+	const char *token = getenv("AWS_SESSION_TOKEN");
+
+	if (token == NULL || token[0] == '\0')
+		return true;
+	for (const char *p = token; *p != '\0'; p++)
+		if (*p <= ' ' || *p > '~') {
+			snprintf(why, why_bytes, "%s: AWS_SESSION_TOKEN has a space, a line break or another invalid character",
+				 s->place);
+			return false;
+		}
+	if (asprintf(&s->token_header, "x-amz-security-token: %s", token) >= 0)
+		return true;
+	s->token_header = NULL;
+	snprintf(why, why_bytes, "out of memory");
+	return false;
+}
+
 static bool
 s3_open(struct store *s, const char *place, const char *endpoint, char *why, size_t why_bytes)
 {
@@ -279,6 +310,10 @@ s3_open(struct store *s, const char *place, const char *endpoint, char *why, siz
 	endpoint = endpoint != NULL ? endpoint : getenv("AWS_ENDPOINT_URL");
 	if (key == NULL || secret == NULL) {
 		snprintf(why, why_bytes, "%s: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", place);
+		return false;
+	}
+	if (endpoint != NULL && endpoint[0] == '\0') {
+		snprintf(why, why_bytes, "%s: --endpoint or AWS_ENDPOINT_URL is empty", place);
 		return false;
 	}
 	if (!is_plain(place + 5) || place[5] == '\0' || place[5] == '/') {
@@ -293,6 +328,8 @@ s3_open(struct store *s, const char *place, const char *endpoint, char *why, siz
 	else
 		snprintf(s->place, sizeof(s->place), "%s%s%s%s", endpoint, endpoint[strlen(endpoint) - 1] == '/' ? "" : "/",
 			 place + 5, place[len - 1] == '/' ? "" : "/");
+	if (!take_session_token(s, why, why_bytes))
+		return false;
 	s->curl = curl_easy_init();
 	if (s->curl == NULL)
 		snprintf(why, why_bytes, "out of memory");
@@ -310,6 +347,7 @@ store_open(const char *place, const char *endpoint, char *why, size_t why_bytes)
 		snprintf(why, why_bytes, "out of memory");
 		return NULL;
 	}
+	s->lock_fd = -1;
 	if (strncmp(place, "s3://", 5) == 0) {
 		if (!s3_open(s, place, endpoint, why, why_bytes)) {
 			store_close(s);
@@ -329,7 +367,31 @@ store_close(struct store *s)
 	if (s->curl != NULL)
 		curl_easy_cleanup(s->curl);
 	explicit_bzero(s->keys, sizeof(s->keys));
+	if (s->token_header != NULL)
+		explicit_bzero(s->token_header, strlen(s->token_header));
+	free(s->token_header);
+	if (s->lock_fd >= 0)
+		close(s->lock_fd);
 	free(s);
+}
+
+bool
+store_lock(struct store *s, char *why, size_t why_bytes)
+{
+	char path[PATH_MAX + 8];
+
+	if (s->curl != NULL)
+		return true;
+	snprintf(path, sizeof(path), "%s/lock", s->place);
+	s->lock_fd = make_folders(path) ? open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600) : -1;
+	if (s->lock_fd < 0) {
+		snprintf(why, why_bytes, "cannot write %s: %s", path, strerror(errno));
+		return false;
+	}
+	if (flock(s->lock_fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK) /* some file systems have no locks */
+		return true;
+	snprintf(why, why_bytes, "another backup is writing to %s: wait for it to end", s->place);
+	return false;
 }
 
 bool

@@ -289,7 +289,9 @@ health_text(const char *health)
 {
 	if (strcmp(health, "HEALTHY") == 0)
 		return "Healthy";
-	return strcmp(health, "UNCLEAN") == 0 ? "Unclean: it lost more than its redundancy factor allows" : "Unknown";
+	if (strcmp(health, "UNCLEAN") == 0)
+		return "Unclean: it lost more than its redundancy factor allows, or a rollback, clone or restore is unfinished";
+	return "Unknown";
 }
 
 static void

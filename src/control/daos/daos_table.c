@@ -1,22 +1,69 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "control/daos/daos_table.h"
 
-#include <daos_errno.h>
+#include <daos_changes.h>
 
-#define OIDS_AT_ONCE 512
+#include "control/daos/daos_grow.h"
+
+static int
+oid_compare(const void *a, const void *b)
+{
+	const daos_obj_id_t *x = a, *y = b;
+
+	if (x->hi != y->hi)
+		return x->hi < y->hi ? -1 : 1;
+	return (x->lo > y->lo) - (x->lo < y->lo);
+}
+
+static void
+sort_and_deduplicate(struct oid_list *list)
+{
+	size_t kept = 0;
+
+	if (list->nr > 0)
+		qsort(list->v, list->nr, sizeof(*list->v), oid_compare);
+	for (size_t i = 0; i < list->nr; i++)
+		if (kept == 0 || oid_compare(&list->v[kept - 1], &list->v[i]) != 0)
+			list->v[kept++] = list->v[i];
+	list->nr = kept;
+}
+
+/** Every target of an object reports it. The array grows only if it is still half full without the duplicates. */
+static int
+oid_list_add(daos_obj_id_t oid, void *arg)
+{
+	struct oid_list *list = arg;
+
+	if (list->nr == list->capacity) {
+		sort_and_deduplicate(list);
+		if (array_make_room((void **)&list->v, 2 * list->nr, &list->capacity, sizeof(*list->v)) != 0)
+			return -DER_NOMEM;
+	}
+	list->v[list->nr++] = oid;
+	return 0;
+}
+
+int
+oid_list_add_all(struct oid_list *list, daos_handle_t coh, daos_handle_t th)
+{
+	int rc = daos_cont_list_objects(coh, th, oid_list_add, list);
+
+	sort_and_deduplicate(list);
+	return rc;
+}
 
 int
 table_open(daos_handle_t coh, daos_epoch_t epoch, struct obj_table *t)
 {
-	int rc;
+	int rc = 0;
 
 	*t = (struct obj_table){.coh = coh, .epoch = epoch, .is_own = epoch == 0};
 	if (t->is_own)
-		rc = daos_cont_create_snap_opt(coh, &t->epoch, NULL, DAOS_SNAP_OPT_CR | DAOS_SNAP_OPT_OIT, NULL);
-	else
-		rc = daos_cont_snap_oit_create(coh, epoch, NULL, NULL);
+		rc = daos_cont_create_snap(coh, &t->epoch, NULL, NULL);
 	if (rc == 0)
-		rc = daos_oit_open(coh, t->epoch, &t->oh, NULL);
+		rc = daos_tx_open_snap(coh, t->epoch, &t->th, NULL);
+	if (rc == 0)
+		rc = oid_list_add_all(&t->oids, coh, t->th);
 	if (rc != 0)
 		(void)table_close(t);
 	return rc;
@@ -25,33 +72,35 @@ table_open(daos_handle_t coh, daos_epoch_t epoch, struct obj_table *t)
 int
 table_each(struct obj_table *t, int (*cb)(daos_obj_id_t oid, void *arg), void *arg)
 {
-	daos_obj_id_t oids[OIDS_AT_ONCE];
-	daos_anchor_t anchor = {0};
-	int           rc = 0;
+	int rc = 0;
 
-	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
-		uint32_t nr = OIDS_AT_ONCE, i;
-
-		rc = daos_oit_list(t->oh, oids, &nr, &anchor, NULL);
-		for (i = 0; rc == 0 && i < nr; i++)
-			rc = cb(oids[i], arg);
-	}
+	for (size_t i = 0; rc == 0 && i < t->oids.nr; i++)
+		rc = cb(t->oids.v[i], arg);
 	return rc;
 }
 
 int
 table_close(struct obj_table *t)
 {
-	int rc = 0, err;
+	int rc = 0;
 
-	if (daos_handle_is_valid(t->oh)) {
-		rc = daos_cont_snap_oit_destroy(t->coh, t->oh, NULL);
-		(void)daos_oit_close(t->oh, NULL);
-	}
-	if (t->is_own && t->epoch != 0) {
-		err = daos_cont_destroy_snap(t->coh, (daos_epoch_range_t){.epr_lo = t->epoch, .epr_hi = t->epoch}, NULL);
-		rc = rc != 0 ? rc : err;
-	}
+	if (daos_handle_is_valid(t->th))
+		(void)daos_tx_close(t->th, NULL);
+	if (t->is_own && t->epoch != 0)
+		rc = daos_cont_destroy_snap(t->coh, (daos_epoch_range_t){.epr_lo = t->epoch, .epr_hi = t->epoch}, NULL);
+	free(t->oids.v);
 	*t = (struct obj_table){0};
 	return rc;
+}
+
+bool
+table_may_lack_objects(daos_handle_t coh)
+{
+	struct daos_prop_entry entry = {.dpe_type = DAOS_PROP_CO_STATUS};
+	struct daos_co_status  status = {0};
+
+	if (daos_cont_query(coh, NULL, &(daos_prop_t){.dpp_nr = 1, .dpp_entries = &entry}, NULL) != 0)
+		return false; /* the user may not see the status */
+	daos_prop_val_2_co_status(entry.dpe_val, &status);
+	return status.dcs_status == DAOS_PROP_CO_UNCLEAN;
 }

@@ -3,6 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <daos.h>
+#include <daos_changes.h>
+#include "client/client_internal.h"
+#include "object/obj_client.h"
 #include "testcluster.h"
 
 #define OBJ_NR 700
@@ -178,6 +181,87 @@ tables_have_each_object_once(void **state)
 	assert_int_equal(daos_oit_close(oit, NULL), 0);
 }
 
+struct searched {
+	daos_obj_id_t oid;
+	uint32_t      seen_nr;
+};
+
+static int
+count_searched(daos_obj_id_t oid, void *arg)
+{
+	struct searched *s = arg;
+
+	assert_int_not_equal(daos_obj_id2type(oid), DAOS_OT_OIT_V2);
+	s->seen_nr += oid.hi == s->oid.hi && oid.lo == s->oid.lo;
+	return 0;
+}
+
+static int
+end_the_list(daos_obj_id_t oid, void *arg)
+{
+	return -DER_CANCELED;
+}
+
+static void
+objects_are_listed_now_and_at_a_snapshot(void **state)
+{
+	struct searched s = {0};
+	daos_handle_t   th, oh = object(100001, DAOS_OT_MULTI_HASHED, OC_S1, &s.oid);
+	daos_epoch_t    epoch;
+
+	put(oh, "dkey", "akey");
+	assert_int_equal(daos_cont_create_snap_opt(coh, &epoch, NULL, DAOS_SNAP_OPT_CR | DAOS_SNAP_OPT_OIT, NULL), 0);
+	assert_int_equal(daos_obj_punch(oh, DAOS_TX_NONE, 0, NULL), 0);
+	assert_int_equal(daos_cont_list_objects(coh, DAOS_TX_NONE, count_searched, &s), 0);
+	assert_int_equal(s.seen_nr, 0);
+	assert_int_equal(daos_tx_open_snap(coh, epoch, &th, NULL), 0);
+	assert_int_equal(daos_cont_list_objects(coh, th, count_searched, &s), 0);
+	assert_int_equal(s.seen_nr, 1);
+	assert_int_equal(daos_cont_list_objects(coh, th, end_the_list, NULL), -DER_CANCELED);
+	assert_int_equal(daos_cont_list_objects(coh, th, NULL, NULL), -DER_INVAL);
+	assert_int_equal(daos_cont_list_objects(DAOS_HDL_INVAL, th, count_searched, &s), -DER_NO_HDL);
+	assert_int_equal(daos_tx_close(th, NULL), 0);
+	assert_int_equal(daos_obj_close(oh, NULL), 0);
+}
+
+/** As libdfs stores a change of mode. */
+static void
+put_quietly(daos_handle_t oh)
+{
+	d_iov_t       iov, key;
+	d_sg_list_t   sgl = {.sg_nr = 1, .sg_iovs = &iov};
+	daos_iod_t    iod = {.iod_type = DAOS_IOD_SINGLE, .iod_size = 1, .iod_nr = 1};
+	daos_obj_rw_t args = {.oh = oh, .dkey = &key, .nr = 1, .iods = &iod, .sgls = &sgl};
+
+	d_iov_set(&iov, "y", 1);
+	d_iov_set(&key, "dkey", 4);
+	d_iov_set(&iod.iod_name, "akey", 4);
+	assert_int_equal(client_run(dc_obj_update_quiet_task, &args, sizeof(args), NULL), 0);
+}
+
+static void
+every_change_of_an_object_is_reported(void **state)
+{
+	daos_handle_t           oh = object(100002, DAOS_OT_MULTI_HASHED, OC_RP_2GX, NULL);
+	struct daos_obj_changes changes;
+	daos_epoch_t            snapshot, modified;
+
+	assert_int_equal(daos_obj_query_changes(oh, &changes), 0);
+	assert_true(changes.oc_epoch == 0 && changes.oc_group_nr == 0);
+	put(oh, "dkey", "akey");
+	assert_int_equal(daos_cont_create_snap(coh, &snapshot, NULL, NULL), 0);
+	assert_int_equal(daos_obj_query_changes(oh, &changes), 0);
+	assert_true(changes.oc_epoch != 0 && changes.oc_epoch <= snapshot && changes.oc_group_nr == 1);
+	put_quietly(oh);
+	assert_int_equal(daos_obj_query_max_epoch(oh, DAOS_TX_NONE, &modified, NULL), 0);
+	assert_int_equal(modified, changes.oc_epoch);
+	assert_int_equal(daos_obj_query_changes(oh, &changes), 0);
+	assert_true(changes.oc_epoch > snapshot);
+	assert_int_equal(daos_obj_query_changes(oh, NULL), -DER_INVAL);
+	assert_int_equal(daos_obj_close(oh, NULL), 0);
+	assert_int_equal(daos_obj_query_changes(oh, &changes), -DER_NO_HDL);
+}
+
 /* ---- lists of keys ---- */
 
 /** List dkeys (or with @dkey its akeys) from @anchor on; returns their number, and the first. */
@@ -346,6 +430,8 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(tables_have_each_object_once),
+		cmocka_unit_test(objects_are_listed_now_and_at_a_snapshot),
+		cmocka_unit_test(every_change_of_an_object_is_reported),
 		cmocka_unit_test(keys_are_listed_in_parts),
 		cmocka_unit_test(lists_begin_at_a_key),
 		cmocka_unit_test(ends_are_found_and_extents_listed),
