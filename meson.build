@@ -31,6 +31,8 @@ dl_dep = cc.find_library('dl', required: false)
 m_dep = cc.find_library('m', required: false)
 uuid_dep = dependency('uuid')
 fabric_dep = dependency('libfabric')
+# The product loads libfabric at its first use: src/na/na_ofi_lib.h says why.
+fabric_headers_dep = fabric_dep.partial_dependency(compile_args: true, includes: true)
 uring_dep = dependency('liburing')
 isal_dep = dependency('libisal')
 protobuf_c_dep = dependency('libprotobuf-c')

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Texts come from the table in daos_errno.h; the two mappings to errno are the tables below. */
+#include "base/descriptors.h"
 #include "base/errno_map.h"
 
 #include <errno.h>
@@ -94,6 +95,8 @@ daos_der2errno(int der)
 int
 daos_errno2der(int err)
 {
+	if (err == EMFILE || err == ENFILE) /* no error code has this meaning, so only the log can name the cause */
+		d_descriptors_report(err);
 	for (size_t i = 0; i < ARRAY_NR(to_der); i++) {
 		if (to_der[i].err == err)
 			return -to_der[i].der;

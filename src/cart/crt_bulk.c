@@ -109,7 +109,7 @@ crt_bulk_free(crt_bulk_t bulk)
 	ctx = bulk->ctx;
 	pthread_mutex_lock(&ctx->lock);
 	bulk_release(bulk);
-	pthread_mutex_unlock(&ctx->lock);
+	crt_unlock_sent(ctx); /* revoking memory may have collected messages, which a sleeping thread has to deliver */
 }
 
 int

@@ -10,6 +10,7 @@
 #include <daos_errno.h>
 
 #define D_LOGFAC LOG_FAC_CONTROL
+#include "base/descriptors.h"
 #include "base/log.h"
 #include "base/log_reopen.h"
 #include "console/console_http.h"
@@ -151,5 +152,6 @@ main(int argc, char **argv)
 	static const struct cli_program program = {
 		.name = "daos_console", .help = "The web console of a DAOS system, a child of daos_server.", .cmds = cmds};
 
+	d_descriptors_raise_limit();
 	return cli_main(&program, argc, argv, NULL);
 }

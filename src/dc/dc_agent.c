@@ -2,6 +2,7 @@
 /** What daos_agent tells: where the ranks are, which fabric to use, and who the caller is. */
 #define D_LOGFAC LOG_FAC_CLIENT
 #include <stdlib.h>
+#include "base/descriptors.h"
 #include "base/log.h"
 #include "base/rank_list.h"
 #include "dc/dc_internal.h"
@@ -18,8 +19,8 @@ agent_error(const char *sock_path, const char *what, int rc)
 	    "is it running? start it with 'systemctl start daos_agent' or 'daos_agent "
 	    "start', or set DAOS_AGENT_DRPC_DIR to the directory of its socket";
 
-	if (rc == -DER_NOMEM)
-		return rc;
+	if (rc == -DER_NOMEM || d_descriptors_exhausted())
+		return -DER_NOMEM;
 	if (rc == -DER_NO_PERM)
 		why = "this user may not open the socket: see its mode and owner";
 	else if (rc == -DER_PROTO || rc == -DER_UNREG || rc == -DER_INVAL)

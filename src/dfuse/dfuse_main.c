@@ -4,6 +4,7 @@
  * forks first, since neither the network nor threads survive a fork, waits for the child to say over
  * a pipe that the mount works, and ends with 0; if the child ends before, with the child's status.
  */
+#include "base/descriptors.h"
 #include "dfuse/dfuse_handles.h"
 #include "dfuse/dfuse_snap.h"
 
@@ -245,6 +246,7 @@ main(int argc, char **argv)
 	char                err[256];
 	int                 ready_fd = -1, rc;
 
+	d_descriptors_raise_limit();
 	if (dfuse_args_parse(argc, argv, &d.args, err, sizeof(err)) != 0) {
 		fprintf(stderr, "dfuse: %s\n", err);
 		return EXIT_USAGE;

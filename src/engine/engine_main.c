@@ -11,6 +11,7 @@
 #include <daos_errno.h>
 #include <signal.h>
 #include <stdarg.h>
+#include "base/descriptors.h"
 #include "base/hlc.h"
 #include "base/log.h"
 #include "base/log_reopen.h"
@@ -180,6 +181,7 @@ main(int argc, char **argv)
 
 	if (d_version_shown("daos_engine", argc, argv))
 		return EXIT_OK;
+	d_descriptors_raise_limit();
 	block_signals(&signals);
 	rc = engine_options_parse(argc, argv, &opts);
 	if (rc != 0) {

@@ -21,7 +21,7 @@ static unsigned               life;
 static pid_t                  owner; /* tells children of vfork() and clone(), for which no handler runs */
 static __thread bool          inside __attribute__((tls_model("initial-exec")));
 
-/* Faults, and what ends a program that waits for an engine. Libraries below libfabric take these when they are loaded. */
+/* Faults, and what ends a program that waits for an engine. */
 static const int urgent_signals[] = {SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT, SIGTRAP, SIGSYS, SIGINT, SIGTERM, SIGQUIT, SIGHUP};
 
 /* ---- fork ---- */
@@ -151,14 +151,8 @@ process_ends(void)
 static bool
 store_load(void)
 {
-	struct sigaction actions[ARRAY_NR(urgent_signals)];
-	void            *library;
+	void *library = dlopen(IL_STORE_LIBRARY, RTLD_NOW | RTLD_LOCAL);
 
-	for (unsigned i = 0; i < ARRAY_NR(urgent_signals); i++)
-		sigaction(urgent_signals[i], NULL, &actions[i]);
-	library = dlopen(IL_STORE_LIBRARY, RTLD_NOW | RTLD_LOCAL);
-	for (unsigned i = 0; i < ARRAY_NR(urgent_signals); i++)
-		sigaction(urgent_signals[i], &actions[i], NULL);
 	store = library == NULL ? NULL : dlsym(library, IL_STORE_SYMBOL);
 	if (store == NULL)
 		il_report_fault("cannot load the client", dlerror());

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 na_lib = static_library('daos_na', 'na_class.c', get_option('sim') ? 'na_sim.c' : 'na_self.c', 'na_ofi.c', 'na_ofi_env.c', 'na_ofi_ep.c',
-  'na_ofi_addr.c', 'na_ofi_msg.c', 'na_ofi_cq.c', 'na_ofi_rma.c', 'na_ofi_route.c', 'na_ofi_shm.c', 'na_ring.c',
+  'na_ofi_addr.c', 'na_ofi_msg.c', 'na_ofi_cq.c', 'na_ofi_lib.c', 'na_ofi_mr.c', 'na_ofi_rma.c', 'na_ofi_copy.c',
+  'na_ofi_route.c', 'na_ofi_shm.c', 'na_ring.c',
   'na_local.c', 'na_local_shake.c', 'na_local_io.c', 'na_local_rma.c',
   'na_pass.c', 'na_guard.c', 'na_guard_channel.c', 'na_guard_greet.c', 'na_guard_rma.c', 'na_guard_seal.c',
-  include_directories: inc, pic: true, dependencies: [base_dep, platform_dep, fabric_dep, dl_dep, openssl_dep])
-na_dep = declare_dependency(link_with: na_lib, dependencies: [base_dep, platform_dep, fabric_dep, dl_dep, openssl_dep])
+  include_directories: inc, pic: true, dependencies: [base_dep, platform_dep, fabric_headers_dep, dl_dep, openssl_dep])
+na_dep = declare_dependency(link_with: na_lib, dependencies: [base_dep, platform_dep, fabric_headers_dep, dl_dep, openssl_dep])

@@ -163,7 +163,10 @@ struct na_mr_remote {
 };
 int  na_mr_create(struct na_ep *ep, void *buf, size_t bytes, unsigned access, struct na_mr **ret_mr,
 		  struct na_mr_remote *ret_remote) MUST_CHECK;
-/** Afterwards no peer touches the memory any more. NULL is fine. */
+/**
+ * Afterwards no peer reads or writes the memory, not even one that stalled in the middle of a transfer. Such a peer may lose its
+ * connection, with the messages on it. The call may leave work for na_ep_progress(): see na_ep_busy(). NULL is fine.
+ */
 void na_mr_destroy(struct na_ep *ep, struct na_mr *mr);
 
 enum na_rma_kind { NA_RMA_READ, NA_RMA_WRITE };
@@ -185,7 +188,7 @@ struct na_rma {
 	d_list_t         link;
 	int              rc;
 	uint64_t         queued_ns;
-	void            *prov[10] __attribute__((aligned(16)));
+	void            *prov[16] __attribute__((aligned(16)));
 };
 /** Never 0. */
 uint32_t na_name_hint(const void *name, size_t name_bytes);

@@ -72,7 +72,7 @@ ofi_fid_close(struct fid *fid)
 	int rc = fi_close(fid);
 
 	if (rc != 0)
-		D_WARN("closing a libfabric object failed: %s\n", fi_strerror(-rc));
+		D_WARN("closing a libfabric object failed: %s\n", ofi_lib.strerror(-rc));
 }
 
 static bool
@@ -142,7 +142,7 @@ own_ip(const char *iface, const char *peer, struct sockaddr_storage *ret_ip)
 static struct fi_info *
 hints_make(const struct ofi_na *n, const char *prov, const char *domain)
 {
-	struct fi_info *h = fi_allocinfo();
+	struct fi_info *h = ofi_lib.dupinfo(NULL);
 
 	if (h == NULL)
 		return NULL;
@@ -151,6 +151,10 @@ hints_make(const struct ofi_na *n, const char *prov, const char *domain)
 	h->ep_attr->type              = FI_EP_RDM;
 	h->domain_attr->mr_mode =
 	    FI_MR_VIRT_ADDR | FI_MR_ALLOCATED | FI_MR_PROV_KEY | FI_MR_ENDPOINT;
+	if (n->revoke != OFI_REVOKE_CLOSE) /* our keys carry the method */
+		h->domain_attr->mr_mode &= ~FI_MR_PROV_KEY;
+	if (n->revoke == OFI_REVOKE_DISCONNECT) /* no thread of the provider may start a transfer unseen */
+		h->domain_attr->data_progress = FI_PROGRESS_MANUAL;
 	h->domain_attr->threading     = FI_THREAD_DOMAIN;
 	h->domain_attr->resource_mgmt = FI_RM_ENABLED;
 	h->fabric_attr->prov_name     = strdup(prov);
@@ -165,6 +169,20 @@ hints_make(const struct ofi_na *n, const char *prov, const char *domain)
 
 /** Whose addresses are IP addresses and ports. */
 static const char *const ip_providers[] = {"tcp", "verbs", "sockets", "net"};
+
+/** Providers that move the bytes of a transfer in software, and do not stop when its memory is deregistered. */
+static const char *const software_providers[] = {"tcp", "net", "sockets", "shm", "udp"};
+
+static enum ofi_revoke
+revoke_method(const char *prov)
+{
+	if (strcmp(prov, "tcp;ofi_rxm") == 0 && ofi_lib.av_remove_disconnects)
+		return OFI_REVOKE_DISCONNECT;
+	for (size_t i = 0; i < ARRAY_NR(software_providers); i++)
+		if (strncmp(prov, software_providers[i], strlen(software_providers[i])) == 0)
+			return OFI_REVOKE_COPY;
+	return OFI_REVOKE_CLOSE;
+}
 
 /** A provider's name in libfabric, its name in URIs, and how its addresses are written. */
 static const char *
@@ -183,6 +201,7 @@ provider_set(struct ofi_na *n, const char *provider)
 	if (strcmp(prov, "shm") == 0)
 		n->form = OFI_URI_STRING;
 	n->probe = strcmp(prov, "tcp;ofi_rxm") == 0 || strcmp(prov, "net") == 0;
+	n->revoke = revoke_method(prov);
 	n->paced = strcmp(prov, "sockets") == 0;
 	snprintf(n->na.provider, sizeof(n->na.provider), OFI_PREFIX "%s", prov);
 	return prov;
@@ -207,9 +226,9 @@ info_find(struct ofi_na *n, struct fi_info *hints)
 	if (ip)
 		getnameinfo((struct sockaddr *)&n->ip, ofi_sockaddr_bytes(n->ip.ss_family), node,
 			    sizeof(node), NULL, 0, NI_NUMERICHOST);
-	fi_freeinfo(n->info);
+	ofi_lib.freeinfo(n->info);
 	n->info = NULL;
-	return fi_getinfo(OFI_API, ip ? node : NULL, NULL, ip ? FI_SOURCE : 0, hints, &n->info);
+	return ofi_lib.getinfo(OFI_API, ip ? node : NULL, NULL, ip ? FI_SOURCE : 0, hints, &n->info);
 }
 
 /** Peers refuse connections with larger buffers than theirs; from libfabric 1.20 on smaller ones,
@@ -224,14 +243,14 @@ info_find_any_buffers(struct ofi_na *n, struct fi_info *hints)
 	if (rc == -FI_ENODATA) { /* larger messages are sent, too */
 		hints->tx_attr->inject_size = 0;
 		rc = info_find(n, hints);
-		if (rc == 0 && FI_VERSION_GE(fi_version(), FI_VERSION(1, 20)))
+		if (rc == 0 && FI_VERSION_GE(ofi_lib.version(), FI_VERSION(1, 20)))
 			report_buffers("below");
 	} else if (rc == 0) {
 		struct fi_info *larger;
 
 		hints->tx_attr->inject_size++;
-		if (fi_getinfo(OFI_API, NULL, NULL, 0, hints, &larger) == 0) {
-			fi_freeinfo(larger);
+		if (ofi_lib.getinfo(OFI_API, NULL, NULL, 0, hints, &larger) == 0) {
+			ofi_lib.freeinfo(larger);
 			report_buffers("above");
 		}
 	}
@@ -254,12 +273,13 @@ info_get(struct ofi_na *n, const struct na_attr *attr, const char *prov)
 		rc = info_find(n, hints);
 	}
 	ofi_env_leave();
-	fi_freeinfo(hints);
+	ofi_lib.freeinfo(hints);
 	if (rc == 0)
 		return 0;
 	D_ERROR("provider '%s' is not there on interface '%s', domain '%s': %s; `fi_info -p '%s'` "
-		"lists what is\n", attr->provider, attr->interface == NULL ? "" : attr->interface,
-		attr->domain == NULL ? "" : attr->domain, fi_strerror(-rc), prov);
+		"lists what is\n",
+		attr->provider, attr->interface == NULL ? "" : attr->interface,
+		attr->domain == NULL ? "" : attr->domain, ofi_lib.strerror(-rc), prov);
 	return ofi_rc(rc);
 }
 
@@ -273,7 +293,7 @@ ofi_close(struct na *na)
 	else if (n->fabric != NULL)
 		ofi_fid_close(&n->fabric->fid);
 	if (n->info != NULL)
-		fi_freeinfo(n->info);
+		ofi_lib.freeinfo(n->info);
 	free(n);
 }
 
@@ -281,10 +301,13 @@ static int
 ofi_open(const struct na_attr *attr, struct na **ret_na)
 {
 	const char    *iface = attr->interface;
-	struct ofi_na *n     = calloc(1, sizeof(*n));
+	struct ofi_na *n;
 	const char    *prov;
-	int            rc = 0;
+	int            rc = ofi_lib_load();
 
+	if (rc != 0)
+		return rc;
+	n = calloc(1, sizeof(*n));
 	if (n == NULL)
 		return -DER_NOMEM;
 	if (iface != NULL && iface[0] == '\0')
@@ -301,7 +324,7 @@ ofi_open(const struct na_attr *attr, struct na **ret_na)
 		n->fd_ok = !n->shm && strcmp(prov, "net") != 0;
 		if (n->shm)
 			ofi_shm_sweep();
-		rc = ofi_rc(fi_fabric(n->info->fabric_attr, &n->fabric, NULL));
+		rc = ofi_rc(ofi_lib.fabric(n->info->fabric_attr, &n->fabric, NULL));
 	}
 	if (rc != 0) {
 		ofi_close(&n->na);
@@ -315,7 +338,7 @@ ofi_open(const struct na_attr *attr, struct na **ret_na)
 int
 ofi_source_info(struct ofi_na *n, int port, struct fi_info **ret_info)
 {
-	struct fi_info *info = fi_dupinfo(n->info);
+	struct fi_info *info = ofi_lib.dupinfo(n->info);
 
 	if (info == NULL)
 		return -DER_NOMEM;
@@ -323,7 +346,7 @@ ofi_source_info(struct ofi_na *n, int port, struct fi_info **ret_info)
 		struct sockaddr_storage *addr = calloc(1, sizeof(*addr));
 
 		if (addr == NULL) {
-			fi_freeinfo(info);
+			ofi_lib.freeinfo(info);
 			return -DER_NOMEM;
 		}
 		*addr = n->ip;

@@ -210,6 +210,31 @@ ofi_addr_put(struct na_ep *ep, na_addr_t addr)
 	e->idle_nr++;
 }
 
+void
+ofi_addr_disconnect(struct ofi_ep *e, struct ofi_addr *a)
+{
+	char uri[NA_URI_BYTES_MAX];
+	int  rc;
+
+	D_ASSERT(e->na->revoke == OFI_REVOKE_DISCONNECT);
+	if (ofi_name_to_uri(e->na, a->name, a->name_bytes, uri, sizeof(uri)) == 0)
+		D_INFO("%s has not finished a transfer in time: closing the connection\n", uri);
+	rc = fi_av_remove(e->av, &a->fi, 1, 0);
+	D_ASSERT(rc == 0);
+	rc = fi_av_insert(e->av, a->name, 1, &a->fi, 0, NULL);
+	D_ASSERT(rc == 1); /* the table reuses the entry that was just freed */
+	e->young_ns = plat_now_ns();
+}
+
+/** Whether the peer may still use what libfabric has for its address: the mapped memory of shm, or the connection of rxm. */
+static bool
+addr_may_be_in_use(struct ofi_ep *e, struct ofi_addr *a)
+{
+	if (e->na->shm)
+		return !ofi_shm_gone(a);
+	return a->sent_ns != 0 && plat_now_ns() - a->sent_ns < OFI_CONNECTED_NS;
+}
+
 /** Clients come and go: forget who was idle longest. Who is there still is inserted anew. */
 static void
 idle_trim(struct ofi_ep *e)
@@ -219,7 +244,7 @@ idle_trim(struct ofi_ep *e)
 
 		D_ASSERT(d_list_empty(&a->link));
 		d_list_del(&a->idle);
-		if (e->na->shm && !ofi_shm_gone(a)) { /* it has ours mapped, too */
+		if (addr_may_be_in_use(e, a)) {
 			d_list_add_tail(&a->idle, &e->idle);
 			return;
 		}

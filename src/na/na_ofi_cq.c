@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** Completions and waiting. README.md says what was found about wait descriptors. */
+/**
+ * Completions and waiting. README.md says what was found about wait descriptors.
+ *
+ * Completions are first collected from the provider, and then delivered to their callbacks. Collecting runs no callback, so
+ * na_mr_destroy() can do it at any time.
+ */
 #define D_LOGFAC LOG_FAC_NA
 #include <string.h>
 #include <daos_errno.h>
@@ -11,68 +16,49 @@
 #define OFI_IDLE_US_MIN 100   /* re-poll without a descriptor: soon after traffic ... */
 #define OFI_IDLE_US_MAX 5000  /* ... and after a while without any */
 
+/** Handles BEGIN and END at once, because na_mr_destroy() needs them. All other completions wait for their delivery. */
 static void
-recv_done(struct ofi_ep *e, struct ofi_op *op, size_t bytes, int rc)
+op_collect(struct ofi_ep *e, struct ofi_op *op, size_t bytes, int rc)
 {
-	struct ofi_msg *om = CONTAINER_OF(op, struct ofi_msg, op);
+	struct na_msg     *msg;
+	struct ofi_control control;
 
-	e->unposted++;
-	if (rc != 0) {
-		ofi_msg_put(&e->ep, &om->msg);
-		return;
+	if (op->kind == OFI_OP_RECV) {
+		msg = &CONTAINER_OF(op, struct ofi_msg, op)->msg;
+		msg->len = bytes;
+		e->unposted++;
+		if (rc == 0 && ofi_control_parse(msg, &control) && control.kind <= OFI_CONTROL_END) {
+			ofi_mr_notice(e, &control);
+			ofi_msg_put(&e->ep, msg);
+			return;
+		}
 	}
-	om->msg.len  = bytes;
-	om->msg.peer = NA_ADDR_NONE;
-	e->attr.recv(e->attr.arg, &om->msg);
+	op->rc = rc;
+	d_list_add_tail(&op->link, &e->completed);
 }
 
-static void
-op_done(struct ofi_ep *e, struct ofi_op *op, size_t bytes, int rc)
-{
-	struct ofi_msg *om = CONTAINER_OF(op, struct ofi_msg, op);
-	struct na_rma  *rma;
-
-	switch (op->kind) {
-	case OFI_OP_RECV:
-		recv_done(e, op, bytes, rc);
-		break;
-	case OFI_OP_SEND:
-		om->to->sent_bytes -= om->msg.len + OFI_PACED_EXTRA;
-		if (rc != 0)
-			e->attr.send_failed(e->attr.arg, &om->msg, (uintptr_t)om->to, rc);
-		ofi_msg_put(&e->ep, &om->msg);
-		ofi_addr_put(&e->ep, (uintptr_t)om->to);
-		break;
-	case OFI_OP_RMA:
-		rma = CONTAINER_OF((void *)op, struct na_rma, prov);
-		if (rc != 0 || !ofi_rma_next(e, rma))
-			rma->done(rma, rc);
-		break;
-	}
-}
-
-/** Returns 1 when an error completion was handled. */
+/** Returns the number of failed operations that it took from the queue: 0 or 1. */
 static int
-error_done(struct ofi_ep *e)
+error_collect(struct ofi_ep *e)
 {
 	struct fi_cq_err_entry err = {0};
-	ssize_t                n   = fi_cq_readerr(e->cq, &err, 0);
 	int                    rc;
 
-	if (n != 1)
+	if (fi_cq_readerr(e->cq, &err, 0) != 1)
 		return 0;
 	if (err.op_context == NULL)
 		return 1; /* an inject, or the provider's own */
 	rc = ofi_rc(-err.err);
-	D_DEBUG("operation failed: %s (provider %d)\n", fi_strerror(err.err), err.prov_errno);
-	op_done(e, err.op_context, 0, rc == 0 ? -DER_UNREACH : rc);
+	D_DEBUG("operation failed: %s (provider %d)\n", ofi_lib.strerror(err.err), err.prov_errno);
+	/* We cancel no operation. The provider cancels those whose connection has ended. */
+	op_collect(e, err.op_context, 0, rc == 0 || rc == -DER_CANCELED ? -DER_UNREACH : rc);
 	return 1;
 }
 
-int
-ofi_ep_progress(struct na_ep *ep, uint32_t event_nr)
+/** Returns how many completions it took from the provider; about @event_nr at most. */
+static int
+cq_collect(struct ofi_ep *e, uint32_t event_nr)
 {
-	struct ofi_ep         *e = ofi_ep_of(ep);
 	struct fi_cq_msg_entry ent[OFI_CQ_READ_NR];
 	ssize_t                n;
 	int                    nr = 0;
@@ -83,17 +69,80 @@ ofi_ep_progress(struct na_ep *ep, uint32_t event_nr)
 	do {
 		n = fi_cq_read(e->cq, ent, OFI_CQ_READ_NR);
 		if (n == -FI_EAVAIL) {
-			if (error_done(e) == 0)
+			if (error_collect(e) == 0)
 				break;
 			nr++;
 			continue;
 		}
 		for (ssize_t i = 0; i < n; i++)
-			op_done(e, ent[i].op_context, ent[i].len, 0);
+			op_collect(e, ent[i].op_context, ent[i].len, 0);
 		nr += n > 0 ? n : 0;
 	} while ((uint32_t)nr < event_nr && (n == OFI_CQ_READ_NR || n == -FI_EAVAIL));
+	return nr;
+}
+
+void
+ofi_cq_drain(struct ofi_ep *e)
+{
+	while (cq_collect(e, OFI_RECV_NR) > 0)
+		;
+}
+
+static void
+recv_deliver(struct ofi_ep *e, struct na_msg *msg, int rc)
+{
+	struct ofi_control control;
+
+	if (rc != 0) {
+		ofi_msg_put(&e->ep, msg);
+	} else if (ofi_control_parse(msg, &control)) {
+		ofi_copy_receive(e, &control, msg->data + sizeof(control), msg->len - sizeof(control));
+		ofi_msg_put(&e->ep, msg);
+	} else {
+		msg->peer = NA_ADDR_NONE;
+		e->attr.recv(e->attr.arg, msg);
+	}
+}
+
+static void
+op_deliver(struct ofi_ep *e, struct ofi_op *op)
+{
+	struct ofi_msg *om = CONTAINER_OF(op, struct ofi_msg, op);
+
+	switch (op->kind) {
+	case OFI_OP_RECV:
+		recv_deliver(e, &om->msg, op->rc);
+		break;
+	case OFI_OP_SEND:
+		om->to->sent_bytes -= om->msg.len + OFI_PACED_EXTRA;
+		if (op->rc != 0)
+			ofi_msg_failed(e, om->to, &om->msg, op->rc);
+		ofi_addr_put(&e->ep, (uintptr_t)om->to);
+		ofi_msg_put(&e->ep, &om->msg);
+		break;
+	case OFI_OP_RMA:
+		ofi_rma_piece_done(e, CONTAINER_OF((void *)op, struct na_rma, prov), op->rc);
+		break;
+	}
+}
+
+int
+ofi_ep_progress(struct na_ep *ep, uint32_t event_nr)
+{
+	struct ofi_ep *e = ofi_ep_of(ep);
+	struct ofi_op *op;
+	int            collected = cq_collect(e, event_nr), nr = 0;
+
+	while ((op = d_list_first(&e->completed, struct ofi_op, link)) != NULL) {
+		d_list_del(&op->link);
+		op_deliver(e, op);
+		nr++;
+	}
+	nr = MAX_OF(nr, collected);
 	if (!d_list_empty(&e->blocked))
 		nr += ofi_blocked_retry(e);
+	if (!d_list_empty(&e->watched))
+		ofi_rmas_probe(e);
 	if (nr > 0)
 		e->active_ns = 0;
 	return nr;
@@ -111,6 +160,8 @@ ofi_ep_arm(struct na_ep *ep)
 	struct ofi_ep *e    = ofi_ep_of(ep);
 	struct fid    *fids[] = {&e->cq->fid};
 
+	if (!d_list_empty(&e->completed))
+		return false;
 	return e->fd < 0 || fi_trywait(e->na->fabric, fids, 1) == FI_SUCCESS;
 }
 
@@ -119,7 +170,7 @@ ofi_ep_busy(struct na_ep *ep)
 {
 	struct ofi_ep *e = ofi_ep_of(ep);
 
-	return e->fd < 0 || e->unposted > 0 || !d_list_empty(&e->blocked);
+	return e->fd < 0 || e->unposted > 0 || !d_list_empty(&e->blocked) || !d_list_empty(&e->completed);
 }
 
 /** Without a descriptor: the longer nothing came, the longer the sleep, in proportion. */
@@ -144,5 +195,7 @@ ofi_ep_repoll_us(struct na_ep *ep)
 		return idle_us(e);
 	if (ofi_ep_busy(ep))
 		return OFI_RETRY_US;
-	return plat_now_ns() - e->young_ns < OFI_YOUNG_NS ? OFI_YOUNG_US : UINT32_MAX;
+	if (plat_now_ns() - e->young_ns < OFI_YOUNG_NS)
+		return OFI_YOUNG_US;
+	return d_list_empty(&e->watched) ? UINT32_MAX : OFI_QUIET_NS / NSEC_PER_USEC;
 }

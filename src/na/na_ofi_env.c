@@ -17,7 +17,8 @@
 #include <string.h>
 #include <unistd.h>
 #include "base/log.h"
-#include "na/na_ofi.h"
+#include "na/na.h"
+#include "na/na_ofi_lib.h"
 
 static const struct env_var {
 	const char *text;  /**< NAME=value */
@@ -30,6 +31,13 @@ static const struct env_var {
 	{"FI_OFI_RXM_CM_PROGRESS_INTERVAL=300"},
 	/* 16 KiB buffers for what arrives; by default 4096: an endpoint takes 70 MB, so 20 MB */
 	{"FI_OFI_RXM_MSG_RX_SIZE=256", .alone = true},
+	/* fi_av_remove() closes the peer's connection, which stops a stalled transfer */
+	{"FI_AV_REMOVE_CLEANUP=1"},
+	/* a region in the registration cache stays open to peers after it was closed */
+	{"FI_MR_CACHE_MAX_COUNT=0", .must = true},
+	/* the drivers of PSM and PSM2 install no signal handlers */
+	{"IPATH_NO_BACKTRACE=1"},
+	{"HFI_NO_BACKTRACE=1"},
 };
 _Static_assert(NA_MSG_BYTES_MAX == 16384, "as above");
 

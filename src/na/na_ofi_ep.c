@@ -6,6 +6,7 @@
 #include <daos_errno.h>
 #include <rdma/fi_cm.h>
 #include <rdma/fi_errno.h>
+#include "base/descriptors.h"
 #include "base/log.h"
 #include "na/na_ofi.h"
 #include "platform/platform.h"
@@ -41,9 +42,13 @@ ep_fids_open(struct ofi_ep *e)
 	if (rc == 0)
 		rc = fi_av_open(e->domain, &av, &e->av, NULL);
 	if (rc == 0) {
+		struct ofi_signals signals; /* the shm provider installs handlers with its first endpoint */
+
+		ofi_signals_save(&signals);
 		ofi_env_enter();
 		rc = fi_endpoint(e->domain, e->info, &e->fid, NULL);
 		ofi_env_leave();
+		ofi_signals_restore(&signals);
 	}
 	if (rc == 0)
 		rc = fi_ep_bind(e->fid, &e->cq->fid, FI_TRANSMIT | FI_RECV);
@@ -66,12 +71,13 @@ open_failed(struct ofi_ep *e, int fi_rc)
 		ofi_port_set(&ip, e->attr.port);
 		ofi_ip_to_text(&ip, at, sizeof(at));
 	}
+	(void)d_descriptors_exhausted();
 	if (fi_rc == -FI_EADDRINUSE)
 		D_ERROR("%s is in use by another process (see `ss -ltnp sport = :%d`); end it, "
 			"or choose another port\n",
 			at, e->attr.port);
 	else
-		D_ERROR("%s endpoint at %s cannot be opened: %s\n", e->na->na.provider, at, fi_strerror(-fi_rc));
+		D_ERROR("%s endpoint at %s cannot be opened: %s\n", e->na->na.provider, at, ofi_lib.strerror(-fi_rc));
 }
 
 static int
@@ -110,6 +116,9 @@ ofi_ep_open(struct na *na, const struct na_ep_attr *attr, struct na_ep **ret_ep)
 	e->fd       = -1;
 	e->key_next = plat_random();
 	d_hash_init(&e->addrs, addr_name_eq);
+	ofi_mrs_init(e);
+	d_list_init(&e->completed);
+	d_list_init(&e->watched);
 	d_list_init(&e->blocked);
 	d_list_init(&e->idle);
 	d_list_init(&e->pool);
@@ -135,6 +144,8 @@ ofi_ep_stop(struct na_ep *ep)
 		fid_close(e, &e->fid->fid);
 	e->fid     = NULL;
 	e->stopped = true;
+	d_list_init(&e->completed); /* operations end without a callback, and their owners may free them */
+	d_list_init(&e->watched);
 }
 
 void
@@ -143,6 +154,7 @@ ofi_ep_close(struct na_ep *ep)
 	struct ofi_ep *e = ofi_ep_of(ep);
 
 	ofi_ep_stop(ep);
+	ofi_mrs_fini(e);
 	if (e->av != NULL)
 		fid_close(e, &e->av->fid);
 	if (e->cq != NULL)
@@ -152,7 +164,7 @@ ofi_ep_close(struct na_ep *ep)
 	if (e->na->shm)
 		ofi_shm_ep_closed();
 	if (e->info != NULL)
-		fi_freeinfo(e->info);
+		ofi_lib.freeinfo(e->info);
 	ofi_addrs_free(e);
 	ofi_msgs_free(e);
 	free(e);

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <daos_errno.h>
 #include <rdma/fi_errno.h>
+#include "base/descriptors.h"
 #include "base/log.h"
 #include "na/na_ofi.h"
 #include "platform/platform.h"
@@ -153,10 +154,48 @@ ofi_msg_send(struct na_ep *ep, na_addr_t to, struct na_msg *m)
 	struct ofi_addr *a = ofi_addr_of(to);
 
 	ofi_addr_get(e, a);
+	a->sent_ns = plat_now_ns();
 	if (d_list_empty(&a->msgs) && !e->stopped && msg_post(e, a, m) == 0)
 		return;
 	d_list_add_tail(&m->link, &a->msgs); /* an error shows again on the retry */
 	ofi_addr_block(e, a);
+}
+
+void
+ofi_msg_failed(struct ofi_ep *e, struct ofi_addr *to, const struct na_msg *msg, int rc)
+{
+	struct ofi_control control;
+
+	if (ofi_control_parse(msg, &control))
+		ofi_copy_send_failed(e, &control, rc);
+	else
+		e->attr.send_failed(e->attr.arg, msg, (uintptr_t)to, rc);
+}
+
+struct ofi_control
+ofi_control_of(const struct ofi_ep *e, enum ofi_control_kind kind, struct na_rma *rma)
+{
+	struct ofi_control control = {.magic = OFI_CONTROL_MAGIC, .kind = kind, .id = ofi_rma_op_of(rma)->id, .key = rma->key};
+
+	control.name_bytes = e->name_bytes;
+	memcpy(control.name, e->name, e->name_bytes);
+	return control;
+}
+
+int
+ofi_control_send(struct ofi_ep *e, na_addr_t to, const struct ofi_control *control, const void *data, size_t data_bytes)
+{
+	struct na_msg *m = ofi_msg_get(&e->ep);
+
+	D_ASSERT(sizeof(*control) + data_bytes <= NA_MSG_BYTES_MAX);
+	if (m == NULL)
+		return -DER_NOMEM;
+	memcpy(m->data, control, sizeof(*control));
+	if (data_bytes > 0)
+		memcpy(m->data + sizeof(*control), data, data_bytes);
+	m->len = sizeof(*control) + data_bytes;
+	ofi_msg_send(&e->ep, to, m);
+	return 0;
 }
 
 /* ---- what waits ---- */
@@ -170,12 +209,13 @@ addr_fail(struct ofi_ep *e, struct ofi_addr *a, int rc)
 	D_LIST_HEAD(rmas);
 	int nr = 0;
 
+	(void)d_descriptors_exhausted(); /* libfabric does not say why it cannot connect */
 	d_list_splice_tail(&a->msgs, &msgs);
 	d_list_splice_tail(&a->rmas, &rmas);
 	d_list_del(&a->link);
 	while ((m = d_list_first(&msgs, struct na_msg, link)) != NULL) {
 		d_list_del(&m->link);
-		e->attr.send_failed(e->attr.arg, m, (uintptr_t)a, rc);
+		ofi_msg_failed(e, a, m, rc);
 		msg_end(e, a, m);
 		nr++;
 	}
@@ -239,7 +279,7 @@ addr_retry(struct ofi_ep *e, struct ofi_addr *a)
 	if (rc == 0)
 		return 0;
 	if (rc != -FI_EAGAIN) {
-		D_DEBUG("sending failed: %s\n", fi_strerror(-rc));
+		D_DEBUG("sending failed: %s\n", ofi_lib.strerror(-rc));
 		return addr_fail(e, a, ofi_rc(rc));
 	}
 	return addr_dead(e, a) ? addr_fail(e, a, -DER_UNREACH) : 0;

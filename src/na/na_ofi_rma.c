@@ -1,74 +1,31 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Remote memory over libfabric. Providers differ in how remote memory is named: by virtual address
+ * Transfers to and from a peer's registered memory. Providers differ in how remote memory is named: by virtual address
  * (FI_MR_VIRT_ADDR) or by offset, and in who chooses keys (FI_MR_PROV_KEY).
  *
- * A write that completed must be visible to the peer before a message sent afterwards. Where the
- * provider does not order sends after writes, writes ask for delivery.
+ * A write that completed must be visible to the peer before a message sent afterwards. Where the provider does not order sends
+ * after writes, writes ask for delivery.
+ *
+ * The key says how the owner of the memory revokes access (na_ofi_mr.c). Depending on that, a transfer is announced by BEGIN and
+ * END, or travels in messages (na_ofi_copy.c).
  */
 #define D_LOGFAC LOG_FAC_NA
 #include <daos_errno.h>
-#include <rdma/fi_errno.h>
 #include <rdma/fi_rma.h>
 #include "base/log.h"
 #include "na/na_ofi.h"
+#include "platform/platform.h"
 
-static int
-mr_enable(struct ofi_ep *e, struct fid_mr *mr)
+static bool
+key_asks_for(const struct ofi_ep *e, const struct na_rma *rma, enum ofi_revoke method)
 {
-	int rc;
-
-	if ((e->info->domain_attr->mr_mode & FI_MR_ENDPOINT) == 0)
-		return 0;
-	rc = fi_mr_bind(mr, &e->fid->fid, 0);
-	return rc != 0 ? rc : fi_mr_enable(mr);
-}
-
-int
-ofi_mr_create(struct na_ep *ep, void *buf, size_t bytes, unsigned access, struct na_mr **ret_mr,
-	      struct na_mr_remote *ret_remote)
-{
-	struct ofi_ep *e  = ofi_ep_of(ep);
-	uint64_t       fi = 0;
-	struct fid_mr *mr;
-	int            rc;
-
-	if (access & NA_MR_PEER_READS)
-		fi |= FI_REMOTE_READ;
-	if (access & NA_MR_PEER_WRITES)
-		fi |= FI_REMOTE_WRITE;
-	rc = fi_mr_reg(e->domain, buf, bytes, fi, 0, e->key_next++, 0, &mr, NULL);
-	if (rc == 0) {
-		rc = mr_enable(e, mr);
-		if (rc != 0)
-			fi_close(&mr->fid);
-	}
-	if (rc != 0) {
-		D_ERROR("%zu bytes of memory cannot be registered: %s; is the limit of locked "
-			"memory (ulimit -l) reached?\n", bytes, fi_strerror(-rc));
-		return ofi_rc(rc);
-	}
-	ret_remote->key  = fi_mr_key(mr);
-	ret_remote->base = e->info->domain_attr->mr_mode & FI_MR_VIRT_ADDR ? (uintptr_t)buf : 0;
-	*ret_mr = (struct na_mr *)mr;
-	return 0;
-}
-
-void
-ofi_mr_destroy(struct na_ep *ep, struct na_mr *mr)
-{
-	int rc = fi_close(&((struct fid_mr *)mr)->fid);
-
-	if (rc != 0)
-		D_ERROR("memory cannot be deregistered: %s\n", fi_strerror(-rc));
+	return e->na->revoke != OFI_REVOKE_CLOSE && rma->key >> 32 == method;
 }
 
 static size_t
-piece_bytes(const struct ofi_ep *e, const struct na_rma *rma)
+piece_bytes(const struct ofi_ep *e, struct na_rma *rma)
 {
-	uint64_t at = ((const struct ofi_rma_op *)rma->prov)->at;
-
-	return MIN_OF(rma->bytes - at, e->info->ep_attr->max_msg_size);
+	return MIN_OF(rma->bytes - ofi_rma_op_of(rma)->at, e->info->ep_attr->max_msg_size);
 }
 
 static ssize_t
@@ -86,26 +43,57 @@ write_delivered(struct ofi_ep *e, struct ofi_addr *a, struct na_rma *rma, uint64
 	return fi_writemsg(e->fid, &msg, FI_COMPLETION | FI_DELIVERY_COMPLETE);
 }
 
-ssize_t
-ofi_rma_post(struct ofi_ep *e, struct ofi_addr *a, struct na_rma *rma)
+static ssize_t
+piece_post(struct ofi_ep *e, struct ofi_addr *a, struct na_rma *rma)
 {
-	struct ofi_rma_op *op = (struct ofi_rma_op *)rma->prov;
+	struct ofi_rma_op *op = ofi_rma_op_of(rma);
 	char              *local = (char *)rma->local + op->at;
 	size_t             bytes = piece_bytes(e, rma);
 
-	if (e->na->shm && ofi_shm_gone(a))
-		return -FI_ENOTCONN;
-	op->op.kind = OFI_OP_RMA;
 	if (rma->kind == NA_RMA_READ)
-		return fi_read(e->fid, local, bytes, NULL, a->fi, rma->remote + op->at, rma->key,
-			       &op->op.ctx);
+		return fi_read(e->fid, local, bytes, NULL, a->fi, rma->remote + op->at, rma->key, &op->op.ctx);
 	if (rma->awaited || (e->info->tx_attr->msg_order & FI_ORDER_SAW) == 0)
 		return write_delivered(e, a, rma, op->at);
-	return fi_write(e->fid, local, bytes, NULL, a->fi, rma->remote + op->at, rma->key,
-			&op->op.ctx);
+	return fi_write(e->fid, local, bytes, NULL, a->fi, rma->remote + op->at, rma->key, &op->op.ctx);
 }
 
-/** Now, or when the peer takes it. */
+/** BEGIN bypasses the peer's queue, so that it travels on the same connection as the piece that is posted next. */
+static ssize_t
+begin_send(struct ofi_ep *e, struct ofi_addr *a, struct na_rma *rma)
+{
+	struct ofi_control begin = ofi_control_of(e, OFI_CONTROL_BEGIN, rma);
+
+	return fi_inject(e->fid, &begin, sizeof(begin), a->fi);
+}
+
+void
+ofi_rma_watch(struct ofi_ep *e, struct na_rma *rma)
+{
+	struct ofi_rma_op *op = ofi_rma_op_of(rma);
+
+	op->quiet_ns = OFI_QUIET_NS;
+	op->probe_ns = plat_now_ns() + OFI_QUIET_NS;
+	d_list_del(&rma->link);
+	d_list_add_tail(&rma->link, &e->watched);
+}
+
+ssize_t
+ofi_rma_post(struct ofi_ep *e, struct ofi_addr *a, struct na_rma *rma)
+{
+	bool    announced = key_asks_for(e, rma, OFI_REVOKE_DISCONNECT);
+	ssize_t rc;
+
+	if (e->na->shm && ofi_shm_gone(a))
+		return -FI_ENOTCONN;
+	rc = announced ? begin_send(e, a, rma) : 0;
+	if (rc == 0)
+		rc = piece_post(e, a, rma);
+	if (rc == 0 && announced)
+		ofi_rma_watch(e, rma);
+	return rc;
+}
+
+/** Posts the next piece now, or when the peer takes it. */
 static void
 post_or_wait(struct ofi_ep *e, struct na_rma *rma)
 {
@@ -120,18 +108,67 @@ post_or_wait(struct ofi_ep *e, struct na_rma *rma)
 void
 ofi_rma_start(struct na_ep *ep, struct na_rma *rma)
 {
-	((struct ofi_rma_op *)rma->prov)->at = 0;
-	post_or_wait(ofi_ep_of(ep), rma);
+	struct ofi_ep *e = ofi_ep_of(ep);
+
+	*ofi_rma_op_of(rma) = (struct ofi_rma_op){.op.kind = OFI_OP_RMA, .id = ++e->rma_id};
+	d_list_init(&rma->link);
+	if (key_asks_for(e, rma, OFI_REVOKE_COPY))
+		ofi_copy_start(e, rma);
+	else
+		post_or_wait(e, rma);
 }
 
-bool
-ofi_rma_next(struct ofi_ep *e, struct na_rma *rma)
+void
+ofi_rma_end(struct ofi_ep *e, struct na_rma *rma, int rc)
 {
-	struct ofi_rma_op *op = (struct ofi_rma_op *)rma->prov;
+	d_list_del(&rma->link);
+	if (key_asks_for(e, rma, OFI_REVOKE_DISCONNECT)) {
+		struct ofi_control end = ofi_control_of(e, OFI_CONTROL_END, rma);
 
-	op->at += piece_bytes(e, rma);
-	if (op->at >= rma->bytes)
-		return false;
+		/* Without END the owner closes the connection, which costs time but no data. */
+		(void)ofi_control_send(e, rma->peer, &end, NULL, 0);
+	}
+	rma->done(rma, rc);
+}
+
+void
+ofi_rma_piece_done(struct ofi_ep *e, struct na_rma *rma, int rc)
+{
+	struct ofi_rma_op *op = ofi_rma_op_of(rma);
+
+	if (rc == 0)
+		op->at += piece_bytes(e, rma);
+	if (rc != 0 || op->at >= rma->bytes) {
+		ofi_rma_end(e, rma, rc);
+		return;
+	}
+	d_list_del(&rma->link);
 	post_or_wait(e, rma);
-	return true;
+}
+
+/*
+ * The owner may have closed the connection while the network was down. Only sending reveals that, and until then rxm refuses the
+ * owner's new connections. The pauses double, so that probes do not pile up behind a peer that is merely slow.
+ */
+void
+ofi_rmas_probe(struct ofi_ep *e)
+{
+	uint64_t       now = plat_now_ns();
+	struct na_rma *rma;
+
+	if (now < e->probe_ns)
+		return;
+	e->probe_ns = now + OFI_QUIET_NS / 2;
+	d_list_for_each(rma, &e->watched, link) {
+		struct ofi_rma_op *op = ofi_rma_op_of(rma);
+
+		if (now < op->probe_ns)
+			continue;
+		op->quiet_ns *= 2;
+		op->probe_ns = now + op->quiet_ns;
+		if (key_asks_for(e, rma, OFI_REVOKE_COPY))
+			ofi_copy_probe(e, rma);
+		else
+			(void)begin_send(e, ofi_addr_of(rma->peer), rma);
+	}
 }

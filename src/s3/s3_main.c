@@ -7,8 +7,8 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 
+#include "base/descriptors.h"
 #include "control/common/cli.h"
 #include "control/common/cli_text.h"
 #include "control/common/ctl_notify.h"
@@ -106,7 +106,6 @@ run_start(struct cli *cli)
 {
 	const char        *pool = cli_arg(cli, 0), *sys = cli_get(cli, "sys-name");
 	struct s3_gateway *gw = calloc(1, sizeof(*gw));
-	struct rlimit      files;
 	struct s3_listen   l;
 	uint32_t           interval_s;
 	sigset_t           signals;
@@ -123,10 +122,7 @@ run_start(struct cli *cli)
 	sigaddset(&signals, SIGHUP);
 	pthread_sigmask(SIG_BLOCK, &signals, NULL);
 	signal(SIGPIPE, SIG_IGN);
-	if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
-		files.rlim_cur = files.rlim_max;
-		(void)setrlimit(RLIMIT_NOFILE, &files);
-	}
+	d_descriptors_raise_limit();
 	gw->domain = cli_get(cli, "domain");
 	err = s3_users_open(&gw->users, pool, sys);
 	if (err == 0) {

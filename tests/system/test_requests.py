@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-"""How many requests to engines the calls on a mount take (the table in docs/performance.md)."""
+"""How many requests to engines the calls on a mount without leases take (the table in docs/performance.md)."""
 import os, pathlib, re, typing
 import cluster
 
@@ -36,7 +36,7 @@ def test_requests_of_each_call() -> None:
         for name in ('dfuse-attr-time', 'dfuse-dentry-time', 'dfuse-data-cache'):  # nothing expires meanwhile
             c.daos('cont', 'set-attr', 'tank', 'home', f'{name}:1h', check=True)
         log = c.dir / 'requests.txt'
-        m = c.mount(env={'D_LOG_FILE': str(log), 'D_LOG_MASK': 'ERR,rpc=DEBUG', 'D_LOG_FLUSH': 'DEBUG'})
+        m = c.mount('tank', 'home', '-o', 'dirsync', env={'D_LOG_FILE': str(log), 'D_LOG_MASK': 'ERR,rpc=DEBUG', 'D_LOG_FLUSH': 'DEBUG'})
         found = {}
         for name, call, _ in STEPS:
             before = sent(log)

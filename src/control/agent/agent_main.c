@@ -15,12 +15,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/inotify.h>
-#include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #define D_LOGFAC LOG_FAC_CONTROL
+#include "base/descriptors.h"
 #include "base/log.h"
 #include "base/log_reopen.h"
 #include "control/agent/agent_attach.h"
@@ -335,15 +335,10 @@ close_handles(void *arg, const char *pool, const char *const *handles, uint32_t 
 static int
 watch_start(struct agent *ag, char *errors, size_t errors_bytes)
 {
-	struct rlimit files;
-	int           rc;
+	int rc;
 
 	if (ag->cfg->disable_auto_evict)
 		return 0;
-	if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
-		files.rlim_cur = files.rlim_max;
-		setrlimit(RLIMIT_NOFILE, &files);
-	}
 	rc = ctl_http_open(&ag->cfg->transport_config, 300, &ag->watch_http, errors, errors_bytes);
 	if (rc != 0)
 		return rc;
@@ -775,5 +770,6 @@ main(int argc, char **argv)
 						   .cmds = cmds,
 						   .deflt = "start"};
 
+	d_descriptors_raise_limit();
 	return cli_main(&program, argc, argv, NULL);
 }

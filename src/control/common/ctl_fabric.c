@@ -3,13 +3,13 @@
 
 #include <ifaddrs.h>
 #include <net/if.h>
-#include <rdma/fabric.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "control/common/cli_text.h"
 #include "control/common/ctl_sysfs.h"
+#include "na/na_ofi_lib.h"
 
 static int
 numa_of(const char *iface)
@@ -60,13 +60,13 @@ json_t *
 ctl_fabric_interfaces(const char *provider)
 {
 	struct ifaddrs *ifs = NULL, *i;
-	struct fi_info *hints = fi_allocinfo(), *all = NULL;
+	struct fi_info *hints = ofi_lib_load() == 0 ? ofi_lib.dupinfo(NULL) : NULL, *all = NULL;
 	json_t         *out = json_array(), *done = json_object();
 
 	if (hints != NULL) {
-		if (fi_getinfo(FI_VERSION(1, 14), NULL, NULL, 0, hints, &all) != 0)
+		if (ofi_lib.getinfo(FI_VERSION(1, 14), NULL, NULL, 0, hints, &all) != 0)
 			all = NULL;
-		fi_freeinfo(hints);
+		ofi_lib.freeinfo(hints);
 	}
 	if (getifaddrs(&ifs) == 0) {
 		for (i = ifs; i != NULL; i = i->ifa_next) {
@@ -79,7 +79,7 @@ ctl_fabric_interfaces(const char *provider)
 		freeifaddrs(ifs);
 	}
 	if (all != NULL)
-		fi_freeinfo(all);
+		ofi_lib.freeinfo(all);
 	json_decref(done);
 	return out;
 }

@@ -9,8 +9,8 @@ ctl_cred_lib = static_library('ctl_cred', 'ctl_cred.c', include_directories: inc
   dependencies: [base_dep, platform_dep, drpc_dep, security_dep])
 ctl_cred_dep = declare_dependency(link_with: ctl_cred_lib, dependencies: [base_dep, platform_dep, drpc_dep, security_dep])
 ctl_fabric_lib = static_library('ctl_fabric', 'ctl_fabric.c', include_directories: inc,
-  dependencies: [base_dep, jansson_dep, fabric_dep])
-ctl_fabric_dep = declare_dependency(link_with: ctl_fabric_lib, dependencies: [ctl_common_dep, jansson_dep, fabric_dep])
+  dependencies: [base_dep, jansson_dep, na_dep])
+ctl_fabric_dep = declare_dependency(link_with: ctl_fabric_lib, dependencies: [ctl_common_dep, jansson_dep, na_dep])
 if gnutls_dep.found() and microhttpd_dep.found()
   ctl_peer_lib = static_library('ctl_peer', 'ctl_admission.c', 'ctl_peer.c', include_directories: inc,
     dependencies: [gnutls_dep, microhttpd_dep, ctl_common_dep])

@@ -54,4 +54,4 @@ executable('daos_server', 'server_main.c',
   'server_users.c',
   include_directories: inc, install: true,
   dependencies: [ctl_common_dep, ctl_cred_dep, ctl_fabric_dep, ctl_peer_dep, drpc_dep, raft_dep, base_dep, platform_dep, security_dep, na_dep, microhttpd_dep, gnutls_dep,
-    openssl_dep, fabric_dep, threads_dep])
+    openssl_dep, threads_dep])

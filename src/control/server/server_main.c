@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #define D_LOGFAC LOG_FAC_CONTROL
+#include "base/descriptors.h"
 #include "base/log.h"
 #include "base/log_reopen.h"
 #include "control/common/cli.h"
@@ -499,5 +500,6 @@ main(int argc, char **argv)
 	static const struct cli_program program = {
 	    .name = "daos_server", .help = "The control plane of one host of a DAOS system.", .opts = global_opts, .cmds = cmds};
 
+	d_descriptors_raise_limit();
 	return cli_main(&program, argc, argv, NULL);
 }

@@ -4,6 +4,7 @@
 #include <malloc.h>
 #include <netinet/in.h>
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "na/na.h"
+#include "na/na_ofi_control.h"
 #include "platform/platform.h"
 
 static const char *provider = "self";
@@ -435,16 +437,217 @@ remote_memory_refused(void **state)
 	assert_int_equal(na_mr_create(p.s[1].ep, far, sizeof(far), NA_MR_PEER_READS, &mr, &r), 0);
 	na_mr_destroy(p.s[1].ep, mr);
 	na_mr_destroy(p.s[1].ep, NULL);
-	if (strcmp(provider, "ofi+shm") != 0) /* shm reads by address, whatever the key says */
-		assert_int_not_equal(rma(&p, NA_RMA_READ, near, 10, r, 0), 0);
+	assert_int_not_equal(rma(&p, NA_RMA_READ, near, 10, r, 0), 0);
 	assert_string_equal(near, "near");
 	pair_close(&p);
+}
+
+/** Sends until a message arrives. Messages are lost while a closed connection has not been noticed yet. */
+static void
+deliver_one(struct pair *p, int from)
+{
+	uint32_t before = p->s[!from].recv_nr;
+	uint64_t end = plat_now_ns() + 20 * NSEC_PER_SEC;
+
+	while (p->s[!from].recv_nr == before) {
+		if (!na_ep_busy(p->s[from].ep) || na_ep_fd(p->s[from].ep) < 0)
+			send_bytes(p, from, 10);
+		for (int i = 0; i < 2; i++)
+			assert_true(na_ep_progress(p->s[i].ep, 8) >= 0);
+		assert_true(plat_now_ns() < end);
+	}
+}
+
+enum stall { STALL_BEFORE, STALL_IN_THE_MIDDLE };
+
+/** The initiator stalls, the owner takes its memory back and reuses it, and the initiator resumes. */
+static void
+stalled_transfer(enum na_rma_kind kind, enum stall stall)
+{
+	enum { BYTES = 64 << 20 }; /* more than the buffers of a connection hold */
+	char               *far = malloc(BYTES), *near = malloc(BYTES), *to = kind == NA_RMA_WRITE ? far : near;
+	struct rma_test     t = {0};
+	struct na_mr       *mr;
+	struct na_mr_remote r;
+	struct pair         p;
+
+	pair_open(&p);
+	deliver_one(&p, 0);
+	memset(far, 'f', BYTES);
+	memset(near, 'n', BYTES);
+	assert_int_equal(na_mr_create(p.s[1].ep, far, BYTES, NA_MR_PEER_READS | NA_MR_PEER_WRITES, &mr, &r), 0);
+	t.rma = (struct na_rma){kind, p.s[0].peer, near, BYTES, r.base, r.key, r.guard, on_rma};
+	if (stall == STALL_IN_THE_MIDDLE)
+		na_rma_start(p.s[0].ep, &t.rma);
+	while (stall == STALL_IN_THE_MIDDLE && to[0] == to[BYTES - 1] && t.done_nr == 0)
+		for (int i = 0; i < 2; i++)
+			assert_true(na_ep_progress(p.s[i].ep, 8) >= 0);
+	na_mr_destroy(p.s[1].ep, mr);
+	memset(far, 'U', BYTES);
+	if (stall == STALL_BEFORE)
+		na_rma_start(p.s[0].ep, &t.rma);
+	until(&p, &t.done_nr, 1);
+	deliver_one(&p, 0);
+	deliver_one(&p, 1);
+	assert_null(memchr(far, 'n', BYTES));
+	assert_null(memchr(near, 'U', BYTES));
+	assert_true(kind == NA_RMA_WRITE || t.rc != 0 || memchr(near, 'n', BYTES) == NULL);
+	pair_close(&p);
+	free(far);
+	free(near);
+}
+
+static void
+stalled_write_is_stopped(void **state)
+{
+	stalled_transfer(NA_RMA_WRITE, STALL_IN_THE_MIDDLE);
+}
+
+static void
+stalled_read_is_stopped(void **state)
+{
+	stalled_transfer(NA_RMA_READ, STALL_IN_THE_MIDDLE);
+}
+
+static void
+late_write_is_refused(void **state)
+{
+	stalled_transfer(NA_RMA_WRITE, STALL_BEFORE);
+}
+
+/** Revoking memory after a finished transfer closes no connection, and keeps the messages that have arrived meanwhile. */
+static void
+revoking_loses_no_message(void **state)
+{
+	char        far[20000] = {0}, near[sizeof(far)] = {0};
+	struct pair p;
+
+	pair_open(&p);
+	for (uint32_t i = 0; i < 50; i++) {
+		struct na_mr       *mr;
+		struct na_mr_remote r;
+
+		assert_int_equal(na_mr_create(p.s[1].ep, far, sizeof(far), NA_MR_PEER_READS | NA_MR_PEER_WRITES, &mr, &r), 0);
+		assert_int_equal(rma(&p, i % 2 == 0 ? NA_RMA_READ : NA_RMA_WRITE, near, sizeof(near), r, 0), 0);
+		send_bytes(&p, 0, 10); /* as a reply */
+		until(&p, &p.s[1].recv_nr, 2 * i + 1);
+		send_bytes(&p, 0, 10);
+		na_mr_destroy(p.s[1].ep, mr);
+		until(&p, &p.s[1].recv_nr, 2 * i + 2);
+	}
+	pair_close(&p);
+}
+
+/** The owner of the memory disappears in the middle of a transfer. */
+static void
+transfer_to_a_closed_peer_ends(void **state)
+{
+	enum { BYTES = 64 << 20 };
+	char               *far = calloc(1, BYTES), *near = calloc(1, BYTES);
+	struct rma_test     t = {0};
+	struct na_mr       *mr;
+	struct na_mr_remote r;
+	struct pair         p;
+
+	pair_open(&p);
+	deliver_one(&p, 0);
+	far[BYTES - 1] = 'f';
+	assert_int_equal(na_mr_create(p.s[1].ep, far, BYTES, NA_MR_PEER_READS, &mr, &r), 0);
+	t.rma = (struct na_rma){NA_RMA_READ, p.s[0].peer, near, BYTES, r.base, r.key, r.guard, on_rma};
+	na_rma_start(p.s[0].ep, &t.rma);
+	na_ep_stop(p.s[1].ep);
+	na_mr_destroy(p.s[1].ep, mr);
+	na_ep_close(p.s[1].ep);
+	p.s[1].ep = NULL;
+	until(&p, &t.done_nr, 1);
+	assert_true(t.rc != 0 || near[BYTES - 1] == 'f'); /* provider "self" copies at once */
+	pair_close(&p);
+	free(far);
+	free(near);
+}
+
+static uint64_t
+random_or(unsigned *seed, uint64_t valid)
+{
+	static const uint64_t edges[] = {0, 1, 99, 100, 101, 16384, UINT32_MAX, UINT64_MAX - 50, UINT64_MAX};
+
+	return rand_r(seed) % 2 == 0 ? valid : valid + edges[rand_r(seed) % ARRAY_NR(edges)];
+}
+
+/** Control messages with random fields reach no byte outside the registered memory. */
+static void
+random_control_messages(void **state)
+{
+	char                memory[300] = {0}, zeros[100] = {0};
+	unsigned            seed = 1;
+	size_t              name_bytes;
+	struct na_mr       *mr;
+	struct na_mr_remote r;
+	struct pair         p;
+
+	if (linked || strncmp(provider, "ofi+", 4) != 0) /* these have no control messages */
+		skip();
+	pair_open(&p);
+	assert_int_equal(na_mr_create(p.s[1].ep, memory + 100, 100, NA_MR_PEER_READS | NA_MR_PEER_WRITES, &mr, &r), 0);
+	for (uint32_t i = 0; i < 1000; i++) {
+		struct ofi_control control = {.magic = OFI_CONTROL_MAGIC, .kind = rand_r(&seed) % 10};
+		struct na_msg     *m = na_msg_get(p.s[0].ep);
+		const void        *name = na_ep_name(p.s[0].ep, &name_bytes);
+
+		memcpy(control.name, name, name_bytes);
+		control.name_bytes = rand_r(&seed) % 4 != 0 ? name_bytes : random_or(&seed, 0);
+		control.id = rand_r(&seed) % 4;
+		control.key = random_or(&seed, r.key);
+		control.remote = random_or(&seed, r.base);
+		control.bytes = random_or(&seed, rand_r(&seed) % 101);
+		m->len = sizeof(control) + random_or(&seed, control.bytes) % 1000;
+		memset(m->data, 'x', m->len);
+		memcpy(m->data, &control, sizeof(control));
+		na_msg_send(p.s[0].ep, p.s[0].peer, m);
+		send_bytes(&p, 0, 10);
+		do
+			until(&p, &p.s[1].recv_nr, p.s[1].recv_nr + 1);
+		while (p.s[1].recv_bytes != 10);
+	}
+	na_mr_destroy(p.s[1].ep, mr);
+	assert_memory_equal(memory, zeros, 100);
+	assert_memory_equal(memory + 200, zeros, 100);
+	deliver_one(&p, 0);
+	pair_close(&p);
+}
+
+static bool handlers_stayed;
+
+static void
+provider_installs_no_signal_handler(void **state)
+{
+	assert_true(handlers_stayed);
+}
+
+/** Runs before cmocka installs its own handlers. Sanitizers have installed theirs, so the handlers are compared. */
+static bool
+signal_handlers_stay(void)
+{
+	struct sigaction before[SIGSYS + 1], after;
+	struct pair      p;
+	bool             same = true;
+
+	for (int sig = 1; sig <= SIGSYS; sig++)
+		sigaction(sig, NULL, &before[sig]);
+	pair_open(&p);
+	for (int sig = 1; sig <= SIGSYS; sig++) {
+		sigaction(sig, NULL, &after);
+		same = same && after.sa_handler == before[sig].sa_handler;
+	}
+	pair_close(&p);
+	return same && before[SIGTERM].sa_handler == SIG_DFL;
 }
 
 int
 main(int argc, char **argv)
 {
 	static const struct CMUnitTest tests[] = {
+		cmocka_unit_test(provider_installs_no_signal_handler),
 		cmocka_unit_test(messages),
 		cmocka_unit_test(flood),
 		cmocka_unit_test(late_bytes),
@@ -454,6 +657,12 @@ main(int argc, char **argv)
 		cmocka_unit_test(clients_come_and_go),
 		cmocka_unit_test(remote_memory),
 		cmocka_unit_test(remote_memory_refused),
+		cmocka_unit_test(stalled_write_is_stopped),
+		cmocka_unit_test(stalled_read_is_stopped),
+		cmocka_unit_test(late_write_is_refused),
+		cmocka_unit_test(revoking_loses_no_message),
+		cmocka_unit_test(transfer_to_a_closed_peer_ends),
+		cmocka_unit_test(random_control_messages),
 	};
 	int rc;
 
@@ -464,6 +673,7 @@ main(int argc, char **argv)
 		interface = argv[2]; /* or an address */
 	if (d_log_init() != 0 || d_log_setmasks("CRIT") != 0)
 		return 1;
+	handlers_stayed = signal_handlers_stay();
 	rc = cmocka_run_group_tests_name(provider, tests, NULL, NULL);
 	d_log_fini();
 	return rc;
