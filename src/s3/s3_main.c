@@ -2,13 +2,13 @@
 /** daos_s3: a pool's containers as buckets, for whoever speaks S3. */
 #include <daos.h>
 #include <errno.h>
-#include <gurt/dlog.h>
 #include <jansson.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/descriptors.h"
+#include "base/log_reopen.h"
 #include "control/common/cli.h"
 #include "control/common/cli_text.h"
 #include "control/common/ctl_notify.h"
@@ -94,7 +94,7 @@ serve(struct cli *cli, struct s3_gateway *gw, const struct s3_listen *l, uint32_
 	fflush(stdout);
 	ctl_notify_ready();
 	while (sigwait(signals, &sig) == 0 && sig == SIGHUP)
-		(void)d_log_reopen();
+		(void)d_log_file_reopen();
 	clearerr(stdout); /* a lost message is not a failure of a daemon */
 	s3_http_stop(gw);
 	s3_keeper_stop(&keeper);
