@@ -5,13 +5,15 @@ ENGINES  ?=
 JOBS     ?= $(shell nproc)
 export BUILD ENGINES JOBS PREFIX
 
-.PHONY: run stop check bench deb site install format build programs deps soak
+.PHONY: run stop check check-all bench deb site install format build programs deps soak
 run: programs
 	@scripts/run
 stop:
 	@scripts/stop
 check:
-	@scripts/check
+	@scripts/check quick
+check-all:
+	@scripts/check all
 bench: build
 	@bench/run
 install: deps

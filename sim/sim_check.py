@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-"""What make check asks of the simulation: a seed determines the run, whatever the compiler; fixed seeds and fresh ones
+"""What make check-all asks of the simulation: a seed determines the run, whatever the compiler; fixed seeds and fresh ones
 pass; planted bugs are found. Prints `ok NAME` and `not ok NAME: why`."""
 import json, math, os, pathlib, re, subprocess, sys, tempfile, time
 
@@ -101,7 +101,11 @@ def find(bugs):
     for bug, options in bugs:
         begin = time.monotonic()
         code, out = sim('--bug', str(bug), '--seeds', '1..400', '--failures', '1', '--jobs', jobs, '--no-shrink', *options)
-        say(code != 0 and 'FAILED' in out, f'planted bug {bug} is found, in {time.monotonic() - begin:.0f} s', last(out))
+        seed = re.search(r'^seed (\d+) FAILED', out, re.M)
+        found = code != 0 and seed is not None
+        if found:  # the seed must have failed because of the bug
+            code, out = sim('--seeds', f'{seed[1]}..{seed[1]}', '--no-shrink', *options)
+        say(found and code == 0, f'planted bug {bug} is found, in {time.monotonic() - begin:.0f} s', out[-1000:].replace('\n', ' '))
 
 
 if sys.argv[1:] == ['planted']:  # nothing else, but all of them

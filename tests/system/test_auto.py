@@ -2,6 +2,7 @@
 """`daos_server start --auto`: a system from nothing, in a folder, a file or a disk, which an ordinary user may start, too."""
 import pathlib, socket, subprocess
 
+import pytest
 import cluster
 from cluster import wait_until
 
@@ -41,6 +42,7 @@ class Auto(cluster.Cluster):
         self.stop('agent')
 
 
+@pytest.mark.quick
 def test_in_a_folder():
     with Auto() as c:
         c.start_auto('--size', '1GB')

@@ -2,6 +2,7 @@
 """daos container backup and restore: a container is backed up twice, destroyed and restored, to and from folders and S3; what is damaged."""
 import hashlib, os, pathlib, shutil, stat, sys
 
+import pytest
 import cluster
 from cluster import Cluster, wait_until
 sys.path.insert(0, str(cluster.top / 'tests/formats'))
@@ -75,6 +76,7 @@ def restored(c, place, label, *more, env=None):
     return found
 
 
+@pytest.mark.quick
 def test_files_in_a_folder():
     with Cluster(disk='2GiB') as c:
         c.up()

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """dmg check: finds and repairs what disagrees between the system database, pools, containers and targets."""
 import json, pathlib
+import pytest
 from cluster import Cluster, wait_until
 
 
@@ -56,6 +57,7 @@ def labels(c):
     return sorted(p['label'] for p in c.dmg('-j', 'pool', 'list', check=True).json['response']['pools'])
 
 
+@pytest.mark.quick
 def test_pools_the_database_lost_or_invented():
     with Cluster(engines=2, disk='2GiB') as c:
         c.up()

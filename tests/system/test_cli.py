@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The commands of FEATURES 1.15 as they are written there, old spellings included, and the fields of their output."""
 import base64, os, pathlib, re, signal
+import pytest
 import cluster
 from cluster import Cluster, wait_until
 
@@ -139,6 +140,7 @@ def test_cli_9_pool_list_and_query():
     assert by_uuid['uuid'] == q['uuid']
 
 
+@pytest.mark.quick
 def test_cli_10_container_create_all_forms():
     c = system()
     c.daos('cont', 'create', '--oclass=SX', '--properties=rf:0', '--type', 'POSIX', '--pool', 'sxb', '--label', 'one', check=True)
@@ -362,6 +364,7 @@ def test_values_by_key():
         assert r.rc == 1 and "no key 'hello'" in r.err and r.out == '', r
 
 
+@pytest.mark.quick
 def test_stores_of_keys():
     c = system()
     c.daos('cont', 'create', 'sxb', 'stores', check=True)
@@ -430,6 +433,7 @@ def test_lines_are_completed():
     c.close()
 
 
+@pytest.mark.quick
 def test_certificates_all_the_way():
     with Cluster(secure=True) as c:
         c.up()

@@ -30,6 +30,7 @@ def system():
     return c
 
 
+@pytest.mark.quick
 @pytest.mark.parametrize('sig', [signal.SIGABRT, signal.SIGSEGV, signal.SIGINT, signal.SIGTERM], ids=lambda sig: sig.name)
 def test_a_signal_ends_the_program_as_usual(sig):
     c = system()
@@ -44,6 +45,7 @@ def test_daemons_raise_their_limit_of_descriptors():
         assert soft == hard, pathlib.Path(f'/proc/{pid}/comm').read_text()
 
 
+@pytest.mark.quick
 @pytest.mark.parametrize('when', ['before-init', 'before-put'])
 def test_running_out_of_descriptors_is_named(when):
     c = system()

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Client processes that end as they please: what they leave open is closed, what others use is not."""
 import subprocess
+import pytest
 import cluster
 from cluster import Cluster, IdleClients, wait_until
 
@@ -227,6 +228,7 @@ def test_a_forked_process_keeps_what_it_has():
         wait_until('the container is free', lambda: destroyed(c, 'home'))
 
 
+@pytest.mark.quick
 def test_processes_share_handles():
     with Cluster(engines=2) as c:
         c.up()

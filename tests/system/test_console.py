@@ -160,6 +160,7 @@ def test_what_it_needs():
             assert r.rc == 1 and why in r.err, r
 
 
+@pytest.mark.quick
 def test_users_and_their_rights():
     with ConsoleCluster(secure=True).up() as c:
         ann, bob = Visitor(c), Visitor(c)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Commands of `daos container` beyond those of test_cli.py: each is judged by what it changed."""
 import os
+import pytest
 import cluster
 from cluster import Cluster
 
@@ -70,6 +71,7 @@ def test_owners_of_containers_with_files():
     assert cont(c, 'set-owner', 'tank', 'owned', '--user', 'root', '--uid', '0').rc == 2
 
 
+@pytest.mark.quick
 def test_single_entries_of_access_lists():
     c = system()
     c.cont('tank', 'listed')
@@ -92,6 +94,7 @@ def order(entry):
     return ['OWNER@', None, 'GROUP@', 'EVERYONE@'].index(who if who.isupper() else None)
 
 
+@pytest.mark.quick
 def test_a_clone_has_all_of_the_container():
     c = system()
     c.cont('tank', 'original')
@@ -120,6 +123,7 @@ def test_a_clone_has_all_of_the_container():
     assert c.daos('-j', 'cont', 'stat', 'tank', 'original', check=True).json['response']['objects'] == len(mine)
 
 
+@pytest.mark.quick
 def test_a_rollback_brings_back_a_snapshot():
     c = system()
     c.cont('tank', 'past')

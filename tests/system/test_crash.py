@@ -2,6 +2,7 @@
 """kill -9 of the engine in the middle of a copy, at a random moment, 20 times: what was synced is there, what is there is
 whole, and the file system is consistent. A file that was not synced may be missing, short or empty, never wrong."""
 import os, random, signal, subprocess
+import pytest
 from cluster import Cluster, wait_until
 from copier import Copier, check
 
@@ -34,6 +35,7 @@ def test_kill_the_engine_in_the_middle_of_a_copy():
             subprocess.run(['rm', '-r', root], check=True)
 
 
+@pytest.mark.quick
 def test_power_off_everything_while_writing():
     """All processes killed at once; started again, what was synced is there."""
     rnd = random.Random(int(os.environ.get('SEED', '0')) or None)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Single disks of engines fail: their targets leave the pools, and the data is copied to others."""
 import os
+import pytest
 from cluster import Cluster, wait_until
 
 os.environ['DAOS_REBUILD_AFTER'] = '1'
@@ -149,6 +150,7 @@ def replace_disk(name, rank):
         check(m, 60)
 
 
+@pytest.mark.quick
 def test_a_disk_is_replaced():
     replace_disk('disk1b', 1)
 

@@ -7,6 +7,7 @@ import pathlib
 import random
 import typing
 
+import pytest
 from cluster import Cluster, wait_until
 
 os.environ['DAOS_REBUILD_AFTER'] = '1'
@@ -46,6 +47,7 @@ def check(m: pathlib.Path, number: int) -> None:
         assert (m / f'file{n}').read_bytes() == content(n), n
 
 
+@pytest.mark.quick
 def test_files_survive_an_engine_in_half_as_much_again() -> None:
     with Cluster(engines=4, targets=2, disk='2GiB') as c:
         c.up()

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Events of ranks and pools: in the logs, and in `dmg system events`."""
 import os, signal
+import pytest
 from cluster import Cluster, wait_until
 
 os.environ['DAOS_REBUILD_AFTER'] = '1'
@@ -51,6 +52,7 @@ def test_an_engine_dies_on_another_host():
         assert (died[0]['rank'], died[0]['severity']) == (1, 'ERROR') and 'killed by signal 9' in died[0]['msg'], died
 
 
+@pytest.mark.quick
 def test_a_pool_gets_full():
     with Cluster(targets=2) as c:
         c.up()

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Real files through a real mount: what is written is read, on one server and on three."""
 import errno, os, random, shutil, stat
+import pytest
 from cluster import Cluster, tree
 
 
@@ -13,6 +14,7 @@ def expect_errno(number, fn, *args):
     raise AssertionError(f'no error where {errno.errorcode[number]} was expected')
 
 
+@pytest.mark.quick
 def test_copy_a_tree_and_compare():
     with Cluster() as c:
         c.up()
@@ -29,6 +31,7 @@ def test_copy_a_tree_and_compare():
         assert os.listdir(m) == []
 
 
+@pytest.mark.quick
 def test_survives_a_restart_of_everything():
     with Cluster() as c:
         c.up()
@@ -72,6 +75,7 @@ def test_three_servers_form_one_system():
                 assert used >= 1 << 20, f'rank {rank}: a target holds {used} bytes of the file: {infos}'
 
 
+@pytest.mark.quick
 def test_random_operations_agree_with_a_local_file_system():
     """The same operations on the mount and on a local directory give the same results and the same trees."""
     rnd = random.Random(int(os.environ.get('SEED', '7')))
@@ -182,6 +186,7 @@ def test_posix_errors():
         expect_errno(errno.ENODATA, os.getxattr, m / 'd/f', 'user.none')
 
 
+@pytest.mark.quick
 def test_two_mounts_see_each_other():
     with Cluster() as c:
         c.up()

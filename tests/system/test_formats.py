@@ -27,6 +27,7 @@ def test_cluster_of_a_release_opens(archive):
         stored_features.check_containers(c)
 
 
+@pytest.mark.quick
 @pytest.mark.parametrize('archive', SINGLE_ENGINES, ids=name_of)
 def test_release_opens(archive):
     with stored.new_cluster() as c:

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Commands of `daos filesystem`: each is judged by what it changed, seen through a mount."""
 import os, stat, sys
+import pytest
 import cluster
 from cluster import Cluster, tree
 
@@ -76,6 +77,7 @@ def test_permissions():
     c.umount(m2)
 
 
+@pytest.mark.quick
 def test_copies_in_out_and_between():
     c = system()
     src = c.dir / 'src'
@@ -115,6 +117,7 @@ def test_scan_counts_files():
     assert fs(c, 'scan', 'tank', 'counted', '-n', '/none').rc == 1
 
 
+@pytest.mark.quick
 def test_repairs():
     c = system()
     c.cont('tank', 'broken', '--chunk-size', '2MiB')

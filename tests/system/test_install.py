@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """`make install` puts things where Debian expects them, and a program written for DAOS compiles with pkg-config and runs."""
 import json, os, pathlib, re, shutil, socket
+import pytest
 import cluster
 from cluster import Cluster
 
@@ -47,6 +48,7 @@ def test_examples_compile_against_the_installed_tree_and_run():
             assert r.rc == 1 and 'nosuch' in r.err, (name, r)
 
 
+@pytest.mark.quick
 def test_installed_programs_serve_by_themselves():
     """The tree moved elsewhere still finds its engine, modules and libraries; units start what is installed."""
     with Cluster() as c:

@@ -42,6 +42,7 @@ def data_requests(mount: pathlib.Path) -> int:
     return by_name[b'READ'] + by_name[b'WRITE']
 
 
+@pytest.mark.quick
 def test_data_goes_past_the_mount() -> None:
     c, data = system(), os.urandom(4 * MIB)
     (c.dir / 'source').write_bytes(data)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Mounts with leases: what others see, what is durable, and what becomes of it when holders and engines fail."""
 import concurrent.futures, errno, os, pathlib, random, shutil, signal, struct, subprocess, sys, threading, time
+import pytest
 import cluster
 from cluster import Cluster, daemon_of, wait_until
 
@@ -308,6 +309,7 @@ def test_a_name_is_made_by_one_of_those_that_fight_for_it():
         assert all((mounts[2] / f'f{i}').read_text() == str(idx) for i, idx in won)
 
 
+@pytest.mark.quick
 def test_what_was_synced_outlives_its_mount_and_the_engine():
     with Cluster() as c:
         start(c)

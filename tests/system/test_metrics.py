@@ -2,6 +2,7 @@
 """Metrics: of three servers on one host, read by daos_metrics, dmg and Prometheus; alert rules and the dashboard work on them."""
 import json, re, urllib.request
 
+import pytest
 import cluster
 from cluster import wait_until
 
@@ -113,6 +114,7 @@ def test_text_for_prometheus():
         assert c.run('curl', '-s', '-o', '/dev/null', '-w', '%{http_code}', '-d', 'x', f'http://localhost:{PORT}/metrics').out == '405'
 
 
+@pytest.mark.quick
 def test_commands():
     with Measured() as c:
         c.up()

@@ -2,6 +2,7 @@
 """Programs that work on objects: obj_ctl changes and shows keys, in a container and in a file; daos_perf measures
 and checks a load; daos_racer checks what is left of a race."""
 import pathlib, re, tempfile
+import pytest
 import cluster
 from cluster import Cluster, wait_until
 
@@ -36,6 +37,7 @@ def ctl_refuses(run):
     assert run(lines('list o=9')).out == 'total 0 keys\n'
 
 
+@pytest.mark.quick
 def test_obj_ctl_file():
     """The store of one target: a file keeps what was done; epochs tell versions apart; without a file all is in memory."""
     with tempfile.TemporaryDirectory() as d:

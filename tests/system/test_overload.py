@@ -2,6 +2,7 @@
 """Many processes at once, and the commands for limits. What rates come of a limit is measured in the simulation."""
 import contextlib, os, pathlib, re, subprocess
 from collections.abc import Iterator
+import pytest
 import cluster
 from cluster import Cluster, wait_until
 
@@ -66,6 +67,7 @@ def limits(c: Cluster, *names: str) -> list[dict[str, str]]:
     return [{p['name']: p['value'] for p in a.json['response'] if p['name'] in ('max_iops', 'max_bw')} for a in answers]
 
 
+@pytest.mark.quick
 def test_limits_are_set_shown_and_kept() -> None:
     with Cluster(targets=2) as c:
         c.up()

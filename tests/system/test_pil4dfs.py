@@ -80,6 +80,7 @@ def test_the_same_answers_as_the_kernel() -> None:
     assert ours.out == run(*statx, LD_PRELOAD='').out and looked_up(ours) == [5], ours
 
 
+@pytest.mark.quick
 def test_the_mount_is_not_asked() -> None:
     made, used = folder('past')
     for i in range(20):

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Programs that need more than plain files: hard links, and locks between processes and mounts, some of which die."""
 import concurrent.futures, contextlib, errno, fcntl, os, pathlib, signal, sqlite3, subprocess, sys
+import pytest
 import cluster
 from cluster import Cluster, wait_until
 
@@ -39,6 +40,7 @@ def holder(path, then='input()', env=None):
             p.kill()
 
 
+@pytest.mark.quick
 def test_locks_between_processes():
     with system() as c:
         one, two = c.mount(), c.mount(name='two')

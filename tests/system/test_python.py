@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The Python package, in processes of their own: what one stores another finds."""
 import sys
+import pytest
 import cluster
 from cluster import Cluster
 
@@ -19,6 +20,7 @@ def python(code, check=True):
     return c.run(sys.executable, '-X', 'dev', '-c', 'import pydaos\ncont = pydaos.DCont("tank", "things")\n' + code, check=check).out
 
 
+@pytest.mark.quick
 def test_dictionaries():
     python('''
 pets = cont.dict('pets', {'dog': 'bark', b'cat': b'meow', 'fish': None, 'snake': ''})
@@ -74,6 +76,7 @@ assert 'many' not in cont
 ''')
 
 
+@pytest.mark.quick
 def test_arrays():
     python('''
 import array
@@ -172,6 +175,7 @@ if pydaos.torch._data is not None:
 """
 
 
+@pytest.mark.quick
 def test_files_for_pytorch():
     """With PyTorch's own loader, where Debian's python3-torch is installed."""
     c = system()

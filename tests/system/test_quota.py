@@ -2,6 +2,7 @@
 """Quotas as people meet them: the commands, two mounts that were there before, df, a mount that dies."""
 import errno, os, pathlib, signal
 from collections.abc import Callable
+import pytest
 import cluster
 from cluster import Cluster, wait_until
 
@@ -63,6 +64,7 @@ def mistakes_are_named(c: Cluster) -> None:
     assert r.rc == 1 and 'ask its owner' in r.err, r
 
 
+@pytest.mark.quick
 def test_quotas_on_mounts() -> None:
     with Cluster() as c:
         c.up()

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Redundancy is restored on the engines that are left: they are lost one after the other, and not replaced."""
 import json, os
-import cluster, copier as copies
+import pytest
+import copier as copies
 from cluster import Cluster, wait_until
 
 os.environ['DAOS_REBUILD_AFTER'] = '1'
@@ -67,6 +68,7 @@ def test_a_rank_is_drained_and_comes_back():
         check(m, 250)
 
 
+@pytest.mark.quick
 def test_a_pool_grows():
     with Cluster(engines=4, targets=2, disk='3GiB') as c:
         c.up()

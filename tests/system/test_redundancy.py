@@ -2,6 +2,7 @@
 """Engines are lost for good in the middle of a copy, as many as the redundancy factor allows: the copy goes on without an
 error, and all files are whole. ROUNDS: how often; the lost engines come back on empty disks in between."""
 import os, random, re, signal, subprocess
+import pytest
 from cluster import Cluster, wait_until
 from copier import Copier, check
 
@@ -49,6 +50,7 @@ def lose_while_copying(engines, redun_fac):
             subprocess.run(['rm', '-r', root], check=True)
 
 
+@pytest.mark.quick
 def test_one_of_three_engines_is_lost():
     lose_while_copying(3, 1)
 

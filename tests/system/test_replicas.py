@@ -4,6 +4,7 @@ import os
 import pathlib
 import re
 import signal
+import pytest
 from cluster import wait_until
 from hosts import Hosts
 
@@ -22,6 +23,7 @@ def silent(c):
     return c.dmg('-j', 'system', 'leader-query', check=True).json['response']['down_replicas']
 
 
+@pytest.mark.quick
 def test_any_host_may_be_lost():
     """Each in turn, then all, then the leader is cut off. Meanwhile another rank is stopped, and started when the host is lost."""
     with Hosts() as c:

@@ -485,6 +485,7 @@ def body(k, **args):
     return k.call('get_object', **args)['Body'].read()
 
 
+@pytest.mark.quick
 def test_versions(g, k):
     b = {'Bucket': 'old-ones'}
     k.make_bucket('old-ones')
@@ -522,6 +523,7 @@ def test_versions(g, k):
     k.remove_bucket('old-ones')
 
 
+@pytest.mark.quick
 def test_uploads_in_parts(g, k):
     part = os.urandom(5 << 20)
     up = {'Bucket': 'parts', 'Key': 'a/joined'}
@@ -607,6 +609,7 @@ def test_tags(g, k):
     assert k.call('get_bucket_tagging', Bucket='tags')['TagSet'] == one
 
 
+@pytest.mark.quick
 def test_policies(g, k):
     eve = g.boto('eve')
     k.make_bucket('shared')

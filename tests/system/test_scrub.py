@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Bits turn on the disk of an engine that runs: nobody reads a wrong byte, and the blocks get their bytes back from other copies."""
 import errno, mmap, os, random, re
+import pytest
 import cluster
 from cluster import wait_until
 
@@ -69,6 +70,7 @@ def thousand_bits(*cont_options):
         wait_until('and that no other could take its data', lambda: 'scrub_thresh, and stays in service' in c.dmg('system', 'events').out)
 
 
+@pytest.mark.quick
 def test_a_thousand_bits_are_found_and_mended():
     thousand_bits()
 

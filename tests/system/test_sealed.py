@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Containers with checksums, compression and encryption, through mounts and commands."""
 import os, pathlib, random
+import pytest
 from cluster import Cluster
 
 rnd = random.Random(int(os.environ.get('SEED', '1')))
@@ -24,6 +25,7 @@ def pieces_in(disk: pathlib.Path, files: list[bytes]) -> int:
     return found
 
 
+@pytest.mark.quick
 def test_storage_holds_nothing_of_encrypted_files():
     """Small files are in heap and log, large ones on the data blob. A plain container shows that the search finds what is there."""
     with Cluster(targets=1, disk='512MiB') as c:

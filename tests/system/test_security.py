@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """fabric_security with real servers, agents and mounts: docs/security.md."""
 import contextlib, hmac, os, re, signal, socket, struct, threading, time
+import pytest
 from cluster import Cluster, wait_until
 
 PASS = re.compile(rb'\x3a\x38.{56}', re.S)  # field 7 of the agent's answer
@@ -53,6 +54,7 @@ def ending_at(c, end_s):
     return change
 
 
+@pytest.mark.quick
 def test_programs_without_a_valid_pass_are_refused():
     with Cluster(fabric='signed') as c:
         c.up()

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Snapshots of file systems: by command, on a mount of their own, in .snapshots, and through libdfs."""
 import errno, os, sys
+import pytest
 import cluster
 from cluster import Cluster, tree
 
@@ -58,6 +59,7 @@ def test_a_mount_of_a_snapshot():
     assert r.rc == 1 and 'no such snapshot' in r.err, r
 
 
+@pytest.mark.quick
 def test_snapshots_in_the_mount():
     c = system()
     m = c.dir / 'mnt'

@@ -2,9 +2,11 @@
 """The commands of docs/tour.md, as they stand there, in one shell after `make run`."""
 import re
 
+import pytest
 import cluster
 
 
+@pytest.mark.quick
 def test_the_tour_works_as_written() -> None:
     commands = re.findall(r'^    (\S.*)$', (cluster.top / 'docs/tour.md').read_text(), re.M)
     with cluster.Cluster() as c:  # for its directory, which stands for the checkout
