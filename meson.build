@@ -34,6 +34,7 @@ fabric_dep = dependency('libfabric')
 # The product loads libfabric at its first use: src/na/na_ofi_lib.h says why.
 fabric_headers_dep = fabric_dep.partial_dependency(compile_args: true, includes: true)
 uring_dep = dependency('liburing')
+blkid_dep = dependency('blkid')
 isal_dep = dependency('libisal')
 protobuf_c_dep = dependency('libprotobuf-c')
 protoc_c = find_program('protoc-c')
@@ -54,7 +55,7 @@ boost_context_dep = cc.find_library('boost_context')
 folders = ['base', 'platform', 'ult', 'tse', 'na', 'bio', 'security', 'seal', 'placement', 'cart', 'umem',
   'drpc', 'vos', 'engine', 'raft', 'rdb', 'rsvc', 'dc', 'mgmt', 'pool', 'container', 'dtx', 'object', 'client',
   'gurt', 'libcart', 'dfs', 'pydaos', 'dfuse', 'intercept', 'control', 'embed', 's3', 'console', 'tools']
-server_folders = ['bio', 'umem', 'vos', 'engine', 'raft', 'rdb', 'rsvc', 'dtx', 'embed'] # others have a server's part, after the client's
+server_folders = ['umem', 'vos', 'engine', 'raft', 'rdb', 'rsvc', 'dtx', 'embed'] # others have a server's part, after the client's
 foreach folder : folders
   skip = get_option('sim') and folder in ['pydaos', 'dfuse', 'control', 'embed', 's3', 'console', 'tools']
   skip = skip or (not has_server and folder in server_folders)

@@ -30,16 +30,15 @@ struct bio_dev_attr {
 	uint64_t      size_bytes; /**< FILE, RAM: size to create; KDEV: 0 = all of it */
 	uint32_t      roles;      /**< BIO_ROLE_* this device serves */
 	struct bio_ram *ram;      /**< RAM: memory that outlives the device (bio_ram.h); NULL: fresh at open, gone at close */
+	const unsigned char *uuid;     /**< when formatting the copy of a device: that device's UUID; NULL: a new one */
 };
 struct bio_ram;
-/** Write a fresh superblock. A file is created with its space reserved (NOSPACE). EXIST: formatted already, or the first
- *  block holds anything but zeroes, and not @force. */
+/** Write a fresh superblock. A file is created with its space reserved (NOSPACE). EXIST: it is not blank (bio_probe.h),
+ *  and not @force. BUSY: it is mounted or in use, even with @force. */
 int  bio_dev_format(const struct bio_dev_attr *attr, const unsigned char system_uuid[16], bool force) MUST_CHECK;
 /** Errors: NONEXIST no such path | UNINIT not formatted | DF_INVAL damaged (both copies) | DF_INCOMPT other version | BUSY
  *  opened already, here or by another process (waits 2 s for one that was just killed). The log line names the device and the remedy. */
 int  bio_dev_open(const struct bio_dev_attr *attr, struct bio_dev **ret_dev) MUST_CHECK;
-/** A file that is not there yet, or a medium that holds nothing. False if that cannot be told. */
-bool bio_dev_is_blank(const struct bio_dev_attr *attr);
 void bio_dev_close(struct bio_dev *dev);
 void bio_dev_uuid(const struct bio_dev *dev, unsigned char uuid[16]);        /**< the device's own */
 void bio_dev_system_uuid(const struct bio_dev *dev, unsigned char uuid[16]); /**< given to bio_dev_format() */
@@ -57,7 +56,7 @@ struct bio_dev_health {
 };
 void bio_dev_health(const struct bio_dev *dev, struct bio_dev_health *ret_health);
 /** From now on every request is refused at once (NVME_IO): what is left of a failing device is not to be trusted, and
- *  nobody shall wait for it. Until it is opened again. Any thread. */
+ *  nobody shall wait for it. Until it is opened again. Any thread. bio_fault.h has the other causes. */
 void bio_dev_set_faulty(struct bio_dev *dev);
 bool bio_dev_is_faulty(const struct bio_dev *dev);
 /** Called once, when the device becomes faulty, by whoever notices: it must not yield. Set it before the first request. */

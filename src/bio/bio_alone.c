@@ -5,6 +5,9 @@
  *
  * Whoever comes meanwhile waits. That may happen now and then: members of a group hear of commits every few milliseconds. When
  * it happens more often, the next HOLD_NR writes go to the ring, as all do while requests overlap.
+ *
+ * A device with a time limit never takes this path. If it hung, the xstream would hang with it, and with the xstream the
+ * engine's other devices and the report of the fault.
  */
 #define D_LOGFAC LOG_FAC_BIO
 
@@ -22,6 +25,8 @@ bio_alone_take(struct bio_io *io)
 
 	if (io->op != BIO_OP_WRITE || io->bytes > MIN_OF(ALONE_BYTES, ctx->io_bytes_max) || io->seg_nr != 1 ||
 	    io->retry_nr > 0 || io->segs[0].left_bytes == 0 || io->blob->dev->ram != NULL)
+		return false;
+	if (io->blob->dev->time_limit_s > 0)
 		return false;
 	if (ctx->hold_nr > 0) {
 		ctx->hold_nr--;

@@ -6,6 +6,7 @@
 #define D_LOGFAC LOG_FAC_BIO
 
 #include <fcntl.h>
+#include <limits.h>
 #include <linux/fs.h>
 #include <poll.h>
 #include <string.h>
@@ -16,6 +17,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "bio/bio_int.h"
+#include "bio/bio_probe.h"
 #include "platform/platform.h"
 
 #define LOCK_TRY_NR 200
@@ -67,6 +69,8 @@ bio_dev_pwrite(struct bio_dev *dev, uint64_t off, const void *buf, size_t bytes)
 {
 	struct iovec iov = {(void *)buf, bytes};
 
+	if (bio_dev_fault(dev) == BIO_FAULT_HUNG) /* the caller would hang, too, and keep change_lock */
+		return -DER_NVME_IO;
 	if (dev->ram != NULL)
 		return bio_ram_writev(dev->ram, off, &iov, 1);
 	while (bytes > 0) {
@@ -75,10 +79,12 @@ bio_dev_pwrite(struct bio_dev *dev, uint64_t off, const void *buf, size_t bytes)
 		if (put < 0 && errno == EINTR)
 			continue;
 		if (put <= 0) {
+			int rc = put == 0 ? -DER_IO : bio_errno2der(errno);
+
 			D_ERROR("%s: cannot write %zu bytes at %lu: %s; check the device\n",
 				dev->name, bytes, off,
 				put == 0 ? "nothing was taken" : strerror(errno));
-			return put == 0 ? -DER_IO : bio_errno2der(errno);
+			return bio_dev_note_error(dev, BIO_OP_WRITE, rc);
 		}
 		buf = (const char *)buf + put;
 		off += put;
@@ -93,8 +99,10 @@ bio_dev_sync(struct bio_dev *dev)
 	if (dev->ram != NULL)
 		return bio_ram_flush(dev->ram);
 	if (fdatasync(dev->fd) != 0) {
-		D_ERROR("%s: flush failed: %s; check the device\n", dev->name, strerror(errno));
-		return bio_errno2der(errno);
+		int err = errno;
+
+		D_ERROR("%s: flush failed: %s; check the device\n", dev->name, strerror(err));
+		return bio_dev_note_error(dev, BIO_OP_FLUSH, bio_errno2der(err));
 	}
 	return 0;
 }
@@ -104,7 +112,8 @@ bio_dev_sync(struct bio_dev *dev)
 static int
 open_errno2der(const char *name, int err)
 {
-	D_ERROR("%s: cannot open: %s\n", name, strerror(err));
+	D_ERROR("%s: cannot open: %s%s\n", name, strerror(err),
+		err == EBUSY ? "; it is mounted, part of another device, or in use by another engine" : "");
 	switch (err) {
 	case ENOENT:
 	case ENOTDIR:
@@ -124,12 +133,23 @@ open_errno2der(const char *name, int err)
 	}
 }
 
+/** A disk is busy for a moment while another process probes it, and after the engine that had it was killed. */
+static int
+open_when_free(const char *path, int flags)
+{
+	int try_nr = 0, fd;
+
+	while ((fd = open(path, flags, 0600)) < 0 && errno == EBUSY && ++try_nr < LOCK_TRY_NR)
+		(void)poll(NULL, 0, LOCK_TRY_MS);
+	return fd;
+}
+
 /** O_DIRECT where the file system has it, else through the page cache with fdatasync. */
 static int
 open_fd(struct bio_dev *dev, int flags)
 {
 	flags |= O_RDWR | O_CLOEXEC;
-	dev->fd     = open(dev->name, flags | O_DIRECT, 0600);
+	dev->fd = open_when_free(dev->name, flags | O_DIRECT);
 	dev->direct = dev->fd >= 0;
 	if (dev->fd < 0 && errno == EINVAL) {
 		dev->fd = open(dev->name, flags, 0600);
@@ -248,9 +268,12 @@ cannot_fit(struct bio_dev *dev, uint64_t bytes)
 static int
 reserve_file(struct bio_dev *dev, uint64_t bytes)
 {
-	int err;
+	bool fits = !cannot_fit(dev, bytes);
+	int  err;
 
-	if (cannot_fit(dev, bytes)) {
+	if (fits)
+		bio_file_avoid_cow(dev);
+	if (!fits) {
 		err = ENOSPC;
 	} else if (ftruncate(dev->fd, bytes) != 0) {
 		err = errno;
@@ -285,29 +308,60 @@ format_super(struct bio_dev *dev, const struct bio_dev_attr *attr,
 	}
 	dev->size_bytes = bytes;
 	dev->cluster_nr = bytes / BIO_CLUSTER_BYTES;
-	plat_uuid_generate(dev->uuid);
+	if (attr->uuid != NULL)
+		memcpy(dev->uuid, attr->uuid, sizeof(dev->uuid));
+	else
+		plat_uuid_generate(dev->uuid);
 	memcpy(dev->system_uuid, system_uuid, sizeof(dev->system_uuid));
 	rc = bio_table_format(dev);
 	return rc != 0 ? rc : bio_super_write(dev, attr->roles);
 }
 
 static int
-refuse_content(struct bio_dev *dev)
+refuse_content(const struct bio_dev *dev)
 {
-	enum bio_content content = BIO_CONTENT_NONE;
-	uint64_t         bytes   = 0;
-	int              rc      = medium_bytes(dev, &bytes);
+	struct bio_probe probe;
+	char             remedy[PATH_MAX + 128];
 
-	if (rc == 0 && bytes >= BIO_CLUSTER_BYTES)
-		rc = bio_super_probe(dev, &content);
-	else if (rc == 0 && bytes > 0)
-		content = BIO_CONTENT_FOREIGN;
-	if (rc != 0 || content == BIO_CONTENT_NONE)
-		return rc;
-	D_ERROR("%s: %s; nothing was changed (format with force to erase it)\n", dev->name,
-		content == BIO_CONTENT_OURS ? "is formatted already"
-					    : "holds data that is not ours");
-	return -DER_EXIST;
+	bio_probe_content(dev->name, &probe);
+	if (probe.content == BIO_CONTENT_BLANK)
+		return 0;
+	bio_probe_remedy(dev->name, &probe, remedy, sizeof(remedy));
+	D_ERROR("%s %s, so it is not formatted%s\n", dev->name, probe.what, remedy);
+	return remedy[0] != '\0' ? -DER_EXIST : -DER_IO;
+}
+
+/** A signature that survived would have the system mount or assemble the disk at the next boot. */
+static int
+wipe_signatures(const struct bio_dev *dev)
+{
+	int err = bio_probe_wipe(dev->name);
+
+	if (err != 0) {
+		D_ERROR("%s: cannot remove its signatures: %s; check the device\n", dev->name, strerror(err));
+		return bio_errno2der(err);
+	}
+	if (dev->kind == BIO_KDEV)
+		(void)ioctl(dev->fd, BLKRRPART); /* the kernel forgets the old partitions */
+	return 0;
+}
+
+/** Memory has no signatures of others. */
+static int
+refuse_ram_content(struct bio_dev *dev)
+{
+	uint64_t *block = aligned_alloc(BIO_BLOCK_BYTES, BIO_BLOCK_BYTES);
+	int       rc = block == NULL ? -DER_NOMEM : 0;
+
+	for (uint64_t off = 0; rc == 0 && off <= BIO_SUPER_COPY_OFF; off += BIO_SUPER_COPY_OFF) {
+		rc = bio_dev_pread(dev, off, block, BIO_BLOCK_BYTES);
+		if (rc == 0 && block[0] == BIO_SUPER_MAGIC) {
+			D_ERROR("%s is formatted already\n", dev->name);
+			rc = -DER_EXIST;
+		}
+	}
+	free(block);
+	return rc;
 }
 
 /** What is in the file, and that it is there. */
@@ -344,6 +398,8 @@ format_path(struct bio_dev *dev, const struct bio_dev_attr *attr,
 		rc = refuse_content(dev);
 	if (rc == 0 && dev->kind == BIO_FILE)
 		rc = reserve_file(dev, attr->size_bytes);
+	if (rc == 0 && force && !created)
+		rc = wipe_signatures(dev);
 	if (rc == 0)
 		rc = format_super(dev, attr, system_uuid);
 	if (rc == 0 && dev->kind == BIO_FILE)
@@ -366,7 +422,7 @@ bio_dev_format(const struct bio_dev_attr *attr, const unsigned char system_uuid[
 		return rc;
 	if (attr->kind == BIO_RAM) {
 		dev->ram = attr->ram;
-		rc       = force ? 0 : refuse_content(dev);
+		rc = force ? 0 : refuse_ram_content(dev);
 		if (rc == 0)
 			rc = format_super(dev, attr, system_uuid);
 	} else {
@@ -396,6 +452,8 @@ open_medium(struct bio_dev *dev, const struct bio_dev_attr *attr)
 	rc = open_fd(dev, attr->kind == BIO_KDEV ? O_EXCL : 0);
 	if (rc == 0)
 		rc = check_type(dev);
+	if (rc == 0 && attr->kind == BIO_FILE)
+		bio_file_examine(dev);
 	return rc != 0 ? rc : lock_fd(dev);
 }
 
@@ -450,26 +508,6 @@ bio_dev_open(const struct bio_dev_attr *attr, struct bio_dev **ret_dev)
 	}
 	*ret_dev = dev;
 	return 0;
-}
-
-bool
-bio_dev_is_blank(const struct bio_dev_attr *attr)
-{
-	enum bio_content content = BIO_CONTENT_FOREIGN;
-	uint64_t         bytes = 0;
-	struct bio_dev  *dev;
-
-	if (attr->kind == BIO_RAM)
-		return false;
-	if (access(attr->path, F_OK) != 0)
-		return attr->kind == BIO_FILE && errno == ENOENT;
-	if (dev_new(attr, &dev) != 0)
-		return false;
-	if (open_medium(dev, attr) == 0 && medium_bytes(dev, &bytes) == 0 &&
-	    (bytes == 0 || (bytes >= BIO_CLUSTER_BYTES && bio_super_probe(dev, &content) != 0)))
-		content = bytes == 0 ? BIO_CONTENT_NONE : BIO_CONTENT_FOREIGN;
-	dev_free(dev);
-	return content == BIO_CONTENT_NONE;
 }
 
 void

@@ -32,6 +32,10 @@ struct bio_super_df {
 };
 _Static_assert(sizeof(struct bio_super_df) == BIO_BLOCK_BYTES, "durable layout");
 
+enum bio_super_state { BIO_SUPER_GOOD, BIO_SUPER_BAD, BIO_SUPER_OTHER_VERSION };
+enum bio_super_state bio_super_judge(const struct bio_super_df *df); /* bio_probe.c, as the next */
+uint32_t             bio_super_crc(const struct bio_super_df *df);
+
 struct bio_extent_df {
 	uint32_t cluster;
 	uint32_t cluster_nr;

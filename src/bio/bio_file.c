@@ -2,16 +2,19 @@
 /**
  * What files add to devices: space that is reserved, but was never written. A file system keeps it
  * marked as such, so the first write to it makes the next flush commit metadata, too: on ext4 a
- * flush takes twice as long.
+ * flush takes twice as long. And file systems that copy on write, which use the reserved space only once.
  */
 #define D_LOGFAC LOG_FAC_BIO
 
 #include <linux/fiemap.h>
 #include <linux/fs.h>
+#include <linux/magic.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/vfs.h>
 #include "base/log.h"
 #include "bio/bio_int.h"
+#include "bio/bio_probe.h"
 
 #define EXTENT_NR_MAX 32u /**< looked at; a range in more pieces counts as not written */
 
@@ -67,4 +70,32 @@ bio_blob_is_written(const struct bio_blob *blob, uint64_t off, uint64_t bytes)
 		at = MAX_OF(at, e->fe_logical + e->fe_length);
 	}
 	return at >= end;
+}
+
+/** btrfs accepts the flag only while the file is empty. If this fails, bio_file_examine() warns at each start. */
+void
+bio_file_avoid_cow(const struct bio_dev *dev)
+{
+	struct statfs fs;
+	int           flags = 0;
+
+	if (fstatfs(dev->fd, &fs) != 0 || (uint32_t)fs.f_type != BTRFS_SUPER_MAGIC || ftruncate(dev->fd, 0) != 0 ||
+	    ioctl(dev->fd, FS_IOC_GETFLAGS, &flags) != 0)
+		return;
+	flags &= ~(FS_COMPR_FL | FS_NOCOMP_FL); /* inherited from the directory; btrfs refuses them beside NOCOW */
+	(void)ioctl(dev->fd, FS_IOC_SETFLAGS, &flags);
+	flags |= FS_NOCOW_FL;
+	(void)ioctl(dev->fd, FS_IOC_SETFLAGS, &flags);
+}
+
+void
+bio_file_examine(struct bio_dev *dev)
+{
+	const char   *risk = bio_probe_file_risk(dev->fd);
+	struct statfs fs;
+
+	if (risk != NULL)
+		D_WARN("%s: %s\n", dev->name, risk);
+	/* FUSE ignores the kernel's request not to wait. */
+	dev->may_block = fstatfs(dev->fd, &fs) == 0 && (uint32_t)fs.f_type == FUSE_SUPER_MAGIC;
 }

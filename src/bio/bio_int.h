@@ -6,6 +6,7 @@
 #include "base/list.h"
 #include "bio/bio.h"
 #include "bio/bio_df.h"
+#include "bio/bio_fault.h"
 #include "bio/bio_ram.h"
 #include "ult/ult.h"
 
@@ -16,6 +17,7 @@ struct bio_dev {
 	enum bio_kind       kind;
 	int                 fd;       /**< -1: RAM */
 	bool                direct;   /**< opened with O_DIRECT */
+	bool                  may_block; /**< its file system can wait in io_uring_enter(): kernel threads have to submit */
 	struct bio_ram     *ram;
 	bool                ram_owned;
 	unsigned char       uuid[16], system_uuid[16];
@@ -30,8 +32,10 @@ struct bio_dev {
 	struct bio_dev_health health;    /**< added to by any xstream */
 	uint64_t            err_limit;   /**< 0: none */
 	uint64_t            csum_limit;  /**< 0: none */
-	bool                faulty;      /**< atomic; set once */
-	void (*faulty_fn)(void *arg);      /**< NULL: nobody wants to know */
+	uint32_t              time_limit_s; /**< 0: none */
+	bool                  write_errors_forbidden;
+	enum bio_fault        fault;  /**< atomic */
+	void (*faulty_fn)(void *arg); /**< NULL: nobody wants to know */
 	void *faulty_arg;
 };
 
@@ -48,9 +52,6 @@ int  bio_super_write(struct bio_dev *dev, uint32_t roles) MUST_CHECK;
 /** The copy that is not as good as the other is written anew. */
 int  bio_super_heal(struct bio_dev *dev, unsigned *nr) MUST_CHECK;
 int  bio_table_heal(struct bio_dev *dev, unsigned *nr) MUST_CHECK;
-/** What the first block says: zeroes, our superblock, or something else's data. */
-enum bio_content { BIO_CONTENT_NONE, BIO_CONTENT_OURS, BIO_CONTENT_FOREIGN };
-int  bio_super_probe(struct bio_dev *dev, enum bio_content *ret_content) MUST_CHECK;
 int  bio_table_read(struct bio_dev *dev) MUST_CHECK;
 int  bio_table_format(struct bio_dev *dev) MUST_CHECK;
 /** Index of the blob's entry or -1; table_lock is held. */
@@ -64,7 +65,9 @@ struct bio_blob {
 	char               *name;
 	uint64_t            bytes;
 	struct bio_entry_df entry;
-	uint64_t            cached_nr; /**< blocks of it that the context's cache has */
+	uint64_t            cached_nr;                            /**< blocks of it that the context's cache has */
+	void (*stuck_fn)(void *arg, const struct bio_blob *blob); /**< NULL: none, or it was called */
+	void *stuck_arg;
 };
 
 enum bio_op { BIO_OP_READ, BIO_OP_WRITE, BIO_OP_FLUSH };
@@ -91,6 +94,9 @@ struct bio_io {
 	uint64_t       bytes;
 	uint32_t       pending;  /**< completions outstanding */
 	uint32_t       retry_nr;
+	d_list_t         timed_link; /**< on the context's timed_ios, if the device has a time limit */
+	uint32_t         age_s;      /**< since the device last answered it */
+	bool             on_thread;  /**< atomic; a helper thread is doing it */
 	int            rc;
 	bio_cb_t       cb;
 	void          *arg;
@@ -139,10 +145,14 @@ struct bio_ctx {
 	uint32_t             in_flight;   /**< requests */
 	uint64_t             io_bytes_max; /**< one submission's limit; tests make it small */
 	struct ult_poller    poller;
-	struct bio_io       *alone;    /**< this thread writes it itself: bio_alone.c */
-	uint32_t             hold_nr;  /**< so many go to the ring first */
-	uint32_t             lateness; /**< how often such writes kept requests waiting, lately */
-	uint64_t             alone_nr; /**< requests that it wrote */
+	struct bio_io       *alone;     /**< this thread writes it itself: bio_alone.c */
+	uint32_t             hold_nr;   /**< so many go to the ring first */
+	uint32_t             lateness;  /**< how often such writes kept requests waiting, lately */
+	uint64_t             alone_nr;  /**< requests that it wrote */
+	d_list_t             timed_ios; /**< bio_timeout.c, as the next three */
+	struct ult_timer     tick;
+	uint64_t             tick_ns; /**< a second; tests make it shorter */
+	bool                 ticking;
 	d_list_t             free_ios;
 	d_list_t             backlog; /**< waiting for a submission entry */
 	d_list_t             done;    /**< RAM: to be completed by the poller */
@@ -160,6 +170,21 @@ void *bio_huge_alloc(struct bio_ctx *ctx, size_t bytes); /**< NULL: none */
 void  bio_huge_free(struct bio_ctx *ctx, void *buf);
 /** Let the ring know it, if that is possible, until bio_mem_free(). */
 void bio_reg_mem_add(struct bio_ctx *ctx, void *mem, size_t bytes);
+
+/** Make the device faulty. From any thread. */
+void bio_dev_fail(struct bio_dev *dev, enum bio_fault fault);
+bool bio_dev_refuses(const struct bio_dev *dev, enum bio_op op);
+/** Count a request that failed with @rc, which may make the device faulty. Returns the error for the caller. */
+int  bio_dev_note_error(struct bio_dev *dev, enum bio_op op, int rc) MUST_CHECK;
+void bio_timeout_init(struct bio_ctx *ctx);
+/** Watch a request of a device with a time limit, until it leaves timed_ios. */
+void bio_timeout_start(struct bio_io *io);
+/** As bio_dev_pread(), but gives up at the device's time limit: NVME_IO. The kernel never gets @buf then. */
+int  bio_timeout_pread(struct bio_dev *dev, uint64_t off, void *buf, size_t bytes) MUST_CHECK;
+/** Switch copy on write off for a file that is about to be formatted, where the file system allows that. Empties the file. */
+void bio_file_avoid_cow(const struct bio_dev *dev);
+/** Note what the file system of an open device means for it, and warn of its risks. */
+void bio_file_examine(struct bio_dev *dev);
 
 /** Issue what is not done of the request, or complete it. */
 void bio_io_advance(struct bio_io *io);

@@ -89,6 +89,7 @@ ctx_create(bool want_ring, struct bio_ctx **ret_ctx)
 	d_list_init(&ctx->backlog);
 	d_list_init(&ctx->done);
 	bio_buf_init(ctx);
+	bio_timeout_init(ctx);
 	ctx->io_bytes_max = 1u << 30;
 	ctx->poller       = (struct ult_poller){
 	    .name = "bio", .poll = ctx_poll, .arm = ctx_arm, .fd = -1, .arg = ctx};
@@ -138,6 +139,7 @@ bio_ctx_destroy(struct bio_ctx *ctx)
 		return;
 	D_ASSERT(ctx->in_flight == 0 && d_list_empty(&ctx->backlog) && d_list_empty(&ctx->done));
 	ult_poller_del(&ctx->poller);
+	ult_timer_cancel(&ctx->tick);
 	while ((io = d_list_first(&ctx->free_ios, struct bio_io, link)) != NULL) {
 		d_list_del(&io->link);
 		free(io);
@@ -356,6 +358,7 @@ io_create(struct bio_blob *blob, enum bio_op op, bool flush, uint64_t off, const
 	for (int i = 0; i < nr; i++)
 		total += iov[i].iov_len;
 	d_list_init(&io->link);
+	d_list_init(&io->timed_link);
 	io->ctx      = blob->ctx;
 	io->blob     = blob;
 	io->op       = op;
@@ -365,6 +368,7 @@ io_create(struct bio_blob *blob, enum bio_op op, bool flush, uint64_t off, const
 	io->pending  = 0;
 	io->retry_nr = 0;
 	io->rc       = 0;
+	io->on_thread = false;
 	seg_nr       = count_segs(blob, off, total);
 	io->segs     = io->seg_inline;
 	io->iov      = io->iov_inline;
@@ -429,7 +433,7 @@ count(uint64_t *counter, uint64_t n)
 }
 
 static void
-count_done(const struct bio_io *io)
+count_done(struct bio_io *io)
 {
 	struct bio_dev_health *h = &io->blob->dev->health;
 
@@ -442,69 +446,8 @@ count_done(const struct bio_io *io)
 	}
 	if (io->flushes)
 		count(&h->flush_nr, 1);
-	if (io->rc == 0)
-		return;
-	count(&h->err_nr, 1);
-	if (io->blob->dev->err_limit != 0 && __atomic_load_n(&h->err_nr, __ATOMIC_RELAXED) >= io->blob->dev->err_limit)
-		bio_dev_set_faulty(io->blob->dev);
-}
-
-void
-bio_blob_note_csum_err(struct bio_blob *blob)
-{
-	struct bio_dev *dev = blob->dev;
-	uint64_t        nr = __atomic_add_fetch(&dev->health.csum_err_nr, 1, __ATOMIC_RELAXED);
-
-	if (dev->csum_limit != 0 && nr >= dev->csum_limit)
-		bio_dev_set_faulty(dev);
-}
-
-void
-bio_dev_set_faulty(struct bio_dev *dev)
-{
-	if (__atomic_exchange_n(&dev->faulty, true, __ATOMIC_RELAXED))
-		return;
-	D_CRIT("%s: the device is faulty (%lu failed requests, %lu checksum errors): it is not used any more. Pools go on "
-	       "without the targets that lie on it, where they can; `dmg storage replace nvme` puts another one in its place\n",
-	       dev->name,
-	       __atomic_load_n(&dev->health.err_nr, __ATOMIC_RELAXED), __atomic_load_n(&dev->health.csum_err_nr, __ATOMIC_RELAXED));
-	if (dev->faulty_fn != NULL)
-		dev->faulty_fn(dev->faulty_arg);
-}
-
-void
-bio_dev_set_faulty_fn(struct bio_dev *dev, void (*fn)(void *arg), void *arg)
-{
-	dev->faulty_fn = fn;
-	dev->faulty_arg = arg;
-}
-
-bool
-bio_dev_is_faulty(const struct bio_dev *dev)
-{
-	return __atomic_load_n(&dev->faulty, __ATOMIC_RELAXED);
-}
-
-void
-bio_dev_set_err_limit(struct bio_dev *dev, uint64_t err_nr)
-{
-	dev->err_limit = err_nr;
-}
-
-void
-bio_dev_set_csum_limit(struct bio_dev *dev, uint64_t csum_err_nr)
-{
-	dev->csum_limit = csum_err_nr;
-}
-
-void
-bio_dev_health(const struct bio_dev *dev, struct bio_dev_health *ret_health)
-{
-	const uint64_t *from = (const uint64_t *)&dev->health;
-	uint64_t       *to   = (uint64_t *)ret_health;
-
-	for (size_t i = 0; i < sizeof(*ret_health) / sizeof(*to); i++)
-		to[i] = __atomic_load_n(&from[i], __ATOMIC_RELAXED);
+	if (io->rc != 0)
+		io->rc = bio_dev_note_error(io->blob->dev, io->op, io->rc);
 }
 
 void
@@ -512,10 +455,12 @@ bio_io_complete(struct bio_io *io)
 {
 	bio_cb_t cb  = io->cb;
 	void    *arg = io->arg;
-	int      rc  = io->rc;
+	int      rc;
 
 	io_check(io);
 	count_done(io);
+	rc = io->rc;
+	d_list_del(&io->timed_link);
 	io->ctx->in_flight--;
 	io_put(io);
 	cb(arg, rc);
@@ -557,6 +502,7 @@ bio_io_advance(struct bio_io *io)
 	struct bio_ctx *ctx = io->ctx;
 
 	io_check(io);
+	io->age_s = 0;
 	if (UNLIKELY(io->retry_nr > 0))
 		count(&io->blob->dev->health.retry_nr, 1);
 	if (io->retry_nr > BIO_RETRY_MAX) {
@@ -579,6 +525,8 @@ io_start(struct bio_io *io, bio_cb_t cb, void *arg)
 	io->cb  = cb;
 	io->arg = arg;
 	io->ctx->in_flight++;
+	if (io->blob->dev->time_limit_s > 0)
+		bio_timeout_start(io);
 	if (io->blob->dev->ram != NULL && !bio_ram_takes_ring(io->blob->dev->ram)) {
 		io->rc = ram_run(io);
 		d_list_add_tail(&io->link, &io->ctx->done);
@@ -594,7 +542,7 @@ start(struct bio_blob *blob, enum bio_op op, bool flush, uint64_t off, const str
 	struct bio_io *io = NULL;
 	int            rc = op == BIO_OP_FLUSH ? 0 : check_args(blob, off, iov, nr);
 
-	if (rc == 0 && UNLIKELY(bio_dev_is_faulty(blob->dev)))
+	if (rc == 0 && UNLIKELY(bio_dev_refuses(blob->dev, op)))
 		rc = -DER_NVME_IO;
 	if (rc == 0)
 		rc = io_create(blob, op, flush, off, iov, nr, &io);
@@ -633,12 +581,12 @@ bio_read_now(struct bio_blob *blob, uint64_t off, void *buf, size_t bytes)
 	struct iovec   parts[ARRAY_NR(segs)];
 	struct bio_io  io = {.blob = blob, .op = BIO_OP_READ, .bytes = bytes, .segs = segs, .iov = parts};
 
-	io.rc = bio_dev_is_faulty(blob->dev) ? -DER_NVME_IO : check_args(blob, off, &iov, 1);
+	io.rc = bio_dev_refuses(blob->dev, BIO_OP_READ) ? -DER_NVME_IO : check_args(blob, off, &iov, 1);
 	if (io.rc != 0)
 		return io.rc;
 	build_segs(&io, off, &iov, bytes);
 	for (uint32_t i = 0; io.rc == 0 && i < io.seg_nr; i++)
-		io.rc = bio_dev_pread(blob->dev, segs[i].dev_off, segs[i].iov->iov_base, segs[i].iov->iov_len);
+		io.rc = bio_timeout_pread(blob->dev, segs[i].dev_off, segs[i].iov->iov_base, segs[i].iov->iov_len);
 	count_done(&io);
 	return io.rc;
 }
@@ -657,13 +605,14 @@ ram_now(struct bio_blob *blob, enum bio_op op, bool flush, uint64_t off, const s
 	struct bio_io *io = NULL;
 	int            rc = op == BIO_OP_FLUSH ? 0 : check_args(blob, off, iov, nr);
 
-	if (rc == 0 && UNLIKELY(bio_dev_is_faulty(blob->dev)))
+	if (rc == 0 && UNLIKELY(bio_dev_refuses(blob->dev, op)))
 		rc = -DER_NVME_IO;
 	if (rc == 0)
 		rc = io_create(blob, op, flush, off, iov, nr, &io);
 	if (rc == 0) {
-		rc = io->rc = ram_run(io);
+		io->rc = ram_run(io);
 		count_done(io);
+		rc = io->rc;
 		io_put(io);
 	}
 	return rc;

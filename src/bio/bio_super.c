@@ -6,49 +6,13 @@
 #define D_LOGFAC LOG_FAC_BIO
 
 #include <string.h>
-#include "base/crc32c.h"
 #include "base/log.h"
 #include "bio/bio_int.h"
 
 static const uint64_t copy_off[2] = {0, BIO_SUPER_COPY_OFF};
 
-static uint32_t
-super_crc(struct bio_super_df *df)
-{
-	uint32_t saved = df->crc, crc;
-
-	df->crc = 0;
-	crc     = d_crc32c(0, df, sizeof(*df));
-	df->crc = saved;
-	return crc;
-}
-
-enum super_state { SUPER_GOOD, SUPER_ABSENT, SUPER_BAD, SUPER_VERSION };
-
-static enum super_state
-super_judge(struct bio_super_df *df)
-{
-	uint64_t *word = (uint64_t *)df;
-	size_t    i    = 0;
-
-	if (df->magic == BIO_SUPER_MAGIC && df->crc == super_crc(df)) {
-		if (df->version != BIO_VERSION)
-			return SUPER_VERSION;
-		return df->cluster_bytes == BIO_CLUSTER_BYTES &&
-			       df->cluster_nr > BIO_FIRST_CLUSTER &&
-			       df->size_bytes / BIO_CLUSTER_BYTES == df->cluster_nr
-			   ? SUPER_GOOD
-			   : SUPER_BAD;
-	}
-	if (df->magic == BIO_SUPER_MAGIC)
-		return SUPER_BAD;
-	while (i < sizeof(*df) / 8 && word[i] == 0)
-		i++;
-	return i == sizeof(*df) / 8 ? SUPER_ABSENT : SUPER_BAD;
-}
-
 static int
-super_load(struct bio_dev *dev, struct bio_super_df **ret_df, enum super_state state[2])
+super_load(struct bio_dev *dev, struct bio_super_df **ret_df, enum bio_super_state state[2])
 {
 	struct bio_super_df *df = aligned_alloc(BIO_BLOCK_BYTES, 2 * sizeof(*df));
 	int                  rc = df == NULL ? -DER_NOMEM : 0;
@@ -56,7 +20,7 @@ super_load(struct bio_dev *dev, struct bio_super_df **ret_df, enum super_state s
 	for (int i = 0; rc == 0 && i < 2; i++) {
 		rc = bio_dev_pread(dev, copy_off[i], &df[i], sizeof(df[i]));
 		if (rc == 0)
-			state[i] = super_judge(&df[i]);
+			state[i] = bio_super_judge(&df[i]);
 	}
 	if (rc != 0) {
 		free(df);
@@ -68,10 +32,10 @@ super_load(struct bio_dev *dev, struct bio_super_df **ret_df, enum super_state s
 
 static int
 super_none(const struct bio_dev *dev, const struct bio_super_df *df,
-	   const enum super_state state[2])
+	   const enum bio_super_state state[2])
 {
 	for (int i = 0; i < 2; i++) {
-		if (state[i] == SUPER_VERSION) {
+		if (state[i] == BIO_SUPER_OTHER_VERSION) {
 			D_ERROR("%s: format version %u, this program reads %u; use the program "
 				"that formatted it\n", dev->name, df[i].version, BIO_VERSION);
 			return -DER_DF_INCOMPT;
@@ -92,19 +56,19 @@ int
 bio_super_read(struct bio_dev *dev)
 {
 	struct bio_super_df *df = NULL;
-	enum super_state     state[2];
+	enum bio_super_state state[2];
 	int                  good, rc;
 
 	rc = super_load(dev, &df, state);
 	if (rc != 0)
 		return rc;
-	good = state[0] == SUPER_GOOD ? 0 : 1;
-	if (state[good] != SUPER_GOOD) {
+	good = state[0] == BIO_SUPER_GOOD ? 0 : 1;
+	if (state[good] != BIO_SUPER_GOOD) {
 		rc = super_none(dev, df, state);
 		free(df);
 		return rc;
 	}
-	if (state[!good] != SUPER_GOOD ||
+	if (state[!good] != BIO_SUPER_GOOD ||
 	    memcmp(&df[0], &df[1], sizeof(df[0])) != 0)
 		D_WARN("%s: copy %d of the superblock (byte %lu) is damaged; using the other one. "
 		       "The device may be failing\n", dev->name, !good, copy_off[!good]);
@@ -121,14 +85,14 @@ int
 bio_super_heal(struct bio_dev *dev, unsigned *nr)
 {
 	struct bio_super_df *df = NULL;
-	enum super_state     state[2];
+	enum bio_super_state state[2];
 	int                  good, rc;
 
 	rc = super_load(dev, &df, state);
 	if (rc != 0)
 		return rc;
-	good = state[0] == SUPER_GOOD ? 0 : 1;
-	if (state[good] != SUPER_GOOD) {
+	good = state[0] == BIO_SUPER_GOOD ? 0 : 1;
+	if (state[good] != BIO_SUPER_GOOD) {
 		rc = super_none(dev, df, state);
 	} else if (memcmp(&df[0], &df[1], sizeof(df[0])) != 0) {
 		rc = bio_dev_pwrite(dev, copy_off[!good], &df[good], sizeof(df[good]));
@@ -157,23 +121,6 @@ bio_dev_heal(struct bio_dev *dev, unsigned *ret_nr)
 }
 
 int
-bio_super_probe(struct bio_dev *dev, enum bio_content *ret_content)
-{
-	struct bio_super_df *df = NULL;
-	enum super_state     state[2];
-	int                  rc = super_load(dev, &df, state);
-
-	if (rc != 0)
-		return rc;
-	if (df[0].magic == BIO_SUPER_MAGIC || df[1].magic == BIO_SUPER_MAGIC)
-		*ret_content = BIO_CONTENT_OURS;
-	else
-		*ret_content = state[0] == SUPER_ABSENT ? BIO_CONTENT_NONE : BIO_CONTENT_FOREIGN;
-	free(df);
-	return 0;
-}
-
-int
 bio_super_write(struct bio_dev *dev, uint32_t roles)
 {
 	struct bio_super_df *df = aligned_alloc(BIO_BLOCK_BYTES, sizeof(*df));
@@ -190,7 +137,7 @@ bio_super_write(struct bio_dev *dev, uint32_t roles)
 	df->roles         = roles;
 	memcpy(df->dev_uuid, dev->uuid, sizeof(df->dev_uuid));
 	memcpy(df->system_uuid, dev->system_uuid, sizeof(df->system_uuid));
-	df->crc = super_crc(df);
+	df->crc = bio_super_crc(df);
 	for (int i = 0; rc == 0 && i < 2; i++)
 		rc = bio_dev_pwrite(dev, copy_off[i], df, sizeof(*df));
 	free(df);

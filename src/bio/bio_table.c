@@ -322,6 +322,8 @@ bio_blob_create(struct bio_dev *dev, const struct bio_blob_id *id, uint64_t byte
 
 	if (bytes == 0)
 		return -DER_INVAL;
+	if (bio_dev_is_faulty(dev))
+		return -DER_NVME_IO;
 	pthread_mutex_lock(&dev->change_lock);
 	rc = create_locked(dev, id, bytes);
 	pthread_mutex_unlock(&dev->change_lock);

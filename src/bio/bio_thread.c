@@ -38,6 +38,7 @@ run_blocking(void *arg)
 	struct bio_io *io  = arg;
 	int            err = 0;
 
+	__atomic_store_n(&io->on_thread, true, __ATOMIC_RELAXED);
 	for (uint32_t i = 0; err == 0 && i < io->seg_nr; i++)
 		err = run_seg(io, &io->segs[i]);
 	if (err == 0 && io->flush) {

@@ -16,6 +16,7 @@
 #define RING_ENTRIES 256u
 #define FLUSH_BIT    1u
 #define CQE_BATCH    64u
+#define WORKER_MAX   1024u /**< the default, four a core, could all wait for one device that hangs, and hold up the others */
 
 int
 bio_uring_init(struct bio_ctx *ctx)
@@ -23,9 +24,11 @@ bio_uring_init(struct bio_ctx *ctx)
 	int rc = io_uring_queue_init(RING_ENTRIES, &ctx->ring, IORING_SETUP_CLAMP);
 
 	ctx->has_ring = rc == 0;
-	if (rc == 0)
-		bio_reg_init(ctx);
-	return -rc;
+	if (rc != 0)
+		return -rc;
+	bio_reg_init(ctx);
+	(void)io_uring_register_iowq_max_workers(&ctx->ring, (unsigned[]){WORKER_MAX, 0}); /* since Linux 5.15 */
+	return 0;
 }
 
 void
@@ -86,6 +89,8 @@ file_of(struct bio_io *io, unsigned *flags)
 {
 	int slot = bio_reg_file_find(io->ctx, io->blob->dev);
 
+	if (io->blob->dev->may_block)
+		*flags |= IOSQE_ASYNC;
 	if (slot < 0)
 		return io->blob->dev->fd;
 	*flags |= IOSQE_FIXED_FILE;

@@ -156,7 +156,8 @@ void dss_dev_failed_set(struct engine *eng, dss_dev_failed_fn_t fn);
 /** Does the target, or BIO_TGT_SYS, keep something of the pool there? */
 bool dss_dev_serves(const struct engine *eng, uint32_t idx, const uuid_t pool, uint32_t tgt);
 /**
- * Format a new disk that has the path of a device that is faulty, and keep it until dss_dev_swap(). On xstream 0.
+ * Format a new disk for a device that is faulty, and keep it until dss_dev_swap(). On xstream 0. It has the path of that
+ * device; or, if that was a disk whose path is gone, any path.
  * Errors: NONEXIST no device has that path | BUSY it is not faulty | ALREADY there is one | EXIST the disk is not empty | of bio
  */
 MAY_YIELD int dss_dev_add(struct engine *eng, const char *path, uuid_t ret_uuid) MUST_CHECK;
@@ -272,9 +273,11 @@ void dss_sched_stat(struct dss_xstream *dx, struct dss_sched_stat *stat);
 /* ---- making one; used by daos_engine, by tests and by simulation ---- */
 
 #define ENGINE_NET_MAX     4    /**< networks: a primary, and secondary ones */
+#define ENGINE_IO_TIMEOUT_S 30u  /**< a device that leaves a request unanswered so long is faulty */
 #define ENGINE_MAX_IO_ERRS 100u /**< failed requests that make a device faulty, unless something else is said */
 struct engine_bdev {
 	struct bio_dev_attr attr;
+	bool                never_faulty; /**< only an administrator makes it faulty */
 	bool                has_limits; /**< of its own; else those of the environment, or the default */
 	uint64_t            max_io_errs, max_csum_errs; /**< so many make it faulty; 0: never */
 };
@@ -288,7 +291,11 @@ struct engine_attr {
 	int         numa_node;     /**< cores are those of this node; -1: any */
 	const char *storage_path;  /**< -s: directory for the superblock; must exist */
 	const struct engine_bdev *bdevs; uint32_t bdev_nr; /**< 0: volatile, says so */
-	uint64_t                                  heap_bytes; /**< metadata of all pools; 0: no limit but the devices */
+	/** The engine's own, which its devices were formatted for. Null: the devices are taken as they are named, unchecked. */
+	uuid_t             uuid;
+	const char *const *other_paths; /**< devices of the host's other engines: one of ours may have such a name now */
+	uint32_t           other_path_nr;
+	uint64_t           heap_bytes; /**< metadata of all pools; 0: no limit but the devices */
 	/** For tests: each target's cache of metadata has so much, and its absent pages are guarded. */
 	uint64_t               guarded_cache_bytes;
 	bool                   shelves_always; /**< for tests: small values leave the metadata also while it has room */
@@ -316,7 +323,9 @@ const char *engine_drpc_path(struct engine *eng);
 int  engine_drpc_upcall_blocking(struct engine *eng, int32_t module, int32_t method, const void *body, size_t body_bytes,
 				 void **ret_body, size_t *ret_body_bytes) MUST_CHECK;
 
-/** Write fresh superblocks on all devices of @attr; refuses devices that are ours already unless @force. -DER_EXIST. */
+/** May all devices of @attr be formatted? Errors, with @why: EXIST one is not blank, and not @force | BUSY | NONEXIST | IO */
+int  engine_format_check(const struct engine_attr *attr, bool force, char *why, size_t why_bytes) MUST_CHECK;
+/** Write fresh superblocks on all devices of @attr, if engine_format_check() allows it. */
 int  engine_format(const struct engine_attr *attr, const uuid_t system_uuid, bool force) MUST_CHECK;
-/** Make all devices of @attr unformatted again: their content is lost. Those that are not ours are left alone, with a note. */
+/** Make all devices of @attr unformatted again: their content is lost. Those of others are left alone, with a note. */
 int  engine_erase(const struct engine_attr *attr) MUST_CHECK;

@@ -9,7 +9,9 @@
 #include <string.h>
 #include <daos_errno.h>
 #include "base/log.h"
+#include "bio/bio_fault.h"
 #include "engine/engine_internal.h"
+#include "engine/engine_known.h"
 #include "platform/platform.h"
 
 /** Where one device holds metadata as well as data, this part of it is spoken of as metadata. */
@@ -26,10 +28,9 @@ dev_is_erased(const struct bio_dev *dev)
 }
 
 static int
-open_one(const struct engine_bdev *bdev, struct engine_dev *ret_dev)
+open_one(const struct bio_dev_attr *attr, struct engine_dev *ret_dev)
 {
-	const struct bio_dev_attr *attr = &bdev->attr;
-	int                        rc;
+	int rc;
 
 	if ((attr->roles & (BIO_ROLE_WAL | BIO_ROLE_META | BIO_ROLE_DATA)) == 0) {
 		D_ERROR("device %s has no role (wal, meta, data)", attr->path);
@@ -85,6 +86,7 @@ limits_set(struct engine_dev *dev, const struct engine_bdev *bdev)
 {
 	dev->max_io_errs = number_of_env("DAOS_BDEV_MAX_IO_ERRS", ENGINE_MAX_IO_ERRS);
 	dev->max_csum_errs = 0;
+	dev->never_faulty = bdev->never_faulty;
 	if (bdev->has_limits) {
 		dev->max_io_errs = bdev->max_io_errs;
 		dev->max_csum_errs = bdev->max_csum_errs;
@@ -102,7 +104,7 @@ dev_failed(void *arg)
 
 	bio_dev_uuid(dev->dev, uuid);
 	dss_ras(eng, &(struct dss_ras){.id = "device_set_faulty", .sev = DSS_RAS_ERROR, .state_change = true, .of_rank = true, .hwid = uuid},
-		"device %s is faulty and not used any more", bio_dev_name(dev->dev));
+		"device %s is faulty: %s", bio_dev_name(dev->dev), bio_fault_text(bio_dev_fault(dev->dev)));
 	if (fn != NULL)
 		fn(eng, (uint32_t)(dev - eng->devs));
 }
@@ -113,6 +115,12 @@ engine_dev_watch(struct engine_dev *dev)
 	bio_dev_set_err_limit(dev->dev, dev->max_io_errs);
 	bio_dev_set_csum_limit(dev->dev, dev->max_csum_errs);
 	bio_dev_set_faulty_fn(dev->dev, dev_failed, dev);
+	if (dev->never_faulty)
+		return;
+	bio_dev_forbid_write_errors(dev->dev);
+	/* Without daos_server there are no other engines that could take over. */
+	if (dev->eng->drpc_dir[0] != '\0')
+		bio_dev_set_time_limit(dev->dev, number_of_env("DAOS_BDEV_TIMEOUT", ENGINE_IO_TIMEOUT_S));
 }
 
 static int
@@ -147,64 +155,84 @@ roles_collect(struct engine *eng)
 	return rc;
 }
 
-/** The next of eng->devs. */
+/** It becomes the next of eng->devs. */
 static int
-dev_take(struct engine *eng, const struct engine_bdev *bdev)
+dev_take(struct engine *eng, const struct engine_bdev *entry, const struct bio_dev_attr *attr)
 {
 	struct engine_dev *dev = &eng->devs[eng->dev_nr];
-	int                rc = open_one(bdev, dev);
+	int                rc = open_one(attr, dev);
 
 	if (rc != 0)
 		return rc;
 	eng->dev_nr++;
 	dev->eng = eng;
-	limits_set(dev, bdev);
+	dev->configured = strdup(entry->attr.path != NULL ? entry->attr.path : "");
+	limits_set(dev, entry);
 	engine_dev_watch(dev);
-	return 0;
+	return dev->configured != NULL ? 0 : -DER_NOMEM;
 }
 
-/** A blank one, when all others are open. */
+/**
+ * A device that is not in the engine's list is empty if the engine ended between formatting it and writing the list.
+ * If it holds pools, it is one that was replaced, and its data is out of date.
+ */
 static int
-dev_add(struct engine *eng, const struct engine_bdev *bdev)
+check_unlisted(const struct engine *eng, struct bio_dev *dev)
 {
-	uuid_t system_uuid;
-	int    rc = eng->dev_nr == 0 ? 0 : engine_known_check(eng, bdev->attr.path);
+	struct bio_dev_space space;
 
-	if (rc == 0 && eng->dev_nr > 0) {
-		bio_dev_system_uuid(eng->devs[0].dev, system_uuid);
-		rc = bio_dev_format(&bdev->attr, system_uuid, false);
-		if (rc == 0)
-			D_NOTE("%s: device %s is new: formatted", eng->name, bdev->attr.path);
+	bio_dev_space(dev, &space);
+	if (space.free_bytes == space.total_bytes)
+		return 0;
+	D_ERROR("%s: %s was replaced or removed earlier, and holds old data of pools. Remove it from bdev_list, or erase it. If "
+		"its data is current, delete %s/devices",
+		eng->name, bio_dev_name(dev), eng->storage_path);
+	return -DER_EXIST;
+}
+
+static int
+dev_add(struct engine *eng, const uuid_t owner, const struct engine_bdev *entry, const struct engine_found *found)
+{
+	int rc;
+
+	if (found->result == ENGINE_FOUND_UNLISTED) {
+		rc = dev_take(eng, entry, &found->attr);
+		return rc != 0 ? rc : check_unlisted(eng, eng->devs[eng->dev_nr - 1].dev);
 	}
-	return rc != 0 ? rc : dev_take(eng, bdev);
+	rc = bio_dev_format(&found->attr, owner, false);
+	if (rc != 0)
+		return rc;
+	D_NOTE("%s: device %s is new: formatted", eng->name, found->attr.path);
+	return dev_take(eng, entry, &found->attr);
 }
 
 int
 engine_devs_open(struct engine *eng, const struct engine_attr *attr)
 {
-	bool *blank = calloc(attr->bdev_nr + 1, sizeof(*blank));
-	int   rc = blank == NULL ? -DER_NOMEM : 0;
+	struct engine_found *found = calloc(attr->bdev_nr + 1, sizeof(*found));
+	int                  rc;
 
 	eng->devs = calloc(attr->bdev_nr + 1, sizeof(eng->devs[0]));
-	if (eng->devs == NULL)
-		rc = -DER_NOMEM;
-	for (uint32_t i = 0; i < attr->bdev_nr && rc == 0; i++) {
-		blank[i] = bio_dev_is_blank(&attr->bdevs[i].attr);
-		rc = blank[i] ? 0 : dev_take(eng, &attr->bdevs[i]);
-	}
+	rc = found == NULL || eng->devs == NULL ? -DER_NOMEM : engine_devs_find(attr, found);
 	for (uint32_t i = 0; i < attr->bdev_nr && rc == 0; i++)
-		rc = blank[i] ? dev_add(eng, &attr->bdevs[i]) : 0;
-	free(blank);
+		if (found[i].result == ENGINE_FOUND_KNOWN)
+			rc = dev_take(eng, &attr->bdevs[i], &found[i].attr);
+	for (uint32_t i = 0; i < attr->bdev_nr && rc == 0; i++) /* only when all others are open */
+		if (found[i].result != ENGINE_FOUND_KNOWN)
+			rc = dev_add(eng, attr->uuid, &attr->bdevs[i], &found[i]);
+	free(found);
 	if (rc == 0)
 		engine_known_write(eng);
 	return rc != 0 ? rc : roles_collect(eng);
 }
+
 void
 engine_devs_close(struct engine *eng)
 {
 	for (uint32_t i = 0; i < eng->dev_nr; i++) {
 		bio_dev_close(eng->devs[i].dev);
 		bio_dev_close(eng->devs[i].spare);
+		free(eng->devs[i].configured);
 	}
 	for (uint32_t i = 0; i < eng->retired_nr; i++)
 		bio_dev_close(eng->retired[i]);

@@ -1,104 +1,134 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Formatting and erasing the devices of an engine that doesn't run. Formatting is per device: a failure
- * in the middle leaves those before it formatted, and `force` starts over. An erased device is one
- * formatted for no system, the null UUID; an engine refuses it as it refuses an unformatted one.
+ * Formatting and erasing the devices of an engine that doesn't run. All devices are checked before the first is formatted. An
+ * I/O error in the middle leaves those before it formatted, and `force` starts over. An erased device is one formatted for the
+ * null UUID: it is blank, and an engine refuses it.
  */
 #define D_LOGFAC LOG_FAC_BIO
 #include <daos_errno.h>
+#include <poll.h>
 #include "base/log.h"
-#include "engine/engine_internal.h"
+#include "bio/bio_probe.h"
+#include "engine/engine_known.h"
 
-/** Is there something of ours on it that formatting would lose? */
+#define BUSY_TRY_NR 20 /**< the kernel keeps the device of a killed engine open for a moment */
+#define BUSY_TRY_MS 100
+
 static int
-check_vacant(const struct bio_dev_attr *attr)
+check_device(const struct bio_dev_attr *dev, bool force, char *why, size_t why_bytes)
 {
-	struct bio_dev *dev;
-	uuid_t          system_uuid;
-	int             rc;
+	struct bio_probe probe;
 
-	if (attr->kind == BIO_RAM || access(attr->path, F_OK) != 0)
-		return 0;
-	rc = bio_dev_open(attr, &dev);
-	if (rc == -DER_UNINIT || rc == -DER_NONEXIST)
-		return 0;
-	if (rc == -DER_BUSY)
-		return rc;
-	if (rc == 0) {
-		bio_dev_system_uuid(dev, system_uuid);
-		bio_dev_close(dev);
-		if (uuid_is_null(system_uuid))
-			return 0;
+	bio_probe_path(dev->path, &probe);
+	for (int i = 1; probe.busy && i < BUSY_TRY_NR; i++) {
+		(void)poll(NULL, 0, BUSY_TRY_MS);
+		bio_probe_path(dev->path, &probe);
 	}
-	D_ERROR("device %s is formatted already%s; to format it anew and lose its content use --force",
-		attr->path, rc == 0 ? "" : ", but damaged");
+	if (probe.busy) {
+		snprintf(why, why_bytes, "device %s is in use: it is mounted, part of another device, or open in an engine",
+			 dev->path);
+		return -DER_BUSY;
+	}
+	if (probe.content == BIO_CONTENT_BLANK || (probe.content == BIO_CONTENT_MISSING && dev->kind == BIO_FILE))
+		return 0;
+	if (probe.content == BIO_CONTENT_MISSING || (probe.content == BIO_CONTENT_UNREADABLE && !force)) {
+		snprintf(why, why_bytes, "device %s %s; check bdev_list", dev->path, probe.what);
+		return probe.content == BIO_CONTENT_MISSING ? -DER_NONEXIST : -DER_IO;
+	}
+	if (force)
+		return 0;
+	snprintf(why, why_bytes, "device %s %s; nothing was changed. --force formats it, and its content is lost", dev->path,
+		 probe.what);
 	return -DER_EXIST;
+}
+
+int
+engine_format_check(const struct engine_attr *attr, bool force, char *why, size_t why_bytes)
+{
+	int rc = 0;
+
+	for (uint32_t i = 0; rc == 0 && i < attr->bdev_nr; i++)
+		if (attr->bdevs[i].attr.kind != BIO_RAM)
+			rc = check_device(&attr->bdevs[i].attr, force, why, why_bytes);
+	return rc;
 }
 
 int
 engine_format(const struct engine_attr *attr, const uuid_t system_uuid, bool force)
 {
+	char why[PATH_MAX + 256];
+	int  rc;
+
 	if (uuid_is_null(system_uuid)) {
 		D_ERROR("the null UUID names no system");
 		return -DER_INVAL;
 	}
-	for (uint32_t i = 0; i < attr->bdev_nr && !force; i++) {
-		int rc = check_vacant(&attr->bdevs[i].attr);
-
-		if (rc != 0)
-			return rc;
+	rc = engine_format_check(attr, force, why, sizeof(why));
+	if (rc != 0) {
+		D_ERROR("%s", why);
+		return rc;
 	}
-	for (uint32_t i = 0; i < attr->bdev_nr; i++) {
+	rc = engine_known_forget(attr->storage_path);
+	for (uint32_t i = 0; rc == 0 && i < attr->bdev_nr; i++) {
 		const struct bio_dev_attr *dev = &attr->bdevs[i].attr;
-		int                        rc;
 
 		if (dev->kind == BIO_RAM)
 			continue; /* made anew at each start */
-		/* Checked above; bio refuses an erased one, which is vacant for us. */
-		rc = bio_dev_format(dev, system_uuid, true);
-		if (rc != 0) {
+		rc = bio_dev_format(dev, system_uuid, force);
+		if (rc != 0)
 			D_ERROR("device %s cannot be formatted: " DF_RC, dev->path, DP_RC(rc));
-			return rc;
-		}
 	}
-	return 0;
+	return rc;
 }
 
+/** @entry: of the engine's bdev_list; NULL: @path is that of another engine. */
 static int
-erase_one(const struct bio_dev_attr *attr)
+erase_path(const struct engine_attr *attr, const char *path, const struct bio_dev_attr *entry)
 {
-	struct bio_dev *dev;
-	uuid_t          no_system;
-	int             rc;
+	static const uuid_t nobody;
+	struct bio_dev_attr dev = {.path = path, .size_bytes = entry != NULL ? entry->size_bytes : 0};
+	struct bio_probe    probe;
+	bool                is_owned;
+	int                 rc;
 
-	if (attr->kind == BIO_RAM || access(attr->path, F_OK) != 0)
-		return 0;
-	rc = bio_dev_open(attr, &dev);
-	if (rc == 0)
-		bio_dev_close(dev);
-	if (rc == -DER_UNINIT) {
-		D_NOTE("device %s is not formatted: nothing to erase", attr->path);
+	bio_probe_content(path, &probe);
+	if (probe.content == BIO_CONTENT_OURS && !uuid_is_null(attr->uuid))
+		is_owned = uuid_compare(probe.owner, attr->uuid) == 0;
+	else
+		is_owned = entry != NULL && (probe.content == BIO_CONTENT_OURS || probe.content == BIO_CONTENT_DAMAGED);
+	if (entry != NULL && probe.content == BIO_CONTENT_UNREADABLE) {
+		D_ERROR("device %s cannot be erased: it %s", path, probe.what);
+		return -DER_IO;
+	}
+	if (!is_owned) {
+		if (entry != NULL)
+			D_NOTE("device %s holds nothing of this engine: it is not erased", path);
 		return 0;
 	}
-	if (rc == -DER_BUSY)
-		return rc;
-	uuid_clear(no_system);
-	return bio_dev_format(attr, no_system, true);
+	dev.kind = probe.is_block_device ? BIO_KDEV : BIO_FILE;
+	dev.roles = probe.roles;
+	if (dev.kind == BIO_FILE && dev.size_bytes == 0)
+		dev.size_bytes = probe.size_bytes;
+	rc = bio_dev_format(&dev, nobody, true);
+	if (rc != 0)
+		D_ERROR("device %s cannot be erased: " DF_RC, path, DP_RC(rc));
+	return rc;
 }
 
 int
 engine_erase(const struct engine_attr *attr)
 {
-	int rc = 0;
+	int rc = 0, one;
 
 	for (uint32_t i = 0; i < attr->bdev_nr; i++) {
-		int dev_rc = erase_one(&attr->bdevs[i].attr);
+		const struct bio_dev_attr *entry = &attr->bdevs[i].attr;
 
-		if (dev_rc != 0)
-			D_ERROR("device %s cannot be erased: " DF_RC, attr->bdevs[i].attr.path,
-				DP_RC(dev_rc));
-		if (rc == 0)
-			rc = dev_rc;
+		one = entry->kind == BIO_RAM ? 0 : erase_path(attr, entry->path, entry);
+		rc = rc != 0 ? rc : one;
 	}
-	return rc;
+	for (uint32_t i = 0; i < attr->other_path_nr; i++) {
+		one = erase_path(attr, attr->other_paths[i], NULL);
+		rc = rc != 0 ? rc : one;
+	}
+	return rc != 0 ? rc : engine_known_forget(attr->storage_path);
 }

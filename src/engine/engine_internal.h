@@ -60,6 +60,8 @@ struct engine_dev {
 	struct bio_dev *dev;
 	uint32_t        roles;
 	enum bio_kind   kind;
+	char           *configured; /**< its entry of bdev_list; the device may be at another path */
+	bool            never_faulty;
 	uint64_t        max_io_errs, max_csum_errs;
 	uint64_t        size_bytes; /**< as configured, of a file */
 	struct bio_dev *spare;      /**< is going to take its place; NULL: none */
@@ -121,12 +123,6 @@ int  engine_devs_open(struct engine *eng, const struct engine_attr *attr) MUST_C
 void engine_devs_close(struct engine *eng);
 /** Errors count, and make it faulty: when it was opened, before the first request. */
 void engine_dev_watch(struct engine_dev *dev);
-
-/* engine_known.c */
-/** May a blank device be formatted, or is it one that we should know? UNINIT, DF_INVAL; said in the log. */
-int  engine_known_check(const struct engine *eng, const char *blank) MUST_CHECK;
-/** The devices that the engine has now are those it knows. Blocks. */
-void engine_known_write(const struct engine *eng);
 
 /* engine_net.c */
 int  engine_nets_open(struct engine *eng, const struct engine_attr *attr) MUST_CHECK;

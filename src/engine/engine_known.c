@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Devices that are added. The engine keeps a list of those it has, <storage path>/devices. One that is blank, while all
- * of the list are there, is new: it is formatted. While one of them is missing, a blank one may be what became of it, or may
- * stand in the wrong place; then nothing is formatted and the engine doesn't start.
- *
- *     devices: a line for each, "UUID PATH"
+ * The list of an engine's devices, <storage path>/devices. It has a line for each device, "UUID PATH". PATH is the entry of
+ * bdev_list that the device stood for, or the device's own path if nothing existed at that entry.
  */
 #define D_LOGFAC LOG_FAC_BIO
+#include "engine/engine_known.h"
+
 #include <daos_errno.h>
 #include <errno.h>
 #include <stdio.h>
@@ -16,71 +15,82 @@
 #include "base/log.h"
 #include "engine/engine_internal.h"
 
-static bool
-is_here(const struct engine *eng, const uuid_t uuid)
-{
-	uuid_t own;
+#define UUID_CHARS (UUID_STR_LEN - 1)
 
-	for (uint32_t i = 0; i < eng->dev_nr; i++) {
-		bio_dev_uuid(eng->devs[i].dev, own);
-		if (uuid_compare(own, uuid) == 0)
-			return true;
-	}
-	return false;
+static bool
+has_folder(const char *storage_path)
+{
+	return storage_path != NULL && storage_path[0] != '\0';
 }
 
-static void
-list_path(const struct engine *eng, const char *suffix, char *buf, size_t bytes)
+static int
+add_line(struct engine_known *known, char *line)
 {
-	snprintf(buf, bytes, "%s/devices%s", eng->storage_path, suffix);
+	struct engine_known_dev *devs;
+
+	line[strcspn(line, "\r\n")] = '\0';
+	if (line[0] == '\0')
+		return 0;
+	if (strlen(line) <= UUID_CHARS || line[UUID_CHARS] != ' ')
+		return -DER_DF_INVAL;
+	devs = reallocarray(known->devs, known->nr + 1, sizeof(*devs));
+	if (devs == NULL)
+		return -DER_NOMEM;
+	known->devs = devs;
+	line[UUID_CHARS] = '\0';
+	snprintf(devs[known->nr].path, sizeof(devs->path), "%s", line + UUID_CHARS + 1);
+	return uuid_parse(line, devs[known->nr++].uuid) == 0 ? 0 : -DER_DF_INVAL;
 }
 
 int
-engine_known_check(const struct engine *eng, const char *blank)
+engine_known_read(const char *storage_path, struct engine_known *ret_known)
 {
-	char   path[4200], line[4200], text[37];
-	uuid_t uuid;
-	int    rc = 0;
-	FILE  *f;
+	char     line[UUID_STR_LEN + PATH_MAX];
+	uint32_t line_nr = 0;
+	int      rc = 0;
+	FILE    *f;
 
-	list_path(eng, "", path, sizeof(path));
-	f = eng->storage_path[0] == '\0' ? NULL : fopen(path, "r");
-	if (f == NULL) {
-		D_ERROR("device %s is not formatted. To add it, start the engine once without it; if another one was there, see "
-			"\"A disk is lost\" in the manual",
-			blank);
-		return -DER_UNINIT;
+	memset(ret_known, 0, sizeof(*ret_known));
+	if (!has_folder(storage_path))
+		return 0;
+	snprintf(ret_known->file, sizeof(ret_known->file), "%s/devices", storage_path);
+	f = fopen(ret_known->file, "re");
+	if (f == NULL && errno == ENOENT)
+		return 0;
+	while (f != NULL && rc == 0 && fgets(line, sizeof(line), f) != NULL) {
+		line_nr++;
+		rc = add_line(ret_known, line);
 	}
-	while (rc == 0 && fgets(line, sizeof(line), f) != NULL) {
-		line[strcspn(line, "\n")] = '\0';
-		if (sscanf(line, "%36s", text) != 1 || uuid_parse(text, uuid) != 0) {
-			D_ERROR("%s is damaged: start the engine once without %s, which writes it anew", path, blank);
-			rc = -DER_DF_INVAL;
-		} else if (!is_here(eng, uuid)) {
-			D_ERROR("device %s is not formatted, and %s is missing: put that into bdev_list again, or see \"A disk is "
-				"lost\" in the manual",
-				blank, line);
-			rc = -DER_UNINIT;
-		}
+	if (f == NULL || ferror(f)) {
+		D_ERROR("%s, the list of the engine's devices, cannot be read: %s", ret_known->file, strerror(errno));
+		rc = -DER_IO;
+	} else if (rc == -DER_DF_INVAL) {
+		D_ERROR("%s is damaged in line %u. Check that bdev_list names all devices of the engine, then delete the file: "
+			"the next start writes it again",
+			ret_known->file, line_nr);
 	}
-	fclose(f);
+	if (f != NULL)
+		fclose(f);
+	ret_known->exists = ret_known->nr > 0;
 	return rc;
 }
 
 static bool
 list_write(const struct engine *eng, const char *path)
 {
-	FILE  *f = fopen(path, "w");
-	char   text[37];
+	FILE  *f = fopen(path, "we");
+	char   text[UUID_STR_LEN];
 	uuid_t uuid;
 	bool   ok = f != NULL;
 
 	for (uint32_t i = 0; ok && i < eng->dev_nr; i++) {
-		if (eng->devs[i].kind == BIO_RAM)
+		const struct engine_dev *dev = &eng->devs[i];
+
+		if (dev->kind == BIO_RAM)
 			continue;
-		bio_dev_uuid(eng->devs[i].dev, uuid);
+		bio_dev_uuid(dev->dev, uuid);
 		uuid_unparse_lower(uuid, text);
-		ok = fprintf(f, "%s %s\n", text, bio_dev_name(eng->devs[i].dev)) > 0;
+		ok = fprintf(f, "%s %s\n", text, access(dev->configured, F_OK) == 0 ? dev->configured : bio_dev_name(dev->dev)) > 0;
 	}
 	ok = ok && fflush(f) == 0 && fsync(fileno(f)) == 0;
 	return f != NULL && fclose(f) == 0 && ok;
@@ -89,14 +99,28 @@ list_write(const struct engine *eng, const char *path)
 void
 engine_known_write(const struct engine *eng)
 {
-	char path[4200], new[4200];
+	char path[PATH_MAX], new[PATH_MAX];
 
-	if (eng->storage_path[0] == '\0')
+	if (!has_folder(eng->storage_path))
 		return;
-	list_path(eng, "", path, sizeof(path));
-	list_path(eng, ".new", new, sizeof(new));
+	snprintf(path, sizeof(path), "%s/devices", eng->storage_path);
+	snprintf(new, sizeof(new), "%s/devices.new", eng->storage_path);
 	if (list_write(eng, new) && rename(new, path) == 0 && d_file_sync_name(path) == 0)
 		return;
-	D_WARN("%s cannot be written: %s; until it can, no device is added", path, strerror(errno));
+	D_ERROR("%s cannot be written: %s. If a device was added or replaced, the next start refuses it", path, strerror(errno));
 	unlink(new);
+}
+
+int
+engine_known_forget(const char *storage_path)
+{
+	char path[PATH_MAX];
+
+	if (!has_folder(storage_path))
+		return 0;
+	snprintf(path, sizeof(path), "%s/devices", storage_path);
+	if (unlink(path) == 0 || errno == ENOENT)
+		return 0;
+	D_ERROR("%s cannot be removed: %s", path, strerror(errno));
+	return -DER_IO;
 }

@@ -145,15 +145,12 @@ each_device(const struct engine_options *opts, const char *done, int (*fn)(const
 
 		one.bdevs = &opts->attr.bdevs[i];
 		one.bdev_nr = 1;
+		one.other_path_nr = i == 0 ? one.other_path_nr : 0;
 		rc = fn(opts, &one);
-		if (rc == -DER_EXIST)
-			fprintf(stderr, "device %s is formatted already; --force formats it anew and loses its content\n",
-				one.bdevs->attr.path);
-		else if (rc != 0)
-			fprintf(stderr, "device %s: %s (%d): %s\n", one.bdevs->attr.path, d_errstr(rc), rc,
-				d_errdesc(rc));
-		if (rc != 0)
+		if (rc != 0) {
+			fprintf(stderr, "device %s: %s (%d): %s\n", one.bdevs->attr.path, d_errstr(rc), rc, d_errdesc(rc));
 			return EXIT_FAILED;
+		}
 	}
 	printf("{\"status\": 0, \"devices\": %u, \"done\": \"%s\"}\n", opts->attr.bdev_nr, done);
 	return EXIT_OK;
@@ -162,7 +159,18 @@ each_device(const struct engine_options *opts, const char *done, int (*fn)(const
 static int
 format_one(const struct engine_options *opts, const struct engine_attr *one)
 {
-	return engine_format(one, opts->uuid, opts->force);
+	return engine_format(one, opts->attr.uuid, opts->force);
+}
+
+static int
+format_all(const struct engine_options *opts)
+{
+	char why[1024];
+
+	if (engine_format_check(&opts->attr, opts->force, why, sizeof(why)) == 0)
+		return each_device(opts, "format", format_one);
+	fprintf(stderr, "%s\n", why);
+	return EXIT_FAILED;
 }
 
 static int
@@ -198,7 +206,7 @@ main(int argc, char **argv)
 		return EXIT_FAILED;
 	}
 	if (opts.command == ENGINE_CMD_FORMAT)
-		rc = each_device(&opts, "format", format_one);
+		rc = format_all(&opts);
 	else if (opts.command == ENGINE_CMD_ERASE)
 		rc = each_device(&opts, "erase", erase_one);
 	else

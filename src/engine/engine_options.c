@@ -6,9 +6,10 @@
  *
  *     {"bdevs": [{"class": "file", "path": "/var/daos/0", "size": 17179869184,
  *                 "roles": ["wal", "meta", "data"],
- *                 "auto_faulty": {"enable": true, "max_io_errs": 100, "max_csum_errs": 200}}, ...]}
+ *                 "auto_faulty": {"enable": true, "max_io_errs": 100, "max_csum_errs": 200}}, ...],
+ *      "other_paths": ["/var/daos/1", ...]}
  *
- * "auto_faulty" and each of its keys may be left out.
+ * "auto_faulty" and each of its keys may be left out. So may "other_paths", the devices of the host's other engines.
  */
 #include <daos_errno.h>
 #include <getopt.h>
@@ -58,8 +59,8 @@ usage(const char *prog)
 	       "  -p, --pinned_numa_node=NR  -b, --bypass_health_chk  -H, --hugepage_size=MIB\n"
 	       "                             accepted, without effect: no SPDK, no hugepages here\n"
 	       "  -C, --check                check mode; not available\n"
-	       "      --uuid=UUID            system the devices are formatted for\n"
-	       "      --force                format what is formatted already; its content is lost\n"
+	       "      --uuid=UUID            the engine's UUID, which its devices are formatted for\n"
+	       "      --force                format devices that are not blank; their content is lost\n"
 	       "  -h, --help                 this text\n\n"
 	       "Environment: D_PROVIDER (" PROVIDER_DEFAULT "), D_INTERFACE, D_DOMAIN, D_PORT: for several\n"
 	       "providers lists separated by commas, the first is the primary; CRT_TIMEOUT, D_LOG_MASK,\n"
@@ -181,8 +182,7 @@ one_option(struct engine_options *opts, int opt, char *arg, const char *prog, co
 		opts->command = ENGINE_CMD_ERASE;
 		return 0;
 	case OPT_UUID:
-		opts->has_uuid = true;
-		return uuid_parse(arg, opts->uuid) == 0 ? 0 : fail(opts, "--uuid: '%s' is not a UUID", arg);
+		return uuid_parse(arg, attr->uuid) == 0 ? 0 : fail(opts, "--uuid: '%s' is not a UUID", arg);
 	case OPT_FORCE:
 		opts->force = true;
 		return 0;
@@ -243,7 +243,8 @@ parse_limits(struct engine_options *opts, json_t *limits, struct engine_bdev *bd
 	if (!json_is_object(limits))
 		return fail(opts, "\"auto_faulty\" is not an object");
 	bdev->has_limits = true;
-	if (json_is_false(json_object_get(limits, "enable")))
+	bdev->never_faulty = json_is_false(json_object_get(limits, "enable"));
+	if (bdev->never_faulty)
 		return 0;
 	bdev->max_io_errs = ENGINE_MAX_IO_ERRS;
 	rc = parse_limit(opts, limits, "max_io_errs", &bdev->max_io_errs);
@@ -269,6 +270,29 @@ parse_bdev(struct engine_options *opts, json_t *dev, struct bio_dev_attr *attr)
 		}
 	}
 	return fail(opts, "device %s: class '%s' is not one of file, kdev, ram", attr->path, class);
+}
+
+static int
+parse_other_paths(struct engine_options *opts, json_t *list)
+{
+	json_t *path;
+	size_t  i;
+
+	if (list == NULL)
+		return 0;
+	if (!json_is_array(list))
+		return fail(opts, "device list: \"other_paths\" is not a list");
+	opts->other_paths = calloc(json_array_size(list) + 1, sizeof(*opts->other_paths));
+	if (opts->other_paths == NULL)
+		return fail(opts, "out of memory");
+	json_array_foreach(list, i, path) {
+		if (!json_is_string(path))
+			return fail(opts, "device list: entry %zu of \"other_paths\" is not a path", i);
+		opts->other_paths[i] = json_string_value(path);
+	}
+	opts->attr.other_paths = opts->other_paths;
+	opts->attr.other_path_nr = json_array_size(list);
+	return 0;
 }
 
 static int
@@ -299,7 +323,7 @@ parse_list(struct engine_options *opts, const char *path)
 	}
 	opts->attr.bdevs = opts->bdevs;
 	opts->attr.bdev_nr = json_array_size(list);
-	return 0;
+	return parse_other_paths(opts, json_object_get(doc, "other_paths"));
 }
 
 /* ---- environment ---- */
@@ -440,8 +464,8 @@ check_command(struct engine_options *opts, const char *list)
 		return 0;
 	if (list == NULL)
 		return fail(opts, "--format and --erase need the device list (-n)");
-	if (opts->command == ENGINE_CMD_FORMAT && (!opts->has_uuid || uuid_is_null(opts->uuid)))
-		return fail(opts, "--format needs the system's UUID (--uuid)");
+	if (opts->command == ENGINE_CMD_FORMAT && uuid_is_null(opts->attr.uuid))
+		return fail(opts, "--format needs the engine's UUID (--uuid)");
 	return 0;
 }
 
@@ -480,6 +504,8 @@ engine_options_fini(struct engine_options *opts)
 {
 	json_decref(opts->json);
 	opts->json = NULL;
+	free(opts->other_paths);
+	opts->other_paths = NULL;
 	for (int i = 0; i < ENGINE_FABRIC_LIST_NR; i++) {
 		free(opts->lists[i]);
 		opts->lists[i] = NULL;

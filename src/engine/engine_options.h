@@ -16,8 +16,8 @@ struct engine_options {
 	struct engine_attr  attr;
 	struct engine_bdev  bdevs[ENGINE_BDEV_MAX];
 	char                name[32];
-	uuid_t              uuid;
-	bool                has_uuid, force;
+	bool                 force;
+	const char         **other_paths;
 	void               *json; /**< holds the strings of bdevs */
 	struct crt_attr     secondary[ENGINE_NET_MAX - 1];
 	char               *lists[ENGINE_FABRIC_LIST_NR]; /**< hold the strings of networks */

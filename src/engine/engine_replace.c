@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * A device takes the place of one that failed, while the engine runs. It has the same path, so that the next start finds it.
+ * A device takes the place of one that failed, while the engine runs. The next start finds it by engine_find.c.
  * The old one is kept open until the engine ends: others may just be asking it something.
  */
 #define D_LOGFAC LOG_FAC_SERVER
 #include <daos_errno.h>
 #include <string.h>
+#include <unistd.h>
 #include "base/log.h"
 #include "engine/engine_internal.h"
+#include "engine/engine_known.h"
 
 struct add {
 	struct bio_dev_attr attr;
@@ -24,16 +26,34 @@ add_blocking(void *arg)
 	return rc != 0 ? rc : bio_dev_open(&add->attr, &add->dev);
 }
 
+/** A name in /dev/disk/by-id goes with the disk that is pulled, and the new disk brings another one. */
+static struct engine_dev *
+slot_for_path(struct engine *eng, const char *path)
+{
+	for (uint32_t i = 0; i < eng->dev_nr; i++) {
+		struct engine_dev *slot = &eng->devs[i];
+
+		if (strcmp(bio_dev_name(slot->dev), path) == 0 ||
+		    (slot->spare != NULL && strcmp(bio_dev_name(slot->spare), path) == 0))
+			return slot;
+	}
+	for (uint32_t i = 0; i < eng->dev_nr; i++) {
+		struct engine_dev *slot = &eng->devs[i];
+
+		if (slot->kind == BIO_KDEV && bio_dev_is_faulty(slot->dev) && slot->spare == NULL &&
+		    access(bio_dev_name(slot->dev), F_OK) != 0)
+			return slot;
+	}
+	return NULL;
+}
+
 MAY_YIELD int
 dss_dev_add(struct engine *eng, const char *path, uuid_t ret_uuid)
 {
-	struct engine_dev *slot = NULL;
+	struct engine_dev *slot = slot_for_path(eng, path);
 	struct add         add = {0};
 	int                rc;
 
-	for (uint32_t i = 0; i < eng->dev_nr && slot == NULL; i++)
-		if (strcmp(bio_dev_name(eng->devs[i].dev), path) == 0)
-			slot = &eng->devs[i];
 	if (slot == NULL)
 		return -DER_NONEXIST;
 	if (!bio_dev_is_faulty(slot->dev))

@@ -256,6 +256,17 @@ start_pools(struct engine *eng)
 	return rc;
 }
 
+/** Pools that were started after a device had failed have not heard of it. */
+static void
+report_faulty_devices(struct engine *eng)
+{
+	struct dss_dev_info info;
+
+	for (uint32_t i = 0; dss_dev_info(eng, i, &info) == 0; i++)
+		if (info.faulty)
+			pool_disk_failed(eng, i);
+}
+
 MAY_YIELD static int
 pool_setup(struct engine *eng)
 {
@@ -266,6 +277,7 @@ pool_setup(struct engine *eng)
 	if (rc == 0) {
 		pool_module_of(eng)->set_up = true;
 		pool_replicas_started(eng);
+		report_faulty_devices(eng);
 	}
 	return rc;
 }

@@ -110,6 +110,7 @@ svc_free(struct rsvc *rsvc)
 	struct pool_svc *svc = CONTAINER_OF(rsvc, struct pool_svc, ps_rsvc);
 
 	D_ASSERT(svc->ps_map == NULL && d_list_empty(&svc->ps_running));
+	free(svc->ps_faulty.rl_ranks);
 	free(svc);
 }
 

@@ -3,6 +3,7 @@
 #define D_LOGFAC LOG_FAC_POOL
 #include <daos_errno.h>
 #include "base/log.h"
+#include "base/rank_list.h"
 #include "pool/pool_svc_heal.h"
 
 MAY_YIELD int
@@ -51,6 +52,7 @@ pool_svc_disk_lost(struct pool_svc *svc, const struct pool_map_change_in *in)
 	if (rc == 0)
 		rc = pool_heal_commit(svc, pool_map_version(map), after);
 	if (rc == 0) {
+		(void)d_rank_list_del(&svc->ps_faulty, in->ranks->rl_ranks[0]); /* the device is being replaced */
 		pool_svc_distribute(svc, NULL);
 		pool_svc_heal(svc);
 	}

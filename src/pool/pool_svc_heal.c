@@ -19,6 +19,7 @@
 #define D_LOGFAC LOG_FAC_POOL
 #include <daos_errno.h>
 #include "base/log.h"
+#include "base/rank_list.h"
 #include "placement/pl_class.h"
 #include "platform/platform.h"
 #include "pool/pool_svc_heal.h"
@@ -223,6 +224,9 @@ return_step(struct heal *heal, struct pool_svc *svc, const struct pool_map *map)
 		if (redun_fac > 0 && !pool_heal_tell(svc)) /* invariant 5 */
 			return AWAY_PAUSE_NS;
 		rc = pool_heal_ask(heal, dom->rank, POOL_HEAL_EMPTY, pool_map_version(map), 0, NULL);
+		(void)d_rank_list_del(&svc->ps_faulty, dom->rank);
+		if (rc == -DER_NVME_IO)
+			(void)!d_rank_list_append(&svc->ps_faulty, dom->rank);
 		if (rc == -DER_NONEXIST && fseq != UINT32_MAX)
 			rc = pool_heal_remake(svc, map, dom, fseq) == 0 ? -DER_AGAIN : rc;
 		if (rc == -DER_INPROGRESS || rc == -DER_AGAIN)

@@ -166,6 +166,19 @@ say_waiting(struct outlook *o)
 		say(o, RANKS_FMT " new, and about to get a share of the data", RANKS_ARG(s));
 }
 
+/** Such a rank is removed from @members: its engine runs, but its targets will not come back by themselves. */
+static void
+say_faulty(struct outlook *o, d_rank_list_t *members)
+{
+	for (uint32_t i = 0; i < pool_map_target_nr(o->map); i++) {
+		const struct pool_target *tgt = pool_map_target(o->map, i);
+
+		if (tgt->status == PO_COMP_ST_DOWN && d_rank_list_find(&o->svc->ps_faulty, tgt->rank) >= 0 &&
+		    d_rank_list_del(members, tgt->rank))
+			say(o, "Rank %u has a faulty disk: `dmg storage query list-devices` names it", tgt->rank);
+	}
+}
+
 static enum pool_next
 next_of(const struct outlook *o, bool copying)
 {
@@ -216,6 +229,7 @@ pool_svc_outlook(struct pool_svc *svc, struct pool_outlook *ret)
 	if (rc == 0) {
 		o.members = members;
 		o.lost = pool_lost_sizes(map, o.redun_fac, NULL);
+		say_faulty(&o, members);
 		if (copying)
 			say_copying(&o);
 		else

@@ -528,13 +528,16 @@ start_on(void *arg, uint32_t tgt)
 	struct start *start = arg;
 	int           rc = child_start_on(start->pool, tgt);
 
+	/* If the pool did not start, its service would conclude that this rank has lost its data. */
+	if (rc != 0 && dss_tgt_is_faulty(start->pool->sp_engine, start->pool->sp_uuid, tgt))
+		return 0;
 	if (rc != -DER_DF_INVAL && rc != -DER_CSUM)
 		return rc;
 	start->damaged[tgt] = true;
 	return 0;
 }
 
-/** All but those that are damaged, or none. */
+/** All but those that are damaged or on a faulty device, or none. */
 MAY_YIELD static int
 children_start(struct ds_pool *pool)
 {

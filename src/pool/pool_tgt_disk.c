@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * A device of this engine fails. Replicas of services that lie on it end, so that others lead; then each pool is asked to go on
- * without the targets that lie on it, until its service has answered. They come back when the engine is started again, on a device
- * that works.
+ * A device of this engine fails. Replicas of services that lie on it end, so that others lead. Meanwhile each pool is asked to go
+ * on without the targets that lie on it, until its service has answered. They come back when the engine is started again, on a
+ * device that works. The two run in separate ULTs, because a replica on a device that hangs cannot finish ending.
  */
 #define D_LOGFAC LOG_FAC_POOL
 #include <daos_errno.h>
@@ -75,15 +75,20 @@ pool_disk_tell(struct ds_pool *pool, uint32_t idx, uint32_t change)
 }
 
 MAY_YIELD static void
+replica_end(struct ds_pool *pool, const struct disk *disk)
+{
+	if (dss_dev_serves(pool->sp_engine, disk->idx, pool->sp_uuid, BIO_TGT_SYS) && has_others(pool) &&
+	    rsvc_stop(pool->sp_engine, RSVC_CLASS_POOL, pool->sp_uuid, false) == 0)
+		D_NOTE("pool " DF_UUID ": the replica of its service here ends, since its device is faulty",
+		       DP_UUID(pool->sp_uuid));
+}
+
+MAY_YIELD static void
 pool_without(struct ds_pool *pool, const struct disk *disk)
 {
 	struct pool_module *pm = pool_module_of(pool->sp_engine);
 	int                 stopped, rc = -DER_AGAIN;
 
-	if (dss_dev_serves(pool->sp_engine, disk->idx, pool->sp_uuid, BIO_TGT_SYS) && has_others(pool) &&
-	    rsvc_stop(pool->sp_engine, RSVC_CLASS_POOL, pool->sp_uuid, false) == 0)
-		D_NOTE("pool " DF_UUID ": the replica of its service here ends, since its device is faulty",
-		       DP_UUID(pool->sp_uuid));
 	while (!pm->heal_stopping && rc != 0 && rc != -DER_NONEXIST && rc != -DER_RF) {
 		rc = pool_disk_tell(pool, disk->idx, POOL_MAP_DISK_FAILED);
 		if (rc != 0 && rc != -DER_NONEXIST && rc != -DER_RF)
@@ -100,12 +105,25 @@ struct one {
 };
 
 MAY_YIELD static void
+replica_ult(void *arg)
+{
+	struct one *one = arg;
+
+	replica_end(one->pool, &one->disk);
+}
+
+MAY_YIELD static void
 pool_ult(void *arg)
 {
 	struct one         *one = arg;
 	struct pool_module *pm = pool_module_of(one->disk.eng);
+	struct ult         *ender = NULL;
 
+	if (ult_create(NULL, ULT_POOL_GENERIC, replica_ult, one, 0, &ender) != 0)
+		replica_end(one->pool, &one->disk);
 	pool_without(one->pool, &one->disk);
+	if (ender != NULL)
+		ult_join(ender);
 	ds_pool_put(one->pool);
 	free(one);
 	pool_heal_left(pm);

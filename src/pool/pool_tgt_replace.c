@@ -122,7 +122,7 @@ size_of(struct ds_pool *pool, struct vos_pool_size *ret_size)
 		ret_size->data_bytes = MAX_OF(ret_size->data_bytes, v[i + 2]);
 	}
 	free(v);
-	ret_size->meta_bytes = umem_blob_bytes(heap_bytes);
+	ret_size->meta_bytes = heap_bytes == 0 ? 0 : umem_blob_bytes(heap_bytes);
 	return rc == 0 && heap_bytes == 0 ? -DER_NONEXIST : rc;
 }
 
@@ -137,6 +137,7 @@ replace_locked(struct engine *eng, uint32_t idx, const struct pools *pools)
 		rc = remake_init(pools->v[i], idx, &remakes[i]);
 		if (rc == 0)
 			rc = size_of(pools->v[i], &remakes[i].size);
+		rc = rc == -DER_NONEXIST ? 0 : rc; /* see stop_without_shards() */
 	}
 	for (uint32_t i = 0; i < pools->nr && rc == 0; i++) {
 		rc = dss_tgt_collective(eng, close_on, &remakes[i]);
@@ -149,6 +150,8 @@ replace_locked(struct engine *eng, uint32_t idx, const struct pools *pools)
 	for (uint32_t i = 0; i < pools->nr && rc == 0; i++) {
 		struct vos_pool_size space;
 
+		if (remakes[i].size.meta_bytes == 0)
+			continue;
 		vos_pool_space(&remakes[i].size, &space);
 		one = dss_stores_choose(eng, pools->v[i]->sp_tgt_nr, remakes[i].lost, &space, remakes[i].stores);
 		if (one == 0)
@@ -165,6 +168,20 @@ replace_locked(struct engine *eng, uint32_t idx, const struct pools *pools)
 	}
 	free(remakes);
 	return rc;
+}
+
+/**
+ * If the device was faulty when the engine started, a pool may have no open shard here to take the size from. It is stopped, and
+ * its service makes new shards, as for a rank that has lost its disks.
+ */
+MAY_YIELD static void
+stop_without_shards(struct engine *eng, const struct pools *pools)
+{
+	struct vos_pool_size size;
+
+	for (uint32_t i = 0; i < pools->nr; i++)
+		if (size_of(pools->v[i], &size) == -DER_NONEXIST)
+			pool_stop(eng, pools->v[i]->sp_uuid);
 }
 
 MAY_YIELD static int
@@ -186,8 +203,10 @@ replace(struct engine *eng, const Mgmt__DevReplaceReq *req)
 		rc = note_lost(pools.v[i], idx);
 	if (rc == 0)
 		rc = replace_locked(eng, idx, &pools);
-	pools_put(&pools);
 	ult_mutex_unlock(&pm->start_stop);
+	if (rc == 0)
+		stop_without_shards(eng, &pools);
+	pools_put(&pools);
 	if (rc == 0)
 		dss_ras(eng, &(struct dss_ras){.id = "device_replace", .sev = DSS_RAS_NOTICE, .state_change = true, .of_rank = true, .hwid = new},
 			"device %s has taken the place of %s", req->new_uuid, req->old_uuid);

@@ -173,7 +173,7 @@ cmd_dev_replace(struct ddb *ddb, int argc, char **argv)
 	struct ddb_dev	    *old = argc == 3 ? dev_of(ddb, argv[1]) : NULL;
 	struct bio_dev	    *new = NULL;
 	struct bio_dev_space space;
-	unsigned char	     system[16];
+	unsigned char        system[16], uuid[16];
 	struct stat	     st;
 	int		     rc;
 
@@ -182,6 +182,8 @@ cmd_dev_replace(struct ddb *ddb, int argc, char **argv)
 	ddb_pool_close(ddb);
 	bio_dev_space(old->dev, &space);
 	bio_dev_system_uuid(old->dev, system);
+	bio_dev_uuid(old->dev, uuid);
+	attr.uuid = uuid; /* the engine knows its devices by it */
 	attr.path = argv[2];
 	attr.roles = bio_dev_roles(old->dev);
 	attr.size_bytes = space.total_bytes;

@@ -4,6 +4,7 @@ fuzz_targets = {
   'cart_decode': [[], [cart_dep]],
   'cart_rpc': [[], [cart_dep]],
   'na_link': [[], [na_dep]],
+  'device_input': [[], [engine_dep]],
   'drpc_decode': [[], [drpc_dep]],
   'cli_words': [[], [ctl_common_dep]],
   'admin_lists': [[], [ctl_common_dep, security_dep]],

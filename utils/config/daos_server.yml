@@ -22,4 +22,4 @@ engines:
   - class: ram
     scm_mount: /var/lib/daos/engine0   # a directory for the engine's own small files
   - class: kdev                        # a whole disk or partition; `file` with bdev_size for a file
-    bdev_list: [/dev/nvme0n1]
+    bdev_list: [/dev/disk/by-id/nvme-eui.0025388b91c2d3e4]   # not /dev/nvme0n1, which can be another disk after a boot

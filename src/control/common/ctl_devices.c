@@ -3,7 +3,9 @@
 #include <daos_errno.h>
 #include <errno.h>
 #include <jansson.h>
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -139,7 +141,8 @@ pci_slot(const char *name, void *arg)
 int
 ctl_led(const char *device, const char *set, char state[8], char *errors, size_t errors_bytes)
 {
-	const char      *slash = strrchr(device, '/');
+	char             real[PATH_MAX]; /* sysfs knows the kernel's name, not those in /dev/disk */
+	const char      *slash = strrchr(realpath(device, real) != NULL ? real : device, '/');
 	struct sysfs_dir enclosures = {"class/enclosure"}, slots = {"bus/pci/slots"};
 	struct led       led = {.device = slash != NULL ? slash + 1 : device};
 	char             text[16];

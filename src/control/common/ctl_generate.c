@@ -76,13 +76,13 @@ all_have_interface(const json_t *hosts, const char *device, const char *provider
 }
 
 static bool
-all_have_device(const json_t *hosts, const char *path)
+all_have_device(const json_t *hosts, const char *key, const char *path)
 {
 	const char *name;
 	json_t     *host;
 
 	json_object_foreach((json_t *)hosts, name, host)
-		if (!host_has(host, "hardware", "block_devices", "path", path, "use", ""))
+		if (!host_has(host, "hardware", "block_devices", key, path, "use", ""))
 			return false;
 	return true;
 }
@@ -172,12 +172,41 @@ plan_engines(const struct ctl_generate *g, const json_t *hosts, struct plan *p, 
 	return 0;
 }
 
+/** The key of the most stable name under which every host has a free device; NULL: there is none. */
+static const char *
+common_name_key(const json_t *hosts, const json_t *device)
+{
+	static const char *const keys[] = {"by_id", "by_path", "path"};
+
+	for (size_t k = json_object_size(hosts) == 1 ? 0 : 1; k < ARRAY_NR(keys); k++) /* the same ID on two hosts: a shared disk */
+		if (text_of(device, keys[k])[0] != '\0' && all_have_device(hosts, keys[k], text_of(device, keys[k])))
+			return keys[k];
+	return NULL;
+}
+
+/** With names of both kinds in one list, two entries could lead to the same disk on another host. */
+static bool
+needs_kernel_names(const json_t *hosts, const json_t *devices)
+{
+	json_t *one;
+	size_t  i;
+
+	json_array_foreach(devices, i, one) {
+		const char *key = text_of(one, "use")[0] == '\0' ? common_name_key(hosts, one) : NULL;
+
+		if (key != NULL && strcmp(key, "path") == 0 && json_object_size(hosts) > 1)
+			return true;
+	}
+	return false;
+}
+
 /** Devices are dealt to the engine of their NUMA node; with fewer engines than nodes, in turn. */
 static void
 plan_storage(const struct ctl_generate *g, const json_t *hosts, struct plan *p)
 {
-	uint32_t cores = MAX_OF((uint32_t)least(hosts, "cores") / p->engine_nr, 1u), device_nr = 0;
-	json_t  *one;
+	uint32_t cores = MAX_OF((uint32_t)least(hosts, "cores") / p->engine_nr, 1u);
+	json_t  *devices = json_object_get(json_object_get(first_host(hosts), "hardware"), "block_devices"), *one;
+	bool     kernel_names = needs_kernel_names(hosts, devices);
 	size_t   i;
 
 	p->target_nr = MIN_OF(MAX_OF(cores, 3u) - 2, 16u); /* two are for the engine itself */
@@ -186,13 +215,12 @@ plan_storage(const struct ctl_generate *g, const json_t *hosts, struct plan *p)
 		p->engines[e].devices = json_array();
 	if (g->ram_only)
 		return;
-	json_array_foreach(json_object_get(json_object_get(first_host(hosts), "hardware"), "block_devices"), i, one) {
-		uint32_t node = (uint32_t)json_integer_value(json_object_get(one, "numa_node"));
+	json_array_foreach(devices, i, one) {
+		uint32_t    node = (uint32_t)json_integer_value(json_object_get(one, "numa_node"));
+		const char *key = kernel_names ? "path" : common_name_key(hosts, one);
 
-		if (text_of(one, "use")[0] == '\0' && all_have_device(hosts, text_of(one, "path"))) {
-			json_array_append(p->engines[node % p->engine_nr].devices, json_object_get(one, "path"));
-			device_nr++;
-		}
+		if (text_of(one, "use")[0] == '\0' && key != NULL && all_have_device(hosts, key, text_of(one, key)))
+			json_array_append(p->engines[node % p->engine_nr].devices, json_object_get(one, key));
 	}
 	p->file_gib = MAX_OF(MIN_OF(least(hosts, "free_bytes") / 2 / p->engine_nr / GIB, 1024u), 1u);
 }

@@ -3,22 +3,19 @@
 
 #include <daos_errno.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/statvfs.h>
-#include <linux/fs.h>
 #include <unistd.h>
 
+#include "bio/bio_probe.h"
 #include "control/common/cli.h"
+#include "control/common/ctl_disk_name.h"
 #include "control/common/ctl_sysfs.h"
 #include "platform/platform.h"
-
-#define HEAD_BYTES (128u << 10) /* where file systems, partition tables and volume managers leave a mark */
 
 /* ---- block devices ---- */
 
@@ -50,18 +47,6 @@ partition_cb(const char *name, void *arg)
 	return sysfs_read(text, sizeof(text), "%s/%s/partition", dir->path, name) == 0;
 }
 
-/** Is there nothing in its first blocks? */
-static bool
-is_blank(int fd)
-{
-	char *buf = malloc(HEAD_BYTES);
-	bool  blank = buf != NULL && pread(fd, buf, HEAD_BYTES, 0) == (ssize_t)HEAD_BYTES && buf[0] == 0 &&
-		     memcmp(buf, buf + 1, HEAD_BYTES - 1) == 0;
-
-	free(buf);
-	return blank;
-}
-
 /** Why nobody else may take it; "": it is free. */
 static const char *
 use_of(const char *name, const char *path)
@@ -69,8 +54,7 @@ use_of(const char *name, const char *path)
 	struct sysfs_dir dir = {0};
 	char             text[16];
 	unsigned         holders = 0;
-	const char      *use = "";
-	int              fd;
+	struct bio_probe probe;
 
 	snprintf(dir.path, sizeof(dir.path), "block/%s", name);
 	if (sysfs_read(text, sizeof(text), "block/%s/ro", name) == 0 && text[0] == '1')
@@ -81,14 +65,14 @@ use_of(const char *name, const char *path)
 	(void)!sysfs_list(&dir, count_cb, &holders);
 	if (holders > 0)
 		return "part of another device";
-	fd = open(path, O_RDONLY | O_EXCL | O_CLOEXEC);
-	if (fd < 0)
-		return errno == EBUSY ? "mounted, or in use" : errno == EACCES ? "not readable by this user"
-									       : "cannot be opened";
-	if (!is_blank(fd))
-		use = "has data";
-	close(fd);
-	return use;
+	if (access(path, R_OK) != 0 && errno == EACCES)
+		return "not readable by this user";
+	bio_probe_path(path, &probe);
+	if (probe.busy)
+		return "mounted, or in use";
+	if (probe.content == BIO_CONTENT_MISSING || probe.content == BIO_CONTENT_UNREADABLE)
+		return "cannot be opened";
+	return probe.content == BIO_CONTENT_BLANK ? "" : "has data";
 }
 
 static int
@@ -106,6 +90,7 @@ static int
 add_disk(const char *name, void *arg)
 {
 	char     path[300], size[32], model[64] = "", rotational[8] = "0", pci[32] = "";
+	char     by_id[300] = "", by_path[300] = "";
 	uint64_t bytes;
 
 	if (!is_disk(name) || sysfs_read(size, sizeof(size), "block/%s/size", name) != 0)
@@ -117,9 +102,12 @@ add_disk(const char *name, void *arg)
 	(void)!sysfs_read(model, sizeof(model), "block/%s/device/model", name);
 	(void)!sysfs_read(rotational, sizeof(rotational), "block/%s/queue/rotational", name);
 	(void)!sysfs_read(pci, sizeof(pci), "block/%s/device/address", name);
-	json_array_append_new(arg, json_pack("{s:s, s:I, s:s, s:i, s:b, s:s, s:s}", "path", path, "size_bytes", (json_int_t)bytes, "model", model,
-					     "numa_node", numa_of(name), "rotational", rotational[0] == '1', "pci", pci, "use",
-					     use_of(name, path)));
+	(void)ctl_disk_name(CTL_DISKS_BY_ID, path, by_id, sizeof(by_id));
+	(void)ctl_disk_name(CTL_DISKS_BY_PATH, path, by_path, sizeof(by_path));
+	json_array_append_new(arg,
+			      json_pack("{s:s, s:s, s:s, s:I, s:s, s:i, s:b, s:s, s:s}", "path", path, "by_id", by_id, "by_path",
+					by_path, "size_bytes", (json_int_t)bytes, "model", model, "numa_node", numa_of(name),
+					"rotational", rotational[0] == '1', "pci", pci, "use", use_of(name, path)));
 	return 0;
 }
 
@@ -187,7 +175,7 @@ static void
 print_topology(FILE *f, const json_t *hardware, const json_t *interfaces)
 {
 	static const char *const node_keys[] = {"node", "cores", NULL}, *const net_keys[] = {"device", "class", "numa_node", "provider", NULL};
-	static const char *const disk_keys[] = {"path", "size_bytes", "numa_node", "pci", "model", "use", NULL};
+	static const char *const disk_keys[] = {"path", "size_bytes", "numa_node", "pci", "model", "by_id", "use", NULL};
 
 	fprintf(f, "Memory: %lld bytes\n", (long long)json_integer_value(json_object_get(hardware, "memory_bytes")));
 	print_all(f, "NUMA nodes", json_object_get(hardware, "numa_nodes"), node_keys);

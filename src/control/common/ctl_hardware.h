@@ -8,6 +8,7 @@
 /**
  * {"memory_bytes", "free_bytes" in /var/lib, "numa_nodes": [{"node", "cores": "0-3,8"}], "block_devices": [{"path", "size_bytes", "model",
  * "numa_node", "rotational", "pci", "use"}]}. "use" is "" for a device that nobody uses, else why not: "mounted", "partitions", ...
+ * A device also has "by_id" and "by_path", its stable names (ctl_disk_name.h), or "".
  */
 json_t *ctl_hardware_scan(void);
 

@@ -813,7 +813,7 @@ const struct cli_cmd dmg_storage_cmds[] = {
 	{"replace", NULL, "Exchange a device", .subs = replace_cmds},
 	{"led", NULL, "LEDs of devices", .subs = led_cmds},
 	{"nvme-rebind", NULL, "Give a disk to the kernel's driver, which engines use", .opts = rebind_opts, .run = run_rebind},
-	{"nvme-add-device", NULL, "Prepare a new disk, at the path of one that failed", .opts = add_opts, .run = run_add_device},
+	{"nvme-add-device", NULL, "Prepare a new disk for one that failed", .opts = add_opts, .run = run_add_device},
 	{"scan", NULL, "Storage of each host", .opts = scan_opts, .run = run_scan},
 	{"format", NULL, "Prepare configured storage and start the engines", .opts = format_opts, .run = run_format},
 	{0}};

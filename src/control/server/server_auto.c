@@ -17,9 +17,11 @@
 #include <jansson.h>
 #include <daos_errno.h>
 
+#include "bio/bio_probe.h"
 #include "control/common/cli_text.h"
 #include "control/common/ctl_config.h"
 #include "control/common/ctl_dir.h"
+#include "control/common/ctl_disk_name.h"
 #include "control/server/server_cert.h"
 #include "control/server/server_db.h"
 #include "platform/platform.h"
@@ -27,7 +29,6 @@
 #define OURS          "# Written by `daos_server start --auto`, which formats the storage below if it is not formatted."
 #define ETC           "/etc/daos"
 #define DATABASE      "engine0/daos_system.json"
-#define LOOK_BYTES    (1u << 20) /**< signatures of filesystems and partition tables are in the first MiB */
 #define FILE_MIN      (256ull << 20)
 #define FILE_AUTO_MAX (100ull << 30)
 #define TARGET_NR_MAX 16
@@ -62,23 +63,19 @@ fail(char *error, size_t bytes, int rc, const char *fmt, ...)
 static int
 check_blank(const char *path, char *error, size_t bytes)
 {
-	char   *buf = calloc(1, LOOK_BYTES);
-	int     fd = open(path, O_RDONLY | O_CLOEXEC | O_EXCL); /* of a disk: nobody has it mounted */
-	ssize_t len = fd >= 0 && buf != NULL ? read(fd, buf, LOOK_BYTES) : -1;
-	int     err = errno;
-	bool    blank = len >= 0 && (len == 0 || (buf[0] == 0 && memcmp(buf, buf + 1, len - 1) == 0));
+	struct bio_probe probe;
+	char             remedy[PATH_MAX + 128];
 
-	if (fd >= 0)
-		close(fd);
-	free(buf);
-	if (len < 0)
-		return fail(error, bytes, err == EBUSY ? -DER_BUSY : -DER_NO_PERM, "cannot use %s: %s%s", path, strerror(err),
-			    err == EBUSY ? "; it is mounted, or part of something else" : "");
-	if (!blank)
-		return fail(error, bytes, -DER_EXIST,
-			    "there is something on %s. If nobody needs it, erase it: dd if=/dev/zero of=%s bs=1M count=1%s", path,
-			    path, strncmp(path, "/dev/", 5) == 0 ? "" : " conv=notrunc");
-	return 0;
+	bio_probe_path(path, &probe);
+	if (probe.busy)
+		return fail(error, bytes, -DER_BUSY, "cannot use %s: it is mounted, part of another device, or open in an engine",
+			    path);
+	if (probe.content == BIO_CONTENT_BLANK)
+		return 0;
+	if (probe.content == BIO_CONTENT_MISSING || probe.content == BIO_CONTENT_UNREADABLE)
+		return fail(error, bytes, -DER_NO_PERM, "cannot use %s: it %s", path, probe.what);
+	bio_probe_remedy(path, &probe, remedy, sizeof(remedy));
+	return fail(error, bytes, -DER_EXIST, "there is something on %s: it %s%s", path, probe.what, remedy);
 }
 
 static int
@@ -166,6 +163,8 @@ plan_storage(const struct server_auto *a, struct plan *p, char *error, size_t by
 		return fail(error, bytes, -DER_INVAL, "--size is for a folder; of %s all is used", path);
 	snprintf(p->device, sizeof(p->device), "%s", path);
 	p->is_disk = S_ISBLK(st.st_mode);
+	if (p->is_disk && strncmp(path, "/dev/disk/", strlen("/dev/disk/")) != 0)
+		(void)ctl_disk_name(CTL_DISKS_BY_ID, path, p->device, sizeof(p->device));
 	p->file_bytes = st.st_size;
 	if (!p->is_disk && !S_ISREG(st.st_mode))
 		return fail(error, bytes, -DER_INVAL, "--storage=%s is neither a disk nor a file nor a folder", path);
@@ -316,7 +315,7 @@ write_files(const struct server_auto *a, const struct plan *p, char *error, size
 static int
 check_there(const struct server_auto *a, bool *ret_ours, char *error, size_t bytes)
 {
-	char *text = NULL;
+	char *text = NULL, by_id[PATH_MAX];
 	FILE *f = fopen(a->config, "re");
 	bool  has_storage;
 
@@ -328,7 +327,8 @@ check_there(const struct server_auto *a, bool *ret_ours, char *error, size_t byt
 	}
 	fclose(f);
 	*ret_ours = strncmp(text, OURS, strlen(OURS)) == 0;
-	has_storage = a->storage == NULL || strstr(text, a->storage) != NULL;
+	has_storage = a->storage == NULL || strstr(text, a->storage) != NULL ||
+		      (ctl_disk_name(CTL_DISKS_BY_ID, a->storage, by_id, sizeof(by_id)) && strstr(text, by_id) != NULL);
 	free(text);
 	if (has_storage)
 		return 0;

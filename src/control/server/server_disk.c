@@ -1,13 +1,29 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** A disk that failed is replaced while its engine serves: a new one at the same path is formatted, then takes its place. */
+/** A disk that failed is replaced while its engine serves: a new one is formatted, then takes its place. */
 #include <daos_errno.h>
+#include <limits.h>
 #include <string.h>
 
+#include "bio/bio_probe.h"
 #include "control/server/server.h"
 #include "control/server/server_db.h"
 #include "drpc/drpc_modules.h"
 
 #define REPLACE_TIMEOUT_S 280
+
+static int
+refuse_not_blank(struct answer *a, const char *path)
+{
+	struct bio_probe probe;
+	char             remedy[PATH_MAX + 128];
+
+	bio_probe_path(path, &probe);
+	if (probe.busy)
+		return answer_fail(a, -DER_EXIST, "%s is not empty: it is still the old disk, or is mounted or otherwise in use",
+				   path);
+	bio_probe_remedy(path, &probe, remedy, sizeof(remedy));
+	return answer_fail(a, -DER_EXIST, "%s is not empty: it %s%s", path, probe.what, remedy);
+}
 
 int
 method_storage_add(struct server *srv, json_t *req, struct answer *a)
@@ -35,19 +51,15 @@ method_storage_add(struct server *srv, json_t *req, struct answer *a)
 		return 0;
 	case -DER_NONEXIST:
 		return answer_fail(a, rc,
-				   "%s: there is no such disk, or none of the engine's had that path. A new disk takes the path of "
-				   "the one that "
-				   "failed, as bdev_list has it",
+				   "%s: there is no such disk, or the engine has no place for it. A new disk takes the path of "
+				   "the one that failed; it may have another path only if that one is faulty and its path is gone",
 				   path);
 	case -DER_BUSY:
 		return answer_fail(a, rc, "%s is in use, and not faulty: `dmg storage set nvme-faulty` gives it up", path);
 	case -DER_ALREADY:
 		return answer_fail(a, rc, "%s was added already: go on with `dmg storage replace nvme`", path);
 	case -DER_EXIST:
-		return answer_fail(a, rc,
-				   "%s is not empty: it is still the old disk, or has other data; erase it with `wipefs -a`, or "
-				   "delete the file",
-				   path);
+		return refuse_not_blank(a, path);
 	default:
 		return answer_fail(a, rc, "%s cannot be formatted: %s; the engine's log says why", path, d_errdesc(rc));
 	}

@@ -91,6 +91,7 @@ exec_engine(const struct server_engine *eng, const char *bdevs)
 	uint64_t                    heap_bytes = 0;
 	const char                 *argv[32];
 	sigset_t                    blocked;
+	char                        uuid[UUID_STR_LEN];
 	int                         n = 0;
 
 	prctl(PR_SET_PDEATHSIG, SIGTERM);
@@ -102,6 +103,7 @@ exec_engine(const struct server_engine *eng, const char *bdevs)
 	snprintf(targets, sizeof(targets), "%u", eng->cfg->targets);
 	snprintf(helpers, sizeof(helpers), "%u", eng->cfg->nr_xs_helpers);
 	snprintf(idx, sizeof(idx), "%u", eng->idx);
+	uuid_unparse_lower(eng->uuid, uuid);
 	argv[n++] = "daos_engine";
 	argv[n++] = "-t", argv[n++] = targets;
 	argv[n++] = "-x", argv[n++] = helpers;
@@ -109,6 +111,7 @@ exec_engine(const struct server_engine *eng, const char *bdevs)
 	argv[n++] = "-d", argv[n++] = cfg->socket_dir;
 	argv[n++] = "-s", argv[n++] = ram->scm_mount;
 	argv[n++] = "-I", argv[n++] = idx;
+	argv[n++] = "--uuid", argv[n++] = uuid;
 	if (bdevs[0] != '\0')
 		argv[n++] = "-n", argv[n++] = bdevs;
 	if (eng->cfg->first_core != NULL) {

@@ -18,6 +18,7 @@
 #include <linux/fs.h>
 #include <unistd.h>
 
+#include "bio/bio_probe.h"
 #include "control/common/ctl_dir.h"
 #include "control/server/server.h"
 #include "control/server/server_db.h"
@@ -141,6 +142,20 @@ engine_devices(const struct server_engine *eng)
 	return all;
 }
 
+/** After a boot, a disk of this engine may have the name that another engine's bdev_list holds. */
+static json_t *
+other_paths(const struct server_engine *eng)
+{
+	const struct server_config *cfg = eng->srv->cfg;
+	json_t                     *paths = json_array();
+
+	for (uint32_t e = 0; e < cfg->engines_count; e++)
+		for (uint32_t t = 0; e != eng->idx && t < cfg->engines[e].storage_count; t++)
+			for (uint32_t i = 0; i < cfg->engines[e].storage[t].bdev_list_count; i++)
+				json_array_append_new(paths, json_string(cfg->engines[e].storage[t].bdev_list[i]));
+	return paths;
+}
+
 int
 server_bdevs_write(const struct server_engine *eng, char *path, size_t path_bytes)
 {
@@ -149,7 +164,7 @@ server_bdevs_write(const struct server_engine *eng, char *path, size_t path_byte
 
 	path[0] = '\0';
 	if (json_array_size(all) > 0) {
-		json_t *doc = json_pack("{s:O}", "bdevs", all);
+		json_t *doc = json_pack("{s:O, s:o}", "bdevs", all, "other_paths", other_paths(eng));
 
 		snprintf(path, path_bytes, "%s/daos_engine_%u.bdevs.json", eng->srv->cfg->socket_dir, eng->idx);
 		if (json_dump_file(doc, path, JSON_INDENT(1)) != 0)
@@ -388,10 +403,14 @@ ask_engine(struct server_engine *eng)
 static void
 add_live(json_t *dev, const Mgmt__StorageDevice *live)
 {
+	json_object_set_new(dev, "size_bytes", json_integer(live->total_bytes)); /* unless the device itself can be asked */
 	json_object_set_new(dev, "free_bytes", json_integer(live->free_bytes));
 	json_object_set_new(dev, "uuid", json_string(live->uuid));
-	if (live->faulty)
-		json_object_set_new(dev, "state", json_string("faulty"));
+	json_object_set_new(dev, "state", json_string(live->faulty ? "faulty" : "ok"));
+	if (strcmp(live->path, db_str(dev, "path")) != 0) {
+		json_object_set(dev, "configured_path", json_object_get(dev, "path"));
+		json_object_set_new(dev, "path", json_string(live->path));
+	}
 	json_object_set_new(dev, "health", json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "reads", (json_int_t)live->reads, "read_bytes",
 						     (json_int_t)live->read_bytes, "writes", (json_int_t)live->writes, "write_bytes",
 						     (json_int_t)live->write_bytes, "flushes", (json_int_t)live->flushes, "retries",
@@ -412,51 +431,143 @@ io_note(uint32_t idx, uint32_t refusal)
 			    idx, strerror((int)refusal));
 }
 
+/** NULL: the space that the device has reserved is safe. */
+static json_t *
+file_note(const Mgmt__StorageDevice *dev)
+{
+	int         fd = dev->faulty || strcmp(dev->class_name, "file") != 0 ? -1 : open(dev->path, O_RDONLY | O_CLOEXEC);
+	const char *risk = fd >= 0 ? bio_probe_file_risk(fd) : NULL;
+
+	if (fd >= 0)
+		close(fd);
+	return risk != NULL ? json_sprintf("%s: %s", dev->path, risk) : NULL;
+}
+
+static void
+add_notes(const struct server_engine *eng, const Mgmt__StorageQueryResp *live, json_t *notes)
+{
+	json_array_append_new(notes, io_note(eng->idx, live->io_refusal)); /* appends nothing for NULL */
+	for (size_t i = 0; i < live->n_devices; i++)
+		json_array_append_new(notes, file_note(live->devices[i]));
+}
+
 void
 server_storage_note(struct server_engine *eng)
 {
 	Mgmt__StorageQueryResp *live = ask_engine(eng);
-	json_t                 *note = live != NULL ? io_note(eng->idx, live->io_refusal) : NULL;
+	json_t                 *notes, *note;
+	size_t                  i;
 
-	if (note != NULL)
+	if (live == NULL)
+		return;
+	notes = json_array();
+	add_notes(eng, live, notes);
+	json_array_foreach(notes, i, note)
 		server_say("WARNING: %s", json_string_value(note));
-	json_decref(note);
-	if (live != NULL)
-		mgmt__storage_query_resp__free_unpacked(live, NULL);
+	json_decref(notes);
+	mgmt__storage_query_resp__free_unpacked(live, NULL);
+}
+
+static bool
+is_of_this_host(const struct server *srv, const uuid_t owner)
+{
+	for (uint32_t i = 0; i < srv->cfg->engines_count; i++)
+		if (srv->engines[i].state != ENGINE_AWAIT_FORMAT && uuid_compare(srv->engines[i].uuid, owner) == 0)
+			return true;
+	return false;
+}
+
+static const char *
+probed_state(const struct server_engine *eng, const json_t *dev, const struct bio_probe *probe)
+{
+	bool awaits_format = eng->state == ENGINE_AWAIT_FORMAT;
+
+	switch (probe->content) {
+	case BIO_CONTENT_MISSING:
+		return awaits_format && strcmp(db_str(dev, "class"), "file") == 0 ? "unformatted" : "missing";
+	case BIO_CONTENT_BLANK:
+		return probe->busy ? "busy" : "unformatted";
+	case BIO_CONTENT_FOREIGN:
+		return probe->busy ? "busy" : "foreign";
+	case BIO_CONTENT_OURS: /* engines find their devices among all of the host */
+		return !awaits_format && is_of_this_host(eng->srv, probe->owner) ? "ok" : "foreign";
+	default:
+		return "damaged";
+	}
+}
+
+/** The state of a device that no engine reports on. */
+static void
+add_probed(const struct server_engine *eng, json_t *dev, json_t *notes)
+{
+	const char      *path = db_str(dev, "path"), *state;
+	struct bio_probe probe;
+
+	bio_probe_path(path, &probe);
+	state = probed_state(eng, dev, &probe);
+	json_object_set_new(dev, "state", json_string(state));
+	if (strcmp(state, "busy") == 0)
+		json_array_append_new(notes, json_sprintf("%s is mounted, or part of another device", path));
+	else if (probe.content == BIO_CONTENT_OURS && strcmp(state, "foreign") == 0)
+		json_array_append_new(notes, json_sprintf("%s was formatted for another engine", path));
+	else if (strcmp(state, "foreign") == 0 || strcmp(state, "damaged") == 0)
+		json_array_append_new(notes, json_sprintf("%s %s", path, probe.what));
+}
+
+/** Gives a device of a running engine to the entry with its roles and, if @by_path, its path. */
+static void
+add_live_to_entry(json_t *entries, const struct server_engine *eng, const Mgmt__StorageDevice *live, bool by_path)
+{
+	json_t *dev;
+	size_t  i;
+
+	json_array_foreach(entries, i, dev) {
+		if (strcmp(db_str(dev, "uuid"), live->uuid) == 0)
+			return;
+	}
+	json_array_foreach(entries, i, dev) {
+		if (json_object_get(dev, "uuid") == NULL &&
+		    server_tier_roles(&eng->cfg->storage[db_int(dev, "tier")]) == live->roles &&
+		    (!by_path || strcmp(db_str(dev, "path"), live->path) == 0)) {
+			add_live(dev, live);
+			return;
+		}
+	}
 }
 
 static void
 scan_engine(struct server_engine *eng, json_t *out, json_t *notes)
 {
 	Mgmt__StorageQueryResp *live = eng->pid != 0 ? ask_engine(eng) : NULL;
-	json_t                 *devs = engine_devices(eng), *d;
-	size_t                  i, k;
+	json_t                 *devs = engine_devices(eng), *entries = json_array(), *d;
+	size_t                  i;
 
-	json_array_foreach(devs, i, d) {
-		const char *path = db_str(d, "path"), *state = "ok";
-		uint64_t    bytes = device_bytes(path);
-		json_t     *one;
+	json_array_foreach(devs, i, d)
+		json_array_append_new(entries, json_pack("{s:i, s:I, s:O, s:O, s:O, s:O, s:I, s:O, s:s}", "engine", (int)eng->idx,
+							 "rank", (json_int_t)eng->rank, "tier", json_object_get(d, "tier"), "class",
+							 json_object_get(d, "class"), "path", json_object_get(d, "path"),
+							 "size_bytes", json_object_get(d, "size"), "free_bytes", (json_int_t)0,
+							 "roles", json_object_get(d, "roles"), "state", "unknown"));
+	for (int by_path = 1; live != NULL && by_path >= 0; by_path--)
+		for (i = 0; i < live->n_devices; i++)
+			add_live_to_entry(entries, eng, live->devices[i], by_path);
+	json_array_foreach(entries, i, d) {
+		uint64_t bytes = 0;
 
-		if (access(path, F_OK) != 0)
-			state = strcmp(db_str(d, "class"), "file") == 0 && eng->state == ENGINE_AWAIT_FORMAT ? "unformatted" : "missing";
-		else if (eng->state == ENGINE_AWAIT_FORMAT)
-			state = "unformatted";
-		one = json_pack("{s:i, s:I, s:O, s:O, s:s, s:I, s:I, s:O, s:s}", "engine", (int)eng->idx, "rank", (json_int_t)eng->rank, "tier",
-				json_object_get(d, "tier"), "class", json_object_get(d, "class"), "path", path, "size_bytes",
-				(json_int_t)(bytes ? bytes : db_int(d, "size")), "free_bytes", (json_int_t)0, "roles",
-				json_object_get(d, "roles"), "state", state);
-		for (k = 0; live != NULL && k < live->n_devices; k++)
-			if (strcmp(live->devices[k]->path, path) == 0)
-				add_live(one, live->devices[k]);
-		json_array_append_new(out, one);
+		/* The device of an engine that has joined and is silent may hang, and so may a faulty one. */
+		if (live == NULL && eng->state != ENGINE_JOINED)
+			add_probed(eng, d, notes);
+		if (strcmp(db_str(d, "state"), "faulty") != 0 && strcmp(db_str(d, "state"), "unknown") != 0)
+			bytes = device_bytes(db_str(d, "path"));
+		if (bytes != 0)
+			json_object_set_new(d, "size_bytes", json_integer((json_int_t)bytes));
 	}
+	json_array_extend(out, entries);
 	if (live != NULL) {
-		json_t *note = io_note(eng->idx, live->io_refusal);
-
-		if (note != NULL)
-			json_array_append_new(notes, note);
+		add_notes(eng, live, notes);
 		mgmt__storage_query_resp__free_unpacked(live, NULL);
 	}
+	json_decref(entries);
 	json_decref(devs);
 }
 

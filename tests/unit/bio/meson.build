@@ -9,3 +9,7 @@ test('bio/alone', executable('bio_alone_test', 'bio_alone_test.c', include_direc
   dependencies: [bio_dep, base_dep, cmocka_dep]), suite: 'bio', protocol: 'exitcode', timeout: 300)
 test('bio/cache', executable('bio_cache_test', 'bio_cache_test.c', include_directories: inc,
   dependencies: [bio_dep, base_dep, cmocka_dep]), suite: 'bio', protocol: 'exitcode')
+test('bio/probe', executable('bio_probe_test', 'bio_probe_test.c', include_directories: inc,
+  dependencies: [bio_dep, base_dep, cmocka_dep]), suite: 'bio', protocol: 'exitcode')
+test('bio/fault', executable('bio_fault_test', 'bio_fault_test.c', include_directories: inc,
+  dependencies: [bio_dep, base_dep, cmocka_dep]), suite: 'bio', protocol: 'exitcode', timeout: 120)

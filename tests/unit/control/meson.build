@@ -9,6 +9,7 @@ control_tests = {
   'acl': [],
   'hostlist': [],
   'yaml_limits': [],
+  'disk_name': [],
   'password': [],
   'server_config': files('../../../src/control/server/server_config.c', '../../../src/control/server/server_fabric.c'),
   'prom': files('../../../src/control/server/server_prom.c'),

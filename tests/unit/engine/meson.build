@@ -13,6 +13,8 @@ test('engine/watch', executable('test_engine_watch', 'test_engine_watch.c', incl
   dependencies: engine_testlib_dep), suite: 'engine', protocol: 'exitcode', timeout: 120)
 test('engine/task', executable('test_engine_task', 'test_engine_task.c', include_directories: inc,
   dependencies: engine_testlib_dep), suite: 'engine', protocol: 'exitcode', timeout: 60)
+test('engine/find', executable('engine_find_test', 'engine_find_test.c', include_directories: inc,
+  dependencies: [engine_dep, cmocka_dep]), suite: 'engine', protocol: 'exitcode', timeout: 120)
 
 # Whole systems in the test's process, for the folders from here on.
 if is_variable('container_dep') and is_variable('client_ready') and client_ready

@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** The health of a device: its counters, and the errors that make it faulty. bio_timeout.c notices a device that hangs. */
+#define D_LOGFAC LOG_FAC_BIO
+
+#include "base/log.h"
+#include "bio/bio_int.h"
+
+const char *
+bio_fault_text(enum bio_fault fault)
+{
+	static const char *const texts[] = {
+		[BIO_FAULT_NONE] = "it works",
+		[BIO_FAULT_WRITE] = "a write failed",
+		[BIO_FAULT_FULL] = "the file system or volume that holds it is full",
+		[BIO_FAULT_ASKED] = "an administrator marked it",
+		[BIO_FAULT_ERRORS] = "too many requests failed",
+		[BIO_FAULT_CSUMS] = "too many blocks did not match their checksums",
+		[BIO_FAULT_HUNG] = "it does not answer",
+	};
+
+	return texts[fault];
+}
+
+enum bio_fault
+bio_dev_fault(const struct bio_dev *dev)
+{
+	return __atomic_load_n(&dev->fault, __ATOMIC_RELAXED);
+}
+
+bool
+bio_dev_is_faulty(const struct bio_dev *dev)
+{
+	return bio_dev_fault(dev) != BIO_FAULT_NONE;
+}
+
+bool
+bio_dev_refuses(const struct bio_dev *dev, enum bio_op op)
+{
+	enum bio_fault fault = bio_dev_fault(dev);
+
+	return fault != BIO_FAULT_NONE && (op != BIO_OP_READ || fault > BIO_FAULT_FULL);
+}
+
+/** A later cause in the enum replaces an earlier one, but only the first is reported. */
+void
+bio_dev_fail(struct bio_dev *dev, enum bio_fault fault)
+{
+	enum bio_fault before = bio_dev_fault(dev);
+
+	do {
+		if (before >= fault)
+			return;
+	} while (!__atomic_compare_exchange_n(&dev->fault, &before, fault, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED));
+	if (before != BIO_FAULT_NONE)
+		return;
+	D_CRIT("%s: the device is faulty, because %s (%lu failed requests, %lu checksum errors). Pools go on without the "
+	       "targets that lie on it, where they can. Remove the cause and restart the engine, or put another device in "
+	       "its place with `dmg storage replace nvme`\n",
+	       dev->name, bio_fault_text(fault), __atomic_load_n(&dev->health.err_nr, __ATOMIC_RELAXED),
+	       __atomic_load_n(&dev->health.csum_err_nr, __ATOMIC_RELAXED));
+	if (dev->faulty_fn != NULL)
+		dev->faulty_fn(dev->faulty_arg);
+}
+
+void
+bio_dev_set_faulty(struct bio_dev *dev)
+{
+	bio_dev_fail(dev, BIO_FAULT_ASKED);
+}
+
+int
+bio_dev_note_error(struct bio_dev *dev, enum bio_op op, int rc)
+{
+	uint64_t nr = __atomic_add_fetch(&dev->health.err_nr, 1, __ATOMIC_RELAXED);
+
+	if (op != BIO_OP_READ && dev->write_errors_forbidden && rc != -DER_NOMEM) { /* callers retry after NOMEM */
+		bio_dev_fail(dev, rc == -DER_NOSPACE ? BIO_FAULT_FULL : BIO_FAULT_WRITE);
+		rc = -DER_IO; /* NOSPACE would tell the client that the pool is full, and it would not retry */
+	}
+	if (dev->err_limit != 0 && nr >= dev->err_limit)
+		bio_dev_fail(dev, BIO_FAULT_ERRORS);
+	return rc;
+}
+
+void
+bio_blob_note_csum_err(struct bio_blob *blob)
+{
+	struct bio_dev *dev = blob->dev;
+	uint64_t        nr = __atomic_add_fetch(&dev->health.csum_err_nr, 1, __ATOMIC_RELAXED);
+
+	if (dev->csum_limit != 0 && nr >= dev->csum_limit)
+		bio_dev_fail(dev, BIO_FAULT_CSUMS);
+}
+
+void
+bio_dev_set_faulty_fn(struct bio_dev *dev, void (*fn)(void *arg), void *arg)
+{
+	dev->faulty_fn = fn;
+	dev->faulty_arg = arg;
+}
+
+void
+bio_dev_set_err_limit(struct bio_dev *dev, uint64_t err_nr)
+{
+	dev->err_limit = err_nr;
+}
+
+void
+bio_dev_set_csum_limit(struct bio_dev *dev, uint64_t csum_err_nr)
+{
+	dev->csum_limit = csum_err_nr;
+}
+
+void
+bio_dev_forbid_write_errors(struct bio_dev *dev)
+{
+	dev->write_errors_forbidden = true;
+}
+
+void
+bio_dev_health(const struct bio_dev *dev, struct bio_dev_health *ret_health)
+{
+	const uint64_t *from = (const uint64_t *)&dev->health;
+	uint64_t       *to = (uint64_t *)ret_health;
+
+	for (size_t i = 0; i < sizeof(*ret_health) / sizeof(*to); i++)
+		to[i] = __atomic_load_n(&from[i], __ATOMIC_RELAXED);
+}

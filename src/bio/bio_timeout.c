@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * The time limit of requests. While requests are in flight, a timer of their context ticks once a second. The age of a request
+ * is the number of ticks that it has seen, not a difference of clock readings. So a process that was stopped or suspended for
+ * minutes adds one tick, and its devices are not blamed.
+ *
+ * A request that is too old makes its device faulty, but stays in flight. The kernel may still read or write its buffers, and
+ * nothing can take it back from a disk that hangs.
+ */
+#define D_LOGFAC LOG_FAC_BIO
+
+#include <semaphore.h>
+#include <string.h>
+#include <time.h>
+#include "base/log.h"
+#include "bio/bio_int.h"
+#include "platform/platform.h"
+
+#define STUCK_TICKS 2u /**< on a device that is faulty already */
+
+void
+bio_dev_set_time_limit(struct bio_dev *dev, uint32_t seconds)
+{
+	dev->time_limit_s = dev->ram == NULL ? seconds : 0;
+}
+
+void
+bio_blob_set_stuck_fn(struct bio_blob *blob, void (*fn)(void *arg, const struct bio_blob *blob), void *arg)
+{
+	blob->stuck_fn = fn;
+	blob->stuck_arg = arg;
+}
+
+/* ---- requests that a ULT or a callback waits for ---- */
+
+/** A request that waits for room in the ring, or for a helper thread, may be held up by another device. */
+static bool
+is_with_kernel(const struct bio_io *io)
+{
+	return io->pending > 0 || __atomic_load_n(&io->on_thread, __ATOMIC_RELAXED);
+}
+
+static void
+age_request(struct bio_io *io)
+{
+	struct bio_blob *blob = io->blob;
+	void (*stuck_fn)(void *arg, const struct bio_blob *blob) = blob->stuck_fn;
+
+	if (++io->age_s == blob->dev->time_limit_s + 1) { /* the first tick came after less than a second */
+		D_ERROR("%s: a request has had no answer for %u s; check the device\n", blob->name, blob->dev->time_limit_s);
+		bio_dev_fail(blob->dev, BIO_FAULT_HUNG);
+	}
+	if (stuck_fn == NULL || io->age_s < STUCK_TICKS || !bio_dev_is_faulty(blob->dev))
+		return;
+	blob->stuck_fn = NULL;
+	stuck_fn(blob->stuck_arg, blob);
+}
+
+static void
+timeout_tick(void *arg)
+{
+	struct bio_ctx *ctx = arg;
+	struct bio_io  *io;
+
+	d_list_for_each(io, &ctx->timed_ios, timed_link)
+		if (is_with_kernel(io))
+			age_request(io);
+	ctx->ticking = !d_list_empty(&ctx->timed_ios);
+	if (ctx->ticking)
+		ult_timer_arm(&ctx->tick, ctx->tick_ns);
+}
+
+void
+bio_timeout_init(struct bio_ctx *ctx)
+{
+	d_list_init(&ctx->timed_ios);
+	ctx->tick = (struct ult_timer){.fn = timeout_tick, .arg = ctx};
+	ctx->tick_ns = NSEC_PER_SEC;
+}
+
+void
+bio_timeout_start(struct bio_io *io)
+{
+	struct bio_ctx *ctx = io->ctx;
+
+	d_list_add_tail(&io->timed_link, &ctx->timed_ios);
+	if (!ctx->ticking)
+		ult_timer_arm(&ctx->tick, ctx->tick_ns);
+	ctx->ticking = true;
+}
+
+/* ---- reads that a whole thread waits for ---- */
+
+/** Shared by the thread that reads and the thread that waits. The last one to let go frees it. */
+struct timed_read {
+	int      fd;
+	uint64_t off;
+	size_t   bytes;
+	void    *buf; /**< its own, since the read may end after the caller has given up */
+	int      err;
+	sem_t    done;
+	uint32_t refs;
+};
+
+static void
+timed_read_put(struct timed_read *job)
+{
+	if (__atomic_sub_fetch(&job->refs, 1, __ATOMIC_ACQ_REL) > 0)
+		return;
+	sem_destroy(&job->done);
+	free(job->buf);
+	free(job);
+}
+
+static void *
+timed_read_main(void *arg)
+{
+	struct timed_read *job = arg;
+
+	for (size_t at = 0; at < job->bytes && job->err == 0;) {
+		ssize_t got = pread(job->fd, (char *)job->buf + at, job->bytes - at, (off_t)(job->off + at));
+
+		if (got > 0)
+			at += got;
+		else if (got == 0 || errno != EINTR)
+			job->err = got == 0 ? EIO : errno;
+	}
+	sem_post(&job->done);
+	timed_read_put(job);
+	return NULL;
+}
+
+/** NULL: there is no memory, or no thread. */
+static struct timed_read *
+timed_read_start(const struct bio_dev *dev, uint64_t off, size_t bytes)
+{
+	struct timed_read *job = malloc(sizeof(*job));
+	pthread_t          thread;
+
+	if (job == NULL)
+		return NULL;
+	*job = (struct timed_read){.fd = dev->fd, .off = off, .bytes = bytes, .refs = 2};
+	job->buf = aligned_alloc(BIO_BLOCK_BYTES, bytes);
+	sem_init(&job->done, 0, 0);
+	if (job->buf != NULL && pthread_create(&thread, NULL, timed_read_main, job) == 0) {
+		pthread_detach(thread);
+		return job;
+	}
+	job->refs = 1;
+	timed_read_put(job);
+	return NULL;
+}
+
+static bool
+ends_within_a_second(struct timed_read *job)
+{
+	struct timespec until;
+	int             rc;
+
+	clock_gettime(CLOCK_MONOTONIC, &until);
+	until.tv_sec++;
+	do
+		rc = sem_clockwait(&job->done, CLOCK_MONOTONIC, &until);
+	while (rc != 0 && errno == EINTR);
+	return rc == 0;
+}
+
+int
+bio_timeout_pread(struct bio_dev *dev, uint64_t off, void *buf, size_t bytes)
+{
+	struct timed_read *job = dev->time_limit_s > 0 ? timed_read_start(dev, off, bytes) : NULL;
+	uint32_t           age_s = 0;
+	int                rc = 0;
+
+	if (job == NULL)
+		return bio_dev_pread(dev, off, buf, bytes);
+	while (rc == 0 && !ends_within_a_second(job)) {
+		if (++age_s >= dev->time_limit_s)
+			bio_dev_fail(dev, BIO_FAULT_HUNG);
+		if (bio_dev_refuses(dev, BIO_OP_READ))
+			rc = -DER_NVME_IO;
+	}
+	if (rc == 0 && job->err != 0) {
+		D_ERROR("%s: cannot read %zu bytes at %lu: %s; check the device\n", dev->name, bytes, off, strerror(job->err));
+		rc = bio_errno2der(job->err);
+	}
+	if (rc == 0)
+		memcpy(buf, job->buf, bytes);
+	timed_read_put(job);
+	return rc;
+}

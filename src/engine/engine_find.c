@@ -1,0 +1,293 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * Finding an engine's devices at its start. Linux names disks in the order in which it detects them, so a path in bdev_list may
+ * lead to another disk after a boot. The superblock of a device holds the UUID of its engine and its own UUID, and those decide.
+ *
+ *  1. Every device in the engine's list (engine_known.c) must be found: at a path of its own bdev_list, at a path of another
+ *     engine of the host, or, for a block device, at the path in the list. Without a list, all that carry the engine's UUID count.
+ *  2. Each of them stands for one entry of bdev_list, which gives it its roles and limits.
+ *  3. An entry that is left over is a device to add. It must be blank.
+ */
+#define D_LOGFAC LOG_FAC_BIO
+#include <daos_errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include "base/log.h"
+#include "bio/bio_probe.h"
+#include "engine/engine_known.h"
+
+enum candidate_state { CANDIDATE_UNUSED, CANDIDATE_MEMBER, CANDIDATE_ASSIGNED };
+
+/** The first bdev_nr candidates are the entries of bdev_list, in their order. */
+struct candidate {
+	const char          *path;
+	const char          *listed_path; /**< of a member, in the engine's list; else NULL */
+	struct bio_probe     probe;
+	enum candidate_state state;
+};
+
+struct search {
+	const struct engine_attr *attr;
+	struct engine_known       known;
+	struct candidate         *cands;
+	uint32_t                  cand_nr;
+	bool                      has_others; /**< the other engines' paths are among the candidates */
+	struct engine_found      *found;
+};
+
+static struct candidate *
+candidate_add(struct search *s, const char *path)
+{
+	struct candidate *c = &s->cands[s->cand_nr++];
+
+	c->path = path;
+	bio_probe_content(path, &c->probe);
+	return c;
+}
+
+/** Only when needed: a disk of another engine may hang. */
+static void
+candidates_add_others(struct search *s)
+{
+	for (uint32_t i = 0; !s->has_others && i < s->attr->other_path_nr; i++)
+		candidate_add(s, s->attr->other_paths[i]);
+	s->has_others = true;
+}
+
+static bool
+is_owned(const struct search *s, const struct candidate *c)
+{
+	return c->probe.content == BIO_CONTENT_OURS && uuid_compare(c->probe.owner, s->attr->uuid) == 0;
+}
+
+static const char *
+content_text(const struct search *s, const struct candidate *c)
+{
+	if (c->probe.content != BIO_CONTENT_OURS)
+		return c->probe.what;
+	return is_owned(s, c) ? "holds another device of this engine" : "belongs to another engine";
+}
+
+/* ---- 1: the members ---- */
+
+/** Among the candidates @from to @to - 1. *ret_match stays NULL if there is none. Errors: EXIST there are two */
+static int
+match_uuid(struct search *s, const uuid_t uuid, uint32_t from, uint32_t to, struct candidate **ret_match)
+{
+	for (uint32_t i = from; i < to; i++) {
+		struct candidate *c = &s->cands[i];
+
+		if (!is_owned(s, c) || uuid_compare(c->probe.uuid, uuid) != 0)
+			continue;
+		if (*ret_match != NULL) {
+			D_ERROR("%s: %s and %s are the same device, or copies of one: remove one of them from bdev_list",
+				s->attr->name, (*ret_match)->path, c->path);
+			return -DER_EXIST;
+		}
+		*ret_match = c;
+	}
+	return 0;
+}
+
+static int
+report_missing(const struct search *s, const struct engine_known_dev *dev)
+{
+	const char *there = "is not in bdev_list";
+
+	for (uint32_t i = 0; i < s->attr->bdev_nr; i++)
+		if (strcmp(s->cands[i].path, dev->path) == 0)
+			there = content_text(s, &s->cands[i]);
+	D_ERROR("%s: device %s is missing: that path %s, and no other path of this host leads to the device (" DF_UUID "). "
+		"Attach it, or correct bdev_list. If it is lost, see \"A disk is lost\" in the manual. If you removed it on "
+		"purpose and it held no pool, delete %s",
+		s->attr->name, dev->path, there, DP_UUID(dev->uuid), s->known.file);
+	return -DER_UNINIT;
+}
+
+static int
+member_find(struct search *s, const struct engine_known_dev *dev)
+{
+	struct candidate *match = NULL;
+	struct stat       st;
+	int               rc = match_uuid(s, dev->uuid, 0, s->attr->bdev_nr, &match);
+
+	if (rc == 0 && match == NULL) {
+		candidates_add_others(s);
+		rc = match_uuid(s, dev->uuid, s->attr->bdev_nr, s->cand_nr, &match);
+	}
+	/* A replacement has a new name in /dev/disk/by-id. A file at the listed path may be the original of a copied system. */
+	if (rc == 0 && match == NULL && stat(dev->path, &st) == 0 && S_ISBLK(st.st_mode)) {
+		candidate_add(s, dev->path);
+		rc = match_uuid(s, dev->uuid, s->cand_nr - 1, s->cand_nr, &match);
+	}
+	if (rc != 0 || match == NULL)
+		return rc != 0 ? rc : report_missing(s, dev);
+	match->state = CANDIDATE_MEMBER;
+	match->listed_path = dev->path;
+	return 0;
+}
+
+static int
+members_find_without_list(struct search *s)
+{
+	int rc = 0;
+
+	for (uint32_t i = 0; i < s->attr->bdev_nr; i++)
+		if (!is_owned(s, &s->cands[i]))
+			candidates_add_others(s);
+	for (uint32_t i = 0; rc == 0 && i < s->cand_nr; i++) {
+		struct candidate *match = NULL;
+
+		if (!is_owned(s, &s->cands[i]))
+			continue;
+		rc = match_uuid(s, s->cands[i].probe.uuid, 0, s->cand_nr, &match);
+		s->cands[i].state = CANDIDATE_MEMBER;
+	}
+	return rc;
+}
+
+/* ---- 2: their entries of bdev_list ---- */
+
+/** From the best reason to the worst. An administrator may have changed the roles of an entry since the format. */
+enum match_rule { MATCH_PATH_AND_ROLES, MATCH_PATH_AS_BEFORE, MATCH_ROLES, MATCH_PATH, MATCH_ANY, MATCH_RULE_NR };
+
+static bool
+rule_holds(const struct search *s, enum match_rule rule, uint32_t cand, uint32_t entry)
+{
+	const struct candidate *c = &s->cands[cand];
+	bool                    same_roles = c->probe.roles == s->attr->bdevs[entry].attr.roles;
+
+	switch (rule) {
+	case MATCH_PATH_AND_ROLES:
+		return cand == entry && same_roles;
+	case MATCH_PATH_AS_BEFORE:
+		return cand == entry && c->listed_path != NULL && strcmp(c->listed_path, c->path) == 0;
+	case MATCH_ROLES:
+		return same_roles;
+	case MATCH_PATH:
+		return cand == entry;
+	default:
+		return true;
+	}
+}
+
+static void
+entry_assign(struct search *s, uint32_t entry, uint32_t cand, enum engine_find_result result)
+{
+	struct engine_found *found = &s->found[entry];
+	struct candidate    *c = &s->cands[cand];
+
+	c->state = CANDIDATE_ASSIGNED;
+	found->result = result;
+	found->attr = s->attr->bdevs[cand < s->attr->bdev_nr ? cand : entry].attr;
+	found->attr.roles = s->attr->bdevs[entry].attr.roles;
+	if (cand >= s->attr->bdev_nr)
+		found->attr.kind = c->probe.is_block_device ? BIO_KDEV : BIO_FILE;
+	snprintf(found->path, sizeof(found->path), "%s", c->path);
+	found->attr.path = found->path;
+	if (cand != entry)
+		D_WARN("%s: the device for the entry %s of bdev_list is at %s now. Name disks by /dev/disk/by-id, which does not "
+		       "change at a boot",
+		       s->attr->name, s->attr->bdevs[entry].attr.path, c->path);
+}
+
+static int
+members_assign(struct search *s)
+{
+	for (int rule = 0; rule < MATCH_RULE_NR; rule++)
+		for (uint32_t i = 0; i < s->cand_nr; i++)
+			for (uint32_t entry = 0; entry < s->attr->bdev_nr && s->cands[i].state == CANDIDATE_MEMBER; entry++)
+				if (s->found[entry].result == ENGINE_FOUND_NOTHING && rule_holds(s, rule, i, entry))
+					entry_assign(s, entry, i, ENGINE_FOUND_KNOWN);
+	for (uint32_t i = 0; i < s->cand_nr; i++) {
+		if (s->cands[i].state != CANDIDATE_MEMBER)
+			continue;
+		D_ERROR("%s: the device at %s belongs to this engine, but its bdev_list has no entry for it: add one. If you "
+			"removed it on purpose and it held no pool, delete %s",
+			s->attr->name, s->cands[i].path, s->known.file);
+		return -DER_UNINIT;
+	}
+	return 0;
+}
+
+/* ---- 3: devices to add ---- */
+
+static int
+entry_fill(struct search *s, uint32_t entry)
+{
+	uint32_t                cand = entry;
+	const struct candidate *c;
+	char                    remedy[PATH_MAX + 128] = "";
+	bool                    is_blank;
+
+	if (s->cands[cand].state != CANDIDATE_UNUSED) /* then another entry's path is unused, since this entry is left over */
+		for (cand = 0; s->cands[cand].state != CANDIDATE_UNUSED; cand++)
+			D_ASSERT(cand + 1 < s->attr->bdev_nr);
+	c = &s->cands[cand];
+	is_blank = c->probe.content == BIO_CONTENT_BLANK ||
+		   (c->probe.content == BIO_CONTENT_MISSING && s->attr->bdevs[cand].attr.kind == BIO_FILE);
+	if (is_owned(s, c) || (is_blank && s->known.exists)) {
+		entry_assign(s, entry, cand, is_blank ? ENGINE_FOUND_BLANK : ENGINE_FOUND_UNLISTED);
+		return 0;
+	}
+	if (is_blank) {
+		D_ERROR("%s: device %s is not formatted. To add it, start the engine once without it; if another one was there, "
+			"see \"A disk is lost\" in the manual",
+			s->attr->name, c->path);
+		return -DER_UNINIT;
+	}
+	if (c->probe.content != BIO_CONTENT_OURS) /* another engine's device may only have changed its name */
+		bio_probe_remedy(c->path, &c->probe, remedy, sizeof(remedy));
+	D_ERROR("%s: %s %s, so the engine leaves it alone and does not start. Correct bdev_list%s", s->attr->name, c->path,
+		content_text(s, c), remedy);
+	return -DER_EXIST;
+}
+
+static int
+search_run(struct search *s)
+{
+	int rc = 0;
+
+	s->cands = calloc(s->attr->bdev_nr + s->attr->other_path_nr + s->known.nr + 1, sizeof(*s->cands));
+	if (s->cands == NULL)
+		return -DER_NOMEM;
+	for (uint32_t i = 0; i < s->attr->bdev_nr; i++) {
+		if (s->attr->bdevs[i].attr.kind != BIO_RAM) {
+			candidate_add(s, s->attr->bdevs[i].attr.path);
+			continue;
+		}
+		s->cands[s->cand_nr++].path = s->attr->bdevs[i].attr.path;
+		entry_assign(s, i, i, ENGINE_FOUND_KNOWN);
+	}
+	if (!s->known.exists)
+		rc = members_find_without_list(s);
+	for (uint32_t i = 0; rc == 0 && i < s->known.nr; i++)
+		rc = member_find(s, &s->known.devs[i]);
+	if (rc == 0)
+		rc = members_assign(s);
+	for (uint32_t i = 0; rc == 0 && i < s->attr->bdev_nr; i++)
+		if (s->found[i].result == ENGINE_FOUND_NOTHING)
+			rc = entry_fill(s, i);
+	return rc;
+}
+
+int
+engine_devs_find(const struct engine_attr *attr, struct engine_found *ret_found)
+{
+	struct search s = {.attr = attr, .found = ret_found};
+	int           rc;
+
+	if (uuid_is_null(attr->uuid)) {
+		for (uint32_t i = 0; i < attr->bdev_nr; i++) {
+			ret_found[i].result = ENGINE_FOUND_KNOWN;
+			ret_found[i].attr = attr->bdevs[i].attr;
+		}
+		return 0;
+	}
+	rc = engine_known_read(attr->storage_path, &s.known);
+	if (rc == 0)
+		rc = search_run(&s);
+	free(s.cands);
+	free(s.known.devs);
+	return rc;
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** Which devices an engine has (engine_known.c), and where they are at this start (engine_find.c). All of it blocks. */
+#pragma once
+
+#include <limits.h>
+#include "engine/engine.h"
+
+struct engine_known_dev {
+	uuid_t uuid;
+	char   path[PATH_MAX];
+};
+struct engine_known {
+	char                     file[PATH_MAX];
+	bool                     exists; /**< false: the engine has not started since it was formatted */
+	struct engine_known_dev *devs;   /**< the caller frees it, also after an error */
+	uint32_t                 nr;
+};
+/** Errors, which are logged: DF_INVAL the file is damaged | IO | NOMEM */
+int  engine_known_read(const char *storage_path, struct engine_known *ret_known) MUST_CHECK;
+/** Record the devices that the engine has open. */
+void engine_known_write(const struct engine *eng);
+/** The devices are about to be formatted or erased. Errors, which are logged: IO */
+int  engine_known_forget(const char *storage_path) MUST_CHECK;
+
+enum engine_find_result {
+	ENGINE_FOUND_NOTHING,
+	ENGINE_FOUND_KNOWN,    /**< one of the engine's devices */
+	ENGINE_FOUND_UNLISTED, /**< formatted for this engine, but not in its list: usable only if it holds no pool */
+	ENGINE_FOUND_BLANK,    /**< a new one, which is to be formatted */
+};
+struct engine_found {
+	enum engine_find_result result;
+	struct bio_dev_attr     attr; /**< its path points to the next member */
+	char                    path[PATH_MAX];
+};
+/** The device for each entry of attr->bdevs, in ret_found[attr->bdev_nr], which is zeroed. Writes nothing. Errors are logged. */
+int engine_devs_find(const struct engine_attr *attr, struct engine_found *ret_found) MUST_CHECK;

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * bad_disk FILE MOUNTPOINT: MOUNTPOINT/disk is FILE. While FILE.hang exists, reads, writes and flushes wait. While FILE.fail
+ * exists, writes fail with EIO. While FILE.full exists, they fail with ENOSPC.
+ */
+#define FUSE_USE_VERSION 31
+#include <errno.h>
+#include <fcntl.h>
+#include <fuse.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+static const char *file;
+static int         fd;
+
+static bool
+is_set(const char *trouble)
+{
+	char path[4096];
+
+	snprintf(path, sizeof(path), "%s.%s", file, trouble);
+	return access(path, F_OK) == 0;
+}
+
+static int
+disk_fsync(const char *path, int datasync, struct fuse_file_info *fi)
+{
+	while (is_set("hang"))
+		usleep(50000);
+	return 0;
+}
+
+static int
+disk_read(const char *path, char *buf, size_t bytes, off_t off, struct fuse_file_info *fi)
+{
+	disk_fsync(path, 0, fi);
+	return (int)pread(fd, buf, bytes, off);
+}
+
+static int
+disk_write(const char *path, const char *buf, size_t bytes, off_t off, struct fuse_file_info *fi)
+{
+	disk_fsync(path, 0, fi);
+	if (is_set("fail"))
+		return -EIO;
+	return is_set("full") ? -ENOSPC : (int)pwrite(fd, buf, bytes, off);
+}
+
+static int
+disk_getattr(const char *path, struct stat *st, struct fuse_file_info *fi)
+{
+	if (strcmp(path, "/disk") == 0)
+		return fstat(fd, st);
+	*st = (struct stat){.st_mode = S_IFDIR | 0755, .st_nlink = 2};
+	return strcmp(path, "/") == 0 ? 0 : -ENOENT;
+}
+
+static int
+disk_open(const char *path, struct fuse_file_info *fi)
+{
+	fi->direct_io = 1;
+	return 0;
+}
+
+int
+main(int argc, char **argv)
+{
+	static const struct fuse_operations ops = {
+		.getattr = disk_getattr,
+		.open = disk_open,
+		.read = disk_read,
+		.write = disk_write,
+		.fsync = disk_fsync,
+	};
+
+	file = argv[1];
+	fd = open(file, O_RDWR);
+	return fd < 0 ? 1 : fuse_main(3, ((char *[]){argv[0], "-f", argv[2], NULL}), &ops, NULL);
+}

@@ -1,0 +1,153 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""Disks that fail writes or hang become faulty by themselves. bad_disk.c stands between an engine and its file."""
+import contextlib, os, pathlib, subprocess
+import pytest
+import cluster
+from cluster import wait_until
+
+
+@pytest.fixture(scope='module')
+def bad_disk(tmp_path_factory):
+    program = tmp_path_factory.mktemp('bin') / 'bad_disk'
+    flags = subprocess.check_output(['pkg-config', '--cflags', '--libs', 'fuse3'], text=True).split()
+    subprocess.run(['cc', '-o', program, pathlib.Path(__file__).with_name('bad_disk.c'), *flags], check=True)
+    return program
+
+
+class System(cluster.Cluster):
+    """Each engine has two disks with a target on each. The first disk also has the replica of the pool's service."""
+
+    def __init__(self, engines):
+        super().__init__(engines=engines, targets=2, disk='512MiB')
+        self.env['DAOS_BDEV_TIMEOUT'] = '5'
+
+    def server_config(self, i):
+        return super().server_config(i).replace(f'{self.dir}/disk{i}', f'{self.dir}/disk{i}, {self.dir}/disk{i}b')
+
+    def server_of(self, rank):
+        return next(i for i in range(self.engines) if f'joined as rank {rank}' in self.console(f'server{i}'))
+
+    @contextlib.contextmanager
+    def first_disk_behind(self, program, rank):
+        """Yields a function that gives the file which switches a kind of trouble on."""
+        i = self.server_of(rank)
+        disk, real, mnt = self.dir / f'disk{i}', self.dir / 'real', self.dir / 'bad'
+        self.dmg('system', 'stop', f'--ranks={rank}', check=True)
+        disk.rename(real)
+        mnt.mkdir()
+        disk.symlink_to(mnt / 'disk')
+        daemon = subprocess.Popen([program, real, mnt], stderr=subprocess.DEVNULL)
+        try:
+            wait_until('the disk is there', disk.exists)
+            self.dmg('system', 'start', f'--ranks={rank}', check=True)
+            yield lambda trouble: self.dir / f'real.{trouble}'
+        finally:
+            (self.dir / 'real.hang').unlink(missing_ok=True)
+            while self.mounts:
+                self.umount(self.mounts[0])
+            self.stop('agent')  # it would ask a service that is losing its majority to close handles
+            self.down()
+            daemon.terminate()
+            daemon.wait()
+
+    def restart(self, rank):
+        self.dmg('system', 'stop', f'--ranks={rank}', '--force', check=True)
+        self.dmg('system', 'start', f'--ranks={rank}', check=True)
+
+    def query(self):
+        r = self.dmg('-j', 'pool', 'query', 'tank')
+        return r.json['response'] if r.rc == 0 else {}
+
+    def wait_whole(self):
+        wait_until('all targets serve', lambda: [self.query().get(k) for k in ('disabled_targets', 'state')] == [0, 'Ready'], 120)
+
+    def faulty(self):
+        hosts = self.dmg('-j', 'storage', 'query', 'list-devices', check=True).json['response']['host_responses']
+        return [d for h in hosts.values() for d in h['bdevs'] if d['state'] != 'ok']
+
+    def fault_events(self):
+        events = self.dmg('-j', 'system', 'events', check=True).json['response']['events']
+        return [e['msg'] for e in events if e['id'] == 'device_set_faulty']
+
+
+def content(n):
+    return f'{n} '.encode() * 20000
+
+
+def write(m, numbers):
+    for n in numbers:
+        with open(m / f'file{n}', 'wb') as f:
+            f.write(content(n))
+            f.flush()
+            os.fsync(f.fileno())
+
+
+def check(m, nr):
+    for n in range(nr):
+        assert (m / f'file{n}').read_bytes() == content(n), n
+
+
+@pytest.mark.parametrize('trouble, cause', [('fail', 'a write failed'), ('hang', 'it does not answer')])
+def test_writes_go_on_without_the_disk_of_the_leader(bad_disk, trouble, cause):
+    with System(engines=3) as c:
+        c.up()
+        with c.first_disk_behind(bad_disk, 0) as switch:
+            c.pool('tank', '900MB', '--properties=rd_fac:1')
+            c.cont()
+            assert c.query()['svc_ldr'] == 0
+            m = c.mount()
+            write(m, range(10))
+            switch(trouble).touch()
+            c.cont('tank', 'second')  # the service writes to its log
+            write(m, range(10, 30))
+            check(c.mount(name='other'), 30)
+            assert [d['state'] for d in c.faulty()] == ['faulty']
+            assert [cause in e for e in c.fault_events()] == [True]
+            assert c.query()['disabled_targets'] == 1
+            wait_until('the pool names the cause', lambda: 'Rank 0 has a faulty disk' in c.dmg('pool', 'query', 'tank').out)
+            c.daos('cont', 'destroy', 'tank', 'second', check=True)
+
+            switch(trouble).unlink()
+            c.restart(0)
+            c.wait_whole()
+            check(c.mount(name='third'), 30)
+
+
+def test_a_disk_that_fails_at_the_start_is_left_out_and_replaced(bad_disk):
+    with System(engines=3) as c:
+        c.up()
+        with c.first_disk_behind(bad_disk, 2) as switch:
+            c.pool('tank', '900MB', '--properties=rd_fac:1')
+            c.cont()
+            m = c.mount()
+            write(m, range(10))
+            switch('fail').touch()
+            c.restart(2)
+            write(m, range(10, 20))
+            [old] = c.faulty()
+            pathlib.Path(old['path']).unlink()
+            storage = ('-l', f'localhost:{10001 + c.server_of(2)}', 'storage')
+            new = c.dmg('-j', *storage, 'nvme-add-device', '-a', old['path'], '-e', '0', check=True).json['response']['uuid']
+            c.dmg(*storage, 'replace', 'nvme', '--old-uuid', old['uuid'], '--new-uuid', new, check=True)
+            c.wait_whole()
+            check(c.mount(name='other'), 20)
+
+
+def test_a_full_file_system_loses_nothing_of_a_pool_without_redundancy(bad_disk):
+    with System(engines=1) as c:
+        c.up()
+        with c.first_disk_behind(bad_disk, 0) as switch:
+            c.pool('tank', '400MB')
+            c.cont()
+            m = c.mount()
+            write(m, range(10))
+            c.umount(m)
+            switch('full').touch()
+            c.restart(0)
+            wait_until('the event names the cause', lambda: any('is full' in e for e in c.fault_events()))
+            switch('full').unlink()
+            c.restart(0)
+            assert c.faulty() == []
+            m = c.mount()
+            write(m, range(10, 20))
+            check(m, 20)

@@ -1,0 +1,233 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** An engine finds its devices by their UUIDs. Ours has "log" and "data" in its bdev_list; another engine has "other". */
+#include <fcntl.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include <cmocka.h>
+#include <daos_errno.h>
+#include "bio/bio_probe.h"
+#include "engine/engine_internal.h"
+#include "engine/engine_known.h"
+
+#define LOG_ROLES (BIO_ROLE_WAL | BIO_ROLE_META)
+
+static char               dir[64];
+static struct engine_bdev bdevs[3];
+static struct engine_attr attr;
+static char               opened[256]; /* by the last start: "log=log data=data ", with the roles before each path */
+
+static struct engine_bdev
+file_entry(const char *path, uint32_t roles)
+{
+	return (struct engine_bdev){.attr = {.kind = BIO_FILE, .path = path, .size_bytes = 8u << 20, .roles = roles}};
+}
+
+/** Opens the devices as a start does. With @pool, the last device gets a blob. */
+static int
+start_with(bool pool)
+{
+	struct engine *eng = calloc(1, sizeof(*eng));
+	int            rc, len = 0;
+
+	*eng = (struct engine){.name = "engine", .storage_path = dir, .drpc_dir = ""};
+	rc = engine_devs_open(eng, &attr);
+	opened[0] = '\0';
+	for (uint32_t i = 0; rc == 0 && i < eng->dev_nr; i++)
+		len += sprintf(opened + len, "%s=%s ", eng->devs[i].roles == BIO_ROLE_DATA ? "data" : "log",
+			       bio_dev_name(eng->devs[i].dev));
+	if (rc == 0 && pool)
+		rc = bio_blob_create(eng->devs[eng->dev_nr - 1].dev, &(struct bio_blob_id){.role = BIO_ROLE_DATA}, 1);
+	engine_devs_close(eng);
+	free(eng);
+	return rc;
+}
+
+static void
+expect_start(const char *devices)
+{
+	for (int i = 0; i < 2; i++) { /* the second start reads the list that the first has written */
+		assert_int_equal(start_with(false), 0);
+		assert_string_equal(opened, devices);
+	}
+}
+
+static void
+trade_names(const char *a, const char *b)
+{
+	assert_int_equal(renameat2(AT_FDCWD, a, AT_FDCWD, b, RENAME_EXCHANGE), 0);
+}
+
+static enum bio_content
+content_of(const char *path)
+{
+	struct bio_probe probe;
+
+	bio_probe_path(path, &probe);
+	return probe.content;
+}
+
+static int
+host_make(void **state)
+{
+	static const char *const others[] = {"other"};
+	struct engine_bdev       other = file_entry("other", BIO_ROLE_DATA);
+
+	assert_non_null(mkdtemp(strcpy(dir, "/tmp/engine_find_XXXXXX")));
+	assert_int_equal(chdir(dir), 0);
+	bdevs[0] = file_entry("log", LOG_ROLES);
+	bdevs[1] = file_entry("data", BIO_ROLE_DATA);
+	bdevs[2] = file_entry("new", BIO_ROLE_DATA);
+	attr = (struct engine_attr){.name = "engine", .storage_path = dir, .bdevs = bdevs, .bdev_nr = 2, .uuid = "our engine"};
+	attr.other_paths = others;
+	attr.other_path_nr = 1;
+	assert_int_equal(engine_format(&attr, attr.uuid, false), 0);
+	assert_int_equal(bio_dev_format(&other.attr, (const uuid_t){"another engine"}, false), 0);
+	return start_with(false);
+}
+
+static int
+host_remove(void **state)
+{
+	static const char *const names[] = {"log", "data", "other", "new", "devices"};
+
+	for (size_t i = 0; i < ARRAY_NR(names); i++)
+		unlink(names[i]);
+	return chdir("/") != 0 || rmdir(dir) != 0;
+}
+
+static void
+names_are_traded_with_another_engine(void **state)
+{
+	trade_names("data", "other");
+	expect_start("log=log data=other ");
+	assert_int_equal(unlink("devices"), 0); /* the first release kept no list */
+	expect_start("log=log data=other ");
+	trade_names("data", "other");
+	expect_start("log=log data=data ");
+}
+
+static void
+roles_follow_the_device(void **state)
+{
+	trade_names("log", "data");
+	expect_start("log=data data=log ");
+	bdevs[0].attr.path = "data"; /* the administrator adapts the configuration */
+	bdevs[1].attr.path = "log";
+	expect_start("log=data data=log ");
+}
+
+static void
+changed_roles_stay_with_their_path(void **state)
+{
+	bdevs[0].attr.roles = BIO_ROLE_DATA;
+	bdevs[1].attr.roles = LOG_ROLES;
+	expect_start("data=log log=data ");
+}
+
+static void
+a_device_of_another_engine_is_refused(void **state)
+{
+	trade_names("data", "other");
+	attr.other_path_nr = 0;
+	assert_int_equal(start_with(false), -DER_UNINIT);
+	assert_int_equal(unlink("devices"), 0);
+	assert_int_equal(start_with(false), -DER_EXIST);
+}
+
+static void
+a_missing_device_stops_the_start(void **state)
+{
+	attr.bdev_nr = 1;
+	assert_int_equal(start_with(false), -DER_UNINIT);
+	attr.bdev_nr = 3;
+	assert_int_equal(unlink("data"), 0);
+	assert_int_equal(start_with(false), -DER_UNINIT);
+	assert_int_equal(content_of("data"), BIO_CONTENT_MISSING);
+	assert_int_equal(content_of("new"), BIO_CONTENT_MISSING);
+}
+
+static void
+a_new_device_may_take_an_old_name(void **state)
+{
+	attr.bdev_nr = 3;
+	assert_int_equal(rename("log", "new"), 0);
+	expect_start("log=new data=data data=log ");
+}
+
+static void
+one_device_under_two_names_is_refused(void **state)
+{
+	attr.bdev_nr = 3;
+	assert_int_equal(symlink("data", "new"), 0);
+	assert_int_equal(start_with(false), -DER_EXIST);
+}
+
+static void
+a_removed_device_returns_only_if_it_is_empty(void **state)
+{
+	for (int pool = 0; pool <= 1; pool++) {
+		attr.bdev_nr = 3;
+		assert_int_equal(start_with(pool), 0);
+		attr.bdev_nr = 2;
+		assert_int_equal(unlink("devices"), 0);
+		assert_int_equal(start_with(false), 0);
+		attr.bdev_nr = 3;
+		assert_int_equal(start_with(false), pool ? -DER_EXIST : 0);
+	}
+}
+
+static void
+a_damaged_list_is_refused(void **state)
+{
+	FILE *list = fopen("devices", "a");
+
+	fputs("something else\n", list);
+	fclose(list);
+	assert_int_equal(start_with(false), -DER_DF_INVAL);
+}
+
+static void
+erasing_follows_the_devices(void **state)
+{
+	trade_names("data", "other");
+	assert_int_equal(engine_erase(&attr), 0);
+	assert_int_equal(content_of("log"), BIO_CONTENT_BLANK);
+	assert_int_equal(content_of("other"), BIO_CONTENT_BLANK);
+	assert_int_equal(content_of("data"), BIO_CONTENT_OURS);
+}
+
+static void
+formatting_checks_all_devices_first(void **state)
+{
+	assert_int_equal(unlink("log"), 0);
+	assert_int_equal(engine_format(&attr, attr.uuid, false), -DER_EXIST);
+	assert_int_equal(content_of("log"), BIO_CONTENT_MISSING);
+	assert_int_equal(engine_format(&attr, attr.uuid, true), 0);
+	expect_start("log=log data=data ");
+}
+
+#define ON_A_HOST(fn) cmocka_unit_test_setup_teardown(fn, host_make, host_remove)
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+		ON_A_HOST(names_are_traded_with_another_engine),
+		ON_A_HOST(roles_follow_the_device),
+		ON_A_HOST(changed_roles_stay_with_their_path),
+		ON_A_HOST(a_device_of_another_engine_is_refused),
+		ON_A_HOST(a_missing_device_stops_the_start),
+		ON_A_HOST(a_new_device_may_take_an_old_name),
+		ON_A_HOST(one_device_under_two_names_is_refused),
+		ON_A_HOST(a_removed_device_returns_only_if_it_is_empty),
+		ON_A_HOST(a_damaged_list_is_refused),
+		ON_A_HOST(erasing_follows_the_devices),
+		ON_A_HOST(formatting_checks_all_devices_first),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
