@@ -55,6 +55,8 @@ struct hlc  *dss_hlc(struct engine *eng);
 struct d_tm *dss_tm(struct engine *eng);
 const char  *dss_storage_path(struct engine *eng);   /**< directory of the engine's own files */
 const char  *dss_sys_name(struct engine *eng);
+/** The engine is stopping, and waits for the calls of daos_server that it is handling. */
+bool         dss_drpc_is_closing(struct engine *eng);
 void         dss_system_uuid(struct engine *eng, uuid_t uuid);
 /** Device @idx from 0; -DER_NONEXIST: there are no more. Strings are the engine's. */
 struct dss_dev_info {

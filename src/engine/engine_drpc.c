@@ -218,3 +218,9 @@ dss_drpc_upcall(struct engine *eng, int32_t module, int32_t method, const void *
 		upcall_result(&up, ret_body, ret_body_bytes);
 	return rc;
 }
+
+bool
+dss_drpc_is_closing(struct engine *eng)
+{
+	return eng->drpc_dir[0] != '\0' && atomic_load(&eng->state) == ENGINE_STOPPING;
+}

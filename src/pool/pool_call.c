@@ -121,7 +121,8 @@ ds_pool_svc_call(const d_rank_list_t *ranks, crt_opcode_t opc, const void *in, s
 			return rc;
 		if (gone) /* all answered: there is no such service */
 			return -DER_NONEXIST;
-		if (plat_now_ns() + pause_ns >= end_ns || pool_module_of(dss_engine())->heal_stopping)
+		if (plat_now_ns() + pause_ns >= end_ns || pool_module_of(dss_engine())->heal_stopping ||
+		    dss_drpc_is_closing(dss_engine()))
 			return rc;
 		ult_sleep_ns(pause_ns);
 		pause_ns = MIN_OF(pause_ns * 2, PAUSE_NS_MAX);

@@ -43,9 +43,6 @@ class System(cluster.Cluster):
             yield lambda trouble: self.dir / f'real.{trouble}'
         finally:
             (self.dir / 'real.hang').unlink(missing_ok=True)
-            while self.mounts:
-                self.umount(self.mounts[0])
-            self.stop('agent')  # it would ask a service that is losing its majority to close handles
             self.down()
             daemon.terminate()
             daemon.wait()
