@@ -17,7 +17,8 @@ struct client_array {
 	unsigned int   mode;
 	daos_size_t    cell_bytes;
 	_Atomic uint64_t chunk_cells;
-	_Atomic daos_epoch_t seen_at; /* newest change that client_array_get_usage() told of */
+	_Atomic daos_epoch_t seen_at;      /* newest change that client_array_get_usage() told of */
+	_Atomic uint64_t     hole_read_nr; /* reads that filled a hole with zeros */
 };
 
 /** With a reference; NULL: no such handle. */
@@ -108,3 +109,5 @@ int client_array_append(daos_handle_t oh, const void *buf, size_t bytes, uint64_
 int client_array_changed_at(daos_handle_t oh, daos_epoch_t *ret_epoch) MUST_CHECK;
 /** Epoch of the newest change, whoever made it, when client_array_get_usage() was last called with this handle. NO_HDL */
 int client_array_seen_at(daos_handle_t oh, daos_epoch_t *ret_epoch) MUST_CHECK;
+/** How many reads through this handle have filled a hole with zeros. NO_HDL */
+int client_array_hole_read_nr(daos_handle_t oh, uint64_t *ret_nr) MUST_CHECK;

@@ -84,18 +84,23 @@ found_cells(const daos_iom_t *iom)
 	return nr;
 }
 
-static void
+/** Returns the number of cells that had data. */
+static uint64_t
 array_io_zero_holes(struct array_io *io)
 {
+	uint64_t found = 0;
+
 	for (uint32_t i = 0; i < io->plan.piece_nr; i++) {
 		struct array_io_part *part = &io->parts[i];
 		uint64_t              begin = (part->dkey - 1) * io->array->chunk_cells;
 
+		found += found_cells(&part->iom);
 		if (io->size > begin && found_cells(&part->iom) != part->piece->cell_nr)
 			array_piece_zero_holes(&io->plan, part->piece, io->array->cell_bytes,
 					       part->iom.iom_recxs, part->iom.iom_nr_out,
 					       io->size - begin);
 	}
+	return found;
 }
 
 static void
@@ -104,9 +109,12 @@ array_io_size_found(void *arg, int rc)
 	struct array_io *io = arg;
 
 	if (rc == 0) {
-		array_io_zero_holes(io);
+		uint64_t found = array_io_zero_holes(io);
+
 		array_io_report(
 		    io, array_cells_beyond(io->args.iod->arr_rgs, io->args.iod->arr_nr, io->size));
+		if (found < io->args.iod->arr_nr_read)
+			io->array->hole_read_nr++;
 	}
 	array_io_end(io, rc);
 }
@@ -295,4 +303,16 @@ int
 client_array_punch(tse_task_t *task)
 {
 	return array_io_run(task, ARRAY_PUNCH);
+}
+
+int
+client_array_hole_read_nr(daos_handle_t oh, uint64_t *ret_nr)
+{
+	struct client_array *array = client_array_get(client_current(), oh);
+
+	if (array == NULL)
+		return -DER_NO_HDL;
+	*ret_nr = array->hole_read_nr;
+	client_array_put(array);
+	return 0;
 }

@@ -324,12 +324,6 @@ kept_batch_take(struct kept_dir *dir)
 	return true;
 }
 
-void
-kept_loss_note(struct dfs_leases *ls, daos_obj_id_t dir)
-{
-	ls->lost[ls->lost_at++ % KEPT_LOST_NR] = dir;
-}
-
 static void
 name_lose(struct dfs_leases *ls, struct kept_name *name)
 {
@@ -339,10 +333,14 @@ name_lose(struct dfs_leases *ls, struct kept_name *name)
 
 	if (name->had || is_there)
 		D_ERROR("lost: \"%s\" was %s in directory \"%s\"\n", name->text, is_amended ? "changed" : what, name->dir->name);
-	if (name->file != NULL && name->file->data == KEPT_SENDING)
+	if (name->file != NULL && !name->file->named) /* wherever its bytes are, nobody can reach them */
 		kept_file_become(ls, name->file, KEPT_LOST);
-	if (name->child != NULL && !is_amended)
+	else if (is_there && (S_ISREG(name->entry.mode) || S_ISDIR(name->entry.mode)))
+		kept_loss_note(ls, name->entry.oid, KEPT_LOSS_OWN);
+	if (name->child != NULL && !is_amended) {
 		name->child->cut = true;
+		kept_loss_note(ls, name->child->oid, KEPT_LOSS_ORPHAN);
+	}
 	kept_name_set(name, KEPT_UNKNOWN);
 }
 
@@ -381,7 +379,7 @@ batch_end(struct dfs_leases *ls, struct kept_dir *dir, int rc, bool found)
 			rc == -DER_EXIST || rc == -DER_NONEXIST ? "its lease ran out, and others changed the same names"
 								: d_errdesc(rc));
 		batch_take(dir);
-		kept_loss_note(ls, dir->oid);
+		kept_loss_note(ls, dir->oid, KEPT_LOSS_DIR);
 		dir->complete = dir->knows_time = dir->time_due = false;
 		ls->full_ns = rc == -DER_NOSPACE ? plat_boot_ns() + FULL_PAUSE_NS : ls->full_ns;
 		kept_lease_end(ls, dir->lease);
@@ -391,6 +389,8 @@ batch_end(struct dfs_leases *ls, struct kept_dir *dir, int rc, bool found)
 			name_lose(ls, name);
 		else if (name->file != NULL && name->file->data == KEPT_SENDING)
 			kept_file_become(ls, name->file, KEPT_SENT);
+		if (rc == 0 && name->file != NULL)
+			name->file->named = true;
 		kept_name_settle(ls, name);
 	}
 	while ((file = d_list_first(&dir->batch_gone, struct kept_file, link)) != NULL) {
@@ -573,7 +573,7 @@ kept_time_send(struct dfs_leases *ls, struct kept_dir *dir)
 		entry_recall(ls, dir, turn, &entry);
 	if (rc != 0 && was_set && !dir->removed) {
 		D_ERROR("lost: the time that directory \"%s\" was given: %s\n", dir->name, strerror(rc));
-		kept_loss_note(ls, dir->oid);
+		kept_loss_note(ls, dir->oid, KEPT_LOSS_DIR);
 	}
 	dir->timing = false;
 	ult_cond_broadcast(&ls->changed);

@@ -2,6 +2,9 @@
 /**
  * dfs_cont_check(): objects that no name leads to. A table has all objects of the container; those that the directories name are
  * marked in it, and what is left without a mark is lost.
+ *
+ * Lost directories can form a loop, if two clients moved them into each other. Then each one has a name, but none can be reached.
+ * Nobody removed such a tree, so the check never deletes it.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -23,7 +26,7 @@ struct check {
 	daos_epoch_t   epoch; /**< of the snapshot that it is of */
 	uint64_t       flags;
 	dfs_obj_t     *lost; /**< directory for what is found */
-	uint64_t       marked_nr, lost_nr;
+	uint64_t       marked_nr, lost_nr, loop_nr;
 	daos_obj_id_t *damaged; /**< what entries that make no sense name: each may be a directory */
 	uint32_t       damaged_nr, looked_nr;
 };
@@ -85,9 +88,9 @@ mark_entry(dfs_t *dfs, const struct dfs_tree_item *item, void *arg)
 	return rc == 0 ? add_damaged(c, entry.oid) : rc;
 }
 
-/** What a directory has that no entry says is one: it comes back with it. */
+/** Visits what is below @oid, if that can be a directory. It needs no entry. */
 static int
-mark_below(struct check *c, daos_obj_id_t oid)
+visit_below(struct check *c, daos_obj_id_t oid, dfs_tree_cb_t cb, void *arg)
 {
 	const struct dfs_entry entry = {.oid = oid, .mode = S_IFDIR | 0700};
 	dfs_obj_t             *dir;
@@ -98,9 +101,16 @@ mark_below(struct check *c, daos_obj_id_t oid)
 	rc = dfs_obj_from_entry(c->dfs, c->dfs->root.oid, LOST_FOUND, O_RDONLY, &entry, &dir);
 	if (rc != 0)
 		return rc;
-	rc = dfs_tree_each(c->dfs, dir, mark_entry, c);
+	rc = dfs_tree_each(c->dfs, dir, cb, arg);
 	(void)dfs_release(dir);
 	return rc;
+}
+
+/** What is below a directory comes back with it, and needs no name of its own. */
+static int
+mark_below(struct check *c, daos_obj_id_t oid)
+{
+	return visit_below(c, oid, mark_entry, c);
 }
 
 static int
@@ -146,6 +156,58 @@ each_lost(struct check *c, int (*fn)(struct check *c, daos_obj_id_t oid))
 				rc = fn(c, oids[i]);
 	}
 	return rc;
+}
+
+/* ---- loops ---- */
+
+struct loop_search {
+	daos_obj_id_t top;
+	daos_obj_id_t dir; /**< has the entry that leads back to @top */
+	char          name[DFS_MAX_NAME + 1];
+};
+
+/** ELOOP: found */
+static int
+find_way_back(dfs_t *dfs, const struct dfs_tree_item *item, void *arg)
+{
+	struct loop_search *search = arg;
+
+	if (!item->closes_loop || !dfs_same_oid(item->entry->oid, search->top))
+		return 0;
+	search->dir = item->dir->oid;
+	snprintf(search->name, sizeof(search->name), "%s", item->name);
+	return ELOOP;
+}
+
+/** Afterwards the top of the loop is an ordinary lost directory. */
+static int
+loop_cut(struct check *c, const struct loop_search *search)
+{
+	daos_handle_t oh;
+	int           rc = daos_der2errno(daos_obj_open(c->dfs->coh, search->dir, DAOS_OO_RW, &oh, NULL));
+
+	if (rc != 0)
+		return rc;
+	rc = dfs_entry_remove(oh, DAOS_TX_NONE, search->name);
+	(void)daos_obj_close(oh, NULL);
+	return rc;
+}
+
+/** If lost directory @oid is part of a loop, reports that. A relink cuts the loop; a removal marks all of it, so that it stays. */
+static int
+handle_loop(struct check *c, daos_obj_id_t oid)
+{
+	struct loop_search search = {.top = oid};
+	int                rc = visit_below(c, oid, find_way_back, &search);
+
+	if (rc != ELOOP)
+		return rc;
+	c->loop_nr++;
+	printf("DFS checker: directory \"%s\" (%" PRIu64 ".%" PRIu64 ") was moved below itself; %s\n", search.name, oid.hi, oid.lo,
+	       c->flags & DFS_CHECK_RELINK ? "it moves to /" LOST_FOUND : "its files are kept, and flag relink recovers them");
+	if (c->flags & DFS_CHECK_RELINK)
+		return loop_cut(c, &search);
+	return c->flags & DFS_CHECK_REMOVE ? mark_below(c, oid) : 0;
 }
 
 /* ---- what is lost ---- */
@@ -357,13 +419,14 @@ run(struct check *c, const char *name)
 		rc = mark_all(c);
 	if (rc == 0)
 		printf("DFS checker: marked %" PRIu64 " files/directories\n", c->marked_nr);
-	if (rc == 0 && (c->flags & DFS_CHECK_RELINK)) {
+	if (rc == 0 && (c->flags & DFS_CHECK_RELINK))
 		rc = make_dir(c, name);
-		if (rc == 0)
-			rc = each_lost(c, mark_below);
-		if (rc == 0)
-			rc = mark_below_damaged(c);
-	}
+	if (rc == 0)
+		rc = each_lost(c, handle_loop);
+	if (rc == 0 && (c->flags & DFS_CHECK_RELINK))
+		rc = each_lost(c, mark_below);
+	if (rc == 0)
+		rc = mark_below_damaged(c);
 	if (rc == 0)
 		rc = each_lost(c, handle_lost);
 	if (c->lost != NULL)
@@ -372,7 +435,7 @@ run(struct check *c, const char *name)
 		printf("DFS checker: Done! (runtime: %" PRIu64 " sec)\nDFS checker: Number of leaked OIDs in namespace = %" PRIu64
 		       "\n",
 		       (plat_now_ns() - begin_ns) / 1000000000, c->lost_nr);
-	return rc;
+	return rc == 0 && c->loop_nr > 0 && (c->flags & DFS_CHECK_REMOVE) ? ELOOP : rc;
 }
 
 /** With a table of its own, which goes afterwards. */

@@ -81,16 +81,36 @@ struct dfs_gone {
  */
 int dfs_unlink(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t type,
 	       struct dfs_gone *ret_gone) MUST_CHECK;
+/** Where the caller believes a directory to be. */
+struct dfs_dir_place {
+	daos_obj_id_t oid, parent_oid;
+	char          name[DFS_MAX_NAME + 1];
+};
+/**
+ * The directories that a rename relies on. Its transaction reads their entries, and fails with ESTALE if one is not in its place.
+ * So nothing moves into a removed directory, and no directory moves below itself.
+ */
+struct dfs_ancestors {
+	/** The new parent, unless it is the root. Then all other directories between both parents and their common ancestor. */
+	struct dfs_dir_place *places;
+	uint32_t              nr;
+};
 /**
  * Rename. @param flags  0 or RENAME_NOREPLACE
+ * @param ancestors  NULL: unknown
  * @param ret_oid   what was renamed
  * @param ret_gone  what was replaced
  */
 int dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_parent,
-	       const char *new_name, unsigned int flags, daos_obj_id_t *ret_oid,
+	       const char *new_name, unsigned int flags, const struct dfs_ancestors *ancestors, daos_obj_id_t *ret_oid,
 	       struct dfs_gone *ret_gone) MUST_CHECK;
+/** dfs_exchange() that checks @ancestors. */
+int dfs_exchange_checked(dfs_t *dfs, dfs_obj_t *parent1, const char *name1, dfs_obj_t *parent2, const char *name2,
+			 const struct dfs_ancestors *ancestors) MUST_CHECK;
 /** One more name for an open object. EEXIST | EISDIR | EMLINK | ENOENT it has none any more, or was renamed by others */
 int dfs_hard_link(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *name) MUST_CHECK;
+/** True if the file is known to have, or to have had, more than one name. */
+bool dfs_obj_had_hard_links(const dfs_obj_t *obj);
 /** A file as @parent would have it, but without a name: nothing is stored. Ended with dfs_gone_destroy() or dfs_name_give(). */
 int dfs_open_unnamed(dfs_t *dfs, dfs_obj_t *parent, mode_t mode, dfs_obj_t **obj, struct stat *stbuf) MUST_CHECK;
 struct dfs_xattr {
@@ -152,6 +172,17 @@ void dfs_obj_learn(dfs_obj_t *obj, const dfs_obj_t *fresh);
 /** The name it was found by, borrowed, and the directory that has it. */
 const char *dfs_obj_where(const dfs_obj_t *obj, daos_obj_id_t *ret_parent);
 
+/* ---- objects that another client may have removed: dfs_confirm.c ---- */
+
+/** Does the entry of @obj still exist? ENOENT: it was removed, replaced or renamed */
+int dfs_obj_confirm(dfs_obj_t *obj) MUST_CHECK;
+/** The same before a name is added to @dir. Sends no request for the root, and one for each lease of a leased directory. */
+int dfs_dir_confirm(dfs_obj_t *dir) MUST_CHECK;
+/** Counts the reads of @file that returned zeros for a hole. If a read leaves it unchanged, all its bytes were stored ones. */
+uint64_t dfs_file_hole_read_nr(dfs_obj_t *file);
+/** Is @seen_at, a result of dfs_obj_seen_at(), still the newest change of the file's data? Removing the file changes its data. */
+int dfs_file_is_unchanged(dfs_obj_t *file, daos_epoch_t seen_at, bool *ret_unchanged) MUST_CHECK;
+
 /* ---- leases: docs/leases.md ---- */
 
 /** Run @fn beside the caller, with the caller's client, and not before this has returned. An errno: it does not run. */
@@ -171,6 +202,14 @@ void dfs_leases_stop(dfs_t *dfs);
 void dfs_lease_want(dfs_obj_t *dir);
 /** Bytes and name of a file, or the changes of a directory, and the way to it are durable. EIO: not yet, or some are lost */
 int dfs_obj_sync(dfs_obj_t *obj) MUST_CHECK;
+/** The name of this new file was dropped with a batch. Its reads, writes and syncs fail with EIO. */
+bool dfs_obj_is_lost(dfs_obj_t *obj);
+/** Has this mount ever dropped changes? */
+bool dfs_leases_lost_changes(dfs_t *dfs);
+/** True if no change waits in memory or is in flight. */
+bool dfs_leases_are_clean(dfs_t *dfs);
+/** Sends all changes that were made before the call. EIO: the engines do not answer, and the changes stay in memory */
+int dfs_leases_flush(dfs_t *dfs) MUST_CHECK;
 /** Others are going to use it without looking its name up. */
 int dfs_obj_publish(dfs_obj_t *obj) MUST_CHECK;
 

@@ -187,6 +187,8 @@ name_forget(struct d_hash_node *node, void *ls)
 		kept_file_become(ls, name->file, KEPT_LOST);
 	if (name->dir->cut && name->child != NULL)
 		name->child->cut = true;
+	if (name->child != NULL && kept_is_orphan(ls, name->dir->oid))
+		kept_loss_note(ls, name->child->oid, KEPT_LOSS_ORPHAN);
 	name_free(ls, name);
 	return 0;
 }
@@ -196,7 +198,7 @@ kept_dir_forget(struct dfs_leases *ls, struct kept_dir *dir)
 {
 	D_ASSERT(dir->lease != NULL && !kept_has_unsent(dir) && d_list_empty(&dir->gone));
 	if (dir->cut)
-		kept_loss_note(ls, dir->oid);
+		kept_loss_note(ls, dir->oid, KEPT_LOSS_DIR);
 	(void)d_hash_foreach(&dir->names, name_forget, ls);
 	if (dir->entry != NULL)
 		dir->entry->child = NULL;

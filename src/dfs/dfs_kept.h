@@ -23,7 +23,6 @@
 #include "ult/ult.h"
 
 #define KEPT_SLOT_NR    1024u
-#define KEPT_LOST_NR    256u
 #define KEPT_DEPTH_MAX  32u           /* of directories that were made, below the lent one */
 #define KEPT_WEIGHT     256u          /* of changes: so much is sent without waiting for more */
 #define KEPT_HELD_BYTES (8u << 20)    /* of a mount: engines lend only while they have room for more */
@@ -65,6 +64,7 @@ struct kept_dir {
 	bool               complete;                /**< a name that is not known is not there */
 	bool               is_due, sending, unsure; /**< unsure: an earlier try of the batch may be stored */
 	bool               touched, removed;
+	bool               confirmed;                    /**< its entry was found after the lease was granted */
 	bool               passed;                       /**< a call has changed it at the engines: `epoch' is not its newest */
 	bool               time_set;                     /**< mtime is what a program has asked for */
 	bool               cut;                          /**< its name is lost */
@@ -115,6 +115,7 @@ struct kept_file {
 	struct timespec      mtime;
 	_Atomic daos_epoch_t epoch;    /**< at which its bytes were stored */
 	bool                 has_data; /**< there may be something to destroy */
+	bool                 named;    /**< a batch has stored a name for it */
 	bool                 leaving;  /**< its removal is unsent */
 	bool                 stays;    /**< that was lost */
 	bool                 unwanted; /**< nobody has it open any more */
@@ -148,8 +149,9 @@ struct dfs_leases {
 	uint64_t         roomy_ns;              /**< all targets had room: bytes are held until then */
 	uint64_t         look_ns;               /**< when that is asked again; UINT64_MAX: it is being asked */
 	bool             has_clock, stopping;
-	uint32_t         lost_at;
-	daos_obj_id_t    lost[KEPT_LOST_NR]; /**< directories whose next sync fails */
+	struct d_hash    losses;          /**< dfs_loss.c */
+	uint64_t         loss_nr;         /**< since the mount began */
+	bool             loss_unrecorded; /**< there was no memory for a record */
 	struct kept_slot slots[KEPT_SLOT_NR];
 };
 
@@ -215,8 +217,23 @@ int kept_way_send(struct dfs_leases *ls, struct kept_dir *dir, bool all) MUST_CH
 void kept_time_send(struct dfs_leases *ls, struct kept_dir *dir);
 /** The bytes of a file that has no name. */
 int kept_file_send(struct dfs_leases *ls, struct kept_file *file) MUST_CHECK;
-/** Its next sync fails. */
-void kept_loss_note(struct dfs_leases *ls, daos_obj_id_t dir);
+
+/* ---- dfs_loss.c: what fsync has to report. With the lock held. ---- */
+
+enum kept_loss {
+	KEPT_LOSS_OWN = 1 << 0,    /**< the next fsync of this file or directory fails */
+	KEPT_LOSS_INSIDE = 1 << 1, /**< the next fsync of this directory or of any file in it fails */
+	KEPT_LOSS_ORPHAN = 1 << 2, /**< no stored name leads to this directory: every fsync of it, or in it, fails */
+};
+#define KEPT_LOSS_DIR (KEPT_LOSS_OWN | KEPT_LOSS_INSIDE)
+
+void kept_losses_init(struct dfs_leases *ls);
+void kept_losses_fini(struct dfs_leases *ls);
+/** @param kinds  set of enum kept_loss */
+void kept_loss_note(struct dfs_leases *ls, daos_obj_id_t oid, unsigned kinds);
+bool kept_is_orphan(struct dfs_leases *ls, daos_obj_id_t dir);
+/** Must an fsync of @obj fail? Losses that are reported only once are cleared. */
+bool kept_loss_report(struct dfs_leases *ls, const dfs_obj_t *obj);
 
 /* ---- dfs_room.c: is there room for what is not sent yet? With the lock held. ---- */
 

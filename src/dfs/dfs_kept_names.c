@@ -606,20 +606,6 @@ dfs_kept_send(dfs_t *dfs, daos_obj_id_t oid)
 
 /* ---- fsync ---- */
 
-static bool
-loss_take(struct dfs_leases *ls, daos_obj_id_t oid)
-{
-	bool lost = false;
-
-	for (uint32_t i = 0; i < MIN_OF(ls->lost_at, KEPT_LOST_NR); i++) {
-		if (dfs_same_oid(ls->lost[i], oid)) {
-			ls->lost[i] = (daos_obj_id_t){.lo = UINT64_MAX};
-			lost = true;
-		}
-	}
-	return lost;
-}
-
 static int
 way_sync(struct dfs_leases *ls, daos_obj_id_t oid, bool all)
 {
@@ -650,7 +636,7 @@ dfs_obj_sync(dfs_obj_t *obj)
 	rc = is_dir || D_PLANTED(D_PLANTED_SYNC_LATE) ? 0 : name_send(ls, oid, obj->name);
 	if (rc == 0)
 		rc = way_sync(ls, oid, is_dir);
-	if (loss_take(ls, oid) || (obj->kept != NULL && obj->kept->data == KEPT_LOST))
+	if (kept_loss_report(ls, obj))
 		rc = EIO;
 	kept_unlock(ls);
 	return rc;

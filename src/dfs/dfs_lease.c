@@ -414,8 +414,8 @@ dfs_lease_want(dfs_obj_t *dir)
 
 /* ---- all of them ---- */
 
-int
-dfs_kept_send_all(dfs_t *dfs)
+static int
+kept_leases_each(dfs_t *dfs, int (*fn)(struct dfs_leases *ls, struct kept_lease *lease))
 {
 	struct dfs_leases *ls = dfs->leases;
 	uint64_t           done = 0;
@@ -433,12 +433,47 @@ dfs_kept_send_all(dfs_t *dfs)
 			continue;
 		done = lease->serial;
 		lease->refs++;
-		rc = lease_send(ls, lease);
+		rc = fn(ls, lease);
 		lease_put(lease);
 		at = ls->leases.next;
 	}
 	kept_unlock(ls);
 	return rc;
+}
+
+int
+dfs_kept_send_all(dfs_t *dfs)
+{
+	return kept_leases_each(dfs, lease_send);
+}
+
+/** Sends the times of directories too, which follow their last batch. */
+static int
+lease_flush(struct dfs_leases *ls, struct kept_lease *lease)
+{
+	int rc = lease_send(ls, lease);
+
+	return rc != 0 ? rc : dirs_each(ls, lease, dir_time);
+}
+
+bool
+dfs_leases_are_clean(dfs_t *dfs)
+{
+	struct dfs_leases *ls = dfs->leases;
+	bool               clean;
+
+	if (ls == NULL)
+		return true;
+	kept_lock(ls);
+	clean = ls->debt_nr == 0 && ls->sender_nr == 0 && d_list_empty(&ls->waiting) && d_list_empty(&ls->due);
+	kept_unlock(ls);
+	return clean;
+}
+
+int
+dfs_leases_flush(dfs_t *dfs)
+{
+	return kept_leases_each(dfs, lease_flush);
 }
 
 int
@@ -453,6 +488,7 @@ dfs_leases_start(dfs_t *dfs, dfs_spawn_t spawn)
 	ult_cond_init(&ls->changed);
 	ult_cond_init(&ls->clock_wake);
 	kept_tables_init(ls);
+	kept_losses_init(ls);
 	d_list_init(&ls->leases);
 	d_list_init(&ls->waiting);
 	d_list_init(&ls->due);
@@ -499,6 +535,7 @@ dfs_leases_destroy(dfs_t *dfs)
 		d_list_del(&file->link);
 		kept_file_put(ls, file);
 	}
+	kept_losses_fini(ls);
 	d_hash_fini(&ls->dirs);
 	d_hash_fini(&ls->files);
 	free(ls);

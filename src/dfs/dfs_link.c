@@ -113,6 +113,12 @@ dfs_with_entry(dfs_t *dfs, dfs_obj_t *obj, enum dfs_use use, dfs_entry_fn_t fn, 
 	return rc;
 }
 
+bool
+dfs_obj_had_hard_links(const dfs_obj_t *obj)
+{
+	return obj->in_table;
+}
+
 /* ---- counting names ---- */
 
 /** The entry in the table gets @by more names, and goes with its last. */

@@ -16,9 +16,10 @@ struct move {
 	dfs_obj_t              *parent, *new_parent;
 	const char             *name, *new_name;
 	bool                    no_replace;
-	ino_t                   expected, new_expected;
+	ino_t                       expected, new_expected;
+	const struct dfs_ancestors *ancestors; /* may be NULL */
 	struct dfs_entry_image *src, *dst; /* dst NULL: a new name */
-	struct dfs_gone         gone;      /* what had the new name */
+	struct dfs_gone             gone;      /* what had the new name */
 };
 
 static int
@@ -46,6 +47,38 @@ names_run(dfs_obj_t *dir1, const char *name1, dfs_obj_t *dir2, const char *name2
 		rc = second != 0 ? second : dfs_tx_run_in(dir1, dir2, fn, arg);
 	dfs_kept_leave(dir2->dfs, dir2->oid, DFS_USE_NAME, rc);
 	dfs_kept_leave(dir1->dfs, dir1->oid, DFS_USE_NAME, rc);
+	return rc;
+}
+
+static int
+place_confirm(dfs_t *dfs, daos_handle_t th, const struct dfs_dir_place *place)
+{
+	struct dfs_entry entry;
+	daos_handle_t    oh;
+	int              rc = daos_der2errno(daos_obj_open(dfs->coh, place->parent_oid, DAOS_OO_RO, &oh, NULL));
+
+	if (rc != 0)
+		return rc;
+	rc = dfs_entry_fetch_tx(oh, th, place->name, false, &entry);
+	(void)daos_obj_close(oh, NULL);
+	return rc == ENOENT || (rc == 0 && !dfs_same_oid(entry.oid, place->oid)) ? ESTALE : rc;
+}
+
+/** May @moved get into @new_parent? Only a directory can form a loop: for anything else the new parent just has to exist. */
+static int
+ancestors_confirm(const struct dfs_ancestors *ancestors, daos_handle_t th, const dfs_obj_t *new_parent,
+		  const struct dfs_entry *moved)
+{
+	int rc = 0;
+
+	for (uint32_t i = 0; rc == 0 && ancestors != NULL && i < ancestors->nr; i++) {
+		const struct dfs_dir_place *place = &ancestors->places[i];
+
+		if (S_ISDIR(moved->mode) || dfs_same_oid(place->oid, new_parent->oid))
+			rc = place_confirm(new_parent->dfs, th, place);
+		if (rc == 0 && dfs_same_oid(place->oid, moved->oid))
+			rc = EINVAL;
+	}
 	return rc;
 }
 
@@ -123,7 +156,9 @@ move_tx(daos_handle_t th, void *arg)
 		return m->no_replace ? EEXIST : 0;
 	if (dfs_same_oid(dfs_image_entry(m->src)->oid, m->new_parent->oid))
 		return EINVAL; /* into itself */
-	rc = target_load(m, th);
+	rc = ancestors_confirm(m->ancestors, th, m->new_parent, dfs_image_entry(m->src));
+	if (rc == 0)
+		rc = target_load(m, th);
 	if (rc != 0)
 		return rc;
 	if (D_PLANTED(D_PLANTED_RENAME)) {
@@ -155,10 +190,10 @@ move_run(struct move *m, daos_obj_id_t *ret_oid, struct dfs_gone *ret_gone)
 
 int
 dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_parent,
-	   const char *new_name, unsigned int flags, daos_obj_id_t *ret_oid,
+	   const char *new_name, unsigned int flags, const struct dfs_ancestors *ancestors, daos_obj_id_t *ret_oid,
 	   struct dfs_gone *ret_gone)
 {
-	struct move     m    = {.dfs = dfs, .name = name, .new_name = new_name};
+	struct move     m = {.dfs = dfs, .name = name, .new_name = new_name, .ancestors = ancestors};
 	int             rc;
 
 	if (flags & ~(unsigned int)RENAME_NOREPLACE)
@@ -199,7 +234,7 @@ dfs_move(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_parent,
 	daos_obj_id_t   moved;
 	int             rc;
 
-	rc = dfs_rename(dfs, parent, name, new_parent, new_name, 0, &moved, &gone);
+	rc = dfs_rename(dfs, parent, name, new_parent, new_name, 0, NULL, &moved, &gone);
 	if (rc == 0)
 		rc = dfs_gone_destroy(dfs, &gone);
 	if (rc == 0 && oid != NULL)
@@ -210,10 +245,11 @@ dfs_move(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_parent,
 /* ---- exchange ---- */
 
 struct exchange {
-	dfs_obj_t    *parents[2];
-	const char   *names[2];
-	ino_t         expected; /* at the second name */
-	daos_obj_id_t oids[2];  /* that have them afterwards; 0: as before */
+	dfs_obj_t                  *parents[2];
+	const char                 *names[2];
+	ino_t                       expected;  /* at the second name */
+	daos_obj_id_t               oids[2];   /* that have them afterwards; 0: as before */
+	const struct dfs_ancestors *ancestors; /* may be NULL */
 };
 
 static int
@@ -230,6 +266,10 @@ exchange_tx(daos_handle_t th, void *arg)
 	if (rc == 0 && (dfs_same_oid(dfs_image_entry(a)->oid, x->parents[1]->oid) ||
 			dfs_same_oid(dfs_image_entry(b)->oid, x->parents[0]->oid)))
 		rc = EINVAL; /* one would get into itself */
+	if (rc == 0 && S_ISDIR(dfs_image_entry(a)->mode))
+		rc = ancestors_confirm(x->ancestors, th, x->parents[1], dfs_image_entry(a));
+	if (rc == 0 && S_ISDIR(dfs_image_entry(b)->mode))
+		rc = ancestors_confirm(x->ancestors, th, x->parents[0], dfs_image_entry(b));
 	if (rc == 0 && !dfs_same_oid(dfs_image_entry(a)->oid, dfs_image_entry(b)->oid)) {
 		x->oids[0] = dfs_image_entry(b)->oid;
 		x->oids[1] = dfs_image_entry(a)->oid;
@@ -246,9 +286,24 @@ exchange_tx(daos_handle_t th, void *arg)
 	return rc;
 }
 
+static int
+exchange_run(dfs_t *dfs, struct exchange *x)
+{
+	struct dfs_booking hold = {0};
+	int                rc = names_check(dfs, &x->parents[0], x->names[0], &x->parents[1], x->names[1]);
+
+	if (rc == 0)
+		rc = dfs_hold_move(x->parents[0], x->names[0], x->parents[1], x->names[1], &hold);
+	if (rc == 0)
+		rc = names_run(x->parents[0], x->names[0], x->parents[1], x->names[1], exchange_tx, x);
+	for (unsigned i = 0; rc == 0 && i < 2 && x->oids[i].lo != 0; i++)
+		dfs_charge_moved(x->parents[i], x->names[i], x->oids[i], i == 1 ? &hold : NULL);
+	dfs_booking_cancel(dfs, &hold);
+	return rc;
+}
+
 int
-dfs_exchange(dfs_t *dfs, dfs_obj_t *parent1, const char *name1, dfs_obj_t *parent2,
-	     const char *name2)
+dfs_exchange(dfs_t *dfs, dfs_obj_t *parent1, const char *name1, dfs_obj_t *parent2, const char *name2)
 {
 	return dfs_exchange_if(dfs, parent1, name1, parent2, name2, DFS_EXPECT_ANY);
 }
@@ -256,16 +311,14 @@ dfs_exchange(dfs_t *dfs, dfs_obj_t *parent1, const char *name1, dfs_obj_t *paren
 int
 dfs_exchange_if(dfs_t *dfs, dfs_obj_t *parent1, const char *name1, dfs_obj_t *parent2, const char *name2, ino_t expected2)
 {
-	int                rc = names_check(dfs, &parent1, name1, &parent2, name2);
-	struct exchange    x = {.parents = {parent1, parent2}, .names = {name1, name2}, .expected = expected2};
-	struct dfs_booking hold = {0};
+	return exchange_run(dfs, &(struct exchange){.parents = {parent1, parent2}, .names = {name1, name2}, .expected = expected2});
+}
 
-	if (rc == 0)
-		rc = dfs_hold_move(parent1, name1, parent2, name2, &hold);
-	if (rc == 0)
-		rc = names_run(parent1, name1, parent2, name2, exchange_tx, &x);
-	for (unsigned i = 0; rc == 0 && i < 2 && x.oids[i].lo != 0; i++)
-		dfs_charge_moved(x.parents[i], x.names[i], x.oids[i], i == 1 ? &hold : NULL);
-	dfs_booking_cancel(dfs, &hold);
-	return rc;
+int
+dfs_exchange_checked(dfs_t *dfs, dfs_obj_t *parent1, const char *name1, dfs_obj_t *parent2, const char *name2,
+		     const struct dfs_ancestors *ancestors)
+{
+	struct exchange x = {.parents = {parent1, parent2}, .names = {name1, name2}, .expected = DFS_EXPECT_ANY, .ancestors = ancestors};
+
+	return exchange_run(dfs, &x);
 }

@@ -202,11 +202,27 @@ entry_and_data(dfs_obj_t *obj, daos_handle_t oh, const char *key, struct dfs_ent
 	return rc != 0 ? rc : daos_der2errno(rc_data);
 }
 
+/**
+ * The engines may have answered for the entry before another client removed the file, and for the data afterwards. The size would
+ * then be too small. That is possible if the newest change of the data is not one that @obj knows.
+ */
+static bool
+may_be_removed(dfs_obj_t *obj, daos_epoch_t seen_before, const struct client_array_usage *data)
+{
+	struct timespec mtime;
+	daos_epoch_t    own = 0;
+
+	(void)!dfs_obj_changed_at(obj, &own, &mtime);
+	return S_ISREG(obj->mode) && data->newest > MAX_OF(MAX_OF(seen_before, own), dfs_kept_epoch(obj)) &&
+	       (seen_before != 0 || data->size == 0);
+}
+
 static int
 stat_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *stbuf)
 {
 	struct client_array_usage data;
 	struct dfs_entry          entry;
+	daos_epoch_t              seen_before = dfs_obj_seen_at(obj);
 	int                       rc;
 
 	if (!S_ISREG(obj->mode) && !S_ISDIR(obj->mode)) {
@@ -214,6 +230,8 @@ stat_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *stbuf)
 		return rc != 0 ? rc : dfs_entry_stat(obj->dfs, &entry, obj->oh, stbuf);
 	}
 	rc = entry_and_data(obj, oh, key, &entry, &data);
+	if (rc == 0 && may_be_removed(obj, seen_before, &data))
+		rc = dfs_obj_entry(obj, oh, key, &entry);
 	if (rc != 0)
 		return rc;
 	(void)!dfs_kept_data(obj->dfs, &entry, &data);

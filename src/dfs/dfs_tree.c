@@ -13,6 +13,8 @@ struct tree_dir {
 struct tree {
 	struct tree_dir *dirs; /* the newest first: so there are few */
 	uint32_t         depth;
+	daos_obj_id_t   *path; /* [depth + 1] from the top to the directory that is being read */
+	uint32_t         path_room;
 	dfs_tree_cb_t    cb;
 	void            *arg;
 };
@@ -33,12 +35,38 @@ dir_push(struct tree *t, const dfs_obj_t *parent, const char *name, const struct
 	return 0;
 }
 
+static bool
+path_contains(const struct tree *t, daos_obj_id_t oid)
+{
+	for (uint32_t i = 0; i <= t->depth; i++)
+		if (dfs_same_oid(t->path[i], oid))
+			return true;
+	return false;
+}
+
+/** The visit is depth first, so the entries before t->depth are the ancestors of @dir. */
+static int
+path_enter(struct tree *t, const dfs_obj_t *dir)
+{
+	if (t->depth >= t->path_room) {
+		daos_obj_id_t *path = realloc(t->path, 2 * ((size_t)t->depth + 8) * sizeof(*path));
+
+		if (path == NULL)
+			return ENOMEM;
+		t->path = path;
+		t->path_room = 2 * (t->depth + 8);
+	}
+	t->path[t->depth] = dir->oid;
+	return 0;
+}
+
 static int
 visit(dfs_t *dfs, dfs_obj_t *dir, const char name[], void *arg)
 {
 	struct tree         *t = arg;
 	struct dfs_entry     entry;
 	struct dfs_tree_item item = {.dir = dir, .name = name, .entry = &entry, .depth = t->depth + 1};
+	bool                 is_dir;
 	int                  rc = dfs_entry_find(dfs, dir->oh, name, false, &entry);
 
 	if (rc == ENOENT)
@@ -47,15 +75,17 @@ visit(dfs_t *dfs, dfs_obj_t *dir, const char name[], void *arg)
 		item.entry = NULL;
 	else if (rc != 0)
 		return rc;
+	is_dir = item.entry != NULL && S_ISDIR(entry.mode);
+	item.closes_loop = is_dir && path_contains(t, entry.oid);
 	rc = t->cb(dfs, &item, t->arg);
-	return rc == 0 && item.entry != NULL && S_ISDIR(entry.mode) ? dir_push(t, dir, name, &entry) : rc;
+	return rc == 0 && is_dir && !item.closes_loop ? dir_push(t, dir, name, &entry) : rc;
 }
 
 static int
 read_dir(dfs_t *dfs, dfs_obj_t *dir, struct tree *t)
 {
 	daos_anchor_t anchor = DAOS_ANCHOR_INIT;
-	int           rc = 0;
+	int           rc = path_enter(t, dir);
 
 	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
 		uint32_t nr = 256;
@@ -85,5 +115,6 @@ dfs_tree_each(dfs_t *dfs, dfs_obj_t *top, dfs_tree_cb_t cb, void *arg)
 		rc = read_dir(dfs, dir, &t);
 		(void)dfs_release(dir);
 	}
+	free(t.path);
 	return rc;
 }

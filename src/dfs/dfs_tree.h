@@ -7,8 +7,9 @@
 struct dfs_tree_item {
 	dfs_obj_t              *dir; /**< that has the entry; open until the callback returns */
 	const char             *name;
-	const struct dfs_entry *entry; /**< NULL: its bytes make no sense */
-	uint32_t                depth; /**< 1: in the directory where the visit began */
+	const struct dfs_entry *entry;       /**< NULL: its bytes make no sense */
+	uint32_t                depth;       /**< 1: in the directory where the visit began */
+	bool                    closes_loop; /**< it names @dir or a directory above @dir; the visit does not enter it */
 };
 /** Not 0 ends the visit with that. */
 typedef int (*dfs_tree_cb_t)(dfs_t *dfs, const struct dfs_tree_item *item, void *arg);

@@ -3,8 +3,8 @@ dfs_sources = files('dfs_check.c', 'dfs_class.c', 'dfs_connect.c', 'dfs_dir.c', 
   'dfs_format.c', 'dfs_mount.c', 'dfs_names.c', 'dfs_obj.c', 'dfs_open.c', 'dfs_rename.c', 'dfs_repair.c',
   'dfs_scan.c', 'dfs_share.c', 'dfs_snap.c', 'dfs_stat.c', 'dfs_sys.c', 'dfs_tree.c', 'dfs_walk.c', 'dfs_xattr.c')
 dfs_sources += files('dfs_acl.c', 'dfs_link.c', 'dfs_lock.c', 'dfs_lockset.c', 'dfs_place.c', 'dfs_table.c', 'dfs_times.c', 'dfs_types.c')
-dfs_sources += files('dfs_charge.c', 'dfs_ledger.c', 'dfs_quota.c')
-dfs_sources += files('dfs_batch.c', 'dfs_kept.c', 'dfs_kept_files.c', 'dfs_kept_names.c', 'dfs_lease.c', 'dfs_room.c')
+dfs_sources += files('dfs_charge.c', 'dfs_confirm.c', 'dfs_ledger.c', 'dfs_quota.c')
+dfs_sources += files('dfs_batch.c', 'dfs_kept.c', 'dfs_kept_files.c', 'dfs_kept_names.c', 'dfs_lease.c', 'dfs_loss.c', 'dfs_room.c')
 duns_sources = files('duns.c', 'duns_path.c')
 ds3_sources = files('ds3_bucket.c', 'ds3_object.c', 'ds3_pool.c', 'ds3_upload.c', 'ds3_user.c')
 

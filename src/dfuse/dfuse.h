@@ -31,6 +31,7 @@
 #include "dfs/dfs_ext.h"
 #include "dfuse/dfuse_args.h"
 #include "dfuse/dfuse_caching.h"
+#include "dfuse/dfuse_gate.h"
 #include "dfuse/dfuse_gone.h"
 #include "dfuse/dfuse_holder.h"
 #include "dfuse/dfuse_interrupt.h"
@@ -83,11 +84,18 @@ struct dfuse_tell {
 
 /** A thread whose open was sent back to look the path up again: dfuse_pages.c */
 struct dfuse_retry {
-	_Atomic pid_t         pid;   /* 0: none */
-	_Atomic(const void *) found; /* the inode of its last lookup since then; NULL: none */
+	_Atomic pid_t         pid;       /* 0: none */
+	_Atomic(const void *) found;     /* the inode of its last lookup since then; NULL: none */
+	_Atomic uint32_t      name_hash; /* of that lookup */
 };
 #define DFUSE_RETRY_NR 256
 #define DFUSE_OP_NR    64
+
+enum dfuse_phase {
+	DFUSE_SERVING,
+	DFUSE_STOPPING,   /* a signal came: the kernel writes its pages back, and cached writes are refused */
+	DFUSE_ABANDONING, /* the engines did not answer meanwhile: all writes fail at once */
+};
 
 struct dfuse {
 	struct dfuse_args    args;
@@ -116,6 +124,12 @@ struct dfuse {
 
 	struct dfuse_bypass_marks *marks; /* NULL: none */
 	int                        marks_id;
+
+	struct ult_rwlock        names_lock; /* dfuse_stale.c; taken before the lock of an inode */
+	struct dfuse_gate        gate;
+	_Atomic enum dfuse_phase phase;
+	struct ult_eventual      pages_written; /* while it is stopping */
+	_Atomic bool             lost_pages;    /* the same: some could not be stored */
 };
 
 /** The link count of a directory: dfuse_subdirs.c */
@@ -136,7 +150,8 @@ struct dfuse_inode {
 	uint64_t            st_until_ns; /* it may be told again until then */
 	uint64_t                 asked_ns;    /* when it was asked for */
 	uint32_t            open_nr; /* from here on under the lock held for writing */
-	uint32_t                 cached_nr;    /* of these: that use the kernel's pages */
+	uint32_t                 writer_nr;    /* of these: that may write */
+	uint32_t                 cached_nr;    /* of all: that use the kernel's pages */
 	uint32_t                 wb_writer_nr; /* of these: that write through them */
 	bool                wrote;   /* since it was opened */
 	uint64_t                 written_bytes; /* since st_blocks was asked for or told: that much it may have grown */
@@ -163,6 +178,12 @@ struct dfuse_inode {
 	bool                     looking;      /* a ULT is about to tell the kernel of a change */
 	bool                     cut_by_others; /* while they had it locked: the kernel is to be told even if there are writers */
 
+	uint64_t links_unsure_ns; /* until then the kernel may have cached a hard link to it that another client has replaced */
+
+	_Atomic int      wb_error;       /* of the last write-back that failed; 0: nothing to report */
+	_Atomic uint64_t wb_error_fh_nr; /* files that were opened after this one do not get it */
+	_Atomic bool     wb_error_told;  /* a program has got it */
+
 	_Atomic(struct dfuse_locked *) locked; /* a reference; NULL: it never was */
 	_Atomic(_Atomic uint16_t *)    mark;   /* what it is counted in; NULL: nothing */
 };
@@ -171,7 +192,8 @@ struct dfuse_inode {
 enum dfuse_fh {
 	DFUSE_FH_PAST = 1 << 0, /* reads and writes go past the kernel's pages */
 	DFUSE_FH_WRITES = 1 << 1,
-	DFUSE_FH_GONE = 1 << 2,   /* it lost its name before it was opened: an empty file */
+	DFUSE_FH_GONE = 1 << 2, /* it lost its name before it was opened: an empty file */
+	DFUSE_FH_READS = 1 << 3,
 	DFUSE_FH_SERIAL = 1 << 8, /* times a number that no other open file has */
 };
 
@@ -233,14 +255,46 @@ void dfuse_quota_init(struct dfuse_cont *cont);
 void dfuse_quotas_stop(struct dfuse *d);
 /** Should a file that is opened with @flags be written past the kernel's pages, so that write() itself says EDQUOT? */
 bool dfuse_quota_is_near(const struct dfuse_inode *inode, int flags);
-/** Pages up to @end that the kernel wrote back did not fit. */
-void dfuse_quota_refused_pages(struct dfuse_inode *inode, off_t end);
+/** Pages that the kernel wrote back did not fit. */
+void dfuse_quota_refused_pages(struct dfuse_inode *inode);
+
+/* ---- dirty pages of the kernel: dfuse_writeback.c ---- */
+
+/** Pages up to @end could not be stored: a later write(2) is to fail with @error. */
+MAY_YIELD void dfuse_writeback_failed(struct dfuse *d, struct dfuse_inode *inode, off_t end, int error);
+/** The error for a GETATTR that names open file @fh, or 0. */
+MAY_YIELD int dfuse_writeback_error(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh) MUST_CHECK;
+/** In phase DFUSE_STOPPING: returns when the dirty pages of all open files are stored, or sets d->lost_pages. */
+MAY_YIELD void dfuse_writeback_all(struct dfuse *d);
+
+/* ---- what other clients have removed or moved: dfuse_stale.c. All fail with ESTALE, and need no lock held. ---- */
+
+/** dfuse_inode_stat(). @param of_open_file  the request names one. Without, a file that was just looked up gives ENOENT. */
+MAY_YIELD int dfuse_stale_stat(struct dfuse *d, struct dfuse_inode *inode, bool of_open_file, struct stat *ret_st) MUST_CHECK;
+/** The engines reported a hole: is that because the file was removed? */
+MAY_YIELD int dfuse_file_confirm(struct dfuse *d, struct dfuse_inode *inode) MUST_CHECK;
+/** The same after they reported that the file ends at @end. Sends no request if that is the known size. */
+MAY_YIELD int dfuse_file_confirm_end(struct dfuse *d, struct dfuse_inode *inode, off_t end) MUST_CHECK;
+/** dfs_read() with both checks. */
+MAY_YIELD int dfuse_file_read(struct dfuse *d, struct dfuse_inode *inode, void *buf, size_t bytes, off_t off,
+			      size_t *ret_bytes) MUST_CHECK;
+/** Before a name is added to @dir. */
+MAY_YIELD int dfuse_dir_confirm(struct dfuse *d, struct dfuse_inode *dir) MUST_CHECK;
+/** For a rename from @dir to @new_dir. The caller frees ret_list->places, also after an error. */
+MAY_YIELD int dfuse_ancestors_find(struct dfuse *d, const struct dfuse_inode *dir, const struct dfuse_inode *new_dir,
+				   struct dfs_ancestors *ret_list) MUST_CHECK;
 
 /* ---- leases: dfuse_leases.c ---- */
 
 int dfuse_leases_init(const struct dfuse *d, struct dfuse_cont *cont) MUST_CHECK;
 /** No more requests come: the workers end when all is sent. */
 MAY_YIELD void dfuse_leases_stop(struct dfuse *d);
+/** True if no container has a change in memory or in flight. */
+MAY_YIELD bool dfuse_leases_are_clean(struct dfuse *d);
+/** Stores all changes that were made so far. EIO: the engines do not answer */
+MAY_YIELD int dfuse_leases_flush(struct dfuse *d) MUST_CHECK;
+/** After the workers have ended: has any container dropped changes? */
+bool dfuse_leases_lost_changes(struct dfuse *d);
 /** A name of it is about to change. */
 MAY_YIELD void dfuse_lease_want(struct dfuse_inode *dir);
 /** A program is about to change its attributes. */
@@ -294,6 +348,8 @@ bool dfuse_inode_is_other(const struct dfuse *d, const struct dfuse_inode *inode
 void dfuse_entry_fill(const struct dfuse_inode *inode, const struct stat *st,
 		      struct fuse_entry_param *ret_entry);
 double dfuse_timeout(uint32_t sec);
+/** How long the kernel may cache the attributes of @inode, in seconds. */
+double dfuse_attr_timeout(const struct dfuse_inode *inode);
 /** Look a name up. @ret_st as told to the kernel. */
 MAY_YIELD int dfuse_lookup(struct dfuse *d, struct dfuse_inode *parent, const char *name,
 		  struct dfuse_inode **ret_inode, struct stat *ret_st) MUST_CHECK;
@@ -331,8 +387,10 @@ MAY_YIELD int dfuse_pages_open(struct dfuse *d, struct dfuse_inode *inode, pid_t
 MAY_YIELD int dfuse_pages_confirm(struct dfuse *d, struct dfuse_inode *inode, pid_t pid) MUST_CHECK;
 /** Count the open; ESTALE as above. */
 MAY_YIELD int dfuse_file_open(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, uint64_t fh) MUST_CHECK;
+/** The thread of a request, never 0. All threads outside our PID namespace count as one. */
+pid_t dfuse_pages_caller(fuse_req_t req);
 /** A thread looked a name up. @param inode  NULL: it is not there */
-void dfuse_pages_looked_up(struct dfuse *d, pid_t pid, const struct dfuse_inode *inode);
+void dfuse_pages_looked_up(struct dfuse *d, pid_t pid, const char *name, const struct dfuse_inode *inode);
 /**
  * Attributes were asked for: should the kernel believe others of an open file, it is told.
  * @param may_wait  for a moment, so that who asked gets them at once
@@ -366,6 +424,12 @@ static inline off_t
 dfuse_file_size(const struct dfuse_inode *inode)
 {
 	return __atomic_load_n(&inode->kernel_size, __ATOMIC_RELAXED);
+}
+/** The same, or the size that the engines last reported if that is larger. Without write-back the kernel has taken that one. */
+static inline off_t
+dfuse_file_size_max(const struct dfuse_inode *inode)
+{
+	return MAX_OF(dfuse_file_size(inode), __atomic_load_n(&inode->st.st_size, __ATOMIC_RELAXED));
 }
 /** It knows now that the file reaches to @end. */
 static inline void
@@ -420,7 +484,9 @@ MAY_YIELD void dfuse_op_rmdir(fuse_req_t req, fuse_ino_t parent, const char *nam
 MAY_YIELD void dfuse_op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t new_parent,
 		     const char *new_name, unsigned int flags);
 MAY_YIELD void dfuse_op_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t new_parent, const char *new_name);
-void dfuse_op_statfs(fuse_req_t req, fuse_ino_t ino);
+MAY_YIELD void dfuse_op_statfs(fuse_req_t req, fuse_ino_t ino);
+/** How many more bytes the pool can take for file @inode. */
+int dfuse_space_available(struct dfuse_inode *inode, uint64_t *ret_bytes) MUST_CHECK;
 void dfuse_op_access(fuse_req_t req, fuse_ino_t ino, int mask);
 
 MAY_YIELD void dfuse_op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, struct fuse_file_info *fi);
@@ -463,6 +529,8 @@ struct dfuse_ring *dfuse_ring_self(void);
 int   dfuse_aside(void (*fn)(void *arg), void *arg) MUST_CHECK;
 /** Sleep. False, and at once: the mount ends. */
 MAY_YIELD bool dfuse_pause(uint64_t ns);
+/** True once this worker reads no more requests. */
+bool dfuse_has_ended(void);
 /** The request that is served; only before its handler first yields. */
 const struct dfuse_running_req *dfuse_request_self(void);
 /** It begins or ceases to wait for another program, whose requests must find room meanwhile. */

@@ -20,6 +20,7 @@ struct copy {
 	uint64_t            data_bytes; /* that were written */
 	bool                ends_in_hole;
 	int                 rc;
+	struct dfuse       *d;
 };
 
 static bool
@@ -35,16 +36,14 @@ hole_copy(struct copy *c, off_t at, off_t bytes)
 	return dfs_punch_hole(c->to->cont->dfs, c->to->obj, (daos_off_t)(c->to_at + at), (daos_size_t)bytes);
 }
 
-static int
+static MAY_YIELD int
 piece_copy(struct copy *c, char *buf, off_t at, size_t bytes)
 {
 	d_iov_t     iov;
 	d_sg_list_t sgl = {.sg_nr = 1, .sg_iovs = &iov};
-	daos_size_t got = 0;
-	int         rc;
+	size_t      got = 0;
+	int         rc = dfuse_file_read(c->d, c->from, buf, bytes, c->from_at + at, &got);
 
-	d_iov_set(&iov, buf, bytes);
-	rc = dfs_read(c->from->cont->dfs, c->from->obj, &sgl, (daos_off_t)(c->from_at + at), &got, NULL);
 	if (rc != 0)
 		return rc;
 	D_ASSERT(got <= bytes);
@@ -91,7 +90,7 @@ data_copy(struct copy *c)
 }
 
 /** The kernel stops where it believes the first file ends. Beyond what is stored that is a hole before pages it has not sent. */
-static int
+static MAY_YIELD int
 end_find(struct copy *c)
 {
 	daos_size_t size;
@@ -101,19 +100,23 @@ end_find(struct copy *c)
 		return 0;
 	rc = dfs_get_size(c->from->cont->dfs, c->from->obj, &size);
 	if (rc == 0)
+		rc = dfuse_file_confirm_end(c->d, c->from, (off_t)size);
+	if (rc == 0)
 		c->bytes = MAX_OF(MIN_OF(c->bytes, (off_t)size - c->from_at), 0);
 	return rc;
 }
 
 /** How much of the range is a hole at its start. Not worth a search if it is one piece. */
-static int
+static MAY_YIELD int
 leading_hole(const struct copy *c, off_t *ret_bytes)
 {
 	daos_off_t data_at = (daos_off_t)c->from_at;
 	int        rc = c->bytes <= PIECE_BYTES ? 0 : dfs_seek(c->from->cont->dfs, c->from->obj, data_at, true, &data_at);
 
 	*ret_bytes = rc == ENXIO ? c->bytes : MIN_OF((off_t)data_at - c->from_at, c->bytes);
-	return rc == ENXIO ? 0 : rc;
+	if (rc != 0 && rc != ENXIO)
+		return rc;
+	return *ret_bytes > 0 ? dfuse_file_confirm(c->d, c->from) : 0;
 }
 
 /** c->bytes becomes what was copied. */
@@ -145,6 +148,7 @@ dfuse_op_copy_file_range(fuse_req_t req, fuse_ino_t from, off_t from_at, struct 
 	struct copy   c = {dfuse_inode_of(d, from), dfuse_inode_of(d, to), from_at, to_at, (off_t)MIN_OF(bytes, (size_t)INT32_MAX)};
 	int           rc;
 
+	c.d = d;
 	dfuse_itable_get(d->itable, &c.from->ie); /* the request outlives a program that is killed */
 	dfuse_itable_get(d->itable, &c.to->ie);
 	if (d->kills_priv && fuse_req_ctx(req)->uid != 0) /* the kernel says so of writes alone */

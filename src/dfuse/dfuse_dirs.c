@@ -129,6 +129,16 @@ handle_fill(struct dir_handle *h, struct dfuse_inode *inode, size_t idx)
 	return rc;
 }
 
+/**
+ * The kernel does not pass syncfs(2) on to us, so `sync -f DIR` would store nothing. But sync(1) first opens DIR with flags that
+ * programs which list or walk directories do not use.
+ */
+static bool
+is_opened_to_sync(int flags)
+{
+	return (flags & (O_NONBLOCK | O_DIRECTORY | O_NOFOLLOW)) == O_NONBLOCK;
+}
+
 MAY_YIELD void
 dfuse_op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
@@ -137,7 +147,11 @@ dfuse_op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	struct dir_handle  *h     = calloc(1, sizeof(*h));
 	int                 rc;
 
-	rc = h == NULL ? ENOMEM : dfuse_inode_open(d, inode, DFUSE_FH_PAST);
+	rc = h == NULL ? ENOMEM : 0;
+	if (rc == 0 && is_opened_to_sync(fi->flags))
+		rc = dfuse_leases_flush(d);
+	if (rc == 0)
+		rc = dfuse_inode_open(d, inode, DFUSE_FH_PAST);
 	if (rc != 0) {
 		free(h);
 		dfuse_reply_err(req, rc);

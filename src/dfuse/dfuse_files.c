@@ -16,8 +16,10 @@ open_flags(struct dfuse *d, const struct dfuse_inode *inode, struct fuse_file_in
 	bool                        writes = (fi->flags & O_ACCMODE) != O_RDONLY;
 
 	fi->direct_io = (c->data_sec == 0 && !c->data_open) || ((fi->flags & O_DIRECT) && !c->no_direct) ||
-			(writes && (fi->flags & O_APPEND)) || dfuse_quota_is_near(inode, fi->flags);
+			(writes && (fi->flags & O_APPEND)) || dfuse_quota_is_near(inode, fi->flags) || d->phase != DFUSE_SERVING;
 	fi->fh = (fi->direct_io ? DFUSE_FH_PAST : 0) | (writes ? DFUSE_FH_WRITES : 0) | ++d->fh_nr * DFUSE_FH_SERIAL;
+	if ((fi->flags & O_ACCMODE) != O_WRONLY)
+		fi->fh |= DFUSE_FH_READS;
 }
 
 static MAY_YIELD int
@@ -86,7 +88,7 @@ dfuse_op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	else if (dfuse_tell_is_self(d, fuse_req_ctx(req)->pid))
 		rc = open_self(d, inode, fi);
 	else
-		rc = open_file(d, inode, fuse_req_ctx(req)->pid, fi);
+		rc = open_file(d, inode, dfuse_pages_caller(req), fi);
 	if (rc != 0)
 		dfuse_reply_err(req, rc);
 	else if (fuse_reply_open(req, fi) != 0)
@@ -117,8 +119,8 @@ reply_create(fuse_req_t req, struct dfuse *d, struct dfuse_inode *inode, struct 
 
 /** The kernel has just looked for it in vain, so it is not looked for again: if others were faster, then it is. */
 static MAY_YIELD int
-create_file(struct dfuse_inode *dir, const char *name, mode_t mode, mode_t umask_bits, int flags, dfs_obj_t **ret_obj,
-	    struct stat *st)
+create_file(struct dfuse *d, struct dfuse_inode *dir, const char *name, mode_t mode, mode_t umask_bits, int flags,
+	    dfs_obj_t **ret_obj, struct stat *st)
 {
 	struct stat owner = *st;
 	bool        fresh = !(flags & O_EXCL);
@@ -126,10 +128,10 @@ create_file(struct dfuse_inode *dir, const char *name, mode_t mode, mode_t umask
 
 	dfuse_missing_forget(&dir->missing, name);
 	if (fresh)
-		rc = dfuse_dir_open(dir, name, mode, umask_bits, O_CREAT | O_EXCL | O_RDWR, NULL, ret_obj, st);
+		rc = dfuse_dir_open(d, dir, name, mode, umask_bits, O_CREAT | O_EXCL | O_RDWR, NULL, ret_obj, st);
 	if (!fresh || rc == EEXIST) {
 		*st = owner;
-		rc = dfuse_dir_open(dir, name, mode, umask_bits, O_CREAT | O_RDWR | flags, NULL, ret_obj, st);
+		rc = dfuse_dir_open(d, dir, name, mode, umask_bits, O_CREAT | O_RDWR | flags, NULL, ret_obj, st);
 	}
 	dfuse_missing_forget(&dir->missing, name);
 	return rc;
@@ -154,7 +156,7 @@ dfuse_op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode
 		rc = dfuse_tmpfile_make(req, dir, mode, &inode);
 	} else {
 		dfuse_new_owner(req, dir, &mode, &st);
-		rc = create_file(dir, name, mode, fuse_req_ctx(req)->umask, fi->flags & (O_EXCL | O_TRUNC), &obj, &st);
+		rc = create_file(d, dir, name, mode, fuse_req_ctx(req)->umask, fi->flags & (O_EXCL | O_TRUNC), &obj, &st);
 		if (rc == 0)
 			rc = dfuse_inode_get(d, dir, name, obj, &st, &inode);
 	}
@@ -185,7 +187,7 @@ dfuse_op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 static size_t
 wanted(struct dfuse_inode *inode, off_t off, size_t size)
 {
-	off_t end = dfuse_file_size(inode);
+	off_t end = dfuse_file_size_max(inode);
 
 	if (off >= end || (size_t)(end - off) >= size)
 		return size;
@@ -206,9 +208,7 @@ dfuse_op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fus
 	struct dfuse_inode *inode = dfuse_inode_of(d, ino);
 	void               *lent = is_read_ahead(fi, size) ? dfuse_answer_buf() : NULL;
 	void               *buf = lent != NULL ? lent : dfuse_io_buf_get();
-	d_iov_t             iov;
-	d_sg_list_t         sgl   = {.sg_nr = 1, .sg_iovs = &iov};
-	daos_size_t         got   = 0;
+	size_t              got = 0;
 	int                 rc;
 
 	if (buf == NULL) {
@@ -217,8 +217,7 @@ dfuse_op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fus
 	}
 	dfuse_inode_accessed(d, inode, fi->flags);
 	size = MIN_OF(size, (size_t)DFUSE_IO_BYTES);
-	d_iov_set(&iov, buf, fi->fh & DFUSE_FH_PAST ? size : wanted(inode, off, size));
-	rc = dfs_read(inode->cont->dfs, inode->obj, &sgl, (daos_off_t)off, &got, NULL);
+	rc = dfuse_file_read(d, inode, buf, fi->fh & DFUSE_FH_PAST ? size : wanted(inode, off, size), off, &got);
 	if (rc != 0)
 		dfuse_reply_err(req, rc);
 	else
@@ -268,6 +267,14 @@ dfuse_file_wrote(struct dfuse_inode *inode, uint64_t bytes)
 	__atomic_fetch_add(&inode->written_bytes, bytes, __ATOMIC_RELAXED);
 }
 
+static MAY_YIELD void
+write_fail(fuse_req_t req, struct dfuse_inode *inode, const struct fuse_file_info *fi, off_t end, int error)
+{
+	if (fi->writepage)
+		dfuse_writeback_failed(dfuse_of(req), inode, end, error);
+	dfuse_reply_err(req, error);
+}
+
 MAY_YIELD void
 dfuse_op_write_buf(fuse_req_t req, fuse_ino_t ino, struct fuse_bufvec *bufv, off_t off,
 		   struct fuse_file_info *fi)
@@ -283,8 +290,10 @@ dfuse_op_write_buf(fuse_req_t req, fuse_ino_t ino, struct fuse_bufvec *bufv, off
 
 	given = write_bytes(bufv, &buf);
 	rc = given < 0 ? (int)-given : dfuse_locks_check(inode);
+	if (rc == 0 && d->phase == DFUSE_ABANDONING)
+		rc = EIO;
 	if (rc != 0) {
-		dfuse_reply_err(req, rc);
+		write_fail(req, inode, fi, off + MAX_OF(given, 0), rc);
 		return;
 	}
 	bytes = (size_t)given;
@@ -301,10 +310,8 @@ dfuse_op_write_buf(fuse_req_t req, fuse_ino_t ino, struct fuse_bufvec *bufv, off
 		dfuse_pages_passed(d, inode, off, at, bytes);
 	else if (rc == 0)
 		dfuse_file_reached(inode, off + (off_t)bytes);
-	else if (rc == EDQUOT && fi->writepage)
-		dfuse_quota_refused_pages(inode, off + (off_t)bytes);
 	if (rc != 0)
-		dfuse_reply_err(req, rc);
+		write_fail(req, inode, fi, off + given, rc);
 	else
 		fuse_reply_write(req, bytes);
 }

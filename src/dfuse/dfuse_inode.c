@@ -13,7 +13,8 @@
 #include "dfuse/dfuse_snap.h"
 #include "platform/platform.h"
 
-#define DAY_SEC 86400
+#define DAY_SEC       86400
+#define LOOKUP_TRY_NR 100
 /* The kernel's clock for files moves in ticks: by it a file is written before it was made. */
 #define KERNEL_LAG_NS 20000000
 
@@ -42,6 +43,13 @@ double
 dfuse_timeout(uint32_t sec)
 {
 	return sec;
+}
+
+double
+dfuse_attr_timeout(const struct dfuse_inode *inode)
+{
+	/* with an error to report, the next write(2) has to ask: dfuse_writeback.c */
+	return inode->cont == NULL || inode->wb_error != 0 ? 0 : dfuse_timeout(inode->cont->caching.attr_sec);
 }
 
 /* ---- making and freeing ---- */
@@ -312,6 +320,26 @@ lookup_virtual(struct dfuse *d, struct dfuse_inode *parent, const char *name,
 	return rc == 0 ? dfuse_inode_get_cont(d, cont, ret_inode) : rc;
 }
 
+/** If another client replaces a file between our requests for its entry and for its size, the file looks truncated. */
+static int
+lookup_stored(struct dfuse_inode *parent, const char *name, dfs_obj_t **ret_obj, struct stat *ret_st)
+{
+	int flags = (parent->cont->read_only ? O_RDONLY : O_RDWR) | O_NOFOLLOW;
+
+	for (unsigned nr = 0; nr < LOOKUP_TRY_NR; nr++) {
+		int rc = dfs_lookup_rel(parent->cont->dfs, parent->obj, name, flags, ret_obj, NULL, ret_st);
+
+		if (rc != 0 || ret_st->st_size > 0 || dfs_obj_seen_at(*ret_obj) == 0)
+			return rc;
+		rc = dfs_obj_confirm(*ret_obj);
+		if (rc != 0)
+			(void)dfs_release(*ret_obj);
+		if (rc != ENOENT)
+			return rc;
+	}
+	return ESTALE;
+}
+
 MAY_YIELD int
 dfuse_lookup(struct dfuse *d, struct dfuse_inode *parent, const char *name,
 	     struct dfuse_inode **ret_inode, struct stat *ret_st)
@@ -325,8 +353,7 @@ dfuse_lookup(struct dfuse *d, struct dfuse_inode *parent, const char *name,
 		rc = lookup_virtual(d, parent, name, ret_inode);
 		return rc == 0 ? dfuse_inode_stat(*ret_inode, ret_st) : rc;
 	}
-	rc = dfs_lookup_rel(parent->cont->dfs, parent->obj, name,
-			    (parent->cont->read_only ? O_RDONLY : O_RDWR) | O_NOFOLLOW, &obj, NULL, &st);
+	rc = lookup_stored(parent, name, &obj, &st);
 	if (rc == ENOENT && UNLIKELY(dfuse_snap_is_dir(parent, name))) {
 		rc = dfuse_snap_dir(d, parent->cont, ret_inode);
 		return rc == 0 ? dfuse_inode_stat(*ret_inode, ret_st) : rc;
@@ -363,7 +390,7 @@ dfuse_entry_fill(const struct dfuse_inode *inode, const struct stat *st,
 		ret_entry->generation = (dfs_oid2ino(inode->ie.oid) + (uintptr_t)inode->ie.space) * 0x9e3779b97f4a7c15ULL >> 32;
 	if (c == NULL)
 		return;
-	ret_entry->attr_timeout  = dfuse_timeout(c->attr_sec);
+	ret_entry->attr_timeout = dfuse_attr_timeout(inode);
 	ret_entry->entry_timeout = dfuse_timeout(S_ISDIR(st->st_mode) ? c->dentry_dir_sec : c->dentry_sec);
 }
 
@@ -378,11 +405,23 @@ stat_gone(struct dfuse_inode *inode, struct stat *ret_st)
 	return dfs_stat_data(inode->cont->dfs, inode->obj, ret_st);
 }
 
+/** The attributes of a file with hard links are not stored under a name. Only its ctime shows that it may have lost one. */
+static void
+links_compare(struct dfuse_inode *inode, const struct stat *st)
+{
+	const struct dfuse_caching *c = &inode->cont->caching;
+
+	if (inode->asked_ns != 0 && !c->given && dfs_obj_had_hard_links(inode->obj) &&
+	    !dfs_is_same_time(&inode->st.st_ctim, &st->st_ctim))
+		inode->links_unsure_ns = plat_now_ns() + c->dentry_sec * NSEC_PER_SEC;
+}
+
 void
 dfuse_inode_learn(struct dfuse_inode *inode, const struct stat *st)
 {
 	nlink_t link_nr = S_ISDIR(st->st_mode) ? dfuse_subdirs_links(inode, st) : st->st_nlink;
 
+	links_compare(inode, st);
 	inode->st          = *st;
 	inode->st.st_nlink = link_nr;
 	inode->st.st_ino = dfuse_inode_number(inode->cont, st->st_ino);
@@ -502,6 +541,8 @@ static void
 count_open(struct dfuse_inode *inode, uint64_t fh, int by)
 {
 	inode->open_nr += (uint32_t)by;
+	if ((fh & DFUSE_FH_WRITES) && __atomic_add_fetch(&inode->writer_nr, (uint32_t)by, __ATOMIC_RELAXED) == 0)
+		inode->wb_error = 0;
 	if (fh & DFUSE_FH_PAST)
 		return;
 	inode->cached_nr += (uint32_t)by;

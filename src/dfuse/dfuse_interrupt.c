@@ -165,6 +165,20 @@ answer(struct dfuse *d, uint64_t unique)
 		D_WARN("a program that is to end cannot be told: %s\n", strerror(errno));
 }
 
+void
+dfuse_interrupt_all(struct dfuse *d)
+{
+	struct dfuse_running_req *req;
+
+	for (struct dfuse_running_stripe *s = d->running.stripes; s < d->running.stripes + DFUSE_RUNNING_STRIPES; s++) {
+		pthread_mutex_lock(&s->lock);
+		d_list_for_each(req, &s->reqs, link)
+			if (!atomic_exchange(&req->answered, true))
+				answer(d, req->unique);
+		pthread_mutex_unlock(&s->lock);
+	}
+}
+
 MAY_YIELD void
 dfuse_interrupt_watch(struct dfuse *d, uint64_t unique)
 {

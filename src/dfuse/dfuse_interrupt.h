@@ -43,3 +43,5 @@ struct dfuse;
 int dfuse_interrupt_suspect(struct dfuse *d, uint64_t unique) MUST_CHECK;
 /** Until @unique ends: should its program be killed, answer it. */
 MAY_YIELD void dfuse_interrupt_watch(struct dfuse *d, uint64_t unique);
+/** Fails every request in flight with EINTR. Their handlers go on. */
+void dfuse_interrupt_all(struct dfuse *d);

@@ -221,3 +221,17 @@ dfuse_itable_has(struct dfuse_itable *t, bool (*is)(const struct dfuse_ientry *e
 	}
 	return found;
 }
+
+void
+dfuse_itable_each(struct dfuse_itable *t, void (*fn)(struct dfuse_ientry *e, void *arg), void *arg)
+{
+	for (struct dfuse_istripe *s = t->stripes; s < t->stripes + DFUSE_ITABLE_STRIPES; s++) {
+		pthread_mutex_lock(&s->lock);
+		for (unsigned b = 0; b < DFUSE_ITABLE_BUCKETS; b++)
+			for (struct dfuse_ientry *e = s->buckets[b]; e != NULL; e = e->next)
+				fn(e, arg);
+		for (struct dfuse_ientry *e = s->replaced; e != NULL; e = e->next)
+			fn(e, arg);
+		pthread_mutex_unlock(&s->lock);
+	}
+}

@@ -51,4 +51,6 @@ void dfuse_itable_get(struct dfuse_itable *t, struct dfuse_ientry *e);
 bool dfuse_itable_put(struct dfuse_itable *t, struct dfuse_ientry *e, uint64_t nr) MUST_CHECK;
 /** Is there an entry that @is says yes to? It may not call the table. */
 bool dfuse_itable_has(struct dfuse_itable *t, bool (*is)(const struct dfuse_ientry *e, const void *arg), const void *arg);
+/** Calls @fn with each entry, also with those that were replaced. It may not call the table. */
+void dfuse_itable_each(struct dfuse_itable *t, void (*fn)(struct dfuse_ientry *e, void *arg), void *arg);
 uint64_t dfuse_itable_nr(struct dfuse_itable *t);

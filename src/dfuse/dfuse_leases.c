@@ -33,6 +33,47 @@ dfuse_leases_stop(struct dfuse *d)
 	ult_mutex_unlock(&d->lock);
 }
 
+/** Containers are added at the front and stay until the mount ends, so the rest of the list needs no lock. */
+static MAY_YIELD struct dfuse_cont *
+first_cont(struct dfuse *d)
+{
+	struct dfuse_cont *cont;
+
+	ult_mutex_lock(&d->lock);
+	cont = d->conts;
+	ult_mutex_unlock(&d->lock);
+	return cont;
+}
+
+MAY_YIELD bool
+dfuse_leases_are_clean(struct dfuse *d)
+{
+	for (struct dfuse_cont *cont = first_cont(d); cont != NULL; cont = cont->next)
+		if (cont->lent_to != NULL && !dfs_leases_are_clean(cont->dfs))
+			return false;
+	return true;
+}
+
+MAY_YIELD int
+dfuse_leases_flush(struct dfuse *d)
+{
+	int rc = 0;
+
+	for (struct dfuse_cont *cont = first_cont(d); rc == 0 && cont != NULL; cont = cont->next)
+		if (cont->lent_to != NULL)
+			rc = dfs_leases_flush(cont->dfs);
+	return rc;
+}
+
+bool
+dfuse_leases_lost_changes(struct dfuse *d)
+{
+	for (struct dfuse_cont *cont = d->conts; cont != NULL; cont = cont->next)
+		if (cont->lent_to != NULL && dfs_leases_lost_changes(cont->dfs))
+			return true;
+	return false;
+}
+
 /** Runs @fn with the name that the inode has: invariant 2. */
 static MAY_YIELD int
 with_name(struct dfuse_inode *inode, int (*fn)(dfs_obj_t *obj))

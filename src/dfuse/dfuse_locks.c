@@ -440,6 +440,8 @@ dfuse_op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	if (fi->fh & DFUSE_FH_WRITES) { /* the release comes when the program has gone on */
 		dfuse_times_settle(dfuse_inode_of(d, ino));
 		dfs_quota_settle(dfuse_inode_of(d, ino)->obj);
+		if (dfs_obj_is_lost(dfuse_inode_of(d, ino)->obj))
+			rc = EIO;
 	}
 	fuse_reply_err(req, rc);
 }

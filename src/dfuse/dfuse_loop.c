@@ -293,6 +293,14 @@ dfuse_pause(uint64_t ns)
 	return ult_eventual_timedwait(&w->end, ns, &ignored) != 0;
 }
 
+bool
+dfuse_has_ended(void)
+{
+	struct worker *w = ult_xs_get_data(ult_xs_self());
+
+	return w->ended;
+}
+
 const struct dfuse_running_req *
 dfuse_request_self(void)
 {
@@ -334,15 +342,18 @@ request_run(void *arg)
 	struct worker               *w   = r->worker;
 	struct dfuse                *d   = w->loop->d;
 	const struct fuse_in_header *hdr = r->buf.mem;
-	bool                         is_init = hdr->opcode == FUSE_INIT;
+	bool                         is_init = hdr->opcode == FUSE_INIT, is_gated;
 
 	r->run = (struct dfuse_running_req){.unique = hdr->unique, .pid = (pid_t)hdr->pid};
 	dfuse_running_add(&d->running, &r->run);
+	is_gated = dfuse_gate_enter(&d->gate, hdr->opcode);
 	if (d->kills_priv && kills_priv(&r->buf) && !dfuse_tell_is_self(d, (pid_t)hdr->pid))
 		dfuse_priv_kill(d, dfuse_inode_of(d, hdr->nodeid), &(struct fuse_ctx){hdr->uid, hdr->gid, (pid_t)hdr->pid});
 	w->begun = r;
 	fuse_session_process_buf(d->session, &r->buf);
 	dfuse_running_del(&d->running, &r->run);
+	if (is_gated)
+		dfuse_gate_leave(&d->gate);
 	if (UNLIKELY(is_init))
 		loop_begin(w->loop);
 	request_put(r);
@@ -529,10 +540,11 @@ worker_drain(struct worker *w)
 
 	if (w->running_nr == 0 && w->watch_nr == 0)
 		return;
-	if (ult_eventual_timedwait(&w->idle, GRACE_NS, &ignored) == 0)
+	if (ult_eventual_timedwait(&w->idle, d->phase == DFUSE_ABANDONING ? GRACE_NS / 10 : GRACE_NS, &ignored) == 0)
 		return;
 	if (d->handle_signals) { /* the program, not a test: nothing is left to be saved */
-		D_ERROR("%u requests do not end, engines may be away: given up\n", w->running_nr);
+		D_ERROR("the engines have not answered for %u s: dfuse gives up, and changes that were not synced may be lost\n",
+			(unsigned)(GRACE_NS / NSEC_PER_SEC));
 		fuse_session_unmount(d->session);
 		_exit(1);
 	}
@@ -602,6 +614,17 @@ worker_main(void *arg)
 
 /* ---- signals ---- */
 
+/** Requests are still served while the kernel writes its pages back. */
+static MAY_YIELD void
+stop_run(void *arg)
+{
+	struct loop *loop = arg;
+
+	dfuse_writeback_all(loop->d);
+	dfuse_gate_stop(&loop->d->gate);
+	loop_end(loop);
+}
+
 static int
 signal_seen(void *arg)
 {
@@ -611,7 +634,13 @@ signal_seen(void *arg)
 	if (read(loop->signal_fd, &info, sizeof(info)) != sizeof(info))
 		return 0;
 	D_NOTE("ended by signal %u\n", info.ssi_signo);
-	loop_end(loop);
+	if (loop->d->phase != DFUSE_SERVING)
+		return 1;
+	loop->d->phase = DFUSE_STOPPING;
+	if (dfuse_aside(stop_run, loop) != 0) {
+		loop->d->lost_pages = true;
+		loop_end(loop);
+	}
 	return 1;
 }
 

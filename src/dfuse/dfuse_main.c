@@ -267,5 +267,9 @@ main(int argc, char **argv)
 		fprintf(stderr, "dfuse: cannot start: %s\n", strerror(rc));
 		return 1;
 	}
-	return run(&d, &ready_fd);
+	if (d.args.leases && !d.args.read_only)
+		dfuse_gate_fork(&d.gate, argv);
+	rc = run(&d, &ready_fd);
+	dfuse_gate_fini(&d.gate);
+	return rc;
 }

@@ -22,8 +22,7 @@ dfuse_reply_entry(fuse_req_t req, struct dfuse *d, struct dfuse_inode *inode, co
 static void
 reply_attr(fuse_req_t req, const struct dfuse_inode *inode, const struct stat *st)
 {
-	fuse_reply_attr(req, st,
-			inode->cont == NULL ? 0 : dfuse_timeout(inode->cont->caching.attr_sec));
+	fuse_reply_attr(req, st, dfuse_of(req)->phase == DFUSE_SERVING ? dfuse_attr_timeout(inode) : 0);
 }
 
 /** Answer if the name is known to be missing: the kernel may believe it as long as we do. */
@@ -53,7 +52,7 @@ lookup_name(fuse_req_t req, fuse_ino_t parent, const char *name)
 	if (UNLIKELY(dfuse_tell_lookup(req, parent, name)) || reply_missing(req, dir, name))
 		return;
 	rc = dfuse_lookup(d, dir, name, &inode, &st);
-	dfuse_pages_looked_up(d, fuse_req_ctx(req)->pid, rc == 0 ? inode : NULL);
+	dfuse_pages_looked_up(d, dfuse_pages_caller(req), name, rc == 0 ? inode : NULL);
 	if (rc == ENOENT && dir->cont != NULL && dir->cont->caching.ndentry_sec > 0) {
 		dfuse_missing_add(&dir->missing, begun, name,
 				  plat_now_ns() + MIN_OF(dir->cont->caching.ndentry_sec, 3600U) * NSEC_PER_SEC);
@@ -112,7 +111,9 @@ dfuse_op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	struct stat         st;
 	int                 rc;
 
-	rc = dfuse_inode_stat(inode, &st);
+	rc = fi == NULL ? 0 : dfuse_writeback_error(dfuse_of(req), inode, fi->fh);
+	if (rc == 0)
+		rc = dfuse_stale_stat(dfuse_of(req), inode, fi != NULL, &st);
 	if (rc == 0)
 		dfuse_pages_look(dfuse_of(req), inode, fi == NULL); /* with an open file it asks within calls that lock it */
 	if (rc != 0)
@@ -292,13 +293,16 @@ dfuse_new_owner(fuse_req_t req, const struct dfuse_inode *dir, mode_t *mode, str
 }
 
 MAY_YIELD int
-dfuse_dir_open(struct dfuse_inode *dir, const char *name, mode_t mode, mode_t umask_bits, int flags, const char *value,
-	       dfs_obj_t **ret_obj, struct stat *st)
+dfuse_dir_open(struct dfuse *d, struct dfuse_inode *dir, const char *name, mode_t mode, mode_t umask_bits, int flags,
+	       const char *value, dfs_obj_t **ret_obj, struct stat *st)
 {
 	bool needs_name = dfs_obj_may_have_acl(dir->obj); /* to find its default list: invariant 2 */
 	int  rc;
 
 	dfuse_lease_want(dir);
+	rc = dfuse_dir_confirm(d, dir);
+	if (rc != 0)
+		return rc;
 	if (needs_name)
 		ult_rwlock_rdlock(&dir->lock);
 	rc = dfs_open_masked(dir->cont->dfs, dir->obj, name, mode, umask_bits, flags, value, ret_obj, st);
@@ -324,7 +328,7 @@ create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t r
 	dfuse_new_owner(req, dir, &mode, &st);
 	st.st_rdev = rdev;
 	dfuse_missing_forget(&dir->missing, name);
-	rc = dfuse_dir_open(dir, name, mode, fuse_req_ctx(req)->umask, O_CREAT | O_EXCL | O_RDWR, value,
+	rc = dfuse_dir_open(d, dir, name, mode, fuse_req_ctx(req)->umask, O_CREAT | O_EXCL | O_RDWR, value,
 			    &obj, &st);
 	dfuse_missing_forget(&dir->missing, name);
 	if (rc == 0 && S_ISDIR(mode)) {
@@ -380,8 +384,10 @@ dfuse_op_readlink(fuse_req_t req, fuse_ino_t ino)
 static MAY_YIELD int
 add_name(struct dfuse *d, struct dfuse_inode *inode, struct dfuse_inode *dir, const char *name, struct stat *ret_st)
 {
-	int rc;
+	int rc = dfuse_dir_confirm(d, dir);
 
+	if (rc != 0)
+		return rc;
 	ult_rwlock_wrlock(&inode->lock);
 	rc = inode->gone_set ? dfuse_tmpfile_name(inode, dir, name) : dfs_hard_link(dir->cont->dfs, inode->obj, dir->obj, name);
 	if (rc == 0 && dfuse_inode_ask(inode) != 0)
@@ -434,11 +440,13 @@ remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t type)
 	int                 rc;
 
 	dfuse_lease_want(dir);
+	ult_rwlock_rdlock(&d->names_lock);
 	rc = dir->cont == NULL ? EROFS : dfs_unlink(dir->cont->dfs, dir->obj, name, type, &gone);
 	if (rc == 0 && type == S_IFDIR)
 		dfuse_subdirs_changed(dir, -1, begin_ns);
 	if (rc == 0)
 		dfuse_inode_gone(d, dir->cont, &gone);
+	ult_rwlock_unlock(&d->names_lock);
 	if (rc == 0 && dfs_may_have_quotas(dir->cont->dfs)) { /* the program counts on the room */
 		destroy_gone(dir->cont, &gone);
 		gone.found = false;
@@ -498,58 +506,81 @@ oid_of(struct dfuse_inode *dir, const char *name, daos_obj_id_t *ret_oid)
 	return dfs_release(obj);
 }
 
+struct renaming {
+	struct dfuse_inode  *dir, *new_dir;
+	const char          *name, *new_name;
+	unsigned int         flags;
+	struct dfs_ancestors ancestors;
+	struct dfs_gone      gone; /* what had the new name */
+};
+
 static MAY_YIELD int
-exchange(struct dfuse *d, struct dfuse_inode *dir1, const char *name1, struct dfuse_inode *dir2,
-	 const char *name2)
+exchange(struct dfuse *d, struct renaming *r)
 {
 	daos_obj_id_t oid1, oid2;
 	int           rc;
 
-	rc = oid_of(dir1, name1, &oid1);
+	rc = oid_of(r->dir, r->name, &oid1);
 	if (rc == 0)
-		rc = oid_of(dir2, name2, &oid2);
-	if (rc == 0)
-		rc = dfs_exchange(dir1->cont->dfs, dir1->obj, name1, dir2->obj, name2); /* no name is added */
+		rc = oid_of(r->new_dir, r->new_name, &oid2);
+	if (rc == 0) /* no name is added */
+		rc = dfs_exchange_checked(r->dir->cont->dfs, r->dir->obj, r->name, r->new_dir->obj, r->new_name, &r->ancestors);
 	if (rc == 0) {
-		follow_rename(d, dir1, dir2, name2, oid1);
-		follow_rename(d, dir2, dir1, name1, oid2);
+		follow_rename(d, r->dir, r->new_dir, r->new_name, oid1);
+		follow_rename(d, r->new_dir, r->dir, r->name, oid2);
 	}
 	return rc;
 }
 
 static MAY_YIELD int
-move(struct dfuse *d, struct dfuse_inode *dir, const char *name, struct dfuse_inode *new_dir,
-     const char *new_name, unsigned int flags)
+move(struct dfuse *d, struct renaming *r)
 {
-	struct dfs_gone gone;
-	daos_obj_id_t   oid;
-	int             rc;
+	struct dfuse_cont *cont = r->dir->cont;
+	daos_obj_id_t      oid;
+	int                rc;
 
-	dfuse_missing_forget(&new_dir->missing, new_name);
-	rc = dfs_rename(dir->cont->dfs, dir->obj, name, new_dir->obj, new_name, flags, &oid, &gone);
-	dfuse_missing_forget(&new_dir->missing, new_name);
+	dfuse_missing_forget(&r->new_dir->missing, r->new_name);
+	rc = dfs_rename(cont->dfs, r->dir->obj, r->name, r->new_dir->obj, r->new_name, r->flags, &r->ancestors, &oid, &r->gone);
+	dfuse_missing_forget(&r->new_dir->missing, r->new_name);
 	if (rc != 0)
 		return rc;
-	follow_rename(d, dir, new_dir, new_name, oid);
-	dfuse_inode_gone(d, dir->cont, &gone);
-	destroy_gone(dir->cont, &gone);
+	follow_rename(d, r->dir, r->new_dir, r->new_name, oid);
+	dfuse_inode_gone(d, cont, &r->gone);
 	return 0;
+}
+
+/** With dfuse.names_lock held, which it releases. */
+static MAY_YIELD int
+rename_and_unlock(struct dfuse *d, struct renaming *r)
+{
+	int rc = dfuse_ancestors_find(d, r->dir, r->new_dir, &r->ancestors);
+
+	if (rc == 0)
+		rc = r->flags == RENAME_EXCHANGE ? exchange(d, r) : move(d, r);
+	ult_rwlock_unlock(&d->names_lock);
+	free(r->ancestors.places);
+	return rc;
 }
 
 MAY_YIELD void
 dfuse_op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t new_parent,
 		const char *new_name, unsigned int flags)
 {
-	struct dfuse       *d       = dfuse_of(req);
-	struct dfuse_inode *dir     = dfuse_inode_of(d, parent);
-	struct dfuse_inode *new_dir = dfuse_inode_of(d, new_parent);
-	int                 rc;
+	struct dfuse   *d = dfuse_of(req);
+	struct renaming r = {dfuse_inode_of(d, parent), dfuse_inode_of(d, new_parent), name, new_name, flags};
+	int             rc;
 
-	if (dir->cont == NULL || dir->cont != new_dir->cont)
-		rc = EXDEV;
-	else if (flags == RENAME_EXCHANGE)
-		rc = exchange(d, dir, name, new_dir, new_name);
-	else
-		rc = move(d, dir, name, new_dir, new_name, flags);
+	if (r.dir->cont == NULL || r.dir->cont != r.new_dir->cont) {
+		dfuse_reply_err(req, EXDEV);
+		return;
+	}
+	ult_rwlock_rdlock(&d->names_lock);
+	rc = rename_and_unlock(d, &r);
+	if (rc == ESTALE) { /* this mount itself may have renamed an ancestor at the same time */
+		ult_rwlock_wrlock(&d->names_lock);
+		rc = rename_and_unlock(d, &r);
+	}
+	if (rc == 0)
+		destroy_gone(r.dir->cont, &r.gone);
 	dfuse_reply_err(req, rc);
 }

@@ -10,7 +10,7 @@ void dfuse_reply_entry(fuse_req_t req, struct dfuse *d, struct dfuse_inode *inod
 void dfuse_new_owner(fuse_req_t req, const struct dfuse_inode *dir, mode_t *mode, struct stat *ret_st);
 
 /** dfs_open_masked() in a directory. */
-MAY_YIELD int dfuse_dir_open(struct dfuse_inode *dir, const char *name, mode_t mode, mode_t umask_bits, int flags,
+MAY_YIELD int dfuse_dir_open(struct dfuse *d, struct dfuse_inode *dir, const char *name, mode_t mode, mode_t umask_bits, int flags,
 			     const char *value, dfs_obj_t **ret_obj, struct stat *st) MUST_CHECK;
 /** setxattr() of an access control list. */
 MAY_YIELD int dfuse_acl_set(fuse_req_t req, struct dfuse_inode *inode, const char *name, const void *acl, size_t bytes) MUST_CHECK;

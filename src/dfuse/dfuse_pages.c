@@ -17,6 +17,7 @@
 #include "dfuse/dfuse.h"
 
 #include <fcntl.h>
+#include "base/crc32c.h"
 #include "platform/platform.h"
 
 #define SAME_CALL_NS (100 * 1000ULL) /* from the answer of a lookup to the open it was made for */
@@ -122,15 +123,27 @@ retry_of(struct dfuse *d, pid_t pid)
 	return &d->retries[(unsigned)pid % DFUSE_RETRY_NR];
 }
 
+pid_t
+dfuse_pages_caller(fuse_req_t req)
+{
+	pid_t pid = fuse_req_ctx(req)->pid;
+
+	return pid != 0 ? pid : -1;
+}
+
+/** A retry that finds nothing may still look the same name up once more. A lookup of another name belongs to a new call. */
 void
-dfuse_pages_looked_up(struct dfuse *d, pid_t pid, const struct dfuse_inode *inode)
+dfuse_pages_looked_up(struct dfuse *d, pid_t pid, const char *name, const struct dfuse_inode *inode)
 {
 	struct dfuse_retry *retry = retry_of(d, pid);
+	uint32_t            name_hash;
 
 	if (LIKELY(atomic_load(&retry->pid) != pid))
 		return;
-	atomic_store(&retry->found,
-		     inode != NULL ? (const void *)inode : retry); /* no inode has that address */
+	name_hash = d_crc32c(0, name, strlen(name));
+	if (atomic_exchange(&retry->name_hash, name_hash) != name_hash && atomic_load(&retry->found) == retry)
+		atomic_store(&retry->pid, 0);
+	atomic_store(&retry->found, inode != NULL ? (const void *)inode : retry); /* no inode has that address */
 }
 
 /** 0, or ESTALE the first time. @param pid  0: who made the file in the same call, or the kernel
@@ -166,8 +179,9 @@ attrs_of_now(struct dfuse *d, struct dfuse_inode *inode, pid_t pid)
 
 	if (!inode->gone_set && plat_now_ns() - inode->asked_ns >= fresh_ns(inode))
 		rc = dfuse_inode_ask(inode);
-	return rc == ENOENT ? refuse_once(d, inode, pid)
-			    : rc; /* the name is another file's by now, or nobody's */
+	if (rc == ENOENT || (rc == 0 && plat_now_ns() < inode->links_unsure_ns))
+		return refuse_once(d, inode, pid); /* the name may be another file's by now, or nobody's */
+	return rc;
 }
 
 MAY_YIELD int
@@ -232,14 +246,15 @@ pages_catch_up(struct dfuse *d, struct dfuse_inode *inode)
 	rc = dfuse_inode_ask(inode);
 	seen = inode->seen_at;
 	size = inode->st.st_size;
-	if (rc == 0)
-		inode->pages_at = MAX_OF(inode->pages_at, seen);
 	ult_rwlock_unlock(&inode->lock);
-	if (!d->wb_cache)
-		return rc == 0;
-	if (rc == 0 && size > dfuse_file_size(inode))
+	if (rc == 0 && d->wb_cache && size > dfuse_file_size(inode))
 		dfuse_pages_longer(d, inode, size);
-	return rc == 0 && size == dfuse_file_size(inode);
+	if (rc != 0 || (d->wb_cache && size != dfuse_file_size(inode)))
+		return false; /* the kernel has another size, so the next open must not use its pages either */
+	ult_rwlock_wrlock(&inode->lock);
+	inode->pages_at = MAX_OF(inode->pages_at, seen);
+	ult_rwlock_unlock(&inode->lock);
+	return true;
 }
 
 /** In a ULT of its own; both are of one xstream. */

@@ -59,11 +59,10 @@ dfuse_quota_is_near(const struct dfuse_inode *inode, int flags)
 }
 
 void
-dfuse_quota_refused_pages(struct dfuse_inode *inode, off_t end)
+dfuse_quota_refused_pages(struct dfuse_inode *inode)
 {
 	uint64_t now_ns = plat_now_ns(), next_ns = inode->cont->quota_warn_ns;
 
-	dfuse_file_reached(inode, end); /* as the kernel believes: so a lookup finds that the file is another size */
 	if (now_ns >= next_ns && atomic_compare_exchange_strong(&inode->cont->quota_warn_ns, &next_ns, now_ns + WARN_PERIOD_NS))
 		D_WARN("a quota refuses what was written to inode %ju; close() reports that as EIO. See `daos fs get-quota`\n",
 		       (uintmax_t)dfs_oid2ino(inode->ie.oid));

@@ -118,14 +118,21 @@ serve_mounted(struct dfuse *d, void (*ready)(void *arg), void *arg)
 		rc = dfuse_locks_init(d);
 	if (rc == 0) {
 		dfuse_marks_init(d);
+		dfuse_gate_init(&d->gate, d->tell.mount_path);
 		ready(arg);
 		D_NOTE("mounted on %s\n", d->args.mountpoint);
+		if (d->args.leases && !d->args.read_only && d->gate.state == DFUSE_GATE_OFF)
+			D_NOTE("ustat(2) is not available: umount(8) waits until changes are stored, `fusermount3 -u` does not\n");
 		dfuse_dirs_init(d);
 		rc = dfuse_loop(d);
 		dfuse_dirs_fini(d);
 	}
 	if (rc != 0)
 		D_ERROR("the session with the kernel ended: %s\n", strerror(rc));
+	if (d->lost_pages || dfuse_leases_lost_changes(d)) {
+		D_ERROR("some changes that programs made in %s were not stored\n", d->args.mountpoint);
+		return 1;
+	}
 	return rc == 0 ? 0 : 1;
 }
 
@@ -143,6 +150,7 @@ dfuse_serve(struct dfuse *d, void (*ready)(void *arg), void *arg)
 	if (realpath(d->args.mountpoint, d->tell.mount_path) == NULL) /* the daemon leaves its directory */
 		snprintf(d->tell.mount_path, sizeof(d->tell.mount_path), "%s", d->args.mountpoint);
 	ult_mutex_init(&d->tell.lock);
+	ult_rwlock_init(&d->names_lock);
 	if (fuse_session_mount(d->session, d->tell.mount_path) == 0) {
 		status = serve_mounted(d, ready, arg);
 		fuse_session_unmount(d->session);

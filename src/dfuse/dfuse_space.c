@@ -6,6 +6,7 @@
 #include <linux/falloc.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
+#include "placement/pl_class.h"
 
 /* ---- the file system ---- */
 
@@ -71,8 +72,36 @@ space_query(struct dfuse_pool *pool, struct space *ret_space)
 	return rc;
 }
 
-void
-dfuse_op_statfs(fuse_req_t req, fuse_ino_t ino)
+/** Replicas and parity take their share: what is left is for file @inode, or for new files in directory @inode. */
+static void
+space_deduct_redundancy(const struct dfuse_inode *inode, struct space *space)
+{
+	dfs_obj_info_t  info;
+	struct pl_class cls;
+	uint32_t        data_nr;
+
+	if (inode->cont == NULL || dfs_obj_get_info(inode->cont->dfs, inode->obj, &info) != 0 ||
+	    pl_class_find(S_ISDIR(inode->st.st_mode) ? info.doi_file_oclass_id : info.doi_oclass_id, &cls) != 0 || cls.grp_size < 2)
+		return;
+	data_nr = cls.ec ? cls.grp_size - cls.parity_nr : 1;
+	space->total = space->total / cls.grp_size * data_nr;
+	space->free = space->free / cls.grp_size * data_nr;
+	space->available = space->available / cls.grp_size * data_nr;
+}
+
+int
+dfuse_space_available(struct dfuse_inode *inode, uint64_t *ret_bytes)
+{
+	struct space space = {0};
+	int          rc = space_query(inode->cont->pool, &space);
+
+	space_deduct_redundancy(inode, &space);
+	*ret_bytes = space.available;
+	return rc;
+}
+
+static void
+reply_space(fuse_req_t req, fuse_ino_t ino)
 {
 	struct dfuse_inode *inode = dfuse_inode_of(dfuse_of(req), ino);
 	struct dfuse_pool  *pool = inode->cont != NULL ? inode->cont->pool : inode->pool;
@@ -85,6 +114,7 @@ dfuse_op_statfs(fuse_req_t req, fuse_ino_t ino)
 				  .f_favail = UINT64_MAX};
 	int                 rc = pool == NULL ? 0 : space_query(pool, &space);
 
+	space_deduct_redundancy(inode, &space);
 	st.f_blocks = space.total / st.f_frsize;
 	st.f_bfree = space.free / st.f_frsize;
 	st.f_bavail = space.available / st.f_frsize;
@@ -96,21 +126,36 @@ dfuse_op_statfs(fuse_req_t req, fuse_ino_t ino)
 		fuse_reply_statfs(req, &st);
 }
 
+/** STATFS is also how an unmount waits until all changes are stored: both umount(8) and the gate send it. See dfuse_gate.c. */
+MAY_YIELD void
+dfuse_op_statfs(fuse_req_t req, fuse_ino_t ino)
+{
+	struct dfuse *d = dfuse_of(req);
+
+	if (d->gate.helper_pid != 0 && fuse_req_ctx(req)->pid == d->gate.helper_pid) {
+		dfuse_gate_hold(d);
+		fuse_reply_statfs(req, &(struct statvfs){0});
+		return;
+	}
+	(void)!dfuse_leases_flush(d); /* an error is no reason for df(1) to fail, and does not stop umount(8) */
+	reply_space(req, ino);
+}
+
 /* ---- files ---- */
 
 /** Pools set nothing aside for a file; but what they have no room for now is refused. */
 static int
 room_check(struct dfuse_inode *inode, off_t offset, off_t length)
 {
-	struct space space;
-	daos_size_t  missing;
-	int          rc;
+	uint64_t    available;
+	daos_size_t missing;
+	int         rc;
 
 	rc = dfs_missing(inode->cont->dfs, inode->obj, (daos_off_t)offset, (daos_size_t)length,
 			 &missing);
 	if (rc == 0)
-		rc = space_query(inode->cont->pool, &space);
-	return rc == 0 && missing > space.available ? ENOSPC : rc;
+		rc = dfuse_space_available(inode, &available);
+	return rc == 0 && missing > available ? ENOSPC : rc;
 }
 
 static int
@@ -162,6 +207,16 @@ dfuse_op_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t offset, off_t
 	dfuse_reply_err(req, rc);
 }
 
+/** A removed file looks like a hole, and cp(1) would copy it as zeros. @param found  -1: nothing, which is ENXIO */
+static MAY_YIELD int
+seek_confirm(struct dfuse *d, struct dfuse_inode *inode, int whence, off_t from, off_t found)
+{
+	off_t hole_at = whence == SEEK_HOLE && found >= 0 ? found : from;
+	int   rc = whence == SEEK_DATA && found == from ? 0 : dfuse_file_confirm_end(d, inode, hole_at);
+
+	return rc == 0 && found < 0 ? ENXIO : rc;
+}
+
 /** SEEK_DATA or SEEK_HOLE. */
 MAY_YIELD void
 dfuse_op_lseek(fuse_req_t req, fuse_ino_t ino, off_t off, int whence, struct fuse_file_info *fi)
@@ -179,6 +234,8 @@ dfuse_op_lseek(fuse_req_t req, fuse_ino_t ino, off_t off, int whence, struct fus
 		rc = off < 0 ? ENXIO
 			     : dfs_seek(inode->cont->dfs, inode->obj, (daos_off_t)off,
 					whence == SEEK_DATA, &found);
+		if (off >= 0 && (rc == 0 || rc == ENXIO))
+			rc = seek_confirm(d, inode, whence, off, rc == 0 ? (off_t)found : -1);
 	}
 	if (rc != 0)
 		dfuse_reply_err(req, rc);

@@ -146,7 +146,7 @@ part_by_client(struct call *c, size_t end)
 		return part_failed(c);
 	il_report_call(c->write, c->bytes);
 	c->done += bytes;
-	return c->done == end;
+	return part_by_kernel(c, end); /* after a short read, only the mount knows whether the file ends here or was removed */
 }
 
 /* ---- calls ---- */

@@ -134,6 +134,21 @@ store_close(struct il_object *object)
 	free(object);
 }
 
+/**
+ * A file that another client has removed reads like a hole. So if there was a hole and the file's name is gone, this reports that
+ * nothing was read. The caller then reads through the mount, which can tell a renamed file from a removed one.
+ */
+static int
+read_confirmed(struct il_object *object, d_sg_list_t *sgl, off_t offset, daos_size_t *ret_bytes)
+{
+	uint64_t hole_read_nr = dfs_file_hole_read_nr(object->obj);
+	int      rc = dfs_read(object->cont->dfs, object->obj, sgl, offset, ret_bytes, NULL);
+
+	if (rc == 0 && dfs_file_hole_read_nr(object->obj) != hole_read_nr && dfs_obj_confirm(object->obj) != 0)
+		*ret_bytes = 0;
+	return rc;
+}
+
 static int
 store_transfer(struct il_object *object, bool write, const struct iovec *iovs, int iov_nr, off_t offset, size_t *ret_bytes)
 {
@@ -153,7 +168,7 @@ store_transfer(struct il_object *object, bool write, const struct iovec *iovs, i
 		d_iov_set(&sgl.sg_iovs[i], iovs[i].iov_base, iovs[i].iov_len);
 		bytes += iovs[i].iov_len;
 	}
-	rc = write ? dfs_write(c->dfs, object->obj, &sgl, offset, NULL) : dfs_read(c->dfs, object->obj, &sgl, offset, &bytes, NULL);
+	rc = write ? dfs_write(c->dfs, object->obj, &sgl, offset, NULL) : read_confirmed(object, &sgl, offset, &bytes);
 	free(sgl.sg_iovs);
 	if (rc == 0)
 		*ret_bytes = bytes;

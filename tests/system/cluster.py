@@ -84,6 +84,11 @@ def daemon_of(mnt: pathlib.Path) -> int:
     raise AssertionError(f'nobody serves {mnt}')
 
 
+def terminate_daemon_of(mnt: pathlib.Path) -> None:
+    with contextlib.suppress(AssertionError, ProcessLookupError):
+        os.kill(daemon_of(mnt), signal.SIGTERM)
+
+
 @contextlib.contextmanager
 def stopped(pid: int, may_wait: bool = False) -> typing.Iterator[None]:
     """Fails if what is done meanwhile waits for that process. With @may_wait the process goes on after 2 s instead."""
@@ -261,7 +266,12 @@ engines:
 
     def down(self):
         for m in list(self.mounts):
-            self.umount(m)
+            give_up = threading.Timer(30, terminate_daemon_of, (m,))  # an unmount waits for engines that a test may have ended
+            give_up.start()
+            try:
+                self.umount(m)
+            finally:
+                give_up.cancel()
         for name in sorted(self.procs, reverse=True):
             self.stop(name)
 

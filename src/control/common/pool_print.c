@@ -6,6 +6,9 @@
 #include "control/common/cli_text.h"
 #include "control/common/pool_print.h"
 
+#define FULL_FREE_PCT   5u         /* writes leave this much of a target free, unless property space_rb says otherwise */
+#define FULL_FREE_BYTES (2u << 20) /* and they are refused a little earlier, depending on their size */
+
 static const char *
 str_of(const json_t *obj, const char *key)
 {
@@ -104,6 +107,29 @@ notes_print(const char *prefix, const json_t *notes, FILE *f)
 			fprintf(f, "%s%s\n", prefix, json_string_value(note));
 }
 
+const char *
+pool_full_tier(const json_t *pool)
+{
+	uint64_t target_nr = int_of(pool, "active_targets");
+	json_t  *tier;
+	size_t   i;
+
+	json_array_foreach(json_object_get(pool, "tier_stats"), i, tier) {
+		uint64_t share = target_nr > 0 ? int_of(tier, "total") / target_nr : 0;
+
+		if (share > 0 && int_of(tier, "min") < share / 100 * FULL_FREE_PCT + MIN_OF(share / 20, (uint64_t)FULL_FREE_BYTES))
+			return strcmp(str_of(tier, "media_type"), "nvme") == 0 ? "data" : "metadata";
+	}
+	return NULL;
+}
+
+/** For tables, which have no room for a note. */
+static const char *
+state_text(const json_t *pool)
+{
+	return strcmp(str_of(pool, "state"), "Ready") == 0 && pool_full_tier(pool) != NULL ? "Full" : str_of(pool, "state");
+}
+
 void
 pool_print_query(const json_t *pool, FILE *f)
 {
@@ -130,6 +156,10 @@ pool_print_query(const json_t *pool, FILE *f)
 	print_rebuild(json_object_get(pool, "rebuild"), f);
 	if (!is_whole(pool) && pool_lost_ranks(pool, lost, sizeof(lost))[0] != '\0')
 		fprintf(f, "- Data out of reach until they are back: what is stored on %s alone\n", lost);
+	if (pool_full_tier(pool) != NULL)
+		fprintf(f,
+			"- The pool is full: a target has no %s space left. Delete files or snapshots, or run `dmg pool extend`\n",
+			pool_full_tier(pool));
 	notes_print("- ", json_object_get(pool, "notes"), f);
 	if (json_array_size(tiers) == 0)
 		return;
@@ -203,7 +233,7 @@ list_short(const json_t *pools, bool no_query, FILE *f)
 		snprintf(disabled, sizeof(disabled), "%u/%u", (unsigned)int_of(pool, "disabled_targets"),
 			 (unsigned)int_of(pool, "total_targets"));
 		text_table_row(t, (const char *[]){pool_name(pool), text_bytes(int_of(last, "size"), size, sizeof(size)),
-						   str_of(pool, "state"), used, imb, disabled});
+						   state_text(pool), used, imb, disabled});
 	}
 	text_table_print(t, f);
 	text_table_free(t);
@@ -253,8 +283,8 @@ list_verbose(const json_t *pools, FILE *f)
 			 (unsigned)int_of(pool, "total_targets"));
 		svc_text(json_object_get(pool, "svc_reps"), svc, sizeof(svc));
 		text_table_row(t, (const char *[]){str_of(pool, "label")[0] ? str_of(pool, "label") : "-", str_of(pool, "uuid"),
-		    str_of(pool, "state"), svc, text[0], text[1], text[2], text[3], text[4], text[5], disabled, upgrade,
-		    str_of(json_object_get(pool, "rebuild"), "state")});
+						   state_text(pool), svc, text[0], text[1], text[2], text[3], text[4], text[5],
+						   disabled, upgrade, str_of(json_object_get(pool, "rebuild"), "state")});
 	}
 	text_table_print(t, f);
 	text_table_free(t);

@@ -11,6 +11,8 @@ void pool_print_list(const json_t *pools, bool verbose, bool no_query, FILE *f);
 void pool_print_target(const json_t *info, FILE *f);
 /** "dead ranks [3], disabled ranks [0-1]": data that only they hold is out of reach; "" when all ranks serve. Returns @buf. */
 const char *pool_lost_ranks(const json_t *pool, char *buf, size_t bytes);
+/** "data" or "metadata" if a target of the pool has so little of that space left that writes fail; else NULL. */
+const char *pool_full_tier(const json_t *pool);
 /** "notes", a line each after @prefix. */
 void notes_print(const char *prefix, const json_t *notes, FILE *f);
 /** [{"description","name","value"}] as a table under @title. */

@@ -353,6 +353,11 @@ report(struct cli *cli, const char *what, int (*fn)(struct cli *cli))
 	}
 	if (err != 0) {
 		json_decref(doc);
+		if (err == ELOOP && fn != scan)
+			return cli_fail(cli, CLI_FAILED, -DER_EXIST,
+					"container %s has directories that were moved into each other. Nobody deleted them, so "
+					"they were kept: recover them with --flags relink",
+					s->cont);
 		return daos_cli_errno(cli, what, s->cont, err);
 	}
 	return cli->json && cli_json_out(cli, doc, NULL, 0) != 0 ? CLI_FAILED : CLI_OK;

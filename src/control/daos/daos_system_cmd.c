@@ -272,6 +272,8 @@ print_pool(const json_t *pool, bool verbose)
 		printf("Degraded: %s\n", lost);
 	else if (strcmp(text_at(pool, "state", NULL), "Ready") != 0)
 		printf("%s\n", text_at(pool, "state", NULL));
+	else if (pool_full_tier(pool) != NULL)
+		printf("Full: a target has no %s space left\n", pool_full_tier(pool));
 	else {
 		json_array_foreach((json_t *)usage, i, tier)
 			free_bytes += (uint64_t)json_integer_value(json_object_get(tier, "free"));

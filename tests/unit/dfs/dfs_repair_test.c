@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <daos/dfs_lib_int.h>
-#include "dfs/dfs_internal.h"
+#include "dfs/dfs_tree.h"
 
 /* ---- a container of its own for each test ---- */
 
@@ -327,6 +327,49 @@ damaged_entries_are_no_loss(void **state)
 	end();
 }
 
+static int
+count_files(dfs_t *fs, const struct dfs_tree_item *item, void *arg)
+{
+	struct stat st;
+
+	assert_false(item->closes_loop);
+	if (strcmp(item->name, "f") == 0 && dfs_stat(fs, item->dir, "f", &st) == 0 && st.st_size == 4)
+		*(unsigned *)arg += 1;
+	return 0;
+}
+
+/** A program with open handles can move two directories into each other, and so could two mounts of older releases. */
+static void
+directories_in_a_loop(void **state)
+{
+	dfs_sys_t *sys;
+	dfs_obj_t *d, *e;
+	dfs_t     *fs;
+	unsigned   file_nr = 0;
+
+	begin();
+	assert_int_equal(dfs_mount(m.poh, coh, O_RDWR, &fs), 0);
+	assert_int_equal(dfs_open(fs, NULL, "d", S_IFDIR, O_RDWR, 0, 0, NULL, &d), 0);
+	assert_int_equal(dfs_open(fs, NULL, "e", S_IFDIR | 0700, O_CREAT | O_RDWR, 0, 0, NULL, &e), 0);
+	assert_int_equal(dfs_move(fs, NULL, "d", e, "d", NULL), 0);
+	assert_int_equal(dfs_move(fs, NULL, "e", d, "e", NULL), 0);
+	assert_int_equal(dfs_release(d), 0);
+	assert_int_equal(dfs_release(e), 0);
+	assert_int_equal(dfs_umount(fs), 0);
+	check(DFS_CHECK_PRINT, NULL);
+	assert_int_equal(daos_cont_close(coh, NULL), 0);
+	assert_int_equal(dfs_cont_check(m.poh, "sick", DFS_CHECK_REMOVE, NULL), ELOOP);
+	assert_int_equal(daos_cont_open(m.poh, "sick", DAOS_COO_RW, &coh, NULL, NULL), 0);
+	check(DFS_CHECK_RELINK, "found");
+	check(DFS_CHECK_REMOVE, NULL);
+	assert_int_equal(dfs_sys_mount(m.poh, coh, O_RDWR, 0, &sys), 0);
+	assert_int_equal(dfs_sys2base(sys, &fs), 0);
+	assert_int_equal(dfs_tree_each(fs, &fs->root, count_files, &file_nr), 0);
+	assert_int_equal(file_nr, 1);
+	assert_int_equal(dfs_sys_umount(sys), 0);
+	end();
+}
+
 int
 main(void)
 {
@@ -336,6 +379,7 @@ main(void)
 		cmocka_unit_test(types_of_entries),
 		cmocka_unit_test(lost_objects),
 		cmocka_unit_test(damaged_entries_are_no_loss),
+		cmocka_unit_test(directories_in_a_loop),
 	};
 
 	return cmocka_run_group_tests_name("dfs repair", tests, mounted_start, mounted_stop);

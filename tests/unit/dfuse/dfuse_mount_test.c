@@ -377,6 +377,7 @@ link_made_in_the_mount(void **state)
 	fill(in("link/inner"), "in another container");
 	assert_int_equal(stat(main_mount.dir, &before), 0);
 	assert_int_not_equal(after.st_ino >> 48, before.st_ino >> 48);
+	succeeds(statvfs(main_mount.dir, &(struct statvfs){0})); /* stores the file; otherwise dfuse would report it as lost */
 	assert_int_equal(daos_cont_destroy(poh, attr.da_cont, 1, NULL), 0);
 	assert_int_equal(rmdir(in("link")), 0);
 	assert_int_equal(mkdir(in("link"), 0755), 0);

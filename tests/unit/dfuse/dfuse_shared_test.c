@@ -294,7 +294,7 @@ appends_together(void **state)
 	assert_int_equal(unlink(in(&one, "together")), 0);
 }
 
-/** Names that both machines create, rename, open and remove at once: a name may be missing, all
+/** Names that both machines create, rename, open and remove at once: a name may be missing and an open file stale, all
  * else works. */
 static void
 fight_for_names(void *arg)
@@ -327,7 +327,7 @@ fight_for_names(void *arg)
 			rc = -1;
 		if (fd >= 0 && close(fd) != 0)
 			rc = -1;
-		if (rc != 0 && errno != ENOENT && a->errors++ == 0)
+		if (rc != 0 && errno != ENOENT && !(fd >= 0 && errno == ESTALE) && a->errors++ == 0)
 			fprintf(stderr, "%s, step %d: %s\n", path, op, strerror(errno));
 	}
 }

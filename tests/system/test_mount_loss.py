@@ -1,0 +1,363 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""A mount never reports success for data that is not stored, and never returns bytes that were not written."""
+import contextlib, errno, mmap, os, pathlib, signal, subprocess, sys, threading
+import pytest
+import cluster
+from cluster import Cluster, wait_until
+
+MIB = 1 << 20
+OLD = b'o' * (4 * MIB)
+
+
+@pytest.fixture(scope='module')
+def c():
+    """Container "home" has the defaults. In "cached" the kernel trusts names and attributes, so calls work without the engine."""
+    with Cluster(disk='1200MiB') as c:
+        c.up()
+        c.pool('tank', '600MB', '--tier-ratio', '30')  # with less metadata space there are no leases
+        c.cont()
+        c.cont('tank', 'cached')
+        for name in ('attr', 'dentry'):
+            c.daos('container', 'set-attr', 'tank', 'cached', f'dfuse-{name}-time:3600', check=True)
+        c.daos('container', 'set-attr', 'tank', 'cached', 'dfuse-data-cache:on', check=True)
+        yield c
+
+
+@pytest.fixture(scope='module')
+def mounts(c):
+    return {'one': c.mount(name='one'), 'two': c.mount(name='two'),
+            'uncached': c.mount('tank', 'home', '--disable-caching', name='uncached'),
+            'no_leases': c.mount('tank', 'home', '-o', 'dirsync', name='no_leases'),
+            'write_through': c.mount('tank', 'home', '--disable-wb-cache', name='write_through'),
+            'observer': c.mount('tank', 'cached', '--disable-caching', name='observer')}
+
+
+@pytest.fixture
+def top(request, mounts):
+    """top('two') is the directory of this test as that mount shows it."""
+    (mounts['uncached'] / request.node.name).mkdir()
+    return lambda mount: mounts[mount] / request.node.name
+
+
+@pytest.fixture
+def holder(c, request, mounts):
+    """A dfuse in the foreground, a new directory that it has leased, and that directory as another mount shows it."""
+    mnt = c.dir / 'holder'
+    mnt.mkdir(exist_ok=True)
+    with cluster.kernel_offers_io_uring(os.environ.get('FUSE_URING')):
+        process = c.start('holder', 'dfuse', '-f', mnt, 'tank', 'cached')
+        wait_until('it is mounted', lambda: is_mounted(mnt))
+        (mnt / request.node.name).mkdir()
+    sync(mnt)
+    os.stat(mnt / request.node.name)
+    yield process, mnt / request.node.name, mounts['observer'] / request.node.name
+    c.stop('holder', signal.SIGKILL)
+    c.run('umount', '-l', mnt)
+
+
+def is_mounted(mnt):
+    return f' {mnt} ' in pathlib.Path('/proc/mounts').read_text()
+
+
+def sync(path):
+    fd = os.open(path, os.O_RDONLY)
+    try:
+        os.fsync(fd)
+    finally:
+        os.close(fd)
+
+
+def errno_of(call, *args):
+    try:
+        call(*args)
+    except OSError as e:
+        return e.errno
+    return 0
+
+
+def replace(path, data):
+    path.with_name('new').write_bytes(data)
+    path.with_name('new').rename(path)
+
+
+def write_results(dir):
+    results = {str(i): f'result {i}' for i in range(20)}
+    for name, text in results.items():
+        (dir / name).write_text(text)
+    return results
+
+
+def contents(dir):
+    return {path.name: path.read_text() for path in dir.iterdir()}
+
+
+def is_in_call_on(task, fd):
+    """Does the thread wait in a system call whose first argument is this descriptor?"""
+    return pathlib.Path(f'/proc/{task}/syscall').read_text().split()[1:2] == [hex(fd)]
+
+
+def gate_of(process):
+    children = pathlib.Path(f'/proc/{process.pid}/task/{process.pid}/children').read_text().split()
+    return int(children[0]) if children else None
+
+
+# ---- unmounting and stopping ----
+
+@pytest.mark.parametrize('command', ['fusermount3 -u', 'umount', 'umount -c', 'umount -l'])
+def test_an_unmount_waits_until_all_is_stored(c, holder, command):
+    process, dir, observed = holder
+    if gate_of(process) is None and os.uname().machine != 'x86_64':
+        pytest.skip('this architecture has no ustat(2)')
+    with cluster.stopped(c.engine_pid()):
+        for name in 'abc':
+            (dir / name).touch()
+        unmount = subprocess.Popen([*command.split(), dir.parent])
+        stat = pathlib.Path(f'/proc/{unmount.pid}/stat')
+        if command != 'umount':  # which first waits in statfs(2)
+            wait_until('it waits or ends', lambda: unmount.poll() is not None or
+                       (not is_mounted(dir.parent) and stat.read_text().split()[2] == 'D'))
+        assert unmount.poll() is None
+    assert unmount.wait(60) == 0
+    process.kill()
+    assert sorted(os.listdir(observed)) == ['a', 'b', 'c']
+
+
+def test_umount_stores_all_without_the_gate(c, holder):
+    process, dir, observed = holder
+    if gate := gate_of(process):
+        wait_until('the gate is open', lambda: is_in_call_on(gate, 0))
+        os.kill(gate, signal.SIGKILL)
+    results = write_results(dir)
+    subprocess.run(['umount', dir.parent], check=True)
+    process.kill()
+    assert contents(observed) == results
+
+
+def test_sync_of_the_file_system_stores_closed_files(holder):
+    process, dir, observed = holder
+    results = write_results(dir)
+    subprocess.run(['sync', '-f', dir.parent], check=True)
+    process.kill()
+    assert contents(observed) == results
+
+
+def test_a_remount_does_not_wait_until_programs_pause(holder):
+    process, dir, observed = holder
+    (dir / 'f').touch()
+    remount = subprocess.Popen(['mount', '-i', '-o', 'remount,noexec', dir.parent])
+
+    def change_and_poll():
+        for _ in range(2000):
+            (dir / 'f').unlink()
+            (dir / 'f').touch()
+            if remount.poll() is not None:
+                return True
+        return False
+
+    assert any(change_and_poll() for _ in range(50)) and remount.returncode == 0
+
+
+def test_sigterm_stores_open_files(holder):
+    process, dir, observed = holder
+    written, mapped = (os.open(dir / name, os.O_CREAT | os.O_RDWR) for name in ('written', 'mapped'))
+    os.write(written, OLD)
+    os.ftruncate(mapped, 8192)
+    with mmap.mmap(mapped, 8192) as memory:
+        memory[:] = b'm' * 8192
+        process.terminate()
+        assert process.wait(60) == 0
+    for fd in (written, mapped):
+        errno_of(os.close, fd)
+    assert (observed / 'written').read_bytes() == OLD and (observed / 'mapped').read_bytes() == b'm' * 8192
+
+
+def test_sigterm_without_engines_ends_with_a_failure(c, holder):
+    process, dir, observed = holder
+    fd = os.open(dir / 'f', os.O_CREAT | os.O_WRONLY)
+    os.fsync(fd)
+    os.write(fd, b'x' * 100000)
+    os.kill(c.engine_pid(), signal.SIGSTOP)
+    try:
+        process.terminate()
+        assert process.wait(60) == 1
+    finally:
+        os.kill(c.engine_pid(), signal.SIGCONT)
+        errno_of(os.close, fd)
+
+
+# ---- dropped names ----
+
+def test_every_file_whose_name_was_dropped_fails_for_good(c, holder):
+    process, dir, observed = holder
+    names = ('empty', 'small', 'large', 'sub/deeper/inner')
+    old = os.open(dir / 'old', os.O_CREAT | os.O_WRONLY)
+    bystander = os.open(dir / 'bystander', os.O_CREAT | os.O_WRONLY)
+    os.fsync(old)
+    with cluster.stopped(c.engine_pid()):
+        lock = os.open(dir / 'lock', os.O_CREAT | os.O_WRONLY)
+        (dir / 'sub/deeper').mkdir(parents=True)
+        fds = {name: os.open(dir / name, os.O_CREAT | os.O_WRONLY | os.O_APPEND) for name in names}
+        os.write(fds['small'], b'small')
+        writer = threading.Thread(target=errno_of, args=(os.write, fds['large'], mmap.mmap(-1, MIB)))  # too large to wait in memory
+        writer.start()
+        wait_until('the write waits', lambda: is_in_call_on(f'self/task/{writer.native_id}', fds['large']))
+        os.fchmod(old, 0o600)
+        process.send_signal(signal.SIGSTOP)
+    (observed / 'lock').write_text('theirs')
+    process.send_signal(signal.SIGCONT)
+    writer.join()
+    for name, fd in fds.items():
+        assert [errno_of(os.fsync, fd), errno_of(os.fsync, fd), errno_of(os.close, fd)] == [errno.EIO] * 3, name
+    assert errno_of(sync, dir) == errno.EIO, 'the directory reports the loss too, although a file has'
+    assert [errno_of(os.fsync, old), errno_of(os.fsync, old), errno_of(os.fsync, bystander)] == [errno.EIO, 0, 0]
+    assert errno_of((dir / 'sub/deeper/later').touch) in (errno.ENOENT, errno.ESTALE)
+    errno_of(os.close, lock)
+    os.close(old)
+    os.close(bystander)
+    assert sorted(os.listdir(observed)) == ['bystander', 'lock', 'old']
+    c.run('fusermount3', '-u', dir.parent, check=True)
+    assert process.wait(60) == 1
+
+
+# ---- files that another client replaces ----
+
+READERS = {
+    'read': 'while piece := os.read(fd, 1 << 20): got += piece',
+    'copy': 'to = os.open(sys.argv[1] + ".copy", os.O_CREAT | os.O_RDWR)\n'
+            'while os.copy_file_range(fd, to, 1 << 30): pass\n'
+            'got += os.pread(to, 1 << 30, 0)',
+    'seek': 'assert os.lseek(fd, 2 << 20, os.SEEK_DATA) == 2 << 20',
+    'mmap': 'got = mmap.mmap(fd, 4 << 20, prot=mmap.PROT_READ)[:]',
+}
+
+
+@pytest.mark.parametrize('mount, how, library', [
+    *((mount, 'read', None) for mount in ('two', 'uncached', 'write_through')), *(('two', how, None) for how in ('copy', 'seek', 'mmap')),
+    ('two', 'read', 'libioil.so'), ('uncached', 'read', 'libpil4dfs.so')])
+def test_a_replaced_file_is_stale_and_not_empty(c, top, mount, how, library):
+    code = f'''import mmap, os, resource, sys
+resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+fd = os.open(sys.argv[1], os.O_RDONLY)
+os.posix_fadvise(fd, 0, 0, os.POSIX_FADV_RANDOM)
+got = os.read(fd, 4096)
+open(sys.argv[2] + '.new', 'w').close()
+os.rename(sys.argv[2] + '.new', sys.argv[2])
+{READERS[how]}
+print(len(got), got.count(0))'''
+    (top('uncached') / 'f').write_bytes(OLD)
+    env = {'LD_PRELOAD': str(cluster.build.resolve() / 'src/intercept' / library), 'D_IL_EAGER': '1'} if library else {}
+    r = c.run(sys.executable, '-c', code, top(mount) / 'f', top('no_leases') / 'f', env=env)  # which frees the data at once
+    assert 'Stale file handle' in r.err or (how == 'mmap' and r.rc == -signal.SIGBUS), r
+
+
+@pytest.mark.parametrize('mount', ['two', 'uncached', 'write_through'])
+def test_holes_and_the_end_of_a_file_that_still_exists_are_read(top, mount):
+    with open(top('uncached') / 'f', 'wb') as f:
+        f.seek(3 * MIB)
+        f.write(b'end')
+    with open(top(mount) / 'f', 'rb', buffering=0) as f:
+        assert os.pread(f.fileno(), 4096, 0) == bytes(4096)
+        os.unlink(top(mount) / 'f')
+        assert f.readall() == bytes(3 * MIB) + b'end'
+
+
+def test_a_sparse_file_that_another_client_renamed_is_read(top):
+    with open(top('one') / 'f', 'wb') as f:
+        f.seek(3 * MIB)
+        f.write(b'end')
+    with open(top('uncached') / 'f', 'rb', buffering=0) as f:
+        os.rename(top('one') / 'f', top('one') / 'g')
+        assert b''.join(iter(lambda: f.read(MIB), b'')) == bytes(3 * MIB) + b'end'
+
+
+@pytest.mark.parametrize('mount', ['two', 'write_through'])
+def test_a_file_that_another_client_extended_does_not_end_early(top, mount):
+    (top('uncached') / 'f').write_bytes(b'a' * 100)
+    assert (top(mount) / 'f').read_bytes() == b'a' * 100
+    (top('uncached') / 'f').write_bytes(b'b' * 200)
+    assert (top(mount) / 'f').read_bytes() == b'b' * 200
+
+
+def test_an_append_does_not_reach_the_backup_of_a_replaced_file(top):
+    (top('uncached') / 'f').write_text('old')
+    os.link(top('uncached') / 'f', top('uncached') / 'backup')
+    assert (top('two') / 'f').read_text() == (top('two') / 'backup').read_text()
+    replace(top('uncached') / 'f', b'new')
+    with open(top('two') / 'f', 'a') as f:
+        f.write(' line')
+    assert contents(top('uncached')) == {'f': 'new line', 'backup': 'old'}
+
+
+def test_an_open_after_one_that_found_nothing_gets_the_new_file(top):
+    for name in ('gone', 'f'):
+        (top('uncached') / name).write_text('old')
+    os.stat(top('two') / 'gone')
+    os.unlink(top('uncached') / 'gone')
+    assert errno_of(os.open, top('two') / 'gone', os.O_RDONLY) == errno.ENOENT
+    os.stat(top('two') / 'f')
+    replace(top('uncached') / 'f', b'new')
+    assert (top('two') / 'f').read_text() == 'new'
+
+
+def test_a_file_that_another_client_shortened_is_not_padded_with_zeros(top):
+    (top('uncached') / 'f').write_bytes(b'x' * 10000)
+    with open(top('two') / 'f', 'r+b'):
+        (top('uncached') / 'f').write_bytes(b'new')
+        assert [(top('two') / 'f').read_bytes() for _ in range(3)] == [b'new'] * 3
+
+
+# ---- directories that another client removes or moves ----
+
+ADD_A_NAME = {
+    'create': lambda top: (top / 'out/f').write_text('x'),
+    'mkdir': lambda top: (top / 'out/f').mkdir(),
+    'link': lambda top: os.link(top / 'thesis', top / 'out/f'),
+    'rename': lambda top: os.rename(top / 'thesis', top / 'out/f'),
+}
+
+
+@pytest.mark.parametrize('how', ADD_A_NAME)
+def test_nothing_gets_into_a_removed_directory(top, how):
+    (top('one') / 'thesis').write_text('the only copy')
+    (top('one') / 'out').mkdir()
+    os.listdir(top('two') / 'out')
+    (top('one') / 'out').rmdir()
+    assert errno_of(ADD_A_NAME[how], top('two')) == errno.ENOENT
+    (top('one') / 'out').mkdir()
+    os.listdir(top('two') / 'out')
+    (top('one') / 'out').rmdir()
+    (top('one') / 'out').mkdir()
+    ADD_A_NAME[how](top('two'))
+    assert os.listdir(top('uncached') / 'out') == ['f']
+
+
+@pytest.mark.parametrize('mount', ['two', 'uncached'])
+def test_directories_cannot_be_moved_into_each_other(top, mount):
+    for name in 'ab':
+        (top('one') / name / 'sub/deeper').mkdir(parents=True)
+    with contextlib.ExitStack() as stack:
+        root, inside = (os.open(top(mount) / name, os.O_RDONLY) for name in ('.', 'a/sub/deeper'))
+        for fd in (root, inside):
+            stack.callback(os.close, fd)
+        os.rename(top('one') / 'a', top('one') / 'b/sub/a')
+        assert errno_of(lambda: os.rename('b', 'b', src_dir_fd=root, dst_dir_fd=inside)) in (errno.ESTALE, errno.EINVAL)
+    assert os.listdir(top('uncached') / 'b/sub/a/sub') == ['deeper']
+
+
+# ---- a full pool ----
+
+def test_writes_fail_while_the_pool_is_full_and_the_status_says_so(c):
+    c.pool('small', '160MB', '--tier-ratio', '30')
+    c.cont('small')
+    mnt = c.mount('small', name='small')
+    (mnt / 'ballast').write_bytes(OLD * 4)
+    fd = os.open(mnt / 'f', os.O_CREAT | os.O_WRONLY)
+    assert next(filter(None, (errno_of(os.write, fd, OLD[:MIB]) for _ in range(2000))), 0) == errno.ENOSPC
+    assert errno_of(os.write, fd, b'line') == errno.ENOSPC
+    assert 'Full' in c.dmg('pool', 'list').out and 'The pool is full' in c.dmg('pool', 'query', 'small').out
+    assert 'small: Full' in c.daos('health', 'check').out and 'full' not in c.dmg('pool', 'query', 'tank').out
+    assert errno_of(os.fsync, fd) == errno.ENOSPC
+    os.ftruncate(fd, 0)
+    wait_until('the same descriptor works again', lambda: errno_of(os.pwrite, fd, b'line', 0) == 0 and errno_of(os.fsync, fd) == 0)
+    os.close(fd)
+    c.umount(mnt)
