@@ -652,6 +652,7 @@ struct trio {
 	struct et_world *w;
 	struct replica   r[3];
 	struct model     m;
+	struct model     if_committed; /**< the state if the last transaction was committed although its leader stepped down */
 	int              leader;
 	int              tx_nr;
 };
@@ -697,14 +698,15 @@ trio_write_ult(void *arg)
 	rc = rdb_tx_begin(r->db, r->term, &tx);
 	if (rc != 0)
 		return rc;
+	if (equals_model(tx, &t->if_committed))
+		t->m = t->if_committed;
+	t->if_committed = t->m;
 	check_model(tx, &t->m);
 	rdb_tx_end(tx);
 	for (int i = 0; i < t->tx_nr && rc == 0; i++) {
-		struct model m = t->m;
-
-		rc = random_tx(r, &m);
+		rc = random_tx(r, &t->if_committed);
 		if (rc == 0)
-			t->m = m;
+			t->m = t->if_committed;
 	}
 	return rc;
 }
