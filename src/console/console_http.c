@@ -229,8 +229,8 @@ run(struct con_req *r)
 }
 
 static enum MHD_Result
-on_request(void *cls, struct MHD_Connection *conn, const char *url, const char *method, const char *version, const char *data,
-	   size_t *bytes, void **con_cls)
+advance_request(struct console *con, struct MHD_Connection *conn, const char *url, const char *method, const char *data,
+		size_t *bytes, void **con_cls)
 {
 	struct con_req *r = *con_cls;
 
@@ -239,7 +239,7 @@ on_request(void *cls, struct MHD_Connection *conn, const char *url, const char *
 		*con_cls = r;
 		if (r == NULL)
 			return MHD_NO;
-		r->con = cls;
+		r->con = con;
 		r->conn = conn;
 		r->rc = route(r, method, url);
 		/* A body that is refused need not be sent: the connection ends with the answer. */
@@ -256,6 +256,18 @@ on_request(void *cls, struct MHD_Connection *conn, const char *url, const char *
 	if (r->rc == 0)
 		run(r);
 	return reply(r);
+}
+
+static enum MHD_Result
+on_request(void *cls, struct MHD_Connection *conn, const char *url, const char *method, const char *version, const char *data,
+	   size_t *bytes, void **con_cls)
+{
+	enum MHD_Result result;
+
+	ctl_admission_work_begin(conn);
+	result = advance_request(cls, conn, url, method, data, bytes, con_cls);
+	ctl_admission_work_end(conn);
+	return result;
 }
 
 static void

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The HTTP ports of a server under many connections, and under clients that do not authenticate."""
-import contextlib, http.client, json, resource, socket, ssl
+import contextlib, http.client, json, os, pathlib, resource, socket, ssl
 
 import pytest
 from cluster import Cluster, wait_until
@@ -114,6 +114,19 @@ class TestWithCertificates:
             with contextlib.closing(http.client.HTTPConnection('127.0.0.1', METRICS_PORT, timeout=5)) as conn:
                 conn.request('GET', '/metrics')
                 assert conn.getresponse().status == 200
+
+    def test_silent_connections_time_out_without_using_the_cpu(self, c):
+        def cpu_seconds():
+            fields = pathlib.Path(f'/proc/{c.procs["server0"].pid}/stat').read_text().split()
+            return (int(fields[13]) + int(fields[14])) / os.sysconf('SC_CLK_TCK')
+        with contextlib.closing(https(c, PORT, 'admin')) as admin, connections(PORT, 20) as silent:
+            assert post(admin, '/v1/system/query', {}).status == 200
+            before = cpu_seconds()
+            for s in silent:
+                while s.recv(100):
+                    pass
+            assert cpu_seconds() - before < 0.1
+            assert post(admin, '/v1/system/query', {}).status == 200  # it has authenticated, and may be idle for longer
 
     def test_the_console_is_served_in_a_flood(self, c):
         with connections(CONSOLE_PORT, 300), contextlib.closing(https(c, CONSOLE_PORT)) as conn:

@@ -14,13 +14,13 @@
 #include "base/util.h"
 
 #define CTL_ANONYMOUS_IDLE_S    10u
-#define CTL_ADMISSION_OPTION_NR 5
+#define CTL_ADMISSION_OPTION_NR 4
 
 struct ctl_admission;
 
 /**
  * @param connection_max  lowered to three quarters of the process's limit of descriptors, if that is less
- * @param ret_options     for MHD_OPTION_ARRAY; they set the connection limit, the backlog, the timeout and a callback
+ * @param ret_options     for MHD_OPTION_ARRAY; they set the connection limit, the backlog and a callback
  * Errors: NOMEM
  */
 int  ctl_admission_create(unsigned connection_max, struct MHD_OptionItem ret_options[CTL_ADMISSION_OPTION_NR],
@@ -29,3 +29,6 @@ int  ctl_admission_create(unsigned connection_max, struct MHD_OptionItem ret_opt
 void ctl_admission_destroy(struct ctl_admission *admission);
 /** The client has proved who it is. Its connection may now be idle for @idle_s seconds. Call it from the request's handler. */
 void ctl_admission_authenticated(struct MHD_Connection *conn, unsigned idle_s);
+/** Between these two calls the server works on a request, so the silence of the connection does not count as idle time. */
+void ctl_admission_work_begin(struct MHD_Connection *conn);
+void ctl_admission_work_end(struct MHD_Connection *conn);

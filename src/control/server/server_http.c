@@ -128,7 +128,9 @@ run_request(struct server *srv, struct MHD_Connection *conn, const char *name, c
 		json_decref(req);
 		return reply_error(conn, MHD_HTTP_BAD_REQUEST, -DER_INVAL, "the request's body is no JSON object");
 	}
+	ctl_admission_work_begin(conn);
 	rc = server_method_run(srv, name, r->callers, req, &a);
+	ctl_admission_work_end(conn);
 	json_decref(req);
 	if (rc != 0) /* admit_request() has refused all of these */
 		return MHD_NO;

@@ -228,8 +228,14 @@ handle(void *cls, struct MHD_Connection *conn, const char *url, const char *meth
 	}
 	if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0)
 		return reply_page(conn, MHD_HTTP_METHOD_NOT_ALLOWED, "metrics are read with GET\n");
-	if (strcmp(url, "/metrics") == 0)
-		return reply_metrics(cls, conn);
+	if (strcmp(url, "/metrics") == 0) {
+		enum MHD_Result result;
+
+		ctl_admission_work_begin(conn);
+		result = reply_metrics(cls, conn);
+		ctl_admission_work_end(conn);
+		return result;
+	}
 	if (strcmp(url, "/") == 0)
 		return reply_page(conn, MHD_HTTP_OK,
 				  "<!DOCTYPE html><html lang=\"en\"><title>DAOS</title><p><a href=\"/metrics\">Metrics of this "
