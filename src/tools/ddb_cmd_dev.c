@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <daos_errno.h>
+#include "bio/bio_df.h"
 #include "tools/ddb.h"
 
 #define COPY_BYTES (1u << 20)
@@ -186,7 +187,7 @@ cmd_dev_replace(struct ddb *ddb, int argc, char **argv)
 	attr.uuid = uuid; /* the engine knows its devices by it */
 	attr.path = argv[2];
 	attr.roles = bio_dev_roles(old->dev);
-	attr.size_bytes = space.total_bytes;
+	attr.size_bytes = space.total_bytes + (uint64_t)BIO_FIRST_CLUSTER * BIO_CLUSTER_BYTES;
 	if (stat(argv[2], &st) == 0 && S_ISBLK(st.st_mode)) {
 		attr.kind = BIO_KDEV;
 		attr.size_bytes = 0;

@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include <cmocka.h>
+#include "bio/bio_probe.h"
 #include "base/log.h"
 #include "bio/bio.h"
 #include "ult/ult.h"
@@ -299,6 +300,7 @@ makes_second_copies_good_again(void **state)
 static void
 copies_a_device_onto_another(void **state)
 {
+	struct bio_probe original, copy;
 	char cmd[256], new[80];
 
 	with_pool(fill, true);
@@ -310,6 +312,10 @@ copies_a_device_onto_another(void **state)
 	snprintf(cmd, sizeof(cmd), "-w -R 'dev_replace %s %s'", device, new);
 	assert_says(cmd, 0, "3 blobs, ");
 	assert_says(cmd, 1, "new: ");
+	bio_probe_content(device, &original);
+	bio_probe_content(new, &copy);
+	assert_memory_equal(copy.uuid, original.uuid, sizeof(copy.uuid)); /* else its engine would refuse it */
+	assert_int_equal(copy.size_bytes, original.size_bytes);
 	assert_int_equal(rename(new, device), 0);
 	assert_says("-R check", 0, "3 blocks read, 0 bad");
 	assert_says("-R 'value_dump /[0]/[0]/two/value/[0]'", 0, "00002320  63 63 63 63 63 63 63 63");
