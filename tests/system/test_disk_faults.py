@@ -84,11 +84,12 @@ def check(m, nr):
         assert (m / f'file{n}').read_bytes() == content(n), n
 
 
-@pytest.mark.parametrize('trouble, cause', [('fail', 'a write failed'), ('hang', 'it does not answer')])
-def test_writes_go_on_without_the_disk_of_the_leader(bad_disk, trouble, cause):
+@pytest.mark.parametrize('rank, trouble, cause', [(2, 'fail', 'a write failed'), (0, 'hang', 'it does not answer')])
+def test_writes_go_on_without_the_disk(bad_disk, rank, trouble, cause):
+    """Rank 0 leads the pool's service."""
     with System(engines=3) as c:
         c.up()
-        with c.first_disk_behind(bad_disk, 0) as switch:
+        with c.first_disk_behind(bad_disk, rank) as switch:
             c.pool('tank', '900MB', '--properties=rd_fac:1')
             c.cont()
             assert c.query()['svc_ldr'] == 0
@@ -101,11 +102,11 @@ def test_writes_go_on_without_the_disk_of_the_leader(bad_disk, trouble, cause):
             assert [d['state'] for d in c.faulty()] == ['faulty']
             assert [cause in e for e in c.fault_events()] == [True]
             assert c.query()['disabled_targets'] == 1
-            wait_until('the pool names the cause', lambda: 'Rank 0 has a faulty disk' in c.dmg('pool', 'query', 'tank').out)
+            wait_until('the pool names the cause', lambda: f'Rank {rank} has a faulty disk' in c.dmg('pool', 'query', 'tank').out)
             c.daos('cont', 'destroy', 'tank', 'second', check=True)
 
             switch(trouble).unlink()
-            c.restart(0)
+            c.restart(rank)
             c.wait_whole()
             check(c.mount(name='third'), 30)
 
