@@ -10,10 +10,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include "control/common/ctl_admission.h"
 
-#define CONNECTIONS_MAX 512u
+#define CONNECTIONS_MAX 2048u
 #define BUFFER_BYTES    (256u << 10) /* of a connection; a body comes in pieces of about that */
-#define TIMEOUT_S       120u
+#define IDLE_S          120u
 #define PEM_MAX         (1 << 20)
 
 /** The target as it was sent, which signatures need; what the library makes of it comes later. */
@@ -45,16 +46,14 @@ run(struct s3_req *r)
 }
 
 static enum MHD_Result
-on_request(void *cls, struct MHD_Connection *conn, const char *url, const char *method, const char *version, const char *data,
-	   size_t *bytes, void **con_cls)
+advance_request(struct s3_req *r, const char *method, const char *data, size_t *bytes)
 {
-	struct s3_req *r = *con_cls;
-
 	if (r == NULL || r->target == NULL)
 		return MHD_NO;
 	if (!r->started) {
 		r->started = true;
 		r->method = method;
+		ctl_admission_authenticated(r->conn, IDLE_S); /* a bucket may be public, so any request counts */
 		s3_route(r);
 		if (r->code == S3_OK && r->op != NULL)
 			s3_body_start(r);
@@ -68,6 +67,18 @@ on_request(void *cls, struct MHD_Connection *conn, const char *url, const char *
 	}
 	run(r);
 	return s3_reply(r);
+}
+
+static enum MHD_Result
+on_request(void *cls, struct MHD_Connection *conn, const char *url, const char *method, const char *version, const char *data,
+	   size_t *bytes, void **con_cls)
+{
+	enum MHD_Result result;
+
+	ctl_admission_work_begin(conn);
+	result = advance_request(*con_cls, method, data, bytes);
+	ctl_admission_work_end(conn);
+	return result;
 }
 
 static void
@@ -143,6 +154,7 @@ s3_http_start(struct s3_gateway *gw, const struct s3_listen *l, char *why, size_
 	/* With select() instead of poll(), the library would refuse all sockets above 1023. */
 	unsigned                flags = MHD_USE_THREAD_PER_CONNECTION | MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC;
 	struct sockaddr_storage addr;
+	struct MHD_OptionItem   limits[CTL_ADMISSION_OPTION_NR];
 	struct MHD_OptionItem   tls[] = {{MHD_OPTION_END, 0, NULL}, {MHD_OPTION_END, 0, NULL}, {MHD_OPTION_END, 0, NULL}, {MHD_OPTION_END, 0, NULL}};
 
 	if (!resolve(l, &addr, why, why_bytes))
@@ -160,11 +172,15 @@ s3_http_start(struct s3_gateway *gw, const struct s3_listen *l, char *why, size_
 		tls[2] = (struct MHD_OptionItem){MHD_OPTION_HTTPS_PRIORITIES, 0, "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"};
 		gw->secure = true;
 	}
+	if (ctl_admission_create(CONNECTIONS_MAX, limits, &gw->admission) != 0) {
+		snprintf(why, why_bytes, "out of memory");
+		return false;
+	}
 	errno = 0;
 	gw->http = MHD_start_daemon(
 		flags, l->port, NULL, NULL, on_request, gw, MHD_OPTION_SOCK_ADDR, &addr, MHD_OPTION_URI_LOG_CALLBACK, on_target, gw,
-		MHD_OPTION_NOTIFY_COMPLETED, on_end, NULL, MHD_OPTION_CONNECTION_TIMEOUT, TIMEOUT_S, MHD_OPTION_CONNECTION_LIMIT,
-		CONNECTIONS_MAX, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)BUFFER_BYTES, MHD_OPTION_ARRAY, tls, MHD_OPTION_END);
+		MHD_OPTION_NOTIFY_COMPLETED, on_end, NULL, MHD_OPTION_ARRAY, limits,
+		MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)BUFFER_BYTES, MHD_OPTION_ARRAY, tls, MHD_OPTION_END);
 	if (gw->http == NULL)
 		snprintf(why, why_bytes, "cannot listen on port %u: %s", l->port,
 			 errno == EADDRINUSE ? "another program uses it; choose another with --port"
@@ -179,6 +195,8 @@ s3_http_stop(struct s3_gateway *gw)
 	if (gw->http != NULL)
 		MHD_stop_daemon(gw->http);
 	gw->http = NULL;
+	ctl_admission_destroy(gw->admission);
+	gw->admission = NULL;
 	free(gw->cert);
 	free(gw->key);
 	gw->cert = gw->key = NULL;

@@ -24,6 +24,7 @@ struct s3_gateway {
 	const char        *domain; /**< "bucket.domain" is a host's name, too; NULL */
 	bool               secure;
 	struct MHD_Daemon *http;
+	struct ctl_admission *admission;
 	char              *cert, *key; /**< PEM */
 };
 

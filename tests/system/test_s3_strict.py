@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The S3 gateway does only what a request asks for, and only for users who may. Two gateways serve one pool."""
-import base64, collections, concurrent.futures, hashlib, http.client, itertools, json, os, resource, sys, threading, time
+import base64, collections, concurrent.futures, contextlib, hashlib, http.client, itertools, json, os, resource, socket, sys, threading, time
 import urllib.parse, zlib
 
 import pytest
@@ -415,3 +415,11 @@ def test_sockets_above_1023_are_served(site):
         conn.request('GET', '/')
         assert conn.getresponse().status == 403
     site.c.stop('crowded')
+
+
+def test_silent_connections_lock_no_client_out(site):
+    address = urllib.parse.urlsplit(site.url)
+    with contextlib.ExitStack() as silent:
+        for _ in range(600):
+            silent.enter_context(socket.create_connection((address.hostname, address.port)))
+        assert site.signed('GET', '/').status == 200
