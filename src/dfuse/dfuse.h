@@ -128,6 +128,7 @@ struct dfuse {
 	struct ult_rwlock        names_lock; /* dfuse_stale.c; taken before the lock of an inode */
 	struct dfuse_gate        gate;
 	_Atomic enum dfuse_phase phase;
+	_Atomic uint32_t         lent_nr;       /* requests that use the memory of a ring, and cannot be answered early */
 	struct ult_eventual      pages_written; /* while it is stopping */
 	_Atomic bool             lost_pages;    /* the same: some could not be stored */
 };

@@ -192,6 +192,8 @@ entry_commit(struct dfuse_ring_entry *e, int error, size_t bytes)
 	e->wire.out = (struct fuse_out_header){.len = (uint32_t)(sizeof(e->wire.out) + bytes), .error = error, .unique = e->unique};
 	e->wire.payload_bytes = (uint32_t)bytes;
 	entry_carries(e, bytes);
+	if (e->lent)
+		e->ring->attr.d->lent_nr--;
 	e->busy = e->lent = false;
 	e->run = NULL;
 	e->queue->busy_nr--;
@@ -254,12 +256,11 @@ void *
 dfuse_ring_message(struct dfuse_ring_entry *e, void *copy, const struct dfuse_running_req *run)
 {
 	size_t head_bytes = e->wire.in.len - e->wire.payload_bytes;
-	char  *message = copy;
+	char  *in_place = is_write_back(&e->wire) ? dfuse_ring_lend(e) : NULL;
+	char  *message = in_place != NULL ? in_place - head_bytes : copy;
 
 	e->run = run;
-	if (is_write_back(&e->wire))
-		message = (char *)dfuse_ring_lend(e) - head_bytes;
-	else
+	if (in_place == NULL)
 		memcpy(message + head_bytes, payload_of(e), e->wire.payload_bytes);
 	memcpy(message, &e->wire.in, sizeof(e->wire.in));
 	memcpy(message + sizeof(e->wire.in), e->wire.op, head_bytes - sizeof(e->wire.in));
@@ -269,6 +270,13 @@ dfuse_ring_message(struct dfuse_ring_entry *e, void *copy, const struct dfuse_ru
 void *
 dfuse_ring_lend(struct dfuse_ring_entry *e)
 {
+	struct dfuse *d = e->ring->attr.d;
+
+	d->lent_nr++; /* before the phase is read: dfuse_writeback.c reads both in the other order */
+	if (d->phase != DFUSE_SERVING) {
+		d->lent_nr--;
+		return NULL;
+	}
 	e->lent = true;
 	return payload_of(e);
 }

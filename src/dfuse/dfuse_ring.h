@@ -35,7 +35,8 @@ void dfuse_ring_close(struct dfuse_ring *ring);
  * @param run   of the request; borrowed until it is answered
  */
 void *dfuse_ring_message(struct dfuse_ring_entry *entry, void *copy, const struct dfuse_running_req *run);
-/** Where the DFUSE_IO_BYTES of its answer need no copy. From now on it is not answered early for a program that is killed. */
+/** Where the DFUSE_IO_BYTES of its answer need no copy. From now on it is not answered early for a program that is killed.
+ *  NULL: dfuse is stopping, and must be able to answer every request early. */
 void *dfuse_ring_lend(struct dfuse_ring_entry *entry);
 /** Answer as through the device. Returns the bytes; 0: the ring has no such request. */
 size_t dfuse_ring_answer(struct dfuse_ring *ring, const struct iovec *iovs, int iov_nr);

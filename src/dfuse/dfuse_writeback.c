@@ -133,7 +133,10 @@ open_files_write(void *arg)
 {
 	struct dfuse *d = arg;
 
-	for (unsigned pass = 0; pass < PASS_NR; pass++) {
+	/* The helper thread must not wait for a page whose request writeback_abandon() cannot fail. */
+	while (d->lent_nr > 0 && d->phase == DFUSE_STOPPING && dfuse_pause(CHECK_NS))
+		;
+	for (unsigned pass = 0; pass < PASS_NR && d->phase == DFUSE_STOPPING && !dfuse_has_ended(); pass++) {
 		struct open_files files = {.d = d};
 
 		dfuse_itable_each(d->itable, open_file_add, &files);
