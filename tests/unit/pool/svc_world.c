@@ -82,6 +82,12 @@ dss_self(void)
 	return &eng.dx;
 }
 
+bool
+dss_drpc_is_closing(struct engine *e)
+{
+	return false;
+}
+
 struct engine *
 dss_engine(void)
 {
