@@ -2,6 +2,7 @@
 #include "mount_util.h"
 
 #include <fcntl.h>
+#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,6 +32,9 @@ mount_can_test(int argc, char **argv)
 	with_leases = argc > 1 && strcmp(argv[1], "leases") == 0;
 	if (geteuid() != 0 || access("/dev/fuse", R_OK | W_OK) != 0)
 		fprintf(stderr, "needs root and /dev/fuse\n");
+	/* Otherwise a mount namespace that another program creates would get a copy of our mounts, and keep them from ending. */
+	else if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0)
+		perror("needs a mount namespace of its own");
 	else if (argc > 1 && strcmp(argv[1], "io_uring") == 0 && !mount_use_io_uring(true))
 		fprintf(stderr, "needs a kernel with " URING_SWITCH "\n");
 	else
