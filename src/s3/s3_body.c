@@ -83,7 +83,6 @@ s3_body_start(struct s3_req *r)
 {
 	const char *length = s3_header(r, "Content-Length"), *decoded = s3_header(r, "x-amz-decoded-content-length");
 	uint64_t    max = r->op->body == S3_FILE ? OBJECT_MAX : S3_BODY_MAX;
-	int         rc;
 
 	r->want_bytes = length == NULL ? UINT64_MAX : strtoull(length, NULL, 10);
 	if (length == NULL && s3_header(r, "Transfer-Encoding") == NULL)
@@ -94,9 +93,10 @@ s3_body_start(struct s3_req *r)
 	}
 	r->code = start_hashes(r);
 	if (r->code == S3_OK && r->op->body == S3_FILE && s3_header(r, "x-amz-copy-source") == NULL && r->key[strlen(r->key) - 1] != '/') {
-		rc = s3_new_open(r->b, &r->file);
-		if (rc != 0)
-			r->code = s3_fail_errno(r, rc);
+		if (length == NULL && s3_header(r, "Transfer-Encoding") == NULL)
+			r->code = S3_MISSING_LENGTH; /* the object would become empty, whatever the client sends */
+		else
+			r->code = s3_fail_errno(r, s3_new_open(r->b, &r->file));
 	}
 }
 

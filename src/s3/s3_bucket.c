@@ -229,7 +229,8 @@ s3_bucket_get(struct s3_pool *p, const char *name, struct s3_bucket **ret_bucket
 {
 	enum s3_code code;
 
-	if (name[0] == '\0' || strlen(name) > DAOS_PROP_LABEL_MAX_LEN || strcmp(name, DS3_CONTAINER) == 0)
+	/* Only a label names a bucket. A UUID would reach DS3_CONTAINER, and policies would not recognize their bucket. */
+	if (!daos_label_is_valid(name) || strcmp(name, DS3_CONTAINER) == 0)
 		return S3_NO_SUCH_BUCKET;
 	code = get_once(p, name, ret_bucket);
 	/* What was open may be an old one of the same name. */
@@ -330,33 +331,56 @@ s3_bucket_configure(struct s3_pool *p, struct s3_bucket *b, const char *member, 
 
 /* ---- creating and listing ---- */
 
+static int
+write_first_config(dfs_t *dfs, const char *owner)
+{
+	char            created[S3_TIME_BYTES];
+	struct timespec now = {.tv_sec = time(NULL)};
+	json_t         *config = json_pack("{s:s, s:s*}", "created", s3_time_iso(now, created), "owner", owner);
+	int             rc = config == NULL ? ENOMEM : config_write(dfs, config);
+
+	json_decref(config);
+	return rc;
+}
+
+/** EEXIST: another container has that label. */
+static int
+set_label(daos_handle_t coh, const char *label)
+{
+	struct daos_prop_entry entry = {.dpe_type = DAOS_PROP_CO_LABEL, .dpe_str = (char *)label};
+
+	return daos_der2errno(daos_cont_set_prop(coh, &(daos_prop_t){.dpp_nr = 1, .dpp_entries = &entry}, NULL));
+}
+
 enum s3_code
 s3_bucket_create(struct s3_pool *p, const char *name, const char *owner)
 {
-	char    created[S3_TIME_BYTES];
-	json_t *config = json_object();
-	dfs_t  *dfs;
-	int     rc = dfs_cont_create_with_label(p->poh, name, NULL, NULL, NULL, NULL);
+	char              id[DAOS_UUID_STR_SIZE];
+	struct s3_bucket *b;
+	daos_handle_t     coh;
+	uuid_t            uuid;
+	dfs_t            *dfs;
+	int               rc;
 
-	if (rc == EEXIST) {
-		json_decref(config);
+	if (!daos_label_is_valid(name))
+		return S3_INVALID_BUCKET_NAME;
+	if (s3_bucket_get(p, name, &b) == S3_OK) { /* some clients ask before every upload */
+		s3_bucket_put_idle(p, b);
 		return S3_BUCKET_EXISTS;
 	}
+	rc = dfs_cont_create(p->poh, &uuid, NULL, &coh, &dfs);
+	if (rc != 0)
+		return s3_error_of(rc);
+	rc = write_first_config(dfs, owner);
+	(void)dfs_umount(dfs);
 	if (rc == 0)
-		rc = dfs_connect(p->name, p->sys, name, O_RDWR, NULL, &dfs);
-	if (rc == 0) {
-		struct timespec now = {.tv_sec = time(NULL)};
-
-		json_object_set_new(config, "created", json_string(s3_time_iso(now, created)));
-		if (owner != NULL)
-			json_object_set_new(config, "owner", json_string(owner));
-		rc = config_write(dfs, config);
-		(void)dfs_disconnect(dfs);
-		if (rc != 0)
-			(void)daos_cont_destroy(p->poh, name, 0, NULL);
+		rc = set_label(coh, name);
+	(void)daos_cont_close(coh, NULL);
+	if (rc != 0) {
+		uuid_unparse_lower(uuid, id);
+		(void)daos_cont_destroy(p->poh, id, 0, NULL);
 	}
-	json_decref(config);
-	return s3_error_of(rc);
+	return rc == EEXIST ? S3_BUCKET_EXISTS : s3_error_of(rc);
 }
 
 /** What to list of a container; NULL: it is no bucket, or not for us. */

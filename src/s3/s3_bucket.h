@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include <jansson.h>
 #include <pthread.h>
+#include <stdatomic.h>
 
 #include "base/errno_map.h"
 #include "base/list.h"
@@ -28,6 +29,7 @@ struct s3_bucket {
 	pthread_rwlock_t dirs;       /**< held to write: directories are removed; to read: names are made in them */
 	dfs_obj_t       *hidden_new; /**< the directory of files that are being written */
 	pthread_mutex_t  key_locks[S3_KEY_LOCK_NR];
+	atomic_bool      recovered; /**< a request has looked for displaced versions since the bucket was opened */
 	/* Under the lock of struct s3_pool: */
 	d_list_t link;
 	uint32_t ref_nr;
@@ -69,7 +71,7 @@ json_t *s3_bucket_config(struct s3_pool *p, struct s3_bucket *b);
 /** Set a member of the configuration, or remove it: @value NULL. Takes @value. */
 enum s3_code s3_bucket_configure(struct s3_pool *p, struct s3_bucket *b, const char *member, json_t *value);
 
-/** A container of that name. @owner NULL: all users'. */
+/** A container of that name. It gets the name last, so no request finds it without its owner. @owner NULL: all users'. */
 enum s3_code s3_bucket_create(struct s3_pool *p, const char *name, const char *owner);
 /** [{"name", "created", "owner"}] by name; json_decref(). */
 enum s3_code s3_pool_list(struct s3_pool *p, json_t **ret_list);

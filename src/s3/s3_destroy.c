@@ -7,6 +7,7 @@
 
 #include "platform/platform.h"
 #include "s3/s3_object.h"
+#include "s3/s3_recover.h"
 
 #define WAIT_NS   (8 * NSEC_PER_SEC) /* other gateways close an idle bucket within about three seconds */
 #define PAUSE_US  100000
@@ -167,8 +168,10 @@ s3_bucket_destroy(struct s3_pool *p, struct s3_bucket *b, char *why, size_t why_
 	char          name[sizeof(b->name)];
 	daos_handle_t coh;
 	uuid_t        uuid;
-	int           rc = dfs_cont_get(b->dfs, &coh);
+	int           rc = s3_recover_versions(b);
 
+	if (rc == 0)
+		rc = dfs_cont_get(b->dfs, &coh);
 	if (rc == 0) { /* most buckets that are not empty are refused here, without a wait */
 		rc = check_empty(b->dfs, coh, &s, uuid);
 		(void)dfs_cont_put(b->dfs, coh);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "s3/s3_recover.h"
 #include "s3/s3_rule.h"
 #include "s3/s3_upload.h"
 
@@ -225,11 +226,14 @@ apply_all(struct s3_gateway *gw)
 		return;
 	json_array_foreach(list, i, one) {
 		struct s3_bucket *b;
+		json_t           *config;
 
 		if (s3_bucket_get(&gw->pool, json_string_value(json_object_get(one, "name")), &b) != S3_OK)
 			continue;
+		config = s3_bucket_config(&gw->pool, b);
+		s3_recover_and_clean(b, config, now - LEFT_S);
+		json_decref(config);
 		apply_rules(&gw->pool, b, now);
-		s3_new_tidy(b, now - LEFT_S);
 		s3_bucket_put_idle(&gw->pool, b);
 	}
 	json_decref(list);

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "base/errno_map.h"
-#include "dfs/dfs_names.h"
 #include "platform/platform.h"
 #include "s3/s3_text.h"
 
@@ -45,7 +44,8 @@ s3_new_open(struct s3_bucket *b, struct s3_new **ret_new)
 	}
 	n->b = b;
 	uuid_generate(uuid);
-	uuid_unparse_lower(uuid, n->name);
+	memcpy(n->name, S3_NEW_PREFIX, sizeof(S3_NEW_PREFIX));
+	uuid_unparse_lower(uuid, n->name + strlen(S3_NEW_PREFIX));
 	n->md5 = EVP_MD_CTX_new();
 	if (n->md5 == NULL || EVP_DigestInit_ex(n->md5, EVP_md5(), NULL) != 1)
 		rc = ENOMEM;
@@ -219,26 +219,8 @@ s3_new_close(struct s3_new *n)
 		(void)dfs_release(n->file);
 		/* After an exchange whose answer was lost, the name can have an older version of the object. That one must stay. */
 		if (!n->moved && dfs_remove_if(n->b->dfs, n->b->hidden_new, n->name, n->ino) == ESTALE)
-			fprintf(stderr, "daos_s3: bucket %s: for a day, an older version is the file " S3_HIDDEN "/new/%s\n",
-				n->b->name, n->name);
+			atomic_store(&n->b->recovered, false); /* the next request recovers it */
 	}
 	EVP_MD_CTX_free(n->md5);
 	free(n);
-}
-
-void
-s3_new_tidy(struct s3_bucket *b, time_t before)
-{
-	struct dfs_names_args args = {.dfs = b->dfs, .prefix = "", .after = "", .nr_max = 10000};
-	struct dfs_names      names = {0};
-	struct stat           st;
-
-	if (s3_bucket_hidden(b, "new", false, &args.dirs[0]) != 0)
-		return;
-	if (dfs_names_load(&args, &names) == 0)
-		for (uint32_t i = 0; i < names.nr; i++)
-			if (dfs_stat(b->dfs, args.dirs[0], names.all[i].text, &st) == 0 && st.st_ctim.tv_sec < before)
-				(void)dfs_remove(b->dfs, args.dirs[0], names.all[i].text, false, NULL);
-	dfs_names_fini(&names);
-	(void)dfs_release(args.dirs[0]);
 }

@@ -11,11 +11,13 @@
 
 #define S3_BUF_BYTES (256u << 10)
 #define S3_BUF_NR    4
+/** Begins the name of a new file. A version that is displaced to such a name always has S3_XATTR_KEY. */
+#define S3_NEW_PREFIX "put-"
 
 struct s3_new {
 	struct s3_bucket *b;
 	dfs_obj_t        *file;
-	char              name[40];
+	char              name[sizeof(S3_NEW_PREFIX) + DAOS_UUID_STR_SIZE];
 	ino_t             ino;
 	bool              moved; /**< @name is not its name any more */
 	uint64_t          size;
@@ -47,5 +49,3 @@ int s3_new_move(struct s3_new *n, dfs_obj_t *dir, const char *name, ino_t expect
 int s3_new_commit(struct s3_new *n, const char *key, const struct s3_place *place, ino_t expected);
 /** In any case at the end; removes it unless it was moved. NULL is allowed. */
 void s3_new_close(struct s3_new *n);
-/** Remove files that were begun before @before, and that nobody will finish. */
-void s3_new_tidy(struct s3_bucket *b, time_t before);

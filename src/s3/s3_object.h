@@ -23,6 +23,7 @@
 
 #define S3_XATTR         "user.s3"
 #define S3_XATTR_IMPLIED "user.s3.implied"
+#define S3_XATTR_KEY     "user.s3.key" /**< the key that a PUT displaces this file from */
 #define S3_KEY_MAX       1024
 #define S3_ETAG_BYTES    48
 

@@ -90,8 +90,11 @@ static enum s3_code
 delete_object(struct s3_req *r)
 {
 	struct deletion d = {.key = r->key, .version = s3_arg(r, "versionId"), .etags = s3_header(r, "If-Match")};
-	enum s3_code    code = delete_key(r, &d);
+	enum s3_code    code;
 
+	if (d.version != NULL && d.version[0] == '\0')
+		return s3_fail(r, S3_INVALID_ARGUMENT, "versionId is empty: name a version, or leave the parameter out");
+	code = delete_key(r, &d);
 	if (code != S3_OK)
 		return code;
 	r->status = MHD_HTTP_NO_CONTENT;

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "s3/s3_recover.h"
 #include "s3/s3_store.h"
 
 const char *
@@ -172,9 +173,12 @@ open_bucket(struct s3_req *r)
 {
 	enum s3_code code = s3_bucket_get(&r->gw->pool, r->bucket, &r->b);
 
-	if (code == S3_OK)
-		r->config = s3_bucket_config(&r->gw->pool, r->b);
-	return code;
+	if (code != S3_OK)
+		return code;
+	r->config = s3_bucket_config(&r->gw->pool, r->b);
+	if (s3_versioning_of(r->config) != S3_VERSIONS_NONE && !atomic_exchange(&r->b->recovered, true))
+		(void)s3_recover_versions(r->b); /* the lifecycle thread tries again */
+	return S3_OK;
 }
 
 static enum s3_code

@@ -145,18 +145,27 @@ archive(struct s3_bucket *b, const char *key, const struct s3_object *obj, dfs_o
 
 /* ---- storing ---- */
 
-/** Exchange the new file with @old, and then keep @old among the older versions. If that fails, undo the exchange. */
+/**
+ * Exchange the new file with @old, and then keep @old among the older versions. If that fails, undo the exchange. @old records
+ * its key first, so that any gateway can do the second step if this one dies (s3_recover.h).
+ */
 static int
 supersede(struct s3_new *n, const char *key, const struct s3_place *place, const struct s3_object *old)
 {
 	struct s3_bucket *b = n->b;
-	int               rc = dfs_exchange_if(b->dfs, b->hidden_new, n->name, place->dir, place->name, old->st.st_ino);
+	struct stat       st;
+	int               rc = dfs_setxattr(b->dfs, old->file, S3_XATTR_KEY, key, strlen(key), 0);
 
+	if (rc == 0)
+		rc = dfs_exchange_if(b->dfs, b->hidden_new, n->name, place->dir, place->name, old->st.st_ino);
 	if (rc != 0)
 		return rc;
 	rc = EBUSY;
-	for (unsigned tries = 0; (rc == EBUSY || rc == ENOENT) && tries < TRY_NR; tries++)
+	for (unsigned tries = 0; (rc == EBUSY || rc == ENOENT) && tries < TRY_NR; tries++) {
 		rc = archive(b, key, old, b->hidden_new, n->name);
+		if (rc != 0 && dfs_stat(b->dfs, b->hidden_new, n->name, &st) == ENOENT)
+			rc = 0; /* another gateway has recovered it */
+	}
 	n->moved = rc == 0;
 	if (rc != 0 && dfs_exchange_if(b->dfs, b->hidden_new, n->name, place->dir, place->name, n->ino) != 0)
 		return EIO;
@@ -380,6 +389,25 @@ promote(struct s3_bucket *b, const char *key)
 	}
 	(void)dfs_release(dir);
 	return rc == ENOENT ? 0 : rc;
+}
+
+int
+s3_version_recover(struct s3_bucket *b, const char *key, const struct s3_object *obj, dfs_obj_t *dir, const char *name)
+{
+	struct s3_object current;
+	int              rc;
+
+	pthread_rwlock_wrlock(&b->dirs);
+	rc = archive(b, key, obj, dir, name);
+	if (rc == 0) {
+		rc = s3_object_open(b, key, &current);
+		if (rc == 0)
+			s3_object_close(&current);
+		else if (rc == ENOENT) /* a client has deleted the newer version meanwhile */
+			rc = promote(b, key);
+	}
+	pthread_rwlock_unlock(&b->dirs);
+	return rc;
 }
 
 static int

@@ -22,6 +22,8 @@ bool        s3_version_is_mark(const struct s3_object *obj);
 /** Make @n the object @key, and keep what was there as @how says. @ret_id: "", or the new ID; it is also in @n's description. */
 int s3_version_commit(struct s3_new *n, const char *key, enum s3_versioning how, json_t *meta, ino_t expected,
 		      char ret_id[S3_VERSION_BYTES]);
+/** Finish an interrupted s3_version_commit(): move @obj, the file @name of @dir, to the older versions of @key. */
+int s3_version_recover(struct s3_bucket *b, const char *key, const struct s3_object *obj, dfs_obj_t *dir, const char *name);
 /** Leave a mark. */
 int s3_version_delete(struct s3_bucket *b, const char *key, enum s3_versioning how, ino_t expected, char ret_id[S3_VERSION_BYTES]);
 

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The S3 gateway does only what a request asks for, and only for users who may. Two gateways serve one pool."""
 import base64, collections, concurrent.futures, contextlib, hashlib, http.client, itertools, json, os, resource, socket, sys, threading, time
-import urllib.parse, zlib
+import urllib.parse, uuid, zlib
 
 import pytest
-from cluster import Cluster, build, wait_until
+from cluster import Cluster, build, stopped, wait_until
 from s3_clients import Boto, Refused
 from test_s3 import Gateway, code
 
@@ -172,6 +172,18 @@ def test_wishes_are_not_ignored(site):
     assert code(lambda: site.ann.copy(b, 'k', b, 'archive/')) == 'InvalidArgument'
     assert code(lambda: site.ann.call('create_bucket', Bucket='locked', ObjectLockEnabledForBucket=True)) == 'NotImplemented'
     assert site.ann.keys(b) == ['k'] and site.ann.get(b, 'k') == b'precious' and 'locked' not in site.ann.buckets()
+
+
+def test_an_incomplete_request_is_not_a_success(site):
+    b = site.bucket()
+    site.put(b, 'k')
+    url = urllib.parse.urlsplit(site.presigned('PUT', f'/{b}/k'))
+    with contextlib.closing(http.client.HTTPConnection(url.netloc, timeout=60)) as conn:
+        conn.putrequest('PUT', f'{url.path}?{url.query}')
+        conn.endheaders()  # without Content-Length
+        assert conn.getresponse().status == 411
+    assert site.signed('DELETE', f'/{b}/k?versionId=').status == 400
+    assert site.ann.get(b, 'k') == b'precious'
 
 
 def test_a_download_resumes_only_on_the_same_object(site):
@@ -344,6 +356,59 @@ def test_a_bucket_is_not_deleted_under_an_upload(site):
     assert conn.sock.recv(100).startswith(b'HTTP/1.1 100')
     _, deletion = together(2, lambda i: site.signed('DELETE', f'/{b}') if i else conn.send(b'x'))
     assert (conn.getresponse().status, deletion.status) == (200, 409) and site.ann.get(b, 'k') == b'x'
+
+
+# ---- between the steps of a change ----
+
+def test_a_new_bucket_is_never_without_its_owner(site):
+    for n in range(10):
+        name = f'fresh-{n}'
+
+        def first_answer():
+            return next(answer for _ in range(5000) if (answer := code(lambda: site.bob.keys(name))) != 'NoSuchBucket')
+        assert together(2, lambda i: site.signed('PUT', f'/{name}', gateway=1).status if i else first_answer()) == ['AccessDenied', 200]
+
+
+def containers(site):
+    return site.c.daos('-j', 'cont', 'list', 'tank', check=True).json['response']
+
+
+def test_one_of_several_creators_gets_the_bucket(site):
+    before = len(containers(site))
+    assert sorted(together(4, lambda i: site.signed('PUT', '/contested', gateway=i).status)) == [200, 409, 409, 409]
+    assert len(containers(site)) == before + 1
+
+
+def test_a_uuid_names_no_bucket(site):
+    """It would reach a bucket that has no owner yet, the container with the users' keys, and a bucket past its policy."""
+    site.bucket()
+    for name in (form(c['uuid']) for c in containers(site) for form in (str.lower, str.upper)):
+        assert site.signed('GET', f'/{name}').status == 404
+
+
+def interrupt_put(site, bucket, key, name):
+    """Leave the first of two versions where it is between the two steps of the second PUT. Returns both IDs."""
+    ids = [site.put(bucket, key, body)['VersionId'] for body in (b'old', b'new')]
+    mount = site.c.mount('tank', bucket)
+    (mount / f'.daos_s3/versions/{key}/@{ids[0]}').rename(mount / '.daos_s3/new' / name)
+    site.c.umount(mount)
+    return ids
+
+
+def test_a_displaced_version_returns_among_the_versions(site):
+    b = site.bucket(versions=True)
+    old, new = interrupt_put(site, b, 'dir/k', f'put-{uuid.uuid4()}')
+    wait_until('the older version is listed', lambda: site.versions(b) == [('dir/k', new), ('dir/k', old)])
+    assert site.signed('GET', f'/{b}/dir/k?versionId={old}').body == b'old' and site.ann.get(b, 'dir/k') == b'new'
+
+
+def test_a_gateway_recovers_versions_when_it_opens_the_bucket(site):
+    b = site.bucket(versions=True)
+    with stopped(site.c.procs['web2'].pid):  # it would recover the version within a second
+        old, _ = interrupt_put(site, b, 'k', f'put-{uuid.uuid4()}')
+        restarted = Gateway(site.c, name='restarted').boto('carol', '--admin')
+        assert restarted.call('get_object', Bucket=b, Key='k', VersionId=old)['Body'].read() == b'old'
+    site.c.stop('restarted')
 
 
 # ---- writers at the same time ----

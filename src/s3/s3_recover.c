@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+#include "s3/s3_recover.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "dfs/dfs_names.h"
+#include "s3/s3_version.h"
+
+#define FILE_NR_MAX 10000 /* in one pass */
+
+struct recovery {
+	struct s3_bucket *b;
+	dfs_obj_t        *dir;           /**< S3_HIDDEN/new */
+	time_t            remove_before; /**< 0: remove nothing */
+	bool              has_versions;
+};
+
+/** @obj does not record a key. Earlier releases did not record one in a displaced version either, so their files stay. */
+static int
+remove_if_abandoned(const struct recovery *rec, const char *name, const struct s3_object *obj)
+{
+	if (rec->remove_before == 0 || obj->st.st_ctim.tv_sec >= rec->remove_before)
+		return 0;
+	if (!rec->has_versions || strncmp(name, S3_NEW_PREFIX, strlen(S3_NEW_PREFIX)) == 0)
+		return dfs_remove_if(rec->b->dfs, rec->dir, name, obj->st.st_ino);
+	fprintf(stderr,
+		"daos_s3: bucket %s: an earlier release left " S3_HIDDEN "/new/%s, which is an incomplete upload or an older "
+		"version of an object. Look at it on a mount, then move or remove it\n",
+		rec->b->name, name);
+	return 0;
+}
+
+static int
+recover_file(const struct recovery *rec, const char *name)
+{
+	char             key[S3_KEY_MAX + 1] = "";
+	daos_size_t      size = S3_KEY_MAX;
+	struct s3_object obj;
+	int              rc = s3_object_open_at(rec->b, rec->dir, name, false, &obj);
+
+	if (rc != 0)
+		return rc;
+	rc = dfs_getxattr(rec->b->dfs, obj.file, S3_XATTR_KEY, key, &size);
+	if (rc == 0)
+		rc = s3_key_check(key) == S3_OK ? s3_version_recover(rec->b, key, &obj, rec->dir, name) : EINVAL;
+	else if (rc == ENODATA)
+		rc = remove_if_abandoned(rec, name, &obj);
+	s3_object_close(&obj);
+	return rc;
+}
+
+static int
+recover_files(struct recovery *rec)
+{
+	struct dfs_names_args args = {.dfs = rec->b->dfs, .prefix = "", .after = "", .nr_max = FILE_NR_MAX};
+	struct dfs_names      names = {0};
+	int                   rc = s3_bucket_hidden(rec->b, "new", false, &rec->dir);
+
+	if (rc != 0)
+		return rc == ENOENT ? 0 : rc;
+	args.dirs[0] = rec->dir;
+	rc = dfs_names_load(&args, &names);
+	for (uint32_t i = 0; i < names.nr; i++) {
+		int file_rc = recover_file(rec, names.all[i].text);
+
+		if (file_rc == 0 || file_rc == ENOENT || file_rc == ESTALE) /* its request may have moved it meanwhile */
+			continue;
+		fprintf(stderr, "daos_s3: bucket %s: cannot recover " S3_HIDDEN "/new/%s, which stays: %s\n", rec->b->name,
+			names.all[i].text, strerror(file_rc));
+		if (rc == 0)
+			rc = file_rc;
+	}
+	dfs_names_fini(&names);
+	(void)dfs_release(rec->dir);
+	return rc;
+}
+
+int
+s3_recover_versions(struct s3_bucket *b)
+{
+	return recover_files(&(struct recovery){.b = b});
+}
+
+void
+s3_recover_and_clean(struct s3_bucket *b, const json_t *config, time_t before)
+{
+	struct recovery rec = {.b = b, .remove_before = before, .has_versions = s3_versioning_of(config) != S3_VERSIONS_NONE};
+
+	(void)recover_files(&rec);
+}
