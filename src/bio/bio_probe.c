@@ -15,6 +15,7 @@
 #include <fcntl.h>
 #include <linux/fs.h>
 #include <linux/magic.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -245,6 +246,18 @@ bio_probe_path(const char *path, struct bio_probe *ret_probe)
 	bio_probe_content(path, ret_probe);
 	if (ret_probe->content != BIO_CONTENT_MISSING && ret_probe->content != BIO_CONTENT_UNREADABLE)
 		ret_probe->busy = path_is_busy(path, ret_probe->is_block_device);
+}
+
+void
+bio_probe_when_free(const char *path, struct bio_probe *ret_probe)
+{
+	enum { TRY_NR = 20, PAUSE_MS = 100 };
+
+	bio_probe_path(path, ret_probe);
+	for (int i = 1; ret_probe->busy && i < TRY_NR; i++) {
+		(void)poll(NULL, 0, PAUSE_MS);
+		bio_probe_path(path, ret_probe);
+	}
 }
 
 void

@@ -32,7 +32,9 @@ struct bio_probe {
 
 /** Reads only, and blocks while it does. */
 void bio_probe_path(const char *path, struct bio_probe *ret_probe);
-/** The same without asking whether it is busy, which claims the device for a moment. */
+/** The same, but waits up to 2 s while the device is busy. The kernel keeps the device of a killed engine open for a moment. */
+void bio_probe_when_free(const char *path, struct bio_probe *ret_probe);
+/** As bio_probe_path(), without asking whether it is busy, which claims the device for a moment. */
 void bio_probe_content(const char *path, struct bio_probe *ret_probe);
 /** What an administrator does to make it blank; "" if it is blank, or if erasing would not help. */
 void bio_probe_remedy(const char *path, const struct bio_probe *probe, char *buf, size_t bytes);

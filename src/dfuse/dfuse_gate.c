@@ -9,8 +9,8 @@
  *
  * The helper is a process and not a thread. A thread that waits for our own reply would keep a crashed dfuse from ending.
  *
- * The gate cannot help on architectures (arm64, RISC-V) and under seccomp filters without ustat(2). Nor does it delay the unmount of
- * one of several bind mounts, which takes no lock. For these cases every other STATFS stores all changes too (dfuse_space.c),
+ * The gate cannot help on architectures (arm64, RISC-V) and under seccomp filters without ustat(2). Nor does it delay the unmount
+ * of one of several bind mounts, which takes no lock. For these cases every other STATFS stores all changes too (dfuse_space.c),
  * because umount(8) calls statfs(2) first.
  *
  * Invariants:

@@ -6,24 +6,16 @@
  */
 #define D_LOGFAC LOG_FAC_BIO
 #include <daos_errno.h>
-#include <poll.h>
 #include "base/log.h"
 #include "bio/bio_probe.h"
 #include "engine/engine_known.h"
-
-#define BUSY_TRY_NR 20 /**< the kernel keeps the device of a killed engine open for a moment */
-#define BUSY_TRY_MS 100
 
 static int
 check_device(const struct bio_dev_attr *dev, bool force, char *why, size_t why_bytes)
 {
 	struct bio_probe probe;
 
-	bio_probe_path(dev->path, &probe);
-	for (int i = 1; probe.busy && i < BUSY_TRY_NR; i++) {
-		(void)poll(NULL, 0, BUSY_TRY_MS);
-		bio_probe_path(dev->path, &probe);
-	}
+	bio_probe_when_free(dev->path, &probe);
 	if (probe.busy) {
 		snprintf(why, why_bytes, "device %s is in use: it is mounted, part of another device, or open in an engine",
 			 dev->path);

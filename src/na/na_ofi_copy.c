@@ -98,8 +98,8 @@ reply_receive(struct ofi_ep *e, struct na_rma *rma, const struct ofi_control *re
 void
 ofi_copy_send_failed(struct ofi_ep *e, const struct ofi_control *request, int rc)
 {
-	bool           ours = request->kind == OFI_CONTROL_READ || request->kind == OFI_CONTROL_WRITE || request->kind == OFI_CONTROL_PROBE;
-	struct na_rma *rma = ours ? copy_find(e, request) : NULL;
+	bool           is_reply = request->kind == OFI_CONTROL_REPLY || request->kind == OFI_CONTROL_PROBE_REPLY;
+	struct na_rma *rma = is_reply ? NULL : copy_find(e, request);
 
 	if (rma != NULL)
 		ofi_rma_end(e, rma, rc);
