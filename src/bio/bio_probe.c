@@ -13,6 +13,8 @@
 #include <blkid.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
+#include <limits.h>
 #include <linux/fs.h>
 #include <linux/magic.h>
 #include <poll.h>
@@ -240,12 +242,51 @@ path_is_busy(const char *path, bool is_block_device)
 	return busy;
 }
 
+/** @attribute: /sys/block/loopN/loop/backing_file */
+static bool
+loop_has_file(const char *attribute, const struct stat *file)
+{
+	char        path[PATH_MAX + 1];
+	struct stat st;
+	int         fd = open(attribute, O_RDONLY | O_CLOEXEC);
+	ssize_t     bytes = fd >= 0 ? read(fd, path, sizeof(path)) : -1;
+
+	if (fd >= 0)
+		close(fd);
+	if (bytes <= 0)
+		return false;
+	path[bytes - 1] = '\0'; /* the newline */
+	return stat(path, &st) == 0 && st.st_dev == file->st_dev && st.st_ino == file->st_ino;
+}
+
+/** A mounted image is not locked: only its loop device is busy. */
+static bool
+file_has_busy_loop(const char *path)
+{
+	struct stat file;
+	glob_t      loops = {0};
+	bool        busy = false;
+
+	if (stat(path, &file) == 0 && glob("/sys/block/loop*/loop/backing_file", GLOB_NOSORT, NULL, &loops) == 0) {
+		for (size_t i = 0; i < loops.gl_pathc && !busy; i++) {
+			const char *name = loops.gl_pathv[i] + strlen("/sys/block/");
+			char        device[64];
+
+			snprintf(device, sizeof(device), "/dev/%.*s", (int)strcspn(name, "/"), name);
+			busy = loop_has_file(loops.gl_pathv[i], &file) && path_is_busy(device, true);
+		}
+	}
+	globfree(&loops);
+	return busy;
+}
+
 void
 bio_probe_path(const char *path, struct bio_probe *ret_probe)
 {
 	bio_probe_content(path, ret_probe);
 	if (ret_probe->content != BIO_CONTENT_MISSING && ret_probe->content != BIO_CONTENT_UNREADABLE)
-		ret_probe->busy = path_is_busy(path, ret_probe->is_block_device);
+		ret_probe->busy =
+			path_is_busy(path, ret_probe->is_block_device) || (!ret_probe->is_block_device && file_has_busy_loop(path));
 }
 
 void

@@ -206,6 +206,32 @@ dev_add(struct engine *eng, const uuid_t owner, const struct engine_bdev *entry,
 	return dev_take(eng, entry, &found->attr);
 }
 
+static int
+count_targets(const struct bio_blob_id *id, uint64_t bytes, void *arg)
+{
+	uint32_t *tgt_nr = arg;
+
+	if (id->tgt != BIO_TGT_SYS)
+		*tgt_nr = MAX_OF(*tgt_nr, id->tgt + 1);
+	return 0;
+}
+
+/** With too few targets the engine would join as healthy, and serve only a part of each pool. */
+static int
+check_target_nr(const struct engine *eng)
+{
+	uint32_t used_nr = 0;
+	int      rc = 0;
+
+	for (uint32_t i = 0; i < eng->dev_nr && rc == 0; i++)
+		rc = bio_blob_list(eng->devs[i].dev, count_targets, &used_nr);
+	if (rc != 0 || used_nr <= eng->tgt_nr)
+		return rc;
+	D_ERROR("%s: its pools have data on %u targets, but `targets` is %u; set it to %u or more", eng->name, used_nr, eng->tgt_nr,
+		used_nr);
+	return -DER_INVAL;
+}
+
 int
 engine_devs_open(struct engine *eng, const struct engine_attr *attr)
 {
@@ -223,6 +249,8 @@ engine_devs_open(struct engine *eng, const struct engine_attr *attr)
 	free(found);
 	if (rc == 0)
 		engine_known_write(eng);
+	if (rc == 0)
+		rc = check_target_nr(eng);
 	return rc != 0 ? rc : roles_collect(eng);
 }
 

@@ -215,8 +215,10 @@ join_member(struct server *srv, const json_t *req, struct answer *a)
 		return m;
 	if (wanted != NO_RANK) {
 		answer_fail(a, -DER_NONEXIST,
-			    "engine %s says it is rank %u, but this system does not know it; it belongs to another system, or the system "
-			    "was erased: format it again with `dmg storage format --force`", uuid, wanted);
+			    "engine %s says it is rank %u, but this system does not know it. If the system database was lost, "
+			    "restore it with `daos_server ms restore`. If the engine belongs to another system or to an erased "
+			    "one, `dmg storage format --force` destroys its data and lets it join",
+			    uuid, wanted);
 		return NULL;
 	}
 	return new_member(srv, req);

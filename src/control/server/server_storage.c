@@ -3,8 +3,8 @@
  * Storage of this host's engines: superblocks, device lists, scan and format.
  *
  * An engine's superblock is <scm_mount>/superblock.json: {version, uuid, rank, system, replace}. It is written last
- * when formatting, so an engine is formatted when it is there. Devices are formatted by daos_engine, which alone
- * knows their layout.
+ * when formatting, so an engine is formatted when it is there. The old one stays until then: if formatting is refused, the
+ * engine still has its data. Devices are formatted by daos_engine, which alone knows their layout.
  */
 #include <daos_errno.h>
 #include <errno.h>
@@ -230,6 +230,7 @@ server_engine_format(struct server_engine *eng, bool force, bool replace, char *
 {
 	const char *mount = server_ram_tier(eng->cfg)->scm_mount;
 	char        path[4200];
+	uuid_t      old_uuid;
 	int         rc;
 
 	rc = ctl_dirs_make(mount, 0700);
@@ -242,15 +243,16 @@ server_engine_format(struct server_engine *eng, bool force, bool replace, char *
 		snprintf(error, error_bytes, "storage is already formatted; --force erases what is there");
 		return -DER_ALREADY;
 	}
-	unlink(path);
+	uuid_copy(old_uuid, eng->uuid);
 	plat_uuid_generate(eng->uuid);
+	rc = run_engine(eng, "--format", force, error, error_bytes);
+	if (rc != 0) {
+		uuid_copy(eng->uuid, old_uuid);
+		return rc;
+	}
 	eng->rank = NO_RANK;
 	eng->replace = replace;
-	rc = run_engine(eng, "--format", force, error, error_bytes);
-	if (rc == 0)
-		rc = server_super_save(eng);
-	else
-		return rc;
+	rc = server_super_save(eng);
 	if (rc != 0)
 		snprintf(error, error_bytes, "cannot write %s: %s", path, d_errdesc(rc));
 	return rc;
