@@ -4,6 +4,8 @@
 #include <daos_errno.h>
 #include <errno.h>
 #include <limits.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
 #include <stdarg.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -67,6 +69,28 @@ check_disk(struct server_preflight *p, uint32_t engine, const char *class, const
 		json_object_set_new_nocheck(seen, identity, json_string_nocheck(path));
 }
 
+/** @disks  as @seen of check_disk() */
+static void
+check_log_file(struct server_preflight *p, const char *key, const char *path, const json_t *disks)
+{
+	char identity[PATH_MAX + 1];
+
+	if (path == NULL)
+		return;
+	disk_identity(path, identity, sizeof(identity));
+	if (json_object_get(disks, identity) != NULL)
+		add_finding(p, -DER_INVAL, "%s: %s is also in bdev_list; choose another file for the log", key, path);
+}
+
+static void
+check_scm_mount(struct server_preflight *p, uint32_t engine, const char *path)
+{
+	struct stat st;
+
+	if (stat(path, &st) == 0 ? !S_ISDIR(st.st_mode) : errno == ENOTDIR)
+		add_finding(p, -DER_INVAL, "engines[%u]: scm_mount: %s is not a directory", engine, path);
+}
+
 static void
 check_disks(struct server_preflight *p, const struct server_config *cfg)
 {
@@ -85,7 +109,11 @@ check_disks(struct server_preflight *p, const struct server_config *cfg)
 				    "class "
 				    "kdev or file",
 				    e);
+		check_scm_mount(p, e, server_ram_tier(eng)->scm_mount);
 	}
+	check_log_file(p, "control_log_file", cfg->control_log_file, seen);
+	for (uint32_t e = 0; e < cfg->engines_count; e++)
+		check_log_file(p, "engines: log_file", cfg->engines[e].log_file, seen);
 	json_decref(seen);
 }
 
@@ -177,6 +205,28 @@ check_network(struct server_preflight *p, const struct server_config *cfg)
 
 /* ---- certificates and logs ---- */
 
+/** Files of two runs of `cert generate` look right one by one, but no peer accepts them. */
+static void
+check_certificates_match(struct server_preflight *p, const struct ctl_transport *t)
+{
+	SSL_CTX *tls = SSL_CTX_new(TLS_method());
+
+	if (tls == NULL)
+		return;
+	SSL_CTX_set_default_passwd_cb_userdata(tls, (void *)""); /* do not ask for a passphrase */
+	X509_STORE_set_flags(SSL_CTX_get_cert_store(tls), X509_V_FLAG_NO_CHECK_TIME | X509_V_FLAG_PARTIAL_CHAIN);
+	if (SSL_CTX_use_certificate_chain_file(tls, t->cert) != 1)
+		add_finding(p, -DER_BAD_CERT, "%s is not a certificate; " CTL_CERT_MISSING_ADVICE, t->cert);
+	else if (SSL_CTX_use_PrivateKey_file(tls, t->key, SSL_FILETYPE_PEM) != 1 || SSL_CTX_check_private_key(tls) != 1)
+		add_finding(p, -DER_BAD_CERT, "%s is not the key of %s; copy both from the same directory", t->key, t->cert);
+	else if (SSL_CTX_load_verify_file(tls, t->ca_cert) != 1 ||
+		 SSL_CTX_build_cert_chain(tls, SSL_BUILD_CHAIN_FLAG_UNTRUSTED) != 1)
+		add_finding(p, -DER_BAD_CERT, "%s was not issued by the authority in %s; copy both from the same directory",
+			    t->cert, t->ca_cert);
+	ERR_clear_error();
+	SSL_CTX_free(tls);
+}
+
 static void
 check_certificates(struct server_preflight *p, const struct ctl_transport *t)
 {
@@ -192,6 +242,7 @@ check_certificates(struct server_preflight *p, const struct ctl_transport *t)
 		if (ctl_cert_state(files[i], why, sizeof(why)) == CTL_CERT_EXPIRED)
 			add_finding(p, -DER_BAD_CERT, "%s", why);
 	}
+	check_certificates_match(p, t);
 	if (stat(t->key, &st) == 0 && (st.st_mode & 037) != 0)
 		add_finding(p, -DER_BAD_CERT, "key %s is open to others (mode %03o): chmod 0400 it", t->key, st.st_mode & 0777);
 }
