@@ -340,6 +340,18 @@ ctl_acl_check(const json_t *list, enum ctl_acl_kind kind, json_t **ret_entries, 
 }
 
 int
+ctl_acl_option_once(struct cli *cli, const char *name)
+{
+	int nr = 0;
+
+	for (int i = 0; i < cli->value_nr; i++)
+		nr += strcmp(cli->values[i].opt->name, name) == 0;
+	if (nr > 1)
+		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--%s is given more than once; run the command once for each", name);
+	return CLI_OK;
+}
+
+int
 ctl_acl_from_options(struct cli *cli, enum ctl_acl_kind kind, json_t **ret_entries)
 {
 	const char *path = cli_get(cli, "acl-file"), *entry = cli_get(cli, "entry");
@@ -349,6 +361,8 @@ ctl_acl_from_options(struct cli *cli, enum ctl_acl_kind kind, json_t **ret_entri
 
 	if ((path == NULL) == (entry == NULL))
 		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "give either --acl-file or --entry");
+	if (ctl_acl_option_once(cli, entry != NULL ? "entry" : "acl-file") != CLI_OK)
+		return CLI_USAGE;
 	if (entry != NULL) {
 		struct acl_reader r = reader_begin(kind, "entry", why);
 

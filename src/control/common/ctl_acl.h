@@ -33,6 +33,8 @@ int ctl_acl_parse(const char *data, size_t bytes, enum ctl_acl_kind kind, json_t
 		  char why[CTL_ACL_WHY_BYTES]) MUST_CHECK;
 /** Checks the JSON array of a request. Errors: INVAL, with "entry 3: ..." in @why | NOMEM */
 int ctl_acl_check(const json_t *list, enum ctl_acl_kind kind, json_t **ret_entries, char why[CTL_ACL_WHY_BYTES]) MUST_CHECK;
+/** Refuses an option that is repeated, because only its last value would be applied. Prints errors, and returns an exit code. */
+int ctl_acl_option_once(struct cli *cli, const char *name) MUST_CHECK;
 /** Reads --acl-file or --entry; exactly one must be given. Prints errors, and returns an exit code. */
 int ctl_acl_from_options(struct cli *cli, enum ctl_acl_kind kind, json_t **ret_entries) MUST_CHECK;
 

@@ -275,7 +275,7 @@ attrs_read(daos_handle_t coh, json_t *attrs)
 /* ---- a backup ---- */
 
 /** Is there a complete backup @nr? A failure of the store leaves a text in @why. */
-static bool
+bool
 backup_exists(struct store *store, uint32_t nr, char why[BACKUP_WHY])
 {
 	char             name[32];

@@ -39,6 +39,8 @@ struct backup_value {
 
 /** Read the description of a backup, or with @nr 0 of the latest. NULL with why[0] == 0: there is none. json_decref() */
 json_t *backup_read(struct store *store, uint32_t nr, uint32_t *ret_nr, char why[BACKUP_WHY]);
+/** If it returns false, @why is set only if the store could not be asked. */
+bool backup_exists(struct store *store, uint32_t nr, char why[BACKUP_WHY]);
 /** All objects of a backup; free(). */
 bool backup_objects(struct store *store, uint32_t nr, const json_t *desc, struct backup_object **ret_objects, uint64_t *ret_nr, char why[BACKUP_WHY]) MUST_CHECK;
 

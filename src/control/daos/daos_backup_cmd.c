@@ -175,19 +175,21 @@ cont_run_list_backups(struct cli *cli)
 		return rc;
 	}
 	desc = backup_read(store, 0, &last, why);
-	for (uint32_t i = 1; desc != NULL && i <= last; i++) {
-		json_t *one = i == last ? json_incref(desc) : backup_read(store, i, &nr, why);
+	if (desc == NULL && why[0] == '\0')
+		snprintf(why, sizeof(why), "there is no backup in %s, or its file \"latest\" is missing", cli_get(cli, "from"));
+	for (uint32_t i = 1; why[0] == '\0' && i <= last; i++) {
+		json_t *one = backup_exists(store, i, why) ? backup_read(store, i, &nr, why) : NULL;
 
 		if (one != NULL) /* others were removed */
 			json_array_append_new(list, describe(i, one));
 		json_decref(one);
 	}
 	store_close(store);
-	if (desc == NULL && why[0] != '\0') {
+	json_decref(desc);
+	if (why[0] != '\0') {
 		json_decref(list);
 		return cli_fail(cli, CLI_FAILED, -DER_IO, "%s", why);
 	}
-	json_decref(desc);
 	if (!cli->json)
 		print_list(list);
 	rc = daos_cli_json(cli, list);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** daos container: clone. It copies the objects of a snapshot, whatever the container's type. */
 #include <daos_uns.h>
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,6 +19,7 @@ struct end {
 	daos_handle_t      poh, coh;
 	const char        *link; /**< a path to be made for it */
 	bool               has_files;
+	int                times_rc; /**< why the modification times could not be read */
 };
 
 static void
@@ -100,13 +102,11 @@ static int
 copy_times(struct end *src, struct end *dst, daos_epoch_t epoch)
 {
 	struct file_times times = {0};
-	int               rc = 0, read_rc = file_times_read(src->poh, src->coh, epoch, &times);
+	int               rc = 0;
 
-	if (read_rc == 0)
+	src->times_rc = file_times_read(src->poh, src->coh, epoch, &times);
+	if (src->times_rc == 0)
 		rc = file_times_write(dst->poh, dst->coh, &times);
-	else
-		fprintf(stderr, "The files of the source cannot be listed (%s): those of the copy have new modification times\n",
-			d_errstr(read_rc));
 	free(times.v);
 	return rc;
 }
@@ -149,6 +149,12 @@ copy_to_new(struct cli *cli, struct end *src, struct end *dst, struct obj_table 
 	return daos_cli_error(cli, "copy to", cli_get(cli, "dst"), err);
 }
 
+static bool
+names_a_file(const struct duns_attr_t *attr)
+{
+	return attr->da_rel_path != NULL && attr->da_rel_path[strspn(attr->da_rel_path, "/")] != '\0';
+}
+
 /** A destination that is no path yet becomes one, in the pool of the source. */
 static int
 resolve(struct cli *cli, struct end *src, struct end *dst)
@@ -161,8 +167,14 @@ resolve(struct cli *cli, struct end *src, struct end *dst)
 				"--src=%s: wanted daos://POOL/CONTAINER, or a path that "
 				"stands for a container",
 				from);
+	if (names_a_file(&src->attr))
+		return cli_fail(cli, CLI_USAGE, -DER_INVAL,
+				"--src=%s is inside a container, and only a whole one can be cloned; use `daos filesystem copy`",
+				from);
 	if (strncmp(to, "daos://", 7) == 0) {
 		err = duns_resolve_path(to, &dst->attr);
+		if (err == 0 && names_a_file(&dst->attr))
+			err = EINVAL;
 		return err == 0 ? CLI_OK
 				: cli_fail(cli, CLI_USAGE, daos_errno2der(err),
 					   "--dst=%s: wanted daos://POOL[/LABEL] or a new path", to);
@@ -204,6 +216,11 @@ clone_cont(struct cli *cli, struct end *src, struct end *dst)
 				"container %s was written, but it may lack objects: more ranks have failed than the source's "
 				"redundancy factor allows",
 				uuid);
+	if (src->times_rc != 0)
+		return cli_fail(cli, CLI_FAILED, src->times_rc,
+				"container %s was written, but its files have new modification times: those of the source "
+				"cannot be listed (%s)",
+				uuid, d_errstr(src->times_rc));
 	if (!cli->json)
 		printf("Successfully copied to destination container %s\n",
 		       dst->attr.da_cont[0] != '\0' ? dst->attr.da_cont : uuid);

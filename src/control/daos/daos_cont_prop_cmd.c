@@ -410,7 +410,9 @@ cont_run_delete_acl(struct cli *cli)
 	if (err != 0)
 		return cli_fail(cli, CLI_USAGE, err, "--principal=%s: wanted such as u:bob@, g:staff@, OWNER@, GROUP@ or EVERYONE@",
 				cli_get(cli, "principal"));
-	rc = daos_cli_open(cli, WANT_POOL | WANT_CONT, DAOS_PC_RW, DAOS_COO_RW);
+	rc = ctl_acl_option_once(cli, "principal");
+	if (rc == CLI_OK)
+		rc = daos_cli_open(cli, WANT_POOL | WANT_CONT, DAOS_PC_RW, DAOS_COO_RW);
 	if (rc == CLI_OK) {
 		err = daos_cont_delete_acl(s->coh, type, name, NULL);
 		rc = err != 0 ? daos_cli_error(cli, "access control list of container", s->cont, err) : show_acl(cli);

@@ -13,10 +13,11 @@ print(struct cli *cli, const struct copy *c)
 	const struct copy_stats *n = &c->stats;
 	int                      rc;
 
-	if (!cli->json)
-		printf("Successfully copied to %s: %s\n    Directories: %llu\n    Files:       %llu\n    Links:       %llu\n",
-		       c->dst->sys != NULL ? "DAOS" : "POSIX", cli_get(cli, "dst"), (unsigned long long)n->dir_nr,
-		       (unsigned long long)n->file_nr, (unsigned long long)n->link_nr);
+	if (n->skipped_nr > 0 && !cli_has(cli, "ignore-unsupported"))
+		return cli_fail(cli, CLI_FAILED, -DER_NOTSUPPORTED,
+				"%llu FIFOs, sockets or devices were not copied, but everything else was; "
+				"--ignore-unsupported accepts that",
+				(unsigned long long)n->skipped_nr);
 	if (n->skipped_nr > 0)
 		fprintf(stderr, "Not copied: %llu FIFOs, sockets or devices\n", (unsigned long long)n->skipped_nr);
 	if (n->mode_lost_nr > 0 && !cli_has(cli, "ignore-unsupported"))
@@ -24,6 +25,10 @@ print(struct cli *cli, const struct copy *c)
 				"all was copied, but %llu files have other permissions, which the destination "
 				"cannot store; --ignore-unsupported accepts that",
 				(unsigned long long)n->mode_lost_nr);
+	if (!cli->json)
+		printf("Successfully copied to %s: %s\n    Directories: %llu\n    Files:       %llu\n    Links:       %llu\n",
+		       c->dst->sys != NULL ? "DAOS" : "POSIX", cli_get(cli, "dst"), (unsigned long long)n->dir_nr,
+		       (unsigned long long)n->file_nr, (unsigned long long)n->link_nr);
 	rc = daos_cli_json(cli, json_pack("{s:s, s:s, s:s, s:s, s:{s:I, s:I, s:I}}", "src_pool", c->src->pool, "src_cont",
 					  c->src->cont, "dst_pool", c->dst->pool, "dst_cont", c->dst->cont, "copy_stats",
 					  "num_dirs", (json_int_t)n->dir_nr, "num_files", (json_int_t)n->file_nr, "num_links",
@@ -49,8 +54,13 @@ fs_run_copy(struct cli *cli)
 	struct place src = {0}, dst = {0};
 	struct copy  c = {.src = &src, .dst = &dst};
 	dfs_attr_t   attr = {0};
-	int          err = dfs_init(), rc;
+	int          err, rc;
 
+	if (cli_has(cli, "preserve-props"))
+		return cli_fail(cli, CLI_FAILED, -DER_NOTSUPPORTED,
+				"--preserve-props is not supported, and nothing was copied; `daos container clone` and "
+				"`daos container backup` keep a container's properties");
+	err = dfs_init();
 	if (err != 0)
 		return daos_cli_error(cli, "start", "the DAOS client", daos_errno2der(err));
 	rc = parse(cli, "src", &src);

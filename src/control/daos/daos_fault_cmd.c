@@ -76,6 +76,8 @@ parse(struct cli *cli, struct fault *f)
 	} else {
 		f->loc |= D_FAIL_SOME;
 		rc = parse_number(cli, "frequency", UINT16_MAX, &f->times);
+		if (rc == CLI_OK && f->times == 0)
+			rc = cli_fail(cli, CLI_USAGE, -DER_INVAL, "--frequency=0: wanted once, always, or a number from 1 on");
 	}
 	if (rc == CLI_OK && cli_has(cli, "value") && strcmp(cli_get(cli, "value"), "none") != 0)
 		rc = parse_number(cli, "value", INT32_MAX, &f->value);
@@ -145,16 +147,18 @@ run_container(struct cli *cli)
 {
 	struct fault f = {0}, none = {0};
 	uint64_t     loc;
+	bool         damages;
 	int          rc = parse(cli, &f), end;
 
+	loc = f.loc & D_FAIL_LOC;
+	damages = loc == D_LOC_DAOS_CHK_CONT_ORPHAN || loc == D_LOC_DAOS_CHK_CONT_BAD_LABEL;
 	if (rc == CLI_OK && f.loc == 0)
 		rc = cli_fail(cli, CLI_USAGE, -DER_INVAL, "--location is missing");
-	if (rc == CLI_OK)
-		rc = daos_cli_open(cli, WANT_POOL | WANT_CONT, DAOS_PC_RW, 0);
+	if (rc == CLI_OK) /* provoke() finds out by itself whether the container exists */
+		rc = daos_cli_open(cli, WANT_POOL | WANT_CONT, DAOS_PC_RW, damages ? 0 : DAOS_COO_RO);
 	if (rc == CLI_OK)
 		rc = set(cli, &f);
-	loc = f.loc & D_FAIL_LOC;
-	if (rc == CLI_OK && (loc == D_LOC_DAOS_CHK_CONT_ORPHAN || loc == D_LOC_DAOS_CHK_CONT_BAD_LABEL)) {
+	if (rc == CLI_OK && damages) {
 		none.rank = f.rank;
 		rc = provoke(cli, loc);
 		end = set(cli, &none); /* other containers are spared */

@@ -348,6 +348,11 @@ store_open(const char *place, const char *endpoint, char *why, size_t why_bytes)
 		return NULL;
 	}
 	s->lock_fd = -1;
+	if (place[0] == '\0') { /* its files would go into the root directory */
+		snprintf(why, why_bytes, ": the place is empty; give a folder or s3://BUCKET/PREFIX");
+		store_close(s);
+		return NULL;
+	}
 	if (strncmp(place, "s3://", 5) == 0) {
 		if (!s3_open(s, place, endpoint, why, why_bytes)) {
 			store_close(s);

@@ -459,7 +459,7 @@ static int
 run_acl(struct cli *cli)
 {
 	json_t *req = id_request(cli), *resp;
-	int     rc = CLI_OK;
+	int     rc = ctl_acl_option_once(cli, "principal");
 
 	if (cli_has(cli, "principal"))
 		json_object_set_new(req, "principal", json_string(cli_get(cli, "principal")));
