@@ -262,7 +262,6 @@ open_first(struct walk *w, struct level *l)
 {
 	const char *slash = strrchr(w->args->prefix, '/');
 	char        path[S3_KEY_MAX + 2] = "/", old[S3_KEY_MAX + 16];
-	mode_t      mode = S_IFDIR;
 	int         rc;
 
 	if (slash != NULL) {
@@ -271,11 +270,10 @@ open_first(struct walk *w, struct level *l)
 			return ENOENT;
 		snprintf(path, sizeof(path), "/%.*s", (int)(slash - w->args->prefix), w->args->prefix);
 	}
-	rc = dfs_lookup(w->b->dfs, path, O_RDONLY | O_NOFOLLOW, &l->dirs[0], &mode, NULL);
-	if (rc == 0 && !S_ISDIR(mode)) {
-		(void)dfs_release(l->dirs[0]);
-		l->dirs[0] = NULL;
-	}
+	if (slash == NULL)
+		rc = dfs_lookup(w->b->dfs, path, O_RDONLY, &l->dirs[0], NULL, NULL);
+	else
+		rc = s3_dir_open(w->b, path + 1, false, &l->dirs[0]);
 	if ((rc == 0 || rc == ENOENT || rc == ENOTDIR) && w->args->versions) {
 		snprintf(old, sizeof(old), "versions%s%s", path[1] == '\0' ? "" : "/", path + 1);
 		rc = s3_bucket_hidden(w->b, old, false, &l->dirs[1]);

@@ -31,17 +31,17 @@ s3_key_check(const char *key)
 
 /* ---- places ---- */
 
-/** The next directory on the way; made if it is missing. */
+/** Opens the next directory of a path. With @create, a missing one is created. */
 static int
-step(struct s3_bucket *b, dfs_obj_t *dir, const char *name, dfs_obj_t **ret_next)
+step(struct s3_bucket *b, dfs_obj_t *dir, const char *name, bool create, dfs_obj_t **ret_next)
 {
 	mode_t mode;
-	int    rc = dfs_lookup_rel(b->dfs, dir, name, O_RDWR, ret_next, &mode, NULL);
+	int    rc = dfs_lookup_rel(b->dfs, dir, name, O_RDWR | O_NOFOLLOW, ret_next, &mode, NULL);
 
-	if (rc == ENOENT) {
+	if (rc == ENOENT && create) {
 		rc = dfs_open(b->dfs, dir, name, S_IFDIR | 0755, O_RDWR | O_CREAT | O_EXCL, 0, 0, NULL, ret_next);
 		if (rc == EEXIST)
-			return step(b, dir, name, ret_next);
+			return step(b, dir, name, create, ret_next);
 		return rc != 0 ? rc : dfs_setxattr(b->dfs, *ret_next, S3_XATTR_IMPLIED, "1", 1, 0);
 	}
 	if (rc == 0 && !S_ISDIR(mode)) {
@@ -51,8 +51,8 @@ step(struct s3_bucket *b, dfs_obj_t *dir, const char *name, dfs_obj_t **ret_next
 	return rc;
 }
 
-static int
-make_way(struct s3_bucket *b, const char *path, dfs_obj_t **ret_dir)
+int
+s3_dir_open(struct s3_bucket *b, const char *path, bool create, dfs_obj_t **ret_dir)
 {
 	char       name[DFS_MAX_NAME + 1];
 	dfs_obj_t *dir = NULL, *next = NULL;
@@ -60,7 +60,7 @@ make_way(struct s3_bucket *b, const char *path, dfs_obj_t **ret_dir)
 
 	for (const char *p = path; rc == 0 && *p != '\0'; p += strcspn(p, "/"), p += *p == '/') {
 		snprintf(name, sizeof(name), "%.*s", (int)strcspn(p, "/"), p);
-		rc = step(b, dir, name, &next);
+		rc = step(b, dir, name, create, &next);
 		if (dir != NULL)
 			(void)dfs_release(dir);
 		dir = rc == 0 ? next : NULL;
@@ -75,8 +75,6 @@ s3_place_find(struct s3_bucket *b, const char *key, bool create, struct s3_place
 {
 	char   path[S3_KEY_MAX + 2];
 	size_t len = strlen(key), start;
-	mode_t mode;
-	int    rc;
 
 	len -= len > 0 && key[len - 1] == '/';
 	for (start = len; start > 0 && key[start - 1] != '/';)
@@ -85,15 +83,8 @@ s3_place_find(struct s3_bucket *b, const char *key, bool create, struct s3_place
 	snprintf(ret_place->name, sizeof(ret_place->name), "%.*s", (int)(len - start), key + start);
 	if (start == 0)
 		return 0;
-	snprintf(path, sizeof(path), "/%.*s", (int)(start - 1), key);
-	rc = dfs_lookup(b->dfs, path, O_RDWR, &ret_place->dir, &mode, NULL);
-	if (rc == ENOENT && create)
-		return make_way(b, path + 1, &ret_place->dir);
-	if (rc == 0 && !S_ISDIR(mode)) {
-		s3_place_end(ret_place);
-		return ENOTDIR;
-	}
-	return rc;
+	snprintf(path, sizeof(path), "%.*s", (int)(start - 1), key);
+	return s3_dir_open(b, path, create, &ret_place->dir);
 }
 
 void

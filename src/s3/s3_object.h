@@ -42,6 +42,11 @@ struct s3_place {
 	dfs_obj_t *dir; /**< NULL: the root */
 	char       name[DFS_MAX_NAME + 1];
 };
+/**
+ * Opens the directory at @path, which is not empty and has no leading slash. With @create, missing directories are created.
+ * Symbolic links are not followed (ENOTDIR), because a link would give an object a second key that policies do not cover.
+ */
+int  s3_dir_open(struct s3_bucket *b, const char *path, bool create, dfs_obj_t **ret_dir) MUST_CHECK;
 /** @param create  with what is missing of the way. Returns 0 or an errno */
 int  s3_place_find(struct s3_bucket *b, const char *key, bool create, struct s3_place *ret_place);
 void s3_place_end(struct s3_place *place);

@@ -141,6 +141,8 @@ delete_listed(struct s3_req *r, const struct s3_xml *x, bool quiet)
 	};
 	enum s3_code    code = s3_permit(r, "s3:DeleteObject", &(struct s3_resource){r->bucket, r->config, d.key, d.version});
 
+	if (code == S3_OK && d.version == NULL && s3_xml_child(x, "VersionId") != NULL)
+		code = s3_fail(r, S3_INVALID_ARGUMENT, "VersionId is empty. Leave it out to delete the current version.");
 	if (code == S3_OK)
 		code = delete_key(r, &d);
 	if (code != S3_OK || !quiet)

@@ -488,3 +488,25 @@ def test_silent_connections_lock_no_client_out(site):
         for _ in range(600):
             silent.enter_context(socket.create_connection((address.hostname, address.port)))
         assert site.signed('GET', '/').status == 200
+
+
+def test_no_key_leads_through_a_symbolic_link(site):
+    """Otherwise an object would have a second key, to which the policy of its prefix does not apply."""
+    b = site.bucket()
+    site.put(b, 'private/deep/pay')
+    mount = site.c.mount('tank', b)
+    (mount / 'public').symlink_to('private')
+    site.c.umount(mount)
+    assert site.signed('GET', f'/{b}/public/deep/pay').status == 404
+    assert b'pay<' not in site.signed('GET', f'/{b}?prefix=public%2Fdeep%2F').body
+    assert site.signed('PUT', f'/{b}/public/deep/pay', b'other').status == 409
+    site.signed('DELETE', f'/{b}/public/deep/pay')
+    assert site.ann.get(b, 'private/deep/pay') == b'precious'
+
+
+def test_an_empty_version_in_a_batch_deletes_nothing(site):
+    b = site.bucket()
+    site.put(b, 'k')
+    reply = site.ann.call('delete_objects', Bucket=b, Delete={'Objects': [{'Key': 'k', 'VersionId': ''}]})
+    assert [error['Code'] for error in reply.get('Errors', [])] == ['InvalidArgument']
+    assert site.ann.get(b, 'k') == b'precious'
