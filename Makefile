@@ -11,8 +11,10 @@ run: programs
 stop:
 	@scripts/stop
 check:
+	@scripts/deps check
 	@scripts/check quick
 check-all:
+	@scripts/deps check-all
 	@scripts/check all
 bench: build
 	@bench/run
