@@ -46,7 +46,25 @@ class TestWithData:
         fails(result, '1 FIFOs')
         assert 'Successfully' not in result.out
         c.daos(*copy, '--ignore-unsupported', check=True)
-        fails(c.daos(*copy, '--ignore-unsupported', '--preserve-props', c.dir / 'props'), 'not supported')
+        fails(c.daos(*copy, '--ignore-unsupported', '--preserve-props', c.dir / 'props'), 'name the file')
+
+    def test_a_copy_preserves_properties_when_asked(self, c):
+        secret = c.dir / 'secret'
+        secret.write_text('a secret that is long enough for a container')
+        secret.chmod(0o600)
+        env, preserve = {'DAOS_KEY_FILE': str(secret)}, ('--preserve-props', c.dir / 'kept.json')
+        (c.dir / 'in').write_text('content')
+        for command in (('cont', 'create', 'tank', 'first', '--type', 'POSIX', '--properties', 'cksum:crc32,encryption:aes-gcm256'),
+                        ('cont', 'set-attr', 'tank', 'first', 'colour:blue'),
+                        ('fs', 'copy', '--src', c.dir / 'in', '--dst', 'daos://tank/first'),
+                        ('fs', 'copy', '--src', 'daos://tank/first/in', '--dst', c.dir / 'out', *preserve),
+                        ('fs', 'copy', '--src', c.dir / 'out', '--dst', 'daos://tank/second', *preserve),
+                        ('fs', 'copy', '--src', 'daos://tank/second/out', '--dst', c.dir / 'back')):
+            c.daos(*command, env=env, check=True)
+        assert (c.dir / 'back').read_text() == 'content'
+        properties = c.daos('cont', 'get-prop', 'tank', 'second', env=env, check=True).out
+        assert 'crc32' in properties and 'aes-gcm256' in properties and 'first' not in properties
+        assert 'blue' in c.daos('cont', 'get-attr', 'tank', 'second', 'colour', env=env, check=True).out
 
     def test_a_clone_is_of_a_whole_container(self, c):
         fails(c.daos('cont', 'clone', '--src', 'daos://tank/home/public', '--dst', 'daos://tank/part'), 'inside a container')

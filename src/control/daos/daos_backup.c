@@ -2,7 +2,6 @@
 #include "control/daos/daos_backup.h"
 
 #include <daos_changes.h>
-#include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -11,6 +10,7 @@
 #include "control/daos/daos_like.h"
 #include "control/daos/daos_obj_copy.h"
 #include "control/daos/daos_table.h"
+#include "control/daos/daos_settings.h"
 #include "control/daos/daos_times.h"
 
 #define FORMAT 1
@@ -201,77 +201,6 @@ write_object(daos_obj_id_t oid, void *arg)
 	return rc;
 }
 
-/* ---- properties and attributes, as text ---- */
-
-static json_t *
-to_base64(const void *data, size_t bytes)
-{
-	char   *text = malloc(bytes / 3 * 4 + 8);
-	json_t *made;
-
-	if (text == NULL)
-		return NULL;
-	EVP_EncodeBlock((unsigned char *)text, data, (int)bytes);
-	made = json_string(text);
-	free(text);
-	return made;
-}
-
-static int
-props_read(daos_handle_t coh, json_t **ret_text, uint64_t *ret_layout)
-{
-	daos_prop_t *props;
-	d_iov_t      iov = {0};
-	int          rc = like_props(coh, &props);
-
-	if (rc != 0)
-		return rc;
-	rc = prop_list_encode(props, &iov);
-	if (rc == 0) {
-		*ret_layout = prop_list_num(props, DAOS_PROP_CO_LAYOUT_TYPE, 0);
-		*ret_text = to_base64(iov.iov_buf, iov.iov_len);
-		rc = *ret_text == NULL ? -DER_NOMEM : 0;
-	}
-	free(iov.iov_buf);
-	daos_prop_free(props);
-	return rc;
-}
-
-static int
-attr_read(daos_handle_t coh, const char *name, json_t *attrs)
-{
-	size_t bytes = 0;
-	void  *value = NULL;
-	int    rc = daos_cont_get_attr(coh, 1, &name, NULL, &bytes, NULL);
-
-	if (rc == 0)
-		value = malloc(bytes + 1);
-	if (rc == 0)
-		rc = value == NULL ? -DER_NOMEM : daos_cont_get_attr(coh, 1, &name, &value, &bytes, NULL);
-	if (rc == 0)
-		json_array_append_new(attrs, json_pack("[o, o]", to_base64(name, strlen(name)), to_base64(value, bytes)));
-	free(value);
-	return rc == -DER_NONEXIST ? 0 : rc; /* deleted meanwhile */
-}
-
-static int
-attrs_read(daos_handle_t coh, json_t *attrs)
-{
-	size_t bytes = 0, room;
-	char  *names;
-	int    rc = daos_cont_list_attr(coh, NULL, &bytes, NULL);
-
-	if (rc != 0 || bytes == 0)
-		return rc;
-	room = bytes;
-	names = calloc(1, room + 1);
-	rc = names == NULL ? -DER_NOMEM : daos_cont_list_attr(coh, names, &bytes, NULL);
-	for (char *p = names; rc == 0 && p < names + room && *p != '\0'; p += strlen(p) + 1)
-		rc = attr_read(coh, p, attrs);
-	free(names);
-	return rc;
-}
-
 /* ---- a backup ---- */
 
 /** Is there a complete backup @nr? A failure of the store leaves a text in @why. */
@@ -403,20 +332,15 @@ write_streams(struct writing *w, daos_handle_t poh, struct obj_table *t, bool fi
 static int
 write_snapshot(struct writing *w, daos_handle_t poh, struct obj_table *t, struct store *store, json_t *desc)
 {
-	json_t  *attrs = json_array(), *props = NULL;
 	uint64_t layout = 0;
-	int      rc = props_read(w->coh, &props, &layout);
+	int      rc = settings_read(w->coh, desc, &layout);
 
 	w->th = t->th;
 	w->epoch = t->epoch;
-	if (rc == 0)
-		rc = attrs_read(w->coh, attrs);
 	json_object_set_new(desc, "epoch", json_integer((json_int_t)t->epoch));
 	json_object_set_new(desc, "time", json_integer((json_int_t)time(NULL)));
 	json_object_set_new(desc, "since", json_integer(w->stats->since));
 	json_object_set_new(desc, "incomplete", json_boolean(table_may_lack_objects(w->coh)));
-	json_object_set_new(desc, "properties", props);
-	json_object_set_new(desc, "attributes", attrs);
 	return rc != 0 ? rc : write_streams(w, poh, t, layout == DAOS_PROP_CO_LAYOUT_POSIX, store, desc);
 }
 

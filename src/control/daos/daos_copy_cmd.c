@@ -5,7 +5,9 @@
 
 #include "base/errno_map.h"
 #include "control/daos/daos_copy.h"
+#include "base/prop_table.h"
 #include "control/daos/daos_fs_cmd.h"
+#include "control/daos/daos_settings.h"
 
 static int
 print(struct cli *cli, const struct copy *c)
@@ -47,19 +49,106 @@ parse(struct cli *cli, const char *opt, struct place *p)
 				   strerror(err));
 }
 
+/* ---- --preserve-props ---- */
+
+/** The handle stays valid until the place is closed. */
+static int
+container_of_place(const struct place *p, daos_handle_t *ret_coh)
+{
+	dfs_t *dfs;
+	int    err = dfs_sys2base(p->sys, &dfs);
+
+	if (err == 0)
+		err = dfs_cont_get(dfs, ret_coh);
+	if (err == 0)
+		err = dfs_cont_put(dfs, *ret_coh);
+	return daos_errno2der(err);
+}
+
+static int
+settings_save(struct cli *cli, const struct place *src, const char *path, json_t **ret_settings)
+{
+	daos_handle_t coh;
+	uint64_t      layout;
+	int           rc = container_of_place(src, &coh);
+
+	*ret_settings = json_object();
+	if (rc == 0)
+		rc = settings_read(coh, *ret_settings, &layout);
+	if (rc != 0)
+		return daos_cli_error(cli, "read the properties of", cli_get(cli, "src"), rc);
+	if (json_dump_file(*ret_settings, path, JSON_INDENT(1)) != 0)
+		return daos_cli_errno(cli, "--preserve-props", path, errno);
+	return CLI_OK;
+}
+
+static int
+settings_load(struct cli *cli, const char *path, json_t **ret_settings)
+{
+	json_error_t error;
+
+	*ret_settings = json_load_file(path, 0, &error);
+	if (*ret_settings != NULL)
+		return CLI_OK;
+	return cli_fail(cli, CLI_FAILED, -DER_INVAL, "--preserve-props=%s: %s; name the file that a copy from a container wrote",
+			path, error.text);
+}
+
+/** Removes the properties that belong to the old container's objects or name. A copy of files has its own. */
+static void
+props_drop_identity(daos_prop_t *props)
+{
+	uint32_t kept = 0;
+
+	for (uint32_t i = 0; i < props->dpp_nr; i++) {
+		struct daos_prop_entry *entry = &props->dpp_entries[i];
+
+		if (entry->dpe_type == DAOS_PROP_CO_LABEL || entry->dpe_type == DAOS_PROP_CO_ROOTS ||
+		    entry->dpe_type == DAOS_PROP_CO_ALLOCED_OID)
+			prop_entry_fini(entry);
+		else
+			props->dpp_entries[kept++] = *entry;
+	}
+	props->dpp_nr = kept;
+}
+
+/** Opens the destination. With @settings, a new container gets their properties, and any container the attributes that it lacks. */
+static int
+destination_open(struct cli *cli, struct place *dst, const json_t *settings)
+{
+	dfs_attr_t    attr = {0};
+	daos_handle_t coh;
+	int           rc;
+
+	if (settings != NULL && settings_props(settings, &attr.da_props) != 0)
+		return cli_fail(cli, CLI_FAILED, -DER_INVAL,
+				"--preserve-props=%s: the file holds no valid properties of a container",
+				cli_get(cli, "preserve-props"));
+	if (attr.da_props != NULL)
+		props_drop_identity(attr.da_props);
+	rc = place_open(dst, cli_get(cli, "sys-name"), &attr);
+	daos_prop_free(attr.da_props);
+	if (rc != 0)
+		return daos_cli_errno(cli, "destination", cli_get(cli, "dst"), rc);
+	if (settings == NULL || dst->sys == NULL)
+		return CLI_OK;
+	rc = container_of_place(dst, &coh);
+	if (rc == 0)
+		rc = settings_set_attrs(coh, settings, SETTINGS_MISSING_ATTRS);
+	return rc == 0 ? CLI_OK : daos_cli_error(cli, "set the attributes of", cli_get(cli, "dst"), rc);
+}
+
+/* ---- the command ---- */
+
 int
 fs_run_copy(struct cli *cli)
 {
-	const char  *sys = cli_get(cli, "sys-name");
+	const char  *sys = cli_get(cli, "sys-name"), *props_path = cli_get(cli, "preserve-props");
 	struct place src = {0}, dst = {0};
 	struct copy  c = {.src = &src, .dst = &dst};
-	dfs_attr_t   attr = {0};
+	json_t      *settings = NULL;
 	int          err, rc;
 
-	if (cli_has(cli, "preserve-props"))
-		return cli_fail(cli, CLI_FAILED, -DER_NOTSUPPORTED,
-				"--preserve-props is not supported, and nothing was copied; `daos container clone` and "
-				"`daos container backup` keep a container's properties");
 	err = dfs_init();
 	if (err != 0)
 		return daos_cli_error(cli, "start", "the DAOS client", daos_errno2der(err));
@@ -68,13 +157,18 @@ fs_run_copy(struct cli *cli)
 		rc = parse(cli, "dst", &dst);
 	if (rc == CLI_OK && (err = place_open(&src, sys, NULL)) != 0)
 		rc = daos_cli_errno(cli, "source", cli_get(cli, "src"), err);
-	if (rc == CLI_OK && (err = place_open(&dst, sys, &attr)) != 0)
-		rc = daos_cli_errno(cli, "destination", cli_get(cli, "dst"), err);
+	if (rc == CLI_OK && props_path != NULL && src.sys != NULL)
+		rc = settings_save(cli, &src, props_path, &settings);
+	else if (rc == CLI_OK && props_path != NULL && dst.cont[0] != '\0')
+		rc = settings_load(cli, props_path, &settings);
+	if (rc == CLI_OK)
+		rc = destination_open(cli, &dst, settings);
 	if (rc == CLI_OK && (err = copy_run(&c)) != 0)
 		rc = cli_fail(cli, CLI_FAILED, daos_errno2der(err), "copy stopped at %s: %s", c.failed,
 			      err == EINVAL ? "the source is in the destination, or the other way round" : strerror(err));
 	if (rc == CLI_OK)
 		rc = print(cli, &c);
+	json_decref(settings);
 	place_close(&src);
 	place_close(&dst);
 	(void)dfs_fini();

@@ -40,7 +40,7 @@ static const struct cli_opt scan_opts[] = {{"dir-name", 'n', CLI_VALUE, "PATH", 
 static const struct cli_opt copy_opts[] = {
 	{"src", 's', CLI_VALUE, "PATH", "a local path, or daos://POOL/CONTAINER[/PATH]", .required = true},
 	{"dst", 'd', CLI_VALUE, "PATH", "the same; a container that is missing is made", .required = true},
-	{"preserve-props", 'm', CLI_VALUE, "FILE", "not supported; use `container clone` or `container backup`"},
+	{"preserve-props", 'm', CLI_VALUE, "FILE", "keep the container's properties in a file, or restore them from there"},
 	{"ignore-unsupported", 0, CLI_FLAG, NULL, "succeed although special files or permissions could not be copied"},
 	{0}};
 static const struct cli_opt query_opts[] = {{"inode", 0, CLI_VALUE, "NUMBER", "is this inode in memory?"}, {0}};

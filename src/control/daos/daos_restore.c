@@ -3,36 +3,17 @@
  * Making a container from a backup: its properties and attributes, all objects, then the times of files, which storing
  * them has changed.
  */
-#include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/prop_table.h"
 #include "control/daos/daos_backup.h"
 #include "control/daos/daos_like.h"
+#include "control/daos/daos_settings.h"
 #include "control/daos/daos_times.h"
 #include "control/daos/daos_unfinished.h"
 
 #define VALUE_MAX (1u << 30)
-
-/** free(). NULL: it is none */
-static void *
-from_base64(const json_t *value, size_t *ret_bytes)
-{
-	const char *text = json_string_value(value);
-	size_t      len = text == NULL ? 0 : strlen(text), pad = 0;
-	char       *data = text == NULL || len % 4 != 0 ? NULL : malloc(len + 1);
-	int         bytes = data == NULL ? -1 : EVP_DecodeBlock((unsigned char *)data, (const unsigned char *)text, (int)len);
-
-	while (pad < len && text[len - 1 - pad] == '=')
-		pad++;
-	if (bytes < 0 || pad > 2) {
-		free(data);
-		return NULL;
-	}
-	*ret_bytes = (size_t)bytes - pad;
-	return data;
-}
 
 /* ---- objects ---- */
 
@@ -188,15 +169,12 @@ restore_times(daos_handle_t poh, struct restoring *r, const json_t *desc)
 static int
 create(daos_handle_t poh, const char *label, const json_t *desc, char name[DAOS_PROP_MAX_LABEL_BUF_LEN], char why[BACKUP_WHY])
 {
-	size_t                  bytes = 0;
-	void                   *data = from_base64(json_object_get(desc, "properties"), &bytes);
-	daos_prop_t            *props = NULL;
+	daos_prop_t            *props;
 	struct daos_prop_entry *entry;
 	uuid_t                  uuid;
-	int                     rc = data == NULL ? -DER_IO : prop_list_decode(data, bytes, &props);
+	int                     rc = settings_props(desc, &props);
 
-	free(data);
-	if (rc != 0 || props == NULL) {
+	if (rc != 0) {
 		snprintf(why, BACKUP_WHY, "the backup is damaged: its properties are none");
 		return -DER_IO;
 	}
@@ -211,31 +189,6 @@ create(daos_handle_t poh, const char *label, const json_t *desc, char name[DAOS_
 	if (rc == 0)
 		uuid_unparse_lower(uuid, name);
 	daos_prop_free(props);
-	return rc;
-}
-
-static int
-restore_attrs(daos_handle_t coh, const json_t *desc)
-{
-	json_t *one;
-	size_t  i;
-	int     rc = 0;
-
-	json_array_foreach(json_object_get(desc, "attributes"), i, one) {
-		size_t name_bytes = 0, bytes = 0;
-		char  *name = from_base64(json_array_get(one, 0), &name_bytes);
-		void  *value = from_base64(json_array_get(one, 1), &bytes);
-
-		if (name != NULL)
-			name[name_bytes] = '\0';
-		rc = name == NULL || value == NULL
-			     ? -DER_IO
-			     : daos_cont_set_attr(coh, 1, (char const *const *)&name, (void const *const *)&value, &bytes, NULL);
-		free(name);
-		free(value);
-		if (rc != 0)
-			break;
-	}
 	return rc;
 }
 
@@ -262,7 +215,7 @@ backup_restore(daos_handle_t poh, const char *label, uint32_t nr, struct store *
 	if (rc == 0) {
 		rc = unfinished_mark(r.coh, &(struct cont_unfinished_df){.kind = CONT_UNFINISHED_RESTORE});
 		if (rc == 0)
-			rc = restore_attrs(r.coh, desc);
+			rc = settings_set_attrs(r.coh, desc, SETTINGS_ALL_ATTRS);
 		if (rc == 0)
 			rc = restore_objects(&r, desc);
 		if (rc == 0)

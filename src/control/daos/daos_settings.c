@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+#include "control/daos/daos_settings.h"
+
+#include <openssl/evp.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/prop_table.h"
+#include "control/daos/daos_like.h"
+
+static json_t *
+to_base64(const void *data, size_t bytes)
+{
+	char   *text = malloc(bytes / 3 * 4 + 8);
+	json_t *made;
+
+	if (text == NULL)
+		return NULL;
+	EVP_EncodeBlock((unsigned char *)text, data, (int)bytes);
+	made = json_string(text);
+	free(text);
+	return made;
+}
+
+static int
+props_read(daos_handle_t coh, json_t **ret_text, uint64_t *ret_layout)
+{
+	daos_prop_t *props;
+	d_iov_t      iov = {0};
+	int          rc = like_props(coh, &props);
+
+	if (rc != 0)
+		return rc;
+	rc = prop_list_encode(props, &iov);
+	if (rc == 0) {
+		*ret_layout = prop_list_num(props, DAOS_PROP_CO_LAYOUT_TYPE, 0);
+		*ret_text = to_base64(iov.iov_buf, iov.iov_len);
+		rc = *ret_text == NULL ? -DER_NOMEM : 0;
+	}
+	free(iov.iov_buf);
+	daos_prop_free(props);
+	return rc;
+}
+
+static int
+attr_read(daos_handle_t coh, const char *name, json_t *attrs)
+{
+	size_t bytes = 0;
+	void  *value = NULL;
+	int    rc = daos_cont_get_attr(coh, 1, &name, NULL, &bytes, NULL);
+
+	if (rc == 0)
+		value = malloc(bytes + 1);
+	if (rc == 0)
+		rc = value == NULL ? -DER_NOMEM : daos_cont_get_attr(coh, 1, &name, &value, &bytes, NULL);
+	if (rc == 0)
+		json_array_append_new(attrs, json_pack("[o, o]", to_base64(name, strlen(name)), to_base64(value, bytes)));
+	free(value);
+	return rc == -DER_NONEXIST ? 0 : rc; /* deleted meanwhile */
+}
+
+static int
+attrs_read(daos_handle_t coh, json_t *attrs)
+{
+	size_t bytes = 0, room;
+	char  *names;
+	int    rc = daos_cont_list_attr(coh, NULL, &bytes, NULL);
+
+	if (rc != 0 || bytes == 0)
+		return rc;
+	room = bytes;
+	names = calloc(1, room + 1);
+	rc = names == NULL ? -DER_NOMEM : daos_cont_list_attr(coh, names, &bytes, NULL);
+	for (char *p = names; rc == 0 && p < names + room && *p != '\0'; p += strlen(p) + 1)
+		rc = attr_read(coh, p, attrs);
+	free(names);
+	return rc;
+}
+
+int
+settings_read(daos_handle_t coh, json_t *settings, uint64_t *ret_layout)
+{
+	json_t *attrs = json_array(), *props = NULL;
+	int     rc = props_read(coh, &props, ret_layout);
+
+	if (rc == 0)
+		rc = attrs_read(coh, attrs);
+	json_object_set_new(settings, "properties", props);
+	json_object_set_new(settings, "attributes", attrs);
+	return rc;
+}
+
+/** The caller frees the result. NULL: @value is not base64. */
+static void *
+from_base64(const json_t *value, size_t *ret_bytes)
+{
+	const char *text = json_string_value(value);
+	size_t      len = text == NULL ? 0 : strlen(text), pad = 0;
+	char       *data = text == NULL || len % 4 != 0 ? NULL : malloc(len + 1);
+	int         bytes = data == NULL ? -1 : EVP_DecodeBlock((unsigned char *)data, (const unsigned char *)text, (int)len);
+
+	while (pad < len && text[len - 1 - pad] == '=')
+		pad++;
+	if (bytes < 0 || pad > 2) {
+		free(data);
+		return NULL;
+	}
+	*ret_bytes = (size_t)bytes - pad;
+	return data;
+}
+
+int
+settings_props(const json_t *settings, daos_prop_t **ret_props)
+{
+	size_t bytes = 0;
+	void  *data = from_base64(json_object_get(settings, "properties"), &bytes);
+	int    rc;
+
+	*ret_props = NULL;
+	rc = data == NULL ? -DER_IO : prop_list_decode(data, bytes, ret_props);
+	free(data);
+	return rc != 0 || *ret_props == NULL ? -DER_IO : 0;
+}
+
+/** An attribute that cannot be read counts as existing, so that it is not replaced. */
+static bool
+attr_exists(daos_handle_t coh, const char *name)
+{
+	size_t bytes = 0;
+
+	return daos_cont_get_attr(coh, 1, &name, NULL, &bytes, NULL) != -DER_NONEXIST;
+}
+
+int
+settings_set_attrs(daos_handle_t coh, const json_t *settings, enum settings_attrs which)
+{
+	json_t *one;
+	size_t  i;
+	int     rc = 0;
+
+	json_array_foreach(json_object_get(settings, "attributes"), i, one) {
+		size_t name_bytes = 0, bytes = 0;
+		char  *name = from_base64(json_array_get(one, 0), &name_bytes);
+		void  *value = from_base64(json_array_get(one, 1), &bytes);
+
+		if (name != NULL)
+			name[name_bytes] = '\0';
+		if (name == NULL || value == NULL)
+			rc = -DER_IO;
+		else if (which == SETTINGS_ALL_ATTRS || !attr_exists(coh, name))
+			rc = daos_cont_set_attr(coh, 1, (char const *const *)&name, (void const *const *)&value, &bytes, NULL);
+		free(name);
+		free(value);
+		if (rc != 0)
+			break;
+	}
+	return rc;
+}
