@@ -364,6 +364,9 @@ struct vos_piece_pos {
 /** A single value is a piece of one record. False: there is none any more. */
 bool vos_piece_next(struct vos_pool *pool, struct vos_key_df *akey, struct vos_piece_pos *pos, struct vos_ext *ret_ext);
 
+/** The newest change of @obj. If @epoch is a snapshot, the newest one that it sees, or 0 (vos_snap_change.c). Does not yield. */
+daos_epoch_t vos_obj_change_seen(struct vos_cont *cont, daos_unit_oid_t oid, struct vos_obj_df *obj, daos_epoch_t epoch);
+
 /* ---- checksums of blocks (vos_csum.c) ---- */
 
 uint64_t vos_csum_bytes(uint64_t blk_nr);

@@ -172,6 +172,17 @@ step_look(void *arg)
 		(void)query_step(&q);
 }
 
+static void
+query_look(void *arg)
+{
+	const struct query *q = arg;
+	struct vos_obj_df  *obj = vos_obj_find(q->pool, q->cont->df, &q->oid);
+
+	if (obj != NULL)
+		(void)vos_obj_change_seen(q->cont, q->oid, obj, q->epoch);
+	step_look(arg);
+}
+
 /** Its first step does not yield. */
 MAY_YIELD static int
 query_run(struct query *q)
@@ -258,7 +269,7 @@ vos_obj_query_key(struct vos_cont *cont, daos_unit_oid_t oid, uint32_t flags, da
 	D_ASSERT_OWNED(cont->pool);
 	rc = query_check(&q, dkey, akey, recx);
 	if (rc == 0)
-		rc = vos_warm(cont->pool, step_look, &q);
+		rc = vos_warm(cont->pool, query_look, &q);
 	if (rc == 0 && UNLIKELY(cont->dtx != NULL))
 		rc = vos_dtx_query_check(cont, oid, flags, epoch, dkey);
 	if (rc != 0)
@@ -266,8 +277,7 @@ vos_obj_query_key(struct vos_cont *cont, daos_unit_oid_t oid, uint32_t flags, da
 	obj = vos_obj_find(cont->pool, cont->df, &oid);
 	newest = flags == 0 && cont->dtx != NULL ? vos_dtx_newest(cont, oid, epoch, false) : 0;
 	if (obj != NULL)
-		newest = MAX_OF(newest,
-				vos_ver_max(vos_inc_change(&obj->inc), vos_inc_punch_last(cont->pool->umem, &obj->inc)).epoch);
+		newest = MAX_OF(newest, vos_obj_change_seen(cont, oid, obj, epoch));
 	if (ret_max_write != NULL && (obj != NULL || newest != 0))
 		*ret_max_write = newest;
 	if (flags == 0)
