@@ -248,6 +248,10 @@ build_on(struct writing *w, struct store *store, uint32_t nr, const json_t *last
 		w->stats->notice = "an earlier release wrote the last backup, which may lack changes: this one is a full backup";
 		return 0;
 	}
+	if (json_is_true(json_object_get(last, "incomplete"))) {
+		w->stats->notice = "the last backup may lack objects: this one is a full backup";
+		return 0;
+	}
 	if (!backup_objects(store, nr, last, &w->old, &w->old_nr, w->why) ||
 	    !backup_list(store, nr, last, "groups", sizeof(*w->old_groups), (void **)&w->old_groups, &group_nr, w->why))
 		return -DER_IO;
@@ -314,7 +318,7 @@ write_streams(struct writing *w, daos_handle_t poh, struct obj_table *t, bool fi
 	w->now_groups = calloc(t->oids.nr + 1, sizeof(*w->now_groups));
 	if (w->now == NULL || w->now_groups == NULL || !stream_out_open(&w->data, store, w->stats->nr, "data", w->why, BACKUP_WHY))
 		return -DER_NOMEM;
-	rc = files ? file_times_read(poh, w->coh, t->epoch, &times) : 0; /* first: a later write changes the time that is read */
+	rc = files ? file_times_read(poh, w->coh, t->epoch, &times) : 0; /* first: a later change can make a time less exact */
 	if (rc == 0)
 		rc = write_list(w, store, "times", times.v, times.nr * sizeof(*times.v), desc);
 	free(times.v);
@@ -333,6 +337,7 @@ static int
 write_snapshot(struct writing *w, daos_handle_t poh, struct obj_table *t, struct store *store, json_t *desc)
 {
 	uint64_t layout = 0;
+	bool     incomplete = table_may_lack_objects(w->coh);
 	int      rc = settings_read(w->coh, desc, &layout);
 
 	w->th = t->th;
@@ -340,8 +345,11 @@ write_snapshot(struct writing *w, daos_handle_t poh, struct obj_table *t, struct
 	json_object_set_new(desc, "epoch", json_integer((json_int_t)t->epoch));
 	json_object_set_new(desc, "time", json_integer((json_int_t)time(NULL)));
 	json_object_set_new(desc, "since", json_integer(w->stats->since));
-	json_object_set_new(desc, "incomplete", json_boolean(table_may_lack_objects(w->coh)));
-	return rc != 0 ? rc : write_streams(w, poh, t, layout == DAOS_PROP_CO_LAYOUT_POSIX, store, desc);
+	if (rc == 0)
+		rc = write_streams(w, poh, t, layout == DAOS_PROP_CO_LAYOUT_POSIX, store, desc);
+	if (rc == 0) /* ranks may have failed while the objects were read */
+		json_object_set_new(desc, "incomplete", json_boolean(incomplete || table_may_lack_objects(w->coh)));
+	return rc;
 }
 
 static int

@@ -206,6 +206,8 @@ clone_cont(struct cli *cli, struct end *src, struct end *dst)
 		return daos_cli_error(cli, "source", cli_get(cli, "src"), err);
 	incomplete = table_may_lack_objects(src->coh);
 	rc = copy_to_new(cli, src, dst, &t, uuid);
+	if (rc == CLI_OK && !incomplete) /* ranks may have failed while the objects were read */
+		incomplete = table_may_lack_objects(src->coh);
 	err = table_close(&t);
 	if (rc != CLI_OK)
 		return rc;
