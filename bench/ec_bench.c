@@ -30,7 +30,8 @@ ours(const struct obj_ec *ec, uint64_t *csums)
 
 	d_iov_set(&iov, data, UPDATE_BYTES);
 	for (uint32_t i = 0; i < UPDATE_NR; i++)
-		if (obj_ec_encode((struct obj_ec_walk){ec, 1, &iod}, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, parity, csums) != 0)
+		if (obj_ec_encode((struct obj_ec_walk){ec, 1, &iod}, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, parity, csums) !=
+		    0)
 			exit(1);
 	return plat_now_ns() - begun;
 }

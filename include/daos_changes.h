@@ -21,8 +21,7 @@ typedef int (*daos_obj_id_cb_t)(daos_obj_id_t oid, void *arg);
  * @param th  of daos_tx_open_snap(), or DAOS_TX_NONE for the present state
  * Errors: NO_HDL | NO_PERM | INVAL | NOMEM | UNINIT
  */
-int
-daos_cont_list_objects(daos_handle_t coh, daos_handle_t th, daos_obj_id_cb_t cb, void *arg);
+int daos_cont_list_objects(daos_handle_t coh, daos_handle_t th, daos_obj_id_cb_t cb, void *arg);
 
 struct daos_obj_changes {
 	/** No change that the engines know of is later. It may be up to 0.3 s after the last change. 0: they know of none. */
@@ -42,8 +41,7 @@ struct daos_obj_changes {
  *
  * Errors: NO_HDL | NO_PERM | INVAL | NOTSUPPORTED an engine that stores the object is of a release without this query
  */
-int
-daos_obj_query_changes(daos_handle_t oh, struct daos_obj_changes *changes);
+int daos_obj_query_changes(daos_handle_t oh, struct daos_obj_changes *changes);
 
 #if defined(__cplusplus)
 }

@@ -369,7 +369,8 @@ enum {
  * Nobody else may have the container open.
  * @param flags  DFS_CHECK_*
  * @param name   of the directory below /lost+found; NULL: the time
- * Returns 0 or a positive errno: EBUSY it is open | EEXIST there is such a directory | EINVAL, ENOENT
+ * Returns 0 or a positive errno: EBUSY it is open | EEXIST there is such a directory | EINVAL, ENOENT |
+ * ELOOP DFS_CHECK_REMOVE found directories that form a loop, and kept them
  */
 int
 dfs_cont_check(daos_handle_t poh, const char *cont, uint64_t flags, const char *name);

@@ -47,7 +47,8 @@ sim_cores_direct(void *arg)
 	rc = sim_pool_create("pool", 1, 1, 8ULL << 20, 4ULL << 20);
 	SIM_CHECK(rc == 0, "the pool cannot be made: " DF_RC, DP_RC(rc));
 	load_cont_set("cores", NULL);
-	bio_sim_set_policy(sim.engines[0].disk, &(struct bio_sim_policy){.read_ns = DISK_NS, .write_ns = DISK_NS, .flush_ns = DISK_NS});
+	bio_sim_set_policy(sim.engines[0].disk,
+			   &(struct bio_sim_policy){.read_ns = DISK_NS, .write_ns = DISK_NS, .flush_ns = DISK_NS});
 	reads = rate_of(LOAD_READS);
 	writes = rate_of(LOAD_WRITES);
 	printf("{\"targets\": %u, \"fetches\": %.0f, \"updates\": %.0f}\n", sim.opts.tgt_nr, reads, writes);

@@ -114,7 +114,11 @@ bytes_crc(struct look *look, const struct vos_iter_param *at, const struct vos_i
 {
 	daos_recx_t recx = ent->recx;
 	size_t      bytes = ent->rsize * (is_array ? recx.rx_nr : 1);
-	daos_iod_t  iod = {.iod_name = at->akey, .iod_type = is_array ? DAOS_IOD_ARRAY : DAOS_IOD_SINGLE, .iod_size = ent->rsize, .iod_nr = 1, .iod_recxs = is_array ? &recx : NULL};
+	daos_iod_t  iod = {.iod_name = at->akey,
+			   .iod_type = is_array ? DAOS_IOD_ARRAY : DAOS_IOD_SINGLE,
+			   .iod_size = ent->rsize,
+			   .iod_nr = 1,
+			   .iod_recxs = is_array ? &recx : NULL};
 	d_iov_t     iov;
 	d_sg_list_t sgl = {.sg_nr = 1, .sg_iovs = &iov};
 	void       *buf = malloc(bytes + 1);
@@ -227,7 +231,8 @@ cont_look(struct vos_cont *cont, const uuid_t uuid)
 
 		SIM_CHECK(pl_class_find(daos_obj_id2class(e->ent.oid.id_pub), &cls) == 0, "an object of no class");
 		SIM_CHECK(++all.nr < HELD_MAX, "more objects than can be compared");
-		*look.held = (struct held){.oid = e->ent.oid, .rank = crt_rank_self(dss_crt(dss_engine())), .tgt = dss_self()->dx_tgt_id};
+		*look.held = (struct held){
+			.oid = e->ent.oid, .rank = crt_rank_self(dss_crt(dss_engine())), .tgt = dss_self()->dx_tgt_id};
 		uuid_copy(look.held->cont, uuid);
 		if (cls.grp_size > 1)
 			obj_look(&look);

@@ -40,9 +40,11 @@ sim_cont_props(void)
 	static daos_prop_t            prop = {.dpp_nr = ARRAY_NR(entries), .dpp_entries = entries};
 
 	entries[0] = (struct daos_prop_entry){.dpe_type = DAOS_PROP_CO_CSUM, .dpe_val = types[sim.opts.seed % ARRAY_NR(types)]};
-	entries[1] = (struct daos_prop_entry){.dpe_type = DAOS_PROP_CO_CSUM_CHUNK_SIZE, .dpe_val = chunks[sim.opts.seed % ARRAY_NR(chunks)]};
+	entries[1] = (struct daos_prop_entry){.dpe_type = DAOS_PROP_CO_CSUM_CHUNK_SIZE,
+					      .dpe_val = chunks[sim.opts.seed % ARRAY_NR(chunks)]};
 	entries[2] = (struct daos_prop_entry){.dpe_type = DAOS_PROP_CO_CSUM_SERVER_VERIFY, .dpe_val = engines_verify()};
-	entries[3] = (struct daos_prop_entry){.dpe_type = DAOS_PROP_CO_COMPRESS, .dpe_val = compresses() ? DAOS_PROP_CO_COMPRESS_LZ4 : 0};
+	entries[3] = (struct daos_prop_entry){.dpe_type = DAOS_PROP_CO_COMPRESS,
+					      .dpe_val = compresses() ? DAOS_PROP_CO_COMPRESS_LZ4 : 0};
 	return sim.opts.seal ? &prop : NULL;
 }
 

@@ -190,8 +190,7 @@ d_log_sync(void);
  * Opens the log file again by its name, after logrotate has renamed it. Not for signal handlers. Public DAOS lacks this function.
  * Returns 0, or -DER_* if the file cannot be opened; the log then continues in the old file.
  */
-int
-d_log_reopen(void);
+int d_log_reopen(void);
 
 /** "ERR,client=DEBUG"; @param mlen  length, 0: up to the NUL. Returns 0 or -DER_INVAL */
 int

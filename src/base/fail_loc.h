@@ -7,10 +7,10 @@
 
 #include "base/fault.h"
 
-#define D_FAIL_LOCS(X)                                                                                                                    \
-	X(DAOS_RDB_SKIP_APPENDENTRIES_FAIL, 0x1001a, RDB_APPEND)                                                                          \
-	X(DAOS_CONT_DESTROY_FAIL_CORPC, 0x10065, CONT_DESTROY)                                                                            \
-	X(DAOS_CHK_CONT_ORPHAN, 0x100b0, CONT_ORPHAN)                                                                                     \
+#define D_FAIL_LOCS(X) \
+	X(DAOS_RDB_SKIP_APPENDENTRIES_FAIL, 0x1001a, RDB_APPEND) \
+	X(DAOS_CONT_DESTROY_FAIL_CORPC, 0x10065, CONT_DESTROY) \
+	X(DAOS_CHK_CONT_ORPHAN, 0x100b0, CONT_ORPHAN) \
 	X(DAOS_CHK_CONT_BAD_LABEL, 0x100b1, CONT_LABEL)
 
 enum d_fail_loc {

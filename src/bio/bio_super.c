@@ -31,8 +31,7 @@ super_load(struct bio_dev *dev, struct bio_super_df **ret_df, enum bio_super_sta
 }
 
 static int
-super_none(const struct bio_dev *dev, const struct bio_super_df *df,
-	   const enum bio_super_state state[2])
+super_none(const struct bio_dev *dev, const struct bio_super_df *df, const enum bio_super_state state[2])
 {
 	for (int i = 0; i < 2; i++) {
 		if (state[i] == BIO_SUPER_OTHER_VERSION) {
@@ -68,8 +67,7 @@ bio_super_read(struct bio_dev *dev)
 		free(df);
 		return rc;
 	}
-	if (state[!good] != BIO_SUPER_GOOD ||
-	    memcmp(&df[0], &df[1], sizeof(df[0])) != 0)
+	if (state[!good] != BIO_SUPER_GOOD || memcmp(&df[0], &df[1], sizeof(df[0])) != 0)
 		D_WARN("%s: copy %d of the superblock (byte %lu) is damaged; using the other one. "
 		       "The device may be failing\n", dev->name, !good, copy_off[!good]);
 	memcpy(dev->uuid, df[good].dev_uuid, sizeof(dev->uuid));

@@ -250,7 +250,21 @@ daos_pipeline_run(daos_handle_t coh, daos_handle_t oh, daos_pipeline_t *pipeline
 		  daos_key_desc_t *kds, d_sg_list_t *sgl_keys, d_sg_list_t *sgl_recx, daos_size_t *recx_size,
 		  d_sg_list_t *sgl_agg, daos_pipeline_stats_t *stats, daos_event_t *ev)
 {
-	daos_pipeline_run_t args = {.oh = oh, .th = th, .pipeline = pipeline, .flags = flags, .dkey = dkey, .nr_iods = nr_iods, .iods = iods, .anchor = anchor, .nr_kds = nr_kds, .kds = kds, .sgl_keys = sgl_keys, .sgl_recx = sgl_recx, .recx_size = recx_size, .sgl_agg = sgl_agg, .stats = stats};
+	daos_pipeline_run_t args = {.oh = oh,
+				    .th = th,
+				    .pipeline = pipeline,
+				    .flags = flags,
+				    .dkey = dkey,
+				    .nr_iods = nr_iods,
+				    .iods = iods,
+				    .anchor = anchor,
+				    .nr_kds = nr_kds,
+				    .kds = kds,
+				    .sgl_keys = sgl_keys,
+				    .sgl_recx = sgl_recx,
+				    .recx_size = recx_size,
+				    .sgl_agg = sgl_agg,
+				    .stats = stats};
 
 	(void)coh;
 	return client_call(DAOS_OPC_PIPELINE_RUN, &args, ev);

@@ -194,7 +194,8 @@ static int
 row_fetch(struct local_row *r)
 {
 	const daos_pipeline_run_t *run = r->lp->run;
-	daos_obj_fetch_t           args = {.th = run->th, .oh = run->oh, .dkey = &r->row.dkey, .nr = r->row.nr, .iods = r->iods, .sgls = r->sgls};
+	daos_obj_fetch_t           args = {
+			  .th = run->th, .oh = run->oh, .dkey = &r->row.dkey, .nr = r->row.nr, .iods = r->iods, .sgls = r->sgls};
 	uint64_t                   total = 0, bytes;
 
 	for (uint32_t i = 0; i < r->row.nr; i++)
@@ -292,7 +293,8 @@ batch_listed(void *arg, int rc)
 static void
 batch_begin(struct local_pipe *lp)
 {
-	daos_obj_list_t args = {.oh = lp->run->oh, .th = lp->run->th, .nr = &lp->nr, .kds = lp->kds, .sgl = &lp->keys_sgl, .anchor = &lp->anchor};
+	daos_obj_list_t args = {
+		.oh = lp->run->oh, .th = lp->run->th, .nr = &lp->nr, .kds = lp->kds, .sgl = &lp->keys_sgl, .anchor = &lp->anchor};
 	int             rc;
 
 	lp->anchor = *lp->run->anchor;

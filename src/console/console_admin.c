@@ -10,7 +10,10 @@
 #include "control/common/ctl_password.h"
 
 /** Methods that pages call. Each answers as docs/management-api.md says. */
-static const char *const methods[] = {"console/remove-user", "console/set-user", "console/users", "pool/create", "pool/delete-acl", "pool/destroy", "pool/get-acl", "pool/get-prop", "pool/query", "pool/rebuild-start", "pool/rebuild-stop", "pool/set-prop", "pool/update-acl", "system/events", "system/query"};
+static const char *const methods[] = {"console/remove-user", "console/set-user",   "console/users",     "pool/create",
+				      "pool/delete-acl",     "pool/destroy",       "pool/get-acl",      "pool/get-prop",
+				      "pool/query",          "pool/rebuild-start", "pool/rebuild-stop", "pool/set-prop",
+				      "pool/update-acl",     "system/events",      "system/query"};
 
 int
 con_hash_password(struct con_req *r)

@@ -33,7 +33,8 @@ ranks_take(const json_t *info, struct ranks *ret)
 		const char *uri = json_string_value(json_object_get(one, "uri"));
 
 		if (uri != NULL)
-			ret->members[ret->nr++] = (struct crt_member){.rank = (d_rank_t)json_integer_value(json_object_get(one, "rank")), .uri = uri};
+			ret->members[ret->nr++] =
+				(struct crt_member){.rank = (d_rank_t)json_integer_value(json_object_get(one, "rank")), .uri = uri};
 	}
 	return 0;
 }

@@ -121,8 +121,8 @@ add_prop(json_t *doc, const struct daos_prop_entry *entry)
 		json_object_set_new(doc, "acl", acl_json(entry->dpe_val_ptr));
 	else if (desc->kind != PROP_KIND_ROOTS && prop_entry_to_text(desc, entry, text, sizeof(text)) >= 0)
 		json_array_append_new(json_object_get(doc, "properties"),
-				      json_pack("{s:s, s:s, s:s, s:b}", "name", desc->name, "description", desc->title, "value", text, "fixed",
-						(desc->flags & (PROP_SERVICE | PROP_CREATE | PROP_OWNED)) != 0));
+				      json_pack("{s:s, s:s, s:s, s:b}", "name", desc->name, "description", desc->title, "value",
+						text, "fixed", (desc->flags & (PROP_SERVICE | PROP_CREATE | PROP_OWNED)) != 0));
 }
 
 static int

@@ -38,8 +38,8 @@ entry_json(const struct dirent *entry, const struct stat *st)
 			*p = (*p & 0x80) != 0 ? '?' : *p;
 		name = json_string(shown);
 	}
-	doc = json_pack("{s:o, s:s, s:I, s:I}", "name", name, "kind", kind_of(st->st_mode), "size", (json_int_t)st->st_size, "changed",
-			(json_int_t)st->st_mtime);
+	doc = json_pack("{s:o, s:s, s:I, s:I}", "name", name, "kind", kind_of(st->st_mode), "size", (json_int_t)st->st_size,
+			"changed", (json_int_t)st->st_mtime);
 	if (odd)
 		json_object_set_new(doc, "odd", json_true());
 	return doc;

@@ -354,8 +354,7 @@ con_http_start(struct console *con)
 	errno = 0;
 	con->http =
 		MHD_start_daemon(flags | (con->cert != NULL ? MHD_USE_TLS : 0), (uint16_t)con->port, NULL, NULL, on_request, con,
-				 MHD_OPTION_SOCK_ADDR, &at, MHD_OPTION_NOTIFY_COMPLETED, on_end, NULL,
-				 MHD_OPTION_ARRAY, limits,
+				 MHD_OPTION_SOCK_ADDR, &at, MHD_OPTION_NOTIFY_COMPLETED, on_end, NULL, MHD_OPTION_ARRAY, limits,
 				 MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)BUFFER_BYTES, MHD_OPTION_ARRAY, tls, MHD_OPTION_END);
 	if (con->http != NULL)
 		return 0;

@@ -144,7 +144,8 @@ static const struct cli_opt opts[] = {
 	{"certs", 0, CLI_VALUE, "DIR", "where admin.crt, admin.key, agent.crt and agent.key are"},
 	{"insecure", 0, CLI_FLAG, NULL, "the system has no certificates"},
 	{0}};
-static const struct cli_cmd cmds[] = {{"serve", NULL, "Serve the web console; daos_server does this", .opts = opts, .run = run}, CLI_MANPAGE, {0}};
+static const struct cli_cmd cmds[] = {
+	{"serve", NULL, "Serve the web console; daos_server does this", .opts = opts, .run = run}, CLI_MANPAGE, {0}};
 
 int
 main(int argc, char **argv)

@@ -17,7 +17,16 @@
 static const struct {
 	const char *name, *as;
 	bool        is_latency;
-} shown[] = {{"engine_pool_xferred_update", "written"}, {"engine_pool_xferred_fetch", "read"}, {"engine_pool_ops_update", "writes"}, {"engine_pool_ops_fetch", "reads"}, {"engine_pool_vos_space_nvme_used", "data_used"}, {"engine_pool_vos_space_nvme_total", "data_total"}, {"engine_pool_vos_space_scm_used", "meta_used"}, {"engine_pool_vos_space_scm_total", "meta_total"}, {"engine_pool_latency_update_seconds", "write_latency", true}, {"engine_pool_latency_fetch_seconds", "read_latency", true}};
+} shown[] = {{"engine_pool_xferred_update", "written"},
+	     {"engine_pool_xferred_fetch", "read"},
+	     {"engine_pool_ops_update", "writes"},
+	     {"engine_pool_ops_fetch", "reads"},
+	     {"engine_pool_vos_space_nvme_used", "data_used"},
+	     {"engine_pool_vos_space_nvme_total", "data_total"},
+	     {"engine_pool_vos_space_scm_used", "meta_used"},
+	     {"engine_pool_vos_space_scm_total", "meta_total"},
+	     {"engine_pool_latency_update_seconds", "write_latency", true},
+	     {"engine_pool_latency_fetch_seconds", "read_latency", true}};
 
 /** Samples are {"t": ms, "pools": {uuid: {"written": bytes, .., "write_latency": [count up to each bound]}}}. */
 struct con_samples {

@@ -273,7 +273,8 @@ entry_make(struct check *c, daos_obj_id_t oid, struct dfs_entry *entry)
 {
 	struct timespec now = dfs_now();
 
-	*entry = (struct dfs_entry){.oid = oid, .mode = S_IFDIR | 0700, .uid = geteuid(), .gid = getegid(), .mtime = now, .ctime = now};
+	*entry = (struct dfs_entry){
+		.oid = oid, .mode = S_IFDIR | 0700, .uid = geteuid(), .gid = getegid(), .mtime = now, .ctime = now};
 	if (!daos_is_array(oid))
 		return 0;
 	entry->mode = S_IFREG | 0600;

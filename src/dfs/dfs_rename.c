@@ -189,9 +189,8 @@ move_run(struct move *m, daos_obj_id_t *ret_oid, struct dfs_gone *ret_gone)
 }
 
 int
-dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_parent,
-	   const char *new_name, unsigned int flags, const struct dfs_ancestors *ancestors, daos_obj_id_t *ret_oid,
-	   struct dfs_gone *ret_gone)
+dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_parent, const char *new_name, unsigned int flags,
+	   const struct dfs_ancestors *ancestors, daos_obj_id_t *ret_oid, struct dfs_gone *ret_gone)
 {
 	struct move     m = {.dfs = dfs, .name = name, .new_name = new_name, .ancestors = ancestors};
 	int             rc;
@@ -318,7 +317,8 @@ int
 dfs_exchange_checked(dfs_t *dfs, dfs_obj_t *parent1, const char *name1, dfs_obj_t *parent2, const char *name2,
 		     const struct dfs_ancestors *ancestors)
 {
-	struct exchange x = {.parents = {parent1, parent2}, .names = {name1, name2}, .expected = DFS_EXPECT_ANY, .ancestors = ancestors};
+	struct exchange x = {
+		.parents = {parent1, parent2}, .names = {name1, name2}, .expected = DFS_EXPECT_ANY, .ancestors = ancestors};
 
 	return exchange_run(dfs, &x);
 }

@@ -358,7 +358,8 @@ ds3_bucket_list_obj(uint32_t *nobj, struct ds3_object_info *objs, uint32_t *ncp,
 	l = calloc(1, sizeof(*l));
 	if (l == NULL)
 		return -ENOMEM;
-	*l = (struct list){.b = ds3b, .base = base, .objs = objs, .obj_room = *nobj, .cps = cps, .cp_room = *ncp, .versions = list_versions};
+	*l = (struct list){
+		.b = ds3b, .base = base, .objs = objs, .obj_room = *nobj, .cps = cps, .cp_room = *ncp, .versions = list_versions};
 	rc = ds3_parent_open(ds3b->dfs, prefix, false, &l->dir, &name);
 	if (rc == 0 && l->dir == NULL)
 		rc = dfs_lookup(ds3b->dfs, "/", O_RDONLY, &l->dir, NULL, NULL);

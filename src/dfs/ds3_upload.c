@@ -200,7 +200,12 @@ ds3_bucket_list_multipart(const char *bucket_name, uint32_t *nmp, struct ds3_mul
 			  struct ds3_common_prefix_info *cps, const char *prefix, const char *delim, char *marker,
 			  bool *is_truncated, ds3_t *ds3)
 {
-	struct upload_list l = {.ds3 = ds3, .bucket = bucket_name, .prefix = prefix == NULL ? "" : prefix, .delim = delim == NULL ? "" : delim, .mps = mps, .cps = cps};
+	struct upload_list l = {.ds3 = ds3,
+				.bucket = bucket_name,
+				.prefix = prefix == NULL ? "" : prefix,
+				.delim = delim == NULL ? "" : delim,
+				.mps = mps,
+				.cps = cps};
 	bool               more = false;
 	int                rc = 0;
 

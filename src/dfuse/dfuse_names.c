@@ -328,8 +328,7 @@ create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t r
 	dfuse_new_owner(req, dir, &mode, &st);
 	st.st_rdev = rdev;
 	dfuse_missing_forget(&dir->missing, name);
-	rc = dfuse_dir_open(d, dir, name, mode, fuse_req_ctx(req)->umask, O_CREAT | O_EXCL | O_RDWR, value,
-			    &obj, &st);
+	rc = dfuse_dir_open(d, dir, name, mode, fuse_req_ctx(req)->umask, O_CREAT | O_EXCL | O_RDWR, value, &obj, &st);
 	dfuse_missing_forget(&dir->missing, name);
 	if (rc == 0 && S_ISDIR(mode)) {
 		st.st_nlink = DFUSE_NEW_DIR_LINKS;

@@ -14,7 +14,8 @@
 MAY_YIELD int dfuse_snap_get(struct dfuse *d, struct dfuse_cont *cont, daos_epoch_t epoch, const char *name,
 			     struct dfuse_cont **ret_snap) MUST_CHECK;
 /** The same by the name of its directory. */
-MAY_YIELD int dfuse_snap_lookup(struct dfuse *d, struct dfuse_cont *cont, const char *name, struct dfuse_cont **ret_snap) MUST_CHECK;
+MAY_YIELD int dfuse_snap_lookup(struct dfuse *d, struct dfuse_cont *cont, const char *name,
+				struct dfuse_cont **ret_snap) MUST_CHECK;
 /** Call @cb with the names of all; not 0 ends that. */
 int dfuse_snap_list(struct dfuse_cont *cont, int (*cb)(void *arg, const char *name), void *arg) MUST_CHECK;
 /** Is @name in @dir the directory of its snapshots? Unless something else is called so. */

@@ -183,7 +183,8 @@ void dtx_tell_part(struct dtx_tgt *tgt, const struct dtx_group *group, const str
 
 struct dtx_peer *dtx_peer_get(struct dtx_tgt *tgt, const struct dtx_member *who); /**< NULL: no memory */
 /** @ref was committed here: the others are told in passing, and the id is kept until all have confirmed. */
-struct dtx_told *dtx_tell_committed(struct dtx_tgt *tgt, const struct dtx_group *group, const struct dtx_ref *ref, enum dtx_needs needs);
+struct dtx_told *dtx_tell_committed(struct dtx_tgt *tgt, const struct dtx_group *group, const struct dtx_ref *ref,
+				    enum dtx_needs needs);
 /** Of DTX_NEEDS_PARTS: all parts are committed. */
 void dtx_told_confirmed(struct dtx_tgt *tgt, struct dtx_told *told);
 void dtx_news_free(struct dtx_tgt *tgt);
@@ -214,7 +215,8 @@ bool dtx_next_cont(const struct ds_pool_child *child, struct dtx_ref *at);
 enum dtx_discard { DTX_SHARED /**< all that others have, too */, DTX_FOREIGN /**< of groups that this target is no member of */ };
 MAY_YIELD int dtx_objs_discard(struct ds_pool_child *child, struct vos_cont *cont, enum dtx_discard which) MUST_CHECK;
 /** What is prepared was ended by the others. */
-MAY_YIELD int dtx_prepared_drop(struct ds_pool_child *child, struct vos_cont *cont, const uuid_t uuid, enum dtx_discard which) MUST_CHECK;
+MAY_YIELD int dtx_prepared_drop(struct ds_pool_child *child, struct vos_cont *cont, const uuid_t uuid,
+				enum dtx_discard which) MUST_CHECK;
 
 /* dtx_member.c */
 MAY_YIELD void dtx_call_handler(crt_rpc_t *rpc);

@@ -317,7 +317,11 @@ dtx_tell_parts(struct dtx_lead *lead, const daos_unit_oid_t *parts, uint32_t nr,
 		}
 		return;
 	}
-	*t = (struct telling){.tgt = lead->tgt, .told = committed ? lead->told : NULL, .nr = nr, .ref = {.id = lead->att.id, .epoch = lead->att.epoch, .state = committed ? DTX_REF_COMMITTED : DTX_REF_UNKNOWN}};
+	*t = (struct telling){
+		.tgt = lead->tgt,
+		.told = committed ? lead->told : NULL,
+		.nr = nr,
+		.ref = {.id = lead->att.id, .epoch = lead->att.epoch, .state = committed ? DTX_REF_COMMITTED : DTX_REF_UNKNOWN}};
 	uuid_copy(t->ref.cont, lead->att.cont);
 	memcpy(t->parts, parts, nr * sizeof(t->parts[0]));
 	lead->tgt->child->spc_ref++;

@@ -224,9 +224,11 @@ bool dtx_member_is_stale(const struct ds_pool_child *child, const struct dtx_gro
 MAY_YIELD int dtx_conts_of(struct ds_pool_child *child, const struct dtx_member *from, const uuid_t after, uuid_t **ret_conts,
 			   uint32_t *ret_nr) MUST_CHECK;
 /** Take over ids of changes that it has committed up to the fill epoch. */
-MAY_YIELD int dtx_ids_copy(struct ds_pool_child *child, const struct dtx_member *from, struct vos_cont *cont, const uuid_t uuid) MUST_CHECK;
+MAY_YIELD int dtx_ids_copy(struct ds_pool_child *child, const struct dtx_member *from, struct vos_cont *cont,
+			   const uuid_t uuid) MUST_CHECK;
 /** Up to which epoch @from has aggregated the container; 0: not at all, or it is gone. */
-MAY_YIELD int dtx_merged_of(struct ds_pool_child *child, const struct dtx_member *from, const uuid_t cont, daos_epoch_t *ret_epoch) MUST_CHECK;
+MAY_YIELD int dtx_merged_of(struct ds_pool_child *child, const struct dtx_member *from, const uuid_t cont,
+			    daos_epoch_t *ret_epoch) MUST_CHECK;
 
 /** A member stored the change: should no news of it come, its leader is asked. */
 void dtx_stored(struct ds_pool_child *child);

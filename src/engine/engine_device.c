@@ -103,7 +103,9 @@ dev_failed(void *arg)
 	uuid_t              uuid;
 
 	bio_dev_uuid(dev->dev, uuid);
-	dss_ras(eng, &(struct dss_ras){.id = "device_set_faulty", .sev = DSS_RAS_ERROR, .state_change = true, .of_rank = true, .hwid = uuid},
+	dss_ras(eng,
+		&(struct dss_ras){
+			.id = "device_set_faulty", .sev = DSS_RAS_ERROR, .state_change = true, .of_rank = true, .hwid = uuid},
 		"device %s is faulty: %s", bio_dev_name(dev->dev), bio_fault_text(bio_dev_fault(dev->dev)));
 	if (fn != NULL)
 		fn(eng, (uint32_t)(dev - eng->devs));

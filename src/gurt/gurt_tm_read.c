@@ -41,7 +41,13 @@ static int
 visit_one(const struct d_tm_visit *visit, void *arg)
 {
 	struct walk         *walk = arg;
-	struct gurt_tm_found found = {.path = visit->path, .name = visit->name, .desc = visit->desc, .units = visit->units, .type = (int)visit->type, .depth = visit->depth, .source = visit->node};
+	struct gurt_tm_found found = {.path = visit->path,
+				      .name = visit->name,
+				      .desc = visit->desc,
+				      .units = visit->units,
+				      .type = (int)visit->type,
+				      .depth = visit->depth,
+				      .source = visit->node};
 
 	return walk->fn(&found, walk->arg);
 }
@@ -60,7 +66,14 @@ gurt_tm_read(const void *source, struct gurt_tm_sample *ret_sample)
 	struct d_tm_value v;
 
 	d_tm_read(source, &v);
-	*ret_sample = (struct gurt_tm_sample){.type = (int)v.type, .value = v.value, .sample_nr = v.sample_nr, .min = v.min, .max = v.max, .sum = v.sum, .mean = v.mean, .std_dev = v.std_dev};
+	*ret_sample = (struct gurt_tm_sample){.type = (int)v.type,
+					      .value = v.value,
+					      .sample_nr = v.sample_nr,
+					      .min = v.min,
+					      .max = v.max,
+					      .sum = v.sum,
+					      .mean = v.mean,
+					      .std_dev = v.std_dev};
 }
 
 int

@@ -217,10 +217,16 @@ sample_take(struct tm_node *node, const struct gurt_tm_sample *s)
 	union data *data = &node->metric.dtm_data;
 
 	if (node->pub.dtn_type & D_TM_DURATION)
-		data->tms[0] = (struct timespec){.tv_sec = (time_t)(s->value / 1000000), .tv_nsec = (long)(s->value % 1000000) * 1000};
+		data->tms[0] =
+			(struct timespec){.tv_sec = (time_t)(s->value / 1000000), .tv_nsec = (long)(s->value % 1000000) * 1000};
 	else
 		data->value = s->value;
-	node->stats = (struct d_tm_stats_t){.dtm_min = s->min, .dtm_max = s->max, .dtm_sum = s->sum, .std_dev = s->std_dev, .mean = s->mean, .sample_size = s->sample_nr};
+	node->stats = (struct d_tm_stats_t){.dtm_min = s->min,
+					    .dtm_max = s->max,
+					    .dtm_sum = s->sum,
+					    .std_dev = s->std_dev,
+					    .mean = s->mean,
+					    .sample_size = s->sample_nr};
 	if (s->sample_nr > 0)
 		node->stats.sum_of_squares =
 			s->std_dev * s->std_dev * (double)(s->sample_nr - 1) + s->mean * s->mean * (double)s->sample_nr;

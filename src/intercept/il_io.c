@@ -235,7 +235,8 @@ call_try(struct call *c)
 bool
 il_io(int fd, bool write, const struct iovec *iovs, int iov_nr, off_t offset, ssize_t *ret_bytes)
 {
-	struct call c = {.fd = fd, .write = write, .iovs = iovs, .iov_nr = iov_nr, .bytes = bytes_of(iovs, iov_nr), .offset = offset};
+	struct call c = {
+		.fd = fd, .write = write, .iovs = iovs, .iov_nr = iov_nr, .bytes = bytes_of(iovs, iov_nr), .offset = offset};
 	int         saved_errno = errno;
 	bool        taken = il_file_is_candidate(fd, write, c.bytes, &c.stx) && is_plain(&c) && call_try(&c);
 	bool        failed = c.done == 0 && c.error != 0;

@@ -158,7 +158,10 @@ transfer_done(void *arg, int rc)
 {
 	struct transfer        *t = arg;
 	crt_rpc_t              *rpc = t->desc.bd_rpc;
-	struct crt_bulk_cb_info info = {.bci_bulk_desc = &t->desc, .bci_arg = t->arg, .bci_rc = t->aborted ? -DER_CANCELED : rc, .bci_complete_cb = (void *)t->cb};
+	struct crt_bulk_cb_info info = {.bci_bulk_desc = &t->desc,
+					.bci_arg = t->arg,
+					.bci_rc = t->aborted ? -DER_CANCELED : rc,
+					.bci_complete_cb = (void *)t->cb};
 
 	if (t->cb != NULL)
 		(void)t->cb(&info);
@@ -193,7 +196,13 @@ crt_bulk_transfer(struct crt_bulk_desc *desc, crt_bulk_cb_t complete_cb, void *a
 	crt_req_addref(desc->bd_rpc);
 	crt_bulk_addref(local);
 	crt_bulk_addref(remote);
-	core = (struct core_transfer){.call = rpc->call, .get = desc->bd_bulk_op == CRT_BULK_GET, .remote = remote->inner, .remote_off = (uint64_t)desc->bd_remote_off, .local_off = (uint64_t)desc->bd_local_off, .bytes = desc->bd_len, .local = &local->sgl};
+	core = (struct core_transfer){.call = rpc->call,
+				      .get = desc->bd_bulk_op == CRT_BULK_GET,
+				      .remote = remote->inner,
+				      .remote_off = (uint64_t)desc->bd_remote_off,
+				      .local_off = (uint64_t)desc->bd_local_off,
+				      .bytes = desc->bd_len,
+				      .local = &local->sgl};
 	if (opid != NULL)
 		*opid = t;
 	rc = core_transfer(&core, transfer_done, t);

@@ -36,7 +36,14 @@ cart_begin(const char *group, uint32_t flags, const crt_init_options_t *opt)
 {
 	const char *port = text_option(opt->cio_port, "D_PORT", "OFI_PORT"),
 		   *interface = text_option(opt->cio_interface, "D_INTERFACE", "OFI_INTERFACE");
-	struct core_attr attr = {.provider = text_option(opt->cio_provider, "D_PROVIDER", "CRT_PHY_ADDR_STR"), .domain = text_option(opt->cio_domain, "D_DOMAIN", "OFI_DOMAIN"), .port = port == NULL ? 0 : atoi(port), .server = (flags & CRT_FLAG_BIT_SERVER) != 0, .faults = opt->cio_fault_inject, .timeout_s = number_option(opt->cio_crt_timeout, "CRT_TIMEOUT"), .credits = number_option(opt->cio_ep_credits, "CRT_CREDIT_EP_CTX"), .ctx_nr = MIN_OF(number_option(opt->cio_ctx_max_num, "CRT_CTX_NUM"), CART_CTX_NR_MAX)};
+	struct core_attr attr = {.provider = text_option(opt->cio_provider, "D_PROVIDER", "CRT_PHY_ADDR_STR"),
+				 .domain = text_option(opt->cio_domain, "D_DOMAIN", "OFI_DOMAIN"),
+				 .port = port == NULL ? 0 : atoi(port),
+				 .server = (flags & CRT_FLAG_BIT_SERVER) != 0,
+				 .faults = opt->cio_fault_inject,
+				 .timeout_s = number_option(opt->cio_crt_timeout, "CRT_TIMEOUT"),
+				 .credits = number_option(opt->cio_ep_credits, "CRT_CREDIT_EP_CTX"),
+				 .ctx_nr = MIN_OF(number_option(opt->cio_ctx_max_num, "CRT_CTX_NUM"), CART_CTX_NR_MAX)};
 	char             first[64];
 	int              rc;
 

@@ -275,7 +275,8 @@ crt_iv_namespace_create_priv(crt_context_t crt_ctx, crt_group_t *grp, int tree_t
 	ns->ctx = crt_ctx;
 	ns->priv = user_priv;
 	rc = ranks_of(cart_group_of(grp), &ns->ranks);
-	ns->attr = (struct core_iv_attr){.id = iv_ns_id, .tree_type = type, .tree_ratio = tree_topo & 0xffff, .ranks = ns->ranks, .class_nr = num_classes};
+	ns->attr = (struct core_iv_attr){
+		.id = iv_ns_id, .tree_type = type, .tree_ratio = tree_topo & 0xffff, .ranks = ns->ranks, .class_nr = num_classes};
 	if (rc == 0)
 		rc = ns_begin(ns, iv_classes, num_classes);
 	if (rc != 0) {
@@ -375,7 +376,8 @@ crt_iv_fetch(crt_iv_namespace_t ivns, uint32_t class_id, crt_iv_key_t *iv_key, c
 	     crt_iv_comp_cb_t fetch_comp_cb, void *cb_arg)
 {
 	struct iv_ns     *ns = ivns;
-	struct core_iv_op op = {.class_id = class_id, .to_root = shortcut == CRT_IV_SHORTCUT_TO_ROOT || (iv_ver != NULL && *iv_ver == (crt_iv_ver_t)-1)};
+	struct core_iv_op op = {.class_id = class_id,
+				.to_root = shortcut == CRT_IV_SHORTCUT_TO_ROOT || (iv_ver != NULL && *iv_ver == (crt_iv_ver_t)-1)};
 	struct waiter    *w;
 	int               rc;
 
@@ -394,7 +396,11 @@ crt_iv_update(crt_iv_namespace_t ivns, uint32_t class_id, crt_iv_key_t *iv_key, 
 	      crt_iv_shortcut_t shortcut, crt_iv_sync_t sync_type, crt_iv_comp_cb_t update_comp_cb, void *cb_arg)
 {
 	struct iv_ns     *ns = ivns;
-	struct core_iv_op op = {.class_id = class_id, .to_root = shortcut == CRT_IV_SHORTCUT_TO_ROOT, .sync = (enum core_iv_sync)sync_type.ivs_mode, .notify = sync_type.ivs_event == CRT_IV_SYNC_EVENT_NOTIFY, .version = iv_ver == NULL ? 0 : *iv_ver};
+	struct core_iv_op op = {.class_id = class_id,
+				.to_root = shortcut == CRT_IV_SHORTCUT_TO_ROOT,
+				.sync = (enum core_iv_sync)sync_type.ivs_mode,
+				.notify = sync_type.ivs_event == CRT_IV_SYNC_EVENT_NOTIFY,
+				.version = iv_ver == NULL ? 0 : *iv_ver};
 	struct waiter    *w;
 	int               rc;
 
@@ -421,7 +427,9 @@ crt_iv_invalidate(crt_iv_namespace_t ivns, uint32_t class_id, crt_iv_key_t *iv_k
 		  crt_iv_shortcut_t shortcut, crt_iv_sync_t sync_type, crt_iv_comp_cb_t invali_comp_cb, void *cb_arg)
 {
 	struct iv_ns     *ns = ivns;
-	struct core_iv_op op = {.class_id = class_id, .to_root = shortcut == CRT_IV_SHORTCUT_TO_ROOT, .sync = (enum core_iv_sync)sync_type.ivs_mode};
+	struct core_iv_op op = {.class_id = class_id,
+				.to_root = shortcut == CRT_IV_SHORTCUT_TO_ROOT,
+				.sync = (enum core_iv_sync)sync_type.ivs_mode};
 	struct waiter    *w;
 	int               rc;
 

@@ -78,7 +78,13 @@ static int
 one_register(crt_opcode_t opc, uint32_t flags, const struct crt_req_format *format, crt_rpc_cb_t hdlr, struct crt_corpc_ops *co_ops)
 {
 	static const struct crt_req_format nothing;
-	struct cart_opcode                 opcode = {.opc = opc, .format = format == NULL ? nothing : *format, .flags = flags, .hdlr = hdlr, .co_ops = co_ops};
+	struct cart_opcode                 opcode = {
+				.opc = opc,
+				.format = format == NULL ? nothing : *format,
+				.flags = flags,
+				.hdlr = hdlr,
+				.co_ops = co_ops,
+        };
 
 	if (cart.crt == NULL)
 		return -DER_UNINIT;

@@ -23,12 +23,20 @@ cart_rpc_alloc(struct cart_ctx *ctx, const struct cart_opcode *opc)
 
 	if (rpc == NULL)
 		return NULL;
-	*rpc = (struct cart_rpc){.pub = {.cr_ctx = ctx, .cr_opc = opc->opc, .cr_input_size = opc->format.crf_size_in, .cr_output_size = opc->format.crf_size_out}, .ref_nr = 1, .opc = opc, .ctx = ctx, .timeout_s = ctx->timeout_s};
+	*rpc = (struct cart_rpc){.pub = {.cr_ctx = ctx,
+					 .cr_opc = opc->opc,
+					 .cr_input_size = opc->format.crf_size_in,
+					 .cr_output_size = opc->format.crf_size_out},
+				 .ref_nr = 1,
+				 .opc = opc,
+				 .ctx = ctx,
+				 .timeout_s = ctx->timeout_s};
 	if (rpc->pub.cr_input_size > 0)
 		rpc->pub.cr_input = calloc(1, rpc->pub.cr_input_size);
 	if (rpc->pub.cr_output_size > 0)
 		rpc->pub.cr_output = calloc(1, rpc->pub.cr_output_size);
-	if ((rpc->pub.cr_input_size > 0 && rpc->pub.cr_input == NULL) || (rpc->pub.cr_output_size > 0 && rpc->pub.cr_output == NULL)) {
+	if ((rpc->pub.cr_input_size > 0 && rpc->pub.cr_input == NULL) ||
+	    (rpc->pub.cr_output_size > 0 && rpc->pub.cr_output == NULL)) {
 		cart_rpc_put(rpc);
 		return NULL;
 	}

@@ -315,7 +315,8 @@ swim_updates_send(struct swim_context *ctx, swim_id_t id, swim_id_t to)
 int
 swim_ipings_suspend(struct swim_context *ctx, swim_id_t from_id, swim_id_t to_id, void *args)
 {
-	struct timer relay = {.kind = TIMER_RELAY, .id = to_id, .due_ms = now_ms() + ctx->ping_ms, .asker = from_id, .request = args};
+	struct timer relay = {
+		.kind = TIMER_RELAY, .id = to_id, .due_ms = now_ms() + ctx->ping_ms, .asker = from_id, .request = args};
 	int          rc;
 
 	pthread_mutex_lock(&ctx->lock);

@@ -18,7 +18,8 @@ core_head_of(crt_rpc_t *rpc, struct core_head *ret_head)
 	const struct core_call_in *in = rpc->cr_input;
 	uint64_t                   now = plat_realtime_ns();
 
-	*ret_head = (struct core_head){.opc = in->opc, .timeout_s = in->timeout_s, .rank = rpc->cr_ep.ep_rank, .tag = rpc->cr_ep.ep_tag};
+	*ret_head = (struct core_head){
+		.opc = in->opc, .timeout_s = in->timeout_s, .rank = rpc->cr_ep.ep_rank, .tag = rpc->cr_ep.ep_tag};
 	ret_head->one_way = CRT_OPC_IDX(rpc->cr_opc) == CORE_NOTE;
 	ret_head->collective = CRT_OPC_IDX(rpc->cr_opc) == CORE_CAST;
 	ret_head->clock_ahead = hlc_to_unix_ns(crt_req_hlc(rpc)) > now + HLC_EPSILON_NS;
@@ -46,7 +47,15 @@ const struct crt_proto core_proto = {"libcart", CORE_MOD_ID, CORE_VERSION, CORE_
 int
 core_open(const struct core_attr *attr, struct crt **ret_crt)
 {
-	struct crt_attr inner = {.provider = attr->provider, .interface = attr->interface, .domain = attr->domain, .port = attr->port, .server = attr->server, .timeout_s = attr->timeout_s, .ep_credits = attr->credits, .ctx_nr_max = attr->ctx_nr, .ctl_allowed = attr->faults};
+	struct crt_attr inner = {.provider = attr->provider,
+				 .interface = attr->interface,
+				 .domain = attr->domain,
+				 .port = attr->port,
+				 .server = attr->server,
+				 .timeout_s = attr->timeout_s,
+				 .ep_credits = attr->credits,
+				 .ctx_nr_max = attr->ctx_nr,
+				 .ctl_allowed = attr->faults};
 	int             rc = crt_init(&inner, ret_crt);
 
 	if (rc != 0)
@@ -176,7 +185,11 @@ core_cast(struct crt_ctx *ctx, const struct core_cast *cast, const d_iov_t *body
 	  struct core_call **ret_call)
 {
 	struct core_call_in   in = {.opc = cast->opc, .timeout_s = cast->timeout_s, .body = *body};
-	struct crt_corpc_attr attr = {.opc = CRT_OPC(CORE_MOD_ID, CORE_VERSION, CORE_CAST), .tag = (uint32_t)crt_context_idx(ctx), .filter = cast->filter, .invert = cast->invert, .chained = cast->chained};
+	struct crt_corpc_attr attr = {.opc = CRT_OPC(CORE_MOD_ID, CORE_VERSION, CORE_CAST),
+				      .tag = (uint32_t)crt_context_idx(ctx),
+				      .filter = cast->filter,
+				      .invert = cast->invert,
+				      .chained = cast->chained};
 	crt_rpc_t            *req;
 	int                   rc;
 
@@ -270,4 +283,5 @@ cast_answered(const void *result, crt_rpc_t *rpc)
 	cart_on_answered(crt_context_data(rpc->cr_ctx), (struct core_call *)rpc, out->opc, &out->body);
 }
 
-const struct crt_corpc_ops core_cast_ops = {.co_aggregate = cast_merge, .co_pre_forward = cast_forward, .co_post_reply = cast_answered};
+const struct crt_corpc_ops core_cast_ops = {
+	.co_aggregate = cast_merge, .co_pre_forward = cast_forward, .co_post_reply = cast_answered};

@@ -93,7 +93,13 @@ core_bulk_unpack(const void *buf, size_t bytes, struct crt_bulk **ret_bulk, void
 int
 core_transfer(const struct core_transfer *t, void (*done)(void *arg, int rc), void *arg)
 {
-	struct crt_bulk_desc desc = {.bd_rpc = (crt_rpc_t *)t->call, .bd_op = t->get ? CRT_BULK_GET : CRT_BULK_PUT, .bd_remote = t->remote, .bd_remote_off = t->remote_off, .bd_local = t->local, .bd_local_off = t->local_off, .bd_len = t->bytes};
+	struct crt_bulk_desc desc = {.bd_rpc = (crt_rpc_t *)t->call,
+				     .bd_op = t->get ? CRT_BULK_GET : CRT_BULK_PUT,
+				     .bd_remote = t->remote,
+				     .bd_remote_off = t->remote_off,
+				     .bd_local = t->local,
+				     .bd_local_off = t->local_off,
+				     .bd_len = t->bytes};
 
 	return crt_bulk_transfer(&desc, done, arg);
 }

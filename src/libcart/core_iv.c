@@ -68,7 +68,16 @@ pre_refresh(struct crt_iv_ns *ns, const d_iov_t *key, void (*go)(void *go_arg), 
 	cart_iv_before(arg, CORE_IV_REFRESH, key, go, go_arg);
 }
 
-static const struct crt_iv_class ops = {.on_hash = on_hash, .on_get = on_get, .on_put = on_put, .on_fetch = on_fetch, .on_update = on_update, .on_refresh = on_refresh, .pre_fetch = pre_fetch, .pre_update = pre_update, .pre_refresh = pre_refresh, .pre_sync = pre_sync};
+static const struct crt_iv_class ops = {.on_hash = on_hash,
+					.on_get = on_get,
+					.on_put = on_put,
+					.on_fetch = on_fetch,
+					.on_update = on_update,
+					.on_refresh = on_refresh,
+					.pre_fetch = pre_fetch,
+					.pre_update = pre_update,
+					.pre_refresh = pre_refresh,
+					.pre_sync = pre_sync};
 
 struct core_iv {
 	struct crt_iv_ns   *ns;

@@ -70,7 +70,10 @@ unknown_recv(struct guard_ep *g, const struct guard_tail *tail, const struct na_
 	if (from != NA_ADDR_NONE && tail->kind == GUARD_HELLO)
 		guard_hello_recv(g, from, tail, msg);
 	else if (from != NA_ADDR_NONE)
-		guard_plain_send(g, from, (struct guard_tail){.to = tail->from, .from = tail->to, .cookie = tail->cookie, .kind = GUARD_UNKNOWN}, NULL, 0);
+		guard_plain_send(
+			g, from,
+			(struct guard_tail){.to = tail->from, .from = tail->to, .cookie = tail->cookie, .kind = GUARD_UNKNOWN},
+			NULL, 0);
 	na_addr_put(g->ep.inner, from);
 }
 
@@ -182,7 +185,8 @@ static int
 guard_ep_open(struct na *na, const struct na_ep_attr *attr, struct na_ep **ret_ep)
 {
 	struct guard_ep  *g = calloc(1, sizeof(*g));
-	struct na_ep_attr inner = {.port = attr->port, .recv = inner_recv, .send_failed = inner_send_failed, .linked = inner_linked, .arg = g};
+	struct na_ep_attr inner = {
+		.port = attr->port, .recv = inner_recv, .send_failed = inner_send_failed, .linked = inner_linked, .arg = g};
 	int               rc;
 
 	if (g == NULL)
@@ -429,7 +433,13 @@ na_guard_open(struct na *inner, const struct na_guard_attr *attr, struct na **re
 		na_close(inner);
 		return rc;
 	}
-	*guard = (struct guard_na){.na = *inner, .inner = inner, .is_engine = attr->secrets != NULL, .encrypts = pass.ticket.level == NA_GUARD_ENCRYPTED, .user = pass.ticket.user, .renew = attr->renew, .arg = attr->arg};
+	*guard = (struct guard_na){.na = *inner,
+				   .inner = inner,
+				   .is_engine = attr->secrets != NULL,
+				   .encrypts = pass.ticket.level == NA_GUARD_ENCRYPTED,
+				   .user = pass.ticket.user,
+				   .renew = attr->renew,
+				   .arg = attr->arg};
 	guard->na.cls = &guard_class;
 	if (guard->is_engine)
 		guard->secrets = *attr->secrets;

@@ -253,7 +253,8 @@ guard_plain_send(struct guard_ep *g, na_addr_t to, struct guard_tail tail, const
 static int
 seal_and_send(struct guard_ep *g, struct guard_channel *ch, enum guard_kind kind, struct na_msg *msg, struct guard_source first)
 {
-	struct guard_tail tail = tail_of(g, (struct guard_tail){.to = ch->peer_id, .from = ch->id, .seq = ch->sent_nr++, .kind = kind});
+	struct guard_tail tail =
+		tail_of(g, (struct guard_tail){.to = ch->peer_id, .from = ch->id, .seq = ch->sent_nr++, .kind = kind});
 	int               rc;
 
 	D_ASSERT(ch->state == GUARD_UP && kind >= GUARD_MESSAGE);

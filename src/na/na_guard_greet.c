@@ -194,7 +194,8 @@ welcome_send(struct guard_ep *g, na_addr_t from, const struct guard_greeting *he
 	ch->peer_id = hello->id;
 	ch->user = hello->ticket.user;
 	ch->end_s = hello->ticket.end_s;
-	guard_plain_send(g, from, (struct guard_tail){.to = hello->id, .from = ch->id, .kind = GUARD_WELCOME}, &welcome, sizeof(welcome));
+	guard_plain_send(g, from, (struct guard_tail){.to = hello->id, .from = ch->id, .kind = GUARD_WELCOME}, &welcome,
+			 sizeof(welcome));
 	return 0;
 }
 

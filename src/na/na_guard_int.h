@@ -125,7 +125,8 @@ struct guard_source {
 int guard_keys_set(struct guard_channel *ch, const uint8_t key[NA_KEY_BYTES], const struct guard_greeting *hello,
 		   const struct guard_greeting *welcome, uint8_t ret_mac[NA_KEY_BYTES]) MUST_CHECK;
 /** Set the tag of @tail. msg->len counts the bytes of @first, for which there is room at the beginning, and not the tail. */
-int guard_seal(EVP_CIPHER_CTX *cipher, bool encrypt, struct guard_tail *tail, struct na_msg *msg, struct guard_source first) MUST_CHECK;
+int guard_seal(EVP_CIPHER_CTX *cipher, bool encrypt, struct guard_tail *tail, struct na_msg *msg,
+	       struct guard_source first) MUST_CHECK;
 /** False: it is not what the peer sent; its bytes are garbage then. */
 bool guard_unseal(EVP_CIPHER_CTX *cipher, bool encrypt, const struct guard_tail *tail, struct na_msg *msg);
 
@@ -147,7 +148,8 @@ void guard_channel_watch(struct guard_ep *g, struct guard_channel *ch);
 /** Greet again, probe, give up. */
 void guard_channels_look(struct guard_ep *g);
 /** Seal and send; takes @msg. On an error the caller ends the channel. */
-int guard_channel_put(struct guard_ep *g, struct guard_channel *ch, enum guard_kind kind, struct na_msg *msg, struct guard_source first) MUST_CHECK;
+int guard_channel_put(struct guard_ep *g, struct guard_channel *ch, enum guard_kind kind, struct na_msg *msg,
+		      struct guard_source first) MUST_CHECK;
 /** A message of the endpoint's user; takes it. */
 void guard_msg_send(struct guard_ep *g, struct guard_channel *ch, struct na_msg *msg);
 /** It is told in the next progress. Takes @msg. */
@@ -163,13 +165,15 @@ int guard_call(struct guard_ep *g, struct guard_channel *ch) MUST_CHECK;
 void guard_hello_send(struct guard_ep *g, struct guard_channel *ch);
 void guard_hello_recv(struct guard_ep *g, na_addr_t from, const struct guard_tail *tail, const struct na_msg *msg);
 /** A WELCOME or REFUSED for a channel that is CALLING. On an error the caller ends it. */
-int guard_answer_recv(struct guard_ep *g, struct guard_channel *ch, const struct guard_tail *tail, const struct na_msg *msg) MUST_CHECK;
+int guard_answer_recv(struct guard_ep *g, struct guard_channel *ch, const struct guard_tail *tail,
+		      const struct na_msg *msg) MUST_CHECK;
 /** At most one a second gets into the log: anybody can cause them. */
 void guard_warn(struct guard_ep *g, const char *text);
 
 /* na_guard_rma.c */
 void guard_mrs_init(struct guard_ep *g);
-int  guard_mr_create(struct na_ep *ep, void *buf, size_t bytes, unsigned access, struct na_mr **ret_mr, struct na_mr_remote *ret_remote) MUST_CHECK;
+int  guard_mr_create(struct na_ep *ep, void *buf, size_t bytes, unsigned access, struct na_mr **ret_mr,
+		     struct na_mr_remote *ret_remote) MUST_CHECK;
 void guard_mr_destroy(struct na_ep *ep, struct na_mr *mr);
 void guard_rma_start(struct na_ep *ep, struct na_rma *rma);
 /** The channel has come up. On an error the caller ends it. */

@@ -170,7 +170,8 @@ static int
 rma_go(struct guard_ep *g, struct guard_channel *ch, struct na_rma *rma)
 {
 	struct rma_round  *round = round_of(rma);
-	struct guard_piece piece = {.key = rma->key, .off = rma->remote + round->at, .bytes = MIN_OF(rma->bytes - round->at, ROUND_BYTES)};
+	struct guard_piece piece = {
+		.key = rma->key, .off = rma->remote + round->at, .bytes = MIN_OF(rma->bytes - round->at, ROUND_BYTES)};
 	bool               is_owner = ch->user == 0 || ((rma->key ^ ch->user) & USER_BITS) == 0;
 
 	D_ASSERT(round->at == round->end);

@@ -278,8 +278,8 @@ info_get(struct ofi_na *n, const struct na_attr *attr, const char *prov)
 		return 0;
 	D_ERROR("provider '%s' is not there on interface '%s', domain '%s': %s; `fi_info -p '%s'` "
 		"lists what is\n",
-		attr->provider, attr->interface == NULL ? "" : attr->interface,
-		attr->domain == NULL ? "" : attr->domain, ofi_lib.strerror(-rc), prov);
+		attr->provider, attr->interface == NULL ? "" : attr->interface, attr->domain == NULL ? "" : attr->domain,
+		ofi_lib.strerror(-rc), prov);
 	return ofi_rc(rc);
 }
 

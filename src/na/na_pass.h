@@ -44,7 +44,8 @@ struct na_secrets {
  * Read a file that has a secret of 64 hexadecimal digits on each line, beside empty lines and comments. @why says what is wrong
  * with it, and what to do. Errors: NO_CERT it cannot be read | NO_PERM others can | INVAL
  */
-int na_secrets_load(const char *path, enum na_guard_level level, struct na_secrets *ret_secrets, char *why, size_t why_bytes) MUST_CHECK;
+int na_secrets_load(const char *path, enum na_guard_level level, struct na_secrets *ret_secrets, char *why,
+		    size_t why_bytes) MUST_CHECK;
 
 /** The number that stands for a principal, "alice@"; never 0. */
 uint64_t na_user_of(const char *principal);
@@ -56,7 +57,8 @@ int na_pass_for_user(const struct na_pass *grant, uint64_t user, struct na_pass 
  * The key of a ticket that somebody shows. Whether the ticket is genuine is known once its bearer has used that key.
  * Errors: NO_PERM it is of another system or level, or is a grant | TIMEDOUT it has ended | NOMEM
  */
-int na_ticket_key(const struct na_secrets *secrets, const struct na_ticket *ticket, uint64_t now_s, uint8_t ret_key[NA_KEY_BYTES]) MUST_CHECK;
+int na_ticket_key(const struct na_secrets *secrets, const struct na_ticket *ticket, uint64_t now_s,
+		  uint8_t ret_key[NA_KEY_BYTES]) MUST_CHECK;
 
 /** As hexadecimal digits, for JSON. */
 #define NA_PASS_TEXT_BYTES (2 * sizeof(struct na_pass) + 1)

@@ -50,7 +50,8 @@ iod_list(struct obj_coded *coded, struct vos_io *io, uint32_t idx, uint64_t dst_
 		lo = (recx == NULL ? 0 : recx->rx_idx * rsize) + done;
 		if (stretch.code != 0) {
 			coded->pieces[coded->piece_nr++] = (struct obj_coded_piece){
-				idx, stretch.code, stretch.epoch, {lo / rsize, bytes / rsize}, 0, lo, lo + bytes, dst_off, &sgl->sg_iovs[i]};
+				idx,        stretch.code, stretch.epoch,   {lo / rsize, bytes / rsize}, 0, lo,
+				lo + bytes, dst_off,      &sgl->sg_iovs[i]};
 			coded->bytes += bytes;
 		}
 		done += bytes;

@@ -125,7 +125,8 @@ obj_sealed_walk_to(struct obj_sealed_walk *walk, const struct obj_rw_in *in, con
 	if (piece->iod_idx < walk->iod_idx || piece->iod_idx >= in->iods.nr)
 		return -DER_PROTO;
 	while (walk->iod_idx < piece->iod_idx)
-		*walk = (struct obj_sealed_walk){.iod_idx = walk->iod_idx + 1, .room_off = walk->room_off + in->rooms.v[walk->iod_idx]};
+		*walk = (struct obj_sealed_walk){.iod_idx = walk->iod_idx + 1,
+						 .room_off = walk->room_off + in->rooms.v[walk->iod_idx]};
 	iod = &in->iods.v[walk->iod_idx];
 	if (piece->recx_idx < walk->recx_idx || piece->recx_idx >= iod->iod_nr)
 		return -DER_PROTO;
@@ -177,7 +178,8 @@ pieces_take(const struct obj_rw_in *in, const uint64_t *sizes, struct obj_sealed
 			if (first->piece->first != piece->first || first->piece->iod_idx != piece->iod_idx ||
 			    first->payload == NULL)
 				return false;
-			*f = (struct obj_sealed_found){.piece = piece, .seal = first->seal, .payload = first->payload, .next = first->next};
+			*f = (struct obj_sealed_found){
+				.piece = piece, .seal = first->seal, .payload = first->payload, .next = first->next};
 			first->next = i;
 		}
 		if (obj_sealed_walk_to(&walk, in, piece, f->seal->rsize) != 0 || f->seal->rsize != sizes[piece->iod_idx])

@@ -75,11 +75,12 @@ add_all(struct adding *a, struct pool_tgt_metrics *m)
 {
 	static const struct {
 		const char *name, *desc;
-	} space[TGT_SPACE_NR] = {[TGT_SCM_TOTAL] = {"scm_total", "Space for metadata"},
-				 [TGT_SCM_USED] = {"scm_used", "Space used by metadata"},
-				 [TGT_NVME_TOTAL] = {"nvme_total", "Space for data"},
-				 [TGT_NVME_USED] = {"nvme_used", "Space used by data"},
-				 [TGT_NVME_PACKED] = {"nvme_packed", "Space for data used by small values that have left the metadata"}};
+	} space[TGT_SPACE_NR] = {
+		[TGT_SCM_TOTAL] = {"scm_total", "Space for metadata"},
+		[TGT_SCM_USED] = {"scm_used", "Space used by metadata"},
+		[TGT_NVME_TOTAL] = {"nvme_total", "Space for data"},
+		[TGT_NVME_USED] = {"nvme_used", "Space used by data"},
+		[TGT_NVME_PACKED] = {"nvme_packed", "Space for data used by small values that have left the metadata"}};
 
 	for (uint32_t i = 0; i < DS_POOL_OP_NR; i++)
 		m->ops[i] = add(a, D_TM_COUNTER, "Requests for objects that were processed", "ops", "ops/", ds_pool_op_name(i));

@@ -28,7 +28,8 @@ int pool_ids_collect(const struct pool_map *map, const struct pool_map_change_in
 int pool_ids_of(const struct pool_map *map, const d_rank_t *rank, uint32_t mask, struct pool_tgt_ids *ret_ids) MUST_CHECK;
 /** A map where @ids are out of service, with @status. A rank that is being filled goes back to DOWN, if one of @ids had
  *  everything. */
-int pool_map_exclude(const struct pool_map *map, const uint32_t *ids, uint32_t nr, uint32_t status, struct pool_map **ret_map) MUST_CHECK;
+int pool_map_exclude(const struct pool_map *map, const uint32_t *ids, uint32_t nr, uint32_t status,
+		     struct pool_map **ret_map) MUST_CHECK;
 /** The highest pool_target.fseq of targets that have failed; 0: none has. */
 uint32_t pool_latest_failure(const struct pool_map *map);
 /** Has the rank a target that comes back after the failure @fseq? UINT32_MAX: the order of failures does not matter. */

@@ -484,7 +484,10 @@ pool_svc_heal(struct pool_svc *svc)
 	heal = malloc(sizeof(*heal));
 	if (heal == NULL)
 		return;
-	*heal = (struct heal){.eng = svc->ps_rsvc.rs_engine, .term = svc->ps_rsvc.rs_term, .begun_ns = plat_boot_ns(), .unclean = svc->ps_map != NULL && pool_map_stirred(svc->ps_map) != 0};
+	*heal = (struct heal){.eng = svc->ps_rsvc.rs_engine,
+			      .term = svc->ps_rsvc.rs_term,
+			      .begun_ns = plat_boot_ns(),
+			      .unclean = svc->ps_map != NULL && pool_map_stirred(svc->ps_map) != 0};
 	uuid_copy(heal->pool, svc->ps_rsvc.rs_uuid);
 	pm->heal_nr++;
 	if (dss_ult_create(heal->eng, DSS_TAG_SYS, ULT_POOL_GENERIC, heal_ult, heal, NULL) == 0) {

@@ -37,11 +37,13 @@ struct heal {
 /** Make @map the pool's, if that is still of @version; taken. */
 MAY_YIELD int  pool_heal_commit(struct pool_svc *svc, uint32_t version, struct pool_map *map) MUST_CHECK;
 /** Ask an engine to empty, clean or fill its targets: errors as for POOL_TGT_HEAL. @ret: what it has copied; may be NULL */
-MAY_YIELD int  pool_heal_ask(struct heal *heal, d_rank_t rank, enum pool_heal what, uint32_t version, uint64_t epoch, struct heal_rank *ret) MUST_CHECK;
+MAY_YIELD int pool_heal_ask(struct heal *heal, d_rank_t rank, enum pool_heal what, uint32_t version, uint64_t epoch,
+			    struct heal_rank *ret) MUST_CHECK;
 /** All engines get the map. False: one that serves, or is being filled, does not know it. */
 MAY_YIELD bool pool_heal_tell(struct pool_svc *svc);
 /** The rank's engine runs, on disks that have nothing of the pool: it gets new shards, once the others that failed are back. */
-MAY_YIELD int  pool_heal_remake(struct pool_svc *svc, const struct pool_map *map, const struct pool_domain *dom, uint32_t fseq) MUST_CHECK;
+MAY_YIELD int pool_heal_remake(struct pool_svc *svc, const struct pool_map *map, const struct pool_domain *dom,
+			       uint32_t fseq) MUST_CHECK;
 
 /** With one more, @failed nodes are out of service. Would erasure-coded objects need two of them back to be read? Then neither
  *  could be filled: what is prepared has no end before both are back. It takes cells that have lost their nodes. */

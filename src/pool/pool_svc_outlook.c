@@ -131,9 +131,11 @@ say_rebuild(struct outlook *o, const struct subject *s, bool now)
 		    "back, or add a host and run `dmg pool extend {pool}`",
 		    RANKS_ARG(*s), o->redun_fac + 1);
 	else if (o->svc->ps_rebuild == POOL_REBUILD_NOT)
-		say(o, RANKS_FMT " out, and an administrator has stopped copying the data: `dmg pool rebuild start {pool}`", RANKS_ARG(*s));
+		say(o, RANKS_FMT " out, and an administrator has stopped copying the data: `dmg pool rebuild start {pool}`",
+		    RANKS_ARG(*s));
 	else if (rebuild_waits(o))
-		say(o, RANKS_FMT " out, and self_heal leaves copying the data to you: `dmg pool rebuild start {pool}`", RANKS_ARG(*s));
+		say(o, RANKS_FMT " out, and self_heal leaves copying the data to you: `dmg pool rebuild start {pool}`",
+		    RANKS_ARG(*s));
 	else if (now || o->svc->ps_rebuild == POOL_REBUILD_NOW || left_s < 2)
 		say(o, RANKS_FMT " out; the data is about to be copied to others", RANKS_ARG(*s));
 	else if (left_s < 120)
@@ -183,7 +185,8 @@ static enum pool_next
 next_of(const struct outlook *o, bool copying)
 {
 	struct subject s;
-	bool           down = find(o, (struct kind){PO_COMP_ST_DOWN, -1, 1, -1}, &s) + find(o, (struct kind){PO_COMP_ST_DOWN, -1, 0, 0}, &s) > 0;
+	bool           down =
+		find(o, (struct kind){PO_COMP_ST_DOWN, -1, 1, -1}, &s) + find(o, (struct kind){PO_COMP_ST_DOWN, -1, 0, 0}, &s) > 0;
 	bool           drain = pool_map_count(o->map, PO_COMP_ST_DRAIN) > 0;
 
 	if (copying)

@@ -78,7 +78,9 @@ struct remake {
 static int
 remake_init(struct ds_pool *pool, uint32_t idx, struct remake *ret)
 {
-	*ret = (struct remake){.pool = pool, .lost = calloc(pool->sp_tgt_nr, sizeof(*ret->lost)), .stores = calloc(pool->sp_tgt_nr, sizeof(*ret->stores))};
+	*ret = (struct remake){.pool = pool,
+			       .lost = calloc(pool->sp_tgt_nr, sizeof(*ret->lost)),
+			       .stores = calloc(pool->sp_tgt_nr, sizeof(*ret->stores))};
 	if (ret->lost == NULL || ret->stores == NULL)
 		return -DER_NOMEM;
 	for (uint32_t t = 0; t < pool->sp_tgt_nr; t++)
@@ -208,7 +210,9 @@ replace(struct engine *eng, const Mgmt__DevReplaceReq *req)
 		stop_without_shards(eng, &pools);
 	pools_put(&pools);
 	if (rc == 0)
-		dss_ras(eng, &(struct dss_ras){.id = "device_replace", .sev = DSS_RAS_NOTICE, .state_change = true, .of_rank = true, .hwid = new},
+		dss_ras(eng,
+			&(struct dss_ras){
+				.id = "device_replace", .sev = DSS_RAS_NOTICE, .state_change = true, .of_rank = true, .hwid = new},
 			"device %s has taken the place of %s", req->new_uuid, req->old_uuid);
 	return rc;
 }

@@ -112,7 +112,8 @@ put_done(struct batch *b, struct slot *s, int rc, bool *again)
 int
 pydaos_dict_put(uint64_t oh, uint64_t nr, const char *const *keys, const char *const *values, const uint64_t *sizes)
 {
-	struct batch b = {.oh = {oh}, .nr = nr, .keys = keys, .send = put_send, .done = put_done, .put_values = values, .put_sizes = sizes};
+	struct batch b = {
+		.oh = {oh}, .nr = nr, .keys = keys, .send = put_send, .done = put_done, .put_values = values, .put_sizes = sizes};
 
 	return nr == 0 ? 0 : batch_run(&b);
 }
@@ -153,7 +154,14 @@ get_done(struct batch *b, struct slot *s, int rc, bool *again)
 int
 pydaos_dict_get(uint64_t oh, uint64_t nr, const char *const *keys, uint64_t guess, char **values, uint64_t *sizes)
 {
-	struct batch b = {.oh = {oh}, .nr = nr, .keys = keys, .send = get_send, .done = get_done, .guess = MAX_OF(guess, (uint64_t)1), .get_values = values, .get_sizes = sizes};
+	struct batch b = {.oh = {oh},
+			  .nr = nr,
+			  .keys = keys,
+			  .send = get_send,
+			  .done = get_done,
+			  .guess = MAX_OF(guess, (uint64_t)1),
+			  .get_values = values,
+			  .get_sizes = sizes};
 
 	memset(values, 0, nr * sizeof(*values));
 	memset(sizes, 0, nr * sizeof(*sizes));

@@ -20,10 +20,11 @@ int pydaos_fs_parts(dfs_sys_t *fs, const char *dir, uint32_t *ret_nr);
 int pydaos_fs_list(dfs_sys_t *fs, const char *dir, uint32_t part, char **ret_buf, uint64_t *ret_bytes);
 int pydaos_fs_size(dfs_sys_t *fs, const char *path, uint64_t *ret_bytes);
 /** Read a part of each file. @param sizes  [nr] [in] of each buffer [out] bytes read, fewer at the end of a file */
-int pydaos_fs_read(dfs_sys_t *fs, uint64_t nr, const char *const *paths, const uint64_t *offsets, void *const *bufs, uint64_t *sizes);
+int pydaos_fs_read(dfs_sys_t *fs, uint64_t nr, const char *const *paths, const uint64_t *offsets, void *const *bufs,
+		   uint64_t *sizes);
 /** @param flags  of open(); with O_CREAT what follows is for a new file  @param class "UNKNOWN": the container's default */
-int pydaos_fs_write(dfs_sys_t *fs, const char *path, uint32_t mode, int flags, const char *class, uint64_t chunk_bytes, uint64_t offset,
-		    const void *buf, uint64_t bytes);
+int pydaos_fs_write(dfs_sys_t *fs, const char *path, uint32_t mode, int flags, const char *class, uint64_t chunk_bytes,
+		    uint64_t offset, const void *buf, uint64_t bytes);
 /** In the same directory; what had the new name is replaced. */
 int pydaos_fs_rename(dfs_sys_t *fs, const char *path, const char *new_name);
 int pydaos_fs_remove(dfs_sys_t *fs, const char *path);

@@ -32,7 +32,8 @@ int pydaos_cont_close(const struct pydaos_cont *c);
 /** NONEXIST */
 int pydaos_find(const struct pydaos_cont *c, const char *name, struct pydaos_entry *ret);
 /** A new object with a name. @param class  "0": chosen by the container. EXIST | INVAL no such class */
-int pydaos_make(const struct pydaos_cont *c, const char *name, const char *class, uint32_t type, uint32_t cell, struct pydaos_entry *ret);
+int pydaos_make(const struct pydaos_cont *c, const char *name, const char *class, uint32_t type, uint32_t cell,
+		struct pydaos_entry *ret);
 /** Remove a name and what it stands for. NONEXIST */
 int pydaos_unmake(const struct pydaos_cont *c, const char *name);
 

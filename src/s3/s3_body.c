@@ -87,12 +87,14 @@ s3_body_start(struct s3_req *r)
 	r->want_bytes = length == NULL ? UINT64_MAX : strtoull(length, NULL, 10);
 	if (length == NULL && s3_header(r, "Transfer-Encoding") == NULL)
 		r->want_bytes = 0;
-	if ((decoded != NULL && strtoull(decoded, NULL, 10) > max) || (r->want_bytes != UINT64_MAX && r->want_bytes > max + max / 8 + 4096)) {
+	if ((decoded != NULL && strtoull(decoded, NULL, 10) > max) ||
+	    (r->want_bytes != UINT64_MAX && r->want_bytes > max + max / 8 + 4096)) {
 		r->code = S3_ENTITY_TOO_LARGE;
 		return;
 	}
 	r->code = start_hashes(r);
-	if (r->code == S3_OK && r->op->body == S3_FILE && s3_header(r, "x-amz-copy-source") == NULL && r->key[strlen(r->key) - 1] != '/') {
+	if (r->code == S3_OK && r->op->body == S3_FILE && s3_header(r, "x-amz-copy-source") == NULL &&
+	    r->key[strlen(r->key) - 1] != '/') {
 		if (length == NULL && s3_header(r, "Transfer-Encoding") == NULL)
 			r->code = S3_MISSING_LENGTH; /* the object would become empty, whatever the client sends */
 		else

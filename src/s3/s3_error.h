@@ -7,12 +7,14 @@
 #define S3_CODES(X) \
 	X(ACCESS_DENIED, "AccessDenied", 403, "Access denied: neither the owner, nor does a policy of the bucket allow it") \
 	X(BAD_DIGEST, "BadDigest", 400, "The body is not what its checksum says") \
-	X(BUCKET_EXISTS, "BucketAlreadyExists", 409, "The name is taken: by a bucket of another user, or by a container that holds no files") \
+	X(BUCKET_EXISTS, "BucketAlreadyExists", 409, \
+	  "The name is taken: by a bucket of another user, or by a container that holds no files") \
 	X(BUCKET_OWNED, "BucketAlreadyOwnedByYou", 409, "You have this bucket already") \
 	X(BUCKET_NOT_EMPTY, "BucketNotEmpty", 409, "The bucket has objects, or versions of them: delete these first") \
 	X(CONFLICT, "ConditionalRequestConflict", 409, "Other requests kept changing the object: try again") \
 	X(CONTENT_SHA256, "XAmzContentSHA256Mismatch", 400, "The body is not what x-amz-content-sha256 says") \
-	X(ENTITY_TOO_LARGE, "EntityTooLarge", 400, "The object is larger than 5 TiB, or the body larger than this request can have") \
+	X(ENTITY_TOO_LARGE, "EntityTooLarge", 400, \
+	  "The object is larger than 5 TiB, or the body larger than this request can have") \
 	X(ENTITY_TOO_SMALL, "EntityTooSmall", 400, "All parts but the last need at least 5 MiB") \
 	X(INCOMPLETE_BODY, "IncompleteBody", 400, "The body is shorter than its length says") \
 	X(INTERNAL, "InternalError", 500, "The storage failed; the log of daos_s3 says how. Try again") \
@@ -33,7 +35,8 @@
 	X(METADATA_TOO_LARGE, "MetadataTooLarge", 400, "The metadata has more than 2 KiB") \
 	X(METHOD_NOT_ALLOWED, "MethodNotAllowed", 405, "The method does not go with this resource") \
 	X(MISSING_LENGTH, "MissingContentLength", 411, "The request needs a Content-Length") \
-	X(NAME_CONFLICT, "InvalidObjectName", 409, "The key needs a folder where an object is, or the other way round: a bucket is a file system") \
+	X(NAME_CONFLICT, "InvalidObjectName", 409, \
+	  "The key needs a folder where an object is, or the other way round: a bucket is a file system") \
 	X(NO_SUCH_BUCKET, "NoSuchBucket", 404, "There is no such bucket") \
 	X(NO_SUCH_CORS, "NoSuchCORSConfiguration", 404, "The bucket has no rules for other origins") \
 	X(NO_SUCH_KEY, "NoSuchKey", 404, "There is no such object") \
@@ -47,12 +50,14 @@
 	X(NO_SUCH_WEBSITE, "NoSuchWebsiteConfiguration", 404, "The gateway serves no websites") \
 	X(NO_SUCH_LOCK, "ObjectLockConfigurationNotFoundError", 404, "The gateway locks no objects") \
 	X(NO_SUCH_OWNERSHIP, "OwnershipControlsNotFoundError", 404, "The bucket has no ownership controls") \
-	X(NO_SUCH_ACCESS_BLOCK, "NoSuchPublicAccessBlockConfiguration", 404, "The bucket blocks no public access: its policy alone decides") \
+	X(NO_SUCH_ACCESS_BLOCK, "NoSuchPublicAccessBlockConfiguration", 404, \
+	  "The bucket blocks no public access: its policy alone decides") \
 	X(NOT_IMPLEMENTED, "NotImplemented", 501, "The gateway cannot do this") \
 	X(NOT_MODIFIED, "NotModified", 304, "") \
 	X(NO_SPACE, "InsufficientStorage", 507, "The pool is full, or a quota is used up") \
 	X(PRECONDITION_FAILED, "PreconditionFailed", 412, "A condition of the request does not hold") \
-	X(SIGNATURE, "SignatureDoesNotMatch", 403, "The signature is not that of the secret key, or something changed the request on its way") \
+	X(SIGNATURE, "SignatureDoesNotMatch", 403, \
+	  "The signature is not that of the secret key, or something changed the request on its way") \
 	X(TIME_TOO_SKEWED, "RequestTimeTooSkewed", 403, "The clocks of client and gateway differ by more than 15 minutes") \
 	X(TOO_MANY, "SlowDown", 503, "Too many requests at once: try again")
 

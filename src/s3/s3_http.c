@@ -155,7 +155,8 @@ s3_http_start(struct s3_gateway *gw, const struct s3_listen *l, char *why, size_
 	unsigned                flags = MHD_USE_THREAD_PER_CONNECTION | MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC;
 	struct sockaddr_storage addr;
 	struct MHD_OptionItem   limits[CTL_ADMISSION_OPTION_NR];
-	struct MHD_OptionItem   tls[] = {{MHD_OPTION_END, 0, NULL}, {MHD_OPTION_END, 0, NULL}, {MHD_OPTION_END, 0, NULL}, {MHD_OPTION_END, 0, NULL}};
+	struct MHD_OptionItem   tls[] = {
+		  {MHD_OPTION_END, 0, NULL}, {MHD_OPTION_END, 0, NULL}, {MHD_OPTION_END, 0, NULL}, {MHD_OPTION_END, 0, NULL}};
 
 	if (!resolve(l, &addr, why, why_bytes))
 		return false;
@@ -177,10 +178,10 @@ s3_http_start(struct s3_gateway *gw, const struct s3_listen *l, char *why, size_
 		return false;
 	}
 	errno = 0;
-	gw->http = MHD_start_daemon(
-		flags, l->port, NULL, NULL, on_request, gw, MHD_OPTION_SOCK_ADDR, &addr, MHD_OPTION_URI_LOG_CALLBACK, on_target, gw,
-		MHD_OPTION_NOTIFY_COMPLETED, on_end, NULL, MHD_OPTION_ARRAY, limits,
-		MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)BUFFER_BYTES, MHD_OPTION_ARRAY, tls, MHD_OPTION_END);
+	gw->http = MHD_start_daemon(flags, l->port, NULL, NULL, on_request, gw, MHD_OPTION_SOCK_ADDR, &addr,
+				    MHD_OPTION_URI_LOG_CALLBACK, on_target, gw, MHD_OPTION_NOTIFY_COMPLETED, on_end, NULL,
+				    MHD_OPTION_ARRAY, limits, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)BUFFER_BYTES,
+				    MHD_OPTION_ARRAY, tls, MHD_OPTION_END);
 	if (gw->http == NULL)
 		snprintf(why, why_bytes, "cannot listen on port %u: %s", l->port,
 			 errno == EADDRINUSE ? "another program uses it; choose another with --port"

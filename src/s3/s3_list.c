@@ -161,7 +161,8 @@ static int
 visit_common(struct walk *w, const struct level *next, size_t len)
 {
 	bool                any = false;
-	struct s3_list_args args = {.prefix = "", .delimiter = "", .after = w->args->after, .max = 1, .versions = w->args->versions};
+	struct s3_list_args args = {
+		.prefix = "", .delimiter = "", .after = w->args->after, .max = 1, .versions = w->args->versions};
 	struct walk         one = {.b = w->b, .args = &args, .cb = found_one, .arg = &any};
 	int                 rc = is_object(w, next->dirs[0], &any);
 

@@ -66,7 +66,10 @@ listen_args(struct cli *cli, struct s3_listen *l, uint32_t *interval_s)
 		rc = number(cli, "lifecycle-interval", INTERVAL_S, 1, 1u << 30, interval_s);
 	if (rc != CLI_OK)
 		return rc;
-	*l = (struct s3_listen){.address = cli_get(cli, "address"), .port = (uint16_t)port, .cert = cli_get(cli, "cert"), .key = cli_get(cli, "key")};
+	*l = (struct s3_listen){.address = cli_get(cli, "address"),
+				.port = (uint16_t)port,
+				.cert = cli_get(cli, "cert"),
+				.key = cli_get(cli, "key")};
 	if ((l->cert == NULL) != (l->key == NULL))
 		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--cert and --key go together");
 	if (l->address == NULL && l->cert == NULL)
@@ -200,7 +203,10 @@ add_user(struct cli *cli, struct s3_users *users)
 	if (rc != 0)
 		return fail_errno(cli, cli_arg(cli, 0), rc);
 	if (cli->json)
-		return cli_json_out(cli, json_pack("{s:s, s:s, s:s, s:b}", "name", user.name, "access_key", user.access_key, "secret_key", user.secret_key, "admin", user.admin), NULL, 0);
+		return cli_json_out(cli,
+				    json_pack("{s:s, s:s, s:s, s:b}", "name", user.name, "access_key", user.access_key,
+					      "secret_key", user.secret_key, "admin", user.admin),
+				    NULL, 0);
 	printf("access key: %s\nsecret key: %s\n", user.access_key, user.secret_key);
 	return CLI_OK;
 }
@@ -220,7 +226,8 @@ list_users(struct cli *cli, struct s3_users *users)
 		return cli_json_out(cli, list, NULL, 0);
 	table = text_table_new(3, titles);
 	json_array_foreach(list, i, one) {
-		const char *const cells[] = {json_string_value(json_object_get(one, "name")), json_string_value(json_object_get(one, "access_key")),
+		const char *const cells[] = {json_string_value(json_object_get(one, "name")),
+					     json_string_value(json_object_get(one, "access_key")),
 					     json_is_true(json_object_get(one, "admin")) ? "all buckets" : "own buckets"};
 
 		text_table_row(table, cells);

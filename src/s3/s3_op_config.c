@@ -276,7 +276,9 @@ get_empty(struct s3_req *r)
 {
 	static const struct {
 		const char *arg, *root;
-	} docs[] = {{"logging", "BucketLoggingStatus"}, {"notification", "NotificationConfiguration"}, {"accelerate", "AccelerateConfiguration"}};
+	} docs[] = {{"logging", "BucketLoggingStatus"},
+		    {"notification", "NotificationConfiguration"},
+		    {"accelerate", "AccelerateConfiguration"}};
 
 	for (size_t i = 0; i < ARRAY_NR(docs); i++)
 		if (s3_arg(r, docs[i].arg) != NULL)
@@ -298,7 +300,12 @@ get_missing(struct s3_req *r)
 	static const struct {
 		const char  *arg;
 		enum s3_code code;
-	} parts[] = {{"encryption", S3_NO_SUCH_ENCRYPTION}, {"website", S3_NO_SUCH_WEBSITE}, {"object-lock", S3_NO_SUCH_LOCK}, {"ownershipControls", S3_NO_SUCH_OWNERSHIP}, {"publicAccessBlock", S3_NO_SUCH_ACCESS_BLOCK}, {"replication", S3_NO_SUCH_REPLICATION}};
+	} parts[] = {{"encryption", S3_NO_SUCH_ENCRYPTION},
+		     {"website", S3_NO_SUCH_WEBSITE},
+		     {"object-lock", S3_NO_SUCH_LOCK},
+		     {"ownershipControls", S3_NO_SUCH_OWNERSHIP},
+		     {"publicAccessBlock", S3_NO_SUCH_ACCESS_BLOCK},
+		     {"replication", S3_NO_SUCH_REPLICATION}};
 
 	for (size_t i = 0; i < ARRAY_NR(parts); i++)
 		if (s3_arg(r, parts[i].arg) != NULL)

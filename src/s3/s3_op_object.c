@@ -341,7 +341,8 @@ copy_object(struct s3_req *r, json_t *meta)
 	if (r->key[strlen(r->key) - 1] == '/') {
 		code = put_folder(r, meta, (uint64_t)s.obj.st.st_size);
 		write_copied(r, EMPTY_ETAG, s.obj.st.st_mtim);
-	} else if (s.b == r->b && s.version == NULL && strcmp(s.key, r->key) == 0 && s3_versioning_of(r->config) == S3_VERSIONS_NONE) {
+	} else if (s.b == r->b && s.version == NULL && strcmp(s.key, r->key) == 0 &&
+		   s3_versioning_of(r->config) == S3_VERSIONS_NONE) {
 		code = change_meta(r, &s, meta);
 	} else {
 		rc = s3_new_open(r->b, &r->file);

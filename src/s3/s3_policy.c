@@ -176,12 +176,9 @@ value_of(const struct s3_ask *ask, const char *key, const char **ret_value)
 	const struct {
 		const char *key, *value;
 	} keys[] = {
-		{"aws:SourceIp", ask->ip},
-		{"aws:SecureTransport", ask->secure ? "true" : "false"},
-		{"aws:username", ask->user},
-		{"aws:UserAgent", ask->agent},
-		{"aws:Referer", ask->referer},
-		{"s3:prefix", ask->prefix},
+		{"aws:SourceIp", ask->ip},        {"aws:SecureTransport", ask->secure ? "true" : "false"},
+		{"aws:username", ask->user},      {"aws:UserAgent", ask->agent},
+		{"aws:Referer", ask->referer},    {"s3:prefix", ask->prefix},
 		{"s3:delimiter", ask->delimiter},
 	};
 

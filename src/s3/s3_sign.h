@@ -50,4 +50,5 @@ enum s3_code s3_auth_check(const struct s3_signed *what, struct s3_auth *auth, c
  * @param kind   "PAYLOAD" or "TRAILER"
  * @param hash   of the chunk, or of the lines of the trailer
  */
-void s3_chunk_sign(const struct s3_auth *auth, const char *kind, const char *before, const char *hash, char ret_signature[S3_SHA256_TEXT]);
+void s3_chunk_sign(const struct s3_auth *auth, const char *kind, const char *before, const char *hash,
+		   char ret_signature[S3_SHA256_TEXT]);

@@ -22,7 +22,8 @@ s3_upload_create(struct s3_bucket *b, const char *key, const char *user, json_t 
 {
 	struct timespec  now = {.tv_sec = time(NULL)};
 	char             date[S3_TIME_BYTES];
-	struct s3_object obj = {.meta = json_pack("{s:s, s:s, s:s, s:o}", "key", key, "user", user, "created", s3_time_iso(now, date), "object", meta)};
+	struct s3_object obj = {.meta = json_pack("{s:s, s:s, s:s, s:o}", "key", key, "user", user, "created",
+						  s3_time_iso(now, date), "object", meta)};
 	dfs_obj_t       *dir = NULL;
 	uuid_t           uuid;
 	int              rc = obj.meta == NULL ? EINVAL : dir_of(b, true, &dir);

@@ -146,11 +146,16 @@ s3_user_add(struct s3_users *users, struct s3_user *user)
 		rc = EEXIST;
 	if (rc != 0)
 		return rc;
-	doc = json_pack("{s:s, s:s, s:s, s:b}", "name", user->name, "access_key", user->access_key, "secret_key", user->secret_key, "admin",
-			user->admin);
+	doc = json_pack("{s:s, s:s, s:s, s:b}", "name", user->name, "access_key", user->access_key, "secret_key", user->secret_key,
+			"admin", user->admin);
 	text = doc == NULL ? NULL : json_dumps(doc, JSON_COMPACT);
 	if (text != NULL) {
-		struct ds3_user_info info = {.name = user->name, .email = "", .access_ids = ids, .access_ids_nr = 1, .encoded = text, .encoded_length = strlen(text)};
+		struct ds3_user_info info = {.name = user->name,
+					     .email = "",
+					     .access_ids = ids,
+					     .access_ids_nr = 1,
+					     .encoded = text,
+					     .encoded_length = strlen(text)};
 
 		rc = -ds3_user_set(user->name, &info, NULL, users->ds3, NULL);
 		OPENSSL_cleanse(text, strlen(text));
@@ -202,7 +207,8 @@ s3_user_list(struct s3_users *users, const char *pool, const char *sys, json_t *
 
 		rc = load(users, ds3_user_get, names.all[i].text, &user);
 		if (rc == 0)
-			json_array_append_new(list, json_pack("{s:s, s:s, s:b}", "name", user.name, "access_key", user.access_key, "admin", user.admin));
+			json_array_append_new(list, json_pack("{s:s, s:s, s:b}", "name", user.name, "access_key", user.access_key,
+							      "admin", user.admin));
 		rc = rc == ENOENT || rc == EIO ? 0 : rc; /* removed meanwhile, or another program's */
 	}
 	dfs_names_fini(&names);

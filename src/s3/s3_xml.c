@@ -44,7 +44,8 @@ on_start(void *arg, const char *name, const char **attrs)
 		x->text = strdup("");
 		x->parent = r->now;
 	}
-	if (x == NULL || x->name == NULL || x->text == NULL || ++r->depth > DEPTH_MAX || ++r->nr > NODES_MAX || (r->now == NULL && r->root != NULL)) {
+	if (x == NULL || x->name == NULL || x->text == NULL || ++r->depth > DEPTH_MAX || ++r->nr > NODES_MAX ||
+	    (r->now == NULL && r->root != NULL)) {
 		s3_xml_free(x);
 		refuse(r);
 		return;

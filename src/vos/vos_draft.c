@@ -52,7 +52,8 @@ steps_fill(daos_unit_oid_t oid, const struct vos_change *changes, uint32_t nr, s
 
 		rc = vos_key_probe_init(&dkey, vos_dkey_kind(oid), &c->dkey);
 		for (uint32_t i = 0; i < MAX_OF(c->nr, 1U) && rc == 0; i++, steps++) {
-			*steps = (struct step){.dkey = dkey, .iod = c->iods == NULL || c->nr == 0 ? NULL : &c->iods[i], .age = ++age};
+			*steps = (struct step){
+				.dkey = dkey, .iod = c->iods == NULL || c->nr == 0 ? NULL : &c->iods[i], .age = ++age};
 			if (c->nr > 0)
 				rc = vos_key_probe_init(&steps->akey, vos_akey_kind(oid),
 							c->iods == NULL ? &c->akeys[i] : &c->iods[i].iod_name);
@@ -71,7 +72,8 @@ akey_step(struct draft_key *dkey, const struct step *step, const daos_iod_t ***n
 		dkey->keys[dkey->nr++] = (struct draft_key){.probe = step->akey, .replaces = dkey->replaces, .iods = *next_iod};
 	akey = &dkey->keys[dkey->nr - 1];
 	/* The commit refuses a mixture of kinds. Until then the last one counts. */
-	if (step->iod == NULL || step->iod->iod_type == DAOS_IOD_SINGLE || (akey->nr > 0 && akey->iods[0]->iod_type == DAOS_IOD_SINGLE)) {
+	if (step->iod == NULL || step->iod->iod_type == DAOS_IOD_SINGLE ||
+	    (akey->nr > 0 && akey->iods[0]->iod_type == DAOS_IOD_SINGLE)) {
 		akey->replaces = true;
 		akey->nr = 0;
 	}

@@ -188,7 +188,9 @@ vos_draft_values(const struct draft_key *akey, const struct vos_iter_param *para
 	if (type == VOS_ITER_RECX)
 		return extents_list(akey, param, anchor, cb, arg);
 	if (anchor->da_type != DAOS_ANCHOR_TYPE_EOF && iod != NULL && iod->iod_type == DAOS_IOD_SINGLE && iod->iod_size > 0)
-		rc = cb(&(struct vos_iter_entry){.oid = param->oid, .key = param->akey, .epoch = param->epoch, .rsize = iod->iod_size},
+		rc = cb(
+			&(struct vos_iter_entry){
+				.oid = param->oid, .key = param->akey, .epoch = param->epoch, .rsize = iod->iod_size},
 			arg);
 	if (rc >= 0)
 		anchor->da_type = DAOS_ANCHOR_TYPE_EOF;

@@ -549,7 +549,7 @@ cont_walk(struct mend *m)
 MAY_YIELD int
 vos_pool_mend(struct vos_pool *pool, const struct vos_mender *mender)
 {
-	struct mend      m = {.pool = pool, .mender = mender, .patched = aligned_alloc(BIO_BLOCK_BYTES, (size_t)2 * BIO_BLOCK_BYTES)};
+	struct mend m = {.pool = pool, .mender = mender, .patched = aligned_alloc(BIO_BLOCK_BYTES, (size_t)2 * BIO_BLOCK_BYTES)};
 	struct vos_btree tree = vos_cont_tree(pool);
 	int              rc = 0;
 

@@ -64,7 +64,10 @@ put_or_compare(daos_handle_t oh, daos_handle_t th, const char *dkey, const char 
 	size_t      bytes = rec_bytes * (nr > 0 ? nr : 1);
 	char       *want = content(seed, bytes), *got = calloc(1, bytes + 1);
 	daos_recx_t recx = {.rx_idx = idx, .rx_nr = nr};
-	daos_iod_t  iod = {.iod_type = nr > 0 ? DAOS_IOD_ARRAY : DAOS_IOD_SINGLE, .iod_size = rec_bytes, .iod_nr = 1, .iod_recxs = nr > 0 ? &recx : NULL};
+	daos_iod_t  iod = {.iod_type = nr > 0 ? DAOS_IOD_ARRAY : DAOS_IOD_SINGLE,
+			   .iod_size = rec_bytes,
+			   .iod_nr = 1,
+			   .iod_recxs = nr > 0 ? &recx : NULL};
 	daos_key_t  dk;
 	d_iov_t     iov;
 	d_sg_list_t sgl = {.sg_nr = 1, .sg_iovs = &iov};

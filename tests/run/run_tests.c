@@ -19,7 +19,11 @@ static const struct entry {
 	{"vos_tests", NULL, "the versioned object store", {"vos/test_vos_*"}, NULL},
 	{"vos_tests", "-p", "its pools alone", {"vos/test_vos_ops"}, "*pool*"},
 	{"eq_test", NULL, "events and their queues", {"dc/dc_event_test"}, NULL},
-	{"daos_test", NULL, "what libdaos does", {"client/client_*_test", "pool/*_test", "container/*_test", "object/*_test"}, NULL},
+	{"daos_test",
+	 NULL,
+	 "what libdaos does",
+	 {"client/client_*_test", "pool/*_test", "container/*_test", "object/*_test"},
+	 NULL},
 };
 #define ENTRY_NR (sizeof(entries) / sizeof(entries[0]))
 

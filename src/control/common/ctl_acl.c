@@ -89,8 +89,7 @@ span_has(struct span s, char letter)
 }
 
 /** The message quotes the entry in ASCII, so that it is valid in JSON and shows the bytes that an editor hides. */
-static int PRINTF_LIKE(2, 3)
-	refuse_entry(const struct acl_reader *r, const char *fmt, ...)
+static int PRINTF_LIKE(2, 3) refuse_entry(const struct acl_reader *r, const char *fmt, ...)
 {
 	char    quote[4 * QUOTE_BYTES_MAX + 1] = "";
 	size_t  len = 0;

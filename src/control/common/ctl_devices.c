@@ -51,8 +51,8 @@ add_controller(const char *name, void *arg)
 	snprintf(dir.path, sizeof(dir.path), "bus/pci/devices/%.64s", name);
 	snprintf(nvme.path, sizeof(nvme.path), "%.400s/nvme", dir.path);
 	(void)!sysfs_list(&nvme, add_namespaces, (void *[]){&dir, blocks});
-	json_array_append_new(arg, json_pack("{s:s, s:s, s:i, s:o}", "pci", name, "driver", driver, "numa_node", MAX_OF(atoi(node), 0), "block_devices",
-					     blocks));
+	json_array_append_new(arg, json_pack("{s:s, s:s, s:i, s:o}", "pci", name, "driver", driver, "numa_node",
+					     MAX_OF(atoi(node), 0), "block_devices", blocks));
 	return 0;
 }
 
@@ -72,7 +72,8 @@ ctl_nvme_bind(const char *pci, char *errors, size_t errors_bytes)
 	char class[16], driver[64] = "";
 	int rc;
 
-	if (strchr(pci, '/') != NULL || sysfs_read(class, sizeof(class), "bus/pci/devices/%s/class", pci) != 0 || strcmp(class, NVME_CLASS) != 0) {
+	if (strchr(pci, '/') != NULL || sysfs_read(class, sizeof(class), "bus/pci/devices/%s/class", pci) != 0 ||
+	    strcmp(class, NVME_CLASS) != 0) {
 		snprintf(errors, errors_bytes, "%s is no NVMe controller of this host; `daos_server nvme scan` lists them", pci);
 		return -DER_NONEXIST;
 	}

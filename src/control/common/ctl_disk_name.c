@@ -17,11 +17,8 @@ name_quality(const char *name)
 		const char       *prefix;
 		enum name_quality quality;
 	} prefixes[] = {
-		{".", NAME_USELESS},
-		{"lvm-pv-uuid-", NAME_USELESS}, /* comes from the content, so formatting removes it */
-		{"wwn-", NAME_UNIQUE},
-		{"nvme-eui.", NAME_UNIQUE},
-		{"nvme-uuid.", NAME_UNIQUE},
+		{".", NAME_USELESS},   {"lvm-pv-uuid-", NAME_USELESS}, /* comes from the content, so formatting removes it */
+		{"wwn-", NAME_UNIQUE}, {"nvme-eui.", NAME_UNIQUE},     {"nvme-uuid.", NAME_UNIQUE},
 	};
 
 	for (size_t i = 0; i < ARRAY_NR(prefixes); i++)

@@ -50,8 +50,8 @@ add_providers(json_t *out, const struct fi_info *all, const char *iface, const c
 		if (wanted != NULL && strcmp(wanted, "all") != 0 && strncmp(name, wanted, strlen(wanted)) != 0)
 			continue;
 		json_object_set_new(seen, name, json_true());
-		json_array_append_new(out, json_pack("{s:s, s:s, s:i, s:s}", "provider", name, "device", iface, "numa_node", numa_of(iface), "class",
-						     class_of(iface)));
+		json_array_append_new(out, json_pack("{s:s, s:s, s:i, s:s}", "provider", name, "device", iface, "numa_node",
+						     numa_of(iface), "class", class_of(iface)));
 	}
 	json_decref(seen);
 }
@@ -98,7 +98,8 @@ ctl_fabric_run_scan(struct cli *cli)
 		char numa[16];
 
 		snprintf(numa, sizeof(numa), "%lld", (long long)json_integer_value(json_object_get(d, "numa_node")));
-		text_table_row(t, (const char *[]){numa, json_string_value(json_object_get(d, "device")), json_string_value(json_object_get(d, "provider"))});
+		text_table_row(t, (const char *[]){numa, json_string_value(json_object_get(d, "device")),
+						   json_string_value(json_object_get(d, "provider"))});
 	}
 	text_table_print(t, stdout);
 	text_table_free(t);

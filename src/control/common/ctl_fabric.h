@@ -7,7 +7,8 @@
 #include "control/common/cli.h"
 
 /**
- * [{"provider", "device", "numa_node", "class": "ethernet" | "infiniband" | "loopback"}], an entry for each provider of each interface.
+ * [{"provider", "device", "numa_node", "class": "ethernet" | "infiniband" | "loopback"}],
+ * an entry for each provider of each interface.
  * @param provider  only those whose names begin like that; NULL, "all": all
  */
 json_t *ctl_fabric_interfaces(const char *provider);

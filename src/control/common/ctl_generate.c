@@ -113,7 +113,8 @@ least(const json_t *hosts, const char *key)
 static bool
 plan_network(const struct ctl_generate *g, const json_t *hosts, const char *net_class, struct plan *p)
 {
-	static const char *const of_class[][3] = {{"infiniband", "ofi+verbs", "ofi+tcp"}, {"ethernet", "ofi+tcp", NULL}, {"loopback", "ofi+tcp", NULL}};
+	static const char *const of_class[][3] = {
+		{"infiniband", "ofi+verbs", "ofi+tcp"}, {"ethernet", "ofi+tcp", NULL}, {"loopback", "ofi+tcp", NULL}};
 	const json_t            *host = first_host(hosts);
 	uint32_t                 nodes_seen = 0;
 	json_t                  *one;
@@ -247,13 +248,15 @@ static json_t *
 engine_config(const struct ctl_generate *g, const struct plan *p, uint32_t i)
 {
 	const struct plan_engine *e = &p->engines[i];
-	json_t                   *mount = json_sprintf("/var/lib/daos/engine%u", i), *storage = json_pack("[{s:s, s:o}]", "class", "ram", "scm_mount", mount);
+	json_t                   *mount = json_sprintf("/var/lib/daos/engine%u", i),
+	       *storage = json_pack("[{s:s, s:o}]", "class", "ram", "scm_mount", mount);
 
 	if (!g->ram_only && json_array_size(e->devices) > 0)
 		json_array_append_new(storage, json_pack("{s:s, s:O}", "class", "kdev", "bdev_list", e->devices));
 	else if (!g->ram_only)
-		json_array_append_new(storage, json_pack("{s:s, s:[o], s:I}", "class", "file", "bdev_list", json_sprintf("/var/lib/daos/disk%u", i),
-							 "bdev_size", (json_int_t)p->file_gib));
+		json_array_append_new(storage,
+				      json_pack("{s:s, s:[o], s:I}", "class", "file", "bdev_list",
+						json_sprintf("/var/lib/daos/disk%u", i), "bdev_size", (json_int_t)p->file_gib));
 	return json_pack("{s:i, s:i, s:s, s:i, s:o, s:o}", "targets", (int)p->target_nr, "nr_xs_helpers", (int)p->helper_nr,
 			 "fabric_iface", e->iface, "fabric_iface_port", (int)e->port, "log_file",
 			 json_sprintf("/var/log/daos_engine.%u.log", i), "storage", storage);
@@ -271,7 +274,8 @@ ctl_generate(const struct ctl_generate *g, const json_t *hosts, json_t **ret_con
 		return rc;
 	}
 	plan_storage(g, hosts, &p);
-	config = json_pack("{s:s, s:o, s:s}", "name", "daos_server", "mgmt_svc_replicas", words(g->replicas), "provider", p.provider);
+	config = json_pack("{s:s, s:o, s:s}", "name", "daos_server", "mgmt_svc_replicas", words(g->replicas), "provider",
+			   p.provider);
 	if (g->metadata != NULL)
 		json_object_set_new(config, "control_metadata", json_pack("{s:s}", "path", g->metadata));
 	json_object_set_new(config, "transport_config",
@@ -357,7 +361,8 @@ ctl_generate_parse(struct cli *cli, struct ctl_generate *g)
 {
 	const char *nr = cli_get(cli, "num-engines"), *net_class = cli_get(cli, "net-class");
 
-	*g = (struct ctl_generate){.replicas = cli_has(cli, "ms-replicas") ? cli_get(cli, "ms-replicas") : cli_get(cli, "access-points"),
+	*g = (struct ctl_generate){.replicas = cli_has(cli, "ms-replicas") ? cli_get(cli, "ms-replicas")
+									   : cli_get(cli, "access-points"),
 				   .net_class = net_class,
 				   .provider = cli_get(cli, "net-provider"),
 				   .metadata = cli_get(cli, "control-metadata-path"),

@@ -148,8 +148,8 @@ ctl_hardware_scan(void)
 		snprintf(cores, sizeof(cores), "0-%u", plat_core_nr() - 1);
 		json_array_append_new(nodes, json_pack("{s:i, s:s}", "node", 0, "cores", cores));
 	}
-	return json_pack("{s:I, s:I, s:i, s:o, s:o}", "memory_bytes", (json_int_t)plat_memory_bytes(), "free_bytes", (json_int_t)free_bytes(), "cores",
-			 (int)plat_core_nr(), "numa_nodes", nodes, "block_devices", disks);
+	return json_pack("{s:I, s:I, s:i, s:o, s:o}", "memory_bytes", (json_int_t)plat_memory_bytes(), "free_bytes",
+			 (json_int_t)free_bytes(), "cores", (int)plat_core_nr(), "numa_nodes", nodes, "block_devices", disks);
 }
 
 static void
@@ -174,7 +174,8 @@ print_all(FILE *f, const char *title, const json_t *list, const char *const *key
 static void
 print_topology(FILE *f, const json_t *hardware, const json_t *interfaces)
 {
-	static const char *const node_keys[] = {"node", "cores", NULL}, *const net_keys[] = {"device", "class", "numa_node", "provider", NULL};
+	static const char *const node_keys[] = {"node", "cores", NULL}, *const net_keys[] = {"device", "class", "numa_node",
+											     "provider", NULL};
 	static const char *const disk_keys[] = {"path", "size_bytes", "numa_node", "pci", "model", "by_id", "use", NULL};
 
 	fprintf(f, "Memory: %lld bytes\n", (long long)json_integer_value(json_object_get(hardware, "memory_bytes")));

@@ -151,8 +151,8 @@ add_to_distribution(struct parsing *p, struct sample *s, const char *suffix, boo
 		json_object_set_new(metric, "sample_count", json_integer(count_of(s->value)));
 	else if (bound != NULL && is_histogram)
 		json_array_append_new(json_object_get(metric, parts),
-				      json_pack("{s:s, s:I, s:o}", "label", "", "cumulative_count", count_of(s->value), "upper_bound",
-						number(strtod(json_string_value(bound), NULL))));
+				      json_pack("{s:s, s:I, s:o}", "label", "", "cumulative_count", count_of(s->value),
+						"upper_bound", number(strtod(json_string_value(bound), NULL))));
 	else if (bound != NULL)
 		json_object_set_new(json_object_get(metric, parts), json_string_value(bound), json_string(text));
 	json_decref(bound);
@@ -170,7 +170,8 @@ add_sample(struct parsing *p, struct sample *s)
 		return;
 	}
 	begin_set(p, s->name, strlen(s->name));
-	json_array_append_new(json_object_get(p->set, "metrics"), json_pack("{s:O, s:o}", "labels", s->labels, "value", number(s->value)));
+	json_array_append_new(json_object_get(p->set, "metrics"),
+			      json_pack("{s:O, s:o}", "labels", s->labels, "value", number(s->value)));
 }
 
 static int

@@ -81,7 +81,16 @@ support_add_system(json_t *list)
 {
 	static const struct {
 		const char *name, *command;
-	} commands[] = {{"uname", "uname -a 2>&1"}, {"memory", "cat /proc/meminfo 2>&1"}, {"mounts", "cat /proc/mounts 2>&1"}, {"space", "df -h 2>&1"}, {"disks", "lsblk -a 2>&1"}, {"network", "ip addr 2>&1"}, {"routes", "ip route 2>&1"}, {"processes", "ps aux 2>&1"}, {"kernel.log", "dmesg 2>&1 | tail -5000"}, {"limits", "sysctl -a 2>/dev/null"}};
+	} commands[] = {{"uname", "uname -a 2>&1"},
+			{"memory", "cat /proc/meminfo 2>&1"},
+			{"mounts", "cat /proc/mounts 2>&1"},
+			{"space", "df -h 2>&1"},
+			{"disks", "lsblk -a 2>&1"},
+			{"network", "ip addr 2>&1"},
+			{"routes", "ip route 2>&1"},
+			{"processes", "ps aux 2>&1"},
+			{"kernel.log", "dmesg 2>&1 | tail -5000"},
+			{"limits", "sysctl -a 2>/dev/null"}};
 
 	for (unsigned i = 0; i < ARRAY_NR(commands); i++)
 		support_add_command(list, commands[i].name, commands[i].command);
@@ -352,7 +361,9 @@ support_end(struct cli *cli, struct support *s)
 	if (s->archive && pack(s) != 0)
 		return cli_fail(cli, CLI_FAILED, -DER_MISC, "%s could not be packed with tar; it is complete", s->folder);
 	if (cli->json)
-		cli_json_out(cli, json_pack("{s:s, s:i, s:i}", "path", s->folder, "files", (int)s->file_nr, "failed", (int)s->failed_nr), NULL, 0);
+		cli_json_out(cli,
+			     json_pack("{s:s, s:i, s:i}", "path", s->folder, "files", (int)s->file_nr, "failed", (int)s->failed_nr),
+			     NULL, 0);
 	else
 		printf("%u files are in %s%s\n", s->file_nr, s->folder, s->failed_nr > 0 ? "; some could not be read" : "");
 	return s->failed_nr > 0 ? CLI_FAILED : CLI_OK;

@@ -30,8 +30,7 @@ struct shape {
 	size_t           errors_bytes;
 };
 
-static int PRINTF_LIKE(2, 3)
-	refuse_shape(const struct shape *s, const char *fmt, ...)
+static int PRINTF_LIKE(2, 3) refuse_shape(const struct shape *s, const char *fmt, ...)
 {
 	char    cause[256];
 	va_list ap;

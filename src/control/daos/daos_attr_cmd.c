@@ -195,6 +195,7 @@ attr_run(struct cli *cli, enum attr_verb verb, const struct attr_ops *ops, daos_
 	if (cli_has(cli, "value") && (verb != ATTR_SET || text == NULL || text[0] == '\0'))
 		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--value is for set-attr, together with the name of an attribute");
 	if (cli_has(cli, "value")) /* --attr=NAME --value=TEXT, the older form: the text is taken as it is */
-		return change(cli, verb, ops, hdl, &(struct attr_list){.nr = 1, .names = {text}, .values = {cli_get(cli, "value")}});
+		return change(cli, verb, ops, hdl,
+			      &(struct attr_list){.nr = 1, .names = {text}, .values = {cli_get(cli, "value")}});
 	return attr_run_text(cli, verb, ops, hdl, what, name, text);
 }

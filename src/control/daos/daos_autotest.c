@@ -265,8 +265,9 @@ report(struct autotest *t, const struct step *step, const char *status, double s
 	if (!t->cli->json)
 		printf("%3d  %-26s %-6s %9.3f  %s\n", step->id, step->op, status, seconds, t->comment);
 	fflush(stdout);
-	json_array_append_new(t->steps, json_pack("{s:i, s:s, s:s, s:f, s:I, s:s}", "step", step->id, "operation", step->op, "status", status,
-						  "seconds", seconds, "done", (json_int_t)t->done_nr, "comment", t->comment));
+	json_array_append_new(t->steps,
+			      json_pack("{s:i, s:s, s:s, s:f, s:I, s:s}", "step", step->id, "operation", step->op, "status", status,
+					"seconds", seconds, "done", (json_int_t)t->done_nr, "comment", t->comment));
 }
 
 static int

@@ -42,10 +42,12 @@ json_t *backup_read(struct store *store, uint32_t nr, uint32_t *ret_nr, char why
 /** If it returns false, @why is set only if the store could not be asked. */
 bool backup_exists(struct store *store, uint32_t nr, char why[BACKUP_WHY]);
 /** All objects of a backup; free(). */
-bool backup_objects(struct store *store, uint32_t nr, const json_t *desc, struct backup_object **ret_objects, uint64_t *ret_nr, char why[BACKUP_WHY]) MUST_CHECK;
+bool backup_objects(struct store *store, uint32_t nr, const json_t *desc, struct backup_object **ret_objects, uint64_t *ret_nr,
+		    char why[BACKUP_WHY]) MUST_CHECK;
 
 /** A stream that is a list of structs of @size bytes; free(). */
-bool backup_list(struct store *store, uint32_t nr, const json_t *desc, const char *kind, size_t size, void **ret_list, uint64_t *ret_nr, char why[BACKUP_WHY]) MUST_CHECK;
+bool backup_list(struct store *store, uint32_t nr, const json_t *desc, const char *kind, size_t size, void **ret_list,
+		 uint64_t *ret_nr, char why[BACKUP_WHY]) MUST_CHECK;
 
 struct backup_stats {
 	uint32_t    nr, since; /**< @since 0: everything was written */
@@ -63,8 +65,9 @@ const char *backup_doubt(const json_t *desc);
  * @param full   do not build on earlier ones
  * Returns 0, or -DER_* with a text in @why or none.
  */
-int backup_write(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, bool full, struct store *store, struct backup_stats *stats, char why[BACKUP_WHY]) MUST_CHECK;
+int backup_write(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, bool full, struct store *store,
+		 struct backup_stats *stats, char why[BACKUP_WHY]) MUST_CHECK;
 
 /** Make a container from backup @nr, or the latest: 0. @label NULL: as it was called. @ret_name: of the new container */
-int backup_restore(daos_handle_t poh, const char *label, uint32_t nr, struct store *store, char ret_name[DAOS_PROP_MAX_LABEL_BUF_LEN], struct backup_stats *stats,
-		   char why[BACKUP_WHY]) MUST_CHECK;
+int backup_restore(daos_handle_t poh, const char *label, uint32_t nr, struct store *store,
+		   char ret_name[DAOS_PROP_MAX_LABEL_BUF_LEN], struct backup_stats *stats, char why[BACKUP_WHY]) MUST_CHECK;

@@ -111,7 +111,8 @@ cont_run_restore(struct cli *cli)
 			printf("container %s has the %llu objects of backup %u\n", label != NULL ? label : name,
 			       (unsigned long long)stats.obj_nr, stats.nr);
 		else
-			rc = daos_cli_json(cli, json_pack("{s:s, s:i, s:I}", "container_uuid", name, "number", stats.nr, "objects", (json_int_t)stats.obj_nr));
+			rc = daos_cli_json(cli, json_pack("{s:s, s:i, s:I}", "container_uuid", name, "number", stats.nr, "objects",
+							  (json_int_t)stats.obj_nr));
 	}
 	daos_cli_close(cli);
 	store_close(store);

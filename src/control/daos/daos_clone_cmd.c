@@ -226,8 +226,8 @@ clone_cont(struct cli *cli, struct end *src, struct end *dst)
 	if (!cli->json)
 		printf("Successfully copied to destination container %s\n",
 		       dst->attr.da_cont[0] != '\0' ? dst->attr.da_cont : uuid);
-	doc = json_pack("{s:s, s:s, s:s, s:s}", "src_pool", src->attr.da_pool, "src_cont", src->attr.da_cont, "dst_pool", dst->attr.da_pool,
-			"dst_cont", dst->attr.da_cont[0] != '\0' ? dst->attr.da_cont : uuid);
+	doc = json_pack("{s:s, s:s, s:s, s:s}", "src_pool", src->attr.da_pool, "src_cont", src->attr.da_cont, "dst_pool",
+			dst->attr.da_pool, "dst_cont", dst->attr.da_cont[0] != '\0' ? dst->attr.da_cont : uuid);
 	rc = daos_cli_json(cli, doc);
 	return rc < 0 ? CLI_OK : rc;
 }

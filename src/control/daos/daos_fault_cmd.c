@@ -170,12 +170,12 @@ run_container(struct cli *cli)
 	return rc;
 }
 
-#define FAULT_OPTS                                                                                                                        \
-	{"rank", 'r', CLI_VALUE, "RANK", "the engine that is to fail (default: all)"},                                                    \
-		{"frequency", 'f', CLI_VALUE, "once|always|N", "how often (default: once)"},                                              \
-		{"location", 'l', CLI_VALUE, "NAME", "what fails, such as DAOS_CHK_CONT_ORPHAN"},                                         \
-	{                                                                                                                                 \
-		"value", 'v', CLI_VALUE, "N", "the error, positive (default: 2001, an input/output error)"                                \
+#define FAULT_OPTS \
+	{"rank", 'r', CLI_VALUE, "RANK", "the engine that is to fail (default: all)"}, \
+		{"frequency", 'f', CLI_VALUE, "once|always|N", "how often (default: once)"}, \
+		{"location", 'l', CLI_VALUE, "NAME", "what fails, such as DAOS_CHK_CONT_ORPHAN"}, \
+	{ \
+		"value", 'v', CLI_VALUE, "N", "the error, positive (default: 2001, an input/output error)" \
 	}
 static const struct cli_opt param_opts[] = {FAULT_OPTS, {"reset", 0, CLI_FLAG, NULL, "nothing fails any more"}, {0}};
 static const struct cli_opt cont_opts[] = {FAULT_OPTS, POOL_CONT_OPTS, {0}};

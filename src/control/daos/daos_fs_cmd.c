@@ -177,8 +177,8 @@ print_like(struct cli *cli, const dfs_obj_info_t *info, mode_t mode)
 		       (unsigned long long)info->doi_chunk_size);
 	}
 	if (S_ISDIR(mode))
-		doc = json_pack("{s:{s:s, s:s}, s:{s:s, s:s, s:I}}", "object", "oid", oid, "oclass", cls, "directory", "dir_oclass", dir_cls,
-				"file_oclass", file_cls, "chunk_size", (json_int_t)info->doi_chunk_size);
+		doc = json_pack("{s:{s:s, s:s}, s:{s:s, s:s, s:I}}", "object", "oid", oid, "oclass", cls, "directory", "dir_oclass",
+				dir_cls, "file_oclass", file_cls, "chunk_size", (json_int_t)info->doi_chunk_size);
 	else
 		doc = json_pack("{s:s, s:s, s:I}", "oid", oid, "oclass", cls, "chunk_size", (json_int_t)info->doi_chunk_size);
 	rc = daos_cli_json(cli, doc);

@@ -16,8 +16,10 @@
 	}
 
 static const struct cli_opt file_opts[] = {FILE_OPTS, {0}};
-static const struct cli_opt set_opts[] = {CHUNK_OPT("chunk of new files"), CLASS_OPT("oclass", 'o', "what is new in there"), FILE_OPTS, {0}};
-static const struct cli_opt chmod_opts[] = {{"mode", 'm', CLI_VALUE, "MODE", "permissions, such as 0755", .required = true}, FILE_OPTS, {0}};
+static const struct cli_opt set_opts[] = {
+	CHUNK_OPT("chunk of new files"), CLASS_OPT("oclass", 'o', "what is new in there"), FILE_OPTS, {0}};
+static const struct cli_opt chmod_opts[] = {
+	{"mode", 'm', CLI_VALUE, "MODE", "permissions, such as 0755", .required = true}, FILE_OPTS, {0}};
 static const struct cli_opt entry_opts[] = {CHUNK_OPT("that its data was written with"),
 					    {"type", 't', CLI_FLAG, NULL, "set the type to what the object is"},
 					    FILE_OPTS,
@@ -36,7 +38,8 @@ static const struct cli_opt check_opts[] = {
 	{"dir-name", 'n', CLI_VALUE, "NAME", "directory below /lost+found (default: the time)"},
 	POOL_CONT_OPTS,
 	{0}};
-static const struct cli_opt scan_opts[] = {{"dir-name", 'n', CLI_VALUE, "PATH", "begin there, not in the root"}, POOL_CONT_OPTS, {0}};
+static const struct cli_opt scan_opts[] = {
+	{"dir-name", 'n', CLI_VALUE, "PATH", "begin there, not in the root"}, POOL_CONT_OPTS, {0}};
 static const struct cli_opt copy_opts[] = {
 	{"src", 's', CLI_VALUE, "PATH", "a local path, or daos://POOL/CONTAINER[/PATH]", .required = true},
 	{"dst", 'd', CLI_VALUE, "PATH", "the same; a container that is missing is made", .required = true},
@@ -60,11 +63,14 @@ static const struct cli_opt remove_quota_opts[] = {{"all", 'a', CLI_FLAG, NULL, 
 #define CONT_ARGS "<pool> <container>"
 const struct cli_cmd daos_fs_cmds[] = {
 	{"copy", NULL, "Copy files into, out of or between containers", .opts = copy_opts, .run = fs_run_copy},
-	{"get-attr", NULL, "Class and chunk size of a file, and of what is made in a directory", CONT_ARGS, 0, 2, file_opts, .run = fs_run_get},
-	{"set-attr", NULL, "Set them for what will be made in a directory, or make a file", CONT_ARGS, 0, 2, set_opts, .run = fs_run_set,
-	 .data = FS_SET_ATTR},
-	{"reset-attr", NULL, "Back to those of the container", CONT_ARGS, 0, 2, file_opts, .run = fs_run_set, .data = FS_RESET_ATTR},
-	{"reset-chunk-size", NULL, "The chunk size alone", CONT_ARGS, 0, 2, file_opts, .run = fs_run_set, .data = FS_RESET_CHUNK_SIZE},
+	{"get-attr", NULL, "Class and chunk size of a file, and of what is made in a directory", CONT_ARGS, 0, 2, file_opts,
+	 .run = fs_run_get},
+	{"set-attr", NULL, "Set them for what will be made in a directory, or make a file", CONT_ARGS, 0, 2, set_opts,
+	 .run = fs_run_set, .data = FS_SET_ATTR},
+	{"reset-attr", NULL, "Back to those of the container", CONT_ARGS, 0, 2, file_opts, .run = fs_run_set,
+	 .data = FS_RESET_ATTR},
+	{"reset-chunk-size", NULL, "The chunk size alone", CONT_ARGS, 0, 2, file_opts, .run = fs_run_set,
+	 .data = FS_RESET_CHUNK_SIZE},
 	{"reset-oclass", NULL, "The class alone", CONT_ARGS, 0, 2, file_opts, .run = fs_run_set, .data = FS_RESET_OCLASS},
 	{"chmod", NULL, "Change permissions", CONT_ARGS, 0, 2, chmod_opts, .run = fs_run_chmod},
 	{"set-quota", NULL, "Limit bytes and files of a container, directory, user or group", CONT_ARGS, 0, 2, set_quota_opts,
@@ -73,8 +79,8 @@ const struct cli_cmd daos_fs_cmds[] = {
 	{"remove-quota", NULL, "Remove limits", CONT_ARGS, 0, 2, remove_quota_opts, .run = fs_run_quota, .data = FS_QUOTA_REMOVE},
 	{"recount-quota", NULL, "Count all files anew, after a client died", CONT_ARGS, 0, 2, cont_opts, .run = fs_run_quota,
 	 .data = FS_QUOTA_RECOUNT},
-	{"check", NULL, "Find files and directories that no name leads to; nobody else may use the container", CONT_ARGS, 0, 2, check_opts,
-	 .run = fs_run_check},
+	{"check", NULL, "Find files and directories that no name leads to; nobody else may use the container", CONT_ARGS, 0, 2,
+	 check_opts, .run = fs_run_check},
 	{"scan", NULL, "Count files and their sizes", CONT_ARGS, 0, 2, scan_opts, .run = fs_run_scan},
 	{"fix-sb", NULL, "Write the superblock anew", CONT_ARGS, 0, 2, sb_opts, .run = fs_run_fix_sb},
 	{"fix-root", NULL, "Link the root directory again", CONT_ARGS, 0, 2, cont_opts, .run = fs_run_fix_root},

@@ -147,7 +147,10 @@ static const struct cli_opt net_opts[] = {{"ranks", 'r', CLI_VALUE, "RANKS", "wh
 					  {"verbose", 'v', CLI_FLAG, NULL, "", .hidden = true},
 					  {0}};
 static const struct cli_opt check_opts[] = {{"verbose", 'v', CLI_FLAG, NULL, "print more"}, {0}};
-const struct cli_cmd        daos_health_cmds[] = {
-	       {"check", NULL, "Versions, and how the pools and containers are that one may use", .opts = check_opts, .run = health_run_check},
-	       {"net-test", NULL, "Latency and bandwidth between this host and the engines", .opts = net_opts, .run = health_run_net_test},
-	       {0}};
+
+const struct cli_cmd daos_health_cmds[] = {
+	{"check", NULL, "Versions, and how the pools and containers are that one may use", .opts = check_opts,
+	 .run = health_run_check},
+	{"net-test", NULL, "Latency and bandwidth between this host and the engines", .opts = net_opts, .run = health_run_net_test},
+	{0},
+};

@@ -64,8 +64,8 @@ static int
 answer(struct cli *cli, int fd, const struct dfuse_mem_query *q, bool evicted)
 {
 	json_t *stats = evicted || q->ino != 0 ? NULL : statistics(fd, q->stat_count);
-	json_t *doc = json_pack("{s:I, s:I, s:I, s:I}", "inodes", (json_int_t)q->inode_count, "open_files", (json_int_t)q->fh_count, "pools",
-				(json_int_t)q->pool_count, "containers", (json_int_t)q->container_count);
+	json_t *doc = json_pack("{s:I, s:I, s:I, s:I}", "inodes", (json_int_t)q->inode_count, "open_files", (json_int_t)q->fh_count,
+				"pools", (json_int_t)q->pool_count, "containers", (json_int_t)q->container_count);
 	int     rc;
 
 	if (evicted)

@@ -172,8 +172,9 @@ check_report(const struct check *c, const char *cont, time_t begin, time_t end)
 
 	if (c->cli->json)
 		return cli_json_out(c->cli,
-				    json_pack("{s:I, s:I, s:I, s:I}", "checked", (json_int_t)c->checked, "skipped", (json_int_t)c->skipped,
-					      "inconsistent", (json_int_t)c->inconsistent, "run_time", (json_int_t)seconds),
+				    json_pack("{s:I, s:I, s:I, s:I}", "checked", (json_int_t)c->checked, "skipped",
+					      (json_int_t)c->skipped, "inconsistent", (json_int_t)c->inconsistent, "run_time",
+					      (json_int_t)seconds),
 				    NULL, 0) == 0
 			       ? CLI_OK
 			       : CLI_FAILED;

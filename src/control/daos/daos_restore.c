@@ -72,7 +72,10 @@ restore_value(struct restoring *r, daos_handle_t oh, uint64_t *off, uint64_t end
 	*off += bytes;
 	d_iov_set(&dkey, r->buf, v.dkey_bytes);
 	recx = (daos_recx_t){.rx_idx = v.idx, .rx_nr = v.nr};
-	iod = (daos_iod_t){.iod_type = (daos_iod_type_t)v.type, .iod_size = v.rec_bytes, .iod_nr = 1, .iod_recxs = v.type == DAOS_IOD_ARRAY ? &recx : NULL};
+	iod = (daos_iod_t){.iod_type = (daos_iod_type_t)v.type,
+			   .iod_size = v.rec_bytes,
+			   .iod_nr = 1,
+			   .iod_recxs = v.type == DAOS_IOD_ARRAY ? &recx : NULL};
 	d_iov_set(&iod.iod_name, r->buf + v.dkey_bytes, v.akey_bytes);
 	d_iov_set(&iov, r->buf + v.dkey_bytes + v.akey_bytes, v.rec_bytes * v.nr);
 	r->stats->bytes += v.rec_bytes * v.nr;

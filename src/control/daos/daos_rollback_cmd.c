@@ -94,8 +94,9 @@ unmark_container(struct rollback *r)
 		return err;
 	err = daos_cont_destroy_snap(r->s->coh, undo, NULL);
 	if (err != 0 && err != -DER_NONEXIST)
-		fprintf(stderr, "Snapshot %#" PRIx64 " of the state before the rollback could not be destroyed (%s): "
-				"use `daos container destroy-snap`\n",
+		fprintf(stderr,
+			"Snapshot %#" PRIx64 " of the state before the rollback could not be destroyed (%s): "
+			"use `daos container destroy-snap`\n",
 			r->mark.undo, d_errstr(err));
 	return 0;
 }

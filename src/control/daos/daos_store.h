@@ -22,4 +22,5 @@ bool store_lock(struct store *s, char *why, size_t why_bytes) MUST_CHECK;
 bool store_put(struct store *s, const char *name, const void *data, size_t bytes, char *why, size_t why_bytes) MUST_CHECK;
 enum store_found { STORE_FAILED, STORE_NONE, STORE_FOUND };
 /** @ret_data: free() */
-enum store_found store_get(struct store *s, const char *name, void **ret_data, size_t *ret_bytes, char *why, size_t why_bytes) MUST_CHECK;
+enum store_found store_get(struct store *s, const char *name, void **ret_data, size_t *ret_bytes, char *why,
+			   size_t why_bytes) MUST_CHECK;

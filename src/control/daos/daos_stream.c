@@ -13,7 +13,8 @@
 bool
 stream_out_open(struct stream_out *o, struct store *store, uint32_t backup, const char *kind, char *why, size_t why_bytes)
 {
-	*o = (struct stream_out){.store = store, .buf = malloc(STREAM_PIECE_BYTES), .crcs = json_array(), .why = why, .why_bytes = why_bytes};
+	*o = (struct stream_out){
+		.store = store, .buf = malloc(STREAM_PIECE_BYTES), .crcs = json_array(), .why = why, .why_bytes = why_bytes};
 	snprintf(o->name, sizeof(o->name), "%06u/%s", backup, kind);
 	if (o->buf == NULL || o->crcs == NULL)
 		snprintf(why, why_bytes, "out of memory");

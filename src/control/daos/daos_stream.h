@@ -20,7 +20,8 @@ struct stream_out {
 };
 
 /** Errors of the store come as false, with a text in @why, which is borrowed. */
-bool stream_out_open(struct stream_out *o, struct store *store, uint32_t backup, const char *kind, char *why, size_t why_bytes) MUST_CHECK;
+bool stream_out_open(struct stream_out *o, struct store *store, uint32_t backup, const char *kind, char *why,
+		     size_t why_bytes) MUST_CHECK;
 bool stream_out_add(struct stream_out *o, const void *data, size_t bytes) MUST_CHECK;
 /** The rest, and a description to open it with: json_decref(). NULL: it failed */
 json_t *stream_out_end(struct stream_out *o);
@@ -39,7 +40,8 @@ struct stream_in {
 };
 
 /** @desc  of stream_out_end() */
-bool stream_in_open(struct stream_in *i, struct store *store, uint32_t backup, const char *kind, const json_t *desc, char *why, size_t why_bytes) MUST_CHECK;
+bool stream_in_open(struct stream_in *i, struct store *store, uint32_t backup, const char *kind, const json_t *desc, char *why,
+		    size_t why_bytes) MUST_CHECK;
 /** false: it is damaged, or ends before */
 bool stream_in_read(struct stream_in *i, uint64_t off, void *buf, size_t bytes) MUST_CHECK;
 void stream_in_close(struct stream_in *i);

@@ -99,8 +99,9 @@ add_conts(daos_handle_t poh, json_t *conts)
 	if (rc != 0)
 		return rc;
 	for (daos_size_t i = 0; i < nr; i++)
-		json_array_append_new(conts, json_pack("{s:s, s:s, s:s}", "container_uuid", uuid_text(list[i].pci_uuid, uuid), "container_label",
-						       list[i].pci_label, "health", cont_health(poh, list[i].pci_uuid)));
+		json_array_append_new(conts, json_pack("{s:s, s:s, s:s}", "container_uuid", uuid_text(list[i].pci_uuid, uuid),
+						       "container_label", list[i].pci_label, "health",
+						       cont_health(poh, list[i].pci_uuid)));
 	free(list);
 	return 0;
 }
@@ -181,7 +182,9 @@ system_run_server_version(struct cli *cli)
 		if (err != 0)
 			rc = daos_cli_error(cli, "version of the servers", "", err);
 		else if (cli->json)
-			rc = cli_json_out(cli, json_pack("{s:s, s:s}", "name", name, "version", version), NULL, 0) == 0 ? CLI_OK : CLI_FAILED;
+			rc = cli_json_out(cli, json_pack("{s:s, s:s}", "name", name, "version", version), NULL, 0) == 0
+				     ? CLI_OK
+				     : CLI_FAILED;
 		else
 			printf("%s v%s\n", name, version);
 	}

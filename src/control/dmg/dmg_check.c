@@ -99,8 +99,8 @@ put_switch(struct cli *cli, const char *opt, json_t *req)
 static int
 run_start(struct cli *cli)
 {
-	json_t *req = json_pack("{s:b, s:b, s:b}", "dry_run", cli_has(cli, "dry-run"), "reset", cli_has(cli, "reset"), "find_orphans",
-				cli_has(cli, "find-orphans"));
+	json_t *req = json_pack("{s:b, s:b, s:b}", "dry_run", cli_has(cli, "dry-run"), "reset", cli_has(cli, "reset"),
+				"find_orphans", cli_has(cli, "find-orphans"));
 	int     rc = put_policies(cli, cli_get(cli, "policies"), req);
 
 	put_args(cli, req, "pools");
@@ -215,7 +215,8 @@ resolution(const json_t *report, char *buf, size_t bytes)
 static void
 print_table(const json_t *reports, bool open)
 {
-	struct text_table *t = text_table_new(5, (const char *[]){"ID", "Class", "Pool", "Cont", open ? "Repair Options" : "Resolution"});
+	struct text_table *t =
+		text_table_new(5, (const char *[]){"ID", "Class", "Pool", "Cont", open ? "Repair Options" : "Resolution"});
 	size_t             i, k, nr = 0;
 	json_t            *one;
 	char               id[32], text[512];
@@ -229,7 +230,8 @@ print_table(const json_t *reports, bool open)
 		for (k = 0; k < (open ? json_array_size(json_object_get(one, "act_msgs")) : 1); k++) {
 			if (open)
 				snprintf(text, sizeof(text), "%zu: %s", k, option_text(one, k));
-			text_table_row(t, k == 0 ? (const char *[]){id, check_class_name(jint(one, "class")), pool_name(one), jstr(one, "cont_uuid"), text}
+			text_table_row(t, k == 0 ? (const char *[]){id, check_class_name(jint(one, "class")), pool_name(one),
+								    jstr(one, "cont_uuid"), text}
 						 : (const char *[]){"", "", "", "", text});
 		}
 	}
@@ -331,8 +333,8 @@ static const struct cli_opt get_opts[] = {{"last", 'L', CLI_FLAG, NULL, "the pol
 const struct cli_cmd dmg_check_cmds[] = {
 	{"enable", NULL, "Make the system ready to be checked; starts ranks that are stopped", .run = run_enable},
 	{"disable", NULL, "End checking", .run = run_disable},
-	{"start", NULL, "Compare what system, pools and targets know, and repair it as the policies say", "[pool...]", 0, -1, start_opts,
-	 .run = run_start},
+	{"start", NULL, "Compare what system, pools and targets know, and repair it as the policies say", "[pool...]", 0, -1,
+	 start_opts, .run = run_start},
 	{"stop", NULL, "Stop a check that runs", "[pool...]", 0, -1, .run = run_stop},
 	{"query", NULL, "What the last check found", "[pool...]", 0, -1, query_opts, .run = run_query},
 	{"set-policy", NULL, "Say how to repair what is of a class", "[class:action,...]", 0, 1, set_opts, .run = run_set_policy},

@@ -84,8 +84,8 @@ run_add(struct cli *cli)
 				name);
 	rc = ask_password(cli, hash);
 	if (rc == CLI_OK)
-		rc = dmg_ms(cli, "console/set-user", json_pack("{s:s, s:s, s:b}", "name", name, "hash", hash, "admin", cli_has(cli, "admin")),
-			    &resp);
+		rc = dmg_ms(cli, "console/set-user",
+			    json_pack("{s:s, s:s, s:b}", "name", name, "hash", hash, "admin", cli_has(cli, "admin")), &resp);
 	return rc != CLI_OK ? rc : done(cli, resp, cli_has(cli, "admin") ? "may log in, as an administrator" : "may log in");
 }
 
@@ -116,7 +116,8 @@ run_list(struct cli *cli)
 		return rc;
 	table = text_table_new(2, titles);
 	json_array_foreach(users, i, user) {
-		const char *cells[] = {jstr(user, "name"), json_is_true(json_object_get(user, "admin")) ? "administrator" : "as access lists say"};
+		const char *cells[] = {jstr(user, "name"),
+				       json_is_true(json_object_get(user, "admin")) ? "administrator" : "as access lists say"};
 
 		text_table_row(table, cells);
 	}
@@ -132,7 +133,8 @@ run_list(struct cli *cli)
 static const struct cli_opt add_opts[] = {
 	{"admin", 'a', CLI_FLAG, NULL, "may do everything, as whoever runs dmg; else what access lists allow"}, {0}};
 static const struct cli_cmd user_cmds[] = {
-	{"add", NULL, "Add a user, or change password and rights; the password is read from stdin", "<name>", 1, 1, add_opts, .run = run_add},
+	{"add", NULL, "Add a user, or change password and rights; the password is read from stdin", "<name>", 1, 1, add_opts,
+	 .run = run_add},
 	{"list", "ls", "Show who may log in", .run = run_list},
 	{"remove", "rm", "Remove a user: open sessions end within a minute", "<name>", 1, 1, .run = run_remove},
 	{0}};

@@ -39,7 +39,8 @@ static int
 run_pool(struct cli *cli)
 {
 	bool    ms = cli->path[cli->depth - 1]->data != 0;
-	json_t *req = json_pack("{s:s, s:s, s:s}", "id", cli_arg(cli, 0), "class", cli_arg(cli, 1), "label", cli_get(cli, "label") ?: "");
+	json_t *req =
+		json_pack("{s:s, s:s, s:s}", "id", cli_arg(cli, 0), "class", cli_arg(cli, 1), "label", cli_get(cli, "label") ?: "");
 	int     rc = dmg_put_ranks(cli, "svcl", req, "ranks");
 
 	if (rc == CLI_OK)
@@ -62,12 +63,12 @@ static const struct cli_opt svc_opts[] = {
 	{"label", 'l', CLI_VALUE, "LABEL", "of POOL_BAD_LABEL (default: the pool's, with '-fault')"},
 	{0}};
 static const struct cli_cmd ms_cmds[] = {
-	{"pool", NULL, "Change what the system database knows of a pool: POOL_BAD_LABEL, POOL_BAD_SVCL, POOL_NONEXIST_ON_MS", "<pool> <class>", 2, 2,
-	 ms_opts, .run = run_pool, .data = 1},
+	{"pool", NULL, "Change what the system database knows of a pool: POOL_BAD_LABEL, POOL_BAD_SVCL, POOL_NONEXIST_ON_MS",
+	 "<pool> <class>", 2, 2, ms_opts, .run = run_pool, .data = 1},
 	{0}};
 const struct cli_cmd dmg_fault_cmds[] = {
 	{"add-checker-report", NULL, "Add a report to those of the checker", .opts = report_opts, .run = run_report},
 	{"mgmt-svc", "ms", "Change the system database", .subs = ms_cmds},
-	{"pool-svc", "ps", "Change what engines have of a pool: POOL_BAD_LABEL, POOL_NONEXIST_ON_ENGINE destroys it there", "<pool> <class>", 2, 2,
-	 svc_opts, .run = run_pool},
+	{"pool-svc", "ps", "Change what engines have of a pool: POOL_BAD_LABEL, POOL_NONEXIST_ON_ENGINE destroys it there",
+	 "<pool> <class>", 2, 2, svc_opts, .run = run_pool},
 	{0}};

@@ -134,6 +134,8 @@ run_collect(struct cli *cli)
 }
 
 const struct cli_cmd dmg_config_cmds[] = {
-	{"generate", "gen", "Print a configuration for hosts that run daos_server", .opts = ctl_generate_opts, .run = run_generate}, {0}};
-const struct cli_cmd dmg_support_cmds[] = {
-	{"collect-log", NULL, "Collect logs of all servers here, and what their hosts are like", .opts = support_opts, .run = run_collect}, {0}};
+	{"generate", "gen", "Print a configuration for hosts that run daos_server", .opts = ctl_generate_opts, .run = run_generate},
+	{0}};
+const struct cli_cmd dmg_support_cmds[] = {{"collect-log", NULL, "Collect logs of all servers here, and what their hosts are like",
+					    .opts = support_opts, .run = run_collect},
+					   {0}};

@@ -87,7 +87,8 @@ add_rows(struct text_table *t, const char *pool, const json_t *results)
 	json_object_foreach(by_reason, reason, ranks) {
 		char *text = jranks(ranks);
 
-		text_table_row(t, (const char *[]){pool, text != NULL ? text : "", strcmp(reason, "-") == 0 ? "OK" : "FAIL", reason});
+		text_table_row(t,
+			       (const char *[]){pool, text != NULL ? text : "", strcmp(reason, "-") == 0 ? "OK" : "FAIL", reason});
 		free(text);
 	}
 	json_decref(by_reason);
@@ -216,10 +217,11 @@ static const struct cli_opt start_opts[] = {{"verbose", 'v', CLI_FLAG, NULL, "na
 static const struct cli_opt stop_opts[] = {
 	{"verbose", 'v', CLI_FLAG, NULL, "name the pools"}, {"force", 'f', CLI_FLAG, NULL, "", .hidden = true}, {0}};
 
-const struct cli_cmd dmg_system_rebuild_cmds[] = {
-	{"start", NULL, "In all pools, copy the data of lost ranks to others at once", .opts = start_opts, .run = run_rebuild, .data = 1},
-	{"stop", NULL, "In all pools, leave it where it is, until it is started again", .opts = stop_opts, .run = run_rebuild, .data = 2},
-	{0}};
+const struct cli_cmd dmg_system_rebuild_cmds[] = {{"start", NULL, "In all pools, copy the data of lost ranks to others at once",
+						   .opts = start_opts, .run = run_rebuild, .data = 1},
+						  {"stop", NULL, "In all pools, leave it where it is, until it is started again",
+						   .opts = stop_opts, .run = run_rebuild, .data = 2},
+						  {0}};
 
 /* ---- self-heal ---- */
 

@@ -313,15 +313,18 @@ run_config(struct cli *cli)
 		"port", 'p', CLI_VALUE, "PORT", "telemetry_port of the host (default 9191)" \
 	}
 static const struct cli_opt list_opts[] = {PORT_OPT, {0}};
-static const struct cli_opt query_opts[] = {PORT_OPT, {"metrics", 'm', CLI_VALUE, "NAMES", "only these sets, separated by commas", .adds = true}, {0}};
-static const struct cli_opt config_opts[] = {PORT_OPT,
-					     {"install-dir", 'i', CLI_VALUE, "DIR", "accepted for compatibility: Debian's prometheus is used"},
-					     {"system", 's', CLI_VALUE, "NAME", "what collects metrics (default prometheus)"},
+static const struct cli_opt query_opts[] = {
+	PORT_OPT, {"metrics", 'm', CLI_VALUE, "NAMES", "only these sets, separated by commas", .adds = true}, {0}};
+static const struct cli_opt config_opts[] = {
+	PORT_OPT,
+	{"install-dir", 'i', CLI_VALUE, "DIR", "accepted for compatibility: Debian's prometheus is used"},
+	{"system", 's', CLI_VALUE, "NAME", "what collects metrics (default prometheus)"},
+	{0}};
+static const struct cli_cmd metrics_cmds[] = {
+	{"list", NULL, "Names, types and descriptions of a host's metrics", .opts = list_opts, .run = run_list},
+	{"query", NULL, "Values of a host's metrics", .opts = query_opts, .run = run_query},
+	{0}};
+const struct cli_cmd dmg_telemetry_cmds[] = {{"config", NULL, "Write a configuration for Prometheus with the hosts of dmg's own",
+					      .opts = config_opts, .run = run_config},
+					     {"metrics", NULL, "Metrics of one host (-l)", .subs = metrics_cmds},
 					     {0}};
-static const struct cli_cmd metrics_cmds[] = {{"list", NULL, "Names, types and descriptions of a host's metrics", .opts = list_opts, .run = run_list},
-					      {"query", NULL, "Values of a host's metrics", .opts = query_opts, .run = run_query},
-					      {0}};
-const struct cli_cmd        dmg_telemetry_cmds[] = {
-	       {"config", NULL, "Write a configuration for Prometheus with the hosts of dmg's own", .opts = config_opts, .run = run_config},
-	       {"metrics", NULL, "Metrics of one host (-l)", .subs = metrics_cmds},
-	       {0}};

@@ -223,7 +223,7 @@ static const char *
 existing_file(const char *dir)
 {
 	static const char *const names[] = {"daosCA.key", "daosCA.crt", "server.key", "server.crt", "agent.key",
-					    "agent.crt", "admin.key", "admin.crt", "fabric.key"};
+					    "agent.crt",  "admin.key",  "admin.crt",  "fabric.key"};
 	char                     path[4200];
 	struct stat              st;
 

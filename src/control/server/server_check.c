@@ -501,8 +501,9 @@ method_check_query(struct server *srv, json_t *req, struct answer *a)
 	status = db_str(state, "status");
 	if (strcmp(status, "RUNNING") == 0 && !srv->checking) /* the server ended meanwhile */
 		status = "STOPPED";
-	a->response = json_pack("{s:s, s:s, s:s, s:I, s:o, s:o}", "status", status, "scan_phase", db_str(state, "phase"), "start_time",
-				db_str(state, "start_time"), "leader", (json_int_t)leader, "pools", pools, "reports", reports);
+	a->response =
+		json_pack("{s:s, s:s, s:s, s:I, s:o, s:o}", "status", status, "scan_phase", db_str(state, "phase"), "start_time",
+			  db_str(state, "start_time"), "leader", (json_int_t)leader, "pools", pools, "reports", reports);
 	pthread_mutex_unlock(&srv->lock);
 	return 0;
 }

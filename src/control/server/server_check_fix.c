@@ -212,7 +212,9 @@ check_repair(struct server *srv, const json_t *report, enum check_action action,
 		if (action == CHECK_TRUST_PS)
 			return trust_service(srv, uuid, "label", a);
 		return run(srv, method_pool_set_prop,
-			   json_pack("{s:s, s:[{s:s, s:s}]}", "id", uuid, "properties", "name", "label", "value", db_str(report, "pool_label")), a);
+			   json_pack("{s:s, s:[{s:s, s:s}]}", "id", uuid, "properties", "name", "label", "value",
+				     db_str(report, "pool_label")),
+			   a);
 	case CHECK_ENGINE_NONEXIST_IN_MAP:
 		return destroy_parts(srv, uuid, &one, a);
 	case CHECK_ENGINE_DOWN_IN_MAP:

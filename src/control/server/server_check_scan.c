@@ -117,8 +117,9 @@ check_record_make(struct server *srv, const json_t *parts, const char *uuid, str
 	uint64_t                   bytes[2] = {0}; /* a rank's share, of metadata and data */
 	size_t                     i;
 
-	if (call_begin(srv, json_pack("{s:s, s:s, s:o}", "uuid", uuid, "label", uuid, "svc_reps", replicas_of(parts, uuid)), &c, a) == 0 && c.svc.n > 0 &&
-	    query(&c, false, a) == 0) {
+	if (call_begin(srv, json_pack("{s:s, s:s, s:o}", "uuid", uuid, "label", uuid, "svc_reps", replicas_of(parts, uuid)), &c,
+		       a) == 0 &&
+	    c.svc.n > 0 && query(&c, false, a) == 0) {
 		r = (const Mgmt__PoolQueryResp *)c.resp;
 		ranks = pool_ranks_json(r->enabled_ranks, r->n_enabled_ranks);
 		for (i = 0; i < r->n_disabled_ranks; i++)
@@ -126,8 +127,8 @@ check_record_make(struct server *srv, const json_t *parts, const char *uuid, str
 				json_array_append_new(ranks, json_integer(r->disabled_ranks[i]));
 		for (i = 0; i < r->n_tier_stats && r->total_engines > 0; i++)
 			bytes[r->tier_stats[i]->media_type == 1] += r->tier_stats[i]->total / r->total_engines;
-		rec = json_pack("{s:s, s:s, s:s, s:o, s:o, s:[I, I]}", "uuid", uuid, "label", r->label, "state", "ready", "ranks", ranks,
-				"svc_reps", pool_ranks_json(r->svc_reps, r->n_svc_reps), "tier_bytes", (json_int_t)bytes[0],
+		rec = json_pack("{s:s, s:s, s:s, s:o, s:o, s:[I, I]}", "uuid", uuid, "label", r->label, "state", "ready", "ranks",
+				ranks, "svc_reps", pool_ranks_json(r->svc_reps, r->n_svc_reps), "tier_bytes", (json_int_t)bytes[0],
 				(json_int_t)bytes[1]);
 	}
 	pool_call_end(&c);
@@ -249,7 +250,8 @@ service_conts(const struct pool *p)
 		msg.uuid = (char *)p->uuid;
 		msg.n_svc_ranks = c.svc.n;
 		msg.svc_ranks = c.svc.v;
-		if (pool_call_send(&c, DRPC_METHOD_MGMT_LIST_CONTAINERS, &msg.base, &mgmt__list_containers_resp__descriptor, &a) == 0) {
+		if (pool_call_send(&c, DRPC_METHOD_MGMT_LIST_CONTAINERS, &msg.base, &mgmt__list_containers_resp__descriptor, &a) ==
+		    0) {
 			resp = (const Mgmt__ListContainersResp *)c.resp;
 			conts = json_object();
 			for (i = 0; i < resp->n_containers; i++)
@@ -268,7 +270,8 @@ service_conts(const struct pool *p)
 static void
 check_label(const struct pool *p, const char *cont, const char *label, const char *index)
 {
-	struct check_found found = {.class = CHECK_CONT_BAD_LABEL, .rank = NO_RANK, .pool = p->uuid, .label = p->label, .cont = cont};
+	struct check_found found = {
+		.class = CHECK_CONT_BAD_LABEL, .rank = NO_RANK, .pool = p->uuid, .label = p->label, .cont = cont};
 
 	if (index[0] == '\0') {
 		found.instead = CHECK_TRUST_TARGET;
@@ -294,7 +297,11 @@ check_conts(struct pool *p)
 			check_label(p, key, db_str(cont, "label"), db_str(cont, "index"));
 	json_object_foreach(p->check->parts, key, pools) {
 		json_array_foreach(json_object_get(json_object_get(pools, p->uuid), "conts"), i, cont) {
-			struct check_found found = {.class = CHECK_CONT_NONEXIST_ON_PS, .rank = (uint32_t)strtol(key, NULL, 10), .pool = p->uuid, .label = p->label, .cont = json_string_value(cont)};
+			struct check_found found = {.class = CHECK_CONT_NONEXIST_ON_PS,
+						    .rank = (uint32_t)strtol(key, NULL, 10),
+						    .pool = p->uuid,
+						    .label = p->label,
+						    .cont = json_string_value(cont)};
 
 			if (json_object_get(known, found.cont) == NULL)
 				check_report(p->check, &found, "rank %u has a container that the pool's service does not know",

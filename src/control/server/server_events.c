@@ -57,7 +57,10 @@ event_json(const struct server_event *e, const char *msg)
 char *
 server_event_line(const json_t *event, char *buf, size_t bytes)
 {
-	static const char *const fields[][2] = {{"id", "id"}, {"ts", "timestamp"}, {"host", "hostname"}, {"type", "type"}, {"sev", "severity"}, {"msg", "msg"}, {"pid", "proc_id"}, {"hwid", "hw_id"}, {"rank", "rank"}, {"incarnation", "incarnation"}, {"pool", "pool_uuid"}};
+	static const char *const fields[][2] = {
+		{"id", "id"},         {"ts", "timestamp"}, {"host", "hostname"}, {"type", "type"}, {"sev", "severity"},
+		{"msg", "msg"},       {"pid", "proc_id"},  {"hwid", "hw_id"},    {"rank", "rank"}, {"incarnation", "incarnation"},
+		{"pool", "pool_uuid"}};
 	size_t                   len = 0;
 
 	buf[0] = '\0';

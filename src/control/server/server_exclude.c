@@ -34,9 +34,10 @@ set_states(struct server *srv, const struct server_selection *sel, bool clear)
 			json_object_set_new(m, "state", json_string(state));
 			json_object_set_new(m, "info", json_string(clear ? "" : "excluded by an administrator"));
 		}
-		json_array_append_new(results, json_pack("{s:O, s:s, s:s, s:s, s:b, s:s}", "rank", json_object_get(m, "rank"), "action",
-							 clear ? "clear admin-excluded state" : "set admin-excluded state", "state",
-							 db_str(m, "state"), "addr", db_str(m, "addr"), "errored", 0, "msg", ""));
+		json_array_append_new(results,
+				      json_pack("{s:O, s:s, s:s, s:s, s:b, s:s}", "rank", json_object_get(m, "rank"), "action",
+						clear ? "clear admin-excluded state" : "set admin-excluded state", "state",
+						db_str(m, "state"), "addr", db_str(m, "addr"), "errored", 0, "msg", ""));
 	}
 	server_ms_bump(srv);
 	return results;

@@ -118,7 +118,13 @@ server_fan_out(struct server *srv, const struct server_selection *sel, const str
 	json_object_foreach(hosts, addr, ranks) {
 		if (calls == NULL || threads == NULL)
 			break;
-		calls[nr] = (struct fan_call){.srv = srv, .fan = fan, .addr = addr, .results = results, .lock = &lock, .req = json_pack("{s:O, s:b, s:b, s:b}", "ranks", ranks, "force", fan->force, "no_wait", fan->no_wait, "all_stop", fan->all_stop)};
+		calls[nr] = (struct fan_call){.srv = srv,
+					      .fan = fan,
+					      .addr = addr,
+					      .results = results,
+					      .lock = &lock,
+					      .req = json_pack("{s:O, s:b, s:b, s:b}", "ranks", ranks, "force", fan->force,
+							       "no_wait", fan->no_wait, "all_stop", fan->all_stop)};
 		if (plat_thread_create("fan-out", fan_one, &calls[nr], &threads[nr]) != 0)
 			fan_one(&calls[nr]);
 		nr++;

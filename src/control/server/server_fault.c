@@ -134,7 +134,8 @@ method_fault_ms_pool(struct server *srv, json_t *req, struct answer *a)
 	else if (f.class == CHECK_POOL_BAD_LABEL)
 		rc = check_record_put(srv, uuid, json_pack("{s:s}", "label", f.label), a);
 	else if (f.class == CHECK_POOL_BAD_SVCL)
-		rc = check_record_put(srv, uuid, json_array_size(f.ranks) > 0 ? json_pack("{s:O}", "svc_reps", f.ranks) : wrong_replicas(&c), a);
+		rc = check_record_put(
+			srv, uuid, json_array_size(f.ranks) > 0 ? json_pack("{s:O}", "svc_reps", f.ranks) : wrong_replicas(&c), a);
 	else if (f.class == CHECK_POOL_NONEXIST_ON_MS)
 		rc = pool_forget(srv, uuid, NULL);
 	else

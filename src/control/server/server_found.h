@@ -27,5 +27,5 @@ enum server_found {
  * @ret_seed  to take; borrowed
  * @why       what is waited for, or clashes
  */
-enum server_found server_found_decide(const struct server_replicas *replicas, json_t *const *answers, const json_t **ret_seed, char *why,
-				      size_t why_bytes);
+enum server_found server_found_decide(const struct server_replicas *replicas, json_t *const *answers, const json_t **ret_seed,
+				      char *why, size_t why_bytes);

@@ -54,8 +54,8 @@ method_storage_led(struct server *srv, json_t *req, struct answer *a)
 		if (path == NULL)
 			continue; /* it is another host's */
 		rc = ctl_led(json_string_value(path), value, state, error, sizeof(error));
-		json_array_append_new(leds, json_pack("{s:O, s:o, s:s, s:i, s:s}", "id", id, "device", path, "state", state, "status", rc, "error",
-						      rc != 0 ? error : ""));
+		json_array_append_new(leds, json_pack("{s:O, s:o, s:s, s:i, s:s}", "id", id, "device", path, "state", state,
+						      "status", rc, "error", rc != 0 ? error : ""));
 	}
 	a->response = json_pack("{s:o}", "leds", leds);
 	return 0;

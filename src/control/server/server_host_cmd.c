@@ -35,7 +35,9 @@ server_run_generate(struct cli *cli)
 
 	if (rc != CLI_OK)
 		return rc;
-	return ctl_generate_print(cli, &g, json_pack("{s:{s:o, s:o}}", "localhost", "hardware", ctl_hardware_scan(), "interfaces", ctl_fabric_interfaces(NULL)));
+	return ctl_generate_print(cli, &g,
+				  json_pack("{s:{s:o, s:o}}", "localhost", "hardware", ctl_hardware_scan(), "interfaces",
+					    ctl_fabric_interfaces(NULL)));
 }
 
 int
@@ -78,7 +80,8 @@ print_nvme(struct cli *cli)
 		char size[32];
 
 		text_bytes(db_int(one, "size_bytes"), size, sizeof(size));
-		text_table_row(t, (const char *[]){db_str(one, "path"), size, db_str(one, "model"), db_str(one, "use")[0] != '\0' ? db_str(one, "use") : "free"});
+		text_table_row(t, (const char *[]){db_str(one, "path"), size, db_str(one, "model"),
+						   db_str(one, "use")[0] != '\0' ? db_str(one, "use") : "free"});
 	}
 	if (json_array_size(disks) > 0) {
 		putchar('\n');
@@ -169,8 +172,8 @@ add_region(const char *name, void *arg)
 	if (strncmp(name, "region", 6) != 0 || sysfs_read(size, sizeof(size), "bus/nd/devices/%s/size", name) != 0)
 		return 0;
 	(void)!sysfs_read(available, sizeof(available), "bus/nd/devices/%s/available_size", name);
-	json_array_append_new(arg, json_pack("{s:s, s:I, s:I}", "region", name, "size_bytes", (json_int_t)strtoull(size, NULL, 10), "available_bytes",
-					     (json_int_t)strtoull(available, NULL, 10)));
+	json_array_append_new(arg, json_pack("{s:s, s:I, s:I}", "region", name, "size_bytes", (json_int_t)strtoull(size, NULL, 10),
+					     "available_bytes", (json_int_t)strtoull(available, NULL, 10)));
 	return 0;
 }
 
@@ -205,7 +208,9 @@ run_scm_scan(struct cli *cli)
 
 	scan_scm(&regions, &spaces);
 	if (cli->json)
-		return cli_json_out(cli, json_pack("{s:o, s:o}", "regions", regions, "namespaces", spaces), NULL, 0) == 0 ? CLI_OK : CLI_FAILED;
+		return cli_json_out(cli, json_pack("{s:o, s:o}", "regions", regions, "namespaces", spaces), NULL, 0) == 0
+			       ? CLI_OK
+			       : CLI_FAILED;
 	if (json_array_size(regions) + json_array_size(spaces) == 0)
 		printf("No persistent memory. None is needed: metadata is kept in memory and on the devices.\n");
 	json_array_foreach(regions, i, one)
@@ -306,14 +311,16 @@ static const struct cli_opt scm_opts[] = {{"socket", 0, CLI_VALUE, "N", "", .hid
 					  {"force", 'f', CLI_FLAG, NULL, "", .hidden = true},
 					  HELPER_OPTS,
 					  {0}};
-const struct cli_opt        server_support_group_opts[] = {{"config", 'o', CLI_VALUE, "PATH", "configuration (default " CONFIG_PATH ")"},
-							   {"ignore-config", 0, CLI_FLAG, NULL, "", .hidden = true},
-							   {0}};
+const struct cli_opt server_support_group_opts[] = {{"config", 'o', CLI_VALUE, "PATH", "configuration (default " CONFIG_PATH ")"},
+						    {"ignore-config", 0, CLI_FLAG, NULL, "", .hidden = true},
+						    {0}};
 
 const struct cli_cmd server_nvme_cmds[] = {
 	{"scan", NULL, "NVMe controllers and block devices, and which are free", .opts = nvme_opts, .run = run_nvme_scan},
-	{"prepare", NULL, "Give controllers to the kernel's driver, whose block devices engines use", "[<pci>,...]", 0, 1, nvme_opts, .run = run_nvme_bind},
-	{"reset", NULL, "The same: the kernel has them when no engine runs, too", "[<pci>,...]", 0, 1, nvme_opts, .run = run_nvme_bind},
+	{"prepare", NULL, "Give controllers to the kernel's driver, whose block devices engines use", "[<pci>,...]", 0, 1,
+	 nvme_opts, .run = run_nvme_bind},
+	{"reset", NULL, "The same: the kernel has them when no engine runs, too", "[<pci>,...]", 0, 1, nvme_opts,
+	 .run = run_nvme_bind},
 	{0}};
 const struct cli_cmd server_scm_cmds[] = {
 	{"scan", NULL, "Persistent memory", .opts = scm_opts, .run = run_scm_scan},
@@ -321,4 +328,5 @@ const struct cli_cmd server_scm_cmds[] = {
 	{"reset", NULL, "Remove them, with their data", .opts = scm_opts, .run = run_scm_change},
 	{0}};
 const struct cli_cmd server_support_cmds[] = {
-	{"collect-log", NULL, "Collect logs, configuration and what the host is like", .opts = support_opts, .run = run_support}, {0}};
+	{"collect-log", NULL, "Collect logs, configuration and what the host is like", .opts = support_opts, .run = run_support},
+	{0}};

@@ -224,7 +224,8 @@ method_leader_query(struct server *srv, json_t *req, struct answer *a)
 	for (uint32_t i = 0; i < srv->replicas.nr; i++)
 		if (server_is_silent(srv, srv->replicas.addrs[i]))
 			json_array_append_new(down, json_string(srv->replicas.names[i]));
-	a->response = json_pack("{s:s, s:o, s:o}", "current_leader", srv->ms != NULL ? srv->replicas.names[srv->replicas.self - 1] : srv->addr,
-				"replicas", names, "down_replicas", down);
+	a->response = json_pack("{s:s, s:o, s:o}", "current_leader",
+				srv->ms != NULL ? srv->replicas.names[srv->replicas.self - 1] : srv->addr, "replicas", names,
+				"down_replicas", down);
 	return 0;
 }

@@ -95,8 +95,9 @@ server_engine_ended(struct server_engine *eng)
 		tell_end(eng, stopped ? "" : why);
 	if (!stopped)
 		server_event(srv,
-			     &(struct server_event){"engine_died", SEVERITY_ERROR, .state_change = true, .of_rank = eng->rank != NO_RANK,
-						    .rank = eng->rank, .incarnation = eng->incarnation},
+			     &(struct server_event){"engine_died", SEVERITY_ERROR, .state_change = true,
+						    .of_rank = eng->rank != NO_RANK, .rank = eng->rank,
+						    .incarnation = eng->incarnation},
 			     "DAOS engine %u %s", eng->idx, why);
 }
 

@@ -29,7 +29,7 @@ number(const struct raft_msg *msg, size_t i)
 json_t *
 server_message_encode(const struct raft_msg *msg, const struct server_log *log)
 {
-	json_t                    *doc = json_pack("{s:s, s:i, s:i}", "group", log->group, "type", (int)msg->type, "flags", (int)msg->flags);
+	json_t *doc = json_pack("{s:s, s:i, s:i}", "group", log->group, "type", (int)msg->type, "flags", (int)msg->flags);
 	const struct server_entry *e = msg->entry_nr > 0 ? server_log_at(log, msg->index + 1) : NULL;
 
 	D_ASSERT(msg->entry_nr <= 1 && (msg->entry_nr == 0 || e != NULL));

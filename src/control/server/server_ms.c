@@ -400,13 +400,13 @@ method_system_query(struct server *srv, json_t *req, struct answer *a)
 	json_array_foreach(server_db_members(srv->db), i, m) {
 		if (!server_selected(&sel, m))
 			continue;
-		json_array_append_new(members,
-				      json_pack("{s:s, s:o, s:s, s:O, s:I, s:s, s:s, s:I, s:s, s:o, s:s}", "addr", db_str(m, "addr"),
-						"state", shown_state(srv, m), "fault_domain", db_str(m, "fault_domain"), "rank",
-						json_object_get(m, "rank"), "incarnation", (json_int_t)db_int(m, "incarnation"),
-						"uuid", db_str(m, "uuid"), "fabric_uri", db_str(m, "uri"), "fabric_contexts",
-						(json_int_t)db_int(m, "nctxs"), "info", db_str(m, "info"), "secondary_uris",
-						server_secondary_uris(m), "host", db_str(m, "host")));
+		json_array_append_new(members, json_pack("{s:s, s:o, s:s, s:O, s:I, s:s, s:s, s:I, s:s, s:o, s:s}", "addr",
+							 db_str(m, "addr"), "state", shown_state(srv, m), "fault_domain",
+							 db_str(m, "fault_domain"), "rank", json_object_get(m, "rank"),
+							 "incarnation", (json_int_t)db_int(m, "incarnation"), "uuid",
+							 db_str(m, "uuid"), "fabric_uri", db_str(m, "uri"), "fabric_contexts",
+							 (json_int_t)db_int(m, "nctxs"), "info", db_str(m, "info"),
+							 "secondary_uris", server_secondary_uris(m), "host", db_str(m, "host")));
 	}
 	ranks = server_absent_ranks(srv, &sel);
 	a->response =

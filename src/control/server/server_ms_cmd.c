@@ -19,7 +19,8 @@
 static int
 check_stopped(struct cli *cli, const struct server_config *cfg)
 {
-	struct sockaddr_in at = {.sin_family = AF_INET, .sin_port = htons((uint16_t)cfg->port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	struct sockaddr_in at = {
+		.sin_family = AF_INET, .sin_port = htons((uint16_t)cfg->port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
 	int                fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	bool               runs = fd >= 0 && connect(fd, (struct sockaddr *)&at, sizeof(at)) == 0;
 
@@ -62,8 +63,9 @@ describe(const struct copy *c, const char *path)
 		json_array_append(pools, json_object_get(p, db_str(p, "label")[0] != '\0' ? "label" : "uuid"));
 	text = ranks != NULL ? text_ranks(ranks, nr) : NULL;
 	free(ranks);
-	p = json_pack("{s:s, s:s, s:I, s:I, s:s, s:o}", "path", path, "system", db_str(db, "system"), "version", (json_int_t)db_int(db, "version"),
-		      "map_version", (json_int_t)db_int(db, "map_version"), "ranks", text != NULL ? text : "", "pools", pools);
+	p = json_pack("{s:s, s:s, s:I, s:I, s:s, s:o}", "path", path, "system", db_str(db, "system"), "version",
+		      (json_int_t)db_int(db, "version"), "map_version", (json_int_t)db_int(db, "map_version"), "ranks",
+		      text != NULL ? text : "", "pools", pools);
 	free(text);
 	if (c->replicated) {
 		json_object_set(p, "replicas", c->log.replicas);
@@ -229,8 +231,10 @@ static const struct cli_opt restore_opts[] = {{"path", 'p', CLI_VALUE, "PATH", "
 					      {"force", 'f', CLI_FLAG, NULL, "do not ask"},
 					      {"ignore-config", 0, CLI_FLAG, NULL, "", .hidden = true},
 					      {0}};
-const struct cli_cmd        server_ms_cmds[] = {
-	       {"status", NULL, "Ranks and pools in this host's system database", .opts = status_opts, .run = run_status},
-	       {"recover", NULL, "Go on with the one of this host, when most replicas are lost", .opts = recover_opts, .run = run_recover},
-	       {"restore", NULL, "Take a copy in its place", .opts = restore_opts, .run = run_restore},
-	       {0}};
+
+const struct cli_cmd server_ms_cmds[] = {
+	{"status", NULL, "Ranks and pools in this host's system database", .opts = status_opts, .run = run_status},
+	{"recover", NULL, "Go on with the one of this host, when most replicas are lost", .opts = recover_opts, .run = run_recover},
+	{"restore", NULL, "Take a copy in its place", .opts = restore_opts, .run = run_restore},
+	{0},
+};

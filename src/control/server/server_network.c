@@ -14,8 +14,9 @@
 int
 method_network_scan(struct server *srv, json_t *req, struct answer *a)
 {
-	a->response = json_pack("{s:o, s:i, s:i}", "interfaces", ctl_fabric_interfaces(json_string_value(json_object_get(req, "provider"))),
-				"numa_nodes", 1, "cores_per_numa", (int)plat_core_nr());
+	a->response = json_pack("{s:o, s:i, s:i}", "interfaces",
+				ctl_fabric_interfaces(json_string_value(json_object_get(req, "provider"))), "numa_nodes", 1,
+				"cores_per_numa", (int)plat_core_nr());
 	return 0;
 }
 

@@ -22,7 +22,7 @@ void    pool_ranks_read(const json_t *array, struct rank_array *out);
 json_t *pool_ranks_json(const uint32_t *ranks, size_t n);
 
 /** Ranks of the pool that do not run now, but those in @excluded. Without the lock. */
-void    pool_dead_ranks(struct server *srv, const json_t *rec, const uint32_t *excluded, size_t excluded_nr, struct rank_array *dead);
+void pool_dead_ranks(struct server *srv, const json_t *rec, const uint32_t *excluded, size_t excluded_nr, struct rank_array *dead);
 
 /** The node of a rank, as pool maps name it: the least rank of the system that is on it. With the lock. */
 uint32_t pool_node_of(struct server *srv, uint32_t rank);

@@ -196,7 +196,8 @@ largest(struct server *srv, const struct create *c, double meta_percent, uint64_
 			break;
 		}
 		json_array_foreach(json_object_get(one.response, "engines"), i, eng) {
-			if (is_in(&c->ranks, (uint32_t)db_int(eng, "rank")) && db_int(eng, "meta_bytes") + db_int(eng, "data_bytes") < meta + data) {
+			if (is_in(&c->ranks, (uint32_t)db_int(eng, "rank")) &&
+			    db_int(eng, "meta_bytes") + db_int(eng, "data_bytes") < meta + data) {
 				meta = db_int(eng, "meta_bytes");
 				data = db_int(eng, "data_bytes");
 			}
@@ -364,8 +365,8 @@ create_record(struct server *srv, const struct create *c, struct answer *a)
 		return answer_fail(a, -DER_EXIST,
 				   "a rank that does not run still has a part of an old pool %s: choose another UUID", c->uuid);
 	}
-	json_array_append_new(pools, json_pack("{s:s, s:s, s:s, s:o, s:o, s:[I, I]}", "uuid", c->uuid, "label", c->msg.label, "state",
-					       "creating", "ranks", pool_ranks_json(c->ranks.v, c->ranks.n), "svc_reps",
+	json_array_append_new(pools, json_pack("{s:s, s:s, s:s, s:o, s:o, s:[I, I]}", "uuid", c->uuid, "label", c->msg.label,
+					       "state", "creating", "ranks", pool_ranks_json(c->ranks.v, c->ranks.n), "svc_reps",
 					       pool_ranks_json(c->svc.v, c->svc.n), "tier_bytes", (json_int_t)c->msg.meta_bytes,
 					       (json_int_t)c->msg.data_bytes));
 	rc = server_db_save(srv->db);

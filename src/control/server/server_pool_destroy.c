@@ -126,8 +126,9 @@ pool_forget(struct server *srv, const char *uuid, const struct rank_array *skipp
 		if (strcmp(db_str(p, "uuid"), uuid) != 0)
 			continue;
 		if (skipped != NULL && skipped->n > 0)
-			json_array_append_new(left_list(srv), json_pack("{s:s, s:s, s:o}", "uuid", uuid, "label", db_str(p, "label"), "ranks",
-									pool_ranks_json(skipped->v, skipped->n)));
+			json_array_append_new(left_list(srv),
+					      json_pack("{s:s, s:s, s:o}", "uuid", uuid, "label", db_str(p, "label"), "ranks",
+							pool_ranks_json(skipped->v, skipped->n)));
 		json_array_remove(pools, i);
 		break;
 	}

@@ -250,7 +250,8 @@ acl_call(struct server *srv, json_t *req, int method, const json_t *entries, str
 		list = json_array();
 		for (size_t i = 0; i < resp->n_entries; i++)
 			json_array_append_new(list, json_string(resp->entries[i]));
-		a->response = json_pack("{s:o, s:s, s:s}", "entries", list, "owner_user", resp->owner_user, "owner_group", resp->owner_group);
+		a->response = json_pack("{s:o, s:s, s:s}", "entries", list, "owner_user", resp->owner_user, "owner_group",
+					resp->owner_group);
 	}
 	free(msg.entries);
 	pool_call_end(&c);

@@ -74,8 +74,8 @@ query_json(const json_t *rec, const Mgmt__PoolQueryResp *r, bool health_only, bo
 		const Mgmt__StorageUsageStats *t = r->tier_stats[i];
 
 		json_array_append_new(tiers, tier_json(t));
-		json_array_append_new(usage, json_pack("{s:s, s:I, s:I, s:I}", "tier_name", t->media_type == 1 ? "NVME" : "SCM", "size",
-						       (json_int_t)t->total, "free", (json_int_t)t->free, "imbalance",
+		json_array_append_new(usage, json_pack("{s:s, s:I, s:I, s:I}", "tier_name", t->media_type == 1 ? "NVME" : "SCM",
+						       "size", (json_int_t)t->total, "free", (json_int_t)t->free, "imbalance",
 						       (json_int_t)imbalance(t, r->active_targets)));
 	}
 	doc = json_pack("{s:s, s:s, s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:{s:i, s:s, s:s, s:I, s:I, s:I, s:b}}",
@@ -215,7 +215,8 @@ method_pool_query_targets(struct server *srv, json_t *req, struct answer *a)
 			space = json_array();
 			for (k = 0; k < resp->infos[i]->n_space; k++)
 				json_array_append_new(space, tier_json(resp->infos[i]->space[k]));
-			json_array_append_new(infos, json_pack("{s:s, s:o}", "target_state", target_state(resp->infos[i]->state), "space", space));
+			json_array_append_new(infos, json_pack("{s:s, s:o}", "target_state", target_state(resp->infos[i]->state),
+							       "space", space));
 		}
 		a->response = json_pack("{s:o}", "infos", infos);
 	}

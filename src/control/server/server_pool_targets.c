@@ -7,7 +7,15 @@
 
 /* ---- targets out of service and back ---- */
 
-enum change { CHANGE_EXCLUDE, CHANGE_REINTEGRATE, CHANGE_DRAIN, CHANGE_EXTEND, CHANGE_REBUILD, CHANGE_REBUILD_STOP, CHANGE_HEAL_EVAL }; /* PoolRanksReq.change */
+enum change {
+	CHANGE_EXCLUDE,
+	CHANGE_REINTEGRATE,
+	CHANGE_DRAIN,
+	CHANGE_EXTEND,
+	CHANGE_REBUILD,
+	CHANGE_REBUILD_STOP,
+	CHANGE_HEAL_EVAL
+}; /* PoolRanksReq.change */
 
 /** One result a rank, as for other commands about ranks; and who has not heard yet. */
 static json_t *
@@ -18,8 +26,8 @@ ranks_json(const struct pool_call *c, const struct rank_array *ranks, const Mgmt
 
 	for (i = 0; i < ranks->n; i++)
 		json_array_append_new(results, json_pack("{s:i, s:b, s:s}", "rank", (int)ranks->v[i], "errored", 0, "msg", ""));
-	return json_pack("{s:s, s:o, s:I, s:o}", "id", db_str(c->rec, "uuid"), "results", results, "version", (json_int_t)resp->version,
-			 "untold_ranks", pool_ranks_json(resp->untold, resp->n_untold));
+	return json_pack("{s:s, s:o, s:I, s:o}", "id", db_str(c->rec, "uuid"), "results", results, "version",
+			 (json_int_t)resp->version, "untold_ranks", pool_ranks_json(resp->untold, resp->n_untold));
 }
 
 static int

@@ -16,8 +16,7 @@
 #include "control/common/ctl_cert.h"
 
 /** @status  0 for a warning */
-static void PRINTF_LIKE(3, 4)
-	add_finding(struct server_preflight *p, int status, const char *fmt, ...)
+static void PRINTF_LIKE(3, 4) add_finding(struct server_preflight *p, int status, const char *fmt, ...)
 {
 	char    text[2 * PATH_MAX];
 	va_list ap;

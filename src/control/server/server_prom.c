@@ -225,7 +225,13 @@ is_numbered(struct naming *n)
 static const char *
 label_after(const char *name)
 {
-	static const char *const labels[][2] = {{"pool", "pool"}, {"sched_pool", "pool"}, {"nvme", "device"}, {"net_rpc", "request"}, {"io_latency_update", "size"}, {"io_latency_fetch", "size"}, {"io_latency_tgt_update", "size"}};
+	static const char *const labels[][2] = {{"pool", "pool"},
+						{"sched_pool", "pool"},
+						{"nvme", "device"},
+						{"net_rpc", "request"},
+						{"io_latency_update", "size"},
+						{"io_latency_fetch", "size"},
+						{"io_latency_tgt_update", "size"}};
 
 	for (size_t i = 0; i < ARRAY_NR(labels); i++)
 		if (strcmp(name, labels[i][0]) == 0)

@@ -3,8 +3,8 @@
  * Prometheus's text format, from engines' metrics and from others.
  *
  * A family has a name and samples, which labels tell apart: pool/<uuid>/ops/update/tgt_3 of rank 1 is a sample of
- * engine_pool_ops_update{pool="<uuid>",target="3",rank="1"}. The names are those of public DAOS. Prometheus wants the suffix `_total`
- * of counters, and of nothing else; names that differ are declared untyped, unless typed text is asked for.
+ * engine_pool_ops_update{pool="<uuid>",target="3",rank="1"}. The names are those of public DAOS. Prometheus wants the suffix
+ * `_total` of counters, and of nothing else; names that differ are declared untyped, unless typed text is asked for.
  */
 #pragma once
 

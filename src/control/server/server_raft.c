@@ -229,9 +229,11 @@ role_thread(void *arg)
 static int
 load(struct server_raft *r)
 {
-	struct raft_opts  opts = {.election_ns = ELECTION_NS, .heartbeat_ns = HEARTBEAT_NS, .msg_entries_max = 1, .flight_bytes_max = FLIGHT_NR};
+	struct raft_opts opts = {
+		.election_ns = ELECTION_NS, .heartbeat_ns = HEARTBEAT_NS, .msg_entries_max = 1, .flight_bytes_max = FLIGHT_NR};
 	struct raft_conf  conf = {.nr = (uint32_t)json_array_size(r->log.replicas)};
-	struct raft_saved saved = {.term = r->log.term, .vote = r->log.vote, .start_index = r->log.snap.index + 1, .snap_conf = &conf};
+	struct raft_saved saved = {
+		.term = r->log.term, .vote = r->log.vote, .start_index = r->log.snap.index + 1, .snap_conf = &conf};
 	int               rc;
 
 	for (uint32_t i = 0; i < conf.nr; i++)
@@ -243,7 +245,8 @@ load(struct server_raft *r)
 	for (size_t i = 0; i < r->log.nr && rc == 0; i++) {
 		const struct server_entry *e = &r->log.entries[i];
 
-		rc = raft_load(&r->raft, &(struct raft_entry){.term = e->term, .type = e->doc ? RAFT_COMMAND : RAFT_BARRIER, .len = 1});
+		rc = raft_load(&r->raft,
+			       &(struct raft_entry){.term = e->term, .type = e->doc ? RAFT_COMMAND : RAFT_BARRIER, .len = 1});
 	}
 	if (rc == 0)
 		rc = raft_start(&r->raft, plat_now_ns(), r->log.term == 1 && r->log.snap.index + r->log.nr == 1);

@@ -184,7 +184,11 @@ struct write {
 static json_t *
 write_begin(struct server_raft *r, struct write *w)
 {
-	*w = (struct write){r->install.doc != NULL ? r->install : r->applied, r->save_nr, r->store_index, r->store_epoch, r->store_due,
+	*w = (struct write){r->install.doc != NULL ? r->install : r->applied,
+			    r->save_nr,
+			    r->store_index,
+			    r->store_epoch,
+			    r->store_due,
 			    r->install.doc != NULL};
 	json_incref(w->snap.doc);
 	r->dirty = r->store_due = false;

@@ -44,7 +44,7 @@ static void
 ask_others(struct server_ms *ms, struct ctl_http *http, json_t **answers, char *errors, size_t errors_bytes)
 {
 	const struct server_replicas *r = &ms->srv->replicas;
-	json_t                       *names = server_replicas_json(r), *req = json_pack("{s:i, s:O}", "id", (int)r->self, "replicas", names);
+	json_t *names = server_replicas_json(r), *req = json_pack("{s:i, s:O}", "id", (int)r->self, "replicas", names);
 
 	for (uint32_t i = 0; i < r->nr; i++) {
 		answers[i] = NULL;

@@ -31,7 +31,8 @@ char   *server_replicas_text(const struct server_replicas *replicas, char *buf, 
 /** A thread for each of the others sends it messages, in order, as long as it answers. */
 struct server_peers;
 /** All borrowed. Errors: NOMEM */
-int  server_peers_start(const struct ctl_transport *transport, const struct server_replicas *replicas, struct server_peers **ret_peers) MUST_CHECK;
+int server_peers_start(const struct ctl_transport *transport, const struct server_replicas *replicas,
+		       struct server_peers **ret_peers) MUST_CHECK;
 /** @msg taken; the oldest are lost when there are too many. Does not block. */
 void server_peers_send(struct server_peers *peers, uint64_t to, json_t *msg);
 void server_peers_stop(struct server_peers *peers);

@@ -71,7 +71,8 @@ add_members(struct server *srv, const struct named_host *host, enum host_match m
 		if (ctl_addr_parse(db_str(m, "addr"), 0, &member, why, sizeof(why)) != 0 ||
 		    (host->given.has_port && host->given.port != member.port))
 			continue;
-		if (match == MATCH_ADDRESS ? resolves_to(srv, host, &member) : same_host_name(host->given.host, db_str(m, "host"))) {
+		if (match == MATCH_ADDRESS ? resolves_to(srv, host, &member)
+					   : same_host_name(host->given.host, db_str(m, "host"))) {
 			json_object_set_new(addrs, db_str(m, "addr"), json_true());
 			found = true;
 		}

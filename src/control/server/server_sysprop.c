@@ -15,7 +15,8 @@
 static const struct {
 	const char *name;
 	uint32_t    flag;
-} heal_words[] = {{"exclude", SERVER_HEAL_EXCLUDE}, {"pool_exclude", SERVER_HEAL_POOL_EXCLUDE}, {"pool_rebuild", SERVER_HEAL_POOL_REBUILD}};
+} heal_words[] = {
+	{"exclude", SERVER_HEAL_EXCLUDE}, {"pool_exclude", SERVER_HEAL_POOL_EXCLUDE}, {"pool_rebuild", SERVER_HEAL_POOL_REBUILD}};
 
 bool
 server_heal_parse(const char *text, uint32_t *ret_flags)

@@ -171,9 +171,11 @@ method_system_rebuild(struct server *srv, json_t *req, struct answer *a)
 		int           rc = op == SERVER_REBUILD_START ? method_pool_rebuild_start(srv, ask, &one)
 							      : method_pool_rebuild_stop(srv, ask, &one);
 
-		json_array_append_new(results, json_pack("{s:O, s:I, s:b, s:s}", "id", id, "op_code", (json_int_t)op, "errored", rc != 0,
-							 "msg", rc == 0 ? "" : one.error[0] != '\0' ? one.error
-												    : d_errdesc(rc)));
+		json_array_append_new(results, json_pack("{s:O, s:I, s:b, s:s}", "id", id, "op_code", (json_int_t)op, "errored",
+							 rc != 0, "msg",
+							 rc == 0                ? ""
+							 : one.error[0] != '\0' ? one.error
+										: d_errdesc(rc)));
 		json_decref(ask);
 		json_decref(one.response);
 	}
@@ -223,8 +225,9 @@ method_system_cleanup(struct server *srv, json_t *req, struct answer *a)
 		json_t       *ask = json_pack("{s:s, s:s}", "id", db_str(p, "uuid"), "machine", machine);
 		int           rc = method_pool_evict(srv, ask, &one);
 
-		json_array_append_new(results, json_pack("{s:i, s:s, s:s, s:I}", "status", rc, "msg", rc == 0 ? "" : one.error, "pool_id",
-							 db_str(p, "uuid"), "count", (json_int_t)db_int(one.response, "count")));
+		json_array_append_new(results,
+				      json_pack("{s:i, s:s, s:s, s:I}", "status", rc, "msg", rc == 0 ? "" : one.error, "pool_id",
+						db_str(p, "uuid"), "count", (json_int_t)db_int(one.response, "count")));
 		json_decref(ask);
 		json_decref(one.response);
 	}

@@ -19,8 +19,8 @@ method_users(struct server *srv, json_t *req, struct answer *a)
 
 	pthread_mutex_lock(&srv->lock);
 	json_object_foreach(json_object_get(server_db_doc(srv->db), "users"), name, user)
-		json_array_append_new(list, json_pack("{s:s, s:O, s:O}", "name", name, "admin", json_object_get(user, "admin"), "hash",
-						      json_object_get(user, "hash")));
+		json_array_append_new(list, json_pack("{s:s, s:O, s:O}", "name", name, "admin", json_object_get(user, "admin"),
+						      "hash", json_object_get(user, "hash")));
 	pthread_mutex_unlock(&srv->lock);
 	a->response = json_pack("{s:o}", "users", list);
 	return a->response != NULL ? 0 : -DER_NOMEM;

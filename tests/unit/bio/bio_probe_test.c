@@ -155,12 +155,9 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		ON_A_FILE(zeroes_and_leftovers_are_blank),
-		ON_A_FILE(a_signature_needs_force_and_is_removed),
-		ON_A_FILE(a_document_is_not_blank),
-		ON_A_FILE(our_superblock_wins_over_an_old_signature),
-		ON_A_FILE(a_damaged_device_is_not_blank),
-		ON_A_FILE(an_erased_device_is_blank_until_somebody_uses_it),
+		ON_A_FILE(zeroes_and_leftovers_are_blank), ON_A_FILE(a_signature_needs_force_and_is_removed),
+		ON_A_FILE(a_document_is_not_blank),        ON_A_FILE(our_superblock_wins_over_an_old_signature),
+		ON_A_FILE(a_damaged_device_is_not_blank),  ON_A_FILE(an_erased_device_is_blank_until_somebody_uses_it),
 		ON_A_FILE(an_open_device_is_busy),
 	};
 

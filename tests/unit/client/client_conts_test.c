@@ -468,7 +468,9 @@ whose_handles_go(void **state)
 
 	(void)state;
 	for (int i = 0; i < 3; i++)
-		assert_int_equal(daos_cont_open(poh, "d", (unsigned[]){DAOS_COO_RO | DAOS_COO_EVICT | DAOS_COO_EVICT_ALL, DAOS_COO_EX | DAOS_COO_EVICT, DAOS_COO_EVICT}[i],
+		assert_int_equal(daos_cont_open(poh, "d",
+						(unsigned[]){DAOS_COO_RO | DAOS_COO_EVICT | DAOS_COO_EVICT_ALL,
+							     DAOS_COO_EX | DAOS_COO_EVICT, DAOS_COO_EVICT}[i],
 						&second, NULL, NULL),
 				 -DER_INVAL);
 	assert_int_equal(daos_cont_open(poh, "d", DAOS_COO_EX, &first, NULL, NULL), 0);

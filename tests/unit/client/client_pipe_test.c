@@ -83,11 +83,19 @@ static uint8_t            three = 3, five = 5;
 static d_iov_t            const_minus_fifty = {&minus_fifty, 8, 8}, const_fifty = {&fifty, 8, 8}, const_two = {&two, 8, 8};
 static d_iov_t            const_bytes[2] = {{&three, 1, 1}, {&five, 1, 1}};
 static d_iov_t            pattern = NAME("row-1%");
-static daos_filter_part_t number = {.part_type = NAME("DAOS_FILTER_AKEY"), .data_type = NAME("DAOS_FILTER_TYPE_INTEGER8"), .akey = NAME("number")};
-static daos_filter_part_t byte = {.part_type = NAME("DAOS_FILTER_AKEY"), .data_type = NAME("DAOS_FILTER_TYPE_UINTEGER1"), .akey = NAME("bytes"), .data_offset = 3, .data_len = 1};
+static daos_filter_part_t number = {
+	.part_type = NAME("DAOS_FILTER_AKEY"), .data_type = NAME("DAOS_FILTER_TYPE_INTEGER8"), .akey = NAME("number")};
+static daos_filter_part_t byte = {.part_type = NAME("DAOS_FILTER_AKEY"),
+				  .data_type = NAME("DAOS_FILTER_TYPE_UINTEGER1"),
+				  .akey = NAME("bytes"),
+				  .data_offset = 3,
+				  .data_len = 1};
 static daos_filter_part_t name = {.part_type = NAME("DAOS_FILTER_DKEY"), .data_type = NAME("DAOS_FILTER_TYPE_BINARY")};
-#define CONST_PART(type, nr, value)                                                                \
-	{.part_type = NAME("DAOS_FILTER_CONST"), .data_type = NAME("DAOS_FILTER_TYPE_" type), .num_constants = nr, .constant = value}
+#define CONST_PART(type, nr, value) \
+	{ \
+		.part_type = NAME("DAOS_FILTER_CONST"), .data_type = NAME("DAOS_FILTER_TYPE_" type), .num_constants = nr, \
+		.constant = value \
+	}
 #define FUNC_PART(func, nr) \
 	{ \
 		.part_type = NAME("DAOS_FILTER_FUNC_" func), .num_operands = nr \

@@ -57,13 +57,15 @@ seeds_make(void)
 	struct pool_attr       attr = {.name = "colour", .value = {.iov_buf = "red", .iov_len = 3}};
 	struct pool_attrs      attrs = {.nr = 1, .v = &attr};
 	struct daos_acl       *acl = sec_acl_default_cont();
-	struct daos_prop_entry entries[] = {{.dpe_type = DAOS_PROP_CO_LABEL, .dpe_str = "box"}, {.dpe_type = DAOS_PROP_CO_ACL, .dpe_val_ptr = acl}};
+	struct daos_prop_entry entries[] = {{.dpe_type = DAOS_PROP_CO_LABEL, .dpe_str = "box"},
+					    {.dpe_type = DAOS_PROP_CO_ACL, .dpe_val_ptr = acl}};
 	daos_prop_t            prop = {.dpp_nr = ARRAY_NR(entries), .dpp_entries = entries};
 	d_iov_t                props = sw_props(&prop), cred = {.iov_buf = SW_CRED, .iov_len = strlen(SW_CRED)};
 	d_iov_t                list = {.iov_buf = acl, .iov_len = (size_t)daos_acl_get_size(acl)};
 
 	seed_nr = 0;
-	add(POOL_OPC(POOL_CONNECT), &(struct pool_connect_in){.hdl = sw_uuid(2), .flags = DAOS_PC_RW, .bits = DPI_ALL, .cred = cred});
+	add(POOL_OPC(POOL_CONNECT),
+	    &(struct pool_connect_in){.hdl = sw_uuid(2), .flags = DAOS_PC_RW, .bits = DPI_ALL, .cred = cred});
 	add(POOL_OPC(POOL_DISCONNECT), &(struct pool_disconnect_in){.hdl = sw_uuid(2)});
 	add(POOL_OPC(POOL_QUERY), &(struct pool_query_in){OF_POOL, .prop_types = {2, types}});
 	add(POOL_OPC(POOL_QUERY_TGTS), &(struct pool_query_tgts_in){OF_POOL, .tgts = {1, types}});
@@ -81,7 +83,8 @@ seeds_make(void)
 	add(CONT_OPC(CONT_ALLOC_OIDS), &(struct cont_alloc_oids_in){OF_CONT, .num = 5});
 	add(CONT_OPC(CONT_SNAP_CREATE), &(struct cont_snap_op_in){OF_CONT, .lo = 7, .name = "monday"});
 	add(CONT_OPC(CONT_SNAP_DESTROY), &(struct cont_snap_op_in){OF_CONT, .lo = 1, .hi = UINT64_MAX});
-	add(CONT_OPC(CONT_ACL_CHANGE), &(struct cont_acl_change_in){OF_CONT, .change = POOL_ACL_UPDATE, .acl = list, .principal = "bob@"});
+	add(CONT_OPC(CONT_ACL_CHANGE),
+	    &(struct cont_acl_change_in){OF_CONT, .change = POOL_ACL_UPDATE, .acl = list, .principal = "bob@"});
 	add(CONT_OPC(CONT_FILTER), &(struct cont_filter_in){OF_POOL, .parts = {3, parts}});
 	daos_acl_free(acl);
 }

@@ -133,7 +133,14 @@ disconnect(uint32_t pool_hdl)
 static void
 run_handles(void)
 {
-	static const uint64_t how[] = {DAOS_COO_RO, DAOS_COO_RW, DAOS_COO_RW, DAOS_COO_EX, DAOS_COO_RW | DAOS_COO_EVICT, DAOS_COO_RO | DAOS_COO_EVICT, DAOS_COO_EX | DAOS_COO_EVICT_ALL, DAOS_COO_EX | DAOS_COO_EVICT_ALL};
+	static const uint64_t how[] = {DAOS_COO_RO,
+				       DAOS_COO_RW,
+				       DAOS_COO_RW,
+				       DAOS_COO_EX,
+				       DAOS_COO_RW | DAOS_COO_EVICT,
+				       DAOS_COO_RO | DAOS_COO_EVICT,
+				       DAOS_COO_EX | DAOS_COO_EVICT_ALL,
+				       DAOS_COO_EX | DAOS_COO_EVICT_ALL};
 
 	memset(&model, 0, sizeof(model));
 	assert_int_equal(sw_connect(1, DAOS_PC_RW, user_of(0)), 0);
@@ -346,7 +353,8 @@ relabel(uint32_t cont, char *label)
 {
 	struct daos_prop_entry  entry = {.dpe_type = DAOS_PROP_CO_LABEL, .dpe_str = label};
 	daos_prop_t             prop = {.dpp_nr = 1, .dpp_entries = &entry};
-	struct cont_prop_set_in in = {.hdl = sw_uuid(1), .cont = sw_uuid(10 + cont), .cont_hdl = sw_uuid(100 + cont), .props = sw_props(&prop)};
+	struct cont_prop_set_in in = {
+		.hdl = sw_uuid(1), .cont = sw_uuid(10 + cont), .cont_hdl = sw_uuid(100 + cont), .props = sw_props(&prop)};
 
 	return sw_rc(SW_CONT(PROP_SET, in));
 }
@@ -360,14 +368,16 @@ run_labels(void)
 
 	assert_int_equal(sw_connect(1, DAOS_PC_RW, NULL), 0);
 	for (uint32_t i = 0; i < CONTS; i++) {
-		struct cont_open_in in = {.hdl = sw_uuid(1), .cont = sw_uuid(10 + i), .cont_hdl = sw_uuid(100 + i), .flags = DAOS_COO_RW};
+		struct cont_open_in in = {
+			.hdl = sw_uuid(1), .cont = sw_uuid(10 + i), .cont_hdl = sw_uuid(100 + i), .flags = DAOS_COO_RW};
 
 		assert_int_equal(sw_rc(create(sw_uuid(10 + i), NULL)), 0);
 		assert_int_equal(sw_rc(SW_CONT(OPEN, in)), 0);
 	}
 	for (uint32_t i = 0; i < 300; i++) {
 		uint32_t                    cont = sw_rand(CONTS), label = sw_rand(LABELS);
-		struct cont_open_in         in = {.hdl = sw_uuid(1), .label = labels[label], .cont_hdl = sw_uuid(1000 + i), .flags = DAOS_COO_RO};
+		struct cont_open_in         in = {
+				.hdl = sw_uuid(1), .label = labels[label], .cont_hdl = sw_uuid(1000 + i), .flags = DAOS_COO_RO};
 		const struct cont_open_out *out;
 
 		if (owner[label] >= 0 && owner[label] != (int)cont) {
@@ -430,7 +440,8 @@ run_labels_that_disagree(void)
 	sw.faults = &faults;
 	assert_int_equal(sw_connect(1, DAOS_PC_RW, NULL), 0);
 	for (uint32_t i = 0; i < 3; i++) {
-		struct cont_open_in in = {.hdl = sw_uuid(1), .cont = sw_uuid(10 + i), .cont_hdl = sw_uuid(100 + i), .flags = DAOS_COO_RW};
+		struct cont_open_in in = {
+			.hdl = sw_uuid(1), .cont = sw_uuid(10 + i), .cont_hdl = sw_uuid(100 + i), .flags = DAOS_COO_RW};
 
 		assert_int_equal(sw_rc(create(sw_uuid(10 + i), NULL)), 0);
 		assert_int_equal(sw_rc(SW_CONT(OPEN, in)), 0);
@@ -492,8 +503,8 @@ run_status(void)
 			struct daos_prop_entry       entry = {.dpe_type = DAOS_PROP_CO_REDUN_FAC, .dpe_val = rf};
 			daos_prop_t                  prop = {.dpp_nr = 1, .dpp_entries = &entry}, *got;
 			crt_uuid_t                   cont = sw_uuid(10 + rf), hdl = sw_uuid(100 + 10 * out_nr + rf);
-			struct cont_open_in          open = {.hdl = sw_uuid(1), .cont = cont, .cont_hdl = hdl, .flags = DAOS_COO_RO};
-			struct cont_query_in         query = {.hdl = sw_uuid(1), .cont = cont, .cont_hdl = hdl, .prop_types = {1, &type}};
+			struct cont_open_in  open = {.hdl = sw_uuid(1), .cont = cont, .cont_hdl = hdl, .flags = DAOS_COO_RO};
+			struct cont_query_in query = {.hdl = sw_uuid(1), .cont = cont, .cont_hdl = hdl, .prop_types = {1, &type}};
 			const struct cont_query_out *out;
 			struct daos_co_status        status;
 
@@ -511,7 +522,8 @@ run_status(void)
 		if (out_nr < 3) {
 			d_rank_t                  rank = 1 + out_nr;
 			d_rank_list_t             ranks = {.rl_ranks = sw_keep(&rank, sizeof(rank)), .rl_nr = 1};
-			struct pool_map_change_in in = {.change = POOL_MAP_EXCLUDE, .ranks = sw_keep(&ranks, sizeof(ranks)), .force = true};
+			struct pool_map_change_in in = {
+				.change = POOL_MAP_EXCLUDE, .ranks = sw_keep(&ranks, sizeof(ranks)), .force = true};
 
 			sw.from = 0;
 			assert_int_equal(sw_rc(SW_POOL(MAP_CHANGE, in)), 0);

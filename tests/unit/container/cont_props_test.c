@@ -13,7 +13,8 @@
 static int
 create(uint32_t nr, const daos_prop_t *prop)
 {
-	struct cont_create_in in = {.hdl = sw_uuid(1), .cont = sw_uuid(10 + nr), .props = prop == NULL ? (d_iov_t){0} : sw_props(prop)};
+	struct cont_create_in in = {
+		.hdl = sw_uuid(1), .cont = sw_uuid(10 + nr), .props = prop == NULL ? (d_iov_t){0} : sw_props(prop)};
 
 	return sw_rc(SW_CONT(CREATE, in));
 }
@@ -50,7 +51,8 @@ prop_set(uint32_t nr, uint32_t type, uint64_t value)
 {
 	struct daos_prop_entry  entry = {.dpe_type = type, .dpe_val = value};
 	daos_prop_t             prop = {.dpp_nr = 1, .dpp_entries = &entry};
-	struct cont_prop_set_in in = {.hdl = sw_uuid(1), .cont = sw_uuid(10 + nr), .cont_hdl = sw_uuid(100 + nr), .props = sw_props(&prop)};
+	struct cont_prop_set_in in = {
+		.hdl = sw_uuid(1), .cont = sw_uuid(10 + nr), .cont_hdl = sw_uuid(100 + nr), .props = sw_props(&prop)};
 
 	return sw_rc(SW_CONT(PROP_SET, in));
 }
@@ -58,7 +60,8 @@ prop_set(uint32_t nr, uint32_t type, uint64_t value)
 static const struct cont_query_out *
 query(uint32_t nr, uint32_t type)
 {
-	struct cont_query_in in = {.hdl = sw_uuid(1), .cont = sw_uuid(10 + nr), .cont_hdl = sw_uuid(100 + nr), .prop_types = {1, &type}};
+	struct cont_query_in in = {
+		.hdl = sw_uuid(1), .cont = sw_uuid(10 + nr), .cont_hdl = sw_uuid(100 + nr), .prop_types = {1, &type}};
 	void                *out = SW_CONT(QUERY, in);
 
 	assert_int_equal(sw_rc(out), 0);
@@ -251,7 +254,12 @@ test_wrong_labels(void **state)
 static int
 acl_change(uint32_t change, uint32_t type, char *principal, const void *acl, size_t bytes)
 {
-	struct cont_acl_change_in in = {.hdl = sw_uuid(1), .cont = sw_uuid(10), .cont_hdl = sw_uuid(100), .change = change, .principal_type = type, .principal = principal};
+	struct cont_acl_change_in in = {.hdl = sw_uuid(1),
+					.cont = sw_uuid(10),
+					.cont_hdl = sw_uuid(100),
+					.change = change,
+					.principal_type = type,
+					.principal = principal};
 
 	d_iov_set(&in.acl, (void *)acl, bytes);
 	return sw_rc(SW_CONT(ACL_CHANGE, in));
@@ -378,7 +386,7 @@ check_info(uint32_t i)
 static void
 check_filter(uint64_t snap_nr, uint64_t hdl_nr, bool any)
 {
-	uint64_t                      parts[] = {PCF_FUNC_GT, PCF_KEY_NUM_SNAPSHOTS, snap_nr, PCF_FUNC_LT, PCF_KEY_NUM_HANDLES, hdl_nr};
+	uint64_t parts[] = {PCF_FUNC_GT, PCF_KEY_NUM_SNAPSHOTS, snap_nr, PCF_FUNC_LT, PCF_KEY_NUM_HANDLES, hdl_nr};
 	struct cont_filter_in         in = {.hdl = sw_uuid(1), .any = any, .parts = {.nr = ARRAY_NR(parts), .v = parts}};
 	const struct cont_filter_out *out = SW_CONT(FILTER, in);
 	uint32_t                      found = 0;

@@ -87,7 +87,9 @@ snapshot_names(void **state)
 	static const struct {
 		const char *name;
 		bool        valid;
-	} rows[] = {{"monday", true}, {"a b", true}, {".hidden", true}, {"...", true}, {"", false}, {".", false}, {"..", false}, {"a/b", false}, {"/", false}, {"line\nbreak", false}, {"tab\t", false}, {"\x7fok", true}};
+	} rows[] = {{"monday", true}, {"a b", true},          {".hidden", true}, {"...", true},
+		    {"", false},      {".", false},           {"..", false},     {"a/b", false},
+		    {"/", false},     {"line\nbreak", false}, {"tab\t", false},  {"\x7fok", true}};
 	char name[DAOS_SNAPSHOT_MAX_LEN + 1];
 
 	(void)state;
@@ -158,7 +160,8 @@ filter_parts(void **state)
 	static const struct {
 		const char *parts;
 		bool        all, any;
-	} rows[] = {{"", true, true}, {"y", true, true}, {"n", false, false}, {"yy", true, true}, {"yn", false, true}, {"ny", false, true}, {"nn", false, false}, {"nnny", false, true}};
+	} rows[] = {{"", true, true},    {"y", true, true},   {"n", false, false},  {"yy", true, true},
+		    {"yn", false, true}, {"ny", false, true}, {"nn", false, false}, {"nnny", false, true}};
 
 	(void)state;
 	for (size_t i = 0; i < ARRAY_NR(rows); i++) {
@@ -207,7 +210,7 @@ limits_are_shared_by_any_number(void **state)
 
 		for (uint32_t t = 0; at_ns[t] < 20 * SECOND; t = (t + 1) % nr) {
 			struct cont_amounts amounts = {{UINT64_MAX, UINT64_MAX}};
-			uint64_t            wait_ns = cont_limit_book(&ledger, &limits, 1, at_ns[t], &(struct cont_amounts){0}, &amounts);
+			uint64_t wait_ns = cont_limit_book(&ledger, &limits, 1, at_ns[t], &(struct cont_amounts){0}, &amounts);
 
 			assert_int_equal(amounts.of[CONT_BYTES], 0);
 			assert_in_range(wait_ns, 0, SECOND);

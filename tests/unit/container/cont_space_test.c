@@ -42,7 +42,8 @@ struct engine {
 static struct engine        eng;
 static struct dss_xstream   dx = {.dx_engine = &eng};
 static _Atomic uint8_t      status = PO_COMP_ST_UPIN;
-static struct ds_pool       pool = {.sp_uuid = {'p'}, .sp_engine = &eng, .sp_reclaim = DAOS_RECLAIM_LAZY, .sp_tgt_status = &status, .sp_tgt_nr = 1};
+static struct ds_pool       pool = {
+	      .sp_uuid = {'p'}, .sp_engine = &eng, .sp_reclaim = DAOS_RECLAIM_LAZY, .sp_tgt_status = &status, .sp_tgt_nr = 1};
 static struct ds_pool_child child;
 static uint32_t             asked_nr; /* of the service, for handles */
 static int                  svc_rc;
@@ -443,7 +444,8 @@ test_late_open(void **state)
 static int
 tell_snap(uint64_t version, uint64_t epoch)
 {
-	return cont_tgt_set_snaps(child.spc_cont_data, box, (struct cont_snaps){.version = version, .epochs = {epoch != 0, &epoch}});
+	return cont_tgt_set_snaps(child.spc_cont_data, box,
+				  (struct cont_snaps){.version = version, .epochs = {epoch != 0, &epoch}});
 }
 
 /** Lists overtake each other; a snapshot behind aggregation is refused, and taken again later. */

@@ -56,7 +56,8 @@ how_long_a_password_is(void **state)
 static void
 names_of_users(void **state)
 {
-	static const char *const good[] = {"a", "ann", "Ann.B_c-9"}, *const bad[] = {"", ".a", "-a", "a b", "a@", "a/b", "\xc3\xa4"};
+	static const char *const good[] = {"a", "ann", "Ann.B_c-9"}, *const bad[] = {"",   ".a",  "-a",      "a b",
+										     "a@", "a/b", "\xc3\xa4"};
 	char text[65];
 
 	for (size_t i = 0; i < ARRAY_NR(good); i++)
@@ -72,7 +73,8 @@ names_of_users(void **state)
 int
 main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(a_password_and_its_hash), cmocka_unit_test(hashes_that_are_none), cmocka_unit_test(how_long_a_password_is), cmocka_unit_test(names_of_users)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(a_password_and_its_hash), cmocka_unit_test(hashes_that_are_none),
+					   cmocka_unit_test(how_long_a_password_is), cmocka_unit_test(names_of_users)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

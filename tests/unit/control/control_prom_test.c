@@ -164,7 +164,8 @@ test_read_back(void **state)
 static void
 test_parse(void **state)
 {
-	static const char *const bad[] = {"x", "x{a=\"b\"", "x{a=\"b\" 1", "x{a=b} 1", "x{a=\"\\", "{} 1", "x 1a", "x{=\"\"} 1", "x{a=\"\xff\"} 1"};
+	static const char *const bad[] = {"x",    "x{a=\"b\"", "x{a=\"b\" 1", "x{a=b} 1",       "x{a=\"\\",
+					  "{} 1", "x 1a",      "x{=\"\"} 1",  "x{a=\"\xff\"} 1"};
 	char                     errors[256];
 	json_t                  *sets, *metric;
 

@@ -181,12 +181,17 @@ damage_is_refused(void **state)
 static void
 nonsense_is_refused(void **state)
 {
-	static const char *const rafts[] = {
-		"1", "[]", "{}", "{'group': 'x', 'replicas': ['a:1']}", "{'group': '" GROUP "', 'replicas': []}",
-		"{'group': '" GROUP "', 'replicas': ['a:1', 'b:1', 'c:1', 'd:1', 'e:1', 'f:1'], 'entries': []}",
-		"{'group': '" GROUP "', 'replicas': ['a:1'], 'entries': 5}", "{'group': '" GROUP "', 'replicas': ['a:1'], 'entries': [5]}",
-		"{'group': '" GROUP "', 'replicas': ['a:1'], 'entries': [{'term': 1, 'db': {}}]}",
-		"{'group': '" GROUP "', 'replicas': ['a:1'], 'entries': [{'term': 1}]}"};
+	static const char *const rafts[] = {"1",
+					    "[]",
+					    "{}",
+					    "{'group': 'x', 'replicas': ['a:1']}",
+					    "{'group': '" GROUP "', 'replicas': []}",
+					    "{'group': '" GROUP
+					    "', 'replicas': ['a:1', 'b:1', 'c:1', 'd:1', 'e:1', 'f:1'], 'entries': []}",
+					    "{'group': '" GROUP "', 'replicas': ['a:1'], 'entries': 5}",
+					    "{'group': '" GROUP "', 'replicas': ['a:1'], 'entries': [5]}",
+					    "{'group': '" GROUP "', 'replicas': ['a:1'], 'entries': [{'term': 1, 'db': {}}]}",
+					    "{'group': '" GROUP "', 'replicas': ['a:1'], 'entries': [{'term': 1}]}"};
 	struct world     *w = *state;
 	struct server_log log;
 

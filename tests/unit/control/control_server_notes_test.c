@@ -17,8 +17,8 @@ line(const json_t *notes, size_t i)
 static void
 ranks_of_one_state_share_a_line(void **state)
 {
-	json_t *members = json_pack("[{s:i, s:s}, {s:i, s:s}, {s:i, s:s}, {s:i, s:s}]", "rank", 0, "state", "joined", "rank", 1, "state",
-				    "stopped", "rank", 2, "state", "stopped", "rank", 5, "state", "adminexcluded");
+	json_t *members = json_pack("[{s:i, s:s}, {s:i, s:s}, {s:i, s:s}, {s:i, s:s}]", "rank", 0, "state", "joined", "rank", 1,
+				    "state", "stopped", "rank", 2, "state", "stopped", "rank", 5, "state", "adminexcluded");
 	json_t *notes = server_notes_system(members);
 
 	assert_int_equal(json_array_size(notes), 2);

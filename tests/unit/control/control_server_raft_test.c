@@ -53,7 +53,8 @@ struct net {
 static json_t *
 doc_new(const char *mark)
 {
-	return json_pack("{s:i, s:s, s:s, s:[], s:[], s:s}", "version", 1, "system", "alpha", "uuid", "u", "members", "pools", "mark", mark);
+	return json_pack("{s:i, s:s, s:s, s:[], s:[], s:s}", "version", 1, "system", "alpha", "uuid", "u", "members", "pools",
+			 "mark", mark);
 }
 
 static int
@@ -420,14 +421,20 @@ messages_of_others_are_refused(void **state)
 		"{'group': '" GROUP "', 'type': 0}",
 		"{'group': '" GROUP "', 'type': 7}",
 		"{'group': '" GROUP "', 'type': 1, 'from': 2}",
-		"{'group': '" GROUP "', 'type': 1, 'from': 2, 'to': 1, 'term': -1, 'index': 0, 'log_term': 0, 'extra': 0, 'stamp': 0}",
-		"{'group': '" GROUP "', 'type': 1, 'from': 9, 'to': 1, 'term': 1, 'index': 0, 'log_term': 0, 'extra': 0, 'stamp': 0}",
-		"{'group': '" GROUP "', 'type': 1, 'from': 2, 'to': 3, 'term': 1, 'index': 0, 'log_term': 0, 'extra': 0, 'stamp': 0}",
-		"{'group': '" GROUP "', 'type': 1, 'from': 2, 'to': 1, 'term': 1, 'index': 1, 'log_term': 1, 'extra': 0, 'stamp': 0, "
+		"{'group': '" GROUP
+		"', 'type': 1, 'from': 2, 'to': 1, 'term': -1, 'index': 0, 'log_term': 0, 'extra': 0, 'stamp': 0}",
+		"{'group': '" GROUP
+		"', 'type': 1, 'from': 9, 'to': 1, 'term': 1, 'index': 0, 'log_term': 0, 'extra': 0, 'stamp': 0}",
+		"{'group': '" GROUP
+		"', 'type': 1, 'from': 2, 'to': 3, 'term': 1, 'index': 0, 'log_term': 0, 'extra': 0, 'stamp': 0}",
+		"{'group': '" GROUP
+		"', 'type': 1, 'from': 2, 'to': 1, 'term': 1, 'index': 1, 'log_term': 1, 'extra': 0, 'stamp': 0, "
 		"'entry': {'term': 1, 'db': {}}}",
-		"{'group': '" GROUP "', 'type': 1, 'from': 2, 'to': 1, 'term': 1, 'index': 1, 'log_term': 1, 'extra': 0, 'stamp': 0, "
+		"{'group': '" GROUP
+		"', 'type': 1, 'from': 2, 'to': 1, 'term': 1, 'index': 1, 'log_term': 1, 'extra': 0, 'stamp': 0, "
 		"'entry': {'term': 1}}",
-		"{'group': '" GROUP "', 'type': 5, 'from': 2, 'to': 1, 'term': 9, 'index': 9, 'log_term': 1, 'extra': 0, 'stamp': 0}",
+		"{'group': '" GROUP
+		"', 'type': 5, 'from': 2, 'to': 1, 'term': 9, 'index': 9, 'log_term': 1, 'extra': 0, 'stamp': 0}",
 	};
 	struct net *net = *state;
 

@@ -120,7 +120,9 @@ mounted_to_read(void **state)
 int
 main(void)
 {
-	static const struct CMUnitTest tests[] = {cmocka_unit_test(no_entries_wanted), cmocka_unit_test(all_entries_at_once), cmocka_unit_test(links), cmocka_unit_test(other_types), cmocka_unit_test(mounted_to_read)};
+	static const struct CMUnitTest tests[] = {cmocka_unit_test(no_entries_wanted), cmocka_unit_test(all_entries_at_once),
+						  cmocka_unit_test(links), cmocka_unit_test(other_types),
+						  cmocka_unit_test(mounted_to_read)};
 
 	return cmocka_run_group_tests_name("dfs answers", tests, mounted_start, mounted_stop);
 }

@@ -45,7 +45,10 @@ end(void)
 static void
 poke(daos_obj_id_t oid, const char *dkey, const char *akey, daos_recx_t *recx, const void *value, size_t bytes)
 {
-	daos_iod_t    iod = {.iod_type = recx == NULL ? DAOS_IOD_SINGLE : DAOS_IOD_ARRAY, .iod_size = recx == NULL ? bytes : 1, .iod_nr = 1, .iod_recxs = recx};
+	daos_iod_t    iod = {.iod_type = recx == NULL ? DAOS_IOD_SINGLE : DAOS_IOD_ARRAY,
+			     .iod_size = recx == NULL ? bytes : 1,
+			     .iod_nr = 1,
+			     .iod_recxs = recx};
 	daos_key_t    key;
 	d_iov_t       iov;
 	d_sg_list_t   sgl = {.sg_nr = 1, .sg_iovs = &iov};
@@ -311,7 +314,8 @@ damaged_entries_are_no_loss(void **state)
 	assert_int_equal(dfs_mkdir(fs, NULL, "nowhere", 0700, 0), 0);
 	assert_int_equal(dfs_umount(fs), 0);
 	dfs_field_extent(DFS_F_OID, &recx);
-	poke(roots.cr_oids[1], "self", DFS_INODE_AKEY, &recx, &(daos_obj_id_t){.lo = htole64(roots.cr_oids[1].lo), .hi = htole64(roots.cr_oids[1].hi)}, recx.rx_nr);
+	poke(roots.cr_oids[1], "self", DFS_INODE_AKEY, &recx,
+	     &(daos_obj_id_t){.lo = htole64(roots.cr_oids[1].lo), .hi = htole64(roots.cr_oids[1].hi)}, recx.rx_nr);
 	poke(roots.cr_oids[1], "nowhere", DFS_INODE_AKEY, &recx, &nothing, recx.rx_nr);
 	poke_mode(roots.cr_oids[1], "self", 0700);
 	poke_mode(roots.cr_oids[1], "nowhere", 0700);

@@ -74,8 +74,18 @@ static void
 users_have_names_emails_and_keys(void **state)
 {
 	const char          *ids[] = {"id1", "id2"}, *new_ids[] = {"id3"};
-	struct ds3_user_info ann = {.name = "ann", .email = "ann@home", .access_ids = ids, .access_ids_nr = 2, .encoded = "of ann", .encoded_length = 6};
-	struct ds3_user_info moved = {.name = "ann", .email = "ann@work", .access_ids = new_ids, .access_ids_nr = 1, .encoded = "ann", .encoded_length = 3};
+	struct ds3_user_info ann = {.name = "ann",
+				    .email = "ann@home",
+				    .access_ids = ids,
+				    .access_ids_nr = 2,
+				    .encoded = "of ann",
+				    .encoded_length = 6};
+	struct ds3_user_info moved = {.name = "ann",
+				      .email = "ann@work",
+				      .access_ids = new_ids,
+				      .access_ids_nr = 1,
+				      .encoded = "ann",
+				      .encoded_length = 3};
 	struct ds3_user_info small = {.encoded = ids, .encoded_length = 1};
 
 	assert_int_equal(ds3_user_set("ann", &ann, NULL, ds3, NULL), 0);

@@ -215,7 +215,8 @@ hold_of_change(uint32_t nr, bool known)
 {
 	daos_unit_oid_t  oid = dw_oid_led_by(0, 3, nr);
 	uint32_t         dead = a_member(oid);
-	struct dw_change first = {.id = dw_id(nr * 2 + 1), .oid = oid, .csum = 1}, second = {.id = dw_id(nr * 2 + 2), .oid = oid, .csum = 1};
+	struct dw_change first = {.id = dw_id(nr * 2 + 1), .oid = oid, .csum = 1},
+			 second = {.id = dw_id(nr * 2 + 2), .oid = oid, .csum = 1};
 	uint64_t         begin_ns;
 
 	assert_int_equal(dw_change(&first), 0);

@@ -91,7 +91,8 @@ tx_make(uint32_t nr, uint32_t csum)
 	memset(&tx, 0, sizeof(tx));
 	tx.decider = (struct dw_change){.id = dw_id(nr), .oid = dw_oid_led_by(0, 3, 0), .csum = csum, .note = &own_note};
 	tx.note = (struct dtx_note){.oid = tx.decider.oid, .id = tx.decider.id};
-	tx.part = (struct dw_change){.id = dtx_part_id(&tx.decider.id, 1), .oid = dw_oid_led_by(1, 3, 0), .dkey = 7, .csum = 1, .note = &tx.note};
+	tx.part = (struct dw_change){
+		.id = dtx_part_id(&tx.decider.id, 1), .oid = dw_oid_led_by(1, 3, 0), .dkey = 7, .csum = 1, .note = &tx.note};
 }
 
 static void

@@ -79,7 +79,12 @@ dw_put(uint32_t at, const struct dw_change *change, enum vos_dtx_state state)
 		rec = &vos->recs[vos->rec_nr++];
 	}
 	assert_false(rec->now.applied); /* nothing is done twice */
-	*rec = (struct dw_rec){.id = change->id, .epoch = change->epoch, .cont = change->cont, .oid = change->oid, .dkey = change->dkey, .kept = rec->kept};
+	*rec = (struct dw_rec){.id = change->id,
+			       .epoch = change->epoch,
+			       .cont = change->cont,
+			       .oid = change->oid,
+			       .dkey = change->dkey,
+			       .kept = rec->kept};
 	if (change->note != NULL) {
 		rec->note = *change->note;
 		rec->noted = true;

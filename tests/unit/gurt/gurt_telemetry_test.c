@@ -258,7 +258,8 @@ int
 main(void)
 {
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-	static const struct CMUnitTest tests[] = {TEST(no_engine), TEST(values), TEST(described), TEST(buckets), TEST(tree), TEST(changes), TEST(text), TEST(own_statistics)};
+	static const struct CMUnitTest tests[] = {TEST(no_engine), TEST(values),  TEST(described), TEST(buckets),
+						  TEST(tree),      TEST(changes), TEST(text),      TEST(own_statistics)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -63,7 +63,12 @@ rec_free(struct d_hash_table *table, d_list_t *link)
 	rec_of(link)->freed = true;
 }
 
-static d_hash_table_ops_t ops = {.hop_key_cmp = key_cmp, .hop_key_init = key_init, .hop_rec_hash = rec_hash, .hop_rec_addref = rec_addref, .hop_rec_decref = rec_decref, .hop_rec_free = rec_free};
+static d_hash_table_ops_t ops = {.hop_key_cmp = key_cmp,
+				 .hop_key_init = key_init,
+				 .hop_rec_hash = rec_hash,
+				 .hop_rec_addref = rec_addref,
+				 .hop_rec_decref = rec_decref,
+				 .hop_rec_free = rec_free};
 
 static int
 count(d_list_t *link, void *arg)
@@ -359,7 +364,8 @@ item_release(void *desc)
 static void
 slabs(void **state)
 {
-	struct d_slab_reg   reg = {.sr_init = item_init, .sr_reset = item_reset, .sr_release = item_release, POOL_TYPE_INIT(item, link)};
+	struct d_slab_reg reg = {
+		.sr_init = item_init, .sr_reset = item_reset, .sr_release = item_release, POOL_TYPE_INIT(item, link)};
 	struct d_slab       slab;
 	struct d_slab_type *type;
 	struct item        *one, *two;

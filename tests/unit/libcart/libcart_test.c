@@ -318,7 +318,12 @@ static struct crt_proto_format proto = {"test", 2, RPC_NR, rpcs, BASE};
 static void
 server_ready(void)
 {
-	static struct crt_iv_ops ops = {.ivo_on_fetch = iv_fetch, .ivo_on_update = iv_update, .ivo_on_refresh = iv_refresh, .ivo_on_hash = iv_hash, .ivo_on_get = iv_get, .ivo_on_put = iv_put};
+	static struct crt_iv_ops ops = {.ivo_on_fetch = iv_fetch,
+					.ivo_on_update = iv_update,
+					.ivo_on_refresh = iv_refresh,
+					.ivo_on_hash = iv_hash,
+					.ivo_on_get = iv_get,
+					.ivo_on_put = iv_put};
 	static struct crt_iv_class class = {.ivc_ops = &ops};
 	d_rank_t      all[] = {0, 1, 2}, some[] = {0, 2};
 	d_rank_list_t ranks = {.rl_ranks = all, .rl_nr = SERVER_NR}, some_ranks = {.rl_ranks = some, .rl_nr = 2};
@@ -555,9 +560,11 @@ static void
 bulk(void **state)
 {
 	static char      from[100000], to[100000];
-	d_iov_t          iovs[] = {{.iov_buf = from, .iov_buf_len = 30000, .iov_len = 30000}, {.iov_buf = from + 30000, .iov_buf_len = 70000, .iov_len = 70000}};
+	d_iov_t          iovs[] = {{.iov_buf = from, .iov_buf_len = 30000, .iov_len = 30000},
+				   {.iov_buf = from + 30000, .iov_buf_len = 70000, .iov_len = 70000}};
 	d_iov_t          room[2], back = {.iov_buf = to, .iov_buf_len = sizeof(to), .iov_len = sizeof(to)};
-	d_sg_list_t      sgl = {.sg_nr = 2, .sg_iovs = iovs}, sgl_to = {.sg_nr = 1, .sg_iovs = &back}, seen = {.sg_nr = 1, .sg_iovs = room};
+	d_sg_list_t      sgl = {.sg_nr = 2, .sg_iovs = iovs}, sgl_to = {.sg_nr = 1, .sg_iovs = &back},
+		    seen = {.sg_nr = 1, .sg_iovs = room};
 	crt_rpc_t       *req = request(0, HELLO);
 	struct hello_in *in = crt_req_get(req);
 	struct ended     e;

@@ -221,7 +221,8 @@ static void
 bad_passes_are_refused(void **state)
 {
 	struct side   *engine = engine_open(), *stranger = side_open(NULL), *client;
-	struct na_pass bad[6] = {pass_of("eve@", 100), pass_of("eve@", 100), pass_of("eve@", 100), pass_of("eve@", -1), pass_of("eve@", -1)};
+	struct na_pass bad[6] = {pass_of("eve@", 100), pass_of("eve@", 100), pass_of("eve@", 100), pass_of("eve@", -1),
+				 pass_of("eve@", -1)};
 
 	bad[0].ticket.user = na_user_of("alice@");
 	bad[1].ticket = (struct na_ticket){.secret_id = bad[1].ticket.secret_id, .level = net.secrets.level}; /* an engine's */
@@ -386,7 +387,8 @@ random_bytes_do_no_harm(void **state)
 	for (uint32_t i = 0; i < 2000; i++) {
 		char              bytes[512];
 		uint32_t          len = i % 3 == 0 ? sizeof(struct guard_greeting) : rand_r(&seed) % 300;
-		struct guard_tail tail = {.to = i % 2, .name_bytes = i % 5 == 0 ? 200 : name_bytes, .kind = i % 13, .magic = GUARD_MAGIC};
+		struct guard_tail tail = {
+			.to = i % 2, .name_bytes = i % 5 == 0 ? 200 : name_bytes, .kind = i % 13, .magic = GUARD_MAGIC};
 
 		for (uint32_t at = 0; at < len; at++)
 			bytes[at] = (char)rand_r(&seed);
@@ -420,7 +422,13 @@ transfer_done(struct na_rma *rma, int rc)
 static int
 transfer(struct side *by, na_addr_t peer, enum na_rma_kind kind, void *local, size_t bytes, uint64_t key, uint64_t off)
 {
-	struct transfer t = {.rma = {.kind = kind, .peer = peer, .local = local, .bytes = bytes, .remote = off, .key = key, .done = transfer_done}};
+	struct transfer t = {.rma = {.kind = kind,
+				     .peer = peer,
+				     .local = local,
+				     .bytes = bytes,
+				     .remote = off,
+				     .key = key,
+				     .done = transfer_done}};
 
 	na_rma_start(by->ep, &t.rma);
 	until(&t.done_nr, 1);

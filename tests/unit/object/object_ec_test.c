@@ -105,7 +105,8 @@ the_code_stays_the_same(void **state)
 	(void)state;
 	data[0] = data[CELL + 1] = 1;
 	d_iov_set(&iov, data, sizeof(data));
-	assert_int_equal(obj_ec_encode((struct obj_ec_walk){&ec, 1, &iod}, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, parity, NULL), 0);
+	assert_int_equal(
+		obj_ec_encode((struct obj_ec_walk){&ec, 1, &iod}, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, parity, NULL), 0);
 	assert_memory_equal(parity, "\x8e\xf4\0", 3);
 	assert_memory_equal(parity + CELL, "\xf4\x8e\0", 3);
 }

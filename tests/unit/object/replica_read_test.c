@@ -58,7 +58,13 @@ let_answer(uint32_t member, int rc)
 	crt_faults_reset(client_crt(cl), 1);
 	for (uint32_t i = 0; i < MEMBER_NR; i++) {
 		for (uint32_t l = 0; l < 2 && i != member; l++) {
-			const struct crt_fault_rule rule = {.id = 1 + 2 * i + l, .where = CRT_FAULT_REQUEST, .what = CRT_FAULT_ERROR, .arg = rc, .opc = OBJ_OPC(looks[l]), .rank = ranks[i], .prob_ppm = 1000000};
+			const struct crt_fault_rule rule = {.id = 1 + 2 * i + l,
+							    .where = CRT_FAULT_REQUEST,
+							    .what = CRT_FAULT_ERROR,
+							    .arg = rc,
+							    .opc = OBJ_OPC(looks[l]),
+							    .rank = ranks[i],
+							    .prob_ppm = 1000000};
 
 			assert_int_equal(crt_fault_set(client_crt(cl), &rule), 0);
 		}

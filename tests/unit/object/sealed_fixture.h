@@ -192,7 +192,8 @@ request_pick(const struct model *m, struct request *r)
 		r->recxs[i] = (daos_recx_t){(i == 0 ? half : 0) + below(half - nr + 1), nr};
 		bytes += nr * m->rsize;
 	}
-	r->iod = (daos_iod_t){.iod_name = {"m", 1, 1}, .iod_type = DAOS_IOD_ARRAY, .iod_size = m->rsize, .iod_nr = 2, .iod_recxs = r->recxs};
+	r->iod = (daos_iod_t){
+		.iod_name = {"m", 1, 1}, .iod_type = DAOS_IOD_ARRAY, .iod_size = m->rsize, .iod_nr = 2, .iod_recxs = r->recxs};
 	cuts[0] = below(bytes);
 	cuts[1] = cuts[0] + below(bytes - cuts[0]);
 	d_iov_set(&r->iovs[0], r->buf, cuts[0]);

@@ -537,7 +537,8 @@ test_lists_and_queries_show_own_changes(void **state)
 	static const daos_oclass_id_t  classes[] = {OC_S1, OC_RP_2G2, OC_EC_2P1G1, OC_SX};
 
 	for (unsigned kind = 0; kind < ARRAY_NR(types) * ARRAY_NR(classes); kind++) {
-		struct view v = {.oh = object_make(types[kind % 3], classes[kind % 4]), .integers = types[kind % 3] == DAOS_OT_MULTI_UINT64};
+		struct view v = {.oh = object_make(types[kind % 3], classes[kind % 4]),
+				 .integers = types[kind % 3] == DAOS_OT_MULTI_UINT64};
 		unsigned    seed = kind;
 
 		for (unsigned round = 0; round < 30; round++) {

@@ -59,7 +59,8 @@ names_that_fit(void **state)
 	static const struct {
 		size_t      room;
 		const char *names; /* with dots for the ends */
-	} rows[] = {{0, ""}, {1, ""}, {2, "c."}, {3, "bb."}, {4, "bb."}, {5, "bb.c."}, {6, "aaaaa."}, {9, "aaaaa.bb."}, {10, "aaaaa.bb."}, {11, "aaaaa.bb.c."}, {30, "aaaaa.bb.c."}};
+	} rows[] = {{0, ""},       {1, ""},          {2, "c."},         {3, "bb."},          {4, "bb."},         {5, "bb.c."},
+		    {6, "aaaaa."}, {9, "aaaaa.bb."}, {10, "aaaaa.bb."}, {11, "aaaaa.bb.c."}, {30, "aaaaa.bb.c."}};
 	struct pool_attr        v[] = {{.name = "aaaaa"}, {.name = "bb"}, {.name = "c"}};
 	const struct pool_attrs attrs = {.nr = ARRAY_NR(v), .v = v};
 
@@ -80,7 +81,8 @@ names_that_fit(void **state)
 static void
 values_that_fit(void **state)
 {
-	struct pool_attr        v[] = {{.name = "a", .value = {.iov_buf = "12345", .iov_len = 5}}, {.name = "b", .value = {.iov_buf = "6", .iov_len = 1}}};
+	struct pool_attr        v[] = {{.name = "a", .value = {.iov_buf = "12345", .iov_len = 5}},
+				       {.name = "b", .value = {.iov_buf = "6", .iov_len = 1}}};
 	const struct pool_attrs attrs = {.nr = ARRAY_NR(v), .v = v};
 	char                    a[8] = "-------", b[8] = "-------";
 	void *const             out[] = {a, b};

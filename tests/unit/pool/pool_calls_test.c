@@ -231,7 +231,9 @@ run_wrong_attrs(void)
 		assert_int_equal(attr_ask(1, POOL_ATTR_LIST, NULL, 0)->attrs.nr, 0);
 	}
 	long_name[DAOS_ATTR_NAME_MAX] = '\0';
-	assert_int_equal(attr_ask(1, POOL_ATTR_SET, &(struct pool_attr){.name = long_name, .value = {.iov_buf = "x", .iov_len = 1}}, 1)->rc, 0);
+	assert_int_equal(
+		attr_ask(1, POOL_ATTR_SET, &(struct pool_attr){.name = long_name, .value = {.iov_buf = "x", .iov_len = 1}}, 1)->rc,
+		0);
 	free(big);
 }
 

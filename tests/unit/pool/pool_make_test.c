@@ -242,12 +242,31 @@ static const struct search {
 	{"the first leads", 0, 1, {{0, 0, 0, NONE, true}}},
 	{"the first knows who leads", 0, 2, {{0, 0, -DER_NOTLEADER, 2, false}, {2, 0, 0, NONE, true}}},
 	{"the first is away", 0, 2, {{0, -DER_UNREACH, 0, NONE, false}, {1, 0, 0, NONE, true}}},
-	{"nobody leads for a while", 0, 4, {{0, 0, -DER_NOTLEADER, NONE, false}, {1, 0, -DER_NOTLEADER, NONE, false}, {2, 0, -DER_NOTLEADER, NONE, false}, {0, 0, 0, NONE, true}}},
-	{"there is no such service", -DER_NONEXIST, 3, {{0, 0, -DER_NOTREPLICA, NONE, false}, {1, 0, -DER_NOTREPLICA, NONE, false}, {2, 0, -DER_NOTREPLICA, NONE, false}}},
+	{"nobody leads for a while",
+	 0,
+	 4,
+	 {{0, 0, -DER_NOTLEADER, NONE, false},
+	  {1, 0, -DER_NOTLEADER, NONE, false},
+	  {2, 0, -DER_NOTLEADER, NONE, false},
+	  {0, 0, 0, NONE, true}}},
+	{"there is no such service",
+	 -DER_NONEXIST,
+	 3,
+	 {{0, 0, -DER_NOTREPLICA, NONE, false}, {1, 0, -DER_NOTREPLICA, NONE, false}, {2, 0, -DER_NOTREPLICA, NONE, false}}},
 	{"an answer that is final", -DER_BUSY, 1, {{0, 0, -DER_BUSY, NONE, true}}},
 	{"our clock is off", 0, 2, {{0, 0, -DER_TX_UNCERTAIN, NONE, false}, {1, 0, 0, NONE, true, true}}},
-	{"it may have been carried out", -DER_TX_UNCERTAIN, 2, {{0, -DER_TIMEDOUT, 0, NONE, true}, {1, 0, -DER_TX_UNCERTAIN, NONE, false}}},
-	{"two that think the other leads", 0, 5, {{0, 0, -DER_NOTLEADER, 1, false}, {1, 0, -DER_NOTLEADER, 0, false}, {0, 0, -DER_NOTLEADER, 1, false}, {1, 0, -DER_NOTLEADER, 0, false}, {1, 0, 0, NONE, true}}},
+	{"it may have been carried out",
+	 -DER_TX_UNCERTAIN,
+	 2,
+	 {{0, -DER_TIMEDOUT, 0, NONE, true}, {1, 0, -DER_TX_UNCERTAIN, NONE, false}}},
+	{"two that think the other leads",
+	 0,
+	 5,
+	 {{0, 0, -DER_NOTLEADER, 1, false},
+	  {1, 0, -DER_NOTLEADER, 0, false},
+	  {0, 0, -DER_NOTLEADER, 1, false},
+	  {1, 0, -DER_NOTLEADER, 0, false},
+	  {1, 0, 0, NONE, true}}},
 };
 
 static const struct search *search;
@@ -267,7 +286,8 @@ answer(d_rank_t rank, crt_rpc_t *rpc)
 		assert_int_equal(memcmp(&asked_name, &in->op_who, sizeof(asked_name)) != 0, a->renamed);
 	asked_name = in->op_who;
 	asked_nr++;
-	*out = (struct pool_out_head){.rc = a->rc, .begun = a->begun, .hint_valid = a->hint != NONE, .hint_rank = a->hint, .time = 12345};
+	*out = (struct pool_out_head){
+		.rc = a->rc, .begun = a->begun, .hint_valid = a->hint != NONE, .hint_rank = a->hint, .time = 12345};
 	return a->transport;
 }
 

@@ -12,7 +12,8 @@
 
 #define RANK_NR    5u
 #define NOBODY     NULL
-#define RANKS(...) (&(d_rank_list_t){.rl_ranks = (d_rank_t[]){__VA_ARGS__}, .rl_nr = sizeof((d_rank_t[]){__VA_ARGS__}) / sizeof(d_rank_t)})
+#define RANKS(...) \
+	(&(d_rank_list_t){.rl_ranks = (d_rank_t[]){__VA_ARGS__}, .rl_nr = sizeof((d_rank_t[]){__VA_ARGS__}) / sizeof(d_rank_t)})
 
 static struct pool_map *map;
 

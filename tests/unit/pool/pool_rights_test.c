@@ -207,7 +207,8 @@ static void
 run_take_over(void)
 {
 	struct pool_layout_df good = {.magic = POOL_LAYOUT_MAGIC, .version = POOL_LAYOUT_VERSION};
-	struct pool_layout_df newer = {.magic = POOL_LAYOUT_MAGIC, .version = POOL_LAYOUT_VERSION + 1}, other = {.magic = 7, .version = 1};
+	struct pool_layout_df newer = {.magic = POOL_LAYOUT_MAGIC, .version = POOL_LAYOUT_VERSION + 1},
+			      other = {.magic = 7, .version = 1};
 
 	put(POOL_KEY_LAYOUT, &newer, sizeof(newer));
 	assert_int_equal(take_over(), -DER_DF_INCOMPT);

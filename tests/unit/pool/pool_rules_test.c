@@ -182,7 +182,8 @@ assert_ids(const struct pool_tgt_ids *ids, const char *expected)
 static void
 targets_that_are_asked_for(void **state)
 {
-	const struct pool_wanted serving = {.status = PO_ST_SERVES | PO_COMP_ST_DOWN, .held = true}, failed = {.status = PO_ST_FAILED};
+	const struct pool_wanted serving = {.status = PO_ST_SERVES | PO_COMP_ST_DOWN, .held = true},
+				 failed = {.status = PO_ST_FAILED};
 	static const struct {
 		const char *map;
 		bool        exclude;

@@ -108,7 +108,11 @@ pass(uint64_t ns)
 static void
 begin(uint32_t voter_nr, uint32_t standby_nr)
 {
-	struct raft_opts  opts = {.election_ns = E_NS, .heartbeat_ns = E_NS / 10, .msg_entries_max = 8, .msg_bytes_max = 100, .flight_bytes_max = 150};
+	struct raft_opts  opts = {.election_ns = E_NS,
+				  .heartbeat_ns = E_NS / 10,
+				  .msg_entries_max = 8,
+				  .msg_bytes_max = 100,
+				  .flight_bytes_max = 150};
 	struct raft_saved saved = {.term = 1, .start_index = 1};
 	struct raft_entry e = {.term = 1, .type = RAFT_CHANGE, .data = conf_bytes};
 
@@ -366,8 +370,18 @@ test_votes(void **state)
 	};
 
 	for (size_t i = 0; i < ARRAY_NR(rows); i++) {
-		struct raft_entry e[] = {{.term = 2, .type = RAFT_BARRIER}, {.term = 2, .type = RAFT_COMMAND, .len = 1, .data = "x"}};
-		struct raft_msg   m = {.type = RAFT_APPEND, .from = 2, .to = 1, .term = 2, .index = 1, .log_term = 1, .entry_nr = 1, .entries = e};
+		struct raft_entry e[] = {{.term = 2, .type = RAFT_BARRIER},
+					 {.term = 2, .type = RAFT_COMMAND, .len = 1, .data = "x"}};
+		struct raft_msg   m = {
+			  .type = RAFT_APPEND,
+			  .from = 2,
+			  .to = 1,
+			  .term = 2,
+			  .index = 1,
+			  .log_term = 1,
+			  .entry_nr = 1,
+			  .entries = e,
+                };
 		struct raft      *r = &nodes[1].raft;
 
 		begin(3, 0);
@@ -378,7 +392,13 @@ test_votes(void **state)
 		m.entries = e + 1;
 		assert_int_equal(raft_receive(r, now_ns, &m), 0);
 		act(&nodes[1]);
-		m = (struct raft_msg){.type = RAFT_VOTE, .from = 3, .to = 1, .term = rows[i].term, .index = rows[i].index, .log_term = rows[i].log_term, .flags = rows[i].flags};
+		m = (struct raft_msg){.type = RAFT_VOTE,
+				      .from = 3,
+				      .to = 1,
+				      .term = rows[i].term,
+				      .index = rows[i].index,
+				      .log_term = rows[i].log_term,
+				      .flags = rows[i].flags};
 		assert_int_equal(raft_receive(r, now_ns + rows[i].sent_ns, &m), 0);
 		if (rows[i].want < 0) {
 			assert_int_equal(r->act_nr, 0);
@@ -414,7 +434,7 @@ static void
 test_old_term(void **state)
 {
 	struct raft_entry old = {.term = 2, .type = RAFT_COMMAND, .len = 1, .data = "x"};
-	struct raft_msg   m = {.type = RAFT_APPEND, .from = 3, .term = 2, .index = 1, .log_term = 1, .entry_nr = 1, .entries = &old};
+	struct raft_msg m = {.type = RAFT_APPEND, .from = 3, .term = 2, .index = 1, .log_term = 1, .entry_nr = 1, .entries = &old};
 
 	begin(3, 0);
 	for (uint32_t id = 1; id <= 2; id++) { /* 3 led, and told both */
@@ -438,7 +458,8 @@ static void
 test_late_write(void **state)
 {
 	struct raft_entry e = {.term = 2, .type = RAFT_COMMAND, .len = 1, .data = "x"};
-	struct raft_msg   m = {.type = RAFT_APPEND, .from = 2, .to = 1, .term = 2, .index = 1, .log_term = 1, .entry_nr = 1, .entries = &e};
+	struct raft_msg   m = {
+		  .type = RAFT_APPEND, .from = 2, .to = 1, .term = 2, .index = 1, .log_term = 1, .entry_nr = 1, .entries = &e};
 	struct raft      *r;
 	uint64_t          epoch;
 
@@ -530,15 +551,18 @@ test_restart(void **state)
 static void
 test_snapshot_of_what_is_here(void **state)
 {
-	struct raft_entry e[] = {{.term = 2, .type = RAFT_BARRIER}, {.term = 2, .type = RAFT_BARRIER}, {.term = 2, .type = RAFT_BARRIER}};
-	struct raft_msg   m = {.type = RAFT_APPEND, .from = 2, .to = 1, .term = 2, .index = 1, .log_term = 1, .entry_nr = 3, .entries = e};
+	struct raft_entry e[] = {
+		{.term = 2, .type = RAFT_BARRIER}, {.term = 2, .type = RAFT_BARRIER}, {.term = 2, .type = RAFT_BARRIER}};
+	struct raft_msg m = {
+		.type = RAFT_APPEND, .from = 2, .to = 1, .term = 2, .index = 1, .log_term = 1, .entry_nr = 3, .entries = e};
 	struct raft      *r;
 
 	begin(3, 0);
 	r = &nodes[1].raft;
 	assert_int_equal(raft_receive(r, now_ns, &m), 0);
 	act(&nodes[1]);
-	m = (struct raft_msg){.type = RAFT_SNAPSHOT, .from = 2, .to = 1, .term = 2, .index = 3, .log_term = 2, .extra = 1, .conf = &first_conf};
+	m = (struct raft_msg){
+		.type = RAFT_SNAPSHOT, .from = 2, .to = 1, .term = 2, .index = 3, .log_term = 2, .extra = 1, .conf = &first_conf};
 	assert_int_equal(raft_receive(r, now_ns, &m), 0);
 	assert_int_equal(r->log.last, 4);
 	assert_int_equal(r->commit, 3);
@@ -697,7 +721,7 @@ test_no_space_for_changes(void **state)
 {
 	char              bytes[2][RAFT_CONF_BYTES_MAX];
 	struct raft_entry entries[2];
-	struct raft_msg   m = {.type = RAFT_APPEND, .from = 1, .to = 2, .term = 2, .log_term = 2, .entry_nr = 2, .entries = entries};
+	struct raft_msg m = {.type = RAFT_APPEND, .from = 1, .to = 2, .term = 2, .log_term = 2, .entry_nr = 2, .entries = entries};
 	struct raft      *r = &nodes[2].raft;
 	struct raft_conf  conf;
 
@@ -721,7 +745,8 @@ test_no_space_for_changes(void **state)
 static void
 test_nonsense(void **state)
 {
-	struct raft_entry bad = {.term = 9, .type = RAFT_COMMAND}, change_entry = {.term = 2, .type = RAFT_CHANGE, .len = 3, .data = "abc"};
+	struct raft_entry bad = {.term = 9, .type = RAFT_COMMAND},
+			  change_entry = {.term = 2, .type = RAFT_CHANGE, .len = 3, .data = "abc"};
 	struct raft_entry other = {.term = 2, .type = RAFT_BARRIER};
 	struct raft_conf  none = {0};
 	struct raft_msg   rows[] = {
@@ -735,7 +760,13 @@ test_nonsense(void **state)
 		  {.type = RAFT_APPEND_RESULT, .from = 2, .term = 2, .stamp = UINT64_MAX},
 		  {.type = RAFT_APPEND, .from = 2, .term = 3, .index = 2, .log_term = 2, .entry_nr = 1, .entries = &bad},
 		  {.type = RAFT_APPEND, .from = 2, .term = 3, .index = 2, .log_term = 2, .entry_nr = 1, .entries = &change_entry},
-		  {.type = RAFT_APPEND, .from = 2, .term = 3, .index = 0, .log_term = 0, .entry_nr = 1, .entries = &other}, /* 1 is committed */
+		  {.type = RAFT_APPEND,
+		   .from = 2,
+		   .term = 3,
+		   .index = 0,
+		   .log_term = 0,
+		   .entry_nr = 1,
+		   .entries = &other}, /* 1 is committed */
 		  {.type = RAFT_APPEND, .from = 2, .term = 3, .index = 1, .log_term = 2},
 		  {.type = RAFT_SNAPSHOT, .from = 2, .term = 3, .index = 5, .log_term = 2, .conf = &none},
 		  {.type = RAFT_SNAPSHOT, .from = 2, .term = 3, .index = 5, .log_term = 4, .conf = &first_conf},

@@ -241,7 +241,11 @@ snap_step(struct w_node *n)
 void
 node_start(struct w_node *n)
 {
-	struct raft_opts  opts = {.election_ns = ELECTION_MS * MS, .heartbeat_ns = ELECTION_MS * MS / 10, .msg_entries_max = w.batch, .msg_bytes_max = 100, .flight_bytes_max = 300};
+	struct raft_opts  opts = {.election_ns = ELECTION_MS * MS,
+				  .heartbeat_ns = ELECTION_MS * MS / 10,
+				  .msg_entries_max = w.batch,
+				  .msg_bytes_max = 100,
+				  .flight_bytes_max = 300};
 	struct raft_saved saved = {.term = n->term, .vote = n->vote, .start_index = n->start};
 	bool              fresh = n->write_no == 1;
 

@@ -187,7 +187,10 @@ snapshot(struct rdb_store *store)
 {
 	struct state        *s = next();
 	uint32_t             covered = 1 + rnd(s->nr), trailing = rnd(3) == 0 ? 0 : rnd(40), gone;
-	struct rdb_snap_meta meta = {.index = s->start + covered - 1, .term = s->v[covered - 1].term, .conf_index = 1, .conf = {.nr = 1, .servers = {{1, RAFT_VOTER}}}};
+	struct rdb_snap_meta meta = {.index = s->start + covered - 1,
+				     .term = s->v[covered - 1].term,
+				     .conf_index = 1,
+				     .conf = {.nr = 1, .servers = {{1, RAFT_VOTER}}}};
 	struct bytes         b = {.no = ++m.last_no, .len = 1 + rnd(400000)};
 	char                *data = malloc(b.len);
 	int                  rc;

@@ -33,7 +33,9 @@ static void
 fields(void **state)
 {
 	for (uint32_t type = RAFT_APPEND; type <= RAFT_MSG_TYPE_NR; type++) {
-		struct rdb_msg    msg = {.m = {.type = type, .term = 2, .index = 3, .log_term = 4, .extra = 5, .stamp = 6, .flags = 9}}, got;
+		struct rdb_msg
+			msg = {.m = {.type = type, .term = 2, .index = 3, .log_term = 4, .extra = 5, .stamp = 6, .flags = 9}},
+			got;
 		struct rdb_msg_in in;
 
 		msg.conf = (struct raft_conf){.nr = 1, .servers = {{1, RAFT_VOTER}}};
@@ -53,7 +55,10 @@ append_of(struct raft_entry entries[ENTRY_NR])
 	struct rdb_msg msg = {.m = {.type = RAFT_APPEND, .term = 4, .index = 11, .log_term = 1, .extra = 10, .entry_nr = ENTRY_NR}};
 
 	for (uint32_t i = 0; i < ENTRY_NR; i++)
-		entries[i] = (struct raft_entry){.term = 1 + i, .type = i == 1 ? RAFT_BARRIER : RAFT_COMMAND, .data = texts[i], .len = (uint32_t)strlen(texts[i])};
+		entries[i] = (struct raft_entry){.term = 1 + i,
+						 .type = i == 1 ? RAFT_BARRIER : RAFT_COMMAND,
+						 .data = texts[i],
+						 .len = (uint32_t)strlen(texts[i])};
 	msg.entries = entries;
 	return msg;
 }

@@ -137,8 +137,7 @@ statements_as_people_write_them(void **state)
 static void
 versions_need_their_own_allow(void **state)
 {
-	assert_int_equal(verdict_on(put_policy(policy_text("", "Allow", ALL_GETS)), "s3:GetObjectVersion", "x"),
-			 S3_SILENT);
+	assert_int_equal(verdict_on(put_policy(policy_text("", "Allow", ALL_GETS)), "s3:GetObjectVersion", "x"), S3_SILENT);
 	assert_int_equal(verdict_on(put_policy(policy_text("", "Deny", ALL_GETS)), "s3:GetObjectVersion", "x"), S3_DENY);
 }
 
@@ -210,12 +209,9 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(unclear_statements_are_refused),
-		cmocka_unit_test(stored_unclear_statements_fail_safe),
-		cmocka_unit_test(statements_without_effect_are_refused),
-		cmocka_unit_test(statements_as_people_write_them),
-		cmocka_unit_test(versions_need_their_own_allow),
-		cmocka_unit_test(public_unless_callers_are_limited),
+		cmocka_unit_test(unclear_statements_are_refused),        cmocka_unit_test(stored_unclear_statements_fail_safe),
+		cmocka_unit_test(statements_without_effect_are_refused), cmocka_unit_test(statements_as_people_write_them),
+		cmocka_unit_test(versions_need_their_own_allow),         cmocka_unit_test(public_unless_callers_are_limited),
 		cmocka_unit_test(rules_are_understood_or_refused),
 	};
 

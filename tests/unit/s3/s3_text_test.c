@@ -119,7 +119,9 @@ signatures_that_are_none(void **state)
 		"Authorization: AWS4-HMAC-SHA256 " SCOPE ",SignedHeaders=,Signature=c"};
 
 	for (size_t i = 0; i < ARRAY_NR(texts); i++)
-		assert_int_not_equal(check("GET", "/", (const char *[]){texts[i], "x-amz-date: 20130524T000000Z", NULL}, EMPTY, SECRET, 0), S3_OK);
+		assert_int_not_equal(
+			check("GET", "/", (const char *[]){texts[i], "x-amz-date: 20130524T000000Z", NULL}, EMPTY, SECRET, 0),
+			S3_OK);
 }
 
 /* ---- bodies in pieces ---- */
@@ -205,7 +207,8 @@ pieces_with_a_trailer(void **state)
 {
 	static const char        body[] = "5\r\nhello\r\n6\r\n world\r\n0\r\nx-amz-checksum-crc32:DUoRhQ==\r\n\r\n";
 	static const char        minio[] = "b\r\nhello world\r\n0\r\nx-amz-checksum-crc32:DUoRhQ==\n\r\n\r\n";
-	static const char *const bad[] = {"x\r\n", "5\r\nhello!\r\n0\r\n\r\n", "fffffffffffffffff\r\n", "5\r\nhello\r\n0\r\n\r\nmore", "-5\r\n"};
+	static const char *const bad[] = {"x\r\n", "5\r\nhello!\r\n0\r\n\r\n", "fffffffffffffffff\r\n",
+					  "5\r\nhello\r\n0\r\n\r\nmore", "-5\r\n"};
 	struct s3_text           out = {0};
 	struct s3_sum            sum;
 	char                     trailer[16], text[S3_SUM_TEXT_MAX];
@@ -229,7 +232,11 @@ checksums(void **state)
 {
 	static const struct {
 		const char *name, *text;
-	} sums[] = {{"x-amz-checksum-crc32", "y/Q5Jg=="}, {"x-amz-checksum-crc32c", "4waSgw=="}, {"x-amz-checksum-crc64nvme", "rosUhgp5mIg="}, {"x-amz-checksum-sha1", "98O8HYCOBHMq32eZZczDTKeuNEE="}, {"X-Amz-Checksum-SHA256", "FeKw08M4keuw8e9gnsQZQgwg4yDOlMZfvIwzEkSOsiU="}};
+	} sums[] = {{"x-amz-checksum-crc32", "y/Q5Jg=="},
+		    {"x-amz-checksum-crc32c", "4waSgw=="},
+		    {"x-amz-checksum-crc64nvme", "rosUhgp5mIg="},
+		    {"x-amz-checksum-sha1", "98O8HYCOBHMq32eZZczDTKeuNEE="},
+		    {"X-Amz-Checksum-SHA256", "FeKw08M4keuw8e9gnsQZQgwg4yDOlMZfvIwzEkSOsiU="}};
 
 	for (size_t i = 0; i < ARRAY_NR(sums); i++) {
 		struct s3_sum sum;
@@ -261,18 +268,26 @@ ask(const char *policy, const char *user, const char *action, const char *key, c
 }
 
 #define STATEMENT(effect, who, action, resource, more) \
-	"{\"Effect\":\"" effect "\",\"Principal\":" who ",\"Action\":\"" action "\",\"Resource\":\"arn:aws:s3:::" resource "\"" more "}"
+	"{\"Effect\":\"" effect "\",\"Principal\":" who ",\"Action\":\"" action "\",\"Resource\":\"arn:aws:s3:::" resource \
+	"\"" more "}"
 
 static void
 policies(void **state)
 {
-	static const char all[] = "{\"Version\":\"2012-10-17\",\"Statement\":[" STATEMENT("Allow", "\"*\"", "s3:Get*", "b/public/*", "") "," STATEMENT(
-		"Deny", "{\"AWS\":[\"arn:aws:iam::1:user/eve\"]}", "s3:*", "b/*", "") "]}";
-	static const char        near[] = "{\"Statement\":" STATEMENT("Allow", "\"*\"", "s3:PutObject", "b/*", ",\"Condition\":{\"IpAddress\":{\"aws:SourceIp\":\"10.1.0.0/16\"}}") "}";
+	static const char all[] = "{\"Version\":\"2012-10-17\",\"Statement\":[" STATEMENT(
+		"Allow", "\"*\"", "s3:Get*", "b/public/*", "") "," STATEMENT("Deny", "{\"AWS\":[\"arn:aws:iam::1:user/eve\"]}",
+									     "s3:*", "b/*", "") "]}";
+	static const char near[] = "{\"Statement\":" STATEMENT(
+		"Allow", "\"*\"", "s3:PutObject", "b/*", ",\"Condition\":{\"IpAddress\":{\"aws:SourceIp\":\"10.1.0.0/16\"}}") "}";
 	static const char *const bad[] = {
-		"", "[]", "{}", "{\"Statement\":[{}]}", "{\"Statement\":" STATEMENT("Allow", "\"*\"", "s3:*", "other/*", "") "}",
+		"",
+		"[]",
+		"{}",
+		"{\"Statement\":[{}]}",
+		"{\"Statement\":" STATEMENT("Allow", "\"*\"", "s3:*", "other/*", "") "}",
 		"{\"Statement\":" STATEMENT("Maybe", "\"*\"", "s3:*", "b/*", "") "}",
-		"{\"Statement\":" STATEMENT("Allow", "\"*\"", "s3:*", "b/*", ",\"Condition\":{\"Null\":{\"aws:SourceIp\":\"x\"}}") "}",
+		"{\"Statement\":" STATEMENT("Allow", "\"*\"", "s3:*", "b/*",
+					    ",\"Condition\":{\"Null\":{\"aws:SourceIp\":\"x\"}}") "}",
 		"{\"Statement\":" STATEMENT("Allow", "\"*\"", "s3:*", "b/*", ",\"Condition\":{\"Bool\":{\"aws:Moon\":\"x\"}}") "}"};
 
 	assert_int_equal(ask(all, "", "s3:GetObject", "public/a", ""), S3_ALLOW);

@@ -19,8 +19,8 @@
 static const struct seal_secret secret = {.command = SECRET};
 static const uuid_t             cont = {1, 2, 3};
 static const d_iov_t            dkey = {"dkey", 4, 4}, akey = {"a", 1, 1};
-static const uint8_t            ciphers[] = {DAOS_PROP_CO_ENCRYPT_OFF, DAOS_PROP_CO_ENCRYPT_AES_XTS128, DAOS_PROP_CO_ENCRYPT_AES_XTS256,
-					     DAOS_PROP_CO_ENCRYPT_AES_GCM128, DAOS_PROP_CO_ENCRYPT_AES_GCM256};
+static const uint8_t ciphers[] = {DAOS_PROP_CO_ENCRYPT_OFF, DAOS_PROP_CO_ENCRYPT_AES_XTS128, DAOS_PROP_CO_ENCRYPT_AES_XTS256,
+				  DAOS_PROP_CO_ENCRYPT_AES_GCM128, DAOS_PROP_CO_ENCRYPT_AES_GCM256};
 
 struct made {
 	struct sealer    *sealer;
@@ -34,7 +34,8 @@ struct made {
 static void
 begin(struct made *m, uint8_t csum, uint8_t codec, uint8_t cipher)
 {
-	struct seal_conf conf = {.version = SEAL_CONF_VERSION, .chunk_bytes = 32768, .csum = csum, .codec = codec, .cipher = cipher};
+	struct seal_conf conf = {
+		.version = SEAL_CONF_VERSION, .chunk_bytes = 32768, .csum = csum, .codec = codec, .cipher = cipher};
 
 	*m = (struct made){.place = {{7, 8}, &dkey, &akey, seal_key_sum(&dkey), seal_key_sum(&akey)}};
 	m->seal = (struct seal *)m->room;
@@ -184,7 +185,7 @@ gcm_refuses_what_was_changed_or_moved(void **state)
 static void
 the_format_is_hkdf_and_aes_gcm(void **state)
 {
-	uint8_t         plain[40] = "forty bytes", got[40], key[SEAL_KEY_BYTES], own[64], info[32] = "daos parcel key", iv[12] = {1};
+	uint8_t plain[40] = "forty bytes", got[40], key[SEAL_KEY_BYTES], own[64], info[32] = "daos parcel key", iv[12] = {1};
 	uint64_t        head[4] = {7, 8, 4, 1};
 	size_t          own_bytes = sizeof(own);
 	EVP_PKEY_CTX   *kdf = EVP_PKEY_CTX_new_id(EVP_PKEY_HKDF, NULL);
@@ -257,7 +258,9 @@ only_the_secret_unwraps_a_key(void **state)
 {
 	static const struct seal_secret other = {.command = "echo $DAOS_KEY_CONT"}, bare = {.command = SECRET " | tr -d '\\n'"};
 	static const struct seal_secret of_windows = {.command = SECRET " | sed 's/$/\\r/'"};
-	static const struct seal_secret none[] = {{0}, {"/dev/null", SECRET}, {.file = "/dev/null"}, {.file = "/dev/zero"}, {.file = "/"}, {.command = "echo short"}, {.command = SECRET "; false"}};
+	static const struct seal_secret none[] = {
+		{0},           {"/dev/null", SECRET},     {.file = "/dev/null"},        {.file = "/dev/zero"},
+		{.file = "/"}, {.command = "echo short"}, {.command = SECRET "; false"}};
 	struct seal_conf                conf = {0};
 	uint8_t                         key[SEAL_KEY_BYTES], again[SEAL_KEY_BYTES];
 

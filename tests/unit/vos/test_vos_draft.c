@@ -164,7 +164,8 @@ static void
 any_anchors_try(struct world *w)
 {
 	uint64_t              keys[2] = {DKEY_NR / 2, 0};
-	struct vos_iter_param param = {.cont = w->rig.cont, .oid = w->oid, .epoch = w->epoch, .dkey = {keys, 8, 8}, .akey = {keys + 1, 8, 8}};
+	struct vos_iter_param param = {
+		.cont = w->rig.cont, .oid = w->oid, .epoch = w->epoch, .dkey = {keys, 8, 8}, .akey = {keys + 1, 8, 8}};
 
 	for (uint32_t i = 0; i < 32; i++) {
 		daos_anchor_t anchor = {.da_type = rnd_below(&w->rnd, DAOS_ANCHOR_TYPE_EOF + 1)};
@@ -211,7 +212,8 @@ wrong_keys_are_refused(void **state)
 	struct vos_draft *draft = NULL;
 
 	assert_int_equal(vos_draft_make(NULL, oid, &(struct vos_change){.dkey = other}, 1, &draft), -DER_INVAL);
-	assert_int_equal(vos_draft_make(NULL, oid, &(struct vos_change){.dkey = integer, .nr = 1, .akeys = &other}, 1, &draft), -DER_INVAL);
+	assert_int_equal(vos_draft_make(NULL, oid, &(struct vos_change){.dkey = integer, .nr = 1, .akeys = &other}, 1, &draft),
+			 -DER_INVAL);
 	assert_null(draft);
 }
 

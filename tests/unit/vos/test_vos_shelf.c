@@ -265,7 +265,8 @@ other_read(void *arg, const struct vos_wanted *w, void *buf)
 	if (((struct other *)arg)->away)
 		return -DER_NONEXIST;
 	memcpy(&idx, w->dkey.iov_buf, sizeof(idx));
-	value_init(&v, idx, w->epoch, w->parcel_bytes == 0 && w->iod.iod_recxs != NULL ? *w->iod.iod_recxs : (daos_recx_t){0, BYTES});
+	value_init(&v, idx, w->epoch,
+		   w->parcel_bytes == 0 && w->iod.iod_recxs != NULL ? *w->iod.iod_recxs : (daos_recx_t){0, BYTES});
 	value_fill(&v);
 	memcpy(w->parcel_bytes == 0 ? buf : mempcpy(buf, v.seal, v.seal->bytes), v.bytes, v.recx.rx_nr);
 	return 0;
