@@ -165,3 +165,15 @@ def test_config_check_refuses_files_that_do_not_fit(old, new, cause):
         c.run('daos_server', 'config', 'check', '-o', c.server_yml(0), check=True)
         c.server_yml(0).write_text(c.server_config(0).replace(old, new))
         fails(c.run('daos_server', 'config', 'check', '-o', c.server_yml(0)), cause)
+
+
+@pytest.mark.skipif('4294967295' not in open('/proc/self/uid_map').read(), reason='needs root, to give a file to another user')
+def test_a_renewed_key_keeps_its_owner():
+    with Cluster(secure=True) as c:
+        key = c.dir / 'certs/agent.key'
+        before = key.read_bytes()
+        os.chown(key, 1, 2)
+        key.chmod(0o440)
+        c.run('daos_server', 'cert', 'renew', '-d', c.dir / 'certs', check=True)
+        assert key.read_bytes() != before
+        assert (key.stat().st_uid, key.stat().st_gid, key.stat().st_mode & 0o777) == (1, 2, 0o440)

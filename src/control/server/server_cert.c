@@ -95,7 +95,18 @@ struct new_file {
 	char  path[4200], temporary[4210];
 };
 
-/** The file gets exactly the permissions of @mode, whatever the umask. */
+/** A file that replaces another one keeps its owner, group and group's read access, so that the daemon that reads it still can. */
+static bool
+new_file_set_access(int fd, const char *path, mode_t mode)
+{
+	struct stat old;
+
+	if (stat(path, &old) != 0)
+		return fchmod(fd, mode) == 0;
+	return (geteuid() != 0 || fchown(fd, old.st_uid, old.st_gid) == 0) && fchmod(fd, mode | (old.st_mode & S_IRGRP)) == 0;
+}
+
+/** A new file gets exactly the permissions of @mode, whatever the umask. */
 static int
 new_file_open(struct new_file *f, const char *dir, const char *name, const char *suffix, mode_t mode, char *error,
 	      size_t error_bytes)
@@ -106,7 +117,7 @@ new_file_open(struct new_file *f, const char *dir, const char *name, const char 
 	snprintf(f->temporary, sizeof(f->temporary), "%s.partial", f->path);
 	unlink(f->temporary);
 	fd = open(f->temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
-	f->stream = fd >= 0 && fchmod(fd, mode) == 0 ? fdopen(fd, "w") : NULL;
+	f->stream = fd >= 0 && new_file_set_access(fd, f->path, mode) ? fdopen(fd, "w") : NULL;
 	if (f->stream != NULL)
 		return 0;
 	snprintf(error, error_bytes, "cannot create %s: %s", f->path, strerror(errno));
