@@ -102,6 +102,7 @@ def test_fuller_tier_is_what_counts():
         m = c.mount()
         for i in range(60):
             (m / str(i)).write_bytes(b'x' * 3000)
+        c.umount(m)  # stores all files, so that both lists see the same usage
         pool = c.dmg('-j', 'pool', 'list', check=True).json['response']['pools'][0]
         used = [int((u['size'] - u['free']) * 100 / u['size']) for u in pool['usage']]
         assert used[0] > used[1], used
