@@ -73,6 +73,12 @@ def kernel_offers_io_uring(value):
             os.pwrite(switch.fileno(), before, 0)
 
 
+def store(mount: pathlib.Path) -> None:
+    """Returns when the engines have all files that were closed on the mount. Until then a mount may hold them in its memory, where
+    a fault of an engine or a disk does not reach them."""
+    subprocess.run(['sync', '-f', mount], check=True)
+
+
 def daemon_of(mnt: pathlib.Path) -> int:
     for proc in pathlib.Path('/proc').glob('[0-9]*'):
         try:

@@ -2,7 +2,7 @@
 """Single disks of engines fail: their targets leave the pools, and the data is copied to others."""
 import os
 import pytest
-from cluster import Cluster, wait_until
+from cluster import Cluster, store, wait_until
 
 os.environ['DAOS_REBUILD_AFTER'] = '1'
 
@@ -33,6 +33,7 @@ def pool(c):
 def write(m, numbers):
     for n in numbers:
         (m / f'file{n}').write_bytes(f'{n} '.encode() * 30000)
+    store(m)
 
 
 def check(m, nr):

@@ -8,7 +8,7 @@ import random
 import typing
 
 import pytest
-from cluster import Cluster, wait_until
+from cluster import Cluster, store, wait_until
 
 os.environ['DAOS_REBUILD_AFTER'] = '1'
 MIB = 1 << 20
@@ -40,6 +40,7 @@ def write(m: pathlib.Path, numbers: range) -> None:
         with mmap.mmap(-1, FILE_BYTES) as pages:  # else the kernel cuts writes inside of stripes, which are folded much later
             pages[:] = content(n)
             (m / f'file{n}').write_bytes(pages)
+    store(m)
 
 
 def check(m: pathlib.Path, number: int) -> None:

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """How far copying is, and why it waits: `dmg pool query`, and --wait of the commands that begin it."""
 import os, pty, signal, subprocess
-from cluster import Cluster, wait_until
+from cluster import Cluster, store, wait_until
 
 os.environ['DAOS_REBUILD_AFTER'] = '300'
 
@@ -17,6 +17,7 @@ def filled(c, files=60, size=500_000):
     m = c.mount()
     for i in range(files):
         (m / f'file{i}').write_bytes(os.urandom(size))
+    store(m)
     return m
 
 

@@ -3,7 +3,7 @@
 import json, os
 import pytest
 import copier as copies
-from cluster import Cluster, wait_until
+from cluster import Cluster, store, wait_until
 
 os.environ['DAOS_REBUILD_AFTER'] = '1'
 
@@ -26,6 +26,7 @@ def content(n):
 def write(m, numbers):
     for n in numbers:
         (m / f'file{n}').write_bytes(content(n))
+    store(m)
 
 
 def check(m, number):

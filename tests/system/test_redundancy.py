@@ -3,7 +3,7 @@
 error, and all files are whole. ROUNDS: how often; the lost engines come back on empty disks in between."""
 import os, random, re, signal, subprocess
 import pytest
-from cluster import Cluster, wait_until
+from cluster import Cluster, store, wait_until
 from copier import Copier, check
 
 ROUNDS = int(os.environ.get('ROUNDS', '1'))
@@ -68,6 +68,7 @@ def test_an_engine_that_hangs_is_started_again():
         (m / 'before').write_text('there')
         os.kill(c.engine_pid(0), signal.SIGSTOP) # on the host with the system database
         (m / 'meanwhile').write_text('there')
+        store(m)
         assert (m / 'before').read_text() == 'there'
         wait_redundant(c)
         assert (m / 'meanwhile').read_text() == 'there'
@@ -77,6 +78,7 @@ def test_an_engine_that_was_away_copies_what_it_missed():
     def write(numbers):
         for i in numbers:
             (m / f'file{i}').write_bytes(f'{i} '.encode() * 3000)
+        store(m)
 
     os.environ['CLUSTER_LOG'] = 'NOTE' # the engine says what it copied
     with Cluster(engines=3, targets=1, disk='2GiB') as c:
@@ -90,6 +92,7 @@ def test_an_engine_that_was_away_copies_what_it_missed():
         os.kill(engine, signal.SIGKILL)
         write(range(200, 220))
         (m / 'file7').unlink()
+        store(m)
         c.start_server(1)
         c.wait_joined()
         wait_redundant(c)

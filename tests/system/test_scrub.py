@@ -3,7 +3,7 @@
 import errno, mmap, os, random, re
 import pytest
 import cluster
-from cluster import wait_until
+from cluster import store, wait_until
 
 BLOCK, MARK = 4096, b'a block of a file'
 rnd = random.Random(int(os.environ.get('SEED', '1')))
@@ -137,6 +137,7 @@ def small_files(mnt):
     files = {f'file{i}': b'a small value' + rnd.randbytes(100) for i in range(40)}
     for name, data in files.items():
         (mnt / name).write_bytes(data)
+    store(mnt)
     return files
 
 

@@ -2,7 +2,7 @@
 """Containers with checksums, compression and encryption, through mounts and commands."""
 import os, pathlib, random
 import pytest
-from cluster import Cluster
+from cluster import Cluster, store
 
 rnd = random.Random(int(os.environ.get('SEED', '1')))
 MIB = 1 << 20
@@ -40,6 +40,7 @@ def test_storage_holds_nothing_of_encrypted_files():
             written[label] = [rnd.randbytes(size) for size in (40, 3000, 9000, 70001)]
             for i, data in enumerate(written[label]):
                 (mnt / str(i)).write_bytes(data)
+            store(mnt)
             os.setxattr(mnt / '0', 'user.note', written[label][0][::-1])
             assert [(mnt / name).read_bytes() for name in sorted(os.listdir(mnt))] == written[label]
             written[label].append(os.getxattr(mnt / '0', 'user.note'))

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """`dmg system` about ranks and all pools: exclude, drain, reintegrate, rebuild, self-heal and cleanup."""
 import os, signal, socket
-from cluster import Cluster, wait_until
+from cluster import Cluster, store, wait_until
 
 os.environ['DAOS_REBUILD_AFTER'] = '1'
 
@@ -58,6 +58,7 @@ def test_ranks_leave_all_pools_and_return():
         c.pool('lake', '800MB', '--properties=rd_fac:0', '--ranks=0,3')
         m = c.mount(cont=c.cont()['container_uuid'])
         (m / 'file').write_bytes(b'x' * 100000)
+        store(m)
 
         r = c.dmg('-j', 'system', 'drain', '--ranks=1,2', check=True).json['response']['responses']
         assert {x['id']: [y['rank'] for y in x['results']] for x in r} == {'tank': [1, 2], 'pond': [1]}, r
@@ -115,5 +116,6 @@ def test_handles_of_a_machine_are_closed():
         assert c.dmg('system', 'cleanup').rc == 2
         assert c.dmg('system', 'cleanup', 'elsewhere', check=True).out == 'No handles cleaned up\n'
         (m / 'file').write_bytes(b'still there')
+        store(m)
         r = c.dmg('-j', 'system', 'cleanup', socket.gethostname(), check=True).json['response']['results']
         assert len(r) == 1 and r[0]['status'] == 0 and r[0]['count'] >= 1, r
