@@ -15,6 +15,7 @@
 #include <daos_obj_class.h>
 #include <daos_array.h>
 #include <daos_cont.h>
+#include <daos_fs_flags.h>
 
 #if defined(__cplusplus)
 extern "C" {
@@ -89,6 +90,7 @@ dfs_connect(const char *pool, const char *sys, const char *cont, int flags, dfs_
 int
 dfs_connect_snap(const char *pool, const char *sys, const char *cont, int flags, daos_epoch_t epoch,
 		 const char *name, dfs_t **dfs);
+/** The container stays open for the next dfs_connect(), until dfs_destroy() or the last dfs_fini(). */
 int
 dfs_disconnect(dfs_t *dfs);
 /** Destroy a container by names. */
@@ -168,7 +170,7 @@ int
 dfs_lookup_rel(dfs_t *dfs, dfs_obj_t *parent, const char *name, int flags, dfs_obj_t **obj,
 	       mode_t *mode, struct stat *stbuf);
 /**
- * Open or create.
+ * Open or create. O_CREAT without O_EXCL opens a file or directory that exists.
  * @param mode        type (S_IFREG, S_IFDIR, S_IFLNK) and, when creating, permissions
  * @param flags       O_RDONLY, O_RDWR, O_CREAT, O_EXCL, O_TRUNC; ENOTSUP: O_APPEND, writes say where they go
  * @param cid         class when creating; 0: the default

@@ -219,7 +219,8 @@ int
 daos_pool_global2local(d_iov_t glob, daos_handle_t *poh);
 
 /**
- * @param ranks      NULL, or set to a list to be freed with d_rank_list_free()
+ * @param ranks      NULL, or set to a list to be freed with d_rank_list_free(). With DPI_ENGINES_ENABLED in pi_bits, it has the
+ *                   ranks whose targets are all enabled. Otherwise it has the ranks with disabled targets.
  * @param info       NULL or [in] pi_bits [out] the rest
  * @param pool_prop  NULL, or a list whose types are filled; no entries: all, allocated
  */
@@ -257,7 +258,7 @@ daos_pool_del_attr(daos_handle_t poh, int n, char const *const names[], daos_eve
 /**
  * List the containers.
  * @param ncont  [in] room in @cbuf [out] containers there are
- * @param cbuf   NULL to count only
+ * @param cbuf   NULL to count only. With *ncont of 0 the call only counts, too.
  * Errors: NO_HDL | INVAL | TRUNC there are more than *ncont was
  */
 int
@@ -278,7 +279,7 @@ daos_pool_cont_filter_fini(daos_pool_cont_filter_t *filt);
  * List the containers that a filter matches, with what daos_cont_query() says of them.
  * @param filter  NULL: all
  * @param ncont   [in] room in @cbuf [out] containers that match
- * @param cbuf    NULL to count only
+ * @param cbuf    NULL to count only. With *ncont of 0 the call only counts, too.
  * Errors: NO_HDL | INVAL | TRUNC there are more than *ncont was
  */
 int

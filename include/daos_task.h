@@ -444,12 +444,6 @@ typedef struct {
 } daos_pipeline_run_t;
 
 typedef struct {
-	daos_handle_t  oh, th;
-	daos_key_t    *dkey, *akey;
-	daos_anchor_t *anchor;
-} daos_obj_key2anchor_t;
-
-typedef struct {
 	daos_handle_t  coh;
 	daos_obj_id_t  oid;
 	unsigned int   mode;
@@ -517,6 +511,9 @@ typedef struct {
 	d_iov_t            *csum;
 	bool                incr_order;
 } daos_obj_list_t;
+
+/** Uses oh, th, dkey, akey and anchor. */
+typedef daos_obj_list_t daos_obj_key2anchor_t;
 
 typedef daos_obj_list_t daos_obj_list_dkey_t;
 typedef daos_obj_list_t daos_obj_list_akey_t;

@@ -309,6 +309,7 @@ d_power2_nbits(unsigned int val)
 
 /* ---- lists of ranks ---- */
 
+/** The new list holds the ranks 0 to @size - 1. */
 d_rank_list_t *
 d_rank_list_alloc(uint32_t size);
 void

@@ -386,7 +386,7 @@ daos_tx_open_snap(daos_handle_t coh, daos_epoch_t epoch, daos_handle_t *th, daos
 int
 daos_tx_open(daos_handle_t coh, daos_handle_t *th, uint64_t flags, daos_event_t *ev)
 {
-	if (th == NULL || (flags & ~(uint64_t)(DAOS_TF_RDONLY | DAOS_TF_ZERO_COPY)) != 0)
+	if (th == NULL || (flags & ~(uint64_t)(DAOS_TF_RDONLY | DAOS_TF_ZERO_COPY | DAOS_TF_COND_AT_COMMIT)) != 0)
 		return -DER_INVAL;
 	return client_call(DAOS_OPC_TX_OPEN, ARGS(daos_tx_open_t, .coh = coh, .th = th, .flags = flags), ev);
 }

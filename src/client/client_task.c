@@ -131,10 +131,12 @@ static int
 client_obj_key2anchor(tse_task_t *task)
 {
 	const daos_obj_key2anchor_t *args = dc_task_get_args(task);
+	/* Programs that were compiled with the headers of 3480b63 put the anchor where `nr` is now. */
+	daos_anchor_t               *anchor = args->anchor != NULL ? args->anchor : (void *)args->nr;
 	int                          rc = -DER_INVAL;
 
-	if (args->dkey != NULL && args->anchor != NULL)
-		rc = dc_obj_anchor_key(dc_task2client(task), args->oh, args->dkey, args->akey, args->anchor);
+	if (args->dkey != NULL && anchor != NULL)
+		rc = dc_obj_anchor_key(dc_task2client(task), args->oh, args->dkey, args->akey, anchor);
 	tse_task_complete(task, rc);
 	return rc;
 }

@@ -241,7 +241,7 @@ static int
 tx_try(dfs_t *dfs, int (*fn)(daos_handle_t th, void *arg), void *arg, daos_epoch_t *ret_epoch)
 {
 	daos_handle_t th;
-	int           rc = daos_der2errno(daos_tx_open(dfs->coh, &th, 0, NULL));
+	int           rc = daos_der2errno(daos_tx_open(dfs->coh, &th, DAOS_TF_COND_AT_COMMIT, NULL));
 
 	if (rc != 0)
 		return rc;

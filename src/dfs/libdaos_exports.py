@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-"""What libdaos.so shows: the functions and variables that the public headers declare, and no others.
+"""What libdaos.so shows: the functions and variables that the public headers declare, those of UNDECLARED, and no others.
 
 usage: libdaos_exports.py map   INCLUDE_DIR OUTPUT DEPFILE CC...   the linker's version script
        libdaos_exports.py check INCLUDE_DIR LIBRARY CC...          compare a library with the headers
@@ -10,6 +10,9 @@ import re
 import subprocess
 import sys
 
+# Public DAOS exports these for bindings, and src/client/client_abi.c defines them.
+UNDECLARED = {'daos_pool_connect', 'daos_cont_create', 'daos_cont_open', 'daos_cont_destroy', 'daos_obj_generate_oid',
+              'daos_version_get', 'daos_tx_local2global', 'daos_tx_global2local'}
 MARKER = re.compile(r'# \d+ "([^"]*)"')
 ATTRIBUTE = re.compile(r'__(?:attribute|asm)__\s*\(\((?:[^()]|\([^()]*\))*\)\)')
 NAME = re.compile(r'(\w+)\s*\(')
@@ -64,7 +67,7 @@ def declared(include: pathlib.Path, cc: list[str]) -> set[str]:
 
 
 def write_map(include: pathlib.Path, output: str, depfile: str, cc: list[str]) -> int:
-    names = ''.join(f'\t{n};\n' for n in sorted(declared(include, cc)))
+    names = ''.join(f'\t{n};\n' for n in sorted(declared(include, cc) | UNDECLARED))
     pathlib.Path(output).write_text(f'{{\nglobal:\n{names}local:\n\t*;\n}};\n')
     needs = [include, *headers_of(include)]  # the directory changes with a new header
     pathlib.Path(depfile).write_text(f'{output}: {" ".join(map(str, needs))}\n')
@@ -78,6 +81,7 @@ def symbols(options: str, library: str) -> list[list[str]]:
 
 def check(include: pathlib.Path, library: str, cc: list[str]) -> int:
     public = {n for n in declared(include, cc) if 'embed' in pathlib.Path(library).name or not n.startswith('daos_embed_')}
+    public |= UNDECLARED
     shown = {f[7].split('@')[0] for f in symbols('--dyn-syms', library)
              if len(f) > 7 and f[4] in ('GLOBAL', 'WEAK') and f[6] != 'UND'}
     through_plt = {f[4].split('@')[0] for f in symbols('-r', library) if len(f) > 4 and 'JUMP_SLO' in f[2]}

@@ -264,7 +264,7 @@ static int
 names_try(struct batch_tx *s)
 {
 	const struct wb_name *name;
-	int                   rc = daos_tx_open(s->wb->dfs->coh, &s->th, 0, NULL), err = 0;
+	int                   rc = daos_tx_open(s->wb->dfs->coh, &s->th, DAOS_TF_COND_AT_COMMIT, NULL), err = 0;
 
 	if (rc != 0)
 		return rc;

@@ -27,5 +27,21 @@ else
 	echo "the headers bring fcntl.h"
 	failed=$((failed + 1))
 fi
+# <daos_fs.h> alone has the flags of <fcntl.h>, with the same values, and both headers can be included in either order.
+flags=$(sed -n 's/^#define \(O_[A-Z]*\|[RWXF]_OK\) .*/\1/p' "$dir/daos_fs_flags.h" | sort -u)
+if {
+	echo '#include <daos_fs.h>'
+	for flag in $flags; do echo "enum { OURS_$flag = $flag };"; done
+	for flag in $flags; do echo "#undef $flag"; done
+	echo '#include <fcntl.h>'
+	for flag in $flags O_RDWR O_CREAT O_NOFOLLOW; do echo "_Static_assert(OURS_$flag == $flag, \"$flag\");"; done
+} | $cc -std=gnu11 -D_GNU_SOURCE -Wall -Werror -I"$dir" -fsyntax-only -x c -; then
+	passed=$((passed + 1))
+else
+	echo "the flags of <daos_fs.h> are not those of <fcntl.h>"
+	failed=$((failed + 1))
+fi
+try c "$cc" "-std=gnu11 -D_GNU_SOURCE" "daos_fs.h fcntl.h unistd.h"
+try c "$cc" "-std=gnu11 -D_GNU_SOURCE" "fcntl.h unistd.h daos_fs.h"
 echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ] && [ "$passed" -gt 0 ]
