@@ -3,6 +3,9 @@
  * A pipeline over one shard: dkey after dkey, what was asked for of each is fetched, and the conditions decide. Those that meet
  * them are answered until one does not fit, or summed up. A request looks at OBJ_PIPE_SCAN_MAX dkeys at most, so that none runs
  * for long; the anchor in the answer says where to go on.
+ *
+ * The conditions "dkey >= constant" and "dkey < constant" are bounds. If the dkeys are lexical, the run seeks to the first bound
+ * and ends at the second.
  */
 #define D_LOGFAC LOG_FAC_OBJECT
 #include "object/obj_server.h"
@@ -13,8 +16,10 @@
 #include "object/obj_check.h"
 #include "object/obj_pack.h"
 #include "object/csum/csum_chunks.h"
+#include "vos/vos_iter_from.h"
 
-#define OBJ_PIPE_SCAN_MAX 4096u
+#define OBJ_PIPE_SCAN_MAX   4096u
+#define OBJ_PIPE_SEEK_BYTES 256u /* enough for the name of a file */
 
 struct pipe_run {
 	const struct obj_pipe_in *in;
@@ -33,6 +38,7 @@ struct pipe_run {
 	uint64_t                 *rec_sizes; /**< [in->nr * iods.nr] */
 	struct obj_pipe_sum      *sums;
 	uint64_t                  scanned;
+	daos_key_t                from, until; /**< the bounds that the conditions set for dkeys; empty: none */
 };
 
 static void
@@ -219,11 +225,11 @@ static int
 dkey_copy(const struct vos_iter_entry *ent, void *arg)
 {
 	struct pipe_run *run = arg;
-	void            *buf = realloc(run->dkey_buf, ent->key.iov_len);
+	void            *buf = realloc(run->dkey_buf, ent->key.iov_len + 1);
 
 	if (buf == NULL)
 		return -DER_NOMEM;
-	memcpy(buf, ent->key.iov_buf, ent->key.iov_len);
+	*(char *)mempcpy(buf, ent->key.iov_buf, ent->key.iov_len) = '\0'; /* with the NUL, it is the next possible key */
 	run->dkey_buf = buf;
 	d_iov_set(&run->row.dkey, buf, ent->key.iov_len);
 	return 1;
@@ -236,19 +242,78 @@ run_is_over(const struct pipe_run *run, const daos_anchor_t *anchor)
 	       (!run_sums(run) && run->keys.nr >= run->in->nr);
 }
 
+/** The constant of a condition "dkey @op constant"; empty if the pipeline has no such condition. */
+static daos_key_t
+dkey_bound_of(const struct obj_pipe *pipe, enum obj_pipe_op op)
+{
+	const struct obj_pipe_part *p = pipe->parts;
+
+	for (uint32_t i = 0; i < pipe->cond_nr; p += pipe->filters[i++]) {
+		if (pipe->filters[i] != 3 || p[0].op != op)
+			continue;
+		if (p[1].op == OBJ_PIPE_DKEY && p[1].type == OBJ_PIPE_BINARY && p[1].off == 0 && p[1].len == 0 &&
+		    p[2].op == OBJ_PIPE_CONST && p[2].type == OBJ_PIPE_BINARY && p[2].const_nr == 1)
+			return p[2].consts[0];
+	}
+	return (daos_key_t){0};
+}
+
+static bool
+key_is_less(const daos_key_t *a, const daos_key_t *b)
+{
+	int order = memcmp(a->iov_buf, b->iov_buf, MIN_OF(a->iov_len, b->iov_len));
+
+	return order < 0 || (order == 0 && a->iov_len < b->iov_len);
+}
+
+/** As row_take(), but a dkey outside the bounds is not fetched. The upper bound ends a lexical list. */
+MAY_YIELD static int
+row_take_in_bounds(struct pipe_run *run, daos_anchor_t *anchor)
+{
+	bool is_below = run->from.iov_len > 0 && key_is_less(&run->row.dkey, &run->from);
+	bool is_above = run->until.iov_len > 0 && !key_is_less(&run->row.dkey, &run->until);
+
+	if (!is_below && !is_above)
+		return row_take(run);
+	run->scanned++;
+	if (is_above && daos_is_dkey_lexical(run->in->hdr.oid.id_pub))
+		anchor->da_type = DAOS_ANCHOR_TYPE_EOF;
+	return 0;
+}
+
+/**
+ * Finds the next dkey. A lexical list goes on from the whole previous dkey, because an anchor would have to search among all
+ * long keys that begin alike.
+ */
+MAY_YIELD static int
+row_next(struct pipe_run *run, daos_anchor_t *anchor)
+{
+	struct vos_iter_param param = {.cont = run->vos, .oid = run->in->hdr.oid, .epoch = run->epoch};
+	daos_key_t            from = run->from;
+	size_t                len = run->row.dkey.iov_len;
+	char                  previous[OBJ_PIPE_SEEK_BYTES];
+
+	if (len > 0 && len < sizeof(previous) && daos_is_dkey_lexical(param.oid.id_pub)) {
+		d_iov_set(&from, memcpy(previous, run->dkey_buf, len + 1), len + 1);
+		anchor->da_type = DAOS_ANCHOR_TYPE_ZERO;
+	}
+	run->row.dkey = (daos_key_t){0};
+	return vos_iterate_from(&param, &from, anchor, dkey_copy, run);
+}
+
 MAY_YIELD static int
 run_all(struct pipe_run *run, daos_anchor_t *anchor)
 {
-	struct vos_iter_param param = {.cont = run->vos, .oid = run->in->hdr.oid, .epoch = run->epoch};
-	int                   rc = 0;
+	int rc = 0;
 
+	run->from = dkey_bound_of(&run->in->pipe, OBJ_PIPE_GE);
+	run->until = dkey_bound_of(&run->in->pipe, OBJ_PIPE_LT);
 	while (rc == 0 && !run_is_over(run, anchor)) {
 		daos_anchor_t before = *anchor;
 
-		run->row.dkey = (daos_key_t){0};
-		rc = vos_iterate(&param, VOS_ITER_DKEY, anchor, dkey_copy, run);
+		rc = row_next(run, anchor);
 		if (rc == 0 && run->row.dkey.iov_len > 0)
-			rc = row_take(run);
+			rc = row_take_in_bounds(run, anchor);
 		if (rc == -DER_TRUNC)
 			*anchor = before;
 	}

@@ -9,6 +9,7 @@
 #include <string.h>
 #include "base/log.h"
 #include "vos/vos_dtx_depend.h"
+#include "vos/vos_iter_from.h"
 #include "vos/vos_iter_int.h"
 #include "vos/vos_parcel.h"
 
@@ -37,13 +38,21 @@ is_changed(const struct vos_iter *it, const struct vos_inc_df *inc)
 	       vos_inc_punch_last(it->pool->umem, inc).epoch >= it->param->epoch_lo;
 }
 
+static struct vos_key_ent_df *
+keys_seek(const struct vos_iter *it, const struct vos_btree *tree, enum vos_key_kind kind, struct vos_btree_cur *cur)
+{
+	if (it->from != NULL && it->anchor->da_type != DAOS_ANCHOR_TYPE_KEY && !vos_anchor_has_passed(it->anchor, it->from))
+		return vos_btree_probe(tree, VOS_BTREE_GE, it->from, cur);
+	return vos_anchor_seek(it->anchor, tree, kind, cur);
+}
+
 /** One slice over the keys in @df. */
 static int
 keys_slice(struct vos_iter *it, struct vos_btree_df *df, enum vos_key_kind kind, struct vos_ver punch)
 {
 	struct vos_btree       tree = vos_key_tree(it->pool, df);
 	struct vos_btree_cur   cur;
-	struct vos_key_ent_df *ent = vos_anchor_seek(it->anchor, &tree, kind, &cur);
+	struct vos_key_ent_df *ent = keys_seek(it, &tree, kind, &cur);
 	struct vos_key_ent_df *last = NULL;
 	uint32_t	       nr;
 	int		       rc = 0;
@@ -322,13 +331,14 @@ slice_lent(void *arg)
 	return lent->rc == ITER_MORE && lent->it->anchor->da_type != DAOS_ANCHOR_TYPE_EOF;
 }
 
-MAY_YIELD int
-vos_iterate(const struct vos_iter_param *param, enum vos_iter_type type, daos_anchor_t *anchor,
-	    vos_iter_cb_t cb, void *arg)
+MAY_YIELD static int
+slices_run(struct vos_iter it)
 {
-	struct vos_iter it = {param, param->cont->pool, anchor, cb, arg, type};
-	bool            lends = param->lends;
-	int	    rc = ITER_MORE;
+	const struct vos_iter_param *param = it.param;
+	enum vos_iter_type           type = it.type;
+	daos_anchor_t               *anchor = it.anchor;
+	bool                         lends = param->lends;
+	int                          rc = ITER_MORE;
 
 	vos_cont_check_dram(param->cont);
 	if (type > VOS_ITER_RECX_ALL || param->epoch == 0)
@@ -355,6 +365,22 @@ vos_iterate(const struct vos_iter_param *param, enum vos_iter_type type, daos_an
 	}
 	vos_cont_close(param->cont);
 	return rc > 0 ? 0 : rc;
+}
+
+MAY_YIELD int
+vos_iterate(const struct vos_iter_param *param, enum vos_iter_type type, daos_anchor_t *anchor,
+	    vos_iter_cb_t cb, void *arg)
+{
+	return slices_run((struct vos_iter){param, param->cont->pool, anchor, cb, arg, type, NULL});
+}
+
+MAY_YIELD int
+vos_iterate_from(const struct vos_iter_param *param, const daos_key_t *from, daos_anchor_t *anchor, vos_iter_cb_t cb, void *arg)
+{
+	struct vos_key_probe probe;
+	bool                 seeks = vos_dkey_kind(param->oid) == VOS_KEY_LEX && vos_key_probe_init(&probe, VOS_KEY_LEX, from) == 0;
+
+	return slices_run((struct vos_iter){param, param->cont->pool, anchor, cb, arg, VOS_ITER_DKEY, seeks ? &probe : NULL});
 }
 
 daos_epoch_t

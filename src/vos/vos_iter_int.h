@@ -13,6 +13,7 @@ struct vos_iter {
 	vos_iter_cb_t		     cb;
 	void			    *arg;
 	enum vos_iter_type           type;
+	const struct vos_key_probe  *from; /**< of vos_iterate_from(), or NULL */
 };
 
 /* ---- anchors ---- */
