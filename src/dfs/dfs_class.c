@@ -68,12 +68,19 @@ dfs_hints_parse(const char *hints, daos_oclass_hints_t *ret_file, daos_oclass_hi
 	return rc;
 }
 
+/** A directory is sorted (dfs_sorted.h) if its parent is, or if the mount asks for that. */
+static enum daos_otype_t
+dir_type_in(const dfs_t *dfs, const dfs_obj_t *parent)
+{
+	return dfs->sorts_new_dirs || daos_is_dkey_lexical(parent->oid) ? DAOS_OT_DKEY_LEXICAL : DAOS_OT_MULTI_HASHED;
+}
+
 int
 dfs_oid_class(dfs_t *dfs, const dfs_obj_t *parent, mode_t type, daos_oclass_id_t cid,
 	      daos_obj_id_t *oid)
 {
 	bool                file = S_ISREG(type);
-	enum daos_otype_t   otype = file ? DAOS_OT_ARRAY_BYTE : DAOS_OT_MULTI_HASHED;
+	enum daos_otype_t   otype = file ? DAOS_OT_ARRAY_BYTE : dir_type_in(dfs, parent);
 	daos_oclass_hints_t hint = file ? dfs->file_hint : dfs->dir_hint;
 	int                 rc = 0;
 

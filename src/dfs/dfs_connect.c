@@ -5,13 +5,14 @@
  * It is the library's only state that is not reached through a handle, as daos_init()'s is.
  */
 #include "dfs/dfs_internal.h"
+#include "dfs/dfs_sorted.h"
 
 #include "base/list.h"
 
 /* ---- creating ---- */
 
 int
-dfs_roots_make(daos_handle_t coh, const dfs_attr_t *attr, struct daos_prop_co_roots *ret_roots)
+dfs_roots_make(daos_handle_t coh, const dfs_attr_t *attr, enum daos_otype_t root_type, struct daos_prop_co_roots *ret_roots)
 {
 	struct daos_prop_co_roots roots = {.cr_oids[0].hi = DFS_OID_HI_SUPER,
 					   .cr_oids[1].hi = DFS_OID_HI_ROOT};
@@ -22,7 +23,7 @@ dfs_roots_make(daos_handle_t coh, const dfs_attr_t *attr, struct daos_prop_co_ro
 		cid = attr->da_oclass_id;
 	rc = daos_obj_generate_oid(coh, &roots.cr_oids[0], DAOS_OT_MULTI_HASHED, OC_UNKNOWN, 0, 0);
 	if (rc == 0)
-		rc = daos_obj_generate_oid(coh, &roots.cr_oids[1], DAOS_OT_MULTI_HASHED, cid, 0, 0);
+		rc = daos_obj_generate_oid(coh, &roots.cr_oids[1], root_type, cid, 0, 0);
 	if (rc == 0)
 		*ret_roots = roots;
 	return daos_der2errno(rc);
@@ -88,8 +89,8 @@ dfs_attr_check(const dfs_attr_t *given, dfs_attr_t *ret_attr)
 }
 
 static int
-fill_container(daos_handle_t poh, const uuid_t uuid, dfs_attr_t *attr, bool has_chunk_size, daos_handle_t *ret_coh,
-	       dfs_t **ret_dfs)
+fill_container(daos_handle_t poh, const uuid_t uuid, dfs_attr_t *attr, bool has_chunk_size, enum daos_otype_t root_type,
+	       daos_handle_t *ret_coh, dfs_t **ret_dfs)
 {
 	struct daos_prop_co_roots roots;
 	char                      name[DAOS_UUID_STR_SIZE];
@@ -103,7 +104,7 @@ fill_container(daos_handle_t poh, const uuid_t uuid, dfs_attr_t *attr, bool has_
 		return rc;
 	rc = dfs_attr_choose(coh, has_chunk_size, attr);
 	if (rc == 0)
-		rc = dfs_roots_make(coh, attr, &roots);
+		rc = dfs_roots_make(coh, attr, root_type, &roots);
 	if (rc == 0)
 		rc = dfs_super_create(coh, &roots, attr, false);
 	if (rc == 0)
@@ -120,7 +121,7 @@ fill_container(daos_handle_t poh, const uuid_t uuid, dfs_attr_t *attr, bool has_
 }
 
 static int
-cont_create(daos_handle_t poh, const char *label, uuid_t *ret_uuid, dfs_attr_t *given,
+cont_create(daos_handle_t poh, const char *label, uuid_t *ret_uuid, dfs_attr_t *given, enum daos_otype_t root_type,
 	    daos_handle_t *coh, dfs_t **dfs)
 {
 	char         name[DAOS_UUID_STR_SIZE];
@@ -141,7 +142,7 @@ cont_create(daos_handle_t poh, const char *label, uuid_t *ret_uuid, dfs_attr_t *
 	daos_prop_free(props);
 	if (rc != 0)
 		return rc;
-	rc = fill_container(poh, uuid, &attr, given != NULL && given->da_chunk_size != 0, coh, dfs);
+	rc = fill_container(poh, uuid, &attr, given != NULL && given->da_chunk_size != 0, root_type, coh, dfs);
 	if (rc != 0) {
 		uuid_unparse_lower(uuid, name);
 		(void)daos_cont_destroy(poh, name, 1, NULL);
@@ -155,14 +156,22 @@ cont_create(daos_handle_t poh, const char *label, uuid_t *ret_uuid, dfs_attr_t *
 int
 dfs_cont_create(daos_handle_t poh, uuid_t *uuid, dfs_attr_t *attr, daos_handle_t *coh, dfs_t **dfs)
 {
-	return uuid == NULL ? EINVAL : cont_create(poh, NULL, uuid, attr, coh, dfs); /* it has no other name */
+	if (uuid == NULL)
+		return EINVAL; /* it has no other name */
+	return cont_create(poh, NULL, uuid, attr, DAOS_OT_MULTI_HASHED, coh, dfs);
+}
+
+int
+dfs_cont_create_sorted(daos_handle_t poh, uuid_t *ret_uuid, daos_handle_t *ret_coh, dfs_t **ret_dfs)
+{
+	return cont_create(poh, NULL, ret_uuid, NULL, DAOS_OT_DKEY_LEXICAL, ret_coh, ret_dfs);
 }
 
 int
 dfs_cont_create_with_label(daos_handle_t poh, const char *label, dfs_attr_t *attr, uuid_t *uuid,
 			   daos_handle_t *coh, dfs_t **dfs)
 {
-	return label == NULL ? EINVAL : cont_create(poh, label, uuid, attr, coh, dfs);
+	return label == NULL ? EINVAL : cont_create(poh, label, uuid, attr, DAOS_OT_MULTI_HASHED, coh, dfs);
 }
 
 int

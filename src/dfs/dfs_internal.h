@@ -69,6 +69,7 @@ struct dfs {
 	uint32_t            mode; /**< DFS_RELAXED or DFS_BALANCED */
 	dfs_attr_t          attr;
 	daos_oclass_hints_t file_hint, dir_hint;
+	bool                sorts_new_dirs; /**< dfs_sort_new_dirs() was called */
 	daos_obj_id_t       super_oid;
 	daos_handle_t       super_oh;
 	_Atomic bool        raised; /**< the superblock is known to have DFS_SB_VERSION_LINKS, or more */
@@ -287,8 +288,9 @@ int dfs_hints_parse(const char *hints, daos_oclass_hints_t *ret_file, daos_oclas
 int dfs_attr_check(const dfs_attr_t *given, dfs_attr_t *ret_attr) MUST_CHECK;
 /** Super object and root directory, as the container's properties name them. ENOENT not yet | EINVAL no file system */
 int dfs_roots_query(daos_handle_t coh, struct daos_prop_co_roots *ret_roots) MUST_CHECK;
-/** IDs for both, of a class that suits the container. */
-int dfs_roots_make(daos_handle_t coh, const dfs_attr_t *attr, struct daos_prop_co_roots *ret_roots) MUST_CHECK;
+/** IDs for both, of a class that suits the container. @param root_type  the object type of the root directory */
+int dfs_roots_make(daos_handle_t coh, const dfs_attr_t *attr, enum daos_otype_t root_type,
+		   struct daos_prop_co_roots *ret_roots) MUST_CHECK;
 /** Makes the file system known: the last step of its creation. */
 int dfs_roots_publish(daos_handle_t coh, const struct daos_prop_co_roots *roots) MUST_CHECK;
 /** @param again  replace the superblock that is there; else EEXIST */

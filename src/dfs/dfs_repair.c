@@ -17,7 +17,7 @@ dfs_recreate_sb(daos_handle_t coh, dfs_attr_t *given)
 	if (rc == 0)
 		return dfs_super_create(coh, &roots, &attr, true);
 	if (rc == ENOENT)
-		rc = dfs_roots_make(coh, &attr, &roots);
+		rc = dfs_roots_make(coh, &attr, DAOS_OT_MULTI_HASHED, &roots);
 	if (rc == 0)
 		rc = dfs_super_create(coh, &roots, &attr, true);
 	return rc == 0 ? dfs_roots_publish(coh, &roots) : rc;

@@ -12,7 +12,7 @@ if is_variable('testcluster_dep')
       test('dfs/cluster_sealed', program, env: sealed_env, suite: 'dfs', protocol: 'exitcode', timeout: 300)
     endif
   endforeach
-  foreach name : ['answers', 'holes', 'links', 'mounts', 'objects', 'paths', 'repair', 'tree', 'xattrs']
+  foreach name : ['answers', 'holes', 'links', 'mounts', 'objects', 'paths', 'repair', 'sorted', 'tree', 'xattrs']
     test('dfs/' + name,
       executable('dfs_' + name + '_test', 'dfs_' + name + '_test.c', 'dfs_mounted.c', include_directories: inc,
         dependencies: [dfs_dep, testcluster_dep]),
