@@ -18,6 +18,7 @@
 
 #include "base/crc32c.h"
 #include "base/invariants.h"
+#include "dfs/dfs_sorted.h"
 #include "platform/platform.h"
 #include "s3/s3_text.h"
 
@@ -189,6 +190,7 @@ bucket_open(struct s3_pool *p, const char *name, struct s3_bucket **ret_bucket)
 		bucket_free(b);
 		return rc;
 	}
+	dfs_sort_new_dirs(b->dfs);
 	*ret_bucket = b;
 	return 0;
 }
@@ -401,7 +403,7 @@ s3_bucket_create(struct s3_pool *p, const char *name, const char *owner)
 		s3_bucket_put_idle(p, b);
 		return S3_BUCKET_EXISTS;
 	}
-	rc = dfs_cont_create(p->poh, &uuid, NULL, &coh, &dfs);
+	rc = dfs_cont_create_sorted(p->poh, &uuid, &coh, &dfs);
 	if (rc != 0)
 		return s3_error_of(rc);
 	rc = write_first_config(dfs, owner);

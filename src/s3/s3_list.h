@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Listing a bucket in S3's order: by the bytes of the whole key, so that "a-b" comes before "a/b" and that before "a0". A
- * directory has no order of its own. Of each, the names that come next are collected and sorted, a limited number at a
- * time.
+ * Listing a bucket in S3's order: by the bytes of the whole key, so that "a-b" comes before "a/b" and that before "a0".
  *
- * With versions, a second tree is listed at the same time (s3_version.h): a key is there if either tree has it.
+ * In sorted directories (dfs_sorted.h), a listing reads little more than it returns, wherever it begins. With versions, the tree
+ * of older versions (s3_version.h) is listed at the same time, and a key exists if either tree has it.
  */
 #pragma once
 
@@ -16,28 +15,27 @@ struct s3_list_args {
 	const char *after;     /**< list what comes after this key, or after all that begin with this common prefix */
 	uint32_t    max;       /**< most keys and common prefixes */
 	bool        versions;
+	bool        with_after; /**< list the key @after itself, too, unless it belongs to a common prefix */
 };
 
 struct s3_list_item {
 	const char *key; /**< or a common prefix */
 	bool        common;
-	dfs_obj_t  *dir;  /**< where it is; NULL: the root */
-	const char *name; /**< in @dir; for a folder without the slash */
-	bool        folder;
-	bool        now;      /**< the bucket has it */
-	dfs_obj_t  *versions; /**< the directory of its versions, or NULL */
+	dfs_obj_t  *dir;      /**< the directory of the current object */
+	const char *name;     /**< of the current object in @dir */
+	bool        folder;   /**< the current object is a directory */
+	bool        now;      /**< the key has a current object */
+	dfs_obj_t  *versions; /**< the directory of its older versions, or NULL */
 };
 
-#define S3_LIST_STOP (-1) /**< what comes next does not fit */
+#define S3_LIST_STOP (-1) /**< the item does not fit, and the listing ends before it */
+#define S3_LIST_SKIP (-2) /**< the item does not count, because a client has just removed it */
 
-/** In the directory of a key's versions these are the versions, not longer keys. */
-static inline bool
-s3_is_version_name(const char *name)
-{
-	return name[0] == '@';
-}
+/** In the directory of a key's versions, the files whose names begin with this text are the versions. */
+#define S3_VERSION_NAME_FROM  "@"
+#define S3_VERSION_NAME_UNTIL "A"
 
-/** @return 0, S3_LIST_STOP, or an errno to end the listing */
+/** @return 0, S3_LIST_STOP, S3_LIST_SKIP, or an errno to end the listing */
 typedef int (*s3_list_cb_t)(void *arg, const struct s3_list_item *item);
 
 /** @param ret_more  there are others behind the last one */

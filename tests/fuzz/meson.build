@@ -17,6 +17,7 @@ fuzz_targets = {
 }
 if is_variable('s3_text_dep')
   fuzz_targets += {'s3_input': [[], [s3_text_dep]]}
+  fuzz_targets += {'s3_key': [[], [s3_text_dep]]}
 endif
 fuzz_links = get_option('fuzz') ? ['-fsanitize=fuzzer'] : []
 foreach name, of : fuzz_targets
