@@ -28,6 +28,14 @@ dfs_obj_fix_type(dfs_t *dfs, dfs_obj_t *parent, const char *name);
 int
 dfs_file_update_chunk_size(dfs_t *dfs, dfs_obj_t *obj, daos_size_t csize);
 
+/**
+ * Every mount of an S3 bucket with object lock is read-only. This call lets a tool that restores, repairs or sets quotas write
+ * through a mount that it requested with O_RDWR. It does nothing for other containers. Call it before other threads use the mount.
+ * EPERM: the user may not set the container's ACL, and so is not its administrator.
+ */
+int
+dfs_begin_maintenance(dfs_t *dfs);
+
 #if defined(__cplusplus)
 }
 #endif

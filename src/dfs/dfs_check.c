@@ -6,6 +6,7 @@
  * Lost directories can form a loop, if two clients moved them into each other. Then each one has a name, but none can be reached.
  * Nobody removed such a tree, so the check never deletes it.
  */
+#include <daos/dfs_lib_int.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <time.h>
@@ -477,7 +478,9 @@ dfs_cont_check(daos_handle_t poh, const char *cont, uint64_t flags, const char *
 		return daos_der2errno(rc);
 	rc = dfs_mount(poh, coh, O_RDWR | DFS_BALANCED, &c.dfs);
 	if (rc == 0) {
-		rc = with_table(&c, name);
+		rc = dfs_begin_maintenance(c.dfs);
+		if (rc == 0)
+			rc = with_table(&c, name);
 		(void)dfs_umount(c.dfs);
 		free(c.damaged);
 	}

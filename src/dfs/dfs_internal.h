@@ -73,6 +73,7 @@ struct dfs {
 	daos_obj_id_t       super_oid;
 	daos_handle_t       super_oh;
 	_Atomic bool        raised; /**< the superblock is known to have DFS_SB_VERSION_LINKS, or more */
+	_Atomic unsigned    features; /**< bits of enum dfs_feature */
 	struct dfs_ledger  *ledger;
 	struct wb_cache    *wb;   /**< NULL: each change goes to the engines at once */
 	dfs_obj_t           root; /**< entry "/" of the super object */

@@ -8,6 +8,7 @@
 
 #include <endian.h>
 #include <unistd.h>
+#include "dfs/dfs_feature.h"
 
 /* ---- superblock ---- */
 
@@ -20,7 +21,7 @@ static const struct {
 } sb_fields[SB_NR] = {
     [SB_MAGIC]       = {"DFS_MAGIC", 8},
     [SB_VERSION]     = {"DFS_SB_VERSION", 2},
-    [SB_LAYOUT]      = {"DFS_LAYOUT_VERSION", 2},
+    [SB_LAYOUT]      = {DFS_LAYOUT_AKEY, 2},
     [SB_CHUNK]       = {"DFS_CHUNK_SIZE", 8},
     [SB_OCLASS]      = {"DFS_OBJ_CLASS", 4},
     [SB_DIR_OCLASS]  = {"DFS_DIR_OBJ_CLASS", 4},
@@ -52,17 +53,17 @@ sb_prepare(struct superblock *sb)
 	}
 }
 
-/** @ret_version  0: it is missing, or damaged */
+/** @ret_value  0: it is missing, or damaged */
 static int
-sb_version(daos_handle_t super_oh, uint64_t *ret_version)
+sb_number(daos_handle_t super_oh, enum sb_field field, uint64_t *ret_value)
 {
 	struct superblock sb = {0};
 	int               rc;
 
 	sb_prepare(&sb);
-	sb.iods[SB_VERSION].iod_size = DAOS_REC_ANY;
-	rc = daos_obj_fetch(super_oh, DAOS_TX_NONE, 0, &sb.dkey, 1, &sb.iods[SB_VERSION], &sb.sgls[SB_VERSION], NULL, NULL);
-	*ret_version = rc == 0 ? le64toh(sb.num[SB_VERSION]) : 0;
+	sb.iods[field].iod_size = DAOS_REC_ANY;
+	rc = daos_obj_fetch(super_oh, DAOS_TX_NONE, 0, &sb.dkey, 1, &sb.iods[field], &sb.sgls[field], NULL, NULL);
+	*ret_value = rc == 0 ? le64toh(sb.num[field]) : 0;
 	return rc == -DER_NONEXIST || rc == -DER_REC2BIG ? 0 : daos_der2errno(rc);
 }
 
@@ -84,7 +85,7 @@ dfs_super_raise(dfs_t *dfs)
 
 	if (dfs->raised)
 		return 0;
-	rc = sb_version(dfs->super_oh, &version);
+	rc = sb_number(dfs->super_oh, SB_VERSION, &version);
 	if (rc == 0 && version < DFS_SB_VERSION_LINKS)
 		rc = dfs_super_version_set(dfs, DFS_SB_VERSION_LINKS);
 	if (rc == 0)
@@ -92,19 +93,27 @@ dfs_super_raise(dfs_t *dfs)
 	return rc;
 }
 
+static bool
+is_known_layout(uint64_t layout)
+{
+	return (layout & ~(uint64_t)DFS_FEATURES_KNOWN) == DFS_LAYOUT_VERSION;
+}
+
 static int
 sb_write(daos_handle_t super_oh, const dfs_attr_t *attr, bool again)
 {
 	struct superblock sb = {0};
-	uint64_t          version = 0;
-	int               rc = again ? sb_version(super_oh, &version) : 0;
+	uint64_t          version = 0, layout = 0;
+	int               rc = again ? sb_number(super_oh, SB_VERSION, &version) : 0;
 
+	if (rc == 0 && again)
+		rc = sb_number(super_oh, SB_LAYOUT, &layout);
 	if (rc != 0)
 		return rc;
 	sb_prepare(&sb);
 	sb.num[SB_MAGIC]       = htole64(DFS_SB_MAGIC);
 	sb.num[SB_VERSION] = htole64(version > DFS_SB_VERSION_NEW && version <= DFS_SB_VERSION ? version : DFS_SB_VERSION_NEW);
-	sb.num[SB_LAYOUT]      = htole64(DFS_LAYOUT_VERSION);
+	sb.num[SB_LAYOUT] = htole64(is_known_layout(layout) ? layout : DFS_LAYOUT_VERSION);
 	sb.num[SB_CHUNK]       = htole64(attr->da_chunk_size);
 	sb.num[SB_OCLASS]      = htole64(attr->da_oclass_id);
 	sb.num[SB_DIR_OCLASS]  = htole64(attr->da_dir_oclass_id);
@@ -123,8 +132,7 @@ sb_check(const struct superblock *sb)
 			le64toh(sb->num[SB_MAGIC]));
 		return EINVAL;
 	}
-	if (le64toh(sb->num[SB_VERSION]) > DFS_SB_VERSION ||
-	    le64toh(sb->num[SB_LAYOUT]) != DFS_LAYOUT_VERSION) {
+	if (le64toh(sb->num[SB_VERSION]) > DFS_SB_VERSION || !is_known_layout(le64toh(sb->num[SB_LAYOUT]))) {
 		D_ERROR("file system of superblock version %" PRIu64 ", layout version %" PRIu64
 			"; this library knows %u and %u\n", le64toh(sb->num[SB_VERSION]),
 			le64toh(sb->num[SB_LAYOUT]), DFS_SB_VERSION, DFS_LAYOUT_VERSION);
@@ -155,6 +163,7 @@ sb_fetch(dfs_t *dfs)
 		return rc;
 	if (le64toh(sb.num[SB_VERSION]) == DFS_SB_VERSION)
 		dfs_ledger_hint(dfs);
+	dfs->features = le64toh(sb.num[SB_LAYOUT]) & DFS_FEATURES_KNOWN;
 	sb.hints[sizeof(sb.hints) - 1] = '\0';
 	attr->da_chunk_size = le64toh(sb.num[SB_CHUNK]);
 	attr->da_oclass_id = (daos_oclass_id_t)le64toh(sb.num[SB_OCLASS]);
@@ -251,7 +260,13 @@ mount_init(dfs_t *dfs, const struct daos_prop_co_roots *roots)
 	if (rc == 0 && dfs_hints_parse(dfs->attr.da_hints, &dfs->file_hint, &dfs->dir_hint) != 0)
 		D_WARN("hints \"%s\" of the container are not understood and ignored\n",
 		       dfs->attr.da_hints);
-	return rc == 0 ? mount_root(dfs) : rc;
+	if (rc == 0)
+		rc = mount_root(dfs);
+	if (rc == 0 && dfs->writable && dfs_has_feature(dfs, DFS_FEATURE_OBJECT_LOCK)) {
+		D_INFO("the container is an S3 bucket with object lock: it is mounted read-only, and only S3 can modify it\n");
+		dfs->writable = false;
+	}
+	return rc;
 }
 
 int

@@ -2,6 +2,8 @@
 /** The pools and containers of a mount: opened when they are first needed, kept until it ends. */
 #include "dfuse/dfuse.h"
 
+#include "dfs/dfs_feature.h"
+
 static struct dfuse_pool *
 pool_find(struct dfuse *d, const uuid_t uuid)
 {
@@ -110,6 +112,8 @@ cont_mount(struct dfuse *d, struct dfuse_pool *pool, struct dfuse_cont *cont)
 	rc = dfs_mount(pool->poh, cont->coh, (cont->read_only ? O_RDONLY : O_RDWR) | DFS_BALANCED, &cont->dfs);
 	if (rc != 0)
 		return rc == ENOENT ? EINVAL : rc; /* the container is there, its file system is not */
+	if (dfs_has_feature(cont->dfs, DFS_FEATURE_OBJECT_LOCK))
+		cont->read_only = true;
 	dfuse_quota_init(cont);
 	dfuse_holder_init(&cont->holder, cont->dfs, d->args.lock_sec);
 	if (d->args.caching)

@@ -287,7 +287,9 @@ fix_type(struct target *t)
 	int        err;
 
 	target_split(t);
-	err = dfs_lookup(t->dfs, t->dir, O_RDWR, &dir, NULL, NULL);
+	err = dfs_begin_maintenance(t->dfs);
+	if (err == 0)
+		err = dfs_lookup(t->dfs, t->dir, O_RDWR, &dir, NULL, NULL);
 	if (err != 0)
 		return err;
 	err = dfs_obj_fix_type(t->dfs, dir, t->name);
@@ -299,8 +301,10 @@ static int
 fix_chunk_size(struct target *t, daos_size_t bytes)
 {
 	dfs_obj_t *obj;
-	int        err = dfs_lookup(t->dfs, t->path, O_RDWR, &obj, NULL, NULL);
+	int        err = dfs_begin_maintenance(t->dfs);
 
+	if (err == 0)
+		err = dfs_lookup(t->dfs, t->path, O_RDWR, &obj, NULL, NULL);
 	if (err != 0)
 		return err;
 	err = dfs_file_update_chunk_size(t->dfs, obj, bytes);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** daos filesystem set-quota, get-quota, remove-quota, recount-quota. */
+#include <daos/dfs_lib_int.h>
 #include <daos_fs_quota.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -287,6 +288,8 @@ fs_run_quota(struct cli *cli)
 		rc = daos_cli_open(cli, WANT_POOL | WANT_CONT, DAOS_PC_RO, reads ? DAOS_COO_RO : DAOS_COO_RW);
 	if (rc == CLI_OK) {
 		err = dfs_mount(s->poh, s->coh, (reads ? O_RDONLY : O_RDWR) | DFS_BALANCED, &dfs);
+		if (err == 0 && !reads)
+			err = dfs_begin_maintenance(dfs);
 		rc = err != 0 ? daos_cli_errno(cli, "file system of container", s->cont, err) : request_run(cli, dfs, &r);
 	}
 	if (dfs != NULL)

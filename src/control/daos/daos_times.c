@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "control/daos/daos_times.h"
 
+#include <daos/dfs_lib_int.h>
 #include <daos_fs.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -137,7 +138,9 @@ file_times_write(daos_handle_t poh, daos_handle_t coh, struct file_times *times)
 	rc = dfs_mount(poh, coh, O_RDWR | DFS_BALANCED, &dfs);
 	if (rc != 0)
 		return daos_errno2der(rc);
-	rc = dfs_lookup(dfs, "/", O_RDWR, &root, NULL, &st);
+	rc = dfs_begin_maintenance(dfs);
+	if (rc == 0)
+		rc = dfs_lookup(dfs, "/", O_RDWR, &root, NULL, &st);
 	if (rc == 0) {
 		rc = write_below(dfs, root, times);
 		if (rc == 0)

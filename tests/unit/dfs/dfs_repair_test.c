@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <daos/dfs_lib_int.h>
+#include "dfs/dfs_feature.h"
 #include "dfs/dfs_tree.h"
 
 /* ---- a container of its own for each test ---- */
@@ -374,6 +375,71 @@ directories_in_a_loop(void **state)
 	end();
 }
 
+/* ---- buckets with object lock ---- */
+
+static void
+check_read_only(dfs_t *fs)
+{
+	struct stat st = {.st_size = 0};
+	char        byte = 'x';
+	d_iov_t     iov;
+	dfs_obj_t  *dir, *file, *other;
+
+	d_iov_set(&iov, &byte, 1);
+	assert_int_equal(dfs_lookup(fs, "/d", O_RDONLY, &dir, NULL, NULL), 0);
+	assert_int_equal(dfs_lookup(fs, "/d/f", O_RDONLY, &file, NULL, NULL), 0);
+	assert_int_equal(dfs_lookup(fs, "/d/f", O_RDWR, &other, NULL, NULL), EPERM);
+	assert_int_equal(dfs_dup(fs, file, O_RDWR, &other), EPERM);
+	assert_int_equal(dfs_open(fs, dir, "f", S_IFREG, O_RDONLY | O_TRUNC, 0, 0, NULL, &other), EPERM);
+	assert_int_equal(dfs_write(fs, file, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, 0, NULL), EPERM);
+	assert_int_equal(dfs_punch(fs, file, 0, DFS_MAX_FSIZE), EPERM);
+	assert_int_equal(dfs_osetattr(fs, file, &st, DFS_SET_ATTR_SIZE), EPERM);
+	assert_int_equal(dfs_setxattr(fs, file, "user.s3", "{}", 2, 0), EPERM);
+	assert_int_equal(dfs_removexattr(fs, file, "user.s3"), EPERM);
+	assert_int_equal(dfs_remove(fs, dir, "f", false, NULL), EPERM);
+	assert_int_equal(dfs_remove(fs, NULL, "d", true, NULL), EPERM);
+	assert_int_equal(dfs_move(fs, dir, "p", dir, "f", NULL), EPERM);
+	assert_int_equal(dfs_move(fs, NULL, "d", NULL, "e", NULL), EPERM);
+	assert_int_equal(dfs_exchange(fs, dir, "p", dir, "f"), EPERM);
+	assert_int_equal(dfs_mkdir(fs, NULL, "new", 0755, 0), EPERM);
+	assert_int_equal(dfs_ostat(fs, file, &st), 0);
+	assert_int_equal(st.st_size, 4);
+	assert_int_equal(dfs_release(file), 0);
+	assert_int_equal(dfs_release(dir), 0);
+}
+
+static void
+object_lock_makes_mounts_read_only(void **state)
+{
+	char    description[256];
+	d_iov_t glob = {.iov_buf = description, .iov_buf_len = sizeof(description)};
+	dfs_t  *fs, *shared;
+
+	begin();
+	assert_int_equal(dfs_mount(m.poh, coh, O_RDWR, &fs), 0);
+	assert_int_equal(dfs_add_feature(fs, DFS_FEATURE_OBJECT_LOCK), 0);
+	assert_int_equal(dfs_add_feature(fs, DFS_FEATURE_ENCRYPTED_OBJECTS), 0);
+	assert_int_equal(dfs_local2global(fs, &glob), 0);
+	assert_int_equal(dfs_global2local(m.poh, coh, O_RDWR, glob, &shared), 0);
+	check_read_only(shared);
+	assert_int_equal(dfs_umount(shared), 0);
+	assert_int_equal(dfs_umount(fs), 0);
+
+	assert_int_equal(dfs_recreate_sb(coh, NULL), 0); /* a repair retains the features */
+	assert_int_equal(dfs_mount(m.poh, coh, O_RDONLY, &fs), 0);
+	assert_true(dfs_has_feature(fs, DFS_FEATURE_ENCRYPTED_OBJECTS));
+	assert_int_equal(dfs_begin_maintenance(fs), 0);
+	check_read_only(fs);
+	assert_int_equal(dfs_umount(fs), 0);
+
+	assert_int_equal(dfs_mount(m.poh, coh, O_RDWR, &fs), 0);
+	check_read_only(fs);
+	assert_int_equal(dfs_begin_maintenance(fs), 0);
+	assert_int_equal(dfs_mkdir(fs, NULL, "new", 0755, 0), 0);
+	assert_int_equal(dfs_umount(fs), 0);
+	end();
+}
+
 int
 main(void)
 {
@@ -384,6 +450,7 @@ main(void)
 		cmocka_unit_test(lost_objects),
 		cmocka_unit_test(damaged_entries_are_no_loss),
 		cmocka_unit_test(directories_in_a_loop),
+		cmocka_unit_test(object_lock_makes_mounts_read_only),
 	};
 
 	return cmocka_run_group_tests_name("dfs repair", tests, mounted_start, mounted_stop);

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * Features of a file system that the S3 gateway turns on. Each is a bit in the superblock's layout version, so a release that does
+ * not know the feature refuses to mount the file system. No feature can be turned off.
+ */
+#pragma once
+
+#include <daos_fs.h>
+
+#include "base/util.h"
+
+enum dfs_feature {
+	/**
+	 * The container is a bucket with object lock. Every mount of it is read-only, whatever its flags, until
+	 * dfs_allow_locked_writes(). A check of single files would not do: a rename of a directory also takes an object from its key.
+	 */
+	DFS_FEATURE_OBJECT_LOCK = 0x100,
+	/** Some files hold objects that the gateway has encrypted. An older gateway would send the ciphertext as their content. */
+	DFS_FEATURE_ENCRYPTED_OBJECTS = 0x200,
+};
+#define DFS_FEATURES_KNOWN ((unsigned)(DFS_FEATURE_OBJECT_LOCK | DFS_FEATURE_ENCRYPTED_OBJECTS))
+
+/** Did the file system have the feature when it was mounted, or has this mount added it? Sends no request. */
+bool dfs_has_feature(const dfs_t *dfs, enum dfs_feature feature);
+/**
+ * Other mounts that exist already do not learn of the feature. The caller of DFS_FEATURE_OBJECT_LOCK must therefore be the only
+ * client of the container. Returns 0 or an errno.
+ */
+int dfs_add_feature(dfs_t *dfs, enum dfs_feature feature) MUST_CHECK;
+/**
+ * Lets a mount that was requested with O_RDWR write in spite of object lock. The caller becomes responsible for locked objects.
+ * Call it before other threads use the mount.
+ */
+void dfs_allow_locked_writes(dfs_t *dfs);
