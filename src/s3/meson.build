@@ -6,8 +6,8 @@ expat_dep = dependency('expat')
 # What needs no storage, for tests.
 s3_text_lib = static_library('s3_text', 's3_accept.c', 's3_action.c', 's3_chunk.c', 's3_error.c', 's3_headers.c', 's3_policy.c',
   's3_policy_read.c', 's3_rule.c', 's3_sign.c', 's3_sum.c', 's3_text.c', 's3_uri.c', 's3_xml.c',
-  's3_key.c',
-  include_directories: inc, dependencies: [base_dep, openssl_dep, jansson_dep, expat_dep, isal_dep, threads_dep])
+  's3_cipher.c', 's3_key.c', 's3_part_table.c', 's3_retention.c',
+  include_directories: inc, dependencies: [base_dep, openssl_dep, jansson_dep, expat_dep, isal_dep, xxhash_dep, threads_dep])
 s3_text_dep = declare_dependency(link_with: s3_text_lib, dependencies: [base_dep, openssl_dep, jansson_dep, expat_dep, isal_dep, threads_dep])
 # It needs conditional renames, which are below the public interface, so it has its own copy of the client.
 executable('daos_s3', 's3_body.c', 's3_bucket.c', 's3_destroy.c', 's3_http.c', 's3_join_sum.c', 's3_lifecycle.c', 's3_list.c',

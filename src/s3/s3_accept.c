@@ -82,7 +82,7 @@ is_taken_header(const struct s3_offer *offer, const struct s3_takes *takes, cons
 static const char *
 value_hint(const struct s3_header *h)
 {
-	static const char sums[] = "use CRC32, CRC32C, CRC64NVME, MD5, SHA1, SHA256 or SHA512";
+	static const char sums[] = "use CRC32, CRC32C, CRC64NVME, MD5, SHA1, SHA256, SHA512, XXHASH64, XXHASH3 or XXHASH128";
 
 	if (h->value[0] == '\0')
 		return NULL;

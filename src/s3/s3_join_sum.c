@@ -74,12 +74,13 @@ s3_join_sum_end(struct s3_req *r, struct s3_join_sum *s)
 {
 	const char *wanted;
 	char        text[S3_SUM_TEXT_MAX];
+	bool        may_be_full = s->full.kind != S3_SUM_NONE;
 
 	if (s->kind == S3_SUM_NONE)
 		return S3_OK;
 	wanted = s3_header(r, s3_sum_header(s->kind));
 	s3_sum_end(&s->full, text);
-	if ((s->full.kind != S3_SUM_NONE && strcmp(wanted, text) == 0) || is_composite(s, wanted))
+	if ((may_be_full && strcmp(wanted, text) == 0) || is_composite(s, wanted))
 		return S3_OK;
 	return s3_fail(r, S3_BAD_DIGEST, "%s is not the checksum of the parts that are listed", s3_sum_header(s->kind));
 }

@@ -9,7 +9,9 @@
 #include "s3/s3_request.h"
 
 /** The elements of a Part that hold a checksum. */
-#define S3_PART_SUMS "ChecksumCRC32 ChecksumCRC32C ChecksumCRC64NVME ChecksumMD5 ChecksumSHA1 ChecksumSHA256 ChecksumSHA512"
+#define S3_PART_SUMS \
+	"ChecksumCRC32 ChecksumCRC32C ChecksumCRC64NVME ChecksumMD5 ChecksumSHA1 ChecksumSHA256 ChecksumSHA512 " \
+	"ChecksumXXHASH64 ChecksumXXHASH3 ChecksumXXHASH128"
 
 struct s3_join_sum {
 	enum s3_sum_kind kind; /**< of the header */

@@ -17,20 +17,6 @@
 
 /* ---- which objects ---- */
 
-static bool
-is_meant(const struct s3_rule *rule, const struct s3_object *obj)
-{
-	if ((uint64_t)obj->st.st_size < rule->size_min || (uint64_t)obj->st.st_size >= rule->size_end)
-		return false;
-	for (const struct s3_xml *tag = rule->tags; tag != NULL; tag = s3_xml_next(tag)) {
-		const char *value = json_string_value(json_object_get(json_object_get(obj->meta, "tags"), s3_xml_text(tag, "Key")));
-
-		if (value == NULL || strcmp(value, s3_xml_text(tag, "Value")) != 0)
-			return false;
-	}
-	return true;
-}
-
 /** @days 0: never. */
 static bool
 have_passed(uint64_t days, time_t since, time_t now)
@@ -41,7 +27,9 @@ have_passed(uint64_t days, time_t since, time_t now)
 static bool
 is_expired(const struct s3_rule *rule, time_t stored, time_t now)
 {
-	return rule->expires_at_date ? now >= rule->expire_date : have_passed(rule->expire_days, stored, now);
+	time_t when;
+
+	return s3_rule_expiry(rule, stored, &when) && now >= when;
 }
 
 /** One rule's pass over a bucket. It lists a batch of what is due, and then removes it. */
@@ -74,7 +62,7 @@ look_at_version(void *arg, const struct s3_object *obj, bool newest)
 
 	s->newer = obj->st.st_mtim.tv_sec;
 	s->noncurrent_nr += !newest;
-	if (!is_meant(s->rule, obj))
+	if (!s3_rule_selects(s->rule, (uint64_t)obj->st.st_size, json_object_get(obj->meta, "tags")))
 		return 0;
 	if (newest && s3_version_is_mark(obj))
 		s->mark = due_entry(s, s3_version_of(obj), obj);

@@ -7,6 +7,7 @@
 #include "s3/s3_text.h"
 
 #define COUNT_MAX 999999
+#define DAY_S     86400
 
 static const struct s3_xml_shape shapes[] = {
 	{"LifecycleConfiguration", NULL, "Rule"},
@@ -118,7 +119,7 @@ s3_rule_read(const struct s3_xml *x, struct s3_rule *ret_rule, char *why, size_t
 {
 	const char *status = s3_xml_text(x, "Status"), *wrong = NULL;
 
-	*ret_rule = (struct s3_rule){.enabled = strcmp(status, "Enabled") == 0, .size_end = UINT64_MAX};
+	*ret_rule = (struct s3_rule){.id = s3_xml_text(x, "ID"), .enabled = strcmp(status, "Enabled") == 0, .size_end = UINT64_MAX};
 	if (!s3_xml_fits(x, shapes, why, why_bytes))
 		return false;
 	if (!s3_words_have("Enabled Disabled", status))
@@ -130,6 +131,30 @@ s3_rule_read(const struct s3_xml *x, struct s3_rule *ret_rule, char *why, size_t
 	if (wrong != NULL)
 		snprintf(why, why_bytes, "%s", wrong);
 	return wrong == NULL;
+}
+
+bool
+s3_rule_selects(const struct s3_rule *rule, uint64_t size, const json_t *tags)
+{
+	if (size < rule->size_min || size >= rule->size_end)
+		return false;
+	for (const struct s3_xml *tag = rule->tags; tag != NULL; tag = s3_xml_next(tag)) {
+		const char *value = json_string_value(json_object_get(tags, s3_xml_text(tag, "Key")));
+
+		if (value == NULL || strcmp(value, s3_xml_text(tag, "Value")) != 0)
+			return false;
+	}
+	return true;
+}
+
+bool
+s3_rule_expiry(const struct s3_rule *rule, time_t stored, time_t *ret_when)
+{
+	if (rule->expires_at_date) {
+		*ret_when = rule->expire_date;
+		return true;
+	}
+	return rule->expire_days > 0 && !__builtin_add_overflow(stored, (time_t)rule->expire_days * DAY_S, ret_when);
 }
 
 bool

@@ -16,6 +16,7 @@ fuzz_targets = {
     include_directories: include_directories('../unit/client'))]],
 }
 if is_variable('s3_text_dep')
+  fuzz_targets += {'s3_data': [[], [s3_text_dep]]}
   fuzz_targets += {'s3_input': [[], [s3_text_dep]]}
   fuzz_targets += {'s3_key': [[], [s3_text_dep]]}
 endif

@@ -112,7 +112,7 @@ IMPLEMENTED = set('''AbortMultipartUpload CompleteMultipartUpload CopyObject Cre
     PutBucketVersioning PutObject PutObjectAcl PutObjectTagging UploadPart UploadPartCopy'''.split())
 # Prefixes of the headers that the gateway refuses. It must accept all others that botocore knows for an implemented operation.
 REFUSED = ('x-amz-server-side-encryption', 'x-amz-copy-source-server-side-encryption', 'x-amz-grant-', 'x-amz-object-lock-', 'x-amz-mfa',
-           'x-amz-write-offset-bytes', 'x-amz-if-match-', 'x-amz-checksum-xxhash')
+           'x-amz-write-offset-bytes', 'x-amz-if-match-')
 
 
 def operations():
@@ -162,7 +162,7 @@ def test_wishes_are_not_ignored(site):
     b = site.bucket()
     site.put(b, 'k')
     for headers in ({'x-amz-write-offset-bytes': '8'}, {'Content-Range': 'bytes 8-8/9'}, {'x-amz-storage-class': 'GLACIER'},
-                    {'x-amz-checksum-xxhash3': 'AAAAAAAAAAE='}, {'If-Unmodified-Since': 'Sat, 31 Jan 2015 12:00:00 GMT'}):
+                    {'x-amz-checksum-md4': 'AAAAAAAAAAE='}, {'If-Unmodified-Since': 'Sat, 31 Jan 2015 12:00:00 GMT'}):
         assert site.signed('PUT', f'/{b}/k', b'x', headers).status == 501, headers
     for headers in ({'x-amz-checksum-sha512': base64.b64encode(bytes(64)).decode()}, {'x-amz-decoded-content-length': '2'},
                     {'x-amz-copy-source': f'{b}/k'}, {'x-amz-copy-source-if-match': '"0"'}):

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 if is_variable('s3_text_dep')
+  test('s3/data', executable('s3_data_test', 's3_data_test.c', include_directories: inc, dependencies: [s3_text_dep, cmocka_dep]),
+    suite: 's3', protocol: 'exitcode', timeout: 60)
   test('s3/text', executable('s3_text_test', 's3_text_test.c', include_directories: inc, dependencies: [s3_text_dep, cmocka_dep]),
     suite: 's3', protocol: 'exitcode', timeout: 60)
   test('s3/key', executable('s3_key_test', 's3_key_test.c', include_directories: inc, dependencies: [s3_text_dep, cmocka_dep]),
