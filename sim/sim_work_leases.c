@@ -199,7 +199,7 @@ replace(struct mount *m, uint32_t id, bool syncs)
 		return err;
 	err = dfs_write(m->dfs, obj, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, 0, NULL);
 	if (err == 0)
-		err = dfs_rename(m->dfs, dir, name, dir, new_name, 0, NULL, &oid, &gone);
+		err = dfs_rename(m->dfs, dir, name, dir, new_name, 0, &oid, &gone);
 	if (err == 0) {
 		dfs_obj_rename(obj, dir, new_name);
 		version_written(id, version);

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Checks that an open file or directory still exists. Another client can remove it at any time, and the engines do not notice: a
- * removed file reads like a hole, and a removed directory accepts new entries.
+ * Checks that an open file still exists. Another client can remove it at any time, and the engines do not notice: a removed file
+ * reads like a hole.
  *
  * A client always removes the name first and the data afterwards. So if the name is still there after a read, the read was good.
  */
 #include "client/client_array.h"
-#include "dfs/writeback/wb_cache.h"
+#include "dfs/writeback/wb_ops.h"
 
 static int
 entry_matches(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
@@ -25,46 +25,6 @@ dfs_obj_confirm(dfs_obj_t *obj)
 	if (wb_entry_get(obj, &entry, &plain) == 0)
 		return 0;
 	return dfs_with_entry(obj->dfs, obj, DFS_USE_READ, entry_matches, NULL);
-}
-
-/** To remove a directory, another client must recall its lease. So one check is enough for each lease. */
-static int
-leased_dir_confirm(struct wb_cache *wb, dfs_obj_t *obj)
-{
-	struct wb_dir *dir = wb_dir_find(wb, obj->oid);
-	bool           leased = wb_dir_is_valid(dir);
-	int            rc;
-
-	if (wb_is_orphan(wb, obj->oid))
-		return ENOENT;
-	if (leased && (dir->depth > 0 || dir->confirmed))
-		return 0;
-	if (leased)
-		dir->refs++;
-	wb_unlock(wb);
-	rc = dfs_obj_confirm(obj);
-	wb_lock(wb);
-	if (leased) {
-		dir->confirmed = rc == 0;
-		wb_dir_put(dir);
-	}
-	return rc;
-}
-
-int
-dfs_dir_confirm(dfs_obj_t *dir)
-{
-	struct wb_cache *wb = dir->dfs->wb;
-	int              rc;
-
-	if (dfs_same_oid(dir->oid, dir->dfs->root.oid))
-		return 0;
-	if (wb == NULL)
-		return dfs_obj_confirm(dir);
-	wb_lock(wb);
-	rc = leased_dir_confirm(wb, dir);
-	wb_unlock(wb);
-	return rc;
 }
 
 uint64_t

@@ -2,12 +2,10 @@
 /**
  * Listing and removing. A name is looked at and removed in one transaction: by then it may be another file's. What it named is
  * punched after that, so a crash in between leaves an object nobody can reach, never a name of nothing.
- *
- * Who has a directory open may make an entry in it when its name is gone. Therefore it is looked at once more, and if it is not
- * empty any more its name is put back.
  */
 #include "dfs/quota/quota_charge.h"
 #include "dfs/dfs_expect.h"
+#include "dfs/dfs_record.h"
 #include "dfs/writeback/wb_ops.h"
 
 #define LIST_NR_MAX 1024
@@ -19,7 +17,7 @@ static int
 list_names(dfs_obj_t *obj, daos_handle_t th, daos_anchor_t *anchor, uint32_t *nr, size_t buf_bytes,
 	   dfs_filler_cb_t op, void *arg)
 {
-	uint32_t         room = MIN_OF(*nr, (uint32_t)LIST_NR_MAX), found = room, i;
+	uint32_t         room = MIN_OF(*nr, (uint32_t)LIST_NR_MAX), found = room, name_nr = 0;
 	daos_key_desc_t *kds = calloc(room, sizeof(*kds));
 	char            *buf = malloc(buf_bytes), *at = buf;
 	char             name[DFS_MAX_NAME + 1];
@@ -32,14 +30,15 @@ list_names(dfs_obj_t *obj, daos_handle_t th, daos_anchor_t *anchor, uint32_t *nr
 		rc = daos_der2errno(
 			daos_obj_list_dkey(obj->oh, th, &found, kds, &sgl, anchor, NULL));
 	}
-	for (i = 0; rc == 0 && i < found; at += kds[i].kd_key_len, i++) {
+	for (uint32_t i = 0; rc == 0 && i < found; at += kds[i].kd_key_len, i++) {
 		if (kds[i].kd_key_len == 0 || kds[i].kd_key_len > DFS_MAX_NAME)
-			continue; /* not ours */
+			continue; /* the record of the directory, or not ours */
+		name_nr++;
 		memcpy(name, at, kds[i].kd_key_len);
 		name[kds[i].kd_key_len] = '\0';
 		rc = op(obj->dfs, obj, name, arg);
 	}
-	*nr = i;
+	*nr = name_nr;
 	free(kds);
 	free(buf);
 	return rc;
@@ -86,9 +85,10 @@ dfs_iterate(dfs_t *dfs, dfs_obj_t *obj, daos_anchor_t *anchor, uint32_t *nr, siz
 	if (size < DFS_MAX_NAME)
 		return E2BIG;
 	while (rc == 0 && seen < *nr && naming.left_bytes >= DFS_MAX_NAME && !daos_anchor_is_eof(anchor)) {
-		uint32_t ask = *nr - seen;
+		size_t   room = MAX_OF(naming.left_bytes, (size_t)DFS_RECORD_KEY_BYTES);
+		uint32_t ask = room > naming.left_bytes ? 1 : *nr - seen; /* one name always fits */
 
-		rc = list_names(obj, DAOS_TX_NONE, anchor, &ask, naming.left_bytes, name_pass, &naming);
+		rc = list_names(obj, DAOS_TX_NONE, anchor, &ask, room, name_pass, &naming);
 		seen += ask;
 	}
 	*nr = seen;
@@ -256,53 +256,30 @@ unlink_type_check(mode_t type, mode_t have)
 }
 
 struct unlinking {
-	dfs_t                  *dfs;
-	dfs_obj_t              *parent;
-	const char             *name;
-	mode_t                  type;
-	ino_t                   expected;
-	struct dfs_entry        entry; /**< as it was found */
-	struct dfs_entry_image *image; /**< of a directory, to put it back */
-	struct dfs_gone         gone;
+	dfs_t          *dfs;
+	dfs_obj_t      *parent;
+	const char     *name;
+	mode_t          type;
+	ino_t           expected;
+	struct dfs_gone gone;
 };
 
 static int
 unlink_tx(daos_handle_t th, void *arg)
 {
 	struct unlinking *u = arg;
-	bool              empty = true;
-	int               rc = dfs_entry_fetch_tx(u->parent->oh, th, u->name, false, &u->entry);
+	struct dfs_entry  entry;
+	int               rc = dfs_entry_fetch_tx(u->parent->oh, th, u->name, false, &entry);
 
-	dfs_image_free(u->image);
-	u->image = NULL;
 	if (rc == 0)
-		rc = unlink_type_check(u->type, u->entry.mode);
+		rc = unlink_type_check(u->type, entry.mode);
 	if (rc == 0)
-		rc = dfs_expect_check(u->expected, dfs_oid2ino(u->entry.oid));
+		rc = dfs_expect_check(u->expected, dfs_oid2ino(entry.oid));
 	if (rc == 0 && u->type == S_IFDIR)
-		rc = dfs_dir_is_empty(u->dfs, th, u->entry.oid, &empty);
-	if (rc == 0 && !empty)
-		rc = ENOTEMPTY;
-	if (rc == 0 && u->type == S_IFDIR)
-		rc = dfs_image_load(u->parent->oh, th, u->name, &u->image);
+		rc = dfs_dir_retire(u->dfs, th, entry.oid);
 	if (rc == 0)
-		rc = dfs_name_dropped(u->dfs, th, &u->entry, &u->gone);
+		rc = dfs_name_dropped(u->dfs, th, &entry, &u->gone);
 	return rc != 0 ? rc : dfs_entry_remove(u->parent->oh, th, u->name);
-}
-
-/** Was something made in the directory when it had lost its name? */
-static int
-look_again(struct unlinking *u)
-{
-	bool empty;
-	int  rc = dfs_dir_is_empty(u->dfs, DAOS_TX_NONE, u->entry.oid, &empty);
-
-	if (rc != 0 || empty)
-		return rc;
-	rc = dfs_image_insert(u->parent->oh, DAOS_TX_NONE, u->name, u->image);
-	if (rc != 0)
-		D_ERROR("directory \"%s\" got entries while it was removed and its name is taken: %s\n", u->name, strerror(rc));
-	return ENOTEMPTY;
 }
 
 int
@@ -324,10 +301,7 @@ dfs_unlink(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t type, struct 
 	rc = wb_bypass_begin(dfs, parent->oid, name, DFS_USE_NAME);
 	if (rc == 0)
 		rc = dfs_tx_run_in(parent, parent, unlink_tx, &u);
-	if (rc == 0 && type == S_IFDIR)
-		rc = look_again(&u);
 	wb_bypass_end(dfs, parent->oid, DFS_USE_NAME, rc);
-	dfs_image_free(u.image);
 	if (rc == 0)
 		*ret_gone = u.gone;
 	return rc;

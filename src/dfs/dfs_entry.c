@@ -236,36 +236,55 @@ dfs_pause(uint64_t ns)
 	ult_sleep_ns(ns);
 }
 
+struct tx_job {
+	dfs_t     *dfs;
+	dfs_obj_t *dirs[2]; /* whose names it changes; NULL: none */
+	int (*fn)(daos_handle_t th, void *arg);
+	void *arg;
+	bool  is_blind; /* it inserts a name without reading it, so EEXIST is its result and not a conflict */
+};
+
 /** EAGAIN: something that it looked at, a name that came or went, has changed. */
 static int
-tx_try(dfs_t *dfs, int (*fn)(daos_handle_t th, void *arg), void *arg, daos_epoch_t *ret_epoch)
+tx_commit(const struct tx_job *job, daos_handle_t th)
+{
+	int          rc = daos_der2errno(daos_tx_commit(th, NULL));
+	daos_epoch_t epoch;
+
+	for (unsigned i = 0; i < ARRAY_NR(job->dirs) && job->dirs[i] != NULL; i++) {
+		if (rc == ENOENT) /* this may be the guard of dfs_dir_require() */
+			job->dirs[i]->record_doubted = true;
+		if (rc == 0 && daos_tx_hdl2epoch(th, &epoch) == 0)
+			dfs_obj_note_change(job->dirs[i], epoch);
+	}
+	return rc == ENOENT || (rc == EEXIST && !job->is_blind) ? EAGAIN : rc;
+}
+
+static int
+tx_try(const struct tx_job *job)
 {
 	daos_handle_t th;
-	int           rc = daos_der2errno(daos_tx_open(dfs->coh, &th, DAOS_TF_COND_AT_COMMIT, NULL));
+	int           rc = daos_der2errno(daos_tx_open(job->dfs->coh, &th, 0, NULL));
 
 	if (rc != 0)
 		return rc;
-	rc = fn(th, arg);
-	if (rc == 0) {
-		rc = daos_der2errno(daos_tx_commit(th, NULL));
-		rc = rc == EEXIST || rc == ENOENT ? EAGAIN : rc;
-	}
-	if (rc != 0 || daos_tx_hdl2epoch(th, ret_epoch) != 0)
-		*ret_epoch = 0; /* nothing was changed */
+	rc = job->fn(th, job->arg);
+	if (rc == 0)
+		rc = tx_commit(job, th);
 	(void)daos_tx_close(th, NULL);
 	return rc == ERESTART ? EAGAIN : rc;
 }
 
 /** Pauses let rivals pass, and the clock of the engine that is read first catch up with changes that a faster one has stamped. */
 static int
-tx_run(dfs_t *dfs, int (*fn)(daos_handle_t th, void *arg), void *arg, daos_epoch_t *ret_epoch)
+tx_run(const struct tx_job *job)
 {
 	int rc = EAGAIN;
 
 	for (unsigned tries = 0; rc == EAGAIN && tries < TRY_NR_MAX; tries++) {
 		if (tries >= QUICK_TRY_NR)
 			dfs_pause(plat_random() % (PAUSE_NS << MIN_OF(tries - QUICK_TRY_NR, 10u)));
-		rc = tx_try(dfs, fn, arg, ret_epoch);
+		rc = tx_try(job);
 	}
 	return rc == EAGAIN ? EBUSY : rc;
 }
@@ -273,9 +292,7 @@ tx_run(dfs_t *dfs, int (*fn)(daos_handle_t th, void *arg), void *arg, daos_epoch
 int
 dfs_tx_run(dfs_t *dfs, int (*fn)(daos_handle_t th, void *arg), void *arg)
 {
-	daos_epoch_t ignored;
-
-	return tx_run(dfs, fn, arg, &ignored);
+	return tx_run(&(struct tx_job){.dfs = dfs, .fn = fn, .arg = arg});
 }
 
 void
@@ -290,12 +307,13 @@ dfs_obj_note_change(dfs_obj_t *obj, daos_epoch_t epoch)
 int
 dfs_tx_run_in(dfs_obj_t *dir1, dfs_obj_t *dir2, int (*fn)(daos_handle_t th, void *arg), void *arg)
 {
-	daos_epoch_t epoch = 0;
-	int          rc = tx_run(dir1->dfs, fn, arg, &epoch);
+	return tx_run(&(struct tx_job){.dfs = dir1->dfs, .dirs = {dir1, dir2}, .fn = fn, .arg = arg});
+}
 
-	dfs_obj_note_change(dir1, epoch);
-	dfs_obj_note_change(dir2, epoch);
-	return rc;
+int
+dfs_tx_run_insert(dfs_obj_t *dir, int (*fn)(daos_handle_t th, void *arg), void *arg)
+{
+	return tx_run(&(struct tx_job){.dfs = dir->dfs, .dirs = {dir}, .fn = fn, .arg = arg, .is_blind = true});
 }
 
 /* ---- images ---- */
@@ -455,14 +473,14 @@ dfs_image_insert(daos_handle_t parent_oh, daos_handle_t th, const char *name, st
 }
 
 int
-dfs_entry_insert_with(daos_handle_t parent_oh, const char *name, const struct dfs_entry *entry, const struct dfs_xattr *xattrs,
-		      uint32_t xattr_nr)
+dfs_entry_insert_with(daos_handle_t parent_oh, daos_handle_t th, const char *name, const struct dfs_entry *entry,
+		      const struct dfs_xattr *xattrs, uint32_t xattr_nr)
 {
 	struct dfs_entry_image *image;
 	int                     rc = 0;
 
 	if (xattr_nr == 0)
-		return dfs_entry_insert(parent_oh, name, entry);
+		return dfs_entry_insert_tx(parent_oh, th, name, entry);
 	image = calloc(1, sizeof(*image));
 	if (image == NULL)
 		return ENOMEM;
@@ -479,7 +497,7 @@ dfs_entry_insert_with(daos_handle_t parent_oh, const char *name, const struct df
 	}
 	image->entry = *entry;
 	if (rc == 0)
-		rc = dfs_image_insert(parent_oh, DAOS_TX_NONE, name, image);
+		rc = dfs_image_insert(parent_oh, th, name, image);
 	image->entry.value = NULL; /* the caller's */
 	dfs_image_free(image);
 	return rc;

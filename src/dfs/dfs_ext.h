@@ -81,32 +81,13 @@ struct dfs_gone {
  */
 int dfs_unlink(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t type,
 	       struct dfs_gone *ret_gone) MUST_CHECK;
-/** Where the caller believes a directory to be. */
-struct dfs_dir_place {
-	daos_obj_id_t oid, parent_oid;
-	char          name[DFS_MAX_NAME + 1];
-};
-/**
- * The directories that a rename relies on. Its transaction reads their entries, and fails with ESTALE if one is not in its place.
- * So nothing moves into a removed directory, and no directory moves below itself.
- */
-struct dfs_ancestors {
-	/** The new parent, unless it is the root. Then all other directories between both parents and their common ancestor. */
-	struct dfs_dir_place *places;
-	uint32_t              nr;
-};
 /**
  * Rename. @param flags  0 or RENAME_NOREPLACE
- * @param ancestors  NULL: unknown
  * @param ret_oid   what was renamed
  * @param ret_gone  what was replaced
  */
 int dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_parent,
-	       const char *new_name, unsigned int flags, const struct dfs_ancestors *ancestors, daos_obj_id_t *ret_oid,
-	       struct dfs_gone *ret_gone) MUST_CHECK;
-/** dfs_exchange() that checks @ancestors. */
-int dfs_exchange_checked(dfs_t *dfs, dfs_obj_t *parent1, const char *name1, dfs_obj_t *parent2, const char *name2,
-			 const struct dfs_ancestors *ancestors) MUST_CHECK;
+	       const char *new_name, unsigned int flags, daos_obj_id_t *ret_oid, struct dfs_gone *ret_gone) MUST_CHECK;
 /** One more name for an open object. EEXIST | EISDIR | EMLINK | ENOENT it has none any more, or was renamed by others */
 int dfs_hard_link(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *name) MUST_CHECK;
 /** True if the file is known to have, or to have had, more than one name. */
@@ -176,7 +157,7 @@ const char *dfs_obj_where(const dfs_obj_t *obj, daos_obj_id_t *ret_parent);
 
 /** Does the entry of @obj still exist? ENOENT: it was removed, replaced or renamed */
 int dfs_obj_confirm(dfs_obj_t *obj) MUST_CHECK;
-/** The same before a name is added to @dir. Sends no request for the root, and one for each lease of a leased directory. */
+/** Does @dir still exist, under whatever name? Sends no request for the root, or if a lease says so. ENOENT */
 int dfs_dir_confirm(dfs_obj_t *dir) MUST_CHECK;
 /** Counts the reads of @file that returned zeros for a hole. If a read leaves it unchanged, all its bytes were stored ones. */
 uint64_t dfs_file_hole_read_nr(dfs_obj_t *file);

@@ -5,14 +5,15 @@
  *
  *     is a directory, or (the name is like ... and not changed until ...)
  *
- * A pointer has no inode and passes the second test: the client makes that, with the entry that it points to.
+ * A pointer has no inode and passes the second test: the client makes that, with the entry that it points to. The record of
+ * the directory always passes, so that the client can leave it out of the number of scanned entries.
  */
 #include <endian.h>
 #include <daos_pipeline.h>
-#include "dfs/dfs_internal.h"
+#include "dfs/dfs_record.h"
 
-enum part { P_OR, P_IS_DIR, P_MASK, P_MODE, P_FMT, P_DIR, P_AND, P_LIKE, P_NAME, P_PATTERN,
-	P_AFTER, P_UNTIL, P_CTIME, P_NEWER, P_NR };
+enum part { P_OR_RECORD, P_IS_RECORD, P_KEY, P_RECORD, P_OR, P_IS_DIR, P_MASK, P_MODE, P_FMT, P_DIR, P_AND, P_LIKE,
+	P_NAME, P_PATTERN, P_AFTER, P_UNTIL, P_CTIME, P_NEWER, P_NR };
 
 struct dfs_pipeline {
 	daos_pipeline_t    pipeline;
@@ -64,7 +65,8 @@ parts_set(dfs_pipeline_t *dpipe)
 		const char *func;
 	} funcs[] = {{P_OR, "DAOS_FILTER_FUNC_OR"},   {P_IS_DIR, "DAOS_FILTER_FUNC_EQ"}, {P_MASK, "DAOS_FILTER_FUNC_BITAND"},
 		     {P_AND, "DAOS_FILTER_FUNC_AND"}, {P_LIKE, "DAOS_FILTER_FUNC_LIKE"}, {P_AFTER, "DAOS_FILTER_FUNC_NOT"},
-		     {P_UNTIL, "DAOS_FILTER_FUNC_LE"}};
+		     {P_UNTIL, "DAOS_FILTER_FUNC_LE"}, {P_OR_RECORD, "DAOS_FILTER_FUNC_OR"},
+		     {P_IS_RECORD, "DAOS_FILTER_FUNC_LIKE"}};
 
 	for (size_t i = 0; i < ARRAY_NR(funcs); i++) {
 		text_set(&dpipe->parts[funcs[i].at].part_type, funcs[i].func);
@@ -77,28 +79,36 @@ parts_set(dfs_pipeline_t *dpipe)
 	const_set(dpipe, P_DIR, "DAOS_FILTER_TYPE_UINTEGER4", &dpipe->dir, sizeof(dpipe->dir));
 	text_set(&dpipe->parts[P_NAME].part_type, "DAOS_FILTER_DKEY");
 	text_set(&dpipe->parts[P_NAME].data_type, "DAOS_FILTER_TYPE_BINARY");
+	dpipe->parts[P_KEY] = dpipe->parts[P_NAME];
+	const_set(dpipe, P_RECORD, "DAOS_FILTER_TYPE_BINARY", "/%", 2);
 	const_set(dpipe, P_PATTERN, "DAOS_FILTER_TYPE_BINARY", dpipe->pattern, strlen(dpipe->pattern));
 	field_set(&dpipe->parts[P_CTIME], DFS_F_CTIME, "DAOS_FILTER_TYPE_INTEGER8");
 	const_set(dpipe, P_NEWER, "DAOS_FILTER_TYPE_INTEGER8", &dpipe->newer, sizeof(dpipe->newer));
+}
+
+static bool
+part_is_wanted(enum part at, uint64_t flags)
+{
+	if (at < P_OR)
+		return true;
+	if (at < P_AND)
+		return !(flags & DFS_FILTER_INCLUDE_DIRS);
+	if (at == P_AND)
+		return (flags & DFS_FILTER_NAME) && (flags & DFS_FILTER_NEWER);
+	return flags & (at < P_AFTER ? DFS_FILTER_NAME : DFS_FILTER_NEWER);
 }
 
 /** Which parts there are: they stand in the order in which a filter wants them. */
 static int
 parts_add(dfs_pipeline_t *dpipe, uint64_t flags)
 {
-	bool name = flags & DFS_FILTER_NAME, newer = flags & DFS_FILTER_NEWER, dirs = !(flags & DFS_FILTER_INCLUDE_DIRS);
-	int  rc = 0;
+	int rc = 0;
 
-	if (!name && !newer)
+	if (!(flags & (DFS_FILTER_NAME | DFS_FILTER_NEWER)))
 		return 0; /* all */
-	for (enum part at = P_OR; at < P_NR && rc == 0; at++) {
-		bool wanted = at < P_AND ? dirs : at == P_AND ? name && newer
-					  : at < P_AFTER      ? name
-							      : newer;
-
-		if (wanted)
+	for (enum part at = 0; at < P_NR && rc == 0; at++)
+		if (part_is_wanted(at, flags))
 			rc = daos_filter_add(&dpipe->filter, &dpipe->parts[at]);
-	}
 	if (rc == 0)
 		rc = daos_pipeline_add(&dpipe->pipeline, &dpipe->filter);
 	return rc;
@@ -166,11 +176,13 @@ list_some(dfs_obj_t *obj, dfs_pipeline_t *dpipe, daos_anchor_t *anchor, struct l
 	int                   rc;
 
 	text_set(&iod.iod_name, DFS_INODE_AKEY);
-	d_iov_set(&names, l->names, (size_t)l->nr * DFS_MAX_NAME);
+	d_iov_set(&names, l->names, (size_t)l->nr * DFS_RECORD_KEY_BYTES);
 	d_iov_set(&inodes, l->inodes, (size_t)l->nr * DFS_INODE_BYTES);
 	rc = daos_pipeline_run(obj->dfs->coh, obj->oh, &dpipe->pipeline, DAOS_TX_NONE, 0, NULL, &iod_nr, &iod, anchor, &l->nr,
 			       l->kds, &names_sgl, &inodes_sgl, l->sizes, NULL, &stats, NULL);
 	*nr_scanned += stats.nr_dkeys;
+	for (uint32_t i = 0; rc == 0 && i < l->nr; i++)
+		*nr_scanned -= l->kds[i].kd_key_len == DFS_RECORD_KEY_BYTES;
 	return daos_der2errno(rc);
 }
 
@@ -186,6 +198,8 @@ list_take(dfs_obj_t *dir, const dfs_pipeline_t *dpipe, const struct listing *l, 
 		struct dirent   *d = &dirs[*filled];
 		struct dfs_entry entry;
 
+		if (l->kds[i].kd_key_len > DFS_MAX_NAME && l->sizes[i] == 0)
+			continue; /* the record of the directory */
 		memset(d, 0, sizeof(*d));
 		memcpy(d->d_name, name, MIN_OF(l->kds[i].kd_key_len, (uint64_t)DFS_MAX_NAME));
 		if (l->sizes[i] != 0) {
@@ -227,7 +241,7 @@ dfs_readdir_with_filter(dfs_t *dfs, dfs_obj_t *obj, dfs_pipeline_t *dpipe, daos_
 		return EINVAL;
 	room = MIN_OF(*nr, 1024u);
 	l.kds = calloc(room + 1, sizeof(*l.kds));
-	l.names = malloc((size_t)room * DFS_MAX_NAME + 1);
+	l.names = malloc((size_t)room * DFS_RECORD_KEY_BYTES);
 	l.inodes = malloc((size_t)room * DFS_INODE_BYTES + 1);
 	l.sizes = malloc((room + 1) * sizeof(*l.sizes));
 	if (l.kds == NULL || l.names == NULL || l.inodes == NULL || l.sizes == NULL)

@@ -12,8 +12,10 @@
  *      unlink can leave an object without a name.
  *   4. An entry in a table counts the pointers to it, and both change in one transaction. The entry stays in the table until it
  *      loses its last name.
+ *   5. No name is added to a directory that was removed, and no directory is its own ancestor (dfs_record.h).
  *
- * Items 3 and 4 are about stored state. tests/unit/dfs/dfs_faults_test.c covers them by failing each request of each operation.
+ * Items 3 to 5 are about stored state. tests/unit/dfs/dfs_faults_test.c covers them by failing each request of each operation,
+ * and dfs_clients_test.c by letting two clients meet.
  */
 #pragma once
 
@@ -35,6 +37,12 @@
 /** Whether a file was written through an open object since its charge was made its size. */
 enum dfs_unsettled { DFS_SETTLED, DFS_WRITTEN /**< with no sign of quotas */, DFS_UNSETTLED };
 
+/** Where an entry is. */
+struct dfs_place {
+	daos_obj_id_t dir;
+	char          name[DFS_MAX_NAME + 1];
+};
+
 /** An open object. Immutable but for the name it was opened by. */
 struct dfs_obj {
 	dfs_t           *dfs;
@@ -49,6 +57,9 @@ struct dfs_obj {
 	char             name[DFS_MAX_NAME + 1]; /**< in the parent */
 	_Atomic bool     in_table;               /**< its entry is known to be there, not under its name */
 	_Atomic bool     has_acl;                /**< as its entry said when it was last fetched */
+
+	struct dfs_trail *trail;          /**< of a directory, a reference: dfs_record.h */
+	_Atomic bool      record_doubted; /**< of a directory: its record may be missing, so the next insert reads it */
 
 	_Atomic daos_epoch_t tx_at; /**< the newest change through it that @oh has not seen: in a transaction, or in memory */
 	struct wb_file      *wb_file; /**< a reference; NULL: not a file that was created under a lease */
@@ -80,11 +91,17 @@ struct dfs {
 	char               *prefix; /**< NULL: none */
 	struct dfs_handles *handles; /**< NULL: mounted by dfs_mount() */
 	daos_epoch_t        snap;    /**< 0, or the snapshot that is seen; @coh is the mount's own then */
-	pthread_mutex_t     lock; /**< of what follows */
+	pthread_mutex_t     lock; /**< of what follows, and of the places of open objects: dfs_obj_place() */
 	uint64_t            oid_lo; /**< numbers of new objects: 0 none reserved yet */
 	uint32_t            oid_hi;
 	uint32_t            pool_gets, cont_gets;
 };
+
+static inline bool
+dfs_is_root(const dfs_t *dfs, daos_obj_id_t oid)
+{
+	return dfs_same_oid(oid, dfs->root.oid);
+}
 
 /** 0, or EINVAL for flags that are not a way to open. */
 int dfs_open_mode(int flags, unsigned int *ret_mode) MUST_CHECK;
@@ -129,18 +146,20 @@ int dfs_entry_fetch_tx(daos_handle_t parent_oh, daos_handle_t th, const char *na
 int dfs_tx_run(dfs_t *dfs, int (*fn)(daos_handle_t th, void *arg), void *arg) MUST_CHECK;
 /** The same for changes of names in two directories, or twice the same, which learn when that was: dfs_obj_changed_at(). */
 int dfs_tx_run_in(dfs_obj_t *dir1, dfs_obj_t *dir2, int (*fn)(daos_handle_t th, void *arg), void *arg) MUST_CHECK;
+/** The same for a transaction that inserts a name into @dir without reading it first. EEXIST */
+int dfs_tx_run_insert(dfs_obj_t *dir, int (*fn)(daos_handle_t th, void *arg), void *arg) MUST_CHECK;
 /** Blocks a thread and yields a ULT, as all calls that wait for engines do. */
 void dfs_pause(uint64_t ns);
 void dfs_obj_note_change(dfs_obj_t *obj, daos_epoch_t epoch);
 /** The inode as it is stored, and whether there is the text of a link. ENOENT */
 int dfs_entry_fetch_raw(daos_handle_t parent_oh, const char *name, uint8_t ret_bytes[DFS_INODE_BYTES],
 			bool *ret_is_link) MUST_CHECK;
-/** EEXIST */
+/** These do not check that the directory still exists: see dfs_dir_insert() and dfs_dir_require(). EEXIST */
 int dfs_entry_insert(daos_handle_t parent_oh, const char *name, const struct dfs_entry *entry) MUST_CHECK;
 int dfs_entry_insert_tx(daos_handle_t parent_oh, daos_handle_t th, const char *name, const struct dfs_entry *entry) MUST_CHECK;
 /** The same with extended attributes. */
-int dfs_entry_insert_with(daos_handle_t parent_oh, const char *name, const struct dfs_entry *entry, const struct dfs_xattr *xattrs,
-			  uint32_t xattr_nr) MUST_CHECK;
+int dfs_entry_insert_with(daos_handle_t parent_oh, daos_handle_t th, const char *name, const struct dfs_entry *entry,
+			  const struct dfs_xattr *xattrs, uint32_t xattr_nr) MUST_CHECK;
 /** Change the fields of @fields (DFS_FIELD_* bits). ENOENT, also of a pointer */
 int dfs_entry_change(daos_handle_t parent_oh, const char *name, uint32_t fields,
 		     const struct dfs_entry *entry) MUST_CHECK;
@@ -199,6 +218,18 @@ int  dfs_row_put(const struct dfs_row *row, daos_handle_t th, uint64_t cond, con
 /** ENOENT */
 int  dfs_row_remove(dfs_t *dfs, enum dfs_row_kind kind, uint64_t number) MUST_CHECK;
 bool dfs_oid_is_table(daos_obj_id_t oid);
+
+/* ---- where entries are: dfs_place.c ---- */
+
+struct dfs_place dfs_place_of(daos_obj_id_t dir, const char *name);
+/** Where @obj was opened, or was last known to be. It is safe against a concurrent dfs_obj_rename(). */
+struct dfs_place dfs_obj_place(const dfs_obj_t *obj);
+/** Reads the place that is stored under dkey @key. ENOENT: there is none, or it makes no sense */
+int dfs_place_get(daos_handle_t oh, daos_handle_t th, const char *key, struct dfs_place *ret_place) MUST_CHECK;
+/** Stores a place. The modification time of the object stays. */
+int dfs_place_put(daos_handle_t oh, daos_handle_t th, const char *key, const struct dfs_place *place) MUST_CHECK;
+/** Does the name at @place belong to @oid? ENOENT */
+int dfs_place_confirm(dfs_t *dfs, daos_handle_t th, const struct dfs_place *place, daos_obj_id_t oid) MUST_CHECK;
 
 /* ---- quotas: quota_ledger.c ---- */
 

@@ -7,6 +7,7 @@
  * is made again in the table.
  */
 #include "dfs/quota/quota_charge.h"
+#include "dfs/dfs_record.h"
 #include "dfs/writeback/wb_ops.h"
 
 static int
@@ -209,8 +210,10 @@ link_tx(daos_handle_t th, void *arg)
 
 	if (rc != ENOENT)
 		return rc == 0 ? EEXIST : rc;
-	if (!l->obj->in_table)
-		rc = move_to_table(l, th);
+	rc = dfs_dir_require(l->parent, th, l->name);
+	if (rc != 0)
+		return rc;
+	rc = l->obj->in_table ? ENOENT : move_to_table(l, th);
 	if (rc == ENOENT)
 		rc = count_names(l->obj->dfs, th, l->obj->oid, 1, &entry);
 	return rc != 0 ? rc : dfs_pointer_write(l->parent->oh, th, l->name, l->obj->oid, NULL);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Open objects: making, closing, asking. Opening an object of the store is local: no request. */
+#include "dfs/dfs_record.h"
 #include "dfs/writeback/wb_ops.h"
 
 int
@@ -187,11 +188,15 @@ int
 dfs_dup(dfs_t *dfs, dfs_obj_t *obj, int flags, dfs_obj_t **new_obj)
 {
 	struct dfs_entry entry;
+	int              rc;
 
 	if (dfs == NULL || obj == NULL || new_obj == NULL)
 		return EINVAL;
 	entry = dfs_obj_as_entry(obj);
-	return dfs_obj_from_entry(dfs, obj->parent_oid, obj->name, flags, &entry, new_obj);
+	rc = dfs_obj_from_entry(dfs, obj->parent_oid, obj->name, flags, &entry, new_obj);
+	if (rc == 0)
+		(*new_obj)->trail = dfs_trail_get(obj->trail);
+	return rc;
 }
 
 int
@@ -204,6 +209,7 @@ dfs_release(dfs_obj_t *obj)
 	if (obj->unsettled == DFS_UNSETTLED)
 		dfs_quota_settle(obj);
 	wb_obj_detach(obj);
+	dfs_trail_put(obj->trail);
 	rc = dfs_obj_close_handle(obj);
 	free(obj->value);
 	free(obj);
@@ -226,8 +232,10 @@ dfs_update_parent(dfs_obj_t *obj, dfs_obj_t *src_obj, const char *name)
 void
 dfs_obj_rename(dfs_obj_t *obj, const dfs_obj_t *parent, const char *name)
 {
+	pthread_mutex_lock(&obj->dfs->lock);
 	obj->parent_oid = parent->oid;
 	snprintf(obj->name, sizeof(obj->name), "%s", name);
+	pthread_mutex_unlock(&obj->dfs->lock);
 }
 
 void

@@ -6,6 +6,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 #include "dfs/dfs_acl.h"
+#include "dfs/dfs_record.h"
 
 /** What dfs_open_stat() was asked for. */
 struct open_args {
@@ -71,9 +72,11 @@ finish_open(struct open_args *a, const struct dfs_entry *entry, dfs_obj_t **ret_
 		if (rc != 0)
 			(void)dfs_release(obj);
 	}
-	if (rc == 0)
-		*ret_obj = obj;
-	return rc;
+	if (rc != 0)
+		return rc;
+	dfs_trail_set(obj, a->parent);
+	*ret_obj = obj;
+	return 0;
 }
 
 static int
@@ -160,17 +163,6 @@ is_made_by_us(struct open_args *a, const struct dfs_entry *ours)
 	return same;
 }
 
-static int
-insert_now(dfs_obj_t *parent, const char *name, const struct dfs_entry *entry, const struct dfs_xattr *xattrs, uint32_t xattr_nr)
-{
-	int rc = wb_bypass_begin(parent->dfs, parent->oid, name, DFS_USE_NAME);
-
-	if (rc == 0)
-		rc = dfs_entry_insert_with(parent->oh, name, entry, xattrs, xattr_nr);
-	wb_bypass_end(parent->dfs, parent->oid, DFS_USE_NAME, rc);
-	return rc;
-}
-
 /** With what the directory's default access control list hands down. */
 static int
 insert(struct open_args *a, struct dfs_entry *entry)
@@ -193,7 +185,7 @@ insert(struct open_args *a, struct dfs_entry *entry)
 		entry->size = DFS_SIZE_ACL;
 	rc = nr > 0 ? WB_NOT_CACHED : wb_insert(a->parent, a->name, entry);
 	if (rc == WB_NOT_CACHED)
-		rc = insert_now(a->parent, a->name, entry, lists, nr);
+		rc = dfs_dir_insert(a->parent, a->name, entry, lists, nr);
 	free(acl);
 	return rc;
 }
@@ -218,8 +210,11 @@ create(struct open_args *a, dfs_obj_t **ret_obj)
 		rc = 0;
 	if (rc == 0)
 		rc = dfs_obj_from_entry(a->dfs, a->parent->oid, a->name, a->flags, &entry, ret_obj);
-	if (rc == 0)
+	if (rc == 0) {
+		(*ret_obj)->record_doubted = true; /* a new directory has no record */
+		dfs_trail_set(*ret_obj, a->parent);
 		dfs_charge_new(*ret_obj, a->parent, &entry, &reservation);
+	}
 	dfs_delta_cancel(a->dfs, &reservation);
 	if (rc == 0 && a->stbuf != NULL)
 		dfs_entry_stat_new(a->dfs, &entry, a->stbuf);
@@ -397,7 +392,7 @@ dfs_name_give(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *name, c
 	if (rc == 0)
 		rc = dfs_reserve_change(dfs, &entry, a.parent, &reservation);
 	if (rc == 0)
-		rc = insert_now(a.parent, name, &entry, file->xattrs, file->xattr_nr);
+		rc = dfs_dir_insert(a.parent, name, &entry, file->xattrs, file->xattr_nr);
 	if (rc == EEXIST && is_made_by_us(&a, &entry))
 		rc = 0;
 	if (rc == 0) {

@@ -5,40 +5,104 @@
  */
 #include "dfs/dfs_internal.h"
 
-struct place {
-	uint8_t dir[DFS_OID_BYTES];
-	char    name[DFS_MAX_NAME + 1]; /**< stored without its NUL */
+#include "object/obj_client.h"
+
+struct dfs_place
+dfs_place_of(daos_obj_id_t dir, const char *name)
+{
+	struct dfs_place place = {.dir = dir};
+
+	memcpy(place.name, name, strnlen(name, DFS_MAX_NAME));
+	return place;
+}
+
+struct dfs_place
+dfs_obj_place(const dfs_obj_t *obj)
+{
+	struct dfs_place place;
+
+	pthread_mutex_lock(&obj->dfs->lock);
+	place = dfs_place_of(obj->parent_oid, obj->name);
+	pthread_mutex_unlock(&obj->dfs->lock);
+	return place;
+}
+
+/** A stored place: the object ID of the directory, and the name without its NUL. */
+struct place_io {
+	uint8_t     bytes[DFS_OID_BYTES + DFS_MAX_NAME + 1];
+	d_iov_t     dkey, iov;
+	daos_iod_t  iod;
+	d_sg_list_t sgl;
 };
 
-/** ENOENT, also if it makes no sense. */
-static int
-place_get(const struct dfs_row *row, struct place *ret_place)
+static void
+place_io_init(struct place_io *io, const char *key, size_t name_bytes)
 {
-	size_t bytes = sizeof(*ret_place) - 1;
-	int    rc;
+	*io = (struct place_io){.iod = {.iod_type = DAOS_IOD_SINGLE, .iod_size = DFS_OID_BYTES + name_bytes, .iod_nr = 1},
+				.sgl = {.sg_nr = 1, .sg_iovs = &io->iov}};
+	d_iov_set(&io->dkey, (char *)key, strlen(key));
+	d_iov_set(&io->iod.iod_name, DFS_VALUE_AKEY, strlen(DFS_VALUE_AKEY));
+	d_iov_set(&io->iov, io->bytes, io->iod.iod_size);
+}
 
-	*ret_place = (struct place){0};
-	rc = dfs_row_get(row, DAOS_TX_NONE, ret_place, &bytes);
-	return rc == ERANGE || (rc == 0 && dfs_name_check(ret_place->name) != 0) ? ENOENT : rc;
+int
+dfs_place_get(daos_handle_t oh, daos_handle_t th, const char *key, struct dfs_place *ret_place)
+{
+	struct place_io io;
+	const char     *name = (char *)io.bytes + DFS_OID_BYTES;
+	int             rc;
+
+	place_io_init(&io, key, DFS_MAX_NAME);
+	io.iod.iod_size = DAOS_REC_ANY;
+	rc = daos_obj_fetch(oh, th, 0, &io.dkey, 1, &io.iod, &io.sgl, NULL, NULL);
+	if (rc == -DER_REC2BIG || (rc == 0 && dfs_name_check(name) != 0))
+		return ENOENT;
+	if (rc == 0)
+		*ret_place = dfs_place_of(dfs_oid_decode(io.bytes), name);
+	return daos_der2errno(rc);
+}
+
+int
+dfs_place_put(daos_handle_t oh, daos_handle_t th, const char *key, const struct dfs_place *place)
+{
+	struct place_io   io;
+	daos_obj_update_t args = {.oh = oh, .th = th, .dkey = &io.dkey, .nr = 1, .iods = &io.iod, .sgls = &io.sgl};
+
+	place_io_init(&io, key, strlen(place->name));
+	dfs_oid_encode(place->dir, io.bytes);
+	memcpy(io.bytes + DFS_OID_BYTES, place->name, strlen(place->name));
+	return daos_der2errno(client_run(dc_obj_update_quiet_task, &args, sizeof(args), NULL));
+}
+
+int
+dfs_place_confirm(dfs_t *dfs, daos_handle_t th, const struct dfs_place *place, daos_obj_id_t oid)
+{
+	struct dfs_entry entry;
+	daos_handle_t    oh;
+	int              rc = daos_der2errno(daos_obj_open(dfs->coh, place->dir, DAOS_OO_RO, &oh, NULL));
+
+	if (rc != 0)
+		return rc;
+	rc = dfs_entry_fetch_tx(oh, th, place->name, false, &entry);
+	(void)daos_obj_close(oh, NULL);
+	return rc == 0 && !dfs_same_oid(entry.oid, oid) ? ENOENT : rc;
 }
 
 int
 dfs_place_note(dfs_obj_t *obj)
 {
-	struct place   now = {0}, noted;
-	struct dfs_row row;
-	int            rc;
+	struct dfs_place now = dfs_obj_place(obj), noted;
+	struct dfs_row   row;
+	int              rc;
 
-	if (obj->in_table || dfs_name_check(obj->name) != 0)
+	if (obj->in_table || dfs_name_check(now.name) != 0)
 		return 0; /* it is found anyway, or has no name yet */
-	dfs_oid_encode(obj->parent_oid, now.dir);
-	memcpy(now.name, obj->name, strlen(obj->name) + 1);
 	rc = dfs_row_open(obj->dfs, DFS_ROW_PLACE, dfs_oid2ino(obj->oid), &row);
 	if (rc != 0)
 		return rc;
-	rc = place_get(&row, &noted);
+	rc = dfs_place_get(row.oh, DAOS_TX_NONE, row.key, &noted);
 	if (rc == ENOENT || (rc == 0 && memcmp(&now, &noted, sizeof(now)) != 0))
-		rc = dfs_row_put(&row, DAOS_TX_NONE, 0, &now, sizeof(now.dir) + strlen(now.name));
+		rc = dfs_place_put(row.oh, DAOS_TX_NONE, row.key, &now);
 	dfs_row_close(&row);
 	return rc;
 }
@@ -68,20 +132,20 @@ open_if_same(dfs_t *dfs, daos_handle_t oh, daos_obj_id_t dir, const char *key, i
 static int
 open_noted(dfs_t *dfs, ino_t ino, dfs_obj_t **ret_obj)
 {
-	struct place   place;
-	struct dfs_row row;
-	daos_handle_t  oh;
-	int            rc = dfs_row_open(dfs, DFS_ROW_PLACE, ino, &row);
+	struct dfs_place place;
+	struct dfs_row   row;
+	daos_handle_t    oh;
+	int              rc = dfs_row_open(dfs, DFS_ROW_PLACE, ino, &row);
 
 	if (rc != 0)
 		return rc;
-	rc = place_get(&row, &place);
+	rc = dfs_place_get(row.oh, DAOS_TX_NONE, row.key, &place);
 	dfs_row_close(&row);
 	if (rc == 0)
-		rc = daos_der2errno(daos_obj_open(dfs->coh, dfs_oid_decode(place.dir), DAOS_OO_RO, &oh, NULL));
+		rc = daos_der2errno(daos_obj_open(dfs->coh, place.dir, DAOS_OO_RO, &oh, NULL));
 	if (rc != 0)
 		return rc;
-	rc = open_if_same(dfs, oh, dfs_oid_decode(place.dir), place.name, ino, ret_obj);
+	rc = open_if_same(dfs, oh, place.dir, place.name, ino, ret_obj);
 	daos_obj_close(oh, NULL);
 	return rc;
 }

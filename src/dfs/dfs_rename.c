@@ -9,6 +9,7 @@
 #include "base/planted.h"
 #include "dfs/quota/quota_charge.h"
 #include "dfs/dfs_expect.h"
+#include "dfs/dfs_record.h"
 #include "dfs/writeback/wb_ops.h"
 
 struct move {
@@ -16,10 +17,9 @@ struct move {
 	dfs_obj_t              *parent, *new_parent;
 	const char             *name, *new_name;
 	bool                    no_replace;
-	ino_t                       expected, new_expected;
-	const struct dfs_ancestors *ancestors; /* may be NULL */
+	ino_t                   expected, new_expected;
 	struct dfs_entry_image *src, *dst; /* dst NULL: a new name */
-	struct dfs_gone             gone;      /* what had the new name */
+	struct dfs_gone         gone;      /* what had the new name */
 };
 
 static int
@@ -50,56 +50,34 @@ names_run(dfs_obj_t *dir1, const char *name1, dfs_obj_t *dir2, const char *name2
 	return rc;
 }
 
+/** Transaction @th gives @entry the name @new_name. The record of a directory follows it. */
 static int
-place_confirm(dfs_t *dfs, daos_handle_t th, const struct dfs_dir_place *place)
+entry_relocate(daos_handle_t th, struct dfs_entry *entry, const dfs_obj_t *parent, dfs_obj_t *new_parent, const char *new_name)
 {
-	struct dfs_entry entry;
-	daos_handle_t    oh;
-	int              rc = daos_der2errno(daos_obj_open(dfs->coh, place->parent_oid, DAOS_OO_RO, &oh, NULL));
+	struct dfs_place place = dfs_place_of(new_parent->oid, new_name);
+	int              rc = dfs_name_moved(parent->dfs, th, entry);
 
-	if (rc != 0)
-		return rc;
-	rc = dfs_entry_fetch_tx(oh, th, place->name, false, &entry);
-	(void)daos_obj_close(oh, NULL);
-	return rc == ENOENT || (rc == 0 && !dfs_same_oid(entry.oid, place->oid)) ? ESTALE : rc;
+	return rc != 0 || !S_ISDIR(entry->mode) ? rc : dfs_record_put(parent->dfs, th, entry->oid, &place);
 }
 
-/** May @moved get into @new_parent? Only a directory can form a loop: for anything else the new parent just has to exist. */
 static int
-ancestors_confirm(const struct dfs_ancestors *ancestors, daos_handle_t th, const dfs_obj_t *new_parent,
-		  const struct dfs_entry *moved)
+loop_check(daos_handle_t th, const struct dfs_entry *moved, const dfs_obj_t *parent, dfs_obj_t *new_parent)
 {
-	int rc = 0;
-
-	for (uint32_t i = 0; rc == 0 && ancestors != NULL && i < ancestors->nr; i++) {
-		const struct dfs_dir_place *place = &ancestors->places[i];
-
-		if (S_ISDIR(moved->mode) || dfs_same_oid(place->oid, new_parent->oid))
-			rc = place_confirm(new_parent->dfs, th, place);
-		if (rc == 0 && dfs_same_oid(place->oid, moved->oid))
-			rc = EINVAL;
-	}
-	return rc;
+	return S_ISDIR(moved->mode) ? dfs_dir_move_check(th, moved->oid, parent, new_parent) : 0;
 }
 
 /** May the one replace the other? */
 static int
 replace_check(struct move *m, daos_handle_t th)
 {
-	mode_t src   = dfs_image_entry(m->src)->mode;
-	mode_t dst   = dfs_image_entry(m->dst)->mode;
-	bool   empty = true;
-	int    rc    = 0;
+	mode_t src = dfs_image_entry(m->src)->mode;
+	mode_t dst = dfs_image_entry(m->dst)->mode;
 
 	if (S_ISDIR(dst) && !S_ISDIR(src))
 		return EISDIR;
 	if (!S_ISDIR(dst) && S_ISDIR(src))
 		return ENOTDIR;
-	if (S_ISDIR(dst))
-		rc = dfs_dir_is_empty(m->dfs, th, dfs_image_entry(m->dst)->oid, &empty);
-	if (rc == 0 && !empty)
-		rc = ENOTEMPTY;
-	return rc;
+	return S_ISDIR(dst) ? dfs_dir_retire(m->dfs, th, dfs_image_entry(m->dst)->oid) : 0;
 }
 
 /** What the new name is by now, and whether it may become the file's. */
@@ -129,7 +107,9 @@ names_change(struct move *m, daos_handle_t th)
 
 	if (dst != NULL && dfs_same_oid(src->oid, dst->oid)) /* two hard links of one file both stay, says POSIX */
 		return src->is_pointer ? 0 : dfs_entry_remove(m->parent->oh, th, m->name);
-	rc = dfs_name_moved(m->dfs, th, src);
+	rc = dst != NULL || dfs_same_oid(m->parent->oid, m->new_parent->oid) ? 0 : dfs_dir_require(m->new_parent, th, m->new_name);
+	if (rc == 0)
+		rc = entry_relocate(th, src, m->parent, m->new_parent, m->new_name);
 	if (rc == 0 && dst != NULL)
 		rc = dfs_name_dropped(m->dfs, th, dst, &m->gone);
 	if (rc == 0)
@@ -154,9 +134,7 @@ move_tx(daos_handle_t th, void *arg)
 		return rc;
 	if (dfs_same_oid(m->parent->oid, m->new_parent->oid) && strcmp(m->name, m->new_name) == 0)
 		return m->no_replace ? EEXIST : 0;
-	if (dfs_same_oid(dfs_image_entry(m->src)->oid, m->new_parent->oid))
-		return EINVAL; /* into itself */
-	rc = ancestors_confirm(m->ancestors, th, m->new_parent, dfs_image_entry(m->src));
+	rc = loop_check(th, dfs_image_entry(m->src), m->parent, m->new_parent);
 	if (rc == 0)
 		rc = target_load(m, th);
 	if (rc != 0)
@@ -190,9 +168,9 @@ move_run(struct move *m, daos_obj_id_t *ret_oid, struct dfs_gone *ret_gone)
 
 int
 dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_parent, const char *new_name, unsigned int flags,
-	   const struct dfs_ancestors *ancestors, daos_obj_id_t *ret_oid, struct dfs_gone *ret_gone)
+	   daos_obj_id_t *ret_oid, struct dfs_gone *ret_gone)
 {
-	struct move     m = {.dfs = dfs, .name = name, .new_name = new_name, .ancestors = ancestors};
+	struct move     m = {.dfs = dfs, .name = name, .new_name = new_name};
 	int             rc;
 
 	if (flags & ~(unsigned int)RENAME_NOREPLACE)
@@ -232,7 +210,7 @@ dfs_move(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_parent,
 	daos_obj_id_t   moved;
 	int             rc;
 
-	rc = dfs_rename(dfs, parent, name, new_parent, new_name, 0, NULL, &moved, &gone);
+	rc = dfs_rename(dfs, parent, name, new_parent, new_name, 0, &moved, &gone);
 	if (rc == 0)
 		rc = dfs_gone_destroy(dfs, &gone);
 	if (rc == 0 && oid != NULL)
@@ -243,11 +221,10 @@ dfs_move(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_parent,
 /* ---- exchange ---- */
 
 struct exchange {
-	dfs_obj_t                  *parents[2];
-	const char                 *names[2];
-	ino_t                       expected;  /* at the second name */
-	daos_obj_id_t               oids[2];   /* that have them afterwards; 0: as before */
-	const struct dfs_ancestors *ancestors; /* may be NULL */
+	dfs_obj_t    *parents[2];
+	const char   *names[2];
+	ino_t         expected; /* at the second name */
+	daos_obj_id_t oids[2];  /* that have them afterwards; 0: as before */
 };
 
 static int
@@ -261,19 +238,16 @@ exchange_tx(daos_handle_t th, void *arg)
 		rc = dfs_image_load(x->parents[1]->oh, th, x->names[1], &b);
 	if (rc == 0)
 		rc = dfs_expect_check(x->expected, dfs_oid2ino(dfs_image_entry(b)->oid));
-	if (rc == 0 && (dfs_same_oid(dfs_image_entry(a)->oid, x->parents[1]->oid) ||
-			dfs_same_oid(dfs_image_entry(b)->oid, x->parents[0]->oid)))
-		rc = EINVAL; /* one would get into itself */
-	if (rc == 0 && S_ISDIR(dfs_image_entry(a)->mode))
-		rc = ancestors_confirm(x->ancestors, th, x->parents[1], dfs_image_entry(a));
-	if (rc == 0 && S_ISDIR(dfs_image_entry(b)->mode))
-		rc = ancestors_confirm(x->ancestors, th, x->parents[0], dfs_image_entry(b));
+	if (rc == 0)
+		rc = loop_check(th, dfs_image_entry(a), x->parents[0], x->parents[1]);
+	if (rc == 0)
+		rc = loop_check(th, dfs_image_entry(b), x->parents[1], x->parents[0]);
 	if (rc == 0 && !dfs_same_oid(dfs_image_entry(a)->oid, dfs_image_entry(b)->oid)) {
 		x->oids[0] = dfs_image_entry(b)->oid;
 		x->oids[1] = dfs_image_entry(a)->oid;
-		rc = dfs_name_moved(x->parents[0]->dfs, th, dfs_image_entry(a));
+		rc = entry_relocate(th, dfs_image_entry(a), x->parents[0], x->parents[1], x->names[1]);
 		if (rc == 0)
-			rc = dfs_name_moved(x->parents[0]->dfs, th, dfs_image_entry(b));
+			rc = entry_relocate(th, dfs_image_entry(b), x->parents[1], x->parents[0], x->names[0]);
 		if (rc == 0)
 			rc = dfs_image_replace(x->parents[0]->oh, th, x->names[0], b, a);
 		if (rc == 0)
@@ -310,14 +284,4 @@ int
 dfs_exchange_if(dfs_t *dfs, dfs_obj_t *parent1, const char *name1, dfs_obj_t *parent2, const char *name2, ino_t expected2)
 {
 	return exchange_run(dfs, &(struct exchange){.parents = {parent1, parent2}, .names = {name1, name2}, .expected = expected2});
-}
-
-int
-dfs_exchange_checked(dfs_t *dfs, dfs_obj_t *parent1, const char *name1, dfs_obj_t *parent2, const char *name2,
-		     const struct dfs_ancestors *ancestors)
-{
-	struct exchange x = {
-		.parents = {parent1, parent2}, .names = {name1, name2}, .expected = DFS_EXPECT_ANY, .ancestors = ancestors};
-
-	return exchange_run(dfs, &x);
 }

@@ -62,7 +62,7 @@ batch_each(const struct batch *b, dfs_typed_cb_t cb, void *arg)
 			oid = dfs_oid_decode(dfs_get_le(b->values + at, &mode, 4));
 		at += head + sizes[AT_POINTER];
 		if (b->kds[i].kd_key_len == 0 || b->kds[i].kd_key_len > DFS_MAX_NAME)
-			continue; /* not ours */
+			continue; /* the record of the directory, or not ours */
 		memcpy(name, key, b->kds[i].kd_key_len);
 		name[b->kds[i].kd_key_len] = '\0';
 		rc = cb(arg, name, (mode_t)mode & S_IFMT, dfs_oid2ino(oid));

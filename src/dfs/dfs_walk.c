@@ -7,6 +7,7 @@
  * Absolute texts of links are taken from the root of the container, the mount's prefix cut off if
  * they begin with it.
  */
+#include "dfs/dfs_record.h"
 #include "dfs/writeback/wb_ops.h"
 
 /** A directory the walk is in, or came through. */
@@ -192,6 +193,15 @@ walk_run(struct walk *w, dfs_obj_t **ret_obj)
 	return rc;
 }
 
+/** Gives the directory at which the walk has ended its trail. */
+static void
+walk_trail_set(const struct walk *w, const dfs_obj_t *start, dfs_obj_t *dir)
+{
+	dir->trail = dfs_trail_get(start->trail);
+	for (uint32_t i = w->from_root; i + 1 < w->dir_nr; i++)
+		dir->trail = dfs_trail_extend(dir->trail, w->dirs[i].entry.oid, w->dirs[i].parent_oid, w->dirs[i].name);
+}
+
 int
 dfs_walk(dfs_t *dfs, const dfs_obj_t *start, const char *path, int flags, dfs_obj_t **ret_obj)
 {
@@ -206,6 +216,8 @@ dfs_walk(dfs_t *dfs, const dfs_obj_t *start, const char *path, int flags, dfs_ob
 	rc     = w.rest == NULL ? ENOMEM : walk_push_obj(&w, start);
 	if (rc == 0)
 		rc = walk_run(&w, ret_obj);
+	if (rc == 0 && S_ISDIR((*ret_obj)->mode))
+		walk_trail_set(&w, start, *ret_obj);
 	free(w.rest);
 	free(w.dirs);
 	return rc;

@@ -286,11 +286,8 @@ MAY_YIELD int dfuse_file_confirm_end(struct dfuse *d, struct dfuse_inode *inode,
 /** dfs_read() with both checks. */
 MAY_YIELD int dfuse_file_read(struct dfuse *d, struct dfuse_inode *inode, void *buf, size_t bytes, off_t off,
 			      size_t *ret_bytes) MUST_CHECK;
-/** Before a name is added to @dir. */
-MAY_YIELD int dfuse_dir_confirm(struct dfuse *d, struct dfuse_inode *dir) MUST_CHECK;
-/** For a rename from @dir to @new_dir. The caller frees ret_list->places, also after an error. */
-MAY_YIELD int dfuse_ancestors_find(struct dfuse *d, const struct dfuse_inode *dir, const struct dfuse_inode *new_dir,
-				   struct dfs_ancestors *ret_list) MUST_CHECK;
+/** Returns @error of a call in @dir. ENOENT becomes ESTALE if another client has removed @dir. */
+MAY_YIELD int dfuse_dir_error(struct dfuse_inode *dir, int error) MUST_CHECK;
 
 /* ---- leases: dfuse_leases.c ---- */
 

@@ -301,15 +301,12 @@ dfuse_dir_open(struct dfuse *d, struct dfuse_inode *dir, const char *name, mode_
 	int  rc;
 
 	dfuse_lease_want(dir);
-	rc = dfuse_dir_confirm(d, dir);
-	if (rc != 0)
-		return rc;
 	if (needs_name)
 		ult_rwlock_rdlock(&dir->lock);
 	rc = dfs_open_masked(dir->cont->dfs, dir->obj, name, mode, umask_bits, flags, value, ret_obj, st);
 	if (needs_name)
 		ult_rwlock_unlock(&dir->lock);
-	return rc;
+	return rc == ENOENT ? ESTALE : rc; /* another client has removed the directory */
 }
 
 static MAY_YIELD void
@@ -384,10 +381,8 @@ dfuse_op_readlink(fuse_req_t req, fuse_ino_t ino)
 static MAY_YIELD int
 add_name(struct dfuse *d, struct dfuse_inode *inode, struct dfuse_inode *dir, const char *name, struct stat *ret_st)
 {
-	int rc = dfuse_dir_confirm(d, dir);
+	int rc;
 
-	if (rc != 0)
-		return rc;
 	ult_rwlock_wrlock(&inode->lock);
 	rc = inode->gone_set ? dfuse_tmpfile_name(inode, dir, name) : dfs_hard_link(dir->cont->dfs, inode->obj, dir->obj, name);
 	if (rc == 0 && dfuse_inode_ask(inode) != 0)
@@ -396,7 +391,7 @@ add_name(struct dfuse *d, struct dfuse_inode *inode, struct dfuse_inode *dir, co
 		dfuse_times_changed(d, inode);
 	dfuse_inode_known(inode, ret_st);
 	ult_rwlock_unlock(&inode->lock);
-	return rc;
+	return dfuse_dir_error(dir, rc);
 }
 
 MAY_YIELD void
@@ -451,7 +446,7 @@ remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t type)
 		destroy_gone(dir->cont, &gone);
 		gone.found = false;
 	}
-	dfuse_reply_err(req, rc);
+	dfuse_reply_err(req, dfuse_dir_error(dir, rc));
 	if (rc == 0)
 		destroy_gone(dir->cont, &gone);
 }
@@ -510,7 +505,6 @@ struct renaming {
 	struct dfuse_inode  *dir, *new_dir;
 	const char          *name, *new_name;
 	unsigned int         flags;
-	struct dfs_ancestors ancestors;
 	struct dfs_gone      gone; /* what had the new name */
 };
 
@@ -524,7 +518,7 @@ exchange(struct dfuse *d, struct renaming *r)
 	if (rc == 0)
 		rc = oid_of(r->new_dir, r->new_name, &oid2);
 	if (rc == 0) /* no name is added */
-		rc = dfs_exchange_checked(r->dir->cont->dfs, r->dir->obj, r->name, r->new_dir->obj, r->new_name, &r->ancestors);
+		rc = dfs_exchange(r->dir->cont->dfs, r->dir->obj, r->name, r->new_dir->obj, r->new_name);
 	if (rc == 0) {
 		follow_rename(d, r->dir, r->new_dir, r->new_name, oid1);
 		follow_rename(d, r->new_dir, r->dir, r->name, oid2);
@@ -540,26 +534,13 @@ move(struct dfuse *d, struct renaming *r)
 	int                rc;
 
 	dfuse_missing_forget(&r->new_dir->missing, r->new_name);
-	rc = dfs_rename(cont->dfs, r->dir->obj, r->name, r->new_dir->obj, r->new_name, r->flags, &r->ancestors, &oid, &r->gone);
+	rc = dfs_rename(cont->dfs, r->dir->obj, r->name, r->new_dir->obj, r->new_name, r->flags, &oid, &r->gone);
 	dfuse_missing_forget(&r->new_dir->missing, r->new_name);
 	if (rc != 0)
 		return rc;
 	follow_rename(d, r->dir, r->new_dir, r->new_name, oid);
 	dfuse_inode_gone(d, cont, &r->gone);
 	return 0;
-}
-
-/** With dfuse.names_lock held, which it releases. */
-static MAY_YIELD int
-rename_and_unlock(struct dfuse *d, struct renaming *r)
-{
-	int rc = dfuse_ancestors_find(d, r->dir, r->new_dir, &r->ancestors);
-
-	if (rc == 0)
-		rc = r->flags == RENAME_EXCHANGE ? exchange(d, r) : move(d, r);
-	ult_rwlock_unlock(&d->names_lock);
-	free(r->ancestors.places);
-	return rc;
 }
 
 MAY_YIELD void
@@ -575,11 +556,9 @@ dfuse_op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t 
 		return;
 	}
 	ult_rwlock_rdlock(&d->names_lock);
-	rc = rename_and_unlock(d, &r);
-	if (rc == ESTALE) { /* this mount itself may have renamed an ancestor at the same time */
-		ult_rwlock_wrlock(&d->names_lock);
-		rc = rename_and_unlock(d, &r);
-	}
+	rc = flags == RENAME_EXCHANGE ? exchange(d, &r) : move(d, &r);
+	ult_rwlock_unlock(&d->names_lock);
+	rc = dfuse_dir_error(r.dir, dfuse_dir_error(r.new_dir, rc));
 	if (rc == 0)
 		destroy_gone(r.dir->cont, &r.gone);
 	dfuse_reply_err(req, rc);

@@ -93,76 +93,15 @@ dfuse_file_read(struct dfuse *d, struct dfuse_inode *inode, void *buf, size_t by
 
 /* ---- directories ---- */
 
-static MAY_YIELD int
-dir_check(struct dfuse_inode *dir, void *arg)
+MAY_YIELD int
+dfuse_dir_error(struct dfuse_inode *dir, int error)
 {
 	int rc;
 
+	if (error != ENOENT || dir->cont == NULL)
+		return error;
 	ult_rwlock_rdlock(&dir->lock);
-	rc = dir->gone_set ? ENOENT : dfs_dir_confirm(dir->obj);
+	rc = dir->gone_set ? 0 : dfs_dir_confirm(dir->obj);
 	ult_rwlock_unlock(&dir->lock);
-	return rc;
-}
-
-MAY_YIELD int
-dfuse_dir_confirm(struct dfuse *d, struct dfuse_inode *dir)
-{
-	return check_twice(d, dir, dir_check, NULL);
-}
-
-/** Appends the place of @dir and of each directory above it that this mount knows, except for the root. */
-static MAY_YIELD int
-ancestors_append(struct dfuse *d, const struct dfuse_inode *dir, struct dfs_ancestors *list)
-{
-	daos_obj_id_t oid = dir->ie.oid;
-	uint32_t      first = list->nr;
-
-	while (dfs_oid2ino(oid) != 1) {
-		struct dfs_dir_place *places = realloc(list->places, (list->nr + 1) * sizeof(*places));
-		struct dfuse_ientry  *e;
-		struct dfuse_inode   *inode;
-
-		if (places == NULL)
-			return ENOMEM;
-		list->places = places;
-		for (uint32_t i = first; i < list->nr; i++)
-			if (dfs_oid2ino(places[i].oid) == dfs_oid2ino(oid))
-				return ESTALE; /* places that were looked up at different times form a loop */
-		e = dfuse_itable_find(d->itable, dir->cont, oid);
-		if (e == NULL)
-			return 0;
-		inode = CONTAINER_OF(e, struct dfuse_inode, ie);
-		places[list->nr].oid = oid;
-		ult_rwlock_rdlock(&inode->lock);
-		snprintf(places[list->nr].name, sizeof(places->name), "%s", dfs_obj_where(inode->obj, &oid));
-		ult_rwlock_unlock(&inode->lock);
-		places[list->nr++].parent_oid = oid;
-		dfuse_inode_put(d, inode, 1);
-	}
-	return 0;
-}
-
-MAY_YIELD int
-dfuse_ancestors_find(struct dfuse *d, const struct dfuse_inode *dir, const struct dfuse_inode *new_dir,
-		     struct dfs_ancestors *ret_list)
-{
-	struct dfs_ancestors list = {0};
-	uint32_t             new_nr, old_nr, old_first;
-	int                  rc = dir == new_dir ? 0 : ancestors_append(d, new_dir, &list);
-
-	new_nr = old_first = list.nr;
-	if (rc == 0 && dir != new_dir)
-		rc = ancestors_append(d, dir, &list);
-	old_nr = list.nr - old_first;
-	while (new_nr > 0 && old_nr > 0 &&
-	       dfs_oid2ino(list.places[new_nr - 1].oid) == dfs_oid2ino(list.places[old_first + old_nr - 1].oid)) {
-		new_nr--; /* above both parents, so it is not what moves */
-		old_nr--;
-	}
-	new_nr = MAX_OF(new_nr, MIN_OF(old_first, 1u));
-	if (old_nr > 0)
-		memmove(list.places + new_nr, list.places + old_first, old_nr * sizeof(*list.places));
-	list.nr = new_nr + old_nr;
-	*ret_list = list;
-	return rc;
+	return rc == ENOENT ? ESTALE : ENOENT;
 }

@@ -45,6 +45,12 @@ int dc_tx_open_task(tse_task_t *task);          /**< daos_tx_open_t */
 int dc_tx_commit_task(tse_task_t *task);        /**< daos_tx_commit_t */
 int dc_tx_abort_task(tse_task_t *task);         /**< daos_tx_abort_t */
 int dc_tx_restart_task(tse_task_t *task);       /**< daos_tx_restart_t */
+/**
+ * Adds a guard to a transaction that changes something: its commit fails with NONEXIST unless @dkey exists. This sends no request.
+ * A guard is ordered only against transactions and punches that cover the whole object, so remove a guarded dkey by punching the
+ * object. In return, transactions that share nothing but a guard do not wait for each other. NO_HDL | NOMEM
+ */
+int dc_tx_guard(struct client *cl, daos_handle_t th, daos_handle_t oh, const daos_key_t *dkey) MUST_CHECK;
 
 /** The last cell of an array, as by dc_obj_query_key_task(), and how many cells have data. */
 typedef struct {

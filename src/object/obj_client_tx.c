@@ -382,6 +382,29 @@ obj_tx_looked(struct dc_tx *dtx, struct obj_op *op, struct obj_part *part, daos_
 	return rc;
 }
 
+int
+dc_tx_guard(struct client *cl, daos_handle_t th, daos_handle_t oh, const daos_key_t *dkey)
+{
+	struct obj_tx_op guard = {.kind = OBJ_TX_READ, .conds = DAOS_COND_DKEY_FETCH, .epoch = DAOS_EPOCH_MAX, .dkey = *dkey};
+	struct dc_tx    *dtx = dc_hdl2tx(cl, th);
+	struct dc_obj   *obj = dc_hdl2obj(cl, oh);
+	struct obj_tx   *tx = dtx == NULL ? NULL : dtx->dt_data;
+	uint32_t         grp = 0;
+	int              rc = tx == NULL || obj == NULL ? -DER_NO_HDL : obj_dkey_grp(obj, dkey, &grp);
+
+	if (rc == 0) {
+		pthread_mutex_lock(&tx->lock);
+		rc = usable(tx);
+		if (rc == 0)
+			rc = op_add(tx, &tx->reads, obj, grp, guard);
+		pthread_mutex_unlock(&tx->lock);
+	}
+	if (obj != NULL)
+		dc_obj_put(obj);
+	dc_tx_put(dtx);
+	return rc;
+}
+
 /* ---- commit ---- */
 
 static int

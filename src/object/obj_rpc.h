@@ -134,6 +134,15 @@ struct obj_tx_op {
 	struct obj_keys akeys; /**< punch; none: the dkey */
 	d_iov_t         data;  /**< update: the values, one after the other */
 };
+/**
+ * A guard is an OBJ_TX_READ with the condition DAOS_COND_DKEY_FETCH: dc_tx_guard(). Its epoch is DAOS_EPOCH_MAX, so an engine that
+ * does not know guards takes it for a read that is always current.
+ */
+static inline bool
+obj_tx_op_is_guard(const struct obj_tx_op *op)
+{
+	return op->kind == OBJ_TX_READ && op->conds == DAOS_COND_DKEY_FETCH && op->dkey.iov_len > 0;
+}
 #define OBJ_TX_OP_NR_MAX  65536u
 #define OBJ_TX_GRP_NR_MAX 1024u
 #define OBJ_TX_BYTES_MAX  (32u << 20) /**< of all values */

@@ -15,6 +15,7 @@
 #include <daos_errno.h>
 #include <stdlib.h>
 #include "base/errno_map.h"
+#include "base/iov.h"
 #include "base/log.h"
 #include "base/planted.h"
 #include "object/obj_check.h"
@@ -77,15 +78,34 @@ grp_ops(const struct obj_tx_ops *all, uint32_t first)
 	return ops;
 }
 
-/** All in one dkey; NULL: not so. */
+/**
+ * Returns the dkey if all operations are in the same one, and NULL otherwise. Guards do not count, so transactions that share only
+ * a guard do not wait for each other.
+ */
 static const daos_key_t *
 one_dkey(const struct obj_tx_ops *ops)
 {
-	for (uint32_t i = 0; i < ops->nr; i++)
-		if (ops->v[i].dkey.iov_len == 0 || ops->v[i].dkey.iov_len != ops->v[0].dkey.iov_len ||
-		    memcmp(ops->v[i].dkey.iov_buf, ops->v[0].dkey.iov_buf, ops->v[0].dkey.iov_len) != 0)
+	const daos_key_t *dkey = NULL;
+
+	for (const struct obj_tx_op *op = ops->v; op < ops->v + ops->nr; op++) {
+		if (obj_tx_op_is_guard(op))
+			continue;
+		if (op->dkey.iov_len == 0 || (dkey != NULL && !d_iov_equal(dkey, &op->dkey)))
 			return NULL;
-	return &ops->v[0].dkey;
+		dkey = &op->dkey;
+	}
+	return dkey;
+}
+
+/** NONEXIST: the dkey of the guard is missing at the epoch of the transaction. */
+static MAY_YIELD int
+guard_check(struct obj_call *call, const struct obj_tx_op *op)
+{
+	uint64_t   any_akey = 0, size; /* only the condition matters, and eight bytes are a valid akey of every type of object */
+	daos_iod_t iod = {.iod_type = DAOS_IOD_SINGLE, .iod_size = DAOS_REC_ANY, .iod_nr = 1};
+
+	d_iov_set(&iod.iod_name, &any_akey, sizeof(any_akey));
+	return vos_fetch_sizes(obj_call_vos(call), op->oid, call->epoch, DAOS_COND_DKEY_FETCH, &op->dkey, 1, &iod, &size);
 }
 
 static MAY_YIELD int
@@ -129,6 +149,8 @@ judge_tx(struct obj_call *call, struct vos_dtx *dtx, uint64_t flags, struct vos_
 					 : add_update(dtx, op, how, in->hdr.flags & OBJ_RF_CSUM);
 		else if (op->kind == OBJ_TX_PUNCH)
 			rc = vos_dtx_punch(dtx, op->oid, how, dkey, op->akeys.nr, op->akeys.v);
+		else if (!judged && obj_tx_op_is_guard(op))
+			rc = guard_check(call, op);
 		else if (!judged)
 			rc = dtx_read_check(call->hdl->sch_pool, op->oid, dkey, op->epoch);
 	}
@@ -370,6 +392,8 @@ confirm_reads(struct obj_call *call, const void *vin)
 
 		if (grp_nr > 1 || op->kind != OBJ_TX_READ)
 			return -DER_PROTO;
+		if (obj_tx_op_is_guard(op))
+			continue;
 		rc = dtx_read_begin(call->hdl->sch_pool, in->hdr.cont.b, op->oid, op->dkey.iov_len == 0 ? NULL : &op->dkey, &epoch);
 	}
 	return rc;

@@ -8,11 +8,13 @@
  * request for the whole directory is enough. Otherwise the batch reads each entry and compares it with the cached one.
  *
  * In both cases the transaction fails if another client changes those entries before the commit. It also fails if a directory that
- * it removes is not empty. A batch that conflicts with another client's change is lost, and so are its directory's later changes.
+ * it removes is not empty, or if its own directory was removed. A batch that conflicts with another client's change is lost, and so
+ * are its directory's later changes.
  */
 #include "dfs/writeback/wb_cache.h"
 
 #include "client/client_array.h"
+#include "dfs/dfs_record.h"
 #include "platform/platform.h"
 
 #define WRITE_NR      32u /* files whose data is in flight at the same time */
@@ -153,10 +155,20 @@ batch_write_data(struct wb_cache *wb, struct wb_dir *dir)
 
 /* ---- writing names, without the lock: the names of a batch do not change ---- */
 
+/** What a batch does with the record of its directory (dfs_record.h). */
+enum batch_record {
+	RECORD_UNUSED, /* the batch adds no name */
+	RECORD_GUARD,  /* the record was stored, and must still exist */
+	RECORD_WRITE,  /* no other client can have removed this new directory, so the batch writes its first record */
+	RECORD_VERIFY, /* the lease of this new directory has expired, so the batch reads its entry before it writes the record */
+};
+
 /** One attempt to store the names of a batch. */
 struct batch_tx {
 	struct wb_cache *wb;
 	struct wb_dir   *dir;
+	dfs_obj_t         obj; /* the directory, as wb_dir_object() describes it */
+	enum batch_record record;
 	daos_handle_t    oh, th;
 	bool             compares;
 	bool             found; /* the engines already had the wanted entries, from an earlier attempt or another client */
@@ -233,20 +245,55 @@ names_verify(struct batch_tx *s)
 	return s->compares ? names_compare(s) : rc;
 }
 
-/** Returns DER_EXIST if another client has created something in a directory that the batch removes. */
+/** Removes the records of the directories that the batch removes. DER_EXIST: another client has created something in one. */
 static int
-dirs_verify_empty(const struct batch_tx *s)
+dirs_retire(const struct batch_tx *s)
 {
 	const struct wb_name *name;
-	bool                  empty = true;
 	int                   err = 0;
 
 	d_list_for_each(name, &s->dir->batch, link)
-		if (err == 0 && empty && name->had_dir && !wb_name_is_stored(name))
-			err = dfs_dir_is_empty(s->wb->dfs, s->th, name->had_oid, &empty);
-	if (err != 0)
-		return read_der(err);
-	return empty ? 0 : -DER_EXIST;
+		if (err == 0 && name->had_dir && !wb_name_is_stored(name))
+			err = dfs_dir_retire(s->wb->dfs, s->th, name->had_oid);
+	if (err == ENOTEMPTY)
+		return -DER_EXIST;
+	return err == 0 ? 0 : read_der(err);
+}
+
+/** The caller holds the lock. */
+static enum batch_record
+record_choose(const struct wb_dir *dir)
+{
+	const struct wb_name *name;
+	bool                  adds = false;
+
+	d_list_for_each(name, &dir->batch, link)
+		adds |= !name->had && name->state == WB_NAME_PRESENT;
+	if (!adds)
+		return RECORD_UNUSED;
+	if (dir->depth == 0 || dir->has_record)
+		return RECORD_GUARD;
+	if (plat_boot_ns() < dir->lease->until_ns || dir->entry == NULL || !wb_name_is_stored(dir->entry))
+		return RECORD_WRITE;
+	return RECORD_VERIFY;
+}
+
+/** Makes the transaction fail with DER_NONEXIST if another client has removed the directory. */
+static int
+record_use(struct batch_tx *s)
+{
+	struct dfs_place place = dfs_obj_place(&s->obj);
+	int              err = 0;
+
+	s->obj.oh = s->oh;
+	s->obj.record_doubted = s->record == RECORD_VERIFY;
+	if (s->record == RECORD_WRITE)
+		err = dfs_record_put(s->wb->dfs, s->th, s->obj.oid, &place);
+	else if (s->record != RECORD_UNUSED)
+		err = dfs_dir_require(&s->obj, s->th, NULL);
+	if (err == ENOENT)
+		return -DER_NONEXIST;
+	return err == 0 ? 0 : read_der(err);
 }
 
 static int
@@ -270,10 +317,12 @@ names_try(struct batch_tx *s)
 		return rc;
 	rc = names_verify(s);
 	if (rc == 0)
-		rc = dirs_verify_empty(s);
+		rc = record_use(s);
 	d_list_for_each(name, &s->dir->batch, link)
 		if (rc == 0 && err == 0)
 			err = name_store(s, name);
+	if (rc == 0 && err == 0)
+		rc = dirs_retire(s);
 	if (rc == 0)
 		rc = err != 0 ? daos_errno2der(err) : daos_tx_commit(s->th, NULL);
 	if ((rc == 0 || rc == -DER_ALREADY) && daos_tx_hdl2epoch(s->th, &s->epoch) != 0)
@@ -385,6 +434,7 @@ batch_end(struct wb_cache *wb, struct wb_dir *dir, int rc, bool found)
 	if (rc != 0) {
 		D_ERROR("changes of directory \"%s\" that were not synced are lost: %s\n", dir->name,
 			rc == -DER_EXIST || rc == -DER_NONEXIST ? "its lease expired, and another client changed the same names"
+								  " or removed it"
 								: d_errdesc(rc));
 		batch_add_dirty(dir);
 		wb_loss_record(wb, dir->oid, WB_LOSS_DIR);
@@ -411,36 +461,21 @@ batch_end(struct wb_cache *wb, struct wb_dir *dir, int rc, bool found)
 	dir->done_nr = dir->started_nr;
 }
 
-/** Returns ENOENT if @dir is no longer under its name. The caller does not hold the lock. */
-static int
-entry_confirm(dfs_t *dfs, const dfs_obj_t *dir)
-{
-	struct dfs_entry entry;
-	daos_handle_t    oh;
-	int              err = dfs_parent_open(dfs, dir, false, &oh);
-
-	if (err != 0)
-		return err;
-	err = dfs_entry_fetch(oh, dir->name, false, &entry);
-	(void)daos_obj_close(oh, NULL);
-	return err == 0 && !dfs_same_oid(entry.oid, dir->oid) ? ENOENT : err;
-}
-
 /**
- * Checks that @dir still exists after a batch was stored under an expired lease. Another client may have found the directory empty
- * and removed it. Returns a DER.
+ * Checks that a new directory still exists, if its lease expired while its first batch was in flight. Another client may have found
+ * the directory empty and removed it. Returns a DER.
  */
 static int
 dir_confirm(struct wb_cache *wb, struct wb_dir *dir)
 {
-	dfs_obj_t obj = wb_dir_object(wb, dir);
-	int       err;
+	struct dfs_place place = dfs_place_of(dir->parent_oid, dir->name);
+	int              err;
 
 	if (dir->removed || dir->orphaned || dfs_same_oid(dir->oid, wb->dfs->root.oid) ||
 	    (dir->entry != NULL && !wb_name_is_stored(dir->entry)))
 		return 0;
 	wb_unlock(wb);
-	err = entry_confirm(wb->dfs, &obj);
+	err = dfs_place_confirm(wb->dfs, DAOS_TX_NONE, &place, dir->oid);
 	wb_lock(wb);
 	if (err != ENOENT)
 		return err == 0 ? 0 : read_der(err);
@@ -469,13 +504,16 @@ batch_store(struct wb_cache *wb, struct wb_dir *dir, bool *ret_found)
 	if (rc != 0)
 		return rc;
 	s.compares = dir->maybe_stored;
+	s.obj = wb_dir_object(wb, dir);
+	s.record = record_choose(dir);
 	dir->maybe_stored = true;
 	wb_unlock(wb);
 	rc = names_store(&s);
 	wb_lock(wb);
 	dir->epoch = MAX_OF(dir->epoch, s.epoch);
 	*ret_found = s.found;
-	if (rc == 0 && dir->present_nr > 0 && plat_boot_ns() >= dir->lease->until_ns)
+	dir->has_record |= rc == 0 && s.record != RECORD_UNUSED;
+	if (rc == 0 && s.record == RECORD_WRITE && plat_boot_ns() >= dir->lease->until_ns)
 		rc = dir_confirm(wb, dir);
 	return rc == 0 && D_PLANTED(D_PLANTED_NAME_FIRST) ? batch_write_data(wb, dir) : rc;
 }

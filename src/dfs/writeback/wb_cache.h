@@ -73,7 +73,7 @@ struct wb_dir {
 	bool               is_due, flushing, maybe_stored; /**< maybe_stored: an earlier attempt may have stored the batch */
 	bool               touched;        /**< the directory's names have changed, in the cache or on the engines */
 	bool               removed;        /**< the directory was unlinked in the cache */
-	bool               confirmed;      /**< the directory's entry was found after the lease was granted */
+	bool               has_record;     /**< the directory's record was found or stored after the lease was granted */
 	bool               bypassed;       /**< a call changed it on the engines, so `epoch' is not the newest */
 	bool               mtime_explicit; /**< a program has set mtime explicitly */
 	bool               orphaned;       /**< the directory's own name was lost */

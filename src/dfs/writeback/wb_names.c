@@ -2,6 +2,7 @@
 /** Looks up, creates, removes and renames names in the cache, and prepares the cache for calls that bypass it. */
 #include "dfs/writeback/wb_cache.h"
 
+#include "dfs/dfs_record.h"
 #include "platform/platform.h"
 
 #define WEIGHT_BYTES 256u /* this many bytes of a symbolic link's text weigh as much as one change */
@@ -293,6 +294,52 @@ name_attach_object(struct wb_cache *wb, struct wb_name *name, const struct dfs_e
 	return S_ISREG(entry->mode) ? name->file != NULL : !S_ISDIR(entry->mode) || name->child != NULL;
 }
 
+/** To remove a directory, another client must recall its lease. So one look at its record is enough for each lease. */
+static bool
+dir_is_confirmed(const struct wb_cache *wb, const struct wb_dir *dir)
+{
+	return dir->depth > 0 || dir->has_record || dfs_is_root(wb->dfs, dir->oid);
+}
+
+int
+wb_dir_exists(dfs_obj_t *obj)
+{
+	struct wb_cache *wb = obj->dfs->wb;
+	struct wb_dir   *dir;
+	int              rc = WB_NOT_CACHED;
+
+	if (wb == NULL)
+		return rc;
+	wb_lock(wb);
+	dir = wb_dir_find(wb, obj->oid);
+	if (wb_is_orphan(wb, obj->oid) || (dir != NULL && dir->removed))
+		rc = ENOENT;
+	else if (wb_dir_is_valid(dir) && dir_is_confirmed(wb, dir))
+		rc = 0;
+	wb_unlock(wb);
+	return rc;
+}
+
+/** Before the cache accepts a new name, the directory must be known to exist. May drop the lock. ENOENT */
+static int
+leased_dir_confirm(struct wb_cache *wb, dfs_obj_t *obj)
+{
+	struct wb_dir *dir = wb_dir_find(wb, obj->oid);
+	int            rc;
+
+	if (wb_is_orphan(wb, obj->oid))
+		return ENOENT;
+	if (!wb_dir_accepts_changes(wb, dir) || dir_is_confirmed(wb, dir))
+		return 0;
+	dir->refs++;
+	wb_unlock(wb);
+	rc = dfs_record_establish(obj);
+	wb_lock(wb);
+	dir->has_record |= rc == 0;
+	wb_dir_put(dir);
+	return rc;
+}
+
 int
 wb_insert(dfs_obj_t *parent, const char *text, const struct dfs_entry *entry)
 {
@@ -304,10 +351,13 @@ wb_insert(dfs_obj_t *parent, const char *text, const struct dfs_entry *entry)
 	if (wb == NULL || (value == NULL && entry->value != NULL))
 		return rc;
 	wb_lock(wb);
-	name = name_begin_change(wb, parent, text);
+	rc = leased_dir_confirm(wb, parent);
+	name = rc != 0 ? NULL : name_begin_change(wb, parent, text);
+	if (rc == 0)
+		rc = WB_NOT_CACHED;
 	if (name != NULL && name->state == WB_NAME_PRESENT) {
 		rc = EEXIST;
-	} else if (name != NULL && name_attach_object(wb, name, entry)) {
+	} else if (name != NULL && dir_is_confirmed(wb, name->dir) && name_attach_object(wb, name, entry)) {
 		name_touch(wb, parent, name, value == NULL ? 0 : entry->size);
 		wb_name_set(name, WB_NAME_PRESENT);
 		name->entry = *entry;
@@ -540,7 +590,7 @@ name_prepare_bypass(struct wb_cache *wb, daos_obj_id_t oid, const char *text)
 	int             rc;
 
 	if (dir == NULL)
-		return 0;
+		return wb_is_orphan(wb, oid) ? ENOENT : 0;
 	dir->refs++;
 	dir->touched = dir->bypassed = true;
 	rc = wb_path_flush(wb, dir, true);

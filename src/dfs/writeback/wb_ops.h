@@ -37,6 +37,8 @@ int wb_entry_load(dfs_obj_t *obj) MUST_CHECK;
 int wb_size_get(dfs_t *dfs, struct dfs_entry *entry, struct client_array_usage *ret_data) MUST_CHECK;
 /** Lists all names of @dir at once. @cb must not wait. */
 int wb_list(dfs_obj_t *dir, dfs_typed_cb_t cb, void *arg) MUST_CHECK;
+/** Does @dir exist? Only the cache is asked. ENOENT: it was removed in the cache, or its name was lost with a batch */
+int wb_dir_exists(dfs_obj_t *dir) MUST_CHECK;
 int wb_insert(dfs_obj_t *dir, const char *name, const struct dfs_entry *entry) MUST_CHECK;
 int wb_unlink(dfs_obj_t *dir, const char *name, mode_t type, struct dfs_gone *ret_gone) MUST_CHECK;
 int wb_rename(dfs_obj_t *dir, const char *name, const char *new_name, daos_obj_id_t *ret_oid,

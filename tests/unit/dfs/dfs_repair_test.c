@@ -343,7 +343,18 @@ count_files(dfs_t *fs, const struct dfs_tree_item *item, void *arg)
 	return 0;
 }
 
-/** A program with open handles can move two directories into each other, and so could two mounts of older releases. */
+/** Moves a directory of the root as older releases did, without a look at the ancestors. */
+static void
+move_unchecked(dfs_t *fs, const char *name, dfs_obj_t *new_parent)
+{
+	struct dfs_entry entry;
+
+	assert_int_equal(dfs_entry_fetch(fs->root.oh, name, false, &entry), 0);
+	assert_int_equal(dfs_entry_insert(new_parent->oh, name, &entry), 0);
+	assert_int_equal(dfs_entry_remove(fs->root.oh, DAOS_TX_NONE, name), 0);
+}
+
+/** Clients of older releases can move two directories into each other. */
 static void
 directories_in_a_loop(void **state)
 {
@@ -357,7 +368,10 @@ directories_in_a_loop(void **state)
 	assert_int_equal(dfs_open(fs, NULL, "d", S_IFDIR, O_RDWR, 0, 0, NULL, &d), 0);
 	assert_int_equal(dfs_open(fs, NULL, "e", S_IFDIR | 0700, O_CREAT | O_RDWR, 0, 0, NULL, &e), 0);
 	assert_int_equal(dfs_move(fs, NULL, "d", e, "d", NULL), 0);
-	assert_int_equal(dfs_move(fs, NULL, "e", d, "e", NULL), 0);
+	assert_int_equal(dfs_move(fs, NULL, "e", d, "e", NULL), EINVAL);
+	move_unchecked(fs, "e", d);
+	assert_int_equal(dfs_mkdir(fs, NULL, "outside", 0700, 0), 0);
+	assert_int_equal(dfs_move(fs, NULL, "outside", d, "outside", NULL), ENOENT);
 	assert_int_equal(dfs_release(d), 0);
 	assert_int_equal(dfs_release(e), 0);
 	assert_int_equal(dfs_umount(fs), 0);

@@ -1,0 +1,387 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * The record of a directory: a dkey in the directory's own object that says that the directory exists, and where its entry is.
+ * README.md explains why, and docs/internals/formats/dfs.md draws the bytes.
+ *
+ * A directory gets its record with its first name, so mkdir stays one update, and the directories of older releases need no
+ * conversion. A missing record therefore means "removed" only if the directory's entry is missing too.
+ */
+#include "dfs/dfs_record.h"
+
+#include <stdatomic.h>
+#include "dfs/dfs_tree.h"
+#include "dfs/writeback/wb_ops.h"
+#include "object/obj_client.h"
+#include "placement/placement.h"
+
+#define KEY_PREFIX "/DFS_DIR/"
+
+/** Key number 0 is the record. A directory with several groups has a copy of it, with a higher number, in each other group. */
+struct record_key {
+	char    text[DFS_RECORD_KEY_BYTES + 1];
+	d_iov_t dkey;
+};
+
+static void
+key_make(struct record_key *key, uint32_t number)
+{
+	int len = snprintf(key->text, sizeof(key->text), KEY_PREFIX "%x", number);
+
+	memset(key->text + len, '/', DFS_RECORD_KEY_BYTES - (size_t)len);
+	key->text[DFS_RECORD_KEY_BYTES] = '\0';
+	d_iov_set(&key->dkey, key->text, DFS_RECORD_KEY_BYTES);
+}
+
+/** Finds the lowest number whose key is stored in the same group as @name. */
+static int
+key_number_beside(const dfs_obj_t *dir, const char *name, uint32_t *ret_number)
+{
+	struct record_key key;
+	d_iov_t           dkey;
+	uint32_t          grp_nr, grp;
+	int               rc = dc_obj_grps(client_current(), dir->oh, &grp_nr);
+
+	*ret_number = 0;
+	if (rc != 0 || grp_nr == 1 || name == NULL)
+		return daos_der2errno(rc);
+	d_iov_set(&dkey, (char *)name, strlen(name));
+	grp = pl_dkey_group(pl_dkey_hash(dir->oid, &dkey), grp_nr);
+	for (;; (*ret_number)++) {
+		key_make(&key, *ret_number);
+		if (pl_dkey_group(pl_dkey_hash(dir->oid, &key.dkey), grp_nr) == grp)
+			return 0;
+	}
+}
+
+static int
+record_get(daos_handle_t oh, daos_handle_t th, uint32_t number, struct dfs_place *ret_place)
+{
+	struct record_key key;
+
+	key_make(&key, number);
+	return dfs_place_get(oh, th, key.text, ret_place);
+}
+
+static int
+record_put(daos_handle_t oh, daos_handle_t th, uint32_t number, const struct dfs_place *place)
+{
+	struct record_key key;
+
+	key_make(&key, number);
+	return dfs_place_put(oh, th, key.text, place);
+}
+
+int
+dfs_record_put(dfs_t *dfs, daos_handle_t th, daos_obj_id_t dir, const struct dfs_place *place)
+{
+	daos_handle_t oh;
+	int           rc = daos_der2errno(daos_obj_open(dfs->coh, dir, DAOS_OO_RW, &oh, NULL));
+
+	if (rc != 0)
+		return rc;
+	rc = record_put(oh, th, 0, place);
+	(void)daos_obj_close(oh, NULL);
+	return rc;
+}
+
+int
+dfs_record_get(dfs_t *dfs, daos_handle_t th, daos_obj_id_t dir, struct dfs_place *ret_place)
+{
+	daos_handle_t oh;
+	int           rc = daos_der2errno(daos_obj_open(dfs->coh, dir, DAOS_OO_RO, &oh, NULL));
+
+	if (rc != 0)
+		return rc;
+	rc = record_get(oh, th, 0, ret_place);
+	(void)daos_obj_close(oh, NULL);
+	return rc;
+}
+
+/* ---- adding names ---- */
+
+/** Reads in @th that @dir exists, and writes copy @number of its record if that is missing. */
+static int
+record_establish(dfs_obj_t *dir, daos_handle_t th, uint32_t number)
+{
+	struct dfs_place place;
+	int              rc = record_get(dir->oh, th, number, &place);
+
+	if (rc != ENOENT)
+		return rc;
+	if (number != 0)
+		rc = record_get(dir->oh, th, 0, &place);
+	if (rc == ENOENT) {
+		place = dfs_obj_place(dir);
+		rc = dfs_place_confirm(dir->dfs, th, &place, dir->oid);
+	}
+	return rc != 0 ? rc : record_put(dir->oh, th, number, &place);
+}
+
+int
+dfs_dir_require(dfs_obj_t *dir, daos_handle_t th, const char *name)
+{
+	struct record_key key;
+	uint32_t          number;
+	int               rc;
+
+	if (dfs_is_root(dir->dfs, dir->oid))
+		return 0;
+	rc = key_number_beside(dir, name, &number);
+	if (rc != 0)
+		return rc;
+	if (!dir->record_doubted) {
+		key_make(&key, number);
+		return daos_der2errno(dc_tx_guard(client_current(), th, dir->oh, &key.dkey));
+	}
+	rc = record_establish(dir, th, number);
+	if (rc == 0)
+		dir->record_doubted = false;
+	return rc;
+}
+
+struct inserting {
+	dfs_obj_t              *dir;
+	const char             *name;
+	const struct dfs_entry *entry;
+	const struct dfs_xattr *xattrs;
+	uint32_t                xattr_nr;
+};
+
+static int
+insert_tx(daos_handle_t th, void *arg)
+{
+	const struct inserting *in = arg;
+	int                     rc = dfs_dir_require(in->dir, th, in->name);
+
+	return rc != 0 ? rc : dfs_entry_insert_with(in->dir->oh, th, in->name, in->entry, in->xattrs, in->xattr_nr);
+}
+
+int
+dfs_dir_insert(dfs_obj_t *dir, const char *name, const struct dfs_entry *entry, const struct dfs_xattr *xattrs, uint32_t xattr_nr)
+{
+	struct inserting in = {dir, name, entry, xattrs, xattr_nr};
+	int              rc = wb_bypass_begin(dir->dfs, dir->oid, name, DFS_USE_NAME);
+
+	if (rc == 0 && dfs_is_root(dir->dfs, dir->oid))
+		rc = dfs_entry_insert_with(dir->oh, DAOS_TX_NONE, name, entry, xattrs, xattr_nr);
+	else if (rc == 0)
+		rc = dfs_tx_run_insert(dir, insert_tx, &in);
+	wb_bypass_end(dir->dfs, dir->oid, DFS_USE_NAME, rc);
+	return rc;
+}
+
+static int
+establish_tx(daos_handle_t th, void *dir)
+{
+	return record_establish(dir, th, 0);
+}
+
+int
+dfs_record_establish(dfs_obj_t *dir)
+{
+	return dfs_tx_run(dir->dfs, establish_tx, dir);
+}
+
+int
+dfs_dir_confirm(dfs_obj_t *dir)
+{
+	struct dfs_place place;
+	int              rc;
+
+	if (dfs_is_root(dir->dfs, dir->oid))
+		return 0;
+	rc = wb_dir_exists(dir);
+	if (rc != WB_NOT_CACHED)
+		return rc;
+	rc = record_get(dir->oh, DAOS_TX_NONE, 0, &place);
+	return rc == ENOENT ? dfs_obj_confirm(dir) : rc;
+}
+
+/* ---- removing ---- */
+
+int
+dfs_dir_retire(dfs_t *dfs, daos_handle_t th, daos_obj_id_t dir)
+{
+	daos_handle_t oh;
+	bool          empty;
+	int           rc = dfs_dir_is_empty(dfs, th, dir, &empty);
+
+	if (rc != 0 || !empty)
+		return rc != 0 ? rc : ENOTEMPTY;
+	rc = daos_obj_open(dfs->coh, dir, DAOS_OO_RW, &oh, NULL);
+	if (rc == 0) {
+		rc = daos_obj_punch(oh, th, 0, NULL);
+		(void)daos_obj_close(oh, NULL);
+	}
+	return daos_der2errno(rc);
+}
+
+/* ---- trails: the directories through which an open directory was reached ---- */
+
+struct dfs_trail {
+	_Atomic uint32_t  refs;
+	struct dfs_trail *above; /* a reference */
+	daos_obj_id_t     oid, parent_oid;
+	char              name[];
+};
+
+struct dfs_trail *
+dfs_trail_get(struct dfs_trail *trail)
+{
+	if (trail != NULL)
+		trail->refs++;
+	return trail;
+}
+
+void
+dfs_trail_put(struct dfs_trail *trail)
+{
+	while (trail != NULL && atomic_fetch_sub(&trail->refs, 1) == 1) {
+		struct dfs_trail *above = trail->above;
+
+		free(trail);
+		trail = above;
+	}
+}
+
+struct dfs_trail *
+dfs_trail_extend(struct dfs_trail *above, daos_obj_id_t dir, daos_obj_id_t parent_oid, const char *name)
+{
+	size_t            bytes = strlen(name) + 1;
+	struct dfs_trail *trail = malloc(sizeof(*trail) + bytes);
+
+	if (trail == NULL)
+		return above; /* a trail is only a hint */
+	atomic_init(&trail->refs, 1);
+	trail->above = above;
+	trail->oid = dir;
+	trail->parent_oid = parent_oid;
+	memcpy(trail->name, name, bytes);
+	return trail;
+}
+
+void
+dfs_trail_set(dfs_obj_t *obj, dfs_obj_t *parent)
+{
+	struct dfs_place place;
+
+	if (!S_ISDIR(obj->mode) || dfs_is_root(parent->dfs, parent->oid))
+		return;
+	place = dfs_obj_place(parent);
+	obj->trail = dfs_trail_extend(dfs_trail_get(parent->trail), parent->oid, place.dir, place.name);
+}
+
+/** Where @dir was when @start was opened. @dir is @start or one of its ancestors. ENOENT: the trail does not have it */
+static int
+trail_find(dfs_obj_t *start, daos_obj_id_t dir, struct dfs_place *ret_place)
+{
+	if (dfs_same_oid(start->oid, dir)) {
+		*ret_place = dfs_obj_place(start);
+		return 0;
+	}
+	for (const struct dfs_trail *trail = start->trail; trail != NULL; trail = trail->above) {
+		if (dfs_same_oid(trail->oid, dir)) {
+			*ret_place = dfs_place_of(trail->parent_oid, trail->name);
+			return 0;
+		}
+	}
+	return ENOENT;
+}
+
+/* ---- moving directories ---- */
+
+struct search {
+	daos_obj_id_t    wanted;
+	struct dfs_place place;
+};
+
+/** EEXIST: found */
+static int
+search_visit(dfs_t *dfs, const struct dfs_tree_item *item, void *arg)
+{
+	struct search *search = arg;
+
+	if (item->entry == NULL || !dfs_same_oid(item->entry->oid, search->wanted))
+		return 0;
+	search->place = dfs_place_of(item->dir->oid, item->name);
+	return EEXIST;
+}
+
+/** Visits everything below @top, which is slow. ENOENT: @wanted is not there */
+static int
+subtree_search(dfs_t *dfs, daos_obj_id_t top, daos_obj_id_t wanted, struct dfs_place *ret_place)
+{
+	const struct dfs_entry entry = {.oid = top, .mode = S_IFDIR};
+	struct search          search = {.wanted = wanted};
+	dfs_obj_t             *dir;
+	int                    rc = dfs_obj_from_entry(dfs, dfs->super_oid, "", O_RDONLY, &entry, &dir);
+
+	if (rc != 0)
+		return rc;
+	rc = dfs_tree_each(dfs, dir, search_visit, &search);
+	(void)dfs_release(dir);
+	*ret_place = search.place;
+	if (rc == 0)
+		return ENOENT;
+	return rc == EEXIST ? 0 : rc;
+}
+
+/**
+ * Reads the entry of @dir in @th, at the place that its record or the trail of @start names. If a client of an older release has
+ * moved @dir, both are wrong, and only a search finds it. The record is then written, so that this happens once.
+ * ENOENT: no path leads to @dir | ENODATA: nothing says where it is
+ */
+static int
+dir_locate(dfs_obj_t *start, daos_handle_t th, daos_obj_id_t dir, struct dfs_place *ret_place)
+{
+	dfs_t *dfs = start->dfs;
+	int    rc = dfs_record_get(dfs, th, dir, ret_place);
+	bool   has_record = rc == 0;
+
+	if (has_record)
+		rc = dfs_place_confirm(dfs, th, ret_place, dir);
+	if (rc != ENOENT)
+		return rc;
+	if (trail_find(start, dir, ret_place) == 0)
+		rc = dfs_place_confirm(dfs, th, ret_place, dir);
+	else if (!has_record)
+		return ENODATA;
+	if (rc == ENOENT && (has_record || !dfs_same_oid(dir, start->oid))) { /* otherwise @start was simply removed */
+		rc = subtree_search(dfs, dfs->root.oid, dir, ret_place);
+		if (rc == 0)
+			rc = dfs_place_confirm(dfs, th, ret_place, dir);
+	}
+	return rc != 0 ? rc : dfs_record_put(dfs, th, dir, ret_place);
+}
+
+/** For an ancestor whose place is unknown. EINVAL: it is below @moved */
+static int
+ancestor_check_slowly(dfs_t *dfs, daos_obj_id_t moved, daos_obj_id_t ancestor)
+{
+	struct dfs_place place;
+	int              rc = subtree_search(dfs, moved, ancestor, &place);
+
+	if (rc == 0)
+		return EINVAL;
+	return rc == ENOENT ? 0 : rc;
+}
+
+int
+dfs_dir_move_check(daos_handle_t th, daos_obj_id_t moved, const dfs_obj_t *old_parent, dfs_obj_t *new_parent)
+{
+	daos_obj_id_t dir = new_parent->oid, milestone = dir;
+
+	for (uint32_t step = 1; !dfs_is_root(new_parent->dfs, dir) && !dfs_same_oid(dir, old_parent->oid); step++) {
+		struct dfs_place place;
+		int              rc = dfs_same_oid(dir, moved) ? EINVAL : dir_locate(new_parent, th, dir, &place);
+
+		if (rc != 0)
+			return rc == ENODATA ? ancestor_check_slowly(new_parent->dfs, moved, dir) : rc;
+		dir = place.dir;
+		if (dfs_same_oid(dir, milestone))
+			return ENOENT; /* older clients have made a loop, which no path reaches */
+		if ((step & (step - 1)) == 0)
+			milestone = dir;
+	}
+	return 0;
+}
