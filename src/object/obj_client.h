@@ -59,6 +59,13 @@ typedef struct {
 } dc_obj_query_used_t;
 int dc_obj_query_used_task(tse_task_t *task);
 
+/** A fetch outside any transaction that also reports the newest change of the shard, if the integer dkey is its last. */
+typedef struct {
+	daos_obj_fetch_t fetch;
+	daos_epoch_t    *ret_newest; /**< 0: there is a later dkey, or the engine did not tell */
+} dc_obj_fetch_newest_t;
+int dc_obj_fetch_newest_task(tse_task_t *task);
+
 /** daos_obj_query_changes() */
 typedef struct {
 	daos_handle_t oh;

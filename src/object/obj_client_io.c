@@ -438,3 +438,36 @@ dc_obj_fetch_task(tse_task_t *task)
 
 	return obj_op_run(task, &fetch_kind, args->oh, args->th, args->flags);
 }
+
+/* ---- fetch with the newest change ---- */
+
+static int
+prepare_fetch_newest(struct obj_op *op)
+{
+	op->req_flags |= OBJ_RF_NEWEST;
+	return prepare_fetch(op);
+}
+
+static int
+answer_fetch_newest(struct obj_op *op, struct obj_part *part, void *out, int rc)
+{
+	const dc_obj_fetch_newest_t *args = dc_task_get_args(op->task);
+
+	*args->ret_newest = rc == 0 ? ((const struct obj_rw_out *)out)->hdr.epoch : 0;
+	return answer_fetch(op, part, out, rc);
+}
+
+static const struct obj_op_kind fetch_newest_kind = {.opc = OBJ_OPC_FETCH,
+						     .prepare = prepare_fetch_newest,
+						     .fill = fill_fetch,
+						     .verify = obj_csum_fetched,
+						     .answer = answer_fetch_newest,
+						     .finish = finish_fetch};
+
+int
+dc_obj_fetch_newest_task(tse_task_t *task)
+{
+	const dc_obj_fetch_newest_t *args = dc_task_get_args(task);
+
+	return obj_op_run(task, &fetch_newest_kind, args->fetch.oh, DAOS_TX_NONE, args->fetch.flags);
+}

@@ -89,6 +89,9 @@ enum obj_req_flags {
 	OBJ_RF_LATE = 1 << 17,      /**< update: its checksums are at the end of the bulk, soon: csum_late.h */
 	OBJ_RF_DRAFT = 1 << 18,     /**< with OBJ_RF_TX: the header has a draft */
 	OBJ_RF_CSUM = 1 << 23,      /**< values are parcels, and keys have checksums: csum_wire.h */
+	/** Fetch: if the integer dkey is the shard's last, the reply's epoch is the shard's newest change. It shares a bit that
+	 *  fetches did not use, so an engine of an earlier release ignores it and replies with 0. */
+	OBJ_RF_NEWEST = OBJ_RF_USED,
 	OBJ_RF_MASK = ((1 << 19) - 1) | OBJ_RF_CSUM,
 };
 

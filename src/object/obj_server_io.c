@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <daos_errno.h>
 #include "base/crc32c.h"
+#include "base/iov.h"
 #include "base/log.h"
 #include "object/obj_check.h"
 #include "object/ec/ec_server.h"
@@ -430,6 +431,29 @@ do_fetch(struct obj_call *call, const void *vin)
 	return rc;
 }
 
+/** The newest change is looked up after the values were read, so it is at least as new as they are. */
+static MAY_YIELD int
+fetch_with_newest(struct obj_call *call, const void *vin)
+{
+	const struct obj_rw_in *in = vin;
+	daos_epoch_t            newest = 0;
+	uint64_t                last = 0;
+	daos_key_t              last_dkey;
+	daos_recx_t             last_extent;
+	daos_iod_t             *iod = in->iods.v;
+	int                     rc = do_fetch(call, vin);
+
+	if (rc != 0 || in->iods.nr != 1 || iod->iod_type != DAOS_IOD_ARRAY || iod->iod_nr != 1)
+		return rc;
+	d_iov_set(&last_dkey, &last, sizeof(last));
+	rc = vos_obj_query_key(obj_call_vos(call), in->hdr.oid, DAOS_GET_MAX | DAOS_GET_DKEY | DAOS_GET_RECX, call->epoch, &last_dkey,
+			       &iod->iod_name, &last_extent, NULL, &newest);
+	if (rc == 0 && d_iov_equal(&last_dkey, &in->dkey) &&
+	    last_extent.rx_idx + last_extent.rx_nr <= iod->iod_recxs->rx_idx + iod->iod_recxs->rx_nr)
+		call->out->epoch = newest;
+	return 0; /* without an epoch, the client asks with a query */
+}
+
 MAY_YIELD void
 ds_obj_fetch_hdlr(crt_rpc_t *rpc)
 {
@@ -438,6 +462,6 @@ ds_obj_fetch_hdlr(crt_rpc_t *rpc)
 
 	rc = obj_call_begin(&call, rpc, OBJ_READS);
 	if (rc == 0)
-		rc = obj_call_look(&call, do_fetch);
+		rc = obj_call_look(&call, call.in->flags & OBJ_RF_NEWEST ? fetch_with_newest : do_fetch);
 	obj_call_end(&call, rc);
 }
