@@ -203,7 +203,8 @@ enum dfs_row_kind {
 	DFS_ROW_PLACE = 'p',  /**< the same */
 	DFS_ROW_HOLDER = 'h', /**< by its ID */
 	DFS_ROW_CHARGE = 'q', /**< by inode number */
-	DFS_ROW_DIR = 'd',    /**< the same; from here on of quotas, in the super object */
+	DFS_ROW_FENCE = 'f',  /**< by the number of the copy: dfs_txn.h */
+	DFS_ROW_DIR = 'd',    /**< by inode number; from here on of quotas, in the super object */
 	DFS_ROW_PATH = 'n',   /**< the same */
 	DFS_ROW_USER = 'u',
 	DFS_ROW_GROUP = 'g',
