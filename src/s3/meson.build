@@ -9,11 +9,13 @@ s3_text_lib = static_library('s3_text', 's3_accept.c', 's3_action.c', 's3_chunk.
   's3_cipher.c', 's3_key.c', 's3_part_table.c', 's3_retention.c',
   include_directories: inc, dependencies: [base_dep, openssl_dep, jansson_dep, expat_dep, isal_dep, xxhash_dep, threads_dep])
 s3_text_dep = declare_dependency(link_with: s3_text_lib, dependencies: [base_dep, openssl_dep, jansson_dep, expat_dep, isal_dep, threads_dep])
-# It needs conditional renames, which are below the public interface, so it has its own copy of the client.
-executable('daos_s3', 's3_body.c', 's3_bucket.c', 's3_destroy.c', 's3_http.c', 's3_join_sum.c', 's3_lifecycle.c', 's3_list.c',
+daos_s3_deps = [s3_text_dep, ctl_common_dep, ctl_peer_dep, dfs_dep, microhttpd_dep]
+# It needs transactions on names, which are below the public interface, so it has its own copy of the client.
+daos_s3 = executable('daos_s3', 's3_body.c', 's3_bucket.c', 's3_destroy.c', 's3_http.c', 's3_join_sum.c', 's3_lifecycle.c', 's3_list.c',
   's3_main.c', 's3_meta.c', 's3_new.c', 's3_object.c', 's3_op_bucket.c', 's3_op_config.c', 's3_op_delete.c', 's3_op_object.c',
   's3_op_upload.c', 's3_parts.c', 's3_permit.c', 's3_recover.c', 's3_reply.c', 's3_route.c', 's3_store.c', 's3_upload.c',
   's3_user.c', 's3_version.c',
-  include_directories: inc, install: true, dependencies: [s3_text_dep, ctl_common_dep, ctl_peer_dep, dfs_dep, microhttpd_dep])
+  's3_commit.c', 's3_complete.c', 's3_dead.c', 's3_place.c', 's3_slot.c',
+  include_directories: inc, install: true, dependencies: daos_s3_deps)
 configure_file(output: 'daos_s3.completion', configuration: {'PROGRAM': 'daos_s3'}, input: '../control/completion.in')
 install_data(meson.current_build_dir() / 'daos_s3.completion', rename: 'daos_s3', install_dir: get_option('datadir') / 'bash-completion/completions')

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "s3/s3_request.h"
+#include "s3/s3_store.h"
 
 #define OBJECT_MAX (5ull << 40)
 
@@ -93,13 +93,12 @@ s3_body_start(struct s3_req *r)
 		return;
 	}
 	r->code = start_hashes(r);
-	if (r->code == S3_OK && r->op->body == S3_FILE && s3_header(r, "x-amz-copy-source") == NULL &&
-	    r->key[strlen(r->key) - 1] != '/') {
-		if (length == NULL && s3_header(r, "Transfer-Encoding") == NULL)
-			r->code = S3_MISSING_LENGTH; /* the object would become empty, whatever the client sends */
-		else
-			r->code = s3_fail_errno(r, s3_new_open(r->b, &r->file));
-	}
+	if (r->code != S3_OK || r->op->body != S3_FILE || s3_header(r, "x-amz-copy-source") != NULL)
+		return;
+	if (length == NULL && s3_header(r, "Transfer-Encoding") == NULL && r->key[strlen(r->key) - 1] != '/')
+		r->code = S3_MISSING_LENGTH; /* the object would become empty, whatever the client sends */
+	else
+		r->code = s3_store_begin(r);
 }
 
 /** Bytes of the content itself. */

@@ -20,6 +20,7 @@
 #include "base/invariants.h"
 #include "dfs/dfs_sorted.h"
 #include "platform/platform.h"
+#include "s3/s3_dead.h"
 #include "s3/s3_text.h"
 
 #define CONFIG_NS     NSEC_PER_SEC
@@ -41,6 +42,10 @@ s3_pool_open(struct s3_pool *p, const char *name, const char *sys)
 	rc = daos_pool_connect(name, sys, DAOS_PC_RW, &p->poh, NULL, NULL);
 	if (rc == -DER_NO_PERM)
 		rc = daos_pool_connect(name, sys, DAOS_PC_RO, &p->poh, NULL, NULL);
+	if (rc == 0 && s3_reaper_start(p) != 0) {
+		daos_pool_disconnect(p->poh, NULL);
+		rc = -DER_NOMEM;
+	}
 	if (rc != 0)
 		json_decref(p->known);
 	return rc;
@@ -49,12 +54,10 @@ s3_pool_open(struct s3_pool *p, const char *name, const char *sys)
 static void
 bucket_free(struct s3_bucket *b)
 {
-	if (b->hidden_new != NULL)
-		(void)dfs_release(b->hidden_new);
 	if (b->dfs != NULL)
 		(void)dfs_disconnect(b->dfs);
 	json_decref(b->config);
-	pthread_rwlock_destroy(&b->dirs);
+	pthread_mutex_destroy(&b->configuring);
 	for (unsigned i = 0; i < S3_KEY_LOCK_NR; i++)
 		pthread_mutex_destroy(&b->key_locks[i]);
 	free(b);
@@ -65,6 +68,7 @@ s3_pool_close(struct s3_pool *p)
 {
 	struct s3_bucket *b, *next;
 
+	s3_reaper_stop(p);
 	d_list_for_each_safe(b, next, &p->buckets, link) {
 		d_list_del(&b->link);
 		bucket_free(b);
@@ -178,7 +182,8 @@ bucket_open(struct s3_pool *p, const char *name, struct s3_bucket **ret_bucket)
 
 	if (b == NULL)
 		return ENOMEM;
-	pthread_rwlock_init(&b->dirs, NULL);
+	b->pool = p;
+	pthread_mutex_init(&b->configuring, NULL);
 	for (unsigned i = 0; i < S3_KEY_LOCK_NR; i++)
 		pthread_mutex_init(&b->key_locks[i], NULL);
 	b->config_ns = plat_now_ns();
@@ -195,20 +200,13 @@ bucket_open(struct s3_pool *p, const char *name, struct s3_bucket **ret_bucket)
 	return 0;
 }
 
-bool
-s3_bucket_refresh(struct s3_pool *p, struct s3_bucket *b)
+static bool
+config_reload(struct s3_pool *p, struct s3_bucket *b)
 {
 	uint64_t begin_ns = plat_now_ns();
 	json_t  *config = NULL;
-	bool     fresh;
-	int      rc;
+	int      rc = config_read(b->dfs, &config);
 
-	pthread_mutex_lock(&p->lock);
-	fresh = begin_ns <= b->config_ns + CONFIG_NS;
-	pthread_mutex_unlock(&p->lock);
-	if (fresh)
-		return true;
-	rc = config_read(b->dfs, &config);
 	pthread_mutex_lock(&p->lock);
 	if (rc == 0 && begin_ns > b->config_ns) { /* else a newer one has come meanwhile */
 		json_decref(b->config);
@@ -221,6 +219,27 @@ s3_bucket_refresh(struct s3_pool *p, struct s3_bucket *b)
 	pthread_mutex_unlock(&p->lock);
 	json_decref(config);
 	return rc == 0;
+}
+
+bool
+s3_bucket_refresh(struct s3_pool *p, struct s3_bucket *b)
+{
+	uint64_t now_ns = plat_now_ns();
+	bool     fresh;
+
+	pthread_mutex_lock(&p->lock);
+	fresh = now_ns <= b->config_ns + CONFIG_NS;
+	pthread_mutex_unlock(&p->lock);
+	return fresh || config_reload(p, b);
+}
+
+bool
+s3_bucket_pass_fence(struct s3_bucket *b, uint64_t fence)
+{
+	if (!config_reload(b->pool, b))
+		return false;
+	atomic_store(&b->fence, fence);
+	return true;
 }
 
 void
@@ -315,10 +334,16 @@ s3_bucket_close_unused(struct s3_pool *p, const char *name)
 	}
 }
 
+uint32_t
+s3_bucket_key_stripe(const char *key)
+{
+	return d_crc32c(0, key, strlen(key)) % S3_KEY_LOCK_NR;
+}
+
 pthread_mutex_t *
 s3_bucket_lock_key(struct s3_bucket *b, const char *key)
 {
-	pthread_mutex_t *lock = &b->key_locks[d_crc32c(0, key, strlen(key)) % S3_KEY_LOCK_NR];
+	pthread_mutex_t *lock = &b->key_locks[s3_bucket_key_stripe(key)];
 
 	pthread_mutex_lock(lock);
 	return lock;
@@ -341,7 +366,7 @@ s3_bucket_configure(struct s3_pool *p, struct s3_bucket *b, const char *member, 
 	json_t *config = NULL;
 	int     rc;
 
-	pthread_rwlock_wrlock(&b->dirs); /* one change at a time */
+	pthread_mutex_lock(&b->configuring);
 	rc = config_read(b->dfs, &config);
 	if (rc == 0 && value != NULL)
 		rc = json_object_set_new(config, member, json_incref(value)) == 0 ? 0 : ENOMEM;
@@ -359,7 +384,9 @@ s3_bucket_configure(struct s3_pool *p, struct s3_bucket *b, const char *member, 
 		config = old;
 	}
 	pthread_mutex_unlock(&p->lock);
-	pthread_rwlock_unlock(&b->dirs);
+	pthread_mutex_unlock(&b->configuring);
+	if (rc == 0 && strcmp(member, "versioning") == 0) /* a change that relies on the old state must not commit any more */
+		rc = dfs_fence_raise(b->dfs);
 	json_decref(config);
 	return rc == E2BIG ? S3_ENTITY_TOO_LARGE : s3_error_of(rc);
 }
@@ -493,31 +520,4 @@ s3_pool_list(struct s3_pool *p, json_t **ret_list)
 	else
 		*ret_list = list;
 	return s3_error_of(daos_der2errno(rc));
-}
-
-int
-s3_bucket_hidden(struct s3_bucket *b, const char *path, bool create, dfs_obj_t **ret_dir)
-{
-	char       full[DFS_MAX_PATH], name[DFS_MAX_NAME + 1];
-	dfs_obj_t *dir = NULL, *next;
-	int        rc;
-
-	if (snprintf(full, sizeof(full), S3_HIDDEN "/%s", path) >= (int)sizeof(full))
-		return ENAMETOOLONG;
-	rc = dfs_lookup(b->dfs, full, O_RDWR, ret_dir, NULL, NULL);
-	if (rc != ENOENT || !create)
-		return rc;
-	for (const char *p = full + 1; *p != '\0'; p += strcspn(p, "/"), p += *p == '/') {
-		snprintf(name, sizeof(name), "%.*s", (int)strcspn(p, "/"), p);
-		rc = dfs_mkdir(b->dfs, dir, name, 0700, 0);
-		if (rc == 0 || rc == EEXIST)
-			rc = dfs_lookup_rel(b->dfs, dir, name, O_RDWR | O_NOFOLLOW, &next, NULL, NULL);
-		if (dir != NULL)
-			(void)dfs_release(dir);
-		if (rc != 0)
-			return rc;
-		dir = next;
-	}
-	*ret_dir = dir;
-	return 0;
 }

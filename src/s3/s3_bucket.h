@@ -15,19 +15,21 @@
 
 #include "base/errno_map.h"
 #include "base/list.h"
+#include "dfs/dfs_txn.h"
 #include "s3/s3_error.h"
 
 /** Where the gateway keeps what is no object: uploads, versions, files that are being written. Not part of the bucket. */
 #define S3_HIDDEN "/.daos_s3"
 #define S3_ATTR   "s3"
 
-#define S3_KEY_LOCK_NR 64
+#define S3_KEY_LOCK_NR DFS_FENCE_COPY_NR
 
 struct s3_bucket {
 	char             name[DAOS_PROP_MAX_LABEL_BUF_LEN];
 	dfs_t           *dfs;
-	pthread_rwlock_t dirs;       /**< held to write: directories are removed; to read: names are made in them */
-	dfs_obj_t       *hidden_new; /**< the directory of files that are being written */
+	struct s3_pool  *pool;
+	pthread_mutex_t  configuring; /**< held while this gateway changes the configuration */
+	_Atomic uint64_t fence;       /**< @config was read after the fence of the file system had this value */
 	pthread_mutex_t  key_locks[S3_KEY_LOCK_NR];
 	atomic_bool      recovered; /**< a request has looked for displaced versions since the bucket was opened */
 	/* Under the lock of struct s3_pool: */
@@ -44,6 +46,7 @@ struct s3_pool {
 	pthread_mutex_t lock;
 	d_list_t        buckets;
 	json_t         *known; /**< by UUID, what s3_pool_list() learnt of containers */
+	struct s3_reaper *reaper; /**< s3_dead.h */
 };
 
 /** @name, @sys borrowed. -DER_* */
@@ -60,10 +63,14 @@ void         s3_bucket_put(struct s3_pool *p, struct s3_bucket *b);
 void s3_bucket_put_idle(struct s3_pool *p, struct s3_bucket *b);
 /** Close the bucket of that name now, unless a request uses it. With p->lock held. */
 void s3_bucket_close_unused(struct s3_pool *p, const char *name);
-/** Lock out this gateway's other changes of @key. Comes before b->dirs. Returns the mutex to unlock. */
+/** A number below S3_KEY_LOCK_NR that depends on @key alone. */
+uint32_t s3_bucket_key_stripe(const char *key);
+/** Lock out this gateway's other changes of @key. Returns the mutex to unlock. */
 pthread_mutex_t *s3_bucket_lock_key(struct s3_bucket *b, const char *key);
 /** For a user that has held the bucket for long: read the configuration again if it is older than a second. false: that failed */
 bool s3_bucket_refresh(struct s3_pool *p, struct s3_bucket *b) MUST_CHECK;
+/** Read the configuration again, because a transaction has found the fence (dfs_txn.h) at @fence. false: that failed */
+bool s3_bucket_pass_fence(struct s3_bucket *b, uint64_t fence) MUST_CHECK;
 /** Wait until all gateways use the configuration that is stored now. */
 void s3_bucket_await_gateways(void);
 /** Its configuration, at most a second older than s3_bucket_get() or s3_bucket_refresh(); json_decref(). */
@@ -75,6 +82,3 @@ enum s3_code s3_bucket_configure(struct s3_pool *p, struct s3_bucket *b, const c
 enum s3_code s3_bucket_create(struct s3_pool *p, const char *name, const char *owner);
 /** [{"name", "created", "owner"}] by name; json_decref(). */
 enum s3_code s3_pool_list(struct s3_pool *p, json_t **ret_list);
-
-/** A directory below S3_HIDDEN, "uploads/x", made if it is missing. Returns 0 or an errno. */
-int s3_bucket_hidden(struct s3_bucket *b, const char *path, bool create, dfs_obj_t **ret_dir);

@@ -56,7 +56,7 @@ begin_piece(struct s3_chunks *c)
 	if (digits == 0 || digits > 16)
 		return S3_INVALID_REQUEST;
 	c->left = strtoull(c->line, NULL, 16);
-	if (c->left > S3_CHUNK_MAX)
+	if (c->left > S3_BODY_CHUNK_MAX)
 		return S3_INVALID_REQUEST;
 	if (c->auth != NULL) {
 		if (strncmp(rest, word, strlen(word)) != 0 || strlen(rest + strlen(word)) != S3_SHA256_TEXT - 1)

@@ -12,7 +12,7 @@
 
 #include "s3/s3_sign.h"
 
-#define S3_CHUNK_MAX   (1ull << 30)
+#define S3_BODY_CHUNK_MAX (1ull << 30)
 #define S3_TRAILER_MAX 2048
 
 struct s3_chunks {

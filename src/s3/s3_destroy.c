@@ -8,10 +8,11 @@
 #include "platform/platform.h"
 #include "s3/s3_object.h"
 #include "s3/s3_recover.h"
+#include "s3/s3_text.h"
 
 #define WAIT_NS   (8 * NSEC_PER_SEC) /* other gateways close an idle bucket within about three seconds */
 #define PAUSE_US  100000
-#define DEPTH_MAX (S3_KEY_MAX / 2 + 2)
+#define DEPTH_MAX (S3_PATH_NAME_NR + 2)
 
 /** Where a directory is, which decides what in it counts as data. */
 enum area {
@@ -86,8 +87,8 @@ search_entry(dfs_t *dfs, dfs_obj_t *dir, const char name[], void *arg)
 	mode_t               mode;
 	int                  rc;
 
-	/* As in S3, uploads that were never completed end with their bucket. */
-	if (s->area == AREA_HIDDEN && (strcmp(name, "new") == 0 || strcmp(name, "uploads") == 0))
+	/* As in S3, uploads that were never completed end with their bucket. So do dead files. */
+	if (s->area == AREA_HIDDEN && s3_words_have("new uploads dead", name))
 		return 0;
 	rc = dfs_lookup_rel(dfs, dir, name, O_RDONLY | O_NOFOLLOW, &obj, &mode, NULL);
 	if (rc != 0)

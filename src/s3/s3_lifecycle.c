@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "s3/s3_commit.h"
 #include "s3/s3_recover.h"
 #include "s3/s3_rule.h"
 #include "s3/s3_upload.h"
@@ -99,25 +100,26 @@ look_at(void *arg, const struct s3_list_item *item)
 
 /* ---- removing ---- */
 
-/** Only the file that was listed: a client may have stored another one at its key since. */
-static void
-remove_entry(struct s3_bucket *b, const json_t *entry, enum s3_versioning how)
+/** Only the file that was listed is due: a client may have stored another one at its key since. */
+static enum s3_code
+is_listed_file(void *entry, const struct s3_object *obj)
 {
-	const char              *key = json_string_value(json_array_get(entry, 0));
-	struct s3_version_choice choice = {
-		.id = json_string_value(json_array_get(entry, 1)),
-		.expected = (ino_t)json_integer_value(json_array_get(entry, 2)),
+	return obj != NULL && obj->st.st_ino == (ino_t)json_integer_value(json_array_get(entry, 2)) ? S3_OK : S3_PRECONDITION_FAILED;
+}
+
+static void
+remove_entry(struct s3_bucket *b, json_t *entry)
+{
+	struct s3_change change = {
+		.b = b,
+		.key = json_string_value(json_array_get(entry, 0)),
+		.version = json_string_value(json_array_get(entry, 1)),
+		.condition = is_listed_file,
+		.arg = entry,
 		.noncurrent_only = true,
 	};
-	char mark_id[S3_VERSION_BYTES];
-	bool mark;
 
-	if (choice.id != NULL)
-		(void)s3_version_remove(b, key, &choice, &mark);
-	else if (how == S3_VERSIONS_NONE)
-		(void)s3_object_remove(b, key, choice.expected);
-	else
-		(void)s3_version_delete(b, key, how, choice.expected, mark_id);
+	(void)!s3_commit_delete(&change);
 }
 
 /** false: the owner has changed the rules meanwhile. */
@@ -132,7 +134,7 @@ remove_due(struct sweep *s)
 		bool    same = json_equal(json_object_get(config, "lifecycle"), s->lifecycle);
 
 		if (same)
-			remove_entry(s->b, entry, s3_versioning_of(config));
+			remove_entry(s->b, entry);
 		json_decref(config);
 		if (!same)
 			return false;

@@ -6,65 +6,49 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/crc32c.h"
 #include "base/errno_map.h"
-#include "platform/platform.h"
+#include "dfs/dfs_expect.h"
+#include "s3/s3_dead.h"
 #include "s3/s3_text.h"
-
-/** The directory is opened once. */
-static int
-dir_of(struct s3_bucket *b, dfs_obj_t **ret_dir)
-{
-	int rc = 0;
-
-	pthread_rwlock_rdlock(&b->dirs);
-	*ret_dir = b->hidden_new;
-	pthread_rwlock_unlock(&b->dirs);
-	if (*ret_dir != NULL)
-		return 0;
-	pthread_rwlock_wrlock(&b->dirs);
-	if (b->hidden_new == NULL)
-		rc = s3_bucket_hidden(b, "new", true, &b->hidden_new);
-	*ret_dir = b->hidden_new;
-	pthread_rwlock_unlock(&b->dirs);
-	return rc;
-}
 
 int
 s3_new_open(struct s3_bucket *b, struct s3_new **ret_new)
 {
 	struct s3_new *n = calloc(1, sizeof(*n));
-	dfs_obj_t     *dir = NULL;
-	daos_obj_id_t  oid;
-	uuid_t         uuid;
-	int            rc = n == NULL ? ENOMEM : dir_of(b, &dir);
 
-	if (rc != 0) {
-		free(n);
-		return rc;
-	}
+	if (n == NULL)
+		return ENOMEM;
 	n->b = b;
-	uuid_generate(uuid);
-	memcpy(n->name, S3_NEW_PREFIX, sizeof(S3_NEW_PREFIX));
-	uuid_unparse_lower(uuid, n->name + strlen(S3_NEW_PREFIX));
+	n->room = UINT64_MAX;
 	n->md5 = EVP_MD_CTX_new();
-	if (n->md5 == NULL || EVP_DigestInit_ex(n->md5, EVP_md5(), NULL) != 1)
-		rc = ENOMEM;
-	if (rc == 0)
-		rc = dfs_open(b->dfs, dir, n->name, S_IFREG | 0644, O_RDWR | O_CREAT | O_EXCL, 0, 0, NULL, &n->file);
-	if (rc == 0)
-		rc = dfs_obj2id(n->file, &oid);
-	if (rc != 0) {
+	if (n->md5 == NULL || EVP_DigestInit_ex(n->md5, EVP_md5(), NULL) != 1) {
 		s3_new_close(n);
-		return rc;
+		return ENOMEM;
 	}
-	n->ino = dfs_oid2ino(oid);
 	*ret_new = n;
 	return 0;
 }
 
 /* ---- writing ---- */
 
-/** Take the result of the write of @buf, if there is one: wait for it, or only help it on. */
+static int
+create_staged_file(struct s3_new *n)
+{
+	uuid_t uuid;
+	int    rc = s3_bucket_hidden(n->b, "new", true, &n->dir);
+
+	uuid_generate(uuid);
+	memcpy(n->name, S3_NEW_PREFIX, sizeof(S3_NEW_PREFIX));
+	uuid_unparse_lower(uuid, n->name + strlen(S3_NEW_PREFIX));
+	if (rc == 0)
+		rc = dfs_open(n->b->dfs, n->dir, n->name, S_IFREG | 0644, O_RDWR | O_CREAT | O_EXCL, 0, 0, NULL, &n->file);
+	if (rc == 0)
+		n->state = S3_NEW_STAGED;
+	return rc;
+}
+
+/** Takes the result of the write of @buf, if there is one: waits for it, or only helps it on. */
 static void
 take_result(struct s3_new *n, struct s3_buf *buf, int64_t timeout)
 {
@@ -80,29 +64,36 @@ take_result(struct s3_new *n, struct s3_buf *buf, int64_t timeout)
 		rc = buf->ev.ev_error;
 	(void)daos_event_fini(&buf->ev);
 	buf->busy = false;
+	if (rc == ENOSPC && n->err == 0) { /* the write of an earlier buffer may have reaped already, so try again in any case */
+		(void)s3_dead_reap(n->b, S3_REAP_FOR_SPACE);
+		rc = dfs_write(n->b->dfs, n->file, &buf->sgl, buf->off, NULL);
+	}
 	if (n->err == 0)
 		n->err = rc < 0 ? EIO : rc;
 }
 
 static void
-wait_for(struct s3_new *n, struct s3_buf *buf)
+wait_for_all(struct s3_new *n)
 {
-	take_result(n, buf, DAOS_EQ_WAIT);
+	for (uint32_t i = 0; i < S3_BUF_NR; i++)
+		take_result(n, &n->bufs[i], DAOS_EQ_WAIT);
 }
 
-/** Begin to write what the buffer has, and go on to the next. */
+/** Begins to write what the buffer has, and goes on to the next. */
 static void
 send_buf(struct s3_new *n)
 {
 	struct s3_buf *buf = &n->bufs[n->buf];
-	uint64_t       off = n->size - n->filled;
 
+	if (n->err == 0 && n->state == S3_NEW_IN_MEMORY)
+		n->err = create_staged_file(n);
 	if (n->filled > 0 && n->err == 0) {
+		buf->off = n->base + n->size - n->filled;
 		d_iov_set(&buf->iov, buf->data, n->filled);
 		buf->sgl = (d_sg_list_t){.sg_nr = 1, .sg_iovs = &buf->iov};
 		n->err = daos_der2errno(daos_event_init(&buf->ev, DAOS_HDL_INVAL, NULL));
 		if (n->err == 0) {
-			n->err = dfs_write(n->b->dfs, n->file, &buf->sgl, off, &buf->ev);
+			n->err = dfs_write(n->b->dfs, n->file, &buf->sgl, buf->off, &buf->ev);
 			buf->busy = n->err == 0;
 			if (n->err != 0)
 				(void)daos_event_fini(&buf->ev);
@@ -119,12 +110,14 @@ s3_new_write(struct s3_new *n, const void *data, size_t len)
 		take_result(n, &n->bufs[i], DAOS_EQ_NOWAIT);
 	if (n->md5 != NULL)
 		EVP_DigestUpdate(n->md5, data, len);
+	if (n->err == 0 && len > n->room - n->size)
+		n->err = EFBIG;
 	while (len > 0 && n->err == 0) {
 		struct s3_buf *buf = &n->bufs[n->buf];
 		size_t         nr = MIN_OF(len, S3_BUF_BYTES - n->filled);
 
 		if (n->filled == 0)
-			wait_for(n, buf);
+			take_result(n, buf, DAOS_EQ_WAIT);
 		if (buf->data == NULL)
 			buf->data = malloc(S3_BUF_BYTES);
 		if (buf->data == NULL) {
@@ -141,13 +134,18 @@ s3_new_write(struct s3_new *n, const void *data, size_t len)
 	}
 }
 
+static int
+store_everything(struct s3_new *n)
+{
+	send_buf(n);
+	wait_for_all(n);
+	return n->err;
+}
+
 int
 s3_new_flush(struct s3_new *n)
 {
-	send_buf(n);
-	for (uint32_t i = 0; i < S3_BUF_NR; i++)
-		wait_for(n, &n->bufs[i]);
-	return n->err;
+	return n->state == S3_NEW_IN_MEMORY && n->size <= S3_INLINE_BYTES ? n->err : store_everything(n);
 }
 
 /* ---- giving it a name ---- */
@@ -161,49 +159,57 @@ s3_new_md5(struct s3_new *n, char ret_hex[33])
 	s3_hex(hash, 16, ret_hex);
 }
 
-int
-s3_new_describe(struct s3_new *n, json_t *meta)
+static int
+create_with_meta(struct dfs_txn *txn, dfs_obj_t *dir, const char *name, const json_t *meta, struct dfs_txn_file *file)
 {
-	struct s3_object obj = {.file = n->file, .meta = meta};
-	int              rc = dfs_ostat(n->b->dfs, n->file, &obj.st);
+	char *text = json_dumps(meta, JSON_COMPACT);
+	int   rc;
 
-	if (rc != 0)
-		return rc;
-	if ((uint64_t)obj.st.st_size != n->size)
-		return EIO;
-	json_object_set_new(meta, "size", json_integer((json_int_t)obj.st.st_size));
-	json_object_set_new(meta, "mtime",
-			    json_integer((json_int_t)obj.st.st_mtim.tv_sec * (json_int_t)NSEC_PER_SEC + obj.st.st_mtim.tv_nsec));
-	return s3_object_keep_meta(n->b, &obj);
-}
-
-int
-s3_new_move(struct s3_new *n, dfs_obj_t *dir, const char *name, ino_t expected)
-{
-	struct stat st;
-	int         rc = dfs_move_if(n->b->dfs, n->b->hidden_new, n->name, DFS_EXPECT_ANY, dir, name, expected);
-
-	n->moved = rc == 0;
-	/* A name that is a directory's is refused by different errors. */
-	if (rc != 0 && dfs_stat(n->b->dfs, dir, name, &st) == 0 && S_ISDIR(st.st_mode))
-		rc = EISDIR;
+	if (text == NULL)
+		return ENOMEM;
+	file->xattr = (struct dfs_xattr){S3_XATTR, text, strlen(text)};
+	rc = dfs_txn_create(txn, dir, name, file);
+	free(text);
 	return rc;
 }
 
 int
-s3_new_commit(struct s3_new *n, const char *key, const struct s3_place *place, ino_t expected)
+s3_empty_file_create(struct dfs_txn *txn, dfs_obj_t *dir, const char *name, const json_t *meta, struct timespec mtime)
 {
-	int rc = s3_new_move(n, place->dir, place->name, expected);
+	return create_with_meta(txn, dir, name, meta, &(struct dfs_txn_file){.mtime = mtime});
+}
 
-	/* Another gateway or a mount may have removed the folder while it was still empty. Nobody would find the file there. */
-	if (rc == 0)
-		rc = s3_place_check(n->b, key, place);
-	if (rc != ENOENT || !n->moved)
-		return rc;
-	if (dfs_move_if(n->b->dfs, place->dir, place->name, n->ino, n->b->hidden_new, n->name, DFS_EXPECT_NONE) != 0)
-		return EBUSY;
-	n->moved = false;
-	return ENOENT;
+int
+s3_new_create(struct s3_new *n, struct dfs_txn *txn, dfs_obj_t *dir, const char *name, json_t *meta, struct timespec mtime)
+{
+	struct dfs_txn_file file = {.data = n->bufs[0].data, .bytes = n->size, .mtime = mtime};
+	int                 rc = 0;
+
+	if (n->state == S3_NEW_IN_MEMORY && !dfs_txn_takes_data(n->b->dfs, dir, n->size))
+		rc = store_everything(n);
+	if (rc == 0 && (json_object_set_new(meta, "size", json_integer((json_int_t)n->size)) != 0 ||
+			json_object_set_new(meta, "mtime", json_integer((json_int_t)s3_timespec_ns(mtime))) != 0))
+		rc = ENOMEM;
+	json_object_del(meta, "crc");
+	if (rc == 0 && n->state == S3_NEW_IN_MEMORY && n->size > 0 &&
+	    json_object_set_new(meta, "crc", json_integer(d_crc32c(0, file.data, file.bytes))) != 0)
+		rc = ENOMEM;
+	file.staged = n->file;
+	file.staged_dir = n->dir;
+	return rc != 0 ? rc : create_with_meta(txn, dir, name, meta, &file);
+}
+
+/**
+ * Another request may fill the range once it is released. After a failed write the range stays reserved, because that write might
+ * still arrive. If the reservation is gone, the upload was removed, and the last writes have brought its data file back.
+ */
+static void
+release_range(struct s3_new *n)
+{
+	struct dfs_gone data = {.mode = S_IFREG, .found = true};
+
+	if (n->err == 0 && dfs_remove_if(n->b->dfs, n->dir, n->name, DFS_EXPECT_ANY) == ENOENT && dfs_obj2id(n->file, &data.oid) == 0)
+		(void)!dfs_gone_destroy(n->b->dfs, &data);
 }
 
 void
@@ -211,16 +217,17 @@ s3_new_close(struct s3_new *n)
 {
 	if (n == NULL)
 		return;
-	for (uint32_t i = 0; i < S3_BUF_NR; i++) {
-		wait_for(n, &n->bufs[i]);
+	wait_for_all(n);
+	for (uint32_t i = 0; i < S3_BUF_NR; i++)
 		free(n->bufs[i].data);
-	}
-	if (n->file != NULL) {
+	if (n->state == S3_NEW_IN_RANGE)
+		release_range(n);
+	if (n->file != NULL)
 		(void)dfs_release(n->file);
-		/* After an exchange whose answer was lost, the name can have an older version of the object. That one must stay. */
-		if (!n->moved && dfs_remove_if(n->b->dfs, n->b->hidden_new, n->name, n->ino) == ESTALE)
-			atomic_store(&n->b->recovered, false); /* the next request recovers it */
-	}
+	if (n->state == S3_NEW_STAGED) /* if a commit has succeeded without an answer, the name is gone and the file stays */
+		(void)!dfs_remove_if(n->b->dfs, n->dir, n->name, DFS_EXPECT_ANY);
+	if (n->dir != NULL)
+		(void)dfs_release(n->dir);
 	EVP_MD_CTX_free(n->md5);
 	free(n);
 }

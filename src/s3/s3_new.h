@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * A file that is being written: below S3_HIDDEN until all of it is there, then moved to its key, so that an object appears whole
- * and replaces an older one in one step. It takes the bytes as they come, in a few buffers, and writes one while it fills the next.
+ * The bytes of an object or a part that is being written. They arrive in a few buffers, and one is written while the next is filled.
+ * Small content stays in memory until the transaction that commits it. Larger content is *staged*: it goes to a file with a temporary
+ * name in S3_HIDDEN/new, and the transaction moves that file to its key. Functions return 0 or an errno.
  */
 #pragma once
 
@@ -11,15 +12,22 @@
 
 #define S3_BUF_BYTES (256u << 10)
 #define S3_BUF_NR    4
-/** Begins the name of a new file. A version that is displaced to such a name always has S3_XATTR_KEY. */
+/** Begins the temporary name of a staged file. */
 #define S3_NEW_PREFIX "put-"
+
+enum s3_new_state {
+	S3_NEW_IN_MEMORY,
+	S3_NEW_STAGED,   /**< @file has the temporary @name in @dir */
+	S3_NEW_IN_RANGE, /**< it fills a range of the data file of an upload, which @name in @dir reserves (s3_upload.h) */
+	S3_NEW_KEPT,     /**< closing it removes nothing */
+};
 
 struct s3_new {
 	struct s3_bucket *b;
-	dfs_obj_t        *file;
+	enum s3_new_state state;
+	dfs_obj_t        *file, *dir;
 	char              name[sizeof(S3_NEW_PREFIX) + DAOS_UUID_STR_SIZE];
-	ino_t             ino;
-	bool              moved; /**< @name is not its name any more */
+	uint64_t          base, room; /**< the range of @file that it may fill */
 	uint64_t          size;
 	EVP_MD_CTX       *md5; /**< of all bytes; NULL: none is wanted */
 	uint32_t          buf; /**< the one that is being filled */
@@ -27,6 +35,7 @@ struct s3_new {
 	int               err; /**< of a write; the rest is dropped */
 	struct s3_buf {
 		char        *data;
+		uint64_t     off;
 		bool         busy;
 		daos_event_t ev;
 		d_iov_t      iov;
@@ -34,18 +43,22 @@ struct s3_new {
 	} bufs[S3_BUF_NR];
 };
 
+/** Sends no request. */
 int s3_new_open(struct s3_bucket *b, struct s3_new **ret_new) MUST_CHECK;
-/** Errors come with s3_new_flush(). */
+/** Every write of an object's bytes passes here. Errors come with s3_new_flush(). */
 void s3_new_write(struct s3_new *n, const void *data, size_t len);
-/** Wait until all is stored. Returns 0 or an errno. */
+/** After the last write: waits until all is stored that does not stay in memory. */
 int s3_new_flush(struct s3_new *n) MUST_CHECK;
 /** After s3_new_flush(), the MD5 of all bytes: 32 digits. */
 void s3_new_md5(struct s3_new *n, char ret_hex[33]);
-/** After s3_new_flush(): keep @meta with it, with its "etag", and size and time, which are added. */
-int s3_new_describe(struct s3_new *n, json_t *meta);
-/** Make it the file @name in @dir. */
-int s3_new_move(struct s3_new *n, dfs_obj_t *dir, const char *name, ino_t expected);
-/** Make it the object @key, whose place is @place. ENOENT: its folder was removed meanwhile; find the place again */
-int s3_new_commit(struct s3_new *n, const char *key, const struct s3_place *place, ino_t expected);
-/** In any case at the end; removes it unless it was moved. NULL is allowed. */
+/**
+ * After s3_new_flush(): makes @txn create the file at the vacant @name of @dir. The file gets @meta, to which its size and @mtime
+ * are added. After the commit, the caller sets the state to S3_NEW_KEPT.
+ */
+int s3_new_create(struct s3_new *n, struct dfs_txn *txn, dfs_obj_t *dir, const char *name, json_t *meta,
+		  struct timespec mtime) MUST_CHECK;
+/** In any case at the end. NULL is allowed. */
 void s3_new_close(struct s3_new *n);
+
+/** Makes @txn create an empty file that has @meta. */
+int s3_empty_file_create(struct dfs_txn *txn, dfs_obj_t *dir, const char *name, const json_t *meta, struct timespec mtime) MUST_CHECK;

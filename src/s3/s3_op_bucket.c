@@ -405,7 +405,7 @@ list_rest(struct listing *l, const char *key, const char *id, bool *ret_more)
 	snprintf(dir, sizeof(dir), "versions/%s", key);
 	item.now = s3_place_find(l->r->b, key, false, &place) == 0;
 	item.dir = place.dir;
-	(void)s3_bucket_hidden(l->r->b, dir, false, &item.versions);
+	(void)!s3_bucket_hidden(l->r->b, dir, false, &item.versions);
 	l->version_after = id;
 	rc = list_versions_of(l, &item);
 	l->version_after = NULL;

@@ -74,8 +74,8 @@ put_versioning(struct s3_req *r)
 		code = s3_fail(r, S3_NOT_IMPLEMENTED, "The gateway does not support MFA");
 	else
 		code = s3_bucket_configure(&r->gw->pool, r->b, "versioning", json_string(status));
-	/* A gateway that has not seen the change would still overwrite objects without keeping them. */
-	if (code == S3_OK && strcmp(status, "Enabled") == 0)
+	/* A gateway that has not seen the change would still give a new object the wrong kind of version ID. */
+	if (code == S3_OK)
 		s3_bucket_await_gateways();
 	s3_xml_free(doc);
 	return code;

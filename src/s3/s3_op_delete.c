@@ -18,72 +18,28 @@ struct deletion {
 	char mark_id[S3_VERSION_BYTES]; /**< of one that was made */
 };
 
-/** @param ret_expected  the file that meets the condition */
 static enum s3_code
-test_condition(struct s3_req *r, const struct deletion *d, ino_t *ret_expected)
+test_etags(void *arg, const struct s3_object *obj)
 {
-	struct s3_object obj;
-	bool             holds;
-	int              rc;
+	const struct deletion *d = arg;
 
-	*ret_expected = DFS_EXPECT_ANY;
-	if (d->etags == NULL)
-		return S3_OK;
-	rc = d->version == NULL ? s3_object_open(r->b, d->key, &obj) : s3_version_open(r->b, d->key, d->version, &obj);
-	if (rc != 0)
-		return s3_fail_errno(r, rc);
-	holds = !s3_version_is_mark(&obj) && s3_meta_has_etag(d->etags, obj.etag);
-	*ret_expected = obj.st.st_ino;
-	s3_object_close(&obj);
-	return holds ? S3_OK : S3_PRECONDITION_FAILED;
-}
-
-static int
-delete_expected(struct s3_bucket *b, struct deletion *d, enum s3_versioning how, ino_t expected)
-{
-	int rc;
-
-	if (s3_key_check(d->key) != S3_OK)
-		return ENOENT; /* there cannot be such an object */
-	if (d->version != NULL && (how != S3_VERSIONS_NONE || strcmp(d->version, "null") != 0))
-		return s3_version_remove(b, d->key, &(struct s3_version_choice){.id = d->version, .expected = expected}, &d->mark);
-	if (how == S3_VERSIONS_NONE || d->key[strlen(d->key) - 1] == '/')
-		return s3_object_remove(b, d->key, expected);
-	rc = s3_version_delete(b, d->key, how, expected, d->mark_id);
-	d->mark = rc == 0;
-	return rc;
-}
-
-static enum s3_code
-delete_locked(struct s3_req *r, struct deletion *d)
-{
-	for (unsigned tries = 0; tries < S3_CONDITION_TRY_NR; tries++) {
-		enum s3_versioning how = S3_VERSIONS_NONE;
-		ino_t              expected = DFS_EXPECT_ANY;
-		enum s3_code       code = s3_store_versioning(r, &how);
-		int                rc;
-
-		if (code == S3_OK)
-			code = test_condition(r, d, &expected);
-		if (code != S3_OK)
-			return code;
-		rc = delete_expected(r->b, d, how, expected);
-		if (rc == ENOENT && d->etags == NULL)
-			return S3_OK;
-		if (rc != ESTALE)
-			return s3_fail_errno(r, rc);
-	}
-	return d->etags == NULL ? S3_TOO_MANY : S3_CONFLICT;
+	if (obj == NULL)
+		return S3_NO_SUCH_KEY;
+	return !s3_version_is_mark(obj) && s3_meta_has_etag(d->etags, obj->etag) ? S3_OK : S3_PRECONDITION_FAILED;
 }
 
 static enum s3_code
 delete_key(struct s3_req *r, struct deletion *d)
 {
-	pthread_mutex_t *lock = s3_bucket_lock_key(r->b, d->key);
-	enum s3_code     code = delete_locked(r, d);
+	struct s3_change change = {
+		.b = r->b, .key = d->key, .version = d->version, .condition = d->etags == NULL ? NULL : test_etags, .arg = d};
+	int rc = s3_commit_delete(&change);
 
-	pthread_mutex_unlock(lock);
-	return code;
+	if (rc == ENOENT && d->etags == NULL)
+		return S3_OK;
+	d->mark = rc == 0 && change.mark;
+	memcpy(d->mark_id, change.id, sizeof(d->mark_id));
+	return s3_store_outcome(r, &change, rc);
 }
 
 static enum s3_code

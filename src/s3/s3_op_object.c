@@ -11,7 +11,6 @@
 
 #define BLOCK_BYTES (1u << 20)
 #define GET_TRY_NR  32
-#define EMPTY_ETAG  "d41d8cd98f00b204e9800998ecf8427e"
 
 /* ---- reading ---- */
 
@@ -167,7 +166,7 @@ get_once(struct s3_req *r)
 {
 	struct s3_object obj;
 	uint64_t         begin = 0, len, size;
-	enum s3_code     code = s3_store_open(r, &obj);
+	enum s3_code     code = s3_store_open_for(r, strcmp(r->method, "HEAD") == 0 ? S3_FOR_METADATA : S3_FOR_CONTENT, &obj);
 
 	if (code != S3_OK)
 		return code;
@@ -186,7 +185,7 @@ get_once(struct s3_req *r)
 	return len <= BLOCK_BYTES ? answer_whole(r, &obj, begin, len) : answer_stream(r, &obj, begin, len);
 }
 
-/** If the object is replaced while it is read, read the new one. */
+/** If a mount replaces or shortens the file while it is read, read the new one. */
 static enum s3_code
 get_object(struct s3_req *r)
 {
@@ -227,24 +226,6 @@ get_attributes(struct s3_req *r)
 
 /* ---- storing ---- */
 
-/** Takes @meta. */
-static enum s3_code
-put_folder(struct s3_req *r, json_t *meta, uint64_t content_bytes)
-{
-	pthread_mutex_t *lock = s3_bucket_lock_key(r->b, r->key);
-	enum s3_code     code = s3_store_may_replace(r, NULL);
-
-	if (code == S3_OK && content_bytes > 0)
-		code = s3_fail(r, S3_INVALID_ARGUMENT, "A key that ends with a slash is a folder, which has no content");
-	if (code == S3_OK)
-		code = s3_fail_errno(r, s3_folder_make(r->b, r->key, meta));
-	pthread_mutex_unlock(lock);
-	json_decref(meta);
-	if (code == S3_OK)
-		s3_set_header(r, "ETag", "\"" EMPTY_ETAG "\"");
-	return code;
-}
-
 static void
 write_copied(struct s3_req *r, const char *etag, struct timespec when)
 {
@@ -257,7 +238,7 @@ write_copied(struct s3_req *r, const char *etag, struct timespec when)
 	s3_text_fmt(&r->out, "<ETag>&quot;%s&quot;</ETag></CopyObjectResult>\n", etag);
 }
 
-/** The request's metadata, or that of the source where the directives say COPY. Takes @own. */
+/** Gives @own, the request's metadata, that of the source where the directives say COPY. Returns @own. */
 static json_t *
 merge_meta(const struct s3_req *r, json_t *own, const json_t *source)
 {
@@ -279,31 +260,53 @@ merge_meta(const struct s3_req *r, json_t *own, const json_t *source)
 	return own;
 }
 
-/** Onto itself: only what is known of it changes. Takes @meta. */
-static enum s3_code
-change_meta(struct s3_req *r, struct s3_source *s, json_t *meta)
-{
-	static const char *const stays[] = {"etag", "size", "mtime", "version", "parts"};
-	pthread_mutex_t         *lock;
-	enum s3_code             code;
-	int                      rc;
+/** A copy of an object onto itself, which leaves its bytes where they are. */
+struct self_copy {
+	struct s3_req          *r;
+	const struct s3_source *source;
+	json_t                 *own; /**< the metadata of the request */
+};
 
-	for (size_t i = 0; i < ARRAY_NR(stays); i++)
-		if (json_object_get(s->obj.meta, stays[i]) != NULL)
-			json_object_set(meta, stays[i], json_object_get(s->obj.meta, stays[i]));
-	json_decref(s->obj.meta);
-	s->obj.meta = meta;
+static enum s3_code
+replace_meta(void *arg, struct s3_object *obj)
+{
+	static const char *const replaced[] = {"user", "headers", "tags"};
+	const struct self_copy  *copy = arg;
+	json_t                  *meta;
+	enum s3_code             code = s3_meta_conditions(copy->r, "x-amz-copy-source-", obj);
+
+	if (code != S3_OK)
+		return code;
+	meta = merge_meta(copy->r, json_copy(copy->own), obj->meta);
+	for (size_t i = 0; i < ARRAY_NR(replaced); i++)
+		json_object_del(obj->meta, replaced[i]);
+	code = json_object_update(obj->meta, meta) == 0 ? S3_OK : S3_INTERNAL;
+	json_decref(meta);
+	return code;
+}
+
+static enum s3_code
+is_still_the_source(void *arg, struct s3_object *obj)
+{
+	const struct self_copy *copy = arg;
+
+	return obj->st.st_ino == copy->source->obj.st.st_ino ? replace_meta(arg, obj) : S3_TOO_MANY;
+}
+
+/** TOO_MANY: a client has replaced the object since it was opened, or has enabled versions. */
+static enum s3_code
+copy_onto_itself(struct s3_req *r, const struct s3_source *s, json_t *own)
+{
+	struct s3_change change = s3_store_change(r);
+	int              rc;
+
 	if (s3_header(r, "x-amz-metadata-directive") == NULL && s3_header(r, "x-amz-tagging-directive") == NULL)
 		return s3_fail(r, S3_INVALID_REQUEST,
 			       "An object is copied onto itself only to change its metadata: x-amz-metadata-directive: REPLACE");
-	code = s3_meta_conditions(r, "", &s->obj);
-	if (code != S3_OK)
-		return code;
-	lock = s3_bucket_lock_key(r->b, r->key);
-	rc = s3_object_keep_meta(s->b, &s->obj);
-	pthread_mutex_unlock(lock);
-	write_copied(r, s->obj.etag, s->obj.st.st_mtim);
-	return s3_fail_errno(r, rc == ENOENT ? ESTALE : rc); /* the key has another file by now */
+	rc = s3_commit_edit(&change, S3_EDIT_RENEW, is_still_the_source, &(struct self_copy){r, s, own});
+	if (rc == 0)
+		write_copied(r, s->obj.etag, change.mtime);
+	return rc == EXDEV ? S3_TOO_MANY : s3_store_outcome(r, &change, rc);
 }
 
 /** A copy must not show tags that the user is denied to read, or set tags that the user is denied to set. */
@@ -322,44 +325,43 @@ permit_copied_tags(struct s3_req *r, const struct s3_source *s)
 }
 
 static enum s3_code
+copy_content(struct s3_req *r, struct s3_source *s, json_t *own)
+{
+	struct s3_change change = s3_store_change(r);
+	char             etag[S3_ETAG_BYTES] = "";
+	int              rc = s3_new_open(r->b, &r->file);
+
+	if (rc == 0)
+		rc = s3_copy_bytes(s->b, &s->obj, 0, (uint64_t)s->obj.st.st_size, r->file, NULL);
+	if (rc == 0)
+		rc = s3_new_flush(r->file);
+	if (rc == 0) {
+		s3_new_md5(r->file, etag);
+		rc = s3_store_put(r, &change, merge_meta(r, own, s->obj.meta), etag);
+	}
+	if (rc == 0)
+		write_copied(r, etag, change.mtime);
+	return s3_store_outcome(r, &change, rc);
+}
+
+/** Takes @meta. */
+static enum s3_code
 copy_object(struct s3_req *r, json_t *meta)
 {
-	struct timespec  now;
 	struct s3_source s;
-	char             etag[S3_ETAG_BYTES] = "";
 	enum s3_code     code = s3_source_open(r, &s);
-	int              rc = 0;
+	bool             is_own_source;
 
 	if (code == S3_OK)
 		code = permit_copied_tags(r, &s);
-	if (code != S3_OK) {
-		json_decref(meta);
-		s3_source_close(r, &s);
-		return code;
+	if (code == S3_OK) {
+		is_own_source = s.b == r->b && s.version == NULL && strcmp(s.key, r->key) == 0;
+		if (is_own_source && S_ISREG(s.obj.st.st_mode) && s3_versioning_of(r->config) == S3_VERSIONS_NONE)
+			code = copy_onto_itself(r, &s, meta);
+		else
+			code = copy_content(r, &s, meta);
 	}
-	meta = merge_meta(r, meta, s.obj.meta);
-	if (r->key[strlen(r->key) - 1] == '/') {
-		code = put_folder(r, meta, (uint64_t)s.obj.st.st_size);
-		write_copied(r, EMPTY_ETAG, s.obj.st.st_mtim);
-	} else if (s.b == r->b && s.version == NULL && strcmp(s.key, r->key) == 0 &&
-		   s3_versioning_of(r->config) == S3_VERSIONS_NONE) {
-		code = change_meta(r, &s, meta);
-	} else {
-		rc = s3_new_open(r->b, &r->file);
-		if (rc == 0)
-			rc = s3_copy_bytes(s.b, &s.obj, 0, (uint64_t)s.obj.st.st_size, r->file, NULL);
-		if (rc == 0)
-			rc = s3_new_flush(r->file);
-		if (rc == 0) {
-			s3_new_md5(r->file, etag);
-			code = s3_store_commit(r, meta, etag);
-			clock_gettime(CLOCK_REALTIME, &now);
-			write_copied(r, etag, now);
-		} else {
-			json_decref(meta);
-			code = s3_fail_errno(r, rc);
-		}
-	}
+	json_decref(meta);
 	s3_source_close(r, &s);
 	return code;
 }
@@ -376,7 +378,7 @@ put_object(struct s3_req *r)
 		return code;
 	if (s3_header(r, "x-amz-copy-source") != NULL)
 		return copy_object(r, meta);
-	return r->file == NULL ? put_folder(r, meta, r->body.len) : s3_store_commit(r, meta, NULL);
+	return s3_store_commit(r, meta, NULL);
 }
 
 /* ---- tags and rights ---- */
@@ -394,23 +396,19 @@ get_tags(struct s3_req *r)
 	return S3_OK;
 }
 
-/** Takes @tags; NULL: none. The lock keeps a PUT from replacing the file between the read and the write of its metadata. */
+static enum s3_code
+replace_tags(void *tags, struct s3_object *obj)
+{
+	json_object_del(obj->meta, "tags");
+	return tags == NULL || json_object_set(obj->meta, "tags", tags) == 0 ? S3_OK : S3_INTERNAL;
+}
+
+/** Takes @tags; NULL: none. */
 static enum s3_code
 set_tags(struct s3_req *r, json_t *tags)
 {
-	pthread_mutex_t *lock = s3_bucket_lock_key(r->b, r->key);
-	struct s3_object obj;
-	enum s3_code     code = s3_store_open(r, &obj);
+	enum s3_code code = s3_store_edit(r, replace_tags, tags);
 
-	if (code == S3_OK) {
-		if (tags == NULL)
-			json_object_del(obj.meta, "tags");
-		else
-			json_object_set(obj.meta, "tags", tags);
-		code = s3_fail_errno(r, s3_object_keep_meta(r->b, &obj));
-		s3_object_close(&obj);
-	}
-	pthread_mutex_unlock(lock);
 	json_decref(tags);
 	return code;
 }

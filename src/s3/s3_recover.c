@@ -5,16 +5,19 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "dfs/dfs_names.h"
-#include "s3/s3_version.h"
+#include "dfs/dfs_expect.h"
+#include "s3/s3_commit.h"
+#include "s3/s3_dead.h"
+#include "s3/s3_upload.h"
 
-#define FILE_NR_MAX 10000 /* in one pass */
+#define XATTR_KEY "user.s3.key" /* the key that a PUT of an earlier release has displaced a file from */
 
 struct recovery {
 	struct s3_bucket *b;
 	dfs_obj_t        *dir;           /**< S3_HIDDEN/new */
 	time_t            remove_before; /**< 0: remove nothing */
 	bool              has_versions;
+	int               first_error;
 };
 
 /** @obj does not record a key. Earlier releases did not record one in a displaced version either, so their files stay. */
@@ -42,9 +45,9 @@ recover_file(const struct recovery *rec, const char *name)
 
 	if (rc != 0)
 		return rc;
-	rc = dfs_getxattr(rec->b->dfs, obj.file, S3_XATTR_KEY, key, &size);
+	rc = dfs_getxattr(rec->b->dfs, obj.file, XATTR_KEY, key, &size);
 	if (rc == 0)
-		rc = s3_key_check(key) == S3_OK ? s3_version_recover(rec->b, key, &obj, rec->dir, name) : EINVAL;
+		rc = key[0] == '\0' ? EINVAL : s3_commit_recover(&(struct s3_change){.b = rec->b, .key = key}, rec->dir, name);
 	else if (rc == ENODATA)
 		rc = remove_if_abandoned(rec, name, &obj);
 	s3_object_close(&obj);
@@ -52,29 +55,29 @@ recover_file(const struct recovery *rec, const char *name)
 }
 
 static int
+recover_or_report(void *arg, const char *name, mode_t type)
+{
+	struct recovery *rec = arg;
+	int              rc = recover_file(rec, name);
+
+	if (rc == 0 || rc == ENOENT || rc == ESTALE) /* its request may have moved it meanwhile */
+		return 0;
+	fprintf(stderr, "daos_s3: bucket %s: cannot recover " S3_HIDDEN "/new/%s, which stays: %s\n", rec->b->name, name, strerror(rc));
+	if (rec->first_error == 0)
+		rec->first_error = rc;
+	return 0;
+}
+
+static int
 recover_files(struct recovery *rec)
 {
-	struct dfs_names_args args = {.dfs = rec->b->dfs, .prefix = "", .after = "", .nr_max = FILE_NR_MAX};
-	struct dfs_names      names = {0};
-	int                   rc = s3_bucket_hidden(rec->b, "new", false, &rec->dir);
+	int rc = s3_bucket_hidden(rec->b, "new", false, &rec->dir);
 
 	if (rc != 0)
 		return rc == ENOENT ? 0 : rc;
-	args.dirs[0] = rec->dir;
-	rc = dfs_names_load(&args, &names);
-	for (uint32_t i = 0; i < names.nr; i++) {
-		int file_rc = recover_file(rec, names.all[i].text);
-
-		if (file_rc == 0 || file_rc == ENOENT || file_rc == ESTALE) /* its request may have moved it meanwhile */
-			continue;
-		fprintf(stderr, "daos_s3: bucket %s: cannot recover " S3_HIDDEN "/new/%s, which stays: %s\n", rec->b->name,
-			names.all[i].text, strerror(file_rc));
-		if (rc == 0)
-			rc = file_rc;
-	}
-	dfs_names_fini(&names);
+	rc = s3_dir_each(rec->dir, "", NULL, recover_or_report, rec);
 	(void)dfs_release(rec->dir);
-	return rc;
+	return rc != 0 ? rc : rec->first_error;
 }
 
 int
@@ -89,4 +92,6 @@ s3_recover_and_clean(struct s3_bucket *b, const json_t *config, time_t before)
 	struct recovery rec = {.b = b, .remove_before = before, .has_versions = s3_versioning_of(config) != S3_VERSIONS_NONE};
 
 	(void)recover_files(&rec);
+	s3_upload_purge_ended(b);
+	(void)s3_dead_reap(b, S3_REAP_DUE);
 }

@@ -22,60 +22,98 @@ s3_store_check_key(struct s3_req *r, const char *key)
 	return code;
 }
 
+static enum s3_code
+refuse_marker(struct s3_req *r)
+{
+	s3_set_header(r, "x-amz-delete-marker", "true");
+	return s3_fail(r, S3_METHOD_NOT_ALLOWED, "This version is a delete marker, which has no content");
+}
+
+/** Ends the visit of a key's versions at the newest. */
+static int
+report_if_marker(void *arg, const struct s3_object *obj, bool newest)
+{
+	if (s3_version_is_mark(obj)) {
+		s3_set_header(arg, "x-amz-delete-marker", "true");
+		s3_set_header(arg, "x-amz-version-id", s3_version_of(obj));
+	}
+	return S3_LIST_STOP;
+}
+
 enum s3_code
-s3_store_open(struct s3_req *r, struct s3_object *ret_obj)
+s3_store_open_for(struct s3_req *r, enum s3_intent intent, struct s3_object *ret_obj)
 {
 	const char *id = s3_arg(r, "versionId");
-	int         rc = id == NULL ? s3_object_open(r->b, r->key, ret_obj) : s3_version_open(r->b, r->key, id, ret_obj);
+	int         rc = s3_version_open_for(r->b, r->key, id, intent, ret_obj);
 
 	if (rc == ENOENT && id != NULL)
 		return S3_NO_SUCH_VERSION;
-	if (rc != 0)
+	if (rc == ENOENT && s3_versioning_of(r->config) != S3_VERSIONS_NONE)
+		(void)s3_version_each_of_key(r->b, r->key, report_if_marker, r);
+	if (rc != 0 || !s3_version_is_mark(ret_obj))
 		return s3_fail_errno(r, rc);
-	if (s3_version_is_mark(ret_obj)) {
-		s3_object_close(ret_obj);
-		s3_set_header(r, "x-amz-delete-marker", "true");
-		return s3_fail(r, S3_METHOD_NOT_ALLOWED, "This version is a delete marker, which has no content");
-	}
-	return S3_OK;
+	s3_object_close(ret_obj);
+	return refuse_marker(r);
 }
 
 enum s3_code
-s3_store_may_replace(struct s3_req *r, ino_t *ret_expected)
+s3_store_open(struct s3_req *r, struct s3_object *ret_obj)
 {
-	struct s3_object obj;
-	enum s3_code     code = S3_OK;
-	ino_t            expected = DFS_EXPECT_ANY;
+	return s3_store_open_for(r, S3_FOR_METADATA, ret_obj);
+}
 
-	if (s3_header(r, "If-None-Match") != NULL || s3_header(r, "If-Match") != NULL) {
-		int rc = s3_object_open(r->b, r->key, &obj);
+/* ---- storing ---- */
 
-		if (rc == 0) {
-			expected = obj.st.st_ino;
-			code = s3_meta_conditions(r, "", &obj);
-			s3_object_close(&obj);
-		} else if (rc == ENOENT && s3_header(r, "If-Match") == NULL) {
-			expected = DFS_EXPECT_NONE;
-		} else {
-			code = s3_fail_errno(r, rc);
-		}
-	}
-	if (ret_expected != NULL)
-		*ret_expected = expected;
+enum s3_code
+s3_store_begin(struct s3_req *r)
+{
+	const char *decoded = s3_header(r, "x-amz-decoded-content-length");
+	uint64_t    bytes = r->want_bytes;
+
+	if (s3_arg(r, "uploadId") == NULL)
+		return s3_fail_errno(r, s3_new_open(r->b, &r->file));
+	if (r->chunked && (decoded == NULL || !s3_number_parse(decoded, &bytes)))
+		bytes = UINT64_MAX;
+	return s3_store_begin_part(r, bytes);
+}
+
+static enum s3_code
+test_headers(void *arg, const struct s3_object *obj)
+{
+	if (obj != NULL)
+		return s3_meta_conditions(arg, "", obj);
+	return s3_header(arg, "If-Match") == NULL ? S3_OK : S3_NO_SUCH_KEY;
+}
+
+struct s3_change
+s3_store_change(struct s3_req *r)
+{
+	bool is_conditional = s3_header(r, "If-None-Match") != NULL || s3_header(r, "If-Match") != NULL;
+
+	return (struct s3_change){.b = r->b, .key = r->key, .condition = is_conditional ? test_headers : NULL, .arg = r};
+}
+
+enum s3_code
+s3_store_outcome(struct s3_req *r, const struct s3_change *c, int rc)
+{
+	if (rc == ECANCELED && c->refusal != S3_OK)
+		return c->refusal;
+	return rc == ENOENT && c->version != NULL ? S3_NO_SUCH_VERSION : s3_fail_errno(r, rc);
+}
+
+enum s3_code
+s3_store_may_replace(struct s3_req *r)
+{
+	struct s3_object obj = {0};
+	enum s3_code     code;
+	int              rc;
+
+	if (s3_store_change(r).condition == NULL)
+		return S3_OK;
+	rc = s3_object_open(r->b, r->key, &obj);
+	code = rc == 0 || rc == ENOENT ? test_headers(r, rc == 0 ? &obj : NULL) : s3_fail_errno(r, rc);
+	s3_object_close(&obj);
 	return code;
-}
-
-enum s3_code
-s3_store_versioning(struct s3_req *r, enum s3_versioning *ret_how)
-{
-	json_t *config;
-
-	if (!s3_bucket_refresh(&r->gw->pool, r->b))
-		return s3_fail(r, S3_INTERNAL, "The bucket's settings cannot be read: try again");
-	config = s3_bucket_config(&r->gw->pool, r->b);
-	*ret_how = s3_versioning_of(config);
-	json_decref(config);
-	return S3_OK;
 }
 
 enum s3_code
@@ -92,54 +130,62 @@ s3_store_check_md5(struct s3_req *r, const char *hex)
 										    : S3_BAD_DIGEST;
 }
 
-/** The rename checks that the key still has the file that met the conditions. If not, they are tested again. */
-static enum s3_code
-commit_if_allowed(struct s3_req *r, json_t *meta, char ret_id[S3_VERSION_BYTES])
+int
+s3_store_put(struct s3_req *r, struct s3_change *c, json_t *meta, const char *etag)
 {
-	for (unsigned tries = 0; tries < S3_CONDITION_TRY_NR; tries++) {
-		enum s3_versioning how = S3_VERSIONS_NONE;
-		ino_t              expected = DFS_EXPECT_ANY;
-		enum s3_code       code = s3_store_versioning(r, &how);
-		int                rc;
+	char quoted[S3_ETAG_BYTES + 2];
+	int  rc = json_object_set_new(meta, "etag", json_string(etag)) != 0 ? ENOMEM : s3_commit_put(c, r->file, meta);
 
-		if (code == S3_OK)
-			code = s3_store_may_replace(r, &expected);
-		if (code != S3_OK)
-			return code;
-		rc = s3_version_commit(r->file, r->key, how, meta, expected, ret_id);
-		if (rc != ESTALE)
-			return s3_fail_errno(r, rc);
-	}
-	return S3_CONFLICT;
+	if (rc != 0)
+		return rc;
+	snprintf(quoted, sizeof(quoted), "\"%s\"", etag);
+	s3_set_header(r, "ETag", quoted);
+	if (c->id[0] != '\0')
+		s3_set_header(r, "x-amz-version-id", c->id);
+	return 0;
 }
 
 enum s3_code
 s3_store_commit(struct s3_req *r, json_t *meta, const char *etag)
 {
-	char         hex[S3_ETAG_BYTES] = "", quoted[S3_ETAG_BYTES + 2], id[S3_VERSION_BYTES] = "";
-	int          rc = s3_new_flush(r->file);
-	enum s3_code code = rc != 0 ? s3_fail_errno(r, rc) : S3_OK;
+	char             hex[S3_ETAG_BYTES] = "";
+	struct s3_change change = s3_store_change(r);
+	enum s3_code     code = s3_fail_errno(r, s3_new_flush(r->file));
 
 	if (code == S3_OK && etag == NULL) {
 		s3_new_md5(r->file, hex);
 		code = s3_store_check_md5(r, hex);
 		etag = hex;
 	}
-	if (code == S3_OK) {
-		pthread_mutex_t *lock = s3_bucket_lock_key(r->b, r->key);
-
-		json_object_set_new(meta, "etag", json_string(etag));
-		code = commit_if_allowed(r, meta, id);
-		pthread_mutex_unlock(lock);
-	}
+	if (code == S3_OK)
+		code = s3_store_outcome(r, &change, s3_store_put(r, &change, meta, etag));
 	json_decref(meta);
-	if (code != S3_OK)
-		return code;
-	snprintf(quoted, sizeof(quoted), "\"%s\"", etag);
-	s3_set_header(r, "ETag", quoted);
-	if (id[0] != '\0')
-		s3_set_header(r, "x-amz-version-id", id);
-	return S3_OK;
+	return code;
+}
+
+struct request_edit {
+	struct s3_req *r;
+	s3_edit_t      edit;
+	void          *arg;
+};
+
+static enum s3_code
+edit_unless_marker(void *arg, struct s3_object *obj)
+{
+	const struct request_edit *e = arg;
+
+	return s3_version_is_mark(obj) ? refuse_marker(e->r) : e->edit(e->arg, obj);
+}
+
+enum s3_code
+s3_store_edit(struct s3_req *r, s3_edit_t edit, void *arg)
+{
+	struct s3_change change = {.b = r->b, .key = r->key, .version = s3_arg(r, "versionId")};
+	int              rc = s3_commit_edit(&change, S3_EDIT_METADATA, edit_unless_marker, &(struct request_edit){r, edit, arg});
+
+	if (rc == 0 && change.id[0] != '\0')
+		s3_set_header(r, "x-amz-version-id", change.id);
+	return s3_store_outcome(r, &change, rc);
 }
 
 /* ---- copying ---- */
@@ -199,8 +245,7 @@ s3_source_open(struct s3_req *r, struct s3_source *ret_source)
 				 &(struct s3_resource){ret_source->buf, ret_source->config, ret_source->key, ret_source->version});
 	if (code != S3_OK)
 		return code;
-	rc = ret_source->version == NULL ? s3_object_open(ret_source->b, ret_source->key, &ret_source->obj)
-					 : s3_version_open(ret_source->b, ret_source->key, ret_source->version, &ret_source->obj);
+	rc = s3_version_open_for(ret_source->b, ret_source->key, ret_source->version, S3_FOR_CONTENT, &ret_source->obj);
 	if (rc == ENOENT && ret_source->version != NULL)
 		return S3_NO_SUCH_VERSION;
 	if (rc != 0)
@@ -232,7 +277,7 @@ s3_copy_bytes(struct s3_bucket *b, struct s3_object *from, uint64_t off, uint64_
 		size_t nr = MIN_OF(len, (uint64_t)COPY_BYTES);
 
 		rc = s3_object_read(b, from, off, buf, nr);
-		if (rc == 0)
+		if (rc == 0 && to != NULL)
 			s3_new_write(to, buf, nr);
 		if (rc == 0 && sums != NULL)
 			s3_join_sum_add(sums, buf, nr);

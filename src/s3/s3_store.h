@@ -2,28 +2,38 @@
 /** What operations on objects and uploads share: opening the one that a request names, storing and copying. */
 #pragma once
 
+#include "s3/s3_commit.h"
 #include "s3/s3_join_sum.h"
 #include "s3/s3_meta.h"
-
-#define S3_CONDITION_TRY_NR 16 /**< how often a condition is tested again because the object changed meanwhile */
 
 /**
  * The object of a request, or the version that ?versionId names. NO_SUCH_KEY | NO_SUCH_VERSION | METHOD_NOT_ALLOWED a
  * mark of deletion
  */
+enum s3_code s3_store_open_for(struct s3_req *r, enum s3_intent intent, struct s3_object *ret_obj);
+/** The same with S3_FOR_METADATA. */
 enum s3_code s3_store_open(struct s3_req *r, struct s3_object *ret_obj);
 /** Say in detail what is wrong with a key that no file can have. */
 enum s3_code s3_store_check_key(struct s3_req *r, const char *key);
-/**
- * The conditions of a request that stores something.
- * @param ret_expected  NULL, or what the key must still have for them to hold (s3_object.h)
- */
-enum s3_code s3_store_may_replace(struct s3_req *r, ino_t *ret_expected);
-/** How the bucket keeps versions now, however long ago the request began. */
-enum s3_code s3_store_versioning(struct s3_req *r, enum s3_versioning *ret_how);
+
+/** Opens r->file for the body of a PUT, which is an object or a part. */
+enum s3_code s3_store_begin(struct s3_req *r);
+/** The same for the @bytes of the part that the request names; UINT64_MAX: their number is not known. In s3_op_upload.c */
+enum s3_code s3_store_begin_part(struct s3_req *r, uint64_t bytes);
+
+/** A change of the request's key, with the conditions of its headers. The callbacks get @r as their argument. */
+struct s3_change s3_store_change(struct s3_req *r);
+/** The answer for @rc, which a function of s3_commit.h has returned for @c. */
+enum s3_code     s3_store_outcome(struct s3_req *r, const struct s3_change *c, int rc);
+/** Tests the conditions of a request that stores something, ahead of the commit that decides. */
+enum s3_code     s3_store_may_replace(struct s3_req *r);
 
 /** Make r->file the object; the answer gets ETag and version. Takes @meta. @etag NULL: the MD5, which Content-MD5 must be */
 enum s3_code s3_store_commit(struct s3_req *r, json_t *meta, const char *etag);
+/** The same with a change from s3_store_change(). Returns what s3_commit_put() does, and leaves @meta to the caller. */
+int s3_store_put(struct s3_req *r, struct s3_change *c, json_t *meta, const char *etag) MUST_CHECK;
+/** Changes the metadata of the request's object or version, unless that is a delete marker. The answer gets the version. */
+enum s3_code s3_store_edit(struct s3_req *r, s3_edit_t edit, void *arg);
 
 /** Compare the MD5 of what was stored with Content-MD5. */
 enum s3_code s3_store_check_md5(struct s3_req *r, const char *hex);
@@ -41,6 +51,6 @@ enum s3_code s3_source_check_absent(struct s3_req *r);
 /** Open it, if the user may read it and the conditions hold. */
 enum s3_code s3_source_open(struct s3_req *r, struct s3_source *ret_source);
 void         s3_source_close(struct s3_req *r, struct s3_source *source);
-/** Copy bytes to the end of @to, and add them to @sums unless that is NULL. errno */
+/** Copy bytes to the end of @to, and add them to @sums. Either may be NULL. errno */
 int s3_copy_bytes(struct s3_bucket *b, struct s3_object *from, uint64_t off, uint64_t len, struct s3_new *to,
 		  struct s3_join_sum *sums);

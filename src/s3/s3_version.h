@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Versions. The newest one of a key is the file itself, unless it is a mark that the object was deleted. Others are in the
- * directory S3_HIDDEN/versions/KEY, named "@" + ID. An ID begins with the time, counted down, so that newer ones sort
- * first. What was stored while the bucket had no versions has the ID "null"; its name ends so, behind the time.
+ * Reading versions; s3_commit.h changes them. The newest version of a key is the file itself, unless it is a mark that the object
+ * was deleted. Others are in the directory S3_HIDDEN/versions/PATH, named "@" + ID. An ID begins with the time, counted down, so
+ * that newer ones sort first. What was stored while the bucket had no versions has the ID "null"; its name ends so, behind the time.
  */
 #pragma once
 
 #include "s3/s3_list.h"
 #include "s3/s3_new.h"
 
-#define S3_VERSION_BYTES 32
+#define S3_VERSION_BYTES      32
+#define S3_VERSION_NAME_BYTES (S3_VERSION_BYTES + 1)
 
 enum s3_versioning { S3_VERSIONS_NONE, S3_VERSIONS_ON, S3_VERSIONS_SUSPENDED };
 
@@ -18,28 +19,33 @@ enum s3_versioning s3_versioning_of(const json_t *config);
 /** The ID of an object that is open. */
 const char *s3_version_of(const struct s3_object *obj);
 bool        s3_version_is_mark(const struct s3_object *obj);
-
-/** Make @n the object @key, and keep what was there as @how says. @ret_id: "", or the new ID; it is also in @n's description. */
-int s3_version_commit(struct s3_new *n, const char *key, enum s3_versioning how, json_t *meta, ino_t expected,
-		      char ret_id[S3_VERSION_BYTES]);
-/** Finish an interrupted s3_version_commit(): move @obj, the file @name of @dir, to the older versions of @key. */
-int s3_version_recover(struct s3_bucket *b, const char *key, const struct s3_object *obj, dfs_obj_t *dir, const char *name);
-/** Leave a mark. */
-int s3_version_delete(struct s3_bucket *b, const char *key, enum s3_versioning how, ino_t expected, char ret_id[S3_VERSION_BYTES]);
-
-/** ENOENT: there is no such version. A mark is opened, too. */
-int s3_version_open(struct s3_bucket *b, const char *key, const char *id, struct s3_object *ret_obj);
-/** Which version to remove. */
-struct s3_version_choice {
-	const char *id;
-	ino_t       expected;        /**< its file */
-	bool        noncurrent_only; /**< ESTALE if it is the current object */
-};
-/** Permanently. The version before it becomes the object if it was the newest. */
-int s3_version_remove(struct s3_bucket *b, const char *key, const struct s3_version_choice *choice, bool *ret_mark);
 /** Was @obj stored after the version @id, which need not exist any more? */
 bool s3_version_is_newer(const struct s3_object *obj, const char *id);
+
+/** A new ID for a version of the time @ns. */
+void s3_version_make_id(uint64_t ns, char ret_id[S3_VERSION_BYTES]);
+/** The name of version @id among the older versions. @ns is the time of a version "null". */
+void s3_version_make_name(const char *id, uint64_t ns, char ret_name[S3_VERSION_NAME_BYTES]);
+/** The time that a name begins with. */
+uint64_t s3_version_name_ns(const char *name);
+
+/** Opens the directory of the older versions of @key. */
+int  s3_versions_open(struct s3_bucket *b, const char *key, bool create, dfs_obj_t **ret_dir) MUST_CHECK;
+/** Removes that directory and the ones above it, as far as they are empty. */
+void s3_versions_prune(struct s3_bucket *b, const char *key);
+/** The name of the newest version in @dir that is older than the name @after. @after NULL: the newest of all. ENOENT */
+int  s3_versions_next(dfs_obj_t *dir, const char *after, char ret_name[S3_VERSION_NAME_BYTES]) MUST_CHECK;
+/** Loads the version @id of @dir, in @txn unless that is NULL (s3_object_load()). ENOENT */
+int s3_versions_load(struct s3_bucket *b, struct dfs_txn *txn, dfs_obj_t *dir, const char *id, struct s3_object *ret_obj) MUST_CHECK;
+
+/** ENOENT: there is no such version. A mark is opened, too. @id NULL: the current version */
+int s3_version_open_for(struct s3_bucket *b, const char *key, const char *id, enum s3_intent intent,
+			struct s3_object *ret_obj) MUST_CHECK;
+/** The same with S3_FOR_METADATA. */
+int s3_version_open(struct s3_bucket *b, const char *key, const char *id, struct s3_object *ret_obj) MUST_CHECK;
 
 /** Called for each version of a key, the newest first. Return 0, or something to end with. */
 typedef int (*s3_version_cb_t)(void *arg, const struct s3_object *obj, bool newest);
 int s3_version_each(struct s3_bucket *b, const struct s3_list_item *item, s3_version_cb_t cb, void *arg);
+/** The same for a key that no listing has found. */
+int s3_version_each_of_key(struct s3_bucket *b, const char *key, s3_version_cb_t cb, void *arg);

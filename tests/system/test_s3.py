@@ -551,7 +551,7 @@ def test_uploads_in_parts(g, k):
     assert complete(parts)['ETag'] == f'"{hashlib.md5(md5s).hexdigest()}-3"'
     r = k.call('get_object', **up)
     assert r['Body'].read() == part + part + b'end' + b'end' and r['ContentType'] == 'text/x' and r['Metadata'] == {'a': 'b'}
-    assert code(lambda: complete(parts)) == 'NoSuchUpload'
+    assert complete(parts)['ETag'] == r['ETag'] and code(lambda: complete(parts[:2])) == 'NoSuchUpload'
     u = begin()
     parts = [{'PartNumber': n, 'ETag': k.call('upload_part', **u, PartNumber=n, Body=b'small')['ETag']} for n in (1, 2)]
     assert code(lambda: complete(parts)) == 'EntityTooSmall'
@@ -564,12 +564,12 @@ def test_uploads_in_parts(g, k):
 
 
 def test_large_parts_are_joined_while_the_client_waits(g, k):
-    """More than is joined before the answer begins."""
+    """More than is copied before the answer begins. Parts with gaps in their numbers are copied."""
     part = os.urandom(30 << 20)
     k.make_bucket('large')
     up = {'Bucket': 'large', 'Key': 'x'}
     u = {**up, 'UploadId': k.call('create_multipart_upload', **up)['UploadId']}
-    parts = [{'PartNumber': n, 'ETag': k.call('upload_part', **u, PartNumber=n, Body=part)['ETag']} for n in range(1, 7)]
+    parts = [{'PartNumber': n, 'ETag': k.call('upload_part', **u, PartNumber=n, Body=part)['ETag']} for n in range(2, 14, 2)]
     k.call('complete_multipart_upload', **u, MultipartUpload={'Parts': parts})
     assert hashlib.md5(k.get('large', 'x')).digest() == hashlib.md5(part * 6).digest()
 

@@ -387,9 +387,11 @@ def test_a_uuid_names_no_bucket(site):
 
 
 def interrupt_put(site, bucket, key, name):
-    """Leave the first of two versions where it is between the two steps of the second PUT. Returns both IDs."""
+    """Leave the first of two versions where it is between the two steps of an earlier release's second PUT. Returns both IDs."""
     ids = [site.put(bucket, key, body)['VersionId'] for body in (b'old', b'new')]
     mount = site.c.mount('tank', bucket)
+    (mount / '.daos_s3/new').mkdir()
+    os.setxattr(mount / f'.daos_s3/versions/{key}/@{ids[0]}', 'user.s3.key', key.encode())
     (mount / f'.daos_s3/versions/{key}/@{ids[0]}').rename(mount / '.daos_s3/new' / name)
     site.c.umount(mount)
     return ids
@@ -465,7 +467,7 @@ def test_a_write_survives_the_removal_of_its_folder(site):
     for n in range(60):
         site.put(b, f'{n}/old')
         _, put = together(2, lambda i: site.signed('PUT', f'/{b}/{n}/new', b'x') if i else site.signed('DELETE', f'/{b}/{n}/old', gateway=1))
-        assert put.status == 503 or site.ann.get(b, f'{n}/new') == b'x'
+        assert put.status == 200 and site.ann.get(b, f'{n}/new') == b'x'
 
 
 def test_sockets_above_1023_are_served(site):

@@ -1,0 +1,11 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+if not is_variable('daos_s3')
+  subdir_done()
+endif
+s3_planted_args = []
+foreach name : ['dfs_item_open', 'dfs_item_read_whole', 'dfs_txn_create', 'dfs_txn_read_fence', 'dfs_dir_require',
+                'dfs_record_establish']
+  s3_planted_args += '-Wl,--wrap=' + name
+endforeach
+executable('daos_s3_planted', 's3_planted.c', objects: daos_s3.extract_all_objects(recursive: false), include_directories: inc,
+  link_args: s3_planted_args, dependencies: daos_s3_deps)

@@ -1,0 +1,356 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""How the S3 gateway commits objects: what that costs, who conflicts, what readers keep, and uploads that need no copy."""
+import collections, contextlib, csv, hashlib, itertools, json, os, pathlib, random, re, signal
+
+import pytest
+from cluster import Cluster, build, wait_until
+from s3_http import Connection, part_list
+from test_s3 import Gateway
+from test_s3_strict import policy_of, together
+
+MIB = 1 << 20
+PART = 5 * MIB
+
+
+class Service:
+    """Two gateways, and their user."""
+    def __init__(self, c):
+        self.c, self.gateways, self.numbers = c, [Gateway(c), Gateway(c, name='web2')], itertools.count()
+        self.keys = self.gateways[0].user('ann')
+
+    def connect(self, gateway=0):
+        return contextlib.closing(Connection(self.gateways[gateway % 2].url, self.keys))
+
+    @contextlib.contextmanager
+    def mounted(self, bucket):
+        mount = self.c.mount('tank', bucket, '--disable-caching', '-o', 'dirsync')
+        try:
+            yield mount
+        finally:
+            self.c.umount(mount)
+
+    def requests(self):
+        """How many requests of each kind the targets have answered."""
+        out = self.c.run('daos_metrics', '-C', '--socket_dir', self.c.dir / 'socket0', '--path', 'pool', check=True).out
+        counts = collections.Counter()
+        for row in csv.reader(out.splitlines()):
+            if kind := re.search(r'/ops/(\w+)/', row[0]):
+                counts[kind[1]] += int(row[1])
+        return counts
+
+
+@pytest.fixture(scope='module')
+def service():
+    with Cluster(disk='3GiB') as c:
+        c.up()
+        c.pool(size='2GB')
+        yield Service(c)
+
+
+@pytest.fixture
+def s3(service):
+    with service.connect() as connection:
+        yield connection
+
+
+@pytest.fixture
+def b(service, s3):
+    name = f'bucket-{next(service.numbers)}'
+    s3.make_bucket(name)
+    return name
+
+
+def noise(size, seed=0):
+    return random.Random(seed).randbytes(size)
+
+
+def versions_of(s3, bucket):
+    return re.findall('<VersionId>(.*?)<', s3.must('GET', f'/{bucket}', versions='').body.decode())
+
+
+# ---- costs and conflicts ----
+
+@pytest.mark.parametrize('folder', ['', 'folder/'])
+def test_a_small_put_is_one_change_and_a_get_two_requests(service, s3, b, folder):
+    """Each folder on the way adds one read. The requests are anonymous, because a gateway reads a user's key again every so often."""
+    nr, body, depth = 50, noise(4096), folder.count('/')
+    s3.must('PUT', f'/{b}/{folder}first', body)
+    s3.must('PUT', f'/{b}', json.dumps(policy_of(b, ('Allow', 's3:GetObject'), ('Allow', 's3:PutObject'))).encode(), policy='')
+
+    def cost(method):
+        before = service.requests()
+        for i in range(nr):
+            s3.http.request(method, f'/{b}/{folder}{i}', body if method == 'PUT' else None)
+            assert s3.reply()[::2] == (200, body if method == 'GET' else b'')
+        return service.requests() - before
+    creating, replacing, reading = cost('PUT'), cost('PUT'), cost('GET')
+    assert creating == {'compound': nr, 'fetch': nr * (1 + depth)}
+    assert replacing == {'compound': nr, 'fetch': nr * (2 + depth)}
+    assert reading == {'fetch': nr * (2 + depth)}
+
+
+@pytest.mark.parametrize('versions', [False, True])
+def test_writers_of_different_keys_do_not_conflict(service, s3, b, versions):
+    """The engines detect conflicts by hashes of keys, so a rare retry is possible."""
+    if versions:
+        s3.set_versioning(b, 'Enabled')
+    s3.must('PUT', f'/{b}/folder/first')
+
+    def write(i):
+        with service.connect(i) as own:
+            for n in range(25):
+                own.must('PUT', f'/{b}/folder/{i}.{n}', b'x')
+    before = service.requests()
+    together(16, write)
+    assert (service.requests() - before)['compound'] <= 16 * 25 * 1.02
+
+
+@pytest.mark.parametrize('versions', [False, True])
+def test_writers_of_one_key_all_succeed(service, s3, b, versions):
+    if versions:
+        s3.set_versioning(b, 'Enabled')
+
+    def write(i):
+        with service.connect(i) as own:
+            return [own.must('PUT', f'/{b}/folder/k', b'%d' % i).headers['x-amz-version-id'] or 'null' for _ in range(3)]
+    assert set(itertools.chain(*together(32, write))) == set(versions_of(s3, b))
+
+
+def test_eight_writers_append_to_one_log(service, s3, b):
+    """Delta Lake commits like this: a writer tries the next number until it is the one that creates it."""
+    def append(i):
+        won, number = {}, 0
+        with service.connect(i) as own:
+            while len(won) < 125:
+                body = b'%d.%d' % (i, len(won))
+                status = own.send('PUT', f'/{b}/log/{number:04}', body, {'If-None-Match': '*'}).status
+                assert status in (200, 412)
+                if status == 200:
+                    won[number] = body
+                number += 1
+        return won
+    appends = [append for won in together(8, append) for append in won.items()]
+    assert sorted(number for number, _ in appends) == list(range(1000))
+    for number, body in appends:
+        assert s3.must('GET', f'/{b}/log/{number:04}').body == body
+
+
+def test_a_put_that_stalls_cannot_overwrite_once_versions_are_enabled(service, s3, b):
+    s3.must('PUT', f'/{b}/k', b'precious')
+    stalling = service.c.start('web-stall', build / 'tests/system/daos_s3_planted', 'start', 'tank', '--port', 0, env={'S3_PLANTED': 'stall'})
+    url = wait_until('it listens', lambda: re.search(r' is at (\S+)', service.c.console('web-stall')))[1]
+    with contextlib.closing(Connection(url, service.keys)) as late:
+        late.begin('PUT', f'/{b}/k', b'late')
+        wait_until('it stops before its commit', lambda: ') T ' in pathlib.Path(f'/proc/{stalling.pid}/stat').read_text())
+        s3.set_versioning(b, 'Enabled')
+        stalling.send_signal(signal.SIGCONT)
+        id = late.reply().headers['x-amz-version-id']
+    service.c.stop('web-stall')
+    assert versions_of(s3, b) == [id, 'null'] and s3.must('GET', f'/{b}/k', versionId='null').body == b'precious'
+
+
+# ---- readers ----
+
+def test_a_download_outlives_its_object(service, s3, b):
+    old = noise(40 * MIB)  # more than the sockets hold
+    for key in ('read', 'unread'):
+        s3.must('PUT', f'/{b}/{key}', old if key == 'read' else old[:MIB])
+    with service.connect(1) as reader, service.mounted(b) as mount:
+        reader.begin('GET', f'/{b}/read')
+        download, inode, dead = reader.http.getresponse(), (mount / 'read').stat().st_ino, mount / '.daos_s3/dead'
+        s3.must('PUT', f'/{b}/read', b'new')
+        s3.must('DELETE', f'/{b}/unread')
+        wait_until('the download has a pin', lambda: list(dead.glob(f'pin-{inode:016x}-*')))
+        for file in list(dead.glob('file-*')):  # their time is over
+            file.rename(dead / f'{file.name[:-16]}{0:016x}')
+        Gateway(service.c, '--lifecycle-interval', 1, name='web-reaper')
+        wait_until('only the pinned file is left', lambda: [file.stat().st_ino for file in dead.glob('file-*')] == [inode])
+        service.c.stop('web-reaper')
+        assert download.read() == old and s3.must('GET', f'/{b}/read').body == b'new'
+
+
+def test_dead_files_make_room_when_the_pool_is_full(service):
+    c = service.c
+    c.pool('small', '300MB')
+    c.start('web-small', 'daos_s3', 'start', 'small', '--port', 0)
+    url = wait_until('it listens', lambda: re.search(r' is at (\S+)', c.console('web-small')))[1]
+    user, body = c.run('daos_s3', '-j', 'user', 'add', 'small', 'ann', check=True).json['response'], bytes(60 * MIB)
+    with contextlib.closing(Connection(url, (user['access_key'], user['secret_key']))) as s3:
+        s3.make_bucket('full')
+        for _ in range(6):
+            s3.must('PUT', '/full/k', body)
+    c.stop('web-small')
+
+
+# ---- objects that are also files ----
+
+def test_a_small_object_shows_what_a_mount_has_changed(service, s3, b):
+    changes = {'overwritten': (lambda fd: os.pwrite(fd, b'X', 0), b'Xbc'), 'longer': (lambda fd: os.pwrite(fd, b'd', 3), b'abcd'),
+               'shorter': (lambda fd: os.ftruncate(fd, 1), b'a')}
+    changes |= {f'hole-{at}': (lambda fd, at=at: os.pwrite(fd, b'z', at), b'abc'.ljust(at, b'\0') + b'z') for at in (9, 9 * MIB)}
+    etag = [s3.must('PUT', f'/{b}/{key}', b'abc').headers['ETag'] for key in changes][0]
+    with service.mounted(b) as mount:
+        for key, (change, expected) in changes.items():
+            with open(mount / key, 'r+b') as file:
+                change(file.fileno())
+            reply = s3.must('GET', f'/{b}/{key}')
+            assert reply.body == expected and reply.headers['ETag'] != etag, key
+
+
+@pytest.mark.parametrize('size', [3, MIB])
+def test_a_replaced_file_keeps_its_other_names_and_passes_no_attributes_on(service, s3, b, size):
+    s3.must('PUT', f'/{b}/k', noise(size), {'x-amz-meta-a': 'b'})
+    with service.mounted(b) as mount:
+        os.link(mount / 'k', mount / 'link')
+        s3.must('PUT', f'/{b}/k', b'new')
+        os.setxattr(mount / 'k', 'user.note', b'old')
+        s3.must('PUT', f'/{b}/k', b'newer')
+        s3.must('PUT', f'/{b}/link', b'<Tagging><TagSet/></Tagging>', tagging='')
+        reply = s3.must('GET', f'/{b}/link')
+        assert (reply.body, reply.headers['x-amz-meta-a'], (mount / 'link').stat().st_nlink) == (noise(size), 'b', 1)
+        assert os.listxattr(mount / 'k') == ['user.s3']
+        s3.must('DELETE', f'/{b}/link')
+        assert not (mount / 'link').exists()
+
+
+def test_a_copy_of_an_old_version_from_a_mount_replaces_no_version(service, s3, b):
+    s3.set_versioning(b, 'Enabled')
+    first = s3.must('PUT', f'/{b}/k', b'first').headers['x-amz-version-id']
+    s3.must('PUT', f'/{b}/k', b'second')
+    with service.mounted(b) as mount:
+        os.setxattr(mount / 'k', 'user.s3', os.getxattr(mount / f'.daos_s3/versions/k/@{first}', 'user.s3'))
+    s3.must('PUT', f'/{b}/k', b'third')
+    assert sorted(s3.must('GET', f'/{b}/k', versionId=id).body for id in versions_of(s3, b)) == [b'first', b'second', b'third']
+
+
+def test_a_file_makes_way_for_a_folder_and_comes_back(service, s3, b):
+    etag = s3.must('PUT', f'/{b}/a', b'file').headers['ETag']
+    with service.mounted(b) as mount:
+        os.setxattr(mount / 'a', 'user.note', b'kept')
+        assert s3.send('PUT', f'/{b}/a/b/c', b'x', {'If-Match': etag}).status == 404 and (mount / 'a').is_file()
+        s3.must('PUT', f'/{b}/a/b/c', b'deep')
+        assert (mount / 'a/b/c').read_bytes() == b'deep' and s3.must('GET', f'/{b}/a', headers={'If-Match': etag}).body == b'file'
+        s3.must('DELETE', f'/{b}/a/b/c')
+        assert (mount / 'a').read_bytes() == b'file' and os.getxattr(mount / 'a', 'user.note') == b'kept'
+
+
+def test_a_key_with_a_final_slash_is_a_folder_or_has_content(service, s3, b):
+    for body in (b'', b'content', b'', b'more'):
+        s3.must('PUT', f'/{b}/d/', body)
+        assert s3.must('GET', f'/{b}/d/').body == body and s3.must('GET', f'/{b}').body.count(b'<Key>d/<') == 1
+        assert s3.send('PUT', f'/{b}/d/', b'', {'If-None-Match': '*'}).status == 412
+    s3.must('DELETE', f'/{b}/d/')
+    assert s3.send('GET', f'/{b}/d/').status == 404
+    s3.must('DELETE', f'/{b}')
+
+
+def test_quotas_count_objects(service, s3, b):
+    def usage():
+        (quota,) = service.c.daos('-j', 'fs', 'get-quota', 'tank', b, check=True).json['response']['quotas']
+        return quota['bytes']
+    service.c.daos('fs', 'set-quota', 'tank', b, '--bytes', 3 * MIB, check=True)
+    Gateway(service.c, name='web-quota')
+    url = re.search(r' is at (\S+)', service.c.console('web-quota'))[1]
+    with contextlib.closing(Connection(url, service.keys)) as fresh:
+        for key, size in (('small', 1000), ('small', 2000), ('d/large', MIB), ('d/large', MIB), ('d/large', MIB), ('d/large', MIB)):
+            fresh.must('PUT', f'/{b}/{key}', bytes(size))
+        assert fresh.send('PUT', f'/{b}/huge', bytes(3 * MIB)).status == 507
+    service.c.stop('web-quota')
+    assert usage() == MIB + 2000
+
+
+# ---- multipart uploads ----
+
+class Upload:
+    def __init__(self, s3, bucket):
+        self.s3, self.bucket, self.path, self.etags = s3, bucket, f'/{bucket}/folder/k', {}
+        self.id = re.search(b'<UploadId>(.*?)<', s3.must('POST', self.path, uploads='').body)[1].decode()
+
+    def send(self, nr, body):
+        self.etags[nr] = self.s3.must('PUT', self.path, body, uploadId=self.id, partNumber=nr).headers['ETag']
+
+    def complete(self, numbers, headers=None):
+        return self.s3.send('POST', self.path, part_list({nr: self.etags[nr] for nr in numbers}), headers, uploadId=self.id)
+
+    def folder_on(self, mount):
+        return mount / '.daos_s3/uploads' / self.id
+
+
+@pytest.mark.parametrize('sent, listed, is_copied', [
+    ([(1, PART), (3, 7), (2, PART)], [1, 2, 3], False),
+    ([(2, 7), (1, PART)], [1, 2], False),
+    ([(1, PART), (2, 7), (2, 8)], [1, 2], True),
+    ([(1, PART), (1, PART), (2, 7)], [1, 2], True),
+    ([(1, PART), (2, PART + 1), (3, 7)], [1, 2, 3], True),
+    ([(1, PART + 1), (2, PART), (3, 7)], [1, 2, 3], True),
+    ([(1, PART), (2, 7)], [1], True),
+    ([(1, PART), (3, 7)], [1, 3], True),
+], ids=['even', 'last-first', 'last-twice', 'first-twice', 'longer', 'shorter', 'left-out', 'gap'])
+def test_parts_are_copied_only_if_they_are_not_in_place(service, s3, b, sent, listed, is_copied):
+    upload, bodies = Upload(s3, b), {}
+    for seed, (nr, size) in enumerate(sent):
+        bodies[nr] = noise(size, seed)
+        upload.send(nr, bodies[nr])
+    with service.mounted(b) as mount:
+        data = (upload.folder_on(mount) / 'data').stat().st_ino
+        assert upload.complete(listed).status == 200
+        assert ((mount / 'folder/k').stat().st_ino != data) == is_copied and not upload.folder_on(mount).exists()
+    reply, md5s = s3.must('GET', upload.path), b''.join(hashlib.md5(bodies[nr]).digest() for nr in listed)
+    assert reply.body == b''.join(bodies[nr] for nr in listed) and reply.headers['ETag'] == f'"{hashlib.md5(md5s).hexdigest()}-{len(listed)}"'
+    assert s3.must('GET', upload.path, partNumber=len(listed)).body == bodies[listed[-1]]
+
+
+@pytest.mark.parametrize('nr', [1, 2, 3])
+def test_a_part_that_is_still_arriving_cannot_change_the_object(service, s3, b, nr):
+    """A client that has given up on a slow request sends the part again, and completes."""
+    upload, parts = Upload(s3, b), [noise(PART, 1), noise(PART, 2)]
+    upload.send(1, parts[0])
+    with service.connect(1) as slow, service.mounted(b) as mount:
+        slow.begin('PUT', upload.path, b'!' * MIB, {'Content-Length': PART}, uploadId=upload.id, partNumber=nr)
+        wait_until('the slow request has its range', lambda: (upload.folder_on(mount) / f'range-{nr:05}').exists())
+        upload.send(2, parts[1])
+        assert upload.complete([1, 2]).status == 200
+        slow.http.send(b'!' * (PART - MIB))
+        assert slow.reply().status == 404
+    assert s3.must('GET', upload.path).body == b''.join(parts)
+
+
+def test_a_part_that_broke_off_is_sent_again_in_place(service, s3, b):
+    upload, part = Upload(s3, b), noise(PART)
+    with service.mounted(b) as mount:
+        reservation = upload.folder_on(mount) / 'range-00001'
+        with service.connect(1) as broken:
+            broken.begin('PUT', upload.path, b'!' * MIB, {'Content-Length': PART}, uploadId=upload.id, partNumber=1)
+            wait_until('it has its range', reservation.exists)
+            broken.http.send(b'!')
+        wait_until('it has released its range', lambda: not reservation.exists())
+        upload.send(1, part)
+        data = (upload.folder_on(mount) / 'data').stat().st_ino
+        assert upload.complete([1]).status == 200
+        assert (mount / 'folder/k').stat().st_ino == data and (mount / 'folder/k').read_bytes() == part
+
+
+def test_a_completion_can_be_repeated(service, s3, b):
+    s3.set_versioning(b, 'Enabled')
+    upload = Upload(s3, b)
+    upload.send(2, b'end')
+    upload.send(1, noise(PART))
+
+    def complete(i):
+        with service.connect(i) as own:
+            reply = own.must('POST', upload.path, part_list(upload.etags), {'If-None-Match': '*'}, uploadId=upload.id)
+            return reply.headers['x-amz-version-id'], reply.body
+    answers = together(4, complete)
+    newer = s3.must('PUT', upload.path, b'newer').headers['x-amz-version-id']
+    ((id, _),) = {*answers, complete(0)}
+    assert versions_of(s3, b) == [newer, id] and s3.must('GET', upload.path, versionId=id).body == noise(PART) + b'end'
+    assert b'NoSuchUpload' in upload.complete([1]).body
+
+
+def test_a_long_copy_answers_while_it_runs(s3, b):
+    upload, part = Upload(s3, b), noise(33 * MIB)
+    for nr in (2, 4):
+        upload.send(nr, part)
+    reply = upload.complete([2, 4])
+    assert reply.headers['Transfer-Encoding'] == 'chunked' and b'<CompleteMultipartUploadResult' in reply.body
+    assert s3.must('GET', upload.path).body == part * 2
