@@ -152,8 +152,8 @@ each_lost(struct check *c, int (*fn)(struct check *c, daos_obj_id_t oid))
 
 		rc = daos_der2errno(daos_oit_list_unmarked(c->table, oids, &nr, &anchor, NULL));
 		for (uint32_t i = 0; i < nr && rc == 0; i++)
-			if (daos_obj_id2type(oids[i]) == DAOS_OT_MULTI_HASHED || daos_obj_id2type(oids[i]) == DAOS_OT_DKEY_LEXICAL ||
-			    daos_is_array(oids[i]))
+			if (daos_obj_id2type(oids[i]) == DAOS_OT_MULTI_HASHED ||
+			    daos_obj_id2type(oids[i]) == DAOS_OT_DKEY_LEXICAL || daos_is_array(oids[i]))
 				rc = fn(c, oids[i]);
 	}
 	return rc;

@@ -1,9 +1,15 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 # All of libdaos, and an engine. Without libfabric: its drivers take a fifth of a second to load.
-libdaos_embed = shared_library('daos_embed', 'embed_api.c', 'embed_engine.c', 'embed_folder.c', 'embed_pools.c',
-  '../control/server/server_db.c', '../na/na_class.c', c_args: '-DNA_SELF_ONLY', include_directories: inc,
-  version: '2', soversion: '2', link_whole: [dfs_lib, gurt_lib, libcart_lib, client_lib] + client_whole,
-  dependencies: client_deps + [engine_dep, pool_dep, container_dep, object_dep, ctl_cred_dep, jansson_dep],
+embed_deps = client_deps + [engine_dep, pool_dep, container_dep, object_dep, ctl_cred_dep, jansson_dep]
+embed_lib = static_library('daos_embed_core', 'embed_api.c', 'embed_engine.c', 'embed_folder.c', 'embed_pools.c',
+  '../control/server/server_db.c', include_directories: inc, dependencies: embed_deps, pic: true)
+embed_dep = declare_dependency(link_with: embed_lib, dependencies: embed_deps)
+# Whoever links embed_dep compiles this file with -DNA_SELF_ONLY. It takes the place of the one that knows all providers.
+embed_na_class = files('../na/na_class.c')
+
+libdaos_embed = shared_library('daos_embed', embed_na_class, c_args: '-DNA_SELF_ONLY', include_directories: inc,
+  version: '2', soversion: '2', link_whole: [embed_lib, dfs_lib, gurt_lib, libcart_lib, client_lib] + client_whole,
+  dependencies: embed_deps,
   link_args: ['-Wl,--version-script,' + libdaos_map.full_path(), '-Wl,-Bsymbolic-functions'], link_depends: libdaos_map, install: true)
 libdaos_embed_dep = declare_dependency(link_with: libdaos_embed)
 import('pkgconfig').generate(name: 'daos_embed', description: 'DAOS in a folder, inside the process of a program',

@@ -60,26 +60,25 @@ pydaos_array_resize(uint64_t oh, uint64_t cells)
 }
 
 static int
-transfer(uint64_t oh, uint64_t first, uint64_t cells, void *buf, uint64_t bytes,
-	 int (*fn)(daos_handle_t, daos_handle_t, daos_array_iod_t *, d_sg_list_t *, daos_event_t *))
+transfer_ranges(uint64_t oh, uint64_t range_nr, daos_range_t *ranges, void *buf, uint64_t bytes,
+		int (*fn)(daos_handle_t, daos_handle_t, daos_array_iod_t *, d_sg_list_t *, daos_event_t *))
 {
-	daos_range_t     range = {.rg_idx = first, .rg_len = cells};
-	daos_array_iod_t iod = {.arr_nr = 1, .arr_rgs = &range};
+	daos_array_iod_t iod = {.arr_nr = range_nr, .arr_rgs = ranges};
 	d_iov_t          iov;
 	d_sg_list_t      sgl = {.sg_nr = 1, .sg_iovs = &iov};
 
 	d_iov_set(&iov, buf, bytes);
-	return cells == 0 ? 0 : fn((daos_handle_t){oh}, DAOS_TX_NONE, &iod, &sgl, NULL);
+	return bytes == 0 ? 0 : fn((daos_handle_t){oh}, DAOS_TX_NONE, &iod, &sgl, NULL);
 }
 
 int
-pydaos_array_read(uint64_t oh, uint64_t first, uint64_t cells, void *buf, uint64_t bytes)
+pydaos_array_read(uint64_t oh, uint64_t range_nr, daos_range_t *ranges, void *buf, uint64_t bytes)
 {
-	return transfer(oh, first, cells, buf, bytes, daos_array_read);
+	return transfer_ranges(oh, range_nr, ranges, buf, bytes, daos_array_read);
 }
 
 int
-pydaos_array_write(uint64_t oh, uint64_t first, uint64_t cells, const void *buf, uint64_t bytes)
+pydaos_array_write(uint64_t oh, uint64_t range_nr, daos_range_t *ranges, const void *buf, uint64_t bytes)
 {
-	return transfer(oh, first, cells, (void *)buf, bytes, daos_array_write);
+	return transfer_ranges(oh, range_nr, ranges, (void *)buf, bytes, daos_array_write);
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <daos_uns.h>
 
+#include "base/util.h"
 #include "pydaos/pydaos_native.h"
 
 #define NAMES_LO 1 /* number of the object with the names; daos_cont_alloc_oids() gives others */
@@ -61,8 +62,24 @@ open_names(struct pydaos_cont *c, bool writable)
 	return rc == 0 ? daos_kv_open(c->coh, roots.cr_oids[0], writable ? DAOS_OO_RW : DAOS_OO_RO, &c->names, NULL) : rc;
 }
 
+/** It is no error if another process has just created the container. */
+MAY_YIELD static int
+create_container(const char *pool, const char *cont)
+{
+	struct daos_prop_entry type = {.dpe_type = DAOS_PROP_CO_LAYOUT_TYPE, .dpe_val = DAOS_PROP_CO_LAYOUT_PYTHON};
+	daos_prop_t            prop = {.dpp_nr = 1, .dpp_entries = &type};
+	daos_handle_t          poh;
+	int                    rc = daos_pool_connect(pool, NULL, DAOS_PC_RW, &poh, NULL, NULL);
+
+	if (rc != 0)
+		return rc;
+	rc = daos_cont_create_with_label(poh, cont, &prop, NULL, NULL);
+	(void)daos_pool_disconnect(poh, NULL);
+	return rc == -DER_EXIST ? 0 : rc;
+}
+
 int
-pydaos_cont_open(const char *pool, const char *cont, struct pydaos_cont *ret)
+pydaos_cont_open(const char *pool, const char *cont, int create, struct pydaos_cont *ret)
 {
 	struct pydaos_cont c = {0};
 	bool               writable = true;
@@ -71,7 +88,11 @@ pydaos_cont_open(const char *pool, const char *cont, struct pydaos_cont *ret)
 	if (rc != 0)
 		return rc;
 	rc = daos_cont_open(c.poh, cont, DAOS_COO_RW, &c.coh, NULL, NULL);
-	if (rc == -DER_NO_PERM) {
+	if (rc == -DER_NONEXIST && create) {
+		rc = create_container(pool, cont);
+		if (rc == 0)
+			rc = daos_cont_open(c.poh, cont, DAOS_COO_RW, &c.coh, NULL, NULL);
+	} else if (rc == -DER_NO_PERM) {
 		writable = false;
 		rc = daos_cont_open(c.poh, cont, DAOS_COO_RO, &c.coh, NULL, NULL);
 	}
@@ -94,7 +115,7 @@ pydaos_cont_open_path(const char *path, struct pydaos_cont *ret)
 	int                rc = duns_resolve_path(path, &attr);
 
 	if (rc == 0)
-		rc = pydaos_cont_open(attr.da_pool, attr.da_cont, ret);
+		rc = pydaos_cont_open(attr.da_pool, attr.da_cont, false, ret);
 	duns_destroy_attr(&attr);
 	return rc;
 }
@@ -111,49 +132,29 @@ pydaos_cont_close(const struct pydaos_cont *c)
 /* ---- names ---- */
 
 int
-pydaos_find(const struct pydaos_cont *c, const char *name, struct pydaos_entry *ret)
+pydaos_make(const struct pydaos_cont *c, const char *name, const char *class, struct pydaos_entry *entry, uint64_t bytes)
 {
-	daos_size_t bytes = sizeof(*ret);
-	int         rc = daos_kv_get(c->names, DAOS_TX_NONE, 0, name, &bytes, ret, NULL);
-
-	if (rc == 0 && bytes == 0)
-		return -DER_NONEXIST;
-	return rc == 0 && bytes != sizeof(*ret) ? -DER_INVAL : rc;
-}
-
-int
-pydaos_make(const struct pydaos_cont *c, const char *name, const char *class, uint32_t type, uint32_t cell,
-	    struct pydaos_entry *ret)
-{
-	struct pydaos_entry entry = {.type = type, .cell = cell};
-	daos_oclass_id_t    cid = OC_UNKNOWN;
-	int                 rc;
+	enum daos_otype_t type = entry->type == PYDAOS_DICT ? DAOS_OT_KV_HASHED : DAOS_OT_ARRAY_ATTR;
+	daos_oclass_id_t  cid = OC_UNKNOWN;
+	int               rc;
 
 	if (strncmp(class, "OC_", 3) == 0)
 		class += 3;
 	if (strcmp(class, "0") != 0 && strcmp(class, "UNKNOWN") != 0 && (cid = daos_oclass_name2id(class)) == OC_UNKNOWN)
 		return -DER_INVAL;
-	rc = daos_cont_alloc_oids(c->coh, 1, &entry.oid.lo, NULL);
-	entry.oid.hi = 1; /* no number of the names' */
+	rc = daos_cont_alloc_oids(c->coh, 1, &entry->oid.lo, NULL);
+	entry->oid.hi = 1; /* the object with the names has 0 */
 	if (rc == 0)
-		rc = daos_obj_generate_oid(c->coh, &entry.oid, type == PYDAOS_ARRAY ? DAOS_OT_ARRAY_ATTR : DAOS_OT_KV_HASHED, cid,
-					   0, 0);
-	if (rc == 0)
-		rc = daos_kv_put(c->names, DAOS_TX_NONE, DAOS_COND_KEY_INSERT, name, sizeof(entry), &entry, NULL);
-	if (rc == 0)
-		*ret = entry;
-	return rc;
+		rc = daos_obj_generate_oid(c->coh, &entry->oid, type, cid, 0, 0);
+	return rc == 0 ? daos_kv_put(c->names, DAOS_TX_NONE, DAOS_COND_KEY_INSERT, name, bytes, entry, NULL) : rc;
 }
 
 int
-pydaos_unmake(const struct pydaos_cont *c, const char *name)
+pydaos_unmake(const struct pydaos_cont *c, const char *name, const struct pydaos_entry *entry)
 {
-	struct pydaos_entry entry;
-	daos_handle_t       oh;
-	int                 rc = pydaos_find(c, name, &entry);
+	daos_handle_t oh;
+	int           rc = daos_obj_open(c->coh, entry->oid, DAOS_OO_RW, &oh, NULL);
 
-	if (rc == 0)
-		rc = daos_obj_open(c->coh, entry.oid, DAOS_OO_RW, &oh, NULL);
 	if (rc != 0)
 		return rc;
 	rc = daos_obj_punch(oh, DAOS_TX_NONE, 0, NULL);

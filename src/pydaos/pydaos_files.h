@@ -1,30 +1,85 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** Files of a container, for the Python package: functions return 0 or a positive errno.
- * Any number of threads may use a mount. */
+/**
+ * The files of a POSIX container, for the Python package. Functions return 0 or a positive errno.
+ * Any number of threads may use a mount or an open file. Paths are absolute within the container.
+ */
 #pragma once
 
 #include <daos_fs_sys.h>
+#include "base/util.h"
 
-int pydaos_fs_connect(const char *pool, const char *cont, int writable, dfs_sys_t **ret);
-int pydaos_fs_disconnect(dfs_sys_t *fs);
-/** What pydaos_fs_attach() needs to mount the same in another process. ENOBUFS: *bytes says what it takes */
-int pydaos_fs_describe(dfs_sys_t *fs, void *buf, uint64_t *bytes);
-int pydaos_fs_attach(void *buf, uint64_t bytes, int writable, dfs_sys_t **ret);
+/* ---- mounts: pydaos_mount.c ---- */
+
+struct pydaos_mount {
+	dfs_sys_t    *sys;
+	dfs_t        *dfs;      /**< of @sys */
+	daos_handle_t poh, coh; /**< invalid if @sys owns them, as after pydaos_fs_attach() */
+};
+
+enum pydaos_access {
+	PYDAOS_READ,
+	PYDAOS_WRITE,
+	PYDAOS_WRITE_IF_ALLOWED,
+	PYDAOS_CREATE, /**< as PYDAOS_WRITE, and a missing container is created */
+};
+
+/** @param access  enum pydaos_access */
+int pydaos_fs_connect(const char *pool, const char *cont, int access, struct pydaos_mount **ret);
+int pydaos_fs_disconnect(struct pydaos_mount *fs);
+/** What pydaos_fs_attach() needs to mount the same in another process. Without @buf, *bytes is set to the size. */
+int pydaos_fs_describe(struct pydaos_mount *fs, void *buf, uint64_t *bytes);
+int pydaos_fs_attach(void *buf, uint64_t bytes, int writable, struct pydaos_mount **ret);
+/** The labels of a pool's containers, each followed by a NUL. The caller frees *ret_buf. */
+int pydaos_pool_list(const char *pool, char **ret_buf, uint64_t *ret_bytes);
+
+/* ---- operations on paths: pydaos_paths.c ---- */
+
+/** The attributes of a file, in a layout that is the same on all processors. */
+struct pydaos_stat {
+	uint64_t size, ino;
+	int64_t  mtime, mtime_ns;
+	uint32_t mode, uid, gid;
+	uint32_t name_bytes; /**< in a listing: of the name that follows */
+};
+
+struct pydaos_stat pydaos_stat_of(const struct stat *st);
+/** Opens the directory that contains @path, for writing. *ret_name points at the last component of @path. */
+int pydaos_parent_open(struct pydaos_mount *fs, const char *path, dfs_obj_t **ret_dir, const char **ret_name) MUST_CHECK;
 
 /** Into how many parts the listing of a directory can be divided. */
-int pydaos_fs_parts(dfs_sys_t *fs, const char *dir, uint32_t *ret_nr);
-/**
- * List files and directories of a part. For each there are in *ret_buf, which is free()'s: eight bytes with the size of a file or,
- * for a directory, all ones; two bytes with the length of the name; the name.
- */
-int pydaos_fs_list(dfs_sys_t *fs, const char *dir, uint32_t part, char **ret_buf, uint64_t *ret_bytes);
-int pydaos_fs_size(dfs_sys_t *fs, const char *path, uint64_t *ret_bytes);
-/** Read a part of each file. @param sizes  [nr] [in] of each buffer [out] bytes read, fewer at the end of a file */
-int pydaos_fs_read(dfs_sys_t *fs, uint64_t nr, const char *const *paths, const uint64_t *offsets, void *const *bufs,
+int pydaos_fs_parts(struct pydaos_mount *fs, const char *dir, uint32_t *ret_nr);
+/** Lists one part. For each entry, *ret_buf has a struct pydaos_stat and the name. The caller frees it. */
+int pydaos_fs_list(struct pydaos_mount *fs, const char *dir, uint32_t part, char **ret_buf, uint64_t *ret_bytes);
+int pydaos_fs_stat(struct pydaos_mount *fs, const char *path, int follow, struct pydaos_stat *ret);
+/** Reads a part of each file. @param sizes  [nr] [in] of each buffer [out] bytes read, fewer at the end of a file */
+int pydaos_fs_read(struct pydaos_mount *fs, uint64_t nr, const char *const *paths, const uint64_t *offsets, void *const *bufs,
 		   uint64_t *sizes);
 /** @param flags  of open(); with O_CREAT what follows is for a new file  @param class "UNKNOWN": the container's default */
-int pydaos_fs_write(dfs_sys_t *fs, const char *path, uint32_t mode, int flags, const char *class, uint64_t chunk_bytes,
+int pydaos_fs_write(struct pydaos_mount *fs, const char *path, uint32_t mode, int flags, const char *class, uint64_t chunk_bytes,
 		    uint64_t offset, const void *buf, uint64_t bytes);
-/** In the same directory; what had the new name is replaced. */
-int pydaos_fs_rename(dfs_sys_t *fs, const char *path, const char *new_name);
-int pydaos_fs_remove(dfs_sys_t *fs, const char *path);
+int pydaos_fs_mkdir(struct pydaos_mount *fs, const char *path, uint32_t umask_bits);
+/** Replaces what has the name @new_path. */
+int pydaos_fs_rename(struct pydaos_mount *fs, const char *path, const char *new_path);
+int pydaos_fs_remove(struct pydaos_mount *fs, const char *path, int recursive);
+
+/* ---- open files: pydaos_file.c ---- */
+
+struct pydaos_file;
+
+/** Opens a file for reading. EISDIR | EINVAL it is a device, a socket or a FIFO */
+int pydaos_file_open(struct pydaos_mount *fs, const char *path, struct pydaos_file **ret_file, struct pydaos_stat *ret_st);
+/** Opens a file for pydaos_file_append(), and creates it if it is missing. */
+int pydaos_file_open_to_append(struct pydaos_mount *fs, const char *path, uint32_t umask_bits, struct pydaos_file **ret_file,
+			       struct pydaos_stat *ret_st);
+/** Creates a file that has no name until pydaos_file_publish() gives it @path. */
+int pydaos_file_create(struct pydaos_mount *fs, const char *path, uint32_t umask_bits, struct pydaos_file **ret_file,
+		       struct pydaos_stat *ret_st);
+/** The file appears whole. It replaces a file of that name and takes its permissions, unless @exclusive. EEXIST | EISDIR */
+int pydaos_file_publish(struct pydaos_file *file, int exclusive);
+/** Also deletes a file that was created but not published. */
+int pydaos_file_close(struct pydaos_file *file);
+/** Reads exactly @bytes. ESTALE: another client has removed, replaced or truncated the file */
+int pydaos_file_read(struct pydaos_file *file, uint64_t offset, void *buf, uint64_t bytes);
+int pydaos_file_write(struct pydaos_file *file, uint64_t offset, const void *buf, uint64_t bytes);
+/** Concurrent appends of several clients do not overwrite each other. */
+int pydaos_file_append(struct pydaos_file *file, const void *buf, uint64_t bytes);

@@ -8,15 +8,30 @@
 #include <daos.h>
 #include <daos_fs.h>
 
+/* ---- starting and stopping ---- */
+
+/** libpydaos.so only. Starts the client of a cluster. In a forked child, it replaces the client of the parent. */
+int pydaos_start(void);
+/**
+ * libpydaos_embed.so only. Opens the system in @folder. If @pool is not NULL, a missing system is created with that pool.
+ * The errors are those of daos_embed_open().
+ */
+int pydaos_start_embedded(const char *folder, const char *pool, uint64_t bytes, uint32_t meta_percent, uint32_t targets);
+int pydaos_stop(void);
+
+/** The name and the description of a -DER_* number. */
+const char *pydaos_error_name(int rc);
+const char *pydaos_error_text(int rc);
+
 /* ---- containers of type PYTHON: names of dictionaries and arrays ---- */
 
 struct pydaos_cont {
 	daos_handle_t poh, coh, names;
 };
 
-enum pydaos_type { PYDAOS_DICT, PYDAOS_ARRAY };
+enum pydaos_type { PYDAOS_DICT, PYDAOS_ARRAY, PYDAOS_NDARRAY };
 
-/** What is stored under a name. */
+/** What is stored under a name. For PYDAOS_NDARRAY, a description follows it (README.md). */
 struct pydaos_entry {
 	daos_obj_id_t oid;
 	uint32_t      type; /**< enum pydaos_type */
@@ -24,18 +39,20 @@ struct pydaos_entry {
 	uint64_t      reserved[5];
 };
 
-/** The container is opened to be changed if the user may. INVAL it is of another type */
-int pydaos_cont_open(const char *pool, const char *cont, struct pydaos_cont *ret);
+/** Opens the container for writing if the user may. With @create, a missing one is created. INVAL it is of another type */
+int pydaos_cont_open(const char *pool, const char *cont, int create, struct pydaos_cont *ret);
 /** What a path stands for, as `daos cont create --path` makes it; a positive errno if it stands for nothing. */
 int pydaos_cont_open_path(const char *path, struct pydaos_cont *ret);
 int pydaos_cont_close(const struct pydaos_cont *c);
-/** NONEXIST */
-int pydaos_find(const struct pydaos_cont *c, const char *name, struct pydaos_entry *ret);
-/** A new object with a name. @param class  "0": chosen by the container. EXIST | INVAL no such class */
-int pydaos_make(const struct pydaos_cont *c, const char *name, const char *class, uint32_t type, uint32_t cell,
-		struct pydaos_entry *ret);
-/** Remove a name and what it stands for. NONEXIST */
-int pydaos_unmake(const struct pydaos_cont *c, const char *name);
+/**
+ * Gives a name to a new object.
+ * @param class  "0": chosen by the container
+ * @param entry  [in] the @bytes to store [out] with the ID of the object
+ * EXIST | INVAL no such class
+ */
+int pydaos_make(const struct pydaos_cont *c, const char *name, const char *class, struct pydaos_entry *entry, uint64_t bytes);
+/** Removes a name, and the object that its @entry refers to. */
+int pydaos_unmake(const struct pydaos_cont *c, const char *name, const struct pydaos_entry *entry);
 
 /* ---- dictionaries ---- */
 
@@ -63,5 +80,6 @@ int pydaos_array_open(const struct pydaos_cont *c, const struct pydaos_entry *en
 int pydaos_array_close(uint64_t oh);
 int pydaos_array_size(uint64_t oh, uint64_t *ret_cells);
 int pydaos_array_resize(uint64_t oh, uint64_t cells);
-int pydaos_array_read(uint64_t oh, uint64_t first, uint64_t cells, void *buf, uint64_t bytes);
-int pydaos_array_write(uint64_t oh, uint64_t first, uint64_t cells, const void *buf, uint64_t bytes);
+/** Transfers @range_nr ranges of cells, which follow each other in @buf. */
+int pydaos_array_read(uint64_t oh, uint64_t range_nr, daos_range_t *ranges, void *buf, uint64_t bytes);
+int pydaos_array_write(uint64_t oh, uint64_t range_nr, daos_range_t *ranges, const void *buf, uint64_t bytes);

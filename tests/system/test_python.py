@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The Python package, in processes of their own: what one stores another finds."""
-import sys
+import os, pathlib, shutil, sys
 import pytest
 import cluster
 from cluster import Cluster
+
+# An interpreter with NumPy, fsspec and pytest. `make soak` names one that also has pandas and PyArrow.
+DATA_PYTHON = os.environ.get('DATA_PYTHON', '/usr/bin/python3')
 
 
 @cluster.shared
@@ -199,7 +202,7 @@ def test_examples_of_the_documentation():
     c = system()
     c.cont('tank', 'notes', '--type', 'PYTHON')
     c.cont('tank', 'models')
-    c.run(sys.executable, '-m', 'doctest', cluster.top / 'docs/use/python.md', check=True)
+    c.run('env', '-C', c.dir, DATA_PYTHON, '-m', 'doctest', cluster.top / 'docs/use/python.md', check=True, timeout=600)
 
 
 def test_handles_are_closed():
@@ -211,9 +214,109 @@ def test_handles_are_closed():
 
 def test_what_is_no_such_container():
     c = system()
-    c.cont('tank', 'files')
-    for names in ('"tank", "files"', '"tank", "none"', '"none", "none"', 'None, "things"', 'path="/tmp"'):
+    c.cont('tank', 'posix')
+    for names in ('"tank", "posix"', '"tank", "none"', '"none", "none"', 'None, "things"', 'path="/tmp"'):
         r = c.run(sys.executable, '-c', f'import pydaos\ntry:\n pydaos.DCont({names})\nexcept pydaos.PyDError as e:\n print(e)', check=True)
         assert r.out.strip(), names
     r = c.run(sys.executable, '-c', 'import pydaos; pydaos.DCont("tank", "things")', env={'DAOS_AGENT_DRPC_DIR': str(c.dir / 'nowhere')})
     assert r.rc == 1 and 'does daos_agent run' in r.err, r
+
+
+def run_package_tests(c, interpreter, env):
+    """Runs tests/python."""
+    r = c.run(interpreter, '-X', 'faulthandler', '-m', 'pytest', '-q', '-p', 'no:cacheprovider', f'--basetemp={c.dir}/pytest',
+              cluster.top / 'tests/python', env={'PYTHONDONTWRITEBYTECODE': '1', **env}, check=True, timeout=800)
+    print(r.out)
+
+
+def install_wheel(c):
+    """Installs a wheel of this build into a new virtual environment, and returns its interpreter."""
+    source, wheels, venv = c.dir / 'source', c.dir / 'wheels', c.dir / 'venv'
+    shutil.copytree(cluster.top / 'src/pydaos', source / 'src/pydaos')
+    (source / 'docs/use').mkdir(parents=True)
+    for name in ('pyproject.toml', 'setup.py', 'meson.build', 'docs/use/python.md'):
+        shutil.copy(cluster.top / name, source / name)
+    # setup.py would run ninja, which must not happen in a build that other tests are using.
+    (c.dir / 'tools').mkdir()
+    (c.dir / 'tools/ninja').symlink_to('/bin/true')
+    env = {'PYDAOS_BUILD': str(cluster.build), 'PYTHONPATH': '', 'PATH': f'{c.dir}/tools:{c.env["PATH"]}', 'PIP_NO_CACHE_DIR': '1'}
+    pip = ['/usr/bin/python3', '-m', 'pip', '--disable-pip-version-check']
+    c.run(*pip, 'wheel', '--no-index', '--no-build-isolation', '--wheel-dir', wheels, source, env=env, check=True, timeout=600)
+    wheel, = wheels.iterdir()
+    assert wheel.name.endswith(f'-py3-none-linux_{os.uname().machine}.whl')
+    c.run(DATA_PYTHON, '-m', 'venv', '--without-pip', '--system-site-packages', venv, check=True)
+    c.run(*pip, '--python', venv / 'bin/python', 'install', '--no-index', '--ignore-installed', wheel, env=env, check=True, timeout=600)
+    found = c.run(venv / 'bin/python', '-c', 'import pydaos; print(pydaos.__file__)', env=env, check=True).out
+    assert venv in pathlib.Path(found.strip()).parents
+    return venv / 'bin/python'
+
+
+def test_package_on_a_cluster():
+    c = system()
+    c.cont('tank', 'files')
+    c.cont('tank', 'other')
+    run_package_tests(c, DATA_PYTHON, {'PYDAOS_TEST_POOL': 'tank'})
+
+
+def test_wheel_on_an_embedded_system():
+    c = system()
+    run_package_tests(c, install_wheel(c), {'PYTHONPATH': '', 'LD_LIBRARY_PATH': '', 'DAOS_AGENT_DRPC_DIR': str(c.dir / 'nowhere')})
+
+
+def test_files_of_fsspec_on_a_mount():
+    c = system()
+    c.cont('tank', 'shared')
+    m = c.mount('tank', 'shared')
+    (m / 'kept').mkdir()
+    (m / 'kept/f').write_text('from the mount')
+    (m / 'job').mkdir()
+    (m / 'job/file').symlink_to('../kept/f')
+    (m / 'job/loop').symlink_to('..')
+    (m / 'link').symlink_to('kept')
+    c.umount(m)
+    c.run(DATA_PYTHON, '-c', """
+import fsspec, subprocess
+with fsspec.filesystem('daos') as fs:
+    assert fs.cat('tank/shared/job/file') == b'from the mount' and len(fs.find('tank/shared/job')) == 2
+    fs.rm(['tank/shared/job', 'tank/shared/link'], recursive=True)
+    fs.pipe('tank/shared/new/f', b'from fsspec')
+    for _ in range(2):  # the second time, the file system's handle is one of a destroyed container
+        subprocess.run('daos container create tank again --type POSIX', shell=True, check=True)
+        fs.pipe('tank/again/f', b'1')
+        subprocess.run('daos container destroy --force tank again', shell=True, check=True)
+""", check=True, timeout=600)
+    m = c.mount('tank', 'shared')
+    assert sorted(os.listdir(m)) == ['kept', 'new'] and (m / 'kept/f').read_text() == 'from the mount'
+    assert (m / 'new/f').read_text() == 'from fsspec'
+    c.umount(m)
+
+
+@pytest.mark.quick
+def test_embedded_system_beside_a_cluster():
+    """The folder outlives a killed owner. A second process works through the owner, and takes over when the owner ends."""
+    folder = system().dir / 'embedded'
+    python(f"""
+import subprocess, sys
+owner = subprocess.Popen([sys.executable, '-c', '''import pydaos
+pydaos.embed('{folder}', size=256 << 20)
+pydaos.DCont('local', 'notes').dict('d', {{'by': 'owner'}})
+print(flush=True)
+input()'''], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+owner.stdout.readline()
+with pydaos.embed('{folder}'):
+    notes = pydaos.DCont('local', 'notes')['d']
+    notes['also by'] = 'guest'
+    owner.kill()
+    owner.communicate()
+    try:
+        notes['by']
+        raise SystemExit('a dead process has answered')
+    except ConnectionResetError:
+        pass
+    assert cont.dict('from the folder', notes) == {{'by': 'owner', 'also by': 'guest'}}
+try:
+    pydaos.embed('{folder}', pool='other')
+    raise SystemExit('the folder has no such pool')
+except pydaos.PyDError as e:
+    assert "has no pool 'other'" in str(e)
+""")

@@ -1,12 +1,29 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """DAOS containers as Python's dictionaries and arrays.
 
-    cont = pydaos.DCont('tank', 'things')          # daos container create tank things --type PYTHON
+    pydaos.embed('store')                          # a folder as the pool 'local'; a cluster's pools need no such call
+    cont = pydaos.DCont('local', 'things')
     pets = cont.dict('pets', {'dog': 'bark'})
     pets['cat'] = 'meow'
     cont['pets']['dog']                            # b'bark', from any process
-"""
-from ._native import DaosClient, PyDError
-from .pydaos_core import DArray, DCont, DDict, DObjNotFound
 
-__all__ = ['DArray', 'DCont', 'DDict', 'DObjNotFound', 'DaosClient', 'PyDError']
+pydaos.filesystem offers files to pandas and other users of fsspec, as daos://pool/container/path.
+pydaos.torch offers them to PyTorch.
+"""
+import importlib
+from typing import Any
+
+from ._array import DArray
+from ._client import DaosClient, EmbeddedSystem, embed
+from ._dict import DDict
+from ._native import PyDError
+from .pydaos_core import DCont, DObjNotFound
+
+__all__ = ['DArray', 'DCont', 'DDict', 'DObjNotFound', 'DaosClient', 'EmbeddedSystem', 'PyDError', 'embed']
+
+
+def __getattr__(name: str) -> Any:
+    """DNdArray is imported on demand, because it needs NumPy."""
+    if name != 'DNdArray':
+        raise AttributeError(f"module 'pydaos' has no attribute '{name}'")
+    return importlib.import_module('._ndarray', __package__).DNdArray

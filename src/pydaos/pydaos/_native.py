@@ -1,22 +1,16 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-"""The functions of src/pydaos/pydaos_native.h, and when the library behind them starts and ends."""
+"""The C libraries beside this file, as ctypes sees them. src/pydaos/pydaos_native.h and pydaos_files.h describe their functions."""
 from __future__ import annotations
 
-import atexit
 import ctypes
+import functools
 import os
 import pathlib
-import weakref
-from ctypes import POINTER, byref, c_char_p, c_int, c_uint32, c_uint64, c_void_p
+from ctypes import POINTER, c_char_p, c_int, c_int64, c_uint32, c_uint64, c_void_p
 from typing import Any
 
-
-class Oid(ctypes.Structure):
-    _fields_ = [('lo', c_uint64), ('hi', c_uint64)]
-
-
-class Entry(ctypes.Structure):
-    _fields_ = [('oid', Oid), ('type', c_uint32), ('cell', c_uint32), ('reserved', c_uint64 * 5)]
+INVAL, NONEXIST, ALREADY, BUSY, KEY2BIG = -1003, -1005, -1008, -1012, -2012
+CLUSTER_LIBRARY, EMBEDDED_LIBRARY = 'libpydaos.so', 'libpydaos_embed.so'
 
 
 class Cont(ctypes.Structure):
@@ -24,45 +18,89 @@ class Cont(ctypes.Structure):
 
 
 class Anchor(ctypes.Structure):
-    _fields_ = [('bytes', c_uint64 * 15)]
+    _fields_ = [('bytes', c_uint64 * 16)]
 
 
-lib = ctypes.CDLL(str(pathlib.Path(__file__).with_name('libpydaos.so')))
-_ptr, _u64, _u32 = c_void_p, c_uint64, c_uint32
-_functions: tuple[tuple[Any, ...], ...] = (
-    ('dfs_init',), ('dfs_fini',), ('daos_reinit',),
-    ('pydaos_cont_open', c_char_p, c_char_p, POINTER(Cont)), ('pydaos_cont_open_path', c_char_p, POINTER(Cont)),
-    ('pydaos_cont_close', POINTER(Cont)), ('pydaos_find', POINTER(Cont), c_char_p, POINTER(Entry)),
-    ('pydaos_make', POINTER(Cont), c_char_p, c_char_p, _u32, _u32, POINTER(Entry)), ('pydaos_unmake', POINTER(Cont), c_char_p),
-    ('pydaos_dict_open', POINTER(Cont), POINTER(Entry), POINTER(_u64)), ('pydaos_dict_close', _u64),
-    ('pydaos_dict_put', _u64, _u64, _ptr, _ptr, _ptr), ('pydaos_dict_get', _u64, _u64, _ptr, _u64, _ptr, _ptr),
-    ('pydaos_dict_list', _u64, POINTER(Anchor), POINTER(_u32), _ptr, _ptr, _u64, POINTER(c_int)),
-    ('pydaos_array_open', POINTER(Cont), POINTER(Entry), POINTER(_u64)), ('pydaos_array_close', _u64),
-    ('pydaos_array_size', _u64, POINTER(_u64)), ('pydaos_array_resize', _u64, _u64),
-    ('pydaos_array_read', _u64, _u64, _u64, _ptr, _u64), ('pydaos_array_write', _u64, _u64, _u64, _ptr, _u64),
-    ('pydaos_fs_connect', c_char_p, c_char_p, c_int, POINTER(_ptr)), ('pydaos_fs_disconnect', _ptr),
-    ('pydaos_fs_describe', _ptr, _ptr, POINTER(_u64)), ('pydaos_fs_attach', _ptr, _u64, c_int, POINTER(_ptr)),
-    ('pydaos_fs_parts', _ptr, c_char_p, POINTER(_u32)), ('pydaos_fs_list', _ptr, c_char_p, _u32, POINTER(_ptr), POINTER(_u64)),
-    ('pydaos_fs_size', _ptr, c_char_p, POINTER(_u64)), ('pydaos_fs_read', _ptr, _u64, _ptr, _ptr, _ptr, _ptr),
-    ('pydaos_fs_write', _ptr, c_char_p, _u32, c_int, c_char_p, _u64, _u64, _ptr, _u64),
-    ('pydaos_fs_rename', _ptr, c_char_p, c_char_p), ('pydaos_fs_remove', _ptr, c_char_p))
-for _name, *_args in _functions:
-    getattr(lib, _name).argtypes = _args
-lib.pydaos_free.argtypes, lib.pydaos_free.restype = [_u64, _ptr], None
-lib.d_errstr.argtypes, lib.d_errstr.restype = [c_int], c_char_p
-lib.d_errdesc.argtypes, lib.d_errdesc.restype = [c_int], c_char_p
+class NativeStat(ctypes.Structure):
+    _fields_ = [('size', c_uint64), ('ino', c_uint64), ('mtime', c_int64), ('mtime_ns', c_int64), ('mode', c_uint32),
+                ('uid', c_uint32), ('gid', c_uint32), ('name_bytes', c_uint32)]
 
-NONEXIST, EXIST, KEY2BIG = -1005, -1004, -2012
+
+_ptr, _str, _u64, _u32 = c_void_p, c_char_p, c_uint64, c_uint32
+_ARGUMENTS: dict[str, tuple[Any, ...]] = {
+    'stop': (),
+    'cont_open': (_str, _str, c_int, POINTER(Cont)),
+    'cont_open_path': (_str, POINTER(Cont)),
+    'cont_close': (POINTER(Cont),),
+    'make': (POINTER(Cont), _str, _str, _ptr, _u64),
+    'unmake': (POINTER(Cont), _str, _ptr),
+    'dict_open': (POINTER(Cont), _ptr, POINTER(_u64)),
+    'dict_close': (_u64,),
+    'dict_put': (_u64, _u64, _ptr, _ptr, _ptr),
+    'dict_get': (_u64, _u64, _ptr, _u64, _ptr, _ptr),
+    'dict_list': (_u64, POINTER(Anchor), POINTER(_u32), _ptr, _ptr, _u64, POINTER(c_int)),
+    'free': (_u64, _ptr),
+    'array_open': (POINTER(Cont), _ptr, POINTER(_u64)),
+    'array_close': (_u64,),
+    'array_size': (_u64, POINTER(_u64)),
+    'array_resize': (_u64, _u64),
+    'array_read': (_u64, _u64, _ptr, _ptr, _u64),
+    'array_write': (_u64, _u64, _ptr, _ptr, _u64),
+    'pool_list': (_str, POINTER(_ptr), POINTER(_u64)),
+    'fs_connect': (_str, _str, c_int, POINTER(_ptr)),
+    'fs_disconnect': (_ptr,),
+    'fs_describe': (_ptr, _ptr, POINTER(_u64)),
+    'fs_attach': (_ptr, _u64, c_int, POINTER(_ptr)),
+    'fs_parts': (_ptr, _str, POINTER(_u32)),
+    'fs_list': (_ptr, _str, _u32, POINTER(_ptr), POINTER(_u64)),
+    'fs_stat': (_ptr, _str, c_int, POINTER(NativeStat)),
+    'fs_read': (_ptr, _u64, _ptr, _ptr, _ptr, _ptr),
+    'fs_write': (_ptr, _str, _u32, c_int, _str, _u64, _u64, _ptr, _u64),
+    'fs_mkdir': (_ptr, _str, _u32),
+    'fs_rename': (_ptr, _str, _str),
+    'fs_remove': (_ptr, _str, c_int),
+    'file_open': (_ptr, _str, POINTER(_ptr), POINTER(NativeStat)),
+    'file_open_to_append': (_ptr, _str, _u32, POINTER(_ptr), POINTER(NativeStat)),
+    'file_create': (_ptr, _str, _u32, POINTER(_ptr), POINTER(NativeStat)),
+    'file_publish': (_ptr, c_int),
+    'file_close': (_ptr,),
+    'file_read': (_ptr, _u64, _ptr, _u64),
+    'file_write': (_ptr, _u64, _ptr, _u64),
+    'file_append': (_ptr, _ptr, _u64),
+}
+
+
+@functools.cache
+def load(name: str) -> ctypes.CDLL:
+    """Loads CLUSTER_LIBRARY or EMBEDDED_LIBRARY."""
+    path = pathlib.Path(__file__).with_name(name)
+    if not path.exists():
+        raise ImportError(f'{path} is missing: install pydaos with pip or make. Embedded systems need a build that includes the server')
+    lib = ctypes.CDLL(str(path))
+    for function, arguments in _ARGUMENTS.items():
+        getattr(lib, 'pydaos_' + function).argtypes = arguments
+    if name == EMBEDDED_LIBRARY:
+        lib.pydaos_start_embedded.argtypes = (_str, _str, _u64, _u32, _u32)
+    else:
+        lib.pydaos_error_name.restype = lib.pydaos_error_text.restype = _str
+    return lib
 
 
 class PyDError(Exception):
     """An operation failed. `rc` is the -DER_* number, or a positive errno."""
 
     def __init__(self, message: str, rc: int) -> None:
-        self.rc = rc
-        why = os.strerror(rc) if rc > 0 else f'{lib.d_errstr(rc).decode()}: {lib.d_errdesc(rc).decode()}'
+        self.rc, self._what = rc, message
+        if rc > 0:
+            why = os.strerror(rc)
+        else:
+            lib = load(CLUSTER_LIBRARY)
+            why = f'{lib.pydaos_error_name(rc).decode()}: {lib.pydaos_error_text(rc).decode()}'
         self.message = f'{message}: {why}'
         super().__init__(self.message)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return type(self), (self._what, self.rc)
 
 
 def check(message: str, rc: int) -> None:
@@ -80,39 +118,27 @@ def text(value: str | bytes) -> bytes:
     return data
 
 
-class DaosClient:
-    """Starts the library when it is first needed, and ends it with the program. A child after fork() starts it anew."""
-    _pid = 0  # who started it
-    _open: weakref.WeakSet[Any] = weakref.WeakSet()  # what has a close()
-
-    def __new__(cls) -> DaosClient:
-        if cls._pid == 0:
-            check('cannot initialize DAOS (does daos_agent run on this host?)', lib.dfs_init())
-            atexit.register(cls.cleanup)
-        elif cls._pid != os.getpid():
-            check('DAOS cannot be used after fork()', lib.daos_reinit())
-            cls._open = weakref.WeakSet()
-        cls._pid = os.getpid()
-        return super().__new__(cls)
-
-    @classmethod
-    def cleanup(cls) -> None:
-        if cls._pid == os.getpid():
-            for thing in list(cls._open):
-                thing.close()
-            cls._pid = 0
-            lib.dfs_fini()
-
-    @classmethod
-    def opened(cls, thing: Any) -> int:
-        """Close it before the library ends, if nobody does earlier. Returns what owns() wants."""
-        cls._open.add(thing)
-        return cls._pid
-
-    @classmethod
-    def owns(cls, pid: int) -> bool:
-        """Whether what was opened then is open in this process."""
-        return pid == cls._pid == os.getpid()
+def decode(name: bytes) -> str:
+    return name.decode('utf-8', 'surrogateescape')
 
 
-__all__ = ['Anchor', 'Cont', 'DaosClient', 'Entry', 'PyDError', 'byref', 'check', 'lib', 'text']
+# ctypes cannot take the address of a read-only buffer, nor create bytes for C to fill. Python's own C interface can.
+_PyBuffer = c_void_p * 16  # has room for a Py_buffer, whose first member is the address
+_get_buffer = ctypes.PYFUNCTYPE(c_int, ctypes.py_object, _ptr, c_int)(('PyObject_GetBuffer', ctypes.pythonapi))
+_release_buffer = ctypes.PYFUNCTYPE(None, _ptr)(('PyBuffer_Release', ctypes.pythonapi))
+_new_bytes = ctypes.PYFUNCTYPE(ctypes.py_object, _ptr, ctypes.c_ssize_t)(('PyBytes_FromStringAndSize', ctypes.pythonapi))
+
+
+def address(view: memoryview) -> int | None:
+    """The address of a contiguous buffer. It is valid as long as the caller keeps `view`."""
+    buffer = _PyBuffer()
+    _get_buffer(view, buffer, 0)
+    start: int | None = buffer[0]
+    _release_buffer(buffer)
+    return start
+
+
+def unfilled_bytes(size: int) -> bytes:
+    """New bytes, which the caller must fill before anybody else sees them."""
+    data: bytes = _new_bytes(None, size)
+    return data

@@ -12,18 +12,18 @@ Files of a POSIX container as samples for PyTorch, and checkpoints of models.
 """
 from __future__ import annotations
 
-import ctypes
+import errno
 import importlib.util
 import io
 import os
 import stat
-import struct
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any
 
-from ._native import DaosClient, byref, lib, text
+from ._client import Pool
+from ._driver import Access, Handle
 
 _data: Any = None  # without PyTorch data sets are sequences all the same
 if importlib.util.find_spec('torch') is not None:
@@ -37,13 +37,6 @@ PARALLEL_SCAN_WORKERS = 8
 DEFAULT_CHUNK_SIZE = 64 << 20
 DEFAULT_CHUNKS_LIMIT = 4
 Item = tuple[str, int]  # path, bytes
-RECORD = struct.Struct('=QH')
-DIRECTORY = 2 ** 64 - 1
-
-
-def _check(rc: int, path: str | None = None) -> None:
-    if rc != 0:
-        raise OSError(rc, os.strerror(rc), path)
 
 
 class _Dfs:
@@ -52,76 +45,46 @@ class _Dfs:
     def __init__(self, pool: str | None, cont: str | None, rd_only: bool = True, threads: int = IN_FLIGHT_OPS_MAX) -> None:
         if pool is None or cont is None:
             raise ValueError('a pool and a container are required')
-        self._fs, self._pid, self._threads, self._rd_only = ctypes.c_void_p(), 0, threads, rd_only
-        DaosClient()
-        _check(lib.pydaos_fs_connect(text(pool), text(cont), not rd_only, byref(self._fs)), f'daos://{pool}/{cont}')
-        size = ctypes.c_uint64()
-        _check(lib.pydaos_fs_describe(self._fs, None, byref(size)))
-        buf = ctypes.create_string_buffer(size.value)
-        _check(lib.pydaos_fs_describe(self._fs, buf, byref(size)))
-        self._description = buf.raw[:size.value]
-        self._mounted()
+        self._pool, self._threads, self._rd_only = Pool.named(pool), threads, rd_only
+        to_write = Access.WRITE if self._pool.folder is None else Access.CREATE
+        fs = self._pool.driver().fs_connect(pool, cont, Access.READ if rd_only else to_write)
+        self._description = fs.driver.fs_describe(fs)
+        self._mounted: tuple[Handle, ThreadPoolExecutor] | None = fs, ThreadPoolExecutor(threads, 'pydaos')
 
-    def _mounted(self) -> None:
-        self._pid = DaosClient.opened(self)
-        self._workers = ThreadPoolExecutor(self._threads, 'pydaos')
+    def _mount(self) -> tuple[Handle, ThreadPoolExecutor]:
+        mounted = self._mounted
+        if mounted is None or not mounted[0].driver.is_live():
+            fs = self._pool.driver().fs_attach(self._description, not self._rd_only)
+            mounted = self._mounted = fs, ThreadPoolExecutor(self._threads, 'pydaos')
+        return mounted
 
     @property
-    def fs(self) -> ctypes.c_void_p:
-        if not DaosClient.owns(self._pid):
-            DaosClient()
-            self._fs = ctypes.c_void_p()
-            _check(lib.pydaos_fs_attach(self._description, len(self._description), not self._rd_only, byref(self._fs)))
-            self._mounted()
-        return self._fs
+    def fs(self) -> Handle:
+        return self._mount()[0]
 
-    def __getstate__(self) -> tuple[bytes, int, bool]:
-        return self._description, self._threads, self._rd_only
-
-    def __setstate__(self, state: tuple[bytes, int, bool]) -> None:
-        self._description, self._threads, self._rd_only = state
-        self._fs, self._pid = ctypes.c_void_p(), 0
+    def __getstate__(self) -> dict[str, Any]:
+        return {**self.__dict__, '_mounted': None}
 
     def close(self) -> None:
-        if DaosClient.owns(self._pid):
-            self._workers.shutdown()
-            self._pid = 0
-            _check(lib.pydaos_fs_disconnect(self._fs))
+        mounted, self._mounted = self._mounted, None
+        if mounted is not None and mounted[0].driver.is_live():
+            mounted[1].shutdown()
 
     disconnect = close
 
-    def __del__(self) -> None:
-        self.close()
-
     def submit(self, fn: Callable[..., Any], *args: Any) -> Future[Any]:
-        self.fs  # with its threads
-        return self._workers.submit(fn, *args)
+        return self._mount()[1].submit(fn, *args)
 
     # ---- listing ----
 
     def _list_part(self, path: str, part: int) -> tuple[list[Item], list[Item]]:
         """Files of a part of a directory with their sizes, and directories with their parts."""
-        buf, size = ctypes.c_void_p(), ctypes.c_uint64()
-        _check(lib.pydaos_fs_list(self.fs, text(path), part, byref(buf), byref(size)), path)
-        data, at = ctypes.string_at(buf, size.value) if buf else b'', 0
-        lib.pydaos_free(1, byref(buf))
-        files: list[Item] = []
-        dirs: list[Item] = []
-        while at < len(data):
-            nr, length = RECORD.unpack_from(data, at)
-            at += RECORD.size
-            name = os.path.join(path, data[at:at + length].decode('utf-8', 'surrogateescape'))
-            at += length
-            if nr == DIRECTORY:
-                dirs.append((name, self._parts(name)))
-            else:
-                files.append((name, nr))
-        return files, dirs
+        entries = [(os.path.join(path, name), st) for name, st in self.fs.driver.fs_list(self.fs, path, part)]
+        return ([(name, st.size) for name, st in entries if stat.S_ISREG(st.mode)],
+                [(name, self._parts(name)) for name, st in entries if stat.S_ISDIR(st.mode)])
 
     def _parts(self, path: str) -> int:
-        parts = ctypes.c_uint32()
-        _check(lib.pydaos_fs_parts(self.fs, text(path), byref(parts)), path)
-        return parts.value
+        return self.fs.driver.fs_parts(self.fs, path)
 
     def parallel_list(self, path: str | None = None, readdir_batch_size: int = READDIR_BATCH_SIZE,
                       workers: int = PARALLEL_SCAN_WORKERS) -> list[Item]:
@@ -140,19 +103,7 @@ class _Dfs:
     # ---- reading and writing ----
 
     def _read_some(self, items: Sequence[tuple[Any, ...]]) -> list[bytearray]:
-        nr = len(items)
-        bufs = [bytearray(item[1]) for item in items]
-        views = [(ctypes.c_char * len(b)).from_buffer(b) if b else None for b in bufs]
-        paths = (ctypes.c_char_p * nr)(*(text(item[0]) for item in items))
-        offsets = (ctypes.c_uint64 * nr)(*(item[2] if len(item) > 2 else 0 for item in items))
-        at = (ctypes.c_void_p * nr)(*(ctypes.addressof(v) if v is not None else None for v in views))
-        sizes = (ctypes.c_uint64 * nr)(*map(len, bufs))
-        _check(lib.pydaos_fs_read(self.fs, nr, paths, offsets, at, sizes), items[0][0] if nr == 1 else None)
-        del views
-        for item, size in zip(items, sizes):
-            if size != item[1]:
-                raise ValueError(f"Short read of '{item[0]}': expected {item[1]} bytes to read but got only {size}")
-        return bufs
+        return self.fs.driver.fs_read(self.fs, [(item[0], item[1], item[2] if len(item) > 2 else 0) for item in items])
 
     def read(self, path: str, size: int) -> bytearray:
         return self._read_some([(path, size)])[0]
@@ -169,19 +120,19 @@ class _Dfs:
         return result
 
     def get_file_size(self, path: str) -> int:
-        size = ctypes.c_uint64()
-        _check(lib.pydaos_fs_size(self.fs, text(path), byref(size)), path)
-        return size.value
+        st = self.fs.driver.fs_stat(self.fs, path, True)
+        if not stat.S_ISREG(st.mode):
+            raise IsADirectoryError(errno.EISDIR, os.strerror(errno.EISDIR), path)
+        return st.size
 
     def write(self, path: str, mode: int, open_flags: int, class_name: str, chunk_size: int, offset: int, data: Any) -> None:
-        data = bytes(data)
-        _check(lib.pydaos_fs_write(self.fs, text(path), mode, open_flags, text(class_name), chunk_size, offset, data, len(data)), path)
+        self.fs.driver.fs_write(self.fs, path, mode, open_flags, class_name, chunk_size, offset, memoryview(data))
 
     def rename(self, path: str, name: str) -> None:
-        _check(lib.pydaos_fs_rename(self.fs, text(path), text(name)), path)
+        self.fs.driver.fs_rename(self.fs, path, os.path.join(os.path.dirname(path), name))
 
     def remove(self, path: str) -> None:
-        _check(lib.pydaos_fs_remove(self.fs, text(path)), path)
+        self.fs.driver.fs_remove(self.fs, path, False)
 
 
 def transform_fn_default(data: bytearray) -> Any:

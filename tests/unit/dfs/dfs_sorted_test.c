@@ -119,14 +119,15 @@ scanned_between(dfs_obj_t *dir, int first)
 		parts[i][2] = (daos_filter_part_t){.num_constants = 1, .constant = &bounds[i]};
 		for (int k = 0; k < 3; k++) {
 			d_iov_set(&parts[i][k].part_type, (void *)types[k], strlen(types[k]));
-			d_iov_set(&parts[i][k].data_type, "DAOS_FILTER_TYPE_BINARY", k == 0 ? 0 : strlen("DAOS_FILTER_TYPE_BINARY"));
+			d_iov_set(&parts[i][k].data_type, "DAOS_FILTER_TYPE_BINARY",
+				  k == 0 ? 0 : strlen("DAOS_FILTER_TYPE_BINARY"));
 			assert_int_equal(daos_filter_add(&filters[i], &parts[i][k]), 0);
 		}
 		d_iov_set(&filters[i].filter_type, "DAOS_FILTER_CONDITION", strlen("DAOS_FILTER_CONDITION"));
 		assert_int_equal(daos_pipeline_add(&pipeline, &filters[i]), 0);
 	}
-	assert_int_equal(daos_pipeline_run(dir->dfs->coh, dir->oh, &pipeline, DAOS_TX_NONE, 0, NULL, &iod_nr, NULL, &anchor, &nr, kds,
-					   &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, NULL, NULL, NULL, &stats, NULL),
+	assert_int_equal(daos_pipeline_run(dir->dfs->coh, dir->oh, &pipeline, DAOS_TX_NONE, 0, NULL, &iod_nr, NULL, &anchor, &nr,
+					   kds, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, NULL, NULL, NULL, &stats, NULL),
 			 0);
 	assert_int_equal(nr, 3);
 	assert_int_equal(daos_pipeline_free(&pipeline), 0);

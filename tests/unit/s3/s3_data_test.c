@@ -227,8 +227,10 @@ a_default_counts_days_or_calendar_years(void **state)
 	int64_t now_ms;
 
 	assert_true(s3_retention_parse_date("2028-01-31T12:00:00.25Z", &now_ms));
-	assert_string_equal(s3_retention_format_date(s3_retention_default(days, now_ms).until_ms, date), "2029-01-30T12:00:00.250Z");
-	assert_string_equal(s3_retention_format_date(s3_retention_default(years, now_ms).until_ms, date), "2029-01-31T12:00:00.250Z");
+	assert_string_equal(s3_retention_format_date(s3_retention_default(days, now_ms).until_ms, date),
+			    "2029-01-30T12:00:00.250Z");
+	assert_string_equal(s3_retention_format_date(s3_retention_default(years, now_ms).until_ms, date),
+			    "2029-01-31T12:00:00.250Z");
 	assert_int_equal(s3_retention_default(years, now_ms).mode, S3_RETAIN_COMPLIANCE);
 	assert_int_equal(s3_retention_default(NULL, now_ms).mode, S3_RETAIN_NONE);
 	json_decref(days);

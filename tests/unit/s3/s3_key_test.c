@@ -38,7 +38,8 @@ repeat_text(const char *text, size_t times)
 static void
 paths_stay_as_they_are(void **state)
 {
-	static const char *const keys[] = {"a", "a/b/c.txt", "...", "a/.daos_s3/b", ".daos_s3x", "%s3ke", "x%s3key", "a b/\x01\xff"};
+	static const char *const keys[] = {"a",         "a/b/c.txt", "...",     "a/.daos_s3/b",
+					   ".daos_s3x", "%s3ke",     "x%s3key", "a b/\x01\xff"};
 
 	for (size_t i = 0; i < ARRAY_NR(keys); i++)
 		assert_string_equal(path_of(keys[i]), keys[i]);

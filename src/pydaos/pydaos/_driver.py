@@ -1,0 +1,306 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""The operations of a C library, as methods that take and return plain Python values and handles.
+
+No pointer crosses this interface, so _sharing.py can carry each call to another process.
+Operations on dictionaries and arrays raise PyDError. Operations on files raise OSError."""
+from __future__ import annotations
+
+import collections
+import ctypes
+import enum
+import errno
+import itertools
+import os
+import time
+import weakref
+from collections.abc import Sequence
+from ctypes import byref, c_char_p, c_int, c_uint32, c_uint64, c_void_p
+from typing import Any, NamedTuple
+
+from ._native import KEY2BIG, Anchor, Cont, NativeStat, address, check, decode, text, unfilled_bytes
+
+KEYS_PER_PAGE = 512
+STOP_WAIT_SECONDS = 10
+Buffer = bytes | memoryview
+
+
+class Access(enum.IntEnum):
+    """enum pydaos_access"""
+    READ = 0
+    WRITE = 1
+    WRITE_IF_ALLOWED = 2
+    CREATE = 3
+
+
+class State(enum.Enum):
+    RUNNING = enum.auto()
+    STOPPED = enum.auto()
+
+
+class Stat(NamedTuple):
+    size: int
+    ino: int
+    mtime: float
+    mode: int
+    uid: int
+    gid: int
+
+
+def _stat(st: NativeStat) -> Stat:
+    return Stat(st.size, st.ino, st.mtime + st.mtime_ns / 1e9, st.mode, st.uid, st.gid)
+
+
+def _check_errno(rc: int, path: str | None = None) -> None:
+    if rc == errno.ESTALE:
+        raise OSError(rc, 'Another client has removed, replaced or truncated the file', path)
+    if rc != 0:
+        raise OSError(rc, os.strerror(rc), path)
+
+
+class Handle:
+    """Something that is open in a driver. It is closed with its last reference, so no thread can close what another is using."""
+
+    def __init__(self, driver: Driver, value: Any, closer: str | None, parent: Handle | None = None) -> None:
+        self.driver, self.value, self.closer = driver, value, closer
+        self._parent = parent  # is closed after this one
+
+    def __del__(self) -> None:
+        if self.closer is not None and self.driver.is_live():
+            self.driver.release(self)
+
+
+class Driver:
+    """A started library. It serves the process that started it, and not that process's children."""
+
+    def __init__(self, lib: Any) -> None:
+        self._lib, self._pid, self._state = lib, os.getpid(), State.RUNNING
+        self._handles: weakref.WeakValueDictionary[int, Handle] = weakref.WeakValueDictionary()  # by the order of opening
+        self._numbers = itertools.count()
+        self._in_flight: collections.deque[None] = collections.deque()  # has an item for each running call
+
+    def is_live(self, _getpid: Any = os.getpid, _running: State = State.RUNNING) -> bool:
+        """Destructors call this while the interpreter exits and clears global names, so it uses none."""
+        return self._state is _running and self._pid == _getpid()
+
+    def stop(self) -> None:
+        """Closes all handles, and stops the library. If another thread stays in a call, the library keeps running."""
+        self._state = State.STOPPED
+        deadline = time.monotonic() + STOP_WAIT_SECONDS
+        while self._in_flight:
+            if time.monotonic() > deadline:
+                return
+            time.sleep(0.01)
+        for _, handle in sorted(self._handles.items(), reverse=True):
+            getattr(self._lib, f'pydaos_{handle.closer}')(handle.value)
+        self._lib.pydaos_stop()
+
+    def release(self, handle: Handle) -> None:
+        """Every write is durable when its call returns, so a failure to close loses nothing."""
+        self._call(str(handle.closer), handle.value)
+
+    def _call(self, function: str, *args: Any) -> int:
+        self._in_flight.append(None)
+        try:
+            if self._state is not State.RUNNING:
+                return errno.ESHUTDOWN
+            rc: int = getattr(self._lib, 'pydaos_' + function)(*args)
+            return rc
+        finally:
+            self._in_flight.pop()
+
+    def _opened(self, value: Any, closer: str, parent: Handle | None = None) -> Handle:
+        handle = self._handles[next(self._numbers)] = Handle(self, value, closer, parent)
+        return handle
+
+    def _take_buffer(self, buf: c_void_p, size: c_uint64) -> bytes:
+        """Copies and frees memory that the library has allocated."""
+        data = ctypes.string_at(buf, size.value) if buf else b''
+        self._lib.pydaos_free(1, byref(buf))
+        return data
+
+    # ---- containers of type PYTHON ----
+
+    def cont_open(self, pool: str, name: str, create: bool) -> Handle:
+        cont = Cont()
+        rc = self._call('cont_open', text(pool), text(name), create, cont)
+        check(f'daos://{pool}/{name} cannot be opened as a container of type PYTHON', rc)
+        return self._opened(cont, 'cont_close')
+
+    def cont_open_path(self, path: str) -> Handle:
+        cont = Cont()
+        check(f'{path} cannot be opened as a container of type PYTHON', self._call('cont_open_path', text(path), cont))
+        return self._opened(cont, 'cont_close')
+
+    def cont_names(self, cont: Handle) -> Handle:
+        """The dictionary that has an entry for each name in the container."""
+        return Handle(self, cont.value.names, None, cont)
+
+    def make(self, cont: Handle, name: str, cid: str, entry: bytes) -> bytes:
+        """Returns `entry` with the ID of the new object."""
+        buf = ctypes.create_string_buffer(entry, len(entry))
+        check(f"'{name}' cannot be created", self._call('make', cont.value, text(name), text(cid), buf, len(entry)))
+        return buf.raw
+
+    def unmake(self, cont: Handle, name: str, entry: bytes) -> None:
+        check(f"'{name}' cannot be removed", self._call('unmake', cont.value, text(name), entry))
+
+    def object_open(self, cont: Handle, name: str, kind: str, entry: bytes) -> Handle:
+        """`kind` is 'dict' or 'array'."""
+        oh = c_uint64()
+        check(f"'{name}' cannot be opened", self._call(kind + '_open', cont.value, entry, byref(oh)))
+        return self._opened(oh.value, kind + '_close', cont)
+
+    # ---- dictionaries ----
+
+    def dict_put(self, handle: Handle, name: str, keys: Sequence[bytes], values: Sequence[bytes]) -> None:
+        nr = len(keys)
+        rc = self._call('dict_put', handle.value, nr, (c_char_p * nr)(*keys), (c_char_p * nr)(*values), (c_uint64 * nr)(*map(len, values)))
+        check(f"values of '{name}' cannot be stored", rc)
+
+    def dict_get(self, handle: Handle, name: str, keys: Sequence[bytes], value_size: int) -> list[bytes | None]:
+        nr = len(keys)
+        values, sizes = (c_void_p * nr)(), (c_uint64 * nr)()
+        try:
+            rc = self._call('dict_get', handle.value, nr, (c_char_p * nr)(*keys), value_size, values, sizes)
+            check(f"values of '{name}' cannot be read", rc)
+            return [ctypes.string_at(at, size) if at else None for at, size in zip(values[:], sizes[:])]
+        finally:
+            self._lib.pydaos_free(nr, values)
+
+    def dict_list(self, handle: Handle, position: bytes) -> tuple[list[str], bytes | None]:
+        """One page of keys, and the position of the next page, or None after the last. The first position is empty."""
+        anchor = Anchor.from_buffer_copy(position) if position else Anchor()
+        lens, is_end, room = (c_uint64 * KEYS_PER_PAGE)(), c_int(0), 16384
+        while True:
+            buf, nr = ctypes.create_string_buffer(room), c_uint32(KEYS_PER_PAGE)
+            rc = self._call('dict_list', handle.value, anchor, byref(nr), lens, buf, room, byref(is_end))
+            if rc != KEY2BIG:
+                break
+            room = max(2 * room, lens[0])
+        check('keys cannot be listed', rc)
+        data, ends = buf.raw, list(itertools.accumulate(lens[:nr.value], initial=0))
+        return [decode(data[start:end]) for start, end in zip(ends, ends[1:])], None if is_end.value else bytes(anchor)
+
+    # ---- arrays. `ranges` holds two 64-bit numbers for each range: its first cell, and its number of cells. ----
+
+    def array_size(self, handle: Handle, name: str) -> int:
+        cells = c_uint64()
+        check(f"the length of '{name}' cannot be read", self._call('array_size', handle.value, byref(cells)))
+        return cells.value
+
+    def array_resize(self, handle: Handle, name: str, cells: int) -> None:
+        check(f"'{name}' cannot be resized", self._call('array_resize', handle.value, cells))
+
+    def array_read(self, handle: Handle, name: str, ranges: bytes, out: memoryview) -> None:
+        """The caller has filled `out` with zeros, which stay where nothing was written."""
+        check(f"'{name}' cannot be read", self._call('array_read', handle.value, len(ranges) // 16, ranges, address(out), out.nbytes))
+
+    def array_write(self, handle: Handle, name: str, ranges: bytes, data: Buffer) -> None:
+        view = memoryview(data)
+        rc = self._call('array_write', handle.value, len(ranges) // 16, ranges, address(view), view.nbytes)
+        check(f"'{name}' cannot be written", rc)
+
+    # ---- mounts of POSIX containers ----
+
+    def pool_list(self, pool: str) -> list[str]:
+        buf, size = c_void_p(), c_uint64()
+        _check_errno(self._call('pool_list', text(pool), byref(buf), byref(size)), f'daos://{pool}')
+        return decode(self._take_buffer(buf, size)).split('\0')[:-1]
+
+    def fs_connect(self, pool: str, cont: str, access: Access) -> Handle:
+        fs = c_void_p()
+        _check_errno(self._call('fs_connect', text(pool), text(cont), access, byref(fs)), f'daos://{pool}/{cont}')
+        return self._opened(fs, 'fs_disconnect')
+
+    def fs_describe(self, fs: Handle) -> bytes:
+        size = c_uint64()
+        _check_errno(self._call('fs_describe', fs.value, None, byref(size)))
+        buf = ctypes.create_string_buffer(size.value)
+        _check_errno(self._call('fs_describe', fs.value, buf, byref(size)))
+        return buf.raw[:size.value]
+
+    def fs_attach(self, description: bytes, writable: bool) -> Handle:
+        fs = c_void_p()
+        _check_errno(self._call('fs_attach', description, len(description), writable, byref(fs)))
+        return self._opened(fs, 'fs_disconnect')
+
+    def fs_parts(self, fs: Handle, path: str) -> int:
+        parts = c_uint32()
+        _check_errno(self._call('fs_parts', fs.value, text(path), byref(parts)), path)
+        return parts.value
+
+    def fs_list(self, fs: Handle, path: str, part: int) -> list[tuple[str, Stat]]:
+        buf, size = c_void_p(), c_uint64()
+        _check_errno(self._call('fs_list', fs.value, text(path), part, byref(buf), byref(size)), path)
+        data, at, entries = self._take_buffer(buf, size), 0, []
+        while at < len(data):
+            st = NativeStat.from_buffer_copy(data, at)
+            at += ctypes.sizeof(st) + st.name_bytes
+            entries.append((decode(data[at - st.name_bytes:at]), _stat(st)))
+        return entries
+
+    def fs_stat(self, fs: Handle, path: str, follow: bool) -> Stat:
+        st = NativeStat()
+        _check_errno(self._call('fs_stat', fs.value, text(path), follow, st), path)
+        return _stat(st)
+
+    def fs_read(self, fs: Handle, items: Sequence[tuple[str, int, int]]) -> list[bytearray]:
+        """Reads one part of each file. An item is the path, the size and the offset."""
+        nr = len(items)
+        bufs = [bytearray(size) for _, size, _ in items]
+        paths = (c_char_p * nr)(*(text(path) for path, _, _ in items))
+        offsets, sizes = (c_uint64 * nr)(*(offset for _, _, offset in items)), (c_uint64 * nr)(*map(len, bufs))
+        starts = (c_void_p * nr)(*(address(memoryview(buf)) for buf in bufs))
+        _check_errno(self._call('fs_read', fs.value, nr, paths, offsets, starts, sizes), items[0][0] if nr == 1 else None)
+        for (path, expected, _), size in zip(items, sizes):
+            if size != expected:
+                raise ValueError(f"Short read of '{path}': expected {expected} bytes to read but got only {size}")
+        return bufs
+
+    def fs_write(self, fs: Handle, path: str, mode: int, flags: int, class_name: str, chunk_size: int, offset: int, data: Buffer) -> None:
+        view = memoryview(data)
+        rc = self._call('fs_write', fs.value, text(path), mode, flags, text(class_name), chunk_size, offset, address(view), view.nbytes)
+        _check_errno(rc, path)
+
+    def fs_mkdir(self, fs: Handle, path: str, umask: int) -> None:
+        _check_errno(self._call('fs_mkdir', fs.value, text(path), umask), path)
+
+    def fs_rename(self, fs: Handle, path: str, new_path: str) -> None:
+        _check_errno(self._call('fs_rename', fs.value, text(path), text(new_path)), path)
+
+    def fs_remove(self, fs: Handle, path: str, recursive: bool) -> None:
+        _check_errno(self._call('fs_remove', fs.value, text(path), recursive), path)
+
+    # ---- open files ----
+
+    def _file_opened(self, function: str, fs: Handle, path: str, *more: int) -> tuple[Handle, Stat]:
+        file, st = c_void_p(), NativeStat()
+        _check_errno(self._call(function, fs.value, text(path), *more, byref(file), st), path)
+        return self._opened(file, 'file_close', fs), _stat(st)
+
+    def file_open(self, fs: Handle, path: str) -> tuple[Handle, Stat]:
+        return self._file_opened('file_open', fs, path)
+
+    def file_open_to_append(self, fs: Handle, path: str, umask: int) -> tuple[Handle, Stat]:
+        return self._file_opened('file_open_to_append', fs, path, umask)
+
+    def file_create(self, fs: Handle, path: str, umask: int) -> tuple[Handle, Stat]:
+        return self._file_opened('file_create', fs, path, umask)
+
+    def file_publish(self, file: Handle, exclusive: bool) -> None:
+        _check_errno(self._call('file_publish', file.value, exclusive))
+
+    def file_read(self, file: Handle, offset: int, size: int) -> bytes:
+        if size <= 0:
+            return b''
+        data = unfilled_bytes(size)
+        _check_errno(self._call('file_read', file.value, offset, data, size))
+        return data
+
+    def file_write(self, file: Handle, offset: int, data: Buffer) -> None:
+        view = memoryview(data)
+        _check_errno(self._call('file_write', file.value, offset, address(view), view.nbytes))
+
+    def file_append(self, file: Handle, data: Buffer) -> None:
+        view = memoryview(data)
+        _check_errno(self._call('file_append', file.value, address(view), view.nbytes))

@@ -1,0 +1,352 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""
+POSIX containers for pandas, PyArrow, Zarr and all other users of fsspec. No mount is needed.
+
+    pandas.read_parquet('daos://tank/home/sales')
+    fsspec.filesystem('daos').ls('tank/home')
+"""
+from __future__ import annotations
+
+import contextlib
+import datetime
+import errno
+import glob
+import os
+import posixpath
+import re
+import shutil
+import stat
+from collections.abc import Callable, Iterable
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+from fsspec.spec import AbstractFileSystem  # type: ignore[import]
+
+from ._client import Pool
+from ._driver import Access, Handle, Stat
+from ._file import DaosFile, details_of, errors_naming
+
+_DIRECTORY = Stat(size=0, ino=0, mtime=0.0, mode=stat.S_IFDIR | 0o555, uid=0, gid=0)  # of pools, which store no attributes
+
+
+def _umask() -> int:
+    """os.umask() would change it for a moment, also for other threads."""
+    with contextlib.suppress(OSError), open('/proc/self/status', 'rb') as status:
+        found = re.search(rb'^Umask:\s*(\d+)', status.read(), re.M)
+        if found:
+            return int(found[1], 8)
+    return 0o077
+
+
+def _error(code: int, path: str, message: str | None = None) -> OSError:
+    return OSError(code, message or os.strerror(code), f'daos://{path}')
+
+
+def _read_range(file: Handle, size: int, start: int | None, end: int | None) -> bytes:
+    first, last, _ = slice(start, end).indices(size)
+    return file.driver.file_read(file, first, last - first)
+
+
+class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
+    """
+    Paths have the form pool/container/path. The file system caches no names or attributes, so it always sees what other clients
+    have finished. It can be pickled, and used after fork().
+
+    `max_concurrency` is the number of files or ranges that cat() and cat_ranges() read at once. With `auto_mkdir`, writing a file
+    creates missing directories. `embedded` is set in pickled copies, so that they find the embedded system of the original.
+    """
+    protocol = 'daos'
+
+    def __init__(self, max_concurrency: int = 16, auto_mkdir: bool = True, embedded: tuple[str, str] | None = None, **options: Any) -> None:
+        unknown = set(options) - {'use_listings_cache', 'listings_expiry_time', 'max_paths', 'skip_instance_cache', 'asynchronous', 'loop'}
+        if unknown:
+            raise TypeError(f"daos:// has no storage option '{min(unknown)}'. Its options are max_concurrency and auto_mkdir")
+        if max_concurrency < 1:
+            raise ValueError(f'max_concurrency is {max_concurrency}, but must be at least 1')
+        super().__init__(**options)
+        self.max_concurrency, self.auto_mkdir = max_concurrency, auto_mkdir
+        self._embedded = None if embedded is None else Pool(*embedded)
+        self._mounts: dict[tuple[Pool, str], Handle] = {}
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        make, (cls, args, options) = super().__reduce__()
+        pool = self._embedded or Pool.embedded()
+        return make, (cls, args, options if pool is None else {**options, 'embedded': tuple(pool)})
+
+    def close(self) -> None:
+        """Disconnects from all containers, so that they can be destroyed. The next call connects again."""
+        self._mounts.clear()
+
+    def __enter__(self) -> DaosFileSystem:
+        return self
+
+    def __exit__(self, *exception: Any) -> None:
+        self.close()
+
+    # ---- from paths to mounts ----
+
+    @classmethod
+    def _strip_protocol(cls, path: Any) -> Any:
+        if isinstance(path, list):
+            return [cls._strip_protocol(one) for one in path]
+        return '/'.join(part for part in super()._strip_protocol(path).split('/') if part not in ('', '.'))
+
+    def _pool(self, name: str) -> Pool:
+        return self._embedded if self._embedded is not None and self._embedded.name == name else Pool.named(name)
+
+    def _locate(self, path: str, to_write: bool = False) -> tuple[Handle, str]:
+        """The mount of a stripped path, and the path within it. A write creates a missing container only in an embedded system."""
+        pool_name, cont, inner = (path.split('/', 2) + ['', ''])[:3]
+        if not cont:
+            raise _error(errno.EINVAL, path, 'A path must name a pool and a container, as in daos://tank/home/file')
+        pool = self._pool(pool_name)
+        mount = self._mounts.get((pool, cont))
+        if mount is None or not mount.driver.is_live():
+            access = Access.CREATE if to_write and pool.folder is not None else Access.WRITE_IF_ALLOWED
+            try:
+                mount = self._mounts[pool, cont] = pool.driver().fs_connect(pool_name, cont, access)
+            except FileNotFoundError:
+                raise _error(errno.ENOENT, path, f"There is no container '{cont}' in a pool '{pool_name}'") from None
+            except OSError as e:
+                if e.errno != errno.EINVAL:
+                    raise
+                raise _error(errno.ENOTDIR, path, f"'{pool_name}/{cont}' is not a container of type POSIX") from None
+        return mount, '/' + inner
+
+    def _call(self, method: str, path: str, *args: Any, to_write: bool = False) -> Any:
+        with errors_naming(path):
+            mount, inner = self._locate(path, to_write)
+            try:
+                return getattr(mount.driver, method)(mount, inner, *args)
+            except OSError as e:
+                # The engines refuse a handle with EINVAL after it was evicted, as when its container was destroyed and created again.
+                if e.errno != errno.EINVAL:
+                    raise
+            self._mounts = {key: other for key, other in list(self._mounts.items()) if other is not mount}
+            mount, inner = self._locate(path, to_write)
+            return getattr(mount.driver, method)(mount, inner, *args)
+
+    def _concurrently(self, function: Callable[[Any], Any], items: Iterable[Any]) -> list[Any]:
+        """For each item the result, or the OSError that it raised."""
+        def attempt(item: Any) -> Any:
+            try:
+                return function(item)
+            except OSError as e:
+                return e
+        items = list(items)
+        # The first item runs alone, so that only one thread connects.
+        results = [attempt(item) for item in items[:1]] if not self._mounts or len(items) == 1 else []
+        if len(results) < len(items):
+            with ThreadPoolExecutor(self.max_concurrency, 'pydaos') as threads:
+                results += threads.map(attempt, items[len(results):])
+        return results
+
+    # ---- names and attributes ----
+
+    def info(self, path: str, **kwargs: Any) -> dict[str, Any]:
+        path = self._strip_protocol(path)
+        if '/' not in path:
+            if path:
+                self._pool(path).driver().pool_list(path)
+            return details_of(path, _DIRECTORY)
+        return details_of(path, self._call('fs_stat', path, True))
+
+    def exists(self, path: str, **kwargs: Any) -> bool:
+        """Unlike fsspec's own method, this one does not report a failure as a missing file."""
+        return self._type_of(path) is not None
+
+    def isdir(self, path: str) -> bool:
+        return self._type_of(path) == 'directory'
+
+    def isfile(self, path: str) -> bool:
+        return self._type_of(path) == 'file'
+
+    def _type_of(self, path: str) -> str | None:
+        try:
+            return str(self.info(path)['type'])
+        except (FileNotFoundError, NotADirectoryError):
+            return None
+
+    def modified(self, path: str) -> datetime.datetime:
+        return datetime.datetime.fromtimestamp(self.info(path)['mtime'], datetime.timezone.utc)
+
+    def ls(self, path: str, detail: bool = True, **kwargs: Any) -> list[Any]:
+        path = self._strip_protocol(path)
+        if not path:
+            raise _error(errno.EINVAL, path, 'Name a pool, as in daos://tank. `daos pool list` shows them')
+        if '/' not in path:
+            found = [details_of(f'{path}/{cont}', _DIRECTORY) for cont in self._pool(path).driver().pool_list(path)]
+        else:
+            try:
+                found = [self._listed(f'{path}/{name}', st) for name, st in self._entries(path)]
+            except NotADirectoryError:
+                found = [self.info(path)]
+        found.sort(key=lambda details: str(details['name']))
+        return found if detail else [details['name'] for details in found]
+
+    def _entries(self, path: str) -> list[tuple[str, Stat]]:
+        return [entry for part in range(self._call('fs_parts', path)) for entry in self._call('fs_list', path, part)]
+
+    def _listed(self, path: str, st: Stat) -> dict[str, Any]:
+        """A symbolic link to a file is listed as that file. Other links get the type 'other', so that no walk follows a loop."""
+        if stat.S_ISLNK(st.mode):
+            with contextlib.suppress(OSError):
+                target = self.info(path)
+                if target['type'] == 'file':
+                    return {**target, 'islink': True}
+        return details_of(path, st)
+
+    def mkdir(self, path: str, create_parents: bool = True, **kwargs: Any) -> None:
+        path = self._strip_protocol(path)
+        try:
+            self._call('fs_mkdir', path, _umask(), to_write=True)
+        except FileNotFoundError:
+            if not create_parents or path.count('/') < 3:
+                raise
+            self.makedirs(posixpath.dirname(path), exist_ok=True)
+            self._call('fs_mkdir', path, _umask())
+
+    def makedirs(self, path: str, exist_ok: bool = False) -> None:
+        try:
+            self.mkdir(path)
+        except FileExistsError:
+            if not exist_ok or not self.isdir(path):
+                raise
+
+    def rmdir(self, path: str) -> None:
+        path = self._strip_protocol(path)
+        if not stat.S_ISDIR(self._removable(path).mode):
+            raise _error(errno.ENOTDIR, path)
+        self._call('fs_remove', path, False)
+
+    def rm_file(self, path: str) -> None:
+        path = self._strip_protocol(path)
+        if stat.S_ISDIR(self._removable(path).mode):
+            raise _error(errno.EISDIR, path)
+        self._call('fs_remove', path, False)
+
+    def _removable(self, path: str) -> Stat:
+        """The attributes of a name itself, not those of a link's target."""
+        if path.count('/') < 2:
+            raise _error(errno.EPERM, path, 'Pools and containers cannot be removed here. Remove pool/container/*, or run `daos container destroy`')
+        st: Stat = self._call('fs_stat', path, False)
+        return st
+
+    def rm(self, path: Any, recursive: bool = False, maxdepth: int | None = None) -> None:
+        """Removes paths, or what patterns match. It removes a symbolic link, and never what the link leads to."""
+        if maxdepth is not None and maxdepth < 1:
+            raise ValueError('maxdepth must be at least 1')
+        for pattern in self._strip_protocol(list(path) if isinstance(path, (list, tuple, set)) else [path]):
+            names = self.glob(pattern) if glob.has_magic(pattern) and not self.exists(pattern) else []
+            for name in sorted(names, reverse=True) or [pattern]:
+                self._remove_tree(name, recursive, maxdepth)
+
+    def _remove_tree(self, path: str, recursive: bool, maxdepth: int | None) -> None:
+        is_dir = stat.S_ISDIR(self._removable(path).mode)
+        if is_dir and not recursive:
+            raise _error(errno.EISDIR, path, 'Is a directory. Pass recursive=True, or call rmdir()')
+        if is_dir and maxdepth:
+            for name, _ in self._entries(path):
+                self._remove_tree(f'{path}/{name}', True, maxdepth - 1)
+        self._call('fs_remove', path, is_dir and maxdepth is None)
+
+    def mv(self, path1: Any, path2: Any, recursive: bool = False, maxdepth: int | None = None, **kwargs: Any) -> None:
+        """Within a container, one file or directory is renamed atomically. Everything else is copied and then removed."""
+        source, target = self._strip_protocol(path1), self._strip_protocol(path2)
+        if source == target:
+            return
+        if isinstance(source, str) and isinstance(target, str) and maxdepth is None and self.exists(source):
+            self._removable(source)
+            if str(path2).endswith('/') or self.isdir(target):
+                target = f'{target}/{posixpath.basename(source)}'
+            if source == target:
+                return
+            if target.startswith(source + '/'):
+                raise _error(errno.EINVAL, target, 'A directory cannot be moved into itself')
+            if source.split('/')[:2] == target.split('/')[:2]:
+                self._with_parents(target, lambda: self._call('fs_rename', source, self._locate(target)[1]))
+                return
+        # With on_error='raise', a source is removed only if all of it was copied.
+        self.copy(path1, path2, recursive=recursive, on_error='raise', **({} if maxdepth is None else {'maxdepth': maxdepth}))
+        self.rm(path1, recursive=recursive, maxdepth=maxdepth)
+
+    # ---- contents ----
+
+    def _with_parents(self, path: str, action: Callable[[], Any]) -> Any:
+        try:
+            return action()
+        except FileNotFoundError:
+            if not self.auto_mkdir or path.count('/') < 3:
+                raise
+        self.makedirs(posixpath.dirname(path), exist_ok=True)
+        return action()
+
+    def _open(self, path: str, mode: str = 'rb', **options: Any) -> DaosFile:
+        path = self._strip_protocol(path)
+        method = {'rb': 'file_open', 'wb': 'file_create', 'xb': 'file_create', 'ab': 'file_open_to_append'}.get(mode)
+        if method is None:
+            raise NotImplementedError(f"daos:// files cannot be opened with the mode '{mode}'. The modes are r, w, x and a")
+        if mode == 'xb' and self.exists(path):  # close() checks again, atomically
+            raise _error(errno.EEXIST, path)
+
+        def opener() -> Any:
+            if mode == 'rb':
+                return self._call('file_open', path)
+            return self._with_parents(path, lambda: self._call(str(method), path, _umask(), to_write=True))
+        return DaosFile(self, path, mode, opener, **options)
+
+    def cat_file(self, path: str, start: int | None = None, end: int | None = None, **kwargs: Any) -> bytes:
+        path = self._strip_protocol(path)
+        with errors_naming(path):
+            while True:
+                file, st = self._call('file_open', path)
+                try:
+                    return _read_range(file, st.size, start, end)
+                except OSError as e:
+                    # After another client has replaced the file, the new one is read.
+                    if e.errno != errno.ESTALE or self._call('fs_stat', path, True).ino == st.ino:
+                        raise
+
+    def cat_ranges(self, paths: list[str], starts: Any, ends: Any, max_gap: int | None = None, on_error: str = 'return',
+                   **kwargs: Any) -> list[Any]:
+        """Reads the ranges concurrently. Each file is opened once, so all of its ranges come from the same file."""
+        if not isinstance(paths, list):
+            raise TypeError('paths must be a list')
+        starts, ends = (limits if isinstance(limits, list) else [limits] * len(paths) for limits in (starts, ends))
+        if not len(paths) == len(starts) == len(ends):
+            raise ValueError('paths, starts and ends must have the same length')
+        paths = self._strip_protocol(paths)
+        distinct = list(dict.fromkeys(paths))
+        files = dict(zip(distinct, self._concurrently(lambda path: self._call('file_open', path), distinct)))
+
+        def read(i: int) -> Any:
+            if isinstance(files[paths[i]], OSError):
+                return files[paths[i]]
+            with errors_naming(paths[i]):
+                file, st = files[paths[i]]
+                return _read_range(file, st.size, starts[i], ends[i])
+        results = self._concurrently(read, range(len(paths)))
+        failures = [result for result in results if isinstance(result, OSError)]
+        if failures and on_error != 'return':
+            raise failures[0]
+        return results
+
+    def cat(self, path: Any, recursive: bool = False, on_error: str = 'raise', **kwargs: Any) -> Any:
+        """The contents of a file, or a dictionary with those of several files, which are read concurrently."""
+        paths = self.expand_path(path, recursive=recursive)
+        if not isinstance(path, list) and paths == [self._strip_protocol(path)]:
+            return self.cat_file(paths[0], **kwargs)
+        contents = dict(zip(paths, self._concurrently(lambda one: self.cat_file(one, **kwargs), paths)))
+        if recursive:
+            contents = {one: data for one, data in contents.items() if not isinstance(data, IsADirectoryError)}
+        failures = [data for data in contents.values() if isinstance(data, OSError)]
+        if failures and on_error == 'raise':
+            raise failures[0]
+        return {one: data for one, data in contents.items() if on_error == 'return' or not isinstance(data, OSError)}
+
+    def cp_file(self, path1: str, path2: str, **kwargs: Any) -> None:
+        if self.isdir(path1):
+            self.makedirs(path2, exist_ok=True)
+            return
+        with self.open(path1, 'rb', cache_type='none') as source, self.open(path2, 'wb') as target:
+            shutil.copyfileobj(source, target, DaosFile.DEFAULT_BLOCK_SIZE)

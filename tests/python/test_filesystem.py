@@ -1,0 +1,123 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""What the fsspec file system promises beyond fsspec's own tests."""
+import errno
+import os
+import random
+import threading
+import fsspec
+import pytest
+from pydaos._driver import Driver
+
+DATA = random.Random(3).randbytes(5_000_001)
+
+
+def test_a_file_appears_whole_or_not_at_all(daos, folder):
+    path = f'{folder}/sub/f'
+    with fsspec.open(f'daos://{path}', 'wb') as f:
+        f.write(DATA)
+        assert daos.find(folder) == []
+    with pytest.raises(KeyboardInterrupt), daos.open(path, 'wb') as f:
+        f.write(DATA[::-1])
+        raise KeyboardInterrupt
+    assert daos.cat(path) == DATA and daos.find(folder) == [path]
+    with daos.open(path, 'w', encoding='utf-8') as f:
+        f.write('\u20ac')
+    assert daos.cat(path).decode() == '\u20ac' and daos.find(folder) == [path]
+
+
+def test_one_of_two_exclusive_writers_wins(daos, folder):
+    first, second = daos.open(f'{folder}/f', 'xb'), daos.open(f'{folder}/f', 'xb')
+    first.write(b'1')
+    second.write(b'2')
+    first.close()
+    with pytest.raises(FileExistsError):
+        second.close()
+    assert daos.cat(f'{folder}/f') == b'1'
+
+
+def test_appenders_do_not_overwrite_each_other(daos, folder):
+    with daos.open(f'{folder}/log', 'ab') as first, daos.open(f'{folder}/log', 'ab') as second:
+        for f, line in ((first, b'a\n'), (second, b'b\n'), (first, b'c\n')):
+            f.write(line)
+            f.flush()
+        second.write(b'd\n')
+    assert daos.cat(f'{folder}/log') == b'a\nb\nc\nd\n'
+
+
+def test_a_transaction_publishes_at_its_end(daos, folder):
+    with daos.transaction:
+        daos.pipe(f'{folder}/a', b'1')
+        assert daos.ls(folder) == []
+    with pytest.raises(RuntimeError), daos.transaction:
+        daos.pipe(f'{folder}/b', b'2')
+        raise RuntimeError
+    assert daos.cat(f'{folder}/*') == {f'{folder}/a': b'1'}
+
+
+def test_a_replaced_file_reads_as_it_was_or_fails(daos, folder):
+    daos.pipe(f'{folder}/f', DATA)
+    with daos.open(f'{folder}/f', cache_type='none') as f:
+        assert f.read(10) == DATA[:10]
+        daos.pipe(f'{folder}/f', DATA[::-1])
+        try:
+            assert f.read() == DATA[10:]
+        except OSError as e:
+            assert e.errno == errno.ESTALE and e.filename == f'daos://{folder}/f'
+
+
+def test_ranges_are_read_concurrently(daos, folder, monkeypatch):
+    daos.pipe(f'{folder}/f', DATA)
+    all_in_flight, read = threading.Barrier(4), Driver.file_read
+
+    def read_together(*args):
+        all_in_flight.wait(120)
+        return read(*args)
+    monkeypatch.setattr(Driver, 'file_read', read_together)
+    starts, ends = [0, -5, 1_000_000, 6_000_000, 0], [3, None, -1_000_000, 7_000_000, 1]
+    *parts, missing = daos.cat_ranges([f'{folder}/f'] * 4 + [f'{folder}/none'], starts, ends)
+    assert parts == [DATA[start:end] for start, end in zip(starts[:4], ends)] and isinstance(missing, FileNotFoundError)
+
+
+def test_moves_within_and_between_containers(daos, pool, folder, name):
+    daos.pipe({f'{folder}/d/a': b'1', f'{folder}/d/e/b[1]': b'2'})
+    number = daos.info(f'{folder}/d')['ino']
+    daos.mv(f'{folder}/d', f'{folder}/new/d2', recursive=True)
+    assert daos.info(f'{folder}/new/d2')['ino'] == number
+    with pytest.raises(OSError, match='into itself'):
+        daos.mv(f'{folder}/new', f'{folder}/new/d2/e', recursive=True)
+    daos.mv(f'{folder}/new/d2', f'{pool}/other/{name}', recursive=True)
+    assert daos.find(folder) == [] and daos.cat_file(f'{pool}/other/{name}/e/b[1]') == b'2'
+
+
+def test_nothing_is_removed_unasked(daos, pool, folder):
+    daos.pipe({f'{folder}/d/a': b'1', f'{folder}/b1': b'2', f'{folder}/b[1]': b'3'})
+    for remove in (lambda: daos.rm(f'{folder}/d'), lambda: daos.rmdir(f'{folder}/d'), lambda: daos.rmdir(f'{folder}/b1'),
+                   lambda: daos.rm(f'{pool}/files', recursive=True), lambda: daos.pipe(f'{folder}/d', b''), lambda: daos.rm(f'{folder}/x*')):
+        with pytest.raises(OSError):
+            remove()
+    daos.rm(f'{folder}/b[1]')
+    assert daos.find(folder) == [f'{folder}/b1', f'{folder}/d/a']
+    daos.rm(f'{folder}/*', recursive=True)
+    assert daos.ls(folder) == []
+
+
+def test_a_replaced_file_keeps_its_permissions(daos, folder):
+    for umask in (0o077, 0o022):
+        before = os.umask(umask)
+        try:
+            daos.pipe(f'{folder}/secret', b'1')
+        finally:
+            os.umask(before)
+        assert daos.info(f'{folder}/secret')['mode'] & 0o777 == 0o600
+
+
+def test_errors_name_the_cause(daos, pool, cont, folder):
+    assert f'{pool}/files' in daos.ls(pool, detail=False) and daos.isdir(f'daos://{pool}/files/')
+    with pytest.raises(FileNotFoundError, match="no container 'typo'"):
+        daos.cat(f'{pool}/typo/f')
+    with pytest.raises(FileNotFoundError, match=f'daos://{folder}/none'):
+        daos.open(f'{folder}/none')
+    with pytest.raises(OSError, match='not a container of type POSIX'):
+        daos.ls(f'{pool}/{cont.cont}')
+    with pytest.raises(TypeError, match='anon'):
+        fsspec.filesystem('daos', anon=True)
