@@ -11,6 +11,7 @@ if has_server
 endif
 if is_variable('expat_dep')
   units += {'daos_s3@.service': 'system'}
+  install_data('systemd/daos-s3.conf', install_dir: get_option('prefix') / 'lib/sysusers.d')
 endif
 foreach unit, kind : units
   configure_file(input: 'systemd' / unit + '.in', output: unit, configuration: unit_paths,

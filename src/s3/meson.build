@@ -3,11 +3,16 @@ if not is_variable('libdaos_dep') or not is_variable('ctl_peer_dep')
   subdir_done()
 endif
 expat_dep = dependency('expat')
+# Access control, forms and events: the parts that are text, and those that need a request.
+s3_access_text = files('s3_acl.c', 's3_base64.c', 's3_event.c', 's3_form_data.c', 's3_form_policy.c', 's3_load.c',
+  's3_policy_cond.c', 's3_policy_keys.c', 's3_session.c')
+s3_serving = files('s3_access_log.c', 's3_metrics.c', 's3_notify.c', 's3_op_access.c', 's3_op_form.c', 's3_op_sts.c', 's3_signer.c',
+  's3_webhook.c')
 # What needs no storage, for tests.
 s3_text_lib = static_library('s3_text', 's3_accept.c', 's3_action.c', 's3_chunk.c', 's3_error.c', 's3_headers.c', 's3_policy.c',
   's3_policy_read.c', 's3_rule.c', 's3_sign.c', 's3_sum.c', 's3_text.c', 's3_uri.c', 's3_xml.c',
   's3_cipher.c', 's3_key.c', 's3_part_table.c', 's3_retention.c',
-  include_directories: inc, dependencies: [base_dep, openssl_dep, jansson_dep, expat_dep, isal_dep, xxhash_dep, threads_dep])
+  s3_access_text, include_directories: inc, dependencies: [base_dep, openssl_dep, jansson_dep, expat_dep, isal_dep, xxhash_dep, threads_dep])
 s3_text_dep = declare_dependency(link_with: s3_text_lib, dependencies: [base_dep, openssl_dep, jansson_dep, expat_dep, isal_dep, threads_dep])
 daos_s3_deps = [s3_text_dep, ctl_common_dep, ctl_peer_dep, dfs_dep, microhttpd_dep]
 # It needs transactions on names, which are below the public interface, so it has its own copy of the client.
@@ -16,6 +21,6 @@ daos_s3 = executable('daos_s3', 's3_body.c', 's3_bucket.c', 's3_destroy.c', 's3_
   's3_op_upload.c', 's3_parts.c', 's3_permit.c', 's3_recover.c', 's3_reply.c', 's3_route.c', 's3_store.c', 's3_upload.c',
   's3_user.c', 's3_version.c',
   's3_commit.c', 's3_complete.c', 's3_dead.c', 's3_place.c', 's3_slot.c',
-  include_directories: inc, install: true, dependencies: daos_s3_deps)
+  s3_serving, include_directories: inc, install: true, dependencies: daos_s3_deps)
 configure_file(output: 'daos_s3.completion', configuration: {'PROGRAM': 'daos_s3'}, input: '../control/completion.in')
 install_data(meson.current_build_dir() / 'daos_s3.completion', rename: 'daos_s3', install_dir: get_option('datadir') / 'bash-completion/completions')

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "s3/s3_acl.h"
 #include "s3/s3_sum.h"
 #include "s3/s3_text.h"
 
@@ -27,7 +28,7 @@ static const char common_args[] = "x-* content-type content-md5";
 static const struct {
 	const char *name, *values, *hint;
 } choices[] = {
-	{"x-amz-acl", "private bucket-owner-full-control", "grant access with a bucket policy"},
+	{"x-amz-acl", S3_CANNED_ACLS, "grant access with a bucket policy"},
 	{"x-amz-storage-class", "STANDARD REDUCED_REDUNDANCY", "all objects are STANDARD"},
 	{"x-amz-bucket-object-lock-enabled", "false False", "there is no object lock"},
 	{"x-amz-object-ownership", "BucketOwnerEnforced BucketOwnerPreferred", "the bucket's owner owns all objects"},

@@ -2,7 +2,8 @@
 /**
  * Buckets: the POSIX containers of a pool. An open one is a mount that requests share; it is closed when nobody used it for
  * some seconds, so that others can destroy the container. What S3 knows of a bucket beside its files is in its container's
- * attribute "s3", a JSON object: owner, created, versioning, policy, lifecycle, cors, tags.
+ * attribute "s3", a JSON object: owner, created, versioning, policy, lifecycle, cors, tags; acl, ownership and
+ * public_access_block (s3_acl.h); notification (s3_event.h).
  */
 #pragma once
 

@@ -6,6 +6,18 @@
 
 #define S3_CODES(X) \
 	X(ACCESS_DENIED, "AccessDenied", 403, "Access denied: neither the owner, nor does a policy of the bucket allow it") \
+	X(ACL_NOT_SUPPORTED, "AccessControlListNotSupported", 400, \
+	  "The bucket's ownership setting is BucketOwnerEnforced, which disables ACLs: grant access with a bucket policy") \
+	X(ACL_WITH_OWNERSHIP, "InvalidBucketAclWithObjectOwnership", 400, \
+	  "A bucket with the ownership setting BucketOwnerEnforced must have the ACL private") \
+	X(EXPIRED_TOKEN, "ExpiredToken", 400, "The temporary credentials have expired: request new ones") \
+	X(INVALID_TOKEN, "InvalidToken", 400, "The session token is damaged, or belongs to another access key") \
+	X(INVALID_POLICY_DOCUMENT, "InvalidPolicyDocument", 400, "The policy of the form cannot be understood") \
+	X(MALFORMED_ACL, "MalformedACLError", 400, "The body is not an access control policy") \
+	X(MALFORMED_POST, "MalformedPOSTRequest", 400, "The body is not complete and well-formed multipart/form-data") \
+	X(POST_FIELDS_TOO_LARGE, "MaxPostPreDataLengthExceededError", 400, "The fields before the file have more than 20 KiB") \
+	X(STS_POLICY, "MalformedPolicyDocument", 400, "The session policy cannot be understood") \
+	X(STS_VALIDATION, "ValidationError", 400, "A parameter has an invalid value") \
 	X(BAD_DIGEST, "BadDigest", 400, "The body is not what its checksum says") \
 	X(BUCKET_EXISTS, "BucketAlreadyExists", 409, \
 	  "The name is taken: by a bucket of another user, or by a container that holds no files") \
@@ -50,8 +62,7 @@
 	X(NO_SUCH_WEBSITE, "NoSuchWebsiteConfiguration", 404, "The gateway serves no websites") \
 	X(NO_SUCH_LOCK, "ObjectLockConfigurationNotFoundError", 404, "The gateway locks no objects") \
 	X(NO_SUCH_OWNERSHIP, "OwnershipControlsNotFoundError", 404, "The bucket has no ownership controls") \
-	X(NO_SUCH_ACCESS_BLOCK, "NoSuchPublicAccessBlockConfiguration", 404, \
-	  "The bucket blocks no public access: its policy alone decides") \
+	X(NO_SUCH_ACCESS_BLOCK, "NoSuchPublicAccessBlockConfiguration", 404, "The bucket has no public access block") \
 	X(NOT_IMPLEMENTED, "NotImplemented", 501, "The gateway cannot do this") \
 	X(NOT_MODIFIED, "NotModified", 304, "") \
 	X(NO_SPACE, "InsufficientStorage", 507, "The pool is full, or a quota is used up") \

@@ -1,48 +1,100 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "s3/s3_http.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
-#include <inttypes.h>
 #include <netdb.h>
 #include <openssl/rand.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include "control/common/ctl_admission.h"
+#include <unistd.h>
 
-#define CONNECTIONS_MAX 2048u
-#define BUFFER_BYTES    (256u << 10) /* of a connection; a body comes in pieces of about that */
-#define IDLE_S          120u
-#define PEM_MAX         (1 << 20)
+#include "control/common/ctl_admission.h"
+#include "platform/platform.h"
+#include "s3/s3_access_log.h"
+#include "s3/s3_metrics.h"
+#include "s3/s3_notify.h"
+
+/**
+ * Each connection has such a buffer for headers and for pieces of bodies. The library clears it after each request, so it is
+ * resident while the connection is idle.
+ */
+#define BUFFER_BYTES  (32u << 10)
+#define IDLE_S        120u
+#define SLOT_WAIT_S   20u
+#define PEM_MAX       (1 << 20)
+#define SCRAPERS_MAX  64u
+#define STATUS_BROKEN 499u /* in logs and metrics, as in nginx: the connection ended before the response did */
+
+/* ---- requests ---- */
 
 /** The target as it was sent, which signatures need; what the library makes of it comes later. */
 static void *
 on_target(void *cls, const char *target, struct MHD_Connection *conn)
 {
-	struct s3_req *r = calloc(1, sizeof(*r));
-	uint64_t       id = 0;
+	struct s3_gateway *gw = cls;
+	struct s3_req     *r = calloc(1, sizeof(*r));
+	uint64_t           id = atomic_fetch_add(&gw->next_id, 1);
 
 	if (r == NULL)
 		return NULL;
-	RAND_bytes((unsigned char *)&id, sizeof(id));
-	snprintf(r->id, sizeof(r->id), "%016" PRIX64, id);
-	r->gw = cls;
+	for (size_t i = sizeof(r->id) - 1; i-- > 0; id >>= 4)
+		r->id[i] = "0123456789ABCDEF"[id & 15];
+	r->gw = gw;
 	r->conn = conn;
 	r->target = strdup(target);
 	return r;
 }
 
+/** The headers are there. */
 static void
-run(struct s3_req *r)
+begin_request(struct s3_req *r, const char *method)
 {
+	r->started = true;
+	r->begin_ns = plat_now_ns();
+	snprintf(r->method_text, sizeof(r->method_text), "%s", method);
+	r->method = r->method_text;
+	atomic_fetch_add(&r->gw->request_nr, 1);
+	ctl_admission_authenticated(r->conn, IDLE_S); /* a bucket may be public, so any request counts */
+	s3_route(r);
+	if (r->code != S3_OK || r->op == NULL)
+		return;
+	r->slot = s3_load_take(&r->gw->load, r->user.name[0] == '\0' ? S3_LOAD_UNSIGNED : S3_LOAD_SIGNED, SLOT_WAIT_S);
+	if (r->slot == S3_LOAD_NONE)
+		r->code = s3_fail(r, S3_TOO_MANY, "The gateway is working on as many requests as --max-requests allows: try again");
+	else if (r->op->body == S3_FORM)
+		s3_form_start(r);
+	else
+		s3_body_start(r);
+}
+
+/** The body is there. */
+static void
+run_request(struct s3_req *r)
+{
+	if (strcmp(r->method, "OPTIONS") == 0) {
+		s3_cors_preflight(r);
+		return;
+	}
 	if (r->op != NULL)
 		s3_body_end(r);
-	if (strcmp(r->method, "OPTIONS") == 0)
-		s3_cors_preflight(r);
-	else if (r->code == S3_OK)
+	if (r->code == S3_OK)
+		r->code = s3_permit_body(r);
+	if (r->code == S3_OK)
 		r->code = r->op->run(r);
+	if (r->code == S3_OK)
+		s3_notify_described(r);
+}
+
+/** The last eighth of the connections is not left to the idle connections of clients' pools, so that a new client gets in. */
+static enum MHD_Result
+send_response(struct s3_req *r)
+{
+	struct ctl_admission_use use = ctl_admission_use(r->gw->admission);
+
+	r->last = atomic_load(&r->gw->draining) || use.authenticated_nr > use.connection_max - use.connection_max / 8;
+	return s3_reply(r);
 }
 
 static enum MHD_Result
@@ -51,22 +103,24 @@ advance_request(struct s3_req *r, const char *method, const char *data, size_t *
 	if (r == NULL || r->target == NULL)
 		return MHD_NO;
 	if (!r->started) {
-		r->started = true;
-		r->method = method;
-		ctl_admission_authenticated(r->conn, IDLE_S); /* a bucket may be public, so any request counts */
-		s3_route(r);
-		if (r->code == S3_OK && r->op != NULL)
-			s3_body_start(r);
+		begin_request(r, method);
 		/* A client that waits for permission to send a body learns of an error before. Others do when they have sent it. */
-		return r->code != S3_OK && s3_header(r, "Expect") != NULL ? s3_reply(r) : MHD_YES;
+		return r->code != S3_OK && s3_header(r, "Expect") != NULL ? send_response(r) : MHD_YES;
 	}
 	if (*bytes > 0) {
-		s3_body_take(r, data, *bytes);
+		r->received_bytes += *bytes;
+		if (r->form != NULL)
+			s3_form_take(r, data, *bytes);
+		else
+			s3_body_take(r, data, *bytes);
 		*bytes = 0;
 		return MHD_YES;
 	}
-	run(r);
-	return s3_reply(r);
+	if (r->form != NULL)
+		s3_form_end(r);
+	else
+		run_request(r);
+	return send_response(r);
 }
 
 static enum MHD_Result
@@ -82,6 +136,20 @@ on_request(void *cls, struct MHD_Connection *conn, const char *url, const char *
 }
 
 static void
+record_request(const struct s3_req *r, bool completed)
+{
+	const struct s3_outcome outcome = {
+		.status = completed ? r->status : STATUS_BROKEN,
+		.received_bytes = r->received_bytes,
+		.sent_bytes = completed && strcmp(r->method, "HEAD") != 0 ? r->response_bytes : 0,
+		.took_ns = plat_now_ns() - r->begin_ns,
+	};
+
+	s3_access_log_add(r->gw->access_log, r, &outcome);
+	s3_metrics_add(r->gw->metrics, r->form != NULL ? &s3_form_op : r->op, &outcome);
+}
+
+static void
 on_end(void *cls, struct MHD_Connection *conn, void **con_cls, enum MHD_RequestTerminationCode why)
 {
 	struct s3_req *r = *con_cls;
@@ -89,18 +157,50 @@ on_end(void *cls, struct MHD_Connection *conn, void **con_cls, enum MHD_RequestT
 	*con_cls = NULL;
 	if (r == NULL)
 		return;
+	if (r->started) /* the library itself replies to a body that is not valid HTTP */
+		record_request(r, why == MHD_REQUEST_TERMINATED_COMPLETED_OK && r->status != 0);
 	s3_body_fini(r);
+	s3_form_fini(r);
 	if (r->response != NULL)
 		MHD_destroy_response(r->response);
 	json_decref(r->config);
+	json_decref(r->body_tags);
 	s3_bucket_put(&r->gw->pool, r->b);
+	s3_session_fini(&r->session);
 	s3_text_fini(&r->headers);
 	s3_text_fini(&r->out);
 	s3_headers_fini(&r->sent);
 	s3_uri_fini(&r->uri);
+	s3_load_release(&r->gw->load, r->slot);
+	if (r->started)
+		atomic_fetch_sub(&r->gw->request_nr, 1);
 	free(r->bucket);
 	free(r->target);
 	free(r);
+}
+
+static enum MHD_Result
+on_scrape(void *cls, struct MHD_Connection *conn, const char *url, const char *method, const char *version, const char *data,
+	  size_t *bytes, void **con_cls)
+{
+	bool                 known = s3_words_have("GET HEAD", method) && strcmp(url, "/metrics") == 0;
+	struct s3_text       text = {0};
+	struct MHD_Response *response = NULL;
+	enum MHD_Result      result = MHD_NO;
+
+	if (known)
+		s3_metrics_write(cls, &text);
+	else
+		s3_text_str(&text, "This port serves only GET /metrics.\n");
+	if (!text.failed)
+		response = MHD_create_response_from_buffer(text.len, text.data, MHD_RESPMEM_MUST_COPY);
+	s3_text_fini(&text);
+	if (response == NULL)
+		return MHD_NO;
+	if (MHD_add_response_header(response, "Content-Type", "text/plain; version=0.0.4") == MHD_YES)
+		result = MHD_queue_response(conn, known ? MHD_HTTP_OK : MHD_HTTP_NOT_FOUND, response);
+	MHD_destroy_response(response);
+	return result;
 }
 
 /* ---- start and stop ---- */
@@ -129,17 +229,17 @@ read_pem(const char *path, bool secret, char *why, size_t why_bytes)
 }
 
 static bool
-resolve(const struct s3_listen *l, struct sockaddr_storage *ret_addr, char *why, size_t why_bytes)
+resolve_address(const char *address, uint16_t port, struct sockaddr_storage *ret_addr, char *why, size_t why_bytes)
 {
 	const struct addrinfo hints = {.ai_flags = AI_PASSIVE | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM};
 	struct addrinfo      *found;
-	char                  port[8];
+	char                  service[8];
 	int                   rc;
 
-	snprintf(port, sizeof(port), "%u", l->port);
-	rc = getaddrinfo(l->address, port, &hints, &found);
+	snprintf(service, sizeof(service), "%u", port);
+	rc = getaddrinfo(address, service, &hints, &found);
 	if (rc != 0) {
-		snprintf(why, why_bytes, "address %s: %s", l->address, gai_strerror(rc));
+		snprintf(why, why_bytes, "address %s: %s", address, gai_strerror(rc));
 		return false;
 	}
 	memset(ret_addr, 0, sizeof(*ret_addr));
@@ -148,8 +248,19 @@ resolve(const struct s3_listen *l, struct sockaddr_storage *ret_addr, char *why,
 	return true;
 }
 
-bool
-s3_http_start(struct s3_gateway *gw, const struct s3_listen *l, char *why, size_t why_bytes)
+/** After MHD_start_daemon() has failed. */
+static void
+explain_failure(uint16_t port, const char *option, char *why, size_t why_bytes)
+{
+	if (errno == EADDRINUSE)
+		snprintf(why, why_bytes, "cannot listen on port %u: another program uses it; choose another with %s", port, option);
+	else
+		snprintf(why, why_bytes, "cannot listen on port %u: %s", port,
+			 errno != 0 ? strerror(errno) : "check the certificate and its key");
+}
+
+static bool
+start_s3_server(struct s3_gateway *gw, const struct s3_listen *l, char *why, size_t why_bytes)
 {
 	/* With select() instead of poll(), the library would refuse all sockets above 1023. */
 	unsigned                flags = MHD_USE_THREAD_PER_CONNECTION | MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC;
@@ -158,7 +269,7 @@ s3_http_start(struct s3_gateway *gw, const struct s3_listen *l, char *why, size_
 	struct MHD_OptionItem   tls[] = {
 		  {MHD_OPTION_END, 0, NULL}, {MHD_OPTION_END, 0, NULL}, {MHD_OPTION_END, 0, NULL}, {MHD_OPTION_END, 0, NULL}};
 
-	if (!resolve(l, &addr, why, why_bytes))
+	if (!resolve_address(l->address, l->port, &addr, why, why_bytes))
 		return false;
 	if (addr.ss_family == AF_INET6)
 		flags |= MHD_USE_IPv6;
@@ -173,7 +284,7 @@ s3_http_start(struct s3_gateway *gw, const struct s3_listen *l, char *why, size_
 		tls[2] = (struct MHD_OptionItem){MHD_OPTION_HTTPS_PRIORITIES, 0, "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"};
 		gw->secure = true;
 	}
-	if (ctl_admission_create(CONNECTIONS_MAX, limits, &gw->admission) != 0) {
+	if (ctl_admission_create(l->connection_max, limits, &gw->admission) != 0) {
 		snprintf(why, why_bytes, "out of memory");
 		return false;
 	}
@@ -183,30 +294,80 @@ s3_http_start(struct s3_gateway *gw, const struct s3_listen *l, char *why, size_
 				    MHD_OPTION_ARRAY, limits, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)BUFFER_BYTES,
 				    MHD_OPTION_ARRAY, tls, MHD_OPTION_END);
 	if (gw->http == NULL)
-		snprintf(why, why_bytes, "cannot listen on port %u: %s", l->port,
-			 errno == EADDRINUSE ? "another program uses it; choose another with --port"
-			 : errno != 0        ? strerror(errno)
-					     : "check the certificate and its key");
+		explain_failure(l->port, "--port", why, why_bytes);
 	return gw->http != NULL;
+}
+
+static bool
+start_metrics_server(struct s3_gateway *gw, const struct s3_listen *l, char *why, size_t why_bytes)
+{
+	unsigned                flags = MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC;
+	struct sockaddr_storage addr;
+
+	if (!resolve_address(l->metrics_address, l->metrics_port, &addr, why, why_bytes))
+		return false;
+	if (addr.ss_family == AF_INET6)
+		flags |= MHD_USE_IPv6;
+	errno = 0;
+	gw->metrics_http = MHD_start_daemon(flags, l->metrics_port, NULL, NULL, on_scrape, gw, MHD_OPTION_SOCK_ADDR, &addr,
+					    MHD_OPTION_CONNECTION_LIMIT, SCRAPERS_MAX, MHD_OPTION_CONNECTION_TIMEOUT,
+					    CTL_ANONYMOUS_IDLE_S, MHD_OPTION_END);
+	if (gw->metrics_http == NULL)
+		explain_failure(l->metrics_port, "--metrics-port", why, why_bytes);
+	return gw->metrics_http != NULL;
+}
+
+bool
+s3_http_start(struct s3_gateway *gw, const struct s3_listen *l, char *why, size_t why_bytes)
+{
+	uint64_t first_id;
+
+	gw->listen_fd = -1;
+	s3_load_init(&gw->load, l->request_max);
+	gw->metrics = s3_metrics_create();
+	if (gw->metrics == NULL || RAND_bytes((unsigned char *)&first_id, sizeof(first_id)) != 1) {
+		snprintf(why, why_bytes, "out of memory");
+		return false;
+	}
+	atomic_store(&gw->next_id, first_id);
+	return start_s3_server(gw, l, why, why_bytes) &&
+	       (l->metrics_address == NULL || start_metrics_server(gw, l, why, why_bytes));
+}
+
+void
+s3_http_drain(struct s3_gateway *gw)
+{
+	atomic_store(&gw->draining, true);
+	gw->listen_fd = MHD_quiesce_daemon(gw->http);
+	if (gw->listen_fd >= 0) /* the library's thread may still use the descriptor, so it is closed later */
+		(void)shutdown(gw->listen_fd, SHUT_RDWR);
 }
 
 void
 s3_http_stop(struct s3_gateway *gw)
 {
+	s3_load_close(&gw->load);
+	if (gw->metrics_http != NULL)
+		MHD_stop_daemon(gw->metrics_http);
 	if (gw->http != NULL)
 		MHD_stop_daemon(gw->http);
-	gw->http = NULL;
+	gw->http = gw->metrics_http = NULL;
+	if (gw->listen_fd >= 0)
+		close(gw->listen_fd);
 	ctl_admission_destroy(gw->admission);
 	gw->admission = NULL;
+	s3_metrics_destroy(gw->metrics);
+	gw->metrics = NULL;
+	s3_load_fini(&gw->load);
 	free(gw->cert);
 	free(gw->key);
 	gw->cert = gw->key = NULL;
 }
 
 uint16_t
-s3_http_port(const struct s3_gateway *gw)
+s3_http_port(struct MHD_Daemon *server)
 {
-	const union MHD_DaemonInfo *info = MHD_get_daemon_info(gw->http, MHD_DAEMON_INFO_BIND_PORT);
+	const union MHD_DaemonInfo *info = MHD_get_daemon_info(server, MHD_DAEMON_INFO_BIND_PORT);
 
 	return info == NULL ? 0 : info->port;
 }

@@ -3,6 +3,7 @@
 #include <daos.h>
 #include <errno.h>
 #include <jansson.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,12 +12,13 @@
 #include "base/log_reopen.h"
 #include "control/common/cli.h"
 #include "control/common/cli_text.h"
+#include "control/common/ctl_admission.h"
 #include "control/common/ctl_notify.h"
+#include "platform/platform.h"
+#include "s3/s3_access_log.h"
 #include "s3/s3_http.h"
 #include "s3/s3_lifecycle.h"
-
-#define PORT       9000u
-#define INTERVAL_S 3600u
+#include "s3/s3_webhook.h"
 
 static int
 fail_errno(struct cli *cli, const char *pool, int err)
@@ -26,7 +28,7 @@ fail_errno(struct cli *cli, const char *pool, int err)
 	if (err == ENOENT)
 		hint = "; `daos pool list` lists the pools";
 	else if (err == EACCES || err == EPERM)
-		hint = "; run daos_s3 as the user who owns the containers, see `daos container get-acl`";
+		hint = "; this Unix user needs access to the pool and to its container _METADATA: see PERMISSIONS in `man daos_s3`";
 	else if (err == ENOTCONN || err == ECOMM || err == EIO)
 		hint = "; is daos_agent running on this machine?";
 	return cli_fail(cli, CLI_FAILED, -DER_MISC, "pool %s: %s%s", pool, strerror(err), hint);
@@ -41,103 +43,201 @@ static const struct cli_opt start_opts[] = {
 	{"key", 0, CLI_VALUE, "FILE", "private key of the certificate"},
 	{"domain", 0, CLI_VALUE, "NAME", "also accept virtual-hosted-style requests to BUCKET.NAME"},
 	{"lifecycle-interval", 0, CLI_VALUE, "SECONDS", "how often lifecycle rules are applied (default: 3600)"},
+	{"max-connections", 0, CLI_VALUE, "NUMBER", "limit on open connections (default: 16384)"},
+	{"max-requests", 0, CLI_VALUE, "NUMBER", "limit on requests that run at one time; others wait (default: 1024)"},
+	{"stop-timeout", 0, CLI_VALUE, "SECONDS", "how long requests may continue after SIGTERM (default: 25)"},
+	{"metrics-port", 0, CLI_VALUE, "PORT", "serve metrics for Prometheus on this port (default: none)"},
+	{"metrics-address", 0, CLI_VALUE, "ADDRESS", "address of the metrics port (default: localhost)"},
+	{"access-log", 0, CLI_VALUE, "FILE", "append a line of JSON for each request to FILE, or - for standard output",
+	 .whole = true},
+	{"webhooks", 0, CLI_VALUE, "FILE", "JSON file of the webhooks to which buckets may send notifications"},
 	{0}};
 
-static int
-number(struct cli *cli, const char *name, uint32_t dflt, uint32_t min, uint32_t max, uint32_t *ret_value)
-{
-	const char   *text = cli_get(cli, name);
-	char         *end;
-	unsigned long value = text == NULL ? dflt : strtoul(text, &end, 10);
+struct start_args {
+	struct s3_listen listen;
+	uint32_t         interval_s, stop_s;
+};
 
-	if (text != NULL && (*text < '0' || *text > '9' || *end != '\0' || value < min || value > max))
-		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--%s=%s: expected a number from %u to %u", name, text, min, max);
-	*ret_value = (uint32_t)value;
+static int
+read_numbers(struct cli *cli, struct start_args *args)
+{
+	uint32_t port, metrics_port;
+	const struct {
+		const char *name;
+		uint32_t    dflt, min, max, *value;
+	} numbers[] = {
+		{"port", 9000, 0, UINT16_MAX, &port},
+		{"metrics-port", 0, 0, UINT16_MAX, &metrics_port},
+		{"lifecycle-interval", 3600, 1, 1u << 30, &args->interval_s},
+		{"stop-timeout", 25, 0, 86400, &args->stop_s},
+		{"max-connections", 16384, 8, 1u << 20, &args->listen.connection_max},
+		{"max-requests", 1024, 1, 1u << 20, &args->listen.request_max},
+	};
+
+	for (size_t i = 0; i < ARRAY_NR(numbers); i++) {
+		const char *text = cli_get(cli, numbers[i].name);
+		uint64_t    value = numbers[i].dflt;
+
+		if (text != NULL && (!s3_number_parse(text, &value) || value < numbers[i].min || value > numbers[i].max))
+			return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--%s=%s: expected a number from %u to %u", numbers[i].name,
+					text, numbers[i].min, numbers[i].max);
+		*numbers[i].value = (uint32_t)value;
+	}
+	args->listen.port = (uint16_t)port;
+	args->listen.metrics_port = (uint16_t)metrics_port;
 	return CLI_OK;
 }
 
 static int
-listen_args(struct cli *cli, struct s3_listen *l, uint32_t *interval_s)
+read_start_args(struct cli *cli, struct start_args *args)
 {
-	uint32_t port;
-	int      rc = number(cli, "port", PORT, 0, UINT16_MAX, &port);
+	struct s3_listen *l = &args->listen;
 
-	if (rc == CLI_OK)
-		rc = number(cli, "lifecycle-interval", INTERVAL_S, 1, 1u << 30, interval_s);
-	if (rc != CLI_OK)
-		return rc;
-	*l = (struct s3_listen){.address = cli_get(cli, "address"),
-				.port = (uint16_t)port,
-				.cert = cli_get(cli, "cert"),
-				.key = cli_get(cli, "key")};
+	*l = (struct s3_listen){
+		.address = cli_get(cli, "address"),
+		.cert = cli_get(cli, "cert"),
+		.key = cli_get(cli, "key"),
+		.metrics_address = cli_get(cli, "metrics-address"),
+	};
 	if ((l->cert == NULL) != (l->key == NULL))
 		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--cert and --key must be given together");
+	if (l->metrics_address != NULL && !cli_has(cli, "metrics-port"))
+		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--metrics-address needs --metrics-port");
 	if (l->address == NULL && l->cert == NULL)
 		l->address = "localhost";
-	return CLI_OK;
+	if (l->metrics_address == NULL && cli_has(cli, "metrics-port"))
+		l->metrics_address = "localhost";
+	return read_numbers(cli, args);
+}
+
+static void
+announce_start(struct s3_gateway *gw, const struct s3_listen *l)
+{
+	unsigned connection_max = ctl_admission_use(gw->admission).connection_max;
+
+	if (connection_max < l->connection_max)
+		printf("daos_s3: the limit on open files (ulimit -n) allows only %u connections\n", connection_max);
+	if (gw->metrics_http != NULL)
+		printf("daos_s3: metrics are served at http://%s:%u/metrics\n", l->metrics_address, s3_http_port(gw->metrics_http));
+	printf("daos_s3: pool %s is at %s://%s:%u\n", gw->pool.name, gw->secure ? "https" : "http",
+	       l->address == NULL ? "*" : l->address, s3_http_port(gw->http));
+	fflush(stdout);
+	ctl_notify_ready();
+}
+
+/** Lets requests end and webhooks get their events, until the time is up or another SIGTERM or SIGINT comes. */
+static void
+drain_gateway(struct s3_gateway *gw, uint32_t stop_s, const sigset_t *signals)
+{
+	const struct timespec tick = {.tv_nsec = 20 * NSEC_PER_MSEC};
+	uint64_t              until_ns = plat_now_ns() + stop_s * NSEC_PER_SEC;
+	unsigned              left_nr;
+
+	s3_http_drain(gw);
+	while ((atomic_load(&gw->request_nr) > 0 || !s3_webhooks_are_idle(gw->webhooks)) && plat_now_ns() < until_ns) {
+		int sig = sigtimedwait(signals, NULL, &tick);
+
+		if (sig == SIGTERM || sig == SIGINT)
+			break;
+	}
+	left_nr = atomic_load(&gw->request_nr);
+	if (left_nr > 0)
+		fprintf(stderr, "daos_s3: stopping now, which breaks off %u request(s); see --stop-timeout\n", left_nr);
 }
 
 static int
-serve(struct cli *cli, struct s3_gateway *gw, const struct s3_listen *l, uint32_t interval_s, const sigset_t *signals)
+serve_until_stopped(struct cli *cli, struct s3_gateway *gw, const struct start_args *args, const sigset_t *signals)
 {
 	struct s3_keeper keeper;
 	char             why[4500];
 	int              sig;
 
-	if (!s3_http_start(gw, l, why, sizeof(why))) {
+	if (!s3_http_start(gw, &args->listen, why, sizeof(why))) {
 		s3_http_stop(gw);
 		return cli_fail(cli, CLI_FAILED, -DER_MISC, "%s", why);
 	}
-	if (s3_keeper_start(&keeper, gw, interval_s) != 0) {
+	if (s3_keeper_start(&keeper, gw, args->interval_s) != 0) {
 		s3_http_stop(gw);
 		return cli_fail(cli, CLI_FAILED, -DER_NOMEM, "cannot start a thread");
 	}
-	printf("daos_s3: pool %s is at %s://%s:%u\n", gw->pool.name, gw->secure ? "https" : "http",
-	       l->address == NULL ? "*" : l->address, s3_http_port(gw));
-	fflush(stdout);
-	ctl_notify_ready();
-	while (sigwait(signals, &sig) == 0 && sig == SIGHUP)
+	announce_start(gw, &args->listen);
+	while (sigwait(signals, &sig) == 0 && sig == SIGHUP) {
 		(void)d_log_file_reopen();
+		s3_access_log_reopen(gw->access_log);
+	}
 	clearerr(stdout); /* a lost message is not a failure of a daemon */
+	drain_gateway(gw, args->stop_s, signals);
 	s3_http_stop(gw);
 	s3_keeper_stop(&keeper);
 	return CLI_OK;
 }
 
 static int
-run_start(struct cli *cli)
+serve_pool(struct cli *cli, struct s3_gateway *gw, const struct start_args *args, const sigset_t *signals)
 {
-	const char        *pool = cli_arg(cli, 0), *sys = cli_get(cli, "sys-name");
-	struct s3_gateway *gw = calloc(1, sizeof(*gw));
-	struct s3_listen   l;
-	uint32_t           interval_s;
-	sigset_t           signals;
-	int                rc = gw == NULL ? CLI_FAILED : listen_args(cli, &l, &interval_s), err;
+	const char *pool = cli_arg(cli, 0), *sys = cli_get(cli, "sys-name");
+	int         rc = CLI_OK, err = s3_users_open(&gw->users, pool, sys);
 
-	if (rc != CLI_OK) {
-		free(gw);
-		return rc;
-	}
-	/* Blocked before there are threads, which then have them blocked, too. */
-	sigemptyset(&signals);
-	sigaddset(&signals, SIGTERM);
-	sigaddset(&signals, SIGINT);
-	sigaddset(&signals, SIGHUP);
-	pthread_sigmask(SIG_BLOCK, &signals, NULL);
-	signal(SIGPIPE, SIG_IGN);
-	d_descriptors_raise_limit();
-	gw->domain = cli_get(cli, "domain");
-	err = s3_users_open(&gw->users, pool, sys);
 	if (err == 0) {
 		err = daos_der2errno(s3_pool_open(&gw->pool, pool, sys));
 		if (err == 0) {
-			rc = serve(cli, gw, &l, interval_s, &signals);
+			rc = serve_until_stopped(cli, gw, args, signals);
 			s3_pool_close(&gw->pool);
 		}
 		s3_users_close(&gw->users);
 	}
-	free(gw);
 	return err != 0 ? fail_errno(cli, pool, err) : rc;
+}
+
+static int
+open_outputs(struct cli *cli, struct s3_gateway *gw)
+{
+	const char *log = cli_get(cli, "access-log"), *webhooks = cli_get(cli, "webhooks");
+	char        why[400];
+	int         err = log == NULL ? 0 : s3_access_log_open(log, &gw->access_log);
+
+	if (err != 0)
+		return cli_fail(cli, CLI_FAILED, -DER_MISC, "--access-log=%s: %s", log, strerror(err));
+	if (webhooks != NULL && !s3_webhooks_start(webhooks, &gw->webhooks, why, sizeof(why)))
+		return cli_fail(cli, CLI_FAILED, -DER_INVAL, "--webhooks=%s: %s", webhooks, why);
+	return CLI_OK;
+}
+
+static void
+prepare_process(sigset_t *ret_signals)
+{
+	/* Blocked before there are threads, which then have them blocked, too. */
+	sigemptyset(ret_signals);
+	sigaddset(ret_signals, SIGTERM);
+	sigaddset(ret_signals, SIGINT);
+	sigaddset(ret_signals, SIGHUP);
+	pthread_sigmask(SIG_BLOCK, ret_signals, NULL);
+	signal(SIGPIPE, SIG_IGN);
+	d_descriptors_raise_limit();
+	/* Otherwise malloc() returns the buffers of each request to the kernel, and the next request takes page faults on them. */
+	mallopt(M_MMAP_THRESHOLD, 4 << 20);
+	mallopt(M_TRIM_THRESHOLD, 16 << 20);
+}
+
+static int
+run_start(struct cli *cli)
+{
+	struct s3_gateway *gw = calloc(1, sizeof(*gw));
+	struct start_args  args = {0};
+	sigset_t           signals;
+	int                rc = gw == NULL ? CLI_FAILED : read_start_args(cli, &args);
+
+	if (rc == CLI_OK) {
+		prepare_process(&signals);
+		gw->domain = cli_get(cli, "domain");
+		rc = open_outputs(cli, gw);
+		if (rc == CLI_OK)
+			rc = serve_pool(cli, gw, &args, &signals);
+		s3_webhooks_stop(gw->webhooks);
+		s3_access_log_close(gw->access_log);
+	}
+	free(gw);
+	return rc;
 }
 
 /* ---- users ---- */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "s3/s3_acl.h"
 #include "s3/s3_xml.h"
 
 #define USER_PREFIX   "x-amz-meta-"
@@ -114,6 +115,8 @@ s3_meta_read(struct s3_req *r, json_t **ret_meta)
 	json_object_set_new(meta, "headers", read_headers(r));
 	if (json_object_size(tags) > 0)
 		json_object_set(meta, "tags", tags);
+	if (s3_acl_is_public(s3_header(r, "x-amz-acl"))) /* s3_permit_op() has checked it */
+		json_object_set_new(meta, "acl", json_string(s3_header(r, "x-amz-acl")));
 	json_decref(user.all);
 	json_decref(tags);
 	if (code != S3_OK)

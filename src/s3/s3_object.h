@@ -10,6 +10,7 @@
  *     headers             {"Content-Type": ...}, given back as they came
  *     user                {"name": "value"}: x-amz-meta-name
  *     tags                {"key": "value"}
+ *     acl                 the name of a canned ACL that is not private (s3_acl.h)
  *     version             of a bucket with versions; "null" is a name, too
  *     parts               [[size, count], ...]: the parts that it was uploaded in (s3_parts.h)
  *     upload              the ID of the multipart upload that made it
@@ -59,7 +60,8 @@ void s3_object_close(struct s3_object *obj);
  * The first step of opening: reads the entry of any type with its metadata, in @txn unless that is NULL. The size, the modification
  * time and the ETag are not valid yet. ENOENT | ESTALE try again
  */
-int s3_object_load(struct s3_bucket *b, struct dfs_txn *txn, dfs_obj_t *dir, const char *name, struct s3_object *ret_obj) MUST_CHECK;
+int s3_object_load(struct s3_bucket *b, struct dfs_txn *txn, dfs_obj_t *dir, const char *name,
+		   struct s3_object *ret_obj) MUST_CHECK;
 /**
  * The second step, for a file or directory that was loaded from @dir. A second call does nothing.
  * ESTALE: it was replaced or removed between the steps

@@ -98,9 +98,13 @@ create_bucket(struct s3_req *r)
 		return S3_INVALID_BUCKET_NAME;
 	code = r->body.len > 0 ? s3_body_document(r, shapes, &doc) : S3_OK; /* any region will do */
 	s3_xml_free(doc);
+	if (code == S3_OK)
+		code = s3_access_check_new(r);
 	if (code != S3_OK)
 		return code;
 	code = s3_bucket_create(&r->gw->pool, r->bucket, r->user.name);
+	if (code == S3_OK)
+		code = s3_access_set_new(r);
 	if (code == S3_BUCKET_EXISTS && s3_bucket_get(&r->gw->pool, r->bucket, &b) == S3_OK) {
 		json_t     *config = s3_bucket_config(&r->gw->pool, b);
 		const char *owner = json_string_value(json_object_get(config, "owner"));

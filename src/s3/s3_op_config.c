@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "s3/s3_acl.h"
 #include "s3/s3_policy.h"
 #include "s3/s3_rule.h"
 #include "s3/s3_store.h"
@@ -105,6 +106,10 @@ put_policy(struct s3_req *r)
 
 	if (policy == NULL)
 		return s3_fail(r, S3_MALFORMED_POLICY, "The policy cannot be used: %s", why);
+	if (s3_acl_blocks(r->config, "BlockPublicPolicy") && s3_policy_is_public(policy)) {
+		json_decref(policy);
+		return s3_fail(r, S3_ACCESS_DENIED, "Access denied: the policy is public, and the bucket has BlockPublicPolicy");
+	}
 	r->status = MHD_HTTP_NO_CONTENT;
 	return s3_bucket_configure(&r->gw->pool, r->b, "policy", policy);
 }
@@ -230,54 +235,12 @@ get_location(struct s3_req *r)
 	return S3_OK;
 }
 
-/** Does the object exist, if the request names one? */
-static enum s3_code
-check_exists(struct s3_req *r)
-{
-	struct s3_object obj = {0};
-	enum s3_code     code = r->op->level == S3_OBJECT ? s3_store_open(r, &obj) : S3_OK;
-
-	if (code == S3_OK)
-		s3_object_close(&obj);
-	return code;
-}
-
-/** The owner has all rights; others have those of the policy, which lists cannot show. */
-static enum s3_code
-get_acl(struct s3_req *r)
-{
-	const char  *owner = json_string_value(json_object_get(r->config, "owner"));
-	enum s3_code code = check_exists(r);
-
-	if (code != S3_OK)
-		return code;
-	owner = owner == NULL ? r->user.name : owner;
-	s3_text_str(&r->out, XML_HEAD "<AccessControlPolicy" XMLNS "><Owner>");
-	s3_text_tag(&r->out, "ID", owner);
-	s3_text_tag(&r->out, "DisplayName", owner);
-	s3_text_str(&r->out, "</Owner><AccessControlList><Grant><Grantee xmlns:xsi=\"http://www.w3.org/2001/XMLSchema-instance\" "
-			     "xsi:type=\"CanonicalUser\">");
-	s3_text_tag(&r->out, "ID", owner);
-	s3_text_tag(&r->out, "DisplayName", owner);
-	s3_text_str(&r->out, "</Grantee><Permission>FULL_CONTROL</Permission></Grant></AccessControlList></AccessControlPolicy>\n");
-	return S3_OK;
-}
-
-static enum s3_code
-put_acl(struct s3_req *r)
-{
-	if (r->body.len > 0) /* a list of grants */
-		return s3_fail(r, S3_NOT_IMPLEMENTED, "ACLs are always private: grant access with a bucket policy");
-	return check_exists(r);
-}
-
 static enum s3_code
 get_empty(struct s3_req *r)
 {
 	static const struct {
 		const char *arg, *root;
 	} docs[] = {{"logging", "BucketLoggingStatus"},
-		    {"notification", "NotificationConfiguration"},
 		    {"accelerate", "AccelerateConfiguration"}};
 
 	for (size_t i = 0; i < ARRAY_NR(docs); i++)
@@ -303,8 +266,6 @@ get_missing(struct s3_req *r)
 	} parts[] = {{"encryption", S3_NO_SUCH_ENCRYPTION},
 		     {"website", S3_NO_SUCH_WEBSITE},
 		     {"object-lock", S3_NO_SUCH_LOCK},
-		     {"ownershipControls", S3_NO_SUCH_OWNERSHIP},
-		     {"publicAccessBlock", S3_NO_SUCH_ACCESS_BLOCK},
 		     {"replication", S3_NO_SUCH_REPLICATION}};
 
 	for (size_t i = 0; i < ARRAY_NR(parts); i++)
@@ -336,18 +297,11 @@ const struct s3_op s3_config_ops[] = {
 	{"PUT", S3_BUCKET, "tagging", "s3:PutBucketTagging", S3_DOCUMENT, put_tagging},
 	{"DELETE", S3_BUCKET, "tagging", "s3:PutBucketTagging", S3_NO_BODY, delete_tagging},
 	{"GET", S3_BUCKET, "location", "s3:GetBucketLocation", S3_NO_BODY, get_location},
-	{"GET", S3_BUCKET, "acl", "s3:GetBucketAcl", S3_NO_BODY, get_acl},
-	{"PUT", S3_BUCKET, "acl", "s3:PutBucketAcl", S3_DOCUMENT, put_acl},
-	{"GET", S3_OBJECT, "acl", "s3:GetObjectAcl", S3_NO_BODY, get_acl, .takes = {"versionId"}},
-	{"PUT", S3_OBJECT, "acl", "s3:PutObjectAcl", S3_DOCUMENT, put_acl, .takes = {"versionId"}},
 	{"GET", S3_BUCKET, "logging", "s3:GetBucketLogging", S3_NO_BODY, get_empty},
-	{"GET", S3_BUCKET, "notification", "s3:GetBucketNotification", S3_NO_BODY, get_empty},
 	{"GET", S3_BUCKET, "accelerate", "s3:GetAccelerateConfiguration", S3_NO_BODY, get_empty},
 	{"GET", S3_BUCKET, "requestPayment", "s3:GetBucketRequestPayment", S3_NO_BODY, get_payer},
 	{"GET", S3_BUCKET, "encryption", "s3:GetEncryptionConfiguration", S3_NO_BODY, get_missing},
 	{"GET", S3_BUCKET, "website", "s3:GetBucketWebsite", S3_NO_BODY, get_missing},
 	{"GET", S3_BUCKET, "object-lock", "s3:GetBucketObjectLockConfiguration", S3_NO_BODY, get_missing},
-	{"GET", S3_BUCKET, "ownershipControls", "s3:GetBucketOwnershipControls", S3_NO_BODY, get_missing},
-	{"GET", S3_BUCKET, "publicAccessBlock", "s3:GetBucketPublicAccessBlock", S3_NO_BODY, get_missing},
 	{"GET", S3_BUCKET, "replication", "s3:GetReplicationConfiguration", S3_NO_BODY, get_missing},
 	{0}};

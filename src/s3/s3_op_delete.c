@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "s3/s3_notify.h"
 #include "s3/s3_store.h"
 
 #define DELETE_MAX 1000u
@@ -39,6 +40,8 @@ delete_key(struct s3_req *r, struct deletion *d)
 		return S3_OK;
 	d->mark = rc == 0 && change.mark;
 	memcpy(d->mark_id, change.id, sizeof(d->mark_id));
+	if (rc == 0)
+		s3_notify_removed(r, d->key, d->version != NULL ? d->version : d->mark_id, d->mark && d->version == NULL);
 	return s3_store_outcome(r, &change, rc);
 }
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "s3/s3_notify.h"
 #include "s3/s3_parts.h"
 #include "s3/s3_store.h"
 
@@ -182,6 +183,7 @@ get_once(struct s3_req *r)
 		return code;
 	}
 	set_range(r, begin, len, size);
+	r->response_bytes = len;
 	return len <= BLOCK_BYTES ? answer_whole(r, &obj, begin, len) : answer_stream(r, &obj, begin, len);
 }
 
@@ -270,7 +272,7 @@ struct self_copy {
 static enum s3_code
 replace_meta(void *arg, struct s3_object *obj)
 {
-	static const char *const replaced[] = {"user", "headers", "tags"};
+	static const char *const replaced[] = {"user", "headers", "tags", "acl"};
 	const struct self_copy  *copy = arg;
 	json_t                  *meta;
 	enum s3_code             code = s3_meta_conditions(copy->r, "x-amz-copy-source-", obj);
@@ -304,8 +306,10 @@ copy_onto_itself(struct s3_req *r, const struct s3_source *s, json_t *own)
 		return s3_fail(r, S3_INVALID_REQUEST,
 			       "An object is copied onto itself only to change its metadata: x-amz-metadata-directive: REPLACE");
 	rc = s3_commit_edit(&change, S3_EDIT_RENEW, is_still_the_source, &(struct self_copy){r, s, own});
-	if (rc == 0)
+	if (rc == 0) {
 		write_copied(r, s->obj.etag, change.mtime);
+		s3_notify_created(r, s->obj.etag, (uint64_t)s->obj.st.st_size, NULL);
+	}
 	return rc == EXDEV ? S3_TOO_MANY : s3_store_outcome(r, &change, rc);
 }
 

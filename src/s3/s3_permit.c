@@ -1,25 +1,34 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** Whether a user may do something: by being an administrator, by the bucket's policy, or by owning the bucket. */
-#include <arpa/inet.h>
+/**
+ * Whether a user may do something. The first of these steps that decides ends the test:
+ *
+ * 1. The policy of temporary credentials refuses what it does not allow.
+ * 2. An administrator may do everything.
+ * 3. A Deny in the bucket's policy refuses.
+ * 4. The owner of the bucket may do everything.
+ * 5. An Allow in the bucket's policy permits, unless RestrictPublicBuckets suspends that policy.
+ * 6. The ACL of the bucket or of the object permits, unless ACLs are disabled or ignored.
+ */
+#include <errno.h>
+#include <gnutls/gnutls.h>
 #include <string.h>
 
+#include "s3/s3_acl.h"
 #include "s3/s3_action.h"
+#include "s3/s3_meta.h"
 #include "s3/s3_policy.h"
-#include "s3/s3_request.h"
 
-static void
-peer_ip(const struct s3_req *r, char ip[INET6_ADDRSTRLEN])
-{
-	const union MHD_ConnectionInfo *info = MHD_get_connection_info(r->conn, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
-
-	ip[0] = '\0';
-	if (info != NULL && info->client_addr->sa_family == AF_INET)
-		inet_ntop(AF_INET, &((const struct sockaddr_in *)info->client_addr)->sin_addr, ip, INET6_ADDRSTRLEN);
-	else if (info != NULL && info->client_addr->sa_family == AF_INET6)
-		inet_ntop(AF_INET6, &((const struct sockaddr_in6 *)info->client_addr)->sin6_addr, ip, INET6_ADDRSTRLEN);
-	if (strncmp(ip, "::ffff:", 7) == 0)
-		memmove(ip, ip + 7, strlen(ip + 7) + 1);
-}
+/** One test of a permission. */
+struct inquiry {
+	struct s3_req            *r;
+	const struct s3_resource *on;
+	struct s3_ask             ask;
+	char                      ip[INET6_ADDRSTRLEN];
+	bool                      looked_up;
+	json_t                   *meta;    /**< of the object, after it was looked up; NULL: there is none */
+	enum s3_code              failure; /**< of that lookup */
+	json_t                   *header_tags;
+};
 
 /** A bucket without an owner, as containers that were not made here are, belongs to all users. */
 static bool
@@ -30,59 +39,199 @@ is_owner(const struct s3_req *r, const json_t *config)
 	return r->user.name[0] != '\0' && (owner == NULL || strcmp(owner, r->user.name) == 0);
 }
 
-static enum s3_verdict
-ask_policy(const struct s3_req *r, const char *action, const struct s3_resource *on)
+static void
+look_up_object(struct inquiry *q)
 {
-	char                ip[INET6_ADDRSTRLEN];
-	const struct s3_ask ask = {
-		.user = r->user.name,
-		.action = action,
-		.bucket = on->bucket,
-		.key = on->key,
-		.ip = ip,
-		.secure = r->gw->secure,
-		.prefix = r->op->level == S3_BUCKET ? s3_arg(r, "prefix") : NULL,
-		.delimiter = r->op->level == S3_BUCKET ? s3_arg(r, "delimiter") : NULL,
-		.agent = s3_header(r, "User-Agent"),
-		.referer = s3_header(r, "Referer"),
-	};
+	const struct s3_resource *on = q->on;
+	struct s3_bucket         *b;
+	struct s3_object          obj;
+	int                       rc;
 
-	if (r->user.admin)
-		return S3_ALLOW;
-	peer_ip(r, ip);
-	return s3_policy_ask(json_object_get(on->config, "policy"), &ask);
+	q->looked_up = true;
+	q->failure = s3_bucket_get(&q->r->gw->pool, on->bucket, &b);
+	if (q->failure != S3_OK)
+		return;
+	rc = on->version == NULL ? s3_object_open(b, on->key, &obj) : s3_version_open(b, on->key, on->version, &obj);
+	if (rc == 0) {
+		q->meta = json_incref(obj.meta);
+		s3_object_close(&obj);
+	} else if (s3_error(s3_error_of(rc))->status >= MHD_HTTP_INTERNAL_SERVER_ERROR) {
+		q->failure = s3_fail_errno(q->r, rc);
+	}
+	s3_bucket_put(&q->r->gw->pool, b);
 }
 
-/** @param by_default  the answer if the policy says nothing */
-static enum s3_code
-permit_action(struct s3_req *r, const char *action, const struct s3_resource *on, bool by_default)
+static const json_t *
+object_meta(struct inquiry *q)
 {
-	const char     *asked = on->version == NULL ? action : s3_action_on_version(action);
-	enum s3_verdict verdict = ask_policy(r, asked, on);
+	if (q->on->key[0] == '\0' || q->on->config == NULL)
+		return NULL;
+	q->r->object_decided = true;
+	if (q->on->meta != NULL)
+		return q->on->meta;
+	if (!q->looked_up)
+		look_up_object(q);
+	return q->meta;
+}
 
+static const json_t *
+object_tags(void *arg)
+{
+	return json_object_get(object_meta(arg), "tags");
+}
+
+static const char *
+tls_version(const struct s3_req *r)
+{
+	const union MHD_ConnectionInfo *info;
+
+	if (!r->gw->secure)
+		return NULL;
+	info = MHD_get_connection_info(r->conn, MHD_CONNECTION_INFO_PROTOCOL);
+	return info != NULL && info->protocol == GNUTLS_TLS1_3 ? "1.3" : "1.2"; /* the server offers no older one */
+}
+
+static bool
+has_selector(const struct s3_req *r, const char *selectors)
+{
+	return r->op->arg != NULL && s3_words_have(selectors, r->op->arg);
+}
+
+/** Only policies need these facts. */
+static void
+describe_request(struct inquiry *q)
+{
+	struct s3_req *r = q->r;
+	struct s3_ask *ask = &q->ask;
+	const char    *tagging = s3_header(r, "x-amz-tagging");
+	bool           stores = strcmp(ask->action, "s3:PutObject") == 0;
+
+	ask->user = r->user.name;
+	ask->bucket = q->on->bucket;
+	ask->key = q->on->key;
+	ask->version = q->on->version;
+	ask->ip = s3_peer_ip(r, q->ip);
+	ask->tls_version = tls_version(r);
+	ask->listing = r->op->level == S3_BUCKET ? &r->uri : NULL;
+	ask->headers = &r->sent;
+	ask->auth = &r->auth;
+	ask->now = time(NULL);
+	ask->token_issued = r->session.issued;
+	ask->object_tags = object_tags;
+	ask->arg = q;
+	ask->creates_nothing = stores && (has_selector(r, "uploads") || s3_arg(r, "partNumber") != NULL);
+	ask->properties_elsewhere |= stores && has_selector(r, "uploadId");
+	if (ask->new_tags == NULL && tagging != NULL) {
+		q->failure = s3_tags_from_header(r, tagging, &q->header_tags);
+		ask->new_tags = q->header_tags;
+	}
+}
+
+static bool
+is_allowed_by_acl(struct inquiry *q)
+{
+	const json_t *config = q->on->config;
+	bool          is_signed = q->r->user.name[0] != '\0';
+
+	if (s3_acl_is_disabled(config) || s3_acl_blocks(config, "IgnorePublicAcls"))
+		return false;
+	if (s3_acl_covers_object(q->ask.action))
+		return s3_acl_object_allows(json_string_value(json_object_get(object_meta(q), "acl")), is_signed);
+	return s3_acl_bucket_allows(json_string_value(json_object_get(config, "acl")), q->ask.action, is_signed);
+}
+
+/** Steps 2 to 6. */
+static enum s3_code
+decide_by_bucket(struct inquiry *q, bool only_deny)
+{
+	struct s3_req  *r = q->r;
+	const json_t   *policy = json_object_get(q->on->config, "policy");
+	const char     *action = q->ask.action;
+	enum s3_verdict verdict;
+	bool            restricted;
+
+	if (r->user.admin || (r->op->owner && is_owner(r, q->on->config)))
+		return S3_OK;
+	verdict = s3_policy_ask(policy, &q->ask);
 	if (verdict == S3_DENY_UNCLEAR)
 		return s3_fail(
 			r, S3_ACCESS_DENIED,
 			"Access denied: the bucket's policy has a Deny that the gateway does not understand, and that may be "
 			"meant for %s. The owner must put the policy again; the gateway then says what to correct",
-			asked);
+			action);
 	if (verdict == S3_DENY)
-		return s3_fail(r, S3_ACCESS_DENIED, "Access denied: the bucket's policy denies %s", asked);
-	if (verdict == S3_SILENT && !by_default)
-		return s3_fail(r, S3_ACCESS_DENIED, "Access denied: you do not own the bucket, and no policy allows you %s", asked);
-	return S3_OK;
+		return s3_fail(r, S3_ACCESS_DENIED, "Access denied: the bucket's policy denies %s", action);
+	if (only_deny || is_owner(r, q->on->config))
+		return S3_OK;
+	restricted = s3_acl_blocks(q->on->config, "RestrictPublicBuckets") && s3_policy_is_public(policy);
+	if ((verdict == S3_ALLOW && !restricted) || is_allowed_by_acl(q))
+		return S3_OK;
+	if (verdict == S3_ALLOW)
+		return s3_fail(r, S3_ACCESS_DENIED,
+			       "Access denied: the bucket's policy is public, and it has RestrictPublicBuckets");
+	return s3_fail(r, S3_ACCESS_DENIED, "Access denied: you do not own the bucket, and no policy allows you %s", action);
+}
+
+/** @param only_deny  permit the action if no policy says anything about it */
+static enum s3_code
+decide_inquiry(struct inquiry *q, const char *action, bool only_deny)
+{
+	const json_t   *session = q->r->session.policy;
+	enum s3_verdict verdict = S3_ALLOW;
+	enum s3_code    code;
+
+	q->ask.action = q->on->version == NULL ? action : s3_action_on_version(action);
+	if (session != NULL || json_object_get(q->on->config, "policy") != NULL)
+		describe_request(q);
+	if (session != NULL)
+		verdict = s3_policy_ask_session(session, &q->ask);
+	if (q->failure != S3_OK)
+		code = q->failure;
+	else if (verdict == S3_ALLOW || (verdict == S3_SILENT && only_deny))
+		code = decide_by_bucket(q, only_deny);
+	else
+		code = s3_fail(q->r, S3_ACCESS_DENIED, "Access denied: the policy of these temporary credentials does not allow %s",
+			       q->ask.action);
+	json_decref(q->meta);
+	json_decref(q->header_tags);
+	if (q->failure == S3_OK || q->failure == code)
+		return code;
+	q->r->detail[0] = '\0';
+	return q->failure; /* the tags that could not be read might have been denied */
 }
 
 enum s3_code
 s3_permit(struct s3_req *r, const char *action, const struct s3_resource *on)
 {
-	return permit_action(r, action, on, is_owner(r, on->config));
+	return decide_inquiry(&(struct inquiry){.r = r, .on = on}, action, false);
 }
 
 enum s3_code
 s3_permit_unless_denied(struct s3_req *r, const char *action, const struct s3_resource *on)
 {
-	return permit_action(r, action, on, true);
+	return decide_inquiry(&(struct inquiry){.r = r, .on = on}, action, true);
+}
+
+static struct s3_resource
+resource_of(const struct s3_req *r)
+{
+	return (struct s3_resource){.bucket = r->bucket, .config = r->config, .key = r->key, .version = s3_arg(r, "versionId")};
+}
+
+/** Does the operation set an ACL or tags that may be in its body? */
+static bool
+has_properties_in_body(const struct s3_req *r)
+{
+	return s3_words_have("s3:PutObjectAcl s3:PutBucketAcl s3:PutObjectTagging", r->op->action);
+}
+
+enum s3_code
+s3_permit_opened(struct s3_req *r, const char *action, const struct s3_resource *on)
+{
+	struct inquiry q = {.r = r, .on = on, .ask.new_tags = r->body_tags};
+
+	D_ASSERT(on->meta != NULL);
+	return r->object_decided ? decide_inquiry(&q, action, false) : S3_OK;
 }
 
 enum s3_code
@@ -96,16 +245,70 @@ s3_permit_owner(struct s3_req *r, const char *name, const json_t *config)
 }
 
 enum s3_code
+s3_permit_acl(struct s3_req *r, const json_t *config, const char *acl)
+{
+	if (!s3_acl_is_public(acl))
+		return S3_OK;
+	if (s3_acl_is_disabled(config))
+		return S3_ACL_NOT_SUPPORTED;
+	if (s3_acl_blocks(config, "BlockPublicAcls"))
+		return s3_fail(r, S3_ACCESS_DENIED, "Access denied: the ACL %s is public, and the bucket has BlockPublicAcls", acl);
+	return S3_OK;
+}
+
+enum s3_code
 s3_permit_op(struct s3_req *r)
 {
-	const struct s3_resource on = {.bucket = r->bucket, .config = r->config, .key = r->key, .version = s3_arg(r, "versionId")};
+	const struct s3_resource on = resource_of(r);
+	struct inquiry           q = {.r = r, .on = &on, .ask.properties_elsewhere = has_properties_in_body(r)};
+	const char              *acl = s3_header(r, "x-amz-acl");
 	enum s3_code             code = s3_permit_owner(r, "x-amz-expected-bucket-owner", r->config);
 
+	if (code != S3_OK || r->op->action[0] == '\0')
+		return code;
+	if (r->config == NULL && r->user.name[0] == '\0') /* each user may list and create buckets */
+		return S3_ACCESS_DENIED;
+	code = decide_inquiry(&q, r->op->action, false);
+	if (code != S3_OK || !s3_acl_is_public(acl) || strcmp(r->op->action, "s3:PutObject") != 0 || has_selector(r, "uploadId"))
+		return code;
+	code = s3_permit_acl(r, r->config, acl);
+	return code == S3_OK ? s3_permit(r, "s3:PutObjectAcl", &on) : code;
+}
+
+/** A document with grants counts as the canned ACL that has these grants. */
+static enum s3_code
+read_acl_body(struct s3_req *r)
+{
+	const char    *owner = json_string_value(json_object_get(r->config, "owner")), *acl;
+	struct s3_xml *doc;
+	enum s3_code   code;
+
+	if (r->body.len == 0)
+		return S3_OK;
+	if (s3_header(r, "x-amz-acl") != NULL)
+		return s3_fail(r, S3_INVALID_REQUEST, "A request has either x-amz-acl or a body with grants");
+	code = s3_body_document(r, s3_acl_shapes, &doc);
+	if (code != S3_OK)
+		return code == S3_MALFORMED_XML ? S3_MALFORMED_ACL : code;
+	acl = s3_acl_read(doc, owner == NULL ? r->user.name : owner);
+	s3_xml_free(doc);
+	if (acl == NULL)
+		return s3_fail(r, S3_NOT_IMPLEMENTED,
+			       "The gateway implements only the grants of canned ACLs: give users access with a bucket policy");
+	return s3_headers_add(&r->sent, "x-amz-acl", acl) ? S3_OK : S3_INTERNAL;
+}
+
+enum s3_code
+s3_permit_body(struct s3_req *r)
+{
+	struct s3_resource on;
+	enum s3_code       code;
+
+	if (r->op->body != S3_DOCUMENT || !has_properties_in_body(r))
+		return S3_OK;
+	on = resource_of(r);
+	code = has_selector(r, "acl") ? read_acl_body(r) : s3_tags_from_xml(r, 10, &r->body_tags);
 	if (code != S3_OK)
 		return code;
-	if (r->op->level == S3_SERVICE || strcmp(r->op->action, "s3:CreateBucket") == 0)
-		return r->user.name[0] == '\0' ? S3_ACCESS_DENIED : S3_OK;
-	if (r->op->action[0] == '\0' || (r->op->owner && is_owner(r, r->config)))
-		return S3_OK;
-	return s3_permit(r, r->op->action, &on);
+	return decide_inquiry(&(struct inquiry){.r = r, .on = &on, .ask.new_tags = r->body_tags}, r->op->action, false);
 }

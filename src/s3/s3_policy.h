@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Bucket policies, in the language of AWS: statements with Effect, Principal, Action or NotAction, Resource or NotResource,
- * and Condition. What is not understood is refused when a policy is set, so that no rule is passed over later.
+ * Bucket policies and session policies, in the language of AWS: statements with Effect, Principal, Action or NotAction, Resource or
+ * NotResource, and Condition. What is not understood is refused when a policy is set, so that no rule is passed over later.
  *
  * Earlier releases stored policies that are refused today. Where it is unclear whether such a statement applies to a request, a
  * Deny applies and an Allow does not.
@@ -10,7 +10,9 @@
 
 #include <jansson.h>
 
-#include "base/util.h"
+#include "s3/s3_sign.h"
+
+#define S3_USER_ARN_PREFIX "arn:aws:iam:::user/"
 
 enum s3_verdict {
 	S3_SILENT,
@@ -19,21 +21,42 @@ enum s3_verdict {
 	S3_DENY_UNCLEAR, /**< by a Deny that is not understood, and may have been meant for this request */
 };
 
-/** Who wants to do what. */
+/** Who wants to do what. Members after @ip are NULL or 0 if the request has no such thing. */
 struct s3_ask {
 	const char *user;   /**< "": nobody */
 	const char *action; /**< "s3:GetObject" */
 	const char *bucket, *key;
 	const char *ip;
-	bool        secure;                               /**< over TLS */
-	const char *prefix, *delimiter, *agent, *referer; /**< of the request; NULL: none */
+
+	const char              *version;
+	const char              *tls_version; /**< "1.3" */
+	const struct s3_uri     *listing;     /**< the parameters of a request to the bucket itself */
+	const struct s3_headers *headers;
+	const struct s3_auth    *auth;
+	time_t                   now, token_issued;
+	const json_t            *new_tags; /**< that the request sets */
+	/** The tags that the object has, or NULL. It is called only if a condition tests them. */
+	const json_t *(*object_tags)(void *arg);
+	void *arg;
+
+	bool creates_nothing; /**< it begins a multipart upload or adds a part */
+	/**
+	 * The ACL, tags and other properties of the object are not in this request's headers, and another step tests them: the
+	 * beginning of the multipart upload, or the arrival of the body. Conditions on them then hold only for an Allow.
+	 */
+	bool properties_elsewhere;
 };
 
-/** A policy for @bucket, with actions in their usual spelling. Otherwise NULL, and @why says what is wrong. json_decref() */
+/**
+ * A policy for @bucket, with actions in their usual spelling. With @bucket NULL it is a session policy, which has no Principal and
+ * may name any bucket. On an error NULL, and @why says what is wrong. json_decref()
+ */
 json_t *s3_policy_read(const char *data, size_t len, const char *bucket, char *why, size_t why_bytes);
 /** A Deny of an action on objects also denies that action on their versions. */
 enum s3_verdict s3_policy_ask(const json_t *policy, const struct s3_ask *ask);
-/** Does it let everybody in? */
+/** The same for a session policy. */
+enum s3_verdict s3_policy_ask_session(const json_t *policy, const struct s3_ask *ask);
+/** Does it let in callers that it names neither by user nor by address? */
 bool s3_policy_is_public(const json_t *policy);
 /** "*" stands for any characters, "?" for one. */
 bool s3_policy_like(const char *pattern, const char *text);

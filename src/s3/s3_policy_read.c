@@ -3,7 +3,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
 #include "s3/s3_action.h"
 #include "s3/s3_policy_terms.h"
@@ -12,7 +11,8 @@
 #define UTF8_BOM "\xef\xbb\xbf"
 
 struct reading {
-	const char *bucket;
+	const char *bucket; /**< NULL: it is a session policy */
+	bool        variables;
 	size_t      statement; /**< from 1; 0: the policy as a whole */
 	char       *why;
 	size_t      why_bytes;
@@ -114,18 +114,26 @@ respell_actions(struct reading *r, json_t *s, const char *member)
 
 /* ---- conditions ---- */
 
-/** Policies may have true and false without quotes. */
+/** Policies may have true, false and numbers without quotes. Returns a new reference, which is a string for these. */
+static json_t *
+quote_value(json_t *value)
+{
+	if (json_is_boolean(value))
+		return json_string(json_is_true(value) ? "true" : "false");
+	if (json_is_integer(value))
+		return json_sprintf("%" JSON_INTEGER_FORMAT, json_integer_value(value));
+	return json_is_real(value) ? json_sprintf("%.15g", json_real_value(value)) : json_incref(value);
+}
+
 static void
-quote_booleans(json_t *tests, const char *key)
+quote_values(json_t *tests, const char *key)
 {
 	json_t *value = json_object_get(tests, key), *one;
 	size_t  i;
 
 	json_array_foreach(value, i, one)
-		if (json_is_boolean(one))
-			json_array_set_new(value, i, json_string(json_is_true(one) ? "true" : "false"));
-	if (json_is_boolean(value))
-		json_object_set_new(tests, key, json_string(json_is_true(value) ? "true" : "false"));
+		json_array_set_new(value, i, quote_value(one));
+	json_object_set_new(tests, key, quote_value(value));
 }
 
 static bool
@@ -135,7 +143,7 @@ check_key_test(struct reading *r, const char *op, const char *key, const json_t 
 		return refuse_policy(r, "condition %.40s %.60s has no value", op, key);
 	for (size_t i = 0; i < s3_term_nr(wanted); i++) {
 		const char *text = json_string_value(s3_term_at(wanted, i));
-		const char *wrong = s3_term_check_condition(op, key, text == NULL ? "" : text);
+		const char *wrong = s3_term_check_condition(op, key, text == NULL ? "" : text, r->variables);
 
 		if (wrong == NULL && text == NULL)
 			wrong = "a value must be a string";
@@ -159,10 +167,10 @@ check_condition(struct reading *r, json_t *condition, bool *ret_needs_listing)
 		if (json_object_size(tests) == 0)
 			return refuse_policy(r, "condition %.40s must be an object with at least one key", op);
 		json_object_foreach(tests, key, wanted) {
-			quote_booleans(tests, key);
+			quote_values(tests, key);
 			if (!check_key_test(r, op, key, json_object_get(tests, key)))
 				return false;
-			*ret_needs_listing |= strncasecmp(key, "s3:", 3) == 0 && strstr(op, "Not") == NULL;
+			*ret_needs_listing |= s3_term_needs_listing(op, key);
 		}
 	}
 	return true;
@@ -183,22 +191,48 @@ can_name(const char *resource, const char *bucket, bool objects)
 	return *p == '*' || (*bucket == '\0' && (*p == '/' || *p == '?') && p[1] != '\0');
 }
 
-/** The targets that a statement can apply to, as bits (1 << enum s3_action_target). 0: refused. */
+/* Targets as bits. */
+#define ON_BUCKET  (1u << S3_ON_BUCKET | 1u << S3_ON_LISTING)
+#define ON_OBJECTS (1u << S3_ON_OBJECT)
+
+/** The targets that one resource can stand for. 0: refused. */
+static unsigned
+targets_of_resource(struct reading *r, const char *text)
+{
+	const char    *wrong = s3_term_check_variables(text, r->variables);
+	struct s3_text pattern = {0};
+	unsigned       targets = 0;
+
+	if (wrong != NULL) {
+		refuse_policy(r, "Resource \"%.100s\": %s", text, wrong);
+		return 0;
+	}
+	if (s3_term_expand(text, NULL, true, &pattern) != S3_MATCH_YES)
+		targets = 0;
+	else if (r->bucket == NULL)
+		targets = (strchr(pattern.data, '/') == NULL ? ON_BUCKET : 0) |
+			  (strpbrk(pattern.data, "/*?") != NULL ? ON_OBJECTS : 0);
+	else
+		targets = (can_name(pattern.data, r->bucket, false) ? ON_BUCKET : 0) |
+			  (can_name(pattern.data, r->bucket, true) ? ON_OBJECTS : 0);
+	s3_text_fini(&pattern);
+	if (targets == 0)
+		refuse_policy(r, "Resource \"%.100s\" is neither " S3_ARN_PREFIX "%s nor objects in it", text,
+			      r->bucket == NULL ? "BUCKET" : r->bucket);
+	return targets;
+}
+
+/** The targets that a statement can apply to. 0: refused. */
 static unsigned
 targets_of(struct reading *r, const json_t *resources)
 {
-	const unsigned bucket = 1u << S3_ON_BUCKET | 1u << S3_ON_LISTING, objects = 1u << S3_ON_OBJECT;
-	unsigned       all = resources == NULL ? bucket | objects : 0;
+	unsigned all = resources == NULL ? ON_BUCKET | ON_OBJECTS : 0;
 
 	for (size_t i = 0; i < s3_term_nr(resources); i++) {
-		const char *text = json_string_value(s3_term_at(resources, i));
-		unsigned    targets =
-			(can_name(text, r->bucket, false) ? bucket : 0) | (can_name(text, r->bucket, true) ? objects : 0);
+		unsigned targets = targets_of_resource(r, json_string_value(s3_term_at(resources, i)));
 
-		if (targets == 0) {
-			refuse_policy(r, "Resource \"%.100s\" is neither " S3_ARN_PREFIX "%s nor objects in it", text, r->bucket);
+		if (targets == 0)
 			return 0;
-		}
 		all |= targets;
 	}
 	return all;
@@ -242,6 +276,8 @@ check_targets(struct reading *r, const json_t *actions, unsigned targets, bool d
 static bool
 check_principal(struct reading *r, json_t *principal)
 {
+	if (r->bucket == NULL)
+		return principal == NULL || refuse_policy(r, "a session policy has no Principal");
 	if (!json_is_object(principal))
 		return check_terms(r, "Principal", principal, s3_term_check_user);
 	return check_members(r, principal, "AWS") &&
@@ -290,6 +326,7 @@ check_policy(struct reading *r, json_t *policy)
 		return false;
 	if (version != NULL && !(json_is_string(version) && s3_words_have("2012-10-17 2008-10-17", json_string_value(version))))
 		return refuse_policy(r, "Version must be 2012-10-17");
+	r->variables = s3_term_has_variables(policy);
 	if (json_is_object(list)) { /* one alone needs no list */
 		json_object_set_new(policy, "Statement", json_pack("[O]", list));
 		list = json_object_get(policy, "Statement");

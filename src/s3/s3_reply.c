@@ -16,6 +16,21 @@ s3_set_header(struct s3_req *r, const char *name, const char *value)
 	s3_text_add(&r->headers, value, strlen(value) + 1);
 }
 
+const char *
+s3_response_header(const struct s3_req *r, const char *name)
+{
+	const char *p = r->headers.failed ? NULL : r->headers.data;
+
+	while (p != NULL && p < r->headers.data + r->headers.len) {
+		const char *value = p + strlen(p) + 1;
+
+		if (strcasecmp(p, name) == 0)
+			return value;
+		p = value + strlen(value) + 1;
+	}
+	return NULL;
+}
+
 static void
 write_error(struct s3_req *r)
 {
@@ -27,7 +42,10 @@ write_error(struct s3_req *r)
 	r->status = e->status;
 	if (r->code == S3_NOT_MODIFIED)
 		return;
-	s3_text_str(&r->out, "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<Error>");
+	s3_text_str(&r->out, "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n");
+	if (r->op == &s3_sts_op)
+		s3_text_str(&r->out, "<ErrorResponse xmlns=\"https://sts.amazonaws.com/doc/2011-06-15/\">");
+	s3_text_str(&r->out, "<Error>");
 	s3_text_tag(&r->out, "Code", e->name);
 	s3_text_tag(&r->out, "Message", r->detail[0] == '\0' ? e->text : r->detail);
 	if (r->bucket != NULL && r->bucket[0] != '\0')
@@ -36,7 +54,7 @@ write_error(struct s3_req *r)
 		s3_text_tag(&r->out, "Key", r->key);
 	s3_text_tag(&r->out, "Resource", resource);
 	s3_text_tag(&r->out, "RequestId", r->id);
-	s3_text_str(&r->out, "</Error>\n");
+	s3_text_str(&r->out, r->op == &s3_sts_op ? "</Error></ErrorResponse>\n" : "</Error>\n");
 }
 
 /** false: a value that no header can have, like one with a line's end in it. */
@@ -52,6 +70,8 @@ add_headers(struct s3_req *r, struct MHD_Response *response)
 			return false;
 		p = value + strlen(value) + 1;
 	}
+	if (r->last && MHD_add_response_header(response, "Connection", "close") != MHD_YES)
+		return false;
 	return MHD_add_response_header(response, "x-amz-request-id", r->id) == MHD_YES;
 }
 
@@ -65,6 +85,7 @@ make_response(struct s3_req *r)
 		return response;
 	if (r->out.failed)
 		return NULL;
+	r->response_bytes = r->out.len;
 	response = MHD_create_response_from_buffer(r->out.len, r->out.data == NULL ? "" : r->out.data,
 						   r->out.data == NULL ? MHD_RESPMEM_PERSISTENT : MHD_RESPMEM_MUST_FREE);
 	if (response != NULL && r->out.len > 0)
@@ -93,7 +114,9 @@ s3_reply(struct s3_req *r)
 	}
 	if (response == NULL)
 		return MHD_NO;
-	rc = MHD_queue_response(r->conn, r->status == 0 ? MHD_HTTP_OK : r->status, response);
+	if (r->status == 0)
+		r->status = MHD_HTTP_OK;
+	rc = MHD_queue_response(r->conn, r->status, response);
 	MHD_destroy_response(response);
 	return rc;
 }

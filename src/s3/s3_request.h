@@ -7,9 +7,12 @@
 #pragma once
 
 #include <microhttpd.h>
+#include <netinet/in.h>
 
 #include "s3/s3_accept.h"
 #include "s3/s3_chunk.h"
+#include "s3/s3_load.h"
+#include "s3/s3_session.h"
 #include "s3/s3_sum.h"
 #include "s3/s3_text.h"
 #include "s3/s3_user.h"
@@ -19,13 +22,30 @@
 #define S3_BODY_MAX (4u << 20) /**< of requests that are documents */
 
 struct s3_gateway {
-	struct s3_pool     pool;
-	struct s3_users    users;
-	const char        *domain; /**< "bucket.domain" is a host's name, too; NULL */
-	bool               secure;
-	struct MHD_Daemon *http;
+	struct s3_pool        pool;
+	struct s3_users       users;
+	const char           *domain;             /**< "bucket.domain" is a host's name, too; NULL */
+	struct s3_access_log *access_log;         /**< NULL: none is written */
+	struct s3_webhooks   *webhooks;           /**< NULL: none are configured */
+	_Atomic uint64_t      webhook_warning_ns; /**< when a webhook that is missing may be logged again */
+
+	/* Of s3_http.c. */
+	bool                  secure;
+	struct MHD_Daemon    *http, *metrics_http;
 	struct ctl_admission *admission;
-	char              *cert, *key; /**< PEM */
+	char                 *cert, *key; /**< PEM */
+	struct s3_load        load;
+	struct s3_metrics    *metrics;
+	_Atomic uint64_t      next_id;
+	atomic_uint           request_nr; /**< in flight */
+	atomic_bool           draining;
+	int                   listen_fd; /**< while it drains; else -1 */
+};
+
+/** How a request has ended, for the access log and the metrics. */
+struct s3_outcome {
+	unsigned status;
+	uint64_t received_bytes, sent_bytes, took_ns;
 };
 
 struct s3_req;
@@ -36,6 +56,7 @@ enum s3_body_kind {
 	S3_DOCUMENT,
 	S3_PART_LIST, /**< a document, but the x-amz-checksum-* headers describe the object */
 	S3_FILE,
+	S3_FORM, /**< multipart/form-data, which s3_op_form.c turns into a PUT */
 };
 
 /** What a request can ask for: found by method, level and the parameter that names a part of the resource. */
@@ -55,14 +76,22 @@ struct s3_req {
 	struct MHD_Connection *conn;
 	char                  *target;
 	const char            *method;
+	char                   method_text[16]; /**< the library's copy ends before the request is logged */
 	char                   id[17];
 	bool                   started;
+	uint64_t               begin_ns;
+	enum s3_load_slot      slot;
 	struct s3_uri          uri;
 	struct s3_headers      sent;   /**< the request's headers */
 	char                  *bucket; /**< "": none */
 	const char            *key;
 	struct s3_auth         auth;
 	struct s3_user         user;
+	struct s3_session      session;        /**< of temporary credentials; else zeroed */
+	bool                   object_decided; /**< the permission rests on the ACL or the tags of the object */
+	json_t                *body_tags;      /**< that PutObjectTagging sets */
+	struct s3_form        *form;           /**< of S3_FORM */
+	uint64_t               received_bytes; /**< of the body, with all framing */
 	const struct s3_op    *op;
 	struct s3_bucket      *b;
 	json_t                *config; /**< the bucket's */
@@ -87,12 +116,16 @@ struct s3_req {
 	struct s3_text       out;
 	const char          *type;     /**< of @out; NULL: XML */
 	struct MHD_Response *response; /**< instead of @out */
+	uint64_t             response_bytes; /**< the length of @response, for the access log */
+	bool                 last;           /**< the connection is closed after the response */
 };
 
 /* ---- what operations use ---- */
 
 const char *s3_header(const struct s3_req *r, const char *name);
 const char *s3_arg(const struct s3_req *r, const char *name);
+/** The client's address. Returns @ret_ip. */
+const char *s3_peer_ip(const struct s3_req *r, char ret_ip[INET6_ADDRSTRLEN]);
 /**
  * A parameter that is a number: @dflt if it is missing. INVALID_ARGUMENT: it is none, or above @max (then it is @max
  * with @clamp).
@@ -103,6 +136,8 @@ enum s3_code s3_fail(struct s3_req *r, enum s3_code code, const char *fmt, ...) 
 /** End with what libdfs returned: @err 0 is S3_OK. */
 enum s3_code s3_fail_errno(struct s3_req *r, int err);
 void         s3_set_header(struct s3_req *r, const char *name, const char *value);
+/** What s3_set_header() was given for @name; NULL: nothing. It is valid until the next call of that function. */
+const char *s3_response_header(const struct s3_req *r, const char *name);
 
 /* ---- s3_permit.c ---- */
 
@@ -112,6 +147,7 @@ struct s3_resource {
 	const json_t *config;
 	const char   *key;     /**< "": the bucket itself */
 	const char   *version; /**< NULL: the current object */
+	const json_t *meta;    /**< of the object, if it is open; NULL: it is looked up if its ACL or its tags matter */
 };
 
 /** May the user do @action, or for a version the action that goes with it? ACCESS_DENIED */
@@ -122,6 +158,37 @@ enum s3_code s3_permit_unless_denied(struct s3_req *r, const char *action, const
 enum s3_code s3_permit_owner(struct s3_req *r, const char *name, const json_t *config) MUST_CHECK;
 /** May the user run r->op? */
 enum s3_code s3_permit_op(struct s3_req *r) MUST_CHECK;
+/** The same once the body is there, if it has tags or an ACL, which a policy can test. An ACL becomes the header x-amz-acl. */
+enum s3_code s3_permit_body(struct s3_req *r) MUST_CHECK;
+/**
+ * Call this with on->meta after opening the object. If the permission rested on an object's ACL or tags, it is tested again,
+ * because the key may have got another object in between.
+ */
+enum s3_code s3_permit_opened(struct s3_req *r, const char *action, const struct s3_resource *on) MUST_CHECK;
+/** Do the settings in @config allow the canned ACL @acl? ACL_NOT_SUPPORTED | ACCESS_DENIED */
+enum s3_code s3_permit_acl(struct s3_req *r, const json_t *config, const char *acl) MUST_CHECK;
+
+/* ---- s3_signer.c ---- */
+
+/** Verify the signature of the request, whose body has the hash @payload, and set r->user. An unsigned request passes. */
+enum s3_code s3_authenticate(struct s3_req *r, const char *service, const char *payload) MUST_CHECK;
+/** The same for a browser's form, whose fields @fields sign the text of its policy. */
+enum s3_code s3_authenticate_form(struct s3_req *r, const json_t *fields) MUST_CHECK;
+
+/* ---- s3_op_access.c ---- */
+
+/** Before CreateBucket: can its ACL and its ownership setting be applied? */
+enum s3_code s3_access_check_new(struct s3_req *r) MUST_CHECK;
+/** After CreateBucket: apply them. */
+enum s3_code s3_access_set_new(struct s3_req *r) MUST_CHECK;
+
+/* ---- s3_op_form.c: as the functions of s3_body.c, for S3_FORM ---- */
+
+void s3_form_start(struct s3_req *r);
+void s3_form_take(struct s3_req *r, const char *data, size_t len);
+/** Also stores the object, and prepares the response. */
+void s3_form_end(struct s3_req *r);
+void s3_form_fini(struct s3_req *r);
 
 /* ---- s3_route.c ---- */
 
@@ -129,6 +196,9 @@ enum s3_code s3_permit_op(struct s3_req *r) MUST_CHECK;
 void s3_route(struct s3_req *r);
 /** Tables of operations; each ends with a zeroed entry. */
 extern const struct s3_op s3_bucket_ops[], s3_config_ops[], s3_delete_ops[], s3_object_ops[], s3_upload_ops[];
+extern const struct s3_op s3_access_ops[], s3_notify_ops[], s3_form_op, s3_sts_op;
+/** Turn a form into the PUT of r->key with the headers r->sent, if that is understood and permitted. */
+enum s3_code s3_route_as_put(struct s3_req *r) MUST_CHECK;
 
 /* ---- s3_body.c ---- */
 

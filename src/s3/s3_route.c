@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Which operation a request asks for, and who signed it. */
+#include <arpa/inet.h>
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -20,6 +21,21 @@ const char *
 s3_arg(const struct s3_req *r, const char *name)
 {
 	return s3_uri_arg(&r->uri, name);
+}
+
+const char *
+s3_peer_ip(const struct s3_req *r, char ret_ip[INET6_ADDRSTRLEN])
+{
+	const union MHD_ConnectionInfo *info = MHD_get_connection_info(r->conn, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
+
+	ret_ip[0] = '\0';
+	if (info != NULL && info->client_addr->sa_family == AF_INET)
+		inet_ntop(AF_INET, &((const struct sockaddr_in *)info->client_addr)->sin_addr, ret_ip, INET6_ADDRSTRLEN);
+	else if (info != NULL && info->client_addr->sa_family == AF_INET6)
+		inet_ntop(AF_INET6, &((const struct sockaddr_in6 *)info->client_addr)->sin6_addr, ret_ip, INET6_ADDRSTRLEN);
+	if (strncmp(ret_ip, "::ffff:", 7) == 0)
+		memmove(ret_ip, ret_ip + 7, strlen(ret_ip + 7) + 1);
+	return ret_ip;
 }
 
 enum s3_code
@@ -73,34 +89,17 @@ take_header(void *cls, enum MHD_ValueKind kind, const char *name, const char *va
 	return MHD_NO;
 }
 
+/** Forms and requests for temporary credentials are verified later, because their signatures depend on their bodies. */
 static enum s3_code
-authenticate(struct s3_req *r)
+authenticate_headers(struct s3_req *r)
 {
-	const char            *in_host = r->key == r->uri.path + 1 && r->bucket[0] != '\0' ? r->bucket : NULL;
-	const struct s3_signed what = {.method = r->method, .uri = &r->uri, .headers = &r->sent, .host_bucket = in_host};
-	const char            *payload = s3_header(r, "x-amz-content-sha256"), *uncovered;
-	enum s3_code           code = s3_auth_read(&what, &r->auth);
+	bool        later = r->op == &s3_form_op || r->op == &s3_sts_op;
+	const char *payload = later ? NULL : s3_header(r, "x-amz-content-sha256");
 
 	if (payload != NULL && strlen(payload) >= sizeof(r->payload))
 		return s3_fail(r, S3_INVALID_ARGUMENT, "x-amz-content-sha256 has an invalid value");
-	snprintf(r->payload, sizeof(r->payload), "%s", payload == NULL ? "UNSIGNED-PAYLOAD" : payload);
-	if (code == S3_NOT_IMPLEMENTED)
-		return s3_fail(r, code, "The signature must be version 4, AWS4-HMAC-SHA256");
-	if (code != S3_OK)
-		return s3_fail(r, code, "The signature's parameters cannot be understood");
-	if (r->auth.kind == S3_AUTH_NONE)
-		return S3_OK;
-	uncovered = s3_auth_uncovered(&what, &r->auth, r->op == NULL ? NULL : r->op->arg);
-	if (uncovered != NULL)
-		return s3_fail(r, S3_ACCESS_DENIED, "The request has %.100s, which its signature does not cover", uncovered);
-	code = s3_user_find(&r->gw->users, r->auth.access_key, &r->user);
-	if (code == S3_OK)
-		code = s3_auth_check(&what, &r->auth, r->user.secret_key, r->payload, time(NULL));
-	if (code != S3_OK)
-		r->user = (struct s3_user){0};
-	else if (r->auth.kind == S3_AUTH_HEADER && payload == NULL)
-		code = s3_fail(r, S3_INVALID_REQUEST, "x-amz-content-sha256 is missing");
-	return code;
+	strcpy(r->payload, payload == NULL ? "UNSIGNED-PAYLOAD" : payload);
+	return later ? S3_OK : s3_authenticate(r, "s3", r->payload);
 }
 
 /* ---- what ---- */
@@ -135,15 +134,17 @@ level_of(const struct s3_req *r)
 
 /** The operation that a parameter names, or else the one without a parameter. That one then refuses parameters it does not know. */
 static const struct s3_op *
-find_op(const struct s3_req *r)
+find_op(const struct s3_req *r, const char *method)
 {
-	const struct s3_op *const tables[] = {s3_config_ops, s3_upload_ops, s3_object_ops, s3_bucket_ops, s3_delete_ops};
+	const struct s3_op *const tables[] = {
+		s3_config_ops, s3_access_ops, s3_notify_ops, s3_upload_ops, s3_object_ops, s3_bucket_ops, s3_delete_ops,
+	};
 	const struct s3_op       *plain = NULL;
 	enum s3_level             level = level_of(r);
 
 	for (size_t i = 0; i < ARRAY_NR(tables); i++)
 		for (const struct s3_op *op = tables[i]; op->method != NULL; op++) {
-			if (op->level != level || strcmp(op->method, r->method) != 0)
+			if (op->level != level || strcmp(op->method, method) != 0)
 				continue;
 			if (op->arg == NULL)
 				plain = op;
@@ -151,6 +152,20 @@ find_op(const struct s3_req *r)
 				return op;
 		}
 	return plain;
+}
+
+/** Two operations are told from others by the type of their body. */
+static const struct s3_op *
+find_posted_op(const struct s3_req *r)
+{
+	static const char form[] = "multipart/form-data", query[] = "application/x-www-form-urlencoded";
+	const char       *type = s3_header(r, "Content-Type");
+
+	if (type == NULL || strcmp(r->method, "POST") != 0)
+		return NULL;
+	if (level_of(r) == S3_BUCKET && strncasecmp(type, form, strlen(form)) == 0)
+		return &s3_form_op;
+	return level_of(r) == S3_SERVICE && strncasecmp(type, query, strlen(query)) == 0 ? &s3_sts_op : NULL;
 }
 
 /** Is all of the request understood? */
@@ -189,8 +204,10 @@ route(struct s3_req *r)
 	if (!s3_headers_add_query(&r->sent, &r->uri))
 		return s3_fail(r, S3_ACCESS_DENIED,
 			       "An x-amz-* parameter differs from the header of its name, or cannot be a header");
-	r->op = find_op(r);
-	code = authenticate(r);
+	r->op = find_op(r, r->method);
+	if (r->op == NULL)
+		r->op = find_posted_op(r);
+	code = authenticate_headers(r);
 	if (code == S3_OK)
 		code = accept_request(r);
 	if (code == S3_OK && r->op->level != S3_SERVICE && strcmp(r->op->action, "s3:CreateBucket") != 0)
@@ -198,6 +215,20 @@ route(struct s3_req *r)
 	if (code == S3_OK)
 		code = s3_permit_op(r);
 	return code == S3_OK && r->op->body == S3_FILE ? s3_store_check_key(r, r->key) : code;
+}
+
+enum s3_code
+s3_route_as_put(struct s3_req *r)
+{
+	enum s3_code code;
+
+	r->uri.arg_nr = 0;
+	r->op = find_op(r, "PUT");
+	D_ASSERT(r->op != NULL && r->op->body == S3_FILE);
+	code = accept_request(r);
+	if (code == S3_OK)
+		code = s3_permit_op(r);
+	return code == S3_OK ? s3_store_check_key(r, r->key) : code;
 }
 
 void

@@ -42,7 +42,7 @@ field(const char *text, const char *name, char *buf, size_t bytes)
 
 /** "AKID/20260131/us-east-1/s3/aws4_request". An access key has no slash. */
 static bool
-split_credential(const char *credential, struct s3_auth *auth)
+split_credential(const char *credential, const char *wanted_service, struct s3_auth *auth)
 {
 	size_t key_len = strcspn(credential, "/");
 	char   date[9], region[65], service[17], end;
@@ -53,7 +53,8 @@ split_credential(const char *credential, struct s3_auth *auth)
 	snprintf(auth->access_key, sizeof(auth->access_key), "%.*s", (int)key_len, credential);
 	snprintf(auth->scope, sizeof(auth->scope), "%s", credential + key_len + 1);
 	return sscanf(auth->scope, "%8[0-9]/%64[^/]/%16[^/]/aws4_reques%c", date, region, service, &end) == 4 && end == 't' &&
-	       strcmp(strrchr(auth->scope, '/'), "/aws4_request") == 0 && strcmp(service, "s3") == 0;
+	       strcmp(strrchr(auth->scope, '/'), "/aws4_request") == 0 &&
+	       strcmp(service, wanted_service == NULL ? "s3" : wanted_service) == 0;
 }
 
 static bool
@@ -72,7 +73,8 @@ read_presigned(const struct s3_signed *what, struct s3_auth *auth)
 
 	auth->kind = S3_AUTH_PRESIGNED;
 	if (strcmp(s3_uri_arg(what->uri, "X-Amz-Algorithm"), ALGORITHM) != 0 ||
-	    !copy_arg(what->uri, "X-Amz-Credential", credential, sizeof(credential)) || !split_credential(credential, auth) ||
+	    !copy_arg(what->uri, "X-Amz-Credential", credential, sizeof(credential)) ||
+	    !split_credential(credential, what->service, auth) ||
 	    !copy_arg(what->uri, "X-Amz-SignedHeaders", auth->headers, sizeof(auth->headers)) ||
 	    !copy_arg(what->uri, "X-Amz-Signature", auth->signature, sizeof(auth->signature)) ||
 	    !copy_arg(what->uri, "X-Amz-Date", auth->date, sizeof(auth->date)) || expires == NULL)
@@ -93,24 +95,55 @@ read_old(const struct s3_signed *what, struct s3_auth *auth)
 		       : S3_INVALID_ARGUMENT;
 }
 
+/** The date of an HTTP header, as version 4 writes it. */
+static bool
+copy_http_date(const char *text, struct s3_auth *auth)
+{
+	struct tm   tm = {0};
+	const char *end = text == NULL ? NULL : strptime(text, "%a, %d %b %Y %H:%M:%S ", &tm);
+	time_t      t;
+
+	if (end != NULL && s3_words_have("GMT UTC +0000 -0000", end))
+		t = timegm(&tm);
+	else if (text == NULL || !(s3_time_parse(text, &t) || s3_time_parse_amz(text, &t)))
+		return false;
+	return strftime(auth->date, sizeof(auth->date), "%Y%m%dT%H%M%SZ", gmtime_r(&t, &tm)) > 0;
+}
+
+/** @text is "KEY:SIGNATURE". */
+static enum s3_code
+read_old_header(const struct s3_signed *what, const char *text, struct s3_auth *auth)
+{
+	const char *date = s3_headers_get(what->headers, "x-amz-date");
+	size_t      key_len = strcspn(text, ":");
+
+	auth->kind = S3_AUTH_OLD_HEADER;
+	if (key_len == 0 || key_len >= sizeof(auth->access_key) || text[key_len] == '\0' ||
+	    strlen(text + key_len + 1) >= sizeof(auth->signature))
+		return S3_INVALID_ARGUMENT;
+	memcpy(auth->access_key, text, key_len);
+	strcpy(auth->signature, text + key_len + 1);
+	return copy_http_date(date != NULL ? date : s3_headers_get(what->headers, "Date"), auth) ? S3_OK : S3_ACCESS_DENIED;
+}
+
 enum s3_code
 s3_auth_read(const struct s3_signed *what, struct s3_auth *ret_auth)
 {
 	const char *text = s3_headers_get(what->headers, "Authorization"), *date = s3_headers_get(what->headers, "x-amz-date");
 	char        credential[300];
-	struct tm   tm;
-	time_t      t;
 
 	*ret_auth = (struct s3_auth){0};
 	if (text == NULL && s3_uri_arg(what->uri, "AWSAccessKeyId") != NULL)
 		return read_old(what, ret_auth);
 	if (text == NULL)
 		return s3_uri_arg(what->uri, "X-Amz-Algorithm") != NULL ? read_presigned(what, ret_auth) : S3_OK;
+	if (strncmp(text, "AWS ", 4) == 0)
+		return read_old_header(what, text + 4, ret_auth);
 	if (strncmp(text, ALGORITHM " ", strlen(ALGORITHM) + 1) != 0)
 		return S3_NOT_IMPLEMENTED;
 	text += strlen(ALGORITHM) + 1;
 	ret_auth->kind = S3_AUTH_HEADER;
-	if (!field(text, "Credential", credential, sizeof(credential)) || !split_credential(credential, ret_auth) ||
+	if (!field(text, "Credential", credential, sizeof(credential)) || !split_credential(credential, what->service, ret_auth) ||
 	    !field(text, "SignedHeaders", ret_auth->headers, sizeof(ret_auth->headers)) ||
 	    !field(text, "Signature", ret_auth->signature, sizeof(ret_auth->signature)))
 		return S3_INVALID_ARGUMENT;
@@ -118,11 +151,41 @@ s3_auth_read(const struct s3_signed *what, struct s3_auth *ret_auth)
 		snprintf(ret_auth->date, sizeof(ret_auth->date), "%s", date);
 		return S3_OK;
 	}
-	date = s3_headers_get(what->headers, "Date");
-	if (date == NULL || !s3_time_parse(date, &t))
-		return S3_ACCESS_DENIED;
-	strftime(ret_auth->date, sizeof(ret_auth->date), "%Y%m%dT%H%M%SZ", gmtime_r(&t, &tm));
-	return S3_OK;
+	return copy_http_date(s3_headers_get(what->headers, "Date"), ret_auth) ? S3_OK : S3_ACCESS_DENIED;
+}
+
+static bool
+copy_field(const json_t *fields, const char *name, char *buf, size_t bytes)
+{
+	const char *value = json_string_value(json_object_get(fields, name));
+
+	return value != NULL && value[0] != '\0' && snprintf(buf, bytes, "%s", value) < (int)bytes;
+}
+
+enum s3_code
+s3_auth_read_form(const json_t *fields, struct s3_auth *ret_auth)
+{
+	static const char *const parts[] = {"policy", "signature", "x-amz-algorithm", "x-amz-credential", "x-amz-signature"};
+	char                     algorithm[32], credential[300];
+	bool                     good = json_object_get(fields, "policy") != NULL;
+
+	*ret_auth = (struct s3_auth){0};
+	for (size_t i = 0; i < ARRAY_NR(parts); i++)
+		if (json_object_get(fields, parts[i]) != NULL)
+			ret_auth->kind = S3_AUTH_FORM;
+	if (json_object_get(fields, "awsaccesskeyid") != NULL) {
+		ret_auth->kind = S3_AUTH_OLD_FORM;
+		good = good && copy_field(fields, "awsaccesskeyid", ret_auth->access_key, sizeof(ret_auth->access_key)) &&
+		       copy_field(fields, "signature", ret_auth->signature, sizeof(ret_auth->signature));
+	} else {
+		good = good && copy_field(fields, "x-amz-algorithm", algorithm, sizeof(algorithm)) &&
+		       strcmp(algorithm, ALGORITHM) == 0 &&
+		       copy_field(fields, "x-amz-credential", credential, sizeof(credential)) &&
+		       split_credential(credential, NULL, ret_auth) &&
+		       copy_field(fields, "x-amz-date", ret_auth->date, sizeof(ret_auth->date)) &&
+		       copy_field(fields, "x-amz-signature", ret_auth->signature, sizeof(ret_auth->signature));
+	}
+	return good || ret_auth->kind == S3_AUTH_NONE ? S3_OK : S3_INVALID_ARGUMENT;
 }
 
 /* ---- what is signed ---- */
@@ -219,20 +282,32 @@ hmac(const void *key, size_t key_len, const char *text, size_t len, uint8_t ret[
 	HMAC(EVP_sha256(), key, (int)key_len, (const unsigned char *)text, len, ret, NULL);
 }
 
-/** A key for one day, region and service. */
+/** A key for one day, region and service. That takes four HMACs, and a connection's next request usually needs the same key. */
 static void
 make_key(const char *secret, const char *scope, uint8_t ret_key[S3_SHA256_BYTES])
 {
-	char    first[300];
+	static __thread struct {
+		char    input[300]; /**< "AWS4", the secret, a NUL, and the scope */
+		uint8_t key[S3_SHA256_BYTES];
+	} last;
+	char    input[sizeof(last.input)] = "AWS4";
+	size_t  secret_len = strlen(secret), scope_len = strlen(scope);
 	uint8_t next[S3_SHA256_BYTES];
 
-	hmac(first, (size_t)snprintf(first, sizeof(first), "AWS4%s", secret), scope, strcspn(scope, "/"), ret_key);
-	OPENSSL_cleanse(first, sizeof(first));
-	for (const char *p = strchr(scope, '/'); p != NULL; p = strchr(p, '/')) {
-		p++;
-		hmac(ret_key, S3_SHA256_BYTES, p, strcspn(p, "/"), next);
-		memcpy(ret_key, next, sizeof(next));
+	D_ASSERT(4 + secret_len + 1 + scope_len < sizeof(input));
+	memcpy(input + 4, secret, secret_len + 1);
+	memcpy(input + 4 + secret_len + 1, scope, scope_len + 1);
+	if (CRYPTO_memcmp(input, last.input, sizeof(input)) != 0) {
+		hmac(input, 4 + secret_len, scope, strcspn(scope, "/"), last.key);
+		for (const char *p = strchr(scope, '/'); p != NULL; p = strchr(p, '/')) {
+			p++;
+			hmac(last.key, S3_SHA256_BYTES, p, strcspn(p, "/"), next);
+			memcpy(last.key, next, sizeof(next));
+		}
+		memcpy(last.input, input, sizeof(input));
 	}
+	memcpy(ret_key, last.key, S3_SHA256_BYTES);
+	OPENSSL_cleanse(input, sizeof(input));
 }
 
 static bool
@@ -251,6 +326,12 @@ check_time(const struct s3_auth *auth, time_t now)
 	if (date > now + SKEW_MAX_S || (auth->kind == S3_AUTH_HEADER && date < now - SKEW_MAX_S))
 		return S3_TIME_TOO_SKEWED;
 	return auth->kind == S3_AUTH_PRESIGNED && now > date + (time_t)auth->expires_s ? S3_ACCESS_DENIED : S3_OK;
+}
+
+static bool
+is_old_kind(const struct s3_auth *auth)
+{
+	return auth->kind == S3_AUTH_OLD || auth->kind == S3_AUTH_OLD_HEADER;
 }
 
 /** Parameters that are part of what was signed in version 2. */
@@ -291,7 +372,7 @@ s3_auth_uncovered(const struct s3_signed *what, const struct s3_auth *auth, cons
 {
 	if (auth->kind == S3_AUTH_NONE)
 		return NULL;
-	if (auth->kind == S3_AUTH_OLD) /* it covers all x-amz-* headers. Both kinds of listing need the same right */
+	if (is_old_kind(auth)) /* it covers all x-amz-* headers. Both kinds of listing need the same right */
 		return selector == NULL || is_old_part(selector) || strcmp(selector, "list-type") == 0 ? NULL : selector;
 	for (uint32_t i = 0; i < what->headers->nr; i++) {
 		const char *name = what->headers->all[i].name;
@@ -331,15 +412,24 @@ by_arg_name(const void *a, const void *b)
 	return strcmp((*(const struct s3_arg *const *)a)->name, (*(const struct s3_arg *const *)b)->name);
 }
 
+/** Clients of version 2 sign the path in one of these forms. All of them name the same resource. */
+enum old_path { OLD_PATH_ESCAPED, OLD_PATH_AS_SENT, OLD_PATH_BUCKET_SLASH, OLD_PATH_NR };
+
 static void
-add_old_resource(struct s3_text *t, const struct s3_signed *what)
+add_old_resource(struct s3_text *t, const struct s3_signed *what, enum old_path form)
 {
 	const struct s3_arg *parts[S3_ARGS_MAX];
+	const char          *path = what->uri->path;
 	uint32_t             nr = 0;
 
 	if (what->host_bucket != NULL)
 		s3_text_fmt(t, "/%s", what->host_bucket);
-	s3_text_url(t, what->uri->path, strlen(what->uri->path), "/");
+	if (form == OLD_PATH_AS_SENT && what->target != NULL)
+		s3_text_add(t, what->target, strcspn(what->target, "?"));
+	else
+		s3_text_url(t, path, strlen(path), "/");
+	if (form == OLD_PATH_BUCKET_SLASH && what->host_bucket == NULL && path[1] != '\0' && strchr(path + 1, '/') == NULL)
+		s3_text_str(t, "/");
 	for (uint32_t i = 0; i < what->uri->arg_nr; i++)
 		if (is_old_part(what->uri->args[i].name))
 			parts[nr++] = &what->uri->args[i];
@@ -349,25 +439,63 @@ add_old_resource(struct s3_text *t, const struct s3_signed *what)
 			    parts[i]->value);
 }
 
+static bool
+is_old_signature(const struct s3_auth *auth, const char *secret, const char *text)
+{
+	uint8_t  mac[EVP_MAX_MD_SIZE];
+	unsigned len = 0;
+	char     signature[S3_SHA256_TEXT];
+
+	HMAC(EVP_sha1(), secret, (int)strlen(secret), (const unsigned char *)text, strlen(text), mac, &len);
+	EVP_EncodeBlock((unsigned char *)signature, mac, (int)len);
+	return len > 0 && is_same(signature, auth->signature);
+}
+
+static enum s3_code
+check_old_time(const struct s3_auth *auth, time_t now)
+{
+	time_t date;
+
+	if (auth->kind == S3_AUTH_OLD) {
+		bool is_number = strspn(auth->date, "0123456789") == strlen(auth->date);
+
+		return is_number && now <= strtoll(auth->date, NULL, 10) ? S3_OK : S3_ACCESS_DENIED;
+	}
+	if (!s3_time_parse_amz(auth->date, &date))
+		return S3_ACCESS_DENIED;
+	return date > now + SKEW_MAX_S || date < now - SKEW_MAX_S ? S3_TIME_TOO_SKEWED : S3_OK;
+}
+
+static const char *
+header_or_empty(const struct s3_signed *what, const char *name)
+{
+	const char *value = s3_headers_get(what->headers, name);
+
+	return value == NULL ? "" : value;
+}
+
 static enum s3_code
 check_old(const struct s3_signed *what, const struct s3_auth *auth, const char *secret, time_t now)
 {
-	const char    *md5 = s3_headers_get(what->headers, "Content-MD5"), *type = s3_headers_get(what->headers, "Content-Type");
-	struct s3_text t = {0};
-	uint8_t        mac[EVP_MAX_MD_SIZE];
-	unsigned       len = 0;
-	char           signature[S3_SHA256_TEXT];
+	const char  *date = auth->date;
+	enum s3_code code = check_old_time(auth, now);
+	bool         good = false;
 
-	if (strspn(auth->date, "0123456789") != strlen(auth->date) || now > strtoll(auth->date, NULL, 10))
-		return S3_ACCESS_DENIED;
-	s3_text_fmt(&t, "%s\n%s\n%s\n%s\n", what->method, md5 == NULL ? "" : md5, type == NULL ? "" : type, auth->date);
-	add_old_headers(&t, what->headers);
-	add_old_resource(&t, what);
-	if (!t.failed)
-		HMAC(EVP_sha1(), secret, (int)strlen(secret), (const unsigned char *)t.data, t.len, mac, &len);
-	s3_text_fini(&t);
-	EVP_EncodeBlock((unsigned char *)signature, mac, (int)len);
-	return len > 0 && is_same(signature, auth->signature) ? S3_OK : S3_SIGNATURE;
+	if (code != S3_OK)
+		return code;
+	if (auth->kind == S3_AUTH_OLD_HEADER) /* x-amz-date is signed among the other headers */
+		date = s3_headers_get(what->headers, "x-amz-date") != NULL ? "" : header_or_empty(what, "Date");
+	for (enum old_path form = OLD_PATH_ESCAPED; !good && form < OLD_PATH_NR; form++) {
+		struct s3_text t = {0};
+
+		s3_text_fmt(&t, "%s\n%s\n%s\n%s\n", what->method, header_or_empty(what, "Content-MD5"),
+			    header_or_empty(what, "Content-Type"), date);
+		add_old_headers(&t, what->headers);
+		add_old_resource(&t, what, form);
+		good = !t.failed && is_old_signature(auth, secret, t.data);
+		s3_text_fini(&t);
+	}
+	return good ? S3_OK : S3_SIGNATURE;
 }
 
 enum s3_code
@@ -376,11 +504,12 @@ s3_auth_check(const struct s3_signed *what, struct s3_auth *auth, const char *se
 	struct s3_text t = {0};
 	char           hash[S3_SHA256_TEXT], signature[S3_SHA256_TEXT], text[400];
 	uint8_t        mac[S3_SHA256_BYTES];
-	enum s3_code   code = auth->kind == S3_AUTH_OLD ? S3_OK : check_time(auth, now);
+	enum s3_code   code;
 	bool           good;
 
-	if (auth->kind == S3_AUTH_OLD)
+	if (is_old_kind(auth))
 		return check_old(what, auth, secret, now);
+	code = check_time(auth, now);
 	if (code != S3_OK)
 		return code;
 	if (s3_auth_uncovered(what, auth, NULL) != NULL)
@@ -401,6 +530,20 @@ s3_auth_check(const struct s3_signed *what, struct s3_auth *auth, const char *se
 	snprintf(text, sizeof(text), ALGORITHM "\n%s\n%s\n%s", auth->date, auth->scope, hash);
 	make_key(secret, auth->scope, auth->key);
 	hmac(auth->key, sizeof(auth->key), text, strlen(text), mac);
+	s3_hex(mac, sizeof(mac), signature);
+	return is_same(signature, auth->signature) ? S3_OK : S3_SIGNATURE;
+}
+
+enum s3_code
+s3_auth_check_form(const struct s3_auth *auth, const char *secret, const char *policy)
+{
+	uint8_t key[S3_SHA256_BYTES], mac[S3_SHA256_BYTES];
+	char    signature[S3_SHA256_TEXT];
+
+	if (auth->kind == S3_AUTH_OLD_FORM)
+		return is_old_signature(auth, secret, policy) ? S3_OK : S3_SIGNATURE;
+	make_key(secret, auth->scope, key);
+	hmac(key, sizeof(key), policy, strlen(policy), mac);
 	s3_hex(mac, sizeof(mac), signature);
 	return is_same(signature, auth->signature) ? S3_OK : S3_SIGNATURE;
 }

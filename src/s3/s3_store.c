@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "s3/s3_notify.h"
+
 #define COPY_BYTES (1u << 20)
 
 enum s3_code
@@ -40,20 +42,32 @@ report_if_marker(void *arg, const struct s3_object *obj, bool newest)
 	return S3_LIST_STOP;
 }
 
+/** @obj is the request's object or version. */
+static enum s3_code
+check_opened(struct s3_req *r, const struct s3_object *obj)
+{
+	const struct s3_resource on = {r->bucket, r->config, r->key, s3_arg(r, "versionId"), obj->meta};
+
+	return s3_version_is_mark(obj) ? refuse_marker(r) : s3_permit_opened(r, r->op->action, &on);
+}
+
 enum s3_code
 s3_store_open_for(struct s3_req *r, enum s3_intent intent, struct s3_object *ret_obj)
 {
 	const char *id = s3_arg(r, "versionId");
 	int         rc = s3_version_open_for(r->b, r->key, id, intent, ret_obj);
+	enum s3_code code;
 
 	if (rc == ENOENT && id != NULL)
 		return S3_NO_SUCH_VERSION;
 	if (rc == ENOENT && s3_versioning_of(r->config) != S3_VERSIONS_NONE)
 		(void)s3_version_each_of_key(r->b, r->key, report_if_marker, r);
-	if (rc != 0 || !s3_version_is_mark(ret_obj))
+	if (rc != 0)
 		return s3_fail_errno(r, rc);
-	s3_object_close(ret_obj);
-	return refuse_marker(r);
+	code = check_opened(r, ret_obj);
+	if (code != S3_OK)
+		s3_object_close(ret_obj);
+	return code;
 }
 
 enum s3_code
@@ -142,6 +156,7 @@ s3_store_put(struct s3_req *r, struct s3_change *c, json_t *meta, const char *et
 	s3_set_header(r, "ETag", quoted);
 	if (c->id[0] != '\0')
 		s3_set_header(r, "x-amz-version-id", c->id);
+	s3_notify_created(r, etag, (uint64_t)json_integer_value(json_object_get(meta, "size")), c->id);
 	return 0;
 }
 
@@ -173,8 +188,9 @@ static enum s3_code
 edit_unless_marker(void *arg, struct s3_object *obj)
 {
 	const struct request_edit *e = arg;
+	enum s3_code               code = check_opened(e->r, obj);
 
-	return s3_version_is_mark(obj) ? refuse_marker(e->r) : e->edit(e->arg, obj);
+	return code != S3_OK ? code : e->edit(e->arg, obj);
 }
 
 enum s3_code
@@ -252,6 +268,11 @@ s3_source_open(struct s3_req *r, struct s3_source *ret_source)
 		return s3_fail_errno(r, rc);
 	if (s3_version_is_mark(&ret_source->obj))
 		return s3_fail(r, S3_INVALID_REQUEST, "The source is a delete marker");
+	code = s3_permit_opened(r, "s3:GetObject",
+				&(struct s3_resource){ret_source->buf, ret_source->config, ret_source->key, ret_source->version,
+						      ret_source->obj.meta});
+	if (code != S3_OK)
+		return code;
 	if (ret_source->version != NULL || json_object_get(ret_source->obj.meta, "version") != NULL)
 		s3_set_header(r, "x-amz-copy-source-version-id", s3_version_of(&ret_source->obj));
 	code = s3_meta_conditions(r, "x-amz-copy-source-", &ret_source->obj);

@@ -138,14 +138,20 @@ is_plain(unsigned char c)
 void
 s3_text_url(struct s3_text *t, const char *text, size_t len, const char *keep)
 {
+	static const char digits[] = "0123456789ABCDEF";
+	size_t            begin = 0; /* of the bytes that stay as they are */
+
 	for (size_t i = 0; i < len; i++) {
 		unsigned char c = (unsigned char)text[i];
 
 		if (is_plain(c) || (c != '\0' && strchr(keep, c) != NULL))
-			s3_text_add(t, &text[i], 1);
-		else
-			s3_text_fmt(t, "%%%02X", c);
+			continue;
+		s3_text_add(t, text + begin, i - begin);
+		s3_text_add(t, (char[]){'%', digits[c >> 4], digits[c & 15]}, 3);
+		begin = i + 1;
 	}
+	if (begin < len)
+		s3_text_add(t, text + begin, len - begin);
 }
 
 static int

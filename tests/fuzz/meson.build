@@ -19,6 +19,7 @@ if is_variable('s3_text_dep')
   fuzz_targets += {'s3_data': [[], [s3_text_dep]]}
   fuzz_targets += {'s3_input': [[], [s3_text_dep]]}
   fuzz_targets += {'s3_key': [[], [s3_text_dep]]}
+  fuzz_targets += {'s3_access': [[], [s3_text_dep]]}
 endif
 fuzz_links = get_option('fuzz') ? ['-fsanitize=fuzzer'] : []
 foreach name, of : fuzz_targets

@@ -690,7 +690,7 @@ def test_bad_requests(g, k):
             ('GET', '/bad?' + '&'.join(map(str, range(100))), {}, None, 400), ('POST', '/bad?delete', {}, b'<!DOCTYPE x><Delete/>', 400)):
         got = request(g, method, path, headers, body)
         assert got[0] == status and b'<Error><Code>' in got[2], (method, path[:100], got)
-    for wish in ({'ACL': 'public-read'}, {'ServerSideEncryption': 'AES256'}):  # not done without a word
+    for wish in ({'ACL': 'aws-exec-read'}, {'ServerSideEncryption': 'AES256'}):  # not done without a word
         assert code(lambda: k.call('put_object', Bucket='bad', Key='x', Body=b'', **wish)) == 'NotImplemented', wish
     assert k.keys('bad') == [] and 'bad' in k.buckets()
 

@@ -110,6 +110,8 @@ IMPLEMENTED = set('''AbortMultipartUpload CompleteMultipartUpload CopyObject Cre
     GetPublicAccessBlock HeadBucket HeadObject ListBuckets ListMultipartUploads ListObjectVersions ListObjects ListObjectsV2 ListParts
     PutBucketAcl PutBucketCors PutBucketLifecycle PutBucketLifecycleConfiguration PutBucketPolicy PutBucketTagging
     PutBucketVersioning PutObject PutObjectAcl PutObjectTagging UploadPart UploadPartCopy'''.split())
+IMPLEMENTED |= set('''DeleteBucketOwnershipControls DeletePublicAccessBlock PutBucketNotification PutBucketNotificationConfiguration
+    PutBucketOwnershipControls PutPublicAccessBlock'''.split())
 # Prefixes of the headers that the gateway refuses. It must accept all others that botocore knows for an implemented operation.
 REFUSED = ('x-amz-server-side-encryption', 'x-amz-copy-source-server-side-encryption', 'x-amz-grant-', 'x-amz-object-lock-', 'x-amz-mfa',
            'x-amz-write-offset-bytes', 'x-amz-if-match-')

@@ -288,6 +288,17 @@ ctl_admission_work_end(struct MHD_Connection *conn)
 	note_activity(conn, plat_now_ns());
 }
 
+struct ctl_admission_use
+ctl_admission_use(struct ctl_admission *admission)
+{
+	struct ctl_admission_use use;
+
+	pthread_mutex_lock(&admission->lock);
+	use = (struct ctl_admission_use){admission->connection_max, admission->anonymous_nr, admission->authenticated_nr};
+	pthread_mutex_unlock(&admission->lock);
+	return use;
+}
+
 int
 ctl_admission_create(unsigned connection_max, struct MHD_OptionItem ret_options[CTL_ADMISSION_OPTION_NR],
 		     struct ctl_admission **ret_admission)

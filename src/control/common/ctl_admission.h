@@ -32,3 +32,9 @@ void ctl_admission_authenticated(struct MHD_Connection *conn, unsigned idle_s);
 /** Between these two calls the server works on a request, so the silence of the connection does not count as idle time. */
 void ctl_admission_work_begin(struct MHD_Connection *conn);
 void ctl_admission_work_end(struct MHD_Connection *conn);
+
+struct ctl_admission_use {
+	unsigned connection_max, anonymous_nr, authenticated_nr;
+};
+/** How many connections are open now, and how many can be. */
+struct ctl_admission_use ctl_admission_use(struct ctl_admission *admission);
