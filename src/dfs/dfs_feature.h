@@ -12,7 +12,7 @@
 enum dfs_feature {
 	/**
 	 * The container is a bucket with object lock. Every mount of it is read-only, whatever its flags, until
-	 * dfs_allow_locked_writes(). A check of single files would not do: a rename of a directory also takes an object from its key.
+	 * dfs_allow_locked_writes(). A check of single files would miss the rename of a directory above them.
 	 */
 	DFS_FEATURE_OBJECT_LOCK = 0x100,
 	/** Some files hold objects that the gateway has encrypted. An older gateway would send the ciphertext as their content. */

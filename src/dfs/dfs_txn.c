@@ -179,6 +179,29 @@ dir_require(struct dfs_txn *txn, dfs_obj_t *dir, const char *name)
 
 /* ---- creating ---- */
 
+static int
+xattr_write(struct dfs_txn *txn, daos_handle_t oh, const char *key, const struct dfs_xattr *xattr)
+{
+	char              akey[sizeof(DFS_XATTR_PREFIX) + DFS_MAX_XATTR_NAME], tag = DFS_XATTR_TAG;
+	d_iov_t           dkey, iovs[2];
+	d_sg_list_t       sgl = {.sg_iovs = iovs};
+	daos_iod_t        iod = {.iod_type = DAOS_IOD_SINGLE, .iod_nr = 1};
+	daos_obj_update_t args = {.oh = oh, .th = txn->th, .dkey = &dkey, .nr = 1, .iods = &iod, .sgls = &sgl};
+
+	if (xattr->bytes > DFS_MAX_XATTR_LEN)
+		return E2BIG;
+	snprintf(akey, sizeof(akey), DFS_XATTR_PREFIX "%s", xattr->name);
+	d_iov_set(&dkey, (char *)key, strlen(key));
+	d_iov_set(&iod.iod_name, akey, strlen(akey));
+	d_iov_set(&iovs[0], &tag, 1);
+	d_iov_set(&iovs[1], (void *)xattr->value, xattr->bytes);
+	if (xattr->value != NULL) {
+		iod.iod_size = xattr->bytes + 1;
+		sgl.sg_nr = xattr->bytes > 0 ? 2 : 1;
+	}
+	return daos_der2errno(client_run(dc_obj_update_quiet_task, &args, sizeof(args), NULL));
+}
+
 bool
 dfs_txn_takes_data(dfs_t *dfs, dfs_obj_t *dir, size_t bytes)
 {
@@ -289,6 +312,8 @@ dfs_txn_create(struct dfs_txn *txn, dfs_obj_t *dir, const char *name, const stru
 		rc = entry_prepare(txn, dir, name, file, &entry);
 	if (rc == 0)
 		rc = entry_insert_new(txn, dir, name, &entry, &file->xattr);
+	for (uint32_t i = 0; rc == 0 && i < file->more_xattr_nr; i++)
+		rc = xattr_write(txn, dir->oh, name, &file->more_xattrs[i]);
 	if (rc != 0)
 		return rc;
 	if (file->staged != NULL)
@@ -362,29 +387,6 @@ dfs_txn_remove(struct dfs_txn *txn, dfs_obj_t *dir, const struct dfs_item *item)
 		return rc;
 	(void)follow_up_add(txn, in_txn ? CHARGE_DROP : DESTROY, dir, item->obj->name, &item->entry);
 	return in_txn ? object_punch(txn, gone.oid) : 0;
-}
-
-static int
-xattr_write(struct dfs_txn *txn, daos_handle_t oh, const char *key, const struct dfs_xattr *xattr)
-{
-	char              akey[sizeof(DFS_XATTR_PREFIX) + DFS_MAX_XATTR_NAME], tag = DFS_XATTR_TAG;
-	d_iov_t           dkey, iovs[2];
-	d_sg_list_t       sgl = {.sg_iovs = iovs};
-	daos_iod_t        iod = {.iod_type = DAOS_IOD_SINGLE, .iod_nr = 1};
-	daos_obj_update_t args = {.oh = oh, .th = txn->th, .dkey = &dkey, .nr = 1, .iods = &iod, .sgls = &sgl};
-
-	if (xattr->bytes > DFS_MAX_XATTR_LEN)
-		return E2BIG;
-	snprintf(akey, sizeof(akey), DFS_XATTR_PREFIX "%s", xattr->name);
-	d_iov_set(&dkey, (char *)key, strlen(key));
-	d_iov_set(&iod.iod_name, akey, strlen(akey));
-	d_iov_set(&iovs[0], &tag, 1);
-	d_iov_set(&iovs[1], (void *)xattr->value, xattr->bytes);
-	if (xattr->value != NULL) {
-		iod.iod_size = xattr->bytes + 1;
-		sgl.sg_nr = xattr->bytes > 0 ? 2 : 1;
-	}
-	return daos_der2errno(client_run(dc_obj_update_quiet_task, &args, sizeof(args), NULL));
 }
 
 /** Stores the @fields of @entry, whose name is @name in @dir, and @xattr unless that is NULL. */

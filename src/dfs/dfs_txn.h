@@ -29,6 +29,8 @@ struct dfs_txn_file {
 	dfs_obj_t       *staged_dir; /**< the transaction removes the temporary name from it */
 	struct timespec  mtime;      /**< if the transaction writes @data, stat() shows the time of its commit instead */
 	struct dfs_xattr xattr;
+	const struct dfs_xattr *more_xattrs;
+	uint32_t                more_xattr_nr;
 };
 
 /** Can dfs_txn_create() write a file of @bytes bytes from memory? An empty file is always possible. */

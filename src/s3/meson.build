@@ -18,6 +18,8 @@ daos_s3_deps = [s3_text_dep, ctl_common_dep, ctl_peer_dep, dfs_dep, microhttpd_d
 # It needs transactions on names, which are below the public interface, so it has its own copy of the client.
 daos_s3 = executable('daos_s3', 's3_body.c', 's3_bucket.c', 's3_destroy.c', 's3_http.c', 's3_join_sum.c', 's3_lifecycle.c', 's3_list.c',
   's3_main.c', 's3_meta.c', 's3_new.c', 's3_object.c', 's3_op_bucket.c', 's3_op_config.c', 's3_op_delete.c', 's3_op_object.c',
+  's3_checksum.c', 's3_exclusive.c', 's3_expiry.c', 's3_lock.c', 's3_op_attributes.c', 's3_op_encryption.c', 's3_op_lock.c',
+  's3_sse.c', 's3_table_attr.c',
   's3_op_upload.c', 's3_parts.c', 's3_permit.c', 's3_recover.c', 's3_reply.c', 's3_route.c', 's3_store.c', 's3_upload.c',
   's3_user.c', 's3_version.c',
   's3_commit.c', 's3_complete.c', 's3_dead.c', 's3_place.c', 's3_slot.c',

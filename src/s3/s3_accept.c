@@ -30,7 +30,7 @@ static const struct {
 } choices[] = {
 	{"x-amz-acl", S3_CANNED_ACLS, "grant access with a bucket policy"},
 	{"x-amz-storage-class", "STANDARD REDUCED_REDUNDANCY", "all objects are STANDARD"},
-	{"x-amz-bucket-object-lock-enabled", "false False", "there is no object lock"},
+	{"x-amz-bucket-object-lock-enabled", "true True false False", "use true or false"},
 	{"x-amz-object-ownership", "BucketOwnerEnforced BucketOwnerPreferred", "the bucket's owner owns all objects"},
 	{"x-amz-bucket-namespace", "global", "a pool has one namespace"},
 	{"x-amz-metadata-directive", "COPY REPLACE", "use COPY or REPLACE"},

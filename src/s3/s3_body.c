@@ -136,17 +136,20 @@ check_sum(struct s3_req *r)
 	const char *name = s3_sum_header(r->sum.kind), *wanted = name == NULL ? NULL : s3_header(r, name);
 	char        text[S3_SUM_TEXT_MAX], trailer[S3_SUM_TEXT_MAX];
 	bool        behind = name != NULL && r->chunked && s3_chunks_trailer(&r->chunks, name, trailer, sizeof(trailer));
+	struct s3_sum_value value;
 
 	if (r->chunks.trailer_nr > (behind ? 1u : 0u))
 		return s3_fail(r, S3_INVALID_REQUEST, "The body has a trailer that x-amz-trailer does not announce");
 	if (name == NULL)
 		return S3_OK;
-	s3_sum_end(&r->sum, text);
+	s3_sum_finish(&r->sum, &value);
+	s3_sum_format(&value, text);
 	if (behind)
 		wanted = trailer;
 	if (wanted == NULL || strcmp(wanted, text) != 0)
 		return s3_fail(r, S3_BAD_DIGEST, "%s is %s, the body's is %s", name, wanted == NULL ? "missing" : wanted, text);
-	s3_set_header(r, name, text);
+	if (r->file != NULL)
+		r->checksum = value;
 	return S3_OK;
 }
 
@@ -235,4 +238,5 @@ s3_body_fini(struct s3_req *r)
 	s3_text_fini(&r->body);
 	s3_new_close(r->file);
 	r->file = NULL;
+	OPENSSL_cleanse(&r->encryption, sizeof(r->encryption));
 }

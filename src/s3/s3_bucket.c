@@ -19,6 +19,7 @@
 #include "base/crc32c.h"
 #include "base/invariants.h"
 #include "dfs/dfs_sorted.h"
+#include "dfs/dfs_feature.h"
 #include "platform/platform.h"
 #include "s3/s3_dead.h"
 #include "s3/s3_text.h"
@@ -95,9 +96,8 @@ s3_pool_tidy(struct s3_pool *p)
 
 /* ---- the attribute ---- */
 
-/** @ret_config: an empty object if there is none. */
-static int
-config_read(dfs_t *dfs, json_t **ret_config)
+int
+s3_config_read(dfs_t *dfs, json_t **ret_config)
 {
 	const char   *name = S3_ATTR;
 	size_t        size = CONFIG_MAX;
@@ -190,7 +190,9 @@ bucket_open(struct s3_pool *p, const char *name, struct s3_bucket **ret_bucket)
 	snprintf(b->name, sizeof(b->name), "%s", name);
 	rc = dfs_connect(p->name, p->sys, name, O_RDWR, NULL, &b->dfs);
 	if (rc == 0)
-		rc = config_read(b->dfs, &b->config);
+		dfs_allow_locked_writes(b->dfs);
+	if (rc == 0)
+		rc = s3_config_read(b->dfs, &b->config);
 	if (rc != 0) {
 		bucket_free(b);
 		return rc;
@@ -205,7 +207,7 @@ config_reload(struct s3_pool *p, struct s3_bucket *b)
 {
 	uint64_t begin_ns = plat_now_ns();
 	json_t  *config = NULL;
-	int      rc = config_read(b->dfs, &config);
+	int      rc = s3_config_read(b->dfs, &config);
 
 	pthread_mutex_lock(&p->lock);
 	if (rc == 0 && begin_ns > b->config_ns) { /* else a newer one has come meanwhile */
@@ -367,7 +369,7 @@ s3_bucket_configure(struct s3_pool *p, struct s3_bucket *b, const char *member, 
 	int     rc;
 
 	pthread_mutex_lock(&b->configuring);
-	rc = config_read(b->dfs, &config);
+	rc = s3_config_read(b->dfs, &config);
 	if (rc == 0 && value != NULL)
 		rc = json_object_set_new(config, member, json_incref(value)) == 0 ? 0 : ENOMEM;
 	else if (rc == 0)
@@ -394,11 +396,12 @@ s3_bucket_configure(struct s3_pool *p, struct s3_bucket *b, const char *member, 
 /* ---- creating and listing ---- */
 
 static int
-write_first_config(dfs_t *dfs, const char *owner)
+write_first_config(dfs_t *dfs, const char *owner, bool with_versions)
 {
 	char            created[S3_TIME_BYTES];
 	struct timespec now = {.tv_sec = time(NULL)};
-	json_t         *config = json_pack("{s:s, s:s*}", "created", s3_time_iso(now, created), "owner", owner);
+	json_t         *config = json_pack("{s:s, s:s*, s:s*}", "created", s3_time_iso(now, created), "owner", owner, "versioning",
+                                   with_versions ? "Enabled" : NULL);
 	int             rc = config == NULL ? ENOMEM : config_write(dfs, config);
 
 	json_decref(config);
@@ -415,7 +418,7 @@ set_label(daos_handle_t coh, const char *label)
 }
 
 enum s3_code
-s3_bucket_create(struct s3_pool *p, const char *name, const char *owner)
+s3_bucket_create(struct s3_pool *p, const char *name, const char *owner, bool with_object_lock)
 {
 	char              id[DAOS_UUID_STR_SIZE];
 	struct s3_bucket *b;
@@ -433,7 +436,9 @@ s3_bucket_create(struct s3_pool *p, const char *name, const char *owner)
 	rc = dfs_cont_create_sorted(p->poh, &uuid, &coh, &dfs);
 	if (rc != 0)
 		return s3_error_of(rc);
-	rc = write_first_config(dfs, owner);
+	rc = write_first_config(dfs, owner, with_object_lock);
+	if (rc == 0 && with_object_lock)
+		rc = dfs_add_feature(dfs, DFS_FEATURE_OBJECT_LOCK);
 	(void)dfs_umount(dfs);
 	if (rc == 0)
 		rc = set_label(coh, name);

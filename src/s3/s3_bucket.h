@@ -79,7 +79,10 @@ json_t *s3_bucket_config(struct s3_pool *p, struct s3_bucket *b);
 /** Set a member of the configuration, or remove it: @value NULL. Takes @value. */
 enum s3_code s3_bucket_configure(struct s3_pool *p, struct s3_bucket *b, const char *member, json_t *value);
 
+/** Reads the configuration of a mounted container: an empty object if it has none. Returns 0 or an errno. */
+int s3_config_read(dfs_t *dfs, json_t **ret_config) MUST_CHECK;
+
 /** A container of that name. It gets the name last, so no request finds it without its owner. @owner NULL: all users'. */
-enum s3_code s3_bucket_create(struct s3_pool *p, const char *name, const char *owner);
+enum s3_code s3_bucket_create(struct s3_pool *p, const char *name, const char *owner, bool with_object_lock);
 /** [{"name", "created", "owner"}] by name; json_decref(). */
 enum s3_code s3_pool_list(struct s3_pool *p, json_t **ret_list);

@@ -15,6 +15,7 @@
 
 #include "platform/platform.h"
 #include "s3/s3_dead.h"
+#include "s3/s3_lock.h"
 #include "s3/s3_slot.h"
 
 #define PATIENCE_NS (60 * NSEC_PER_SEC) /* with conflicts */
@@ -102,7 +103,7 @@ test_condition(struct commit *m, dfs_obj_t *dir, struct s3_object *obj)
 static int
 test_destruction(struct commit *m, const struct s3_object *obj)
 {
-	return m->c->may_destroy == NULL ? 0 : refuse_unless_ok(m, m->c->may_destroy(m->c->arg, obj));
+	return refuse_unless_ok(m, s3_lock_guard(m->c->b, obj->meta, m->c->bypass_governance));
 }
 
 /** Makes the commit depend on the versioning state. */
@@ -227,7 +228,8 @@ archive_under_new_id(struct commit *m, dfs_obj_t *dir, struct s3_object *obj, ui
 	if (json_object_set_new(obj->meta, "version", json_string(id)) == 0)
 		text = json_dumps(obj->meta, JSON_COMPACT);
 	if (text != NULL)
-		rc = dfs_txn_move(m->at.txn, dir, &obj->item, m->at.versions, name, &(struct dfs_xattr){S3_XATTR, text, strlen(text)});
+		rc = dfs_txn_move(m->at.txn, dir, &obj->item, m->at.versions, name,
+				  &(struct dfs_xattr){S3_XATTR, text, strlen(text)});
 	free(text);
 	return rc;
 }
@@ -325,7 +327,9 @@ put_step(struct commit *m)
 		rc = test_condition(m, s3_slot_current_dir(slot), s3_slot_current(slot));
 	if (rc != 0 || !slot->reached)
 		return rc != 0 ? rc : make_folders(m);
-	if (is_folder_key(m->c->key) && m->bytes->size == 0 && m->bytes->state == S3_NEW_IN_MEMORY && current_file(m) == NULL)
+	/* A directory has no versions, so it cannot be a locked object. */
+	if (is_folder_key(m->c->key) && m->bytes->size == 0 && m->bytes->state == S3_NEW_IN_MEMORY && current_file(m) == NULL &&
+	    m->bytes->table == NULL && !s3_lock_is_enabled(m->c->b))
 		return put_folder(m);
 	rc = stamp_version(m, name);
 	if (rc == 0 && m->at.how == S3_VERSIONS_ON && json_object_set_new(m->meta, "version", json_string(m->c->id)) != 0)
@@ -344,7 +348,8 @@ put_step(struct commit *m)
 static int
 create_marker(struct commit *m, const char *name)
 {
-	json_t *meta = json_pack("{s:b, s:s, s:I}", "deleted", 1, "version", m->c->id, "mtime", (json_int_t)s3_timespec_ns(m->c->mtime));
+	json_t *meta =
+		json_pack("{s:b, s:s, s:I}", "deleted", 1, "version", m->c->id, "mtime", (json_int_t)s3_timespec_ns(m->c->mtime));
 	int     rc = meta == NULL ? ENOMEM : open_versions(m, true);
 
 	if (rc == 0)
@@ -389,8 +394,9 @@ load_target(struct commit *m, dfs_obj_t **ret_dir, struct s3_object **ret_obj)
 	if (m->c->version != NULL && (obj == NULL || strcmp(s3_version_of(obj), m->c->version) != 0)) {
 		rc = open_versions(m, false);
 		if (rc == 0)
-			rc = m->at.versions == NULL ? ENOENT
-						    : s3_versions_load(m->c->b, m->at.txn, m->at.versions, m->c->version, &m->at.older);
+			rc = m->at.versions == NULL
+				     ? ENOENT
+				     : s3_versions_load(m->c->b, m->at.txn, m->at.versions, m->c->version, &m->at.older);
 		obj = rc == 0 ? &m->at.older : NULL;
 		*ret_dir = m->at.versions;
 		if (rc == ENOENT)
@@ -415,7 +421,8 @@ load_successor(struct commit *m, const struct s3_object *removed)
 	if (rc == 0 && removed != &m->at.older)
 		memcpy(name, newest, sizeof(name));
 	else if (rc == 0)
-		rc = strcmp(newest, dfs_obj_where(removed->file, &dir_oid)) == 0 ? s3_versions_next(m->at.versions, newest, name) : ENOENT;
+		rc = strcmp(newest, dfs_obj_where(removed->file, &dir_oid)) == 0 ? s3_versions_next(m->at.versions, newest, name)
+										 : ENOENT;
 	if (rc != 0)
 		return rc == ENOENT ? 0 : rc;
 	rc = s3_object_load(m->c->b, m->at.txn, m->at.versions, name, &m->at.successor);

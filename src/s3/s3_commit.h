@@ -20,11 +20,11 @@ struct s3_change {
 
 	/* Each callback may be NULL. */
 	s3_guard_t condition;   /**< sees the version that the request is about, or NULL if there is none */
-	s3_guard_t may_destroy; /**< sees each version that the change removes for good; only its metadata is valid */
 	void      *arg;         /**< of these two */
 	int (*also)(struct dfs_txn *txn, void *also_arg); /**< adds changes of other files to a put, or ends it with an errno */
 	void *also_arg;
 	bool  noncurrent_only; /**< a deletion of @version is refused if that is the current one */
+	bool  bypass_governance; /**< the change may remove a version that has governance retention */
 
 	/* The result. */
 	enum s3_code    refusal;

@@ -16,7 +16,9 @@
 #include <string.h>
 
 #include "platform/platform.h"
+#include "s3/s3_lock.h"
 #include "s3/s3_parts.h"
+#include "s3/s3_sse.h"
 #include "s3/s3_store.h"
 
 #define XML_HEAD      "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
@@ -215,7 +217,9 @@ start_pass(struct joining *j, enum join_method method)
 		rc = prepare_in_place(j);
 	if (method == JOIN_IN_PLACE && (rc == EXDEV || rc == ENOENT))
 		return start_pass(j, JOIN_BY_COPY);
-	return rc != 0 ? s3_fail_errno(r, rc) : s3_join_sum_start(r, &j->sums);
+	if (rc != 0)
+		return s3_fail_errno(r, rc);
+	return s3_join_sum_start(r, &j->sums, json_object_get(j->u.meta, "object"), j->parts, j->nr, j->listed);
 }
 
 /* ---- the pass over the parts ---- */
@@ -233,7 +237,7 @@ destination_of_part(const struct joining *j)
 static bool
 needs_bytes(const struct joining *j)
 {
-	return destination_of_part(j) != NULL || j->sums.full.kind != S3_SUM_NONE || j->sums.part.kind != S3_SUM_NONE;
+	return destination_of_part(j) != NULL || s3_join_sum_needs_bytes(&j->sums);
 }
 
 /** Reads the next @nr bytes of the current part, for the copy and the checksums. */
@@ -265,7 +269,7 @@ join_some(struct joining *j)
 		uint64_t              nr = part->size - j->off;
 
 		if (j->off == 0)
-			code = s3_join_sum_begin_part(j->r, &j->sums, j->listed);
+			code = s3_join_sum_begin_part(j->r, &j->sums, part, j->listed);
 		if (code == S3_OK && needs_bytes(j)) {
 			nr = MIN_OF(nr, budget);
 			budget -= nr;
@@ -273,7 +277,7 @@ join_some(struct joining *j)
 		}
 		j->off += nr;
 		if (code == S3_OK && j->off == part->size) {
-			code = s3_join_sum_end_part(j->r, &j->sums, part->nr);
+			code = s3_join_sum_end_part(j->r, &j->sums, part);
 			j->listed = s3_xml_next(j->listed);
 			j->off = 0;
 			j->at++;
@@ -293,18 +297,19 @@ end_upload_too(struct dfs_txn *txn, void *arg)
 	return rc != 0 ? rc : s3_upload_end(&j->u, txn);
 }
 
-/** Sets j->is_decided, unless the data file turns out to be in use and a pass that copies has to follow. */
+/** Adds the result to @meta. Sets j->is_decided, unless the data file turns out to be in use, so that a copy has to follow. */
 static enum s3_code
-commit_object(struct joining *j)
+commit_object(struct joining *j, json_t *meta)
 {
 	struct s3_req   *r = j->r;
 	struct s3_change change = s3_store_change(r);
-	json_t          *meta = json_object_get(j->u.meta, "object");
-	enum s3_code     code = s3_join_sum_end(r, &j->sums);
+	enum s3_code     code = s3_join_sum_end(r, &j->sums, meta);
 	int              rc;
 
 	if (code != S3_OK)
 		return code;
+	if (j->sums.table.len > 0)
+		r->file->table = &j->sums.table;
 	s3_parts_describe(meta, j->parts, j->nr);
 	rc = json_object_set_new(meta, "upload", json_string(j->u.id)) == 0 ? 0 : ENOMEM;
 	if (rc == 0 && j->method == JOIN_BY_COPY)
@@ -329,8 +334,14 @@ static enum s3_code
 advance_joining(struct joining *j)
 {
 	enum s3_code code = join_some(j);
+	json_t      *meta;
 
-	return code == S3_OK && j->at == j->nr ? commit_object(j) : code;
+	if (code != S3_OK || j->at < j->nr)
+		return code;
+	meta = json_deep_copy(json_object_get(j->u.meta, "object")); /* another pass may need the original */
+	code = meta == NULL ? S3_INTERNAL : commit_object(j, meta);
+	json_decref(meta);
+	return code;
 }
 
 /* ---- answering ---- */
@@ -351,6 +362,10 @@ match_completed(void *arg, const struct s3_object *obj, bool newest)
 	e->found = id != NULL && strcmp(id, s3_arg(r, "uploadId")) == 0 && strcmp(obj->etag, e->j->etag) == 0;
 	if (e->found && s3_versioning_of(r->config) != S3_VERSIONS_NONE)
 		s3_set_header(r, "x-amz-version-id", s3_version_of(obj));
+	if (e->found)
+		e->j->sums.checksum = s3_checksum_of(obj);
+	if (e->found && e->j->r->file == NULL) /* else start_joining() has done it */
+		s3_sse_report(r, obj->meta);
 	return e->found || ++e->visited_nr == LOOK_BACK_NR ? S3_LIST_STOP : 0;
 }
 
@@ -378,6 +393,7 @@ write_result(struct joining *j)
 	s3_text_tag(&r->out, "Bucket", r->bucket);
 	s3_text_tag(&r->out, "Key", r->key);
 	s3_text_tag(&r->out, "ETag", quoted);
+	s3_checksum_write_xml(&r->out, &j->sums.checksum);
 	s3_text_str(&r->out, "</CompleteMultipartUploadResult>\n");
 }
 
@@ -429,6 +445,23 @@ joining_read(void *cls, uint64_t pos, char *buf, size_t max)
 	return (ssize_t)nr;
 }
 
+/** Some clients repeat the headers with which they began the upload. The completion cannot add what the upload lacks. */
+static enum s3_code
+check_repeated_wishes(struct s3_req *r, const json_t *object)
+{
+	json_t      *wished = json_object();
+	enum s3_code code = wished == NULL ? S3_INTERNAL : s3_lock_read_headers(r, wished);
+	const char  *member;
+	json_t      *value;
+
+	json_object_foreach(wished, member, value)
+		if (code == S3_OK && !json_equal(value, json_object_get(object, member)))
+			code = s3_fail(r, S3_INVALID_REQUEST,
+				       "The object lock headers differ from those with which the upload was begun");
+	json_decref(wished);
+	return code == S3_OK && s3_sse_is_requested(r) ? s3_sse_verify_repeated(r, object) : code;
+}
+
 static enum s3_code
 start_joining(struct joining *j)
 {
@@ -447,9 +480,14 @@ start_joining(struct joining *j)
 	code = match_parts(j);
 	if (code == S3_OK)
 		code = check_size(j);
+	if (code == S3_OK)
+		code = check_repeated_wishes(r, json_object_get(j->u.meta, "object"));
 	if (code == S3_OK) /* before any copy; the commit tests them again */
 		code = s3_store_may_replace(r);
-	return code != S3_OK ? code : start_pass(j, JOIN_IN_PLACE);
+	if (code != S3_OK)
+		return code;
+	s3_sse_report(r, json_object_get(j->u.meta, "object")); /* now, because the answer may begin early */
+	return start_pass(j, JOIN_IN_PLACE);
 }
 
 /** An early answer has neither a version ID nor the status of a failed condition, so a request that needs these waits longer. */

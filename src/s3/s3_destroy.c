@@ -3,15 +3,12 @@
 
 #include <errno.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "platform/platform.h"
+#include "s3/s3_exclusive.h"
 #include "s3/s3_object.h"
 #include "s3/s3_recover.h"
 #include "s3/s3_text.h"
 
-#define WAIT_NS   (8 * NSEC_PER_SEC) /* other gateways close an idle bucket within about three seconds */
-#define PAUSE_US  100000
 #define DEPTH_MAX (S3_PATH_NAME_NR + 2)
 
 /** Where a directory is, which decides what in it counts as data. */
@@ -100,7 +97,7 @@ search_entry(dfs_t *dfs, dfs_obj_t *dir, const char name[], void *arg)
 
 /** ENOTEMPTY, with the reason in @s. */
 static int
-check_empty(dfs_t *dfs, daos_handle_t coh, struct search *s, uuid_t ret_uuid)
+check_empty(dfs_t *dfs, daos_handle_t coh, struct search *s)
 {
 	daos_cont_info_t info = {0};
 	dfs_obj_t       *root;
@@ -110,7 +107,6 @@ check_empty(dfs_t *dfs, daos_handle_t coh, struct search *s, uuid_t ret_uuid)
 		rc = dfs_lookup(dfs, "/", O_RDONLY, &root, NULL, NULL);
 	if (rc != 0)
 		return rc;
-	uuid_copy(ret_uuid, info.ci_uuid);
 	rc = search_dir(dfs, root, s);
 	(void)dfs_release(root);
 	if (rc != 0 || info.ci_nsnapshots == 0)
@@ -120,67 +116,37 @@ check_empty(dfs_t *dfs, daos_handle_t coh, struct search *s, uuid_t ret_uuid)
 	return ENOTEMPTY;
 }
 
-/** By UUID, because the name can pass to another bucket. EBUSY: somebody has the container open */
 static int
-destroy_if_alone(struct s3_pool *p, uuid_t uuid, struct search *s)
+destroy_if_empty(struct s3_pool *p, const char *id, daos_handle_t coh, void *search)
 {
-	char          id[DAOS_UUID_STR_SIZE];
-	daos_handle_t coh;
-	dfs_t        *dfs;
-	int           rc;
+	dfs_t *dfs;
+	int    rc = dfs_mount(p->poh, coh, O_RDONLY, &dfs);
 
-	uuid_unparse_lower(uuid, id);
-	rc = daos_der2errno(daos_cont_open(p->poh, id, DAOS_COO_EX, &coh, NULL, NULL));
-	if (rc != 0)
-		return rc;
-	rc = dfs_mount(p->poh, coh, O_RDONLY, &dfs);
 	if (rc == 0) {
-		rc = check_empty(dfs, coh, s, uuid);
+		rc = check_empty(dfs, coh, search);
 		(void)dfs_umount(dfs);
 	}
-	if (rc == 0) /* by force, which ends only the exclusive handle */
-		rc = daos_der2errno(daos_cont_destroy(p->poh, id, 1, NULL));
-	(void)daos_cont_close(coh, NULL);
-	return rc;
-}
-
-static int
-destroy_when_alone(struct s3_pool *p, const char *name, uuid_t uuid, struct search *s)
-{
-	uint64_t until_ns = plat_now_ns() + WAIT_NS;
-
-	for (;;) {
-		int rc;
-
-		pthread_mutex_lock(&p->lock); /* this gateway's requests wait for the outcome */
-		s3_bucket_close_unused(p, name);
-		rc = destroy_if_alone(p, uuid, s);
-		pthread_mutex_unlock(&p->lock);
-		if (rc != EBUSY || plat_now_ns() > until_ns)
-			return rc;
-		usleep(PAUSE_US);
-	}
+	/* By force, which ends only the exclusive handle. */
+	return rc != 0 ? rc : daos_der2errno(daos_cont_destroy(p->poh, id, 1, NULL));
 }
 
 enum s3_code
 s3_bucket_destroy(struct s3_pool *p, struct s3_bucket *b, char *why, size_t why_bytes)
 {
 	struct search s = {.area = AREA_ROOT, .why = why, .why_bytes = why_bytes};
-	char          name[sizeof(b->name)];
 	daos_handle_t coh;
-	uuid_t        uuid;
 	int           rc = s3_recover_versions(b);
 
 	if (rc == 0)
 		rc = dfs_cont_get(b->dfs, &coh);
 	if (rc == 0) { /* most buckets that are not empty are refused here, without a wait */
-		rc = check_empty(b->dfs, coh, &s, uuid);
+		rc = check_empty(b->dfs, coh, &s);
 		(void)dfs_cont_put(b->dfs, coh);
 	}
-	memcpy(name, b->name, sizeof(name));
-	s3_bucket_put(p, b);
 	if (rc == 0)
-		rc = destroy_when_alone(p, name, uuid, &s);
+		rc = s3_bucket_run_alone(p, b, destroy_if_empty, &s);
+	else
+		s3_bucket_put(p, b);
 	switch (rc) {
 	case 0:
 		return S3_OK;

@@ -35,12 +35,15 @@
 	X(INVALID_BUCKET_NAME, "InvalidBucketName", 400, "A bucket's name has 3 to 63 small letters, digits, dots and dashes") \
 	X(INVALID_BUCKET_STATE, "InvalidBucketState", 409, "The bucket is not in a state for this") \
 	X(INVALID_DIGEST, "InvalidDigest", 400, "The checksum is none") \
+	X(INVALID_ENCRYPTION, "InvalidEncryptionAlgorithmError", 400, "The encryption algorithm must be AES256") \
 	X(INVALID_KEY, "InvalidObjectName", 400, "A bucket is a file system, where no file can have this name") \
+	X(INVALID_OBJECT_STATE, "InvalidObjectState", 403, "The object cannot be decrypted") \
 	X(INVALID_PART, "InvalidPart", 400, "A part was not uploaded, or has another ETag") \
 	X(INVALID_PART_NUMBER, "InvalidPartNumber", 416, "The object has no part of this number") \
 	X(INVALID_PART_ORDER, "InvalidPartOrder", 400, "Parts are listed by ascending number") \
 	X(INVALID_RANGE, "InvalidRange", 416, "The object ends before the range begins") \
 	X(INVALID_REQUEST, "InvalidRequest", 400, "The request cannot be done") \
+	X(INVALID_RETENTION_PERIOD, "InvalidRetentionPeriod", 400, "A default retention has 1 to 36500 days, or 1 to 100 years") \
 	X(KEY_TOO_LONG, "KeyTooLongError", 400, "A key has at most 1024 bytes, and 255 between two slashes") \
 	X(MALFORMED_POLICY, "MalformedPolicy", 400, "The policy cannot be understood") \
 	X(MALFORMED_XML, "MalformedXML", 400, "The body is not the XML that this request needs") \
@@ -58,14 +61,21 @@
 	X(NO_SUCH_TAGS, "NoSuchTagSet", 404, "The bucket has no tags") \
 	X(NO_SUCH_UPLOAD, "NoSuchUpload", 404, "There is no such upload: it was completed or aborted, or never begun") \
 	X(NO_SUCH_VERSION, "NoSuchVersion", 404, "The object has no such version") \
-	X(NO_SUCH_ENCRYPTION, "ServerSideEncryptionConfigurationNotFoundError", 404, "The gateway does not encrypt") \
+	X(NO_SUCH_ENCRYPTION, "ServerSideEncryptionConfigurationNotFoundError", 404, "The bucket has no default encryption") \
 	X(NO_SUCH_WEBSITE, "NoSuchWebsiteConfiguration", 404, "The gateway serves no websites") \
-	X(NO_SUCH_LOCK, "ObjectLockConfigurationNotFoundError", 404, "The gateway locks no objects") \
+	X(NO_SUCH_LOCK, "ObjectLockConfigurationNotFoundError", 404, "The bucket has no object lock") \
+	X(NO_SUCH_OBJECT_LOCK, "NoSuchObjectLockConfiguration", 404, "The object has no such lock") \
 	X(NO_SUCH_OWNERSHIP, "OwnershipControlsNotFoundError", 404, "The bucket has no ownership controls") \
 	X(NO_SUCH_ACCESS_BLOCK, "NoSuchPublicAccessBlockConfiguration", 404, "The bucket has no public access block") \
 	X(NOT_IMPLEMENTED, "NotImplemented", 501, "The gateway cannot do this") \
 	X(NOT_MODIFIED, "NotModified", 304, "") \
 	X(NO_SPACE, "InsufficientStorage", 507, "The pool is full, or a quota is used up") \
+	X(OBJECT_GOVERNED, "AccessDenied", 403, \
+	  "Access denied: the version is protected by object lock in governance mode. To override that, send " \
+	  "x-amz-bypass-governance-retention: true as a user who has s3:BypassGovernanceRetention") \
+	X(OBJECT_HELD, "AccessDenied", 403, "Access denied: the version is protected by object lock. Remove its legal hold first") \
+	X(OBJECT_LOCKED, "AccessDenied", 403, \
+	  "Access denied: the version is protected by object lock in compliance mode until its retain-until date") \
 	X(PRECONDITION_FAILED, "PreconditionFailed", 412, "A condition of the request does not hold") \
 	X(SIGNATURE, "SignatureDoesNotMatch", 403, \
 	  "The signature is not that of the secret key, or something changed the request on its way") \

@@ -41,6 +41,7 @@ static const struct cli_opt start_opts[] = {
 	{"address", 'a', CLI_VALUE, "ADDRESS", "address to listen on (default: localhost, or all with a certificate)"},
 	{"cert", 0, CLI_VALUE, "FILE", "certificate, for HTTPS"},
 	{"key", 0, CLI_VALUE, "FILE", "private key of the certificate"},
+	{"sse-key-file", 0, CLI_VALUE, "FILE", "secrets for server-side encryption, one on each line (default: none)"},
 	{"domain", 0, CLI_VALUE, "NAME", "also accept virtual-hosted-style requests to BUCKET.NAME"},
 	{"lifecycle-interval", 0, CLI_VALUE, "SECONDS", "how often lifecycle rules are applied (default: 3600)"},
 	{"max-connections", 0, CLI_VALUE, "NUMBER", "limit on open connections (default: 16384)"},
@@ -173,6 +174,17 @@ serve_until_stopped(struct cli *cli, struct s3_gateway *gw, const struct start_a
 }
 
 static int
+load_keyring(struct cli *cli, struct s3_gateway *gw)
+{
+	const char *path = cli_get(cli, "sse-key-file");
+	char        why[200];
+
+	if (path != NULL && !s3_keyring_load(path, &gw->keyring, why, sizeof(why)))
+		return cli_fail(cli, CLI_FAILED, -DER_INVAL, "--sse-key-file=%s: %s", path, why);
+	return CLI_OK;
+}
+
+static int
 serve_pool(struct cli *cli, struct s3_gateway *gw, const struct start_args *args, const sigset_t *signals)
 {
 	const char *pool = cli_arg(cli, 0), *sys = cli_get(cli, "sys-name");
@@ -230,7 +242,9 @@ run_start(struct cli *cli)
 	if (rc == CLI_OK) {
 		prepare_process(&signals);
 		gw->domain = cli_get(cli, "domain");
-		rc = open_outputs(cli, gw);
+		rc = load_keyring(cli, gw);
+		if (rc == CLI_OK)
+			rc = open_outputs(cli, gw);
 		if (rc == CLI_OK)
 			rc = serve_pool(cli, gw, &args, &signals);
 		s3_webhooks_stop(gw->webhooks);

@@ -6,6 +6,9 @@
 #include <string.h>
 
 #include "s3/s3_acl.h"
+#include "s3/s3_expiry.h"
+#include "s3/s3_lock.h"
+#include "s3/s3_sse.h"
 #include "s3/s3_xml.h"
 
 #define USER_PREFIX   "x-amz-meta-"
@@ -108,6 +111,8 @@ s3_meta_read(struct s3_req *r, json_t **ret_meta)
 		code = s3_permit_unless_denied(r, "s3:PutObjectTagging", &(struct s3_resource){r->bucket, r->config, r->key});
 	if (code == S3_OK && tagging != NULL)
 		code = s3_tags_from_header(r, tagging, &tags);
+	if (code == S3_OK)
+		code = s3_lock_read_headers(r, meta);
 	if (code == S3_OK && user.bytes > USER_MAX)
 		code = S3_METADATA_TOO_LARGE;
 	if (json_object_size(user.all) > 0)
@@ -154,7 +159,8 @@ s3_meta_write(struct s3_req *r, const struct s3_object *obj)
 		if (strcmp(key, "s3cmd-attrs") == 0 && !s3_object_is_as_stored(obj))
 			continue;
 		snprintf(name, sizeof(name), USER_PREFIX "%s", key);
-		s3_set_header(r, name, json_string_value(value));
+		/* libmicrohttpd sends no header whose value is empty. Clients strip a space. */
+		s3_set_header(r, name, json_string_length(value) == 0 ? " " : json_string_value(value));
 	}
 	if (json_object_size(json_object_get(obj->meta, "tags")) > 0) {
 		snprintf(text, sizeof(text), "%zu", json_object_size(json_object_get(obj->meta, "tags")));
@@ -162,6 +168,10 @@ s3_meta_write(struct s3_req *r, const struct s3_object *obj)
 	}
 	if (json_object_get(obj->meta, "version") != NULL)
 		s3_set_header(r, "x-amz-version-id", s3_version_of(obj));
+	if (s3_arg(r, "versionId") == NULL && S_ISREG(obj->st.st_mode))
+		s3_expiry_report(r, obj->meta, (uint64_t)obj->st.st_size, obj->st.st_mtim.tv_sec);
+	s3_lock_report(r, obj->meta);
+	s3_sse_report(r, obj->meta);
 }
 
 /* ---- conditions ---- */

@@ -10,6 +10,7 @@
 #include "base/errno_map.h"
 #include "dfs/dfs_expect.h"
 #include "s3/s3_dead.h"
+#include "s3/s3_table_attr.h"
 #include "s3/s3_text.h"
 
 int
@@ -21,6 +22,7 @@ s3_new_open(struct s3_bucket *b, struct s3_new **ret_new)
 		return ENOMEM;
 	n->b = b;
 	n->room = UINT64_MAX;
+	n->cipher_crc.kind = S3_SUM_CRC32C;
 	n->md5 = EVP_MD_CTX_new();
 	if (n->md5 == NULL || EVP_DigestInit_ex(n->md5, EVP_md5(), NULL) != 1) {
 		s3_new_close(n);
@@ -103,6 +105,15 @@ send_buf(struct s3_new *n)
 	n->buf = (n->buf + 1) % S3_BUF_NR;
 }
 
+/** Encrypts the @len bytes that follow the first n->size. */
+static void
+encrypt_next(struct s3_new *n, void *data, size_t len)
+{
+	if (!s3_cipher_apply(&n->encryption->key, &n->encryption->iv, n->size, data, len))
+		n->err = EIO;
+	s3_sum_add(&n->cipher_crc, data, len);
+}
+
 void
 s3_new_write(struct s3_new *n, const void *data, size_t len)
 {
@@ -110,6 +121,7 @@ s3_new_write(struct s3_new *n, const void *data, size_t len)
 		take_result(n, &n->bufs[i], DAOS_EQ_NOWAIT);
 	if (n->md5 != NULL)
 		EVP_DigestUpdate(n->md5, data, len);
+	s3_sum_add(&n->sum, data, len);
 	if (n->err == 0 && len > n->room - n->size)
 		n->err = EFBIG;
 	while (len > 0 && n->err == 0) {
@@ -125,6 +137,8 @@ s3_new_write(struct s3_new *n, const void *data, size_t len)
 			return;
 		}
 		memcpy(buf->data + n->filled, data, nr);
+		if (n->encryption != NULL)
+			encrypt_next(n, buf->data + n->filled, nr);
 		n->filled += nr;
 		n->size += nr;
 		data = (const char *)data + nr;
@@ -183,6 +197,7 @@ int
 s3_new_create(struct s3_new *n, struct dfs_txn *txn, dfs_obj_t *dir, const char *name, json_t *meta, struct timespec mtime)
 {
 	struct dfs_txn_file file = {.data = n->bufs[0].data, .bytes = n->size, .mtime = mtime};
+	struct s3_table_attrs table;
 	int                 rc = 0;
 
 	if (n->state == S3_NEW_IN_MEMORY && !dfs_txn_takes_data(n->b->dfs, dir, n->size))
@@ -194,6 +209,11 @@ s3_new_create(struct s3_new *n, struct dfs_txn *txn, dfs_obj_t *dir, const char 
 	if (rc == 0 && n->state == S3_NEW_IN_MEMORY && n->size > 0 &&
 	    json_object_set_new(meta, "crc", json_integer(d_crc32c(0, file.data, file.bytes))) != 0)
 		rc = ENOMEM;
+	if (n->table != NULL) {
+		s3_table_split(n->table, &table);
+		file.more_xattrs = table.all;
+		file.more_xattr_nr = table.nr;
+	}
 	file.staged = n->file;
 	file.staged_dir = n->dir;
 	return rc != 0 ? rc : create_with_meta(txn, dir, name, meta, &file);
@@ -208,7 +228,8 @@ release_range(struct s3_new *n)
 {
 	struct dfs_gone data = {.mode = S_IFREG, .found = true};
 
-	if (n->err == 0 && dfs_remove_if(n->b->dfs, n->dir, n->name, DFS_EXPECT_ANY) == ENOENT && dfs_obj2id(n->file, &data.oid) == 0)
+	if (n->err == 0 && dfs_remove_if(n->b->dfs, n->dir, n->name, DFS_EXPECT_ANY) == ENOENT &&
+	    dfs_obj2id(n->file, &data.oid) == 0)
 		(void)!dfs_gone_destroy(n->b->dfs, &data);
 }
 
@@ -229,5 +250,6 @@ s3_new_close(struct s3_new *n)
 	if (n->dir != NULL)
 		(void)dfs_release(n->dir);
 	EVP_MD_CTX_free(n->md5);
+	s3_sum_fini(&n->sum);
 	free(n);
 }

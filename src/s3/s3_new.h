@@ -22,6 +22,14 @@ enum s3_new_state {
 	S3_NEW_KEPT,     /**< closing it removes nothing */
 };
 
+/** How the bytes of a request are encrypted (s3_sse.h). Zeroed, they are not. */
+struct s3_encryption {
+	bool                 is_on, by_customer;
+	struct s3_cipher_key key;
+	struct s3_cipher_iv  iv;
+	char                 wrapped[S3_WRAPPED_TEXT];
+};
+
 struct s3_new {
 	struct s3_bucket *b;
 	enum s3_new_state state;
@@ -41,6 +49,11 @@ struct s3_new {
 		d_iov_t      iov;
 		d_sg_list_t  sgl;
 	} bufs[S3_BUF_NR];
+
+	struct s3_sum               sum;        /**< of all bytes, if the gateway computes a checksum of its own accord */
+	const struct s3_encryption *encryption; /**< NULL: the bytes are stored as they come */
+	struct s3_sum               cipher_crc; /**< of the encrypted bytes */
+	const struct s3_text       *table;      /**< NULL, or an encoded part table to store with the file (s3_table_attr.h) */
 };
 
 /** Sends no request. */
@@ -61,4 +74,5 @@ int s3_new_create(struct s3_new *n, struct dfs_txn *txn, dfs_obj_t *dir, const c
 void s3_new_close(struct s3_new *n);
 
 /** Makes @txn create an empty file that has @meta. */
-int s3_empty_file_create(struct dfs_txn *txn, dfs_obj_t *dir, const char *name, const json_t *meta, struct timespec mtime) MUST_CHECK;
+int s3_empty_file_create(struct dfs_txn *txn, dfs_obj_t *dir, const char *name, const json_t *meta,
+			 struct timespec mtime) MUST_CHECK;

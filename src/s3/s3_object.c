@@ -61,8 +61,8 @@ set_etag(struct s3_object *obj)
 	else if (etag != NULL && s3_object_is_as_stored(obj))
 		snprintf(obj->etag, sizeof(obj->etag), "%s", etag);
 	else
-		snprintf(obj->etag, sizeof(obj->etag), "%016" PRIx64 "%08" PRIx32 "%08" PRIx32 "-1", s3_timespec_ns(obj->st.st_mtim),
-			 (uint32_t)obj->st.st_ino, (uint32_t)obj->st.st_size);
+		snprintf(obj->etag, sizeof(obj->etag), "%016" PRIx64 "%08" PRIx32 "%08" PRIx32 "-1",
+			 s3_timespec_ns(obj->st.st_mtim), (uint32_t)obj->st.st_ino, (uint32_t)obj->st.st_size);
 }
 
 int
@@ -110,7 +110,7 @@ read_file(struct s3_bucket *b, struct s3_object *obj, uint64_t off, void *buf, s
 }
 
 int
-s3_object_read(struct s3_bucket *b, struct s3_object *obj, uint64_t off, void *buf, size_t len)
+s3_object_read_stored(struct s3_bucket *b, struct s3_object *obj, uint64_t off, void *buf, size_t len)
 {
 	if (obj->content == NULL)
 		return read_file(b, obj, off, buf, len);
@@ -118,6 +118,20 @@ s3_object_read(struct s3_bucket *b, struct s3_object *obj, uint64_t off, void *b
 		return ESTALE;
 	memcpy(buf, obj->content + off, len);
 	return 0;
+}
+
+int
+s3_object_read(struct s3_bucket *b, struct s3_object *obj, uint64_t off, void *buf, size_t len)
+{
+	int rc = s3_object_read_stored(b, obj, off, buf, len);
+
+	if (rc != 0 || json_object_get(obj->meta, "encryption") == NULL)
+		return rc;
+	if (!obj->has_key)
+		return ENOKEY;
+	if (obj->table.nr > 0)
+		return s3_part_table_decrypt(&obj->table, &obj->key, off, buf, len) ? 0 : EIO;
+	return s3_cipher_apply(&obj->key, &(struct s3_cipher_iv){0}, off, buf, len) ? 0 : EIO;
 }
 
 /* ---- opening ---- */
@@ -170,7 +184,8 @@ verify_crc(struct s3_object *obj)
 {
 	const struct dfs_entry *entry = &obj->item.entry;
 
-	obj->has_stored_crc = obj->content != NULL && d_crc32c(0, obj->content, (size_t)obj->st.st_size) == stored_number(obj, "crc");
+	obj->has_stored_crc =
+		obj->content != NULL && d_crc32c(0, obj->content, (size_t)obj->st.st_size) == stored_number(obj, "crc");
 	if (obj->has_stored_crc && labs(obj->st.st_mtim.tv_sec - entry->mtime.tv_sec) <= COMMIT_S)
 		obj->st.st_mtim = entry->mtime;
 }
@@ -255,5 +270,7 @@ s3_object_close(struct s3_object *obj)
 	dfs_item_close(&obj->item);
 	json_decref(obj->meta);
 	free(obj->content);
+	free(obj->table_bytes);
+	OPENSSL_cleanse(&obj->key, sizeof(obj->key));
 	*obj = (struct s3_object){0};
 }

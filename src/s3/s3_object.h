@@ -15,10 +15,11 @@
  *     parts               [[size, count], ...]: the parts that it was uploaded in (s3_parts.h)
  *     upload              the ID of the multipart upload that made it
  *
- * Functions return 0 or an errno.
+ * s3_checksum.h, s3_retention.h, s3_sse.h and s3_table_attr.h describe further members. Functions return 0 or an errno.
  */
 #pragma once
 
+#include "s3/s3_part_table.h"
 #include "s3/s3_place.h"
 
 #define S3_ETAG_BYTES 48
@@ -36,6 +37,11 @@ struct s3_object {
 	bool            has_stored_crc; /**< its bytes match the member "crc" */
 	char           *content; /**< all bytes of a small object, or NULL */
 	struct s3_pin  *pin;     /**< keeps the bytes of a large one (s3_dead.h), or NULL */
+
+	char                *table_bytes; /**< NULL until s3_table_load() */
+	struct s3_part_table table;       /**< points into @table_bytes */
+	bool                 has_key;     /**< s3_sse_unlock() has set @key, and has loaded the table if there is one */
+	struct s3_cipher_key key;
 };
 
 /** What an object is opened for. */
@@ -73,6 +79,8 @@ bool s3_object_is_as_stored(const struct s3_object *obj);
 /** Does the metadata of a loaded file say that the gateway has stored it as a small object? */
 bool s3_object_is_small(const struct s3_object *obj);
 /** Reads all @len bytes; every read of an object's bytes passes here. ESTALE: the file was removed or became shorter */
+int s3_object_read_stored(struct s3_bucket *b, struct s3_object *obj, uint64_t off, void *buf, size_t len) MUST_CHECK;
+/** The same, but an encrypted object is decrypted. ENOKEY: s3_sse_unlock() has not been called for it */
 int s3_object_read(struct s3_bucket *b, struct s3_object *obj, uint64_t off, void *buf, size_t len) MUST_CHECK;
 
 static inline uint64_t

@@ -89,6 +89,7 @@ create_bucket(struct s3_req *r)
 		{"CreateBucketConfiguration", "LocationConstraint"},
 		{0},
 	};
+	const char       *lock = s3_header(r, "x-amz-bucket-object-lock-enabled");
 	struct s3_xml    *doc = NULL;
 	struct s3_bucket *b;
 	char              location[80];
@@ -102,7 +103,7 @@ create_bucket(struct s3_req *r)
 		code = s3_access_check_new(r);
 	if (code != S3_OK)
 		return code;
-	code = s3_bucket_create(&r->gw->pool, r->bucket, r->user.name);
+	code = s3_bucket_create(&r->gw->pool, r->bucket, r->user.name, lock != NULL && s3_words_have("true True", lock));
 	if (code == S3_OK)
 		code = s3_access_set_new(r);
 	if (code == S3_BUCKET_EXISTS && s3_bucket_get(&r->gw->pool, r->bucket, &b) == S3_OK) {
@@ -187,6 +188,8 @@ add_object(struct listing *l, const char *key, const struct s3_object *obj)
 	if (!s3_version_is_mark(obj))
 		s3_text_fmt(&l->rows, "<ETag>&quot;%s&quot;</ETag><Size>%" PRIu64 "</Size><StorageClass>STANDARD</StorageClass>",
 			    obj->etag, (uint64_t)obj->st.st_size);
+	if (s3_object_is_as_stored(obj))
+		s3_checksum_write_kind(&l->rows, obj->meta);
 	if (l->owner) {
 		s3_text_str(&l->rows, "<Owner>");
 		s3_text_tag(&l->rows, "ID", owner == NULL ? "" : owner);

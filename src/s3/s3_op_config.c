@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "s3/s3_acl.h"
+#include "s3/s3_lock.h"
 #include "s3/s3_policy.h"
 #include "s3/s3_rule.h"
 #include "s3/s3_store.h"
@@ -71,6 +72,8 @@ put_versioning(struct s3_req *r)
 		return code;
 	if (!s3_words_have("Enabled Suspended", status))
 		code = s3_fail(r, S3_MALFORMED_XML, "Status must be Enabled or Suspended");
+	else if (strcmp(status, "Enabled") != 0 && s3_lock_is_enabled(r->b))
+		code = s3_fail(r, S3_INVALID_BUCKET_STATE, "The bucket has object lock, so its versioning cannot be suspended");
 	else if (strcmp(s3_xml_text(doc, "MfaDelete"), "Enabled") == 0 || strcmp(s3_xml_text(doc, "MFADelete"), "Enabled") == 0)
 		code = s3_fail(r, S3_NOT_IMPLEMENTED, "The gateway does not support MFA");
 	else
@@ -263,10 +266,7 @@ get_missing(struct s3_req *r)
 	static const struct {
 		const char  *arg;
 		enum s3_code code;
-	} parts[] = {{"encryption", S3_NO_SUCH_ENCRYPTION},
-		     {"website", S3_NO_SUCH_WEBSITE},
-		     {"object-lock", S3_NO_SUCH_LOCK},
-		     {"replication", S3_NO_SUCH_REPLICATION}};
+	} parts[] = {{"website", S3_NO_SUCH_WEBSITE}, {"replication", S3_NO_SUCH_REPLICATION}};
 
 	for (size_t i = 0; i < ARRAY_NR(parts); i++)
 		if (s3_arg(r, parts[i].arg) != NULL)
@@ -300,8 +300,6 @@ const struct s3_op s3_config_ops[] = {
 	{"GET", S3_BUCKET, "logging", "s3:GetBucketLogging", S3_NO_BODY, get_empty},
 	{"GET", S3_BUCKET, "accelerate", "s3:GetAccelerateConfiguration", S3_NO_BODY, get_empty},
 	{"GET", S3_BUCKET, "requestPayment", "s3:GetBucketRequestPayment", S3_NO_BODY, get_payer},
-	{"GET", S3_BUCKET, "encryption", "s3:GetEncryptionConfiguration", S3_NO_BODY, get_missing},
 	{"GET", S3_BUCKET, "website", "s3:GetBucketWebsite", S3_NO_BODY, get_missing},
-	{"GET", S3_BUCKET, "object-lock", "s3:GetBucketObjectLockConfiguration", S3_NO_BODY, get_missing},
 	{"GET", S3_BUCKET, "replication", "s3:GetReplicationConfiguration", S3_NO_BODY, get_missing},
 	{0}};

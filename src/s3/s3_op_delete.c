@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "s3/s3_lock.h"
 #include "s3/s3_notify.h"
 #include "s3/s3_store.h"
 
@@ -34,8 +35,10 @@ delete_key(struct s3_req *r, struct deletion *d)
 {
 	struct s3_change change = {
 		.b = r->b, .key = d->key, .version = d->version, .condition = d->etags == NULL ? NULL : test_etags, .arg = d};
-	int rc = s3_commit_delete(&change);
+	int rc;
 
+	change.bypass_governance = s3_lock_is_bypassed(r, d->key, d->version);
+	rc = s3_commit_delete(&change);
 	if (rc == ENOENT && d->etags == NULL)
 		return S3_OK;
 	d->mark = rc == 0 && change.mark;
@@ -138,10 +141,8 @@ delete_many(struct s3_req *r)
 	return S3_OK;
 }
 
-/* No object has a retention, so there is none to bypass. */
-#define BYPASS "x-amz-bypass-governance-retention"
-
 const struct s3_op s3_delete_ops[] = {
-	{"DELETE", S3_OBJECT, NULL, "s3:DeleteObject", S3_NO_BODY, delete_object, .takes = {"versionId", "if-match " BYPASS}},
-	{"POST", S3_BUCKET, "delete", "", S3_DOCUMENT, delete_many, .takes = {NULL, BYPASS}}, /* it asks for each key */
+	{"DELETE", S3_OBJECT, NULL, "s3:DeleteObject", S3_NO_BODY, delete_object,
+	 .takes = {"versionId", "if-match " S3_TAKES_BYPASS}},
+	{"POST", S3_BUCKET, "delete", "", S3_DOCUMENT, delete_many, .takes = {NULL, S3_TAKES_BYPASS}}, /* it asks for each key */
 	{0}};

@@ -6,8 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "s3/s3_expiry.h"
+#include "s3/s3_lock.h"
 #include "s3/s3_notify.h"
 #include "s3/s3_parts.h"
+#include "s3/s3_sse.h"
 #include "s3/s3_store.h"
 
 #define BLOCK_BYTES (1u << 20)
@@ -162,6 +165,18 @@ is_range_wanted(const struct s3_req *r, const struct s3_object *obj)
 	return s3_time_parse(same, &t) ? t == obj->st.st_mtim.tv_sec : s3_meta_has_etag(same, obj->etag);
 }
 
+/** A HEAD decrypts nothing, but must present a customer's key all the same. */
+static enum s3_code
+unlock_object(struct s3_req *r, struct s3_object *obj)
+{
+	enum s3_code code =
+		s3_sse_check_file(r, (struct s3_change){.b = r->b, .key = r->key, .version = s3_arg(r, "versionId")}, obj);
+
+	if (code != S3_OK)
+		return code;
+	return strcmp(r->method, "HEAD") == 0 ? s3_sse_verify(r, obj->meta) : s3_sse_unlock(r, S3_SSE_TARGET, r->b, obj);
+}
+
 static enum s3_code
 get_once(struct s3_req *r)
 {
@@ -171,13 +186,18 @@ get_once(struct s3_req *r)
 
 	if (code != S3_OK)
 		return code;
-	s3_meta_write(r, &obj);
 	size = len = (uint64_t)obj.st.st_size;
-	code = s3_meta_conditions(r, "", &obj);
+	code = unlock_object(r, &obj);
+	if (code == S3_OK) {
+		s3_meta_write(r, &obj);
+		code = s3_meta_conditions(r, "", &obj);
+	}
 	if (code == S3_OK && s3_arg(r, "partNumber") != NULL)
 		code = select_part(r, &obj, &begin, &len);
 	else if (code == S3_OK && is_range_wanted(r, &obj))
 		code = parse_range(r, s3_header(r, "Range"), size, &begin, &len);
+	if (code == S3_OK)
+		code = s3_checksum_report(r, &obj, begin, len);
 	if (code != S3_OK) {
 		s3_object_close(&obj);
 		return code;
@@ -201,35 +221,10 @@ get_object(struct s3_req *r)
 	return code;
 }
 
-static enum s3_code
-get_attributes(struct s3_req *r)
-{
-	const char      *wanted = s3_header(r, "x-amz-object-attributes");
-	struct s3_object obj;
-	char             date[S3_TIME_BYTES];
-	enum s3_code     code =
-                wanted == NULL ? s3_fail(r, S3_INVALID_ARGUMENT, "x-amz-object-attributes is missing") : s3_store_open(r, &obj);
-
-	if (code != S3_OK)
-		return code;
-	s3_set_header(r, "Last-Modified", s3_time_http(obj.st.st_mtim.tv_sec, date));
-	s3_text_str(&r->out, "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
-			     "<GetObjectAttributesResponse xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">");
-	if (strstr(wanted, "ETag") != NULL)
-		s3_text_tag(&r->out, "ETag", obj.etag);
-	if (strstr(wanted, "StorageClass") != NULL)
-		s3_text_tag(&r->out, "StorageClass", "STANDARD");
-	if (strstr(wanted, "ObjectSize") != NULL)
-		s3_text_fmt(&r->out, "<ObjectSize>%" PRIu64 "</ObjectSize>", (uint64_t)obj.st.st_size);
-	s3_text_str(&r->out, "</GetObjectAttributesResponse>\n");
-	s3_object_close(&obj);
-	return S3_OK;
-}
-
 /* ---- storing ---- */
 
 static void
-write_copied(struct s3_req *r, const char *etag, struct timespec when)
+write_copied(struct s3_req *r, const char *etag, struct timespec when, struct s3_checksum sum)
 {
 	char date[S3_TIME_BYTES];
 
@@ -237,6 +232,7 @@ write_copied(struct s3_req *r, const char *etag, struct timespec when)
 		&r->out,
 		"<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<CopyObjectResult xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">");
 	s3_text_tag(&r->out, "LastModified", s3_time_iso(when, date));
+	s3_checksum_write_xml(&r->out, &sum);
 	s3_text_fmt(&r->out, "<ETag>&quot;%s&quot;</ETag></CopyObjectResult>\n", etag);
 }
 
@@ -307,7 +303,8 @@ copy_onto_itself(struct s3_req *r, const struct s3_source *s, json_t *own)
 			       "An object is copied onto itself only to change its metadata: x-amz-metadata-directive: REPLACE");
 	rc = s3_commit_edit(&change, S3_EDIT_RENEW, is_still_the_source, &(struct self_copy){r, s, own});
 	if (rc == 0) {
-		write_copied(r, s->obj.etag, change.mtime);
+		write_copied(r, s->obj.etag, change.mtime, s3_checksum_of(&s->obj));
+		s3_expiry_report(r, merge_meta(r, own, s->obj.meta), (uint64_t)s->obj.st.st_size, change.mtime.tv_sec);
 		s3_notify_created(r, s->obj.etag, (uint64_t)s->obj.st.st_size, NULL);
 	}
 	return rc == EXDEV ? S3_TOO_MANY : s3_store_outcome(r, &change, rc);
@@ -333,19 +330,30 @@ copy_content(struct s3_req *r, struct s3_source *s, json_t *own)
 {
 	struct s3_change change = s3_store_change(r);
 	char             etag[S3_ETAG_BYTES] = "";
-	int              rc = s3_new_open(r->b, &r->file);
+	enum s3_code     code = s3_store_open_file(r, s3_checksum_kind_of_copy(r, &s->obj));
+	int              rc;
 
-	if (rc == 0)
-		rc = s3_copy_bytes(s->b, &s->obj, 0, (uint64_t)s->obj.st.st_size, r->file, NULL);
+	if (code != S3_OK)
+		return code;
+	rc = s3_copy_bytes(s->b, &s->obj, 0, (uint64_t)s->obj.st.st_size, r->file, NULL);
 	if (rc == 0)
 		rc = s3_new_flush(r->file);
 	if (rc == 0) {
 		s3_new_md5(r->file, etag);
 		rc = s3_store_put(r, &change, merge_meta(r, own, s->obj.meta), etag);
 	}
-	if (rc == 0)
-		write_copied(r, etag, change.mtime);
+	if (rc == 0) {
+		write_copied(r, etag, change.mtime, s3_checksum_in(own));
+		s3_sse_report(r, own);
+	}
 	return s3_store_outcome(r, &change, rc);
+}
+
+/** Does the copy need the stored bytes of its source, and nothing that is computed from them? */
+static bool
+keeps_bytes(const struct s3_req *r, const struct s3_source *s)
+{
+	return !r->encryption.is_on && !s3_sse_is_encrypted(s->obj.meta) && s3_header(r, "x-amz-checksum-algorithm") == NULL;
 }
 
 /** Takes @meta. */
@@ -358,9 +366,12 @@ copy_object(struct s3_req *r, json_t *meta)
 
 	if (code == S3_OK)
 		code = permit_copied_tags(r, &s);
+	if (code == S3_OK)
+		code = s3_sse_choose(r);
 	if (code == S3_OK) {
 		is_own_source = s.b == r->b && s.version == NULL && strcmp(s.key, r->key) == 0;
-		if (is_own_source && S_ISREG(s.obj.st.st_mode) && s3_versioning_of(r->config) == S3_VERSIONS_NONE)
+		if (is_own_source && S_ISREG(s.obj.st.st_mode) && s3_versioning_of(r->config) == S3_VERSIONS_NONE &&
+		    keeps_bytes(r, &s))
 			code = copy_onto_itself(r, &s, meta);
 		else
 			code = copy_content(r, &s, meta);
@@ -436,15 +447,13 @@ delete_tags(struct s3_req *r)
 #define GET_ARGS \
 	"versionId partNumber response-cache-control response-content-disposition response-content-encoding " \
 	"response-content-language response-content-type response-expires"
-#define GET_HEADERS "if-match if-unmodified-since"
-#define PUT_HEADERS (S3_TAKES_METADATA S3_TAKES_CONDITION S3_TAKES_SOURCE)
-#define ATTRIBUTES  "x-amz-object-attributes x-amz-max-parts x-amz-part-number-marker"
+#define GET_HEADERS (S3_TAKES_CUSTOMER_KEY "if-match if-unmodified-since")
+#define PUT_HEADERS (S3_TAKES_METADATA S3_TAKES_CONDITION S3_TAKES_SOURCE S3_TAKES_SOURCE_KEY S3_TAKES_ENCRYPTION S3_TAKES_LOCK)
 
 const struct s3_op s3_object_ops[] = {
 	{"GET", S3_OBJECT, "tagging", "s3:GetObjectTagging", S3_NO_BODY, get_tags, .takes = {"versionId"}},
 	{"PUT", S3_OBJECT, "tagging", "s3:PutObjectTagging", S3_DOCUMENT, put_tags, .takes = {"versionId"}},
 	{"DELETE", S3_OBJECT, "tagging", "s3:DeleteObjectTagging", S3_NO_BODY, delete_tags, .takes = {"versionId"}},
-	{"GET", S3_OBJECT, "attributes", "s3:GetObjectAttributes", S3_NO_BODY, get_attributes, .takes = {"versionId", ATTRIBUTES}},
 	{"GET", S3_OBJECT, NULL, "s3:GetObject", S3_NO_BODY, get_object, .takes = {GET_ARGS, GET_HEADERS}},
 	{"HEAD", S3_OBJECT, NULL, "s3:GetObject", S3_NO_BODY, get_object, .takes = {GET_ARGS, GET_HEADERS}},
 	{"PUT", S3_OBJECT, NULL, "s3:PutObject", S3_FILE, put_object, .takes = {NULL, PUT_HEADERS}},

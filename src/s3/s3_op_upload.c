@@ -7,6 +7,9 @@
 #include <string.h>
 
 #include "s3/s3_complete.h"
+#include "s3/s3_expiry.h"
+#include "s3/s3_lock.h"
+#include "s3/s3_sse.h"
 #include "s3/s3_store.h"
 #include "s3/s3_upload.h"
 
@@ -30,6 +33,28 @@ open_upload(struct s3_req *r, struct s3_upload *ret_upload)
 							  : S3_OK;
 }
 
+/** The metadata that the object will have; json_decref(). */
+static enum s3_code
+plan_object(struct s3_req *r, json_t **ret_meta)
+{
+	enum s3_code code = s3_meta_read(r, ret_meta);
+
+	if (code != S3_OK)
+		return code;
+	code = s3_checksum_begin_upload(r, *ret_meta);
+	if (code == S3_OK)
+		code = s3_sse_choose(r);
+	if (code == S3_OK && !s3_sse_describe(r, *ret_meta))
+		code = S3_INTERNAL;
+	if (code != S3_OK) {
+		json_decref(*ret_meta);
+		return code;
+	}
+	s3_sse_report(r, *ret_meta);
+	s3_expiry_report_abort(r, time(NULL));
+	return S3_OK;
+}
+
 static enum s3_code
 begin_upload(struct s3_req *r)
 {
@@ -39,7 +64,7 @@ begin_upload(struct s3_req *r)
 	int          rc;
 
 	if (code == S3_OK)
-		code = s3_meta_read(r, &meta);
+		code = plan_object(r, &meta);
 	if (code != S3_OK)
 		return code;
 	rc = s3_upload_create(r->b, r->key, r->user.name, meta, id);
@@ -95,10 +120,13 @@ s3_store_begin_part(struct s3_req *r, uint64_t bytes)
 		code = open_upload(r, &u);
 	if (code != S3_OK)
 		return code;
-	rc = s3_new_open(r->b, &r->file);
-	if (rc == 0)
-		rc = s3_upload_reserve(&u, nr, bytes, r->file);
+	code = s3_sse_choose_for_part(r, json_object_get(u.meta, "object"));
+	if (code == S3_OK)
+		code = s3_store_open_file(r, s3_checksum_kind_in(json_object_get(u.meta, "object")));
+	rc = code != S3_OK ? 0 : s3_upload_reserve(&u, nr, bytes, r->file);
 	s3_upload_close(&u);
+	if (code != S3_OK)
+		return code;
 	return rc == ENOENT ? S3_NO_SUCH_UPLOAD : s3_fail_errno(r, rc);
 }
 
@@ -123,17 +151,20 @@ static void
 answer_part(struct s3_req *r, const char *etag)
 {
 	struct timespec now;
-	char            quoted[S3_ETAG_BYTES + 2], date[S3_TIME_BYTES];
+	char            quoted[S3_ETAG_BYTES + 2], date[S3_TIME_BYTES], sum[S3_SUM_TEXT_MAX];
 
 	snprintf(quoted, sizeof(quoted), "\"%s\"", etag);
 	if (s3_header(r, "x-amz-copy-source") == NULL) {
 		s3_set_header(r, "ETag", quoted);
+		if (r->checksum.kind != S3_SUM_NONE)
+			s3_set_header(r, s3_sum_header(r->checksum.kind), s3_sum_format(&r->checksum, sum));
 		return;
 	}
 	clock_gettime(CLOCK_REALTIME, &now);
 	s3_text_str(&r->out, XML_HEAD "<CopyPartResult" XMLNS);
 	s3_text_tag(&r->out, "LastModified", s3_time_iso(now, date));
 	s3_text_tag(&r->out, "ETag", quoted);
+	s3_checksum_write_part(&r->out, &r->checksum);
 	s3_text_str(&r->out, "</CopyPartResult>\n");
 }
 
@@ -151,7 +182,10 @@ keep_part(struct s3_req *r, const char *etag)
 	if (code != S3_OK)
 		return code;
 	meta = json_pack("{s:s}", "etag", etag);
-	rc = meta == NULL ? ENOMEM : s3_upload_keep(&u, nr, r->file, meta);
+	rc = meta != NULL && s3_store_checksum(r, meta) && s3_sse_describe_part(r, meta) ? s3_upload_keep(&u, nr, r->file, meta)
+											 : ENOMEM;
+	if (rc == 0)
+		s3_sse_report(r, json_object_get(u.meta, "object"));
 	json_decref(meta);
 	s3_upload_close(&u);
 	return rc == ENOENT ? S3_NO_SUCH_UPLOAD : s3_fail_errno(r, rc);
@@ -178,13 +212,41 @@ put_part(struct s3_req *r)
 	return code;
 }
 
+static void
+write_parts_head(struct s3_req *r, const struct s3_upload *u)
+{
+	const char *created = json_string_value(json_object_get(u->meta, "created"));
+	time_t      began;
+
+	if (created != NULL && s3_time_parse(created, &began))
+		s3_expiry_report_abort(r, began);
+	s3_text_str(&r->out, XML_HEAD "<ListPartsResult" XMLNS);
+	s3_text_tag(&r->out, "Bucket", r->bucket);
+	s3_text_tag(&r->out, "Key", r->key);
+	s3_text_tag(&r->out, "UploadId", u->id);
+	s3_checksum_write_kind(&r->out, json_object_get(u->meta, "object"));
+}
+
+static void
+write_part(struct s3_req *r, const struct s3_part *part)
+{
+	struct s3_checksum sum = s3_checksum_in(part->meta);
+	char               date[S3_TIME_BYTES];
+
+	s3_text_fmt(&r->out,
+		    "<Part><PartNumber>%u</PartNumber><LastModified>%s</LastModified><ETag>&quot;%s&quot;</ETag><Size>%" PRIu64
+		    "</Size>",
+		    part->nr, s3_time_iso(part->mtime, date), part->etag, part->size);
+	s3_checksum_write_part(&r->out, &sum.value);
+	s3_text_str(&r->out, "</Part>");
+}
+
 static enum s3_code
 list_parts(struct s3_req *r)
 {
 	struct s3_upload u;
 	struct s3_part  *parts = NULL;
 	uint32_t         max, marker, nr = 0, listed = 0, last = 0;
-	char             date[S3_TIME_BYTES];
 	enum s3_code     code = s3_arg_number(r, "max-parts", 1000, 1000, &max);
 	bool             more = false;
 	int              rc;
@@ -196,24 +258,17 @@ list_parts(struct s3_req *r)
 	if (code != S3_OK)
 		return code;
 	rc = s3_upload_parts(&u, &parts, &nr);
+	write_parts_head(r, &u);
 	s3_upload_close(&u);
 	if (rc != 0)
 		return s3_fail_errno(r, rc);
-	s3_text_str(&r->out, XML_HEAD "<ListPartsResult" XMLNS);
-	s3_text_tag(&r->out, "Bucket", r->bucket);
-	s3_text_tag(&r->out, "Key", r->key);
-	s3_text_tag(&r->out, "UploadId", arg_or(r, "uploadId"));
 	for (uint32_t i = 0; i < nr && !more; i++) {
 		if (parts[i].nr <= marker)
 			continue;
 		more = listed == max;
 		if (more)
 			break;
-		s3_text_fmt(
-			&r->out,
-			"<Part><PartNumber>%u</PartNumber><LastModified>%s</LastModified><ETag>&quot;%s&quot;</ETag><Size>%" PRIu64
-			"</Size></Part>",
-			parts[i].nr, s3_time_iso(parts[i].mtime, date), parts[i].etag, parts[i].size);
+		write_part(r, &parts[i]);
 		last = parts[i].nr;
 		listed++;
 	}
@@ -264,6 +319,7 @@ list_upload(struct s3_req *r, const json_t *u)
 	s3_text_tag(&r->out, "ID", user == NULL ? "" : user);
 	s3_text_str(&r->out, "</Initiator><StorageClass>STANDARD</StorageClass>");
 	s3_text_tag(&r->out, "Initiated", json_string_value(json_object_get(u, "created")));
+	s3_checksum_write_kind(&r->out, json_object_get(u, "object"));
 	s3_text_str(&r->out, "</Upload>");
 }
 
@@ -321,17 +377,19 @@ list_uploads(struct s3_req *r)
 }
 
 /* Some clients repeat the object's metadata with each part and with the completion. As in S3, that of the beginning counts. */
-#define PART_HEADERS     (S3_TAKES_METADATA S3_TAKES_SOURCE "x-amz-copy-source-range")
-#define COMPLETE_HEADERS (S3_TAKES_METADATA S3_TAKES_CONDITION "x-amz-mp-object-size")
+#define BEGIN_HEADERS    S3_TAKES_METADATA S3_TAKES_ENCRYPTION S3_TAKES_LOCK
+#define PART_HEADERS     (S3_TAKES_METADATA S3_TAKES_ENCRYPTION S3_TAKES_SOURCE S3_TAKES_SOURCE_KEY "x-amz-copy-source-range")
+#define COMPLETE_HEADERS (BEGIN_HEADERS S3_TAKES_CONDITION "x-amz-mp-object-size")
 
 #define UPLOADS_ARGS "prefix delimiter encoding-type key-marker upload-id-marker max-uploads"
 #define PARTS_ARGS   "max-parts part-number-marker encoding-type"
 
 const struct s3_op s3_upload_ops[] = {
 	{"GET", S3_BUCKET, "uploads", "s3:ListBucketMultipartUploads", S3_NO_BODY, list_uploads, .takes = {UPLOADS_ARGS}},
-	{"POST", S3_OBJECT, "uploads", "s3:PutObject", S3_NO_BODY, begin_upload, .takes = {NULL, S3_TAKES_METADATA}},
+	{"POST", S3_OBJECT, "uploads", "s3:PutObject", S3_NO_BODY, begin_upload, .takes = {NULL, BEGIN_HEADERS}},
 	{"PUT", S3_OBJECT, "uploadId", "s3:PutObject", S3_FILE, put_part, .takes = {"partNumber", PART_HEADERS}},
-	{"GET", S3_OBJECT, "uploadId", "s3:ListMultipartUploadParts", S3_NO_BODY, list_parts, .takes = {PARTS_ARGS}},
+	{"GET", S3_OBJECT, "uploadId", "s3:ListMultipartUploadParts", S3_NO_BODY, list_parts,
+	 .takes = {PARTS_ARGS, S3_TAKES_CUSTOMER_KEY}},
 	{"POST", S3_OBJECT, "uploadId", "s3:PutObject", S3_PART_LIST, s3_complete_upload, .takes = {NULL, COMPLETE_HEADERS}},
 	{"DELETE", S3_OBJECT, "uploadId", "s3:AbortMultipartUpload", S3_NO_BODY, abort_upload},
 	{0}};

@@ -23,6 +23,7 @@
 
 struct s3_gateway {
 	struct s3_pool        pool;
+	struct s3_keyring     keyring; /**< of server-side encryption; empty without a key file */
 	struct s3_users       users;
 	const char           *domain;             /**< "bucket.domain" is a host's name, too; NULL */
 	struct s3_access_log *access_log;         /**< NULL: none is written */
@@ -110,6 +111,9 @@ struct s3_req {
 	struct s3_text   body;                  /**< of S3_DOCUMENT */
 	struct s3_new   *file;                  /**< of S3_FILE */
 
+	struct s3_sum_value  checksum;   /**< of @file, once all of it is there */
+	struct s3_encryption encryption; /**< of @file, or of the upload that the request begins */
+
 	/* The answer. */
 	unsigned             status;  /**< 0: 200 */
 	struct s3_text       headers; /**< "name\0value\0" each */
@@ -196,6 +200,7 @@ void s3_form_fini(struct s3_req *r);
 void s3_route(struct s3_req *r);
 /** Tables of operations; each ends with a zeroed entry. */
 extern const struct s3_op s3_bucket_ops[], s3_config_ops[], s3_delete_ops[], s3_object_ops[], s3_upload_ops[];
+extern const struct s3_op s3_attribute_ops[], s3_encryption_ops[], s3_lock_ops[];
 extern const struct s3_op s3_access_ops[], s3_notify_ops[], s3_form_op, s3_sts_op;
 /** Turn a form into the PUT of r->key with the headers r->sent, if that is understood and permitted. */
 enum s3_code s3_route_as_put(struct s3_req *r) MUST_CHECK;

@@ -137,7 +137,8 @@ static const struct s3_op *
 find_op(const struct s3_req *r, const char *method)
 {
 	const struct s3_op *const tables[] = {
-		s3_config_ops, s3_access_ops, s3_notify_ops, s3_upload_ops, s3_object_ops, s3_bucket_ops, s3_delete_ops,
+		s3_config_ops, s3_access_ops, s3_notify_ops,    s3_upload_ops,     s3_object_ops,
+		s3_bucket_ops, s3_delete_ops, s3_attribute_ops, s3_encryption_ops, s3_lock_ops,
 	};
 	const struct s3_op       *plain = NULL;
 	enum s3_level             level = level_of(r);

@@ -7,7 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "s3/s3_expiry.h"
+#include "s3/s3_lock.h"
 #include "s3/s3_notify.h"
+#include "s3/s3_sse.h"
 
 #define COPY_BYTES (1u << 20)
 
@@ -79,13 +82,41 @@ s3_store_open(struct s3_req *r, struct s3_object *ret_obj)
 /* ---- storing ---- */
 
 enum s3_code
+s3_store_open_file(struct s3_req *r, enum s3_sum_kind kind)
+{
+	int rc = s3_new_open(r->b, &r->file);
+
+	if (rc != 0)
+		return s3_fail_errno(r, rc);
+	if (r->encryption.is_on)
+		r->file->encryption = &r->encryption;
+	return r->sum.kind != S3_SUM_NONE || s3_sum_init(&r->file->sum, kind) ? S3_OK : S3_INTERNAL;
+}
+
+bool
+s3_store_checksum(struct s3_req *r, json_t *meta)
+{
+	if (r->file->sum.kind != S3_SUM_NONE)
+		s3_sum_finish(&r->file->sum, &r->checksum);
+	return r->checksum.kind == S3_SUM_NONE || s3_checksum_store(meta, &(struct s3_checksum){.value = r->checksum});
+}
+
+static enum s3_code
+begin_object(struct s3_req *r)
+{
+	enum s3_code code = s3_sse_choose(r);
+
+	return code != S3_OK ? code : s3_store_open_file(r, s3_sum_kind_named(s3_header(r, "x-amz-checksum-algorithm")));
+}
+
+enum s3_code
 s3_store_begin(struct s3_req *r)
 {
 	const char *decoded = s3_header(r, "x-amz-decoded-content-length");
 	uint64_t    bytes = r->want_bytes;
 
 	if (s3_arg(r, "uploadId") == NULL)
-		return s3_fail_errno(r, s3_new_open(r->b, &r->file));
+		return begin_object(r);
 	if (r->chunked && (decoded == NULL || !s3_number_parse(decoded, &bytes)))
 		bytes = UINT64_MAX;
 	return s3_store_begin_part(r, bytes);
@@ -148,10 +179,17 @@ int
 s3_store_put(struct s3_req *r, struct s3_change *c, json_t *meta, const char *etag)
 {
 	char quoted[S3_ETAG_BYTES + 2];
-	int  rc = json_object_set_new(meta, "etag", json_string(etag)) != 0 ? ENOMEM : s3_commit_put(c, r->file, meta);
+	int  rc = s3_lock_apply_default(r->b, meta);
 
+	if (json_object_set_new(meta, "etag", json_string(etag)) != 0 || !s3_store_checksum(r, meta) ||
+	    !s3_sse_describe_file(r, meta))
+		return ENOMEM;
+	if (rc == 0)
+		rc = s3_commit_put(c, r->file, meta);
 	if (rc != 0)
 		return rc;
+	if (json_object_get(meta, "size") != NULL) /* it is a file: lifecycle rules skip directories */
+		s3_expiry_report(r, meta, r->file->size, c->mtime.tv_sec);
 	snprintf(quoted, sizeof(quoted), "\"%s\"", etag);
 	s3_set_header(r, "ETag", quoted);
 	if (c->id[0] != '\0')
@@ -174,6 +212,10 @@ s3_store_commit(struct s3_req *r, json_t *meta, const char *etag)
 	}
 	if (code == S3_OK)
 		code = s3_store_outcome(r, &change, s3_store_put(r, &change, meta, etag));
+	if (code == S3_OK) {
+		s3_checksum_set_headers(r, &(struct s3_checksum){.value = r->checksum});
+		s3_sse_report(r, meta);
+	}
 	json_decref(meta);
 	return code;
 }
@@ -242,6 +284,14 @@ s3_source_check_absent(struct s3_req *r)
 	return S3_OK;
 }
 
+static enum s3_code
+unlock_source(struct s3_req *r, struct s3_source *s)
+{
+	enum s3_code code = s3_sse_check_file(r, (struct s3_change){.b = s->b, .key = s->key, .version = s->version}, &s->obj);
+
+	return code != S3_OK ? code : s3_sse_unlock(r, S3_SSE_COPY_SOURCE, s->b, &s->obj);
+}
+
 enum s3_code
 s3_source_open(struct s3_req *r, struct s3_source *ret_source)
 {
@@ -275,8 +325,8 @@ s3_source_open(struct s3_req *r, struct s3_source *ret_source)
 		return code;
 	if (ret_source->version != NULL || json_object_get(ret_source->obj.meta, "version") != NULL)
 		s3_set_header(r, "x-amz-copy-source-version-id", s3_version_of(&ret_source->obj));
-	code = s3_meta_conditions(r, "x-amz-copy-source-", &ret_source->obj);
-	return code;
+	code = unlock_source(r, ret_source);
+	return code != S3_OK ? code : s3_meta_conditions(r, "x-amz-copy-source-", &ret_source->obj);
 }
 
 void

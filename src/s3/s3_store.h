@@ -16,6 +16,10 @@ enum s3_code s3_store_open(struct s3_req *r, struct s3_object *ret_obj);
 /** Say in detail what is wrong with a key that no file can have. */
 enum s3_code s3_store_check_key(struct s3_req *r, const char *key);
 
+/** Opens r->file, which encrypts as r->encryption says. Unless the body comes with a checksum, it computes one of @kind. */
+enum s3_code s3_store_open_file(struct s3_req *r, enum s3_sum_kind kind) MUST_CHECK;
+/** After the last write to r->file: sets r->checksum, and records it in @meta. false: there is no memory. */
+bool         s3_store_checksum(struct s3_req *r, json_t *meta) MUST_CHECK;
 /** Opens r->file for the body of a PUT, which is an object or a part. */
 enum s3_code s3_store_begin(struct s3_req *r);
 /** The same for the @bytes of the part that the request names; UINT64_MAX: their number is not known. In s3_op_upload.c */

@@ -686,7 +686,7 @@ def test_bad_requests(g, k):
             ('GET', '/', {}, None, 403), ('GET', '/%zz', {}, None, 400), ('GET', '/a%00b', {}, None, 400), ('BREW', '/bad/x', {}, None, 405),
             ('GET', '/', {'Authorization': 'Basic YTpi'}, None, 501), ('GET', '/', {'Authorization': 'AWS4-HMAC-SHA256 x'}, None, 400),
             ('GET', '/', {**sign, 'Authorization': 'AWS4-HMAC-SHA256 Credential=none/20200101/x/s3/aws4_request,SignedHeaders=host,Signature=0'}, None, 403),
-            ('PUT', '/bad/x', {}, b'x' * 100000, 403), ('GET', '/' + 'x' * 5000, {}, None, 404), ('DELETE', '/bad?encryption', {}, None, 501),
+            ('PUT', '/bad/x', {}, b'x' * 100000, 403), ('GET', '/' + 'x' * 5000, {}, None, 404), ('DELETE', '/bad?website', {}, None, 501),
             ('GET', '/bad?' + '&'.join(map(str, range(100))), {}, None, 400), ('POST', '/bad?delete', {}, b'<!DOCTYPE x><Delete/>', 400)):
         got = request(g, method, path, headers, body)
         assert got[0] == status and b'<Error><Code>' in got[2], (method, path[:100], got)

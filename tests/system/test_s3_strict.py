@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The S3 gateway does only what a request asks for, and only for users who may. Two gateways serve one pool."""
-import base64, collections, concurrent.futures, contextlib, hashlib, http.client, itertools, json, os, resource, socket, sys, threading, time
+import base64, collections, concurrent.futures, contextlib, hashlib, http.client, itertools, json, os, re, resource, socket, sys, threading, time
 import urllib.parse, uuid, zlib
 
 import pytest
-from cluster import Cluster, build, stopped, wait_until
+from cluster import Cluster, build, stopped, top, wait_until
 from s3_clients import Boto, Refused
 from test_s3 import Gateway, code
 
@@ -101,19 +101,14 @@ def site():
 
 # ---- what is not understood is refused ----
 
-IMPLEMENTED = set('''AbortMultipartUpload CompleteMultipartUpload CopyObject CreateBucket CreateMultipartUpload DeleteBucket
-    DeleteBucketCors DeleteBucketLifecycle DeleteBucketPolicy DeleteBucketTagging DeleteObject DeleteObjectTagging DeleteObjects
-    GetBucketAccelerateConfiguration GetBucketAcl GetBucketCors GetBucketEncryption GetBucketLifecycle
-    GetBucketLifecycleConfiguration GetBucketLocation GetBucketLogging GetBucketNotification GetBucketNotificationConfiguration
-    GetBucketOwnershipControls GetBucketPolicy GetBucketPolicyStatus GetBucketReplication GetBucketRequestPayment GetBucketTagging
-    GetBucketVersioning GetBucketWebsite GetObject GetObjectAcl GetObjectAttributes GetObjectLockConfiguration GetObjectTagging
-    GetPublicAccessBlock HeadBucket HeadObject ListBuckets ListMultipartUploads ListObjectVersions ListObjects ListObjectsV2 ListParts
-    PutBucketAcl PutBucketCors PutBucketLifecycle PutBucketLifecycleConfiguration PutBucketPolicy PutBucketTagging
-    PutBucketVersioning PutObject PutObjectAcl PutObjectTagging UploadPart UploadPartCopy'''.split())
-IMPLEMENTED |= set('''DeleteBucketOwnershipControls DeletePublicAccessBlock PutBucketNotification PutBucketNotificationConfiguration
-    PutBucketOwnershipControls PutPublicAccessBlock'''.split())
+Row = collections.namedtuple('Row', 'names method path works')
+# The manual's table of operations.
+TABLE = [Row(names.split(', '), method, path, status == 'works') for names, method, path, status in
+         re.findall(r'^\| (.*?) \| `(\w+) (\S+)` \| (works|501) \|', (top / 'docs/reference/s3-operations.md').read_text(), re.M)]
+IMPLEMENTED = {name for row in TABLE if row.works for name in row.names}
 # Prefixes of the headers that the gateway refuses. It must accept all others that botocore knows for an implemented operation.
-REFUSED = ('x-amz-server-side-encryption', 'x-amz-copy-source-server-side-encryption', 'x-amz-grant-', 'x-amz-object-lock-', 'x-amz-mfa',
+REFUSED = ('x-amz-server-side-encryption-aws-kms-key-id', 'x-amz-server-side-encryption-context',
+           'x-amz-grant-', 'x-amz-mfa',
            'x-amz-write-offset-bytes', 'x-amz-if-match-')
 
 
@@ -132,6 +127,30 @@ def path_of(op, bucket, *args):
     required = [arg for name, arg in members(op, 'querystring').items() if name in op.input_shape.required_members]
     query = '&'.join(filter(None, [query, *(f'{arg}=1' for arg in {*required, *args})]))
     return path + ('?' + query if query else '')
+
+
+def test_the_manual_lists_the_routes_of_the_gateway():
+    paths = {'SERVICE': '/', 'BUCKET': '/bucket', 'OBJECT': '/bucket/key'}
+    sources = ''.join(file.read_text() for file in (top / 'src/s3').glob('*.c'))
+    routes = [(method, paths[level] + (f'?{arg}' if arg else ''))
+              for method, level, arg in re.findall(r'\{"([A-Z]+)", S3_(SERVICE|BUCKET|OBJECT), (?:NULL|"([\w-]+)")', sources)]
+    assert sorted(routes) == sorted((row.method, row.path.split('=')[0]) for row in TABLE if row.works)
+    listed = {name: row for row in TABLE for name in row.names}
+    for op in operations():
+        request = path_of(op, 'bucket').replace('/bucket/k', '/bucket/key')
+        assert listed[op.name].method == op.http['method'], op.name
+        assert request.startswith(listed[op.name].path.removesuffix('uploadId')), op.name
+
+
+def test_the_gateway_answers_as_the_manual_says(site):
+    """The bucket's name is not valid, so an operation that exists ends with another error than 501."""
+    rows = [row for row in TABLE if row.path != '/' or row.method == 'GET']  # a request for credentials needs a body
+    for row in rows:
+        if row.names == ['PostObject']:
+            reply = send('POST', f'{site.url}/_', headers={'Content-Type': 'multipart/form-data; boundary=edge'})
+        else:
+            reply = site.signed(row.method, row.path.replace('/bucket', '/_'))
+        assert (reply.status != 501) == row.works, row
 
 
 def test_operations_that_are_missing_change_nothing(site):
@@ -172,7 +191,7 @@ def test_wishes_are_not_ignored(site):
     assert site.signed('DELETE', f'/{b}/k', headers={'x-amz-expected-bucket-owner': 'bob'}).status == 403
     assert site.signed('POST', f'/{b}?delete', b'<Delete><Object><Key>k</Key><Size>1</Size></Object></Delete>').status == 501
     assert code(lambda: site.ann.copy(b, 'k', b, 'archive/')) == 'InvalidArgument'
-    assert code(lambda: site.ann.call('create_bucket', Bucket='locked', ObjectLockEnabledForBucket=True)) == 'NotImplemented'
+    assert site.signed('PUT', '/locked', headers={'x-amz-bucket-object-lock-enabled': 'perhaps'}).status == 501
     assert site.ann.keys(b) == ['k'] and site.ann.get(b, 'k') == b'precious' and 'locked' not in site.ann.buckets()
 
 

@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+#include "s3/s3_lock.h"
+
+#include <errno.h>
+#include <string.h>
+#include <strings.h>
+
+#include "dfs/dfs_feature.h"
+#include "platform/platform.h"
+
+#define MODE_HEADER "x-amz-object-lock-mode"
+#define DATE_HEADER "x-amz-object-lock-retain-until-date"
+#define HOLD_HEADER "x-amz-object-lock-legal-hold"
+
+bool
+s3_lock_is_enabled(const struct s3_bucket *b)
+{
+	return dfs_has_feature(b->dfs, DFS_FEATURE_OBJECT_LOCK);
+}
+
+int64_t
+s3_lock_now_ms(void)
+{
+	return (int64_t)(plat_realtime_ns() / NSEC_PER_MSEC);
+}
+
+enum s3_code
+s3_lock_require(struct s3_req *r)
+{
+	if (s3_lock_is_enabled(r->b))
+		return S3_OK;
+	return s3_fail(r, S3_INVALID_REQUEST,
+		       "Bucket is missing Object Lock Configuration: enable it with PutObjectLockConfiguration");
+}
+
+/* ---- new objects ---- */
+
+enum s3_code
+s3_lock_read_date(struct s3_req *r, const char *text, int64_t *ret_ms)
+{
+	if (!s3_retention_parse_date(text, ret_ms))
+		return s3_fail(r, S3_INVALID_ARGUMENT, "The retain-until date must be in UTC, and look like 2030-01-31T12:00:00Z");
+	return *ret_ms > s3_lock_now_ms() ? S3_OK : s3_fail(r, S3_INVALID_ARGUMENT, "The retain-until date must be in the future");
+}
+
+static enum s3_code
+read_retention(struct s3_req *r, const char *mode, const char *date, json_t *meta)
+{
+	struct s3_retention retention = {.mode = s3_retention_mode_named(mode)};
+	enum s3_code        code = s3_permit(r, "s3:PutObjectRetention", &(struct s3_resource){r->bucket, r->config, r->key});
+
+	if (code != S3_OK)
+		return code;
+	if (mode == NULL || date == NULL)
+		return s3_fail(r, S3_INVALID_ARGUMENT, MODE_HEADER " and " DATE_HEADER " must be sent together");
+	if (retention.mode == S3_RETAIN_NONE)
+		return s3_fail(r, S3_INVALID_ARGUMENT, MODE_HEADER " must be GOVERNANCE or COMPLIANCE");
+	code = s3_lock_read_date(r, date, &retention.until_ms);
+	return code == S3_OK && !s3_retention_store(meta, retention) ? S3_INTERNAL : code;
+}
+
+static enum s3_code
+read_legal_hold(struct s3_req *r, const char *status, json_t *meta)
+{
+	enum s3_code code = s3_permit(r, "s3:PutObjectLegalHold", &(struct s3_resource){r->bucket, r->config, r->key});
+
+	if (code != S3_OK)
+		return code;
+	if (!s3_words_have("ON OFF", status))
+		return s3_fail(r, S3_INVALID_ARGUMENT, HOLD_HEADER " must be ON or OFF");
+	return json_object_set_new(meta, "legal_hold", json_string(status)) == 0 ? S3_OK : S3_INTERNAL;
+}
+
+enum s3_code
+s3_lock_read_headers(struct s3_req *r, json_t *meta)
+{
+	const char  *mode = s3_header(r, MODE_HEADER), *date = s3_header(r, DATE_HEADER), *hold = s3_header(r, HOLD_HEADER);
+	enum s3_code code;
+
+	if (mode == NULL && date == NULL && hold == NULL)
+		return S3_OK;
+	code = s3_lock_require(r);
+	if (code == S3_OK && (mode != NULL || date != NULL))
+		code = read_retention(r, mode, date, meta);
+	return code == S3_OK && hold != NULL ? read_legal_hold(r, hold, meta) : code;
+}
+
+int
+s3_lock_apply_default(struct s3_bucket *b, json_t *meta)
+{
+	json_t *config;
+	bool    stored;
+
+	if (!s3_lock_is_enabled(b) || s3_retention_of(meta).mode != S3_RETAIN_NONE)
+		return 0;
+	if (!s3_bucket_refresh(b->pool, b)) /* the body may have taken hours */
+		return EIO;
+	config = s3_bucket_config(b->pool, b);
+	stored = s3_retention_store(meta, s3_retention_default(config, s3_lock_now_ms()));
+	json_decref(config);
+	return stored ? 0 : ENOMEM;
+}
+
+/* ---- stored objects ---- */
+
+/** Asks for a permission whose lack is not an error. */
+static bool
+is_permitted(struct s3_req *r, const char *action, const struct s3_resource *on)
+{
+	bool permitted = s3_permit(r, action, on) == S3_OK;
+
+	r->detail[0] = '\0';
+	return permitted;
+}
+
+void
+s3_lock_report(struct s3_req *r, const json_t *meta)
+{
+	const char         *hold = json_string_value(json_object_get(meta, "legal_hold"));
+	struct s3_retention retention = s3_retention_of(meta);
+	struct s3_resource  on = {r->bucket, r->config, r->key, s3_arg(r, "versionId"), meta};
+	char                date[S3_TIME_BYTES];
+
+	if (!s3_lock_is_enabled(r->b))
+		return;
+	if (retention.mode != S3_RETAIN_NONE && is_permitted(r, "s3:GetObjectRetention", &on)) {
+		s3_set_header(r, MODE_HEADER, s3_retention_mode_name(retention.mode));
+		s3_set_header(r, DATE_HEADER, s3_retention_format_date(retention.until_ms, date));
+	}
+	if (hold != NULL && is_permitted(r, "s3:GetObjectLegalHold", &on))
+		s3_set_header(r, HOLD_HEADER, hold);
+}
+
+bool
+s3_lock_is_bypassed(struct s3_req *r, const char *key, const char *version)
+{
+	const char *wish = s3_header(r, "x-amz-bypass-governance-retention");
+
+	return wish != NULL && strcasecmp(wish, "true") == 0 &&
+	       is_permitted(r, "s3:BypassGovernanceRetention", &(struct s3_resource){r->bucket, r->config, key, version});
+}
+
+enum s3_code
+s3_lock_refusal(enum s3_protection protection)
+{
+	static const enum s3_code codes[] = {
+		[S3_UNPROTECTED] = S3_OK,
+		[S3_UNDER_GOVERNANCE] = S3_OBJECT_GOVERNED,
+		[S3_UNDER_COMPLIANCE] = S3_OBJECT_LOCKED,
+		[S3_UNDER_LEGAL_HOLD] = S3_OBJECT_HELD,
+	};
+
+	return codes[protection];
+}
+
+enum s3_code
+s3_lock_guard(const struct s3_bucket *b, const json_t *meta, bool bypass)
+{
+	return s3_lock_is_enabled(b) ? s3_lock_refusal(s3_protection_of(meta, s3_lock_now_ms(), bypass)) : S3_OK;
+}
