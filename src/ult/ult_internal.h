@@ -4,7 +4,7 @@
 
 #include <stdatomic.h>
 #include "base/spin.h"
-#include "ult/ult.h"
+#include "ult/ult_sched.h"
 #include "ult/ult_switch.h"
 #include "platform/platform.h"
 
@@ -67,6 +67,12 @@ struct ult_offload_pool {
 	struct plat_thread *threads[ULT_OFFLOAD_NR_MAX];
 };
 
+/** A scheduler and its argument. Without `ops` it is the built-in one. */
+struct ult_sched_use {
+	const struct ult_sched *ops;
+	void                   *arg;
+};
+
 struct ult_xs {
 	struct ult_ctx           ctx;      /**< the scheduler's own */
 	struct ult              *current;  /**< NULL: the scheduler runs */
@@ -106,6 +112,9 @@ struct ult_xs {
 	_Atomic uint64_t         run_since_ns; /**< when it was resumed; 0: none runs */
 	_Atomic(ult_fn_t)        run_fn;
 	_Atomic uint64_t         run_ns[ULT_POOL_NR], run_max_ns;
+	struct ult_sched_use     sched;
+	struct ult_sched_use     sched_next;   /**< takes over at the end of this cycle, if there is a sched_setter */
+	struct ult              *sched_setter; /**< waits in ult_sched_set() */
 
 	/* shared with other threads */
 	_Atomic(struct ult *)    handover __attribute__((aligned(64)));

@@ -28,6 +28,8 @@
  * Accounts: an xstream that keeps them resumes each ULT from the scheduler, by turns of one: no direct switches, no calls
  * by who joins. So only the scheduler looks at the clock, and one that keeps none pays nothing for it.
  *
+ * Another scheduler (ult_sched.h) also resumes each ULT by a turn of one, so that it alone decides the order.
+ *
  * Spinning: an xstream without work polls for a while before it blocks, as long as that pays
  * (base/spin.h): a busy one up to spin_ns_max, an idle one hardly at all.
  */
@@ -262,7 +264,7 @@ ult_join(struct ult *ult)
 	struct ult_xs *xs   = ult->xs;
 
 	D_ASSERT(!ult->detached && ult != self);
-	if (self == NULL || self->xs != xs || xs->accounts) {
+	if (self == NULL || self->xs != xs || xs->accounts || xs->sched.ops != NULL) {
 		ult_eventual_wait(&ult->ended);
 	} else if (ult->state != ULT_ENDED) { /* the same thread: it can't end meanwhile */
 		ult->joiner = self;
@@ -285,6 +287,18 @@ xs_pick(struct ult_xs *xs, int pool)
 	return d_list_entry(link, struct ult, link);
 }
 
+/** Takes a ready ULT from its queue. The caller adjusts ready_nr, and switches to the ULT. */
+static inline void
+xs_make_current(struct ult_xs *xs, struct ult *ult)
+{
+	d_list_unlink(&ult->link);
+	xs->current = ult;
+	ult->state = ULT_RUNNING;
+	xs_count(&xs->switch_nr, 1);
+	if (ult->ctx.fctx == NULL)
+		ult_ctx_make(ult);
+}
+
 /** Take the next ULT of the pool whose turn it is, all but its count; NULL: the scheduler goes on. */
 static inline struct ult *
 xs_turn_take(struct ult_xs *xs)
@@ -295,13 +309,8 @@ xs_turn_take(struct ult_xs *xs)
 	if (xs->turn_left == 0 || xs->ready_nr[pool] == 0)
 		return NULL;
 	ult = xs_pick(xs, pool);
-	d_list_unlink(&ult->link);
 	xs->turn_left--;
-	xs->current = ult;
-	ult->state = ULT_RUNNING;
-	xs_count(&xs->switch_nr, 1);
-	if (ult->ctx.fctx == NULL)
-		ult_ctx_make(ult);
+	xs_make_current(xs, ult);
 	return ult;
 }
 
@@ -501,6 +510,66 @@ xs_pollers_arm(struct ult_xs *xs)
 	return true;
 }
 
+/* ---- other schedulers ---- */
+
+MAY_YIELD int
+ult_sched_set(const struct ult_sched *sched, void *arg)
+{
+	struct ult *self = ult_self();
+	int         rc = 0;
+
+	if (self == NULL || (sched != NULL && sched->run == NULL))
+		return -DER_INVAL;
+	if (self->xs->sched_setter != NULL)
+		return -DER_BUSY;
+	self->xs->sched_setter = self;
+	if (sched != NULL && sched->init != NULL)
+		rc = sched->init(arg);
+	if (rc != 0) {
+		self->xs->sched_setter = NULL;
+		return rc;
+	}
+	self->xs->sched_next = (struct ult_sched_use){.ops = sched, .arg = arg};
+	ult_suspend();
+	return 0;
+}
+
+static void
+xs_sched_replace(struct ult_xs *xs, struct ult_sched_use next)
+{
+	if (xs->sched.ops != NULL && xs->sched.ops->fini != NULL)
+		xs->sched.ops->fini(xs->sched.arg);
+	xs->sched = next;
+}
+
+uint32_t
+ult_sched_ready_nr(enum ult_pool pool)
+{
+	D_ASSERT(xs_self != NULL && (unsigned)pool < ULT_POOL_NR);
+	return xs_self->ready_nr[pool];
+}
+
+MAY_YIELD void
+ult_sched_run_one(enum ult_pool pool, uint32_t position)
+{
+	struct ult_xs *xs = xs_self;
+	d_list_t      *link;
+	struct ult    *ult;
+
+	D_ASSERT(position < ult_sched_ready_nr(pool));
+	D_ASSERT(xs->sched.ops != NULL && xs->current == NULL && xs->turn_left == 0);
+	for (link = xs->ready[pool].next; position > 0; position--)
+		link = link->next;
+	ult = d_list_entry(link, struct ult, link);
+	xs->ready_nr[pool]--;
+	xs_make_current(xs, ult);
+	if (xs->accounts) {
+		xs->charged_ns = plat_now_ns();
+		account_begin(xs, ult);
+	}
+	xs_run_ult(xs, ult);
+}
+
 /* ---- the cycle ---- */
 
 static bool
@@ -533,10 +602,9 @@ xs_turn_accounted(struct ult_xs *xs, int pool)
  * shorter than TURN_NR_MIN. A pool's round ends when one before it gets something, but not before it
  * has begun: so those before come first, and nobody starves who waits behind one that yields for ever.
  */
-static MAY_YIELD unsigned
+static MAY_YIELD void
 xs_run_ready(struct ult_xs *xs)
 {
-	uint64_t    begin_nr = atomic_load_explicit(&xs->switch_nr, memory_order_relaxed);
 	struct ult *ult;
 
 	for (int pool = 0; pool < ULT_POOL_NR; pool++) {
@@ -552,7 +620,6 @@ xs_run_ready(struct ult_xs *xs)
 	}
 	xs->turn_pool = 0;
 	xs->turn_left = 0;
-	return atomic_load_explicit(&xs->switch_nr, memory_order_relaxed) - begin_nr;
 }
 
 static bool
@@ -584,8 +651,19 @@ xs_check_invariants(const struct ult_xs *xs)
 static MAY_YIELD unsigned
 xs_cycle(struct ult_xs *xs)
 {
-	unsigned nr = xs_run_ready(xs);
+	uint64_t begin_nr = atomic_load_explicit(&xs->switch_nr, memory_order_relaxed);
+	unsigned nr;
 
+	if (LIKELY(xs->sched.ops == NULL))
+		xs_run_ready(xs);
+	else if (xs_has_ready(xs))
+		xs->sched.ops->run(xs->sched.arg);
+	nr = atomic_load_explicit(&xs->switch_nr, memory_order_relaxed) - begin_nr;
+	if (UNLIKELY(xs->sched_setter != NULL)) {
+		xs_sched_replace(xs, xs->sched_next);
+		xs_ready(xs, xs->sched_setter);
+		xs->sched_setter = NULL;
+	}
 	xs_count(&xs->cycle_nr, 1);
 	nr += xs_poll(xs);
 	nr += ult_timers_run(xs);
@@ -689,5 +767,6 @@ ult_sched_run(struct ult_xs *xs)
 	ult_ctx_thread(&xs->ctx);
 	xs_self = xs;
 	xs_loop(xs);
+	xs_sched_replace(xs, (struct ult_sched_use){0});
 	xs_self = NULL;
 }
