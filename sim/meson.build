@@ -3,7 +3,7 @@
 sim_commit_h = vcs_tag(command: ['git', 'describe', '--always', '--dirty'], input: 'sim_commit.h.in', output: 'sim_commit.h',
   replace_string: '@COMMIT@', fallback: 'unknown')
 daos_sim = executable('daos_sim', sim_commit_h, 'sim_bugs.c', 'sim_cli.c', 'sim_client.c', 'sim_control.c', 'sim_cores.c', 'sim_crowd.c', 'sim_director.c',
-  'sim_engine.c', 'sim_equal.c', 'sim_fault.c', 'sim_history.c', 'sim_limits.c', 'sim_load.c', 'sim_lose.c',
+  'sim_engine.c', 'sim_equal.c', 'sim_fault.c', 'sim_handles.c', 'sim_history.c', 'sim_limits.c', 'sim_load.c', 'sim_lose.c',
   'sim_main.c', 'sim_pools.c', 'sim_raft.c', 'sim_scale.c',
   'sim_scale_tree.c', 'sim_seal.c', 'sim_serial.c', 'sim_work.c',
   'sim_work_array.c', 'sim_work_bank.c', 'sim_work_files.c', 'sim_work_full.c', 'sim_work_keys.c',

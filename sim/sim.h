@@ -46,6 +46,7 @@ struct sim_opts {
 	bool        verbose, json;
 	bool        scale;      /**< not a run with faults, but steps that are counted: sim_scale.h */
 	uint32_t    crowd_nr;   /**< with @scale, in place of its steps: so many clients overload a target */
+	bool        handles;    /**< the same: handles are fetched, closed and evicted while messages are delayed or lost */
 	bool        limits;     /**< the same: limits of pools and containers are measured */
 	FILE       *trace;
 	bool        trace_bytes;
@@ -55,7 +56,7 @@ struct sim_opts {
 static inline bool
 sim_is_load(const struct sim_opts *opts)
 {
-	return opts->crowd_nr > 0 || opts->limits || opts->cores;
+	return opts->crowd_nr > 0 || opts->limits || opts->cores || opts->handles;
 }
 
 struct sim_result {

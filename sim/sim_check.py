@@ -54,6 +54,8 @@ planted += [(15, replicated('--clients 8 --faults network --only leader --work m
 # Of erasure-coded ones.
 planted += [(39, replicated('--ec 2 --clients 2 --faults none --work stripes')),
             (41, replicated('--ec 2 --clients 2 --faults none --work stripes'))]
+# Of handles.
+planted += [(51, ['--handles']), (52, ['--handles'])]
 # Those that take longer: make soak looks for them.
 planted_slow = [(46, leased('--faults storm --only client-kill --seconds 200 --nodes 1')),
                 (48, leased('--faults storm --only pause,partition --seconds 200 --nodes 1')),
@@ -144,12 +146,18 @@ code, out = sim(*'--nodes 1 --clients 1 --faults storm --only clock,kill,power -
 say(code == 0, f'the only engine starts with a clock that was set back, seeds 1..60: {last(out)}', out[-3000:])
 code, out = sim('--faults', 'years', '--clients', '3', '--seeds', '1..4', '--seconds', '5400', '--jobs', jobs)
 say(code == 0, f'disks are lost again and again, ranks join and leave, seeds 1..4: {last(out)}', out[-3000:])
-code, out = sim('--scale', '3,40,200', '--json')
-busiest = {(r['engines'], r['step']): r['busiest_node_messages'] for r in map(json.loads, re.findall(r'^{.*}$', out, re.M))}
-say(code == 0 and (200, 'stop') in busiest, 'systems of 3, 40 and 200 engines live, with collectives whole and broken', last(out))
+code, out = sim('--scale', '3,10,40,200', '--json')
+costs = {(r['engines'], r['step']): r for r in map(json.loads, re.findall(r'^{.*}$', out, re.M))}
+busiest = {key: r['busiest_node_messages'] for key, r in costs.items()}
+say(code == 0 and (200, 'stop') in busiest, 'systems of 3 to 200 engines live, with collectives whole and broken', last(out))
 for step, rounds in (('query', 1), ('map update', 1), ('disconnect', 2), ('destroy', 1)):
     nr, bound = busiest.get((200, step), 1 << 30), rounds * (4 * math.sqrt(200) + 20) + 20
     say(nr < bound, f'{step} of 200 engines asks no engine for {bound:.0f} messages or more', f'the busiest has {nr}')
+for step in ('connect, open, read', 'close, disconnect'):
+    few, many = (costs.get((nr, step), {}).get('messages', 0) for nr in (10, 200))
+    say(0 < many <= 2 * few, f'{step}: 200 engines need at most twice the messages of 10', f'{many} and {few}')
+code, out = sim('--handles', '--seeds', '1..3')
+say(code == 0, 'evicted handles stop working everywhere, and open ones need no service', out[-3000:])
 code, out = sim('--crowd', '1000')
 say(code == 0, 'a thousand clients of one target all get their turn, and so do users', out[-3000:])
 runs = [sim('--cores', '--targets', nr) for nr in ('1', '16')]

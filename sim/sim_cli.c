@@ -33,6 +33,7 @@ static const char usage[] =
 	"  --scale N,...      what systems of N engines cost: messages, time, memory; with --json a line for each step\n"
 	"  --crowd N          N clients (1000 to 100000) overload one target: memory, fairness\n"
 	"  --cores            calls a second of one engine, whose --targets have a core each\n"
+	"  --handles          evicted handles stop working on 40 engines, whatever the network does to the messages\n"
 	"  --limits           max_iops and max_bw of pools and containers hold, and are reached\n"
 	"  --replay 'OPTIONS' what a failure printed: the same again, with the course of events\n"
 	"  --trace FILE       every step; --trace-bytes: messages, too\n"
@@ -92,7 +93,7 @@ list_print(void)
 enum { OPT_SEED = 256, OPT_SEEDS, OPT_FRESH, OPT_NODES, OPT_CLIENTS, OPT_TARGETS, OPT_HOURS, OPT_SECONDS, OPT_FAULTS,
        OPT_ONLY, OPT_WORK, OPT_REPLAY, OPT_TRACE, OPT_TRACE_BYTES, OPT_NO_SHRINK, OPT_JOBS, OPT_HASHES,
        OPT_EC, OPT_SEAL, OPT_JSON, OPT_VERBOSE, OPT_LIST, OPT_HELP, OPT_BUG, OPT_FAILURES, OPT_SCALE, OPT_RF,
-       OPT_CROWD, OPT_LIMITS, OPT_CACHE, OPT_HELPERS, OPT_CORES };
+       OPT_CROWD, OPT_LIMITS, OPT_CACHE, OPT_HELPERS, OPT_CORES, OPT_HANDLES };
 
 static const struct option long_options[] = {
 	{"ec", 1, NULL, OPT_EC},
@@ -124,6 +125,7 @@ static const struct option long_options[] = {
 	{"scale", 1, NULL, OPT_SCALE},
 	{"rf", 1, NULL, OPT_RF},
 	{"crowd", 1, NULL, OPT_CROWD},
+	{"handles", 0, NULL, OPT_HANDLES},
 	{"limits", 0, NULL, OPT_LIMITS},
 	{"helpers", 1, NULL, OPT_HELPERS},
 	{"cores", 0, NULL, OPT_CORES},
@@ -225,6 +227,9 @@ option_take(struct cli *cli, int opt, const char *arg)
 	case OPT_CROWD:
 		o->crowd_nr = strtoul(arg, NULL, 0);
 		return o->crowd_nr >= 1000 && o->crowd_nr <= 100000 ? 0 : -1;
+	case OPT_HANDLES:
+		o->handles = true;
+		return 0;
 	case OPT_LIMITS:
 		o->limits = true;
 		return 0;

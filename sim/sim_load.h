@@ -48,4 +48,5 @@ void load_cont_set(const char *cont, const char *props);
 /** In place of the steps of sim_scale.c. */
 void sim_cores_direct(void *arg);
 void sim_crowd_direct(void *arg);
+void sim_handles_direct(void *arg);
 void sim_limits_direct(void *arg);

@@ -387,7 +387,7 @@ scale_all(struct cli *cli)
 	return failed;
 }
 
-/** --crowd, --cores and --limits: each seed in a system of the size that they are written for. */
+/** --crowd, --cores, --handles and --limits: each seed in a system of the size that they are written for. */
 static int
 load_all(const struct cli *cli)
 {
@@ -399,6 +399,8 @@ load_all(const struct cli *cli)
 	opts.scale = true;
 	opts.client_nr = SIM_CLIENT_MAX;
 	opts.engine_nr = opts.limits ? 4 : 1;
+	if (opts.handles)
+		opts.engine_nr = 40;
 	if (!opts.cores)
 		opts.tgt_nr = opts.limits ? 2 : 1;
 	opts.redun_fac = opts.limits ? 1 : 0;
@@ -407,6 +409,8 @@ load_all(const struct cli *cli)
 		struct report report;
 
 		failed = child_start(&child, &opts, cli->trace_path) != 0 || child_end(&child, &report) != 0;
+		if (failed)
+			printf("seed %lu FAILED\n", (unsigned long)opts.seed);
 	}
 	return failed;
 }

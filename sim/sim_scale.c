@@ -126,16 +126,16 @@ scale_end(const char *step, uint32_t hops)
 		       (unsigned long)c.node_msg_max, (unsigned long)c.swim_nr, c.ns / 1e9, hops, (unsigned long)rss,
 		       (unsigned long)engine, (unsigned long)disk);
 	else
-		printf("%7u  %-18s %9lu %12lu %9lu %14.6f %9lu %8.2f %8.2f\n", sim.opts.engine_nr, step,
-		       (unsigned long)c.msg_nr, (unsigned long)c.msg_bytes, (unsigned long)c.node_msg_max, c.ns / 1e9,
-		       (unsigned long)(rss >> 20), engine / 1048576.0, disk / 1048576.0);
+		printf("%7u  %-19s %9lu %12lu %9lu %14.6f %9lu %8.2f %8.2f\n", sim.opts.engine_nr, step, (unsigned long)c.msg_nr,
+		       (unsigned long)c.msg_bytes, (unsigned long)c.node_msg_max, c.ns / 1e9, (unsigned long)(rss >> 20),
+		       engine / 1048576.0, disk / 1048576.0);
 	fflush(stdout);
 }
 
 void
 scale_header(void)
 {
-	printf("engines  step                messages        bytes  busiest         time s  all MiB  engine     disk MiB\n");
+	printf("engines  step                 messages        bytes  busiest         time s  all MiB  engine     disk MiB\n");
 }
 
 /* ---- waiting and running ---- */
@@ -279,7 +279,7 @@ clients_do(uint32_t first, uint32_t nr, uint32_t step, const char *what)
 		scale_end(what, 0);
 }
 
-enum { STEP_CONNECT = 1, STEP_CONNECT_AGAIN, STEP_QUERY, STEP_DISCONNECT, STEP_END };
+enum { STEP_CONNECT = 1, STEP_CONNECT_AGAIN, STEP_PREPARE, STEP_FIRST_READ, STEP_CLOSE, STEP_QUERY, STEP_DISCONNECT, STEP_END };
 
 static void
 connect_once(struct sim_client *sc, daos_handle_t *ret_poh)
@@ -301,6 +301,67 @@ query_once(struct sim_client *sc, daos_handle_t poh)
 		  info.pi_space.ps_ntargets, info.pi_ntargets);
 }
 
+/** Writes or reads the one small value of the container. */
+static void
+value_access(daos_handle_t coh, bool write)
+{
+	static const char text[] = "a small value";
+	char              buf[sizeof(text)] = "";
+	daos_obj_id_t     oid = {.lo = 1};
+	daos_iod_t        iod = {.iod_type = DAOS_IOD_SINGLE, .iod_size = sizeof(text), .iod_nr = 1};
+	d_iov_t           dkey, iov;
+	d_sg_list_t       sgl = {.sg_nr = 1, .sg_iovs = &iov};
+	daos_handle_t     oh;
+	int               rc = daos_obj_generate_oid(coh, &oid, DAOS_OT_MULTI_HASHED, OC_S1, 0, 0);
+
+	d_iov_set(&dkey, "d", 1);
+	d_iov_set(&iod.iod_name, "a", 1);
+	d_iov_set(&iov, write ? (void *)text : buf, sizeof(text));
+	if (rc == 0)
+		rc = daos_obj_open(coh, oid, DAOS_OO_RW, &oh, NULL);
+	SIM_CHECK(rc == 0, "the object cannot be opened: " DF_RC, DP_RC(rc));
+	rc = write ? daos_obj_update(oh, DAOS_TX_NONE, 0, &dkey, 1, &iod, &sgl, NULL)
+		   : daos_obj_fetch(oh, DAOS_TX_NONE, 0, &dkey, 1, &iod, &sgl, NULL, NULL);
+	SIM_CHECK(rc == 0 && (write || strcmp(buf, text) == 0), "the value cannot be accessed: " DF_RC, DP_RC(rc));
+	(void)daos_obj_close(oh, NULL);
+}
+
+static daos_handle_t
+open_once(daos_handle_t poh)
+{
+	daos_handle_t coh;
+	int           rc = daos_cont_open(poh, "cont", DAOS_COO_RW, &coh, NULL, NULL);
+
+	SIM_CHECK(rc == 0, "the container cannot be opened: " DF_RC, DP_RC(rc));
+	return coh;
+}
+
+/** The first client stores a value, and then reads it as a short program does: with new handles. */
+static void
+short_program(struct sim_client *sc, daos_handle_t first)
+{
+	struct daos_prop_entry unreplicated = {.dpe_type = DAOS_PROP_CO_REDUN_FAC, .dpe_val = 0};
+	daos_prop_t            prop = {.dpp_nr = 1, .dpp_entries = &unreplicated};
+	daos_handle_t          poh, coh;
+	int                    rc;
+
+	gate_pass(sc->idx, STEP_PREPARE);
+	rc = daos_cont_create_with_label(first, "cont", &prop, NULL, NULL);
+	SIM_CHECK(rc == 0, "the container cannot be created: " DF_RC, DP_RC(rc));
+	coh = open_once(first);
+	value_access(coh, true);
+	(void)daos_cont_close(coh, NULL);
+	gate_pass(sc->idx, STEP_FIRST_READ);
+	connect_once(sc, &poh);
+	coh = open_once(poh);
+	value_access(coh, false);
+	gate_pass(sc->idx, STEP_CLOSE);
+	rc = daos_cont_close(coh, NULL);
+	if (rc == 0)
+		rc = daos_pool_disconnect(poh, NULL);
+	SIM_CHECK(rc == 0, "the handles cannot be closed: " DF_RC, DP_RC(rc));
+}
+
 static void
 client_life(struct sim_client *sc)
 {
@@ -310,6 +371,8 @@ client_life(struct sim_client *sc)
 	connect_once(sc, &first);
 	gate_pass(sc->idx, STEP_CONNECT_AGAIN);
 	connect_once(sc, &poh);
+	if (sc->idx == 0)
+		short_program(sc, first);
 	gate_pass(sc->idx, STEP_QUERY);
 	query_once(sc, poh);
 	gate_pass(sc->idx, STEP_DISCONNECT);
@@ -330,6 +393,9 @@ step_clients(void)
 	clients_do(0, 1, STEP_CONNECT_AGAIN, "connect again");
 	clients_do(1, nr - 1, STEP_CONNECT, "connect, others");
 	clients_do(1, nr - 1, STEP_CONNECT_AGAIN, NULL);
+	clients_do(0, 1, STEP_PREPARE, NULL);
+	clients_do(0, 1, STEP_FIRST_READ, "connect, open, read");
+	clients_do(0, 1, STEP_CLOSE, "close, disconnect");
 	clients_do(0, 1, STEP_QUERY, "query");
 	clients_do(1, nr - 1, STEP_QUERY, "query, others");
 	clients_do(0, 1, STEP_DISCONNECT, "disconnect");
@@ -509,19 +575,30 @@ director(void *arg)
 	psim_stop();
 }
 
+static void
+direct_by_options(void *arg)
+{
+	if (sim.opts.limits)
+		sim_limits_direct(arg);
+	else if (sim.opts.crowd_nr > 0)
+		sim_crowd_direct(arg);
+	else if (sim.opts.cores)
+		sim_cores_direct(arg);
+	else if (sim.opts.handles)
+		sim_handles_direct(arg);
+	else
+		director(arg);
+}
+
 void
 sim_scale_run(struct sim_result *ret)
 {
-	void (*direct)(void *arg) = sim.opts.limits         ? sim_limits_direct
-				    : sim.opts.crowd_nr > 0 ? sim_crowd_direct
-				    : sim.opts.cores        ? sim_cores_direct
-							    : director;
 	struct na_sim_stats net;
 
 	scale.node_nr = 2 + sim.opts.engine_nr + sim.opts.client_nr;
 	scale.node_msg_nr = psim_world_alloc(scale.node_nr * sizeof(*scale.node_msg_nr));
 	na_sim_set_policy(sim.net, &policy);
-	psim_node_start(1 + sim.opts.engine_nr + sim.opts.client_nr, "director", direct, NULL, NULL);
+	psim_node_start(1 + sim.opts.engine_nr + sim.opts.client_nr, "director", direct_by_options, NULL, NULL);
 	if (psim_run() != PSIM_STOPPED)
 		sim_fail("nothing can happen any more");
 	na_sim_get_stats(sim.net, &net);

@@ -72,6 +72,8 @@ on_targets(struct engine *eng, struct each *each, int (*fn)(void *arg, uint32_t 
 
 	if (pool == NULL)
 		return -DER_NONEXIST;
+	if (fn == destroy_on)
+		cont_iv_invalidate(pool, &(struct cont_hdl_filter){.kind = CONT_HDLS_OF_CONT, .uuids = each->cont, .nr = 1});
 	rc = dss_tgt_collective(eng, fn, each);
 	ds_pool_put(pool);
 	return rc;

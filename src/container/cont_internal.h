@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "base/rank_list.h"
 #include "container/cont_df.h"
+#include "container/cont_hdl_filter.h"
 #include "container/cont_rpc.h"
 #include "container/cont_rules.h"
 #include "container/cont_server.h"
@@ -18,6 +19,7 @@ struct cont_svc {
 	d_list_t         destroying; /**< of struct cont_destroying */
 	struct ult_mutex snap_lock;  /**< one change of snapshots at a time, until the targets know */
 	d_list_t         budgets;    /**< of cont_svc_limit.c */
+	struct cont_holders *holders;    /**< of cont_svc_holders.c */
 };
 
 /* cont_svc_db.c: records in the rdb */
@@ -60,6 +62,25 @@ MAY_YIELD int cont_snaps_get(struct rdb_tx *tx, const uuid_t cont, crt_rpc_t *rp
 
 /** A request about an open container: checks the handle and what it may do. @df of the handle. */
 MAY_YIELD int cont_hdl_check(struct rdb_tx *tx, const uuid_t cont, const uuid_t hdl, uint64_t capa, struct cont_hdl_df *ret_df) MUST_CHECK;
+
+/* cont_svc_holders.c: which engines have which handles */
+/** Returns NULL if memory runs out. */
+struct cont_holders *cont_holders_create(void);
+void cont_holders_free(struct cont_holders *holders);
+/** In the transaction that opens a handle: no engine has it yet. */
+void cont_holders_begin(struct pool_svc *svc, const uuid_t hdl);
+/** From now on, any engine may have the handle. */
+void cont_holders_forget(struct pool_svc *svc, const uuid_t hdl);
+/** In the transaction that reads the handle for @ranks. */
+void cont_holders_add(struct pool_svc *svc, const uuid_t hdl, const d_rank_list_t *ranks);
+/** Makes the engines drop all closed handles that they may still have. Errors: UNREACH an engine does not answer | of the rdb */
+MAY_YIELD int cont_holders_resolve(struct pool_svc *svc, enum ds_pool_closing closing) MUST_CHECK;
+/** Removes @hdls [nr] in @tx. *@ret_revocation must be NULL, and stays so on errors and without handles. */
+int cont_revoke_begin(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t *hdls, uint32_t nr,
+		      struct cont_revocation **ret_revocation) MUST_CHECK;
+/** ds_pool_cont_ops.hdls_revoke */
+MAY_YIELD int cont_revoke_end(struct pool_svc *svc, struct cont_revocation *revocation, enum ds_pool_closing closing,
+			      int tx_rc) MUST_CHECK;
 
 /* cont_svc_label.c */
 /** Have the index find the container by @label, and no longer by the one it has. EXIST it is another's */
@@ -118,10 +139,7 @@ MAY_YIELD int cont_op_snap_destroy(struct pool_svc *svc, crt_rpc_t *rpc);
 MAY_YIELD int cont_op_snap_list(struct pool_svc *svc, crt_rpc_t *rpc);
 
 /* cont_svc_tgts.c: to the engines of the pool; the first error */
-struct cont_open_arg;
-MAY_YIELD int cont_tgts_open(struct pool_svc *svc, const struct cont_open_arg *arg) MUST_CHECK;
 MAY_YIELD int cont_tgts_limits(struct pool_svc *svc, const uuid_t cont, const struct cont_limits *limits) MUST_CHECK;
-MAY_YIELD void cont_tgts_close(struct pool_svc *svc, const uuid_t *hdls, uint32_t nr);
 MAY_YIELD int cont_tgts_destroy(struct pool_svc *svc, const uuid_t cont) MUST_CHECK;
 /** The same for ranks that are in service alone, with little patience. */
 MAY_YIELD int cont_tgts_destroy_again(struct pool_svc *svc, const uuid_t cont) MUST_CHECK;
@@ -131,7 +149,8 @@ int cont_gone_note(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, u
 MAY_YIELD int cont_gone_sweep(struct pool_svc *svc, uuid_t at) MUST_CHECK;
 /** Clients send what they keep back under leases; who does not within some seconds is not waited for. */
 MAY_YIELD void cont_tgts_recall(struct pool_svc *svc, const uuid_t cont);
-MAY_YIELD int cont_tgts_snaps(struct pool_svc *svc, const uuid_t cont, struct cont_snaps snaps) MUST_CHECK;
+/** @none_new: as in CONT_TGT_SNAPS */
+MAY_YIELD int cont_tgts_snaps(struct pool_svc *svc, const uuid_t cont, struct cont_snaps snaps, bool none_new) MUST_CHECK;
 
 /* cont_drpc.c */
 extern const struct ds_mgmt_drpc_method cont_drpc_methods[], cont_drpc_tgt_methods[];
@@ -180,37 +199,50 @@ struct cont_tgt {
 			      hurry;        /**< ends its pauses: it is to stop, or somebody waits for space */
 	bool                  stopping, gc; /**< gc: something was freed */
 	uint64_t              returned;     /**< lists of snapshots read before may lack some: ds_cont_returned() */
-	uint64_t              snaps_gen;    /**< grows with each change of snapshots, and each destruction, of any container */
+	uint64_t              trusts_from;  /**< HLC: the target does not use copies that its engine fetched earlier */
+	uint64_t              news_nr;    /**< grows with each message that closes handles, or changes any container's snapshots */
+	uint64_t              snaps_lost; /**< the target may have heard and forgotten lists of snapshots up to this version */
 	uint64_t              delay_ns;  /**< between passes, at least */
 	uint64_t              lag_ns;    /**< what is younger isn't aggregated */
 	struct cont_reclaim   reclaim;
-	uuid_t                destroyed[64]; /**< the last ones, in a ring */
-	uint64_t              destroyed_nr;
 };
 
 /** What a target has to know to open a handle. */
-struct cont_open_arg {
-	const unsigned char *cont, *hdl, *pool_hdl;
-	uint64_t             flags, capas, user;
-	struct cont_snaps    snaps;
-	struct cont_limits   limits, pool_limits;
+struct cont_hdl_value {
+	uuid_t             cont, hdl, pool_hdl;
+	uint64_t           flags, capas, user;
+	struct cont_snaps  snaps;
+	struct cont_limits limits, pool_limits;
 };
+/* cont_iv.c: the pool's incast variables on this engine */
+/**
+ * Returns the engine's copy of a handle, after fetching it if there is none, or only one from before the HLC @not_before. On any
+ * xstream. The caller frees ret_value->snaps.epochs.v. Errors: NO_HDL | AGAIN the pool does not run here | of the service's call
+ */
+MAY_YIELD int cont_iv_fetch(struct ds_pool *pool, const uuid_t cont, const uuid_t hdl, uint64_t not_before,
+			    struct cont_hdl_value *ret_value) MUST_CHECK;
+/** Fetches a container's snapshots without a handle, and with little patience. The caller frees the epochs. Errors: NONEXIST */
+MAY_YIELD int cont_iv_fetch_snaps(struct ds_pool *pool, const uuid_t cont, struct cont_snaps *ret_snaps) MUST_CHECK;
+/** These two run on xstream 0, before the targets hear of the same change. */
+void cont_iv_invalidate(struct ds_pool *pool, const struct cont_hdl_filter *filter);
+void cont_iv_refresh_snaps(struct ds_pool *pool, const uuid_t cont, struct cont_snaps snaps);
+/** ds_pool_cont_ops.pool_stopped */
+void cont_iv_pool_stopped(struct ds_pool *pool);
+MAY_YIELD void cont_tgt_fetch_handler(crt_rpc_t *rpc);
 /* cont_target.c */
-/** The service tells of a new handle. That may arrive after the container was destroyed, and must not bring it back. */
-MAY_YIELD int  cont_tgt_open(struct cont_tgt *tgt, const struct cont_open_arg *arg) MUST_CHECK;
-void cont_tgt_close(struct cont_tgt *tgt, const uuid_t hdl);
+void cont_tgt_close(struct cont_tgt *tgt, const struct cont_hdl_filter *filter);
 MAY_YIELD int  cont_tgt_destroy(struct cont_tgt *tgt, const uuid_t cont) MUST_CHECK;
-MAY_YIELD int  cont_tgt_set_snaps(struct cont_tgt *tgt, const uuid_t cont, struct cont_snaps snaps) MUST_CHECK;
+/** @none_new: as in CONT_TGT_SNAPS. Errors: AGAIN aggregation has passed the newest snapshot | NOMEM */
+int cont_tgt_set_snaps(struct cont_tgt *tgt, const uuid_t cont, struct cont_snaps snaps, bool none_new) MUST_CHECK;
 MAY_YIELD int  cont_child_open(struct ds_pool_child *child) MUST_CHECK;
 MAY_YIELD void cont_child_close(struct ds_pool_child *child);
 void cont_child_gone(struct ds_pool_child *child);
-MAY_YIELD void cont_child_hdls_closed(struct ds_pool_child *child, const uuid_t *pool_hdls, uint32_t nr);
 void cont_child_put(struct cont_child *cc);
 /* cont_tgt_limit.c */
 /** They were set; older ones than it has are ignored. @cont null: of the pool. NOMEM */
 int cont_tgt_set_limits(struct cont_tgt *tgt, const uuid_t cont, const struct cont_limits *limits) MUST_CHECK;
 /** The same of those that come with a handle; where there never was a limit nothing is kept. */
-int cont_tgt_hear_limits(struct cont_tgt *tgt, const struct cont_open_arg *arg) MUST_CHECK;
+int cont_tgt_hear_limits(struct cont_tgt *tgt, const struct cont_hdl_value *value) MUST_CHECK;
 /** The container is destroyed; NULL: the shard is gone. */
 void cont_tgt_drop_limits(struct cont_tgt *tgt, const unsigned char *cont);
 /* cont_agg.c */
@@ -225,6 +257,8 @@ void cont_agg_gc(struct cont_tgt *tgt);
 /** Space may have come back, or it is no use to wait for it: who waits looks again. */
 void cont_agg_moved(struct cont_tgt *tgt);
 /* cont_tgt_rpc.c */
+/** ds_pool_cont_ops.tgt_hdls_closed */
+MAY_YIELD int cont_tgt_pool_hdls_closed(const uuid_t pool, const uuid_t *pool_hdls, uint32_t nr) MUST_CHECK;
 MAY_YIELD void cont_tgt_open_handler(crt_rpc_t *rpc);
 MAY_YIELD void cont_tgt_close_handler(crt_rpc_t *rpc);
 MAY_YIELD void cont_tgt_destroy_handler(crt_rpc_t *rpc);

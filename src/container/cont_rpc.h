@@ -30,7 +30,7 @@
 	SVC(SNAP_LIST, snap_list, cont_snap_op)                                                    \
 	SVC(HDL_FIND, hdl_find, cont_hdl_find)    /* engines only */                               \
 	SVC(SET_OWNER, set_owner, cont_set_owner) /* engines only: the control plane's */          \
-	ENG(TGT_OPEN, tgt_open, cont_tgt_open)                                                     \
+	ENG(TGT_OPEN, tgt_open, cont_tgt_open)    /* sent only by earlier releases */              \
 	ENG(TGT_CLOSE, tgt_close, cont_tgt_close)                                                  \
 	ENG(TGT_DESTROY, tgt_destroy, cont_tgt_destroy)                                            \
 	ENG(TGT_SNAPS, tgt_snaps, cont_tgt_snaps)                                                  \
@@ -39,7 +39,8 @@
 	SVC(LABEL_MEND, label_mend, cont_label_mend) /* engines only: the control plane's */ \
 	SVC(SET_KEY, set_key, cont_set_key)                                                        \
 	SVC(LIMIT_ASK, limit_ask, cont_limit_ask) /* engines only */                               \
-	ENG(TGT_LIMITS, tgt_limits, cont_tgt_limits)
+	ENG(TGT_LIMITS, tgt_limits, cont_tgt_limits)                                               \
+	ENG(TGT_FETCH, tgt_fetch, cont_hdl_find)
 
 enum cont_rpc {
 #define CONT_RPC_ID(id, fn, msg) CONT_##id,
@@ -143,11 +144,16 @@ CRT_RPC_DECLARE(cont_alloc_oids, CONT_ALLOC_OIDS_IN, CONT_ALLOC_OIDS_OUT)
 #define CONT_SNAP_OUT(F) POOL_OUT_HEAD(F) F(u64s, epochs) F(iov, names)
 CRT_RPC_DECLARE(cont_snap_op, CONT_SNAP_IN, CONT_SNAP_OUT)
 
-/** What an engine has to know of a handle; the map when newer than its own. */
-#define CONT_HDL_FIND_IN(F)  POOL_IN_HEAD(F) CONT_HDL(F) F(uint32_t, map_version)
+/**
+ * Fetches a handle and its container's variables (cont_iv.c): CONT_HDL_FIND from the leader, and CONT_TGT_FETCH from a relay.
+ * With a null handle, the leader returns only the snapshots, or -DER_NONEXIST.
+ * @askers: the ranks that will keep a copy; NULL means the sender. The leader adds the pool's map if it is newer than
+ * @map_version, and with @wants_props the pool's properties as in POOL_TGT_UPDATE.
+ */
+#define CONT_HDL_FIND_IN(F) POOL_IN_HEAD(F) CONT_HDL(F) F(uint32_t, map_version) F(ranks, askers) F(bool, wants_props)
 #define CONT_HDL_FIND_OUT(F)                                                                       \
 	POOL_OUT_HEAD(F) F(uint64_t, flags) F(uint64_t, capas) F(uuid, pool_hdl) F(cont_snaps, snaps) F(iov, map) F(ranks, svc_ranks) \
-	F(uint64_t, user) F(cont_limits, limits) F(cont_limits, pool_limits)
+	F(uint64_t, user) F(cont_limits, limits) F(cont_limits, pool_limits) F(iov, pool_props)
 CRT_RPC_DECLARE(cont_hdl_find, CONT_HDL_FIND_IN, CONT_HDL_FIND_OUT)
 
 #define CONT_SET_OWNER_IN(F)  POOL_IN_HEAD(F) CONT_NAME(F) F(string, user) F(string, group)
@@ -175,8 +181,8 @@ CRT_RPC_DECLARE(cont_limit_ask, CONT_LIMIT_ASK_IN, CONT_LIMIT_ASK_OUT)
 #define CONT_TGT_OPEN_OUT(F) F(int32_t, rc)
 CRT_RPC_DECLARE(cont_tgt_open, CONT_TGT_OPEN_IN, CONT_TGT_OPEN_OUT)
 
-/** @hdls: UUIDs, 16 bytes each. */
-#define CONT_TGT_CLOSE_IN(F)  F(uuid, pool) F(iov, hdls)
+/** Closes @hdls, or with @closes_others all handles but @open_hdls, which are sorted. Both are UUIDs of 16 bytes each. */
+#define CONT_TGT_CLOSE_IN(F)  F(uuid, pool) F(iov, hdls) F(bool, closes_others) F(iov, open_hdls)
 #define CONT_TGT_CLOSE_OUT(F) F(int32_t, rc)
 CRT_RPC_DECLARE(cont_tgt_close, CONT_TGT_CLOSE_IN, CONT_TGT_CLOSE_OUT)
 
@@ -185,7 +191,8 @@ CRT_RPC_DECLARE(cont_tgt_close, CONT_TGT_CLOSE_IN, CONT_TGT_CLOSE_OUT)
 #define CONT_TGT_DESTROY_OUT(F) F(int32_t, rc)
 CRT_RPC_DECLARE(cont_tgt_destroy, CONT_TGT_DESTROY_IN, CONT_TGT_DESTROY_OUT)
 
-#define CONT_TGT_SNAPS_IN(F)  F(uuid, pool) F(uuid, cont) F(cont_snaps, snaps)
+/** @none_new: a snapshot was removed, so the list has none that a target could refuse as too late. */
+#define CONT_TGT_SNAPS_IN(F)  F(uuid, pool) F(uuid, cont) F(cont_snaps, snaps) F(bool, none_new)
 #define CONT_TGT_SNAPS_OUT(F) F(int32_t, rc)
 CRT_RPC_DECLARE(cont_tgt_snaps, CONT_TGT_SNAPS_IN, CONT_TGT_SNAPS_OUT)
 

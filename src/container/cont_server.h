@@ -17,12 +17,18 @@ struct ds_cont_hdl {
 	uint32_t              sch_ref;
 };
 /**
- * Find the handle; when it isn't known here (the engine restarted), ask the pool service for it and open it.
+ * Finds the handle. If the target has not used it yet, the engine may have to fetch it from the pool service (cont_iv.c).
  * Errors: NO_HDL the service doesn't know it either, or the pool isn't here | SHUTDOWN | others of the RPC (retry).
  */
 MAY_YIELD int ds_cont_hdl_get(const uuid_t pool, const uuid_t cont, const uuid_t hdl, struct ds_cont_hdl **ret_hdl) MUST_CHECK;
 /** For requests of other engines that copy what is here, and have no handle. NONEXIST: the container is not here. */
 MAY_YIELD int ds_cont_hdl_local(const uuid_t pool, const uuid_t cont, struct ds_cont_hdl **ret_hdl) MUST_CHECK;
+/**
+ * The same for a change that a group's leader passes on without a valid handle. If the target lacks the container's shard or
+ * snapshots, it asks the pool service briefly.
+ * Errors: NONEXIST the container is destroyed | NO_HDL there is no shard, and no answer
+ */
+MAY_YIELD int ds_cont_hdl_member(const uuid_t pool, const uuid_t cont, struct ds_cont_hdl **ret_hdl) MUST_CHECK;
 void ds_cont_hdl_put(struct ds_cont_hdl *hdl);
 /** What a request was let through for. */
 struct ds_cont_pass {

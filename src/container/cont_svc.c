@@ -3,7 +3,8 @@
  * Containers in the pool service: create, destroy, open, close.
  *
  * Requests that come again are answered from their records (pool/README.md). Handles are durable,
- * like those of pools.
+ * like those of pools. An open tells no engine: engines fetch the handle (cont_iv.c), and the service revokes it there when it is
+ * closed (cont_svc_holders.c).
  *
  * Destroying takes three steps, since it talks to engines: the handles are closed and the container
  * put on the list of those being destroyed, which can't be opened; then all engines destroy their
@@ -164,7 +165,7 @@ destroying_find(struct pool_svc *svc, const uuid_t cont)
 	struct cont_destroying *d;
 
 	D_ASSERT(cs != NULL);
-	pool_svc_check(svc, true);
+	pool_svc_check(svc, false);
 	d_list_for_each(d, &cs->destroying, link) {
 		if (uuid_compare(d->cont, cont) == 0)
 			return d;
@@ -195,11 +196,11 @@ decide(const struct pool_hdl *pool_hdl, daos_prop_t *prop, uint64_t flags, uint6
 
 /** What an open found out, for what follows its transaction. */
 struct opening {
-	struct cont_hdl_df   df;
-	bool                 is_new;
-	uuid_t               cont;
-	struct cont_hdls     evicted;
-	struct cont_open_arg tell;
+	struct cont_hdl_df      df;
+	bool                    is_new;
+	uuid_t                  cont;
+	struct cont_hdls        evicted;
+	struct cont_revocation *revocation; /**< of the evicted handles */
 };
 
 /** A number by which targets tell users apart, to give each its turn; 0: not known. */
@@ -235,7 +236,7 @@ hdl_is_of(struct rdb_tx *tx, const uuid_t cont_hdl, const char *user, bool *ret_
 	return rc == -DER_NO_HDL ? 0 : rc; /* its pool handle is being closed */
 }
 
-/** Take handles away: all, or with DAOS_COO_EVICT those of the user who opens. What is left stays in @hdls. */
+/** Chooses the handles to evict: all, or with DAOS_COO_EVICT those of the user who opens. What is left stays in @hdls. */
 MAY_YIELD static int
 evict(struct rdb_tx *tx, uint64_t flags, const char *user, struct cont_hdls *hdls, struct cont_hdls *ret_evicted)
 {
@@ -250,8 +251,6 @@ evict(struct rdb_tx *tx, uint64_t flags, const char *user, struct cont_hdls *hdl
 
 		if (!goes)
 			rc = hdl_is_of(tx, hdls->v[i], user, &goes);
-		if (rc == 0 && goes)
-			rc = cont_hdl_del(tx, hdls->v[i]);
 		if (rc == 0)
 			uuid_copy(goes ? ret_evicted->v[ret_evicted->nr++] : hdls->v[left++], hdls->v[i]);
 	}
@@ -294,8 +293,11 @@ open_new(struct pool_svc *svc, struct rdb_tx *tx, const struct cont_open_in *in,
 		rc = cont_check_finished(tx, o->cont);
 	if (rc == 0)
 		rc = make_way(tx, in->flags, hdl, o);
+	if (rc == 0)
+		rc = cont_revoke_begin(svc, tx, o->evicted.v, o->evicted.nr, &o->revocation);
 	if (rc != 0)
 		return rc;
+	cont_holders_begin(svc, in->cont_hdl.b);
 	uuid_copy(o->df.cont, o->cont);
 	uuid_copy(o->df.pool_hdl, in->hdl.b);
 	o->df.flags = in->flags;
@@ -359,19 +361,12 @@ open_tx(struct pool_op *op, struct opening *o)
 	rc = open_find(op, &hdl, o, &prop);
 	if (rc != 0)
 		return rc;
-	o->tell.user = user_number(&hdl);
 	rc = cont_seal_tell(op->tx, o->cont, op->rpc);
 	if (rc == 0 && o->is_new)
 		rc = open_new(op->svc, op->tx, in, &hdl, prop, o);
 	if (rc == 0)
 		rc = reply_props(op->rpc, prop, &out->props);
 	daos_prop_free(prop);
-	if (rc == 0)
-		rc = cont_snaps_get(op->tx, o->cont, op->rpc, &o->tell.snaps);
-	if (rc == 0)
-		rc = cont_limits_get(op->tx, o->cont, &o->tell.limits);
-	if (rc == 0)
-		rc = cont_limits_get(op->tx, NULL, &o->tell.pool_limits);
 	return rc != 0 ? rc : cont_info_fill(op->tx, op->rpc, o->cont, &out->info);
 }
 
@@ -389,16 +384,11 @@ cont_op_open(struct pool_svc *svc, crt_rpc_t *rpc)
 	if (rc != 0)
 		return rc;
 	rc = pool_op_end(&op, open_tx(&op, &o));
+	if (rc != 0 && o.is_new)
+		cont_holders_forget(svc, in->cont_hdl.b);
+	if (in->flags & (DAOS_COO_EVICT | DAOS_COO_EVICT_ALL))
+		rc = cont_revoke_end(svc, o.revocation, DS_POOL_EVICT, rc);
 	if (rc == 0) {
-		if (o.evicted.nr > 0)
-			cont_tgts_close(svc, o.evicted.v, o.evicted.nr);
-		o.tell.cont = o.cont;
-		o.tell.hdl = in->cont_hdl.b;
-		o.tell.pool_hdl = o.df.pool_hdl;
-		o.tell.flags = o.df.flags;
-		o.tell.capas = o.df.capas;
-		/* An engine that misses it asks when it is needed. */
-		(void)!cont_tgts_open(svc, &o.tell);
 		uuid_copy(out->cont.b, o.cont);
 		out->capas = o.df.capas;
 	}
@@ -409,14 +399,14 @@ cont_op_open(struct pool_svc *svc, crt_rpc_t *rpc)
 /* ---- close ---- */
 
 MAY_YIELD static int
-close_tx(struct pool_svc *svc, struct rdb_tx *tx, const struct cont_close_in *in)
+close_tx(struct pool_svc *svc, struct rdb_tx *tx, const struct cont_close_in *in, struct cont_revocation **ret_revocation)
 {
 	struct cont_hdl_df hdl;
 	struct cont_df     df;
 	int                rc = cont_hdl_check(tx, in->cont.b, in->cont_hdl.b, 0, &hdl);
 
 	if (rc == 0)
-		rc = cont_hdl_del(tx, in->cont_hdl.b);
+		rc = cont_revoke_begin(svc, tx, &in->cont_hdl.b, 1, ret_revocation);
 	if (rc == 0)
 		rc = cont_get(tx, in->cont.b, &df);
 	if (rc == 0 && !(hdl.flags & DAOS_COO_RO_MDSTATS)) {
@@ -429,21 +419,14 @@ close_tx(struct pool_svc *svc, struct rdb_tx *tx, const struct cont_close_in *in
 MAY_YIELD int
 cont_op_close(struct pool_svc *svc, crt_rpc_t *rpc)
 {
-	struct cont_close_in *in = rpc->cr_input;
-	struct rdb_tx        *tx;
-	uuid_t                hdls[1];
-	int                   rc = pool_tx_begin(svc, true, &tx);
+	struct cont_revocation *revocation = NULL;
+	struct rdb_tx          *tx;
+	int                     rc = pool_tx_begin(svc, true, &tx);
 
 	if (rc != 0)
 		return rc;
-	rc = pool_tx_end(svc, tx, true, close_tx(svc, tx, in));
-	if (rc == -DER_NO_HDL) /* evicted, or repeated */
-		return 0;
-	if (rc == 0) {
-		uuid_copy(hdls[0], in->cont_hdl.b);
-		cont_tgts_close(svc, hdls, 1);
-	}
-	return rc;
+	rc = pool_tx_end(svc, tx, true, close_tx(svc, tx, rpc->cr_input, &revocation));
+	return cont_revoke_end(svc, revocation, DS_POOL_CLOSE, rc);
 }
 
 /* ---- destroy ---- */
@@ -480,9 +463,10 @@ may_destroy(struct rdb_tx *tx, const crt_rpc_t *rpc, const uuid_t cont)
 
 /** First step; or what a copy finds of it. */
 MAY_YIELD static int
-destroy_begin_tx(struct pool_op *op, uuid_t ret_cont, struct cont_hdls *ret_hdls)
+destroy_begin_tx(struct pool_op *op, uuid_t ret_cont, struct cont_revocation **ret_revocation)
 {
 	const struct cont_destroy_in *in = op->rpc->cr_input;
+	struct cont_hdls              hdls = {0};
 	struct cont_df                df;
 	int                           rc = 0;
 
@@ -499,11 +483,12 @@ destroy_begin_tx(struct pool_op *op, uuid_t ret_cont, struct cont_hdls *ret_hdls
 	if (rc == 0 && !op->found)
 		rc = may_destroy(op->tx, op->rpc, ret_cont);
 	if (rc == 0)
-		rc = cont_hdls_find(op->tx, ret_cont, NULL, 0, ret_hdls);
-	if (rc == 0 && ret_hdls->nr > 0 && !in->force)
+		rc = cont_hdls_find(op->tx, ret_cont, NULL, 0, &hdls);
+	if (rc == 0 && hdls.nr > 0 && !in->force)
 		rc = -DER_BUSY;
-	for (uint32_t i = 0; i < ret_hdls->nr && rc == 0; i++)
-		rc = cont_hdl_del(op->tx, ret_hdls->v[i]);
+	if (rc == 0)
+		rc = cont_revoke_begin(op->svc, op->tx, hdls.v, hdls.nr, ret_revocation);
+	free(hdls.v);
 	if (rc == 0)
 		pool_op_reply(op, ret_cont, sizeof(uuid_t));
 	return rc;
@@ -531,14 +516,12 @@ destroy_end_tx(struct rdb_tx *tx, const uuid_t cont)
 
 /** Second and third step. A failure that the client asks again after leaves the record of the first. */
 MAY_YIELD static int
-destroy_rest(struct pool_svc *svc, crt_rpc_t *rpc, const uuid_t cont, const struct cont_hdls *hdls)
+destroy_rest(struct pool_svc *svc, crt_rpc_t *rpc, const uuid_t cont)
 {
 	uint32_t       told_version = pool_map_version(svc->ps_map);
 	struct pool_op op;
 	int            rc, begin_rc;
 
-	if (hdls->nr > 0)
-		cont_tgts_close(svc, hdls->v, hdls->nr);
 	rc = cont_tgts_destroy(svc, cont);
 	if (daos_rc_ask_again(rc))
 		return rc;
@@ -556,7 +539,7 @@ cont_op_destroy(struct pool_svc *svc, crt_rpc_t *rpc)
 {
 	struct cont_svc        *cs = svc->ps_cont;
 	struct cont_destroying *d = calloc(1, sizeof(*d));
-	struct cont_hdls        hdls = {0};
+	struct cont_revocation *revocation = NULL;
 	struct pool_op          op;
 	bool                    ended;
 	int                     rc;
@@ -566,20 +549,20 @@ cont_op_destroy(struct pool_svc *svc, crt_rpc_t *rpc)
 	rc = pool_op_begin(svc, rpc, &op);
 	if (rc == 0) {
 		ended = op.found && !op.rec.begun;
-		rc = destroy_begin_tx(&op, d->cont, &hdls);
+		rc = destroy_begin_tx(&op, d->cont, &revocation);
 		if (rc == 0 && !ended)
 			d_list_add_tail(&d->link, &cs->destroying);
 		else
 			d_list_init(&d->link);
 		rc = ended ? pool_op_end(&op, rc) : pool_op_end_step(&op, rc);
+		rc = cont_revoke_end(svc, revocation, DS_POOL_TIDY, rc);
 		if (rc == 0 && !ended)
-			rc = destroy_rest(svc, rpc, d->cont, &hdls);
+			rc = destroy_rest(svc, rpc, d->cont);
 		D_ASSERT(svc->ps_cont == cs); /* the service leads while a request is under way */
 		d_list_del(&d->link);
 		D_INFO("pool " DF_UUID ": destroy container " DF_UUID ": " DF_RC, DP_UUID(svc->ps_rsvc.rs_uuid),
 		       DP_UUID(d->cont), DP_RC(rc));
 	}
-	free(hdls.v);
 	free(d);
 	return rc;
 }
@@ -587,16 +570,18 @@ cont_op_destroy(struct pool_svc *svc, crt_rpc_t *rpc)
 /* ---- for engines, and object numbers ---- */
 
 MAY_YIELD static int
-hdl_find_tx(struct rdb_tx *tx, crt_rpc_t *rpc)
+hdl_find_tx(struct pool_svc *svc, struct rdb_tx *tx, crt_rpc_t *rpc)
 {
 	struct cont_hdl_find_in  *in = rpc->cr_input;
 	struct cont_hdl_find_out *out = rpc->cr_output;
 	struct cont_hdl_df        df;
 	struct pool_hdl           pool_hdl;
+	d_rank_list_t             sender = {.rl_ranks = &rpc->cr_ep.ep_rank, .rl_nr = 1};
 	int                       rc = cont_hdl_check(tx, in->cont.b, in->cont_hdl.b, 0, &df);
 
 	if (rc != 0)
 		return rc;
+	cont_holders_add(svc, in->cont_hdl.b, in->askers != NULL && in->askers->rl_nr > 0 ? in->askers : &sender);
 	if (pool_hdl_find(tx, df.pool_hdl, &pool_hdl) == 0)
 		out->user = user_number(&pool_hdl);
 	out->flags = df.flags;
@@ -605,6 +590,19 @@ hdl_find_tx(struct rdb_tx *tx, crt_rpc_t *rpc)
 	rc = cont_limits_get(tx, in->cont.b, &out->limits);
 	if (rc == 0)
 		rc = cont_limits_get(tx, NULL, &out->pool_limits);
+	if (rc == 0 && in->wants_props)
+		rc = pool_tgt_props_reply(tx, rpc, &out->pool_props);
+	return rc != 0 ? rc : cont_snaps_get(tx, in->cont.b, rpc, &out->snaps);
+}
+
+MAY_YIELD static int
+snaps_find_tx(struct pool_svc *svc, struct rdb_tx *tx, crt_rpc_t *rpc)
+{
+	struct cont_hdl_find_in  *in = rpc->cr_input;
+	struct cont_hdl_find_out *out = rpc->cr_output;
+	struct cont_df            df;
+	int                       rc = destroying_find(svc, in->cont.b) != NULL ? -DER_NONEXIST : cont_get(tx, in->cont.b, &df);
+
 	return rc != 0 ? rc : cont_snaps_get(tx, in->cont.b, rpc, &out->snaps);
 }
 
@@ -621,8 +619,10 @@ cont_op_hdl_find(struct pool_svc *svc, crt_rpc_t *rpc)
 	if (rpc->cr_ep.ep_rank == CRT_NO_RANK)
 		return -DER_NO_PERM;
 	rc = pool_tx_begin(svc, false, &tx);
-	if (rc == 0)
-		rc = pool_tx_end(svc, tx, false, hdl_find_tx(tx, rpc));
+	if (rc != 0)
+		return rc;
+	rc = uuid_is_null(in->cont_hdl.b) ? snaps_find_tx(svc, tx, rpc) : hdl_find_tx(svc, tx, rpc);
+	rc = pool_tx_end(svc, tx, false, rc);
 	if (rc != 0)
 		return rc;
 	return pool_info_fill(svc, rpc, 0, in->map_version, &version, &out->map, &out->svc_ranks, &leader, &space);
@@ -689,6 +689,11 @@ cont_step_up(struct pool_svc *svc)
 
 	if (cs == NULL)
 		return -DER_NOMEM;
+	cs->holders = cont_holders_create();
+	if (cs->holders == NULL) {
+		free(cs);
+		return -DER_NOMEM;
+	}
 	D_ASSERT(svc->ps_cont == NULL);
 	d_list_init(&cs->destroying);
 	d_list_init(&cs->budgets);
@@ -703,22 +708,32 @@ cont_step_down(struct pool_svc *svc)
 	struct cont_svc *cs = svc->ps_cont;
 
 	D_ASSERT(cs == NULL || d_list_empty(&cs->destroying));
-	if (cs != NULL)
+	if (cs != NULL) {
 		cont_budgets_drop(cs, NULL);
+		cont_holders_free(cs->holders);
+	}
 	free(cs);
 	svc->ps_cont = NULL;
 }
 
 MAY_YIELD static int
-cont_hdls_closed(struct rdb_tx *tx, const uuid_t *pool_hdls, uint32_t nr)
+cont_sweep(struct pool_svc *svc, uuid_t at)
+{
+	int rc = cont_gone_sweep(svc, at);
+
+	return rc != 0 ? rc : cont_holders_resolve(svc, DS_POOL_TIDY);
+}
+
+MAY_YIELD static int
+cont_hdls_closed(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t *pool_hdls, uint32_t nr,
+		 struct cont_revocation **ret_revocation)
 {
 	struct cont_hdls hdls;
 	int              rc = nr == 0 ? 0 : cont_hdls_find(tx, NULL, pool_hdls, nr, &hdls);
 
 	if (nr == 0 || rc != 0)
 		return rc;
-	for (uint32_t i = 0; i < hdls.nr && rc == 0; i++)
-		rc = cont_hdl_del(tx, hdls.v[i]);
+	rc = cont_revoke_begin(svc, tx, hdls.v, hdls.nr, ret_revocation);
 	free(hdls.v);
 	return rc;
 }
@@ -746,13 +761,15 @@ const struct ds_pool_cont_ops cont_pool_ops = {
 	.bootstrap = cont_bootstrap,
 	.step_up = cont_step_up,
 	.step_down = cont_step_down,
-	.sweep = cont_gone_sweep,
+	.sweep = cont_sweep,
 	.hdls_closed = cont_hdls_closed,
+	.hdls_revoke = cont_revoke_end,
 	.limits_changed = cont_limits_changed,
 	.count = cont_count,
 	.has_weaker = cont_has_weaker,
 	.child_open = cont_child_open,
 	.child_close = cont_child_close,
 	.child_gone = cont_child_gone,
-	.child_hdls_closed = cont_child_hdls_closed,
+	.tgt_hdls_closed = cont_tgt_pool_hdls_closed,
+	.pool_stopped = cont_iv_pool_stopped,
 };

@@ -167,7 +167,7 @@ cont_limits_changed(struct pool_svc *svc, const unsigned char *cont)
 	rc = cont_tgts_limits(svc, cont, &limits);
 	if (rc != 0)
 		D_WARN("pool " DF_UUID ": not all engines were notified of a new limit: " DF_RC
-		       "; they learn it when they start, or when the container is opened again",
+		       "; they learn it with the next container handle that they fetch",
 		       DP_UUID(svc->ps_rsvc.rs_uuid), DP_RC(rc));
 	return 0;
 }

@@ -178,7 +178,7 @@ take_back(struct pool_svc *svc, crt_rpc_t *rpc, uint64_t epoch, int why)
 		rc = cont_snaps_get(op.tx, in->cont.b, rpc, &snaps);
 	rc = rc != 0 ? pool_tx_end(svc, op.tx, true, rc) : pool_op_end_undone(&op, why);
 	if (rc == 0)
-		(void)!cont_tgts_snaps(svc, in->cont.b, snaps);
+		(void)!cont_tgts_snaps(svc, in->cont.b, snaps, true);
 	return rc != 0 ? rc : why;
 }
 
@@ -202,7 +202,7 @@ create_locked(struct pool_svc *svc, crt_rpc_t *rpc, uint64_t *epoch)
 	rc = pool_op_end(&op, create_tx(&op, epoch, &snaps));
 	if (rc != 0)
 		return rc;
-	rc = cont_tgts_snaps(svc, in->cont.b, snaps);
+	rc = cont_tgts_snaps(svc, in->cont.b, snaps, false);
 	return rc != 0 ? take_back(svc, rpc, *epoch, rc) : 0;
 }
 
@@ -261,7 +261,7 @@ destroy_locked(struct pool_svc *svc, crt_rpc_t *rpc)
 		return rc;
 	rc = pool_op_end(&op, op.found ? op.rec.rc : destroy_tx(&op, &snaps));
 	if (rc == 0 && !op.found) /* an engine that misses it keeps more than it needs */
-		(void)!cont_tgts_snaps(svc, in->cont.b, snaps);
+		(void)!cont_tgts_snaps(svc, in->cont.b, snaps, true);
 	return rc;
 }
 

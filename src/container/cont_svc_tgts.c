@@ -17,8 +17,7 @@ struct cast {
 	bool             again; /**< nobody waits for it: ranks that are out of service are left out */
 };
 
-_Static_assert(offsetof(struct cont_tgt_open_out, rc) == 0 && offsetof(struct cont_tgt_close_out, rc) == 0 &&
-		       offsetof(struct cont_tgt_destroy_out, rc) == 0 && offsetof(struct cont_tgt_snaps_out, rc) == 0 &&
+_Static_assert(offsetof(struct cont_tgt_destroy_out, rc) == 0 && offsetof(struct cont_tgt_snaps_out, rc) == 0 &&
 		       offsetof(struct cont_tgt_limits_out, rc) == 0,
 	       "cast_done()");
 
@@ -43,7 +42,6 @@ cast_all(struct cast *cast, uint32_t idx, const void *in, size_t in_bytes)
 			       .in = in,
 			       .in_bytes = in_bytes,
 			       .timeout_s = cast->again ? AGAIN_TIMEOUT_S : 0,
-			       .once = idx == CONT_TGT_OPEN, /* by then it may be closed, or destroyed */
 			       .done = cast_done,
 			       .arg = cast};
 	d_rank_list_t  *ranks;
@@ -59,24 +57,6 @@ cast_all(struct cast *cast, uint32_t idx, const void *in, size_t in_bytes)
 }
 
 MAY_YIELD int
-cont_tgts_open(struct pool_svc *svc, const struct cont_open_arg *arg)
-{
-	struct cast             cast = {.svc = svc, .what = "opening a container"};
-	struct cont_tgt_open_in in = {.flags = arg->flags,
-				      .capas = arg->capas,
-				      .snaps = arg->snaps,
-				      .user = arg->user,
-				      .limits = arg->limits,
-				      .pool_limits = arg->pool_limits};
-
-	uuid_copy(in.pool.b, svc->ps_rsvc.rs_uuid);
-	uuid_copy(in.cont.b, arg->cont);
-	uuid_copy(in.cont_hdl.b, arg->hdl);
-	uuid_copy(in.pool_hdl.b, arg->pool_hdl);
-	return cast_all(&cast, CONT_TGT_OPEN, &in, sizeof(in));
-}
-
-MAY_YIELD int
 cont_tgts_limits(struct pool_svc *svc, const uuid_t cont, const struct cont_limits *limits)
 {
 	struct cast               cast = {.svc = svc, .what = "telling limits"};
@@ -85,17 +65,6 @@ cont_tgts_limits(struct pool_svc *svc, const uuid_t cont, const struct cont_limi
 	uuid_copy(in.pool.b, svc->ps_rsvc.rs_uuid);
 	uuid_copy(in.cont.b, cont);
 	return cast_all(&cast, CONT_TGT_LIMITS, &in, sizeof(in));
-}
-
-MAY_YIELD void
-cont_tgts_close(struct pool_svc *svc, const uuid_t *hdls, uint32_t nr)
-{
-	struct cast              cast = {.svc = svc, .what = "closing containers"};
-	struct cont_tgt_close_in in = {0};
-
-	uuid_copy(in.pool.b, svc->ps_rsvc.rs_uuid);
-	d_iov_set(&in.hdls, (void *)hdls, nr * sizeof(uuid_t));
-	(void)!cast_all(&cast, CONT_TGT_CLOSE, &in, sizeof(in));
 }
 
 MAY_YIELD static int
@@ -122,10 +91,10 @@ cont_tgts_destroy_again(struct pool_svc *svc, const uuid_t cont)
 }
 
 MAY_YIELD int
-cont_tgts_snaps(struct pool_svc *svc, const uuid_t cont, struct cont_snaps snaps)
+cont_tgts_snaps(struct pool_svc *svc, const uuid_t cont, struct cont_snaps snaps, bool none_new)
 {
 	struct cast              cast = {.svc = svc, .what = "telling snapshots"};
-	struct cont_tgt_snaps_in in = {.snaps = snaps};
+	struct cont_tgt_snaps_in in = {.snaps = snaps, .none_new = none_new};
 
 	uuid_copy(in.pool.b, svc->ps_rsvc.rs_uuid);
 	uuid_copy(in.cont.b, cont);

@@ -2,9 +2,8 @@
 /**
  * Containers and their handles on a target.
  *
- * Handles come with the pool service's collective open; one that isn't known (the engine restarted,
- * or was away) is asked for when a request first names it. The service is the authority: a handle
- * here is a copy of what its rdb says.
+ * A target gets a handle from its engine's incast variables (cont_iv.c) when a request first names it. It creates its shard of the
+ * container at that moment, so a container has shards only on the targets that were asked about it.
  *
  * Invariants, checked by cont_tgt_check_invariants():
  *  1. Only the target's xstream touches this state.
@@ -13,6 +12,7 @@
  *  3. A cont_child is in `conts` while it has references, and keeps the VOS container open. VOS gets the list of snapshots at that
  *     opening and at each change, so before any aggregation. A list that was in flight while another arrived may be stale, and is
  *     requested again. So is a list from before the target was last out of service.
+ *  4. A handle enters `hdls` only if `news_nr` has not changed since before the target read it from the engine's copy.
  * tests/unit/container/cont_space_test.c tests late lists of snapshots.
  */
 #define D_LOGFAC LOG_FAC_CONTAINER
@@ -21,7 +21,7 @@
 #include "base/log.h"
 #include "container/cont_internal.h"
 
-#define FIND_TIMEOUT_S   30
+#define MEMBER_TRY_NR    4 /**< fetches for a change without a handle, if other messages keep overtaking them */
 #define DESTROY_WAIT_NS  (5ull * 1000000000)
 
 /* ---- containers ---- */
@@ -54,31 +54,23 @@ cont_child_put(struct cont_child *cc)
 	if (--cc->cc_ref > 0)
 		return;
 	D_ASSERT(!cc->cc_dirty); /* that would be a reference */
+	cc->cc_tgt->snaps_lost = MAX_OF(cc->cc_tgt->snaps_lost, cc->cc_snaps_version);
 	d_list_del(&cc->cc_link);
 	vos_cont_close(cc->cc_vos);
 	free(cc);
-}
-
-/** The VOS container is made when it is first opened here: the rdb says that it exists. */
-MAY_YIELD static int
-vos_open_or_make(struct cont_tgt *tgt, const uuid_t cont, struct vos_cont **ret_vos)
-{
-	int rc = vos_cont_open(tgt->pool->spc_vos, cont, ret_vos);
-
-	if (rc != -DER_NONEXIST)
-		return rc;
-	rc = vos_cont_create(tgt->pool->spc_vos, cont);
-	if (rc != 0 && rc != -DER_EXIST)
-		return rc;
-	return vos_cont_open(tgt->pool->spc_vos, cont, ret_vos);
 }
 
 /** What readers at a snapshot see does not change any more: changes under way with an epoch before it are repeated with a new one. */
 static int
 snaps_set(struct cont_child *cc, struct cont_snaps snaps)
 {
+	int rc;
+
 	if (snaps.version <= cc->cc_snaps_version)
 		return 0; /* it was overtaken */
+	rc = vos_cont_set_snapshots(cc->cc_vos, snaps.epochs.v, snaps.epochs.nr);
+	if (rc != 0)
+		return rc;
 	cc->cc_snaps_version = snaps.version;
 	for (uint32_t i = 0; i < snaps.epochs.nr; i++) {
 		vos_cont_set_floor(cc->cc_vos, snaps.epochs.v[i]);
@@ -86,50 +78,31 @@ snaps_set(struct cont_child *cc, struct cont_snaps snaps)
 	}
 	/* All engines may have died before any was told of it. */
 	(void)!hlc_follow(dss_hlc(cc->cc_tgt->pool->spc_pool->sp_engine), cc->cc_snap_newest);
-	return vos_cont_set_snapshots(cc->cc_vos, snaps.epochs.v, snaps.epochs.nr);
+	return 0;
 }
 
-MAY_YIELD static int
-child_get(struct cont_tgt *tgt, const uuid_t cont, struct cont_snaps snaps, struct cont_child **ret_cc)
+/** Returns the container with a reference. Errors: NONEXIST it has no shard here | NOMEM */
+static int
+child_get(struct cont_tgt *tgt, const uuid_t cont, struct cont_child **ret_cc)
 {
-	struct cont_child *cc = child_find(tgt, cont), *other;
+	struct cont_child *cc = child_find(tgt, cont);
 	struct vos_cont   *vos;
 	int                rc;
 
-	if (cc != NULL) {
-		rc = snaps_set(cc, snaps);
+	if (cc == NULL) {
+		rc = vos_cont_open(tgt->pool->spc_vos, cont, &vos);
 		if (rc != 0)
 			return rc;
-		cc->cc_ref++;
-		*ret_cc = cc;
-		return 0;
-	}
-	rc = vos_open_or_make(tgt, cont, &vos);
-	if (rc != 0)
-		return rc;
-	other = child_find(tgt, cont); /* it may have yielded */
-	if (other != NULL) {
-		vos_cont_close(vos);
-		rc = snaps_set(other, snaps);
-		if (rc != 0)
-			return rc;
-		other->cc_ref++;
-		*ret_cc = other;
-		return 0;
-	}
-	cc = calloc(1, sizeof(*cc));
-	if (cc != NULL)
+		cc = malloc(sizeof(*cc));
+		if (cc == NULL) {
+			vos_cont_close(vos);
+			return -DER_NOMEM;
+		}
 		*cc = (struct cont_child){.cc_vos = vos, .cc_tgt = tgt};
-	rc = cc == NULL ? -DER_NOMEM : snaps_set(cc, snaps);
-	if (rc != 0) {
-		vos_cont_close(vos);
-		free(cc);
-		return rc;
+		uuid_copy(cc->cc_uuid, cont);
+		d_list_add_tail(&cc->cc_link, &tgt->conts);
 	}
-	cc->cc_ref = 1;
-	uuid_copy(cc->cc_uuid, cont);
-	D_ASSERT(child_find(tgt, cont) == NULL);
-	d_list_add_tail(&cc->cc_link, &tgt->conts);
+	cc->cc_ref++;
 	child_check(cc);
 	*ret_cc = cc;
 	return 0;
@@ -144,20 +117,34 @@ snap_is_late(const struct cont_child *cc, struct cont_snaps snaps)
 	return newest > cc->cc_snap_newest && !vos_cont_epoch_whole(cc->cc_vos, newest);
 }
 
+/** A shard that no handle keeps open takes the list too, because it may have space to reclaim after a snapshot is removed. */
 int
-cont_tgt_set_snaps(struct cont_tgt *tgt, const uuid_t cont, struct cont_snaps snaps)
+cont_tgt_set_snaps(struct cont_tgt *tgt, const uuid_t cont, struct cont_snaps snaps, bool none_new)
 {
-	struct cont_child *cc = child_find(tgt, cont);
+	struct cont_child *cc;
+	int                rc = child_get(tgt, cont, &cc);
 
 	D_ASSERT_TGT_XS();
-	tgt->snaps_gen++;
-	if (cc == NULL)
-		return 0; /* told when it is opened */
-	if (snap_is_late(cc, snaps))
-		return -DER_AGAIN;
-	cont_agg_touch(cc); /* what only a snapshot kept goes */
-	tgt->reclaim.changed = MAX_OF(tgt->reclaim.changed, cc->cc_touched);
-	return snaps_set(cc, snaps);
+	tgt->news_nr++;
+	if (rc != 0) {
+		tgt->snaps_lost = MAX_OF(tgt->snaps_lost, snaps.version);
+		return rc == -DER_NONEXIST ? 0 : rc;
+	}
+	if (!none_new && snap_is_late(cc, snaps)) {
+		rc = -DER_AGAIN;
+	} else if (cc->cc_snaps_version == 0 && snaps.version <= tgt->snaps_lost) {
+		/* A newer list may have overtaken this one. Aggregation by this one would then destroy a snapshot. */
+		if (snaps.epochs.nr > 0)
+			vos_cont_set_floor(cc->cc_vos, snaps.epochs.v[snaps.epochs.nr - 1]);
+	} else {
+		rc = snaps_set(cc, snaps);
+		if (rc == 0 && !cc->cc_ending) {
+			cont_agg_touch(cc); /* what only a snapshot kept goes */
+			tgt->reclaim.changed = MAX_OF(tgt->reclaim.changed, cc->cc_touched);
+		}
+	}
+	cont_child_put(cc);
+	return rc;
 }
 
 /* ---- handles ---- */
@@ -210,29 +197,31 @@ ds_cont_hdl_put(struct ds_cont_hdl *pub)
 	free(hdl);
 }
 
-MAY_YIELD static int
-hdl_open(struct cont_tgt *tgt, const struct cont_open_arg *arg)
+/** Errors: NONEXIST the container has no shard here | SHUTDOWN | NOMEM */
+static int
+hdl_open(struct cont_tgt *tgt, const struct cont_hdl_value *value)
 {
 	struct cont_child *cc;
 	struct cont_hdl   *hdl;
-	int                rc = cont_tgt_hear_limits(tgt, arg);
+	int                rc = tgt->stopping ? -DER_SHUTDOWN : cont_tgt_hear_limits(tgt, value);
 
-	if (rc != 0 || hdl_find(tgt, arg->hdl) != NULL)
-		return rc;
-	rc = child_get(tgt, arg->cont, arg->snaps, &cc);
+	if (rc == 0)
+		rc = child_get(tgt, value->cont, &cc);
 	if (rc != 0)
 		return rc;
-	hdl = tgt->stopping || hdl_find(tgt, arg->hdl) != NULL ? NULL : calloc(1, sizeof(*hdl));
-	if (hdl == NULL) {
+	hdl = calloc(1, sizeof(*hdl));
+	rc = hdl == NULL ? -DER_NOMEM : snaps_set(cc, value->snaps);
+	if (rc != 0) {
+		free(hdl);
 		cont_child_put(cc);
-		return hdl_find(tgt, arg->hdl) != NULL ? 0 : tgt->stopping ? -DER_SHUTDOWN : -DER_NOMEM;
+		return rc;
 	}
-	uuid_copy(hdl->pub.sch_uuid, arg->hdl);
-	uuid_copy(hdl->pub.sch_cont_uuid, arg->cont);
-	uuid_copy(hdl->pool_hdl, arg->pool_hdl);
-	hdl->pub.sch_flags = arg->flags;
-	hdl->pub.sch_sec_capas = arg->capas;
-	hdl->user = arg->user;
+	uuid_copy(hdl->pub.sch_uuid, value->hdl);
+	uuid_copy(hdl->pub.sch_cont_uuid, value->cont);
+	uuid_copy(hdl->pool_hdl, value->pool_hdl);
+	hdl->pub.sch_flags = value->flags;
+	hdl->pub.sch_sec_capas = value->capas;
+	hdl->user = value->user;
 	hdl->pub.sch_vos = cc->cc_vos;
 	hdl->pub.sch_ref = 1;
 	hdl->child = cc;
@@ -245,82 +234,69 @@ hdl_open(struct cont_tgt *tgt, const struct cont_open_arg *arg)
 	return 0;
 }
 
-MAY_YIELD int
-cont_tgt_open(struct cont_tgt *tgt, const struct cont_open_arg *arg)
+static void
+hdl_close(struct cont_hdl *hdl)
 {
-	for (uint32_t i = 0; i < ARRAY_NR(tgt->destroyed); i++)
-		if (uuid_compare(tgt->destroyed[i], arg->cont) == 0)
-			return 0; /* if one with its UUID was made since, the handle is asked for */
-	return hdl_open(tgt, arg);
-}
-
-void
-cont_tgt_close(struct cont_tgt *tgt, const uuid_t uuid)
-{
-	struct cont_hdl *hdl = hdl_find(tgt, uuid);
-
-	if (hdl == NULL)
-		return;
-	d_hash_remove(&tgt->hdls, &hdl->node);
+	d_hash_remove(&hdl->child->cc_tgt->hdls, &hdl->node);
 	ds_cont_hdl_put(&hdl->pub);
 }
 
-struct close_some {
-	struct cont_tgt     *tgt;
-	const unsigned char *cont;      /* NULL: of any */
-	const uuid_t        *pool_hdls; /* NULL: of any */
-	uint32_t             nr;
-};
-
 static int
-close_some_cb(struct d_hash_node *node, void *arg)
+close_if_matches(struct d_hash_node *node, void *filter)
 {
-	struct cont_hdl   *hdl = CONTAINER_OF(node, struct cont_hdl, node);
-	struct close_some *some = arg;
-	bool               match = some->pool_hdls == NULL;
+	struct cont_hdl *hdl = CONTAINER_OF(node, struct cont_hdl, node);
 
-	for (uint32_t i = 0; i < some->nr && !match; i++)
-		match = uuid_compare(hdl->pool_hdl, some->pool_hdls[i]) == 0;
-	if (some->cont != NULL && uuid_compare(hdl->pub.sch_cont_uuid, some->cont) != 0)
-		match = false;
-	if (match) {
-		d_hash_remove(&some->tgt->hdls, node);
-		ds_cont_hdl_put(&hdl->pub);
-	}
+	if (cont_hdl_filter_matches(filter, hdl->pub.sch_cont_uuid, hdl->pub.sch_uuid, hdl->pool_hdl))
+		hdl_close(hdl);
 	return 0;
 }
 
-MAY_YIELD void
-cont_child_hdls_closed(struct ds_pool_child *child, const uuid_t *pool_hdls, uint32_t nr)
+void
+cont_tgt_close(struct cont_tgt *tgt, const struct cont_hdl_filter *filter)
 {
-	struct close_some some = {.tgt = child->spc_cont_data, .pool_hdls = pool_hdls, .nr = nr};
+	tgt->news_nr++;
+	if (filter->kind != CONT_HDLS_NAMED)
+		d_hash_foreach(&tgt->hdls, close_if_matches, (void *)filter);
+	for (uint32_t i = 0; filter->kind == CONT_HDLS_NAMED && i < filter->nr; i++) {
+		struct cont_hdl *hdl = hdl_find(tgt, cont_hdl_filter_uuid(filter, i));
 
-	d_hash_foreach(&some.tgt->hdls, close_some_cb, &some);
+		if (hdl != NULL)
+			hdl_close(hdl);
+	}
+}
+
+static const struct cont_hdl_filter all_hdls = {.kind = CONT_HDLS_ALL_BUT};
+
+/** The target may have missed messages until now, and so may its engine. */
+static void
+distrust_past(struct cont_tgt *tgt)
+{
+	tgt->trusts_from = hlc_get(dss_hlc(tgt->pool->spc_pool->sp_engine));
+	tgt->snaps_lost = MAX_OF(tgt->snaps_lost, tgt->trusts_from);
 }
 
 void
 ds_cont_returned(struct ds_pool_child *child, uint64_t epoch)
 {
-	struct close_some all = {.tgt = child->spc_cont_data};
+	struct cont_tgt *tgt = child->spc_cont_data;
 
 	D_ASSERT_TGT_XS();
-	if (all.tgt->returned >= epoch) /* it is filled once more */
+	if (tgt->returned >= epoch) /* it is filled once more */
 		return;
-	all.tgt->returned = epoch;
-	d_hash_foreach(&all.tgt->hdls, close_some_cb, &all);
+	tgt->returned = epoch;
+	distrust_past(tgt);
+	cont_tgt_close(tgt, &all_hdls);
 }
 
 MAY_YIELD int
 cont_tgt_destroy(struct cont_tgt *tgt, const uuid_t cont)
 {
-	struct close_some  some = {.tgt = tgt, .cont = cont};
-	struct cont_child *cc;
-	int                rc;
+	struct cont_hdl_filter of_cont = cont_hdl_filter_of_cont(cont);
+	struct cont_child     *cc;
+	int                    rc;
 
 	D_ASSERT_TGT_XS();
-	uuid_copy(tgt->destroyed[tgt->destroyed_nr++ % ARRAY_NR(tgt->destroyed)], cont);
-	tgt->snaps_gen++;
-	d_hash_foreach(&tgt->hdls, close_some_cb, &some);
+	cont_tgt_close(tgt, &of_cont);
 	cc = child_find(tgt, cont);
 	if (cc != NULL) { /* requests under way, or aggregation */
 		cc->cc_ending = true;
@@ -344,54 +320,35 @@ cont_tgt_destroy(struct cont_tgt *tgt, const uuid_t cont)
 
 /* ---- finding handles for requests ---- */
 
-/** What the reply of CONT_HDL_FIND says, unless snapshots or containers changed since the request (@snaps_gen): -DER_AGAIN. */
+/** Gets a step nearer to an open handle. The caller repeats this until the handle is there, or until it fails. */
 MAY_YIELD static int
-open_found(struct cont_tgt *tgt, const struct cont_hdl_find_in *in, const struct cont_hdl_find_out *out, uint64_t snaps_gen)
+hdl_fetch_step(struct cont_tgt *tgt, const uuid_t cont, const uuid_t hdl)
 {
-	struct cont_open_arg open = {.cont = in->cont.b,
-				     .hdl = in->cont_hdl.b,
-				     .pool_hdl = out->pool_hdl.b,
-				     .flags = out->flags,
-				     .capas = out->capas,
-				     .user = out->user,
-				     .snaps = out->snaps,
-				     .limits = out->limits,
-				     .pool_limits = out->pool_limits};
-	int                  rc = 0;
+	struct cont_hdl_value value;
+	uint64_t              news_nr = tgt->news_nr;
+	int                   rc = cont_iv_fetch(tgt->pool->spc_pool, cont, hdl, tgt->trusts_from, &value);
 
-	if (out->map.iov_len > 0)
-		rc = ds_pool_learn(tgt->pool->spc_pool, &out->map, out->svc_ranks);
 	if (rc != 0)
 		return rc;
-	return tgt->snaps_gen != snaps_gen ? -DER_AGAIN : hdl_open(tgt, &open);
+	if (tgt->news_nr == news_nr && hdl_find(tgt, hdl) == NULL) /* invariant 4 */
+		rc = hdl_open(tgt, &value);
+	free(value.snaps.epochs.v);
+	if (rc == -DER_NONEXIST) /* the handle is valid, so the container exists */
+		rc = vos_cont_create(tgt->pool->spc_vos, cont);
+	return rc == -DER_EXIST ? 0 : rc;
 }
 
-/** Ask the service, and open what it says. */
+/** While a request waits for the service, another one takes its place: requests with known handles must not queue behind it. */
 MAY_YIELD static int
-find_and_open(struct cont_tgt *tgt, const uuid_t cont, const uuid_t hdl)
+hdl_fetch(struct cont_tgt *tgt, const uuid_t cont, const uuid_t hdl)
 {
-	struct ds_pool         *pool = tgt->pool->spc_pool;
-	struct cont_hdl_find_in in = {0};
-	d_rank_list_t          *ranks;
-	crt_rpc_t              *rpc;
-	int                     rc = ds_pool_svc_ranks(pool, &ranks);
+	int rc = 0;
 
-	if (rc != 0)
-		return rc;
-	uuid_copy(in.pool.b, pool->sp_uuid);
-	uuid_copy(in.cont.b, cont);
-	uuid_copy(in.cont_hdl.b, hdl);
-	do {
-		uint64_t snaps_gen = tgt->snaps_gen;
-
-		in.map_version = pool->sp_map_version;
-		rc = ds_pool_svc_call(ranks, CONT_OPC(CONT_HDL_FIND), &in, sizeof(in), FIND_TIMEOUT_S, &rpc);
-		if (rc != 0)
-			break;
-		rc = open_found(tgt, &in, rpc->cr_output, snaps_gen);
-		crt_req_decref(rpc);
-	} while (rc == -DER_AGAIN && !tgt->stopping);
-	d_rank_list_free(ranks);
+	if (!dss_req_pause())
+		return -DER_AGAIN;
+	while (rc == 0 && hdl_find(tgt, hdl) == NULL)
+		rc = hdl_fetch_step(tgt, cont, hdl);
+	dss_req_resume();
 	return rc;
 }
 
@@ -403,12 +360,12 @@ hdl_get(struct cont_tgt *tgt, const uuid_t cont, const uuid_t uuid, struct ds_co
 	int              rc;
 
 	if (hdl == NULL) {
-		rc = find_and_open(tgt, cont, uuid);
+		rc = hdl_fetch(tgt, cont, uuid);
 		if (rc != 0)
 			return rc;
 		hdl = hdl_find(tgt, uuid);
 	}
-	if (hdl == NULL || uuid_compare(hdl->pub.sch_cont_uuid, cont) != 0)
+	if (uuid_compare(hdl->pub.sch_cont_uuid, cont) != 0)
 		return -DER_NO_HDL;
 	if (hdl->pub.sch_sec_capas & SEC_CONT_CAPA_WRITE_DATA)
 		cont_agg_touch(hdl->child);
@@ -443,13 +400,12 @@ ds_cont_hdl_user(const uuid_t pool, const uuid_t uuid)
 	return user;
 }
 
-MAY_YIELD static int
+static int
 hdl_local(struct ds_pool_child *child, const uuid_t cont, struct ds_cont_hdl **ret_hdl)
 {
-	struct cont_snaps  none = {0}; /* who knows better says so: they have a version */
 	struct cont_child *cc;
 	struct cont_hdl   *hdl = calloc(1, sizeof(*hdl));
-	int                rc = hdl == NULL ? -DER_NOMEM : child_get(child->spc_cont_data, cont, none, &cc);
+	int                rc = hdl == NULL ? -DER_NOMEM : child_get(child->spc_cont_data, cont, &cc);
 
 	if (rc != 0) {
 		free(hdl);
@@ -470,16 +426,68 @@ MAY_YIELD int
 ds_cont_hdl_local(const uuid_t pool, const uuid_t cont, struct ds_cont_hdl **ret_hdl)
 {
 	struct ds_pool_child *child = ds_pool_child_lookup(pool);
-	struct vos_cont      *vos;
 	int                   rc;
 
 	if (child == NULL)
 		return -DER_AGAIN;
-	rc = vos_cont_open(child->spc_vos, cont, &vos);
-	if (rc == 0) {
-		vos_cont_close(vos);
-		rc = hdl_local(child, cont, ret_hdl);
+	rc = hdl_local(child, cont, ret_hdl);
+	ds_pool_child_put(child);
+	return rc;
+}
+
+/** Returns a handle without a user, after the service has confirmed the container and listed its snapshots. */
+MAY_YIELD static int
+hdl_local_fetched(struct cont_tgt *tgt, const uuid_t cont, struct ds_cont_hdl **ret_hdl)
+{
+	struct cont_snaps  snaps;
+	struct cont_child *cc;
+	int                rc = -DER_AGAIN;
+
+	for (uint32_t i = 0; i < MEMBER_TRY_NR && rc == -DER_AGAIN; i++) {
+		uint64_t news_nr = tgt->news_nr;
+
+		rc = cont_iv_fetch_snaps(tgt->pool->spc_pool, cont, &snaps);
+		if (rc != 0)
+			return rc;
+		rc = tgt->news_nr == news_nr ? vos_cont_create(tgt->pool->spc_vos, cont) : -DER_AGAIN;
+		if (rc == 0 || rc == -DER_EXIST)
+			rc = tgt->news_nr == news_nr ? child_get(tgt, cont, &cc) : -DER_AGAIN;
+		if (rc == 0) {
+			rc = snaps_set(cc, snaps);
+			if (rc == 0)
+				rc = hdl_local(tgt->pool, cont, ret_hdl);
+			cont_child_put(cc);
+		}
+		free(snaps.epochs.v);
 	}
+	return rc;
+}
+
+MAY_YIELD static int
+hdl_of_member(struct cont_tgt *tgt, const uuid_t cont, struct ds_cont_hdl **ret_hdl)
+{
+	struct cont_child *cc = child_find(tgt, cont);
+	int                fetch_rc, rc;
+
+	if (cc != NULL && cc->cc_snaps_version > tgt->returned)
+		return hdl_local(tgt->pool, cont, ret_hdl);
+	fetch_rc = hdl_local_fetched(tgt, cont, ret_hdl);
+	if (fetch_rc == 0 || fetch_rc == -DER_NOSPACE)
+		return fetch_rc;
+	/* The leader has prepared the change, and readers wait for it. So it is taken now, or refused for good. */
+	rc = hdl_local(tgt->pool, cont, ret_hdl);
+	return rc == -DER_NONEXIST && fetch_rc != -DER_NONEXIST ? -DER_NO_HDL : rc;
+}
+
+MAY_YIELD int
+ds_cont_hdl_member(const uuid_t pool, const uuid_t cont, struct ds_cont_hdl **ret_hdl)
+{
+	struct ds_pool_child *child = ds_pool_child_lookup(pool);
+	int                   rc;
+
+	if (child == NULL)
+		return -DER_AGAIN;
+	rc = hdl_of_member(child->spc_cont_data, cont, ret_hdl);
 	ds_pool_child_put(child);
 	return rc;
 }
@@ -497,6 +505,7 @@ cont_child_open(struct ds_pool_child *child)
 	if (tgt == NULL)
 		return -DER_NOMEM;
 	tgt->pool = child;
+	distrust_past(tgt);
 	d_hash_init(&tgt->hdls, hdl_key_eq);
 	d_list_init(&tgt->conts);
 	d_list_init(&tgt->gates);
@@ -517,13 +526,12 @@ cont_child_open(struct ds_pool_child *child)
 MAY_YIELD void
 cont_child_close(struct ds_pool_child *child)
 {
-	struct cont_tgt  *tgt = child->spc_cont_data;
-	struct close_some some = {.tgt = tgt};
+	struct cont_tgt *tgt = child->spc_cont_data;
 
 	D_ASSERT(tgt->pool == child && !tgt->stopping);
 	tgt->stopping = true;
 	cont_agg_stop(tgt);
-	d_hash_foreach(&tgt->hdls, close_some_cb, &some);
+	cont_tgt_close(tgt, &all_hdls);
 }
 
 void

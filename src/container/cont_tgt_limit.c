@@ -401,14 +401,14 @@ cont_tgt_set_limits(struct cont_tgt *tgt, const uuid_t cont, const struct cont_l
 }
 
 int
-cont_tgt_hear_limits(struct cont_tgt *tgt, const struct cont_open_arg *arg)
+cont_tgt_hear_limits(struct cont_tgt *tgt, const struct cont_hdl_value *value)
 {
 	int rc = 0;
 
-	if (has_limit(&arg->limits) || gate_find(tgt, arg->cont) != NULL)
-		rc = cont_tgt_set_limits(tgt, arg->cont, &arg->limits);
-	if (rc == 0 && (has_limit(&arg->pool_limits) || gate_find(tgt, of_pool) != NULL))
-		rc = cont_tgt_set_limits(tgt, of_pool, &arg->pool_limits);
+	if (has_limit(&value->limits) || gate_find(tgt, value->cont) != NULL)
+		rc = cont_tgt_set_limits(tgt, value->cont, &value->limits);
+	if (rc == 0 && (has_limit(&value->pool_limits) || gate_find(tgt, of_pool) != NULL))
+		rc = cont_tgt_set_limits(tgt, of_pool, &value->pool_limits);
 	return rc;
 }
 

@@ -27,58 +27,50 @@ each_on(void *arg, uint32_t idx)
 	return rc;
 }
 
+/** Updates the engine's incast variables with @update_iv, unless that is NULL, and then runs @fn on each target. Both get @in. */
 MAY_YIELD static int
-on_each(const crt_rpc_t *rpc, const uuid_t pool, int (*fn)(struct cont_tgt *tgt, const void *in))
+on_each(const uuid_t pool, void (*update_iv)(struct ds_pool *pool, const void *in), int (*fn)(struct cont_tgt *tgt, const void *in),
+	const void  *in)
 {
-	struct each     each = {.pool = pool, .fn = fn, .in = rpc->cr_input};
-	struct ds_pool *sp;
+	struct each     each = {.pool = pool, .fn = fn, .in = in};
+	struct ds_pool *sp = ds_pool_lookup(dss_engine(), pool);
 	int             rc;
 
-	if (rpc->cr_ep.ep_rank == CRT_NO_RANK)
-		return -DER_NO_PERM;
-	sp = ds_pool_lookup(dss_engine(), pool);
 	if (sp == NULL) /* an engine that restarts: NONEXIST would be taken for the container's */
 		return -DER_AGAIN;
+	if (update_iv != NULL)
+		update_iv(sp, in);
 	rc = dss_tgt_collective(dss_engine(), each_on, &each);
 	ds_pool_put(sp);
 	return rc;
 }
 
-MAY_YIELD static int
-open_one(struct cont_tgt *tgt, const void *vin)
+static bool
+from_client(const crt_rpc_t *rpc)
 {
-	const struct cont_tgt_open_in *in = vin;
-	struct cont_open_arg           arg = {.cont = in->cont.b,
-					      .hdl = in->cont_hdl.b,
-					      .pool_hdl = in->pool_hdl.b,
-					      .flags = in->flags,
-					      .capas = in->capas,
-					      .user = in->user,
-					      .snaps = in->snaps,
-					      .limits = in->limits,
-					      .pool_limits = in->pool_limits};
-
-	return cont_tgt_open(tgt, &arg);
+	return rpc->cr_ep.ep_rank == CRT_NO_RANK;
 }
 
+/** The leader of an earlier release announces each new handle. This engine fetches the handle when it needs it. */
 MAY_YIELD void
 cont_tgt_open_handler(crt_rpc_t *rpc)
 {
-	struct cont_tgt_open_in  *in = rpc->cr_input;
 	struct cont_tgt_open_out *out = rpc->cr_output;
 
-	out->rc = on_each(rpc, in->pool.b, open_one);
+	out->rc = from_client(rpc) ? -DER_NO_PERM : 0;
 	crt_reply_send(rpc);
 }
 
-MAY_YIELD static int
-close_one(struct cont_tgt *tgt, const void *vin)
+static void
+close_in_iv(struct ds_pool *pool, const void *filter)
 {
-	const struct cont_tgt_close_in *in = vin;
-	const uuid_t                   *hdls = in->hdls.iov_buf;
+	cont_iv_invalidate(pool, filter);
+}
 
-	for (size_t i = 0; i < in->hdls.iov_len / sizeof(uuid_t); i++)
-		cont_tgt_close(tgt, hdls[i]);
+MAY_YIELD static int
+close_one(struct cont_tgt *tgt, const void *filter)
+{
+	cont_tgt_close(tgt, filter);
 	return 0;
 }
 
@@ -87,15 +79,42 @@ cont_tgt_close_handler(crt_rpc_t *rpc)
 {
 	struct cont_tgt_close_in  *in = rpc->cr_input;
 	struct cont_tgt_close_out *out = rpc->cr_output;
+	const d_iov_t             *list = in->closes_others ? &in->open_hdls : &in->hdls;
+	struct cont_hdl_filter     filter = {.kind = in->closes_others ? CONT_HDLS_ALL_BUT : CONT_HDLS_NAMED,
+					     .uuids = list->iov_buf,
+					     .nr = list->iov_len / sizeof(uuid_t)};
 
-	out->rc = in->hdls.iov_len % sizeof(uuid_t) != 0 ? -DER_INVAL : on_each(rpc, in->pool.b, close_one);
+	if (from_client(rpc))
+		out->rc = -DER_NO_PERM;
+	else if (list->iov_len % sizeof(uuid_t) != 0)
+		out->rc = -DER_INVAL;
+	else
+		out->rc = on_each(in->pool.b, close_in_iv, close_one, &filter);
 	crt_reply_send(rpc);
 }
 
-MAY_YIELD static int
-destroy_one(struct cont_tgt *tgt, const void *vin)
+MAY_YIELD int
+cont_tgt_pool_hdls_closed(const uuid_t pool, const uuid_t *pool_hdls, uint32_t nr)
 {
-	return cont_tgt_destroy(tgt, ((const struct cont_tgt_destroy_in *)vin)->cont.b);
+	struct cont_hdl_filter filter = {.kind = CONT_HDLS_OF_POOL_HDL, .uuids = pool_hdls, .nr = nr};
+	int                    rc = on_each(pool, close_in_iv, close_one, &filter);
+
+	return rc == -DER_AGAIN ? 0 : rc;
+}
+
+MAY_YIELD static int
+destroy_one(struct cont_tgt *tgt, const void *of_cont)
+{
+	return cont_tgt_destroy(tgt, cont_hdl_filter_uuid(of_cont, 0));
+}
+
+/** An injected fault leaves a shard behind, even on a target that had none. */
+MAY_YIELD static int
+orphan_one(struct cont_tgt *tgt, const void *cont)
+{
+	int rc = vos_cont_create(tgt->pool->spc_vos, cont);
+
+	return rc == -DER_EXIST ? 0 : rc;
 }
 
 MAY_YIELD void
@@ -103,13 +122,25 @@ cont_tgt_destroy_handler(crt_rpc_t *rpc)
 {
 	struct cont_tgt_destroy_in  *in = rpc->cr_input;
 	struct cont_tgt_destroy_out *out = rpc->cr_output;
+	struct cont_hdl_filter       of_cont = cont_hdl_filter_of_cont(in->cont.b);
 	struct d_faults             *faults = dss_faults(dss_engine());
 	struct d_fault_rule          fault;
 
-	out->rc = d_fault_error(faults, D_FAULT_CONT_DESTROY);
-	if (out->rc == 0 && !d_fault_pass(faults, D_FAULT_CONT_ORPHAN, &fault))
-		out->rc = on_each(rpc, in->pool.b, destroy_one);
+	out->rc = from_client(rpc) ? -DER_NO_PERM : d_fault_error(faults, D_FAULT_CONT_DESTROY);
+	if (out->rc == 0 && d_fault_pass(faults, D_FAULT_CONT_ORPHAN, &fault))
+		out->rc = on_each(in->pool.b, NULL, orphan_one, in->cont.b);
+	else if (out->rc == 0)
+		out->rc = on_each(in->pool.b, close_in_iv, destroy_one, &of_cont);
 	crt_reply_send(rpc);
+}
+
+static void
+snaps_in_iv(struct ds_pool *pool, const void *vin)
+{
+	const struct cont_tgt_snaps_in *in = vin;
+
+	if (in->snaps.version != 0)
+		cont_iv_refresh_snaps(pool, in->cont.b, in->snaps);
 }
 
 MAY_YIELD static int
@@ -122,7 +153,7 @@ snaps_one(struct cont_tgt *tgt, const void *vin)
 		ds_pool_recall(tgt->pool, in->cont.b);
 		return 0;
 	}
-	rc = cont_tgt_set_snaps(tgt, in->cont.b, in->snaps);
+	rc = cont_tgt_set_snaps(tgt, in->cont.b, in->snaps, in->none_new);
 	/* The engine's next life begins after it, whatever the clock says. A shard that can't write leaves that to others. */
 	if (rc == 0 && in->snaps.epochs.nr > 0)
 		(void)!vos_pool_epoch_reserve(tgt->pool->spc_vos, in->snaps.epochs.v[in->snaps.epochs.nr - 1]);
@@ -135,7 +166,7 @@ cont_tgt_snaps_handler(crt_rpc_t *rpc)
 	struct cont_tgt_snaps_in  *in = rpc->cr_input;
 	struct cont_tgt_snaps_out *out = rpc->cr_output;
 
-	out->rc = on_each(rpc, in->pool.b, snaps_one);
+	out->rc = from_client(rpc) ? -DER_NO_PERM : on_each(in->pool.b, snaps_in_iv, snaps_one, in);
 	crt_reply_send(rpc);
 }
 
@@ -153,6 +184,7 @@ cont_tgt_limits_handler(crt_rpc_t *rpc)
 	struct cont_tgt_limits_in  *in = rpc->cr_input;
 	struct cont_tgt_limits_out *out = rpc->cr_output;
 
-	out->rc = on_each(rpc, in->pool.b, limits_one);
+	/* The engine's copies keep the old limits. A target ignores them, because their version is lower. */
+	out->rc = from_client(rpc) ? -DER_NO_PERM : on_each(in->pool.b, NULL, limits_one, in);
 	crt_reply_send(rpc);
 }

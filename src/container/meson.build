@@ -10,9 +10,11 @@ if not has_server
   subdir_done()
 endif
 
-container_lib = static_library('daos_container', 'cont_agg.c', 'cont_drpc.c', 'cont_drpc_tgts.c', 'cont_rules.c', 'cont_server.c', 'cont_svc.c',
-  'cont_svc_db.c', 'cont_svc_gone.c', 'cont_svc_label.c', 'cont_svc_limit.c', 'cont_svc_list.c', 'cont_svc_props.c', 'cont_svc_seal.c', 'cont_svc_snap.c', 'cont_svc_tgts.c',
-  'cont_target.c', 'cont_tgt_limit.c', 'cont_tgt_rpc.c',
+container_lib = static_library('daos_container', 'cont_agg.c', 'cont_drpc.c', 'cont_drpc_tgts.c', 'cont_hdl_filter.c', 'cont_iv.c',
+  'cont_rules.c', 'cont_server.c', 'cont_svc.c',
+  'cont_svc_db.c', 'cont_svc_gone.c', 'cont_svc_holders.c',
+  'cont_svc_label.c', 'cont_svc_limit.c', 'cont_svc_list.c', 'cont_svc_props.c', 'cont_svc_seal.c', 'cont_svc_snap.c',
+  'cont_svc_tgts.c', 'cont_target.c', 'cont_tgt_limit.c', 'cont_tgt_rpc.c',
   include_directories: inc, pic: true, dependencies: [cont_rpc_dep, pool_dep])
 container_dep = declare_dependency(link_with: container_lib, dependencies: [cont_rpc_dep, pool_dep, seal_dep])
 

@@ -53,7 +53,7 @@ each_cont(struct dtx_tgt *tgt, struct refs refs, int (*fn)(struct dtx_tgt *tgt, 
 		for (nr = 1; i + nr < refs.nr && uuid_compare(refs.v[i].cont, refs.v[i + nr].cont) == 0;)
 			nr++;
 		rc = vos_cont_open(tgt->child->spc_vos, refs.v[i].cont, &cont);
-		if (rc == -DER_NONEXIST) { /* it was destroyed */
+		if (rc == -DER_NONEXIST) { /* it was destroyed, or has no shard here yet */
 			rc = 0;
 			continue;
 		}
@@ -103,24 +103,34 @@ forget_some(struct dtx_tgt *tgt, struct vos_cont *cont, struct refs refs)
 	return rc;
 }
 
-/** Noted before anything is taken away: a copy of the request that comes meanwhile is refused. */
 MAY_YIELD static int
 drop_some(struct dtx_tgt *tgt, struct vos_cont *cont, struct refs refs)
 {
 	int rc = 0;
 
-	if (tgt->gone == NULL)
-		tgt->gone = calloc(DTX_GONE_NR, sizeof(*tgt->gone));
-	if (tgt->gone == NULL)
-		return -DER_NOMEM;
 	for (uint32_t i = 0; i < refs.nr && rc == 0; i++) {
-		*gone_of(tgt, &refs.v[i].id) = (struct dtx_gone){refs.v[i].id, refs.v[i].epoch};
 		if (dtx_ref_state(cont, &refs.v[i]) == DTX_REF_PREPARED)
 			rc = vos_dtx_abort(cont, &refs.v[i].id);
 		if (rc == -DER_NONEXIST)
 			rc = 0;
 	}
 	return rc != 0 ? rc : vos_cont_wait_durable(cont); /* also of what another request is taking away */
+}
+
+/**
+ * The changes are noted first, so that a copy of their request that arrives later is refused. That includes containers without a
+ * shard here: the request may be waiting for its handle, and create the shard afterwards.
+ */
+MAY_YIELD static int
+drop_all(struct dtx_tgt *tgt, struct refs refs)
+{
+	if (tgt->gone == NULL)
+		tgt->gone = calloc(DTX_GONE_NR, sizeof(*tgt->gone));
+	if (tgt->gone == NULL)
+		return -DER_NOMEM;
+	for (uint32_t i = 0; i < refs.nr; i++)
+		*gone_of(tgt, &refs.v[i].id) = (struct dtx_gone){refs.v[i].id, refs.v[i].epoch};
+	return each_cont(tgt, refs, drop_some);
 }
 
 /* ---- answers with states ---- */
@@ -247,7 +257,7 @@ serve(struct dtx_tgt *tgt, crt_rpc_t *rpc)
 	case DTX_FORGET:
 		return each_cont(tgt, refs, forget_some);
 	case DTX_DROP:
-		return each_cont(tgt, refs, drop_some);
+		return drop_all(tgt, refs);
 	case DTX_ASK:
 		rc = dtx_settle(tgt);
 		return rc != 0 ? rc : answer_states(tgt, rpc, refs, true);

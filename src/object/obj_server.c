@@ -290,7 +290,8 @@ begin_aggregate(struct obj_call *call)
 
 	if (call->rpc->cr_ep.ep_rank == CRT_NO_RANK || CRT_OPC_IDX(call->rpc->cr_opc) != OBJ_OPC_UPDATE)
 		return -DER_NO_PERM;
-	rc = ds_cont_hdl_local(call->in->pool.b, call->in->cont.b, &call->hdl);
+	/* A member that stores only cells may never have seen a request for this container. */
+	rc = (call->member ? ds_cont_hdl_member : ds_cont_hdl_local)(call->in->pool.b, call->in->cont.b, &call->hdl);
 	if (rc != 0 || call->member)
 		return rc != 0 ? not_yet(rc) : obj_member_begin(call);
 	rc = obj_call_place(call);
@@ -348,7 +349,7 @@ obj_call_begin(struct obj_call *call, crt_rpc_t *rpc, enum obj_access access)
 	rc = ds_cont_hdl_get(call->in->pool.b, call->in->cont.b, call->in->hdl.b, &call->hdl);
 	if (rc == -DER_NO_HDL && (call->member || call->part) &&
 	    rpc->cr_ep.ep_rank != CRT_NO_RANK) /* closed since the leader began */
-		rc = ds_cont_hdl_local(call->in->pool.b, call->in->cont.b, &call->hdl);
+		rc = ds_cont_hdl_member(call->in->pool.b, call->in->cont.b, &call->hdl);
 	if (rc != 0)
 		return not_yet(rc);
 	rc = access == OBJ_CHANGES ? obj_call_warm(call) : 0;

@@ -163,8 +163,6 @@ MAY_YIELD void pool_svc_distribute(struct pool_svc *svc, struct crt_u32_array *r
 MAY_YIELD int  pool_rank_shards(struct pool_svc *svc, d_rank_t rank, uint32_t *ret_nr) MUST_CHECK;
 /** The engine of @rank has lost its disks: make its shards anew, as large as those of @like. */
 MAY_YIELD int  pool_rank_remake(struct pool_svc *svc, d_rank_t like, d_rank_t rank, uint32_t tgt_nr) MUST_CHECK;
-/** Tell the engines that handles are gone. [nr] */
-MAY_YIELD void pool_svc_close_tgt_hdls(struct pool_svc *svc, const uuid_t *hdls, uint32_t nr);
 MAY_YIELD int  pool_op_query_tgts(struct pool_svc *svc, crt_rpc_t *rpc);
 MAY_YIELD int pool_op_resign(struct pool_svc *svc, crt_rpc_t *rpc);
 

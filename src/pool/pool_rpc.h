@@ -199,7 +199,7 @@ CRT_RPC_DECLARE(pool_tgt_query, POOL_TGT_QUERY_IN, POOL_TGT_QUERY_OUT)
 #define POOL_TGT_UPDATE_OUT(F) F(int32_t, rc)
 CRT_RPC_DECLARE(pool_tgt_update, POOL_TGT_UPDATE_IN, POOL_TGT_UPDATE_OUT)
 
-/** Pool handles are gone; @hdls: UUIDs, 16 bytes each. */
+/** Pool handles are gone; @hdls: UUIDs, 16 bytes each. Only leaders of earlier releases send this. */
 #define POOL_TGT_HDLS_CLOSE_IN(F)  F(uuid, pool) F(iov, hdls)
 #define POOL_TGT_HDLS_CLOSE_OUT(F) F(int32_t, rc)
 CRT_RPC_DECLARE(pool_tgt_hdls_close, POOL_TGT_HDLS_CLOSE_IN, POOL_TGT_HDLS_CLOSE_OUT)

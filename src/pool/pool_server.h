@@ -30,6 +30,8 @@ struct ds_pool {
 	_Atomic uint64_t sp_apart_clock;   /**< the engine's when one was out of service after that; 0: none is */
 	_Atomic uint8_t *sp_tgt_status;  /**< [sp_tgt_nr] PO_COMP_ST_* in sp_map; set before sp_map_version */
 	uint32_t         sp_tgt_nr;      /**< targets of this engine it has shards on: 0 .. sp_tgt_nr - 1 */
+	bool             sp_has_props;   /**< the service has sent the properties that targets act upon; on xstream 0 */
+	struct cont_iv  *sp_iv;          /**< the pool's incast variables, kept by the container module; on xstream 0 */
 };
 /** The pool's shard on the calling target xstream. */
 struct ds_pool_child {

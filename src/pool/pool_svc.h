@@ -163,18 +163,37 @@ MAY_YIELD int ds_pool_svc_call(const d_rank_list_t *ranks, crt_opcode_t opc, con
 
 /** A reply to an engine carried the map and the replicas: keep them if they are newer. On any xstream. */
 int ds_pool_learn(struct ds_pool *pool, const d_iov_t *map, const d_rank_list_t *svc_ranks) MUST_CHECK;
+/** Encodes the properties that targets act upon, into memory of @rpc. */
+MAY_YIELD int pool_tgt_props_reply(struct rdb_tx *tx, crt_rpc_t *rpc, d_iov_t *ret_iov) MUST_CHECK;
+/** A reply to an engine carried these properties, or none: applies them, unless the engine has some by now. On xstream 0. */
+MAY_YIELD int ds_pool_learn_props(struct ds_pool *pool, const d_iov_t *props) MUST_CHECK;
 
 /* ---- what the container module does when things happen to a pool ---- */
+
+/** Why handles are closed. This decides how long the request insists on telling the engines that have them. */
+enum ds_pool_closing {
+	DS_POOL_CLOSE, /**< by their owner: it waits for each engine in service, unless the network reports that engine dead */
+	DS_POOL_EVICT, /**< against their owner's will: it waits for each engine in service */
+	DS_POOL_TIDY,  /**< nothing depends on it, for example because the shards are destroyed next */
+};
+struct cont_revocation;
 
 struct ds_pool_cont_ops {
 	/** Make its stores in a fresh service. */
 	int (*bootstrap)(struct rdb_tx *tx);
 	MAY_YIELD int  (*step_up)(struct pool_svc *svc);
 	MAY_YIELD void (*step_down)(struct pool_svc *svc);
-	/** Pool handles are being closed: drop their container handles. [nr] UUIDs. */
-	MAY_YIELD int (*hdls_closed)(struct rdb_tx *tx, const uuid_t *hdls, uint32_t nr);
-	/** No target is being filled: a step of telling the ranks what was destroyed without them. @at: zeroed at first, then as
-	 *  it was left. INPROGRESS: there is more */
+	/** Pool handles [nr] are being closed in @tx: removes their container handles. hdls_revoke() must follow. */
+	MAY_YIELD int (*hdls_closed)(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t *hdls, uint32_t nr,
+				     struct cont_revocation **ret_revocation);
+	/**
+	 * Makes the engines drop the handles, after their transaction has ended with @tx_rc. Takes @revocation, which may be NULL.
+	 * Returns the result of the request. A close that found no handle succeeds. Errors: UNREACH the sender must ask again
+	 */
+	MAY_YIELD int (*hdls_revoke)(struct pool_svc *svc, struct cont_revocation *revocation, enum ds_pool_closing closing,
+				     int tx_rc);
+	/** No target is being filled: a step of telling the ranks what was destroyed or closed without them. @at: zeroed at first,
+	 *  then as it was left. INPROGRESS: there is more */
 	MAY_YIELD int (*sweep)(struct pool_svc *svc, uuid_t at);
 	/** max_iops or max_bw was set. @cont NULL: of the pool. */
 	MAY_YIELD int (*limits_changed)(struct pool_svc *svc, const unsigned char *cont);
@@ -187,8 +206,10 @@ struct ds_pool_cont_ops {
 	MAY_YIELD void (*child_close)(struct ds_pool_child *child);
 	/** No reference is left, VOS is about to be closed. */
 	void (*child_gone)(struct ds_pool_child *child);
-	/** On the target xstream: drop what is open by these pool handles. */
-	MAY_YIELD void (*child_hdls_closed)(struct ds_pool_child *child, const uuid_t *hdls, uint32_t nr);
+	/** On xstream 0, for POOL_TGT_HDLS_CLOSE: this engine drops the container handles of these pool handles. */
+	MAY_YIELD int (*tgt_hdls_closed)(const uuid_t pool, const uuid_t *hdls, uint32_t nr);
+	/** On xstream 0: the pool is no longer listed on this engine, and its shards are closed. */
+	void (*pool_stopped)(struct ds_pool *pool);
 };
 /** There is more to sweep than a sweep under the present map may have found. */
 void pool_svc_sweep_anew(struct pool_svc *svc);

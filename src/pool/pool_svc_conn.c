@@ -17,6 +17,7 @@ struct hdl_list {
 	uuid_t  *v;
 	uint32_t nr, room;
 	bool     exclusive; /* one of them is */
+	struct cont_revocation *revocation; /* of their container handles, once they are evicted */
 };
 
 /** Did a program on @machine connect with it? "node7" is also "node7.example.org". */
@@ -204,12 +205,12 @@ pool_op_connect(struct pool_svc *svc, crt_rpc_t *rpc)
 
 /** Take handles and what was opened with them out of the rdb. */
 MAY_YIELD static int
-drop_hdls(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t *hdls, uint32_t nr)
+drop_hdls(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t *hdls, uint32_t nr, struct cont_revocation **ret_revocation)
 {
 	const struct ds_pool_cont_ops *ops = pool_module_of(svc->ps_rsvc.rs_engine)->cont_ops;
 	struct rdb_path                path = pool_path(POOL_KVS_HDLS);
 	d_iov_t                        key;
-	int                            rc = ops == NULL ? 0 : ops->hdls_closed(tx, hdls, nr);
+	int                            rc = ops == NULL ? 0 : ops->hdls_closed(svc, tx, hdls, nr, ret_revocation);
 
 	pool_svc_check(svc, true);
 	for (uint32_t i = 0; i < nr && rc == 0; i++) {
@@ -217,6 +218,17 @@ drop_hdls(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t *hdls, uint32_t 
 		rc = rdb_tx_delete(tx, &path, &key);
 	}
 	return rc;
+}
+
+/** ds_pool_cont_ops.hdls_revoke, if the container module is loaded. */
+MAY_YIELD static int
+revoke_hdls(struct pool_svc *svc, struct cont_revocation *revocation, enum ds_pool_closing closing, int tx_rc)
+{
+	const struct ds_pool_cont_ops *ops = pool_module_of(svc->ps_rsvc.rs_engine)->cont_ops;
+
+	if (ops != NULL)
+		return ops->hdls_revoke(svc, revocation, closing, tx_rc);
+	return closing == DS_POOL_CLOSE && tx_rc == -DER_NO_HDL ? 0 : tx_rc;
 }
 
 MAY_YIELD int
@@ -239,6 +251,7 @@ MAY_YIELD int
 pool_op_disconnect(struct pool_svc *svc, crt_rpc_t *rpc)
 {
 	struct pool_disconnect_in *in = rpc->cr_input;
+	struct cont_revocation    *revocation = NULL;
 	struct pool_hdl            hdl;
 	struct rdb_tx             *tx;
 	uuid_t                     hdls[1];
@@ -252,20 +265,15 @@ pool_op_disconnect(struct pool_svc *svc, crt_rpc_t *rpc)
 		return rc;
 	rc = pool_hdl_get(tx, rpc, &hdl);
 	if (rc == 0)
-		rc = drop_hdls(svc, tx, hdls, 1);
-	rc = pool_tx_end(svc, tx, true, rc);
-	if (rc == -DER_NO_HDL) /* evicted, or repeated */
-		return 0;
-	if (rc == 0)
-		pool_svc_close_tgt_hdls(svc, hdls, 1);
-	return rc;
+		rc = drop_hdls(svc, tx, hdls, 1, &revocation);
+	return revoke_hdls(svc, revocation, DS_POOL_CLOSE, pool_tx_end(svc, tx, true, rc));
 }
 
 /** @list: of handles, as they were */
 MAY_YIELD static int
 evict_all(struct pool_op *op, struct hdl_list *list)
 {
-	int rc = drop_hdls(op->svc, op->tx, list->v, list->nr);
+	int rc = drop_hdls(op->svc, op->tx, list->v, list->nr, &list->revocation);
 
 	if (rc == 0)
 		pool_op_reply(op, &list->nr, sizeof(list->nr));
@@ -304,7 +312,7 @@ destroy_prep_tx(struct pool_op *op, void *varg)
 
 /** @ret_nr: handles that were closed */
 MAY_YIELD static int
-evict(struct pool_svc *svc, crt_rpc_t *rpc, pool_op_body_t body, uint32_t *ret_nr)
+evict(struct pool_svc *svc, crt_rpc_t *rpc, pool_op_body_t body, enum ds_pool_closing closing, uint32_t *ret_nr)
 {
 	struct hdl_list list = {0};
 	struct pool_op  op;
@@ -316,8 +324,7 @@ evict(struct pool_svc *svc, crt_rpc_t *rpc, pool_op_body_t body, uint32_t *ret_n
 	if (rc != 0)
 		return rc;
 	rc = pool_op_end(&op, op.found ? op.rec.rc : body(&op, &list));
-	if (rc == 0 && list.nr > 0)
-		pool_svc_close_tgt_hdls(svc, list.v, list.nr);
+	rc = revoke_hdls(svc, list.revocation, closing, rc);
 	free(list.v);
 	if (rc == 0 && !pool_op_replied(&op, ret_nr, sizeof(*ret_nr)))
 		rc = -DER_DF_INVAL;
@@ -327,7 +334,7 @@ evict(struct pool_svc *svc, crt_rpc_t *rpc, pool_op_body_t body, uint32_t *ret_n
 MAY_YIELD int
 pool_op_evict(struct pool_svc *svc, crt_rpc_t *rpc)
 {
-	return evict(svc, rpc, evict_tx, &((struct pool_evict_out *)rpc->cr_output)->count);
+	return evict(svc, rpc, evict_tx, DS_POOL_EVICT, &((struct pool_evict_out *)rpc->cr_output)->count);
 }
 
 MAY_YIELD int
@@ -335,5 +342,5 @@ pool_op_destroy_prep(struct pool_svc *svc, crt_rpc_t *rpc)
 {
 	uint32_t nr;
 
-	return evict(svc, rpc, destroy_prep_tx, &nr);
+	return evict(svc, rpc, destroy_prep_tx, DS_POOL_TIDY, &nr);
 }

@@ -93,18 +93,37 @@ update_done(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 
 /** The properties that targets act upon. */
 MAY_YIELD static int
-tgt_props(struct pool_svc *svc, d_iov_t *ret_iov)
+tgt_props_get(struct rdb_tx *tx, daos_prop_t **ret_prop)
 {
 	static const uint32_t types[] = {DAOS_PROP_PO_DATA_THRESH, DAOS_PROP_PO_SPACE_RB, DAOS_PROP_PO_RECLAIM,
 					 DAOS_PROP_PO_SCRUB_MODE, DAOS_PROP_PO_SCRUB_FREQ, DAOS_PROP_PO_SCRUB_THRESH};
 	struct rdb_path       path = pool_path(POOL_KVS_PROPS);
-	daos_prop_t          *prop = NULL;
-	struct rdb_tx        *tx;
-	int                   rc = pool_tx_begin(svc, false, &tx);
+
+	return pool_props_get(tx, &path, false, types, ARRAY_NR(types), ret_prop);
+}
+
+MAY_YIELD int
+pool_tgt_props_reply(struct rdb_tx *tx, crt_rpc_t *rpc, d_iov_t *ret_iov)
+{
+	daos_prop_t *prop = NULL;
+	int          rc = tgt_props_get(tx, &prop);
+
+	if (rc == 0)
+		rc = pool_props_reply(rpc, prop, ret_iov);
+	daos_prop_free(prop);
+	return rc;
+}
+
+MAY_YIELD static int
+tgt_props(struct pool_svc *svc, d_iov_t *ret_iov)
+{
+	daos_prop_t   *prop = NULL;
+	struct rdb_tx *tx;
+	int            rc = pool_tx_begin(svc, false, &tx);
 
 	if (rc != 0)
 		return rc;
-	rc = pool_tx_end(svc, tx, false, pool_props_get(tx, &path, false, types, ARRAY_NR(types), &prop));
+	rc = pool_tx_end(svc, tx, false, tgt_props_get(tx, &prop));
 	if (rc == 0)
 		rc = prop_list_encode(prop, ret_iov);
 	daos_prop_free(prop);
@@ -173,38 +192,6 @@ pool_svc_distribute(struct pool_svc *svc, struct crt_u32_array *ret_untold)
 	free(cast.in.map.iov_buf);
 	free(cast.in.props.iov_buf);
 	d_rank_list_free(cast.in.svc_ranks);
-	d_rank_list_free(ranks);
-}
-
-static int
-close_done(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
-{
-	if (rc == 0)
-		rc = ((struct pool_tgt_hdls_close_out *)rpc->cr_output)->rc;
-	if (rc != 0)
-		D_WARN("pool " DF_UUID ": rank %u was not notified of closed handles: " DF_RC,
-		       DP_UUID(((struct pool_tgt_hdls_close_in *)arg)->pool.b), rank, DP_RC(rc));
-	return 0;
-}
-
-MAY_YIELD void
-pool_svc_close_tgt_hdls(struct pool_svc *svc, const uuid_t *hdls, uint32_t nr)
-{
-	struct pool_tgt_hdls_close_in in = {0};
-	struct dss_cast               all = {.tag = DSS_TAG_SYS,
-					     .opc = POOL_OPC(POOL_TGT_HDLS_CLOSE),
-					     .in = &in,
-					     .in_bytes = sizeof(in),
-					     .done = close_done,
-					     .arg = &in};
-	d_rank_list_t                *ranks;
-
-	uuid_copy(in.pool.b, svc->ps_rsvc.rs_uuid);
-	d_iov_set(&in.hdls, (void *)hdls, nr * sizeof(uuid_t));
-	if (pool_svc_ranks_in(svc, &ranks) != 0)
-		return;
-	all.ranks = ranks;
-	(void)!dss_rpc_multicast(dss_self(), &all);
 	d_rank_list_free(ranks);
 }
 

@@ -390,10 +390,25 @@ pool_apply_props(struct ds_pool *pool, const daos_prop_t *prop)
 	struct apply apply = {.pool = pool, .prop = prop};
 
 	D_ASSERT_SYS_XS();
+	pool->sp_has_props = true;
 	pool->sp_reclaim = prop_list_num(prop, DAOS_PROP_PO_RECLAIM, pool->sp_reclaim);
 	apply.data_thresh = prop_list_num(prop, DAOS_PROP_PO_DATA_THRESH, UINT64_MAX);
 	apply.space_rb = prop_list_num(prop, DAOS_PROP_PO_SPACE_RB, UINT64_MAX);
 	(void)!dss_tgt_collective(pool->sp_engine, apply_on, &apply);
+}
+
+MAY_YIELD int
+ds_pool_learn_props(struct ds_pool *pool, const d_iov_t *props)
+{
+	daos_prop_t *prop = NULL;
+	int          rc = 0;
+
+	if (!pool->sp_has_props && props->iov_len > 0)
+		rc = prop_list_decode(props->iov_buf, props->iov_len, &prop);
+	if (prop != NULL)
+		pool_apply_props(pool, prop);
+	daos_prop_free(prop);
+	return rc;
 }
 
 /** Of our targets, for requests that come now. */
@@ -623,6 +638,8 @@ stop_locked(struct engine *eng, const uuid_t uuid)
 		return;
 	D_ASSERT(entry->pub.sp_ref > 0);
 	children_stop(eng, &entry->pub);
+	if (pm->cont_ops != NULL)
+		pm->cont_ops->pool_stopped(&entry->pub);
 	pool_metrics_remove(&entry->pub);
 	ds_pool_put(&entry->pub);
 }

@@ -134,40 +134,18 @@ pool_tgt_update_handler(crt_rpc_t *rpc)
 	crt_reply_send(rpc);
 }
 
-struct hdls_arg {
-	const unsigned char *pool;
-	const uuid_t        *hdls;
-	uint32_t             nr;
-};
-
-MAY_YIELD static int
-hdls_close_on(void *varg, uint32_t tgt)
-{
-	struct hdls_arg               *arg = varg;
-	const struct ds_pool_cont_ops *ops = pool_module_of(dss_engine())->cont_ops;
-	struct ds_pool_child          *child = ds_pool_child_lookup(arg->pool);
-
-	if (child == NULL)
-		return 0;
-	if (ops != NULL)
-		ops->child_hdls_closed(child, arg->hdls, arg->nr);
-	ds_pool_child_put(child);
-	return 0;
-}
-
 MAY_YIELD void
 pool_tgt_hdls_close_handler(crt_rpc_t *rpc)
 {
 	struct pool_tgt_hdls_close_in  *in = rpc->cr_input;
 	struct pool_tgt_hdls_close_out *out = rpc->cr_output;
-	struct hdls_arg                 arg = {.pool = in->pool.b, .hdls = in->hdls.iov_buf};
+	const struct ds_pool_cont_ops  *ops = pool_module_of(dss_engine())->cont_ops;
 
-	arg.nr = in->hdls.iov_len / sizeof(uuid_t);
 	if (from_client(rpc))
 		out->rc = -DER_NO_PERM;
 	else if (in->hdls.iov_len % sizeof(uuid_t) != 0)
 		out->rc = -DER_INVAL;
-	else
-		out->rc = dss_tgt_collective(dss_engine(), hdls_close_on, &arg);
+	else if (ops != NULL)
+		out->rc = ops->tgt_hdls_closed(in->pool.b, in->hdls.iov_buf, in->hdls.iov_len / sizeof(uuid_t));
 	crt_reply_send(rpc);
 }

@@ -57,8 +57,7 @@ serve(d_rank_t rank, crt_rpc_t *rpc)
 {
 	int32_t *rc = rpc->cr_output;
 
-	if (rpc->cr_opc == CONT_OPC(CONT_TGT_OPEN))
-		e.shards[rank] = true;
+	assert_int_not_equal(rpc->cr_opc, CONT_OPC(CONT_TGT_OPEN)); /* a late one would bring both handle and shards back */
 	if (rpc->cr_opc != CONT_OPC(CONT_TGT_DESTROY))
 		return 0;
 	if (e.meanwhile != NULL)
@@ -80,6 +79,7 @@ begin(void)
 	assert_int_equal(sw_connect(1, DAOS_PC_RW, NULL), 0);
 	assert_int_equal(create(CONT, "box"), 0);
 	assert_int_equal(open_box(100), 0);
+	memset(e.shards, true, sizeof(e.shards)); /* the client has used all engines */
 }
 
 static uint32_t
@@ -98,8 +98,6 @@ static void
 run_open(void)
 {
 	begin();
-	assert_int_not_equal(sw.repeatable,
-			     CONT_OPC(CONT_TGT_OPEN)); /* a minute later it would bring both handle and shards back */
 	assert_int_equal(destroy_box(false), -DER_BUSY);
 	assert_int_equal(query(100), 0);
 	assert_int_equal(shard_nr(), RANKS);

@@ -80,6 +80,19 @@ close_it(daos_handle_t coh)
 	assert_int_equal(daos_cont_close(coh, NULL), 0);
 }
 
+/** A target creates its shard of a container when it is first asked about it. */
+static void
+use_all_targets(daos_handle_t coh)
+{
+	daos_obj_id_t oid = {.lo = 77};
+	daos_handle_t oh;
+
+	assert_int_equal(daos_obj_generate_oid(coh, &oid, DAOS_OT_MULTI_HASHED, OC_SX, 0, 0), 0);
+	assert_int_equal(daos_obj_open(coh, oid, DAOS_OO_RW, &oh, NULL), 0);
+	assert_int_equal(daos_obj_punch(oh, DAOS_TX_NONE, 0, NULL), 0);
+	assert_int_equal(daos_obj_close(oh, NULL), 0);
+}
+
 /** Shards of a container on the targets of an engine. */
 struct shard_count {
 	const unsigned char *pool, *cont;
@@ -139,6 +152,9 @@ create_open_close_destroy(void **state)
 	assert_int_equal(daos_cont_open(f->poh, "box", DAOS_COO_RW, &coh, &info, NULL), 0);
 	assert_int_equal(uuid_compare(info.ci_uuid, uuid), 0);
 	assert_int_equal(info.ci_nhandles, 1);
+	assert_int_equal(shards(f, 0, uuid, &hdl_nr), 0);
+	assert_int_equal(hdl_nr, 0);
+	use_all_targets(coh);
 	assert_int_equal(shards(f, 0, uuid, &hdl_nr), 2);
 	assert_int_equal(hdl_nr, 2);
 	close_it(coh);
@@ -644,6 +660,7 @@ handle_survives_restart(void **state)
 
 	create(f, "box", NULL);
 	coh = open_as(f, "box", DAOS_COO_RW);
+	use_all_targets(coh);
 	tc_engine_stop(f->tc, 0);
 	tc_engine_start(f->tc, 0);
 	assert_int_equal(daos_cont_query(coh, &info, NULL, NULL), 0);
@@ -712,10 +729,13 @@ static void
 destroy_reaches_all_engines(void **state)
 {
 	struct fixture *f = *state;
+	daos_handle_t   coh;
 	uuid_t          uuid;
 
 	create(f, "box", &uuid);
-	close_it(open_as(f, "box", DAOS_COO_RW));
+	coh = open_as(f, "box", DAOS_COO_RW);
+	use_all_targets(coh);
+	close_it(coh);
 	for (d_rank_t r = 0; r < 3; r++)
 		assert_int_equal(shards(f, r, uuid, NULL), 2);
 	assert_int_equal(daos_cont_destroy(f->poh, "box", 0, NULL), 0);
@@ -775,6 +795,7 @@ disconnecting_closes_what_is_open(void **state)
 	client_set_current(cl);
 	assert_int_equal(daos_pool_connect("tank", NULL, DAOS_PC_RW, &poh, NULL, NULL), 0);
 	assert_int_equal(daos_cont_open(poh, "box", DAOS_COO_RW, &coh, NULL, NULL), 0);
+	use_all_targets(coh);
 	assert_int_equal(shards(f, 0, uuid, &hdl_nr), 2);
 	assert_int_equal(hdl_nr, 2);
 	tc_client_stop(f->tc, cl); /* as a client that dies: its handles stay ... */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Containers on a target: when space is reclaimed, who waits for it, and handles that are closed, or found at the service. The
+ * Containers on a target: when space is reclaimed, who waits for it, and handles that are closed, or fetched from the engine. The
  * store is a number of free units, and epochs at which some were deleted; the clock jumps.
  */
 #include <setjmp.h>
@@ -45,9 +45,11 @@ static _Atomic uint8_t      status = PO_COMP_ST_UPIN;
 static struct ds_pool       pool = {
 	      .sp_uuid = {'p'}, .sp_engine = &eng, .sp_reclaim = DAOS_RECLAIM_LAZY, .sp_tgt_status = &status, .sp_tgt_nr = 1};
 static struct ds_pool_child child;
-static uint32_t             asked_nr; /* of the service, for handles */
+static uint32_t             asked_nr; /* of the engine, for handles */
 static int                  svc_rc;
-static bool                 snaps_change; /* while it is asked for the first time */
+static void (*meanwhile)(void); /* runs once, while a fetched handle is on its way to the target */
+static int  paused_nr;
+static bool may_pause;
 
 /* ---- what the folder calls ---- */
 
@@ -97,6 +99,8 @@ vos_cont_create(struct vos_pool *p, const uuid_t uuid)
 {
 	struct vos_cont *cont = &vos.conts[vos.conts[0].exists];
 
+	if (vos.conts[0].exists && uuid_compare(vos.conts[0].uuid, uuid) == 0)
+		return -DER_EXIST;
 	assert_false(cont->exists);
 	*cont = (struct vos_cont){.exists = true};
 	uuid_copy(cont->uuid, uuid);
@@ -191,21 +195,21 @@ vos_gc(struct vos_pool *p, unsigned credits)
 	return (int)vos.to_collect;
 }
 
-int
-ds_pool_svc_ranks(struct ds_pool *p, d_rank_list_t **ret_ranks)
+bool
+dss_req_pause(void)
 {
-	*ret_ranks = d_rank_list_alloc(1);
-	return *ret_ranks == NULL ? -DER_NOMEM : 0;
+	paused_nr += may_pause;
+	return may_pause;
+}
+
+void
+dss_req_resume(void)
+{
+	paused_nr--;
 }
 
 int
-ds_pool_learn(struct ds_pool *p, const d_iov_t *map, const d_rank_list_t *svc_ranks)
-{
-	return 0;
-}
-
-int
-cont_tgt_hear_limits(struct cont_tgt *tgt, const struct cont_open_arg *arg)
+cont_tgt_hear_limits(struct cont_tgt *tgt, const struct cont_hdl_value *value)
 {
 	return 0;
 }
@@ -215,28 +219,37 @@ cont_tgt_drop_limits(struct cont_tgt *tgt, const unsigned char *cont)
 {
 }
 
-void
-crt_req_decref(crt_rpc_t *rpc)
-{
-}
-
 /** The service knows the handles that begin with 'k'. */
 MAY_YIELD int
-ds_pool_svc_call(const d_rank_list_t *ranks, crt_opcode_t opc, const void *in, size_t in_bytes, uint32_t timeout_s,
-		 crt_rpc_t **ret_rpc)
+cont_iv_fetch(struct ds_pool *p, const uuid_t cont, const uuid_t hdl, uint64_t not_before, struct cont_hdl_value *ret_value)
 {
-	static struct cont_hdl_find_out out;
-	static crt_rpc_t                rpc = {.cr_output = &out};
-	const struct cont_hdl_find_in  *find = in;
+	void (*fn)(void) = meanwhile;
+	int rc = hdl[0] == 'k' ? svc_rc : -DER_NO_HDL;
 
-	assert_int_equal(opc, CONT_OPC(CONT_HDL_FIND));
+	assert_true(paused_nr > 0);
+	assert_true(not_before >= ((struct cont_tgt *)child.spc_cont_data)->returned);
+	*ret_value = (struct cont_hdl_value){.capas = SEC_CONT_CAPA_WRITE_DATA, .snaps = {.version = ++asked_nr}};
+	uuid_copy(ret_value->cont, cont);
+	uuid_copy(ret_value->hdl, hdl);
 	ult_sleep_ns(NSEC_PER_MSEC);
-	if (++asked_nr == 1 && snaps_change)
-		assert_int_equal(cont_tgt_set_snaps(child.spc_cont_data, find->cont.b, (struct cont_snaps){.version = 9}), 0);
-	out = (struct cont_hdl_find_out){.capas = SEC_CONT_CAPA_WRITE_DATA, .snaps = {.version = asked_nr}};
-	*ret_rpc = &rpc;
-	return svc_rc != 0 ? svc_rc : find->cont_hdl.b[0] == 'k' ? 0
-								 : -DER_NO_HDL;
+	meanwhile = NULL;
+	if (fn != NULL)
+		fn();
+	return rc;
+}
+
+MAY_YIELD int
+cont_iv_fetch_snaps(struct ds_pool *p, const uuid_t cont, struct cont_snaps *ret_snaps)
+{
+	void (*fn)(void) = meanwhile;
+	int rc = svc_rc;
+
+	asked_nr++;
+	*ret_snaps = (struct cont_snaps){.version = hlc_get(&eng.hlc)};
+	meanwhile = NULL;
+	if (fn != NULL)
+		fn();
+	return rc;
 }
 
 /* ---- a test: the shard is open while @fn runs ---- */
@@ -254,6 +267,7 @@ run_ult(void *arg)
 		cont_child_gone(&child);
 	}
 	assert_int_equal(vos.conts[0].open_nr, 0);
+	assert_int_equal(paused_nr, 0);
 }
 
 static void
@@ -267,7 +281,8 @@ run(void (*fn)(void))
 	child = (struct ds_pool_child){.spc_pool = &pool, .spc_ref = 1};
 	asked_nr = 0;
 	svc_rc = 0;
-	snaps_change = false;
+	meanwhile = NULL;
+	may_pause = true;
 	assert_int_equal(ult_xs_run(&attr, run_ult, &fn), 0);
 }
 
@@ -418,18 +433,26 @@ test_busy(void **state)
 	run(run_busy);
 }
 
+MAY_YIELD static void
+destroy_box(void)
+{
+	svc_rc = -DER_NO_HDL;
+	assert_int_equal(cont_tgt_destroy(child.spc_cont_data, box), 0);
+}
+
+/** A handle that arrives after its container was destroyed does not bring the shard back. */
 static void
 run_late_open(void)
 {
-	struct cont_open_arg open = {.cont = box, .hdl = known, .pool_hdl = other};
+	struct ds_cont_hdl *hdl;
 
-	assert_int_equal(cont_tgt_open(child.spc_cont_data, &open), 0);
+	ds_cont_hdl_put(hdl_of(other));
 	assert_true(vos.conts[0].exists);
-	assert_int_equal(cont_tgt_destroy(child.spc_cont_data, box), 0);
-	assert_int_equal(cont_tgt_open(child.spc_cont_data, &open), 0);
+	meanwhile = destroy_box;
+	assert_int_equal(ds_cont_hdl_get(pool.sp_uuid, box, known, &hdl), -DER_NO_HDL);
 	assert_false(vos.conts[0].exists);
+	svc_rc = 0;
 	ds_cont_hdl_put(hdl_of(known)); /* the service has one with that UUID again */
-	assert_int_equal(asked_nr, 1);
 	assert_true(vos.conts[0].exists);
 }
 
@@ -439,13 +462,47 @@ test_late_open(void **state)
 	run(run_late_open);
 }
 
+/** A change without a handle creates the shard and has its space reclaimed, but only if the service knows the container. */
+static void
+run_member(void)
+{
+	struct ds_cont_hdl *hdl;
+
+	svc_rc = -DER_TIMEDOUT;
+	assert_int_equal(ds_cont_hdl_member(pool.sp_uuid, box, &hdl), -DER_NO_HDL);
+	svc_rc = -DER_NONEXIST;
+	assert_int_equal(ds_cont_hdl_member(pool.sp_uuid, box, &hdl), -DER_NONEXIST);
+	svc_rc = 0;
+	meanwhile = destroy_box;
+	assert_int_equal(ds_cont_hdl_member(pool.sp_uuid, box, &hdl), -DER_NO_HDL);
+	assert_false(vos.conts[0].exists);
+	svc_rc = asked_nr = 0;
+	for (int i = 0; i < 2; i++) {
+		assert_int_equal(ds_cont_hdl_member(pool.sp_uuid, box, &hdl), 0);
+		ds_cont_changed(hdl, hlc_get(&eng.hlc));
+		ds_cont_hdl_put(hdl);
+	}
+	assert_int_equal(asked_nr, 1);
+	ult_sleep_ns(120 * NSEC_PER_SEC);
+	assert_true(vos.aggregate_nr > 0);
+	svc_rc = -DER_TIMEDOUT; /* a shard that exists does not need the service */
+	assert_int_equal(ds_cont_hdl_member(pool.sp_uuid, box, &hdl), 0);
+	ds_cont_hdl_put(hdl);
+}
+
+static void
+test_member(void **state)
+{
+	run(run_member);
+}
+
 /* ---- snapshots ---- */
 
 static int
 tell_snap(uint64_t version, uint64_t epoch)
 {
-	return cont_tgt_set_snaps(child.spc_cont_data, box,
-				  (struct cont_snaps){.version = version, .epochs = {epoch != 0, &epoch}});
+	return cont_tgt_set_snaps(child.spc_cont_data, box, (struct cont_snaps){.version = version, .epochs = {epoch != 0, &epoch}},
+				  false);
 }
 
 /** Lists overtake each other; a snapshot behind aggregation is refused, and taken again later. */
@@ -495,6 +552,43 @@ run_returned(void)
 }
 
 static void
+close_known(void)
+{
+	cont_tgt_close(child.spc_cont_data, &(struct cont_hdl_filter){CONT_HDLS_NAMED, known, 1});
+}
+
+/** A shard that no handle keeps open reclaims what a removed snapshot kept, but not by a list that may have been overtaken. */
+static void
+run_without_handles(void)
+{
+	uint64_t     overtaken, old;
+	daos_epoch_t hae;
+
+	delete_units(1);
+	overtaken = hlc_get(&eng.hlc);
+	old = hlc_get(&eng.hlc);
+	assert_int_equal(tell_snap(hlc_get(&eng.hlc), old), 0);
+	close_known();
+	ult_sleep_ns(120 * NSEC_PER_SEC);
+	assert_int_equal(vos.conts[0].open_nr, 0);
+	hae = vos.conts[0].hae;
+	assert_int_equal(tell_snap(overtaken, 0), 0);
+	assert_int_equal(tell_snap(hlc_get(&eng.hlc), old + 1), -DER_AGAIN); /* a new snapshot, behind aggregation */
+	ult_sleep_ns(120 * NSEC_PER_SEC);
+	assert_int_equal(vos.conts[0].hae, hae);
+	assert_int_equal(cont_tgt_set_snaps(child.spc_cont_data, box, (struct cont_snaps){hlc_get(&eng.hlc), {1, &old}}, true), 0);
+	ult_sleep_ns(120 * NSEC_PER_SEC);
+	assert_true(vos.conts[0].hae > hae);
+	assert_int_equal(vos.conts[0].snap_nr, 1);
+}
+
+static void
+test_without_handles(void **state)
+{
+	run(run_without_handles);
+}
+
+static void
 test_returned(void **state)
 {
 	run(run_returned);
@@ -507,6 +601,19 @@ test_snapshots(void **state)
 }
 
 /* ---- handles ---- */
+
+static void
+change_snaps(void)
+{
+	assert_int_equal(tell_snap(9, 0), 0);
+}
+
+static void
+evict_known(void)
+{
+	svc_rc = -DER_NO_HDL;
+	close_known();
+}
 
 static void
 run_handles(void)
@@ -525,17 +632,23 @@ run_handles(void)
 	assert_ptr_equal(hdl, again);
 	assert_int_equal(asked_nr, 0);                                                        /* it is known by now */
 	assert_int_equal(ds_cont_hdl_get(pool.sp_uuid, unknown, known, &again), -DER_NO_HDL); /* another container's */
-	cont_tgt_close(child.spc_cont_data, known);
+	may_pause = false;
+	assert_int_equal(ds_cont_hdl_get(pool.sp_uuid, box, other, &again), -DER_AGAIN); /* too many requests wait already */
+	ds_cont_hdl_put(hdl_of(known));
+	may_pause = true;
+	close_known();
 	ds_cont_hdl_put(again);
 	ds_cont_hdl_put(hdl);
 	hdl = hdl_of(other);
 	ds_cont_hdl_put(hdl);
-	cont_child_hdls_closed(&child, &pool_hdl, 1); /* of the pool handle that all have here */
+	cont_tgt_close(child.spc_cont_data, &(struct cont_hdl_filter){CONT_HDLS_OF_POOL_HDL, pool_hdl, 1}); /* all have it here */
 	asked_nr = 0;
-	snaps_change = true;
-	hdl = hdl_of(known);
+	meanwhile = change_snaps;
+	hdl = hdl_of(other);
 	assert_int_equal(asked_nr, 2); /* what the service said may have been older than the snapshots that came meanwhile */
 	ds_cont_hdl_put(hdl);
+	meanwhile = evict_known;
+	assert_int_equal(ds_cont_hdl_get(pool.sp_uuid, box, known, &hdl), -DER_NO_HDL);
 }
 
 static void
@@ -548,13 +661,9 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_idle),
-		cmocka_unit_test(test_wanted),
-		cmocka_unit_test(test_waiters_end),
-		cmocka_unit_test(test_busy),
-		cmocka_unit_test(test_late_open),
-		cmocka_unit_test(test_snapshots),
-		cmocka_unit_test(test_returned),
+		cmocka_unit_test(test_idle),      cmocka_unit_test(test_wanted),    cmocka_unit_test(test_waiters_end),
+		cmocka_unit_test(test_busy),      cmocka_unit_test(test_late_open), cmocka_unit_test(test_member),
+		cmocka_unit_test(test_snapshots), cmocka_unit_test(test_returned),  cmocka_unit_test(test_without_handles),
 		cmocka_unit_test(test_handles),
 	};
 

@@ -96,6 +96,19 @@ destroy_there(const char *of_pool, const char *cont)
 	return rc;
 }
 
+/** A target creates its shard of a container when it is first asked about it. */
+static void
+use_all_targets(daos_handle_t coh)
+{
+	daos_obj_id_t oid = {.lo = 77};
+	daos_handle_t oh;
+
+	assert_int_equal(daos_obj_generate_oid(coh, &oid, DAOS_OT_MULTI_HASHED, OC_SX, 0, 0), 0);
+	assert_int_equal(daos_obj_open(coh, oid, DAOS_OO_RW, &oh, NULL), 0);
+	assert_int_equal(daos_obj_punch(oh, DAOS_TX_NONE, 0, NULL), 0);
+	assert_int_equal(daos_obj_close(oh, NULL), 0);
+}
+
 static void
 listed_and_destroyed(void **state)
 {
@@ -108,6 +121,7 @@ listed_and_destroyed(void **state)
 	for (int i = 0; i < 3; i++) {
 		assert_int_equal(daos_cont_create_with_label(poh, labels[i], NULL, &conts[i], NULL), 0);
 		assert_int_equal(daos_cont_open(poh, labels[i], DAOS_COO_RW, &coh, NULL, NULL), 0);
+		use_all_targets(coh);
 		assert_int_equal(daos_cont_close(coh, NULL), 0);
 	}
 	expect(conts, 3);

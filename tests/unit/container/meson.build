@@ -13,9 +13,11 @@ if is_variable('testcluster_dep')
 endif
 
 # The services without engines: tests/unit/pool/svc_world.h.
-foreach name : ['bytes', 'calls', 'destroy', 'faults', 'props', 'rights']
+foreach name : ['bytes', 'calls', 'destroy', 'faults', 'holders', 'props', 'rights']
   test('container/' + name, executable('cont_' + name + '_test', 'cont_' + name + '_test.c', include_directories: inc,
     dependencies: svc_world_dep), suite: 'container', protocol: 'exitcode', timeout: 120)
 endforeach
-test('container/space', executable('cont_space_test', 'cont_space_test.c', include_directories: inc,
-  dependencies: [container_dep, jumptime_dep, cmocka_dep]), suite: 'container', protocol: 'exitcode', timeout: 60)
+foreach name : ['iv', 'space']
+  test('container/' + name, executable('cont_' + name + '_test', 'cont_' + name + '_test.c', include_directories: inc,
+    dependencies: [container_dep, jumptime_dep, cmocka_dep]), suite: 'container', protocol: 'exitcode', timeout: 60)
+endforeach

@@ -393,6 +393,12 @@ ds_cont_hdl_local(const uuid_t pool, const uuid_t cont, struct ds_cont_hdl **ret
 	return -DER_NOTSUPPORTED;
 }
 
+MAY_YIELD int
+ds_cont_hdl_member(const uuid_t pool, const uuid_t cont, struct ds_cont_hdl **ret_hdl)
+{
+	return -DER_NOTSUPPORTED;
+}
+
 void
 ds_cont_returned(struct ds_pool_child *child, uint64_t epoch)
 {

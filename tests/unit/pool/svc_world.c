@@ -387,8 +387,6 @@ dss_rpc_multicast(struct dss_xstream *dx, const struct dss_cast *cast)
 	crt_rpc_t     *rpc;
 	int            rc = 0, one;
 
-	if (!cast->once)
-		sw.repeatable = cast->opc;
 	for (uint32_t i = 0; i < cast->ranks->rl_nr; i++) {
 		ep.ep_rank = cast->ranks->rl_ranks[i];
 		assert_int_equal(crt_req_create(dx->dx_ctx, &ep, cast->opc, &rpc), 0);
@@ -658,12 +656,16 @@ cont_child_gone(struct ds_pool_child *child)
 	(void)child;
 }
 
-MAY_YIELD void
-cont_child_hdls_closed(struct ds_pool_child *child, const uuid_t *pool_hdls, uint32_t nr)
+MAY_YIELD int
+cont_tgt_pool_hdls_closed(const uuid_t pool, const uuid_t *pool_hdls, uint32_t nr)
 {
-	(void)child;
-	(void)pool_hdls;
-	(void)nr;
+	return -DER_NOSYS;
+}
+
+void
+cont_iv_pool_stopped(struct ds_pool *pool)
+{
+	(void)pool;
 }
 
 MAY_YIELD int

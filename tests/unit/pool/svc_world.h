@@ -57,7 +57,6 @@ extern struct sw {
 	uint32_t         heal_off;                   /**< enum dss_heal: what the system leaves to the administrator */
 	struct d_faults *faults;                     /**< of the engine of the service; NULL: none */
 	bool             unknown;                    /**< if it is a commit, it is done all the same */
-	crt_opcode_t     repeatable;                 /**< the last request to many that is sent again when a relay is lost */
 	void (*committed)(void);                     /**< called after each commit; may be NULL */
 	int (*serve)(d_rank_t rank, crt_rpc_t *rpc); /**< NULL, or in place of the engines; returns what the transport does */
 } sw;

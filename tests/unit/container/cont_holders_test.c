@@ -1,0 +1,273 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** The service revokes handles at the engines that have fetched them, also if engines do not answer or the leader changes. */
+#include "svc_world.h"
+
+#include <string.h>
+#include "base/log.h"
+#include "platform/platform.h"
+
+#define RANKS  4u
+#define HDL_NR 4u
+#define CONT   sw_uuid(10)
+#define HDL(i) sw_uuid(100 + (i))
+
+/** The engines. */
+static struct {
+	bool     has[RANKS][HDL_NR];
+	int      fails[RANKS]; /**< the error of the transport */
+	uint32_t told_nr[RANKS];
+	void (*meanwhile)(void); /**< runs once, while a revocation is on its way */
+} e;
+
+static int
+serve_close(d_rank_t rank, crt_rpc_t *rpc)
+{
+	const struct cont_tgt_close_in *in = rpc->cr_input;
+	struct cont_hdl_filter          filter = {CONT_HDLS_NAMED, in->hdls.iov_buf, in->hdls.iov_len / sizeof(uuid_t)};
+	void (*meanwhile)(void) = e.meanwhile;
+
+	if (CRT_OPC_MOD(rpc->cr_opc) == CRT_MOD_CONT)
+		e.told_nr[rank]++;
+	if (rpc->cr_opc != CONT_OPC(CONT_TGT_CLOSE))
+		return 0;
+	e.meanwhile = NULL;
+	if (meanwhile != NULL)
+		meanwhile();
+	if (in->closes_others)
+		filter = (struct cont_hdl_filter){CONT_HDLS_ALL_BUT, in->open_hdls.iov_buf, in->open_hdls.iov_len / sizeof(uuid_t)};
+	for (uint32_t i = 0; i < HDL_NR && e.fails[rank] == 0; i++)
+		e.has[rank][i] &= !cont_hdl_filter_matches(&filter, CONT.b, HDL(i).b, NULL);
+	return e.fails[rank];
+}
+
+static int
+open_hdl(uint32_t i, uint64_t flags)
+{
+	struct cont_open_in in = {.hdl = sw_uuid(1), .cont = CONT, .cont_hdl = HDL(i), .flags = flags};
+
+	return sw_rc(SW_CONT(OPEN, in));
+}
+
+static int
+close_hdl(uint32_t i)
+{
+	struct cont_close_in in = {.hdl = sw_uuid(1), .cont = CONT, .cont_hdl = HDL(i)};
+
+	return sw_rc(SW_CONT(CLOSE, in));
+}
+
+/** @askers NULL: the sender asks for itself, as engines of earlier releases do. */
+static void
+fetch_hdl(d_rank_t sender, uint32_t i, d_rank_list_t *askers)
+{
+	struct cont_hdl_find_in in = {.cont = CONT, .cont_hdl = HDL(i), .askers = askers};
+
+	sw.from = sender;
+	assert_int_equal(sw_rc(SW_CONT(HDL_FIND, in)), 0);
+	sw.from = CRT_NO_RANK;
+	e.has[sender][i] |= askers == NULL;
+	for (uint32_t k = 0; askers != NULL && k < askers->rl_nr; k++)
+		e.has[askers->rl_ranks[k]][i] = true;
+}
+
+/** The handles 0 and 1 are open. Rank 1 has both, and rank 2 has handle 0. */
+static void
+begin_with_two(void)
+{
+	struct cont_create_in in = {.hdl = sw_uuid(1), .cont = CONT, .props = sw_props(NULL)};
+
+	ult_sleep_ns(NSEC_PER_SEC); /* the new leader has told the engines everything */
+	memset(&e, 0, sizeof(e));
+	sw.serve = serve_close;
+	assert_int_equal(sw_connect(1, DAOS_PC_RW, NULL), 0);
+	assert_int_equal(sw_rc(SW_CONT(CREATE, in)), 0);
+	assert_int_equal(open_hdl(0, DAOS_COO_RW), 0);
+	assert_int_equal(open_hdl(1, DAOS_COO_RW), 0);
+	fetch_hdl(1, 0, NULL);
+	fetch_hdl(1, 1, NULL);
+	fetch_hdl(3, 0, &(d_rank_list_t){.rl_ranks = (d_rank_t[]){2}, .rl_nr = 1});
+}
+
+static uint32_t
+holder_nr(uint32_t i)
+{
+	uint32_t nr = 0;
+
+	for (d_rank_t rank = 0; rank < RANKS; rank++)
+		nr += e.has[rank][i];
+	return nr;
+}
+
+static void
+only_holders_are_told(void)
+{
+	struct pool_disconnect_in in = {.hdl = sw_uuid(1)};
+
+	begin_with_two();
+	assert_memory_equal(e.told_nr, ((uint32_t[]){0, 0, 0, 0}), sizeof(e.told_nr));
+	e.fails[0] = e.fails[3] = -DER_TIMEDOUT;
+	assert_int_equal(close_hdl(0), 0);
+	assert_int_equal(close_hdl(0), 0);
+	assert_memory_equal(e.told_nr, ((uint32_t[]){0, 1, 1, 0}), sizeof(e.told_nr));
+	assert_true(holder_nr(0) == 0 && holder_nr(1) == 1);
+	assert_int_equal(sw_rc(SW_POOL(DISCONNECT, in)), 0);
+	assert_memory_equal(e.told_nr, ((uint32_t[]){0, 2, 1, 0}), sizeof(e.told_nr));
+	assert_int_equal(holder_nr(1), 0);
+}
+
+static void
+close_waits_for_a_silent_holder(void)
+{
+	begin_with_two();
+	e.fails[1] = -DER_TIMEDOUT;
+	assert_int_equal(close_hdl(0), -DER_UNREACH);
+	assert_int_equal(close_hdl(0), -DER_UNREACH);
+	e.fails[1] = 0;
+	assert_int_equal(close_hdl(0), 0);
+	assert_true(holder_nr(0) == 0 && holder_nr(1) == 1);
+}
+
+static void
+a_holder_that_seemed_dead_is_told_later(void)
+{
+	begin_with_two();
+	e.fails[1] = -DER_UNREACH;
+	assert_int_equal(close_hdl(0), 0);
+	ult_sleep_ns(100 * NSEC_PER_SEC);
+	e.fails[1] = 0;
+	ult_sleep_ns(5 * NSEC_PER_SEC);
+	assert_true(holder_nr(0) == 0 && holder_nr(1) == 1);
+	e.told_nr[1] = 0;
+	ult_sleep_ns(100 * NSEC_PER_SEC);
+	assert_int_equal(e.told_nr[1], 0);
+}
+
+static void
+eviction_insists(void)
+{
+	struct pool_evict_in         in = {.machine = ""};
+	const struct pool_evict_out *out;
+
+	begin_with_two();
+	e.fails[2] = -DER_UNREACH;
+	sw.from = 0;
+	assert_int_equal(sw_rc(SW_POOL(EVICT, in)), -DER_UNREACH);
+	sw_step_over();
+	assert_int_equal(sw_rc(sw_ask_again()), -DER_UNREACH);
+	e.fails[2] = 0;
+	out = sw_ask_again();
+	assert_true(out->rc == 0 && out->count == 1);
+	assert_int_equal(holder_nr(0) + holder_nr(1), 0);
+}
+
+static void
+a_new_eviction_finishes_a_failed_one(void)
+{
+	begin_with_two();
+	e.fails[2] = -DER_TIMEDOUT;
+	assert_int_equal(open_hdl(2, DAOS_COO_RO | DAOS_COO_EVICT), -DER_UNREACH);
+	assert_int_equal(open_hdl(3, DAOS_COO_RO | DAOS_COO_EVICT), -DER_UNREACH);
+	e.fails[2] = -DER_OOG; /* it has left the system */
+	assert_int_equal(sw_rc(sw_ask_again()), 0);
+	e.fails[2] = 0;
+	assert_int_equal(sw_rc(sw_ask_again()), 0);
+	assert_int_equal(holder_nr(0) + holder_nr(1), 0);
+}
+
+static void
+an_excluded_holder_is_not_awaited(void)
+{
+	begin_with_two();
+	e.fails[2] = -DER_TIMEDOUT;
+	sw.serve = NULL;
+	sw_rank_down(2);
+	sw.serve = serve_close;
+	assert_false(pool_svc_rank_is_in(sw.svc, 2));
+	assert_int_equal(open_hdl(2, DAOS_COO_RO | DAOS_COO_EVICT), 0);
+	assert_false(e.has[1][0]);
+}
+
+static void
+a_new_leader_tells_all(void)
+{
+	begin_with_two();
+	sw_step_over();
+	ult_sleep_ns(NSEC_PER_SEC);
+	assert_true(holder_nr(0) == 2 && holder_nr(1) == 1); /* open handles stay */
+	assert_int_equal(close_hdl(0), 0);
+	assert_int_equal(holder_nr(0), 0);
+	e.fails[1] = -DER_TIMEDOUT;
+	assert_int_equal(close_hdl(1), -DER_UNREACH);
+	sw_step_over();
+	e.fails[1] = 0;
+	ult_sleep_ns(5 * NSEC_PER_SEC); /* the client does not ask again */
+	assert_int_equal(holder_nr(1), 0);
+}
+
+static void
+close_overtakes(void)
+{
+	assert_int_equal(close_hdl(0), 0);
+	assert_int_equal(holder_nr(0), 0);
+}
+
+static void
+close_during_an_eviction(void)
+{
+	begin_with_two();
+	e.meanwhile = close_overtakes;
+	assert_int_equal(open_hdl(2, DAOS_COO_RO | DAOS_COO_EVICT), 0);
+	assert_null(e.meanwhile);
+}
+
+static void
+pool_properties_come_on_request(void)
+{
+	struct cont_hdl_find_in         in = {.cont = CONT, .cont_hdl = HDL(0)};
+	const struct cont_hdl_find_out *out;
+	daos_prop_t                    *prop;
+
+	begin_with_two();
+	sw.from = 0;
+	out = SW_CONT(HDL_FIND, in);
+	assert_int_equal(out->pool_props.iov_len, 0);
+	in.wants_props = true;
+	out = SW_CONT(HDL_FIND, in);
+	assert_int_equal(prop_list_decode(out->pool_props.iov_buf, out->pool_props.iov_len, &prop), 0);
+	assert_non_null(daos_prop_entry_get(prop, DAOS_PROP_PO_RECLAIM));
+	daos_prop_free(prop);
+}
+
+static void
+run_case(void **state)
+{
+	sw_run(RANKS, 1, *(void (**)(void)) * state);
+}
+
+#define CASE(fn) \
+	{ \
+		.name = #fn, .test_func = run_case, .initial_state = &(void (*)(void)) \
+		{ \
+			fn \
+		} \
+	}
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+		CASE(only_holders_are_told),
+		CASE(close_waits_for_a_silent_holder),
+		CASE(a_holder_that_seemed_dead_is_told_later),
+		CASE(eviction_insists),
+		CASE(a_new_eviction_finishes_a_failed_one),
+		CASE(an_excluded_holder_is_not_awaited),
+		CASE(a_new_leader_tells_all),
+		CASE(close_during_an_eviction),
+		CASE(pool_properties_come_on_request),
+	};
+
+	if (d_log_setmasks("FATAL") != 0)
+		return 1;
+	return cmocka_run_group_tests_name("container/holders", tests, NULL, NULL);
+}
