@@ -60,7 +60,7 @@ __wrap_dfs_item_open(dfs_t *dfs, struct dfs_txn *txn, dfs_obj_t *dir, const char
 		return 0;
 	}
 	if (txn != NULL && is_key && is_planted("removed-folder"))
-		usleep(PAUSE_US);
+		usleep(10 * PAUSE_US);
 	return __real_dfs_item_open(dfs, is_key && ignores_rivals() ? NULL : txn, dir, name, attrs, ret_item);
 }
 

@@ -246,8 +246,8 @@ def test_a_key_with_a_final_slash_is_a_folder_or_has_content(service, s3, b):
 
 def test_quotas_count_objects(service, s3, b):
     def usage():
-        (quota,) = service.c.daos('-j', 'fs', 'get-quota', 'tank', b, check=True).json['response']['quotas']
-        return quota['bytes']
+        quotas = service.c.daos('-j', 'fs', 'get-quota', 'tank', b, check=True).json['response']['quotas']
+        return max(quota['bytes'] for quota in quotas)
     service.c.daos('fs', 'set-quota', 'tank', b, '--bytes', 3 * MIB, check=True)
     Gateway(service.c, name='web-quota')
     url = re.search(r' is at (\S+)', service.c.console('web-quota'))[1]
