@@ -22,6 +22,7 @@
 #include "dfs/dfs_feature.h"
 #include "platform/platform.h"
 #include "s3/s3_dead.h"
+#include "s3/s3_settings_lock.h"
 #include "s3/s3_text.h"
 
 #define CONFIG_NS     NSEC_PER_SEC
@@ -365,11 +366,14 @@ s3_bucket_config(struct s3_pool *p, struct s3_bucket *b)
 enum s3_code
 s3_bucket_configure(struct s3_pool *p, struct s3_bucket *b, const char *member, json_t *value)
 {
+	struct dfs_holder holder;
 	json_t *config = NULL;
 	int     rc;
 
 	pthread_mutex_lock(&b->configuring);
-	rc = s3_config_read(b->dfs, &config);
+	rc = s3_settings_lock(b->dfs, &holder);
+	if (rc == 0)
+		rc = s3_config_read(b->dfs, &config);
 	if (rc == 0 && value != NULL)
 		rc = json_object_set_new(config, member, json_incref(value)) == 0 ? 0 : ENOMEM;
 	else if (rc == 0)
@@ -386,6 +390,7 @@ s3_bucket_configure(struct s3_pool *p, struct s3_bucket *b, const char *member, 
 		config = old;
 	}
 	pthread_mutex_unlock(&p->lock);
+	s3_settings_unlock(b->dfs, &holder);
 	pthread_mutex_unlock(&b->configuring);
 	if (rc == 0 && strcmp(member, "versioning") == 0) /* a change that relies on the old state must not commit any more */
 		rc = dfs_fence_raise(b->dfs);

@@ -149,6 +149,18 @@ def test_a_put_that_stalls_cannot_overwrite_once_versions_are_enabled(service, s
     assert versions_of(s3, b) == [id, 'null'] and s3.must('GET', f'/{b}/k', versionId='null').body == b'precious'
 
 
+def test_two_gateways_keep_each_others_settings(service, s3, b):
+    documents = {'tagging': '<Tagging><TagSet><Tag><Key>k</Key><Value>{}</Value></Tag></TagSet></Tagging>',
+                 'cors': '<CORSConfiguration><CORSRule><AllowedOrigin>{}</AllowedOrigin><AllowedMethod>GET</AllowedMethod></CORSRule>'
+                         '</CORSConfiguration>'}
+    with service.connect(1) as other:
+        for n in range(10):
+            together(2, lambda i: (s3, other)[i].must('PUT', f'/{b}', [*documents.values()][i].format(f'round-{n}').encode(),
+                                                      **{[*documents][i]: ''}))
+            s3.must('DELETE', f'/{b}', policy='')  # any change makes the gateway read the settings again
+            assert all(b'round-%d' % n in s3.must('GET', f'/{b}', **{name: ''}).body for name in documents)
+
+
 # ---- readers ----
 
 def test_a_download_outlives_its_object(service, s3, b):
