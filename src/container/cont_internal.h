@@ -55,8 +55,10 @@ struct cont_hdls {
 /** Those of a container, and of any of the pool handles; NULL or 0: whichever. */
 MAY_YIELD int cont_hdls_find(struct rdb_tx *tx, const unsigned char *cont, const uuid_t *pool_hdls, uint32_t pool_hdl_nr,
 			     struct cont_hdls *ret_hdls) MUST_CHECK;
-/** ds_pool_cont_ops.has_weaker */
-MAY_YIELD int cont_has_weaker(struct rdb_tx *tx, uint32_t redun_fac, bool *ret_has) MUST_CHECK;
+/** ds_pool_cont_ops.redun_facs */
+MAY_YIELD int cont_redun_facs(struct rdb_tx *tx, uint32_t *ret_lowest, uint32_t *ret_highest) MUST_CHECK;
+/** Records that the container's metadata has changed now (ci_md_mtime). */
+MAY_YIELD int cont_mtime_update(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont) MUST_CHECK;
 /** Epochs ascending, in memory of the request. */
 MAY_YIELD int cont_snaps_get(struct rdb_tx *tx, const uuid_t cont, crt_rpc_t *rpc, struct cont_snaps *ret_snaps) MUST_CHECK;
 

@@ -211,22 +211,24 @@ uuid_cb(const d_iov_t *key, const d_iov_t *value, void *arg)
 }
 
 MAY_YIELD int
-cont_has_weaker(struct rdb_tx *tx, uint32_t redun_fac, bool *ret_has)
+cont_redun_facs(struct rdb_tx *tx, uint32_t *ret_lowest, uint32_t *ret_highest)
 {
 	static const uint32_t type = DAOS_PROP_CO_REDUN_FAC;
 	struct rdb_path       path = pool_path(CONT_KVS_CONTS);
 	struct cont_hdls      conts = {0};
 	int                   rc = rdb_tx_iterate(tx, &path, uuid_cb, &conts);
 
-	*ret_has = false;
-	for (uint32_t i = 0; i < conts.nr && rc == 0 && !*ret_has; i++) {
+	*ret_lowest = UINT32_MAX;
+	*ret_highest = 0;
+	for (uint32_t i = 0; i < conts.nr && rc == 0; i++) {
 		daos_prop_t *prop;
 
 		path = cont_props_path(conts.v[i]);
 		rc = pool_props_get(tx, &path, true, &type, 1, &prop);
 		if (rc != 0)
 			break;
-		*ret_has = prop->dpp_entries[0].dpe_val < redun_fac;
+		*ret_lowest = MIN_OF(*ret_lowest, (uint32_t)prop->dpp_entries[0].dpe_val);
+		*ret_highest = MAX_OF(*ret_highest, (uint32_t)prop->dpp_entries[0].dpe_val);
 		daos_prop_free(prop);
 	}
 	free(conts.v);

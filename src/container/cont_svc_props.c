@@ -285,8 +285,8 @@ capa_to_set(const daos_prop_t *prop)
 	return capas;
 }
 
-MAY_YIELD static int
-touch(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont)
+MAY_YIELD int
+cont_mtime_update(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont)
 {
 	struct cont_df df;
 	int            rc = cont_get(tx, cont, &df);
@@ -316,7 +316,7 @@ prop_set_tx(struct pool_op *op, void *vprop)
 		status->dpe_val = DAOS_PROP_CO_STATUS_VAL(DAOS_PROP_CO_HEALTHY, 0, pool_map_version(svc->ps_map));
 	if (rc == 0)
 		rc = pool_props_put(tx, &path, prop);
-	return rc != 0 ? rc : touch(svc, tx, in->cont.b);
+	return rc != 0 ? rc : cont_mtime_update(svc, tx, in->cont.b);
 }
 
 MAY_YIELD int
@@ -368,7 +368,7 @@ acl_change_tx(struct pool_op *op, void *arg)
 	if (rc == 0)
 		rc = pool_props_put(op->tx, &path, prop);
 	daos_prop_free(prop);
-	return rc != 0 ? rc : touch(op->svc, op->tx, in->cont.b);
+	return rc != 0 ? rc : cont_mtime_update(op->svc, op->tx, in->cont.b);
 }
 
 MAY_YIELD int
@@ -404,7 +404,7 @@ set_owner_tx(struct pool_op *op, void *arg)
 		return rc;
 	path = cont_props_path(cont);
 	rc = pool_props_put(tx, &path, &prop);
-	return rc != 0 ? rc : touch(op->svc, tx, cont);
+	return rc != 0 ? rc : cont_mtime_update(op->svc, tx, cont);
 }
 
 MAY_YIELD int
@@ -444,7 +444,7 @@ attr_write_tx(struct pool_op *op, void *arg)
 	if (rc == 0)
 		rc = CRT_OPC_IDX(op->rpc->cr_opc) == CONT_ATTR_SET ? pool_attrs_set(op->tx, &path, &in->attrs)
 								   : pool_attrs_del(op->tx, &path, &in->attrs);
-	return rc != 0 ? rc : touch(op->svc, op->tx, in->cont.b);
+	return rc != 0 ? rc : cont_mtime_update(op->svc, op->tx, in->cont.b);
 }
 
 MAY_YIELD int

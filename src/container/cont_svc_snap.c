@@ -155,6 +155,8 @@ create_tx(struct pool_op *op, uint64_t *epoch, struct cont_snaps *ret_snaps)
 		return pool_op_replied(op, epoch, sizeof(*epoch)) ? 0 : -DER_DF_INVAL;
 	if (rc == 0)
 		rc = add_one(op->tx, in, ret_snaps->epochs.nr, epoch);
+	if (rc == 0)
+		rc = cont_mtime_update(op->svc, op->tx, in->cont.b);
 	if (rc != 0)
 		return rc;
 	pool_op_reply(op, epoch, sizeof(*epoch));
@@ -246,6 +248,8 @@ destroy_tx(struct pool_op *op, void *ret_snaps)
 	}
 	if (rc == 0 && nr == 0)
 		return -DER_NONEXIST;
+	if (rc == 0)
+		rc = cont_mtime_update(op->svc, op->tx, in->cont.b);
 	return rc != 0 ? rc : cont_snaps_get(op->tx, in->cont.b, op->rpc, ret_snaps);
 }
 

@@ -9,10 +9,13 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "base/prop_table.h"
+#include "platform/platform.h"
 #include "pool/pool_internal.h"
 #include "pool/pool_svc_plan.h"
 
 #define SVC_TIMEOUT_S  60
+#define BUSY_TRY_NR    100
+#define BUSY_PAUSE_NS  (100 * NSEC_PER_MSEC)
 
 /** A request to all ranks whose reply begins with rc; remembers what failed first. */
 struct cast {
@@ -334,6 +337,21 @@ destroy_all(const d_rank_list_t *ranks, struct cast *cast)
 	return rc;
 }
 
+/** A rank is busy for a moment while it starts or stops a replica of the service, which it does after an exclusion. */
+MAY_YIELD static int
+destroy_when_idle(const d_rank_list_t *ranks, struct cast *cast)
+{
+	int rc = destroy_all(ranks, cast);
+
+	for (uint32_t tries = 1; rc == -DER_BUSY && tries < BUSY_TRY_NR; tries++) {
+		ult_sleep_ns(BUSY_PAUSE_NS);
+		if (cast->missed != NULL)
+			cast->missed->rl_nr = 0;
+		rc = destroy_all(ranks, cast);
+	}
+	return rc;
+}
+
 MAY_YIELD int
 pool_destroy(struct engine *eng, const uuid_t uuid, const d_rank_list_t *ranks, const d_rank_list_t *svc_ranks, bool force,
 	     bool recursive, d_rank_list_t *missed)
@@ -342,7 +360,7 @@ pool_destroy(struct engine *eng, const uuid_t uuid, const d_rank_list_t *ranks, 
 	int         rc = destroy_prep(uuid, svc_ranks, force, recursive);
 
 	if (rc == 0)
-		rc = destroy_all(ranks, &cast);
+		rc = destroy_when_idle(ranks, &cast);
 	D_NOTE("pool " DF_UUID ": destroy: " DF_RC, DP_UUID(uuid), DP_RC(rc));
 	return rc;
 }

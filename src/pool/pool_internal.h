@@ -173,8 +173,15 @@ MAY_YIELD int pool_op_map_change(struct pool_svc *svc, crt_rpc_t *rpc);
 void pool_rank_news(struct engine *eng, d_rank_t rank, bool alive);
 /** A rank gets shards as large as those of another: of one in service, if there is any. */
 MAY_YIELD int pool_shards_make(struct pool_svc *svc, d_rank_t rank, uint32_t tgt_nr) MUST_CHECK;
-/** How many nodes may fail. */
+/** How many fault domains the pool may exclude: the highest rd_fac of the pool and its containers. */
 MAY_YIELD int pool_svc_redun_fac(struct pool_svc *svc, uint32_t *ret_redun_fac) MUST_CHECK;
+/**
+ * The factor that decides whether the failures in @map can be rebuilt. A container raises the pool's rd_fac only up to the number
+ * of failures. Otherwise it would block the rebuild of all other containers when too few nodes are left for its own replicas.
+ */
+MAY_YIELD int pool_svc_rebuild_fac(struct pool_svc *svc, const struct pool_map *map, uint32_t *ret_redun_fac) MUST_CHECK;
+/** May a container survive fewer failures than pool_svc_redun_fac() allows? In doubt the answer is yes. */
+MAY_YIELD bool pool_svc_has_weaker(struct pool_svc *svc);
 MAY_YIELD int pool_svc_num_prop(struct pool_svc *svc, uint32_t type, uint64_t *ret_value) MUST_CHECK;
 
 /* pool_svc_news.c: events (dss_ras()) */

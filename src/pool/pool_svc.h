@@ -199,8 +199,8 @@ struct ds_pool_cont_ops {
 	MAY_YIELD int (*limits_changed)(struct pool_svc *svc, const unsigned char *cont);
 	/** Containers there are. */
 	MAY_YIELD int (*count)(struct rdb_tx *tx, uint64_t *ret_nr);
-	/** Has one a redundancy factor below @redun_fac? */
-	MAY_YIELD int (*has_weaker)(struct rdb_tx *tx, uint32_t redun_fac, bool *ret_has);
+	/** The lowest and the highest redundancy factor of the containers. Without containers they are UINT32_MAX and 0. */
+	MAY_YIELD int (*redun_facs)(struct rdb_tx *tx, uint32_t *ret_lowest, uint32_t *ret_highest);
 	/** On the target xstream: a shard was opened; is being closed: drop what holds references. */
 	MAY_YIELD int  (*child_open)(struct ds_pool_child *child);
 	MAY_YIELD void (*child_close)(struct ds_pool_child *child);

@@ -63,14 +63,68 @@ pool_svc_num_prop(struct pool_svc *svc, uint32_t type, uint64_t *ret_value)
 	return rc != 0 ? rc : pool_tx_end(svc, tx, false, num_prop(tx, type, ret_value));
 }
 
+/** The redundancy factors of a pool and of its containers. */
+struct redun_facs {
+	uint32_t pool, lowest, highest;
+};
+
+MAY_YIELD static int
+redun_facs_get(struct pool_svc *svc, struct rdb_tx *tx, struct redun_facs *ret_facs)
+{
+	const struct ds_pool_cont_ops *ops = pool_module_of(svc->ps_rsvc.rs_engine)->cont_ops;
+	uint64_t                       of_pool = 0;
+	int                            rc = num_prop(tx, DAOS_PROP_PO_REDUN_FAC, &of_pool);
+
+	*ret_facs = (struct redun_facs){.pool = (uint32_t)of_pool, .lowest = UINT32_MAX};
+	return rc != 0 || ops == NULL ? rc : ops->redun_facs(tx, &ret_facs->lowest, &ret_facs->highest);
+}
+
+MAY_YIELD static int
+redun_facs_read(struct pool_svc *svc, struct redun_facs *ret_facs)
+{
+	struct rdb_tx *tx;
+	int            rc = pool_tx_begin(svc, false, &tx);
+
+	*ret_facs = (struct redun_facs){0};
+	return rc != 0 ? rc : pool_tx_end(svc, tx, false, redun_facs_get(svc, tx, ret_facs));
+}
+
 MAY_YIELD int
 pool_svc_redun_fac(struct pool_svc *svc, uint32_t *ret_redun_fac)
 {
-	uint64_t value = 0;
-	int      rc = pool_svc_num_prop(svc, DAOS_PROP_PO_REDUN_FAC, &value);
+	struct redun_facs facs;
+	int               rc = redun_facs_read(svc, &facs);
 
-	*ret_redun_fac = (uint32_t)value;
+	*ret_redun_fac = MAX_OF(facs.pool, facs.highest);
 	return rc;
+}
+
+MAY_YIELD int
+pool_svc_rebuild_fac(struct pool_svc *svc, const struct pool_map *map, uint32_t *ret_redun_fac)
+{
+	struct redun_facs facs;
+	uint32_t          failed, needed;
+	int               rc;
+
+	if (pool_exclusion_fits(map, &(d_rank_list_t){0}, 0, &failed)) { /* no failure: the containers need not be read */
+		uint64_t of_pool = 0;
+
+		rc = pool_svc_num_prop(svc, DAOS_PROP_PO_REDUN_FAC, &of_pool);
+		*ret_redun_fac = (uint32_t)of_pool;
+		return rc;
+	}
+	rc = redun_facs_read(svc, &facs);
+	needed = MIN_OF(facs.highest, failed);
+	*ret_redun_fac = MAX_OF(facs.pool, needed);
+	return rc;
+}
+
+MAY_YIELD bool
+pool_svc_has_weaker(struct pool_svc *svc)
+{
+	struct redun_facs facs;
+
+	return redun_facs_read(svc, &facs) != 0 || facs.lowest < MAX_OF(facs.pool, facs.highest);
 }
 
 /* ---- a change ---- */
@@ -159,9 +213,9 @@ MAY_YIELD static int
 change_map(struct pool_op *op, const struct pool_tgt_ids *ids, uint32_t change)
 {
 	const struct pool_map *before = op->svc->ps_map;
-	uint64_t               redun_fac = 0;
+	struct redun_facs      facs;
 	struct pool_map       *map;
-	int                    rc = num_prop(op->tx, DAOS_PROP_PO_REDUN_FAC, &redun_fac);
+	int                    rc = redun_facs_get(op->svc, op->tx, &facs);
 
 	if (rc == 0)
 		rc = change == POOL_MAP_EXCLUDE
@@ -173,9 +227,9 @@ change_map(struct pool_op *op, const struct pool_tgt_ids *ids, uint32_t change)
 	if (rc != 0)
 		return rc;
 	if (change == POOL_MAP_EXCLUDE)
-		rc = check_exclusion(op, map, (uint32_t)redun_fac);
+		rc = check_exclusion(op, map, MAX_OF(facs.pool, facs.highest));
 	else if (change == POOL_MAP_DRAIN)
-		rc = check_drain(op, map, (uint32_t)redun_fac);
+		rc = check_drain(op, map, facs.pool);
 	return map_take(op, map, rc);
 }
 

@@ -234,20 +234,6 @@ out_target(const struct pool_map *map, const struct pool_domain *dom)
 	return NULL;
 }
 
-/** May objects have fewer copies than the pool's redundancy asks for? In doubt yes. */
-MAY_YIELD static bool
-has_weaker(struct heal *heal, struct pool_svc *svc)
-{
-	const struct ds_pool_cont_ops *ops = pool_module_of(heal->eng)->cont_ops;
-	struct rdb_tx                 *tx;
-	uint32_t                       redun_fac;
-	bool                           has = true;
-
-	if (ops == NULL || pool_svc_redun_fac(svc, &redun_fac) != 0 || pool_tx_begin(svc, false, &tx) != 0)
-		return ops != NULL;
-	return pool_tx_end(svc, tx, false, ops->has_weaker(tx, redun_fac, &has)) != 0 || has;
-}
-
 /** The ranks whose data has moved and that may come back (invariant 6), from the one whose turn it is. free(ret->rl_ranks) */
 MAY_YIELD static int
 out_ranks(struct heal *heal, struct pool_svc *svc, const struct pool_map *map, d_rank_list_t *ret)
@@ -264,7 +250,7 @@ out_ranks(struct heal *heal, struct pool_svc *svc, const struct pool_map *map, d
 		bool                      behind = tgt != NULL && pool_back_is_behind(map, tgt);
 
 		if (behind && !asked)
-			ordered = has_weaker(heal, svc);
+			ordered = pool_svc_has_weaker(svc);
 		asked = asked || behind;
 		if (tgt != NULL && !(behind && ordered))
 			ret->rl_ranks[ret->rl_nr++] = dom->rank;
@@ -346,7 +332,7 @@ pool_rest_step(struct heal *heal, struct pool_svc *svc, const struct pool_map *m
 	else if (heal->down_ns == 0)
 		heal->down_ns = plat_boot_ns();
 	svc->ps_down_ns = heal->down_ns;
-	if (down && pool_svc_redun_fac(svc, &redun_fac) != 0)
+	if (down && pool_svc_rebuild_fac(svc, map, &redun_fac) != 0)
 		return HEAL_PAUSE_NS;
 	lost = down ? pool_lost_sizes(map, redun_fac, NULL) : 0;
 	due = down && is_due(heal, svc, map);

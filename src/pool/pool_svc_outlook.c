@@ -223,7 +223,7 @@ pool_svc_outlook(struct pool_svc *svc, struct pool_outlook *ret)
 
 	*ret = (struct pool_outlook){.left_s = copying ? seconds_left(svc) : 0};
 	if (rc == 0)
-		rc = pool_svc_redun_fac(svc, &o.redun_fac);
+		rc = pool_svc_rebuild_fac(svc, map, &o.redun_fac);
 	if (rc == 0)
 		rc = pool_svc_heal_policy(svc, &o.policy);
 	if (rc == 0)

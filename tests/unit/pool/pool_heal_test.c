@@ -520,6 +520,60 @@ test_order_of_return(void **state)
 	run(5, 2, run_any_returns_first);
 }
 
+/* ---- containers with a higher redundancy factor than their pool ---- */
+
+static void
+cont_with_factor_create(uint32_t nr, uint32_t factor)
+{
+	struct daos_prop_entry entry = {.dpe_type = DAOS_PROP_CO_REDUN_FAC, .dpe_val = factor};
+	struct cont_create_in  in = {.hdl = sw_uuid(1), .cont = sw_uuid(nr), .props = sw_props(&(daos_prop_t){1, 0, &entry})};
+
+	assert_int_equal(sw_rc(SW_CONT(CREATE, in)), 0);
+}
+
+/** The pool has the factor 0. Its strongest container decides, as the pool's own factor would. */
+static void
+run_container_raises_the_factor(void)
+{
+	assert_int_equal(sw_connect(1, DAOS_PC_RW, NULL), 0);
+	cont_with_factor_create(2, 0);
+	sw_rank_down(1);
+	assert_int_equal(status_of(1), PO_COMP_ST_UPIN);
+	sw_rank_up(1, false);
+
+	cont_with_factor_create(3, 1);
+	redun_fac = 1;
+	sw.committed = check_map;
+	sw_rank_down(1);
+	assert_int_equal(status_of(1), PO_COMP_ST_DOWN);
+	sw_rank_down(2);
+	assert_int_equal(status_of(2), PO_COMP_ST_UPIN);
+	sw_rank_up(2, false);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(status_of(1), PO_COMP_ST_DOWNOUT);
+	sw_rank_up(1, false);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_all_in();
+}
+
+/** The two ranks that are left cannot hold three replicas, but the containers with two are rebuilt all the same. */
+static void
+run_container_does_not_block_the_rebuild(void)
+{
+	assert_int_equal(sw_connect(1, DAOS_PC_RW, NULL), 0);
+	cont_with_factor_create(2, 2);
+	sw_rank_down(1);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(status_of(1), PO_COMP_ST_DOWNOUT);
+}
+
+static void
+test_containers_with_a_higher_factor(void **state)
+{
+	run(4, 0, run_container_raises_the_factor);
+	run(3, 1, run_container_does_not_block_the_rebuild);
+}
+
 /** A request that is lost keeps the service from its other work for seconds, not for a minute. */
 static void
 run_question_is_lost(void)
@@ -686,6 +740,7 @@ main(void)
 		cmocka_unit_test(test_held_and_lost),
 		cmocka_unit_test(test_two_return_at_once),
 		cmocka_unit_test(test_order_of_return),
+		cmocka_unit_test(test_containers_with_a_higher_factor),
 		cmocka_unit_test(test_question_is_lost),
 		cmocka_unit_test(test_cleaned_after_return),
 		cmocka_unit_test(test_map_changes_under_a_join),

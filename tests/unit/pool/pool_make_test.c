@@ -221,6 +221,38 @@ test_unmake_without(void **state)
 	sw_run(RANKS, 0, run_unmake_without);
 }
 
+static int
+serve_while_busy(d_rank_t rank, crt_rpc_t *rpc)
+{
+	bool stops_replica = rank == 1 && CRT_OPC_IDX(rpc->cr_opc) == POOL_SVC_STOP && e.calls++ < e.at;
+
+	*(int32_t *)rpc->cr_output = stops_replica ? -DER_BUSY : carry_out(rank, rpc);
+	return 0;
+}
+
+/** Rank 1 is in the middle of stopping its replica, as it is after an exclusion. */
+static void
+run_unmake_while_busy(void)
+{
+	struct pool_create_req req;
+
+	begin(serve_while_busy);
+	assert_int_equal(make(&req), 0);
+	e.at = 5;
+	assert_int_equal(unmake(NULL), 0);
+	assert_int_equal(left_nr(), 0);
+
+	assert_int_equal(make(&req), 0);
+	e.at = UINT32_MAX;
+	assert_int_equal(unmake(NULL), -DER_BUSY);
+}
+
+static void
+test_unmake_while_busy(void **state)
+{
+	sw_run(RANKS, 0, run_unmake_while_busy);
+}
+
 /* ---- finding the service ---- */
 
 /** What a replica answers, call by call. */
@@ -349,6 +381,7 @@ main(void)
 		cmocka_unit_test(test_make_twice),
 		cmocka_unit_test(test_unmake_fails),
 		cmocka_unit_test(test_unmake_without),
+		cmocka_unit_test(test_unmake_while_busy),
 		cmocka_unit_test(test_search),
 		cmocka_unit_test(test_silent),
 	};
