@@ -1,0 +1,93 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""Programs that were written for an earlier release, or that load the libraries of public DAOS by name, work unchanged."""
+import pathlib, sys
+import pytest
+import cluster
+from cluster import Cluster
+from test_install import examples as OUTPUTS
+
+LIBRARIES = cluster.build / 'src/dfs'
+ARCHIVES = cluster.top / 'tests/api/examples'
+
+
+@cluster.shared
+def system() -> Cluster:
+    c = Cluster(targets=1)
+    c.up()
+    c.pool()
+    return c
+
+
+def examples_of_all_releases(c: Cluster) -> dict[bytes, pathlib.Path]:
+    """Each distinct program once. save_file.c is left out, because it shows an internal interface."""
+    found = {}
+    for line in (cluster.top / 'tests/formats/release').read_text().splitlines():
+        folder = c.dir / line[:7]
+        folder.mkdir()
+        c.run('tar', '-x', '-f', ARCHIVES / f'{folder.name}.tar.zst', '-C', folder, check=True)
+        headers = b''.join(path.read_bytes() for path in sorted(folder.glob('examples/*.h')))
+        for source in sorted(folder.glob('examples/*.c')):
+            text = source.read_bytes()
+            if source.name != 'save_file.c':
+                found[text + (headers if b'#include "' in text else b'')] = source
+    return found
+
+
+def compiled(c: Cluster, source: pathlib.Path, folder: pathlib.Path, *libraries: str) -> pathlib.Path:
+    program = source.with_suffix('')
+    c.run('gcc', '-Wall', '-Werror', f'-I{cluster.top}/include', source, '-o', program, f'-L{folder}', f'-Wl,-rpath,{folder}',
+          *libraries, '-luuid', check=True)
+    return program
+
+
+@pytest.mark.quick
+def test_the_examples_of_each_release_compile_and_run():
+    c = system()
+    sources = examples_of_all_releases(c).values()
+    assert {source.stem for source in sources} == {*OUTPUTS, 'embedded'}
+    for nr, source in enumerate(sources):
+        if source.stem == 'embedded':
+            program = compiled(c, source, cluster.build / 'src/embed', '-ldaos_embed')
+            assert c.run(program, c.dir / f'store{nr}', check=True).out == 'run 1\n'
+        else:
+            c.cont('tank', f'example{nr}')
+            program = compiled(c, source, LIBRARIES, '-ldaos', '-ldfs')
+            assert c.run(program, 'tank', f'example{nr}', check=True).out == OUTPUTS[source.stem], source
+
+
+# It uses the file names and the symbol names of public DAOS, without the renaming that its headers do.
+BINDING = '''
+import ctypes, sys, uuid
+from ctypes import byref, c_int, c_uint64, c_void_p
+daos, dfs, duns, ds3 = (ctypes.CDLL(f'{sys.argv[1]}/{name}') for name in ('libdaos.so.2', 'libdfs.so', 'libduns.so', 'libds3.so'))
+assert duns.duns_resolve_path and ds3.ds3_connect
+version = [c_int() for _ in range(3)]
+assert daos.daos_version_get(*map(byref, version)) == 0 and [v.value for v in version] == [2, 8, 0]
+assert daos.daos_version_get(None, None, None) == -1003
+
+READ_WRITE, KV_HASHED = 2, 8
+pool, cont, fs, made, oid = c_uint64(), c_uint64(), c_void_p(), ctypes.create_string_buffer(16), (c_uint64 * 2)(1, 0)
+assert daos.daos_init() == 0
+assert daos.daos_pool_connect(b'tank', None, READ_WRITE, byref(pool), None, None) == 0
+assert daos.daos_cont_create(pool, made, None, None) == 0
+name = str(uuid.UUID(bytes=made.raw)).encode()
+assert daos.daos_cont_open(pool, name, READ_WRITE, byref(cont), None, None) == 0
+assert daos.daos_obj_generate_oid(cont, oid, KV_HASHED, 0, 0, 0) == 0 and oid[1] >> 56 == KV_HASHED
+assert daos.daos_tx_local2global(c_uint64(), None) == -1010
+assert daos.daos_cont_close(cont, None) == 0
+assert daos.daos_cont_destroy(pool, name, 0, None) == 0
+assert daos.daos_cont_open(pool, name, READ_WRITE, byref(cont), None, None) == -1005
+
+assert daos.daos_cont_open(pool, b'bound', READ_WRITE, byref(cont), None, None) == 0
+assert dfs.dfs_mount(pool, cont, READ_WRITE, byref(fs)) == 0  # a handle of one library is valid in the others
+assert dfs.dfs_mkdir(fs, None, b'made', 0o755, 0) == 0
+assert dfs.dfs_umount(fs) == 0 and daos.daos_cont_close(cont, None) == 0
+assert daos.daos_pool_disconnect(pool, None) == 0 and daos.daos_fini() == 0
+'''
+
+
+@pytest.mark.quick
+def test_a_binding_finds_the_names_of_public_daos():
+    c = system()
+    c.cont('tank', 'bound')
+    c.run(sys.executable, '-c', BINDING, LIBRARIES, check=True)
