@@ -277,8 +277,8 @@ nest_change(struct mount *m)
 
 	snprintf(name, sizeof(name), "nest%u.%u.%u", m->w->id, m->w->sc->life_nr, m->nest.life_nr);
 	dfs_lease_want(dir);
-	err = dfs_open_stat(m->dfs, dir, name, S_IFDIR | 0755, O_RDWR | (synced == 0 ? O_CREAT : 0), OC_UNKNOWN, 0, NULL, &nest,
-			    &st);
+	err = dfs_open_stat(m->dfs, dir, name, S_IFDIR | 0755, O_RDWR | (synced == 0 ? O_CREAT | O_EXCL : 0), OC_UNKNOWN, 0, NULL,
+			    &nest, &st);
 	SIM_CHECK(synced == 0 ||
 			  (err != ENOENT && (err != 0 || (st.st_mtime == synced && (st.st_mode & 0777) == (0700 | synced % 0100)))),
 		  "%s was synced with mode and time %u, and has %o and %ld: %s", name, synced, st.st_mode, (long)st.st_mtime,

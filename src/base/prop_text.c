@@ -363,12 +363,36 @@ prop_desc_values(const struct prop_desc *desc, char *buf, size_t buf_bytes)
 static const uint32_t not_as_text[] = {DAOS_PROP_CO_LAYOUT_TYPE, DAOS_PROP_CO_LAYOUT_VER, DAOS_PROP_CO_REDUN_LVL,
 				       DAOS_PROP_CO_SNAPSHOT_MAX, DAOS_PROP_CO_STATUS, DAOS_PROP_CO_OBJ_VERSION};
 
+/** As in public DAOS, these take any number in the notation of C. Creating the container checks their ranges. */
+static const uint32_t any_number[] = {DAOS_PROP_CO_CSUM_CHUNK_SIZE, DAOS_PROP_CO_DEDUP_THRESHOLD, DAOS_PROP_CO_EC_CELL_SZ,
+				      DAOS_PROP_CO_EC_PDA,          DAOS_PROP_CO_RP_PDA,          DAOS_PROP_CO_PERF_DOMAIN};
+
+static int
+any_number_from_text(uint32_t type, const char *text, struct daos_prop_entry *entry)
+{
+	bool     takes_any = false;
+	char    *end;
+	uint64_t value;
+
+	for (size_t i = 0; i < ARRAY_NR(any_number); i++)
+		takes_any |= type == any_number[i];
+	if (!takes_any || !isdigit((unsigned char)text[0]))
+		return -DER_INVAL;
+	errno = 0;
+	value = strtoull(text, &end, 0);
+	if (errno != 0 || *end != '\0')
+		return -DER_INVAL;
+	*entry = (struct daos_prop_entry){.dpe_type = type, .dpe_val = value};
+	return 0;
+}
+
 /** One "name:value" of a list; the text is cut where it ends. */
 static int
 pair_from_text(char *pair, struct daos_prop_entry *entry)
 {
 	char                   *colon = strchr(pair, ':');
 	const struct prop_desc *desc;
+	int                     rc;
 
 	if (colon == NULL)
 		return -DER_INVAL;
@@ -379,7 +403,8 @@ pair_from_text(char *pair, struct daos_prop_entry *entry)
 	for (size_t i = 0; i < ARRAY_NR(not_as_text); i++)
 		if (desc->type == not_as_text[i])
 			return -DER_INVAL;
-	return prop_entry_from_text(desc, colon + 1, entry);
+	rc = prop_entry_from_text(desc, colon + 1, entry);
+	return rc == -DER_INVAL ? any_number_from_text(desc->type, colon + 1, entry) : rc;
 }
 
 int
@@ -409,8 +434,9 @@ daos_prop_from_str(const char *str, daos_size_t len, daos_prop_t **prop)
 	list->dpp_nr = nr;
 	if (rc == 0 && nr == 0)
 		rc = -DER_INVAL;
-	if (rc == 0)
-		rc = prop_list_check(PROP_CONT, list, 0);
+	for (uint32_t i = 0; i < nr && rc == 0; i++)
+		if (daos_prop_entry_get(list, list->dpp_entries[i].dpe_type) != &list->dpp_entries[i])
+			rc = -DER_INVAL; /* the property occurs twice */
 	if (rc != 0) {
 		daos_prop_free(list);
 		return rc;

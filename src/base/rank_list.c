@@ -16,7 +16,8 @@ d_rank_list_alloc(uint32_t rank_nr)
 		free(list);
 		return NULL;
 	}
-	list->rl_nr = rank_nr;
+	for (list->rl_nr = 0; list->rl_nr < rank_nr; list->rl_nr++)
+		list->rl_ranks[list->rl_nr] = list->rl_nr;
 	return list;
 }
 

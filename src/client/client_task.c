@@ -55,8 +55,8 @@
 	X(PIPELINE_RUN, client_pipeline_run, daos_pipeline_run_t)                                  \
 	X(OBJ_KEY2ANCHOR, client_obj_key2anchor, daos_obj_key2anchor_t)                            \
 	X(CONT_DESTROY_SNAP, dc_cont_destroy_snap, daos_cont_destroy_snap_t)                       \
-	X(TX_OPEN_SNAP, dc_tx_open_snap, daos_tx_open_snap_t)                                      \
-	X(TX_CLOSE, dc_tx_close, daos_tx_close_t)                                                  \
+	X(TX_OPEN_SNAP, client_tx_open_snap, daos_tx_open_snap_t)                                  \
+	X(TX_CLOSE, dc_tx_close_task, daos_tx_close_t)                                             \
 	X(TX_OPEN, dc_tx_open_task, daos_tx_open_t)                                                \
 	X(TX_COMMIT, dc_tx_commit_task, daos_tx_commit_t)                                          \
 	X(TX_ABORT, dc_tx_abort_task, daos_tx_abort_t)                                             \
@@ -137,6 +137,23 @@ client_obj_key2anchor(tse_task_t *task)
 
 	if (args->dkey != NULL && anchor != NULL)
 		rc = dc_obj_anchor_key(dc_task2client(task), args->oh, args->dkey, args->akey, anchor);
+	tse_task_complete(task, rc);
+	return rc;
+}
+
+/** Any epoch will do, as in public DAOS. An engine that has reclaimed its values refuses the reads with -DER_EP_OLD. */
+static int
+client_tx_open_snap(tse_task_t *task)
+{
+	const daos_tx_open_snap_t *args = dc_task_get_args(task);
+	struct client             *cl = dc_task2client(task);
+	struct dc_cont            *cont = dc_hdl2cont(cl, args->coh);
+	int                        rc = cont == NULL ? -DER_NO_HDL : -DER_INVAL;
+
+	if (cont != NULL && args->th != NULL && args->epoch != 0 && args->epoch != DAOS_EPOCH_MAX)
+		rc = dc_tx_insert(cl, cont, args->epoch, NULL, NULL, args->th);
+	if (cont != NULL)
+		dc_cont_put(cont);
 	tse_task_complete(task, rc);
 	return rc;
 }

@@ -28,7 +28,7 @@ list_take(const daos_pool_list_cont_t *args, const struct cont_list_out *out)
 	for (uint32_t i = 0; i < MIN_OF(room, (daos_size_t)out->conts.nr) && rc == 0; i++)
 		rc = id_take(&out->conts.v[i], &args->cont_buf[i]);
 	*args->ncont = out->conts.nr;
-	return rc == 0 && args->cont_buf != NULL && out->conts.nr > room ? -DER_TRUNC : rc;
+	return rc == 0 && room > 0 && out->conts.nr > room ? -DER_TRUNC : rc;
 }
 
 static int
@@ -76,7 +76,7 @@ filter_take(const daos_pool_filter_cont_t *args, const struct cont_filter_out *o
 		rc = id_take(&out->conts.v[i], &args->cont_buf[i].pci_id);
 	}
 	*args->ncont = out->conts.nr;
-	return rc == 0 && args->cont_buf != NULL && out->conts.nr > room ? -DER_TRUNC : rc;
+	return rc == 0 && room > 0 && out->conts.nr > room ? -DER_TRUNC : rc;
 }
 
 static int

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Transaction handles. Those of a snapshot only read: opening one asks the service whether there is such a snapshot; reads then
- * name its epoch, and an engine that has let go of it says so (-DER_EP_OLD). A container handle can be of a snapshot, too. The
+ * Transaction handles. Those of a snapshot only read: their reads name its epoch, and an engine that has let go of that epoch
+ * says so (-DER_EP_OLD). A container handle can be of a snapshot, too. The
  * others have data of the object module, which does all the rest (object/obj_client_tx.c).
  */
 #define D_LOGFAC LOG_FAC_CONTAINER

@@ -113,10 +113,13 @@ int
 dfs_attr_choose(daos_handle_t coh, bool has_chunk_size, dfs_attr_t *attr)
 {
 	daos_oclass_id_t named = attr->da_file_oclass_id != OC_UNKNOWN ? attr->da_file_oclass_id : attr->da_oclass_id, cid = named;
+	daos_oclass_hints_t file = 0, dir = 0;
 	uint64_t         stripe_bytes = 0;
-	int              rc = 0;
+	int              rc = dfs_hints_parse(attr->da_hints, &file, &dir);
 
-	if (named != OC_UNKNOWN || attr->da_hints[0] == '\0')
+	if (rc != 0)
+		return rc;
+	if (named != OC_UNKNOWN || file == 0 || file == DAOS_OCH_SHD_MAX)
 		rc = dc_obj_coded_oclass(client_current(), coh, &cid, &stripe_bytes);
 	if (rc != 0 || stripe_bytes == 0)
 		return daos_der2errno(rc);
@@ -184,15 +187,20 @@ dfs_suggest_oclass(dfs_t *dfs, const char *hint, daos_oclass_id_t *cid)
 {
 	daos_oclass_hints_t file = 0, dir = 0;
 	daos_obj_id_t       oid  = {0};
+	daos_oclass_id_t    coded = OC_UNKNOWN;
+	uint64_t            stripe_bytes;
 	int                 rc;
 
 	if (dfs == NULL || hint == NULL || cid == NULL)
 		return EINVAL;
 	rc = hint_parse_one(hint, strlen(hint), &file, &dir);
+	if (rc == 0 && file == DAOS_OCH_SHD_MAX) /* as dfs_attr_choose() does for the files of a new container */
+		rc = daos_der2errno(dc_obj_coded_oclass(client_current(), dfs->coh, &coded, &stripe_bytes));
+	if (rc == 0 && coded != OC_UNKNOWN)
+		rc = daos_der2errno(dc_obj_fit_oclass(client_current(), dfs->coh, &coded));
 	if (rc == 0)
-		rc = daos_der2errno(daos_obj_generate_oid(
-		    dfs->coh, &oid, file != 0 ? DAOS_OT_ARRAY_BYTE : DAOS_OT_MULTI_HASHED, OC_UNKNOWN,
-		    file != 0 ? file : dir, 0));
+		rc = daos_der2errno(daos_obj_generate_oid(dfs->coh, &oid, file != 0 ? DAOS_OT_ARRAY_BYTE : DAOS_OT_MULTI_HASHED,
+							  coded, file != 0 ? file : dir, 0));
 	if (rc == 0)
 		*cid = daos_obj_id2class(oid);
 	return rc;

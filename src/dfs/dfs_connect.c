@@ -2,12 +2,14 @@
 /**
  * Creating containers with a file system, and connecting by names. Mounts of one process made by
  * names share pool connections and container handles: a list of them, counted, under one lock.
- * It is the library's only state that is not reached through a handle, as daos_init()'s is.
+ * As in public DAOS, a handle stays open after its last mount, for the next one: it is *cached*.
+ * The list is the library's only state that is not reached through a handle, as daos_init()'s is.
  */
 #include "dfs/dfs_internal.h"
 #include "dfs/dfs_sorted.h"
 
 #include "base/list.h"
+#include "dfs/dfs_connect.h"
 
 /* ---- creating ---- */
 
@@ -208,6 +210,7 @@ struct dfs_handles {
 	uint32_t            ref_nr;
 	pid_t               pid; /* who opened it: after fork() it is of no use to the child */
 	bool                writable;
+	bool                cached; /* the cache holds one of the references */
 	char                name[DAOS_PROP_MAX_LABEL_BUF_LEN];
 	char                sys[DAOS_SYS_NAME_MAX + 1];
 };
@@ -231,20 +234,6 @@ dfs_init(void)
 	return 0;
 }
 
-int
-dfs_fini(void)
-{
-	int rc = 0;
-
-	pthread_mutex_lock(&connections.lock);
-	if (connections.init_nr == 0)
-		rc = EINVAL;
-	else
-		connections.init_nr--;
-	pthread_mutex_unlock(&connections.lock);
-	return rc == 0 ? daos_der2errno(daos_fini()) : rc;
-}
-
 static void
 handles_put(struct dfs_handles *h)
 {
@@ -260,6 +249,80 @@ handles_put(struct dfs_handles *h)
 		daos_pool_disconnect(h->hdl, NULL);
 	free(h);
 	handles_put(pool);
+}
+
+static void
+handles_cache(struct dfs_handles *h)
+{
+	h->ref_nr += !h->cached;
+	h->cached = true;
+}
+
+/** Removes @h from the cache. It is closed now, or with its last mount. */
+static void
+handles_uncache(struct dfs_handles *h)
+{
+	h->cached = false;
+	handles_put(h);
+}
+
+/** A cached handle that this process opened; NULL: there is none. */
+static struct dfs_handles *
+cached_any(void)
+{
+	struct dfs_handles *h;
+
+	d_list_for_each(h, &connections.handles, link)
+		if (h->cached && h->pid == getpid())
+			return h;
+	return NULL;
+}
+
+static bool
+handles_is_idle(const struct dfs_handles *h)
+{
+	return h->cached && h->ref_nr == 1 && h->pid == getpid();
+}
+
+/** A handle that only the cache holds, of a container of the pool; NULL: there is none. */
+static struct dfs_handles *
+idle_of_pool(const char *pool, const char *sys)
+{
+	struct dfs_handles *h;
+
+	d_list_for_each(h, &connections.handles, link)
+		if (handles_is_idle(h) && h->pool != NULL && strcmp(h->pool->name, pool) == 0 && strcmp(h->sys, sys ?: "") == 0)
+			return h;
+	return NULL;
+}
+
+/** Closes the containers of a pool that no mount uses. Returns whether there were any. */
+static bool
+idle_close(const char *pool, const char *sys)
+{
+	struct dfs_handles *h;
+	bool                any = false;
+
+	for (; (h = idle_of_pool(pool, sys)) != NULL; any = true)
+		handles_uncache(h);
+	return any;
+}
+
+int
+dfs_fini(void)
+{
+	struct dfs_handles *h;
+	int                 rc = 0;
+
+	pthread_mutex_lock(&connections.lock);
+	if (connections.init_nr == 0)
+		rc = EINVAL;
+	else
+		connections.init_nr--;
+	while (connections.init_nr == 0 && (h = cached_any()) != NULL)
+		handles_uncache(h);
+	pthread_mutex_unlock(&connections.lock);
+	return rc == 0 ? daos_der2errno(daos_fini()) : rc;
 }
 
 bool
@@ -332,6 +395,10 @@ pool_get(const char *pool, const char *sys, bool writable, struct dfs_handles **
 	daos_handle_t       poh;
 	int                 rc;
 
+	if (h != NULL && handles_is_idle(h) && daos_pool_query(h->hdl, NULL, NULL, NULL, NULL) != 0) { /* evicted meanwhile */
+		handles_uncache(h);
+		h = NULL;
+	}
 	if (h != NULL) {
 		h->ref_nr++;
 		*ret = h;
@@ -350,6 +417,25 @@ pool_get(const char *pool, const char *sys, bool writable, struct dfs_handles **
 	return rc;
 }
 
+/** While a handle is idle, others may evict it, destroy its container, or give the label to another container. */
+static bool
+cont_is_current(const struct dfs_handles *h)
+{
+	daos_prop_t     *label = daos_prop_alloc(1);
+	daos_cont_info_t info;
+	uuid_t           uuid;
+	bool             current = label != NULL;
+
+	if (current) {
+		label->dpp_entries[0].dpe_type = DAOS_PROP_CO_LABEL;
+		current = daos_cont_query(h->hdl, &info, label, NULL) == 0;
+	}
+	if (current && uuid_parse(h->name, uuid) != 0)
+		current = label->dpp_entries[0].dpe_str != NULL && strcmp(label->dpp_entries[0].dpe_str, h->name) == 0;
+	daos_prop_free(label);
+	return current;
+}
+
 static int
 cont_get(struct dfs_handles *pool, const char *cont, bool writable, bool create, dfs_attr_t *attr,
 	 struct dfs_handles **ret)
@@ -359,6 +445,10 @@ cont_get(struct dfs_handles *pool, const char *cont, bool writable, bool create,
 	daos_handle_t       coh;
 	int                 rc;
 
+	if (h != NULL && handles_is_idle(h) && !cont_is_current(h)) {
+		handles_uncache(h);
+		h = NULL;
+	}
 	if (h != NULL) {
 		h->ref_nr++;
 		handles_put(pool); /* the container's own reference is enough */
@@ -417,7 +507,7 @@ connect_locked(const char *pool, const char *sys, const char *cont, int flags, d
 
 static int
 connect_any(const char *pool, const char *sys, const char *cont, int flags, dfs_attr_t *attr, const struct snap_name *snap,
-	    dfs_t **dfs)
+	    bool cache, dfs_t **dfs)
 {
 	int rc;
 
@@ -429,6 +519,10 @@ connect_any(const char *pool, const char *sys, const char *cont, int flags, dfs_
 		return EINVAL;
 	pthread_mutex_lock(&connections.lock);
 	rc = connect_locked(pool, sys, cont, flags, attr, snap, dfs);
+	if (rc != 0 && idle_close(pool, sys)) /* the cached connection to the pool may have been evicted */
+		rc = connect_locked(pool, sys, cont, flags, attr, snap, dfs);
+	if (rc == 0 && cache)
+		handles_cache((*dfs)->handles);
 	pthread_mutex_unlock(&connections.lock);
 	return rc;
 }
@@ -437,7 +531,13 @@ int
 dfs_connect(const char *pool, const char *sys, const char *cont, int flags, dfs_attr_t *attr,
 	    dfs_t **dfs)
 {
-	return connect_any(pool, sys, cont, flags, attr, NULL, dfs);
+	return connect_any(pool, sys, cont, flags, attr, NULL, true, dfs);
+}
+
+int
+dfs_connect_uncached(const char *pool, const char *sys, const char *cont, int flags, dfs_attr_t *attr, dfs_t **dfs)
+{
+	return connect_any(pool, sys, cont, flags, attr, NULL, false, dfs);
 }
 
 int
@@ -445,7 +545,7 @@ dfs_connect_snap(const char *pool, const char *sys, const char *cont, int flags,
 {
 	const struct snap_name snap = {.epoch = epoch, .name = name};
 
-	return (flags & O_ACCMODE) == O_WRONLY ? EINVAL : connect_any(pool, sys, cont, O_RDONLY, NULL, &snap, dfs);
+	return (flags & O_ACCMODE) == O_WRONLY ? EINVAL : connect_any(pool, sys, cont, O_RDONLY, NULL, &snap, true, dfs);
 }
 
 int
@@ -477,12 +577,13 @@ dfs_destroy(const char *pool, const char *sys, const char *cont, int force, daos
 
 	if (pool == NULL || cont == NULL)
 		return EINVAL;
-	if (ev != NULL)
-		return ENOTSUP; /* the connection it needs would have to outlive the call */
 	pthread_mutex_lock(&connections.lock);
+	(void)idle_close(pool, sys); /* all of the pool, because the container may be cached under its other name */
 	rc = connections.init_nr == 0 ? EACCES : pool_get(pool, sys, true, &h);
 	if (rc == 0) {
-		rc = daos_der2errno(daos_cont_destroy(h->hdl, cont, force, NULL));
+		rc = daos_der2errno(daos_cont_destroy(h->hdl, cont, force, ev));
+		if (rc == 0 && ev != NULL)
+			handles_cache(h); /* the connection has to outlive the call, so it stays until dfs_fini() */
 		handles_put(h);
 	}
 	pthread_mutex_unlock(&connections.lock);

@@ -8,6 +8,7 @@
 
 #include <stdatomic.h>
 #include "base/invariants.h"
+#include "container/cont_client.h"
 #include "object/obj_client.h"
 #include "platform/platform.h"
 #include "ult/ult.h"
@@ -254,7 +255,7 @@ tx_commit(const struct tx_job *job, daos_handle_t th)
 	for (unsigned i = 0; i < ARRAY_NR(job->dirs) && job->dirs[i] != NULL; i++) {
 		if (rc == ENOENT) /* this may be the guard of dfs_dir_require() */
 			job->dirs[i]->record_doubted = true;
-		if (rc == 0 && daos_tx_hdl2epoch(th, &epoch) == 0)
+		if (rc == 0 && dc_tx_epoch(client_current(), th, NULL, &epoch) == 0)
 			dfs_obj_note_change(job->dirs[i], epoch);
 	}
 	return rc == ENOENT || (rc == EEXIST && !job->is_blind) ? EAGAIN : rc;
@@ -264,7 +265,7 @@ static int
 tx_try(const struct tx_job *job)
 {
 	daos_handle_t th;
-	int           rc = daos_der2errno(daos_tx_open(job->dfs->coh, &th, 0, NULL));
+	int           rc = daos_der2errno(daos_tx_open(job->dfs->coh, &th, DAOS_TF_COND_AT_COMMIT, NULL));
 
 	if (rc != 0)
 		return rc;

@@ -229,7 +229,7 @@ open_or_create(struct open_args *a, dfs_obj_t **ret_obj)
 
 	if (!(a->flags & O_CREAT))
 		return open_existing(a, ret_obj);
-	if ((a->flags & O_EXCL) || !S_ISREG(a->mode))
+	if ((a->flags & O_EXCL) || !(S_ISREG(a->mode) || S_ISDIR(a->mode)))
 		return create(a, ret_obj);
 	for (unsigned tries = 0; tries < 100; tries++) {
 		rc = open_existing(a, ret_obj);

@@ -251,7 +251,26 @@ dev_nr(struct engine *eng)
 	return nr;
 }
 
-/** @uuid: [37], lives as long as @dev. */
+static bool
+dev_serves(struct engine *eng, const uuid_t dev_uuid, uint32_t tgt)
+{
+	struct vos_store store;
+
+	engine_store_of(eng, tgt, &store);
+	for (uint32_t role = 0; role < 3; role++) {
+		struct bio_dev *dev = (struct bio_dev *[]){store.wal, store.meta, store.data}[role];
+		uuid_t          uuid;
+
+		if (dev == NULL)
+			continue;
+		bio_dev_uuid(dev, uuid);
+		if (uuid_compare(uuid, dev_uuid) == 0)
+			return true;
+	}
+	return false;
+}
+
+/** @uuid: [37], lives as long as @dev. free(dev->tgt_ids) */
 static int
 dev_fill(struct engine *eng, uint32_t idx, Mgmt__StorageDevice *dev, char *uuid)
 {
@@ -279,6 +298,12 @@ dev_fill(struct engine *eng, uint32_t idx, Mgmt__StorageDevice *dev, char *uuid)
 	dev->csum_errors = info.health.csum_err_nr;
 	dev->max_errors = info.max_io_errs;
 	dev->max_csum_errors = info.max_csum_errs;
+	dev->tgt_ids = calloc(dss_tgt_nr(eng), sizeof(*dev->tgt_ids));
+	if (dev->tgt_ids == NULL)
+		return -DER_NOMEM;
+	for (uint32_t tgt = 0; tgt < dss_tgt_nr(eng); tgt++)
+		if (dev_serves(eng, info.uuid, tgt))
+			dev->tgt_ids[dev->n_tgt_ids++] = tgt;
 	return 0;
 }
 
@@ -338,6 +363,8 @@ list_devs(struct engine *eng, struct dss_drpc_call *call)
 	resp.devices = ptrs;
 	resp.n_devices = resp.status == 0 ? nr : 0;
 	ds_mgmt_drpc_reply(call, &resp);
+	for (uint32_t i = 0; devs != NULL && i < nr; i++)
+		free(devs[i].tgt_ids);
 	free(devs);
 	free(ptrs);
 	free(uuids);

@@ -51,6 +51,9 @@ int dc_tx_restart_task(tse_task_t *task);       /**< daos_tx_restart_t */
  * object. In return, transactions that share nothing but a guard do not wait for each other. NO_HDL | NOMEM
  */
 int dc_tx_guard(struct client *cl, daos_handle_t th, daos_handle_t oh, const daos_key_t *dkey) MUST_CHECK;
+int dc_tx_close_task(tse_task_t *task);         /**< daos_tx_close_t */
+/** daos_tx_hdl2epoch(). Unlike dc_tx_epoch(), it also knows the epoch of a transaction that has only read. */
+int dc_tx_hdl2epoch(struct client *cl, daos_handle_t th, daos_epoch_t *ret_epoch) MUST_CHECK;
 
 /** The last cell of an array, as by dc_obj_query_key_task(), and how many cells have data. */
 typedef struct {

@@ -138,6 +138,24 @@ obj_draft_take_conds(struct obj_op *op)
 	return 0;
 }
 
+int
+obj_draft_take_probe(struct obj_op *op, daos_key_t *akey)
+{
+	const daos_key_t *dkey = ((const daos_obj_rw_t *)op->args)->dkey;
+	struct obj_tx    *tx = op->tx->dt_data;
+	int               rc;
+
+	pthread_mutex_lock(&tx->lock);
+	rc = draft_make(op, tx, dkey, changes_count(tx, op->obj, dkey));
+	pthread_mutex_unlock(&tx->lock);
+	if (rc != 0)
+		return rc;
+	op->draft->ops[op->draft->nr++] = (struct obj_tx_op){
+		.kind = OBJ_TX_READ, .oid.id_shard = op->part1.grp, .dkey = *dkey, .akeys = {.nr = akey != NULL, .v = akey}};
+	draft_sort(op->draft);
+	return 0;
+}
+
 void
 obj_draft_put(const struct obj_draft *draft, struct obj_hdr *hdr)
 {

@@ -121,6 +121,7 @@ struct obj_op {
 	void                     *args;  /**< of the task: borrowed until it ends */
 	uint64_t                  conds;
 	struct dc_tx             *tx;        /**< a reference; NULL: none that is committed */
+	bool                      is_probe;  /**< a read that judges a condition: obj_client_cond.c */
 	daos_epoch_t              epoch;     /**< of a read: a snapshot; 0: now */
 	uint64_t                  begin_ns;
 	uint64_t                  heard_ns;  /**< when it began, or servers said last that they are busy */
@@ -157,6 +158,8 @@ int  obj_op_run(tse_task_t *task, const struct obj_op_kind *kind, daos_handle_t 
 		uint64_t conds);
 /** The same for a commit: @obj and @tx are taken, from the first run on. */
 int  obj_op_run_on(tse_task_t *task, const struct obj_op_kind *kind, struct dc_obj *obj, struct dc_tx *tx);
+/** Releases a reference; under the lock of the task's context. */
+void obj_op_put(struct obj_op *op);
 /** One part, for that group; or @nr. */
 void obj_op_set_part(struct obj_op *op, uint32_t grp);
 int  obj_op_set_parts(struct obj_op *op, uint32_t nr) MUST_CHECK;
@@ -183,6 +186,12 @@ int obj_ec_update_encode(struct obj_op *op, d_iov_t seals, d_sg_list_t *values) 
 
 /** A change that was prepared becomes part of the transaction. */
 int obj_tx_change(struct dc_tx *tx, struct obj_op *op) MUST_CHECK;
+/** Does the transaction take changes now? Errors: NO_PERM | TX_RESTART */
+int obj_tx_may_change(struct dc_tx *tx) MUST_CHECK;
+/** Does a change that was prepared have conditions that its own call has to judge? */
+bool obj_tx_conds_are_due(const struct obj_op *op);
+/** Judges them (obj_client_cond.c), does obj_tx_change() if they hold, and ends the task of @op. Returns as a task function does. */
+int obj_tx_conds_judge(struct obj_op *op);
 /** A look is one of the transaction. */
 int obj_tx_look(struct dc_tx *tx, struct obj_op *op) MUST_CHECK;
 /** It was answered with @rc, as of @epoch. Returns the result. */
@@ -196,6 +205,8 @@ void obj_tx_commit_ended(struct dc_tx *tx);
 int  obj_draft_take(struct obj_op *op, const daos_key_t *dkey) MUST_CHECK;
 /** The same for a fetch, whose conditions go with the draft; without any it needs none. */
 int  obj_draft_take_conds(struct obj_op *op) MUST_CHECK;
+/** The same for a probe, which always gets a draft. It asks for @akey, or for the dkey if that is NULL. */
+int  obj_draft_take_probe(struct obj_op *op, daos_key_t *akey) MUST_CHECK;
 /** What it has for the group of the request. */
 void obj_draft_put(const struct obj_draft *draft, struct obj_hdr *hdr);
 void obj_draft_free(struct obj_draft *draft);

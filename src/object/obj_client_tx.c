@@ -6,9 +6,12 @@
  * was read, and fails likewise if that is not the newest state any more. So does that of a transaction which only reads: epochs
  * are of several clocks, and at its own it may see a change that was begun after the end of one that it does not see.
  *
+ * The probe of a condition (obj_client_cond.c) uses the transaction's epoch if there is one, but does not choose it. A transaction
+ * that only makes conditional changes therefore restarts only when one of their dkeys changes.
+ *
  * Invariants, checked by obj_tx_check_invariants():
  *  1. The list `ops` holds the writes in the order in which the application made them. The list `reads` holds the reads.
- *  2. A transaction that was committed, aborted or told to restart accepts no operation until daos_tx_restart().
+ *  2. A transaction that was committed or aborted accepts no operation. One that was told to restart accepts none until it does.
  *  3. A transaction does not change while its commit is in flight, because the commit borrows its operations.
  *
  * tests/unit/object/tx_test.c covers the order of the writes and the changes of state.
@@ -25,6 +28,7 @@
 #include <stdlib.h>
 #include "base/iov.h"
 #include "base/planted.h"
+#include "object/obj_check.h"
 #include "object/obj_client_tx.h"
 
 static void
@@ -123,6 +127,7 @@ dc_tx_open_task(tse_task_t *task)
 	}
 	pthread_mutex_init(&tx->lock, NULL);
 	tx->read_only = (args->flags & DAOS_TF_RDONLY) != 0;
+	tx->cond_at_commit = (args->flags & DAOS_TF_COND_AT_COMMIT) != 0;
 	d_list_init(&tx->ops);
 	d_list_init(&tx->reads);
 	rc = dc_tx_insert(cl, cont, 0, tx, tx_free, args->th);
@@ -132,26 +137,43 @@ dc_tx_open_task(tse_task_t *task)
 	return end_task(task, rc);
 }
 
-/** For abort and restart: what was done so far is forgotten. */
+/** What a call returns in each state, instead of being carried out. The results are those of public DAOS, except in TX_RESTARTS. */
+static const struct {
+	int use, commit, abort, restart;
+} refusals[] = {
+	[TX_OPEN] = {.restart = -DER_NO_PERM},
+	[TX_COMMITTING] = {.use = -DER_NO_PERM, .commit = -DER_INPROGRESS, .abort = -DER_NO_PERM, .restart = -DER_NO_PERM},
+	[TX_COMMITTED] = {.use = -DER_NO_PERM, .commit = -DER_ALREADY, .abort = -DER_NO_PERM, .restart = -DER_NO_PERM},
+	[TX_ABORTED] = {.use = -DER_NO_PERM, .commit = -DER_NO_PERM, .abort = -DER_ALREADY, .restart = -DER_NO_PERM},
+	[TX_RESTARTS] = {.use = -DER_TX_RESTART, .commit = -DER_TX_RESTART, .abort = -DER_NO_PERM},
+	[TX_FAILED] = {.use = -DER_NO_PERM, .commit = -DER_NO_PERM, .abort = -DER_NO_PERM},
+};
+
+static int
+usable(const struct obj_tx *tx)
+{
+	return refusals[tx->state].use;
+}
+
+/** For abort and restart: what was done so far is forgotten. The handle of a snapshot has nothing to forget, and never fails. */
 static int
 tx_reset(tse_task_t *task, daos_handle_t th, enum tx_state state)
 {
 	struct dc_tx  *dtx = dc_hdl2tx(dc_task2client(task), th);
 	struct obj_tx *tx = dtx == NULL ? NULL : dtx->dt_data;
-	int            rc = 0;
+	int            rc = state == TX_OPEN ? -DER_NO_PERM : 0;
 
-	if (tx == NULL) {
-		dc_tx_put(dtx);
+	if (dtx == NULL)
 		return end_task(task, -DER_NO_HDL);
+	if (tx != NULL) {
+		pthread_mutex_lock(&tx->lock);
+		rc = state == TX_OPEN ? refusals[tx->state].restart : refusals[tx->state].abort;
+		if (rc == 0) {
+			tx_clear(tx);
+			tx->state = state;
+		}
+		pthread_mutex_unlock(&tx->lock);
 	}
-	pthread_mutex_lock(&tx->lock);
-	if (tx->state == TX_COMMITTING || tx->state == TX_COMMITTED || (tx->state == TX_ABORTED && state == TX_OPEN)) {
-		rc = -DER_NO_PERM;
-	} else {
-		tx_clear(tx);
-		tx->state = state;
-	}
-	pthread_mutex_unlock(&tx->lock);
 	dc_tx_put(dtx);
 	return end_task(task, rc);
 }
@@ -168,11 +190,40 @@ dc_tx_restart_task(tse_task_t *task)
 	return tx_reset(task, ((daos_tx_restart_t *)dc_task_get_args(task))->th, TX_OPEN);
 }
 
-static int
-usable(const struct obj_tx *tx)
+int
+dc_tx_close_task(tse_task_t *task)
 {
-	return tx->state == TX_OPEN ? 0 : tx->state == TX_RESTARTS ? -DER_TX_RESTART
-								   : -DER_NO_PERM;
+	struct dc_tx  *dtx = dc_hdl2tx(dc_task2client(task), ((daos_tx_close_t *)dc_task_get_args(task))->th);
+	struct obj_tx *tx = dtx == NULL ? NULL : dtx->dt_data;
+	bool           commits = false;
+
+	if (tx != NULL) {
+		pthread_mutex_lock(&tx->lock);
+		commits = tx->state == TX_COMMITTING;
+		pthread_mutex_unlock(&tx->lock);
+	}
+	dc_tx_put(dtx);
+	return commits ? end_task(task, -DER_BUSY) : dc_tx_close(task);
+}
+
+int
+dc_tx_hdl2epoch(struct client *cl, daos_handle_t th, daos_epoch_t *ret_epoch)
+{
+	struct dc_tx  *dtx;
+	struct obj_tx *tx;
+	int            rc = dc_tx_epoch(cl, th, NULL, ret_epoch);
+
+	if (rc != -DER_UNINIT || (dtx = dc_hdl2tx(cl, th)) == NULL)
+		return rc;
+	tx = dtx->dt_data;
+	pthread_mutex_lock(&tx->lock);
+	if (!d_list_empty(&tx->reads)) {
+		*ret_epoch = tx->epoch != 0 ? tx->epoch : d_list_first(&tx->reads, struct tx_op, link)->op.epoch;
+		rc = 0;
+	}
+	pthread_mutex_unlock(&tx->lock);
+	dc_tx_put(dtx);
+	return rc;
 }
 
 /* ---- taking operations ---- */
@@ -301,6 +352,30 @@ add_punch(struct obj_tx *tx, const struct obj_op *op)
 	return 0;
 }
 
+static int
+change_refusal(const struct obj_tx *tx)
+{
+	return tx->read_only ? -DER_NO_PERM : usable(tx);
+}
+
+int
+obj_tx_may_change(struct dc_tx *dtx)
+{
+	struct obj_tx *tx = dtx->dt_data;
+	int            rc;
+
+	pthread_mutex_lock(&tx->lock);
+	rc = change_refusal(tx);
+	pthread_mutex_unlock(&tx->lock);
+	return rc;
+}
+
+bool
+obj_tx_conds_are_due(const struct obj_op *op)
+{
+	return op->conds != 0 && !((const struct obj_tx *)op->tx->dt_data)->cond_at_commit;
+}
+
 int
 obj_tx_change(struct dc_tx *dtx, struct obj_op *op)
 {
@@ -310,7 +385,7 @@ obj_tx_change(struct dc_tx *dtx, struct obj_op *op)
 	if (op->req_flags & (OBJ_RF_AT_END | OBJ_RF_BEYOND))
 		return -DER_INVAL;
 	pthread_mutex_lock(&tx->lock);
-	rc = tx->read_only ? -DER_NO_PERM : usable(tx);
+	rc = change_refusal(tx);
 	if (rc == 0)
 		rc = op->kind->opc == OBJ_OPC_UPDATE ? add_update(tx, op) : add_punch(tx, op);
 	tx_check(tx);
@@ -328,6 +403,21 @@ obj_tx_op_meets(const struct obj_tx_op *change, const struct dc_obj *obj, const 
 	       (dkey == NULL || change->dkey.iov_len == 0 || d_iov_equal(&change->dkey, dkey));
 }
 
+/** A dkey is always fetched at the epoch of its first fetch, which a probe may have chosen for itself. 0: the engine chooses. */
+static daos_epoch_t
+look_epoch(const struct obj_tx *tx, const struct obj_op *op)
+{
+	const daos_key_t   *dkey = op->kind->opc == OBJ_OPC_FETCH ? ((const daos_obj_rw_t *)op->args)->dkey : NULL;
+	const struct tx_op *read;
+
+	if (tx->cond_at_commit || obj_dkey_check(op->obj->oid, dkey) != 0)
+		return tx->epoch;
+	d_list_for_each(read, &tx->reads, link)
+		if (read->op.conds == 0 && read->op.dkey.iov_len > 0 && obj_tx_op_meets(&read->op, op->obj, dkey))
+			return read->op.epoch;
+	return tx->epoch;
+}
+
 int
 obj_tx_look(struct dc_tx *dtx, struct obj_op *op)
 {
@@ -337,7 +427,7 @@ obj_tx_look(struct dc_tx *dtx, struct obj_op *op)
 	pthread_mutex_lock(&tx->lock);
 	tx_check(tx);
 	rc = usable(tx);
-	op->epoch = tx->epoch;
+	op->epoch = look_epoch(tx, op);
 	pthread_mutex_unlock(&tx->lock);
 	op->req_flags |= OBJ_RF_TX;
 	return rc;
@@ -371,9 +461,9 @@ obj_tx_looked(struct dc_tx *dtx, struct obj_op *op, struct obj_part *part, daos_
 	if (tx->state == TX_COMMITTING || tx->state == TX_COMMITTED) { /* without this read */
 		rc = -DER_NO_PERM;
 	} else if (rc == -DER_TX_RESTART) {
-		tx->state = TX_RESTARTS;
+		tx->state = tx->state == TX_OPEN ? TX_RESTARTS : tx->state;
 	} else {
-		tx->epoch = tx->epoch == 0 ? epoch : tx->epoch;
+		tx->epoch = tx->epoch == 0 && !op->is_probe ? epoch : tx->epoch;
 		op->epoch = epoch;
 		if (!is_read(tx, &what) && op_add(tx, &tx->reads, op->obj, part->grp, what) != 0)
 			rc = -DER_NOMEM;
@@ -491,8 +581,10 @@ finish_commit(struct obj_op *op, int rc)
 
 	pthread_mutex_lock(&tx->lock);
 	D_CHECK_INVARIANTS(obj_tx_check_invariants(tx));
-	tx->state = rc == -DER_TX_RESTART ? TX_RESTARTS : rc == 0 ? TX_COMMITTED
-								  : TX_ABORTED;
+	if (rc == 0)
+		tx->state = TX_COMMITTED;
+	else
+		tx->state = rc == -DER_TX_RESTART ? TX_FAILED : TX_ABORTED;
 	pthread_mutex_unlock(&tx->lock);
 	return rc;
 }
@@ -605,12 +697,13 @@ dc_tx_commit_task(tse_task_t *task)
 		return obj_op_run_on(task, &commit_kind, NULL, NULL);
 	dtx = dc_hdl2tx(dc_task2client(task), args->th);
 	tx = dtx == NULL ? NULL : dtx->dt_data;
-	if (tx == NULL) {
+	if (tx == NULL) { /* the handle of a snapshot has nothing to commit */
+		rc = dtx == NULL ? -DER_NO_HDL : 0;
 		dc_tx_put(dtx);
-		return end_task(task, -DER_NO_HDL);
+		return end_task(task, rc);
 	}
 	pthread_mutex_lock(&tx->lock);
-	rc = usable(tx);
+	rc = refusals[tx->state].commit;
 	changes = !d_list_empty(&tx->ops);
 	if (rc == 0 && !changes && (tx->nr <= 1 || D_PLANTED(D_PLANTED_UNCONFIRMED))) /* one read is of one moment */
 		tx->state = TX_COMMITTED;

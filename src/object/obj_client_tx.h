@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** A transaction as its client keeps it: what obj_client_tx.c, obj_client_own.c and obj_client_draft.c share. */
+/** A transaction as its client keeps it: what obj_client_tx.c, obj_client_cond.c, obj_client_own.c and obj_client_draft.c share. */
 #pragma once
 
 #include "object/obj_client_int.h"
@@ -11,16 +11,24 @@ struct tx_op {
 	struct obj_tx_op op;
 	char            *mem; /**< keys, extents and values */
 };
-enum tx_state { TX_OPEN, TX_COMMITTING, TX_COMMITTED, TX_ABORTED, TX_RESTARTS };
+enum tx_state {
+	TX_OPEN,
+	TX_COMMITTING,
+	TX_COMMITTED,
+	TX_ABORTED,  /**< by the application, or by a commit that failed for good */
+	TX_RESTARTS, /**< a read has met a later change. Further calls say so too, because they may have begun beside that read. */
+	TX_FAILED,   /**< the commit has returned -DER_TX_RESTART */
+};
 struct obj_tx {
 	pthread_mutex_t lock;
 	bool            read_only;
+	bool            cond_at_commit; /**< DAOS_TF_COND_AT_COMMIT */
 	enum tx_state   state;
 	d_list_t        ops;   /**< struct tx_op: changes */
 	d_list_t        reads; /**< the same, of kind OBJ_TX_READ */
 	uint32_t        nr;    /**< of both */
 	uint64_t        bytes;
-	daos_epoch_t    epoch; /**< 0: nothing was read */
+	daos_epoch_t    epoch; /**< 0: nothing was read, except by probes */
 };
 
 void obj_tx_op_put(struct tx_op *op);

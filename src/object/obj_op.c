@@ -97,8 +97,8 @@ change_settle(struct obj_part *part)
 
 /* ---- life ---- */
 
-static void
-op_put(struct obj_op *op)
+void
+obj_op_put(struct obj_op *op)
 {
 	D_ASSERT(op->ref > 0);
 	if (--op->ref > 0)
@@ -132,7 +132,7 @@ op_task_ended(tse_task_t *task, void *arg)
 	op->task = NULL;
 	if (op->kind->opc == OBJ_OPC_TX)
 		obj_tx_commit_ended(op->tx);
-	op_put(op);
+	obj_op_put(op);
 	return 0;
 }
 
@@ -301,7 +301,7 @@ part_answered(const struct crt_cb_info *info)
 
 	D_ASSERT(part->sent && !part->done);
 	if (op->task == NULL) { /* it was cancelled: nobody waits for this any more */
-		op_put(op);
+		obj_op_put(op);
 		return;
 	}
 	part->unheard |= info->cci_rc != 0;
@@ -312,7 +312,7 @@ part_answered(const struct crt_cb_info *info)
 	if (rc == 0 && (op->req_flags & OBJ_RF_CSUM) && op->kind->verify != NULL)
 		rc = part_verify(part, info->cci_rpc);
 	if (rc == OBJ_OP_NEXT || part_redirect(part, rc)) {
-		op_put(op);
+		obj_op_put(op);
 		return;
 	}
 	rc = part_excuse(part, rc);
@@ -329,7 +329,7 @@ part_answered(const struct crt_cb_info *info)
 			rc = op->kind->answer(op, part, info->cci_rpc->cr_output, rc);
 	}
 	part_settle(part, rc);
-	op_put(op);
+	obj_op_put(op);
 }
 
 /** An engine that is cut off does not answer, and others take its place within ten seconds: ask early whether they have. */
@@ -510,7 +510,7 @@ map_refreshed(void *arg, int rc)
 	else if (op->task != NULL)
 		retry_later(op, rf->rc);
 	free(rf);
-	op_put(op);
+	obj_op_put(op);
 }
 
 static void
@@ -652,7 +652,7 @@ op_create(tse_task_t *task, const struct obj_op_kind *kind, struct dc_obj *obj, 
 	if (rc == 0)
 		rc = tse_task_register_comp_cb(task, op_task_ended, &op, sizeof(op));
 	if (rc != 0) {
-		op_put(op);
+		obj_op_put(op);
 		return rc;
 	}
 	tse_task_set_priv_internal(task, op);
@@ -679,7 +679,7 @@ op_go(tse_task_t *task, struct obj_op *op, int rc)
 	}
 	op->ref++; /* it may end within */
 	round_begin(op);
-	op_put(op);
+	obj_op_put(op);
 	return 0;
 }
 
@@ -695,7 +695,7 @@ obj_op_run(tse_task_t *task, const struct obj_op_kind *kind, daos_handle_t oh, d
 		if (rc == 0)
 			rc = op_prepare(op, th);
 		if (rc == 0 && op->tx != NULL && kind->changes)
-			return op_kept(op);
+			return obj_tx_conds_are_due(op) ? obj_tx_conds_judge(op) : op_kept(op);
 	}
 	return op_go(task, op, rc);
 }

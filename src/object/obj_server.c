@@ -107,6 +107,10 @@ check_access(const struct obj_call *call, enum obj_access access)
 {
 	uint64_t need = access == OBJ_CHANGES ? SEC_CONT_CAPA_WRITE_DATA : SEC_CONT_CAPA_READ_DATA;
 
+	/* As in public DAOS, reintegration:no_data_sync makes a pool read-only. Members follow their leader's decision. */
+	if (access == OBJ_CHANGES && !(call->in->flags & OBJ_RF_MEMBER) &&
+	    call->hdl->sch_pool->spc_pool->sp_reint_mode == DAOS_REINT_MODE_NO_DATA_SYNC)
+		return -DER_NO_PERM;
 	return (call->hdl->sch_sec_capas & need) ? 0 : -DER_NO_PERM;
 }
 

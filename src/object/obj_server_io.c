@@ -30,25 +30,28 @@ count_pieces(struct vos_io *io, uint32_t iod_nr)
 	return nr;
 }
 
-/** @rooms: what each value has on the other side, NULL: as much as its pieces. */
+/** @rooms: what each value has on the other side, NULL: as much as its pieces. Only holes lie beyond a room, and are cut off. */
 static void
 join_pieces(struct vos_io *io, uint32_t iod_nr, const uint64_t *rooms, d_sg_list_t *all)
 {
 	all->sg_nr = 0;
 	for (uint32_t i = 0; i < iod_nr; i++) {
 		const d_sg_list_t *sgl   = vos_io_sgl(io, i);
-		uint64_t           bytes = 0;
+		uint64_t           bytes = 0, room = rooms == NULL ? UINT64_MAX : rooms[i];
 
-		for (uint32_t j = 0; j < sgl->sg_nr; j++) {
+		for (uint32_t j = 0; j < sgl->sg_nr && bytes < room; j++) {
 			d_iov_t *last = j == 0 ? NULL : &all->sg_iovs[all->sg_nr - 1];
+			d_iov_t  piece = sgl->sg_iovs[j];
 
-			if (last != NULL && last->iov_buf != NULL &&
-			    (char *)last->iov_buf + last->iov_buf_len == sgl->sg_iovs[j].iov_buf)
-				d_iov_set(last, last->iov_buf,
-					  last->iov_buf_len + sgl->sg_iovs[j].iov_buf_len); /* they move as one */
+			if (piece.iov_buf_len > room - bytes) {
+				D_ASSERT(piece.iov_buf == NULL);
+				piece = (d_iov_t){.iov_buf_len = room - bytes};
+			}
+			if (last != NULL && last->iov_buf != NULL && (char *)last->iov_buf + last->iov_buf_len == piece.iov_buf)
+				d_iov_set(last, last->iov_buf, last->iov_buf_len + piece.iov_buf_len); /* they move as one */
 			else
-				all->sg_iovs[all->sg_nr++] = sgl->sg_iovs[j];
-			bytes += sgl->sg_iovs[j].iov_buf_len;
+				all->sg_iovs[all->sg_nr++] = piece;
+			bytes += piece.iov_buf_len;
 		}
 		if (rooms != NULL && rooms[i] > bytes)
 			all->sg_iovs[all->sg_nr++] = (d_iov_t){.iov_buf_len = rooms[i] - bytes};
@@ -275,6 +278,20 @@ reply_sizes(crt_rpc_t *rpc, uint32_t nr, struct vos_io *io)
 	return 0;
 }
 
+/** The length of a value without the holes at its end, which need no room in the reader's buffer. */
+static uint64_t
+data_end(const d_sg_list_t *sgl)
+{
+	uint64_t off = 0, end = 0;
+
+	for (uint32_t i = 0; i < sgl->sg_nr; i++) {
+		off += sgl->sg_iovs[i].iov_buf_len;
+		if (sgl->sg_iovs[i].iov_buf != NULL && sgl->sg_iovs[i].iov_buf_len > 0)
+			end = off;
+	}
+	return end;
+}
+
 /** Runs of all values; *ret_bytes: what they hold. REC2BIG: a value exceeds the room for it */
 static int
 reply_runs(crt_rpc_t *rpc, const struct obj_rw_in *in, struct vos_io *io, uint64_t *ret_bytes)
@@ -291,7 +308,7 @@ reply_runs(crt_rpc_t *rpc, const struct obj_rw_in *in, struct vos_io *io, uint64
 		const d_sg_list_t *sgl = vos_io_sgl(io, i);
 
 		out->run_nrs.v[i] = obj_runs_count(sgl, &bytes);
-		if (obj_pieces_bytes(sgl) > in->rooms.v[i] && bytes > 0)
+		if (data_end(sgl) > in->rooms.v[i])
 			return -DER_REC2BIG;
 		run_nr += out->run_nrs.v[i];
 		total += bytes;

@@ -437,7 +437,7 @@ query_take(struct query *query, const struct pool_query_out *out)
 		daos_prop_free(got);
 	}
 	if (rc == 0 && query->ranks != NULL)
-		rc = ranks_fill(query->pool, (bits & DPI_ENGINES_DISABLED) && !(bits & DPI_ENGINES_ENABLED), query->ranks);
+		rc = ranks_fill(query->pool, !(bits & DPI_ENGINES_ENABLED), query->ranks);
 	if (rc == 0 && query->info != NULL) {
 		info_fill(query->pool, out->leader, &out->space, query->info);
 		query->info->pi_rebuild_st.rs_obj_nr = out->copied_objs;

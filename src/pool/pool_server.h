@@ -18,6 +18,7 @@ struct ds_pool {
 	_Atomic uint64_t sp_map_clock;   /**< the engine's when it got the map */
 	d_rank_list_t   *sp_svc_ranks;   /**< NULL: not known yet; with ds_pool_svc_ranks() */
 	_Atomic uint64_t sp_reclaim;     /**< DAOS_RECLAIM_* */
+	_Atomic uint64_t sp_reint_mode;  /**< DAOS_REINT_MODE_* */
 	_Atomic uint32_t sp_ref;
 	_Atomic bool     sp_asking;      /**< a ULT asks the service for a newer map */
 	_Atomic bool     sp_filling;     /**< a target of the pool, here or elsewhere, is being filled, or gets data of others */

@@ -96,7 +96,8 @@ MAY_YIELD static int
 tgt_props_get(struct rdb_tx *tx, daos_prop_t **ret_prop)
 {
 	static const uint32_t types[] = {DAOS_PROP_PO_DATA_THRESH, DAOS_PROP_PO_SPACE_RB, DAOS_PROP_PO_RECLAIM,
-					 DAOS_PROP_PO_SCRUB_MODE, DAOS_PROP_PO_SCRUB_FREQ, DAOS_PROP_PO_SCRUB_THRESH};
+					 DAOS_PROP_PO_SCRUB_MODE, DAOS_PROP_PO_SCRUB_FREQ, DAOS_PROP_PO_SCRUB_THRESH,
+					 DAOS_PROP_PO_REINT_MODE};
 	struct rdb_path       path = pool_path(POOL_KVS_PROPS);
 
 	return pool_props_get(tx, &path, false, types, ARRAY_NR(types), ret_prop);

@@ -392,6 +392,7 @@ pool_apply_props(struct ds_pool *pool, const daos_prop_t *prop)
 	D_ASSERT_SYS_XS();
 	pool->sp_has_props = true;
 	pool->sp_reclaim = prop_list_num(prop, DAOS_PROP_PO_RECLAIM, pool->sp_reclaim);
+	pool->sp_reint_mode = prop_list_num(prop, DAOS_PROP_PO_REINT_MODE, pool->sp_reint_mode);
 	apply.data_thresh = prop_list_num(prop, DAOS_PROP_PO_DATA_THRESH, UINT64_MAX);
 	apply.space_rb = prop_list_num(prop, DAOS_PROP_PO_SPACE_RB, UINT64_MAX);
 	(void)!dss_tgt_collective(pool->sp_engine, apply_on, &apply);

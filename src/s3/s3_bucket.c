@@ -18,6 +18,7 @@
 
 #include "base/crc32c.h"
 #include "base/invariants.h"
+#include "dfs/dfs_connect.h"
 #include "dfs/dfs_sorted.h"
 #include "dfs/dfs_feature.h"
 #include "platform/platform.h"
@@ -189,7 +190,7 @@ bucket_open(struct s3_pool *p, const char *name, struct s3_bucket **ret_bucket)
 		pthread_mutex_init(&b->key_locks[i], NULL);
 	b->config_ns = plat_now_ns();
 	snprintf(b->name, sizeof(b->name), "%s", name);
-	rc = dfs_connect(p->name, p->sys, name, O_RDWR, NULL, &b->dfs);
+	rc = dfs_connect_uncached(p->name, p->sys, name, O_RDWR, NULL, &b->dfs);
 	if (rc == 0)
 		dfs_allow_locked_writes(b->dfs);
 	if (rc == 0)

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dfs/dfs_connect.h"
 #include "dfs/dfs_names.h"
 #include "platform/platform.h"
 
@@ -192,7 +193,7 @@ s3_user_list(struct s3_users *users, const char *pool, const char *sys, json_t *
 	struct dfs_names_args args = {.prefix = "", .after = "", .nr_max = 1 << 16};
 	struct dfs_names      names = {0};
 	json_t               *list = json_array();
-	int                   rc = dfs_connect(pool, sys, DS3_METADATA, O_RDONLY, NULL, &args.dfs);
+	int                   rc = dfs_connect_uncached(pool, sys, DS3_METADATA, O_RDONLY, NULL, &args.dfs);
 
 	if (rc == 0) {
 		rc = dfs_lookup(args.dfs, "/users", O_RDONLY, &args.dirs[0], NULL, NULL);

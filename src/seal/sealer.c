@@ -105,14 +105,6 @@ sealer_unlock(struct sealer *sealer, const struct seal_secret *secret)
 	return rc;
 }
 
-uint64_t
-sealer_chunk_rest(const struct sealer *sealer, uint64_t lo, uint64_t rsize)
-{
-	uint64_t rec_nr = MAX_OF(sealer->conf.chunk_bytes / rsize, (uint64_t)1);
-
-	return rec_nr - lo % rec_nr;
-}
-
 struct seal_work *
 seal_work_get(struct sealer *sealer)
 {

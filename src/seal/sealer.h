@@ -15,8 +15,6 @@ void sealer_put(struct sealer *sealer);
 const struct seal_conf *sealer_conf(const struct sealer *sealer);
 /** Before parcels are made or opened: get the key, if one is needed and was not got before. Errors: as seal_key_unwrap() */
 int sealer_unlock(struct sealer *sealer, const struct seal_secret *secret) MUST_CHECK;
-/** How many records from @lo on are in its chunk. A record is never cut. */
-uint64_t sealer_chunk_rest(const struct sealer *sealer, uint64_t lo, uint64_t rsize);
 
 /** NULL: no memory. The sealer outlives it. */
 struct seal_work *seal_work_get(struct sealer *sealer);

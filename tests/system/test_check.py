@@ -45,7 +45,7 @@ def check(c, *args):
     c.dmg('check', 'start', *args, check=True)
     r = c.dmg('-j', 'check', 'query', check=True).json['response']
     assert r['status'] == 'COMPLETED' and r['scan_phase'] == 'DONE', r
-    return {(x['class'], x['pool_uuid']): x for x in r['reports']}
+    return {(x['class'], x['pool_uuid']): x for x in r['reports'] or []}
 
 
 def check_pools(c, *args):

@@ -190,7 +190,7 @@ def test_cli_12_container_properties():
     assert r.rc == 2 and 'nosuch' in r.err, r
     c.daos('cont', 'set-attr', 'sxb', 'renamed', 'a:1,b:two', check=True)
     got = c.daos('-j', 'cont', 'get-attr', 'sxb', 'renamed', 'b', check=True).json['response']
-    assert got == [{'name': 'b', 'value': 'two'}], got
+    assert got == {'name': 'b', 'value': 'dHdv', 'text': 'two'}, got
     c.daos('cont', 'del-attr', 'sxb', 'renamed', 'a', check=True)
     assert c.daos('-j', 'cont', 'list-attr', 'sxb', 'renamed', check=True).json['response'] == ['b']
     c.daos('cont', 'destroy', 'sxb', 'renamed', check=True)
@@ -316,7 +316,7 @@ def test_pool_targets_out_of_service_and_back():
         c.dmg('pool', 'reintegrate', 'tank', '--ranks=0', check=True)
         c.daos('cont', 'query', 'tank', 'home', check=True)
         for words, status in ((['exclude', '--ranks=5'], -1005), (['exclude', '--ranks=0', '--target-idx=9'], -1005),
-                              (['exclude', '--ranks=0,1', '--target-idx=0'], -1003), (['drain', '--ranks=0'], -2031),
+                              (['exclude', '--ranks=0,1', '--target-idx=0'], -1005), (['drain', '--ranks=0'], -2031),
                               (['extend', '--ranks=1'], -1005)):
             r = c.dmg('-j', 'pool', words[0], 'tank', *words[1:])
             assert r.rc == 1 and r.json['status'] == status, r

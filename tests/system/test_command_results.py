@@ -96,7 +96,7 @@ class TestWithASystem:
         value = 'a,b:c' + 'x' * 9000
         c.daos('cont', 'set-attr', 'tank', 'tagged', '--attr', 'long', '--value', value, check=True)
         assert len(c.daos('-j', 'cont', 'list-attr', 'tank', 'tagged', check=True).json['response']) == 1089
-        assert c.daos('-j', 'cont', 'get-attr', 'tank', 'tagged', 'long', check=True).json['response'][0]['value'] == value
+        assert c.daos('-j', 'cont', 'get-attr', 'tank', 'tagged', 'long', check=True).json['response']['text'] == value
 
 
 @pytest.mark.parametrize('program', ['dmg', 'daos', 'daos_server', 'daos_agent'])

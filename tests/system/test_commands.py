@@ -37,7 +37,7 @@ def test_attributes_of_the_system():
 
 def test_properties_of_the_system():
     c = system()
-    found = lambda *keys: c.dmg('-j', 'system', 'get-prop', *keys, check=True).json['response']['properties']
+    found = lambda *keys: {p['key']: p['value'] for p in answer(c.dmg, 'system', 'get-prop', *keys)}
     before = found()
     assert before['self_heal'] == 'exclude;pool_exclude;pool_rebuild', before
     c.dmg('system', 'set-prop', 'self_heal:exclude', check=True)
@@ -88,7 +88,7 @@ def test_where_an_object_is():
     c.daos('kv', 'put', 'tank', 'home', 'key', 'value', check=True)
     for oid in c.daos('cont', 'list-objects', 'tank', 'home', check=True).out.split():
         r = answer(c.daos, 'object', 'query', 'tank', 'home', oid)
-        assert r['oid'] == oid and r['class'][0] == 'S' and all(s['rank'] == 0 for group in r['shards'] for s in group), r
+        assert r['oid'] == oid and r['class'][0] == 'S' and all(s['rank'] == 0 for g in r['shards'] for s in g['replicas']), r
     assert c.daos('object', 'query', 'tank', 'home', 'nonsense').rc == 2
 
 

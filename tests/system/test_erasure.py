@@ -24,7 +24,7 @@ def used(c: Cluster) -> int:
     return sum(tier['total'] - tier['free'] for tier in query(c)['tier_stats'])
 
 
-def wait_rebuilt(c: Cluster, disabled: str) -> None:
+def wait_rebuilt(c: Cluster, disabled: list[int]) -> None:
     def rebuilt() -> bool:
         pool = query(c)
         return pool['disabled_ranks'] == disabled and pool['rebuild']['state'] == 'done' and pool['state'] != 'Degraded'
@@ -63,7 +63,7 @@ def test_files_survive_an_engine_in_half_as_much_again() -> None:
         check(m, FILES // 2)
         write(m, range(FILES // 2, FILES))
         check(m, FILES)
-        wait_rebuilt(c, '[1]')
+        wait_rebuilt(c, [1])
         check(m, FILES)
         after = (used(c) - before * 3 // 4) / (FILES * FILE_BYTES)
         print(f'# space for a byte: {factor:.3f}, after rebuilding {after:.3f}')
@@ -75,7 +75,7 @@ def test_files_survive_an_engine_in_half_as_much_again() -> None:
         c.dmg('pool', 'reintegrate', 'tank', '--ranks=2', check=True)
         c.lose(3)  # what was rebuilt is needed
         check(m, FILES)
-        wait_until('copies are whole again', lambda: query(c)['disabled_ranks'] == '[1,3]' and query(c)['state'] == 'Ready', 240)
+        wait_until('copies are whole again', lambda: query(c)['disabled_ranks'] == [1, 3] and query(c)['state'] == 'Ready', 240)
         health = c.dmg('pool', 'query', 'tank', '--health-only', check=True).out
         assert 'Data redundancy: reduced' in health and 'need 3 nodes, and 2 are left: they survive the loss of 0 more' in health, health
         assert c.daos('-j', 'container', 'query', 'tank', 'home', check=True).json['response']['file_cells_lacking'] == 1
@@ -94,7 +94,7 @@ def test_an_exclusion_is_refused_after_which_no_rank_could_come_back() -> None:
         refused = c.dmg('pool', 'exclude', 'tank', '--ranks=2')
         assert refused.rc != 0 and '--force' in refused.err, refused
         c.dmg('pool', 'reintegrate', 'tank', '--ranks=3', check=True)
-        wait_until('the rank is back', lambda: query(c)['disabled_ranks'] == '[4-5]' and query(c)['state'] == 'Ready', 240)
+        wait_until('the rank is back', lambda: query(c)['disabled_ranks'] == [4, 5] and query(c)['state'] == 'Ready', 240)
         check(m, 1)
 
 
@@ -116,7 +116,7 @@ def test_new_file_systems_choose_erasure_code_where_there_is_room() -> None:
         racks = {m['rank']: m['fault_domain'].split('/')[1] for m in c.dmg('-j', 'system', 'query', check=True).json['response']['members']}
         for n in range(1, 9):
             layout = c.daos('-j', 'object', 'query', 'tank', 'plain', f'{32 << 48 | 1 << 32}.{n}', check=True).json['response']
-            first, second, third = (racks[member['rank']] for member in layout['shards'][0])
+            first, second, third = (racks[member['rank']] for member in layout['shards'][0]['replicas'])
             assert first == second != third, layout
         assert c.dmg('pool', 'set-prop', 'tank', 'ec_pda:1').rc != 0
         c.cont('tank', 'same', '--properties=ec_pda:2')

@@ -14,7 +14,7 @@ def check(c, *args):
     c.dmg('check', 'start', *args, check=True)
     r = c.dmg('-j', 'check', 'query', check=True).json['response']
     assert r['status'] == 'COMPLETED', r
-    return {(x['class'], x.get('cont_uuid', x['pool_uuid'])): x for x in r['reports']}
+    return {(x['class'], x.get('cont_uuid', x['pool_uuid'])): x for x in r['reports'] or []}
 
 
 def start(c):

@@ -33,8 +33,9 @@ def test_release_opens(archive):
     with stored.new_cluster() as c:
         stored.unpack(c, archive)
         c.up(format=False)
-        assert c.daos('-j', 'pool', 'get-attr', 'tank', check=True).json['response'] == [{'name': 'colour', 'value': 'blue'}]
-        attrs = {a['name']: a['value'] for a in c.daos('-j', 'cont', 'get-attr', 'tank', 'home', check=True).json['response']}
+        attrs = c.daos('-j', 'pool', 'get-attr', 'tank', check=True).json['response']
+        assert [(a['name'], a['text']) for a in attrs] == [('colour', 'blue')]
+        attrs = {a['name']: a.get('text') for a in c.daos('-j', 'cont', 'get-attr', 'tank', 'home', check=True).json['response']}
         assert attrs == stored.attributes, attrs
         m = c.mount()
         bad = stored.differences(m)

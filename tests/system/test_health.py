@@ -32,7 +32,7 @@ def test_dead_rank_is_shown():
         says(c.dmg('pool', 'list'), 'Degraded', f'data stored only on {lost}')
         wait_until('the agent knows, too', lambda: f'Dead ranks: [{rank}]' in c.daos('pool', 'query', 'tank').out)
         says(c.daos('pool', 'query', 'tank'), 'state=Degraded')
-        assert c.daos('-j', 'cont', 'query', 'tank', 'home', check=True).json['response']['dead_ranks'] == f'[{rank}]'
+        assert c.daos('-j', 'cont', 'query', 'tank', 'home', check=True).json['response']['dead_ranks'] == [rank]
         says(c.daos('cont', 'query', 'tank', 'home'), f'on {lost}')
         c.start_server(2)
         c.wait_joined(3)
@@ -90,7 +90,7 @@ def test_properties_without_effect_are_refused():
         refuses(c.dmg('pool', 'create', 'p2', '-z', '100MB', '--properties=rd_fac:0', '--properties=rf:0'), 'rd_fac', 'twice')
         c.dmg('pool', 'create', 'p2', '-z', '100MB', '--properties=rd_fac:0', '--properties=space_rb:3', check=True)
         props = {p['name']: p['value'] for p in c.dmg('-j', 'pool', 'get-prop', 'p2', check=True).json['response']}
-        assert props['rd_fac'] == '0' and props['space_rb'] in ('3', '3%'), props
+        assert props['rd_fac'] == 0 and props['space_rb'] == 3, props
 
 
 def test_fuller_tier_is_what_counts():

@@ -27,15 +27,15 @@ def test_commands_wait_until_data_was_copied():
         r = c.dmg('pool', 'drain', 'tank', '--ranks=2', '--wait', check=True)
         assert r.out.endswith('tank: rebuild complete\n'), r
         rebuild = pool(c)['rebuild']
-        assert pool(c)['disabled_ranks'] == '[2]' and rebuild['next'] == 'nothing', pool(c)
+        assert pool(c)['disabled_ranks'] == [2] and rebuild['next'] == 'nothing', pool(c)
         assert rebuild['total_objects'] >= rebuild['objects'] > 0 and rebuild['bytes'] > 5_000_000, rebuild
         r = c.dmg('-j', 'pool', 'reintegrate', 'tank', '--ranks=2', '--wait', check=True).json
-        assert r['status'] == 0 and pool(c)['disabled_ranks'] == '', r
+        assert r['status'] == 0 and pool(c)['disabled_ranks'] == [], r
 
         c.dmg('pool', 'exclude', 'tank', '--ranks=1', '--wait', check=True)
-        assert pool(c)['state'] == 'Ready' and pool(c)['disabled_ranks'] == '[1]'
+        assert pool(c)['state'] == 'Ready' and pool(c)['disabled_ranks'] == [1]
         r = c.dmg('system', 'reintegrate', '--ranks=1', '--wait', check=True)
-        assert 'rebuild complete' in r.out and pool(c)['disabled_ranks'] == '', r
+        assert 'rebuild complete' in r.out and pool(c)['disabled_ranks'] == [], r
 
 
 def test_a_terminal_shows_a_bar_and_can_interrupt_it():
@@ -55,7 +55,7 @@ def test_a_terminal_shows_a_bar_and_can_interrupt_it():
             except OSError:
                 break
         assert p.wait(10) == 1 and b'the rebuild continues' in seen, seen
-        wait_until('it went on', lambda: pool(c)['disabled_ranks'] == '[2]' and pool(c)['rebuild']['state'] == 'done', 120)
+        wait_until('it went on', lambda: pool(c)['disabled_ranks'] == [2] and pool(c)['rebuild']['state'] == 'done', 120)
 
 
 def test_what_cannot_be_copied_says_why():

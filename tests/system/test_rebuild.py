@@ -43,10 +43,10 @@ def test_engines_are_lost_one_after_the_other():
         write(m, range(150))
         c.lose(1)
         write(m, range(150, 200))
-        wait_rebuilt(c, '[1]')
+        wait_rebuilt(c, [1])
         c.lose(3)
         write(m, range(200, 250))
-        wait_rebuilt(c, '[1,3]')
+        wait_rebuilt(c, [1, 3])
         check(m, 250)
 
 
@@ -59,12 +59,12 @@ def test_a_rank_is_drained_and_comes_back():
         write(m, range(150))
         c.dmg('pool', 'drain', 'tank', '--ranks=2', check=True)
         write(m, range(150, 200))
-        wait_rebuilt(c, '[2]')
+        wait_rebuilt(c, [2])
         check(m, 200)
         assert 'too few nodes' in c.dmg('pool', 'drain', 'tank', '--ranks=1').err
         c.dmg('pool', 'reintegrate', 'tank', '--ranks=2', check=True)
         write(m, range(200, 250))
-        wait_rebuilt(c, '')
+        wait_rebuilt(c, [])
         c.lose(1)
         check(m, 250)
 
@@ -81,14 +81,14 @@ def test_a_pool_grows():
         assert 'has not joined' in c.dmg('pool', 'extend', 'tank', '--ranks=9').err
         c.dmg('pool', 'extend', 'tank', '--ranks=2,3', check=True)
         write(m, range(200, 260))
-        wait_rebuilt(c, '')
+        wait_rebuilt(c, [])
         pool = query(c)
         assert pool['total_targets'] == 8 and pool['active_targets'] == 8, pool
         check(m, 260)
         wait_until('the service has replicas on new ranks', lambda: len(query(c)['svc_reps']) >= 3, 60)
         c.lose(1)
         write(m, range(260, 300))
-        wait_rebuilt(c, '[1]')
+        wait_rebuilt(c, [1])
         check(m, 300)
 
 

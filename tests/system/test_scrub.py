@@ -81,7 +81,7 @@ def test_a_thousand_bits_are_mended_in_a_container_with_checksums():
 
 def test_a_target_is_drained_at_the_threshold_that_the_system_gives_its_pools():
     def scrubbing(pool):
-        return [p['value'] for p in c.dmg('-j', 'pool', 'get-prop', pool, 'scrub,scrub_thresh').json['response']]
+        return [p['text'] for p in c.dmg('-j', 'pool', 'get-prop', pool, 'scrub,scrub_thresh').json['response']]
 
     def states(rank):
         return [t['target_state'] for t in c.dmg('-j', 'pool', 'query-targets', 'tank', f'--rank={rank}').json['response']['infos']]

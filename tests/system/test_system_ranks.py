@@ -34,7 +34,7 @@ def test_excluded_ranks_stay_out():
         r = c.dmg('system', 'exclude', '--ranks=1', check=True)
         assert r.out == 'updated ranks: 1\n', r
         assert states(c)[1] == 'AdminExcluded'
-        wait_until('the pool goes on without it', lambda: pool(c)['disabled_ranks'] == '[1]')
+        wait_until('the pool goes on without it', lambda: pool(c)['disabled_ranks'] == [1])
         refused(c.dmg('system', 'start', '--ranks=1'), 'excluded by an administrator', 'clear-exclude --ranks 1')
         refused(c.dmg('system', 'drain', '--ranks=1'), 'excluded by an administrator')
         c.dmg('system', 'start', '--ranks=1', '--ignore-admin-excluded', check=True)
@@ -62,8 +62,8 @@ def test_ranks_leave_all_pools_and_return():
 
         r = c.dmg('-j', 'system', 'drain', '--ranks=1,2', check=True).json['response']['responses']
         assert {x['id']: [y['rank'] for y in x['results']] for x in r} == {'tank': [1, 2], 'pond': [1]}, r
-        wait_until('they are empty', lambda: pool(c)['disabled_ranks'] == '[1-2]' and pool(c, 'pond')['disabled_ranks'] == '[1]')
-        assert pool(c, 'lake')['disabled_ranks'] == ''
+        wait_until('they are empty', lambda: pool(c)['disabled_ranks'] == [1, 2] and pool(c, 'pond')['disabled_ranks'] == [1])
+        assert pool(c, 'lake')['disabled_ranks'] == []
         refused(c.dmg('system', 'drain', '--ranks=1,2'), 'no pool has')
 
         r = c.dmg('system', 'drain', '--ranks=0')
@@ -71,7 +71,7 @@ def test_ranks_leave_all_pools_and_return():
         assert 'FAIL' in r.out and 'too few nodes' in r.out, r
         rows = c.dmg('system', 'reint', '--ranks=1-3', check=True).out.splitlines()
         assert [x.split()[:3] for x in rows[2:4]] == [['tank', '1-2', 'OK'], ['pond', '1', 'OK']], rows
-        wait_until('they are back', lambda: pool(c)['disabled_ranks'] == '' and pool(c, 'pond')['disabled_ranks'] == '')
+        wait_until('they are back', lambda: pool(c)['disabled_ranks'] == [] and pool(c, 'pond')['disabled_ranks'] == [])
         assert (m / 'file').read_bytes() == b'x' * 100000
 
 
@@ -91,12 +91,12 @@ def test_the_system_heals_as_its_property_says():
                    lambda: all(f'SWIM marked rank {rank} as dead' in c.console(f'server{i}') for i in (0, 1, 3)))
         assert 'does not exclude it' in c.dmg('system', 'query', '-v').out
         assert states(c)[rank] == 'Joined'
-        assert pool(c)['disabled_ranks'] == ''
+        assert pool(c)['disabled_ranks'] == []
         c.dmg('system', 'set-prop', 'self_heal:exclude;pool_exclude', check=True, timeout=30) # it does not wait for who is silent
         assert states(c)[rank] == 'Joined'
         assert c.dmg('system', 'self-heal', 'eval', check=True).out == 'System self-heal eval request succeeded\n'
         assert states(c)[rank] == 'Excluded'
-        wait_until('the pool excludes it', lambda: pool(c)['disabled_ranks'] == f'[{rank}]')
+        wait_until('the pool excludes it', lambda: pool(c)['disabled_ranks'] == [rank])
         assert pool(c)['rebuild']['degraded']
 
         r = c.dmg('system', 'rebuild', 'start', '-v', check=True).out

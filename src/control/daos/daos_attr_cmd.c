@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
+#include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/util.h"
 #include "control/common/cli_text.h"
+#include "control/common/ctl_json.h"
 #include "control/daos/daos_attr_cmd.h"
 
 #define ATTR_NR_MAX 64
@@ -93,11 +95,54 @@ get_value(const struct attr_ops *ops, daos_handle_t hdl, const char *name, char 
 	return 0;
 }
 
+/** A value is in base64, as in public DAOS, because it may be any bytes. "text" has it in readable form, if it is text. */
+static json_t *
+attr_json(const char *name, const char *value, size_t bytes)
+{
+	char   *base64;
+	json_t *attr;
+
+	if (ctl_json_is_legacy())
+		return json_pack("{s:s, s:s%}", "name", name, "value", value, strnlen(value, bytes));
+	base64 = malloc((bytes + 2) / 3 * 4 + 1);
+	if (base64 == NULL)
+		return NULL;
+	EVP_EncodeBlock((unsigned char *)base64, (const unsigned char *)value, (int)bytes);
+	attr = json_pack("{s:s, s:s, s:o*}", "name", name, "value", base64, "text", json_stringn(value, strnlen(value, bytes)));
+	free(base64);
+	return attr;
+}
+
+/** What a command prints. Public DAOS has a JSON form for each. */
+enum attr_view {
+	VIEW_NAMES, /**< list-attr: an array of names */
+	VIEW_MAP,   /**< list-attr --verbose: an object that maps names to values */
+	VIEW_LIST,  /**< get-attr: an array of attributes */
+	VIEW_ONE,   /**< get-attr with one name: that attribute */
+};
+
+/** Takes @list, the array of names or attributes. */
+static json_t *
+view_json(enum attr_view view, json_t *list)
+{
+	json_t *doc, *attr;
+	size_t  i;
+
+	if (view == VIEW_NAMES || view == VIEW_LIST || ctl_json_is_legacy())
+		return list;
+	doc = view == VIEW_ONE ? json_incref(json_array_get(list, 0)) : json_object();
+	for (i = 0; view == VIEW_MAP && (attr = json_array_get(list, i)) != NULL; i++)
+		json_object_set(doc, json_string_value(json_object_get(attr, "name")), json_object_get(attr, "value"));
+	json_decref(list);
+	return doc;
+}
+
 /** Print names, with their values when wanted. */
 static int
-show(struct cli *cli, const struct attr_ops *ops, daos_handle_t hdl, const char *const *names, int nr, bool values,
+show(struct cli *cli, const struct attr_ops *ops, daos_handle_t hdl, const char *const *names, int nr, enum attr_view view,
      const char *what, const char *name)
 {
+	bool               values = view != VIEW_NAMES;
 	struct text_table *t = values ? text_table_new(2, (const char *[]){"Name", "Value"})
 				      : text_table_new(1, (const char *[]){"Name"});
 	json_t            *doc = json_array();
@@ -112,8 +157,7 @@ show(struct cli *cli, const struct attr_ops *ops, daos_handle_t hdl, const char 
 		if (rc != 0)
 			break;
 		text_table_row(t, (const char *[]){names[i], value});
-		json_array_append_new(doc, values ? json_pack("{s:s, s:s%}", "name", names[i], "value", value, strnlen(value, bytes))
-						  : json_string(names[i]));
+		json_array_append_new(doc, values ? attr_json(names[i], value, bytes) : json_string(names[i]));
 		free(value);
 	}
 	if (rc == 0 && !cli->json) {
@@ -125,12 +169,12 @@ show(struct cli *cli, const struct attr_ops *ops, daos_handle_t hdl, const char 
 		json_decref(doc);
 		return daos_cli_error(cli, "attribute", names[i], rc);
 	}
-	rc = daos_cli_json(cli, doc);
+	rc = daos_cli_json(cli, view_json(view, doc));
 	return rc < 0 ? CLI_OK : rc;
 }
 
 static int
-show_all(struct cli *cli, const struct attr_ops *ops, daos_handle_t hdl, bool values, const char *what, const char *name)
+show_all(struct cli *cli, const struct attr_ops *ops, daos_handle_t hdl, enum attr_view view, const char *what, const char *name)
 {
 	const char **ptrs;
 	char        *names;
@@ -142,7 +186,7 @@ show_all(struct cli *cli, const struct attr_ops *ops, daos_handle_t hdl, bool va
 	ptrs = calloc(bytes / 2 + 1, sizeof(*ptrs)); /* a name takes at least two bytes */
 	for (char *p = names; ptrs != NULL && p < names + bytes && *p != '\0'; p += strlen(p) + 1)
 		ptrs[nr++] = p;
-	rc = ptrs != NULL ? show(cli, ops, hdl, ptrs, nr, values, what, name)
+	rc = ptrs != NULL ? show(cli, ops, hdl, ptrs, nr, view, what, name)
 			  : daos_cli_error(cli, "attributes of", name, -DER_NOMEM);
 	free(ptrs);
 	free(names);
@@ -172,14 +216,16 @@ attr_run_text(struct cli *cli, enum attr_verb verb, const struct attr_ops *ops, 
 	struct attr_list l = {0};
 	int              rc;
 
-	if (verb == ATTR_LIST || (verb == ATTR_GET && text == NULL))
-		return show_all(cli, ops, hdl, verb == ATTR_GET || cli_has(cli, "verbose"), what, name);
+	if (verb == ATTR_LIST)
+		return show_all(cli, ops, hdl, cli_has(cli, "verbose") ? VIEW_MAP : VIEW_NAMES, what, name);
+	if (verb == ATTR_GET && text == NULL)
+		return show_all(cli, ops, hdl, VIEW_LIST, what, name);
 	rc = text == NULL ? -DER_INVAL : split(&l, text, verb == ATTR_SET);
 	if (rc != 0)
 		rc = cli_fail(cli, CLI_USAGE, rc, "expected %s, with at most %d keys",
 			      verb == ATTR_SET ? "key:val[,key:val...], each key once" : "key[,key...]", ATTR_NR_MAX);
 	else if (verb == ATTR_GET)
-		rc = show(cli, ops, hdl, l.names, l.nr, true, what, name);
+		rc = show(cli, ops, hdl, l.names, l.nr, l.nr == 1 ? VIEW_ONE : VIEW_LIST, what, name);
 	else
 		rc = change(cli, verb, ops, hdl, &l);
 	free(l.copy);

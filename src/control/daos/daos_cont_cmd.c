@@ -12,6 +12,7 @@
 #include "base/prop_table.h"
 #include "base/util.h"
 #include "control/common/cli_text.h"
+#include "control/common/ctl_json.h"
 #include "control/common/pool_print.h"
 #include "control/daos/daos_attr_cmd.h"
 #include "control/daos/daos_cli.h"
@@ -389,6 +390,23 @@ reach_text(const struct cont_facts *f, char *buf, size_t bytes)
 	return buf;
 }
 
+/** Public DAOS has a date in the member @name, and leaves it out for the epoch 0. The number moves to "NAME_epoch". */
+static void
+epoch_member_convert(json_t *doc, const char *name)
+{
+	daos_epoch_t epoch = (daos_epoch_t)json_integer_value(json_object_get(doc, name));
+	char         text[80], key[64], *date;
+
+	snprintf(key, sizeof(key), "%s_epoch", name);
+	json_object_set(doc, key, json_object_get(doc, name));
+	cont_epoch_text(epoch, text, sizeof(text));
+	date = strchr(text, '(') + 1;
+	if (epoch == 0)
+		json_object_del(doc, name);
+	else
+		json_object_set_new(doc, name, json_stringn(date, strcspn(date, ")")));
+}
+
 static json_t *
 facts_json(const struct cont_facts *f)
 {
@@ -416,6 +434,12 @@ facts_json(const struct cont_facts *f)
 		json_object_set_new(doc, "file_cells_lacking", json_integer(f->lacking_nr));
 		json_object_set_new(doc, "cons_mode", json_integer(f->attr.da_mode));
 		json_object_set_new(doc, "hints", json_string(f->attr.da_hints));
+	}
+	if (!ctl_json_is_legacy()) {
+		ctl_json_ranks_convert(doc);
+		epoch_member_convert(doc, "latest_snapshot");
+		epoch_member_convert(doc, "open_time");
+		epoch_member_convert(doc, "close_modify_time");
 	}
 	return doc;
 }

@@ -8,6 +8,7 @@
 #include "base/prop_table.h"
 #include "base/util.h"
 #include "control/common/ctl_acl.h"
+#include "control/common/ctl_json.h"
 #include "control/common/pool_print.h"
 #include "control/daos/daos_cont_cmd.h"
 
@@ -96,16 +97,46 @@ acl_text(struct daos_acl *acl, char *buf, size_t bytes)
 	free(strs);
 }
 
-static void
-add_prop(json_t *doc, const struct prop_desc *desc, const struct daos_prop_entry *entry)
+/** What public DAOS prints in JSON instead of a property's text: a number or a list. NULL: it prints the text. */
+static json_t *
+prop_typed_value(const struct daos_prop_entry *entry)
 {
-	char text[2 * DAOS_ACL_MAX_ACE_LEN] = ""; /* holds the largest access control list */
+	static const uint32_t numbers[] = {DAOS_PROP_CO_ALLOCED_OID,  DAOS_PROP_CO_EC_CELL_SZ,      DAOS_PROP_CO_LAYOUT_VER,
+					   DAOS_PROP_CO_SNAPSHOT_MAX, DAOS_PROP_CO_CSUM_CHUNK_SIZE, DAOS_PROP_CO_DEDUP_THRESHOLD};
+	char                **aces = NULL;
+	size_t                nr = 0;
+	json_t               *list;
+
+	for (size_t i = 0; i < ARRAY_NR(numbers); i++)
+		if (entry->dpe_type == numbers[i])
+			return json_integer((json_int_t)entry->dpe_val);
+	if (entry->dpe_type != DAOS_PROP_CO_ACL || entry->dpe_val_ptr == NULL || daos_acl_to_strs(entry->dpe_val_ptr, &aces, &nr) != 0)
+		return NULL;
+	list = json_array();
+	for (size_t i = 0; i < nr; i++) {
+		json_array_append_new(list, json_string(aces[i]));
+		free(aces[i]);
+	}
+	free(aces);
+	return list;
+}
+
+static void
+add_prop(json_t *doc, const struct prop_desc *desc, const struct daos_prop_entry *entry, bool typed)
+{
+	char    text[2 * DAOS_ACL_MAX_ACE_LEN] = ""; /* holds the largest access control list */
+	json_t *prop;
 
 	if (desc->kind == PROP_KIND_ACL)
 		acl_text(entry->dpe_val_ptr, text, sizeof(text));
 	else if (desc->kind == PROP_KIND_ROOTS || prop_entry_to_text(desc, entry, text, sizeof(text)) < 0)
 		return;
-	json_array_append_new(doc, json_pack("{s:s, s:s, s:s}", "value", text, "name", desc->name, "description", desc->title));
+	prop = json_pack("{s:s, s:s, s:s}", "value", text, "name", desc->name, "description", desc->title);
+	if (typed && prop != NULL) {
+		json_object_set(prop, "text", json_object_get(prop, "value"));
+		json_object_set_new(prop, "value", prop_typed_value(entry) ?: json_string(text));
+	}
+	json_array_append_new(doc, prop);
 }
 
 static int
@@ -222,7 +253,7 @@ get_prop(struct cli *cli)
 		const struct prop_desc *desc = prop_desc_by_type(props->dpp_entries[i].dpe_type);
 
 		if (desc != NULL)
-			add_prop(doc, desc, &props->dpp_entries[i]);
+			add_prop(doc, desc, &props->dpp_entries[i], cli->json && !ctl_json_is_legacy());
 	}
 	daos_prop_free(props);
 	doc = sorted(doc);

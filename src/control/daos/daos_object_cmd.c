@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "control/common/ctl_json.h"
 #include "control/daos/daos_cli.h"
 
 int
@@ -40,7 +41,7 @@ print_layout(struct cli *cli, daos_obj_id_t oid, const struct daos_obj_layout *l
 		for (k = 0; k < layout->ol_shards[i]->os_replica_nr; k++)
 			json_array_append_new(replicas, json_pack("{s:i, s:i}", "rank", (int)layout->ol_shards[i]->os_shard_loc[k].sd_rank,
 								  "target", (int)layout->ol_shards[i]->os_shard_loc[k].sd_tgt_idx));
-		json_array_append_new(shards, replicas);
+		json_array_append_new(shards, ctl_json_is_legacy() ? replicas : json_pack("{s:o}", "replicas", replicas));
 	}
 	if (!cli->json) {
 		printf("oid: %s ver %u grp_nr: %u class: %s\n", text, layout->ol_ver, layout->ol_nr, class);
@@ -51,8 +52,8 @@ print_layout(struct cli *cli, daos_obj_id_t oid, const struct daos_obj_layout *l
 				       layout->ol_shards[i]->os_shard_loc[k].sd_tgt_idx);
 		}
 	}
-	rc = daos_cli_json(cli, json_pack("{s:s, s:i, s:s, s:o}", "oid", text, "map_version", (int)layout->ol_ver, "class", class, "shards",
-					  shards));
+	rc = daos_cli_json(cli, json_pack("{s:s, s:i, s:i, s:s, s:o}", "oid", text, "version", (int)layout->ol_ver, "map_version",
+					  (int)layout->ol_ver, "class", class, "shards", shards));
 	return rc < 0 ? CLI_OK : rc;
 }
 

@@ -7,6 +7,7 @@
 #include "base/rank_list.h"
 #include "base/util.h"
 #include "control/common/cli_text.h"
+#include "control/common/ctl_json.h"
 #include "control/common/pool_print.h"
 #include "control/daos/daos_attr_cmd.h"
 #include "control/daos/daos_pool_cmd.h"
@@ -67,10 +68,10 @@ pool_json(struct cli *cli, const daos_pool_info_t *info, const d_rank_list_t *ra
 				    json_pack("[o, o]", usage_json(&info->pi_space, DAOS_MEDIA_SCM),
 					      usage_json(&info->pi_space, DAOS_MEDIA_NVME)));
 	}
-	if (ranks != NULL && ranks->rl_nr > 0) {
+	if (ranks != NULL) {
 		char *text = text_ranks(ranks->rl_ranks, ranks->rl_nr);
 
-		json_object_set_new(doc, "enabled_ranks", json_sprintf("[%s]", text ? text : ""));
+		json_object_set_new(doc, "enabled_ranks", ranks->rl_nr > 0 && text ? json_sprintf("[%s]", text) : json_string(""));
 		free(text);
 	}
 	return doc;
@@ -121,6 +122,8 @@ query(struct cli *cli)
 		return daos_cli_error(cli, "query of pool", s->pool, rc);
 	if (!cli->json)
 		pool_print_query(doc, stdout);
+	else if (!ctl_json_is_legacy())
+		ctl_json_ranks_convert(doc);
 	rc = daos_cli_json(cli, doc);
 	return rc < 0 ? CLI_OK : rc;
 }
@@ -230,12 +233,19 @@ run_attr(struct cli *cli)
 json_t *
 daos_system_json(const struct daos_sys_info *info)
 {
-	json_t *uris = json_array();
+	json_t *uris = json_array(), *ms_uris = json_array();
 
-	for (uint32_t i = 0; i < info->dsi_nr_ranks; i++)
-		json_array_append_new(uris, json_pack("{s:i, s:s}", "rank", info->dsi_ranks[i].dru_rank, "uri", info->dsi_ranks[i].dru_uri));
-	return json_pack("{s:s, s:s, s:s, s:o}", "system_name", info->dsi_system_name, "fabric_provider", info->dsi_fabric_provider,
-			 "agent_path", info->dsi_agent_path, "rank_uris", uris);
+	for (uint32_t i = 0; i < info->dsi_nr_ranks; i++) {
+		json_t *uri = json_pack("{s:i, s:s}", "rank", info->dsi_ranks[i].dru_rank, "uri", info->dsi_ranks[i].dru_uri);
+
+		for (uint32_t k = 0; k < info->dsi_nr_ms_ranks; k++)
+			if (info->dsi_ms_ranks[k] == info->dsi_ranks[i].dru_rank)
+				json_array_append(ms_uris, uri);
+		json_array_append_new(uris, uri);
+	}
+	return json_pack("{s:s, s:s, s:s, s:o, s:o}", "system_name", info->dsi_system_name, "fabric_provider",
+			 info->dsi_fabric_provider, "agent_path", info->dsi_agent_path, "rank_uris", uris, "access_point_rank_uris",
+			 ms_uris);
 }
 
 static int

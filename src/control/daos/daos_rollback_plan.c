@@ -352,7 +352,7 @@ rollback_plan_make(daos_handle_t coh, daos_epoch_t epoch, struct rollback_plan *
 	int             rc;
 
 	*plan = (struct rollback_plan){.coh = coh, .epoch = epoch};
-	rc = daos_tx_open_snap(coh, epoch, &plan->snap, NULL);
+	rc = snapshot_tx_open(coh, epoch, &plan->snap);
 	if (rc == 0)
 		rc = oid_list_add_all(&oids, coh, plan->snap);
 	if (rc == 0)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "control/common/cli_text.h"
+#include "control/common/ctl_json.h"
 #include "control/daos/daos_cont_cmd.h"
 #include "control/daos/daos_unfinished.h"
 
@@ -13,9 +14,16 @@
 static json_t *
 snap_json(daos_epoch_t epoch, const char *name)
 {
-	char time[80];
+	struct timespec ts = {0};
+	struct tm       tm;
+	char            time[80], date[32];
 
-	cont_epoch_text(epoch, time, sizeof(time));
+	daos_hlc2timespec(epoch, &ts);
+	strftime(date, sizeof(date), "%Y-%m-%dT%H:%M:%S", gmtime_r(&ts.tv_sec, &tm));
+	if (ctl_json_is_legacy())
+		cont_epoch_text(epoch, time, sizeof(time));
+	else
+		snprintf(time, sizeof(time), "%s.%03ld+00:00", date, ts.tv_nsec / 1000000);
 	return json_pack("{s:I, s:s, s:s}", "epoch", (json_int_t)epoch, "timestamp", time, "name", name != NULL ? name : "");
 }
 

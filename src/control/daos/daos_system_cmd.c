@@ -7,6 +7,7 @@
 #include "base/rank_list.h"
 #include "base/util.h"
 #include "control/common/cli_text.h"
+#include "control/common/ctl_json.h"
 #include "control/common/pool_print.h"
 #include "control/daos/daos_health_cmd.h"
 #include "control/daos/daos_pool_cmd.h"
@@ -130,6 +131,15 @@ asked_json(struct cli *cli, const daos_mgmt_pool_info_t *info, json_t *conts)
 	return doc;
 }
 
+/** @doc describes pools, and is taken. An exit code. */
+static int
+pools_json_print(struct cli *cli, json_t *doc)
+{
+	if (!ctl_json_is_legacy())
+		ctl_json_ranks_convert(doc);
+	return daos_cli_json(cli, doc);
+}
+
 int
 pool_run_list(struct cli *cli)
 {
@@ -146,7 +156,7 @@ pool_run_list(struct cli *cli)
 		if (err != 0)
 			rc = daos_cli_error(cli, "list of pools", "", err);
 		else if (cli->json)
-			rc = cli_json_out(cli, json_pack("{s:O}", "pools", list), NULL, 0) == 0 ? CLI_OK : CLI_FAILED;
+			rc = pools_json_print(cli, json_pack("{s:O}", "pools", list));
 		else
 			pool_print_list(list, cli_has(cli, "verbose"), no_query, stdout);
 	}
@@ -346,7 +356,7 @@ health_run_check(struct cli *cli)
 		if (err != 0)
 			rc = daos_cli_error(cli, "check of the system", "", err);
 		else if (cli->json)
-			rc = cli_json_out(cli, json_incref(doc), NULL, 0) == 0 ? CLI_OK : CLI_FAILED;
+			rc = pools_json_print(cli, json_incref(doc));
 		else
 			print_health(doc, cli_has(cli, "verbose"));
 	}

@@ -53,6 +53,24 @@ oid_list_add_all(struct oid_list *list, daos_handle_t coh, daos_handle_t th)
 }
 
 int
+snapshot_tx_open(daos_handle_t coh, daos_epoch_t epoch, daos_handle_t *ret_th)
+{
+	daos_anchor_t anchor = {0};
+
+	while (!daos_anchor_is_eof(&anchor)) {
+		daos_epoch_t epochs[256] = {0};
+		int          nr = ARRAY_NR(epochs), rc = daos_cont_list_snap(coh, &nr, epochs, NULL, &anchor, NULL);
+
+		if (rc != 0)
+			return rc;
+		for (size_t i = 0; i < ARRAY_NR(epochs); i++)
+			if (epochs[i] == epoch)
+				return daos_tx_open_snap(coh, epoch, ret_th, NULL);
+	}
+	return -DER_NONEXIST;
+}
+
+int
 table_open(daos_handle_t coh, daos_epoch_t epoch, struct obj_table *t)
 {
 	int rc = 0;
@@ -61,7 +79,7 @@ table_open(daos_handle_t coh, daos_epoch_t epoch, struct obj_table *t)
 	if (t->is_own)
 		rc = daos_cont_create_snap(coh, &t->epoch, NULL, NULL);
 	if (rc == 0)
-		rc = daos_tx_open_snap(coh, t->epoch, &t->th, NULL);
+		rc = snapshot_tx_open(coh, t->epoch, &t->th);
 	if (rc == 0)
 		rc = oid_list_add_all(&t->oids, coh, t->th);
 	if (rc != 0)

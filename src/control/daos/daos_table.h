@@ -15,6 +15,9 @@ struct oid_list {
 /** Add the objects that @th sees (DAOS_TX_NONE: those of now). */
 int oid_list_add_all(struct oid_list *list, daos_handle_t coh, daos_handle_t th) MUST_CHECK;
 
+/** daos_tx_open_snap(), but only at the epoch of a snapshot. NONEXIST: there is no such snapshot */
+int snapshot_tx_open(daos_handle_t coh, daos_epoch_t epoch, daos_handle_t *ret_th) MUST_CHECK;
+
 struct obj_table {
 	daos_handle_t   coh;
 	daos_handle_t   th;     /**< reads the snapshot */

@@ -7,6 +7,7 @@
 #include "control/common/cli_text.h"
 #include "control/common/ctl_hostlist.h"
 #include "control/dmg/dmg.h"
+#include "control/dmg/dmg_json.h"
 
 static int
 run_version(struct cli *cli)
@@ -223,7 +224,8 @@ dmg_json_done(struct cli *cli, json_t *response)
 	if (!cli->json)
 		return -1;
 	failed = json_object_size(json_object_get(response, "host_errors")) > 0 || has_failed_result(response);
-	cli_json_out(cli, response, failed ? "the command failed on some hosts, ranks or pools; the response lists them" : NULL,
+	cli_json_out(cli, dmg_json_convert(cli, response),
+		     failed ? "the command failed on some hosts, ranks or pools; the response lists them" : NULL,
 		     failed ? -DER_MISC : 0);
 	return failed ? CLI_FAILED : CLI_OK;
 }

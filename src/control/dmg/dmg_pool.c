@@ -9,6 +9,7 @@
 #include "control/common/ctl_acl.h"
 #include "control/common/pool_print.h"
 #include "control/dmg/dmg.h"
+#include "control/dmg/dmg_json.h"
 
 /* ---- create ---- */
 
@@ -449,9 +450,10 @@ run_set_prop(struct cli *cli)
 static int
 acl_done(struct cli *cli, json_t *resp)
 {
-	int rc = ctl_acl_print(cli, resp);
+	json_t *acl = dmg_json_convert(cli, resp);
+	int     rc = ctl_acl_print(cli, acl);
 
-	json_decref(resp);
+	json_decref(acl);
 	return rc;
 }
 
@@ -519,7 +521,7 @@ static const struct cli_opt target_opts[] = {
 	    {"rank", 0, CLI_VALUE, "RANK", "a single rank (older form of --ranks)", .hidden = true}
 #define TARGET_OPT \
 	{ \
-		"target-idx", 0, CLI_VALUE, "TARGETS", "only these targets (requires a single rank)" \
+		"target-idx", 0, CLI_VALUE, "TARGETS", "only these targets of each rank" \
 	}
 static const struct cli_opt exclude_opts[] = {
 	RANKS_OPTS,   TARGET_OPT, {"force", 'f', CLI_FLAG, NULL, "proceed even if this exceeds the redundancy factor"},

@@ -8,6 +8,7 @@
 #include "control/common/cli_text.h"
 #include "control/common/pool_print.h"
 #include "control/dmg/dmg.h"
+#include "control/dmg/dmg_json.h"
 
 /** Calls a method for the ranks that the options select. An exit code. */
 static int
@@ -143,7 +144,7 @@ run_query(struct cli *cli)
 		return rc;
 	complete = jstr(resp, "absentranks")[0] == '\0' && jstr(resp, "absenthosts")[0] == '\0';
 	if (cli->json) {
-		cli_json_out(cli, resp, complete ? NULL : unknown, complete ? 0 : -DER_NONEXIST);
+		cli_json_out(cli, dmg_json_convert(cli, resp), complete ? NULL : unknown, complete ? 0 : -DER_NONEXIST);
 		return complete ? CLI_OK : CLI_FAILED;
 	}
 	print_query(cli, resp);

@@ -243,7 +243,9 @@ destroy(struct server *srv, const json_t *req, struct pool_call *c, struct parts
 	msg.force = json_is_true(json_object_get(req, "force"));
 	msg.recursive = json_is_true(json_object_get(req, "recursive"));
 	rc = pool_call_send(c, DRPC_METHOD_MGMT_POOL_DESTROY, &msg.base, &mgmt__pool_destroy_resp__descriptor, a);
-	if (rc == -DER_BUSY)
+	if (rc == -DER_BUSY && msg.force && msg.recursive)
+		answer_fail(a, rc, "pool %s: an engine is still working on the pool; destroy it again", db_str(c->rec, "label"));
+	else if (rc == -DER_BUSY)
 		answer_fail(a, rc,
 			    "pool %s is in use: it has open handles (--force overrides) or containers (--recursive overrides)",
 			    db_str(c->rec, "label"));

@@ -84,6 +84,7 @@ prop_json(const Mgmt__PoolProperty *p)
 	const struct prop_desc *d = prop_desc_by_type(p->number);
 	struct daos_prop_entry  e = {.dpe_type = p->number};
 	char                    text[1024] = "";
+	json_t                 *doc;
 
 	if (d == NULL)
 		return NULL;
@@ -94,7 +95,11 @@ prop_json(const Mgmt__PoolProperty *p)
 		if (prop_entry_to_text(d, &e, text, sizeof(text)) < 0)
 			return NULL;
 	}
-	return json_pack("{s:s, s:s, s:s}", "name", d->name, "description", d->title, "value", text);
+	doc = json_pack("{s:s, s:s, s:s}", "name", d->name, "description", d->title, "value", text);
+	if (d->kind == PROP_KIND_NUM &&
+	    (d->form == PROP_FORM_PLAIN || d->form == PROP_FORM_BYTES || d->form == PROP_FORM_PERCENT || d->form == PROP_FORM_LEVEL))
+		json_object_set_new(doc, "number", json_integer((json_int_t)e.dpe_val)); /* the text may be rounded */
+	return doc;
 }
 
 int

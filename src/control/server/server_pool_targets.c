@@ -69,8 +69,6 @@ change_ranks(struct server *srv, json_t *req, struct answer *a, enum change chan
 	pool_ranks_read(json_object_get(req, "targets"), &targets);
 	if (ranks.n == 0 && change < CHANGE_REBUILD)
 		return answer_fail(a, -DER_INVAL, "\"ranks\" is missing: specify a list of ranks");
-	if (targets.n > 0 && ranks.n != 1)
-		return answer_fail(a, -DER_INVAL, "target indexes require a single rank, but %zu ranks are given", ranks.n);
 	rc = pool_call_begin(srv, req, &c, a);
 	if (rc != 0)
 		return rc;

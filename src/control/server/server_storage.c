@@ -408,6 +408,11 @@ ask_engine(struct server_engine *eng)
 static void
 add_live(json_t *dev, const Mgmt__StorageDevice *live)
 {
+	json_t *tgt_ids = json_array();
+
+	for (size_t i = 0; i < live->n_tgt_ids; i++)
+		json_array_append_new(tgt_ids, json_integer(live->tgt_ids[i]));
+	json_object_set_new(dev, "tgt_ids", tgt_ids);
 	json_object_set_new(dev, "size_bytes", json_integer(live->total_bytes)); /* unless the device itself can be asked */
 	json_object_set_new(dev, "free_bytes", json_integer(live->free_bytes));
 	json_object_set_new(dev, "uuid", json_string(live->uuid));

@@ -2,6 +2,7 @@
 #include <daos.h>
 
 #include "dfs/dfs_internal.h"
+#include "dfs/dfs_connect.h"
 #include "dfs/dfs_names.h"
 #include "dfs/ds3/ds3_internal.h"
 
@@ -66,7 +67,7 @@ is_bucket_name(const char *name)
 static int
 bucket_mount(ds3_t *ds3, const char *name, dfs_t **ret_dfs)
 {
-	return dfs_connect(ds3->pool, ds3->sys[0] == '\0' ? NULL : ds3->sys, name, O_RDWR, NULL, ret_dfs);
+	return dfs_connect_uncached(ds3->pool, ds3->sys[0] == '\0' ? NULL : ds3->sys, name, O_RDWR, NULL, ret_dfs);
 }
 
 int

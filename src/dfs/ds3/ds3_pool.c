@@ -2,6 +2,7 @@
 #include <daos.h>
 
 #include "dc/dc_call.h"
+#include "dfs/dfs_connect.h"
 #include "dfs/dfs_internal.h"
 #include "dfs/ds3/ds3_internal.h"
 
@@ -168,7 +169,7 @@ meta_open(ds3_t *ds3)
 	int         rc = owner_only(&attr.da_props);
 
 	if (rc == 0)
-		rc = dfs_connect(ds3->pool, sys, DS3_META_BUCKET, O_RDWR | O_CREAT, &attr, &ds3->meta);
+		rc = dfs_connect_uncached(ds3->pool, sys, DS3_META_BUCKET, O_RDWR | O_CREAT, &attr, &ds3->meta);
 	daos_prop_free(attr.da_props);
 	for (int i = 0; rc == 0 && i < DS3_DIR_NR; i++)
 		rc = dir_descend(ds3->meta, dir_names[i], true, &ds3->dirs[i]);

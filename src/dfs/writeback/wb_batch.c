@@ -14,6 +14,7 @@
 #include "dfs/writeback/wb_cache.h"
 
 #include "client/client_array.h"
+#include "container/cont_client.h"
 #include "dfs/dfs_record.h"
 #include "platform/platform.h"
 
@@ -325,7 +326,7 @@ names_try(struct batch_tx *s)
 		rc = dirs_retire(s);
 	if (rc == 0)
 		rc = err != 0 ? daos_errno2der(err) : daos_tx_commit(s->th, NULL);
-	if ((rc == 0 || rc == -DER_ALREADY) && daos_tx_hdl2epoch(s->th, &s->epoch) != 0)
+	if ((rc == 0 || rc == -DER_ALREADY) && dc_tx_epoch(client_current(), s->th, NULL, &s->epoch) != 0)
 		s->epoch = 0; /* the changes cancelled each other out */
 	(void)daos_tx_close(s->th, NULL);
 	s->found = rc == -DER_ALREADY;

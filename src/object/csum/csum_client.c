@@ -17,6 +17,7 @@
 #include "dc/dc.h"
 #include "dc/dc_call.h"
 #include "object/csum/csum_late.h"
+#include "object/obj_check.h"
 #include "object/obj_pack.h"
 #include "seal/sealer.h"
 
@@ -127,9 +128,12 @@ cursor_write(struct cursor *c, uint64_t off, const char *src, uint64_t bytes)
 
 /* ---- encoding chunks ---- */
 
+#define LARGE_UPDATE_CHUNK_BYTES (32u << 10)
+
 /** The state of encoding one update's chunks. If @head is NULL, the chunks are only counted. */
 struct packing {
 	const struct sealer    *sealer;
+	uint64_t                chunk_bytes;
 	struct obj_ec           ec;
 	struct seal_work       *work;
 	struct seal_place       place;
@@ -180,6 +184,15 @@ chunk_pack(struct packing *p, uint64_t lo, uint64_t nr, uint64_t rsize)
 	return rc;
 }
 
+/** How many records from @lo on are in its chunk. A record is never cut. */
+static uint64_t
+chunk_rest(const struct packing *p, uint64_t lo, uint64_t rsize)
+{
+	uint64_t rec_nr = MAX_OF(p->chunk_bytes / rsize, (uint64_t)1);
+
+	return rec_nr - lo % rec_nr;
+}
+
 static int
 iods_pack(struct packing *p, const struct obj_iods *iods)
 {
@@ -196,7 +209,7 @@ iods_pack(struct packing *p, const struct obj_iods *iods)
 			uint64_t end = iod->iod_recxs[i].rx_idx + iod->iod_recxs[i].rx_nr;
 
 			for (uint64_t lo = iod->iod_recxs[i].rx_idx, nr; lo < end && rc == 0; lo += nr) {
-				nr = MIN_OF(end - lo, sealer_chunk_rest(p->sealer, lo, iod->iod_size));
+				nr = MIN_OF(end - lo, chunk_rest(p, lo, iod->iod_size));
 				nr = MIN_OF(nr, obj_ec_stripe_rest(&p->ec, lo, iod->iod_size));
 				rc = chunk_pack(p, lo, nr, iod->iod_size);
 			}
@@ -205,10 +218,26 @@ iods_pack(struct packing *p, const struct obj_iods *iods)
 	return rc;
 }
 
+/**
+ * The container's chunk size, unless the checksum headers of @what would then fill more than half of what a request can carry.
+ * Readers need not know the choice, because each header describes its own chunk.
+ */
+static uint64_t
+chunk_bytes_choose(const struct seal_conf *conf, const struct obj_tx_op *what)
+{
+	uint64_t bytes = 0, nr_max = OBJ_CSUM_HEADERS_MAX / 2 / seal_bytes_of(conf->csum, conf->cipher);
+
+	if (obj_iods_bytes(what->iods.nr, what->iods.v, &bytes) != 0 || bytes / conf->chunk_bytes <= nr_max)
+		return conf->chunk_bytes;
+	return MAX_OF((uint64_t)conf->chunk_bytes, (uint64_t)LARGE_UPDATE_CHUNK_BYTES);
+}
+
 static struct packing
 packing_of(const struct obj_op *op, const struct obj_tx_op *what)
 {
-	return (struct packing){.sealer = sealer_of(op), .ec = obj_ec_of(what->oid.id_pub, op->obj->cont->dc_props.ec_cell_bytes)};
+	return (struct packing){.sealer = sealer_of(op),
+				.chunk_bytes = chunk_bytes_choose(sealer_conf(sealer_of(op)), what),
+				.ec = obj_ec_of(what->oid.id_pub, op->obj->cont->dc_props.ec_cell_bytes)};
 }
 
 /** Computes the exact length of an update's checksum headers, and an upper bound for its payloads. */
@@ -220,9 +249,8 @@ chunks_count(const struct obj_op *op, const struct obj_tx_op *what, struct packi
 	*ret_count = packing_of(op, what);
 	rc = iods_pack(ret_count, &what->iods);
 	if (rc == -DER_OVERFLOW)
-		D_ERROR("an update of object %016lx.%016lx has too many checksum chunks of %u bytes; write less at "
-			"once, or choose a larger cksum_size",
-			op->obj->oid.hi, op->obj->oid.lo, sealer_conf(ret_count->sealer)->chunk_bytes);
+		D_ERROR("an update of object %016lx.%016lx needs too many checksums; write fewer extents at once", op->obj->oid.hi,
+			op->obj->oid.lo);
 	return rc;
 }
 

@@ -132,18 +132,20 @@ sizes_reply(crt_rpc_t *rpc, const struct obj_chunks *chunks)
 {
 	const struct obj_rw_in *in = rpc->cr_input;
 	struct obj_rw_out      *out = rpc->cr_output;
+	struct obj_csum_walk    walk = {0};
 	int                     rc = 0;
 
 	out->sizes.v = crt_req_alloc(rpc, in->iods.nr * sizeof(uint64_t));
 	if (out->sizes.v == NULL)
 		return -DER_NOMEM;
 	out->sizes.nr = in->iods.nr;
-	for (uint32_t i = 0; i < in->iods.nr; i++) {
-		daos_iod_t found = in->iods.v[i];
-		uint64_t   bytes;
+	for (uint32_t i = 0; i < in->iods.nr; i++)
+		out->sizes.v[i] = obj_chunks_size(chunks, i);
+	for (uint32_t i = 0; i < chunks->nr && rc == 0; i++) { /* holes behind the last piece need no room */
+		struct vos_sealed_piece piece = obj_chunks_piece(chunks, i);
+		struct obj_csum_piece   wire = obj_csum_piece_of(&piece);
 
-		out->sizes.v[i] = found.iod_size = obj_chunks_size(chunks, i);
-		if (obj_iod_bytes(&found, &bytes) != 0 || bytes > in->rooms.v[i])
+		if (obj_csum_walk_to(&walk, in, &wire, piece.seal->rsize) != 0)
 			rc = -DER_REC2BIG;
 	}
 	return rc;

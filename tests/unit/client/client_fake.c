@@ -78,6 +78,7 @@ NOT_HERE(dc_cont_create_snap)
 NOT_HERE(dc_cont_destroy_snap)
 NOT_HERE(dc_tx_open_snap)
 NOT_HERE(dc_tx_close)
+NOT_HERE(dc_tx_close_task)
 NOT_HERE(dc_tx_open_task)
 NOT_HERE(dc_tx_commit_task)
 NOT_HERE(dc_tx_abort_task)
@@ -169,9 +170,16 @@ dc_obj_get_oclass(struct client *cl, daos_handle_t coh, enum daos_otype_t type, 
 }
 
 int
-dc_tx_epoch(struct client *cl, daos_handle_t th, const struct dc_cont *cont, daos_epoch_t *ret_epoch)
+dc_tx_hdl2epoch(struct client *cl, daos_handle_t th, daos_epoch_t *ret_epoch)
 {
 	return -DER_NO_HDL;
+}
+
+int
+dc_tx_insert(struct client *cl, struct dc_cont *cont, daos_epoch_t epoch, void *data, void (*data_free)(void *data),
+	     daos_handle_t *ret_th)
+{
+	return -DER_NOSYS;
 }
 
 struct dc_cont *

@@ -301,7 +301,8 @@ a_transaction_finds_its_own_rows(void **state)
 	assert_int_equal(daos_tx_open(coh, &th, 0, NULL), 0);
 	rc = daos_obj_query_max_epoch(oh, th, &epoch, NULL); /* a target's first transaction may have to begin again */
 	assert_true(rc == 0 || rc == -DER_TX_RESTART);
-	assert_int_equal(daos_tx_restart(th, NULL), 0);
+	assert_int_equal(daos_tx_close(th, NULL), 0);
+	assert_int_equal(daos_tx_open(coh, &th, 0, NULL), 0);
 	assert_int_equal(daos_obj_punch(oh, th, 0, NULL), 0);
 	row_put(7);
 	row_put(11);

@@ -189,6 +189,12 @@ dc_tx_epoch(struct client *client, daos_handle_t th, const struct dc_cont *cont,
 	return -DER_NO_HDL;
 }
 
+int
+dc_tx_close(tse_task_t *task)
+{
+	return -DER_NO_HDL;
+}
+
 struct dc_tx *
 dc_hdl2tx(struct client *cl, daos_handle_t th)
 {

@@ -224,14 +224,13 @@ handles(void **state)
 	assert_int_equal(io(f->oh, f->th, "a", 2, false, NULL), -DER_NO_PERM);
 	assert_int_equal(daos_obj_punch(f->oh, f->th, 0, NULL), -DER_NO_PERM);
 	assert_int_equal(io(oh, f->th, "a", 0, true, &number), -DER_INVAL);
-	assert_int_equal(daos_tx_open_snap(f->coh, f->epoch + 1, &th, NULL), -DER_NONEXIST);
-	assert_int_equal(daos_tx_open_snap(other, f->epoch, &th, NULL), -DER_NONEXIST);
+	assert_int_equal(daos_tx_open_snap(f->coh, f->epoch + 1, &th, NULL), 0); /* no snapshot is needed */
+	assert_int_equal(daos_tx_close(th, NULL), 0);
 	assert_int_equal(daos_tx_open_snap(f->coh, 0, &th, NULL), -DER_INVAL);
 	assert_int_equal(daos_tx_open_snap(f->coh, f->epoch, NULL, NULL), -DER_INVAL);
 	assert_int_equal(daos_tx_open_snap(DAOS_HDL_INVAL, f->epoch, &th, NULL), -DER_NO_HDL);
 	range = (daos_epoch_range_t){f->epoch, f->epoch};
 	assert_int_equal(daos_cont_destroy_snap(f->coh, range, NULL), 0);
-	assert_int_equal(daos_tx_open_snap(f->coh, f->epoch, &th, NULL), -DER_NONEXIST);
 	unsnap(f);
 	assert_int_equal(daos_tx_close(f->th, NULL), -DER_NO_HDL);
 	assert_int_equal(daos_tx_hdl2epoch(f->th, &epoch), -DER_NO_HDL);

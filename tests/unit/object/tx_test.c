@@ -123,7 +123,7 @@ test_all_objects_change_together(void **state)
 		assert_int_equal(changed, epoch);
 	}
 	assert_int_equal(put(th, 0, "together", "two", 0), -DER_NO_PERM);
-	assert_int_equal(daos_tx_commit(th, NULL), -DER_NO_PERM);
+	assert_int_equal(daos_tx_commit(th, NULL), -DER_ALREADY);
 	assert_int_equal(daos_tx_close(th, NULL), 0);
 	assert_int_equal(daos_tx_commit(th, NULL), -DER_NO_HDL);
 }
@@ -166,7 +166,7 @@ test_own_writes_are_seen(void **state)
 static void
 test_conditions_are_of_all(void **state)
 {
-	daos_handle_t th = tx_open(0);
+	daos_handle_t th = tx_open(DAOS_TF_COND_AT_COMMIT);
 
 	(void)state;
 	assert_int_equal(put(DAOS_TX_NONE, 3, "cond", "there", 0), 0);
@@ -208,7 +208,7 @@ test_what_was_read_must_not_change(void **state)
 	assert_int_equal(put(DAOS_TX_NONE, 1, "conflict", "1", 0), 0);
 	assert_int_equal(put(th, 0, "conflict", "9", 0), 0);
 	assert_int_equal(daos_tx_commit(th, NULL), -DER_TX_RESTART);
-	assert_int_equal(put(th, 0, "conflict", "9", 0), -DER_TX_RESTART);
+	assert_int_equal(put(th, 0, "conflict", "9", 0), -DER_NO_PERM);
 	assert_int_equal(get(DAOS_TX_NONE, 0, "conflict", "0"), 0);
 	assert_int_equal(daos_tx_restart(th, NULL), 0);
 	assert_int_equal(get(th, 1, "conflict", "1"), 0);
@@ -747,12 +747,161 @@ test_reads_and_commit_with_events(void **state)
 	assert_int_equal(daos_tx_commit(th, &events[0]), 0);
 	assert_int_equal(daos_tx_abort(th, NULL), -DER_NO_PERM);
 	assert_int_equal(daos_tx_restart(th, NULL), -DER_NO_PERM);
-	assert_int_equal(daos_tx_commit(th, NULL), -DER_NO_PERM);
+	assert_int_equal(daos_tx_commit(th, NULL), -DER_INPROGRESS);
+	assert_int_equal(daos_tx_close(th, NULL), -DER_BUSY);
 	events_await(queue, 1);
 	for (uint32_t i = 0; i < OBJ_NR; i++)
 		assert_int_equal(daos_event_fini(&events[i]), 0);
 	assert_int_equal(daos_eq_destroy(queue, 0), 0);
 	assert_int_equal(daos_tx_close(th, NULL), 0);
+}
+
+/* ---- conditions are judged by the call that states them ---- */
+
+static int
+change_conditionally(daos_handle_t obj, daos_handle_t th, unsigned seed)
+{
+	static const uint64_t dkey_conds[] = {0, DAOS_COND_DKEY_INSERT, DAOS_COND_DKEY_UPDATE};
+	static const uint64_t akey_conds[] = {0, DAOS_COND_AKEY_INSERT, DAOS_COND_AKEY_UPDATE, DAOS_COND_PER_AKEY};
+	uint32_t              kind = rand_r(&seed) % 16, first = rand_r(&seed) % 3;
+	daos_key_t            dkeys[2], akeys[AKEY_NR];
+	struct io             io;
+
+	io_draw(&io, true, seed);
+	d_iov_set(&dkeys[0], &"xyzx"[first], 1);
+	d_iov_set(&dkeys[1], &"xyzx"[first + 1], 1);
+	for (uint32_t i = 0; i < io.nr; i++) {
+		akeys[i] = io.iods[i].iod_name;
+		io.iods[i].iod_flags = akey_conds[rand_r(&seed) % 3];
+	}
+	if (kind == 0)
+		return daos_obj_punch(obj, th, DAOS_COND_PUNCH, NULL);
+	if (kind < 4)
+		return daos_obj_punch_dkeys(obj, th, DAOS_COND_PUNCH, kind == 1 ? 2 : 1, dkeys, NULL);
+	if (kind < 7)
+		return daos_obj_punch_akeys(obj, th, DAOS_COND_PUNCH, dkeys, io.nr, akeys, NULL);
+	io.conds = dkey_conds[rand_r(&seed) % 3];
+	io.conds |= akey_conds[rand_r(&seed) % 4];
+	return daos_obj_update(obj, th, io.conds, dkeys, io.nr, io.iods, io.sgls, NULL);
+}
+
+/** One object gets the calls in transactions, and another gets them without. */
+static void
+test_conditions_hold_as_without_a_transaction(void **state)
+{
+	static const daos_oclass_id_t classes[] = {OC_RP_2G1, OC_EC_2P1G1};
+	unsigned                      seed = 1, refused_nr = 0, accepted_nr = 0;
+
+	for (uint32_t c = 0; c < ARRAY_NR(classes); c++) {
+		daos_handle_t within = object_make(DAOS_OT_MULTI_HASHED, classes[c]);
+		daos_handle_t without = object_make(DAOS_OT_MULTI_HASHED, classes[c]);
+
+		for (uint32_t round = 0; round < 30; round++) {
+			daos_handle_t th = tx_open(0);
+
+			for (uint32_t step = 0; step < 5; step++) {
+				unsigned drawn = rand_r(&seed);
+				int      rc = change_conditionally(within, th, drawn);
+
+				assert_int_equal(rc, change_conditionally(without, DAOS_TX_NONE, drawn));
+				refused_nr += rc == -DER_EXIST || rc == -DER_NONEXIST;
+				accepted_nr += rc == 0;
+			}
+			assert_int_equal(daos_tx_commit(th, NULL), 0);
+			assert_int_equal(daos_tx_close(th, NULL), 0);
+		}
+		assert_int_equal(daos_obj_close(within, NULL), 0);
+		assert_int_equal(daos_obj_close(without, NULL), 0);
+	}
+	assert_true(refused_nr > 50 && accepted_nr > 50);
+}
+
+/** Two transactions insert one key. The later commit must restart, whether its condition held or not. */
+static void
+test_a_condition_must_stay_true_until_the_commit(void **state)
+{
+	daos_handle_t first = tx_open(0), second = tx_open(0), third = tx_open(0);
+
+	assert_int_equal(put(first, 1, "race", "first", DAOS_COND_DKEY_INSERT), 0);
+	assert_int_equal(put(second, 1, "race", "second", DAOS_COND_DKEY_INSERT), 0);
+	assert_int_equal(put(third, 1, "race", "third", DAOS_COND_DKEY_UPDATE), -DER_NONEXIST);
+	assert_int_equal(put(third, 0, "race", "was absent", 0), 0);
+	assert_int_equal(daos_tx_commit(first, NULL), 0);
+	assert_int_equal(daos_tx_commit(second, NULL), -DER_TX_RESTART);
+	assert_int_equal(put(third, 1, "race", "third", DAOS_COND_DKEY_INSERT), -DER_TX_RESTART);
+	assert_int_equal(daos_tx_commit(third, NULL), -DER_TX_RESTART);
+	assert_int_equal(daos_tx_restart(second, NULL), 0);
+	assert_int_equal(put(second, 1, "race", "second", DAOS_COND_DKEY_INSERT), -DER_EXIST);
+	assert_int_equal(put(second, 1, "race", "second", DAOS_COND_DKEY_UPDATE), 0);
+	assert_int_equal(daos_tx_commit(second, NULL), 0);
+	assert_int_equal(get(DAOS_TX_NONE, 1, "race", "second"), 0);
+	assert_int_equal(get(DAOS_TX_NONE, 0, "race", ""), 0);
+	assert_int_equal(daos_tx_close(first, NULL), 0);
+	assert_int_equal(daos_tx_close(second, NULL), 0);
+	assert_int_equal(daos_tx_close(third, NULL), 0);
+}
+
+/* ---- states ---- */
+
+static void
+assert_refuses(daos_handle_t th, int commit_rc, int abort_rc, int restart_rc)
+{
+	assert_int_equal(put(th, 0, "states", "x", 0), -DER_NO_PERM);
+	assert_int_equal(put(th, 0, "states", "x", DAOS_COND_DKEY_INSERT), -DER_NO_PERM);
+	assert_int_equal(get(th, 0, "states", NULL), -DER_NO_PERM);
+	assert_int_equal(daos_tx_commit(th, NULL), commit_rc);
+	assert_int_equal(daos_tx_abort(th, NULL), abort_rc);
+	assert_int_equal(daos_tx_restart(th, NULL), restart_rc);
+	assert_int_equal(daos_tx_close(th, NULL), 0);
+}
+
+static void
+test_each_state_answers_as_in_public_daos(void **state)
+{
+	daos_handle_t th = tx_open(0);
+	daos_epoch_t  read_at, committed_at;
+
+	assert_int_equal(daos_tx_restart(th, NULL), -DER_NO_PERM);
+	assert_int_equal(get(th, 0, "states", ""), 0);
+	assert_int_equal(daos_tx_hdl2epoch(th, &read_at), 0);
+	assert_int_equal(put(th, 0, "states", "one", 0), 0);
+	assert_int_equal(daos_tx_commit(th, NULL), 0);
+	assert_int_equal(daos_tx_hdl2epoch(th, &committed_at), 0);
+	assert_true(read_at > 0 && committed_at >= read_at);
+	assert_refuses(th, -DER_ALREADY, -DER_NO_PERM, -DER_NO_PERM);
+
+	th = tx_open(0);
+	assert_int_equal(daos_tx_abort(th, NULL), 0);
+	assert_refuses(th, -DER_NO_PERM, -DER_ALREADY, -DER_NO_PERM);
+
+	th = tx_open(0);
+	assert_int_equal(get(th, 0, "states", "one"), 0);
+	assert_int_equal(put(th, 0, "states", "lost", 0), 0);
+	assert_int_equal(put(DAOS_TX_NONE, 0, "states", "two", 0), 0);
+	assert_int_equal(daos_tx_commit(th, NULL), -DER_TX_RESTART);
+	assert_refuses(th, -DER_NO_PERM, -DER_NO_PERM, 0);
+	assert_int_equal(daos_tx_hdl2epoch(DAOS_TX_NONE, &read_at), -DER_INVAL);
+}
+
+/** Aggregation may reclaim the epoch at any moment. The read then fails, and never shows the newer value. */
+static void
+test_the_epoch_of_a_commit_can_be_read(void **state)
+{
+	daos_handle_t th = tx_open(0), past;
+	daos_epoch_t  epoch;
+	int           rc;
+
+	assert_int_equal(put(th, 1, "past", "then", 0), 0);
+	assert_int_equal(daos_tx_commit(th, NULL), 0);
+	assert_int_equal(daos_tx_hdl2epoch(th, &epoch), 0);
+	assert_int_equal(daos_tx_close(th, NULL), 0);
+	assert_int_equal(put(DAOS_TX_NONE, 1, "past", "later", 0), 0);
+	assert_int_equal(daos_tx_open_snap(coh, epoch, &past, NULL), 0);
+	rc = get(past, 1, "past", "then");
+	assert_true(rc == 0 || rc == -DER_EP_OLD);
+	assert_int_equal(daos_tx_commit(past, NULL), 0);
+	assert_int_equal(daos_tx_restart(past, NULL), -DER_NO_PERM);
+	assert_int_equal(daos_tx_close(past, NULL), 0);
 }
 
 int
@@ -773,6 +922,10 @@ main(void)
 		cmocka_unit_test(test_many_own_extents),
 		cmocka_unit_test(test_an_array_is_cut_where_it_was_written),
 		cmocka_unit_test(test_abort_while_a_list_is_under_way),
+		cmocka_unit_test(test_conditions_hold_as_without_a_transaction),
+		cmocka_unit_test(test_a_condition_must_stay_true_until_the_commit),
+		cmocka_unit_test(test_each_state_answers_as_in_public_daos),
+		cmocka_unit_test(test_the_epoch_of_a_commit_can_be_read),
 	};
 
 	return cmocka_run_group_tests(tests, start, stop);

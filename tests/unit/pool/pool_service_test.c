@@ -761,7 +761,7 @@ three_engines_are_one_pool(void **state)
 {
 	struct fixture  *f = *state;
 	daos_handle_t    poh = connect_rw("tank");
-	daos_pool_info_t info = {.pi_bits = DPI_SPACE};
+	daos_pool_info_t info = {.pi_bits = DPI_SPACE | DPI_ENGINES_ENABLED};
 	d_rank_list_t   *ranks = NULL;
 
 	assert_int_equal(daos_pool_query(poh, &ranks, &info, NULL, NULL), 0);
