@@ -92,7 +92,7 @@ id_to_principal(struct lookup *l, char **name)
 	return rc;
 }
 
-/** Only names of this machine, "name@", have a number here. */
+/** Looks up the name on this machine and ignores the domain, as public DAOS does. Access checks compare whole principals. */
 static int
 principal_to_id(const char *principal, bool group, uint32_t *ret_id)
 {
@@ -105,8 +105,6 @@ principal_to_id(const char *principal, bool group, uint32_t *ret_id)
 	if (!daos_acl_principal_is_valid(principal))
 		return -DER_INVAL;
 	len = strcspn(principal, "@");
-	if (principal[len + 1] != '\0')
-		return -DER_NONEXIST;
 	memcpy(name, principal, len);
 	name[len] = '\0';
 	rc = lookup_run(&l, &buf);

@@ -233,7 +233,10 @@ local_users(void **state)
 	assert_int_equal(daos_acl_principal_to_gid("root@", &gid), 0);
 	assert_int_equal(gid, 0);
 	assert_int_equal(daos_acl_principal_to_uid("no_such_user_here@", &uid), -DER_NONEXIST);
-	assert_int_equal(daos_acl_principal_to_uid("root@elsewhere", &uid), -DER_NONEXIST);
+	assert_int_equal(daos_acl_principal_to_uid("no_such_user_here@elsewhere", &uid), -DER_NONEXIST);
+	uid = 77;
+	assert_int_equal(daos_acl_principal_to_uid("root@elsewhere", &uid), 0);
+	assert_int_equal(uid, 0);
 	assert_int_equal(daos_acl_principal_to_uid("root", &uid), -DER_INVAL);
 	assert_int_equal(daos_acl_uid_to_principal(4294967290u, &name), -DER_NONEXIST);
 }
