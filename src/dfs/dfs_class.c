@@ -115,7 +115,7 @@ dfs_attr_choose(daos_handle_t coh, bool has_chunk_size, dfs_attr_t *attr)
 	daos_oclass_id_t named = attr->da_file_oclass_id != OC_UNKNOWN ? attr->da_file_oclass_id : attr->da_oclass_id, cid = named;
 	daos_oclass_hints_t file = 0, dir = 0;
 	uint64_t         stripe_bytes = 0;
-	int              rc = dfs_hints_parse(attr->da_hints, &file, &dir);
+	int                 rc = dfs_hints_parse(attr->da_hints, &file, &dir);
 
 	if (rc != 0)
 		return rc;

@@ -95,8 +95,8 @@ update_done(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 MAY_YIELD static int
 tgt_props_get(struct rdb_tx *tx, daos_prop_t **ret_prop)
 {
-	static const uint32_t types[] = {DAOS_PROP_PO_DATA_THRESH, DAOS_PROP_PO_SPACE_RB, DAOS_PROP_PO_RECLAIM,
-					 DAOS_PROP_PO_SCRUB_MODE, DAOS_PROP_PO_SCRUB_FREQ, DAOS_PROP_PO_SCRUB_THRESH,
+	static const uint32_t types[] = {DAOS_PROP_PO_DATA_THRESH, DAOS_PROP_PO_SPACE_RB,   DAOS_PROP_PO_RECLAIM,
+					 DAOS_PROP_PO_SCRUB_MODE,  DAOS_PROP_PO_SCRUB_FREQ, DAOS_PROP_PO_SCRUB_THRESH,
 					 DAOS_PROP_PO_REINT_MODE};
 	struct rdb_path       path = pool_path(POOL_KVS_PROPS);
 

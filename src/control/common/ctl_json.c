@@ -35,7 +35,7 @@ static void
 query_mask_update(json_t *pool)
 {
 	static const char *const parts[][2] = {
-		{"dead_ranks", "dead_engines"}, {"disabled_ranks", "disabled_engines"}, {"enabled_ranks", "enabled_engines"},
+		{"dead_ranks", "dead_engines"}, {"disabled_ranks", "disabled_engines"},   {"enabled_ranks", "enabled_engines"},
 		{"rebuild", "rebuild"},         {"self_heal_policy", "self_heal_policy"}, {"tier_stats", "space"},
 	};
 	char   mask[128] = "";

@@ -110,7 +110,8 @@ prop_typed_value(const struct daos_prop_entry *entry)
 	for (size_t i = 0; i < ARRAY_NR(numbers); i++)
 		if (entry->dpe_type == numbers[i])
 			return json_integer((json_int_t)entry->dpe_val);
-	if (entry->dpe_type != DAOS_PROP_CO_ACL || entry->dpe_val_ptr == NULL || daos_acl_to_strs(entry->dpe_val_ptr, &aces, &nr) != 0)
+	if (entry->dpe_type != DAOS_PROP_CO_ACL || entry->dpe_val_ptr == NULL ||
+	    daos_acl_to_strs(entry->dpe_val_ptr, &aces, &nr) != 0)
 		return NULL;
 	list = json_array();
 	for (size_t i = 0; i < nr; i++) {

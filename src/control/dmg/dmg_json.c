@@ -75,7 +75,8 @@ health_describe(const json_t *health)
 	if (health == NULL)
 		return json_null();
 	return json_pack("{s:I, s:I, s:I}", "bio_read_errs", (json_int_t)jint(health, "errors"), "checksum_errs",
-			 (json_int_t)jint(health, "checksum_errors"), "host_bytes_written", (json_int_t)jint(health, "write_bytes"));
+			 (json_int_t)jint(health, "checksum_errors"), "host_bytes_written",
+			 (json_int_t)jint(health, "write_bytes"));
 }
 
 /** A device is addressed by its path, where public DAOS has a PCI address. */
@@ -155,8 +156,8 @@ pools_describe(const char *host, const json_t *reply)
 		if (json_object_get(pools, uuid) == NULL)
 			json_object_set_new(pools, uuid, json_array());
 		json_array_append_new(json_object_get(pools, uuid),
-				      json_pack("{s:s, s:o, s:I}", "uuid", uuid, "tgt_ids", member_or_null(shards, "tgt_ids"), "rank",
-						(json_int_t)jint(shards, "rank")));
+				      json_pack("{s:s, s:o, s:I}", "uuid", uuid, "tgt_ids", member_or_null(shards, "tgt_ids"),
+						"rank", (json_int_t)jint(shards, "rank")));
 	}
 	return host_storage_make(host, "smd_info", json_pack("{s:n, s:o}", "devices", "pools", pools));
 }
@@ -220,8 +221,8 @@ usage_describe(const char *host, const json_t *reply)
 	json_array_foreach(json_object_get(reply, "engines"), i, engine) {
 		json_array_append_new(namespaces, json_pack("{s:I, s:o}", "size", (json_int_t)jint(engine, "scm_total"), "mount",
 							    space_describe(engine, "scm_total", "scm_free", "scm_usable")));
-		json_array_append_new(controllers,
-				      json_pack("{s:[o]}", "smd_devices", space_describe(engine, "nvme_total", "nvme_free", "nvme_usable")));
+		json_array_append_new(controllers, json_pack("{s:[o]}", "smd_devices",
+							     space_describe(engine, "nvme_total", "nvme_free", "nvme_usable")));
 	}
 	entry = host_storage_make(host, "nvme_devices", controllers);
 	json_object_set_new(json_object_get(entry, "storage"), "scm_namespaces", namespaces);
@@ -243,9 +244,9 @@ fabric_describe(const char *host, const json_t *reply)
 	json_object_foreach(seen, provider, item)
 		json_array_append_new(providers, json_string(provider));
 	json_decref(seen);
-	return json_pack("{s:{s:o, s:o, s:I, s:I}, s:s}", "HostFabric", "Interfaces", interfaces, "Providers", providers, "NumaCount",
-			 (json_int_t)jint(reply, "numa_nodes"), "CoresPerNuma", (json_int_t)jint(reply, "cores_per_numa"), "HostSet",
-			 host);
+	return json_pack("{s:{s:o, s:o, s:I, s:I}, s:s}", "HostFabric", "Interfaces", interfaces, "Providers", providers,
+			 "NumaCount", (json_int_t)jint(reply, "numa_nodes"), "CoresPerNuma",
+			 (json_int_t)jint(reply, "cores_per_numa"), "HostSet", host);
 }
 
 /* ---- the system. Each function takes a reply and returns the document. ---- */
@@ -283,9 +284,10 @@ rank_results_convert(json_t *resp)
 		snprintf(state, sizeof(state), "%s", jstr(one, "state"));
 		for (char *at = state; *at != '\0'; at++)
 			*at = (char)tolower((unsigned char)*at);
-		json_array_append_new(results, json_pack("{s:s, s:s, s:I, s:s, s:b, s:s}", "state", state, "Addr", jstr(one, "addr"),
-							 "Rank", (json_int_t)jint(one, "rank"), "Action", jstr(one, "action"), "Errored",
-							 json_is_true(json_object_get(one, "errored")), "Msg", jstr(one, "msg")));
+		json_array_append_new(results,
+				      json_pack("{s:s, s:s, s:I, s:s, s:b, s:s}", "state", state, "Addr", jstr(one, "addr"), "Rank",
+						(json_int_t)jint(one, "rank"), "Action", jstr(one, "action"), "Errored",
+						json_is_true(json_object_get(one, "errored")), "Msg", jstr(one, "msg")));
 	}
 	json_object_set_new(resp, "Results", results);
 	return resp;
