@@ -23,12 +23,12 @@ int dfs_txn_list(struct dfs_txn *txn, dfs_obj_t *dir, int (*fn)(void *arg, const
 
 /** A regular file that is about to get its name. Its bytes are either in memory, or in a file that has a temporary name. */
 struct dfs_txn_file {
-	const void      *data;
-	size_t           bytes;
-	dfs_obj_t       *staged;     /**< NULL: the transaction writes @data */
-	dfs_obj_t       *staged_dir; /**< the transaction removes the temporary name from it */
-	struct timespec  mtime;      /**< if the transaction writes @data, stat() shows the time of its commit instead */
-	struct dfs_xattr xattr;
+	const void             *data;
+	size_t                  bytes;
+	dfs_obj_t              *staged;     /**< NULL: the transaction writes @data */
+	dfs_obj_t              *staged_dir; /**< the transaction removes the temporary name from it */
+	struct timespec         mtime;      /**< if the transaction writes @data, stat() shows the time of its commit instead */
+	struct dfs_xattr        xattr;
 	const struct dfs_xattr *more_xattrs;
 	uint32_t                more_xattr_nr;
 };

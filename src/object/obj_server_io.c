@@ -463,8 +463,8 @@ fetch_with_newest(struct obj_call *call, const void *vin)
 	if (rc != 0 || in->iods.nr != 1 || iod->iod_type != DAOS_IOD_ARRAY || iod->iod_nr != 1)
 		return rc;
 	d_iov_set(&last_dkey, &last, sizeof(last));
-	rc = vos_obj_query_key(obj_call_vos(call), in->hdr.oid, DAOS_GET_MAX | DAOS_GET_DKEY | DAOS_GET_RECX, call->epoch, &last_dkey,
-			       &iod->iod_name, &last_extent, NULL, &newest);
+	rc = vos_obj_query_key(obj_call_vos(call), in->hdr.oid, DAOS_GET_MAX | DAOS_GET_DKEY | DAOS_GET_RECX, call->epoch,
+			       &last_dkey, &iod->iod_name, &last_extent, NULL, &newest);
 	if (rc == 0 && d_iov_equal(&last_dkey, &in->dkey) &&
 	    last_extent.rx_idx + last_extent.rx_nr <= iod->iod_recxs->rx_idx + iod->iod_recxs->rx_nr)
 		call->out->epoch = newest;

@@ -39,10 +39,10 @@ struct commit {
 	struct attempt at;
 
 	/* The arguments of the steps. */
-	struct s3_new *bytes;
-	json_t        *meta;
-	s3_edit_t edit;
-	void *edit_arg;
+	struct s3_new    *bytes;
+	json_t           *meta;
+	s3_edit_t         edit;
+	void             *edit_arg;
 	enum s3_edit_kind edit_kind;
 	dfs_obj_t        *from_dir;
 	const char       *from_name;
@@ -220,8 +220,8 @@ discard_version(struct commit *m, dfs_obj_t *dir, const struct s3_object *obj)
 static int
 archive_under_new_id(struct commit *m, dfs_obj_t *dir, struct s3_object *obj, uint64_t ns)
 {
-	char  id[S3_VERSION_BYTES], name[S3_VERSION_NAME_BYTES], *text = NULL;
-	int   rc = ENOMEM;
+	char id[S3_VERSION_BYTES], name[S3_VERSION_NAME_BYTES], *text = NULL;
+	int  rc = ENOMEM;
 
 	s3_version_make_id(ns, id);
 	s3_version_make_name(id, ns, name);
@@ -350,7 +350,7 @@ create_marker(struct commit *m, const char *name)
 {
 	json_t *meta =
 		json_pack("{s:b, s:s, s:I}", "deleted", 1, "version", m->c->id, "mtime", (json_int_t)s3_timespec_ns(m->c->mtime));
-	int     rc = meta == NULL ? ENOMEM : open_versions(m, true);
+	int rc = meta == NULL ? ENOMEM : open_versions(m, true);
 
 	if (rc == 0)
 		rc = s3_empty_file_create(m->at.txn, m->at.versions, name, meta, m->c->mtime);

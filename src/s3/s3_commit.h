@@ -19,11 +19,11 @@ struct s3_change {
 	const char       *version; /**< the version to delete or edit; NULL: the current one */
 
 	/* Each callback may be NULL. */
-	s3_guard_t condition;   /**< sees the version that the request is about, or NULL if there is none */
-	void      *arg;         /**< of these two */
+	s3_guard_t condition; /**< sees the version that the request is about, or NULL if there is none */
+	void      *arg;       /**< of these two */
 	int (*also)(struct dfs_txn *txn, void *also_arg); /**< adds changes of other files to a put, or ends it with an errno */
 	void *also_arg;
-	bool  noncurrent_only; /**< a deletion of @version is refused if that is the current one */
+	bool  noncurrent_only;   /**< a deletion of @version is refused if that is the current one */
 	bool  bypass_governance; /**< the change may remove a version that has governance retention */
 
 	/* The result. */
@@ -43,7 +43,7 @@ int s3_commit_delete(struct s3_change *c) MUST_CHECK;
 
 enum s3_edit_kind {
 	S3_EDIT_METADATA,
-	S3_EDIT_RENEW, /**< the object also gets a new modification time, as by a copy onto itself. EXDEV: the bucket has versions */
+	S3_EDIT_RENEW, /**< the object also gets a new modification time. EXDEV: the bucket has versions */
 };
 /** Changes obj->meta, or refuses to. It runs in each try of the transaction. */
 typedef enum s3_code (*s3_edit_t)(void *arg, struct s3_object *obj);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * If the listed parts are in place (s3_upload.h), the upload's data file becomes the object. The last part may be elsewhere, because
- * it can arrive before the stride is known; then only that part is copied. In all other cases every part is copied to a new file.
+ * If the listed parts are in place (s3_upload.h), the upload's data file becomes the object. The last part may be elsewhere,
+ * because it can arrive before the stride is known; then only that part is copied. In all other cases every part is copied to a new
+ * file.
  *
  * A copy can take longer than a client waits. The answer then begins early, and blanks say that the work goes on. From then on an
  * error can only be in the document, where clients look for it.
@@ -21,11 +22,11 @@
 #include "s3/s3_sse.h"
 #include "s3/s3_store.h"
 
-#define XML_HEAD      "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
-#define XMLNS         " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">"
-#define STEP_BYTES    (64ull << 20)       /* are copied between two blanks */
-#define SILENT_NS     (20 * NSEC_PER_SEC) /* clients wait a minute for the first byte */
-#define LOOK_BACK_NR  100                 /* versions among which a repeated completion looks for its object */
+#define XML_HEAD     "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
+#define XMLNS        " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">"
+#define STEP_BYTES   (64ull << 20)       /* are copied between two blanks */
+#define SILENT_NS    (20 * NSEC_PER_SEC) /* clients wait a minute for the first byte */
+#define LOOK_BACK_NR 100                 /* versions among which a repeated completion looks for its object */
 
 enum join_method {
 	JOIN_IN_PLACE, /**< r->file stands for the data file */
@@ -494,7 +495,7 @@ start_joining(struct joining *j)
 static enum s3_code
 join_before_answer(struct joining *j)
 {
-	bool needs_headers = s3_versioning_of(j->r->config) != S3_VERSIONS_NONE || s3_store_change(j->r).condition != NULL;
+	bool         needs_headers = s3_versioning_of(j->r->config) != S3_VERSIONS_NONE || s3_store_change(j->r).condition != NULL;
 	uint64_t     until_ns = needs_headers ? plat_now_ns() + SILENT_NS : 0;
 	enum s3_code code;
 

@@ -104,7 +104,8 @@ look_at(void *arg, const struct s3_list_item *item)
 static enum s3_code
 is_listed_file(void *entry, const struct s3_object *obj)
 {
-	return obj != NULL && obj->st.st_ino == (ino_t)json_integer_value(json_array_get(entry, 2)) ? S3_OK : S3_PRECONDITION_FAILED;
+	return obj != NULL && obj->st.st_ino == (ino_t)json_integer_value(json_array_get(entry, 2)) ? S3_OK
+												    : S3_PRECONDITION_FAILED;
 }
 
 static void

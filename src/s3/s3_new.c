@@ -196,9 +196,9 @@ s3_empty_file_create(struct dfs_txn *txn, dfs_obj_t *dir, const char *name, cons
 int
 s3_new_create(struct s3_new *n, struct dfs_txn *txn, dfs_obj_t *dir, const char *name, json_t *meta, struct timespec mtime)
 {
-	struct dfs_txn_file file = {.data = n->bufs[0].data, .bytes = n->size, .mtime = mtime};
+	struct dfs_txn_file   file = {.data = n->bufs[0].data, .bytes = n->size, .mtime = mtime};
 	struct s3_table_attrs table;
-	int                 rc = 0;
+	int                   rc = 0;
 
 	if (n->state == S3_NEW_IN_MEMORY && !dfs_txn_takes_data(n->b->dfs, dir, n->size))
 		rc = store_everything(n);

@@ -35,8 +35,8 @@ struct s3_object {
 	char            etag[S3_ETAG_BYTES]; /**< without quotes */
 	struct dfs_item item;
 	bool            has_stored_crc; /**< its bytes match the member "crc" */
-	char           *content; /**< all bytes of a small object, or NULL */
-	struct s3_pin  *pin;     /**< keeps the bytes of a large one (s3_dead.h), or NULL */
+	char           *content;        /**< all bytes of a small object, or NULL */
+	struct s3_pin  *pin;            /**< keeps the bytes of a large one (s3_dead.h), or NULL */
 
 	char                *table_bytes; /**< NULL until s3_table_load() */
 	struct s3_part_table table;       /**< points into @table_bytes */

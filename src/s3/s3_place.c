@@ -70,7 +70,8 @@ subdir_create_txn(struct dfs_txn *txn, void *arg)
 	release_dir(c->made);
 	c->made = NULL;
 	if (rc == ENOENT)
-		return dfs_txn_mkdir(txn, place->dir, place->name, implied ? 0755 : 0700, implied ? &s3_implied_xattr : NULL, &c->made);
+		return dfs_txn_mkdir(txn, place->dir, place->name, implied ? 0755 : 0700, implied ? &s3_implied_xattr : NULL,
+				     &c->made);
 	if (rc != 0)
 		return rc;
 	if (implied && S_ISREG(item.entry.mode))

@@ -62,7 +62,8 @@ recover_or_report(void *arg, const char *name, mode_t type)
 
 	if (rc == 0 || rc == ENOENT || rc == ESTALE) /* its request may have moved it meanwhile */
 		return 0;
-	fprintf(stderr, "daos_s3: bucket %s: cannot recover " S3_HIDDEN "/new/%s, which stays: %s\n", rec->b->name, name, strerror(rc));
+	fprintf(stderr, "daos_s3: bucket %s: cannot recover " S3_HIDDEN "/new/%s, which stays: %s\n", rec->b->name, name,
+		strerror(rc));
 	if (rec->first_error == 0)
 		rec->first_error = rc;
 	return 0;

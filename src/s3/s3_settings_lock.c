@@ -21,7 +21,8 @@ s3_settings_lock(dfs_t *dfs, struct dfs_holder *ret_holder)
 
 	*ret_holder = (struct dfs_holder){0};
 	rc = dfs_holder_begin(dfs, LIFE_NS, ret_holder);
-	while (rc == 0 && (rc = dfs_locks_store(dfs, ret_holder, no_file, &(struct dfs_lockset){&want, 1}, &want, &other)) == EAGAIN) {
+	while (rc == 0 &&
+	       (rc = dfs_locks_store(dfs, ret_holder, no_file, &(struct dfs_lockset){&want, 1}, &want, &other)) == EAGAIN) {
 		usleep(PAUSE_US);
 		rc = plat_now_ns() < until_ns ? dfs_holder_renew(dfs, ret_holder) : EBUSY;
 	}

@@ -58,7 +58,7 @@ enum s3_code
 s3_store_open_for(struct s3_req *r, enum s3_intent intent, struct s3_object *ret_obj)
 {
 	const char *id = s3_arg(r, "versionId");
-	int         rc = s3_version_open_for(r->b, r->key, id, intent, ret_obj);
+	int          rc = s3_version_open_for(r->b, r->key, id, intent, ret_obj);
 	enum s3_code code;
 
 	if (rc == ENOENT && id != NULL)

@@ -84,7 +84,8 @@ s3_upload_open(struct s3_bucket *b, const char *id, const char *key, struct s3_u
 	if (rc == 0)
 		rc = s3_object_load(b, NULL, u->parent, id, &u->obj);
 	u->meta = u->obj.meta;
-	if (rc == 0 && (!is_live_upload(&u->obj) || (key != NULL && strcmp(json_string_value(json_object_get(u->meta, "key")), key) != 0)))
+	if (rc == 0 &&
+	    (!is_live_upload(&u->obj) || (key != NULL && strcmp(json_string_value(json_object_get(u->meta, "key")), key) != 0)))
 		rc = ENOENT;
 	if (rc != 0)
 		s3_upload_close(u);
@@ -387,7 +388,8 @@ load_part(struct s3_upload *u, const char *name, struct s3_part *ret_part)
 
 	if (rc != 0)
 		return rc;
-	*ret_part = (struct s3_part){.nr = (uint32_t)strtoul(name, NULL, 10), .in_place = json_object_get(obj.meta, "offset") != NULL};
+	*ret_part =
+		(struct s3_part){.nr = (uint32_t)strtoul(name, NULL, 10), .in_place = json_object_get(obj.meta, "offset") != NULL};
 	if (ret_part->in_place) {
 		ret_part->offset = (uint64_t)json_integer_value(json_object_get(obj.meta, "offset"));
 		ret_part->size = (uint64_t)json_integer_value(json_object_get(obj.meta, "size"));

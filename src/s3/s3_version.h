@@ -2,7 +2,8 @@
 /**
  * Reading versions; s3_commit.h changes them. The newest version of a key is the file itself, unless it is a mark that the object
  * was deleted. Others are in the directory S3_HIDDEN/versions/PATH, named "@" + ID. An ID begins with the time, counted down, so
- * that newer ones sort first. What was stored while the bucket had no versions has the ID "null"; its name ends so, behind the time.
+ * that newer ones sort first. What was stored while the bucket had no versions has the ID "null"; its name ends so, behind the
+ * time.
  */
 #pragma once
 
@@ -36,7 +37,8 @@ void s3_versions_prune(struct s3_bucket *b, const char *key);
 /** The name of the newest version in @dir that is older than the name @after. @after NULL: the newest of all. ENOENT */
 int  s3_versions_next(dfs_obj_t *dir, const char *after, char ret_name[S3_VERSION_NAME_BYTES]) MUST_CHECK;
 /** Loads the version @id of @dir, in @txn unless that is NULL (s3_object_load()). ENOENT */
-int s3_versions_load(struct s3_bucket *b, struct dfs_txn *txn, dfs_obj_t *dir, const char *id, struct s3_object *ret_obj) MUST_CHECK;
+int s3_versions_load(struct s3_bucket *b, struct dfs_txn *txn, dfs_obj_t *dir, const char *id,
+		     struct s3_object *ret_obj) MUST_CHECK;
 
 /** ENOENT: there is no such version. A mark is opened, too. @id NULL: the current version */
 int s3_version_open_for(struct s3_bucket *b, const char *key, const char *id, enum s3_intent intent,

@@ -7,7 +7,7 @@ the same check finds a version that is lost. Without a fault in the round, every
 import concurrent.futures, contextlib, hashlib, http.client, itertools, os, random, re, signal, threading, time
 
 from cluster import wait_until
-from s3_history import ABSENT, DONE, REFUSED, UNKNOWN, Operation, describe, is_linearizable
+from s3_history import ABSENT, DONE, REFUSED, Operation, describe, is_linearizable
 from s3_http import Connection, part_list
 
 CLIENT_NR, STEP_NR = 6, 16
