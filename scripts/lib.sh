@@ -52,7 +52,7 @@ stop_all() {
 		fusermount3 -u "$mnt" 2>/dev/null || umount "$mnt" 2>/dev/null || umount -l "$mnt" 2>/dev/null || true
 	fi
 	local f
-	for f in "$state"/pid/dfuse "$state"/pid/agent "$state"/pid/server*; do
+	for f in "$state"/pid/s3 "$state"/pid/dfuse "$state"/pid/agent "$state"/pid/server*; do
 		[ -e "$f" ] && end "$(basename "$f")"
 	done
 	return 0

@@ -17,7 +17,8 @@ def test_the_tour_works_as_written() -> None:
         c.run('mount', '--bind', cluster.top / 'include', '/usr/include', check=True)
         run = {'BUILD': str(cluster.build), 'DAOS_RUN_DIR': str(c.dir / 'run'), 'DAOS_RUN_GIB': '2', 'ENGINES': '1', 'D_LOG_FILE': ''}
         try:
-            c.run(cluster.top / 'scripts/run', env=run, check=True, timeout=800)
+            said = c.run(cluster.top / 'scripts/run', env=run, check=True, timeout=800).out
+            assert 'AccessDenied' in c.run('curl', '-s', '--noproxy', '*', *re.findall(r'^S3: (.*)', said, re.M), check=True).out
             out = c.run('env', '-i', '-C', c.dir, 'PATH=/usr/bin:/bin', 'bash', '-exc', '\n'.join(commands), check=True, timeout=300).out
             assert re.search(r'Joined.*POSIX.*blue.*colour.*\nhello\n', out, re.S), out
             log = c.dir / 'run/log/console0.log'

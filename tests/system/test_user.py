@@ -62,7 +62,7 @@ def test_run_with_a_fuse_device_for_users():
     assert 'identical' in p.stdout, p.stdout
     p = as_nobody(dir, 'bash', dir / 'scripts/stop')
     assert p.returncode == 0, p.stdout
-    names = ('(daos_engine)', '(daos_server)', '(daos_agent)', '(dfuse)')
+    names = ('(daos_engine)', '(daos_server)', '(daos_agent)', '(dfuse)', '(daos_s3)')
     stats = [x.read_text().split() for x in pathlib.Path('/proc').glob('[0-9]*/stat')]
     left = [s[:3] for s in stats if s[1] in names and s[2] != 'Z']  # what ended stays a zombie: nobody here waits for it
     assert left == [], left
