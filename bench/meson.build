@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 if is_variable('libdaos_dep')
   executable('dfs_bench', 'dfs_bench.c', include_directories: inc, dependencies: libdaos_dep, build_by_default: true)
-  executable('s3_bench', 's3_bench.c', dependencies: [curl_dep])
   executable('heal_bench', 'heal_bench.c', include_directories: inc, dependencies: libdaos_dep, build_by_default: true)
   executable('kvput_bench', 'kvput_bench.c', include_directories: inc, dependencies: libdaos_dep, build_by_default: true)
   executable('busy_client', 'busy_client.c', include_directories: inc, dependencies: [libdaos_dep])
