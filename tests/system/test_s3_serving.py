@@ -22,7 +22,7 @@ def c():
 class Served(Gateway):
     """A gateway with metrics, and a user who has a bucket. All three have the same name."""
     def __init__(self, c, name, *options):
-        super().__init__(c, '--metrics-port', 0, *options, name=name)
+        super().__init__(c, '--address', '127.0.0.1', '--metrics-port', 0, *options, name=name)
         self.process, self.k = c.procs[name], self.boto(name)
         self.address = urllib.parse.urlsplit(self.url).hostname, urllib.parse.urlsplit(self.url).port
         self.k.make_bucket(name)
@@ -91,6 +91,15 @@ def test_ten_thousand_idle_connections(c):
             for _ in range(200):
                 idle.pop().close()
             wait_until('the gateway has closed them', lambda: g.metric('daos_s3_connections') <= len(idle) + 100)
+
+
+def test_large_headers_fit_into_the_buffer_of_a_connection(c):
+    with Served(c, 'wordy') as g:
+        meta, disposition = {f'n{n}': 'v' * 16 for n in range(80)}, 'attachment; filename=' + 'x' * 6000
+        key = '/'.join(['ü' * 100] * 5)
+        g.put(key, Metadata=meta, ContentDisposition=disposition)
+        got = g.k.call('head_object', Bucket='wordy', Key=key)
+        assert (got['Metadata'], got['ContentDisposition']) == (meta, disposition)
 
 
 def test_pools_of_clients_cannot_fill_all_connections(c):
