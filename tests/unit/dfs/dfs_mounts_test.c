@@ -31,7 +31,7 @@ expected(mode_t want, mode_t have, int flags)
 {
 	if (have == 0)
 		return flags & O_CREAT ? 0 : ENOENT;
-	if ((flags & O_CREAT) && ((flags & O_EXCL) || want != S_IFREG)) /* others are made, not opened */
+	if ((flags & O_CREAT) && ((flags & O_EXCL) || (want != S_IFREG && want != S_IFDIR))) /* others are made, not opened */
 		return EEXIST;
 	return type_rc(want, have);
 }
