@@ -520,6 +520,13 @@ dfs_image_replace(daos_handle_t parent_oh, daos_handle_t th, const char *name, s
 }
 
 int
+dfs_entry_replace(daos_handle_t parent_oh, daos_handle_t th, const char *name, const struct dfs_entry *entry,
+		  const struct dfs_entry_image *old)
+{
+	return dfs_image_replace(parent_oh, th, name, &(struct dfs_entry_image){.entry = *entry}, old);
+}
+
+int
 dfs_pointer_write(daos_handle_t parent_oh, daos_handle_t th, const char *name, daos_obj_id_t oid, const struct dfs_entry_image *old)
 {
 	struct dfs_entry_image image = {.entry = {.oid = oid, .is_pointer = true}};

@@ -23,6 +23,8 @@ int dfs_open_masked(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t mode
 
 /** False: it had no access control list when its attributes were last asked for. */
 bool dfs_obj_may_have_acl(const dfs_obj_t *obj);
+/** True for ACLs and security.*: storing one makes dfs_obj_may_have_acl() true, except for a symbolic link. */
+bool dfs_xattr_is_flagged(const char *name);
 /** The list of that name (dfs_acl.h), valid, to be freed; NULL: there is none, which mostly takes no request. */
 int dfs_acl_load(dfs_obj_t *obj, const char *name, void **ret_acl, daos_size_t *ret_bytes) MUST_CHECK;
 
@@ -82,7 +84,7 @@ struct dfs_gone {
 int dfs_unlink(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t type,
 	       struct dfs_gone *ret_gone) MUST_CHECK;
 /**
- * Rename. @param flags  0 or RENAME_NOREPLACE
+ * Rename. @param flags  RENAME_NOREPLACE and RENAME_WHITEOUT, or 0
  * @param ret_oid   what was renamed
  * @param ret_gone  what was replaced
  */

@@ -47,7 +47,7 @@ enum dfs_field {
 #define DFS_FIELDS_ATIME     (DFS_FIELD(ATIME) | DFS_FIELD(ATIME_NSEC))
 #define DFS_INODE_BYTES      104
 #define DFS_OID_BYTES        16
-#define DFS_SIZE_ACL         1     /* it has an access control list, or had one */
+#define DFS_SIZE_ACL         1     /* it has or had an access control list, or an attribute security.* */
 #define DFS_SIZE_QUOTA       0x100 /* of a directory: the container has quotas */
 #define DFS_LINK_NR_MAX      65000
 

@@ -183,6 +183,10 @@ int dfs_image_insert(daos_handle_t parent_oh, daos_handle_t th, const char *name
 int dfs_image_replace(daos_handle_t parent_oh, daos_handle_t th, const char *name, struct dfs_entry_image *image,
 		      const struct dfs_entry_image *old) MUST_CHECK;
 
+/** The same with an entry that has no extended attributes. */
+int dfs_entry_replace(daos_handle_t parent_oh, daos_handle_t th, const char *name, const struct dfs_entry *entry,
+		      const struct dfs_entry_image *old) MUST_CHECK;
+
 /** A name for @oid, whose entry is in its table. @param old  what it replaces; NULL: a new name. EEXIST | ENOENT */
 int dfs_pointer_write(daos_handle_t parent_oh, daos_handle_t th, const char *name, daos_obj_id_t oid,
 		      const struct dfs_entry_image *old) MUST_CHECK;

@@ -383,10 +383,10 @@ dfs_name_give(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *name, c
 	int                rc = open_check(&a);
 
 	for (uint32_t i = 0; rc == 0 && i < file->xattr_nr; i++) {
-		if (dfs_acl_is_name(file->xattrs[i].name)) {
+		if (dfs_xattr_is_flagged(file->xattrs[i].name)) {
 			entry.size = DFS_SIZE_ACL;
 			dfs_obj_acl_seen(obj);
-			rc = dfs_super_raise(dfs);
+			rc = dfs_acl_is_name(file->xattrs[i].name) ? dfs_super_raise(dfs) : 0;
 		}
 	}
 	if (rc == 0)

@@ -6,6 +6,7 @@
  *
  * Releases without transactions could leave both names when a client died. Renaming one onto the other, or removing one, ends that.
  */
+#include <unistd.h>
 #include "base/planted.h"
 #include "dfs/quota/quota_charge.h"
 #include "dfs/dfs_expect.h"
@@ -20,6 +21,8 @@ struct move {
 	ino_t                   expected, new_expected;
 	struct dfs_entry_image *src, *dst; /* dst NULL: a new name */
 	struct dfs_gone         gone;      /* what had the new name */
+	const struct dfs_entry *whiteout;  /* gets the old name; NULL: nothing does */
+	bool                    has_moved; /* false: both names are those of one file */
 };
 
 static int
@@ -115,6 +118,9 @@ names_change(struct move *m, daos_handle_t th)
 	if (rc == 0)
 		rc = dst == NULL ? dfs_image_insert(m->new_parent->oh, th, m->new_name, m->src)
 				 : dfs_image_replace(m->new_parent->oh, th, m->new_name, m->src, m->dst);
+	m->has_moved = true;
+	if (rc == 0 && m->whiteout != NULL)
+		return dfs_entry_replace(m->parent->oh, th, m->name, m->whiteout, m->src);
 	return rc != 0 ? rc : dfs_entry_remove(m->parent->oh, th, m->name);
 }
 
@@ -127,6 +133,7 @@ move_tx(daos_handle_t th, void *arg)
 	dfs_image_free(m->src);
 	m->src = NULL;
 	m->gone = (struct dfs_gone){0};
+	m->has_moved = false;
 	rc = dfs_image_load(m->parent->oh, th, m->name, &m->src);
 	if (rc == 0)
 		rc = dfs_expect_check(m->expected, dfs_oid2ino(dfs_image_entry(m->src)->oid));
@@ -166,6 +173,32 @@ move_run(struct move *m, daos_obj_id_t *ret_oid, struct dfs_gone *ret_gone)
 	return rc;
 }
 
+/** Leaves a whiteout under the old name. That is the character device 0:0, by which overlayfs hides a name of a lower layer. */
+static int
+move_with_whiteout(struct move *m, daos_obj_id_t *ret_oid, struct dfs_gone *ret_gone)
+{
+	struct timespec  now = dfs_now();
+	struct dfs_entry entry = {.mode = S_IFCHR, .mtime = now, .ctime = now, .uid = geteuid(), .gid = getegid()};
+	struct dfs_delta reservation = {0};
+	dfs_obj_t       *obj;
+	int              rc = dfs_oid_new(m->dfs, m->parent, entry.mode, 0, &entry.oid);
+
+	m->whiteout = &entry;
+	if (rc == 0)
+		rc = dfs_reserve_new(m->parent, &entry, &reservation);
+	if (rc == 0)
+		rc = dfs_super_raise(m->dfs);
+	if (rc == 0)
+		rc = move_run(m, ret_oid, ret_gone);
+	if (rc == 0 && m->has_moved && dfs_obj_from_entry(m->dfs, m->parent->oid, m->name, O_RDWR, &entry, &obj) == 0) {
+		dfs_charge_new(obj, m->parent, &entry, &reservation);
+		(void)dfs_release(obj);
+	}
+	dfs_delta_cancel(m->dfs, &reservation);
+	m->whiteout = NULL;
+	return rc;
+}
+
 int
 dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_parent, const char *new_name, unsigned int flags,
 	   daos_obj_id_t *ret_oid, struct dfs_gone *ret_gone)
@@ -173,7 +206,7 @@ dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_paren
 	struct move     m = {.dfs = dfs, .name = name, .new_name = new_name};
 	int             rc;
 
-	if (flags & ~(unsigned int)RENAME_NOREPLACE)
+	if (flags & ~(unsigned int)(RENAME_NOREPLACE | RENAME_WHITEOUT))
 		return EINVAL;
 	rc = names_check(dfs, &parent, name, &new_parent, new_name);
 	if (rc != 0)
@@ -183,7 +216,7 @@ dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_paren
 	m.parent     = parent;
 	m.new_parent = new_parent;
 	m.no_replace = flags & RENAME_NOREPLACE;
-	return move_run(&m, ret_oid, ret_gone);
+	return flags & RENAME_WHITEOUT ? move_with_whiteout(&m, ret_oid, ret_gone) : move_run(&m, ret_oid, ret_gone);
 }
 
 int

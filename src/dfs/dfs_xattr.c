@@ -23,6 +23,18 @@ akey_make(const char *name, char akey[XATTR_AKEY_BYTES])
 	return 0;
 }
 
+static bool
+is_security_name(const char *name)
+{
+	return strncmp(name, "security.", strlen("security.")) == 0;
+}
+
+bool
+dfs_xattr_is_flagged(const char *name)
+{
+	return dfs_acl_is_name(name) || is_security_name(name);
+}
+
 /** Is it known, without asking, to have none? */
 static bool
 has_none(dfs_obj_t *obj)
@@ -290,11 +302,16 @@ change_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
 {
 	struct xattr    *x = arg;
 	struct dfs_entry entry;
+	bool             flags = x->value != NULL && !S_ISLNK(obj->mode) && is_security_name(x->akey + strlen(DFS_XATTR_PREFIX));
 	int              rc = dfs_obj_entry(obj, oh, key, &entry);
 
 	if (rc != 0)
 		return rc;
-	rc = xattr_update(oh, key, x, 0, &entry);
+	if (flags) {
+		entry.size |= DFS_SIZE_ACL;
+		dfs_obj_acl_seen(obj);
+	}
+	rc = xattr_update(oh, key, x, flags ? DFS_FIELD(SIZE) : 0, &entry);
 	if (rc != ENOENT || x->cond != DAOS_COND_AKEY_UPDATE)
 		return rc;
 	rc = dfs_obj_entry(obj, oh, key, &entry); /* which of the two is missing? */

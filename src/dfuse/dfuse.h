@@ -45,6 +45,7 @@
 
 #define DFUSE_IO_BYTES (1u << 20) /* largest read or write of a request */
 #define DFUSE_MESSAGE_BYTES (DFUSE_IO_BYTES + 4096)
+#define DFUSE_MOUNT_TYPE    "fuse.daos" /* in /proc/mounts */
 
 struct dfuse_pool {
 	struct dfuse_pool *next;
@@ -75,6 +76,7 @@ struct dfuse_cont {
 /** A file as it is now, on its way to the kernel: dfuse_tell.c */
 struct dfuse_tell {
 	char                mount_path[PATH_MAX];
+	dev_t               device; /* of the mount, to find it at other paths */
 	_Atomic uint32_t    waiting_nr;
 	struct ult_mutex    lock; /* of what follows */
 	_Atomic pid_t       tid;  /* of the thread whose requests are our own; 0: none */
@@ -84,6 +86,10 @@ struct dfuse_tell {
 	off_t               believed; /* the kernel's size when @st was taken */
 	uint32_t            mtime_set_nr; /* the inode's count when @st was taken */
 	bool                resize;
+	bool                with_writers; /* the file becomes shorter although programs have it open for cached writes */
+	daos_epoch_t        wrote_at;     /* with writers: the last change by this mount when @st was taken */
+	_Atomic int         fd;           /* with writers: the helper's descriptor of the file */
+	fuse_ino_t          dir_node;     /* in which the helper found the file */
 	_Atomic bool        found; /* the thread's lookup came to us: it opened this file, and no other of that name */
 };
 
@@ -92,6 +98,7 @@ struct dfuse_retry {
 	_Atomic pid_t         pid;       /* 0: none */
 	_Atomic(const void *) found;     /* the inode of its last lookup since then; NULL: none */
 	_Atomic uint32_t      name_hash; /* of that lookup */
+	_Atomic(const void *) refused;   /* the inode whose open was sent back */
 };
 #define DFUSE_RETRY_NR 256
 #define DFUSE_OP_NR    64
@@ -129,6 +136,9 @@ struct dfuse {
 
 	struct dfuse_bypass_marks *marks; /* NULL: none */
 	int                        marks_id;
+
+	_Atomic uint32_t changing_nr; /* requests in flight that give a file a new time */
+	int              clock_fd;    /* dfuse_clock.c; -1: none */
 
 	struct ult_rwlock        names_lock; /* dfuse_stale.c; taken before the lock of an inode */
 	struct dfuse_gate        gate;
@@ -186,6 +196,9 @@ struct dfuse_inode {
 
 	_Atomic uint32_t mtime_set_nr; /* how often a request has set its modification time; changes under the write lock */
 
+	struct timespec offered_mtime; /* the last time set by another client that dfuse tried to tell the kernel */
+	_Atomic bool    lacks_caps;    /* security.capability was removed for a write since the file was last opened */
+
 	uint64_t links_unsure_ns; /* until then the kernel may have cached a hard link to it that another client has replaced */
 
 	_Atomic int      wb_error;       /* of the last write-back that failed; 0: nothing to report */
@@ -241,7 +254,8 @@ int dfuse_errno(int err);
 static inline void
 dfuse_reply_err(fuse_req_t req, int err)
 {
-	fuse_reply_err(req, dfuse_errno(err));
+	/* The kernel passes changes to a read-only dfuse after `mount -i -o remount,rw`. */
+	fuse_reply_err(req, err == EPERM && dfuse_of(req)->args.read_only ? EROFS : dfuse_errno(err));
 }
 
 /* ---- containers: dfuse_cont.c ---- */
@@ -378,6 +392,13 @@ MAY_YIELD void dfuse_times_open(struct dfuse_inode *inode, uint64_t fh);
 /** A program closes it. */
 MAY_YIELD void dfuse_times_settle(struct dfuse_inode *inode);
 
+/* ---- the kernel's clock for files: dfuse_clock.c ---- */
+
+void dfuse_clock_init(struct dfuse *d);
+void dfuse_clock_fini(struct dfuse *d);
+/** Afterwards the kernel gives no file a time from before this call. Does nothing before Linux 6.13. */
+void dfuse_clock_advance(const struct dfuse *d);
+
 /* ---- the kernel's pages: dfuse_pages.c, dfuse_tell.c ---- */
 
 /**
@@ -403,6 +424,8 @@ void dfuse_pages_looked_up(struct dfuse *d, pid_t pid, const char *name, const s
 MAY_YIELD void dfuse_pages_look(struct dfuse *d, struct dfuse_inode *inode, bool may_wait);
 /** @bytes were written past the kernel's pages, at @at where the kernel asked for @asked. */
 MAY_YIELD void dfuse_pages_passed(struct dfuse *d, struct dfuse_inode *inode, off_t asked, off_t at, size_t bytes);
+/** A program closes a file. If writes bypassed the page cache, the kernel learns their time now. */
+MAY_YIELD void dfuse_pages_closing(struct dfuse *d, struct dfuse_inode *inode);
 /** Make the kernel believe that the file reaches to @end, if the stored one does. */
 MAY_YIELD void dfuse_pages_longer(struct dfuse *d, struct dfuse_inode *inode, off_t end);
 /** Forget pages from @from on, after those that were changed are written. */
@@ -415,6 +438,8 @@ MAY_YIELD void dfuse_attrs_drop(struct dfuse *d, struct dfuse_inode *inode);
 MAY_YIELD int dfuse_name_forget(struct dfuse *d, struct dfuse_inode *inode) MUST_CHECK;
 /** Make the kernel believe size and modification time as they are. An errno: it does not. */
 MAY_YIELD int dfuse_tell(struct dfuse *d, struct dfuse_inode *inode) MUST_CHECK;
+/** Like dfuse_tell(), for a file that became shorter while it is open for cached writes. EAGAIN: programs are writing to it */
+MAY_YIELD int dfuse_tell_shorter(struct dfuse *d, struct dfuse_inode *inode) MUST_CHECK;
 /** Runs @fn, which uses our own mount, on a thread that has none of our descriptors. Blocks. Returns its errno. */
 int dfuse_self_call(int (*fn)(void *arg), void *arg);
 /** Is the thread @pid the one that tells? */
@@ -516,6 +541,8 @@ void dfuse_dirs_init(struct dfuse *d);
 /** Of directories that were closed just before the mount ended the kernel may have told nothing. */
 void dfuse_dirs_fini(struct dfuse *d);
 
+/** Removes the file capabilities before a write that bypasses the page cache. The kernel does that only for cached writes. */
+MAY_YIELD int dfuse_caps_remove(struct dfuse_inode *inode) MUST_CHECK;
 MAY_YIELD void dfuse_op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name, const char *value, size_t size, int flags);
 MAY_YIELD void dfuse_op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size);
 MAY_YIELD void dfuse_op_listxattr(fuse_req_t req, fuse_ino_t ino, size_t size);

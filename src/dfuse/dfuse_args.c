@@ -82,26 +82,13 @@ take_epoch(uint64_t *ret_epoch, const char *value, char *err, size_t err_bytes)
 
 /** Options of mount(8) that are for others, or are the defaults. */
 static const char *const mount_opts_ignored[] = {
-	"rw",
-	"defaults",
-	"auto",
-	"noauto",
-	"user",
-	"nouser",
-	"users",
-	"owner",
-	"group",
-	"_netdev",
-	"nofail",
-	"dev",
-	"suid",
-	"exec",
-	"async",
-	"atime",
-	"relatime",
-	"norelatime",
-	"nodiratime",
-	"default_permissions",
+	"rw",          "defaults",      "auto",       "noauto",
+	"user",        "nouser",        "users",      "owner",
+	"group",       "_netdev",       "nofail",     "dev",
+	"suid",        "exec",          "async",      "atime",
+	"relatime",    "norelatime",    "nodiratime", "diratime",
+	"strictatime", "nostrictatime", "lazytime",   "nolazytime",
+	"symfollow",   "acl",           "user_xattr", "default_permissions",
 	"leases",
 };
 /** Options the kernel's mount takes. */
@@ -135,6 +122,29 @@ is_fs_name(const char *opt, size_t len)
 	return has_prefix(opt, len, "fsname=") && len > strlen("fsname=") && memchr(opt, '\\', len) == NULL;
 }
 
+static bool
+has_option(const char *opts, const char *word)
+{
+	for (size_t len; *opts != '\0'; opts += len + (opts[len] == ',')) {
+		len = strcspn(opts, ",");
+		if (is_word(opts, len, word))
+			return true;
+	}
+	return false;
+}
+
+static void
+atime_opt(struct dfuse_args *a, const char *opt, size_t len)
+{
+	static const char *const words[] = {"atime", "relatime", "strictatime", "noatime"};
+
+	if (is_among(opt, len, words, ARRAY_NR(words))) {
+		a->atime = !is_word(opt, len, "noatime");
+		a->strict_atime = is_word(opt, len, "strictatime");
+	}
+	a->no_dir_atime |= is_word(opt, len, "nodiratime");
+}
+
 static int
 mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t err_bytes)
 {
@@ -146,9 +156,7 @@ mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t e
 		return take(a->cont, sizeof(a->cont), "container", opt + 10, len - 10, err, err_bytes);
 	if (has_prefix(opt, len, "cont="))
 		return take(a->cont, sizeof(a->cont), "container", opt + 5, len - 5, err, err_bytes);
-	if (is_word(opt, len, "atime") || is_word(opt, len, "relatime") || is_word(opt, len, "noatime"))
-		a->atime = !is_word(opt, len, "noatime");
-	a->no_dir_atime |= is_word(opt, len, "nodiratime");
+	atime_opt(a, opt, len);
 	if (has_prefix(opt, len, "x-") || has_prefix(opt, len, "comment=") ||
 	    is_among(opt, len, mount_opts_ignored, ARRAY_NR(mount_opts_ignored)))
 		return 0;
@@ -158,6 +166,10 @@ mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t e
 		a->multi_user = true;
 	} else if (is_word(opt, len, "devices")) { /* not "dev": mount.fuse3 passes that unasked */
 		a->devices = true;
+	} else if (is_word(opt, len, "allow_suid")) {
+		a->suid = true;
+	} else if (is_word(opt, len, "nosymfollow")) {
+		a->no_symfollow = true;
 	} else if (is_word(opt, len, "local_locks")) {
 		a->local_locks = true;
 	} else if (is_word(opt, len, "no_io_uring")) {
@@ -172,6 +184,8 @@ mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t e
 			return EINVAL;
 		}
 		snprintf(a->fuse_opts + used, sizeof(a->fuse_opts) - used, ",%.*s", (int)len, opt);
+		if (is_fs_name(opt, len))
+			snprintf(a->fs_name, sizeof(a->fs_name), "%.*s", (int)(len - strlen("fsname=")), opt + strlen("fsname="));
 	} else if (is_word(opt, len, "remount")) {
 		snprintf(err, err_bytes, "a remount does not involve dfuse; add -i, as in `mount -i -o remount,ro DIR`");
 		return EINVAL;
@@ -187,6 +201,8 @@ mount_opts(struct dfuse_args *a, const char *opts, char *err, size_t err_bytes)
 {
 	int rc = 0;
 
+	/* mount.fuse3 adds "suid" unasked, and always passes "dev" or "nodev" with it. */
+	a->suid |= has_option(opts, "suid") && !has_option(opts, "dev") && !has_option(opts, "nodev");
 	while (rc == 0 && *opts != '\0') {
 		size_t len = strcspn(opts, ",");
 
@@ -315,11 +331,33 @@ check(struct dfuse_args *a, char *err, size_t err_bytes)
 		snprintf(err, err_bytes, "--snap and --snap-epoch cannot be used together");
 	else if (a->dump_handles[0] != '\0' && a->read_handles[0] != '\0')
 		snprintf(err, err_bytes, "--dump-handles and --read-handles cannot be used together");
+	else if (a->on_descriptor && (a->suid || a->devices || a->no_symfollow || strstr(a->fuse_opts, ",noexec") != NULL))
+		snprintf(err, err_bytes, "%s is mounted already, so its mounter must set suid, devices, noexec and nosymfollow",
+			 a->mountpoint);
 	else if (a->path[0] != '\0' && a->pool[0] != '\0')
 		snprintf(err, err_bytes, "--path cannot be used together with a pool");
 	else
 		return 0;
 	return EINVAL;
+}
+
+static bool
+is_descriptor_path(const char *path)
+{
+	const char *number = path + strlen("/dev/fd/");
+
+	return has_prefix(path, strlen(path), "/dev/fd/") && *number != '\0' && number[strspn(number, "0123456789")] == '\0';
+}
+
+/** Turns off what other options rule out. Write-back, leases and io_uring all need to reach the mount by a path. */
+static void
+features_derive(struct dfuse_args *a)
+{
+	a->wb_cache &= a->caching && !a->exported && !a->on_descriptor;
+	a->leases = a->caching && !a->exported && !a->on_descriptor && strstr(a->fuse_opts, "sync") == NULL; /* also dirsync */
+	a->no_io_uring |= a->on_descriptor;
+	a->atime |= a->no_dir_atime && !has_option(a->fuse_opts, "noatime");
+	a->suid &= !has_option(a->fuse_opts, "nosuid");
 }
 
 int
@@ -340,11 +378,11 @@ dfuse_args_parse(int argc, char **argv, struct dfuse_args *ret_args, char *err, 
 	}
 	for (unsigned pos = 0; rc == 0 && optind < argc; pos++)
 		rc = take_positional(&a, pos, argv[optind++], err, err_bytes);
+	a.on_descriptor = is_descriptor_path(a.mountpoint);
 	if (rc == 0)
 		rc = check(&a, err, err_bytes);
 	if (rc == 0) {
-		a.wb_cache &= a.caching && !a.exported;
-		a.leases = a.caching && !a.exported && strstr(a.fuse_opts, "sync") == NULL; /* also dirsync */
+		features_derive(&a);
 		*ret_args = a;
 	}
 	return rc;

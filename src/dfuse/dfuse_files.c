@@ -47,6 +47,7 @@ open_file(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, struct fuse_fil
 	int rc = 0;
 
 	open_flags(d, inode, fi);
+	inode->lacks_caps = false;                  /* another client may have set them */
 	if (fi->direct_io || (fi->flags & O_TRUNC)) /* nothing the kernel holds is wanted */
 		rc = dfuse_pages_confirm(d, inode, pid);
 	else
@@ -292,6 +293,8 @@ dfuse_op_write_buf(fuse_req_t req, fuse_ino_t ino, struct fuse_bufvec *bufv, off
 	rc = given < 0 ? (int)-given : dfuse_locks_check(inode);
 	if (rc == 0 && d->phase == DFUSE_ABANDONING)
 		rc = EIO;
+	if (rc == 0 && !fi->writepage)
+		rc = dfuse_caps_remove(inode);
 	if (rc != 0) {
 		write_fail(req, inode, fi, off + MAX_OF(given, 0), rc);
 		return;

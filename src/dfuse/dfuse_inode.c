@@ -522,7 +522,7 @@ dfuse_inode_accessed(struct dfuse *d, struct dfuse_inode *inode, int flags)
 	now = dfs_now();
 	ult_rwlock_wrlock(&inode->lock);
 	dfuse_inode_known(inode, &st);
-	is_due = atime_is_due(inode, &st, now) && !(S_ISDIR(st.st_mode) && d->args.no_dir_atime);
+	is_due = (d->args.strict_atime || atime_is_due(inode, &st, now)) && !(S_ISDIR(st.st_mode) && d->args.no_dir_atime);
 	if (is_due) {
 		if (!inode->gone_set)
 			(void)!dfs_accessed(inode->cont->dfs, inode->obj, now); /* no reason for a read to fail */

@@ -73,8 +73,11 @@ io_writev(int fd, struct iovec *iov, int count, void *userdata)
 	struct dfuse                 *d = userdata;
 	const struct fuse_out_header *hdr = iov[0].iov_base;
 	struct dfuse_ring            *ring = hdr->unique == 0 ? NULL : dfuse_ring_self(); /* 0: a notification, of any thread */
-	size_t                        bytes = ring == NULL ? 0 : dfuse_ring_answer(ring, iov, count);
+	size_t                        bytes;
 
+	if (d->changing_nr > 0) /* this may be the reply to one of them */
+		dfuse_clock_advance(d);
+	bytes = ring == NULL ? 0 : dfuse_ring_answer(ring, iov, count);
 	if (bytes > 0)
 		return (ssize_t)bytes;
 	if (UNLIKELY(d->init_unique != 0) && hdr->unique == d->init_unique) {

@@ -245,10 +245,12 @@ reply_bypass_wrote(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh, const
 }
 
 static MAY_YIELD void
-reply_bypass_may_write(fuse_req_t req, struct dfuse_inode *inode)
+reply_bypass_may_write(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh)
 {
 	int rc = dfs_may_have_quotas(inode->cont->dfs) ? EXDEV : dfuse_locks_check(inode);
 
+	if (rc == 0 && (fh & DFUSE_FH_WRITES))
+		rc = dfuse_caps_remove(inode);
 	if (rc == 0)
 		fuse_reply_ioctl(req, 0, NULL, 0);
 	else
@@ -284,7 +286,7 @@ dfuse_op_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned int cmd, void *arg, stru
 		 out_bytes >= sizeof(struct dfuse_bypass_dir))
 		reply_bypass_dir(req, d, inode);
 	else if (cmd == DFUSE_IOCTL_BYPASS_MAY_WRITE && is_file)
-		reply_bypass_may_write(req, inode);
+		reply_bypass_may_write(req, inode, fi->fh);
 	else
 		dfuse_reply_err(req, ENOTTY);
 }

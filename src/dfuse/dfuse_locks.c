@@ -457,6 +457,8 @@ dfuse_op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		dfs_quota_settle(dfuse_inode_of(d, ino)->obj);
 		if (dfs_obj_is_lost(dfuse_inode_of(d, ino)->obj))
 			rc = EIO;
+		else
+			dfuse_pages_closing(d, dfuse_inode_of(d, ino));
 	}
 	fuse_reply_err(req, rc);
 }

@@ -134,6 +134,35 @@ kills_priv(const struct fuse_buf *buf)
 	return false;
 }
 
+/** Does the request change a file or directory for a program? Write-back does not count: its program has gone on. */
+static bool
+is_change(const struct fuse_buf *buf)
+{
+	const struct fuse_in_header *hdr = buf->mem;
+	const struct fuse_write_in  *write_in = (const void *)(hdr + 1);
+
+	switch (hdr->opcode) {
+	case FUSE_WRITE:
+		return buf->size >= sizeof(*hdr) + sizeof(*write_in) && !(write_in->write_flags & FUSE_WRITE_CACHE);
+	case FUSE_CREATE:
+	case FUSE_MKNOD:
+	case FUSE_MKDIR:
+	case FUSE_SYMLINK:
+	case FUSE_LINK:
+	case FUSE_UNLINK:
+	case FUSE_RMDIR:
+	case FUSE_RENAME:
+	case FUSE_RENAME2:
+	case FUSE_SETATTR:
+	case FUSE_SETXATTR:
+	case FUSE_REMOVEXATTR:
+	case FUSE_FALLOCATE:
+	case FUSE_COPY_FILE_RANGE:
+		return true;
+	}
+	return false;
+}
+
 /* ---- requests ---- */
 
 static struct request *
@@ -359,7 +388,7 @@ request_run(void *arg)
 	struct worker               *w   = r->worker;
 	struct dfuse                *d   = w->loop->d;
 	const struct fuse_in_header *hdr = r->buf.mem;
-	bool                         is_init = hdr->opcode == FUSE_INIT, is_gated;
+	bool                         is_init = hdr->opcode == FUSE_INIT, changes = is_change(&r->buf), is_gated;
 
 	r->run = (struct dfuse_running_req){.unique = hdr->unique, .pid = (pid_t)hdr->pid};
 	dfuse_running_add(&d->running, &r->run);
@@ -367,7 +396,11 @@ request_run(void *arg)
 	if (d->kills_priv && kills_priv(&r->buf) && !dfuse_tell_is_self(d, (pid_t)hdr->pid))
 		dfuse_priv_kill(d, dfuse_inode_of(d, hdr->nodeid), &(struct fuse_ctx){hdr->uid, hdr->gid, (pid_t)hdr->pid});
 	w->begun = r;
+	if (changes)
+		d->changing_nr++;
 	fuse_session_process_buf(d->session, &r->buf);
+	if (changes)
+		d->changing_nr--;
 	dfuse_running_del(&d->running, &r->run);
 	if (is_gated)
 		dfuse_gate_leave(&d->gate);

@@ -11,11 +11,14 @@
 #include <daos_uns.h>
 #include <daos_version.h>
 #include <fcntl.h>
+#include <mntent.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define EXIT_USAGE 2
+#define EXIT_USAGE  2
+#define FUSE_DEVICE makedev(10, 229)
 
 /* ---- into the background ---- */
 
@@ -106,7 +109,39 @@ take_linked(struct dfuse_args *a, const char *path, const struct duns_attr_t *at
 	return 0;
 }
 
-/** From --path, or from the mount point, if they are linked. */
+static bool
+is_fuse_device(const char *path)
+{
+	struct stat st;
+
+	if (stat(path, &st) == 0 && S_ISCHR(st.st_mode) && st.st_rdev == FUSE_DEVICE)
+		return true;
+	fprintf(stderr, "dfuse: mount point %s: that descriptor is not an open /dev/fuse; open the device and mount it first\n",
+		path);
+	return false;
+}
+
+/** `mount -a` looks for the first field of the fstab line among the mounts, so it overlooks a mount that has another fsname. */
+static bool
+is_mounted_by_name(const struct dfuse_args *a)
+{
+	FILE          *mounts = a->fs_name[0] == '\0' ? NULL : setmntent("/proc/self/mounts", "re");
+	struct mntent *mount;
+	char           path[PATH_MAX];
+	bool           found = false;
+
+	if (mounts == NULL)
+		return false;
+	if (realpath(a->mountpoint, path) != NULL)
+		while ((mount = getmntent(mounts)) != NULL)
+			if (strcmp(mount->mnt_dir, path) == 0)
+				found = strcmp(mount->mnt_type, DFUSE_MOUNT_TYPE) == 0 &&
+					strcmp(mount->mnt_fsname, a->fs_name) == 0;
+	endmntent(mounts);
+	return found;
+}
+
+/** From --path, or from the mount point, if they are linked. EALREADY: this very mount is there. */
 static int
 resolve(struct dfuse_args *a)
 {
@@ -114,6 +149,8 @@ resolve(struct dfuse_args *a)
 	struct stat        st;
 	int                rc;
 
+	if (a->on_descriptor && !is_fuse_device(a->mountpoint))
+		return EBADF;
 	if (a->path[0] != '\0') {
 		rc = duns_resolve_path(a->path, &attr);
 		if (rc != 0)
@@ -123,12 +160,14 @@ resolve(struct dfuse_args *a)
 		duns_destroy_attr(&attr);
 		return rc;
 	}
+	if (a->on_descriptor)
+		return 0;
 	if (stat(a->mountpoint, &st) != 0) {
 		rc = errno;
 		if (rc == ENOTCONN)
 			fprintf(stderr,
 				"dfuse: mount point %s: it has a stale mount whose daemon has exited; remove that with "
-				"'fusermount3 -u %s'\n",
+				"'fusermount3 -uz %s'\n",
 				a->mountpoint, a->mountpoint);
 		else
 			complain("mount point", a->mountpoint, rc);
@@ -138,6 +177,8 @@ resolve(struct dfuse_args *a)
 		complain("mount point", a->mountpoint, ENOTDIR);
 		return ENOTDIR;
 	}
+	if (is_mounted_by_name(a))
+		return EALREADY;
 	rc = duns_resolve_path(a->mountpoint, &attr);
 	rc = rc == 0 ? take_linked(a, a->mountpoint, &attr) : 0;
 	duns_destroy_attr(&attr);
@@ -225,6 +266,11 @@ run(struct dfuse *d, int *ready_fd)
 	int rc;
 
 	rc = resolve(&d->args);
+	if (rc == EALREADY) {
+		fprintf(stderr, "dfuse: %s is mounted on %s already\n", d->args.fs_name, d->args.mountpoint);
+		say_ready(ready_fd);
+		return 0;
+	}
 	if (rc != 0)
 		return 1;
 	rc = daos_init();

@@ -10,7 +10,8 @@
  *
  *   - readers: it is told of the change (dfuse_tell.c);
  *
- *   - writers: its pages are written and forgotten, and it learns of a file that grew.
+ *   - writers: its pages are written and forgotten, and it learns of a file that grew. It learns of a shorter
+ *     file only while no program writes.
  *
  * An open that cannot be helped this way goes past the pages.
  */
@@ -140,6 +141,9 @@ dfuse_pages_looked_up(struct dfuse *d, pid_t pid, const char *name, const struct
 
 	if (LIKELY(atomic_load(&retry->pid) != pid))
 		return;
+	if (atomic_load(&retry->found) ==
+	    atomic_load(&retry->refused)) /* overlayfs goes on to look the name up in its other layers */
+		return;
 	name_hash = d_crc32c(0, name, strlen(name));
 	if (atomic_exchange(&retry->name_hash, name_hash) != name_hash && atomic_load(&retry->found) == retry)
 		atomic_store(&retry->pid, 0);
@@ -157,6 +161,7 @@ refuse_once(struct dfuse *d, const struct dfuse_inode *inode, pid_t pid)
 	if (pid == 0 || (atomic_load(&retry->pid) == pid && (found == NULL || found == inode)))
 		return 0;
 	atomic_store(&retry->found, NULL);
+	atomic_store(&retry->refused, inode);
 	atomic_store(&retry->pid, pid);
 	return ESTALE;
 }
@@ -226,7 +231,8 @@ pages_state(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, enum pages_st
 		return rc;
 	if (inode->open_nr == 0 && dfuse_inode_is_other(d, inode, &inode->st))
 		rc = refuse_once(d, inode, pid);
-	if (dfuse_inode_is_behind(inode))
+	/* A write-back of ours can be the newest change, and hide an earlier append by another client. The size shows that. */
+	if (dfuse_inode_is_behind(inode) || (d->wb_cache && inode->open_nr > 0 && inode->st.st_size > dfuse_file_size(inode)))
 		*ret_state = PAGES_BEHIND;
 	return rc;
 }
@@ -249,6 +255,8 @@ pages_catch_up(struct dfuse *d, struct dfuse_inode *inode)
 	ult_rwlock_unlock(&inode->lock);
 	if (rc == 0 && d->wb_cache && size > dfuse_file_size(inode))
 		dfuse_pages_longer(d, inode, size);
+	else if (rc == 0 && d->wb_cache && size < dfuse_file_size(inode) && dfuse_tell_shorter(d, inode) == 0)
+		return true;
 	if (rc != 0 || (d->wb_cache && size != dfuse_file_size(inode)))
 		return false; /* the kernel has another size, so the next open must not use its pages either */
 	ult_rwlock_wrlock(&inode->lock);
@@ -327,10 +335,35 @@ dfuse_pages_open(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, bool may
 
 /* ---- while it is open ---- */
 
+/** Has another client set the time of a file that is only read here? The caller holds the lock. */
+static bool
+has_new_time(const struct dfuse *d, const struct dfuse_inode *inode)
+{
+	return inode->writer_nr == 0 && dfuse_inode_is_other(d, inode, &inode->st) &&
+	       !dfs_is_same_time(&inode->st.st_mtim, &inode->kernel_mtime) &&
+	       !dfs_is_same_time(&inode->st.st_mtim, &inode->offered_mtime);
+}
+
+/** Each time is offered once, because telling drops the pages, and it fails for a file that belongs to another user. */
+static MAY_YIELD bool
+new_time_offer(const struct dfuse *d, struct dfuse_inode *inode)
+{
+	bool is_new;
+
+	ult_rwlock_wrlock(&inode->lock);
+	is_new = has_new_time(d, inode);
+	if (is_new) {
+		inode->offered_mtime = inode->st.st_mtim;
+		inode->time_passed = true;
+	}
+	ult_rwlock_unlock(&inode->lock);
+	return is_new;
+}
+
 MAY_YIELD void
 dfuse_pages_look(struct dfuse *d, struct dfuse_inode *inode, bool may_wait)
 {
-	bool behind;
+	bool behind, retimed;
 
 	if (inode->cont == NULL || !S_ISREG(inode->st.st_mode))
 		return;
@@ -339,7 +372,10 @@ dfuse_pages_look(struct dfuse *d, struct dfuse_inode *inode, bool may_wait)
 		return;
 	ult_rwlock_rdlock(&inode->lock);
 	behind = !inode->gone_set && dfuse_inode_is_behind(inode);
+	retimed = !inode->gone_set && !behind && may_wait && has_new_time(d, inode);
 	ult_rwlock_unlock(&inode->lock);
+	if (retimed)
+		behind = new_time_offer(d, inode);
 	if (!behind || __atomic_exchange_n(&inode->looking, true, __ATOMIC_ACQUIRE))
 		return;
 	(void)catch_up_within(d, inode, may_wait ? STAT_WAIT_NS : 0);
@@ -361,6 +397,15 @@ dfuse_pages_passed(struct dfuse *d, struct dfuse_inode *inode, off_t asked, off_
 		dfuse_pages_longer(d, inode, end);
 	else
 		dfuse_file_reached(inode, end);
+}
+
+/** Otherwise the next lookup would take our own write for another client's, and give the kernel a second inode for the file. */
+MAY_YIELD void
+dfuse_pages_closing(struct dfuse *d, struct dfuse_inode *inode)
+{
+	if (__atomic_load_n(&inode->time_passed, __ATOMIC_RELAXED) && inode->cont->wb_cache && !inode->gone_set &&
+	    __atomic_load_n(&inode->wb_writer_nr, __ATOMIC_RELAXED) == 0 && d->phase == DFUSE_SERVING)
+		(void)catch_up_within(d, inode, OPEN_WAIT_NS);
 }
 
 /* ---- locks ---- */

@@ -45,7 +45,6 @@
 #define TICK_NS      (100 * NSEC_PER_MSEC)
 #define LONG_TICK_NR 5 /* a request waits long */
 #define NUDGE_NR     64
-#define NUDGE_XATTR  "security.dfuse" /* the kernel checks no permission for it, and the answer needs no engine */
 
 /* ---- the kernel's interface, which is younger than Debian 12's headers ---- */
 
@@ -413,7 +412,7 @@ nudge_make(void *arg)
 	if (sched_setaffinity(0, sizeof(there), &there) != 0)
 		return errno;
 	for (unsigned i = 0; i < NUDGE_NR; i++)
-		(void)lgetxattr(n->mount_path, NUDGE_XATTR, NULL, 0);
+		(void)lgetxattr(n->mount_path, DFUSE_NUDGE_XATTR, NULL, 0);
 	return 0;
 }
 

@@ -6,6 +6,7 @@
 #include "dfuse/dfuse_interrupt.h"
 
 #define DFUSE_OVER_IO_URING (1ULL << 41) /* the capability; younger than Debian 12's headers */
+#define DFUSE_NUDGE_XATTR   "security.dfuse" /* the kernel checks no permission for it, and the answer needs no engine */
 
 struct dfuse;
 struct dfuse_ring;

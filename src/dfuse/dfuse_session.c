@@ -3,6 +3,8 @@
 #include "dfuse/dfuse.h"
 
 #include <fcntl.h>
+#include <sys/mount.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 static void
@@ -77,9 +79,9 @@ session_new(struct dfuse *d)
 	struct fuse_args args = FUSE_ARGS_INIT(0, NULL);
 	char             opts[1024];
 
-	snprintf(opts, sizeof(opts), "-ofsname=dfuse,subtype=daos,default_permissions,max_read=%u%s%s%s%s",
-		 DFUSE_IO_BYTES, d->args.multi_user || d->args.allow_other ? ",allow_other" : "",
-		 d->args.read_only ? ",ro" : "", d->args.devices ? ",dev" : "", d->args.fuse_opts);
+	snprintf(opts, sizeof(opts), "-ofsname=dfuse,subtype=daos,default_permissions,max_read=%u%s%s%s%s%s%s", DFUSE_IO_BYTES,
+		 d->args.multi_user || d->args.allow_other ? ",allow_other" : "", d->args.read_only ? ",ro" : "",
+		 d->args.devices ? ",dev" : "", d->args.suid ? ",suid" : "", d->args.atime ? "" : ",noatime", d->args.fuse_opts);
 	if (fuse_opt_add_arg(&args, "dfuse") != 0 || fuse_opt_add_arg(&args, opts) != 0) {
 		fuse_opt_free_args(&args);
 		return NULL;
@@ -122,6 +124,7 @@ serve_mounted(struct dfuse *d, void (*ready)(void *arg), void *arg)
 		rc = dfuse_locks_init(d);
 	if (rc == 0) {
 		dfuse_marks_init(d);
+		dfuse_clock_init(d);
 		dfuse_gate_init(&d->gate, d->tell.mount_path);
 		ready(arg);
 		D_NOTE("mounted on %s\n", d->args.mountpoint);
@@ -130,6 +133,7 @@ serve_mounted(struct dfuse *d, void (*ready)(void *arg), void *arg)
 		dfuse_dirs_init(d);
 		rc = dfuse_loop(d);
 		dfuse_dirs_fini(d);
+		dfuse_clock_fini(d);
 	}
 	if (rc != 0)
 		D_ERROR("the session with the kernel ended: %s\n", strerror(rc));
@@ -140,23 +144,45 @@ serve_mounted(struct dfuse *d, void (*ready)(void *arg), void *arg)
 	return rc == 0 ? 0 : 1;
 }
 
+/** Applies what libfuse cannot, and notes the device number. Nobody serves requests yet, and these calls send none. */
+static bool
+mount_finish(struct dfuse *d)
+{
+	struct mount_attr attr = {.attr_set = MOUNT_ATTR_NOSYMFOLLOW};
+	struct statx      stx;
+
+	if (d->args.on_descriptor)
+		return true;
+	if (statx(AT_FDCWD, d->tell.mount_path, AT_STATX_DONT_SYNC, 0, &stx) == 0)
+		d->tell.device = makedev(stx.stx_dev_major, stx.stx_dev_minor);
+	if (!d->args.no_symfollow || mount_setattr(AT_FDCWD, d->tell.mount_path, 0, &attr, sizeof(attr)) == 0)
+		return true;
+	fprintf(stderr, "dfuse: cannot apply nosymfollow to %s: %s; this option needs root and Linux 5.14\n", d->args.mountpoint,
+		strerror(errno));
+	return false;
+}
+
 MAY_YIELD int
 dfuse_serve(struct dfuse *d, void (*ready)(void *arg), void *arg)
 {
 	int status = 1;
 
-	if (!device_check())
+	if (d->args.suid && geteuid() != 0) {
+		fprintf(stderr, "dfuse: only root can mount with suid; remove that option\n");
+		return 1;
+	}
+	if (!d->args.on_descriptor && !device_check())
 		return 1;
 	if (session_new(d) == NULL) {
 		fprintf(stderr, "dfuse: the FUSE library rejected the mount options\n");
 		return 1;
 	}
-	if (realpath(d->args.mountpoint, d->tell.mount_path) == NULL) /* the daemon leaves its directory */
+	if (d->args.on_descriptor || realpath(d->args.mountpoint, d->tell.mount_path) == NULL) /* the daemon leaves its directory */
 		snprintf(d->tell.mount_path, sizeof(d->tell.mount_path), "%s", d->args.mountpoint);
 	ult_mutex_init(&d->tell.lock);
 	ult_rwlock_init(&d->names_lock);
 	if (fuse_session_mount(d->session, d->tell.mount_path) == 0) {
-		status = serve_mounted(d, ready, arg);
+		status = mount_finish(d) ? serve_mounted(d, ready, arg) : 1;
 		fuse_session_unmount(d->session);
 	} else {
 		fprintf(stderr, "dfuse: cannot mount on %s; see the message above\n", d->args.mountpoint);

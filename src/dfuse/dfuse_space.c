@@ -217,6 +217,35 @@ seek_confirm(struct dfuse *d, struct dfuse_inode *inode, int whence, off_t from,
 	return rc == 0 && found < 0 ? ENXIO : rc;
 }
 
+/** A file that was only made longer ends in a hole and one stored zero, which gives it its size. Is that zero at @at? */
+static bool
+is_size_marker(struct dfuse_inode *inode, daos_off_t at)
+{
+	char        bytes[2] = {1};
+	d_iov_t     iov;
+	daos_size_t got = 0, missing = 1;
+
+	d_iov_set(&iov, bytes, sizeof(bytes));
+	if ((off_t)at < dfuse_file_size(inode) - 1 ||
+	    dfs_read(inode->cont->dfs, inode->obj, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, at, &got, NULL) != 0)
+		return false;
+	return got == 1 && bytes[0] == 0 && (at == 0 || dfs_missing(inode->cont->dfs, inode->obj, at - 1, 1, &missing) == 0) &&
+	       missing == 1;
+}
+
+/** dfs_seek() that counts the size marker as a part of the hole before it. */
+static int
+seek_in_file(struct dfuse_inode *inode, daos_off_t from, int whence, daos_off_t *ret_found)
+{
+	int rc = dfs_seek(inode->cont->dfs, inode->obj, from, whence == SEEK_DATA, ret_found);
+
+	if (rc == 0 && whence == SEEK_DATA && is_size_marker(inode, *ret_found))
+		return ENXIO;
+	if (rc == 0 && whence == SEEK_HOLE && *ret_found == from + 1 && is_size_marker(inode, from))
+		*ret_found = from;
+	return rc;
+}
+
 /** SEEK_DATA or SEEK_HOLE. */
 MAY_YIELD void
 dfuse_op_lseek(fuse_req_t req, fuse_ino_t ino, off_t off, int whence, struct fuse_file_info *fi)
@@ -231,9 +260,7 @@ dfuse_op_lseek(fuse_req_t req, fuse_ino_t ino, off_t off, int whence, struct fus
 		/* a page that is not sent yet is no hole */
 		if (__atomic_load_n(&inode->wb_writer_nr, __ATOMIC_RELAXED) > 0)
 			dfuse_pages_drop(d, inode, 0);
-		rc = off < 0 ? ENXIO
-			     : dfs_seek(inode->cont->dfs, inode->obj, (daos_off_t)off,
-					whence == SEEK_DATA, &found);
+		rc = off < 0 ? ENXIO : seek_in_file(inode, (daos_off_t)off, whence, &found);
 		if (off >= 0 && (rc == 0 || rc == ENXIO))
 			rc = seek_confirm(d, inode, whence, off, rc == 0 ? (off_t)found : -1);
 	}

@@ -10,13 +10,18 @@
  * Invariants, checked by dfuse_tell_check_invariants():
  *   1. The helper's requests need no engine, and no lock that is held during a wait for the helper.
  *   2. No request waits long for the helper, because the requesting program may hold a lock that the helper needs.
- *   3. A file that is written through the page cache is never shortened, because its dirty pages would be lost. The exception is
- *      the moment when a lock is granted and all pages were written.
+ *   3. A file that is written through the page cache is never shortened, because its dirty pages would be lost. There are two
+ *      exceptions. One is the moment when a lock is granted and all pages were written. The other is a file with idle writers:
+ *      see "Idle writers" below.
  *   4. One helper runs at a time, and few callers wait for it. That leaves room for the helper's requests among those in flight.
  *   5. A thread that uses our own mount does not have the FUSE device open. When dfuse is killed, the kernel ends waiting requests
  *      only after the device is closed, and such a thread would close it only after its request has ended.
  *   6. The helper does not set a size if programs have changed the size since it was read, because that would undo their change.
  *      Likewise it sets nothing if programs have set the modification time since it was read. It then starts again.
+ *
+ * Idle writers: a cached write sends no request, but it changes the kernel's modification time. So the helper first sets a marker
+ * as that time, before which the kernel writes all dirty pages back. Then it sets the size. While dfuse serves that request, the
+ * kernel holds the file's lock. dfuse agrees only if the marker is still there, and no page was stored since it read the size.
  *
  * Only item 4 is a state in memory. opened_while_open and opened_while_written in tests/unit/dfuse/dfuse_shared_test.c cover the
  * sizes, and time_set_during_refresh covers the time. test_a_mount_that_is_killed_while_it_tells_the_kernel_ends in
@@ -25,15 +30,18 @@
 #include "dfuse/dfuse.h"
 
 #include <fcntl.h>
+#include <mntent.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 #include "platform/platform.h"
 
-#define SELF_NAME                                                                                  \
-	".dfuse.self" /* in the root of the mount; others find there what is stored under it, if   \
-			 anything */
+/* The helper's path to the file. It has a directory of its own, so that programs that watch the root get no events. */
+#define SELF_DIR    ".dfuse.self"
+#define SELF_FILE   "file"
+#define FOREVER_SEC 1e9
 #define WAITING_MAX 8
 #define TELL_TRY_NR 3
 
@@ -47,29 +55,83 @@ dfuse_tell_is_self(struct dfuse *d, pid_t pid)
 	return UNLIKELY(tid != 0) && tid == pid;
 }
 
+static void
+self_dir_reply(fuse_req_t req, struct dfuse *d)
+{
+	struct fuse_entry_param entry;
+	struct dfuse_inode     *dir;
+
+	if (dfuse_inode_get_virtual(d, &d->tell, NULL, NULL, &dir) != 0) {
+		fuse_reply_err(req, ENOMEM);
+		return;
+	}
+	dfuse_entry_fill(dir, &dir->st, &entry); /* the name is not cached, so other programs cannot use it */
+	entry.attr_timeout = FOREVER_SEC;
+	if (fuse_reply_entry(req, &entry) != 0)
+		dfuse_inode_put(d, dir, 1);
+}
+
 bool
 dfuse_tell_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
 	struct dfuse           *d = dfuse_of(req);
 	struct fuse_entry_param entry;
 
-	if (!dfuse_tell_is_self(d, fuse_req_ctx(req)->pid) || parent != FUSE_ROOT_ID ||
-	    strcmp(name, SELF_NAME) != 0)
+	if (!dfuse_tell_is_self(d, fuse_req_ctx(req)->pid))
+		return false;
+	if (strcmp(name, SELF_DIR) == 0) {
+		self_dir_reply(req, d);
+		return true;
+	}
+	if (dfuse_inode_of(d, parent)->ie.space != &d->tell)
 		return false;
 	dfuse_itable_get(d->itable, &d->tell.inode->ie);
 	dfuse_entry_fill(d->tell.inode, &d->tell.st, &entry);
 	entry.entry_timeout = 0; /* the next time it is another file */
+	d->tell.dir_node = parent;
 	atomic_store(&d->tell.found, true);
 	if (fuse_reply_entry(req, &entry) != 0)
 		dfuse_inode_put(d, d->tell.inode, 1);
 	return true;
 }
 
+/** A time that no write sets, and that does no harm if it stays. */
+static struct timespec
+marker_time(const struct dfuse_tell *t)
+{
+	return (struct timespec){t->st.st_mtim.tv_sec, t->st.st_mtim.tv_nsec ^ 1};
+}
+
+/** Sends no request, and takes no lock of the file. */
+static bool
+kernel_has_marker(const struct dfuse_tell *t)
+{
+	struct timespec marker = marker_time(t);
+	struct statx    stx;
+	char            path[64];
+
+	snprintf(path, sizeof(path), "/proc/self/task/%d/fd/%d", (int)t->tid, (int)t->fd);
+	return statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_MTIME, &stx) == 0 && stx.stx_mtime.tv_sec == marker.tv_sec &&
+	       stx.stx_mtime.tv_nsec == marker.tv_nsec;
+}
+
+static daos_epoch_t
+last_write_epoch(struct dfuse_inode *inode)
+{
+	struct timespec mtime;
+	daos_epoch_t    epoch = 0;
+
+	(void)!dfs_obj_changed_at(inode->obj, &epoch, &mtime);
+	return epoch;
+}
+
 /** Invariants 3 and 6. The kernel holds the file's lock: no call that changes its size is under way. */
 static bool
 resize_now(struct dfuse_tell *t)
 {
-	if (__atomic_load_n(&t->inode->wb_writer_nr, __ATOMIC_RELAXED) > 0 && !t->inode->cut_by_others)
+	if (t->with_writers && !kernel_has_marker(t))
+		return false;
+	if (!t->with_writers && __atomic_load_n(&t->inode->wb_writer_nr, __ATOMIC_RELAXED) > 0 && !t->inode->cut_by_others)
 		return false;
 	return __atomic_compare_exchange_n(&t->inode->kernel_size, &t->believed, t->st.st_size, false, __ATOMIC_RELAXED,
 					   __ATOMIC_RELAXED);
@@ -90,7 +152,8 @@ dfuse_tell_setattr(fuse_req_t req, int to_set)
 	if (!dfuse_tell_is_self(d, fuse_req_ctx(req)->pid))
 		return false;
 	/* The time is checked for a new size too, because the kernel changes the time with the size. */
-	if (mtime_is_outdated(&d->tell) || ((to_set & FUSE_SET_ATTR_SIZE) && !resize_now(&d->tell)))
+	if (mtime_is_outdated(&d->tell) || (d->tell.with_writers && last_write_epoch(d->tell.inode) != d->tell.wrote_at) ||
+	    ((to_set & FUSE_SET_ATTR_SIZE) && !resize_now(&d->tell)))
 		fuse_reply_err(req, EAGAIN);
 	else
 		fuse_reply_attr(req, &d->tell.st, 0);
@@ -133,29 +196,65 @@ self_open(const char *path, int mode)
 }
 
 static int
+mtime_set(int fd, struct timespec mtime)
+{
+	return utimensat(fd, "", (struct timespec[]){{.tv_nsec = UTIME_OMIT}, mtime}, AT_EMPTY_PATH) == 0 ? 0 : errno;
+}
+
+/** Tells the kernel through the mount at @mount_path. Returns an errno. */
+static int
+attrs_set_below(struct dfuse_tell *t, const char *mount_path)
+{
+	char path[PATH_MAX + sizeof("/" SELF_DIR "/" SELF_FILE)];
+	int  fd, rc;
+
+	snprintf(path, sizeof(path), "%s/" SELF_DIR "/" SELF_FILE, mount_path);
+	fd = self_open(path, t->resize ? O_WRONLY : O_PATH); /* O_PATH causes no request, and no event for watchers */
+	if (fd < 0)
+		return errno;
+	t->fd = fd;
+	rc = atomic_load(&t->found) ? 0 : ENXIO; /* another file system is there by now, or we are not recognised */
+	if (rc == 0 && t->with_writers)
+		rc = mtime_set(fd, marker_time(t));
+	if (rc == 0 && t->resize && ftruncate(fd, t->st.st_size) != 0)
+		rc = errno;
+	if (rc == 0)
+		rc = mtime_set(fd, t->st.st_mtim);
+	(void)syscall(SYS_close, fd);
+	return rc;
+}
+
+/** The mount has left its first path. Tries the paths that it was moved or bound to. */
+static int
+attrs_set_elsewhere(struct dfuse_tell *t)
+{
+	FILE         *mounts = setmntent("/proc/self/mounts", "re");
+	struct mntent mount;
+	struct statx  stx;
+	char          buf[2 * PATH_MAX];
+	int           rc = ENXIO;
+
+	if (mounts == NULL)
+		return rc;
+	while (rc != 0 && rc != EAGAIN && getmntent_r(mounts, &mount, buf, sizeof(buf)) != NULL)
+		if (strcmp(mount.mnt_type, DFUSE_MOUNT_TYPE) == 0 &&
+		    statx(AT_FDCWD, mount.mnt_dir, AT_STATX_DONT_SYNC, 0, &stx) == 0 &&
+		    makedev(stx.stx_dev_major, stx.stx_dev_minor) == t->device)
+			rc = attrs_set_below(t, mount.mnt_dir);
+	endmntent(mounts);
+	return rc;
+}
+
+static int
 attrs_set(void *arg)
 {
-	struct dfuse      *d = arg;
-	struct dfuse_tell *t = &d->tell;
-	struct timespec    ts[] = {{.tv_nsec = UTIME_OMIT}, t->st.st_mtim};
-	char               path[PATH_MAX + sizeof(SELF_NAME) + 1];
-	int                fd, rc = 0;
+	struct dfuse_tell *t = arg;
+	int                rc;
 
-	snprintf(path, sizeof(path), "%s/%s", t->mount_path, SELF_NAME);
-	atomic_store(&t->found, false);
 	atomic_store(&t->tid, gettid());
-	fd = self_open(path, O_WRONLY);
-	if (fd < 0 && !t->resize) /* times can be set by who may not write */
-		fd = self_open(path, O_RDONLY);
-	if (fd < 0)
-		rc = errno;
-	else if (!atomic_load(
-			 &t->found)) /* another file system is there by now, or we are not recognised */
-		rc = ENXIO;
-	else if ((t->resize && ftruncate(fd, t->st.st_size) != 0) || futimens(fd, ts) != 0)
-		rc = errno;
-	if (fd >= 0)
-		(void)syscall(SYS_close, fd);
+	rc = attrs_set_below(t, t->mount_path);
+	if (rc != 0 && !atomic_load(&t->found))
+		rc = attrs_set_elsewhere(t);
 	atomic_store(&t->tid, 0);
 	return rc;
 }
@@ -164,10 +263,16 @@ attrs_set(void *arg)
 static int
 tell_run(void *arg)
 {
-	struct dfuse *d = arg;
+	struct dfuse      *d = arg;
+	struct dfuse_tell *t = &d->tell;
+	int                rc;
 
-	(void)fuse_lowlevel_notify_inval_inode(d->session, dfuse_ino_of(d, d->tell.inode), 0, 0);
-	return dfuse_self_call(attrs_set, d);
+	(void)fuse_lowlevel_notify_inval_inode(d->session, dfuse_ino_of(d, t->inode), 0, 0);
+	atomic_store(&t->found, false);
+	rc = dfuse_self_call(attrs_set, t);
+	if (atomic_load(&t->found)) /* the name would keep the kernel from forgetting the file */
+		(void)fuse_lowlevel_notify_inval_entry(d->session, t->dir_node, SELF_FILE, strlen(SELF_FILE));
+	return rc;
 }
 
 /* ---- a file others changed ---- */
@@ -180,9 +285,10 @@ tell_prepare(struct dfuse *d, struct dfuse_inode *inode, bool is_retry)
 	bool               behind;
 
 	ult_rwlock_wrlock(&inode->lock);
-	behind = !inode->gone_set && (is_retry || dfuse_inode_is_behind(inode));
+	behind = !inode->gone_set && (is_retry || dfuse_inode_is_behind(inode) || inode->st.st_size > dfuse_file_size(inode));
 	if (behind) {
 		t->inode = inode;
+		t->with_writers = false;
 		t->believed = dfuse_file_size(inode);
 		dfuse_inode_known(inode, &t->st);
 		t->seen = inode->seen_at;
@@ -194,6 +300,25 @@ tell_prepare(struct dfuse *d, struct dfuse_inode *inode, bool is_retry)
 	return behind;
 }
 
+/** Like tell_prepare(), for a file with idle writers. False: the file is not shorter than the kernel believes. */
+static MAY_YIELD bool
+shorter_prepare(struct dfuse_tell *t, struct dfuse_inode *inode)
+{
+	bool is_shorter;
+
+	ult_rwlock_wrlock(&inode->lock);
+	t->inode = inode;
+	t->with_writers = t->resize = true;
+	t->wrote_at = last_write_epoch(inode);
+	t->believed = dfuse_file_size(inode);
+	t->mtime_set_nr = inode->mtime_set_nr;
+	is_shorter = !inode->gone_set && inode->wb_writer_nr > 0 && dfuse_inode_ask(inode) == 0 && inode->st.st_size < t->believed;
+	t->st = inode->st;
+	t->seen = inode->seen_at;
+	ult_rwlock_unlock(&inode->lock);
+	return is_shorter;
+}
+
 static MAY_YIELD void
 tell_done(struct dfuse_inode *inode, const struct dfuse_tell *t)
 {
@@ -201,6 +326,8 @@ tell_done(struct dfuse_inode *inode, const struct dfuse_tell *t)
 	inode->pages_at = MAX_OF(inode->pages_at, t->seen);
 	if (!mtime_is_outdated(t))
 		inode->kernel_mtime = t->st.st_mtim;
+	if (t->with_writers) /* dfuse_inode_known() may have put the old size back meanwhile */
+		inode->st_until_ns = 0;
 	ult_rwlock_unlock(&inode->lock);
 }
 
@@ -233,24 +360,54 @@ tell_try(struct dfuse *d, struct dfuse_inode *inode, bool is_retry)
 	return rc;
 }
 
+/** Takes the lock of @t. False: too many callers wait for it (invariant 4). */
+static MAY_YIELD bool
+tell_begin(struct dfuse_tell *t)
+{
+	if (atomic_fetch_add(&t->waiting_nr, 1) >= WAITING_MAX) {
+		atomic_fetch_sub(&t->waiting_nr, 1);
+		return false;
+	}
+	ult_mutex_lock(&t->lock);
+	D_CHECK_INVARIANTS(dfuse_tell_check_invariants(t, NULL));
+	return true;
+}
+
+static void
+tell_end(struct dfuse_tell *t)
+{
+	t->inode = NULL;
+	ult_mutex_unlock(&t->lock);
+	atomic_fetch_sub(&t->waiting_nr, 1);
+}
+
+MAY_YIELD int
+dfuse_tell_shorter(struct dfuse *d, struct dfuse_inode *inode)
+{
+	struct dfuse_tell *t = &d->tell;
+	int                rc;
+
+	if (!tell_begin(t))
+		return EBUSY;
+	rc = shorter_prepare(t, inode) ? ult_offload(tell_run, d) : EAGAIN;
+	if (rc == 0)
+		tell_done(inode, t);
+	tell_end(t);
+	return rc;
+}
+
 MAY_YIELD int
 dfuse_tell(struct dfuse *d, struct dfuse_inode *inode)
 {
 	struct dfuse_tell *t = &d->tell;
 	int                rc;
 
-	if (atomic_fetch_add(&t->waiting_nr, 1) >= WAITING_MAX) {
-		atomic_fetch_sub(&t->waiting_nr, 1);
+	if (!tell_begin(t))
 		return EBUSY;
-	}
-	ult_mutex_lock(&t->lock);
-	D_CHECK_INVARIANTS(dfuse_tell_check_invariants(t, NULL));
 	rc = tell_try(d, inode, false);
 	/* Only the helper can make the kernel's file shorter, so a time that a program has set must not stop it. */
 	for (unsigned nr = 1; nr < TELL_TRY_NR && rc == EAGAIN && mtime_is_outdated(t); nr++)
 		rc = tell_try(d, inode, true);
-	t->inode = NULL;
-	ult_mutex_unlock(&t->lock);
-	atomic_fetch_sub(&t->waiting_nr, 1);
+	tell_end(t);
 	return rc;
 }

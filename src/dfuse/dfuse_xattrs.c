@@ -9,19 +9,24 @@
 #include <daos_uns.h>
 #include "dfs/dfs_acl.h"
 #include "dfuse/dfuse_names.h"
+#include "dfuse/dfuse_ring.h"
 
-/** What is not kept: what other file systems give a meaning, and what the kernel would ask for at each write. */
+#define CAPS_XATTR "security.capability"
+
+/** Attributes that are not stored: those to which other file systems give a meaning, and the one of dfuse_ring.c. */
 static bool
 is_refused(const char *name)
 {
-	return (strncmp(name, "system.", 7) == 0 && !dfs_acl_is_name(name)) || strncmp(name, "security.", 9) == 0;
+	return (strncmp(name, "system.", 7) == 0 && !dfs_acl_is_name(name)) || strcmp(name, DFUSE_NUDGE_XATTR) == 0;
 }
 
-/** The kernel asks whenever somebody but the owner comes by: that costs no request. */
+/** The kernel and ls(1) ask for ACLs and security attributes all the time. A flag in the entry saves those requests. */
 static bool
-is_missing_acl(const struct dfuse_inode *inode, const char *name)
+is_known_missing(const struct dfuse_inode *inode, const char *name)
 {
-	return dfs_acl_is_name(name) && (inode->cont == NULL || (!inode->gone_set && !dfs_obj_may_have_acl(inode->obj)));
+	if (S_ISLNK(inode->st.st_mode) && !dfs_acl_is_name(name)) /* the entry of a symbolic link has no flags */
+		return false;
+	return dfs_xattr_is_flagged(name) && (inode->cont == NULL || (!inode->gone_set && !dfs_obj_may_have_acl(inode->obj)));
 }
 
 static bool
@@ -77,7 +82,7 @@ dfuse_op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 	void               *value = NULL;
 	int                 rc;
 
-	if (is_missing_acl(inode, name)) {
+	if (is_known_missing(inode, name)) {
 		dfuse_reply_err(req, ENODATA);
 		return;
 	}
@@ -199,6 +204,7 @@ dfuse_op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name, const char *
 	ult_rwlock_wrlock(&inode->lock);
 	rc = inode->gone_set ? dfuse_gone_setxattr(&inode->gone_xattrs, name, value, size, flags)
 			     : dfs_xattr_set(inode->cont->dfs, inode->obj, name, value, size, flags);
+	inode->lacks_caps = false;
 	if (rc == 0)
 		dfuse_times_changed(dfuse_of(req), inode);
 	ult_rwlock_unlock(&inode->lock);
@@ -207,13 +213,35 @@ dfuse_op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name, const char *
 	dfuse_reply_err(req, rc);
 }
 
+MAY_YIELD int
+dfuse_caps_remove(struct dfuse_inode *inode)
+{
+	int rc;
+
+	if (inode->lacks_caps || is_known_missing(inode, CAPS_XATTR))
+		return 0;
+	ult_rwlock_wrlock(&inode->lock);
+	if (inode->gone_set) {
+		rc = dfuse_gone_removexattr(&inode->gone_xattrs, CAPS_XATTR);
+	} else {
+		rc = dfs_xattr_get(inode->cont->dfs, inode->obj, CAPS_XATTR, NULL, &(daos_size_t){0});
+		if (rc == 0 || rc == ERANGE)
+			rc = dfs_xattr_remove(inode->cont->dfs, inode->obj, CAPS_XATTR);
+	}
+	if (rc == ENODATA || rc == ENOENT)
+		rc = 0;
+	inode->lacks_caps = rc == 0;
+	ult_rwlock_unlock(&inode->lock);
+	return rc;
+}
+
 MAY_YIELD void
 dfuse_op_removexattr(fuse_req_t req, fuse_ino_t ino, const char *name)
 {
 	struct dfuse_inode *inode = dfuse_inode_of(dfuse_of(req), ino);
 	int                 rc    = ENODATA;
 
-	if (inode->cont != NULL && !is_refused(name) && !is_missing_acl(inode, name)) {
+	if (inode->cont != NULL && !is_refused(name) && !is_known_missing(inode, name)) {
 		ult_rwlock_wrlock(&inode->lock);
 		rc = inode->gone_set ? dfuse_gone_removexattr(&inode->gone_xattrs, name)
 				     : dfs_xattr_remove(inode->cont->dfs, inode->obj, name);

@@ -4,7 +4,7 @@ dfuse_sources = files('dfuse_args.c', 'dfuse_caching.c', 'dfuse_cont.c', 'dfuse_
   'dfuse_snap.c', 'dfuse_space.c', 'dfuse_tell.c', 'dfuse_xattrs.c')
 dfuse_sources += files('dfuse_acl.c', 'dfuse_copy.c', 'dfuse_export.c', 'dfuse_groups.c', 'dfuse_holder.c', 'dfuse_leases.c',
   'dfuse_locks.c', 'dfuse_marks.c', 'dfuse_ring.c', 'dfuse_subdirs.c', 'dfuse_times.c', 'dfuse_tmpfile.c')
-dfuse_sources += files('dfuse_gate.c', 'dfuse_stale.c', 'dfuse_writeback.c')
+dfuse_sources += files('dfuse_clock.c', 'dfuse_gate.c', 'dfuse_stale.c', 'dfuse_writeback.c')
 
 # For tests: all but main(), on libraries that hold everything themselves.
 dfuse_lib = static_library('daos_dfuse', dfuse_sources, include_directories: inc,

@@ -104,6 +104,14 @@ options_one_by_one(void **state)
 	assert_string_equal(a.fuse_opts, ",noexec,nosuid");
 	assert_int_equal(parse("/mnt -o fsname=tank/home,nodev", &a), 0);
 	assert_string_equal(a.fuse_opts, ",fsname=tank/home,nodev");
+	assert_string_equal(a.fs_name, "tank/home");
+	assert_true(parse("/mnt -o suid", &a) == 0 && a.suid);
+	assert_true(parse("/mnt -o rw,dev,suid", &a) == 0 && !a.suid); /* as mount.fuse3 passes it */
+	assert_true(parse("/mnt -o allow_suid,nosuid", &a) == 0 && !a.suid);
+	assert_true(parse("/mnt -o nodiratime", &a) == 0 && a.atime && a.no_dir_atime);
+	assert_true(parse("/mnt -o noatime,nodiratime", &a) == 0 && !a.atime);
+	assert_true(parse("/dev/fd/7", &a) == 0 && a.on_descriptor && !a.wb_cache && !a.leases && a.no_io_uring);
+	assert_true(parse("/dev/fd/7/dir", &a) == 0 && !a.on_descriptor);
 	assert_int_equal(parse("--help", &a), 0);
 	assert_true(a.show_help);
 	assert_int_equal(parse("-v", &a), 0);
@@ -131,6 +139,7 @@ options_refused(void **state)
 		"/mnt -o pool=",
 		"-G a-system-name-that-is-too-long /mnt",
 		"/mnt -o fsname=",
+		"/dev/fd/7 -o noexec",
 		"/mnt -o fsname=a\\,nodev",
 	};
 	struct dfuse_args a;
