@@ -89,6 +89,42 @@ def test_moves_within_and_between_containers(daos, pool, folder, name):
     assert daos.find(folder) == [] and daos.cat_file(f'{pool}/other/{name}/e/b[1]') == b'2'
 
 
+def test_moves_by_pattern_and_by_list_lose_nothing(daos, folder):
+    daos.pipe({f'{folder}/a': b'1', f'{folder}/b': b'2', f'{folder}/old/c': b'3'})
+    with pytest.raises(OSError, match='into itself'):
+        daos.mv(f'{folder}/*', f'{folder}/old/', recursive=True)
+    daos.mv(f'{folder}/[ab]', f'{folder}/')
+    daos.mv([f'{folder}/b', f'{folder}/a'], [f'{folder}/d', f'{folder}/b'])
+    daos.mv(f'{folder}/*', f'{folder}/old')
+    assert daos.cat(folder, recursive=True) == {f'{folder}/old/b': b'1', f'{folder}/old/c': b'3', f'{folder}/old/d': b'2'}
+
+
+def test_a_failed_text_file_is_not_published(daos, folder):
+    daos.pipe(f'{folder}/f', b'old')
+    with daos.transaction:
+        with pytest.raises(RuntimeError), daos.open(f'{folder}/f', 'w') as f:
+            f.write('half')
+            raise RuntimeError
+        daos.pipe(f'{folder}/g', b'new')
+    with pytest.raises(RuntimeError), daos.transaction, fsspec.open(f'daos://{folder}/f', 'wt', compression='gzip') as f:
+        f.write('half')
+        raise RuntimeError
+    for line in 'ab':
+        with daos.open(f'{folder}/h', 'a', encoding='utf-8-sig') as f:
+            f.write(line)
+    daos.touch(f'{folder}/g', truncate=False)
+    assert daos.cat(f'{folder}/*') == {f'{folder}/f': b'old', f'{folder}/g': b'new', f'{folder}/h': 'ab'.encode('utf-8-sig')}
+
+
+def test_a_failed_write_keeps_its_error(daos, folder, monkeypatch):
+    def no_space(*args):
+        raise OSError(errno.ENOSPC, 'full')
+    monkeypatch.setattr(Driver, 'file_append', no_space)
+    with pytest.raises(OSError) as raised, daos.open(f'{folder}/log', 'ab') as f:
+        f.write(DATA)
+    assert raised.value.errno == errno.ENOSPC
+
+
 def test_nothing_is_removed_unasked(daos, pool, folder):
     daos.pipe({f'{folder}/d/a': b'1', f'{folder}/b1': b'2', f'{folder}/b[1]': b'3'})
     for remove in (lambda: daos.rm(f'{folder}/d'), lambda: daos.rmdir(f'{folder}/d'), lambda: daos.rmdir(f'{folder}/b1'),

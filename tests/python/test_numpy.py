@@ -6,6 +6,7 @@ import tracemalloc
 import numpy as np
 import pytest
 import pydaos
+from pydaos._driver import Driver
 
 TYPES = ['?', 'i1', 'u2', 'i4', 'u8', 'f2', 'f4', 'f8', 'c8', 'c16', '>i4', 'S3', 'U2', 'datetime64[ns]', 'timedelta64[s]',
          [('x', 'f4'), ('label', 'u1', (2,))]]
@@ -76,6 +77,20 @@ def test_no_copy_is_made(cont, name, shape):
     finally:
         tracemalloc.stop()
     assert np.array_equal(back, values)
+
+
+@pytest.mark.parametrize('shape', [(4,), (2, 2)], ids=str)
+def test_a_failed_write_adds_nothing(cont, name, shape, monkeypatch):
+    stored, write = cont.array(name, np.ones(shape)), Driver.array_write
+
+    def fail_late(*args):
+        write(*args)
+        raise pydaos.PyDError('full', -1007)
+    monkeypatch.setattr(Driver, 'array_write', fail_late)
+    for attempt in (lambda: stored.extend(np.ones(shape)), lambda: cont.array(name + '2', np.ones(shape))):
+        with pytest.raises(pydaos.PyDError):
+            attempt()
+    assert len(stored) == shape[0] and name + '2' not in cont
 
 
 def test_integers_of_numpy_are_integers(cont, name):

@@ -315,6 +315,11 @@ with pydaos.embed('{folder}'):
         pass
     assert cont.dict('from the folder', notes) == {{'by': 'owner', 'also by': 'guest'}}
 try:
+    notes['by']
+    raise SystemExit('a closed folder was opened again')
+except ValueError:
+    pass
+try:
     pydaos.embed('{folder}', pool='other')
     raise SystemExit('the folder has no such pool')
 except pydaos.PyDError as e:

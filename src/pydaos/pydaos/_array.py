@@ -9,7 +9,7 @@ import struct
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from ._object import Container, DObject, Entry
+from ._object import Container, DObject, Entry, undone_on_error
 
 TYPECODES = 'bBhHiIqQfd'
 _RANGE = struct.Struct('=QQ')  # daos_range_t
@@ -118,7 +118,9 @@ class DArray(DObject):
         """Adds numbers at the end. If several processes do that at once, they may overwrite each other's numbers."""
         _, cells = as_cells(v, self.typecode)
         if len(cells) > 0:
-            self._write(len(self), cells)
+            first = len(self)
+            with undone_on_error(lambda: self.resize(first)):
+                self._write(first, cells)
 
     def append(self, v: float) -> None:
         self.extend([v])

@@ -18,6 +18,7 @@ _ADVICE = {BUSY: ', because a server, a C program or a child of its last owner h
 _lock = threading.RLock()
 _cluster: Driver | None = None
 _embedded: EmbeddedSystem | None = None
+_closed_folders: set[str] = set()  # objects that are left of these must not open them again
 
 
 def _replace_lock() -> None:
@@ -107,6 +108,7 @@ class EmbeddedSystem:
                     self._server.stop()
             if _embedded is self:
                 _embedded = None
+                _closed_folders.add(self.folder)
 
     def __enter__(self) -> EmbeddedSystem:
         return self
@@ -146,6 +148,7 @@ def embed(folder: str | os.PathLike[str], pool: str = 'local', size: int = 0, me
             if not was_open:
                 system.close()
             raise
+        _closed_folders.discard(path)
         return system
 
 
@@ -175,6 +178,8 @@ class Pool(NamedTuple):
         if self.folder is None:
             return cluster_driver()
         with _lock:
+            if self.folder in _closed_folders:
+                raise ValueError(f'the embedded system in {self.folder} is closed. Call pydaos.embed() again')
             return _embedded_system(self.folder, self.name).driver()
 
 

@@ -43,6 +43,7 @@ class DaosFile(AbstractBufferedFile):  # type: ignore[misc]
     DEFAULT_BLOCK_SIZE = 4 << 20
     READ_BLOCK_SIZE = 1 << 20
     _handle: Handle | None = None  # None after the file was closed, published or discarded
+    _failure: OSError | None = None  # of a write; all later ones fail in the same way
     _pid = 0
     buffer: io.BytesIO  # what was written and not yet sent
 
@@ -67,8 +68,10 @@ class DaosFile(AbstractBufferedFile):  # type: ignore[misc]
         return self._handle
 
     def _writing_handle(self) -> Handle:
+        if self._failure is not None:
+            raise self._failure
         if self._handle is None or not self._handle.driver.is_live():
-            raise OSError(errno.EBADF, 'The file cannot be written: a write has failed, the client has stopped, or another process opened it')
+            raise OSError(errno.EBADF, 'The file cannot be written: it was discarded, the client has stopped, or another process opened it')
         return self._handle
 
     def _fetch_range(self, start: int, end: int) -> bytes:
@@ -84,7 +87,8 @@ class DaosFile(AbstractBufferedFile):  # type: ignore[misc]
                     handle.driver.file_append(handle, data)
                 elif len(data) > 0:
                     handle.driver.file_write(handle, self.offset, data)
-        except BaseException:
+        except BaseException as e:
+            self._failure = e if isinstance(e, OSError) else OSError(errno.EINTR, 'A write was interrupted', f'daos://{self.path}')
             self.discard()
             raise
         if final and self.autocommit:
@@ -100,6 +104,8 @@ class DaosFile(AbstractBufferedFile):  # type: ignore[misc]
 
     def commit(self) -> None:
         """Gives a new file its name. close() calls this, unless an fsspec transaction is open."""
+        if self._handle is None and self._failure is None:
+            return  # it was published or discarded before
         try:
             with errors_naming(self.path):
                 handle = self._writing_handle()
@@ -126,7 +132,20 @@ class DaosFile(AbstractBufferedFile):  # type: ignore[misc]
         if self.mode == 'rb' and self.closed:
             self._handle = None
 
+    def seekable(self) -> bool:
+        """A text file asks only a seekable file for its position. It must know that, or it appends another byte order mark."""
+        return bool(self.mode != 'wb')
+
     def __exit__(self, kind: Any, *rest: Any) -> None:
         if kind is not None and self.mode == 'wb':
             self._abandon()
+        self.close()
+
+
+class DaosTextFile(io.TextIOWrapper):
+    """Passes the exception of its `with` block on to the DaosFile."""
+
+    def __exit__(self, kind: Any, *rest: Any) -> None:  # type: ignore[override]
+        if kind is not None and self.buffer.mode == 'wb':
+            self.buffer.__exit__(kind, *rest)
         self.close()

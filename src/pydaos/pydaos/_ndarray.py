@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 from ._array import as_numpy
 from ._native import INVAL, PyDError
-from ._object import Container, DObject, Entry
+from ._object import Container, DObject, Entry, undone_on_error
 
 np: Any = importlib.import_module('numpy')
 RANGES_PER_CALL = 4096
@@ -184,7 +184,8 @@ class DNdArray(DObject):
             raise ValueError(f"cannot add an array of the shape {rows.shape} to '{self.name}', whose rows have the shape {self._row_shape}")
         first = len(self)
         positions = [range(first, first + len(rows)), *map(range, self._row_shape)]
-        self._write(positions, (first + len(rows), *self._row_shape), np.ascontiguousarray(rows))
+        with undone_on_error(lambda: self.resize(first)):
+            self._write(positions, (first + len(rows), *self._row_shape), np.ascontiguousarray(rows))
 
     def append(self, row: Any) -> None:
         self.extend(as_numpy(row, self.dtype)[None])
@@ -199,6 +200,14 @@ class DNdArray(DObject):
         step = max(ITERATION_BYTES // self._row_bytes, 1)
         for first in range(0, len(self), step):
             yield from self[first:first + step]
+
+    def __eq__(self, other: object) -> Any:
+        return self[:] == other
+
+    def __ne__(self, other: object) -> Any:
+        return self[:] != other
+
+    __hash__ = None  # type: ignore[assignment]
 
     def __array__(self, dtype: Any = None, copy: bool | None = None) -> Any:
         return np.asarray(self[:], dtype)

@@ -2,9 +2,10 @@
 """What dictionaries and arrays share: the entry under their name, and a handle that each process opens for itself."""
 from __future__ import annotations
 
+import contextlib
 import enum
 import struct
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple, Protocol, TypeVar
 
 from ._driver import Handle
@@ -47,6 +48,17 @@ class Container(Protocol):
 
     def adopt(self, child: DObject) -> None:
         ...
+
+
+@contextlib.contextmanager
+def undone_on_error(undo: Callable[[], None]) -> Iterator[None]:
+    """The caller sees the first error, also if `undo` fails too."""
+    try:
+        yield
+    except BaseException:
+        with contextlib.suppress(PyDError, OSError):
+            undo()
+        raise
 
 
 def list_keys(handle: Handle) -> Iterator[str]:

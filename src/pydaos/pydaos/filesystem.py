@@ -11,6 +11,7 @@ import contextlib
 import datetime
 import errno
 import glob
+import io
 import os
 import posixpath
 import re
@@ -24,7 +25,7 @@ from fsspec.spec import AbstractFileSystem  # type: ignore[import]
 
 from ._client import Pool
 from ._driver import Access, Handle, Stat
-from ._file import DaosFile, details_of, errors_naming
+from ._file import DaosFile, DaosTextFile, details_of, errors_naming
 
 _DIRECTORY = Stat(size=0, ino=0, mtime=0.0, mode=stat.S_IFDIR | 0o555, uid=0, gid=0)  # of pools, which store no attributes
 
@@ -40,6 +41,10 @@ def _umask() -> int:
 
 def _error(code: int, path: str, message: str | None = None) -> OSError:
     return OSError(code, message or os.strerror(code), f'daos://{path}')
+
+
+def _ancestors(path: str) -> list[str]:
+    return [path[:at] for at, character in enumerate(path) if character == '/']
 
 
 def _read_range(file: Handle, size: int, start: int | None, end: int | None) -> bytes:
@@ -110,7 +115,8 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
             except OSError as e:
                 if e.errno != errno.EINVAL:
                     raise
-                raise _error(errno.ENOTDIR, path, f"'{pool_name}/{cont}' is not a container of type POSIX") from None
+                raise _error(errno.ENOTDIR, path, f"'{pool_name}/{cont}' is not a container of type POSIX, or has a "
+                             'character that labels cannot have. They consist of letters, digits and ._:-') from None
         return mount, '/' + inner
 
     def _call(self, method: str, path: str, *args: Any, to_write: bool = False) -> Any:
@@ -250,25 +256,65 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
                 self._remove_tree(f'{path}/{name}', True, maxdepth - 1)
         self._call('fs_remove', path, is_dir and maxdepth is None)
 
+    # ---- moving. fsspec's own mv() copies and then removes by pattern, which also removes copies that match. ----
+
     def mv(self, path1: Any, path2: Any, recursive: bool = False, maxdepth: int | None = None, **kwargs: Any) -> None:
-        """Within a container, one file or directory is renamed atomically. Everything else is copied and then removed."""
-        source, target = self._strip_protocol(path1), self._strip_protocol(path2)
-        if source == target:
-            return
-        if isinstance(source, str) and isinstance(target, str) and maxdepth is None and self.exists(source):
-            self._removable(source)
-            if str(path2).endswith('/') or self.isdir(target):
-                target = f'{target}/{posixpath.basename(source)}'
-            if source == target:
-                return
+        """Moves one path after the other. Within a container, each move is an atomic rename."""
+        if maxdepth is not None:
+            raise NotImplementedError('mv() moves whole directories, so it takes no maxdepth')
+        if isinstance(path2, (list, tuple)):
+            if not isinstance(path1, (list, tuple)) or len(path1) != len(path2):
+                raise ValueError('a list of targets needs a list of as many sources')
+            moves = list(zip(self._strip_protocol(list(path1)), self._strip_protocol(list(path2))))
+        else:
+            moves = self._plan_moves(path1, path2, recursive)
+        moves = [(source, target) for source, target in moves if source != target]
+        for source, target in moves:
             if target.startswith(source + '/'):
-                raise _error(errno.EINVAL, target, 'A directory cannot be moved into itself')
-            if source.split('/')[:2] == target.split('/')[:2]:
-                self._with_parents(target, lambda: self._call('fs_rename', source, self._locate(target)[1]))
-                return
-        # With on_error='raise', a source is removed only if all of it was copied.
-        self.copy(path1, path2, recursive=recursive, on_error='raise', **({} if maxdepth is None else {'maxdepth': maxdepth}))
-        self.rm(path1, recursive=recursive, maxdepth=maxdepth)
+                raise _error(errno.EINVAL, source, 'A directory cannot be moved into itself')
+        for source, target in moves:
+            self._move_one(source, target)
+
+    def _plan_moves(self, sources: Any, destination: Any, recursive: bool) -> list[tuple[str, str]]:
+        """Pairs of source and target. What a pattern matches keeps its path below the pattern's last plain directory."""
+        target, is_list = self._strip_protocol(destination), isinstance(sources, (list, tuple))
+        into_directory = is_list or str(destination).endswith('/') or self.isdir(target)
+        moves: dict[str, str] = {}
+        for pattern in self._strip_protocol(list(sources) if is_list else [sources]):
+            if not glob.has_magic(pattern) or self.exists(pattern):
+                moves[pattern] = f'{target}/{posixpath.basename(pattern)}' if into_directory else target
+                continue
+            base = posixpath.dirname(re.split(r'[*?[]', pattern)[0])
+            matches = {name for name in self.glob(pattern) if name != base and (recursive or not self.isdir(name))}
+            if not matches:
+                raise _error(errno.ENOENT, pattern)
+            moves.update({name: target + name[len(base):] for name in sorted(matches) if not matches.intersection(_ancestors(name))})
+        if len(set(moves.values())) < len(moves):
+            raise _error(errno.EEXIST, target, 'Two sources have the same name, so one would replace the other')
+        return list(moves.items())
+
+    def _move_one(self, source: str, target: str) -> None:
+        is_dir = stat.S_ISDIR(self._removable(source).mode)
+        if source.split('/')[:2] == target.split('/')[:2]:
+            self._with_parents(target, lambda: self._call('fs_rename', source, self._locate(target)[1]))
+            return
+        # A label and a UUID can name the same container.
+        for other in (target, *_ancestors(target)):
+            if other.count('/') >= 2 and self.exists(other) and self._call('fs_stat', other, True) == self._call('fs_stat', source, True):
+                raise _error(errno.EINVAL, source, 'A file or directory cannot be moved onto or into itself')
+        self._copy_and_remove(source, target, is_dir)
+
+    def _copy_and_remove(self, source: str, target: str, is_dir: bool) -> None:
+        """Removes only what it has copied. So a file that another client adds meanwhile stays, and its directory too."""
+        if is_dir:
+            self.makedirs(target, exist_ok=True)
+            for name, st in self._entries(source):
+                self._copy_and_remove(f'{source}/{name}', f'{target}/{name}', stat.S_ISDIR(st.mode))
+        elif self.isfile(source):
+            self.cp_file(source, target)
+        else:
+            raise _error(errno.EXDEV, source, 'Only files and directories can be moved to another container')
+        self._call('fs_remove', source, False)
 
     # ---- contents ----
 
@@ -280,6 +326,17 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
                 raise
         self.makedirs(posixpath.dirname(path), exist_ok=True)
         return action()
+
+    def open(self, path: Any, mode: str = 'rb', *args: Any, **options: Any) -> Any:
+        """As fsspec's own method. But like a binary file, a text file is not published if its `with` block raises an exception."""
+        file = super().open(path, mode, *args, **options)
+        if isinstance(file, io.TextIOWrapper) and isinstance(file.buffer, DaosFile):
+            return DaosTextFile(file.detach(), **{name: options[name] for name in ('encoding', 'errors', 'newline') if name in options})
+        return file
+
+    def touch(self, path: str, truncate: bool = True, **kwargs: Any) -> None:
+        """Creates an empty file. Without `truncate`, an existing file stays as it is, including its times."""
+        self.open(path, 'wb' if truncate else 'ab').close()
 
     def _open(self, path: str, mode: str = 'rb', **options: Any) -> DaosFile:
         path = self._strip_protocol(path)
@@ -312,7 +369,7 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
         """Reads the ranges concurrently. Each file is opened once, so all of its ranges come from the same file."""
         if not isinstance(paths, list):
             raise TypeError('paths must be a list')
-        starts, ends = (limits if isinstance(limits, list) else [limits] * len(paths) for limits in (starts, ends))
+        starts, ends = (list(limits) if isinstance(limits, Iterable) else [limits] * len(paths) for limits in (starts, ends))
         if not len(paths) == len(starts) == len(ends):
             raise ValueError('paths, starts and ends must have the same length')
         paths = self._strip_protocol(paths)

@@ -14,7 +14,7 @@ from ._client import Pool, cluster_driver
 from ._dict import DDict, Value
 from ._driver import Handle
 from ._native import INVAL, PyDError, text
-from ._object import DObject, Entry, Kind, list_keys
+from ._object import DObject, Entry, Kind, list_keys, undone_on_error
 
 if TYPE_CHECKING:
     from ._ndarray import DNdArray
@@ -143,7 +143,8 @@ class DCont:
     def dict(self, name: str, v: Mapping[Any, Value] | None = None, cid: str = '0') -> DDict:
         """A new dictionary with the contents of `v`. `cid` is its object class, such as 'OC_RP_2GX'."""
         new = DDict(name, self, self._make(name, cid, Kind.DICT))
-        new.bput(v)
+        with undone_on_error(lambda: self.__delitem__(name)):
+            new.bput(v)
         return new
 
     def array(self, name: str, v: Any = None, cid: str = '0', typecode: str | None = None) -> DArray | DNdArray:
@@ -159,7 +160,8 @@ class DCont:
         except NeedsNumpy:
             return self.ndarray(name, v, cid, dtype=typecode)
         new = DArray(name, self, self._make(name, cid, Kind.ARRAY, typecode))
-        new.extend(cells)
+        with undone_on_error(lambda: self.__delitem__(name)):
+            new.extend(cells)
         return new
 
     def ndarray(self, name: str, v: Any = None, cid: str = '0', shape: Any = None, dtype: Any = None) -> DNdArray:
@@ -175,10 +177,11 @@ class DCont:
             v = as_numpy(v, dtype)
             shape, dtype = v.shape, v.dtype
         new: DNdArray = arrays.DNdArray(name, self, self._make(name, cid, Kind.NDARRAY, 'B', arrays.describe(dtype, shape)))
-        if v is None:
-            new.resize(shape[0])
-        else:
-            new.extend(v)
+        with undone_on_error(lambda: self.__delitem__(name)):
+            if v is None:
+                new.resize(shape[0])
+            else:
+                new.extend(v)
         return new
 
     def __str__(self) -> str:
