@@ -23,7 +23,7 @@ by_text(const void *a, const void *b)
 	return strcmp(((const struct dfs_name *)a)->text, ((const struct dfs_name *)b)->text);
 }
 
-/** Sort, make one of two that are the same, and keep the first ones. */
+/** Sorts the names, drops repeated ones, and keeps the first @nr_max. */
 static void
 settle(struct dfs_names *names, uint32_t nr_max)
 {
@@ -33,7 +33,6 @@ settle(struct dfs_names *names, uint32_t nr_max)
 		qsort(names->all, names->nr, sizeof(names->all[0]), by_text);
 	for (uint32_t i = 0; i < names->nr; i++) {
 		if (kept > 0 && strcmp(names->all[kept - 1].text, names->all[i].text) == 0) {
-			names->all[kept - 1].where |= names->all[i].where;
 			free(names->all[i].text);
 		} else if (kept == nr_max) {
 			names->more = true;
@@ -48,15 +47,11 @@ settle(struct dfs_names *names, uint32_t nr_max)
 static bool
 is_wanted(const struct dfs_names_args *args, const char *text)
 {
-	size_t len = strlen(text);
-
-	if (strncmp(text, args->prefix, strlen(args->prefix)) != 0)
-		return false;
-	return strcmp(text, args->after) > 0 || (args->around && text[len - 1] == '/' && strncmp(text, args->after, len) == 0);
+	return strncmp(text, args->prefix, strlen(args->prefix)) == 0 && strcmp(text, args->after) > 0;
 }
 
 static int
-add(const struct dfs_names_args *args, struct dfs_names *names, const char *name, const char *end, unsigned where)
+add(const struct dfs_names_args *args, struct dfs_names *names, const char *name, const char *end)
 {
 	char text[DFS_MAX_NAME + 2];
 
@@ -68,7 +63,7 @@ add(const struct dfs_names_args *args, struct dfs_names *names, const char *name
 		if (names->more && strcmp(text, names->all[names->nr - 1].text) > 0)
 			return 0;
 	}
-	names->all[names->nr] = (struct dfs_name){.text = strdup(text), .where = where};
+	names->all[names->nr] = (struct dfs_name){.text = strdup(text)};
 	if (names->all[names->nr].text == NULL)
 		return ENOMEM;
 	names->nr++;
@@ -76,22 +71,15 @@ add(const struct dfs_names_args *args, struct dfs_names *names, const char *name
 }
 
 static int
-add_entry(const struct dfs_names_args *args, struct dfs_names *names, const struct dirent *d, unsigned where)
+add_entry(const struct dfs_names_args *args, struct dfs_names *names, const struct dirent *d)
 {
-	int rc = 0;
-
-	if (where == DFS_NAME_SECOND && d->d_type == DT_DIR)
-		rc = add(args, names, d->d_name, "", where);
-	else if (where == DFS_NAME_FIRST && d->d_type == DT_REG)
-		return add(args, names, d->d_name, "", where);
-	if (rc == 0 && d->d_type == DT_DIR &&
-	    !(where == DFS_NAME_FIRST && args->hide != NULL && strcmp(d->d_name, args->hide) == 0))
-		rc = add(args, names, d->d_name, "/", where);
-	return rc;
+	if (d->d_type != DT_REG && d->d_type != DT_DIR)
+		return 0;
+	return add(args, names, d->d_name, d->d_type == DT_DIR ? "/" : "");
 }
 
 static int
-load_dir(const struct dfs_names_args *args, dfs_obj_t *dir, unsigned where, struct dirent *entries, struct dfs_names *names)
+load_dir(const struct dfs_names_args *args, struct dirent *entries, struct dfs_names *names)
 {
 	daos_anchor_t   anchor = {0};
 	dfs_pipeline_t *all;
@@ -102,9 +90,9 @@ load_dir(const struct dfs_names_args *args, dfs_obj_t *dir, unsigned where, stru
 	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
 		uint32_t nr = AT_ONCE;
 
-		rc = dfs_readdir_with_filter(args->dfs, dir, all, &anchor, &nr, entries, NULL, NULL, NULL);
+		rc = dfs_readdir_with_filter(args->dfs, args->dir, all, &anchor, &nr, entries, NULL, NULL, NULL);
 		for (uint32_t i = 0; rc == 0 && i < nr; i++)
-			rc = add_entry(args, names, &entries[i], where);
+			rc = add_entry(args, names, &entries[i]);
 	}
 	(void)dfs_pipeline_destroy(all);
 	return rc;
@@ -120,10 +108,8 @@ dfs_names_load(const struct dfs_names_args *args, struct dfs_names *ret_names)
 	*ret_names = (struct dfs_names){.all = calloc(room, sizeof(struct dfs_name)), .room = room};
 	if (entries == NULL || ret_names->all == NULL)
 		rc = ENOMEM;
-	if (rc == 0 && args->dirs[0] != NULL)
-		rc = load_dir(args, args->dirs[0], DFS_NAME_FIRST, entries, ret_names);
-	if (rc == 0 && args->dirs[1] != NULL)
-		rc = load_dir(args, args->dirs[1], DFS_NAME_SECOND, entries, ret_names);
+	if (rc == 0 && args->dir != NULL)
+		rc = load_dir(args, entries, ret_names);
 	if (rc == 0)
 		settle(ret_names, args->nr_max);
 	free(entries);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The names of a directory, or of two at once, that come next in the order of S3: a directory counts as its name with a
- * slash, so that "a-b" comes before "a/".
+ * The names of a directory that come next in the order of S3: a subdirectory counts as its name with a slash, so
+ * that "a-b" comes before "a/".
  */
 #pragma once
 
@@ -9,12 +9,8 @@
 
 #include "base/util.h"
 
-/** Which of the directories has it. */
-enum { DFS_NAME_FIRST = 1, DFS_NAME_SECOND = 2 };
-
 struct dfs_name {
-	char    *text;
-	unsigned where;
+	char *text;
 };
 
 struct dfs_names {
@@ -25,11 +21,9 @@ struct dfs_names {
 
 struct dfs_names_args {
 	dfs_t      *dfs;
-	dfs_obj_t  *dirs[2]; /**< NULL: none. Of the second, only directories, and these without their slash, too */
-	const char *hide;    /**< a directory that is left out, or NULL */
-	const char *prefix;  /**< of the names */
-	const char *after;   /**< only names that come later */
-	bool        around;  /**< and the directory that @after is, or is in */
+	dfs_obj_t  *dir;    /**< NULL: none */
+	const char *prefix; /**< of the names */
+	const char *after;  /**< only names that come later */
 	uint32_t    nr_max;
 };
 

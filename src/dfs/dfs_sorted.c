@@ -13,7 +13,7 @@
 #define MODE_BYTES       4     /* the first field of an inode */
 #define XATTR_BYTES_MEAN 512u
 
-enum { AT_MODE, AT_POINTER, AT_XATTR, AT_NR };
+enum { AT_MODE, AT_POINTER, AT_XATTR, AT_FLAG, AT_NR };
 enum { PART_FUNC, PART_NAME, PART_TEXT, PART_NR };
 
 /** A condition that compares the name with a text. */
@@ -35,7 +35,7 @@ struct reader {
 	daos_recx_t        mode_recx;
 	daos_iod_t         iods[AT_NR];
 	uint32_t           iod_nr, row_max;
-	char               xattr_akey[sizeof(DFS_XATTR_PREFIX) + DFS_MAX_XATTR_NAME];
+	char               akeys[AT_NR][sizeof(DFS_XATTR_PREFIX) + DFS_MAX_XATTR_NAME];
 	/* The reply. */
 	uint32_t         row_nr;
 	daos_key_desc_t *kds;
@@ -108,12 +108,23 @@ iod_of_single(const char *akey)
 	return (daos_iod_t){.iod_name = iov_of_text(akey), .iod_type = DAOS_IOD_SINGLE, .iod_size = DAOS_REC_ANY, .iod_nr = 1};
 }
 
+/** Requests an extended attribute with each row. Returns how much room its values need. */
+static size_t
+xattr_request(struct reader *r, const char *name)
+{
+	if (name == NULL)
+		return 0;
+	snprintf(r->akeys[r->iod_nr], sizeof(r->akeys[0]), DFS_XATTR_PREFIX "%s", name);
+	r->iods[r->iod_nr] = iod_of_single(r->akeys[r->iod_nr]);
+	r->iod_nr++;
+	return DFS_MAX_XATTR_LEN + 1;
+}
+
 /** The caller calls reader_fini() also after an error. */
 static int
 reader_init(struct reader *r)
 {
-	const char *xattr = r->args->xattr;
-	size_t      name_bytes, value_bytes;
+	size_t name_bytes, value_bytes;
 
 	/* One more row is requested, because a directory can have a dkey that is not an entry. */
 	r->row_max = dfs_dir_is_sorted(r->dir) ? MIN_OF(r->args->nr_max, ROWS_MAX - 1) + 1 : ROWS_MAX;
@@ -128,11 +139,10 @@ reader_init(struct reader *r)
 	r->iods[AT_MODE].iod_recxs = &r->mode_recx;
 	r->iods[AT_POINTER] = iod_of_single(DFS_POINTER_AKEY);
 	r->iod_nr = AT_XATTR;
-	if (xattr != NULL) {
-		snprintf(r->xattr_akey, sizeof(r->xattr_akey), DFS_XATTR_PREFIX "%s", xattr);
-		r->iods[r->iod_nr++] = iod_of_single(r->xattr_akey);
-		value_bytes += (size_t)r->row_max * XATTR_BYTES_MEAN + DFS_MAX_XATTR_LEN;
-	}
+	value_bytes += xattr_request(r, r->args->xattr);
+	value_bytes += xattr_request(r, r->args->flag); /* it is the last value of a row */
+	if (r->args->xattr != NULL)
+		value_bytes += (size_t)r->row_max * XATTR_BYTES_MEAN;
 	r->kds = calloc(r->row_max, sizeof(*r->kds));
 	r->sizes = calloc((size_t)r->row_max * AT_NR, sizeof(*r->sizes));
 	d_iov_set(&r->names, malloc(name_bytes), name_bytes);
@@ -205,7 +215,8 @@ row_add(struct reader *r, const char *name, const daos_size_t *sizes, const uint
 	if (entry->name == NULL)
 		return ENOMEM;
 	r->page->nr++;
-	if (r->iod_nr <= AT_XATTR || sizes[AT_XATTR] == 0)
+	entry->has_flag = r->args->flag != NULL && sizes[r->iod_nr - 1] > 0;
+	if (r->args->xattr == NULL || sizes[AT_XATTR] == 0)
 		return 0;
 	entry->xattr_bytes = sizes[AT_XATTR] - 1; /* DFS_XATTR_TAG comes first */
 	entry->xattr = calloc(1, entry->xattr_bytes + 1);
@@ -326,7 +337,7 @@ dfs_page_read(dfs_obj_t *dir, const struct dfs_page_args *args, struct dfs_page 
 	*ret_page = (struct dfs_page){0};
 	if (!S_ISDIR(dir->mode))
 		return ENOTDIR;
-	if (args->nr_max == 0 || (args->xattr != NULL && strlen(args->xattr) > DFS_MAX_XATTR_NAME))
+	if (args->nr_max == 0)
 		return EINVAL;
 	rc = reader_init(&r);
 	if (rc == 0)

@@ -22,6 +22,7 @@ struct dfs_page_entry {
 	mode_t type;        /**< the S_IFMT bits */
 	char  *xattr;       /**< the value of the requested extended attribute, with a NUL behind it; NULL if the entry has none */
 	size_t xattr_bytes; /**< without that NUL */
+	bool   has_flag;
 };
 
 struct dfs_page {
@@ -35,6 +36,7 @@ struct dfs_page_args {
 	const char *until;  /**< the page has only names that are less; NULL or "": no limit */
 	uint32_t    nr_max; /**< at least 1 */
 	const char *xattr;  /**< an extended attribute to read with each entry, or NULL. It is not read for hard links. */
+	const char *flag;   /**< another one of which only the presence is reported, or NULL */
 };
 
 /** Returns 0 or an errno. In both cases, the caller frees the page with dfs_page_fini(). */

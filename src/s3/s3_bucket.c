@@ -485,50 +485,76 @@ by_label(const void *a, const void *b)
 	return strcmp(((const struct daos_pool_cont_info *)a)->pci_label, ((const struct daos_pool_cont_info *)b)->pci_label);
 }
 
-enum s3_code
-s3_pool_list(struct s3_pool *p, json_t **ret_list)
+/** The containers of the pool by label; free(). Returns a DER. */
+static int
+containers_list(struct s3_pool *p, struct daos_pool_cont_info **ret_conts, daos_size_t *ret_nr)
 {
-	struct daos_pool_cont_info *conts = NULL;
-	json_t                     *list = json_array(), *known = json_object();
-	daos_size_t                 nr = 0;
-	int                         rc = daos_pool_list_cont(p->poh, &nr, NULL, NULL);
+	int rc = daos_pool_list_cont(p->poh, ret_nr, NULL, NULL);
 
+	*ret_conts = NULL;
 	while (rc == 0 || rc == -DER_TRUNC) {
-		daos_size_t room = nr + 16;
-
-		free(conts);
-		nr = room;
-		conts = calloc(room, sizeof(*conts));
-		rc = conts == NULL ? -DER_NOMEM : daos_pool_list_cont(p->poh, &nr, conts, NULL);
+		free(*ret_conts);
+		*ret_nr += 16;
+		*ret_conts = calloc(*ret_nr, sizeof(**ret_conts));
+		rc = *ret_conts == NULL ? -DER_NOMEM : daos_pool_list_cont(p->poh, ret_nr, *ret_conts, NULL);
 		if (rc == 0)
 			break;
 	}
 	if (rc == 0)
-		qsort(conts, nr, sizeof(*conts), by_label);
+		qsort(*ret_conts, *ret_nr, sizeof(**ret_conts), by_label);
+	return rc;
+}
+
+enum s3_code
+s3_pool_each(struct s3_pool *p, const char *prefix, const char *after, s3_bucket_cb_t cb, void *arg)
+{
+	struct daos_pool_cont_info *conts;
+	json_t                     *known = json_object();
+	daos_size_t                 nr = 0;
+	bool                        wants_more = true;
+	int                         rc = containers_list(p, &conts, &nr);
+
 	for (daos_size_t i = 0; rc == 0 && i < nr; i++) {
-		char    key[DAOS_UUID_STR_SIZE + DAOS_PROP_MAX_LABEL_BUF_LEN + 1], uuid[DAOS_UUID_STR_SIZE];
-		json_t *one;
+		const char *label = conts[i].pci_label;
+		bool        is_wanted = wants_more && strncmp(label, prefix, strlen(prefix)) == 0 && strcmp(label, after) > 0;
+		char        key[DAOS_UUID_STR_SIZE + DAOS_PROP_MAX_LABEL_BUF_LEN + 1], uuid[DAOS_UUID_STR_SIZE];
+		json_t     *one;
 
 		uuid_unparse_lower(conts[i].pci_uuid, uuid);
-		snprintf(key, sizeof(key), "%s %s", uuid, conts[i].pci_label); /* the label can change */
+		snprintf(key, sizeof(key), "%s %s", uuid, label); /* the label can change */
 		pthread_mutex_lock(&p->lock);
 		one = json_incref(json_object_get(p->known, key));
 		pthread_mutex_unlock(&p->lock);
-		if (one == NULL)
-			one = describe(p, conts[i].pci_label);
-		if (one != NULL) {
-			json_array_append(list, one);
+		if (one == NULL && is_wanted)
+			one = describe(p, label);
+		if (one != NULL && is_wanted)
+			wants_more = cb(arg, one);
+		if (one != NULL)
 			json_object_set_new(known, key, one);
-		}
 	}
 	free(conts);
 	pthread_mutex_lock(&p->lock);
 	json_decref(p->known);
 	p->known = known;
 	pthread_mutex_unlock(&p->lock);
-	if (rc != 0)
+	return s3_error_of(daos_der2errno(rc));
+}
+
+static bool
+append_bucket(void *list, json_t *bucket)
+{
+	return json_array_append(list, bucket) == 0;
+}
+
+enum s3_code
+s3_pool_list(struct s3_pool *p, json_t **ret_list)
+{
+	json_t      *list = json_array();
+	enum s3_code code = s3_pool_each(p, "", "", append_bucket, list);
+
+	if (code != S3_OK)
 		json_decref(list);
 	else
 		*ret_list = list;
-	return s3_error_of(daos_der2errno(rc));
+	return code;
 }

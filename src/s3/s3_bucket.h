@@ -86,3 +86,7 @@ int s3_config_read(dfs_t *dfs, json_t **ret_config) MUST_CHECK;
 enum s3_code s3_bucket_create(struct s3_pool *p, const char *name, const char *owner, bool with_object_lock);
 /** [{"name", "created", "owner"}] by name; json_decref(). */
 enum s3_code s3_pool_list(struct s3_pool *p, json_t **ret_list);
+/** Gets one member of that list. Returns false if it wants no more. */
+typedef bool (*s3_bucket_cb_t)(void *arg, json_t *bucket);
+/** Visits the buckets whose names begin with @prefix and sort behind @after. It opens no other container. */
+enum s3_code s3_pool_each(struct s3_pool *p, const char *prefix, const char *after, s3_bucket_cb_t cb, void *arg);

@@ -36,7 +36,7 @@
 	X(INVALID_BUCKET_STATE, "InvalidBucketState", 409, "The bucket is not in a state for this") \
 	X(INVALID_DIGEST, "InvalidDigest", 400, "The checksum is none") \
 	X(INVALID_ENCRYPTION, "InvalidEncryptionAlgorithmError", 400, "The encryption algorithm must be AES256") \
-	X(INVALID_KEY, "InvalidObjectName", 400, "A bucket is a file system, where no file can have this name") \
+	X(INVALID_KEY, "InvalidObjectName", 400, "The key of an object cannot be empty") \
 	X(INVALID_OBJECT_STATE, "InvalidObjectState", 403, "The object cannot be decrypted") \
 	X(INVALID_PART, "InvalidPart", 400, "A part was not uploaded, or has another ETag") \
 	X(INVALID_PART_NUMBER, "InvalidPartNumber", 416, "The object has no part of this number") \
@@ -44,14 +44,14 @@
 	X(INVALID_RANGE, "InvalidRange", 416, "The object ends before the range begins") \
 	X(INVALID_REQUEST, "InvalidRequest", 400, "The request cannot be done") \
 	X(INVALID_RETENTION_PERIOD, "InvalidRetentionPeriod", 400, "A default retention has 1 to 36500 days, or 1 to 100 years") \
-	X(KEY_TOO_LONG, "KeyTooLongError", 400, "A key has at most 1024 bytes, and 255 between two slashes") \
+	X(KEY_TOO_LONG, "KeyTooLongError", 400, "A key has at most 1024 bytes") \
 	X(MALFORMED_POLICY, "MalformedPolicy", 400, "The policy cannot be understood") \
 	X(MALFORMED_XML, "MalformedXML", 400, "The body is not the XML that this request needs") \
 	X(METADATA_TOO_LARGE, "MetadataTooLarge", 400, "The metadata has more than 2 KiB") \
 	X(METHOD_NOT_ALLOWED, "MethodNotAllowed", 405, "The method does not go with this resource") \
 	X(MISSING_LENGTH, "MissingContentLength", 411, "The request needs a Content-Length") \
 	X(NAME_CONFLICT, "InvalidObjectName", 409, \
-	  "The key needs a folder where an object is, or the other way round: a bucket is a file system") \
+	  "A symbolic link or a special file is in the way of the key: remove it on a mount") \
 	X(NO_SUCH_BUCKET, "NoSuchBucket", 404, "There is no such bucket") \
 	X(NO_SUCH_CORS, "NoSuchCORSConfiguration", 404, "The bucket has no rules for other origins") \
 	X(NO_SUCH_KEY, "NoSuchKey", 404, "There is no such object") \

@@ -100,9 +100,8 @@ text_skip_all(char *text)
 	return len > 0;
 }
 
-/** The length of the common prefix that @key belongs to, or 0. */
-static size_t
-common_len_of(const struct s3_list_args *args, const char *key)
+size_t
+s3_list_common_len(const struct s3_list_args *args, const char *key)
 {
 	const char *at;
 
@@ -269,7 +268,7 @@ batch_nr_of(const struct walk *w, const struct dir *dir, uint32_t previous_nr)
 {
 	uint32_t wanted_nr = MIN_OF(w->args->max - w->given_nr, BATCH_MAX - 1) + 1;
 
-	if (previous_nr == 0 && common_len_of(w->args, dir->base) > 0)
+	if (previous_nr == 0 && s3_list_common_len(w->args, dir->base) > 0)
 		return dfs_dir_is_sorted(dir->obj) ? BATCH_PROBE : BATCH_FIRST;
 	if (w->steps.node_nr > STEP_NR_MANY)
 		return BATCH_FIRST;
@@ -308,7 +307,7 @@ batch_read(struct walk *w, struct dir *dir, struct dfs_page_args *args, bool ski
 	struct dfs_page page;
 	int             rc;
 
-	args->xattr = dir->tree == TREE_CURRENT ? S3_XATTR_IMPLIED : NULL;
+	args->flag = dir->tree == TREE_CURRENT ? S3_XATTR_IMPLIED : NULL;
 	rc = dfs_page_read(dir->obj, args, &page);
 	for (uint32_t i = 0; rc == 0 && i < page.nr; i++) {
 		const struct dfs_page_entry *entry = &page.entries[i];
@@ -316,7 +315,7 @@ batch_read(struct walk *w, struct dir *dir, struct dfs_page_args *args, bool ski
 		if (skips_reserved && begins_with(entry->name, S3_NAME_SELF))
 			continue;
 		if (S_ISDIR(entry->type))
-			rc = entry_push(w, entry->xattr != NULL ? STEP_IMPLIED_SUBDIR : STEP_SUBDIR, dir, entry->name);
+			rc = entry_push(w, entry->has_flag ? STEP_IMPLIED_SUBDIR : STEP_SUBDIR, dir, entry->name);
 		else if (S_ISREG(entry->type) && dir->tree == TREE_CURRENT)
 			rc = entry_push(w, STEP_FILE, dir, entry->name);
 	}
@@ -528,7 +527,7 @@ key_give(struct walk *w, const struct step *first)
 {
 	struct s3_list_item item = {.key = first->key, .now = first->kind != STEP_VERSIONS, .folder = first->kind == STEP_FOLDER};
 	struct step        *last = NULL;
-	size_t              common_len = common_len_of(w->args, first->key);
+	size_t              common_len = s3_list_common_len(w->args, first->key);
 	bool                exists = item.now;
 	int                 rc = 0;
 
@@ -576,7 +575,7 @@ static bool
 floor_init(struct walk *w)
 {
 	const struct s3_list_args *args = w->args;
-	size_t                     len = strlen(args->after), common_len = common_len_of(args, args->after);
+	size_t                     len = strlen(args->after), common_len = s3_list_common_len(args, args->after);
 	bool                       is_included = len == 0 || (args->with_after && common_len == 0 && len <= S3_KEY_MAX);
 
 	snprintf(w->floor, sizeof(w->floor), "%.*s", S3_KEY_MAX, args->after);

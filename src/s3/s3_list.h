@@ -38,5 +38,8 @@ struct s3_list_item {
 /** @return 0, S3_LIST_STOP, S3_LIST_SKIP, or an errno to end the listing */
 typedef int (*s3_list_cb_t)(void *arg, const struct s3_list_item *item);
 
+/** The length of the common prefix that @key belongs to, or 0. */
+size_t s3_list_common_len(const struct s3_list_args *args, const char *key);
+
 /** @param ret_more  there are others behind the last one */
 int s3_list(struct s3_bucket *b, const struct s3_list_args *args, s3_list_cb_t cb, void *arg, bool *ret_more);

@@ -13,22 +13,6 @@
 #define COMMIT_S    60   /* a commit is at most this far from the time that its gateway chose, unless a clock is wrong */
 #define OPEN_TRY_NR 1000 /* each try fails only because another client's change has succeeded */
 
-enum s3_code
-s3_key_check(const char *key)
-{
-	if (strlen(key) > S3_KEY_MAX)
-		return S3_KEY_TOO_LONG;
-	for (const char *p = key; *p != '\0'; p += strcspn(p, "/"), p += *p == '/') {
-		size_t len = strcspn(p, "/");
-
-		if (len > DFS_MAX_NAME)
-			return S3_KEY_TOO_LONG;
-		if (!s3_name_is_plain(p, len, p == key))
-			return S3_INVALID_KEY;
-	}
-	return key[0] == '\0' ? S3_INVALID_KEY : S3_OK;
-}
-
 /* ---- metadata ---- */
 
 static uint64_t

@@ -50,9 +50,6 @@ enum s3_intent {
 	S3_FOR_CONTENT, /**< the bytes stay readable until the object is closed, even if a client replaces or deletes it */
 };
 
-/** Is @key a path whose names need no escapes? */
-enum s3_code s3_key_check(const char *key);
-
 /** Opens the current version of @key. ENOENT */
 int s3_object_open_for(struct s3_bucket *b, const char *key, enum s3_intent intent, struct s3_object *ret_obj) MUST_CHECK;
 /** The same with S3_FOR_METADATA. */

@@ -7,8 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "s3/s3_checksum.h"
 #include "s3/s3_destroy.h"
 #include "s3/s3_store.h"
+#include "s3/s3_upload_page.h"
 
 #define KEYS_MAX 1000u
 #define XML_HEAD "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
@@ -24,51 +26,58 @@ arg_or(const struct s3_req *r, const char *name)
 
 /* ---- buckets ---- */
 
-static bool
-is_listed(const struct s3_req *r, const json_t *bucket)
-{
-	const char *name = json_string_value(json_object_get(bucket, "name")), *prefix = arg_or(r, "prefix");
-	const char *owner = json_string_value(json_object_get(bucket, "owner"));
+struct bucket_page {
+	struct s3_req *r;
+	uint32_t       room_nr;
+	bool           more;
+	struct s3_text rows;
+	char           last[DAOS_PROP_MAX_LABEL_BUF_LEN];
+};
 
-	if (owner != NULL && strcmp(owner, r->user.name) != 0 && !r->user.admin)
+static bool
+add_bucket(void *arg, json_t *bucket)
+{
+	struct bucket_page *page = arg;
+	const char         *owner = json_string_value(json_object_get(bucket, "owner"));
+
+	if (owner != NULL && strcmp(owner, page->r->user.name) != 0 && !page->r->user.admin)
+		return true;
+	page->more = page->room_nr == 0;
+	if (page->more)
 		return false;
-	return strncmp(name, prefix, strlen(prefix)) == 0 && strcmp(name, arg_or(r, "continuation-token")) > 0;
+	page->room_nr--;
+	snprintf(page->last, sizeof(page->last), "%s", json_string_value(json_object_get(bucket, "name")));
+	s3_text_str(&page->rows, "<Bucket>");
+	s3_text_tag(&page->rows, "Name", page->last);
+	s3_text_tag(&page->rows, "CreationDate", json_string_value(json_object_get(bucket, "created")));
+	s3_text_str(&page->rows, "</Bucket>");
+	return true;
 }
 
 /** The continuation token is the last name of the page. */
 static enum s3_code
 list_buckets(struct s3_req *r)
 {
-	const char  *last = "";
-	json_t      *list = NULL, *one;
-	size_t       i;
-	uint32_t     max, nr = 0;
-	enum s3_code code = s3_arg_number(r, "max-buckets", INT32_MAX, INT32_MAX, &max);
+	struct bucket_page page = {.r = r};
+	enum s3_code       code = s3_arg_number(r, "max-buckets", INT32_MAX, INT32_MAX, &page.room_nr);
 
 	if (code == S3_OK)
-		code = s3_pool_list(&r->gw->pool, &list);
-	if (code != S3_OK)
+		code = s3_pool_each(&r->gw->pool, arg_or(r, "prefix"), arg_or(r, "continuation-token"), add_bucket, &page);
+	if (code != S3_OK) {
+		s3_text_fini(&page.rows);
 		return code;
+	}
 	s3_text_str(&r->out, XML_HEAD "<ListAllMyBucketsResult" XMLNS "<Owner>");
 	s3_text_tag(&r->out, "ID", r->user.name);
 	s3_text_tag(&r->out, "DisplayName", r->user.name);
-	s3_text_str(&r->out, "</Owner><Buckets>");
-	json_array_foreach(list, i, one) {
-		if (!is_listed(r, one) || ++nr > max)
-			continue;
-		last = json_string_value(json_object_get(one, "name"));
-		s3_text_str(&r->out, "<Bucket>");
-		s3_text_tag(&r->out, "Name", last);
-		s3_text_tag(&r->out, "CreationDate", json_string_value(json_object_get(one, "created")));
-		s3_text_str(&r->out, "</Bucket>");
-	}
-	s3_text_str(&r->out, "</Buckets>");
-	if (nr > max)
-		s3_text_tag(&r->out, "ContinuationToken", last);
+	s3_text_fmt(&r->out, "</Owner><Buckets>%s</Buckets>", page.rows.data == NULL ? "" : page.rows.data);
+	if (page.more)
+		s3_text_tag(&r->out, "ContinuationToken", page.last);
 	if (s3_arg(r, "prefix") != NULL)
 		s3_text_tag(&r->out, "Prefix", s3_arg(r, "prefix"));
 	s3_text_str(&r->out, "</ListAllMyBucketsResult>\n");
-	json_decref(list);
+	r->out.failed |= page.rows.failed;
+	s3_text_fini(&page.rows);
 	return S3_OK;
 }
 
@@ -152,7 +161,6 @@ struct listing {
 	bool                url, owner;
 	struct s3_text      rows, prefixes, last;
 	const char         *version_after; /**< of the key @args.after */
-	bool                after_is_gone; /**< that version was deleted since the last page */
 	char                last_version[S3_VERSION_BYTES];
 	const char         *key; /**< that s3_version_each() is at */
 };
@@ -165,7 +173,7 @@ add_key(struct listing *l, struct s3_text *t, const char *tag, const char *key)
 	if (l->url)
 		s3_text_url(t, key, strlen(key), "/");
 	else
-		s3_text_xml(t, key);
+		s3_text_xml_key(t, key);
 	s3_text_fmt(t, "</%s>", tag);
 }
 
@@ -218,9 +226,9 @@ list_one(void *arg, const struct s3_list_item *item)
 		keep_last(l, item->key);
 		return 0;
 	}
-	rc = s3_object_open_at(l->r->b, item->dir, item->name, item->folder, &obj);
+	rc = s3_version_open_listed(l->r->b, item, &obj);
 	if (rc != 0)
-		return rc == ENOENT ? 0 : rc; /* removed meanwhile */
+		return rc == ENOENT ? S3_LIST_SKIP : rc;
 	s3_text_str(&l->rows, "<Contents>");
 	add_object(l, item->key, &obj);
 	s3_text_str(&l->rows, "</Contents>");
@@ -353,13 +361,6 @@ list_version(void *arg, const struct s3_object *obj, bool newest)
 	struct listing *l = arg;
 	const char     *tag = s3_version_is_mark(obj) ? "DeleteMarker" : "Version";
 
-	if (l->version_after != NULL && l->after_is_gone && !s3_version_is_newer(obj, l->version_after))
-		l->version_after = NULL;
-	if (l->version_after != NULL) { /* those up to this one were listed before */
-		if (strcmp(s3_version_of(obj), l->version_after) == 0)
-			l->version_after = NULL;
-		return 0;
-	}
 	if (l->nr == l->max)
 		return S3_LIST_STOP;
 	s3_text_fmt(&l->rows, "<%s>", tag);
@@ -376,51 +377,20 @@ static int
 list_versions_of(void *arg, const struct s3_list_item *item)
 {
 	struct listing *l = arg;
+	uint32_t        nr = l->nr;
+	int             rc;
 
-	if (!item->common) {
-		l->key = item->key;
-		return s3_version_each(l->r->b, item, list_version, l);
-	}
-	if (l->nr == l->max)
-		return S3_LIST_STOP;
-	add_common(l, item->key);
-	keep_last(l, item->key);
-	l->last_version[0] = '\0';
-	return 0;
-}
-
-/** The rest of the versions of the key that the last page ended in. */
-static int
-list_rest(struct listing *l, const char *key, const char *id, bool *ret_more)
-{
-	char                dir[S3_KEY_MAX + 16];
-	struct s3_place     place = {0};
-	struct s3_list_item item = {.key = key, .name = place.name};
-	struct s3_object    last;
-	int                 rc;
-
-	if (id[0] == '\0' || s3_key_check(key) != S3_OK || key[strlen(key) - 1] == '/')
+	if (item->common) {
+		if (l->nr == l->max)
+			return S3_LIST_STOP;
+		add_common(l, item->key);
+		keep_last(l, item->key);
+		l->last_version[0] = '\0';
 		return 0;
-	if (strncmp(key, l->args.prefix, strlen(l->args.prefix)) != 0)
-		return 0; /* a policy may allow only this prefix */
-	rc = s3_version_open(l->r->b, key, id, &last);
-	if (rc == 0)
-		s3_object_close(&last);
-	else if (rc != ENOENT)
-		return rc;
-	l->after_is_gone = rc == ENOENT;
-	snprintf(dir, sizeof(dir), "versions/%s", key);
-	item.now = s3_place_find(l->r->b, key, false, &place) == 0;
-	item.dir = place.dir;
-	(void)!s3_bucket_hidden(l->r->b, dir, false, &item.versions);
-	l->version_after = id;
-	rc = list_versions_of(l, &item);
-	l->version_after = NULL;
-	if (item.versions != NULL)
-		(void)dfs_release(item.versions);
-	s3_place_end(&place);
-	*ret_more = rc == S3_LIST_STOP;
-	return rc;
+	}
+	l->key = item->key;
+	rc = s3_version_each_after(l->r->b, item, strcmp(item->key, l->args.after) == 0 ? l->version_after : NULL, list_version, l);
+	return rc == 0 && l->nr == nr ? S3_LIST_SKIP : rc;
 }
 
 static enum s3_code
@@ -435,11 +405,13 @@ list_versions(struct s3_req *r)
 		return code;
 	l.owner = true;
 	l.args.versions = true;
-	l.args.max = l.max == 0 ? 0 : UINT32_MAX; /* versions are counted, not keys */
+	l.args.max = l.max == 0 ? 0 : l.max + 1; /* list_version() ends the page, because it counts versions and not keys */
 	l.args.after = arg_or(r, "key-marker");
-	rc = list_rest(&l, l.args.after, arg_or(r, "version-id-marker"), &more);
-	if (rc == 0)
-		rc = s3_list(r->b, &l.args, list_versions_of, &l, &more);
+	l.version_after = arg_or(r, "version-id-marker");
+	l.args.with_after = l.version_after[0] != '\0';
+	if (l.args.with_after && l.args.after[0] == '\0')
+		return s3_fail(r, S3_INVALID_ARGUMENT, "version-id-marker needs a key-marker");
+	rc = s3_list(r->b, &l.args, list_versions_of, &l, &more);
 	listing_head(&l, "ListVersionsResult", "MaxKeys", more);
 	add_key(&l, &r->out, "KeyMarker", l.args.after);
 	s3_text_tag(&r->out, "VersionIdMarker", arg_or(r, "version-id-marker"));
@@ -447,7 +419,58 @@ list_versions(struct s3_req *r)
 		add_key(&l, &r->out, "NextKeyMarker", l.last.data);
 		s3_text_tag(&r->out, "NextVersionIdMarker", l.last_version);
 	}
-	return listing_end(&l, "ListVersionsResult", rc == S3_LIST_STOP ? 0 : rc);
+	return listing_end(&l, "ListVersionsResult", rc);
+}
+
+/* ---- multipart uploads ---- */
+
+static void
+add_upload(struct listing *l, const struct s3_upload_row *row)
+{
+	static const char *const roles[] = {"Initiator", "Owner"};
+	const char              *user = json_string_value(json_object_get(row->meta, "user"));
+	const char              *created = json_string_value(json_object_get(row->meta, "created"));
+
+	s3_text_str(&l->rows, "<Upload>");
+	add_key(l, &l->rows, "Key", row->key);
+	s3_text_tag(&l->rows, "UploadId", row->id);
+	for (size_t i = 0; i < ARRAY_NR(roles); i++) {
+		s3_text_fmt(&l->rows, "<%s>", roles[i]);
+		s3_text_tag(&l->rows, "ID", user == NULL ? "" : user);
+		s3_text_tag(&l->rows, "DisplayName", user == NULL ? "" : user);
+		s3_text_fmt(&l->rows, "</%s>", roles[i]);
+	}
+	s3_text_str(&l->rows, "<StorageClass>STANDARD</StorageClass>");
+	s3_text_tag(&l->rows, "Initiated", created == NULL ? "" : created);
+	s3_checksum_write_kind(&l->rows, json_object_get(row->meta, "object"));
+	s3_text_str(&l->rows, "</Upload>");
+}
+
+static enum s3_code
+list_uploads(struct s3_req *r)
+{
+	struct s3_upload_page page;
+	struct listing        l;
+	enum s3_code          code = listing_start(r, "max-uploads", &l);
+	int                   rc;
+
+	if (code != S3_OK)
+		return code;
+	l.args.after = arg_or(r, "key-marker");
+	rc = s3_upload_page_read(r->b, &l.args, arg_or(r, "upload-id-marker"), &page);
+	for (uint32_t i = 0; rc == 0 && i < page.nr; i++)
+		if (page.rows[i].id[0] == '\0')
+			add_common(&l, page.rows[i].key);
+		else
+			add_upload(&l, &page.rows[i]);
+	page.more &= rc == 0;
+	listing_head(&l, "ListMultipartUploadsResult", "MaxUploads", page.more);
+	add_key(&l, &r->out, "KeyMarker", l.args.after);
+	s3_text_tag(&r->out, "UploadIdMarker", arg_or(r, "upload-id-marker"));
+	add_key(&l, &r->out, "NextKeyMarker", page.more ? page.rows[page.nr - 1].key : "");
+	s3_text_tag(&r->out, "NextUploadIdMarker", page.more ? page.rows[page.nr - 1].id : "");
+	s3_upload_page_fini(&page);
+	return listing_end(&l, "ListMultipartUploadsResult", rc);
 }
 
 /* "metadata" is MinIO's and "allow-unordered" Ceph's. Their clients take an ordinary list, too. */
@@ -456,6 +479,7 @@ list_versions(struct s3_req *r)
 
 static const char buckets_args[] = "prefix max-buckets continuation-token bucket-region";
 static const char versions_args[] = LIST_ARGS "key-marker version-id-marker";
+static const char uploads_args[] = "prefix delimiter encoding-type max-uploads key-marker upload-id-marker";
 static const char v1_args[] = LIST_ARGS "marker";
 static const char v2_args[] = LIST_ARGS "continuation-token start-after fetch-owner";
 static const char create_headers[] = "x-amz-bucket-object-lock-enabled x-amz-object-ownership x-amz-bucket-namespace";
@@ -463,6 +487,7 @@ static const char create_headers[] = "x-amz-bucket-object-lock-enabled x-amz-obj
 const struct s3_op s3_bucket_ops[] = {
 	{"GET", S3_SERVICE, NULL, "s3:ListAllMyBuckets", S3_NO_BODY, list_buckets, .takes = {buckets_args}},
 	{"GET", S3_BUCKET, "versions", "s3:ListBucketVersions", S3_NO_BODY, list_versions, .takes = {versions_args, LIST_HEADERS}},
+	{"GET", S3_BUCKET, "uploads", "s3:ListBucketMultipartUploads", S3_NO_BODY, list_uploads, .takes = {uploads_args}},
 	{"GET", S3_BUCKET, "list-type", "s3:ListBucket", S3_NO_BODY, list_v2, .takes = {v2_args, LIST_HEADERS}},
 	{"GET", S3_BUCKET, NULL, "s3:ListBucket", S3_NO_BODY, list_v1, .takes = {v1_args, LIST_HEADERS}},
 	{"HEAD", S3_BUCKET, NULL, "s3:ListBucket", S3_NO_BODY, head_bucket},

@@ -60,7 +60,7 @@ begin_upload(struct s3_req *r)
 {
 	char         id[S3_UPLOAD_BYTES];
 	json_t      *meta;
-	enum s3_code code = s3_store_check_key(r, r->key);
+	enum s3_code code = s3_key_validate(r->key);
 	int          rc;
 
 	if (code == S3_OK)
@@ -297,95 +297,14 @@ abort_upload(struct s3_req *r)
 	return rc != 0 && rc != ENOENT ? s3_fail_errno(r, rc) : S3_OK;
 }
 
-/* ---- listing uploads ---- */
-
-static bool
-is_after(const json_t *u, const char *key, const char *id)
-{
-	int order = strcmp(json_string_value(json_object_get(u, "key")), key);
-
-	return order > 0 || (order == 0 && id[0] != '\0' && strcmp(json_string_value(json_object_get(u, "id")), id) > 0);
-}
-
-static void
-list_upload(struct s3_req *r, const json_t *u)
-{
-	const char *user = json_string_value(json_object_get(u, "user"));
-
-	s3_text_str(&r->out, "<Upload>");
-	s3_text_tag(&r->out, "Key", json_string_value(json_object_get(u, "key")));
-	s3_text_tag(&r->out, "UploadId", json_string_value(json_object_get(u, "id")));
-	s3_text_str(&r->out, "<Initiator>");
-	s3_text_tag(&r->out, "ID", user == NULL ? "" : user);
-	s3_text_str(&r->out, "</Initiator><StorageClass>STANDARD</StorageClass>");
-	s3_text_tag(&r->out, "Initiated", json_string_value(json_object_get(u, "created")));
-	s3_checksum_write_kind(&r->out, json_object_get(u, "object"));
-	s3_text_str(&r->out, "</Upload>");
-}
-
-static enum s3_code
-list_uploads(struct s3_req *r)
-{
-	const char  *prefix = arg_or(r, "prefix"), *delimiter = arg_or(r, "delimiter"), *last_key = "", *last_id = "";
-	char         common[S3_KEY_MAX + 1] = "";
-	json_t      *list, *u;
-	size_t       i;
-	uint32_t     max, nr = 0;
-	bool         more = false;
-	enum s3_code code = s3_arg_number(r, "max-uploads", 1000, 1000, &max);
-	int          rc = code == S3_OK ? s3_upload_list(r->b, &list) : 0;
-
-	if (code != S3_OK || rc != 0)
-		return rc != 0 ? s3_fail_errno(r, rc) : code;
-	s3_text_str(&r->out, XML_HEAD "<ListMultipartUploadsResult" XMLNS);
-	s3_text_tag(&r->out, "Bucket", r->bucket);
-	json_array_foreach(list, i, u) {
-		const char *key = json_string_value(json_object_get(u, "key"));
-		const char *at = strncmp(key, prefix, strlen(prefix)) != 0 || delimiter[0] == '\0'
-					 ? NULL
-					 : strstr(key + strlen(prefix), delimiter);
-		size_t      len = at == NULL ? 0 : (size_t)(at - key) + strlen(delimiter);
-
-		if (strncmp(key, prefix, strlen(prefix)) != 0 ||
-		    !is_after(u, arg_or(r, "key-marker"), arg_or(r, "upload-id-marker")) ||
-		    (at != NULL && strlen(common) == len && strncmp(common, key, len) == 0))
-			continue;
-		if (nr++ == max) {
-			more = true;
-			break;
-		}
-		if (at == NULL) {
-			list_upload(r, u);
-		} else {
-			snprintf(common, sizeof(common), "%.*s", (int)len, key);
-			s3_text_str(&r->out, "<CommonPrefixes>");
-			s3_text_tag(&r->out, "Prefix", common);
-			s3_text_str(&r->out, "</CommonPrefixes>");
-		}
-		last_key = key;
-		last_id = json_string_value(json_object_get(u, "id"));
-	}
-	s3_text_tag(&r->out, "Prefix", prefix);
-	s3_text_tag(&r->out, "KeyMarker", arg_or(r, "key-marker"));
-	s3_text_tag(&r->out, "UploadIdMarker", arg_or(r, "upload-id-marker"));
-	s3_text_tag(&r->out, "NextKeyMarker", more ? last_key : "");
-	s3_text_tag(&r->out, "NextUploadIdMarker", more ? last_id : "");
-	s3_text_fmt(&r->out, "<MaxUploads>%u</MaxUploads><IsTruncated>%s</IsTruncated></ListMultipartUploadsResult>\n", max,
-		    more ? "true" : "false");
-	json_decref(list);
-	return S3_OK;
-}
-
 /* Some clients repeat the object's metadata with each part and with the completion. As in S3, that of the beginning counts. */
 #define BEGIN_HEADERS    S3_TAKES_METADATA S3_TAKES_ENCRYPTION S3_TAKES_LOCK
 #define PART_HEADERS     (S3_TAKES_METADATA S3_TAKES_ENCRYPTION S3_TAKES_SOURCE S3_TAKES_SOURCE_KEY "x-amz-copy-source-range")
 #define COMPLETE_HEADERS (BEGIN_HEADERS S3_TAKES_CONDITION "x-amz-mp-object-size")
 
-#define UPLOADS_ARGS "prefix delimiter encoding-type key-marker upload-id-marker max-uploads"
-#define PARTS_ARGS   "max-parts part-number-marker encoding-type"
+#define PARTS_ARGS "max-parts part-number-marker encoding-type"
 
 const struct s3_op s3_upload_ops[] = {
-	{"GET", S3_BUCKET, "uploads", "s3:ListBucketMultipartUploads", S3_NO_BODY, list_uploads, .takes = {UPLOADS_ARGS}},
 	{"POST", S3_OBJECT, "uploads", "s3:PutObject", S3_NO_BODY, begin_upload, .takes = {NULL, BEGIN_HEADERS}},
 	{"PUT", S3_OBJECT, "uploadId", "s3:PutObject", S3_FILE, put_part, .takes = {"partNumber", PART_HEADERS}},
 	{"GET", S3_OBJECT, "uploadId", "s3:ListMultipartUploadParts", S3_NO_BODY, list_parts,

@@ -125,24 +125,6 @@ s3_place_walk(struct s3_bucket *b, const char *path, struct s3_place *ret_place)
 	return rc == ENOTDIR ? ENOENT : rc;
 }
 
-int
-s3_place_find(struct s3_bucket *b, const char *key, bool create, struct s3_place *ret_place)
-{
-	char path[S3_PATH_BYTES];
-	int  rc;
-
-	*ret_place = (struct s3_place){0};
-	if (s3_key_validate(key) != S3_OK)
-		return ENOENT;
-	s3_key_to_path(key, path);
-	if (key[strlen(key) - 1] == '/')
-		*strrchr(path, '/') = '\0';
-	rc = walk_to_last(b, path, create ? WALK_CREATE_IMPLIED : WALK_OPEN, ret_place);
-	if (rc != 0)
-		s3_place_end(ret_place);
-	return rc;
-}
-
 void
 s3_place_end(struct s3_place *place)
 {

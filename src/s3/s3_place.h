@@ -31,8 +31,6 @@ struct s3_place {
  * ENOENT: the name in @ret_place is one on the way, and is missing or is not a directory
  */
 int s3_place_walk(struct s3_bucket *b, const char *path, struct s3_place *ret_place) MUST_CHECK;
-/** The place of the file or folder that has the path of @key. With @create, it creates missing directories. */
-int  s3_place_find(struct s3_bucket *b, const char *key, bool create, struct s3_place *ret_place) MUST_CHECK;
 void s3_place_end(struct s3_place *place);
 
 /**

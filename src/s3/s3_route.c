@@ -215,7 +215,7 @@ route(struct s3_req *r)
 		code = open_bucket(r);
 	if (code == S3_OK)
 		code = s3_permit_op(r);
-	return code == S3_OK && r->op->body == S3_FILE ? s3_store_check_key(r, r->key) : code;
+	return code == S3_OK && r->op->body == S3_FILE ? s3_key_validate(r->key) : code;
 }
 
 enum s3_code
@@ -229,7 +229,7 @@ s3_route_as_put(struct s3_req *r)
 	code = accept_request(r);
 	if (code == S3_OK)
 		code = s3_permit_op(r);
-	return code == S3_OK ? s3_store_check_key(r, r->key) : code;
+	return code == S3_OK ? s3_key_validate(r->key) : code;
 }
 
 void

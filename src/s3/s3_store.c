@@ -14,19 +14,6 @@
 
 #define COPY_BYTES (1u << 20)
 
-enum s3_code
-s3_store_check_key(struct s3_req *r, const char *key)
-{
-	enum s3_code code = s3_key_check(key);
-
-	if (code == S3_INVALID_KEY && strncmp(key, &S3_HIDDEN[1], strlen(S3_HIDDEN) - 1) == 0)
-		return s3_fail(r, code, "Keys that begin with %s/ are reserved for the gateway", &S3_HIDDEN[1]);
-	if (code == S3_INVALID_KEY)
-		return s3_fail(r, code,
-			       "The key has a part that is empty, \".\" or \"..\". The file system of a bucket forbids such names");
-	return code;
-}
-
 static enum s3_code
 refuse_marker(struct s3_req *r)
 {

@@ -13,8 +13,6 @@
 enum s3_code s3_store_open_for(struct s3_req *r, enum s3_intent intent, struct s3_object *ret_obj);
 /** The same with S3_FOR_METADATA. */
 enum s3_code s3_store_open(struct s3_req *r, struct s3_object *ret_obj);
-/** Say in detail what is wrong with a key that no file can have. */
-enum s3_code s3_store_check_key(struct s3_req *r, const char *key);
 
 /** Opens r->file, which encrypts as r->encryption says. Unless the body comes with a checksum, it computes one of @kind. */
 enum s3_code s3_store_open_file(struct s3_req *r, enum s3_sum_kind kind) MUST_CHECK;

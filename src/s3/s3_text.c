@@ -94,8 +94,8 @@ xml_char(const unsigned char *p)
 	return len;
 }
 
-void
-s3_text_xml(struct s3_text *t, const char *text)
+static void
+xml_add(struct s3_text *t, const char *text, bool is_exact)
 {
 	const unsigned char *p = (const unsigned char *)text;
 
@@ -112,12 +112,26 @@ s3_text_xml(struct s3_text *t, const char *text)
 			s3_text_str(t, "&quot;");
 		else if (*p == '\r')
 			s3_text_str(t, "&#13;");
-		else if (len == 0)
+		else if (len == 0 && !is_exact)
 			s3_text_str(t, "?");
+		else if (len == 0 && *p < 0x20)
+			s3_text_fmt(t, "&#x%x;", *p);
 		else
-			s3_text_add(t, p, len);
+			s3_text_add(t, p, len == 0 ? 1 : len);
 		p += len == 0 ? 1 : len;
 	}
+}
+
+void
+s3_text_xml(struct s3_text *t, const char *text)
+{
+	xml_add(t, text, false);
+}
+
+void
+s3_text_xml_key(struct s3_text *t, const char *key)
+{
+	xml_add(t, key, true);
 }
 
 void

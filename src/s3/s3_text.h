@@ -20,6 +20,11 @@ void s3_text_str(struct s3_text *t, const char *text);
 void s3_text_fmt(struct s3_text *t, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /** As the text of an element: what XML cannot hold becomes a question mark. */
 void s3_text_xml(struct s3_text *t, const char *text);
+/**
+ * As s3_text_xml(), but a client must never read another key than the stored one. As in Amazon S3, a control character becomes a
+ * reference, which strict parsers refuse. Bytes that are not UTF-8 stay. Such clients then ask for encoding-type=url.
+ */
+void s3_text_xml_key(struct s3_text *t, const char *key);
 /** <tag>text</tag> */
 void s3_text_tag(struct s3_text *t, const char *tag, const char *text);
 /** As a part of an address: all bytes but letters, digits, "-_.~" and those in @keep become %XX. */

@@ -197,43 +197,14 @@ list_if_live(void *arg, const char *name, mode_t type)
 	return rc == 0 && json_array_size(s->list) == UPLOADS_MAX ? E2BIG : rc;
 }
 
-static int
-by_key(const void *a, const void *b)
-{
-	const json_t *x = *(json_t *const *)a, *y = *(json_t *const *)b;
-	int           order = strcmp(json_string_value(json_object_get(x, "key")), json_string_value(json_object_get(y, "key")));
-
-	return order != 0 ? order
-			  : strcmp(json_string_value(json_object_get(x, "id")), json_string_value(json_object_get(y, "id")));
-}
-
-/** json_t has no sort: take the members out and put them back. */
-static int
-sort_by_key(json_t *list)
-{
-	size_t   nr = json_array_size(list);
-	json_t **all = malloc((nr + 1) * sizeof(json_t *));
-
-	if (all == NULL)
-		return ENOMEM;
-	for (size_t i = 0; i < nr; i++)
-		all[i] = json_incref(json_array_get(list, i));
-	qsort(all, nr, sizeof(json_t *), by_key);
-	json_array_clear(list);
-	for (size_t i = 0; i < nr; i++)
-		json_array_append_new(list, all[i]);
-	free(all);
-	return 0;
-}
-
 int
 s3_upload_list(struct s3_bucket *b, json_t **ret_list)
 {
 	struct upload_scan s = {.b = b, .list = json_array()};
 	int                rc = s.list == NULL ? ENOMEM : scan_uploads(&s, list_if_live);
 
-	if (rc == 0 || rc == E2BIG)
-		rc = sort_by_key(s.list);
+	if (rc == E2BIG)
+		rc = 0;
 	if (rc != 0)
 		json_decref(s.list);
 	else

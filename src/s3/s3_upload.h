@@ -43,7 +43,7 @@ int  s3_upload_create(struct s3_bucket *b, const char *key, const char *user, js
 int  s3_upload_open(struct s3_bucket *b, const char *id, const char *key, struct s3_upload *ret_upload);
 /** A zeroed upload may be closed, too. */
 void s3_upload_close(struct s3_upload *u);
-/** IDs by key, [{"key", "id", "created", "user"}]; json_decref(). */
+/** Up to 100,000 uploads by ID, [{"key", "id", "created", "user"}]; json_decref(). */
 int s3_upload_list(struct s3_bucket *b, json_t **ret_list);
 
 /** Makes @txn end the upload. EIDRM: another request has ended it */

@@ -196,10 +196,10 @@ s3_user_list(struct s3_users *users, const char *pool, const char *sys, json_t *
 	int                   rc = dfs_connect_uncached(pool, sys, DS3_METADATA, O_RDONLY, NULL, &args.dfs);
 
 	if (rc == 0) {
-		rc = dfs_lookup(args.dfs, "/users", O_RDONLY, &args.dirs[0], NULL, NULL);
+		rc = dfs_lookup(args.dfs, "/users", O_RDONLY, &args.dir, NULL, NULL);
 		if (rc == 0) {
 			rc = dfs_names_load(&args, &names);
-			(void)dfs_release(args.dirs[0]);
+			(void)dfs_release(args.dir);
 		}
 		(void)dfs_disconnect(args.dfs);
 	}

@@ -72,15 +72,6 @@ s3_version_name_ns(const char *name)
 	return strspn(digits, "0123456789abcdef") == TIME_DIGITS ? UINT64_MAX - strtoull(digits, NULL, 16) : 0;
 }
 
-bool
-s3_version_is_newer(const struct s3_object *obj, const char *id)
-{
-	char name[S3_VERSION_NAME_BYTES];
-
-	s3_version_make_name(s3_version_of(obj), s3_timespec_ns(obj->st.st_mtim), name);
-	return strcmp(id, "null") != 0 && strcmp(name + 1, id) < 0;
-}
-
 /* ---- the directory of the older versions ---- */
 
 static void
@@ -238,8 +229,9 @@ struct visit {
 	dfs_obj_t        *versions;
 	s3_version_cb_t   cb;
 	void             *arg;
-	bool              newest;                         /**< no version was visited yet */
+	bool              newest;                         /**< the next version is the newest of its key */
 	char              current[S3_VERSION_NAME_BYTES]; /**< the name that the current version gets when it is replaced */
+	char              after[S3_VERSION_NAME_BYTES];   /**< only older versions behind this name are visited */
 };
 
 static int
@@ -259,7 +251,7 @@ visit_older(void *arg, const char *name, mode_t type)
 	struct s3_object obj;
 	int              rc;
 
-	if (!is_version_entry(name, type) || strcmp(name, v->current) == 0)
+	if (!is_version_entry(name, type) || strcmp(name, v->current) == 0 || strcmp(name, v->after) == 0)
 		return 0;
 	rc = s3_object_open_at(v->b, v->versions, name, false, &obj);
 	if (rc == 0)
@@ -267,28 +259,122 @@ visit_older(void *arg, const char *name, mode_t type)
 	return rc == ENOENT ? 0 : rc;
 }
 
-/** @param current  is closed here; NULL: the key has no current version */
+/**
+ * Finds where a visit goes on behind the version @id, which need not exist any more.
+ * @param ret_name  the older versions behind this name are left to visit; "@": all
+ */
 static int
-visit_all(struct visit *v, struct s3_object *current)
+marker_find(const struct visit *v, const char *id, char ret_name[S3_VERSION_NAME_BYTES], bool *ret_is_older)
 {
-	int rc = 0;
+	struct s3_object obj;
+	int              rc = v->versions == NULL ? ENOENT : s3_versions_load(v->b, NULL, v->versions, id, &obj);
+	daos_obj_id_t    dir_oid;
+
+	*ret_is_older = rc == 0;
+	if (rc == 0) {
+		snprintf(ret_name, S3_VERSION_NAME_BYTES, "%s", dfs_obj_where(obj.file, &dir_oid));
+		s3_object_close(&obj);
+	} else { /* a version "null" that was deleted has left no trace of its place */
+		snprintf(ret_name, S3_VERSION_NAME_BYTES, "@%s", strcmp(id, "null") == 0 ? "" : id);
+	}
+	return rc == ENOENT ? 0 : rc;
+}
+
+/** Sets v->after, and says whether @current comes behind the version @id. */
+static int
+visit_seek(struct visit *v, const struct s3_object *current, const char *id, bool *ret_wants_current)
+{
+	char first[S3_VERSION_NAME_BYTES];
+	bool is_older;
+	int  rc;
+
+	*ret_wants_current = false;
+	if (current != NULL && strcmp(s3_version_of(current), id) == 0) {
+		v->newest = false;
+		return 0;
+	}
+	rc = marker_find(v, id, v->after, &is_older);
+	if (rc == 0 && current != NULL) {
+		*ret_wants_current = !is_older && strcmp(v->current, v->after) > 0;
+		v->newest = *ret_wants_current;
+	} else if (rc == 0 && v->versions != NULL) {
+		rc = s3_versions_next(v->versions, NULL, first);
+		v->newest = rc == 0 && strcmp(first, v->after) > 0;
+	}
+	return rc == ENOENT ? 0 : rc;
+}
+
+/**
+ * @param current   is closed here; NULL: the key has no current version
+ * @param after_id  NULL, or the last version that the caller has seen
+ */
+static int
+visit_all(struct visit *v, struct s3_object *current, const char *after_id)
+{
+	bool wants_current = current != NULL;
+	int  rc = 0;
 
 	v->newest = true;
-	if (current != NULL) {
+	snprintf(v->after, sizeof(v->after), "@");
+	if (current != NULL)
 		s3_version_make_name(s3_version_of(current), s3_timespec_ns(current->st.st_mtim), v->current);
+	if (after_id != NULL)
+		rc = visit_seek(v, current, after_id, &wants_current);
+	if (rc == 0 && wants_current)
 		rc = visit_version(v, current);
-	}
-	return rc == 0 && v->versions != NULL ? s3_dir_each(v->versions, "@", "A", visit_older, v) : rc;
+	else if (current != NULL)
+		s3_object_close(current);
+	return rc == 0 && v->versions != NULL ? s3_dir_each(v->versions, v->after, "A", visit_older, v) : rc;
+}
+
+int
+s3_version_open_listed(struct s3_bucket *b, const struct s3_list_item *item, struct s3_object *ret_obj)
+{
+	int rc = item->now ? s3_object_open_at(b, item->dir, item->name, item->folder, ret_obj) : ENOENT;
+
+	/* The file of "a" moves when "a/b" comes or goes. */
+	return rc == ENOENT && item->now ? s3_object_open(b, item->key, ret_obj) : rc;
+}
+
+/**
+ * The listing may have read the directories of versions long before this call. If it found none for the key, a client may have
+ * replaced or deleted the key since. This looks again if the current version could have displaced another one.
+ */
+static int
+versions_reopen(struct visit *v, const struct s3_list_item *item, const struct s3_object *current)
+{
+	int rc;
+
+	if (item->versions != NULL || (current != NULL && strcmp(s3_version_of(current), "null") == 0))
+		return 0;
+	rc = s3_versions_open(v->b, item->key, false, &v->versions);
+	return rc == ENOENT ? 0 : rc;
+}
+
+int
+s3_version_each_after(struct s3_bucket *b, const struct s3_list_item *item, const char *after_id, s3_version_cb_t cb, void *arg)
+{
+	struct visit      v = {.b = b, .versions = item->versions, .cb = cb, .arg = arg};
+	struct s3_object  obj;
+	int               rc = s3_version_open_listed(b, item, &obj);
+	struct s3_object *current = rc == 0 ? &obj : NULL;
+
+	if (rc != 0 && rc != ENOENT)
+		return rc;
+	rc = versions_reopen(&v, item, current);
+	if (rc == 0)
+		rc = visit_all(&v, current, after_id);
+	else if (current != NULL)
+		s3_object_close(current);
+	if (v.versions != item->versions)
+		(void)dfs_release(v.versions);
+	return rc;
 }
 
 int
 s3_version_each(struct s3_bucket *b, const struct s3_list_item *item, s3_version_cb_t cb, void *arg)
 {
-	struct visit     v = {.b = b, .versions = item->versions, .cb = cb, .arg = arg};
-	struct s3_object current;
-	int              rc = item->now ? s3_object_open_at(b, item->dir, item->name, item->folder, &current) : ENOENT;
-
-	return rc == 0 || rc == ENOENT ? visit_all(&v, rc == 0 ? &current : NULL) : rc;
+	return s3_version_each_after(b, item, NULL, cb, arg);
 }
 
 int
@@ -301,7 +387,7 @@ s3_version_each_of_key(struct s3_bucket *b, const char *key, s3_version_cb_t cb,
 	if (rc == 0 || rc == ENOENT)
 		rc = s3_object_open(b, key, &current);
 	if (rc == 0 || rc == ENOENT)
-		rc = visit_all(&v, rc == 0 ? &current : NULL);
+		rc = visit_all(&v, rc == 0 ? &current : NULL, NULL);
 	if (v.versions != NULL)
 		(void)dfs_release(v.versions);
 	return rc;

@@ -20,8 +20,6 @@ enum s3_versioning s3_versioning_of(const json_t *config);
 /** The ID of an object that is open. */
 const char *s3_version_of(const struct s3_object *obj);
 bool        s3_version_is_mark(const struct s3_object *obj);
-/** Was @obj stored after the version @id, which need not exist any more? */
-bool s3_version_is_newer(const struct s3_object *obj, const char *id);
 
 /** A new ID for a version of the time @ns. */
 void s3_version_make_id(uint64_t ns, char ret_id[S3_VERSION_BYTES]);
@@ -46,8 +44,14 @@ int s3_version_open_for(struct s3_bucket *b, const char *key, const char *id, en
 /** The same with S3_FOR_METADATA. */
 int s3_version_open(struct s3_bucket *b, const char *key, const char *id, struct s3_object *ret_obj) MUST_CHECK;
 
+/** Opens the current version of a key that a listing has found. ENOENT: it has none, or no longer */
+int s3_version_open_listed(struct s3_bucket *b, const struct s3_list_item *item, struct s3_object *ret_obj) MUST_CHECK;
+
 /** Called for each version of a key, the newest first. Return 0, or something to end with. */
 typedef int (*s3_version_cb_t)(void *arg, const struct s3_object *obj, bool newest);
 int s3_version_each(struct s3_bucket *b, const struct s3_list_item *item, s3_version_cb_t cb, void *arg);
-/** The same for a key that no listing has found. */
+/** The same for the versions behind @after_id, which need not exist any more. NULL: all */
+int s3_version_each_after(struct s3_bucket *b, const struct s3_list_item *item, const char *after_id, s3_version_cb_t cb,
+			  void *arg);
+/** As s3_version_each(), for a key that no listing has found. */
 int s3_version_each_of_key(struct s3_bucket *b, const char *key, s3_version_cb_t cb, void *arg);

@@ -219,6 +219,14 @@ def name_works(w, key):
     assert key in w.k.keys(w.b), w.k.keys(w.b)
 
 
+def key_works(w, key):
+    """For a key that is not the path of its file."""
+    w.put(key, key)
+    assert w.k.get(w.b, key) == key.encode() and key in w.k.keys(w.b)
+    w.k.delete(w.b, key)
+    assert key not in w.k.keys(w.b)
+
+
 @operation
 def name_with_spaces(w):
     name_works(w, 'names/a file with spaces')
@@ -251,28 +259,30 @@ def name_of_255_bytes(w):
 
 @operation
 def name_of_256_bytes(w):
-    refuses(lambda: w.put('names/' + 'n' * 256, 'x'), 'KeyTooLongError')
+    key_works(w, 'names/' + 'n' * 256)
+    refuses(lambda: w.put('names/' + 'n' * 1019, 'x'), 'KeyTooLongError')
 
 
 @operation
 def name_without_letters(w):
     if w.k.name != 'rclone':  # which makes one slash of two
-        refuses(lambda: w.put('names//x', 'x'), 'InvalidObjectName')
+        key_works(w, 'names//x')
 
 
 @operation
 def name_of_the_gateway(w):
-    refuses(lambda: w.put('.daos_s3/x', 'x'), 'InvalidObjectName')
+    key_works(w, '.daos_s3/x')
 
 
 @operation
 def name_of_a_folder(w):
-    refuses(lambda: w.put('names', 'x'), 'InvalidObjectName')
+    key_works(w, 'names')
 
 
 @operation
 def folder_below_an_object(w):
-    refuses(lambda: w.put('text/x', 'x'), 'InvalidObjectName')
+    key_works(w, 'text/x')
+    w.there('text', 'another text')
 
 
 @operation

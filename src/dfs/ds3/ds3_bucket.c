@@ -320,7 +320,7 @@ list_name(struct list *l, const char *name)
 static int
 list_dir(struct list *l, const char *prefix, const char *after)
 {
-	struct dfs_names_args args = {.dfs = l->b->dfs, .dirs = {l->dir}, .prefix = prefix, .after = after, .nr_max = NAMES_MAX};
+	struct dfs_names_args args = {.dfs = l->b->dfs, .dir = l->dir, .prefix = prefix, .after = after, .nr_max = NAMES_MAX};
 	struct dfs_names      names;
 	char                  last[DFS_MAX_NAME + 2];
 	bool                  more = true;

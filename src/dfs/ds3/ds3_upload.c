@@ -180,15 +180,15 @@ list_uploads(struct upload_list *l, char *marker, bool *ret_more)
 	struct dfs_names      names;
 	struct upload        *all = NULL;
 	uint32_t              nr = 0;
-	int                   rc = dir_open(l->ds3, l->bucket, NULL, &args.dirs[0]);
+	int                   rc = dir_open(l->ds3, l->bucket, NULL, &args.dir);
 
 	if (rc != 0)
 		return rc;
 	rc = dfs_names_load(&args, &names);
 	if (rc == 0)
-		rc = uploads_load(l->ds3, args.dirs[0], &names, l->prefix, marker == NULL ? "" : marker, &all, &nr);
+		rc = uploads_load(l->ds3, args.dir, &names, l->prefix, marker == NULL ? "" : marker, &all, &nr);
 	dfs_names_fini(&names);
-	(void)dfs_release(args.dirs[0]);
+	(void)dfs_release(args.dir);
 	for (uint32_t i = 0; rc == 0 && !*ret_more && i < nr; i++) {
 		rc = list_upload(l, &all[i], ret_more);
 		if (rc == 0 && !*ret_more && marker != NULL)
@@ -305,7 +305,7 @@ part_describe(ds3_t *ds3, dfs_obj_t *dir, const char *name, struct ds3_multipart
 static int
 list_parts(ds3_t *ds3, dfs_obj_t *dir, uint32_t *npart, struct ds3_multipart_part_info *parts, uint32_t *marker, bool *ret_more)
 {
-	struct dfs_names_args args = {.dfs = ds3->meta, .dirs = {dir}, .prefix = "", .after = "", .nr_max = UPLOAD_MAX};
+	struct dfs_names_args args = {.dfs = ds3->meta, .dir = dir, .prefix = "", .after = "", .nr_max = UPLOAD_MAX};
 	struct dfs_names      names;
 	uint32_t              nr = 0, last = *marker;
 	int                   rc = dfs_names_load(&args, &names);

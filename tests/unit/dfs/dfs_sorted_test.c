@@ -9,6 +9,7 @@
 
 #define NAME_NR 120
 #define XATTR   "user.note"
+#define FLAG    "user.flag"
 
 static char names[NAME_NR][DFS_MAX_NAME + 1];
 
@@ -44,6 +45,8 @@ dir_fill(dfs_t *fs, const char *name, daos_oclass_id_t cid)
 		assert_int_equal(dfs_open(fs, dir, names[i], type_of_name(i) | 0755, O_RDWR | O_CREAT, 0, 0, NULL, &obj), 0);
 		if (i % 7 == 0)
 			assert_int_equal(dfs_setxattr(fs, obj, XATTR, names[i], strlen(names[i]), 0), 0);
+		if (i % 4 == 0)
+			assert_int_equal(dfs_setxattr(fs, obj, FLAG, "1", 1, 0), 0);
 		if (type_of_name(i) == S_IFDIR)
 			assert_int_equal(dfs_dir_is_sorted(obj), dfs_dir_is_sorted(dir));
 		assert_int_equal(dfs_release(obj), 0);
@@ -68,7 +71,8 @@ page_compare(dfs_obj_t *dir, const struct dfs_page_args *args)
 		assert_true(nr < page.nr);
 		assert_string_equal(page.entries[nr].name, names[i]);
 		assert_int_equal(page.entries[nr].type, type_of_name(i));
-		if (i % 7 == 0)
+		assert_int_equal(page.entries[nr].has_flag, args->flag != NULL && i % 4 == 0);
+		if (args->xattr != NULL && i % 7 == 0)
 			assert_string_equal(page.entries[nr].xattr, names[i]);
 		else
 			assert_null(page.entries[nr].xattr);
@@ -85,10 +89,12 @@ pages_compare(dfs_obj_t *dir)
 	page_compare(dir, &(struct dfs_page_args){.from = "", .nr_max = 2000, .xattr = XATTR});
 	for (int round = 0; round < 30; round++) {
 		char                 from[DFS_MAX_NAME + 2];
-		struct dfs_page_args args = {.from = from, .nr_max = 1 + (uint32_t)rand() % 20, .xattr = XATTR};
+		struct dfs_page_args args = {.from = from, .nr_max = 1 + (uint32_t)rand() % 20};
 		const char          *near = names[rand() % NAME_NR];
 
 		snprintf(from, sizeof(from), "%.*s%s", rand() % 2 ? DFS_MAX_NAME : rand() % 210, near, rand() % 2 ? "" : "\x01");
+		args.xattr = round % 2 ? XATTR : NULL;
+		args.flag = round % 3 ? FLAG : NULL;
 		if (rand() % 3 == 0)
 			args.until = names[rand() % NAME_NR];
 		page_compare(dir, &args);

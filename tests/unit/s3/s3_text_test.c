@@ -335,6 +335,9 @@ documents(void **state)
 	s3_text_xml(&t, "<a & \"b\">\x01\xff\xc3\xa9\r");
 	assert_string_equal(t.data, "&lt;a &amp; &quot;b&quot;&gt;??\xc3\xa9&#13;");
 	s3_text_fini(&t);
+	s3_text_xml_key(&t, "<\x01\x1f\xff\xc3\xa9\r");
+	assert_string_equal(t.data, "&lt;&#x1;&#x1f;\xff\xc3\xa9&#13;");
+	s3_text_fini(&t);
 }
 
 static void

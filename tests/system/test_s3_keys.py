@@ -1,0 +1,263 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""Any text is an S3 key, and a page of a listing costs its own size. Two gateways serve one pool.
+
+LIST_KEYS sets the size of the large folder, and KEY_DEPTH the slashes of the deepest key. `make soak` uses a million and 1,024."""
+import json, os, random, re
+
+import pytest
+from cluster import Cluster, wait_until
+from test_s3 import code
+from test_s3_strict import Site, send, together
+
+LIST_KEYS, KEY_DEPTH = int(os.environ.get('LIST_KEYS', 4000)), int(os.environ.get('KEY_DEPTH', 40))
+ODD_KEYS = ['a', 'a/b', 'c/d', 'c', 'a-b', '/', '/rooted', '//', 'a//b', 'a/', 'dir/', 'cache/https://example.org/x', '.', '..', './a',
+            'a/../b', '.daos_s3', '.daos_s3/new/x', '%s3key', 'a/%s3key', '%s3key=', 'k' * 255, 'k' * 256, 'k' * 1024, 'k' * 300 + '/x',
+            '文' * 86, '@x', 'a/@x']
+
+
+@pytest.fixture(scope='module')
+def site():
+    with Cluster(disk=f'{3 + LIST_KEYS // 100_000}GiB') as c:
+        c.up()
+        c.pool(size=f'{2 + LIST_KEYS // 100_000}GB')
+        yield Site(c)
+
+
+def in_order(keys):
+    return sorted(keys, key=str.encode)
+
+
+def paged(site, method, members, **args):
+    """The members of all pages, without the order between different members."""
+    pages = site.ann.s3.get_paginator(method).paginate(**args)
+    return [row for page in pages for member in members for row in page.get(member, [])]
+
+
+# ---- any key ----
+
+def test_any_key_is_stored_listed_and_deleted(site):
+    b = site.bucket()
+    for key in ODD_KEYS:
+        site.put(b, key, key.encode())
+    assert [site.ann.get(b, key).decode() for key in ODD_KEYS] == ODD_KEYS
+    for method in ('list_objects', 'list_objects_v2'):
+        rows = paged(site, method, ['Contents'], Bucket=b, PaginationConfig={'PageSize': 3})
+        assert [(row['Key'], row['Size']) for row in rows] == [(key, len(key.encode())) for key in in_order(ODD_KEYS)]
+    rows = paged(site, 'list_objects_v2', ['Contents', 'CommonPrefixes'], Bucket=b, Delimiter='/', PaginationConfig={'PageSize': 1})
+    assert [row.get('Key') or row['Prefix'] for row in rows] == in_order({re.sub('/.*', '/', key) for key in ODD_KEYS})
+    assert code(lambda: site.put(b, 'k' * 1025)) == 'KeyTooLongError'
+    left = list(ODD_KEYS)
+    random.Random(1).shuffle(left)
+    while left:
+        site.ann.delete(b, left.pop())
+        assert site.ann.keys(b) == in_order(left)
+    site.ann.remove_bucket(b)
+
+
+def test_the_deepest_key(site):
+    b, key = site.bucket(), '/' * KEY_DEPTH
+    site.put(b, key)
+    assert site.ann.get(b, key) == b'precious' and site.ann.keys(b) == [key]
+    assert code(lambda: site.ann.remove_bucket(b)) == 'BucketNotEmpty'
+    site.ann.delete(b, key)
+    site.ann.remove_bucket(b)
+
+
+def test_any_key_has_versions(site):
+    b = site.bucket(versions=True)
+    stored = {key: [site.put(b, key, body)['VersionId'] for body in (b'old', b'new')] for key in ODD_KEYS}
+    rows = paged(site, 'list_object_versions', ['Versions'], Bucket=b, PaginationConfig={'PageSize': 3})
+    assert [(row['Key'], row['VersionId'], row['IsLatest']) for row in rows] == [
+        (key, stored[key][i], i == 1) for key in in_order(ODD_KEYS) for i in (1, 0)]
+    markers = {key: site.ann.call('delete_object', Bucket=b, Key=key)['VersionId'] for key in ODD_KEYS}
+    assert site.ann.keys(b) == []
+    for key in reversed(ODD_KEYS):
+        site.ann.call('delete_object', Bucket=b, Key=key, VersionId=markers[key])
+    assert {site.ann.get(b, key) for key in ODD_KEYS} == {b'new'}
+
+
+def test_copies_and_multipart_uploads_take_any_key(site):
+    b = site.bucket()
+    site.put(b, '/from//here/')
+    for key in ('archive/', 'archive', 'x' * 400):
+        site.ann.call('copy_object', Bucket=b, Key=key, CopySource={'Bucket': b, 'Key': '/from//here/'})
+        assert site.ann.get(b, key) == b'precious'
+        args = {'Bucket': b, 'Key': key, 'UploadId': site.ann.call('create_multipart_upload', Bucket=b, Key=key)['UploadId']}
+        parts = [{'PartNumber': 1, 'ETag': site.ann.call('upload_part', PartNumber=1, Body=b'part', **args)['ETag']}]
+        site.ann.call('complete_multipart_upload', MultipartUpload={'Parts': parts}, **args)
+        assert site.ann.get(b, key) == b'part'
+
+
+def test_keys_that_are_paths_are_files(site):
+    b = site.bucket()
+    mount = site.c.mount('tank', b, '--disable-caching')
+    site.put(b, 'a', b'file')
+    assert (mount / 'a').read_bytes() == b'file'
+    site.put(b, 'a/b', b'below')
+    assert [(mount / name).read_bytes() for name in ('a/%s3key', 'a/b')] == [b'file', b'below']
+    (mount / 'a/made').mkdir()
+    (mount / 'a/made/here').write_text('x')
+    (mount / 'a/made-too').write_text('x')
+    assert site.ann.keys(b) == ['a', 'a/b', 'a/made-too', 'a/made/', 'a/made/here']
+    for key in site.ann.keys(b, 'a/'):
+        site.ann.delete(b, key)
+    assert (mount / 'a').read_bytes() == b'file'
+    site.c.umount(mount)
+
+
+def test_a_key_beside_its_prefix_on_two_gateways(site):
+    """One client keeps replacing "a", while another makes and removes "a/b". Two others must always find "a"."""
+    b, busy = site.bucket(), {'a', 'a/b'}
+    site.put(b, 'a', b'0')
+
+    def replace():
+        for n in range(1, 25):
+            assert site.signed('PUT', f'/{b}/a', b'%d' % n, gateway=0).status == 200
+            assert site.signed('GET', f'/{b}/a', gateway=1).body == b'%d' % n
+
+    def come_and_go():
+        for _ in range(25):
+            assert site.signed('PUT', f'/{b}/a/b', b'below', gateway=1).status == 200
+            assert site.signed('GET', f'/{b}/a/b', gateway=0).body == b'below'
+            assert site.signed('DELETE', f'/{b}/a/b', gateway=1).status == 204
+
+    def work(i):
+        if i < 2:
+            try:
+                (replace, come_and_go)[i]()
+            finally:
+                busy.remove(('a', 'a/b')[i])
+        for _ in range(300 if i >= 2 else 0):
+            if not busy:
+                break
+            assert site.signed('GET', f'/{b}?list-type=2', gateway=i).body.count(b'<Key>a</Key>') == 1
+            assert site.signed('HEAD', f'/{b}/a', gateway=i).status == 200
+    together(4, work)
+    assert site.ann.keys(b) == ['a'] and site.ann.get(b, 'a') == b'24'
+
+
+# ---- listings ----
+
+def test_a_listing_names_no_other_key_than_the_stored_one(site):
+    b = site.bucket()
+    site.put(b, 'a\x01b')
+    assert b'<Key>a&#x1;b</Key>' in site.signed('GET', f'/{b}?list-type=2').body
+    assert site.ann.keys(b) == ['a\x01b']
+
+
+@pytest.mark.parametrize('deleted', ['none', 'each page', 'each marker'])
+def test_pages_of_versions_go_on_behind_their_marker(site, deleted):
+    b = site.bucket()
+    site.put(b, 'k')
+    site.ann.call('put_bucket_versioning', Bucket=b, VersioningConfiguration={'Status': 'Enabled'})
+    want = [site.put(b, 'k')['VersionId'] for _ in range(6)][::-1] + ['null', site.put(b, 'l')['VersionId']]
+    rows = []
+    for page in site.ann.s3.get_paginator('list_object_versions').paginate(Bucket=b, MaxKeys=2):
+        rows += page['Versions']
+        for row in {'none': [], 'each page': page['Versions'], 'each marker': page['Versions'][-1:]}[deleted]:
+            site.ann.call('delete_object', Bucket=b, Key=row['Key'], VersionId=row['VersionId'])
+    assert [row['VersionId'] for row in rows] == want
+    latest = [want[i] for i in ((0, 2, 4, 6, 7) if deleted == 'each page' else (0, 7))]
+    assert [row['VersionId'] for row in rows if row['IsLatest']] == latest
+
+
+def test_pages_of_multipart_uploads(site):
+    b = site.bucket()
+    made = [(key, site.ann.call('create_multipart_upload', Bucket=b, Key=key)['UploadId']) for key in 'z a/1 a/2 b b b a+ c/1'.split()]
+    site.ann.call('abort_multipart_upload', Bucket=b, Key='c/1', UploadId=made.pop()[1])
+    rows = paged(site, 'list_multipart_uploads', ['Uploads'], Bucket=b, PaginationConfig={'PageSize': 2})
+    assert [(row['Key'], row['UploadId']) for row in rows] == sorted(made)
+    rows = paged(site, 'list_multipart_uploads', ['Uploads', 'CommonPrefixes'], Bucket=b, Delimiter='/', PaginationConfig={'PageSize': 1})
+    assert [row.get('Key') or row['Prefix'] for row in rows] == ['a+', 'a/', 'b', 'b', 'b', 'z']
+    assert re.findall(b'<Key>(.*?)<', site.signed('GET', f'/{b}?encoding-type=url&prefix=a&uploads=').body) == [b'a%2B', b'a/1', b'a/2']
+
+
+def test_pages_of_buckets(site):
+    for name in ('paged-1', 'paged-3', 'paged-4'):
+        site.ann.make_bucket(name)
+    site.bob.make_bucket('paged-2')
+    first = site.signed('GET', '/?max-buckets=2&prefix=paged-').body.decode()
+    token = re.search('<ContinuationToken>(.*?)<', first)[1]
+    second = site.signed('GET', f'/?continuation-token={token}&max-buckets=2&prefix=paged-').body.decode()
+    assert [re.findall('<Name>(.*?)<', page) for page in (first, second)] == [['paged-1', 'paged-3'], ['paged-4']]
+    assert 'ContinuationToken' not in second
+
+
+# ---- what a page costs ----
+
+class CountedGateway:
+    """A further gateway, which logs each request that it sends to an engine."""
+    def __init__(self, site):
+        self.site, log = site, site.c.dir / 'requests.txt'
+        site.c.start('counted', 'daos_s3', 'start', 'tank', '--port', 0, env={'D_LOG_FILE': str(log), 'D_LOG_MASK': 'ERR,rpc=DEBUG'})
+        wait_until('the gateway listens', lambda: ' is at ' in site.c.console('counted'))
+        self.url, self.log = site.c.console('counted').split(' is at ')[1].split()[0], log.open()
+
+    def bucket(self, versions=False):
+        """It takes anonymous requests, because a gateway reads a user's key again every so often."""
+        name = self.site.bucket(versions)
+        self.site.ann.call('put_bucket_policy', Bucket=name, Policy=json.dumps({'Statement': [
+            {'Effect': 'Allow', 'Principal': '*', 'Action': 's3:*', 'Resource': [f'arn:aws:s3:::{name}', f'arn:aws:s3:::{name}/*']}]}))
+        return name
+
+    def count(self, method, path):
+        send('HEAD', f'{self.url}/{re.split("[/?]", path)[1]}')  # opens the bucket
+        self.log.read()
+        self.reply = send(method, self.url + path)
+        assert self.reply.status in (200, 204), self.reply
+        return len(re.findall(r'obj_\w+ id \S+ to rank \d+ tag \d+: sent', self.log.read()))
+
+
+def least_counts(measure, is_right):
+    """A gateway also sends requests of its own, which can only add to a count. So a wrong result is measured again."""
+    counts = measure()
+    for _ in range(5):
+        if not is_right(counts):
+            counts = [min(pair) for pair in zip(counts, measure())]
+    assert min(counts) > 0 and is_right(counts), counts
+    return counts
+
+
+@pytest.fixture(scope='module')
+def counted(site):
+    gateway = CountedGateway(site)
+    yield gateway
+    gateway.log.close()
+    site.c.stop('counted')
+
+
+def test_a_page_takes_as_many_requests_in_a_large_folder(site, counted):
+    """A mount makes the folders, which must be as cheap to list as the gateway's own."""
+    b, sizes = counted.bucket(), {'few': 2000, 'lot': LIST_KEYS}
+    mount = site.c.mount('tank', b)
+    for folder, size in sizes.items():
+        (mount / folder).mkdir()
+        for n in range(size):
+            os.close(os.open(mount / folder / f'{n:08}', os.O_CREAT | os.O_WRONLY))
+    site.c.umount(mount)
+
+    def measure(folder):
+        query, size = f'prefix={folder}%2F', sizes[folder]
+        first = counted.count('GET', f'/{b}?list-type=2&{query}')
+        assert re.findall(r'<Key>(.*?)<', counted.reply.body.decode()) == [f'{folder}/', *(f'{folder}/{n:08}' for n in range(999))]
+        late = counted.count('GET', f'/{b}?marker={folder}%2F{size - 900:08}&max-keys=10&{query}')
+        assert f'<NextMarker>{folder}/{size - 890:08}<'.encode() in counted.reply.body
+        return [first, late, counted.count('GET', f'/{b}?max-keys=10&{query}&versions=')]
+    counts = least_counts(lambda: measure('few') + measure('lot'), lambda c: c[:3] == c[3:] and max(c[1:3]) < 50)
+    print(f'requests for the first page, for ten late keys, and for ten versions: {counts[3:]}')
+
+
+def test_a_late_page_of_versions_skips_the_newer_ones(site, counted):
+    b = counted.bucket(versions=True)
+    ids = [site.put(b, 'k')['VersionId'] for _ in range(30)]
+    paths = [f'/{b}?key-marker=k&max-keys=2&version-id-marker={ids[i]}&versions=' for i in (27, 15)]
+    least_counts(lambda: [counted.count('GET', path) for path in paths], lambda c: c[0] == c[1])
+
+
+def test_a_deep_key_takes_requests_in_proportion_to_its_depth(counted):
+    b = counted.bucket()
+
+    def measure(depth):
+        path = f'/{b}/{"d/" * depth}k'
+        return [counted.count(*step) for step in [('PUT', path), ('GET', path), ('GET', f'/{b}?list-type=2'), ('DELETE', path)]]
+    print(least_counts(lambda: measure(6) + measure(30), lambda c: all(deep <= 5.5 * shallow for shallow, deep in zip(c, c[4:]))))
