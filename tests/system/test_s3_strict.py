@@ -190,7 +190,9 @@ def test_wishes_are_not_ignored(site):
         assert site.signed('PUT', f'/{b}/k', b'x', headers).status == 400, headers
     assert site.signed('DELETE', f'/{b}/k', headers={'x-amz-expected-bucket-owner': 'bob'}).status == 403
     assert site.signed('POST', f'/{b}?delete', b'<Delete><Object><Key>k</Key><Size>1</Size></Object></Delete>').status == 501
-    assert code(lambda: site.ann.copy(b, 'k', b, 'archive/')) == 'InvalidArgument'
+    other = site.bucket()
+    site.ann.copy(b, 'k', other, 'archive/')
+    assert site.ann.get(other, 'archive/') == b'precious'
     assert site.signed('PUT', '/locked', headers={'x-amz-bucket-object-lock-enabled': 'perhaps'}).status == 501
     assert site.ann.keys(b) == ['k'] and site.ann.get(b, 'k') == b'precious' and 'locked' not in site.ann.buckets()
 
