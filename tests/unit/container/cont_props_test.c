@@ -364,6 +364,7 @@ use(uint32_t i, uint32_t nr)
 	case 2:
 		assert_int_equal(sw_rc(SW_CONT(SNAP_CREATE, snap)), 0);
 		model[i].snap_nr++;
+		model[i].changed = since;
 		break;
 	default:
 		assert_int_equal(prop_set(i, DAOS_PROP_CO_SCRUBBER_DISABLED, nr % 2), 0);
