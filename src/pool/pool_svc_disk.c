@@ -64,11 +64,17 @@ pool_svc_disk_lost(struct pool_svc *svc, const struct pool_map_change_in *in)
 MAY_YIELD int
 pool_svc_shard_damaged(struct pool_svc *svc, const struct pool_map_change_in *in)
 {
+	uint64_t of_pool = 0;
 	uint32_t redun_fac, failed;
-	int      rc = pool_svc_redun_fac(svc, &redun_fac);
+	int      rc = pool_svc_num_prop(svc, DAOS_PROP_PO_REDUN_FAC, &of_pool);
 
+	if (rc == 0)
+		rc = pool_svc_redun_fac(svc, &redun_fac);
 	if (rc != 0)
 		return rc;
+	/* The engine erases the shard after a yes. One container with replicas must not decide that for those without. */
+	if (pool_svc_has_weaker(svc))
+		redun_fac = (uint32_t)of_pool;
 	if (redun_fac == 0 || !pool_exclusion_fits(svc->ps_map, in->ranks, redun_fac, &failed)) /* even if it is out already */
 		return -DER_RF;
 	rc = pool_svc_disk_failed(svc, in);
