@@ -316,7 +316,7 @@ def test_pool_targets_out_of_service_and_back():
         c.dmg('pool', 'reintegrate', 'tank', '--ranks=0', check=True)
         c.daos('cont', 'query', 'tank', 'home', check=True)
         for words, status in ((['exclude', '--ranks=5'], -1005), (['exclude', '--ranks=0', '--target-idx=9'], -1005),
-                              (['exclude', '--ranks=0,1', '--target-idx=0'], -1005), (['drain', '--ranks=0'], -2031),
+                              (['exclude', '--ranks=0,1', '--target-idx=0'], -1003), (['drain', '--ranks=0'], -2031),
                               (['extend', '--ranks=1'], -1005)):
             r = c.dmg('-j', 'pool', words[0], 'tank', *words[1:])
             assert r.rc == 1 and r.json['status'] == status, r
