@@ -35,6 +35,7 @@ enum join_method {
 
 struct joining {
 	struct s3_req   *r; /**< there until the answer is sent */
+	struct s3_bucket *b; /**< a reference of its own, because the response can outlive the request */
 	struct s3_upload u;
 	struct s3_xml   *doc;
 	struct s3_part  *stored; /**< all parts of the upload */
@@ -68,6 +69,7 @@ joining_free(void *cls)
 	s3_xml_free(j->doc);
 	s3_upload_parts_free(j->stored, j->stored_nr);
 	free(j->parts);
+	s3_bucket_put(j->b->pool, j->b);
 	free(j);
 }
 
@@ -514,6 +516,7 @@ s3_complete_upload(struct s3_req *r)
 	if (j == NULL)
 		return S3_INTERNAL;
 	j->r = r;
+	j->b = s3_bucket_hold(&r->gw->pool, r->b);
 	code = start_joining(j);
 	if (code == S3_OK)
 		code = join_before_answer(j);

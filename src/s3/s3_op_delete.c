@@ -121,9 +121,11 @@ delete_many(struct s3_req *r)
 		{0},
 	};
 	struct s3_xml *doc;
-	enum s3_code   code = s3_body_document(r, shapes, &doc);
+	enum s3_code   code = s3_permit_refresh(r);
 	uint32_t       nr = 0;
 
+	if (code == S3_OK)
+		code = s3_body_document(r, shapes, &doc);
 	if (code != S3_OK)
 		return code;
 	for (const struct s3_xml *x = s3_xml_child(doc, "Object"); x != NULL; x = s3_xml_next(x))

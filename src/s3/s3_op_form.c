@@ -176,6 +176,8 @@ begin_file(void *arg)
 	enum s3_code   code = check_fields(r);
 
 	if (code == S3_OK)
+		code = s3_permit_refresh(r);
+	if (code == S3_OK)
 		code = replace_headers(r);
 	if (code != S3_OK)
 		return code;

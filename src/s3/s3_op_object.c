@@ -317,8 +317,11 @@ permit_copied_tags(struct s3_req *r, const struct s3_source *s)
 	const char  *directive = s3_header(r, "x-amz-tagging-directive");
 	enum s3_code code;
 
-	if (json_object_size(json_object_get(s->obj.meta, "tags")) == 0 || (directive != NULL && strcmp(directive, "REPLACE") == 0))
+	if (directive != NULL && strcmp(directive, "REPLACE") == 0)
 		return S3_OK;
+	code = s3_permit_inherited_tags(r, json_object_get(s->obj.meta, "tags"));
+	if (code != S3_OK || json_object_size(json_object_get(s->obj.meta, "tags")) == 0)
+		return code;
 	code = s3_permit_unless_denied(r, "s3:GetObjectTagging", &(struct s3_resource){s->b->name, s->config, s->key, s->version});
 	if (code == S3_OK)
 		code = s3_permit_unless_denied(r, "s3:PutObjectTagging", &(struct s3_resource){r->bucket, r->config, r->key});

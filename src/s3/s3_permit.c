@@ -218,6 +218,28 @@ resource_of(const struct s3_req *r)
 	return (struct s3_resource){.bucket = r->bucket, .config = r->config, .key = r->key, .version = s3_arg(r, "versionId")};
 }
 
+enum s3_code
+s3_permit_inherited_tags(struct s3_req *r, json_t *tags)
+{
+	const struct s3_resource on = resource_of(r);
+	json_t                  *none = json_object();
+	struct inquiry           q = {.r = r, .on = &on, .ask.new_tags = tags != NULL ? tags : none};
+	enum s3_code             code = none == NULL ? S3_INTERNAL : decide_inquiry(&q, "s3:PutObject", false);
+
+	json_decref(none);
+	return code;
+}
+
+enum s3_code
+s3_permit_refresh(struct s3_req *r)
+{
+	if (!s3_bucket_refresh(&r->gw->pool, r->b))
+		return s3_fail(r, S3_INTERNAL, "The bucket's settings cannot be read: try again");
+	json_decref(r->config);
+	r->config = s3_bucket_config(&r->gw->pool, r->b);
+	return S3_OK;
+}
+
 /** Does the operation set an ACL or tags that may be in its body? */
 static bool
 has_properties_in_body(const struct s3_req *r)

@@ -96,6 +96,24 @@ get_header(const struct s3_ask *ask, const char *name, struct s3_text *out)
 	return add_value(out, header_of(ask, strchr(name, ':') + 1));
 }
 
+/** Only "*" keeps a request from replacing an object. So an ETag must not satisfy a policy that demands the header. */
+static bool
+get_none_match(const struct s3_ask *ask, const char *name, struct s3_text *out)
+{
+	const char *value = header_of(ask, "if-none-match");
+
+	return value != NULL && strcmp(value, "*") == 0 && add_value(out, value);
+}
+
+/** The gateway does not check the body of a request without this header, such as one to a presigned URL. */
+static bool
+get_content_hash(const struct s3_ask *ask, const char *name, struct s3_text *out)
+{
+	const char *value = header_of(ask, "x-amz-content-sha256");
+
+	return add_value(out, value != NULL ? value : "UNSIGNED-PAYLOAD");
+}
+
 static bool
 get_agent(const struct s3_ask *ask, const char *name, struct s3_text *out)
 {
@@ -215,8 +233,8 @@ static const struct s3_policy_key policy_keys[] = {
 	{"s3:signatureAge", S3_TYPE_NUMBER, S3_ABOUT_REQUEST, get_signature_age},
 	{"s3:ObjectCreationOperation", S3_TYPE_BOOL, S3_ABOUT_REQUEST, get_creation},
 	{"s3:if-match", S3_TYPE_STRING, S3_ABOUT_REQUEST, get_header},
-	{"s3:if-none-match", S3_TYPE_STRING, S3_ABOUT_REQUEST, get_header},
-	{"s3:x-amz-content-sha256", S3_TYPE_STRING, S3_ABOUT_REQUEST, get_header},
+	{"s3:if-none-match", S3_TYPE_STRING, S3_ABOUT_REQUEST, get_none_match},
+	{"s3:x-amz-content-sha256", S3_TYPE_STRING, S3_ABOUT_REQUEST, get_content_hash},
 	{"s3:x-amz-copy-source", S3_TYPE_STRING, S3_ABOUT_REQUEST, get_source},
 	{"s3:x-amz-metadata-directive", S3_TYPE_STRING, S3_ABOUT_REQUEST, get_header},
 	{"s3:x-amz-acl", S3_TYPE_STRING, S3_ABOUT_PROPERTIES, get_header},

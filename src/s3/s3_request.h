@@ -160,6 +160,10 @@ enum s3_code s3_permit(struct s3_req *r, const char *action, const struct s3_res
 enum s3_code s3_permit_unless_denied(struct s3_req *r, const char *action, const struct s3_resource *on) MUST_CHECK;
 /** If the request has the header @name, it must name the owner in @config. */
 enum s3_code s3_permit_owner(struct s3_req *r, const char *name, const json_t *config) MUST_CHECK;
+/** May a copy get the @tags of its source, which can be NULL? Before the source was open, a policy saw only the request's header. */
+enum s3_code s3_permit_inherited_tags(struct s3_req *r, json_t *tags) MUST_CHECK;
+/** Renews r->config. Operations whose body says what they need call this, because a client can send a body very slowly. */
+enum s3_code s3_permit_refresh(struct s3_req *r) MUST_CHECK;
 /** May the user run r->op? */
 enum s3_code s3_permit_op(struct s3_req *r) MUST_CHECK;
 /** The same once the body is there, if it has tags or an ACL, which a policy can test. An ACL becomes the header x-amz-acl. */

@@ -204,6 +204,17 @@ def test_a_condition_on_a_new_object_is_tested_when_its_upload_begins(site):
     assert [site.signed('POST', f'/{b}/k?uploadId={up["UploadId"]}', parts, h).status for h in ({}, {'If-None-Match': '*'})] == [403, 200]
 
 
+def test_conditions_see_what_a_request_really_does(site):
+    b = site.bucket()
+    site.put(b, 'untagged')
+    site.put(b, 'tagged', Tagging='project=x')
+    set_policy(site, b, rule('Deny', 's3:PutObject', f'{b}/once', Null={'s3:if-none-match': True}),
+               rule('Deny', 's3:PutObject', f'{b}/copy', Null={'s3:RequestObjectTag/project': True}))
+    assert [site.signed('PUT', f'/{b}/once', b'x', {'If-None-Match': tag}).status for tag in ('*', '"other"')] == [200, 403]
+    copies = [{'x-amz-copy-source': f'/{b}/{source}', 'x-amz-tagging': 'project=x'} for source in ('untagged', 'tagged')]
+    assert [site.signed('PUT', f'/{b}/copy', b'', headers).status for headers in copies] == [403, 200]
+
+
 # ---- version 2 ----
 
 def test_version_2_in_headers(site):
