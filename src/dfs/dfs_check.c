@@ -295,13 +295,16 @@ punch(struct check *c, daos_obj_id_t oid)
 	return daos_der2errno(rc);
 }
 
-/** Nobody else has the container open, so no lock is held. Notes of places go if they lead nowhere. */
+/** Nobody else has the container open, so there is no lock and no hold. Notes of places go if they lead nowhere. */
 static int
 sweep_row(dfs_t *dfs, dfs_obj_t *table, const char *key, void *arg)
 {
-	dfs_obj_t *obj = NULL;
-	bool       stale = key[0] == DFS_ROW_LOCKS || key[0] == DFS_ROW_HOLDER;
+	struct dfs_entry entry;
+	dfs_obj_t       *obj = NULL;
+	bool             stale = key[0] == DFS_ROW_LOCKS || key[0] == DFS_ROW_HOLDER || key[0] == DFS_ROW_HOLDS;
 
+	if (key[0] == DFS_ROW_ENTRY)
+		stale = dfs_entry_fetch(table->oh, key, false, &entry) == 0 && dfs_file_has_flag(&entry, DFS_SIZE_UNLINKED);
 	if (key[0] == DFS_ROW_PLACE)
 		stale = dfs_open_by_number(dfs, strtoull(key + 1, NULL, 16), &obj) == ENOENT;
 	if (obj != NULL)
@@ -343,9 +346,8 @@ handle_lost(struct check *c, daos_obj_id_t oid)
 		printf("oid[%" PRIu64 "]: %s\n", c->lost_nr, name);
 	if (!(c->flags & (DFS_CHECK_REMOVE | DFS_CHECK_RELINK)))
 		return 0;
-	entry = (struct dfs_entry){.oid = oid, .is_pointer = true}; /* it may have had hard links */
-	rc = dfs_entry_follow(c->dfs, false, &entry) == 0 ? dfs_row_remove(c->dfs, DFS_ROW_ENTRY, dfs_oid2ino(oid)) : 0;
-	if (rc != 0)
+	rc = dfs_row_remove(c->dfs, DFS_ROW_ENTRY, dfs_oid2ino(oid)); /* it may have had hard links, or holds */
+	if (rc != 0 && rc != ENOENT)
 		return rc;
 	dfs_charge_drop(c->dfs, oid);
 	if (c->flags & DFS_CHECK_REMOVE)

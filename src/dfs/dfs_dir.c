@@ -239,6 +239,8 @@ dfs_gone_punch(dfs_t *dfs, const struct dfs_gone *gone)
 		dfs_charge_drop(dfs, gone->oid);
 	if (!gone->found || (!S_ISREG(gone->mode) && !S_ISDIR(gone->mode)))
 		return 0;
+	if (gone->is_placed)
+		(void)!dfs_place_forget(dfs, dfs_oid2ino(gone->oid)); /* otherwise a check removes the row */
 	rc = daos_obj_open(dfs->coh, gone->oid, DAOS_OO_RW, &oh, NULL);
 	if (rc == 0) {
 		rc = daos_obj_punch(oh, DAOS_TX_NONE, DAOS_COND_PUNCH, NULL); /* shards without data have nothing to write */
@@ -278,7 +280,7 @@ unlink_tx(daos_handle_t th, void *arg)
 	if (rc == 0 && u->type == S_IFDIR)
 		rc = dfs_dir_retire(u->dfs, th, entry.oid);
 	if (rc == 0)
-		rc = dfs_name_dropped(u->dfs, th, &entry, &u->gone);
+		rc = dfs_name_dropped_at(u->dfs, th, u->parent->oh, u->name, &entry, &u->gone);
 	return rc != 0 ? rc : dfs_entry_remove(u->parent->oh, th, u->name);
 }
 

@@ -67,6 +67,13 @@ int dfs_stat_if(dfs_obj_t *dir, const char *name, dfs_wanted_cb_t wanted, void *
 typedef int (*dfs_typed_cb_t)(void *arg, const char *name, mode_t type, ino_t ino);
 /** Call @cb with the next names of a directory, as many as one request brings. */
 int dfs_list_typed(dfs_obj_t *dir, daos_anchor_t *anchor, dfs_typed_cb_t cb, void *arg) MUST_CHECK;
+/** The position of a name in a listing is below 2^62, and depends only on the name. @param dir  NULL: it is not stored */
+uint64_t dfs_name_position(const dfs_obj_t *dir, const char *name);
+/**
+ * Makes an anchor for dfs_list_typed() that leaves out no name at or after @position. Returns true if each call then brings later
+ * positions than the calls before it. The names of one call can come in any order.
+ */
+bool dfs_anchor_at(const dfs_obj_t *dir, uint64_t position, daos_anchor_t *ret_anchor) MUST_CHECK;
 /** By a listing. E2BIG: the directory is too large for that to be quick */
 int dfs_subdirs_count(dfs_obj_t *dir, uint32_t *ret_nr) MUST_CHECK;
 
@@ -74,7 +81,8 @@ int dfs_subdirs_count(dfs_obj_t *dir, uint32_t *ret_nr) MUST_CHECK;
 struct dfs_gone {
 	daos_obj_id_t oid;
 	mode_t        mode;
-	bool          found; /**< there is such a thing; else @oid, if it is set, has other names */
+	bool          found; /**< there is such a thing; else @oid, if it is set, has other names or is held by another client */
+	bool          is_placed; /**< a row of a table says where it was */
 };
 
 /**
@@ -114,6 +122,13 @@ int dfs_name_give(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_t *parent, const char *nam
 int dfs_gone_destroy(dfs_t *dfs, const struct dfs_gone *gone) MUST_CHECK;
 /** An open object was renamed by somebody else: where it is now. */
 void dfs_obj_rename(dfs_obj_t *obj, const dfs_obj_t *parent, const char *name);
+/** Whether calls on @obj look for it under another name if it has lost the one that it was opened by. That is the default. */
+void dfs_obj_follow_renames(dfs_obj_t *obj, bool follows);
+/**
+ * If a call has found @obj under another name, makes that its name, so that later calls need no detour. Like dfs_obj_rename(), it
+ * must not run beside other calls that use the name. True: @obj has lost its former name.
+ */
+bool dfs_obj_relocate(dfs_obj_t *obj);
 /**
  * Write at the end of a file, wherever it is: what others append at the same time lies before or behind.
  * @param ret_off    where the bytes are
@@ -157,7 +172,7 @@ const char *dfs_obj_where(const dfs_obj_t *obj, daos_obj_id_t *ret_parent);
 
 /* ---- objects that another client may have removed: dfs_confirm.c ---- */
 
-/** Does the entry of @obj still exist? ENOENT: it was removed, replaced or renamed */
+/** Does the entry of @obj still exist? ENOENT: it was removed or replaced, or renamed and not followed */
 int dfs_obj_confirm(dfs_obj_t *obj) MUST_CHECK;
 /** Does @dir still exist, under whatever name? Sends no request for the root, or if a lease says so. ENOENT */
 int dfs_dir_confirm(dfs_obj_t *dir) MUST_CHECK;

@@ -49,6 +49,9 @@ enum dfs_field {
 #define DFS_OID_BYTES        16
 #define DFS_SIZE_ACL         1     /* it has or had an access control list, or an attribute security.* */
 #define DFS_SIZE_QUOTA       0x100 /* of a directory: the container has quotas */
+#define DFS_SIZE_PLACED      0x200 /* of a file: it was renamed, and a row of a table says where it is */
+#define DFS_SIZE_HELD        0x400 /* of a file: a row of a table lists clients that have it open */
+#define DFS_SIZE_UNLINKED    0x800 /* of a file in a table: it has no name, and is kept for those clients */
 #define DFS_LINK_NR_MAX      65000
 
 struct dfs_entry {
@@ -94,6 +97,12 @@ static inline bool
 dfs_entry_has_quota_mark(const struct dfs_entry *entry)
 {
 	return S_ISDIR(entry->mode) && (entry->size & DFS_SIZE_QUOTA);
+}
+
+static inline bool
+dfs_file_has_flag(const struct dfs_entry *entry, daos_size_t flag)
+{
+	return S_ISREG(entry->mode) && (entry->size & flag);
 }
 
 /** FIFOs, sockets and device nodes: the entry is all that they have. */

@@ -11,7 +11,7 @@
  *   3. A created file has a name until it is unlinked. A crash during a rename never leaves it without a name. A crash during an
  *      unlink can leave an object without a name.
  *   4. An entry in a table counts the pointers to it, and both change in one transaction. The entry stays in the table until it
- *      loses its last name.
+ *      has neither a name nor a hold (dfs_hold.h).
  *   5. No name is added to a directory that was removed, and no directory is its own ancestor (dfs_record.h).
  *
  * Items 3 to 5 are about stored state. tests/unit/dfs/dfs_faults_test.c covers them by failing each request of each operation,
@@ -57,6 +57,8 @@ struct dfs_obj {
 	char             name[DFS_MAX_NAME + 1]; /**< in the parent */
 	_Atomic bool     in_table;               /**< its entry is known to be there, not under its name */
 	_Atomic bool     has_acl;                /**< as its entry said when it was last fetched */
+	_Atomic bool     by_name_only;           /**< it is not looked for under another name: dfs_obj_follow_renames() */
+	_Atomic bool     displaced;              /**< its entry was last found under another name */
 
 	struct dfs_trail *trail;          /**< of a directory, a reference: dfs_record.h */
 	_Atomic bool      record_doubted; /**< of a directory: its record may be missing, so the next insert reads it */
@@ -85,6 +87,7 @@ struct dfs {
 	daos_handle_t       super_oh;
 	_Atomic bool        raised; /**< the superblock is known to have DFS_SB_VERSION_LINKS, or more */
 	_Atomic unsigned    features; /**< bits of enum dfs_feature */
+	_Atomic uint64_t    holder_id; /**< of the holds of this mount; 0: it never took one */
 	struct dfs_ledger  *ledger;
 	struct wb_cache    *wb;   /**< NULL: each change goes to the engines at once */
 	dfs_obj_t           root; /**< entry "/" of the super object */
@@ -205,6 +208,7 @@ enum dfs_row_kind {
 	DFS_ROW_ENTRY = 'e',  /**< by inode number */
 	DFS_ROW_LOCKS = 'l',  /**< the same */
 	DFS_ROW_PLACE = 'p',  /**< the same */
+	DFS_ROW_HOLDS = 'o',  /**< the same */
 	DFS_ROW_HOLDER = 'h', /**< by its ID */
 	DFS_ROW_CHARGE = 'q', /**< by inode number */
 	DFS_ROW_FENCE = 'f',  /**< by the number of the copy: dfs_txn.h */
@@ -233,6 +237,10 @@ struct dfs_place dfs_obj_place(const dfs_obj_t *obj);
 int dfs_place_get(daos_handle_t oh, daos_handle_t th, const char *key, struct dfs_place *ret_place) MUST_CHECK;
 /** Stores a place. The modification time of the object stays. */
 int dfs_place_put(daos_handle_t oh, daos_handle_t th, const char *key, const struct dfs_place *place) MUST_CHECK;
+/** Where @obj was put by its last rename. Only the entry there can say whether that is still true. ENOENT: nothing is noted */
+int dfs_place_noted(dfs_obj_t *obj, daos_handle_t th, struct dfs_place *ret_place) MUST_CHECK;
+/** Transaction @th moves @entry to @place. This notes the place, so that clients that have it open find it. Flags @entry. */
+int dfs_place_moved(dfs_t *dfs, daos_handle_t th, struct dfs_entry *entry, const struct dfs_place *place) MUST_CHECK;
 /** Does the name at @place belong to @oid? ENOENT */
 int dfs_place_confirm(dfs_t *dfs, daos_handle_t th, const struct dfs_place *place, daos_obj_id_t oid) MUST_CHECK;
 
@@ -261,11 +269,23 @@ int dfs_name_find(dfs_obj_t *dir, const char *name, bool value, struct dfs_entry
 enum dfs_use { DFS_USE_READ, DFS_USE_ATTRS, DFS_USE_XATTRS, DFS_USE_NAME };
 /** Works on the entry of @obj, dkey @key of @oh. ENOENT: it is not there */
 typedef int (*dfs_entry_fn_t)(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg);
-/** Run @fn where the entry of an open object is: under its name, else in its table. ENOENT: in neither place */
+/** Run @fn where the entry of an open object is: under its name, in its table, or where a rename has put it. ENOENT */
 int dfs_with_entry(dfs_t *dfs, dfs_obj_t *obj, enum dfs_use use, dfs_entry_fn_t fn, void *arg) MUST_CHECK;
-/** Transaction @th takes away the name that has @entry, or moves it. @param ret_gone  found: it was the last one */
-int dfs_name_dropped(dfs_t *dfs, daos_handle_t th, const struct dfs_entry *entry, struct dfs_gone *ret_gone) MUST_CHECK;
+/**
+ * Transaction @th is about to remove or replace @entry, which is at @name of @oh. Call this before it changes the name.
+ * @param ret_gone  found: it was the last name, and no other client holds the file
+ */
+int dfs_name_dropped_at(dfs_t *dfs, daos_handle_t th, daos_handle_t oh, const char *name, const struct dfs_entry *entry,
+			struct dfs_gone *ret_gone) MUST_CHECK;
+/** What is left to destroy of a file that has lost @entry, its last one. */
+struct dfs_gone dfs_gone_of(const struct dfs_entry *entry);
+/** Transaction @th moves the name that has @entry. */
 int dfs_name_moved(dfs_t *dfs, daos_handle_t th, struct dfs_entry *entry) MUST_CHECK;
+
+/* ---- holds: dfs_hold.c ---- */
+
+/** Transaction @th takes the last name of @entry. Does another live client hold the file? If not, its holds are removed. */
+int dfs_holds_judge(dfs_t *dfs, daos_handle_t th, const struct dfs_entry *entry, bool *ret_held) MUST_CHECK;
 
 /* ---- extended attributes: dfs_xattr.c ---- */
 

@@ -10,6 +10,8 @@
 #include "dfs/dfs_record.h"
 #include "dfs/writeback/wb_ops.h"
 
+#define FOLLOW_NR_MAX 100 /* renames that one call follows */
+
 static int
 row_open(dfs_t *dfs, daos_obj_id_t oid, struct dfs_row *ret_row)
 {
@@ -24,6 +26,8 @@ row_fetch(const struct dfs_row *row, daos_handle_t th, daos_obj_id_t oid, bool v
 
 	if (rc != 0)
 		return rc;
+	if (dfs_file_has_flag(&entry, DFS_SIZE_UNLINKED))
+		return ENOENT;
 	if (entry.link_nr == 0 || S_ISDIR(entry.mode) || !dfs_same_oid(entry.oid, oid)) {
 		D_ERROR("entry \"%s\" of a file with hard links is damaged: restore the file from a snapshot or backup\n",
 			row->key);
@@ -85,32 +89,82 @@ dfs_name_find(dfs_obj_t *dir, const char *name, bool value, struct dfs_entry *re
 	return rc == 0 && ret_entry->is_pointer ? dfs_entry_find(dir->dfs, dir->oh, name, value, ret_entry) : rc;
 }
 
+struct entry_call {
+	dfs_obj_t     *obj;
+	enum dfs_use   use;
+	dfs_entry_fn_t fn;
+	void          *arg;
+};
+
+static int
+call_by_name(const struct entry_call *call, const struct dfs_place *place)
+{
+	dfs_t        *dfs = call->obj->dfs;
+	daos_handle_t oh;
+	int           rc = daos_der2errno(daos_obj_open(dfs->coh, place->dir, dfs->writable ? DAOS_OO_RW : DAOS_OO_RO, &oh, NULL));
+
+	if (rc != 0)
+		return rc;
+	rc = wb_bypass_begin(dfs, place->dir, place->name, call->use);
+	if (rc == 0)
+		rc = call->fn(call->obj, oh, place->name, call->arg);
+	wb_bypass_end(dfs, place->dir, call->use, rc);
+	daos_obj_close(oh, NULL);
+	return rc;
+}
+
+static int
+call_in_table(const struct entry_call *call)
+{
+	struct dfs_row row;
+	int            rc = S_ISDIR(call->obj->mode) ? ENOENT : row_open(call->obj->dfs, call->obj->oid, &row);
+
+	if (rc != 0)
+		return rc;
+	rc = call->fn(call->obj, row.oh, row.key, call->arg);
+	dfs_row_close(&row);
+	if (rc == 0)
+		call->obj->in_table = true;
+	return rc;
+}
+
+/**
+ * Tries the places that renames have noted. The object can be renamed again between two requests, even back to a place that was
+ * tried. So it counts as gone only if the note is missing, or has led nowhere twice in a row.
+ */
+static int
+call_after_renames(const struct entry_call *call, const struct dfs_place *opened_at)
+{
+	struct dfs_place tried = {0}, place;
+	uint32_t         miss_nr = 0;
+
+	for (uint32_t nr = 0; nr < FOLLOW_NR_MAX && miss_nr < 2; nr++) {
+		int rc = dfs_place_noted(call->obj, DAOS_TX_NONE, &place);
+
+		if (rc != 0)
+			return rc;
+		rc = call_by_name(call, &place);
+		if (rc != ENOENT) {
+			call->obj->displaced = memcmp(&place, opened_at, sizeof(place)) != 0;
+			return rc;
+		}
+		miss_nr = memcmp(&place, &tried, sizeof(place)) == 0 ? miss_nr + 1 : 0;
+		tried = place;
+	}
+	return call_in_table(call); /* it may have got a second name meanwhile */
+}
+
 int
 dfs_with_entry(dfs_t *dfs, dfs_obj_t *obj, enum dfs_use use, dfs_entry_fn_t fn, void *arg)
 {
-	struct dfs_row row;
-	daos_handle_t  oh;
-	int            rc;
+	const struct entry_call call = {obj, use, fn, arg};
+	const struct dfs_place  place = dfs_obj_place(obj);
+	int                     rc = obj->in_table ? ENOENT : call_by_name(&call, &place);
 
-	if (!obj->in_table) {
-		rc = dfs_parent_open(dfs, obj, dfs->writable, &oh);
-		if (rc != 0)
-			return rc;
-		rc = wb_bypass_begin(dfs, obj->parent_oid, obj->name, use);
-		if (rc == 0)
-			rc = fn(obj, oh, obj->name, arg);
-		wb_bypass_end(dfs, obj->parent_oid, use, rc);
-		daos_obj_close(oh, NULL);
-		if (rc != ENOENT || S_ISDIR(obj->mode))
-			return rc;
-	}
-	rc = row_open(dfs, obj->oid, &row);
-	if (rc != 0)
-		return rc;
-	rc = fn(obj, row.oh, row.key, arg);
-	dfs_row_close(&row);
-	if (rc == 0)
-		obj->in_table = true;
+	if (rc == ENOENT)
+		rc = call_in_table(&call);
+	if (rc == ENOENT && !obj->by_name_only && (S_ISREG(obj->mode) || S_ISDIR(obj->mode)))
+		rc = call_after_renames(&call, &place);
 	return rc;
 }
 
@@ -121,6 +175,19 @@ dfs_obj_had_hard_links(const dfs_obj_t *obj)
 }
 
 /* ---- counting names ---- */
+
+/** The file of a row loses its last name. If another client holds the file, the row stays, and @entry gets DFS_SIZE_UNLINKED. */
+static int
+row_unlink(dfs_t *dfs, daos_handle_t th, const struct dfs_row *row, struct dfs_entry *entry)
+{
+	bool held;
+	int  rc = dfs_holds_judge(dfs, th, entry, &held);
+
+	if (rc != 0 || !held)
+		return rc != 0 ? rc : dfs_entry_remove(row->oh, th, row->key);
+	entry->size |= DFS_SIZE_UNLINKED;
+	return dfs_row_change(row, th, DFS_FIELD(LINK_NR) | DFS_FIELD(SIZE) | DFS_FIELDS_CTIME, entry);
+}
 
 /** The entry in the table gets @by more names, and goes with its last. */
 static int
@@ -138,7 +205,7 @@ count_names(dfs_t *dfs, daos_handle_t th, daos_obj_id_t oid, int by, struct dfs_
 		ret_entry->link_nr += (uint32_t)by;
 		ret_entry->ctime = dfs_now();
 		if (ret_entry->link_nr == 0)
-			rc = dfs_entry_remove(row.oh, th, row.key);
+			rc = row_unlink(dfs, th, &row, ret_entry);
 		else
 			rc = dfs_row_change(&row, th, DFS_FIELD(LINK_NR) | DFS_FIELDS_CTIME, ret_entry);
 	}
@@ -146,14 +213,50 @@ count_names(dfs_t *dfs, daos_handle_t th, daos_obj_id_t oid, int by, struct dfs_
 	return rc;
 }
 
-int
-dfs_name_dropped(dfs_t *dfs, daos_handle_t th, const struct dfs_entry *entry, struct dfs_gone *ret_gone)
+/** A file with one name loses it. If another client holds the file, @entry gets DFS_SIZE_UNLINKED and moves to its table. */
+static int
+entry_unlink(dfs_t *dfs, daos_handle_t th, daos_handle_t oh, const char *name, struct dfs_entry *entry)
 {
-	struct dfs_entry left = {.mode = entry->mode};
-	int              rc = entry->is_pointer ? count_names(dfs, th, entry->oid, -1, &left) : 0;
+	struct dfs_entry_image *image = NULL;
+	struct dfs_row          row;
+	bool                    held;
+	int                     rc = dfs_holds_judge(dfs, th, entry, &held);
 
-	*ret_gone = (struct dfs_gone){.oid = entry->oid, .mode = left.mode, .found = rc == 0 && left.link_nr == 0};
-	return rc == ENOENT ? 0 : rc; /* a pointer to nothing can be removed */
+	if (rc == 0 && held)
+		rc = row_open(dfs, entry->oid, &row);
+	if (rc != 0 || !held)
+		return rc;
+	entry->size |= DFS_SIZE_UNLINKED;
+	entry->ctime = dfs_now();
+	rc = dfs_image_load(oh, th, name, &image);
+	if (image != NULL) {
+		*dfs_image_entry(image) = *entry;
+		rc = dfs_image_insert(row.oh, th, row.key, image);
+	}
+	dfs_image_free(image);
+	dfs_row_close(&row);
+	return rc;
+}
+
+struct dfs_gone
+dfs_gone_of(const struct dfs_entry *entry)
+{
+	bool is_placed = dfs_file_has_flag(entry, DFS_SIZE_PLACED);
+
+	return (struct dfs_gone){.oid = entry->oid, .mode = entry->mode, .found = true, .is_placed = is_placed};
+}
+
+int
+dfs_name_dropped_at(dfs_t *dfs, daos_handle_t th, daos_handle_t oh, const char *name, const struct dfs_entry *entry,
+		    struct dfs_gone *ret_gone)
+{
+	struct dfs_entry left = *entry;
+	int              rc;
+
+	rc = entry->is_pointer ? count_names(dfs, th, entry->oid, -1, &left) : entry_unlink(dfs, th, oh, name, &left);
+	*ret_gone = dfs_gone_of(&left);
+	ret_gone->found = rc == 0 && left.link_nr == 0 && !dfs_file_has_flag(&left, DFS_SIZE_UNLINKED);
+	return rc == ENOENT && entry->is_pointer ? 0 : rc; /* a pointer to nothing can be removed */
 }
 
 int

@@ -63,6 +63,23 @@ dfs_holder_end(dfs_t *dfs, const struct dfs_holder *holder)
 	return rc == ENOENT ? 0 : rc;
 }
 
+int
+dfs_holder_confirm(dfs_t *dfs, uint64_t id, uint64_t now_ns)
+{
+	uint64_t       until_ns;
+	uint8_t        until[8] = {0};
+	size_t         bytes = sizeof(until);
+	struct dfs_row row;
+	int            rc = dfs_row_open(dfs, DFS_ROW_HOLDER, id, &row);
+
+	if (rc != 0)
+		return rc;
+	rc = dfs_row_get(&row, DAOS_TX_NONE, until, &bytes);
+	dfs_row_close(&row);
+	(void)dfs_get_le(until, &until_ns, sizeof(until));
+	return rc == 0 && until_ns < now_ns - HLC_EPSILON_NS ? ENOENT : rc;
+}
+
 /** 0: holder @id lives. ENOENT: it has ended, or @th ends it, unless it renews before the commit. */
 static int
 holder_judge(dfs_t *dfs, daos_handle_t th, const struct dfs_holder *self, uint64_t id)

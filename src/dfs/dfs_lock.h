@@ -26,6 +26,8 @@ struct dfs_holder {
 int dfs_holder_begin(dfs_t *dfs, uint64_t life_ns, struct dfs_holder *ret_holder) MUST_CHECK;
 /** ENOENT: too late, its locks are lost */
 int dfs_holder_renew(dfs_t *dfs, struct dfs_holder *holder) MUST_CHECK;
+/** Does holder @id live at @now_ns of the engines' clock? ENOENT */
+int dfs_holder_confirm(dfs_t *dfs, uint64_t id, uint64_t now_ns) MUST_CHECK;
 /** All its locks end with it. */
 int dfs_holder_end(dfs_t *dfs, const struct dfs_holder *holder) MUST_CHECK;
 

@@ -68,6 +68,8 @@ dfs_obj_entry(dfs_obj_t *obj, daos_handle_t oh, const char *key, struct dfs_entr
 
 	if (rc == 0 && (ret_entry->is_pointer || !dfs_same_oid(ret_entry->oid, obj->oid)))
 		rc = ENOENT;
+	if (rc == 0 && obj->by_name_only && dfs_file_has_flag(ret_entry, DFS_SIZE_UNLINKED))
+		rc = ENOENT;
 	if (rc == 0 && dfs_entry_has_acl(ret_entry))
 		dfs_obj_acl_seen(obj);
 	if (rc == 0 && dfs_entry_has_quota_mark(ret_entry))
@@ -235,6 +237,7 @@ dfs_obj_rename(dfs_obj_t *obj, const dfs_obj_t *parent, const char *name)
 	pthread_mutex_lock(&obj->dfs->lock);
 	obj->parent_oid = parent->oid;
 	snprintf(obj->name, sizeof(obj->name), "%s", name);
+	obj->displaced = false;
 	pthread_mutex_unlock(&obj->dfs->lock);
 }
 

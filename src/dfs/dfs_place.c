@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Finding a file by its inode number. An index of all files would cost every create a transaction. So only who needs it notes where
- * a file is, and a note is a hint: what it leads to is checked.
+ * Finding a file by its identity. An index of all files would cost every create a transaction. So the place of a file is noted only
+ * when the file is renamed, or exported over NFS. A note is a hint: what it leads to is checked. For a directory, the note is its
+ * record.
  */
-#include "dfs/dfs_internal.h"
+#include "dfs/dfs_record.h"
 
 #include "object/obj_client.h"
 
@@ -86,6 +87,59 @@ dfs_place_confirm(dfs_t *dfs, daos_handle_t th, const struct dfs_place *place, d
 	rc = dfs_entry_fetch_tx(oh, th, place->name, false, &entry);
 	(void)daos_obj_close(oh, NULL);
 	return rc == 0 && !dfs_same_oid(entry.oid, oid) ? ENOENT : rc;
+}
+
+int
+dfs_place_noted(dfs_obj_t *obj, daos_handle_t th, struct dfs_place *ret_place)
+{
+	struct dfs_row row;
+	int            rc;
+
+	if (S_ISDIR(obj->mode))
+		return dfs_record_get(obj->dfs, th, obj->oid, ret_place);
+	rc = dfs_row_open(obj->dfs, DFS_ROW_PLACE, dfs_oid2ino(obj->oid), &row);
+	if (rc != 0)
+		return rc;
+	rc = dfs_place_get(row.oh, th, row.key, ret_place);
+	dfs_row_close(&row);
+	return rc;
+}
+
+int
+dfs_place_moved(dfs_t *dfs, daos_handle_t th, struct dfs_entry *entry, const struct dfs_place *place)
+{
+	struct dfs_row row;
+	int            rc;
+
+	if (S_ISDIR(entry->mode))
+		return dfs_record_put(dfs, th, entry->oid, place);
+	if (!S_ISREG(entry->mode)) /* a hard link is found in its table, and other types are not opened */
+		return 0;
+	rc = dfs_row_open(dfs, DFS_ROW_PLACE, dfs_oid2ino(entry->oid), &row);
+	if (rc != 0)
+		return rc;
+	entry->size |= DFS_SIZE_PLACED;
+	rc = dfs_place_put(row.oh, th, row.key, place);
+	dfs_row_close(&row);
+	return rc;
+}
+
+void
+dfs_obj_follow_renames(dfs_obj_t *obj, bool follows)
+{
+	obj->by_name_only = !follows;
+}
+
+bool
+dfs_obj_relocate(dfs_obj_t *obj)
+{
+	struct dfs_place place;
+
+	if (!obj->displaced)
+		return false;
+	if (dfs_place_noted(obj, DAOS_TX_NONE, &place) == 0)
+		dfs_obj_rename(obj, &(dfs_obj_t){.oid = place.dir}, place.name);
+	return true;
 }
 
 int

@@ -185,16 +185,9 @@ dfs_record_establish(dfs_obj_t *dir)
 int
 dfs_dir_confirm(dfs_obj_t *dir)
 {
-	struct dfs_place place;
-	int              rc;
+	int rc = dfs_is_root(dir->dfs, dir->oid) ? 0 : wb_dir_exists(dir);
 
-	if (dfs_is_root(dir->dfs, dir->oid))
-		return 0;
-	rc = wb_dir_exists(dir);
-	if (rc != WB_NOT_CACHED)
-		return rc;
-	rc = record_get(dir->oh, DAOS_TX_NONE, 0, &place);
-	return rc == ENOENT ? dfs_obj_confirm(dir) : rc;
+	return rc == WB_NOT_CACHED ? dfs_obj_confirm(dir) : rc;
 }
 
 /* ---- removing ---- */

@@ -17,8 +17,8 @@
 int dfs_dir_insert(dfs_obj_t *dir, const char *name, const struct dfs_entry *entry, const struct dfs_xattr *xattrs,
 		   uint32_t xattr_nr) MUST_CHECK;
 /**
- * Makes transaction @th, which adds @name to @dir, fail if @dir was removed. Run the transaction with dfs_tx_run_in(), and pass @dir
- * to that. Normally this sends no request, and the commit tests the record. If that test fails, the next try of the transaction
+ * Makes transaction @th, which adds @name to @dir, fail if @dir was removed. Pass @dir to the dfs_tx_run_in() that runs it.
+ * Normally this sends no request, and the commit tests the record. If that test fails, the next try of the transaction
  * looks for the directory's entry here. @name is NULL if there are several. ENOENT: @dir was removed
  */
 int dfs_dir_require(dfs_obj_t *dir, daos_handle_t th, const char *name) MUST_CHECK;

@@ -53,14 +53,14 @@ names_run(dfs_obj_t *dir1, const char *name1, dfs_obj_t *dir2, const char *name2
 	return rc;
 }
 
-/** Transaction @th gives @entry the name @new_name. The record of a directory follows it. */
+/** Transaction @th gives @entry the name @new_name. Clients that have it open can follow it there. */
 static int
 entry_relocate(daos_handle_t th, struct dfs_entry *entry, const dfs_obj_t *parent, dfs_obj_t *new_parent, const char *new_name)
 {
 	struct dfs_place place = dfs_place_of(new_parent->oid, new_name);
 	int              rc = dfs_name_moved(parent->dfs, th, entry);
 
-	return rc != 0 || !S_ISDIR(entry->mode) ? rc : dfs_record_put(parent->dfs, th, entry->oid, &place);
+	return rc != 0 ? rc : dfs_place_moved(parent->dfs, th, entry, &place);
 }
 
 static int
@@ -114,7 +114,7 @@ names_change(struct move *m, daos_handle_t th)
 	if (rc == 0)
 		rc = entry_relocate(th, src, m->parent, m->new_parent, m->new_name);
 	if (rc == 0 && dst != NULL)
-		rc = dfs_name_dropped(m->dfs, th, dst, &m->gone);
+		rc = dfs_name_dropped_at(m->dfs, th, m->new_parent->oh, m->new_name, dst, &m->gone);
 	if (rc == 0)
 		rc = dst == NULL ? dfs_image_insert(m->new_parent->oh, th, m->new_name, m->src)
 				 : dfs_image_replace(m->new_parent->oh, th, m->new_name, m->src, m->dst);

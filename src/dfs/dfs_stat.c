@@ -87,7 +87,7 @@ entry_to_stat(dfs_t *dfs, const struct dfs_entry *entry, const struct client_arr
 	*st          = (struct stat){0};
 	st->st_ino   = dfs_oid2ino(entry->oid);
 	st->st_mode  = entry->mode;
-	st->st_nlink = MAX_OF(entry->link_nr, 1u);
+	st->st_nlink = dfs_file_has_flag(entry, DFS_SIZE_UNLINKED) ? 0 : MAX_OF(entry->link_nr, 1u);
 	st->st_uid   = entry->uid;
 	st->st_gid   = entry->gid;
 	st->st_blksize =

@@ -81,6 +81,8 @@ charge_new_file(dfs_t *dfs, struct follow_up *f)
 static void
 follow_up_run(dfs_t *dfs, struct follow_up *f)
 {
+	struct dfs_gone gone = dfs_gone_of(&f->entry);
+
 	switch (f->kind) {
 	case CHARGE_NEW:
 		charge_new_file(dfs, f);
@@ -92,7 +94,7 @@ follow_up_run(dfs_t *dfs, struct follow_up *f)
 		dfs_charge_drop(dfs, f->entry.oid);
 		break;
 	case DESTROY:
-		if (dfs_gone_destroy(dfs, &(struct dfs_gone){.oid = f->entry.oid, .mode = f->entry.mode, .found = true}) != 0)
+		if (dfs_gone_destroy(dfs, &gone) != 0)
 			D_WARN("the removed file \"%s\" still takes space: `daos fs check` frees it\n", f->name);
 		break;
 	}
@@ -380,11 +382,12 @@ dfs_txn_remove(struct dfs_txn *txn, dfs_obj_t *dir, const struct dfs_item *item)
 
 	dir = dir_or_root(txn->dfs, dir);
 	if (rc == 0)
-		rc = dfs_entry_remove(dir->oh, txn->th, item->obj->name);
+		rc = dfs_name_dropped_at(txn->dfs, txn->th, dir->oh, item->obj->name, &content, &gone);
 	if (rc == 0)
-		rc = dfs_name_dropped(txn->dfs, txn->th, &content, &gone);
+		rc = dfs_entry_remove(dir->oh, txn->th, item->obj->name);
 	if (rc != 0 || !gone.found)
 		return rc;
+	in_txn &= !gone.is_placed; /* its row goes with it */
 	(void)follow_up_add(txn, in_txn ? CHARGE_DROP : DESTROY, dir, item->obj->name, &item->entry);
 	return in_txn ? object_punch(txn, gone.oid) : 0;
 }
@@ -439,6 +442,15 @@ image_of_item(dfs_obj_t *dir, const struct dfs_item *item, struct dfs_entry_imag
 	return rc == ENOENT || rc == E2BIG ? ERESTART : rc;
 }
 
+/** Lets a mount that holds the file find it at its new name. For other files the gateway saves that write. */
+static int
+held_file_moved(struct dfs_txn *txn, struct dfs_entry *entry, const dfs_obj_t *to_dir, const char *to_name)
+{
+	struct dfs_place place = dfs_place_of(to_dir->oid, to_name);
+
+	return dfs_file_has_flag(entry, DFS_SIZE_HELD) ? dfs_place_moved(txn->dfs, txn->th, entry, &place) : 0;
+}
+
 int
 dfs_txn_move(struct dfs_txn *txn, dfs_obj_t *dir, const struct dfs_item *item, dfs_obj_t *to_dir, const char *to_name,
 	     const struct dfs_xattr *xattr)
@@ -458,6 +470,8 @@ dfs_txn_move(struct dfs_txn *txn, dfs_obj_t *dir, const struct dfs_item *item, d
 		rc = image_of_item(dir, item, &image);
 	if (rc == 0)
 		rc = dfs_entry_remove(dir->oh, txn->th, item->obj->name);
+	if (rc == 0)
+		rc = held_file_moved(txn, dfs_image_entry(image), to_dir, to_name);
 	if (rc == 0)
 		rc = dfs_image_insert(to_dir->oh, txn->th, to_name, image);
 	if (rc == 0 && xattr != NULL)
@@ -486,7 +500,8 @@ dfs_txn_retire(struct dfs_txn *txn, dfs_obj_t *dir, const struct dfs_item *item,
 		return dfs_pointer_write(to_dir->oh, txn->th, to_name, entry.oid, NULL);
 	entry.mode = S_IFREG | 0600; /* it has lost its access control list */
 	entry.size &= ~(daos_size_t)DFS_SIZE_ACL;
-	return dfs_entry_insert_tx(to_dir->oh, txn->th, to_name, &entry);
+	rc = held_file_moved(txn, &entry, to_dir, to_name);
+	return rc != 0 ? rc : dfs_entry_insert_tx(to_dir->oh, txn->th, to_name, &entry);
 }
 
 int

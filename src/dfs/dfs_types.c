@@ -3,6 +3,8 @@
 #include "dfs/writeback/wb_ops.h"
 
 #include <daos_pipeline.h>
+#include "object/obj_client.h"
+#include "placement/placement.h"
 
 #define BATCH_NR      512
 #define HEAD_BYTES    (4 + DFS_OID_BYTES) /* of an inode: mode and object */
@@ -93,6 +95,55 @@ dfs_list_typed(dfs_obj_t *dir, daos_anchor_t *anchor, dfs_typed_cb_t cb, void *a
 		anchor->da_type = DAOS_ANCHOR_TYPE_EOF;
 	return rc == WB_NOT_CACHED ? list_stored(dir, anchor, cb, arg) : rc;
 }
+
+/* ---- positions: the group of a name in the high bits, and its order within the group in the others ---- */
+
+#define POSITION_BITS 62
+
+static uint32_t
+group_nr_of(const dfs_obj_t *dir)
+{
+	uint32_t nr = 1;
+
+	return dir != NULL && dc_obj_grps(client_current(), dir->oh, &nr) == 0 ? nr : 1;
+}
+
+static unsigned
+order_bits(uint32_t group_nr)
+{
+	return group_nr == 1 ? POSITION_BITS : POSITION_BITS - (32 - (unsigned)__builtin_clz(group_nr - 1));
+}
+
+uint64_t
+dfs_name_position(const dfs_obj_t *dir, const char *name)
+{
+	uint32_t group_nr = group_nr_of(dir);
+	unsigned bits = order_bits(group_nr);
+	uint64_t group;
+	d_iov_t  dkey;
+
+	d_iov_set(&dkey, (char *)name, strlen(name));
+	group = group_nr == 1 ? 0 : pl_dkey_group(pl_dkey_hash(dir->oid, &dkey), group_nr);
+	return group << bits | dc_obj_dkey_order(&dkey) >> (64 - bits);
+}
+
+bool
+dfs_anchor_at(const dfs_obj_t *dir, uint64_t position, daos_anchor_t *ret_anchor)
+{
+	uint32_t group_nr = group_nr_of(dir);
+	unsigned bits = order_bits(group_nr);
+
+	*ret_anchor = (daos_anchor_t)DAOS_ANCHOR_INIT;
+	if (daos_is_dkey_lexical(dir->oid))
+		return false;
+	if (position >> bits >= group_nr)
+		ret_anchor->da_type = DAOS_ANCHOR_TYPE_EOF;
+	else if (position > 0)
+		dc_obj_anchor_order(ret_anchor, (uint32_t)(position >> bits), position << (64 - bits));
+	return true;
+}
+
+/* ---- counting subdirectories ---- */
 
 struct count {
 	uint32_t entry_nr, dir_nr;

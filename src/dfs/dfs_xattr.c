@@ -190,7 +190,8 @@ get_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
 	d_sg_list_t   sgls[2] = {{.sg_nr = 2, .sg_iovs = iovs}, {.sg_nr = 1, .sg_iovs = &iovs[2]}};
 	daos_iod_t    iods[2] = {{.iod_type = DAOS_IOD_SINGLE, .iod_size = DAOS_REC_ANY, .iod_nr = 1},
 				 {.iod_type = DAOS_IOD_ARRAY, .iod_size = 1, .iod_nr = 1, .iod_recxs = &recx}};
-	int           rc;
+	struct dfs_entry entry;
+	int              rc;
 
 	d_iov_set(&dkey, (char *)key, strlen(key));
 	d_iov_set(&iods[0].iod_name, x->akey, strlen(x->akey));
@@ -207,14 +208,13 @@ get_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
 	}
 	if (rc != 0)
 		return daos_der2errno(rc);
+	dfs_inode_fields(inode, &entry);
+	if (x->bytes > 0 && iods[1].iod_size != 0 && !dfs_same_oid(entry.oid, obj->oid))
+		return ENOENT; /* another file has taken the name */
 	if (iods[0].iod_size == 0)
 		return iods[1].iod_size == 0 ? ENOENT : ENODATA;
-	if (x->bytes > 0 && is_access_acl(x) && dfs_acl_is_valid(x->value, iods[0].iod_size - 1)) {
-		struct dfs_entry entry;
-
-		dfs_inode_fields(inode, &entry);
+	if (x->bytes > 0 && is_access_acl(x) && dfs_acl_is_valid(x->value, iods[0].iod_size - 1))
 		dfs_acl_from_mode(x->value, iods[0].iod_size - 1, entry.mode);
-	}
 	x->bytes = iods[0].iod_size - 1;
 	return 0;
 }

@@ -38,6 +38,7 @@
 #include "dfuse/dfuse_gate.h"
 #include "dfuse/dfuse_gone.h"
 #include "dfuse/dfuse_holder.h"
+#include "dfuse/dfuse_holds.h"
 #include "dfuse/dfuse_interrupt.h"
 #include "dfuse/dfuse_itable.h"
 #include "dfuse/dfuse_missing.h"
@@ -65,6 +66,7 @@ struct dfuse_cont {
 	unsigned             slot; /* in the order they were opened; goes into inode numbers */
 	struct dfuse_caching caching;
 	struct dfuse_holder  holder; /* not of a snapshot */
+	struct dfuse_holds   holds;  /* not of a snapshot */
 	bool                 wb_cache;
 	bool                 read_only; /* by the command line, or since the user may not write */
 	bool                 exported;  /* it is the root of a mount with --export */
@@ -175,7 +177,7 @@ struct dfuse_inode {
 	bool                gone_set;
 	bool                     is_tmpfile;  /* it never had a name */
 	struct dfs_gone     gone;        /* no name any more */
-	struct dfuse_gone_xattrs gone_xattrs; /* set since then */
+	struct dfuse_gone_xattrs gone_xattrs; /* those it had while it was open here, and those set since */
 	uint64_t            close_ns;    /* of the last close, 0: never */
 	daos_epoch_t        set_at;      /* newest change of data when a time was last set */
 	struct timespec          read_ctime;  /* its time of change when reading last set the access time */
@@ -200,6 +202,11 @@ struct dfuse_inode {
 	_Atomic bool    lacks_caps;    /* security.capability was removed for a write since the file was last opened */
 
 	uint64_t links_unsure_ns; /* until then the kernel may have cached a hard link to it that another client has replaced */
+
+	struct dfuse_hold hold;
+
+	_Atomic bool     lost_name;     /* another client has renamed it, and the kernel may still have the old name */
+	_Atomic uint64_t miss_check_ns; /* of a directory: when a missing name last made us check that it still exists */
 
 	_Atomic int      wb_error;       /* of the last write-back that failed; 0: nothing to report */
 	_Atomic uint64_t wb_error_fh_nr; /* files that were opened after this one do not get it */
@@ -300,8 +307,27 @@ MAY_YIELD int dfuse_file_confirm_end(struct dfuse *d, struct dfuse_inode *inode,
 /** dfs_read() with both checks. */
 MAY_YIELD int dfuse_file_read(struct dfuse *d, struct dfuse_inode *inode, void *buf, size_t bytes, off_t off,
 			      size_t *ret_bytes) MUST_CHECK;
+/** Returns @result of a lookup in @dir, or ESTALE if the kernel should first find @dir again by its path. */
+MAY_YIELD int dfuse_lookup_result(struct dfuse *d, struct dfuse_inode *dir, const char *name, int result) MUST_CHECK;
+/** Refuses one call in a directory that another client has renamed. If the call came by a working directory, its retry succeeds. */
+int dfuse_dir_refuse_once(struct dfuse_inode *dir) MUST_CHECK;
+/** Before a call that is known to come by a path: has an open file lost the name that the kernel has for it? */
+MAY_YIELD int dfuse_name_confirm(struct dfuse_inode *inode) MUST_CHECK;
+/** Returns @error of a call on an inode. ENOENT says that its entry is gone, and becomes ESTALE. */
+static inline int
+dfuse_inode_error(int error)
+{
+	return error == ENOENT ? ESTALE : error;
+}
 /** Returns @error of a call in @dir. ENOENT becomes ESTALE if another client has removed @dir. */
 MAY_YIELD int dfuse_dir_error(struct dfuse_inode *dir, int error) MUST_CHECK;
+
+/* ---- open files that lose their last name: dfuse_holds.c ---- */
+
+/** The number of opens has changed. The caller holds the inode's write lock. */
+void dfuse_hold_update(struct dfuse *d, struct dfuse_inode *inode);
+/** This mount is about to remove or replace @name. If that file is open, its inode gets a copy of its extended attributes. */
+MAY_YIELD void dfuse_holds_save_xattrs(struct dfuse *d, struct dfuse_inode *dir, const char *name);
 
 /* ---- leases: dfuse_leases.c ---- */
 

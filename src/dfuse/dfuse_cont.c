@@ -116,6 +116,7 @@ cont_mount(struct dfuse *d, struct dfuse_pool *pool, struct dfuse_cont *cont)
 		cont->read_only = true;
 	dfuse_quota_init(cont);
 	dfuse_holder_init(&cont->holder, cont->dfs, d->args.lock_sec);
+	dfuse_holds_init(&cont->holds, cont->dfs);
 	if (d->args.caching)
 		dfuse_caching_load(&cont->caching, cont->coh);
 	cont->wb_cache = d->args.wb_cache && (cont->caching.data_sec > 0 || cont->caching.data_open);

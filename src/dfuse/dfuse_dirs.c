@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Listing directories. An open directory keeps the names it has read so far: offset n is the n-th of
- * them, with "." and ".." first, so seeking works and each name comes once. Reading from the start
- * again reads anew.
+ * Listing directories. The offset of a name comes from the name alone (dfs_name_position()), with "." and ".." first. An offset
+ * therefore stays valid on another descriptor or mount, and while other names come and go. NFS servers depend on that.
+ *
+ * An open directory keeps the names that it has read since its last seek, sorted by offset. Reading from the start reads anew.
  */
 #include "dfuse/dfuse_snap.h"
 
 #define INO_UNKNOWN 0xffffffff /* glibc would skip 0 */
+#define DOTS_NR     2          /* the offsets before that of the first name */
 
 struct dir_name {
+	off_t  offset;
 	ino_t  ino;
 	mode_t type;
 	char   text[];
@@ -18,6 +21,9 @@ struct dir_handle {
 	struct ult_mutex lock;
 	daos_anchor_t   anchor; /* where to go on after what is here */
 	const struct dfuse_cont *cont;
+	const dfs_obj_t         *obj;        /* NULL: a directory that is not stored */
+	off_t                    from;       /* `names' lacks nothing between this offset and its last name */
+	bool                     is_ordered; /* each request brings later names than the one before */
 	struct dir_name        **names;
 	size_t          nr, room;
 	bool            end;
@@ -30,9 +36,8 @@ handle_reset(struct dir_handle *h)
 {
 	for (size_t i = 0; i < h->nr; i++)
 		free(h->names[i]);
-	h->nr     = 0;
-	h->end    = false;
-	h->anchor = (daos_anchor_t)DAOS_ANCHOR_INIT;
+	h->nr = 0;
+	h->end = false;
 }
 
 static void
@@ -63,6 +68,12 @@ dfuse_dirs_fini(struct dfuse *d)
 	pthread_mutex_destroy(&d->dirs_lock);
 }
 
+static bool
+is_dots(const char *name)
+{
+	return name[0] == '.' && (name[1] == '\0' || (name[1] == '.' && name[2] == '\0'));
+}
+
 static int
 handle_add(void *arg, const char *name, mode_t type, ino_t ino)
 {
@@ -84,6 +95,7 @@ handle_add(void *arg, const char *name, mode_t type, ino_t ino)
 		return ENOMEM;
 	added->ino = ino == 0 ? INO_UNKNOWN : dfuse_inode_number(h->cont, ino);
 	added->type = type;
+	added->offset = is_dots(name) ? name[1] == '.' : DOTS_NR + (off_t)dfs_name_position(h->obj, name);
 	memcpy(added->text, name, bytes);
 	h->names[h->nr++] = added;
 	return 0;
@@ -110,23 +122,72 @@ add_snap(void *arg, const char *name)
 	return handle_add(arg, name, S_IFDIR, 0);
 }
 
-/** Read until name @idx is there, or the end. */
-static MAY_YIELD int
-handle_fill(struct dir_handle *h, struct dfuse_inode *inode, size_t idx)
+static int
+name_compare(const void *a, const void *b)
 {
-	int rc = 0;
+	const struct dir_name *x = *(struct dir_name *const *)a, *y = *(struct dir_name *const *)b;
 
-	if (h->nr == 0 && !h->end) {
-		rc = add_dots(h, inode);
-		h->end = inode->cont == NULL;
-		if (rc == 0 && inode->snaps_of != NULL)
-			rc = dfuse_snap_list(inode->snaps_of, add_snap, h);
-	}
-	while (rc == 0 && idx >= h->nr && !h->end) {
+	if (x->offset != y->offset)
+		return x->offset < y->offset ? -1 : 1;
+	return strcmp(x->text, y->text);
+}
+
+/** Adds the next names. After an error the handle is empty, so that the next call begins anew. */
+static MAY_YIELD int
+handle_read(struct dir_handle *h, struct dfuse_inode *inode)
+{
+	size_t first = h->nr;
+	int    rc = first == 0 && h->from < DOTS_NR ? add_dots(h, inode) : 0;
+
+	if (rc == 0 && inode->snaps_of != NULL)
+		rc = dfuse_snap_list(inode->snaps_of, add_snap, h);
+	h->end = inode->cont == NULL || daos_anchor_is_eof(&h->anchor);
+	while (rc == 0 && !h->end) {
 		rc = dfs_list_typed(inode->obj, &h->anchor, handle_add, h);
 		h->end = daos_anchor_is_eof(&h->anchor);
+		if (h->is_ordered && h->nr > first)
+			break;
 	}
+	if (rc != 0)
+		handle_reset(h);
+	else if (h->nr > first)
+		qsort(h->names + first, h->nr - first, sizeof(struct dir_name *), name_compare);
 	return rc;
+}
+
+/** Finds the index of the first name at or after @off, and reads that name unless the listing ends before it. */
+static MAY_YIELD int
+handle_seek(struct dir_handle *h, struct dfuse_inode *inode, off_t off, size_t *ret_idx)
+{
+	size_t low = 0, high;
+	int    rc = 0;
+
+	if (off == 0 || h->nr == 0 || off < h->from || (!h->end && off > h->names[h->nr - 1]->offset + 1)) {
+		handle_reset(h);
+		h->from = off;
+		h->is_ordered = h->obj != NULL && dfs_anchor_at(h->obj, (uint64_t)MAX_OF(off - DOTS_NR, 0), &h->anchor);
+	}
+	while (rc == 0 && !h->end && (h->nr == 0 || h->names[h->nr - 1]->offset < off))
+		rc = handle_read(h, inode);
+	for (high = h->nr; low < high;) {
+		size_t middle = low + (high - low) / 2;
+
+		if (h->names[middle]->offset < off)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	*ret_idx = low;
+	return rc;
+}
+
+/** Where a listing goes on after name @idx. Two names with the same offset may be listed twice, but none is skipped. */
+static off_t
+offset_after(const struct dir_handle *h, size_t idx)
+{
+	off_t offset = h->names[idx]->offset;
+
+	return idx + 1 < h->nr && h->names[idx + 1]->offset == offset ? offset : offset + 1;
 }
 
 /**
@@ -151,7 +212,7 @@ dfuse_op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	if (rc == 0 && is_opened_to_sync(fi->flags))
 		rc = dfuse_leases_flush(d);
 	if (rc == 0)
-		rc = dfuse_inode_open(d, inode, DFUSE_FH_PAST);
+		rc = dfuse_inode_open(d, inode, DFUSE_FH_PAST | DFUSE_FH_GONE); /* a removed working directory is empty */
 	if (rc != 0) {
 		free(h);
 		dfuse_reply_err(req, rc);
@@ -159,6 +220,7 @@ dfuse_op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	}
 	ult_mutex_init(&h->lock);
 	h->cont = inode->cont;
+	h->obj = inode->obj;
 	h->flags = fi->flags;
 	pthread_mutex_lock(&d->dirs_lock);
 	d_list_add(&h->link, &d->dirs);
@@ -179,12 +241,6 @@ dfuse_op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	handle_free(d, h);
 	dfuse_inode_close(d, dfuse_inode_of(d, ino), DFUSE_FH_PAST);
 	dfuse_reply_err(req, 0);
-}
-
-static bool
-is_dots(const char *name)
-{
-	return name[0] == '.' && (name[1] == '\0' || (name[1] == '.' && name[2] == '\0'));
 }
 
 static size_t
@@ -241,46 +297,34 @@ plus_lookup_all(struct plus_batch *b)
 }
 
 /** As many names from @idx on as fit into @room. The handle's names stay where they are while its lock is held. */
-static MAY_YIELD int
-plus_collect(fuse_req_t req, struct dfuse_inode *dir, struct dir_handle *h, size_t idx, size_t room,
-	     struct plus_batch *b)
+static void
+plus_collect(fuse_req_t req, const struct dir_handle *h, size_t idx, size_t room, struct plus_batch *b)
 {
-	size_t used = 0;
-	int    rc   = 0;
-
-	for (; b->nr < PLUS_NR_MAX; idx++) {
-		rc = handle_fill(h, dir, idx);
-		if (rc != 0 || idx >= h->nr)
-			break;
+	for (size_t used = 0; b->nr < PLUS_NR_MAX && idx < h->nr; idx++) {
 		used += fuse_add_direntry_plus(req, NULL, 0, h->names[idx]->text, NULL, 0);
 		if (used > room)
 			break;
 		b->names[b->nr++].name = h->names[idx];
 	}
-	return b->nr > 0 ? 0 : rc;
 }
 
-/** The kernel counts a lookup for each name in the answer. */
-static MAY_YIELD int
-fill_plus(fuse_req_t req, struct dfuse_inode *dir, struct dir_handle *h, char *buf, size_t size, off_t off,
-	  size_t *ret_used, struct plus_batch *b)
+/** Returns the bytes that it has put into @buf. The kernel counts a lookup for each name in the answer. */
+static MAY_YIELD size_t
+fill_plus(fuse_req_t req, const struct dir_handle *h, size_t idx, char *buf, size_t size, struct plus_batch *b)
 {
 	size_t used = 0;
-	int    rc;
 
-	rc = plus_collect(req, dir, h, (size_t)off, size, b);
-	if (rc == 0)
-		plus_lookup_all(b);
+	plus_collect(req, h, idx, size, b);
+	plus_lookup_all(b);
 	for (size_t i = 0; i < b->nr; i++) {
 		struct plus_name       *n = &b->names[i];
 		struct fuse_entry_param entry = {.attr = {.st_ino = n->name->ino, .st_mode = n->name->type}};
 
 		if (n->inode != NULL)
 			dfuse_entry_fill(n->inode, &n->st, &entry);
-		used += fuse_add_direntry_plus(req, buf + used, size - used, n->name->text, &entry, off + (off_t)i + 1);
+		used += fuse_add_direntry_plus(req, buf + used, size - used, n->name->text, &entry, offset_after(h, idx + i));
 	}
-	*ret_used = used;
-	return rc;
+	return used;
 }
 
 /** The kernel did not get the answer. */
@@ -292,24 +336,20 @@ plus_undo(struct plus_batch *b)
 			dfuse_inode_put(b->d, b->names[i].inode, 1);
 }
 
-static MAY_YIELD int
-fill_plain(fuse_req_t req, struct dfuse_inode *inode, struct dir_handle *h, char *buf, size_t size, off_t off,
-	   size_t *ret_used)
+/** Returns the bytes that it has put into @buf. */
+static size_t
+fill_plain(fuse_req_t req, const struct dir_handle *h, size_t idx, char *buf, size_t size)
 {
-	size_t used = 0, idx = (size_t)off, bytes;
-	int    rc;
+	size_t used = 0;
 
-	for (;; idx++) {
-		rc = handle_fill(h, inode, idx);
-		if (rc != 0 || idx >= h->nr)
-			break;
-		bytes = add_plain(req, buf + used, size - used, h->names[idx], (off_t)idx + 1);
+	for (; idx < h->nr; idx++) {
+		size_t bytes = add_plain(req, buf + used, size - used, h->names[idx], offset_after(h, idx));
+
 		if (bytes > size - used)
 			break;
 		used += bytes;
 	}
-	*ret_used = used;
-	return used > 0 ? 0 : rc;
+	return used;
 }
 
 static MAY_YIELD void
@@ -319,15 +359,15 @@ read_dir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_fil
 	struct dir_handle  *h     = (struct dir_handle *)(uintptr_t)fi->fh;
 	struct plus_batch   b = {.d = dfuse_of(req), .dir = inode, .names = plus ? calloc(PLUS_NR_MAX, sizeof(*b.names)) : NULL};
 	char               *buf   = malloc(size);
-	size_t              used  = 0;
+	size_t              used = 0, idx;
 	int                 rc    = ENOMEM;
 
 	dfuse_inode_accessed(b.d, inode, h->flags);
 	if (buf != NULL && (b.names != NULL || !plus)) {
 		ult_mutex_lock(&h->lock);
-		if (off == 0 && h->nr > 0)
-			handle_reset(h);
-		rc = plus ? fill_plus(req, inode, h, buf, size, off, &used, &b) : fill_plain(req, inode, h, buf, size, off, &used);
+		rc = handle_seek(h, inode, off, &idx);
+		if (rc == 0)
+			used = plus ? fill_plus(req, h, idx, buf, size, &b) : fill_plain(req, h, idx, buf, size);
 		ult_mutex_unlock(&h->lock);
 	}
 	if (rc != 0)

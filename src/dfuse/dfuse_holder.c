@@ -21,9 +21,10 @@ renew(struct dfuse_holder *h)
 
 	if (rc != ENOENT)
 		return rc;
-	D_ERROR("the file locks of this mount are lost, because it could not renew them for %u s (--lock-timeout). Writes to "
-		"locked files fail until they are unlocked or closed\n",
-		(unsigned)(h->life_ns / NSEC_PER_SEC));
+	if (h->use == DFUSE_HOLDER_OF_LOCKS)
+		D_ERROR("the file locks of this mount are lost, because it could not renew them for %u s (--lock-timeout). "
+			"Writes to locked files fail until they are unlocked or closed\n",
+			(unsigned)(h->life_ns / NSEC_PER_SEC));
 	h->stored.id = 0;
 	return 0;
 }
@@ -57,8 +58,8 @@ renewing_run(void *arg)
 		}
 		ult_mutex_unlock(&h->lock);
 		if (rc != 0)
-			D_WARN("cannot %s the file locks of this mount, so they may expire: %s\n", goes_on ? "renew" : "release",
-			       strerror(rc));
+			D_WARN("cannot %s the %s of this mount, so they may expire: %s\n", goes_on ? "renew" : "release",
+			       h->use == DFUSE_HOLDER_OF_LOCKS ? "file locks" : "records of open files", strerror(rc));
 	} while (goes_on);
 }
 

@@ -5,6 +5,8 @@
 #include "dfs/dfs_lock.h"
 #include "ult/ult.h"
 
+enum dfuse_holder_use { DFUSE_HOLDER_OF_LOCKS, DFUSE_HOLDER_OF_FILES /* dfuse_holds.c */ };
+
 struct dfuse_holder {
 	struct ult_mutex  lock;
 	dfs_t            *dfs;
@@ -12,6 +14,8 @@ struct dfuse_holder {
 	struct dfs_holder stored;
 	uint32_t          user_nr;
 	bool              renewing; /* a ULT does */
+
+	enum dfuse_holder_use use;
 };
 
 /** @param life_sec  0: the default */

@@ -214,6 +214,8 @@ dfuse_inode_rename(struct dfuse_inode *inode, const struct dfuse_inode *dir, con
 {
 	daos_obj_id_t was;
 
+	inode->lost_name = false;
+	dfuse_hold_named(inode, name);
 	if (strcmp(dfs_obj_where(inode->obj, &was), name) == 0 && was.lo == dir->ie.oid.lo && was.hi == dir->ie.oid.hi)
 		return;
 	dfs_obj_rename(inode->obj, dir->obj, name);
@@ -264,6 +266,7 @@ dfuse_inode_get(struct dfuse *d, struct dfuse_inode *parent, const char *name, d
 	}
 	inode->cont         = cont;
 	inode->obj          = obj;
+	dfs_obj_follow_renames(obj, S_ISDIR(st->st_mode) || cont->exported);
 	dfuse_inode_learn(inode, st);
 	inode->kernel_size  = st->st_size;
 	inode->kernel_mtime = st->st_mtim;
@@ -463,11 +466,17 @@ dfuse_inode_known(struct dfuse_inode *inode, struct stat *ret_st)
 int
 dfuse_inode_ask(struct dfuse_inode *inode)
 {
+	off_t       believed = dfuse_file_size(inode);
 	struct stat st;
 	int         rc;
 
 	rc = dfs_ostat(inode->cont->dfs, inode->obj, &st);
 	if (rc == 0) {
+		if (st.st_size < believed && !inode->cont->wb_cache && inode->cached_nr == 0) /* cut by another client */
+			__atomic_compare_exchange_n(&inode->kernel_size, &believed, st.st_size, false, __ATOMIC_RELAXED,
+						    __ATOMIC_RELAXED);
+		if (dfs_obj_relocate(inode->obj) || st.st_nlink == 0)
+			inode->lost_name = true;
 		dfuse_inode_learn(inode, &st);
 		inode->seen_at = MAX_OF(inode->seen_at, dfs_obj_seen_at(inode->obj));
 	}
@@ -551,6 +560,8 @@ static void
 count_open(struct dfuse_inode *inode, uint64_t fh, int by)
 {
 	inode->open_nr += (uint32_t)by;
+	if (S_ISREG(inode->st.st_mode) && !inode->cont->exported) /* a closed file is only reached by its name */
+		dfs_obj_follow_renames(inode->obj, inode->open_nr > 0);
 	if ((fh & DFUSE_FH_WRITES) && __atomic_add_fetch(&inode->writer_nr, (uint32_t)by, __ATOMIC_RELAXED) == 0)
 		inode->wb_error = 0;
 	if (fh & DFUSE_FH_PAST)
@@ -573,6 +584,7 @@ dfuse_inode_open(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 		rc = ESTALE;
 	else
 		count_open(inode, fh, 1);
+	dfuse_hold_update(d, inode);
 	if (rc == 0 && inode->gone_set)
 		inode->gone.found = true; /* again: what is written from now on goes when it is closed */
 	D_CHECK_INVARIANTS(dfuse_inode_check_invariants(inode));
@@ -605,6 +617,7 @@ dfuse_inode_close(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 		dfs_quota_settle(inode->obj);
 	ult_rwlock_wrlock(&inode->lock);
 	count_open(inode, fh, -1);
+	dfuse_hold_update(d, inode);
 	if (inode->open_nr == 0) {
 		inode->close_ns = plat_now_ns();
 		if (inode->wrote && inode->cont != NULL) {
@@ -646,7 +659,8 @@ dfuse_inode_gone(struct dfuse *d, struct dfuse_cont *cont, struct dfs_gone *gone
 		inode->gone.found = inode->open_nr > 0; /* then it is freed when it is closed */
 		gone->found = inode->open_nr == 0;
 	} else {
-		inode->st_until_ns = 0; /* it has other names, and one less */
+		inode->st_until_ns = 0; /* it has other names, and one less, or another client holds it */
+		dfuse_hold_hurry(inode);
 		dfuse_times_changed(d, inode);
 	}
 	ult_rwlock_unlock(&inode->lock);

@@ -53,6 +53,7 @@ lookup_name(fuse_req_t req, fuse_ino_t parent, const char *name)
 		return;
 	rc = dfuse_lookup(d, dir, name, &inode, &st);
 	dfuse_pages_looked_up(d, dfuse_pages_caller(req), name, rc == 0 ? inode : NULL);
+	rc = dfuse_lookup_result(d, dir, name, rc);
 	if (rc == ENOENT && dir->cont != NULL && dir->cont->caching.ndentry_sec > 0) {
 		dfuse_missing_add(&dir->missing, begun, name,
 				  plat_now_ns() + MIN_OF(dir->cont->caching.ndentry_sec, 3600U) * NSEC_PER_SEC);
@@ -259,10 +260,10 @@ dfuse_op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 		rc = 0;
 	else if (flags == 0)
 		rc = dfuse_inode_stat(inode, &st);
-	else
+	else if ((rc = (flags & DFS_SET_ATTR_SIZE) && fi == NULL ? dfuse_name_confirm(inode) : 0) == 0) /* truncate(2) */
 		rc = set_attr(dfuse_of(req), inode, &st, flags | (to_set & FUSE_SET_ATTR_CTIME ? DFS_SET_ATTR_CTIME : 0));
 	if (rc != 0)
-		dfuse_reply_err(req, rc);
+		dfuse_reply_err(req, dfuse_inode_error(rc));
 	else
 		reply_attr(req, inode, &st);
 }
@@ -300,6 +301,9 @@ dfuse_dir_open(struct dfuse *d, struct dfuse_inode *dir, const char *name, mode_
 	bool needs_name = dfs_obj_may_have_acl(dir->obj); /* to find its default list: invariant 2 */
 	int  rc;
 
+	rc = dfuse_dir_refuse_once(dir);
+	if (rc != 0)
+		return rc;
 	dfuse_lease_want(dir);
 	if (needs_name)
 		ult_rwlock_rdlock(&dir->lock);
@@ -381,8 +385,10 @@ dfuse_op_readlink(fuse_req_t req, fuse_ino_t ino)
 static MAY_YIELD int
 add_name(struct dfuse *d, struct dfuse_inode *inode, struct dfuse_inode *dir, const char *name, struct stat *ret_st)
 {
-	int rc;
+	int rc = dfuse_dir_refuse_once(dir);
 
+	if (rc != 0)
+		return rc;
 	ult_rwlock_wrlock(&inode->lock);
 	rc = inode->gone_set ? dfuse_tmpfile_name(inode, dir, name) : dfs_hard_link(dir->cont->dfs, inode->obj, dir->obj, name);
 	if (rc == 0 && dfuse_inode_ask(inode) != 0)
@@ -391,7 +397,7 @@ add_name(struct dfuse *d, struct dfuse_inode *inode, struct dfuse_inode *dir, co
 		dfuse_times_changed(d, inode);
 	dfuse_inode_known(inode, ret_st);
 	ult_rwlock_unlock(&inode->lock);
-	return dfuse_dir_error(dir, rc);
+	return inode->gone_set ? dfuse_dir_error(dir, rc) : dfuse_inode_error(rc);
 }
 
 MAY_YIELD void
@@ -435,6 +441,8 @@ remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t type)
 	int                 rc;
 
 	dfuse_lease_want(dir);
+	if (dir->cont != NULL && type != S_IFDIR)
+		dfuse_holds_save_xattrs(d, dir, name);
 	ult_rwlock_rdlock(&d->names_lock);
 	rc = dir->cont == NULL ? EROFS : dfs_unlink(dir->cont->dfs, dir->obj, name, type, &gone);
 	if (rc == 0 && type == S_IFDIR)
@@ -533,6 +541,7 @@ move(struct dfuse *d, struct renaming *r)
 	daos_obj_id_t      oid;
 	int                rc;
 
+	dfuse_holds_save_xattrs(d, r->new_dir, r->new_name);
 	dfuse_missing_forget(&r->new_dir->missing, r->new_name);
 	rc = dfs_rename(cont->dfs, r->dir->obj, r->name, r->new_dir->obj, r->new_name, r->flags, &oid, &r->gone);
 	dfuse_missing_forget(&r->new_dir->missing, r->new_name);
@@ -553,6 +562,10 @@ dfuse_op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t 
 
 	if (r.dir->cont == NULL || r.dir->cont != r.new_dir->cont) {
 		dfuse_reply_err(req, EXDEV);
+		return;
+	}
+	if (dfuse_dir_refuse_once(r.dir) + dfuse_dir_refuse_once(r.new_dir) != 0) { /* both at once: there is only one retry */
+		dfuse_reply_err(req, ESTALE);
 		return;
 	}
 	ult_rwlock_rdlock(&d->names_lock);

@@ -184,7 +184,7 @@ attrs_of_now(struct dfuse *d, struct dfuse_inode *inode, pid_t pid)
 
 	if (!inode->gone_set && plat_now_ns() - inode->asked_ns >= fresh_ns(inode))
 		rc = dfuse_inode_ask(inode);
-	if (rc == ENOENT || (rc == 0 && plat_now_ns() < inode->links_unsure_ns))
+	if (rc == ENOENT || (rc == 0 && (inode->lost_name || plat_now_ns() < inode->links_unsure_ns)))
 		return refuse_once(d, inode, pid); /* the name may be another file's by now, or nobody's */
 	return rc;
 }

@@ -122,6 +122,8 @@ dfuse_op_listxattr(fuse_req_t req, fuse_ino_t ino, size_t size)
 
 	if (size > 0 && list == NULL)
 		rc = ENOMEM;
+	if (inode->cont != NULL) /* the list does not say whose it is, so an open file must first be found */
+		(void)!dfuse_name_confirm(inode);
 	ult_rwlock_rdlock(&inode->lock);
 	if (inode->cont == NULL)
 		bytes = 0;
@@ -129,6 +131,8 @@ dfuse_op_listxattr(fuse_req_t req, fuse_ino_t ino, size_t size)
 		bytes = dfuse_gone_listxattr(&inode->gone_xattrs, list, rc == 0 ? size : 0);
 	else if (rc == 0)
 		rc = dfs_xattr_list(inode->cont->dfs, inode->obj, list, &bytes);
+	if (rc == 0 && bytes == 0)
+		dfuse_hold_saw_no_xattrs(inode);
 	if (rc == ERANGE && size == 0) /* that was the question */
 		rc = 0;
 	ult_rwlock_unlock(&inode->lock);
@@ -198,7 +202,7 @@ dfuse_op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name, const char *
 		return;
 	}
 	if (dfs_acl_is_name(name)) {
-		dfuse_reply_err(req, dfuse_acl_set(req, inode, name, value, size));
+		dfuse_reply_err(req, dfuse_inode_error(dfuse_acl_set(req, inode, name, value, size)));
 		return;
 	}
 	ult_rwlock_wrlock(&inode->lock);
@@ -210,7 +214,7 @@ dfuse_op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name, const char *
 	ult_rwlock_unlock(&inode->lock);
 	if (rc == 0 && strcmp(name, DUNS_XATTR_NAME) == 0 && S_ISDIR(inode->st.st_mode))
 		link_changed(dfuse_of(req), inode); /* before the answer: then it is seen at once */
-	dfuse_reply_err(req, rc);
+	dfuse_reply_err(req, dfuse_inode_error(rc));
 }
 
 MAY_YIELD int
@@ -249,5 +253,5 @@ dfuse_op_removexattr(fuse_req_t req, fuse_ino_t ino, const char *name)
 			dfuse_times_changed(dfuse_of(req), inode);
 		ult_rwlock_unlock(&inode->lock);
 	}
-	dfuse_reply_err(req, rc == ENODATA && dfs_acl_is_name(name) ? 0 : rc);
+	dfuse_reply_err(req, rc == ENODATA && dfs_acl_is_name(name) ? 0 : dfuse_inode_error(rc));
 }

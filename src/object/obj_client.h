@@ -163,6 +163,10 @@ void dc_obj_anchor_grp(daos_anchor_t *anchor, uint32_t grp);
 int dc_obj_anchor_key(struct client *cl, daos_handle_t oh, const daos_key_t *dkey, const daos_key_t *akey,
 		      daos_anchor_t *ret_anchor) MUST_CHECK;
 #define DC_OBJ_ANCHOR_KEY_MAX 96
+/** Each group lists hashed dkeys in the ascending order of this number. */
+uint64_t dc_obj_dkey_order(const daos_key_t *dkey);
+/** List hashed dkeys from the first one in group @grp whose dc_obj_dkey_order() is at least @order. Later groups follow. */
+void dc_obj_anchor_order(daos_anchor_t *anchor, uint32_t grp, uint64_t order);
 /** Epoch of the newest change that was made through an open object, 0: none. NO_HDL */
 int dc_obj_changed_at(struct client *cl, daos_handle_t oh, daos_epoch_t *ret_epoch) MUST_CHECK;
 /** The ID of an open object. NO_HDL */

@@ -10,6 +10,7 @@
 #include "object/csum/csum_client.h"
 
 #include <stdlib.h>
+#include <xxhash.h>
 #include <daos_errno.h>
 #include "base/iov.h"
 #include "base/log.h"
@@ -231,6 +232,21 @@ void
 dc_obj_anchor_grp(daos_anchor_t *anchor, uint32_t grp)
 {
 	*anchor = (daos_anchor_t){.da_shard = (uint16_t)grp, .da_flags = ANCHOR_ONE_GRP};
+}
+
+/** The same hash as in vos_key.c. It is part of the stored format, so it cannot change. */
+uint64_t
+dc_obj_dkey_order(const daos_key_t *dkey)
+{
+	return XXH3_64bits(dkey->iov_buf, dkey->iov_len);
+}
+
+/** The anchor is that of vos_anchor.c after an empty key with this order number: a length of 0, four unused bytes, the number. */
+void
+dc_obj_anchor_order(daos_anchor_t *anchor, uint32_t grp, uint64_t order)
+{
+	*anchor = (daos_anchor_t){.da_type = DAOS_ANCHOR_TYPE_KEY, .da_shard = (uint16_t)grp};
+	memcpy(anchor->da_buf + 2 * sizeof(uint32_t), &order, sizeof(order));
 }
 
 /** The key goes into the anchor as it is; vos_iterate() finds its place. */

@@ -17,6 +17,7 @@
 #define ANCHOR_KEY_MAX 80u
 #define ANCHOR_SEED    0x616e63686f72ULL
 
+/** Clients make such an anchor in dc_obj_anchor_order(). */
 struct iter_anchor {
 	uint32_t key_bytes;
 	uint32_t reserved;

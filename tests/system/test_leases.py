@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Mounts with leases: what others see, what is durable, and what becomes of it when holders and engines fail."""
-import concurrent.futures, errno, os, pathlib, random, shutil, signal, struct, subprocess, sys, threading, time
+import concurrent.futures, contextlib, errno, os, pathlib, random, shutil, signal, struct, subprocess, sys, threading, time
 import pytest
 import cluster
 from cluster import Cluster, daemon_of, wait_until
@@ -536,8 +536,12 @@ def test_a_file_whose_removal_is_lost_keeps_its_bytes():
         start(c, cached=('attr', 'dentry'))
         one, other = leased(c), plain(c)
         (other / 'open').write_text('open')
-        with open(one / 'open'):
-            assert stalled(c, one, (one / 'open').unlink, lambda: (other / 'open').chmod(0o600)) == errno.EIO
+        assert os.listxattr(one / 'open') == []  # otherwise the unlink of an open file asks the engine for them
+        with contextlib.ExitStack() as stack:
+            def open_and_unlink():  # a file that has been open for seconds has a hold, and is not unlinked in memory
+                stack.enter_context(open(one / 'open'))
+                (one / 'open').unlink()
+            assert stalled(c, one, open_and_unlink, lambda: (other / 'open').chmod(0o600)) == errno.EIO
         unmount(c, one)
         assert (other / 'open').read_text() == 'open'
 

@@ -624,7 +624,7 @@ wb_mtime_flush(struct wb_cache *wb, struct wb_dir *dir)
 	version = was_known ? dir->entry->version : 0;
 	dir->mtime_flushing = true;
 	wb_unlock(wb);
-	rc = dfs_obj_change(wb->dfs, &obj, DFS_FIELDS_MTIME, &entry); /* fails if the directory was renamed */
+	rc = dfs_obj_change(wb->dfs, &obj, DFS_FIELDS_MTIME, &entry);
 	wb_lock(wb);
 	if (rc == 0 && was_known)
 		entry_recache(wb, dir, version, &entry);

@@ -127,6 +127,7 @@ struct wb_file {
 	struct timespec      mtime;
 	_Atomic daos_epoch_t epoch;          /**< the epoch at which the data was stored */
 	bool                 has_data;       /**< the engines may hold data that must be destroyed */
+	bool                 is_placed;      /**< a row of a table must be destroyed with the data: DFS_SIZE_PLACED */
 	bool                 named;          /**< a batch has stored a name for the file */
 	bool                 unlink_pending; /**< the file's unlink is not stored yet */
 	bool                 unlink_lost;    /**< the unlink was lost, so the file may still have a name */

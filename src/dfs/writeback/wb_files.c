@@ -182,7 +182,7 @@ wb_destroy_defer(dfs_t *dfs, const struct dfs_gone *gone)
 	}
 	if (file != NULL && file->unlink_pending)
 		file->closed = true;
-	else if (file == NULL || (file->has_data && !file->unlink_lost))
+	else if (file == NULL || ((file->has_data || gone->is_placed) && !file->unlink_lost))
 		rc = WB_NOT_CACHED;
 	if (file != NULL && file->unlink_lost && !d_list_empty(&file->link)) {
 		d_list_del(&file->link);

@@ -69,7 +69,7 @@ deletes_are_due(const struct wb_cache *wb)
 static void
 pending_delete_run(struct wb_cache *wb, struct wb_file *file)
 {
-	struct dfs_gone gone = {.oid = file->oid, .mode = file->mode, .found = true};
+	struct dfs_gone gone = {.oid = file->oid, .mode = file->mode, .found = true, .is_placed = file->is_placed};
 	int             rc;
 
 	d_list_del(&file->link);

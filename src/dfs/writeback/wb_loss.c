@@ -98,6 +98,16 @@ wb_loss_report(struct wb_cache *wb, const dfs_obj_t *obj)
 	return lost || wb->loss_unrecorded || (obj->wb_file != NULL && obj->wb_file->data == WB_DATA_LOST);
 }
 
+/** The files below a lost directory are marked only when their lease has ended. Until then, this finds them. */
+static bool
+is_below_orphan(const struct wb_name *name)
+{
+	for (; name != NULL; name = name->dir->entry)
+		if (name->dir->orphaned)
+			return true;
+	return false;
+}
+
 bool
 dfs_obj_is_lost(dfs_obj_t *obj)
 {
@@ -106,7 +116,7 @@ dfs_obj_is_lost(dfs_obj_t *obj)
 	if (obj->wb_file == NULL)
 		return false;
 	wb_lock(obj->dfs->wb);
-	lost = obj->wb_file->data == WB_DATA_LOST;
+	lost = obj->wb_file->data == WB_DATA_LOST || is_below_orphan(obj->wb_file->name);
 	wb_unlock(obj->dfs->wb);
 	return lost;
 }

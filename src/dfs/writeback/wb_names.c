@@ -388,6 +388,8 @@ name_unlink(struct wb_cache *wb, dfs_obj_t *parent, struct wb_name *name, struct
 	name_touch(wb, parent, name, 0);
 	name->dir->weight += name->child != NULL ? 2 : 0; /* so that a batch stays below OBJ_TX_GRP_NR_MAX */
 	file->name = NULL;
+	file->is_placed = dfs_file_has_flag(&name->entry, DFS_SIZE_PLACED);
+	file->has_data |= file->is_placed;
 	file->unlink_pending = true;
 	file->unlink_lost = file->closed = false;
 	file->as_dir = name->child;
@@ -402,14 +404,14 @@ name_unlink(struct wb_cache *wb, dfs_obj_t *parent, struct wb_name *name, struct
 	}
 	name->file = NULL;
 	name->child = NULL;
-	*ret_gone = (struct dfs_gone){.oid = name->entry.oid, .mode = name->entry.mode, .found = true};
+	*ret_gone = dfs_gone_of(&name->entry);
 	wb_name_set(name, WB_NAME_MISSING);
 	return true;
 }
 
 /**
- * True if the cache can remove @name. Hard links are counted on the engines, so it cannot remove them. It knows only of a
- * created directory that it is empty; the batch verifies that again.
+ * True if the cache can remove @name. Hard links and holds are counted on the engines, so it cannot remove such files. It
+ * knows only of a created directory that it is empty; the batch verifies that again.
  */
 static bool
 name_can_unlink(const struct wb_name *name, mode_t type)
@@ -417,6 +419,8 @@ name_can_unlink(const struct wb_name *name, mode_t type)
 	const struct wb_dir *child = name->child;
 
 	if (name->state != WB_NAME_PRESENT || name->entry.is_pointer || S_ISDIR(name->entry.mode) != (type == S_IFDIR))
+		return false;
+	if (dfs_file_has_flag(&name->entry, DFS_SIZE_HELD))
 		return false;
 	return type != S_IFDIR ||
 	       (child != NULL && child->complete && child->present_nr == 0 && daos_obj_id2grp_nr(child->oid) == 1);

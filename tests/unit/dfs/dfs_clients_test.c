@@ -3,8 +3,10 @@
 #include "dfs_mounted.h"
 
 #include "dc/dc.h"
+#include "dfs/dfs_hold.h"
 #include "dfs/dfs_record.h"
 #include "object/obj_client.h"
+#include "platform/platform.h"
 
 /* ---- watching and interrupting the calls of libdaos ---- */
 
@@ -294,15 +296,215 @@ of_two_moves_that_meet_one_fails(void **state)
 	}
 }
 
+/* ---- renamed files ---- */
+
+static bool
+place_is_noted(dfs_obj_t *obj)
+{
+	struct dfs_place place;
+
+	return dfs_place_noted(obj, DAOS_TX_NONE, &place) == 0;
+}
+
+static void
+open_objects_follow_renames(void **state)
+{
+	char        value[8];
+	daos_size_t bytes = sizeof(value);
+	struct stat st = {.st_mode = 0640};
+	dfs_obj_t  *file, *other;
+
+	held_make(OC_S1, false);
+	file = mounted_open("/top/file", O_RDWR);
+	other = mounted_open("/top/other", O_RDWR);
+	assert_int_equal(dfs_setxattr(m.fs, file, "user.a", "old", 3, 0), 0);
+	assert_int_equal(add_by_moving_file(), 0);
+	mounted_make("/top/file", S_IFREG | 0600, NULL);
+	assert_int_equal(dfs_move(m.fs, top, "held", other, "moved", NULL), 0);
+	assert_int_equal(dfs_exchange(m.fs, held, "new", top, "spare"), 0);
+
+	assert_int_equal(dfs_osetattr(m.fs, file, &st, DFS_SET_ATTR_MODE), 0);
+	assert_int_equal(dfs_getxattr(m.fs, file, "user.a", value, &bytes), 0);
+	assert_int_equal(dfs_sys_stat(m.sys, "/top/spare", 0, &st), 0);
+	assert_int_equal(st.st_mode, S_IFREG | 0640);
+	assert_int_equal(dfs_sys_stat(m.sys, "/top/file", 0, &st), 0);
+	assert_int_equal(st.st_mode, S_IFREG | 0600);
+	assert_int_equal(dfs_ostat(m.fs, held, &st), 0);
+	assert_int_equal(dfs_mkdir(m.fs, held, "sub", 0700, 0), 0);
+	assert_true(path_exists("/top/other/moved/sub"));
+
+	assert_true(place_is_noted(file));
+	mounted_remove("/top/spare");
+	assert_false(place_is_noted(file));
+	assert_int_equal(dfs_ostat(m.fs, file, &st), ENOENT);
+	assert_int_equal(dfs_release(file), 0);
+	assert_int_equal(dfs_release(other), 0);
+	held_drop();
+}
+
+/* ---- files that lose their last name while another client has them open ---- */
+
+static daos_size_t
+stored_bytes(dfs_obj_t *file)
+{
+	daos_size_t bytes;
+
+	assert_int_equal(dfs_get_size(m.fs, file, &bytes), 0);
+	return bytes;
+}
+
+static bool
+row_exists(enum dfs_row_kind kind, dfs_obj_t *file)
+{
+	return dfs_row_remove(m.fs, kind, dfs_oid2ino(file->oid)) != ENOENT;
+}
+
+static dfs_obj_t *
+file_make_and_hold(const struct dfs_holder *holder)
+{
+	dfs_obj_t *file;
+
+	mounted_make("/f", S_IFREG | 0600, NULL);
+	mounted_write("/f", "data");
+	file = mounted_open("/f", O_RDWR);
+	assert_int_equal(dfs_setxattr(m.fs, file, "user.a", "1", 1, 0), 0);
+	assert_int_equal(dfs_hold_take(file, holder->id), 0);
+	return file;
+}
+
+static void
+file_check_destroyed(dfs_obj_t *file)
+{
+	assert_int_equal(stored_bytes(file), 0);
+	assert_false(row_exists(DFS_ROW_HOLDS, file) || row_exists(DFS_ROW_ENTRY, file) || row_exists(DFS_ROW_PLACE, file));
+	assert_int_equal(dfs_release(file), 0);
+}
+
+enum name_loss { LOSS_BY_UNLINK, LOSS_BY_REPLACING, LOSS_AFTER_RENAME, LOSS_OF_TWO_LINKS };
+
+static void
+name_lose(dfs_t *other, dfs_obj_t *file, enum name_loss how)
+{
+	if (how == LOSS_BY_REPLACING) {
+		mounted_make("/g", S_IFREG | 0600, NULL);
+		assert_int_equal(dfs_move(other, NULL, "g", NULL, "f", NULL), 0);
+	} else if (how == LOSS_AFTER_RENAME) {
+		assert_int_equal(dfs_move(other, NULL, "f", NULL, "g", NULL), 0);
+	} else if (how == LOSS_OF_TWO_LINKS) {
+		assert_int_equal(dfs_hard_link(m.fs, file, NULL, "g"), 0);
+		mounted_remove("/g");
+	}
+	mounted_remove(how == LOSS_AFTER_RENAME ? "/g" : "/f");
+}
+
+static void
+a_held_file_outlives_its_names(void **state)
+{
+	struct dfs_holder first, second;
+	dfs_t            *other;
+
+	assert_int_equal(dfs_sys2base(m.sys, &other), 0);
+	assert_int_equal(dfs_holder_begin(m.fs, 3600 * NSEC_PER_SEC, &first), 0);
+	assert_int_equal(dfs_holder_begin(m.fs, 3600 * NSEC_PER_SEC, &second), 0);
+	for (enum name_loss how = LOSS_BY_UNLINK; how <= LOSS_OF_TWO_LINKS; how++) {
+		dfs_obj_t  *file = file_make_and_hold(&first);
+		char        value[4];
+		daos_size_t bytes = sizeof(value);
+		struct stat st;
+
+		name_lose(other, file, how);
+		assert_int_equal(dfs_hold_take(file, second.id), 0);
+		assert_int_equal(dfs_hold_drop(file, first.id), 0);
+		assert_int_equal(dfs_ostat(m.fs, file, &st), 0);
+		assert_true(st.st_nlink == 0 && st.st_size == 4);
+		assert_int_equal(dfs_getxattr(m.fs, file, "user.a", value, &bytes), 0);
+		assert_int_equal(dfs_hard_link(m.fs, file, NULL, "back"), ENOENT);
+		assert_int_equal(dfs_hold_drop(file, second.id), 0);
+		file_check_destroyed(file);
+	}
+	assert_int_equal(dfs_holder_end(m.fs, &first), 0);
+	assert_int_equal(dfs_holder_end(m.fs, &second), 0);
+}
+
+static void
+dropped_own_and_dead_holds_keep_nothing(void **state)
+{
+	struct dfs_holder holder;
+	dfs_obj_t        *file;
+
+	assert_int_equal(dfs_holder_begin(m.fs, 3600 * NSEC_PER_SEC, &holder), 0);
+	file = file_make_and_hold(&holder);
+	assert_int_equal(dfs_hold_drop(file, holder.id), 0);
+	mounted_remove("/f");
+	file_check_destroyed(file);
+
+	file = file_make_and_hold(&holder);
+	assert_int_equal(dfs_remove(m.fs, NULL, "f", false, NULL), 0);
+	assert_int_equal(dfs_hold_drop(file, holder.id), 0);
+	file_check_destroyed(file);
+
+	file = file_make_and_hold(&holder);
+	assert_int_equal(dfs_holder_confirm(m.fs, holder.id, holder.engine_ns + 2 * holder.life_ns), ENOENT);
+	assert_int_equal(dfs_holder_end(m.fs, &holder), 0);
+	mounted_remove("/f");
+	file_check_destroyed(file);
+}
+
+/* ---- positions in listings ---- */
+
+struct positions {
+	uint64_t from, last_of_call, last_before;
+	uint32_t nr;
+};
+
+static int
+position_check(void *arg, const char *name, mode_t type, ino_t ino)
+{
+	struct positions *p = arg;
+	uint64_t          position = dfs_name_position(held, name);
+
+	assert_true(position >= p->from && position >= p->last_before);
+	p->last_of_call = MAX_OF(p->last_of_call, position);
+	p->nr++;
+	return 0;
+}
+
+static void
+a_listing_begins_at_any_position(void **state)
+{
+	uint64_t positions[24];
+
+	held_make(OC_SX, false);
+	for (uint32_t i = 0; i < ARRAY_NR(positions); i++) {
+		char name[] = {(char)('a' + i), 0};
+
+		assert_int_equal(dfs_mkdir(m.fs, held, name, 0700, 0), 0);
+		positions[i] = dfs_name_position(held, name);
+	}
+	for (uint32_t i = 0; i < 2 * ARRAY_NR(positions); i++) {
+		struct positions p = {.from = positions[i / 2] + i % 2};
+		daos_anchor_t    anchor;
+		uint32_t         later_nr = 0;
+
+		assert_true(dfs_anchor_at(held, p.from, &anchor));
+		for (; !daos_anchor_is_eof(&anchor); p.last_before = p.last_of_call)
+			assert_int_equal(dfs_list_typed(held, &anchor, position_check, &p), 0);
+		for (uint32_t k = 0; k < ARRAY_NR(positions); k++)
+			later_nr += positions[k] >= p.from;
+		assert_int_equal(p.nr, later_nr);
+	}
+	held_drop();
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(no_name_gets_into_a_removed_directory),
-		cmocka_unit_test(an_insert_is_one_request),
-		cmocka_unit_test(listings_do_not_show_the_record),
-		cmocka_unit_test(no_directory_gets_below_itself),
-		cmocka_unit_test(of_two_moves_that_meet_one_fails),
+		cmocka_unit_test(no_name_gets_into_a_removed_directory), cmocka_unit_test(an_insert_is_one_request),
+		cmocka_unit_test(listings_do_not_show_the_record),       cmocka_unit_test(no_directory_gets_below_itself),
+		cmocka_unit_test(of_two_moves_that_meet_one_fails),      cmocka_unit_test(open_objects_follow_renames),
+		cmocka_unit_test(a_held_file_outlives_its_names),        cmocka_unit_test(dropped_own_and_dead_holds_keep_nothing),
+		cmocka_unit_test(a_listing_begins_at_any_position),
 	};
 
 	return cmocka_run_group_tests_name("dfs/clients", tests, mounted_start, mounted_stop);

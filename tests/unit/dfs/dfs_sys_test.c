@@ -442,7 +442,8 @@ objects_by_handle(void **state)
 
 	/* what another process renamed is found again */
 	assert_int_equal(dfs_move(fs, dir, "3", NULL, "three", NULL), 0);
-	assert_int_equal(dfs_ostat(fs, file, &st), ENOENT);
+	assert_int_equal(dfs_ostat(fs, file, &st), 0);
+	assert_int_equal(st.st_size, 5);
 	assert_int_equal(dfs_lookup(fs, "/three", O_RDWR, &moved, NULL, NULL), 0);
 	assert_int_equal(dfs_update_parent(file, moved, "a/b"), EINVAL);
 	assert_int_equal(dfs_update_parent(file, moved, "three"), 0);

@@ -415,7 +415,7 @@ handles_outlive_the_mount(void **state)
 	assert_int_equal(opens(&m, &linked), stat_of(TWO("out/dir/link")).st_ino);
 	assert_int_equal(opens(&m, &dir), stat_of(TWO("out/dir")).st_ino);
 	assert_int_equal(opens(&m, &foreign), 0);
-	assert_int_equal(opens(&m, &moved), 0);
+	assert_int_equal(opens(&m, &moved), stat_of(TWO("out/dir/moved")).st_ino); /* the rename has noted its place */
 	expect(mount_path(&m, "out/dir/moved"), "");
 	assert_int_equal(opens(&m, &moved), stat_of(TWO("out/dir/moved")).st_ino);
 	mount_stop(&m);

@@ -1,0 +1,187 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""Several mounts and libdfs share one tree. SEED, ROUNDS and CALLS make the random tests longer (make soak)."""
+import contextlib, ctypes, os, pathlib, struct, sys, time
+import pytest
+import cluster
+from cluster import Cluster
+
+SEED, ROUNDS = os.environ.get('SEED', '1'), int(os.environ.get('ROUNDS', '2'))
+
+
+@pytest.fixture(scope='module')
+def c():
+    with Cluster(disk='1200MiB') as c:
+        c.up()
+        c.pool('tank', '600MB', '--tier-ratio', '30')  # with less metadata space there are no leases
+        c.cont()
+        yield c
+
+
+@pytest.fixture(scope='module')
+def mounts(c):
+    return {'one': c.mount(name='one'), 'two': c.mount(name='two'),
+            'uncached': c.mount('tank', 'home', '--disable-caching', name='uncached'),
+            'no_leases': c.mount('tank', 'home', '--disable-caching', '-o', 'dirsync', name='no_leases')}
+
+
+@pytest.fixture
+def top(request, mounts):
+    """top('two') is the directory of this test as that mount shows it."""
+    (mounts['no_leases'] / request.node.name).mkdir()
+    return lambda mount: mounts[mount] / request.node.name
+
+
+@pytest.fixture
+def opened():
+    with contextlib.ExitStack() as stack:
+        def open_until_the_end(path, flags=os.O_RDONLY):
+            fd = os.open(path, flags, 0o644)
+            stack.callback(os.close, fd)
+            return fd
+        yield open_until_the_end
+
+
+# ---- random calls ----
+
+def oracle(c, mode, call_nr, *paths):
+    """Returns the kinds of calls that have succeeded."""
+    r = c.run(sys.executable, pathlib.Path(__file__).with_name('tree_oracle.py'), mode, SEED, str(ROUNDS), os.environ.get('CALLS', call_nr),
+              cluster.build.resolve() / 'src/dfs/libdaos.so.2', 'tank', 'home', *paths, timeout=300 * ROUNDS)
+    assert r.rc == 0, r.err
+    return set(r.out.split())
+
+
+def test_calls_in_turn_give_the_results_of_a_local_directory(c, mounts):
+    """A mount that caches names may be behind for seconds, so only mounts without that cache can give exactly these results."""
+    assert oracle(c, 'sequential', '400', mounts['uncached'], mounts['no_leases']) >= {
+        'mkdir', 'open_dir', 'open_file', 'rename', 'link', 'remove', 'list', 'describe', 'read', 'write', 'chmod', 'truncate'}
+
+
+def test_concurrent_calls_lose_no_file(c, mounts):
+    assert oracle(c, 'concurrent', '80', mounts['one'], mounts['two'], mounts['no_leases']) >= {'mkdir', 'open_dir', 'store', 'rename'}
+
+
+# ---- renames by another mount ----
+
+@pytest.mark.parametrize('mount', ['one', 'uncached'])
+def test_a_log_is_rotated_while_it_is_open(top, opened, mount):
+    fd = opened(top(mount) / 'log', os.O_CREAT | os.O_RDWR)
+    os.write(fd, b'first\n')
+    os.fsync(fd)
+    os.rename(top('two') / 'log', top('two') / 'log.1')
+    (top('two') / 'log').write_text('new log')
+    os.truncate(top(mount) / 'log', 3)
+    os.write(fd, b'second\n')
+    os.fsync(fd)
+    os.fchmod(fd, 0o600)
+    os.ftruncate(fd, 9)
+    assert (top(mount) / 'log').read_text() == 'new'
+    assert (top('no_leases') / 'log.1').read_text() == 'first\nsec'
+    assert [os.stat(top('no_leases') / name).st_mode & 0o777 for name in ('log.1', 'log')] == [0o600, 0o644]
+
+
+@pytest.mark.parametrize('mount', ['one', 'uncached'])
+def test_a_working_directory_is_moved(top, opened, mount):
+    for name in ('out', 'old'):
+        (top('two') / name).mkdir()
+    cwd = opened(top(mount) / 'out')
+    os.rename(top('two') / 'out', top('two') / 'old/out')
+    (top('two') / 'out').mkdir()
+    (top(mount) / 'out/by_path').mkdir()
+    os.mkdir('by_descriptor', dir_fd=cwd)
+    os.fchmod(cwd, 0o700)
+    assert os.listdir(cwd) == os.listdir(top('no_leases') / 'old/out') == ['by_descriptor']
+    assert os.listdir(top('no_leases') / 'out') == ['by_path']
+
+
+def test_a_directory_that_was_made_anew_is_found(top):
+    (top('one') / 'out').mkdir()
+    os.listdir(top('two') / 'out')
+    (top('one') / 'out').rmdir()
+    (top('one') / 'out').mkdir()
+    (top('one') / 'out/result').write_text('done')
+    assert (top('two') / 'out/result').read_text() == 'done'
+
+
+@pytest.mark.parametrize('call', [lambda path: os.chmod(path, 0o600), os.utime, lambda path: os.truncate(path, 1),
+                                  lambda path: os.setxattr(path, 'user.a', b'1'), lambda path: os.link(path, f'{path}.2')],
+                         ids=['chmod', 'utime', 'truncate', 'setxattr', 'link'])
+def test_a_name_that_was_replaced_is_not_missing(top, call):
+    for name in ('state', 'new'):
+        (top('no_leases') / name).write_text('contents')
+    os.stat(top('two') / 'state')
+    before = os.stat(top('no_leases') / 'new')
+    os.rename(top('no_leases') / 'new', top('no_leases') / 'state')
+    call(top('two') / 'state')
+    assert os.stat(top('two') / 'state').st_ino == before.st_ino
+
+
+# ---- files without a name ----
+
+def test_an_open_file_outlives_its_removal_on_another_mount(top, opened):
+    """A mount takes its holds after a delay, in the order of the opens. Removing the spare files shows when it has done so."""
+    paths = [top('no_leases') / str(i) for i in range(16)]
+    for path in paths:
+        path.write_bytes(b'old')
+    os.setxattr(paths[0], 'user.a', b'1')
+    fd = opened(top('uncached') / '0', os.O_RDWR)
+    spares = [opened(top('uncached') / path.name) for path in paths[1:]]
+    while True:
+        time.sleep(1 + (15 - len(spares)) / 2)  # between polls, each of which uses up a file
+        paths.pop().unlink()
+        with contextlib.suppress(OSError):
+            if os.pread(spares.pop(), 3, 0) == b'old':
+                break
+    paths[1].write_bytes(b'new')
+    os.rename(paths[1], paths[0])
+    os.pwrite(fd, b'er', 3)
+    os.fchmod(fd, 0o600)
+    st = os.fstat(fd)
+    assert (os.pread(fd, 9, 0), st.st_nlink, st.st_mode & 0o777, os.getxattr(fd, 'user.a')) == (b'older', 0, 0o600, b'1')
+    assert (top('uncached') / '0').read_bytes() == b'new'
+
+
+@pytest.mark.parametrize('mount', ['one', 'no_leases'])
+def test_an_open_file_keeps_its_attributes_without_a_name(top, opened, mount):
+    fds = [opened(top(mount) / name, os.O_CREAT | os.O_RDWR) for name in ('removed', 'replaced')]
+    for fd in fds:
+        os.setxattr(fd, 'user.sum', b'1234')
+    os.unlink(top(mount) / 'removed')
+    (top(mount) / 'new').touch()
+    os.rename(top(mount) / 'new', top(mount) / 'replaced')
+    assert [(os.listxattr(fd), os.getxattr(fd, 'user.sum')) for fd in fds] == [(['user.sum'], b'1234')] * 2
+
+
+def test_a_removed_working_directory_is_empty(c, top):
+    (top('one') / 'cwd').mkdir()
+    code = 'import os, sys; os.chdir(sys.argv[1]); os.rmdir(sys.argv[1]); print(os.listdir("."))'
+    assert c.run(sys.executable, '-c', code, top('one') / 'cwd', check=True).out == '[]\n'
+
+
+# ---- listings ----
+
+def read_piece(path, offset):
+    """Lists as an NFS server does, with a new descriptor. Returns (name, offset of the next name) pairs."""
+    buffer, fd = ctypes.create_string_buffer(1024), os.open(path, os.O_RDONLY)
+    os.lseek(fd, offset, os.SEEK_SET)
+    size, at, names = ctypes.CDLL(None).getdents64(fd, buffer, len(buffer)), 0, []
+    os.close(fd)
+    while at < size:
+        _, offset, length = struct.unpack_from('QqH', buffer, at)
+        names.append((buffer[at + 19:at + length].split(b'\0')[0].decode(), offset))
+        at += length
+    return names
+
+
+def test_offsets_hold_across_descriptors_mounts_and_removals(top):
+    names = [f'file{i}' for i in range(150)]
+    for name in names:
+        (top('one') / name).touch()
+    assert read_piece(top('one'), 0) == read_piece(top('two'), 0)
+    listed, offset = [], 0
+    while piece := read_piece(top('two' if len(listed) % 3 else 'one'), offset):
+        listed += [name for name, _ in piece]
+        offset = piece[-1][1]
+        for name in {name for name, _ in piece} - {'.', '..'}:
+            os.unlink(top('one') / name)
+    assert sorted(listed) == sorted(['.', '..', *names])

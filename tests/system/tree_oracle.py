@@ -1,0 +1,362 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""Random calls by several clients of one container, which hold directories and files open. test_tree.py runs this program.
+
+    tree_oracle.py sequential|concurrent SEED ROUNDS CALLS LIBDAOS POOL CONTAINER MOUNT...
+
+Sequential: each call is also made in a local directory, and the results must be equal.
+Concurrent: all clients work at once. No file may be lost or doubled, and no byte may be wrong.
+"""
+import collections, concurrent.futures, ctypes, errno, os, random, stat, sys, tempfile, threading
+from ctypes import byref, c_size_t, c_uint32, c_uint64, c_void_p
+
+NAMES = 'abcde'
+
+
+class Posix:
+    """A mount, or the local directory. A handle is a descriptor, which the kernel treats like a working directory."""
+    def __init__(self, root):
+        self.name = self.root = root
+
+    def open_top(self, name):
+        return os.open(f'{self.root}/{name}', os.O_RDONLY | os.O_DIRECTORY)
+
+    def open_dir(self, dir, name):
+        return os.open(name, os.O_RDONLY | os.O_DIRECTORY, dir_fd=dir)
+
+    def open_file(self, dir, name, create=False):
+        return os.open(name, os.O_RDWR | (os.O_CREAT if create else 0), 0o644, dir_fd=dir)
+
+    def mkdir(self, dir, name):
+        os.mkdir(name, dir_fd=dir)
+
+    def remove(self, dir, name):
+        try:
+            os.unlink(name, dir_fd=dir)
+        except IsADirectoryError:
+            os.rmdir(name, dir_fd=dir)
+
+    def rename(self, dir, name, new_dir, new_name):
+        os.rename(name, new_name, src_dir_fd=dir, dst_dir_fd=new_dir)
+
+    def link(self, dir, name, new_dir, new_name):
+        os.link(name, new_name, src_dir_fd=dir, dst_dir_fd=new_dir)
+
+    def list(self, dir):
+        return sorted(os.listdir(dir))
+
+    def describe(self, file):
+        st = os.fstat(file)
+        return st.st_mode, st.st_nlink, st.st_size
+
+    def read(self, file):
+        return os.pread(file, 4096, 0)
+
+    def write(self, file, data, offset):
+        os.pwrite(file, data, offset)
+        os.fsync(file)
+
+    def chmod(self, file, mode):
+        os.fchmod(file, mode)
+
+    def truncate(self, file, size):
+        os.ftruncate(file, size)
+
+    def close(self, handle):
+        os.close(handle)
+
+
+class Iov(ctypes.Structure):
+    _fields_ = [('buf', c_void_p), ('room', c_size_t), ('length', c_size_t)]
+
+
+class Sgl(ctypes.Structure):
+    _fields_ = [('nr', c_uint32), ('nr_out', c_uint32), ('iovs', ctypes.POINTER(Iov))]
+
+
+class Libdfs:
+    """The same calls through libdfs, which has no hard links in its public interface."""
+    name = 'libdfs'
+    FILLER = ctypes.CFUNCTYPE(ctypes.c_int, c_void_p, c_void_p, ctypes.c_char_p, c_void_p)
+
+    def __init__(self, library, pool, container):
+        self.lib, self.dfs = ctypes.CDLL(library), c_void_p()
+        assert self.lib.dfs_init() == 0
+        assert self.lib.dfs_connect(pool.encode(), None, container.encode(), os.O_RDWR, None, byref(self.dfs)) == 0
+
+    def disconnect(self):
+        assert self.lib.dfs_disconnect(self.dfs) == 0 and self.lib.dfs_fini() == 0
+
+    def call(self, function, *args):
+        if rc := getattr(self.lib, function)(self.dfs, *(a.encode() if isinstance(a, str) else a for a in args)):
+            raise OSError(rc, os.strerror(rc))
+
+    def open(self, dir, name, mode, flags):
+        handle = c_void_p()
+        self.call('dfs_open', dir, name, mode, os.O_RDWR | flags, 0, c_uint64(0), None, byref(handle))
+        return handle
+
+    def open_top(self, name):
+        return self.open_dir(None, name)
+
+    def open_dir(self, dir, name):
+        return self.open(dir, name, stat.S_IFDIR, 0)
+
+    def open_file(self, dir, name, create=False):
+        return self.open(dir, name, stat.S_IFREG | 0o644, os.O_CREAT if create else 0)
+
+    def mkdir(self, dir, name):
+        self.call('dfs_mkdir', dir, name, 0o755, 0)
+
+    def remove(self, dir, name):
+        self.call('dfs_remove', dir, name, 0, None)
+
+    def rename(self, dir, name, new_dir, new_name):
+        self.call('dfs_move', dir, name, new_dir, new_name, None)
+
+    def list(self, dir):
+        names = []
+        filler = self.FILLER(lambda dfs, obj, name, arg: names.append(name.decode()) or 0)
+        self.call('dfs_iterate', dir, ctypes.create_string_buffer(256), byref(c_uint32(4096)), c_size_t(1 << 20), filler, None)
+        return sorted(names)
+
+    def describe(self, file):
+        """The layout of struct stat depends on the processor, so this only checks that the call finds the entry."""
+        size = c_uint64()
+        self.call('dfs_ostat', file, ctypes.create_string_buffer(256))
+        self.call('dfs_get_size', file, byref(size))
+        return (size.value,)
+
+    def read(self, file):
+        buffer, got = ctypes.create_string_buffer(4096), c_uint64()
+        iov = Iov(ctypes.addressof(buffer), 4096, 4096)
+        self.call('dfs_read', file, byref(Sgl(1, 0, ctypes.pointer(iov))), c_uint64(0), byref(got), None)
+        return buffer.raw[:got.value]
+
+    def write(self, file, data, offset):
+        buffer = ctypes.create_string_buffer(data)
+        iov = Iov(ctypes.addressof(buffer), len(data), len(data))
+        self.call('dfs_write', file, byref(Sgl(1, 0, ctypes.pointer(iov))), c_uint64(offset), None)
+
+    def truncate(self, file, size):
+        self.call('dfs_punch', file, c_uint64(size), c_uint64(2 ** 64 - 1))
+
+    def close(self, handle):
+        assert self.lib.dfs_release(handle) == 0
+
+
+def attempt(function, *args):
+    """Returns (errno, None) or (0, result)."""
+    try:
+        return 0, function(*args)
+    except OSError as e:
+        return e.errno, None
+
+
+def tree_of(top):
+    """Maps each path to None for a directory, or to the mode, the link count and the bytes of a file."""
+    found = {}
+    for dir, subdirs, files in os.walk(top):
+        found[os.path.relpath(dir, top)] = None
+        for path in (f'{dir}/{name}' for name in files):
+            with open(path, 'rb') as f:
+                found[os.path.relpath(path, top)] = os.stat(path).st_mode, os.stat(path).st_nlink, f.read()
+    return found
+
+
+# ---- one call after the other ----
+
+Handle = collections.namedtuple('Handle', 'theirs local')
+
+
+def is_removed(handle):
+    return os.fstat(handle.local).st_nlink == 0
+
+
+class Sequence:
+    def __init__(self, clients, local, top, rng):
+        self.clients, self.local, self.top, self.rng = clients, local, top, rng
+        self.dirs = {c: [Handle(c.open_top(top), local.open_top(top))] for c in clients}
+        self.files = {c: [] for c in clients}
+        self.history, self.successes = [], collections.Counter()
+
+    def path_of(self, handle):
+        return os.path.relpath(os.readlink(f'/proc/self/fd/{handle.local}'), self.local.root)
+
+    def compare(self, client, call, *args):
+        """Makes a call twice, and returns both results if it succeeds."""
+        handles = [a for a in args if isinstance(a, Handle)]
+        in_removed_dir = any(is_removed(h) for h in handles if h in self.dirs[client])
+        self.history.append(f'{client.name}: {call} {[self.path_of(a) if a in handles else a for a in args]}')
+        their_args = [a.theirs if a in handles else a for a in args]
+        error, theirs = attempt(getattr(client, call), *their_args)
+        if error in (errno.EINVAL, errno.ELOOP, errno.ENOTEMPTY) and isinstance(client, Posix):
+            # The kernel refuses some calls by its own picture of the ancestors. A walk from the top brings that up to date.
+            for path in tree_of(f'{self.local.root}/{self.top}'):
+                os.stat(f'{client.root}/{self.top}/{path}')
+            error, theirs = attempt(getattr(client, call), *their_args)
+        local_error, local = attempt(getattr(self.local, call), *(a.local if a in handles else a for a in args))
+        if in_removed_dir and call == 'list' and error in (errno.ESTALE, errno.ENOENT):
+            return None
+        if in_removed_dir or isinstance(client, Libdfs):  # these report another of several possible errors
+            error, local_error = bool(error), bool(local_error)
+        assert error == local_error, f'error {error}, but {local_error} in the local directory'
+        if error:
+            return None
+        self.successes[call] += 1
+        if call == 'describe':
+            local = local[-len(theirs):]
+        assert call.startswith('open') or theirs == local, f'{theirs}, but {local} in the local directory'
+        return Handle(theirs, local)
+
+    def close(self, client, handles, handle):
+        handles.remove(handle)
+        client.close(handle.theirs)
+        self.local.close(handle.local)
+
+    def hold(self, client, handles, handle, keep_nr):
+        if handle:
+            handles.append(handle)
+        if len(handles) > 4:
+            self.close(client, handles, self.rng.choice(handles[keep_nr:]))
+
+    def forget_removed_files(self, remover):
+        """Only the mount that removes a file is sure to keep it, because other mounts take their holds after a delay."""
+        for client, files in self.files.items():
+            for file in [f for f in files if is_removed(f) and f.local not in self.were_removed]:
+                if client is not remover or isinstance(client, Libdfs):
+                    self.close(client, files, file)
+
+    def file_step(self, client, file):
+        call, *args = self.rng.choice([
+            ('describe',), ('read',), ('write', self.rng.randbytes(self.rng.randint(1, 40)), self.rng.randrange(60)),
+            ('truncate', self.rng.randrange(60)), ('chmod', self.rng.choice([0o600, 0o640, 0o666]))])
+        if hasattr(client, call):
+            self.compare(client, call, file, *args)
+
+    def step(self):
+        rng, client = self.rng, self.rng.choice(self.clients)
+        dirs, files = self.dirs[client], self.files[client]
+        dir, new_dir, new_name = rng.choice(dirs), rng.choice(dirs), rng.choice(NAMES)
+        old_name = rng.choice(self.local.list(dir.local) * 3 + [rng.choice(NAMES)])
+        self.were_removed = {f.local for held in self.files.values() for f in held if is_removed(f)}
+        call = rng.choices(['mkdir', 'open_dir', 'create', 'open_file', 'rename', 'link', 'remove', 'list', 'file'],
+                           [4, 5, 3, 2, 7, 1, 3, 1, 8])[0]
+        if call == 'mkdir':
+            self.compare(client, call, dir, new_name)
+        elif call == 'open_dir':
+            self.hold(client, dirs, self.compare(client, call, dir, old_name), 1)
+        elif call in ('create', 'open_file'):
+            self.hold(client, files, self.compare(client, 'open_file', dir, *((new_name, True) if call == 'create' else (old_name,))), 0)
+        elif call in ('rename', 'link') and hasattr(client, call):
+            self.compare(client, call, dir, old_name, new_dir, new_name)
+        elif call == 'remove':
+            self.compare(client, call, dir, old_name)
+        elif call == 'list':
+            self.compare(client, call, dir)
+        elif call == 'file' and files:
+            self.file_step(client, rng.choice(files))
+        self.forget_removed_files(client)
+
+    def run(self, call_nr):
+        try:
+            for _ in range(call_nr):
+                self.step()
+            for mount in (c for c in self.clients if isinstance(c, Posix)):
+                assert tree_of(f'{mount.root}/{self.top}') == tree_of(f'{self.local.root}/{self.top}'), mount.name
+        except AssertionError:
+            print(*self.history[-60:], sep='\n', file=sys.stderr)
+            raise
+        for client in self.clients:
+            for handles in (self.dirs[client], self.files[client]):
+                while handles:
+                    self.close(client, handles, handles[0])
+        return self.successes
+
+
+def sequential(clients, top, seed, call_nr):
+    with tempfile.TemporaryDirectory() as root:
+        os.mkdir(f'{root}/{top}')
+        return Sequence(clients, Posix(os.path.realpath(root)), top, random.Random(seed)).run(call_nr)
+
+
+# ---- all clients at once ----
+
+def content_of(name):
+    return name.encode() * 20
+
+
+def shuffle_tree(client, top, seed, call_nr, start):
+    """All names are unique and no file is removed, so each stored file must survive. Returns their names, and the successes."""
+    rng, stored, successes = random.Random(seed), set(), collections.Counter()
+    dirs = [client.open_top(top)]
+    start.wait()
+    for step in range(call_nr):
+        dir, unique = rng.choice(dirs), f'{seed}-{step}'
+        call = rng.choices(['mkdir', 'open_dir', 'store', 'rename', 'rmdir'], [3, 5, 3, 7, 3])[0]
+        try:
+            names = [name for name in client.list(dir) if name[0] == 'd' or call == 'rename']
+            if call == 'mkdir':
+                client.mkdir(dir, 'd' + unique)
+            elif call == 'store':
+                file = client.open_file(dir, 'f' + unique, True)
+                try:
+                    client.write(file, content_of('f' + unique), 0)
+                    stored.add('f' + unique)
+                finally:
+                    client.close(file)
+            elif not names:
+                continue
+            elif call == 'open_dir':
+                dirs.append(client.open_dir(dir, rng.choice(names)))
+            elif call == 'rename':
+                name = rng.choice(names)
+                client.rename(dir, name, rng.choice(dirs), name)
+            else:
+                client.remove(dir, rng.choice(names))
+            successes[call] += 1
+        except OSError as e:  # EIO and EBUSY: on a slow machine a lease can expire, and a transaction can give up
+            assert e.errno in (errno.ENOENT, errno.ESTALE, errno.EINVAL, errno.ELOOP, errno.ENOTEMPTY, errno.EIO, errno.EBUSY), e
+        if len(dirs) > 5:
+            client.close(dirs.pop(rng.randrange(1, len(dirs))))
+    for dir in dirs:
+        client.close(dir)
+    return stored, successes
+
+
+def files_below(client, dir):
+    for name in client.list(dir):
+        handle = client.open_dir(dir, name) if name[0] == 'd' else client.open_file(dir, name)
+        yield from files_below(client, handle) if name[0] == 'd' else [(name, client.read(handle))]
+        client.close(handle)
+
+
+def concurrent_calls(clients, top, seed, call_nr):
+    start = threading.Barrier(len(clients))
+    with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
+        results = list(pool.map(lambda i: shuffle_tree(clients[i], top, seed * 10 + i, call_nr, start), range(len(clients))))
+    libdfs = clients[-1]  # it caches nothing
+    dir = libdfs.open_top(top)
+    found = list(files_below(libdfs, dir))
+    libdfs.close(dir)
+    assert len(found) == len(dict(found)), 'a file has two names'
+    for name in set().union(*(stored for stored, _ in results)):
+        assert dict(found).get(name) == content_of(name), f'{name} is lost or wrong'
+    return sum((successes for _, successes in results), collections.Counter())
+
+
+def main(mode, seed, round_nr, call_nr, library, pool, container, *mounts):
+    os.umask(0o022)
+    libdfs = Libdfs(library, pool, container)
+    clients, successes = [*map(Posix, mounts), libdfs], collections.Counter()
+    for seed in range(int(seed), int(seed) + int(round_nr)):
+        print('seed', seed, file=sys.stderr)
+        top = f'{mode}-{seed}'
+        libdfs.mkdir(None, top)
+        successes += {'sequential': sequential, 'concurrent': concurrent_calls}[mode](clients, top, seed, int(call_nr))
+        libdfs.call('dfs_remove', None, top, 1, None)
+    libdfs.disconnect()
+    print(*sorted(successes))
+
+
+if __name__ == '__main__':
+    main(*sys.argv[1:])
