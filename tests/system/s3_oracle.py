@@ -47,6 +47,7 @@ class Round:
         self.etags = {key: [] for key in KEYS}  # (value, ETag) of each put that was begun
         self.ids = {key: [] for key in KEYS}  # (value, version ID) of each acknowledged put or delete marker
         self.expects_errors = False
+        self.mount_begun_nr = self.mount_ended_nr = 0  # changes of MOUNT_KEY by the mount
         self.is_under_way = threading.Event()
 
     def record(self, key, op, call):
@@ -73,6 +74,7 @@ class Client:
 
     def send(self, method, key, body=b'', headers=None, **args):
         site, path = self.round.site, f'/{self.round.bucket}' + ('' if key is None else f'/{self.round.prefix}{key}')
+        mount_ended_nr = self.round.mount_ended_nr
         try:
             self.connection = self.connection or Connection(site.urls[self.number % 2], site.keys)
             reply = self.connection.send(method, path, body, headers, **args)
@@ -81,6 +83,10 @@ class Client:
             problem = f'{reply.status} {reply.body[:300]}'
         except (OSError, http.client.HTTPException) as e:
             problem = repr(e)
+            # A mount destroys the file that it replaces at once, which breaks off a download that runs at that moment.
+            if isinstance(e, http.client.IncompleteRead) and key == MOUNT_KEY and self.round.mount_begun_nr > mount_ended_nr:
+                self.close()
+                raise NoAnswer from e
         self.close()
         self.has_failed = True
         if not self.round.expects_errors:
@@ -231,7 +237,9 @@ class MountClient:
                 raise NoAnswer from e
             return DONE
         if self.path.parent.is_dir():
+            self.round.mount_begun_nr += 1
             self.round.record(MOUNT_KEY, Operation(kind, value, client='mount'), call_and_sync)
+            self.round.mount_ended_nr += 1
 
     def step(self):
         value, temporary = next(self.round.values), self.round.site.mount / 'temporary'
