@@ -15,6 +15,7 @@ struct ds_cont_hdl {
 	struct ds_pool_child *sch_pool;
 	struct vos_cont      *sch_vos;
 	uint32_t              sch_ref;
+	bool                  sch_closed; /**< it was closed or evicted while requests still refer to it */
 };
 /**
  * Finds the handle. If the target has not used it yet, the engine may have to fetch it from the pool service (cont_iv.c).

@@ -235,8 +235,10 @@ hdl_open(struct cont_tgt *tgt, const struct cont_hdl_value *value)
 }
 
 static void
-hdl_close(struct cont_hdl *hdl)
+hdl_close(struct cont_hdl *hdl, const struct cont_hdl_filter *filter)
 {
+	/* The other filters also serve to make this target forget handles that are still open. */
+	hdl->pub.sch_closed = filter->kind == CONT_HDLS_NAMED || filter->kind == CONT_HDLS_OF_POOL_HDL;
 	d_hash_remove(&hdl->child->cc_tgt->hdls, &hdl->node);
 	ds_cont_hdl_put(&hdl->pub);
 }
@@ -247,7 +249,7 @@ close_if_matches(struct d_hash_node *node, void *filter)
 	struct cont_hdl *hdl = CONTAINER_OF(node, struct cont_hdl, node);
 
 	if (cont_hdl_filter_matches(filter, hdl->pub.sch_cont_uuid, hdl->pub.sch_uuid, hdl->pool_hdl))
-		hdl_close(hdl);
+		hdl_close(hdl, filter);
 	return 0;
 }
 
@@ -261,7 +263,7 @@ cont_tgt_close(struct cont_tgt *tgt, const struct cont_hdl_filter *filter)
 		struct cont_hdl *hdl = hdl_find(tgt, cont_hdl_filter_uuid(filter, i));
 
 		if (hdl != NULL)
-			hdl_close(hdl);
+			hdl_close(hdl, filter);
 	}
 }
 

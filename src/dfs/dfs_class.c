@@ -168,6 +168,18 @@ oid_number(dfs_t *dfs, daos_obj_id_t *ret_oid)
 }
 
 int
+dfs_oid_mark(dfs_t *dfs, daos_obj_id_t *ret_mark)
+{
+	return oid_number(dfs, ret_mark);
+}
+
+bool
+dfs_oid_is_after_mark(daos_obj_id_t oid, daos_obj_id_t mark)
+{
+	return oid.lo == mark.lo && (uint32_t)oid.hi > (uint32_t)mark.hi;
+}
+
+int
 dfs_oid_new(dfs_t *dfs, const dfs_obj_t *parent, mode_t type, daos_oclass_id_t cid,
 	    daos_obj_id_t *ret_oid)
 {

@@ -181,6 +181,24 @@ uint64_t dfs_file_hole_read_nr(dfs_obj_t *file);
 /** Is @seen_at, a result of dfs_obj_seen_at(), still the newest change of the file's data? Removing the file changes its data. */
 int dfs_file_is_unchanged(dfs_obj_t *file, daos_epoch_t seen_at, bool *ret_unchanged) MUST_CHECK;
 
+/* ---- going on where another process has ended: dfs_reopen.c, dfs_class.c ---- */
+
+/** What opening an object takes, beside its name. dfuse keeps this for its next release, so the layout must not change. */
+struct dfs_obj_facts {
+	daos_obj_id_t oid;
+	uint64_t      chunk_size;
+	uint32_t      mode, oclass, has_acl, in_table;
+};
+void dfs_obj_facts_get(const dfs_obj_t *obj, struct dfs_obj_facts *ret_facts);
+/** Borrowed. Empty if @obj is not a symbolic link. */
+const char *dfs_obj_link_text(const dfs_obj_t *obj);
+/** Sends no request. The object is writable if the mount is. */
+int dfs_obj_reopen(dfs_t *dfs, const struct dfs_obj_facts *facts, daos_obj_id_t parent_oid, const char *name, const char *link_text,
+		   dfs_obj_t **ret_obj) MUST_CHECK;
+/** Returns a mark by which any process can recognise the objects that @dfs creates from now on. */
+int dfs_oid_mark(dfs_t *dfs, daos_obj_id_t *ret_mark) MUST_CHECK;
+bool dfs_oid_is_after_mark(daos_obj_id_t oid, daos_obj_id_t mark);
+
 /* ---- leases: docs/use/caching.md ---- */
 
 /** Run @fn beside the caller, with the caller's client, and not before this has returned. An errno: it does not run. */

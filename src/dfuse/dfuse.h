@@ -3,7 +3,7 @@
  * What the files of dfuse share.
  *
  * A node of the kernel is a struct dfuse_inode; its number is the struct's address, but for the root,
- * which is FUSE_ROOT_ID, and with --export (dfuse_export.c).
+ * which is FUSE_ROOT_ID, with --export (dfuse_export.c), and with --supervise (restart/README.md).
  * The kernel's lookups are references of the inode, and so are open files.
  *
  * Invariants, checked by dfuse_inode_check_invariants():
@@ -139,6 +139,8 @@ struct dfuse {
 	struct dfuse_bypass_marks *marks; /* NULL: none */
 	int                        marks_id;
 
+	struct dfuse_restart *restart; /* NULL: the mount has no supervisor */
+
 	_Atomic uint32_t changing_nr; /* requests in flight that give a file a new time */
 	int              clock_fd;    /* dfuse_clock.c; -1: none */
 
@@ -212,6 +214,12 @@ struct dfuse_inode {
 	_Atomic uint64_t wb_error_fh_nr; /* files that were opened after this one do not get it */
 	_Atomic bool     wb_error_told;  /* a program has got it */
 
+	struct dfuse_restart  *restart;              /* NULL, as the next two: the mount has no supervisor */
+	struct restart_record *record, *name_record; /* what the next daemon learns of it */
+	fuse_ino_t             node;                 /* with a record: its number for the kernel, */
+	uint32_t               generation;           /* and what tells it from earlier nodes of that number */
+	bool                   may_have_name;        /* it lost its name during a crash, perhaps by a rename: its data must stay */
+
 	_Atomic(struct dfuse_locked *) locked; /* a reference; NULL: it never was */
 	_Atomic(_Atomic uint16_t *)    mark;   /* what it is counted in; NULL: nothing */
 };
@@ -236,6 +244,9 @@ void dfuse_export_note(struct dfuse_inode *inode);
 MAY_YIELD int dfuse_export_lookup(struct dfuse *d, fuse_ino_t node, bool above, struct dfuse_inode **ret_inode,
 				  struct stat *ret_st) MUST_CHECK;
 
+/** Of an even node on a supervised mount. NULL: its container could not be opened after a restart. */
+struct dfuse_inode *dfuse_saved_inode(struct dfuse *d, fuse_ino_t node);
+
 static inline struct dfuse *
 dfuse_of(fuse_req_t req)
 {
@@ -247,7 +258,7 @@ dfuse_inode_of(struct dfuse *d, fuse_ino_t ino)
 {
 	if (ino & 1)
 		return ino == FUSE_ROOT_ID ? d->root : dfuse_export_inode(d, ino);
-	return (struct dfuse_inode *)(uintptr_t)ino;
+	return d->restart != NULL ? dfuse_saved_inode(d, ino) : (struct dfuse_inode *)(uintptr_t)ino;
 }
 
 static inline fuse_ino_t
@@ -363,6 +374,8 @@ int  dfuse_inode_get_virtual(struct dfuse *d, const void *what, struct dfuse_poo
 			     struct dfuse_inode **ret_inode) MUST_CHECK;
 /** The root of a container. */
 MAY_YIELD int dfuse_inode_get_cont(struct dfuse *d, struct dfuse_cont *cont, struct dfuse_inode **ret_inode) MUST_CHECK;
+/** After a restart: an empty inode with one reference. It replaces the attached inode of that object, if there is one. */
+int dfuse_inode_revive(struct dfuse *d, const void *space, daos_obj_id_t oid, struct dfuse_inode **ret_inode) MUST_CHECK;
 void dfuse_inode_put(struct dfuse *d, struct dfuse_inode *inode, uint64_t nr);
 /** At the end of the mount. */
 void dfuse_inodes_free(struct dfuse *d);
@@ -389,7 +402,7 @@ int dfuse_inode_ask(struct dfuse_inode *inode) MUST_CHECK;
 bool dfuse_inode_is_behind(struct dfuse_inode *inode);
 /** Does the kernel believe another size or time than @st, and will not ask? With the lock held. */
 bool dfuse_inode_is_other(const struct dfuse *d, const struct dfuse_inode *inode, const struct stat *st);
-/** What a lookup is answered with. */
+/** What a lookup is answered with. Call it once for each entry in a reply, because it counts the lookup for a restart. */
 void dfuse_entry_fill(const struct dfuse_inode *inode, const struct stat *st,
 		      struct fuse_entry_param *ret_entry);
 double dfuse_timeout(uint32_t sec);
@@ -488,15 +501,7 @@ dfuse_file_size_max(const struct dfuse_inode *inode)
 	return MAX_OF(dfuse_file_size(inode), __atomic_load_n(&inode->st.st_size, __ATOMIC_RELAXED));
 }
 /** It knows now that the file reaches to @end. */
-static inline void
-dfuse_file_reached(struct dfuse_inode *inode, off_t end)
-{
-	off_t seen = dfuse_file_size(inode);
-
-	while (seen < end && !__atomic_compare_exchange_n(&inode->kernel_size, &seen, end, false, __ATOMIC_RELAXED,
-							  __ATOMIC_RELAXED))
-		;
-}
+void dfuse_file_reached(struct dfuse_inode *inode, off_t end);
 
 /* ---- what the kernel or a lease knows more of than the engines: dfuse_marks.c ---- */
 
@@ -515,6 +520,19 @@ void dfuse_mark_kept(void *arg, ino_t dir, bool begins);
 int  dfuse_locks_init(struct dfuse *d) MUST_CHECK;
 void dfuse_locks_fini(struct dfuse *d);
 void dfuse_locked_put(struct dfuse_locked *f);
+/** The locks of a file, as one daemon leaves them to the next. */
+struct dfuse_saved_locks {
+	struct dfuse_cont *cont;
+	daos_obj_id_t      oid;
+	uint64_t           holder_id; /* under which they are stored */
+	struct dfs_holder  holder;    /* of the container */
+	struct dfs_lockset set;
+	bool               mending;
+};
+/** After a restart: @inode is open, so it may have locks. ENOMEM */
+int dfuse_locks_attach(struct dfuse *d, struct dfuse_inode *inode) MUST_CHECK;
+/** After a restart, for the newest locks first. Takes @record. EEXIST: the file has its locks already */
+MAY_YIELD int dfuse_locks_restore(struct dfuse *d, const struct dfuse_saved_locks *saved, struct restart_record *record) MUST_CHECK;
 /** An open file ends, and the locks that were taken through it. */
 MAY_YIELD void dfuse_locks_release(struct dfuse_inode *inode, uint64_t fh);
 /** Before data changes. EIO: programs believe that they have it locked, and others may have by now */
@@ -563,6 +581,9 @@ MAY_YIELD void dfuse_op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file
 MAY_YIELD void dfuse_op_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi);
 MAY_YIELD void dfuse_op_readdirplus(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi);
 MAY_YIELD void dfuse_op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
+/** Opens a directory with the @flags of open(2). The handle is ended with dfuse_dir_handle_close(). */
+MAY_YIELD int  dfuse_dir_handle_open(struct dfuse *d, struct dfuse_inode *inode, int flags, uint64_t *ret_fh) MUST_CHECK;
+MAY_YIELD void dfuse_dir_handle_close(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh);
 void dfuse_dirs_init(struct dfuse *d);
 /** Of directories that were closed just before the mount ended the kernel may have told nothing. */
 void dfuse_dirs_fini(struct dfuse *d);

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 enum { OPT_POOL = 256, OPT_CONT, OPT_PATH, OPT_CACHE_ON, OPT_CACHE_OFF, OPT_WB_ON, OPT_WB_OFF, OPT_FLOCK,
-       OPT_DUMP, OPT_READ, OPT_LOCK_SEC, OPT_EXPORT, OPT_URING_OFF };
+       OPT_DUMP, OPT_READ, OPT_LOCK_SEC, OPT_EXPORT, OPT_URING_OFF, OPT_SUPERVISE, OPT_UPGRADE };
 
 static const struct option options[] = {
 	{"mountpoint", required_argument, NULL, 'm'},
@@ -27,6 +27,8 @@ static const struct option options[] = {
 	{"enable-local-flock", no_argument, NULL, OPT_FLOCK},
 	{"lock-timeout", required_argument, NULL, OPT_LOCK_SEC},
 	{"export", no_argument, NULL, OPT_EXPORT},
+	{"supervise", no_argument, NULL, OPT_SUPERVISE},
+	{"upgrade", no_argument, NULL, OPT_UPGRADE},
 	{"dump-handles", required_argument, NULL, OPT_DUMP},
 	{"read-handles", required_argument, NULL, OPT_READ},
 	{"snap", required_argument, NULL, 's'},
@@ -166,6 +168,8 @@ mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t e
 		a->multi_user = true;
 	} else if (is_word(opt, len, "devices")) { /* not "dev": mount.fuse3 passes that unasked */
 		a->devices = true;
+	} else if (is_word(opt, len, "supervise")) {
+		a->supervised = true;
 	} else if (is_word(opt, len, "allow_suid")) {
 		a->suid = true;
 	} else if (is_word(opt, len, "nosymfollow")) {
@@ -292,6 +296,12 @@ take_option(struct dfuse_args *a, int c, char *err, size_t err_bytes)
 	case 'N':
 		a->read_only = true;
 		return take_epoch(&a->snap_epoch, optarg, err, err_bytes);
+	case OPT_SUPERVISE:
+		a->supervised = true;
+		return 0;
+	case OPT_UPGRADE:
+		a->upgrade = true;
+		return 0;
 	case OPT_DUMP:
 		return TAKE(dump_handles, "file");
 	case OPT_READ:
@@ -331,6 +341,10 @@ check(struct dfuse_args *a, char *err, size_t err_bytes)
 		snprintf(err, err_bytes, "--snap and --snap-epoch cannot be used together");
 	else if (a->dump_handles[0] != '\0' && a->read_handles[0] != '\0')
 		snprintf(err, err_bytes, "--dump-handles and --read-handles cannot be used together");
+	else if (a->upgrade && (a->pool[0] != '\0' || a->path[0] != '\0' || a->supervised))
+		snprintf(err, err_bytes, "--upgrade takes only a mount point; the new daemon keeps the options of the old one");
+	else if (a->supervised && (a->on_descriptor || a->dump_handles[0] != '\0' || a->read_handles[0] != '\0'))
+		snprintf(err, err_bytes, "--supervise cannot be used together with /dev/fd/N, --dump-handles or --read-handles");
 	else if (a->on_descriptor && (a->suid || a->devices || a->no_symfollow || strstr(a->fuse_opts, ",noexec") != NULL))
 		snprintf(err, err_bytes, "%s is mounted already, so its mounter must set suid, devices, noexec and nosymfollow",
 			 a->mountpoint);
@@ -355,7 +369,8 @@ features_derive(struct dfuse_args *a)
 {
 	a->wb_cache &= a->caching && !a->exported && !a->on_descriptor;
 	a->leases = a->caching && !a->exported && !a->on_descriptor && strstr(a->fuse_opts, "sync") == NULL; /* also dirsync */
-	a->no_io_uring |= a->on_descriptor;
+	a->leases &= !a->supervised;                         /* a crash would lose what the daemon has acknowledged */
+	a->no_io_uring |= a->on_descriptor || a->supervised; /* the kernel does not repeat the requests of a ring */
 	a->atime |= a->no_dir_atime && !has_option(a->fuse_opts, "noatime");
 	a->suid &= !has_option(a->fuse_opts, "nosuid");
 }
@@ -392,6 +407,7 @@ void
 dfuse_args_usage(const char *program)
 {
 	printf("usage: %s [options] <mountpoint> [<pool> <container>]\n"
+	       "       %s --upgrade <mountpoint>\n"
 	       "\n"
 	       "Mount a POSIX container as a file system. Name the container by pool and container, by --path,\n"
 	       "by -o pool=...,container=..., or by a mount point that is linked to a container.\n"
@@ -413,6 +429,8 @@ dfuse_args_usage(const char *program)
 	       "      --enable-local-flock   enforce file locks only within this mount, which is faster\n"
 	       "      --lock-timeout=SEC     how long file locks stay after this mount has crashed (default: 30)\n"
 	       "      --export               make file handles persistent, for NFS; disables write-back caching\n"
+	       "      --supervise            restart the daemon after a crash, while programs go on; disables leases\n"
+	       "      --upgrade              replace the daemon of a supervised mount with the installed dfuse\n"
 	       "      --enable-caching       cache attributes, names and data (default)\n"
 	       "      --disable-caching      disable all caching\n"
 	       "      --enable-wb-cache      cache writes in the kernel's page cache (default)\n"
@@ -424,5 +442,5 @@ dfuse_args_usage(const char *program)
 	       "                             dirsync makes each change of a name durable without an fsync\n"
 	       "  -v, --version              print the version\n"
 	       "  -h, --help                 print this help\n",
-	       program);
+	       program, program);
 }

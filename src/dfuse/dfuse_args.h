@@ -30,6 +30,8 @@ struct dfuse_args {
 	bool        exported;            /**< file handles last */
 	bool        leases;              /**< names and small new files are durable after fsync, not at once */
 	bool        no_io_uring;         /**< requests come through the device, whatever the kernel offers */
+	bool        supervised;          /**< a supervisor replaces the daemon after a crash, or for an upgrade */
+	bool        upgrade;             /**< do not mount: replace the daemon of the mount point */
 	bool        show_help, show_version;
 };
 

@@ -3,6 +3,7 @@
 #include "dfuse/dfuse.h"
 
 #include "dfs/dfs_feature.h"
+#include "dfuse/restart/restart.h"
 
 static struct dfuse_pool *
 pool_find(struct dfuse *d, const uuid_t uuid)
@@ -69,6 +70,7 @@ pool_connect(struct dfuse *d, const char *name, struct dfuse_pool **ret_pool)
 	} else {
 		pool->next = d->pools;
 		d->pools   = pool;
+		restart_pool_save(d, pool);
 	}
 	*ret_pool = pool;
 	return 0;

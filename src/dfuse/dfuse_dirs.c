@@ -200,46 +200,54 @@ is_opened_to_sync(int flags)
 	return (flags & (O_NONBLOCK | O_DIRECTORY | O_NOFOLLOW)) == O_NONBLOCK;
 }
 
-MAY_YIELD void
-dfuse_op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+MAY_YIELD int
+dfuse_dir_handle_open(struct dfuse *d, struct dfuse_inode *inode, int flags, uint64_t *ret_fh)
 {
-	struct dfuse       *d     = dfuse_of(req);
-	struct dfuse_inode *inode = dfuse_inode_of(d, ino);
-	struct dir_handle  *h     = calloc(1, sizeof(*h));
-	int                 rc;
+	struct dir_handle *h = calloc(1, sizeof(*h));
+	int                rc;
 
-	rc = h == NULL ? ENOMEM : 0;
-	if (rc == 0 && is_opened_to_sync(fi->flags))
-		rc = dfuse_leases_flush(d);
-	if (rc == 0)
-		rc = dfuse_inode_open(d, inode, DFUSE_FH_PAST | DFUSE_FH_GONE); /* a removed working directory is empty */
+	rc = h == NULL ? ENOMEM : dfuse_inode_open(d, inode, DFUSE_FH_PAST | DFUSE_FH_GONE); /* a removed directory is empty */
 	if (rc != 0) {
 		free(h);
-		dfuse_reply_err(req, rc);
-		return;
+		return rc;
 	}
 	ult_mutex_init(&h->lock);
 	h->cont = inode->cont;
 	h->obj = inode->obj;
-	h->flags = fi->flags;
+	h->flags = flags;
 	pthread_mutex_lock(&d->dirs_lock);
 	d_list_add(&h->link, &d->dirs);
 	pthread_mutex_unlock(&d->dirs_lock);
-	fi->fh = (uint64_t)(uintptr_t)h;
-	if (fuse_reply_open(req, fi) != 0) {
-		dfuse_inode_close(d, inode, DFUSE_FH_PAST);
-		handle_free(d, h);
-	}
+	*ret_fh = (uint64_t)(uintptr_t)h;
+	return 0;
+}
+
+MAY_YIELD void
+dfuse_dir_handle_close(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
+{
+	handle_free(d, (struct dir_handle *)(uintptr_t)fh);
+	dfuse_inode_close(d, inode, DFUSE_FH_PAST);
+}
+
+MAY_YIELD void
+dfuse_op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+{
+	struct dfuse       *d = dfuse_of(req);
+	struct dfuse_inode *inode = dfuse_inode_of(d, ino);
+	int                 rc = is_opened_to_sync(fi->flags) ? dfuse_leases_flush(d) : 0;
+
+	if (rc == 0)
+		rc = dfuse_dir_handle_open(d, inode, fi->flags, &fi->fh);
+	if (rc != 0)
+		dfuse_reply_err(req, rc);
+	else if (fuse_reply_open(req, fi) != 0)
+		dfuse_dir_handle_close(d, inode, fi->fh);
 }
 
 MAY_YIELD void
 dfuse_op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
-	struct dfuse      *d = dfuse_of(req);
-	struct dir_handle *h = (struct dir_handle *)(uintptr_t)fi->fh;
-
-	handle_free(d, h);
-	dfuse_inode_close(d, dfuse_inode_of(d, ino), DFUSE_FH_PAST);
+	dfuse_dir_handle_close(dfuse_of(req), dfuse_inode_of(dfuse_of(req), ino), fi->fh);
 	dfuse_reply_err(req, 0);
 }
 

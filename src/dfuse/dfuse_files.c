@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 #include "dfuse/dfuse_names.h"
+#include "dfuse/restart/restart.h"
 
 /* ---- opening ---- */
 
@@ -37,6 +38,7 @@ truncate_open(struct dfuse_inode *inode)
 	inode->kernel_size = 0;
 	inode->st.st_size = 0;
 	inode->st.st_blocks = 0;
+	restart_node_save(inode);
 	ult_rwlock_unlock(&inode->lock);
 	return 0;
 }
@@ -266,6 +268,17 @@ dfuse_file_wrote(struct dfuse_inode *inode, uint64_t bytes)
 {
 	__atomic_store_n(&inode->wrote, true, __ATOMIC_RELAXED);
 	__atomic_fetch_add(&inode->written_bytes, bytes, __ATOMIC_RELAXED);
+}
+
+void
+dfuse_file_reached(struct dfuse_inode *inode, off_t end)
+{
+	off_t seen = dfuse_file_size(inode);
+
+	while (seen < end &&
+	       !__atomic_compare_exchange_n(&inode->kernel_size, &seen, end, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED))
+		;
+	restart_node_save_size(inode);
 }
 
 static MAY_YIELD void

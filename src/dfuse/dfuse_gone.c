@@ -115,3 +115,14 @@ dfuse_gone_xattrs_all(const struct dfuse_gone_xattrs *x, uint32_t *ret_nr)
 		all[--nr] = (struct dfs_xattr){a->data, a->data + a->name_bytes, a->bytes};
 	return all;
 }
+
+bool
+dfuse_gone_xattr_next(const struct dfuse_gone_xattrs *x, const struct dfuse_gone_xattr **cursor, struct dfs_xattr *ret_xattr)
+{
+	const struct dfuse_gone_xattr *next = *cursor == NULL ? x->first : (*cursor)->next;
+
+	if (next != NULL)
+		*ret_xattr = (struct dfs_xattr){next->data, next->data + next->name_bytes, next->bytes};
+	*cursor = next;
+	return next != NULL;
+}

@@ -23,5 +23,7 @@ size_t dfuse_gone_listxattr(const struct dfuse_gone_xattrs *x, char *list, size_
 /** ENODATA */
 int dfuse_gone_removexattr(struct dfuse_gone_xattrs *x, const char *name) MUST_CHECK;
 struct dfs_xattr;
+/** Steps through the attributes, from a *@cursor of NULL. Name and value are borrowed. False: there are no more. */
+bool dfuse_gone_xattr_next(const struct dfuse_gone_xattrs *x, const struct dfuse_gone_xattr **cursor, struct dfs_xattr *ret_xattr);
 /** An array to free(), of names and values that are borrowed. NULL: no memory */
 struct dfs_xattr *dfuse_gone_xattrs_all(const struct dfuse_gone_xattrs *x, uint32_t *ret_nr);

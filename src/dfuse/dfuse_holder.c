@@ -101,3 +101,21 @@ dfuse_holder_confirm(struct dfuse_holder *h, uint64_t id, struct dfs_holder *ret
 	ult_mutex_unlock(&h->lock);
 	return rc == 0 && ret_stored->id != id ? ENOLCK : rc;
 }
+
+MAY_YIELD struct dfs_holder
+dfuse_holder_stored(struct dfuse_holder *h)
+{
+	struct dfs_holder stored;
+
+	ult_mutex_lock(&h->lock);
+	stored = h->stored;
+	ult_mutex_unlock(&h->lock);
+	return stored;
+}
+
+void
+dfuse_holder_adopt(struct dfuse_holder *h, const struct dfs_holder *stored)
+{
+	if (!h->renewing)
+		h->stored = *stored;
+}

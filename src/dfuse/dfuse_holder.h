@@ -25,3 +25,7 @@ MAY_YIELD int  dfuse_holder_get(struct dfuse_holder *h, uint64_t *ret_id) MUST_C
 MAY_YIELD void dfuse_holder_put(struct dfuse_holder *h);
 /** Is it still holder @id, with time to spare? Renews if need be. ENOLCK: its locks are lost */
 MAY_YIELD int dfuse_holder_confirm(struct dfuse_holder *h, uint64_t id, struct dfs_holder *ret_stored) MUST_CHECK;
+/** Returns what the next daemon needs to go on as the same holder. */
+MAY_YIELD struct dfs_holder dfuse_holder_stored(struct dfuse_holder *h);
+/** After a restart, before any request: continues as the holder @stored, unless the holder is in use already. */
+void dfuse_holder_adopt(struct dfuse_holder *h, const struct dfs_holder *stored);

@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include "base/crc32c.h"
 #include "dfs/dfs_hold.h"
+#include "dfuse/restart/restart.h"
 #include "platform/platform.h"
 
 #define DELAY_NS        (2 * NSEC_PER_SEC)
@@ -282,6 +283,7 @@ dfuse_holds_save_xattrs(struct dfuse *d, struct dfuse_inode *dir, const char *na
 		if (!found[i]->gone_set && strcmp(dfs_obj_where(found[i]->obj, &parent), name) == 0 &&
 		    dfs_oid2ino(parent) == dfs_oid2ino(dir->ie.oid) && found[i]->hold.bare_at != ctime_ns(found[i]))
 			rc = xattrs_copy(found[i]);
+		restart_node_save(found[i]);
 		ult_rwlock_unlock(&found[i]->lock);
 		if (rc != 0)
 			D_WARN("open file \"%s\" loses its extended attributes with its name: %s\n", name, strerror(rc));

@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 #include "dfuse/dfuse_snap.h"
+#include "dfuse/restart/restart.h"
 #include "platform/platform.h"
 
 #define DAY_SEC       86400
@@ -77,6 +78,7 @@ inode_free(struct dfuse_inode *inode)
 		if (rc != 0)
 			D_ERROR("cannot free the space of an unlinked file: %s\n", strerror(rc));
 	}
+	restart_node_remove(inode);
 	if (inode->obj != NULL)
 		(void)dfs_release(inode->obj);
 	dfuse_locked_put(inode->locked);
@@ -112,11 +114,29 @@ dfuse_inode_put(struct dfuse *d, struct dfuse_inode *inode, uint64_t nr)
 static struct dfuse_inode *
 inode_insert(struct dfuse *d, struct dfuse_inode *old, struct dfuse_inode *fresh)
 {
-	struct dfuse_ientry *e = dfuse_itable_replace(d->itable, old == NULL ? NULL : &old->ie, &fresh->ie);
+	struct dfuse_ientry *e;
 
+	restart_node_add(d, fresh);
+	e = dfuse_itable_replace(d->itable, old == NULL ? NULL : &old->ie, &fresh->ie);
 	if (e != &fresh->ie)
 		inode_free(fresh);
 	return CONTAINER_OF(e, struct dfuse_inode, ie);
+}
+
+int
+dfuse_inode_revive(struct dfuse *d, const void *space, daos_obj_id_t oid, struct dfuse_inode **ret_inode)
+{
+	struct dfuse_inode  *inode = inode_alloc(space, oid);
+	struct dfuse_ientry *old;
+
+	if (inode == NULL)
+		return ENOMEM;
+	old = dfuse_itable_find(d->itable, space, oid);
+	(void)dfuse_itable_replace(d->itable, old, &inode->ie);
+	if (old != NULL)
+		dfuse_inode_put(d, CONTAINER_OF(old, struct dfuse_inode, ie), 1);
+	*ret_inode = inode;
+	return 0;
 }
 
 /* ---- directories of pools and containers ---- */
@@ -230,6 +250,8 @@ inode_found(struct dfuse_inode *inode, const struct dfuse_inode *parent, const c
 	ult_rwlock_wrlock(&inode->lock);
 	inode->seen_at = MAX_OF(inode->seen_at, dfs_obj_seen_at(obj));
 	dfs_obj_learn(inode->obj, obj);
+	if (inode->may_have_name) /* it has one */
+		inode->gone_set = inode->may_have_name = false;
 	if (name != NULL)
 		dfuse_inode_rename(inode, parent, name);
 	dfuse_inode_learn(inode, st);
@@ -389,7 +411,10 @@ dfuse_entry_fill(const struct dfuse_inode *inode, const struct stat *st,
 	const struct dfuse_caching *c = inode->cont == NULL ? NULL : &inode->cont->caching;
 
 	*ret_entry = (struct fuse_entry_param){.ino = dfuse_node_of(inode), .attr = *st};
-	if (!(ret_entry->ino & 1)) /* addresses are used again: an old handle must not open another file */
+	restart_node_count(inode, 1);
+	if (!(ret_entry->ino & 1) && inode->record != NULL)
+		ret_entry->generation = inode->generation;
+	else if (!(ret_entry->ino & 1)) /* addresses are used again: an old handle must not open another file */
 		ret_entry->generation = (dfs_oid2ino(inode->ie.oid) + (uintptr_t)inode->ie.space) * 0x9e3779b97f4a7c15ULL >> 32;
 	if (c == NULL)
 		return;
@@ -431,6 +456,7 @@ dfuse_inode_learn(struct dfuse_inode *inode, const struct stat *st)
 	inode->asked_ns = plat_now_ns();
 	__atomic_store_n(&inode->written_bytes, 0, __ATOMIC_RELAXED);
 	inode->st_until_ns = inode->asked_ns + MIN_OF(inode->cont->caching.attr_sec, 3600U) * NSEC_PER_SEC;
+	restart_node_save(inode);
 }
 
 /** Is a change of ours missing in what was learnt? If it is not, others may have set an earlier time since. */
@@ -586,7 +612,7 @@ dfuse_inode_open(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 		count_open(inode, fh, 1);
 	dfuse_hold_update(d, inode);
 	if (rc == 0 && inode->gone_set)
-		inode->gone.found = true; /* again: what is written from now on goes when it is closed */
+		inode->gone.found = !inode->may_have_name; /* again: what is written from now on goes when it is closed */
 	D_CHECK_INVARIANTS(dfuse_inode_check_invariants(inode));
 	ult_rwlock_unlock(&inode->lock);
 	if (rc == 0) {
@@ -631,6 +657,7 @@ dfuse_inode_close(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 		if (inode->gone_set)
 			gone = inode->gone;
 		inode->gone.found = false; /* what is destroyed now */
+		restart_node_save(inode);
 	}
 	D_CHECK_INVARIANTS(dfuse_inode_check_invariants(inode));
 	ult_rwlock_unlock(&inode->lock);
@@ -658,6 +685,7 @@ dfuse_inode_gone(struct dfuse *d, struct dfuse_cont *cont, struct dfs_gone *gone
 		inode->gone = *gone;
 		inode->gone.found = inode->open_nr > 0; /* then it is freed when it is closed */
 		gone->found = inode->open_nr == 0;
+		restart_node_save(inode);
 	} else {
 		inode->st_until_ns = 0; /* it has other names, and one less, or another client holds it */
 		dfuse_hold_hurry(inode);

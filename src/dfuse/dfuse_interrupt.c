@@ -59,6 +59,20 @@ dfuse_running_del(struct dfuse_running *r, struct dfuse_running_req *req)
 	pthread_mutex_unlock(&s->lock);
 }
 
+struct dfuse_running_req *
+dfuse_running_get(struct dfuse_running *r, uint64_t unique)
+{
+	struct dfuse_running_stripe *s = stripe_of(r, unique);
+	struct dfuse_running_req    *req, *found = NULL;
+
+	pthread_mutex_lock(&s->lock);
+	d_list_for_each(req, &s->reqs, link)
+		if (req->unique == unique)
+			found = req;
+	pthread_mutex_unlock(&s->lock);
+	return found;
+}
+
 bool
 dfuse_running_find(struct dfuse_running *r, uint64_t unique, pid_t *ret_pid)
 {

@@ -16,6 +16,13 @@ struct dfuse_running_req {
 
 	_Atomic bool signalled; /**< that thread has got a signal */
 	_Atomic bool answered;  /**< it is to end, and does not wait any more */
+
+	/* Only on a supervised mount: restart/restart_requests.c */
+	const struct fuse_in_header *request;
+	struct dfuse_inode          *inodes[2]; /**< that it names; references */
+	struct restart_record       *intent;
+	struct restart_handle       *closed; /**< the handle that it releases */
+	bool                         is_counted;
 };
 
 struct dfuse_running {
@@ -28,6 +35,8 @@ struct dfuse_running {
 void dfuse_running_init(struct dfuse_running *r);
 void dfuse_running_add(struct dfuse_running *r, struct dfuse_running_req *req);
 void dfuse_running_del(struct dfuse_running *r, struct dfuse_running_req *req);
+/** For the task that serves request @unique. NULL: it is not in flight. */
+struct dfuse_running_req *dfuse_running_get(struct dfuse_running *r, uint64_t unique);
 /** Is it still under way? */
 bool dfuse_running_find(struct dfuse_running *r, uint64_t unique, pid_t *ret_pid);
 

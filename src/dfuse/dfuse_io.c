@@ -18,6 +18,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 #include "dfuse/dfuse_ring.h"
+#include "dfuse/restart/restart.h"
 
 #define DIRECT_IO_ALLOW_MMAP (1ULL << 36) /* younger than Debian 12's headers */
 
@@ -85,7 +86,7 @@ io_writev(int fd, struct iovec *iov, int count, void *userdata)
 		if (count == 2 && hdr->error == 0 && iov[1].iov_len >= sizeof(struct fuse_init_out))
 			init_answer(d, iov[1].iov_base);
 	}
-	return writev(fd, iov, count);
+	return d->restart != NULL ? restart_reply_write(d, fd, iov, count) : writev(fd, iov, count);
 }
 
 int

@@ -6,6 +6,7 @@
 #include <linux/fuse.h>
 #include <unistd.h>
 #include "dfuse/dfuse_bypass.h"
+#include "dfuse/restart/restart.h"
 #include "platform/platform.h"
 
 /** By the kernel's numbers. */
@@ -287,6 +288,8 @@ dfuse_op_ioctl(fuse_req_t req, fuse_ino_t ino, unsigned int cmd, void *arg, stru
 		reply_bypass_dir(req, d, inode);
 	else if (cmd == DFUSE_IOCTL_BYPASS_MAY_WRITE && is_file)
 		reply_bypass_may_write(req, inode, fi->fh);
+	else if (cmd == DFUSE_IOCTL_UPGRADE && out_bytes >= sizeof(struct restart_upgrade_result))
+		restart_upgrade_serve(req);
 	else
 		dfuse_reply_err(req, ENOTTY);
 }

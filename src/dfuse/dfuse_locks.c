@@ -17,6 +17,7 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
+#include "dfuse/restart/restart.h"
 #include "platform/platform.h"
 
 #define WAIT_MIN_NS    NSEC_PER_MSEC
@@ -26,6 +27,7 @@
 #define CIRCLE_LEN_MAX 16
 
 struct dfuse_locks {
+	struct dfuse        *d;
 	struct dfuse_itable *files;
 	pthread_mutex_t      lock; /* of the list */
 	d_list_t             waiters;
@@ -42,6 +44,8 @@ struct dfuse_locked {
 	struct dfs_lockset  set;
 	_Atomic uint64_t    holder;  /* under which they are stored, and which is in use for that; 0: none */
 	bool                mending; /* invariant 2 */
+
+	struct restart_record *record; /* NULL: the next daemon has nothing to learn */
 };
 
 /** Waits for an fcntl() lock of another owner here. */
@@ -60,6 +64,7 @@ dfuse_locks_init(struct dfuse *d)
 	d->locks = calloc(1, sizeof(*d->locks));
 	if (d->locks == NULL)
 		return ENOMEM;
+	d->locks->d = d;
 	pthread_mutex_init(&d->locks->lock, NULL);
 	d_list_init(&d->locks->waiters);
 	d->locks->files = dfuse_itable_create();
@@ -93,28 +98,36 @@ dfuse_locked_put(struct dfuse_locked *f)
 		locked_free(&f->ie);
 }
 
-/** NULL: no memory. */
+/** With a reference. NULL: no memory. */
 static struct dfuse_locked *
-locked_of(struct dfuse *d, struct dfuse_inode *inode)
+locked_get(struct dfuse *d, struct dfuse_cont *cont, daos_obj_id_t oid)
 {
-	struct dfuse_locked *f, *none = NULL;
+	struct dfuse_locked *f = calloc(1, sizeof(*f));
 	struct dfuse_ientry *e;
 
-	if (inode->locked != NULL)
-		return inode->locked;
-	f = calloc(1, sizeof(*f));
 	if (f == NULL)
 		return NULL;
-	dfuse_ientry_init(&f->ie, inode->cont, inode->ie.oid);
+	dfuse_ientry_init(&f->ie, cont, oid);
 	f->locks = d->locks;
-	f->cont = inode->cont;
+	f->cont = cont;
 	ult_mutex_init(&f->lock);
 	ult_cond_init(&f->changed);
 	e = dfuse_itable_insert(d->locks->files, &f->ie);
 	if (e != &f->ie)
 		free(f);
-	f = CONTAINER_OF(e, struct dfuse_locked, ie);
-	if (!atomic_compare_exchange_strong(&inode->locked, &none, f))
+	return CONTAINER_OF(e, struct dfuse_locked, ie);
+}
+
+/** NULL: no memory. */
+static struct dfuse_locked *
+locked_of(struct dfuse *d, struct dfuse_inode *inode)
+{
+	struct dfuse_locked *f, *none = NULL;
+
+	if (inode->locked != NULL)
+		return inode->locked;
+	f = locked_get(d, inode->cont, inode->ie.oid);
+	if (f != NULL && !atomic_compare_exchange_strong(&inode->locked, &none, f))
 		dfuse_locked_put(f);
 	return inode->locked;
 }
@@ -159,6 +172,19 @@ holder_put_if_unused(struct dfuse_locked *f)
 	}
 }
 
+/** Call it after storing. If dfuse dies in between, the kernel repeats the request, which stores the locks again. */
+static MAY_YIELD void
+locked_save(struct dfuse_locked *f)
+{
+	struct dfuse_saved_locks saved = {f->cont, f->ie.oid, f->holder, .set = f->set, .mending = f->mending && f->holder != 0};
+
+	if (f->locks->d->restart == NULL)
+		return;
+	if (f->holder != 0)
+		saved.holder = dfuse_holder_stored(&f->cont->holder);
+	restart_locks_save(f->locks->d, &f->record, &saved);
+}
+
 static MAY_YIELD void
 mend_run(void *arg)
 {
@@ -169,6 +195,7 @@ mend_run(void *arg)
 		ult_mutex_lock(&f->lock);
 		f->mending = mending = store(f, &f->set, NULL, NULL) != 0;
 		holder_put_if_unused(f);
+		locked_save(f);
 		ult_mutex_unlock(&f->lock);
 	}
 	dfuse_locked_put(f);
@@ -188,10 +215,11 @@ mend(struct dfuse_locked *f, int err)
 
 /* ---- taking and giving up; with the file's lock held ---- */
 
-static void
+static MAY_YIELD void
 wake(struct dfuse_locked *f)
 {
 	D_CHECK_INVARIANTS(dfuse_locked_check_invariants(f));
+	locked_save(f);
 	f->change_nr++;
 	ult_cond_broadcast(&f->changed);
 }
@@ -259,6 +287,8 @@ try_take(struct dfuse_locked *f, const struct dfs_lock *want)
 	if (rc != EAGAIN && rc != EBUSY && rc != ENOLCK)
 		mend(f, rc);
 	holder_put_if_unused(f);
+	if (f->mending)
+		locked_save(f);
 	return rc == EAGAIN || rc == EBUSY ? EAGAIN : ENOLCK;
 }
 
@@ -492,4 +522,48 @@ dfuse_locks_check(struct dfuse_inode *inode)
 	int                  rc = id == 0 ? 0 : dfuse_holder_confirm(&inode->cont->holder, id, &holder);
 
 	return rc == ENOLCK ? EIO : rc;
+}
+
+/* ---- after a restart ---- */
+
+int
+dfuse_locks_attach(struct dfuse *d, struct dfuse_inode *inode)
+{
+	return d->locks == NULL || locked_of(d, inode) != NULL ? 0 : ENOMEM;
+}
+
+static MAY_YIELD int
+locked_fill(struct dfuse_locked *f, const struct dfuse_saved_locks *saved)
+{
+	uint64_t ignored;
+	int      rc = 0;
+
+	f->set.v = calloc(saved->set.nr + 1, sizeof(*f->set.v));
+	if (f->set.v == NULL)
+		return ENOMEM;
+	for (f->set.nr = 0; f->set.nr < saved->set.nr; f->set.nr++)
+		f->set.v[f->set.nr] = saved->set.v[f->set.nr];
+	f->holder = saved->holder_id;
+	if (f->holder != 0) { /* if that holder has expired meanwhile, invariant 4 applies */
+		dfuse_holder_adopt(&f->cont->holder, &saved->holder);
+		rc = dfuse_holder_get(&f->cont->holder, &ignored);
+	}
+	if (rc == 0 && saved->mending)
+		mend(f, EINTR);
+	return rc;
+}
+
+MAY_YIELD int
+dfuse_locks_restore(struct dfuse *d, const struct dfuse_saved_locks *saved, struct restart_record *record)
+{
+	struct dfuse_locked *f = locked_get(d, saved->cont, saved->oid);
+	int                  rc;
+
+	if (f == NULL)
+		return ENOMEM;
+	rc = f->record != NULL ? EEXIST : locked_fill(f, saved);
+	if (rc == 0)
+		f->record = record;
+	dfuse_locked_put(f);
+	return rc;
 }

@@ -28,6 +28,7 @@
 #include <unistd.h>
 #include "dc/dc.h"
 #include "dfuse/dfuse_ring.h"
+#include "dfuse/restart/restart.h"
 #include "platform/platform.h"
 #include "ult/ult.h"
 
@@ -103,6 +104,7 @@ loop_end(struct loop *loop)
 {
 	if (atomic_exchange(&loop->ended, true))
 		return;
+	restart_end(loop->d);
 	fuse_session_exit(loop->d->session);
 	loop_begin(loop);
 	for (unsigned i = 0; i < loop->worker_nr; i++)
@@ -382,6 +384,17 @@ worker_check_invariants(const struct worker *w)
 }
 
 static MAY_YIELD void
+request_dispatch(struct dfuse *d, struct request *r)
+{
+	const struct fuse_in_header *hdr = r->buf.mem;
+
+	if (d->kills_priv && kills_priv(&r->buf) && !dfuse_tell_is_self(d, (pid_t)hdr->pid))
+		dfuse_priv_kill(d, dfuse_inode_of(d, hdr->nodeid), &(struct fuse_ctx){hdr->uid, hdr->gid, (pid_t)hdr->pid});
+	r->worker->begun = r;
+	fuse_session_process_buf(d->session, &r->buf);
+}
+
+static MAY_YIELD void
 request_run(void *arg)
 {
 	struct request              *r   = arg;
@@ -393,12 +406,12 @@ request_run(void *arg)
 	r->run = (struct dfuse_running_req){.unique = hdr->unique, .pid = (pid_t)hdr->pid};
 	dfuse_running_add(&d->running, &r->run);
 	is_gated = dfuse_gate_enter(&d->gate, hdr->opcode);
-	if (d->kills_priv && kills_priv(&r->buf) && !dfuse_tell_is_self(d, (pid_t)hdr->pid))
-		dfuse_priv_kill(d, dfuse_inode_of(d, hdr->nodeid), &(struct fuse_ctx){hdr->uid, hdr->gid, (pid_t)hdr->pid});
-	w->begun = r;
 	if (changes)
 		d->changing_nr++;
-	fuse_session_process_buf(d->session, &r->buf);
+	if (d->restart == NULL || restart_request_begin(d, &r->run, &r->buf, changes))
+		request_dispatch(d, r);
+	if (d->restart != NULL)
+		restart_request_end(d, &r->run);
 	if (changes)
 		d->changing_nr--;
 	dfuse_running_del(&d->running, &r->run);
@@ -644,6 +657,10 @@ worker_main(void *arg)
 		ult_eventual_set(&w->ready, 0);
 		loop_end(loop);
 		return;
+	}
+	if (w == loop->workers && restart_is_resuming(loop->d)) {
+		restart_resume(loop->d);
+		loop_begin(loop);
 	}
 	if (w == loop->workers && loop->signal_fd >= 0)
 		ult_poller_add(&loop->signals);

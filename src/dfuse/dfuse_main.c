@@ -16,6 +16,7 @@
 #include <sys/sysmacros.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include "dfuse/restart/restart.h"
 
 #define EXIT_USAGE  2
 #define FUSE_DEVICE makedev(10, 229)
@@ -66,15 +67,11 @@ background(int *ret_fd)
 	return 0;
 }
 
-/** The mount works: let go of the terminal, then of the parent. */
 static void
-say_ready(void *arg)
+terminal_leave(void)
 {
-	int fd = *(int *)arg, null;
+	int null = open("/dev/null", O_RDWR);
 
-	if (fd < 0)
-		return;
-	null = open("/dev/null", O_RDWR);
 	if (null >= 0) {
 		dup2(null, STDIN_FILENO);
 		dup2(null, STDOUT_FILENO);
@@ -84,6 +81,25 @@ say_ready(void *arg)
 	}
 	if (chdir("/") != 0)
 		D_WARN("cannot change the working directory to /: %s\n", strerror(errno));
+}
+
+/** How a process says that the mount works. */
+struct readiness {
+	bool in_background;
+	int  fd; /* to the parent that waits for it; -1: none */
+};
+
+/** The mount works: let go of the terminal, then of the parent. */
+static void
+say_ready(void *arg)
+{
+	const struct readiness *readiness = arg;
+	int                     fd = readiness->fd;
+
+	if (readiness->in_background)
+		terminal_leave();
+	if (fd < 0)
+		return;
 	if (write(fd, "", 1) != 1)
 		D_WARN("the parent process exited before the mount was ready\n");
 	close(fd);
@@ -261,14 +277,14 @@ open_root(struct dfuse *d)
 }
 
 static MAY_YIELD int
-run(struct dfuse *d, int *ready_fd)
+run(struct dfuse *d, struct readiness *readiness)
 {
 	int rc;
 
-	rc = resolve(&d->args);
+	rc = restart_is_resuming(d) ? 0 : resolve(&d->args);
 	if (rc == EALREADY) {
 		fprintf(stderr, "dfuse: %s is mounted on %s already\n", d->args.fs_name, d->args.mountpoint);
-		say_ready(ready_fd);
+		say_ready(readiness);
 		return 0;
 	}
 	if (rc != 0)
@@ -280,11 +296,37 @@ run(struct dfuse *d, int *ready_fd)
 		return 1;
 	}
 	d->itable = dfuse_itable_create();
-	rc        = d->itable == NULL ? 1 : open_root(d);
-	rc        = rc != 0 ? 1 : dfuse_serve(d, say_ready, ready_fd);
+	rc = d->itable == NULL;
+	if (rc == 0 && !restart_is_resuming(d)) /* otherwise the first worker opens what the last daemon had open */
+		rc = open_root(d);
+	rc = rc != 0 ? 1 : dfuse_serve(d, say_ready, readiness);
 	dfuse_inodes_free(d);
 	dfuse_conts_close(d);
 	(void)daos_fini();
+	return rc;
+}
+
+/** Becomes the daemon, the supervisor, or the supervisor's daemon. Returns an exit status. */
+static MAY_YIELD int
+process_run(struct dfuse *d, char **argv)
+{
+	struct readiness         readiness = {.in_background = !d->args.foreground, .fd = -1};
+	struct restart_inherited inherited;
+	int                      rc;
+
+	if (d->args.supervised && restart_inherited_take(&inherited))
+		return restart_attach(d, &inherited) != 0 ? 1 : run(d, &readiness);
+	rc = d->args.foreground ? 0 : background(&readiness.fd);
+	if (rc != 0) {
+		fprintf(stderr, "dfuse: cannot start: %s\n", strerror(rc));
+		return 1;
+	}
+	if (d->args.supervised)
+		return restart_supervise(argv, say_ready, &readiness);
+	if (d->args.leases && !d->args.read_only)
+		dfuse_gate_fork(&d->gate, argv);
+	rc = run(d, &readiness);
+	dfuse_gate_fini(&d->gate);
 	return rc;
 }
 
@@ -293,7 +335,6 @@ main(int argc, char **argv)
 {
 	static struct dfuse d;
 	char                err[256];
-	int                 ready_fd = -1, rc;
 
 	d_descriptors_raise_limit();
 	if (dfuse_args_parse(argc, argv, &d.args, err, sizeof(err)) != 0) {
@@ -309,16 +350,9 @@ main(int argc, char **argv)
 		       DAOS_VERSION_FIX, fuse_pkgversion());
 		return 0;
 	}
+	if (d.args.upgrade)
+		return restart_upgrade_ask(d.args.mountpoint);
 	ult_mutex_init(&d.lock);
 	d.handle_signals = true;
-	rc = d.args.foreground ? 0 : background(&ready_fd);
-	if (rc != 0) {
-		fprintf(stderr, "dfuse: cannot start: %s\n", strerror(rc));
-		return 1;
-	}
-	if (d.args.leases && !d.args.read_only)
-		dfuse_gate_fork(&d.gate, argv);
-	rc = run(&d, &ready_fd);
-	dfuse_gate_fini(&d.gate);
-	return rc;
+	return process_run(&d, argv);
 }

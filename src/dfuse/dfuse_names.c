@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include "dfuse/dfuse_names.h"
+#include "dfuse/restart/restart.h"
 #include "platform/platform.h"
 
 /* ---- answers ---- */
@@ -84,13 +85,21 @@ dfuse_op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 		dfuse_reply_entry(req, dfuse_of(req), inode, &st);
 }
 
+static void
+node_forget(struct dfuse *d, fuse_ino_t ino, uint64_t nr)
+{
+	struct dfuse_inode *inode = ino == FUSE_ROOT_ID ? NULL : dfuse_inode_of(d, ino);
+
+	if (inode == NULL)
+		return;
+	restart_node_count(inode, -(int64_t)nr);
+	dfuse_inode_put(d, inode, nr);
+}
+
 void
 dfuse_op_forget(fuse_req_t req, fuse_ino_t ino, uint64_t nr)
 {
-	struct dfuse *d = dfuse_of(req);
-
-	if (ino != FUSE_ROOT_ID)
-		dfuse_inode_put(d, dfuse_inode_of(d, ino), nr);
+	node_forget(dfuse_of(req), ino, nr);
 	fuse_reply_none(req);
 }
 
@@ -100,8 +109,7 @@ dfuse_op_forget_multi(fuse_req_t req, size_t count, struct fuse_forget_data *for
 	struct dfuse *d = dfuse_of(req);
 
 	for (size_t i = 0; i < count; i++)
-		if (forgets[i].ino != FUSE_ROOT_ID)
-			dfuse_inode_put(d, dfuse_inode_of(d, forgets[i].ino), forgets[i].nlookup);
+		node_forget(d, forgets[i].ino, forgets[i].nlookup);
 	fuse_reply_none(req);
 }
 
@@ -211,6 +219,7 @@ set_attr(const struct dfuse *d, struct dfuse_inode *inode, struct stat *st, int 
 		inode->told_due = false;
 		inode->mtime_set_nr++; /* invariant 6 of dfuse_tell.c */
 	}
+	restart_node_save(inode);
 	ult_rwlock_unlock(&inode->lock);
 	return rc;
 }

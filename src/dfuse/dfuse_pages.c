@@ -19,6 +19,7 @@
 
 #include <fcntl.h>
 #include "base/crc32c.h"
+#include "dfuse/restart/restart.h"
 #include "platform/platform.h"
 
 #define SAME_CALL_NS (100 * 1000ULL) /* from the answer of a lookup to the open it was made for */
@@ -426,6 +427,8 @@ refresh_size(struct dfuse *d, struct dfuse_inode *inode)
 		if (inode->cut_by_others || !d->wb_cache)
 			__atomic_compare_exchange_n(&inode->kernel_size, &believed, inode->st.st_size, false, __ATOMIC_RELAXED,
 						    __ATOMIC_RELAXED);
+		if (!inode->cut_by_others) /* else the kernel keeps its size until it is told */
+			restart_node_save_size(inode);
 	}
 	ult_rwlock_unlock(&inode->lock);
 	return behind;

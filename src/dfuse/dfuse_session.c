@@ -6,6 +6,7 @@
 #include <sys/mount.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
+#include "dfuse/restart/restart.h"
 
 static void
 op_init(void *userdata, struct fuse_conn_info *conn)
@@ -122,8 +123,11 @@ serve_mounted(struct dfuse *d, void (*ready)(void *arg), void *arg)
 
 	if (rc == 0 && !d->args.local_locks && !d->args.read_only)
 		rc = dfuse_locks_init(d);
+	if (rc == 0)
+		rc = restart_mounted(d);
 	if (rc == 0) {
-		dfuse_marks_init(d);
+		if (d->restart == NULL) /* programs would go on trusting the marks of a dead daemon */
+			dfuse_marks_init(d);
 		dfuse_clock_init(d);
 		dfuse_gate_init(&d->gate, d->tell.mount_path);
 		ready(arg);
@@ -144,6 +148,20 @@ serve_mounted(struct dfuse *d, void (*ready)(void *arg), void *arg)
 	return rc == 0 ? 0 : 1;
 }
 
+static int
+session_mount(struct dfuse *d)
+{
+	char device_path[32];
+
+	if (restart_is_resuming(d)) {
+		snprintf(device_path, sizeof(device_path), "/dev/fd/%d", restart_device_fd(d));
+		return fuse_session_mount(d->session, device_path);
+	}
+	if (d->args.on_descriptor || realpath(d->args.mountpoint, d->tell.mount_path) == NULL) /* the daemon leaves its directory */
+		snprintf(d->tell.mount_path, sizeof(d->tell.mount_path), "%s", d->args.mountpoint);
+	return fuse_session_mount(d->session, d->tell.mount_path);
+}
+
 /** Applies what libfuse cannot, and notes the device number. Nobody serves requests yet, and these calls send none. */
 static bool
 mount_finish(struct dfuse *d)
@@ -151,7 +169,7 @@ mount_finish(struct dfuse *d)
 	struct mount_attr attr = {.attr_set = MOUNT_ATTR_NOSYMFOLLOW};
 	struct statx      stx;
 
-	if (d->args.on_descriptor)
+	if (d->args.on_descriptor || restart_is_resuming(d))
 		return true;
 	if (statx(AT_FDCWD, d->tell.mount_path, AT_STATX_DONT_SYNC, 0, &stx) == 0)
 		d->tell.device = makedev(stx.stx_dev_major, stx.stx_dev_minor);
@@ -171,17 +189,15 @@ dfuse_serve(struct dfuse *d, void (*ready)(void *arg), void *arg)
 		fprintf(stderr, "dfuse: only root can mount with suid; remove that option\n");
 		return 1;
 	}
-	if (!d->args.on_descriptor && !device_check())
+	if (!d->args.on_descriptor && !restart_is_resuming(d) && !device_check())
 		return 1;
 	if (session_new(d) == NULL) {
 		fprintf(stderr, "dfuse: the FUSE library rejected the mount options\n");
 		return 1;
 	}
-	if (d->args.on_descriptor || realpath(d->args.mountpoint, d->tell.mount_path) == NULL) /* the daemon leaves its directory */
-		snprintf(d->tell.mount_path, sizeof(d->tell.mount_path), "%s", d->args.mountpoint);
 	ult_mutex_init(&d->tell.lock);
 	ult_rwlock_init(&d->names_lock);
-	if (fuse_session_mount(d->session, d->tell.mount_path) == 0) {
+	if (session_mount(d) == 0) {
 		status = mount_finish(d) ? serve_mounted(d, ready, arg) : 1;
 		fuse_session_unmount(d->session);
 	} else {

@@ -36,6 +36,7 @@
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
+#include "dfuse/restart/restart.h"
 #include "platform/platform.h"
 
 /* The helper's path to the file. It has a directory of its own, so that programs that watch the root get no events. */
@@ -248,14 +249,17 @@ attrs_set_elsewhere(struct dfuse_tell *t)
 static int
 attrs_set(void *arg)
 {
-	struct dfuse_tell *t = arg;
+	struct dfuse      *d = arg;
+	struct dfuse_tell *t = &d->tell;
 	int                rc;
 
+	restart_tell_save(d, true);
 	atomic_store(&t->tid, gettid());
 	rc = attrs_set_below(t, t->mount_path);
 	if (rc != 0 && !atomic_load(&t->found))
 		rc = attrs_set_elsewhere(t);
 	atomic_store(&t->tid, 0);
+	restart_tell_save(d, false);
 	return rc;
 }
 
@@ -269,7 +273,7 @@ tell_run(void *arg)
 
 	(void)fuse_lowlevel_notify_inval_inode(d->session, dfuse_ino_of(d, t->inode), 0, 0);
 	atomic_store(&t->found, false);
-	rc = dfuse_self_call(attrs_set, t);
+	rc = dfuse_self_call(attrs_set, d);
 	if (atomic_load(&t->found)) /* the name would keep the kernel from forgetting the file */
 		(void)fuse_lowlevel_notify_inval_entry(d->session, t->dir_node, SELF_FILE, strlen(SELF_FILE));
 	return rc;
@@ -328,6 +332,7 @@ tell_done(struct dfuse_inode *inode, const struct dfuse_tell *t)
 		inode->kernel_mtime = t->st.st_mtim;
 	if (t->with_writers) /* dfuse_inode_known() may have put the old size back meanwhile */
 		inode->st_until_ns = 0;
+	restart_node_save(inode);
 	ult_rwlock_unlock(&inode->lock);
 }
 

@@ -12,6 +12,8 @@
  */
 #include "dfuse/dfuse.h"
 
+#include "dfuse/restart/restart.h"
+
 #define BOTH_TIMES (FUSE_SET_ATTR_MTIME | FUSE_SET_ATTR_CTIME)
 
 void
@@ -22,6 +24,7 @@ dfuse_times_changed(struct dfuse *d, struct dfuse_inode *inode)
 	dfuse_inode_known(inode, &st); /* what came before */
 	inode->st.st_ctim = dfs_now();
 	inode->ctime_stored = d->wb_cache && S_ISREG(inode->st.st_mode);
+	restart_node_save(inode);
 }
 
 /* ---- with the lock held for writing ---- */
@@ -115,6 +118,7 @@ dfuse_times_take(struct dfuse *d, struct dfuse_inode *inode, int to_set, bool is
 	inode->ctime_stored = false;
 	if (taken)
 		dfuse_inode_known(inode, st);
+	restart_node_save(inode);
 	ult_rwlock_unlock(&inode->lock);
 	return taken;
 }

@@ -3,6 +3,7 @@
 #include "dfuse/dfuse_names.h"
 
 #include "dfs/dfs_acl.h"
+#include "dfuse/restart/restart.h"
 
 /** Its mode and access list, from the directory's default list or the umask. */
 static int
@@ -45,6 +46,7 @@ dfuse_tmpfile_make(fuse_req_t req, struct dfuse_inode *dir, mode_t mode, struct 
 	inode->gone_xattrs = xattrs;
 	inode->gone_set = inode->is_tmpfile = true;
 	inode->gone = (struct dfs_gone){.oid = inode->ie.oid, .mode = st.st_mode};
+	restart_node_save(inode);
 	*ret_inode = inode;
 	return 0;
 }

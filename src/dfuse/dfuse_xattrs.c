@@ -10,6 +10,7 @@
 #include "dfs/dfs_acl.h"
 #include "dfuse/dfuse_names.h"
 #include "dfuse/dfuse_ring.h"
+#include "dfuse/restart/restart.h"
 
 #define CAPS_XATTR "security.capability"
 
@@ -235,6 +236,7 @@ dfuse_caps_remove(struct dfuse_inode *inode)
 	if (rc == ENODATA || rc == ENOENT)
 		rc = 0;
 	inode->lacks_caps = rc == 0;
+	restart_node_save(inode);
 	ult_rwlock_unlock(&inode->lock);
 	return rc;
 }

@@ -97,7 +97,8 @@ obj_carry_out(struct obj_call *call, const struct obj_body *body, uint64_t flags
 	D_ASSERT(how == VOS_DTX_PREPARE || lead == NULL || dtx_lead_is_alone(lead)); /* others have it to prepare, too */
 	if (call->note.iov_len > 0)
 		vos_dtx_set_note(dtx, call->note.iov_buf, call->note.iov_len);
-	rc = body->judge(call, dtx, flags, &io);
+	/* A change that has waited here must not overwrite what the successor of its client wrote after closing the handle. */
+	rc = call->hdl->sch_closed && !call->member ? -DER_NO_HDL : body->judge(call, dtx, flags, &io);
 	if (rc == 0 && lead != NULL && body->join != NULL)
 		rc = body->join(call, lead);
 	if (rc == 0 && lead != NULL && how == VOS_DTX_PREPARE) /* also if there are no others: a part may get some before it ends */

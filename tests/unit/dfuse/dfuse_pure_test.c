@@ -111,6 +111,8 @@ options_one_by_one(void **state)
 	assert_true(parse("/mnt -o nodiratime", &a) == 0 && a.atime && a.no_dir_atime);
 	assert_true(parse("/mnt -o noatime,nodiratime", &a) == 0 && !a.atime);
 	assert_true(parse("/dev/fd/7", &a) == 0 && a.on_descriptor && !a.wb_cache && !a.leases && a.no_io_uring);
+	assert_true(parse("/mnt -o supervise", &a) == 0 && a.supervised && a.wb_cache && !a.leases && a.no_io_uring);
+	assert_true(parse("--upgrade /mnt", &a) == 0 && a.upgrade);
 	assert_true(parse("/dev/fd/7/dir", &a) == 0 && !a.on_descriptor);
 	assert_int_equal(parse("--help", &a), 0);
 	assert_true(a.show_help);
@@ -140,6 +142,9 @@ options_refused(void **state)
 		"-G a-system-name-that-is-too-long /mnt",
 		"/mnt -o fsname=",
 		"/dev/fd/7 -o noexec",
+		"--supervise /dev/fd/7",
+		"--supervise --read-handles f /mnt",
+		"--upgrade /mnt p c",
 		"/mnt -o fsname=a\\,nodev",
 	};
 	struct dfuse_args a;

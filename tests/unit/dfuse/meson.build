@@ -2,6 +2,9 @@
 test('dfuse/pure',
   executable('dfuse_pure_test', 'dfuse_pure_test.c', include_directories: inc, dependencies: [dfuse_dep, cmocka_dep]),
   suite: 'dfuse', protocol: 'exitcode', timeout: 60)
+test('dfuse/state',
+  executable('dfuse_state_test', 'dfuse_state_test.c', include_directories: inc, dependencies: [dfuse_dep, cmocka_dep]),
+  suite: 'dfuse', protocol: 'exitcode', timeout: 60)
 
 if is_variable('testcluster_dep')
   foreach name : ['data', 'locks', 'mount', 'posix', 'shared']

@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * What the rest of dfuse calls so that another daemon can continue the mount. README.md in this folder explains the design.
+ * On a mount without a supervisor, dfuse.restart is NULL. The functions that save something then do nothing.
+ */
+#pragma once
+
+#include <sys/uio.h>
+#include "dfuse/dfuse.h"
+#include "dfuse/restart/restart_supervisor.h"
+
+/** Has the daemon replaced, and returns when the new one serves. The result is a struct restart_upgrade_result. */
+#define DFUSE_IOCTL_UPGRADE _IOR(DFUSE_IOCTL_TYPE, DFUSE_IOCTL_REPLY_BASE + 40, struct restart_upgrade_result)
+
+struct restart_upgrade_result {
+	uint32_t pid;
+	uint32_t is_fallback; /**< the installed program did not start, so the daemon runs the program of the first mount */
+};
+
+/* ---- saving: restart_save.c ---- */
+
+/** Sets d->restart. Returns an errno, which it has logged. */
+int restart_attach(struct dfuse *d, const struct restart_inherited *inherited) MUST_CHECK;
+/** True if an earlier daemon has begun the session. */
+bool restart_is_resuming(const struct dfuse *d);
+/** The FUSE device of a daemon that resumes. */
+int restart_device_fd(const struct dfuse *d);
+/** The first daemon has mounted: the supervisor gets the device. Returns an errno. */
+int restart_mounted(struct dfuse *d) MUST_CHECK;
+/** No daemon is to follow this one. */
+void restart_end(struct dfuse *d);
+
+void restart_pool_save(struct dfuse *d, const struct dfuse_pool *pool);
+/** Gives a new inode its record, and with it a node number that stays valid for the next daemon. */
+void restart_node_add(struct dfuse *d, struct dfuse_inode *inode);
+/** Saves the attributes and the name of @inode. The caller holds its write lock, and has not replied yet. */
+void restart_node_save(struct dfuse_inode *inode);
+/** Saves only the size that the kernel believes. Needs no lock. */
+void restart_node_save_size(struct dfuse_inode *inode);
+/** The kernel is about to count one more lookup, or has forgotten -@by of them. */
+void restart_node_count(const struct dfuse_inode *inode, int64_t by);
+void restart_node_remove(struct dfuse_inode *inode);
+/** The calling thread is about to use the mount for d->tell. With @begins false it has finished, and the result is saved. */
+void restart_tell_save(struct dfuse *d, bool begins);
+/** Saves the locks of a file after they were stored. *@record is the previous record, or NULL. */
+void restart_locks_save(struct dfuse *d, struct restart_record **record, const struct dfuse_saved_locks *locks);
+
+/* ---- resuming: restart_resume.c ---- */
+
+/** Rebuilds what the last daemon had. Call it on the first worker, before any request is read. Exits the process if it fails. */
+MAY_YIELD void restart_resume(struct dfuse *d);
+
+/* ---- requests and replies: restart_requests.c ---- */
+
+/** Sees a request before libfuse does, and may rewrite it. False: the request is answered, or is left for the next daemon. */
+MAY_YIELD bool restart_request_begin(struct dfuse *d, struct dfuse_running_req *run, struct fuse_buf *buf, bool is_change);
+/** Follows each restart_request_begin(). */
+void restart_request_end(struct dfuse *d, struct dfuse_running_req *run);
+/** Like writev(2) of a reply to the device. Saves what the reply tells the kernel first. */
+ssize_t restart_reply_write(struct dfuse *d, int fd, struct iovec *iov, int iov_nr);
+
+/* ---- upgrading: restart_upgrade.c ---- */
+
+/** Serves DFUSE_IOCTL_UPGRADE; call it before the handler first yields. */
+MAY_YIELD void restart_upgrade_serve(fuse_req_t req);
+/** The command `dfuse --upgrade`. Returns an exit status. */
+int restart_upgrade_ask(const char *mount_path) MUST_CHECK;

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * The records of a supervised mount, and what the files of this folder share. A change of a struct `saved_*' is a change of the
+ * format: raise RESTART_STATE_VERSION, and update docs/internals/formats/dfuse-state.md.
+ */
+#pragma once
+
+#include <linux/fuse.h>
+#include "base/hash.h"
+#include "dfuse/restart/restart.h"
+#include "dfuse/restart/restart_state.h"
+
+#define RESTART_RESENT (1ULL << 63) /* in the number of a request that an earlier daemon has read */
+
+enum saved_kind {
+	SAVED_SESSION = 1, /**< struct saved_session */
+	SAVED_POOL,        /**< struct saved_pool */
+	SAVED_NODE,        /**< struct saved_node; its offset is the node number, and `live' is the inode */
+	SAVED_NAME,        /**< struct saved_name; the key is the node number, and the newest one counts */
+	SAVED_HANDLE,      /**< struct saved_handle; the key is the kernel's fh */
+	SAVED_LOCKS,       /**< struct saved_locks; the newest one of a file counts */
+	SAVED_INTENT,      /**< struct saved_intent; the key is the number of the request */
+};
+
+struct saved_session {
+	uint32_t wb_cache;
+	uint32_t reply_flags;
+	uint64_t request[]; /**< the kernel's FUSE_INIT, as it came */
+};
+
+/** A connection that the next daemon must close, so that the engines refuse late requests of this one. */
+struct saved_pool {
+	uuid_t pool, handle;
+};
+
+enum saved_node_type { SAVED_FILE, SAVED_DIR_OF_POOLS, SAVED_DIR_OF_CONTS, SAVED_DIR_OF_SNAPS, SAVED_DIR_OF_TELL };
+
+enum saved_node_flag {
+	SAVED_GONE = 1 << 0,
+	SAVED_MAY_HAVE_NAME = 1 << 1,
+	SAVED_TMPFILE = 1 << 2,
+	SAVED_CONT_WB_CACHE = 1 << 3,
+	SAVED_LOST_NAME = 1 << 4,
+};
+
+/** Updated in place. A crash can leave a mix of old and new members, and the request that changed them is then repeated. */
+struct saved_node {
+	uint32_t             type; /**< enum saved_node_type */
+	uint32_t             slot; /**< of the container */
+	uuid_t               pool, cont;
+	uint64_t             snap;
+	_Atomic int64_t      lookup_nr; /**< never less than the kernel's count */
+	_Atomic int64_t      kernel_size;
+	_Atomic uint32_t     time_passed;
+	_Atomic uint32_t     flags; /**< enum saved_node_flag */
+	struct timespec      kernel_mtime;
+	uint64_t             pages_at, set_at;
+	struct dfs_obj_facts facts;
+	struct stat          st;
+};
+
+/** Replaced as a whole. */
+struct saved_name {
+	daos_obj_id_t parent;
+	uint32_t      xattr_nr; /**< of a file without a name */
+	char          text[];   /**< the name and a NUL; the text of a symbolic link and a NUL; then each attribute */
+};
+
+struct saved_handle {
+	uint64_t node;   /**< as the kernel names it */
+	uint64_t unique; /**< of the request that opened it */
+	uint32_t is_dir;
+	uint32_t flags; /**< of open(2) */
+};
+
+struct saved_locks {
+	uint32_t          slot, mending;
+	daos_obj_id_t     oid;
+	uint64_t          holder_id; /**< under which these locks are stored */
+	struct dfs_holder holder;    /**< of the container at that time */
+	struct dfs_lock   locks[];
+};
+
+enum saved_outcome {
+	SAVED_BEGUN,    /**< the request may have taken effect or not */
+	SAVED_NOT_DONE, /**< it has not */
+	SAVED_DONE,     /**< it has */
+	SAVED_FAILED,   /**< its result is saved_intent.error */
+};
+
+struct saved_place {
+	uint64_t      dir_node; /**< 0: none */
+	daos_obj_id_t oid;      /**< what had the name before the request; zeros: nothing */
+	char          name[DFS_MAX_NAME + 1];
+};
+
+/** What was true before a request that must not be carried out twice. */
+struct saved_intent {
+	uint32_t           opcode, flags;
+	_Atomic uint32_t   outcome; /**< enum saved_outcome */
+	int32_t            error;
+	uint64_t           before; /**< of an append: the size. Of an extended attribute: whether it existed */
+	daos_obj_id_t      mark;   /**< of a create: dfs_oid_mark() */
+	struct saved_place from, to;
+};
+
+/** An open file or directory. */
+struct restart_handle {
+	struct d_hash_node     node;
+	struct restart_record *record;
+	uint64_t               own_fh; /**< of a directory: the fh that dfuse_dirs.c knows */
+};
+
+/** What a daemon that hands over leaves for the next one. */
+enum restart_hold { RESTART_HOLD_NONE, RESTART_HOLD_CHANGES, RESTART_HOLD_ALL };
+
+struct dfuse_restart {
+	struct restart_state      state;
+	struct restart_inherited  inherited;
+	pthread_mutex_t           lock;    /**< of the next two, and of `live' in the records of intents */
+	struct d_hash             handles; /**< struct restart_handle, by the kernel's fh */
+	struct restart_record    *intents; /**< of earlier daemons, linked by `live' */
+	bool                      replays_init, setxattr_is_extended;
+	uint32_t                  lost_slot; /**< plus 1, of the last container that was not found; saves a request for each node */
+	_Atomic enum restart_hold hold;
+	_Atomic uint32_t          serving_nr; /**< requests in flight, but for those that wait for a lock */
+};
+
+/* ---- restart_save.c ---- */
+
+/** Like restart_record_new(), but ends the mount if the state is full. */
+struct restart_record *restart_record_make(struct dfuse_restart *restart, uint64_t key, size_t bytes);
+/** NULL: the container of @node could not be opened after a restart. */
+struct dfuse_inode *restart_inode_find(struct dfuse *d, uint64_t node);
+
+/* ---- restart_requests.c ---- */
+
+void restart_handles_init(struct dfuse_restart *restart);
+/** Registers the handle that @record describes. ENOMEM */
+int restart_handle_insert(struct dfuse_restart *restart, struct restart_record *record, uint64_t own_fh) MUST_CHECK;
+/** Answers a request that libfuse does not see. */
+void restart_reply_send(struct dfuse *d, uint64_t unique, int error, const void *body, size_t bytes);
+
+/* ---- restart_intents.c ---- */
+
+/** Saves the intent of a request, or finishes a request that an earlier daemon has carried out. False: it is answered. */
+MAY_YIELD bool restart_intent_begin(struct dfuse *d, struct dfuse_running_req *run, struct fuse_buf *buf) MUST_CHECK;
+/** After a restart: finds out whether a change of names took effect, and makes the inodes follow it. Returns an errno. */
+MAY_YIELD int restart_intent_resolve(struct dfuse *d, struct saved_intent *intent) MUST_CHECK;

@@ -1,0 +1,311 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** Writes what the next daemon needs into the shared state, while this one serves. */
+#include "dfuse/restart/restart_internal.h"
+
+#include <sys/mman.h>
+#include <unistd.h>
+#include "dc/dc_call.h"
+#include "pool/pool_client.h"
+
+/* ---- the mount ---- */
+
+int
+restart_attach(struct dfuse *d, const struct restart_inherited *inherited)
+{
+	static struct dfuse_restart restart;
+	struct restart_header      *header;
+	int                         rc;
+
+	header = mmap(NULL, RESTART_STATE_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_NORESERVE, inherited->state_fd, 0);
+	rc = header == MAP_FAILED ? errno : restart_state_attach(&restart.state, header, RESTART_STATE_BYTES);
+	close(inherited->state_fd);
+	if (rc == EPROTO)
+		D_ERROR("another release of dfuse has written the state of this mount; unmount it to use this release\n");
+	else if (rc != 0)
+		D_ERROR("cannot read the state of the mount: %s\n", strerror(rc));
+	if (rc == EIO)
+		header->phase = RESTART_ENDING;
+	if (rc != 0)
+		return rc;
+	(void)madvise(header, RESTART_STATE_BYTES, MADV_DONTDUMP);
+	restart.inherited = *inherited;
+	pthread_mutex_init(&restart.lock, NULL);
+	restart_handles_init(&restart);
+	d->restart = &restart;
+	if (restart_is_resuming(d)) {
+		snprintf(d->tell.mount_path, sizeof(d->tell.mount_path), "%s", header->mount_path);
+		d->tell.device = header->device;
+	}
+	return 0;
+}
+
+bool
+restart_is_resuming(const struct dfuse *d)
+{
+	return d->restart != NULL && d->restart->inherited.device_fd >= 0;
+}
+
+int
+restart_device_fd(const struct dfuse *d)
+{
+	return d->restart->inherited.device_fd;
+}
+
+int
+restart_mounted(struct dfuse *d)
+{
+	struct restart_header *header;
+	int                    rc;
+
+	if (d->restart == NULL || restart_is_resuming(d))
+		return 0;
+	header = d->restart->state.header;
+	snprintf(header->mount_path, sizeof(header->mount_path), "%s", d->tell.mount_path);
+	header->device = d->tell.device;
+	header->root_node = d->root->node;
+	rc = restart_device_send(d->restart->inherited.socket_fd, fuse_session_fd(d->session));
+	close(d->restart->inherited.socket_fd);
+	return rc;
+}
+
+void
+restart_end(struct dfuse *d)
+{
+	if (d->restart != NULL)
+		d->restart->state.header->phase = RESTART_ENDING;
+}
+
+struct restart_record *
+restart_record_make(struct dfuse_restart *restart, uint64_t key, size_t bytes)
+{
+	struct restart_record *record = restart_record_new(&restart->state, key, bytes);
+
+	if (record != NULL)
+		return record;
+	D_ERROR("the state of the mount exceeds %llu GiB, so the mount ends\n", RESTART_STATE_BYTES >> 30);
+	restart->state.header->phase = RESTART_ENDING;
+	_exit(1);
+}
+
+void
+restart_pool_save(struct dfuse *d, const struct dfuse_pool *pool)
+{
+	struct dc_pool        *connection = d->restart == NULL ? NULL : dc_hdl2pool(client_current(), pool->poh);
+	struct restart_record *record;
+	struct saved_pool     *saved;
+
+	if (connection == NULL)
+		return;
+	record = restart_record_make(d->restart, 0, sizeof(*saved));
+	saved = (void *)record->data;
+	uuid_copy(saved->pool, pool->uuid);
+	uuid_copy(saved->handle, connection->dp_hdl);
+	restart_record_publish(record, SAVED_POOL);
+	dc_pool_put(connection);
+}
+
+/* ---- nodes ---- */
+
+static struct saved_node *
+saved_node_of(const struct dfuse_inode *inode)
+{
+	return (void *)inode->record->data;
+}
+
+struct dfuse_inode *
+dfuse_saved_inode(struct dfuse *d, fuse_ino_t node)
+{
+	const struct restart_record *record = restart_record_at(&d->restart->state, node, SAVED_NODE);
+
+	return record == NULL ? NULL : record->live;
+}
+
+struct dfuse_inode *
+restart_inode_find(struct dfuse *d, uint64_t node)
+{
+	struct dfuse_ientry *e;
+
+	if (!(node & 1) || node == FUSE_ROOT_ID)
+		return dfuse_inode_of(d, node);
+	e = dfuse_itable_peek(d->itable, d->root->cont, node >> 33, (uint32_t)(node >> 1)); /* see dfuse_export.c */
+	return e == NULL ? NULL : CONTAINER_OF(e, struct dfuse_inode, ie);
+}
+
+/** Writes the attributes to @at, unless that is NULL. Returns their size. Each is its size in 4 bytes, name, NUL and value. */
+static size_t
+xattrs_put(const struct dfuse_gone_xattrs *xattrs, char *at, uint32_t *ret_nr)
+{
+	const struct dfuse_gone_xattr *cursor = NULL;
+	struct dfs_xattr               xattr;
+	size_t                         used = 0;
+
+	for (*ret_nr = 0; dfuse_gone_xattr_next(xattrs, &cursor, &xattr); ++*ret_nr) {
+		uint32_t bytes = (uint32_t)xattr.bytes;
+		size_t   name_bytes = strlen(xattr.name) + 1;
+
+		if (at != NULL) {
+			memcpy(at + used, &bytes, sizeof(bytes));
+			memcpy(at + used + sizeof(bytes), xattr.name, name_bytes);
+			memcpy(at + used + sizeof(bytes) + name_bytes, xattr.value, bytes);
+		}
+		used += sizeof(bytes) + name_bytes + bytes;
+	}
+	return used;
+}
+
+static void
+name_save(struct dfuse_inode *inode)
+{
+	struct restart_record *old = inode->name_record, *record;
+	struct saved_name     *saved = old == NULL ? NULL : (void *)old->data;
+	daos_obj_id_t          parent;
+	const char            *link = dfs_obj_link_text(inode->obj);
+	char                   name[DFS_MAX_NAME + 1];
+	uint32_t               xattr_nr;
+	size_t                 xattr_bytes = xattrs_put(&inode->gone_xattrs, NULL, &xattr_nr);
+
+	snprintf(name, sizeof(name), "%s", dfs_obj_where(inode->obj, &parent));
+	if (saved != NULL && saved->xattr_nr == 0 && xattr_nr == 0 && dfs_oid2ino(saved->parent) == dfs_oid2ino(parent) &&
+	    strcmp(saved->text, name) == 0)
+		return;
+	record = restart_record_make(inode->restart, inode->node, sizeof(*saved) + strlen(name) + strlen(link) + 2 + xattr_bytes);
+	saved = (void *)record->data;
+	saved->parent = parent;
+	(void)xattrs_put(&inode->gone_xattrs, stpcpy(stpcpy(saved->text, name) + 1, link) + 1, &saved->xattr_nr);
+	restart_record_publish(record, SAVED_NAME);
+	inode->name_record = record;
+	restart_record_free(&inode->restart->state, old);
+}
+
+void
+restart_node_save_size(struct dfuse_inode *inode)
+{
+	struct saved_node *saved;
+
+	if (inode->record == NULL)
+		return;
+	saved = saved_node_of(inode);
+	saved->time_passed = __atomic_load_n(&inode->time_passed, __ATOMIC_RELAXED);
+	do /* another thread may be saving a newer size */
+		saved->kernel_size = dfuse_file_size(inode);
+	while (saved->kernel_size != dfuse_file_size(inode));
+}
+
+void
+restart_node_save(struct dfuse_inode *inode)
+{
+	struct saved_node *saved;
+
+	if (inode->record == NULL || inode->cont == NULL)
+		return;
+	saved = saved_node_of(inode);
+	dfs_obj_facts_get(inode->obj, &saved->facts);
+	saved->st = inode->st;
+	saved->kernel_mtime = inode->kernel_mtime;
+	saved->pages_at = inode->pages_at;
+	saved->set_at = inode->set_at;
+	restart_node_save_size(inode);
+	name_save(inode);
+	saved->flags = (inode->gone_set ? SAVED_GONE : 0) | (inode->may_have_name ? SAVED_MAY_HAVE_NAME : 0) |
+		       (inode->is_tmpfile ? SAVED_TMPFILE : 0) | (inode->cont->wb_cache ? SAVED_CONT_WB_CACHE : 0) |
+		       (inode->lost_name ? SAVED_LOST_NAME : 0);
+}
+
+static enum saved_node_type
+node_type_of(const struct dfuse *d, const struct dfuse_inode *inode)
+{
+	if (inode->cont != NULL)
+		return SAVED_FILE;
+	if (inode->snaps_of != NULL)
+		return SAVED_DIR_OF_SNAPS;
+	if (inode->pool != NULL)
+		return SAVED_DIR_OF_CONTS;
+	return inode->ie.space == &d->tell ? SAVED_DIR_OF_TELL : SAVED_DIR_OF_POOLS;
+}
+
+void
+restart_node_add(struct dfuse *d, struct dfuse_inode *inode)
+{
+	const struct dfuse_cont *cont = inode->cont != NULL ? inode->cont : inode->snaps_of;
+	const struct dfuse_pool *pool = cont != NULL ? cont->pool : inode->pool;
+	struct saved_node       *saved;
+
+	if (d->restart == NULL)
+		return;
+	inode->restart = d->restart;
+	inode->record = restart_record_make(d->restart, 0, sizeof(*saved));
+	inode->record->live = inode;
+	inode->node = restart_record_offset(&d->restart->state, inode->record);
+	inode->generation = (uint32_t)inode->record->serial;
+	saved = saved_node_of(inode);
+	saved->type = node_type_of(d, inode);
+	saved->st = inode->st;
+	if (pool != NULL)
+		uuid_copy(saved->pool, pool->uuid);
+	if (cont != NULL) {
+		uuid_copy(saved->cont, cont->uuid);
+		saved->snap = cont->snap;
+		saved->slot = cont->slot;
+	}
+	restart_node_save(inode);
+	restart_record_publish(inode->record, SAVED_NODE);
+}
+
+void
+restart_node_count(const struct dfuse_inode *inode, int64_t by)
+{
+	if (inode->record != NULL)
+		saved_node_of(inode)->lookup_nr += by;
+}
+
+void
+restart_node_remove(struct dfuse_inode *inode)
+{
+	if (inode->record == NULL)
+		return;
+	restart_record_free(&inode->restart->state, inode->name_record); /* first, because the node's number will be used again */
+	restart_record_free(&inode->restart->state, inode->record);
+}
+
+void
+restart_tell_save(struct dfuse *d, bool begins)
+{
+	struct restart_header *header;
+
+	if (d->restart == NULL)
+		return;
+	header = d->restart->state.header;
+	if (begins) {
+		header->helpers[header->generation % RESTART_DEAD_HELPER_NR] = (uint64_t)getpid() << 32 | (uint32_t)gettid();
+		header->resizing_from_bytes = (uint64_t)d->tell.believed;
+	} else {
+		restart_node_save_size(d->tell.inode);
+	}
+	header->resizing_node = begins && d->tell.resize ? d->tell.inode->node : 0;
+}
+
+/* ---- locks ---- */
+
+void
+restart_locks_save(struct dfuse *d, struct restart_record **record, const struct dfuse_saved_locks *locks)
+{
+	struct restart_record *old = *record;
+	struct saved_locks    *saved;
+
+	if (d->restart == NULL)
+		return;
+	*record = NULL;
+	if (locks->set.nr > 0 || locks->mending) {
+		*record = restart_record_make(d->restart, 0, sizeof(*saved) + locks->set.nr * sizeof(*saved->locks));
+		saved = (void *)(*record)->data;
+		saved->slot = locks->cont->slot;
+		saved->mending = locks->mending;
+		saved->oid = locks->oid;
+		saved->holder_id = locks->holder_id;
+		saved->holder = locks->holder;
+		for (uint32_t i = 0; i < locks->set.nr; i++)
+			saved->locks[i] = locks->set.v[i];
+		restart_record_publish(*record, SAVED_LOCKS);
+	}
+	restart_record_free(&d->restart->state, old);
+}

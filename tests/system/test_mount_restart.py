@@ -1,0 +1,451 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""A supervised mount outlives its daemon: after a crash or an upgrade, programs go on and nothing is lost or done twice."""
+import concurrent.futures, contextlib, ctypes, errno, fcntl, glob, mmap, os, pathlib, random, shutil, signal, sqlite3, subprocess, sys
+import time
+import pytest
+import cluster
+from cluster import Cluster, wait_until
+
+pytestmark = pytest.mark.skipif(cluster.kernel_version() < (6, 9), reason='the kernel cannot repeat requests')
+AT_FDCWD, RENAME_EXCHANGE = -100, 2
+libc = ctypes.CDLL(None, use_errno=True)
+
+
+class Supervised:
+    """A supervised mount in the foreground."""
+
+    def __init__(self, c, name, *args, program='dfuse'):
+        self.c, self.name, self.mnt = c, name, c.dir / name
+        self.mnt.mkdir(exist_ok=True)
+        self.supervisor = c.start(name, program, '-f', '--supervise', self.mnt, *args)
+        wait_until('it is mounted', lambda: is_mounted(self.mnt))
+        os.statvfs(self.mnt)
+
+    def daemon(self):
+        """The process that has just answered a request. Daemons that cannot exit yet have no command line."""
+        os.statvfs(self.mnt)
+        pid = self.supervisor.pid
+        children = pathlib.Path(f'/proc/{pid}/task/{pid}/children').read_text().split()
+        return next(int(child) for child in reversed(children) if text_of(f'/proc/{child}/cmdline'))
+
+    def crash(self, sig=signal.SIGKILL):
+        pid = self.daemon()
+        os.kill(pid, sig)
+        wait_until('the daemon is dead', lambda: not text_of(f'/proc/{pid}/cmdline'))
+
+    def upgrade(self):
+        before = self.daemon()
+        self.c.run('dfuse', '--upgrade', self.mnt, check=True)
+        assert self.daemon() != before
+
+    def open_nr(self):
+        return self.c.daos('-j', 'fs', 'query', self.mnt, check=True).json['response']['open_files']
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *exc):
+        self.c.stop(self.name)
+
+
+@pytest.fixture(scope='module')
+def c():
+    with Cluster() as c:
+        c.up().pool()
+        c.cont()
+        yield c
+
+
+@pytest.fixture(scope='module')
+def other(c):
+    return c.mount('tank', 'home', '--disable-caching', name='other')
+
+
+@pytest.fixture(scope='module')
+def m(c):
+    with Supervised(c, 'supervised', 'tank', 'home', '--thread-count', '2') as m:
+        yield m
+
+
+@pytest.fixture
+def there(request, other):
+    """The directory of this test, as another client sees it."""
+    (other / request.node.name).mkdir()
+    return other / request.node.name
+
+
+@pytest.fixture
+def here(m, there):
+    return m.mnt / there.name
+
+
+@pytest.fixture(params=['crash', 'upgrade'])
+def restart(request, m):
+    return getattr(m, request.param)
+
+
+def text_of(path):
+    with contextlib.suppress(OSError):
+        return pathlib.Path(path).read_text()
+    return ''
+
+
+def is_mounted(mnt):
+    return f' {mnt} ' in text_of('/proc/mounts')
+
+
+def errno_of(call, *args):
+    try:
+        call(*args)
+    except OSError as e:
+        return e.errno
+    return 0
+
+
+def is_locked(c, path):
+    return c.run('flock', '--nonblock', '-E', '7', path, 'true').rc == 7
+
+
+# ---- what programs hold ----
+
+def test_descriptors_and_working_directories_go_on(here, there, restart):
+    (here / 'dir').mkdir()
+    (here / 'dir/link').symlink_to('../dirty')
+    os.rename(here / 'dir', here / 'moved')
+    shell = subprocess.Popen(['sh', '-c', 'read line; echo made > new; readlink link; ls'], cwd=here / 'moved', text=True,
+                             stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+    with open(here / 'dirty', 'w+b', buffering=0) as dirty, open(here / 'log', 'ab', buffering=0) as log:
+        dirty.write(b'd' * 10000)
+        log.write(b'one ')
+        numbers = [os.stat(here / name).st_ino for name in ('dirty', 'log', 'moved')]
+        with mmap.mmap(dirty.fileno(), 10000) as memory:
+            memory[:4] = b'map1'
+            restart()
+            memory[5000:5004] = b'map2'
+        log.write(b'two')
+        dirty.write(b'end')
+        os.fsync(dirty.fileno())
+        assert [os.stat(here / name).st_ino for name in ('dirty', 'log', 'moved')] == numbers
+    assert shell.communicate('\n')[0].split() == ['../dirty', 'link', 'new']
+    assert (there / 'dirty').read_bytes() == b'map1' + b'd' * 4996 + b'map2' + b'd' * 4996 + b'end'
+    assert (there / 'log').read_text() == 'one two' and (there / 'moved/new').read_text() == 'made\n'
+
+
+def test_files_without_a_name_go_on(here, there, restart):
+    with open(here / 'removed', 'w+b', buffering=0) as removed:
+        unnamed = os.open(here, os.O_TMPFILE | os.O_RDWR, 0o640)
+        os.unlink(here / 'removed')
+        for fd in (removed.fileno(), unnamed):
+            os.pwrite(fd, b'data', 1 << 20)
+            os.setxattr(fd, 'user.a', b'b')
+            os.fsync(fd)
+            os.posix_fadvise(fd, 0, 0, os.POSIX_FADV_DONTNEED)
+        restart()
+        for fd in (removed.fileno(), unnamed):
+            assert os.pread(fd, 2 << 20, 0) == bytes(1 << 20) + b'data' and os.getxattr(fd, 'user.a') == b'b'
+            assert os.fstat(fd).st_nlink == 0
+        name_give(unnamed, here / 'named')
+        restart()
+        os.close(unnamed)
+    assert os.listdir(there) == ['named'] and (there / 'named').read_bytes()[-4:] == b'data'
+    assert os.getxattr(there / 'named', 'user.a') == b'b'
+
+
+def test_a_listing_goes_on(here, there, m):
+    names = {f'{i:0200}' for i in range(400)}
+    for name in names:
+        (there / name).touch()
+    with os.scandir(here) as listing:
+        seen = [next(listing).name for _ in range(10)]
+        for name in seen:
+            os.unlink(here / name)
+        m.crash()
+        seen += [entry.name for entry in listing]
+    assert sorted(seen) == sorted(names)
+
+
+def test_locks_and_their_waiters_go_on(c, here, there, restart):
+    with open(here / 'whole', 'w') as whole, open(here / 'range', 'w') as part:
+        fcntl.flock(whole, fcntl.LOCK_EX)
+        fcntl.lockf(part, fcntl.LOCK_EX, 10)
+        waiter = subprocess.Popen(['flock', here / 'whole', 'true'])
+        wait_until('it waits', lambda: 'whole' in ' '.join(map(os.readlink, glob.glob(f'/proc/{waiter.pid}/fd/3'))))
+        restart()
+        assert is_locked(c, here / 'whole') and is_locked(c, there / 'whole') and waiter.poll() is None
+        with open(there / 'range', 'r+') as theirs:
+            assert errno_of(fcntl.lockf, theirs, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, 9) == errno.EAGAIN
+            fcntl.lockf(part, fcntl.LOCK_UN)
+            fcntl.lockf(theirs, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    assert waiter.wait(60) == 0
+    wait_until('closing has released it', lambda: not is_locked(c, there / 'whole'))
+
+
+def test_what_others_change_during_a_restart_is_seen(here, there, m):
+    for name in ('open', 'closed'):
+        (here / name).write_bytes(b'o' * 10000)
+    with open(here / 'open', 'rb') as reader, open(here / 'closed', 'rb') as closed:
+        reader.read(), closed.read(), closed.close()
+        pid = m.daemon()
+        os.kill(pid, signal.SIGSTOP)
+        for name in ('open', 'closed'):
+            (there / name).write_bytes(b'new')
+        os.kill(pid, signal.SIGKILL)
+        assert [(here / name).read_bytes() for name in ('open', 'closed')] == [b'new'] * 2
+
+
+def test_other_containers_and_snapshots_go_on(c):
+    for name in ('kept', 'destroyed'):
+        c.cont('tank', name)
+    with Supervised(c, 'pool', '--pool', 'tank') as m:
+        for name in ('destroyed', 'kept'):
+            (m.mnt / name / 'f').write_text('old')
+        c.daos('cont', 'create-snap', 'tank', 'kept', '--snap', 'then', check=True)
+        (m.mnt / 'kept/f').write_text('new')
+        fds = [os.open(m.mnt / path, os.O_RDONLY | os.O_DIRECT) for path in ('kept/f', 'kept/.snapshots/then/f', 'destroyed/f')]
+        number = os.fstat(fds[1]).st_ino
+        c.daos('cont', 'destroy', '--force', 'tank', 'destroyed', check=True)
+        m.crash()
+        assert [os.read(fd, 10) for fd in fds[:2]] == [b'new', b'old'] and errno_of(os.read, fds[2], 10) == errno.ESTALE
+        assert os.stat(m.mnt / 'kept/.snapshots/then/f').st_ino == number and os.listdir(m.mnt / 'kept/.snapshots') == ['then']
+        for fd in fds:
+            errno_of(os.close, fd)
+
+
+def test_an_exporting_mount_goes_on(c, there):
+    with Supervised(c, 'exported', '--export', 'tank', 'home') as m, open(m.mnt / there.name / 'f', 'wb', buffering=0) as f:
+        f.write(b'one ')
+        m.crash()
+        f.write(b'two')
+    assert (there / 'f').read_text() == 'one two'
+
+
+# ---- requests in flight ----
+
+def name_give(fd, path):
+    os.link(f'/proc/self/fd/{fd}', path, src_dir_fd=fd, follow_symlinks=True)
+
+
+def exchange(a, b):
+    assert libc.renameat2(AT_FDCWD, bytes(a), AT_FDCWD, bytes(b), RENAME_EXCHANGE) == 0, os.strerror(ctypes.get_errno())
+
+
+# Each call works in a directory that has the files a and b, both open, and the directory d. None may succeed twice.
+CALLS = {
+    'create': lambda dir, fds: os.close(os.open(dir / 'new', os.O_CREAT | os.O_EXCL)),
+    'mkdir': lambda dir, fds: os.mkdir(dir / 'new'),
+    'symlink': lambda dir, fds: os.symlink('a', dir / 'new'),
+    'link': lambda dir, fds: os.link(dir / 'a', dir / 'new'),
+    'link_unnamed': lambda dir, fds: name_give(fds['unnamed'], dir / 'new'),
+    'unlink': lambda dir, fds: os.unlink(dir / 'a'),
+    'rmdir': lambda dir, fds: os.rmdir(dir / 'd'),
+    'rename': lambda dir, fds: os.rename(dir / 'a', dir / 'b'),
+    'exchange': lambda dir, fds: exchange(dir / 'a', dir / 'b'),
+    'append': lambda dir, fds: os.write(fds['a'], b'more'),
+    'setxattr': lambda dir, fds: os.setxattr(fds['a'], 'user.new', b'v', os.XATTR_CREATE),
+    'removexattr': lambda dir, fds: os.removexattr(fds['a'], 'user.old'),
+}
+
+
+def outcome_of(dir, call, observed, during=lambda call: call()):
+    """Makes the call in a new directory. Returns what the descriptors show afterwards, and what is stored after their close."""
+    (dir / 'd').mkdir(parents=True)
+    fds = {name: os.open(dir / name, os.O_CREAT | os.O_RDWR | os.O_APPEND) for name in 'ab'}
+    fds['unnamed'] = os.open(dir, os.O_TMPFILE | os.O_RDWR | os.O_APPEND)
+    for name, fd in fds.items():
+        os.write(fd, name.encode())
+    os.setxattr(fds['a'], 'user.old', b'v')
+    during(lambda: call(dir, fds))
+    held = {}
+    for name, fd in fds.items():
+        os.fchmod(fd, 0o600)
+        held[name] = os.pread(fd, 100, 0), os.fstat(fd).st_nlink
+        os.close(fd)
+    return held, cluster.tree(observed), {path.name: sorted(os.listxattr(path)) for path in observed.iterdir()}
+
+
+@pytest.mark.parametrize('kind', CALLS)
+def test_a_call_that_meets_a_crash_takes_effect_once(here, there, m, kind):
+    """The kills are spread over the time that the call takes. Wherever one lands, the result must be that of an undisturbed call."""
+    def timed(call):
+        begin = time.monotonic()
+        call()
+        seconds.append(time.monotonic() - begin)
+
+    def with_crash(call):
+        pid = m.daemon()
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            result = pool.submit(call)
+            time.sleep(min(seconds[0], 0.1) * (round + 0.5) / round_nr)
+            os.kill(pid, signal.SIGKILL)
+            result.result()
+
+    seconds, round_nr = [], int(os.environ.get('RESTART_ROUNDS', 3))
+    expected = outcome_of(here / 'calm', CALLS[kind], there / 'calm', timed)
+    for round in range(round_nr):
+        assert outcome_of(here / str(round), CALLS[kind], there / str(round), with_crash) == expected
+
+
+def test_a_name_that_another_client_made_during_a_crash_is_not_taken_for_ours(c, here, there, m):
+    """Programs use mkdir as a lock."""
+    os.stat(here)
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        for round in range(3):
+            pid = m.daemon()
+            ours = pool.submit(errno_of, os.mkdir, here / str(round))
+            os.kill(pid, signal.SIGKILL)
+            assert {errno_of(os.mkdir, there / str(round)), ours.result()} == {0, errno.EEXIST}
+
+
+def test_busy_programs_notice_nothing(here, there, m):
+    def write_and_verify(flags):
+        generator, blocks = random.Random(flags), {}
+        fd = os.open(here / f'data{flags}', os.O_CREAT | os.O_RDWR | flags)
+        while running:
+            at = generator.randrange(64) * 65536
+            blocks[at] = generator.randbytes(65536)
+            os.pwrite(fd, blocks[at], at)
+            os.fsync(fd)
+            os.posix_fadvise(fd, 0, 0, os.POSIX_FADV_DONTNEED)
+            at = generator.choice(list(blocks))
+            assert os.pread(fd, 65536, at) == blocks[at]
+            steps[flags] += 1
+        os.close(fd)
+        stored = (there / f'data{flags}').read_bytes()
+        assert all(stored[at:at + 65536] == block for at, block in blocks.items())
+
+    def commit_rows():
+        with contextlib.closing(sqlite3.connect(here / 'db', isolation_level=None)) as db:
+            db.execute('create table t(n)')
+            while running:
+                db.execute('insert into t values (1)')
+                steps['rows'] += 1
+        with contextlib.closing(sqlite3.connect(there / 'db')) as db:
+            assert db.execute('select count(*) from t').fetchone() == (steps['rows'],)
+
+    def append_lines():
+        while running:
+            with open(here / 'log', 'a') as log:
+                log.write(f'{steps["lines"]}\n')
+            steps['lines'] += 1
+        assert (there / 'log').read_text().split() == [str(n) for n in range(steps['lines'])]
+
+    def all_have_gone_on():
+        return any(job.done() for job in jobs) or all(steps[name] > before[name] for name in steps)
+
+    running, steps, open_nr = True, dict.fromkeys((0, os.O_DIRECT, 'rows', 'lines'), 0), m.open_nr()
+    with concurrent.futures.ThreadPoolExecutor(4) as pool:
+        jobs = [pool.submit(write_and_verify, 0), pool.submit(write_and_verify, os.O_DIRECT), pool.submit(commit_rows),
+                pool.submit(append_lines)]
+        try:
+            for restart in [m.crash, m.crash, m.upgrade] * int(os.environ.get('RESTART_ROUNDS', 3)):
+                before = dict(steps)
+                wait_until('all programs go on', all_have_gone_on)
+                restart()
+        finally:
+            running = False
+    for job in jobs:
+        job.result()
+    wait_until('no handle has leaked', lambda: m.open_nr() <= open_nr)
+
+
+def stops_in_its_mount(pid):
+    os.kill(pid, signal.SIGSTOP)
+    wait_until('it stops', lambda: text_of(f'/proc/{pid}/stat').split()[2] == 'T')
+    for fd in glob.glob(f'/proc/{pid}/task/*/fd/*'):
+        with contextlib.suppress(OSError):
+            if '.dfuse.self' in os.readlink(fd):
+                return True
+    os.kill(pid, signal.SIGCONT)
+    return False
+
+
+def test_a_crash_while_the_kernel_is_told_a_size_cuts_nothing(c, here, there, m):
+    """The daemon tells a size by truncating the file through its own mount. The next daemon must not carry that request out."""
+    grow = 'import select, sys\nf = open(sys.argv[1], "ab", 0)\nwhile not select.select([0], [], [], 0)[0]: f.write(b"x"); print()'
+    lock = 'import fcntl, sys\nf = open(sys.argv[1], "rb")\nwhile 1: fcntl.flock(f, fcntl.LOCK_EX); fcntl.flock(f, fcntl.LOCK_UN)'
+    (there / 'f').touch()
+    with open(c.dir / 'appends', 'w') as appends:
+        grower = subprocess.Popen([sys.executable, '-c', grow, there / 'f'], stdin=subprocess.PIPE, stdout=appends)
+    locker = c.start('locker', sys.executable, '-c', lock, here / 'f')
+    try:
+        for _ in range(3):
+            pid = m.daemon()
+            wait_until('it uses its mount', lambda pid=pid: stops_in_its_mount(pid), 120)
+            os.kill(pid, signal.SIGKILL)
+        m.daemon()
+        assert locker.poll() is None
+    finally:
+        grower.communicate()
+        c.stop('locker')
+    assert (here / 'f').read_bytes() == (there / 'f').read_bytes() == b'x' * os.path.getsize(c.dir / 'appends')
+
+
+# ---- the supervisor ----
+
+def test_an_upgrade_runs_the_installed_program_or_falls_back(c, there):
+    def install(write):
+        write(c.dir / 'new')
+        os.chmod(c.dir / 'new', 0o755)
+        os.rename(c.dir / 'new', program)
+
+    program = c.dir / 'dfuse'
+    shutil.copy(cluster.bindir / 'dfuse', program)
+    with Supervised(c, 'upgraded', 'tank', 'home', program=program) as m, open(m.mnt / there.name / 'f', 'w') as f:
+        install(lambda path: shutil.copy(program, path))
+        m.upgrade()
+        assert os.path.samefile(f'/proc/{m.daemon()}/exe', program)
+        install(lambda path: path.write_text('#!/bin/sh\nexit 1\n'))
+        refused = c.run('dfuse', '--upgrade', m.mnt)
+        assert refused.rc == 1 and 'keeps working' in refused.err
+        f.write('text')
+    assert (there / 'f').read_text() == 'text'
+
+
+def test_an_upgrade_needs_a_supervisor(c, other):
+    assert 'no supervisor' in c.run('dfuse', '--upgrade', other).err
+    assert 'not a dfuse mount' in c.run('dfuse', '--upgrade', c.dir).err
+
+
+def test_a_restart_waits_for_the_agent(c, there):
+    with Supervised(c, 'patient', 'tank', 'home') as m, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        c.stop('agent')
+        try:
+            m.crash()
+            made = pool.submit((m.mnt / there.name / 'f').touch)
+            wait_until('a daemon has failed to start', lambda: f'{m.mnt} exited with status 1' in text_of(c.dir / 'client.log'))
+        finally:
+            c.start_agent()
+        made.result()
+
+
+@pytest.mark.parametrize('how', ['unmount', 'signal'])
+def test_the_mount_ends_as_usual_after_a_restart(c, there, how):
+    with Supervised(c, 'ending', 'tank', 'home') as m:
+        fd = os.open(m.mnt / there.name / 'f', os.O_CREAT | os.O_WRONLY)
+        os.write(fd, b'dirty')
+        m.crash()
+        if how == 'unmount':
+            os.close(fd)
+            c.run('fusermount3', '-u', m.mnt, check=True)
+        else:
+            m.supervisor.terminate()
+        assert m.supervisor.wait(60) == 0 and not is_mounted(m.mnt)
+        if how == 'signal':
+            errno_of(os.close, fd)
+    assert (there / 'f').read_text() == 'dirty'
+
+
+def test_a_daemon_that_keeps_crashing_is_given_up(c):
+    with Supervised(c, 'crashing', 'tank', 'home') as m:
+        for _ in range(5):
+            m.crash(signal.SIGUSR1)
+        assert m.supervisor.wait(60) == 1 and not is_mounted(m.mnt)
+
+
+def test_a_supervised_mount_starts_in_the_background_or_says_why_not(c):
+    failed = c.run('dfuse', '--supervise', c.dir, 'tank', 'missing')
+    assert failed.rc == 1 and 'container missing' in failed.err
+    mnt = c.mount('tank', 'home', '-o', 'supervise')
+    os.listdir(mnt)
+    c.run('dfuse', '--upgrade', mnt, check=True)
+    c.umount(mnt)
