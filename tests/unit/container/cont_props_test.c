@@ -335,6 +335,7 @@ test_damaged_props(void **state)
 static struct {
 	uint32_t hdl_nr, snap_nr;
 	uint64_t opened, changed; /**< not before that */
+	uint64_t changed_by;      /**< not after that */
 } model[CONT_NR];
 
 static uint64_t
@@ -365,10 +366,12 @@ use(uint32_t i, uint32_t nr)
 		assert_int_equal(sw_rc(SW_CONT(SNAP_CREATE, snap)), 0);
 		model[i].snap_nr++;
 		model[i].changed = since;
+		model[i].changed_by = hlc_get(dss_hlc(dss_engine()));
 		break;
 	default:
 		assert_int_equal(prop_set(i, DAOS_PROP_CO_SCRUBBER_DISABLED, nr % 2), 0);
 		model[i].changed = since;
+		model[i].changed_by = since + (NSEC_PER_MSEC / 2);
 	}
 }
 
@@ -380,7 +383,7 @@ check_info(uint32_t i)
 	assert_int_equal(info->ci_nhandles, model[i].hdl_nr);
 	assert_int_equal(info->ci_nsnapshots, model[i].snap_nr);
 	assert_true(info->ci_md_otime > model[i].opened && info->ci_md_otime < model[i].opened + (NSEC_PER_MSEC / 2));
-	assert_true(info->ci_md_mtime > model[i].changed && info->ci_md_mtime < model[i].changed + (NSEC_PER_MSEC / 2));
+	assert_true(info->ci_md_mtime > model[i].changed && info->ci_md_mtime < model[i].changed_by);
 }
 
 /** Those with more than @snap_nr snapshots, or (if @any) with less than @hdl_nr handles; else with both. */
@@ -416,6 +419,7 @@ run_filters(void)
 	assert_int_equal(sw_connect(1, DAOS_PC_RW, NULL), 0);
 	for (uint32_t i = 0; i < CONT_NR; i++) {
 		model[i].changed = now();
+		model[i].changed_by = model[i].changed + (NSEC_PER_MSEC / 2);
 		assert_int_equal(create(i, NULL), 0);
 		model[i].opened = now();
 		assert_int_equal(open_by(i, NULL, 100 + i, DAOS_COO_RW), 0);
