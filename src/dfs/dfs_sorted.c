@@ -29,13 +29,13 @@ struct reader {
 	const struct dfs_page_args *args;
 	struct dfs_page            *page; /**< has room for args->nr_max entries and those of one request */
 	/* The request. */
-	daos_pipeline_t    pipeline;
-	struct bound       bounds[2];
-	daos_filter_t     *filters[2];
-	daos_recx_t        mode_recx;
-	daos_iod_t         iods[AT_NR];
-	uint32_t           iod_nr, row_max;
-	char               akeys[AT_NR][sizeof(DFS_XATTR_PREFIX) + DFS_MAX_XATTR_NAME];
+	daos_pipeline_t pipeline;
+	struct bound    bounds[2];
+	daos_filter_t  *filters[2];
+	daos_recx_t     mode_recx;
+	daos_iod_t      iods[AT_NR];
+	uint32_t        iod_nr, row_max;
+	char            akeys[AT_NR][sizeof(DFS_XATTR_PREFIX) + DFS_MAX_XATTR_NAME];
 	/* The reply. */
 	uint32_t         row_nr;
 	daos_key_desc_t *kds;

@@ -22,11 +22,11 @@
 #include "s3/s3_key.h"
 
 /* How many names one request reads. The number grows while a listing goes on in one directory. */
-#define BATCH_PROBE    2u    /* to find out whether a common prefix exists */
+#define BATCH_PROBE    2u /* to find out whether a common prefix exists */
 #define BATCH_FIRST    64u
 #define BATCH_GROWTH   4u
 #define BATCH_MAX      1000u
-#define BATCH_UNSORTED 4096u /* each read of such a directory scans all of it */
+#define BATCH_UNSORTED 4096u  /* each read of such a directory scans all of it */
 #define STEP_NR_MANY   16384u /* with more steps than this in memory, batches stay small */
 
 #define TEXT_BYTES (S3_KEY_MAX + S3_NAME_MAX + 16) /* a key that is still unchecked, or a bound for keys or names */

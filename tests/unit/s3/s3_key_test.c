@@ -80,7 +80,7 @@ lengths_are_limited(void **state)
 static void
 each_key_has_one_path(void **state)
 {
-	static const char *const wrong[] = {"",       "a//b",    "a/",      ".",          ".daos_s3/x", "%s3key=a",
+	static const char *const wrong[] = {"",       "a//b",    "a/",      ".",          ".daos_s3/x",     "%s3key=a",
 					    "%s3key", "%s3key=", "%s3keys", "a/%s3key/b", "a/%s3key/%s3key"};
 	char                     key[S3_KEY_MAX + 1], path[S3_PATH_BYTES];
 

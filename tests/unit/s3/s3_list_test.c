@@ -189,7 +189,7 @@ model_list(const struct s3_list_args *args, struct result *r)
 		if (!r->more && at != NULL)
 			row_add(r, 'P', 'P', k->key, len);
 		else if (!r->more)
-			row_add(r, "-c"[k->is_current], "-v"[args->versions && k->has_versions], k->key, len);
+			row_add(r, "-c"[k->is_current], "-v"[args->versions && k->has_versions], k -> key, len);
 	}
 }
 
@@ -207,7 +207,7 @@ item_collect(void *arg, const struct s3_list_item *item)
 	if (item->common)
 		row_add(arg, 'P', 'P', item->key, strlen(item->key));
 	else
-		row_add(arg, "-c"[item->now], "-v"[has_version_file(item->versions)], item->key, strlen(item->key));
+		row_add(arg, "-c"[item->now], "-v"[has_version_file(item->versions)], item -> key, strlen(item->key));
 	return 0;
 }
 
