@@ -170,6 +170,18 @@ dc_obj_get_oclass(struct client *cl, daos_handle_t coh, enum daos_otype_t type, 
 }
 
 int
+dc_tx_guard(struct client *cl, daos_handle_t th, daos_handle_t oh, const daos_key_t *dkey)
+{
+	return -DER_NO_HDL;
+}
+
+int
+dc_tx_epoch(struct client *cl, daos_handle_t th, const struct dc_cont *cont, daos_epoch_t *ret_epoch)
+{
+	return -DER_NO_HDL;
+}
+
+int
 dc_tx_hdl2epoch(struct client *cl, daos_handle_t th, daos_epoch_t *ret_epoch)
 {
 	return -DER_NO_HDL;
