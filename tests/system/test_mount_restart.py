@@ -90,6 +90,12 @@ def text_of(path):
     return ''
 
 
+def target_of(link):
+    with contextlib.suppress(OSError):
+        return os.readlink(link)
+    return ''
+
+
 def is_mounted(mnt):
     return f' {mnt} ' in text_of('/proc/mounts')
 
@@ -169,7 +175,7 @@ def test_locks_and_their_waiters_go_on(c, here, there, restart):
         fcntl.flock(whole, fcntl.LOCK_EX)
         fcntl.lockf(part, fcntl.LOCK_EX, 10)
         waiter = subprocess.Popen(['flock', here / 'whole', 'true'])
-        wait_until('it waits', lambda: 'whole' in ' '.join(map(os.readlink, glob.glob(f'/proc/{waiter.pid}/fd/3'))))
+        wait_until('it waits', lambda: target_of(f'/proc/{waiter.pid}/fd/3').endswith('/whole'))
         restart()
         assert is_locked(c, here / 'whole') and is_locked(c, there / 'whole') and waiter.poll() is None
         with open(there / 'range', 'r+') as theirs:

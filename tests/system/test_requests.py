@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """How many requests to engines the calls on a mount without leases take (the table in docs/reference/performance.md)."""
-import os, pathlib, re, typing
+import os, pathlib, re, time, typing
 import cluster
 
 FILES = 20
+HOLD_DELAY_S = 2  # a mount records in the background that a file has been open for so long
 
 
 def write(path: str) -> None:
@@ -29,7 +30,8 @@ def sent(log: pathlib.Path) -> int:
     return len(re.findall(r'obj_\w+ id \S+ to rank \d+ tag \d+: sent', log.read_text()))
 
 
-def test_requests_of_each_call() -> None:
+def measure() -> tuple[dict[str, int], float]:
+    """Returns the requests for one call of each step, and the seconds that all steps took."""
     with cluster.Cluster() as c:
         c.up().pool()
         c.cont()
@@ -37,12 +39,22 @@ def test_requests_of_each_call() -> None:
             c.daos('cont', 'set-attr', 'tank', 'home', f'{name}:1h', check=True)
         log = c.dir / 'requests.txt'
         m = c.mount('tank', 'home', '-o', 'dirsync', env={'D_LOG_FILE': str(log), 'D_LOG_MASK': 'ERR,rpc=DEBUG', 'D_LOG_FLUSH': 'DEBUG'})
-        found = {}
+        found, begin = {}, time.monotonic()
         for name, call, _ in STEPS:
             before = sent(log)
             for i in range(FILES):
                 call(f'{m}/{i}')
             found[name] = round((sent(log) - before) / FILES)
-        assert found == {name: nr for name, _, nr in STEPS}, found
+        seconds = time.monotonic() - begin
         seen = os.stat(c.mount(name='other') / '0')
         assert (seen.st_mode & 0o777, seen.st_size, seen.st_atime, seen.st_mtime) == (0o600, 3000, 1, 2), seen
+    return found, seconds
+
+
+def test_requests_of_each_call() -> None:
+    expected = {name: nr for name, _, nr in STEPS}
+    for _ in range(3):
+        found, seconds = measure()
+        if found == expected or seconds < HOLD_DELAY_S:  # otherwise a stall may have added the requests of a hold
+            break
+    assert found == expected, found
