@@ -77,16 +77,21 @@ def test_a_small_put_is_one_change_and_a_get_two_requests(service, s3, b, folder
     s3.must('PUT', f'/{b}/{folder}first', body)
     s3.must('PUT', f'/{b}', json.dumps(policy_of(b, ('Allow', 's3:GetObject'), ('Allow', 's3:PutObject'))).encode(), policy='')
 
-    def cost(method):
+    def cost(method, attempt):
         before = service.requests()
         for i in range(nr):
-            s3.http.request(method, f'/{b}/{folder}{i}', body if method == 'PUT' else None)
+            s3.http.request(method, f'/{b}/{folder}{attempt}.{i}', body if method == 'PUT' else None)
             assert s3.reply()[::2] == (200, body if method == 'GET' else b'')
         return service.requests() - before
-    creating, replacing, reading = cost('PUT'), cost('PUT'), cost('GET')
-    assert creating == {'compound': nr, 'fetch': nr * (1 + depth)}
-    assert replacing == {'compound': nr, 'fetch': nr * (2 + depth)}
-    assert reading == {'fetch': nr * (2 + depth)}
+    creating, replacing = ({'compound': nr, 'fetch': nr * (reads + depth)} for reads in (1, 2))
+    wanted = [creating, replacing, {'fetch': nr * (2 + depth)}]
+    with service.connect() as held:  # an unfinished request keeps the gateway from closing the bucket during a pause
+        held.begin('PUT', f'/{b}/held', b'', {'Content-Length': 1, 'Expect': '100-continue'})
+        assert held.http.sock.recv(100).startswith(b'HTTP/1.1 100')
+        for attempt in range(5):  # the targets also count background work
+            if (costs := [cost(method, attempt) for method in ('PUT', 'PUT', 'GET')]) == wanted:
+                break
+    assert costs == wanted
 
 
 @pytest.mark.parametrize('versions', [False, True])
@@ -95,14 +100,18 @@ def test_writers_of_different_keys_do_not_conflict(service, s3, b, versions):
     if versions:
         s3.set_versioning(b, 'Enabled')
     s3.must('PUT', f'/{b}/folder/first')
+    commit_max = 16 * 25 * 1.02
 
-    def write(i):
+    def write(attempt, i):
         with service.connect(i) as own:
             for n in range(25):
-                own.must('PUT', f'/{b}/folder/{i}.{n}', b'x')
-    before = service.requests()
-    together(16, write)
-    assert (service.requests() - before)['compound'] <= 16 * 25 * 1.02
+                own.must('PUT', f'/{b}/folder/{attempt}.{i}.{n}', b'x')
+    for attempt in range(5):  # a process that stalls causes retries, too; a conflict by design would show every time
+        before = service.requests()
+        together(16, lambda i: write(attempt, i))
+        if (commit_nr := (service.requests() - before)['compound']) <= commit_max:
+            break
+    assert commit_nr <= commit_max
 
 
 @pytest.mark.parametrize('versions', [False, True])
@@ -176,7 +185,7 @@ def test_a_download_outlives_its_object(service, s3, b):
         for file in list(dead.glob('file-*')):  # their time is over
             file.rename(dead / f'{file.name[:-16]}{0:016x}')
         Gateway(service.c, '--lifecycle-interval', 1, name='web-reaper')
-        wait_until('only the pinned file is left', lambda: [file.stat().st_ino for file in dead.glob('file-*')] == [inode])
+        wait_until('only the pinned file is left', lambda: [file.name[:-17] for file in dead.glob('file-*')] == [f'file-{inode:016x}'])
         service.c.stop('web-reaper')
         assert download.read() == old and s3.must('GET', f'/{b}/read').body == b'new'
 

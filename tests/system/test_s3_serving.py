@@ -147,6 +147,7 @@ def test_a_stop_lets_uploads_end(c):
 def test_a_stop_does_not_wait_for_ever(c, name, seconds):
     with Served(c, name, '--stop-timeout', seconds) as g, contextlib.closing(g.begin_put('k')) as upload:
         assert may_continue(upload)
+        wait_until('the earlier requests have ended', lambda: g.metric('daos_s3_requests_in_flight') == 1)
         g.process.terminate()
         wait_until('the gateway refuses new connections', g.refuses_connections)
         g.process.send_signal(signal.SIGINT)
