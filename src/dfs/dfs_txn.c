@@ -550,6 +550,8 @@ dfs_txn_wrap(struct dfs_txn *txn, dfs_obj_t *dir, const struct dfs_item *item, c
 	if (rc == 0)
 		rc = dfs_txn_mkdir(txn, dir, item->obj->name, 0755, dir_xattr, ret_dir);
 	if (rc == 0)
+		rc = held_file_moved(txn, dfs_image_entry(image), *ret_dir, inner_name);
+	if (rc == 0)
 		rc = dfs_image_insert((*ret_dir)->oh, txn->th, inner_name, image);
 	dfs_image_free(image);
 	return rc;
@@ -574,6 +576,8 @@ dfs_txn_unwrap(struct dfs_txn *txn, dfs_obj_t *dir, const struct dfs_item *item,
 		rc = image_of_item(item->obj, inner, &image);
 	if (rc == 0)
 		rc = dfs_entry_remove(dir->oh, txn->th, item->obj->name);
+	if (rc == 0)
+		rc = held_file_moved(txn, dfs_image_entry(image), dir, item->obj->name);
 	if (rc == 0)
 		rc = dfs_image_insert(dir->oh, txn->th, item->obj->name, image);
 	if (rc == 0) /* this also removes the directory's record */

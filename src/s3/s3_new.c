@@ -198,9 +198,9 @@ s3_new_create(struct s3_new *n, struct dfs_txn *txn, dfs_obj_t *dir, const char 
 {
 	struct dfs_txn_file   file = {.data = n->bufs[0].data, .bytes = n->size, .mtime = mtime};
 	struct s3_table_attrs table;
-	int                   rc = 0;
+	int                   rc = n->err; /* an earlier try of the transaction may have failed to write the staged file */
 
-	if (n->state == S3_NEW_IN_MEMORY && !dfs_txn_takes_data(n->b->dfs, dir, n->size))
+	if (rc == 0 && n->state == S3_NEW_IN_MEMORY && !dfs_txn_takes_data(n->b->dfs, dir, n->size))
 		rc = store_everything(n);
 	if (rc == 0 && (json_object_set_new(meta, "size", json_integer((json_int_t)n->size)) != 0 ||
 			json_object_set_new(meta, "mtime", json_integer((json_int_t)s3_timespec_ns(mtime))) != 0))

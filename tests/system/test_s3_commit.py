@@ -280,6 +280,17 @@ def test_quotas_count_objects(service, s3, b):
     assert usage() == MIB + 2000
 
 
+def test_a_small_put_over_the_quota_leaves_the_old_object(service, s3, b):
+    service.c.daos('fs', 'set-quota', 'tank', b, '--bytes', 4096, check=True)
+    Gateway(service.c, name='web-full')
+    url = re.search(r' is at (\S+)', service.c.console('web-full'))[1]
+    with contextlib.closing(Connection(url, service.keys)) as fresh:
+        fresh.must('PUT', f'/{b}/k', b'old')
+        assert fresh.send('PUT', f'/{b}/k', bytes(12000)).status == 507
+        assert fresh.must('GET', f'/{b}/k').body == b'old'
+    service.c.stop('web-full')
+
+
 # ---- multipart uploads ----
 
 class Upload:
