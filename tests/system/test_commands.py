@@ -41,7 +41,8 @@ def test_properties_of_the_system():
     before = found()
     assert before['self_heal'] == 'exclude;pool_exclude;pool_rebuild', before
     c.dmg('system', 'set-prop', 'self_heal:exclude', check=True)
-    assert found('self_heal') == {'self_heal': 'exclude'}
+    shown = c.dmg('-j', 'system', 'get-prop', 'self_heal', check=True).json['response']
+    assert [(p['key'], p['value']) for p in shown] == [('self_heal', 'exclude')]
     c.dmg('system', 'set-prop', f'self_heal:{before["self_heal"]}', check=True)
     assert found() == before
 
