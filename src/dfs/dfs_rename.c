@@ -9,7 +9,6 @@
 #include <unistd.h>
 #include "base/planted.h"
 #include "dfs/quota/quota_charge.h"
-#include "dfs/dfs_expect.h"
 #include "dfs/dfs_record.h"
 #include "dfs/writeback/wb_ops.h"
 
@@ -18,7 +17,6 @@ struct move {
 	dfs_obj_t              *parent, *new_parent;
 	const char             *name, *new_name;
 	bool                    no_replace;
-	ino_t                   expected, new_expected;
 	struct dfs_entry_image *src, *dst; /* dst NULL: a new name */
 	struct dfs_gone         gone;      /* what had the new name */
 	const struct dfs_entry *whiteout;  /* gets the old name; NULL: nothing does */
@@ -93,9 +91,7 @@ target_load(struct move *m, daos_handle_t th)
 	m->dst = NULL;
 	rc = dfs_image_load(m->new_parent->oh, th, m->new_name, &m->dst);
 	if (rc == ENOENT)
-		return dfs_expect_check(m->new_expected, DFS_EXPECT_NONE);
-	if (rc == 0)
-		rc = dfs_expect_check(m->new_expected, dfs_oid2ino(dfs_image_entry(m->dst)->oid));
+		return 0;
 	if (rc == 0 && m->no_replace)
 		rc = EEXIST;
 	return rc != 0 || dfs_same_oid(dfs_image_entry(m->src)->oid, dfs_image_entry(m->dst)->oid) ? rc : replace_check(m, th);
@@ -135,8 +131,6 @@ move_tx(daos_handle_t th, void *arg)
 	m->gone = (struct dfs_gone){0};
 	m->has_moved = false;
 	rc = dfs_image_load(m->parent->oh, th, m->name, &m->src);
-	if (rc == 0)
-		rc = dfs_expect_check(m->expected, dfs_oid2ino(dfs_image_entry(m->src)->oid));
 	if (rc != 0)
 		return rc;
 	if (dfs_same_oid(m->parent->oid, m->new_parent->oid) && strcmp(m->name, m->new_name) == 0)
@@ -220,22 +214,6 @@ dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_paren
 }
 
 int
-dfs_move_if(dfs_t *dfs, dfs_obj_t *parent, const char *name, ino_t expected, dfs_obj_t *new_parent, const char *new_name,
-	    ino_t new_expected)
-{
-	struct move     m = {.dfs = dfs, .name = name, .new_name = new_name, .expected = expected, .new_expected = new_expected};
-	struct dfs_gone gone;
-	daos_obj_id_t   moved;
-	int             rc = names_check(dfs, &parent, name, &new_parent, new_name);
-
-	m.parent = parent;
-	m.new_parent = new_parent;
-	if (rc == 0)
-		rc = move_run(&m, &moved, &gone);
-	return rc != 0 ? rc : dfs_gone_destroy(dfs, &gone);
-}
-
-int
 dfs_move(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_parent,
 	 const char *new_name, daos_obj_id_t *oid)
 {
@@ -256,8 +234,7 @@ dfs_move(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_parent,
 struct exchange {
 	dfs_obj_t    *parents[2];
 	const char   *names[2];
-	ino_t         expected; /* at the second name */
-	daos_obj_id_t oids[2];  /* that have them afterwards; 0: as before */
+	daos_obj_id_t oids[2]; /* that have them afterwards; 0: as before */
 };
 
 static int
@@ -269,8 +246,6 @@ exchange_tx(daos_handle_t th, void *arg)
 
 	if (rc == 0)
 		rc = dfs_image_load(x->parents[1]->oh, th, x->names[1], &b);
-	if (rc == 0)
-		rc = dfs_expect_check(x->expected, dfs_oid2ino(dfs_image_entry(b)->oid));
 	if (rc == 0)
 		rc = loop_check(th, dfs_image_entry(a), x->parents[0], x->parents[1]);
 	if (rc == 0)
@@ -310,11 +285,5 @@ exchange_run(dfs_t *dfs, struct exchange *x)
 int
 dfs_exchange(dfs_t *dfs, dfs_obj_t *parent1, const char *name1, dfs_obj_t *parent2, const char *name2)
 {
-	return dfs_exchange_if(dfs, parent1, name1, parent2, name2, DFS_EXPECT_ANY);
-}
-
-int
-dfs_exchange_if(dfs_t *dfs, dfs_obj_t *parent1, const char *name1, dfs_obj_t *parent2, const char *name2, ino_t expected2)
-{
-	return exchange_run(dfs, &(struct exchange){.parents = {parent1, parent2}, .names = {name1, name2}, .expected = expected2});
+	return exchange_run(dfs, &(struct exchange){.parents = {parent1, parent2}, .names = {name1, name2}});
 }
