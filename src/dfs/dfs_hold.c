@@ -112,8 +112,17 @@ dfs_holds_judge(dfs_t *dfs, daos_handle_t th, const struct dfs_entry *entry, boo
 	*ret_held = holds->nr > 0;
 	if (rc == 0 && !*ret_held)
 		rc = holds_store(holds, th);
+	else if (rc == 0 && dfs->lacks_hold != NULL && dfs->lacks_hold(dfs->lacks_hold_arg, entry->oid))
+		rc = ETXTBSY;
 	holds_close(holds);
 	return rc;
+}
+
+void
+dfs_hold_guard(dfs_t *dfs, bool (*lacks_hold)(void *arg, daos_obj_id_t oid), void *arg)
+{
+	dfs->lacks_hold = lacks_hold;
+	dfs->lacks_hold_arg = arg;
 }
 
 /* ---- taking and dropping ---- */

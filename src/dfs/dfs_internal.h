@@ -88,6 +88,8 @@ struct dfs {
 	_Atomic bool        raised; /**< the superblock is known to have DFS_SB_VERSION_LINKS, or more */
 	_Atomic unsigned    features; /**< bits of enum dfs_feature */
 	_Atomic uint64_t    holder_id; /**< of the holds of this mount; 0: it never took one */
+	bool (*lacks_hold)(void *arg, daos_obj_id_t oid); /**< see dfs_hold_guard(); may be NULL */
+	void               *lacks_hold_arg;
 	struct dfs_ledger  *ledger;
 	struct wb_cache    *wb;   /**< NULL: each change goes to the engines at once */
 	dfs_obj_t           root; /**< entry "/" of the super object */

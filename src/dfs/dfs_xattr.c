@@ -271,6 +271,21 @@ set_args_check(dfs_t *dfs, dfs_obj_t *obj, const void *value, daos_size_t size, 
 	return dfs_write_check(dfs);
 }
 
+/** Of the field `size', only the byte with DFS_SIZE_ACL is written. Other clients may be changing the flags in the next byte. */
+static void
+size_extent_narrow(daos_recx_t *recxs, d_iov_t *iovs, unsigned nr)
+{
+	daos_recx_t size;
+
+	dfs_field_extent(DFS_F_SIZE, &size);
+	for (unsigned i = 0; i < nr; i++) {
+		if (recxs[i].rx_idx == size.rx_idx) {
+			recxs[i].rx_nr = 1;
+			d_iov_set(&iovs[i], iovs[i].iov_buf, 1);
+		}
+	}
+}
+
 /** Value, change time and @fields of @entry in one update, on the condition that the entry is there. */
 static int
 xattr_update(daos_handle_t oh, const char *key, struct xattr *x, uint32_t fields, struct dfs_entry *entry)
@@ -285,6 +300,7 @@ xattr_update(daos_handle_t oh, const char *key, struct xattr *x, uint32_t fields
 	entry->ctime = dfs_now();
 	dfs_inode_encode(entry, bytes);
 	iods[1].iod_nr = sgls[1].sg_nr = dfs_fields_extents(fields | DFS_FIELDS_CTIME, bytes, recxs, inode_iovs);
+	size_extent_narrow(recxs, inode_iovs, iods[1].iod_nr);
 	d_iov_set(&dkey, (char *)key, strlen(key));
 	d_iov_set(&iods[0].iod_name, x->akey, strlen(x->akey));
 	d_iov_set(&iods[1].iod_name, DFS_INODE_AKEY, strlen(DFS_INODE_AKEY));

@@ -10,6 +10,7 @@ void
 dfuse_holder_init(struct dfuse_holder *h, dfs_t *dfs, unsigned life_sec)
 {
 	*h = (struct dfuse_holder){.dfs = dfs, .life_ns = (life_sec == 0 ? LIFE_SEC : life_sec) * NSEC_PER_SEC};
+	h->term = 1;
 	ult_mutex_init(&h->lock);
 }
 
@@ -17,8 +18,11 @@ dfuse_holder_init(struct dfuse_holder *h, dfs_t *dfs, unsigned life_sec)
 static int
 renew(struct dfuse_holder *h)
 {
-	int rc = h->stored.id == 0 ? 0 : dfs_holder_renew(h->dfs, &h->stored);
+	uint64_t previous_ns = h->stored.sent_ns;
+	int      rc = h->stored.id == 0 ? 0 : dfs_holder_renew(h->dfs, &h->stored);
 
+	if (rc == 0 && h->stored.id != 0 && h->stored.got_ns - previous_ns > h->life_ns / 2)
+		h->term++;
 	if (rc != ENOENT)
 		return rc;
 	if (h->use == DFUSE_HOLDER_OF_LOCKS)

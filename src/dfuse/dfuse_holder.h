@@ -16,6 +16,7 @@ struct dfuse_holder {
 	bool              renewing; /* a ULT does */
 
 	enum dfuse_holder_use use;
+	_Atomic uint64_t      term; /* from 1; rises with a renewal so late that others may have taken the holder for dead */
 };
 
 /** @param life_sec  0: the default */

@@ -5,6 +5,8 @@
  * If this mount removes the name, the inode remembers them (dfuse.h, invariant 3). Another client must be told that the file is
  * open, by a hold (dfs/dfs_hold.h). A hold costs two durable transactions, and most files are closed within milliseconds. So a
  * background task takes the hold when a file has been open for DELAY_NS, and drops it after the last close.
+ *
+ * If this mount removes an open file that another client holds, the call waits until the task has taken this mount's hold.
  */
 #include "dfuse/dfuse.h"
 
@@ -16,19 +18,11 @@
 
 #define DELAY_NS        (2 * NSEC_PER_SEC)
 #define TICK_NS         (500 * NSEC_PER_MSEC)
-#define CHECK_NS        (30 * NSEC_PER_SEC) /* how often a hold that failed, or whose holder expired, is taken again */
+#define CHECK_NS        (30 * NSEC_PER_SEC) /* how often a hold is checked, and a failed take or drop is repeated */
+#define AWAIT_NS        (50 * NSEC_PER_MSEC)
 #define HOLDER_LIFE_SEC 120
 #define ROUND_NR        64 /* files that the task picks with one pass over the list */
 #define SAME_NAME_NR    8
-
-void
-dfuse_holds_init(struct dfuse_holds *holds, dfs_t *dfs)
-{
-	pthread_mutex_init(&holds->lock, NULL);
-	d_list_init(&holds->files);
-	dfuse_holder_init(&holds->holder, dfs, HOLDER_LIFE_SEC);
-	holds->holder.use = DFUSE_HOLDER_OF_FILES;
-}
 
 static bool
 can_hold(const struct dfuse_inode *inode)
@@ -42,21 +36,64 @@ inode_of_hold(struct dfuse_hold *hold)
 	return CONTAINER_OF(hold, struct dfuse_inode, hold);
 }
 
+/** Is the file open here, and has the task yet to take its hold? Then the hold is due now. */
+static bool
+lacks_hold(void *arg, daos_obj_id_t oid)
+{
+	struct dfuse_holds *holds = arg;
+	struct dfuse_hold  *hold;
+	bool                lacks = false;
+
+	pthread_mutex_lock(&holds->lock);
+	d_list_for_each(hold, &holds->files, link) {
+		const daos_obj_id_t *own = &inode_of_hold(hold)->ie.oid;
+
+		if (own->lo == oid.lo && own->hi == oid.hi && hold->is_open && !hold->is_settled) {
+			hold->due_ns = 0;
+			lacks = holds->has_task;
+		}
+	}
+	pthread_mutex_unlock(&holds->lock);
+	return lacks;
+}
+
+void
+dfuse_holds_init(struct dfuse_holds *holds, dfs_t *dfs)
+{
+	pthread_mutex_init(&holds->lock, NULL);
+	d_list_init(&holds->files);
+	dfuse_holder_init(&holds->holder, dfs, HOLDER_LIFE_SEC);
+	holds->holder.use = DFUSE_HOLDER_OF_FILES;
+	dfs_hold_guard(dfs, lacks_hold, holds);
+}
+
+MAY_YIELD bool
+dfuse_holds_await(int rc)
+{
+	return rc == ETXTBSY && dfuse_pause(AWAIT_NS);
+}
+
 /* ---- the task ---- */
 
-static MAY_YIELD int
-hold_drop(struct dfuse_holds *holds, struct dfuse_hold *hold, bool tells_engines)
+/** Gives up the hold without telling the engines. */
+static MAY_YIELD void
+hold_forget(struct dfuse_holds *holds, struct dfuse_hold *hold)
 {
-	int rc;
-
 	if (hold->obj == NULL)
-		return 0;
-	rc = tells_engines ? dfs_hold_drop(hold->obj, hold->holder_id) : 0;
-	if (rc != 0)
-		D_WARN("cannot record that a file is closed; if it was removed, `daos fs check' frees it: %s\n", strerror(rc));
+		return;
 	(void)dfs_release(hold->obj);
 	hold->obj = NULL;
 	dfuse_holder_put(&holds->holder);
+}
+
+/** Stores the hold, unless that was done in the holder's present term. Others remove the holds of a holder that seems dead. */
+static MAY_YIELD int
+hold_store(struct dfuse_holds *holds, struct dfuse_hold *hold, dfs_obj_t *obj)
+{
+	uint64_t term = holds->holder.term;
+	int      rc = hold->term == term ? 0 : dfs_hold_take(obj, hold->holder_id);
+
+	hold->term = rc == 0 ? term : 0;
 	return rc;
 }
 
@@ -69,16 +106,19 @@ hold_take(struct dfuse_holds *holds, struct dfuse_inode *inode)
 	dfs_obj_t         *obj = NULL;
 	int                rc;
 
-	if (hold->obj != NULL && dfuse_holder_confirm(&holds->holder, hold->holder_id, &stored) != ENOLCK)
+	if (hold->obj != NULL && dfuse_holder_confirm(&holds->holder, hold->holder_id, &stored) != ENOLCK) {
+		(void)hold_store(holds, hold, hold->obj); /* the next check tries again */
 		return;
-	(void)hold_drop(holds, hold, false);
+	}
+	hold_forget(holds, hold);
+	hold->term = 0;
 	ult_rwlock_rdlock(&inode->lock);
 	rc = inode->gone_set ? ENOENT : dfs_dup(inode->cont->dfs, inode->obj, O_RDONLY, &obj);
 	ult_rwlock_unlock(&inode->lock);
 	if (rc != 0)
 		return;
 	rc = dfuse_holder_get(&holds->holder, &hold->holder_id);
-	if (rc == 0 && (rc = dfs_hold_take(obj, hold->holder_id)) != 0)
+	if (rc == 0 && (rc = hold_store(holds, hold, obj)) != 0)
 		dfuse_holder_put(&holds->holder);
 	if (rc == 0) {
 		hold->obj = obj;
@@ -105,16 +145,38 @@ round_pick(struct holds_task *task, struct dfuse_hold *ret_holds[ROUND_NR])
 
 	pthread_mutex_lock(&task->holds->lock);
 	d_list_for_each(hold, &task->holds->files, link) {
-		if (nr == ROUND_NR || (hold->is_open && now_ns < hold->due_ns && !task->is_ending))
+		if (nr == ROUND_NR || (now_ns < (hold->is_open ? hold->due_ns : hold->redrop_ns) && !task->is_ending))
 			continue;
 		if (hold->state == DFUSE_HOLD_WAITING)
 			dfuse_itable_get(task->d->itable, &inode_of_hold(hold)->ie);
 		hold->state = DFUSE_HOLD_ACTIVE;
 		hold->due_ns = now_ns + CHECK_NS;
+		hold->redrop_ns = 0;
 		ret_holds[nr++] = hold;
 	}
 	pthread_mutex_unlock(&task->holds->lock);
 	return nr;
+}
+
+/** Returns false if the drop has failed and the task will repeat it. */
+static MAY_YIELD bool
+hold_drop(struct holds_task *task, struct dfuse_hold *hold)
+{
+	int rc = hold->obj == NULL || task->is_cut_off ? 0 : dfs_hold_drop(hold->obj, hold->holder_id);
+
+	hold->term = 0;
+	if (rc != 0)
+		D_WARN("cannot record that a file is closed; if it was removed, `daos fs check' frees it: %s\n", strerror(rc));
+	if (rc != 0 && !task->is_ending) {
+		pthread_mutex_lock(&task->holds->lock);
+		hold->redrop_ns = plat_now_ns() + CHECK_NS;
+		hold->due_ns = 0; /* if the file is opened again */
+		pthread_mutex_unlock(&task->holds->lock);
+		return false;
+	}
+	task->is_cut_off |= rc != 0;
+	hold_forget(task->holds, hold);
+	return true;
 }
 
 static MAY_YIELD void
@@ -125,13 +187,17 @@ hold_serve(struct holds_task *task, struct dfuse_hold *hold)
 
 	pthread_mutex_lock(&holds->lock);
 	is_wanted = hold->is_open && !task->is_ending;
+	hold->is_settled &= is_wanted;
 	pthread_mutex_unlock(&holds->lock);
 	if (is_wanted) {
 		hold_take(holds, inode_of_hold(hold));
+		pthread_mutex_lock(&holds->lock);
+		hold->is_settled = true;
+		pthread_mutex_unlock(&holds->lock);
 		return;
 	}
-	if (hold_drop(holds, hold, !task->is_cut_off) != 0)
-		task->is_cut_off = task->is_ending;
+	if (!hold_drop(task, hold))
+		return;
 	pthread_mutex_lock(&holds->lock);
 	hold->state = hold->is_open && !task->is_ending ? DFUSE_HOLD_WAITING : DFUSE_HOLD_NONE; /* it may be open again */
 	hold->due_ns = 0;

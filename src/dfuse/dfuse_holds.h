@@ -32,9 +32,14 @@ struct dfuse_hold {
 	_Atomic uint64_t      bare_at;   /* the ctime, in ns, at which it was seen to have no extended attributes; 0: never */
 	dfs_obj_t            *obj;       /* the task's own open object; NULL: it has no hold */
 	uint64_t              holder_id;
+	uint64_t              term;       /* of the holder when the hold was stored; 0: the hold may be missing */
+	uint64_t              redrop_ns;  /* a drop has failed, and the task repeats it at this time */
+	bool                  is_settled; /* the task has tried to take the hold, and has not begun to drop it */
 };
 
 void dfuse_holds_init(struct dfuse_holds *holds, dfs_t *dfs);
+/** An unlink or rename has returned @rc. If it needs a hold first, this waits a moment and returns true: repeat the call. */
+MAY_YIELD bool dfuse_holds_await(int rc) MUST_CHECK;
 /** The file has a new name. */
 void dfuse_hold_named(struct dfuse_inode *inode, const char *name);
 /** The file was just found to have no extended attributes. The caller holds the inode's lock. */

@@ -453,7 +453,9 @@ remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t type)
 	if (dir->cont != NULL && type != S_IFDIR)
 		dfuse_holds_save_xattrs(d, dir, name);
 	ult_rwlock_rdlock(&d->names_lock);
-	rc = dir->cont == NULL ? EROFS : dfs_unlink(dir->cont->dfs, dir->obj, name, type, &gone);
+	do
+		rc = dir->cont == NULL ? EROFS : dfs_unlink(dir->cont->dfs, dir->obj, name, type, &gone);
+	while (dfuse_holds_await(rc));
 	if (rc == 0 && type == S_IFDIR)
 		dfuse_subdirs_changed(dir, -1, begin_ns);
 	if (rc == 0)
@@ -552,7 +554,9 @@ move(struct dfuse *d, struct renaming *r)
 
 	dfuse_holds_save_xattrs(d, r->new_dir, r->new_name);
 	dfuse_missing_forget(&r->new_dir->missing, r->new_name);
-	rc = dfs_rename(cont->dfs, r->dir->obj, r->name, r->new_dir->obj, r->new_name, r->flags, &oid, &r->gone);
+	do
+		rc = dfs_rename(cont->dfs, r->dir->obj, r->name, r->new_dir->obj, r->new_name, r->flags, &oid, &r->gone);
+	while (dfuse_holds_await(rc));
 	dfuse_missing_forget(&r->new_dir->missing, r->new_name);
 	if (rc != 0)
 		return rc;

@@ -118,20 +118,23 @@ def test_a_name_that_was_replaced_is_not_missing(top, call):
 
 # ---- files without a name ----
 
-def test_an_open_file_outlives_its_removal_on_another_mount(top, opened):
+def wait_for_holds(paths, spares):
     """A mount takes its holds after a delay, in the order of the opens. Removing the spare files shows when it has done so."""
-    paths = [top('no_leases') / str(i) for i in range(16)]
-    for path in paths:
-        path.write_bytes(b'old')
-    os.setxattr(paths[0], 'user.a', b'1')
-    fd = opened(top('uncached') / '0', os.O_RDWR)
-    spares = [opened(top('uncached') / path.name) for path in paths[1:]]
     while True:
         time.sleep(1 + (15 - len(spares)) / 2)  # between polls, each of which uses up a file
         paths.pop().unlink()
         with contextlib.suppress(OSError):
             if os.pread(spares.pop(), 3, 0) == b'old':
-                break
+                return
+
+
+def test_an_open_file_outlives_its_removal_on_another_mount(top, opened):
+    paths = [top('no_leases') / str(i) for i in range(16)]
+    for path in paths:
+        path.write_bytes(b'old')
+    os.setxattr(paths[0], 'user.a', b'1')
+    fd = opened(top('uncached') / '0', os.O_RDWR)
+    wait_for_holds(paths, [opened(top('uncached') / path.name) for path in paths[1:]])
     paths[1].write_bytes(b'new')
     os.rename(paths[1], paths[0])
     os.pwrite(fd, b'er', 3)
@@ -139,6 +142,29 @@ def test_an_open_file_outlives_its_removal_on_another_mount(top, opened):
     st = os.fstat(fd)
     assert (os.pread(fd, 9, 0), st.st_nlink, st.st_mode & 0o777, os.getxattr(fd, 'user.a')) == (b'older', 0, 0o600, b'1')
     assert (top('uncached') / '0').read_bytes() == b'new'
+
+
+@pytest.mark.parametrize('how', ['unlink', 'rename'])
+def test_the_remover_keeps_its_open_file_when_another_holder_leaves(c, top, opened, how):
+    def handles():
+        return c.daos('-j', 'cont', 'query', 'tank', 'home', check=True).json['response']['num_handles']
+    paths = [top('no_leases') / str(i) for i in range(16)]
+    for path in paths:
+        path.write_bytes(b'old')
+    handles_before = handles()
+    other = c.mount('tank', 'home', '--disable-caching', name=f'other_{how}')
+    with contextlib.ExitStack() as stack:
+        held = [stack.enter_context(open(other / path.parent.name / path.name, 'rb')).fileno() for path in paths]
+        wait_for_holds(paths, held[1:])
+        fd = opened(paths[0], os.O_RDWR)
+        if how == 'unlink':
+            paths[0].unlink()
+        else:
+            paths[1].rename(paths[0])
+        os.pwrite(fd, b'er', 3)
+    c.umount(other)
+    cluster.wait_until('the other mount has dropped its holds and ended', lambda: handles() <= handles_before)
+    assert os.pread(fd, 9, 0) == b'older'
 
 
 @pytest.mark.parametrize('mount', ['one', 'no_leases'])

@@ -450,6 +450,44 @@ dropped_own_and_dead_holds_keep_nothing(void **state)
 	file_check_destroyed(file);
 }
 
+static bool
+lacks_hold(void *lacks, daos_obj_id_t oid)
+{
+	return *(bool *)lacks;
+}
+
+static void
+a_remover_takes_its_own_hold_first(void **state)
+{
+	static bool       lacks = true;
+	struct dfs_holder theirs, own;
+	dfs_obj_t        *file, *own_file;
+	dfs_t            *remover;
+
+	assert_int_equal(dfs_sys2base(m.sys, &remover), 0);
+	assert_int_equal(dfs_holder_begin(m.fs, 3600 * NSEC_PER_SEC, &theirs), 0);
+	assert_int_equal(dfs_holder_begin(remover, 3600 * NSEC_PER_SEC, &own), 0);
+	file = file_make_and_hold(&theirs);
+	mounted_make("/g", S_IFREG | 0600, NULL);
+	assert_int_equal(dfs_lookup_rel(remover, NULL, "f", O_RDWR, &own_file, NULL, NULL), 0);
+	dfs_hold_guard(remover, lacks_hold, &lacks);
+	assert_int_equal(dfs_remove(remover, NULL, "f", false, NULL), ETXTBSY);
+	assert_int_equal(dfs_move(remover, NULL, "g", NULL, "f", NULL), ETXTBSY);
+	assert_int_equal(dfs_remove(remover, NULL, "g", false, NULL), 0); /* nobody holds it */
+
+	assert_int_equal(dfs_hold_take(own_file, own.id), 0);
+	lacks = false;
+	assert_int_equal(dfs_remove(remover, NULL, "f", false, NULL), 0);
+	assert_int_equal(dfs_hold_drop(file, theirs.id), 0);
+	assert_int_equal(stored_bytes(file), 4);
+	assert_int_equal(dfs_hold_drop(own_file, own.id), 0);
+	file_check_destroyed(file);
+	dfs_hold_guard(remover, NULL, NULL);
+	assert_int_equal(dfs_release(own_file), 0);
+	assert_int_equal(dfs_holder_end(m.fs, &theirs), 0);
+	assert_int_equal(dfs_holder_end(remover, &own), 0);
+}
+
 /* ---- positions in listings ---- */
 
 struct positions {
@@ -504,7 +542,7 @@ main(void)
 		cmocka_unit_test(listings_do_not_show_the_record),       cmocka_unit_test(no_directory_gets_below_itself),
 		cmocka_unit_test(of_two_moves_that_meet_one_fails),      cmocka_unit_test(open_objects_follow_renames),
 		cmocka_unit_test(a_held_file_outlives_its_names),        cmocka_unit_test(dropped_own_and_dead_holds_keep_nothing),
-		cmocka_unit_test(a_listing_begins_at_any_position),
+		cmocka_unit_test(a_remover_takes_its_own_hold_first),    cmocka_unit_test(a_listing_begins_at_any_position),
 	};
 
 	return cmocka_run_group_tests_name("dfs/clients", tests, mounted_start, mounted_stop);
