@@ -11,26 +11,26 @@
 #endif
 
 #ifndef O_RDONLY
-#define O_ACCMODE  0003
-#define O_RDONLY   00
-#define O_WRONLY   01
-#define O_RDWR     02
-#define O_CREAT    0100
-#define O_EXCL     0200
-#define O_NOCTTY   0400
-#define O_TRUNC    01000
-#define O_APPEND   02000
-#define O_NONBLOCK 04000
-#define O_NDELAY   O_NONBLOCK
-#define O_DSYNC    010000
-#define O_ASYNC    020000
-#define O_NOATIME  01000000
-#define O_CLOEXEC  02000000
-#define O_SYNC     04010000
-#define O_FSYNC    O_SYNC
-#define O_RSYNC    O_SYNC
-#define O_PATH     010000000
-#define O_TMPFILE  (020000000 | O_DIRECTORY)
+#define O_ACCMODE   0003
+#define O_RDONLY    00
+#define O_WRONLY    01
+#define O_RDWR      02
+#define O_CREAT     0100
+#define O_EXCL      0200
+#define O_NOCTTY    0400
+#define O_TRUNC     01000
+#define O_APPEND    02000
+#define O_NONBLOCK  04000
+#define O_NDELAY    O_NONBLOCK
+#define O_DSYNC     010000
+#define O_ASYNC     020000
+#define O_NOATIME   01000000
+#define O_CLOEXEC   02000000
+#define O_SYNC      04010000
+#define O_FSYNC     O_SYNC
+#define O_RSYNC     O_SYNC
+#define O_PATH      010000000
+#define O_TMPFILE   (020000000 | O_DIRECTORY)
 #define O_LARGEFILE 0
 #if defined(__aarch64__)
 #define O_DIRECTORY 040000

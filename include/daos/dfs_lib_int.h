@@ -33,8 +33,7 @@ dfs_file_update_chunk_size(dfs_t *dfs, dfs_obj_t *obj, daos_size_t csize);
  * through a mount that it requested with O_RDWR. It does nothing for other containers. Call it before other threads use the mount.
  * EPERM: the user may not set the container's ACL, and so is not its administrator.
  */
-int
-dfs_begin_maintenance(dfs_t *dfs);
+int dfs_begin_maintenance(dfs_t *dfs);
 
 #if defined(__cplusplus)
 }

@@ -63,10 +63,10 @@ parts_set(dfs_pipeline_t *dpipe)
 	static const struct {
 		enum part   at;
 		const char *func;
-	} funcs[] = {{P_OR, "DAOS_FILTER_FUNC_OR"},   {P_IS_DIR, "DAOS_FILTER_FUNC_EQ"}, {P_MASK, "DAOS_FILTER_FUNC_BITAND"},
-		     {P_AND, "DAOS_FILTER_FUNC_AND"}, {P_LIKE, "DAOS_FILTER_FUNC_LIKE"}, {P_AFTER, "DAOS_FILTER_FUNC_NOT"},
-		     {P_UNTIL, "DAOS_FILTER_FUNC_LE"}, {P_OR_RECORD, "DAOS_FILTER_FUNC_OR"},
-		     {P_IS_RECORD, "DAOS_FILTER_FUNC_LIKE"}};
+	} funcs[] = {
+		{P_OR, "DAOS_FILTER_FUNC_OR"},    {P_IS_DIR, "DAOS_FILTER_FUNC_EQ"},    {P_MASK, "DAOS_FILTER_FUNC_BITAND"},
+		{P_AND, "DAOS_FILTER_FUNC_AND"},  {P_LIKE, "DAOS_FILTER_FUNC_LIKE"},    {P_AFTER, "DAOS_FILTER_FUNC_NOT"},
+		{P_UNTIL, "DAOS_FILTER_FUNC_LE"}, {P_OR_RECORD, "DAOS_FILTER_FUNC_OR"}, {P_IS_RECORD, "DAOS_FILTER_FUNC_LIKE"}};
 
 	for (size_t i = 0; i < ARRAY_NR(funcs); i++) {
 		text_set(&dpipe->parts[funcs[i].at].part_type, funcs[i].func);

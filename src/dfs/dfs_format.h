@@ -12,7 +12,7 @@
 #define DFS_SB_VERSION_NEW   2 /* of a new file system, until it has what clients that know only this would damage */
 #define DFS_LAYOUT_VERSION 3
 #define DFS_SB_DKEY        "DFS_SB_METADATA"
-#define DFS_LAYOUT_AKEY    "DFS_LAYOUT_VERSION" /* its value also has the bits of enum dfs_feature */
+#define DFS_LAYOUT_AKEY      "DFS_LAYOUT_VERSION" /* its value also has the bits of enum dfs_feature */
 #define DFS_QUOTA_DKEY       "DFS_QUOTA"
 #define DFS_ROOT_NAME      "/"
 #define DFS_INODE_AKEY     "DFS_INODE"

@@ -86,7 +86,7 @@ struct dfs {
 	daos_obj_id_t       super_oid;
 	daos_handle_t       super_oh;
 	_Atomic bool        raised; /**< the superblock is known to have DFS_SB_VERSION_LINKS, or more */
-	_Atomic unsigned    features; /**< bits of enum dfs_feature */
+	_Atomic unsigned    features;  /**< bits of enum dfs_feature */
 	_Atomic uint64_t    holder_id; /**< of the holds of this mount; 0: it never took one */
 	bool (*lacks_hold)(void *arg, daos_obj_id_t oid); /**< see dfs_hold_guard(); may be NULL */
 	void               *lacks_hold_arg;
@@ -96,7 +96,7 @@ struct dfs {
 	char               *prefix; /**< NULL: none */
 	struct dfs_handles *handles; /**< NULL: mounted by dfs_mount() */
 	daos_epoch_t        snap;    /**< 0, or the snapshot that is seen; @coh is the mount's own then */
-	pthread_mutex_t     lock; /**< of what follows, and of the places of open objects: dfs_obj_place() */
+	pthread_mutex_t     lock;    /**< of what follows, and of the places of open objects: dfs_obj_place() */
 	uint64_t            oid_lo; /**< numbers of new objects: 0 none reserved yet */
 	uint32_t            oid_hi;
 	uint32_t            pool_gets, cont_gets;

@@ -19,15 +19,15 @@ static const struct {
 	const char *akey;
 	unsigned    bytes;
 } sb_fields[SB_NR] = {
-    [SB_MAGIC]       = {"DFS_MAGIC", 8},
-    [SB_VERSION]     = {"DFS_SB_VERSION", 2},
-    [SB_LAYOUT]      = {DFS_LAYOUT_AKEY, 2},
-    [SB_CHUNK]       = {"DFS_CHUNK_SIZE", 8},
-    [SB_OCLASS]      = {"DFS_OBJ_CLASS", 4},
-    [SB_DIR_OCLASS]  = {"DFS_DIR_OBJ_CLASS", 4},
-    [SB_FILE_OCLASS] = {"DFS_FILE_OBJ_CLASS", 4},
-    [SB_MODE]        = {"DFS_MODE", 4},
-    [SB_HINTS]       = {"DFS_HINTS", DAOS_CONT_HINT_MAX_LEN},
+	[SB_MAGIC] = {"DFS_MAGIC", 8},
+	[SB_VERSION] = {"DFS_SB_VERSION", 2},
+	[SB_LAYOUT] = {DFS_LAYOUT_AKEY, 2},
+	[SB_CHUNK] = {"DFS_CHUNK_SIZE", 8},
+	[SB_OCLASS] = {"DFS_OBJ_CLASS", 4},
+	[SB_DIR_OCLASS] = {"DFS_DIR_OBJ_CLASS", 4},
+	[SB_FILE_OCLASS] = {"DFS_FILE_OBJ_CLASS", 4},
+	[SB_MODE] = {"DFS_MODE", 4},
+	[SB_HINTS] = {"DFS_HINTS", DAOS_CONT_HINT_MAX_LEN},
 };
 
 struct superblock {

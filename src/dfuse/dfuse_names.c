@@ -521,10 +521,10 @@ oid_of(struct dfuse_inode *dir, const char *name, daos_obj_id_t *ret_oid)
 }
 
 struct renaming {
-	struct dfuse_inode  *dir, *new_dir;
-	const char          *name, *new_name;
-	unsigned int         flags;
-	struct dfs_gone      gone; /* what had the new name */
+	struct dfuse_inode *dir, *new_dir;
+	const char         *name, *new_name;
+	unsigned int        flags;
+	struct dfs_gone     gone; /* what had the new name */
 };
 
 static MAY_YIELD int

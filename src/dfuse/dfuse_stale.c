@@ -14,7 +14,7 @@
 #include <fcntl.h>
 #include "platform/platform.h"
 
-#define JUST_NOW_NS (900 * NSEC_PER_MSEC) /* less than the default time for which the kernel caches attributes */
+#define JUST_NOW_NS   (900 * NSEC_PER_MSEC) /* less than the default time for which the kernel caches attributes */
 #define MISS_CHECK_NS (20 * NSEC_PER_MSEC)  /* a series of missing names checks their directory this often */
 #define SAME_CALL_NS  (100 * NSEC_PER_USEC)
 
@@ -44,8 +44,7 @@ dfuse_stale_stat(struct dfuse *d, struct dfuse_inode *inode, bool of_open_file, 
 	int rc = check_twice(d, inode, attrs_check, ret_st);
 
 	if (rc == 0 && S_ISDIR(ret_st->st_mode) && __atomic_load_n(&inode->open_nr, __ATOMIC_RELAXED) == 0)
-		return dfuse_dir_refuse_once(
-			inode); /* it is not open, so this is not fstat(2), which has no retry */
+		return dfuse_dir_refuse_once(inode); /* it is not open, so this is not fstat(2), which has no retry */
 	/* This may be the kernel's one retry of a call by path. That call must not fail with ESTALE because the name is gone. */
 	if (rc == ESTALE && !of_open_file && !S_ISDIR(inode->st.st_mode) && plat_now_ns() - inode->asked_ns < JUST_NOW_NS)
 		return ENOENT;

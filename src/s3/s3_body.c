@@ -135,7 +135,7 @@ check_sum(struct s3_req *r)
 {
 	const char *name = s3_sum_header(r->sum.kind), *wanted = name == NULL ? NULL : s3_header(r, name);
 	char        text[S3_SUM_TEXT_MAX], trailer[S3_SUM_TEXT_MAX];
-	bool        behind = name != NULL && r->chunked && s3_chunks_trailer(&r->chunks, name, trailer, sizeof(trailer));
+	bool                behind = name != NULL && r->chunked && s3_chunks_trailer(&r->chunks, name, trailer, sizeof(trailer));
 	struct s3_sum_value value;
 
 	if (r->chunks.trailer_nr > (behind ? 1u : 0u))

@@ -34,16 +34,16 @@ enum join_method {
 };
 
 struct joining {
-	struct s3_req   *r; /**< there until the answer is sent */
+	struct s3_req    *r; /**< there until the answer is sent */
 	struct s3_bucket *b; /**< a reference of its own, because the response can outlive the request */
-	struct s3_upload u;
-	struct s3_xml   *doc;
-	struct s3_part  *stored; /**< all parts of the upload */
-	uint32_t         stored_nr;
-	struct s3_part  *parts; /**< the listed ones, which borrow their metadata from @stored */
-	uint32_t         nr;
-	uint64_t         size;
-	char             etag[S3_ETAG_BYTES];
+	struct s3_upload  u;
+	struct s3_xml    *doc;
+	struct s3_part   *stored; /**< all parts of the upload */
+	uint32_t          stored_nr;
+	struct s3_part   *parts; /**< the listed ones, which borrow their metadata from @stored */
+	uint32_t          nr;
+	uint64_t          size;
+	char              etag[S3_ETAG_BYTES];
 
 	/* The pass over the parts. */
 	enum join_method     method;

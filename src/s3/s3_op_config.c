@@ -243,8 +243,7 @@ get_empty(struct s3_req *r)
 {
 	static const struct {
 		const char *arg, *root;
-	} docs[] = {{"logging", "BucketLoggingStatus"},
-		    {"accelerate", "AccelerateConfiguration"}};
+	} docs[] = {{"logging", "BucketLoggingStatus"}, {"accelerate", "AccelerateConfiguration"}};
 
 	for (size_t i = 0; i < ARRAY_NR(docs); i++)
 		if (s3_arg(r, docs[i].arg) != NULL)

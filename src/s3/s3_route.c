@@ -140,8 +140,8 @@ find_op(const struct s3_req *r, const char *method)
 		s3_config_ops, s3_access_ops, s3_notify_ops,    s3_upload_ops,     s3_object_ops,
 		s3_bucket_ops, s3_delete_ops, s3_attribute_ops, s3_encryption_ops, s3_lock_ops,
 	};
-	const struct s3_op       *plain = NULL;
-	enum s3_level             level = level_of(r);
+	const struct s3_op *plain = NULL;
+	enum s3_level       level = level_of(r);
 
 	for (size_t i = 0; i < ARRAY_NR(tables); i++)
 		for (const struct s3_op *op = tables[i]; op->method != NULL; op++) {

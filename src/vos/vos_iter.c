@@ -368,8 +368,7 @@ slices_run(struct vos_iter it)
 }
 
 MAY_YIELD int
-vos_iterate(const struct vos_iter_param *param, enum vos_iter_type type, daos_anchor_t *anchor,
-	    vos_iter_cb_t cb, void *arg)
+vos_iterate(const struct vos_iter_param *param, enum vos_iter_type type, daos_anchor_t *anchor, vos_iter_cb_t cb, void *arg)
 {
 	return slices_run((struct vos_iter){param, param->cont->pool, anchor, cb, arg, type, NULL});
 }

@@ -166,14 +166,14 @@ enum batch_record {
 
 /** One attempt to store the names of a batch. */
 struct batch_tx {
-	struct wb_cache *wb;
-	struct wb_dir   *dir;
+	struct wb_cache  *wb;
+	struct wb_dir    *dir;
 	dfs_obj_t         obj; /* the directory, as wb_dir_object() describes it */
 	enum batch_record record;
-	daos_handle_t    oh, th;
-	bool             compares;
-	bool             found; /* the engines already had the wanted entries, from an earlier attempt or another client */
-	daos_epoch_t     epoch;
+	daos_handle_t     oh, th;
+	bool              compares;
+	bool              found; /* the engines already had the wanted entries, from an earlier attempt or another client */
+	daos_epoch_t      epoch;
 };
 
 static bool

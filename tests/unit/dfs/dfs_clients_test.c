@@ -11,9 +11,9 @@
 /* ---- watching and interrupting the calls of libdaos ---- */
 
 static struct {
-	uint32_t call_nr, at;    /* before call number `at', counted from 1, ... */
-	int (*other)(void);      /* ... the other client does this, */
-	int      other_rc;       /* with this result */
+	uint32_t call_nr, at; /* before call number `at', counted from 1, ... */
+	int (*other)(void);   /* ... the other client does this, */
+	int      other_rc;    /* with this result */
 	uint32_t read_nr, change_nr;
 } calls;
 
