@@ -21,6 +21,7 @@ struct move {
 	struct dfs_gone         gone;      /* what had the new name */
 	const struct dfs_entry *whiteout;  /* gets the old name; NULL: nothing does */
 	bool                    has_moved; /* false: both names are those of one file */
+	daos_obj_id_t           moved_dirs[2]; /* for names_run() */
 };
 
 static int
@@ -37,18 +38,49 @@ names_check(dfs_t *dfs, dfs_obj_t **p1, const char *name1, dfs_obj_t **p2, const
 	return rc == 0 ? dfs_write_check(dfs) : rc;
 }
 
-/** A transaction on two names. */
+/**
+ * A rename writes the record of the directory @moved, which is now at @name. If that was the first write to the directory's object,
+ * the engines count it as a modification. This step then declares the stored mtime valid again. If it fails, the mtime is that of
+ * the rename.
+ */
+static void
+dir_keep_mtime(dfs_obj_t *parent, const char *name, daos_obj_id_t moved)
+{
+	struct dfs_entry entry = {.epoch = parent->tx_at};
+	daos_epoch_t     newest = 0;
+	daos_handle_t    oh;
+
+	if (daos_obj_id_is_nil(moved) || daos_obj_open(parent->dfs->coh, moved, DAOS_OO_RO, &oh, NULL) != 0)
+		return;
+	/* The object's engine may not have applied the committed write yet. It then reports no modification at all. */
+	if (daos_obj_query_max_epoch(oh, DAOS_TX_NONE, &newest, NULL) == 0 && (newest == 0 || newest == entry.epoch))
+		(void)!dfs_entry_change(parent->oh, name, DFS_FIELD(EPOCH), &entry);
+	(void)daos_obj_close(oh, NULL);
+}
+
+/** A transaction on two names. @param moved_dirs  @fn sets them to the directories that it has moved to each name, or to nil */
 static int
-names_run(dfs_obj_t *dir1, const char *name1, dfs_obj_t *dir2, const char *name2, int (*fn)(daos_handle_t th, void *arg), void *arg)
+names_run(dfs_obj_t *dir1, const char *name1, dfs_obj_t *dir2, const char *name2, int (*fn)(daos_handle_t th, void *arg), void *arg,
+	  const daos_obj_id_t moved_dirs[2])
 {
 	int rc = wb_bypass_begin(dir1->dfs, dir1->oid, name1, DFS_USE_NAME);
 	int second = wb_bypass_begin(dir2->dfs, dir2->oid, name2, DFS_USE_NAME);
 
 	if (rc == 0)
 		rc = second != 0 ? second : dfs_tx_run_in(dir1, dir2, fn, arg);
+	if (rc == 0) {
+		dir_keep_mtime(dir1, name1, moved_dirs[0]);
+		dir_keep_mtime(dir2, name2, moved_dirs[1]);
+	}
 	wb_bypass_end(dir2->dfs, dir2->oid, DFS_USE_NAME, rc);
 	wb_bypass_end(dir1->dfs, dir1->oid, DFS_USE_NAME, rc);
 	return rc;
+}
+
+static daos_obj_id_t
+oid_if_dir(const struct dfs_entry *entry)
+{
+	return S_ISDIR(entry->mode) ? entry->oid : DAOS_OBJ_NIL;
 }
 
 /** Transaction @th gives @entry the name @new_name. Clients that have it open can follow it there. */
@@ -115,6 +147,7 @@ names_change(struct move *m, daos_handle_t th)
 		rc = dst == NULL ? dfs_image_insert(m->new_parent->oh, th, m->new_name, m->src)
 				 : dfs_image_replace(m->new_parent->oh, th, m->new_name, m->src, m->dst);
 	m->has_moved = true;
+	m->moved_dirs[1] = oid_if_dir(src);
 	if (rc == 0 && m->whiteout != NULL)
 		return dfs_entry_replace(m->parent->oh, th, m->name, m->whiteout, m->src);
 	return rc != 0 ? rc : dfs_entry_remove(m->parent->oh, th, m->name);
@@ -130,6 +163,7 @@ move_tx(daos_handle_t th, void *arg)
 	m->src = NULL;
 	m->gone = (struct dfs_gone){0};
 	m->has_moved = false;
+	m->moved_dirs[1] = DAOS_OBJ_NIL;
 	rc = dfs_image_load(m->parent->oh, th, m->name, &m->src);
 	if (rc != 0)
 		return rc;
@@ -155,7 +189,7 @@ move_run(struct move *m, daos_obj_id_t *ret_oid, struct dfs_gone *ret_gone)
 	int              rc = dfs_reserve_move(m->parent, m->name, m->new_parent, NULL, &reservation);
 
 	if (rc == 0)
-		rc = names_run(m->parent, m->name, m->new_parent, m->new_name, move_tx, m);
+		rc = names_run(m->parent, m->name, m->new_parent, m->new_name, move_tx, m, m->moved_dirs);
 	if (rc == 0) {
 		*ret_oid = dfs_image_entry(m->src)->oid;
 		*ret_gone = m->gone;
@@ -235,6 +269,7 @@ struct exchange {
 	dfs_obj_t    *parents[2];
 	const char   *names[2];
 	daos_obj_id_t oids[2]; /* that have them afterwards; 0: as before */
+	daos_obj_id_t moved_dirs[2]; /* for names_run() */
 };
 
 static int
@@ -253,6 +288,8 @@ exchange_tx(daos_handle_t th, void *arg)
 	if (rc == 0 && !dfs_same_oid(dfs_image_entry(a)->oid, dfs_image_entry(b)->oid)) {
 		x->oids[0] = dfs_image_entry(b)->oid;
 		x->oids[1] = dfs_image_entry(a)->oid;
+		x->moved_dirs[0] = oid_if_dir(dfs_image_entry(b));
+		x->moved_dirs[1] = oid_if_dir(dfs_image_entry(a));
 		rc = entry_relocate(th, dfs_image_entry(a), x->parents[0], x->parents[1], x->names[1]);
 		if (rc == 0)
 			rc = entry_relocate(th, dfs_image_entry(b), x->parents[1], x->parents[0], x->names[0]);
@@ -275,7 +312,7 @@ exchange_run(dfs_t *dfs, struct exchange *x)
 	if (rc == 0)
 		rc = dfs_reserve_move(x->parents[0], x->names[0], x->parents[1], x->names[1], &reservation);
 	if (rc == 0)
-		rc = names_run(x->parents[0], x->names[0], x->parents[1], x->names[1], exchange_tx, x);
+		rc = names_run(x->parents[0], x->names[0], x->parents[1], x->names[1], exchange_tx, x, x->moved_dirs);
 	for (unsigned i = 0; rc == 0 && i < 2 && x->oids[i].lo != 0; i++)
 		dfs_charge_moved(x->parents[i], x->names[i], x->oids[i], i == 1 ? &reservation : NULL);
 	dfs_delta_cancel(dfs, &reservation);

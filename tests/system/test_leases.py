@@ -601,3 +601,19 @@ def test_one_full_target_among_empty_ones_says_so_to_the_program():
             made = [i for i in range(12) if outcome(lambda path: path.write_bytes(data), one / name / str(i)) == 0]
             sync(one / name)
             assert made and all((other / name / str(i)).read_bytes() == data for i in made)
+
+
+def test_a_renamed_empty_directory_keeps_its_time():
+    """Its new place is the first write to its object. Some of the directories are on another engine than their parent."""
+    with Cluster(engines=2) as c:
+        start(c)
+        one, other = leased(c), plain(c)
+        (other / 'top').mkdir()
+        for n in range(8):
+            (other / f'top/{n}').mkdir()
+            os.utime(other / f'top/{n}', (1, 5))
+            if n % 2:
+                (other / f'top/{n}.new').mkdir()
+            top = (one if n < 4 else other) / 'top'
+            (top / str(n)).rename(top / f'{n}.new')
+        assert {path.stat().st_mtime for path in (other / 'top').iterdir()} == {5}
