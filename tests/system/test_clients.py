@@ -158,10 +158,10 @@ int main(int argc, char **argv)
 	DO(dfs_connect(argv[1], NULL, "home", O_RDWR, NULL, &fs));
 	if (fork() == 0) {
 		DO(daos_reinit());
+		DO(daos_pool_query(poh, NULL, NULL, NULL, NULL) != -DER_NO_HDL);
 		DO(dfs_connect(argv[1], NULL, "home", O_RDWR, NULL, &fs)); /* what the parent has open is not its own */
 		DO(dfs_mkdir(fs, NULL, "of_the_child", 0755, 0));
 		DO(dfs_disconnect(fs));
-		DO(daos_pool_query(poh, NULL, NULL, NULL, NULL) != -DER_NO_HDL);
 		DO(daos_pool_connect(argv[1], NULL, DAOS_PC_RW, &poh, NULL, NULL));
 		DO(daos_cont_create_with_label(poh, "of_the_child", NULL, &uuid, NULL));
 		DO(daos_pool_disconnect(poh, NULL));
