@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * The flags that the functions of <daos_fs.h> take, with the values of <fcntl.h>. That header also declares open() and creat(),
- * and a program for public DAOS may have functions of its own with these names. <fcntl.h> can be included before or after this file.
+ * and a program for public DAOS may have its own functions of these names. <fcntl.h> can be included before or after this file.
  */
 #ifndef __DAOS_FS_FLAGS_H__
 #define __DAOS_FS_FLAGS_H__

@@ -86,8 +86,8 @@ struct dfs {
 	daos_obj_id_t       super_oid;
 	daos_handle_t       super_oh;
 	_Atomic bool        raised; /**< the superblock is known to have DFS_SB_VERSION_LINKS, or more */
-	_Atomic unsigned    features;  /**< bits of enum dfs_feature */
-	_Atomic uint64_t    holder_id; /**< of the holds of this mount; 0: it never took one */
+	_Atomic unsigned    features;                     /**< bits of enum dfs_feature */
+	_Atomic uint64_t    holder_id;                    /**< of the holds of this mount; 0: it never took one */
 	bool (*lacks_hold)(void *arg, daos_obj_id_t oid); /**< see dfs_hold_guard(); may be NULL */
 	void               *lacks_hold_arg;
 	struct dfs_ledger  *ledger;

@@ -190,7 +190,7 @@ int obj_tx_change(struct dc_tx *tx, struct obj_op *op) MUST_CHECK;
 int obj_tx_may_change(struct dc_tx *tx) MUST_CHECK;
 /** Does a change that was prepared have conditions that its own call has to judge? */
 bool obj_tx_conds_are_due(const struct obj_op *op);
-/** Judges them (obj_client_cond.c), does obj_tx_change() if they hold, and ends the task of @op. Returns as a task function does. */
+/** Judges them (obj_client_cond.c), does obj_tx_change() if they hold, and ends @op's task. Returns as a task function does. */
 int obj_tx_conds_judge(struct obj_op *op);
 /** A look is one of the transaction. */
 int obj_tx_look(struct dc_tx *tx, struct obj_op *op) MUST_CHECK;

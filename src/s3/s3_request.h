@@ -160,7 +160,7 @@ enum s3_code s3_permit(struct s3_req *r, const char *action, const struct s3_res
 enum s3_code s3_permit_unless_denied(struct s3_req *r, const char *action, const struct s3_resource *on) MUST_CHECK;
 /** If the request has the header @name, it must name the owner in @config. */
 enum s3_code s3_permit_owner(struct s3_req *r, const char *name, const json_t *config) MUST_CHECK;
-/** May a copy get the @tags of its source, which can be NULL? Before the source was open, a policy saw only the request's header. */
+/** May a copy get the @tags of its source, which can be NULL? Until the source is open, a policy sees only the header. */
 enum s3_code s3_permit_inherited_tags(struct s3_req *r, json_t *tags) MUST_CHECK;
 /** Renews r->config. Operations whose body says what they need call this, because a client can send a body very slowly. */
 enum s3_code s3_permit_refresh(struct s3_req *r) MUST_CHECK;

@@ -437,7 +437,7 @@ add_old_resource(struct s3_text *t, const struct s3_signed *what, enum old_path 
 	for (uint32_t i = 0; i < nr; i++) {
 		s3_text_fmt(t, "%c%s%s%s", i == 0 ? '?' : '&', parts[i]->name, parts[i]->value[0] == '\0' ? "" : "=",
 			    parts[i]->value);
-		/* Values are not escaped here. A link for one version would stay valid with its versionId hidden in another value. */
+		/* Values are not escaped here. A link to one version would stay valid with its versionId inside another value. */
 		t->failed |= strstr(parts[i]->value, "&versionId=") != NULL;
 	}
 }

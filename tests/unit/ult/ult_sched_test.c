@@ -45,7 +45,7 @@ static const struct ult_sched newest_first = {.init = counting_init, .run = run_
 static void
 add_letter(void *arg)
 {
-	trace_add(&trace, (char)(uintptr_t)arg);
+	trace_add(&trace, *(char *)arg);
 }
 
 /** The join of 'a' would make the built-in scheduler run it at once. */
@@ -57,7 +57,7 @@ expect_order(const char *order)
 
 	memset(&trace, 0, sizeof(trace));
 	for (uintptr_t i = 0; i < ARRAY_NR(pools); i++)
-		assert_int_equal(ult_create(NULL, pools[i], add_letter, (void *)('a' + i), 0, &ults[i]), 0);
+		assert_int_equal(ult_create(NULL, pools[i], add_letter, (void *)&"abcdefgh"[i], 0, &ults[i]), 0);
 	for (size_t i = 0; i < ARRAY_NR(pools); i++)
 		ult_join(ults[i]);
 	assert_string_equal(trace.text, order);
