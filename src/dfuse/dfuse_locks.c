@@ -134,6 +134,19 @@ locked_of(struct dfuse *d, struct dfuse_inode *inode)
 
 /* ---- the store; with the file's lock held ---- */
 
+/** Tells the next daemon which locks the file has. With @is_uncertain, that daemon stores them again. */
+static MAY_YIELD void
+locked_save_as(struct dfuse_locked *f, bool is_uncertain)
+{
+	struct dfuse_saved_locks saved = {f->cont, f->ie.oid, f->holder, .set = f->set, .mending = is_uncertain && f->holder != 0};
+
+	if (f->locks->d->restart == NULL)
+		return;
+	if (f->holder != 0)
+		saved.holder = dfuse_holder_stored(&f->cont->holder);
+	restart_locks_save(f->locks->d, &f->record, &saved);
+}
+
 /** As dfs_locks_store(). Who may not write to the container has its locks to itself. */
 static MAY_YIELD int
 store(struct dfuse_locked *f, const struct dfs_lockset *set, const struct dfs_lock *want, struct dfs_lock *ret_other)
@@ -148,6 +161,9 @@ store(struct dfuse_locked *f, const struct dfs_lockset *set, const struct dfs_lo
 	if (rc != 0)
 		return rc;
 	f->holder = holder.id;
+	/* The next daemon must know the holder of a first lock. Otherwise the lock would block its own repeated request. */
+	if (f->record == NULL && set != NULL && set->nr > 0)
+		locked_save_as(f, true);
 	if (want != NULL)
 		rc = dfuse_holder_confirm(&f->cont->holder, holder.id, &holder);
 	return rc != 0 ? rc : dfs_locks_store(f->cont->dfs, &holder, f->ie.oid, set, want, ret_other);
@@ -176,13 +192,7 @@ holder_put_if_unused(struct dfuse_locked *f)
 static MAY_YIELD void
 locked_save(struct dfuse_locked *f)
 {
-	struct dfuse_saved_locks saved = {f->cont, f->ie.oid, f->holder, .set = f->set, .mending = f->mending && f->holder != 0};
-
-	if (f->locks->d->restart == NULL)
-		return;
-	if (f->holder != 0)
-		saved.holder = dfuse_holder_stored(&f->cont->holder);
-	restart_locks_save(f->locks->d, &f->record, &saved);
+	locked_save_as(f, f->mending);
 }
 
 static MAY_YIELD void
@@ -287,8 +297,7 @@ try_take(struct dfuse_locked *f, const struct dfs_lock *want)
 	if (rc != EAGAIN && rc != EBUSY && rc != ENOLCK)
 		mend(f, rc);
 	holder_put_if_unused(f);
-	if (f->mending)
-		locked_save(f);
+	locked_save(f);
 	return rc == EAGAIN || rc == EBUSY ? EAGAIN : ENOLCK;
 }
 
