@@ -51,9 +51,11 @@ webhook_of_arn(const char *arn)
 	const char *parts[6] = {arn};
 
 	for (size_t i = 1; i < ARRAY_NR(parts); i++) {
-		parts[i] = strchr(parts[i - 1], ':');
-		if (parts[i]++ == NULL)
+		const char *colon = strchr(parts[i - 1], ':');
+
+		if (colon == NULL)
 			return NULL;
+		parts[i] = colon + 1;
 	}
 	if (strncmp(arn, "arn:minio:sqs:", strlen("arn:minio:sqs:")) == 0 && strcmp(parts[5], "webhook") == 0)
 		return json_stringn(parts[4], (size_t)(parts[5] - parts[4] - 1));
