@@ -3,7 +3,6 @@
 #include <string.h>
 #include <daos_uns.h>
 
-#include "base/util.h"
 #include "pydaos/pydaos_native.h"
 
 #define NAMES_LO 1 /* number of the object with the names; daos_cont_alloc_oids() gives others */
@@ -63,7 +62,7 @@ open_names(struct pydaos_cont *c, bool writable)
 }
 
 /** It is no error if another process has just created the container. */
-MAY_YIELD static int
+static int
 create_container(const char *pool, const char *cont)
 {
 	struct daos_prop_entry type = {.dpe_type = DAOS_PROP_CO_LAYOUT_TYPE, .dpe_val = DAOS_PROP_CO_LAYOUT_PYTHON};

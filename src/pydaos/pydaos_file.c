@@ -29,7 +29,7 @@ struct pydaos_file {
 };
 
 /** Ends each function that opens a file: hands @file to the caller, or closes it if @rc is an error. */
-MAY_YIELD static int
+static int
 finish_open(struct pydaos_file *file, int rc, struct pydaos_file **ret_file, struct pydaos_stat *ret_st)
 {
 	if (rc == 0 && !S_ISREG(file->st.st_mode))
@@ -86,7 +86,7 @@ pydaos_file_open_to_append(struct pydaos_mount *fs, const char *path, uint32_t u
 }
 
 /** Can the file take its name? Sets *ret_old to what has the name now, or to zeros. */
-MAY_YIELD static int
+static int
 check_replaceable(const struct pydaos_file *file, struct stat *ret_old)
 {
 	int rc = dfs_stat(file->dfs, file->parent, file->name, ret_old);
@@ -127,7 +127,7 @@ pydaos_file_create(struct pydaos_mount *fs, const char *path, uint32_t umask_bit
 	return finish_open(file, rc, ret_file, ret_st);
 }
 
-MAY_YIELD static int
+static int
 give_name(struct pydaos_file *file, const char *name)
 {
 	struct dfs_xattr   acl = {DFS_ACL_ACCESS, file->acl, file->acl_bytes};
@@ -141,7 +141,7 @@ give_name(struct pydaos_file *file, const char *name)
 }
 
 /** Only a rename replaces an entry atomically, so the file has a hidden name for a moment. */
-MAY_YIELD static int
+static int
 replace_existing(struct pydaos_file *file)
 {
 	char        hidden[sizeof(".pydaos-") + 16];

@@ -12,7 +12,7 @@
 #include "pydaos/pydaos_files.h"
 
 /** It is no error if another process has just created the container. */
-MAY_YIELD static int
+static int
 create_container(const char *pool, const char *cont)
 {
 	daos_handle_t poh;
@@ -25,7 +25,7 @@ create_container(const char *pool, const char *cont)
 	return rc == EEXIST ? 0 : rc;
 }
 
-MAY_YIELD static int
+static int
 open_container(struct pydaos_mount *fs, const char *pool, const char *cont, enum pydaos_access access, bool *ret_writable)
 {
 	int rc = daos_cont_open(fs->poh, cont, access == PYDAOS_READ ? DAOS_COO_RO : DAOS_COO_RW, &fs->coh, NULL, NULL);
@@ -112,7 +112,7 @@ pydaos_fs_attach(void *buf, uint64_t bytes, int writable, struct pydaos_mount **
 }
 
 /** Asks again with more room while containers are being created. The caller frees *ret_conts, also after an error. */
-MAY_YIELD static int
+static int
 list_containers(daos_handle_t poh, struct daos_pool_cont_info **ret_conts, daos_size_t *ret_nr)
 {
 	int rc = -DER_TRUNC;

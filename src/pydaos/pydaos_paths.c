@@ -22,7 +22,7 @@ pydaos_stat_of(const struct stat *st)
 				    .gid = st->st_gid};
 }
 
-MAY_YIELD static int
+static int
 open_dir(struct pydaos_mount *fs, const char *path, int flags, dfs_obj_t **ret_dir)
 {
 	mode_t mode;

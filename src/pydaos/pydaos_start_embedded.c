@@ -2,9 +2,10 @@
 /** Opening and closing an embedded system. Only libpydaos_embed.so has this file. */
 #include <daos_embed.h>
 
+#include "base/util.h"
 #include "pydaos/pydaos_native.h"
 
-int
+MAY_YIELD int
 pydaos_start_embedded(const char *folder, const char *pool, uint64_t bytes, uint32_t meta_percent, uint32_t targets)
 {
 	daos_embed_attr_t attr = {.ea_pool = pool, .ea_size = bytes, .ea_meta_percent = meta_percent, .ea_targets = targets};
@@ -18,7 +19,7 @@ pydaos_start_embedded(const char *folder, const char *pool, uint64_t bytes, uint
 	return rc;
 }
 
-int
+MAY_YIELD int
 pydaos_stop(void)
 {
 	int rc = dfs_fini();
