@@ -344,7 +344,12 @@ engines:
         return mnt
 
     def umount(self, mnt):
-        self.run('fusermount3', '-u', mnt, check=True)
+        """The mount is busy for a moment while dfuse has one of its files open, to tell the kernel a size."""
+        def is_not_busy():
+            r = self.run('fusermount3', '-u', mnt, env={'LC_ALL': 'C'})
+            assert r.rc == 0 or 'busy' in r.err, f'fusermount3 -u {mnt}: {r}\n{self.logs()}'
+            return r.rc == 0
+        wait_until(f'{mnt} is not busy', is_not_busy)
         self.mounts.remove(mnt)
 
     def wait_closed(self, pool, cont, env=None):

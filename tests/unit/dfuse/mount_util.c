@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "mount_util.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
 #include <stdio.h>
@@ -156,6 +157,11 @@ mount_stop(struct mount *m)
 {
 	int rc = umount2(m->dir, 0);
 
+	/* dfuse may still have a file of its own mount open, to tell the kernel a size (dfuse_tell.c). */
+	for (unsigned tries = 0; rc != 0 && errno == EBUSY && tries < 2000; tries++) {
+		usleep(10000);
+		rc = umount2(m->dir, 0);
+	}
 	if (rc != 0) /* a test that failed left files open: else the process could not end */
 		umount2(m->dir, MNT_FORCE | MNT_DETACH);
 	plat_thread_join(m->thread);
