@@ -28,3 +28,5 @@ package = meson.project_build_root() / 'python/pydaos'
 run_command('mkdir', '-p', package, package / '..' / pydaos_info, check: true)
 run_command('ln', '-sfn', pydaos_modules, pydaos_libraries, package, check: true)
 run_command('ln', '-sfn', files('entry_points.txt'), meson.current_build_dir() / 'METADATA', package / '..' / pydaos_info, check: true)
+# PYTHONPATH=build/src/pydaos finds the package too.
+run_command('ln', '-sfn', package, meson.current_build_dir(), check: true)

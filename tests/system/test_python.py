@@ -5,7 +5,7 @@ import pytest
 import cluster
 from cluster import Cluster
 
-# An interpreter with NumPy, fsspec and pytest. `make soak` names one that also has pandas and PyArrow.
+# An interpreter with NumPy, fsspec, pip and pytest. `make soak` names one that also has pandas and PyArrow.
 DATA_PYTHON = os.environ.get('DATA_PYTHON', '/usr/bin/python3')
 
 
@@ -240,12 +240,12 @@ def install_wheel(c):
     (c.dir / 'tools').mkdir()
     (c.dir / 'tools/ninja').symlink_to('/bin/true')
     env = {'PYDAOS_BUILD': str(cluster.build), 'PYTHONPATH': '', 'PATH': f'{c.dir}/tools:{c.env["PATH"]}', 'PIP_NO_CACHE_DIR': '1'}
-    pip = ['/usr/bin/python3', '-m', 'pip', '--disable-pip-version-check']
-    c.run(*pip, 'wheel', '--no-index', '--no-build-isolation', '--wheel-dir', wheels, source, env=env, check=True, timeout=600)
+    pip = ['-m', 'pip', '--disable-pip-version-check']
+    c.run('/usr/bin/python3', *pip, 'wheel', '--no-index', '--no-build-isolation', '--wheel-dir', wheels, source, env=env, check=True, timeout=600)
     wheel, = wheels.iterdir()
     assert wheel.name.endswith(f'-py3-none-linux_{os.uname().machine}.whl')
     c.run(DATA_PYTHON, '-m', 'venv', '--without-pip', '--system-site-packages', venv, check=True)
-    c.run(*pip, '--python', venv / 'bin/python', 'install', '--no-index', '--ignore-installed', wheel, env=env, check=True, timeout=600)
+    c.run(venv / 'bin/python', *pip, 'install', '--no-index', '--ignore-installed', wheel, env=env, check=True, timeout=600)
     found = c.run(venv / 'bin/python', '-c', 'import pydaos; print(pydaos.__file__)', env=env, check=True).out
     assert venv in pathlib.Path(found.strip()).parents
     return venv / 'bin/python'
