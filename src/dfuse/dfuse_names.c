@@ -319,7 +319,7 @@ dfuse_dir_open(struct dfuse *d, struct dfuse_inode *dir, const char *name, mode_
 	rc = dfs_open_masked(dir->cont->dfs, dir->obj, name, mode, umask_bits, flags, value, ret_obj, st);
 	if (needs_name)
 		ult_rwlock_unlock(&dir->lock);
-	return rc == ENOENT ? ESTALE : rc; /* another client has removed the directory */
+	return dfuse_dir_error(dir, rc);
 }
 
 static MAY_YIELD void

@@ -142,10 +142,16 @@ dfuse_pages_looked_up(struct dfuse *d, pid_t pid, const char *name, const struct
 
 	if (LIKELY(atomic_load(&retry->pid) != pid))
 		return;
-	if (atomic_load(&retry->found) ==
-	    atomic_load(&retry->refused)) /* overlayfs goes on to look the name up in its other layers */
-		return;
 	name_hash = d_crc32c(0, name, strlen(name));
+	/*
+	 * The retry has found the refused file again, and the same name is looked up once more. Either overlayfs asks its other
+	 * layers, or the name has just got another file. The open that follows may be of either file.
+	 */
+	if (atomic_load(&retry->found) == atomic_load(&retry->refused) && atomic_load(&retry->name_hash) == name_hash) {
+		if (inode != NULL)
+			atomic_store(&retry->refused, inode);
+		return;
+	}
 	if (atomic_exchange(&retry->name_hash, name_hash) != name_hash && atomic_load(&retry->found) == retry)
 		atomic_store(&retry->pid, 0);
 	atomic_store(&retry->found, inode != NULL ? (const void *)inode : retry); /* no inode has that address */
@@ -160,6 +166,8 @@ refuse_once(struct dfuse *d, const struct dfuse_inode *inode, pid_t pid)
 	const void         *found = atomic_load(&retry->found);
 
 	if (pid == 0 || (atomic_load(&retry->pid) == pid && (found == NULL || found == inode)))
+		return 0;
+	if (atomic_load(&retry->pid) == pid && found != retry && atomic_load(&retry->refused) == inode)
 		return 0;
 	atomic_store(&retry->found, NULL);
 	atomic_store(&retry->refused, inode);
