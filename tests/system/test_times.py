@@ -134,10 +134,12 @@ def test_a_time_that_others_set_is_seen_where_it_was_written():
         write(plain / 'd' / 'f')
         with open(plain / 'd' / 'f', 'rb') as file:
             directory = os.open(plain / 'd', os.O_RDONLY)
-            for name in ('d/f', 'd'):
-                os.utime(mnt / name, (5, 6))
-            assert (os.fstat(file.fileno()).st_mtime, os.fstat(directory).st_mtime) == (6, 6)
-            os.close(directory)
+            try:
+                for name in ('d/f', 'd'):
+                    os.utime(mnt / name, (5, 6))
+                assert (os.fstat(file.fileno()).st_mtime, os.fstat(directory).st_mtime) == (6, 6)
+            finally:
+                os.close(directory)
 
 
 def test_a_file_that_grows_past_the_cache_never_seems_shorter():
