@@ -476,7 +476,7 @@ hdl_of_member(struct cont_tgt *tgt, const uuid_t cont, struct ds_cont_hdl **ret_
 	fetch_rc = hdl_local_fetched(tgt, cont, ret_hdl);
 	if (fetch_rc == 0 || fetch_rc == -DER_NOSPACE)
 		return fetch_rc;
-	/* The leader has prepared the change, and readers wait for it. So it is taken now, or refused for good. */
+	/* The leader has prepared the change, and readers wait for it. So it is accepted now, or refused permanently. */
 	rc = hdl_local(tgt->pool, cont, ret_hdl);
 	return rc == -DER_NONEXIST && fetch_rc != -DER_NONEXIST ? -DER_NO_HDL : rc;
 }

@@ -279,7 +279,7 @@ int dfs_with_entry(dfs_t *dfs, dfs_obj_t *obj, enum dfs_use use, dfs_entry_fn_t 
  */
 int dfs_name_dropped_at(dfs_t *dfs, daos_handle_t th, daos_handle_t oh, const char *name, const struct dfs_entry *entry,
 			struct dfs_gone *ret_gone) MUST_CHECK;
-/** What is left to destroy of a file that has lost @entry, its last one. */
+/** Describes the data to destroy after a file has lost @entry, which was its last name. */
 struct dfs_gone dfs_gone_of(const struct dfs_entry *entry);
 /** Transaction @th moves the name that has @entry. */
 int dfs_name_moved(dfs_t *dfs, daos_handle_t th, struct dfs_entry *entry) MUST_CHECK;

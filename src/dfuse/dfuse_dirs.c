@@ -3,7 +3,7 @@
  * Listing directories. The offset of a name comes from the name alone (dfs_name_position()), with "." and ".." first. An offset
  * therefore stays valid on another descriptor or mount, and while other names come and go. NFS servers depend on that.
  *
- * An open directory keeps the names that it has read since its last seek, sorted by offset. Reading from the start reads anew.
+ * An open directory keeps the names that it has read since its last seek, sorted by offset. A rewind lists them again.
  */
 #include "dfuse/dfuse_snap.h"
 
@@ -132,7 +132,7 @@ name_compare(const void *a, const void *b)
 	return strcmp(x->text, y->text);
 }
 
-/** Adds the next names. After an error the handle is empty, so that the next call begins anew. */
+/** Adds the next names. After an error the handle is empty, so that the next call lists the directory again. */
 static MAY_YIELD int
 handle_read(struct dir_handle *h, struct dfuse_inode *inode)
 {
