@@ -27,14 +27,19 @@ const char *
 s3_peer_ip(const struct s3_req *r, char ret_ip[INET6_ADDRSTRLEN])
 {
 	const union MHD_ConnectionInfo *info = MHD_get_connection_info(r->conn, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
+	const struct in6_addr          *v6;
 
 	ret_ip[0] = '\0';
 	if (info != NULL && info->client_addr->sa_family == AF_INET)
 		inet_ntop(AF_INET, &((const struct sockaddr_in *)info->client_addr)->sin_addr, ret_ip, INET6_ADDRSTRLEN);
-	else if (info != NULL && info->client_addr->sa_family == AF_INET6)
-		inet_ntop(AF_INET6, &((const struct sockaddr_in6 *)info->client_addr)->sin6_addr, ret_ip, INET6_ADDRSTRLEN);
-	if (strncmp(ret_ip, "::ffff:", 7) == 0)
-		memmove(ret_ip, ret_ip + 7, strlen(ret_ip + 7) + 1);
+	if (info == NULL || info->client_addr->sa_family != AF_INET6)
+		return ret_ip;
+	/* A socket that accepts both families shows an IPv4 client as ::ffff:a.b.c.d. Policies and logs name it as a.b.c.d. */
+	v6 = &((const struct sockaddr_in6 *)info->client_addr)->sin6_addr;
+	if (IN6_IS_ADDR_V4MAPPED(v6))
+		inet_ntop(AF_INET, &v6->s6_addr[sizeof(*v6) - sizeof(struct in_addr)], ret_ip, INET6_ADDRSTRLEN);
+	else
+		inet_ntop(AF_INET6, v6, ret_ip, INET6_ADDRSTRLEN);
 	return ret_ip;
 }
 
