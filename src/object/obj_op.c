@@ -201,11 +201,17 @@ fill_hdr(struct obj_part *part, const struct obj_where *where, struct obj_hdr *h
 
 static void round_end(struct obj_op *op);
 
-/** Out of service by the map we have: it may have been reintegrated since. */
+static bool
+needs_other_map(int rc)
+{
+	return rc == -DER_RF || rc == -DER_DATA_LOSS;
+}
+
+/** By the client's map, the group is out of service or lost. A rank may have been reintegrated since, or the loss accepted. */
 static bool
 may_be_back(const struct obj_op *op, int rc)
 {
-	return rc == -DER_RF && !op->map_asked;
+	return needs_other_map(rc) && !op->map_asked;
 }
 
 static void
@@ -468,7 +474,7 @@ pause_us(struct obj_op *op, int rc)
 {
 	uint64_t us = OBJ_PAUSE_US_MAX;
 
-	if ((rc == -DER_STALE && op->retry_nr == 0) || rc == -DER_RF)
+	if ((rc == -DER_STALE && op->retry_nr == 0) || needs_other_map(rc))
 		return 0;
 	if (rc == -DER_OVERLOAD_RETRY)
 		us = MIN_OF(OBJ_PAUSE_US_BUSY + (uint64_t)OBJ_PAUSE_US_BUSY / 16 * op->busy_nr, us);
@@ -533,7 +539,7 @@ refresh_map(struct obj_op *op, int rc)
 static bool
 wants_map(const struct obj_op *op, int rc)
 {
-	if (op->map_wanted > dc_pool_map_version(op->obj->cont->dc_pool) || rc == -DER_RF || rc == -DER_TIMEDOUT)
+	if (op->map_wanted > dc_pool_map_version(op->obj->cont->dc_pool) || needs_other_map(rc) || rc == -DER_TIMEDOUT)
 		return true;
 	return rc != -DER_NO_HDL && rc != -DER_OVERLOAD_RETRY && op->retry_nr % OBJ_MAP_EACH == OBJ_MAP_EACH - 1;
 }
@@ -555,7 +561,7 @@ round_end(struct obj_op *op)
 	D_CHECK_INVARIANTS(obj_op_check_invariants(op));
 	op->timeout_nr += rc == -DER_TIMEDOUT;
 	if (daos_rc_is_transient(rc) || may_be_back(op, rc)) {
-		op->map_asked |= rc == -DER_RF;
+		op->map_asked |= needs_other_map(rc);
 		note_busy(op);
 		if (wants_address(rc))
 			client_refresh(op->obj->cl);

@@ -25,8 +25,12 @@ layout_of_list(const struct pool_map *map, struct pl_layout **ret_layout)
 	for (uint32_t i = 0; i < nr; i++) {
 		const struct pool_target *tgt = pool_map_target(map, i);
 
-		layout->shards[i] = (struct pl_shard){
-			.tgt_id = i, .rank = tgt->rank, .tgt_idx = tgt->tgt_idx, .status = tgt->status, .keeps = true};
+		layout->shards[i] = (struct pl_shard){.tgt_id = i,
+						      .rank = tgt->rank,
+						      .tgt_idx = tgt->tgt_idx,
+						      .status = tgt->status,
+						      .keeps = true,
+						      .full = (tgt->status & PO_ST_SERVES) != 0};
 	}
 	*ret_layout = layout;
 	return 0;
@@ -74,8 +78,9 @@ grp_returns(const struct dc_obj *obj, uint32_t grp)
 	for (uint32_t i = 0; i < obj->layout->grp_size; i++) {
 		const struct pl_shard *shard = &obj->layout->shards[grp * obj->layout->grp_size + i];
 
-		if (shard->keeps && shard->tgt_id < pool_map_target_nr(map) &&
-		    (shard->status & (PO_COMP_ST_DOWN | PO_COMP_ST_UP)) != 0)
+		/* A group with several members is not moved away from a rank that it waits for, even when that rank is DOWNOUT. */
+		if (shard->keeps && shard->needed && shard->tgt_id < pool_map_target_nr(map) &&
+		    (obj->layout->copy_nr > 1 || (shard->status & (PO_COMP_ST_DOWN | PO_COMP_ST_UP)) != 0))
 			returns = returns || !pool_map_target(map, shard->tgt_id)->held;
 	}
 	pool_map_decref(map);
@@ -130,7 +135,9 @@ obj_grp_where(struct dc_obj *obj, uint32_t grp, uint32_t turn, struct obj_where 
 		rc = -DER_INVAL;
 	if (rc == 0)
 		member = member_for(obj, grp, turn);
-	if (rc == 0 && member == NULL && (turn == OBJ_LEADER || !(turn & OBJ_MEMBER)) && !daos_obj_id_is_nil(obj->oid) &&
+	if (rc == 0 && member == NULL && pl_group_state(obj->layout, grp) == PL_GROUP_LOST && pl_group_leader(obj->layout, grp) == NULL)
+		rc = -DER_DATA_LOSS;
+	else if (rc == 0 && member == NULL && (turn == OBJ_LEADER || !(turn & OBJ_MEMBER)) && !daos_obj_id_is_nil(obj->oid) &&
 	    grp_returns(obj, grp))
 		rc = -DER_AGAIN;
 	else if (rc == 0 && member == NULL)

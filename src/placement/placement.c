@@ -36,6 +36,7 @@
 #include "base/invariants.h"
 #include "base/log.h"
 #include "placement/pl_class.h"
+#include "placement/pool_map_int.h"
 
 #define PL_SEED       0x9ae16a3b2f90404fULL
 #define PL_SPARE_SEED 0xc3a5c85c97cb3127ULL
@@ -77,6 +78,8 @@ jump_hash(uint64_t key, uint32_t bucket_nr)
 struct placed {
 	uint32_t sizes; /**< PO_SIZE() */
 	bool     next;
+
+	const struct pool_past *past; /**< The targets during a step of the map's history. NULL: as the map has them. */
 };
 
 /** The ranks in use, and what this object has taken of them. */
@@ -98,10 +101,20 @@ struct placing {
 	uint32_t               round_left; /**< ranks with a free target that this round has not used */
 };
 
+static struct pool_place
+place_of(const struct pool_target *tgt, struct placed what)
+{
+	if (what.past != NULL)
+		return what.next ? what.past[tgt->id].next : what.past[tgt->id].now;
+	return what.next ? tgt->next : tgt->now;
+}
+
 static bool
 tgt_usable(const struct pool_target *tgt, struct placed what)
 {
-	return tgt->status != PO_COMP_ST_NEW && ((what.next ? tgt->next.fresh : tgt->now.fresh) & what.sizes) != what.sizes;
+	uint32_t status = what.past == NULL ? tgt->status : what.past[tgt->id].status;
+
+	return status != PO_COMP_ST_NEW && (place_of(tgt, what).fresh & what.sizes) != what.sizes;
 }
 
 static uint32_t
@@ -333,7 +346,7 @@ node_in_group(const struct pool_map *map, const struct pl_layout *lo, const stru
 static bool
 is_out(const struct placing *pl, const struct pool_target *tgt)
 {
-	return ((pl->what.next ? tgt->next.out : tgt->now.out) & pl->what.sizes) != 0;
+	return (place_of(tgt, pl->what).out & pl->what.sizes) != 0;
 }
 
 /** Draw a target for a shard whose own is out: one that the object does not use, if there is any. Without one it stays. @ids are
@@ -408,14 +421,14 @@ place_copies(const struct placing *pl, const struct pl_layout *lo, struct pl_sha
 	D_ASSERT(nr == lo->copy_nr);
 }
 
-/** To @shards: as it is, or (@next) as it will be. */
-static int
-place_all(const struct pool_map *map, uint64_t seed, const struct pl_layout *lo, struct pl_shard *shards, bool next)
+int
+pl_place_past(const struct pool_map *map, daos_obj_id_t oid, const struct pl_layout *lo, const struct pool_past *past, bool next,
+	      struct pl_shard *shards)
 {
-	struct placed  what = {.sizes = PO_SIZE(lo->copy_nr), .next = next};
+	struct placed  what = {.sizes = PO_SIZE(lo->copy_nr), .next = next, .past = past};
 	struct placing pl;
 	struct near    near;
-	int            rc = placing_init(&pl, map, seed, what);
+	int            rc = placing_init(&pl, map, mix_pair(oid.lo ^ PL_SEED, oid.hi), what);
 
 	if (rc != 0)
 		return rc;
@@ -523,7 +536,7 @@ pl_layout_check_invariants(const struct pl_layout *lo, const struct pool_map *ma
 	for (uint32_t i = 0; i < lo->grp_size; i++) {
 		const struct pool_target *tgt = pool_map_target(map, group[i].tgt_id);
 
-		D_ASSERT(tgt != NULL && tgt->rank == group[i].rank && tgt->status != PO_COMP_ST_NEW);
+		D_ASSERT(tgt != NULL && tgt->rank == group[i].rank && (tgt->status != PO_COMP_ST_NEW || pool_map_has_history(map)));
 		replica_nr += group[i].keeps != 0;
 	}
 	D_ASSERT(replica_nr == lo->copy_nr);
@@ -532,6 +545,51 @@ pl_layout_check_invariants(const struct pl_layout *lo, const struct pool_map *ma
 		for (uint32_t k = 0; k < i; k++)
 			D_ASSERT(nodes[k] != nodes[i]);
 	}
+}
+
+/** A target that is UP has its cells if too few other members stayed after it failed: no cell was written since then. */
+static bool
+returning_has_cells(const struct pl_layout *lo, const struct pl_shard *group, const struct pl_shard *shard)
+{
+	uint32_t later_nr = 0;
+
+	for (uint32_t i = 0; i < lo->grp_size; i++)
+		later_nr += (group[i].status & PO_ST_HAS_ALL) != 0 || group[i].fseq > shard->fseq;
+	return later_nr < lo->data_nr;
+}
+
+/** Without a history, a target that is UP is full only where no other member is: it failed last, and has kept its data. */
+static void
+group_judge(const struct pl_layout *lo, struct pl_shard *group)
+{
+	uint32_t whole_nr = 0, full_nr = 0, cell_nr = 0;
+
+	for (uint32_t i = 0; i < lo->grp_size; i++)
+		whole_nr += group[i].keeps && (group[i].status & PO_ST_HAS_ALL) != 0;
+	for (struct pl_shard *shard = group; shard < group + lo->grp_size; shard++) {
+		bool is_whole = (shard->status & PO_ST_HAS_ALL) != 0, is_up = shard->status == PO_COMP_ST_UP;
+
+		shard->full = shard->keeps && (is_whole || (is_up && whole_nr == 0));
+		shard->has_cells = lo->data_nr != 0 && (is_whole || (is_up && returning_has_cells(lo, group, shard)));
+		shard->needed = true;
+		full_nr += shard->full;
+		cell_nr += shard->has_cells;
+	}
+	for (uint32_t i = 0; i < lo->grp_size; i++)
+		group[i].state = full_nr > 0 && cell_nr >= lo->data_nr ? PL_GROUP_ACTIVE : PL_GROUP_WAITING;
+}
+
+/** The layout under a map without a history. */
+static int
+place_present(const struct pool_map *map, daos_obj_id_t oid, struct pl_layout *lo)
+{
+	int rc = pl_place_past(map, oid, lo, NULL, false, lo->shards);
+
+	if (rc == 0 && lo->moves)
+		rc = pl_place_past(map, oid, lo, NULL, true, &lo->shards[lo->shard_nr]);
+	for (uint32_t i = 0; i < lo->shard_nr && rc == 0; i += lo->grp_size)
+		group_judge(lo, &lo->shards[i]);
+	return rc;
 }
 
 int
@@ -559,9 +617,10 @@ pl_obj_layout(const struct pool_map *map, daos_obj_id_t oid, struct pl_layout **
 	lo->data_nr = cls.ec ? grp_size - cls.parity_nr : 0;
 	lo->moves = moves;
 
-	rc = place_all(map, mix_pair(oid.lo ^ PL_SEED, oid.hi), lo, lo->shards, false);
-	if (rc == 0 && moves)
-		rc = place_all(map, mix_pair(oid.lo ^ PL_SEED, oid.hi), lo, &lo->shards[lo->shard_nr], true);
+	if (pool_map_has_history(map) && grp_size <= PL_REPLAY_SLOT_MAX)
+		rc = pl_replay(map, oid, lo);
+	else
+		rc = place_present(map, oid, lo);
 	if (rc != 0) {
 		free(lo);
 		return rc;
@@ -570,33 +629,6 @@ pl_obj_layout(const struct pool_map *map, daos_obj_id_t oid, struct pl_layout **
 		D_CHECK_INVARIANTS(pl_layout_check_invariants(lo, map));
 	*ret_layout = lo;
 	return 0;
-}
-
-bool
-pl_shard_is_full(const struct pl_layout *lo, const struct pl_shard *shard)
-{
-	uint32_t first = (uint32_t)(shard - lo->shards) / lo->grp_size * lo->grp_size;
-
-	D_ASSERT(shard < &lo->shards[lo->shard_nr]);
-	if (!shard->keeps || shard->status != PO_COMP_ST_UP)
-		return shard->keeps && (shard->status & PO_ST_HAS_ALL) != 0;
-	for (uint32_t i = first; i < first + lo->grp_size; i++)
-		if (lo->shards[i].keeps && (lo->shards[i].status & PO_ST_HAS_ALL))
-			return false;
-	return true;
-}
-
-bool
-pl_shard_has_cells(const struct pl_layout *lo, const struct pl_shard *shard)
-{
-	uint32_t first = (uint32_t)(shard - lo->shards) / lo->grp_size * lo->grp_size, later_nr = 0;
-
-	D_ASSERT(shard < &lo->shards[lo->shard_nr] && lo->data_nr > 0);
-	if (shard->status != PO_COMP_ST_UP)
-		return (shard->status & PO_ST_HAS_ALL) != 0;
-	for (uint32_t i = first; i < first + lo->grp_size; i++)
-		later_nr += (lo->shards[i].status & PO_ST_HAS_ALL) != 0 || lo->shards[i].fseq > shard->fseq;
-	return later_nr < lo->data_nr;
 }
 
 const struct pl_shard *

@@ -11,13 +11,22 @@
 #include <daos_obj_class.h>
 #include "placement/pool_map.h"
 
+enum pl_group_state {
+	PL_GROUP_ACTIVE,
+	PL_GROUP_WAITING, /**< The group needs a member that is out of service. */
+	PL_GROUP_LOST,    /**< Too few members have the group's data. */
+};
 struct pl_shard {
 	uint32_t tgt_id; /**< in the pool map */
 	d_rank_t rank;
 	uint32_t tgt_idx;
-	uint32_t status; /**< of the target */
-	uint32_t fseq;   /**< the same */
-	uint32_t keeps;  /**< it is a copy: it has all keys, and all values that are not in cells of an erasure code */
+	uint32_t status;    /**< Of the target. DOWN also stands for a target in service that takes no part in this group. */
+	uint32_t fseq;      /**< Of the target. */
+	uint32_t keeps;     /**< it is a copy: it has all keys, and all values that are not in cells of an erasure code */
+	bool     full;      /**< pl_shard_is_full() */
+	bool     has_cells; /**< pl_shard_has_cells() */
+	bool     needed;    /**< If the group is waiting, the return of this member helps it. */
+	uint8_t  state;     /**< pl_group_state() */
 };
 struct pl_layout {
 	uint32_t        map_version;
@@ -33,12 +42,24 @@ struct pl_layout {
 int pl_obj_layout(const struct pool_map *map, daos_obj_id_t oid, struct pl_layout **ret_layout) MUST_CHECK;
 /** Where shard @i is being copied to, on a target that has no copy of its group yet; NULL: it stays, or is no copy. */
 const struct pl_shard *pl_shard_next(const struct pl_layout *lo, uint32_t i);
-/** Has the member all of its group's data? Then it may be read, and lead. A target that is being filled has it where no
- *  other member has: it was the last that failed, and kept what is there. */
-bool pl_shard_is_full(const struct pl_layout *lo, const struct pl_shard *shard);
-/** Has the member of an erasure-coded group all its cells? A target that is being filled has them if too few others were
- *  left when it failed: nothing was written to cells since. */
-bool pl_shard_has_cells(const struct pl_layout *lo, const struct pl_shard *shard);
+/** Does the replica member have all data of its group? Then it may serve reads, and lead. */
+static inline bool
+pl_shard_is_full(const struct pl_layout *lo, const struct pl_shard *shard)
+{
+	return shard->full;
+}
+/** Does the member of an erasure-coded group have all its cells? */
+static inline bool
+pl_shard_has_cells(const struct pl_layout *lo, const struct pl_shard *shard)
+{
+	return shard->has_cells;
+}
+/** An erasure-coded group that lacks only cells is not ACTIVE, but still has a leader, which serves its keys and small values. */
+static inline enum pl_group_state
+pl_group_state(const struct pl_layout *lo, uint32_t grp)
+{
+	return lo->shards[(size_t)grp * lo->grp_size].state;
+}
 /** The member that gives changes their order: the first full one. NULL: all are out of service. */
 const struct pl_shard *pl_group_leader(const struct pl_layout *lo, uint32_t grp);
 /** dkey hash to redundancy group: jump consistent hash. */

@@ -19,6 +19,7 @@
  *   | tgt_nr x { tgt_idx, status, fseq, places } | crc32c of all before |
  *
  * Format 4 is that of maps with an affinity, and of no others. Before the checksum it has | ec | rp | rank_nr x { group } |.
+ * Format 5 is that of maps with a history, and of no others. It has these words too, and then the history (pool_history.c).
  *
  * The highest bit of a status is pool_target.held, the third highest given_up. `places` has now.out, now.fresh,
  * next.out and next.fresh, from the lowest byte on. Format 2 has neither these nor the last three numbers before:
@@ -26,9 +27,8 @@
  * each rank is a node, and whatever is out of service is so by an administrator's wish.
  */
 #define D_LOGFAC LOG_FAC_PLACEMENT
-#include "placement/pool_map.h"
+#include "placement/pool_map_int.h"
 
-#include <endian.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -39,23 +39,11 @@
 #include "base/rank_list.h"
 
 #define PMAP_MAGIC     0x50414d50u /* "PMAP" */
-#define PMAP_FORMAT    4u
+#define PMAP_FORMAT    5u
 #define PMAP_HDR_WORDS 8
 #define PMAP_DOM_WORDS 3
 #define PMAP_TGT_WORDS 4
 #define PMAP_TGT_MAX   (1u << 20)
-
-struct pool_map {
-	_Atomic uint32_t    ref;
-	uint32_t            version;
-	uint32_t             moved, stirred;
-	uint32_t             made_nr;
-	struct pool_affinity affinity;
-	uint32_t            rank_nr;
-	uint32_t            tgt_nr;
-	struct pool_domain *doms;   /**< [rank_nr], behind the targets */
-	struct pool_target  tgts[]; /**< [tgt_nr] */
-};
 
 static struct pool_map *
 map_alloc(uint32_t version, uint32_t rank_nr, uint32_t tgt_nr)
@@ -251,8 +239,10 @@ pool_map_decref(struct pool_map *map)
 		return;
 	old = atomic_fetch_sub_explicit(&map->ref, 1, memory_order_acq_rel);
 	D_ASSERT(old > 0);
-	if (old == 1)
+	if (old == 1) {
+		free(map->history);
 		free(map);
+	}
 }
 
 uint32_t
@@ -349,7 +339,10 @@ head_copy(struct pool_map *copy, const struct pool_map *map)
 	copy->stirred = map->stirred;
 	copy->made_nr = map->made_nr;
 	copy->affinity = map->affinity;
+	copy->syncing = map->syncing;
 	memcpy(copy->tgts, map->tgts, map->tgt_nr * sizeof(map->tgts[0]));
+	for (uint32_t id = 0; id < map->tgt_nr; id++)
+		copy->tgts[id].loss = POOL_LOSS_NONE;
 	memcpy(copy->doms, map->doms, map->rank_nr * sizeof(map->doms[0]));
 }
 
@@ -467,7 +460,7 @@ pool_map_moves(const struct pool_map *map)
 	for (uint32_t i = 0; i < map->tgt_nr; i++)
 		if (pool_target_moves(&map->tgts[i]))
 			return true;
-	return false;
+	return map->syncing;
 }
 
 bool
@@ -494,9 +487,10 @@ pool_map_set_status(const struct pool_map *map, const uint32_t *ids, uint32_t nr
 {
 	bool             held = (status & PO_ST_HELD) != 0, lost = (status & PO_ST_LOST) != 0;
 	bool             given_up = (status & PO_ST_GIVEN_UP) != 0;
+	enum pool_loss   loss = (status & PO_ST_REWOUND) != 0 ? POOL_LOSS_REWOUND : POOL_LOSS_EMPTIED;
 	struct pool_map *copy;
 
-	status &= ~(PO_ST_HELD | PO_ST_LOST | PO_ST_GIVEN_UP);
+	status &= ~(PO_ST_HELD | PO_ST_LOST | PO_ST_GIVEN_UP | PO_ST_REWOUND);
 	if (!status_is_valid(status))
 		return -DER_INVAL;
 	for (uint32_t i = 0; i < nr; i++)
@@ -508,6 +502,7 @@ pool_map_set_status(const struct pool_map *map, const uint32_t *ids, uint32_t nr
 	for (uint32_t i = 0; i < nr; i++) {
 		struct pool_target *tgt = &copy->tgts[ids[i]];
 
+		tgt->loss = lost ? (uint8_t)loss : POOL_LOSS_NONE;
 		if (lost)
 			tgt->fseq = 1;
 		else if (status == PO_COMP_ST_DOWN && (tgt->status & (PO_COMP_ST_NEW | PO_ST_HAS_ALL)) != 0)
@@ -550,6 +545,34 @@ pool_map_nodes_with(const struct pool_map *map, uint32_t status_mask)
 	return nr;
 }
 
+static bool
+dom_is_absent(const struct pool_map *map, const struct pool_domain *dom, uint32_t size, bool with_returning)
+{
+	for (uint32_t id = dom->tgt_first; id < dom->tgt_first + dom->tgt_nr; id++) {
+		const struct pool_target *tgt = &map->tgts[id];
+		bool                      has_places = ((tgt->now.out | tgt->now.fresh) & PO_SIZE(size)) == 0;
+
+		if (has_places && (tgt->status & (PO_ST_FAILED | (with_returning ? PO_COMP_ST_UP : 0))) != 0)
+			return true;
+	}
+	return false;
+}
+
+uint32_t
+pool_map_nodes_absent(const struct pool_map *map, uint32_t size, bool with_returning)
+{
+	uint32_t nr = 0;
+
+	for (uint32_t i = 0; i < map->rank_nr; i++) {
+		bool first = dom_is_absent(map, &map->doms[i], size, with_returning);
+
+		for (uint32_t k = map->doms[i].node_at; k < i && first; k++)
+			first = map->doms[k].node != map->doms[i].node || !dom_is_absent(map, &map->doms[k], size, with_returning);
+		nr += first;
+	}
+	return nr;
+}
+
 uint32_t
 pool_map_count(const struct pool_map *map, uint32_t status_mask)
 {
@@ -575,31 +598,16 @@ packed_bytes(uint32_t format, uint64_t rank_nr, uint64_t tgt_nr)
 static uint32_t
 format_of(const struct pool_map *map)
 {
+	if (map->history != NULL)
+		return 5;
 	return map->affinity.ec != 0 ? 4 : 3;
 }
 
 size_t
 pool_map_packed_bytes(const struct pool_map *map)
 {
-	return packed_bytes(format_of(map), map->rank_nr, map->tgt_nr);
-}
-
-static void *
-put_u32(void *at, uint32_t v)
-{
-	v = htole32(v);
-	memcpy(at, &v, sizeof(v));
-	return (char *)at + sizeof(v);
-}
-
-static uint32_t
-get_u32(const char **at)
-{
-	uint32_t v;
-
-	memcpy(&v, *at, sizeof(v));
-	*at += sizeof(v);
-	return le32toh(v);
+	return packed_bytes(format_of(map), map->rank_nr, map->tgt_nr) +
+	       (map->history == NULL ? 0 : pool_history_packed_bytes(map->history));
 }
 
 void
@@ -610,26 +618,28 @@ pool_map_pack(const struct pool_map *map, void *buf)
 	void          *at = buf;
 
 	for (unsigned i = 0; i < PMAP_HDR_WORDS; i++)
-		at = put_u32(at, hdr[i]);
+		at = pool_put_u32(at, hdr[i]);
 	for (uint32_t r = 0; r < map->rank_nr; r++) {
-		at = put_u32(at, map->doms[r].rank);
-		at = put_u32(at, map->doms[r].tgt_nr);
-		at = put_u32(at, map->doms[r].node);
+		at = pool_put_u32(at, map->doms[r].rank);
+		at = pool_put_u32(at, map->doms[r].tgt_nr);
+		at = pool_put_u32(at, map->doms[r].node);
 	}
 	for (uint32_t t = 0; t < map->tgt_nr; t++) {
 		const struct pool_target *tgt = &map->tgts[t];
 
-		at = put_u32(at, tgt->tgt_idx);
-		at = put_u32(at, tgt->status | (tgt->held ? PO_ST_HELD : 0) | (tgt->given_up ? PO_ST_GIVEN_UP : 0));
-		at = put_u32(at, tgt->fseq);
-		at = put_u32(at, tgt->now.out | tgt->now.fresh << 8 | tgt->next.out << 16 | (uint32_t)tgt->next.fresh << 24);
+		at = pool_put_u32(at, tgt->tgt_idx);
+		at = pool_put_u32(at, tgt->status | (tgt->held ? PO_ST_HELD : 0) | (tgt->given_up ? PO_ST_GIVEN_UP : 0));
+		at = pool_put_u32(at, tgt->fseq);
+		at = pool_put_u32(at, tgt->now.out | tgt->now.fresh << 8 | tgt->next.out << 16 | (uint32_t)tgt->next.fresh << 24);
 	}
 	if (format_of(map) >= 4) {
-		at = put_u32(put_u32(at, map->affinity.ec), map->affinity.rp);
+		at = pool_put_u32(pool_put_u32(at, map->affinity.ec), map->affinity.rp);
 		for (uint32_t r = 0; r < map->rank_nr; r++)
-			at = put_u32(at, map->doms[r].group);
+			at = pool_put_u32(at, map->doms[r].group);
 	}
-	put_u32(at, d_crc32c(0, buf, (size_t)((char *)at - (char *)buf)));
+	if (map->history != NULL)
+		at = pool_history_pack(map->history, at);
+	pool_put_u32(at, d_crc32c(0, buf, (size_t)((char *)at - (char *)buf)));
 }
 
 static int
@@ -640,9 +650,9 @@ unpack_domains(struct pool_map *map, uint32_t format, const char **at)
 	for (uint32_t r = 0; r < map->rank_nr; r++) {
 		struct pool_domain *dom = &map->doms[r];
 
-		dom->rank      = get_u32(at);
-		dom->tgt_nr    = get_u32(at);
-		dom->node = format == 1 ? dom->rank : get_u32(at);
+		dom->rank      = pool_get_u32(at);
+		dom->tgt_nr    = pool_get_u32(at);
+		dom->node = format == 1 ? dom->rank : pool_get_u32(at);
 		dom->tgt_first = (uint32_t)next;
 		next += dom->tgt_nr;
 		if (dom->tgt_nr == 0 || next > map->tgt_nr)
@@ -662,15 +672,15 @@ unpack_targets(struct pool_map *map, uint32_t format, const char **at)
 
 			tgt->id      = id;
 			tgt->rank    = dom->rank;
-			tgt->tgt_idx = get_u32(at);
-			tgt->status  = get_u32(at);
-			tgt->fseq    = get_u32(at);
+			tgt->tgt_idx = pool_get_u32(at);
+			tgt->status  = pool_get_u32(at);
+			tgt->fseq    = pool_get_u32(at);
 			tgt->held = (tgt->status & PO_ST_HELD) != 0 || (format == 1 && (tgt->status & PO_ST_FAILED) != 0);
 			tgt->status &= ~PO_ST_HELD;
 			if (format >= 3) {
 				tgt->given_up = (tgt->status & PO_ST_GIVEN_UP) != 0;
 				tgt->status &= ~PO_ST_GIVEN_UP;
-				uint32_t places = get_u32(at);
+				uint32_t places = pool_get_u32(at);
 
 				tgt->now = (struct pool_place){(uint8_t)places, (uint8_t)(places >> 8)};
 				tgt->next = (struct pool_place){(uint8_t)(places >> 16), (uint8_t)(places >> 24)};
@@ -684,12 +694,14 @@ unpack_targets(struct pool_map *map, uint32_t format, const char **at)
 }
 
 static int
-unpack_groups(struct pool_map *map, const char **at)
+unpack_groups(struct pool_map *map, uint32_t format, const char **at)
 {
-	map->affinity.ec = get_u32(at);
-	map->affinity.rp = get_u32(at);
+	map->affinity.ec = pool_get_u32(at);
+	map->affinity.rp = pool_get_u32(at);
 	for (uint32_t r = 0; r < map->rank_nr; r++)
-		map->doms[r].group = get_u32(at);
+		map->doms[r].group = pool_get_u32(at);
+	if (format >= 5 && map->affinity.ec == 0 && map->affinity.rp == 0)
+		return 0;
 	return map->affinity.ec != 0 && map->affinity.rp != 0 ? 0 : -DER_DF_INVAL;
 }
 
@@ -701,23 +713,23 @@ pool_map_unpack(const void *buf, size_t bytes, struct pool_map **ret_map)
 	struct pool_map *map;
 	int              rc;
 
-	if (bytes < packed_bytes(1, 1, 1) || get_u32(&at) != PMAP_MAGIC)
+	if (bytes < packed_bytes(1, 1, 1) || pool_get_u32(&at) != PMAP_MAGIC)
 		return -DER_DF_INVAL;
-	format = get_u32(&at);
+	format = pool_get_u32(&at);
 	if (format == 0 || format > PMAP_FORMAT)
 		return -DER_DF_INCOMPT;
-	version = get_u32(&at);
-	rank_nr = get_u32(&at);
-	tgt_nr  = get_u32(&at);
-	moved = get_u32(&at);
-	stirred = format < 3 ? 0 : get_u32(&at);
-	made_nr = format < 3 ? rank_nr : get_u32(&at);
+	version = pool_get_u32(&at);
+	rank_nr = pool_get_u32(&at);
+	tgt_nr  = pool_get_u32(&at);
+	moved = pool_get_u32(&at);
+	stirred = format < 3 ? 0 : pool_get_u32(&at);
+	made_nr = format < 3 ? rank_nr : pool_get_u32(&at);
 	if ((format < 3 && moved != 0) || moved > stirred || stirred > version || made_nr == 0 || made_nr > rank_nr ||
 	    rank_nr == 0 || tgt_nr > PMAP_TGT_MAX || rank_nr > tgt_nr ||
-	    bytes != packed_bytes(format, rank_nr, tgt_nr))
+	    bytes < packed_bytes(format, rank_nr, tgt_nr) || (format < 5 && bytes != packed_bytes(format, rank_nr, tgt_nr)))
 		return -DER_DF_INVAL;
 	crc_at = (const char *)buf + bytes - sizeof(uint32_t);
-	if (d_crc32c(0, buf, bytes - sizeof(uint32_t)) != get_u32(&crc_at))
+	if (d_crc32c(0, buf, bytes - sizeof(uint32_t)) != pool_get_u32(&crc_at))
 		return -DER_DF_INVAL;
 
 	map = map_alloc(version, rank_nr, tgt_nr);
@@ -730,7 +742,9 @@ pool_map_unpack(const void *buf, size_t bytes, struct pool_map **ret_map)
 	if (rc == 0)
 		rc = unpack_targets(map, format, &at);
 	if (rc == 0 && format >= 4)
-		rc = unpack_groups(map, &at);
+		rc = unpack_groups(map, format, &at);
+	if (rc == 0 && format >= 5)
+		rc = pool_history_unpack(map, at, (const char *)buf + bytes - sizeof(uint32_t));
 	if (rc == 0 && !ranks_are_unique(map))
 		rc = -DER_DF_INVAL;
 	if (rc == 0)

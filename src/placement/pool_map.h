@@ -31,6 +31,9 @@ struct pool_place {
 	uint8_t fresh; /**< it joined the pool later: of these sizes no shard was ever placed on it */
 };
 
+/** What the change that made a map found out about a target's data. Only the map's history keeps this. */
+enum pool_loss { POOL_LOSS_NONE, POOL_LOSS_EMPTIED, POOL_LOSS_REWOUND };
+
 struct pool_target {
 	uint32_t id;      /**< position in the pool, 0..target_nr-1: never changes */
 	d_rank_t rank;
@@ -39,6 +42,7 @@ struct pool_target {
 	uint32_t          fseq;    /**< map version when it last had everything and failed; 0: never, 1: it has lost everything */
 	bool              held;    /**< DOWN by an administrator's wish: it doesn't come back by itself */
 	bool              given_up; /**< DOWNOUT, and nobody waits for what may be there alone */
+	uint8_t           loss;     /**< enum pool_loss */
 	struct pool_place now;      /**< which shards are there */
 	struct pool_place next;     /**< the same once all data has moved; differs from `now` while it moves */
 };
@@ -75,8 +79,10 @@ const struct pool_domain *pool_map_domain(const struct pool_map *map, uint32_t i
 const struct pool_domain *pool_map_find_rank(const struct pool_map *map, d_rank_t rank);
 #define PO_ST_HELD     (1u << 31) /**< with PO_COMP_ST_DOWN: pool_target.held */
 #define PO_ST_GIVEN_UP (1u << 29) /**< the same: pool_target.given_up */
-/** For pool_map_set_status(), with PO_COMP_ST_DOWN: what it had is gone, so all others come back first. */
+/** For pool_map_set_status(), with PO_COMP_ST_DOWN: the target no longer has the data that it had. */
 #define PO_ST_LOST (1u << 30)
+/** With PO_ST_LOST: the target has an older state of its data, which is better than nothing if a loss is accepted. */
+#define PO_ST_REWOUND (1u << 28)
 /** A copy with the named targets' status changed and version + 1. */
 int  pool_map_set_status(const struct pool_map *map, const uint32_t *ids, uint32_t nr, uint32_t status, struct pool_map **ret_map) MUST_CHECK;
 /** A copy with version + 1 and other ranks behind the ones it has: NEW, with as many targets as the first. Errors: INVAL | EXIST */
@@ -111,6 +117,8 @@ uint32_t pool_map_stirred(const struct pool_map *map);
 uint32_t pool_map_count(const struct pool_map *map, uint32_t status_mask);
 /** Nodes that have such a target. */
 uint32_t pool_map_nodes_with(const struct pool_map *map, uint32_t status_mask);
+/** Nodes with a target that is out of service, or (@with_returning) UP, and that has places in groups of @size members. */
+uint32_t pool_map_nodes_absent(const struct pool_map *map, uint32_t size, bool with_returning);
 /** Wire and durable form: versioned, checksummed. Packed size by pool_map_packed_bytes(). Unpack: -DER_DF_INVAL, -DER_DF_INCOMPT. */
 size_t pool_map_packed_bytes(const struct pool_map *map);
 void   pool_map_pack(const struct pool_map *map, void *buf);

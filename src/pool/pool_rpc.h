@@ -167,6 +167,7 @@ enum pool_map_change {
 	POOL_MAP_DISK_FAILED,   /**< of an engine: targets @tgts of the one rank lie on a device that is faulty */
 	POOL_MAP_DISK_LOST,     /**< the same: the device is replaced, and what the targets had is lost */
 	POOL_MAP_SHARD_DAMAGED, /**< the same: both at once, if others have the data; the engine then empties the shards */
+	POOL_MAP_ACCEPT_LOSS,   /**< Lost groups continue with the data that is left. The absent @ranks, if any, are given up. */
 	POOL_MAP_CHANGE_NR
 };
 /**

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * The history of a pool map: the states that its targets have had since more of them failed than every group survives.
+ *
+ * As long as each redundancy group has a member in service, the states of the targets tell which members have all data. Beyond that
+ * point the answer differs from group to group, and depends on the order of failures and returns. The map then records that order as
+ * a list of steps, and placement replays the list for each group (pl_replay.c). The pool service drops the history when every group is
+ * complete again. Ceph's "past intervals" solve the same problem.
+ */
+#pragma once
+
+#include "placement/pool_map.h"
+
+enum pool_step_kind {
+	POOL_STEP_PLAIN,    /**< No data is being copied. */
+	POOL_STEP_COPYING,  /**< Members that lack data receive all writes, and copy the older ones. */
+	POOL_STEP_COPIED,   /**< The copy of the previous step is complete. */
+	POOL_STEP_ACCEPTED, /**< An administrator has accepted the loss of data. */
+	POOL_STEP_KIND_NR
+};
+
+/** The newest map versions under which a rank may have stored writes, or served reads, in groups that lacked a member. */
+struct pool_rank_use {
+	uint32_t wrote, read;
+};
+
+/** What the pool service knows about a change of the map, beyond the two maps. */
+struct pool_change {
+	enum pool_step_kind         kind;   /**< COPIED, ACCEPTED, or PLAIN for any other change. */
+	bool                        begins; /**< If the old map has no history, the new one starts one. */
+	uint8_t                     slack;  /**< Groups that have found no place for some members survive so many more failures. */
+	const struct pool_rank_use *uses;   /**< For each rank of the old map, by position. NULL: any rank may have done anything. */
+};
+#define POOL_SLACK_ANY UINT8_MAX
+
+/** Gives @after, which nobody else has seen yet, the history of @before and this change. Errors: NOMEM | OVERFLOW too many steps */
+int  pool_map_record(struct pool_map *after, const struct pool_map *before, const struct pool_change *change) MUST_CHECK;
+bool pool_map_has_history(const struct pool_map *map);
+/** Drops the history of a map that nobody else has seen yet, if no group that survives @rd_fac failures still needs it. */
+void pool_map_forget(struct pool_map *map, uint32_t rd_fac);
+/** With a history, a copy can be under way although no target changes its state. Only for a map that nobody else has seen yet. */
+void pool_map_set_syncing(struct pool_map *map, bool syncing);
+/** May a target in service lack data that a copy can bring it now? That is so after an administrator has accepted a loss. */
+bool pool_map_wants_sync(const struct pool_map *map);
+
+enum pool_verdict {
+	POOL_DATA_SERVED,  /**< Every group has enough members in service. */
+	POOL_DATA_WAITING, /**< Some groups may be waiting for a target that is out of service. */
+	POOL_DATA_LOST,    /**< Some groups may have no complete member any more. This lasts until the loss is accepted. */
+};
+/** The worst state that a group which survives @rd_fac failures can be in. The result errs only towards the worse. */
+enum pool_verdict pool_map_verdict(const struct pool_map *map, uint32_t rd_fac);

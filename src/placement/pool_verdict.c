@@ -1,0 +1,251 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/*
+ * What the history of a pool map means for the pool as a whole.
+ *
+ * pl_replay.c gives the exact state of one group. The pool service does not know which groups exist, so this file reasons about
+ * all that could. It follows the targets that may be of no use to a group. A group with n replicas, or with n - 1 parity cells, can be
+ * in trouble only if such targets lie in n fault domains.
+ */
+#define D_LOGFAC LOG_FAC_PLACEMENT
+#include <stdlib.h>
+#include "base/log.h"
+#include "base/planted.h"
+#include "placement/pool_map_int.h"
+
+/** Moments are ordered like this: the fseq of a failure before the history began, then TIME_STEP plus the step. */
+#define TIME_STEP (1ull << 32)
+
+enum data_kind {
+	DATA_WHOLE,  /**< The target is full in all its groups, or it has none. */
+	DATA_BEHIND, /**< It has left, and no copy is known to have reached all its groups since. */
+	DATA_LOST,   /**< It has lost its data. */
+	DATA_BLANK,  /**< It may lack data, and an administrator has accepted that. */
+};
+
+struct track {
+	enum data_kind data;
+	bool           wrote, read; /**< It may have done so while another target was not whole. */
+	uint64_t       first_left;  /**< When it stopped being whole. */
+	uint64_t       last_left;   /**< When it last went out of service. */
+};
+
+struct tally {
+	const struct pool_map  *map;
+	uint32_t                size; /**< The groups in question survive one failure fewer. */
+	struct track           *tracks;
+	const struct pool_past *pasts; /**< The targets in the step that was reached. */
+	uint32_t                limit; /**< So many useless fault domains can stop a group in that step. */
+};
+
+enum question { ASK_STOPPED, ASK_LOST };
+
+static bool
+is_serving(const struct pool_past *past)
+{
+	return (past->status & PO_ST_SERVES) != 0;
+}
+
+/** Does placement pass over the target for groups of this size? */
+static bool
+has_no_place(const struct pool_past *past, uint32_t size)
+{
+	return ((past->now.out | past->now.fresh) & PO_SIZE(size)) != 0;
+}
+
+/** Can groups be waiting for the target? */
+static bool
+is_awaited(const struct tally *tally, uint32_t id)
+{
+	return tally->tracks[id].data != DATA_WHOLE && !is_serving(&tally->pasts[id]) && !(tally->pasts[id].flags & POOL_PAST_GIVEN_UP);
+}
+
+static bool
+is_unusable(const struct tally *tally, uint32_t id, enum question question)
+{
+	return tally->tracks[id].data == DATA_LOST || (question == ASK_STOPPED && is_awaited(tally, id));
+}
+
+/** A target that left before the result may depend on one that is unusable now. */
+static uint64_t
+dependent_before(const struct tally *tally, enum question question)
+{
+	uint64_t time = 0;
+
+	for (uint32_t id = 0; id < tally->map->tgt_nr; id++) {
+		const struct track *track = &tally->tracks[id];
+
+		if (is_unusable(tally, id, question) && (track->wrote || (track->read && track->data != DATA_LOST)))
+			time = MAX_OF(time, track->last_left);
+	}
+	return time;
+}
+
+static bool
+is_in_trouble(const struct tally *tally, enum question question)
+{
+	const struct pool_map *map = tally->map;
+	uint64_t               before = dependent_before(tally, question);
+	uint32_t               node_nr = 0;
+	bool                   any = false;
+
+	for (uint32_t id = 0; id < map->tgt_nr; id++)
+		any = any || is_unusable(tally, id, question);
+	for (uint32_t first = 0; first < map->rank_nr && any; first++) {
+		bool counts = false;
+
+		for (uint32_t r = first; r < map->rank_nr && map->doms[first].node_at == first && !counts; r++) {
+			for (uint32_t t = 0; t < map->doms[r].tgt_nr && map->doms[r].node_at == first; t++) {
+				uint32_t            id = map->doms[r].tgt_first + t;
+				const struct track *track = &tally->tracks[id];
+
+				counts = counts || is_unusable(tally, id, question) || track->data == DATA_BLANK ||
+					 (track->data == DATA_BEHIND && track->first_left < before);
+			}
+		}
+		node_nr += counts;
+	}
+	return node_nr >= tally->limit;
+}
+
+static void
+step_reach(struct tally *tally, uint32_t step)
+{
+	tally->pasts = pool_step_targets(tally->map->history, step);
+	tally->limit = MIN_OF(tally->size, tally->map->history->steps[step].slack + 1u);
+}
+
+static void
+tally_begin(struct tally *tally)
+{
+	const struct pool_history *history = tally->map->history;
+	uint64_t                   earliest = UINT64_MAX;
+	bool                       unknown = false;
+
+	step_reach(tally, 0);
+	for (uint32_t id = 0; id < history->tgt_nr; id++) {
+		const struct pool_origin *origin = &history->origins[id];
+		const struct pool_past   *past = &tally->pasts[id];
+
+		if ((past->status & PO_ST_HAS_ALL) != 0 || (has_no_place(past, tally->size) && past->status != PO_COMP_ST_DOWN))
+			continue;
+		tally->tracks[id] = (struct track){
+			.data = origin->fseq > 1 ? DATA_BEHIND : DATA_BLANK, .first_left = origin->fseq, .last_left = origin->fseq};
+		earliest = MIN_OF(earliest, (uint64_t)origin->fseq);
+		unknown = unknown || origin->fseq <= MAX_OF(history->origin_moved, origin->use.wrote);
+	}
+	for (uint32_t id = 0; id < history->tgt_nr; id++) {
+		tally->tracks[id].wrote = unknown || history->origins[id].use.wrote >= earliest;
+		tally->tracks[id].read = history->origins[id].use.read >= earliest;
+	}
+}
+
+static void
+step_leave(struct tally *tally)
+{
+	bool degraded = false, dropped = false;
+
+	for (uint32_t id = 0; id < tally->map->tgt_nr; id++) {
+		degraded = degraded || tally->tracks[id].data != DATA_WHOLE;
+		dropped = dropped || (tally->tracks[id].data != DATA_WHOLE && (tally->pasts[id].flags & POOL_PAST_WROTE) != 0);
+	}
+	for (uint32_t id = 0; id < tally->map->tgt_nr && degraded; id++) {
+		if (!is_serving(&tally->pasts[id]))
+			continue;
+		tally->tracks[id].wrote |= dropped || (tally->pasts[id].flags & POOL_PAST_WROTE) != 0;
+		tally->tracks[id].read |= (tally->pasts[id].flags & POOL_PAST_READ) != 0;
+	}
+}
+
+/** The step that was reached has copied everything. @after are the targets in the next one. */
+static void
+copy_complete(struct tally *tally, const struct pool_past *after)
+{
+	bool all_active = !is_in_trouble(tally, ASK_STOPPED), degraded = false;
+
+	for (uint32_t id = 0; id < tally->map->tgt_nr; id++) {
+		if (all_active && (is_serving(&tally->pasts[id]) || has_no_place(&after[id], tally->size)))
+			tally->tracks[id] = (struct track){.data = DATA_WHOLE};
+		degraded = degraded || tally->tracks[id].data != DATA_WHOLE;
+	}
+	for (uint32_t id = 0; id < tally->map->tgt_nr; id++) /* A copy passes on writes that an absent target lacks. */
+		if (is_serving(&tally->pasts[id]))
+			tally->tracks[id].wrote = degraded;
+}
+
+static void
+step_enter(struct tally *tally, uint32_t step)
+{
+	const struct pool_past *before = tally->pasts;
+
+	step_reach(tally, step);
+	for (uint32_t id = 0; id < tally->map->tgt_nr; id++) {
+		const struct pool_past *past = &tally->pasts[id];
+		struct track           *track = &tally->tracks[id];
+
+		if (is_serving(&before[id]) && !is_serving(past) && (track->data != DATA_WHOLE || !has_no_place(past, tally->size))) {
+			track->last_left = TIME_STEP + step;
+			if (track->data == DATA_WHOLE)
+				*track = (struct track){DATA_BEHIND, track->wrote, track->read, TIME_STEP + step, TIME_STEP + step};
+		}
+		if ((past->flags & POOL_PAST_LOST) != 0 && track->data != DATA_WHOLE && !D_PLANTED(D_PLANTED_LOSS_UNRECORDED))
+			track->data = DATA_LOST;
+		if (tally->map->history->steps[step].kind == POOL_STEP_ACCEPTED && track->data != DATA_WHOLE)
+			track->data = DATA_BLANK;
+	}
+}
+
+/** False: there is no memory. Otherwise free(tally->tracks). */
+static bool
+tally_make(struct tally *tally, const struct pool_map *map, uint32_t rd_fac)
+{
+	*tally = (struct tally){.map = map, .size = MIN_OF(rd_fac, 7u) + 1, .tracks = calloc(map->tgt_nr, sizeof(*tally->tracks))};
+	if (tally->tracks == NULL)
+		return false;
+	tally_begin(tally);
+	for (uint32_t step = 1; step < map->history->step_nr; step++) {
+		step_leave(tally);
+		if (map->history->steps[step].kind == POOL_STEP_COPIED)
+			copy_complete(tally, pool_step_targets(map->history, step));
+		step_enter(tally, step);
+	}
+	return true;
+}
+
+enum pool_verdict
+pool_map_verdict(const struct pool_map *map, uint32_t rd_fac)
+{
+	enum pool_verdict verdict = POOL_DATA_SERVED;
+	struct tally      tally;
+
+	if (map->history == NULL)
+		return pool_map_nodes_absent(map, MIN_OF(rd_fac, 7u) + 1, false) > rd_fac ? POOL_DATA_WAITING : POOL_DATA_SERVED;
+	if (!tally_make(&tally, map, rd_fac))
+		return POOL_DATA_WAITING;
+	if (is_in_trouble(&tally, ASK_LOST))
+		verdict = POOL_DATA_LOST;
+	else if (is_in_trouble(&tally, ASK_STOPPED) || (pool_map_wants_sync(map) && !map->syncing))
+		verdict = POOL_DATA_WAITING;
+	free(tally.tracks);
+	return verdict;
+}
+
+bool
+pool_history_is_over(const struct pool_map *map, uint32_t rd_fac)
+{
+	struct tally tally;
+	bool         over = map->history->steps[map->history->step_nr - 1].kind == POOL_STEP_COPIED;
+
+	/* Unreplicated objects never leave an absent target, so they need a history only to remember a loss. */
+	if (!over || pool_map_count(map, PO_COMP_ST_DOWN) > 0 || !tally_make(&tally, map, MAX_OF(rd_fac, 1u)))
+		return false;
+	for (uint32_t id = 0; id < map->tgt_nr; id++)
+		over = over && tally.tracks[id].data == DATA_WHOLE;
+	free(tally.tracks);
+	if (!over || rd_fac > 0)
+		return over;
+	if (!tally_make(&tally, map, 0))
+		return false;
+	over = !is_in_trouble(&tally, ASK_LOST);
+	free(tally.tracks);
+	return over;
+}
