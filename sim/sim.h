@@ -29,6 +29,15 @@
 
 /* ---- what a run is ---- */
 
+/** The runs of sim_disaster.h, in which engines belong to hosts. */
+enum sim_scenario {
+	SIM_SCENARIO_NONE,
+	SIM_SCENARIO_DISASTERS,
+	SIM_SCENARIO_SCAN,     /**< counts the objects that a target lists for a rebuild */
+	SIM_SCENARIO_RESTARTS, /**< counts the bytes of a rebuild during which engines restart */
+	SIM_SCENARIO_ROLLING,  /**< counts the bytes that a rolling restart copies */
+};
+
 struct sim_opts {
 	uint64_t    seed;
 	uint32_t    engine_nr, client_nr, tgt_nr;
@@ -50,6 +59,10 @@ struct sim_opts {
 	bool        limits;     /**< the same: limits of pools and containers are measured */
 	FILE       *trace;
 	bool        trace_bytes;
+
+	enum sim_scenario scenario;
+	uint32_t          host_nr;    /**< in a scenario; each host has the same number of engines */
+	uint32_t          event_mask; /**< bits of enum disaster_event that may happen; 0: the seed chooses */
 };
 
 /** Is it a run of sim_load.h? */
@@ -61,6 +74,7 @@ sim_is_load(const struct sim_opts *opts)
 
 struct sim_result {
 	uint64_t hash, now_ns, step_nr, op_nr, fault_nr, msg_nr, msg_bytes, raft_nr;
+	uint64_t scanned_nr, layout_nr; /**< SIM_SCENARIO_SCAN: the counts of the busiest target */
 };
 
 /** A failure: says what, where and when, and ends the process. Never returns. */
@@ -136,6 +150,13 @@ struct sim_world {
 	uint64_t              op_nr, fault_nr;
 };
 extern struct sim_world sim;
+
+/** Outside scenarios, each engine is a host of its own. */
+static inline uint32_t
+sim_engines_per_host(void)
+{
+	return sim.opts.host_nr == 0 ? 1 : sim.opts.engine_nr / sim.opts.host_nr;
+}
 
 void sim_world_init(const struct sim_opts *opts);
 void sim_log(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
@@ -323,13 +344,18 @@ void sim_engine_died(struct sim_engine *se);
 
 /* ---- disks lost for good (sim_lose.c) ---- */
 
+struct ds_pool;
 struct pool_map;
+/** Returns the pool that clients use, or NULL if the engine does not have it. */
+const struct ds_pool *sim_pool_of(const struct sim_engine *se);
 /** Of the pool that clients use, as an engine knows it; NULL: not at all. */
 const struct pool_map *sim_pool_map(const struct sim_engine *se);
 /** The newest that an engine has which runs; NULL: none. */
 const struct pool_map *sim_newest_map(void);
 /** All engines run, and the newest map says that all targets have all their data. */
 bool sim_pool_is_whole(void);
+/** Returns the replicas of the pool's service as its leader has them, or 0 if there is no leader or the replicas are changing. */
+uint32_t sim_service_replicas(struct rdb_replica v[RDB_REPLICA_NR_MAX]);
 /** The pool's service has all its replicas, and they have all. */
 bool sim_service_is_whole(void);
 
@@ -353,8 +379,8 @@ void sim_years_watch(void);
 
 /* ---- members of redundancy groups (sim_equal.c) ---- */
 
-/** After faults are over and calls have ended: they hold the same, once nothing is prepared any more. */
-void sim_equal_verify(void);
+/** After faults are over and calls have ended: they hold the same, once nothing is prepared any more and is_whole() holds. */
+void sim_equal_verify(bool (*is_whole)(void));
 /** sim_work_life.c: a client was told so. */
 bool sim_life_was_destroyed(const uuid_t cont);
 /** The same in long runs, again and again while redundancy is whole. From a thread of the director's. */
@@ -363,6 +389,8 @@ void sim_equal_watch(void);
 /* ---- raft (sim_raft.c) ---- */
 
 void sim_raft_check(void);
+/** The engine's disk has gone back in time, so its replicas may have older terms and votes. */
+void sim_raft_forget(const struct sim_engine *se);
 void sim_raft_print(FILE *out);
 uint64_t sim_raft_checked_nr(void);
 /** An engine where a replica leads; NULL: there is none. Drawn by the seed when there are several. */

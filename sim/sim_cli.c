@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include "sim_disaster.h"
 
 #define ENGINE_NR_MIN  3 /* where a seed chooses: to 7 */
 #define ENGINE_NR_SPAN 5
@@ -35,6 +36,10 @@ static const char usage[] =
 	"  --cores            calls a second of one engine, whose --targets have a core each\n"
 	"  --handles          evicted handles stop working on 40 engines, whatever the network does to the messages\n"
 	"  --limits           max_iops and max_bw of pools and containers hold, and are reached\n"
+	"  --disasters        hosts die, boot late, lose disks or return with old ones, also beyond what --rf survives;\n"
+	"                     takes --hosts, --nodes, --targets, --rf, --ec, and --only with the events of --list\n"
+	"  --hosts N          with --disasters: hosts (2 to 7, by the seed); --nodes is then N or twice as many\n"
+	"  --count WHAT       what a rebuild costs, and whether that is within its bound: scan, restarts or rolling\n"
 	"  --replay 'OPTIONS' what a failure printed: the same again, with the course of events\n"
 	"  --trace FILE       every step; --trace-bytes: messages, too\n"
 	"  --no-shrink        do not make a failure small\n"
@@ -77,12 +82,21 @@ work_name(uint32_t i)
 	return sim_works[i]->name;
 }
 
+static const char *
+event_name(uint32_t i)
+{
+	return disaster_event_names[i];
+}
+
 static void
 list_print(void)
 {
 	printf("faults:   ");
 	for (uint32_t i = 0; i < SIM_F_NR; i++)
 		printf(" %s", fault_name(i));
+	printf("\ndisasters:");
+	for (uint32_t i = 0; i < DISASTER_EVENT_NR; i++)
+		printf(" %s", event_name(i));
 	printf("\nworkloads:");
 	for (uint32_t i = 0; i < SIM_WORK_NR; i++)
 		printf(" %s", work_name(i));
@@ -93,25 +107,45 @@ list_print(void)
 enum { OPT_SEED = 256, OPT_SEEDS, OPT_FRESH, OPT_NODES, OPT_CLIENTS, OPT_TARGETS, OPT_HOURS, OPT_SECONDS, OPT_FAULTS,
        OPT_ONLY, OPT_WORK, OPT_REPLAY, OPT_TRACE, OPT_TRACE_BYTES, OPT_NO_SHRINK, OPT_JOBS, OPT_HASHES,
        OPT_EC, OPT_SEAL, OPT_JSON, OPT_VERBOSE, OPT_LIST, OPT_HELP, OPT_BUG, OPT_FAILURES, OPT_SCALE, OPT_RF,
-       OPT_CROWD, OPT_LIMITS, OPT_CACHE, OPT_HELPERS, OPT_CORES, OPT_HANDLES };
+       OPT_CROWD, OPT_LIMITS, OPT_CACHE, OPT_HELPERS, OPT_CORES, OPT_HANDLES, OPT_DISASTERS, OPT_HOSTS, OPT_COUNT };
 
-static const struct option long_options[] = {{"ec", 1, NULL, OPT_EC},           {"cache", 1, NULL, OPT_CACHE},
-					     {"seal", 0, NULL, OPT_SEAL},       {"seed", 1, NULL, OPT_SEED},
-					     {"seeds", 1, NULL, OPT_SEEDS},     {"fresh", 1, NULL, OPT_FRESH},
-					     {"nodes", 1, NULL, OPT_NODES},     {"clients", 1, NULL, OPT_CLIENTS},
-					     {"targets", 1, NULL, OPT_TARGETS}, {"hours", 1, NULL, OPT_HOURS},
-					     {"seconds", 1, NULL, OPT_SECONDS}, {"faults", 1, NULL, OPT_FAULTS},
-					     {"only", 1, NULL, OPT_ONLY},       {"work", 1, NULL, OPT_WORK},
-					     {"replay", 1, NULL, OPT_REPLAY},   {"trace", 1, NULL, OPT_TRACE},
-					     {"jobs", 1, NULL, OPT_JOBS},       {"trace-bytes", 0, NULL, OPT_TRACE_BYTES},
-					     {"json", 0, NULL, OPT_JSON},       {"no-shrink", 0, NULL, OPT_NO_SHRINK},
-					     {"hashes", 1, NULL, OPT_HASHES},   {"bug", 1, NULL, OPT_BUG},
-					     {"verbose", 0, NULL, OPT_VERBOSE}, {"failures", 1, NULL, OPT_FAILURES},
-					     {"list", 0, NULL, OPT_LIST},       {"help", 0, NULL, OPT_HELP},
-					     {"scale", 1, NULL, OPT_SCALE},     {"rf", 1, NULL, OPT_RF},
-					     {"crowd", 1, NULL, OPT_CROWD},     {"handles", 0, NULL, OPT_HANDLES},
-					     {"limits", 0, NULL, OPT_LIMITS},   {"helpers", 1, NULL, OPT_HELPERS},
-					     {"cores", 0, NULL, OPT_CORES},     {NULL, 0, NULL, 0}};
+static const struct option long_options[] = {{"ec", 1, NULL, OPT_EC},
+					     {"cache", 1, NULL, OPT_CACHE},
+					     {"seal", 0, NULL, OPT_SEAL},
+					     {"seed", 1, NULL, OPT_SEED},
+					     {"seeds", 1, NULL, OPT_SEEDS},
+					     {"fresh", 1, NULL, OPT_FRESH},
+					     {"nodes", 1, NULL, OPT_NODES},
+					     {"clients", 1, NULL, OPT_CLIENTS},
+					     {"targets", 1, NULL, OPT_TARGETS},
+					     {"hours", 1, NULL, OPT_HOURS},
+					     {"seconds", 1, NULL, OPT_SECONDS},
+					     {"faults", 1, NULL, OPT_FAULTS},
+					     {"only", 1, NULL, OPT_ONLY},
+					     {"work", 1, NULL, OPT_WORK},
+					     {"replay", 1, NULL, OPT_REPLAY},
+					     {"trace", 1, NULL, OPT_TRACE},
+					     {"jobs", 1, NULL, OPT_JOBS},
+					     {"trace-bytes", 0, NULL, OPT_TRACE_BYTES},
+					     {"json", 0, NULL, OPT_JSON},
+					     {"no-shrink", 0, NULL, OPT_NO_SHRINK},
+					     {"hashes", 1, NULL, OPT_HASHES},
+					     {"bug", 1, NULL, OPT_BUG},
+					     {"verbose", 0, NULL, OPT_VERBOSE},
+					     {"failures", 1, NULL, OPT_FAILURES},
+					     {"list", 0, NULL, OPT_LIST},
+					     {"help", 0, NULL, OPT_HELP},
+					     {"scale", 1, NULL, OPT_SCALE},
+					     {"rf", 1, NULL, OPT_RF},
+					     {"crowd", 1, NULL, OPT_CROWD},
+					     {"handles", 0, NULL, OPT_HANDLES},
+					     {"limits", 0, NULL, OPT_LIMITS},
+					     {"helpers", 1, NULL, OPT_HELPERS},
+					     {"cores", 0, NULL, OPT_CORES},
+					     {"disasters", 0, NULL, OPT_DISASTERS},
+					     {"hosts", 1, NULL, OPT_HOSTS},
+					     {"count", 1, NULL, OPT_COUNT},
+					     {NULL, 0, NULL, 0}};
 
 static int
 replay_parse(struct cli *cli, const char *line)
@@ -146,6 +180,19 @@ scale_parse(struct cli *cli, const char *list)
 		cli->scale[cli->scale_nr++] = nr;
 	}
 	return cli->scale_nr > 0 ? 0 : -1;
+}
+
+static const char *const count_names[] = {
+	[SIM_SCENARIO_SCAN] = "scan", [SIM_SCENARIO_RESTARTS] = "restarts", [SIM_SCENARIO_ROLLING] = "rolling"};
+
+static int
+count_parse(struct sim_opts *opts, const char *name)
+{
+	for (opts->scenario = SIM_SCENARIO_SCAN; opts->scenario < ARRAY_NR(count_names); opts->scenario++)
+		if (strcmp(name, count_names[opts->scenario]) == 0)
+			return 0;
+	fprintf(stderr, "daos_sim: --count takes scan, restarts or rolling, not '%s'\n", name);
+	return -1;
 }
 
 static int
@@ -198,7 +245,16 @@ option_take(struct cli *cli, int opt, const char *arg)
 		o->faults = arg;
 		return sim_profile_exists(arg) ? 0 : -1;
 	case OPT_ONLY:
-		return names_to_mask(arg, fault_name, SIM_F_NR, &o->fault_mask);
+		cli->only = arg;
+		return 0;
+	case OPT_DISASTERS:
+		o->scenario = SIM_SCENARIO_DISASTERS;
+		return 0;
+	case OPT_HOSTS:
+		o->host_nr = strtoul(arg, NULL, 0);
+		return o->host_nr >= 2 && o->host_nr <= DISASTER_HOST_MAX ? 0 : -1;
+	case OPT_COUNT:
+		return count_parse(o, arg);
 	case OPT_WORK:
 		return names_to_mask(arg, work_name, SIM_WORK_NR, &o->work_mask);
 	case OPT_BUG:
@@ -255,10 +311,66 @@ option_take(struct cli *cli, int opt, const char *arg)
 	}
 }
 
+/** Returns whether @option has a meaning in a run of @scenario. */
+static bool
+option_applies(int option, enum sim_scenario scenario)
+{
+	switch (option) {
+	case OPT_HOSTS:
+		return scenario == SIM_SCENARIO_DISASTERS;
+	case OPT_NODES:
+	case OPT_TARGETS:
+	case OPT_RF:
+	case OPT_EC:
+	case OPT_ONLY:
+		return scenario == SIM_SCENARIO_DISASTERS || scenario == SIM_SCENARIO_NONE;
+	case OPT_CLIENTS:
+	case OPT_HOURS:
+	case OPT_SECONDS:
+	case OPT_FAULTS:
+	case OPT_WORK:
+	case OPT_SEAL:
+	case OPT_CACHE:
+	case OPT_SCALE:
+	case OPT_CROWD:
+	case OPT_LIMITS:
+	case OPT_CORES:
+	case OPT_HANDLES:
+		return scenario == SIM_SCENARIO_NONE;
+	default:
+		return true;
+	}
+}
+
+/** Checks the options against each other. @given has a bit for each option, counted from OPT_SEED. */
+static int
+options_finish(struct cli *cli, uint64_t given)
+{
+	struct sim_opts *o = &cli->opts;
+	const char      *conflict = o->scenario == SIM_SCENARIO_DISASTERS ? disaster_opts_conflict(o) : NULL;
+
+	for (const struct option *option = long_options; option->name != NULL; option++) {
+		if ((given >> (option->val - OPT_SEED) & 1) == 0 || option_applies(option->val, o->scenario))
+			continue;
+		fprintf(stderr, "daos_sim: --%s has no meaning in this kind of run; see --help\n", option->name);
+		return -1;
+	}
+	if (conflict != NULL) {
+		fprintf(stderr, "daos_sim: %s\n", conflict);
+		return -1;
+	}
+	if (o->scenario != SIM_SCENARIO_NONE)
+		cli->shrink = false;
+	if (cli->only != NULL && o->scenario == SIM_SCENARIO_DISASTERS)
+		return names_to_mask(cli->only, event_name, DISASTER_EVENT_NR, &o->event_mask);
+	return cli->only == NULL ? 0 : names_to_mask(cli->only, fault_name, SIM_F_NR, &o->fault_mask);
+}
+
 int
 cli_parse(struct cli *cli, int argc, char **argv)
 {
-	int opt;
+	uint64_t given = 0;
+	int      opt;
 
 	while ((opt = getopt_long(argc, argv, "", long_options, NULL)) != -1) {
 		if (option_take(cli, opt, optarg) != 0) {
@@ -266,9 +378,10 @@ cli_parse(struct cli *cli, int argc, char **argv)
 			return -1;
 		}
 		if (opt == OPT_REPLAY)
-			break; /* it parsed all there is */
+			return 0; /* it parsed all there is */
+		given |= 1ull << (opt - OPT_SEED);
 	}
-	return 0;
+	return options_finish(cli, given);
 }
 
 /* ---- printing ---- */
@@ -278,6 +391,12 @@ opts_by_seed(struct sim_opts *opts)
 {
 	bool years = sim_profile_is_years(opts->faults);
 
+	if (opts->scenario == SIM_SCENARIO_DISASTERS)
+		disaster_opts_by_seed(opts);
+	else if (opts->scenario != SIM_SCENARIO_NONE)
+		counts_opts_set(opts);
+	if (opts->scenario != SIM_SCENARIO_NONE)
+		return;
 	if (opts->cache_kib == 0 && !opts->scale && (opts->seed * 0xd6e8feb86659fd93ULL >> 39) % 4 == 0)
 		opts->cache_kib = 64;
 	if (opts->helper_nr == 0 && !opts->scale && (opts->seed * 0xd6e8feb86659fd93ULL >> 39) % 8 < 2)
@@ -313,11 +432,40 @@ mask_print(FILE *out, const char *option, uint32_t mask, uint32_t nr, const char
 	}
 }
 
+/** Prints only the options that were given, because the seed's choices depend on which ones were. */
+static void
+scenario_opts_print(FILE *out, const struct sim_opts *o)
+{
+	fprintf(out, "--seed %lu", (unsigned long)o->seed);
+	if (o->scenario == SIM_SCENARIO_DISASTERS)
+		fprintf(out, " --disasters --targets %u", o->tgt_nr);
+	else
+		fprintf(out, " --count %s", count_names[o->scenario]);
+	if (o->host_nr != 0)
+		fprintf(out, " --hosts %u", o->host_nr);
+	if (o->engine_nr != 0)
+		fprintf(out, " --nodes %u", o->engine_nr);
+	if (o->redun_fac != SIM_RF_BY_SEED)
+		fprintf(out, " --rf %u", o->redun_fac);
+	if (o->ec_data_nr != 0)
+		fprintf(out, " --ec %u", o->ec_data_nr);
+	if (o->helper_nr != 0)
+		fprintf(out, " --helpers %u", o->helper_nr);
+	if (o->event_mask != 0)
+		mask_print(out, "--only", o->event_mask, DISASTER_EVENT_NR, event_name);
+	if (o->bug != 0)
+		fprintf(out, " --bug %u", o->bug);
+}
+
 void
 cli_opts_print(FILE *out, const struct sim_opts *o)
 {
 	struct sim_opts all = *o;
 
+	if (o->scenario != SIM_SCENARIO_NONE) {
+		scenario_opts_print(out, o);
+		return;
+	}
 	opts_by_seed(&all);
 	fprintf(out, "--seed %lu --nodes %u --clients %u --targets %u --rf %u --seconds %.3f", (unsigned long)o->seed,
 		all.engine_nr, o->client_nr, o->tgt_nr, all.redun_fac, o->run_ns / 1e9);

@@ -14,6 +14,7 @@ struct cli {
 	uint32_t        fail_max; /* stop after so many failures */
 	bool            shrink, json;
 	const char     *trace_path;
+	const char     *only;     /* the argument of --only, whose names depend on the kind of run */
 	uint32_t        scale_nr; /* systems of these sizes, instead of seeds */
 	uint32_t        scale[SCALE_NR_MAX];
 	const char     *hash_path; /* a line "seed hash" for each */

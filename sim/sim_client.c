@@ -7,6 +7,8 @@
 #include "object/obj_client.h"
 #include "pool/pool_client.h"
 
+#define MS_RANK_NR_MAX 16u /* The control plane never fails, so it must not depend on hosts that die in a scenario. */
+
 static const struct dc_module *const client_modules[] = {&dc_pool_module, &dc_cont_module, &dc_obj_module};
 
 struct client_start {
@@ -18,7 +20,8 @@ struct client *
 sim_client_create(const char *user)
 {
 	struct client       *cl = NULL;
-	d_rank_t             ms_ranks[3];
+	d_rank_t             ms_ranks[MS_RANK_NR_MAX];
+	uint32_t             ms_rank_nr = sim.opts.scenario == SIM_SCENARIO_NONE ? 3 : MS_RANK_NR_MAX;
 	d_iov_t              cred = {0};
 	struct client_attr   attr = {.sys_name = "daos_server",
 				     .modules = client_modules,
@@ -31,7 +34,7 @@ sim_client_create(const char *user)
 				     .cred = &cred};
 	int                  rc;
 
-	for (uint32_t i = 0; i < MIN_OF(sim.opts.engine_nr, (uint32_t)ARRAY_NR(ms_ranks)); i++)
+	for (uint32_t i = 0; i < MIN_OF(sim.opts.engine_nr, ms_rank_nr); i++)
 		ms_ranks[attr.ms_rank_nr++] = i;
 	rc = sim_cred(user != NULL ? user : SIM_USER, &cred);
 	if (rc == 0)

@@ -275,8 +275,14 @@ pool_create_job(struct engine *eng, void *arg)
 				      .prop = prop};
 	int                    rc;
 
+	if (sim.opts.host_nr != 0) {
+		req.nodes = (struct crt_u32_array){.nr = ranks->rl_nr, .v = calloc(ranks->rl_nr, sizeof(uint32_t))};
+		for (uint32_t i = 0; i < ranks->rl_nr; i++)
+			req.nodes.v[i] = i / sim_engines_per_host();
+	}
 	uuid_copy(req.uuid, job->pool->uuid);
 	rc = dss_ult_execute(eng, DSS_TAG_SYS, create_ult, &req);
+	free(req.nodes.v);
 	daos_prop_free(prop);
 	d_rank_list_free(ranks);
 	if (rc != 0)
@@ -306,7 +312,7 @@ sim_pool_create(const char *label, uint32_t rank_nr, uint32_t svc_nr, uint64_t m
 	pool->rank_nr = rank_nr;
 	pool->svc_nr = svc_nr;
 	for (uint32_t i = 0; i < svc_nr; i++)
-		pool->svc_ranks[i] = (first + i) % rank_nr;
+		pool->svc_ranks[i] = (first + i * sim_engines_per_host()) % rank_nr;
 	snprintf(pool->label, sizeof(pool->label), "%s", label);
 	rc = sim_engine_do(&sim.engines[first], pool_create_job, &job);
 	return rc;

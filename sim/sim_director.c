@@ -137,7 +137,7 @@ director(void *arg)
 	for (uint32_t i = 0; i < sim.opts.client_nr; i++)
 		sim_client_start(&sim.clients[i], sim_client_verify);
 	wait_for(clients_ended, HEAL_NS_MAX, "verification ends");
-	sim_equal_verify();
+	sim_equal_verify(sim_pool_is_whole);
 	sim_log("verified");
 	tear_down();
 	psim_stop();

@@ -359,11 +359,13 @@ group_is_equal(const struct pool_map *map, const struct held *one, bool must)
 	for (uint32_t i = 0; i < lo->grp_size && equal; i++) {
 		const struct pl_shard *shards = &lo->shards[uoid_grp(one->oid.id_shard) * lo->grp_size];
 		const struct pl_shard *leader = pl_group_leader(lo, uoid_grp(one->oid.id_shard));
-		struct held            a = held_of(one, shards, lo->data_nr == 0 ? 0 : leader - shards);
+		struct held            a = held_of(one, shards, leader == NULL ? 0 : leader - shards);
 		struct held            b = held_of(one, shards, i);
 
 		if (lo->data_nr != 0 && !(uoid_has_cells(one->oid.id_shard) ? pl_shard_has_cells(lo, &shards[i]) : shards[i].keeps))
 			continue;
+		if (sim.opts.scenario != SIM_SCENARIO_NONE && (shards[i].status & PO_ST_FAILED) != 0)
+			continue; /* its host is dead, and no other host can take its place */
 		equal = a.hash == b.hash || a.unread || b.unread;
 		SIM_CHECK(equal || !must,
 			  "members of a group differ: container " DF_UUID " object " DF_UOID
@@ -424,7 +426,7 @@ look_around(void)
 }
 
 void
-sim_equal_verify(void)
+sim_equal_verify(bool (*is_whole)(void))
 {
 	uint64_t until = psim_now() + SETTLE_NS_MAX;
 
@@ -432,14 +434,14 @@ sim_equal_verify(void)
 		return;
 	if (all.v == NULL)
 		all.v = psim_world_alloc(HELD_MAX * sizeof(*all.v));
-	for (look_around(); all.unsettled || !sim_pool_is_whole() || left_behind() != NULL; look_around()) {
-		const struct held *left = all.unsettled || !sim_pool_is_whole() ? NULL : left_behind();
+	for (look_around(); all.unsettled || !is_whole() || left_behind() != NULL; look_around()) {
+		const struct held *left = all.unsettled || !is_whole() ? NULL : left_behind();
 
 		SIM_CHECK(psim_now() < until || left == NULL,
 			  "object " DF_UOID " is still at rank %u target %u, where it does not belong", DP_UOID(left->oid),
 			  left->rank, left->tgt);
 		SIM_CHECK(psim_now() < until, "%lu s later %s", (unsigned long)(SETTLE_NS_MAX / SIM_SEC),
-			  sim_pool_is_whole() ? "changes are prepared still" : "a target is out of service still");
+			  is_whole() ? "changes are prepared still" : "a target is out of service still");
 		psim_sleep_ns(SIM_SEC);
 	}
 	for (; all.destroyed_nr > 0; look_around()) {

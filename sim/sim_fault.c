@@ -331,7 +331,7 @@ victim(void)
 void
 sim_engine_died(struct sim_engine *se)
 {
-	if (sim.opts.scale)
+	if (sim.opts.scale || sim.opts.scenario != SIM_SCENARIO_NONE)
 		return; /* whoever killed it starts it again */
 	memory_mend(se->rank); /* or it could not start */
 	if (weather.disks_bad[se->rank])
@@ -542,11 +542,11 @@ strike_pause(void)
 	return true;
 }
 
-/** Mostly right; one in three is hours off. */
+/** One clock in three is hours off, except in scenarios, which set clocks by an event of their own. */
 static int64_t
 clock_skew(void)
 {
-	uint64_t max = psim_below(3) == 0 ? STEP_NS_MAX : SKEW_NS_MAX;
+	uint64_t max = psim_below(3) == 0 && sim.opts.scenario == SIM_SCENARIO_NONE ? STEP_NS_MAX : SKEW_NS_MAX;
 
 	weather.stepped |= max == STEP_NS_MAX;
 	return (int64_t)psim_below(2 * max) - (int64_t)max;

@@ -16,8 +16,8 @@
 
 static uint64_t changed_ns, missing; /* when, what: a bit for each of the first 64 engines */
 
-const struct pool_map *
-sim_pool_map(const struct sim_engine *se)
+const struct ds_pool *
+sim_pool_of(const struct sim_engine *se)
 {
 	const struct pool_entry *pool;
 
@@ -25,8 +25,16 @@ sim_pool_map(const struct sim_engine *se)
 		return NULL;
 	d_list_for_each(pool, &pool_module_of(se->eng)->pools, link)
 		if (uuid_compare(pool->pub.sp_uuid, sim.pools[0].uuid) == 0)
-			return pool->pub.sp_map;
+			return &pool->pub;
 	return NULL;
+}
+
+const struct pool_map *
+sim_pool_map(const struct sim_engine *se)
+{
+	const struct ds_pool *pool = sim_pool_of(se);
+
+	return pool == NULL ? NULL : pool->sp_map;
 }
 
 const struct pool_map *
@@ -79,9 +87,8 @@ is_missing(struct sim_engine *se, const struct pool_map *map)
 	return lacks || se->gone != SIM_GONE_NOT || (has && se->state != SIM_ENGINE_UP);
 }
 
-/** The replicas as the one that leads has them; 0: none does. */
-static uint32_t
-replicas(struct rdb_replica v[RDB_REPLICA_NR_MAX])
+uint32_t
+sim_service_replicas(struct rdb_replica v[RDB_REPLICA_NR_MAX])
 {
 	struct rdb *db;
 
@@ -103,7 +110,7 @@ static void
 watch_service(void)
 {
 	struct rdb_replica v[RDB_REPLICA_NR_MAX];
-	uint32_t           nr = replicas(v);
+	uint32_t           nr = sim_service_replicas(v);
 
 	for (uint32_t r = 0; r < sim.opts.engine_nr && nr > 0; r++) {
 		const struct sim_engine *se = &sim.engines[r];
@@ -141,7 +148,7 @@ bool
 sim_service_is_whole(void)
 {
 	struct rdb_replica v[RDB_REPLICA_NR_MAX];
-	uint32_t           nr = replicas(v), good_nr = 0;
+	uint32_t           nr = sim_service_replicas(v), good_nr = 0;
 
 	for (uint32_t i = 0; i < nr; i++)
 		good_nr += v[i].votes && !v[i].lost && !sim.engines[v[i].rank].svc_gone;
@@ -153,7 +160,7 @@ static bool
 may_lose(d_rank_t rank, uint32_t *svc_lost)
 {
 	struct rdb_replica v[RDB_REPLICA_NR_MAX];
-	uint32_t           nr = replicas(v);
+	uint32_t           nr = sim_service_replicas(v);
 
 	for (uint32_t i = 0; i < nr; i++) {
 		if (v[i].rank != rank)

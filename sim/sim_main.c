@@ -12,6 +12,7 @@
 #include "base/invariants.h"
 #include "base/log.h"
 #include "sim_commit.h"
+#include "sim_disaster.h"
 #include "sim_scale.h"
 
 #define RUN_S_DEFAULT     300
@@ -60,6 +61,8 @@ run_here(struct sim_opts opts, const char *trace_path, struct report *report)
 	sim_world_init(&opts);
 	if (opts.scale) {
 		sim_scale_run(&report->result);
+	} else if (opts.scenario != SIM_SCENARIO_NONE) {
+		hosts_run(opts.scenario == SIM_SCENARIO_DISASTERS ? disaster_direct : counts_direct, &report->result);
 	} else {
 		(void)sim_faults_init(opts.faults);
 		sim_workers_init();
@@ -415,6 +418,36 @@ load_all(const struct cli *cli)
 	return failed;
 }
 
+/** --count scan: the same rebuild in a small and in a large system, whose counts may differ by a factor of 2. */
+static int
+scan_compare(const struct cli *cli)
+{
+	static const uint32_t engine_nrs[] = {10, 100};
+	struct report         reports[ARRAY_NR(engine_nrs)];
+	struct sim_opts       opts = cli->opts;
+	struct sim_result    *small = &reports[0].result, *large = &reports[1].result;
+
+	for (opts.seed = cli->seed_first; opts.seed <= cli->seed_last; opts.seed++) {
+		bool failed = false;
+
+		for (uint32_t i = 0; i < ARRAY_NR(engine_nrs) && !failed; i++) {
+			struct child child;
+
+			opts.engine_nr = engine_nrs[i];
+			failed = child_start(&child, &opts, cli->trace_path) != 0 || child_end(&child, &reports[i]) != 0;
+		}
+		if (!failed && (large->scanned_nr > 2 * small->scanned_nr || large->layout_nr > 2 * small->layout_nr)) {
+			printf("a target of the large system does more than twice the work\n");
+			failed = true;
+		}
+		if (failed) {
+			printf("seed %lu FAILED\n", (unsigned long)opts.seed);
+			return 1;
+		}
+	}
+	return 0;
+}
+
 int
 main(int argc, char **argv)
 {
@@ -439,6 +472,8 @@ main(int argc, char **argv)
 	d_invariants_enabled = true;
 	if (cli_parse(&cli, argc, argv) != 0)
 		return 2;
+	if (cli.opts.scenario == SIM_SCENARIO_SCAN)
+		return scan_compare(&cli);
 	if (sim_is_load(&cli.opts))
 		return load_all(&cli);
 	return cli.scale_nr > 0 ? scale_all(&cli) : run_all(&cli);

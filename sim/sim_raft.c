@@ -128,7 +128,12 @@ sim_raft_check(void)
 	}
 }
 
-/** Of each replica, for those who look at a failure. */
+void
+sim_raft_forget(const struct sim_engine *se)
+{
+	memset(&raft_seen.replicas[se->rank * SIM_POOL_MAX], 0, SIM_POOL_MAX * sizeof(*raft_seen.replicas));
+}
+
 /** Whom it counts with. */
 static void
 conf_print(FILE *out, const struct raft *r)

@@ -22,6 +22,7 @@
 #define D_LOGFAC LOG_FAC_BIO
 #include "bio/bio_sim.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <daos_errno.h>
 #include "base/invariants.h"
@@ -30,6 +31,7 @@
 #include "platform/platform_sim.h"
 
 #define SECTOR_BYTES 512u
+#define HANG_POLL_NS (500 * NSEC_PER_MSEC) /* how often a request looks whether its disk still hangs */
 
 struct sim_write {
 	d_list_t link;
@@ -398,6 +400,30 @@ bio_sim_empty(struct bio_ram *ram)
 }
 
 void
+bio_sim_image_restore(struct bio_ram *ram, const struct bio_ram *image)
+{
+	D_ASSERT(ram->bytes == image->bytes);
+	bio_sim_empty(ram);
+	for (uint64_t b = 0; b < ram->bytes / BIO_BLOCK_BYTES; b++) {
+		if (image->durable[b] == NULL)
+			continue;
+		ram->now[b] = ram->durable[b] = block_new(ram, image->durable[b]);
+		ram->roles[b] = image->roles[b];
+	}
+}
+
+struct bio_ram *
+bio_sim_image_save(const struct bio_ram *ram)
+{
+	struct bio_ram *image;
+
+	if (bio_ram_create(ram->bytes, &image) != 0)
+		abort();
+	bio_sim_image_restore(image, ram);
+	return image;
+}
+
+void
 bio_ram_destroy(struct bio_ram *ram)
 {
 	if (ram == NULL)
@@ -504,6 +530,8 @@ sync_pause(struct bio_ram *ram, enum bio_op op)
 	if (psim_chance(ram->policy.crash_ppm))
 		psim_crash_self();
 	psim_sleep_ns(cost_ns(ram, op));
+	while (ram->policy.hangs)
+		psim_sleep_ns(HANG_POLL_NS);
 }
 
 static bool
@@ -630,6 +658,10 @@ op_due(void *arg)
 {
 	struct sim_op *op = arg;
 
+	if (op->ram->policy.hangs) {
+		psim_event_at(&op->event, psim_now() + HANG_POLL_NS);
+		return;
+	}
 	d_list_del(&op->link);
 	if (op->seg == NULL) {
 		psim_trace("flush", op->ram->node, op->seq, 0);

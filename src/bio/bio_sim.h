@@ -10,6 +10,7 @@ struct bio_sim_policy {
 	uint32_t short_ppm;                   /**< comes back short, as the kernel may */
 	uint32_t read_error_ppm, write_error_ppm;
 	uint32_t crash_ppm;                   /**< the machine stops at this very request */
+	bool     hangs;                       /**< no request completes until the policy changes */
 };
 void bio_sim_set_policy(struct bio_ram *ram, const struct bio_sim_policy *policy);
 /** The simulated process that uses it; when that is killed, so is what it has under way. */
@@ -18,6 +19,10 @@ void bio_sim_attach(struct bio_ram *ram, uint32_t node);
 void bio_sim_set_power_loss(struct bio_ram *ram, bool power_loss);
 /** Another disk of the same size takes its place. Nobody uses it. */
 void bio_sim_empty(struct bio_ram *ram);
+/** Returns a copy of the durable contents, as a snapshot of a running machine's disk has them. Free it with bio_ram_destroy(). */
+struct bio_ram *bio_sim_image_save(const struct bio_ram *ram);
+/** Replaces the contents of a disk that is not in use with those of @image. */
+void bio_sim_image_restore(struct bio_ram *ram, const struct bio_ram *image);
 /** Flip a bit somewhere in what was written of blobs with one of @roles. False: there is nothing of them. */
 bool bio_sim_rot(struct bio_ram *ram, uint32_t roles);
 /** Memory the contents take, bytes. */
