@@ -2,7 +2,7 @@
 /**
  * The course of a run with --disasters. It consists of episodes, each of which begins and ends with a healthy pool:
  *
- *     clients write ──▶ a few events ──▶ judge_outage() ──▶ hosts return ──▶ judge_recovery() ──▶ judge_health()
+ *     clients write -> a few events -> judge_outage() -> hosts return -> judge_recovery() -> judge_health()
  *
  * In some episodes the clients only read while the events strike. The system then owes more, because no host misses a write.
  */

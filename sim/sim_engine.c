@@ -8,8 +8,10 @@
 #include <daos_errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include "bio/bio_fault.h"
 #include "container/cont_server.h"
 #include "dtx/dtx_server.h"
+#include "engine/engine_internal.h"
 #include "mgmt/mgmt_server.h"
 #include "object/obj_server.h"
 #include "pool/pool_server.h"
@@ -212,6 +214,8 @@ engine_main(void *arg)
 		return;
 	}
 	SIM_CHECK(rc == 0, "%s does not start: " DF_RC, se->name, DP_RC(rc));
+	if (sim.opts.scenario != SIM_SCENARIO_NONE) /* as under daos_server */
+		bio_dev_set_time_limit(eng->devs[0].dev, ENGINE_IO_TIMEOUT_S);
 	dss_rank_set(eng, se->rank);
 	sim_seal_garble(eng);
 	ds_mgmt_set_resolver(eng, &sim_resolver, NULL);

@@ -468,10 +468,10 @@ main(int argc, char **argv)
 	tzset();                  /* else an engine that logs allocates the time zone, and leaks it */
 	signal(SIGCHLD, SIG_DFL); /* if whoever started us ignores it, wait() learns of no run's end */
 	setvbuf(stdout, out_buf, _IOLBF, sizeof(out_buf));
-	setenv("D_LOG_MASK", "CRIT", 0);
 	d_invariants_enabled = true;
 	if (cli_parse(&cli, argc, argv) != 0)
 		return 2;
+	setenv("D_LOG_MASK", cli.opts.scenario == SIM_SCENARIO_NONE ? "CRIT" : "FATAL", 0); /* faulty disks are expected there */
 	if (cli.opts.scenario == SIM_SCENARIO_SCAN)
 		return scan_compare(&cli);
 	if (sim_is_load(&cli.opts))

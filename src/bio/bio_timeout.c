@@ -21,7 +21,7 @@
 void
 bio_dev_set_time_limit(struct bio_dev *dev, uint32_t seconds)
 {
-	dev->time_limit_s = dev->ram == NULL ? seconds : 0;
+	dev->time_limit_s = dev->ram == NULL || bio_ram_takes_ring(dev->ram) ? seconds : 0;
 }
 
 void
@@ -168,7 +168,7 @@ ends_within_a_second(struct timed_read *job)
 int
 bio_timeout_pread(struct bio_dev *dev, uint64_t off, void *buf, size_t bytes)
 {
-	struct timed_read *job = dev->time_limit_s > 0 ? timed_read_start(dev, off, bytes) : NULL;
+	struct timed_read *job = dev->time_limit_s > 0 && dev->ram == NULL ? timed_read_start(dev, off, bytes) : NULL;
 	uint32_t           age_s = 0;
 	int                rc = 0;
 
