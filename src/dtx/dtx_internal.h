@@ -40,6 +40,9 @@ struct dtx_peer {
 	uint32_t           told_nr;
 	struct dtx_ref    *forgets; /**< [DTX_REF_NR_MAX], NULL: never any */
 	uint32_t           forget_nr;
+	daos_epoch_t       confirmed; /**< the highest epoch that the peer has confirmed as durable since this target's start */
+	daos_epoch_t       confirmed_stored; /**< the value of `confirmed` that was last given to the store */
+	bool               compared;         /**< the peer has told what this target had confirmed before its start */
 };
 
 /** Who may ask for the id of a committed change, besides members that have not committed it. */
@@ -86,6 +89,24 @@ struct dtx_apart {
 	daos_epoch_t since; /**< no change that was committed without them is earlier */
 };
 
+/** Has this target gone back in time? See dtx_rewind.c. The order of the states matters. */
+enum dtx_rewind_state {
+	DTX_REWIND_UNASKED,
+	DTX_REWIND_ASKING,  /**< the first round of requests to all targets is running */
+	DTX_REWIND_ASKED,   /**< each peer that was silent is asked when it is needed */
+	DTX_REWIND_FOUND,   /**< a peer has proved it, and the pool map does not record it yet */
+	DTX_REWIND_TRUSTED, /**< the shard was created or declared lost since it was opened, so no peer needs to be asked */
+};
+struct dtx_rewind {
+	enum dtx_rewind_state state;
+	daos_epoch_t          opened_bound; /**< vos_pool_epoch_max() when the shard was opened */
+	uint64_t              asking_until_ns;
+	struct ult_eventual   first_round;    /**< set when that round has ended */
+	bool                  running, woken; /**< the ULT exists; it has to take another step */
+	bool                  finding_stored;
+	bool                  announced; /**< the event was raised */
+};
+
 /** The module's part of a pool's shard: ds_pool_child.spc_dtx. */
 struct dtx_tgt {
 	struct ds_pool_child *child;
@@ -102,6 +123,7 @@ struct dtx_tgt {
 	struct dtx_place      places[DTX_PLACE_NR];
 	d_list_t              resolving; /**< changes that are being given an end: dtx_settle.c */
 	struct ult_mutex      settle_lock;
+	struct dtx_rewind     rewind;
 	uint32_t              floored; /**< version of the map for which dtx_marks_renew() was done */
 	uint32_t              settled; /**< version of the map under which all prepared before has an end */
 	d_list_t              closed;  /**< struct dtx_told: committed everywhere, the client may ask */
@@ -188,6 +210,16 @@ struct dtx_told *dtx_tell_committed(struct dtx_tgt *tgt, const struct dtx_group 
 /** Of DTX_NEEDS_PARTS: all parts are committed. */
 void dtx_told_confirmed(struct dtx_tgt *tgt, struct dtx_told *told);
 void dtx_news_free(struct dtx_tgt *tgt);
+
+/* dtx_rewind.c */
+MAY_YIELD int dtx_rewind_open(struct dtx_tgt *tgt) MUST_CHECK;
+/** The pool service has sent its map. */
+void dtx_rewind_told(struct dtx_tgt *tgt);
+/** @peer, which may be NULL, has confirmed that it stores a write of @epoch durably. */
+void dtx_rewind_witness(struct dtx_peer *peer, daos_epoch_t epoch);
+/** Stores what @peer, which may be NULL, has confirmed. Call it before a flush that happens anyway. */
+MAY_YIELD void dtx_rewind_store(struct dtx_peer *peer);
+MAY_YIELD int  dtx_answer_confirmed(struct dtx_tgt *tgt, crt_rpc_t *rpc) MUST_CHECK;
 
 /* dtx_ids.c: struct ds_pool_dtx_ops */
 MAY_YIELD int dtx_ids_look(struct ds_pool_child *child, daos_epoch_t before, struct ds_pool_ids *ret_ids) MUST_CHECK;

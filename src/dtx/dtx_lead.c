@@ -335,16 +335,19 @@ dtx_lead_send(struct dtx_lead *lead, const struct dtx_request_ops *ops, void *ar
 static int
 ask_settle(struct dtx_ask *ask)
 {
-	int  rc = ask->rc != 0 ? ask->rc : ask->lead->ops->answer(ask->lead->arg, ask->rpc, &ask->csum);
-	bool lacks_values = rc > 0;
+	int              rc = ask->rc != 0 ? ask->rc : ask->lead->ops->answer(ask->lead->arg, ask->rpc, &ask->csum);
+	bool             lacks_values = rc > 0;
+	struct dtx_peer *peer;
 
 	crt_req_decref(ask->rpc);
 	ask->rpc = NULL;
 	rc = lacks_values ? -rc : rc;
 	if (rc == 0 || D_PLANTED(D_PLANTED_REFUSED))
 		ask->has = ask->version;
-	if (rc == 0 && dtx_peer_get(ask->lead->tgt, &ask->to) != NULL)
-		dtx_lease_heard(dtx_peer_get(ask->lead->tgt, &ask->to), ask->sent_ns, ask->version, ask->lead->att.epoch);
+	peer = rc == 0 ? dtx_peer_get(ask->lead->tgt, &ask->to) : NULL;
+	dtx_rewind_witness(peer, ask->lead->att.epoch);
+	if (peer != NULL)
+		dtx_lease_heard(peer, ask->sent_ns, ask->version, ask->lead->att.epoch);
 	else
 		ask->next_ns = plat_now_ns() + PAUSE_NS;
 	if (rc == -DER_STALE)

@@ -240,13 +240,38 @@ check_version(struct dtx_tgt *tgt, const struct dtx_call_in *in, struct dtx_call
 	return -DER_AGAIN;
 }
 
+/** Returns 0 if the request may be served now. */
+MAY_YIELD static int
+admit_call(struct dtx_tgt *tgt, crt_rpc_t *rpc, struct refs refs)
+{
+	const struct dtx_call_in *in = rpc->cr_input;
+	struct dtx_member         from = {rpc->cr_ep.ep_rank, in->tgt};
+	int                       rc = check_version(tgt, in, rpc->cr_output);
+
+	if (rc == 0 && in->op == DTX_COMMIT) {
+		struct dtx_peer *peer = dtx_peer_get(tgt, &from);
+
+		for (uint32_t i = 0; i < refs.nr; i++)
+			dtx_rewind_witness(peer, refs.v[i].epoch);
+		dtx_rewind_store(peer);
+	}
+	/* The replies to these requests say nothing about this target's data. */
+	if (rc != 0 || in->op == DTX_COMMIT || in->op == DTX_FORGET || in->op == DTX_PING || in->op == DTX_KNOWS)
+		return rc;
+	rc = dtx_rewind_check(tgt->child, &from);
+	return rc != 0 ? rc : check_version(tgt, in, rpc->cr_output);
+}
+
 MAY_YIELD static int
 serve(struct dtx_tgt *tgt, crt_rpc_t *rpc)
 {
 	const struct dtx_call_in *in = rpc->cr_input;
 	struct refs               refs = {in->refs.iov_buf, in->refs.iov_len / sizeof(struct dtx_ref)};
-	int                       rc = check_version(tgt, in, rpc->cr_output);
+	int                       rc;
 
+	if (in->op == DTX_CONFIRMED)
+		return dtx_answer_confirmed(tgt, rpc);
+	rc = admit_call(tgt, rpc, refs);
 	if (rc == 0 && dtx_target_is_stale(tgt->child))
 		rc = -DER_AGAIN;
 	if (rc != 0)
@@ -311,7 +336,7 @@ dtx_call_handler(crt_rpc_t *rpc)
 	}
 	if (rc == 0)
 		rc = vos_pool_sight(child->spc_vos);
-	if (rc == 0 && in->op != DTX_LACKS && in->op != DTX_CONTS &&
+	if (rc == 0 && in->op != DTX_LACKS && in->op != DTX_CONTS && in->op != DTX_CONFIRMED &&
 	    in->op != DTX_KNOWS) /* whoever asks for these does not read by it */
 		dtx_answering(child, &(struct dtx_member){rpc->cr_ep.ep_rank, in->tgt}, crt_req_life(rpc));
 	if (child != NULL)

@@ -57,6 +57,10 @@ child_open(struct ds_pool_child *child)
 	if (tgt == NULL)
 		return -DER_NOMEM;
 	tgt->child = child;
+	if (dtx_rewind_open(tgt) != 0) {
+		free(tgt);
+		return -DER_NOMEM;
+	}
 	tgt->opened_ns = plat_boot_ns();
 	d_hash_init(&tgt->attempts, attempt_eq);
 	for (uint32_t i = 0; i < DTX_BUCKET_NR; i++)
@@ -140,6 +144,7 @@ child_told(struct ds_pool_child *child)
 {
 	struct dtx_tgt *tgt = child->spc_dtx;
 
+	dtx_rewind_told(tgt);
 	if (tgt->filled && (child->spc_pool->sp_tgt_status[child->spc_tgt_idx] & PO_ST_HAS_ALL) != 0)
 		tgt->filled = vos_pool_set_whole_to(child->spc_vos, DAOS_EPOCH_MAX) != 0;
 }

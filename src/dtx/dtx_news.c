@@ -169,6 +169,7 @@ tell_ult(void *arg)
 		(void)!ult_eventual_timedwait(&tgt->stop, rc == 0 ? GATHER_NS : PAUSE_NS, &value);
 		if (tgt->stopping)
 			break;
+		dtx_rewind_store(peer);
 		rc = peer->told_nr > 0 ? tell_commits(peer) : 0;
 		if (rc == 0 && peer->forget_nr > 0) {
 			uint32_t nr = peer->forget_nr;

@@ -17,21 +17,22 @@
 #define DTX_REF_NR_MAX    4096u /**< of a request or reply */
 
 enum dtx_op {
-	DTX_COMMIT,  /**< these were committed: commit them; answered when that is durable */
-	DTX_FORGET,  /**< nobody will ask for these ids again */
-	DTX_DROP,    /**< these never were: answered when that is durable, and none of them is taken later */
-	DTX_QUERY,   /**< what has become of these? Answers with their states; what it has, it has durably */
-	DTX_HELLO,   /**< the sender leads now. Answers with what is prepared here in groups it leads */
-	DTX_ASK,     /**< to the leader: what has become of these? Answers with their states */
-	DTX_PING,    /**< the answer is what counts: dtx_lease.c */
-	DTX_CONTS,   /**< answers with the containers that are here, after that of the first ref */
-	DTX_IDS,     /**< answers with what is committed here in the container of the first ref, after its id, up to its epoch */
-	DTX_OUTCOME, /**< to the leader of the group that decides a transaction: what became of it? Answers with its state */
-	DTX_END,     /**< to the leader of a part: the outcome, as its state. Answered when the part has ended there */
-	DTX_MERGED,  /**< answers with the epoch up to which the container of the first ref was aggregated here */
-	DTX_LACKS,   /**< from one that left with the map version in the first ref's epoch: since when may it lack changes?
+	DTX_COMMIT,    /**< these were committed: commit them; answered when that is durable */
+	DTX_FORGET,    /**< nobody will ask for these ids again */
+	DTX_DROP,      /**< these never were: answered when that is durable, and none of them is taken later */
+	DTX_QUERY,     /**< what has become of these? Answers with their states; what it has, it has durably */
+	DTX_HELLO,     /**< the sender leads now. Answers with what is prepared here in groups it leads */
+	DTX_ASK,       /**< to the leader: what has become of these? Answers with their states */
+	DTX_PING,      /**< the answer is what counts: dtx_lease.c */
+	DTX_CONTS,     /**< answers with the containers that are here, after that of the first ref */
+	DTX_IDS,       /**< answers with what is committed here in the container of the first ref, after its id, up to its epoch */
+	DTX_OUTCOME,   /**< to the leader of the group that decides a transaction: what became of it? Answers with its state */
+	DTX_END,       /**< to the leader of a part: the outcome, as its state. Answered when the part has ended there */
+	DTX_MERGED,    /**< answers with the epoch up to which the container of the first ref was aggregated here */
+	DTX_LACKS,     /**< from one that left with the map version in the first ref's epoch: since when may it lack changes?
 			  The clock of that ref's id is the earliest epoch that it knows of itself, or 0 */
-	DTX_KNOWS,   /**< answered when the sender's version of the map is known. It gives no right to read */
+	DTX_KNOWS,     /**< answered when the sender's version of the map is known. It gives no right to read */
+	DTX_CONFIRMED, /**< answers, under any map, with the highest epoch that the sender has confirmed as durable: dtx_rewind.c */
 	DTX_OP_NR
 };
 enum dtx_ref_state { DTX_REF_UNKNOWN, DTX_REF_PREPARED, DTX_REF_COMMITTED };

@@ -31,13 +31,16 @@ dtx_call(struct dtx_tgt *tgt, const struct dtx_member *to, enum dtx_op op, const
 	struct dtx_call_out *out;
 	struct dtx_call_in  *in;
 	crt_rpc_t           *rpc;
-	int                  rc = crt_req_create(dss_self()->dx_ctx, &ep, DTX_OPC_CALL, &rpc);
+	uint32_t             version = pool->sp_map_version; /* the caller has decided by this map */
+	int                  rc = op == DTX_CONFIRMED || op == DTX_KNOWS || op == DTX_FORGET ? 0 : dtx_rewind_check(tgt->child, to);
 
+	if (rc == 0)
+		rc = crt_req_create(dss_self()->dx_ctx, &ep, DTX_OPC_CALL, &rpc);
 	if (rc != 0)
 		return rc;
 	in = rpc->cr_input;
 	uuid_copy(in->pool.b, pool->sp_uuid);
-	in->map_version = pool->sp_map_version;
+	in->map_version = version;
 	in->op = op;
 	in->tgt = tgt->child->spc_tgt_idx;
 	d_iov_set(&in->refs, (void *)refs, nr * sizeof(*refs));
@@ -49,7 +52,7 @@ dtx_call(struct dtx_tgt *tgt, const struct dtx_member *to, enum dtx_op op, const
 		rc = out->rc;
 	if (rc == 0)
 		rc = out->refs.iov_len % sizeof(*refs) == 0 ? dtx_refs_align(rpc, &out->refs) : -DER_PROTO;
-	if (rc == 0 && peer != NULL && out->map_version == in->map_version && op != DTX_KNOWS)
+	if (rc == 0 && peer != NULL && out->map_version == in->map_version && op != DTX_KNOWS && op != DTX_CONFIRMED)
 		dtx_lease_heard(peer, sent_ns, in->map_version, clock);
 	if (rc == -DER_STALE)
 		ds_pool_behind(pool);
@@ -363,8 +366,10 @@ greet(struct dtx_tgt *tgt, struct dtx_peer *peer, uint32_t version)
 MAY_YIELD int
 dtx_take_over(struct dtx_tgt *tgt, const struct dtx_group *group)
 {
-	int rc = tgt->settled == group->version ? 0 : dtx_settle(tgt);
+	int rc = dtx_rewind_check(tgt->child, NULL);
 
+	if (rc == 0 && tgt->settled != group->version)
+		rc = dtx_settle(tgt);
 	for (uint32_t i = 0; i < group->nr && rc == 0; i++) {
 		struct dtx_peer *peer = dtx_peer_get(tgt, &group->others[i]);
 

@@ -244,6 +244,10 @@ obj_member_begin(struct obj_call *call)
 		return -DER_NOTSUPPORTED;
 	call->cells = (call->in->flags & OBJ_RF_CELLS) != 0;
 	rc = check_leader(call);
+	if (rc == 0)
+		rc = dtx_rewind_check(call->hdl->sch_pool, &call->leader);
+	if (rc == 0 && call->in->map_version != call->hdl->sch_pool->spc_pool->sp_map_version) /* it has changed meanwhile */
+		rc = check_leader(call);
 	if (rc != 0)
 		return rc;
 	call->dti = call->in->dti;

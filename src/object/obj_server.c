@@ -516,6 +516,8 @@ obj_call_look(struct obj_call *call, int (*look)(struct obj_call *call, const vo
 
 	call_check(call);
 	D_ASSERT(call->access == OBJ_READS);
+	if ((call->joint || call->copies) && dtx_rewind_check(call->hdl->sch_pool, NULL) != 0)
+		return -DER_AGAIN;
 	do {
 		version = call->hdl->sch_pool->spc_pool->sp_map_version;
 		rc = look(call, call->in);

@@ -70,6 +70,8 @@ extern struct dss_module_key pool_module_key;
 /* pool_target.c */
 /** Open the shards of a pool that exist on this engine, but for damaged ones. Does nothing for a pool that is open. */
 MAY_YIELD int  pool_start(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr) MUST_CHECK;
+/** pool_start() for shards that were just created. */
+MAY_YIELD int  pool_start_created(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr) MUST_CHECK;
 MAY_YIELD void pool_stop(struct engine *eng, const uuid_t uuid);
 MAY_YIELD void pool_stop_all(struct engine *eng);
 /** Four numbers a target: see POOL_QUERY_TGTS. @ret_v is free()d. Their pool_scrub_counts() are added to @scrub, unless NULL. */
@@ -136,6 +138,10 @@ MAY_YIELD int pool_svc_disk_lost(struct pool_svc *svc, const struct pool_map_cha
 MAY_YIELD int pool_svc_shard_damaged(struct pool_svc *svc, const struct pool_map_change_in *in) MUST_CHECK;
 /** POOL_MAP_DISK_FAILED. Errors: RF the pool cannot go on without them */
 MAY_YIELD int pool_svc_disk_failed(struct pool_svc *svc, const struct pool_map_change_in *in) MUST_CHECK;
+
+/* pool_rewound.c */
+/** POOL_MAP_SHARD_REWOUND. Errors: MISMATCH the report was made under another map */
+MAY_YIELD int pool_svc_shard_rewound(struct pool_svc *svc, const struct pool_map_change_in *in) MUST_CHECK;
 
 /* pool_svc.c */
 extern const struct rsvc_ops pool_rsvc_ops;

@@ -31,6 +31,7 @@ struct ds_pool {
 	_Atomic uint64_t sp_apart_clock;   /**< the engine's when one was out of service after that; 0: none is */
 	_Atomic uint8_t *sp_tgt_status;  /**< [sp_tgt_nr] PO_COMP_ST_* in sp_map; set before sp_map_version */
 	uint32_t         sp_tgt_nr;      /**< targets of this engine it has shards on: 0 .. sp_tgt_nr - 1 */
+	bool             sp_creating;    /**< the shards that are being opened were created a moment ago */
 	bool             sp_has_props;   /**< the service has sent the properties that targets act upon; on xstream 0 */
 	struct cont_iv  *sp_iv;          /**< the pool's incast variables, kept by the container module; on xstream 0 */
 };
@@ -102,6 +103,11 @@ const struct ds_pool_dtx_ops *ds_pool_dtx_ops(struct engine *eng);
 /** On a target xstream: counted reference, or NULL when the pool isn't there. */
 struct ds_pool_child *ds_pool_child_lookup(const uuid_t uuid);
 void ds_pool_child_put(struct ds_pool_child *child);
+/**
+ * Has the pool service exclude this target, whose storage has gone back in time. Raises an event unless *@announced, and sets that.
+ * Errors: MISMATCH the service has a newer map | those of asking the service
+ */
+MAY_YIELD int ds_pool_child_rewound(struct ds_pool_child *child, bool *announced) MUST_CHECK;
 /** On any xstream of the engine. */
 struct ds_pool *ds_pool_lookup(struct engine *eng, const uuid_t uuid);
 void ds_pool_put(struct ds_pool *pool);

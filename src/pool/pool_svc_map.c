@@ -404,6 +404,8 @@ pool_op_map_change(struct pool_svc *svc, crt_rpc_t *rpc)
 
 	if (rpc->cr_ep.ep_rank == CRT_NO_RANK)
 		return -DER_NO_PERM;
+	if (in->change == POOL_MAP_SHARD_REWOUND)
+		return pool_svc_shard_rewound(svc, in);
 	if (in->change >= POOL_MAP_DISK_FAILED && in->change <= POOL_MAP_SHARD_DAMAGED)
 		return storage_change(svc, in);
 	if (in->change >= POOL_MAP_REBUILD && in->change < POOL_MAP_CHANGE_NR)

@@ -583,7 +583,7 @@ children_start(struct ds_pool *pool)
 }
 
 MAY_YIELD static int
-start_locked(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr)
+start_locked(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr, bool created)
 {
 	struct pool_module *pm = pool_module_of(eng);
 	struct ds_pool     *pool = ds_pool_lookup(eng, uuid);
@@ -598,7 +598,9 @@ start_locked(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr)
 	pool = pool_alloc(eng, uuid, tgt_nr);
 	if (pool == NULL)
 		return -DER_NOMEM;
+	pool->sp_creating = created;
 	rc = children_start(pool);
+	pool->sp_creating = false;
 	if (rc != 0) {
 		pool_metrics_remove(pool);
 		ds_pool_put(pool);
@@ -611,16 +613,28 @@ start_locked(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr)
 	return 0;
 }
 
-MAY_YIELD int
-pool_start(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr)
+MAY_YIELD static int
+start_unless_stopping(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr, bool created)
 {
 	struct pool_module *pm = pool_module_of(eng);
 	int                 rc;
 
 	ult_mutex_lock(&pm->start_stop);
-	rc = pm->stopping ? -DER_SHUTDOWN : start_locked(eng, uuid, tgt_nr);
+	rc = pm->stopping ? -DER_SHUTDOWN : start_locked(eng, uuid, tgt_nr, created);
 	ult_mutex_unlock(&pm->start_stop);
 	return rc;
+}
+
+MAY_YIELD int
+pool_start(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr)
+{
+	return start_unless_stopping(eng, uuid, tgt_nr, false);
+}
+
+MAY_YIELD int
+pool_start_created(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr)
+{
+	return start_unless_stopping(eng, uuid, tgt_nr, true);
 }
 
 MAY_YIELD static void

@@ -129,7 +129,7 @@ make_all(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr, const struct vo
 	if (rc == 0)
 		rc = mark_set(uuid, false);
 	if (rc == 0)
-		rc = pool_start(eng, uuid, tgt_nr);
+		rc = pool_start_created(eng, uuid, tgt_nr);
 	if (rc != 0) {
 		undo = dss_tgt_collective(eng, unmake_on, &make);
 		if (undo == 0)

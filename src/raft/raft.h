@@ -134,6 +134,7 @@ struct raft_log {
 /** What a leader knows of a server. */
 struct raft_peer {
 	uint64_t match;      /**< stored there, and as here */
+	uint64_t match_stamp; /**< our time when `match` last rose */
 	uint64_t next;       /**< the next entry to send */
 	uint64_t stamp;      /**< the newest of our times that came back */
 	uint64_t sent_stamp; /**< when entries were sent last */

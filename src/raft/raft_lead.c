@@ -260,7 +260,10 @@ accepted(struct raft *r, uint32_t i, const struct raft_msg *m)
 {
 	struct raft_peer *p = &r->peers[i];
 
-	p->match = MAX_OF(p->match, m->index);
+	if (m->index > p->match) {
+		p->match = m->index;
+		p->match_stamp = r->stamp;
+	}
 	if (p->snap_index != 0) {
 		p->next = p->match + 1;
 		if (p->match < p->snap_index)
@@ -283,6 +286,11 @@ refused(struct raft *r, uint32_t i, const struct raft_msg *m)
 	struct raft_peer *p = &r->peers[i];
 	uint64_t          part;
 
+	/* The follower refuses an entry after it has acknowledged it. So it was started from an older image of its log. */
+	if (p->snap_index == 0 && m->extra > 0 && m->extra <= p->match && m->stamp > p->match_stamp) {
+		p->match = 0;
+		p->next = m->extra + 1;
+	}
 	if (p->snap_index != 0 || m->extra <= p->match || m->extra >= p->next || (p->probing && m->extra + 1 != p->next))
 		return; /* an answer to something older */
 	part = MIN_OF(raft_log_seek(&r->log, m->index, m->log_term), m->extra - 1);

@@ -13,6 +13,7 @@
 #include "vos/vos_dtx_rec.h"
 #include "vos/vos_pack.h"
 #include "vos/vos_parcel.h"
+#include "vos/vos_peers.h"
 
 #define BLOB_IS_PARCEL 1u /**< added to its offset, which is even */
 
@@ -626,6 +627,8 @@ pool_walk(struct vos_pool *pool, struct vos_repair *repair)
 		rc = gc_orphans_check(&w);
 	if (rc == 0)
 		rc = space_check(&w);
+	if (rc == 0)
+		rc = vos_peers_check(pool);
 	if (rc == 0)
 		rc = account_check(&w, &pool->df->obj_nr, w.obj_nr, "objects are counted wrong");
 	free(w.packed);

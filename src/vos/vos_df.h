@@ -44,10 +44,18 @@ struct vos_pool_df {
 	uint64_t            scrub[2];    /**< struct vos_scrub_mark */
 	uint64_t            untidy_max;  /**< nothing later has left work for aggregation; 0: not known */
 	struct vos_btree_df packs;       /**< block -> vos_pack_df */
-	uint64_t            reserved2[3];
+	uint64_t            reserved2[1];
+	struct vos_btree_df peers; /**< peer -> vos_peer_df */
 };
 #define VOS_POOL_BYTES_V3 offsetof(struct vos_pool_df, epoch_max)
 _Static_assert(sizeof(struct vos_pool_df) == 192 && VOS_POOL_BYTES_V3 == 112, "durable layout");
+
+/** See vos_peers.h. */
+struct vos_peer_df {
+	uint64_t peer;
+	uint64_t epoch;
+};
+_Static_assert(sizeof(struct vos_peer_df) == 16, "durable layout");
 
 struct vos_cont_df {
 	unsigned char       uuid[16];

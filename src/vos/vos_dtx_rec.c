@@ -309,8 +309,9 @@ vos_dtx_committed_add(struct vos_cont *cont, const struct dtx_id *id, daos_epoch
 {
 	struct vos_btree      tree = vos_dtx_committed_tree(cont->pool, cont->df);
 	struct vos_dtx_ent_df ent = {.id = *id, .value = epoch};
+	int                   rc = vos_epoch_note(cont->pool, epoch); /* An ID may come without any value. */
 
-	return vos_btree_insert(&tree, id, &ent);
+	return rc != 0 ? rc : vos_btree_insert(&tree, id, &ent);
 }
 
 int

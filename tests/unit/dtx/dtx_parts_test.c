@@ -95,10 +95,26 @@ tx_make(uint32_t nr, uint32_t csum)
 		.id = dtx_part_id(&tx.decider.id, 1), .oid = dw_oid_led_by(1, 3, 0), .dkey = 7, .csum = 1, .note = &tx.note};
 }
 
+/** A leader refuses the first part that it gets, because it does not know what was read before. This fixture does not retry. */
+static void
+part_leader_prepare(void)
+{
+	uint32_t        self = dw_self()->rank;
+	struct dtx_lead lead;
+
+	dw_be(dw_leader(tx.part.oid));
+	assert_int_equal(dtx_watch(&dw_self()->child), 0);
+	assert_int_equal(dtx_lead_prepare(&lead, &dw_self()->hdls[0], &tx.part.id, tx.part.oid, NULL), 0);
+	dw_be(self);
+	assert_int_equal(dtx_lead_prepare(&lead, &dw_self()->hdls[0], &tx.decider.id, tx.decider.oid, NULL), 0);
+	ult_sleep_ns(NSEC_PER_MSEC);
+}
+
 static void
 tx_start(uint32_t nr, uint32_t csum)
 {
 	tx_make(nr, csum);
+	part_leader_prepare();
 	assert_int_equal(ult_create(NULL, ULT_POOL_GENERIC, decider_ult, NULL, 0, &tx.ult), 0);
 }
 
@@ -550,6 +566,7 @@ run_read_ahead(void)
 	daos_unit_oid_t oid = dw_oid_led_by(0, 2, 0);
 	daos_epoch_t    epoch = 0;
 
+	assert_int_equal(dtx_rewind_check(&tgt->child, NULL), 0);
 	dw_down(1);
 	dw_down(2);
 	assert_int_equal(dtx_read_begin(&tgt->child, tgt->hdls[0].sch_cont_uuid, oid, NULL, &epoch), -DER_AGAIN);

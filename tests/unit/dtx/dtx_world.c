@@ -229,6 +229,16 @@ dw_map_set(uint32_t tgt, uint32_t status)
 			dw_map_give(&dw.tgts[i]);
 }
 
+MAY_YIELD int
+ds_pool_child_rewound(struct ds_pool_child *child, bool *announced)
+{
+	dw.event_nr += !*announced;
+	*announced = true;
+	if (dw.report_rc == 0)
+		dw_map_set(dw_self()->rank, PO_COMP_ST_DOWN | PO_ST_LOST);
+	return dw.report_rc;
+}
+
 /* ---- engines come and go ---- */
 
 static const struct ds_pool_dtx_ops *
@@ -553,6 +563,10 @@ dw_store_handler(crt_rpc_t *rpc)
 	tgt->child.spc_ref++;
 	out->csum = 1;
 	out->rc = check_leader(tgt, in, leader.rank);
+	if (out->rc == 0)
+		out->rc = dtx_rewind_check(&tgt->child, &leader);
+	if (out->rc == 0)
+		out->rc = check_leader(tgt, in, leader.rank);
 	if (out->rc == 0)
 		out->rc = member_store(tgt, &in->change);
 	if (out->rc == 0)

@@ -43,7 +43,11 @@ struct vos_pool {
 	struct dw_rec recs[DW_RECS_MAX];
 	uint32_t      rec_nr;
 	daos_epoch_t  reserved;       /**< vos_pool_epoch_reserve() */
+	daos_epoch_t  kept_max;       /**< the highest epoch that was ever durable */
 	daos_epoch_t  whole_to;       /**< vos_pool_whole_to() */
+	struct dw_peers {
+		daos_epoch_t epochs[DW_TGTS_MAX + 1]; /**< by rank; the last is for any other key */
+	} peers, peers_kept;                          /**< vos_peer_epoch(), at present and after a power failure */
 	uint32_t      full_nr;        /**< so many changes more find no space, */
 	uint32_t      commit_full_nr; /**< and so many commits */
 	uint32_t      abort_full_nr;
@@ -96,6 +100,8 @@ extern struct dw {
 	uint64_t         rand;                          /**< state of dw_rand() */
 	uint64_t         fill_ns;                       /**< values take so long to arrive at a member */
 	enum dw_fate (*fate)(const struct dw_msg *msg); /**< NULL: all arrive */
+	int      report_rc;                             /**< of ds_pool_child_rewound(); 0: the target is excluded as lost */
+	uint32_t event_nr;                              /**< events that it has raised */
 	uint32_t op_nr[DTX_OP_NR + 1];                  /**< requests sent */
 } dw;
 

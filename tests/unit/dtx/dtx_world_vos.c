@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Stores that keep records of changes, as vos/vos_dtx.h promises it: what is not waited for may be undone by a power failure. */
 #include "dtx_world.h"
+#include "vos/vos_peers.h"
 
 #include <string.h>
 
@@ -39,8 +40,16 @@ dw_rec(uint32_t tgt, const struct dtx_id *id)
 void
 dw_store_flush(struct dw_tgt *tgt)
 {
-	for (uint32_t i = 0; tgt->up && i < tgt->vos.rec_nr; i++)
-		tgt->vos.recs[i].kept = tgt->vos.recs[i].now;
+	if (!tgt->up)
+		return;
+	for (uint32_t i = 0; i < tgt->vos.rec_nr; i++) {
+		struct dw_rec *rec = &tgt->vos.recs[i];
+
+		rec->kept = rec->now;
+		if (rec->now.state != VOS_DTX_UNKNOWN)
+			tgt->vos.kept_max = MAX_OF(tgt->vos.kept_max, rec->epoch);
+	}
+	tgt->vos.peers_kept = tgt->vos.peers;
 }
 
 void
@@ -48,6 +57,7 @@ dw_store_crash(struct dw_tgt *tgt)
 {
 	for (uint32_t i = 0; i < tgt->vos.rec_nr; i++)
 		tgt->vos.recs[i].now = tgt->vos.recs[i].kept;
+	tgt->vos.peers = tgt->vos.peers_kept;
 }
 
 /** The log is written: what came before is durable, too. */
@@ -182,6 +192,27 @@ MAY_YIELD int
 vos_pool_epoch_reserve(struct vos_pool *pool, daos_epoch_t epoch)
 {
 	pool->reserved = MAX_OF(pool->reserved, epoch);
+	return 0;
+}
+
+/** The lowest bound that a real store may have: writes that were lost in a crash do not count. */
+daos_epoch_t
+vos_pool_epoch_max(const struct vos_pool *pool)
+{
+	return MAX_OF(pool->reserved, pool->kept_max);
+}
+
+MAY_YIELD int
+vos_peer_epoch(struct vos_pool *pool, uint64_t peer, daos_epoch_t *ret_epoch)
+{
+	*ret_epoch = pool->peers.epochs[MIN_OF(peer >> 32, (uint64_t)DW_TGTS_MAX)];
+	return 0;
+}
+
+MAY_YIELD int
+vos_peer_set_epoch(struct vos_pool *pool, uint64_t peer, daos_epoch_t epoch)
+{
+	pool->peers.epochs[MIN_OF(peer >> 32, (uint64_t)DW_TGTS_MAX)] = epoch;
 	return 0;
 }
 

@@ -545,6 +545,32 @@ test_restart(void **state)
 	assert_int_equal(r->leader, 1);
 }
 
+/** A follower starts from an older image of its log. Its leader sends again what the follower had acknowledged. */
+static void
+test_older_image(void **state)
+{
+	struct raft      *r = &nodes[3].raft;
+	struct raft_saved saved;
+	struct raft_opts  opts;
+	uint64_t          image_last;
+
+	begin_led(3, 0);
+	opts = r->opts;
+	saved = (struct raft_saved){.start_index = 1, .term = r->term, .vote = r->vote};
+	image_last = r->log.last;
+	for (uint32_t i = 0; i < 3; i++)
+		assert_int_equal(propose(1, 1), 0);
+	settle();
+	assert_int_equal(r->log.last, image_last + 3);
+	raft_fini(r);
+	assert_int_equal(raft_init(r, 3, &opts, &saved), 0);
+	for (uint64_t i = 1; i <= image_last; i++)
+		assert_int_equal(raft_load(r, &nodes[3].log[i]), 0);
+	assert_int_equal(raft_start(r, now_ns, false), 0);
+	pass(E_NS / 2);
+	assert_int_equal(raft_apply_index(r), image_last + 3);
+}
+
 /* ---- snapshots ---- */
 
 /** One whose entries are here takes nothing away: others may count on what follows. */
@@ -822,6 +848,7 @@ main(void)
 		cmocka_unit_test_teardown(test_flow, end),
 		cmocka_unit_test_teardown(test_lost_entries, end),
 		cmocka_unit_test_teardown(test_restart, end),
+		cmocka_unit_test_teardown(test_older_image, end),
 		cmocka_unit_test_teardown(test_snapshot_of_what_is_here, end),
 		cmocka_unit_test_teardown(test_handover_lost, end),
 		cmocka_unit_test_teardown(test_leader_ended, end),

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Single situations: full pools, failed and concurrent operations, life of pools and containers,
  * cost. */
+#include "vos/vos_peers.h"
 #include "vos_test_util.h"
 #include "base/util.h"
 #include "umem/umem.h"
@@ -462,6 +463,26 @@ the_floor_counts_as_stored(void **state)
 	rig_fini(&rig);
 }
 
+/** The next write makes them durable. There are enough of them for a tree of two levels. */
+static void
+epochs_of_peers_are_kept(void **state)
+{
+	struct rig   rig;
+	daos_epoch_t epoch;
+
+	rig_init(&rig, RIG_VOLATILE, &(struct rig_size){4 << 20, 0});
+	for (uint64_t i = 0; i < 200; i++)
+		assert_int_equal(vos_peer_set_epoch(rig.pool, i % 100 << 32, 1000 + i), 0);
+	assert_int_equal(value_write(rig.cont, "d", "a", 10, 0, "abc", 4), 0);
+	rig_reopen(&rig);
+	for (uint64_t i = 0; i <= 100; i++) {
+		assert_int_equal(vos_peer_epoch(rig.pool, i << 32, &epoch), 0);
+		assert_int_equal(epoch, i < 100 ? 1100 + i : 0);
+	}
+	assert_int_equal(vos_pool_check(rig.pool), 0);
+	rig_fini(&rig);
+}
+
 /** Record size of what is at @idx. */
 static uint64_t
 record_size(struct vos_cont *cont, uint64_t dkey, uint64_t epoch, uint64_t idx)
@@ -863,6 +884,7 @@ group(void)
 		cmocka_unit_test(one_kind_of_value_an_akey),
 		cmocka_unit_test(writes_below_the_floor_are_refused),
 		cmocka_unit_test(the_floor_counts_as_stored),
+		cmocka_unit_test(epochs_of_peers_are_kept),
 		cmocka_unit_test(nothing_has_no_record_size),
 		cmocka_unit_test(newest_change_without_a_key_query),
 		cmocka_unit_test(quiet_changes),

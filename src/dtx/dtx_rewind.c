@@ -1,0 +1,341 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * Detects a target that has gone back in time: it was started from an older image of its disk, or the disk has lost flushed writes.
+ *
+ * Each target is a witness for its peers. It remembers the highest epoch that each peer has confirmed as durable: a member confirms
+ * by its reply to the leader, and a leader by announcing the commit. The witness stores that epoch together with the next batch of
+ * commits, so no write waits for it.
+ *
+ * A store always records a bound above all of its epochs (vos_pool_epoch_max()). After a crash, that bound is therefore still above
+ * all that the target has confirmed. A starting target asks its witnesses, and compares their replies with the bound that it had
+ * when it was opened. A higher reply proves that confirmed writes are missing.
+ *
+ *     UNASKED ──▶ ASKING ──▶ ASKED ──▶ FOUND ──▶ TRUSTED
+ *                    └───────────────────▲          ▲  from any state, when the pool map says that the target's data is lost
+ *
+ * The rules, which tests/unit/dtx/dtx_rewind_test.c covers:
+ *  - A target confirms nothing to a peer, and tells it nothing about its data, before it has compared with that peer. So the peer's
+ *    first reply speaks only of earlier starts.
+ *  - A target serves no replicated object before it has tried all targets in service, or FIRST_ROUND_NS have passed. One witness is
+ *    enough, so the target is found even if the other members of a group are gone.
+ *  - A target that was found serves no replicated object until the pool map records the loss. The finding survives a restart.
+ *  - While the map records the loss, the target raises its bound to the present. Its witnesses' old replies then prove nothing.
+ *
+ * The bound advances in steps of 134 ms. An image is not detected if no confirmed write is later than the image's bound.
+ */
+#define D_LOGFAC LOG_FAC_DTX
+#include <daos_errno.h>
+#include "base/log.h"
+#include "base/planted.h"
+#include "dtx/dtx_internal.h"
+#include "platform/platform.h"
+#include "vos/vos_peers.h"
+
+#define FIRST_ROUND_NS (1 * NSEC_PER_SEC) /**< silent peers delay the start of service by at most this time */
+#define ASKER_NR       8u                 /**< ranks that are asked at the same time */
+#define NEW_MAP_NS     (50 * NSEC_PER_MSEC)
+#define RETRY_NS       (1 * NSEC_PER_SEC)
+/** Takes the place of a peer in the store. A stored epoch other than 0 means that this target was found to have gone back. */
+#define FINDING_KEY UINT64_MAX
+
+static uint64_t
+store_key(const struct dtx_member *who)
+{
+	return (uint64_t)who->rank << 32 | who->tgt_idx;
+}
+
+/* ---- the witness ---- */
+
+void
+dtx_rewind_witness(struct dtx_peer *peer, daos_epoch_t epoch)
+{
+	if (peer != NULL)
+		peer->confirmed = MAX_OF(peer->confirmed, epoch);
+}
+
+MAY_YIELD void
+dtx_rewind_store(struct dtx_peer *peer)
+{
+	daos_epoch_t epoch, before;
+
+	if (peer == NULL || peer->confirmed <= peer->confirmed_stored)
+		return;
+	epoch = peer->confirmed;
+	before = peer->confirmed_stored;
+	peer->confirmed_stored = epoch;
+	if (vos_peer_set_epoch(peer->tgt->child->spc_vos, store_key(&peer->who), epoch) != 0)
+		peer->confirmed_stored = before; /* The next batch of commits tries again. */
+}
+
+MAY_YIELD int
+dtx_answer_confirmed(struct dtx_tgt *tgt, crt_rpc_t *rpc)
+{
+	const struct dtx_call_in *in = rpc->cr_input;
+	struct dtx_peer          *peer = dtx_peer_get(tgt, &(struct dtx_member){rpc->cr_ep.ep_rank, in->tgt});
+	struct dtx_ref           *ref = crt_req_alloc(rpc, sizeof(*ref));
+	daos_epoch_t              stored = 0;
+	int                       rc;
+
+	if (peer == NULL || ref == NULL)
+		return -DER_NOMEM;
+	rc = vos_peer_epoch(tgt->child->spc_vos, store_key(&peer->who), &stored);
+	if (rc != 0)
+		return rc;
+	*ref = (struct dtx_ref){.epoch = MAX_OF(peer->confirmed, stored)};
+	d_iov_set(&((struct dtx_call_out *)rpc->cr_output)->refs, ref, sizeof(*ref));
+	return 0;
+}
+
+/* ---- comparing with a witness ---- */
+
+static void rewind_wake(struct dtx_tgt *tgt);
+
+/** Does the pool map say that this target has lost its data, and has not got it back yet? */
+static bool
+is_lost_by_map(const struct dtx_tgt *tgt)
+{
+	struct dtx_member         self = dtx_member_self(tgt->child);
+	struct pool_map          *map = ds_pool_map_get(tgt->child->spc_pool);
+	const struct pool_target *own = map == NULL ? NULL : pool_map_find(map, self.rank, self.tgt_idx);
+	bool                      lost = own != NULL && own->fseq == 1 && (own->status & PO_ST_HAS_ALL) == 0;
+
+	pool_map_decref(map);
+	return lost;
+}
+
+/** Planted bugs that lose flushed writes turn the detection off too. It would repair the damage that tests must find. */
+static bool
+is_planted_off(void)
+{
+	return D_PLANTED(D_PLANTED_REWOUND_BELIEVED) || D_PLANTED(D_PLANTED_UNFLUSHED) || D_PLANTED(D_PLANTED_SHORT_REPLAY) ||
+	       D_PLANTED(D_PLANTED_ACK_EARLY) || D_PLANTED(D_PLANTED_PREPARE_EARLY);
+}
+
+static void
+judge_reply(struct dtx_peer *peer, daos_epoch_t confirmed)
+{
+	struct dtx_rewind *rw = &peer->tgt->rewind;
+
+	/* After an earlier reply, this target may have confirmed new writes to the peer. */
+	if (peer->compared || rw->state >= DTX_REWIND_FOUND)
+		return;
+	peer->compared = true;
+	if (confirmed <= rw->opened_bound || is_lost_by_map(peer->tgt) || is_planted_off())
+		return;
+	D_WARN("pool " DF_UUID ": target %u has confirmed epoch %#lx to rank %u, but its storage ends at epoch %#lx",
+	       DP_UUID(peer->tgt->child->spc_pool->sp_uuid), peer->tgt->child->spc_tgt_idx, (unsigned long)confirmed,
+	       peer->who.rank, (unsigned long)rw->opened_bound);
+	rw->state = DTX_REWIND_FOUND;
+	rewind_wake(peer->tgt);
+}
+
+MAY_YIELD static int
+compare_with(struct dtx_tgt *tgt, const struct dtx_member *who)
+{
+	struct dtx_peer           *peer = dtx_peer_get(tgt, who);
+	const struct dtx_call_out *out;
+	crt_rpc_t                 *rpc;
+	int                        rc;
+
+	if (peer == NULL)
+		return -DER_NOMEM;
+	if (peer->compared)
+		return 0;
+	rc = dtx_call(tgt, who, DTX_CONFIRMED, NULL, 0, &rpc);
+	if (rc == -DER_PROTO) /* An engine of an earlier release remembers nothing. */
+		judge_reply(peer, 0);
+	if (rc != 0)
+		return peer->compared ? 0 : rc;
+	out = rpc->cr_output;
+	if (out->refs.iov_len == sizeof(struct dtx_ref))
+		judge_reply(peer, ((const struct dtx_ref *)out->refs.iov_buf)->epoch);
+	else
+		rc = -DER_PROTO;
+	crt_req_decref(rpc);
+	return rc;
+}
+
+/* ---- asking all targets ---- */
+
+struct round {
+	struct dtx_tgt  *tgt;
+	struct pool_map *map;
+	uint32_t         next; /**< position in the map of the next rank to ask */
+};
+
+MAY_YIELD static void
+asker_ult(void *arg)
+{
+	struct round   *round = arg;
+	struct dtx_tgt *tgt = round->tgt;
+	d_rank_t        self = dtx_member_self(tgt->child).rank;
+
+	while (round->next < pool_map_rank_nr(round->map)) {
+		const struct pool_domain *dom = pool_map_domain(round->map, round->next++);
+
+		for (uint32_t i = 0; i < dom->tgt_nr && dom->rank != self; i++) {
+			if (tgt->stopping || tgt->rewind.state >= DTX_REWIND_FOUND)
+				return;
+			if ((pool_map_target(round->map, dom->tgt_first + i)->status & PO_ST_SERVES) == 0)
+				continue;
+			if (compare_with(tgt, &(struct dtx_member){dom->rank, i}) == -DER_TIMEDOUT)
+				break;
+		}
+	}
+}
+
+/** Tries each target in service once. The next map, or the first request between the two, tries a silent target again. */
+MAY_YIELD static void
+ask_round(struct dtx_tgt *tgt)
+{
+	struct round round = {.tgt = tgt, .map = ds_pool_map_get(tgt->child->spc_pool)};
+	struct ult  *askers[ASKER_NR - 1];
+	uint32_t     nr = 0;
+
+	D_ASSERT(round.map != NULL);
+	while (nr < ARRAY_NR(askers) && nr + 2 < pool_map_rank_nr(round.map) &&
+	       ult_create(NULL, ULT_POOL_GENERIC, asker_ult, &round, 0, &askers[nr]) == 0)
+		nr++;
+	asker_ult(&round);
+	while (nr > 0)
+		ult_join(askers[--nr]);
+	pool_map_decref(round.map);
+}
+
+/* ---- after a finding ---- */
+
+/** Returns when the finding is durable. */
+MAY_YIELD static int
+store_finding(struct dtx_tgt *tgt, bool found)
+{
+	struct vos_pool *vos = tgt->child->spc_vos;
+	int              rc;
+
+	if (tgt->rewind.finding_stored == found)
+		return 0;
+	rc = vos_peer_set_epoch(vos, FINDING_KEY, found);
+	if (rc == 0)
+		rc = vos_dtx_mark_wait(vos, vos_dtx_mark(vos));
+	if (rc == 0)
+		tgt->rewind.finding_stored = found;
+	return rc;
+}
+
+/** Returns how long to wait before the next step. */
+MAY_YIELD static uint64_t
+report_finding(struct dtx_tgt *tgt)
+{
+	int rc;
+
+	(void)!store_finding(tgt, true); /* Without the record, the witnesses still tell the same after a restart. */
+	rc = ds_pool_child_rewound(tgt->child, &tgt->rewind.announced);
+	if (rc == 0 && is_lost_by_map(tgt))
+		return 0;
+	ds_pool_behind(tgt->child->spc_pool);
+	return rc == 0 || rc == -DER_MISMATCH ? NEW_MAP_NS : RETRY_NS;
+}
+
+/** The rebuild is responsible for all that is missing here, so the witnesses' memories are obsolete. */
+MAY_YIELD static int
+start_afresh(struct dtx_tgt *tgt)
+{
+	int rc = vos_pool_epoch_reserve(tgt->child->spc_vos, hlc_get(dss_hlc(tgt->child->spc_pool->sp_engine)));
+
+	if (rc == 0)
+		rc = store_finding(tgt, false);
+	if (rc == 0)
+		tgt->rewind.state = DTX_REWIND_TRUSTED;
+	return rc;
+}
+
+/* ---- the ULT ---- */
+
+MAY_YIELD static void
+rewind_ult(void *arg)
+{
+	struct dtx_tgt    *tgt = arg;
+	struct dtx_rewind *rw = &tgt->rewind;
+	uint64_t           pause_ns = 0;
+
+	while ((rw->woken || rw->state == DTX_REWIND_FOUND) && dtx_pause(tgt->child, pause_ns)) {
+		rw->woken = false;
+		pause_ns = 0;
+		if (is_lost_by_map(tgt))
+			pause_ns = start_afresh(tgt) == 0 ? 0 : RETRY_NS;
+		else if (rw->state == DTX_REWIND_FOUND)
+			pause_ns = report_finding(tgt);
+		else if (rw->state != DTX_REWIND_TRUSTED)
+			ask_round(tgt);
+		if (rw->state == DTX_REWIND_ASKING)
+			rw->state = DTX_REWIND_ASKED;
+		if (!ult_eventual_is_set(&rw->first_round))
+			ult_eventual_set(&rw->first_round, 0);
+	}
+	rw->running = false;
+	ds_pool_child_put(tgt->child);
+}
+
+static void
+rewind_wake(struct dtx_tgt *tgt)
+{
+	struct dtx_rewind *rw = &tgt->rewind;
+
+	rw->woken = true;
+	if (rw->running || tgt->stopping || tgt->child->spc_pool->sp_map_version == 0)
+		return;
+	tgt->child->spc_ref++;
+	rw->running = ult_create(NULL, ULT_POOL_GENERIC, rewind_ult, tgt, 0, NULL) == 0;
+	if (!rw->running) {
+		ds_pool_child_put(tgt->child);
+	} else if (rw->state == DTX_REWIND_UNASKED) {
+		rw->state = DTX_REWIND_ASKING;
+		rw->asking_until_ns = plat_now_ns() + FIRST_ROUND_NS;
+	}
+}
+
+MAY_YIELD int
+dtx_rewind_open(struct dtx_tgt *tgt)
+{
+	struct dtx_rewind *rw = &tgt->rewind;
+	daos_epoch_t       found = 0;
+
+	/* If the page with the finding is damaged, the pool module deals with that, and the witnesses are asked as usual. */
+	if (vos_peer_epoch(tgt->child->spc_vos, FINDING_KEY, &found) == -DER_NOMEM)
+		return -DER_NOMEM;
+	*rw = (struct dtx_rewind){.opened_bound = vos_pool_epoch_max(tgt->child->spc_vos), .finding_stored = found != 0};
+	ult_eventual_init(&rw->first_round);
+	if (found != 0)
+		rw->state = DTX_REWIND_FOUND;
+	else if (tgt->child->spc_pool->sp_creating)
+		rw->state = DTX_REWIND_TRUSTED;
+	return 0;
+}
+
+void
+dtx_rewind_told(struct dtx_tgt *tgt)
+{
+	if (tgt->rewind.state != DTX_REWIND_TRUSTED || is_lost_by_map(tgt))
+		rewind_wake(tgt);
+}
+
+MAY_YIELD int
+dtx_rewind_check(struct ds_pool_child *child, const struct dtx_member *peer)
+{
+	struct dtx_tgt    *tgt = child->spc_dtx;
+	struct dtx_rewind *rw;
+	uint64_t           now_ns;
+	int                value, rc = 0;
+
+	if (tgt == NULL || tgt->rewind.state == DTX_REWIND_TRUSTED)
+		return 0;
+	rw = &tgt->rewind;
+	if (rw->state == DTX_REWIND_UNASKED || rw->state == DTX_REWIND_FOUND)
+		rewind_wake(tgt);
+	if (rw->state == DTX_REWIND_ASKING && (now_ns = plat_now_ns()) < rw->asking_until_ns)
+		(void)!ult_eventual_timedwait(&rw->first_round, rw->asking_until_ns - now_ns, &value);
+	if (rw->state == DTX_REWIND_UNASKED) /* There is no map yet. */
+		return -DER_AGAIN;
+	if (peer != NULL && rw->state < DTX_REWIND_FOUND)
+		rc = compare_with(tgt, peer);
+	return rc != 0 || rw->state == DTX_REWIND_FOUND ? -DER_AGAIN : 0;
+}

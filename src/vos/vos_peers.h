@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** One epoch for each other target of the pool. VOS stores them for dtx/dtx_rewind.c, and does not interpret them. */
+#pragma once
+
+#include "vos/vos.h"
+
+/** Sets *@ret_epoch to 0 if nothing is stored for @peer. */
+MAY_YIELD int vos_peer_epoch(struct vos_pool *pool, uint64_t peer, daos_epoch_t *ret_epoch) MUST_CHECK;
+/** Does not wait for the log: the epoch becomes durable with the next flush. NOSPACE: there is no room for a new peer. */
+MAY_YIELD int vos_peer_set_epoch(struct vos_pool *pool, uint64_t peer, daos_epoch_t epoch) MUST_CHECK;
+/** For vos_pool_check(). */
+int vos_peers_check(struct vos_pool *pool) MUST_CHECK;

@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** Targets that start from an older image of their store: dtx_rewind.c. */
+#include "dtx_world.h"
+
+#include <string.h>
+
+static struct vos_pool image;
+static uint32_t        write_nr;
+
+/** Writes an object with two replicas on targets 0 and 1, and waits until both have committed it. */
+static daos_unit_oid_t
+write_led_by(uint32_t leader)
+{
+	struct dw_change change = {.id = dw_id(++write_nr), .csum = 1};
+	struct dtx_group group;
+	uint32_t         skip = 0;
+
+	dw_be(leader);
+	do {
+		change.oid = dw_oid_led_by(leader, 2, skip++);
+		assert_int_equal(dtx_group_find(&dw_self()->child, change.oid.id_pub, 0, &group), 0);
+	} while (group.others[0].rank != 1 - leader);
+	assert_int_equal(dw_change(&change), 0);
+	ult_sleep_ns(NSEC_PER_SEC);
+	return change.oid;
+}
+
+/** Target 0 takes an image, stores one more write, and starts from the image. Its reports do not reach the service. */
+static daos_unit_oid_t
+start_from_image(uint32_t leader)
+{
+	daos_unit_oid_t oid;
+
+	(void)write_led_by(leader);
+	image = dw.tgts[0].vos;
+	oid = write_led_by(leader);
+	dw.report_rc = -DER_TIMEDOUT;
+	dw_down(0);
+	dw.tgts[0].vos = image;
+	dw_up(0);
+	dw_be(0);
+	return oid;
+}
+
+static enum dtx_rewind_state
+state_of(uint32_t tgt)
+{
+	return dw.tgts[tgt].child.spc_dtx->rewind.state;
+}
+
+static void
+restart_target(uint32_t tgt)
+{
+	dw_down(tgt);
+	dw_up(tgt);
+}
+
+/** The service hears the report, excludes target 0, and brings it back. */
+static void
+repair_target(void)
+{
+	dw.report_rc = 0;
+	ult_sleep_ns(3 * NSEC_PER_SEC);
+	assert_int_equal(pool_map_target(dw.map, 0)->status, PO_COMP_ST_DOWN);
+	assert_int_equal(pool_map_target(dw.map, 0)->fseq, 1);
+	assert_int_equal(state_of(0), DTX_REWIND_TRUSTED);
+	dw_map_set(0, PO_COMP_ST_UPIN);
+}
+
+static void
+run_leader_serves_nothing(void)
+{
+	daos_unit_oid_t  oid = start_from_image(0);
+	struct dw_change change = {.id = dw_id(++write_nr), .oid = oid, .csum = 1};
+
+	assert_int_equal(dtx_lease(&dw_self()->child, oid, 1), -DER_AGAIN);
+	assert_int_equal(dw_change(&change), -DER_AGAIN);
+	assert_int_equal(state_of(0), DTX_REWIND_FOUND);
+	repair_target();
+	assert_int_equal(dtx_lease(&dw_self()->child, oid, pool_map_version(dw.map)), 0);
+	restart_target(0); /* The witness still remembers the lost write. */
+	assert_int_equal(dtx_lease(&dw_self()->child, oid, pool_map_version(dw.map)), 0);
+	assert_int_equal(dw.event_nr, 1);
+}
+
+/** The write waits until the pool has gone on without the member. */
+static void
+run_member_counts_for_no_write(void)
+{
+	daos_unit_oid_t   oid = start_from_image(1);
+	struct dw_started s;
+
+	dw_be(1);
+	dw_start(&s, (struct dw_change){.id = dw_id(++write_nr), .oid = oid, .csum = 1});
+	ult_sleep_ns(5 * NSEC_PER_SEC);
+	assert_false(s.change.answered);
+	dw.report_rc = 0;
+	ult_join(s.ult);
+	assert_int_equal(s.rc, 0);
+	assert_int_equal(dw_rec(0, &s.change.id).now.state, VOS_DTX_UNKNOWN);
+}
+
+/** Otherwise a new leader would drop acknowledged writes that the target does not know. */
+static void
+run_answers_no_query(void)
+{
+	(void)start_from_image(1);
+	dw_be(1);
+	assert_int_equal(dtx_call(dw_self()->child.spc_dtx, &(struct dtx_member){0}, DTX_QUERY, &(struct dtx_ref){0}, 1, NULL),
+			 -DER_AGAIN);
+	assert_int_equal(dtx_call(dw_self()->child.spc_dtx, &(struct dtx_member){0}, DTX_PING, NULL, 0, NULL), 0);
+	repair_target();
+}
+
+static void
+run_witness_has_restarted(void)
+{
+	for (uint32_t leader = 0; leader <= 1; leader++) {
+		(void)start_from_image(leader);
+		restart_target(1);
+		assert_int_equal(dtx_rewind_check(&dw_self()->child, NULL), -DER_AGAIN);
+		repair_target();
+	}
+}
+
+static void
+run_witness_is_late(void)
+{
+	(void)start_from_image(0);
+	dw_down(1);
+	assert_int_equal(dtx_rewind_check(&dw_self()->child, NULL), 0);
+	assert_int_equal(dtx_rewind_check(&dw_self()->child, &(struct dtx_member){.rank = 2}), 0);
+	assert_int_equal(dtx_rewind_check(&dw_self()->child, &(struct dtx_member){.rank = 1}), -DER_AGAIN);
+	assert_int_equal(state_of(0), DTX_REWIND_ASKED);
+	assert_int_equal(vos_pool_epoch_reserve(&dw_self()->vos, hlc_get(dss_hlc(dw_self()->eng))), 0); /* other groups write */
+	dw_up(1);
+	dw_tell(0);
+	ult_sleep_ns(NSEC_PER_SEC);
+	assert_int_equal(state_of(0), DTX_REWIND_FOUND);
+	repair_target();
+}
+
+static void
+run_finding_survives_restart(void)
+{
+	(void)start_from_image(0);
+	assert_int_equal(dtx_rewind_check(&dw_self()->child, NULL), -DER_AGAIN);
+	ult_sleep_ns(NSEC_PER_SEC);
+	dw_down(1);
+	restart_target(0);
+	assert_int_equal(dtx_rewind_check(&dw_self()->child, NULL), -DER_AGAIN);
+	repair_target();
+}
+
+static void
+run_excluded_meanwhile(void)
+{
+	(void)start_from_image(1);
+	dw_map_set(0, PO_COMP_ST_DOWN);
+	assert_int_equal(dtx_call(dw_self()->child.spc_dtx, &(struct dtx_member){.rank = 1}, DTX_PING, NULL, 0, NULL), -DER_AGAIN);
+	repair_target();
+}
+
+/** The pool map knows of that loss already. */
+static void
+run_replaced_disk(void)
+{
+	(void)write_led_by(1);
+	dw_down(0);
+	dw_map_set(0, PO_COMP_ST_DOWN | PO_ST_LOST);
+	memset(&dw.tgts[0].vos, 0, sizeof(dw.tgts[0].vos));
+	dw_up(0);
+	dw_be(0);
+	assert_int_equal(dtx_rewind_check(&dw_self()->child, &(struct dtx_member){.rank = 1}), 0);
+	dw_map_set(0, PO_COMP_ST_UPIN);
+	restart_target(0);
+	assert_int_equal(dtx_rewind_check(&dw_self()->child, &(struct dtx_member){.rank = 1}), 0);
+	assert_int_equal(dw.event_nr, 0);
+}
+
+/** Power fails at every stage of a write. */
+static void
+run_crashes_are_not_reported(void)
+{
+	for (uint32_t i = 0; i < 200; i++) {
+		struct dw_started s;
+
+		dw_be(i % 3);
+		dw_start(&s, (struct dw_change){.id = dw_id(++write_nr), .oid = dw_oid_led_by(i % 3, 3, 0), .csum = 1});
+		ult_sleep_ns(dw_rand(i % 2 ? 500 : 8000) * NSEC_PER_USEC);
+		restart_target(dw_rand(3));
+		ult_join(s.ult);
+	}
+	for (uint32_t tgt = 0; tgt < 3; tgt++) {
+		dw_be(tgt);
+		assert_int_equal(dtx_lease(&dw_self()->child, dw_oid(3, 0), 1), 0);
+	}
+	assert_int_equal(dw.event_nr, 0);
+}
+
+static void
+run_silent_peer_delays_little(void)
+{
+	uint64_t begun_ns = plat_now_ns();
+
+	dw_trouble(DTX_CONFIRMED, 1, DW_LOST);
+	assert_int_equal(dtx_rewind_check(&dw_self()->child, NULL), 0);
+	assert_int_equal(dtx_rewind_check(&dw_self()->child, NULL), 0);
+	assert_true(plat_now_ns() - begun_ns < 2 * NSEC_PER_SEC); /* by the world's clock */
+	assert_int_equal(dw.op_nr[DTX_CONFIRMED], 2);
+}
+
+static void
+run_each_peer_is_asked_once(void)
+{
+	uint32_t asked_nr;
+
+	(void)write_led_by(0);
+	asked_nr = dw.op_nr[DTX_CONFIRMED];
+	assert_int_equal(asked_nr, 4);
+	for (uint32_t i = 0; i < 10; i++)
+		(void)write_led_by(i % 2);
+	dw_tell(0);
+	ult_sleep_ns(NSEC_PER_SEC);
+	assert_int_equal(dw.op_nr[DTX_CONFIRMED], asked_nr);
+}
+
+static void
+run_in_world(void **state)
+{
+	write_nr = 0;
+	dw_run(3, *(void (**)(void)) * state);
+}
+
+#define WORLD_TEST(fn) \
+	{ \
+		.name = #fn, .test_func = run_in_world, .initial_state = &(void (*)(void)) \
+		{ \
+			fn \
+		} \
+	}
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+		WORLD_TEST(run_leader_serves_nothing),    WORLD_TEST(run_member_counts_for_no_write),
+		WORLD_TEST(run_answers_no_query),         WORLD_TEST(run_witness_has_restarted),
+		WORLD_TEST(run_witness_is_late),          WORLD_TEST(run_finding_survives_restart),
+		WORLD_TEST(run_excluded_meanwhile),       WORLD_TEST(run_replaced_disk),
+		WORLD_TEST(run_crashes_are_not_reported), WORLD_TEST(run_silent_peer_delays_little),
+		WORLD_TEST(run_each_peer_is_asked_once),
+	};
+
+	return cmocka_run_group_tests_name("dtx/rewind", tests, NULL, NULL);
+}
