@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** Where an object's shards are, as tools show it. */
+/** Where an object's shards are, as tools show it, and whether its redundancy groups have their data. */
+#include "client/client_layout.h"
+
 #include <daos/object.h>
 #include <stdlib.h>
 
 #include "container/cont_client.h"
 #include "dc/dc_call.h"
-#include "placement/placement.h"
 
 static struct daos_obj_layout *
 layout_public(const struct pl_layout *pl, daos_obj_id_t oid)
@@ -37,24 +38,68 @@ layout_public(const struct pl_layout *pl, daos_obj_id_t oid)
 }
 
 int
-daos_obj_layout_get(daos_handle_t coh, daos_obj_id_t oid, struct daos_obj_layout **layout)
+client_obj_layout(daos_handle_t coh, daos_obj_id_t oid, struct pl_layout **ret_layout)
 {
-	struct client   *cl   = client_current();
+	struct client   *cl = client_current();
 	struct dc_cont  *cont = cl == NULL ? NULL : dc_hdl2cont(cl, coh);
-	struct pl_layout *pl;
-	struct pool_map  *map;
-	int               rc;
+	struct pool_map *map;
+	int              rc;
 
-	if (layout == NULL)
-		return -DER_INVAL;
 	if (cl == NULL)
 		return -DER_UNINIT;
 	if (cont == NULL)
 		return -DER_NO_HDL;
 	map = dc_pool_map_get(cont->dc_pool);
-	rc  = pl_obj_layout(map, oid, &pl);
+	rc = pl_obj_layout(map, oid, ret_layout);
 	pool_map_decref(map);
 	dc_cont_put(cont);
+	return rc;
+}
+
+enum daos_damage
+client_group_damage(const struct pl_layout *layout, uint32_t grp)
+{
+	static const enum daos_damage damages[] = {
+		[PL_GROUP_ACTIVE] = DAOS_DAMAGE_NONE,
+		[PL_GROUP_WAITING] = DAOS_DAMAGE_WAITING,
+		[PL_GROUP_LOST] = DAOS_DAMAGE_LOST,
+	};
+
+	return damages[pl_group_state(layout, grp)];
+}
+
+enum daos_damage
+client_layout_damage(const struct pl_layout *layout)
+{
+	enum daos_damage worst = DAOS_DAMAGE_NONE;
+
+	for (uint32_t grp = 0; grp < layout->grp_nr; grp++) {
+		enum daos_damage of_group = client_group_damage(layout, grp);
+
+		worst = MAX_OF(worst, of_group);
+	}
+	return worst;
+}
+
+int
+daos_obj_query_damage(daos_handle_t coh, daos_obj_id_t oid, enum daos_damage *damage)
+{
+	struct pl_layout *layout;
+	int               rc = damage == NULL ? -DER_INVAL : client_obj_layout(coh, oid, &layout);
+
+	if (rc != 0)
+		return rc;
+	*damage = client_layout_damage(layout);
+	free(layout);
+	return 0;
+}
+
+int
+daos_obj_layout_get(daos_handle_t coh, daos_obj_id_t oid, struct daos_obj_layout **layout)
+{
+	struct pl_layout *pl;
+	int               rc = layout == NULL ? -DER_INVAL : client_obj_layout(coh, oid, &pl);
+
 	if (rc != 0)
 		return rc;
 	*layout = layout_public(pl, oid);

@@ -152,6 +152,8 @@ cont_op_create(struct pool_svc *svc, crt_rpc_t *rpc)
 		return rc;
 	rc = pool_op_run(svc, rpc, create_tx, given);
 	daos_prop_free(given);
+	if (rc == 0)
+		pool_svc_conts_changed(svc);
 	D_INFO("pool " DF_UUID ": create container " DF_UUID ": " DF_RC, DP_UUID(in->pool.b), DP_UUID(in->cont.b), DP_RC(rc));
 	return rc;
 }
@@ -560,6 +562,8 @@ cont_op_destroy(struct pool_svc *svc, crt_rpc_t *rpc)
 			rc = destroy_rest(svc, rpc, d->cont);
 		D_ASSERT(svc->ps_cont == cs); /* the service leads while a request is under way */
 		d_list_del(&d->link);
+		if (rc == 0)
+			pool_svc_conts_changed(svc);
 		D_INFO("pool " DF_UUID ": destroy container " DF_UUID ": " DF_RC, DP_UUID(svc->ps_rsvc.rs_uuid),
 		       DP_UUID(d->cont), DP_RC(rc));
 	}

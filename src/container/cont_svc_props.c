@@ -201,17 +201,31 @@ cont_check_finished(struct rdb_tx *tx, const uuid_t cont)
 	return rc == -DER_NONEXIST ? 0 : rc;
 }
 
+/** Finds the worst state that the pool map allows for the data of a container. */
+MAY_YIELD static int
+cont_verdict(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, enum pool_verdict *ret_verdict)
+{
+	static const uint32_t type = DAOS_PROP_CO_REDUN_FAC;
+	struct rdb_path       path = cont_props_path(cont);
+	daos_prop_t          *redun;
+	int                   rc = pool_props_get(tx, &path, true, &type, 1, &redun);
+
+	if (rc != 0)
+		return rc;
+	*ret_verdict = pool_map_verdict(svc->ps_map, (uint32_t)redun->dpp_entries[0].dpe_val);
+	daos_prop_free(redun);
+	return 0;
+}
+
 /**
- * The status is not stored either. A container is unclean while more ranks are out of service than its redundancy factor allows,
- * and while it is marked as unfinished. The mark does not count for an exclusive handle: a rollback must see failed ranks.
+ * The status is not stored either. A container is unclean while some of its data may be lost or waiting, and while it is marked
+ * as unfinished. The mark does not count for an exclusive handle: a rollback must see failed ranks.
  */
 MAY_YIELD static int
 add_status(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, uint64_t open_flags, daos_prop_t *prop)
 {
-	static const uint32_t   type = DAOS_PROP_CO_REDUN_FAC;
-	struct rdb_path         path = cont_props_path(cont);
 	struct daos_prop_entry *status = daos_prop_entry_get(prop, DAOS_PROP_CO_STATUS);
-	daos_prop_t            *redun;
+	enum pool_verdict       verdict;
 	bool                    is_whole;
 	int                     rc;
 
@@ -220,13 +234,12 @@ add_status(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, uint64_t 
 	rc = open_flags & DAOS_COO_EX ? 0 : cont_check_finished(tx, cont);
 	is_whole = rc == 0;
 	if (rc == 0 || rc == -DER_RF)
-		rc = pool_props_get(tx, &path, true, &type, 1, &redun);
+		rc = cont_verdict(svc, tx, cont, &verdict);
 	if (rc != 0)
 		return rc;
-	is_whole = is_whole && pool_svc_failed_nr(svc) <= redun->dpp_entries[0].dpe_val;
+	is_whole = is_whole && verdict == POOL_DATA_SERVED;
 	status->dpe_val =
 		DAOS_PROP_CO_STATUS_VAL(is_whole ? DAOS_PROP_CO_HEALTHY : DAOS_PROP_CO_UNCLEAN, 0, pool_map_version(svc->ps_map));
-	daos_prop_free(redun);
 	return 0;
 }
 
@@ -297,6 +310,21 @@ cont_mtime_update(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont)
 	return cont_put(tx, cont, &df);
 }
 
+/** Users can only set the status to healthy, and only if it is true. Accepting a loss is the administrator's decision. */
+MAY_YIELD static int
+status_clear(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, struct daos_prop_entry *status)
+{
+	enum pool_verdict verdict;
+	int               rc = cont_verdict(svc, tx, cont, &verdict);
+
+	if (rc != 0)
+		return rc;
+	if (verdict != POOL_DATA_SERVED)
+		return verdict == POOL_DATA_LOST ? -DER_DATA_LOSS : -DER_RF;
+	status->dpe_val = DAOS_PROP_CO_STATUS_VAL(DAOS_PROP_CO_HEALTHY, 0, pool_map_version(svc->ps_map));
+	return 0;
+}
+
 MAY_YIELD static int
 prop_set_tx(struct pool_op *op, void *vprop)
 {
@@ -310,10 +338,10 @@ prop_set_tx(struct pool_op *op, void *vprop)
 	struct cont_hdl_df       df;
 	int                      rc = cont_hdl_check(tx, in->cont.b, in->cont_hdl.b, capa_to_set(prop), &df);
 
+	if (rc == 0 && status != NULL)
+		rc = status_clear(svc, tx, in->cont.b, status);
 	if (rc == 0 && label != NULL)
 		rc = cont_label_set(tx, in->cont.b, label);
-	if (status != NULL) /* users can only clear it */
-		status->dpe_val = DAOS_PROP_CO_STATUS_VAL(DAOS_PROP_CO_HEALTHY, 0, pool_map_version(svc->ps_map));
 	if (rc == 0)
 		rc = pool_props_put(tx, &path, prop);
 	return rc != 0 ? rc : cont_mtime_update(svc, tx, in->cont.b);

@@ -362,7 +362,10 @@ int dfs_root_insert(daos_handle_t super_oh, const struct daos_prop_co_roots *roo
 /** Mount the file system whose super object and root are @roots. The mode is left to the caller. */
 int dfs_mount_roots(daos_handle_t poh, daos_handle_t coh, int flags, const struct daos_prop_co_roots *roots,
 		    dfs_t **ret_dfs) MUST_CHECK;
-/** The same as it was at a snapshot, to read. */
+/** The same without reading the super object. The mount can only walk the tree, because the chunk size of files is unknown. */
+int dfs_mount_without_super(daos_handle_t poh, daos_handle_t coh, const struct daos_prop_co_roots *roots,
+			    dfs_t **ret_dfs) MUST_CHECK;
+/** Mount the file system as it was at a snapshot, to read. */
 int dfs_mount_at(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, const struct daos_prop_co_roots *roots,
 		 dfs_t **ret_dfs) MUST_CHECK;
 

@@ -228,18 +228,11 @@ dfs_roots_query(daos_handle_t coh, struct daos_prop_co_roots *ret_roots)
 }
 
 static int
-mount_root(dfs_t *dfs)
+root_open(dfs_t *dfs, const struct dfs_entry *entry)
 {
-	struct dfs_entry entry;
-	dfs_obj_t       *root;
-	int              rc;
+	dfs_obj_t *root;
+	int        rc = dfs_obj_from_entry(dfs, dfs->super_oid, DFS_ROOT_NAME, dfs->writable ? O_RDWR : O_RDONLY, entry, &root);
 
-	rc = dfs_entry_fetch(dfs->super_oh, DFS_ROOT_NAME, false, &entry);
-	if (rc == 0 && !S_ISDIR(entry.mode))
-		rc = EIO;
-	if (rc == 0)
-		rc = dfs_obj_from_entry(dfs, dfs->super_oid, DFS_ROOT_NAME,
-					dfs->writable ? O_RDWR : O_RDONLY, &entry, &root);
 	if (rc != 0)
 		return rc;
 	dfs->root = *root;
@@ -248,15 +241,21 @@ mount_root(dfs_t *dfs)
 }
 
 static int
+mount_root(dfs_t *dfs)
+{
+	struct dfs_entry entry;
+	int              rc = dfs_entry_fetch(dfs->super_oh, DFS_ROOT_NAME, false, &entry);
+
+	if (rc == 0 && !S_ISDIR(entry.mode))
+		rc = EIO;
+	return rc != 0 ? rc : root_open(dfs, &entry);
+}
+
+static int
 mount_init(dfs_t *dfs, const struct daos_prop_co_roots *roots)
 {
-	int rc;
+	int rc = sb_fetch(dfs);
 
-	dfs->super_oid = roots->cr_oids[0];
-	rc = daos_der2errno(daos_obj_open(dfs->coh, dfs->super_oid, dfs->writable ? DAOS_OO_RW : DAOS_OO_RO,
-					  &dfs->super_oh, NULL));
-	if (rc == 0)
-		rc = sb_fetch(dfs);
 	if (rc == 0 && dfs_hints_parse(dfs->attr.da_hints, &dfs->file_hint, &dfs->dir_hint) != 0)
 		D_WARN("hints \"%s\" of the container are not understood and ignored\n",
 		       dfs->attr.da_hints);
@@ -269,9 +268,15 @@ mount_init(dfs_t *dfs, const struct daos_prop_co_roots *roots)
 	return rc;
 }
 
-int
-dfs_mount_roots(daos_handle_t poh, daos_handle_t coh, int flags,
-		const struct daos_prop_co_roots *roots, dfs_t **ret_dfs)
+static int
+mount_init_without_super(dfs_t *dfs, const struct daos_prop_co_roots *roots)
+{
+	return root_open(dfs, &(struct dfs_entry){.mode = S_IFDIR, .oid = roots->cr_oids[1]});
+}
+
+static int
+mount_create(daos_handle_t poh, daos_handle_t coh, int flags, const struct daos_prop_co_roots *roots,
+	     int (*init)(dfs_t *dfs, const struct daos_prop_co_roots *roots), dfs_t **ret_dfs)
 {
 	dfs_t *dfs = calloc(1, sizeof(*dfs));
 	int    rc;
@@ -283,7 +288,13 @@ dfs_mount_roots(daos_handle_t poh, daos_handle_t coh, int flags,
 	dfs->writable = (flags & O_ACCMODE) == O_RDWR;
 	pthread_mutex_init(&dfs->lock, NULL);
 	dfs->ledger = dfs_ledger_create();
-	rc = dfs->ledger == NULL ? ENOMEM : mount_init(dfs, roots);
+	dfs->super_oid = roots->cr_oids[0];
+	rc = dfs->ledger == NULL ? ENOMEM : 0;
+	if (rc == 0)
+		rc = daos_der2errno(
+			daos_obj_open(coh, dfs->super_oid, dfs->writable ? DAOS_OO_RW : DAOS_OO_RO, &dfs->super_oh, NULL));
+	if (rc == 0)
+		rc = init(dfs, roots);
 	if (rc == 0) {
 		*ret_dfs = dfs;
 		return 0;
@@ -294,6 +305,18 @@ dfs_mount_roots(daos_handle_t poh, daos_handle_t coh, int flags,
 	pthread_mutex_destroy(&dfs->lock);
 	free(dfs);
 	return rc;
+}
+
+int
+dfs_mount_roots(daos_handle_t poh, daos_handle_t coh, int flags, const struct daos_prop_co_roots *roots, dfs_t **ret_dfs)
+{
+	return mount_create(poh, coh, flags, roots, mount_init, ret_dfs);
+}
+
+int
+dfs_mount_without_super(daos_handle_t poh, daos_handle_t coh, const struct daos_prop_co_roots *roots, dfs_t **ret_dfs)
+{
+	return mount_create(poh, coh, O_RDONLY, roots, mount_init_without_super, ret_dfs);
 }
 
 int

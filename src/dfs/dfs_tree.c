@@ -17,6 +17,8 @@ struct tree {
 	uint32_t         path_room;
 	dfs_tree_cb_t    cb;
 	void            *arg;
+
+	const struct dfs_tree_reader *reader;
 };
 
 static int
@@ -67,7 +69,7 @@ visit(dfs_t *dfs, dfs_obj_t *dir, const char name[], void *arg)
 	struct dfs_entry     entry;
 	struct dfs_tree_item item = {.dir = dir, .name = name, .entry = &entry, .depth = t->depth + 1};
 	bool                 is_dir;
-	int                  rc = dfs_entry_find(dfs, dir->oh, name, false, &entry);
+	int                  rc = t->reader->find(dfs, dir, name, &entry, t->arg);
 
 	if (rc == ENOENT)
 		return 0;
@@ -84,21 +86,15 @@ visit(dfs_t *dfs, dfs_obj_t *dir, const char name[], void *arg)
 static int
 read_dir(dfs_t *dfs, dfs_obj_t *dir, struct tree *t)
 {
-	daos_anchor_t anchor = DAOS_ANCHOR_INIT;
-	int           rc = path_enter(t, dir);
+	int rc = path_enter(t, dir);
 
-	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
-		uint32_t nr = 256;
-
-		rc = dfs_iterate(dfs, dir, &anchor, &nr, (size_t)nr * (DFS_MAX_NAME + 1), visit, t);
-	}
-	return rc;
+	return rc != 0 ? rc : t->reader->list(dfs, dir, t->depth, visit, t, t->arg);
 }
 
 int
-dfs_tree_each(dfs_t *dfs, dfs_obj_t *top, dfs_tree_cb_t cb, void *arg)
+dfs_tree_read(dfs_t *dfs, dfs_obj_t *top, const struct dfs_tree_reader *reader, dfs_tree_cb_t cb, void *arg)
 {
-	struct tree      t = {.cb = cb, .arg = arg};
+	struct tree      t = {.cb = cb, .arg = arg, .reader = reader};
 	int              rc = read_dir(dfs, top, &t);
 	struct tree_dir *d;
 
@@ -117,4 +113,32 @@ dfs_tree_each(dfs_t *dfs, dfs_obj_t *top, dfs_tree_cb_t cb, void *arg)
 	}
 	free(t.path);
 	return rc;
+}
+
+static int
+list_all_names(dfs_t *dfs, dfs_obj_t *dir, uint32_t depth, dfs_filler_cb_t visit_name, void *visit_arg, void *arg)
+{
+	daos_anchor_t anchor = DAOS_ANCHOR_INIT;
+	int           rc = 0;
+
+	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
+		uint32_t nr = 256;
+
+		rc = dfs_iterate(dfs, dir, &anchor, &nr, (size_t)nr * (DFS_MAX_NAME + 1), visit_name, visit_arg);
+	}
+	return rc;
+}
+
+static int
+find_entry(dfs_t *dfs, dfs_obj_t *dir, const char *name, struct dfs_entry *ret_entry, void *arg)
+{
+	return dfs_entry_find(dfs, dir->oh, name, false, ret_entry);
+}
+
+int
+dfs_tree_each(dfs_t *dfs, dfs_obj_t *top, dfs_tree_cb_t cb, void *arg)
+{
+	static const struct dfs_tree_reader reader = {.list = list_all_names, .find = find_entry};
+
+	return dfs_tree_read(dfs, top, &reader, cb, arg);
 }

@@ -19,3 +19,13 @@ typedef int (*dfs_tree_cb_t)(dfs_t *dfs, const struct dfs_tree_item *item, void 
  * missed or seen. Memory: a record for each directory that was found and not yet read.
  */
 int dfs_tree_each(dfs_t *dfs, dfs_obj_t *top, dfs_tree_cb_t cb, void *arg) MUST_CHECK;
+
+/** How a visit reads directories. Both functions get the @arg of the callback. */
+struct dfs_tree_reader {
+	/** Calls @visit with each name of @dir. The directory where the visit began has @depth 0. */
+	int (*list)(dfs_t *dfs, dfs_obj_t *dir, uint32_t depth, dfs_filler_cb_t visit, void *visit_arg, void *arg);
+	/** Fetches an entry. ENOENT: the visit skips the name | EIO: the callback gets no entry */
+	int (*find)(dfs_t *dfs, dfs_obj_t *dir, const char *name, struct dfs_entry *ret_entry, void *arg);
+};
+/** As dfs_tree_each(), but @reader reads the directories. */
+int dfs_tree_read(dfs_t *dfs, dfs_obj_t *top, const struct dfs_tree_reader *reader, dfs_tree_cb_t cb, void *arg) MUST_CHECK;

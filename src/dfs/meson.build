@@ -8,7 +8,7 @@ dfs_sources += files('writeback/wb_batch.c', 'writeback/wb_cache.c', 'writeback/
   'writeback/wb_loss.c', 'writeback/wb_names.c', 'writeback/wb_space.c')
 dfs_sources += files('dfs_sorted.c')
 dfs_sources += files('dfs_item.c', 'dfs_txn.c')
-dfs_sources += files('dfs_hold.c', 'dfs_record.c')
+dfs_sources += files('dfs_damage.c', 'dfs_hold.c', 'dfs_record.c')
 duns_sources = files('duns.c', 'duns_path.c')
 ds3_sources = files('ds3/ds3_bucket.c', 'ds3/ds3_object.c', 'ds3/ds3_pool.c', 'ds3/ds3_upload.c', 'ds3/ds3_user.c')
 

@@ -62,6 +62,14 @@ typedef struct {
 } dc_obj_query_used_t;
 int dc_obj_query_used_task(tse_task_t *task);
 
+/** As dc_obj_query_key_task() with DAOS_GET_DKEY, but it asks only the groups that have a leader in @layout. */
+struct pl_layout;
+typedef struct {
+	daos_obj_query_key_t    query;
+	const struct pl_layout *layout;
+} dc_obj_query_served_t;
+int dc_obj_query_served_task(tse_task_t *task);
+
 /** A fetch outside any transaction that also reports the newest change of the shard, if the integer dkey is its last. */
 typedef struct {
 	daos_obj_fetch_t fetch;

@@ -418,6 +418,35 @@ dc_obj_query_used_task(tse_task_t *task)
 	return obj_op_run(task, &query_used_kind, args->query.oh, args->query.th, 0);
 }
 
+static int
+prepare_query_served(struct obj_op *op)
+{
+	const dc_obj_query_served_t *args = op->args;
+	int                          rc = prepare_query(op);
+
+	for (uint32_t i = 0; rc == 0 && i < op->part_nr; i++) {
+		D_ASSERT(op->parts[i].grp < args->layout->grp_nr);
+		op->parts[i].done = pl_group_leader(args->layout, op->parts[i].grp) == NULL;
+	}
+	return rc;
+}
+
+static const struct obj_op_kind query_served_kind = {
+	.opc = OBJ_OPC_QUERY_KEY,
+	.prepare = prepare_query_served,
+	.fill = fill_query,
+	.answer = answer_query,
+	.finish = finish_query,
+};
+
+int
+dc_obj_query_served_task(tse_task_t *task)
+{
+	const dc_obj_query_served_t *args = dc_task_get_args(task);
+
+	return obj_op_run(task, &query_served_kind, args->query.oh, args->query.th, 0);
+}
+
 /* ---- the last change of any kind ---- */
 
 static int

@@ -7,6 +7,7 @@
  */
 #define D_LOGFAC LOG_FAC_POOL
 #include <stdlib.h>
+#include <daos_damage.h>
 #include <daos_errno.h>
 #include "base/dtx_id.h"
 #include "base/log.h"
@@ -15,6 +16,7 @@
 #include "dc/dc_call.h"
 #include "mgmt/mgmt_client.h"
 #include "mgmt/mgmt_rpc.h"
+#include "placement/pool_history.h"
 #include "platform/platform.h"
 #include "pool/pool_client_int.h"
 
@@ -201,8 +203,31 @@ learn(struct dc_pool *pool, const d_iov_t *map, const d_rank_list_t *svc_ranks)
 
 #define ST_DISABLED (PO_COMP_ST_DOWN | PO_COMP_ST_DOWNOUT)
 
+static struct daos_rebuild_status
+rebuild_status_of(const struct pool_map *map, const struct pool_status *status)
+{
+	struct daos_rebuild_status rebuild = {
+		.rs_version = pool_map_version(map),
+		.rs_seconds = status->rebuild_s,
+		.rs_errno = status->rebuild_rc,
+		.rs_state = pool_rebuild_state(map),
+		.rs_fail_rank = status->rebuild_rc != 0 ? (int32_t)status->rebuild_rank : -1,
+		.rs_toberb_obj_nr = status->todo_objs,
+		.rs_obj_nr = status->objs,
+		.rs_rec_nr = status->recs,
+		.rs_size = status->bytes,
+	};
+
+	if (status->verdict != POOL_DATA_SERVED)
+		rebuild.rs_flags = status->verdict == POOL_DATA_WAITING ? DAOS_RSF_DATA_WAITING : DAOS_RSF_DATA_LOST;
+	if (status->verdict != POOL_DATA_SERVED || pool_map_is_degraded(map))
+		rebuild.rs_flags |= DAOS_RSF_DEGRADED;
+	return rebuild;
+}
+
 static void
-info_fill(struct dc_pool *pool, uint32_t leader, const struct daos_pool_space *space, daos_pool_info_t *info)
+info_fill(struct dc_pool *pool, uint32_t leader, const struct daos_pool_space *space, const struct pool_status *status,
+	  daos_pool_info_t *info)
 {
 	struct pool_map *map = dc_pool_map_get(pool);
 	uint64_t         bits = info->pi_bits;
@@ -217,13 +242,7 @@ info_fill(struct dc_pool *pool, uint32_t leader, const struct daos_pool_space *s
 	info->pi_bits = bits;
 	if (bits & DPI_SPACE)
 		info->pi_space = *space;
-	info->pi_rebuild_st.rs_version = pool_map_version(map);
-	info->pi_rebuild_st.rs_state = pool_map_is_copying(map)   ? DRS_IN_PROGRESS
-				       : pool_map_moved(map) != 0 ? DRS_COMPLETED
-								  : DRS_NOT_STARTED;
-	info->pi_rebuild_st.rs_fail_rank = -1;
-	if (pool_map_is_degraded(map))
-		info->pi_rebuild_st.rs_flags = DAOS_RSF_DEGRADED;
+	info->pi_rebuild_st = rebuild_status_of(map, status);
 	pool_map_decref(map);
 }
 
@@ -282,7 +301,7 @@ connect_done(tse_task_t *task, crt_rpc_t *rpc, int rc, void *arg)
 		pool->dp_capas = out->capas;
 		rc = learn(pool, &out->map, out->svc_ranks);
 		if (rc == 0 && args->info != NULL)
-			info_fill(pool, out->leader, &out->space, args->info);
+			info_fill(pool, out->leader, &out->space, &out->status, args->info);
 		if (rc == 0)
 			rc = dc_hdl_insert(pool->dp_client, &pool->dp_hlink, &poh);
 		if (rc == 0)
@@ -439,9 +458,14 @@ query_take(struct query *query, const struct pool_query_out *out)
 	if (rc == 0 && query->ranks != NULL)
 		rc = ranks_fill(query->pool, !(bits & DPI_ENGINES_ENABLED), query->ranks);
 	if (rc == 0 && query->info != NULL) {
-		info_fill(query->pool, out->leader, &out->space, query->info);
-		query->info->pi_rebuild_st.rs_obj_nr = out->copied_objs;
-		query->info->pi_rebuild_st.rs_rec_nr = out->copied_recs;
+		struct pool_status status = out->status;
+
+		/* An engine of an earlier release sends the counts only in these fields. */
+		status.objs = out->copied_objs;
+		status.recs = out->copied_recs;
+		status.bytes = out->copied_bytes;
+		status.todo_objs = out->todo_objs;
+		info_fill(query->pool, out->leader, &out->space, &status, query->info);
 	}
 	return rc;
 }

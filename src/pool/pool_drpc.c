@@ -290,9 +290,15 @@ tier_fill(Mgmt__StorageUsageStats *tier, const struct daos_pool_space *ps, int m
 static void
 health_fill(Mgmt__PoolQueryResp *resp, const struct pool_map *map, const struct pool_query_out *out)
 {
-	resp->rebuild_state = pool_map_is_copying(map)                           ? REBUILD_BUSY
-			      : out->copied_objs > 0 || pool_map_moved(map) != 0 ? REBUILD_DONE
-										 : REBUILD_IDLE;
+	static const uint32_t states[] = {
+		[DRS_NOT_STARTED] = REBUILD_IDLE,
+		[DRS_COMPLETED] = REBUILD_DONE,
+		[DRS_IN_PROGRESS] = REBUILD_BUSY,
+	};
+
+	resp->rebuild_state = states[pool_rebuild_state(map)];
+	resp->rebuild_status = out->status.rebuild_rc;
+	resp->verdict = out->status.verdict;
 	resp->rebuild_objects = out->copied_objs;
 	resp->rebuild_records = out->copied_recs;
 	resp->rebuild_bytes = out->copied_bytes;
@@ -302,7 +308,7 @@ health_fill(Mgmt__PoolQueryResp *resp, const struct pool_map *map, const struct 
 	resp->outlook = out->outlook;
 	resp->reduced = out->too_wide != 0;
 	/* A target that does not answer may have lost all, and the map does not say so yet. */
-	resp->degraded = pool_map_is_degraded(map) || out->svc_lacks > 0 ||
+	resp->degraded = pool_map_is_degraded(map) || out->svc_lacks > 0 || out->status.verdict != POOL_DATA_SERVED ||
 			 (out->space.ps_ntargets > 0 && out->space.ps_ntargets < pool_map_count(map, PO_ST_HAS_ALL));
 }
 

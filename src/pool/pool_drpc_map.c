@@ -8,6 +8,20 @@
 
 #define SVC_TIMEOUT_S 60
 
+static void
+acceptance_announce(const struct pool_map_change_in *in, const struct pool_map_change_out *out)
+{
+	struct dss_ras event = {.id = "pool_loss_accepted", .sev = DSS_RAS_WARNING, .state_change = true, .pool = in->pool.b};
+	char           ranks[128] = "";
+	size_t         len = 0;
+
+	for (uint32_t i = 0; i < in->ranks->rl_nr && len < sizeof(ranks); i++)
+		len += (size_t)snprintf(ranks + len, sizeof(ranks) - len, "%s%u", i == 0 ? " and gave up ranks " : ",",
+					in->ranks->rl_ranks[i]);
+	dss_ras(dss_engine(), &event, "an administrator accepted the loss of data%s; older data may now be current, map version %u",
+		ranks, out->map_version);
+}
+
 MAY_YIELD static int
 change(const Mgmt__PoolRanksReq *req, crt_rpc_t **ret_rpc)
 {
@@ -23,6 +37,8 @@ change(const Mgmt__PoolRanksReq *req, crt_rpc_t **ret_rpc)
 
 	if (rc == 0)
 		rc = ds_pool_svc_call(&svc, POOL_OPC(POOL_MAP_CHANGE), &in, sizeof(in), SVC_TIMEOUT_S, ret_rpc);
+	if (rc == 0 && in.change == POOL_MAP_ACCEPT_LOSS)
+		acceptance_announce(&in, (*ret_rpc)->cr_output);
 	if (rc != 0)
 		D_WARN("pool %s: change %u of the pool map failed: " DF_RC, req->uuid, req->change, DP_RC(rc));
 	return rc;

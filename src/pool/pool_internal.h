@@ -195,6 +195,14 @@ MAY_YIELD int pool_svc_num_prop(struct pool_svc *svc, uint32_t type, uint64_t *r
 void pool_svc_map_news(struct pool_svc *svc, const struct pool_map *before, const struct pool_map *after);
 void pool_svc_leader_news(struct pool_svc *svc);
 
+/* pool_svc_status.c; the functions that yield are called outside a transaction */
+/** Brings ps_verdict up to date, and raises an event if the verdict has changed. */
+MAY_YIELD int  pool_svc_verdict_update(struct pool_svc *svc) MUST_CHECK;
+MAY_YIELD void pool_svc_verdict_step_up(struct pool_svc *svc);
+/** @next is about to become ps_map. A ULT then updates the verdict. */
+void           pool_svc_verdict_schedule(struct pool_svc *svc, const struct pool_map *next);
+MAY_YIELD int  pool_svc_status(struct pool_svc *svc, struct pool_status *ret_status) MUST_CHECK;
+
 /* pool_svc_outlook.c */
 enum pool_next { POOL_NEXT_NOTHING, POOL_NEXT_SOON, POOL_NEXT_WAITS }; /* PoolQueryResp.next */
 #define POOL_LEFT_UNKNOWN UINT32_MAX

@@ -187,6 +187,9 @@ ds_pool_count_delayed(const struct ds_pool_child *child, uint64_t waited_us, boo
 	X(DRAINING_TARGETS, "svc/draining_targets", "Targets of the pool that are being emptied")                         \
 	X(DISABLED_TARGETS, "svc/disabled_targets", "Targets of the pool that are out of service")                        \
 	X(LACKING_TARGETS, "svc/lacking_targets", "Targets of the pool whose data lacks replicas until it is rebuilt")    \
+	X(DATA_WAITING, "svc/data_waiting", "1 while some data is unavailable until excluded ranks return")               \
+	X(DATA_LOST, "svc/data_lost", "1 while the pool has lost data, and no administrator has accepted the loss")       \
+	X(REBUILD_FAILING, "rebuild/failing", "1 while the rebuild repeats a step that fails")                            \
 	X(REBUILD_ACTIVE, "rebuild/active", "1 while data is copied to restore redundancy or to use other ranks")         \
 	X(REBUILD_OBJS, "rebuild/objs", "Objects that the last rebuild has copied")                                       \
 	X(REBUILD_RECS, "rebuild/recs", "Records that the last rebuild has copied")                                       \
@@ -241,6 +244,9 @@ read_svc(struct engine *eng, const uuid_t uuid, uint64_t v[SVC_METRIC_NR])
 	v[SVC_LEADER] = crt_rank_self(dss_crt(eng));
 	if (svc->ps_map != NULL)
 		read_map(svc->ps_map, v);
+	v[SVC_DATA_WAITING] = svc->ps_verdict.current == POOL_DATA_WAITING;
+	v[SVC_DATA_LOST] = svc->ps_verdict.current == POOL_DATA_LOST;
+	v[SVC_REBUILD_FAILING] = svc->ps_rebuild_rc != 0;
 	v[SVC_REBUILD_OBJS] = svc->ps_copied.objs;
 	v[SVC_REBUILD_RECS] = svc->ps_copied.recs;
 	v[SVC_REBUILD_BYTES] = svc->ps_copied.bytes;

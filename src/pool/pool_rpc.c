@@ -34,6 +34,14 @@ crt_proc_pool_space(struct crt_proc *p, struct daos_pool_space *space)
 	return crt_proc_raw(p, space, sizeof(*space));
 }
 
+_Static_assert(sizeof(struct pool_status) == 48, "sent as it is: no holes");
+
+int
+crt_proc_pool_status(struct crt_proc *p, struct pool_status *status)
+{
+	return crt_proc_raw(p, status, sizeof(*status));
+}
+
 CRT_RPC_DEFINE(pool_svc_create, POOL_SVC_CREATE_IN, POOL_SVC_CREATE_OUT)
 CRT_RPC_DEFINE(pool_svc_stop, POOL_SVC_STOP_IN, POOL_SVC_STOP_OUT)
 POOL_SVC_RPC_DEFINE(pool_connect, POOL_CONNECT_IN, POOL_CONNECT_OUT)

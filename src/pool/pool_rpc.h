@@ -7,6 +7,7 @@
 
 #include <daos_pool.h>
 #include "cart/crt.h"
+#include "pool/pool_status.h"
 
 #define POOL_RPC_VERSION    1
 #define POOL_ATTR_NR_MAX    65536u
@@ -60,6 +61,7 @@ struct pool_attrs {
 };
 CRT_FIELD_TYPE(pool_attrs, struct pool_attrs)
 CRT_FIELD_TYPE(pool_space, struct daos_pool_space)
+CRT_FIELD_TYPE(pool_status, struct pool_status)
 
 /** How every reply of a service begins. */
 struct pool_out_head {
@@ -103,7 +105,7 @@ CRT_RPC_DECLARE(pool_svc_stop, POOL_SVC_STOP_IN, POOL_SVC_STOP_OUT)
 /** @map: sent when newer than the version the caller has. */
 #define POOL_INFO_OUT(F) F(uint32_t, map_version) F(iov, map) F(ranks, svc_ranks) F(uint32_t, leader) F(pool_space, space)
 #define POOL_CONNECT_IN(F)  POOL_IN_HEAD(F) F(uint64_t, flags) F(uint64_t, bits) F(iov, cred)
-#define POOL_CONNECT_OUT(F) POOL_OUT_HEAD(F) F(uint64_t, capas) POOL_INFO_OUT(F)
+#define POOL_CONNECT_OUT(F) POOL_OUT_HEAD(F) F(uint64_t, capas) POOL_INFO_OUT(F) F(pool_status, status)
 CRT_RPC_DECLARE(pool_connect, POOL_CONNECT_IN, POOL_CONNECT_OUT)
 
 #define POOL_DISCONNECT_IN(F)  POOL_IN_HEAD(F)
@@ -119,7 +121,7 @@ CRT_RPC_DECLARE(pool_disconnect, POOL_DISCONNECT_IN, POOL_DISCONNECT_OUT)
 	POOL_IN_HEAD(F) F(uint64_t, bits) F(uint32_t, map_version) F(bool, prop_all) F(u32s, prop_types)
 #define POOL_QUERY_OUT(F) POOL_OUT_HEAD(F) POOL_INFO_OUT(F) F(iov, props) F(uint64_t, copied_objs) F(uint64_t, copied_recs) \
 	F(uint64_t, copied_bytes) F(uint64_t, todo_objs) F(uint32_t, left_s) F(uint32_t, next) F(string, outlook) F(uint32_t, too_wide) \
-	F(uint32_t, svc_lacks)
+	F(uint32_t, svc_lacks) F(pool_status, status)
 CRT_RPC_DECLARE(pool_query, POOL_QUERY_IN, POOL_QUERY_OUT)
 
 /** @states: enum pool_comp_status; @space: of each four numbers, tier 0 total, free, tier 1 total, free. */

@@ -281,6 +281,7 @@ svc_step_up(struct rsvc *rsvc)
 	D_NOTE("pool " DF_UUID ": service leads, term %lu, map version %u", DP_UUID(rsvc->rs_uuid),
 	       (unsigned long)rsvc->rs_term, pool_map_version(svc->ps_map));
 	pool_svc_leader_news(svc);
+	pool_svc_verdict_step_up(svc);
 	svc->ps_heal_term = 0;
 	pool_svc_heal(svc); /* tells the engines, once the service is up */
 	svc->ps_care_term = 0;

@@ -4,6 +4,7 @@
  */
 #pragma once
 
+#include "placement/pool_history.h"
 #include "pool/pool_rpc.h"
 #include "pool/pool_server.h"
 #include "rsvc/rsvc.h"
@@ -19,6 +20,14 @@ struct pool_copied {
 	uint64_t todo; /**< objects, those that were copied among them; 0: they are not counted yet */
 };
 
+/** The state of pool_svc_status.c. */
+struct pool_svc_verdict {
+	enum pool_verdict current;
+	enum pool_verdict announced;               /**< by the last event of this term */
+	uint32_t          lowest_fac, highest_fac; /**< as ds_pool_cont_ops.redun_facs returns them */
+	bool              has_facs;                /**< these two are up to date */
+};
+
 struct pool_svc {
 	struct rsvc       ps_rsvc; /**< first */
 	struct ult_rwlock ps_lock; /**< writers: one transaction that changes something; readers: any other */
@@ -28,6 +37,8 @@ struct pool_svc {
 	bool               ps_greet;   /**< a rank was restarted: the ULT asks all what they have */
 	bool               ps_sweep_anew; /**< pool_svc_sweep_anew() */
 	enum pool_rebuild  ps_rebuild;    /**< an administrator's wish */
+	int                ps_rebuild_rc; /**< an error of the rebuild that keeps repeating; 0: none */
+	d_rank_t           ps_rebuild_rank; /**< the rank that has that error */
 	struct pool_copied ps_copied;
 	d_rank_t           ps_full;          /**< a rank that has no room for what is copied to it; CRT_NO_RANK: none */
 	d_rank_list_t      ps_faulty;        /**< ranks that said they cannot return, because a device is faulty */
@@ -38,6 +49,9 @@ struct pool_svc {
 	uint32_t           ps_cared_version; /**< of the map they were compared with last */
 	bool               ps_care;          /**< it has to look again */
 	struct hlc_past    ps_past;          /**< tells which records of requests are old, if the clock was set, too */
+
+	uint64_t                ps_copy_end_ns; /**< when the last rebuild ended, plat_boot_ns() */
+	struct pool_svc_verdict ps_verdict;
 };
 
 /** A service request: runs where the service leads. Memory it hangs on cr_output comes from crt_req_alloc(). Its return
@@ -211,6 +225,8 @@ struct ds_pool_cont_ops {
 	/** On xstream 0: the pool is no longer listed on this engine, and its shards are closed. */
 	void (*pool_stopped)(struct ds_pool *pool);
 };
+/** A container was created or destroyed, which can change the verdict on the pool's data. Outside a transaction. */
+MAY_YIELD void pool_svc_conts_changed(struct pool_svc *svc);
 /** There is more to sweep than a sweep under the present map may have found. */
 void pool_svc_sweep_anew(struct pool_svc *svc);
 /** In sm_init; at most once. */

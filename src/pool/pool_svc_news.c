@@ -4,27 +4,23 @@
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
 
-/** Targets that are not where they are going to be. */
-static uint32_t
-unfinished_nr(const struct pool_map *map)
-{
-	return pool_map_count(map, PO_COMP_ST_DOWN | PO_COMP_ST_UP | PO_COMP_ST_DRAIN | PO_COMP_ST_NEW);
-}
-
 void
 pool_svc_map_news(struct pool_svc *svc, const struct pool_map *before, const struct pool_map *after)
 {
 	struct dss_ras event = {.id = "pool_rebuild_started", .sev = DSS_RAS_NOTICE, .pool = svc->ps_rsvc.rs_uuid};
 	struct engine *eng = svc->ps_rsvc.rs_engine;
 
+	pool_svc_verdict_schedule(svc, after);
 	if (before == NULL || pool_map_is_copying(before) == pool_map_is_copying(after))
 		return;
+	svc->ps_copy_end_ns = plat_boot_ns();
 	if (pool_map_is_copying(after)) {
 		svc->ps_copied = (struct pool_copied){0};
 		svc->ps_copy_ns = plat_boot_ns();
 		dss_ras(eng, &event, "rebuild started, to restore redundancy or to rebalance data, map version %u",
 			pool_map_version(after));
-	} else if (pool_map_moved(before) != pool_map_moved(after) || unfinished_nr(after) < unfinished_nr(before)) {
+	} else if (pool_map_moved(before) != pool_map_moved(after) ||
+		   pool_map_unfinished_nr(after) < pool_map_unfinished_nr(before)) {
 		event.id = "pool_rebuild_finished";
 		dss_ras(eng, &event, "rebuild completed, map version %u", pool_map_version(after));
 	} else {

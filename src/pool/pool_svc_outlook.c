@@ -96,7 +96,9 @@ say_copying(struct outlook *o)
 	if (find(o, (struct kind){PO_COMP_ST_NEW, -1, -1, -1}, &s) > 0)
 		say(o, RANKS_FMT " new, and being filled with a share of the data", RANKS_ARG(s));
 	if (o->svc->ps_full != CRT_NO_RANK)
-		say(o, "The rebuild waits, because rank %u is full: delete data, or add a host and run `dmg pool extend {pool}`",
+		say(o,
+		    "The rebuild waits, because rank %u is full: delete data or snapshots, or add a host and run `dmg pool extend "
+		    "{pool}`",
 		    o->svc->ps_full);
 }
 
@@ -180,6 +182,36 @@ say_faulty(struct outlook *o, d_rank_list_t *members)
 	}
 }
 
+static void
+say_rebuild_error(struct outlook *o)
+{
+	int rc = o->svc->ps_rebuild_rc;
+
+	if (rc != 0)
+		say(o, "The rebuild keeps failing on rank %u with %s (%s). The log of that rank's engine has the details",
+		    o->svc->ps_rebuild_rank, d_errstr(rc), d_errdesc(rc));
+}
+
+static void
+say_verdict(struct outlook *o)
+{
+	struct subject absent;
+
+	if (o->svc->ps_verdict.current == POOL_DATA_LOST)
+		say(o, "Data is lost, because more hosts have failed than a container's rd_fac allows. Save the output of `daos "
+		       "container list-damaged --all {pool} CONTAINER` for each container, then run `dmg pool accept-loss {pool}`");
+	if (o->svc->ps_verdict.current != POOL_DATA_WAITING)
+		return;
+	if (pool_map_wants_sync(o->map) && !pool_map_is_copying(o->map))
+		say(o, "The loss was accepted. Some data is unavailable until the rebuild starts");
+	else if (find(o, (struct kind){PO_ST_FAILED, -1, -1, -1}, &absent) > 0)
+		say(o,
+		    "Some data is unavailable until enough of the excluded ranks %s return: restart or reintegrate them, and do "
+		    "not format them. `daos container list-damaged {pool} CONTAINER` lists that data. If they will never return, "
+		    "see `dmg pool accept-loss {pool} --ranks RANKS`",
+		    absent.text);
+}
+
 static enum pool_next
 next_of(const struct outlook *o, bool copying)
 {
@@ -217,8 +249,6 @@ pool_svc_outlook(struct pool_svc *svc, struct pool_outlook *ret)
 	d_rank_list_t   *members = NULL;
 	struct outlook   o = {.svc = svc, .map = map, .to = ret};
 	bool             copying = pool_map_is_copying(map);
-	struct subject   out;
-	uint32_t         failed;
 	int              rc = crt_group_ranks(dss_crt(svc->ps_rsvc.rs_engine), &members);
 
 	*ret = (struct pool_outlook){.left_s = copying ? seconds_left(svc) : 0};
@@ -236,9 +266,8 @@ pool_svc_outlook(struct pool_svc *svc, struct pool_outlook *ret)
 			say_copying(&o);
 		else
 			say_waiting(&o);
-		if (!pool_exclusion_fits(map, &(d_rank_list_t){0}, o.redun_fac, &failed) && o.redun_fac > 0 &&
-		    find(&o, (struct kind){PO_COMP_ST_DOWN | PO_COMP_ST_UP, -1, -1, -1}, &out) > 0)
-			say(&o, "Objects whose replicas are all on ranks %s are unavailable until enough of them rejoin", out.text);
+		say_rebuild_error(&o);
+		say_verdict(&o);
 		if (ret->svc_lacks > 0)
 			say(&o,
 			    "The pool's service lacks %u of its replicas. It creates them within seconds, if a running rank "

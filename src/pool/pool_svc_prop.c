@@ -114,8 +114,10 @@ query_outlook(struct pool_svc *svc, crt_rpc_t *rpc)
 {
 	struct pool_query_out *out = rpc->cr_output;
 	struct pool_outlook    outlook;
-	int                    rc = pool_svc_outlook(svc, &outlook);
+	int                    rc = pool_svc_status(svc, &out->status);
 
+	if (rc == 0)
+		rc = pool_svc_outlook(svc, &outlook);
 	if (rc != 0)
 		return rc;
 	out->copied_objs = svc->ps_copied.objs;

@@ -166,9 +166,11 @@ async function watchChart() {
 /** The engines are not asked to lose one: what they would say is put into their answer. */
 async function watchRebuild() {
 	const rebuild = {state: 'busy', status: 0, objects: 30, total_objects: 120, bytes: 5e6, seconds_left: 90};
+	let dataState = 'available';
 	await page.route('**/api/pools', async route => {
 		const response = await route.fetch(), doc = await response.json();
 		Object.assign(doc.pools[0], {rebuild: {...doc.pools[0].rebuild, ...rebuild}, notes: ['rank 3 is dead: its data is copied']});
+		doc.pools[0].data_state = dataState;
 		await route.fulfill({response, json: doc});
 	});
 	await page.getByRole('link', {name: 'Overview'}).click();
@@ -182,6 +184,8 @@ async function watchRebuild() {
 	await page.emulateMedia({colorScheme: 'light'});
 	rebuild.objects = 60;
 	await page.locator('progress[value="0.5000"]').waitFor();
+	dataState = 'lost';
+	await page.getByText('data lost', {exact: true}).waitFor();
 	await page.unroute('**/api/pools');
 	await bar.waitFor({state: 'detached'});
 }

@@ -14,6 +14,9 @@ tests:
   - {series: 'daos_pool_info{pool="b",label="tank"}', values: '1x10'}
   - {series: 'engine_pool_svc_lacking_targets{pool="a",rank="0"}', values: '0x10'}
   - {series: 'engine_pool_svc_lacking_targets{pool="a",rank="1"}', values: '0 0 4x3 0x5'}
+  - {series: 'engine_pool_svc_data_lost{pool="b",rank="1"}', values: '0 0 1x8'}
+  - {series: 'engine_pool_svc_data_waiting{pool="a",rank="1"}', values: '0 0 1x8'}
+  - {series: 'engine_pool_rebuild_failing{pool="a",rank="1"}', values: '1x10'}
   - {series: 'daos_server_engine_up{instance="h",engine="0"}', values: '1 0x9'}
   - {series: 'up{job="daos",instance="h2"}', values: '1 0x9'}
   - {series: 'engine_nvme_faulty{rank="3",device="/dev/sda"}', values: '0 0 1x8'}
@@ -27,6 +30,9 @@ tests:
     - {labels: '{alertname="DaosPoolNearlyFull"}', value: 2}
     - {labels: '{alertname="DaosTargetNearlyFull"}', value: 1}
     - {labels: '{alertname="DaosRedundancyLost"}', value: 1}
+    - {labels: '{alertname="DaosDataLost"}', value: 1}
+    - {labels: '{alertname="DaosDataUnavailable"}', value: 1}
+    - {labels: '{alertname="DaosRebuildFailing"}', value: 1}
     - {labels: '{alertname="DaosEngineDown"}', value: 1}
     - {labels: '{alertname="DaosServerDown"}', value: 1}
     - {labels: '{alertname="DaosDeviceFaulty"}', value: 1}

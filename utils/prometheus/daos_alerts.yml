@@ -28,6 +28,26 @@ groups:
     annotations:
       summary: 'Pool {{ with query (printf "daos_pool_info{pool=%q}" $labels.pool) }}{{ . | first | label "label" }}{{ else }}{{ $labels.pool }}{{ end }} is degraded: {{ $value }} targets are out of service'
       action: 'dmg pool query POOL shows the state of the rebuild'
+  - alert: DaosDataLost
+    expr: max by (pool) (engine_pool_svc_data_lost) > 0
+    labels: {severity: critical}
+    annotations:
+      summary: 'Pool {{ with query (printf "daos_pool_info{pool=%q}" $labels.pool) }}{{ . | first | label "label" }}{{ else }}{{ $labels.pool }}{{ end }} has lost data'
+      action: 'Follow docs/operate/data-loss.md; daos container list-damaged shows the affected files'
+  - alert: DaosDataUnavailable
+    expr: max by (pool) (engine_pool_svc_data_waiting) > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: 'Pool {{ with query (printf "daos_pool_info{pool=%q}" $labels.pool) }}{{ . | first | label "label" }}{{ else }}{{ $labels.pool }}{{ end }} has data that waits for excluded ranks'
+      action: 'Restart the ranks that dmg pool query POOL names, and do not format them'
+  - alert: DaosRebuildFailing
+    expr: max by (pool) (engine_pool_rebuild_failing) > 0
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: 'Pool {{ with query (printf "daos_pool_info{pool=%q}" $labels.pool) }}{{ . | first | label "label" }}{{ else }}{{ $labels.pool }}{{ end }} cannot finish its rebuild'
+      action: 'dmg pool query POOL shows the error and the rank'
   - alert: DaosDataDamaged
     expr: engine_pool_scrubber_damaged > 0
     for: 10m

@@ -24,6 +24,12 @@ export function space(pool) {
 
 export function health(pool) {
 	const {rebuild = {}} = pool;
+	if (pool.data_state === 'lost')
+		return badge('bad', 'data lost');
+	if (pool.data_state === 'waiting')
+		return badge('bad', 'data unavailable');
+	if (rebuild.derived_state === 'failing')
+		return badge('bad', 'rebuild failing');
 	if (rebuild.state === 'busy')
 		return badge('busy', 'rebuilding');
 	if (pool.query_error || !pool.state)

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
+#include <daos_errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -51,6 +52,26 @@ left_text(const json_t *rebuild, char *buf, size_t bytes)
 	return buf;
 }
 
+const char *
+pool_rebuild_derived_state(const char *state, int status)
+{
+	bool is_busy = strcmp(state, "busy") == 0;
+
+	if (status == 0)
+		return state;
+	if (status == -DER_OP_CANCELED)
+		return is_busy ? "stopping" : "stopped";
+	return is_busy ? "failing" : "failed";
+}
+
+const char *
+pool_data_trouble(const json_t *pool)
+{
+	if (strcmp(str_of(pool, "data_state"), "lost") == 0)
+		return "some data is lost";
+	return strcmp(str_of(pool, "data_state"), "waiting") == 0 ? "some data is unavailable" : NULL;
+}
+
 static void
 print_rebuild(const json_t *rebuild, FILE *f)
 {
@@ -64,12 +85,13 @@ print_rebuild(const json_t *rebuild, FILE *f)
 	if (status == 0)
 		fprintf(f, "- Rebuild %s, %llu objs, %llu recs\n", str_of(rebuild, "state"),
 			(unsigned long long)int_of(rebuild, "objects"), (unsigned long long)int_of(rebuild, "records"));
-	if (status == 0 && strcmp(str_of(rebuild, "state"), "busy") == 0 && int_of(rebuild, "total_objects") > 0)
+	else
+		fprintf(f, "- Rebuild %s (state=%s, status=%d)\n", str_of(rebuild, "derived_state"), str_of(rebuild, "state"),
+			status);
+	if (strcmp(str_of(rebuild, "state"), "busy") == 0 && int_of(rebuild, "total_objects") > 0)
 		fprintf(f, "- Rebuilt so far: %llu of %llu objects, %s%s\n", (unsigned long long)int_of(rebuild, "objects"),
 			(unsigned long long)int_of(rebuild, "total_objects"),
 			text_bytes(int_of(rebuild, "bytes"), size, sizeof(size)), left_text(rebuild, left, sizeof(left)));
-	if (status != 0)
-		fprintf(f, "- Rebuild %s (state=%s, status=%d)\n", str_of(rebuild, "derived_state"), str_of(rebuild, "state"), status);
 	if (json_is_true(json_object_get(rebuild, "degraded")))
 		fprintf(f, "- Data redundancy: degraded\n");
 	else
@@ -127,6 +149,8 @@ pool_full_tier(const json_t *pool)
 static const char *
 state_text(const json_t *pool)
 {
+	if (strcmp(str_of(pool, "data_state"), "lost") == 0)
+		return "DataLost";
 	return strcmp(str_of(pool, "state"), "Ready") == 0 && pool_full_tier(pool) != NULL ? "Full" : str_of(pool, "state");
 }
 
@@ -154,6 +178,8 @@ pool_print_query(const json_t *pool, FILE *f)
 	if (int_of(pool, "silent_targets") > 0)
 		fprintf(f, "- Unresponsive targets: %u\n", (unsigned)int_of(pool, "silent_targets"));
 	print_rebuild(json_object_get(pool, "rebuild"), f);
+	if (pool_data_trouble(pool) != NULL)
+		fprintf(f, "- Data state: %s\n", pool_data_trouble(pool));
 	if (!is_whole(pool) && pool_lost_ranks(pool, lost, sizeof(lost))[0] != '\0')
 		fprintf(f, "- Any data stored only on %s is unavailable\n", lost);
 	if (pool_full_tier(pool) != NULL)

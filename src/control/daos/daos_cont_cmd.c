@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** daos container: create, list, query, destroy, attributes. Properties and ACLs are in daos_cont_prop_cmd.c. */
+#include <daos_damage.h>
 #include <daos_fs.h>
 #include <daos_uns.h>
 #include <errno.h>
@@ -322,16 +323,17 @@ facts_free(struct cont_facts *f)
 	json_decref(f->reach);
 }
 
-/** They are in the container's first object: when that is out of reach, asking would wait for it. */
+/** The attributes are in the super object. They are left out if it is unavailable, because asking would wait or fail. */
 static int
 gather_dfs(const struct daos_cli *s, struct cont_facts *f)
 {
 	const struct daos_prop_entry    *e = daos_prop_entry_get(f->props, DAOS_PROP_CO_ROOTS);
 	const struct daos_prop_co_roots *roots = e != NULL ? e->dpe_val_ptr : NULL;
+	enum daos_damage                 damage = DAOS_DAMAGE_NONE;
 	dfs_t                           *dfs;
-	int                              rc;
+	int                              rc = roots == NULL ? 0 : daos_obj_query_damage(s->coh, roots->cr_oids[0], &damage);
 
-	if (roots != NULL && reach_lacks(s->coh, roots->cr_oids[0], f->reach))
+	if (rc == 0 && roots != NULL && (damage != DAOS_DAMAGE_NONE || reach_lacks(s->coh, roots->cr_oids[0], f->reach)))
 		return 0;
 	rc = dfs_mount(s->poh, s->coh, O_RDONLY | DFS_BALANCED, &dfs);
 	if (rc != 0)
@@ -387,6 +389,8 @@ reach_text(const struct cont_facts *f, char *buf, size_t bytes)
 	if (pool_lost_ranks(f->reach, lost, sizeof(lost))[0] != '\0')
 		snprintf(buf, bytes, has_all ? "all data, without %s" : "all except data stored only on %s; see `dmg pool query`",
 			 lost);
+	else if (st.dcs_status != DAOS_PROP_CO_HEALTHY)
+		snprintf(buf, bytes, "not all data; see `daos container list-damaged`");
 	return buf;
 }
 
@@ -673,6 +677,11 @@ static const struct cli_opt check_opts[] = {
 	POOL_CONT_OPTS,
 	{0},
 };
+static const struct cli_opt damaged_opts[] = {
+	{"all", 'a', CLI_FLAG, NULL, "also list files of which only the size is in doubt"},
+	POOL_CONT_OPTS,
+	{0},
+};
 static const struct cli_opt rollback_opts[] = {
 	{"snap", 's', CLI_VALUE, "NAME", "name of the snapshot"},
 	{"epc", 'e', CLI_VALUE, "EPOCH", "epoch of the snapshot, as shown by list-snaps"},
@@ -741,6 +750,8 @@ const struct cli_cmd daos_cont_cmds[] = {
 	{"rollback", NULL, "Roll the whole container back to a snapshot; the container must not be in use", CONT_ARGS, 0, 2,
 	 rollback_opts, .run = cont_run_rollback},
 	{"list-objects", "list-obj", "List the IDs of all objects", CONT_ARGS, 0, 2, objects_opts, .run = cont_run_list_objects},
+	{"list-damaged", NULL, "List the files and objects that are lost, or that wait for excluded ranks", CONT_ARGS, 0, 2,
+	 damaged_opts, .run = cont_run_list_damaged},
 	{"stat", NULL, "Count the objects of each class", CONT_ARGS, 0, 2, objects_opts, .run = cont_run_stat},
 	{"check", NULL, "Compare the replicas of each object", CONT_ARGS, 0, 2, check_opts, .run = cont_run_check},
 	{"clone", NULL, "Copy a container of any type, with all its data", .opts = clone_opts, .run = cont_run_clone},

@@ -29,6 +29,9 @@ int cont_run_list_objects(struct cli *cli);
 int cont_run_stat(struct cli *cli);
 int cont_run_check(struct cli *cli);
 
+/* daos_damage_cmd.c */
+int cont_run_list_damaged(struct cli *cli);
+
 /* daos_clone_cmd.c */
 int cont_run_clone(struct cli *cli);
 int cont_run_rollback(struct cli *cli);

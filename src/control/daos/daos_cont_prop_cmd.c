@@ -290,6 +290,17 @@ set_prop(struct cli *cli)
 		return rc;
 	err = daos_cont_set_prop(s->coh, props, NULL);
 	daos_prop_free(props);
+	if (err == -DER_DATA_LOSS)
+		return cli_fail(
+			cli, CLI_FAILED, err,
+			"container %s may have lost data, and stays UNCLEAN until an administrator runs `dmg pool accept-loss "
+			"%s`; `daos container list-damaged` shows what is affected",
+			s->cont, s->pool);
+	if (err == -DER_RF)
+		return cli_fail(
+			cli, CLI_FAILED, err,
+			"container %s stays UNCLEAN while some of its data waits for excluded ranks; see `dmg pool query %s`",
+			s->cont, s->pool);
 	if (err != 0)
 		return daos_cli_error(cli, "properties of container", s->cont, err);
 	if (!cli->json)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** daos pool, daos system. */
+#include <daos_damage.h>
 #include <daos_mgmt.h>
 #include <stdlib.h>
 #include <string.h>
@@ -41,9 +42,18 @@ rebuild_json(const struct daos_rebuild_status *st)
 	static const char *const states[] = {"busy", "idle", "done"};
 	const char              *state = st->rs_state >= 0 && st->rs_state <= 2 ? states[st->rs_state] : "unknown";
 
-	return json_pack("{s:i, s:s, s:s, s:I, s:I, s:I, s:b}", "status", st->rs_errno, "state", state, "derived_state", state,
-			 "objects", (json_int_t)st->rs_obj_nr, "records", (json_int_t)st->rs_rec_nr, "total_objects",
-			 (json_int_t)st->rs_toberb_obj_nr, "degraded", (st->rs_flags & DAOS_RSF_DEGRADED) != 0);
+	return json_pack("{s:i, s:s, s:s, s:I, s:I, s:I, s:I, s:b}", "status", st->rs_errno, "state", state, "derived_state",
+			 pool_rebuild_derived_state(state, st->rs_errno), "objects", (json_int_t)st->rs_obj_nr, "records",
+			 (json_int_t)st->rs_rec_nr, "total_objects", (json_int_t)st->rs_toberb_obj_nr, "bytes",
+			 (json_int_t)st->rs_size, "degraded", (st->rs_flags & DAOS_RSF_DEGRADED) != 0);
+}
+
+static const char *
+data_state_name(const struct daos_rebuild_status *st)
+{
+	if (st->rs_flags & DAOS_RSF_DATA_LOST)
+		return "lost";
+	return st->rs_flags & DAOS_RSF_DATA_WAITING ? "waiting" : "available";
 }
 
 static json_t *
@@ -59,6 +69,7 @@ pool_json(struct cli *cli, const daos_pool_info_t *info, const d_rank_list_t *ra
 				info->pi_ndisabled, "version", info->pi_map_ver, "svc_ldr", info->pi_leader, "rebuild",
 				rebuild_json(&info->pi_rebuild_st), "pool_layout_ver", 4, "upgrade_layout_ver", 4);
 
+	json_object_set_new(doc, "data_state", json_string(data_state_name(&info->pi_rebuild_st)));
 	if (label != NULL && label[0] != '\0')
 		json_object_set_new(doc, "label", json_string(label));
 	if (space) {

@@ -277,7 +277,9 @@ print_pool(const json_t *pool, bool verbose)
 		printf("Unknown: %s\n", error);
 		return;
 	}
-	if (strcmp(text_at(rebuild, "state", NULL), "busy") == 0)
+	if (pool_data_trouble(pool) != NULL)
+		printf("Degraded: %s; `daos container list-damaged` shows the affected files\n", pool_data_trouble(pool));
+	else if (strcmp(text_at(rebuild, "state", NULL), "busy") == 0)
 		printf("Rebuilding (%lld objects; %lld records)\n",
 		       (long long)json_integer_value(json_object_get(rebuild, "objects")),
 		       (long long)json_integer_value(json_object_get(rebuild, "records")));
@@ -305,7 +307,8 @@ health_text(const char *health)
 	if (strcmp(health, "HEALTHY") == 0)
 		return "Healthy";
 	if (strcmp(health, "UNCLEAN") == 0)
-		return "Unclean: it lost more than its redundancy factor allows, or a rollback, clone or restore is unfinished";
+		return "Unclean: more hosts failed than its redundancy factor allows, or a rollback, clone or restore is "
+		       "unfinished";
 	return "Unknown";
 }
 

@@ -15,8 +15,8 @@ oid_compare(const void *a, const void *b)
 	return (x->lo > y->lo) - (x->lo < y->lo);
 }
 
-static void
-sort_and_deduplicate(struct oid_list *list)
+void
+oid_list_sort(struct oid_list *list)
 {
 	size_t kept = 0;
 
@@ -29,13 +29,13 @@ sort_and_deduplicate(struct oid_list *list)
 }
 
 /** Every target of an object reports it. The array grows only if it is still half full without the duplicates. */
-static int
+int
 oid_list_add(daos_obj_id_t oid, void *arg)
 {
 	struct oid_list *list = arg;
 
 	if (list->nr == list->capacity) {
-		sort_and_deduplicate(list);
+		oid_list_sort(list);
 		if (array_make_room((void **)&list->v, 2 * list->nr, &list->capacity, sizeof(*list->v)) != 0)
 			return -DER_NOMEM;
 	}
@@ -43,12 +43,18 @@ oid_list_add(daos_obj_id_t oid, void *arg)
 	return 0;
 }
 
+bool
+oid_list_has(const struct oid_list *list, daos_obj_id_t oid)
+{
+	return list->nr > 0 && bsearch(&oid, list->v, list->nr, sizeof(*list->v), oid_compare) != NULL;
+}
+
 int
 oid_list_add_all(struct oid_list *list, daos_handle_t coh, daos_handle_t th)
 {
 	int rc = daos_cont_list_objects(coh, th, oid_list_add, list);
 
-	sort_and_deduplicate(list);
+	oid_list_sort(list);
 	return rc;
 }
 

@@ -12,6 +12,10 @@ struct oid_list {
 	size_t         nr, capacity;
 };
 
+/** Add @oid to the struct oid_list @arg. The list is in order again after oid_list_sort(). */
+int  oid_list_add(daos_obj_id_t oid, void *arg) MUST_CHECK;
+void oid_list_sort(struct oid_list *list);
+bool oid_list_has(const struct oid_list *list, daos_obj_id_t oid);
 /** Add the objects that @th sees (DAOS_TX_NONE: those of now). */
 int oid_list_add_all(struct oid_list *list, daos_handle_t coh, daos_handle_t th) MUST_CHECK;
 

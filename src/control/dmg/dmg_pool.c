@@ -572,6 +572,8 @@ const struct cli_cmd dmg_pool_cmds[] = {
 	{"extend", NULL, "Add ranks to a pool and rebalance its data", "<pool>", 1, 1, ranks_opts, .run = run_ranks,
 	 .data = (uintptr_t) "pool/extend"},
 	{"rebuild", NULL, "Start or stop rebuilds", .subs = rebuild_cmds},
+	{"accept-loss", NULL, "Let a pool continue without the data that it has lost", "<pool>", 1, 1, dmg_pool_accept_loss_opts,
+	 .run = dmg_pool_run_accept_loss},
 	{"evict", NULL, "Close all handles of a pool", "<pool>", 1, 1, .run = run_evict},
 	{"upgrade", NULL, "Upgrade a pool to the newest format", "<pool>", 1, 1, .run = run_upgrade},
 	{"get-prop", NULL, "Print pool properties", "<pool> [key[,key...]]", 1, 2, .run = run_get_prop},

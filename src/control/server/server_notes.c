@@ -75,10 +75,9 @@ server_notes_pool(const char *lines, const char *label, const char *dead)
 	json_t *notes = json_array();
 
 	if (dead[0] != '\0')
-		json_array_append_new(notes,
-				      json_sprintf("Ranks %s are not running, and the pool cannot continue without them: calls "
-						   "that need them wait. `dmg system query` shows how to bring them back",
-						   dead));
+		json_array_append_new(notes, json_sprintf("Ranks %s are not running, and the pool has not excluded them: calls "
+							  "that need them wait. `dmg system query` shows how to bring them back",
+							  dead));
 	for (size_t n; *lines != '\0'; lines += n + (lines[n] != '\0')) {
 		n = strcspn(lines, "\n");
 		if (n > 0)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "control/common/cli_text.h"
+#include "control/common/pool_print.h"
 #include "control/server/server_db.h"
 #include "control/server/server_notes.h"
 #include "control/server/server_pool_call.h"
@@ -66,6 +67,7 @@ static json_t *
 query_json(const json_t *rec, const Mgmt__PoolQueryResp *r, bool health_only, bool show_enabled)
 {
 	static const char *const states[] = {"idle", "done", "busy"};
+	static const char *const data_states[] = {"available", "waiting", "lost"};
 	const char              *state = r->rebuild_state < 3 ? states[r->rebuild_state] : "unknown";
 	json_t                  *doc, *tiers = json_array(), *usage = json_array();
 	size_t                   i;
@@ -79,15 +81,15 @@ query_json(const json_t *rec, const Mgmt__PoolQueryResp *r, bool health_only, bo
 						       (json_int_t)imbalance(t, r->active_targets)));
 	}
 	doc = json_pack("{s:s, s:s, s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:{s:i, s:s, s:s, s:I, s:I, s:I, s:b}}",
-			"query_mask", health_only ? "rebuild" : "rebuild,space", "state",
-			r->degraded ? "Degraded" : "Ready", "uuid", db_str(rec, "uuid"),
-			"label", db_str(rec, "label"), "total_targets", (json_int_t)r->total_targets, "active_targets",
-			(json_int_t)r->active_targets, "total_engines", (json_int_t)r->total_engines, "disabled_targets",
-			(json_int_t)r->disabled_targets, "version", (json_int_t)r->version, "svc_ldr", (json_int_t)r->leader,
-			"svc_reps", pool_ranks_json(r->svc_reps, r->n_svc_reps), "rebuild", "status", (int)r->rebuild_status,
-			"state", state, "derived_state", state, "objects", (json_int_t)r->rebuild_objects, "records",
-			(json_int_t)r->rebuild_records, "total_objects", (json_int_t)r->rebuild_todo, "degraded",
-			r->degraded);
+			"query_mask", health_only ? "rebuild" : "rebuild,space", "state", r->degraded ? "Degraded" : "Ready",
+			"uuid", db_str(rec, "uuid"), "label", db_str(rec, "label"), "total_targets", (json_int_t)r->total_targets,
+			"active_targets", (json_int_t)r->active_targets, "total_engines", (json_int_t)r->total_engines,
+			"disabled_targets", (json_int_t)r->disabled_targets, "version", (json_int_t)r->version, "svc_ldr",
+			(json_int_t)r->leader, "svc_reps", pool_ranks_json(r->svc_reps, r->n_svc_reps), "rebuild", "status",
+			(int)r->rebuild_status, "state", state, "derived_state",
+			pool_rebuild_derived_state(state, r->rebuild_status), "objects", (json_int_t)r->rebuild_objects, "records",
+			(json_int_t)r->rebuild_records, "total_objects", (json_int_t)r->rebuild_todo, "degraded", r->degraded);
+	json_object_set_new(doc, "data_state", json_string(data_states[MIN_OF(r->verdict, ARRAY_NR(data_states) - 1)]));
 	add_progress(json_object_get(doc, "rebuild"), r);
 	if (health_only) {
 		json_decref(tiers);

@@ -14,8 +14,9 @@ enum change {
 	CHANGE_EXTEND,
 	CHANGE_REBUILD,
 	CHANGE_REBUILD_STOP,
-	CHANGE_HEAL_EVAL
-}; /* PoolRanksReq.change */
+	CHANGE_HEAL_EVAL,
+	CHANGE_ACCEPT_LOSS = 10, /* the values before it are reports of engines */
+};                               /* PoolRanksReq.change */
 
 /** One result a rank, as for other commands about ranks; and who has not heard yet. */
 static json_t *
@@ -188,6 +189,22 @@ int
 method_pool_rebuild_stop(struct server *srv, json_t *req, struct answer *a)
 {
 	return change_ranks(srv, req, a, CHANGE_REBUILD_STOP);
+}
+
+int
+method_pool_accept_loss(struct server *srv, json_t *req, struct answer *a)
+{
+	json_t *ranks = json_object_get(req, "ranks"), *rank;
+	bool    is_valid = ranks == NULL || (json_is_array(ranks) && json_array_size(ranks) <= RANKS_MAX);
+	size_t  i;
+
+	json_array_foreach(ranks, i, rank)
+		is_valid &= json_is_integer(rank) && json_integer_value(rank) >= 0 && json_integer_value(rank) < UINT32_MAX;
+	if (!is_valid || json_object_get(req, "targets") != NULL)
+		return answer_fail(a, -DER_INVAL, "\"ranks\" must be a list of rank numbers, and \"targets\" cannot be given");
+	if (!json_is_true(json_object_get(req, "force")))
+		return answer_fail(a, -DER_NO_PERM, "accepting a loss cannot be undone, and requires \"force\"");
+	return change_ranks(srv, req, a, CHANGE_ACCEPT_LOSS);
 }
 
 int

@@ -18,6 +18,9 @@ if is_variable('testcluster_dep')
         dependencies: [dfs_dep, testcluster_dep]),
       suite: 'dfs', protocol: 'exitcode', timeout: 120)
   endforeach
+  test('dfs/damage',
+    executable('dfs_damage_test', 'dfs_damage_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep]),
+    suite: 'dfs', protocol: 'exitcode', timeout: 300)
   test('dfs/ds3',
     executable('ds3_test', 'ds3_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep]),
     suite: 'dfs', protocol: 'exitcode', timeout: 120)

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * Finding the objects and files that are affected when more hosts have failed than a container's redundancy factor allows.
+ * Not in public DAOS. docs/operate/data-loss.md describes the procedure for administrators.
+ */
+#ifndef __DAOS_DAMAGE_H__
+#define __DAOS_DAMAGE_H__
+
+#include <daos.h>
+
+#if defined(__cplusplus)
+extern "C" {
+#endif
+
+/** Further bits of daos_rebuild_status::rs_flags. At most one is set, always together with DAOS_RSF_DEGRADED. */
+enum daos_rebuild_damage_flag {
+	DAOS_RSF_DATA_WAITING = 1 << 6, /**< some data of the pool is unavailable until excluded ranks return */
+	DAOS_RSF_DATA_LOST = 1 << 7,    /**< the pool has lost data, and no administrator has accepted the loss yet */
+};
+
+/** The values ascend with the severity. */
+enum daos_damage {
+	DAOS_DAMAGE_NONE,
+	DAOS_DAMAGE_WAITING, /**< the current data is only on excluded ranks; requests wait for them */
+	DAOS_DAMAGE_LOST,    /**< no rank has the current data; requests fail with DER_DATA_LOSS */
+};
+
+/**
+ * Find the worst state of an object's redundancy groups. The function computes it from the pool map that the client has, and
+ * sends no request. daos_pool_query() refreshes that map. The object need not exist.
+ * Errors: NO_HDL | INVAL | NOMEM | UNINIT
+ */
+int daos_obj_query_damage(daos_handle_t coh, daos_obj_id_t oid, enum daos_damage *damage);
+
+enum dfs_damage_part {
+	DFS_DAMAGE_SUPERBLOCK, /**< the file system cannot be mounted */
+	DFS_DAMAGE_DIRECTORY,  /**< some or all of its names are missing */
+	DFS_DAMAGE_ENTRY,      /**< a name whose attributes cannot be read, such as a hard link */
+	DFS_DAMAGE_FILE,       /**< a file with an affected chunk up to its last known byte, or directly after it */
+	/**
+	 * A file whose affected groups hold none of its bytes, unless the file is sparse or was once longer. Opening it can
+	 * fail nevertheless, because the engines cannot confirm its size.
+	 */
+	DFS_DAMAGE_FILE_SIZE,
+};
+
+#define DFS_DAMAGE_SIZE_UNKNOWN ((daos_size_t)-1)
+
+struct dfs_damage {
+	const char          *dd_path; /**< from the root of the container; valid until the callback returns */
+	daos_obj_id_t        dd_oid;  /**< zero if the entry cannot be read */
+	enum dfs_damage_part dd_part;
+	enum daos_damage     dd_damage; /**< DAOS_DAMAGE_NONE: it is unreadable for another reason, such as a corrupt block */
+	daos_size_t          dd_size;   /**< of a file, according to its intact chunks; else DFS_DAMAGE_SIZE_UNKNOWN */
+};
+
+/** A result other than 0 ends the list, which then returns that result. */
+typedef int (*dfs_damage_cb_t)(const struct dfs_damage *damage, void *arg);
+
+/**
+ * Walk the tree of a POSIX container, and call @cb for each affected part. The walk sends no request to an affected redundancy
+ * group, so it does not wait for excluded ranks. It reads the intact part of a damaged directory, and needs no superblock.
+ * Files whose names are missing are not reported; daos_cont_list_objects() finds their objects.
+ * Returns 0 or an errno. EINVAL: the container has no file system
+ */
+int dfs_list_damaged(daos_handle_t poh, daos_handle_t coh, dfs_damage_cb_t cb, void *arg);
+
+#if defined(__cplusplus)
+}
+#endif
+
+#endif /* __DAOS_DAMAGE_H__ */

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** The layout of an object under the pool map that the client has, for the layers above libdaos. */
+#pragma once
+
+#include <daos_damage.h>
+#include "placement/placement.h"
+
+/** The caller frees @ret_layout. Errors: UNINIT | NO_HDL | those of pl_obj_layout() */
+int              client_obj_layout(daos_handle_t coh, daos_obj_id_t oid, struct pl_layout **ret_layout) MUST_CHECK;
+enum daos_damage client_group_damage(const struct pl_layout *layout, uint32_t grp);
+/** Returns the worst damage of all groups. */
+enum daos_damage client_layout_damage(const struct pl_layout *layout);

@@ -1,0 +1,222 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** daos container list-damaged: the files and objects whose data is lost, or waits for excluded ranks. */
+#include <daos_changes.h>
+#include <daos_damage.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "control/daos/daos_cont_cmd.h"
+#include "control/daos/daos_reach.h"
+#include "control/daos/daos_table.h"
+
+#define ROW_FORMAT "%-10s %-10s %12s  %-32s %s\n"
+
+static const char *const state_names[] = {
+	[DAOS_DAMAGE_NONE] = "unreadable",
+	[DAOS_DAMAGE_WAITING] = "waiting",
+	[DAOS_DAMAGE_LOST] = "lost",
+};
+static const char *const part_names[] = {
+	[DFS_DAMAGE_SUPERBLOCK] = "superblock", [DFS_DAMAGE_DIRECTORY] = "directory",
+	[DFS_DAMAGE_ENTRY] = "entry",           [DFS_DAMAGE_FILE] = "file",
+	[DFS_DAMAGE_FILE_SIZE] = "size",
+};
+
+struct damage_list {
+	struct cli     *cli;
+	daos_handle_t   coh;
+	json_t         *rows;
+	uint64_t        row_nr[ARRAY_NR(state_names)]; /**< by state */
+	uint64_t        omitted_nr;                    /**< files of which only the size is in doubt, without --all */
+	struct oid_list named;                         /**< affected objects that have a path */
+	struct oid_list known;                         /**< affected objects that running targets know */
+};
+
+/** Control characters and the backslash become \ooo, and with @is_ascii all bytes above 127, too. The caller frees the result. */
+static char *
+path_escape(const char *path, bool is_ascii)
+{
+	char *text = malloc(4 * strlen(path) + 1), *at = text;
+
+	if (text == NULL)
+		return NULL;
+	for (const unsigned char *c = (const unsigned char *)path; *c != '\0'; c++) {
+		if (*c < ' ' || *c == '\\' || *c == 127 || (is_ascii && *c > 127))
+			at += sprintf(at, "\\%03o", *c);
+		else
+			*at++ = (char)*c;
+	}
+	*at = '\0';
+	return text;
+}
+
+/** JSON cannot hold a path that is not UTF-8. Such a path is stored escaped, under another key. */
+static int
+json_path_set(json_t *row, const char *path)
+{
+	json_t *plain = path == NULL ? json_null() : json_string(path);
+	char   *escaped;
+	int     rc;
+
+	if (plain != NULL)
+		return json_object_set_new(row, "path", plain);
+	escaped = path_escape(path, true);
+	rc = json_object_set_new(row, "path", json_null()) | json_object_set_new(row, "escaped_path", json_string(escaped));
+	free(escaped);
+	return rc;
+}
+
+/** @damage->dd_path is NULL for an object without a path. Returns 0 or ENOMEM. */
+static int
+row_add(struct damage_list *list, const char *type, const struct dfs_damage *damage)
+{
+	bool        has_size = damage->dd_size != DFS_DAMAGE_SIZE_UNKNOWN;
+	const char *state = state_names[damage->dd_damage];
+	char        oid[48], size[24] = "-", *path;
+
+	snprintf(oid, sizeof(oid), "%" PRIu64 ".%" PRIu64, damage->dd_oid.hi, damage->dd_oid.lo);
+	if (list->cli->json) {
+		json_t *row = json_pack("{s:s, s:s, s:s, s:o}", "state", state, "type", type, "oid", oid, "size",
+					has_size ? json_integer((json_int_t)damage->dd_size) : json_null());
+
+		list->row_nr[damage->dd_damage]++;
+		return json_array_append_new(list->rows, row) == 0 && json_path_set(row, damage->dd_path) == 0 ? 0 : ENOMEM;
+	}
+	path = path_escape(damage->dd_path != NULL ? damage->dd_path : "-", false);
+	if (path == NULL)
+		return ENOMEM;
+	if (list->row_nr[DAOS_DAMAGE_NONE] + list->row_nr[DAOS_DAMAGE_WAITING] + list->row_nr[DAOS_DAMAGE_LOST] == 0)
+		printf(ROW_FORMAT, "State", "Type", "Size", "Object", "Path");
+	list->row_nr[damage->dd_damage]++;
+	if (has_size)
+		snprintf(size, sizeof(size), "%" PRIu64, damage->dd_size);
+	printf(ROW_FORMAT, state, type, size, oid, path);
+	free(path);
+	return 0;
+}
+
+static int
+named_damage_add(const struct dfs_damage *damage, void *arg)
+{
+	struct damage_list *list = arg;
+
+	if (oid_list_add(damage->dd_oid, &list->named) != 0)
+		return ENOMEM;
+	if (damage->dd_part == DFS_DAMAGE_FILE_SIZE && !cli_has(list->cli, "all")) {
+		list->omitted_nr++;
+		return 0;
+	}
+	return row_add(list, part_names[damage->dd_part], damage);
+}
+
+static int
+known_object_add(daos_obj_id_t oid, void *arg)
+{
+	struct damage_list *list = arg;
+	enum daos_damage    state;
+	int                 rc = daos_obj_query_damage(list->coh, oid, &state);
+
+	return rc != 0 || state == DAOS_DAMAGE_NONE ? rc : oid_list_add(oid, &list->known);
+}
+
+/** Adds the affected objects that the walk has not found under a path. */
+static int
+unnamed_objects_add(struct damage_list *list)
+{
+	int rc = daos_cont_list_objects(list->coh, DAOS_TX_NONE, known_object_add, list);
+
+	oid_list_sort(&list->named);
+	oid_list_sort(&list->known);
+	for (size_t i = 0; i < list->known.nr && rc == 0; i++) {
+		struct dfs_damage damage = {.dd_oid = list->known.v[i], .dd_size = DFS_DAMAGE_SIZE_UNKNOWN};
+
+		if (oid_list_has(&list->named, damage.dd_oid))
+			continue;
+		rc = daos_obj_query_damage(list->coh, damage.dd_oid, &damage.dd_damage);
+		if (rc == 0 && damage.dd_damage != DAOS_DAMAGE_NONE && row_add(list, "object", &damage) != 0)
+			rc = -DER_NOMEM;
+	}
+	return rc;
+}
+
+/** A rank that is down but not excluded has no effect on the pool map, and requests to it would wait. Returns an exit code. */
+static int
+dead_ranks_refuse(struct cli *cli)
+{
+	struct daos_cli *s = cli->data;
+	json_t          *ranks = json_object();
+	int              err = reach_add(s->poh, ranks), rc = CLI_OK;
+	const char      *dead = json_string_value(json_object_get(ranks, "dead_ranks"));
+
+	if (err != 0)
+		rc = daos_cli_error(cli, "query of pool", s->pool, err);
+	else if (dead != NULL && dead[0] != '\0')
+		rc = cli_fail(cli, CLI_FAILED, -DER_AGAIN,
+			      "ranks %s are down, but pool %s has not excluded them, so the list would be incomplete. Try again in "
+			      "half a minute. If they are still not excluded, restart them or run `dmg pool exclude --force`",
+			      dead, s->pool);
+	json_decref(ranks);
+	return rc;
+}
+
+static void
+summary_print(const struct damage_list *list, bool is_posix, bool is_unclean)
+{
+	printf("%" PRIu64 " lost, %" PRIu64 " waiting for excluded ranks, %" PRIu64 " unreadable\n", list->row_nr[DAOS_DAMAGE_LOST],
+	       list->row_nr[DAOS_DAMAGE_WAITING], list->row_nr[DAOS_DAMAGE_NONE]);
+	if (list->omitted_nr > 0)
+		printf("%" PRIu64 " more files have all their known bytes, but may not open because their size is in doubt. "
+		       "--all lists them\n",
+		       list->omitted_nr);
+	if (is_unclean && !is_posix)
+		printf("Objects that were stored only on failed ranks are missing from this list\n");
+}
+
+static int
+damage_list_run(struct cli *cli, struct damage_list *list)
+{
+	struct daos_cli       *s = cli->data;
+	struct daos_prop_entry layout = {.dpe_type = DAOS_PROP_CO_LAYOUT_TYPE};
+	int                    err = daos_cont_query(s->coh, NULL, &(daos_prop_t){.dpp_nr = 1, .dpp_entries = &layout}, NULL);
+	bool                   is_posix = layout.dpe_val == DAOS_PROP_CO_LAYOUT_POSIX;
+
+	if (err != 0)
+		return daos_cli_error(cli, "query of container", s->cont, err);
+	err = is_posix ? dfs_list_damaged(s->poh, s->coh, named_damage_add, list) : 0;
+	if (err != 0)
+		return daos_cli_errno(cli, "files of container", s->cont, err);
+	err = unnamed_objects_add(list);
+	if (err != 0)
+		return daos_cli_error(cli, "objects of container", s->cont, err);
+	if (cli->json)
+		return daos_cli_json(cli, json_pack("{s:O, s:I, s:I, s:I, s:I}", "damaged", list->rows, "lost",
+						    (json_int_t)list->row_nr[DAOS_DAMAGE_LOST], "waiting",
+						    (json_int_t)list->row_nr[DAOS_DAMAGE_WAITING], "unreadable",
+						    (json_int_t)list->row_nr[DAOS_DAMAGE_NONE], "omitted",
+						    (json_int_t)list->omitted_nr));
+	summary_print(list, is_posix, table_may_lack_objects(s->coh));
+	if (fflush(stdout) != 0 || ferror(stdout))
+		return cli_fail(cli, CLI_FAILED, -DER_IO, "the list could not be written completely: %m");
+	return CLI_OK;
+}
+
+int
+cont_run_list_damaged(struct cli *cli)
+{
+	struct daos_cli   *s = cli->data;
+	struct damage_list list = {.cli = cli, .rows = json_array()};
+	int                rc = daos_cli_open(cli, WANT_POOL | WANT_CONT, DAOS_PC_RO, DAOS_COO_RO | DAOS_COO_FORCE);
+
+	list.coh = s->coh;
+	if (rc == CLI_OK)
+		rc = dead_ranks_refuse(cli);
+	if (rc == CLI_OK)
+		rc = damage_list_run(cli, &list);
+	json_decref(list.rows);
+	free(list.named.v);
+	free(list.known.v);
+	daos_cli_close(cli);
+	return rc;
+}
