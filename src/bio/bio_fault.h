@@ -27,6 +27,11 @@ void bio_dev_forbid_write_errors(struct bio_dev *dev);
  * process is stopped does not count. With a limit, the thread of an xstream never waits for the device in the kernel.
  */
 void bio_dev_set_time_limit(struct bio_dev *dev, uint32_t seconds);
+/** The requests that the device has completed since it was opened, and their total time. Zero without a time limit. */
+struct bio_latency {
+	uint64_t request_nr, sum_ns;
+};
+struct bio_latency bio_dev_latency(const struct bio_dev *dev);
 /**
  * A request ends only when the kernel returns it, because the kernel may use its buffers until then. If the device is faulty
  * and a request of @blob is stuck, @fn is called once, so that the owner can fail whatever waits behind that request.

@@ -30,6 +30,7 @@ struct bio_dev {
 	uint32_t            table_copy;  /**< where the present table lies; the other one is written first */
 	uint32_t            open_nr;     /**< blobs open */
 	struct bio_dev_health health;    /**< added to by any xstream */
+	struct bio_latency    latency;   /**< likewise */
 	uint64_t            err_limit;   /**< 0: none */
 	uint64_t            csum_limit;  /**< 0: none */
 	uint32_t              time_limit_s; /**< 0: none */
@@ -95,6 +96,7 @@ struct bio_io {
 	uint32_t       pending;  /**< completions outstanding */
 	uint32_t       retry_nr;
 	d_list_t         timed_link; /**< on the context's timed_ios, if the device has a time limit */
+	uint64_t         start_ns;   /**< likewise */
 	uint32_t         age_s;      /**< since the device last answered it */
 	bool             on_thread;  /**< atomic; a helper thread is doing it */
 	int            rc;
@@ -179,6 +181,8 @@ int  bio_dev_note_error(struct bio_dev *dev, enum bio_op op, int rc) MUST_CHECK;
 void bio_timeout_init(struct bio_ctx *ctx);
 /** Watch a request of a device with a time limit, until it leaves timed_ios. */
 void bio_timeout_start(struct bio_io *io);
+/** The request is complete. It may or may not have been watched. */
+void bio_timeout_end(struct bio_io *io);
 /** As bio_dev_pread(), but gives up at the device's time limit: NVME_IO. The kernel never gets @buf then. */
 int  bio_timeout_pread(struct bio_dev *dev, uint64_t off, void *buf, size_t bytes) MUST_CHECK;
 /** Switch copy on write off for a file that is about to be formatted, where the file system allows that. Empties the file. */

@@ -460,7 +460,7 @@ bio_io_complete(struct bio_io *io)
 	bio_io_check_invariants(io);
 	count_done(io);
 	rc = io->rc;
-	d_list_del(&io->timed_link);
+	bio_timeout_end(io);
 	io->ctx->in_flight--;
 	io_put(io);
 	cb(arg, rc);

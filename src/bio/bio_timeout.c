@@ -83,10 +83,30 @@ bio_timeout_start(struct bio_io *io)
 {
 	struct bio_ctx *ctx = io->ctx;
 
+	io->start_ns = plat_now_ns();
 	d_list_add_tail(&io->timed_link, &ctx->timed_ios);
 	if (!ctx->ticking)
 		ult_timer_arm(&ctx->tick, ctx->tick_ns);
 	ctx->ticking = true;
+}
+
+void
+bio_timeout_end(struct bio_io *io)
+{
+	struct bio_latency *latency = &io->blob->dev->latency;
+
+	if (d_list_empty(&io->timed_link))
+		return;
+	d_list_del(&io->timed_link);
+	__atomic_fetch_add(&latency->request_nr, 1, __ATOMIC_RELAXED);
+	__atomic_fetch_add(&latency->sum_ns, plat_now_ns() - io->start_ns, __ATOMIC_RELAXED);
+}
+
+struct bio_latency
+bio_dev_latency(const struct bio_dev *dev)
+{
+	return (struct bio_latency){.request_nr = __atomic_load_n(&dev->latency.request_nr, __ATOMIC_RELAXED),
+				    .sum_ns = __atomic_load_n(&dev->latency.sum_ns, __ATOMIC_RELAXED)};
 }
 
 /* ---- reads that a whole thread waits for ---- */

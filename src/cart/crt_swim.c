@@ -291,6 +291,13 @@ crt_swim_enable(crt_context_t ctx, const struct swim_config *config, crt_swim_cb
 }
 
 void
+crt_swim_confirm_deaths(struct crt *crt)
+{
+	D_ASSERT(crt->swim != NULL && crt->swim->swim == NULL);
+	crt->swim->config.confirm_deaths = true;
+}
+
+void
 crt_swim_disable(crt_context_t ctx)
 {
 	struct crt      *crt = ctx->crt;

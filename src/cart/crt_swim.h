@@ -20,6 +20,8 @@ typedef void (*crt_swim_cb_t)(struct crt *crt, d_rank_t rank, enum swim_status s
  * Errors: ALREADY | NOMEM
  */
 int  crt_swim_enable(crt_context_t ctx, const struct swim_config *config, crt_swim_cb_t cb, void *arg) MUST_CHECK;
+/** Sets swim_config.confirm_deaths. After crt_swim_enable(), and before this rank is in the group. */
+void crt_swim_confirm_deaths(struct crt *crt);
 /** Harmless when it is not enabled there. By the same thread; before the context ends. */
 void crt_swim_disable(crt_context_t ctx);
 /** Of a member of the group; SWIM_ALIVE when nothing is known. In the thread that progresses the context. */

@@ -50,6 +50,7 @@ enum drpc_module {
 	X(MGMT_CONT_TARGETS_LIST, 244, Mgmt__ContTargetsReq, Mgmt__ContTargetsResp)                \
 	X(MGMT_CONT_TARGETS_DESTROY, 245, Mgmt__ContTargetsReq, Mgmt__DaosResp)                    \
 	X(MGMT_CONT_LABEL_MEND, 248, Mgmt__ContLabelMendReq, Mgmt__DaosResp)                       \
+	X(MGMT_PROBE, 260, Mgmt__ProbeReq, Mgmt__ProbeResp)                                        \
 	X(SRV_NOTIFY_READY, 301, Mgmt__NotifyReadyReq, Mgmt__DaosResp)                             \
 	X(SRV_GET_POOL_SVC, 303, Mgmt__GetPoolSvcReq, Mgmt__GetPoolSvcResp)                        \
 	X(SRV_CLUSTER_EVENT, 304, Mgmt__ClusterEventReq, Mgmt__DaosResp)                           \

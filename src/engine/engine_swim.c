@@ -2,7 +2,8 @@
 /**
  * Watching the other engines: SWIM runs on the monitoring xstream, whose context carries nothing else.
  *
- * What it finds goes to daos_server as an event: it decides who is a member. An engine that has lost
+ * What it finds goes to daos_server as an event: it decides who is a member. A report that no second
+ * host confirms is repeated for as long as the rank seems dead. An engine that has lost
  * sight of more than half of the group is likely the one that is cut off: it accuses nobody, but asks
  * its server now and then whether it is a member still. One that the system has excluded is told so
  * in the answer; it ends itself, to be started and joined anew by its server, since the others have
@@ -21,6 +22,7 @@
 #include "platform/platform.h"
 
 #define CUT_OFF_ASK_PERIODS 8 /* of a second: how often to ask whether we are a member */
+#define REPEAT_PERIODS      4 /* of a second: the pause before an unconfirmed report is repeated */
 
 struct death {
 	struct engine *eng;
@@ -49,19 +51,10 @@ death_report(struct engine *eng, d_rank_t rank, uint64_t incarnation)
 		D_CRIT("%s: rank %u was excluded from the system while it was unreachable; it exits in order to rejoin\n",
 		       eng->name, req.reporter);
 		kill(getpid(), SIGTERM);
-	} else if (rc != 0) {
+	} else if (rc != 0 && rc != -DER_AGAIN) {
 		D_WARN("%s: '%s' could not be reported: " DF_RC "\n", eng->name, msg, DP_RC(rc));
 	}
 	return rc;
-}
-
-MAY_YIELD static void
-death_ult(void *arg)
-{
-	struct death d = *(struct death *)arg;
-
-	free(arg);
-	death_report(d.eng, d.rank, d.incarnation);
 }
 
 /** Do we see half of the group, or are we cut off? On the monitoring xstream. */
@@ -93,6 +86,22 @@ cut_off_ult(void *arg)
 		ult_sleep_ns(NSEC_PER_SEC);
 	}
 	eng->cut_off = false;
+}
+
+MAY_YIELD static void
+death_ult(void *arg)
+{
+	struct death d = *(struct death *)arg;
+
+	free(arg);
+	for (uint32_t i = 0; atomic_load(&d.eng->state) == ENGINE_RUNNING; i++) {
+		if (i > 0 && crt_swim_status(dss_crt(d.eng), d.rank) != SWIM_DEAD)
+			break;
+		if (i % REPEAT_PERIODS == 0 && (i == 0 || majority_seen(d.eng)) &&
+		    death_report(d.eng, d.rank, d.incarnation) != -DER_AGAIN)
+			break;
+		ult_sleep_ns(NSEC_PER_SEC);
+	}
 }
 
 static void
@@ -182,6 +191,7 @@ engine_swim_start(void *arg)
 
 	D_ASSERT(dss_self()->dx_id == DSS_TAG_MON);
 	crt_swim_config_env(&config);
+	config.confirm_deaths = eng->drpc_dir[0] != '\0'; /* a simulation chooses with crt_swim_confirm_deaths() */
 	return crt_swim_enable(dss_self()->dx_ctx, &config, on_status, eng);
 }
 

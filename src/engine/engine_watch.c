@@ -3,6 +3,7 @@
  * Watching the own xstreams. A ULT that does not give way keeps its xstream from the network, from timers and from all
  * other ULTs. When it has, the xstream itself says so (ult_xs_attr.long_ns); here, on the monitoring xstream, is said that
  * one still does, since it may never end. And what the xstreams' accounts say goes into the metrics.
+ * The same timer looks for devices that are slow (engine_slow.h).
  */
 #define D_LOGFAC LOG_FAC_SERVER
 #include <stdlib.h>
@@ -10,6 +11,7 @@
 #include "base/log.h"
 #include "base/telemetry.h"
 #include "engine/engine_internal.h"
+#include "engine/engine_slow.h"
 #include "platform/platform.h"
 
 #define WATCH_PERIOD_NS NSEC_PER_SEC
@@ -23,6 +25,7 @@ struct engine_watch {
 	struct engine   *eng;
 	struct ult_timer timer;
 	uint32_t         tick_nr;
+	struct slow_dev *devs;  /* [eng->dev_nr]; NULL: not watched */
 	struct watched   xss[]; /* [eng->xs_nr] */
 };
 
@@ -55,6 +58,42 @@ publish(struct engine_xs *exs, struct watched *w)
 }
 
 static void
+report_speed(struct engine *eng, const struct bio_dev *dev, const struct slow_dev *state, uint64_t peers_ns)
+{
+	uuid_t         uuid;
+	struct dss_ras event = {.id = "device_slow", .sev = DSS_RAS_WARNING, .state_change = true, .of_rank = true, .hwid = uuid};
+	char           peers[64] = "";
+
+	bio_dev_uuid(dev, uuid);
+	if (!state->slow) {
+		event.id = "device_speed_normal";
+		event.sev = DSS_RAS_NOTICE;
+		dss_ras(eng, &event, "device %s is no longer slow", bio_dev_name(dev));
+		return;
+	}
+	if (peers_ns != 0)
+		snprintf(peers, sizeof(peers), ", and %.1f ms on the engine's other devices", (double)peers_ns / NSEC_PER_MSEC);
+	dss_ras(eng, &event,
+		"device %s is slow: a request takes %lu ms on average%s; check the device, and replace it if it stays slow",
+		bio_dev_name(dev), (unsigned long)(state->mean_ns / NSEC_PER_MSEC), peers);
+}
+
+static void
+look_for_slow(struct engine *eng, struct slow_dev *devs)
+{
+	for (uint32_t i = 0; i < eng->dev_nr; i++) {
+		devs[i].roles = eng->devs[i].roles;
+		slow_dev_sample(&devs[i], bio_dev_latency(eng->devs[i].dev));
+	}
+	for (uint32_t i = 0; i < eng->dev_nr; i++) {
+		uint64_t peers_ns = slow_dev_peers_ns(devs, eng->dev_nr, i);
+
+		if (!bio_dev_is_faulty(eng->devs[i].dev) && slow_dev_judge(&devs[i], peers_ns))
+			report_speed(eng, eng->devs[i].dev, &devs[i], peers_ns);
+	}
+}
+
+static void
 watch_tick(void *arg)
 {
 	struct engine_watch *watch = arg;
@@ -64,8 +103,11 @@ watch_tick(void *arg)
 		look_for_long(eng, eng->xss[i], &watch->xss[i]);
 		publish(eng->xss[i], &watch->xss[i]);
 	}
-	if (watch->tick_nr++ % LOOK_EACH == 0)
+	if (watch->tick_nr++ % LOOK_EACH == 0) {
 		engine_metrics_look(eng);
+		if (watch->devs != NULL)
+			look_for_slow(eng, watch->devs);
+	}
 	ult_timer_arm(&watch->timer, WATCH_PERIOD_NS);
 }
 
@@ -95,6 +137,8 @@ engine_watch_start(void *arg)
 
 	if (watch == NULL)
 		return -DER_NOMEM;
+	if (eng->drpc_dir[0] != '\0') /* only then do devices have a time limit, and measure their requests */
+		watch->devs = calloc(eng->dev_nr, sizeof(*watch->devs));
 	watch->eng = eng;
 	watch->timer.fn = watch_tick;
 	watch->timer.arg = watch;
@@ -113,6 +157,7 @@ engine_watch_stop(void *arg)
 	if (eng->watch == NULL)
 		return 0;
 	ult_timer_cancel(&eng->watch->timer);
+	free(eng->watch->devs);
 	free(eng->watch);
 	eng->watch = NULL;
 	return 0;

@@ -8,7 +8,8 @@ if not has_server
   subdir_done()
 endif
 
-mgmt_lib = static_library('daos_mgmt', 'mgmt_engine_client.c', 'mgmt_fault.c', 'mgmt_resolver.c', 'mgmt_server.c', 'mgmt_system.c',
+mgmt_lib = static_library('daos_mgmt', 'mgmt_engine_client.c', 'mgmt_fault.c', 'mgmt_probe.c', 'mgmt_resolver.c',
+  'mgmt_server.c', 'mgmt_system.c',
   include_directories: inc, pic: true, dependencies: [mgmt_rpc_dep, security_dep, drpc_dep, engine_dep, dc_dep])
 mgmt_dep = declare_dependency(link_with: mgmt_lib, dependencies: [mgmt_rpc_dep, security_dep, drpc_dep, engine_dep, dc_dep])
 

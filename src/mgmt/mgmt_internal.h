@@ -25,6 +25,7 @@ struct mgmt {
 	uint32_t                          table_nr;
 	struct mgmt_clients               clients;
 	uint64_t                          fail_nr, fail_value; /**< of faults that clients set */
+	struct mgmt_link_watch           *link_watch;          /**< NULL: none */
 };
 struct mgmt *mgmt_of(struct engine *eng);
 

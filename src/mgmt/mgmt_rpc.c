@@ -75,6 +75,7 @@ CRT_RPC_DEFINE(mgmt_pool_list, MGMT_POOL_LIST_IN, MGMT_POOL_LIST_OUT)
 CRT_RPC_DEFINE(mgmt_hello, MGMT_HELLO_IN, MGMT_HELLO_OUT)
 CRT_RPC_DEFINE(mgmt_dev_state, MGMT_DEV_STATE_IN, MGMT_DEV_STATE_OUT)
 CRT_RPC_DEFINE(mgmt_set_param, MGMT_SET_PARAM_IN, MGMT_SET_PARAM_OUT)
+CRT_RPC_DEFINE(mgmt_echo, MGMT_ECHO_IN, MGMT_ECHO_OUT)
 CRT_RPC_DEFINE(mgmt_pool_find, MGMT_POOL_FIND_IN, MGMT_POOL_FIND_OUT)
 CRT_RPC_DEFINE(mgmt_tgt_map_update, MGMT_TGT_MAP_UPDATE_IN, MGMT_TGT_MAP_UPDATE_OUT)
 
@@ -85,6 +86,8 @@ static const struct crt_proto_rpc mgmt_rpcs[MGMT_RPC_NR] = {
 	[MGMT_HELLO] = {.format = &mgmt_hello_format},
 	[MGMT_DEV_STATE] = {.format = &mgmt_dev_state_format},
 	[MGMT_SET_PARAM] = {.format = &mgmt_set_param_format},
+	/* Only engines send this one. */
+	[MGMT_ECHO] = {.format = &mgmt_echo_format},
 };
 const struct crt_proto mgmt_proto_client = {
 	.name = "mgmt", .mod_id = CRT_MOD_MGMT, .version = MGMT_RPC_VERSION, .rpc_nr = MGMT_RPC_NR, .rpcs = mgmt_rpcs};

@@ -8,7 +8,16 @@
 #define MGMT_MEMBER_NR_MAX (1u << 20)
 #define MGMT_NET_NR 4
 
-enum mgmt_rpc { MGMT_POOL_FIND, MGMT_TGT_MAP_UPDATE, MGMT_POOL_LIST, MGMT_HELLO, MGMT_DEV_STATE, MGMT_SET_PARAM, MGMT_RPC_NR };
+enum mgmt_rpc {
+	MGMT_POOL_FIND,
+	MGMT_TGT_MAP_UPDATE,
+	MGMT_POOL_LIST,
+	MGMT_HELLO,
+	MGMT_DEV_STATE,
+	MGMT_SET_PARAM,
+	MGMT_ECHO,
+	MGMT_RPC_NR
+};
 #define MGMT_OPC(idx) CRT_OPC(CRT_MOD_MGMT, MGMT_RPC_VERSION, idx)
 
 /** The system's members that have a place in a network, and all of them by network: the primary one first. */
@@ -64,6 +73,11 @@ CRT_RPC_DECLARE(mgmt_dev_state, MGMT_DEV_STATE_IN, MGMT_DEV_STATE_OUT)
 #define MGMT_SET_PARAM_IN(F)  F(uint32_t, key) F(uint64_t, value) F(uint64_t, extra)
 #define MGMT_SET_PARAM_OUT(F) F(int32_t, rc)
 CRT_RPC_DECLARE(mgmt_set_param, MGMT_SET_PARAM_IN, MGMT_SET_PARAM_OUT)
+
+/** Engine to engine: the reply has the same bytes (mgmt_probe.h). */
+#define MGMT_ECHO_IN(F)  F(iov, data)
+#define MGMT_ECHO_OUT(F) F(iov, data)
+CRT_RPC_DECLARE(mgmt_echo, MGMT_ECHO_IN, MGMT_ECHO_OUT)
 
 /** The requests' formats, with NULL handlers: what a client registers. */
 extern const struct crt_proto mgmt_proto_client;

@@ -12,6 +12,7 @@
 #include "drpc/drpc.h"
 #include "drpc/mgmt.pb-c.h"
 #include "mgmt/mgmt_internal.h"
+#include "mgmt/mgmt_probe.h"
 #include "mgmt/mgmt_rpc.h"
 
 struct mgmt *
@@ -215,14 +216,22 @@ mgmt_fini(struct engine *eng)
 MAY_YIELD static int
 mgmt_setup(struct engine *eng)
 {
-	mgmt_clients_allow(&mgmt_of(eng)->clients);
-	return 0;
+	struct mgmt *mgmt = mgmt_of(eng);
+
+	mgmt_clients_allow(&mgmt->clients);
+	if (engine_drpc_path(eng)[0] == '\0') /* without daos_server, nobody would get the events */
+		return 0;
+	return mgmt_link_watch_start(eng, &mgmt->link_watch);
 }
 
 MAY_YIELD static void
 mgmt_cleanup(struct engine *eng)
 {
-	mgmt_clients_end(&mgmt_of(eng)->clients);
+	struct mgmt *mgmt = mgmt_of(eng);
+
+	mgmt_link_watch_stop(mgmt->link_watch);
+	mgmt->link_watch = NULL;
+	mgmt_clients_end(&mgmt->clients);
 }
 
 static const struct crt_proto_rpc mgmt_rpcs[MGMT_RPC_NR] = {
@@ -232,6 +241,7 @@ static const struct crt_proto_rpc mgmt_rpcs[MGMT_RPC_NR] = {
 	[MGMT_HELLO] = {.format = &mgmt_hello_format, .handler = mgmt_hello_handler},
 	[MGMT_DEV_STATE] = {.format = &mgmt_dev_state_format, .handler = mgmt_dev_state_handler},
 	[MGMT_SET_PARAM] = {.format = &mgmt_set_param_format, .handler = mgmt_set_param_handler},
+	[MGMT_ECHO] = {.format = &mgmt_echo_format, .handler = mgmt_echo_handler},
 };
 static const struct crt_proto mgmt_proto = {
 	.name = "mgmt", .mod_id = CRT_MOD_MGMT, .version = MGMT_RPC_VERSION, .rpc_nr = MGMT_RPC_NR, .rpcs = mgmt_rpcs};

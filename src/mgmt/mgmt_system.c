@@ -7,6 +7,7 @@
 #include "drpc/drpc.h"
 #include "drpc/mgmt.pb-c.h"
 #include "mgmt/mgmt_internal.h"
+#include "mgmt/mgmt_probe.h"
 #include "mgmt/mgmt_rpc.h"
 
 static_assert(MGMT_NET_NR == ENGINE_NET_MAX, "all networks of an engine");
@@ -70,6 +71,27 @@ ping_rank(struct engine *eng, struct dss_drpc_call *call)
 	}
 	ds_mgmt_drpc_reply_status(call, req->rank == crt_rank_self(dss_crt(eng)) ? 0 : ping_other(req->rank));
 	mgmt__ping_rank_req__free_unpacked(req, NULL);
+}
+
+MAY_YIELD static void
+probe_rank(struct engine *eng, struct dss_drpc_call *call)
+{
+	Mgmt__ProbeReq           *req = mgmt__probe_req__unpack(NULL, call->body_bytes, call->body);
+	Mgmt__ProbeResp           resp = MGMT__PROBE_RESP__INIT;
+	struct mgmt_probe_failure failure = {0};
+
+	if (req == NULL) {
+		ds_mgmt_drpc_malformed(call);
+		return;
+	}
+	if (crt_group_version(dss_crt(eng)) < req->map_version) /* it may have an earlier address of the rank */
+		resp.status = -DER_GRPVER;
+	else if (req->rank != crt_rank_self(dss_crt(eng)))
+		resp.status = mgmt_probe(eng, req->rank, req->tag_nr, &failure);
+	resp.tag = failure.tag;
+	resp.large = failure.large;
+	mgmt__probe_req__free_unpacked(req, NULL);
+	ds_mgmt_drpc_reply(call, &resp);
 }
 
 MAY_YIELD static void
@@ -436,6 +458,7 @@ const struct ds_mgmt_drpc_method mgmt_drpc_system[] = {
 	{DRPC_METHOD_MGMT_SET_RANK, set_rank},
 	{DRPC_METHOD_MGMT_SET_UP, set_up},
 	{DRPC_METHOD_MGMT_PING_RANK, ping_rank},
+	{DRPC_METHOD_MGMT_PROBE, probe_rank},
 	{DRPC_METHOD_MGMT_PREP_SHUTDOWN, prep_shutdown},
 	{DRPC_METHOD_MGMT_SET_LOG_MASKS, set_log_masks},
 	{DRPC_METHOD_MGMT_GROUP_UPDATE, group_update_drpc},

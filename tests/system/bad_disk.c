@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * bad_disk FILE MOUNTPOINT: MOUNTPOINT/disk is FILE. While FILE.hang exists, reads, writes and flushes wait. While FILE.fail
- * exists, writes fail with EIO. While FILE.full exists, they fail with ENOSPC.
+ * exists, writes fail with EIO. While FILE.full exists, they fail with ENOSPC. While FILE.slow exists, a write
+ * takes 1.2 s.
  */
 #define FUSE_USE_VERSION 31
 #include <errno.h>
@@ -43,6 +44,8 @@ static int
 disk_write(const char *path, const char *buf, size_t bytes, off_t off, struct fuse_file_info *fi)
 {
 	disk_fsync(path, 0, fi);
+	if (is_set("slow"))
+		usleep(1200000);
 	if (is_set("fail"))
 		return -EIO;
 	return is_set("full") ? -ENOSPC : (int)pwrite(fd, buf, bytes, off);

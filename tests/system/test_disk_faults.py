@@ -111,6 +111,25 @@ def test_writes_go_on_without_the_disk(bad_disk, rank, trouble, cause):
             check(c.mount(name='third'), 30)
 
 
+def test_a_slow_disk_raises_an_event_and_stays_in_service(bad_disk):
+    with System(engines=1) as c:
+        c.env['DAOS_BDEV_TIMEOUT'] = '60'
+        c.up()
+        with c.first_disk_behind(bad_disk, 0) as switch:
+            c.pool('tank', '400MB')
+            c.cont()
+
+            def slow_events():
+                c.daos('cont', 'set-attr', 'tank', 'home', 'name:value', check=True)  # the service writes to its log
+                events = c.dmg('-j', 'system', 'events', check=True).json['response']['events']
+                return [e for e in events if e['id'] == 'device_slow']
+            switch('slow').touch()
+            [event] = wait_until('the disk is reported', slow_events, 300)
+            switch('slow').unlink()
+            assert f'device {c.dir}/disk0 is slow' in event['msg'] and event['rank'] == 0, event
+            assert c.faulty() == []
+
+
 def test_a_disk_that_fails_at_the_start_is_left_out_and_replaced(bad_disk):
     with System(engines=3) as c:
         c.up()

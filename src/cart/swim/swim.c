@@ -122,6 +122,7 @@ swim_missed_clear(struct member *m)
 	d_list_del(&m->missed);
 	m->deadline_ns = 0;
 	m->miss_nr     = 0;
+	m->accused = false;
 }
 
 /* ---- creation, members ---- */

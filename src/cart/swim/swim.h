@@ -21,6 +21,8 @@
  *     blames others.
  *  5. The wait for an answer adapts to the round-trip times that were seen.
  *  6. The dead are pinged, too, once in a while: so the two sides of a partition find together again.
+ *  7. With `confirm_deaths`, a member believes the news of a death only after it has missed the
+ *     rank itself. Otherwise one member that hears nobody would talk all others into deaths.
  *
  * A death is thus noticed within period + ping timeout + suspect timeout, and known to all after the
  * logarithm of the number of members, in periods.
@@ -69,6 +71,7 @@ struct swim_config {
 	uint64_t suspect_timeout_ns; /**< 0: default */
 	uint64_t ping_timeout_ns;    /**< 0: default; at most the period counts */
 	uint32_t subgroup_nr;        /**< members asked for an indirect ping; 0: 2 */
+	bool     confirm_deaths;     /**< 7. above */
 };
 
 /** Called inside swim_tick() and swim_recv(); must not call back. */

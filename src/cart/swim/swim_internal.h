@@ -22,6 +22,7 @@ struct member {
 	uint32_t         miss_nr;     /* in a row */
 	d_list_t         missed;
 	bool             probing;
+	bool             accused; /* another member says that it is dead; the next miss confirms that */
 };
 
 struct probe {

@@ -28,7 +28,7 @@ status_set(struct swim *s, struct member *m, enum swim_status status)
 static void
 member_heard(struct swim *s, struct member *m)
 {
-	if (m->deadline_ns != 0)
+	if (m->deadline_ns != 0 || m->accused)
 		swim_missed_clear(m);
 	if (m->status == SWIM_SUSPECT)
 		status_set(s, m, SWIM_ALIVE);
@@ -124,7 +124,10 @@ probes_check(struct swim *s, uint64_t now)
 
 		if (now >= p->final_ns) {
 			swim_probe_end(s, i);
-			member_missed(s, m, now);
+			if (m->accused)
+				member_dies(s, m);
+			else
+				member_missed(s, m, now);
 		} else if (now >= p->direct_ns && !p->asked) {
 			swim_probe_ask_others(s, p, now);
 		}
@@ -217,7 +220,7 @@ self_refute(struct swim *s, const struct swim_update *u)
 }
 
 static void
-update_apply(struct swim *s, const struct swim_update *u)
+update_apply(struct swim *s, const struct swim_update *u, uint64_t now)
 {
 	struct member *m;
 
@@ -243,6 +246,12 @@ update_apply(struct swim *s, const struct swim_update *u)
 		}
 		break;
 	case SWIM_DEAD:
+		if (s->config.confirm_deaths && m->status != SWIM_DEAD && m->miss_nr == 0) {
+			m->incarnation = u->incarnation;
+			m->accused = true;
+			swim_probe_start(s, m, now);
+			break;
+		}
 		/* of a later life than we have it dead in: those who know that life must be told */
 		if (m->status != SWIM_DEAD || u->incarnation > m->incarnation) {
 			m->incarnation = u->incarnation;
@@ -328,7 +337,7 @@ swim_recv(struct swim *s, d_rank_t from, const struct swim_msg *msg, uint64_t no
 	else if (m->status != SWIM_DEAD && msg->incarnation == m->incarnation)
 		member_heard(s, m);
 	for (uint32_t i = 0; i < msg->update_nr; i++)
-		update_apply(s, &msg->updates[i]);
+		update_apply(s, &msg->updates[i], now);
 	if (msg->kind == SWIM_PING)
 		swim_msg_send(s, SWIM_ACK, from, s->self, msg->seq, msg->stamp);
 	else if (msg->kind == SWIM_ACK)

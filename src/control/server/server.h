@@ -51,6 +51,7 @@ struct server_engine {
 	uint32_t                           rank;      /**< NO_RANK until the system gave it one */
 	uuid_t                             uuid;      /**< of its storage, from the superblock */
 	bool                               replace;   /**< it is to have the rank of the engine that was here before */
+	bool                               recovered; /**< its superblock was made from its disks, and lacks its rank */
 	uint64_t                           incarnation, started_ns;
 	uint32_t                           life;       /**< as its messages name the process */
 	bool                               all_stop;   /**< the whole system: nobody goes on without it */
@@ -62,6 +63,8 @@ struct server_engine {
 	uint32_t                           secondary_nr;
 	char                               sock[108]; /**< its dRPC socket */
 	char                               error[512];
+	bool                               refused;      /**< the system has refused this process, for the reason below */
+	char                               refusal[512]; /**< empty again once the engine has joined */
 	bool                               exited;    /**< the child is gone, not reaped into state yet */
 	struct plat_thread                *thread, *waiter;
 	pthread_cond_t                     cond;
@@ -202,7 +205,10 @@ int method_join(struct server *srv, json_t *req, struct answer *a);
 int method_starting(struct server *srv, json_t *req, struct answer *a);
 /** The engine that asked to join is set up: it serves. */
 int method_joined(struct server *srv, json_t *req, struct answer *a);
-/** {"rank", "by", "incarnation"}: rank `by` has found the rank dead. -DER_EXCLUDED: `by` is no member itself. */
+/**
+ * {"rank", "by", "incarnation", "by_incarnation"}: rank `by` has found the rank dead.
+ * Errors: EXCLUDED `by` is not a member itself | AGAIN no second host has confirmed it
+ */
 int method_dead(struct server *srv, json_t *req, struct answer *a);
 int method_system_query(struct server *srv, json_t *req, struct answer *a);
 int method_system_start(struct server *srv, json_t *req, struct answer *a);
@@ -270,10 +276,12 @@ int server_ms_distribute(struct server *srv);
 void server_ms_distribute_soon(struct server *srv);
 
 /* ---- server_leave.c: engines that end ---- */
-/** {"uuid", "incarnation", "life", "why", "host_stops"}; why "": it was asked to */
+/** {"uuid", "incarnation", "life", "why", "host_stops", "refused", "addr", "idx"}; why "": it was asked to */
 int method_ended(struct server *srv, json_t *req, struct answer *a);
 /** It is about to be stopped: until mounts have sent what they hold under its leases. Without the lock. */
 void server_engine_settle(struct server_engine *eng);
+/** Does @req come from where @member ran last, and not from a copy of it? Servers of earlier releases do not say. */
+bool server_is_from_member(const json_t *req, const json_t *member);
 /** An engine here has ended. Without the lock. */
 void server_engine_ended(struct server_engine *eng);
 

@@ -8,7 +8,8 @@
  * blocks in waitpid().
  *
  * An engine that ends by itself is started again: at once the first time, then after 1, 2, 4 .. seconds, at
- * most engine_auto_restart_min_delay; a run longer than that starts the count anew.
+ * most engine_auto_restart_min_delay; a run longer than that starts the count anew. An engine that is refused because of its
+ * network is ended, and started again after REFUSED_PAUSE_S.
  */
 #include <daos_errno.h>
 #include <errno.h>
@@ -22,10 +23,12 @@
 
 #include "control/server/server.h"
 #include "control/server/server_db.h"
+#include "control/server/server_events.h"
 #include "control/server/server_group.h"
 #include "control/server/server_known.h"
 #include "control/server/server_lead.h"
 #include "control/server/server_relay.h"
+#include "control/server/server_witness.h"
 #include "drpc/drpc.h"
 #include "platform/platform.h"
 #include "umem/umem.h"
@@ -33,6 +36,7 @@
 /** So often in a row may an engine end by itself before who waits for it is told. */
 #define ENDS_TOLERATED    2
 #define JOIN_PAUSE_MS_MAX 2000
+#define REFUSED_PAUSE_S   20
 
 const char *
 engine_state_name(enum engine_state state)
@@ -180,6 +184,7 @@ start_child(struct server_engine *eng)
 		return -DER_NOMEM;
 	eng->pid = pid;
 	eng->exited = false;
+	eng->refused = false;
 	eng->error[0] = '\0';
 	eng->started_ns = plat_now_ns();
 	set_state(eng, ENGINE_STARTING);
@@ -260,6 +265,93 @@ own_host_name(void)
 	return json_string(name);
 }
 
+/** The system does not take this process. The event is raised once for each reason. Without the lock. */
+static void
+note_refusal(struct server_engine *eng, const char *reason)
+{
+	struct server_event event = {"engine_join_failed", SEVERITY_ERROR, .of_rank = eng->rank != NO_RANK, .rank = eng->rank};
+	char                text[sizeof(eng->refusal)];
+
+	snprintf(text, sizeof(text), "cannot join the system: %.480s", reason);
+	if (strcmp(text, eng->refusal) != 0) /* before anybody who waits for the engine is told */
+		server_event(eng->srv, &event, "DAOS engine %u %s", eng->idx, text);
+	pthread_mutex_lock(&eng->srv->lock);
+	strcpy(eng->refusal, text);
+	strcpy(eng->error, text);
+	eng->refused = true;
+	pthread_mutex_unlock(&eng->srv->lock);
+}
+
+/** The engine gets its group map only when it has to send, because SWIM then opens connections that others could use. */
+struct link_test {
+	struct server_roster  roster;
+	struct server_engine *eng;
+	const json_t         *joined;
+	void (*probe)(void *arg, struct ms_probe *probe);
+	bool has_map;
+};
+
+static void
+link_test_probe(void *arg, struct ms_probe *probe)
+{
+	struct link_test *test = arg;
+
+	if (probe->from->rank == test->eng->rank && !test->has_map)
+		test->has_map = send_map(test->eng, test->joined) == 0;
+	test->probe(&test->roster, probe);
+}
+
+/** Tests the network of an engine that has its rank. Without the lock. Errors: UNREACH, after note_refusal() */
+static int
+test_links(struct server_engine *eng, const json_t *joined)
+{
+	struct link_test        test = {.eng = eng, .joined = joined};
+	struct ms_roster       *roster = &test.roster.roster;
+	const struct ms_member *self;
+	struct ms_probe         failure;
+	enum ms_links           verdict = MS_LINKS_UNTESTED;
+	char                    reason[480];
+	bool                    runs;
+
+	if (server_roster_init(&test.roster, eng->srv, json_incref(json_object_get(joined, "roster"))) != 0)
+		return 0; /* a leader of an earlier release sends none */
+	test.probe = roster->probe;
+	roster->probe = link_test_probe;
+	roster->arg = &test;
+	self = ms_roster_find(roster, eng->rank);
+	if (self != NULL)
+		verdict = ms_links_judge(roster, self, &failure);
+	runs = self != NULL && server_member_runs(eng->srv, self);
+	if (verdict == MS_LINKS_DOUBTFUL || verdict == MS_LINKS_BROKEN)
+		server_probe_explain(&test.roster, &failure, reason, sizeof(reason));
+	server_roster_fini(&test.roster);
+	if (runs && verdict == MS_LINKS_DOUBTFUL)
+		server_event(eng->srv,
+			     &(struct server_event){"link_test_failed", SEVERITY_WARNING, .of_rank = true, .rank = eng->rank}, "%s",
+			     reason);
+	if (!runs || verdict != MS_LINKS_BROKEN) /* an engine that has ended fails the next step */
+		return 0;
+	note_refusal(eng, reason);
+	return -DER_UNREACH;
+}
+
+static json_t *
+join_request(const struct server_engine *eng, const char *uuid)
+{
+	const struct server *srv = eng->srv;
+	json_t              *req;
+
+	req = json_pack("{s:s, s:I, s:s, s:i, s:i, s:I, s:s, s:s}", "uuid", uuid, "rank", (json_int_t)eng->rank, "uri", eng->uri,
+			"nctxs", (int)eng->nctxs, "idx", (int)eng->idx, "incarnation", (json_int_t)eng->incarnation, "addr",
+			srv->addr, "fault_domain", srv->cfg->fault_path ? srv->cfg->fault_path : "");
+	json_object_set_new(req, "host", own_host_name());
+	json_object_set_new(req, "ntgts", json_integer(eng->ntgts));
+	json_object_set_new(req, "replace", json_boolean(eng->replace));
+	json_object_set_new(req, "recovered", json_boolean(eng->recovered));
+	json_object_set_new(req, "secondary_uris", secondary_uris_json(eng));
+	return req;
+}
+
 /** It is ready: ask the MS for its rank, tell it, set it up. Without the lock. */
 static int
 join_engine(struct server_engine *eng)
@@ -273,27 +365,25 @@ join_engine(struct server_engine *eng)
 	int               rc;
 
 	uuid_unparse_lower(eng->uuid, uuid);
-	req = json_pack("{s:s, s:I, s:s, s:i, s:i, s:I, s:s, s:s}", "uuid", uuid, "rank", (json_int_t)eng->rank, "uri", eng->uri, "nctxs",
-			(int)eng->nctxs, "idx", (int)eng->idx, "incarnation", (json_int_t)eng->incarnation, "addr", srv->addr,
-			"fault_domain", srv->cfg->fault_path ? srv->cfg->fault_path : "");
-	json_object_set_new(req, "host", own_host_name());
-	json_object_set_new(req, "ntgts", json_integer(eng->ntgts));
-	json_object_set_new(req, "replace", json_boolean(eng->replace));
-	json_object_set_new(req, "secondary_uris", secondary_uris_json(eng));
+	req = join_request(eng, uuid);
 	rc = server_ms_call(srv, "system/join", req, &a);
 	json_decref(req);
 	if (rc != 0) {
 		snprintf(eng->error, sizeof(eng->error), "cannot join the system: %.400s", a.error);
+		if (rc == -DER_EXIST)
+			note_refusal(eng, a.error);
 		return rc;
 	}
 	eng->rank = (uint32_t)json_integer_value(json_object_get(a.response, "rank"));
-	eng->replace = false;
+	eng->replace = eng->recovered = false;
 	server_known_set(srv, json_object_get(a.response, "pools"));
 	set_rank.rank = eng->rank;
 	set_rank.system_uuid = (char *)json_string_value(json_object_get(a.response, "system_uuid"));
 	rc = server_super_save(eng);
 	if (rc == 0)
 		rc = call_status(eng, DRPC_METHOD_MGMT_SET_RANK, &set_rank.base);
+	if (rc == 0)
+		rc = test_links(eng, a.response);
 	if (rc == 0)
 		rc = send_map(eng, a.response);
 	if (rc == 0)
@@ -306,7 +396,7 @@ join_engine(struct server_engine *eng)
 		json_decref(req);
 		json_decref(a.response);
 	}
-	if (rc != 0)
+	if (rc != 0 && !eng->refused)
 		snprintf(eng->error, sizeof(eng->error), "rank %u could not be set up: %s", eng->rank, d_errdesc(rc));
 	return rc;
 }
@@ -321,7 +411,7 @@ tell_starting(struct server_engine *eng)
 
 	uuid_unparse_lower(eng->uuid, uuid);
 	pthread_mutex_unlock(&eng->srv->lock);
-	req = json_pack("{s:s}", "uuid", uuid);
+	req = json_pack("{s:s, s:s, s:i}", "uuid", uuid, "addr", eng->srv->addr, "idx", (int)eng->idx);
 	if (server_ms_call(eng->srv, "system/starting", req, &a) != 0)
 		a.error[0] = '\0'; /* joining says what is wrong, if it is that still */
 	json_decref(req);
@@ -346,7 +436,7 @@ restart_delay_ns(const struct server_engine *eng)
 	uint64_t max = (uint64_t)eng->srv->cfg->engine_auto_restart_min_delay;
 	uint64_t s = eng->restart_nr <= 1 ? 0 : 1ULL << MIN_OF(eng->restart_nr - 2, 20);
 
-	return MIN_OF(s, max) * NSEC_PER_SEC;
+	return (eng->refused ? REFUSED_PAUSE_S : MIN_OF(s, max)) * NSEC_PER_SEC;
 }
 
 /** The child ended. With the lock. */
@@ -356,6 +446,7 @@ child_gone(struct server_engine *eng)
 	struct plat_thread *waiter = eng->waiter;
 	uint64_t            ran_ns = plat_now_ns() - eng->started_ns;
 	bool                expected = !eng->want || eng->srv->quit;
+	bool                refused = eng->refused;
 	uint64_t            until;
 
 	eng->waiter = NULL;
@@ -365,6 +456,8 @@ child_gone(struct server_engine *eng)
 	pthread_mutex_unlock(&eng->srv->lock);
 	plat_thread_join(waiter);
 	pthread_mutex_lock(&eng->srv->lock);
+	if (eng->refused)
+		strcpy(eng->error, eng->refusal);
 	if (expected) {
 		server_say("engine %u (rank %d) stopped", eng->idx, (int)eng->rank);
 		eng->restart_nr = 0;
@@ -384,7 +477,8 @@ child_gone(struct server_engine *eng)
 	server_engine_ended(eng);
 	pthread_mutex_lock(&eng->srv->lock);
 	until = plat_now_ns() + (expected ? 0 : restart_delay_ns(eng));
-	while (eng->want && !eng->srv->quit && plat_now_ns() < until)
+	/* `dmg system start` resets the count, and so ends the pause after a refusal. */
+	while (eng->want && !eng->srv->quit && plat_now_ns() < until && !(refused && eng->restart_nr == 0))
 		wait_timed(&eng->cond, &eng->srv->lock, until - plat_now_ns());
 }
 
@@ -399,12 +493,20 @@ do_join(struct server_engine *eng)
 		pthread_mutex_unlock(&eng->srv->lock);
 		rc = join_engine(eng);
 		pthread_mutex_lock(&eng->srv->lock);
-		if (rc == -DER_EXCLUDED) { /* until it may come back: then the management service starts it */
+		/* The management service starts an excluded engine when it may come back. A copy must not wait for its chance. */
+		if (rc == -DER_EXCLUDED || (rc == -DER_EXIST && eng->refused)) {
 			server_say("engine %u is stopping: %s", eng->idx, eng->error);
 			eng->want = false;
 			return;
 		}
+		if (eng->refused) { /* a new process has no stuck connections, and takes no rank for dead */
+			server_engine_kill(eng);
+			while (!eng->exited)
+				pthread_cond_wait(&eng->cond, &eng->srv->lock);
+			return;
+		}
 		if (rc == 0 && !eng->exited) {
+			eng->refusal[0] = '\0';
 			server_say("engine %u joined as rank %u", eng->idx, eng->rank);
 			eng->error[0] = '\0';
 			set_state(eng, ENGINE_JOINED);
@@ -500,7 +602,8 @@ server_engine_wait(struct server_engine *eng, bool running, uint32_t timeout_s)
 	while (running ? eng->state != ENGINE_JOINED : eng->pid != 0) {
 		uint64_t now = plat_now_ns();
 
-		if (running && (!eng->want || eng->state == ENGINE_AWAIT_FORMAT || eng->restart_nr > ENDS_TOLERATED)) {
+		if (running && (!eng->want || eng->state == ENGINE_AWAIT_FORMAT || eng->restart_nr > ENDS_TOLERATED ||
+				(eng->refused && eng->state == ENGINE_ERRORED && eng->restart_nr > 0))) {
 			rc = -DER_CANCELED;
 			break;
 		}

@@ -8,6 +8,7 @@
 #define CONFIG_PATH "/etc/daos/daos_server.yml"
 
 extern const struct cli_cmd server_nvme_cmds[], server_scm_cmds[], server_support_cmds[], server_ms_cmds[];
+extern const struct cli_cmd server_storage_cmds[];
 extern const struct cli_opt server_support_group_opts[];
 int server_run_generate(struct cli *cli);
 int server_run_topology(struct cli *cli);

@@ -12,6 +12,7 @@
 #include "control/server/server_known.h"
 #include "control/server/server_lead.h"
 #include "control/server/server_sysprop.h"
+#include "control/server/server_witness.h"
 #include "drpc/drpc_modules.h"
 
 #define PATIENCE_MS 1000 /* for a leader: when all hosts stop there may be none */
@@ -19,13 +20,26 @@
 
 /* ---- where the management service is led ---- */
 
+bool
+server_is_from_member(const json_t *req, const json_t *member)
+{
+	struct ms_member    known = server_member_of(member);
+	struct ms_applicant sender = {.host = db_str(req, "addr"), .idx = (uint32_t)db_int(req, "idx")};
+
+	return sender.host[0] == '\0' || !ms_join_has_moved(&known, &sender);
+}
+
 /** With the lock. Returns whether others are to go on without it. */
 static bool
-note_end(struct server *srv, json_t *m, json_t *life, const char *why, bool host_stops)
+note_end(struct server *srv, json_t *m, const json_t *req)
 {
-	bool known = json_equal(json_object_get(m, "ended"), life), crashed = why[0] != '\0';
-	bool excludes = server_heal_flags(server_db_doc(srv->db)) & SERVER_HEAL_EXCLUDE;
+	json_t     *life = json_object_get(req, "life");
+	const char *why = db_str(req, "why");
+	bool        host_stops = json_is_true(json_object_get(req, "host_stops"));
+	bool        known = json_equal(json_object_get(m, "ended"), life), crashed = why[0] != '\0';
+	bool        excludes = server_heal_flags(server_db_doc(srv->db)) & SERVER_HEAL_EXCLUDE;
 
+	excludes |= json_is_true(json_object_get(req, "refused")); /* it has never been in service */
 	json_object_set(m, "ended", life);
 	if (crashed && server_member_serves(m) && !excludes) {
 		server_dead_note(m, (uint32_t)db_int(m, "rank"));
@@ -42,15 +56,15 @@ note_end(struct server *srv, json_t *m, json_t *life, const char *why, bool host
 int
 method_ended(struct server *srv, json_t *req, struct answer *a)
 {
-	const char *why = db_str(req, "why");
-	json_t     *m;
-	bool        tell = false;
-	int         rc = 0;
+	json_t *m;
+	bool    tell = false;
+	int     rc = 0;
 
 	pthread_mutex_lock(&srv->lock);
 	m = server_db_member_by_uuid(srv->db, db_str(req, "uuid"));
-	if (m != NULL && !server_member_is_barred(m) && db_int(m, "incarnation") <= db_int(req, "incarnation")) {
-		tell = note_end(srv, m, json_object_get(req, "life"), why, json_is_true(json_object_get(req, "host_stops")));
+	if (m != NULL && !server_member_is_barred(m) && server_is_from_member(req, m) &&
+	    db_int(m, "incarnation") <= db_int(req, "incarnation")) {
+		tell = note_end(srv, m, req);
 		rc = server_ms_save(srv, a);
 	}
 	if (rc == 0 && tell && !srv->quit) { /* in the background: it may be about to be started again */
@@ -75,6 +89,9 @@ tell_end(struct server_engine *eng, const char *why)
 	uuid_unparse_lower(eng->uuid, uuid);
 	req = json_pack("{s:s, s:s, s:b, s:I, s:I}", "uuid", uuid, "why", why, "host_stops", eng->srv->quit, "incarnation",
 			(json_int_t)eng->incarnation, "life", (json_int_t)eng->life);
+	json_object_set_new(req, "refused", json_boolean(eng->refused));
+	json_object_set_new(req, "addr", json_string(eng->srv->addr));
+	json_object_set_new(req, "idx", json_integer(eng->idx));
 	if (server_ms_try(eng->srv, "system/ended", req, PATIENCE_MS, &a) != 0)
 		server_say("engine %u is stopping, but the other ranks could not be notified: %s", eng->idx, a.error);
 	json_decref(req);
@@ -93,7 +110,7 @@ server_engine_ended(struct server_engine *eng)
 	pthread_mutex_unlock(&srv->lock);
 	if (eng->rank != NO_RANK && !eng->all_stop)
 		tell_end(eng, stopped ? "" : why);
-	if (!stopped)
+	if (!stopped && !eng->refused)
 		server_event(srv,
 			     &(struct server_event){"engine_died", SEVERITY_ERROR, .state_change = true,
 						    .of_rank = eng->rank != NO_RANK, .rank = eng->rank,

@@ -505,6 +505,7 @@ static const struct cli_cmd cmds[] = {
 	{"config", "cfg", "Generate or validate the configuration file", .opts = config_group_opts, .subs = config_cmds},
 	{"nvme", NULL, "Manage NVMe disks and their drivers", .subs = server_nvme_cmds},
 	{"scm", NULL, "Manage persistent memory", .subs = server_scm_cmds},
+	{"storage", NULL, "Recover the engines of a reinstalled host", .subs = server_storage_cmds},
 	{"ms", NULL, "Inspect or recover the system database while the servers are stopped", .subs = server_ms_cmds},
 	{"support", NULL, "Collect logs for troubleshooting", .opts = server_support_group_opts, .subs = server_support_cmds},
 	{"dump-topology", NULL, "Show the NUMA nodes, disks and network interfaces of this host", .opts = topology_opts,

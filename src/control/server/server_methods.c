@@ -17,6 +17,7 @@
 #include "control/server/server_metrics.h"
 #include "control/server/server_relay.h"
 #include "control/server/server_users.h"
+#include "control/server/server_witness.h"
 #include "drpc/drpc_modules.h"
 
 void
@@ -229,6 +230,8 @@ static const struct method {
 	{"host/set-logmasks", CALLER_ADMIN, false, set_logmasks},
 	{"host/pools", CALLER_SERVER, false, method_known_pools},
 	{"host/engine-call", CALLER_SERVER, false, method_engine_call},
+	{"host/engine-runs", CALLER_SERVER, false, method_engine_runs},
+	{"host/probe", CALLER_SERVER, false, method_probe},
 	{"ms/message", CALLER_SERVER, false, method_ms_message},
 	{"ms/state", CALLER_SERVER, false, method_ms_state},
 	{"attach-info", CALLER_ADMIN | CALLER_AGENT | CALLER_SERVER, true, method_attach_info},

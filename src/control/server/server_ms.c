@@ -5,7 +5,7 @@
  *
  * A member is found again by the UUID of its storage: it keeps its rank for ever. New storage gets a new rank, or on
  * request that of the storage before it. The map version goes up with each change of who is joined or how to reach it;
- * engines get the map of joined members by GroupUpdate.
+ * engines get the map of joined members by GroupUpdate. server_members.h decides who may join and who is dead.
  */
 #include <daos_errno.h>
 #include <stdlib.h>
@@ -25,6 +25,7 @@
 #include "control/server/server_notes.h"
 #include "control/server/server_select.h"
 #include "control/server/server_sysprop.h"
+#include "control/server/server_witness.h"
 #include "drpc/drpc_modules.h"
 #include "platform/platform.h"
 
@@ -38,12 +39,6 @@ server_ms_save(struct server *srv, struct answer *a)
 	else if (rc != 0)
 		answer_fail(a, rc, "the system database cannot be written: %s; check the disk under control_metadata", d_errdesc(rc));
 	return rc;
-}
-
-static bool
-is_joined(const json_t *m)
-{
-	return strcmp(db_str(m, "state"), "joined") == 0;
 }
 
 uint32_t
@@ -170,22 +165,13 @@ predecessor(struct server *srv, const json_t *req)
 	return last;
 }
 
-/** An engine on new storage: it takes over the rank of the one before it, or leaves that behind as excluded. With the lock. */
+/** An engine on new storage gets a new rank, and leaves the rank of the engine before it behind as excluded. With the lock. */
 static json_t *
-new_member(struct server *srv, const json_t *req)
+new_member(struct server *srv, const char *uuid, json_t *old)
 {
-	const char *uuid = db_str(req, "uuid");
-	json_t     *old = predecessor(srv, req), *m;
-	uint32_t    rank = free_rank(srv);
+	uint32_t rank = free_rank(srv);
+	json_t  *m;
 
-	if (old != NULL && json_is_true(json_object_get(req, "replace"))) {
-		if (server_member_is_barred(old))
-			return old;
-		server_say("rank %u continues with new storage: %s instead of %s", (uint32_t)db_int(old, "rank"), uuid,
-			   db_str(old, "uuid"));
-		json_object_set_new(old, "uuid", json_string(uuid));
-		return old;
-	}
 	if (old != NULL && !server_member_is_barred(old)) {
 		json_object_set_new(old, "state", json_string("excluded"));
 		json_object_set_new(old, "info", json_sprintf("its storage was formatted; the engine is rank %u now", rank));
@@ -195,33 +181,106 @@ new_member(struct server *srv, const json_t *req)
 	return m;
 }
 
-/** The member, new or known. With the lock. NULL: refused, with the reason in the answer. */
-static json_t *
-join_member(struct server *srv, const json_t *req, struct answer *a)
+static int
+check_join_request(const json_t *req, struct answer *a)
 {
-	const char *uuid = db_str(req, "uuid");
-	uint32_t    wanted = (uint32_t)db_int(req, "rank");
-	json_t     *m = server_db_member_by_uuid(srv->db, uuid);
+	if (!text_is_uuid(db_str(req, "uuid")) || db_str(req, "uri")[0] == '\0' || db_str(req, "addr")[0] == '\0')
+		return answer_fail(a, -DER_INVAL, "join: uuid, uri or addr is missing");
+	if (!server_secondary_uris_ok(json_object_get(req, "secondary_uris")))
+		return answer_fail(a, -DER_INVAL, "join: secondary_uris must be a list of at most %d addresses",
+				   SERVER_SECONDARIES_MAX);
+	return 0;
+}
 
-	if (!text_is_uuid(uuid) || db_str(req, "uri")[0] == '\0' || db_str(req, "addr")[0] == '\0') {
-		answer_fail(a, -DER_INVAL, "join: uuid, uri or addr is missing");
-		return NULL;
-	}
-	if (!server_secondary_uris_ok(json_object_get(req, "secondary_uris"))) {
-		answer_fail(a, -DER_INVAL, "join: secondary_uris must be a list of at most %d addresses", SERVER_SECONDARIES_MAX);
-		return NULL;
-	}
-	if (m != NULL)
-		return m;
-	if (wanted != NO_RANK) {
+/**
+ * If the storage @uuid was at another place before, asks that host whether its engine is still running. With the lock, which it
+ * releases meanwhile. Errors: AGAIN another process has joined with that storage meanwhile | NOTLEADER | NOMEM
+ */
+static int
+look_for_twin(struct server *srv, const char *uuid, struct ms_applicant *applicant)
+{
+	json_t          *record = server_db_member_by_uuid(srv->db, uuid);
+	struct ms_member known = server_member_of(record);
+	char            *host;
+
+	if (record == NULL || !ms_join_has_moved(&known, applicant))
+		return 0;
+	known.host = host = strdup(known.host);
+	if (host == NULL)
+		return -DER_NOMEM;
+	pthread_mutex_unlock(&srv->lock);
+	applicant->twin_runs = server_member_runs(srv, &known);
+	pthread_mutex_lock(&srv->lock);
+	free(host);
+	if (!server_leads(srv))
+		return -DER_NOTLEADER;
+	return db_int(server_db_member_by_uuid(srv->db, uuid), "incarnation") == known.incarnation ? 0 : -DER_AGAIN;
+}
+
+/** @member is the one that the verdict is about, if there is one. */
+static void
+refuse_join(enum ms_join verdict, const struct ms_member *member, const json_t *req, struct answer *a)
+{
+	if (verdict == MS_JOIN_BARRED)
+		answer_fail(a, -DER_EXCLUDED,
+			    "rank %u was excluded by an administrator; `dmg system clear-exclude --ranks %u` allows it to rejoin",
+			    member->rank, member->rank);
+	else if (verdict == MS_JOIN_DUPLICATE)
+		answer_fail(
+			a, -DER_EXIST,
+			"the engine on %s has a copy of the storage of rank %u, which is running on %s. Switch the copy off, or "
+			"erase it with `dmg -l %s storage format --force` to make it a new rank",
+			db_str(req, "addr"), member->rank, member->host, db_str(req, "addr"));
+	else if ((uint32_t)db_int(req, "rank") == NO_RANK)
+		answer_fail(a, -DER_NONEXIST,
+			    "the recovered disks belong to engine %s, which this system does not know. If they are from another "
+			    "system, `dmg storage format --force` destroys their data and lets the engine join",
+			    db_str(req, "uuid"));
+	else
 		answer_fail(a, -DER_NONEXIST,
 			    "engine %s says it is rank %u, but this system does not know it. If the system database was lost, "
 			    "restore it with `daos_server ms restore`. If the engine belongs to another system or to an erased "
 			    "one, `dmg storage format --force` destroys its data and lets it join",
-			    uuid, wanted);
+			    db_str(req, "uuid"), (uint32_t)db_int(req, "rank"));
+}
+
+/** The member, new or known. With the lock, which it may release. NULL: refused, with the reason in the answer. */
+static json_t *
+join_member(struct server *srv, const json_t *req, struct answer *a)
+{
+	const char         *uuid = db_str(req, "uuid");
+	struct ms_applicant applicant = {.host = db_str(req, "addr"),
+					 .idx = (uint32_t)db_int(req, "idx"),
+					 .has_rank = (uint32_t)db_int(req, "rank") != NO_RANK ||
+						     json_is_true(json_object_get(req, "recovered")),
+					 .replaces = json_is_true(json_object_get(req, "replace"))};
+	struct ms_member    known, before;
+	json_t             *m, *old;
+	enum ms_join        verdict;
+
+	a->status = check_join_request(req, a);
+	if (a->status == 0)
+		a->status = look_for_twin(srv, uuid, &applicant);
+	if (a->status != 0)
+		return NULL;
+	m = server_db_member_by_uuid(srv->db, uuid);
+	old = predecessor(srv, req);
+	known = server_member_of(m);
+	before = server_member_of(old);
+	verdict = ms_join_judge(m != NULL ? &known : NULL, old != NULL ? &before : NULL, &applicant);
+	switch (verdict) {
+	case MS_JOIN_RETURNS:
+		return m;
+	case MS_JOIN_NEW:
+		return new_member(srv, uuid, old);
+	case MS_JOIN_REPLACES:
+		server_say("rank %u continues with new storage: %s instead of %s", before.rank, uuid, db_str(old, "uuid"));
+		json_object_set_new(old, "uuid", json_string(uuid));
+		return old;
+	default:
+		refuse_join(verdict, m != NULL ? &known : &before, req, a);
 		return NULL;
 	}
-	return new_member(srv, req);
 }
 
 int
@@ -235,12 +294,6 @@ method_join(struct server *srv, json_t *req, struct answer *a)
 
 	pthread_mutex_lock(&srv->lock);
 	m = join_member(srv, req, a);
-	if (m != NULL && server_member_is_barred(m)) {
-		answer_fail(a, -DER_EXCLUDED,
-			    "rank %u was excluded by an administrator; `dmg system clear-exclude --ranks %u` allows it to rejoin",
-			    (uint32_t)db_int(m, "rank"), (uint32_t)db_int(m, "rank"));
-		m = NULL;
-	}
 	if (m == NULL) {
 		pthread_mutex_unlock(&srv->lock);
 		return a->status;
@@ -262,6 +315,8 @@ method_join(struct server *srv, json_t *req, struct answer *a)
 				  json_object_get(server_db_doc(srv->db), "map_version"), "members", joined_members(srv), "ended",
 				  server_group_ended(server_db_members(srv->db)), "pools", json_deep_copy(server_db_pools(srv->db)),
 				  "heal_off", (json_int_t)(SERVER_HEAL_ALL & ~server_heal_flags(server_db_doc(srv->db))));
+	if (rc == 0)
+		json_object_set_new(a->response, "roster", server_roster_doc(srv));
 	pthread_mutex_unlock(&srv->lock);
 	/* The others must know the new rank before it begins to talk to them. */
 	if (rc == 0 && others)
@@ -277,7 +332,7 @@ method_starting(struct server *srv, json_t *req, struct answer *a)
 
 	pthread_mutex_lock(&srv->lock);
 	m = server_db_member_by_uuid(srv->db, db_str(req, "uuid"));
-	if (m != NULL && server_member_serves(m)) {
+	if (m != NULL && server_member_serves(m) && server_is_from_member(req, m)) {
 		json_object_set_new(m, "state", json_string("stopped"));
 		rc = server_ms_save(srv, a);
 	}
@@ -307,13 +362,6 @@ method_joined(struct server *srv, json_t *req, struct answer *a)
 	return rc;
 }
 
-/** Is it still the life of the rank that was found dead? With the lock. */
-static bool
-dies_now(const json_t *m, uint64_t incarnation)
-{
-	return m != NULL && is_joined(m) && (incarnation == 0 || incarnation >= (uint64_t)db_int(m, "incarnation"));
-}
-
 /** An engine of this host that the others found dead, and that runs, hangs. Its server ends it, and starts it again: the
  *  system could not be told anything by it. With the lock. */
 static void
@@ -326,46 +374,95 @@ end_hung(struct server *srv, uint32_t rank)
 		}
 }
 
+/** With the lock, which it releases while @ask_others. Errors: NOTLEADER | NOMEM */
+static int
+judge_report(struct server *srv, const struct ms_report *report, bool ask_others, enum ms_death *ret_verdict)
+{
+	struct server_roster roster;
+	uint32_t             witness = report->by;
+
+	if (server_roster_init(&roster, srv, server_roster_doc(srv)) != 0)
+		return -DER_NOMEM;
+	if (ask_others) {
+		pthread_mutex_unlock(&srv->lock);
+		*ret_verdict = ms_death_judge(&roster.roster, report, &witness);
+		pthread_mutex_lock(&srv->lock);
+	} else {
+		*ret_verdict = ms_death_screen(&roster.roster, report);
+	}
+	server_roster_fini(&roster);
+	if (*ret_verdict == MS_DEATH_UNCONFIRMED && witness != report->by)
+		server_say("rank %u reports rank %u as dead, but rank %u reaches it; check the network of rank %u", report->by,
+			   report->rank, witness, report->by);
+	return server_leads(srv) ? 0 : -DER_NOTLEADER;
+}
+
+/** With the lock, which it may release. Errors: those of method_dead() | ALREADY the report is out of date */
+static int
+confirm_death(struct server *srv, const struct ms_report *report)
+{
+	static const int statuses[] = {[MS_DEATH_CONFIRMED] = 0,
+				       [MS_DEATH_UNCONFIRMED] = -DER_AGAIN,
+				       [MS_DEATH_OUTDATED] = -DER_ALREADY,
+				       [MS_DEATH_REPORTER_OUT] = -DER_EXCLUDED};
+	uint64_t         incarnation = db_int(server_db_member(srv->db, report->rank), "incarnation");
+	enum ms_death    verdict;
+	int              rc = judge_report(srv, report, true, &verdict);
+
+	if (rc == 0 && verdict == MS_DEATH_CONFIRMED) { /* either rank may have left or joined again during the probes */
+		struct ms_report probed = *report;
+
+		probed.incarnation = incarnation;
+		rc = judge_report(srv, &probed, false, &verdict);
+	}
+	return rc != 0 ? rc : statuses[verdict];
+}
+
+/** With the lock. Returns the end of the event's message, or NULL if the death is known already. */
+static const char *
+record_death(struct server *srv, const struct ms_report *report, bool excludes)
+{
+	json_t *m = server_db_member(srv->db, report->rank);
+	bool    known = json_is_true(json_object_get(m, "dead"));
+
+	if (!excludes) {
+		server_dead_note(m, report->by);
+		return known ? NULL : "; it stays in the system because of the self_heal property";
+	}
+	json_object_set_new(m, "state", json_string("excluded"));
+	json_object_set_new(m, "info", json_sprintf("found dead by rank %u", report->by));
+	server_ms_bump(srv);
+	return ", and is excluded";
+}
+
 int
 method_dead(struct server *srv, json_t *req, struct answer *a)
 {
-	const json_t *by;
-	json_t       *m;
-	char          info[64];
-	bool          excluded = false, noted = false;
-	int           rc = 0;
+	struct ms_report    report = {.rank = (uint32_t)db_int(req, "rank"),
+				      .by = (uint32_t)db_int(req, "by"),
+				      .incarnation = db_int(req, "incarnation"),
+				      .by_incarnation = db_int(req, "by_incarnation")};
+	struct server_event dead = {"swim_rank_dead", SEVERITY_ERROR,      .state_change = true,
+				    .of_rank = true,  .rank = report.rank, .incarnation = report.incarnation};
+	const char         *outcome = NULL;
+	bool                excludes = false;
+	int                 rc;
 
 	pthread_mutex_lock(&srv->lock);
-	m = server_db_member(srv->db, (uint32_t)db_int(req, "rank"));
-	by = server_db_member(srv->db, (uint32_t)db_int(req, "by"));
-	if (by == NULL || server_member_is_barred(by) || strcmp(db_str(by, "state"), "excluded") == 0) {
-		rc = -DER_EXCLUDED; /* it was cut off: what it says of others is worth nothing */
-	} else if (dies_now(m, (uint64_t)db_int(req, "incarnation")) &&
-		   !(server_heal_flags(server_db_doc(srv->db)) & SERVER_HEAL_EXCLUDE)) {
-		noted = !json_is_true(json_object_get(m, "dead"));
-		server_dead_note(m, (uint32_t)db_int(req, "by"));
+	rc = confirm_death(srv, &report);
+	if (rc == 0) {
+		excludes = server_heal_flags(server_db_doc(srv->db)) & SERVER_HEAL_EXCLUDE;
+		outcome = record_death(srv, &report, excludes);
 		rc = server_ms_save(srv, a);
-	} else if (dies_now(m, (uint64_t)db_int(req, "incarnation"))) {
-		snprintf(info, sizeof(info), "found dead by rank %u", (uint32_t)db_int(req, "by"));
-		json_object_set_new(m, "state", json_string("excluded"));
-		json_object_set_new(m, "info", json_string(info));
-		server_ms_bump(srv);
-		rc = server_ms_save(srv, a);
-		excluded = rc == 0;
-		if (excluded)
-			end_hung(srv, (uint32_t)db_int(req, "rank"));
 	}
+	if (rc == 0 && excludes)
+		end_hung(srv, report.rank);
 	pthread_mutex_unlock(&srv->lock);
-	if (excluded || noted)
-		server_event(srv,
-			     &(struct server_event){"swim_rank_dead", SEVERITY_ERROR, .state_change = true, .of_rank = true,
-						    .rank = (uint32_t)db_int(req, "rank"),
-						    .incarnation = db_int(req, "incarnation")},
-			     "rank %u does not answer rank %u%s", (uint32_t)db_int(req, "rank"), (uint32_t)db_int(req, "by"),
-			     excluded ? ", and is excluded" : "; it stays in the system because of the self_heal property");
-	if (excluded)
+	if (rc == 0 && outcome != NULL)
+		server_event(srv, &dead, "rank %u does not answer rank %u%s", report.rank, report.by, outcome);
+	if (rc == 0 && excludes)
 		server_ms_distribute(srv);
-	return rc;
+	return rc == -DER_ALREADY ? 0 : rc;
 }
 
 /** "joined" is kept, "Joined" is shown; of a host that keeps silent nobody knows. */

@@ -2,9 +2,9 @@
 /**
  * Storage of this host's engines: superblocks, device lists, scan and format.
  *
- * An engine's superblock is <scm_mount>/superblock.json: {version, uuid, rank, system, replace}. It is written last
- * when formatting, so an engine is formatted when it is there. The old one stays until then: if formatting is refused, the
- * engine still has its data. Devices are formatted by daos_engine, which alone knows their layout.
+ * An engine's superblock is <scm_mount>/superblock.json: {version, uuid, rank, system, replace, recovered}. It is
+ * written last when formatting, so an engine is formatted when it is there. The old one stays until then: if formatting is
+ * refused, the engine still has its data. Devices are formatted by daos_engine, which alone knows their layout.
  */
 #include <daos_errno.h>
 #include <errno.h>
@@ -64,6 +64,7 @@ server_super_load(struct server_engine *eng)
 	}
 	eng->rank = (uint32_t)db_int(super, "rank");
 	eng->replace = json_is_true(json_object_get(super, "replace"));
+	eng->recovered = json_is_true(json_object_get(super, "recovered"));
 	json_decref(super);
 	return 0;
 }
@@ -253,6 +254,7 @@ server_engine_format(struct server_engine *eng, bool force, bool replace, char *
 	}
 	eng->rank = NO_RANK;
 	eng->replace = replace;
+	eng->recovered = false;
 	rc = server_super_save(eng);
 	if (rc != 0)
 		snprintf(error, error_bytes, "cannot write %s: %s", path, d_errdesc(rc));

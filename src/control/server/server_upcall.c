@@ -169,13 +169,28 @@ on_engine_creds(struct server *srv, struct drpc_request *req)
 	ctl_cred_reply(req, geteuid(), getegid(), &maker);
 }
 
+/** Of the engine here that has @rank. 0: there is none. */
+static uint64_t
+own_incarnation(struct server *srv, uint32_t rank)
+{
+	uint64_t incarnation = 0;
+
+	pthread_mutex_lock(&srv->lock);
+	for (uint32_t i = 0; i < srv->cfg->engines_count; i++)
+		if (srv->engines[i].rank == rank && srv->engines[i].state == ENGINE_JOINED)
+			incarnation = srv->engines[i].incarnation;
+	pthread_mutex_unlock(&srv->lock);
+	return incarnation;
+}
+
 /** Tell the management service that a rank is dead. */
 static int
 report_dead(struct server *srv, const Mgmt__ClusterEventReq *msg)
 {
 	struct answer a = {0};
-	json_t       *ask = json_pack("{s:I, s:I, s:I}", "rank", (json_int_t)msg->rank, "by", (json_int_t)msg->reporter,
-				      "incarnation", (json_int_t)msg->incarnation);
+	json_t       *ask =
+		json_pack("{s:I, s:I, s:I, s:I}", "rank", (json_int_t)msg->rank, "by", (json_int_t)msg->reporter, "incarnation",
+			  (json_int_t)msg->incarnation, "by_incarnation", (json_int_t)own_incarnation(srv, msg->reporter));
 	int           rc = ask != NULL ? server_ms_try(srv, "system/dead", ask, PATIENCE_MS, &a) : -DER_NOMEM;
 
 	json_decref(ask);

@@ -56,6 +56,8 @@ static struct world {
 	struct swim_msg last; /* that was sent */
 } w;
 
+static bool confirm_deaths; /* of the nodes that start */
+
 static uint64_t
 rng(void)
 {
@@ -167,7 +169,7 @@ static void
 node_start(uint32_t i)
 {
 	struct node       *n = &w.nodes[i];
-	struct swim_config c = {0};
+	struct swim_config c = {.confirm_deaths = confirm_deaths};
 
 	n->alive       = true;
 	n->incarnation = n->incarnation + 1000;
@@ -354,6 +356,40 @@ deaf(void **state)
 		if (i != 3)
 			assert_int_equal(status_at(i, 3), SWIM_ALIVE);
 	world_stop();
+}
+
+/** Node 1 tells node 0 that @rank is dead. */
+static void
+tell_of_death(d_rank_t rank)
+{
+	struct swim_msg msg = {.kind = SWIM_PING, .incarnation = swim_incarnation(w.nodes[1].swim), .update_nr = 1};
+
+	msg.updates[0] = (struct swim_update){.rank = rank, .status = SWIM_DEAD, .incarnation = w.nodes[rank].incarnation};
+	w.cur = 0;
+	swim_recv(w.nodes[0].swim, 1, &msg, w.now_ms * MS);
+	tick_schedule(0);
+}
+
+/** With confirm_deaths, false news go no further, and true news are believed after one ping. */
+static void
+hearsay_is_checked(void **state)
+{
+	for (int confirms = 0; confirms <= 1; confirms++) {
+		confirm_deaths = confirms;
+		world_start(8, 0, 3);
+		run_ms(5000);
+		tell_of_death(2);
+		run_ms(30000);
+		assert_int_equal(w.false_nr == 0, confirms);
+		node_kill(5);
+		tell_of_death(5);
+		run_ms(PERIOD / MS);
+		assert_int_equal(status_at(0, 5), SWIM_DEAD);
+		run_ms((SUSPECT - PERIOD) / MS);
+		assert_int_equal(w.nodes[5].seen_dead_nr, 7);
+		world_stop();
+	}
+	confirm_deaths = false;
 }
 
 /** A member that did not run for a while blames nobody when it does again. */
@@ -551,10 +587,18 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(alone),   cmocka_unit_test(two),      cmocka_unit_test(broken_link),
-	    cmocka_unit_test(deaf),    cmocka_unit_test(glitch),   cmocka_unit_test(refuted),
-	    cmocka_unit_test(many_die), cmocka_unit_test(members), cmocka_unit_test(garbage),
-	    cmocka_unit_test(death_of_later_life), cmocka_unit_test(thousand),
+		cmocka_unit_test(alone),
+		cmocka_unit_test(two),
+		cmocka_unit_test(broken_link),
+		cmocka_unit_test(deaf),
+		cmocka_unit_test(glitch),
+		cmocka_unit_test(refuted),
+		cmocka_unit_test(many_die),
+		cmocka_unit_test(members),
+		cmocka_unit_test(garbage),
+		cmocka_unit_test(death_of_later_life),
+		cmocka_unit_test(hearsay_is_checked),
+		cmocka_unit_test(thousand),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

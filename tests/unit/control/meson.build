@@ -13,6 +13,7 @@ control_tests = {
   'password': [],
   'server_config': files('../../../src/control/server/server_config.c', '../../../src/control/server/server_fabric.c'),
   'prom': files('../../../src/control/server/server_prom.c'),
+  'server_members': files('../../../src/control/server/server_members.c'),
   'server_db': files('../../../src/control/server/server_db.c'),
   'server_notes': files('../../../src/control/server/server_notes.c', '../../../src/control/server/server_db.c'),
   'server_events': files('../../../src/control/server/server_events.c', '../../../src/control/server/server_db.c'),

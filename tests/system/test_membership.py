@@ -1,0 +1,177 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""Hosts with a faulty network, and hosts that exist twice, are kept out of the system, and do not harm the others."""
+import json, shutil, signal, urllib.error, urllib.request
+from cluster import Cluster, wait_until
+from hosts import Hosts, sh
+
+SWIM = {'SWIM_PROTOCOL_PERIOD_LEN': '500', 'SWIM_SUSPECT_TIMEOUT': '4000', 'SWIM_PING_TIMEOUT': '450'}
+
+
+def members(c):
+    return {m['rank']: m for m in c.dmg('-j', 'system', 'query', check=True).json['response']['members']}
+
+
+def events(c, id):
+    return [e for e in c.dmg('-j', 'system', 'events', check=True).json['response']['events'] if e['id'] == id]
+
+
+def disabled_ranks(c):
+    r = c.dmg('-j', 'pool', 'query', 'tank')
+    return r.json['response']['disabled_ranks'] if r.rc == 0 else None
+
+
+def post(method, request):
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    try:
+        return json.load(opener.open(f'http://localhost:10001/v1/{method}', json.dumps(request).encode()))
+    except urllib.error.HTTPError as reply:
+        return json.load(reply)
+
+
+class Network(Hosts):
+    """Hosts with jumbo frames, of which the first has the system database. Host i is rank i."""
+
+    def __init__(self, nr):
+        super().__init__(replicas=1, nr=nr)
+        self.env['DAOS_LOCAL_SHM'] = '0'
+        for i in range(nr):
+            sh(f'ip -n host{i} link set eth0 mtu 9000 gso_max_segs 1')  # a bridge passes unsegmented packets of any size
+            self.set_switch_mtu(i, 9000)
+
+    def set_switch_mtu(self, i, mtu):
+        sh(f'ip link set port{i} mtu {mtu}')
+
+    def block_port(self, i, tag, verb='add'):
+        """No other host can connect to one port of host i."""
+        for other in set(range(self.nr)) - {i}:
+            sh(f'ip -n host{other} rule {verb} to 10.0.0.{i + 1} ipproto tcp dport {31416 + 100 * i + tag} blackhole')
+
+    def add_host(self, i):
+        self.start_server(i)
+        return self.dmg('-l', f'10.0.0.{i + 1}', 'storage', 'format', timeout=300)
+
+    def let_in(self, rank):
+        """The server also tries again by itself, so one of its attempts may still meet the fault."""
+        wait_until('the host joins', lambda: self.dmg('system', 'start', f'--ranks={rank}').rc == 0, 300)
+        assert members(self)[rank]['state'] == 'Joined'
+
+
+def test_a_host_with_a_closed_port_is_refused():
+    with Network(nr=2) as c:
+        assert c.add_host(0).rc == 0
+        c.block_port(1, tag=2)
+        r = c.add_host(1)
+        why = 'rank 0 (10.0.0.1:10001) cannot reach port 31518 of rank 1 at 10.0.0.2'
+        assert r.rc == 1 and why in r.out and 'open the ports 31516-31518' in r.out, r
+        assert [why in e['msg'] for e in events(c, 'engine_join_failed')] == [True]
+        wait_until('the reason is shown', lambda: members(c)[1]['state'] == 'Errored' and why in members(c)[1]['info'])
+        c.block_port(1, tag=2, verb='del')
+        c.let_in(1)
+        assert events(c, 'swim_rank_dead') == events(c, 'engine_died') == []
+
+
+def test_a_host_that_cannot_connect_to_the_others_is_refused():
+    with Network(nr=2) as c:
+        assert c.add_host(0).rc == 0
+        c.block_port(0, tag=2)
+        r = c.add_host(1)
+        assert r.rc == 1 and 'rank 1 (10.0.0.2:10001) cannot reach port 31418 of rank 0' in r.out, r
+        assert members(c)[0]['state'] == 'Joined'
+
+
+def test_a_small_mtu_is_found_at_the_join_and_later():
+    with Network(nr=2) as c:
+        assert c.add_host(0).rc == 0
+        c.set_switch_mtu(1, 6000)
+        r = c.add_host(1)
+        assert r.rc == 1 and 'large messages are lost between rank 0' in r.out and 'MTU' in r.out, r
+        c.set_switch_mtu(1, 9000)
+        c.let_in(1)
+
+        c.set_switch_mtu(1, 6000)
+        event = wait_until('the link is reported', lambda: events(c, 'link_drops_large_messages'), 300)[0]
+        assert 'rank 0' in event['msg'] and 'rank 1' in event['msg'] and 'MTU' in event['msg'], event
+        c.set_switch_mtu(1, 9000)
+        wait_until('the link works again', lambda: events(c, 'link_restored'), 300)
+        assert events(c, 'swim_rank_dead') == []
+
+
+def test_a_host_that_loses_the_fabric_gets_no_other_host_excluded():
+    """The server of host 2 still reaches the management service. Its engine takes the others for dead."""
+    with Network(nr=3) as c:
+        c.env.update(SWIM)
+        assert [c.add_host(i).rc for i in range(3)] == [0, 0, 0]
+        c.pool('tank', '900MB', '--properties=rd_fac:1')
+        engines = [c.engine_pid(i) for i in (0, 1)]
+        for i in 0, 1:
+            sh(f'ip -n host{i} rule add to 10.0.0.3 ipproto tcp dport 31616-31618 blackhole')
+            sh(f'ip -n host{i} rule add to 10.0.0.3 ipproto tcp sport {31416 + 100 * i}-{31418 + 100 * i} blackhole')
+        wait_until('the host is excluded', lambda: events(c, 'swim_rank_dead'), 300)
+        wait_until('the pool excludes it', lambda: disabled_ranks(c) == [2], 300)
+        assert [e['rank'] for e in events(c, 'swim_rank_dead')] == [2]
+        assert [c.engine_pid(i) for i in (0, 1)] == engines
+
+
+def test_one_report_against_a_healthy_rank_is_not_believed():
+    """The test itself reports, as the server of a rank with a faulty network would."""
+    with Cluster(engines=3, targets=1) as c:
+        c.up()
+        assert post('host/probe', {'to': 'x'})['status'] == -1003  # DER_INVAL
+        assert post('system/dead', {'rank': 1, 'by': 2})['status'] == -1013  # DER_AGAIN
+        assert c.joined() == 3
+
+
+def test_a_clone_is_refused_and_a_host_that_moved_is_not():
+    with Cluster(engines=3, targets=1, disk='512MiB') as c:
+        for i in 0, 1:
+            c.start_server(i)
+            c.dmg('-l', f'localhost:{10001 + i}', 'storage', 'format', check=True)
+        original, engine = members(c)[1], c.engine_pid(1)
+        shutil.copytree(c.dir / 'engine1', c.dir / 'engine2')
+        c.run('cp', '--sparse=always', c.dir / 'disk1', c.dir / 'disk2', check=True)
+        c.start_server(2)
+        wait_until('the clone stops', lambda: 'engine 0 (rank 1) stopped' in c.console('server2'))
+        [event] = events(c, 'engine_join_failed')
+        assert f'has a copy of the storage of rank 1, which is running on {original["addr"]}' in event['msg'], event
+        c.stop('server2')
+        assert members(c)[1] == original and c.engine_pid(1) == engine
+
+        c.stop('server1', signal.SIGKILL)
+        c.start_server(2)
+        wait_until('the copy takes over', lambda: 'joined as rank 1' in c.console('server2'))
+        assert members(c)[1]['addr'].endswith(':10003')
+
+
+def test_a_reinstalled_host_uses_its_disk_again():
+    with Cluster(engines=2, targets=1, disk='512MiB') as c:
+        def recover(i):
+            return c.run('daos_server', 'storage', 'recover', '-o', c.server_yml(i))
+        c.up()
+        c.pool('tank', '400MB', '--properties=rd_fac:0')
+        c.daos('cont', 'create', 'tank', 'kv', check=True)
+        for n in range(8):
+            c.daos('kv', 'put', 'tank', 'kv', f'key{n}', f'value{n}', check=True)
+        before = {rank: m['uuid'] for rank, m in members(c).items()}
+        assert 'nothing to recover' in recover(1).out
+        c.stop('server1')
+        shutil.rmtree(c.dir / 'engine1')
+
+        (c.dir / 'disk1').rename(c.dir / 'away')
+        r = recover(1)
+        assert r.rc == 1 and f'{c.dir}/disk1 is missing' in r.err and not (c.dir / 'engine1').exists(), r
+        (c.dir / 'away').rename(c.dir / 'disk1')
+        assert 'Engine 0 is recovered' in recover(1).out
+        c.start_server(1)
+        c.wait_joined()
+        assert {rank: m['uuid'] for rank, m in members(c).items()} == before
+        for n in range(8):
+            assert c.daos('kv', 'get', 'tank', 'kv', f'key{n}', check=True).out.strip() == f'value{n}'
+
+        c.stop('server1')
+        c.stop('server0')
+        for i in 0, 1:  # the system database goes too, so the disks are those of another system now
+            shutil.rmtree(c.dir / f'engine{i}')
+        assert recover(0).rc == 0
+        c.start_server(0)
+        wait_until('the engine is refused', lambda: 'which this system does not know' in c.console('server0'))
+        assert members(c) == {}
