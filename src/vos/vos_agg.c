@@ -8,6 +8,7 @@
  *   - In an akey that stays, values and pieces no reader sees are freed.
  *   - A punch <= low has done its work once all below is clean, and is dropped. What is empty then
  * goes.
+ *   - Of the punches between two readers, only the newest stays.
  *   - What did not change since the last aggregation is skipped. If it is known where changes have left something (vos_untidy.c),
  *     all else is.
  *
@@ -253,7 +254,7 @@ agg_akey(struct agg *agg)
 	p = agg_find(agg, true, true);
 	if (p.akey == NULL)
 		return 0;
-	rc = vos_inc_trim(agg->pool->umem, &p.akey->inc, agg->low);
+	rc = vos_inc_thin(agg->pool->umem, &p.akey->inc, agg->views, agg->view_nr);
 	if (rc == 0 && vos_akey_is_empty(p.akey) && p.akey->inc.punch_nr == 0)
 		rc = key_remove(agg, &p.dkey->akeys, p.akey, true);
 	return rc;
@@ -285,7 +286,7 @@ agg_dkey(struct agg *agg)
 	p = agg_find(agg, true, false);
 	if (p.dkey == NULL)
 		return 0;
-	rc = vos_inc_trim(agg->pool->umem, &p.dkey->inc, agg->low);
+	rc = vos_inc_thin(agg->pool->umem, &p.dkey->inc, agg->views, agg->view_nr);
 	if (rc == 0 && p.dkey->akeys.nr == 0 && p.dkey->inc.punch_nr == 0)
 		rc = key_remove(agg, &p.obj->dkeys, p.dkey, true);
 	return rc;
@@ -353,7 +354,7 @@ agg_obj(struct agg *agg)
 	p = agg_find(agg, false, false);
 	if (p.obj == NULL)
 		return 0;
-	rc = vos_inc_trim(agg->pool->umem, &p.obj->inc, agg->low);
+	rc = vos_inc_thin(agg->pool->umem, &p.obj->inc, agg->views, agg->view_nr);
 	if (rc == 0 && p.obj->dkeys.nr == 0 && p.obj->inc.punch_nr == 0)
 		rc = obj_remove(agg, p.obj, true);
 	return rc;

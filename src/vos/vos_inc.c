@@ -6,8 +6,10 @@
  */
 #define D_LOGFAC LOG_FAC_VOS
 
+#include <stdlib.h>
 #include <string.h>
 #include "base/log.h"
+#include "vos/vos_evtree.h"
 #include "vos/vos_inc.h"
 
 static const struct vos_punch_df *
@@ -202,6 +204,43 @@ vos_inc_trim(struct umem *u, struct vos_inc_df *inc, uint64_t epoch)
 	if (n == 0)
 		return 0;
 	return punches_set(u, inc, punches_of(u, inc) + n, inc->punch_nr - n);
+}
+
+/** Copies the punches that vos_inc_thin() keeps to @to, unless that is NULL. Returns their number. */
+static uint32_t
+punches_needed(const struct umem *u, const struct vos_inc_df *inc, const struct vos_view *readers, uint32_t nr,
+	       struct vos_punch_df *to)
+{
+	const struct vos_punch_df *all = punches_of(u, inc);
+	uint32_t                   kept_nr = 0, reader = 0;
+
+	for (uint32_t i = punch_bound(u, inc, readers[0].epoch); i < inc->punch_nr; i++) {
+		while (reader < nr && readers[reader].epoch < all[i].epoch)
+			reader++;
+		if (reader < nr && i + 1 < inc->punch_nr && all[i + 1].epoch <= readers[reader].epoch)
+			continue; /* Each reader that sees this punch also sees the next one. */
+		if (to != NULL)
+			to[kept_nr] = all[i];
+		kept_nr++;
+	}
+	return kept_nr;
+}
+
+int
+vos_inc_thin(struct umem *u, struct vos_inc_df *inc, const struct vos_view *readers, uint32_t nr)
+{
+	uint32_t             kept_nr = punches_needed(u, inc, readers, nr, NULL);
+	struct vos_punch_df *kept;
+	int                  rc;
+
+	if (kept_nr == inc->punch_nr - punch_bound(u, inc, readers[0].epoch))
+		return vos_inc_trim(u, inc, readers[0].epoch);
+	kept = calloc(kept_nr, sizeof(*kept));
+	if (kept == NULL)
+		return -DER_NOMEM;
+	rc = punches_set(u, inc, kept, punches_needed(u, inc, readers, nr, kept));
+	free(kept);
+	return rc;
 }
 
 int

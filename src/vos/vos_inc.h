@@ -7,6 +7,8 @@
 
 #include "vos/vos_space.h"
 
+struct vos_view;
+
 #define VOS_INC_QUIET_SHIFT 32 /**< quiet changes are noted to a quarter of a second */
 
 /** All punches, by epoch. */
@@ -23,6 +25,11 @@ int vos_inc_touch(struct umem *u, struct vos_inc_df *inc, struct vos_ver ver) MU
 int vos_inc_touch_quiet(struct umem *u, struct vos_inc_df *inc, struct vos_ver ver) MUST_CHECK;
 /** Drop the punches at or before @epoch. */
 int vos_inc_trim(struct umem *u, struct vos_inc_df *inc, uint64_t epoch) MUST_CHECK;
+/**
+ * Drops the punches that are of no use to readers at the @nr ascending epochs @readers, nor to later ones. Those are all up to the
+ * first reader, and all but the newest between two readers. The caller has removed the values that none of the readers sees.
+ */
+int vos_inc_thin(struct umem *u, struct vos_inc_df *inc, const struct vos_view *readers, uint32_t nr) MUST_CHECK;
 /** Drop the punches in [lo, hi]. */
 int vos_inc_discard(struct umem *u, struct vos_inc_df *inc, uint64_t lo, uint64_t hi) MUST_CHECK;
 /** Free what the log holds outside of itself. */

@@ -463,6 +463,56 @@ the_floor_counts_as_stored(void **state)
 	rig_fini(&rig);
 }
 
+/** Adds up the punches of the object, its first dkey and that dkey's first akey. */
+static uint32_t
+punch_nr_of(struct rig *rig, daos_unit_oid_t oid)
+{
+	struct vos_obj_df *obj = vos_obj_find(rig->pool, rig->cont->df, &oid);
+	struct vos_btree   dkeys = vos_key_tree(rig->pool, &obj->dkeys);
+	struct vos_key_df *dkey = vos_key_of(rig->pool, vos_btree_probe(&dkeys, VOS_BTREE_FIRST, NULL, NULL));
+	struct vos_btree   akeys = vos_key_tree(rig->pool, &dkey->akeys);
+	struct vos_key_df *akey = vos_key_of(rig->pool, vos_btree_probe(&akeys, VOS_BTREE_FIRST, NULL, NULL));
+
+	return obj->inc.punch_nr + dkey->inc.punch_nr + akey->inc.punch_nr;
+}
+
+static void
+assert_value_at(struct rig *rig, uint64_t epoch, uint64_t expected)
+{
+	uint64_t value = 0;
+
+	assert_int_equal(value_read(rig->cont, "d", "a", epoch, &value, sizeof(value)), expected == 0 ? 0 : sizeof(value));
+	assert_int_equal(value, expected);
+}
+
+/** A value is written at each even epoch, and punched at each odd one: with its object, its dkey and its akey in turn. */
+static void
+one_punch_stays_between_snapshots(void **state)
+{
+	const daos_unit_oid_t oid = test_oid(DAOS_OT_MULTI_HASHED, 1);
+	const daos_epoch_t    snaps[] = {10, 101, 200};
+	daos_key_t            dkey = key_of("d"), akey = key_of("a");
+	struct rig            rig;
+
+	rig_init(&rig, RIG_VOLATILE, &(struct rig_size){4 << 20, 0});
+	assert_int_equal(vos_cont_set_snapshots(rig.cont, snaps, ARRAY_NR(snaps)), 0);
+	for (uint64_t epoch = 2; epoch <= 400; epoch += 2) {
+		assert_int_equal(value_write(rig.cont, "d", "a", epoch, 0, &epoch, sizeof(epoch)), 0);
+		assert_int_equal(vos_obj_punch(rig.cont, oid, epoch + 1, 0, epoch % 3 == 0 ? NULL : &dkey, epoch % 3 == 2, &akey), 0);
+		if (epoch % 50 == 0 && epoch < 400)
+			reclaim_all(&rig, epoch);
+	}
+	reclaim_all(&rig, 394);
+	assert_int_equal(punch_nr_of(&rig, oid), 3 * 3 + 4); /* one of each level in three intervals, and all after 394 */
+	assert_value_at(&rig, 10, 10);
+	assert_value_at(&rig, 101, 0);
+	assert_value_at(&rig, 200, 200);
+	for (uint64_t epoch = 394; epoch <= 401; epoch++)
+		assert_value_at(&rig, epoch, epoch % 2 == 0 ? epoch : 0);
+	assert_int_equal(vos_pool_check(rig.pool), 0);
+	rig_fini(&rig);
+}
+
 /** The next write makes them durable. There are enough of them for a tree of two levels. */
 static void
 epochs_of_peers_are_kept(void **state)
@@ -884,6 +934,7 @@ group(void)
 		cmocka_unit_test(one_kind_of_value_an_akey),
 		cmocka_unit_test(writes_below_the_floor_are_refused),
 		cmocka_unit_test(the_floor_counts_as_stored),
+		cmocka_unit_test(one_punch_stays_between_snapshots),
 		cmocka_unit_test(epochs_of_peers_are_kept),
 		cmocka_unit_test(nothing_has_no_record_size),
 		cmocka_unit_test(newest_change_without_a_key_query),
