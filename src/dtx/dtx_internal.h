@@ -33,6 +33,7 @@ struct dtx_peer {
 	uint32_t           hold_life;
 	uint64_t           hold_ns; /**< it left a group, and may read until then, if hold_life has not ended */
 	daos_epoch_t       clock;   /**< ours when the last request that it answered was sent: it is ahead of that */
+	daos_epoch_t       asked_clock; /**< ours when its last request arrived: it may read up to DTX_AHEAD beyond that */
 	uint32_t           greeted; /**< version of the map under which it told what it has; 0: never */
 	bool               asked;   /**< a ULT asks whether it knows that it left */
 	bool               telling; /**< a ULT tells it news */
@@ -125,6 +126,8 @@ struct dtx_tgt {
 	struct ult_mutex      settle_lock;
 	struct dtx_rewind     rewind;
 	uint32_t              floored; /**< version of the map for which dtx_marks_renew() was done */
+	uint32_t              passed;  /**< version of the map for which dtx_marks_pass_reads() was done */
+	daos_epoch_t          first_map_clock; /**< the engine's clock when this target got its first map; 0: not noted yet */
 	uint32_t              settled; /**< version of the map under which all prepared before has an end */
 	d_list_t              closed;  /**< struct dtx_told: committed everywhere, the client may ask */
 	struct dtx_gone      *gone;    /**< [DTX_GONE_NR] by hash of the id; NULL: nothing was dropped */
@@ -191,6 +194,12 @@ MAY_YIELD int dtx_part_told(struct dtx_tgt *tgt, const struct dtx_ref *refs, uin
 /* dtx_marks.c */
 /** Under a new map: who led before may have served reads and changes that are not noted here. */
 void dtx_marks_renew(struct dtx_tgt *tgt);
+/** The pool service has sent its map. */
+void dtx_marks_told(struct dtx_tgt *tgt);
+/** Before the first epoch under a map: moves the clock past all reads that leaders which have left may have served. */
+MAY_YIELD void dtx_marks_pass_reads(struct dtx_tgt *tgt);
+/** A member has replied under the present map, so the clock is past all reads that it served as a leader before. */
+void dtx_marks_greeted(struct dtx_tgt *tgt);
 /** Until changes that are not led have ended: no new ones begin. */
 MAY_YIELD void dtx_plain_await(struct dtx_tgt *tgt);
 void         dtx_marks_floor(struct dtx_tgt *tgt, daos_epoch_t epoch);
@@ -227,7 +236,7 @@ MAY_YIELD int dtx_ids_forget(struct ds_pool_child *child, daos_epoch_t before) M
 
 /* dtx_lease.c */
 void dtx_lease_heard(struct dtx_peer *peer, uint64_t sent_ns, uint32_t version, daos_epoch_t clock);
-/** How far a leader's transactions may read ahead of the clocks of the other members; whoever leads next begins later than that. */
+/** How far a leader's transactions may read ahead of the clocks of the other members: dtx_marks.c. */
 #define DTX_AHEAD hlc_span_from_ns(NSEC_PER_SEC)
 /** Before anything is acknowledged or committed for a group: until nobody who left it reads any more. */
 MAY_YIELD void dtx_hold(struct dtx_tgt *tgt);

@@ -7,6 +7,12 @@
  * A target has the tables from its first transaction on. What happened before counts as happened at `floor`, and so does what
  * a leader before did, whose tables are gone.
  *
+ * A new leader must also issue epochs above all reads that an earlier leader has served. If the earlier leader is still a member, the
+ * new one greets it, and the reply carries its clock. A leader that has left cannot be asked. It has read at most DTX_AHEAD beyond the
+ * clock of its last request here, so the new leader moves its clock there. That point has usually passed, because it takes longer to
+ * exclude a dead rank. Otherwise epochs, and so file times, lead the wall clock by up to DTX_AHEAD. Such leads do not add up: the
+ * leader first waits until an earlier one has passed.
+ *
  * Changes of objects that are stored once are not listed by their leader, until there are tables.
  */
 #define D_LOGFAC LOG_FAC_DTX
@@ -24,6 +30,7 @@ enum { ALL_OF_IT = 0, ANY_OF_IT = 2 };
 
 struct dtx_marks {
 	daos_epoch_t floor;
+	daos_epoch_t read_floor; /**< earlier leaders served no later read */
 	daos_epoch_t changed[SLOT_NR], read[SLOT_NR];
 };
 
@@ -117,9 +124,87 @@ dtx_marks_renew(struct dtx_tgt *tgt)
 	if (tgt->floored == version || D_PLANTED(D_PLANTED_LOW_CLOCK))
 		return;
 	tgt->floored = version;
-	(void)!hlc_follow(dss_hlc(pool->sp_engine), pool->sp_map_clock + DTX_AHEAD);
 	dtx_marks_floor(tgt, hlc_get(dss_hlc(pool->sp_engine)));
 }
+
+/* ---- reads of earlier leaders ---- */
+
+void
+dtx_asked_by(struct ds_pool_child *child, const struct dtx_member *leader)
+{
+	struct dtx_peer *peer = dtx_peer_get(child->spc_dtx, leader);
+	daos_epoch_t     clock = dss_hlc(child->spc_pool->sp_engine)->last; /* The request has advanced it. */
+
+	if (peer != NULL)
+		peer->asked_clock = clock;
+	else /* The sender counts as one that asked before this target's start. */
+		child->spc_dtx->first_map_clock = clock;
+}
+
+void
+dtx_marks_told(struct dtx_tgt *tgt)
+{
+	if (tgt->first_map_clock == 0)
+		tgt->first_map_clock = tgt->child->spc_pool->sp_map_clock;
+}
+
+void
+dtx_marks_greeted(struct dtx_tgt *tgt)
+{
+	const struct ds_pool *pool = tgt->child->spc_pool;
+
+	if (tgt->marks != NULL && pool->sp_map_version > 1 && !D_PLANTED(D_PLANTED_LOW_CLOCK))
+		tgt->marks->read_floor = hlc_get(dss_hlc(pool->sp_engine));
+}
+
+/** The clock of the last request from any target that may have left a group since the last call; 0: there is none. */
+static daos_epoch_t
+clock_of_leavers(const struct dtx_tgt *tgt, const struct pool_map *map)
+{
+	bool                   moved = pool_map_moved(map) > tgt->passed;
+	daos_epoch_t           clock = 0;
+	const struct dtx_peer *peer;
+
+	if (moved || pool_map_count(map, PO_ST_HAS_ALL) < pool_map_target_nr(map))
+		clock = tgt->first_map_clock; /* This target does not know who asked before its start. */
+	d_list_for_each(peer, &tgt->peers, link) {
+		const struct pool_target *pt = pool_map_find(map, peer->who.rank, peer->who.tgt_idx);
+
+		/* A target that has lost its disk no longer knows what it has read. */
+		if (moved || pt == NULL || (pt->status & PO_ST_SERVES) == 0 || (pt->status == PO_COMP_ST_UP && pt->fseq == 1))
+			clock = MAX_OF(clock, peer->asked_clock);
+	}
+	return clock;
+}
+
+MAY_YIELD void
+dtx_marks_pass_reads(struct dtx_tgt *tgt)
+{
+	struct ds_pool  *pool = tgt->child->spc_pool;
+	struct hlc      *hlc = dss_hlc(pool->sp_engine);
+	struct pool_map *map;
+	daos_epoch_t     clock, now, wall;
+	uint32_t         version;
+
+	if (tgt->passed == pool->sp_map_version || D_PLANTED(D_PLANTED_LOW_CLOCK))
+		return;
+	map = ds_pool_map_get(pool);
+	dtx_marks_told(tgt);
+	version = pool_map_version(map);
+	clock = clock_of_leavers(tgt, map);
+	pool_map_decref(map);
+	now = hlc_get(hlc);
+	if (clock != 0 && clock + DTX_AHEAD > now) {
+		wall = hlc_from_unix_ns(hlc->realtime_ns());
+		if (clock > wall)
+			(void)dtx_pause(tgt->child, hlc_span_to_ns(MIN_OF(clock - wall, clock + DTX_AHEAD - now)));
+		(void)!hlc_follow(hlc, clock + DTX_AHEAD);
+	}
+	dtx_marks_greeted(tgt);
+	tgt->passed = MAX_OF(tgt->passed, version);
+}
+
+/* ---- marks of dkeys ---- */
 
 void
 dtx_mark_changed(struct dtx_tgt *tgt, const struct dtx_attempt *att)
@@ -138,8 +223,11 @@ dtx_changed_at(const struct dtx_tgt *tgt, const daos_unit_oid_t *oid, uint64_t d
 daos_epoch_t
 dtx_read_at(const struct dtx_tgt *tgt, const daos_unit_oid_t *oid, uint64_t dkey_hash)
 {
+	daos_epoch_t floor;
+
 	D_ASSERT(tgt->marks != NULL);
-	return MAX_OF(tgt->marks->floor, latest(tgt->marks->read, oid, dkey_hash));
+	floor = MAX_OF(tgt->marks->floor, tgt->marks->read_floor);
+	return MAX_OF(floor, latest(tgt->marks->read, oid, dkey_hash));
 }
 
 void

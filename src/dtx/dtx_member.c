@@ -248,6 +248,8 @@ admit_call(struct dtx_tgt *tgt, crt_rpc_t *rpc, struct refs refs)
 	struct dtx_member         from = {rpc->cr_ep.ep_rank, in->tgt};
 	int                       rc = check_version(tgt, in, rpc->cr_output);
 
+	if (rc == 0 && in->op != DTX_KNOWS)
+		dtx_asked_by(tgt->child, &from);
 	if (rc == 0 && in->op == DTX_COMMIT) {
 		struct dtx_peer *peer = dtx_peer_get(tgt, &from);
 

@@ -145,6 +145,7 @@ child_told(struct ds_pool_child *child)
 	struct dtx_tgt *tgt = child->spc_dtx;
 
 	dtx_rewind_told(tgt);
+	dtx_marks_told(tgt);
 	if (tgt->filled && (child->spc_pool->sp_tgt_status[child->spc_tgt_idx] & PO_ST_HAS_ALL) != 0)
 		tgt->filled = vos_pool_set_whole_to(child->spc_vos, DAOS_EPOCH_MAX) != 0;
 }

@@ -54,6 +54,8 @@ keep_view(struct ds_pool_child *child, daos_unit_oid_t oid, daos_epoch_t epoch)
 	struct dtx_group group;
 	int              rc = dtx_group_find(child, oid.id_pub, oid.id_shard, &group);
 
+	if (rc == 0 && !group.leads) /* The new leader may have asked for this engine's clock already. */
+		return -DER_STALE;
 	for (uint32_t i = 0; i < group.nr && rc == 0; i++) {
 		struct dtx_peer *peer = dtx_peer_get(child->spc_dtx, &group.others[i]);
 

@@ -196,6 +196,8 @@ MAY_YIELD int dtx_lease(struct ds_pool_child *child, daos_unit_oid_t oid, uint32
  * storage has gone back in time. @peer is the target that it is about to work with, or NULL. Errors: AGAIN
  */
 MAY_YIELD int dtx_rewind_check(struct ds_pool_child *child, const struct dtx_member *peer) MUST_CHECK;
+/** A request of @leader has arrived. The reply lets it serve the reads of transactions somewhat ahead of this engine's clock. */
+void dtx_asked_by(struct ds_pool_child *child, const struct dtx_member *leader);
 /** Before a member's answer to the leader: what it promises by it, and what others were promised. */
 MAY_YIELD void dtx_answering(struct ds_pool_child *child, const struct dtx_member *leader, uint32_t life);
 

@@ -358,9 +358,11 @@ greet(struct dtx_tgt *tgt, struct dtx_peer *peer, uint32_t version)
 		rc = drop_unknown(tgt, peer, version, out->refs.iov_buf, nr);
 		crt_req_decref(rpc);
 	}
-	if (rc == 0)
-		peer->greeted = version;
-	return rc;
+	if (rc != 0)
+		return rc;
+	peer->greeted = version;
+	dtx_marks_greeted(tgt);
+	return 0;
 }
 
 MAY_YIELD int
@@ -368,6 +370,8 @@ dtx_take_over(struct dtx_tgt *tgt, const struct dtx_group *group)
 {
 	int rc = dtx_rewind_check(tgt->child, NULL);
 
+	if (rc == 0)
+		dtx_marks_pass_reads(tgt);
 	if (rc == 0 && tgt->settled != group->version)
 		rc = dtx_settle(tgt);
 	for (uint32_t i = 0; i < group->nr && rc == 0; i++) {

@@ -250,6 +250,7 @@ obj_member_begin(struct obj_call *call)
 		rc = check_leader(call);
 	if (rc != 0)
 		return rc;
+	dtx_asked_by(call->hdl->sch_pool, &call->leader);
 	call->dti = call->in->dti;
 	call->epoch = call->in->epoch;
 	if (dtx_was_dropped(call->hdl->sch_pool, &call->dti, call->epoch))

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "base/errno_map.h"
+#include "jumptime.h"
 
 /* ---- one transaction ---- */
 
@@ -589,6 +590,89 @@ test_read_ahead(void **state)
 	dw_run(3, run_read_ahead);
 }
 
+/** Writes @oid at its present leader, and returns the epoch. */
+static daos_epoch_t
+write_at_leader(daos_unit_oid_t oid)
+{
+	static uint32_t  nr;
+	struct dw_change change = {.id = dw_id(++nr), .oid = oid, .csum = 1};
+
+	dw_be(dw_leader(oid));
+	assert_int_equal(dw_change(&change), 0);
+	return change.epoch;
+}
+
+/** The leader reads as far ahead as it may without telling the other members. */
+static daos_epoch_t
+read_ahead_at_leader(daos_unit_oid_t oid)
+{
+	daos_epoch_t epoch = write_at_leader(oid) + hlc_span_from_ns(900 * NSEC_PER_MSEC);
+	uint32_t     ping_nr = dw.op_nr[DTX_PING];
+
+	dw_trouble(DTX_COMMIT, 2, DW_LOST); /* Such a message would carry its clock. */
+	assert_int_equal(dtx_read_begin(&dw_self()->child, dw_self()->hdls[0].sch_cont_uuid, oid, NULL, &epoch), 0);
+	assert_int_equal(dw.op_nr[DTX_PING], ping_nr);
+	return epoch;
+}
+
+static void
+run_new_leader_passes_reads(void)
+{
+	daos_unit_oid_t oid = dw_oid_led_by(0, 3, 0);
+	daos_epoch_t    read = read_ahead_at_leader(oid);
+
+	dw_down(0);
+	dw.tgts[0].ended = dw.tgts[0].life;
+	dw_map_set(0, PO_COMP_ST_DOWN);
+	assert_true(write_at_leader(oid) > read);
+
+	ult_sleep_ns(10 * NSEC_PER_SEC);
+	dw_up(0);
+	read = read_ahead_at_leader(oid);
+	dw_map_set(0, PO_COMP_ST_UPIN); /* The earlier leader stays a member. */
+	assert_true(write_at_leader(oid) > read);
+}
+
+static void
+test_new_leader_passes_reads(void **state)
+{
+	dw_run(3, run_new_leader_passes_reads);
+}
+
+static uint64_t
+lead_ms_of(daos_epoch_t epoch)
+{
+	return (MAX_OF(hlc_to_unix_ns(epoch), jumptime_wall_ns()) - jumptime_wall_ns()) / NSEC_PER_MSEC;
+}
+
+static void
+run_maps_do_not_push_epochs(void)
+{
+	daos_unit_oid_t oid = dw_oid_led_by(0, 3, 0);
+
+	for (uint32_t i = 0; i < dw.tgt_nr; i++) {
+		dw_be(i);
+		dw_tell(i);
+	}
+	for (uint32_t i = 0; i < 10; i++) { /* A dead rank is excluded after some seconds. */
+		assert_int_equal(lead_ms_of(write_at_leader(oid)), 0);
+		ult_sleep_ns(3 * NSEC_PER_SEC);
+		dw_map_set(0, PO_COMP_ST_DOWN);
+		assert_int_equal(lead_ms_of(write_at_leader(oid)), 0);
+		dw_map_set(0, PO_COMP_ST_UPIN);
+	}
+	for (uint32_t i = 0; i < 40; i++) { /* An administrator excludes a leader that is in use. */
+		assert_in_range(lead_ms_of(write_at_leader(oid)), 0, 1000);
+		dw_map_set(0, i % 2 == 0 ? PO_COMP_ST_DOWN : PO_COMP_ST_UPIN);
+	}
+}
+
+static void
+test_maps_do_not_push_epochs(void **state)
+{
+	dw_run(3, run_maps_do_not_push_epochs);
+}
+
 /* ---- marks: never too early, seldom too late ---- */
 
 #define OIDS  5u
@@ -792,6 +876,8 @@ main(void)
 		cmocka_unit_test(test_attempts_meet),
 		cmocka_unit_test(test_reads),
 		cmocka_unit_test(test_read_ahead),
+		cmocka_unit_test(test_new_leader_passes_reads),
+		cmocka_unit_test(test_maps_do_not_push_epochs),
 		cmocka_unit_test(test_marks),
 		cmocka_unit_test(test_names_of_parts),
 		cmocka_unit_test(test_no_read_passes_under_what_is_acknowledged),

@@ -561,6 +561,7 @@ dw_store_handler(crt_rpc_t *rpc)
 	struct dtx_member         leader = {.rank = rpc->cr_ep.ep_rank};
 
 	tgt->child.spc_ref++;
+	dtx_asked_by(&tgt->child, &leader);
 	out->csum = 1;
 	out->rc = check_leader(tgt, in, leader.rank);
 	if (out->rc == 0)
