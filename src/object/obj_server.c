@@ -423,6 +423,8 @@ obj_call_answer(struct obj_call *call, int rc)
 		ds_cont_limit_leave(call->hdl, &call->pass, rc == 0 && !call->replayed ? obj_call_user_bytes(call) : 0);
 	if (call->paced_ns != 0)
 		obj_pace_end(&call->tls->pace, call->paced_ns);
+	else if (call->tls != NULL && (call->in->flags & OBJ_RF_AGGREGATE) == 0)
+		obj_pace_served(&call->tls->pace, call->begun_ns);
 	rc = crt_reply_send(call->rpc);
 	if (rc != 0)
 		D_WARN("%s of object " DF_UOID ": the reply could not be sent: " DF_RC "; the client will retry",
