@@ -19,6 +19,8 @@ ENGINES = 4
 VALUE_MIB = 1
 VALUES = int(os.environ.get('HEAL_BENCH_MIB', '1500'))
 USE_SECONDS, USE_RATE = 5, 200
+SMALL_OBJECTS = int(os.environ.get('HEAL_BENCH_OBJECTS', '100000'))
+SMALL_BYTES, LIGHT_RATE = 4096, 30
 
 
 def output(*command: object, **options: typing.Any) -> typing.Any:
@@ -120,6 +122,30 @@ def users(out: str) -> None:
     record(out, 'heal.users_p99', 'us', beside, alone, '<= 2')
 
 
+def small_objects_rate(with_traffic: bool) -> float:
+    """Objects that are rebuilt in a second. The time includes finding them."""
+    with System(SMALL_OBJECTS, SMALL_BYTES) as system:
+        if with_traffic:
+            user = system.cluster.start('user', program('heal_bench'), 'use', 'tank', 'bench', 3600, LIGHT_RATE)
+        system.exclude(ENGINES - 1)
+        begun = time.monotonic()
+        cluster.wait_until('copies are restored', lambda: system.rebuild()['state'] == 'done', 3000)
+        seconds = time.monotonic() - begun
+        assert not with_traffic or user.poll() is None, system.cluster.console('user')
+        objects = system.rebuild()['objects']
+        assert objects > SMALL_OBJECTS // ENGINES, f'only {objects} objects were rebuilt'
+        return objects / seconds
+
+
+def small(out: str) -> None:
+    beside, alone = [], []
+    for _ in range(ROUNDS):
+        alone.append(small_objects_rate(with_traffic=False))
+        beside.append(small_objects_rate(with_traffic=True))
+        print(f'  {alone[-1]:.0f} objects/s alone, {beside[-1]:.0f} beside {LIGHT_RATE} operations/s', flush=True)
+    record(out, 'heal.small_objects_light_traffic', '1/s', beside, alone, '>= 0.7')
+
+
 class Peak(threading.Thread):
     """The most memory that a system has used while this ran."""
 
@@ -157,7 +183,7 @@ def memory(out: str) -> None:
 def main() -> None:
     only = [name for name in os.environ.get('HEAL_BENCH', '').split(',') if name]
     cluster.isolate()
-    for name, part in (('speed', speed), ('users', users), ('memory', memory)):
+    for name, part in (('speed', speed), ('users', users), ('small', small), ('memory', memory)):
         if not only or name in only:
             print(name, flush=True)
             part(sys.argv[1])
