@@ -498,7 +498,8 @@ one_punch_stays_between_snapshots(void **state)
 	assert_int_equal(vos_cont_set_snapshots(rig.cont, snaps, ARRAY_NR(snaps)), 0);
 	for (uint64_t epoch = 2; epoch <= 400; epoch += 2) {
 		assert_int_equal(value_write(rig.cont, "d", "a", epoch, 0, &epoch, sizeof(epoch)), 0);
-		assert_int_equal(vos_obj_punch(rig.cont, oid, epoch + 1, 0, epoch % 3 == 0 ? NULL : &dkey, epoch % 3 == 2, &akey), 0);
+		assert_int_equal(vos_obj_punch(rig.cont, oid, epoch + 1, 0, epoch % 3 == 0 ? NULL : &dkey, epoch % 3 == 2, &akey),
+				 0);
 		if (epoch % 50 == 0 && epoch < 400)
 			reclaim_all(&rig, epoch);
 	}
