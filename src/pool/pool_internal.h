@@ -139,7 +139,7 @@ MAY_YIELD int pool_svc_shard_damaged(struct pool_svc *svc, const struct pool_map
 /** POOL_MAP_DISK_FAILED. Errors: RF the pool cannot go on without them */
 MAY_YIELD int pool_svc_disk_failed(struct pool_svc *svc, const struct pool_map_change_in *in) MUST_CHECK;
 
-/* pool_rewound.c */
+/* pool_svc_rewound.c */
 /** POOL_MAP_SHARD_REWOUND. Errors: MISMATCH the report was made under another map */
 MAY_YIELD int pool_svc_shard_rewound(struct pool_svc *svc, const struct pool_map_change_in *in) MUST_CHECK;
 
