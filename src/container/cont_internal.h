@@ -55,6 +55,8 @@ struct cont_hdls {
 /** Those of a container, and of any of the pool handles; NULL or 0: whichever. */
 MAY_YIELD int cont_hdls_find(struct rdb_tx *tx, const unsigned char *cont, const uuid_t *pool_hdls, uint32_t pool_hdl_nr,
 			     struct cont_hdls *ret_hdls) MUST_CHECK;
+/** ds_pool_cont_ops.skip_oids */
+MAY_YIELD int cont_skip_oids(struct rdb_tx *tx) MUST_CHECK;
 /** ds_pool_cont_ops.redun_facs */
 MAY_YIELD int cont_redun_facs(struct rdb_tx *tx, uint32_t *ret_lowest, uint32_t *ret_highest) MUST_CHECK;
 /** Records that the container's metadata has changed now (ci_md_mtime). */

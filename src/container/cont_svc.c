@@ -771,6 +771,7 @@ const struct ds_pool_cont_ops cont_pool_ops = {
 	.limits_changed = cont_limits_changed,
 	.count = cont_count,
 	.redun_facs = cont_redun_facs,
+	.skip_oids = cont_skip_oids,
 	.child_open = cont_child_open,
 	.child_close = cont_child_close,
 	.child_gone = cont_child_gone,

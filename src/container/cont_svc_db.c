@@ -235,6 +235,29 @@ cont_redun_facs(struct rdb_tx *tx, uint32_t *ret_lowest, uint32_t *ret_highest)
 	return rc;
 }
 
+/** More object ids than a lost leader can have handed out without its other replicas hearing of it. */
+#define SKIPPED_OID_NR (1ull << 40)
+
+MAY_YIELD int
+cont_skip_oids(struct rdb_tx *tx)
+{
+	struct rdb_path  path = pool_path(CONT_KVS_CONTS);
+	struct cont_hdls conts = {0};
+	int              rc = rdb_tx_iterate(tx, &path, uuid_cb, &conts);
+
+	for (uint32_t i = 0; i < conts.nr && rc == 0; i++) {
+		struct cont_df df;
+
+		rc = cont_get(tx, conts.v[i], &df);
+		if (rc != 0 || df.oid_next > UINT64_MAX - SKIPPED_OID_NR)
+			continue;
+		df.oid_next += SKIPPED_OID_NR;
+		rc = df_put(tx, CONT_KVS_CONTS, conts.v[i], sizeof(uuid_t), &df, sizeof(df));
+	}
+	free(conts.v);
+	return rc;
+}
+
 /* ---- snapshots ---- */
 
 struct snaps {

@@ -51,11 +51,13 @@ enum drpc_module {
 	X(MGMT_CONT_TARGETS_DESTROY, 245, Mgmt__ContTargetsReq, Mgmt__DaosResp)                    \
 	X(MGMT_CONT_LABEL_MEND, 248, Mgmt__ContLabelMendReq, Mgmt__DaosResp)                       \
 	X(MGMT_PROBE, 260, Mgmt__ProbeReq, Mgmt__ProbeResp)                                        \
+	X(MGMT_POOL_SVC_STATE, 270, Mgmt__PoolSvcStateReq, Mgmt__PoolSvcStateResp)                 \
 	X(SRV_NOTIFY_READY, 301, Mgmt__NotifyReadyReq, Mgmt__DaosResp)                             \
 	X(SRV_GET_POOL_SVC, 303, Mgmt__GetPoolSvcReq, Mgmt__GetPoolSvcResp)                        \
 	X(SRV_CLUSTER_EVENT, 304, Mgmt__ClusterEventReq, Mgmt__DaosResp)                           \
 	X(SRV_POOL_FIND_BYLABEL, 305, Mgmt__PoolFindByLabelReq, Mgmt__GetPoolSvcResp)              \
 	X(SRV_LIST_POOLS, 310, Mgmt__Empty, Mgmt__ListPoolsResp)                                   \
+	X(SRV_POOL_SVC_CLAIM, 320, Mgmt__PoolSvcClaimReq, Mgmt__PoolSvcClaimResp)                  \
 	X(SEC_VALIDATE_CREDS, 401, Auth__ValidateCredReq, Auth__ValidateCredResp)                  \
 	X(SEC_ENGINE_CREDS, 402, Mgmt__Empty, Auth__GetCredResp)
 

@@ -57,18 +57,72 @@ take_svc(const Mgmt__GetPoolSvcResp *resp, uuid_t ret_pool, d_rank_list_t **ret_
 	return 0;
 }
 
+/** @ret_resp is a GetPoolSvcResp, as upcall() returns it. */
 MAY_YIELD static int
-up_svc_by_uuid(struct engine *eng, void *arg, const uuid_t pool, d_rank_list_t **ret_ranks)
+ask_pool_svc(struct engine *eng, const uuid_t pool, void **ret_resp)
 {
 	Mgmt__GetPoolSvcReq req = MGMT__GET_POOL_SVC_REQ__INIT;
 	char                text[DAOS_UUID_STR_SIZE];
-	void               *resp;
-	int                 rc;
 
 	uuid_unparse_lower(pool, text);
 	req.uuid = text;
-	rc = upcall(eng, DRPC_MODULE_SRV, DRPC_METHOD_SRV_GET_POOL_SVC, &req.base, &mgmt__get_pool_svc_resp__descriptor,
-		    &resp);
+	return upcall(eng, DRPC_MODULE_SRV, DRPC_METHOD_SRV_GET_POOL_SVC, &req.base, &mgmt__get_pool_svc_resp__descriptor,
+		      ret_resp);
+}
+
+MAY_YIELD static int
+up_svc_epoch(struct engine *eng, void *arg, const uuid_t pool, uint32_t *ret_epoch)
+{
+	void *resp;
+	int   rc = ask_pool_svc(eng, pool, &resp);
+
+	if (rc != 0)
+		return rc;
+	rc = ((Mgmt__GetPoolSvcResp *)resp)->status;
+	*ret_epoch = ((Mgmt__GetPoolSvcResp *)resp)->svc_epoch;
+	protobuf_c_message_free_unpacked(resp, NULL);
+	return rc;
+}
+
+MAY_YIELD static int
+up_svc_claim(struct engine *eng, void *arg, const uuid_t pool, const struct mgmt_svc_claim *claim, struct mgmt_svc_grant *ret_grant)
+{
+	Mgmt__PoolSvcClaimReq   req = MGMT__POOL_SVC_CLAIM_REQ__INIT;
+	Mgmt__PoolSvcClaimResp *resp;
+	char                    text[DAOS_UUID_STR_SIZE];
+	void                   *msg;
+	int                     rc;
+
+	uuid_unparse_lower(pool, text);
+	req.uuid = text;
+	req.kind = claim->kind;
+	req.rank = claim->rank;
+	req.epoch = claim->epoch;
+	req.conf_index = claim->conf_index;
+	req.mirror = claim->mirror;
+	req.copies = claim->copies.rl_ranks;
+	req.n_copies = claim->copies.rl_nr;
+	req.map_version = claim->map_version;
+	req.commit = claim->commit;
+	req.settled = claim->settled;
+	req.leader_lost = claim->leader_lost;
+	req.silent_s = claim->silent_s;
+	rc = upcall(eng, DRPC_MODULE_SRV, DRPC_METHOD_SRV_POOL_SVC_CLAIM, &req.base, &mgmt__pool_svc_claim_resp__descriptor, &msg);
+	if (rc != 0)
+		return rc;
+	resp = msg;
+	rc = resp->status;
+	*ret_grant = (struct mgmt_svc_grant){.epoch = resp->epoch, .mirror = resp->mirror};
+	protobuf_c_message_free_unpacked(msg, NULL);
+	return rc;
+}
+
+MAY_YIELD static int
+up_svc_by_uuid(struct engine *eng, void *arg, const uuid_t pool, d_rank_list_t **ret_ranks)
+{
+	void *resp;
+	int   rc = ask_pool_svc(eng, pool, &resp);
+
 	if (rc != 0)
 		return rc;
 	rc = take_svc(resp, NULL, ret_ranks);
@@ -255,6 +309,8 @@ const struct ds_mgmt_resolver mgmt_resolver_upcall = {
 	.svc_by_label = up_svc_by_label,
 	.pool_list = up_pool_list,
 	.svc_changed = up_svc_changed,
+	.svc_claim = up_svc_claim,
+	.svc_epoch = up_svc_epoch,
 	.check_cred = up_check_cred,
 	.own_cred = up_own_cred,
 };

@@ -49,6 +49,29 @@ ds_mgmt_pool_svc_changed(struct engine *eng, const uuid_t pool, const d_rank_lis
 	return mgmt->resolver->svc_changed == NULL ? 0 : mgmt->resolver->svc_changed(eng, mgmt->resolver_arg, pool, ranks);
 }
 
+bool
+ds_mgmt_has_arbiter(struct engine *eng)
+{
+	return mgmt_of(eng)->resolver->svc_claim != NULL;
+}
+
+MAY_YIELD int
+ds_mgmt_pool_svc_claim(struct engine *eng, const uuid_t pool, const struct mgmt_svc_claim *claim, struct mgmt_svc_grant *ret_grant)
+{
+	struct mgmt *mgmt = mgmt_of(eng);
+
+	return ds_mgmt_has_arbiter(eng) ? mgmt->resolver->svc_claim(eng, mgmt->resolver_arg, pool, claim, ret_grant) : -DER_NOSYS;
+}
+
+MAY_YIELD int
+ds_mgmt_pool_svc_epoch(struct engine *eng, const uuid_t pool, uint32_t *ret_epoch)
+{
+	struct mgmt *mgmt = mgmt_of(eng);
+
+	*ret_epoch = 0;
+	return mgmt->resolver->svc_epoch == NULL ? 0 : mgmt->resolver->svc_epoch(eng, mgmt->resolver_arg, pool, ret_epoch);
+}
+
 MAY_YIELD int
 ds_mgmt_pool_find(struct engine *eng, const char *label, uuid_t ret_pool, d_rank_list_t **ret_ranks)
 {

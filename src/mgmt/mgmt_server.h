@@ -6,6 +6,7 @@
 #pragma once
 
 #include "engine/engine.h"
+#include "mgmt/mgmt_claim.h"
 #include "mgmt/mgmt_rpc.h"
 #include "security/sec_policy.h"
 
@@ -27,6 +28,11 @@ struct ds_mgmt_resolver {
 				    struct sec_ident **ret_ident);
 	/** The pool's service has these replicas now. NULL: it need not know. */
 	MAY_YIELD int (*svc_changed)(struct engine *eng, void *arg, const uuid_t pool, const d_rank_list_t *ranks);
+	/** See ds_mgmt_pool_svc_claim(). NULL: there is no arbiter, so pool services keep no copies. */
+	MAY_YIELD int (*svc_claim)(struct engine *eng, void *arg, const uuid_t pool, const struct mgmt_svc_claim *claim,
+				   struct mgmt_svc_grant *ret_grant);
+	/** The newest epoch of a pool's service. NULL: it is always 0. */
+	MAY_YIELD int (*svc_epoch)(struct engine *eng, void *arg, const uuid_t pool, uint32_t *ret_epoch);
 	/** Who the engine itself is as a client: packed Auth.Credential, free(). NULL: it cannot be one. */
 	MAY_YIELD int (*own_cred)(struct engine *eng, void *arg, d_iov_t *ret_cred);
 };
@@ -36,6 +42,13 @@ void ds_mgmt_set_resolver(struct engine *eng, const struct ds_mgmt_resolver *res
 MAY_YIELD int ds_mgmt_pool_svc(struct engine *eng, const uuid_t pool, d_rank_list_t **ret_ranks) MUST_CHECK;
 /** Who leads a pool's service says who its replicas are, after a change. */
 MAY_YIELD int ds_mgmt_pool_svc_changed(struct engine *eng, const uuid_t pool, const d_rank_list_t *ranks) MUST_CHECK;
+/** Can the control plane decide claims? */
+bool ds_mgmt_has_arbiter(struct engine *eng);
+/** On 0 the claim is recorded durably. Errors: STALE a newer epoch exists | NO_PERM refused, for now | NONEXIST | of the call */
+MAY_YIELD int ds_mgmt_pool_svc_claim(struct engine *eng, const uuid_t pool, const struct mgmt_svc_claim *claim,
+				     struct mgmt_svc_grant *ret_grant) MUST_CHECK;
+/** The newest epoch of a pool's service. While the management service is down, this is the epoch that the server last learned. */
+MAY_YIELD int ds_mgmt_pool_svc_epoch(struct engine *eng, const uuid_t pool, uint32_t *ret_epoch) MUST_CHECK;
 MAY_YIELD int ds_mgmt_pool_find(struct engine *eng, const char *label, uuid_t ret_pool,
 				d_rank_list_t **ret_ranks) MUST_CHECK;
 /** @ret_ident: free(). */

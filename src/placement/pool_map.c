@@ -377,6 +377,19 @@ map_close(struct pool_map *copy, const struct pool_map *before)
 }
 
 int
+pool_map_skip_versions(const struct pool_map *map, uint32_t nr, struct pool_map **ret_map)
+{
+	struct pool_map *copy = map_copy(map);
+
+	if (copy == NULL)
+		return -DER_NOMEM;
+	copy->version = map->version + nr;
+	map_close(copy, map);
+	*ret_map = copy;
+	return 0;
+}
+
+int
 pool_map_edit(const struct pool_map *map, void (*fn)(struct pool_target *tgt, void *arg), void *arg, struct pool_map **ret_map)
 {
 	struct pool_map *copy = map_copy(map);

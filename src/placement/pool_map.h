@@ -91,6 +91,8 @@ int  pool_map_extend(const struct pool_map *map, const d_rank_list_t *ranks, con
 uint32_t pool_map_made_nr(const struct pool_map *map);
 /** A copy with version + 1, of which @fn may change each target's status, held, now and next. */
 int  pool_map_edit(const struct pool_map *map, void (*fn)(struct pool_target *tgt, void *arg), void *arg, struct pool_map **ret_map) MUST_CHECK;
+/** A copy whose version is higher by @nr, and which is the same otherwise. Errors: NOMEM */
+int  pool_map_skip_versions(const struct pool_map *map, uint32_t nr, struct pool_map **ret_map) MUST_CHECK;
 /** Are copies missing of what was on the target? After DOWNOUT they are complete again, elsewhere. */
 static inline bool
 pool_target_lacks(const struct pool_target *tgt)

@@ -5,6 +5,7 @@
  *
  *   pool    by name    "layout"  struct pool_layout_df
  *                      "map"     the pool map, packed (placement/pool_map.h)
+ *                      "epoch"   uint32_t: the last epoch whose recovery is complete (pool_svc_recover.c); absent: 0
  *   props   by number  property number -> value (base/prop_table.h)
  *   attrs   by name    attribute -> value
  *   hdls    by UUID    handle -> struct pool_hdl_df, followed by the credential it was made with
@@ -37,3 +38,4 @@ _Static_assert(sizeof(struct pool_hdl_df) == 24, "stored");
 #define POOL_KVS_HDLS   "hdls"
 #define POOL_KEY_LAYOUT "layout"
 #define POOL_KEY_MAP    "map"
+#define POOL_KEY_EPOCH  "epoch"

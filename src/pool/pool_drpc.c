@@ -244,8 +244,8 @@ enum { REBUILD_IDLE, REBUILD_DONE, REBUILD_BUSY }; /* PoolQueryResp.rebuild_stat
 
 /** Ranks of the map, split by whether all their targets are out of use; counts of targets. */
 struct split {
-	uint32_t *in, *out; /* in one allocation */
-	size_t    in_nr, out_nr;
+	uint32_t *in, *out, *lacking; /* in one allocation */
+	size_t    in_nr, out_nr, lacking_nr;
 	uint32_t  active, disabled;
 };
 
@@ -254,16 +254,21 @@ split_ranks(const struct pool_map *map, struct split *split)
 {
 	uint32_t rank_nr = pool_map_rank_nr(map);
 
-	split->in = calloc(2 * rank_nr + 1, sizeof(uint32_t));
+	split->in = calloc(3 * rank_nr + 1, sizeof(uint32_t));
 	if (split->in == NULL)
 		return -DER_NOMEM;
 	split->out = split->in + rank_nr;
+	split->lacking = split->out + rank_nr;
 	split->active = pool_map_count(map, PO_ST_SERVES);
 	split->disabled = pool_map_count(map, PO_COMP_ST_DOWN | PO_COMP_ST_DOWNOUT);
 	for (uint32_t i = 0; i < rank_nr; i++) {
 		const struct pool_domain *dom = pool_map_domain(map, i);
-		bool                      out = false;
+		bool                      out = false, lacks = false;
 
+		for (uint32_t t = 0; t < dom->tgt_nr; t++)
+			lacks |= pool_target_lacks(pool_map_target(map, dom->tgt_first + t));
+		if (lacks)
+			split->lacking[split->lacking_nr++] = dom->rank;
 		for (uint32_t t = 0; t < dom->tgt_nr; t++)
 			out |= (pool_map_target(map, dom->tgt_first + t)->status &
 				(PO_COMP_ST_DOWN | PO_COMP_ST_DOWNOUT)) != 0;
@@ -353,6 +358,9 @@ reply_query(struct dss_drpc_call *call, char *uuid, const struct pool_query_out 
 		resp.n_enabled_ranks = split.in_nr;
 		resp.disabled_ranks = split.out;
 		resp.n_disabled_ranks = split.out_nr;
+		resp.lacking_ranks = split.lacking;
+		resp.n_lacking_ranks = split.lacking_nr;
+		resp.redun_fac = (uint32_t)prop_list_num(prop, DAOS_PROP_PO_REDUN_FAC, 0);
 		resp.svc_reps = out->svc_ranks == NULL ? NULL : out->svc_ranks->rl_ranks;
 		resp.n_svc_reps = out->svc_ranks == NULL ? 0 : out->svc_ranks->rl_nr;
 		resp.pool_layout_ver = prop_list_num(prop, DAOS_PROP_PO_GLOBAL_VERSION, 0);
@@ -368,7 +376,8 @@ reply_query(struct dss_drpc_call *call, char *uuid, const struct pool_query_out 
 MAY_YIELD static void
 drpc_query(struct engine *eng, struct dss_drpc_call *call)
 {
-	static uint32_t const types[] = {DAOS_PROP_PO_LABEL, DAOS_PROP_PO_GLOBAL_VERSION, DAOS_PROP_PO_SELF_HEAL};
+	static uint32_t const types[] = {DAOS_PROP_PO_LABEL, DAOS_PROP_PO_GLOBAL_VERSION, DAOS_PROP_PO_SELF_HEAL,
+					 DAOS_PROP_PO_REDUN_FAC};
 	Mgmt__PoolQueryReq   *req = mgmt__pool_query_req__unpack(NULL, call->body_bytes, call->body);
 	Mgmt__PoolQueryResp   resp = MGMT__POOL_QUERY_RESP__INIT;
 	struct pool_query_in  in = {.prop_types = {.nr = ARRAY_NR(types), .v = (uint32_t *)types}};

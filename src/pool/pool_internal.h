@@ -53,6 +53,7 @@ struct pool_entry {
 	struct pool_heal_job heal;
 	bool                 replica_unnamed; /**< the service said last that it has no replica here */
 	bool                 replica_doubted; /**< a ULT finds out whether ours is one still */
+	bool                 claiming;        /**< a ULT of pool_failover.c runs */
 };
 /** ds_pool_child and what others need not see. */
 struct pool_child {
@@ -239,6 +240,23 @@ void pool_svc_care(struct pool_svc *svc);
 void pool_svc_care_map(struct pool_svc *svc);
 /** As pool_svc_lacks(). */
 MAY_YIELD int pool_svc_replicas_lacking(struct pool_svc *svc, uint32_t *ret_nr) MUST_CHECK;
+
+/* pool_failover.c */
+/** The leader misses its mirror, or the mirror its leader: a ULT asks the system database whether to go on alone. */
+void pool_failover_begin(struct rsvc *rsvc);
+/** The leader goes on without its mirror, once the system database agrees. 0, too, if it has no mirror. */
+MAY_YIELD int pool_mirror_release(struct engine *eng, const uuid_t uuid) MUST_CHECK;
+MAY_YIELD uint32_t pool_svc_newest_epoch(struct rsvc *rsvc);
+
+/* pool_svc_recover.c */
+/** Sends POOL_SVC_STATE to @rank. On 0 the caller releases @ret_rpc, whose reply may still hold an error. */
+MAY_YIELD int pool_svc_state_ask(const uuid_t uuid, d_rank_t rank, crt_rpc_t **ret_rpc) MUST_CHECK;
+/** The replica here becomes the service of @epoch, which the system database has granted to this rank. */
+MAY_YIELD int pool_svc_seize(struct engine *eng, const uuid_t uuid, uint32_t epoch) MUST_CHECK;
+/** Called while a leader steps up. In a new epoch it makes up for the changes that its replica may have missed. */
+MAY_YIELD int  pool_svc_finish_recovery(struct pool_svc *svc) MUST_CHECK;
+MAY_YIELD void pool_svc_state_handler(crt_rpc_t *rpc);
+extern const struct ds_mgmt_drpc_method pool_recover_methods[];
 
 /* pool_replica.c */
 /** An empty replica here, for a service that is about to take it. 0, too, if there is one. Errors: AGAIN | NONEXIST the pool has

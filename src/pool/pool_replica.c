@@ -29,12 +29,18 @@ struct doubt {
 MAY_YIELD int
 pool_replica_make(struct engine *eng, const uuid_t uuid, uint64_t bytes)
 {
+	struct rdb     *db = rsvc_rdb(eng, RSVC_CLASS_POOL, uuid);
 	struct ds_pool *pool;
 	uint64_t        heard_ns;
 	int             rc;
 
 	if (!pool_module_of(eng)->set_up)
 		return -DER_AGAIN;
+	if (db != NULL && rdb_status(db).fenced) { /* the leader that asks holds all that counts */
+		D_NOTE("pool " DF_UUID ": the fenced replica of its service gives way to a new one", DP_UUID(uuid));
+		if (rsvc_stop(eng, RSVC_CLASS_POOL, uuid, true) != 0)
+			return -DER_AGAIN;
+	}
 	pool = ds_pool_lookup(eng, uuid);
 	if (pool == NULL)
 		return -DER_NONEXIST;
@@ -69,6 +75,24 @@ pool_replica_find(struct engine *eng, const uuid_t uuid, d_rank_t *ret_rank)
 
 /* ---- doubts ---- */
 
+/** Does @leader count this engine's replica among its copies? */
+MAY_YIELD static int
+ask_if_copy(struct ds_pool *pool, d_rank_t leader, bool *ret_counts)
+{
+	const struct pool_svc_state_out *out;
+	crt_rpc_t                       *rpc;
+	int                              rc = pool_svc_state_ask(pool->sp_uuid, leader, &rpc);
+
+	if (rc != 0)
+		return rc == -DER_UNREG ? 0 : rc; /* a leader of an earlier release keeps no copies */
+	out = rpc->cr_output;
+	rc = out->rc == 0 && out->leads ? 0 : -DER_NOTLEADER;
+	for (uint32_t i = 0; i < out->copies.nr; i++)
+		*ret_counts |= out->copies.v[i] == crt_rank_self(dss_crt(pool->sp_engine));
+	crt_req_decref(rpc);
+	return rc;
+}
+
 /** Is this engine's replica one of the service's? */
 MAY_YIELD static int
 ask(struct ds_pool *pool, bool *ret_counts)
@@ -88,8 +112,10 @@ ask(struct ds_pool *pool, bool *ret_counts)
 		return rc;
 	out = rpc->cr_output;
 	*ret_counts = out->svc_ranks == NULL || d_rank_list_find(out->svc_ranks, crt_rank_self(dss_crt(pool->sp_engine))) >= 0;
+	if (!*ret_counts)
+		rc = ask_if_copy(pool, out->leader, ret_counts);
 	crt_req_decref(rpc);
-	return 0;
+	return rc;
 }
 
 /** False: there is no doubt any more. */
@@ -112,8 +138,10 @@ look(struct doubt *doubt)
 		return now_ns != UINT64_MAX && CONTAINER_OF(pool, struct pool_entry, pub)->replica_unnamed;
 	if (ask(pool, &counts) != 0)
 		return true;
-	if (counts || rsvc_heard(pool->sp_engine, RSVC_CLASS_POOL, pool->sp_uuid, &now_ns) != 0)
+	if (rsvc_heard(pool->sp_engine, RSVC_CLASS_POOL, pool->sp_uuid, &now_ns) != 0)
 		return false;
+	if (counts) /* the leader never names its copies, so a copy keeps watching for its removal */
+		return CONTAINER_OF(pool, struct pool_entry, pub)->replica_unnamed;
 	if (now_ns != before_ns)
 		return true;
 	D_NOTE("pool " DF_UUID ": the service does without the replica here, which is destroyed", DP_UUID(pool->sp_uuid));

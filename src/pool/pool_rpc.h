@@ -40,7 +40,8 @@
 	ENG(TGT_HDLS_CLOSE, tgt_hdls_close, pool_tgt_hdls_close)                                   \
 	ENG(TGT_HEAL, tgt_heal, pool_tgt_heal)                                                     \
 	SVC(SVC_RESIGN, resign, pool_svc_resign)                                                   \
-	ENG(TGT_IDS, tgt_ids, pool_tgt_old_ids)
+	ENG(TGT_IDS, tgt_ids, pool_tgt_old_ids)                                                    \
+	ENG(SVC_STATE, svc_state, pool_svc_state)
 
 enum pool_rpc {
 #define POOL_RPC_ID(id, fn, msg) POOL_##id,
@@ -101,6 +102,17 @@ CRT_RPC_DECLARE(pool_svc_create, POOL_SVC_CREATE_IN, POOL_SVC_CREATE_OUT)
 #define POOL_SVC_STOP_IN(F)  F(uuid, pool) F(bool, destroy)
 #define POOL_SVC_STOP_OUT(F) F(int32_t, rc)
 CRT_RPC_DECLARE(pool_svc_stop, POOL_SVC_STOP_IN, POOL_SVC_STOP_OUT)
+
+/**
+ * Asks an engine what it holds of a pool's service; the members are those of struct rdb_status. With @seize_epoch the replica first
+ * becomes the service of that epoch. With @wants_map the reply has the engine's pool map, if it knows one, whatever @rc is.
+ * @copies: the copies that the replica knows of. Errors: NOTREPLICA it has no replica that works | AGAIN the engine is starting
+ */
+#define POOL_SVC_STATE_IN(F) F(uuid, pool) F(uint32_t, seize_epoch) F(bool, wants_map)
+#define POOL_SVC_STATE_OUT(F)                                                                      \
+	F(int32_t, rc) F(uint64_t, last_term) F(uint64_t, last_index) F(uint32_t, voter_nr) F(bool, votes) F(bool, leads) \
+	F(bool, fenced) F(u32s, copies) F(iov, map)
+CRT_RPC_DECLARE(pool_svc_state, POOL_SVC_STATE_IN, POOL_SVC_STATE_OUT)
 
 /** @map: sent when newer than the version the caller has. */
 #define POOL_INFO_OUT(F) F(uint32_t, map_version) F(iov, map) F(ranks, svc_ranks) F(uint32_t, leader) F(pool_space, space)

@@ -91,6 +91,8 @@ pool_init(struct engine *eng)
 	if (rc == 0)
 		rc = ds_mgmt_drpc_register(eng, pool_disk_methods);
 	if (rc == 0)
+		rc = ds_mgmt_drpc_register(eng, pool_recover_methods);
+	if (rc == 0)
 		dss_rank_news_set(eng, pool_rank_news);
 	if (rc == 0)
 		dss_dev_failed_set(eng, pool_disk_failed);

@@ -270,6 +270,8 @@ svc_step_up(struct rsvc *rsvc)
 	if (rc != 0)
 		return rc;
 	rc = pool_tx_end(svc, tx, false, load(svc, tx));
+	if (rc == 0)
+		rc = pool_svc_finish_recovery(svc);
 	if (rc == 0 && ops != NULL)
 		rc = ops->step_up(svc);
 	if (rc != 0) {
@@ -302,6 +304,8 @@ const struct rsvc_ops pool_rsvc_ops = {
 	.step_up = svc_step_up,
 	.step_down = svc_step_down,
 	.replica_lost = svc_replica_lost,
+	.peer_missing = pool_failover_begin,
+	.newest_epoch = pool_svc_newest_epoch,
 };
 
 /* ---- replicas ---- */
@@ -419,6 +423,10 @@ ds_pool_svc_handle(crt_rpc_t *rpc, pool_svc_op_t op)
 	out->rc = rsvc_lookup_leader(dss_engine(), RSVC_CLASS_POOL, in->pool.b, &rsvc, &hint);
 	if (out->rc == -DER_NOTREPLICA)
 		out->rc = no_replica(in->pool.b, &hint);
+	if (out->rc == -DER_STALE) { /* the replica here is fenced: the service is elsewhere, or is about to be here */
+		(void)no_replica(in->pool.b, &hint);
+		out->rc = -DER_NOTLEADER;
+	}
 	if (out->rc == 0) {
 		D_CHECK_INVARIANTS(pool_svc_check_invariants(CONTAINER_OF(rsvc, struct pool_svc, ps_rsvc)));
 		out->begun = true;

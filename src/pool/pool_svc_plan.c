@@ -6,10 +6,14 @@
  * replaced. One comes before another one goes, so there are never fewer than before. Where no rank is left to take
  * one, a single replica that is unfit may stay: with it the number is odd, so its vote raises no majority, and if it returns
  * while another one is lost, the service goes on. Of three none goes while a rank could take its place: two survive no loss.
+ *
+ * When the voters are as they should be, each host of a small pool that has none gets a copy. On two hosts with a single voter,
+ * the copy becomes the mirror. The members cannot change while there is a mirror, so it is released before any other step.
  */
 #include "pool/pool_svc_plan.h"
 
 #include "base/rank_list.h"
+#include "mgmt/mgmt_claim.h"
 
 /** Not DRAIN: it is about to leave. */
 #define FIT (PO_COMP_ST_UP | PO_COMP_ST_UPIN)
@@ -170,8 +174,8 @@ unfit_goes(const struct pool_svc_want *want, const struct census *c)
 	       (c->unfit_nr > 1 || want->nr % 2 == 0 || c->fit_nr >= pool_svc_replica_nr(want->redun_fac));
 }
 
-enum pool_svc_step
-pool_svc_plan(const struct pool_svc_want *want, d_rank_t *ret_rank)
+static enum pool_svc_step
+plan_voters(const struct pool_svc_want *want, d_rank_t *ret_rank)
 {
 	struct census c = count(want);
 	uint32_t      goal = pool_svc_replica_nr(want->redun_fac);
@@ -196,6 +200,98 @@ pool_svc_plan(const struct pool_svc_want *want, d_rank_t *ret_rank)
 	*ret_rank = best;
 	/* A node has two more than another one could have. */
 	return best != CRT_NO_RANK && least + 2 <= most && c.fit_nr == wanted && c.unfit_nr == 0 ? POOL_SVC_ADD : POOL_SVC_DONE;
+}
+
+/* ---- copies ---- */
+
+/** Returns the copy on @node that is on a fit rank and is not @but, or NULL. */
+static const struct rdb_replica *
+fit_copy_on(const struct pool_svc_want *want, uint32_t node, const struct rdb_replica *but)
+{
+	for (uint32_t i = 0; i < want->copy_nr; i++) {
+		const struct rdb_replica *copy = &want->copies[i];
+
+		if (copy != but && is_fit(want->map, copy) && pool_map_node(want->map, copy->rank) == node)
+			return copy;
+	}
+	return NULL;
+}
+
+static bool
+wants_copies(const struct pool_svc_want *want)
+{
+	return want->keeps_copies && pool_map_nodes_with(want->map, FIT) <= POOL_SVC_COPY_HOSTS_MAX;
+}
+
+/** A copy on a rank that is only away stays: it catches up when the rank returns, and may be the last copy until then. */
+static bool
+copy_goes(const struct pool_svc_want *want, const struct rdb_replica *copy)
+{
+	const struct pool_domain *dom = dom_of(want->map, copy->rank);
+
+	if (!wants_copies(want) || copy->lost || copy->faulty || dom == NULL || dom->status == PO_COMP_ST_DOWNOUT)
+		return true;
+	return crowd_of(want, dom->node) > 0 || fit_copy_on(want, dom->node, copy) != NULL;
+}
+
+/** Returns a fit rank whose node has neither a replica nor a copy, or CRT_NO_RANK. */
+static d_rank_t
+rank_for_copy(const struct pool_svc_want *want)
+{
+	for (uint32_t i = 0; i < pool_map_rank_nr(want->map) && wants_copies(want); i++) {
+		const struct pool_domain *dom = pool_map_domain(want->map, i);
+
+		if (dom_is_fit(want->map, dom) && crowd_of(want, dom->node) == 0 && fit_copy_on(want, dom->node, NULL) == NULL &&
+		    !has_replica(want, dom->rank) && (want->barred == NULL || d_rank_list_find(want->barred, dom->rank) < 0))
+			return dom->rank;
+	}
+	return CRT_NO_RANK;
+}
+
+/** Returns the copy that should be the mirror, or NULL if the service should have none. */
+static const struct rdb_replica *
+mirror_wanted(const struct pool_svc_want *want)
+{
+	if (!want->may_mirror || want->redun_fac == 0 || want->nr != 1 || want->copy_nr != 1 ||
+	    pool_map_nodes_with(want->map, FIT) != 2)
+		return NULL;
+	return is_fit(want->map, &want->copies[0]) ? &want->copies[0] : NULL;
+}
+
+static enum pool_svc_step
+plan_copies(const struct pool_svc_want *want, d_rank_t *ret_rank)
+{
+	const struct rdb_replica *mirror = mirror_wanted(want);
+
+	for (uint32_t i = 0; i < want->copy_nr; i++) {
+		*ret_rank = want->copies[i].rank;
+		if (copy_goes(want, &want->copies[i]))
+			return POOL_SVC_REMOVE;
+	}
+	*ret_rank = rank_for_copy(want);
+	if (*ret_rank != CRT_NO_RANK)
+		return POOL_SVC_ADD_COPY;
+	if (mirror == NULL)
+		return POOL_SVC_DONE;
+	*ret_rank = mirror->rank;
+	if (mirror->silent || !mirror->filled)
+		return mirror->silent ? POOL_SVC_AWAY : POOL_SVC_WAIT;
+	return mirror->mirror ? POOL_SVC_DONE : POOL_SVC_MIRROR;
+}
+
+enum pool_svc_step
+pool_svc_plan(const struct pool_svc_want *want, d_rank_t *ret_rank)
+{
+	enum pool_svc_step step = plan_voters(want, ret_rank);
+	bool               mirrored = want->copy_nr == 1 && want->copies[0].mirror;
+
+	if (step == POOL_SVC_DONE)
+		step = plan_copies(want, ret_rank);
+	if (!mirrored)
+		return step;
+	if (mirror_wanted(want) == NULL || (step != POOL_SVC_DONE && step != POOL_SVC_WAIT && step != POOL_SVC_AWAY))
+		return POOL_SVC_RELEASE;
+	return step;
 }
 
 uint32_t

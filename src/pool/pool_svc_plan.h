@@ -12,6 +12,10 @@ struct pool_svc_want {
 	uint32_t                  redun_fac; /**< property svc_rf */
 	d_rank_t                  self;      /**< who leads */
 	const d_rank_list_t      *barred;    /**< ranks that could not take a replica; may be NULL */
+	const struct rdb_replica *copies;    /**< [copy_nr] */
+	uint32_t                  copy_nr;
+	bool                      keeps_copies; /**< the control plane can recover the service from a copy */
+	bool                      may_mirror;   /**< the pool has redundancy, so a failover of its service is worth having */
 };
 
 enum pool_svc_step {
@@ -20,7 +24,12 @@ enum pool_svc_step {
 	POOL_SVC_ADD,       /**< *ret_rank gets one */
 	POOL_SVC_REMOVE,    /**< that of *ret_rank goes */
 	POOL_SVC_HAND_OVER, /**< the leader's goes next, so another one should lead */
+	POOL_SVC_ADD_COPY,  /**< *ret_rank gets a copy, which does not vote */
+	POOL_SVC_MIRROR,    /**< the copy on *ret_rank becomes the mirror */
+	POOL_SVC_RELEASE,   /**< the mirror becomes a plain copy */
+	POOL_SVC_AWAY,      /**< the copy that should become the mirror does not answer */
 };
+
 /** What comes next. Steps end: after finitely many, with the same map, it says DONE. */
 enum pool_svc_step pool_svc_plan(const struct pool_svc_want *want, d_rank_t *ret_rank);
 /** So many more replicas should be able to vote: until they are, the service survives less than it could. */

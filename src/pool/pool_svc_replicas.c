@@ -15,6 +15,7 @@
 #include "pool/pool_svc_plan.h"
 
 #define FILL_PAUSE_NS  (200 * NSEC_PER_MSEC)
+#define COPY_PAUSE_NS  (20 * NSEC_PER_MSEC) /**< the first wait for a change of a copy, which is usually quick */
 #define AGAIN_NS_FIRST (1 * NSEC_PER_SEC) /**< what failed is tried again after so long */
 #define AGAIN_NS_MAX   (10 * NSEC_PER_SEC)
 #define MAKE_TIMEOUT_S 30
@@ -26,6 +27,7 @@ struct care {
 	uint64_t       term;
 	d_rank_list_t *barred; /**< ranks that could not take a replica */
 	uint64_t       again_ns;
+	uint64_t       copy_wait_ns; /**< the next wait for a copy that should become the mirror */
 	bool           changed;     /**< since the engines were told */
 	bool           server_told; /**< since something changed, or we lead */
 };
@@ -56,10 +58,12 @@ make(struct pool_svc *svc, d_rank_t rank)
 }
 
 MAY_YIELD static int
-add(struct care *care, struct pool_svc *svc, d_rank_t rank)
+add(struct care *care, struct pool_svc *svc, d_rank_t rank, bool votes)
 {
 	int rc = make(svc, rank);
 
+	if (rc == 0 && !votes)
+		return rdb_copy_add(svc->ps_rsvc.rs_rdb, rank);
 	if (rc == 0) {
 		rc = rdb_replica_add(svc->ps_rsvc.rs_rdb, rank);
 		care->changed |= rc == 0;
@@ -100,12 +104,76 @@ tell(struct care *care, struct pool_svc *svc)
 	return rc;
 }
 
+/**
+ * Tells the system database the copies. A mirror counts only when it has the entry that appointed it.
+ * Errors: AGAIN the members are changing | BUSY the database has released this mirror before
+ */
+MAY_YIELD static int
+report_copies(struct care *care, struct pool_svc *svc, bool settled)
+{
+	struct rdb           *db = svc->ps_rsvc.rs_rdb;
+	struct rdb_status     status = rdb_status(db);
+	struct rdb_replica    copies[RDB_REPLICA_NR_MAX];
+	d_rank_t              ranks[RDB_REPLICA_NR_MAX];
+	struct mgmt_svc_grant grant;
+	struct mgmt_svc_claim claim = {.kind = MGMT_CLAIM_REPORT,
+				       .rank = crt_rank_self(dss_crt(care->eng)),
+				       .epoch = status.epoch,
+				       .conf_index = status.conf_index,
+				       .mirror = MGMT_NO_MIRROR,
+				       .copies = {.rl_ranks = ranks, .rl_nr = rdb_copies(db, copies)},
+				       .map_version = pool_map_version(svc->ps_map),
+				       .commit = status.commit,
+				       .settled = settled};
+	int                   rc;
+
+	if (status.conf_index > status.commit)
+		return -DER_AGAIN;
+	for (uint32_t i = 0; i < claim.copies.rl_nr; i++) {
+		ranks[i] = copies[i].rank;
+		if (copies[i].mirror && copies[i].filled)
+			claim.mirror = copies[i].rank;
+	}
+	rc = ds_mgmt_pool_svc_claim(care->eng, care->pool, &claim, &grant);
+	if (rc == -DER_STALE)
+		rdb_fence(db);
+	if (rc == 0 && claim.mirror != MGMT_NO_MIRROR && grant.mirror != claim.mirror) {
+		rc = pool_mirror_release(care->eng, care->pool);
+		return rc != 0 ? rc : -DER_BUSY;
+	}
+	return rc;
+}
+
+/**
+ * Two calls come first, which fail during an upgrade. A management service of an earlier release could not release the mirror
+ * again, and an engine of an earlier release cannot read a configuration that has one.
+ */
+MAY_YIELD static int
+appoint_mirror(struct care *care, struct pool_svc *svc, d_rank_t rank)
+{
+	crt_rpc_t *rpc;
+	int        rc = report_copies(care, svc, false);
+
+	if (rc == 0)
+		rc = pool_svc_state_ask(care->pool, rank, &rpc);
+	if (rc != 0)
+		return rc;
+	rc = ((struct pool_svc_state_out *)rpc->cr_output)->rc;
+	crt_req_decref(rpc);
+	return rc != 0 ? rc : rdb_mirror_set(svc->ps_rsvc.rs_rdb, rank);
+}
+
 MAY_YIELD static int
 step(struct care *care, struct pool_svc *svc, enum pool_svc_step what, d_rank_t rank)
 {
 	switch (what) {
 	case POOL_SVC_ADD:
-		return add(care, svc, rank);
+	case POOL_SVC_ADD_COPY:
+		return add(care, svc, rank, what == POOL_SVC_ADD);
+	case POOL_SVC_MIRROR:
+		return appoint_mirror(care, svc, rank);
+	case POOL_SVC_RELEASE:
+		return pool_mirror_release(care->eng, care->pool);
 	case POOL_SVC_REMOVE:
 		return drop(care, svc, rank);
 	case POOL_SVC_HAND_OVER:
@@ -129,29 +197,53 @@ note_dead(const struct care *care, struct rdb_replica *v, uint32_t nr)
 	d_rank_list_free(members);
 }
 
-/** Returns after how long to look again; UINT64_MAX: all is well. */
-MAY_YIELD static uint64_t
-look(struct care *care, struct pool_svc *svc)
+MAY_YIELD static int
+plan_next(struct care *care, struct pool_svc *svc, enum pool_svc_step *ret_what, d_rank_t *ret_rank)
 {
-	struct rdb_replica   v[RDB_REPLICA_NR_MAX];
-	struct pool_svc_want want = {.v = v, .self = crt_rank_self(dss_crt(care->eng)), .barred = care->barred};
-	enum pool_svc_step   what;
-	d_rank_t             rank;
-	uint64_t             redun_fac;
+	struct rdb_replica   v[RDB_REPLICA_NR_MAX], copies[RDB_REPLICA_NR_MAX];
+	struct pool_svc_want want = {.v = v, .copies = copies, .self = crt_rank_self(dss_crt(care->eng)), .barred = care->barred};
+	uint64_t             redun_fac, data_redun_fac;
 	int                  rc = pool_svc_num_prop(svc, DAOS_PROP_PO_SVC_REDUN_FAC, &redun_fac);
 
+	if (rc == 0)
+		rc = pool_svc_num_prop(svc, DAOS_PROP_PO_REDUN_FAC, &data_redun_fac);
 	if (rc != 0)
-		return AGAIN_NS_FIRST;
+		return rc;
+	want.keeps_copies = ds_mgmt_has_arbiter(care->eng);
+	want.may_mirror = data_redun_fac > 0;
+	want.copy_nr = rdb_copies(svc->ps_rsvc.rs_rdb, copies);
+	note_dead(care, copies, want.copy_nr);
 	want.redun_fac = (uint32_t)redun_fac;
 	want.map = svc->ps_map;
 	want.nr = rdb_replicas(svc->ps_rsvc.rs_rdb, v);
 	note_dead(care, v, want.nr);
 	svc->ps_cared_version = pool_map_version(svc->ps_map);
 	svc->ps_care = false;
-	what = pool_svc_plan(&want, &rank);
+	*ret_what = pool_svc_plan(&want, ret_rank);
+	return 0;
+}
+
+/** Returns after how long to look again; UINT64_MAX: all is well. */
+MAY_YIELD static uint64_t
+look(struct care *care, struct pool_svc *svc)
+{
+	enum pool_svc_step what;
+	d_rank_t           rank;
+	int                rc = plan_next(care, svc, &what, &rank);
+
+	if (rc != 0)
+		return AGAIN_NS_FIRST;
 	rc = step(care, svc, what, rank);
 	if (rc == 0 && (care->changed || !care->server_told))
 		rc = tell(care, svc);
+	if (rc == 0 && what == POOL_SVC_RELEASE) /* the plan sees the mirror until its release is committed */
+		return COPY_PAUSE_NS;
+	if (rc == 0 && what == POOL_SVC_AWAY) {
+		care->copy_wait_ns = care->copy_wait_ns == 0 ? COPY_PAUSE_NS : MIN_OF(2 * care->copy_wait_ns, AGAIN_NS_FIRST);
+		return care->copy_wait_ns;
+	}
+	if (rc == 0 && what == POOL_SVC_DONE && ds_mgmt_has_arbiter(care->eng) && pool_map_rank_nr(svc->ps_map) > 1)
+		rc = report_copies(care, svc, true);
 	if (rc == 0 && care->barred->rl_nr == 0)
 		care->again_ns = AGAIN_NS_FIRST;
 	if (rc == 0 && what != POOL_SVC_DONE)

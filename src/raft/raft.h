@@ -15,7 +15,17 @@
 
 #define RAFT_SERVER_MAX 32
 
-enum raft_role { RAFT_STANDBY = 0 /**< gets all entries, does not vote */, RAFT_VOTER = 1, RAFT_SPARE = 2 /**< gets nothing */ };
+/** The values are stored. Every role gets all entries. */
+enum raft_role {
+	RAFT_STANDBY = 0, /**< does not vote yet */
+	RAFT_VOTER = 1,
+	RAFT_COPY = 2,   /**< never votes; the leader does not wait for it */
+	RAFT_MIRROR = 3, /**< never votes, but the only voter commits nothing that the mirror has not stored */
+};
+
+/** The upper half of a term counts the forced changes of leadership (raft_seize()). The logs of two epochs may contradict. */
+#define RAFT_EPOCH(term)             ((uint32_t)((term) >> 32))
+#define RAFT_EPOCH_FIRST_TERM(epoch) ((uint64_t)(epoch) << 32 | 1)
 
 struct raft_server {
 	uint64_t       id; /**< not 0 */
@@ -33,8 +43,10 @@ struct raft_conf {
 size_t raft_conf_encode(const struct raft_conf *conf, char buf[RAFT_CONF_BYTES_MAX]);
 /** Errors: PROTO malformed, no server, too many, one twice. */
 int raft_conf_decode(const void *data, size_t len, struct raft_conf *conf) MUST_CHECK;
-/** Errors: INVAL an id of 0, an unknown role, one twice, none or too many. */
+/** Errors: INVAL an id of 0, an unknown role, one twice, none or too many, a mirror of anything but a single voter. */
 int raft_conf_check(const struct raft_conf *conf) MUST_CHECK;
+/** Returns the position of the first server that has @role, or -1. */
+int32_t raft_conf_find_role(const struct raft_conf *conf, enum raft_role role);
 
 enum raft_entry_type { RAFT_COMMAND = 1, RAFT_BARRIER = 2 /**< means nothing */, RAFT_CHANGE = 3 /**< a configuration */ };
 
@@ -187,7 +199,8 @@ struct raft {
 	bool             no_lease;               /**< a server may have been told to take over in this term */
 	struct raft_peer peers[RAFT_SERVER_MAX]; /**< as in conf */
 
-	struct raft_entry barrier;
+	struct raft_entry own_entry;                     /**< the last entry that this module made itself */
+	char              own_conf[RAFT_CONF_BYTES_MAX]; /**< the bytes of own_entry, if it is a configuration */
 	bool              unsaved;        /**< term or vote */
 	uint32_t          act_nr, act_at; /**< act_at: the next one to be carried out */
 	struct raft_act   acts[RAFT_ACT_MAX];
@@ -233,11 +246,26 @@ int  raft_handover(struct raft *r, uint64_t now_ns, uint64_t to) MUST_CHECK;
 /** Ask a majority whether we lead. We did, now, once raft_confirmed() reaches *@ret_ticket. Errors: NOTLEADER. */
 int  raft_read(struct raft *r, uint64_t now_ns, uint64_t *ret_ticket) MUST_CHECK;
 
+/**
+ * The leader turns its mirror into a plain copy, and commits alone again. This works while nothing else can be committed.
+ * The caller must first have made sure that the mirror will not call raft_seize().
+ * Errors: NOTLEADER | NONEXIST there is no mirror | BUSY the configuration is not stored yet | NOMEM
+ */
+int  raft_drop_mirror(struct raft *r, uint64_t now_ns) MUST_CHECK;
+/**
+ * This replica becomes the leader and the only member, in @epoch, without an election. Its whole log is then committed.
+ * The caller must make sure that no other replica seizes the same epoch, and must keep replicas of older epochs away.
+ * Errors: UNINIT the replica is empty | STALE it has reached that epoch | BUSY it is installing a snapshot | NOMEM
+ */
+int  raft_seize(struct raft *r, uint64_t now_ns, uint32_t epoch) MUST_CHECK;
+
 /** The next action of the last input; NULL: that was all. Valid until the next input. */
 const struct raft_act *raft_next_act(struct raft *r);
 
 /* Questions */
 
+/** The term of the last entry in the log; 0 if the replica is empty. */
+uint64_t raft_last_term(const struct raft *r);
 /** Committed, and stored here. */
 uint64_t raft_apply_index(const struct raft *r);
 /** Leads, and what it inherited is committed: then all committed entries up to raft_apply_index() are known to be. */

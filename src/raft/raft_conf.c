@@ -22,7 +22,10 @@ raft_conf_check(const struct raft_conf *conf)
 	for (uint32_t i = 0; i < conf->nr; i++) {
 		const struct raft_server *s = &conf->servers[i];
 
-		if (s->id == 0 || s->role > RAFT_SPARE || raft_conf_find(conf, s->id) != (int32_t)i)
+		if (s->id == 0 || s->role > RAFT_MIRROR || raft_conf_find(conf, s->id) != (int32_t)i)
+			return -DER_INVAL;
+		if (s->role == RAFT_MIRROR &&
+		    (raft_conf_find_role(conf, RAFT_MIRROR) != (int32_t)i || raft_conf_voter_nr(conf) != 1))
 			return -DER_INVAL;
 	}
 	return 0;
@@ -95,6 +98,16 @@ raft_conf_find(const struct raft_conf *conf, uint64_t id)
 {
 	for (uint32_t i = 0; i < conf->nr; i++) {
 		if (conf->servers[i].id == id)
+			return (int32_t)i;
+	}
+	return -1;
+}
+
+int32_t
+raft_conf_find_role(const struct raft_conf *conf, enum raft_role role)
+{
+	for (uint32_t i = 0; i < conf->nr; i++) {
+		if (conf->servers[i].role == role)
 			return (int32_t)i;
 	}
 	return -1;

@@ -390,6 +390,12 @@ raft_next_act(struct raft *r)
 /* ---- questions ---- */
 
 uint64_t
+raft_last_term(const struct raft *r)
+{
+	return raft_log_term(&r->log, r->log.last);
+}
+
+uint64_t
 raft_apply_index(const struct raft *r)
 {
 	return MIN_OF(r->commit, r->stored);

@@ -61,12 +61,21 @@ is_alone(const struct raft *r)
 	return raft_conf_voter_nr(&r->conf) == 1 && raft_conf_votes(&r->conf, r->id);
 }
 
+/** Returns what the leader knows of its mirror, or NULL if it has none. */
+static const struct raft_peer *
+mirror_of(const struct raft *r)
+{
+	int32_t i = raft_conf_find_role(&r->conf, RAFT_MIRROR);
+
+	return i < 0 ? NULL : &r->peers[i];
+}
+
 /* ---- messages to followers ---- */
 
 static bool
 is_fed(const struct raft *r, uint32_t i)
 {
-	return r->conf.servers[i].id != r->id && r->conf.servers[i].role != RAFT_SPARE;
+	return r->conf.servers[i].id != r->id;
 }
 
 static struct raft_msg *
@@ -234,6 +243,9 @@ advance_commit(struct raft *r)
 	uint64_t own = D_PLANTED(RAFT_BUG_COUNT_UNSTORED) ? r->log.last : r->stored;
 	uint64_t index = majority(r, own, match_of);
 
+	/* The entries that follow the mirror's appointment need the mirror: invariant 11. */
+	if (mirror_of(r) != NULL)
+		index = MIN_OF(index, MAX_OF(mirror_of(r)->match, r->conf_index));
 	/* Entries of older terms are committed by one of this term that follows on them, never by counting: invariant 5. */
 	if (index > r->commit && (raft_log_term(&r->log, index) == r->term || D_PLANTED(RAFT_BUG_OLD_TERM)))
 		raft_commit_set(r, index);
@@ -242,8 +254,10 @@ advance_commit(struct raft *r)
 void
 raft_lead_on(struct raft *r, uint64_t now_ns)
 {
+	const struct raft_peer *mirror = mirror_of(r);
+
 	advance_commit(r);
-	r->quorum = MAX_OF(r->quorum, majority(r, r->stamp, stamp_of));
+	r->quorum = MAX_OF(r->quorum, mirror != NULL ? mirror->stamp : majority(r, r->stamp, stamp_of));
 	if (r->conf_index <= r->commit && !raft_conf_votes(&r->conf, r->id)) {
 		beat(r, now_ns); /* so they know it is committed */
 		raft_lead_end(r, now_ns);
@@ -328,8 +342,18 @@ peer_new(struct raft *r, struct raft_peer *p)
 	*p = (struct raft_peer){.next = r->log.last + 1, .probing = true};
 }
 
-void
-raft_lead(struct raft *r, uint64_t now_ns)
+/** Appends @conf to the leader's log, without the checks of raft_propose(). */
+static void
+store_conf(struct raft *r, const struct raft_conf *conf)
+{
+	r->own_entry = (struct raft_entry){.term = r->term, .type = RAFT_CHANGE, .data = r->own_conf};
+	r->own_entry.len = (uint32_t)raft_conf_encode(conf, r->own_conf);
+	raft_store(r, &r->own_entry, 1);
+}
+
+/** Sets the state of a new leader, which then has to store the first entry of its term. */
+static void
+lead_begin(struct raft *r, uint64_t now_ns)
 {
 	r->state = RAFT_LEADER;
 	r->leader = r->id;
@@ -340,10 +364,62 @@ raft_lead(struct raft *r, uint64_t now_ns)
 	r->no_lease = false;
 	for (uint32_t i = 0; i < r->conf.nr; i++)
 		peer_new(r, &r->peers[i]);
-	r->barrier = (struct raft_entry){.term = r->term, .type = RAFT_BARRIER, .data = ""};
-	raft_store(r, &r->barrier, 1);
+}
+
+void
+raft_lead(struct raft *r, uint64_t now_ns)
+{
+	lead_begin(r, now_ns);
+	r->own_entry = (struct raft_entry){.term = r->term, .type = RAFT_BARRIER, .data = ""};
+	raft_store(r, &r->own_entry, 1);
 	beat(r, now_ns);
 	raft_lead_on(r, now_ns);
+}
+
+int
+raft_seize(struct raft *r, uint64_t now_ns, uint32_t epoch)
+{
+	struct raft_conf conf = {.nr = 1, .servers = {{.id = r->id, .role = RAFT_VOTER}}};
+
+	raft_begin(r, now_ns);
+	if (r->log.last == 0)
+		return -DER_UNINIT;
+	if (epoch <= RAFT_EPOCH(raft_last_term(r)) || epoch < RAFT_EPOCH(r->term))
+		return -DER_STALE;
+	if (r->installing != 0)
+		return -DER_BUSY;
+	if (raft_log_reserve(&r->log, 1) != 0)
+		return -DER_NOMEM;
+	/* The term is in this epoch already if a crash interrupted an earlier attempt. */
+	raft_term_set(r, MAX_OF(r->term + 1, RAFT_EPOCH_FIRST_TERM(epoch)));
+	r->vote = r->id;
+	lead_begin(r, now_ns);
+	store_conf(r, &conf);
+	raft_lead_on(r, now_ns);
+	raft_end(r);
+	return 0;
+}
+
+int
+raft_drop_mirror(struct raft *r, uint64_t now_ns)
+{
+	struct raft_conf conf = r->conf;
+	int32_t          i = raft_conf_find_role(&conf, RAFT_MIRROR);
+
+	raft_begin(r, now_ns);
+	if (r->state != RAFT_LEADER)
+		return -DER_NOTLEADER;
+	if (i < 0)
+		return -DER_NONEXIST;
+	if (r->stored < r->conf_index) /* once the only voter has stored it, no leader can take it back */
+		return -DER_BUSY;
+	if (raft_log_reserve(&r->log, 1) != 0)
+		return -DER_NOMEM;
+	conf.servers[i].role = RAFT_COPY;
+	store_conf(r, &conf);
+	raft_lead_on(r, now_ns);
+	raft_end(r);
+	return 0;
 }
 
 void
@@ -353,6 +429,12 @@ raft_lead_tick(struct raft *r, uint64_t now_ns)
 
 	if (!is_alone(r) && now_ns > since_ns && now_ns - since_ns >= r->opts.election_ns && !D_PLANTED(D_PLANTED_NO_RECHECK)) {
 		raft_lead_end(r, now_ns);
+		return;
+	}
+	/* The caller had time to drop a silent mirror, and did not. A new term fails the proposals that would wait for ever. */
+	if (mirror_of(r) != NULL && raft_leads(r) && now_ns > since_ns && now_ns - since_ns >= r->opts.election_ns * 3 / 2) {
+		raft_lead_end(r, now_ns);
+		raft_ask_votes(r, now_ns, false);
 		return;
 	}
 	if (now_ns - r->beat_ns >= r->opts.heartbeat_ns) {
@@ -432,6 +514,8 @@ check_change(const struct raft *r, uint64_t now_ns, const struct raft_entry *e, 
 
 	if (nr != 1 || raft_conf_decode(e->data, e->len, &conf) != 0 || !raft_conf_is_step(&r->conf, &conf))
 		return -DER_INVAL;
+	if (mirror_of(r) != NULL) /* raft_drop_mirror() comes first */
+		return -DER_BUSY;
 	if ((r->conf_index > r->commit || r->lead_index > r->commit) && !D_PLANTED(RAFT_BUG_CHANGE_EARLY))
 		return -DER_BUSY;
 	return new_voter_is_filled(r, &conf) && majority_answers(r, now_ns, &conf) ? 0 : -DER_BUSY;
@@ -494,5 +578,5 @@ raft_has_lease(const struct raft *r, uint64_t now_ns)
 {
 	if (!raft_leads(r) || (r->no_lease && !D_PLANTED(RAFT_BUG_HANDOVER_LEASE)))
 		return false;
-	return is_alone(r) || now_ns < r->quorum + r->opts.election_ns * LEASE_TENTHS / 10;
+	return (is_alone(r) && mirror_of(r) == NULL) || now_ns < r->quorum + r->opts.election_ns * LEASE_TENTHS / 10;
 }

@@ -55,6 +55,9 @@ raft_ask_votes(struct raft *r, uint64_t now_ns, bool by_handover)
 {
 	r->timer_ns = now_ns;
 	r->timeout_ns = 0;
+	/* A configuration of an older epoch gives no right to lead. */
+	if (RAFT_EPOCH(raft_last_term(r)) < RAFT_EPOCH(r->term))
+		return;
 	/* Room for a leader's first entry: once elected, it must not lack it. */
 	if (!raft_conf_votes(&r->conf, r->id) || r->installing != 0 || raft_log_reserve(&r->log, 1) != 0)
 		return;

@@ -21,6 +21,10 @@ struct rdb_cbs {
 	void (*stop)(struct rdb *db, int err, void *arg);            /**< cannot go on (storage failed): call rdb_stop */
 	/** We lead, and that replica is rdb_replica.lost or faulty. May be NULL; may not yield. */
 	void (*lost)(struct rdb *db, d_rank_t rank, void *arg);
+	/** The leader misses its mirror, or the mirror its leader. Called at each tick while that lasts. May be NULL; may not yield. */
+	void (*peer_missing)(struct rdb *db, void *arg);
+	/** Returns the database's newest epoch. A stored replica of an older epoch starts fenced. May be NULL. */
+	MAY_YIELD uint32_t (*newest_epoch)(struct rdb *db, void *arg);
 };
 /**
  * Make a replica on this engine: @uuid names the database; bytes of its VOS pool. @replicas are the first ones, the same list on
@@ -49,14 +53,16 @@ struct rdb_replica {
 	bool     lost;   /**< its engine runs, and has nothing stored of it. The leader alone knows */
 	bool     faulty; /**< its engine runs, and has it on a device that has failed, and may work again. Likewise */
 	bool     silent; /**< it has not answered the leader for a while */
+	bool     filled; /**< the leader knows that it has caught up with the log */
+	bool     mirror; /**< it is the copy without which the leader commits nothing */
 };
-/** @ret_v [RDB_REPLICA_NR_MAX]. Returns how many there are. */
+/** The replicas that vote or are about to. @ret_v [RDB_REPLICA_NR_MAX]. Returns how many there are. */
 uint32_t rdb_replicas(struct rdb *db, struct rdb_replica *ret_v);
 /** Their ranks. */
 int rdb_get_replicas(struct rdb *db, d_rank_list_t **ret_ranks) MUST_CHECK;
 /**
  * The replica that was made on @rank belongs to the database: it is filled, and votes when it has all. Returns when a majority
- * knows; 0, too, when it belongs already. An error but INVAL: it may be done or not, ask again.
+ * knows; 0, too, when it belongs already. A copy on @rank becomes such a replica. An error but INVAL: it may be done or not, ask again.
  * Errors: NOTLEADER | BUSY another change is under way | NOSPACE | INVAL there are RDB_REPLICA_NR_MAX
  */
 MAY_YIELD int rdb_replica_add(struct rdb *db, d_rank_t rank) MUST_CHECK;
@@ -64,6 +70,41 @@ MAY_YIELD int rdb_replica_add(struct rdb *db, d_rank_t rank) MUST_CHECK;
 MAY_YIELD int rdb_replica_remove(struct rdb *db, d_rank_t rank) MUST_CHECK;
 /** When a leader spoke to this replica last, in plat_now_ns(). One that was removed hears nothing any more. */
 uint64_t rdb_heard_ns(struct rdb *db);
+
+/* ---- copies, which do not vote, and recovery from one of them: see README.md ---- */
+
+/** Lists the copies, as rdb_replicas() lists the other members. */
+uint32_t rdb_copies(struct rdb *db, struct rdb_replica *ret_v);
+/** The replica that was made on @rank gets all entries, and no vote. Errors: as rdb_replica_add() */
+MAY_YIELD int rdb_copy_add(struct rdb *db, d_rank_t rank) MUST_CHECK;
+/** The copy on @rank becomes the mirror. Errors: as rdb_replica_add() | INVAL it is not a copy, or there are several voters */
+MAY_YIELD int rdb_mirror_set(struct rdb *db, d_rank_t rank) MUST_CHECK;
+/**
+ * The mirror that the entry @conf_index appointed becomes a plain copy. The caller has made sure that the mirror cannot take over.
+ * Errors: NOTLEADER | BUSY the configuration is another one | NOMEM | NOSPACE
+ */
+MAY_YIELD int rdb_mirror_drop(struct rdb *db, uint64_t conf_index) MUST_CHECK;
+/** A newer epoch exists. The replica keeps what it has stored, but it neither leads, votes nor follows any more. */
+void rdb_fence(struct rdb *db);
+/** Fences the replica, and returns how many nanoseconds the lease of its last leader may still last. */
+uint64_t rdb_seize_prepare(struct rdb *db);
+/** The replica becomes the only member of @epoch. Errors: UNINIT it is empty | STALE it has reached that epoch | BUSY | NOMEM */
+MAY_YIELD int rdb_seize(struct rdb *db, uint32_t epoch) MUST_CHECK;
+
+/** What one replica knows of itself. Ranks are CRT_NO_RANK where there is none. */
+struct rdb_status {
+	uint32_t epoch;                 /**< of the last entry */
+	uint64_t last_term, last_index; /**< of the last entry; 0: the replica is empty */
+	uint64_t commit;
+	uint64_t silent_ns;  /**< how long it has not heard a leader, at most since it started */
+	uint64_t conf_index; /**< the entry that has the newest configuration, which the next members describe */
+	uint32_t voter_nr;
+	d_rank_t first_voter, mirror;
+	bool     votes;
+	bool     leads;
+	bool     fenced;
+};
+struct rdb_status rdb_status(struct rdb *db);
 
 void rdb_get_uuid(struct rdb *db, uuid_t uuid);
 /** What the applied state may grow to. */

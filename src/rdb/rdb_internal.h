@@ -80,6 +80,10 @@ struct rdb {
 	struct rdb_trouble troubles[RDB_REPLICA_MAX]; /**< of members, while we lead */
 	int                err;           /**< cannot go on */
 	bool               stopping;
+	bool               fenced; /**< rdb_fence() */
+
+	/* whether the mirror keeps up; see rdb_mirror_watch() */
+	uint64_t watched_commit, watched_ns;
 
 	/* steps up and down */
 	uint64_t           want_term, up_term; /**< of leadership; 0: down */
@@ -126,6 +130,15 @@ MAY_YIELD void rdb_members_promote(struct rdb *db);
 void rdb_member_answered(struct rdb *db, uint64_t id, int rc);
 /** Is this the only one? */
 bool rdb_is_alone(const struct rdb *db);
+
+/** Has the member answered that it has lost its replica, or has it on a faulty device? */
+bool rdb_member_has_trouble(struct rdb *db, uint64_t id);
+
+/* rdb_recover.c */
+/** Tells the owner if the leader misses its mirror, or the mirror its leader. */
+void rdb_mirror_watch(struct rdb *db);
+/** May a message of @term go to raft? Errors: STALE its sender's epoch is over | NOTREPLICA this replica is fenced */
+int  rdb_epoch_admit(struct rdb *db, uint64_t term) MUST_CHECK;
 
 /* rdb_io.c */
 MAY_YIELD int  rdb_load(struct rdb *db, const struct raft_opts *opts) MUST_CHECK;

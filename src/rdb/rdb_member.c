@@ -5,6 +5,8 @@
  *
  *     made, empty ── rdb_replica_add() ──▶ standby ── has all ──▶ votes ── rdb_replica_remove() ──▶ hears nothing any more
  *
+ *     made, empty ── rdb_copy_add() ──▶ copy ── rdb_mirror_set() ──▶ mirror ── rdb_mirror_drop() ──▶ copy
+ *
  * Each step is a change of its own. Whoever leads goes on with what another one began: it fills all standbys, and lets them vote.
  */
 #define D_LOGFAC LOG_FAC_RDB
@@ -56,12 +58,20 @@ trouble_of(struct rdb *db, uint64_t id)
 	return NULL;
 }
 
+bool
+rdb_member_has_trouble(struct rdb *db, uint64_t id)
+{
+	return trouble_of(db, id) != NULL;
+}
+
 void
 rdb_member_answered(struct rdb *db, uint64_t id, int rc)
 {
 	struct rdb_trouble *trouble = trouble_of(db, id);
 
 	D_ASSERT(id != 0);
+	if (rc == -DER_STALE)
+		rdb_fence(db);
 	if (trouble != NULL && trouble->rc == rc)
 		return;
 	if (trouble != NULL)
@@ -77,19 +87,45 @@ rdb_member_answered(struct rdb *db, uint64_t id, int rc)
 		db->cbs->lost(db, RDB_RANK_OF_ID(id), db->cb_arg);
 }
 
-uint32_t
-rdb_replicas(struct rdb *db, struct rdb_replica *ret_v)
+static bool
+is_copy(const struct raft_server *s)
 {
+	return s->role == RAFT_COPY || s->role == RAFT_MIRROR;
+}
+
+/** Lists either the copies or the other members. */
+static uint32_t
+list_members(struct rdb *db, bool copies, struct rdb_replica *ret_v)
+{
+	uint32_t nr = 0;
+
 	for (uint32_t i = 0; i < db->members.nr; i++) {
 		const struct raft_server *s = &db->members.servers[i];
 		const struct rdb_trouble *trouble = trouble_of(db, s->id);
 
-		ret_v[i] = (struct rdb_replica){.rank = RDB_RANK_OF_ID(s->id), .votes = s->role == RAFT_VOTER};
-		ret_v[i].lost = trouble != NULL && trouble->rc == -DER_NOTREPLICA;
-		ret_v[i].faulty = trouble != NULL && trouble->rc == -DER_NVME_IO;
-		ret_v[i].silent = db->lead_term != 0 && !raft_answers(&db->raft, plat_now_ns(), s->id);
+		if (is_copy(s) != copies)
+			continue;
+		ret_v[nr++] = (struct rdb_replica){.rank = RDB_RANK_OF_ID(s->id),
+						   .votes = s->role == RAFT_VOTER,
+						   .lost = trouble != NULL && trouble->rc == -DER_NOTREPLICA,
+						   .faulty = trouble != NULL && trouble->rc == -DER_NVME_IO,
+						   .silent = db->lead_term != 0 && !raft_answers(&db->raft, plat_now_ns(), s->id),
+						   .filled = raft_is_filled(&db->raft, s->id),
+						   .mirror = s->role == RAFT_MIRROR};
 	}
-	return db->members.nr;
+	return nr;
+}
+
+uint32_t
+rdb_replicas(struct rdb *db, struct rdb_replica *ret_v)
+{
+	return list_members(db, false, ret_v);
+}
+
+uint32_t
+rdb_copies(struct rdb *db, struct rdb_replica *ret_v)
+{
+	return list_members(db, true, ret_v);
 }
 
 int
@@ -99,8 +135,10 @@ rdb_get_replicas(struct rdb *db, d_rank_list_t **ret_ranks)
 
 	if (ranks == NULL)
 		return -DER_NOMEM;
+	ranks->rl_nr = 0;
 	for (uint32_t i = 0; i < db->members.nr; i++)
-		ranks->rl_ranks[i] = RDB_RANK_OF_ID(db->members.servers[i].id);
+		if (!is_copy(&db->members.servers[i]))
+			ranks->rl_ranks[ranks->rl_nr++] = RDB_RANK_OF_ID(db->members.servers[i].id);
 	*ret_ranks = ranks;
 	return 0;
 }
@@ -135,22 +173,52 @@ change_begin(struct rdb *db, d_rank_t rank, int32_t *ret_at)
 	return 0;
 }
 
-MAY_YIELD int
-rdb_replica_add(struct rdb *db, d_rank_t rank)
+/** @role is RAFT_STANDBY or RAFT_COPY. */
+MAY_YIELD static int
+member_add(struct rdb *db, d_rank_t rank, enum raft_role role)
 {
 	struct raft_conf conf = db->raft.conf;
 	int32_t          at;
 	int              rc = change_begin(db, rank, &at);
 
-	if (rc != 0 || at >= 0)
+	if (rc != 0 || (at >= 0 && (role == RAFT_COPY || !is_copy(&conf.servers[at]))))
 		return rc;
-	if (conf.nr == RDB_REPLICA_MAX || rank == CRT_NO_RANK)
+	if ((at < 0 && conf.nr == RDB_REPLICA_MAX) || rank == CRT_NO_RANK)
 		return -DER_INVAL;
-	conf.servers[conf.nr++] = (struct raft_server){.id = RDB_ID_OF_RANK(rank), .role = RAFT_STANDBY};
+	if (at < 0)
+		at = (int32_t)conf.nr++;
+	conf.servers[at] = (struct raft_server){.id = RDB_ID_OF_RANK(rank), .role = role};
 	rc = change(db, &conf);
 	if (rc == 0)
-		D_NOTE("rdb " DF_UUID ": rank %u gets a replica", DP_UUID(db->uuid), rank);
+		D_NOTE("rdb " DF_UUID ": rank %u gets a %s", DP_UUID(db->uuid), rank, role == RAFT_COPY ? "copy" : "replica");
 	return rc;
+}
+
+MAY_YIELD int
+rdb_replica_add(struct rdb *db, d_rank_t rank)
+{
+	return member_add(db, rank, RAFT_STANDBY);
+}
+
+MAY_YIELD int
+rdb_copy_add(struct rdb *db, d_rank_t rank)
+{
+	return member_add(db, rank, RAFT_COPY);
+}
+
+MAY_YIELD int
+rdb_mirror_set(struct rdb *db, d_rank_t rank)
+{
+	struct raft_conf conf = db->raft.conf;
+	int32_t          at;
+	int              rc = change_begin(db, rank, &at);
+
+	if (rc != 0 || (at >= 0 && conf.servers[at].role == RAFT_MIRROR))
+		return rc;
+	if (at < 0 || conf.servers[at].role != RAFT_COPY)
+		return -DER_INVAL;
+	conf.servers[at].role = RAFT_MIRROR;
+	return raft_conf_check(&conf) != 0 ? -DER_INVAL : change(db, &conf);
 }
 
 MAY_YIELD int
@@ -183,6 +251,8 @@ rdb_members_promote(struct rdb *db)
 	while (i < conf.nr && (conf.servers[i].role != RAFT_STANDBY || !raft_is_filled(&db->raft, conf.servers[i].id)))
 		i++;
 	if (i == conf.nr || db->lead_term == 0 || db->closing || db->err != 0)
+		return;
+	if (raft_conf_find_role(&conf, RAFT_MIRROR) >= 0) /* a second voter cannot come before the mirror goes */
 		return;
 	conf.servers[i].role = RAFT_VOTER;
 	entry.len = (uint32_t)raft_conf_encode(&conf, buf);

@@ -269,9 +269,13 @@ void
 rdb_msg_send(struct rdb *db, const struct raft_msg *m)
 {
 	crt_endpoint_t  ep = {.ep_rank = RDB_RANK_OF_ID(m->to), .ep_tag = DSS_TAG_SYS};
-	struct sending *s = calloc(1, sizeof(*s));
-	int             rc = s == NULL ? -DER_NOMEM : crt_req_create(dss_self()->dx_ctx, &ep, RDB_MSG_OPC(m->type), &s->rpc);
+	struct sending *s;
+	int             rc;
 
+	if (db->fenced)
+		return;
+	s = calloc(1, sizeof(*s));
+	rc = s == NULL ? -DER_NOMEM : crt_req_create(dss_self()->dx_ctx, &ep, RDB_MSG_OPC(m->type), &s->rpc);
 	if (rc == 0)
 		rc = load_and_encode(db, m, s->rpc->cr_input);
 	if (rc == 0)
@@ -320,9 +324,9 @@ MAY_YIELD static void
 ev_received(struct rdb *db, struct rdb_event *ev)
 {
 	struct receiving *r = CONTAINER_OF(ev, struct receiving, ev);
-	int               rc = 0;
+	int               rc = rdb_epoch_admit(db, r->msg.m.term);
 
-	if (!db->closing && db->err == 0) {
+	if (rc == 0 && !db->closing && db->err == 0) {
 		rc = raft_receive(&db->raft, plat_now_ns(), &r->msg.m);
 		if (rc == 0 && db->raft.leader == r->msg.m.from)
 			db->leader_life = r->life;

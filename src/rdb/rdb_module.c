@@ -193,7 +193,7 @@ rdb_list(struct engine *eng, int (*cb)(const uuid_t uuid, void *arg), void *arg)
 bool
 rdb_is_leader(struct rdb *db, uint64_t *ret_term)
 {
-	if (db->lead_term == 0 || db->err != 0 || db->stopping)
+	if (db->lead_term == 0 || db->err != 0 || db->stopping || db->fenced)
 		return false;
 	if (ret_term != NULL)
 		*ret_term = db->lead_term;

@@ -101,7 +101,7 @@ static void
 note_state(struct rdb *db)
 {
 	const struct raft *r = &db->raft;
-	bool               leads = raft_leads(r) && db->applied >= r->lead_index && db->err == 0 && !db->closing;
+	bool               leads = raft_leads(r) && db->applied >= r->lead_index && db->err == 0 && !db->closing && !db->fenced;
 
 	if (db->err == 0) {
 		db->term = r->term;
@@ -110,7 +110,7 @@ note_state(struct rdb *db)
 	if (leads && db->lead_term != r->term)
 		D_INFO("rdb " DF_UUID ": leads term %lu", DP_UUID(db->uuid), (unsigned long)r->term);
 	db->lead_term = leads ? r->term : 0;
-	db->leader_id = r->leader;
+	db->leader_id = db->fenced ? 0 : r->leader;
 	want_role(db, db->lead_term);
 	rdb_members_note(db);
 	if (!db->ticking && db->started)
@@ -180,12 +180,18 @@ run_tick(struct rdb *db)
 	db->tick_due = false;
 	if (db->closing || db->err != 0)
 		return;
-	if (db->campaigning)
-		campaign(db, plat_now_ns());
-	raft_tick(&db->raft, plat_now_ns(), plat_random());
-	(void)rdb_act(db, NULL);
-	rdb_members_promote(db);
+	if (db->fenced) {
+		db->campaigning = false;
+		rdb_asks_end(db, -DER_NOTLEADER);
+	} else {
+		if (db->campaigning)
+			campaign(db, plat_now_ns());
+		raft_tick(&db->raft, plat_now_ns(), plat_random());
+		(void)rdb_act(db, NULL);
+		rdb_members_promote(db);
+	}
 	note_state(db);
+	rdb_mirror_watch(db);
 	tick_arm(db);
 }
 
@@ -308,6 +314,7 @@ ev_rank_left(struct rdb *db, struct rdb_event *ev)
 	struct raft *r = &db->raft;
 
 	free(ev);
+	rdb_mirror_watch(db);
 	if (db->closing || db->err != 0 || r->leader == 0 || r->leader == r->id ||
 	    !dss_has_ended(db->engine, RDB_RANK_OF_ID(r->leader), db->leader_life))
 		return;
@@ -359,7 +366,9 @@ ev_ask(struct rdb *db, struct rdb_event *ev)
 
 	if (ask->conf_index != 0)
 		entry.type = RAFT_CHANGE;
-	if (ask->conf_index != 0 && ask->conf_index != db->raft.conf_index)
+	if (db->fenced)
+		rc = -DER_NOTLEADER;
+	else if (ask->conf_index != 0 && ask->conf_index != db->raft.conf_index)
 		rc = -DER_BUSY;
 	else if (!db->closing && db->err == 0 && ask->data != NULL)
 		rc = raft_propose(&db->raft, plat_now_ns(), &entry, 1, &ask->index);
@@ -450,6 +459,8 @@ rdb_raft_start(struct rdb *db, bool fresh)
 	struct start start = {.fresh = fresh};
 	int          rc = load(db);
 
+	if (rc == 0 && db->raft.log.last > 0 && !fresh && db->cbs->newest_epoch != NULL)
+		db->fenced = RAFT_EPOCH(raft_last_term(&db->raft)) < db->cbs->newest_epoch(db, db->cb_arg);
 	if (rc == 0)
 		rc = start_ults(db);
 	if (rc == 0) {

@@ -34,7 +34,7 @@ check_leader(struct rdb *db, uint64_t term)
 		return -DER_CANCELED;
 	if (db->err != 0)
 		return db->err;
-	return db->lead_term != 0 && db->lead_term == term ? 0 : -DER_NOTLEADER;
+	return db->lead_term != 0 && db->lead_term == term && !db->fenced ? 0 : -DER_NOTLEADER;
 }
 
 /** Prove to a majority that we lead: for reads when no lease says so. */

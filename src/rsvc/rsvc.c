@@ -238,8 +238,29 @@ rdb_lost_replica(struct rdb *db, d_rank_t rank, void *arg)
 		ops_of(svc)->replica_lost(svc);
 }
 
-static const struct rdb_cbs rdb_cbs = {
-	.step_up = rdb_stepped_up, .step_down = rdb_stepped_down, .stop = rdb_failed, .lost = rdb_lost_replica};
+static void
+rdb_misses_peer(struct rdb *db, void *arg)
+{
+	struct rsvc *svc = arg;
+
+	if (ops_of(svc)->peer_missing != NULL)
+		ops_of(svc)->peer_missing(svc);
+}
+
+MAY_YIELD static uint32_t
+rdb_asks_epoch(struct rdb *db, void *arg)
+{
+	struct rsvc *svc = arg;
+
+	return ops_of(svc)->newest_epoch != NULL ? ops_of(svc)->newest_epoch(svc) : 0;
+}
+
+static const struct rdb_cbs rdb_cbs = {.step_up = rdb_stepped_up,
+				       .step_down = rdb_stepped_down,
+				       .stop = rdb_failed,
+				       .lost = rdb_lost_replica,
+				       .peer_missing = rdb_misses_peer,
+				       .newest_epoch = rdb_asks_epoch};
 
 /* ---- create, start, stop ---- */
 
@@ -478,6 +499,14 @@ rsvc_heard(struct engine *eng, enum rsvc_class_id id, const uuid_t uuid, uint64_
 	return 0;
 }
 
+struct rdb *
+rsvc_rdb(struct engine *eng, enum rsvc_class_id id, const uuid_t uuid)
+{
+	struct rsvc *svc = find(eng, id, uuid);
+
+	return svc == NULL || svc->rs_stopping ? NULL : svc->rs_rdb;
+}
+
 /* ---- references to leaders ---- */
 
 static void
@@ -499,6 +528,8 @@ rsvc_lookup_leader(struct engine *eng, enum rsvc_class_id id, const uuid_t uuid,
 		memset(hint, 0, sizeof(*hint));
 	if (svc == NULL)
 		return -DER_NOTREPLICA;
+	if (svc->rs_rdb != NULL && rdb_status(svc->rs_rdb).fenced)
+		return -DER_STALE;
 	if (hint != NULL)
 		fill_hint(svc, hint);
 	if (svc->rs_state == RSVC_STEPPING_UP)

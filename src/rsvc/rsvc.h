@@ -36,6 +36,8 @@ struct rsvc_ops {
 	MAY_YIELD int  (*step_up)(struct rsvc *svc);   /**< load state from the rdb; -DER_UNINIT: not bootstrapped yet, stay down */
 	MAY_YIELD void (*step_down)(struct rsvc *svc); /**< no leader reference is held any more */
 	void (*replica_lost)(struct rsvc *svc);        /**< it is up, and a replica is rdb_replica.lost or faulty; may be NULL */
+	void (*peer_missing)(struct rsvc *svc);        /**< as in struct rdb_cbs; may be NULL */
+	MAY_YIELD uint32_t (*newest_epoch)(struct rsvc *svc); /**< as in struct rdb_cbs; may be NULL */
 };
 int  rsvc_class_register(struct engine *eng, enum rsvc_class_id id, const struct rsvc_ops *ops) MUST_CHECK;
 
@@ -53,7 +55,12 @@ MAY_YIELD int  rsvc_start_all(struct engine *eng, enum rsvc_class_id id) MUST_CH
 /** NONEXIST: not running here (with @destroy: nor stored). Waits for leader references to be put. */
 MAY_YIELD int  rsvc_stop(struct engine *eng, enum rsvc_class_id id, const uuid_t uuid, bool destroy) MUST_CHECK;
 MAY_YIELD void rsvc_stop_all(struct engine *eng, enum rsvc_class_id id);
-/** A reference to a service that leads and is up here: 0, -DER_NOTREPLICA, -DER_NOTLEADER (hint filled), -DER_INPROGRESS. */
+/**
+ * The database of the replica that runs here, whether it leads or not; NULL if none runs. The caller holds no reference: it may
+ * make one call that yields, and must then look the database up again.
+ */
+struct rdb *rsvc_rdb(struct engine *eng, enum rsvc_class_id id, const uuid_t uuid);
+/** A reference to a service that leads and is up here. Errors: NOTREPLICA | NOTLEADER (hint filled) | INPROGRESS | STALE fenced */
 struct rsvc_hint { d_rank_t sh_rank; uint64_t sh_term; uint32_t sh_flags; /**< 1: valid */ };
 int  rsvc_lookup_leader(struct engine *eng, enum rsvc_class_id id, const uuid_t uuid, struct rsvc **ret_svc, struct rsvc_hint *hint) MUST_CHECK;
 void rsvc_put_leader(struct rsvc *svc);

@@ -41,10 +41,12 @@ def test_lost_replicas_are_replaced():
             lost.append(i)
             wait_replicas(c, 3, lost)
             serves(c, f'round{round}')
-        for i in lost: # they come back with what they had, and give it up
+        for i in lost: # they come back with what they had, and have no vote any more
             c.start_server(i)
-            wait_until('the replica is destroyed', lambda: 'does without the replica here' in (c.dir / f'engine{i}.log').read_text(), 120)
         c.wait_joined()
+        wait_until('they keep copies, which do not vote',
+                   lambda: sorted(c.dmg('-j', 'pool', 'query', 'tank', check=True).json['response']['svc_copies']) == sorted(lost), 120)
+        wait_replicas(c, 3, lost)
         serves(c, 'back')
         c.dmg('pool', 'exclude', 'tank', '--ranks', '0', check=True)
         wait_replicas(c, 3, [0])

@@ -180,6 +180,8 @@ pool_print_query(const json_t *pool, FILE *f)
 	print_rebuild(json_object_get(pool, "rebuild"), f);
 	if (pool_data_trouble(pool) != NULL)
 		fprintf(f, "- Data state: %s\n", pool_data_trouble(pool));
+	if (json_is_object(json_object_get(pool, "survives")))
+		fprintf(f, "- Survives: %s\n", str_of(json_object_get(pool, "survives"), "text"));
 	if (!is_whole(pool) && pool_lost_ranks(pool, lost, sizeof(lost))[0] != '\0')
 		fprintf(f, "- Any data stored only on %s is unavailable\n", lost);
 	if (pool_full_tier(pool) != NULL)

@@ -161,6 +161,8 @@ print_created(const json_t *resp)
 	printf("  Total Size           : %s\n", text_bytes(total, a, sizeof(a)));
 	printf("  Storage tier 0 (SCM) : %s (%s / rank)\n", text_bytes(tier[0] * ranks, a, sizeof(a)), text_bytes(tier[0], b, sizeof(b)));
 	printf("  Storage tier 1 (NVMe): %s (%s / rank)\n", text_bytes(tier[1] * ranks, a, sizeof(a)), text_bytes(tier[1], b, sizeof(b)));
+	if (json_is_object(json_object_get(resp, "survives")))
+		printf("  Survives             : %s\n", jstr(json_object_get(resp, "survives"), "text"));
 	free(svc);
 	free(tgt);
 }
@@ -235,6 +237,21 @@ run_evict(struct cli *cli)
 	if (rc != 0 || (rc = dmg_json_done(cli, resp)) >= 0)
 		return rc;
 	printf("Pool-evict command succeeded, %u handles evicted\n", (unsigned)jint(resp, "count"));
+	json_decref(resp);
+	return CLI_OK;
+}
+
+static int
+run_recover_service(struct cli *cli)
+{
+	json_t *req = id_request(cli), *resp;
+	int     rc;
+
+	json_object_set_new(req, "force", json_boolean(cli_has(cli, "force")));
+	rc = dmg_ms(cli, "pool/recover-service", req, &resp);
+	if (rc != 0 || (rc = dmg_json_done(cli, resp)) >= 0)
+		return rc;
+	printf("The service of pool %s was recovered from its copy on rank %u\n", cli_arg(cli, 0), (unsigned)jint(resp, "svc_ldr"));
 	json_decref(resp);
 	return CLI_OK;
 }
@@ -499,6 +516,10 @@ static const struct cli_opt destroy_opts[] = {
 	{"recursive", 'r', CLI_FLAG, NULL, "destroy the pool even if it has containers"},
 	{0},
 };
+static const struct cli_opt recover_service_opts[] = {
+	{"force", 'f', CLI_FLAG, NULL, "use the newest copy even if it is known to have missed changes"},
+	{0},
+};
 const struct cli_opt dmg_pool_list_opts[] = {
 	{"verbose", 'v', CLI_FLAG, NULL, "show more columns"},
 	{"no-query", 'n', CLI_FLAG, NULL, "list only the names, without querying the pools"},
@@ -574,6 +595,8 @@ const struct cli_cmd dmg_pool_cmds[] = {
 	{"rebuild", NULL, "Start or stop rebuilds", .subs = rebuild_cmds},
 	{"accept-loss", NULL, "Let a pool continue without the data that it has lost", "<pool>", 1, 1, dmg_pool_accept_loss_opts,
 	 .run = dmg_pool_run_accept_loss},
+	{"recover-service", NULL, "Recover a pool service that has lost its quorum, from one surviving copy", "<pool>", 1, 1,
+	 recover_service_opts, .run = run_recover_service},
 	{"evict", NULL, "Close all handles of a pool", "<pool>", 1, 1, .run = run_evict},
 	{"upgrade", NULL, "Upgrade a pool to the newest format", "<pool>", 1, 1, .run = run_upgrade},
 	{"get-prop", NULL, "Print pool properties", "<pool> [key[,key...]]", 1, 2, .run = run_get_prop},

@@ -73,6 +73,7 @@ struct server_engine {
 struct server_db;
 struct server_ms;
 struct server_console;
+struct server_db_copier;
 struct ctl_admission;
 struct server {
 	struct server_config   *cfg;
@@ -98,6 +99,7 @@ struct server {
 	bool                    checking, check_stops; /**< on the MS: server_check.c */
 	pthread_cond_t          tell;
 	struct plat_thread     *teller;
+	struct server_db_copier *copier; /**< NULL: this host is not in mgmt_svc_replicas */
 	struct drpc_listener   *listener;
 	int                     wake_fd;   /**< eventfd: wakes the dRPC thread to quit */
 	struct plat_thread     *drpc_thread;

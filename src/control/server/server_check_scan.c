@@ -170,7 +170,8 @@ check_replicas(struct pool *p, const uint32_t *v, size_t nr, bool answered)
 		lost += !has(part_of(p->check->parts, v[i], p->uuid, &answers), "svc") && answers;
 	found.class = answered ? CHECK_POOL_LESS_SVC_WITH_QUORUM : CHECK_POOL_LESS_SVC_WITHOUT_QUORUM;
 	if (lost > 0 && (answered || 2 * (nr - lost) <= nr))
-		check_report(p->check, &found, "%zu of %zu replicas of the pool's service are lost", lost, nr);
+		check_report(p->check, &found, "%zu of %zu replicas of the pool's service are lost%s", lost, nr,
+			     answered ? "" : "; if another rank has a copy, `dmg pool recover-service` saves the pool");
 }
 
 static bool
@@ -200,6 +201,23 @@ check_database(struct pool *p, const Mgmt__PoolQueryResp *r)
 	}
 }
 
+/** Has the pool's service reported a copy on @rank? A service of several ranks that is still making its copies may have one anywhere. */
+static bool
+may_have_copy(const struct pool *p, uint32_t rank)
+{
+	struct server    *srv = p->check->srv;
+	struct rank_array copies;
+	const json_t     *service;
+	bool              settled;
+
+	pthread_mutex_lock(&srv->lock);
+	service = json_object_get(server_db_pool(srv->db, p->uuid), "service");
+	pool_ranks_read(json_object_get(service, "copies"), &copies);
+	settled = json_is_true(json_object_get(service, "settled"));
+	pthread_mutex_unlock(&srv->lock);
+	return settled ? is_in(copies.v, copies.n, rank) : p->ranks.n > 1;
+}
+
 /** The pool map, against what ranks have. */
 static void
 check_map(struct pool *p, const Mgmt__PoolQueryResp *r)
@@ -214,7 +232,7 @@ check_map(struct pool *p, const Mgmt__PoolQueryResp *r)
 		bool               enabled = is_in(r->enabled_ranks, r->n_enabled_ranks, rank);
 		bool               disabled = is_in(r->disabled_ranks, r->n_disabled_ranks, rank);
 
-		if (has(part, "svc") && r->n_svc_reps > 0 && !is_in(r->svc_reps, r->n_svc_reps, rank)) {
+		if (has(part, "svc") && r->n_svc_reps > 0 && !is_in(r->svc_reps, r->n_svc_reps, rank) && !may_have_copy(p, rank)) {
 			found.class = CHECK_POOL_MORE_SVC;
 			check_report(p->check, &found, "rank %u has a replica of the pool's service that the service does not know",
 				     rank);

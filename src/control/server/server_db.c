@@ -19,6 +19,8 @@ struct server_db {
 	json_t *doc;
 	int (*put)(void *arg, const json_t *doc); /**< NULL: the file is replaced */
 	void *put_arg;
+	void (*saved)(void *arg, const json_t *doc);
+	void *saved_arg;
 };
 
 const char *
@@ -222,7 +224,18 @@ server_db_close(struct server_db *db)
 int
 server_db_save(struct server_db *db)
 {
-	return db->put != NULL ? db->put(db->put_arg, db->doc) : server_file_replace(db->path, db->doc);
+	int rc = db->put != NULL ? db->put(db->put_arg, db->doc) : server_file_replace(db->path, db->doc);
+
+	if (rc == 0 && db->saved != NULL)
+		db->saved(db->saved_arg, db->doc);
+	return rc;
+}
+
+void
+server_db_watch(struct server_db *db, void (*saved)(void *arg, const json_t *doc), void *arg)
+{
+	db->saved = saved;
+	db->saved_arg = arg;
 }
 
 int

@@ -12,6 +12,8 @@
  * "left": pools that were destroyed, and ranks that were away then and may still hold a part of them. May be absent.
  * "check": of the checker (server_check.h). May be absent.
  * "users": of the web console (server_users.h). May be absent.
+ * "recovered_at": when `daos_server ms recover` or `ms restore` made this database the system's, in seconds. May be absent.
+ * "service", of a pool: the copies of its service, and who may take over (server_arbiter.h). May be absent.
  * "raft": of a database that several hosts keep (server_log.h). Absent, when one does.
  * "dead", of a member: true while it is found dead, and self_heal does not exclude it. Else absent.
  * "host", of a member: the name of its machine. Absent if its server is of an earlier release.
@@ -37,6 +39,8 @@ int  server_db_shared(const char *system, int (*put)(void *arg, const json_t *do
 void server_db_take(struct server_db *db, json_t *doc);
 void server_db_close(struct server_db *db);
 int  server_db_save(struct server_db *db) MUST_CHECK;
+/** @saved is called after each successful server_db_save(), with the same lock held. NULL ends that. */
+void server_db_watch(struct server_db *db, void (*saved)(void *arg, const json_t *doc), void *arg);
 /** A database without members and pools. New; NULL: no memory. */
 json_t *server_db_new_doc(const char *system);
 /** Is a document, which was read from @path, one of ours? Errors: DF_INCOMPT, MISMATCH, with @errors */

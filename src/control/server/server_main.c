@@ -28,7 +28,9 @@
 #include "control/server/server_console.h"
 #include "control/server/server_db.h"
 #include "control/server/server_host_cmd.h"
+#include "control/server/server_db_copy.h"
 #include "control/server/server_known.h"
+#include "control/server/server_pool_service.h"
 #include "control/server/server_lead.h"
 #include "control/server/server_metrics.h"
 #include "control/server/server_preflight.h"
@@ -79,7 +81,11 @@ start_all(struct server *srv)
 		rc = -DER_NO_PERM;
 	}
 	if (rc == 0)
+		rc = server_db_copy_check(srv);
+	if (rc == 0)
 		rc = server_ms_open(srv);
+	if (rc == 0)
+		rc = server_db_copy_start(srv);
 	if (rc == 0)
 		rc = server_upcalls_start(srv);
 	if (rc == 0)
@@ -106,6 +112,8 @@ stop_all(struct server *srv)
 			server_engine_settle(&srv->engines[i]);
 	server_ms_resign(srv);
 	server_engines_stop(srv);
+	server_pool_await_releases(srv);
+	server_db_copy_stop(srv);
 	server_ms_stop(srv);
 	server_metrics_stop(srv);
 	server_http_stop(srv);

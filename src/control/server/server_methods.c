@@ -10,11 +10,13 @@
 #include "control/server/server.h"
 #include "control/server/server_check.h"
 #include "control/server/server_db.h"
+#include "control/server/server_db_copy.h"
 #include "control/server/server_events.h"
 #include "control/server/server_fault.h"
 #include "control/server/server_known.h"
 #include "control/server/server_lead.h"
 #include "control/server/server_metrics.h"
+#include "control/server/server_pool_service.h"
 #include "control/server/server_relay.h"
 #include "control/server/server_users.h"
 #include "control/server/server_witness.h"
@@ -229,6 +231,7 @@ static const struct method {
 	{"host/reset-format", CALLER_ADMIN | CALLER_SERVER, false, reset_format},
 	{"host/set-logmasks", CALLER_ADMIN, false, set_logmasks},
 	{"host/pools", CALLER_SERVER, false, method_known_pools},
+	{"host/db-copy", CALLER_SERVER, false, method_db_copy},
 	{"host/engine-call", CALLER_SERVER, false, method_engine_call},
 	{"host/engine-runs", CALLER_SERVER, false, method_engine_runs},
 	{"host/probe", CALLER_SERVER, false, method_probe},
@@ -258,6 +261,8 @@ static const struct method {
 	{"system/set-attr", CALLER_ADMIN, true, method_system_set},
 	{"pool/find", CALLER_SERVER, true, method_pool_find},
 	{"pool/replicas", CALLER_SERVER, true, method_pool_replicas},
+	{"pool/claim", CALLER_SERVER, true, method_pool_claim},
+	{"pool/recover-service", CALLER_ADMIN, true, method_pool_recover_service},
 	{"pool/create", CALLER_ADMIN, true, method_pool_create},
 	{"pool/destroy", CALLER_ADMIN, true, method_pool_destroy},
 	{"pool/list", CALLER_ADMIN, true, method_pool_list},

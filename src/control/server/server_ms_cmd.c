@@ -10,10 +10,13 @@
 
 #include "control/common/cli_text.h"
 #include "control/common/ctl_dir.h"
+#include "control/server/server_arbiter.h"
 #include "control/server/server_db.h"
+#include "control/server/server_db_copy.h"
 #include "control/server/server_host_cmd.h"
 #include "control/server/server_log.h"
 #include "control/server/server_replicas.h"
+#include "platform/platform.h"
 
 /** A server that runs has its own copy, and would write it over ours. */
 static int
@@ -35,6 +38,7 @@ struct copy {
 	struct server_log log;
 	json_t           *db; /**< borrowed */
 	bool              replicated;
+	bool              is_copy; /**< it is the copy of a host that is not in mgmt_svc_replicas */
 };
 
 /** Errors: as server_file_read(); release it whatever comes back. */
@@ -103,6 +107,55 @@ db_path(const struct server_config *cfg, char *buf, size_t bytes)
 	snprintf(buf, bytes, "%s/daos_system.json", server_db_dir(cfg));
 }
 
+/** Reads the newer of this host's database and its copy. @ret_path names that file. Errors: as copy_read() of the database. */
+static int
+newest_read(struct copy *c, const struct server_config *cfg, char ret_path[4200], char *errors, size_t errors_bytes)
+{
+	struct copy kept = {0};
+	char        path[4200], ignored[4600];
+	int         rc;
+
+	db_path(cfg, ret_path, 4200);
+	rc = copy_read(c, ret_path, errors, errors_bytes);
+	snprintf(path, sizeof(path), "%s/" SERVER_DB_COPY_NAME, server_db_dir(cfg));
+	if ((rc != 0 && rc != -DER_NONEXIST) || copy_read(&kept, path, ignored, sizeof(ignored)) != 0 ||
+	    !server_db_is_newer(kept.db, rc == 0 ? c->db : NULL)) {
+		server_log_free(&kept.log);
+		return rc;
+	}
+	server_log_free(&c->log);
+	*c = kept;
+	c->is_copy = true;
+	strcpy(ret_path, path);
+	return 0;
+}
+
+/** Writes @c as this host's database. The stamp tells the hosts that return with an older database that theirs is superseded. */
+static int
+install_db(struct copy *c, const struct server_config *cfg, char ret_path[4200])
+{
+	uint64_t now_s = plat_realtime_ns() / NSEC_PER_SEC, after_s = db_int(c->db, "recovered_at") + 1;
+
+	json_object_set_new(c->db, "recovered_at", json_integer((json_int_t)MAX_OF(now_s, after_s)));
+	arbiter_forget_mirrors(c->db);
+	c->replicated = false;
+	db_path(cfg, ret_path, 4200);
+	return ctl_dirs_make(server_db_dir(cfg), 0700) == 0 ? server_file_replace(ret_path, c->db) : -DER_NO_PERM;
+}
+
+static int
+check_no_leader(struct cli *cli, const struct server_config *cfg, const json_t *doc)
+{
+	char addr[300];
+
+	if (!server_db_find_leader(cfg, doc, addr, sizeof(addr)))
+		return CLI_OK;
+	return cli_fail(cli, CLI_FAILED, -DER_ALREADY,
+			"the management service still answers at %s, so nothing was changed. To move the database, stop "
+			"daos_server on all hosts first",
+			addr);
+}
+
 static bool
 consent(struct cli *cli, const char *question)
 {
@@ -147,8 +200,7 @@ run_status(struct cli *cli)
 	int                   err, rc = server_cmd_config(cli, &cfg);
 
 	if (rc == CLI_OK) {
-		db_path(cfg, path, sizeof(path));
-		err = copy_read(&c, path, errors, sizeof(errors));
+		err = newest_read(&c, cfg, path, errors, sizeof(errors));
 		rc = err != 0 ? no_db(cli, err, path, errors) : print(cli, "Management Service DB status:", path, &c);
 	}
 	server_log_free(&c.log);
@@ -168,19 +220,20 @@ run_recover(struct cli *cli)
 	if (rc == CLI_OK)
 		rc = check_stopped(cli, cfg);
 	if (rc == CLI_OK) {
-		db_path(cfg, path, sizeof(path));
-		err = copy_read(&c, path, errors, sizeof(errors));
-		rc = err != 0 ? no_db(cli, err, path, errors) : CLI_OK;
+		err = newest_read(&c, cfg, path, errors, sizeof(errors));
+		rc = err != 0 ? no_db(cli, err, path, errors) : check_no_leader(cli, cfg, c.db);
 	}
-	if (rc == CLI_OK && c.replicated &&
+	if (rc == CLI_OK && (c.replicated || c.is_copy) &&
 	    !consent(cli, "The system will continue with the database of this host. Changes that only other hosts have will be "
 			  "lost, so choose the host where `ms status` shows the highest Last Index."))
 		rc = cli_fail(cli, CLI_FAILED, -DER_CANCELED, "nothing was changed");
-	if (rc == CLI_OK && (err = server_file_replace(path, c.db)) != 0)
+	if (rc == CLI_OK && (err = install_db(&c, cfg, path)) != 0)
 		rc = cli_fail(cli, CLI_FAILED, err, "%s cannot be written: %s", path, d_errdesc(err));
 	if (rc == CLI_OK) {
-		c.replicated = false;
 		rc = print(cli, "The system database is intact; start the servers.", path, &c);
+		if (c.is_copy && !cli->json)
+			printf("Before you start them, name this host in mgmt_svc_replicas on all servers, and in access_points on "
+			       "all agents.\n");
 		say_others(cli, cfg);
 	}
 	server_log_free(&c.log);
@@ -208,9 +261,7 @@ run_restore(struct cli *cli)
 					  "backup will no longer be known."))
 		rc = cli_fail(cli, CLI_FAILED, -DER_CANCELED, "nothing was changed");
 	if (rc == CLI_OK) {
-		db_path(cfg, path, sizeof(path));
-		err = ctl_dirs_make(server_db_dir(cfg), 0700) == 0 ? server_file_replace(path, c.db) : -DER_NO_PERM;
-		c.replicated = false;
+		err = install_db(&c, cfg, path);
 		rc = err != 0 ? cli_fail(cli, CLI_FAILED, err, "%s cannot be written: %s", path, d_errdesc(err))
 			      : print(cli, "Successfully restored management service", path, &c);
 		if (err == 0)
@@ -242,7 +293,7 @@ static const struct cli_opt restore_opts[] = {
 
 const struct cli_cmd server_ms_cmds[] = {
 	{"status", NULL, "Show the ranks and pools in this host's system database", .opts = status_opts, .run = run_status},
-	{"recover", NULL, "Continue with this host's system database after a majority of the replicas is lost",
+	{"recover", NULL, "Continue with this host's replica or copy of the system database after the quorum is lost",
 	 .opts = recover_opts, .run = run_recover},
 	{"restore", NULL, "Restore the system database from a backup", .opts = restore_opts, .run = run_restore},
 	{0},

@@ -130,7 +130,9 @@ check_replicas(const struct pool_call *c, struct answer *a)
 	if (2 * (c->svc.n - away) > c->svc.n || c->svc.n == 0)
 		return 0;
 	name_silent(srv, c->rec, -DER_UNREACH, silent, sizeof(silent));
-	return answer_fail(a, -DER_UNREACH, "pool %s: its service is unavailable, because %zu of %zu replicas are not running%s",
+	return answer_fail(a, -DER_UNREACH,
+			   "pool %s: its service is unavailable, because %zu of %zu replicas are not running%s. If they are lost "
+			   "for good, run `dmg pool recover-service`",
 			   db_str(c->rec, "label"), away, c->svc.n, silent);
 }
 
@@ -142,7 +144,8 @@ service_hint(int method, int rc)
 		return "; a device may be faulty, see `dmg storage query list-devices`";
 	if (method != DRPC_METHOD_MGMT_POOL_QUERY || rc != -DER_NONEXIST)
 		return "";
-	return "; its service replicas are lost: a device may be faulty, see `dmg storage query list-devices`";
+	return "; its service replicas are lost: a device may be faulty, see `dmg storage query list-devices`. If another rank has "
+	       "a copy, `dmg pool recover-service` continues with it";
 }
 
 int

@@ -16,8 +16,10 @@
 #include "control/server/server_known.h"
 #include "control/server/server_lead.h"
 #include "control/server/server_pool_call.h"
+#include "control/server/server_pool_service.h"
 #include "control/server/server_sysprop.h"
 #include "drpc/drpc_modules.h"
+#include "mgmt/mgmt_claim.h"
 #include "platform/platform.h"
 
 /* ---- create ---- */
@@ -413,6 +415,42 @@ create_done(struct server *srv, const struct create *c, const Mgmt__PoolCreateRe
 	return 0;
 }
 
+/** Has the pool a host without a replica of its service, and so few hosts that each gets a copy? */
+static bool
+gets_copies(const struct create *c)
+{
+	size_t host_nr = 0;
+	bool   lacks = false;
+
+	for (size_t i = 0; i < c->nodes.n && host_nr <= POOL_SVC_COPY_HOSTS_MAX; i++) {
+		size_t first = 0;
+
+		while (c->nodes.v[first] != c->nodes.v[i])
+			first++;
+		host_nr += first == i;
+		lacks |= !is_on(c, c->nodes.v[i]);
+	}
+	return lacks && host_nr <= POOL_SVC_COPY_HOSTS_MAX;
+}
+
+/** Adds what the new pool survives to the answer. The pool exists even if this fails. */
+static void
+add_survival(struct server *srv, struct create *c, struct answer *a)
+{
+	json_t       *ask = json_pack("{s:s, s:b}", "id", c->uuid, "health_only", true);
+	struct answer query = {0};
+
+	pool_ranks_read(json_object_get(a->response, "svc_reps"), &c->svc);
+	if (gets_copies(c))
+		server_pool_await_copies(srv, c->uuid);
+	if (ask != NULL && method_pool_query(srv, ask, &query) == 0) {
+		json_object_set(a->response, "svc_copies", json_object_get(query.response, "svc_copies"));
+		json_object_set(a->response, "survives", json_object_get(query.response, "survives"));
+	}
+	json_decref(query.response);
+	json_decref(ask);
+}
+
 int
 method_pool_create(struct server *srv, json_t *req, struct answer *a)
 {
@@ -451,6 +489,8 @@ method_pool_create(struct server *srv, json_t *req, struct answer *a)
 	} else {
 		rc = create_done(srv, c, resp, a);
 	}
+	if (rc == 0)
+		add_survival(srv, c, a);
 	if (msg != NULL)
 		protobuf_c_message_free_unpacked(msg, NULL);
 	create_free(c);

@@ -8,6 +8,7 @@
 #include "control/server/server_db.h"
 #include "control/server/server_notes.h"
 #include "control/server/server_pool_call.h"
+#include "control/server/server_pool_service.h"
 #include "drpc/drpc_modules.h"
 
 /* ---- query ---- */
@@ -130,6 +131,7 @@ method_pool_query(struct server *srv, json_t *req, struct answer *a)
 		a->response = query_json(c.rec, resp, msg.health_only, json_is_true(json_object_get(req, "show_enabled")));
 		pool_dead_ranks(srv, c.rec, resp->disabled_ranks, resp->n_disabled_ranks, &dead);
 		add_dead(a->response, &dead);
+		server_pool_add_survival(srv, msg.uuid, resp, a->response);
 		json_object_set_new(a->response, "notes",
 				    server_notes_pool(resp->outlook, db_str(c.rec, "label"), db_str(a->response, "dead_ranks")));
 	}

@@ -12,10 +12,12 @@
 
 #include "control/common/ctl_cred.h"
 #include "control/server/server.h"
+#include "control/server/server_arbiter.h"
 #include "control/server/server_db.h"
 #include "control/server/server_events.h"
 #include "control/server/server_known.h"
 #include "control/server/server_pool_call.h"
+#include "control/server/server_pool_service.h"
 #include "drpc/drpc.h"
 #include "platform/platform.h"
 
@@ -65,6 +67,7 @@ find_pool(struct server *srv, struct drpc_request *req, const char *id)
 		for (i = 0; i < resp.n_svc_reps; i++)
 			ranks[i] = (uint32_t)json_integer_value(json_array_get(reps, i));
 		resp.svc_reps = ranks;
+		resp.svc_epoch = arbiter_epoch(a.response);
 	}
 	drpc_reply_msg(req, &resp.base);
 	json_decref(a.response);
@@ -94,6 +97,21 @@ on_pool_label(struct server *srv, struct drpc_request *req)
 	}
 	find_pool(srv, req, msg->label);
 	mgmt__pool_find_by_label_req__free_unpacked(msg, NULL);
+}
+
+static void
+on_svc_claim(struct server *srv, struct drpc_request *req)
+{
+	Mgmt__PoolSvcClaimReq *msg = mgmt__pool_svc_claim_req__unpack(NULL, req->body_bytes, req->body);
+	Mgmt__PoolSvcClaimResp resp = MGMT__POOL_SVC_CLAIM_RESP__INIT;
+
+	if (msg == NULL) {
+		drpc_reply(req, DRPC__STATUS__FAILED_UNMARSHAL_PAYLOAD, NULL, 0);
+		return;
+	}
+	server_claim_forward(srv, msg, &resp);
+	mgmt__pool_svc_claim_req__free_unpacked(msg, NULL);
+	drpc_reply_msg(req, &resp.base);
 }
 
 static void
@@ -282,6 +300,7 @@ static const struct {
     {DRPC_MODULE_SRV, DRPC_METHOD_SRV_GET_POOL_SVC, on_pool_svc},
     {DRPC_MODULE_SRV, DRPC_METHOD_SRV_POOL_FIND_BYLABEL, on_pool_label},
     {DRPC_MODULE_SRV, DRPC_METHOD_SRV_LIST_POOLS, on_list_pools},
+    {DRPC_MODULE_SRV, DRPC_METHOD_SRV_POOL_SVC_CLAIM, on_svc_claim},
     {DRPC_MODULE_SRV, DRPC_METHOD_SRV_CLUSTER_EVENT, on_event},
     {DRPC_MODULE_SEC, DRPC_METHOD_SEC_VALIDATE_CREDS, on_validate},
     {DRPC_MODULE_SEC, DRPC_METHOD_SEC_ENGINE_CREDS, on_engine_creds},

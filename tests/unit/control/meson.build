@@ -19,6 +19,8 @@ control_tests = {
   'server_events': files('../../../src/control/server/server_events.c', '../../../src/control/server/server_db.c'),
   'server_found': files('../../../src/control/server/server_found.c', '../../../src/control/server/server_log.c',
     '../../../src/control/server/server_db.c'),
+  'server_arbiter': files('../../../src/control/server/server_arbiter.c', '../../../src/control/server/server_survival.c',
+    '../../../src/control/server/server_db.c'),
   'server_group': files('../../../src/control/server/server_group.c', '../../../src/control/server/server_db.c'),
   'attach': files('../../../src/control/server/server_attach.c', '../../../src/control/server/server_config.c',
     '../../../src/control/server/server_fabric.c', '../../../src/control/server/server_db.c',

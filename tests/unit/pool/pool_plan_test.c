@@ -263,6 +263,51 @@ test_random(void **state)
 	}
 }
 
+/** The next step of a service that keeps copies. @copies: their ranks, each followed by 'm' if it is the mirror. */
+static void
+expect_step(struct sys s, const char *copies, enum pool_svc_step step, d_rank_t rank)
+{
+	struct rdb_replica   v[RDB_REPLICA_NR_MAX];
+	struct pool_svc_want want = {.map = s.map, .v = s.v, .nr = s.nr, .redun_fac = s.redun_fac, .self = s.leader};
+	d_rank_t             got;
+
+	want.copies = v;
+	want.keeps_copies = want.may_mirror = true;
+	for (; *copies != '\0'; copies++)
+		if (*copies != 'm')
+			v[want.copy_nr++] = (struct rdb_replica){.rank = *copies - '0', .filled = true, .mirror = copies[1] == 'm'};
+	assert_int_equal(pool_svc_plan(&want, &got), step);
+	if (rank != CRT_NO_RANK)
+		assert_int_equal(got, rank);
+	pool_map_decref(s.map);
+}
+
+static void
+test_every_host_of_a_small_pool_gets_a_copy(void **state)
+{
+	expect_step(begin("0123", "", "012", 2), "", POOL_SVC_ADD_COPY, 3);
+	expect_step(begin("0123", "", "012", 2), "3", POOL_SVC_DONE, CRT_NO_RANK);
+	expect_step(begin("00112", "", "0", 0), "2", POOL_SVC_ADD_COPY, 4); /* engines of one host count once */
+	expect_step(begin("00112", "", "0", 0), "24", POOL_SVC_DONE, CRT_NO_RANK);
+	expect_step(begin("00", "", "0", 2), "", POOL_SVC_DONE, CRT_NO_RANK);
+	expect_step(begin("012345", "", "01234", 2), "", POOL_SVC_DONE, CRT_NO_RANK);
+	expect_step(begin("012345", "", "012", 1), "3", POOL_SVC_REMOVE, 3);
+	expect_step(begin("0123", "3", "012", 2), "3", POOL_SVC_DONE, CRT_NO_RANK); /* its rank is only away */
+	expect_step(begin("0123", "2", "012", 2), "3", POOL_SVC_ADD, 3);            /* the copy replaces a voter */
+}
+
+static void
+test_only_two_hosts_have_a_mirror(void **state)
+{
+	expect_step(begin("01", "", "0", 2), "1", POOL_SVC_MIRROR, 1);
+	expect_step(begin("01", "", "0", 2), "1m", POOL_SVC_DONE, CRT_NO_RANK);
+	expect_step(begin("01", "", "0", 0), "1", POOL_SVC_DONE, CRT_NO_RANK);
+	expect_step(begin("01", "1", "0", 2), "1", POOL_SVC_DONE, CRT_NO_RANK);
+	expect_step(begin("01", "1", "0", 2), "1m", POOL_SVC_RELEASE, CRT_NO_RANK);
+	expect_step(begin("01", "0", "0", 2), "1m", POOL_SVC_RELEASE, CRT_NO_RANK);
+	expect_step(begin("012", "", "0", 2), "1m", POOL_SVC_RELEASE, CRT_NO_RANK);
+}
+
 int
 main(void)
 {
@@ -273,6 +318,8 @@ main(void)
 		cmocka_unit_test(test_faulty),
 		cmocka_unit_test(test_silent),
 		cmocka_unit_test(test_random),
+		cmocka_unit_test(test_every_host_of_a_small_pool_gets_a_copy),
+		cmocka_unit_test(test_only_two_hosts_have_a_mirror),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

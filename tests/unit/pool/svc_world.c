@@ -703,6 +703,24 @@ pool_svc_replicas_lacking(struct pool_svc *svc, uint32_t *ret_nr)
 	return 0;
 }
 
+void
+pool_failover_begin(struct rsvc *rsvc)
+{
+	(void)rsvc;
+}
+
+MAY_YIELD uint32_t
+pool_svc_newest_epoch(struct rsvc *rsvc)
+{
+	return 0;
+}
+
+MAY_YIELD int
+pool_svc_finish_recovery(struct pool_svc *svc)
+{
+	return 0;
+}
+
 MAY_YIELD int
 pool_replica_make(struct engine *e, const uuid_t uuid, uint64_t bytes)
 {

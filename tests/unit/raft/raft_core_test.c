@@ -190,7 +190,7 @@ test_conf_bytes(void **state)
 	static const unsigned char want[48] = {
 		1, 3, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, '0', 0, 1, 12, 0, 0, 0, 0, 0, 0, 0, '1', '1', 0, 0,
 		44, 1, 0, 0, 0, 0, 0, 0, '2', '9', '9', 0, 2, 0, 0, 0};
-	struct raft_conf conf = {.nr = 3, .servers = {{1, RAFT_VOTER}, {12, RAFT_STANDBY}, {300, RAFT_SPARE}}}, got;
+	struct raft_conf conf = {.nr = 3, .servers = {{1, RAFT_VOTER}, {12, RAFT_STANDBY}, {300, RAFT_COPY}}}, got;
 	char             buf[RAFT_CONF_BYTES_MAX];
 
 	assert_int_equal(raft_conf_encode(&conf, buf), sizeof(want));

@@ -15,7 +15,8 @@ struct replica {
 	struct engine *eng;
 	struct rdb    *db; /**< NULL: it doesn't run */
 	uint64_t       term;
-	uint32_t       lost_nr, up_nr;
+	uint32_t       lost_nr, up_nr, missing_nr;
+	uint32_t       newest_epoch; /**< what the arbiter tells it at a start */
 	int            up_rc; /**< what step_up returns */
 };
 
@@ -50,7 +51,20 @@ on_lost(struct rdb *db, d_rank_t rank, void *arg)
 	((struct replica *)arg)->lost_nr++;
 }
 
-static const struct rdb_cbs cbs = {.step_up = on_up, .step_down = on_down, .lost = on_lost};
+static void
+on_peer_missing(struct rdb *db, void *arg)
+{
+	((struct replica *)arg)->missing_nr++;
+}
+
+MAY_YIELD static uint32_t
+on_newest_epoch(struct rdb *db, void *arg)
+{
+	return ((struct replica *)arg)->newest_epoch;
+}
+
+static const struct rdb_cbs cbs = {
+	.step_up = on_up, .step_down = on_down, .lost = on_lost, .peer_missing = on_peer_missing, .newest_epoch = on_newest_epoch};
 
 static int
 setup(void **state)
@@ -439,6 +453,188 @@ test_interrupted(void **state)
 	do_lead(f, (struct job){.fn = check_all});
 }
 
+/* ---- copies, mirrors and epochs ---- */
+
+static void
+run_on(struct fixture *f, int i, int (*fn)(void *arg))
+{
+	assert_int_equal(et_run(f->r[i].eng, 0, fn, &f->r[i]), 0);
+}
+
+MAY_YIELD static int
+add_copy(struct job *job, struct replica *r)
+{
+	return rdb_copy_add(r->db, job->rank);
+}
+
+MAY_YIELD static int
+set_mirror(struct job *job, struct replica *r)
+{
+	return rdb_mirror_set(r->db, job->rank);
+}
+
+MAY_YIELD static int
+await_copy_filled(struct job *job, struct replica *r)
+{
+	struct rdb_replica v[RDB_REPLICA_NR_MAX];
+
+	assert_int_equal(rdb_copies(r->db, v), 1);
+	return v[0].filled ? 0 : -DER_BUSY;
+}
+
+MAY_YIELD static int
+is_fenced_ult(void *arg)
+{
+	return rdb_status(((struct replica *)arg)->db).fenced;
+}
+
+MAY_YIELD static int
+await_fenced_ult(void *arg)
+{
+	struct replica *r = arg;
+
+	while (!rdb_status(r->db).fenced || r->term != 0)
+		ult_sleep_ns(NSEC_PER_MSEC);
+	return 0;
+}
+
+MAY_YIELD static int
+await_missing_ult(void *arg)
+{
+	struct replica *r = arg;
+
+	for (r->missing_nr = 0; r->missing_nr == 0;)
+		ult_sleep_ns(NSEC_PER_MSEC);
+	return 0;
+}
+
+MAY_YIELD static int
+seize_ult(void *arg)
+{
+	struct replica *r = arg;
+
+	ult_sleep_ns(rdb_seize_prepare(r->db));
+	assert_int_equal(rdb_seize(r->db, 1), 0);
+	assert_int_equal(rdb_seize(r->db, 1), -DER_STALE);
+	return 0;
+}
+
+MAY_YIELD static int
+drop_mirror_ult(void *arg)
+{
+	struct replica *r = arg;
+	uint64_t        conf_index = rdb_status(r->db).conf_index;
+
+	assert_int_equal(rdb_mirror_drop(r->db, conf_index - 1), -DER_BUSY);
+	return rdb_mirror_drop(r->db, conf_index);
+}
+
+/** Rank 0 is the only voter, and rank 1 its mirror. */
+static void
+make_mirrored(struct fixture *f)
+{
+	run_on(f, 0, first_ult);
+	write_some(f, 40);
+	run_on(f, 1, empty_ult);
+	do_lead(f, (struct job){.fn = add_copy, .rank = 1});
+	do_lead(f, (struct job){.fn = set_mirror, .rank = 1});
+	write_some(f, 5);
+	voters_are(f, 1);
+}
+
+static void
+test_leader_commits_nothing_without_its_mirror(void **state)
+{
+	struct fixture *f = *state;
+	struct job      lonely = {.f = f, .at = 0, .fn = write_one};
+
+	make_mirrored(f);
+	stop(f, 1);
+	lonely.value = ++f->value;
+	assert_int_equal(et_run(f->r[0].eng, 0, job_ult, &lonely), -DER_NOTLEADER);
+	stop(f, 0);
+	run_on(f, 0, start_ult);
+	run_on(f, 0, await_missing_ult);
+	assert_int_equal(f->r[0].term, 0);
+	run_on(f, 0, drop_mirror_ult);
+	do_lead(f, lonely);
+	do_lead(f, (struct job){.fn = check_all});
+}
+
+static void
+test_mirror_takes_over_with_every_commit(void **state)
+{
+	struct fixture *f = *state;
+
+	make_mirrored(f);
+	stop(f, 0);
+	run_on(f, 1, await_missing_ult);
+	run_on(f, 1, seize_ult);
+	do_lead(f, (struct job){.fn = check_all});
+	f->r[0].up_nr = 0;
+	run_on(f, 0, start_ult); /* no arbiter tells it, so it learns from its former mirror */
+	run_on(f, 0, await_fenced_ult);
+	assert_int_equal(f->r[0].up_nr, 0);
+	write_some(f, 3);
+	destroy(f, 0);
+	add(f, 0);
+	voters_are(f, 2);
+	do_lead(f, (struct job){.fn = check_all});
+}
+
+/** Ranks 0 to 2 vote, and rank 3 has a copy, from which the database is recovered. */
+static void
+make_recovered(struct fixture *f)
+{
+	run_on(f, 0, first_ult);
+	add(f, 1);
+	add(f, 2);
+	voters_are(f, 3);
+	write_some(f, 20);
+	run_on(f, 3, empty_ult);
+	do_lead(f, (struct job){.fn = add_copy, .rank = 3});
+	do_lead(f, (struct job){.fn = await_copy_filled});
+	voters_are(f, 3);
+	for (int i = 0; i < 3; i++)
+		stop(f, i);
+	run_on(f, 3, seize_ult);
+	write_some(f, 2);
+}
+
+static void
+test_old_majority_is_fenced_by_the_new_leader(void **state)
+{
+	struct fixture *f = *state;
+
+	make_recovered(f);
+	for (int i = 0; i < 3; i++)
+		run_on(f, i, start_ult);
+	/* Only a leader talks to a copy, so each leader that the old majority elects is fenced, until no majority is left. */
+	for (uint32_t fenced_nr = 0; fenced_nr < 2; run_on(f, 3, pass_ult)) {
+		fenced_nr = 0;
+		for (int i = 0; i < 3; i++)
+			fenced_nr += et_run(f->r[i].eng, 0, is_fenced_ult, &f->r[i]);
+	}
+	for (int i = 0; i < 3; i++)
+		stop(f, i);
+	do_lead(f, (struct job){.fn = check_all});
+}
+
+static void
+test_old_majority_starts_fenced(void **state)
+{
+	struct fixture *f = *state;
+
+	make_recovered(f);
+	stop(f, 3);
+	for (int i = 0; i < 4; i++) {
+		f->r[i].newest_epoch = 1;
+		run_on(f, i, start_ult);
+		assert_int_equal(et_run(f->r[i].eng, 0, is_fenced_ult, &f->r[i]), i < 3);
+	}
+	do_lead(f, (struct job){.fn = check_all});
+}
+
 int
 main(int argc, char **argv)
 {
@@ -448,6 +644,10 @@ main(int argc, char **argv)
 		cmocka_unit_test_setup_teardown(test_back_from_the_past, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_lost, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_interrupted, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_leader_commits_nothing_without_its_mirror, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_mirror_takes_over_with_every_commit, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_old_majority_is_fenced_by_the_new_leader, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_old_majority_starts_fenced, setup, teardown),
 	};
 
 	if (argc > 1)

@@ -1,0 +1,163 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""Pool services and the system database survive what the data survives: by failover, or by recovery from one copy."""
+import json, os, signal
+from cluster import Cluster, store, wait_until
+
+
+class System(Cluster):
+    """Server i has rank i. Server `db_host` has the system database."""
+    db_host = 0
+
+    def server_config(self, i):
+        return super().server_config(i).replace('["localhost:10001"]', f'["localhost:{10001 + self.db_host}"]')
+
+    def configure_agent(self, name, provider_idx=0):
+        super().configure_agent(name, provider_idx)
+        conf = self.dir / f'{name}.yml'
+        conf.write_text(conf.read_text().replace('localhost:10001', f'localhost:{10001 + self.db_host}'))
+
+    def begin(self, db_host):
+        self.db_host = db_host
+        self.configure()
+        for i in range(self.engines):
+            self.start_server(i)
+        self.start_agent()
+        for i in range(self.engines):
+            self.dmg('-l', f'localhost:{10001 + i}', 'storage', 'format', check=True)
+            self.wait_joined(i + 1)
+
+    def power_off(self, i):
+        engine = self.engine_pid(i)
+        os.kill(engine, signal.SIGSTOP)  # or it would stop in order when its server ends
+        self.stop(f'server{i}', signal.SIGKILL)
+        os.kill(engine, signal.SIGKILL)
+
+    def query(self):
+        r = self.dmg('-j', 'pool', 'query', 'tank')
+        return r.json['response'] if r.rc == 0 else {}
+
+    def await_survival(self, **expected):
+        wait_until(f'the pool survives {expected}', lambda: expected.items() <= self.query().get('survives', {}).items(), 120)
+
+    def recover(self, *options):
+        """The command asks for another try while ranks join or leave."""
+        def attempt():
+            r = self.dmg('pool', 'recover-service', 'tank', *options)
+            return 'try again' not in r.err and r
+        return wait_until('the command has an outcome', attempt)
+
+    def put(self, key):
+        self.daos('kv', 'put', 'tank', 'home', key, f'value of {key}', check=True)
+
+    def has(self, *keys):
+        return all(self.daos('kv', 'get', 'tank', 'home', key, check=True).out.strip() == f'value of {key}' for key in keys)
+
+    def containers(self):
+        return sorted(cont['label'] for cont in self.daos('-j', 'cont', 'list', 'tank', check=True).json['response'])
+
+
+def test_two_hosts_take_turns_without_a_command():
+    with System(engines=3, targets=1, disk='512MiB') as c:
+        c.begin(db_host=2)
+        pool = c.pool('tank', '400MB', '--ranks=0,1')
+        assert (pool['svc_reps'], pool['svc_copies'], pool['survives']['hosts']) == ([0], [1], 1), pool
+        assert '- Survives: the loss of any 1 host\n' in c.dmg('pool', 'query', 'tank', check=True).out
+        c.cont()
+        mounts = [c.mount(name=name) for name in ('a', 'b')]
+        (mounts[0] / 'before').write_text('one')
+        store(mounts[0])
+
+        c.power_off(0)
+        wait_until('the mirror leads', lambda: c.query().get('svc_reps') == [1], 120)
+        assert (mounts[1] / 'before').read_text() == 'one'
+        (mounts[1] / 'after').write_text('two')
+        store(mounts[1])
+        c.cont('tank', 'second')
+        assert c.query()['survives']['hosts_with_recovery'] == 0
+
+        c.start_server(0)  # its replica still says that it is the only voter
+        c.await_survival(hosts=1)
+        assert c.query()['svc_copies'] == [0]
+        c.stop('server1')
+        wait_until('the new mirror leads', lambda: c.query().get('svc_reps') == [0], 120)
+        assert c.containers() == ['home', 'second']
+        assert [(mounts[0] / name).read_text() for name in ('before', 'after')] == ['one', 'two']
+
+
+def test_three_hosts_recover_from_one_and_the_old_majority_is_replaced():
+    with System(engines=3, targets=1, disk='512MiB') as c:
+        c.begin(db_host=2)
+        text = c.dmg('pool', 'create', 'tank', '-z', '600MB', '--properties=rd_fac:2', check=True).out
+        assert 'the loss of any 1 host, or of 2 with `dmg pool recover-service`' in text, text
+        c.cont()
+        c.put('before')
+        r = c.recover('--force')
+        assert r.rc == 1 and 'has a quorum' in r.err, r
+
+        c.power_off(0)
+        c.power_off(1)
+        c.dmg('system', 'exclude', '--ranks=0,1', check=True)
+        assert 'dmg pool recover-service' in c.dmg('pool', 'query', 'tank').err
+        assert 'on rank 2' in c.recover().out
+        assert c.has('before')
+        c.put('after')
+        c.cont('tank', 'second')
+
+        c.dmg('system', 'stop', '--ranks=2', check=True)  # now only the system database can tell the old majority
+        for i in (0, 1):
+            c.start_server(i)
+        c.dmg('system', 'clear-exclude', '--ranks=0,1', check=True)
+        c.wait_joined(2)
+        r = c.recover()
+        assert r.rc == 1 and 'has missed changes' in r.err, r
+        c.dmg('system', 'start', '--ranks=2', check=True)
+        c.await_survival(hosts=1, hosts_with_recovery=2)
+        assert c.containers() == ['home', 'second'] and c.has('before', 'after')
+
+
+def test_two_hosts_lose_the_system_database_and_the_pool_service():
+    with System(engines=2, targets=1, disk='512MiB') as c:
+        c.begin(db_host=0)
+        assert 'manual recovery' in c.pool('tank', '400MB')['survives']['text']
+        c.cont()
+        c.put('before')
+        copy = c.dir / 'engine1/daos_system.copy.json'
+        wait_until('the copy has the pool', lambda: [p.get('service', {}).get('mirror') for p in
+                                                     json.loads(copy.read_text())['db']['pools']] == [1])
+        recover = ('daos_server', 'ms', 'recover', '--force', '-o', c.dir / 'other.yml')
+        (c.dir / 'other.yml').write_text(c.server_config(1).replace('port: 10002\n', 'port: 10009\n'))
+        r = c.run(*recover)
+        assert r.rc == 1 and 'still answers' in r.err, r
+
+        c.power_off(0)
+        old_config = c.server_config(0)
+        c.stop('server1')
+        c.stop('agent')
+        assert 'name this host in mgmt_svc_replicas' in c.run(*recover, check=True).out
+        c.db_host = 1
+        c.configure()
+        c.start_server(1)
+        c.start_agent()
+        c.dmg('system', 'exclude', '--ranks=0', check=True)
+        c.wait_joined(1)
+        assert 'on rank 1' in c.recover().out
+        assert c.has('before')
+        c.put('after')
+
+        (c.dir / 'old.yml').write_text(old_config)
+        r = c.run('daos_server', 'start', '-o', c.dir / 'old.yml')
+        assert r.rc == 1 and 'system database of this host is out of date' in r.out, r
+        c.start_server(0)
+        c.dmg('system', 'clear-exclude', '--ranks=0', check=True)
+        c.await_survival(hosts_with_recovery=1)
+        assert c.has('before', 'after')
+
+
+def test_the_service_continues_when_the_host_with_its_mirror_and_the_system_database_stops():
+    with System(engines=2, targets=1, disk='512MiB') as c:
+        c.begin(db_host=1)
+        assert c.pool('tank', '400MB')['svc_copies'] == [1]
+        c.cont()
+        c.stop('server1')
+        c.daos('pool', 'set-attr', 'tank', 'written:alone', check=True)
+        assert 'alone' in c.daos('pool', 'get-attr', 'tank', 'written', check=True).out

@@ -1,0 +1,176 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** The management service decides which replica of a pool service may go on alone, and says what a pool survives. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <cmocka.h>
+#include <daos_errno.h>
+#include <stdlib.h>
+#include "control/server/server_arbiter.h"
+#include "control/server/server_db.h"
+#include "control/server/server_survival.h"
+#include "raft/raft.h"
+
+#define CONF 7 /* the entry that made rank 1 the mirror of rank 0 */
+
+static const struct mgmt_svc_claim report = {.kind = MGMT_CLAIM_REPORT, .rank = 0, .conf_index = CONF, .mirror = 1};
+static const struct mgmt_svc_claim release = {.kind = MGMT_CLAIM_RELEASE, .rank = 0, .conf_index = CONF, .mirror = 1};
+static const struct mgmt_svc_claim take_over = {
+	.kind = MGMT_CLAIM_TAKE_OVER, .rank = 1, .conf_index = CONF, .mirror = 1, .silent_s = ARBITER_EXCLUDED_S};
+
+/** Decides @claim while rank 0 is in @state. A refusal must leave the record as it was. */
+static int
+decide_with(json_t *pool, const char *state, struct mgmt_svc_claim claim)
+{
+	json_t *members = json_pack("[{s:i, s:s}, {s:i, s:s}]", "rank", 0, "state", state, "rank", 1, "state", "joined");
+	json_t *before = json_deep_copy(pool);
+	int     rc = arbiter_decide(pool, members, &claim);
+
+	assert_true(rc == 0 || json_equal(pool, before));
+	json_decref(before);
+	json_decref(members);
+	return rc;
+}
+
+/** Every order of up to six claims, with repetitions. */
+static void
+test_leader_and_mirror_never_both_go_on(void **state)
+{
+	const struct mgmt_svc_claim claims[] = {report, release, take_over};
+	uint32_t                    released_nr = 0, taken_nr = 0;
+
+	for (uint32_t order = 0; order < 729; order++) {
+		json_t *pool = json_object();
+		bool    granted[3] = {false};
+
+		for (uint32_t rest = order, i = 0; i < 6; rest /= 3, i++) {
+			int rc = decide_with(pool, "excluded", claims[rest % 3]);
+
+			assert_false(rest % 3 == 2 && rc == 0 && !granted[0]);
+			assert_true(rc == 0 || !granted[rest % 3] || rest % 3 == 0); /* a lost reply can be asked for again */
+			granted[rest % 3] |= rc == 0;
+		}
+		assert_false(granted[1] && granted[2]);
+		assert_int_equal(arbiter_epoch(pool), granted[2]);
+		released_nr += granted[1];
+		taken_nr += granted[2];
+		json_decref(pool);
+	}
+	assert_true(released_nr > 0 && taken_nr > 0);
+}
+
+static void
+test_mirror_waits_until_the_leader_is_gone(void **state)
+{
+	struct mgmt_svc_claim late = take_over, lost = take_over, outdated = take_over, early = take_over;
+	json_t               *pool = json_object(), *other;
+
+	late.silent_s = ARBITER_ABSENT_S;
+	early.silent_s--;
+	lost.leader_lost = true;
+	outdated.conf_index = CONF - 2;
+	assert_int_equal(decide_with(pool, "joined", report), 0);
+	assert_int_equal(decide_with(pool, "joined", late), -DER_NO_PERM);
+	assert_int_equal(decide_with(pool, "errored", take_over), -DER_NO_PERM);
+	assert_int_equal(decide_with(pool, "excluded", outdated), -DER_NO_PERM);
+	assert_int_equal(decide_with(pool, "excluded", early), -DER_NO_PERM);
+	other = json_deep_copy(pool);
+	assert_int_equal(decide_with(pool, "errored", late), 0);
+	assert_int_equal(decide_with(other, "joined", lost), 0);
+	assert_int_equal(decide_with(pool, "joined", release), -DER_STALE);
+	/* Once the new leader has reported, an old image of its disk cannot take over again. */
+	assert_int_equal(decide_with(pool, "joined", (struct mgmt_svc_claim){MGMT_CLAIM_REPORT, 1, 1, CONF + 1, MGMT_NO_MIRROR}),
+			 0);
+	assert_int_equal(decide_with(pool, "excluded", take_over), -DER_STALE);
+	assert_int_equal(decide_with(pool, "joined", (struct mgmt_svc_claim){.kind = 3, .conf_index = 1}), -DER_INVAL);
+	json_decref(other);
+	json_decref(pool);
+}
+
+static void
+test_restored_database_names_no_mirror(void **state)
+{
+	json_t *pool = json_object(), *doc = json_pack("{s:[o]}", "pools", pool);
+
+	assert_int_equal(decide_with(pool, "joined", report), 0);
+	arbiter_forget_mirrors(doc);
+	assert_int_equal(decide_with(pool, "excluded", take_over), -DER_NO_PERM);
+	assert_int_equal(decide_with(pool, "joined", report), 0);
+	assert_int_equal(arbiter_mirror(pool), 1);
+	json_decref(doc);
+}
+
+static void
+test_recovery_chooses_the_newest_replica(void **state)
+{
+	struct arbiter_replica v[] = {{.rank = 1, .last_term = 2, .last_index = 30, .voter_nr = 3, .votes = true},
+				      {.rank = 3, .last_term = 3, .last_index = 20, .voter_nr = 3},
+				      {.rank = 2, .last_term = 3, .last_index = 19, .voter_nr = 3, .votes = true}};
+	struct mgmt_svc_claim  newer_map = {.conf_index = 1, .mirror = MGMT_NO_MIRROR, .map_version = 5, .commit = 21};
+	json_t                *pool = json_object();
+	uint32_t               rank, epoch;
+
+	assert_int_equal(arbiter_choose(pool, v, 0, &rank, &epoch), ARBITER_NO_REPLICA);
+	assert_int_equal(arbiter_choose(pool, v, 3, &rank, &epoch), ARBITER_HAS_QUORUM);
+	assert_int_equal(arbiter_choose(pool, v, 2, &rank, &epoch), ARBITER_RECOVER);
+	assert_true(rank == 3 && epoch == 1);
+	assert_int_equal(decide_with(pool, "joined", newer_map), 0);
+	assert_int_equal(arbiter_choose(pool, v, 2, &rank, &epoch), ARBITER_OUTDATED);
+	arbiter_grant(pool, 3, 1); /* a recovery that was interrupted can be repeated */
+	assert_int_equal(arbiter_choose(pool, v, 3, &rank, &epoch), ARBITER_RECOVER);
+	assert_true(rank == 3 && epoch == 2);
+	assert_int_equal(arbiter_choose(pool, v, 1, &rank, &epoch), ARBITER_OUTDATED);
+	v[1] = (struct arbiter_replica){.rank = 3, .last_term = RAFT_EPOCH_FIRST_TERM(1), .voter_nr = 1, .votes = true};
+	assert_int_equal(arbiter_choose(pool, v, 3, &rank, &epoch), ARBITER_HAS_QUORUM);
+	json_decref(pool);
+}
+
+/** @layout has a character for each host: its number of voters, 'c' a copy, 'm' the mirror, 'x' a voter that is down. */
+static void
+expect_survival(const char *layout, int db_host, uint32_t redun_fac, const char *text)
+{
+	struct survival_host hosts[16] = {0};
+	struct survival_pool pool = {.hosts = hosts, .redun_fac = redun_fac};
+	json_t              *survives;
+
+	for (const char *c = layout; *c != '\0'; c++, pool.host_nr++) {
+		hosts[pool.host_nr] = (struct survival_host){.has_data = *c != 'x',
+							     .lacks_data = *c == 'x',
+							     .voter_nr = *c <= '9' ? *c - '0' : 0,
+							     .has_copy = *c == 'c' || *c == 'm',
+							     .has_system_db = c - layout == db_host};
+		pool.voter_nr += hosts[pool.host_nr].voter_nr + (*c == 'x');
+		pool.mirrored |= *c == 'm';
+	}
+	survives = server_survival(&pool);
+	assert_string_equal(db_str(survives, "text"), text);
+	json_decref(survives);
+}
+
+static void
+test_survival_counts_data_and_service(void **state)
+{
+	expect_survival("1", 0, 1, "no loss of a host");
+	expect_survival("111", -1, 0, "no loss of a host");
+	expect_survival("1m", -1, 1, "the loss of any 1 host");
+	expect_survival("1m", 1, 1, "the loss of any 1 host, but needs a manual recovery if that host has the system database");
+	expect_survival("21", -1, 1, "the loss of any 1 host, but may need `dmg pool recover-service`");
+	expect_survival("111", -1, 2, "the loss of any 1 host, or of 2 with `dmg pool recover-service`");
+	expect_survival("11x", -1, 1, "no loss of a host");
+	expect_survival("1111100000", -1, 2, "the loss of any 2 hosts");
+	expect_survival("100000", -1, 1, "no loss of a host (its service has fewer copies than its data)");
+}
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_leader_and_mirror_never_both_go_on),
+		cmocka_unit_test(test_mirror_waits_until_the_leader_is_gone),
+		cmocka_unit_test(test_restored_database_names_no_mirror),
+		cmocka_unit_test(test_recovery_chooses_the_newest_replica),
+		cmocka_unit_test(test_survival_counts_data_and_service),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
