@@ -10,6 +10,8 @@
  * all that the target has confirmed. A starting target asks its witnesses, and compares their replies with the bound that it had
  * when it was opened. A higher reply proves that confirmed writes are missing.
  *
+ * A witness may lose its own disk. That changes the pool map, so under each new map a target also tells its bound to a few others.
+ *
  *     UNASKED ──▶ ASKING ──▶ ASKED ──▶ FOUND ──▶ TRUSTED
  *                    └───────────────────▲          ▲  from any state, when the pool map says that the target's data is lost
  *
@@ -33,6 +35,8 @@
 
 #define FIRST_ROUND_NS (1 * NSEC_PER_SEC) /**< silent peers delay the start of service by at most this time */
 #define ASKER_NR       8u                 /**< ranks that are asked at the same time */
+#define KEEPER_NR      3u                 /**< other nodes that are told the bound under each map */
+#define BOUND_STEP_NS  (150 * NSEC_PER_MSEC) /**< a bound is less than this ahead of the clock */
 #define NEW_MAP_NS     (50 * NSEC_PER_MSEC)
 #define RETRY_NS       (1 * NSEC_PER_SEC)
 /** Takes the place of a peer in the store. A stored epoch other than 0 means that this target was found to have gone back. */
@@ -78,6 +82,10 @@ dtx_answer_confirmed(struct dtx_tgt *tgt, crt_rpc_t *rpc)
 
 	if (peer == NULL || ref == NULL)
 		return -DER_NOMEM;
+	if (in->refs.iov_len == sizeof(*ref)) {
+		dtx_rewind_witness(peer, ((const struct dtx_ref *)in->refs.iov_buf)->epoch);
+		dtx_rewind_store(peer);
+	}
 	rc = vos_peer_epoch(tgt->child->spc_vos, store_key(&peer->who), &stored);
 	if (rc != 0)
 		return rc;
@@ -202,6 +210,51 @@ ask_round(struct dtx_tgt *tgt)
 	pool_map_decref(round.map);
 }
 
+/* ---- telling the bound ---- */
+
+static bool
+is_among(const uint32_t *nodes, uint32_t nr, uint32_t node)
+{
+	for (uint32_t i = 0; i < nr; i++)
+		if (nodes[i] == node)
+			return true;
+	return false;
+}
+
+/** Tells @bound to the next targets in the map that have all their data, each on another node. */
+MAY_YIELD static void
+tell_keepers(struct dtx_tgt *tgt, const struct pool_map *map, daos_epoch_t bound)
+{
+	struct dtx_member         self = dtx_member_self(tgt->child);
+	const struct pool_target *own = pool_map_find(map, self.rank, self.tgt_idx);
+	uint32_t                  nodes[1 + KEEPER_NR] = {pool_map_node(map, self.rank)}, node_nr = 1;
+
+	for (uint32_t i = 1; own != NULL && i < pool_map_target_nr(map) && node_nr < ARRAY_NR(nodes); i++) {
+		const struct pool_target *other = pool_map_target(map, (own->id + i) % pool_map_target_nr(map));
+		struct dtx_member         who = {other->rank, other->tgt_idx};
+
+		if (tgt->stopping || tgt->rewind.state == DTX_REWIND_FOUND)
+			return;
+		if ((other->status & PO_ST_HAS_ALL) == 0 || is_among(nodes, node_nr, pool_map_node(map, other->rank)))
+			continue;
+		nodes[node_nr++] = pool_map_node(map, other->rank);
+		if (dtx_rewind_check(tgt->child, &who) == 0)
+			(void)!dtx_call(tgt, &who, DTX_CONFIRMED, &(struct dtx_ref){.epoch = bound}, 1, NULL);
+	}
+}
+
+MAY_YIELD static void
+tell_bound(struct dtx_tgt *tgt)
+{
+	struct vos_pool *vos = tgt->child->spc_vos;
+	struct pool_map *map = ds_pool_map_get(tgt->child->spc_pool);
+	daos_epoch_t     bound = vos_pool_epoch_max(vos);
+
+	if (bound != 0 && pool_map_node_nr(map) > 1 && vos_dtx_mark_wait(vos, vos_dtx_mark(vos)) == 0)
+		tell_keepers(tgt, map, bound);
+	pool_map_decref(map);
+}
+
 /* ---- after a finding ---- */
 
 /** Returns when the finding is durable. */
@@ -239,13 +292,16 @@ report_finding(struct dtx_tgt *tgt)
 MAY_YIELD static int
 start_afresh(struct dtx_tgt *tgt)
 {
-	int rc = vos_pool_epoch_reserve(tgt->child->spc_vos, hlc_get(dss_hlc(tgt->child->spc_pool->sp_engine)));
+	daos_epoch_t now = hlc_get(dss_hlc(tgt->child->spc_pool->sp_engine));
+	int          rc = vos_pool_epoch_reserve(tgt->child->spc_vos, now + hlc_span_from_ns(BOUND_STEP_NS));
 
 	if (rc == 0)
 		rc = store_finding(tgt, false);
-	if (rc == 0)
-		tgt->rewind.state = DTX_REWIND_TRUSTED;
-	return rc;
+	if (rc != 0)
+		return rc;
+	tgt->rewind.state = DTX_REWIND_TRUSTED;
+	tgt->rewind.told_lost = false;
+	return 0;
 }
 
 /* ---- the ULT ---- */
@@ -260,7 +316,7 @@ rewind_ult(void *arg)
 	while ((rw->woken || rw->state == DTX_REWIND_FOUND) && dtx_pause(tgt->child, pause_ns)) {
 		rw->woken = false;
 		pause_ns = 0;
-		if (is_lost_by_map(tgt))
+		if (rw->told_lost || is_lost_by_map(tgt))
 			pause_ns = start_afresh(tgt) == 0 ? 0 : RETRY_NS;
 		else if (rw->state == DTX_REWIND_FOUND)
 			pause_ns = report_finding(tgt);
@@ -270,6 +326,10 @@ rewind_ult(void *arg)
 			rw->state = DTX_REWIND_ASKED;
 		if (!ult_eventual_is_set(&rw->first_round))
 			ult_eventual_set(&rw->first_round, 0);
+		if (rw->must_tell && rw->state != DTX_REWIND_FOUND) {
+			rw->must_tell = false;
+			tell_bound(tgt);
+		}
 	}
 	rw->running = false;
 	ds_pool_child_put(tgt->child);
@@ -314,7 +374,13 @@ dtx_rewind_open(struct dtx_tgt *tgt)
 void
 dtx_rewind_told(struct dtx_tgt *tgt)
 {
-	if (tgt->rewind.state != DTX_REWIND_TRUSTED || is_lost_by_map(tgt))
+	struct dtx_rewind *rw = &tgt->rewind;
+	uint32_t           version = tgt->child->spc_pool->sp_map_version;
+
+	rw->told_lost = rw->told_lost || is_lost_by_map(tgt);
+	rw->must_tell = rw->must_tell || version != rw->told_version;
+	rw->told_version = version;
+	if (rw->state != DTX_REWIND_TRUSTED || rw->told_lost || rw->must_tell)
 		rewind_wake(tgt);
 }
 

@@ -32,7 +32,8 @@ enum dtx_op {
 	DTX_LACKS,     /**< from one that left with the map version in the first ref's epoch: since when may it lack changes?
 			  The clock of that ref's id is the earliest epoch that it knows of itself, or 0 */
 	DTX_KNOWS,     /**< answered when the sender's version of the map is known. It gives no right to read */
-	DTX_CONFIRMED, /**< answers, under any map, with the highest epoch that the sender has confirmed as durable: dtx_rewind.c */
+	DTX_CONFIRMED, /**< answers, under any map, with the highest epoch that the sender has confirmed as durable: dtx_rewind.c.
+			  A ref, if there is one, confirms its epoch */
 	DTX_OP_NR
 };
 enum dtx_ref_state { DTX_REF_UNKNOWN, DTX_REF_PREPARED, DTX_REF_COMMITTED };

@@ -161,6 +161,27 @@ run_excluded_meanwhile(void)
 	repair_target();
 }
 
+/** The only witness of a write loses its disk, and is rebuilt. Nothing is written afterwards. */
+static void
+run_witness_was_replaced(void)
+{
+	image = dw.tgts[0].vos;
+	(void)write_led_by(0);
+	dw_down(1);
+	dw_map_set(1, PO_COMP_ST_DOWN | PO_ST_LOST);
+	dw_tell(0);
+	memset(&dw.tgts[1].vos, 0, sizeof(dw.tgts[1].vos));
+	dw_up(1);
+	dw_map_set(1, PO_COMP_ST_UPIN);
+	ult_sleep_ns(NSEC_PER_SEC);
+	dw.report_rc = -DER_TIMEDOUT;
+	dw_down(0);
+	dw.tgts[0].vos = image;
+	dw_up(0);
+	assert_int_equal(dtx_rewind_check(&dw_self()->child, NULL), -DER_AGAIN);
+	repair_target();
+}
+
 /** The pool map knows of that loss already. */
 static void
 run_replaced_disk(void)
@@ -189,6 +210,7 @@ run_crashes_are_not_reported(void)
 		dw_start(&s, (struct dw_change){.id = dw_id(++write_nr), .oid = dw_oid_led_by(i % 3, 3, 0), .csum = 1});
 		ult_sleep_ns(dw_rand(i % 2 ? 500 : 8000) * NSEC_PER_USEC);
 		restart_target(dw_rand(3));
+		dw_tell(i % 3);
 		ult_join(s.ult);
 	}
 	for (uint32_t tgt = 0; tgt < 3; tgt++) {
@@ -220,9 +242,13 @@ run_each_peer_is_asked_once(void)
 	assert_int_equal(asked_nr, 4);
 	for (uint32_t i = 0; i < 10; i++)
 		(void)write_led_by(i % 2);
-	dw_tell(0);
-	ult_sleep_ns(NSEC_PER_SEC);
 	assert_int_equal(dw.op_nr[DTX_CONFIRMED], asked_nr);
+	dw_be(0);
+	for (uint32_t i = 0; i < 3; i++) {
+		dw_tell(0);
+		ult_sleep_ns(NSEC_PER_SEC);
+	}
+	assert_int_equal(dw.op_nr[DTX_CONFIRMED], asked_nr + 2); /* It tells its bound once under each map. */
 }
 
 static void
@@ -244,11 +270,17 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		WORLD_TEST(run_leader_serves_nothing),    WORLD_TEST(run_member_counts_for_no_write),
-		WORLD_TEST(run_answers_no_query),         WORLD_TEST(run_witness_has_restarted),
-		WORLD_TEST(run_witness_is_late),          WORLD_TEST(run_finding_survives_restart),
-		WORLD_TEST(run_excluded_meanwhile),       WORLD_TEST(run_replaced_disk),
-		WORLD_TEST(run_crashes_are_not_reported), WORLD_TEST(run_silent_peer_delays_little),
+		WORLD_TEST(run_leader_serves_nothing),
+		WORLD_TEST(run_member_counts_for_no_write),
+		WORLD_TEST(run_answers_no_query),
+		WORLD_TEST(run_witness_has_restarted),
+		WORLD_TEST(run_witness_is_late),
+		WORLD_TEST(run_finding_survives_restart),
+		WORLD_TEST(run_excluded_meanwhile),
+		WORLD_TEST(run_witness_was_replaced),
+		WORLD_TEST(run_replaced_disk),
+		WORLD_TEST(run_crashes_are_not_reported),
+		WORLD_TEST(run_silent_peer_delays_little),
 		WORLD_TEST(run_each_peer_is_asked_once),
 	};
 
