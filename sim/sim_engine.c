@@ -16,6 +16,7 @@
 #include "object/obj_server.h"
 #include "pool/pool_server.h"
 #include "rdb/rdb.h"
+#include "rebuild/rebuild_module.h"
 #include "rsvc/rsvc.h"
 
 #define DISK_BYTES       (512ull << 20)
@@ -32,10 +33,10 @@ struct sim_job {
 
 static const struct dss_module *const scale_modules[] = {&dss_module_rdb, &dss_module_rsvc, &dss_module_mgmt,
 							 &dss_module_pool, &dss_module_cont, &dss_module_dtx, &dss_module_obj,
-							 &sim_scale_module, NULL};
+							 &dss_module_rebuild, &sim_scale_module, NULL};
 static const struct dss_module *const server_modules[] = {&dss_module_rdb, &dss_module_rsvc, &dss_module_mgmt,
 							  &dss_module_pool, &dss_module_cont, &dss_module_dtx, &dss_module_obj,
-							  NULL};
+							  &dss_module_rebuild, NULL};
 
 /* ---- jobs ---- */
 

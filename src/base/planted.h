@@ -64,7 +64,10 @@
 	X(D_PLANTED_UNTOLD_HOLDER, "an eviction succeeds though an engine that has the handle was not told") \
 	X(D_PLANTED_LOSS_UNRECORDED, "the pool map does not record that a target has lost its data") \
 	X(D_PLANTED_REWOUND_BELIEVED, "a target that was started from an older image of its disk is believed") \
-	X(D_PLANTED_ONE_WORD, "one rank's word is believed when it says that another is dead")
+	X(D_PLANTED_ONE_WORD, "one rank's word is believed when it says that another is dead") \
+	X(D_PLANTED_DEAD_STAYS, "a dead rank stays in the map when more have failed than the pool survives") \
+	X(D_PLANTED_EMPTIED_FIRST, "a returning target erases its data before it has the new data") \
+	X(D_PLANTED_COPIED_AGAIN, "a copy that starts again does not skip what the target has")
 
 #define D_PLANTED_ENUM(name, text) name,
 enum d_planted { D_PLANTED_NONE, D_PLANTED_LIST(D_PLANTED_ENUM) D_PLANTED_END };

@@ -13,7 +13,10 @@
  * AGG_DELAY_MULT_MAX times.
  *
  * In pools of several ranks versions stay for half a minute, and while one of the ranks is away, up to a quarter of an hour: one
- * that returns copies only what changed (dtx/dtx_apart.c).
+ * that returns copies only what changed (src/rebuild).
+ *
+ * While data is being copied, versions must not disappear under the copy. A target that runs out of space therefore ends the round of
+ * copying on its engine first. The rebuild then starts a new round, with a later epoch.
  *
  * A change that finds no space waits (ds_cont_reclaim()): the ULT leaves its pause, and a pass with
  * a short lag takes in all that was deleted before. While space comes back who waits tries again;
@@ -32,7 +35,10 @@
 #define AGG_LAG_HURRY_NS   (1 * NSEC_PER_SEC)
 #define NUDGE_NS           (20 * NSEC_PER_MSEC)
 #define AGG_MISSED_NS      (30 * NSEC_PER_SEC)      /**< a rank that fails is out of service within that time */
-#define AGG_ABSENT_NS      (15 * 60 * NSEC_PER_SEC) /**< who is away for longer is filled anew */
+#define AGG_ABSENT_NS      (15 * 60 * NSEC_PER_SEC) /**< a rank that is away for longer compares all its data */
+#define ROUND_NS_MIN       (2 * NSEC_PER_SEC)       /**< A round of copying gets at least this time, */
+#define ROUND_NS_MAX       (30 * NSEC_PER_SEC)      /**< and twice as much after each that is ended, up to this. */
+#define ROUND_LOOK_NS      (100 * NSEC_PER_MSEC)
 #define GC_CREDITS         256
 #define GC_PAUSE_NS        (1 * NSEC_PER_MSEC)
 
@@ -98,6 +104,12 @@ nudge(struct cont_tgt *tgt)
 		cont_agg_moved(tgt);
 }
 
+static bool
+is_copying(const struct cont_tgt *tgt)
+{
+	return tgt->pool->spc_pool->sp_filling && !ds_pool_round_has_ended(tgt->pool->spc_pool);
+}
+
 /** Asked between two slices of work. */
 static bool
 should_stop(void *arg)
@@ -105,7 +117,7 @@ should_stop(void *arg)
 	struct cont_child *cc = arg;
 
 	nudge(cc->cc_tgt);
-	return cc->cc_tgt->stopping || cc->cc_ending;
+	return cc->cc_tgt->stopping || cc->cc_ending || is_copying(cc->cc_tgt);
 }
 
 void
@@ -171,7 +183,7 @@ pass_one(struct cont_tgt *tgt, struct cont_child *cc, daos_epoch_t epoch)
 	if (rc != 0 && rc != -DER_CANCELED && rc != -DER_BUSY)
 		D_ERROR("pool " DF_UUID " container " DF_UUID " target %u: space cannot be reclaimed: " DF_RC,
 			DP_UUID(tgt->pool->spc_pool->sp_uuid), DP_UUID(cc->cc_uuid), tgt->pool->spc_tgt_idx, DP_RC(rc));
-	if (cc->cc_touched < epoch || cc->cc_ending || tgt->stopping)
+	if ((cc->cc_touched < epoch && !is_copying(tgt)) || cc->cc_ending || tgt->stopping)
 		cont_agg_forget(cc);
 	return merged;
 }
@@ -218,13 +230,11 @@ pass(struct cont_tgt *tgt, daos_epoch_t epoch)
 	struct cont_child *cc = next_dirty(tgt, NULL), *next;
 	bool               merged = false;
 
-	if (pool->sp_filling) /* a target copies versions: they stay until it has them */
-		return false;
 	if ((pool->sp_tgt_status[tgt->pool->spc_tgt_idx] & PO_ST_HAS_ALL) == 0) /* this one: it may continue with what it has */
 		return false;
 	while (cc != NULL) {
 		cc->cc_ref++;
-		if (!tgt->stopping)
+		if (!tgt->stopping && !is_copying(tgt))
 			merged |= pass_one(tgt, cc, epoch);
 		next = tgt->stopping ? NULL : next_dirty(tgt, cc);
 		cont_child_put(cc);
@@ -241,6 +251,24 @@ is_wanted(const struct cont_tgt *tgt)
 	return tgt->reclaim.wanted > tgt->reclaim.covered && !tgt->stopping;
 }
 
+/** Ends the present round of copying on this engine, once the round has had its time. */
+MAY_YIELD static void
+round_end(struct cont_tgt *tgt)
+{
+	struct cont_reclaim *r = &tgt->reclaim;
+	struct ds_pool      *pool = tgt->pool->spc_pool;
+
+	if (!pool->sp_filling)
+		r->round_ns = 0;
+	if (!is_copying(tgt) || next_dirty(tgt, NULL) == NULL || (pool->sp_tgt_status[tgt->pool->spc_tgt_idx] & PO_ST_HAS_ALL) == 0)
+		return;
+	while (is_copying(tgt) && !tgt->stopping && plat_now_ns() < r->round_ended_ns + r->round_ns)
+		(void)pause_for(tgt, ROUND_LOOK_NS);
+	pool->sp_round_ended = pool->sp_map_version;
+	r->round_ns = MIN_OF(MAX_OF(2 * r->round_ns, ROUND_NS_MIN), ROUND_NS_MAX);
+	r->round_ended_ns = plat_now_ns();
+}
+
 /** Bring back all that was deleted before the changes that wait, as soon as it is old enough. */
 MAY_YIELD static void
 reclaim(struct cont_tgt *tgt)
@@ -251,7 +279,10 @@ reclaim(struct cont_tgt *tgt)
 		collect(tgt);
 	while ((epoch = now_less(tgt, AGG_LAG_HURRY_NS)) < wanted && !tgt->stopping)
 		(void)pause_for(tgt, hlc_span_to_ns(wanted - epoch) + 1);
+	round_end(tgt);
+	tgt->pool->spc_pool->sp_reclaiming++;
 	(void)pass(tgt, epoch);
+	tgt->pool->spc_pool->sp_reclaiming--;
 	collect(tgt);
 	D_ASSERT(epoch >= tgt->reclaim.covered);
 	tgt->reclaim.covered = epoch;
@@ -357,22 +388,13 @@ check_hope(const struct cont_tgt *tgt, const struct cont_child *cc, uint64_t sin
 										    : 0;
 }
 
-MAY_YIELD int
-ds_cont_reclaim(struct ds_cont_hdl *pub, uint64_t *since)
+MAY_YIELD static void
+move_await(struct cont_tgt *tgt, uint64_t since)
 {
-	struct cont_child   *cc = CONTAINER_OF(pub, struct cont_hdl, pub)->child;
-	struct cont_tgt     *tgt = cc->cc_tgt;
 	struct cont_reclaim *r = &tgt->reclaim;
 	uint64_t             moves = r->moves;
-	int                  rc;
 
-	D_ASSERT_TGT_XS();
-	if (*since == 0)
-		*since = now_less(tgt, 0);
-	rc = check_hope(tgt, cc, *since);
-	if (rc != 0)
-		return rc;
-	r->wanted = MAX_OF(r->wanted, *since);
+	r->wanted = MAX_OF(r->wanted, since);
 	r->waiters++;
 	hurry(tgt);
 	wake(tgt);
@@ -382,5 +404,30 @@ ds_cont_reclaim(struct ds_cont_hdl *pub, uint64_t *since)
 	ult_mutex_unlock(&r->lock);
 	D_ASSERT(r->waiters > 0);
 	r->waiters--;
-	return 0;
+}
+
+MAY_YIELD void
+ds_cont_reclaim_all(struct ds_pool_child *child)
+{
+	struct cont_tgt *tgt = child->spc_cont_data;
+	uint64_t         since = tgt == NULL ? 0 : now_less(tgt, 0);
+
+	while (tgt != NULL && !tgt->stopping && tgt->reclaim.covered < since && child->spc_pool->sp_reclaim != DAOS_RECLAIM_DISABLED)
+		move_await(tgt, since);
+}
+
+MAY_YIELD int
+ds_cont_reclaim(struct ds_cont_hdl *pub, uint64_t *since)
+{
+	struct cont_child   *cc = CONTAINER_OF(pub, struct cont_hdl, pub)->child;
+	struct cont_tgt     *tgt = cc->cc_tgt;
+	int                  rc;
+
+	D_ASSERT_TGT_XS();
+	if (*since == 0)
+		*since = now_less(tgt, 0);
+	rc = check_hope(tgt, cc, *since);
+	if (rc == 0)
+		move_await(tgt, *since);
+	return rc;
 }

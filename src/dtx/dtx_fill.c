@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * A target that comes back. Groups of which another member is left went on without it. While the map says that the target is
- * out of service, it finds out what it lacks of them (dtx_apart.c), and takes away what it had only prepared; or all, if nobody
- * knows what it lacks. The rest is copied while it is being filled (object/obj_fill.c). What no other member has stays:
- * nobody has anything newer, because the last target that failed is the first to come back (pool/pool_svc_heal.c).
+ * The replication protocol's part in a rebuild (src/rebuild): a target gets ready to be a member that lacks data, and the other members
+ * answer its questions about containers and the IDs of writes.
  *
- * `emptied` is forgotten when the engine ends: who restarts while it is filled may have lost changes that others think it has, and
- * is put out of service first.
+ * A target that is ready has no prepared write whose outcome it could get wrong. It forgets that it is ready when its engine ends,
+ * because it has told leaders that it will copy certain writes. The copy is then cancelled, and starts again.
  */
 #define D_LOGFAC LOG_FAC_DTX
 #include <daos_errno.h>
@@ -14,6 +12,9 @@
 #include "base/log.h"
 #include "base/planted.h"
 #include "dtx/dtx_internal.h"
+#include "placement/pool_history.h"
+
+#define DROP_NR 256u
 
 static uint32_t
 own_status(const struct ds_pool_child *child)
@@ -24,7 +25,7 @@ own_status(const struct ds_pool_child *child)
 bool
 dtx_target_is_stale(const struct ds_pool_child *child)
 {
-	return own_status(child) == PO_COMP_ST_UP && !child->spc_dtx->emptied;
+	return own_status(child) == PO_COMP_ST_UP && !child->spc_dtx->ready;
 }
 
 bool
@@ -36,7 +37,7 @@ dtx_target_is_told(const struct ds_pool_child *child)
 bool
 dtx_member_is_stale(const struct ds_pool_child *child, const struct dtx_group *group)
 {
-	return !child->spc_dtx->emptied && (own_status(child) == PO_COMP_ST_UP || !group->full);
+	return !child->spc_dtx->ready && (own_status(child) == PO_COMP_ST_UP || !group->full);
 }
 
 int
@@ -44,20 +45,35 @@ dtx_target_fill_begin(struct ds_pool_child *child, daos_epoch_t fill_epoch, daos
 {
 	if (own_status(child) != PO_COMP_ST_UP && !child->spc_pool->sp_moving)
 		return -DER_AGAIN;
-	if (!child->spc_dtx->emptied)
+	if (!child->spc_dtx->ready)
 		return -DER_UNINIT;
-	if (child->spc_dtx->fill_epoch == 0 && own_status(child) == PO_COMP_ST_UP)
-		dtx_apart_forget(child->spc_dtx);
 	child->spc_dtx->fill_epoch = MAX_OF(child->spc_dtx->fill_epoch, fill_epoch);
-	*ret_since = child->spc_dtx->whole_to;
+	*ret_since = child->spc_pool->sp_moving ? 0 : child->spc_dtx->whole_to;
 	return 0;
 }
 
-void
+static int
+unsettled_cb(const uuid_t cont, const struct dtx_id *id, daos_epoch_t epoch, daos_unit_oid_t oid, void *arg)
+{
+	struct ds_pool_child *child = arg;
+	struct dtx_group      group;
+	int                   rc;
+
+	if (epoch > child->spc_dtx->fill_epoch || daos_obj_id_is_nil(oid.id_pub))
+		return 0;
+	rc = dtx_group_find(child, oid.id_pub, oid.id_shard, &group);
+	return rc == 0 && group.member && !group.full && group.full_nr >= MAX_OF(group.data_nr, 1u) ? -DER_AGAIN : rc;
+}
+
+int
 dtx_target_filled(struct ds_pool_child *child)
 {
-	D_ASSERT(child->spc_dtx->emptied && child->spc_dtx->fill_epoch != 0);
-	child->spc_dtx->filled = own_status(child) == PO_COMP_ST_UP;
+	/* As a full member it could commit an old write that the group has dropped. look_ult() asks the leaders about these. */
+	int rc = vos_pool_prepared_list(child->spc_vos, unsettled_cb, child);
+
+	D_ASSERT(child->spc_dtx->fill_epoch != 0);
+	child->spc_dtx->filled = rc == 0 && own_status(child) == PO_COMP_ST_UP;
+	return rc;
 }
 
 /** Older changes are complete where the copy comes from: they count as being here. */
@@ -66,147 +82,172 @@ dtx_filling_state(const struct dtx_tgt *tgt, const struct dtx_ref *ref, uint32_t
 {
 	if (!ref->fills || *state != DTX_REF_UNKNOWN)
 		return 0;
-	if (!tgt->emptied || tgt->fill_epoch == 0)
+	if (!tgt->ready || tgt->fill_epoch == 0)
 		return -DER_AGAIN;
 	if (ref->epoch <= tgt->fill_epoch)
 		*state = DTX_REF_PREPARED;
 	return 0;
 }
 
-/* ---- emptying ---- */
+/* ---- getting ready ---- */
 
-/** The containers here, and which of them another member has. */
-struct owns {
-	uuid_t  *v;
-	bool    *seen;
-	uint32_t nr, room;
+static int
+next_cb(const uuid_t uuid, void *arg)
+{
+	struct dtx_ref *ref = arg;
+
+	if (uuid_compare(uuid, ref->cont) <= 0)
+		return 0;
+	uuid_copy(ref->cont, uuid);
+	return 1;
+}
+
+bool
+dtx_next_cont(const struct ds_pool_child *child, struct dtx_ref *at)
+{
+	return vos_cont_list(child->spc_vos, next_cb, at) > 0;
+}
+
+/** Prepared writes whose outcome the other members of their groups have decided without this target. */
+struct decided {
+	struct ds_pool_child *child;
+	bool                  as_member; /**< Writes of the target's own groups count too. Otherwise only those of foreign groups do. */
+	daos_epoch_t          own;       /**< The earliest of those that belong to its own groups. */
+	struct dtx_ref        v[DROP_NR];
+	uint32_t              nr;
 };
 
 static int
-owns_cb(const uuid_t uuid, void *arg)
+decided_cb(const uuid_t cont, const struct dtx_id *id, daos_epoch_t epoch, daos_unit_oid_t oid, void *arg)
 {
-	struct owns *owns = arg;
+	struct decided  *decided = arg;
+	struct dtx_group group;
+	int              rc;
 
-	if (owns->nr == owns->room)
-		return 1;
-	uuid_copy(owns->v[owns->nr++], uuid);
-	return 0;
-}
-
-static int
-count_cb(const uuid_t uuid, void *arg)
-{
-	(void)uuid;
-	++*(uint32_t *)arg;
-	return 0;
+	if (daos_obj_id_is_nil(oid.id_pub))
+		return 0;
+	rc = dtx_group_find(decided->child, oid.id_pub, oid.id_shard, &group);
+	if (rc != 0 || group.full_nr < MAX_OF(group.data_nr, 1u) || (group.member && !decided->as_member))
+		return rc;
+	if (group.member)
+		decided->own = MIN_OF(decided->own, epoch);
+	decided->v[decided->nr] = (struct dtx_ref){.id = *id, .epoch = epoch};
+	uuid_copy(decided->v[decided->nr++].cont, cont);
+	return decided->nr == DROP_NR ? 1 : 0;
 }
 
 MAY_YIELD static int
-owns_look(struct ds_pool_child *child, const struct dtx_member *from, struct owns *owns)
+prepared_abort(struct ds_pool_child *child, const struct dtx_ref *ref)
 {
-	uuid_t  *conts, after = {0};
-	uint32_t nr = 1;
-	int      rc = 0;
+	struct vos_cont *cont;
+	int              rc = vos_cont_open(child->spc_vos, ref->cont, &cont);
 
-	while (rc == 0 && nr > 0) {
-		rc = dtx_conts_of(child, from, after, &conts, &nr);
-		if (rc != 0)
-			return rc;
-		for (uint32_t i = 0; i < nr; i++)
-			for (uint32_t j = 0; j < owns->nr; j++)
-				owns->seen[j] = owns->seen[j] || uuid_compare(owns->v[j], conts[i]) == 0;
-		if (nr > 0)
-			uuid_copy(after, conts[nr - 1]);
-		free(conts);
+	if (rc == 0) {
+		rc = vos_dtx_abort(cont, &ref->id);
+		vos_cont_close(cont);
 	}
+	return rc == -DER_NONEXIST ? 0 : rc;
+}
+
+MAY_YIELD static int
+decided_drop(struct ds_pool_child *child, uint32_t version, bool as_member)
+{
+	struct decided *decided = malloc(sizeof(*decided));
+	int             rc;
+
+	if (decided == NULL)
+		return -DER_NOMEM;
+	do {
+		decided->child = child;
+		decided->as_member = as_member;
+		decided->own = DAOS_EPOCH_MAX;
+		decided->nr = 0;
+		rc = vos_pool_prepared_list(child->spc_vos, decided_cb, decided);
+		rc = MIN_OF(rc, 0);
+		if (rc == 0 && decided->own != DAOS_EPOCH_MAX) /* Some may be committed, so this target is about to lack them. */
+			rc = dtx_witness(child, version, POOL_USE_WRITE, decided->own);
+		for (uint32_t i = 0; i < decided->nr && rc == 0; i++)
+			rc = child->spc_pool->sp_map_version == version ? prepared_abort(child, &decided->v[i]) : -DER_AGAIN;
+	} while (rc == 0 && decided->nr > 0);
+	free(decided);
 	return rc;
 }
 
-/** Containers that were destroyed while the target was away: what it shared with others goes, as it went there. */
-MAY_YIELD static int
-destroyed_discard(struct ds_pool_child *child, const struct pool_map *map)
+static int
+earliest_cb(const uuid_t cont, const struct dtx_id *id, daos_epoch_t epoch, daos_unit_oid_t oid, void *arg)
 {
-	struct owns      owns = {0};
-	struct vos_cont *cont;
-	bool             asked = false;
-	int              rc = MIN_OF(vos_cont_list(child->spc_vos, count_cb, &owns.room), 0);
+	daos_epoch_t *earliest = arg;
 
-	owns.v = calloc(owns.room + 1, sizeof(*owns.v));
-	owns.seen = calloc(owns.room + 1, sizeof(*owns.seen));
-	if (owns.v == NULL || owns.seen == NULL)
-		rc = -DER_NOMEM;
-	if (rc == 0)
-		rc = MIN_OF(vos_cont_list(child->spc_vos, owns_cb, &owns), 0);
-	for (uint32_t i = 0; i < pool_map_target_nr(map) && rc == 0; i++) {
-		const struct pool_target *tgt = pool_map_target(map, i);
+	*earliest = MIN_OF(*earliest, epoch);
+	return 0;
+}
 
-		if ((tgt->status & PO_ST_HAS_ALL) == 0)
-			continue;
-		asked = true;
-		rc = owns_look(child, &(struct dtx_member){tgt->rank, tgt->tgt_idx}, &owns);
-	}
-	D_ASSERT(owns.nr <= owns.room);
-	for (uint32_t i = 0; i < owns.nr && rc == 0 && asked; i++) {
-		if (owns.seen[i] || vos_cont_open(child->spc_vos, owns.v[i], &cont) != 0)
-			continue;
-		rc = dtx_objs_discard(child, cont, DTX_SHARED);
-		vos_cont_close(cont);
-	}
-	free(owns.v);
-	free(owns.seen);
+/** The epoch before which the returning target has all writes of its groups. 0: it has to compare all its data. */
+static int
+whole_to_find(struct ds_pool_child *child, daos_epoch_t since, daos_epoch_t *ret_epoch)
+{
+	struct pool_map          *map = ds_pool_map_get(child->spc_pool);
+	const struct pool_target *own = map == NULL ? NULL : pool_map_find(map, dtx_member_self(child).rank, child->spc_tgt_idx);
+	daos_epoch_t              epoch = MIN_OF(since, vos_pool_whole_to(child->spc_vos));
+	int                       rc = vos_pool_prepared_list(child->spc_vos, earliest_cb, &epoch);
+
+	/* It has lost its data, or its groups may be others than when it left. */
+	if (own == NULL || own->fseq <= 1 || own->fseq < pool_map_moved(map) || pool_map_has_history(map))
+		epoch = 0;
+	if (epoch != DAOS_EPOCH_MAX && vos_pool_merged_max(child->spc_vos) >= epoch)
+		epoch = 0;
+	pool_map_decref(map);
+	*ret_epoch = epoch;
+	return rc;
+}
+
+static int
+ready_set(struct ds_pool_child *child, uint32_t version, daos_epoch_t whole_to, int rc)
+{
+	struct dtx_tgt *tgt = child->spc_dtx;
+
+	if (rc == 0 && child->spc_pool->sp_map_version != version)
+		rc = -DER_AGAIN;
+	tgt->ready = rc == 0;
+	tgt->ready_at = version;
+	tgt->whole_to = whole_to;
+	tgt->fill_epoch = 0;
 	return rc;
 }
 
 MAY_YIELD int
-dtx_target_empty(struct ds_pool_child *child)
+dtx_target_return(struct ds_pool_child *child, daos_epoch_t since)
 {
-	struct dtx_ref   at = {0};
-	struct vos_cont *cont;
-	uint32_t         version = child->spc_pool->sp_map_version;
-	daos_epoch_t     whole_to = 0;
-	struct pool_map *map = ds_pool_map_get(child->spc_pool);
-	bool             stirred = map != NULL && pool_map_stirred(map) != 0;
-	int              rc;
+	uint32_t     version = child->spc_pool->sp_map_version;
+	daos_epoch_t whole_to = 0;
+	int          rc;
 
 	D_ASSERT(child->spc_tgt_idx == (uint32_t)dss_self()->dx_tgt_id);
-	pool_map_decref(map);
-	if (child->spc_dtx->emptied && child->spc_dtx->emptied_at == version)
-		return 0;
-	child->spc_dtx->emptied = false; /* it may have been filled for a while, and missed changes since */
-	child->spc_dtx->filled = false;
 	if ((own_status(child) & (PO_ST_FAILED | PO_COMP_ST_NEW)) == 0)
 		return -DER_BUSY;
-	rc = dtx_whole_reckon(child, &whole_to);
+	child->spc_dtx->ready = false; /* It may have been filled for a while, and have missed writes since. */
+	child->spc_dtx->filled = false;
+	dtx_ask_leaders(child->spc_dtx);
+	rc = whole_to_find(child, since, &whole_to);
+	if (rc == 0) /* The epochs of the prepared writes are part of this, so it has to be durable before they go. */
+		rc = vos_pool_set_whole_to(child->spc_vos, whole_to);
 	if (rc == 0)
-		rc = vos_pool_set_whole_to(child->spc_vos, whole_to); /* before anything is taken away by it */
-	while (rc == 0 && dtx_next_cont(child, &at)) {
-		rc = vos_cont_open(child->spc_vos, at.cont, &cont);
-		if (rc == -DER_NONEXIST) {
-			rc = 0;
-			continue;
-		}
-		if (rc != 0)
-			break;
-		rc = dtx_prepared_drop(child, cont, at.cont, DTX_SHARED);
-		if (rc == 0 && (whole_to == 0 || stirred)) /* of what had moved away the others were cleaned without it */
-			rc = dtx_objs_discard(child, cont, whole_to == 0 ? DTX_SHARED : DTX_FOREIGN);
-		vos_cont_close(cont);
-	}
-	map = rc == 0 && whole_to != 0 ? ds_pool_map_get(child->spc_pool) : NULL;
-	if (map != NULL) {
-		rc = destroyed_discard(child, map);
-		pool_map_decref(map);
-	}
-	if (rc == 0 && child->spc_pool->sp_map_version != version)
-		rc = -DER_AGAIN;
-	if (rc != 0)
-		D_INFO("pool " DF_UUID ": target %u can't be emptied yet: " DF_RC, DP_UUID(child->spc_pool->sp_uuid),
-		       child->spc_tgt_idx, DP_RC(rc));
-	child->spc_dtx->emptied = rc == 0;
-	child->spc_dtx->emptied_at = version;
-	child->spc_dtx->whole_to = whole_to;
-	child->spc_dtx->fill_epoch = 0;
-	return rc;
+		rc = decided_drop(child, version, true);
+	return ready_set(child, version, whole_to, rc);
+}
+
+MAY_YIELD int
+dtx_target_ready(struct ds_pool_child *child)
+{
+	uint32_t version = child->spc_pool->sp_map_version;
+
+	D_ASSERT(child->spc_tgt_idx == (uint32_t)dss_self()->dx_tgt_id);
+	if (child->spc_pool->sp_moving)
+		return -DER_BUSY;
+	if (child->spc_dtx->ready && child->spc_dtx->ready_at == version)
+		return 0;
+	child->spc_dtx->ready = false;
+	return ready_set(child, version, 0, decided_drop(child, version, false));
 }
 
 /* ---- what those who are filled ask for ---- */
@@ -278,6 +319,22 @@ undecided_cb(const uuid_t cont, const struct dtx_id *id, daos_epoch_t epoch, dao
 }
 
 MAY_YIELD int
+dtx_settle_through(struct ds_pool_child *child, const uuid_t cont, daos_epoch_t epoch)
+{
+	struct dtx_tgt *tgt = child->spc_dtx;
+	struct dtx_ref  up_to = {.epoch = epoch};
+	int             rc;
+
+	uuid_copy(up_to.cont, cont);
+	dtx_marks_floor(tgt, epoch);
+	if (child->spc_pool->sp_moving)
+		dtx_plain_await(tgt);
+	dtx_changes_await(tgt, cont, epoch);
+	rc = dtx_settle(tgt);
+	return rc != 0 ? rc : vos_pool_prepared_list(child->spc_vos, undecided_cb, &(struct undecided){tgt, &up_to});
+}
+
+MAY_YIELD int
 dtx_answer_ids(struct dtx_tgt *tgt, crt_rpc_t *rpc)
 {
 	const struct dtx_call_in *in = rpc->cr_input;
@@ -290,13 +347,7 @@ dtx_answer_ids(struct dtx_tgt *tgt, crt_rpc_t *rpc)
 		return -DER_PROTO;
 	if (ids.v == NULL)
 		return -DER_NOMEM;
-	/* What is of before the fill epoch has an end first: the lists of objects that follow are complete. */
-	if (tgt->child->spc_pool->sp_moving)
-		dtx_plain_await(tgt);
-	dtx_changes_await(tgt, ids.after->cont, ids.after->epoch);
-	rc = dtx_settle(tgt);
-	if (rc == 0)
-		rc = vos_pool_prepared_list(tgt->child->spc_vos, undecided_cb, &(struct undecided){tgt, ids.after});
+	rc = dtx_settle_through(tgt->child, ids.after->cont, ids.after->epoch);
 	if (rc == 0)
 		rc = vos_cont_open(tgt->child->spc_vos, ids.after->cont, &cont);
 	if (rc != 0)
@@ -318,13 +369,15 @@ dtx_answer_merged(struct dtx_tgt *tgt, crt_rpc_t *rpc)
 
 	if (ref == NULL || in->refs.iov_len != sizeof(*ref))
 		return ref == NULL ? -DER_NOMEM : -DER_PROTO;
+	if (ds_pool_round_has_ended(tgt->child->spc_pool)) /* A copy asks this last. The data may have changed under it. */
+		return -DER_AGAIN;
 	memcpy(ref, in->refs.iov_buf, sizeof(*ref));
 	rc = vos_cont_open(tgt->child->spc_vos, ref->cont, &cont);
 	if (rc != 0)
 		return rc == -DER_NONEXIST ? 0 : rc;
 	vos_cont_query(cont, &info);
 	vos_cont_close(cont);
-	ref->epoch = info.hae;
+	ref->epoch = info.floor;
 	d_iov_set(&((struct dtx_call_out *)rpc->cr_output)->refs, ref, sizeof(*ref));
 	return 0;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * Ids that nobody will tell us to forget: their leader has ended before it could, or they came with a copy. Which of them
- * somebody may still ask for, no single target knows; the pool's service finds it out (pool/pool_svc_forget.c).
+ * somebody may still ask for, no single target knows; the pool's service finds it out (rebuild/rebuild_forget.c).
  */
 #define D_LOGFAC LOG_FAC_DTX
 #include <daos_errno.h>

@@ -84,10 +84,10 @@ struct dtx_gone {
 	daos_epoch_t  epoch;
 };
 
-/** What targets that are out of service lack: dtx_apart.c. */
-struct dtx_apart {
-	uint32_t     from;  /**< version of the map since which that is noted; 0: not yet */
-	daos_epoch_t since; /**< no change that was committed without them is earlier */
+/** What the pool service has stored about this target's work (dtx_witness.c). */
+struct dtx_report {
+	uint32_t     version;
+	daos_epoch_t epoch; /**< It covers the writes from this epoch on. */
 };
 
 /** Has this target gone back in time? See dtx_rewind.c. The order of the states matters. */
@@ -140,29 +140,21 @@ struct dtx_tgt {
 	struct hlc_past       past;
 	struct dtx_marks     *marks;         /**< dtx_marks.c; NULL: no transaction was here */
 	uint32_t              plain_nr;      /**< changes under way that are not led */
-	bool                  emptied;       /**< nothing wrong is here of groups that it gets: dtx_fill.c, dtx_discard.c */
-	uint32_t              emptied_at;    /**< version of the map then */
+	bool                  ready;         /**< It may be a member that lacks data (dtx_fill.c). */
+	uint32_t              ready_at;      /**< The version of the map under which it got ready. */
 	uint32_t              drain_refused; /**< version of the map under which that was said last */
 	uint32_t              widest;        /**< what dtx_target_widest() says, */
 	uint64_t              widest_until_ns;
 	daos_epoch_t          fill_epoch; /**< what is older comes by copying; 0: not known yet */
-	daos_epoch_t          whole_to;   /**< emptied: of before this epoch it has everything */
+	daos_epoch_t          whole_to;   /**< ready: of before this epoch it has everything */
 	bool                  filled;     /**< it has everything, but the map does not say so yet */
-	struct dtx_apart      apart;
+	struct dtx_report     reports[POOL_USE_NR];
+	struct ult_mutex      report_lock;
 };
 
 /* dtx_module.c */
 /** Until no change of @cont with an epoch at or before @epoch is under way that is led here. */
 MAY_YIELD void dtx_changes_await(struct dtx_tgt *tgt, const uuid_t cont, uint64_t epoch);
-
-/* dtx_apart.c */
-/** A change is committed here, or will be in a moment. */
-void dtx_apart_note(struct dtx_tgt *tgt, daos_epoch_t epoch);
-/** This target was out itself, and gets changes again from the present map on. */
-void dtx_apart_forget(struct dtx_tgt *tgt);
-int  dtx_answer_lacks(struct dtx_tgt *tgt, crt_rpc_t *rpc);
-/** It returns: of before *@ret_epoch it has everything. 0: it needs all anew. */
-MAY_YIELD int dtx_whole_reckon(struct ds_pool_child *child, daos_epoch_t *ret_epoch) MUST_CHECK;
 
 /* dtx_place.c */
 void dtx_places_free(struct dtx_tgt *tgt);
@@ -252,15 +244,8 @@ int dtx_filling_state(const struct dtx_tgt *tgt, const struct dtx_ref *ref, uint
 int dtx_answer_conts(struct dtx_tgt *tgt, crt_rpc_t *rpc) MUST_CHECK;
 MAY_YIELD int dtx_answer_ids(struct dtx_tgt *tgt, crt_rpc_t *rpc) MUST_CHECK;
 int dtx_answer_merged(struct dtx_tgt *tgt, crt_rpc_t *rpc);
-
-/* dtx_discard.c */
 /** The container of this target after at->cont (zeroed: the first), to there. False: there is none. */
 bool dtx_next_cont(const struct ds_pool_child *child, struct dtx_ref *at);
-enum dtx_discard { DTX_SHARED /**< all that others have, too */, DTX_FOREIGN /**< of groups that this target is no member of */ };
-MAY_YIELD int dtx_objs_discard(struct ds_pool_child *child, struct vos_cont *cont, enum dtx_discard which) MUST_CHECK;
-/** What is prepared was ended by the others. */
-MAY_YIELD int dtx_prepared_drop(struct ds_pool_child *child, struct vos_cont *cont, const uuid_t uuid,
-				enum dtx_discard which) MUST_CHECK;
 
 /* dtx_member.c */
 MAY_YIELD void dtx_call_handler(crt_rpc_t *rpc);
@@ -283,6 +268,8 @@ MAY_YIELD int dtx_take_over(struct dtx_tgt *tgt, const struct dtx_group *group) 
 MAY_YIELD int dtx_settle(struct dtx_tgt *tgt) MUST_CHECK;
 /** The same for one change that this target's group decides. */
 MAY_YIELD int dtx_settle_one(struct dtx_tgt *tgt, const struct dtx_ref *refs, uint32_t nr) MUST_CHECK;
+/** Asks the leaders once about all writes that are prepared here, and commits those that they have committed. */
+MAY_YIELD void dtx_ask_leaders(struct dtx_tgt *tgt);
 /** Something is prepared here: should it stay so, its leader is asked. */
 void dtx_look_after(struct dtx_tgt *tgt);
 

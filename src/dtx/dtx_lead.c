@@ -200,7 +200,9 @@ why_short(struct ds_pool_child *child, daos_unit_oid_t oid)
 	struct dtx_cells cells;
 	int              rc = dtx_cells_find(child, oid, &cells);
 
-	return rc == 0 && dtx_cells_check(&cells) == -DER_RF ? -DER_RF : -DER_AGAIN;
+	if (rc == 0)
+		rc = dtx_cells_check(&cells);
+	return rc == -DER_RF || rc == -DER_DATA_LOSS ? rc : -DER_AGAIN;
 }
 
 MAY_YIELD int
@@ -237,6 +239,8 @@ dtx_lead_begin(struct dtx_lead *lead, struct ds_cont_hdl *hdl, const struct dtx_
 {
 	int rc = dtx_lead_prepare(lead, hdl, id, oid, dkey);
 
+	if (rc == 0 && lead->group.lacks) /* A leader without other members commits the write in one step. */
+		rc = dtx_witness(hdl->sch_pool, lead->group.version, POOL_USE_WRITE, hlc_get(dss_hlc(hdl->sch_pool->spc_pool->sp_engine)));
 	if (rc == 0)
 		rc = attempt_open(lead->tgt, &lead->att);
 	if (rc == 0 && conditional)
@@ -464,9 +468,11 @@ all_have_it(struct dtx_lead *lead, uint32_t csum)
 		if (rc != 0)
 			return rc;
 		dtx_wait_before(lead->tgt, &lead->att);
+		if (lead->group.lacks)
+			rc = dtx_witness(lead->tgt->child, lead->group.version, POOL_USE_WRITE, lead->att.epoch);
 		dtx_hold(lead->tgt);
 	} while (lead->group.version != lead->tgt->child->spc_pool->sp_map_version);
-	return 0;
+	return rc;
 }
 
 static enum dtx_needs
@@ -484,7 +490,6 @@ commit(struct dtx_lead *lead)
 	struct dtx_ref ref = ref_of(&lead->att);
 	int            rc;
 
-	dtx_apart_note(lead->tgt, lead->att.epoch);
 	dtx_mark_changed(lead->tgt, &lead->att);
 	if (lead->ops != NULL && lead->ops->stored != NULL)
 		lead->ops->stored(lead->arg);
@@ -530,10 +535,8 @@ dtx_lead_end(struct dtx_lead *lead, int rc, uint32_t csum)
 	if (lead->asks == NULL && lead->ops != NULL && rc == 0)
 		rc = -DER_NOMEM;
 	if (lead->ops == NULL) { /* nobody else knows of it */
-		if (rc == 0)
-			dtx_hold(lead->tgt);
 		if (rc == 0) {
-			dtx_apart_note(lead->tgt, lead->att.epoch);
+			dtx_hold(lead->tgt);
 			dtx_mark_changed(lead->tgt, &lead->att);
 			lead->told = dtx_tell_committed(lead->tgt, &lead->group, &ref, needs_of(lead));
 		}

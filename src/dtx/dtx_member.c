@@ -77,7 +77,6 @@ commit_some(struct dtx_tgt *tgt, struct vos_cont *cont, struct refs refs)
 	for (uint32_t i = 0; i < refs.nr; i++) {
 		if (dtx_ref_state(cont, &refs.v[i]) == DTX_REF_UNKNOWN)
 			continue;
-		dtx_apart_note(tgt, refs.v[i].epoch);
 		ids[nr++] = refs.v[i].id;
 	}
 	rc = vos_dtx_commit_many(cont, ids, nr, rcs);
@@ -276,6 +275,8 @@ serve(struct dtx_tgt *tgt, crt_rpc_t *rpc)
 	rc = admit_call(tgt, rpc, refs);
 	if (rc == 0 && dtx_target_is_stale(tgt->child))
 		rc = -DER_AGAIN;
+	if (rc == 0 && (in->op == DTX_QUERY || in->op == DTX_DROP) && tgt->child->spc_pool->sp_degraded)
+		rc = dtx_witness(tgt->child, in->map_version, POOL_USE_WRITE, DAOS_EPOCH_MAX); /* The leader reports the epoch. */
 	if (rc != 0)
 		return rc;
 	switch (in->op) {
@@ -300,6 +301,7 @@ serve(struct dtx_tgt *tgt, crt_rpc_t *rpc)
 		return dtx_part_told(tgt, refs.v, refs.nr);
 	case DTX_PING:
 	case DTX_KNOWS:
+	case DTX_LACKS:
 		return 0;
 	case DTX_CONTS:
 		return dtx_answer_conts(tgt, rpc);
@@ -307,8 +309,6 @@ serve(struct dtx_tgt *tgt, crt_rpc_t *rpc)
 		return dtx_answer_ids(tgt, rpc);
 	case DTX_MERGED:
 		return dtx_answer_merged(tgt, rpc);
-	case DTX_LACKS:
-		return dtx_answer_lacks(tgt, rpc);
 	default:
 		return -DER_PROTO;
 	}

@@ -71,6 +71,7 @@ child_open(struct ds_pool_child *child)
 	d_list_init(&tgt->resolving);
 	ult_mutex_init(&tgt->settle_lock);
 	ult_mutex_init(&tgt->held_lock);
+	ult_mutex_init(&tgt->report_lock);
 	ult_cond_init(&tgt->held);
 	ult_eventual_init(&tgt->stop);
 	child->spc_dtx = tgt;
@@ -155,8 +156,6 @@ static const struct ds_pool_dtx_ops pool_ops = {.child_open = child_open,
 						.child_close = child_close,
 						.child_gone = child_gone,
 						.child_settle = child_settle,
-						.child_empty = dtx_target_empty,
-						.child_clean = dtx_target_clean,
 						.child_widest = dtx_target_widest,
 						.child_told = child_told,
 						.child_ids_look = dtx_ids_look,

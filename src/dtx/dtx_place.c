@@ -9,6 +9,7 @@
 #include <string.h>
 #include "base/planted.h"
 #include "dtx/dtx_internal.h"
+#include "placement/pool_history.h"
 
 static struct dtx_place *
 place_of(struct dtx_tgt *tgt, daos_obj_id_t oid)
@@ -131,7 +132,8 @@ shard_returns(struct ds_pool *pool, const struct pl_layout *lo, const struct pl_
 {
 	struct pool_map          *map = (shard->status & PO_ST_FAILED) == 0 ? NULL : ds_pool_map_get(pool);
 	const struct pool_target *tgt = map == NULL ? NULL : pool_map_target(map, shard->tgt_id);
-	bool                      returns = tgt != NULL && !tgt->held && !tgt->given_up && !(tgt->now.out & PO_SIZE(lo->copy_nr));
+	bool                      returns = tgt != NULL && !tgt->held && !tgt->given_up &&
+		       (pool_map_has_history(map) ? shard->needed : !(tgt->now.out & PO_SIZE(lo->copy_nr)));
 
 	if (map != NULL)
 		pool_map_decref(map);
@@ -150,7 +152,10 @@ dtx_cells_find(struct ds_pool_child *child, daos_unit_oid_t oid, struct dtx_cell
 	if (rc != 0)
 		return rc;
 	D_ASSERT(lo->grp_size <= DTX_SLOT_MAX);
-	*ret_cells = (struct dtx_cells){.version = lo->map_version, .data_nr = lo->data_nr, .slot_nr = lo->grp_size};
+	*ret_cells = (struct dtx_cells){.version = lo->map_version,
+					.data_nr = lo->data_nr,
+					.slot_nr = lo->grp_size,
+					.lost = pl_group_state(lo, uoid_grp(oid.id_shard)) == PL_GROUP_LOST};
 	for (uint32_t i = 0; i < lo->grp_size; i++) {
 		const struct pl_shard *shard = &lo->shards[uoid_grp(oid.id_shard) * lo->grp_size + i];
 		bool                   full = pl_shard_has_cells(lo, shard);
@@ -174,6 +179,8 @@ dtx_cells_check(const struct dtx_cells *cells)
 {
 	if ((uint32_t)__builtin_popcount(cells->full) >= cells->data_nr)
 		return 0;
+	if (cells->lost)
+		return -DER_DATA_LOSS;
 	return (uint32_t)__builtin_popcount(cells->full | cells->returns) >= cells->data_nr ? -DER_AGAIN : -DER_RF;
 }
 
@@ -198,6 +205,8 @@ dtx_group_find(struct ds_pool_child *child, daos_obj_id_t oid, uint32_t grp, str
 	ret_group->version = lo->map_version;
 	ret_group->leader = leader != NULL ? member_of(leader) : (struct dtx_member){.rank = CRT_NO_RANK};
 	ret_group->leads = ret_group->leader.rank == self.rank && ret_group->leader.tgt_idx == self.tgt_idx;
+	for (const struct pl_shard *shard = &lo->shards[grp * lo->grp_size]; shard < &lo->shards[(grp + 1) * lo->grp_size]; shard++)
+		ret_group->lacks |= (cells || shard->keeps) && (shard->status & PO_ST_SERVES) == 0;
 	if (cells)
 		add_holders(lo, grp, &self, ret_group);
 	for (int full = 1; !cells && full >= D_PLANTED(D_PLANTED_NOT_LIVE); full--) {

@@ -29,8 +29,7 @@ enum dtx_op {
 	DTX_OUTCOME,   /**< to the leader of the group that decides a transaction: what became of it? Answers with its state */
 	DTX_END,       /**< to the leader of a part: the outcome, as its state. Answered when the part has ended there */
 	DTX_MERGED,    /**< answers with the epoch up to which the container of the first ref was aggregated here */
-	DTX_LACKS,     /**< from one that left with the map version in the first ref's epoch: since when may it lack changes?
-			  The clock of that ref's id is the earliest epoch that it knows of itself, or 0 */
+	DTX_LACKS,     /**< Only release 3480b63 sends this. The reply is empty, so the returning target copies everything. */
 	DTX_KNOWS,     /**< answered when the sender's version of the map is known. It gives no right to read */
 	DTX_CONFIRMED, /**< answers, under any map, with the highest epoch that the sender has confirmed as durable: dtx_rewind.c.
 			  A ref, if there is one, confirms its epoch */

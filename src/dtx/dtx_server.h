@@ -35,6 +35,7 @@ struct dtx_group {
 	bool              member;  /**< this target is one, whatever its state */
 	bool              full;    /**< this target has all of the group's data */
 	bool              leads;   /**< this target does */
+	bool              lacks;   /**< A member takes no part, because it is out of service or has missed writes. */
 	struct dtx_member leader;  /**< who does; rank CRT_NO_RANK: nobody is left */
 	uint32_t          nr;      /**< others than this target */
 	uint32_t          full_nr; /**< of those; they come first */
@@ -56,11 +57,12 @@ struct dtx_cells {
 	uint32_t          returns; /**< others, whose members come back by themselves */
 	uint32_t          own;     /**< slots whose cells this target stores: one, and while data moves perhaps another */
 	uint32_t          fills;   /**< of those, which it is being filled with */
+	bool              lost;    /**< PL_GROUP_LOST */
 	struct dtx_member members[DTX_SLOT_MAX];
 };
 /** @oid: any shard of the group. Errors as above. */
 int dtx_cells_find(struct ds_pool_child *child, daos_unit_oid_t oid, struct dtx_cells *ret_cells) MUST_CHECK;
-/** Are enough members full? AGAIN they will be | RF not until somebody reintegrates one */
+/** Are enough members full? AGAIN they will be | RF not until somebody reintegrates one | DATA_LOSS */
 int dtx_cells_check(const struct dtx_cells *cells) MUST_CHECK;
 
 /** A change, as its group's leader sees it. Lives on the stack of the ULT that carries it out. */
@@ -202,28 +204,32 @@ void dtx_asked_by(struct ds_pool_child *child, const struct dtx_member *leader);
 MAY_YIELD void dtx_answering(struct ds_pool_child *child, const struct dtx_member *leader, uint32_t life);
 
 /**
- * A target that comes back lacks changes of what several store. While it is out of service it finds out from which epoch on,
- * and takes away what may be wrong: all, if nobody knows. Then the map says that it is being filled, and it takes changes;
- * fill_epoch is later than all that were given before that.
- * Errors: BUSY the map says that it serves | AGAIN | those of VOS
+ * This target is about to do @use in a group that lacks a member, at @epoch or later. The pool service stores that first.
+ * Errors: AGAIN the service does not answer, or the map is no longer of @version
  */
-MAY_YIELD int dtx_target_empty(struct ds_pool_child *child) MUST_CHECK;
-/** *@ret_since: changes of before this epoch are here. UNINIT: it was not emptied since its engine started. */
+MAY_YIELD int dtx_witness(struct ds_pool_child *child, uint32_t version, enum pool_use use, daos_epoch_t epoch) MUST_CHECK;
+
+/**
+ * An excluded or new target gets ready to return. It drops the prepared writes that others have decided, and keeps all its data.
+ * @since: the pool service knows of no earlier write without it; 0: unknown. Errors: BUSY it is in service | AGAIN | those of VOS
+ */
+MAY_YIELD int dtx_target_return(struct ds_pool_child *child, daos_epoch_t since) MUST_CHECK;
+/** A target in service gets ready to receive data of further groups. Errors: BUSY data moves | AGAIN | those of VOS */
+MAY_YIELD int dtx_target_ready(struct ds_pool_child *child) MUST_CHECK;
+/**
+ * The target begins to copy all writes up to @fill_epoch. It has those before *@ret_since already; 0: unknown.
+ * Errors: UNINIT it has not got ready since its engine started | AGAIN it has nothing to copy under its map
+ */
 int dtx_target_fill_begin(struct ds_pool_child *child, daos_epoch_t fill_epoch, daos_epoch_t *ret_since) MUST_CHECK;
-/** Take away what is here of groups that have their data elsewhere. After that the target may get data of others. Errors: BUSY data
- *  moves | NOSPACE it is to be drained, and has cells that would find no place | AGAIN | those of VOS */
-MAY_YIELD int dtx_target_clean(struct ds_pool_child *child) MUST_CHECK;
+/** It has copied everything. Errors: AGAIN an old write is still prepared here */
+int dtx_target_filled(struct ds_pool_child *child) MUST_CHECK;
+/** Ends all writes up to @epoch in the groups of @cont that this target leads, and admits no further ones. Errors: AGAIN */
+MAY_YIELD int dtx_settle_through(struct ds_pool_child *child, const uuid_t cont, daos_epoch_t epoch) MUST_CHECK;
 /** ds_pool_dtx_ops.child_widest */
 MAY_YIELD uint32_t dtx_target_widest(struct ds_pool_child *child);
-/** It has everything. */
-void dtx_target_filled(struct ds_pool_child *child);
-/**
- * From which epoch on a target that left with version @version of the map may lack changes of @from; 0: nobody knows.
- * @param known  it copies from there on in any case: 0 is the answer, too, if @from has merged versions since
- */
-MAY_YIELD int dtx_lacks_of(struct ds_pool_child *child, const struct dtx_member *from, uint32_t version, daos_epoch_t known,
-			   daos_epoch_t *ret_epoch) MUST_CHECK;
-/** Being filled, and not emptied: it may take nothing. */
+/** Can the target be drained? Errors: NOSPACE it has cells that would find no place | AGAIN | those of VOS */
+MAY_YIELD int dtx_drain_check(struct ds_pool_child *child) MUST_CHECK;
+/** The target is UP, but has not got ready since its engine started. It may take no writes. */
 bool dtx_target_is_stale(const struct ds_pool_child *child);
 /** The same for its part in one group. */
 bool dtx_member_is_stale(const struct ds_pool_child *child, const struct dtx_group *group);

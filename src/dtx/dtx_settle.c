@@ -93,8 +93,13 @@ dtx_drop_everywhere(struct dtx_tgt *tgt, const struct dtx_group *group, struct v
 	struct dtx_group now = *group;
 	int              rc = 0;
 
-	for (uint32_t i = 0; i < now.nr && rc == 0; i++) {
-		rc = call_until(tgt, now.version, &now.others[i], DTX_DROP, ref, 1, NULL);
+	for (uint32_t i = 0; i <= now.nr && rc == 0; i++) {
+		if (i == 0) /* An absent member may have the write, and would commit it if it took over. */
+			rc = now.lacks ? dtx_witness(tgt->child, now.version, POOL_USE_WRITE, DAOS_EPOCH_MAX) : 0;
+		else
+			rc = call_until(tgt, now.version, &now.others[i - 1], DTX_DROP, ref, 1, NULL);
+		if (rc == -DER_AGAIN && map_is(tgt, now.version))
+			return rc;
 		if (rc != -DER_AGAIN)
 			continue;
 		rc = dtx_group_find(tgt->child, oid.id_pub, oid.id_shard, &now); /* from the beginning: a member may be new */
@@ -185,6 +190,8 @@ left_commit(struct dtx_tgt *tgt, const struct dtx_group *group, struct vos_cont 
 {
 	int rc = vos_cont_wait_durable(cont);
 
+	if (rc == 0 && (group->lacks || group->nr > group->full_nr))
+		rc = dtx_witness(tgt->child, group->version, POOL_USE_SETTLE, ref->epoch);
 	if (rc != 0)
 		return rc;
 	dtx_hold(tgt);
@@ -192,7 +199,6 @@ left_commit(struct dtx_tgt *tgt, const struct dtx_group *group, struct vos_cont 
 		return tgt->stopping ? -DER_SHUTDOWN : -DER_AGAIN;
 	if (dtx_ref_state(cont, ref) == DTX_REF_UNKNOWN)
 		return 0;
-	dtx_apart_note(tgt, ref->epoch);
 	rc = vos_dtx_commit_async(cont, &ref->id);
 	if (rc == 0)
 		(void)dtx_tell_committed(tgt, group, ref, needs);
@@ -387,6 +393,18 @@ dtx_take_over(struct dtx_tgt *tgt, const struct dtx_group *group)
 
 /* ---- what stays prepared ---- */
 
+/** The leader does not know the write. If it has not waited for this target, it may have committed it and forgotten its ID. */
+MAY_YIELD static int
+unknown_drop(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_ref *ref, const struct dtx_group *group)
+{
+	int rc;
+
+	if (!dtx_target_is_told(tgt->child)) /* dtx_target_return() notes the epoch first. */
+		return 0;
+	rc = group->member && !group->full ? dtx_witness(tgt->child, group->version, POOL_USE_WRITE, DAOS_EPOCH_MAX) : 0;
+	return rc != 0 || dtx_ref_state(cont, ref) != DTX_REF_PREPARED ? rc : vos_dtx_abort(cont, &ref->id);
+}
+
 /** A leader has not told the end of it: it died, or the news did. */
 MAY_YIELD static int
 ask_leader(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_ref *ref)
@@ -408,9 +426,8 @@ ask_leader(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_ref *ref
 	crt_req_decref(rpc);
 	if (!map_is(tgt, group.version) || dtx_ref_state(cont, ref) != DTX_REF_PREPARED || state == DTX_REF_PREPARED)
 		return 0;
-	if (state != DTX_REF_COMMITTED) /* or forgotten, if this target was not waited for: dtx_apart.c, invariant 3 */
-		return dtx_target_is_told(tgt->child) ? vos_dtx_abort(cont, &ref->id) : 0;
-	dtx_apart_note(tgt, ref->epoch);
+	if (state != DTX_REF_COMMITTED)
+		return unknown_drop(tgt, cont, ref, &group);
 	return vos_dtx_commit(cont, &ref->id);
 }
 
@@ -431,7 +448,6 @@ dtx_catch_up(struct ds_pool_child *child, struct vos_cont *cont, const uuid_t uu
 	if (group.leads) { /* others have to hear of its end from here */
 		rc = dtx_settle_one(tgt, &ref, 1);
 	} else if (ref.epoch == epoch) { /* no two changes of a dkey have one epoch */
-		dtx_apart_note(tgt, epoch);
 		rc = vos_dtx_commit_async(cont, id);
 	} else {
 		rc = ask_leader(tgt, cont, &ref);
@@ -464,6 +480,16 @@ ask_leaders(struct dtx_tgt *tgt, const struct left *before)
 			(void)!ask_leader(tgt, cont, &before->v[i]);
 		vos_cont_close(cont);
 	}
+}
+
+MAY_YIELD void
+dtx_ask_leaders(struct dtx_tgt *tgt)
+{
+	struct left left;
+
+	if (left_list(tgt, &left) == 0)
+		ask_leaders(tgt, &left);
+	free(left.v);
 }
 
 /** Looks at intervals, and ends when nothing is prepared. */

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 # All of libdaos, and an engine. Without libfabric: its drivers take a fifth of a second to load.
-embed_deps = client_deps + [engine_dep, pool_dep, container_dep, object_dep, ctl_cred_dep, jansson_dep]
+embed_deps = client_deps + [engine_dep, pool_dep, container_dep, rebuild_dep, ctl_cred_dep, jansson_dep]
 embed_lib = static_library('daos_embed_core', 'embed_api.c', 'embed_engine.c', 'embed_folder.c', 'embed_pools.c',
   '../control/server/server_db.c', include_directories: inc, dependencies: embed_deps, pic: true)
 embed_dep = declare_dependency(link_with: embed_lib, dependencies: embed_deps)

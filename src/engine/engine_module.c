@@ -4,7 +4,7 @@
  * itself (rdb and rsvc are linked into daos_engine), or from a shared object
  * libdaos_srv_<name>.so in a directory of DAOS_MODULE_PATH, by default ../<libdir>/daos_srv beside the
  * executable. Of the names of public DAOS' list vos and security are libraries here:
- * they are accepted and mean nothing. So is rebuild, which this version does not have, with a note.
+ * they are accepted and mean nothing. The module rebuild is loaded whenever pool and obj are.
  *
  * Invariants, checked by modules_check_invariants():
  *  1. mods[] is in load order. Init and setup run in that order; cleanup and fini run in reverse.
@@ -17,9 +17,9 @@
 #include "base/log.h"
 #include "engine/engine_internal.h"
 
-#define MODULES_DEFAULT "vos,rdb,rsvc,security,mgmt,dtx,pool,cont,obj"
+#define MODULES_DEFAULT "vos,rdb,rsvc,security,mgmt,dtx,pool,cont,obj,rebuild"
 
-static const char *const core_names[] = {"vos", "security", "rebuild"};
+static const char *const core_names[] = {"vos", "security"};
 
 static bool
 is_core_name(const char *name)
@@ -83,7 +83,7 @@ static void *
 open_shared(const char *name, char *err, size_t err_bytes)
 {
 	const char *path = getenv("DAOS_MODULE_PATH");
-	char        dirs[7 * PATH_MAX], exe[PATH_MAX], *save, *dir;
+	char        dirs[8 * PATH_MAX], exe[PATH_MAX], *save, *dir;
 	void       *dl = NULL;
 
 	err[0] = '\0';
@@ -92,8 +92,8 @@ open_shared(const char *name, char *err, size_t err_bytes)
 	else if (exe_dir(exe, sizeof(exe)))
 		/* installed; in a build tree, where each folder has its own */
 		snprintf(dirs, sizeof(dirs), "%s/../" ENGINE_LIBDIR "/daos_srv:%s/../mgmt:%s/../pool:%s/../container:%s/../dtx:"
-					     "%s/../object",
-			 exe, exe, exe, exe, exe, exe);
+					     "%s/../object:%s/../rebuild",
+			 exe, exe, exe, exe, exe, exe, exe);
 	else
 		return NULL;
 	for (dir = strtok_r(dirs, ":", &save); dir != NULL && dl == NULL;
@@ -173,6 +173,13 @@ add_module(struct engine *eng, const struct dss_module *mod, void *dl)
 	return 0;
 }
 
+/** The rebuild module needs the modules of pools and objects, and they need it. Lists of earlier releases name it or not, at will. */
+static bool
+wants_rebuild(const struct engine *eng)
+{
+	return eng->mod_by_id[CRT_MOD_POOL] != NULL && eng->mod_by_id[CRT_MOD_OBJ] != NULL && eng->mod_by_id[CRT_MOD_REBUILD] == NULL;
+}
+
 static int
 load_named(struct engine *eng, const struct engine_attr *attr, const char *name)
 {
@@ -182,11 +189,10 @@ load_named(struct engine *eng, const struct engine_attr *attr, const char *name)
 
 	if (attr->static_modules != NULL)
 		mod = find_static(attr->static_modules, name);
-	if (mod == NULL && is_core_name(name)) {
-		if (strcmp(name, "rebuild") == 0)
-			D_NOTE("%s: module rebuild is not in this version: what a target loses is not made anew", eng->name);
+	if (mod == NULL && is_core_name(name))
 		return 0;
-	}
+	if (strcmp(name, "rebuild") == 0 && !wants_rebuild(eng))
+		return 0;
 	if (mod == NULL && attr->static_modules != NULL) {
 		D_ERROR("%s: server module '%s' is not linked into this program", eng->name, name);
 		return -DER_NONEXIST;
@@ -213,6 +219,8 @@ load_list(struct engine *eng, const struct engine_attr *attr, const char *list)
 	for (name = strtok_r(copy, ", ", &save); name != NULL && rc == 0;
 	     name = strtok_r(NULL, ", ", &save))
 		rc = load_named(eng, attr, name);
+	if (rc == 0)
+		rc = load_named(eng, attr, "rebuild");
 	free(copy);
 	return rc;
 }

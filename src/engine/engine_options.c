@@ -45,7 +45,7 @@ usage(const char *prog)
 	       "  %s --format -n FILE --uuid UUID      format its devices\n"
 	       "  %s --erase -n FILE                   erase its devices\n\n"
 	       "  -m, --modules=LIST         server modules to load (default: vos,rdb,rsvc,security,mgmt,\n"
-	       "                             dtx,pool,cont,obj), from DAOS_MODULE_PATH or ../lib/daos_srv\n"
+	       "                             dtx,pool,cont,obj,rebuild), from DAOS_MODULE_PATH or ../lib/daos_srv\n"
 	       "  -t, --targets=NR           number of targets (default: cores minus 2, at least 1); alias: -c\n"
 	       "  -x, --xshelpernr=NR        total number of helper execution streams (default 0)\n"
 	       "  -f, --firstcore=CORE       bind execution streams to cores, starting with this core\n"

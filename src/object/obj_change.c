@@ -205,7 +205,7 @@ obj_change_run(struct obj_call *call, const struct obj_body *body)
 /* ---- a member's part ---- */
 
 /** Is the request the group's leader's, and under our map? */
-static int
+MAY_YIELD static int
 check_leader(struct obj_call *call)
 {
 	struct ds_pool  *pool = call->hdl->sch_pool->spc_pool;
@@ -228,6 +228,8 @@ check_leader(struct obj_call *call)
 	if (rc == 0 && dtx_member_is_stale(call->hdl->sch_pool, &group))
 		rc = -DER_AGAIN;
 	call->leader = group.leader;
+	if (rc == 0 && group.lacks)
+		rc = dtx_witness(call->hdl->sch_pool, version, POOL_USE_WRITE, DAOS_EPOCH_MAX); /* The leader reports the epoch. */
 	return rc;
 }
 

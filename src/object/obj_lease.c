@@ -223,13 +223,17 @@ is_roomy(const struct obj_call *call)
 
 /** Invariant 3. */
 static bool
-is_in_grace(const struct obj_call *call)
+cont_is_in_grace(struct obj_leases *ls, const struct vos_cont *vos)
 {
-	struct obj_leases *ls = &call->tls->leases;
-
 	if (ls->grace_ns != 0 && plat_boot_ns() >= ls->grace_ns)
 		ls->grace_ns = 0;
-	return ls->grace_ns != 0 && vos_cont_lent_before(obj_call_vos(call));
+	return ls->grace_ns != 0 && vos_cont_lent_before(vos);
+}
+
+static bool
+is_in_grace(const struct obj_call *call)
+{
+	return cont_is_in_grace(&call->tls->leases, obj_call_vos(call));
 }
 
 MAY_YIELD int
@@ -270,6 +274,17 @@ obj_lease_pass_copy(struct obj_call *call)
 	if (!call->hdl->sch_pool->spc_pool->sp_filling && !call->hdl->sch_pool->spc_pool->sp_moving)
 		return 0; /* a block is mended */
 	return cont_leases(&call->tls->leases, &key, false, true) > 0 || is_in_grace(call) ? -DER_AGAIN : 0;
+}
+
+int
+obj_leases_pass_scan(const struct ds_pool_child *child, const unsigned char cont[16], const struct vos_cont *vos)
+{
+	struct obj_leases *ls = obj_leases_own();
+	struct lease_key   key = {0};
+
+	uuid_copy(key.pool, child->spc_pool->sp_uuid);
+	uuid_copy(key.cont, cont);
+	return cont_leases(ls, &key, false, true) > 0 || cont_is_in_grace(ls, vos) ? -DER_AGAIN : 0;
 }
 
 void

@@ -53,3 +53,8 @@ void obj_lease_change_end(struct obj_call *call);
 MAY_YIELD void obj_leases_recall(struct obj_leases *ls, struct ds_pool_child *child, const unsigned char cont[16]);
 /** The same for all containers, and nothing is lent for a while: the engine is about to stop. */
 MAY_YIELD void obj_leases_settle(struct obj_leases *ls);
+/** The leases of the calling target. */
+struct obj_leases *obj_leases_own(void);
+struct vos_cont;
+/** A rebuild may give the container's groups other leaders, so this recalls their leases. AGAIN: some have not ended yet. */
+int obj_leases_pass_scan(const struct ds_pool_child *child, const unsigned char cont[16], const struct vos_cont *vos) MUST_CHECK;

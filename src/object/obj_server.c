@@ -85,6 +85,12 @@ tls_fini(struct dss_xstream *dx, void *data)
 static struct dss_module_key obj_module_key = {
     .name = "obj", .tags = DSS_HAS_TGT, .init = tls_init, .fini = tls_fini};
 
+struct obj_leases *
+obj_leases_own(void)
+{
+	return &((struct obj_tls *)dss_module_tls(&obj_module_key))->leases;
+}
+
 struct obj_pace *
 obj_pace_own(void)
 {
@@ -262,6 +268,8 @@ begin_copy(struct obj_call *call)
 	call->out->map_version = version;
 	call->epoch = call->in->epoch;
 	call->joint = true;
+	if (!for_user && ds_pool_round_has_ended(call->hdl->sch_pool->spc_pool)) /* Versions are being reclaimed. */
+		return -DER_AGAIN;
 	if (call->in->map_version == version)
 		return !for_user && UNLIKELY(obj_leases_matter(&call->tls->leases)) ? obj_lease_pass_copy(call) : 0;
 	if (call->in->map_version > version)
@@ -669,7 +677,7 @@ recall_leases(struct ds_pool_child *child, const uuid_t cont)
 }
 
 static const struct ds_pool_obj_ops pool_ops = {
-	.fill = obj_fill_target, .read_copy = obj_peer_read_any, .has_users = has_users, .recall = recall_leases};
+	.read_copy = obj_peer_read_any, .has_users = has_users, .recall = recall_leases};
 
 /** The modules below are set up by now. */
 static MAY_YIELD int

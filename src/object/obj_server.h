@@ -104,8 +104,6 @@ MAY_YIELD int obj_member_begin(struct obj_call *call) MUST_CHECK;
  *  a yield. */
 MAY_YIELD int obj_call_await(struct obj_call *call, int rc) MUST_CHECK;
 
-/** ds_pool_obj_ops.fill (obj_fill.c) */
-MAY_YIELD int obj_fill_target(struct ds_pool_child *child, uint64_t epoch) MUST_CHECK;
 
 /**
  * Check who asks and whether the target is the right one.

@@ -15,8 +15,8 @@
  *  - A member that loses its data is neither full nor intact. A group without an intact member is lost.
  *  - When an administrator accepts the loss, a lost group continues with the member that left last.
  *
- * An erasure-coded group has one such state for its replica members and another for its cells. The cells are active while enough
- * members have them. Every full replica member also has all of its cells, because the leader's cells are the pattern for a copy.
+ * An erasure-coded group has one such state for its replica members and another for its cells. It is copied and moved only while
+ * enough members have cells. Every full replica member also has all of its cells, because the leader's cells are the pattern for a copy.
  *
  * tests/unit/placement/placement_history_test.c compares these rules with a model that tracks the data itself.
  */
@@ -255,18 +255,14 @@ places_take(struct group *group, const struct pl_shard *places)
 static void
 copy_complete(struct group *group, const struct pl_shard *places, const struct pool_past *pasts, uint32_t data_nr)
 {
-	bool with_cells = cells_are_active(group, serving_in(group, pasts), POOL_STEP_COPYING);
-
-	if (!copies_are_active(group, serving_in(group, pasts)))
+	if (!cells_are_active(group, serving_in(group, pasts), POOL_STEP_COPYING))
 		return;
 	if (places != NULL && group_moves(group, places, pasts))
 		places_take(group, places);
-	if (with_cells) {
-		group->cells.full = serving_in(group, pasts);
-		group->cells.intact |= group->cells.full;
-		group->data_nr = MIN_OF(data_nr, slot_count(group->cells.full));
-	}
-	group->copies.full = group->keeps & serving_in(group, pasts) & group->cells.full;
+	group->cells.full = serving_in(group, pasts);
+	group->cells.intact |= group->cells.full;
+	group->data_nr = MIN_OF(data_nr, slot_count(group->cells.full));
+	group->copies.full = group->keeps & group->cells.full;
 	group->copies.intact |= group->copies.full;
 }
 
@@ -434,7 +430,7 @@ group_publish(const struct replay *replay, uint32_t grp)
 		shard->state = (uint8_t)state_of(group, serving, kind);
 		shard->needed = group->vacant || ((active != 0 ? group->cells.intact : group->copies.intact) >> slot & 1);
 		/* A member that lacks data receives writes only while data is being copied. */
-		if ((serving >> slot & 1) && !shard->full && !shard->has_cells && (active == 0 || kind != POOL_STEP_COPYING))
+		if ((serving >> slot & 1) && !shard->full && !shard->has_cells && (shard->state != PL_GROUP_ACTIVE || kind != POOL_STEP_COPYING))
 			shard->status = PO_COMP_ST_DOWN;
 		if (replay->lo->moves)
 			shard[replay->lo->shard_nr] = moves ? next[slot] : *shard;

@@ -6,6 +6,7 @@
  *   pool    by name    "layout"  struct pool_layout_df
  *                      "map"     the pool map, packed (placement/pool_map.h)
  *                      "epoch"   uint32_t: the last epoch whose recovery is complete (pool_svc_recover.c); absent: 0
+ *                      "rebuild" struct pool_record_df; absent in pools that earlier releases left
  *   props   by number  property number -> value (base/prop_table.h)
  *   attrs   by name    attribute -> value
  *   hdls    by UUID    handle -> struct pool_hdl_df, followed by the credential it was made with
@@ -32,6 +33,25 @@ struct pool_hdl_df {
 };
 _Static_assert(sizeof(struct pool_hdl_df) == 24, "stored");
 
+enum pool_record_flag {
+	POOL_RECORD_WITNESSED = 1, /**< All engines report their work in degraded groups, so the entries of the ranks are complete. */
+	POOL_RECORD_OVERTAKEN = 2, /**< The running resync began from too late an epoch, and has to start again. */
+	POOL_RECORD_OVERDUE = 4,   /**< A rebuild has begun, so it does not wait for DAOS_REBUILD_AFTER again. */
+};
+struct pool_rank_df {
+	uint32_t wrote, read; /**< struct pool_rank_use */
+	uint64_t since;       /**< The earliest epoch that the rank's excluded targets may lack. */
+};
+struct pool_record_df {
+	uint32_t            flags; /**< enum pool_record_flag */
+	uint32_t            wish;  /**< enum pool_rebuild */
+	uint32_t            rank_nr;
+	uint32_t            reserved;
+	struct pool_rank_df ranks[]; /**< By position in the map. Ranks that were added later may be missing. */
+};
+_Static_assert(sizeof(struct pool_record_df) == 16 && sizeof(struct pool_rank_df) == 16, "stored");
+
+#define POOL_KEY_REBUILD "rebuild"
 #define POOL_KVS_POOL   "pool"
 #define POOL_KVS_PROPS  "props"
 #define POOL_KVS_ATTRS  "attrs"

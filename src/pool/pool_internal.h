@@ -9,6 +9,7 @@
 #include "pool/pool_metrics.h"
 #include "pool/pool_rules.h"
 #include "pool/pool_svc.h"
+#include "pool/pool_svc_record.h"
 
 struct pool_destroyed {
 	uuid_t   uuid;
@@ -34,11 +35,12 @@ struct pool_module {
 	struct pool_destroyed destroyed[64]; /**< the last ones, a ring */
 	uint64_t              destroyed_nr;
 
+	const struct ds_pool_rebuild_ops *rebuild_ops; /**< NULL: the rebuild module is not loaded */
 	const struct ds_pool_obj_ops *_Atomic obj_ops; /**< NULL: the object module is not loaded */
 };
 struct pool_module *pool_module_of(struct engine *eng);
 
-/** The last request to empty or fill targets (pool_tgt_heal.c); on xstream 0. */
+/** The last job of a rebuild (rebuild/rebuild_job.c); on xstream 0. */
 struct pool_heal_job {
 	uint32_t what;    /**< enum pool_heal */
 	uint32_t version; /**< 0: none, or its end was told */
@@ -51,6 +53,7 @@ struct pool_entry {
 	struct ds_pool       pub; /**< first */
 	d_list_t             link;
 	struct pool_heal_job heal;
+	uint64_t             counted_epoch;   /**< The counts of copied objects belong to the round with this epoch. */
 	bool                 replica_unnamed; /**< the service said last that it has no replica here */
 	bool                 replica_doubted; /**< a ULT finds out whether ours is one still */
 	bool                 claiming;        /**< a ULT of pool_failover.c runs */
@@ -91,7 +94,7 @@ MAY_YIELD void pool_tgt_hdls_close_handler(crt_rpc_t *rpc);
 
 /* pool_tgt_forget.c */
 MAY_YIELD void pool_tgt_ids_handler(crt_rpc_t *rpc);
-/* pool_tgt_heal.c */
+/* pool_server.c */
 MAY_YIELD void pool_tgt_heal_handler(crt_rpc_t *rpc);
 /** No target of this engine is brought back any more, nor looked after; waits for what is under way. */
 MAY_YIELD void pool_heal_stop(struct pool_module *pm);
@@ -178,15 +181,11 @@ MAY_YIELD int pool_op_map_change(struct pool_svc *svc, crt_rpc_t *rpc);
 /** A rank was found dead: pools whose service leads here go on without it, where they can. Or it was restarted: has it lost its
  *  disks? On any xstream. */
 void pool_rank_news(struct engine *eng, d_rank_t rank, bool alive);
-/** A rank gets shards as large as those of another: of one in service, if there is any. */
-MAY_YIELD int pool_shards_make(struct pool_svc *svc, d_rank_t rank, uint32_t tgt_nr) MUST_CHECK;
 /** How many fault domains the pool may exclude: the highest rd_fac of the pool and its containers. */
 MAY_YIELD int pool_svc_redun_fac(struct pool_svc *svc, uint32_t *ret_redun_fac) MUST_CHECK;
-/**
- * The factor that decides whether the failures in @map can be rebuilt. A container raises the pool's rd_fac only up to the number
- * of failures. Otherwise it would block the rebuild of all other containers when too few nodes are left for its own replicas.
- */
+/** The factor that decides whether the failures in @map can be rebuilt: pool_rebuild_factor(). */
 MAY_YIELD int pool_svc_rebuild_fac(struct pool_svc *svc, const struct pool_map *map, uint32_t *ret_redun_fac) MUST_CHECK;
+MAY_YIELD int pool_num_prop(struct rdb_tx *tx, uint32_t type, uint64_t *ret_value) MUST_CHECK;
 /** May a container survive fewer failures than pool_svc_redun_fac() allows? In doubt the answer is yes. */
 MAY_YIELD bool pool_svc_has_weaker(struct pool_svc *svc);
 MAY_YIELD int pool_svc_num_prop(struct pool_svc *svc, uint32_t type, uint64_t *ret_value) MUST_CHECK;
@@ -224,10 +223,28 @@ MAY_YIELD bool pool_svc_may_exclude(struct pool_svc *svc, d_rank_t rank);
 /** The policy may have changed: ranks that are dead, and are in service by the map, are dealt with by it. */
 MAY_YIELD void pool_svc_heal_eval(struct pool_svc *svc);
 
-/* pool_svc_heal.c */
-/** Exclude it, if the pool goes on without it. */
-/** @lost: it is back, without its disks. */
-MAY_YIELD void pool_svc_rank_died(struct pool_svc *svc, d_rank_t rank, bool lost);
+/* pool_svc_record.c */
+MAY_YIELD int pool_op_witness(struct pool_svc *svc, crt_rpc_t *rpc);
+
+/* pool_svc_exclude.c */
+enum pool_death {
+	POOL_DEATH_REPORTED,
+	POOL_DEATH_DISKS,     /**< The rank runs again, without its disks. */
+	POOL_DEATH_CONFIRMED, /**< It is still silent after its grace period. */
+};
+/** Excludes the rank, now or after a grace period, if the pool gains from that. */
+MAY_YIELD void pool_svc_rank_died(struct pool_svc *svc, d_rank_t rank, enum pool_death death);
+/** Gives the targets of @rank that have a state of @from the state @to. Errors: AGAIN @map is outdated | ALREADY there are none */
+MAY_YIELD int pool_svc_rank_exclude(struct pool_svc *svc, const struct pool_map *map, d_rank_t rank, uint32_t from,
+				    uint32_t to) MUST_CHECK;
+/** Does the pool exclude failed targets even when some groups are then left without a member? */
+bool pool_svc_excludes_any(const struct pool_svc *svc, uint32_t redun_fac);
+/** Does the pool need @rank: has it a target that serves, or is new? */
+bool pool_rank_counts(const struct pool_map *map, d_rank_t rank);
+/** With one more, @failed nodes are out of service. Would erasure-coded objects then need two of them to return? */
+MAY_YIELD bool pool_strands_cells(struct pool_svc *svc, const struct pool_map *map, uint32_t failed);
+/** A rank gets shards as large as those of another: of one in service, if there is any. */
+MAY_YIELD int pool_shards_make(struct pool_svc *svc, d_rank_t rank, uint32_t tgt_nr) MUST_CHECK;
 /** Something in the map is not as it should be: a ULT looks after it until all is well. */
 void pool_svc_heal(struct pool_svc *svc);
 /** A rank was restarted: that, and see whether one came back on empty disks. */

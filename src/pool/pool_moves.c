@@ -3,6 +3,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "base/planted.h"
+#include "placement/pool_history.h"
 #include "pool/pool_rules.h"
 
 /* ---- nodes ---- */
@@ -61,13 +62,26 @@ stays(const struct pool_target *tgt, const d_rank_list_t *back)
 /* ---- moves ---- */
 
 uint32_t
+pool_rebuild_factor(const struct pool_map *map, uint32_t of_pool, uint32_t highest)
+{
+	uint32_t failed, needed;
+
+	(void)pool_exclusion_fits(map, &(d_rank_list_t){0}, 0, &failed);
+	needed = MIN_OF(highest, failed);
+	return MAX_OF(of_pool, needed);
+}
+
+uint32_t
 pool_lost_sizes(const struct pool_map *map, uint32_t redun_fac, const d_rank_list_t *back)
 {
 	uint32_t lost = nodes_with(map, is_down, back), left = nodes_with(map, stays, back);
 
-	if (lost == 0 && pool_map_count(map, PO_COMP_ST_DRAIN) == 0)
+	if (pool_map_count(map, PO_COMP_ST_DRAIN) > 0 && left < redun_fac + 1)
 		return 0;
-	return lost > redun_fac || left < redun_fac + 1 ? 0 : PO_SIZES_FROM(lost + 1);
+	if (lost == 0)
+		return pool_map_count(map, PO_COMP_ST_DRAIN) > 0 ? PO_SIZES_ALL : 0;
+	/* With too few nodes for all replicas, a group can still gain one, unless every group has a member on every node. */
+	return redun_fac > 0 && left >= 2 && (left > redun_fac || left + lost > redun_fac + 1) ? PO_SIZES_FROM(2) : 0;
 }
 
 struct begin {
@@ -80,14 +94,17 @@ struct begin {
 static struct pool_place
 wanted_place(const struct pool_target *tgt, const struct begin *begin)
 {
-	if (tgt->status == PO_COMP_ST_DOWN)
-		return (struct pool_place){.out = (uint8_t)begin->lost, .fresh = tgt->now.fresh};
-	if (tgt->given_up && !is_among(tgt, begin->back))
+	if (tgt->status == PO_COMP_ST_DOWN && (!tgt->given_up || begin->lost == 0))
+		return (struct pool_place){.out = (uint8_t)(tgt->now.out | begin->lost), .fresh = tgt->now.fresh};
+	if (tgt->given_up)
 		return (struct pool_place){.out = PO_SIZES_ALL, .fresh = tgt->now.fresh};
 	if (tgt->status == PO_COMP_ST_DRAIN && begin->lost != 0)
 		return (struct pool_place){.out = PO_SIZES_ALL, .fresh = tgt->now.fresh};
-	if (tgt->status == PO_COMP_ST_DRAIN || (tgt->status == PO_COMP_ST_DOWNOUT && (!is_among(tgt, begin->back) || tgt->held)))
+	if (tgt->status == PO_COMP_ST_DRAIN)
 		return tgt->now;
+	if (tgt->status == PO_COMP_ST_DOWNOUT && (!is_among(tgt, begin->back) || tgt->held))
+		return (struct pool_place){.out = (uint8_t)(tgt->now.out | (begin->lost & PO_SIZES_FROM(2) & ~tgt->now.fresh)),
+					   .fresh = tgt->now.fresh};
 	return (struct pool_place){0};
 }
 
@@ -100,7 +117,7 @@ stuck_sizes(const struct pool_map *map, uint32_t lost, const d_rank_list_t *back
 	for (uint32_t i = 0; i < pool_map_target_nr(map); i++) {
 		const struct pool_target *tgt = pool_map_target(map, i);
 
-		if (tgt->status == PO_COMP_ST_DOWN)
+		if (tgt->status == PO_COMP_ST_DOWN && (!tgt->given_up || lost == 0))
 			stuck |= PO_SIZES_ALL & ~lost;
 		else if (tgt->status == PO_COMP_ST_DOWNOUT && !tgt->given_up && (!is_among(tgt, back) || tgt->held))
 			stuck |= PO_SIZES_ALL & ~(tgt->now.out | tgt->now.fresh);
@@ -131,13 +148,15 @@ begin_fn(struct pool_target *tgt, void *arg)
 }
 
 int
-pool_move_begin(const struct pool_map *map, uint32_t lost, const d_rank_list_t *back, struct pool_map **ret_map)
+pool_move_begin(const struct pool_map *map, uint32_t lost, const d_rank_list_t *back, bool per_group, struct pool_map **ret_map)
 {
 	struct begin     begin = {lost, back, D_PLANTED(D_PLANTED_MOVE_ALL) ? 0 : stuck_sizes(map, lost, back)};
 	struct pool_map *after;
 	int              rc;
 
 	D_ASSERT(!pool_map_moves(map) && pool_map_count(map, PO_COMP_ST_UP) == 0);
+	if (per_group)
+		begin.stuck &= PO_SIZE(1);
 	rc = pool_map_edit(map, begin_fn, &begin, &after);
 	if (rc != 0)
 		return rc;
@@ -149,24 +168,22 @@ pool_move_begin(const struct pool_map *map, uint32_t lost, const d_rank_list_t *
 	return -DER_ALREADY;
 }
 
-/** Sizes of groups with several members that have their places on the target. */
-static uint32_t
-kept_sizes(const struct pool_target *tgt)
+static void
+resync_fn(struct pool_target *tgt, void *arg)
 {
-	return tgt->given_up ? 0 : PO_SIZES_FROM(2) & ~(tgt->now.out | tgt->now.fresh);
+	if (tgt->status == PO_COMP_ST_DOWN && !tgt->held && is_among(tgt, arg))
+		tgt->status = PO_COMP_ST_UP;
 }
 
-bool
-pool_back_is_behind(const struct pool_map *map, const struct pool_target *tgt)
+int
+pool_resync_begin(const struct pool_map *map, const d_rank_list_t *ranks, struct pool_map **ret_map)
 {
-	for (uint32_t i = 0; i < pool_map_target_nr(map); i++) {
-		const struct pool_target *other = pool_map_target(map, i);
+	int rc = pool_map_edit(map, resync_fn, (void *)ranks, ret_map);
 
-		if ((other->status & PO_ST_FAILED) != 0 && other->rank != tgt->rank && other->fseq > tgt->fseq &&
-		    (kept_sizes(other) & kept_sizes(tgt)) != 0)
-			return true;
-	}
-	return false;
+	D_ASSERT(!pool_map_is_copying(map));
+	if (rc == 0)
+		pool_map_set_syncing(*ret_map, pool_map_has_history(map));
+	return rc;
 }
 
 bool
@@ -174,7 +191,7 @@ pool_move_is_wanted(const struct pool_map *map)
 {
 	struct pool_map *after;
 
-	if (pool_map_count(map, PO_COMP_ST_DOWN) > 0 || pool_move_begin(map, 0, NULL, &after) != 0)
+	if (pool_map_count(map, PO_COMP_ST_DOWN) > 0 || pool_move_begin(map, 0, NULL, false, &after) != 0)
 		return false;
 	pool_map_decref(after);
 	return true;
@@ -184,11 +201,11 @@ static void
 done_fn(struct pool_target *tgt, void *arg)
 {
 	(void)arg;
+	if (tgt->status == PO_COMP_ST_UP)
+		tgt->status = PO_COMP_ST_UPIN;
 	if (!pool_target_moves(tgt))
 		return;
 	tgt->now = tgt->next;
-	if (tgt->status == PO_COMP_ST_UP)
-		tgt->status = PO_COMP_ST_UPIN;
 	if (tgt->status == PO_COMP_ST_DOWN)
 		tgt->status = PO_COMP_ST_DOWNOUT;
 	if (tgt->status == PO_COMP_ST_DRAIN && tgt->now.out == PO_SIZES_ALL) {
@@ -201,8 +218,8 @@ static void
 cancel_fn(struct pool_target *tgt, void *arg)
 {
 	(void)arg;
-	if (!pool_target_moves(tgt))
-		return;
+	if (!pool_target_moves(tgt) && tgt->status == PO_COMP_ST_UP)
+		tgt->status = PO_COMP_ST_DOWN;
 	tgt->next = tgt->now;
 	if (tgt->status == PO_COMP_ST_UP)
 		tgt->status = tgt->now.fresh == PO_SIZES_ALL ? PO_COMP_ST_NEW : PO_COMP_ST_DOWNOUT;
@@ -211,8 +228,12 @@ cancel_fn(struct pool_target *tgt, void *arg)
 int
 pool_move_end(const struct pool_map *map, bool done, struct pool_map **ret_map)
 {
-	D_ASSERT(pool_map_moves(map));
-	return pool_map_edit(map, done ? done_fn : cancel_fn, NULL, ret_map);
+	int rc = pool_map_edit(map, done ? done_fn : cancel_fn, NULL, ret_map);
+
+	D_ASSERT(pool_map_is_copying(map));
+	if (rc == 0)
+		pool_map_set_syncing(*ret_map, false);
+	return rc;
 }
 
 struct backs {

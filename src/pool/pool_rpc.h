@@ -41,7 +41,8 @@
 	ENG(TGT_HEAL, tgt_heal, pool_tgt_heal)                                                     \
 	SVC(SVC_RESIGN, resign, pool_svc_resign)                                                   \
 	ENG(TGT_IDS, tgt_ids, pool_tgt_old_ids)                                                    \
-	ENG(SVC_STATE, svc_state, pool_svc_state)
+	ENG(SVC_STATE, svc_state, pool_svc_state)                                                  \
+	SVC(WITNESS, witness, pool_witness)
 
 enum pool_rpc {
 #define POOL_RPC_ID(id, fn, msg) POOL_##id,
@@ -176,7 +177,7 @@ enum pool_map_change {
 	POOL_MAP_DRAIN,
 	POOL_MAP_EXTEND,
 	POOL_MAP_REBUILD,       /**< without ranks: copy what lost ranks had, without waiting for them */
-	POOL_MAP_REBUILD_STOP,  /**< the same: leave it, until that is asked for again, or another service leads */
+	POOL_MAP_REBUILD_STOP,  /**< the same: leave it, until that is asked for again */
 	POOL_MAP_HEAL_EVAL,     /**< the same: deal with ranks that have failed as self_heal says by now */
 	POOL_MAP_DISK_FAILED,   /**< of an engine: targets @tgts of the one rank lie on a device that is faulty */
 	POOL_MAP_DISK_LOST,     /**< the same: the device is replaced, and what the targets had is lost */
@@ -220,18 +221,37 @@ CRT_RPC_DECLARE(pool_tgt_update, POOL_TGT_UPDATE_IN, POOL_TGT_UPDATE_OUT)
 #define POOL_TGT_HDLS_CLOSE_OUT(F) F(int32_t, rc)
 CRT_RPC_DECLARE(pool_tgt_hdls_close, POOL_TGT_HDLS_CLOSE_IN, POOL_TGT_HDLS_CLOSE_OUT)
 
-enum pool_heal { POOL_HEAL_EMPTY = 1, POOL_HEAL_FILL = 2, POOL_HEAL_CLEAN = 3 };
+/** The jobs of a rebuild (rebuild/rebuild_job.c). Release 3480b63 knows the first three, and answers INVAL to the others. */
+enum pool_heal {
+	POOL_HEAL_RETURN = 1, /**< The excluded and new targets get ready to copy. They lack nothing before @epoch; 0: unknown. */
+	POOL_HEAL_FILL,       /**< The targets copy all that they lack up to @epoch. */
+	POOL_HEAL_CLEAN,      /**< The targets in service erase the data of groups that have moved away, and get ready to copy. */
+	POOL_HEAL_READY,      /**< They get ready to copy, and erase nothing. */
+	POOL_HEAL_RECLAIM,    /**< They end this round of copying, and reclaim space. */
+	POOL_HEAL_PROBE,      /**< The engine reports whether its excluded targets could return. @version does not matter. */
+};
 /**
- * Empty the targets of this rank that are out of service by map @version; fill those that are UP, or get data of others,
- * with all up to @epoch; or take away what those that serve have of groups that are elsewhere.
- * Errors: INPROGRESS ask again | AGAIN the map differs | UNINIT the engine was restarted since it was emptied | NONEXIST its
- * shards are gone. @objs, @recs, @bytes: what was copied so far; of @todo objects, 0: not counted yet.
+ * Runs a job under map @version. @objs, @recs, @bytes: what was copied so far; of @todo objects, 0: not counted yet.
+ * Errors: INPROGRESS ask again | AGAIN the map differs | UNINIT the engine has restarted since it got ready | NONEXIST its shards are
+ * gone | NVME_IO a disk is faulty | EP_OLD a target has ended this round of copying | NOSPACE
  */
 #define POOL_TGT_HEAL_IN(F)  F(uuid, pool) F(uint32_t, what) F(uint32_t, version) F(uint64_t, epoch)
 #define POOL_TGT_HEAL_OUT(F) F(int32_t, rc) F(uint64_t, objs) F(uint64_t, recs) F(uint64_t, bytes) F(uint64_t, todo)
 CRT_RPC_DECLARE(pool_tgt_heal, POOL_TGT_HEAL_IN, POOL_TGT_HEAL_OUT)
 
-/** A round of pool_svc_forget.c; @needed, @old: struct ds_pool_ids, of all its targets. Errors: AGAIN the map differs from @version */
+/** What a target is about to do in a group that lacks a member. */
+enum pool_use {
+	POOL_USE_READ,
+	POOL_USE_WRITE,  /**< It stores or drops a write without the excluded members. */
+	POOL_USE_SETTLE, /**< It commits an older write, which members that are being resynced may lack too. */
+	POOL_USE_NR
+};
+/** Only engines send this. No such write has an epoch before @epoch. Errors: MISMATCH the map is not of @version */
+#define POOL_WITNESS_IN(F)  POOL_IN_HEAD(F) F(uint32_t, version) F(uint32_t, use) F(uint64_t, epoch)
+#define POOL_WITNESS_OUT(F) POOL_OUT_HEAD(F)
+CRT_RPC_DECLARE(pool_witness, POOL_WITNESS_IN, POOL_WITNESS_OUT)
+
+/** A round of rebuild/rebuild_forget.c; @needed, @old: struct ds_pool_ids, of all its targets. Errors: AGAIN the map differs from @version */
 #define POOL_TGT_IDS_IN(F)  F(uuid, pool) F(uint32_t, version) F(uint32_t, forget) F(uint64_t, before)
 #define POOL_TGT_IDS_OUT(F) F(int32_t, rc) F(uint64_t, needed) F(uint64_t, old)
 CRT_RPC_DECLARE(pool_tgt_old_ids, POOL_TGT_IDS_IN, POOL_TGT_IDS_OUT)

@@ -46,6 +46,8 @@ pool_exclusion_fits(const struct pool_map *map, const d_rank_list_t *ranks, uint
 int
 pool_map_change_check(const struct pool_map *map, const struct pool_map_change_in *in)
 {
+	if (in->change == POOL_MAP_ACCEPT_LOSS)
+		return in->tgts.nr == 0 && (in->ranks == NULL || in->ranks->rl_nr <= pool_map_rank_nr(map)) ? 0 : -DER_INVAL;
 	if (in->ranks == NULL || in->ranks->rl_nr == 0)
 		return -DER_INVAL;
 	if (in->change == POOL_MAP_EXTEND)
@@ -113,83 +115,22 @@ pool_ids_of(const struct pool_map *map, const d_rank_t *rank, uint32_t mask, str
 int
 pool_map_exclude(const struct pool_map *map, const uint32_t *ids, uint32_t nr, uint32_t status, struct pool_map **ret_map)
 {
-	struct pool_tgt_ids filling = {0};
-	struct pool_map    *without = NULL;
-	bool                had_all = false;
-	int                 rc = 0;
+	struct pool_map *without = NULL;
+	int              rc = pool_map_is_copying(map) ? pool_move_end(map, false, &without) : 0;
 
-	if (pool_map_moves(map)) /* what moves may have moved to one of them, or be lost with it */
-		rc = pool_move_end(map, false, &without);
-	for (uint32_t i = 0; i < nr; i++)
-		had_all = had_all || (pool_map_target(map, ids[i])->status & PO_ST_HAS_ALL) != 0;
-	if (had_all && without == NULL)
-		rc = pool_ids_of(map, NULL, PO_COMP_ST_UP, &filling);
-	if (rc == 0 && filling.nr > 0)
-		rc = pool_map_set_status(map, filling.v, filling.nr, PO_COMP_ST_DOWN, &without);
 	if (rc == 0)
 		rc = pool_map_set_status(without != NULL ? without : map, ids, nr, status, ret_map);
 	pool_map_decref(without);
-	free(filling.v);
 	return rc;
 }
 
-/* ---- coming back ---- */
-
-uint32_t
-pool_latest_failure(const struct pool_map *map)
-{
-	uint32_t fseq = 0;
-	uint32_t status = pool_map_count(map, PO_COMP_ST_DOWN) > 0 ? PO_COMP_ST_DOWN : PO_COMP_ST_DOWNOUT;
-
-	for (uint32_t i = 0; i < pool_map_target_nr(map); i++) {
-		if (pool_map_target(map, i)->status & status)
-			fseq = MAX_OF(fseq, pool_map_target(map, i)->fseq);
-	}
-	return fseq;
-}
-
-static bool
-tgt_may_return(const struct pool_target *tgt, uint32_t fseq)
-{
-	return tgt->status == PO_COMP_ST_DOWN && !tgt->held && (fseq == UINT32_MAX || tgt->fseq == fseq);
-}
-
 bool
-pool_may_return(const struct pool_map *map, const struct pool_domain *dom, uint32_t fseq)
+pool_rank_has(const struct pool_map *map, uint32_t idx, uint32_t mask)
 {
+	const struct pool_domain *dom = pool_map_domain(map, idx);
+
 	for (uint32_t t = 0; t < dom->tgt_nr; t++)
-		if (tgt_may_return(pool_map_target(map, dom->tgt_first + t), fseq))
+		if ((pool_map_target(map, dom->tgt_first + t)->status & mask) != 0)
 			return true;
 	return false;
-}
-
-int
-pool_ids_returning(const struct pool_map *map, const struct pool_domain *dom, uint32_t fseq, struct pool_tgt_ids *ret_ids)
-{
-	struct pool_tgt_ids ids = {.v = calloc(dom->tgt_nr, sizeof(*ids.v))};
-
-	if (ids.v == NULL)
-		return -DER_NOMEM;
-	for (uint32_t t = 0; t < dom->tgt_nr; t++)
-		if (tgt_may_return(pool_map_target(map, dom->tgt_first + t), fseq))
-			ids.v[ids.nr++] = dom->tgt_first + t;
-	*ret_ids = ids;
-	return 0;
-}
-
-bool
-pool_one_rank_fills(const struct pool_map *map)
-{
-	const struct pool_target *up = NULL;
-
-	for (uint32_t i = 0; i < pool_map_target_nr(map); i++) {
-		const struct pool_target *tgt = pool_map_target(map, i);
-
-		if (tgt->status != PO_COMP_ST_UP)
-			continue;
-		if (tgt->held || (up != NULL && up->rank != tgt->rank))
-			return false;
-		up = tgt;
-	}
-	return true;
 }

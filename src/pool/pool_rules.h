@@ -26,43 +26,39 @@ int pool_ids_collect(const struct pool_map *map, const struct pool_map_change_in
 		     struct pool_tgt_ids *ids) MUST_CHECK;
 /** Targets of @rank (NULL: of all ranks) with a state of @mask that no administrator holds; free(ret_ids->v). */
 int pool_ids_of(const struct pool_map *map, const d_rank_t *rank, uint32_t mask, struct pool_tgt_ids *ret_ids) MUST_CHECK;
-/** A map where @ids are out of service, with @status. A rank that is being filled goes back to DOWN, if one of @ids had
- *  everything. */
+/** A map where @ids are out of service, with @status. This cancels any copy, because one of them may be its source. */
 int pool_map_exclude(const struct pool_map *map, const uint32_t *ids, uint32_t nr, uint32_t status,
 		     struct pool_map **ret_map) MUST_CHECK;
-/** The highest pool_target.fseq of targets that have failed; 0: none has. */
-uint32_t pool_latest_failure(const struct pool_map *map);
-/** Has the rank a target that comes back after the failure @fseq? UINT32_MAX: the order of failures does not matter. */
-bool pool_may_return(const struct pool_map *map, const struct pool_domain *dom, uint32_t fseq);
-/** Those of its targets that do: of others that failed before, a target elsewhere may have newer data. free(ret_ids->v) */
-int pool_ids_returning(const struct pool_map *map, const struct pool_domain *dom, uint32_t fseq,
-		       struct pool_tgt_ids *ret_ids) MUST_CHECK;
-/** Is at most one rank being filled? So it is unless data moves. */
-bool pool_one_rank_fills(const struct pool_map *map);
+/** Has the rank at position @idx of the map a target with a state of @mask? */
+bool pool_rank_has(const struct pool_map *map, uint32_t idx, uint32_t mask);
 
 /* ---- data moves to other targets: pool_moves.c ---- */
 
 /**
- * Can what was on targets that are DOWN, or DRAIN, be elsewhere, also on the ranks @back (NULL: none)? 0: no, too few nodes are
- * left, or too many were lost at once. Else the sizes of groups that have lost some of their members, but not all (PO_SIZE()).
+ * The factor that decides whether the failures in @map can be rebuilt. A container raises the pool's rd_fac only up to the number
+ * of failures. Otherwise it would block the rebuild of all other containers when too few nodes are left for its own replicas.
+ */
+uint32_t pool_rebuild_factor(const struct pool_map *map, uint32_t of_pool, uint32_t highest);
+/**
+ * The sizes of groups (PO_SIZE()) that can move away from the targets that are DOWN or DRAIN, also to the ranks @back (NULL: none).
+ * 0: too few nodes are left, so no group would gain a replica.
  */
 uint32_t pool_lost_sizes(const struct pool_map *map, uint32_t redun_fac, const d_rank_list_t *back);
 /**
  * A map by which data moves: away from targets that are DOWN, for groups of sizes @lost, or DRAIN; to ranks that are
  * NEW; back to the ranks @back after DOWNOUT (NULL: none), and to others that could not have all of theirs before.
  *
- * Placement does not know where data is, but where it should be. So a group that may have all its data on targets out
- * of service keeps its places, and with it all groups of its size: they are smaller than those that are rebuilt. It
- * is the other way round when an administrator gives up what is on the targets. Errors: ALREADY there is nothing to
- * move
+ * A group that may have all its data on targets out of service must keep its places. With @per_group, the map's history sees to
+ * that. Otherwise, and always for unreplicated objects, all groups of that size keep their places, unless an administrator has given
+ * those targets up. Errors: ALREADY there is nothing to move
  */
-int pool_move_begin(const struct pool_map *map, uint32_t lost, const d_rank_list_t *back, struct pool_map **ret_map) MUST_CHECK;
-/** Groups that were too small to move away from the rank, but have several members: may one that failed later have newer data of
- *  them? Then that one has to come back first. */
-bool pool_back_is_behind(const struct pool_map *map, const struct pool_target *tgt);
+int pool_move_begin(const struct pool_map *map, uint32_t lost, const d_rank_list_t *back, bool per_group,
+		    struct pool_map **ret_map) MUST_CHECK;
+/** A map in which the targets of @ranks that are DOWN, and not held, are resynced. @ranks may be empty. */
+int pool_resync_begin(const struct pool_map *map, const d_rank_list_t *ranks, struct pool_map **ret_map) MUST_CHECK;
 /** Is there data that could be at its place by now, or a rank that is NEW? */
 bool pool_move_is_wanted(const struct pool_map *map);
-/** All has moved (@done), or it stays where it was. */
+/** Ends a migration or a resync. With @done everything was copied; otherwise the copy has no effect. */
 int pool_move_end(const struct pool_map *map, bool done, struct pool_map **ret_map) MUST_CHECK;
 /** A map where @ids may come back by themselves, or are not drained any more. */
 int pool_map_reinstate(const struct pool_map *map, const uint32_t *ids, uint32_t nr, struct pool_map **ret_map) MUST_CHECK;

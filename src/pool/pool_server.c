@@ -52,6 +52,54 @@ ds_pool_recall(struct ds_pool_child *child, const uuid_t cont)
 		ops->recall(child, cont);
 }
 
+void
+ds_pool_set_rebuild_ops(struct engine *eng, const struct ds_pool_rebuild_ops *ops)
+{
+	struct pool_module *pm = dss_module_data(eng, CRT_MOD_POOL);
+
+	if (pm != NULL)
+		pm->rebuild_ops = ops;
+}
+
+MAY_YIELD void
+pool_tgt_heal_handler(crt_rpc_t *rpc)
+{
+	const struct ds_pool_rebuild_ops *ops = pool_module_of(dss_engine())->rebuild_ops;
+
+	((struct pool_tgt_heal_out *)rpc->cr_output)->rc = ops == NULL ? -DER_NOTSUPPORTED : ops->job(rpc);
+	crt_reply_send(rpc);
+}
+
+/* ---- the engine stops ---- */
+
+bool
+ds_pool_is_stopping(const struct ds_pool *pool)
+{
+	return pool_module_of(pool->sp_engine)->heal_stopping;
+}
+
+void
+pool_heal_left(struct pool_module *pm)
+{
+	D_ASSERT_SYS_XS();
+	D_ASSERT(pm->heal_nr > 0);
+	if (--pm->heal_nr == 0 && pm->heal_stopping && !ult_eventual_is_set(&pm->heal_over))
+		ult_eventual_set(&pm->heal_over, 0);
+}
+
+MAY_YIELD void
+pool_heal_stop(struct pool_module *pm)
+{
+	D_ASSERT(!pm->heal_stopping);
+	pm->heal_stopping = true;
+	ult_eventual_set(&pm->heal_stop, 0);
+	if (pm->heal_nr > 0)
+		(void)ult_eventual_wait(&pm->heal_over);
+	D_ASSERT(pm->heal_nr == 0);
+}
+
+/* ---- the module ---- */
+
 /** DAOS_REBUILD_AFTER, in seconds. */
 static uint64_t
 rebuild_after_ns(void)

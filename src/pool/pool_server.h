@@ -6,6 +6,7 @@
 
 #include "engine/engine.h"
 #include "placement/pool_map.h"
+#include "pool/pool_rpc.h"
 
 extern const struct dss_module dss_module_pool;
 
@@ -27,8 +28,11 @@ struct ds_pool {
 		sp_copied_bytes;           /**< to targets of this engine, since they are being filled */
 	_Atomic uint64_t sp_todo_objs;     /**< so many are to be copied; 0: not counted yet */
 	_Atomic bool     sp_shared;        /**< it has several ranks: groups may have members on some of them */
-	_Atomic uint32_t sp_whole_version; /**< of the latest map with no target out of service; 0: none came yet */
-	_Atomic uint64_t sp_apart_clock;   /**< the engine's when one was out of service after that; 0: none is */
+	_Atomic uint64_t sp_scanned_objs, sp_layout_nr; /**< Objects that its targets have listed for rebuilds, and layouts computed. */
+	_Atomic bool     sp_degraded;      /**< Some group may lack a member. */
+	_Atomic uint32_t sp_round_ended;   /**< Under this version of the map, this engine reclaims space instead of copying. */
+	_Atomic uint32_t sp_reclaiming;    /**< So many targets of this engine are reclaiming space for writes that wait. */
+	_Atomic uint64_t sp_apart_clock;   /**< The engine's clock when it learned that a target is DOWN or UP. 0: none is. */
 	_Atomic uint8_t *sp_tgt_status;  /**< [sp_tgt_nr] PO_COMP_ST_* in sp_map; set before sp_map_version */
 	uint32_t         sp_tgt_nr;      /**< targets of this engine it has shards on: 0 .. sp_tgt_nr - 1 */
 	bool             sp_creating;    /**< the shards that are being opened were created a moment ago */
@@ -48,7 +52,7 @@ struct ds_pool_child {
 	struct dtx_tgt          *spc_dtx;       /**< the dtx module's; NULL: it is not loaded */
 	struct pool_tgt_metrics *spc_metrics;   /**< NULL: it runs without (pool/pool_metrics.h) */
 };
-/** What a target says of the ids of committed changes (pool_svc_forget.c). */
+/** What a target says of the ids of committed changes (rebuild/rebuild_forget.c). */
 struct ds_pool_ids {
 	uint64_t old;    /**< no client asks for a change of before this epoch; 0: it cannot tell yet */
 	uint64_t needed; /**< the target asks for none of before this one */
@@ -65,10 +69,6 @@ struct ds_pool_dtx_ops {
 	void (*child_gone)(struct ds_pool_child *child);
 	/** Until no change of @cont with an epoch at or before @epoch is under way that this target leads. */
 	MAY_YIELD void (*child_settle)(struct ds_pool_child *child, const uuid_t cont, uint64_t epoch);
-	/** It is out of service: take away what others went on with. BUSY the map says that it serves | AGAIN */
-	MAY_YIELD int (*child_empty)(struct ds_pool_child *child);
-	/** Data is to move, or has moved: take away what is here of groups that are elsewhere. BUSY it moves | AGAIN */
-	MAY_YIELD int (*child_clean)(struct ds_pool_child *child);
 	/** Of the objects that it has or lately had, the class of erasure code with most cells; 0: none. */
 	MAY_YIELD uint32_t (*child_widest)(struct ds_pool_child *child);
 	/** The service has told its map again. */
@@ -80,12 +80,6 @@ struct ds_pool_dtx_ops {
 struct vos_wanted;
 /** What the object module does for a pool's shards. On the target's xstream. */
 struct ds_pool_obj_ops {
-	/**
-	 * Copy to a target that is being filled what its groups have of up to @epoch, which is later than what was given before all
-	 * knew that it takes changes.
-	 * Errors: UNINIT the target was not emptied since its engine started | AGAIN the map changed | of who has the data
-	 */
-	MAY_YIELD int (*fill)(struct ds_pool_child *child, uint64_t epoch);
 	/** Something that is damaged here, from another member of its group. */
 	MAY_YIELD int (*read_copy)(struct ds_pool_child *child, const struct vos_wanted *wanted, void *buf);
 	/** Has a user of whichever pool asked the target for something a moment ago? */
@@ -93,6 +87,14 @@ struct ds_pool_obj_ops {
 	/** Until clients have sent what they keep back of a container, or some seconds have passed. */
 	MAY_YIELD void (*recall)(struct ds_pool_child *child, const uuid_t cont);
 };
+/** Has the engine ended the present round of copying, to reclaim space? On any xstream. */
+static inline bool
+ds_pool_round_has_ended(const struct ds_pool *pool)
+{
+	return pool->sp_filling && pool->sp_round_ended == pool->sp_map_version;
+}
+/** Has the service store that this engine does @use under map @version, from @epoch on. On any xstream. Errors: AGAIN */
+MAY_YIELD int ds_pool_witness(struct ds_pool *pool, uint32_t version, enum pool_use use, uint64_t epoch) MUST_CHECK;
 /** Does the engine stop? Then a fill is given up. On any xstream. */
 bool ds_pool_is_stopping(const struct ds_pool *pool);
 void ds_pool_set_obj_ops(struct engine *eng, const struct ds_pool_obj_ops *ops);

@@ -103,6 +103,7 @@ svc_alloc(struct engine *eng, const uuid_t uuid)
 	ult_rwlock_init(&svc->ps_lock);
 	d_list_init(&svc->ps_running);
 	svc->ps_full = CRT_NO_RANK;
+	svc->ps_slack = POOL_SLACK_ANY;
 	return &svc->ps_rsvc;
 }
 
@@ -113,6 +114,7 @@ svc_free(struct rsvc *rsvc)
 
 	D_ASSERT(svc->ps_map == NULL && d_list_empty(&svc->ps_running));
 	free(svc->ps_faulty.rl_ranks);
+	free(svc->ps_dying.rl_ranks);
 	free(svc);
 }
 
@@ -242,7 +244,8 @@ load(struct pool_svc *svc, struct rdb_tx *tx)
 	rc = rdb_tx_lookup(tx, &path, &key, &value);
 	if (rc != 0)
 		return rc == -DER_NONEXIST ? -DER_DF_INVAL : rc;
-	return pool_map_unpack(value.iov_buf, value.iov_len, &svc->ps_map);
+	rc = pool_map_unpack(value.iov_buf, value.iov_len, &svc->ps_map);
+	return rc != 0 ? rc : pool_record_load(svc, tx);
 }
 
 MAY_YIELD static void
@@ -257,6 +260,9 @@ svc_step_down(struct rsvc *rsvc)
 	if (svc->ps_map != NULL)
 		pool_map_decref(svc->ps_map);
 	svc->ps_map = NULL;
+	free(svc->ps_record);
+	svc->ps_record = NULL;
+	svc->ps_dying.rl_nr = 0;
 }
 
 MAY_YIELD static int

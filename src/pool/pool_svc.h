@@ -35,10 +35,15 @@ struct pool_svc {
 	void             *ps_cont; /**< the container module's, made by its step_up */
 	d_list_t          ps_running; /**< struct rsvc_op_running */
 	bool               ps_greet;   /**< a rank was restarted: the ULT asks all what they have */
+	bool               ps_woken;   /**< pool_svc_heal() was called during the present step of the rebuild's driver. */
 	bool               ps_sweep_anew; /**< pool_svc_sweep_anew() */
-	enum pool_rebuild  ps_rebuild;    /**< an administrator's wish */
-	int                ps_rebuild_rc; /**< an error of the rebuild that keeps repeating; 0: none */
-	d_rank_t           ps_rebuild_rank; /**< the rank that has that error */
+	enum pool_rebuild  ps_rebuild;    /**< An administrator's wish, as ps_record has it. */
+	struct pool_record_df *ps_record; /**< As stored (pool_svc_record.h). NULL while not up; changes under the write lock. */
+	uint8_t            ps_slack;      /**< pool_change.slack, as the rebuild last found it. */
+	d_rank_list_t      ps_dying;      /**< Dead ranks whose exclusion waits for ps_grace_ns. */
+	uint64_t           ps_grace_ns;
+	int                ps_rebuild_rc;   /**< An error that the copy keeps running into, or 0. */
+	d_rank_t           ps_rebuild_rank; /**< The rank that reports it. */
 	struct pool_copied ps_copied;
 	d_rank_t           ps_full;          /**< a rank that has no room for what is copied to it; CRT_NO_RANK: none */
 	d_rank_list_t      ps_faulty;        /**< ranks that said they cannot return, because a device is faulty */
@@ -229,6 +234,15 @@ struct ds_pool_cont_ops {
 };
 /** A container was created or destroyed, which can change the verdict on the pool's data. Outside a transaction. */
 MAY_YIELD void pool_svc_conts_changed(struct pool_svc *svc);
+/** The pool service's way to the rebuild module. On xstream 0. */
+struct ds_pool_rebuild_ops {
+	/** Something in the map may not be as it should be. */
+	void (*wake)(struct pool_svc *svc);
+	/** Serves POOL_TGT_HEAL, and returns its result. */
+	MAY_YIELD int (*job)(crt_rpc_t *rpc);
+};
+/** In sm_init. */
+void ds_pool_set_rebuild_ops(struct engine *eng, const struct ds_pool_rebuild_ops *ops);
 /** There is more to sweep than a sweep under the present map may have found. */
 void pool_svc_sweep_anew(struct pool_svc *svc);
 /** In sm_init; at most once. */

@@ -4,7 +4,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "base/rank_list.h"
-#include "pool/pool_svc_heal.h"
+#include "pool/pool_internal.h"
 
 MAY_YIELD int
 pool_svc_disk_failed(struct pool_svc *svc, const struct pool_map_change_in *in)
@@ -19,11 +19,11 @@ pool_svc_disk_failed(struct pool_svc *svc, const struct pool_map_change_in *in)
 		rc = pool_ids_collect(map, in, from, &ids);
 	if (rc == 0 && ids.nr > 0)
 		rc = pool_map_exclude(map, ids.v, ids.nr, PO_COMP_ST_DOWN, &after);
-	if (after != NULL && !pool_exclusion_fits(after, in->ranks, redun_fac, &failed)) {
+	if (after != NULL && !pool_svc_excludes_any(svc, redun_fac) && !pool_exclusion_fits(after, in->ranks, redun_fac, &failed)) {
 		pool_map_decref(after);
 		rc = -DER_RF;
 	} else if (after != NULL) {
-		rc = pool_heal_commit(svc, pool_map_version(map), after);
+		rc = pool_svc_commit(svc, &(struct pool_commit){.version = pool_map_version(map)}, after);
 	}
 	if (rc == 0 && ids.nr > 0) {
 		D_NOTE("pool " DF_UUID ": %u targets of rank %u are out of service, since their storage is faulty, map version %u",
@@ -50,7 +50,7 @@ pool_svc_disk_lost(struct pool_svc *svc, const struct pool_map_change_in *in)
 	if (rc == 0)
 		rc = pool_map_exclude(map, ids.v, ids.nr, PO_COMP_ST_DOWN | PO_ST_LOST, &after);
 	if (rc == 0)
-		rc = pool_heal_commit(svc, pool_map_version(map), after);
+		rc = pool_svc_commit(svc, &(struct pool_commit){.version = pool_map_version(map)}, after);
 	if (rc == 0) {
 		(void)d_rank_list_del(&svc->ps_faulty, in->ranks->rl_ranks[0]); /* the device is being replaced */
 		pool_svc_distribute(svc, NULL);

@@ -3,9 +3,10 @@
  * Changes of a pool's map: targets leave service and come back.
  *
  *     exclude      UPIN ──▶ DOWN, held: an administrator's
- *     reintegrate  DOWN, DOWNOUT, not held: pool_svc_heal.c brings it back
- *     drain        UPIN ──▶ DRAIN: it serves until pool_svc_move.c has moved its data
- *     extend       NEW ranks, which pool_svc_move.c gives their share of the data
+ *     reintegrate  DOWN, DOWNOUT, not held: src/rebuild brings it back
+ *     drain        UPIN ──▶ DRAIN: it serves until a migration has moved its data
+ *     extend       NEW ranks, which a migration gives their share of the data
+ *     accept-loss  Lost groups continue with the data that is left. Absent ranks can be given up.
  *
  * Invariants, checked by map_change_check_invariants():
  *  1. A change creates a map with the next version, and commits it together with the request's record (pool_svc_ops.c). ps_map
@@ -24,7 +25,7 @@
 #include "base/prop_table.h"
 #include "base/rank_list.h"
 #include "platform/platform.h"
-#include "pool/pool_svc_heal.h"
+#include "pool/pool_internal.h"
 
 #define BACK_WAIT_S 15 /**< so long a command waits until targets are in service again; they come anyway */
 
@@ -40,8 +41,8 @@ pool_svc_failed_nr(const struct pool_svc *svc)
 	return failed;
 }
 
-MAY_YIELD static int
-num_prop(struct rdb_tx *tx, uint32_t type, uint64_t *ret_value)
+MAY_YIELD int
+pool_num_prop(struct rdb_tx *tx, uint32_t type, uint64_t *ret_value)
 {
 	struct rdb_path path = pool_path(POOL_KVS_PROPS);
 	daos_prop_t    *prop;
@@ -60,40 +61,14 @@ pool_svc_num_prop(struct pool_svc *svc, uint32_t type, uint64_t *ret_value)
 	struct rdb_tx *tx;
 	int            rc = pool_tx_begin(svc, false, &tx);
 
-	return rc != 0 ? rc : pool_tx_end(svc, tx, false, num_prop(tx, type, ret_value));
-}
-
-/** The redundancy factors of a pool and of its containers. */
-struct redun_facs {
-	uint32_t pool, lowest, highest;
-};
-
-MAY_YIELD static int
-redun_facs_get(struct pool_svc *svc, struct rdb_tx *tx, struct redun_facs *ret_facs)
-{
-	const struct ds_pool_cont_ops *ops = pool_module_of(svc->ps_rsvc.rs_engine)->cont_ops;
-	uint64_t                       of_pool = 0;
-	int                            rc = num_prop(tx, DAOS_PROP_PO_REDUN_FAC, &of_pool);
-
-	*ret_facs = (struct redun_facs){.pool = (uint32_t)of_pool, .lowest = UINT32_MAX};
-	return rc != 0 || ops == NULL ? rc : ops->redun_facs(tx, &ret_facs->lowest, &ret_facs->highest);
-}
-
-MAY_YIELD static int
-redun_facs_read(struct pool_svc *svc, struct redun_facs *ret_facs)
-{
-	struct rdb_tx *tx;
-	int            rc = pool_tx_begin(svc, false, &tx);
-
-	*ret_facs = (struct redun_facs){0};
-	return rc != 0 ? rc : pool_tx_end(svc, tx, false, redun_facs_get(svc, tx, ret_facs));
+	return rc != 0 ? rc : pool_tx_end(svc, tx, false, pool_num_prop(tx, type, ret_value));
 }
 
 MAY_YIELD int
 pool_svc_redun_fac(struct pool_svc *svc, uint32_t *ret_redun_fac)
 {
-	struct redun_facs facs;
-	int               rc = redun_facs_read(svc, &facs);
+	struct pool_factors facs;
+	int               rc = pool_factors_read(svc, &facs);
 
 	*ret_redun_fac = MAX_OF(facs.pool, facs.highest);
 	return rc;
@@ -102,29 +77,25 @@ pool_svc_redun_fac(struct pool_svc *svc, uint32_t *ret_redun_fac)
 MAY_YIELD int
 pool_svc_rebuild_fac(struct pool_svc *svc, const struct pool_map *map, uint32_t *ret_redun_fac)
 {
-	struct redun_facs facs;
-	uint32_t          failed, needed;
-	int               rc;
+	struct pool_factors facs = {0};
+	uint64_t            of_pool = 0;
+	uint32_t            failed;
+	int                 rc;
 
-	if (pool_exclusion_fits(map, &(d_rank_list_t){0}, 0, &failed)) { /* no failure: the containers need not be read */
-		uint64_t of_pool = 0;
-
+	if (pool_exclusion_fits(map, &(d_rank_list_t){0}, 0, &failed)) /* no failure: the containers need not be read */
 		rc = pool_svc_num_prop(svc, DAOS_PROP_PO_REDUN_FAC, &of_pool);
-		*ret_redun_fac = (uint32_t)of_pool;
-		return rc;
-	}
-	rc = redun_facs_read(svc, &facs);
-	needed = MIN_OF(facs.highest, failed);
-	*ret_redun_fac = MAX_OF(facs.pool, needed);
+	else
+		rc = pool_factors_read(svc, &facs);
+	*ret_redun_fac = pool_rebuild_factor(map, MAX_OF(facs.pool, (uint32_t)of_pool), facs.highest);
 	return rc;
 }
 
 MAY_YIELD bool
 pool_svc_has_weaker(struct pool_svc *svc)
 {
-	struct redun_facs facs;
+	struct pool_factors facs;
 
-	return redun_facs_read(svc, &facs) != 0 || facs.lowest < MAX_OF(facs.pool, facs.highest);
+	return pool_factors_read(svc, &facs) != 0 || facs.lowest < MAX_OF(facs.pool, facs.highest);
 }
 
 /* ---- a change ---- */
@@ -198,8 +169,10 @@ map_change_check_invariants(const struct pool_op *op)
 MAY_YIELD static int
 map_take(struct pool_op *op, struct pool_map *map, int rc)
 {
+	bool accepts = ((const struct pool_map_change_in *)op->rpc->cr_input)->change == POOL_MAP_ACCEPT_LOSS;
+
 	if (rc == 0)
-		rc = pool_map_put(op->tx, map);
+		rc = pool_svc_map_put(op->svc, op->tx, map, accepts ? POOL_STEP_ACCEPTED : POOL_STEP_PLAIN);
 	D_ASSERT(op->map == NULL);
 	if (rc == 0)
 		op->map = map; /* for pool_op_end() */
@@ -213,9 +186,9 @@ MAY_YIELD static int
 change_map(struct pool_op *op, const struct pool_tgt_ids *ids, uint32_t change)
 {
 	const struct pool_map *before = op->svc->ps_map;
-	struct redun_facs      facs;
+	struct pool_factors      facs;
 	struct pool_map       *map;
-	int                    rc = redun_facs_get(op->svc, op->tx, &facs);
+	int                    rc = pool_factors_get(op->svc, op->tx, &facs);
 
 	if (rc == 0)
 		rc = change == POOL_MAP_EXCLUDE
@@ -247,15 +220,43 @@ extend_tx(struct pool_op *op)
 	return map_take(op, map, 0);
 }
 
+/** Only ranks that are out of service can be given up. Errors: BUSY one is in service | NONEXIST */
+MAY_YIELD static int
+accept_tx(struct pool_op *op)
+{
+	const struct pool_map_change_in *in = op->rpc->cr_input;
+	const struct pool_map           *before = op->svc->ps_map;
+	struct pool_tgt_ids              ids = {.v = calloc(pool_map_target_nr(before), sizeof(*ids.v))};
+	struct pool_map                 *map = NULL;
+	int                              rc = ids.v == NULL ? -DER_NOMEM : 0;
+
+	for (uint32_t r = 0; in->ranks != NULL && r < in->ranks->rl_nr && rc == 0; r++) {
+		uint32_t              nr = ids.nr;
+		const d_rank_list_t   one = {.rl_ranks = &in->ranks->rl_ranks[r], .rl_nr = 1};
+		struct pool_map_change_in of_rank = {.ranks = (d_rank_list_t *)&one};
+
+		rc = pool_ids_collect(before, &of_rank, (struct pool_wanted){.status = PO_ST_FAILED, .all = true}, &ids);
+		if (rc == 0 && ids.nr == nr)
+			rc = -DER_BUSY;
+	}
+	if (rc == 0 && (ids.nr > 0 || pool_map_has_history(before)))
+		rc = pool_map_exclude(before, ids.v, ids.nr, PO_COMP_ST_DOWN | PO_ST_HELD | PO_ST_GIVEN_UP, &map);
+	free(ids.v);
+	return map == NULL ? rc : map_take(op, map, rc);
+}
+
 MAY_YIELD static int
 change_tx(struct pool_op *op)
 {
 	const struct pool_map_change_in *in = op->rpc->cr_input;
-	struct pool_tgt_ids              ids = {.v = calloc(pool_map_target_nr(op->svc->ps_map), sizeof(*ids.v))};
+	struct pool_tgt_ids              ids = {0};
 	struct pool_wanted               from;
 	int                              rc;
 
+	if (in->change == POOL_MAP_EXTEND || in->change == POOL_MAP_ACCEPT_LOSS)
+		return in->change == POOL_MAP_EXTEND ? extend_tx(op) : accept_tx(op);
 	D_ASSERT(in->change < ARRAY_NR(changes));
+	ids.v = calloc(pool_map_target_nr(op->svc->ps_map), sizeof(*ids.v));
 	if (ids.v == NULL)
 		return -DER_NOMEM;
 	from = changes[in->change].from;
@@ -304,8 +305,8 @@ check_cells(struct pool_svc *svc, const struct pool_map_change_in *in)
 	    !pool_strands_cells(svc, svc->ps_map, failed))
 		return 0;
 	D_ERROR("pool " DF_UUID
-		": erasure-coded objects are degraded, and neither rank could be reintegrated after this exclusion; "
-		"reintegrate the other rank first, or force the exclusion and lose those objects",
+		": erasure-coded objects are degraded, and would be unavailable until two ranks have returned; "
+		"reintegrate the other rank first, or force the exclusion",
 		DP_UUID(in->pool.b));
 	return -DER_RF;
 }
@@ -365,18 +366,21 @@ await_return(struct pool_svc *svc, const struct pool_map_change_in *in)
 	free(ids.v);
 }
 
-/** Whether data of lost ranks is copied is not in the map: the service that leads decides. */
+/** Starts or stops the rebuild. The map does not change. */
 MAY_YIELD static int
 rebuild_set(struct pool_svc *svc, crt_rpc_t *rpc)
 {
 	const struct pool_map_change_in *in = rpc->cr_input;
+	int                              rc;
 
 	((struct pool_map_change_out *)rpc->cr_output)->map_version = pool_map_version(svc->ps_map);
 	if (in->change == POOL_MAP_HEAL_EVAL) {
 		pool_svc_heal_eval(svc);
 		return 0;
 	}
-	svc->ps_rebuild = in->change == POOL_MAP_REBUILD ? POOL_REBUILD_NOW : POOL_REBUILD_NOT;
+	rc = pool_record_wish(svc, in->change == POOL_MAP_REBUILD ? POOL_REBUILD_NOW : POOL_REBUILD_NOT);
+	if (rc != 0)
+		return rc;
 	D_NOTE("pool " DF_UUID ": data of ranks that are out of service is %s", DP_UUID(in->pool.b),
 	       in->change == POOL_MAP_REBUILD ? "copied to others at once" : "not copied to others");
 	pool_svc_heal(svc);
@@ -408,7 +412,7 @@ pool_op_map_change(struct pool_svc *svc, crt_rpc_t *rpc)
 		return pool_svc_shard_rewound(svc, in);
 	if (in->change >= POOL_MAP_DISK_FAILED && in->change <= POOL_MAP_SHARD_DAMAGED)
 		return storage_change(svc, in);
-	if (in->change >= POOL_MAP_REBUILD && in->change < POOL_MAP_CHANGE_NR)
+	if (in->change >= POOL_MAP_REBUILD && in->change <= POOL_MAP_HEAL_EVAL)
 		return rebuild_set(svc, rpc);
 	rc = pool_map_change_check(svc->ps_map, in);
 	if (rc == 0 && in->change == POOL_MAP_REINTEGRATE)
@@ -422,10 +426,8 @@ pool_op_map_change(struct pool_svc *svc, crt_rpc_t *rpc)
 	rc = pool_op_begin(svc, rpc, &op);
 	if (rc != 0)
 		return rc;
-	rc = pool_op_end(&op, op.found                        ? op.rec.rc
-			      : shards_rc != 0                ? shards_rc
-			      : in->change == POOL_MAP_EXTEND ? extend_tx(&op)
-							      : change_tx(&op));
+	rc = op.found ? op.rec.rc : shards_rc;
+	rc = pool_op_end(&op, op.found || rc != 0 ? rc : change_tx(&op));
 	if (rc != 0)
 		return rc;
 	if (in->change == POOL_MAP_REINTEGRATE) {
@@ -433,8 +435,8 @@ pool_op_map_change(struct pool_svc *svc, crt_rpc_t *rpc)
 		if (!op.found) /* else nobody waits for the first answer any more */
 			await_return(svc, in);
 	}
-	D_NOTE("pool " DF_UUID ": %u ranks %s, map version %u", DP_UUID(in->pool.b), in->ranks->rl_nr, done[in->change],
-	       pool_map_version(svc->ps_map));
+	D_NOTE("pool " DF_UUID ": %u ranks %s, map version %u", DP_UUID(in->pool.b), in->ranks == NULL ? 0 : in->ranks->rl_nr,
+	       in->change < ARRAY_NR(done) ? done[in->change] : "given up, and the loss of data accepted", pool_map_version(svc->ps_map));
 	rc = tell(svc, rpc);
 	pool_svc_heal(svc); /* not before: it begins with telling all the same */
 	return rc;
@@ -474,7 +476,7 @@ rank_changed(struct rsvc *rsvc, void *arg)
 	if (!news->alive && dss_has_left(news->eng, news->rank) && !others_answer(svc, news->rank))
 		pool_svc_greet(svc);
 	else if (!news->alive)
-		pool_svc_rank_died(svc, news->rank, false);
+		pool_svc_rank_died(svc, news->rank, POOL_DEATH_REPORTED);
 	else if (svc->ps_map != NULL && (news->rank == CRT_NO_RANK || pool_svc_rank_is_in(svc, news->rank)))
 		pool_svc_greet(svc);
 	return 0;

@@ -39,7 +39,7 @@ pool_svc_heal_eval(struct pool_svc *svc)
 	if (crt_group_ranks(dss_crt(svc->ps_rsvc.rs_engine), &members) == 0) {
 		for (uint32_t i = 0; i < pool_map_rank_nr(map); i++)
 			if (d_rank_list_find(members, pool_map_domain(map, i)->rank) < 0)
-				pool_svc_rank_died(svc, pool_map_domain(map, i)->rank, false);
+				pool_svc_rank_died(svc, pool_map_domain(map, i)->rank, POOL_DEATH_REPORTED);
 		d_rank_list_free(members);
 	}
 	pool_map_decref(map);

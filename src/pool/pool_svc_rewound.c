@@ -6,7 +6,7 @@
 #define D_LOGFAC LOG_FAC_POOL
 #include <daos_errno.h>
 #include "base/log.h"
-#include "pool/pool_svc_heal.h"
+#include "pool/pool_internal.h"
 
 MAY_YIELD int
 pool_svc_shard_rewound(struct pool_svc *svc, const struct pool_map_change_in *in)
@@ -29,7 +29,7 @@ pool_svc_shard_rewound(struct pool_svc *svc, const struct pool_map_change_in *in
 		status |= PO_ST_GIVEN_UP;
 	rc = pool_map_exclude(svc->ps_map, &tgt->id, 1, status, &after);
 	if (rc == 0)
-		rc = pool_heal_commit(svc, version, after);
+		rc = pool_svc_commit(svc, &(struct pool_commit){.version = version}, after);
 	if (rc != 0)
 		return rc;
 	D_NOTE("pool " DF_UUID ": target %u of rank %u has gone back in time and was excluded, map version %u",

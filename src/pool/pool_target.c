@@ -421,12 +421,11 @@ note_status(struct ds_pool *pool, const struct pool_map *map)
 	pool->sp_moving = pool_map_moves(map);
 	pool->sp_filling = pool->sp_moving || pool_map_count(map, PO_COMP_ST_UP) > 0;
 	pool->sp_shared = pool_map_rank_nr(map) > 1;
-	if (pool_map_count(map, PO_COMP_ST_DOWN | PO_COMP_ST_UP) == 0) { /* what returns after DOWNOUT gets everything anew */
-		pool->sp_whole_version = pool_map_version(map);
+	pool->sp_degraded = pool_map_has_history(map) || pool_map_count(map, PO_ST_FAILED | PO_COMP_ST_UP) > 0;
+	if (pool_map_count(map, PO_COMP_ST_DOWN | PO_COMP_ST_UP) == 0)
 		pool->sp_apart_clock = 0;
-	} else if (pool->sp_apart_clock == 0) {
+	else if (pool->sp_apart_clock == 0)
 		pool->sp_apart_clock = hlc_get(dss_hlc(pool->sp_engine));
-	}
 	for (uint32_t i = 0; i < pool->sp_tgt_nr; i++) {
 		const struct pool_target *tgt = pool_map_find(map, self, i);
 

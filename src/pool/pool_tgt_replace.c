@@ -2,7 +2,7 @@
 /**
  * A device that failed is replaced while the engine serves. The targets that lay on it are out of service in all pools (else it is
  * refused); the services note that they have lost what they had. Then their shards are closed, and made anew on the new device.
- * They come back like a rank that has lost its disks: pool_svc_heal.c.
+ * They come back like a rank that has lost its disks: src/rebuild.
  *
  * A target without its shard is not brought back: pool_tgt_heal.c.
  */

@@ -119,7 +119,12 @@ int  vos_cont_open(struct vos_pool *pool, const uuid_t uuid, struct vos_cont **r
 void vos_cont_close(struct vos_cont *cont);
 /** All containers, by uuid; @cb may not change anything; what it returns other than 0 ends and is returned. */
 int vos_cont_list(struct vos_pool *pool, int (*cb)(const uuid_t uuid, void *arg), void *arg) MUST_CHECK;
-struct vos_cont_info { uint64_t obj_nr, used_bytes; daos_epoch_t hae /**< highest aggregated epoch */; };
+struct vos_cont_info {
+	uint64_t     obj_nr, used_bytes;
+	daos_epoch_t hae;   /**< The highest aggregated epoch. */
+	daos_epoch_t floor; /**< At least hae. An aggregation up to here has begun, but may have been stopped. */
+	bool         busy;  /**< An aggregation or a discard is running. */
+};
 void vos_cont_query(struct vos_cont *cont, struct vos_cont_info *info);
 /** Epochs that stay readable whatever is aggregated; to be told after
  *  each open, before aggregating, and when they change. */
@@ -298,8 +303,19 @@ MAY_YIELD int vos_aggregate(struct vos_cont *cont, daos_epoch_t epoch, bool (*st
  * discard runs, or a transaction is prepared in the range.
  */
 MAY_YIELD int vos_discard(struct vos_cont *cont, const daos_unit_oid_t *oid, daos_epoch_t lo, daos_epoch_t hi) MUST_CHECK;
-/** The same for all epochs of an object, whatever is prepared: that stays so. */
-MAY_YIELD int vos_discard_committed(struct vos_cont *cont, const daos_unit_oid_t *oid) MUST_CHECK;
+/** Committed versions that another member of the group does not have. */
+struct vos_surplus {
+	daos_unit_oid_t   oid;
+	const daos_key_t *dkey, *akey; /**< NULL: the level above is meant. */
+	daos_epoch_t      lo, hi;
+	enum vos_surplus_kind {
+		VOS_SURPLUS_ALL,     /**< All values and punches at this level and below. */
+		VOS_SURPLUS_VALUES,  /**< The values of the akey. */
+		VOS_SURPLUS_PUNCHES, /**< The punches of this level. */
+	} kind;
+};
+/** Discards them, even if their epochs are aggregated. Prepared transactions stay. BUSY: aggregation or another discard runs. */
+MAY_YIELD int vos_discard_surplus(struct vos_cont *cont, const struct vos_surplus *surplus) MUST_CHECK;
 /** Free what destroyed containers and aggregated punches left, at most @credits items. Returns the number left to do (0: none), or an error. */
 MAY_YIELD int vos_gc(struct vos_pool *pool, unsigned credits) MUST_CHECK;
 /** Where a scrub stands; zero to start. */

@@ -294,8 +294,11 @@ void
 vos_cont_query(struct vos_cont *cont, struct vos_cont_info *info)
 {
 	D_ASSERT_OWNED(cont->pool);
-	*info = (struct vos_cont_info){
-	    .obj_nr = cont->df->objs.nr, .used_bytes = cont->df->used_bytes, .hae = cont->df->hae};
+	*info = (struct vos_cont_info){.obj_nr = cont->df->objs.nr,
+				       .used_bytes = cont->df->used_bytes,
+				       .hae = cont->df->hae,
+				       .floor = MAX_OF(cont->df->hae, cont->df->floor),
+				       .busy = cont->aggregating};
 }
 
 MAY_YIELD int

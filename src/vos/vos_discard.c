@@ -22,6 +22,7 @@ struct discard {
 	uint32_t	 credits;
 	daos_unit_oid_t	 oid;
 	struct vos_key_pos dkey, akey;
+	bool               spares_punches; /**< Of the akey. */
 };
 
 static void
@@ -130,7 +131,8 @@ discard_akey(struct discard *d)
 	akey = akey_at(d);
 	if (rc != 0 || akey == NULL)
 		return rc;
-	rc = vos_inc_discard(d->pool->umem, &akey->inc, d->lo, d->hi);
+	if (!d->spares_punches)
+		rc = vos_inc_discard(d->pool->umem, &akey->inc, d->lo, d->hi);
 	if (rc == 0)
 		rc = rsize_restore(d, akey);
 	if (rc == 0 && vos_akey_is_empty(akey) && akey->inc.punch_nr == 0)
@@ -225,27 +227,60 @@ discard_check(struct vos_cont *cont, daos_epoch_t lo, daos_epoch_t hi)
 	return cont->aggregating ? -DER_BUSY : 0;
 }
 
-MAY_YIELD static int
-discard(struct vos_cont *cont, const daos_unit_oid_t *oid, daos_epoch_t lo, daos_epoch_t hi)
+static int
+punches_discard(struct discard *d, const struct vos_surplus *surplus)
 {
-	struct discard d = {
-	    .cont = cont, .pool = cont->pool, .lo = lo, .hi = hi, .credits = SLICE_CREDITS};
-	int rc = discard_check(cont, lo, hi);
+	struct vos_obj_df *obj = obj_at(d);
+	struct vos_key_df *key = NULL;
+
+	if (surplus->dkey == NULL)
+		return obj == NULL ? 0 : vos_inc_discard(d->pool->umem, &obj->inc, d->lo, d->hi);
+	key = surplus->akey == NULL ? dkey_at(d) : akey_at(d);
+	return key == NULL ? 0 : vos_inc_discard(d->pool->umem, &key->inc, d->lo, d->hi);
+}
+
+MAY_YIELD static int
+discard_walk(struct discard *d, const struct vos_surplus *surplus)
+{
+	if (surplus->kind == VOS_SURPLUS_PUNCHES)
+		return punches_discard(d, surplus);
+	if (surplus->dkey == NULL)
+		return discard_obj(d);
+	return surplus->akey == NULL ? discard_dkey(d) : discard_akey(d);
+}
+
+/** The positions borrow the caller's keys. */
+static int
+keys_aim(struct discard *d, const struct vos_surplus *surplus)
+{
+	int rc = 0;
+
+	d->oid = surplus->oid;
+	d->spares_punches = surplus->kind == VOS_SURPLUS_VALUES;
+	if (surplus->dkey != NULL)
+		rc = vos_key_probe_init(&d->dkey.probe, vos_dkey_kind(d->oid), surplus->dkey);
+	if (rc == 0 && surplus->akey != NULL)
+		rc = vos_key_probe_init(&d->akey.probe, vos_akey_kind(d->oid), surplus->akey);
+	d->dkey.set = surplus->dkey != NULL;
+	d->akey.set = surplus->akey != NULL;
+	return rc;
+}
+
+/** @surplus NULL: all objects. */
+MAY_YIELD static int
+discard_run(struct vos_cont *cont, const struct vos_surplus *surplus, daos_epoch_t lo, daos_epoch_t hi)
+{
+	struct discard d = {.cont = cont, .pool = cont->pool, .lo = lo, .hi = hi, .credits = SLICE_CREDITS};
+	int            rc = surplus == NULL ? 0 : keys_aim(&d, surplus);
 
 	D_ASSERT_OWNED(cont->pool);
-	if (rc != 0)
-		return rc;
+	if (rc != 0 || cont->aggregating)
+		return rc != 0 ? rc : -DER_BUSY;
 	vos_cont_get(cont);
 	/* The same trees are walked: one at a time. */
 	cont->aggregating = true;
 	vos_tx_begin(cont->pool);
-	if (oid != NULL) {
-		d.oid = *oid;
-		rc = discard_obj(&d);
-	} else {
-		rc = discard_all(&d);
-	}
-	rc = vos_tx_end(cont->pool, cont->df, rc);
+	rc = vos_tx_end(cont->pool, cont->df, surplus == NULL ? discard_all(&d) : discard_walk(&d, surplus));
 	cont->aggregating = false;
 	vos_key_pos_fini(&d.dkey);
 	vos_key_pos_fini(&d.akey);
@@ -260,11 +295,12 @@ vos_discard(struct vos_cont *cont, const daos_unit_oid_t *oid, daos_epoch_t lo, 
 
 	if (rc == 0 && vos_dtx_in_range(cont, oid, lo, hi))
 		rc = -DER_BUSY;
-	return rc != 0 ? rc : discard(cont, oid, lo, hi);
+	return rc != 0 ? rc : discard_run(cont, oid == NULL ? NULL : &(struct vos_surplus){.oid = *oid}, lo, hi);
 }
 
 MAY_YIELD int
-vos_discard_committed(struct vos_cont *cont, const daos_unit_oid_t *oid)
+vos_discard_surplus(struct vos_cont *cont, const struct vos_surplus *surplus)
 {
-	return discard(cont, oid, 0, DAOS_EPOCH_MAX);
+	D_ASSERT(surplus->lo <= surplus->hi && (surplus->akey == NULL || surplus->dkey != NULL));
+	return discard_run(cont, surplus, surplus->lo, surplus->hi);
 }

@@ -76,6 +76,15 @@ punch_cond_check(const struct vos_punch *p)
 	return p->flags & DAOS_COND_PUNCH ? akeys_exist(p, dkey, punch) : 0;
 }
 
+/** A copy does not repeat a punch. That would hide the values that the same transaction wrote after it. */
+static int
+punch_note(const struct vos_punch *p, struct vos_inc_df *inc, struct vos_ver ver)
+{
+	if ((p->flags & VOS_UPDATE_COPY) != 0 && vos_inc_punch_at(p->cont->pool->umem, inc, ver.epoch).epoch == ver.epoch)
+		return 0;
+	return vos_inc_punch_add(p->cont->pool->umem, inc, ver);
+}
+
 static int
 akeys_punch(const struct vos_punch *p, struct vos_key_df *dkey, struct vos_ver ver)
 {
@@ -91,7 +100,7 @@ akeys_punch(const struct vos_punch *p, struct vos_key_df *dkey, struct vos_ver v
 		if (rc == 0)
 			rc = vos_key_make(pool, &dkey->akeys, VOS_AKEY, &probe, &akey);
 		if (rc == 0)
-			rc = vos_inc_punch_add(pool->umem, &akey->inc, ver);
+			rc = punch_note(p, &akey->inc, ver);
 	}
 	return rc;
 }
@@ -115,7 +124,7 @@ vos_punch_apply(const struct vos_punch *p)
 	if (rc != 0)
 		return rc;
 	if (p->dkey == NULL)
-		return vos_inc_punch_add(pool->umem, &obj->inc, ver);
+		return punch_note(p, &obj->inc, ver);
 	rc = vos_inc_touch(pool->umem, &obj->inc, ver);
 	if (rc == 0)
 		rc = vos_key_probe_init(&probe, vos_dkey_kind(p->oid), p->dkey);
@@ -126,7 +135,7 @@ vos_punch_apply(const struct vos_punch *p)
 	if (rc != 0)
 		return rc;
 	if (p->akey_nr == 0)
-		return vos_inc_punch_add(pool->umem, &dkey->inc, ver);
+		return punch_note(p, &dkey->inc, ver);
 	return akeys_punch(p, dkey, ver);
 }
 

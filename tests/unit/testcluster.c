@@ -22,6 +22,7 @@
 #include "pool/pool_client.h"
 #include "pool/pool_internal.h"
 #include "rdb/rdb.h"
+#include "rebuild/rebuild_module.h"
 #include "rsvc/rsvc.h"
 
 #define TC_POOLS_MAX 16
@@ -61,7 +62,7 @@ struct testcluster {
 
 static const struct dss_module *const tc_server_modules[] = {
 	&dss_module_rdb, &dss_module_rsvc, &dss_module_mgmt, &dss_module_pool,
-	&dss_module_cont, &dss_module_dtx, &dss_module_obj, NULL};
+	&dss_module_cont, &dss_module_dtx, &dss_module_obj, &dss_module_rebuild, NULL};
 static const struct dc_module *const tc_client_modules[] = {&dc_pool_module, &dc_cont_module, &dc_obj_module};
 
 /* ---- the control plane's part ---- */

@@ -21,9 +21,9 @@ test('engine/find', executable('engine_find_test', 'engine_find_test.c', include
 # Whole systems in the test's process, for the folders from here on.
 if is_variable('container_dep') and is_variable('client_ready') and client_ready
   testcluster_lib = static_library('testcluster', '../testcluster.c', include_directories: inc,
-    dependencies: [engine_dep, pool_dep, container_dep, object_dep, client_dep, cmocka_dep])
+    dependencies: [engine_dep, pool_dep, container_dep, rebuild_dep, client_dep, cmocka_dep])
   testcluster_dep = declare_dependency(link_with: testcluster_lib, include_directories: include_directories('..'),
-    dependencies: [engine_dep, pool_dep, container_dep, object_dep, client_dep, cmocka_dep])
+    dependencies: [engine_dep, pool_dep, container_dep, rebuild_dep, client_dep, cmocka_dep])
   test('engine/messages', executable('engine_messages_test', 'engine_messages_test.c', include_directories: inc,
     dependencies: testcluster_dep), args: meson.project_source_root() / 'tests/formats/messages.txt',
     suite: 'engine', protocol: 'exitcode', timeout: 60)

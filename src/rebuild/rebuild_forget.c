@@ -10,10 +10,10 @@
  *
  * If anything fails the ids stay until the next time.
  */
-#define D_LOGFAC LOG_FAC_POOL
+#define D_LOGFAC LOG_FAC_REBUILD
 #include <daos_errno.h>
 #include "base/log.h"
-#include "pool/pool_svc_heal.h"
+#include "rebuild/rebuild_svc.h"
 
 #define IDS_TIMEOUT_S 2 /**< the service has more urgent things to do; an engine goes on forgetting without it */
 
@@ -60,18 +60,20 @@ is_whole(const struct pool_map *map)
 }
 
 MAY_YIELD void
-pool_forget_step(struct heal *heal, struct pool_svc *svc, const struct pool_map *map)
+rebuild_forget(struct rebuild_driver *driver)
 {
+	struct pool_svc           *svc = driver->svc;
+	const struct pool_map     *map = driver->map;
 	struct pool_tgt_old_ids_in in = {.version = pool_map_version(map)};
 	struct ds_pool_ids         found;
 	d_rank_list_t             *ranks;
 	int                        rc;
 
 	D_ASSERT(svc->ps_map == map);
-	if (heal->ids_version == in.version || !is_whole(map) || pool_svc_ranks_in(svc, &ranks) != 0)
+	if (driver->ids_version == in.version || !is_whole(map) || pool_svc_ranks_in(svc, &ranks) != 0)
 		return;
-	heal->ids_version = in.version;
-	uuid_copy(in.pool.b, heal->pool);
+	driver->ids_version = in.version;
+	uuid_copy(in.pool.b, driver->pool);
 	rc = go_round(ranks, &in, &found);
 	in.before = found.old;
 	for (int round = 2; round <= 3 && rc == 0 && in.before != 0; round++)
@@ -82,6 +84,6 @@ pool_forget_step(struct heal *heal, struct pool_svc *svc, const struct pool_map 
 	if (rc == 0 && in.before != 0)
 		rc = go_round(ranks, &in, &found);
 	d_rank_list_free(ranks);
-	D_DEBUG("pool " DF_UUID ": ids of before %#lx are forgotten: " DF_RC, DP_UUID(heal->pool), (unsigned long)in.before,
+	D_DEBUG("pool " DF_UUID ": ids of before %#lx are forgotten: " DF_RC, DP_UUID(driver->pool), (unsigned long)in.before,
 		DP_RC(rc));
 }

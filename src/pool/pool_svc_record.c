@@ -1,0 +1,362 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * The rebuild record of the pool service, and the commit of a new map.
+ *
+ * The service is the witness of all work that a redundancy group does without one of its members. A target reports such work before
+ * it does it, once for each version of the map (dtx/dtx_witness.c). The record therefore answers two questions, even if the targets
+ * that did the work are gone: from which epoch on a returning target may lack writes, and whether it lacks any at all.
+ *
+ * Engines of release 3480b63 do not report. The record counts only while POOL_RECORD_WITNESSED says that the pool has none of them.
+ */
+#define D_LOGFAC LOG_FAC_POOL
+#include "pool/pool_svc_record.h"
+
+#include <daos_errno.h>
+#include "base/log.h"
+#include "base/planted.h"
+#include "pool/pool_internal.h"
+
+/* ---- redundancy factors ---- */
+
+MAY_YIELD int
+pool_factors_get(struct pool_svc *svc, struct rdb_tx *tx, struct pool_factors *ret_factors)
+{
+	const struct ds_pool_cont_ops *ops = pool_module_of(svc->ps_rsvc.rs_engine)->cont_ops;
+	struct pool_factors            factors = {.lowest = UINT32_MAX};
+	uint64_t                       of_pool = 0;
+	int                            rc = pool_num_prop(tx, DAOS_PROP_PO_REDUN_FAC, &of_pool);
+
+	factors.pool = (uint32_t)of_pool;
+	if (rc == 0 && ops != NULL)
+		rc = ops->redun_facs(tx, &factors.lowest, &factors.highest);
+	if (factors.lowest == UINT32_MAX)
+		factors.lowest = factors.highest = factors.pool;
+	*ret_factors = factors;
+	return rc;
+}
+
+MAY_YIELD int
+pool_factors_read(struct pool_svc *svc, struct pool_factors *ret_factors)
+{
+	struct rdb_tx *tx;
+	int            rc = pool_tx_begin(svc, false, &tx);
+
+	*ret_factors = (struct pool_factors){0};
+	return rc != 0 ? rc : pool_tx_end(svc, tx, false, pool_factors_get(svc, tx, ret_factors));
+}
+
+bool
+pool_map_is_critical(const struct pool_map *map, uint32_t lowest_rd_fac, uint8_t slack)
+{
+	/* The only member of an unreplicated object is always full. A container with rd_fac 0 may have replicated objects too. */
+	uint32_t survived = MAX_OF(lowest_rd_fac, 1u);
+
+	return pool_map_nodes_absent(map, survived + 1, true) > MIN_OF(survived, (uint32_t)slack);
+}
+
+/* ---- the record ---- */
+
+static size_t
+record_bytes(uint32_t rank_nr)
+{
+	return sizeof(struct pool_record_df) + rank_nr * sizeof(struct pool_rank_df);
+}
+
+/** A copy of @from, which may be NULL, with an entry for each of @rank_nr ranks. NULL: there is no memory. */
+static struct pool_record_df *
+record_copy(const struct pool_record_df *from, uint32_t rank_nr)
+{
+	struct pool_record_df *record = calloc(1, record_bytes(rank_nr));
+
+	if (record == NULL)
+		return NULL;
+	if (from != NULL)
+		memcpy(record, from, record_bytes(from->rank_nr));
+	for (; record->rank_nr < rank_nr; record->rank_nr++)
+		record->ranks[record->rank_nr].since = DAOS_EPOCH_MAX;
+	return record;
+}
+
+static struct pool_record_df *
+record_edit(const struct pool_svc *svc)
+{
+	pool_svc_check(svc, true);
+	return record_copy(svc->ps_record, pool_map_rank_nr(svc->ps_map));
+}
+
+static void
+record_install(struct pool_svc *svc, struct pool_record_df *record)
+{
+	free(svc->ps_record);
+	svc->ps_record = record;
+	svc->ps_rebuild = record->wish;
+}
+
+MAY_YIELD int
+pool_record_load(struct pool_svc *svc, struct rdb_tx *tx)
+{
+	uint32_t               rank_nr = pool_map_rank_nr(svc->ps_map);
+	struct pool_record_df *stored = record_copy(NULL, rank_nr), *record = NULL;
+	struct rdb_path        path = pool_path(POOL_KVS_POOL);
+	d_iov_t                key, value = {0};
+	int                    rc;
+
+	d_iov_set(&key, POOL_KEY_REBUILD, strlen(POOL_KEY_REBUILD));
+	rc = stored == NULL ? -DER_NOMEM : rdb_tx_lookup(tx, &path, &key, &value);
+	if (rc == 0 && (value.iov_len < record_bytes(0) || value.iov_len > record_bytes(rank_nr)))
+		rc = -DER_DF_INVAL;
+	if (rc == 0) {
+		memcpy(stored, value.iov_buf, value.iov_len);
+		rc = value.iov_len == record_bytes(stored->rank_nr) && stored->wish <= POOL_REBUILD_NOT ? 0 : -DER_DF_INVAL;
+	}
+	if (rc == 0 || rc == -DER_NONEXIST) {
+		record = record_copy(stored, rank_nr);
+		rc = record == NULL ? -DER_NOMEM : 0;
+	}
+	if (rc == 0)
+		record_install(svc, record);
+	free(stored);
+	return rc;
+}
+
+/** Commits @tx with @record, unless @rc is an error or nothing has changed. Takes @record, which may be NULL after an error. */
+MAY_YIELD static int
+record_commit(struct pool_svc *svc, struct rdb_tx *tx, struct pool_record_df *record, bool always, int rc)
+{
+	struct rdb_path path = pool_path(POOL_KVS_POOL);
+	d_iov_t         key, value;
+	bool            changed;
+
+	if (rc != 0 || record == NULL) {
+		free(record);
+		return rc != 0 ? rc : -DER_NOMEM;
+	}
+	changed = record->rank_nr != svc->ps_record->rank_nr || memcmp(record, svc->ps_record, record_bytes(record->rank_nr)) != 0;
+	d_iov_set(&key, POOL_KEY_REBUILD, strlen(POOL_KEY_REBUILD));
+	d_iov_set(&value, record, record_bytes(record->rank_nr));
+	if (changed)
+		rc = rdb_tx_update(tx, &path, &key, &value);
+	if (rc == 0 && (changed || always))
+		rc = rdb_tx_commit(tx);
+	if (rc == 0)
+		record_install(svc, record);
+	else
+		free(record);
+	return rc;
+}
+
+bool
+pool_record_has(const struct pool_svc *svc, uint32_t flag)
+{
+	return (svc->ps_record->flags & flag) != 0;
+}
+
+MAY_YIELD int
+pool_record_witnessed(struct pool_svc *svc, bool witnessed)
+{
+	struct pool_record_df *record;
+	struct rdb_tx         *tx;
+	int                    rc;
+
+	if (witnessed == pool_record_has(svc, POOL_RECORD_WITNESSED))
+		return 0;
+	rc = pool_tx_begin(svc, true, &tx);
+	if (rc != 0)
+		return rc;
+	record = record_edit(svc);
+	for (uint32_t r = 0; record != NULL && r < record->rank_nr; r++) { /* Until now, any rank may have done anything. */
+		record->ranks[r].wrote = record->ranks[r].read = pool_map_version(svc->ps_map);
+		record->ranks[r].since = pool_rank_has(svc->ps_map, r, PO_COMP_ST_DOWN | PO_COMP_ST_UP) ? 0 : DAOS_EPOCH_MAX;
+	}
+	if (record != NULL)
+		record->flags = (record->flags & ~POOL_RECORD_WITNESSED) | (witnessed ? POOL_RECORD_WITNESSED : 0);
+	return pool_tx_end(svc, tx, false, record_commit(svc, tx, record, false, 0));
+}
+
+MAY_YIELD int
+pool_record_wish(struct pool_svc *svc, enum pool_rebuild wish)
+{
+	struct pool_record_df *record;
+	struct rdb_tx         *tx;
+	int                    rc = pool_tx_begin(svc, true, &tx);
+
+	if (rc != 0)
+		return rc;
+	record = record_edit(svc);
+	if (record != NULL)
+		record->wish = wish;
+	return pool_tx_end(svc, tx, false, record_commit(svc, tx, record, false, 0));
+}
+
+daos_epoch_t
+pool_record_since(const struct pool_svc *svc, const d_rank_list_t *ranks)
+{
+	daos_epoch_t since = pool_record_has(svc, POOL_RECORD_WITNESSED) ? DAOS_EPOCH_MAX : 0;
+
+	for (uint32_t r = 0; r < svc->ps_record->rank_nr; r++)
+		if (d_rank_list_find(ranks, pool_map_domain(svc->ps_map, r)->rank) >= 0 && pool_rank_has(svc->ps_map, r, PO_COMP_ST_DOWN))
+			since = MIN_OF(since, svc->ps_record->ranks[r].since);
+	return since;
+}
+
+/* ---- reports of targets ---- */
+
+static void
+use_note(struct pool_record_df *record, const struct pool_map *map, uint32_t rank_idx, const struct pool_witness_in *in)
+{
+	record->ranks[rank_idx].read = in->version; /* A write can tell a client what the group holds, too. */
+	if (in->use == POOL_USE_READ)
+		return;
+	record->ranks[rank_idx].wrote = in->version;
+	for (uint32_t r = 0; r < record->rank_nr && !D_PLANTED(D_PLANTED_APART_UNNOTED); r++) {
+		bool resyncs = in->use == POOL_USE_SETTLE && !pool_map_moves(map) && pool_rank_has(map, r, PO_COMP_ST_UP);
+
+		if (in->epoch >= record->ranks[r].since || !(resyncs || pool_rank_has(map, r, PO_COMP_ST_DOWN)))
+			continue;
+		record->ranks[r].since = in->epoch;
+		record->flags |= resyncs ? POOL_RECORD_OVERTAKEN : 0;
+	}
+}
+
+MAY_YIELD int
+pool_op_witness(struct pool_svc *svc, crt_rpc_t *rpc)
+{
+	const struct pool_witness_in *in = rpc->cr_input;
+	const struct pool_domain     *dom;
+	struct pool_record_df        *record = NULL;
+	struct rdb_tx                *tx;
+	int                           rc;
+
+	if (rpc->cr_ep.ep_rank == CRT_NO_RANK)
+		return -DER_NO_PERM;
+	rc = in->use < POOL_USE_NR ? pool_tx_begin(svc, true, &tx) : -DER_INVAL;
+	if (rc != 0)
+		return rc;
+	dom = pool_map_find_rank(svc->ps_map, rpc->cr_ep.ep_rank);
+	if (dom == NULL || in->version != pool_map_version(svc->ps_map))
+		rc = -DER_MISMATCH;
+	else
+		record = record_edit(svc);
+	if (record != NULL)
+		use_note(record, svc->ps_map, (uint32_t)(dom - pool_map_domain(svc->ps_map, 0)), in);
+	return pool_tx_end(svc, tx, false, record_commit(svc, tx, record, false, rc));
+}
+
+/* ---- new maps ---- */
+
+/** Can the states of the targets alone no longer describe every group after the change from @before to @after? */
+static bool
+needs_history(const struct pool_svc *svc, const struct pool_map *before, const struct pool_map *after, uint32_t lowest_rd_fac)
+{
+	bool loses = false, loses_single = false;
+
+	for (uint32_t id = 0; id < pool_map_target_nr(before); id++) {
+		const struct pool_target *tgt = pool_map_target(after, id);
+
+		loses = loses || tgt->loss != POOL_LOSS_NONE || (tgt->given_up && !pool_map_target(before, id)->given_up);
+		loses_single = loses_single || (tgt->loss != POOL_LOSS_NONE && ((tgt->now.out | tgt->now.fresh) & PO_SIZE(1)) == 0);
+	}
+	if (loses_single && lowest_rd_fac == 0)
+		return true;
+	/* While ranks only fail, fseq keeps their order. */
+	return pool_map_is_critical(after, lowest_rd_fac, svc->ps_slack) &&
+	       (loses || pool_map_is_copying(after) || pool_map_count(before, PO_COMP_ST_UP) > 0);
+}
+
+MAY_YIELD int
+pool_svc_map_put(struct pool_svc *svc, struct rdb_tx *tx, struct pool_map *map, enum pool_step_kind kind)
+{
+	uint32_t              rank_nr = pool_map_rank_nr(svc->ps_map);
+	bool                  witnessed = pool_record_has(svc, POOL_RECORD_WITNESSED);
+	struct pool_rank_use *uses = calloc(rank_nr, sizeof(*uses));
+	struct pool_change    change = {.kind = kind, .slack = svc->ps_slack, .uses = witnessed ? uses : NULL};
+	struct pool_factors   factors;
+	int                   rc = uses == NULL ? -DER_NOMEM : pool_factors_get(svc, tx, &factors);
+
+	pool_svc_check(svc, true);
+	for (uint32_t r = 0; r < svc->ps_record->rank_nr && rc == 0; r++)
+		uses[r] = (struct pool_rank_use){svc->ps_record->ranks[r].wrote, svc->ps_record->ranks[r].read};
+	if (rc == 0) {
+		change.begins = witnessed && needs_history(svc, svc->ps_map, map, factors.lowest);
+		rc = pool_map_record(map, svc->ps_map, &change);
+	}
+	if (rc == 0 && kind == POOL_STEP_COPIED)
+		pool_map_forget(map, factors.lowest);
+	free(uses);
+	return rc != 0 ? rc : pool_map_put(tx, map);
+}
+
+static bool
+moves_away_from_failed(const struct pool_map *map)
+{
+	for (uint32_t id = 0; id < pool_map_target_nr(map); id++)
+		if (pool_map_target(map, id)->status == PO_COMP_ST_DOWN && pool_target_moves(pool_map_target(map, id)))
+			return true;
+	return false;
+}
+
+static void
+completion_note(struct pool_record_df *record, const struct pool_map *before, const struct pool_map *after)
+{
+	uint32_t wrote = 0;
+
+	for (uint32_t r = 0; r < record->rank_nr; r++)
+		wrote = MAX_OF(wrote, record->ranks[r].wrote);
+	for (uint32_t r = 0; r < record->rank_nr; r++) {
+		if (pool_rank_has(before, r, PO_COMP_ST_UP)) /* It now has the writes that a rank which is still absent lacks. */
+			record->ranks[r].wrote = wrote;
+		if (!pool_rank_has(after, r, PO_COMP_ST_DOWN))
+			record->ranks[r].since = DAOS_EPOCH_MAX;
+	}
+	if (pool_map_count(after, PO_COMP_ST_DOWN) > 0)
+		return;
+	record->flags &= ~POOL_RECORD_OVERDUE;
+	if (record->wish == POOL_REBUILD_NOW && pool_map_moves(before))
+		record->wish = POOL_REBUILD_LATER;
+}
+
+/** Checks @commit against the record, and updates the record for it. */
+static int
+commit_note(const struct pool_svc *svc, const struct pool_commit *commit, const struct pool_map *map, struct pool_record_df *record)
+{
+	if (commit->returning != NULL && pool_record_since(svc, commit->returning) < commit->since)
+		return -DER_AGAIN;
+	if (commit->kind == POOL_STEP_COPIED && (record->flags & POOL_RECORD_OVERTAKEN) != 0)
+		return -DER_UNINIT;
+	if (commit->kind == POOL_STEP_COPIED)
+		completion_note(record, svc->ps_map, map);
+	if (commit->kind == POOL_STEP_COPYING)
+		record->flags = (record->flags & ~POOL_RECORD_OVERTAKEN) | (moves_away_from_failed(map) ? POOL_RECORD_OVERDUE : 0);
+	return 0;
+}
+
+MAY_YIELD int
+pool_svc_commit(struct pool_svc *svc, const struct pool_commit *commit, struct pool_map *map)
+{
+	struct pool_record_df *record = NULL;
+	struct rdb_tx         *tx;
+	int                    rc = pool_tx_begin(svc, true, &tx);
+
+	if (rc != 0) {
+		pool_map_decref(map);
+		return rc;
+	}
+	if (svc->ps_map == NULL || pool_map_version(svc->ps_map) != commit->version)
+		rc = -DER_AGAIN;
+	else
+		record = record_edit(svc);
+	if (record != NULL)
+		rc = commit_note(svc, commit, map, record);
+	if (record != NULL && rc == 0)
+		rc = pool_svc_map_put(svc, tx, map, commit->kind == POOL_STEP_COPIED ? POOL_STEP_COPIED : POOL_STEP_PLAIN);
+	rc = record_commit(svc, tx, record, true, rc);
+	if (rc == 0) {
+		struct pool_map *old = svc->ps_map;
+
+		pool_svc_map_news(svc, old, map);
+		svc->ps_map = map;
+		map = old;
+	}
+	pool_map_decref(map);
+	return pool_tx_end(svc, tx, false, rc);
+}

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** How the pool service changes its map, and what it stores about failures beside the map. On xstream 0, while the service leads. */
+#pragma once
+
+#include "placement/pool_history.h"
+#include "pool/pool_svc.h"
+
+/** How many fault domains may be out of service, by the redundancy factors of the pool and its containers. */
+struct pool_factors {
+	uint32_t pool;
+	uint32_t lowest, highest; /**< Of the containers. Without containers, both are the pool's. */
+};
+MAY_YIELD int pool_factors_get(struct pool_svc *svc, struct rdb_tx *tx, struct pool_factors *ret_factors) MUST_CHECK;
+MAY_YIELD int pool_factors_read(struct pool_svc *svc, struct pool_factors *ret_factors) MUST_CHECK;
+/** Are more fault domains absent from @map than every group survives? Then only a history tells which members have all data. */
+bool pool_map_is_critical(const struct pool_map *map, uint32_t lowest_rd_fac, uint8_t slack);
+
+/** Reads the record when the service becomes the leader. */
+MAY_YIELD int pool_record_load(struct pool_svc *svc, struct rdb_tx *tx) MUST_CHECK;
+/** Does the record have @flag (enum pool_record_flag)? */
+bool pool_record_has(const struct pool_svc *svc, uint32_t flag);
+/** Stores whether all engines report their degraded writes. */
+MAY_YIELD int pool_record_witnessed(struct pool_svc *svc, bool witnessed) MUST_CHECK;
+/** Stores an administrator's wish to start or stop the rebuild. */
+MAY_YIELD int pool_record_wish(struct pool_svc *svc, enum pool_rebuild wish) MUST_CHECK;
+/** The earliest epoch that an excluded target of @ranks may lack. 0: unknown. DAOS_EPOCH_MAX: nothing was written without them. */
+daos_epoch_t pool_record_since(const struct pool_svc *svc, const d_rank_list_t *ranks);
+
+/** Writes @map, the successor of svc->ps_map, into @tx. This starts, continues or drops the map's history. */
+MAY_YIELD int pool_svc_map_put(struct pool_svc *svc, struct rdb_tx *tx, struct pool_map *map, enum pool_step_kind kind) MUST_CHECK;
+
+/** A change of the map that no request asked for. */
+struct pool_commit {
+	uint32_t             version;   /**< Of the map that was changed. */
+	enum pool_step_kind  kind;      /**< COPYING if a copy begins, COPIED if it is complete, and otherwise PLAIN. */
+	const d_rank_list_t *returning; /**< The ranks that a resync begins with, or NULL. */
+	daos_epoch_t         since;     /**< The pool_record_since() with which they were prepared. */
+};
+/**
+ * Makes @map the pool's map, and takes the reference.
+ * Errors: AGAIN the map or the record has changed meanwhile | UNINIT the resync that would be complete has missed a write
+ */
+MAY_YIELD int pool_svc_commit(struct pool_svc *svc, const struct pool_commit *commit, struct pool_map *map) MUST_CHECK;

@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * A target erases the data of groups that have moved to other targets. It erases nothing of a group that lacks full members in
+ * service, because that data may be the last that is left.
+ */
+#define D_LOGFAC LOG_FAC_REBUILD
+#include <daos_errno.h>
+#include <stdlib.h>
+#include "base/log.h"
+#include "base/planted.h"
+#include "rebuild/rebuild_target.h"
+
+#define BATCH_NR 256u
+
+struct foreign {
+	struct ds_pool_child *child;
+	daos_unit_oid_t       v[BATCH_NR];
+	uint32_t              nr;
+};
+
+/** A member of an erasure-coded group may also have cells of a slot that it has left. */
+static int
+shard_is_foreign(struct ds_pool_child *child, daos_unit_oid_t oid, bool *ret_is)
+{
+	struct dtx_group group;
+	struct dtx_cells cells;
+	int              rc = dtx_group_find(child, oid.id_pub, oid.id_shard, &group);
+
+	*ret_is = rc == 0 && group.full_nr >= MAX_OF(group.data_nr, 1u) && 
+		  (!group.member || (D_PLANTED(D_PLANTED_EMPTIED_FIRST) && (child->spc_pool->sp_tgt_status[child->spc_tgt_idx] & PO_ST_FAILED)));
+	if (rc != 0 || *ret_is || !uoid_has_cells(oid.id_shard))
+		return rc;
+	rc = dtx_cells_find(child, oid, &cells);
+	*ret_is = rc == 0 && !(cells.own & 1u << uoid_slot(oid.id_shard)) && dtx_cells_check(&cells) == 0;
+	return rc;
+}
+
+static int
+foreign_cb(const struct vos_iter_entry *ent, void *arg)
+{
+	struct foreign *foreign = arg;
+	bool            is;
+	int             rc = shard_is_foreign(foreign->child, ent->oid, &is);
+
+	if (rc != 0 || !is)
+		return rc;
+	foreign->v[foreign->nr++] = ent->oid;
+	return foreign->nr == BATCH_NR ? 1 : 0;
+}
+
+MAY_YIELD static int
+cont_clean(struct foreign *foreign, struct vos_cont *cont, uint32_t version)
+{
+	struct vos_iter_param param = {.cont = cont, .epoch = DAOS_EPOCH_MAX, .all = true};
+	daos_anchor_t         anchor = {0};
+	int                   rc = 0;
+
+	while (rc == 0 && anchor.da_type != DAOS_ANCHOR_TYPE_EOF) {
+		foreign->nr = 0;
+		rc = vos_iterate(&param, VOS_ITER_OBJ, &anchor, foreign_cb, foreign);
+		for (uint32_t i = 0; i < foreign->nr && rc == 0; i++) {
+			struct vos_surplus all = {.oid = foreign->v[i], .hi = DAOS_EPOCH_MAX};
+
+			rc = foreign->child->spc_pool->sp_map_version == version ? vos_discard_surplus(cont, &all) : -DER_AGAIN;
+		}
+	}
+	if (rc == 0)
+		rc = vos_cont_wait_durable(cont);
+	return rc == -DER_BUSY ? -DER_AGAIN : rc; /* Aggregation is running. */
+}
+
+static int
+next_cont_cb(const uuid_t uuid, void *at)
+{
+	if (uuid_compare(uuid, at) <= 0)
+		return 0;
+	uuid_copy(at, uuid);
+	return 1;
+}
+
+int
+rebuild_next_cont(struct ds_pool_child *child, uuid_t at, struct vos_cont **ret_cont)
+{
+	int rc = vos_cont_list(child->spc_vos, next_cont_cb, at);
+
+	*ret_cont = NULL;
+	return rc <= 0 ? rc : vos_cont_open(child->spc_vos, at, ret_cont);
+}
+
+MAY_YIELD int
+rebuild_clean(struct ds_pool_child *child)
+{
+	struct foreign  *foreign = malloc(sizeof(*foreign));
+	uint32_t         version = child->spc_pool->sp_map_version;
+	uuid_t           at = {0};
+	struct vos_cont *cont;
+	int              rc = foreign == NULL ? -DER_NOMEM : 0;
+
+	while (rc == 0 && (rc = rebuild_next_cont(child, at, &cont)) == 0 && cont != NULL) {
+		foreign->child = child;
+		rc = cont_clean(foreign, cont, version);
+		vos_cont_close(cont);
+	}
+	free(foreign);
+	return rc;
+}

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** The copy of one shard: what rebuild_object.c, rebuild_keys.c and rebuild_values.c share. */
+#pragma once
+
+#include "object/csum/csum_server.h"
+#include "rebuild/rebuild_target.h"
+
+enum rebuild_mode {
+	REBUILD_FRESH,   /**< The local shard had nothing. */
+	REBUILD_UPDATE,  /**< It has everything before `since`, and the source has all versions from then on. */
+	REBUILD_COMPARE, /**< It may lack anything, and may have versions that the source has reclaimed. */
+};
+
+struct rebuild_copy {
+	struct rebuild_round *round;
+	enum rebuild_mode     mode;
+	struct obj_peer       source;
+	uuid_t                cont;
+	struct vos_cont      *vos;
+	daos_unit_oid_t       from, to; /**< For cells, they differ in the slot. */
+	daos_epoch_t          since, epoch;
+	bool                  sealed;  /**< Keys have come with checksums, so the values are encoded chunks. */
+	uint32_t              running; /**< The ULTs that copy its dkeys. */
+	int                   rc;      /**< The first failure of one of them. */
+};
+
+/** When an object or a key was punched, and the same for the levels above it. */
+struct rebuild_punches {
+	const struct rebuild_punches *above;
+	const uint64_t               *v;
+	uint32_t                      nr;
+};
+
+/** An object or a key in a list of the source. */
+struct rebuild_key {
+	d_iov_t         key;
+	bool            is_array;
+	daos_epoch_t    newest;
+	const uint64_t *punches;
+	uint32_t        punch_nr;
+};
+/** A position in such a list. It starts zeroed. */
+struct rebuild_keys_at {
+	uint32_t nr, epoch_nr;
+	uint64_t used;
+};
+
+/* rebuild_keys.c */
+bool rebuild_copy_is_over(const struct rebuild_copy *copy);
+/** Fetches the next part of a list from the source. @dkey and @akey may be NULL. The caller releases *@ret_rpc. */
+MAY_YIELD int rebuild_list_next(struct rebuild_copy *copy, enum obj_opc opc, uint32_t flags, const daos_key_t *dkey,
+				const daos_key_t *akey, daos_anchor_t *anchor, crt_rpc_t **ret_rpc) MUST_CHECK;
+/** Takes the next key from a reply. False: there is none, or *@rc says that the reply is malformed. */
+bool rebuild_keys_next(const struct obj_enum_out *out, struct rebuild_keys_at *at, struct rebuild_key *ret_key, int *rc);
+/** Notes in @marks that the source has @key, with its punches. */
+int rebuild_keys_note(struct rebuild_array *marks, const struct rebuild_key *key) MUST_CHECK;
+/** Removes the local akeys of @dkey, or the dkeys if that is NULL, and their punches, unless they are in @marks. */
+MAY_YIELD int rebuild_keys_prune(struct rebuild_copy *copy, const daos_key_t *dkey, struct rebuild_array *marks) MUST_CHECK;
+MAY_YIELD int rebuild_discard(struct rebuild_round *round, struct vos_cont *vos, const struct vos_surplus *surplus) MUST_CHECK;
+
+/* rebuild_values.c */
+MAY_YIELD int rebuild_akey_copy(struct rebuild_copy *copy, const daos_key_t *dkey, const struct rebuild_key *key,
+				const struct rebuild_punches *above) MUST_CHECK;
+/** Stores the punches of the object, of @dkey, or of @akey. */
+MAY_YIELD int rebuild_punches_copy(struct rebuild_copy *copy, const struct rebuild_key *of, const daos_key_t *dkey,
+				   const daos_key_t *akey) MUST_CHECK;

@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * An engine's jobs for the driver. A job runs on all targets, and can take long. The driver repeats its request until the reply says
+ * how the job has ended. A job that has failed starts again with the next request.
+ */
+#define D_LOGFAC LOG_FAC_REBUILD
+#include <daos_errno.h>
+#include "base/log.h"
+#include "base/planted.h"
+#include "pool/pool_internal.h"
+#include "rebuild/rebuild_target.h"
+
+MAY_YIELD static int
+job_in_service(struct ds_pool_child *child, const struct pool_heal_job *job, uint32_t status)
+{
+	int rc = status == PO_COMP_ST_DRAIN && job->what != POOL_HEAL_RECLAIM ? dtx_drain_check(child) : 0;
+
+	if (rc == 0 && job->what != POOL_HEAL_RECLAIM)
+		rc = dtx_target_ready(child);
+	if (rc == 0 && job->what != POOL_HEAL_READY)
+		rc = rebuild_clean(child);
+	if (job->what == POOL_HEAL_RECLAIM)
+		ds_cont_reclaim_all(child);
+	return rc;
+}
+
+MAY_YIELD static int
+job_of_child(struct ds_pool_child *child, const struct pool_heal_job *job)
+{
+	uint32_t status = child->spc_pool->sp_tgt_status[child->spc_tgt_idx];
+	int      rc;
+
+	switch (job->what) {
+	case POOL_HEAL_RETURN:
+		rc = (status & (PO_ST_FAILED | PO_COMP_ST_NEW)) != 0 ? dtx_target_return(child, job->epoch) : 0;
+		return rc == 0 && D_PLANTED(D_PLANTED_EMPTIED_FIRST) && job->epoch != DAOS_EPOCH_MAX ? rebuild_clean(child) : rc;
+	case POOL_HEAL_FILL:
+		if (status == PO_COMP_ST_UP || (child->spc_pool->sp_moving && (status & PO_ST_HAS_ALL) != 0))
+			return rebuild_pull(child, job->version, job->epoch);
+		return 0;
+	default:
+		return (status & (job->what == POOL_HEAL_RECLAIM ? PO_ST_SERVES : PO_ST_HAS_ALL)) != 0 ? job_in_service(child, job, status) : 0;
+	}
+}
+
+MAY_YIELD static int
+job_on_target(void *arg, uint32_t tgt)
+{
+	struct pool_entry    *entry = arg;
+	struct ds_pool_child *child = ds_pool_child_lookup(entry->pub.sp_uuid);
+	int                   rc;
+
+	/* A shard that is away with its device must not pass for an empty one. */
+	if (child == NULL && (tgt >= entry->pub.sp_tgt_nr || entry->heal.what == POOL_HEAL_RETURN))
+		return tgt < entry->pub.sp_tgt_nr ? -DER_AGAIN : 0;
+	if (child == NULL)
+		return (entry->pub.sp_tgt_status[tgt] & PO_ST_SERVES) != 0 ? -DER_AGAIN : 0;
+	D_ASSERT(tgt < entry->pub.sp_tgt_nr && entry->heal.running);
+	rc = child->spc_dtx == NULL ? -DER_NOTSUPPORTED : job_of_child(child, &entry->heal);
+	ds_pool_child_put(child);
+	return rc;
+}
+
+MAY_YIELD static void
+job_ult(void *arg)
+{
+	struct pool_entry  *entry = arg;
+	struct pool_module *pm = pool_module_of(entry->pub.sp_engine);
+
+	entry->heal.rc = dss_tgt_collective(entry->pub.sp_engine, job_on_target, entry);
+	entry->heal.running = false;
+	ds_pool_put(&entry->pub);
+	pool_heal_left(pm);
+}
+
+static bool
+job_is_same(const struct pool_heal_job *job, const struct pool_tgt_heal_in *in)
+{
+	return job->version == in->version && job->what == in->what && job->epoch == in->epoch;
+}
+
+static int
+job_begin(struct pool_entry *entry, const struct pool_tgt_heal_in *in)
+{
+	struct pool_module *pm = pool_module_of(entry->pub.sp_engine);
+	int                 rc;
+
+	D_ASSERT(!entry->heal.running);
+	if (pm->heal_stopping)
+		return -DER_SHUTDOWN;
+	pm->heal_nr++;
+	entry->heal = (struct pool_heal_job){.what = in->what, .version = in->version, .epoch = in->epoch, .running = true};
+	if (in->what == POOL_HEAL_FILL && entry->counted_epoch != in->epoch) {
+		entry->counted_epoch = in->epoch;
+		entry->pub.sp_copied_objs = entry->pub.sp_copied_recs = entry->pub.sp_copied_bytes = entry->pub.sp_todo_objs = 0;
+	}
+	entry->pub.sp_ref++;
+	rc = dss_ult_create(entry->pub.sp_engine, DSS_TAG_SYS, ULT_POOL_GENERIC, job_ult, entry, NULL);
+	if (rc == 0)
+		return -DER_INPROGRESS;
+	entry->heal = (struct pool_heal_job){0};
+	ds_pool_put(&entry->pub);
+	pool_heal_left(pm);
+	return rc;
+}
+
+static int
+job_ask(struct ds_pool *pool, const struct pool_tgt_heal_in *in)
+{
+	struct pool_entry    *entry = CONTAINER_OF(pool, struct pool_entry, pub);
+	struct pool_heal_job *job = &entry->heal;
+	uint32_t              version = pool->sp_map_version;
+
+	if (in->what < POOL_HEAL_RETURN || in->what > POOL_HEAL_PROBE)
+		return -DER_INVAL;
+	if (in->what == POOL_HEAL_PROBE)
+		return version == 0 || pool_tgts_disks_work(pool, PO_ST_FAILED | PO_COMP_ST_NEW) ? 0 : -DER_NVME_IO;
+	if (in->version != version) {
+		if (in->version > version)
+			ds_pool_behind(pool);
+		return -DER_AGAIN;
+	}
+	if (in->what == POOL_HEAL_RETURN && !pool_tgts_disks_work(pool, PO_ST_FAILED | PO_COMP_ST_NEW))
+		return -DER_NVME_IO;
+	if (in->what == POOL_HEAL_RECLAIM)
+		pool->sp_round_ended = version; /* This also ends a running copy. */
+	if (in->what == POOL_HEAL_FILL && ds_pool_round_has_ended(pool))
+		return pool->sp_reclaiming > 0 ? -DER_INPROGRESS : -DER_EP_OLD;
+	if (job->running)
+		return job_is_same(job, in) || in->what == POOL_HEAL_RECLAIM ? -DER_INPROGRESS : -DER_AGAIN;
+	if (job->version == 0 || !job_is_same(job, in))
+		return job_begin(entry, in);
+	if (job->rc != 0) /* it may be begun anew; what was done stays so, as long as the engine runs */
+		job->version = 0;
+	return job->rc;
+}
+
+MAY_YIELD int
+rebuild_job_serve(crt_rpc_t *rpc)
+{
+	struct pool_tgt_heal_in  *in = rpc->cr_input;
+	struct pool_tgt_heal_out *out = rpc->cr_output;
+	struct ds_pool           *pool;
+	int                       rc;
+
+	if (rpc->cr_ep.ep_rank == CRT_NO_RANK)
+		return -DER_NO_PERM;
+	if (!pool_module_of(dss_engine())->set_up)
+		return -DER_AGAIN;
+	pool = ds_pool_lookup(dss_engine(), in->pool.b);
+	if (pool == NULL)
+		return -DER_NONEXIST;
+	rc = job_ask(pool, in);
+	if (CONTAINER_OF(pool, struct pool_entry, pub)->counted_epoch == in->epoch) {
+		out->objs = pool->sp_copied_objs;
+		out->recs = pool->sp_copied_recs;
+		out->bytes = pool->sp_copied_bytes;
+		out->todo = pool->sp_todo_objs;
+	}
+	ds_pool_put(pool);
+	return rc;
+}

@@ -1,0 +1,473 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * Copies the versions of one akey, each at the epoch that it has at the source.
+ *
+ * A committed version never changes, so its key, epoch and range identify its bytes. The copy skips the versions that the local shard
+ * has. It removes the versions that only the local shard has after it has stored all others.
+ */
+#define D_LOGFAC LOG_FAC_REBUILD
+#include <daos_errno.h>
+#include <stdlib.h>
+#include "base/log.h"
+#include "base/planted.h"
+#include "rebuild/rebuild_copy.h"
+
+#define COPY_BYTES_MAX (1ull << 20)   /**< Values are copied in pieces of at most this size. Records are never split. */
+#define COPY_BYTES_LOW (128ull << 10) /**< The size while requests of users wait behind each piece. */
+#define COPY_BYTES_MIN 4096ull        /**< The size around corrupt data. */
+
+/* ---- storing ---- */
+
+/** Cells are plain bytes in any container. */
+static bool
+has_parcels(const struct rebuild_copy *copy, daos_unit_oid_t oid)
+{
+	return copy->sealed && !uoid_has_cells(oid.id_shard);
+}
+
+MAY_YIELD static int
+value_store(struct rebuild_copy *copy, const struct vos_wanted *w, uint64_t flags, void *buf)
+{
+	struct obj_pace *pace = obj_pace_own();
+	uint64_t         begun = obj_pace_begin(pace);
+	d_iov_t          iov;
+	d_sg_list_t      sgl = {.sg_nr = buf != NULL, .sg_iovs = &iov};
+	int              rc;
+
+	d_iov_set(&iov, buf, obj_wanted_bytes(w));
+	rc = vos_obj_update(copy->vos, w->oid, w->epoch, flags | VOS_UPDATE_COPY | VOS_UPDATE_QUIET, &w->dkey, 1, &w->iod, &sgl);
+	obj_pace_end(pace, begun);
+	return rc;
+}
+
+/** Too few members have them. As a rule they were overwritten, and the others were first to reclaim them; else more has failed than
+ *  the group survives, and readers are told so. What was said under another map means nothing. */
+static int
+cells_leave(const struct rebuild_copy *copy, const struct vos_wanted *w)
+{
+	D_INFO("object " DF_UOID " in container " DF_UUID ": cells of epoch %lx are not to be had, and are left out",
+	       DP_UOID(w->oid), DP_UUID(w->cont), (unsigned long)w->epoch);
+	return rebuild_copy_is_over(copy) ? -DER_AGAIN : 0;
+}
+
+/** As it was at its epoch: all of it is there, since it was written then. If it is damaged on all members: CSUM, or with @least
+ *  it is stored as lost, so that everything else gets its copy. */
+MAY_YIELD static int
+piece_copy(struct rebuild_copy *copy, const struct vos_wanted *w, bool least)
+{
+	uint64_t        bytes = obj_wanted_bytes(w);
+	void           *buf;
+	int             rc;
+
+	if (bytes == 0)
+		return value_store(copy, w, 0, NULL);
+	if (has_parcels(copy, w->oid)) {
+		rc = obj_csum_copy(&copy->source, copy->vos, w, least);
+		copy->source.child->spc_pool->sp_copied_bytes += rc == 0 ? bytes : 0;
+		return rc;
+	}
+	buf = malloc(bytes);
+	rc = buf == NULL ? -DER_NOMEM : obj_peer_read(&copy->source, w, buf);
+	if (rc == 0)
+		rc = value_store(copy, w, 0, buf);
+	else if ((rc == -DER_DATA_LOSS || rc == -DER_RF) && uoid_has_cells(w->oid.id_shard))
+		rc = cells_leave(copy, w);
+	else if (rc == -DER_CSUM && least)
+		rc = value_store(copy, w, VOS_UPDATE_LOST, memset(buf, 0, bytes));
+	free(buf);
+	if (rc == 0)
+		copy->source.child->spc_pool->sp_copied_bytes += bytes;
+	return rc;
+}
+
+static uint64_t
+records_at_once(uint64_t rsize)
+{
+	uint64_t bytes = obj_pace_has_users(obj_pace_own()) ? COPY_BYTES_LOW : COPY_BYTES_MAX;
+
+	return rsize == 0 ? UINT64_MAX : MAX_OF(bytes / rsize, 1ull);
+}
+
+/** One value or extent, in pieces. A piece that is damaged is asked for again a block at a time. */
+MAY_YIELD static int
+pieces_copy(struct rebuild_copy *copy, struct vos_wanted w)
+{
+	bool        is_array = w.iod.iod_type == DAOS_IOD_ARRAY;
+	daos_recx_t piece = is_array ? *w.iod.iod_recxs : (daos_recx_t){.rx_nr = 1};
+	uint64_t    end = piece.rx_idx + piece.rx_nr, damaged_end = 0;
+	uint64_t    least_nr = MAX_OF(COPY_BYTES_MIN / MAX_OF(w.iod.iod_size, 1ull), 1ull);
+	int         rc = 0;
+
+	w.iod.iod_recxs = is_array ? &piece : NULL;
+	while (piece.rx_idx < end && rc == 0) {
+		bool least = piece.rx_idx < damaged_end;
+
+		piece.rx_nr = MIN_OF(end - piece.rx_idx, least ? least_nr : records_at_once(w.iod.iod_size));
+		rc = piece_copy(copy, &w, least);
+		if (rc == -DER_CSUM && !least) {
+			damaged_end = piece.rx_idx + piece.rx_nr;
+			rc = 0;
+		} else {
+			piece.rx_idx += piece.rx_nr;
+		}
+	}
+	return rc;
+}
+
+/** A write of sealed values is listed chunk by chunk. Returns how many entries from @first on can be asked for at once. */
+static uint32_t
+parcels_adjoining(const struct obj_enum_out *out, uint32_t first)
+{
+	const daos_recx_t *recxs = out->recxs.v;
+	uint64_t           rec_nr_max = records_at_once(out->rsize);
+	uint32_t           end = first + 1;
+
+	while (end < out->recxs.nr && out->rsize > 0 && out->epochs.v[end] == out->epochs.v[first] &&
+	       recxs[end].rx_idx == recxs[end - 1].rx_idx + recxs[end - 1].rx_nr &&
+	       recxs[end].rx_idx + recxs[end].rx_nr - recxs[first].rx_idx <= rec_nr_max)
+		end++;
+	return end - first;
+}
+
+/** @nr entries from @first on, of which @w is the first. CSUM: no member has all of them whole. */
+MAY_YIELD static int
+parcels_copy(struct rebuild_copy *copy, struct vos_wanted w, const daos_recx_t *first, uint32_t nr)
+{
+	daos_recx_t recx = {first->rx_idx, first[nr - 1].rx_idx + first[nr - 1].rx_nr - first->rx_idx};
+
+	w.oid = copy->to;
+	w.iod.iod_recxs = &recx;
+	copy->source.child->spc_pool->sp_copied_recs++;
+	return piece_copy(copy, &w, false);
+}
+
+static bool
+is_punched_at(const struct rebuild_punches *punches, daos_epoch_t epoch)
+{
+	for (; punches != NULL; punches = punches->above)
+		for (uint32_t i = 0; i < punches->nr; i++)
+			if (punches->v[i] == epoch)
+				return true;
+	return false;
+}
+
+/** @code: as in struct vos_stretch. A transaction may have written a value and punched it: then no reader ever sees it. */
+MAY_YIELD static int
+value_copy(struct rebuild_copy *copy, const struct rebuild_punches *punches, struct vos_wanted w, uint32_t code)
+{
+	bool            shows = true;
+	int             rc = 0;
+
+	w.oid = copy->from;
+	if (w.iod.iod_size != 0 && is_punched_at(punches, w.epoch))
+		rc = obj_peer_shows(&copy->source, &w, &shows);
+	if (rc != 0 || !shows)
+		return rc;
+	w.oid = copy->to;
+	copy->source.child->spc_pool->sp_copied_recs++;
+	if (code == 0)
+		return pieces_copy(copy, w);
+	return vos_obj_update_coded(copy->vos, w.oid, w.epoch, VOS_UPDATE_COPY | VOS_UPDATE_QUIET, &w.dkey, &w.iod, code);
+}
+
+/**
+ * An extent that the source keeps for a snapshot was overwritten at @death, perhaps by a hole that is reclaimed there. So where it
+ * still shows here at that epoch, a hole is put. If data overwrote it, that is copied later, and of one epoch the last one counts.
+ */
+MAY_YIELD static int
+death_copy(struct rebuild_copy *copy, struct vos_wanted w, daos_epoch_t death)
+{
+	daos_recx_t    hole = {0};
+	struct vos_io *io;
+	int            rc;
+
+	if (death == 0 || w.iod.iod_recxs == NULL || death > copy->epoch || w.iod.iod_size == 0 || D_PLANTED(D_PLANTED_NO_HOLES))
+		return 0;
+	rc = vos_fetch_begin(copy->vos, copy->to, death, VOS_FETCH_DRY, &w.dkey, 1, &w.iod, &io);
+	if (rc != 0)
+		return rc == -DER_INPROGRESS ? -DER_AGAIN : rc;
+	w.oid = copy->to;
+	hole.rx_idx = w.iod.iod_recxs->rx_idx;
+	w.epoch = death;
+	w.iod.iod_size = 0;
+	w.iod.iod_recxs = &hole;
+	for (uint32_t i = 0; i < vos_io_sgl(io, 0)->sg_nr && rc == 0; hole.rx_idx += hole.rx_nr, i++) {
+		hole.rx_nr = vos_io_sgl(io, 0)->sg_iovs[i].iov_buf_len / vos_io_iod_size(io, 0);
+		if (vos_io_stretch(io, 0, i).epoch == w.written)
+			rc = value_store(copy, &w, 0, NULL);
+	}
+	vos_fetch_end(io);
+	return rc;
+}
+
+/* ---- comparing ---- */
+
+/** A single value is an extent of one record. */
+struct version {
+	daos_epoch_t epoch, death;
+	daos_recx_t  recx;
+	uint64_t     rsize;
+	uint32_t     code;
+};
+
+struct akey_copy {
+	struct rebuild_copy   *copy;
+	struct rebuild_punches punches;
+	struct vos_wanted      wanted;
+	struct rebuild_array   own;    /**< Of struct version: what the local shard had, in the order of version_cmp(). */
+	struct rebuild_array   theirs; /**< The source's versions. They are kept only if surplus versions have to be found. */
+	bool                   prunes;
+};
+
+static int
+version_cmp(const void *a, const void *b)
+{
+	const struct version *x = a, *y = b;
+
+	if (x->epoch != y->epoch)
+		return x->epoch < y->epoch ? -1 : 1;
+	return (x->recx.rx_idx > y->recx.rx_idx) - (x->recx.rx_idx < y->recx.rx_idx);
+}
+
+static uint64_t
+end_of(const daos_recx_t *recx)
+{
+	return recx->rx_idx + recx->rx_nr;
+}
+
+/** The first version in @list that has @epoch and begins at @idx or later, or else a later one. */
+static const struct version *
+version_from(const struct rebuild_array *list, daos_epoch_t epoch, uint64_t idx)
+{
+	const struct version *v = list->v, key = {.epoch = epoch, .recx.rx_idx = idx};
+	size_t                lo = 0, hi = list->nr;
+
+	while (lo < hi) {
+		size_t mid = lo + (hi - lo) / 2;
+
+		if (version_cmp(&v[mid], &key) < 0)
+			lo = mid + 1;
+		else
+			hi = mid;
+	}
+	return v + lo;
+}
+
+/** The first part of @like, from record @from on, that no equal version in @list covers. Its rx_nr is 0 if there is none. */
+static daos_recx_t
+gap_find(const struct rebuild_array *list, const struct version *like, uint64_t from)
+{
+	const struct version *first = list->v, *at = list->nr == 0 ? NULL : version_from(list, like->epoch, from);
+	uint64_t              end = end_of(&like->recx);
+
+	if (at != NULL && at > first && at[-1].epoch == like->epoch)
+		at--;
+	for (; at != NULL && at < first + list->nr && at->epoch == like->epoch && from < end; at++) {
+		if (at->rsize != like->rsize || at->code != like->code)
+			continue;
+		if (at->recx.rx_idx > from)
+			return (daos_recx_t){from, MIN_OF(at->recx.rx_idx, end) - from};
+		from = MAX_OF(from, end_of(&at->recx));
+	}
+	return (daos_recx_t){from, end > from ? end - from : 0};
+}
+
+static int
+own_cb(const struct vos_iter_entry *ent, void *arg)
+{
+	struct version version = {.epoch = ent->epoch, .recx = ent->recx, .rsize = ent->rsize, .code = ent->code};
+
+	return rebuild_array_add(arg, &version, sizeof(version));
+}
+
+MAY_YIELD static int
+own_list(struct akey_copy *akey, bool is_array, struct rebuild_array *list)
+{
+	struct vos_iter_param param = {.cont = akey->copy->vos,
+				       .oid = akey->copy->to,
+				       .dkey = akey->wanted.dkey,
+				       .akey = akey->wanted.iod.iod_name,
+				       .epoch = akey->copy->epoch,
+				       .epoch_lo = akey->copy->since,
+				       .reverse = is_array};
+	int rc = vos_iterate(&param, is_array ? VOS_ITER_RECX_ALL : VOS_ITER_SINGLE_ALL, &(daos_anchor_t){0}, own_cb, list);
+
+	if (list->nr > 0)
+		qsort(list->v, list->nr, sizeof(struct version), version_cmp);
+	return rc;
+}
+
+static struct vos_wanted
+wanted_of(const struct akey_copy *akey, const struct version *version, daos_recx_t *recx)
+{
+	struct vos_wanted wanted = akey->wanted;
+
+	wanted.oid = akey->copy->to;
+	wanted.epoch = wanted.written = version->epoch;
+	wanted.iod.iod_size = version->rsize;
+	wanted.iod.iod_recxs = wanted.iod.iod_type == DAOS_IOD_ARRAY ? recx : NULL;
+	return wanted;
+}
+
+static struct version
+version_in(const struct obj_enum_out *out, uint32_t idx)
+{
+	return (struct version){.epoch = out->epochs.v[idx],
+				.death = idx < out->deaths.nr ? out->deaths.v[idx] : 0,
+				.recx = out->recxs.v[idx],
+				.rsize = out->rsize,
+				.code = out->code};
+}
+
+/** Copies entry @idx of the source's list, and perhaps some that follow it. Those before *@copied_end are done. */
+MAY_YIELD static int
+entry_copy(struct akey_copy *akey, const struct obj_enum_out *out, uint32_t idx, uint32_t *copied_end)
+{
+	struct version    version = version_in(out, idx);
+	struct vos_wanted wanted = wanted_of(akey, &version, &version.recx);
+	uint32_t          nr = 1;
+	int               rc;
+
+	if (!D_PLANTED(D_PLANTED_COPIED_AGAIN) && gap_find(&akey->own, &version, version.recx.rx_idx).rx_nr == 0)
+		return 0;
+	if (has_parcels(akey->copy, akey->copy->to) && wanted.iod.iod_recxs != NULL && !is_punched_at(&akey->punches, version.epoch))
+		nr = parcels_adjoining(out, idx);
+	rc = nr > 1 ? parcels_copy(akey->copy, wanted, &out->recxs.v[idx], nr) : -DER_CSUM;
+	if (rc == 0)
+		*copied_end = idx + nr;
+	return rc == -DER_CSUM ? value_copy(akey->copy, &akey->punches, wanted, version.code) : rc;
+}
+
+MAY_YIELD static int
+page_copy(struct akey_copy *akey, const struct obj_enum_out *out)
+{
+	uint32_t copied_end = 0;
+	int      rc = out->epochs.nr == out->recxs.nr ? 0 : -DER_PROTO;
+
+	for (uint32_t i = 0; i < out->recxs.nr && rc == 0; i++) {
+		struct version version = version_in(out, i);
+
+		if (i >= copied_end)
+			rc = entry_copy(akey, out, i, &copied_end);
+		if (rc == 0 && akey->prunes)
+			rc = rebuild_array_add(&akey->theirs, &version, sizeof(version));
+		else if (rc == 0)
+			rc = death_copy(akey->copy, wanted_of(akey, &version, &version.recx), version.death);
+	}
+	return rc;
+}
+
+/** Removes the local versions from @first on that have epochs below the source's next one. Returns how many those are. */
+MAY_YIELD static size_t
+epochs_prune(struct akey_copy *akey, size_t first, int *rc)
+{
+	const struct version *own = akey->own.v, *theirs = akey->theirs.v;
+	const struct version *next = akey->theirs.nr == 0 ? NULL : version_from(&akey->theirs, own[first].epoch, 0);
+	daos_epoch_t          below = next == NULL || next == theirs + akey->theirs.nr ? DAOS_EPOCH_MAX : next->epoch;
+	struct vos_surplus    surplus = {
+		   .oid = akey->copy->to, .dkey = &akey->wanted.dkey, .akey = &akey->wanted.iod.iod_name, .kind = VOS_SURPLUS_VALUES};
+	size_t end = first;
+
+	while (end < akey->own.nr && own[end].epoch < below)
+		end++;
+	if (end > first) {
+		surplus.lo = own[first].epoch;
+		surplus.hi = own[end - 1].epoch;
+		*rc = rebuild_discard(akey->copy->round, akey->copy->vos, &surplus);
+	}
+	return end - first;
+}
+
+/** The source has kept only parts of a local extent. The other parts become holes of the same epoch. */
+MAY_YIELD static int
+extent_trim(struct akey_copy *akey, const struct version *own)
+{
+	struct version hole = {.epoch = own->epoch};
+	int            rc = 0;
+
+	for (hole.recx = gap_find(&akey->theirs, own, own->recx.rx_idx); hole.recx.rx_nr > 0 && own->rsize != 0 && rc == 0;
+	     hole.recx = gap_find(&akey->theirs, own, end_of(&hole.recx))) {
+		struct vos_wanted wanted = wanted_of(akey, &hole, &hole.recx);
+
+		rc = D_PLANTED(D_PLANTED_UNCLEAN) ? 0 : value_store(akey->copy, &wanted, 0, NULL);
+	}
+	return rc;
+}
+
+/** Removing a version uncovers those below it, so the holes above the versions that snapshots keep are put in last. */
+MAY_YIELD static int
+versions_prune(struct akey_copy *akey)
+{
+	struct version *theirs = akey->theirs.v;
+	int             rc = 0;
+
+	if (akey->theirs.nr > 0)
+		qsort(theirs, akey->theirs.nr, sizeof(*theirs), version_cmp);
+	for (size_t i = 0, nr; i < akey->own.nr && rc == 0; i += MAX_OF(nr, (size_t)1)) {
+		nr = epochs_prune(akey, i, &rc);
+		if (nr == 0)
+			rc = extent_trim(akey, (const struct version *)akey->own.v + i);
+	}
+	for (size_t i = 0; i < akey->theirs.nr && rc == 0; i++)
+		rc = death_copy(akey->copy, wanted_of(akey, &theirs[i], &theirs[i].recx), theirs[i].death);
+	return rc;
+}
+
+/** An akey holds either single values or an array. The source's may have been reclaimed, and written again as the other kind. */
+MAY_YIELD static int
+other_kind_remove(struct akey_copy *akey, bool is_array)
+{
+	struct rebuild_array other = {0};
+	struct vos_surplus   all = {.oid = akey->copy->to, .dkey = &akey->wanted.dkey, .akey = &akey->wanted.iod.iod_name};
+	int                  rc = own_list(akey, !is_array, &other);
+
+	all.hi = akey->copy->epoch;
+	if (rc == 0 && other.nr > 0)
+		rc = rebuild_discard(akey->copy->round, akey->copy->vos, &all);
+	free(other.v);
+	return rc;
+}
+
+MAY_YIELD int
+rebuild_akey_copy(struct rebuild_copy *copy, const daos_key_t *dkey, const struct rebuild_key *key, const struct rebuild_punches *above)
+{
+	struct akey_copy akey = {.copy = copy, .punches = {above, key->punches, key->punch_nr}, .wanted = {.cont = copy->cont, .dkey = *dkey}};
+	daos_anchor_t    anchor = {0};
+	int              rc = 0;
+
+	akey.wanted.iod = (daos_iod_t){.iod_name = key->key, .iod_type = key->is_array ? DAOS_IOD_ARRAY : DAOS_IOD_SINGLE, .iod_nr = 1};
+	if (copy->mode != REBUILD_FRESH)
+		rc = own_list(&akey, key->is_array, &akey.own);
+	if (rc == 0 && copy->mode == REBUILD_COMPARE && akey.own.nr == 0)
+		rc = other_kind_remove(&akey, key->is_array);
+	akey.prunes = copy->mode == REBUILD_COMPARE && akey.own.nr > 0;
+	if (rc == 0)
+		rc = rebuild_punches_copy(copy, key, dkey, &key->key);
+	while (rc == 0 && anchor.da_type != DAOS_ANCHOR_TYPE_EOF) {
+		crt_rpc_t *rpc;
+
+		rc = rebuild_list_next(copy, key->is_array ? OBJ_OPC_ENUM_RECX : OBJ_OPC_ENUM, key->is_array ? OBJ_RF_REVERSE : OBJ_RF_SINGLES,
+				       dkey, &key->key, &anchor, &rpc);
+		if (rc == 0) {
+			rc = page_copy(&akey, rpc->cr_output);
+			crt_req_decref(rpc);
+		}
+	}
+	if (rc == 0 && akey.prunes)
+		rc = versions_prune(&akey);
+	free(akey.own.v);
+	free(akey.theirs.v);
+	return rc;
+}
+
+MAY_YIELD int
+rebuild_punches_copy(struct rebuild_copy *copy, const struct rebuild_key *of, const daos_key_t *dkey, const daos_key_t *akey)
+{
+	int rc = 0;
+
+	/* A later punch has come from its client, perhaps with values behind it that a copy of the punch would hide. */
+	for (uint32_t i = 0; i < of->punch_nr && rc == 0; i++)
+		if (of->punches[i] >= copy->since && of->punches[i] <= copy->epoch)
+			rc = vos_obj_punch(copy->vos, copy->to, of->punches[i], VOS_UPDATE_COPY, dkey, akey != NULL, akey);
+	return rc;
+}
