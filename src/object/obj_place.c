@@ -135,7 +135,8 @@ obj_grp_where(struct dc_obj *obj, uint32_t grp, uint32_t turn, struct obj_where 
 		rc = -DER_INVAL;
 	if (rc == 0)
 		member = member_for(obj, grp, turn);
-	if (rc == 0 && member == NULL && pl_group_state(obj->layout, grp) == PL_GROUP_LOST && pl_group_leader(obj->layout, grp) == NULL)
+	if (rc == 0 && member == NULL && pl_group_state(obj->layout, grp) == PL_GROUP_LOST &&
+	    pl_group_leader(obj->layout, grp) == NULL)
 		rc = -DER_DATA_LOSS;
 	else if (rc == 0 && member == NULL && (turn == OBJ_LEADER || !(turn & OBJ_MEMBER)) && !daos_obj_id_is_nil(obj->oid) &&
 	    grp_returns(obj, grp))

@@ -50,7 +50,8 @@ struct group {
 };
 
 #define FOR_EACH_SLOT(slot, set) \
-	for (uint32_t slot, left_##slot = (set); left_##slot != 0 && (slot = __builtin_ctz(left_##slot), true); left_##slot &= left_##slot - 1)
+	for (uint32_t slot, left_##slot = (set); left_##slot != 0 && (slot = __builtin_ctz(left_##slot), true); \
+	     left_##slot &= left_##slot - 1)
 
 static uint32_t
 slot_count(uint32_t set)
@@ -366,16 +367,19 @@ replay_begin(struct replay *replay)
 {
 	const struct pool_history *history = replay->map->history;
 	struct pl_layout          *lo = replay->lo;
-	int                        rc = pl_place_past(replay->map, replay->oid, lo, pool_step_targets(history, 0), false, lo->shards);
+	int rc = pl_place_past(replay->map, replay->oid, lo, pool_step_targets(history, 0), false, lo->shards);
 	bool                       existed = rc == 0;
 
 	if (rc == -DER_NOSPACE)
-		rc = pl_place_past(replay->map, replay->oid, lo, pool_step_targets(history, history->step_nr - 1), false, lo->shards);
+		rc = pl_place_past(replay->map, replay->oid, lo, pool_step_targets(history, history->step_nr - 1), false,
+				   lo->shards);
 	for (uint32_t grp = 0; grp < lo->grp_nr && rc == 0; grp++) {
 		struct group *group = &replay->groups[grp];
 
-		*group = (struct group){
-			.members = &lo->shards[(size_t)grp * lo->grp_size], .size = lo->grp_size, .data_nr = lo->data_nr, .vacant = !existed};
+		*group = (struct group){.members = &lo->shards[(size_t)grp * lo->grp_size],
+					.size = lo->grp_size,
+					.data_nr = lo->data_nr,
+					.vacant = !existed};
 		if (existed)
 			group_begin(group, history);
 	}
@@ -419,7 +423,7 @@ group_publish(const struct replay *replay, uint32_t grp)
 	const struct pl_shard     *next = next_places(replay, grp);
 	uint32_t                   serving = serving_in(group, pasts);
 	uint32_t                   active = copies_are_active(group, serving) ? serving : 0;
-	uint32_t                   full = group->copies.full & active, cells = group->cells.full & cell_holders(group, active, kind);
+	uint32_t full = group->copies.full & active, cells = group->cells.full & cell_holders(group, active, kind);
 	bool                       moves = replay->lo->moves && next != NULL && group_moves(group, next, pasts);
 
 	for (uint32_t slot = 0; slot < group->size; slot++) {

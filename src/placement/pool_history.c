@@ -73,8 +73,10 @@ static const struct pool_past not_added = {.status = PO_COMP_ST_NEW, .now.fresh 
 static struct pool_past
 past_of(const struct pool_target *tgt)
 {
-	return (struct pool_past){
-		.status = (uint8_t)tgt->status, .flags = tgt->given_up ? POOL_PAST_GIVEN_UP : 0, .now = tgt->now, .next = tgt->next};
+	return (struct pool_past){.status = (uint8_t)tgt->status,
+				  .flags = tgt->given_up ? POOL_PAST_GIVEN_UP : 0,
+				  .now = tgt->now,
+				  .next = tgt->next};
 }
 
 static struct pool_past *
@@ -285,7 +287,8 @@ pool_history_pack(const struct pool_history *history, void *at)
 
 			nr = run_length(pasts, id, history->tgt_nr);
 			at = pool_put_u32(pool_put_u32(at, nr), past->status | past->flags << 8);
-			at = pool_put_u32(at, past->now.out | past->now.fresh << 8 | past->next.out << 16 | (uint32_t)past->next.fresh << 24);
+			at = pool_put_u32(at, past->now.out | past->now.fresh << 8 | past->next.out << 16 |
+						      (uint32_t)past->next.fresh << 24);
 		}
 	}
 	return at;
@@ -315,8 +318,8 @@ step_unpack(struct pool_history *history, const char **at, const char *end)
 		state = pool_get_u32(at);
 		places = pool_get_u32(at);
 		status = state & 0xff;
-		if (nr == 0 || nr > history->tgt_nr - id || state >> 8 > POOL_PAST_FLAGS || status == 0 || status > PO_COMP_ST_DRAIN ||
-		    (status & (status - 1)) != 0)
+		if (nr == 0 || nr > history->tgt_nr - id || state >> 8 > POOL_PAST_FLAGS || status == 0 ||
+		    status > PO_COMP_ST_DRAIN || (status & (status - 1)) != 0)
 			return -DER_DF_INVAL;
 		while (nr-- > 0)
 			pasts[id++] = (struct pool_past){.status = (uint8_t)status,

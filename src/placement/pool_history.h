@@ -29,7 +29,7 @@ struct pool_change {
 	enum pool_step_kind         kind;   /**< COPIED, ACCEPTED, or PLAIN for any other change. */
 	bool                        begins; /**< If the old map has no history, the new one starts one. */
 	uint8_t                     slack;  /**< Groups that have found no place for some members survive so many more failures. */
-	const struct pool_rank_use *uses;   /**< For each rank of the old map, by position. NULL: any rank may have done anything. */
+	const struct pool_rank_use *uses; /**< For each rank of the old map, by position. NULL: any rank may have done anything. */
 };
 #define POOL_SLACK_ANY UINT8_MAX
 

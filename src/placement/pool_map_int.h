@@ -22,10 +22,11 @@ struct pool_map {
 };
 
 enum pool_past_flag {
-	POOL_PAST_WROTE = 1,     /**< During the step, the target may have stored or dropped writes in a group that lacked a member. */
-	POOL_PAST_READ = 2,      /**< During the step, it may have served reads in such a group. */
-	POOL_PAST_EMPTIED = 4,   /**< At the start of the step, it was found without its data. */
-	POOL_PAST_REWOUND = 8,   /**< At the start of the step, it was found with older data than it had confirmed, or was given up. */
+	POOL_PAST_WROTE = 1, /**< During the step, the target may have stored or dropped writes in a group that lacked a member. */
+	POOL_PAST_READ = 2,  /**< During the step, it may have served reads in such a group. */
+	POOL_PAST_EMPTIED = 4, /**< At the start of the step, it was found without its data. */
+	POOL_PAST_REWOUND =
+		8, /**< At the start of the step, it was found with older data than it had confirmed, or was given up. */
 	POOL_PAST_GIVEN_UP = 16, /**< During the step, no group waits for the target. */
 	POOL_PAST_FLAGS = 31
 };
@@ -91,8 +92,8 @@ bool pool_history_is_over(const struct pool_map *map, uint32_t rd_fac);
 
 /* placement.c */
 /** Draws the members of all groups as they were during a step, or (@next) as they were going to be. Errors: NOSPACE | NOMEM */
-int pl_place_past(const struct pool_map *map, daos_obj_id_t oid, const struct pl_layout *lo, const struct pool_past *past, bool next,
-		  struct pl_shard *ret_shards) MUST_CHECK;
+int pl_place_past(const struct pool_map *map, daos_obj_id_t oid, const struct pl_layout *lo, const struct pool_past *past,
+		  bool next, struct pl_shard *ret_shards) MUST_CHECK;
 
 /* pl_replay.c */
 #define PL_REPLAY_SLOT_MAX 32u /**< Engines serve no group with more members. */

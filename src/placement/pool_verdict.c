@@ -56,7 +56,8 @@ has_no_place(const struct pool_past *past, uint32_t size)
 static bool
 is_awaited(const struct tally *tally, uint32_t id)
 {
-	return tally->tracks[id].data != DATA_WHOLE && !is_serving(&tally->pasts[id]) && !(tally->pasts[id].flags & POOL_PAST_GIVEN_UP);
+	return tally->tracks[id].data != DATA_WHOLE && !is_serving(&tally->pasts[id]) &&
+	       !(tally->pasts[id].flags & POOL_PAST_GIVEN_UP);
 }
 
 static bool
@@ -182,7 +183,8 @@ step_enter(struct tally *tally, uint32_t step)
 		const struct pool_past *past = &tally->pasts[id];
 		struct track           *track = &tally->tracks[id];
 
-		if (is_serving(&before[id]) && !is_serving(past) && (track->data != DATA_WHOLE || !has_no_place(past, tally->size))) {
+		if (is_serving(&before[id]) && !is_serving(past) &&
+		    (track->data != DATA_WHOLE || !has_no_place(past, tally->size))) {
 			track->last_left = TIME_STEP + step;
 			if (track->data == DATA_WHOLE)
 				*track = (struct track){DATA_BEHIND, track->wrote, track->read, TIME_STEP + step, TIME_STEP + step};

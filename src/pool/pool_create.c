@@ -14,7 +14,6 @@
 #include "pool/pool_svc_plan.h"
 
 #define SVC_TIMEOUT_S  60
-#define LARGE_POOL_NODES 10
 #define BUSY_TRY_NR    100
 #define BUSY_PAUSE_NS  (100 * NSEC_PER_MSEC)
 
@@ -122,24 +121,6 @@ svc_destroy(const d_rank_list_t *ranks, const char *what, struct cast *cast)
 
 /* ---- create ---- */
 
-/** A pool survives the loss of one node if it has another. A large pool survives two, because failures overlap there. */
-static uint32_t
-default_redun_fac(const struct pool_create_req *req)
-{
-	uint32_t node_nr = req->nodes.nr == 0 ? req->ranks->rl_nr : 0;
-
-	for (uint32_t i = 0; i < req->nodes.nr && node_nr < LARGE_POOL_NODES; i++) {
-		uint32_t first = 0;
-
-		while (req->nodes.v[first] != req->nodes.v[i])
-			first++;
-		node_nr += first == i;
-	}
-	if (node_nr >= LARGE_POOL_NODES)
-		return 2;
-	return node_nr > 1 ? 1 : 0;
-}
-
 /** Who asks for another number of replicas than it would get anyway wants as many later, too. */
 static uint32_t
 svc_redun_fac(const struct pool_create_req *req)
@@ -168,7 +149,7 @@ create_props(const struct pool_create_req *req, daos_prop_t **ret_prop)
 		else
 			rc = prop_entry_default(&table[i], entry);
 		if (rc == 0 && given == NULL && table[i].type == DAOS_PROP_PO_REDUN_FAC)
-			entry->dpe_val = default_redun_fac(req);
+			entry->dpe_val = pool_default_redun_fac(req->nodes.nr > 0 ? req->nodes.v : NULL, req->ranks->rl_nr);
 		if (rc == 0 && given == NULL && table[i].type == DAOS_PROP_PO_SVC_REDUN_FAC)
 			entry->dpe_val = svc_redun_fac(req);
 		if (rc == 0 && given == NULL && table[i].type == DAOS_PROP_PO_ACL) {

@@ -284,7 +284,7 @@ void pool_replica_told(struct ds_pool *pool, const d_rank_list_t *ranks);
 /** The engine has started: the same for all that are stored here. */
 void pool_replicas_started(struct engine *eng);
 /** Any rank that has a replica, as far as is known here, or to the control plane; CRT_NO_RANK: none is. Errors: NONEXIST there is
- *  no such pool, or it was here alone */
+ *  no such pool, or it was here alone | AGAIN the only voter was here, and a mirror may be about to take over */
 MAY_YIELD int pool_replica_find(struct engine *eng, const uuid_t uuid, d_rank_t *ret_rank) MUST_CHECK;
 
 /* pool_svc_conn.c */

@@ -66,6 +66,9 @@ pool_replica_find(struct engine *eng, const uuid_t uuid, d_rank_t *ret_rank)
 		/* Any: the first one may be dead, and whoever asks comes again. */
 		*ret_rank = ranks->rl_nr == 0 ? CRT_NO_RANK : ranks->rl_ranks[plat_random() % ranks->rl_nr];
 		rc = pool == NULL && ranks->rl_nr == 0 ? -DER_NONEXIST : 0;
+		if (pool != NULL && ranks->rl_nr == 0 && pool->sp_map != NULL && ds_mgmt_has_arbiter(eng) &&
+		    pool_map_nodes_with(pool->sp_map, PO_ST_SERVES) == 2)
+			rc = -DER_AGAIN;
 		d_rank_list_free(ranks);
 	}
 	if (pool != NULL)

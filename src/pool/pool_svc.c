@@ -387,6 +387,8 @@ no_replica(const uuid_t uuid, struct rsvc_hint *hint)
 		return -DER_INPROGRESS; /* what is stored here is not started yet */
 	rc = pool_replica_find(dss_engine(), uuid, &hint->sh_rank);
 	hint->sh_flags = rc == 0 && hint->sh_rank != CRT_NO_RANK ? 1 : 0;
+	if (rc == -DER_AGAIN)
+		return -DER_NOTLEADER;
 	return rc == -DER_NONEXIST ? rc : -DER_NOTREPLICA;
 }
 

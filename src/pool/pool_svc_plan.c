@@ -18,6 +18,8 @@
 /** Not DRAIN: it is about to leave. */
 #define FIT (PO_COMP_ST_UP | PO_COMP_ST_UPIN)
 
+#define LARGE_POOL_NODES 10
+
 uint32_t
 pool_svc_replica_nr(uint32_t redun_fac)
 {
@@ -30,6 +32,23 @@ pool_svc_replica_nr_on(uint32_t redun_fac, uint32_t rank_nr)
 	uint32_t nr = MIN_OF(pool_svc_replica_nr(redun_fac), MAX_OF(rank_nr, 1u));
 
 	return nr - (nr % 2 == 0);
+}
+
+uint32_t
+pool_default_redun_fac(const uint32_t *nodes, uint32_t rank_nr)
+{
+	uint32_t node_nr = 0;
+
+	for (uint32_t i = 0; i < rank_nr && node_nr < LARGE_POOL_NODES; i++) {
+		uint32_t first = 0;
+
+		while (nodes != NULL && nodes[first] != nodes[i])
+			first++;
+		node_nr += nodes == NULL || first == i;
+	}
+	if (node_nr >= LARGE_POOL_NODES)
+		return 2;
+	return node_nr > 1 ? 1 : 0;
 }
 
 /* ---- ranks and nodes ---- */

@@ -39,3 +39,8 @@ uint32_t           pool_svc_lacks(const struct pool_svc_want *want);
 uint32_t pool_svc_replica_nr(uint32_t redun_fac);
 /** As many as that, if there are so many ranks: an odd number, for an even one survives no more than the next lower. */
 uint32_t pool_svc_replica_nr_on(uint32_t redun_fac, uint32_t rank_nr);
+/**
+ * The default rd_fac. A pool survives the loss of one node if it has another. A large pool survives two, because failures overlap
+ * there; its default service survives two as well. @nodes has the node of each rank; NULL: each rank is a node.
+ */
+uint32_t pool_default_redun_fac(const uint32_t *nodes, uint32_t rank_nr);

@@ -32,8 +32,11 @@ static bool
 has_others(struct ds_pool *pool)
 {
 	struct pool_module *pm = pool_module_of(pool->sp_engine);
+	struct rdb         *db = rsvc_rdb(pool->sp_engine, RSVC_CLASS_POOL, pool->sp_uuid);
 	bool                has;
 
+	if (db != NULL && (rdb_status(db).mirror != CRT_NO_RANK || !rdb_status(db).votes))
+		return true;
 	pthread_mutex_lock(&pm->lock);
 	has = pool->sp_svc_ranks != NULL && pool->sp_svc_ranks->rl_nr > 1;
 	pthread_mutex_unlock(&pm->lock);

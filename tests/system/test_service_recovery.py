@@ -161,3 +161,18 @@ def test_the_service_continues_when_the_host_with_its_mirror_and_the_system_data
         c.stop('server1')
         c.daos('pool', 'set-attr', 'tank', 'written:alone', check=True)
         assert 'alone' in c.daos('pool', 'get-attr', 'tank', 'written', check=True).out
+
+
+def test_the_mirror_takes_over_from_a_faulty_disk():
+    with System(engines=2, targets=1, disk='512MiB') as c:
+        c.begin(db_host=0)
+        c.pool('tank', '400MB')
+        c.cont()
+        c.put('before')
+        storage = ('-l', 'localhost:10001', 'storage')
+        hosts = c.dmg('-j', *storage, 'query', 'list-devices', check=True).json['response']['host_storage_map']
+        uuid = next(iter(hosts.values()))['storage']['smd_info']['devices'][0]['uuid']
+        c.dmg(*storage, 'set', 'nvme-faulty', '--uuid', uuid, '--force', check=True)
+        wait_until('the mirror leads without the disk', lambda: {'svc_reps': [1], 'disabled_targets': 1}.items() <= c.query().items(), 120)
+        c.put('after')
+        assert c.has('before', 'after')

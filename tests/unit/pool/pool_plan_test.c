@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <cmocka.h>
+#include <daos_prop.h>
 #include <stdlib.h>
 #include "base/rank_list.h"
 #include "pool/pool_svc_plan.h"
@@ -308,6 +309,20 @@ test_only_two_hosts_have_a_mirror(void **state)
 	expect_step(begin("012", "", "0", 2), "1m", POOL_SVC_RELEASE, CRT_NO_RANK);
 }
 
+static void
+test_ten_fault_domains_survive_two_failures(void **state)
+{
+	const uint32_t nodes[] = {4, 4, 0, 1, 2, 3, 5, 6, 7, 8, 0, 9};
+
+	assert_int_equal(pool_default_redun_fac(nodes, 2), 0);
+	assert_int_equal(pool_default_redun_fac(nodes, 3), 1);
+	assert_int_equal(pool_default_redun_fac(nodes, 11), 1); /* eleven ranks on nine nodes */
+	assert_int_equal(pool_default_redun_fac(nodes, 12), 2);
+	assert_int_equal(pool_default_redun_fac(NULL, 9), 1);
+	assert_int_equal(pool_default_redun_fac(NULL, 10), 2);
+	assert_int_equal(pool_svc_replica_nr_on(DAOS_PROP_PO_SVC_REDUN_FAC_DEFAULT, 10), 5);
+}
+
 int
 main(void)
 {
@@ -320,6 +335,7 @@ main(void)
 		cmocka_unit_test(test_random),
 		cmocka_unit_test(test_every_host_of_a_small_pool_gets_a_copy),
 		cmocka_unit_test(test_only_two_hosts_have_a_mirror),
+		cmocka_unit_test(test_ten_fault_domains_survive_two_failures),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
