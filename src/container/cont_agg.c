@@ -36,8 +36,8 @@
 #define NUDGE_NS           (20 * NSEC_PER_MSEC)
 #define AGG_MISSED_NS      (30 * NSEC_PER_SEC)      /**< a rank that fails is out of service within that time */
 #define AGG_ABSENT_NS      (15 * 60 * NSEC_PER_SEC) /**< a rank that is away for longer compares all its data */
-#define ROUND_NS_MIN       (2 * NSEC_PER_SEC)       /**< A round of copying gets at least this time, */
-#define ROUND_NS_MAX       (30 * NSEC_PER_SEC)      /**< and twice as much after each that is ended, up to this. */
+#define ROUND_NS_MIN       (2 * NSEC_PER_SEC)       /**< A round of copying gets this time, and twice as much after each early end. */
+#define ROUND_WAIT_NS      (30 * NSEC_PER_SEC)      /**< A write does not wait longer for the end of a round. It fails instead. */
 #define ROUND_LOOK_NS      (100 * NSEC_PER_MSEC)
 #define GC_CREDITS         256
 #define GC_PAUSE_NS        (1 * NSEC_PER_MSEC)
@@ -257,15 +257,24 @@ round_end(struct cont_tgt *tgt)
 {
 	struct cont_reclaim *r = &tgt->reclaim;
 	struct ds_pool      *pool = tgt->pool->spc_pool;
+	uint64_t             now_ns = plat_now_ns();
 
-	if (!pool->sp_filling)
+	if (r->rounds_of != pool->sp_copy_nr) /* This is another rebuild. */
 		r->round_ns = 0;
+	r->rounds_of = pool->sp_copy_nr;
 	if (!is_copying(tgt) || next_dirty(tgt, NULL) == NULL || (pool->sp_tgt_status[tgt->pool->spc_tgt_idx] & PO_ST_HAS_ALL) == 0)
 		return;
-	while (is_copying(tgt) && !tgt->stopping && plat_now_ns() < r->round_ended_ns + r->round_ns)
+	if (r->round_ended_ns + r->round_ns > now_ns + ROUND_WAIT_NS)
+		return;
+	/* The driver's permission comes with its first request. A driver of release 3480b63 gives none. */
+	while (is_copying(tgt) && !tgt->stopping &&
+	       (plat_now_ns() < r->round_ended_ns + r->round_ns ||
+		(pool->sp_round_may_end != pool->sp_map_version && plat_now_ns() < now_ns + ROUND_NS_MIN)))
 		(void)pause_for(tgt, ROUND_LOOK_NS);
-	pool->sp_round_ended = pool->sp_map_version;
-	r->round_ns = MIN_OF(MAX_OF(2 * r->round_ns, ROUND_NS_MIN), ROUND_NS_MAX);
+	if (pool->sp_round_may_end != pool->sp_map_version)
+		return;
+	pool->sp_round_ended = pool->sp_round_may_end;
+	r->round_ns = MAX_OF(2 * r->round_ns, ROUND_NS_MIN);
 	r->round_ended_ns = plat_now_ns();
 }
 

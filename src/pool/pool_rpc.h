@@ -229,7 +229,10 @@ enum pool_heal {
 	POOL_HEAL_READY,      /**< They get ready to copy, and erase nothing. */
 	POOL_HEAL_RECLAIM,    /**< They end this round of copying, and reclaim space. */
 	POOL_HEAL_PROBE,      /**< The engine reports whether its excluded targets could return. @version does not matter. */
+	POOL_HEAL_ROUND,      /**< As FILL, but a target may end the round, because the sender will begin another. */
 };
+/** As the @epoch of CLEAN or READY: no drain is about to begin, so a target need not check that it could be drained. */
+#define POOL_HEAL_NO_DRAIN 1
 /**
  * Runs a job under map @version. @objs, @recs, @bytes: what was copied so far; of @todo objects, 0: not counted yet.
  * Errors: INPROGRESS ask again | AGAIN the map differs | UNINIT the engine has restarted since it got ready | NONEXIST its shards are

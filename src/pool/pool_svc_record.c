@@ -119,23 +119,30 @@ pool_record_load(struct pool_svc *svc, struct rdb_tx *tx)
 	return rc;
 }
 
+static int
+record_put(struct rdb_tx *tx, const struct pool_record_df *record)
+{
+	struct rdb_path path = pool_path(POOL_KVS_POOL);
+	d_iov_t         key, value;
+
+	d_iov_set(&key, POOL_KEY_REBUILD, strlen(POOL_KEY_REBUILD));
+	d_iov_set(&value, (void *)record, record_bytes(record->rank_nr));
+	return rdb_tx_update(tx, &path, &key, &value);
+}
+
 /** Commits @tx with @record, unless @rc is an error or nothing has changed. Takes @record, which may be NULL after an error. */
 MAY_YIELD static int
 record_commit(struct pool_svc *svc, struct rdb_tx *tx, struct pool_record_df *record, bool always, int rc)
 {
-	struct rdb_path path = pool_path(POOL_KVS_POOL);
-	d_iov_t         key, value;
-	bool            changed;
+	bool changed;
 
 	if (rc != 0 || record == NULL) {
 		free(record);
 		return rc != 0 ? rc : -DER_NOMEM;
 	}
 	changed = record->rank_nr != svc->ps_record->rank_nr || memcmp(record, svc->ps_record, record_bytes(record->rank_nr)) != 0;
-	d_iov_set(&key, POOL_KEY_REBUILD, strlen(POOL_KEY_REBUILD));
-	d_iov_set(&value, record, record_bytes(record->rank_nr));
 	if (changed)
-		rc = rdb_tx_update(tx, &path, &key, &value);
+		rc = record_put(tx, record);
 	if (rc == 0 && (changed || always))
 		rc = rdb_tx_commit(tx);
 	if (rc == 0)
@@ -151,6 +158,29 @@ pool_record_has(const struct pool_svc *svc, uint32_t flag)
 	return (svc->ps_record->flags & flag) != 0;
 }
 
+/** Reports may be missing, so this assumes that any rank has done anything up to the version of @map. */
+static void
+reports_assume(struct pool_record_df *record, const struct pool_map *map)
+{
+	for (uint32_t r = 0; r < record->rank_nr; r++) {
+		record->ranks[r].wrote = record->ranks[r].read = pool_map_version(map);
+		record->ranks[r].since = pool_rank_has(map, r, PO_COMP_ST_DOWN | PO_COMP_ST_UP) ? 0 : DAOS_EPOCH_MAX;
+	}
+}
+
+int
+pool_record_recover(struct pool_svc *svc, struct rdb_tx *tx, const struct pool_map *map)
+{
+	struct pool_record_df *record = record_copy(svc->ps_record, pool_map_rank_nr(map));
+
+	if (record == NULL)
+		return -DER_NOMEM;
+	reports_assume(record, map);
+	record->flags |= pool_map_is_copying(map) ? POOL_RECORD_OVERTAKEN : 0;
+	record_install(svc, record);
+	return record_put(tx, record);
+}
+
 MAY_YIELD int
 pool_record_witnessed(struct pool_svc *svc, bool witnessed)
 {
@@ -164,12 +194,10 @@ pool_record_witnessed(struct pool_svc *svc, bool witnessed)
 	if (rc != 0)
 		return rc;
 	record = record_edit(svc);
-	for (uint32_t r = 0; record != NULL && r < record->rank_nr; r++) { /* Until now, any rank may have done anything. */
-		record->ranks[r].wrote = record->ranks[r].read = pool_map_version(svc->ps_map);
-		record->ranks[r].since = pool_rank_has(svc->ps_map, r, PO_COMP_ST_DOWN | PO_COMP_ST_UP) ? 0 : DAOS_EPOCH_MAX;
-	}
-	if (record != NULL)
+	if (record != NULL) {
+		reports_assume(record, svc->ps_map);
 		record->flags = (record->flags & ~POOL_RECORD_WITNESSED) | (witnessed ? POOL_RECORD_WITNESSED : 0);
+	}
 	return pool_tx_end(svc, tx, false, record_commit(svc, tx, record, false, 0));
 }
 

@@ -17,6 +17,8 @@ bool pool_map_is_critical(const struct pool_map *map, uint32_t lowest_rd_fac, ui
 
 /** Reads the record when the service becomes the leader. */
 MAY_YIELD int pool_record_load(struct pool_svc *svc, struct rdb_tx *tx) MUST_CHECK;
+/** The service is being recovered from a replica that may lack reports. Writes a record for @map that relies on none of them. */
+int pool_record_recover(struct pool_svc *svc, struct rdb_tx *tx, const struct pool_map *map) MUST_CHECK;
 /** Does the record have @flag (enum pool_record_flag)? */
 bool pool_record_has(const struct pool_svc *svc, uint32_t flag);
 /** Stores whether all engines report their degraded writes. */

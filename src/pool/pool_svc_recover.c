@@ -248,6 +248,8 @@ recovered_map(struct pool_svc *svc, struct pool_map **ret_map)
 	rc = state_multicast(ranks, &in, keep_newest_map, &newest);
 	if (rc == 0)
 		rc = pool_map_skip_versions(newest, MAP_VERSION_JUMP, ret_map);
+	if (rc == 0 && (rc = pool_map_record(*ret_map, newest, &(struct pool_change){.slack = svc->ps_slack})) != 0)
+		pool_map_decref(*ret_map);
 	pool_map_decref(newest);
 	d_rank_list_free(ranks);
 	return rc;
@@ -286,6 +288,8 @@ store_recovery(struct pool_svc *svc, const struct pool_map *map, uint32_t epoch)
 	rc = rdb_tx_update(tx, &path, &key, &value);
 	if (rc == 0)
 		rc = pool_map_put(tx, map);
+	if (rc == 0)
+		rc = pool_record_recover(svc, tx, map);
 	if (rc == 0 && ops != NULL)
 		rc = ops->skip_oids(tx);
 	return pool_tx_end(svc, tx, true, rc);

@@ -13,14 +13,15 @@
 MAY_YIELD static int
 job_in_service(struct ds_pool_child *child, const struct pool_heal_job *job, uint32_t status)
 {
-	int rc = status == PO_COMP_ST_DRAIN && job->what != POOL_HEAL_RECLAIM ? dtx_drain_check(child) : 0;
+	int rc = status == PO_COMP_ST_DRAIN && job->what != POOL_HEAL_RECLAIM && job->epoch != POOL_HEAL_NO_DRAIN
+			 ? dtx_drain_check(child) : 0;
 
 	if (rc == 0 && job->what != POOL_HEAL_RECLAIM)
 		rc = dtx_target_ready(child);
 	if (rc == 0 && job->what != POOL_HEAL_READY)
 		rc = rebuild_clean(child);
 	if (job->what == POOL_HEAL_RECLAIM)
-		ds_cont_reclaim_all(child);
+		rebuild_reclaim(child);
 	return rc;
 }
 
@@ -105,13 +106,13 @@ job_begin(struct pool_entry *entry, const struct pool_tgt_heal_in *in)
 }
 
 static int
-job_ask(struct ds_pool *pool, const struct pool_tgt_heal_in *in)
+job_ask(struct ds_pool *pool, struct pool_tgt_heal_in *in)
 {
 	struct pool_entry    *entry = CONTAINER_OF(pool, struct pool_entry, pub);
 	struct pool_heal_job *job = &entry->heal;
 	uint32_t              version = pool->sp_map_version;
 
-	if (in->what < POOL_HEAL_RETURN || in->what > POOL_HEAL_PROBE)
+	if (in->what < POOL_HEAL_RETURN || in->what > POOL_HEAL_ROUND)
 		return -DER_INVAL;
 	if (in->what == POOL_HEAL_PROBE)
 		return version == 0 || pool_tgts_disks_work(pool, PO_ST_FAILED | PO_COMP_ST_NEW) ? 0 : -DER_NVME_IO;
@@ -122,6 +123,10 @@ job_ask(struct ds_pool *pool, const struct pool_tgt_heal_in *in)
 	}
 	if (in->what == POOL_HEAL_RETURN && !pool_tgts_disks_work(pool, PO_ST_FAILED | PO_COMP_ST_NEW))
 		return -DER_NVME_IO;
+	if (in->what == POOL_HEAL_ROUND) {
+		pool->sp_round_may_end = version;
+		in->what = POOL_HEAL_FILL;
+	}
 	if (in->what == POOL_HEAL_RECLAIM)
 		pool->sp_round_ended = version; /* This also ends a running copy. */
 	if (in->what == POOL_HEAL_FILL && ds_pool_round_has_ended(pool))

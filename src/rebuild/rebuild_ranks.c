@@ -41,7 +41,8 @@ job_answered(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 		engine->is_old = engine->rc != 0;
 		engine->rc = 0;
 	}
-	if (cast->in.what == POOL_HEAL_FILL && out != NULL && engine->rc != -DER_AGAIN && engine->rc != -DER_UNINIT)
+	if ((cast->in.what == POOL_HEAL_FILL || cast->in.what == POOL_HEAL_ROUND) && out != NULL &&
+	    engine->rc != -DER_AGAIN && engine->rc != -DER_UNINIT)
 		engine->copied = (struct pool_copied){.objs = out->objs, .recs = out->recs, .bytes = out->bytes, .todo = out->todo};
 	D_DEBUG("pool " DF_UUID ": job %u on rank %u, map version %u: " DF_RC, DP_UUID(cast->in.pool.b), cast->in.what, rank,
 		cast->in.version, DP_RC(engine->rc));

@@ -31,6 +31,12 @@ map_commit(struct rebuild_driver *driver, struct pool_commit commit, struct pool
 	return pool_svc_commit(driver->svc, &commit, after);
 }
 
+static bool
+knows_all_jobs(const struct rebuild_driver *driver)
+{
+	return pool_record_has(driver->svc, POOL_RECORD_WITNESSED);
+}
+
 /** Gets all targets ready that will receive data. An engine runs one job at a time, so the two kinds of jobs follow each other. */
 MAY_YIELD static int
 targets_ready(struct rebuild_driver *driver, const struct rebuild_action *action, daos_epoch_t since)
@@ -42,7 +48,8 @@ targets_ready(struct rebuild_driver *driver, const struct rebuild_action *action
 		rc = rebuild_ask_all(driver, PO_COMP_ST_NEW, POOL_HEAL_RETURN, 0);
 	if (rc != 0 || !(is_migration || action->per_group))
 		return rc;
-	return rebuild_ask_all(driver, PO_ST_HAS_ALL, pool_record_has(driver->svc, POOL_RECORD_WITNESSED) ? POOL_HEAL_READY : POOL_HEAL_CLEAN, 0);
+	return rebuild_ask_all(driver, PO_ST_HAS_ALL, knows_all_jobs(driver) ? POOL_HEAL_READY : POOL_HEAL_CLEAN,
+			       is_migration && action->lost != 0 ? 0 : POOL_HEAL_NO_DRAIN);
 }
 
 MAY_YIELD static uint64_t
@@ -124,7 +131,9 @@ report_add(struct rebuild_driver *driver, uint32_t idx)
 MAY_YIELD static uint64_t
 copy_poll(struct rebuild_driver *driver)
 {
-	if (!rebuild_tell(driver) || rebuild_ask_all(driver, PO_ST_SERVES, POOL_HEAL_FILL, driver->epoch) == -DER_NOMEM)
+	enum pool_heal job = knows_all_jobs(driver) ? POOL_HEAL_ROUND : POOL_HEAL_FILL;
+
+	if (!rebuild_tell(driver) || rebuild_ask_all(driver, PO_ST_SERVES, job, driver->epoch) == -DER_NOMEM)
 		return REBUILD_POLL_NS;
 	driver->progress = REBUILD_COPIED;
 	driver->svc->ps_copied = driver->earlier;
@@ -197,7 +206,7 @@ litter_erase(struct rebuild_driver *driver)
 {
 	if (!rebuild_tell(driver))
 		return REBUILD_WATCH_NS;
-	if (rebuild_ask_all(driver, PO_ST_HAS_ALL, POOL_HEAL_CLEAN, 0) != 0)
+	if (rebuild_ask_all(driver, PO_ST_HAS_ALL, POOL_HEAL_CLEAN, POOL_HEAL_NO_DRAIN) != 0)
 		return REBUILD_POLL_NS;
 	driver->litter = REBUILD_TIDY;
 	return 0;
@@ -311,8 +320,10 @@ map_follow(struct rebuild_driver *driver)
 			rank->down_ns = plat_boot_ns();
 		if (rank->down_ns != 0 && (svc->ps_down_ns == 0 || rank->down_ns < svc->ps_down_ns))
 			svc->ps_down_ns = rank->down_ns;
-		if (is_new && !pool_rank_has(driver->map, r, PO_ST_FAILED))
-			driver->engines[r] = (struct rebuild_engine){.is_old = driver->engines[r].is_old, .failure_nr = driver->engines[r].failure_nr};
+		if (is_new && pool_rank_has(driver->map, r, PO_ST_SERVES)) {
+			driver->engines[r].copied = (struct pool_copied){0};
+			driver->engines[r].asked_ns = driver->engines[r].lost_version = 0;
+		}
 	}
 	if (!pool_map_is_copying(driver->map)) {
 		svc->ps_full = CRT_NO_RANK;
