@@ -56,6 +56,9 @@ planted += [(39, replicated('--ec 2 --clients 2 --faults none --work stripes')),
             (41, replicated('--ec 2 --clients 2 --faults none --work stripes'))]
 # Of handles.
 planted += [(51, ['--handles']), (52, ['--handles'])]
+# Of membership.
+members = '--faults members --work keys --clients 2 --cache 65536 --seconds 200'.split()
+planted += [(55, members)]
 # Those that take longer: make soak looks for them.
 planted_slow = [(46, leased('--faults storm --only client-kill --seconds 200 --nodes 1')),
                 (48, leased('--faults storm --only pause,partition --seconds 200 --nodes 1')),
@@ -156,6 +159,9 @@ for step, rounds in (('query', 1), ('map update', 1), ('disconnect', 2), ('destr
 for step in ('connect, open, read', 'close, disconnect'):
     few, many = (costs.get((nr, step), {}).get('messages', 0) for nr in (10, 200))
     say(0 < many <= 2 * few, f'{step}: 200 engines need at most twice the messages of 10', f'{many} and {few}')
+for options in ('--seeds 1..8', '--seeds 1..4 --nodes 2 --rf 1'):
+    code, out = sim(*members, *options.split(), '--jobs', jobs)
+    say(code == 0, f'dead and firewalled hosts leave the system, and no others, {options}: {last(out)}', out[-3000:])
 code, out = sim('--handles', '--seeds', '1..3')
 say(code == 0, 'evicted handles stop working everywhere, and open ones need no service', out[-3000:])
 code, out = sim('--crowd', '1000')

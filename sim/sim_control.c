@@ -5,6 +5,7 @@
  * what it tells arrives late.
  */
 #include "sim.h"
+#include "sim_members.h"
 
 #include <daos_errno.h>
 #include <daos_prop.h>
@@ -175,7 +176,7 @@ sim_group_changed(void)
 
 	sim.member_nr = 0;
 	for (uint32_t i = 0; i < sim.opts.engine_nr; i++)
-		if (sim.engines[i].eng != NULL)
+		if (sim_members_in_group(&sim.engines[i]))
 			sim.members[sim.member_nr++] =
 			    (struct crt_member){.rank = i, .uri = sim.engines[i].uri};
 	sim.map_version++;
@@ -195,6 +196,8 @@ sim_group_changed(void)
 void
 sim_group_without(struct sim_engine *se)
 {
+	if (sim_members_end_is_silent(se))
+		return;
 	if (psim_below(2) == 0)
 		se->ended = se->life;
 	sim_group_changed();

@@ -5,6 +5,7 @@
  * all is stopped in good order, leaving nothing behind.
  */
 #include "sim.h"
+#include "sim_members.h"
 
 #include <daos_errno.h>
 
@@ -115,6 +116,7 @@ director(void *arg)
 	set_up();
 	sim_log("set up");
 	sim_faults_start();
+	sim_members_start();
 	sim_map_changes_start(1 + sim.opts.engine_nr + sim.opts.client_nr);
 	for (uint32_t i = 0; i < sim.opts.client_nr; i++)
 		sim_client_start(&sim.clients[i], sim_client_work);

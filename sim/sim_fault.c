@@ -5,6 +5,7 @@
  * back, and with their disks but for as many as objects survive (sim_lose.c).
  */
 #include "sim.h"
+#include "sim_members.h"
 
 #include <daos_errno.h>
 #include <string.h>
@@ -48,6 +49,7 @@ struct profile {
 	uint32_t    mean_s[SIM_F_NR]; /**< between two of a kind; 0: never */
 	bool        fills;            /**< the pool is small, and a workload fills it */
 	bool        years;            /**< sim_years.c */
+	bool        members;          /**< sim_members.c */
 };
 #define CRASHES(kill, power, stop, io) [SIM_F_KILL] = kill, [SIM_F_POWER] = power, [SIM_F_STOP] = stop, [SIM_F_CRASH_IO] = io
 /* Of the whole network, and where it hurts most: replicas of a service without their leader, clients with either. */
@@ -64,11 +66,11 @@ static const struct profile profiles[] = {
 	{"crash", {CRASHES(40, 40, 90, 60), [SIM_F_CLIENT_KILL] = 40, [SIM_F_CLOCK] = 60, [SIM_F_LOSE] = 20}},
 	{"storm",
 	 {CRASHES(30, 40, 90, 40), LINKS(40, 50, 10, 20, 20), SPLITS(80, 60), [SIM_F_SLOW_DISK] = 20, [SIM_F_SHORT_IO] = 20,
-	  [SIM_F_CLIENT_KILL] = 30, [SIM_F_CLOCK] = 20, [SIM_F_PAUSE] = 40,
-	  [SIM_F_LOSE] = 10}},
+	  [SIM_F_CLIENT_KILL] = 30, [SIM_F_CLOCK] = 20, [SIM_F_PAUSE] = 40, [SIM_F_LOSE] = 10}},
 	{"outage",
-	 {CRASHES(40, 40, 0, 0), LINKS(0, 60, 0, 0, 0), [SIM_F_CLOCK] = 60, [SIM_F_LOSE] = 40, [SIM_F_STALL] = 15,
-	  [SIM_F_BLACKOUT] = 60}},
+	 {CRASHES(40, 40, 0, 0),
+	  LINKS(0, 60, 0, 0, 0), [SIM_F_CLOCK] = 60, [SIM_F_LOSE] = 40, [SIM_F_STALL] = 15, [SIM_F_BLACKOUT] = 60}},
+	{"members", {CRASHES(50, 80, 0, 0)}, .members = true},
 	{"memory", {CRASHES(60, 0, 0, 0), [SIM_F_NO_MEMORY] = 8}},
 	{"full", {CRASHES(60, 60, 0, 0), [SIM_F_CLIENT_KILL] = 60}, .fills = true},
 	{"rot", {CRASHES(60, 60, 90, 0), [SIM_F_ROT] = 2}},
@@ -165,6 +167,8 @@ fate(void *arg, uint32_t from, uint32_t to, size_t bytes, uint64_t *ret_delay_ns
 	uint64_t     ns = psim_delay(LAN_NS) + bytes * BYTE_PS / 1000;
 
 	*ret_delay_ns = ns;
+	if (sim_members_firewall_drops(from, to))
+		return NA_SIM_LOST;
 	if (from >= NODE_MAX || to >= NODE_MAX)
 		return NA_SIM_ARRIVES;
 	if (weather.ends_in[from] > 0 && --weather.ends_in[from] == 0)
@@ -192,7 +196,7 @@ fate(void *arg, uint32_t from, uint32_t to, size_t bytes, uint64_t *ret_delay_ns
 	return NA_SIM_ARRIVES;
 }
 
-static const struct na_sim_policy policy = {.fate = fate, .lost_rma_ns = 5 * SIM_SEC};
+static const struct na_sim_policy policy = {.fate = fate, .seen = sim_members_message_seen, .lost_rma_ns = 5 * SIM_SEC};
 
 /* ---- what is mended later ---- */
 
@@ -707,6 +711,8 @@ sim_faults_init(const char *name)
 	sim.fills = weather.profile->fills;
 	sim.rots = weather.profile->mean_s[SIM_F_ROT] != 0 && weather.profile->mean_s[SIM_F_ROT_META] == 0;
 	sim.years = weather.profile->years;
+	if (weather.profile->members)
+		sim_members_init();
 	weather.node_nr = MIN_OF(1 + sim.opts.engine_nr + sim.opts.client_nr, NODE_MAX);
 	na_sim_set_policy(sim.net, &policy);
 	psim_on_kill(client_gone, NULL);

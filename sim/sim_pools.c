@@ -5,6 +5,7 @@
  * a piece of a pool that does not exist. And by then everybody is seen alive by everybody.
  */
 #include "sim.h"
+#include "sim_members.h"
 
 #include <daos_errno.h>
 #include <string.h>
@@ -72,7 +73,8 @@ pools_thread(void *arg)
 void
 sim_pools_start(void)
 {
-	pools.ended = sim.years; /* a pool is not destroyed while one of its engines is away */
+	/* A pool is not destroyed while one of its engines is away. And a probe would wait behind the job that tries it. */
+	pools.ended = sim.years || sim_members_in_use();
 	if (pools.ended)
 		return;
 	psim_node_thread(psim_node_self(), "pools", pools_thread, NULL);

@@ -23,6 +23,7 @@
  *  6. The dead are pinged, too, once in a while: so the two sides of a partition find together again.
  *  7. With `confirm_deaths`, a member believes the news of a death only after it has missed the
  *     rank itself. Otherwise one member that hears nobody would talk all others into deaths.
+ *     For the same reason only an ACK then counts as a sign of life: such a member still sends pings.
  *
  * A death is thus noticed within period + ping timeout + suspect timeout, and known to all after the
  * logarithm of the number of members, in periods.

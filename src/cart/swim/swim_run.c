@@ -334,7 +334,8 @@ swim_recv(struct swim *s, d_rank_t from, const struct swim_msg *msg, uint64_t no
 		return; /* of a group that we are not in, or not yet */
 	if (msg->incarnation > m->incarnation)
 		swim_member_renewed(s, m, msg->incarnation);
-	else if (m->status != SWIM_DEAD && msg->incarnation == m->incarnation)
+	else if (m->status != SWIM_DEAD && msg->incarnation == m->incarnation &&
+		 (msg->kind == SWIM_ACK || !s->config.confirm_deaths))
 		member_heard(s, m);
 	for (uint32_t i = 0; i < msg->update_nr; i++)
 		update_apply(s, &msg->updates[i], now);

@@ -104,8 +104,12 @@ ms_death_screen(const struct ms_roster *roster, const struct ms_report *report)
 static enum ms_death
 judge_without_witness(const struct ms_roster *roster, const struct ms_member *accused, const struct ms_member *reporter)
 {
-	if (run_ping(roster, reporter, accused) == MS_REACH_YES)
+	enum ms_reach reach = run_ping(roster, reporter, accused);
+
+	if (reach == MS_REACH_YES)
 		return MS_DEATH_UNCONFIRMED;
+	if (reach == MS_REACH_UNKNOWN) /* the reporter has ended, or is of an earlier release */
+		return run_ping(roster, accused, accused) == MS_REACH_YES ? MS_DEATH_UNCONFIRMED : MS_DEATH_CONFIRMED;
 	if (is_on_host(accused, roster->leader_host) && !is_on_host(reporter, roster->leader_host) &&
 	    run_ping(roster, accused, reporter) == MS_REACH_NO)
 		return MS_DEATH_UNCONFIRMED;

@@ -392,6 +392,23 @@ hearsay_is_checked(void **state)
 	confirm_deaths = false;
 }
 
+/** With confirm_deaths, the pings of a member that hears nothing do not keep it alive, and its news harm nobody. */
+static void
+deaf_member_dies_alone(void **state)
+{
+	confirm_deaths = true;
+	world_start(4, 0, 3);
+	run_ms(5000);
+	w.cut = cut_to_3;
+	run_ms((SUSPECT + 5 * PERIOD) / MS);
+	for (uint32_t i = 0; i < 3; i++)
+		assert_int_equal(status_at(i, 3), SWIM_DEAD);
+	run_ms(60000);
+	assert_int_equal(w.false_nr, 3 + 3);
+	world_stop();
+	confirm_deaths = false;
+}
+
 /** A member that did not run for a while blames nobody when it does again. */
 static void
 glitch(void **state)
@@ -598,6 +615,7 @@ main(void)
 		cmocka_unit_test(garbage),
 		cmocka_unit_test(death_of_later_life),
 		cmocka_unit_test(hearsay_is_checked),
+		cmocka_unit_test(deaf_member_dies_alone),
 		cmocka_unit_test(thousand),
 	};
 

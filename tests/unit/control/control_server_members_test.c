@@ -107,6 +107,8 @@ deaths_need_a_second_host(void **state)
 		{"two hosts, the firewalled leader is accused", {"ab", .firewalled = "a"}, 0, 1, MS_DEATH_CONFIRMED, 1},
 		{"two hosts apart, the leader's stays", {"ab", .cut = "b"}, 0, 1, MS_DEATH_UNCONFIRMED, 1},
 		{"two hosts apart, the other leaves", {"ab", .cut = "b"}, 1, 0, MS_DEATH_CONFIRMED, 0},
+		{"two hosts, the reporter has ended", {"ab", .dead = "a"}, 1, 0, MS_DEATH_UNCONFIRMED, 0},
+		{"two hosts, an old reporter is right", {"ab", .old = "b", .dead = "a"}, 0, 1, MS_DEATH_CONFIRMED, 1},
 		{"one host, the engine answers again", {"aa"}, 1, 0, MS_DEATH_UNCONFIRMED, 0},
 	};
 
