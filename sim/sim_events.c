@@ -18,6 +18,8 @@ const char *const disaster_event_names[DISASTER_EVENT_NR] = {
 };
 
 static struct bio_ram *images[DISASTER_ENGINE_MAX];
+static uint32_t        images_with_replica; /**< engines whose images hold a replica of the pool's service */
+static uint32_t        replicas_rewound;    /**< engines that have got such an image back */
 
 /* ---- choices ---- */
 
@@ -61,13 +63,18 @@ host_may_die(uint32_t engines)
 	return host_may_lose_disks(engines) && hosts_count(hosts_living() & ~engines) >= MAX_OF(sim.opts.ec_data_nr, 1u);
 }
 
-/** Raft is not safe if a replica forgets its log while others are away, so such a host is rewound only beside a working service. */
+/**
+ * Raft is not safe if a replica forgets its log while others are away, or if old images form a majority of an old configuration.
+ * So a host with a replica is rewound only beside a working service, and only one host of a run gets an old replica back.
+ */
 static bool
 host_may_be_rewound(uint32_t engines)
 {
 	uint32_t service = hosts_service_engines();
 
 	if (images[__builtin_ctz(engines)] == NULL || (engines & hosts.destroyed) != 0)
+		return false;
+	if ((engines & images_with_replica) != 0 && (replicas_rewound & ~engines) != 0)
 		return false;
 	return (engines & service) == 0 || (host_may_lose_disks(engines) && host_runs(service & ~engines));
 }
@@ -163,6 +170,7 @@ events_save_images(void)
 		FOR_EACH_ENGINE(se, hosts_engines_of(host) & hosts_living()) {
 			bio_ram_destroy(images[se->rank]);
 			images[se->rank] = bio_sim_image_save(se->disk);
+			images_with_replica |= hosts_service_engines() & 1u << se->rank;
 		}
 	}
 }
@@ -181,6 +189,7 @@ strike_rewind(void)
 		sim_raft_forget(se);
 	}
 	hosts.missed |= engines;
+	replicas_rewound |= engines & images_with_replica;
 	if (has_replica)
 		hosts_sleep(away_ns + CATCH_UP_NS);
 	return engines;
