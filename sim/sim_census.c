@@ -393,12 +393,16 @@ census_take(void)
 void
 census_watch(void)
 {
+	uint32_t in_service = hosts_in_service();
+
 	if (values_are_written())
-		hosts.missed |= hosts_living() & ~(hosts_running() & hosts_in_service());
+		hosts.missed |= hosts_living() & ~(hosts_running() & in_service);
 	if (!map_is_current())
 		return;
+	FOR_EACH_ENGINE(se, hosts_living() & ~in_service)
+		hosts.outlasted_by[se->rank] |= hosts_running() & in_service;
 	if (pool_map_version(sim_newest_map()) != census_map_version)
-		sim_log("map version %u: engines in service %x%s", pool_map_version(sim_newest_map()), hosts_in_service(),
+		sim_log("map version %u: engines in service %x%s", pool_map_version(sim_newest_map()), in_service,
 			pool_map_is_copying(sim_newest_map()) ? ", data is being copied" : "");
 	if (pool_map_version(sim_newest_map()) != census_map_version || psim_now() >= census_ns + PERIOD_NS)
 		census_take();

@@ -76,10 +76,8 @@ scan_count(struct sim_result *result)
 
 		if (pool == NULL)
 			continue;
-#if __has_include("rebuild/rebuild.h")
 		result->scanned_nr = MAX_OF(result->scanned_nr, (uint64_t)pool->sp_scanned_objs);
 		result->layout_nr = MAX_OF(result->layout_nr, (uint64_t)pool->sp_layout_nr);
-#endif
 	}
 	printf("%u engines, %u objects: the busiest target listed %lu objects and computed %lu layouts\n", sim.opts.engine_nr,
 	       ballast.obj_nr, (unsigned long)result->scanned_nr, (unsigned long)result->layout_nr);

@@ -8,6 +8,7 @@
 
 #include <daos_errno.h>
 #include <stdarg.h>
+#include <string.h>
 #include "placement/pool_history.h"
 #include "pool/pool_internal.h"
 
@@ -61,11 +62,19 @@ is_within_tolerance(void)
 	return hosts_count(hosts.destroyed | hosts.missed | (hosts_living() & ~hosts_running())) <= hosts.tolerance;
 }
 
-/** Returns whether running hosts have the value, and nothing was written without them. */
+/**
+ * Returns whether running hosts have the value, and nothing was written without them. An engine need not take over from an absent
+ * one that has served without it. That one may be only cut off, and would then go on answering reads with old data.
+ */
 static bool
 must_be_readable(const struct value *value)
 {
-	return is_within_tolerance() || census_has(value, hosts_running() & ~hosts.missed);
+	uint32_t current = hosts_running() & ~hosts.missed;
+
+	FOR_EACH_ENGINE(se, current)
+		if ((hosts.outlasted_by[se->rank] & ~hosts_running()) != 0)
+			current &= ~(1u << se->rank);
+	return is_within_tolerance() || census_has(value, current);
 }
 
 /** Returns the best verdict that is true, and the value that causes it. A host that is absent might still have any value. */
@@ -181,14 +190,26 @@ check_health_is_good(void)
 	return status == DAOS_PROP_CO_HEALTHY ? NULL : complain(NULL, "all is well, but the container is not HEALTHY (%d)", status);
 }
 
-/** Each value that can be read gets all its copies, if there are enough hosts for them. */
+/**
+ * Each value that can be read gets all its copies, if there are enough hosts for them. An erasure-coded group is rebuilt as a whole,
+ * so its small values may have to wait while the pool reports that cells are missing.
+ */
+static bool
+must_be_redundant(const struct value *value)
+{
+	bool is_beside_cells = value->data_nr == 0 && value->width > sim.opts.redun_fac + 1;
+
+	if (value->probe_rc != 0 || values_may_be_absent(value) || hosts_count(hosts_living()) < value->width)
+		return false;
+	return !is_beside_cells || reported_verdict() == POOL_DATA_SERVED;
+}
+
 static const char *
 check_redundancy(void)
 {
 	census_take();
 	for (const struct value *value = values; value < values + VALUE_NR; value++)
-		if (value->probe_rc == 0 && !values_may_be_absent(value) && hosts_count(hosts_living()) >= value->width &&
-		    !census_is_redundant(value))
+		if (must_be_redundant(value) && !census_is_redundant(value))
 			return complain(value, "%u hosts run, but its redundancy is not restored", hosts_count(hosts_living()));
 	return NULL;
 }
@@ -330,6 +351,7 @@ judge_health(void)
 	insist_on(check_settled);
 	insist_on(check_health_is_good);
 	hosts.destroyed = hosts.missed = hosts.rewound = 0;
+	memset(hosts.outlasted_by, 0, sizeof(hosts.outlasted_by));
 	insist_on(check_reads);
 	insist_on(check_redundancy);
 	sim_equal_verify(hosts_are_settled);
