@@ -29,6 +29,7 @@ enum version_flag { VERSION_PUNCH = 1, VERSION_DOUBTFUL = 2 };
 /** The versions that a read may return: those from @floor to @top, and doubtful ones from @doubts_from on. */
 struct window {
 	uint32_t doubts_from, floor, top;
+	bool     given_up; /**< the administrator has accepted the loss of these versions */
 };
 
 struct snapshot {
@@ -72,7 +73,7 @@ static struct window
 window_now(const struct value *value)
 {
 	return (struct window){
-		.doubts_from = value->doubts_from, .floor = value->given_up ? 0 : value->floor, .top = value->issued};
+		.doubts_from = value->doubts_from, .floor = value->given_up ? 0 : value->floor, .top = value->issued, .given_up = value->given_up};
 }
 
 static bool
@@ -109,8 +110,10 @@ void
 values_give_up(struct value *value)
 {
 	value->given_up = true;
-	for (uint32_t i = 0; i < SNAP_NR; i++)
+	for (uint32_t i = 0; i < SNAP_NR; i++) {
 		work.snapshots[i].windows[value - values].floor = 0;
+		work.snapshots[i].windows[value - values].given_up = true;
+	}
 }
 
 /** Each word depends on its position, on the value and on the version. The first word shows the latter two. */
@@ -283,6 +286,10 @@ value_read(struct worker *worker, struct value *value, const struct snapshot *sn
 		(void)daos_tx_close(th, NULL);
 	if (snapshot == NULL)
 		window.top = value->issued;
+	if (rc == -DER_DATA_LOSS && window.given_up && value->data_nr != 0) { /* a lost stripe stays lost until it is overwritten */
+		free(buf);
+		return 0;
+	}
 	if (snapshot == NULL || snapshot->epoch == epoch) { /* else the snapshot was destroyed meanwhile */
 		call_check(value, what, (uint32_t)buf[0], rc);
 		if (rc == 0)
@@ -351,13 +358,13 @@ static void
 worker_probe(struct worker *worker)
 {
 	for (uint32_t key = 0; key < VALUE_KEY_NR && worker->obj < VALUE_OBJ_NR; key++) {
-		struct value          *value = &values[worker->obj * VALUE_KEY_NR + key];
-		const struct snapshot *snapshot = &work.snapshots[psim_below(SNAP_NR)];
+		struct value *value = &values[worker->obj * VALUE_KEY_NR + key];
 
 		worker->writes = work.probe == VALUES_PROBE_WRITE;
 		value->probe_rc = worker->writes ? value_write(worker, value) : value_read(worker, value, NULL);
-		if (!worker->writes && value->probe_rc == 0 && snapshot->epoch != 0)
-			value->probe_rc = value_read(worker, value, snapshot);
+		for (uint32_t i = 0; i < SNAP_NR && !worker->writes && value->probe_rc == 0; i++)
+			if (work.snapshots[i].epoch != 0)
+				value->probe_rc = value_read(worker, value, &work.snapshots[i]);
 		worker->writes = false;
 	}
 	worker->probe_seq = work.probe_seq;
