@@ -497,7 +497,7 @@ run_status(void)
 	uint32_t type = DAOS_PROP_CO_STATUS;
 
 	assert_int_equal(sw_connect(1, DAOS_PC_RW, NULL), 0);
-	sw.svc->ps_rebuild = POOL_REBUILD_NOT;
+	assert_int_equal(pool_record_wish(sw.svc, POOL_REBUILD_NOT), 0);
 	for (uint32_t out_nr = 0; out_nr < 4; out_nr++) {
 		for (uint32_t rf = 0; rf < 3; rf++) {
 			struct daos_prop_entry       entry = {.dpe_type = DAOS_PROP_CO_REDUN_FAC, .dpe_val = rf};

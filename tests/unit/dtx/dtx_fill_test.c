@@ -177,9 +177,9 @@ test_hold_after_start(void **state)
 
 /* ---- a target that comes back ---- */
 
-/** What others went on with is taken away, all else stays. */
+/** A returning target drops the prepared writes that others have decided, and keeps all its data. */
 static void
-run_empty(void)
+run_return(void)
 {
 	struct dw_change      shared = {.id = dw_id(1), .oid = dw_oid_led_by(0, 3, 0), .csum = 1};
 	struct dw_change      alone = {.id = dw_id(2), .oid = dw_oid_led_by(1, 1, 0)};
@@ -192,33 +192,33 @@ run_empty(void)
 	assert_int_equal(dw_change(&alone), 0);
 	ult_sleep_ns(NSEC_PER_SEC);
 	assert_true(dw_rec(1, &shared.id).now.applied);
-	assert_int_equal(dtx_target_empty(child), -DER_BUSY); /* it serves */
+	assert_int_equal(dtx_target_return(child, 0), -DER_BUSY); /* it serves */
 	assert_int_equal(dtx_target_fill_begin(child, 1, &since), -DER_AGAIN);
 	dw_map_set(1, PO_COMP_ST_DOWN);
 	dw_put(1, &left, VOS_DTX_PREPARED);
-	dw_self()->vos.full_nr = 1;
-	assert_int_equal(dtx_target_empty(child), -DER_NOSPACE);
-	assert_int_equal(dtx_target_empty(child), 0);
-	assert_false(dw_rec(1, &shared.id).now.applied);
+	dw_self()->vos.abort_full_nr = 1;
+	assert_int_equal(dtx_target_return(child, 0), -DER_NOSPACE);
+	assert_int_equal(dtx_target_return(child, 0), 0);
+	assert_true(dw_rec(1, &shared.id).now.applied);
 	assert_int_equal(dw_rec(1, &left.id).now.state, VOS_DTX_UNKNOWN);
 	assert_true(dw_rec(1, &alone.id).now.applied);
 	dw_map_set(1, PO_COMP_ST_UP);
 	assert_false(dtx_target_is_stale(child));
 	assert_int_equal(dtx_target_fill_begin(child, 100, &since), 0);
 	assert_int_equal(since, 0); /* it did not know what it had */
-	dw_down(1);                 /* it may have lost what others think it has: it is to be emptied again */
+	dw_down(1);                 /* it may have lost what others think it has: it has to get ready again */
 	dw_up(1);
 	assert_true(dtx_target_is_stale(child));
 	assert_int_equal(dtx_target_fill_begin(child, 100, &since), -DER_UNINIT);
 	dw_map_set(1, PO_COMP_ST_DOWN);
-	assert_int_equal(dtx_target_empty(child), 0);
+	assert_int_equal(dtx_target_return(child, 0), 0);
 	dw_be(0);
 }
 
 static void
-test_empty(void **state)
+test_return(void **state)
 {
-	dw_run(3, run_empty);
+	dw_run(3, run_return);
 }
 
 /** While it is filled it gets all changes, and of older ones it says that it will have them. */
@@ -254,7 +254,7 @@ run_filling(void)
 
 	dw_self()->status = (uint8_t)filling.status;
 	tgt->fill_epoch = filling.fill_epoch;
-	tgt->emptied = true;
+	tgt->ready = true;
 	assert_int_equal(dtx_filling_state(tgt, &ref, &state), filling.rc);
 	assert_int_equal(state, filling.told);
 	dw_self()->status = PO_COMP_ST_UPIN;
@@ -386,7 +386,7 @@ main(void)
 		cmocka_unit_test(test_cut_off),
 		cmocka_unit_test(test_excluded),
 		cmocka_unit_test(test_hold_after_start),
-		cmocka_unit_test(test_empty),
+		cmocka_unit_test(test_return),
 		cmocka_unit_test(test_state_while_filled),
 		cmocka_unit_test(test_copies),
 		cmocka_unit_test(test_groups),

@@ -341,7 +341,7 @@ run_fill_waits_for_a_part(void)
 
 	dw_map_set(2, PO_COMP_ST_DOWN);
 	dw_be(2);
-	assert_int_equal(dtx_target_empty(&filled->child), 0);
+	assert_int_equal(dtx_target_return(&filled->child, 0), 0);
 	dw_map_set(2, PO_COMP_ST_UP);
 	filled->child.spc_dtx->fill_epoch = 100;
 	tx_make(1, 1);
@@ -845,7 +845,7 @@ run_a_part_is_too_old_for_who_is_filled(void)
 	dw_map_set(2, PO_COMP_ST_DOWN);
 	tx_commit_untold();
 	dw_be(2);
-	assert_int_equal(dtx_target_empty(&filled->child), 0);
+	assert_int_equal(dtx_target_return(&filled->child, 0), 0);
 	filled->conts[0].merged = filled->child.spc_dtx->fill_epoch = tx.part.epoch + 1;
 	dw_map_set(2, PO_COMP_ST_UP);
 	assert_int_equal(dtx_ids_copy(&filled->child, &from, &filled->conts[0], filled->conts[0].uuid), 0);

@@ -187,8 +187,7 @@ dw_map_give(struct dw_tgt *tgt)
 	tgt->pool.sp_map = pool_map_addref(dw.map);
 	tgt->pool.sp_map_clock = hlc_get(&tgt->eng->hlc);
 	tgt->status = (uint8_t)pool_map_find(dw.map, tgt->rank, 0)->status;
-	if (pool_map_count(dw.map, PO_ST_HAS_ALL) == dw.tgt_nr)
-		tgt->pool.sp_whole_version = pool_map_version(dw.map);
+	tgt->pool.sp_degraded = pool_map_count(dw.map, PO_ST_FAILED | PO_COMP_ST_UP) > 0;
 	tgt->pool.sp_map_version = pool_map_version(dw.map);
 }
 
@@ -237,6 +236,22 @@ ds_pool_child_rewound(struct ds_pool_child *child, bool *announced)
 	if (dw.report_rc == 0)
 		dw_map_set(dw_self()->rank, PO_COMP_ST_DOWN | PO_ST_LOST);
 	return dw.report_rc;
+}
+
+MAY_YIELD int
+ds_pool_witness(struct ds_pool *pool, uint32_t version, enum pool_use use, uint64_t epoch)
+{
+	ult_sleep_ns(MAP_NS);
+	if (dw.witness_rc != 0)
+		return dw.witness_rc;
+	if (version != pool_map_version(dw.map)) {
+		ds_pool_behind(pool);
+		return -DER_AGAIN;
+	}
+	dw.witness_nr[use]++;
+	if (use != POOL_USE_READ)
+		dw.missed_since = MIN_OF(dw.missed_since, epoch);
+	return 0;
 }
 
 /* ---- engines come and go ---- */
@@ -305,7 +320,6 @@ dw_down(uint32_t idx)
 	pool_map_decref(tgt->pool.sp_map);
 	tgt->pool.sp_map = NULL;
 	tgt->pool.sp_map_version = 0;
-	tgt->pool.sp_whole_version = 0;
 	free(tgt->eng);
 	tgt->eng = NULL;
 	dw_be(before->rank);
@@ -364,6 +378,7 @@ dw_run(uint32_t tgt_nr, void (*fn)(void))
 	memset(&dw, 0, sizeof(dw));
 	jumptime_start();
 	dw.tgt_nr = tgt_nr;
+	dw.missed_since = DAOS_EPOCH_MAX;
 	dw.rand = 88172645463325252ull;
 	for (uint32_t i = 0; i < tgt_nr; i++) {
 		ranks[i] = i;
@@ -507,7 +522,7 @@ dw_start(struct dw_started *s, struct dw_change change)
 
 /* ---- a member stores what its leader sends: as object/obj_change.c ---- */
 
-static int
+MAY_YIELD static int
 check_leader(struct dw_tgt *tgt, const struct dw_store_in *in, d_rank_t from)
 {
 	struct dtx_group group;
@@ -520,8 +535,9 @@ check_leader(struct dw_tgt *tgt, const struct dw_store_in *in, d_rank_t from)
 		return -DER_AGAIN;
 	}
 	rc = dtx_group_find(&tgt->child, in->change.oid.id_pub, in->change.oid.id_shard, &group);
-	return rc != 0 ? rc : group.leader.rank != from || dtx_target_is_stale(&tgt->child) ? -DER_AGAIN
-											    : 0;
+	if (rc == 0 && (group.leader.rank != from || dtx_target_is_stale(&tgt->child)))
+		rc = -DER_AGAIN;
+	return rc == 0 && group.lacks ? dtx_witness(&tgt->child, group.version, POOL_USE_WRITE, DAOS_EPOCH_MAX) : rc;
 }
 
 MAY_YIELD static int

@@ -102,6 +102,9 @@ extern struct dw {
 	enum dw_fate (*fate)(const struct dw_msg *msg); /**< NULL: all arrive */
 	int      report_rc;                             /**< of ds_pool_child_rewound(); 0: the target is excluded as lost */
 	uint32_t event_nr;                              /**< events that it has raised */
+	int      witness_rc;                            /**< Of ds_pool_witness(). */
+	uint32_t witness_nr[POOL_USE_NR];               /**< Reports that the pool service has stored. */
+	uint64_t missed_since;                          /**< The earliest epoch of a write among them. DAOS_EPOCH_MAX: none. */
 	uint32_t op_nr[DTX_OP_NR + 1];                  /**< requests sent */
 } dw;
 

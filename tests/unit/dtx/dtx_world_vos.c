@@ -158,7 +158,7 @@ vos_cont_list(struct vos_pool *pool, int (*cb)(const uuid_t uuid, void *arg), vo
 void
 vos_cont_query(struct vos_cont *cont, struct vos_cont_info *info)
 {
-	*info = (struct vos_cont_info){.hae = cont->merged};
+	*info = (struct vos_cont_info){.hae = cont->merged, .floor = cont->merged};
 }
 
 /** Not for the commit of what was prepared. */
@@ -424,25 +424,4 @@ vos_iterate(const struct vos_iter_param *param, enum vos_iter_type type, daos_an
 	if (rc == 0)
 		anchor->da_type = DAOS_ANCHOR_TYPE_EOF;
 	return MIN_OF(rc, 0);
-}
-
-MAY_YIELD int
-vos_discard(struct vos_cont *cont, const daos_unit_oid_t *oid, daos_epoch_t lo, daos_epoch_t hi)
-{
-	struct vos_pool *vos = &cont->tgt->vos;
-	int              rc = take_room(&vos->full_nr);
-
-	for (uint32_t i = 0; i < vos->rec_nr && rc == 0; i++) {
-		struct dw_rec *rec = &vos->recs[i];
-
-		if (rec->cont == cont->idx && memcmp(&rec->oid, oid, sizeof(*oid)) == 0 && rec->epoch >= lo && rec->epoch <= hi)
-			rec->now.applied = false;
-	}
-	return rc;
-}
-
-MAY_YIELD int
-vos_discard_committed(struct vos_cont *cont, const daos_unit_oid_t *oid)
-{
-	return vos_discard(cont, oid, 0, DAOS_EPOCH_MAX);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** Ranks that fail, are excluded and come back, in any order: what pool_svc_heal.c promises holds for each version of the map. */
+/** Ranks that fail, are excluded and come back, in any order: the rules of src/rebuild hold for each version of the map. */
 #include "svc_world.h"
 
 #include <stdlib.h>
@@ -13,6 +13,7 @@ static struct pool_map *before;
 static uint32_t         redun_fac;
 static bool             by_hand;    /* an administrator is at work: held targets may return, and any number may leave */
 static bool             disks_lost; /* at least once: such ranks leave in any case */
+static bool             is_old;     /* The engines run release 3480b63. */
 
 static uint32_t
 failed_nodes(const struct pool_map *map)
@@ -22,6 +23,15 @@ failed_nodes(const struct pool_map *map)
 
 	(void)pool_exclusion_fits(map, &none, 0, &nr);
 	return nr;
+}
+
+static bool
+is_last_to_fail(const struct pool_map *map, const struct pool_target *tgt)
+{
+	for (uint32_t id = 0; id < pool_map_target_nr(map); id++)
+		if (pool_map_target(map, id)->status == PO_COMP_ST_DOWN && pool_map_target(map, id)->fseq > tgt->fseq)
+			return false;
+	return true;
 }
 
 /** One target, from its state in @was to that in @now. */
@@ -35,9 +45,9 @@ check_step(const struct pool_map *map, const struct pool_target *was, const stru
 	if (now->status == PO_COMP_ST_UP) {
 		assert_true((was->status & PO_ST_FAILED) != 0);
 		assert_false(was->held);
-		assert_true(r->emptied);
-		if (redun_fac > 0 && was->status == PO_COMP_ST_DOWN) /* the last to fail comes first: it has what nobody else has */
-			assert_int_equal(was->fseq, pool_latest_failure(map));
+		assert_true(r->ready);
+		if (is_old && redun_fac > 0 && was->status == PO_COMP_ST_DOWN && failed_nodes(map) > redun_fac)
+			assert_true(is_last_to_fail(map, was)); /* It has data that no other target has. */
 	} else if (now->status == PO_COMP_ST_UPIN) {
 		assert_true((was->status & (PO_COMP_ST_UP | PO_COMP_ST_DRAIN)) != 0);
 		if (was->status == PO_COMP_ST_UP)
@@ -56,26 +66,54 @@ check_map(void)
 		pool_map_decref(map);
 		return;
 	}
-	assert_true(pool_one_rank_fills(map) || pool_map_moves(map));
+	assert_false(is_old && pool_map_has_history(map)); /* Old engines could not read it. */
 	if (before != NULL) {
 		assert_true(pool_map_version(map) > pool_map_version(before));
 		for (uint32_t i = 0; i < pool_map_target_nr(map); i++)
 			check_step(before, pool_map_target(before, i), pool_map_target(map, i));
-		if (!by_hand && !disks_lost)
+		for (uint32_t r = 0; r < pool_map_rank_nr(map) && pool_map_moves(map) && !pool_map_moves(before); r++)
+			assert_true(!pool_rank_has(map, r, PO_ST_SERVES) || sw.ranks[r].ready);
+		if (!by_hand && !disks_lost && (is_old || redun_fac == 0))
 			assert_true(failed_nodes(map) <= MAX_OF(redun_fac, failed_nodes(before)));
 	}
 	pool_map_decref(before);
 	before = map;
 }
 
+static void (*scenario)(void);
+
+/** The scenario begins when the service has found out which release the engines run. */
+static void
+run_when_settled(void)
+{
+	for (uint32_t i = 0; i < sw.rank_nr; i++)
+		sw.ranks[i].is_old = is_old;
+	ult_sleep_ns(NSEC_PER_SEC);
+	assert_int_equal(pool_record_has(sw.svc, POOL_RECORD_WITNESSED), !is_old);
+	scenario();
+}
+
+static void
+run_with(bool old_engines, uint32_t rank_nr, uint32_t rf, void (*fn)(void))
+{
+	redun_fac = rf;
+	is_old = old_engines;
+	by_hand = disks_lost = false;
+	scenario = fn;
+	sw_run(rank_nr, rf, run_when_settled);
+	pool_map_decref(before);
+	before = NULL;
+}
+
+#define OLD_ENGINES true
+#define NEW_ENGINES false
+
+/** For scenarios whose outcome does not depend on the release of the engines. */
 static void
 run(uint32_t rank_nr, uint32_t rf, void (*fn)(void))
 {
-	redun_fac = rf;
-	by_hand = disks_lost = false;
-	sw_run(rank_nr, rf, fn);
-	pool_map_decref(before);
-	before = NULL;
+	run_with(NEW_ENGINES, rank_nr, rf, fn);
+	run_with(OLD_ENGINES, rank_nr, rf, fn);
 }
 
 static void
@@ -92,8 +130,28 @@ status_of(d_rank_t rank)
 
 /* ---- one after the other ---- */
 
+/** A target of @rank reports work in a group that lacks a member. */
+MAY_YIELD static int
+witness(d_rank_t rank, enum pool_use use, uint64_t epoch)
+{
+	struct pool_witness_in in = {.version = pool_map_version(sw.svc->ps_map), .use = use, .epoch = epoch};
+
+	sw.from = rank;
+	return sw_rc(SW_POOL(WITNESS, in));
+}
+
+MAY_YIELD static int
+wish(enum pool_map_change what)
+{
+	struct pool_map_change_in in = {.change = what};
+
+	sw.from = 0;
+	return sw_rc(SW_POOL(MAP_CHANGE, in));
+}
+
+/** Old engines cannot follow a map in which more ranks have failed than the objects survive. */
 static void
-run_out_and_back(void)
+run_dead_rank_stays(void)
 {
 	sw.committed = check_map;
 	sw_rank_down(1);
@@ -110,10 +168,124 @@ run_out_and_back(void)
 	assert_all_in();
 }
 
+static bool second_has_written;
+
+/** Both dead ranks are excluded. The first one returns alone, and serves its groups unless the second has written without it. */
+static void
+run_out_and_back(void)
+{
+	sw.committed = check_map;
+	assert_int_equal(wish(POOL_MAP_REBUILD_STOP), 0);
+	sw_rank_down(1);
+	assert_int_equal(status_of(1), PO_COMP_ST_DOWN);
+	if (second_has_written)
+		assert_int_equal(witness(2, POOL_USE_WRITE, 1000), 0);
+	sw_rank_down(2);
+	ult_sleep_ns(14 * NSEC_PER_SEC);
+	assert_int_equal(status_of(2), PO_COMP_ST_UPIN);
+	ult_sleep_ns(3 * NSEC_PER_SEC);
+	assert_int_equal(status_of(2), PO_COMP_ST_DOWN);
+	assert_int_equal(pool_map_verdict(sw.svc->ps_map, 1), POOL_DATA_WAITING);
+	sw_rank_up(1, false);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(status_of(1), PO_COMP_ST_UPIN);
+	assert_int_equal(pool_map_verdict(sw.svc->ps_map, 1), second_has_written ? POOL_DATA_WAITING : POOL_DATA_SERVED);
+	sw_rank_up(2, false);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_all_in();
+	assert_false(pool_map_has_history(sw.svc->ps_map));
+}
+
+/** A rank that answers again within its grace period is not excluded. */
+static void
+run_back_within_grace(void)
+{
+	sw.committed = check_map;
+	assert_int_equal(wish(POOL_MAP_REBUILD_STOP), 0);
+	sw_rank_down(1);
+	sw_rank_down(2);
+	ult_sleep_ns(10 * NSEC_PER_SEC);
+	sw_rank_up(2, false);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(pool_map_version(sw.svc->ps_map), 2);
+}
+
 static void
 test_out_and_back(void **state)
 {
-	run(3, 1, run_out_and_back);
+	run_with(OLD_ENGINES, 3, 1, run_dead_rank_stays);
+	run(3, 1, run_back_within_grace);
+	second_has_written = false;
+	run_with(NEW_ENGINES, 3, 1, run_out_and_back);
+	second_has_written = true;
+	run_with(NEW_ENGINES, 3, 1, run_out_and_back);
+}
+
+/** The administrator's stop is stored, and holds until the administrator starts the rebuild. */
+static void
+run_stop_survives_the_leader(void)
+{
+	sw.committed = check_map;
+	sw.ranks[2].full = true; /* The rebuild cannot complete. */
+	sw_rank_down(1);
+	ult_sleep_ns(5 * NSEC_PER_SEC);
+	assert_true(pool_map_moves(sw.svc->ps_map));
+	assert_int_equal(wish(POOL_MAP_REBUILD_STOP), 0);
+	sw_step_over();
+	ult_sleep_ns(5 * NSEC_PER_SEC);
+	sw.ranks[2].full = false;
+	sw_step_over();
+	ult_sleep_ns(600 * NSEC_PER_SEC);
+	assert_int_equal(sw.svc->ps_rebuild, POOL_REBUILD_NOT);
+	assert_int_equal(status_of(1), PO_COMP_ST_DOWN);
+	assert_false(pool_map_moves(sw.svc->ps_map));
+	assert_int_equal(wish(POOL_MAP_REBUILD), 0);
+	sw_step_over();
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(status_of(1), PO_COMP_ST_DOWNOUT);
+	assert_int_equal(sw.svc->ps_rebuild, POOL_REBUILD_LATER);
+}
+
+static void
+test_stop_survives_the_leader(void **state)
+{
+	run(4, 1, run_stop_survives_the_leader);
+}
+
+/** A returning rank copies from the earliest epoch that any target has reported, also under another leader. */
+static void
+run_reports_decide_what_is_copied(void)
+{
+	struct pool_witness_in outdated = {.version = 1, .use = POOL_USE_WRITE, .epoch = 5};
+
+	assert_int_equal(wish(POOL_MAP_REBUILD_STOP), 0);
+	sw_rank_down(1);
+	assert_int_equal(witness(0, POOL_USE_READ, 10), 0);
+	sw_rank_up(1, false);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(sw.ranks[1].since, is_old ? 0 : DAOS_EPOCH_MAX);
+	sw_rank_down(1);
+	assert_int_equal(witness(0, POOL_USE_WRITE, 900), 0);
+	assert_int_equal(witness(2, POOL_USE_WRITE, 700), 0);
+	assert_int_equal(witness(0, POOL_USE_WRITE, 800), 0);
+	assert_int_equal(sw_rc(SW_POOL(WITNESS, outdated)), -DER_MISMATCH);
+	assert_int_equal(witness(0, POOL_USE_NR, 5), -DER_INVAL);
+	assert_int_equal(witness(CRT_NO_RANK, POOL_USE_WRITE, 5), -DER_NO_PERM);
+	sw_step_over();
+	sw_rank_up(1, false);
+	while (status_of(1) != PO_COMP_ST_UP)
+		ult_sleep_ns(NSEC_PER_MSEC);
+	assert_int_equal(sw.ranks[1].since, is_old ? 0 : 700);
+	assert_int_equal(witness(0, POOL_USE_SETTLE, 600), 0); /* An old write is committed during the resync, which starts again. */
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(sw.ranks[1].since, is_old ? 0 : 600);
+	assert_all_in();
+}
+
+static void
+test_reports_decide_what_is_copied(void **state)
+{
+	run(3, 1, run_reports_decide_what_is_copied);
 }
 
 /** A host gets new disks so quickly that nobody finds it dead. */
@@ -123,7 +295,7 @@ run_lost_unnoticed(void)
 	sw.committed = check_map;
 	disks_lost = true;
 	ult_sleep_ns(60 * NSEC_PER_SEC);
-	sw.ranks[2] = (struct sw_rank){.up = true};
+	sw.ranks[2] = (struct sw_rank){.up = true, .is_old = is_old};
 	pool_svc_distribute(sw.svc, NULL);
 	ult_sleep_ns(60 * NSEC_PER_SEC);
 	assert_int_equal(sw.ranks[2].shard_nr, SW_TGTS);
@@ -229,7 +401,7 @@ run_disk(void)
 	assert_int_equal(pool_map_find(sw.svc->ps_map, 1, 1)->status, PO_COMP_ST_DOWN);
 	assert_int_equal(status_of(1), PO_COMP_ST_UPIN);
 	in.ranks = &others;
-	assert_int_equal(sw_rc(SW_POOL(MAP_CHANGE, in)), -DER_RF); /* the pool cannot do without that, too */
+	assert_int_equal(sw_rc(SW_POOL(MAP_CHANGE, in)), is_old ? -DER_RF : 0); /* This is more than the objects survive. */
 	in.ranks = &ranks;
 	in.change = POOL_MAP_DISK_LOST;
 	assert_int_equal(sw_rc(SW_POOL(MAP_CHANGE, in)), 0);
@@ -245,23 +417,39 @@ test_disk(void **state)
 }
 
 static void
-run_last_first(void)
+run_first_to_fail_returns_first(void)
 {
 	sw.committed = check_map;
+	assert_int_equal(wish(POOL_MAP_REBUILD_STOP), 0);
 	sw_rank_down(1);
 	sw_rank_down(2);
 	sw_rank_up(1, false);
 	ult_sleep_ns(60 * NSEC_PER_SEC);
-	assert_int_equal(status_of(1), PO_COMP_ST_DOWN);
+	assert_int_equal(status_of(1), PO_COMP_ST_UPIN);
 	sw_rank_up(2, false);
 	ult_sleep_ns(60 * NSEC_PER_SEC);
 	assert_all_in();
 }
 
 static void
-test_last_to_fail_comes_first(void **state)
+run_two_resync_together(void)
 {
-	run(4, 2, run_last_first);
+	sw.committed = check_map;
+	assert_int_equal(wish(POOL_MAP_REBUILD_STOP), 0);
+	sw_rank_down(1);
+	sw_rank_down(2);
+	sw_rank_up(1, false);
+	sw_rank_up(2, false);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_all_in();
+	assert_int_equal(pool_map_version(sw.svc->ps_map), 5); /* Two exclusions, and the start and the end of one resync. */
+}
+
+static void
+test_ranks_return_in_any_order(void **state)
+{
+	run(4, 2, run_first_to_fail_returns_first);
+	run(4, 2, run_two_resync_together);
 }
 
 /** Without copies nothing is gained by going on without a rank. */
@@ -283,7 +471,7 @@ test_no_copies(void **state)
 	run(3, 0, run_no_copies);
 }
 
-/** Empty disks: it gets new shards, after all others that could have its data came back. */
+/** A rank with empty disks gets new shards at once, because every group has a member on the ranks that have stayed. */
 static void
 run_lost_disks(void)
 {
@@ -293,8 +481,8 @@ run_lost_disks(void)
 	sw_rank_down(2);
 	sw_rank_up(2, true);
 	ult_sleep_ns(60 * NSEC_PER_SEC);
-	assert_int_equal(status_of(2), PO_COMP_ST_DOWN);
-	assert_int_equal(sw.ranks[2].shard_nr, 0);
+	assert_int_equal(status_of(2), PO_COMP_ST_UPIN);
+	assert_int_equal(sw.ranks[2].shard_nr, SW_TGTS);
 	sw_rank_up(1, false);
 	ult_sleep_ns(60 * NSEC_PER_SEC);
 	assert_all_in();
@@ -307,7 +495,7 @@ test_lost_disks(void **state)
 	run(4, 2, run_lost_disks);
 }
 
-/** One that fails while it is filled is emptied again; another leader goes on where the first was. */
+/** One that fails while it is filled gets ready again; another leader goes on where the first was. */
 static void
 run_interrupted(void)
 {
@@ -340,6 +528,7 @@ run_full(void)
 	ult_sleep_ns(60 * NSEC_PER_SEC);
 	assert_int_equal(status_of(1), PO_COMP_ST_UP);
 	assert_says("The rebuild waits, because rank 1 is full", POOL_NEXT_SOON);
+	assert_true(is_old || sw.ranks[1].reclaim_nr > 0);
 	sw.ranks[1].full = false;
 	ult_sleep_ns(60 * NSEC_PER_SEC);
 	assert_all_in();
@@ -399,7 +588,7 @@ run_held(void)
 	assert_int_equal(change(POOL_MAP_EXCLUDE, 3, false), -DER_RF);
 	sw.ranks[1].up = false;
 	assert_int_equal(change(POOL_MAP_REINTEGRATE, 1, false), -DER_UNREACH);
-	sw.ranks[1] = (struct sw_rank){.up = true}; /* its disks were replaced meanwhile */
+	sw.ranks[1] = (struct sw_rank){.up = true, .is_old = is_old}; /* its disks were replaced meanwhile */
 	assert_int_equal(change(POOL_MAP_REINTEGRATE, 1, false), 0);
 	assert_int_equal(change(POOL_MAP_REINTEGRATE, 2, false), 0);
 	ult_sleep_ns(60 * NSEC_PER_SEC);
@@ -472,7 +661,7 @@ run_two_return_at_once(void)
 	sw_rank_down(4);
 	sw_rank_up(1, false);
 	ult_sleep_ns(300 * NSEC_PER_SEC);
-	assert_int_equal(status_of(1), PO_COMP_ST_DOWNOUT); /* two nodes are too few for three copies */
+	assert_int_equal(status_of(1), PO_COMP_ST_UPIN); /* Two nodes are too few for three replicas, but better than one. */
 	sw_rank_up(2, false);
 	ult_sleep_ns(60 * NSEC_PER_SEC);
 	assert_int_equal(status_of(1), PO_COMP_ST_UPIN);
@@ -495,10 +684,21 @@ run_newer_copies_return_first(void)
 
 	assert_int_equal(sw_connect(1, DAOS_PC_RW, NULL), 0);
 	assert_int_equal(sw_rc(SW_CONT(CREATE, in)), 0);
-	two_move_away();
+	sw.committed = check_map;
+	sw_rank_down(1);
+	assert_int_equal(witness(2, POOL_USE_WRITE, 1000), 0);
+	sw_rank_down(2);
+	ult_sleep_ns(300 * NSEC_PER_SEC);
+	assert_int_equal(status_of(2), is_old ? PO_COMP_ST_DOWN : PO_COMP_ST_DOWNOUT);
 	sw_rank_up(1, false);
 	ult_sleep_ns(600 * NSEC_PER_SEC);
-	assert_int_equal(status_of(1), PO_COMP_ST_DOWNOUT);
+	if (is_old) { /* Rank 1 has to wait, or its old data would pass for current. */
+		assert_int_equal(status_of(1), PO_COMP_ST_DOWN);
+	} else { /* Only the groups that rank 2 has written to are waiting. */
+		assert_int_equal(status_of(1), PO_COMP_ST_UPIN);
+		assert_int_equal(pool_map_verdict(sw.svc->ps_map, 1), POOL_DATA_WAITING);
+		assert_int_equal(pool_map_verdict(sw.svc->ps_map, 2), POOL_DATA_SERVED);
+	}
 	sw_rank_up(2, false);
 	ult_sleep_ns(60 * NSEC_PER_SEC);
 	assert_all_in();
@@ -602,7 +802,7 @@ run_cleaned_after_return(void)
 	sw_rank_up(1, false);
 	sw_rank_up(2, false);
 	ult_sleep_ns(60 * NSEC_PER_SEC);
-	sw.svc->ps_rebuild = POOL_REBUILD_NOT;
+	assert_int_equal(wish(POOL_MAP_REBUILD_STOP), 0);
 	sw_rank_down(3);
 	ult_sleep_ns(10 * NSEC_PER_SEC);
 	sw_rank_up(3, false);
@@ -717,7 +917,9 @@ test_at_random(void **state)
 	assert_int_equal(d_log_setmasks("FATAL"), 0); /* most of it goes wrong */
 	for (seed = 1; seed <= 150; seed++) {
 		print_message("%lu ", (unsigned long)seed);
-		run(3 + seed % 3, seed % 3, run_random);
+		run_with(NEW_ENGINES, 3 + seed % 3, seed % 3, run_random);
+		if (seed <= 50)
+			run_with(OLD_ENGINES, 3 + seed % 3, seed % 3, run_random);
 	}
 }
 
@@ -730,7 +932,9 @@ main(void)
 		cmocka_unit_test(test_forget),
 		cmocka_unit_test(test_by_policy),
 		cmocka_unit_test(test_disk),
-		cmocka_unit_test(test_last_to_fail_comes_first),
+		cmocka_unit_test(test_ranks_return_in_any_order),
+		cmocka_unit_test(test_stop_survives_the_leader),
+		cmocka_unit_test(test_reports_decide_what_is_copied),
 		cmocka_unit_test(test_no_copies),
 		cmocka_unit_test(test_lost_disks),
 		cmocka_unit_test(test_interrupted),

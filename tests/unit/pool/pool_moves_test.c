@@ -58,7 +58,7 @@ begin(uint32_t redun_fac, const d_rank_list_t *back)
 {
 	struct pool_map *next;
 
-	assert_int_equal(pool_move_begin(map, pool_lost_sizes(map, redun_fac, back), back, &next), 0);
+	assert_int_equal(pool_move_begin(map, pool_lost_sizes(map, redun_fac, back), back, false, &next), 0);
 	take(next);
 	assert_true(pool_map_moves(map));
 }
@@ -109,24 +109,28 @@ a_rank_is_lost(void **state)
 	assert_ranks("4/00 4/00 4/00 4/00 4/00");
 }
 
+/** Data moves whenever a group can gain a replica. Placement keeps the groups in place that have no source. */
 static void
-too_many_are_lost(void **state)
+many_are_lost(void **state)
 {
 	(void)state;
 	set(1, PO_COMP_ST_DOWN);
 	set(2, PO_COMP_ST_DOWN);
-	assert_int_equal(pool_lost_sizes(map, 1, NOBODY), 0);
-	assert_int_equal(pool_lost_sizes(map, 2, NOBODY), PO_SIZES_FROM(3));
+	assert_int_equal(pool_lost_sizes(map, 1, NOBODY), PO_SIZES_FROM(2));
+	assert_int_equal(pool_lost_sizes(map, 2, NOBODY), PO_SIZES_FROM(2));
 	set(3, PO_COMP_ST_DOWN);
-	assert_int_equal(pool_lost_sizes(map, 3, NOBODY), 0); /* two are left, four are needed */
+	assert_int_equal(pool_lost_sizes(map, 3, NOBODY), PO_SIZES_FROM(2));
+	assert_int_equal(pool_lost_sizes(map, 4, NOBODY), 0); /* Every group has a member on every node already. */
+	set(4, PO_COMP_ST_DOWN);
+	assert_int_equal(pool_lost_sizes(map, 1, NOBODY), 0); /* One node cannot hold a second replica. */
 }
 
-/** Too few are left to have all copies, but one comes back whose data has moved. */
+/** One node is left, and a rank comes back whose data has moved. */
 static void
 one_that_returns_takes_what_others_had(void **state)
 {
 	(void)state;
-	for (uint32_t i = 0; i < 3; i++) {
+	for (uint32_t i = 0; i < 4; i++) {
 		set(i, PO_COMP_ST_DOWN);
 		if (i == 0) {
 			begin(2, NOBODY);
@@ -134,14 +138,13 @@ one_that_returns_takes_what_others_had(void **state)
 		}
 	}
 	assert_int_equal(pool_lost_sizes(map, 2, NOBODY), 0);
-	assert_int_equal(pool_lost_sizes(map, 2, RANKS(0)), PO_SIZES_FROM(3));
+	assert_int_equal(pool_lost_sizes(map, 2, RANKS(0)), PO_SIZES_FROM(2));
 	begin(2, RANKS(0));
 	end(true);
-	assert_ranks("4/02 16/fc 16/fc 4/00 4/00"); /* pairs that ranks 1 and 2 may have alone keep their places */
+	assert_ranks("4/00 16/fe 16/fe 16/fe 4/00");
 	assert_false(pool_map_is_degraded(map));
 }
 
-/** One node is left of a pool with three copies: it takes two that come back. */
 static void
 two_return_at_once(void **state)
 {
@@ -152,12 +155,11 @@ two_return_at_once(void **state)
 	end(true);
 	set(2, PO_COMP_ST_DOWN);
 	set(3, PO_COMP_ST_DOWN);
-	assert_int_equal(pool_lost_sizes(map, 2, RANKS(0)), 0);
-	assert_int_equal(pool_lost_sizes(map, 2, RANKS(1, 0)), PO_SIZES_FROM(3));
+	assert_int_equal(pool_lost_sizes(map, 2, RANKS(1, 0)), PO_SIZES_FROM(2));
 	begin(2, RANKS(1, 0));
 	assert_int_equal(pool_map_count(map, PO_COMP_ST_UP), 2);
 	end(true);
-	assert_ranks("4/00 4/00 16/fc 16/fc 4/00");
+	assert_ranks("4/00 4/00 16/fe 16/fe 4/00");
 	assert_false(pool_map_is_degraded(map));
 }
 
@@ -176,7 +178,7 @@ what_is_stored_once_stays(void **state)
 	begin(1, NOBODY);
 	end(true);
 	assert_ranks("4/00 16/fe 32/fe 4/00 4/00"); /* it serves on */
-	assert_int_equal(pool_move_begin(map, pool_lost_sizes(map, 1, NOBODY), NOBODY, &next), -DER_ALREADY);
+	assert_int_equal(pool_move_begin(map, pool_lost_sizes(map, 1, NOBODY), NOBODY, false, &next), -DER_ALREADY);
 	assert_int_equal(pool_map_set_status(map, &gone, 1, PO_COMP_ST_DOWN | PO_ST_HELD | PO_ST_GIVEN_UP, &next), 0);
 	take(next);
 	begin(1, NOBODY);
@@ -249,7 +251,7 @@ main(void)
 		cmocka_unit_test_setup_teardown(a_rank_is_lost, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(one_that_returns_takes_what_others_had, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(two_return_at_once, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(too_many_are_lost, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(many_are_lost, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(what_is_stored_once_stays, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_drained_rank_comes_back, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(ranks_join, set_up, tear_down),

@@ -118,9 +118,9 @@ exclusion(void **state)
 	} rows[] = {
 		{"II II II", 2, "II DI II"},
 		{"UU II II", 2, "DD DI II"}, /* the copy may have been on its way */
-		{"UU II II", 0, "DU II II"}, /* nothing was lost that the others need */
-		{"UU DI II", 2, "UU DI II"},
-		{"UU NI II", 2, "UU DI II"}, /* it had nothing */
+		{"UU II II", 0, "DD II II"}, /* Every exclusion cancels the copy. */
+		{"UU DI II", 2, "DD DI II"},
+		{"UU NI II", 2, "DD DI II"},
 	};
 
 	(void)state;
@@ -237,81 +237,37 @@ targets_in_a_state(void **state)
 	pool_map_decref(map);
 }
 
+/** All targets of the named ranks that are DOWN, and not held, are resynced together. rebuild_plan_test.c covers who is named. */
 static void
-who_comes_back(void **state)
+resyncs(void **state)
 {
 	static const struct {
-		const char *map;
-		const char *in_order, *any; /* ranks that may return after the latest failure; if the order does not matter */
+		const char *map, *ranks;
+		const char *during, *completed;
 	} rows[] = {
-		{"II II II", "", ""},
-		{"DD II II", "0", "0"},
-		{"DD II DD", "2", "02"}, /* the last to fail comes first */
-		{"DD HH II", "", "0"},   /* held, the last to fail keeps the others waiting */
-		{"ID DI II", "1", "01"},
-		{"OO DD II", "1", "1"},
+		{"DD II II", "0", "UU II II", "II II II"},
+		{"DD II DD", "0", "UU II DD", "II II DD"},
+		{"DD II DD", "02", "UU II UU", "II II II"},
+		{"ID DI II", "01", "IU UI II", "II II II"},
+		{"HD II II", "0", "HU II II", "HI II II"},
+		{"DO DD II", "0", "UO DD II", "IO DD II"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < ARRAY_NR(rows); i++) {
-		struct pool_map *map = map_of(rows[i].map, NULL);
-		char             in_order[RANK_NR + 1] = {0}, any[RANK_NR + 1] = {0};
+		struct pool_map *map = map_of(rows[i].map, NULL), *during, *after;
+		d_rank_t         v[RANK_NR];
+		d_rank_list_t    ranks = {.rl_ranks = v};
 
-		for (uint32_t r = 0; r < pool_map_rank_nr(map); r++) {
-			const struct pool_domain *dom = pool_map_domain(map, r);
-
-			if (pool_may_return(map, dom, pool_latest_failure(map)))
-				in_order[strlen(in_order)] = (char)('0' + r);
-			if (pool_may_return(map, dom, UINT32_MAX))
-				any[strlen(any)] = (char)('0' + r);
+		for (const char *at = rows[i].ranks; *at != '\0'; at++)
+			v[ranks.rl_nr++] = (d_rank_t)(*at - '0');
+		assert_int_equal(pool_resync_begin(map, &ranks, &during), 0);
+		assert_map(during, rows[i].during);
+		for (int done = 0; done <= 1; done++) {
+			assert_int_equal(pool_move_end(during, done, &after), 0);
+			assert_map(after, done ? rows[i].completed : rows[i].map);
+			pool_map_decref(after);
 		}
-		assert_string_equal(in_order, rows[i].in_order);
-		assert_string_equal(any, rows[i].any);
-		pool_map_decref(map);
-	}
-}
-
-/** Targets of a rank that failed at different times come back one after the other. */
-static void
-targets_that_come_back(void **state)
-{
-	static const struct {
-		const char *map;
-		uint32_t    fseq; /* a map's first failure has 2, the next one 3 */
-		const char *ids;
-	} rows[] = {
-		{"DD II", 2, "0"},
-		{"DD II", 3, "1"},
-		{"DD II", UINT32_MAX, "01"},
-		{"HD II", UINT32_MAX, "1"},
-		{"DO II", 3, ""},
-		{"ID II", 3, ""},
-	};
-
-	for (size_t i = 0; i < ARRAY_NR(rows); i++) {
-		struct pool_map    *map = map_of(rows[i].map, NULL);
-		struct pool_tgt_ids ids;
-
-		assert_int_equal(pool_ids_returning(map, pool_map_domain(map, 0), rows[i].fseq, &ids), 0);
-		assert_ids(&ids, rows[i].ids);
-		free(ids.v);
-		pool_map_decref(map);
-	}
-}
-
-static void
-one_rank_fills(void **state)
-{
-	static const struct {
-		const char *map;
-		bool        one;
-	} rows[] = {{"II II", true}, {"UU II", true}, {"IU II", true}, {"IU UI", false}, {"UU UU", false}, {"UU DD", true}};
-
-	(void)state;
-	for (size_t i = 0; i < ARRAY_NR(rows); i++) {
-		struct pool_map *map = map_of(rows[i].map, NULL);
-
-		assert_int_equal(pool_one_rank_fills(map), rows[i].one);
+		pool_map_decref(during);
 		pool_map_decref(map);
 	}
 }
@@ -325,9 +281,7 @@ main(void)
 		cmocka_unit_test(requests),
 		cmocka_unit_test(targets_that_are_asked_for),
 		cmocka_unit_test(targets_in_a_state),
-		cmocka_unit_test(who_comes_back),
-		cmocka_unit_test(targets_that_come_back),
-		cmocka_unit_test(one_rank_fills),
+		cmocka_unit_test(resyncs),
 	};
 
 	return cmocka_run_group_tests_name("pool rules", tests, NULL, NULL);

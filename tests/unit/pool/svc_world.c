@@ -5,6 +5,7 @@
 #include <string.h>
 #include "jumptime.h"
 #include "platform/platform.h"
+#include "rebuild/rebuild_svc.h"
 
 struct sw sw;
 
@@ -19,6 +20,8 @@ struct engine {
 static struct engine eng;
 static uint64_t      rand_state;
 static const uuid_t  pool_uuid = {'p'};
+
+static const struct ds_pool_rebuild_ops rebuild_ops = {.wake = rebuild_wake};
 
 uint32_t
 sw_rand(uint32_t bound)
@@ -192,40 +195,72 @@ ds_mgmt_check_cred(struct engine *e, const void *cred, size_t cred_bytes, struct
 
 /* ---- the other engines ---- */
 
-static bool
-all_told(uint32_t version)
+/** Checks that all ranks in service know @version, so that every write which a new member has missed is older than the copy. */
+static int
+fill_check(const struct sw_rank *r, uint32_t version)
 {
-	for (uint32_t i = 0; i < sw.rank_nr; i++)
-		if (pool_svc_rank_is_in(sw.svc, i) && sw.ranks[i].version != version)
-			return false;
-	return true;
+	struct pool_map *map = sw_map();
+	int              rc = pool_map_version(map) == version ? 0 : -DER_AGAIN;
+
+	for (uint32_t i = 0; i < pool_map_rank_nr(map) && rc == 0; i++)
+		assert_true(!pool_rank_has(map, i, PO_ST_SERVES) || sw.ranks[i].knew >= version);
+	if (rc == 0 && !r->ready && (pool_map_moves(map) || pool_rank_has(map, (uint32_t)(r - sw.ranks), PO_COMP_ST_UP)))
+		rc = -DER_UNINIT;
+	pool_map_decref(map);
+	return rc;
 }
 
-/** Emptying and filling take a while: the first answer is that it has begun. */
+static bool
+is_copy(const struct pool_tgt_heal_in *in)
+{
+	return in->what == POOL_HEAL_FILL || in->what == POOL_HEAL_ROUND;
+}
+
+static int
+job_end(struct sw_rank *r, const struct pool_tgt_heal_in *in)
+{
+	if (is_copy(in)) {
+		r->filled = r->full ? r->filled : in->version;
+		return r->full ? -DER_NOSPACE : 0;
+	}
+	r->ready = true;
+	r->reclaim_nr += in->what == POOL_HEAL_RECLAIM;
+	if (in->what == POOL_HEAL_RETURN)
+		r->since = in->epoch;
+	if (in->what == POOL_HEAL_CLEAN)
+		r->cleaned = in->version;
+	return 0;
+}
+
+/** As rebuild_job.c does it. A job takes a while, so the first answer says that it has begun. */
 static int
 serve_heal(struct sw_rank *r, const struct pool_tgt_heal_in *in)
 {
-	uint32_t job = in->version * 4 + in->what;
+	uint32_t job = in->version * 8 + in->what;
+	int      rc;
 
 	if (r->shard_nr == 0)
 		return -DER_NONEXIST;
+	if (r->is_old && in->what > POOL_HEAL_CLEAN)
+		return -DER_INVAL;
+	if (in->what == POOL_HEAL_PROBE)
+		return 0;
 	if (in->version != r->version)
 		return -DER_AGAIN;
-	if (in->what == POOL_HEAL_FILL && !r->emptied)
-		return -DER_UNINIT;
-	if (in->what == POOL_HEAL_FILL)
-		assert_true(all_told(in->version)); /* changes that it did not get are older than the epoch */
+	rc = is_copy(in) ? fill_check(r, in->version) : 0;
+	if (rc != 0)
+		return rc;
+	if (r->heal_asked == job && r->heal_done)
+		return 0;
 	if (r->heal_asked != job) {
 		r->heal_asked = job;
+		r->heal_done = false;
 		return -DER_INPROGRESS;
 	}
-	r->heal_asked = 0;
-	if (in->what == POOL_HEAL_FILL && r->full)
-		return -DER_NOSPACE;
-	r->emptied = true;
-	if (in->what == POOL_HEAL_FILL)
-		r->filled = in->version;
-	return 0;
+	rc = job_end(r, in);
+	r->heal_done = rc == 0;
+	r->heal_asked = rc == 0 ? job : 0;
+	return rc;
 }
 
 static int
@@ -236,6 +271,7 @@ serve_update(struct sw_rank *r, const struct pool_tgt_update_in *in)
 	assert_int_equal(pool_map_unpack(in->map.iov_buf, in->map.iov_len, &map), 0);
 	if (r->shard_nr > 0)
 		r->version = MAX_OF(r->version, pool_map_version(map));
+	r->knew = MAX_OF(r->knew, r->version);
 	pool_map_decref(map);
 	return r->shard_nr > 0 ? 0 : -DER_NONEXIST;
 }
@@ -312,8 +348,6 @@ serve(d_rank_t rank, crt_rpc_t *rpc)
 		break;
 	case POOL_OPC(POOL_TGT_HEAL):
 		*rc = serve_heal(r, rpc->cr_input);
-		if (*rc == 0 && ((const struct pool_tgt_heal_in *)rpc->cr_input)->what == POOL_HEAL_CLEAN)
-			r->cleaned = r->version;
 		break;
 	case POOL_OPC(POOL_TGT_IDS):
 		*rc = serve_ids(r, rpc->cr_input, rpc->cr_output);
@@ -405,7 +439,7 @@ sw_rank_down(d_rank_t rank)
 {
 	sw.ranks[rank].up = false;
 	if (sw.svc != NULL)
-		pool_svc_rank_died(sw.svc, rank, false);
+		pool_svc_rank_died(sw.svc, rank, POOL_DEATH_REPORTED);
 }
 
 void
@@ -413,7 +447,7 @@ sw_rank_up(d_rank_t rank, bool lost)
 {
 	struct sw_rank *r = &sw.ranks[rank];
 
-	*r = (struct sw_rank){.up = true, .shard_nr = lost ? 0 : r->shard_nr};
+	*r = (struct sw_rank){.up = true, .shard_nr = lost ? 0 : r->shard_nr, .knew = r->knew, .is_old = r->is_old};
 	if (sw.svc != NULL)
 		pool_svc_greet(sw.svc);
 }
@@ -623,7 +657,7 @@ sw_run(uint32_t rank_nr, uint32_t redun_fac, void (*fn)(void))
 	rand_state = 88172645463325252ull;
 	hlc_init(&eng.hlc, jumptime_wall_ns);
 	eng.dx = (struct dss_xstream){.dx_engine = &eng, .dx_ctx = (crt_context_t)&eng, .dx_id = DSS_TAG_SYS, .dx_tgt_id = -1};
-	eng.pm = (struct pool_module){.cont_ops = &cont_pool_ops, .set_up = true};
+	eng.pm = (struct pool_module){.cont_ops = &cont_pool_ops, .rebuild_ops = &rebuild_ops, .set_up = true};
 	ult_eventual_init(&eng.pm.heal_stop);
 	assert_int_equal(ult_xs_run(&attr, run_ult, &run), 0);
 	sw_db_clear();

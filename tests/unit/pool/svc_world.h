@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The service of a pool with its containers, in one thread: pool_svc*.c and cont_svc*.c are the real ones. Defined here is what
- * they call: a database in memory, whose calls fail when a test wants it; engines that are told things, and may not answer; the
- * service's life; a clock that jumps (jumptime.h). What an engine asks the service, for the control plane, reaches it, too.
+ * The service of a pool with its containers, in one thread: pool_svc*.c, cont_svc*.c and the driver of the rebuild are the
+ * real ones. Defined here is what they call: a database in memory, whose calls fail when a test wants it; engines that are told
+ * things, and may not answer; the service's life; a clock that jumps (jumptime.h). What an engine asks the service, for the control
+ * plane, reaches it, too.
  *
  *     sw_run(3, 1, test);                                        // three ranks, redundancy factor 1
  *       struct pool_connect_in in = {.hdl = sw_uuid(1), ...};
@@ -31,8 +32,13 @@ struct sw_rank {
 	bool     silent;     /**< requests to it are lost, and nobody has found it dead */
 	uint32_t version;    /**< of the map it was told last; 0: none since it started */
 	uint32_t shard_nr;   /**< 0: it has lost its disks */
-	bool     emptied;    /**< since its engine started */
+	uint32_t knew;       /**< The newest version of the map that it has had in any of its lives. */
+	bool     is_old;     /**< It runs release 3480b63. */
+	bool     ready;      /**< It has got ready to copy since its engine started. */
+	uint64_t since;      /**< When it last got ready to return, it was told to copy from this epoch on. */
+	uint32_t reclaim_nr; /**< So many times it has reclaimed space for a copy. */
 	uint32_t heal_asked; /**< for this version and purpose it works */
+	bool     heal_done;  /**< That job has succeeded. */
 	uint32_t filled;     /**< by this version it got all that it lacked */
 	uint32_t cleaned;    /**< by this version it was asked to take away what is elsewhere */
 	uint32_t refuses;    /**< an opcode that it answers with refuse_rc */
