@@ -180,6 +180,8 @@ rebuild_roll_call(struct rebuild_driver *driver)
 		driver->svc->ps_greet = false;
 		driver->roll_call_ns = plat_boot_ns();
 		driver->probed_ns = 0;
+		for (uint32_t r = 0; r < driver->rank_nr; r++) /* An engine that has restarted is no longer ready. */
+			driver->engines[r].ready_version = 0;
 	}
 	dying_exclude(driver);
 	if (driver->roll_call_ns == 0)
@@ -311,6 +313,42 @@ readiness_judge(struct rebuild_driver *driver, uint32_t idx)
 		rank_shun(driver, idx);
 }
 
+/**
+ * A rank that also has targets in service gets a second job for those. Its engine remembers only the last job, so a repeated request
+ * for the first one would start both again.
+ */
+static bool
+is_known_ready(const struct rebuild_driver *driver, uint32_t idx, daos_epoch_t since)
+{
+	const struct rebuild_engine *engine = &driver->engines[idx];
+
+	return pool_rank_has(driver->map, idx, PO_ST_HAS_ALL) && engine->ready_version == pool_map_version(driver->map) &&
+	       engine->ready_since == since;
+}
+
+MAY_YIELD static int
+returning_ask(struct rebuild_driver *driver, const d_rank_list_t *ranks, daos_epoch_t since)
+{
+	d_rank_list_t unready = list_alloc(driver);
+	int           rc;
+
+	if (unready.rl_ranks == NULL)
+		return -DER_NOMEM;
+	for (uint32_t i = 0; i < ranks->rl_nr; i++)
+		if (!is_known_ready(driver, index_of(driver, ranks->rl_ranks[i]), since))
+			unready.rl_ranks[unready.rl_nr++] = ranks->rl_ranks[i];
+	rc = rebuild_ask(driver, &unready, POOL_HEAL_RETURN, since);
+	for (uint32_t i = 0; i < unready.rl_nr; i++) {
+		uint32_t idx = index_of(driver, unready.rl_ranks[i]);
+
+		driver->engines[idx].ready_version = driver->engines[idx].rc == 0 ? pool_map_version(driver->map) : 0;
+		driver->engines[idx].ready_since = since;
+		readiness_judge(driver, idx);
+	}
+	free(unready.rl_ranks);
+	return rc;
+}
+
 MAY_YIELD int
 rebuild_ready_returning(struct rebuild_driver *driver, const d_rank_list_t *ranks, daos_epoch_t since)
 {
@@ -324,9 +362,5 @@ rebuild_ready_returning(struct rebuild_driver *driver, const d_rank_list_t *rank
 		(void)!pool_record_witnessed(driver->svc, false);
 		return -DER_AGAIN;
 	}
-	if (rebuild_ask(driver, ranks, POOL_HEAL_RETURN, since) != 0)
-		rc = -DER_AGAIN;
-	for (uint32_t i = 0; i < ranks->rl_nr; i++)
-		readiness_judge(driver, index_of(driver, ranks->rl_ranks[i]));
-	return rc;
+	return returning_ask(driver, ranks, since) != 0 ? -DER_AGAIN : rc;
 }

@@ -642,6 +642,24 @@ test_held_and_lost(void **state)
 
 /* ---- ranks whose data has moved ---- */
 
+/** The rank needs two jobs: one for the target that returns, and one for the target that has stayed in service. */
+static void
+run_one_target_returns(void)
+{
+	sw.committed = check_map;
+	assert_int_equal(change_tgt(POOL_MAP_EXCLUDE, 1, 0, false), 0);
+	ult_sleep_ns(60 * NSEC_PER_SEC);
+	assert_int_equal(status_of(1), PO_COMP_ST_DOWNOUT);
+	assert_int_equal(change_tgt(POOL_MAP_REINTEGRATE, 1, 0, false), 0);
+	assert_all_in();
+}
+
+static void
+test_one_target_returns(void **state)
+{
+	run(4, 1, run_one_target_returns);
+}
+
 /** Ranks 1 and 2 fail, in that order, and stay away until their data has moved. */
 static void
 two_move_away(void)
@@ -942,6 +960,7 @@ main(void)
 		cmocka_unit_test(test_held),
 		cmocka_unit_test(test_long_return),
 		cmocka_unit_test(test_held_and_lost),
+		cmocka_unit_test(test_one_target_returns),
 		cmocka_unit_test(test_two_return_at_once),
 		cmocka_unit_test(test_order_of_return),
 		cmocka_unit_test(test_containers_with_a_higher_factor),
