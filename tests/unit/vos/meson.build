@@ -2,7 +2,8 @@
 vos_test_util = static_library('vos_test_util', 'vos_test_util.c', include_directories: inc,
   dependencies: [vos_dep, cmocka_dep])
 few_pages = {'TEST_CACHE_BYTES': '49152'}
-foreach name : ['paged', 'btree', 'evtree', 'model', 'ops', 'crash', 'dtx', 'power', 'prepare', 'mend', 'shelf', 'lend', 'draft', 'full']
+foreach name : ['paged', 'btree', 'evtree', 'model', 'ops', 'crash', 'dtx', 'power', 'prepare', 'mend', 'shelf', 'lend', 'draft', 'full',
+  'surplus']
   exe = executable('test_vos_' + name, 'test_vos_' + name + '.c', include_directories: inc,
     link_with: vos_test_util, dependencies: [vos_dep, cmocka_dep])
   test('vos/' + name, exe, suite: 'vos', protocol: 'exitcode', timeout: 300)

@@ -1,0 +1,5 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+# The driver's tests are in tests/unit/pool/pool_heal_test.c, beside the service that it needs.
+test('rebuild/plan',
+  executable('rebuild_plan_test', 'rebuild_plan_test.c', include_directories: inc, dependencies: [rebuild_svc_dep, cmocka_dep]),
+  suite: 'rebuild', protocol: 'exitcode', timeout: 60)
