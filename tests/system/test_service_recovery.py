@@ -106,8 +106,8 @@ def test_three_hosts_recover_from_one_and_the_old_majority_is_replaced():
         c.dmg('system', 'stop', '--ranks=2', check=True)  # now only the system database can tell the old majority
         for i in (0, 1):
             c.start_server(i)
-        c.dmg('system', 'clear-exclude', '--ranks=0,1', check=True)
-        c.wait_joined(2)
+            c.dmg('system', 'clear-exclude', f'--ranks={i}', check=True)
+            c.wait_joined(i + 1)
         r = c.recover()
         assert r.rc == 1 and 'has missed changes' in r.err, r
         c.dmg('system', 'start', '--ranks=2', check=True)

@@ -355,6 +355,9 @@ method_joined(struct server *srv, json_t *req, struct answer *a)
 		json_object_set_new(m, "state", json_string("joined"));
 		rc = server_ms_save(srv, a);
 		server_known_joined(srv);
+		/* Ranks that joined while none served have not heard of each other, and no engine here may come to tell them. */
+		if (rc == 0 && server_own_engine(srv) == NULL && strcmp(db_str(m, "addr"), srv->addr) != 0)
+			server_known_distribute(srv);
 	}
 	pthread_mutex_unlock(&srv->lock);
 	if (rc == 0)
