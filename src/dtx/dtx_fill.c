@@ -315,7 +315,7 @@ undecided_cb(const uuid_t cont, const struct dtx_id *id, daos_epoch_t epoch, dao
 	    dtx_attempt_find(u->tgt, id) != NULL)
 		return 0;
 	rc = dtx_group_find(u->tgt->child, oid.id_pub, oid.id_shard, &group);
-	return rc == 0 && group.leads && group.nr > group.full_nr && !dtx_group_is_short(&group) ? -DER_AGAIN : rc;
+	return rc == 0 && group.leads && group.nr > group.full_nr && !(dtx_group_is_short(&group) && group.waits) ? -DER_AGAIN : rc;
 }
 
 MAY_YIELD int

@@ -203,6 +203,7 @@ dtx_group_find(struct ds_pool_child *child, daos_obj_id_t oid, uint32_t grp, str
 	leader = pl_group_leader(lo, grp);
 	memset(ret_group, 0, offsetof(struct dtx_group, others)); /* those are most of it, and each read comes here twice */
 	ret_group->version = lo->map_version;
+	ret_group->waits = pl_group_state(lo, grp) == PL_GROUP_WAITING;
 	ret_group->leader = leader != NULL ? member_of(leader) : (struct dtx_member){.rank = CRT_NO_RANK};
 	ret_group->leads = ret_group->leader.rank == self.rank && ret_group->leader.tgt_idx == self.tgt_idx;
 	for (const struct pl_shard *shard = &lo->shards[grp * lo->grp_size]; shard < &lo->shards[(grp + 1) * lo->grp_size]; shard++)

@@ -185,7 +185,7 @@ idle_next(const struct rebuild_facts *facts, d_rank_t *room)
 		 .verb = REBUILD_RESYNC, .ranks = returning_ranks(facts, PO_COMP_ST_DOWN, true, room), .per_group = is_per_group(facts)};
 	uint32_t movable;
 
-	if (action.ranks.rl_nr > 0 || pool_map_wants_sync(map))
+	if (action.ranks.rl_nr > 0)
 		return action;
 	action.verb = REBUILD_MIGRATE;
 	action.ranks = returning_ranks(facts, PO_COMP_ST_DOWNOUT, true, room);
@@ -193,6 +193,8 @@ idle_next(const struct rebuild_facts *facts, d_rank_t *room)
 	action.lost = is_due(facts) && !is_strictly_ordered(facts) ? movable : 0;
 	if (anything_moves(facts, &action) && (action.lost != 0 || action.ranks.rl_nr > 0 || pool_map_count(map, PO_COMP_ST_DOWN) == 0))
 		return action;
+	if (pool_map_wants_sync(map)) /* A migration does that too. */
+		return (struct rebuild_action){.verb = REBUILD_RESYNC, .per_group = true};
 	if (facts->litter == REBUILD_OLD_PLACES || (facts->litter == REBUILD_PARTIAL_COPIES && (movable == 0 || facts->wish == POOL_REBUILD_NOT)))
 		return (struct rebuild_action){.verb = REBUILD_CLEAN};
 	return (struct rebuild_action){.verb = movable != 0 || may_change_by_itself(map) ? REBUILD_WAIT : REBUILD_REST};
