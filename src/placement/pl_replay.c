@@ -45,6 +45,7 @@ struct group {
 	uint32_t            keeps;   /**< The replica members. */
 	struct replica_sets copies, cells;
 	uint32_t            readers; /**< These may have served reads while an intact member was absent. */
+	bool                salvaged; /**< The loss was accepted, so the members may have cells of different writes. */
 	bool                vacant;  /**< The loss was accepted, but no member is left. */
 	uint64_t            ages[PL_REPLAY_SLOT_MAX];
 };
@@ -265,6 +266,7 @@ copy_complete(struct group *group, const struct pl_shard *places, const struct p
 	group->data_nr = MIN_OF(data_nr, slot_count(group->cells.full));
 	group->copies.full = group->keeps & group->cells.full;
 	group->copies.intact |= group->copies.full;
+	group->salvaged = false;
 }
 
 /* ---- the start of a step ---- */
@@ -287,6 +289,7 @@ losses_apply(struct group *group, const struct pool_past *pasts)
 static void
 group_salvage(struct group *group, uint32_t candidates, uint32_t serving)
 {
+	group->salvaged |= group->copies.intact == 0 || slot_count(group->cells.intact) < group->data_nr;
 	if (group->copies.intact == 0) {
 		group->copies.full = group->copies.intact = newest_of(group, group->keeps & candidates, serving);
 		group->cells.full |= group->copies.full;
@@ -432,6 +435,7 @@ group_publish(const struct replay *replay, uint32_t grp)
 		shard->full = full >> slot & 1;
 		shard->has_cells = group->data_nr != 0 && (cells >> slot & 1);
 		shard->state = (uint8_t)state_of(group, serving, kind);
+		shard->salvaged = group->salvaged;
 		shard->needed = group->vacant || ((active != 0 ? group->cells.intact : group->copies.intact) >> slot & 1);
 		/* A member that lacks data receives writes only while data is being copied. */
 		if ((serving >> slot & 1) && !shard->full && !shard->has_cells && (shard->state != PL_GROUP_ACTIVE || kind != POOL_STEP_COPYING))

@@ -94,7 +94,7 @@ raft_log_drop(struct raft_log *log, uint64_t first)
 uint64_t
 raft_log_term(const struct raft_log *log, uint64_t index)
 {
-	if (index != 0 && index >= log->first && index <= log->last) /* A log that is not loaded yet is all zeros. */
+	if (index >= log->first && index <= log->last)
 		return slot_at(log, index)->term;
 	return index == log->snap_index ? log->snap_term : 0;
 }

@@ -104,19 +104,3 @@ rebuild_clean(struct ds_pool_child *child)
 	free(foreign);
 	return rc;
 }
-
-MAY_YIELD void
-rebuild_reclaim(struct ds_pool_child *child)
-{
-	uuid_t              at = {0};
-	struct ds_cont_hdl *hdl;
-
-	/* A target aggregates only the containers that were used since its start, and whose snapshots it knows. */
-	while (vos_cont_list(child->spc_vos, next_cont_cb, at) > 0) {
-		if (ds_cont_hdl_member(child->spc_pool->sp_uuid, at, &hdl) != 0)
-			continue;
-		ds_cont_changed(hdl, 0);
-		ds_cont_hdl_put(hdl);
-	}
-	ds_cont_reclaim_all(child);
-}

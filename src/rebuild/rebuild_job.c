@@ -21,7 +21,7 @@ job_in_service(struct ds_pool_child *child, const struct pool_heal_job *job, uin
 	if (rc == 0 && job->what != POOL_HEAL_READY)
 		rc = rebuild_clean(child);
 	if (job->what == POOL_HEAL_RECLAIM)
-		rebuild_reclaim(child);
+		ds_cont_reclaim_all(child);
 	return rc;
 }
 

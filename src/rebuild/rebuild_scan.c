@@ -77,7 +77,7 @@ cells_judge(struct judged *judged, const struct pl_layout *lo, uint32_t first)
 		const struct pl_shard *now = &lo->shards[first + slot], *next = lo->moves ? now + lo->shard_nr : now;
 		uint32_t               id_shard = uoid_of_cells(judged->entry.oid, slot).id_shard;
 
-		if (!pl_shard_has_cells(lo, now))
+		if (!pl_shard_has_cells(lo, now) || (now->salvaged && now != judged->leader))
 			rc = need_note(judged, now, id_shard);
 		if (rc == 0 && next->tgt_id != now->tgt_id)
 			rc = need_note(judged, next, id_shard);

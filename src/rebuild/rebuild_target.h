@@ -122,8 +122,6 @@ MAY_YIELD int rebuild_pull(struct ds_pool_child *child, uint32_t version, daos_e
 /* rebuild_clean.c */
 /** Erases the data of groups that are elsewhere. */
 MAY_YIELD int rebuild_clean(struct ds_pool_child *child) MUST_CHECK;
-/** Returns when the target has reclaimed all that was deleted before, in all containers. */
-MAY_YIELD void rebuild_reclaim(struct ds_pool_child *child);
 /** Opens the container after @at (zeroed: the first), and sets @at. *@ret_cont is NULL after the last. */
 int rebuild_next_cont(struct ds_pool_child *child, uuid_t at, struct vos_cont **ret_cont) MUST_CHECK;
 

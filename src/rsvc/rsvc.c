@@ -528,7 +528,7 @@ rsvc_lookup_leader(struct engine *eng, enum rsvc_class_id id, const uuid_t uuid,
 		memset(hint, 0, sizeof(*hint));
 	if (svc == NULL)
 		return -DER_NOTREPLICA;
-	if (svc->rs_rdb != NULL && rdb_status(svc->rs_rdb).fenced)
+	if (svc->rs_rdb != NULL && !svc->rs_stopping && rdb_status(svc->rs_rdb).fenced) /* One that stops has freed its log. */
 		return -DER_STALE;
 	if (hint != NULL)
 		fill_hint(svc, hint);
