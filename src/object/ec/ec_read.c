@@ -145,8 +145,11 @@ obj_coded_why_gone(const struct obj_coded *coded, const struct obj_coded_piece *
 	daos_recx_t            recx = piece->recx;
 	daos_iod_t             iod = coded->iods[piece->iod_idx];
 	struct obj_coded_state state;
+	struct dtx_cells       cells;
 	int                    rc;
 
+	if (dtx_cells_find(coded->hdl->sch_pool, coded->oid, &cells) == 0 && cells.lost)
+		return -DER_DATA_LOSS;
 	iod.iod_nr = 1;
 	iod.iod_recxs = iod.iod_type == DAOS_IOD_ARRAY ? &recx : NULL;
 	rc = obj_coded_inspect(coded->hdl->sch_vos, coded->oid, DAOS_EPOCH_MAX, coded->dkey, &iod, &state);
