@@ -16,7 +16,7 @@
 #define SCAN_OBJS_PER_ENGINE 40u
 #define SCAN_OBJ_BYTES       64u
 
-#define RESTARTS_OBJ_NR    2000u
+#define RESTARTS_OBJ_NR    7000u
 #define RESTARTS_DELAY_NS  (4 * SIM_SEC)
 #define RESTARTS_PERIOD_NS (60 * SIM_SEC)
 #define RESTARTS_NS_MIN    (600 * SIM_SEC)
@@ -123,7 +123,7 @@ restarts_count(void)
 	uint64_t       lost_bytes, begin_ns, took_ns;
 	uint32_t       restart_nr = 0;
 
-	hosts_set_up(1, 64ull << 20);
+	hosts_set_up(1, 128ull << 20);
 	ballast_write(&ballast);
 	victim_pick();
 	lost_bytes = (uint64_t)victim_obj_nr(&ballast) * ballast.obj_bytes;

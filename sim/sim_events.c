@@ -9,6 +9,7 @@
 #define BRIEF_HANG_NS_MAX (15 * SIM_SEC)
 #define CLOCK_STEP_NS_MAX (12 * 3600 * SIM_SEC)
 #define FULL_OBJ_BYTES    (64u << 10)
+#define IMAGE_AGE_NS      (2 * SIM_SEC)  /* the system detects an image only if it lacks a write that came so much later */
 #define CATCH_UP_NS       (10 * SIM_SEC) /* a replica of the service needs less to catch up with its leader */
 
 const char *const disaster_event_names[DISASTER_EVENT_NR] = {
@@ -173,6 +174,7 @@ events_save_images(void)
 			images_with_replica |= hosts_service_engines() & 1u << se->rank;
 		}
 	}
+	hosts_sleep(IMAGE_AGE_NS);
 }
 
 static uint32_t

@@ -24,6 +24,7 @@
  *  - While the map records the loss, the target raises its bound to the present. Its witnesses' old replies then prove nothing.
  *
  * The bound advances in steps of 134 ms. An image is not detected if no confirmed write is later than the image's bound.
+ * A clock that is ahead of the wall clock can stand still for a second, and that widens the gap.
  */
 #define D_LOGFAC LOG_FAC_DTX
 #include <daos_errno.h>
