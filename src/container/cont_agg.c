@@ -419,13 +419,9 @@ MAY_YIELD void
 ds_cont_reclaim_all(struct ds_pool_child *child)
 {
 	struct cont_tgt *tgt = child->spc_cont_data;
-	uint64_t         since;
+	uint64_t         since = tgt == NULL ? 0 : now_less(tgt, 0);
 
-	if (tgt == NULL)
-		return;
-	cont_tgt_touch_all(tgt);
-	since = now_less(tgt, 0);
-	while (!tgt->stopping && tgt->reclaim.covered < since && child->spc_pool->sp_reclaim != DAOS_RECLAIM_DISABLED)
+	while (tgt != NULL && !tgt->stopping && tgt->reclaim.covered < since && child->spc_pool->sp_reclaim != DAOS_RECLAIM_DISABLED)
 		move_await(tgt, since);
 }
 
