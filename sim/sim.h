@@ -177,6 +177,8 @@ uint32_t sim_engines_ruined_nr(void);
 
 struct ds_mgmt_resolver;
 extern const struct ds_mgmt_resolver sim_resolver;
+/** Returns the same resolver with an arbiter for the pool's service (sim_arbiter.c). */
+const struct ds_mgmt_resolver *sim_arbiter_resolver(void);
 /** What an agent would say of a client of @user, who is of SIM_GROUP; free(). NOMEM */
 int sim_cred(const char *user, d_iov_t *ret_cred) MUST_CHECK;
 /** Everybody learns where everybody is, each after a while. */

@@ -37,6 +37,7 @@ struct hosts {
 	uint32_t missed;    /**< engines without which something may have been written in this episode */
 	uint32_t tolerance; /**< hosts whose loss every value survived when this episode began */
 	bool     troubled;  /**< an event has struck in this episode, so calls may time out */
+	bool     has_hung;  /**< a disk has hung in this episode, so calls may get its errors */
 	bool     full;      /**< the pool was filled in this episode */
 
 	uint32_t outlasted_by[DISASTER_ENGINE_MAX]; /**< the engines that have served in this episode while this one was excluded */
@@ -79,6 +80,10 @@ void hosts_mend_links(void);
 uint32_t hosts_service_engines(void);
 /** Returns whether a majority of the service's replicas is intact and on @engines. */
 bool     hosts_have_quorum(uint32_t engines);
+/** Returns whether the service can go on with only @engines: they have a quorum, or an intact mirror. */
+bool     hosts_keep_service(uint32_t engines);
+/** Returns the engine that may take over the service, as a mask, or 0 (sim_arbiter.c). */
+uint32_t sim_arbiter_mirror(void);
 
 /* ---- the clients and their model (sim_values.c) ---- */
 

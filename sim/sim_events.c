@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * The events of a disaster. They ignore the pool's redundancy factor. They spare only what no administrator could do without: a
- * majority of the replicas of the pool's service keeps its disks, and enough hosts live to hold the data cells of a stripe.
+ * majority of the pool service's replicas or its mirror keeps its disks, and enough hosts live to hold the data cells of a stripe.
  */
 #include "sim_disaster.h"
 
@@ -55,7 +55,7 @@ host_runs(uint32_t engines)
 static bool
 host_may_lose_disks(uint32_t engines)
 {
-	return hosts_have_quorum(hosts_living() & ~engines);
+	return hosts_keep_service(hosts_living() & ~engines);
 }
 
 static bool
@@ -71,13 +71,13 @@ host_may_die(uint32_t engines)
 static bool
 host_may_be_rewound(uint32_t engines)
 {
-	uint32_t service = hosts_service_engines();
+	uint32_t service = hosts_service_engines() | sim_arbiter_mirror();
 
 	if (images[__builtin_ctz(engines)] == NULL || (engines & hosts.destroyed) != 0)
 		return false;
 	if ((engines & images_with_replica) != 0 && (replicas_rewound & ~engines) != 0)
 		return false;
-	return (engines & service) == 0 || (host_may_lose_disks(engines) && host_runs(service & ~engines));
+	return (engines & service) == 0 || (hosts_have_quorum(hosts_living() & ~engines) && host_runs(service & ~engines));
 }
 
 /** Returns when a host boots: before it is excluded, around the start of its rebuild, or only when the episode ends. */

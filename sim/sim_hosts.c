@@ -130,6 +130,12 @@ hosts_have_quorum(uint32_t engines)
 	return 2 * intact_voter_nr > voter_nr && (2 * intact_nr > replica_nr || voter_nr == 1);
 }
 
+bool
+hosts_keep_service(uint32_t engines)
+{
+	return hosts_have_quorum(engines) || (sim_arbiter_mirror() & engines & ~hosts.destroyed) != 0;
+}
+
 /* ---- links and disks ---- */
 
 static enum na_sim_fate
@@ -171,6 +177,7 @@ hosts_set_disk(struct sim_engine *se, uint32_t slow_x, bool hangs)
 	struct bio_sim_policy policy = {.read_ns = 80000, .write_ns = 40000, .flush_ns = 200000, .slow_x = slow_x, .hangs = hangs};
 
 	bio_sim_set_policy(se->disk, &policy);
+	hosts.has_hung |= hangs;
 	hosts.hung = (hosts.hung & ~(1u << se->rank)) | (uint32_t)hangs << se->rank;
 }
 

@@ -312,7 +312,7 @@ loss_accept(void)
 void
 judge_outage(void)
 {
-	if (!hosts_have_quorum(hosts_running()))
+	if (!hosts_keep_service(hosts_running()))
 		return;
 	sim_log("judging the outage: engines %x run", hosts_running());
 	insist_on(check_reads);
@@ -356,6 +356,6 @@ judge_health(void)
 	insist_on(check_redundancy);
 	sim_equal_verify(hosts_are_settled);
 	insist_on(check_writes);
-	hosts.troubled = hosts.full = false;
+	hosts.troubled = hosts.has_hung = hosts.full = false;
 	values_forget_doubts();
 }
