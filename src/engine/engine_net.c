@@ -248,7 +248,8 @@ tell_of_changes(struct engine *eng, const d_rank_list_t *before, bool is_new, ui
 	d_rank_t           self = crt_rank_self(eng->crts[0]), *now;
 	uint32_t           i = 0, k = 0, left_nr = 0;
 
-	if (fn == NULL || before->rl_nr < 2) /* we just got to know the others */
+	/* An engine that was alone is meeting the others for the first time, unless they had left. */
+	if (fn == NULL || (before->rl_nr < 2 && (eng->left == NULL || eng->left->rl_nr == 0)))
 		return;
 	now = malloc((nr + 1) * sizeof(*now));
 	if (now == NULL)
