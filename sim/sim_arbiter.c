@@ -37,8 +37,9 @@ claim_decide(struct engine *eng, void *arg, const uuid_t pool, const struct mgmt
 	json_decref(members);
 	(void)psim_mem_use(node);
 	*ret_grant = (struct mgmt_svc_grant){.epoch = arbiter_epoch(record), .mirror = arbiter_mirror(record)};
+	sim_log("rank %u claims %d in epoch %u, configuration %lu%s: %d", claim->rank, claim->kind, claim->epoch,
+		(unsigned long)claim->conf_index, claim->leader_lost ? ", its leader is lost" : "", rc);
 	if (ret_grant->epoch > epoch) {
-		sim_log("rank %u may take over the pool's service", claim->rank);
 		sim.pools[0].svc_nr = 1;
 		sim.pools[0].svc_ranks[0] = claim->rank;
 	}
