@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** An engine's part of forgetting old ids: it asks all its targets what pool_svc_forget.c asks it. */
+/** An engine's part of forgetting old ids: it asks all its targets what rebuild/rebuild_forget.c asks it. */
 #include <daos_errno.h>
 #include <stdlib.h>
 #include "pool/pool_internal.h"

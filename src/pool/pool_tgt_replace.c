@@ -4,7 +4,7 @@
  * refused); the services note that they have lost what they had. Then their shards are closed, and made anew on the new device.
  * They come back like a rank that has lost its disks: src/rebuild.
  *
- * A target without its shard is not brought back: pool_tgt_heal.c.
+ * A target without its shard is not brought back: rebuild/rebuild_job.c.
  */
 #define D_LOGFAC LOG_FAC_POOL
 #include <daos_errno.h>
