@@ -59,8 +59,17 @@ planted += [(51, ['--handles']), (52, ['--handles'])]
 # Of membership.
 members = '--faults members --work keys --clients 2 --cache 65536 --seconds 200'.split()
 planted += [(55, members)]
+
+
+def disasters(host_nr: int, events: str) -> list[str]:
+    return f'--disasters --hosts {host_nr} --nodes {host_nr} --rf 1 --only {events}'.split()
+
+
+# Of disasters.
+planted += [(53, disasters(3, 'away,lose')), (54, disasters(3, 'rewind')), (56, disasters(6, 'die')), (57, disasters(3, 'away'))]
 # Those that take longer: make soak looks for them.
-planted_slow = [(46, leased('--faults storm --only client-kill --seconds 200 --nodes 1')),
+planted_slow = [(58, ['--count', 'restarts']),
+                (46, leased('--faults storm --only client-kill --seconds 200 --nodes 1')),
                 (48, leased('--faults storm --only pause,partition --seconds 200 --nodes 1')),
                 (40, replicated('--ec 2 --seconds 600 --faults network --only slow-link --work stripes')),
                 (42, replicated('--nodes 4 --seconds 300 --faults storm --work map,stripes')),
@@ -162,6 +171,13 @@ for step in ('connect, open, read', 'close, disconnect'):
 for options in ('--seeds 1..8', '--seeds 1..4 --nodes 2 --rf 1'):
     code, out = sim(*members, *options.split(), '--jobs', jobs)
     say(code == 0, f'dead and firewalled hosts leave the system, and no others, {options}: {last(out)}', out[-3000:])
+code, out = sim('--disasters', '--seeds', '1..20', '--jobs', jobs)
+say(code == 0, f'hosts die, boot late, lose disks and return with old ones, seeds 1..20: {last(out)}', out[-3000:])
+for count, promise in (('scan', 'a target of 100 engines does at most twice the work of one of 10 in a rebuild'),
+                       ('restarts', 'a rebuild with a restart every minute ends, and copies at most 1.5 times the bytes'),
+                       ('rolling', 'a rolling restart copies only what was written meanwhile, and empties no replica')):
+    code, out = sim('--count', count)
+    say(code == 0, promise, out[-3000:])
 code, out = sim('--handles', '--seeds', '1..3')
 say(code == 0, 'evicted handles stop working everywhere, and open ones need no service', out[-3000:])
 code, out = sim('--crowd', '1000')
