@@ -107,6 +107,7 @@ struct value {
 	uint32_t floor;       /**< the newest version that was acknowledged or read */
 	uint32_t doubts_from; /**< versions before this one cannot appear any more, even if their calls have failed */
 	bool     given_up;    /**< the administrator has accepted its loss, and it was not written since */
+	bool     lacks_cells; /**< too few members had its cells when a loss was accepted, and it was not written since */
 	int      probe_rc;    /**< the result of the last values_probe() */
 	uint8_t  flags[VALUE_VERSION_MAX];
 };
@@ -130,6 +131,8 @@ void values_forget_doubts(void);
 void values_give_up(struct value *value);
 /** Returns whether a reader may find the value absent now. */
 bool values_may_be_absent(const struct value *value);
+/** Returns whether a value of the object lacks cells. Members may keep different remains of such a stripe. */
+bool values_lack_cells(daos_obj_id_t oid);
 const unsigned char *values_cont_uuid(void);
 /** Returns the bytes of all writes so far that were large enough for a bulk transfer. */
 uint64_t values_bulk_bytes(void);

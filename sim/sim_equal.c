@@ -4,7 +4,7 @@
  * stored several times: keys, single values, and the bytes of arrays. How extents are cut, and which versions
  * are left, may differ. Of an erasure-coded group the keepers are compared so, and where its members have cells of which epochs.
  */
-#include "sim.h"
+#include "sim_disaster.h"
 
 #include <daos_errno.h>
 #include <stdlib.h>
@@ -380,9 +380,12 @@ group_is_equal(const struct pool_map *map, const struct held *one, bool must)
 static bool
 all_are_equal(const struct pool_map *map, bool must)
 {
-	for (uint32_t i = 0; i < all.nr; i++)
+	for (uint32_t i = 0; i < all.nr; i++) {
+		if (uoid_has_cells(all.v[i].oid.id_shard) && values_lack_cells(all.v[i].oid.id_pub))
+			continue;
 		if (!group_is_equal(map, &all.v[i], must))
 			return false;
+	}
 	return true;
 }
 

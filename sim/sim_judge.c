@@ -22,6 +22,8 @@ static const char *const verdict_names[] = {
 
 /** The value that the last complaint is about, or NULL. */
 static const struct value *culprit;
+/** A loss that was accepted in this episode has left stripes without enough cells. */
+static bool has_lost_cells;
 
 __attribute__((format(printf, 2, 3))) static const char *
 complain(const struct value *value, const char *fmt, ...)
@@ -298,6 +300,8 @@ loss_accept(void)
 
 	census_take();
 	for (struct value *value = values; value < values + VALUE_NR; value++) {
+		value->lacks_cells = value->data_nr != 0 && !census_has(value, hosts_running());
+		has_lost_cells |= value->lacks_cells;
 		if (value->probe_rc == 0 || (hosts.rewound == 0 && value->data_nr == 0 && census_has(value, hosts_running())))
 			continue;
 		values_give_up(value);
@@ -356,6 +360,9 @@ judge_health(void)
 	insist_on(check_redundancy);
 	sim_equal_verify(hosts_are_settled);
 	insist_on(check_writes);
+	if (has_lost_cells) /* they are overwritten now, so no stripe is exempt any more */
+		sim_equal_verify(hosts_are_settled);
+	has_lost_cells = false;
 	hosts.troubled = hosts.has_hung = hosts.full = false;
 	values_forget_doubts();
 }

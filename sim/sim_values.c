@@ -116,6 +116,15 @@ values_give_up(struct value *value)
 	}
 }
 
+bool
+values_lack_cells(daos_obj_id_t oid)
+{
+	for (const struct value *value = values; value < values + VALUE_NR; value++)
+		if (value->lacks_cells && value->oid.lo == oid.lo && value->oid.hi == oid.hi)
+			return true;
+	return false;
+}
+
 /** Each word depends on its position, on the value and on the version. The first word shows the latter two. */
 static uint64_t
 word_of(uint32_t id, uint32_t version, uint32_t pos)
@@ -214,7 +223,7 @@ change_end(struct value *value, const char *what, int rc)
 		return;
 	}
 	value->floor = value->issued;
-	value->given_up = false;
+	value->given_up = value->lacks_cells = false;
 }
 
 static int
