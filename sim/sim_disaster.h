@@ -41,10 +41,10 @@ struct hosts {
 	bool     full;      /**< the pool was filled in this episode */
 
 	uint32_t outlasted_by[DISASTER_ENGINE_MAX]; /**< the engines that have served in this episode while this one was excluded */
-	uint64_t back_ns[DISASTER_ENGINE_MAX]; /**< when a stopped engine boots */
-	uint64_t rebuild_after_ns;             /**< DAOS_REBUILD_AFTER */
-	uint64_t transfer_delay_ns;            /**< is added to each bulk transfer between engines, so that copying takes time */
-	uint64_t transfer_bytes;               /**< the sum of all bulk transfers between engines */
+	uint64_t back_ns[DISASTER_ENGINE_MAX];      /**< when a stopped engine boots */
+	uint64_t rebuild_after_ns;                  /**< DAOS_REBUILD_AFTER */
+	uint64_t transfer_delay_ns; /**< is added to each bulk transfer between engines, so that copying takes time */
+	uint64_t transfer_bytes;    /**< the sum of all bulk transfers between engines */
 };
 extern struct hosts hosts;
 

@@ -31,12 +31,12 @@ struct sim_job {
 	struct psim_thread *waiter;
 };
 
-static const struct dss_module *const scale_modules[] = {&dss_module_rdb, &dss_module_rsvc, &dss_module_mgmt,
-							 &dss_module_pool, &dss_module_cont, &dss_module_dtx, &dss_module_obj,
-							 &dss_module_rebuild, &sim_scale_module, NULL};
-static const struct dss_module *const server_modules[] = {&dss_module_rdb, &dss_module_rsvc, &dss_module_mgmt,
-							  &dss_module_pool, &dss_module_cont, &dss_module_dtx, &dss_module_obj,
-							  &dss_module_rebuild, NULL};
+static const struct dss_module *const scale_modules[] = {
+	&dss_module_rdb, &dss_module_rsvc, &dss_module_mgmt,    &dss_module_pool,  &dss_module_cont,
+	&dss_module_dtx, &dss_module_obj,  &dss_module_rebuild, &sim_scale_module, NULL};
+static const struct dss_module *const server_modules[] = {&dss_module_rdb,  &dss_module_rsvc,    &dss_module_mgmt,
+							  &dss_module_pool, &dss_module_cont,    &dss_module_dtx,
+							  &dss_module_obj,  &dss_module_rebuild, NULL};
 
 /* ---- jobs ---- */
 

@@ -72,8 +72,10 @@ values_name(const struct value *value)
 static struct window
 window_now(const struct value *value)
 {
-	return (struct window){
-		.doubts_from = value->doubts_from, .floor = value->given_up ? 0 : value->floor, .top = value->issued, .given_up = value->given_up};
+	return (struct window){.doubts_from = value->doubts_from,
+			       .floor = value->given_up ? 0 : value->floor,
+			       .top = value->issued,
+			       .given_up = value->given_up};
 }
 
 static bool

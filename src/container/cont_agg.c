@@ -36,8 +36,8 @@
 #define NUDGE_NS           (20 * NSEC_PER_MSEC)
 #define AGG_MISSED_NS      (30 * NSEC_PER_SEC)      /**< a rank that fails is out of service within that time */
 #define AGG_ABSENT_NS      (15 * 60 * NSEC_PER_SEC) /**< a rank that is away for longer compares all its data */
-#define ROUND_NS_MIN       (2 * NSEC_PER_SEC)       /**< A round of copying gets this time, and twice as much after each early end. */
-#define ROUND_WAIT_NS      (30 * NSEC_PER_SEC)      /**< A write does not wait longer for the end of a round. It fails instead. */
+#define ROUND_NS_MIN       (2 * NSEC_PER_SEC)  /**< A round of copying gets this time, and twice as much after each early end. */
+#define ROUND_WAIT_NS      (30 * NSEC_PER_SEC) /**< A write does not wait longer for the end of a round. It fails instead. */
 #define ROUND_LOOK_NS      (100 * NSEC_PER_MSEC)
 #define GC_CREDITS         256
 #define GC_PAUSE_NS        (1 * NSEC_PER_MSEC)
@@ -421,16 +421,17 @@ ds_cont_reclaim_all(struct ds_pool_child *child)
 	struct cont_tgt *tgt = child->spc_cont_data;
 	uint64_t         since = tgt == NULL ? 0 : now_less(tgt, 0);
 
-	while (tgt != NULL && !tgt->stopping && tgt->reclaim.covered < since && child->spc_pool->sp_reclaim != DAOS_RECLAIM_DISABLED)
+	while (tgt != NULL && !tgt->stopping && tgt->reclaim.covered < since &&
+	       child->spc_pool->sp_reclaim != DAOS_RECLAIM_DISABLED)
 		move_await(tgt, since);
 }
 
 MAY_YIELD int
 ds_cont_reclaim(struct ds_cont_hdl *pub, uint64_t *since)
 {
-	struct cont_child   *cc = CONTAINER_OF(pub, struct cont_hdl, pub)->child;
-	struct cont_tgt     *tgt = cc->cc_tgt;
-	int                  rc;
+	struct cont_child *cc = CONTAINER_OF(pub, struct cont_hdl, pub)->child;
+	struct cont_tgt   *tgt = cc->cc_tgt;
+	int                rc;
 
 	D_ASSERT_TGT_XS();
 	if (*since == 0)

@@ -111,10 +111,10 @@ dtx_next_cont(const struct ds_pool_child *child, struct dtx_ref *at)
 /** Prepared writes whose outcome the other members of their groups have decided without this target. */
 struct decided {
 	struct ds_pool_child *child;
-	bool                  as_member; /**< Writes of the target's own groups count too. Otherwise only those of foreign groups do. */
-	daos_epoch_t          own;       /**< The earliest of those that belong to its own groups. */
-	struct dtx_ref        v[DROP_NR];
-	uint32_t              nr;
+	bool           as_member; /**< Writes of the target's own groups count too. Otherwise only those of foreign groups do. */
+	daos_epoch_t   own;       /**< The earliest of those that belong to its own groups. */
+	struct dtx_ref v[DROP_NR];
+	uint32_t       nr;
 };
 
 static int

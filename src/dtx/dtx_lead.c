@@ -240,7 +240,8 @@ dtx_lead_begin(struct dtx_lead *lead, struct ds_cont_hdl *hdl, const struct dtx_
 	int rc = dtx_lead_prepare(lead, hdl, id, oid, dkey);
 
 	if (rc == 0 && lead->group.lacks) /* A leader without other members commits the write in one step. */
-		rc = dtx_witness(hdl->sch_pool, lead->group.version, POOL_USE_WRITE, hlc_get(dss_hlc(hdl->sch_pool->spc_pool->sp_engine)));
+		rc = dtx_witness(hdl->sch_pool, lead->group.version, POOL_USE_WRITE,
+				 hlc_get(dss_hlc(hdl->sch_pool->spc_pool->sp_engine)));
 	if (rc == 0)
 		rc = attempt_open(lead->tgt, &lead->att);
 	if (rc == 0 && conditional)

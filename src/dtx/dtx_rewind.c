@@ -34,9 +34,9 @@
 #include "platform/platform.h"
 #include "vos/vos_peers.h"
 
-#define FIRST_ROUND_NS (1 * NSEC_PER_SEC) /**< silent peers delay the start of service by at most this time */
-#define ASKER_NR       8u                 /**< ranks that are asked at the same time */
-#define KEEPER_NR      3u                 /**< other nodes that are told the bound under each map */
+#define FIRST_ROUND_NS (1 * NSEC_PER_SEC)    /**< silent peers delay the start of service by at most this time */
+#define ASKER_NR       8u                    /**< ranks that are asked at the same time */
+#define KEEPER_NR      3u                    /**< other nodes that are told the bound under each map */
 #define BOUND_STEP_NS  (150 * NSEC_PER_MSEC) /**< a bound is less than this ahead of the clock */
 #define NEW_MAP_NS     (50 * NSEC_PER_MSEC)
 #define RETRY_NS       (1 * NSEC_PER_SEC)

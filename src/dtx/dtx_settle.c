@@ -222,7 +222,8 @@ resolve_alone(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_ref *
 	if (rc != 0 || !group.leads || dtx_attempt_find(tgt, &ref->id) != NULL)
 		return rc;
 	rc = ask_all(tgt, &group, ref, &all);
-	if (rc == 0 && all && dtx_group_is_short(&group) && group.waits) /* who is away may lack it, and then nobody could read it */
+	if (rc == 0 && all && dtx_group_is_short(&group) &&
+	    group.waits) /* who is away may lack it, and then nobody could read it */
 		return 0;
 	all = all && !D_PLANTED(D_PLANTED_DROP_LEFT);
 	if (rc == 0 && all)

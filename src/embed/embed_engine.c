@@ -14,8 +14,9 @@
 #include "rsvc/rsvc.h"
 #include "umem/umem.h"
 
-static const struct dss_module *const modules[] = {&dss_module_rdb, &dss_module_rsvc, &dss_module_mgmt, &dss_module_pool,
-						   &dss_module_cont, &dss_module_dtx, &dss_module_obj, &dss_module_rebuild, NULL};
+static const struct dss_module *const modules[] = {&dss_module_rdb,  &dss_module_rsvc,    &dss_module_mgmt,
+						   &dss_module_pool, &dss_module_cont,    &dss_module_dtx,
+						   &dss_module_obj,  &dss_module_rebuild, NULL};
 
 MAY_YIELD static int
 start(struct embed_engine *e, const struct embed_folder *f, uint64_t new_bytes)

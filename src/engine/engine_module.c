@@ -91,8 +91,9 @@ open_shared(const char *name, char *err, size_t err_bytes)
 		snprintf(dirs, sizeof(dirs), "%s", path);
 	else if (exe_dir(exe, sizeof(exe)))
 		/* installed; in a build tree, where each folder has its own */
-		snprintf(dirs, sizeof(dirs), "%s/../" ENGINE_LIBDIR "/daos_srv:%s/../mgmt:%s/../pool:%s/../container:%s/../dtx:"
-					     "%s/../object:%s/../rebuild",
+		snprintf(dirs, sizeof(dirs),
+			 "%s/../" ENGINE_LIBDIR "/daos_srv:%s/../mgmt:%s/../pool:%s/../container:%s/../dtx:"
+			 "%s/../object:%s/../rebuild",
 			 exe, exe, exe, exe, exe, exe, exe);
 	else
 		return NULL;
@@ -177,7 +178,8 @@ add_module(struct engine *eng, const struct dss_module *mod, void *dl)
 static bool
 wants_rebuild(const struct engine *eng)
 {
-	return eng->mod_by_id[CRT_MOD_POOL] != NULL && eng->mod_by_id[CRT_MOD_OBJ] != NULL && eng->mod_by_id[CRT_MOD_REBUILD] == NULL;
+	return eng->mod_by_id[CRT_MOD_POOL] != NULL && eng->mod_by_id[CRT_MOD_OBJ] != NULL &&
+	       eng->mod_by_id[CRT_MOD_REBUILD] == NULL;
 }
 
 static int

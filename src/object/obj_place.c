@@ -139,7 +139,7 @@ obj_grp_where(struct dc_obj *obj, uint32_t grp, uint32_t turn, struct obj_where 
 	    pl_group_leader(obj->layout, grp) == NULL)
 		rc = -DER_DATA_LOSS;
 	else if (rc == 0 && member == NULL && (turn == OBJ_LEADER || !(turn & OBJ_MEMBER)) && !daos_obj_id_is_nil(obj->oid) &&
-	    grp_returns(obj, grp))
+		 grp_returns(obj, grp))
 		rc = -DER_AGAIN;
 	else if (rc == 0 && member == NULL)
 		rc = -DER_RF; /* waiting is no use: all members are out of service until somebody reintegrates one */

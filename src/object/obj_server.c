@@ -676,8 +676,7 @@ recall_leases(struct ds_pool_child *child, const uuid_t cont)
 	obj_leases_recall(&((struct obj_tls *)dss_module_tls(&obj_module_key))->leases, child, cont);
 }
 
-static const struct ds_pool_obj_ops pool_ops = {
-	.read_copy = obj_peer_read_any, .has_users = has_users, .recall = recall_leases};
+static const struct ds_pool_obj_ops pool_ops = {.read_copy = obj_peer_read_any, .has_users = has_users, .recall = recall_leases};
 
 /** The modules below are set up by now. */
 static MAY_YIELD int

@@ -44,9 +44,9 @@ struct group {
 	uint32_t            data_nr; /**< The cells are active with so many members. 0: the group has no cells. */
 	uint32_t            keeps;   /**< The replica members. */
 	struct replica_sets copies, cells;
-	uint32_t            readers; /**< These may have served reads while an intact member was absent. */
+	uint32_t            readers;  /**< These may have served reads while an intact member was absent. */
 	bool                salvaged; /**< The loss was accepted, so the members may have cells of different writes. */
-	bool                vacant;  /**< The loss was accepted, but no member is left. */
+	bool                vacant;   /**< The loss was accepted, but no member is left. */
 	uint64_t            ages[PL_REPLAY_SLOT_MAX];
 };
 
@@ -109,7 +109,8 @@ newest_of(const struct group *group, uint32_t set, uint32_t preferred)
 	uint64_t best_age = 0;
 	uint32_t best = 0;
 
-	FOR_EACH_SLOT(slot, set) {
+	FOR_EACH_SLOT(slot, set)
+	{
 		uint64_t age = 2 * group->ages[slot] + (preferred >> slot & 1);
 
 		if (best == 0 || age > best_age) {
@@ -148,11 +149,12 @@ last_to_leave(const struct group *group, uint32_t set, uint32_t need)
 {
 	uint32_t last = 0;
 
-	FOR_EACH_SLOT(slot, set) {
+	FOR_EACH_SLOT(slot, set)
+	{
 		uint32_t later_nr = 0;
 
 		FOR_EACH_SLOT(other, set)
-			later_nr += group->ages[other] > group->ages[slot];
+		later_nr += group->ages[other] > group->ages[slot];
 		last |= (uint32_t)(later_nr < need) << slot;
 	}
 	return last;
@@ -165,9 +167,10 @@ intact_find(const struct group *group, const struct pool_history *history, uint3
 	uint32_t wrote = UINT32_MAX;
 
 	FOR_EACH_SLOT(slot, sets->full)
-		wrote = MIN_OF(wrote, history->origins[group->members[slot].tgt_id].use.wrote);
+	wrote = MIN_OF(wrote, history->origins[group->members[slot].tgt_id].use.wrote);
 	sets->intact = sets->full;
-	FOR_EACH_SLOT(slot, set) {
+	FOR_EACH_SLOT(slot, set)
+	{
 		const struct pool_origin *origin = &history->origins[group->members[slot].tgt_id];
 
 		if (origin->fseq > 1 && origin->fseq > history->origin_moved && origin->fseq > MAX_OF(wrote, origin->use.wrote))
@@ -183,7 +186,7 @@ group_begin(struct group *group, const struct pool_history *history)
 
 	group->keeps = keeps_of(group->members, group->size);
 	FOR_EACH_SLOT(slot, all_slots(group))
-		group->ages[slot] = whole >> slot & 1 ? AGE_STEP : history->origins[group->members[slot].tgt_id].fseq;
+	group->ages[slot] = whole >> slot & 1 ? AGE_STEP : history->origins[group->members[slot].tgt_id].fseq;
 	group->copies.full = group->keeps & whole;
 	if (group->copies.full == 0) /* Without a history, a returning target is full if no other member is. */
 		group->copies.full = group->keeps & serving_in(group, pasts);
@@ -194,9 +197,9 @@ group_begin(struct group *group, const struct pool_history *history)
 	intact_find(group, history, all_slots(group), &group->cells);
 	group->cells.intact |= group->copies.intact;
 	FOR_EACH_SLOT(absent, group->copies.intact & ~group->copies.full)
-		FOR_EACH_SLOT(slot, group->keeps)
-			if (history->origins[group->members[slot].tgt_id].use.read >= group->ages[absent])
-				group->readers |= 1u << slot;
+	FOR_EACH_SLOT(slot, group->keeps)
+	if (history->origins[group->members[slot].tgt_id].use.read >= group->ages[absent])
+		group->readers |= 1u << slot;
 }
 
 /* ---- the end of a step ---- */
@@ -278,7 +281,7 @@ losses_apply(struct group *group, const struct pool_past *pasts)
 	uint32_t emptied = with_flag(group, pasts, POOL_PAST_EMPTIED);
 
 	FOR_EACH_SLOT(slot, lost)
-		group->ages[slot] = emptied >> slot & 1 ? AGE_EMPTY : AGE_REWOUND;
+	group->ages[slot] = emptied >> slot & 1 ? AGE_EMPTY : AGE_REWOUND;
 	group->copies.full &= ~lost;
 	group->copies.intact &= ~lost;
 	group->cells.full &= ~lost;
@@ -314,7 +317,7 @@ step_enter(struct group *group, const struct pool_past *pasts, enum pool_step_ki
 		group->cells.full |= group->copies.full;
 	}
 	FOR_EACH_SLOT(slot, serving & (group->copies.full | (group->cells.full & ~group->keeps)))
-		group->ages[slot] = AGE_STEP + step;
+	group->ages[slot] = AGE_STEP + step;
 	if (!copies_are_active(group, serving))
 		return;
 	group->copies.full &= serving;
@@ -370,8 +373,8 @@ replay_begin(struct replay *replay)
 {
 	const struct pool_history *history = replay->map->history;
 	struct pl_layout          *lo = replay->lo;
-	int rc = pl_place_past(replay->map, replay->oid, lo, pool_step_targets(history, 0), false, lo->shards);
-	bool                       existed = rc == 0;
+	int  rc = pl_place_past(replay->map, replay->oid, lo, pool_step_targets(history, 0), false, lo->shards);
+	bool existed = rc == 0;
 
 	if (rc == -DER_NOSPACE)
 		rc = pl_place_past(replay->map, replay->oid, lo, pool_step_targets(history, history->step_nr - 1), false,
@@ -427,7 +430,7 @@ group_publish(const struct replay *replay, uint32_t grp)
 	uint32_t                   serving = serving_in(group, pasts);
 	uint32_t                   active = copies_are_active(group, serving) ? serving : 0;
 	uint32_t full = group->copies.full & active, cells = group->cells.full & cell_holders(group, active, kind);
-	bool                       moves = replay->lo->moves && next != NULL && group_moves(group, next, pasts);
+	bool     moves = replay->lo->moves && next != NULL && group_moves(group, next, pasts);
 
 	for (uint32_t slot = 0; slot < group->size; slot++) {
 		struct pl_shard *shard = &group->members[slot];
@@ -438,7 +441,8 @@ group_publish(const struct replay *replay, uint32_t grp)
 		shard->salvaged = group->salvaged;
 		shard->needed = group->vacant || ((active != 0 ? group->cells.intact : group->copies.intact) >> slot & 1);
 		/* A member that lacks data receives writes only while data is being copied. */
-		if ((serving >> slot & 1) && !shard->full && !shard->has_cells && (shard->state != PL_GROUP_ACTIVE || kind != POOL_STEP_COPYING))
+		if ((serving >> slot & 1) && !shard->full && !shard->has_cells &&
+		    (shard->state != PL_GROUP_ACTIVE || kind != POOL_STEP_COPYING))
 			shard->status = PO_COMP_ST_DOWN;
 		if (replay->lo->moves)
 			shard[replay->lo->shard_nr] = moves ? next[slot] : *shard;

@@ -26,8 +26,8 @@ struct pl_shard {
 	bool     full;      /**< pl_shard_is_full() */
 	bool     has_cells; /**< pl_shard_has_cells() */
 	bool     needed;    /**< If the group is waiting, the return of this member helps it. */
-	bool     salvaged;  /**< A loss was accepted. The member's cells have to be compared with the leader's, although it has them. */
-	uint8_t  state;     /**< pl_group_state() */
+	bool salvaged; /**< A loss was accepted. The member's cells have to be compared with the leader's, although it has them. */
+	uint8_t state; /**< pl_group_state() */
 };
 struct pl_layout {
 	uint32_t        map_version;

@@ -663,8 +663,8 @@ unpack_domains(struct pool_map *map, uint32_t format, const char **at)
 	for (uint32_t r = 0; r < map->rank_nr; r++) {
 		struct pool_domain *dom = &map->doms[r];
 
-		dom->rank      = pool_get_u32(at);
-		dom->tgt_nr    = pool_get_u32(at);
+		dom->rank = pool_get_u32(at);
+		dom->tgt_nr = pool_get_u32(at);
 		dom->node = format == 1 ? dom->rank : pool_get_u32(at);
 		dom->tgt_first = (uint32_t)next;
 		next += dom->tgt_nr;
@@ -686,8 +686,8 @@ unpack_targets(struct pool_map *map, uint32_t format, const char **at)
 			tgt->id      = id;
 			tgt->rank    = dom->rank;
 			tgt->tgt_idx = pool_get_u32(at);
-			tgt->status  = pool_get_u32(at);
-			tgt->fseq    = pool_get_u32(at);
+			tgt->status = pool_get_u32(at);
+			tgt->fseq = pool_get_u32(at);
 			tgt->held = (tgt->status & PO_ST_HELD) != 0 || (format == 1 && (tgt->status & PO_ST_FAILED) != 0);
 			tgt->status &= ~PO_ST_HELD;
 			if (format >= 3) {
@@ -733,13 +733,13 @@ pool_map_unpack(const void *buf, size_t bytes, struct pool_map **ret_map)
 		return -DER_DF_INCOMPT;
 	version = pool_get_u32(&at);
 	rank_nr = pool_get_u32(&at);
-	tgt_nr  = pool_get_u32(&at);
+	tgt_nr = pool_get_u32(&at);
 	moved = pool_get_u32(&at);
 	stirred = format < 3 ? 0 : pool_get_u32(&at);
 	made_nr = format < 3 ? rank_nr : pool_get_u32(&at);
 	if ((format < 3 && moved != 0) || moved > stirred || stirred > version || made_nr == 0 || made_nr > rank_nr ||
-	    rank_nr == 0 || tgt_nr > PMAP_TGT_MAX || rank_nr > tgt_nr ||
-	    bytes < packed_bytes(format, rank_nr, tgt_nr) || (format < 5 && bytes != packed_bytes(format, rank_nr, tgt_nr)))
+	    rank_nr == 0 || tgt_nr > PMAP_TGT_MAX || rank_nr > tgt_nr || bytes < packed_bytes(format, rank_nr, tgt_nr) ||
+	    (format < 5 && bytes != packed_bytes(format, rank_nr, tgt_nr)))
 		return -DER_DF_INVAL;
 	crc_at = (const char *)buf + bytes - sizeof(uint32_t);
 	if (d_crc32c(0, buf, bytes - sizeof(uint32_t)) != pool_get_u32(&crc_at))

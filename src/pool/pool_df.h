@@ -34,7 +34,8 @@ struct pool_hdl_df {
 _Static_assert(sizeof(struct pool_hdl_df) == 24, "stored");
 
 enum pool_record_flag {
-	POOL_RECORD_WITNESSED = 1, /**< All engines report their work in degraded groups, so the entries of the ranks are complete. */
+	POOL_RECORD_WITNESSED =
+		1, /**< All engines report their work in degraded groups, so the entries of the ranks are complete. */
 	POOL_RECORD_OVERTAKEN = 2, /**< The running resync began from too late an epoch, and has to start again. */
 	POOL_RECORD_OVERDUE = 4,   /**< A rebuild has begun, so it does not wait for DAOS_REBUILD_AFTER again. */
 };
@@ -58,4 +59,4 @@ _Static_assert(sizeof(struct pool_record_df) == 16 && sizeof(struct pool_rank_df
 #define POOL_KVS_HDLS   "hdls"
 #define POOL_KEY_LAYOUT "layout"
 #define POOL_KEY_MAP    "map"
-#define POOL_KEY_EPOCH  "epoch"
+#define POOL_KEY_EPOCH   "epoch"

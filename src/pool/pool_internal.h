@@ -35,7 +35,7 @@ struct pool_module {
 	struct pool_destroyed destroyed[64]; /**< the last ones, a ring */
 	uint64_t              destroyed_nr;
 
-	const struct ds_pool_rebuild_ops *rebuild_ops; /**< NULL: the rebuild module is not loaded */
+	const struct ds_pool_rebuild_ops     *rebuild_ops; /**< NULL: the rebuild module is not loaded */
 	const struct ds_pool_obj_ops *_Atomic obj_ops; /**< NULL: the object module is not loaded */
 };
 struct pool_module *pool_module_of(struct engine *eng);

@@ -28,7 +28,8 @@ struct ds_pool {
 		sp_copied_bytes;           /**< to targets of this engine, since they are being filled */
 	_Atomic uint64_t sp_todo_objs;     /**< so many are to be copied; 0: not counted yet */
 	_Atomic bool     sp_shared;        /**< it has several ranks: groups may have members on some of them */
-	_Atomic uint64_t sp_scanned_objs, sp_layout_nr; /**< Objects that its targets have listed for rebuilds, and layouts computed. */
+	_Atomic uint64_t sp_scanned_objs,
+		sp_layout_nr;              /**< Objects that its targets have listed for rebuilds, and layouts computed. */
 	_Atomic bool     sp_degraded;      /**< Some group may lack a member. */
 	_Atomic uint32_t sp_copy_nr;       /**< How often sp_filling has become true. */
 	_Atomic uint32_t sp_round_may_end; /**< Under this version of the map, the driver begins a new round if this one ends. */

@@ -35,15 +35,15 @@ struct pool_svc {
 	void             *ps_cont; /**< the container module's, made by its step_up */
 	d_list_t          ps_running; /**< struct rsvc_op_running */
 	bool               ps_greet;   /**< a rank was restarted: the ULT asks all what they have */
-	bool               ps_woken;   /**< pool_svc_heal() was called during the present step of the rebuild's driver. */
+	bool                   ps_woken;   /**< pool_svc_heal() was called during the present step of the rebuild's driver. */
 	bool               ps_sweep_anew; /**< pool_svc_sweep_anew() */
-	enum pool_rebuild  ps_rebuild;    /**< An administrator's wish, as ps_record has it. */
+	enum pool_rebuild      ps_rebuild;    /**< An administrator's wish, as ps_record has it. */
 	struct pool_record_df *ps_record; /**< As stored (pool_svc_record.h). NULL while not up; changes under the write lock. */
-	uint8_t            ps_slack;      /**< pool_change.slack, as the rebuild last found it. */
-	d_rank_list_t      ps_dying;      /**< Dead ranks whose exclusion waits for ps_grace_ns. */
-	uint64_t           ps_grace_ns;
-	int                ps_rebuild_rc;   /**< An error that the copy keeps running into, or 0. */
-	d_rank_t           ps_rebuild_rank; /**< The rank that reports it. */
+	uint8_t                ps_slack;  /**< pool_change.slack, as the rebuild last found it. */
+	d_rank_list_t          ps_dying;  /**< Dead ranks whose exclusion waits for ps_grace_ns. */
+	uint64_t               ps_grace_ns;
+	int                    ps_rebuild_rc;   /**< An error that the copy keeps running into, or 0. */
+	d_rank_t               ps_rebuild_rank; /**< The rank that reports it. */
 	struct pool_copied ps_copied;
 	d_rank_t           ps_full;          /**< a rank that has no room for what is copied to it; CRT_NO_RANK: none */
 	d_rank_list_t      ps_faulty;        /**< ranks that said they cannot return, because a device is faulty */

@@ -29,7 +29,8 @@ held_lose(struct pool_svc *svc, const struct pool_map *map, d_rank_t rank)
 
 		if (!tgt->held || tgt->fseq == 1)
 			continue;
-		rc = pool_map_exclude(map, &id, 1, PO_COMP_ST_DOWN | PO_ST_LOST | PO_ST_HELD | (tgt->given_up ? PO_ST_GIVEN_UP : 0), &changed);
+		rc = pool_map_exclude(map, &id, 1, PO_COMP_ST_DOWN | PO_ST_LOST | PO_ST_HELD | (tgt->given_up ? PO_ST_GIVEN_UP : 0),
+				      &changed);
 		if (rc == 0)
 			rc = pool_svc_commit(svc, &(struct pool_commit){.version = pool_map_version(map)}, changed);
 		return rc == 0 ? -DER_AGAIN : rc;
@@ -128,7 +129,8 @@ death_apply(struct pool_svc *svc, d_rank_t rank, enum pool_death death, uint32_t
 	if (rc == -DER_RF && any)
 		grace_begin(svc, rank);
 	else if (rc == -DER_RF)
-		D_NOTE("pool " DF_UUID ": rank %u is dead, but stays in the map: %u ranks would have failed, its objects survive %u",
+		D_NOTE("pool " DF_UUID
+		       ": rank %u is dead, but stays in the map: %u ranks would have failed, its objects survive %u",
 		       DP_UUID(svc->ps_rsvc.rs_uuid), rank, failed, redun_fac);
 	return rc;
 }
@@ -140,7 +142,8 @@ pool_svc_rank_died(struct pool_svc *svc, d_rank_t rank, enum pool_death death)
 	bool     changed = false;
 	int      rc;
 
-	if (death != POOL_DEATH_DISKS && svc->ps_map != NULL && pool_rank_counts(svc->ps_map, rank) && !pool_svc_may_exclude(svc, rank))
+	if (death != POOL_DEATH_DISKS && svc->ps_map != NULL && pool_rank_counts(svc->ps_map, rank) &&
+	    !pool_svc_may_exclude(svc, rank))
 		return;
 	do { /* A rank can lose its returning targets first, and its other targets in a second change. */
 		rc = pool_svc_redun_fac(svc, &redun_fac);

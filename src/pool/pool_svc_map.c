@@ -68,7 +68,7 @@ MAY_YIELD int
 pool_svc_redun_fac(struct pool_svc *svc, uint32_t *ret_redun_fac)
 {
 	struct pool_factors facs;
-	int               rc = pool_factors_read(svc, &facs);
+	int                 rc = pool_factors_read(svc, &facs);
 
 	*ret_redun_fac = MAX_OF(facs.pool, facs.highest);
 	return rc;
@@ -186,7 +186,7 @@ MAY_YIELD static int
 change_map(struct pool_op *op, const struct pool_tgt_ids *ids, uint32_t change)
 {
 	const struct pool_map *before = op->svc->ps_map;
-	struct pool_factors      facs;
+	struct pool_factors    facs;
 	struct pool_map       *map;
 	int                    rc = pool_factors_get(op->svc, op->tx, &facs);
 
@@ -231,8 +231,8 @@ accept_tx(struct pool_op *op)
 	int                              rc = ids.v == NULL ? -DER_NOMEM : 0;
 
 	for (uint32_t r = 0; in->ranks != NULL && r < in->ranks->rl_nr && rc == 0; r++) {
-		uint32_t              nr = ids.nr;
-		const d_rank_list_t   one = {.rl_ranks = &in->ranks->rl_ranks[r], .rl_nr = 1};
+		uint32_t                  nr = ids.nr;
+		const d_rank_list_t       one = {.rl_ranks = &in->ranks->rl_ranks[r], .rl_nr = 1};
 		struct pool_map_change_in of_rank = {.ranks = (d_rank_list_t *)&one};
 
 		rc = pool_ids_collect(before, &of_rank, (struct pool_wanted){.status = PO_ST_FAILED, .all = true}, &ids);
@@ -304,8 +304,7 @@ check_cells(struct pool_svc *svc, const struct pool_map_change_in *in)
 	if (in->force || !pool_exclusion_fits(svc->ps_map, in->ranks, UINT32_MAX, &failed) || failed <= pool_svc_failed_nr(svc) ||
 	    !pool_strands_cells(svc, svc->ps_map, failed))
 		return 0;
-	D_ERROR("pool " DF_UUID
-		": erasure-coded objects are degraded, and would be unavailable until two ranks have returned; "
+	D_ERROR("pool " DF_UUID ": erasure-coded objects are degraded, and would be unavailable until two ranks have returned; "
 		"reintegrate the other rank first, or force the exclusion",
 		DP_UUID(in->pool.b));
 	return -DER_RF;
@@ -436,7 +435,8 @@ pool_op_map_change(struct pool_svc *svc, crt_rpc_t *rpc)
 			await_return(svc, in);
 	}
 	D_NOTE("pool " DF_UUID ": %u ranks %s, map version %u", DP_UUID(in->pool.b), in->ranks == NULL ? 0 : in->ranks->rl_nr,
-	       in->change < ARRAY_NR(done) ? done[in->change] : "given up, and the loss of data accepted", pool_map_version(svc->ps_map));
+	       in->change < ARRAY_NR(done) ? done[in->change] : "given up, and the loss of data accepted",
+	       pool_map_version(svc->ps_map));
 	rc = tell(svc, rpc);
 	pool_svc_heal(svc); /* not before: it begins with telling all the same */
 	return rc;

@@ -222,7 +222,8 @@ pool_record_since(const struct pool_svc *svc, const d_rank_list_t *ranks)
 	daos_epoch_t since = pool_record_has(svc, POOL_RECORD_WITNESSED) ? DAOS_EPOCH_MAX : 0;
 
 	for (uint32_t r = 0; r < svc->ps_record->rank_nr; r++)
-		if (d_rank_list_find(ranks, pool_map_domain(svc->ps_map, r)->rank) >= 0 && pool_rank_has(svc->ps_map, r, PO_COMP_ST_DOWN))
+		if (d_rank_list_find(ranks, pool_map_domain(svc->ps_map, r)->rank) >= 0 &&
+		    pool_rank_has(svc->ps_map, r, PO_COMP_ST_DOWN))
 			since = MIN_OF(since, svc->ps_record->ranks[r].since);
 	return since;
 }

@@ -26,8 +26,9 @@ shard_is_foreign(struct ds_pool_child *child, daos_unit_oid_t oid, bool *ret_is)
 	struct dtx_cells cells;
 	int              rc = dtx_group_find(child, oid.id_pub, oid.id_shard, &group);
 
-	*ret_is = rc == 0 && group.full_nr >= MAX_OF(group.data_nr, 1u) && 
-		  (!group.member || (D_PLANTED(D_PLANTED_EMPTIED_FIRST) && (child->spc_pool->sp_tgt_status[child->spc_tgt_idx] & PO_ST_FAILED)));
+	*ret_is = rc == 0 && group.full_nr >= MAX_OF(group.data_nr, 1u) &&
+		  (!group.member ||
+		   (D_PLANTED(D_PLANTED_EMPTIED_FIRST) && (child->spc_pool->sp_tgt_status[child->spc_tgt_idx] & PO_ST_FAILED)));
 	if (rc != 0 || *ret_is || !uoid_has_cells(oid.id_shard))
 		return rc;
 	rc = dtx_cells_find(child, oid, &cells);

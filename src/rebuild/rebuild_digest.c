@@ -58,7 +58,8 @@ static int
 version_cb(const struct vos_iter_entry *ent, void *arg)
 {
 	struct level  *akey = arg;
-	const uint64_t facts[] = {ent->epoch, ent->rsize, ent->code, ent->is_array, ent->death <= akey->digest->param.epoch ? ent->death : 0};
+	const uint64_t facts[] = {ent->epoch, ent->rsize, ent->code, ent->is_array,
+				  ent->death <= akey->digest->param.epoch ? ent->death : 0};
 	uint64_t       hash = XXH3_64bits_withSeed(facts, sizeof(facts), akey->hash);
 
 	akey->digest->sum += hash_with(hash, ent->recx.rx_idx + ent->recx.rx_nr) - hash_with(hash, ent->recx.rx_idx);
@@ -82,8 +83,8 @@ keys_sum(struct digest *digest, const struct level *dkey)
 		if (rc == 0 && level.key.iov_buf != NULL && dkey == NULL)
 			rc = keys_sum(digest, &level);
 		else if (rc == 0 && level.key.iov_buf != NULL)
-			rc = vos_iterate(&digest->param, level.is_array ? VOS_ITER_RECX_ALL : VOS_ITER_SINGLE_ALL, &(daos_anchor_t){0},
-					 version_cb, &level);
+			rc = vos_iterate(&digest->param, level.is_array ? VOS_ITER_RECX_ALL : VOS_ITER_SINGLE_ALL,
+					 &(daos_anchor_t){0}, version_cb, &level);
 		free(level.key.iov_buf);
 	}
 	return rc;
@@ -104,10 +105,10 @@ rebuild_digest_handler(crt_rpc_t *rpc)
 {
 	const struct rebuild_digest_in *in = rpc->cr_input;
 	struct rebuild_digest_out      *out = rpc->cr_output;
-	daos_unit_oid_t                 oid = {.id_pub = {.lo = in->lo, .hi = in->hi}, .id_shard = in->shard, .id_layout_ver = in->layout};
-	struct rebuild_round           *round;
-	struct vos_cont                *vos;
-	int                             rc = rebuild_round_of(rpc, &round);
+	daos_unit_oid_t       oid = {.id_pub = {.lo = in->lo, .hi = in->hi}, .id_shard = in->shard, .id_layout_ver = in->layout};
+	struct rebuild_round *round;
+	struct vos_cont      *vos;
+	int                   rc = rebuild_round_of(rpc, &round);
 
 	if (rc == 0) {
 		rc = vos_cont_open(round->child->spc_vos, in->cont.b, &vos);

@@ -14,7 +14,8 @@ MAY_YIELD static int
 job_in_service(struct ds_pool_child *child, const struct pool_heal_job *job, uint32_t status)
 {
 	int rc = status == PO_COMP_ST_DRAIN && job->what != POOL_HEAL_RECLAIM && job->epoch != POOL_HEAL_NO_DRAIN
-			 ? dtx_drain_check(child) : 0;
+			 ? dtx_drain_check(child)
+			 : 0;
 
 	if (rc == 0 && job->what != POOL_HEAL_RECLAIM)
 		rc = dtx_target_ready(child);
@@ -40,7 +41,9 @@ job_of_child(struct ds_pool_child *child, const struct pool_heal_job *job)
 			return rebuild_pull(child, job->version, job->epoch);
 		return 0;
 	default:
-		return (status & (job->what == POOL_HEAL_RECLAIM ? PO_ST_SERVES : PO_ST_HAS_ALL)) != 0 ? job_in_service(child, job, status) : 0;
+		return (status & (job->what == POOL_HEAL_RECLAIM ? PO_ST_SERVES : PO_ST_HAS_ALL)) != 0
+			       ? job_in_service(child, job, status)
+			       : 0;
 	}
 }
 

@@ -33,8 +33,8 @@ keys_verify(struct rebuild_copy *copy, const struct obj_enum_out *out)
 }
 
 MAY_YIELD int
-rebuild_list_next(struct rebuild_copy *copy, enum obj_opc opc, uint32_t flags, const daos_key_t *dkey,
-	  const daos_key_t *akey, daos_anchor_t *anchor, crt_rpc_t **ret_rpc)
+rebuild_list_next(struct rebuild_copy *copy, enum obj_opc opc, uint32_t flags, const daos_key_t *dkey, const daos_key_t *akey,
+		  daos_anchor_t *anchor, crt_rpc_t **ret_rpc)
 {
 	struct obj_enum_in *in;
 	crt_rpc_t          *rpc;
@@ -82,9 +82,9 @@ rebuild_keys_next(const struct obj_enum_out *out, struct rebuild_keys_at *at, st
 	if (bytes > out->keys.iov_len - at->used || at->epoch_nr + 2 > out->epochs.nr)
 		return false;
 	*ret_key = (struct rebuild_key){.is_array = out->kds.v[at->nr].kd_val_type == DAOS_IOD_ARRAY,
-				    .newest = out->epochs.v[at->epoch_nr],
-				    .punches = &out->epochs.v[at->epoch_nr + 2],
-				    .punch_nr = (uint32_t)out->epochs.v[at->epoch_nr + 1]};
+					.newest = out->epochs.v[at->epoch_nr],
+					.punches = &out->epochs.v[at->epoch_nr + 2],
+					.punch_nr = (uint32_t)out->epochs.v[at->epoch_nr + 1]};
 	if (ret_key->punch_nr > out->epochs.nr - at->epoch_nr - 2)
 		return false;
 	d_iov_set(&ret_key->key, (char *)out->keys.iov_buf + at->used, bytes);

@@ -14,8 +14,11 @@ static const struct crt_proto_rpc rebuild_rpcs[REBUILD_RPC_NR] = {
 	[REBUILD_LIST] = {&rebuild_list_format, rebuild_list_handler, 0},
 	[REBUILD_DIGEST] = {&rebuild_digest_format, rebuild_digest_handler, 0},
 };
-static const struct crt_proto rebuild_proto = {
-	.name = "rebuild", .mod_id = CRT_MOD_REBUILD, .version = REBUILD_PROTO_VERSION, .rpc_nr = REBUILD_RPC_NR, .rpcs = rebuild_rpcs};
+static const struct crt_proto rebuild_proto = {.name = "rebuild",
+					       .mod_id = CRT_MOD_REBUILD,
+					       .version = REBUILD_PROTO_VERSION,
+					       .rpc_nr = REBUILD_RPC_NR,
+					       .rpcs = rebuild_rpcs};
 
 static const struct ds_pool_rebuild_ops pool_ops = {.wake = rebuild_wake, .job = rebuild_job_serve};
 

@@ -155,7 +155,7 @@ digests_compare(struct rebuild_copy *copy, uint32_t source, bool *ret_equal)
 	struct rebuild_digest_in  *in;
 	crt_rpc_t                 *rpc;
 	uint64_t                   own = 0;
-	int                        rc = D_PLANTED(D_PLANTED_COPIED_AGAIN) ? 0 : rebuild_digest(copy->vos, copy->to, copy->epoch, &own);
+	int rc = D_PLANTED(D_PLANTED_COPIED_AGAIN) ? 0 : rebuild_digest(copy->vos, copy->to, copy->epoch, &own);
 
 	*ret_equal = false;
 	if (rc != 0 || own == 0 || (rc = rebuild_request(copy->round, source, REBUILD_DIGEST, &rpc)) != 0)
@@ -224,13 +224,14 @@ mode_of(const struct rebuild_item *item, daos_epoch_t since)
 MAY_YIELD int
 rebuild_item_copy(struct rebuild_round *round, const struct rebuild_item *item)
 {
-	struct rebuild_copy copy = {.round = round,
-				    .source = {round->child, rebuild_member(round, item->entry.source), pool_map_version(round->map)},
-				    .from = item->entry.oid,
-				    .to = item->entry.oid,
-				    .since = round->work.sources[item->entry.source].since,
-				    .epoch = round->epoch};
-	int                 rc = vos_cont_open(round->child->spc_vos, item->entry.cont, &copy.vos);
+	struct rebuild_copy copy = {
+		.round = round,
+		.source = {round->child, rebuild_member(round, item->entry.source), pool_map_version(round->map)},
+		.from = item->entry.oid,
+		.to = item->entry.oid,
+		.since = round->work.sources[item->entry.source].since,
+		.epoch = round->epoch};
+	int rc = vos_cont_open(round->child->spc_vos, item->entry.cont, &copy.vos);
 
 	copy.from.id_shard = item->entry.from;
 	copy.mode = mode_of(item, copy.since);

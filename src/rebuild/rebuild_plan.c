@@ -100,7 +100,8 @@ is_overtaken(const struct rebuild_facts *facts, d_rank_t *room)
 	if (facts->progress == REBUILD_RESTARTED || (facts->record_flags & POOL_RECORD_OVERTAKEN) != 0)
 		return true;
 	for (uint32_t id = 0; id < pool_map_target_nr(facts->map) && facts->wish == POOL_REBUILD_NOT; id++)
-		if (pool_map_target(facts->map, id)->status == PO_COMP_ST_DOWN && pool_target_moves(pool_map_target(facts->map, id)))
+		if (pool_map_target(facts->map, id)->status == PO_COMP_ST_DOWN &&
+		    pool_target_moves(pool_map_target(facts->map, id)))
 			return true;
 	if ((migrates || !is_strictly_ordered(facts)) && returning_ranks(facts, PO_COMP_ST_DOWN, false, room).rl_nr > 0)
 		return true;
@@ -145,10 +146,12 @@ is_due(const struct rebuild_facts *facts)
 				continue;
 			/* A new leader cannot tell how long a rank has been away, but knows which rank failed first. */
 			if (!tgt->held && away_ns < MIN_OF(facts->after_ns, RESTART_NS) &&
-			    ((facts->record_flags & POOL_RECORD_OVERDUE) == 0 || pool_map_nodes_with(facts->map, PO_COMP_ST_DOWN) > 1))
+			    ((facts->record_flags & POOL_RECORD_OVERDUE) == 0 ||
+			     pool_map_nodes_with(facts->map, PO_COMP_ST_DOWN) > 1))
 				return false;
 			due = due || tgt->given_up ||
-			      (automatic && (tgt->held || away_ns >= facts->after_ns || (facts->record_flags & POOL_RECORD_OVERDUE) != 0));
+			      (automatic &&
+			       (tgt->held || away_ns >= facts->after_ns || (facts->record_flags & POOL_RECORD_OVERDUE) != 0));
 		}
 	}
 	return due;
@@ -181,9 +184,10 @@ static struct rebuild_action
 idle_next(const struct rebuild_facts *facts, d_rank_t *room)
 {
 	const struct pool_map *map = facts->map;
-	struct rebuild_action  action = {
-		 .verb = REBUILD_RESYNC, .ranks = returning_ranks(facts, PO_COMP_ST_DOWN, true, room), .per_group = is_per_group(facts)};
-	uint32_t movable;
+	struct rebuild_action  action = {.verb = REBUILD_RESYNC,
+					 .ranks = returning_ranks(facts, PO_COMP_ST_DOWN, true, room),
+					 .per_group = is_per_group(facts)};
+	uint32_t               movable;
 
 	if (action.ranks.rl_nr > 0)
 		return action;
@@ -191,11 +195,13 @@ idle_next(const struct rebuild_facts *facts, d_rank_t *room)
 	action.ranks = returning_ranks(facts, PO_COMP_ST_DOWNOUT, true, room);
 	movable = pool_lost_sizes(map, pool_rebuild_factor(map, facts->factors.pool, facts->factors.highest), &action.ranks);
 	action.lost = is_due(facts) && !is_strictly_ordered(facts) ? movable : 0;
-	if (anything_moves(facts, &action) && (action.lost != 0 || action.ranks.rl_nr > 0 || pool_map_count(map, PO_COMP_ST_DOWN) == 0))
+	if (anything_moves(facts, &action) &&
+	    (action.lost != 0 || action.ranks.rl_nr > 0 || pool_map_count(map, PO_COMP_ST_DOWN) == 0))
 		return action;
 	if (pool_map_wants_sync(map)) /* A migration does that too. */
 		return (struct rebuild_action){.verb = REBUILD_RESYNC, .per_group = true};
-	if (facts->litter == REBUILD_OLD_PLACES || (facts->litter == REBUILD_PARTIAL_COPIES && (movable == 0 || facts->wish == POOL_REBUILD_NOT)))
+	if (facts->litter == REBUILD_OLD_PLACES ||
+	    (facts->litter == REBUILD_PARTIAL_COPIES && (movable == 0 || facts->wish == POOL_REBUILD_NOT)))
 		return (struct rebuild_action){.verb = REBUILD_CLEAN};
 	return (struct rebuild_action){.verb = movable != 0 || may_change_by_itself(map) ? REBUILD_WAIT : REBUILD_REST};
 }

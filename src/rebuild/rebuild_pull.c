@@ -33,8 +33,8 @@ failure_note(struct pull *pull, const struct rebuild_item *item, int rc)
 	pull->failure_nr += rc == -DER_NOSPACE ? FAILURE_NR_MAX : 1;
 	if (pull->rc == 0 || pull->rc == -DER_AGAIN || rc == -DER_NOSPACE)
 		pull->rc = rc;
-	D_INFO("pool " DF_UUID ": target %u could not copy object " DF_UOID " of container " DF_UUID " from target %u of rank %u: " DF_RC
-	       "; it tries again",
+	D_INFO("pool " DF_UUID ": target %u could not copy object " DF_UOID " of container " DF_UUID
+	       " from target %u of rank %u: " DF_RC "; it tries again",
 	       DP_UUID(pull->round->child->spc_pool->sp_uuid), pull->round->child->spc_tgt_idx, DP_UOID(item->entry.oid),
 	       DP_UUID(item->entry.cont), source->tgt_idx, source->rank, DP_RC(rc));
 }
@@ -94,7 +94,8 @@ merged_copy(struct rebuild_round *round, uint32_t id, const uuid_t cont, struct 
 
 	if (rc == 0)
 		rc = vos_cont_set_merged(vos, epoch);
-	while (rc == -DER_BUSY && !rebuild_round_is_over(round) && dtx_pause(round->child, PAUSE_NS)) /* An old write is being ended. */
+	while (rc == -DER_BUSY && !rebuild_round_is_over(round) &&
+	       dtx_pause(round->child, PAUSE_NS)) /* An old write is being ended. */
 		rc = vos_cont_set_merged(vos, epoch);
 	if (rc == 0)
 		rc = vos_cont_wait_durable(vos);
@@ -135,8 +136,9 @@ rebuild_pull(struct ds_pool_child *child, uint32_t version, daos_epoch_t epoch)
 		return rc;
 	rc = round_pull(round, since);
 	if (rc == 0 && round->work.list.items.nr > 0)
-		D_NOTE("pool " DF_UUID ": target %u has everything again, %zu objects were copied%s", DP_UUID(child->spc_pool->sp_uuid),
-		       child->spc_tgt_idx, round->work.list.items.nr, since == 0 ? " or compared" : ", those that changed while it was away");
+		D_NOTE("pool " DF_UUID ": target %u has everything again, %zu objects were copied%s",
+		       DP_UUID(child->spc_pool->sp_uuid), child->spc_tgt_idx, round->work.list.items.nr,
+		       since == 0 ? " or compared" : ", those that changed while it was away");
 	else if (rc != 0)
 		D_INFO("pool " DF_UUID ": target %u has not copied everything yet: " DF_RC, DP_UUID(child->spc_pool->sp_uuid),
 		       child->spc_tgt_idx, DP_RC(rc));

@@ -8,11 +8,11 @@
 #include "rebuild/rebuild_svc.h"
 
 #define JOB_TIMEOUT_S   5
-#define PROBE_TIMEOUT_S 1                    /**< A silent rank delays the driver by this time, each time that it is probed. */
-#define START_WAIT_NS   (20 * NSEC_PER_SEC)  /**< A rank that has not joined the system by then counts as dead. */
-#define READY_WAIT_NS   (10 * NSEC_PER_SEC)  /**< So long a returning rank that cannot start its job holds up the others. */
+#define PROBE_TIMEOUT_S 1                   /**< A silent rank delays the driver by this time, each time that it is probed. */
+#define START_WAIT_NS   (20 * NSEC_PER_SEC) /**< A rank that has not joined the system by then counts as dead. */
+#define READY_WAIT_NS   (10 * NSEC_PER_SEC) /**< So long a returning rank that cannot start its job holds up the others. */
 #define SHUN_NS_MAX     (30 * NSEC_PER_SEC)
-#define RETIRED_NS      (5 * NSEC_PER_SEC)   /**< Ranks whose data has moved away are probed at this interval. */
+#define RETIRED_NS      (5 * NSEC_PER_SEC) /**< Ranks whose data has moved away are probed at this interval. */
 
 static uint32_t
 index_of(const struct rebuild_driver *driver, d_rank_t rank)
@@ -41,8 +41,8 @@ job_answered(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 		engine->is_old = engine->rc != 0;
 		engine->rc = 0;
 	}
-	if ((cast->in.what == POOL_HEAL_FILL || cast->in.what == POOL_HEAL_ROUND) && out != NULL &&
-	    engine->rc != -DER_AGAIN && engine->rc != -DER_UNINIT)
+	if ((cast->in.what == POOL_HEAL_FILL || cast->in.what == POOL_HEAL_ROUND) && out != NULL && engine->rc != -DER_AGAIN &&
+	    engine->rc != -DER_UNINIT)
 		engine->copied = (struct pool_copied){.objs = out->objs, .recs = out->recs, .bytes = out->bytes, .todo = out->todo};
 	D_DEBUG("pool " DF_UUID ": job %u on rank %u, map version %u: " DF_RC, DP_UUID(cast->in.pool.b), cast->in.what, rank,
 		cast->in.version, DP_RC(engine->rc));
@@ -247,8 +247,8 @@ rank_remake(struct rebuild_driver *driver, uint32_t idx)
 		       DP_UUID(driver->pool), dom->rank);
 		driver->probed_ns = 0;
 	} else {
-		D_WARN("pool " DF_UUID ": rank %u has lost its disks, and new shards cannot be created: " DF_RC, DP_UUID(driver->pool),
-		       dom->rank, DP_RC(rc));
+		D_WARN("pool " DF_UUID ": rank %u has lost its disks, and new shards cannot be created: " DF_RC,
+		       DP_UUID(driver->pool), dom->rank, DP_RC(rc));
 		rank_shun(driver, idx);
 	}
 }
@@ -353,10 +353,11 @@ MAY_YIELD int
 rebuild_ready_returning(struct rebuild_driver *driver, const d_rank_list_t *ranks, daos_epoch_t since)
 {
 	bool any_old = false;
-	int  rc = pool_map_count(driver->map, PO_COMP_ST_NEW) == 0 ? 0 : rebuild_ask_all(driver, PO_COMP_ST_NEW, POOL_HEAL_PROBE, 0);
+	int rc = pool_map_count(driver->map, PO_COMP_ST_NEW) == 0 ? 0 : rebuild_ask_all(driver, PO_COMP_ST_NEW, POOL_HEAL_PROBE, 0);
 
 	for (uint32_t r = 0; r < driver->rank_nr; r++)
-		if (pool_rank_has(driver->map, r, PO_COMP_ST_NEW) || d_rank_list_find(ranks, pool_map_domain(driver->map, r)->rank) >= 0)
+		if (pool_rank_has(driver->map, r, PO_COMP_ST_NEW) ||
+		    d_rank_list_find(ranks, pool_map_domain(driver->map, r)->rank) >= 0)
 			any_old = any_old || driver->engines[r].is_old;
 	if (any_old && pool_record_has(driver->svc, POOL_RECORD_WITNESSED)) {
 		(void)!pool_record_witnessed(driver->svc, false);

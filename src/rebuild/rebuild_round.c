@@ -132,7 +132,8 @@ rebuild_round_get(struct ds_pool_child *child, uint32_t version, daos_epoch_t ep
 
 	if (map == NULL || pool_map_version(map) < version)
 		ds_pool_behind(child->spc_pool);
-	if (map == NULL || pool_map_version(map) != version || !pool_map_is_copying(map) || ds_pool_round_has_ended(child->spc_pool))
+	if (map == NULL || pool_map_version(map) != version || !pool_map_is_copying(map) ||
+	    ds_pool_round_has_ended(child->spc_pool))
 		rc = -DER_AGAIN;
 	d_list_for_each(round, (d_list_t *)dss_module_tls(&rebuild_module_key), link) {
 		if (rc != 0 || round->child != child || rebuild_round_is_over(round))

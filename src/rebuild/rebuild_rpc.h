@@ -18,8 +18,8 @@ struct rebuild_entry {
 	uint32_t        source;   /**< The source's ID in the pool map. */
 	uint32_t        punch_nr; /**< Of the object. */
 	uint16_t        spare_nr; /**< The group survives so many further failures. */
-	uint16_t        is_own;   /**< The entry describes a shard that the receiving target has. It is sent only to that target itself. */
-	uint64_t        newest;   /**< The epoch of the object's newest change. */
+	uint16_t is_own; /**< The entry describes a shard that the receiving target has. It is sent only to that target itself. */
+	uint64_t newest; /**< The epoch of the object's newest change. */
 };
 _Static_assert(sizeof(struct rebuild_entry) == 64, "sent");
 

@@ -86,8 +86,8 @@ cells_judge(struct judged *judged, const struct pl_layout *lo, uint32_t first)
 }
 
 int
-rebuild_shard_judge(const struct rebuild_round *round, const struct pl_layout *lo, struct rebuild_entry entry, const uint64_t *punches,
-		    uint32_t to, struct rebuild_list *list)
+rebuild_shard_judge(const struct rebuild_round *round, const struct pl_layout *lo, struct rebuild_entry entry,
+		    const uint64_t *punches, uint32_t to, struct rebuild_list *list)
 {
 	struct judged judged = {.round = round, .entry = entry, .punches = punches, .to = to, .list = list};
 	uint32_t      grp = uoid_grp(entry.oid.id_shard);
@@ -96,7 +96,8 @@ rebuild_shard_judge(const struct rebuild_round *round, const struct pl_layout *l
 	if (grp >= lo->grp_nr || (has_cells && (lo->data_nr == 0 || uoid_slot(entry.oid.id_shard) >= lo->grp_size)))
 		return 0;
 	judged.leader = pl_group_leader(lo, grp);
-	if (judged.leader == NULL || (pl_group_state(lo, grp) != PL_GROUP_ACTIVE && (has_cells || pool_map_has_history(round->map))))
+	if (judged.leader == NULL ||
+	    (pl_group_state(lo, grp) != PL_GROUP_ACTIVE && (has_cells || pool_map_has_history(round->map))))
 		return 0;
 	judged.entry.from = entry.oid.id_shard;
 	judged.is_pattern = judged.leader->tgt_id == entry.source;
@@ -152,8 +153,8 @@ batch_judge(struct scanner *scanner)
 			round->child->spc_pool->sp_layout_nr++;
 		}
 		if (rc == 0)
-			rc = rebuild_shard_judge(round, lo, *entry, entry->punch_nr == 0 ? NULL : punches + items[i].punch_at, UINT32_MAX,
-						 &round->scan.list);
+			rc = rebuild_shard_judge(round, lo, *entry, entry->punch_nr == 0 ? NULL : punches + items[i].punch_at,
+						 UINT32_MAX, &round->scan.list);
 	}
 	free(lo);
 	return rc;

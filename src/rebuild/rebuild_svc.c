@@ -19,8 +19,8 @@
 #include "placement/pl_class.h"
 #include "platform/platform.h"
 
-#define FULL_PAUSE_NS  (10 * NSEC_PER_SEC) /**< Between two rounds that run out of space. */
-#define FAILURE_NR_LOUD 3u                 /**< After so many failures in a row, the pool's status shows the error. */
+#define FULL_PAUSE_NS   (10 * NSEC_PER_SEC) /**< Between two rounds that run out of space. */
+#define FAILURE_NR_LOUD 3u                  /**< After so many failures in a row, the pool's status shows the error. */
 
 /* ---- actions ---- */
 
@@ -77,7 +77,8 @@ copy_begin(struct rebuild_driver *driver, const struct rebuild_action *action)
 		D_NOTE("pool " DF_UUID ": rank %u is back and is being reintegrated, map version %u", DP_UUID(driver->pool),
 		       action->ranks.rl_ranks[i], pool_map_version(driver->svc->ps_map));
 	if (action->ranks.rl_nr == 0)
-		D_NOTE("pool " DF_UUID ": rebuild started, map version %u", DP_UUID(driver->pool), pool_map_version(driver->svc->ps_map));
+		D_NOTE("pool " DF_UUID ": rebuild started, map version %u", DP_UUID(driver->pool),
+		       pool_map_version(driver->svc->ps_map));
 	return 0;
 }
 
@@ -190,7 +191,8 @@ copy_end(struct rebuild_driver *driver, bool is_complete)
 			D_NOTE("pool " DF_UUID ": rank %u is in service, map version %u", DP_UUID(driver->pool),
 			       pool_map_domain(map, r)->rank, version);
 	if (pool_map_moves(map))
-		D_NOTE("pool " DF_UUID ": rebuild %s, map version %u", DP_UUID(driver->pool), is_complete ? "completed" : "aborted", version);
+		D_NOTE("pool " DF_UUID ": rebuild %s, map version %u", DP_UUID(driver->pool), is_complete ? "completed" : "aborted",
+		       version);
 	if (is_complete && pool_map_moves(map))
 		driver->litter = REBUILD_OLD_PLACES;
 	else if (pool_map_stirred(map) != 0) /* A returning rank has missed the cleaning after a migration. */

@@ -12,15 +12,15 @@
 
 /** What the driver has heard from one engine. */
 struct rebuild_engine {
-	int                rc;     /**< The result of the last job that it was asked for. */
-	struct pool_copied copied; /**< In the present round. */
-	bool               is_old; /**< It runs release 3480b63. */
-	uint32_t           failure_nr;   /**< Attempts in a row, to return or to copy, that have failed. */
-	uint64_t           asked_ns;     /**< When it was first asked to get ready for its return. 0: it is not getting ready. */
-	uint64_t           shunned_ns;   /**< It gets no further attempt to return before then. */
+	int                rc;            /**< The result of the last job that it was asked for. */
+	struct pool_copied copied;        /**< In the present round. */
+	bool               is_old;        /**< It runs release 3480b63. */
+	uint32_t           failure_nr;    /**< Attempts in a row, to return or to copy, that have failed. */
+	uint64_t           asked_ns;      /**< When it was first asked to get ready for its return. 0: it is not getting ready. */
+	uint64_t           shunned_ns;    /**< It gets no further attempt to return before then. */
 	uint32_t           ready_version; /**< Under this version of the map, its excluded targets have got ready to return, */
 	daos_epoch_t       ready_since;   /**< from this epoch on. */
-	uint32_t           lost_version; /**< With this version, the map recorded that its disks are empty. */
+	uint32_t           lost_version;  /**< With this version, the map recorded that its disks are empty. */
 };
 
 struct rebuild_driver {

@@ -16,8 +16,8 @@ int rebuild_array_add(struct rebuild_array *array, const void *element, size_t b
 struct rebuild_item {
 	struct rebuild_entry entry;
 	uint32_t             to; /**< In a scan: the ID of the target that needs it. */
-	uint32_t             own_nr; /**< In a work list: the local shard exists, with own_nr - 1 punches from `own_at` on. 0: it does not. */
-	size_t               punch_at, own_at;
+	uint32_t own_nr; /**< In a work list: the local shard exists, with own_nr - 1 punches from `own_at` on. 0: it does not. */
+	size_t   punch_at, own_at;
 	enum rebuild_item_state { REBUILD_ITEM_NEW, REBUILD_ITEM_FAILED, REBUILD_ITEM_DONE } state;
 };
 struct rebuild_list {
@@ -25,7 +25,7 @@ struct rebuild_list {
 	struct rebuild_array punches; /**< Of daos_epoch_t. */
 };
 /** Appends an item with the entry->punch_nr epochs at @punches. */
-int  rebuild_list_add(struct rebuild_list *list, const struct rebuild_entry *entry, uint32_t to, const uint64_t *punches) MUST_CHECK;
+int rebuild_list_add(struct rebuild_list *list, const struct rebuild_entry *entry, uint32_t to, const uint64_t *punches) MUST_CHECK;
 void rebuild_list_fini(struct rebuild_list *list);
 
 enum rebuild_scan_state { REBUILD_SCAN_NONE, REBUILD_SCAN_RUNNING, REBUILD_SCAN_DONE };
@@ -45,7 +45,7 @@ struct rebuild_source {
 		REBUILD_SOURCE_READY, /**< Its containers and the IDs of its writes are here too. */
 	} state;
 	bool         is_old; /**< It runs release 3480b63, which does not know the requests of this module. */
-	daos_epoch_t since; /**< The copy leaves out older versions. 0: it compares everything. */
+	daos_epoch_t since;  /**< The copy leaves out older versions. 0: it compares everything. */
 };
 /** What this target has to copy. It outlasts a job that fails, so the next attempt does only the rest. */
 struct rebuild_work {
@@ -75,7 +75,8 @@ struct rebuild_round {
 /* rebuild_round.c */
 extern struct dss_module_key rebuild_module_key;
 /** Finds or begins the round. Errors: AGAIN the map differs, or the round is over | NOMEM */
-int  rebuild_round_get(struct ds_pool_child *child, uint32_t version, daos_epoch_t epoch, struct rebuild_round **ret_round) MUST_CHECK;
+int  rebuild_round_get(struct ds_pool_child *child, uint32_t version, daos_epoch_t epoch,
+		       struct rebuild_round **ret_round) MUST_CHECK;
 void rebuild_round_put(struct rebuild_round *round);
 /** The same for a request of another target. */
 int  rebuild_round_of(crt_rpc_t *rpc, struct rebuild_round **ret_round) MUST_CHECK;

@@ -55,9 +55,9 @@ cells_leave(const struct rebuild_copy *copy, const struct vos_wanted *w)
 MAY_YIELD static int
 piece_copy(struct rebuild_copy *copy, const struct vos_wanted *w, bool least)
 {
-	uint64_t        bytes = obj_wanted_bytes(w);
-	void           *buf;
-	int             rc;
+	uint64_t bytes = obj_wanted_bytes(w);
+	void    *buf;
+	int      rc;
 
 	if (bytes == 0)
 		return value_store(copy, w, 0, NULL);
@@ -155,8 +155,8 @@ is_punched_at(const struct rebuild_punches *punches, daos_epoch_t epoch)
 MAY_YIELD static int
 value_copy(struct rebuild_copy *copy, const struct rebuild_punches *punches, struct vos_wanted w, uint32_t code)
 {
-	bool            shows = true;
-	int             rc = 0;
+	bool shows = true;
+	int  rc = 0;
 
 	w.oid = copy->from;
 	if (w.iod.iod_size != 0 && is_punched_at(punches, w.epoch))
@@ -330,7 +330,8 @@ entry_copy(struct akey_copy *akey, const struct obj_enum_out *out, uint32_t idx,
 
 	if (!D_PLANTED(D_PLANTED_COPIED_AGAIN) && gap_find(&akey->own, &version, version.recx.rx_idx).rx_nr == 0)
 		return 0;
-	if (has_parcels(akey->copy, akey->copy->to) && wanted.iod.iod_recxs != NULL && !is_punched_at(&akey->punches, version.epoch))
+	if (has_parcels(akey->copy, akey->copy->to) && wanted.iod.iod_recxs != NULL &&
+	    !is_punched_at(&akey->punches, version.epoch))
 		nr = parcels_adjoining(out, idx);
 	rc = nr > 1 ? parcels_copy(akey->copy, wanted, &out->recxs.v[idx], nr) : -DER_CSUM;
 	if (rc == 0)
@@ -429,13 +430,16 @@ other_kind_remove(struct akey_copy *akey, bool is_array)
 }
 
 MAY_YIELD int
-rebuild_akey_copy(struct rebuild_copy *copy, const daos_key_t *dkey, const struct rebuild_key *key, const struct rebuild_punches *above)
+rebuild_akey_copy(struct rebuild_copy *copy, const daos_key_t *dkey, const struct rebuild_key *key,
+		  const struct rebuild_punches *above)
 {
-	struct akey_copy akey = {.copy = copy, .punches = {above, key->punches, key->punch_nr}, .wanted = {.cont = copy->cont, .dkey = *dkey}};
-	daos_anchor_t    anchor = {0};
-	int              rc = 0;
+	struct akey_copy akey = {
+		.copy = copy, .punches = {above, key->punches, key->punch_nr}, .wanted = {.cont = copy->cont, .dkey = *dkey}};
+	daos_anchor_t anchor = {0};
+	int           rc = 0;
 
-	akey.wanted.iod = (daos_iod_t){.iod_name = key->key, .iod_type = key->is_array ? DAOS_IOD_ARRAY : DAOS_IOD_SINGLE, .iod_nr = 1};
+	akey.wanted.iod =
+		(daos_iod_t){.iod_name = key->key, .iod_type = key->is_array ? DAOS_IOD_ARRAY : DAOS_IOD_SINGLE, .iod_nr = 1};
 	if (copy->mode != REBUILD_FRESH)
 		rc = own_list(&akey, key->is_array, &akey.own);
 	if (rc == 0 && copy->mode == REBUILD_COMPARE && akey.own.nr == 0)
@@ -446,8 +450,8 @@ rebuild_akey_copy(struct rebuild_copy *copy, const daos_key_t *dkey, const struc
 	while (rc == 0 && anchor.da_type != DAOS_ANCHOR_TYPE_EOF) {
 		crt_rpc_t *rpc;
 
-		rc = rebuild_list_next(copy, key->is_array ? OBJ_OPC_ENUM_RECX : OBJ_OPC_ENUM, key->is_array ? OBJ_RF_REVERSE : OBJ_RF_SINGLES,
-				       dkey, &key->key, &anchor, &rpc);
+		rc = rebuild_list_next(copy, key->is_array ? OBJ_OPC_ENUM_RECX : OBJ_OPC_ENUM,
+				       key->is_array ? OBJ_RF_REVERSE : OBJ_RF_SINGLES, dkey, &key->key, &anchor, &rpc);
 		if (rc == 0) {
 			rc = page_copy(&akey, rpc->cr_output);
 			crt_req_decref(rpc);

@@ -44,7 +44,8 @@ page_take(struct rebuild_round *round, uint32_t id, const struct rebuild_list_ou
 		if (entry.punch_nr > out->punches.nr - punch_at || entry.source >= pool_map_target_nr(round->map) ||
 		    (entry.is_own ? id != round->self : entry.source != id))
 			return -DER_PROTO;
-		rc = rebuild_list_add(&round->work.list, &entry, round->self, entry.punch_nr == 0 ? NULL : out->punches.v + punch_at);
+		rc = rebuild_list_add(&round->work.list, &entry, round->self,
+				      entry.punch_nr == 0 ? NULL : out->punches.v + punch_at);
 		punch_at += entry.punch_nr;
 	}
 	return rc;
@@ -200,10 +201,11 @@ old_object_add(struct rebuild_round *round, uint32_t id, const uuid_t cont, cons
 MAY_YIELD static int
 old_objects_list(struct rebuild_round *round, uint32_t id, const uuid_t cont)
 {
-	struct rebuild_copy copy = {
-		.round = round, .source = {round->child, rebuild_member(round, id), pool_map_version(round->map)}, .epoch = round->epoch};
-	daos_anchor_t anchor = {0};
-	int           rc = 0;
+	struct rebuild_copy copy = {.round = round,
+				    .source = {round->child, rebuild_member(round, id), pool_map_version(round->map)},
+				    .epoch = round->epoch};
+	daos_anchor_t       anchor = {0};
+	int                 rc = 0;
 
 	uuid_copy(copy.cont, cont);
 	while (rc == 0 && anchor.da_type != DAOS_ANCHOR_TYPE_EOF) {
@@ -225,7 +227,7 @@ MAY_YIELD static int
 cont_prepare(struct rebuild_round *round, uint32_t id, const uuid_t cont, struct vos_cont *vos)
 {
 	struct dtx_member source = rebuild_member(round, id);
-	int               rc = dtx_ids_copy(round->child, &source, vos, cont); /* The source settles its writes before it replies. */
+	int rc = dtx_ids_copy(round->child, &source, vos, cont); /* The source settles its writes before it replies. */
 
 	return rc == 0 && round->work.sources[id].is_old ? old_objects_list(round, id, cont) : rc;
 }

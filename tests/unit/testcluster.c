@@ -60,9 +60,9 @@ struct testcluster {
 	d_iov_t               cred; /**< of client_attr */
 };
 
-static const struct dss_module *const tc_server_modules[] = {
-	&dss_module_rdb, &dss_module_rsvc, &dss_module_mgmt, &dss_module_pool,
-	&dss_module_cont, &dss_module_dtx, &dss_module_obj, &dss_module_rebuild, NULL};
+static const struct dss_module *const tc_server_modules[] = {&dss_module_rdb,  &dss_module_rsvc,    &dss_module_mgmt,
+							     &dss_module_pool, &dss_module_cont,    &dss_module_dtx,
+							     &dss_module_obj,  &dss_module_rebuild, NULL};
 static const struct dc_module *const tc_client_modules[] = {&dc_pool_module, &dc_cont_module, &dc_obj_module};
 
 /* ---- the control plane's part ---- */

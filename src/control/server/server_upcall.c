@@ -296,14 +296,14 @@ static const struct {
 	int   module, method;
 	void (*run)(struct server *srv, struct drpc_request *req);
 } upcalls[] = {
-    {DRPC_MODULE_SRV, DRPC_METHOD_SRV_NOTIFY_READY, on_ready},
-    {DRPC_MODULE_SRV, DRPC_METHOD_SRV_GET_POOL_SVC, on_pool_svc},
-    {DRPC_MODULE_SRV, DRPC_METHOD_SRV_POOL_FIND_BYLABEL, on_pool_label},
-    {DRPC_MODULE_SRV, DRPC_METHOD_SRV_LIST_POOLS, on_list_pools},
-    {DRPC_MODULE_SRV, DRPC_METHOD_SRV_POOL_SVC_CLAIM, on_svc_claim},
-    {DRPC_MODULE_SRV, DRPC_METHOD_SRV_CLUSTER_EVENT, on_event},
-    {DRPC_MODULE_SEC, DRPC_METHOD_SEC_VALIDATE_CREDS, on_validate},
-    {DRPC_MODULE_SEC, DRPC_METHOD_SEC_ENGINE_CREDS, on_engine_creds},
+	{DRPC_MODULE_SRV, DRPC_METHOD_SRV_NOTIFY_READY, on_ready},
+	{DRPC_MODULE_SRV, DRPC_METHOD_SRV_GET_POOL_SVC, on_pool_svc},
+	{DRPC_MODULE_SRV, DRPC_METHOD_SRV_POOL_FIND_BYLABEL, on_pool_label},
+	{DRPC_MODULE_SRV, DRPC_METHOD_SRV_LIST_POOLS, on_list_pools},
+	{DRPC_MODULE_SRV, DRPC_METHOD_SRV_POOL_SVC_CLAIM, on_svc_claim},
+	{DRPC_MODULE_SRV, DRPC_METHOD_SRV_CLUSTER_EVENT, on_event},
+	{DRPC_MODULE_SEC, DRPC_METHOD_SEC_VALIDATE_CREDS, on_validate},
+	{DRPC_MODULE_SEC, DRPC_METHOD_SEC_ENGINE_CREDS, on_engine_creds},
 };
 
 static void

@@ -382,14 +382,10 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_lease),
-		cmocka_unit_test(test_cut_off),
-		cmocka_unit_test(test_excluded),
-		cmocka_unit_test(test_hold_after_start),
-		cmocka_unit_test(test_return),
-		cmocka_unit_test(test_state_while_filled),
-		cmocka_unit_test(test_copies),
-		cmocka_unit_test(test_groups),
+		cmocka_unit_test(test_lease),    cmocka_unit_test(test_cut_off),
+		cmocka_unit_test(test_excluded), cmocka_unit_test(test_hold_after_start),
+		cmocka_unit_test(test_return),   cmocka_unit_test(test_state_while_filled),
+		cmocka_unit_test(test_copies),   cmocka_unit_test(test_groups),
 	};
 
 	return cmocka_run_group_tests_name("dtx/fill", tests, NULL, NULL);

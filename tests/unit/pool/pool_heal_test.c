@@ -276,7 +276,8 @@ run_reports_decide_what_is_copied(void)
 	while (status_of(1) != PO_COMP_ST_UP)
 		ult_sleep_ns(NSEC_PER_MSEC);
 	assert_int_equal(sw.ranks[1].since, is_old ? 0 : 700);
-	assert_int_equal(witness(0, POOL_USE_SETTLE, 600), 0); /* An old write is committed during the resync, which starts again. */
+	assert_int_equal(witness(0, POOL_USE_SETTLE, 600),
+			 0); /* An old write is committed during the resync, which starts again. */
 	ult_sleep_ns(60 * NSEC_PER_SEC);
 	assert_int_equal(sw.ranks[1].since, is_old ? 0 : 600);
 	assert_all_in();

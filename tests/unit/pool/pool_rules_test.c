@@ -116,11 +116,9 @@ exclusion(void **state)
 		uint32_t    id;
 		const char *after;
 	} rows[] = {
-		{"II II II", 2, "II DI II"},
-		{"UU II II", 2, "DD DI II"}, /* the copy may have been on its way */
-		{"UU II II", 0, "DD II II"}, /* Every exclusion cancels the copy. */
-		{"UU DI II", 2, "DD DI II"},
-		{"UU NI II", 2, "DD DI II"},
+		{"II II II", 2, "II DI II"}, {"UU II II", 2, "DD DI II"}, /* the copy may have been on its way */
+		{"UU II II", 0, "DD II II"},                              /* Every exclusion cancels the copy. */
+		{"UU DI II", 2, "DD DI II"}, {"UU NI II", 2, "DD DI II"},
 	};
 
 	(void)state;
@@ -245,12 +243,9 @@ resyncs(void **state)
 		const char *map, *ranks;
 		const char *during, *completed;
 	} rows[] = {
-		{"DD II II", "0", "UU II II", "II II II"},
-		{"DD II DD", "0", "UU II DD", "II II DD"},
-		{"DD II DD", "02", "UU II UU", "II II II"},
-		{"ID DI II", "01", "IU UI II", "II II II"},
-		{"HD II II", "0", "HU II II", "HI II II"},
-		{"DO DD II", "0", "UO DD II", "IO DD II"},
+		{"DD II II", "0", "UU II II", "II II II"},  {"DD II DD", "0", "UU II DD", "II II DD"},
+		{"DD II DD", "02", "UU II UU", "II II II"}, {"ID DI II", "01", "IU UI II", "II II II"},
+		{"HD II II", "0", "HU II II", "HI II II"},  {"DO DD II", "0", "UO DD II", "IO DD II"},
 	};
 
 	for (size_t i = 0; i < ARRAY_NR(rows); i++) {
@@ -276,12 +271,8 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(how_many_nodes_have_failed),
-		cmocka_unit_test(exclusion),
-		cmocka_unit_test(requests),
-		cmocka_unit_test(targets_that_are_asked_for),
-		cmocka_unit_test(targets_in_a_state),
-		cmocka_unit_test(resyncs),
+		cmocka_unit_test(how_many_nodes_have_failed), cmocka_unit_test(exclusion),          cmocka_unit_test(requests),
+		cmocka_unit_test(targets_that_are_asked_for), cmocka_unit_test(targets_in_a_state), cmocka_unit_test(resyncs),
 	};
 
 	return cmocka_run_group_tests_name("pool rules", tests, NULL, NULL);

@@ -26,8 +26,8 @@ struct row {
 	const char           *present, *doubtful; /**< The ranks that answer, as digits. */
 	bool                  migrates;           /**< The data of the ranks D and H is moving. */
 	bool                  has_history;
-	uint32_t              away_s;      /**< So long the ranks have been DOWN. */
-	uint32_t              last_away_s; /**< The same for the last rank of the map, if this is not 0. */
+	uint32_t              away_s;                      /**< So long the ranks have been DOWN. */
+	uint32_t              last_away_s;                 /**< The same for the last rank of the map, if this is not 0. */
 	bool                  no_redundancy, two_failures; /**< The rd_fac is 0 or 2. */
 	bool                  old_engines;
 	uint32_t              flags;  /**< enum pool_record_flag */
@@ -128,19 +128,19 @@ row_holds(const struct row *row)
 	uint32_t              rd_fac = row->no_redundancy ? 0 : 1u + row->two_failures;
 	struct pool_map      *map = map_of(row);
 	struct rebuild_rank   ranks[RANK_NR_MAX];
-	struct rebuild_facts  facts = {
-		 .map = map,
-		 .ranks = ranks,
-		 .factors = {rd_fac, rd_fac, rd_fac},
-		 .slack = POOL_SLACK_ANY,
-		 .record_flags = row->flags | (row->old_engines ? 0 : POOL_RECORD_WITNESSED),
-		 .wish = row->wish,
-		 .policy = row->policy != 0 ? row->policy : DAOS_SELF_HEAL_AUTO_EXCLUDE | DAOS_SELF_HEAL_AUTO_REBUILD,
-		 .progress = row->progress,
-		 .litter = row->litter,
-		 .now_ns = NOW_NS,
-		 .after_ns = AFTER_S * NSEC_PER_SEC,
-		 .round_ns = NOW_NS + row->round_pauses};
+	struct rebuild_facts  facts = {.map = map,
+				       .ranks = ranks,
+				       .factors = {rd_fac, rd_fac, rd_fac},
+				       .slack = POOL_SLACK_ANY,
+				       .record_flags = row->flags | (row->old_engines ? 0 : POOL_RECORD_WITNESSED),
+				       .wish = row->wish,
+				       .policy = row->policy != 0 ? row->policy
+								  : DAOS_SELF_HEAL_AUTO_EXCLUDE | DAOS_SELF_HEAL_AUTO_REBUILD,
+				       .progress = row->progress,
+				       .litter = row->litter,
+				       .now_ns = NOW_NS,
+				       .after_ns = AFTER_S * NSEC_PER_SEC,
+				       .round_ns = NOW_NS + row->round_pauses};
 	d_rank_t              room[RANK_NR_MAX];
 	char                  named[RANK_NR_MAX + 1] = "";
 	struct rebuild_action action;
@@ -153,7 +153,8 @@ row_holds(const struct row *row)
 	if (action.verb == row->verb && strcmp(named, row->ranks == NULL ? "" : row->ranks) == 0 &&
 	    (action.lost != 0) == row->moves_away && action.per_group == row->per_group)
 		return true;
-	print_error("%s: verb %u, ranks '%s', lost %#x, per_group %d\n", row->name, action.verb, named, action.lost, action.per_group);
+	print_error("%s: verb %u, ranks '%s', lost %#x, per_group %d\n", row->name, action.verb, named, action.lost,
+		    action.per_group);
 	return false;
 }
 
@@ -206,8 +207,8 @@ data_moves_away(void **state)
 		{"an administrator starts it", "IDII", .wish = POOL_REBUILD_NOW, REBUILDS},
 		{"an administrator has stopped it", "IDII", .away_s = AFTER_S, .wish = POOL_REBUILD_NOT, WAITS},
 		{"the policy forbids it", "IDII", .away_s = AFTER_S, .policy = DAOS_SELF_HEAL_AUTO_EXCLUDE, WAITS},
-		{"the policy delays it", "IDII", .away_s = AFTER_S, .policy = DAOS_SELF_HEAL_AUTO_REBUILD | DAOS_SELF_HEAL_DELAY_REBUILD,
-		 WAITS},
+		{"the policy delays it", "IDII", .away_s = AFTER_S,
+		 .policy = DAOS_SELF_HEAL_AUTO_REBUILD | DAOS_SELF_HEAL_DELAY_REBUILD, WAITS},
 		{"a start overrides the policy", "IDII", .policy = DAOS_SELF_HEAL_AUTO_EXCLUDE, .wish = POOL_REBUILD_NOW, REBUILDS},
 		{"a new leader does not wait again", "IDII", .flags = POOL_RECORD_OVERDUE, REBUILDS},
 		{"a second rank may be restarting", "DIIID", .two_failures = true, .away_s = AFTER_S, .last_away_s = 29, WAITS},
@@ -228,18 +229,22 @@ data_is_being_copied(void **state)
 	static const struct row rows[] = {
 		{"a resync runs", "IUII", .progress = REBUILD_COPYING, .verb = REBUILD_COPY},
 		{"it is complete", "IUII", .progress = REBUILD_COPIED, .verb = REBUILD_COMPLETE},
-		{"it has missed a write", "IUII", .progress = REBUILD_COPIED, .flags = POOL_RECORD_OVERTAKEN, .verb = REBUILD_CANCEL},
+		{"it has missed a write", "IUII", .progress = REBUILD_COPIED, .flags = POOL_RECORD_OVERTAKEN,
+		 .verb = REBUILD_CANCEL},
 		{"an engine has restarted", "IUII", .progress = REBUILD_RESTARTED, .verb = REBUILD_CANCEL},
 		{"an engine is full", "IUII", .progress = REBUILD_BLOCKED, .verb = REBUILD_RECLAIM},
 		{"it has reclaimed space", "IUII", .progress = REBUILD_RECLAIMED, .verb = REBUILD_NEW_ROUND},
 		{"the next round has to wait", "IUII", .progress = REBUILD_RECLAIMED, .round_pauses = true, WAITS},
-		{"a stop does not end a resync", "IUII", .progress = REBUILD_COPYING, .wish = POOL_REBUILD_NOT, .verb = REBUILD_COPY},
+		{"a stop does not end a resync", "IUII", .progress = REBUILD_COPYING, .wish = POOL_REBUILD_NOT,
+		 .verb = REBUILD_COPY},
 		{"a second rank returns", "DUII", "0", .two_failures = true, .progress = REBUILD_COPYING, .verb = REBUILD_CANCEL},
 		{"a rebuild runs", "IDII", .migrates = true, .progress = REBUILD_COPYING, .verb = REBUILD_COPY},
 		{"its rank returns", "IDII", "1", .migrates = true, .progress = REBUILD_COPYING, .verb = REBUILD_CANCEL},
 		{"its rank returns too late", "IDII", "1", .migrates = true, .progress = REBUILD_COPIED, .verb = REBUILD_COMPLETE},
-		{"its rank is doubtful", "IDII", .doubtful = "1", .migrates = true, .progress = REBUILD_COPYING, .verb = REBUILD_COPY},
-		{"it is stopped", "IDII", .migrates = true, .progress = REBUILD_COPYING, .wish = POOL_REBUILD_NOT, .verb = REBUILD_CANCEL},
+		{"its rank is doubtful", "IDII", .doubtful = "1", .migrates = true, .progress = REBUILD_COPYING,
+		 .verb = REBUILD_COPY},
+		{"it is stopped", "IDII", .migrates = true, .progress = REBUILD_COPYING, .wish = POOL_REBUILD_NOT,
+		 .verb = REBUILD_CANCEL},
 		{"a rank without data returns", "ODII", "0", .migrates = true, .progress = REBUILD_COPYING, .verb = REBUILD_COPY},
 		{"groups may wait for that rank", "ODII", "0", .migrates = true, .has_history = true, .progress = REBUILD_COPYING,
 		 .verb = REBUILD_CANCEL},
@@ -255,7 +260,8 @@ targets_are_cleaned(void **state)
 		{"after a migration", "IOII", .litter = REBUILD_OLD_PLACES, .verb = REBUILD_CLEAN},
 		{"after a cancelled one", "IIII", .litter = REBUILD_PARTIAL_COPIES, .verb = REBUILD_CLEAN},
 		{"the next one can use the copies", "IDII", .litter = REBUILD_PARTIAL_COPIES, WAITS},
-		{"there will be no next one", "IDII", .litter = REBUILD_PARTIAL_COPIES, .wish = POOL_REBUILD_NOT, .verb = REBUILD_CLEAN},
+		{"there will be no next one", "IDII", .litter = REBUILD_PARTIAL_COPIES, .wish = POOL_REBUILD_NOT,
+		 .verb = REBUILD_CLEAN},
 		{"a return is more urgent", "IOII", "1", .litter = REBUILD_OLD_PLACES, MIGRATES("1")},
 	};
 
@@ -271,7 +277,8 @@ old_engines_keep_the_order(void **state)
 		{"the last to fail returns", "DDII", "1", .old_engines = true, RESYNCS("1")},
 		{"it returns alone", "DDII", "01", .old_engines = true, RESYNCS("1")},
 		{"it is held", "DHII", "01", .old_engines = true, WAITS},
-		{"its resync is not cancelled", "DUII", "0", .old_engines = true, .progress = REBUILD_COPYING, .verb = REBUILD_COPY},
+		{"its resync is not cancelled", "DUII", "0", .old_engines = true, .progress = REBUILD_COPYING,
+		 .verb = REBUILD_COPY},
 		{"no data moves away", "DDII", .old_engines = true, .wish = POOL_REBUILD_NOW, WAITS},
 		{"every group has a member in service", "DDII", "01", .old_engines = true, .two_failures = true, RESYNCS("01")},
 		{"there are no replicas", "HDDI", "12", .old_engines = true, .no_redundancy = true, RESYNCS("12")},

@@ -56,8 +56,12 @@ path_discard(struct rig *rig, const char *path, enum vos_surplus_kind kind, daos
 {
 	size_t             depth = strlen(path);
 	daos_key_t         dkey = key_of(&path[1]), akey = key_of(&path[depth - 1]);
-	struct vos_surplus surplus = {
-		.oid = oid_of(path), .dkey = depth > 1 ? &dkey : NULL, .akey = depth > 2 ? &akey : NULL, .lo = lo, .hi = hi, .kind = kind};
+	struct vos_surplus surplus = {.oid = oid_of(path),
+				      .dkey = depth > 1 ? &dkey : NULL,
+				      .akey = depth > 2 ? &akey : NULL,
+				      .lo = lo,
+				      .hi = hi,
+				      .kind = kind};
 
 	assert_int_equal(vos_discard_surplus(rig->cont, &surplus), 0);
 }
