@@ -181,6 +181,8 @@ check_answer(uint32_t step, const void *out)
 MAY_YIELD static void
 do_steps(uint32_t first, uint32_t end)
 {
+	if (first == 0) /* The service of a new pool stores a row of its own, in the background. */
+		ult_sleep_ns(NSEC_PER_SEC);
 	for (uint32_t i = first; i < end; i++) {
 		void *out;
 
