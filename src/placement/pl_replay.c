@@ -13,7 +13,8 @@
  *  - A completed copy makes all serving members of an active group full. It also moves the group to its new places, unless fewer of
  *    those are in service. All other groups keep their places.
  *  - A member that loses its data is neither full nor intact. A group without an intact member is lost.
- *  - When an administrator accepts the loss, a lost group continues with the member that left last.
+ *  - When an administrator accepts the loss, a lost group continues with the member that left last. It does not wait for a member
+ *    that a completed copy has retired, and that is still in the group only because no other target could take its place.
  *
  * An erasure-coded group has one such state for its replica members and another for its cells. It is copied and moved only while
  * enough members have cells. Every full replica member also has all of its cells, because the leader's cells are the pattern for a copy.
@@ -46,6 +47,7 @@ struct group {
 	struct replica_sets copies, cells;
 	uint32_t            readers;  /**< These may have served reads while an intact member was absent. */
 	bool                salvaged; /**< The loss was accepted, so the members may have cells of different writes. */
+	uint32_t            retired;  /**< The group's last completed copy was meant to replace these members. */
 	bool                vacant;   /**< The loss was accepted, but no member is left. */
 	uint64_t            ages[PL_REPLAY_SLOT_MAX];
 };
@@ -89,6 +91,20 @@ with_flag(const struct group *group, const struct pool_past *pasts, uint32_t fla
 
 	for (uint32_t slot = 0; slot < group->size; slot++)
 		set |= (uint32_t)((pasts[group->members[slot].tgt_id].flags & flags) != 0) << slot;
+	return set;
+}
+
+/** The members whose targets placement passes over now, or (@next) when the present copy is complete. */
+static uint32_t
+replaced_in(const struct group *group, const struct pool_past *pasts, bool next)
+{
+	uint32_t set = 0;
+
+	FOR_EACH_SLOT(slot, all_slots(group)) {
+		const struct pool_past *past = &pasts[group->members[slot].tgt_id];
+
+		set |= (uint32_t)(((next ? past->next : past->now).out & PO_SIZE(slot_count(group->keeps))) != 0) << slot;
+	}
 	return set;
 }
 
@@ -141,6 +157,15 @@ cells_are_active(const struct group *group, uint32_t serving, enum pool_step_kin
 	       slot_count(group->cells.full & cell_holders(group, serving, kind)) >= group->data_nr;
 }
 
+static void
+members_lose(struct group *group, uint32_t lost)
+{
+	group->copies.full &= ~lost;
+	group->copies.intact &= ~lost;
+	group->cells.full &= ~lost;
+	group->cells.intact &= ~lost;
+}
+
 /* ---- the first step ---- */
 
 /** The members of @set that left so late that fewer than @need members of @set stayed longer. */
@@ -185,6 +210,7 @@ group_begin(struct group *group, const struct pool_history *history)
 	uint32_t                whole = with_status(group->members, group->size, pasts, PO_ST_HAS_ALL);
 
 	group->keeps = keeps_of(group->members, group->size);
+	group->retired = replaced_in(group, pasts, false);
 	FOR_EACH_SLOT(slot, all_slots(group))
 	group->ages[slot] = whole >> slot & 1 ? AGE_STEP : history->origins[group->members[slot].tgt_id].fseq;
 	group->copies.full = group->keeps & whole;
@@ -196,6 +222,7 @@ group_begin(struct group *group, const struct pool_history *history)
 	intact_find(group, history, group->keeps, &group->copies);
 	intact_find(group, history, all_slots(group), &group->cells);
 	group->cells.intact |= group->copies.intact;
+	members_lose(group, with_flag(group, pasts, POOL_PAST_GIVEN_UP));
 	FOR_EACH_SLOT(absent, group->copies.intact & ~group->copies.full)
 	FOR_EACH_SLOT(slot, group->keeps)
 	if (history->origins[group->members[slot].tgt_id].use.read >= group->ages[absent])
@@ -254,7 +281,7 @@ places_take(struct group *group, const struct pl_shard *places)
 	memset(group->ages, 0, sizeof(group->ages));
 	group->keeps = keeps_of(places, group->size);
 	group->copies = group->cells = (struct replica_sets){0};
-	group->readers = 0;
+	group->readers = group->retired = 0;
 }
 
 static void
@@ -264,6 +291,7 @@ copy_complete(struct group *group, const struct pl_shard *places, const struct p
 		return;
 	if (places != NULL && group_moves(group, places, pasts))
 		places_take(group, places);
+	group->retired = replaced_in(group, pasts, true);
 	group->cells.full = serving_in(group, pasts);
 	group->cells.intact |= group->cells.full;
 	group->data_nr = MIN_OF(data_nr, slot_count(group->cells.full));
@@ -281,11 +309,8 @@ losses_apply(struct group *group, const struct pool_past *pasts)
 	uint32_t emptied = with_flag(group, pasts, POOL_PAST_EMPTIED);
 
 	FOR_EACH_SLOT(slot, lost)
-	group->ages[slot] = emptied >> slot & 1 ? AGE_EMPTY : AGE_REWOUND;
-	group->copies.full &= ~lost;
-	group->copies.intact &= ~lost;
-	group->cells.full &= ~lost;
-	group->cells.intact &= ~lost;
+		group->ages[slot] = emptied >> slot & 1 ? AGE_EMPTY : AGE_REWOUND;
+	members_lose(group, lost);
 }
 
 /** The group continues with the best of @candidates. Stripes that too few of them have remain unreadable. */
@@ -304,6 +329,14 @@ group_salvage(struct group *group, uint32_t candidates, uint32_t serving)
 		group->cells.intact |= newest_of(group, candidates & ~group->cells.intact, serving);
 	if (!group->vacant)
 		group->data_nr = MIN_OF(group->data_nr, slot_count(group->cells.intact));
+}
+
+static void
+loss_accept(struct group *group, const struct pool_past *pasts)
+{
+	uint32_t serving = serving_in(group, pasts), retired = group->retired & replaced_in(group, pasts, false) & ~serving;
+
+	group_salvage(group, all_slots(group) & ~retired & ~with_flag(group, pasts, POOL_PAST_GIVEN_UP), serving);
 }
 
 static void
@@ -358,7 +391,7 @@ group_step(struct replay *replay, uint32_t grp, uint32_t step)
 		copy_complete(group, next_places(replay, grp), before, replay->lo->data_nr);
 	losses_apply(group, pasts);
 	if (kind == POOL_STEP_ACCEPTED)
-		group_salvage(group, all_slots(group) & ~with_flag(group, pasts, POOL_PAST_GIVEN_UP), serving_in(group, pasts));
+		loss_accept(group, pasts);
 	if (kind == POOL_STEP_COPYING && group->vacant && replay->has_next) {
 		places_take(group, next_places(replay, grp));
 		group->data_nr = replay->lo->data_nr;

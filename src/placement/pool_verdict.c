@@ -35,6 +35,7 @@ struct tally {
 	struct track           *tracks;
 	const struct pool_past *pasts; /**< The targets in the step that was reached. */
 	uint32_t                limit; /**< So many useless fault domains can stop a group in that step. */
+	uint32_t                limit_max; /**< A group that a copy has left behind gains nothing from nodes that have returned. */
 };
 
 enum question { ASK_STOPPED, ASK_LOST };
@@ -112,7 +113,7 @@ static void
 step_reach(struct tally *tally, uint32_t step)
 {
 	tally->pasts = pool_step_targets(tally->map->history, step);
-	tally->limit = MIN_OF(tally->size, tally->map->history->steps[step].slack + 1u);
+	tally->limit = MIN_OF(tally->limit_max, tally->map->history->steps[step].slack + 1u);
 }
 
 static void
@@ -122,6 +123,7 @@ tally_begin(struct tally *tally)
 	uint64_t                   earliest = UINT64_MAX;
 	bool                       unknown = false;
 
+	tally->limit_max = tally->size;
 	step_reach(tally, 0);
 	for (uint32_t id = 0; id < history->tgt_nr; id++) {
 		const struct pool_origin *origin = &history->origins[id];
@@ -131,6 +133,8 @@ tally_begin(struct tally *tally)
 			continue;
 		tally->tracks[id] = (struct track){
 			.data = origin->fseq > 1 ? DATA_BEHIND : DATA_BLANK, .first_left = origin->fseq, .last_left = origin->fseq};
+		if ((past->flags & POOL_PAST_GIVEN_UP) != 0)
+			tally->tracks[id].data = DATA_BLANK;
 		earliest = MIN_OF(earliest, (uint64_t)origin->fseq);
 		unknown = unknown || origin->fseq <= MAX_OF(history->origin_moved, origin->use.wrote);
 	}
@@ -163,6 +167,7 @@ copy_complete(struct tally *tally, const struct pool_past *after)
 {
 	bool all_active = !is_in_trouble(tally, ASK_STOPPED), degraded = false;
 
+	tally->limit_max = all_active ? tally->size : tally->limit;
 	for (uint32_t id = 0; id < tally->map->tgt_nr; id++) {
 		if (all_active && (is_serving(&tally->pasts[id]) || has_no_place(&after[id], tally->size)))
 			tally->tracks[id] = (struct track){.data = DATA_WHOLE};

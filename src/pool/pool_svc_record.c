@@ -287,9 +287,11 @@ needs_history(const struct pool_svc *svc, const struct pool_map *before, const s
 	}
 	if (loses_single && lowest_rd_fac == 0)
 		return true;
-	/* While ranks only fail, fseq keeps their order. */
-	return pool_map_is_critical(after, lowest_rd_fac, svc->ps_slack) &&
-	       (loses || pool_map_is_copying(after) || pool_map_count(before, PO_COMP_ST_UP) > 0);
+	if (!pool_map_is_critical(after, lowest_rd_fac, svc->ps_slack))
+		return false;
+	/* While ranks only fail, fseq keeps their order. But only a history tells the verdict that some groups have no slack. */
+	return loses || pool_map_is_copying(after) || pool_map_count(before, PO_COMP_ST_UP) > 0 ||
+	       !pool_map_is_critical(after, lowest_rd_fac, POOL_SLACK_ANY);
 }
 
 MAY_YIELD int

@@ -5,3 +5,7 @@ foreach name : ['map', 'class', 'layout']
       include_directories: inc, dependencies: [placement_dep, cmocka_dep]),
     suite: 'placement', protocol: 'exitcode', timeout: 60)
 endforeach
+# This one changes the map by the rules of the pool service and of the rebuild.
+test('placement/history',
+  executable('placement_history_test', 'placement_history_test.c', include_directories: inc,
+    dependencies: [rebuild_svc_dep, cmocka_dep]), suite: 'placement', protocol: 'exitcode', timeout: 120)
