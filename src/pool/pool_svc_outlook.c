@@ -88,13 +88,16 @@ say_copying(struct outlook *o)
 	struct subject s;
 
 	if (find(o, (struct kind){PO_COMP_ST_UP, -1, -1, -1}, &s) > 0)
-		say(o, RANKS_FMT " resyncing: being filled with the writes made during the outage", RANKS_ARG(s));
+		say(o, RANKS_FMT " being filled with missing data. Existing replicas are kept meanwhile", RANKS_ARG(s));
 	if (find(o, (struct kind){PO_ST_FAILED, 1, -1, -1}, &s) > 0)
 		say(o, RANKS_FMT " excluded, and the data is being copied to other ranks", RANKS_ARG(s));
 	if (find(o, (struct kind){PO_COMP_ST_DRAIN, 1, -1, -1}, &s) > 0)
 		say(o, RANKS_FMT " being drained, and will serve the data until other ranks have it", RANKS_ARG(s));
 	if (find(o, (struct kind){PO_COMP_ST_NEW, -1, -1, -1}, &s) > 0)
 		say(o, RANKS_FMT " new, and being filled with a share of the data", RANKS_ARG(s));
+	if (pool_map_has_history(o->map) && pool_map_count(o->map, PO_COMP_ST_UP) == 0 &&
+	    find(o, (struct kind){~0u, 1, -1, -1}, &s) == 0)
+		say(o, "Replicas that lack data are being brought up to date");
 	if (o->svc->ps_full != CRT_NO_RANK)
 		say(o,
 		    "The rebuild waits, because rank %u is full: delete data or snapshots, or add a host and run `dmg pool extend "
@@ -105,13 +108,31 @@ say_copying(struct outlook *o)
 /* ---- what comes, or doesn't ---- */
 
 static bool
+has_given_up_rank(const struct pool_map *map)
+{
+	for (uint32_t id = 0; id < pool_map_target_nr(map); id++)
+		if (pool_map_target(map, id)->status == PO_COMP_ST_DOWN && pool_map_target(map, id)->given_up)
+			return true;
+	return false;
+}
+
+/** Engines of release 3480b63 cannot read the history that a rebuild needs after more failures than a container survives. */
+static bool
+is_held_by_old_engines(const struct outlook *o)
+{
+	return o->svc->ps_verdict.current != POOL_DATA_SERVED && !pool_map_has_history(o->map) &&
+	       !pool_record_has(o->svc, POOL_RECORD_WITNESSED);
+}
+
+static bool
 rebuild_waits(const struct outlook *o)
 {
 	const enum pool_rebuild wish = o->svc->ps_rebuild;
+	bool is_automatic = (o->policy & DAOS_SELF_HEAL_AUTO_REBUILD) != 0 && (o->policy & DAOS_SELF_HEAL_DELAY_REBUILD) == 0;
 
-	return o->lost == 0 || wish == POOL_REBUILD_NOT ||
-	       (wish != POOL_REBUILD_NOW &&
-		((o->policy & DAOS_SELF_HEAL_AUTO_REBUILD) == 0 || (o->policy & DAOS_SELF_HEAL_DELAY_REBUILD) != 0));
+	if (o->lost == 0 || wish == POOL_REBUILD_NOT || is_held_by_old_engines(o))
+		return true;
+	return wish != POOL_REBUILD_NOW && !is_automatic && !has_given_up_rank(o->map);
 }
 
 /** Why the data of ranks that are out is not copied, or when it will be. */
@@ -129,16 +150,19 @@ say_rebuild(struct outlook *o, const struct subject *s, bool now)
 	else if (o->lost == 0)
 		say(o,
 		    RANKS_FMT
-		    " excluded, and too few nodes are left for a rebuild: it needs %u with complete data. Restart the ranks, "
-		    "or add a host and run `dmg pool extend {pool}`",
-		    RANKS_ARG(*s), o->redun_fac + 1);
+		    " excluded, and too few nodes are left for a rebuild: no other node could take the replicas. Restart the "
+		    "ranks, or add a host and run `dmg pool extend {pool}`",
+		    RANKS_ARG(*s));
+	else if (is_held_by_old_engines(o))
+		say(o, RANKS_FMT " excluded. After so many failures, a rebuild requires that all engines of the pool are upgraded",
+		    RANKS_ARG(*s));
 	else if (o->svc->ps_rebuild == POOL_REBUILD_NOT)
 		say(o, RANKS_FMT " excluded, and an administrator has stopped the rebuild: `dmg pool rebuild start {pool}`",
 		    RANKS_ARG(*s));
 	else if (rebuild_waits(o))
 		say(o, RANKS_FMT " excluded, and self_heal forbids an automatic rebuild: `dmg pool rebuild start {pool}`",
 		    RANKS_ARG(*s));
-	else if (now || o->svc->ps_rebuild == POOL_REBUILD_NOW || left_s < 2)
+	else if (now || o->svc->ps_rebuild == POOL_REBUILD_NOW || left_s < 2 || pool_record_has(o->svc, POOL_RECORD_OVERDUE))
 		say(o, RANKS_FMT " excluded; the rebuild is about to start", RANKS_ARG(*s));
 	else if (left_s < 120)
 		say(o, RANKS_FMT " excluded; the rebuild starts in %u s", RANKS_ARG(*s), (unsigned)left_s);
@@ -156,7 +180,7 @@ say_waiting(struct outlook *o)
 	if (find(o, (struct kind){PO_COMP_ST_DOWN, -1, 0, 0}, &s) > 0)
 		say_rebuild(o, &s, false);
 	if (find(o, (struct kind){PO_COMP_ST_DOWN, -1, 0, 1}, &s) > 0)
-		say(o, RANKS_FMT " about to be reintegrated", RANKS_ARG(s));
+		say(o, RANKS_FMT " back, and will serve again after being filled with missing data", RANKS_ARG(s));
 	if (find(o, (struct kind){PO_COMP_ST_DRAIN, 0, -1, -1}, &s) > 0 && o->lost == 0)
 		say(o,
 		    RANKS_FMT
@@ -187,7 +211,7 @@ say_rebuild_error(struct outlook *o)
 {
 	int rc = o->svc->ps_rebuild_rc;
 
-	if (rc != 0)
+	if (rc != 0 && (rc != -DER_NOSPACE || o->svc->ps_full == CRT_NO_RANK)) /* say_copying() names a full rank */
 		say(o, "The rebuild keeps failing on rank %u with %s (%s). The log of that rank's engine has the details",
 		    o->svc->ps_rebuild_rank, d_errstr(rc), d_errdesc(rc));
 }
@@ -203,7 +227,7 @@ say_verdict(struct outlook *o)
 	if (o->svc->ps_verdict.current != POOL_DATA_WAITING)
 		return;
 	if (pool_map_wants_sync(o->map) && !pool_map_is_copying(o->map))
-		say(o, "The loss was accepted. Some data is unavailable until the rebuild starts");
+		say(o, "The loss was accepted. Some data is unavailable for a few more seconds");
 	else if (find(o, (struct kind){PO_ST_FAILED, -1, -1, -1}, &absent) > 0)
 		say(o,
 		    "Some data is unavailable until enough of the excluded ranks %s return: restart or reintegrate them, and do "
@@ -220,7 +244,7 @@ next_of(const struct outlook *o, bool copying)
 		find(o, (struct kind){PO_COMP_ST_DOWN, -1, 1, -1}, &s) + find(o, (struct kind){PO_COMP_ST_DOWN, -1, 0, 0}, &s) > 0;
 	bool           drain = pool_map_count(o->map, PO_COMP_ST_DRAIN) > 0;
 
-	if (copying)
+	if (copying || pool_map_wants_sync(o->map))
 		return POOL_NEXT_SOON;
 	if ((down && !rebuild_waits(o)) || (drain && o->lost != 0) || find(o, (struct kind){PO_COMP_ST_DOWN, -1, 0, 1}, &s) > 0 ||
 	    pool_move_is_wanted(o->map))

@@ -191,11 +191,18 @@ pool_svc_verdict_schedule(struct pool_svc *svc, const struct pool_map *next)
 
 /* ---- the status ---- */
 
-/** The stop does not apply to the resync of a returning rank, so it is not reported during one. */
+/** A stop ends only a copy away from excluded targets. It is not reported while another copy goes on. */
 static bool
 rebuild_is_stopped(const struct pool_svc *svc)
 {
-	return svc->ps_rebuild == POOL_REBUILD_NOT && (pool_map_moves(svc->ps_map) || !pool_map_is_copying(svc->ps_map));
+	bool is_affected = !pool_map_is_copying(svc->ps_map);
+
+	for (uint32_t id = 0; id < pool_map_target_nr(svc->ps_map) && !is_affected; id++) {
+		const struct pool_target *tgt = pool_map_target(svc->ps_map, id);
+
+		is_affected = tgt->status == PO_COMP_ST_DOWN && pool_target_moves(tgt);
+	}
+	return svc->ps_rebuild == POOL_REBUILD_NOT && is_affected;
 }
 
 MAY_YIELD int

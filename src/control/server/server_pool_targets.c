@@ -36,6 +36,11 @@ explain(struct answer *a, int rc, const struct pool_call *c, enum change change)
 {
 	const char *label = db_str(c->rec, "label");
 
+	if (rc == -DER_BUSY && change == CHANGE_ACCEPT_LOSS)
+		return answer_fail(a, rc,
+				   "pool %s: only excluded ranks can be given up, and nothing was changed; `dmg pool query` lists "
+				   "them as disabled ranks",
+				   label);
 	if (rc == -DER_RF && change == CHANGE_DRAIN)
 		return answer_fail(a, rc,
 				   "pool %s: too few nodes (fault domains) would remain for all replicas; add hosts, or exclude "
