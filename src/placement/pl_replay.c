@@ -94,20 +94,6 @@ with_flag(const struct group *group, const struct pool_past *pasts, uint32_t fla
 	return set;
 }
 
-/** The members whose targets placement passes over now, or (@next) when the present copy is complete. */
-static uint32_t
-replaced_in(const struct group *group, const struct pool_past *pasts, bool next)
-{
-	uint32_t set = 0;
-
-	FOR_EACH_SLOT(slot, all_slots(group)) {
-		const struct pool_past *past = &pasts[group->members[slot].tgt_id];
-
-		set |= (uint32_t)(((next ? past->next : past->now).out & PO_SIZE(slot_count(group->keeps))) != 0) << slot;
-	}
-	return set;
-}
-
 static uint32_t
 keeps_of(const struct pl_shard *members, uint32_t size)
 {
@@ -115,6 +101,20 @@ keeps_of(const struct pl_shard *members, uint32_t size)
 
 	for (uint32_t slot = 0; slot < size; slot++)
 		set |= (uint32_t)(members[slot].keeps != 0) << slot;
+	return set;
+}
+
+/** The members whose targets placement passes over now, or (@next) when the present copy is complete. */
+static uint32_t
+replaced_in(const struct group *group, const struct pool_past *pasts, bool next)
+{
+	uint32_t copy_nr = slot_count(keeps_of(group->members, group->size)), size = PO_SIZE(copy_nr), set = 0;
+
+	FOR_EACH_SLOT(slot, all_slots(group)) {
+		const struct pool_past *past = &pasts[group->members[slot].tgt_id];
+
+		set |= (uint32_t)(((next ? past->next : past->now).out & size) != 0) << slot;
+	}
 	return set;
 }
 

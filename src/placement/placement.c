@@ -432,6 +432,8 @@ pl_place_past(const struct pool_map *map, daos_obj_id_t oid, const struct pl_lay
 
 	if (rc != 0)
 		return rc;
+	if (pl.rank_nr == 0) /* Only a damaged map has no target in use. */
+		rc = -DER_NOSPACE;
 	if (lo->grp_size > 1)
 		pl.run_nr = lo->data_nr != 0 ? pool_map_affinity(map).ec : pool_map_affinity(map).rp;
 	for (uint32_t i = 0; i < lo->shard_nr && rc == 0; i++) {

@@ -19,6 +19,7 @@
 #include "fuzz_replay.h"
 #include "placement/pl_class.h"
 #include "placement/placement.h"
+#include "placement/pool_history.h"
 #include "rdb/rdb_entry.h"
 #include "rsvc/rsvc_ops.h"
 #include "security/sec_policy.h"
@@ -235,38 +236,58 @@ map_repack(const struct pool_map *map)
 	free(again);
 }
 
+/** Asks the questions that clients and the pool service ask. */
+static void
+map_use(const struct pool_map *map)
+{
+	static const daos_oclass_id_t classes[] = {OC_SX, OC_RP_2G2, OC_RP_3G1, OC_EC_2P1G1, OC_EC_2P2GX};
+	daos_obj_id_t                 oid = {.lo = 1};
+	struct pl_layout             *layout;
+
+	for (unsigned i = 0; i < ARRAY_NR(classes); i++) {
+		pl_oid_set(&oid, DAOS_OT_MULTI_HASHED, classes[i]);
+		if (pl_obj_layout(map, oid, &layout) != 0)
+			continue;
+		for (uint32_t k = 0; k < layout->shard_nr; k++) {
+			const struct pl_shard *next = pl_shard_next(layout, k);
+
+			must(layout->shards[k].tgt_id < pool_map_target_nr(map) && (next == NULL || next->tgt_id < pool_map_target_nr(map)));
+		}
+		for (uint32_t grp = 0; grp < layout->grp_nr; grp++)
+			must(pl_group_state(layout, grp) != PL_GROUP_ACTIVE || pl_group_leader(layout, grp) != NULL);
+		free(layout);
+	}
+	for (uint32_t rd_fac = 0; rd_fac <= 2; rd_fac++)
+		must(pool_map_verdict(map, rd_fac) <= POOL_DATA_LOST);
+	sink += pool_map_wants_sync(map);
+	map_repack(map);
+}
+
 static void
 fuzz_pool_map_of(uint32_t format, const uint8_t *data, size_t bytes)
 {
-	char                         *packed = malloc(bytes + 12);
-	const uint32_t                head[2] = {0x50414d50u, format};
-	static const daos_oclass_id_t classes[] = {OC_SX, OC_RP_2G2, OC_RP_3G1};
-	struct pool_map  *map, *changed;
-	struct pl_layout *layout;
-	daos_obj_id_t     oid = {.lo = 1};
-	size_t            len = 8 + bytes;
-	uint32_t          crc, id = 0;
+	char            *packed = malloc(bytes + 12);
+	const uint32_t   head[2] = {0x50414d50u, format};
+	struct pool_map *map, *changed;
+	size_t           len = 8 + bytes;
+	uint32_t         crc, id = 0;
 
 	memcpy(packed, head, sizeof(head));
 	memcpy(packed + 8, data, bytes);
 	crc = d_crc32c(0, packed, len);
 	memcpy(packed + len, &crc, 4);
 	if (pool_map_unpack(packed, len + 4, &map) == 0) {
-		map_repack(map);
 		for (; id < pool_map_target_nr(map); id++) {
 			const struct pool_target *tgt = pool_map_target(map, id);
 
 			must(tgt->id == id && pool_map_find(map, tgt->rank, tgt->tgt_idx) != NULL);
 		}
+		map_use(map);
 		id--;
 		must(pool_map_set_status(map, &id, 1, PO_COMP_ST_DOWN, &changed) == 0);
-		for (unsigned i = 0; i < ARRAY_NR(classes); i++) {
-			pl_oid_set(&oid, DAOS_OT_MULTI_HASHED, classes[i]);
-			if (pl_obj_layout(changed, oid, &layout) != 0)
-				continue;
-			for (uint32_t k = 0; k < layout->shard_nr; k++)
-				must(layout->shards[k].tgt_id == UINT32_MAX || layout->shards[k].tgt_id <= id);
-			free(layout);
+		if (pool_map_version(map) < UINT32_MAX && pool_map_record(changed, map, &(struct pool_change){.slack = POOL_SLACK_ANY}) == 0) {
+			pool_map_forget(changed, 1);
+			map_use(changed);
 		}
 		pool_map_decref(changed);
 		pool_map_decref(map);
@@ -274,11 +295,12 @@ fuzz_pool_map_of(uint32_t format, const uint8_t *data, size_t bytes)
 	free(packed);
 }
 
+/** Format 1 is that of release 83982d6. Format 5 has a history. */
 static void
 fuzz_pool_map(const uint8_t *data, size_t bytes)
 {
-	fuzz_pool_map_of(1, data, bytes); /* of release 83982d6 */
-	fuzz_pool_map_of(2, data, bytes);
+	for (uint32_t format = 1; format <= 5; format++)
+		fuzz_pool_map_of(format, data, bytes);
 }
 
 /* ---- properties and lists of access ---- */
@@ -528,6 +550,57 @@ seeds_services(const char *dir)
 	pool_map_decref(map);
 }
 
+/** Rank 1 is being resynced, and data moves away from rank 0. @arg points to whether that copy is complete. */
+static void
+copy_edit(struct pool_target *tgt, void *arg)
+{
+	bool is_complete = *(const bool *)arg;
+
+	if (tgt->rank == 0) {
+		tgt->next.out = PO_SIZES_FROM(2);
+		tgt->now.out = is_complete ? tgt->next.out : 0;
+		tgt->status = is_complete ? PO_COMP_ST_DOWNOUT : PO_COMP_ST_DOWN;
+	} else if (tgt->rank == 1) {
+		tgt->status = is_complete ? PO_COMP_ST_UPIN : PO_COMP_ST_UP;
+	}
+}
+
+/** Replaces *@map with its successor @next, which gets a history. If there is a @name, it becomes a seed. */
+static void
+history_seed(const char *dir, const char *name, struct pool_map **map, struct pool_map *next, enum pool_step_kind kind)
+{
+	char buf[1024];
+
+	must(pool_map_record(next, *map, &(struct pool_change){.kind = kind, .begins = true, .slack = POOL_SLACK_ANY}) == 0);
+	pool_map_decref(*map);
+	*map = next;
+	must(pool_map_packed_bytes(next) <= sizeof(buf));
+	pool_map_pack(next, buf);
+	if (name != NULL)
+		seed(dir, name, K_MAP, buf + 8, pool_map_packed_bytes(next) - 12);
+}
+
+static void
+seeds_histories(const char *dir)
+{
+	d_rank_t         r[] = {0, 1, 2, 3, 4};
+	struct pool_map *map, *next;
+
+	must(pool_map_create(&(d_rank_list_t){.rl_ranks = r, .rl_nr = ARRAY_NR(r)}, NULL, 1, 1, &map) == 0);
+	for (uint32_t id = 0; id < 2; id++) {
+		must(pool_map_set_status(map, &id, 1, PO_COMP_ST_DOWN | (id == 1 ? PO_ST_LOST : 0), &next) == 0);
+		history_seed(dir, id == 1 ? "pool_map_lost" : NULL, &map, next, POOL_STEP_PLAIN);
+	}
+	must(pool_map_edit(map, copy_edit, &(bool){false}, &next) == 0);
+	history_seed(dir, "pool_map_copying", &map, next, POOL_STEP_PLAIN);
+	must(pool_map_edit(map, copy_edit, &(bool){true}, &next) == 0);
+	pool_map_set_syncing(next, false);
+	history_seed(dir, "pool_map_copied", &map, next, POOL_STEP_COPIED);
+	must(pool_map_set_status(map, &(uint32_t){0}, 1, PO_COMP_ST_DOWN | PO_ST_HELD | PO_ST_GIVEN_UP, &next) == 0);
+	history_seed(dir, "pool_map_accepted", &map, next, POOL_STEP_ACCEPTED);
+	pool_map_decref(map);
+}
+
 static void
 seeds_props(const char *dir)
 {
@@ -589,6 +662,7 @@ fuzz_seeds(const char *dir)
 {
 	seeds_rdb(dir);
 	seeds_services(dir);
+	seeds_histories(dir);
 	seeds_props(dir);
 	seeds_dfs(dir);
 }
