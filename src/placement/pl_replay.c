@@ -17,7 +17,8 @@
  *    that a completed copy has retired, and that is still in the group only because no other target could take its place.
  *
  * An erasure-coded group has one such state for its replica members and another for its cells. It is copied and moved only while
- * enough members have cells. Every full replica member also has all of its cells, because the leader's cells are the pattern for a copy.
+ * enough members have cells. Every full replica member also has all of its cells, because the leader's cells are the pattern
+ * for a copy.
  *
  * tests/unit/placement/placement_history_test.c compares these rules with a model that tracks the data itself.
  */
@@ -125,8 +126,7 @@ newest_of(const struct group *group, uint32_t set, uint32_t preferred)
 	uint64_t best_age = 0;
 	uint32_t best = 0;
 
-	FOR_EACH_SLOT(slot, set)
-	{
+	FOR_EACH_SLOT(slot, set) {
 		uint64_t age = 2 * group->ages[slot] + (preferred >> slot & 1);
 
 		if (best == 0 || age > best_age) {
@@ -174,12 +174,11 @@ last_to_leave(const struct group *group, uint32_t set, uint32_t need)
 {
 	uint32_t last = 0;
 
-	FOR_EACH_SLOT(slot, set)
-	{
+	FOR_EACH_SLOT(slot, set) {
 		uint32_t later_nr = 0;
 
 		FOR_EACH_SLOT(other, set)
-		later_nr += group->ages[other] > group->ages[slot];
+			later_nr += group->ages[other] > group->ages[slot];
 		last |= (uint32_t)(later_nr < need) << slot;
 	}
 	return last;
@@ -192,10 +191,9 @@ intact_find(const struct group *group, const struct pool_history *history, uint3
 	uint32_t wrote = UINT32_MAX;
 
 	FOR_EACH_SLOT(slot, sets->full)
-	wrote = MIN_OF(wrote, history->origins[group->members[slot].tgt_id].use.wrote);
+		wrote = MIN_OF(wrote, history->origins[group->members[slot].tgt_id].use.wrote);
 	sets->intact = sets->full;
-	FOR_EACH_SLOT(slot, set)
-	{
+	FOR_EACH_SLOT(slot, set) {
 		const struct pool_origin *origin = &history->origins[group->members[slot].tgt_id];
 
 		if (origin->fseq > 1 && origin->fseq > history->origin_moved && origin->fseq > MAX_OF(wrote, origin->use.wrote))
@@ -212,7 +210,7 @@ group_begin(struct group *group, const struct pool_history *history)
 	group->keeps = keeps_of(group->members, group->size);
 	group->retired = replaced_in(group, pasts, false);
 	FOR_EACH_SLOT(slot, all_slots(group))
-	group->ages[slot] = whole >> slot & 1 ? AGE_STEP : history->origins[group->members[slot].tgt_id].fseq;
+		group->ages[slot] = whole >> slot & 1 ? AGE_STEP : history->origins[group->members[slot].tgt_id].fseq;
 	group->copies.full = group->keeps & whole;
 	if (group->copies.full == 0) /* Without a history, a returning target is full if no other member is. */
 		group->copies.full = group->keeps & serving_in(group, pasts);
@@ -224,9 +222,9 @@ group_begin(struct group *group, const struct pool_history *history)
 	group->cells.intact |= group->copies.intact;
 	members_lose(group, with_flag(group, pasts, POOL_PAST_GIVEN_UP));
 	FOR_EACH_SLOT(absent, group->copies.intact & ~group->copies.full)
-	FOR_EACH_SLOT(slot, group->keeps)
-	if (history->origins[group->members[slot].tgt_id].use.read >= group->ages[absent])
-		group->readers |= 1u << slot;
+		FOR_EACH_SLOT(slot, group->keeps)
+			if (history->origins[group->members[slot].tgt_id].use.read >= group->ages[absent])
+				group->readers |= 1u << slot;
 }
 
 /* ---- the end of a step ---- */
@@ -350,7 +348,7 @@ step_enter(struct group *group, const struct pool_past *pasts, enum pool_step_ki
 		group->cells.full |= group->copies.full;
 	}
 	FOR_EACH_SLOT(slot, serving & (group->copies.full | (group->cells.full & ~group->keeps)))
-	group->ages[slot] = AGE_STEP + step;
+		group->ages[slot] = AGE_STEP + step;
 	if (!copies_are_active(group, serving))
 		return;
 	group->copies.full &= serving;

@@ -3,8 +3,8 @@
  * What the history of a pool map means for the pool as a whole.
  *
  * pl_replay.c gives the exact state of one group. The pool service does not know which groups exist, so this file reasons about
- * all that could. It follows the targets that may be of no use to a group. A group with n replicas, or with n - 1 parity cells, can be
- * in trouble only if such targets lie in n fault domains.
+ * all that could. It follows the targets that may be of no use to a group. A group with n replicas, or with n - 1 parity cells,
+ * can be in trouble only if such targets lie in n fault domains.
  */
 #define D_LOGFAC LOG_FAC_PLACEMENT
 #include <stdlib.h>
@@ -33,8 +33,8 @@ struct tally {
 	const struct pool_map  *map;
 	uint32_t                size; /**< The groups in question survive one failure fewer. */
 	struct track           *tracks;
-	const struct pool_past *pasts; /**< The targets in the step that was reached. */
-	uint32_t                limit; /**< So many useless fault domains can stop a group in that step. */
+	const struct pool_past *pasts;     /**< The targets in the step that was reached. */
+	uint32_t                limit;     /**< So many useless fault domains can stop a group in that step. */
 	uint32_t                limit_max; /**< A group that a copy has left behind gains nothing from nodes that have returned. */
 };
 

@@ -314,8 +314,8 @@ readiness_judge(struct rebuild_driver *driver, uint32_t idx)
 }
 
 /**
- * A rank that also has targets in service gets a second job for those. Its engine remembers only the last job, so a repeated request
- * for the first one would start both again.
+ * A rank that also has targets in service gets a second job for those. Its engine remembers only the last job, so a repeated
+ * request for the first one would start both again.
  */
 static bool
 is_known_ready(const struct rebuild_driver *driver, uint32_t idx, daos_epoch_t since)

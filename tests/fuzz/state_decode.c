@@ -251,7 +251,8 @@ map_use(const struct pool_map *map)
 		for (uint32_t k = 0; k < layout->shard_nr; k++) {
 			const struct pl_shard *next = pl_shard_next(layout, k);
 
-			must(layout->shards[k].tgt_id < pool_map_target_nr(map) && (next == NULL || next->tgt_id < pool_map_target_nr(map)));
+			must(layout->shards[k].tgt_id < pool_map_target_nr(map) &&
+			     (next == NULL || next->tgt_id < pool_map_target_nr(map)));
 		}
 		for (uint32_t grp = 0; grp < layout->grp_nr; grp++)
 			must(pl_group_state(layout, grp) != PL_GROUP_ACTIVE || pl_group_leader(layout, grp) != NULL);
@@ -285,7 +286,8 @@ fuzz_pool_map_of(uint32_t format, const uint8_t *data, size_t bytes)
 		map_use(map);
 		id--;
 		must(pool_map_set_status(map, &id, 1, PO_COMP_ST_DOWN, &changed) == 0);
-		if (pool_map_version(map) < UINT32_MAX && pool_map_record(changed, map, &(struct pool_change){.slack = POOL_SLACK_ANY}) == 0) {
+		if (pool_map_version(map) < UINT32_MAX &&
+		    pool_map_record(changed, map, &(struct pool_change){.slack = POOL_SLACK_ANY}) == 0) {
 			pool_map_forget(changed, 1);
 			map_use(changed);
 		}

@@ -329,17 +329,9 @@ static struct grouped {
 
 enum { IN = PO_COMP_ST_UPIN, UP = PO_COMP_ST_UP, DOWN = PO_COMP_ST_DOWN, DRAIN = PO_COMP_ST_DRAIN };
 static const struct grouped groupeds[] = {
-	{{IN, IN, IN}, 0, 2, 2},
-	{{DRAIN, IN, IN}, 0, 2, 2},
-	{{IN, DRAIN, IN}, 0, 2, 2},
-	{{DOWN, IN, IN}, 1, 2, 2},
-	{{IN, DOWN, IN}, 0, 1, 1},
-	{{UP, IN, IN}, 1, 2, 2},
-	{{IN, UP, IN}, 0, 1, 2}, /* it gets all changes, and tells nothing */
-	{{IN, UP, DOWN}, 0, 0, 1},
-	{{DOWN, UP, IN}, 2, 1, 2},
-	{{DOWN, DOWN, IN}, 2, 1, 1},
-	{{DOWN, DOWN, DOWN}, -1, 0, 0},
+	{{IN, IN, IN}, 0, 2, 2},   {{DRAIN, IN, IN}, 0, 2, 2}, {{IN, DRAIN, IN}, 0, 2, 2},  {{DOWN, IN, IN}, 1, 2, 2},
+	{{IN, DOWN, IN}, 0, 1, 1}, {{UP, IN, IN}, 1, 2, 2},    {{IN, UP, IN}, 0, 1, 2}, /* it gets all changes, and tells nothing */
+	{{IN, UP, DOWN}, 0, 0, 1}, {{DOWN, UP, IN}, 2, 1, 2},  {{DOWN, DOWN, IN}, 2, 1, 1}, {{DOWN, DOWN, DOWN}, -1, 0, 0},
 };
 
 static void

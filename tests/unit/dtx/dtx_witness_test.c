@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Targets report their work in a degraded group to the pool service (dtx_witness.c). A target that returns finds out from those reports
- * from which epoch on it may lack writes (dtx_fill.c). Here target 2 leaves and returns.
+ * Targets report their work in a degraded group to the pool service (dtx_witness.c). A target that returns finds out from those
+ * reports from which epoch on it may lack writes (dtx_fill.c). Here target 2 leaves and returns.
  */
 #include "dtx_world.h"
 
@@ -162,7 +162,7 @@ elsewhere(void)
 	return oid;
 }
 
-/** A group has moved away from the target. Before it gets further groups, it drops that group's prepared writes, but not its own. */
+/** Before a target gets further groups, it drops the prepared writes of a group that has moved away, but not its own. */
 static void
 run_moved_away(void)
 {

@@ -404,8 +404,7 @@ dw_oid(uint32_t member_nr, uint32_t nr)
 {
 	daos_unit_oid_t oid = {.id_pub = {.lo = nr + 1}};
 
-	pl_oid_set(&oid.id_pub, DAOS_OT_MULTI_UINT64, member_nr == 1 ? OC_S1 : member_nr == 2 ? OC_RP_2G1
-											      : OC_RP_3G1);
+	pl_oid_set(&oid.id_pub, DAOS_OT_MULTI_UINT64, member_nr == 1 ? OC_S1 : member_nr == 2 ? OC_RP_2G1 : OC_RP_3G1);
 	return oid;
 }
 
@@ -555,8 +554,7 @@ member_store(struct dw_tgt *tgt, const struct dw_change *change)
 		return vos_cont_wait_durable(cont);
 	if (state == VOS_DTX_COMMITTED)
 		return -DER_ALREADY;
-	rc = state == VOS_DTX_UNKNOWN ? 0 : epoch > change->epoch ? -DER_CANCELED
-								  : vos_dtx_abort(cont, &change->id);
+	rc = state == VOS_DTX_UNKNOWN ? 0 : epoch > change->epoch ? -DER_CANCELED : vos_dtx_abort(cont, &change->id);
 	if (dw.fill_ns > 0)
 		ult_sleep_ns(dw.fill_ns);
 	if (rc == 0)

@@ -42,17 +42,17 @@ struct dw_rec {
 struct vos_pool {
 	struct dw_rec recs[DW_RECS_MAX];
 	uint32_t      rec_nr;
-	daos_epoch_t  reserved;       /**< vos_pool_epoch_reserve() */
-	daos_epoch_t  kept_max;       /**< the highest epoch that was ever durable */
-	daos_epoch_t  whole_to;       /**< vos_pool_whole_to() */
+	daos_epoch_t  reserved; /**< vos_pool_epoch_reserve() */
+	daos_epoch_t  kept_max; /**< the highest epoch that was ever durable */
+	daos_epoch_t  whole_to; /**< vos_pool_whole_to() */
 	struct dw_peers {
 		daos_epoch_t epochs[DW_TGTS_MAX + 1]; /**< by rank; the last is for any other key */
 	} peers, peers_kept;                          /**< vos_peer_epoch(), at present and after a power failure */
-	uint32_t      full_nr;        /**< so many changes more find no space, */
-	uint32_t      commit_full_nr; /**< and so many commits */
-	uint32_t      abort_full_nr;
-	int           commit_rc; /**< of the next commit */
-	uint32_t      open_nr;   /**< containers */
+	uint32_t full_nr;                             /**< so many changes more find no space, */
+	uint32_t commit_full_nr;                      /**< and so many commits */
+	uint32_t abort_full_nr;
+	int      commit_rc; /**< of the next commit */
+	uint32_t open_nr;   /**< containers */
 };
 struct vos_cont {
 	struct dw_tgt *tgt;

@@ -2,9 +2,9 @@
 /**
  * The history of a pool map, compared with a model that tracks the data itself.
  *
- * Ranks fail, return and lose their disks at random. The test changes the map as the pool service does, and rebuild_next() decides when
- * data is copied. The model knows which writes each target really holds. Placement sees only the maps, and must never call a member
- * full that lacks a write.
+ * Ranks fail, return and lose their disks at random. The test changes the map as the pool service does, and rebuild_next() decides
+ * when data is copied. The model knows which writes each target really holds. Placement sees only the maps, and must never call a
+ * member full that lacks a write.
  *
  * PLACEMENT_SEEDS=N runs N seeds. PLACEMENT_SEED=N runs that seed alone, and prints each map.
  */
@@ -138,7 +138,8 @@ layouts_compare(const struct pool_map *other, bool must_be_complete)
 
 			REQUIRE(x->tgt_id == y->tgt_id && x->keeps == y->keeps && x->status == y->status);
 			REQUIRE(x->full == y->full && x->has_cells == y->has_cells);
-			REQUIRE(!must_be_complete || !is_serving(x) || (x->full == (x->keeps != 0) && x->has_cells == (a->data_nr != 0)));
+			REQUIRE(!must_be_complete || !is_serving(x) ||
+				(x->full == (x->keeps != 0) && x->has_cells == (a->data_nr != 0)));
 		}
 		REQUIRE(!must_be_complete || pl_group_state(a, 0) == PL_GROUP_ACTIVE);
 		free(a);
@@ -165,8 +166,8 @@ map_check(const char *event)
 	enum pool_verdict verdict = pool_map_verdict(world.map, world.rd_fac);
 
 	if (is_verbose) {
-		print_message("version %u, %s: verdict %u, slack %u, %u steps:", pool_map_version(world.map), event, verdict, world.slack,
-			      world.map->history == NULL ? 0 : world.map->history->step_nr);
+		print_message("version %u, %s: verdict %u, slack %u, %u steps:", pool_map_version(world.map), event, verdict,
+			      world.slack, world.map->history == NULL ? 0 : world.map->history->step_nr);
 		for (const struct pool_target *tgt = world.map->tgts; tgt < world.map->tgts + world.map->tgt_nr; tgt++)
 			print_message(" %u/%x>%x", tgt->status, tgt->now.out, tgt->next.out);
 		print_message("\n");
@@ -282,7 +283,8 @@ needs_history(const struct pool_map *after)
 	bool loses = false;
 
 	for (uint32_t id = 0; id < world.map->tgt_nr; id++)
-		loses = loses || after->tgts[id].loss != POOL_LOSS_NONE || (after->tgts[id].given_up && !world.map->tgts[id].given_up);
+		loses = loses || after->tgts[id].loss != POOL_LOSS_NONE ||
+			(after->tgts[id].given_up && !world.map->tgts[id].given_up);
 	return pool_map_is_critical(after, world.rd_fac, world.slack) &&
 	       (loses || pool_map_is_copying(after) || pool_map_count(world.map, PO_COMP_ST_UP) > 0 ||
 		!pool_map_is_critical(after, world.rd_fac, POOL_SLACK_ANY));
@@ -486,7 +488,9 @@ world_begin(uint32_t seed)
 	world.rd_fac = 1 + rand_below(2);
 	world.data_nr = 1 + rand_below(2);
 	world.slack = POOL_SLACK_ANY;
-	assert_int_equal(pool_map_create(&(d_rank_list_t){.rl_ranks = v, .rl_nr = world.rank_nr}, NULL, 1 + rand_below(2), 1, &world.map), 0);
+	assert_int_equal(
+		pool_map_create(&(d_rank_list_t){.rl_ranks = v, .rl_nr = world.rank_nr}, NULL, 1 + rand_below(2), 1, &world.map),
+		0);
 	for (uint32_t r = 0; r < world.rank_nr; r++) {
 		world.ranks[r].presence = REBUILD_PRESENT;
 		world.uses[r] = (struct pool_rank_use){1, 1};

@@ -10,8 +10,8 @@
 #include "placement/placement.h"
 #include "pool/pool_rules.h"
 
-#define RANK_NR    5u
-#define NOBODY     NULL
+#define RANK_NR 5u
+#define NOBODY  NULL
 #define RANKS(...) \
 	(&(d_rank_list_t){.rl_ranks = (d_rank_t[]){__VA_ARGS__}, .rl_nr = sizeof((d_rank_t[]){__VA_ARGS__}) / sizeof(d_rank_t)})
 

@@ -79,17 +79,14 @@ how_many_nodes_have_failed(void **state)
 		d_rank_t    dead; /* RANK_NR: none */
 		uint32_t    failed;
 	} rows[] = {
-		{"II II II II", NULL, RANK_NR, 0},
-		{"II II II II", NULL, 3, 1},
+		{"II II II II", NULL, RANK_NR, 0},   {"II II II II", NULL, 3, 1},
 		{"II DI II II", NULL, 3, 2},       /* a part of a rank counts as all of it */
 		{"II DI II II", NULL, 1, 1},       /* it had failed already */
 		{"II UU II II", NULL, 0, 2},       /* what is being filled lacks something */
 		{"II HI OI II", NULL, RANK_NR, 1}, /* all copies of the third are elsewhere */
 		{"II NN II II", NULL, RANK_NR, 0}, /* it never had anything */
-		{"DD DD II II", "0011", RANK_NR, 1},
-		{"DD II DD II", "0011", RANK_NR, 2},
-		{"II II DD II", "0011", 3, 1},
-		{"II II DD II", "0101", 0, 1},
+		{"DD DD II II", "0011", RANK_NR, 1}, {"DD II DD II", "0011", RANK_NR, 2},
+		{"II II DD II", "0011", 3, 1},       {"II II DD II", "0101", 0, 1},
 		{"DD DD DD DD", "0000", 2, 1},
 	};
 
