@@ -135,6 +135,8 @@ void vos_cont_set_floor(struct vos_cont *cont, daos_epoch_t epoch);
 /** This is a copy of a container that was aggregated up to @epoch: readers before it would miss what was merged there. Snapshots
  *  stay readable. BUSY: something older is prepared. */
 MAY_YIELD int vos_cont_set_merged(struct vos_cont *cont, daos_epoch_t epoch) MUST_CHECK;
+/** Is @epoch among those of the last vos_cont_set_snapshots()? */
+bool vos_cont_has_snapshot(const struct vos_cont *cont, daos_epoch_t epoch);
 /** Is what a reader at @epoch sees still there? */
 bool vos_cont_epoch_kept(const struct vos_cont *cont, daos_epoch_t epoch);
 /** May a snapshot be taken at @epoch? Not when what it would show was merged, or is being merged.

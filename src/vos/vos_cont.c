@@ -260,13 +260,20 @@ vos_cont_set_floor(struct vos_cont *cont, daos_epoch_t epoch)
 }
 
 bool
+vos_cont_has_snapshot(const struct vos_cont *cont, daos_epoch_t epoch)
+{
+	for (uint32_t i = 0; i < cont->snap_nr; i++)
+		if (cont->snaps[i] == epoch)
+			return true;
+	return false;
+}
+
+bool
 vos_cont_epoch_kept(const struct vos_cont *cont, daos_epoch_t epoch)
 {
 	bool kept = epoch > cont->df->hae && epoch >= cont->df->floor; /* up to the floor an aggregation has begun */
 
-	for (uint32_t i = 0; i < cont->snap_nr && !kept; i++)
-		kept = cont->snaps[i] == epoch;
-	return kept;
+	return kept || vos_cont_has_snapshot(cont, epoch);
 }
 
 bool

@@ -157,6 +157,8 @@ obj_coded_why_gone(const struct obj_coded *coded, const struct obj_coded_piece *
 		return rc == -DER_INPROGRESS ? -DER_AGAIN : rc;
 	if (state.whole && state.newest == piece->epoch)
 		return -DER_DATA_LOSS;
+	if (vos_cont_has_snapshot(coded->hdl->sch_vos, coded->epoch)) /* No member reclaims the cells that a snapshot shows. */
+		return -DER_DATA_LOSS;
 	return coded->epoch == DAOS_EPOCH_MAX ? -DER_AGAIN : -DER_EP_OLD;
 }
 
