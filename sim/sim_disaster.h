@@ -81,7 +81,7 @@ uint32_t hosts_service_engines(void);
 /** Returns whether a majority of the service's replicas is intact and on @engines. */
 bool     hosts_have_quorum(uint32_t engines);
 /** Returns whether the service can go on with only @engines: they have a quorum, or an intact mirror. */
-bool     hosts_keep_service(uint32_t engines);
+bool hosts_keep_service(uint32_t engines);
 /** Returns the engine that may take over the service, as a mask, or 0 (sim_arbiter.c). */
 uint32_t sim_arbiter_mirror(void);
 
@@ -132,7 +132,7 @@ void values_give_up(struct value *value);
 /** Returns whether a reader may find the value absent now. */
 bool values_may_be_absent(const struct value *value);
 /** Returns whether a value of the object lacks cells. Members may keep different remains of such a stripe. */
-bool values_lack_cells(daos_obj_id_t oid);
+bool                 values_lack_cells(daos_obj_id_t oid);
 const unsigned char *values_cont_uuid(void);
 /** Returns the bytes of all writes so far that were large enough for a bulk transfer. */
 uint64_t values_bulk_bytes(void);

@@ -193,8 +193,8 @@ check_health_is_good(void)
 }
 
 /**
- * Each value that can be read gets all its copies, if there are enough hosts for them. An erasure-coded group is rebuilt as a whole,
- * so its small values may have to wait while the pool reports that cells are missing.
+ * Each value that can be read gets all its copies, if there are enough hosts for them. An erasure-coded group is rebuilt as a
+ * whole, so its small values may have to wait while the pool reports that cells are missing.
  */
 static bool
 must_be_redundant(const struct value *value)
