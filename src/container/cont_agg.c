@@ -15,8 +15,8 @@
  * In pools of several ranks versions stay for half a minute, and while one of the ranks is away, up to a quarter of an hour: one
  * that returns copies only what changed (src/rebuild).
  *
- * While data is being copied, versions must not disappear under the copy. A target that runs out of space therefore ends the round of
- * copying on its engine first. The rebuild then starts a new round, with a later epoch.
+ * While data is being copied, versions must not disappear under the copy. A target that runs out of space therefore ends the round
+ * of copying on its engine first. The rebuild then starts a new round, with a later epoch.
  *
  * A change that finds no space waits (ds_cont_reclaim()): the ULT leaves its pause, and a pass with
  * a short lag takes in all that was deleted before. While space comes back who waits tries again;

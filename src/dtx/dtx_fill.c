@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The replication protocol's part in a rebuild (src/rebuild): a target gets ready to be a member that lacks data, and the other members
- * answer its questions about containers and the IDs of writes.
+ * The replication protocol's part in a rebuild (src/rebuild): a target gets ready to be a member that lacks data, and the other
+ * members answer its questions about containers and the IDs of writes.
  *
  * A target that is ready has no prepared write whose outcome it could get wrong. It forgets that it is ready when its engine ends,
  * because it has told leaders that it will copy certain writes. The copy is then cancelled, and starts again.

@@ -7,11 +7,11 @@
  * A target has the tables from its first transaction on. What happened before counts as happened at `floor`, and so does what
  * a leader before did, whose tables are gone.
  *
- * A new leader must also issue epochs above all reads that an earlier leader has served. If the earlier leader is still a member, the
- * new one greets it, and the reply carries its clock. A leader that has left cannot be asked. It has read at most DTX_AHEAD beyond the
- * clock of its last request here, so the new leader moves its clock there. That point has usually passed, because it takes longer to
- * exclude a dead rank. Otherwise epochs, and so file times, lead the wall clock by up to DTX_AHEAD. Such leads do not add up: the
- * leader first waits until an earlier one has passed.
+ * A new leader must also issue epochs above all reads that an earlier leader has served. If the earlier leader is still a member,
+ * the new one greets it, and the reply carries its clock. A leader that has left cannot be asked. It has read at most DTX_AHEAD
+ * beyond the clock of its last request here, so the new leader moves its clock there. That point has usually passed, because it
+ * takes longer to exclude a dead rank. Otherwise epochs, and so file times, lead the wall clock by up to DTX_AHEAD. Such leads do
+ * not add up: the leader first waits until an earlier one has passed.
  *
  * Changes of objects that are stored once are not listed by their leader, until there are tables.
  */

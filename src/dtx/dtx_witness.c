@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Before a target works in a group that lacks a member, the pool service stores that it does (pool/pool_svc_record.c). That costs one
- * request for each version of the map, and nothing in a pool whose groups are complete.
+ * Before a target works in a group that lacks a member, the pool service stores that it does (pool/pool_svc_record.c). That costs
+ * one request for each version of the map, and nothing in a pool whose groups are complete.
  *
  * The service needs these reports for two decisions. It tells a returning target from which epoch on it may lack writes. And if the
  * other members fail too, it lets a member take over that is known to have missed nothing.

@@ -174,7 +174,9 @@ add_module(struct engine *eng, const struct dss_module *mod, void *dl)
 	return 0;
 }
 
-/** The rebuild module needs the modules of pools and objects, and they need it. Lists of earlier releases name it or not, at will. */
+/**
+ * The rebuild module needs the modules of pools and objects, and they need it. Lists of earlier releases name it or not, at will.
+ */
 static bool
 wants_rebuild(const struct engine *eng)
 {

@@ -137,7 +137,10 @@ lead_change(struct obj_call *call, const struct obj_body *body)
 	if (rc != 0)
 		return rc;
 	D_ASSERT(lead.att.epoch != 0);
-	/* The request may have waited for a silent member, while its client gave up and sent its next write. It must not cover that. */
+	/*
+	 * The request may have waited for a silent member, while its client gave up and sent its next write. It must not cover
+	 * that.
+	 */
 	if (obj_resend_is_settled(&call->tls->resend, &call->dti))
 		return dtx_lead_end(&lead, -DER_CANCELED, 0);
 	call->epoch = call->out->epoch = lead.att.epoch;

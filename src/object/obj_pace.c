@@ -3,8 +3,8 @@
  * The throttle of copying. The target that is read from and the target that is filled each have one.
  *
  * The throttle estimates the users' load: the part of the recent time that the target has spent on their requests. Copying gets the
- * time that is left after LOAD_WEIGHT times that load, but at least DAOS_REBUILD_SHARE. It runs in bursts of several pieces. The time
- * during which any piece is in flight builds up a debt, which a pause then pays back.
+ * time that is left after LOAD_WEIGHT times that load, but at least DAOS_REBUILD_SHARE. It runs in bursts of several pieces. The
+ * time during which any piece is in flight builds up a debt, which a pause then pays back.
  *
  *     users      ..r.....r......r.....r..rrrrrrrrrrrrrrrrrrrrrrrrr      (none for QUIET_NS)
  *     copying    ▮▮▮▮▮▮▮▮▮▮▮ ▮▮▮▮▮▮▮▮▮▮▮ ▮▮▮   ▮        ▮        ▮      ▮▮▮▮▮▮▮▮▮▮▮▮▮▮▮▮▮▮▮

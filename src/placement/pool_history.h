@@ -3,9 +3,9 @@
  * The history of a pool map: the states that its targets have had since more of them failed than every group survives.
  *
  * As long as each redundancy group has a member in service, the states of the targets tell which members have all data. Beyond that
- * point the answer differs from group to group, and depends on the order of failures and returns. The map then records that order as
- * a list of steps, and placement replays the list for each group (pl_replay.c). The pool service drops the history when every group is
- * complete again. Ceph's "past intervals" solve the same problem.
+ * point the answer differs from group to group, and depends on the order of failures and returns. The map then records that order
+ * as a list of steps, and placement replays the list for each group (pl_replay.c). The pool service drops the history when every
+ * group is complete again. Ceph's "past intervals" solve the same problem.
  */
 #pragma once
 

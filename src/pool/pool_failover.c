@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Failover of the service of a pool on two hosts. One host has the only voter, and the other has its mirror. Neither can tell a dead
- * peer from a broken link, so each asks the system database before it goes on alone. The database grants that to only one of them.
- * docs/internals/service-recovery.md has the protocol, and why it is safe.
+ * Failover of the service of a pool on two hosts. One host has the only voter, and the other has its mirror. Neither can tell a
+ * dead peer from a broken link, so each asks the system database before it goes on alone. The database grants that to only one of
+ * them. docs/internals/service-recovery.md has the protocol, and why it is safe.
  */
 #define D_LOGFAC LOG_FAC_POOL
 #include <daos_errno.h>

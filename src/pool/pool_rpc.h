@@ -235,8 +235,8 @@ enum pool_heal {
 #define POOL_HEAL_NO_DRAIN 1
 /**
  * Runs a job under map @version. @objs, @recs, @bytes: what was copied so far; of @todo objects, 0: not counted yet.
- * Errors: INPROGRESS ask again | AGAIN the map differs | UNINIT the engine has restarted since it got ready | NONEXIST its shards are
- * gone | NVME_IO a disk is faulty | EP_OLD a target has ended this round of copying | NOSPACE
+ * Errors: INPROGRESS ask again | AGAIN the map differs | UNINIT the engine has restarted since it got ready |
+ * NONEXIST its shards are gone | NVME_IO a disk is faulty | EP_OLD a target has ended this round of copying | NOSPACE
  */
 #define POOL_TGT_HEAL_IN(F)  F(uuid, pool) F(uint32_t, what) F(uint32_t, version) F(uint64_t, epoch)
 #define POOL_TGT_HEAL_OUT(F) F(int32_t, rc) F(uint64_t, objs) F(uint64_t, recs) F(uint64_t, bytes) F(uint64_t, todo)
@@ -254,7 +254,10 @@ enum pool_use {
 #define POOL_WITNESS_OUT(F) POOL_OUT_HEAD(F)
 CRT_RPC_DECLARE(pool_witness, POOL_WITNESS_IN, POOL_WITNESS_OUT)
 
-/** A round of rebuild/rebuild_forget.c; @needed, @old: struct ds_pool_ids, of all its targets. Errors: AGAIN the map differs from @version */
+/**
+ * A round of rebuild/rebuild_forget.c; @needed, @old: struct ds_pool_ids, of all its targets. Errors: AGAIN the map differs from
+ * @version
+ */
 #define POOL_TGT_IDS_IN(F)  F(uuid, pool) F(uint32_t, version) F(uint32_t, forget) F(uint64_t, before)
 #define POOL_TGT_IDS_OUT(F) F(int32_t, rc) F(uint64_t, needed) F(uint64_t, old)
 CRT_RPC_DECLARE(pool_tgt_old_ids, POOL_TGT_IDS_IN, POOL_TGT_IDS_OUT)

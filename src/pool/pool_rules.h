@@ -49,8 +49,8 @@ uint32_t pool_lost_sizes(const struct pool_map *map, uint32_t redun_fac, const d
  * NEW; back to the ranks @back after DOWNOUT (NULL: none), and to others that could not have all of theirs before.
  *
  * A group that may have all its data on targets out of service must keep its places. With @per_group, the map's history sees to
- * that. Otherwise, and always for unreplicated objects, all groups of that size keep their places, unless an administrator has given
- * those targets up. Errors: ALREADY there is nothing to move
+ * that. Otherwise, and always for unreplicated objects, all groups of that size keep their places, unless an administrator has
+ * given those targets up. Errors: ALREADY there is nothing to move
  */
 int pool_move_begin(const struct pool_map *map, uint32_t lost, const d_rank_list_t *back, bool per_group,
 		    struct pool_map **ret_map) MUST_CHECK;

@@ -2,9 +2,9 @@
 /**
  * The service excludes ranks that have died, or that have lost their disks. src/rebuild brings them back, or replaces them.
  *
- * A dead rank is excluded at once while the pool's objects survive that. Otherwise it gets a short grace period first, so that a system
- * which is being stopped or started does not exclude all its ranks. A pool without redundancy gains nothing from an exclusion, so its
- * dead ranks stay in the map.
+ * A dead rank is excluded at once while the pool's objects survive that. Otherwise it gets a short grace period first, so that a
+ * system which is being stopped or started does not exclude all its ranks. A pool without redundancy gains nothing from an
+ * exclusion, so its dead ranks stay in the map.
  */
 #define D_LOGFAC LOG_FAC_POOL
 #include <daos_errno.h>

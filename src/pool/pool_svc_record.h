@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** How the pool service changes its map, and what it stores about failures beside the map. On xstream 0, while the service leads. */
+/**
+ * How the pool service changes its map, and what it stores about failures beside the map. On xstream 0, while the service leads.
+ */
 #pragma once
 
 #include "placement/pool_history.h"

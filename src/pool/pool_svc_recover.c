@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Recovery of a pool's service from one replica. The management service asks all ranks what they hold, chooses a replica, and records
- * a new epoch. That replica then seizes the epoch. A mirror that takes over (pool_failover.c) goes the same way from there.
+ * Recovery of a pool's service from one replica. The management service asks all ranks what they hold, chooses a replica, and
+ * records a new epoch. That replica then seizes the epoch. A mirror that takes over (pool_failover.c) goes the same way from there.
  * docs/internals/service-recovery.md has the whole protocol.
  */
 #define D_LOGFAC LOG_FAC_POOL

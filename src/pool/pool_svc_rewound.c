@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The service excludes a target whose storage has gone back in time, as one that has lost data. The target keeps what it has, and is
- * then brought up to date like any other. pool_tgt_rewound.c sends the report.
+ * The service excludes a target whose storage has gone back in time, as one that has lost data. The target keeps what it has, and
+ * is then brought up to date like any other. pool_tgt_rewound.c sends the report.
  */
 #define D_LOGFAC LOG_FAC_POOL
 #include <daos_errno.h>

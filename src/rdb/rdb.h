@@ -21,7 +21,9 @@ struct rdb_cbs {
 	void (*stop)(struct rdb *db, int err, void *arg);            /**< cannot go on (storage failed): call rdb_stop */
 	/** We lead, and that replica is rdb_replica.lost or faulty. May be NULL; may not yield. */
 	void (*lost)(struct rdb *db, d_rank_t rank, void *arg);
-	/** The leader misses its mirror, or the mirror its leader. Called at each tick while that lasts. May be NULL; may not yield. */
+	/**
+	 * The leader misses its mirror, or the mirror its leader. Called at each tick while that lasts. May be NULL; may not yield.
+	 */
 	void (*peer_missing)(struct rdb *db, void *arg);
 	/** Returns the database's newest epoch. A stored replica of an older epoch starts fenced. May be NULL. */
 	MAY_YIELD uint32_t (*newest_epoch)(struct rdb *db, void *arg);
@@ -62,7 +64,8 @@ uint32_t rdb_replicas(struct rdb *db, struct rdb_replica *ret_v);
 int rdb_get_replicas(struct rdb *db, d_rank_list_t **ret_ranks) MUST_CHECK;
 /**
  * The replica that was made on @rank belongs to the database: it is filled, and votes when it has all. Returns when a majority
- * knows; 0, too, when it belongs already. A copy on @rank becomes such a replica. An error but INVAL: it may be done or not, ask again.
+ * knows; 0, too, when it belongs already. A copy on @rank becomes such a replica. An error but INVAL: it may be done or not, ask
+ * again.
  * Errors: NOTLEADER | BUSY another change is under way | NOSPACE | INVAL there are RDB_REPLICA_NR_MAX
  */
 MAY_YIELD int rdb_replica_add(struct rdb *db, d_rank_t rank) MUST_CHECK;

@@ -21,6 +21,7 @@ struct rebuild_copy {
 	daos_epoch_t          since, epoch;
 	bool                  sealed;  /**< Keys have come with checksums, so the values are encoded chunks. */
 	uint32_t              running; /**< The ULTs that copy its dkeys. */
+	uint64_t              record_nr; /**< The records that it has stored. */
 	int                   rc;      /**< The first failure of one of them. */
 };
 

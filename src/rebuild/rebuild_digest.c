@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The digest of a shard lets a target find out with one request that it has the shard already. That is how a copy which was interrupted
- * finds its place again, and how a target that was away for long finds the few objects that have changed.
+ * The digest of a shard lets a target find out with one request that it has the shard already. That is how a copy which was
+ * interrupted finds its place again, and how a target that was away for long finds the few objects that have changed.
  *
- * The digest is a sum over punches and versions, so their order does not matter. An extent adds the difference of a function at its two
- * ends, so it does not matter either into which pieces a member has cut it.
+ * The digest is a sum over punches and versions, so their order does not matter. An extent adds the difference of a function at its
+ * two ends, so it does not matter either into which pieces a member has cut it.
  */
 #define D_LOGFAC LOG_FAC_REBUILD
 #include <daos_errno.h>

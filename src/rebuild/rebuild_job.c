@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * An engine's jobs for the driver. A job runs on all targets, and can take long. The driver repeats its request until the reply says
- * how the job has ended. A job that has failed starts again with the next request.
+ * An engine's jobs for the driver. A job runs on all targets, and can take long. The driver repeats its request until the reply
+ * says how the job has ended. A job that has failed starts again with the next request.
  */
 #define D_LOGFAC LOG_FAC_REBUILD
 #include <daos_errno.h>

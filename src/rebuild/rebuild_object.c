@@ -2,8 +2,8 @@
 /**
  * Brings one shard up to date, in place. Writes after the round's epoch come from the clients meanwhile, as to any member.
  *
- * At each level the copy first adds what the source has, and then removes what the source lacks. An interrupted copy therefore leaves
- * the old data, or newer data, but never less. It can start again at any point.
+ * At each level the copy first adds what the source has, and then removes what the source lacks. An interrupted copy therefore
+ * leaves the old data, or newer data, but never less. It can start again at any point.
  */
 #define D_LOGFAC LOG_FAC_REBUILD
 #include <daos_errno.h>
@@ -243,6 +243,7 @@ rebuild_item_copy(struct rebuild_round *round, const struct rebuild_item *item)
 			rc = object_copy(&copy, item);
 		vos_cont_close(copy.vos);
 	}
+	round->work.stored_nr += copy.record_nr > 0;
 	if (rc == -DER_NONEXIST) /* The container was destroyed. */
 		return 0;
 	return rc == -DER_INPROGRESS ? -DER_AGAIN : rc;

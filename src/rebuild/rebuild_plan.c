@@ -8,8 +8,8 @@
  *  3. Ranks whose data has moved away get it back, and new ranks get their share.
  *  4. Targets erase the data of groups that are elsewhere.
  *
- * Engines of release 3480b63 cannot read a map with a history. While the pool has one of them, a critical pool falls back to the rule
- * of that release: only the rank that failed last may return, and no data moves away.
+ * Engines of release 3480b63 cannot read a map with a history. While the pool has one of them, a critical pool falls back to the
+ * rule of that release: only the rank that failed last may return, and no data moves away.
  */
 #include "rebuild/rebuild_plan.h"
 
@@ -17,7 +17,9 @@
 #include "pool/pool_df.h"
 #include "pool/pool_rules.h"
 
-/** A rebuild that is due waits so long for a further rank that has just failed. If that one only restarts, the plan stays the same. */
+/**
+ * A rebuild that is due waits so long for a further rank that has just failed. If that one only restarts, the plan stays the same.
+ */
 #define RESTART_NS (30 * NSEC_PER_SEC)
 
 enum rebuild_phase

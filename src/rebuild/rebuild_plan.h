@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** Decides the next step of a pool's rebuild. The decision is a pure function, so a new leader continues where the old one stopped. */
+/**
+ * Decides the next step of a pool's rebuild. The decision is a pure function, so a new leader continues where the old one stopped.
+ */
 #pragma once
 
 #include "pool/pool_svc_record.h"

@@ -136,9 +136,9 @@ rebuild_pull(struct ds_pool_child *child, uint32_t version, daos_epoch_t epoch)
 		return rc;
 	rc = round_pull(round, since);
 	if (rc == 0 && round->work.list.items.nr > 0)
-		D_NOTE("pool " DF_UUID ": target %u has everything again, %zu objects were copied%s",
-		       DP_UUID(child->spc_pool->sp_uuid), child->spc_tgt_idx, round->work.list.items.nr,
-		       since == 0 ? " or compared" : ", those that changed while it was away");
+		D_NOTE("pool " DF_UUID ": target %u has everything again, %zu objects were copied%s, of %zu that were compared",
+		       DP_UUID(child->spc_pool->sp_uuid), child->spc_tgt_idx, round->work.stored_nr,
+		       since == 0 ? "" : ", those that changed while it was away", round->work.list.items.nr);
 	else if (rc != 0)
 		D_INFO("pool " DF_UUID ": target %u has not copied everything yet: " DF_RC, DP_UUID(child->spc_pool->sp_uuid),
 		       child->spc_tgt_idx, DP_RC(rc));

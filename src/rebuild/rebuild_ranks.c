@@ -113,7 +113,9 @@ rebuild_tell(struct rebuild_driver *driver)
 
 /* ---- ranks in service ---- */
 
-/** The service may rely on the reports of targets once no engine in service, and no replica of the service, is of an old release. */
+/**
+ * The service may rely on the reports of targets once no engine in service, and no replica of the service, is of an old release.
+ */
 MAY_YIELD static void
 releases_check(struct rebuild_driver *driver)
 {

@@ -32,9 +32,9 @@ struct rebuild_head {
 #define REBUILD_HEAD(F) F(uuid, pool) F(uint32_t, version) F(uint64_t, epoch)
 
 /**
- * The shards that the target with the ID @to needs from this one, and that have changed since the epoch @since, from position @first
- * on. The reply's @since may be lower. It is 0 if the list is complete, and a list whose @since changes has to be read again.
- * @entries: struct rebuild_entry. @punches: their epochs, one entry after the other.
+ * The shards that the target with the ID @to needs from this one, and that have changed since the epoch @since, from position
+ * @first on. The reply's @since may be lower. It is 0 if the list is complete, and a list whose @since changes has to be read
+ * again. @entries: struct rebuild_entry. @punches: their epochs, one entry after the other.
  * Errors: INPROGRESS the source is still scanning | AGAIN the maps differ, or the round is over
  */
 #define REBUILD_LIST_IN(F)  REBUILD_HEAD(F) F(uint32_t, to) F(uint64_t, since) F(uint64_t, first)

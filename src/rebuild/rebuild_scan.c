@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * A target scans its own objects, once in a round, and notes which other target needs which of them. The others then fetch their parts
- * of that list. The work of one target therefore does not grow with the size of the pool.
+ * A target scans its own objects, once in a round, and notes which other target needs which of them. The others then fetch their
+ * parts of that list. The work of one target therefore does not grow with the size of the pool.
  *
- * The leader of a group is its source. Of an erasure-coded group, the leader's shard of cells is the pattern for every slot: all have the
- * same keys, punches and extents.
+ * The leader of a group is its source. Of an erasure-coded group, the leader's shard of cells is the pattern for every slot: all
+ * have the same keys, punches and extents.
  */
 #define D_LOGFAC LOG_FAC_REBUILD
 #include <daos_errno.h>

@@ -4,8 +4,8 @@
  *
  * Invariants, checked by rebuild_check_invariants():
  *  1. A copy begins only after all targets that take part in it have got ready under the present map.
- *  2. The epoch of a round is taken after all engines in service know which targets receive writes. Every write that a new member has
- *     missed is therefore older.
+ *  2. The epoch of a round is taken after all engines in service know which targets receive writes. Every write that a new member
+ *     has missed is therefore older.
  *  3. Progress counts for one version of the map. A copy is complete when all engines in service have said so under that version.
  *
  * The check function asserts invariants 2 and 3. tests/unit/pool/pool_heal_test.c tests each version of the map for invariant 1.

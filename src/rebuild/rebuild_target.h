@@ -53,6 +53,7 @@ struct rebuild_work {
 	struct rebuild_list    list;
 	bool                   is_sorted; /**< The list is complete, and in the order in which it is copied. */
 	size_t                 next;      /**< The item at which the next attempt begins. */
+	size_t                 stored_nr; /**< The items of which this target lacked a record. */
 };
 
 /** A round of copying: everything up to one epoch, under one version of the map. */

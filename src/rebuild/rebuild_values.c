@@ -2,8 +2,8 @@
 /**
  * Copies the versions of one akey, each at the epoch that it has at the source.
  *
- * A committed version never changes, so its key, epoch and range identify its bytes. The copy skips the versions that the local shard
- * has. It removes the versions that only the local shard has after it has stored all others.
+ * A committed version never changes, so its key, epoch and range identify its bytes. The copy skips the versions that the local
+ * shard has. It removes the versions that only the local shard has after it has stored all others.
  */
 #define D_LOGFAC LOG_FAC_REBUILD
 #include <daos_errno.h>
@@ -138,6 +138,7 @@ parcels_copy(struct rebuild_copy *copy, struct vos_wanted w, const daos_recx_t *
 	w.oid = copy->to;
 	w.iod.iod_recxs = &recx;
 	copy->source.child->spc_pool->sp_copied_recs++;
+	copy->record_nr++;
 	return piece_copy(copy, &w, false);
 }
 
@@ -165,6 +166,7 @@ value_copy(struct rebuild_copy *copy, const struct rebuild_punches *punches, str
 		return rc;
 	w.oid = copy->to;
 	copy->source.child->spc_pool->sp_copied_recs++;
+	copy->record_nr++;
 	if (code == 0)
 		return pieces_copy(copy, w);
 	return vos_obj_update_coded(copy->vos, w.oid, w.epoch, VOS_UPDATE_COPY | VOS_UPDATE_QUIET, &w.dkey, &w.iod, code);
@@ -365,8 +367,10 @@ epochs_prune(struct akey_copy *akey, size_t first, int *rc)
 	const struct version *own = akey->own.v, *theirs = akey->theirs.v;
 	const struct version *next = akey->theirs.nr == 0 ? NULL : version_from(&akey->theirs, own[first].epoch, 0);
 	daos_epoch_t          below = next == NULL || next == theirs + akey->theirs.nr ? DAOS_EPOCH_MAX : next->epoch;
-	struct vos_surplus    surplus = {
-		   .oid = akey->copy->to, .dkey = &akey->wanted.dkey, .akey = &akey->wanted.iod.iod_name, .kind = VOS_SURPLUS_VALUES};
+	struct vos_surplus    surplus = {.oid = akey->copy->to,
+					 .dkey = &akey->wanted.dkey,
+					 .akey = &akey->wanted.iod.iod_name,
+					 .kind = VOS_SURPLUS_VALUES};
 	size_t end = first;
 
 	while (end < akey->own.nr && own[end].epoch < below)

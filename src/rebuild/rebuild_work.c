@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * A target gathers its work for a round: the shards that it lacks, from all its sources, and its own shards that the sources no longer
- * have. It also takes over the IDs of the writes that the sources have committed.
+ * A target gathers its work for a round: the shards that it lacks, from all its sources, and its own shards that the sources no
+ * longer have. It also takes over the IDs of the writes that the sources have committed.
  */
 #define D_LOGFAC LOG_FAC_REBUILD
 #include <daos_errno.h>
@@ -110,7 +110,9 @@ compares_any(const struct rebuild_round *round)
 	return false;
 }
 
-/** Asks all sources in turn, so that they all scan at the same time. A comparison also needs the list of the target's own shards. */
+/**
+ * Asks all sources in turn, so that they all scan at the same time. A comparison also needs the list of the target's own shards.
+ */
 MAY_YIELD static int
 sources_list(struct rebuild_round *round, daos_epoch_t since)
 {

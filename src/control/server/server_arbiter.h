@@ -5,8 +5,8 @@
  *     {"epoch", "serial", "leader", "mirror", "copies": [], "settled", "map_version", "map_index", "pending"}
  *
  * "epoch" counts failovers and recoveries. "serial" orders the claims of one epoch. "mirror" is the rank that may take over; it is
- * absent if none may. A replica whose log reaches "map_index" has the pool map "map_version". "pending" is true from the grant of an
- * epoch until its leader reports. A record without "service" is in epoch 0, and has no copies.
+ * absent if none may. A replica whose log reaches "map_index" has the pool map "map_version". "pending" is true from the grant of
+ * an epoch until its leader reports. A record without "service" is in epoch 0, and has no copies.
  * docs/internals/service-recovery.md explains the protocol.
  */
 #pragma once

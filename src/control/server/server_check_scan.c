@@ -201,7 +201,10 @@ check_database(struct pool *p, const Mgmt__PoolQueryResp *r)
 	}
 }
 
-/** Has the pool's service reported a copy on @rank? A service of several ranks that is still making its copies may have one anywhere. */
+/**
+ * Has the pool's service reported a copy on @rank? A service of several ranks that is still making its copies may have one
+ * anywhere.
+ */
 static bool
 may_have_copy(const struct pool *p, uint32_t rank)
 {

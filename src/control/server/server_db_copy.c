@@ -170,7 +170,10 @@ server_db_find_leader(const struct server_config *cfg, const json_t *doc, char *
 	return found;
 }
 
-/** If the answer of @addr shows that @doc is superseded, says so. Hosts with the same mgmt_svc_replicas settle that among themselves. */
+/**
+ * If the answer of @addr shows that @doc is superseded, says so. Hosts with the same mgmt_svc_replicas settle that among
+ * themselves.
+ */
 static bool
 report_if_superseded(struct server *srv, const json_t *doc, const char *addr, const json_t *answer)
 {
