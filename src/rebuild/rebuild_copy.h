@@ -19,10 +19,10 @@ struct rebuild_copy {
 	struct vos_cont      *vos;
 	daos_unit_oid_t       from, to; /**< For cells, they differ in the slot. */
 	daos_epoch_t          since, epoch;
-	bool                  sealed;  /**< Keys have come with checksums, so the values are encoded chunks. */
-	uint32_t              running; /**< The ULTs that copy its dkeys. */
+	bool                  sealed;    /**< Keys have come with checksums, so the values are encoded chunks. */
+	uint32_t              running;   /**< The ULTs that copy its dkeys. */
 	uint64_t              record_nr; /**< The records that it has stored. */
-	int                   rc;      /**< The first failure of one of them. */
+	int                   rc;        /**< The first failure of one of them. */
 };
 
 /** When an object or a key was punched, and the same for the levels above it. */
