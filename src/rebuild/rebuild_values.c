@@ -367,10 +367,10 @@ epochs_prune(struct akey_copy *akey, size_t first, int *rc)
 	const struct version *own = akey->own.v, *theirs = akey->theirs.v;
 	const struct version *next = akey->theirs.nr == 0 ? NULL : version_from(&akey->theirs, own[first].epoch, 0);
 	daos_epoch_t          below = next == NULL || next == theirs + akey->theirs.nr ? DAOS_EPOCH_MAX : next->epoch;
-	struct vos_surplus    surplus = {
-		   .oid = akey->copy->to, .dkey = &akey->wanted.dkey, .akey = &akey->wanted.iod.iod_name, .kind = VOS_SURPLUS_VALUES};
-	size_t end = first;
+	struct vos_surplus    surplus = {.oid = akey->copy->to, .dkey = &akey->wanted.dkey, .akey = &akey->wanted.iod.iod_name};
+	size_t                end = first;
 
+	surplus.kind = VOS_SURPLUS_VALUES;
 	while (end < akey->own.nr && own[end].epoch < below)
 		end++;
 	if (end > first) {

@@ -70,14 +70,17 @@ void
 server_claim_forward(struct server *srv, const Mgmt__PoolSvcClaimReq *msg, Mgmt__PoolSvcClaimResp *resp)
 {
 	struct answer a = {0};
-	json_t       *ask = json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:o, s:I, s:I, s:b, s:b, s:I}", "uuid", msg->uuid, "kind",
-				      (json_int_t)msg->kind, "rank", (json_int_t)msg->rank, "epoch", (json_int_t)msg->epoch, "conf_index",
-				      (json_int_t)msg->conf_index, "mirror", (json_int_t)msg->mirror, "copies",
-				      pool_ranks_json(msg->copies, msg->n_copies), "map_version", (json_int_t)msg->map_version, "commit",
-				      (json_int_t)msg->commit, "settled", msg->settled, "leader_lost", msg->leader_lost, "silent_s",
-				      (json_int_t)msg->silent_s);
+	json_t       *copies = pool_ranks_json(msg->copies, msg->n_copies);
+	json_t       *ask;
+	int           rc;
+
+	ask = json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:o, s:I, s:I, s:b, s:b, s:I}", "uuid", msg->uuid, "kind",
+			(json_int_t)msg->kind, "rank", (json_int_t)msg->rank, "epoch", (json_int_t)msg->epoch, "conf_index",
+			(json_int_t)msg->conf_index, "mirror", (json_int_t)msg->mirror, "copies", copies, "map_version",
+			(json_int_t)msg->map_version, "commit", (json_int_t)msg->commit, "settled", msg->settled, "leader_lost",
+			msg->leader_lost, "silent_s", (json_int_t)msg->silent_s);
 	/* The engine asks again by itself, and other questions wait behind this one, so the call does not wait for an election. */
-	int rc = ask != NULL ? server_ms_try(srv, "pool/claim", ask, 0, &a) : -DER_NOMEM;
+	rc = ask != NULL ? server_ms_try(srv, "pool/claim", ask, 0, &a) : -DER_NOMEM;
 
 	/* The decision is in the response. An error of the call, such as an unknown method, must not be taken for one. */
 	resp->status = rc == 0 ? (int32_t)db_int(a.response, "decision") : -DER_UNREACH;
