@@ -2,10 +2,16 @@
 #include <daos_errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "control/server/server_arbiter.h"
 #include "control/server/server_db.h"
 #include "control/server/server_pool_call.h"
 #include "drpc/drpc_modules.h"
+#include "platform/platform.h"
+
+#define FAILOVER_WAIT_NS (15 * NSEC_PER_SEC)
+#define POLL_US          10000
 
 void
 pool_ranks_read(const json_t *array, struct rank_array *out)
@@ -64,6 +70,12 @@ pool_dead_ranks(struct server *srv, const json_t *rec, const uint32_t *excluded,
 	pthread_mutex_unlock(&srv->lock);
 }
 
+static bool
+is_silence(int rc)
+{
+	return rc == -DER_UNREACH || rc == -DER_TIMEDOUT || rc == -DER_NOTLEADER || rc == -DER_AGAIN || rc == -DER_OOG;
+}
+
 /** Who does not answer, where that is why a call failed: "; rank 3 at 10.0.0.4:10001 does not run". */
 static void
 name_silent(struct server *srv, const json_t *rec, int rc, char *buf, size_t bytes)
@@ -72,7 +84,7 @@ name_silent(struct server *srv, const json_t *rec, int rc, char *buf, size_t byt
 	size_t            len = 0, i;
 
 	buf[0] = '\0';
-	if (rc != -DER_UNREACH && rc != -DER_TIMEDOUT && rc != -DER_NOTLEADER && rc != -DER_AGAIN && rc != -DER_OOG)
+	if (!is_silence(rc))
 		return;
 	pool_dead_ranks(srv, rec, NULL, 0, &dead);
 	pthread_mutex_lock(&srv->lock);
@@ -112,7 +124,45 @@ pool_call_begin(struct server *srv, const json_t *req, struct pool_call *c, stru
 	return 0;
 }
 
-/** Without a majority of its replicas the service cannot answer. One whose engine ended by itself is about to come back. */
+/** An engine that has ended by itself is about to come back, so it does not count as away. With the lock. */
+static bool
+rank_is_away(struct server *srv, uint32_t rank)
+{
+	const json_t *m = server_db_member(srv->db, rank);
+
+	return !server_member_serves(m) && strcmp(db_str(m, "state"), "errored") != 0;
+}
+
+/**
+ * The service of a pool of two hosts moves to its mirror when its only voter fails. This waits for a failover that is due.
+ * Returns true if the service has moved; c->svc then names the new voter.
+ */
+static bool
+follow_failover(struct pool_call *c)
+{
+	struct server *srv = c->eng->srv;
+	uint64_t       end_ns = plat_now_ns() + FAILOVER_WAIT_NS;
+	uint32_t       old = c->svc.v[0];
+	bool           is_due = c->svc.n == 1;
+
+	while (is_due) {
+		const json_t *pool, *voters;
+
+		pthread_mutex_lock(&srv->lock);
+		pool = server_db_pool(srv->db, db_str(c->rec, "uuid"));
+		voters = json_object_get(pool, "svc_reps");
+		if (json_array_size(voters) == 1)
+			c->svc.v[0] = (uint32_t)json_integer_value(json_array_get(voters, 0));
+		is_due = c->svc.v[0] == old && rank_is_away(srv, old) && arbiter_mirror(pool) != MGMT_NO_MIRROR &&
+			 server_member_serves(server_db_member(srv->db, arbiter_mirror(pool))) && plat_now_ns() < end_ns;
+		pthread_mutex_unlock(&srv->lock);
+		if (is_due)
+			usleep(POLL_US);
+	}
+	return c->svc.v[0] != old;
+}
+
+/** Without a majority of its replicas the service cannot answer. */
 static int
 check_replicas(const struct pool_call *c, struct answer *a)
 {
@@ -121,11 +171,8 @@ check_replicas(const struct pool_call *c, struct answer *a)
 	size_t         away = 0, i;
 
 	pthread_mutex_lock(&srv->lock);
-	for (i = 0; i < c->svc.n; i++) {
-		const json_t *m = server_db_member(srv->db, c->svc.v[i]);
-
-		away += !server_member_serves(m) && strcmp(db_str(m, "state"), "errored") != 0;
-	}
+	for (i = 0; i < c->svc.n; i++)
+		away += rank_is_away(srv, c->svc.v[i]);
 	pthread_mutex_unlock(&srv->lock);
 	if (2 * (c->svc.n - away) > c->svc.n || c->svc.n == 0)
 		return 0;
@@ -148,19 +195,36 @@ service_hint(int method, int rc)
 	       "a copy, `dmg pool recover-service` continues with it";
 }
 
+static int
+call_engine(struct pool_call *c, int method, const ProtobufCMessage *req, const ProtobufCMessageDescriptor *desc)
+{
+	int rc;
+
+	if (c->resp != NULL)
+		protobuf_c_message_free_unpacked(c->resp, NULL);
+	c->resp = NULL;
+	rc = server_engine_call(c->eng, method, req, desc, 280, &c->resp);
+	/* Every reply begins with its status: DaosResp stands for all of them. */
+	return rc != 0 ? rc : *(int32_t *)((char *)c->resp + offsetof(Mgmt__DaosResp, status));
+}
+
 int
 pool_call_send(struct pool_call *c, int method, const ProtobufCMessage *req, const ProtobufCMessageDescriptor *desc,
 	       struct answer *a)
 {
+	bool needs_service = method != DRPC_METHOD_MGMT_POOL_DESTROY;
 	char silent[1024];
-	int  rc = method == DRPC_METHOD_MGMT_POOL_DESTROY ? 0 : check_replicas(c, a); /* destroying goes without them */
+	int  rc;
 
-	if (rc != 0)
-		return rc;
-	rc = server_engine_call(c->eng, method, req, desc, 280, &c->resp);
-	/* Every reply begins with its status: DaosResp stands for all of them. */
-	if (rc == 0)
-		rc = *(int32_t *)((char *)c->resp + offsetof(Mgmt__DaosResp, status));
+	if (needs_service) {
+		(void)follow_failover(c);
+		rc = check_replicas(c, a);
+		if (rc != 0)
+			return rc;
+	}
+	rc = call_engine(c, method, req, desc);
+	if (needs_service && (is_silence(rc) || rc == -DER_NONEXIST) && follow_failover(c))
+		rc = call_engine(c, method, req, desc); /* The request points to c->svc. */
 	if (rc != 0) {
 		name_silent(c->eng->srv, c->rec, rc, silent, sizeof(silent));
 		answer_fail(a, rc, "pool %s: %s (%s)%s%s", db_str(c->rec, "label"), d_errdesc(rc), d_errstr(rc), silent,
