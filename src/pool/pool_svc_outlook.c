@@ -170,6 +170,22 @@ say_rebuild(struct outlook *o, const struct subject *s, bool now)
 		say(o, RANKS_FMT " excluded; the rebuild starts in %u min", RANKS_ARG(*s), (unsigned)((left_s + 30) / 60));
 }
 
+/** All unreplicated objects keep their places while some of them are on an excluded target (pool_moves.c). */
+static bool
+drain_is_held_up(const struct pool_map *map)
+{
+	bool is_stuck = false, has_more = false;
+
+	for (uint32_t id = 0; id < pool_map_target_nr(map); id++) {
+		const struct pool_target *tgt = pool_map_target(map, id);
+
+		is_stuck |=
+			tgt->status == PO_COMP_ST_DOWNOUT && !tgt->given_up && ((tgt->now.out | tgt->now.fresh) & PO_SIZE(1)) == 0;
+		has_more |= tgt->status == PO_COMP_ST_DRAIN && (tgt->now.out | PO_SIZE(1)) != PO_SIZES_ALL;
+	}
+	return is_stuck && !has_more;
+}
+
 static void
 say_waiting(struct outlook *o)
 {
@@ -187,6 +203,11 @@ say_waiting(struct outlook *o)
 		    " waiting to be drained, because too few nodes are left for all replicas: %u with complete data are needed. "
 		    "Restart the excluded ranks, or add a host and run `dmg pool extend {pool}`",
 		    RANKS_ARG(s), o->redun_fac + 1);
+	else if (s.nr > 0 && drain_is_held_up(o->map))
+		say(o,
+		    RANKS_FMT " drained of all redundant data. Data without redundancy cannot move while an excluded rank may "
+			      "have some. Restart that rank, or give it up with `dmg pool exclude {pool} --ranks N --force`",
+		    RANKS_ARG(s));
 	else if (s.nr > 0)
 		say(o, RANKS_FMT " about to be drained", RANKS_ARG(s));
 	if (find(o, (struct kind){PO_COMP_ST_NEW, -1, -1, -1}, &s) > 0)
