@@ -286,6 +286,7 @@ reclaim(struct cont_tgt *tgt)
 
 	if (tgt->gc)
 		collect(tgt);
+	cont_tgt_touch_all(tgt);
 	while ((epoch = now_less(tgt, AGG_LAG_HURRY_NS)) < wanted && !tgt->stopping)
 		(void)pause_for(tgt, hlc_span_to_ns(wanted - epoch) + 1);
 	round_end(tgt);
@@ -373,6 +374,15 @@ ds_cont_changed(struct ds_cont_hdl *hdl, uint64_t epoch)
 	/* A user's handle has marked it. Without one, snapshots may not be known here, and nothing may be reclaimed then. */
 	if (!(hdl->sch_sec_capas & SEC_CONT_CAPA_WRITE_DATA) && cc->cc_snaps_version != 0 && !cc->cc_ending)
 		cont_agg_touch(cc);
+}
+
+void
+ds_cont_copied(struct ds_pool_child *child)
+{
+	struct cont_tgt *tgt = child->spc_cont_data;
+
+	tgt->reclaim.all_touched = false;
+	tgt->reclaim.changed = MAX_OF(tgt->reclaim.changed, now_less(tgt, 0));
 }
 
 bool

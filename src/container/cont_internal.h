@@ -190,6 +190,7 @@ struct cont_reclaim {
 	uint64_t         wanted;  /**< who waits wants back what was deleted before */
 	uint64_t         covered; /**< all that was deleted before is reclaimed */
 	uint64_t         changed; /**< the newest change that may have left something */
+	bool             all_touched; /**< cont_tgt_touch_all() has succeeded since the last start or copy. */
 	uint32_t         rounds_of; /**< The ds_pool.sp_copy_nr that the next two belong to. */
 	uint64_t         round_ended_ns,
 		round_ns; /**< When the target last ended a round of copying, and the time that the next one gets. */
@@ -257,6 +258,8 @@ MAY_YIELD int  cont_agg_start(struct cont_tgt *tgt) MUST_CHECK;
 MAY_YIELD void cont_agg_stop(struct cont_tgt *tgt);
 /** A request may change the container. */
 void cont_agg_touch(struct cont_child *cc);
+/** Touches all containers of the target. After a restart, any of them may hold deleted data, although no client writes to it. */
+MAY_YIELD void cont_tgt_touch_all(struct cont_tgt *tgt);
 /** Give its reference up: the container goes. A pass under way has one of its own, and stops. */
 void cont_agg_forget(struct cont_child *cc);
 /** Something was unlinked. */

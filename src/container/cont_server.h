@@ -61,5 +61,7 @@ bool ds_cont_is_ending(const struct ds_cont_hdl *hdl);
  * the container is being destroyed
  */
 MAY_YIELD int ds_cont_reclaim(struct ds_cont_hdl *hdl, uint64_t *since) MUST_CHECK;
+/** A rebuild has stored data on the target. That may include deleted data, in containers that no client writes to. */
+void ds_cont_copied(struct ds_pool_child *child);
 /** Returns when the target has reclaimed all that was deleted before. */
 MAY_YIELD void ds_cont_reclaim_all(struct ds_pool_child *child);

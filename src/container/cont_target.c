@@ -286,6 +286,7 @@ ds_cont_returned(struct ds_pool_child *child, uint64_t epoch)
 	if (tgt->returned >= epoch) /* it is filled once more */
 		return;
 	tgt->returned = epoch;
+	tgt->reclaim.all_touched = false;
 	distrust_past(tgt);
 	cont_tgt_close(tgt, &all_hdls);
 }
@@ -492,6 +493,42 @@ ds_cont_hdl_member(const uuid_t pool, const uuid_t cont, struct ds_cont_hdl **re
 	rc = hdl_of_member(child->spc_cont_data, cont, ret_hdl);
 	ds_pool_child_put(child);
 	return rc;
+}
+
+/** Replaces the UUID in @arg with the next higher one. */
+static int
+cont_next_cb(const uuid_t uuid, void *arg)
+{
+	if (uuid_compare(uuid, arg) <= 0)
+		return 0;
+	uuid_copy(arg, uuid);
+	return 1;
+}
+
+MAY_YIELD void
+cont_tgt_touch_all(struct cont_tgt *tgt)
+{
+	uint64_t returned = tgt->returned;
+	uuid_t   cont = {0};
+	bool     all = true;
+
+	while (!tgt->reclaim.all_touched && !tgt->stopping && vos_cont_list(tgt->pool->spc_vos, cont_next_cb, cont) > 0) {
+		struct ds_cont_hdl *hdl;
+		struct cont_child  *cc;
+		int                 rc = hdl_of_member(tgt, cont, &hdl);
+
+		if (rc != 0) {
+			all = all && (rc == -DER_NONEXIST || rc == -DER_NO_HDL);
+			continue;
+		}
+		cc = CONTAINER_OF(hdl, struct cont_hdl, pub)->child;
+		if (cc->cc_snaps_version <= tgt->returned) /* The service did not answer, so the snapshots are not known. */
+			all = false;
+		else if (!cc->cc_ending)
+			cont_agg_touch(cc);
+		ds_cont_hdl_put(hdl);
+	}
+	tgt->reclaim.all_touched = all && tgt->returned == returned;
 }
 
 /* ---- with the pool's shard ---- */

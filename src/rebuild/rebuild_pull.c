@@ -135,6 +135,8 @@ rebuild_pull(struct ds_pool_child *child, uint32_t version, daos_epoch_t epoch)
 	if (rc != 0)
 		return rc;
 	rc = round_pull(round, since);
+	if (round->work.list.items.nr > 0)
+		ds_cont_copied(child);
 	if (rc == 0 && round->work.list.items.nr > 0)
 		D_NOTE("pool " DF_UUID ": target %u has everything again, %zu objects were copied%s, of %zu that were compared",
 		       DP_UUID(child->spc_pool->sp_uuid), child->spc_tgt_idx, round->work.stored_nr,

@@ -513,6 +513,7 @@ vos_cont_set_merged(struct vos_cont *cont, daos_epoch_t epoch)
 	if (rc == 0)
 		rc = cont_set_kept(cont, true); /* for whatever snapshots there were */
 	rc = vos_tx_end(cont->pool, cont->df, rc);
+	cont->snaps_changed = true; /* Nothing was reclaimed up to the new epoch, so the next aggregation must not skip anything. */
 	vos_cont_close(cont);
 	return rc;
 }

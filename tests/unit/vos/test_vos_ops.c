@@ -463,6 +463,24 @@ the_floor_counts_as_stored(void **state)
 	rig_fini(&rig);
 }
 
+/** A rebuild takes over the epoch up to which its source has aggregated. What was deleted here before is still reclaimed. */
+static void
+a_taken_over_epoch_hides_no_garbage(void **state)
+{
+	struct vos_cont_info info;
+	struct rig           rig;
+
+	rig_init(&rig, RIG_VOLATILE, &(struct rig_size){4 << 20, 0});
+	assert_int_equal(value_write(rig.cont, "d", "a", 10, 0, "abc", 4), 0);
+	assert_int_equal(vos_aggregate(rig.cont, 15, NULL, NULL), 0);
+	assert_int_equal(vos_obj_punch(rig.cont, test_oid(DAOS_OT_MULTI_HASHED, 1), 20, 0, NULL, 0, NULL), 0);
+	assert_int_equal(vos_cont_set_merged(rig.cont, 30), 0);
+	assert_int_equal(vos_aggregate(rig.cont, 40, NULL, NULL), 0);
+	vos_cont_query(rig.cont, &info);
+	assert_int_equal(info.obj_nr, 0);
+	rig_fini(&rig);
+}
+
 /** Adds up the punches of the object, its first dkey and that dkey's first akey. */
 static uint32_t
 punch_nr_of(struct rig *rig, daos_unit_oid_t oid)
@@ -935,6 +953,7 @@ group(void)
 		cmocka_unit_test(one_kind_of_value_an_akey),
 		cmocka_unit_test(writes_below_the_floor_are_refused),
 		cmocka_unit_test(the_floor_counts_as_stored),
+		cmocka_unit_test(a_taken_over_epoch_hides_no_garbage),
 		cmocka_unit_test(one_punch_stays_between_snapshots),
 		cmocka_unit_test(epochs_of_peers_are_kept),
 		cmocka_unit_test(nothing_has_no_record_size),
