@@ -209,10 +209,10 @@ for seed in range(7, 400):  # About one seed in fifty reaches that state. Any ch
                           f'--seconds 300 --seeds {seed}..{seed}').split())
         del os.environ['D_LOG_FILE'], os.environ['D_LOG_MASK']
         said = log.read()
-    reached = 'no data moves' in said and '2 ranks would have failed, its objects survive 1' in said
+    reached = 'pool_data_unavailable' in said
     if reached or code != 0:
         break
 say(code == 0, f'ranks fail until cells have too few nodes, and come back: {last(out)}', out[-3000:])
-say(reached, 'meanwhile no data moves, and a second rank is not excluded', 'no seed comes to that')
+say(reached, 'meanwhile the dead ranks are excluded, and the pool reports that data is unavailable', 'no seed comes to that')
 find(planted)
 sys.exit(failed > 0)
