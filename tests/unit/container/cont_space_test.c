@@ -95,6 +95,18 @@ vos_cont_open(struct vos_pool *p, const uuid_t uuid, struct vos_cont **ret_cont)
 }
 
 MAY_YIELD int
+vos_cont_list(struct vos_pool *p, int (*cb)(const uuid_t uuid, void *arg), void *arg)
+{
+	uint32_t first = uuid_compare(vos.conts[1].uuid, vos.conts[0].uuid) < 0;
+	int      rc = 0;
+
+	for (uint32_t i = 0; i < ARRAY_NR(vos.conts) && rc == 0; i++)
+		if (vos.conts[i ^ first].exists)
+			rc = cb(vos.conts[i ^ first].uuid, arg);
+	return rc;
+}
+
+int
 vos_cont_create(struct vos_pool *p, const uuid_t uuid)
 {
 	struct vos_cont *cont = &vos.conts[vos.conts[0].exists];
