@@ -237,9 +237,18 @@ MAY_YIELD int
 dtx_lead_begin(struct dtx_lead *lead, struct ds_cont_hdl *hdl, const struct dtx_id *id, daos_unit_oid_t oid,
 	       const daos_key_t *dkey, bool conditional)
 {
-	int rc = dtx_lead_prepare(lead, hdl, id, oid, dkey);
+	int rc;
 
-	if (rc == 0 && lead->group.lacks) /* A leader without other members commits the write in one step. */
+	/*
+	 * A leader without other members commits the write in one step, and readers see it at once. So it first waits for the
+	 * leases of the members that have left, and reports the write.
+	 */
+	do {
+		rc = dtx_lead_prepare(lead, hdl, id, oid, dkey);
+		if (rc == 0 && dtx_lead_is_alone(lead))
+			dtx_hold(lead->tgt);
+	} while (rc == 0 && lead->group.version != hdl->sch_pool->spc_pool->sp_map_version);
+	if (rc == 0 && lead->group.lacks)
 		rc = dtx_witness(hdl->sch_pool, lead->group.version, POOL_USE_WRITE,
 				 hlc_get(dss_hlc(hdl->sch_pool->spc_pool->sp_engine)));
 	if (rc == 0)

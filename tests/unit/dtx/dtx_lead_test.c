@@ -252,6 +252,31 @@ test_member_has_ended(void **state)
 	dw_run(3, run_member_is_known_to_have_ended);
 }
 
+/** Readers of the last member must not see a write while an excluded member may still answer reads without it. */
+static void
+run_last_member_waits(void)
+{
+	daos_unit_oid_t   oid = dw_oid_led_by(0, 2, 0);
+	uint32_t          away = a_member(oid);
+	struct dw_change  first = {.id = dw_id(1), .oid = oid, .csum = 1};
+	struct dw_started s;
+
+	assert_int_equal(dw_change(&first), 0);
+	dw_down(away);
+	dw_map_set(away, PO_COMP_ST_DOWN);
+	dw_start(&s, (struct dw_change){.id = dw_id(2), .oid = oid, .csum = 1});
+	ult_sleep_ns(NSEC_PER_SEC);
+	assert_int_equal(dw_rec(0, &s.change.id).now.state, VOS_DTX_UNKNOWN);
+	ult_join(s.ult);
+	assert_int_equal(s.rc, 0);
+}
+
+static void
+test_last_member_waits_for_leases(void **state)
+{
+	dw_run(3, run_last_member_waits);
+}
+
 /** A member has answered, then the map changes: it is asked again. */
 static void
 run_map_changes(void)
@@ -481,6 +506,7 @@ main(void)
 		cmocka_unit_test(test_commit_without_space),
 		cmocka_unit_test(test_member_dies),
 		cmocka_unit_test(test_member_has_ended),
+		cmocka_unit_test(test_last_member_waits_for_leases),
 		cmocka_unit_test(test_answers_of_old_maps),
 		cmocka_unit_test(test_leader_replaced),
 		cmocka_unit_test(test_order_of_a_dkey),
