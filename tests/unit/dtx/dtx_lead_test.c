@@ -262,6 +262,9 @@ run_last_member_waits(void)
 	struct dw_started s;
 
 	assert_int_equal(dw_change(&first), 0);
+	dw_be(away);
+	assert_int_equal(dtx_lease(&dw.tgts[away].child, oid, 1), 0);
+	dw_be(0);
 	dw_down(away);
 	dw_map_set(away, PO_COMP_ST_DOWN);
 	dw_start(&s, (struct dw_change){.id = dw_id(2), .oid = oid, .csum = 1});
