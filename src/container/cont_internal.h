@@ -191,7 +191,7 @@ struct cont_reclaim {
 	uint64_t         covered; /**< all that was deleted before is reclaimed */
 	uint64_t         changed; /**< the newest change that may have left something */
 	bool             all_touched; /**< cont_tgt_touch_all() has succeeded since the last start or copy. */
-	uint32_t         rounds_of; /**< The ds_pool.sp_copy_nr that the next two belong to. */
+	uint32_t         rounds_of;   /**< The ds_pool.sp_copy_nr that the next two belong to. */
 	uint64_t         round_ended_ns,
 		round_ns; /**< When the target last ended a round of copying, and the time that the next one gets. */
 };

@@ -104,8 +104,8 @@ struct server {
 	int                     wake_fd;   /**< eventfd: wakes the dRPC thread to quit */
 	struct plat_thread     *drpc_thread;
 	struct MHD_Daemon      *http, *metrics; /**< NULL: none */
-	struct ctl_admission   *http_admission, *metrics_admission;
-	struct server_console  *console; /**< NULL: none */
+	struct ctl_admission    *http_admission, *metrics_admission;
+	struct server_console   *console; /**< NULL: none */
 	char                   *http_cert, *http_key, *http_ca;
 };
 
