@@ -223,7 +223,7 @@ resolve_alone(struct dtx_tgt *tgt, struct vos_cont *cont, const struct dtx_ref *
 		return rc;
 	rc = ask_all(tgt, &group, ref, &all);
 	if (rc == 0 && all && dtx_group_is_short(&group) &&
-	    group.waits) /* who is away may lack it, and then nobody could read it */
+	    group.waits) /* An absent member may lack the write, which would then be unreadable. */
 		return 0;
 	all = all && !D_PLANTED(D_PLANTED_DROP_LEFT);
 	if (rc == 0 && all)

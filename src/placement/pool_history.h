@@ -38,7 +38,7 @@ int  pool_map_record(struct pool_map *after, const struct pool_map *before, cons
 bool pool_map_has_history(const struct pool_map *map);
 /** Drops the history of a map that nobody else has seen yet, if no group that survives @rd_fac failures still needs it. */
 void pool_map_forget(struct pool_map *map, uint32_t rd_fac);
-/** With a history, a copy can be under way although no target changes its state. Only for a map that nobody else has seen yet. */
+/** With a history, a copy can be in progress although no target changes its state. The map must not be published yet. */
 void pool_map_set_syncing(struct pool_map *map, bool syncing);
 /** May a target in service lack data that a copy can bring it now? That is so after an administrator has accepted a loss. */
 bool pool_map_wants_sync(const struct pool_map *map);

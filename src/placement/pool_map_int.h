@@ -37,7 +37,7 @@ struct pool_past {
 	uint8_t           status, flags;
 	struct pool_place now, next;
 };
-/** What was known about a target before the first step. */
+/** The state of a target before the first step of the history. */
 struct pool_origin {
 	uint32_t             fseq;
 	struct pool_rank_use use;

@@ -138,7 +138,7 @@ job_ask(struct ds_pool *pool, struct pool_tgt_heal_in *in)
 		return job_is_same(job, in) || in->what == POOL_HEAL_RECLAIM ? -DER_INPROGRESS : -DER_AGAIN;
 	if (job->version == 0 || !job_is_same(job, in))
 		return job_begin(entry, in);
-	if (job->rc != 0) /* it may be begun anew; what was done stays so, as long as the engine runs */
+	if (job->rc != 0) /* A failed job may start again. The result of a successful one is kept until the engine stops. */
 		job->version = 0;
 	return job->rc;
 }

@@ -23,7 +23,7 @@ enum rebuild_progress {
 	REBUILD_RESTARTED, /**< An engine has restarted since it got ready. */
 };
 
-/** What is known about a rank that has targets out of service. */
+/** Whether a rank that has targets out of service answers the driver. */
 enum rebuild_presence {
 	REBUILD_ABSENT,
 	REBUILD_PRESENT,

@@ -338,7 +338,7 @@ map_follow(struct rebuild_driver *driver)
 	}
 }
 
-/** In a pool that has lost nodes for good, wide groups may lack members for want of places. They then survive fewer failures. */
+/** After a permanent loss of nodes, wide groups may have too few places for their members. They then survive fewer failures. */
 MAY_YIELD static int
 slack_find(struct rebuild_driver *driver)
 {

@@ -8,7 +8,7 @@
  * blocks in waitpid().
  *
  * An engine that ends by itself is started again: at once the first time, then after 1, 2, 4 .. seconds, at
- * most engine_auto_restart_min_delay; a run longer than that starts the count anew. An engine that is refused because of its
+ * most engine_auto_restart_min_delay; a run longer than that resets the count. An engine that is refused because of its
  * network is ended, and started again after REFUSED_PAUSE_S.
  */
 #include <daos_errno.h>

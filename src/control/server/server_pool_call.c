@@ -179,7 +179,7 @@ check_replicas(const struct pool_call *c, struct answer *a)
 	name_silent(srv, c->rec, -DER_UNREACH, silent, sizeof(silent));
 	return answer_fail(a, -DER_UNREACH,
 			   "pool %s: its service is unavailable, because %zu of %zu replicas are not running%s. If they are lost "
-			   "for good, run `dmg pool recover-service`",
+			   "permanently, run `dmg pool recover-service`",
 			   db_str(c->rec, "label"), away, c->svc.n, silent);
 }
 
