@@ -207,15 +207,16 @@ struct dfs_row {
 int dfs_row_change(const struct dfs_row *row, daos_handle_t th, uint32_t fields, const struct dfs_entry *entry) MUST_CHECK;
 /** What rows are about: the first letter of their keys. */
 enum dfs_row_kind {
-	DFS_ROW_ENTRY = 'e',  /**< by inode number */
-	DFS_ROW_LOCKS = 'l',  /**< the same */
-	DFS_ROW_PLACE = 'p',  /**< the same */
-	DFS_ROW_HOLDS = 'o',  /**< the same */
-	DFS_ROW_HOLDER = 'h', /**< by its ID */
-	DFS_ROW_CHARGE = 'q', /**< by inode number */
-	DFS_ROW_FENCE = 'f',  /**< by the number of the copy: dfs_txn.h */
-	DFS_ROW_DIR = 'd',    /**< by inode number; from here on of quotas, in the super object */
-	DFS_ROW_PATH = 'n',   /**< the same */
+	DFS_ROW_ENTRY = 'e',      /**< by inode number */
+	DFS_ROW_LOCKS = 'l',      /**< the same */
+	DFS_ROW_PLACE = 'p',      /**< the same */
+	DFS_ROW_HOLDS = 'o',      /**< the same */
+	DFS_ROW_HOLDER = 'h',     /**< by its ID */
+	DFS_ROW_CHARGE = 'q',     /**< by inode number */
+	DFS_ROW_FENCE = 'f',      /**< by the number of the copy: dfs_txn.h */
+	DFS_ROW_PATH_LEASE = 'm', /**< only number 0: dfs_path_lease.h */
+	DFS_ROW_DIR = 'd',        /**< by inode number; from here on of quotas, in the super object */
+	DFS_ROW_PATH = 'n',       /**< the same */
 	DFS_ROW_USER = 'u',
 	DFS_ROW_GROUP = 'g',
 };

@@ -3,6 +3,7 @@
 
 #include "client/client_array.h"
 #include "dfs/dfs_internal.h"
+#include "dfs/dfs_sorted.h"
 #include "dfs/dfs_txn.h"
 #include "object/obj_client.h"
 
@@ -128,6 +129,25 @@ dfs_item_open(dfs_t *dfs, struct dfs_txn *txn, dfs_obj_t *dir, const char *name,
 		rc = item_follow(dfs, th, attrs, ret_item);
 	if (rc == 0)
 		rc = dfs_obj_from_entry(dfs, dir->oid, name, dfs->writable ? O_RDWR : O_RDONLY, &ret_item->entry, &ret_item->obj);
+	if (rc != 0)
+		dfs_item_close(ret_item);
+	return rc;
+}
+
+int
+dfs_item_open_listed(dfs_obj_t *dir, const struct dfs_page_entry *listed, struct dfs_item *ret_item)
+{
+	int rc;
+
+	D_ASSERT(listed->has_inode);
+	*ret_item = (struct dfs_item){.entry = listed->inode, .has_flag = listed->has_flag, .value_bytes = listed->xattr_bytes};
+	if (listed->xattr != NULL) {
+		ret_item->value = malloc(listed->xattr_bytes + 1);
+		if (ret_item->value == NULL)
+			return ENOMEM;
+		memcpy(ret_item->value, listed->xattr, listed->xattr_bytes);
+	}
+	rc = dfs_obj_from_entry(dir->dfs, dir->oid, listed->name, O_RDONLY, &ret_item->entry, &ret_item->obj);
 	if (rc != 0)
 		dfs_item_close(ret_item);
 	return rc;

@@ -8,6 +8,7 @@
 #include "dfs/dfs_ext.h"
 #include "dfs/dfs_format.h"
 
+struct dfs_page_entry;
 struct dfs_txn;
 
 /** The names of the extended attributes that come with an item. */
@@ -31,6 +32,8 @@ struct dfs_item {
  */
 int  dfs_item_open(dfs_t *dfs, struct dfs_txn *txn, dfs_obj_t *dir, const char *name, const struct dfs_item_attrs *attrs,
 		   struct dfs_item *ret_item) MUST_CHECK;
+/** Opens an entry that a page of @dir has brought with its inode (dfs_sorted.h). Sends no request. */
+int dfs_item_open_listed(dfs_obj_t *dir, const struct dfs_page_entry *listed, struct dfs_item *ret_item) MUST_CHECK;
 /** A zeroed item may be closed, too. */
 void dfs_item_close(struct dfs_item *item);
 

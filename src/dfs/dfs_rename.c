@@ -9,8 +9,11 @@
 #include <unistd.h>
 #include "base/planted.h"
 #include "dfs/quota/quota_charge.h"
+#include "dfs/dfs_path_lease.h"
 #include "dfs/dfs_record.h"
 #include "dfs/writeback/wb_ops.h"
+
+#define REVOKE_TRY_NR 10
 
 struct move {
 	dfs_t                  *dfs;
@@ -58,23 +61,59 @@ dir_keep_mtime(dfs_obj_t *parent, const char *name, daos_obj_id_t moved)
 	(void)daos_obj_close(oh, NULL);
 }
 
-/** A transaction on two names. @param moved_dirs  @fn sets them to the directories that it has moved to each name, or to nil */
+struct names_job {
+	dfs_t *dfs;
+	int (*fn)(daos_handle_t th, void *arg);
+	void                *arg;
+	const daos_obj_id_t *moved_dirs;
+	uint64_t             expired_term; /* of the path lease */
+};
+
 static int
-names_run(dfs_obj_t *dir1, const char *name1, dfs_obj_t *dir2, const char *name2, int (*fn)(daos_handle_t th, void *arg), void *arg,
-	  const daos_obj_id_t moved_dirs[2])
+names_tx(daos_handle_t th, void *arg)
+{
+	const struct names_job *job = arg;
+	int                     rc = job->fn(th, job->arg);
+
+	if (rc != 0 || (daos_obj_id_is_nil(job->moved_dirs[0]) && daos_obj_id_is_nil(job->moved_dirs[1])))
+		return rc;
+	return dfs_path_lease_pass(job->dfs, th, job->expired_term);
+}
+
+static int
+names_try(dfs_obj_t *dir1, const char *name1, dfs_obj_t *dir2, const char *name2, struct names_job *job)
 {
 	int rc = wb_bypass_begin(dir1->dfs, dir1->oid, name1, DFS_USE_NAME);
 	int second = wb_bypass_begin(dir2->dfs, dir2->oid, name2, DFS_USE_NAME);
 
 	if (rc == 0)
-		rc = second != 0 ? second : dfs_tx_run_in(dir1, dir2, fn, arg);
+		rc = second != 0 ? second : dfs_tx_run_in(dir1, dir2, names_tx, job);
 	if (rc == 0) {
-		dir_keep_mtime(dir1, name1, moved_dirs[0]);
-		dir_keep_mtime(dir2, name2, moved_dirs[1]);
+		dir_keep_mtime(dir1, name1, job->moved_dirs[0]);
+		dir_keep_mtime(dir2, name2, job->moved_dirs[1]);
 	}
 	wb_bypass_end(dir2->dfs, dir2->oid, DFS_USE_NAME, rc);
 	wb_bypass_end(dir1->dfs, dir1->oid, DFS_USE_NAME, rc);
 	return rc;
+}
+
+/** A transaction on two names. @param moved_dirs  @fn sets them to the directories that it has moved to each name, or to nil */
+static int
+names_run(dfs_obj_t *dir1, const char *name1, dfs_obj_t *dir2, const char *name2, int (*fn)(daos_handle_t th, void *arg), void *arg,
+	  const daos_obj_id_t moved_dirs[2])
+{
+	struct names_job job = {.dfs = dir1->dfs, .fn = fn, .arg = arg, .moved_dirs = moved_dirs};
+
+	for (unsigned tries = 0; tries < REVOKE_TRY_NR; tries++) {
+		int rc = names_try(dir1, name1, dir2, name2, &job);
+
+		if (rc != EINPROGRESS)
+			return rc;
+		rc = dfs_path_lease_revoke(job.dfs, &job.expired_term);
+		if (rc != 0)
+			return rc;
+	}
+	return EBUSY;
 }
 
 static daos_obj_id_t

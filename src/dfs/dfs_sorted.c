@@ -129,11 +129,11 @@ reader_init(struct reader *r)
 	/* One more row is requested, because a directory can have a dkey that is not an entry. */
 	r->row_max = dfs_dir_is_sorted(r->dir) ? MIN_OF(r->args->nr_max, ROWS_MAX - 1) + 1 : ROWS_MAX;
 	name_bytes = (size_t)r->row_max * DFS_MAX_NAME;
-	value_bytes = (size_t)r->row_max * (MODE_BYTES + DFS_OID_BYTES);
+	r->mode_recx = (daos_recx_t){.rx_nr = r->args->with_inodes ? DFS_INODE_BYTES : MODE_BYTES};
+	value_bytes = (size_t)r->row_max * (r->mode_recx.rx_nr + DFS_OID_BYTES);
 	daos_pipeline_init(&r->pipeline);
 	bound_add(r, "DAOS_FILTER_FUNC_GE", r->args->from);
 	bound_add(r, "DAOS_FILTER_FUNC_LT", r->args->until);
-	r->mode_recx = (daos_recx_t){.rx_nr = MODE_BYTES};
 	r->iods[AT_MODE] = (daos_iod_t){.iod_name = iov_of_text(DFS_INODE_AKEY), .iod_type = DAOS_IOD_ARRAY, .iod_size = 1};
 	r->iods[AT_MODE].iod_nr = 1;
 	r->iods[AT_MODE].iod_recxs = &r->mode_recx;
@@ -197,10 +197,12 @@ static int
 row_add(struct reader *r, const char *name, const daos_size_t *sizes, const uint8_t *value)
 {
 	struct dfs_page_entry *entry = &r->page->entries[r->page->nr];
+	const uint8_t         *inode = value;
 	uint64_t               mode = 0;
 
 	if (sizes[AT_MODE] != 0) {
-		value = dfs_get_le(value, &mode, MODE_BYTES);
+		(void)dfs_get_le(inode, &mode, MODE_BYTES);
+		value += r->mode_recx.rx_nr;
 	} else if (sizes[AT_POINTER] != 0) {
 		struct dfs_entry linked;
 		int              rc = dfs_entry_find(r->dir->dfs, r->dir->oh, name, false, &linked);
@@ -215,6 +217,8 @@ row_add(struct reader *r, const char *name, const daos_size_t *sizes, const uint
 	if (entry->name == NULL)
 		return ENOMEM;
 	r->page->nr++;
+	if (r->args->with_inodes && sizes[AT_MODE] != 0 && sizes[AT_POINTER] == 0)
+		entry->has_inode = dfs_inode_decode(inode, &entry->inode) == 0;
 	entry->has_flag = r->args->flag != NULL && sizes[r->iod_nr - 1] > 0;
 	if (r->args->xattr == NULL || sizes[AT_XATTR] == 0)
 		return 0;
@@ -243,7 +247,7 @@ rows_add(struct reader *r, char ret_last[DFS_MAX_NAME + 1])
 		if (sizes[AT_MODE] > 1)
 			return EIO;
 		for (uint32_t k = 0; k < r->iod_nr; k++) {
-			daos_size_t bytes = k == AT_MODE ? sizes[k] * MODE_BYTES : sizes[k];
+			daos_size_t bytes = k == AT_MODE ? sizes[k] * r->mode_recx.rx_nr : sizes[k];
 
 			if (bytes > r->values.iov_buf_len - at)
 				return EIO;

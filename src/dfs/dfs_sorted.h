@@ -10,6 +10,7 @@
 #include <daos_fs.h>
 
 #include "base/util.h"
+#include "dfs/dfs_format.h"
 
 /** As dfs_cont_create() with default attributes, but the root directory is sorted. */
 int dfs_cont_create_sorted(daos_handle_t poh, uuid_t *ret_uuid, daos_handle_t *ret_coh, dfs_t **ret_dfs) MUST_CHECK;
@@ -23,6 +24,9 @@ struct dfs_page_entry {
 	char  *xattr;       /**< the value of the requested extended attribute, with a NUL behind it; NULL if the entry has none */
 	size_t xattr_bytes; /**< without that NUL */
 	bool   has_flag;
+
+	bool             has_inode; /**< the inode was requested, and the name is not a hard link */
+	struct dfs_entry inode;
 };
 
 struct dfs_page {
@@ -37,6 +41,7 @@ struct dfs_page_args {
 	uint32_t    nr_max; /**< at least 1 */
 	const char *xattr;  /**< an extended attribute to read with each entry, or NULL. It is not read for hard links. */
 	const char *flag;   /**< another one of which only the presence is reported, or NULL */
+	bool        with_inodes;
 };
 
 /** Returns 0 or an errno. In both cases, the caller frees the page with dfs_page_fini(). */

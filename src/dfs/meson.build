@@ -7,7 +7,7 @@ dfs_sources += files('dfs_confirm.c', 'dfs_feature.c', 'quota/quota_admin.c', 'q
 dfs_sources += files('writeback/wb_batch.c', 'writeback/wb_cache.c', 'writeback/wb_files.c', 'writeback/wb_lease.c',
   'writeback/wb_loss.c', 'writeback/wb_names.c', 'writeback/wb_space.c')
 dfs_sources += files('dfs_sorted.c')
-dfs_sources += files('dfs_item.c', 'dfs_txn.c')
+dfs_sources += files('dfs_item.c', 'dfs_path_lease.c', 'dfs_txn.c')
 dfs_sources += files('dfs_damage.c', 'dfs_hold.c', 'dfs_record.c')
 duns_sources = files('duns.c', 'duns_path.c')
 ds3_sources = files('ds3/ds3_bucket.c', 'ds3/ds3_object.c', 'ds3/ds3_pool.c', 'ds3/ds3_upload.c', 'ds3/ds3_user.c')

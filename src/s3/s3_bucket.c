@@ -23,6 +23,7 @@
 #include "dfs/dfs_feature.h"
 #include "platform/platform.h"
 #include "s3/s3_dead.h"
+#include "s3/s3_folders.h"
 #include "s3/s3_settings_lock.h"
 #include "s3/s3_text.h"
 
@@ -57,6 +58,7 @@ s3_pool_open(struct s3_pool *p, const char *name, const char *sys)
 static void
 bucket_free(struct s3_bucket *b)
 {
+	s3_folders_destroy(b->folders);
 	if (b->dfs != NULL)
 		(void)dfs_disconnect(b->dfs);
 	json_decref(b->config);
@@ -195,6 +197,8 @@ bucket_open(struct s3_pool *p, const char *name, struct s3_bucket **ret_bucket)
 		dfs_allow_locked_writes(b->dfs);
 	if (rc == 0)
 		rc = s3_config_read(b->dfs, &b->config);
+	if (rc == 0 && (b->folders = s3_folders_create(b->dfs)) == NULL)
+		rc = ENOMEM;
 	if (rc != 0) {
 		bucket_free(b);
 		return rc;

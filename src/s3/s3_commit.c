@@ -216,22 +216,18 @@ discard_version(struct commit *m, dfs_obj_t *dir, const struct s3_object *obj)
 	return s3_dead_add(m->c->b, m->at.txn, dir, obj, &m->at.dead);
 }
 
-/** A user of a mount can bring back a copy of an older version, with its ID or time. Both stay, so the copy gets a new ID. */
+/**
+ * A user of a mount can bring back a copy or a hard link of an older version, with its ID or time. Both stay, so this one gets a
+ * new ID. Only its name has that ID, because a change of its metadata would reach all hard links.
+ */
 static int
 archive_under_new_id(struct commit *m, dfs_obj_t *dir, struct s3_object *obj, uint64_t ns)
 {
-	char id[S3_VERSION_BYTES], name[S3_VERSION_NAME_BYTES], *text = NULL;
-	int  rc = ENOMEM;
+	char id[S3_VERSION_BYTES], name[S3_VERSION_NAME_BYTES];
 
 	s3_version_make_id(ns, id);
 	s3_version_make_name(id, ns, name);
-	if (json_object_set_new(obj->meta, "version", json_string(id)) == 0)
-		text = json_dumps(obj->meta, JSON_COMPACT);
-	if (text != NULL)
-		rc = dfs_txn_move(m->at.txn, dir, &obj->item, m->at.versions, name,
-				  &(struct dfs_xattr){S3_XATTR, text, strlen(text)});
-	free(text);
-	return rc;
+	return dfs_txn_move(m->at.txn, dir, &obj->item, m->at.versions, name, NULL);
 }
 
 /** Moves a loaded file to the older versions. */
@@ -425,7 +421,7 @@ load_successor(struct commit *m, const struct s3_object *removed)
 										 : ENOENT;
 	if (rc != 0)
 		return rc == ENOENT ? 0 : rc;
-	rc = s3_object_load(m->c->b, m->at.txn, m->at.versions, name, &m->at.successor);
+	rc = s3_versions_load_name(m->c->b, m->at.txn, m->at.versions, name, &m->at.successor);
 	if (rc == 0 && s3_version_is_mark(&m->at.successor))
 		s3_object_close(&m->at.successor);
 	return rc;
@@ -435,14 +431,22 @@ load_successor(struct commit *m, const struct s3_object *removed)
 static int
 promote_version(struct commit *m, dfs_obj_t *dir, const struct s3_object *obj)
 {
-	struct s3_slot *slot = &m->at.slot;
-	int             rc;
+	struct s3_slot  *slot = &m->at.slot;
+	struct dfs_xattr meta = {.name = S3_XATTR};
+	char            *text;
+	int              rc;
 
 	if (!slot->reached)
 		return make_folders(m);
 	if (slot->entry.file != NULL && current_file(m) == NULL)
 		return EEXIST; /* a symbolic link or a special file has the name */
-	rc = dfs_txn_move(m->at.txn, dir, &obj->item, slot->dir, slot->name, NULL);
+	text = obj->has_new_id ? json_dumps(obj->meta, JSON_COMPACT) : NULL; /* the new name does not tell the ID */
+	if (obj->has_new_id && text == NULL)
+		return ENOMEM;
+	meta.value = text;
+	meta.bytes = text == NULL ? 0 : strlen(text);
+	rc = dfs_txn_move(m->at.txn, dir, &obj->item, slot->dir, slot->name, text == NULL ? NULL : &meta);
+	free(text);
 	return rc != 0 ? rc : unmark_folder(m);
 }
 

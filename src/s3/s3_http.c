@@ -15,6 +15,7 @@
 #include "s3/s3_access_log.h"
 #include "s3/s3_metrics.h"
 #include "s3/s3_notify.h"
+#include "s3/s3_read_cache.h"
 
 /**
  * Each connection has such a buffer for headers and for pieces of bodies. The library clears it after each request, so it is
@@ -325,7 +326,8 @@ s3_http_start(struct s3_gateway *gw, const struct s3_listen *l, char *why, size_
 	gw->listen_fd = -1;
 	s3_load_init(&gw->load, l->request_max);
 	gw->metrics = s3_metrics_create();
-	if (gw->metrics == NULL || RAND_bytes((unsigned char *)&first_id, sizeof(first_id)) != 1) {
+	gw->read_cache = s3_read_cache_create((uint64_t)l->cache_mib << 20);
+	if (gw->metrics == NULL || gw->read_cache == NULL || RAND_bytes((unsigned char *)&first_id, sizeof(first_id)) != 1) {
 		snprintf(why, why_bytes, "out of memory");
 		return false;
 	}
@@ -358,6 +360,8 @@ s3_http_stop(struct s3_gateway *gw)
 	gw->admission = NULL;
 	s3_metrics_destroy(gw->metrics);
 	gw->metrics = NULL;
+	s3_read_cache_destroy(gw->read_cache);
+	gw->read_cache = NULL;
 	s3_load_fini(&gw->load);
 	free(gw->cert);
 	free(gw->key);

@@ -12,6 +12,7 @@ struct s3_listen {
 	uint16_t    port;       /**< 0: a free one, which the server says */
 	const char *cert, *key; /**< files; NULL: without TLS */
 	uint32_t    connection_max, request_max;
+	uint32_t    cache_mib;       /**< the size of the read cache */
 	const char *metrics_address; /**< NULL: no metrics are served */
 	uint16_t    metrics_port;
 };

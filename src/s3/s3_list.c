@@ -29,6 +29,8 @@
 #define BATCH_UNSORTED 4096u  /* each read of such a directory scans all of it */
 #define STEP_NR_MANY   16384u /* with more steps than this in memory, batches stay small */
 
+#define META_BYTES_MAX 2048u /* of the metadata that a step keeps */
+
 #define TEXT_BYTES (S3_KEY_MAX + S3_NAME_MAX + 16) /* a key that is still unchecked, or a bound for keys or names */
 
 enum tree { TREE_CURRENT, TREE_VERSIONS };
@@ -62,6 +64,7 @@ struct step {
 	uint32_t              batch_nr; /**< names that the previous read of this sequence asked for; 0: there was none */
 	struct dir           *dir;
 	char                 *name;
+	struct dfs_page_entry *entry; /**< of a file, with its metadata behind it; or NULL */
 	char                  key[];
 };
 
@@ -183,24 +186,32 @@ step_free(struct step *step)
 	if (step == NULL)
 		return;
 	dir_put(step->dir);
+	free(step->entry);
 	free(step);
 }
 
-static int
-step_push(struct walk *w, enum step_kind kind, struct dir *dir, const char *name, const char *key, uint32_t batch_nr)
+/** Returns NULL if there is no memory. */
+static struct step *
+step_add(struct walk *w, enum step_kind kind, struct dir *dir, const char *name, const char *key, uint32_t batch_nr)
 {
 	struct step *step = malloc(sizeof(*step) + strlen(key) + strlen(name) + 2);
 
 	if (step == NULL)
-		return ENOMEM;
+		return NULL;
 	*step = (struct step){.kind = kind, .batch_nr = batch_nr, .dir = dir};
 	step->name = stpcpy(step->key, key) + 1;
 	strcpy(step->name, name);
 	dir->ref_nr++;
 	if (d_binheap_insert(&w->steps, &step->node) == 0)
-		return 0;
+		return step;
 	step_free(step);
-	return ENOMEM;
+	return NULL;
+}
+
+static int
+step_push(struct walk *w, enum step_kind kind, struct dir *dir, const char *name, const char *key, uint32_t batch_nr)
+{
+	return step_add(w, kind, dir, name, key, batch_nr) == NULL ? ENOMEM : 0;
 }
 
 static struct step *
@@ -221,25 +232,53 @@ step_pop(struct walk *w)
 	return step;
 }
 
-/** Pushes the step for one name of @dir, unless no key leads to that name. */
-static int
-entry_push(struct walk *w, enum step_kind kind, struct dir *dir, const char *name)
+/** Returns false if no key leads to @name of @dir. */
+static bool
+entry_key(enum step_kind kind, const struct dir *dir, const char *name, char ret_key[TEXT_BYTES])
 {
-	char              key[TEXT_BYTES];
 	const char       *text;
 	enum s3_name_kind name_kind = s3_name_decode(name, &text);
 
 	if (name_kind == S3_NAME_IS_INVALID || (name_kind == S3_NAME_IS_SELF && kind != STEP_FILE && kind != STEP_VERSIONS))
-		return 0;
+		return false;
 	if (dir->path[0] == '\0' && strcmp(name, S3_NAME_HIDDEN) == 0)
-		return 0;
+		return false;
 	if (name_kind == S3_NAME_IS_SELF)
-		snprintf(key, sizeof(key), "%.*s", (int)dir->own_len, dir->base);
+		snprintf(ret_key, TEXT_BYTES, "%.*s", (int)dir->own_len, dir->base);
 	else
-		snprintf(key, sizeof(key), "%s%s", dir->base, text);
-	if (strlen(key) > S3_KEY_MAX || ((kind == STEP_FILE || kind == STEP_VERSIONS) && !has_key(dir, name)))
+		snprintf(ret_key, TEXT_BYTES, "%s%s", dir->base, text);
+	return strlen(ret_key) <= S3_KEY_MAX && ((kind != STEP_FILE && kind != STEP_VERSIONS) || has_key(dir, name));
+}
+
+/** Pushes the step for one name of @dir, unless no key leads to that name. */
+static int
+entry_push(struct walk *w, enum step_kind kind, struct dir *dir, const char *name)
+{
+	char key[TEXT_BYTES];
+
+	return entry_key(kind, dir, name, key) ? step_push(w, kind, dir, name, key, 0) : 0;
+}
+
+/** The same for a file of a page. The step keeps a copy of an entry that has come with its inode. */
+static int
+file_push(struct walk *w, struct dir *dir, const struct dfs_page_entry *entry)
+{
+	char         key[TEXT_BYTES];
+	struct step *step;
+
+	if (!entry_key(STEP_FILE, dir, entry->name, key))
 		return 0;
-	return step_push(w, kind, dir, name, key, 0);
+	step = step_add(w, STEP_FILE, dir, entry->name, key, 0);
+	if (step == NULL || !entry->has_inode || entry->xattr_bytes > META_BYTES_MAX)
+		return step == NULL ? ENOMEM : 0;
+	step->entry = malloc(sizeof(*entry) + entry->xattr_bytes + 1);
+	if (step->entry == NULL)
+		return ENOMEM;
+	*step->entry = *entry;
+	step->entry->name = step->name;
+	if (entry->xattr != NULL)
+		step->entry->xattr = memcpy(step->entry + 1, entry->xattr, entry->xattr_bytes + 1);
+	return 0;
 }
 
 /** Pushes the step for the names of @dir from @from on. */
@@ -308,6 +347,8 @@ batch_read(struct walk *w, struct dir *dir, struct dfs_page_args *args, bool ski
 	int             rc;
 
 	args->flag = dir->tree == TREE_CURRENT ? S3_XATTR_IMPLIED : NULL;
+	args->with_inodes = w->args->with_entries && dfs_dir_is_sorted(dir->obj) && s3_list_common_len(w->args, dir->base) == 0;
+	args->xattr = args->with_inodes ? S3_XATTR : NULL;
 	rc = dfs_page_read(dir->obj, args, &page);
 	for (uint32_t i = 0; rc == 0 && i < page.nr; i++) {
 		const struct dfs_page_entry *entry = &page.entries[i];
@@ -317,7 +358,7 @@ batch_read(struct walk *w, struct dir *dir, struct dfs_page_args *args, bool ski
 		if (S_ISDIR(entry->type))
 			rc = entry_push(w, entry->has_flag ? STEP_IMPLIED_SUBDIR : STEP_SUBDIR, dir, entry->name);
 		else if (S_ISREG(entry->type) && dir->tree == TREE_CURRENT)
-			rc = entry_push(w, STEP_FILE, dir, entry->name);
+			rc = file_push(w, dir, entry);
 	}
 	if (rc == 0 && page.nr == 0 && !skips_reserved && strcmp(args->from, S3_NAME_SELF) <= 0 && dir->tree == TREE_CURRENT &&
 	    dir->parent != NULL)
@@ -538,6 +579,7 @@ key_give(struct walk *w, const struct step *first)
 	if (item.now) {
 		item.dir = first->dir->obj;
 		item.name = first->name;
+		item.entry = first->entry;
 	}
 	if (!item.now || (last != NULL && last->kind == STEP_VERSIONS))
 		item.versions = item.now ? last->dir->obj : first->dir->obj;

@@ -16,6 +16,7 @@ struct s3_list_args {
 	uint32_t    max;       /**< most keys and common prefixes */
 	bool        versions;
 	bool        with_after; /**< list the key @after itself, too, unless it belongs to a common prefix */
+	bool        with_entries; /**< read the inodes and the metadata of files together with their names */
 };
 
 struct s3_list_item {
@@ -26,6 +27,8 @@ struct s3_list_item {
 	bool        folder;   /**< the current object is a directory */
 	bool        now;      /**< the key has a current object */
 	dfs_obj_t  *versions; /**< the directory of its older versions, or NULL */
+
+	const struct dfs_page_entry *entry; /**< of the current object, or NULL if it has not come with its name */
 };
 
 #define S3_LIST_STOP (-1) /**< the item does not fit, and the listing ends before it */

@@ -46,6 +46,7 @@ static const struct cli_opt start_opts[] = {
 	{"lifecycle-interval", 0, CLI_VALUE, "SECONDS", "how often lifecycle rules are applied (default: 3600)"},
 	{"max-connections", 0, CLI_VALUE, "NUMBER", "limit on open connections (default: 16384)"},
 	{"max-requests", 0, CLI_VALUE, "NUMBER", "limit on requests that run at one time; others wait (default: 1024)"},
+	{"read-cache", 0, CLI_VALUE, "MIB", "memory for objects that are read repeatedly (default: 256; 0 turns it off)"},
 	{"stop-timeout", 0, CLI_VALUE, "SECONDS", "how long requests may continue after SIGTERM (default: 25)"},
 	{"metrics-port", 0, CLI_VALUE, "PORT", "serve metrics for Prometheus on this port (default: none)"},
 	{"metrics-address", 0, CLI_VALUE, "ADDRESS", "address of the metrics port (default: localhost)"},
@@ -73,6 +74,7 @@ read_numbers(struct cli *cli, struct start_args *args)
 		{"stop-timeout", 25, 0, 86400, &args->stop_s},
 		{"max-connections", 16384, 8, 1u << 20, &args->listen.connection_max},
 		{"max-requests", 1024, 1, 1u << 20, &args->listen.request_max},
+		{"read-cache", 256, 0, 1u << 24, &args->listen.cache_mib},
 	};
 
 	for (size_t i = 0; i < ARRAY_NR(numbers); i++) {

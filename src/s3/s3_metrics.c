@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "control/common/ctl_admission.h"
+#include "s3/s3_read_cache.h"
 #include "s3/s3_webhook.h"
 
 #define OP_MAX     251 /* more than the tables of operations have rows */
@@ -189,6 +190,16 @@ write_webhooks(struct s3_text *out, struct s3_webhooks *hooks)
 		s3_text_fmt(out, "daos_s3_events_queued{webhook=\"%s\"} %" PRIu64 "\n", c.name, c.queued_nr);
 }
 
+static void
+write_read_cache(struct s3_text *out, struct s3_read_cache_use use)
+{
+	write_gauge(out, "daos_s3_read_cache_bytes", "The memory that the read cache uses.", use.bytes);
+	s3_text_str(out, "# HELP daos_s3_read_cache_lookups_total Lookups in the read cache.\n"
+			 "# TYPE daos_s3_read_cache_lookups_total counter\n");
+	s3_text_fmt(out, "daos_s3_read_cache_lookups_total{result=\"hit\"} %" PRIu64 "\n", use.hit_nr);
+	s3_text_fmt(out, "daos_s3_read_cache_lookups_total{result=\"miss\"} %" PRIu64 "\n", use.miss_nr);
+}
+
 void
 s3_metrics_write(struct s3_gateway *gw, struct s3_text *out)
 {
@@ -204,5 +215,6 @@ s3_metrics_write(struct s3_gateway *gw, struct s3_text *out)
 	write_gauge(out, "daos_s3_requests_waiting", "Requests that wait because of --max-requests.",
 		    s3_load_waiting_nr(&gw->load));
 	write_gauge(out, "process_resident_memory_bytes", "Resident memory size in bytes.", resident_bytes());
+	write_read_cache(out, s3_read_cache_use(gw->read_cache));
 	write_webhooks(out, gw->webhooks);
 }

@@ -9,9 +9,13 @@
 #include "base/crc32c.h"
 #include "base/errno_map.h"
 #include "dfs/dfs_expect.h"
+#include "platform/platform.h"
 #include "s3/s3_dead.h"
 #include "s3/s3_table_attr.h"
 #include "s3/s3_text.h"
+
+#define POLL_NS          (200 * NSEC_PER_USEC)
+#define HASH_PIECE_BYTES (64u << 10)
 
 int
 s3_new_open(struct s3_bucket *b, struct s3_new **ret_new)
@@ -81,6 +85,35 @@ wait_for_all(struct s3_new *n)
 		take_result(n, &n->bufs[i], DAOS_EQ_WAIT);
 }
 
+/** A write over the network advances only while a thread polls for it. A poll takes system calls, so not every call makes one. */
+static void
+poll_writes(struct s3_new *n)
+{
+	uint64_t now_ns = plat_now_ns();
+
+	if (now_ns - n->polled_ns < POLL_NS)
+		return;
+	n->polled_ns = now_ns;
+	for (uint32_t i = 0; i < S3_BUF_NR; i++)
+		take_result(n, &n->bufs[i], DAOS_EQ_NOWAIT);
+}
+
+/** Adds the bytes of the current buffer that are not hashed yet to the checksums. */
+static void
+hash_buffered(struct s3_new *n)
+{
+	while (n->hashed < n->filled) {
+		const char *piece = n->bufs[n->buf].data + n->hashed;
+		size_t      len = MIN_OF(n->filled - n->hashed, (size_t)HASH_PIECE_BYTES);
+
+		if (n->md5 != NULL)
+			EVP_DigestUpdate(n->md5, piece, len);
+		s3_sum_add(&n->sum, piece, len);
+		n->hashed += len;
+		poll_writes(n);
+	}
+}
+
 /** Begins to write what the buffer has, and goes on to the next. */
 static void
 send_buf(struct s3_new *n)
@@ -101,14 +134,16 @@ send_buf(struct s3_new *n)
 				(void)daos_event_fini(&buf->ev);
 		}
 	}
-	n->filled = 0;
+	hash_buffered(n); /* the engines store the bytes meanwhile */
+	n->filled = n->hashed = 0;
 	n->buf = (n->buf + 1) % S3_BUF_NR;
 }
 
-/** Encrypts the @len bytes that follow the first n->size. */
+/** Encrypts the last @len bytes, which follow the first n->size. The checksums are those of the plain bytes. */
 static void
 encrypt_next(struct s3_new *n, void *data, size_t len)
 {
+	hash_buffered(n);
 	if (!s3_cipher_apply(&n->encryption->key, &n->encryption->iv, n->size, data, len))
 		n->err = EIO;
 	s3_sum_add(&n->cipher_crc, data, len);
@@ -117,11 +152,7 @@ encrypt_next(struct s3_new *n, void *data, size_t len)
 void
 s3_new_write(struct s3_new *n, const void *data, size_t len)
 {
-	for (uint32_t i = 0; i < S3_BUF_NR; i++) /* what is under way goes on while this hashes and waits for the client */
-		take_result(n, &n->bufs[i], DAOS_EQ_NOWAIT);
-	if (n->md5 != NULL)
-		EVP_DigestUpdate(n->md5, data, len);
-	s3_sum_add(&n->sum, data, len);
+	poll_writes(n);
 	if (n->err == 0 && len > n->room - n->size)
 		n->err = EFBIG;
 	while (len > 0 && n->err == 0) {
@@ -137,9 +168,9 @@ s3_new_write(struct s3_new *n, const void *data, size_t len)
 			return;
 		}
 		memcpy(buf->data + n->filled, data, nr);
-		if (n->encryption != NULL)
-			encrypt_next(n, buf->data + n->filled, nr);
 		n->filled += nr;
+		if (n->encryption != NULL)
+			encrypt_next(n, buf->data + n->filled - nr, nr);
 		n->size += nr;
 		data = (const char *)data + nr;
 		len -= nr;
@@ -159,7 +190,10 @@ store_everything(struct s3_new *n)
 int
 s3_new_flush(struct s3_new *n)
 {
-	return n->state == S3_NEW_IN_MEMORY && n->size <= S3_INLINE_BYTES ? n->err : store_everything(n);
+	if (n->state != S3_NEW_IN_MEMORY || n->size > S3_INLINE_BYTES)
+		return store_everything(n);
+	hash_buffered(n);
+	return n->err;
 }
 
 /* ---- giving it a name ---- */

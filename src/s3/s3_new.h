@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The bytes of an object or a part that is being written. They arrive in a few buffers, and one is written while the next is
- * filled. Small content stays in memory until the transaction that commits it. Larger content is *staged*: it goes to a file with a
+ * The bytes of an object or a part that is being written. They arrive in two buffers. One is written while it is hashed and the
+ * other is filled. Small content stays in memory until the transaction that commits it. Larger content is *staged*: it goes to a file with a
  * temporary name in S3_HIDDEN/new, and the transaction moves that file to its key. Functions return 0 or an errno.
  */
 #pragma once
@@ -10,8 +10,9 @@
 
 #include "s3/s3_object.h"
 
-#define S3_BUF_BYTES (256u << 10)
-#define S3_BUF_NR    4
+/** A buffer is one durable write. It has the default size of a chunk, so that erasure coding gets whole stripes. */
+#define S3_BUF_BYTES (1u << 20)
+#define S3_BUF_NR    2
 /** Begins the temporary name of a staged file. */
 #define S3_NEW_PREFIX "put-"
 
@@ -40,6 +41,8 @@ struct s3_new {
 	EVP_MD_CTX       *md5; /**< of all bytes; NULL: none is wanted */
 	uint32_t          buf; /**< the one that is being filled */
 	size_t            filled;
+	size_t            hashed;    /**< of the @filled bytes */
+	uint64_t          polled_ns; /**< when the writes that are under way were last helped on */
 	int               err; /**< of a write; the rest is dropped */
 	struct s3_buf {
 		char        *data;

@@ -49,16 +49,12 @@ set_etag(struct s3_object *obj)
 			 s3_timespec_ns(obj->st.st_mtim), (uint32_t)obj->st.st_ino, (uint32_t)obj->st.st_size);
 }
 
-int
-s3_object_load(struct s3_bucket *b, struct dfs_txn *txn, dfs_obj_t *dir, const char *name, struct s3_object *ret_obj)
+/** Fills in an object whose item is open. */
+static int
+load_from_item(struct s3_object *ret_obj)
 {
 	struct dfs_item *item = &ret_obj->item;
-	int              rc;
 
-	*ret_obj = (struct s3_object){0};
-	rc = dfs_item_open(b->dfs, txn, dir, name, &s3_item_attrs, item);
-	if (rc != 0)
-		return rc;
 	ret_obj->file = item->obj;
 	dfs_item_stat_entry(item, &ret_obj->st);
 	if (item->value != NULL)
@@ -71,6 +67,16 @@ s3_object_load(struct s3_bucket *b, struct dfs_txn *txn, dfs_obj_t *dir, const c
 		return 0;
 	s3_object_close(ret_obj);
 	return ENOMEM;
+}
+
+int
+s3_object_load(struct s3_bucket *b, struct dfs_txn *txn, dfs_obj_t *dir, const char *name, struct s3_object *ret_obj)
+{
+	int rc;
+
+	*ret_obj = (struct s3_object){0};
+	rc = dfs_item_open(b->dfs, txn, dir, name, &s3_item_attrs, &ret_obj->item);
+	return rc != 0 ? rc : load_from_item(ret_obj);
 }
 
 /* ---- reading ---- */
@@ -175,13 +181,21 @@ verify_crc(struct s3_object *obj)
 }
 
 static int
-finish_file(struct s3_bucket *b, dfs_obj_t *dir, enum s3_intent intent, struct s3_object *obj)
+stat_file(struct s3_bucket *b, struct s3_object *obj)
 {
 	bool has_crc = json_object_get(obj->meta, "crc") != NULL && stored_number(obj, "size") <= S3_INLINE_BYTES;
 	int  rc = has_crc ? stat_with_content(b, obj) : dfs_item_stat(&obj->item, &obj->st);
 
 	if (rc == 0 && has_crc)
 		verify_crc(obj);
+	return rc;
+}
+
+static int
+finish_file(struct s3_bucket *b, dfs_obj_t *dir, enum s3_intent intent, struct s3_object *obj)
+{
+	int rc = stat_file(b, obj);
+
 	/* If the file and its metadata disagree, either a mount has changed the file, or it was destroyed in between. */
 	if (rc == 0 && !s3_object_is_as_stored(obj))
 		rc = check_name(b, dir, obj);
@@ -223,6 +237,24 @@ s3_object_open_at(struct s3_bucket *b, dfs_obj_t *dir, const char *name, bool fo
 			s3_object_close(ret_obj);
 	}
 	return rc == ESTALE ? EBUSY : rc;
+}
+
+int
+s3_object_open_entry(struct s3_bucket *b, dfs_obj_t *dir, const struct dfs_page_entry *entry, struct s3_object *ret_obj)
+{
+	int rc;
+
+	*ret_obj = (struct s3_object){0};
+	rc = dfs_item_open_listed(dir, entry, &ret_obj->item);
+	if (rc == 0)
+		rc = load_from_item(ret_obj);
+	if (rc == 0)
+		rc = stat_file(b, ret_obj);
+	if (rc == 0)
+		set_etag(ret_obj);
+	else
+		s3_object_close(ret_obj);
+	return rc;
 }
 
 int

@@ -34,6 +34,7 @@ struct s3_object {
 	json_t         *meta;                /**< an empty object if the file has none */
 	char            etag[S3_ETAG_BYTES]; /**< without quotes */
 	struct dfs_item item;
+	bool            has_new_id;     /**< the member "version" differs from the stored one (s3_versions_load_name()) */
 	bool            has_stored_crc; /**< its bytes match the member "crc" */
 	char           *content;        /**< all bytes of a small object, or NULL */
 	struct s3_pin  *pin;            /**< keeps the bytes of a large one (s3_dead.h), or NULL */
@@ -56,6 +57,12 @@ int s3_object_open_for(struct s3_bucket *b, const char *key, enum s3_intent inte
 int s3_object_open(struct s3_bucket *b, const char *key, struct s3_object *ret_obj) MUST_CHECK;
 /** Opens what @name is in @dir: a file, or with @folder a directory that is an object. ENOENT */
 int s3_object_open_at(struct s3_bucket *b, dfs_obj_t *dir, const char *name, bool folder, struct s3_object *ret_obj) MUST_CHECK;
+/**
+ * Opens a file from its @entry in a page of @dir. Unless s3_object_is_as_stored(), the result is valid only if the name still has
+ * the same file afterwards. ESTALE: the file was removed or changed
+ */
+int s3_object_open_entry(struct s3_bucket *b, dfs_obj_t *dir, const struct dfs_page_entry *entry,
+			 struct s3_object *ret_obj) MUST_CHECK;
 /** A zeroed object may be closed, too. */
 void s3_object_close(struct s3_object *obj);
 

@@ -9,6 +9,7 @@
 
 #include "s3/s3_checksum.h"
 #include "s3/s3_destroy.h"
+#include "s3/s3_list_objects.h"
 #include "s3/s3_store.h"
 #include "s3/s3_upload_page.h"
 
@@ -214,27 +215,25 @@ keep_last(struct listing *l, const char *key)
 	l->nr++;
 }
 
-static int
-list_one(void *arg, const struct s3_list_item *item)
+static void
+list_one(void *arg, enum s3_listed_kind kind, const char *key, const struct s3_object *obj)
 {
-	struct listing  *l = arg;
-	struct s3_object obj;
-	int              rc = 0;
+	struct listing *l = arg;
 
-	if (item->common) {
-		add_common(l, item->key);
-		keep_last(l, item->key);
-		return 0;
+	keep_last(l, key);
+	switch (kind) {
+	case S3_LISTED_OBJECT:
+		s3_text_str(&l->rows, "<Contents>");
+		add_object(l, key, obj);
+		s3_text_str(&l->rows, "</Contents>");
+		break;
+	case S3_LISTED_PREFIX:
+		add_common(l, key);
+		break;
+	case S3_LISTED_GONE:
+		l->nr--;
+		break;
 	}
-	rc = s3_version_open_listed(l->r->b, item, &obj);
-	if (rc != 0)
-		return rc == ENOENT ? S3_LIST_SKIP : rc;
-	s3_text_str(&l->rows, "<Contents>");
-	add_object(l, item->key, &obj);
-	s3_text_str(&l->rows, "</Contents>");
-	s3_object_close(&obj);
-	keep_last(l, item->key);
-	return 0;
 }
 
 static enum s3_code
@@ -296,7 +295,7 @@ list_v1(struct s3_req *r)
 		return code;
 	l.owner = true;
 	l.args.after = arg_or(r, "marker");
-	rc = s3_list(r->b, &l.args, list_one, &l, &more);
+	rc = s3_list_objects(r->b, &l.args, list_one, &l, &more);
 	listing_head(&l, "ListBucketResult", "MaxKeys", more);
 	add_key(&l, &r->out, "Marker", l.args.after);
 	if (more && l.last.data != NULL)
@@ -339,7 +338,7 @@ list_v2(struct s3_req *r)
 		return code;
 	l.owner = owner != NULL && strcmp(owner, "true") == 0;
 	l.args.after = token != NULL ? after : arg_or(r, "start-after");
-	rc = s3_list(r->b, &l.args, list_one, &l, &more);
+	rc = s3_list_objects(r->b, &l.args, list_one, &l, &more);
 	listing_head(&l, "ListBucketResult", "MaxKeys", more);
 	s3_text_fmt(&r->out, "<KeyCount>%u</KeyCount>", l.nr);
 	if (s3_arg(r, "start-after") != NULL)

@@ -10,6 +10,7 @@
 #include "s3/s3_lock.h"
 #include "s3/s3_notify.h"
 #include "s3/s3_parts.h"
+#include "s3/s3_read_cache.h"
 #include "s3/s3_sse.h"
 #include "s3/s3_store.h"
 
@@ -92,21 +93,65 @@ set_range(struct s3_req *r, uint64_t begin, uint64_t len, uint64_t size)
 		s3_set_header(r, "Content-Range", text);
 }
 
+/**
+ * Returns false if the bytes must not be cached. That holds for a file that a mount has changed, because writes that are still
+ * under way can become visible with an older epoch than its newest one. The cache also keeps no decrypted bytes.
+ */
+static bool
+make_content_key(const struct s3_req *r, const struct s3_object *obj, uint64_t begin, uint64_t len, struct s3_content_key *ret_key)
+{
+	daos_obj_id_t oid = obj->item.entry.oid;
+
+	if (len == 0 || obj->content != NULL || !s3_object_is_as_stored(obj) || s3_sse_is_encrypted(obj->meta))
+		return false;
+	*ret_key = (struct s3_content_key){.oid_lo = oid.lo, .oid_hi = oid.hi, .off = begin, .len = len};
+	ret_key->epoch = dfs_obj_seen_at(obj->file);
+	snprintf(ret_key->bucket, sizeof(ret_key->bucket), "%s", r->b->name);
+	return ret_key->epoch != 0;
+}
+
+/** The caller puts *@ret_content also after an error. */
+static int
+read_through_cache(struct s3_req *r, struct s3_object *obj, uint64_t begin, uint64_t len, struct s3_content **ret_content)
+{
+	struct s3_content_key key;
+	bool                  is_read = len > 0 && strcmp(r->method, "HEAD") != 0;
+	bool                  is_cacheable = is_read && make_content_key(r, obj, begin, len, &key);
+	int                   rc;
+
+	*ret_content = is_cacheable ? s3_read_cache_find(r->gw->read_cache, &key) : NULL;
+	if (*ret_content != NULL)
+		return 0;
+	*ret_content = s3_content_create(len);
+	if (*ret_content == NULL)
+		return ENOMEM;
+	rc = is_read ? s3_object_read(r->b, obj, begin, s3_content_bytes(*ret_content), len) : 0;
+	if (rc == 0 && is_cacheable)
+		s3_read_cache_add(r->gw->read_cache, &key, *ret_content);
+	return rc;
+}
+
+static void
+content_sent(void *content)
+{
+	s3_content_put(content);
+}
+
 /** Small ones are read here, so that what was replaced in this moment is noticed before anything is said. */
 static enum s3_code
 answer_whole(struct s3_req *r, struct s3_object *obj, uint64_t begin, uint64_t len)
 {
-	char *buf = malloc(len + 1);
-	int   rc = buf == NULL ? ENOMEM : len > 0 && strcmp(r->method, "HEAD") != 0 ? s3_object_read(r->b, obj, begin, buf, len)
-										    : 0;
+	struct s3_content *content;
+	int                rc = read_through_cache(r, obj, begin, len, &content);
 
 	s3_object_close(obj);
 	if (rc == 0)
-		r->response = MHD_create_response_from_buffer(len, buf, MHD_RESPMEM_MUST_FREE);
-	if (r->response == NULL)
-		free(buf);
-	return rc != 0 ? s3_fail_errno(r, rc) : r->response == NULL ? S3_INTERNAL
-								    : S3_OK;
+		r->response = MHD_create_response_from_buffer_with_free_callback_cls(len, s3_content_bytes(content), content_sent,
+										     content);
+	if (r->response != NULL)
+		return S3_OK;
+	s3_content_put(content);
+	return rc != 0 ? s3_fail_errno(r, rc) : S3_INTERNAL;
 }
 
 static enum s3_code

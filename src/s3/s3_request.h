@@ -37,6 +37,7 @@ struct s3_gateway {
 	char                 *cert, *key; /**< PEM */
 	struct s3_load        load;
 	struct s3_metrics    *metrics;
+	struct s3_read_cache *read_cache;
 	_Atomic uint64_t      next_id;
 	atomic_uint           request_nr; /**< in flight */
 	atomic_bool           draining;

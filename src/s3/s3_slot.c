@@ -4,6 +4,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "s3/s3_folders.h"
+
 static int
 load_entry(struct s3_slot *slot, struct dfs_txn *txn)
 {
@@ -53,11 +55,30 @@ find_file(struct s3_slot *slot, struct dfs_txn *txn, bool is_folder_key)
 	return rc == 0 && txn == NULL && slot->entry.file == NULL ? confirm_wrapper(slot) : rc;
 }
 
+/** Returns true if the cached directory of @path has the file. Otherwise the slot is as it was. */
+static bool
+find_in_cached_folder(struct s3_slot *slot, uint64_t term, const char *path, const char *last_slash)
+{
+	struct s3_bucket *b = slot->b;
+
+	slot->dir = slot->walked = s3_folders_open(b->folders, term, path, (size_t)(last_slash - path));
+	if (slot->dir == NULL)
+		return false;
+	snprintf(slot->name, sizeof(slot->name), "%s", last_slash + 1);
+	if (find_file(slot, NULL, false) == 0 && s3_slot_current(slot) != NULL)
+		return true;
+	s3_slot_close(slot);
+	*slot = (struct s3_slot){.b = b};
+	return false;
+}
+
 int
 s3_slot_open(struct s3_bucket *b, struct dfs_txn *txn, const char *key, struct s3_slot *ret_slot)
 {
 	char            path[S3_PATH_BYTES];
 	struct s3_place place;
+	const char     *last_slash;
+	uint64_t        term;
 	bool            is_folder_key;
 	int             rc;
 
@@ -68,7 +89,13 @@ s3_slot_open(struct s3_bucket *b, struct dfs_txn *txn, const char *key, struct s
 	is_folder_key = key[strlen(key) - 1] == '/';
 	if (is_folder_key)
 		*strrchr(path, '/') = '\0';
+	last_slash = strrchr(path, '/');
+	term = txn == NULL && !is_folder_key && last_slash != NULL ? s3_folders_term(b->folders) : 0;
+	if (term != 0 && find_in_cached_folder(ret_slot, term, path, last_slash))
+		return 0;
 	rc = s3_place_walk(b, path, &place);
+	if (term != 0)
+		s3_folders_set(b->folders, term, path, (size_t)(last_slash - path), rc == 0 ? place.dir : NULL);
 	ret_slot->dir = ret_slot->walked = place.dir;
 	memcpy(ret_slot->name, place.name, sizeof(place.name));
 	if (rc == 0)

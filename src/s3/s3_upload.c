@@ -42,11 +42,9 @@ s3_upload_create(struct s3_bucket *b, const char *key, const char *user, json_t 
 					s3_time_iso((struct timespec){.tv_sec = time(NULL)}, date), "object", meta);
 	char           *text = all == NULL ? NULL : json_dumps(all, JSON_COMPACT);
 	struct creation c = {.id = ret_id, .xattr = {S3_XATTR, text, text == NULL ? 0 : strlen(text)}};
-	uuid_t          uuid;
 	int             rc = text == NULL ? EINVAL : s3_bucket_hidden(b, "uploads", true, &c.parent);
 
-	uuid_generate(uuid);
-	uuid_unparse_lower(uuid, ret_id);
+	s3_upload_id_make(key, ret_id);
 	if (rc == 0)
 		rc = dfs_txn_run(b->dfs, create_txn, &c);
 	if (c.made != NULL)
@@ -56,14 +54,6 @@ s3_upload_create(struct s3_bucket *b, const char *key, const char *user, json_t 
 	free(text);
 	json_decref(all);
 	return rc;
-}
-
-static bool
-is_id(const char *id)
-{
-	uuid_t uuid;
-
-	return strlen(id) == 36 && uuid_parse(id, uuid) == 0;
 }
 
 static bool
@@ -80,7 +70,7 @@ s3_upload_open(struct s3_bucket *b, const char *id, const char *key, struct s3_u
 
 	*u = (struct s3_upload){.b = b};
 	snprintf(u->id, sizeof(u->id), "%s", id);
-	rc = is_id(id) ? s3_bucket_hidden(b, "uploads", false, &u->parent) : ENOENT;
+	rc = s3_upload_id_is_valid(id) ? s3_bucket_hidden(b, "uploads", false, &u->parent) : ENOENT;
 	if (rc == 0)
 		rc = s3_object_load(b, NULL, u->parent, id, &u->obj);
 	u->meta = u->obj.meta;
@@ -186,8 +176,10 @@ list_if_live(void *arg, const char *name, mode_t type)
 {
 	const struct upload_scan *s = arg;
 	struct s3_object          obj;
-	int                       rc = S_ISDIR(type) && is_id(name) ? s3_object_load(s->b, NULL, s->dir, name, &obj) : ENOENT;
+	int                       rc = ENOENT;
 
+	if (S_ISDIR(type) && s3_upload_id_is_valid(name))
+		rc = s3_object_load(s->b, NULL, s->dir, name, &obj);
 	if (rc != 0)
 		return rc == ENOENT ? 0 : rc;
 	if (is_live_upload(&obj) &&

@@ -14,10 +14,10 @@
 #pragma once
 
 #include "s3/s3_new.h"
+#include "s3/s3_upload_id.h"
 
 #define S3_PARTS_MAX      10000u
 #define S3_PART_BYTES_MIN (5ull << 20) /**< of each part but the last */
-#define S3_UPLOAD_BYTES   40
 
 struct s3_upload {
 	struct s3_bucket *b;

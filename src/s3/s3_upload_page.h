@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * One page of the multipart uploads of a bucket, in the order of their keys and then of their IDs. Uploads are stored by ID, so
- * each page reads all of them, hundreds with one request. Its memory depends only on the size of the page.
+ * One page of the multipart uploads of a bucket, in the order of their keys and then of their IDs. The IDs are nearly in that
+ * order (s3_upload_id.h), so a page reads little more than it returns. It also reads all uploads that an earlier release has begun,
+ * and all whose keys share their stem with a key at one of its ends. Its memory depends only on the size of the page.
  */
 #pragma once
 

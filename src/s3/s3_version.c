@@ -108,6 +108,33 @@ is_version_entry(const char *name, mode_t type)
 	return !S_ISDIR(type) && strlen(name) < S3_VERSION_NAME_BYTES;
 }
 
+static bool
+is_null_name(const char *name)
+{
+	return strlen(name) >= 1 + TIME_DIGITS && strcmp(name + 1 + TIME_DIGITS, "null") == 0;
+}
+
+/** Hard links share their metadata, so only the name tells the ID of an older version. Closes @obj after an error. */
+static int
+take_id_from_name(const char *name, struct s3_object *obj)
+{
+	const char *id = is_null_name(name) ? "null" : name + 1;
+
+	obj->has_new_id = is_valid_id(id) && strcmp(s3_version_of(obj), id) != 0;
+	if (!obj->has_new_id || json_object_set_new(obj->meta, "version", json_string_nocheck(id)) == 0)
+		return 0;
+	s3_object_close(obj);
+	return ENOMEM;
+}
+
+int
+s3_versions_load_name(struct s3_bucket *b, struct dfs_txn *txn, dfs_obj_t *dir, const char *name, struct s3_object *ret_obj)
+{
+	int rc = s3_object_load(b, txn, dir, name, ret_obj);
+
+	return rc != 0 ? rc : take_id_from_name(name, ret_obj);
+}
+
 struct name_search {
 	const char *after;
 	bool        wants_null;
@@ -121,7 +148,7 @@ match_name(void *arg, const char *name, mode_t type)
 
 	if (!is_version_entry(name, type) || (s->after != NULL && strcmp(name, s->after) == 0))
 		return 0;
-	if (s->wants_null && (strlen(name) < 1 + TIME_DIGITS || strcmp(name + 1 + TIME_DIGITS, "null") != 0))
+	if (s->wants_null && !is_null_name(name))
 		return 0;
 	snprintf(s->found, S3_VERSION_NAME_BYTES, "%s", name);
 	return FOUND;
@@ -154,7 +181,7 @@ s3_versions_load(struct s3_bucket *b, struct dfs_txn *txn, dfs_obj_t *dir, const
 	else if (rc == 0)
 		s3_version_make_name(id, 0, name);
 	if (rc == 0)
-		rc = s3_object_load(b, txn, dir, name, ret_obj);
+		rc = s3_versions_load_name(b, txn, dir, name, ret_obj);
 	if (rc != 0 || S_ISREG(ret_obj->st.st_mode))
 		return rc;
 	s3_object_close(ret_obj);
@@ -254,6 +281,8 @@ visit_older(void *arg, const char *name, mode_t type)
 	if (!is_version_entry(name, type) || strcmp(name, v->current) == 0 || strcmp(name, v->after) == 0)
 		return 0;
 	rc = s3_object_open_at(v->b, v->versions, name, false, &obj);
+	if (rc == 0)
+		rc = take_id_from_name(name, &obj);
 	if (rc == 0)
 		return visit_version(v, &obj);
 	return rc == ENOENT ? 0 : rc;

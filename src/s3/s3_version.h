@@ -34,7 +34,10 @@ int  s3_versions_open(struct s3_bucket *b, const char *key, bool create, dfs_obj
 void s3_versions_prune(struct s3_bucket *b, const char *key);
 /** The name of the newest version in @dir that is older than the name @after. @after NULL: the newest of all. ENOENT */
 int  s3_versions_next(dfs_obj_t *dir, const char *after, char ret_name[S3_VERSION_NAME_BYTES]) MUST_CHECK;
-/** Loads the version @id of @dir, in @txn unless that is NULL (s3_object_load()). ENOENT */
+/** Loads the older version @name of @dir as s3_object_load() does. Its ID is that of @name, whatever its metadata says. ENOENT */
+int s3_versions_load_name(struct s3_bucket *b, struct dfs_txn *txn, dfs_obj_t *dir, const char *name,
+			  struct s3_object *ret_obj) MUST_CHECK;
+/** The same for the version @id. */
 int s3_versions_load(struct s3_bucket *b, struct dfs_txn *txn, dfs_obj_t *dir, const char *id,
 		     struct s3_object *ret_obj) MUST_CHECK;
 

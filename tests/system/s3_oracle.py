@@ -84,7 +84,9 @@ class Client:
         except (OSError, http.client.HTTPException) as e:
             problem = repr(e)
             # A mount destroys the file that it replaces at once, which breaks off a download that runs at that moment.
-            if isinstance(e, http.client.IncompleteRead) and key == MOUNT_KEY and self.round.mount_begun_nr > mount_ended_nr:
+            # The gateway reads up to 1 MiB before it answers, so only a longer download can break.
+            is_long = isinstance(e, http.client.IncompleteRead) and len(e.partial) + (e.expected or 0) > 1 << 20
+            if is_long and key == MOUNT_KEY and self.round.mount_begun_nr > mount_ended_nr:
                 self.close()
                 raise NoAnswer from e
         self.close()

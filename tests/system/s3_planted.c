@@ -91,7 +91,8 @@ __wrap_dfs_item_read_whole(struct dfs_item *item, void *buf, size_t bytes, struc
 {
 	int rc;
 
-	if (!is_planted("empty-read"))
+	if (!is_planted("empty-read") ||
+	    item->obj->flags == O_RDONLY) /* a listing opens its items so; the fault is that of a GET */
 		return __real_dfs_item_read_whole(item, buf, bytes, ret_st);
 	usleep(PAUSE_US);
 	rc = __real_dfs_item_read_whole(item, buf, bytes, ret_st);

@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """How the S3 gateway commits objects: what that costs, who conflicts, what readers keep, and uploads that need no copy."""
-import collections, contextlib, csv, hashlib, itertools, json, os, pathlib, random, re, signal
+import contextlib, ctypes, hashlib, itertools, os, pathlib, random, re, shutil, signal, time
 
 import pytest
 from cluster import Cluster, build, wait_until
+from s3_counted import CountedGateway, make_public
 from s3_http import Connection, part_list
 from test_s3 import Gateway
-from test_s3_strict import policy_of, together
+from test_s3_strict import together
 
 MIB = 1 << 20
 PART = 5 * MIB
@@ -28,15 +29,6 @@ class Service:
             yield mount
         finally:
             self.c.umount(mount)
-
-    def requests(self):
-        """How many requests of each kind the targets have answered."""
-        out = self.c.run('daos_metrics', '-C', '--socket_dir', self.c.dir / 'socket0', '--path', 'pool', check=True).out
-        counts = collections.Counter()
-        for row in csv.reader(out.splitlines()):
-            if kind := re.search(r'/ops/(\w+)/', row[0]):
-                counts[kind[1]] += int(row[1])
-        return counts
 
 
 @pytest.fixture(scope='module')
@@ -70,48 +62,69 @@ def versions_of(s3, bucket):
 
 # ---- costs and conflicts ----
 
-@pytest.mark.parametrize('folder', ['', 'folder/'])
-def test_a_small_put_is_one_change_and_a_get_two_requests(service, s3, b, folder):
-    """Each folder on the way adds one read. The requests are anonymous, because a gateway reads a user's key again every so often."""
-    nr, body, depth = 50, noise(4096), folder.count('/')
-    s3.must('PUT', f'/{b}/{folder}first', body)
-    s3.must('PUT', f'/{b}', json.dumps(policy_of(b, ('Allow', 's3:GetObject'), ('Allow', 's3:PutObject'))).encode(), policy='')
+@pytest.fixture(scope='module')
+def counted(service):
+    with contextlib.closing(CountedGateway(service.c)) as gateway:
+        yield gateway
 
-    def cost(method, attempt):
-        before = service.requests()
+
+@pytest.mark.parametrize('folder', ['', 'folder/', 'a/b/c/d/'])
+def test_a_small_put_is_one_change_and_a_get_two_requests(s3, b, counted, folder):
+    """Besides, a gateway renews its path lease every 0.75 s, and looks up a folder that it reads from every 5 s."""
+    nr, body, depth = 50, noise(4096), folder.count('/')
+    make_public(s3, b)
+    s3.must('PUT', f'/{b}/{folder}first', body)
+    with counted.holding(b):
+        for read_nr in (1, 2):  # creating, and then replacing
+            for i in range(nr):
+                assert counted.cost('PUT', f'/{b}/{folder}{i}', body) == {'tx': 1, 'rw': read_nr + depth}
+        begin, extra_nr = time.monotonic(), 0
+        counted.cost('GET', f'/{b}/{folder}first')
         for i in range(nr):
-            s3.http.request(method, f'/{b}/{folder}{attempt}.{i}', body if method == 'PUT' else None)
-            assert s3.reply()[::2] == (200, body if method == 'GET' else b'')
-        return service.requests() - before
-    creating, replacing = ({'compound': nr, 'fetch': nr * (reads + depth)} for reads in (1, 2))
-    wanted = [creating, replacing, {'fetch': nr * (2 + depth)}]
-    with service.connect() as held:  # an unfinished request keeps the gateway from closing the bucket during a pause
-        held.begin('PUT', f'/{b}/held', b'', {'Content-Length': 1, 'Expect': '100-continue'})
-        assert held.http.sock.recv(100).startswith(b'HTTP/1.1 100')
-        for attempt in range(5):  # the targets also count background work
-            if (costs := [cost(method, attempt) for method in ('PUT', 'PUT', 'GET')]) == wanted:
-                break
-    assert costs == wanted
+            cost = counted.cost('GET', f'/{b}/{folder}{i}')
+            assert counted.body == body and set(cost) == {'rw'}
+            extra_nr += cost['rw'] - 2
+        seconds = time.monotonic() - begin
+    assert 0 <= extra_nr <= (seconds // 0.75 + seconds // 5 * depth if folder else 0)
+
+
+def is_stopped(process):
+    return ') T ' in pathlib.Path(f'/proc/{process.pid}/stat').read_text()
 
 
 @pytest.mark.parametrize('versions', [False, True])
 def test_writers_of_different_keys_do_not_conflict(service, s3, b, versions):
+    """One gateway stops between its reads and its commit. Meanwhile another one creates, replaces and deletes keys beside it."""
+    if versions:
+        s3.set_versioning(b, 'Enabled')
+    for key in ('own', 'own', 'replaced', 'deleted'):
+        s3.must('PUT', f'/{b}/folder/{key}', b'old')
+    stalling = CountedGateway(service.c, f'stall-{b}', build / 'tests/system/daos_s3_planted', {'S3_PLANTED': 'stall'})
+    with contextlib.closing(stalling), contextlib.closing(Connection(stalling.url, service.keys)) as late:
+        late.begin('PUT', f'/{b}/folder/own', b'late')
+        wait_until('it stops before its commit', lambda: is_stopped(stalling.process))
+        stalling.sent()
+        for method, key in (('PUT', 'new'), ('PUT', 'replaced'), ('DELETE', 'deleted')):
+            s3.must(method, f'/{b}/folder/{key}', b'x' if method == 'PUT' else b'')
+        stalling.process.send_signal(signal.SIGCONT)
+        assert late.reply().status == 200 and stalling.sent() == {'tx': 1}
+
+
+@pytest.mark.parametrize('versions', [False, True])
+def test_sixteen_writers_of_different_keys_rarely_retry(service, s3, b, counted, versions):
     """The engines detect conflicts by hashes of keys, so a rare retry is possible."""
     if versions:
         s3.set_versioning(b, 'Enabled')
     s3.must('PUT', f'/{b}/folder/first')
-    commit_max = 16 * 25 * 1.02
 
-    def write(attempt, i):
-        with service.connect(i) as own:
+    def write(i):
+        with contextlib.closing(Connection(counted.url, service.keys)) as own:
             for n in range(25):
-                own.must('PUT', f'/{b}/folder/{attempt}.{i}.{n}', b'x')
-    for attempt in range(5):  # a process that stalls causes retries, too; a conflict by design would show every time
-        before = service.requests()
-        together(16, lambda i: write(attempt, i))
-        if (commit_nr := (service.requests() - before)['compound']) <= commit_max:
-            break
-    assert commit_nr <= commit_max
+                own.must('PUT', f'/{b}/folder/{i}.{n}', b'x')
+    counted.sent()
+    together(16, write)
+    commit_nr = counted.sent()['tx']
+    assert 16 * 25 <= commit_nr <= 16 * 25 * 1.02
 
 
 @pytest.mark.parametrize('versions', [False, True])
@@ -150,7 +163,7 @@ def test_a_put_that_stalls_cannot_overwrite_once_versions_are_enabled(service, s
     url = wait_until('it listens', lambda: re.search(r' is at (\S+)', service.c.console('web-stall')))[1]
     with contextlib.closing(Connection(url, service.keys)) as late:
         late.begin('PUT', f'/{b}/k', b'late')
-        wait_until('it stops before its commit', lambda: ') T ' in pathlib.Path(f'/proc/{stalling.pid}/stat').read_text())
+        wait_until('it stops before its commit', lambda: is_stopped(stalling))
         s3.set_versioning(b, 'Enabled')
         stalling.send_signal(signal.SIGCONT)
         id = late.reply().headers['x-amz-version-id']
@@ -242,6 +255,52 @@ def test_a_copy_of_an_old_version_from_a_mount_replaces_no_version(service, s3, 
         os.setxattr(mount / 'k', 'user.s3', os.getxattr(mount / f'.daos_s3/versions/k/@{first}', 'user.s3'))
     s3.must('PUT', f'/{b}/k', b'third')
     assert sorted(s3.must('GET', f'/{b}/k', versionId=id).body for id in versions_of(s3, b)) == [b'first', b'second', b'third']
+
+
+@pytest.mark.parametrize('versions', ['Enabled', 'not yet'])
+def test_a_hard_link_to_an_old_version_changes_no_id(service, s3, b, versions):
+    def contents():
+        return {id: s3.must('GET', f'/{b}/k', versionId=id).body for id in versions_of(s3, b)}
+    if versions == 'Enabled':
+        s3.set_versioning(b, 'Enabled')
+    first = s3.must('PUT', f'/{b}/k', b'first').headers['x-amz-version-id'] or 'null'
+    s3.set_versioning(b, 'Enabled')
+    s3.must('PUT', f'/{b}/k', b'second')
+    with service.mounted(b) as mount:  # a user restores the first version
+        (mount / 'k').unlink()
+        os.link(*(mount / '.daos_s3/versions/k').iterdir(), mount / 'k')
+    third = s3.must('PUT', f'/{b}/k', b'third').headers['x-amz-version-id']
+    (restored,) = set(versions_of(s3, b)) - {first, third}
+    assert contents() == {third: b'third', restored: b'first', first: b'first'}
+    assert s3.must('GET', f'/{b}/k', versionId=restored).headers['x-amz-version-id'] == restored
+    for id in (third, first):
+        s3.must('DELETE', f'/{b}/k', versionId=id)
+        assert id not in versions_of(s3, b) and len(set(versions_of(s3, b))) == len(versions_of(s3, b))
+    assert contents() == {restored: b'first'} and s3.must('GET', f'/{b}/k').headers['x-amz-version-id'] == restored
+
+
+def exchange(a, b):
+    at_fdcwd, rename_exchange = -100, 2
+    assert ctypes.CDLL(None).renameat2(at_fdcwd, bytes(a), at_fdcwd, bytes(b), rename_exchange) == 0
+
+
+@pytest.mark.parametrize('change, expected', [
+    (lambda m: (m / 'a/b').rename(m / 'a/moved'), None),
+    (lambda m: ((m / 'a').rename(m / 'moved'), (m / 'other').rename(m / 'a')), b'other'),
+    (lambda m: exchange(m / 'other', m / 'a'), b'other'),
+    (lambda m: (shutil.rmtree(m / 'a'), shutil.copytree(m / 'other', m / 'a')), b'other'),
+], ids=['folder', 'ancestor', 'exchange', 'removal'])
+def test_a_get_sees_at_once_that_a_mount_has_changed_its_folders(service, s3, b, change, expected):
+    """The gateways have just read the key, so they have cached its directory."""
+    for top in ('a', 'other'):
+        s3.must('PUT', f'/{b}/{top}/b/k', top.encode())
+    mount = service.c.mount('tank', b)
+    with service.connect(1) as second:
+        assert [one.must('GET', f'/{b}/a/b/k').body for one in (s3, second)] == [b'a', b'a']
+        change(mount)
+        replies = [one.send('GET', f'/{b}/a/b/k') for one in (s3, second)]
+    service.c.umount(mount)
+    assert [None if reply.status == 404 else reply.body for reply in replies] == [expected, expected]
 
 
 def test_a_file_makes_way_for_a_folder_and_comes_back(service, s3, b):

@@ -2,12 +2,14 @@
 """Any text is an S3 key, and a page of a listing costs its own size. Two gateways serve one pool.
 
 LIST_KEYS sets the size of the large folder, and KEY_DEPTH the slashes of the deepest key. `make soak` uses a million and 1,024."""
-import json, os, random, re
+import contextlib, itertools, os, random, re
 
 import pytest
-from cluster import Cluster, wait_until
+from cluster import Cluster
+from s3_counted import CountedGateway, make_public
+from s3_http import Connection
 from test_s3 import code
-from test_s3_strict import Site, send, together
+from test_s3_strict import Site, together
 
 LIST_KEYS, KEY_DEPTH = int(os.environ.get('LIST_KEYS', 4000)), int(os.environ.get('KEY_DEPTH', 40))
 ODD_KEYS = ['a', 'a/b', 'c/d', 'c', 'a-b', '/', '/rooted', '//', 'a//b', 'a/', 'dir/', 'cache/https://example.org/x', '.', '..', './a',
@@ -172,6 +174,25 @@ def test_pages_of_multipart_uploads(site):
     assert re.findall(b'<Key>(.*?)<', site.signed('GET', f'/{b}?encoding-type=url&prefix=a&uploads=').body) == [b'a%2B', b'a/1', b'a/2']
 
 
+def test_pages_of_uploads_with_long_keys_and_earlier_ids(site):
+    """An ID has only the first 100 bytes of its key, and that of an earlier release has none."""
+    b, dice = site.bucket(), random.Random(1)
+    keys = ['k' * dice.choice((0, 1, 98, 99, 100)) + ''.join(dice.choices('/ab', k=dice.randint(1, 3))) for _ in range(40)]
+    made = [(key, site.ann.call('create_multipart_upload', Bucket=b, Key=key)['UploadId']) for key in keys]
+    mount = site.c.mount('tank', b)
+    for n, (key, id) in enumerate(made[:6]):
+        (mount / '.daos_s3/uploads' / id).rename(mount / '.daos_s3/uploads' / id[-36:])
+        made[n] = key, id[-36:]
+    site.c.umount(mount)
+    for prefix, delimiter, size in itertools.product(('', 'k' * 99, 'k' * 100 + 'a'), ('', '/'), (1, 3)):
+        rows = paged(site, 'list_multipart_uploads', ['Uploads', 'CommonPrefixes'], Bucket=b, Prefix=prefix, Delimiter=delimiter,
+                     PaginationConfig={'PageSize': size})
+        got = [(row.get('Key') or row['Prefix'], row.get('UploadId', '')) for row in rows]
+        want = {(key[:key.index('/', len(prefix)) + 1], '') if delimiter and '/' in key[len(prefix):] else (key, id)
+                for key, id in made if key.startswith(prefix)}
+        assert (sorted(got) if delimiter and size > 1 else got) == sorted(want)
+
+
 def test_pages_of_buckets(site):
     for name in ('paged-1', 'paged-3', 'paged-4'):
         site.ann.make_bucket(name)
@@ -185,50 +206,27 @@ def test_pages_of_buckets(site):
 
 # ---- what a page costs ----
 
-class CountedGateway:
-    """A further gateway, which logs each request that it sends to an engine."""
-    def __init__(self, site):
-        self.site, log = site, site.c.dir / 'requests.txt'
-        site.c.start('counted', 'daos_s3', 'start', 'tank', '--port', 0, env={'D_LOG_FILE': str(log), 'D_LOG_MASK': 'ERR,rpc=DEBUG'})
-        wait_until('the gateway listens', lambda: ' is at ' in site.c.console('counted'))
-        self.url, self.log = site.c.console('counted').split(' is at ')[1].split()[0], log.open()
-
-    def bucket(self, versions=False):
-        """It takes anonymous requests, because a gateway reads a user's key again every so often."""
-        name = self.site.bucket(versions)
-        self.site.ann.call('put_bucket_policy', Bucket=name, Policy=json.dumps({'Statement': [
-            {'Effect': 'Allow', 'Principal': '*', 'Action': 's3:*', 'Resource': [f'arn:aws:s3:::{name}', f'arn:aws:s3:::{name}/*']}]}))
-        return name
-
-    def count(self, method, path):
-        send('HEAD', f'{self.url}/{re.split("[/?]", path)[1]}')  # opens the bucket
-        self.log.read()
-        self.reply = send(method, self.url + path)
-        assert self.reply.status in (200, 204), self.reply
-        return len(re.findall(r'obj_\w+ id \S+ to rank \d+ tag \d+: sent', self.log.read()))
-
-
-def least_counts(measure, is_right):
-    """A gateway also sends requests of its own, which can only add to a count. So a wrong result is measured again."""
-    counts = measure()
-    for _ in range(5):
-        if not is_right(counts):
-            counts = [min(pair) for pair in zip(counts, measure())]
-    assert min(counts) > 0 and is_right(counts), counts
-    return counts
-
-
 @pytest.fixture(scope='module')
 def counted(site):
-    gateway = CountedGateway(site)
-    yield gateway
-    gateway.log.close()
-    site.c.stop('counted')
+    with contextlib.closing(CountedGateway(site.c)) as gateway:
+        yield gateway
 
 
-def test_a_page_takes_as_many_requests_in_a_large_folder(site, counted):
+@pytest.fixture
+def s3(site):
+    with contextlib.closing(Connection(site.url, (site.keys.access_key, site.keys.secret_key))) as connection:
+        yield connection
+
+
+def public_bucket(site, s3, versions=False):
+    name = site.bucket(versions)
+    make_public(s3, name)
+    return name
+
+
+def test_a_page_takes_as_many_requests_in_a_large_folder(site, s3, counted):
     """A mount makes the folders, which must be as cheap to list as the gateway's own."""
-    b, sizes = counted.bucket(), {'few': 2000, 'lot': LIST_KEYS}
+    b, sizes = public_bucket(site, s3), {'few': 2000, 'lot': LIST_KEYS}
     mount = site.c.mount('tank', b)
     for folder, size in sizes.items():
         (mount / folder).mkdir()
@@ -239,25 +237,49 @@ def test_a_page_takes_as_many_requests_in_a_large_folder(site, counted):
     def measure(folder):
         query, size = f'prefix={folder}%2F', sizes[folder]
         first = counted.count('GET', f'/{b}?list-type=2&{query}')
-        assert re.findall(r'<Key>(.*?)<', counted.reply.body.decode()) == [f'{folder}/', *(f'{folder}/{n:08}' for n in range(999))]
+        assert re.findall(r'<Key>(.*?)<', counted.body.decode()) == [f'{folder}/', *(f'{folder}/{n:08}' for n in range(999))]
         late = counted.count('GET', f'/{b}?marker={folder}%2F{size - 900:08}&max-keys=10&{query}')
-        assert f'<NextMarker>{folder}/{size - 890:08}<'.encode() in counted.reply.body
+        assert f'<NextMarker>{folder}/{size - 890:08}<'.encode() in counted.body
         return [first, late, counted.count('GET', f'/{b}?max-keys=10&{query}&versions=')]
-    counts = least_counts(lambda: measure('few') + measure('lot'), lambda c: c[:3] == c[3:] and max(c[1:3]) < 50)
-    print(f'requests for the first page, for ten late keys, and for ten versions: {counts[3:]}')
+    few, lot = measure('few'), measure('lot')
+    print(f'requests for the first page, for ten late keys, and for ten versions: {few} of 2000 keys, {lot} of {LIST_KEYS}')
+    assert few == lot and 0 < few[0] < 1000 * site.c.targets + 50 and max(few[1:]) < 50
 
 
-def test_a_late_page_of_versions_skips_the_newer_ones(site, counted):
-    b = counted.bucket(versions=True)
+def test_a_listed_small_object_takes_one_request(site, s3, counted):
+    b = public_bucket(site, s3)
+    etags = [s3.must('PUT', f'/{b}/folder/{n:03}', b'%d' % n).headers['ETag'] for n in range(100)]
+    assert counted.count('GET', f'/{b}?list-type=2') < 100 + 10
+    assert re.findall('<ETag>(.*?)<', counted.body.decode().replace('&quot;', '"')) == etags
+
+
+def test_a_late_page_of_versions_skips_the_newer_ones(site, s3, counted):
+    b = public_bucket(site, s3, versions=True)
     ids = [site.put(b, 'k')['VersionId'] for _ in range(30)]
-    paths = [f'/{b}?key-marker=k&max-keys=2&version-id-marker={ids[i]}&versions=' for i in (27, 15)]
-    least_counts(lambda: [counted.count('GET', path) for path in paths], lambda c: c[0] == c[1])
+    early, late = (counted.count('GET', f'/{b}?key-marker=k&max-keys=2&version-id-marker={ids[i]}&versions=') for i in (27, 15))
+    assert 0 < early == late
 
 
-def test_a_deep_key_takes_requests_in_proportion_to_its_depth(counted):
-    b = counted.bucket()
+def test_a_page_of_uploads_skips_the_others(site, s3, counted):
+    """One request reads up to a thousand uploads, so the bucket needs more than that."""
+    b = public_bucket(site, s3)
+    queries = ['max-uploads=2', 'max-uploads=2&key-marker=m%2F0005', 'prefix=z', 'max-uploads=2&delimiter=%2F&key-marker=m%2F']
+
+    def begin_and_count(keys):
+        for key in keys:
+            s3.must('POST', f'/{b}/{key}', uploads='')
+        return [counted.count('GET', f'/{b}?uploads=&{query}') for query in queries]
+    few = begin_and_count(['a', 'z', *(f'm/{n:04}' for n in range(20))])
+    assert begin_and_count(f'm/{n:04}' for n in range(20, 1100)) == few
+    assert counted.count('GET', f'/{b}?uploads=&delimiter=%2F&max-uploads=5') <= max(few) + 1
+    assert re.findall(b'<(?:Key|CommonPrefixes><Prefix)>(.*?)<', counted.body) == [b'a', b'z', b'm/']
+
+
+def test_a_deep_key_takes_requests_in_proportion_to_its_depth(site, s3, counted):
+    b = public_bucket(site, s3)
 
     def measure(depth):
         path = f'/{b}/{"d/" * depth}k'
         return [counted.count(*step) for step in [('PUT', path), ('GET', path), ('GET', f'/{b}?list-type=2'), ('DELETE', path)]]
-    print(least_counts(lambda: measure(6) + measure(30), lambda c: all(deep <= 5.5 * shallow for shallow, deep in zip(c, c[4:]))))
+    counts = list(zip(measure(6), measure(30)))
+    assert all(0 < deep <= 5.5 * shallow for shallow, deep in counts), counts

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The S3 gateway as a service: many connections, limits, a graceful stop, metrics, the access log, webhooks, and its Unix user."""
-import contextlib, http.client, http.server, json, os, pathlib, queue, re, resource, shutil, signal, socket, subprocess, threading
-import time, urllib.parse
+import contextlib, http.client, http.server, json, os, pathlib, queue, random, re, resource, shutil, signal, socket, subprocess
+import threading, time, urllib.parse
 
 import pytest
 from cluster import Cluster, build, top, wait_until
@@ -91,6 +91,32 @@ def test_ten_thousand_idle_connections(c):
             for _ in range(200):
                 idle.pop().close()
             wait_until('the gateway has closed them', lambda: g.metric('daos_s3_connections') <= len(idle) + 100)
+
+
+def test_the_read_cache_is_bounded_and_never_stale(c):
+    def get(key, **more):
+        return g.k.call('get_object', Bucket='cached', Key=key, **more)['Body'].read()
+
+    def hit_nr():
+        return g.metric('daos_s3_read_cache_lookups_total{result="hit"}')
+    bodies = [random.Random(n).randbytes(400_000) for n in range(4)]
+    with Served(c, 'cached', '--read-cache', 1) as g:
+        for n, body in enumerate(bodies):
+            g.k.call('put_object', Bucket='cached', Key=str(n), Body=body)
+        assert [get(key) for key in '01020'] == [bodies[int(key)] for key in '01020'] and hit_nr() == 2
+        assert get('1') == bodies[1] and hit_nr() == 2 and 800_000 < g.metric('daos_s3_read_cache_bytes') <= 1 << 20
+        assert [get('3', Range=f'bytes={at}-{at + 9}') for at in (0, 10, 0)] == [bodies[3][at:at + 10] for at in (0, 10, 0)]
+        assert hit_nr() == 3 and get('0') == bodies[0]
+        g.k.call('put_object', Bucket='cached', Key='0', Body=bodies[2])
+        assert get('0') == bodies[2]
+        mount = c.mount('tank', 'cached', '--disable-caching')
+        for byte in (b'a', b'b'):  # the size and the modification time stay as they were
+            before = (mount / '0').stat()
+            with open(mount / '0', 'r+b') as file:
+                file.write(byte)
+            os.utime(mount / '0', ns=(before.st_atime_ns, before.st_mtime_ns))
+            assert get('0') == byte + bodies[2][1:]
+        c.umount(mount)
 
 
 def test_large_headers_fit_into_the_buffer_of_a_connection(c):
