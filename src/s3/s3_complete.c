@@ -383,6 +383,20 @@ was_completed_before(struct joining *j, enum s3_code code)
 	return e.found;
 }
 
+/** A part that is missing may have gone with its upload. */
+static enum s3_code
+name_failure(struct joining *j, enum s3_code code)
+{
+	struct s3_upload u;
+	int              rc;
+
+	if (code != S3_INVALID_PART)
+		return code;
+	rc = s3_upload_open(j->r->b, s3_arg(j->r, "uploadId"), j->r->key, &u);
+	s3_upload_close(&u);
+	return rc == ENOENT ? s3_fail(j->r, S3_NO_SUCH_UPLOAD, "Another request has aborted or completed the upload") : code;
+}
+
 static void
 write_result(struct joining *j)
 {
@@ -410,6 +424,7 @@ write_late_outcome(struct joining *j, enum s3_code code)
 		write_result(j);
 		return;
 	}
+	code = name_failure(j, code);
 	s3_text_str(out, "<Error>");
 	s3_text_tag(out, "Code", s3_error(code)->name);
 	s3_text_tag(out, "Message", j->r->detail[0] != '\0' ? j->r->detail : s3_error(code)->text);
@@ -532,6 +547,7 @@ s3_complete_upload(struct s3_req *r)
 		s3_text_str(&r->out, XML_HEAD);
 		write_result(j);
 	}
+	code = name_failure(j, code);
 	joining_free(j);
 	return code;
 }

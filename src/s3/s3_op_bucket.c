@@ -368,7 +368,7 @@ list_version(void *arg, const struct s3_object *obj, bool newest)
 	add_object(l, l->key, obj);
 	s3_text_fmt(&l->rows, "</%s>", tag);
 	keep_last(l, l->key);
-	snprintf(l->last_version, sizeof(l->last_version), "%s", s3_version_of(obj));
+	s3_version_marker_of(obj, l->last_version);
 	return 0;
 }
 

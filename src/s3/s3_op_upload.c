@@ -294,7 +294,7 @@ abort_upload(struct s3_req *r)
 	s3_upload_close(&u);
 	rc = s3_upload_remove(r->b, arg_or(r, "uploadId"));
 	r->status = MHD_HTTP_NO_CONTENT;
-	return rc != 0 && rc != ENOENT ? s3_fail_errno(r, rc) : S3_OK;
+	return rc == ENOENT ? S3_NO_SUCH_UPLOAD : s3_fail_errno(r, rc); /* a completion or another abort has come first */
 }
 
 /* Some clients repeat the object's metadata with each part and with the completion. As in S3, that of the beginning counts. */

@@ -125,8 +125,10 @@ s3_upload_remove(struct s3_bucket *b, const char *id)
 
 	if (rc == 0)
 		rc = dfs_txn_run(b->dfs, end_txn, &u);
-	if (rc == 0 || rc == ENOSPC) /* a full pool must not keep a user from freeing space */
+	if (rc == 0 || rc == ENOSPC) { /* a full pool must not keep a user from freeing space */
 		rc = dfs_remove(b->dfs, u.parent, u.id, true, NULL);
+		rc = rc == ENOENT ? 0 : rc; /* another gateway has freed the space already */
+	}
 	s3_upload_close(&u);
 	return rc == EIDRM ? ENOENT : rc;
 }

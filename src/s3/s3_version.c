@@ -288,9 +288,22 @@ visit_older(void *arg, const char *name, mode_t type)
 	return rc == ENOENT ? 0 : rc;
 }
 
+void
+s3_version_marker_of(const struct s3_object *obj, char ret_marker[S3_VERSION_BYTES])
+{
+	char          name[S3_VERSION_NAME_BYTES];
+	daos_obj_id_t dir_oid;
+	const char   *stored = dfs_obj_where(obj->file, &dir_oid);
+
+	s3_version_make_name(s3_version_of(obj), s3_timespec_ns(obj->st.st_mtim), name);
+	if (stored[0] == '@' && is_null_name(stored) && is_null_name(name)) /* a mount can change the time of an older version */
+		snprintf(name, sizeof(name), "%s", stored);
+	snprintf(ret_marker, S3_VERSION_BYTES, "%s", name + 1);
+}
+
 /**
  * Finds where a visit goes on behind the version @id, which need not exist any more.
- * @param ret_name  the older versions behind this name are left to visit; "@": all
+ * @param ret_name  the older versions behind this name are left to visit
  */
 static int
 marker_find(const struct visit *v, const char *id, char ret_name[S3_VERSION_NAME_BYTES], bool *ret_is_older)
@@ -303,8 +316,8 @@ marker_find(const struct visit *v, const char *id, char ret_name[S3_VERSION_NAME
 	if (rc == 0) {
 		snprintf(ret_name, S3_VERSION_NAME_BYTES, "%s", dfs_obj_where(obj.file, &dir_oid));
 		s3_object_close(&obj);
-	} else { /* a version "null" that was deleted has left no trace of its place */
-		snprintf(ret_name, S3_VERSION_NAME_BYTES, "@%s", strcmp(id, "null") == 0 ? "" : id);
+	} else { /* a deleted "null" without its time counts as the oldest, because a client may delete a version that comes twice */
+		snprintf(ret_name, S3_VERSION_NAME_BYTES, "@%s", id);
 	}
 	return rc == ENOENT ? 0 : rc;
 }
@@ -318,7 +331,7 @@ visit_seek(struct visit *v, const struct s3_object *current, const char *id, boo
 	int  rc;
 
 	*ret_wants_current = false;
-	if (current != NULL && strcmp(s3_version_of(current), id) == 0) {
+	if (current != NULL && (strcmp(s3_version_of(current), id) == 0 || strcmp(v->current + 1, id) == 0)) {
 		v->newest = false;
 		return 0;
 	}

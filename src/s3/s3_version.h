@@ -53,7 +53,9 @@ int s3_version_open_listed(struct s3_bucket *b, const struct s3_list_item *item,
 /** Called for each version of a key, the newest first. Return 0, or something to end with. */
 typedef int (*s3_version_cb_t)(void *arg, const struct s3_object *obj, bool newest);
 int s3_version_each(struct s3_bucket *b, const struct s3_list_item *item, s3_version_cb_t cb, void *arg);
-/** The same for the versions behind @after_id, which need not exist any more. NULL: all */
+/** The marker with which a listing goes on behind @obj. That is its ID, but the marker of a version "null" also has its time. */
+void s3_version_marker_of(const struct s3_object *obj, char ret_marker[S3_VERSION_BYTES]);
+/** As s3_version_each(), for the versions behind the ID or marker @after_id, which need not exist any more. NULL: all */
 int s3_version_each_after(struct s3_bucket *b, const struct s3_list_item *item, const char *after_id, s3_version_cb_t cb,
 			  void *arg);
 /** As s3_version_each(), for a key that no listing has found. */

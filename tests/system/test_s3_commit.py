@@ -438,6 +438,17 @@ def test_a_completion_can_be_repeated(service, s3, b):
     assert b'NoSuchUpload' in upload.complete([1]).body
 
 
+def test_a_completion_or_an_abort_succeeds_but_not_both(service, s3, b):
+    with service.connect(1) as other:
+        for n in range(24):
+            upload = Upload(s3, b)
+            upload.send(1 + n % 2, b'%d' % n * 50_000)  # a part 2 alone is copied
+            completion, abort = together(2, lambda i: other.send('DELETE', upload.path, uploadId=upload.id) if i else upload.complete([1 + n % 2]))
+            is_completed = b'<CompleteMultipartUploadResult' in completion.body  # a late error has the status 200, too
+            assert abort.status == (404 if is_completed else 204) and b'NoSuchUpload' in completion.body + abort.body, completion
+            assert (s3.send('GET', upload.path).body == b'%d' % n * 50_000) == is_completed
+
+
 def test_a_long_copy_answers_while_it_runs(s3, b):
     upload, part = Upload(s3, b), noise(33 * MIB)
     for nr in (2, 4):

@@ -163,6 +163,25 @@ def test_pages_of_versions_go_on_behind_their_marker(site, deleted):
     assert [row['VersionId'] for row in rows if row['IsLatest']] == latest
 
 
+@pytest.mark.parametrize('older_nr, newer_nr', [(0, 2), (2, 2), (2, 0)])
+@pytest.mark.parametrize('is_deleted', [False, True])
+def test_a_page_that_ends_with_the_version_null_is_not_repeated(site, older_nr, newer_nr, is_deleted):
+    """A script that keeps the first versions of each key would delete those that come twice."""
+    b, want = site.bucket(), []
+    for status, nr in (('Enabled', older_nr), ('Suspended', 1), ('Enabled', newer_nr)):
+        site.ann.call('put_bucket_versioning', Bucket=b, VersioningConfiguration={'Status': status})
+        want = [site.put(b, 'k').get('VersionId', 'null') for _ in range(nr)][::-1] + want
+    want.append(site.put(b, 'z')['VersionId'])
+    first = site.ann.call('list_object_versions', Bucket=b, MaxKeys=newer_nr + 1)
+    if is_deleted:
+        site.ann.call('delete_object', Bucket=b, Key='k', VersionId='null')
+
+    def rest(marker):
+        return [row['VersionId'] for row in site.ann.call('list_object_versions', Bucket=b, KeyMarker='k', VersionIdMarker=marker)['Versions']]
+    assert [row['VersionId'] for row in first['Versions']] + rest(first['NextVersionIdMarker']) == want
+    assert rest('null') == (want[-1:] if is_deleted else want[newer_nr + 1:])
+
+
 def test_pages_of_multipart_uploads(site):
     b = site.bucket()
     made = [(key, site.ann.call('create_multipart_upload', Bucket=b, Key=key)['UploadId']) for key in 'z a/1 a/2 b b b a+ c/1'.split()]
@@ -231,7 +250,7 @@ def test_a_page_takes_as_many_requests_in_a_large_folder(site, s3, counted):
     for folder, size in sizes.items():
         (mount / folder).mkdir()
         for n in range(size):
-            os.close(os.open(mount / folder / f'{n:08}', os.O_CREAT | os.O_WRONLY))
+            os.mknod(f'{mount}/{folder}/{n:08}')  # takes fewer FUSE requests than open() and close()
     site.c.umount(mount)
 
     def measure(folder):
