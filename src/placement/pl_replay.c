@@ -11,7 +11,7 @@
  *  - A member that has left remains *intact* until all full members may have stored a write without it. An intact member takes over
  *    when no full member is in service, unless an absent member may still be serving reads that nobody can stop.
  *  - A completed copy makes all serving members of an active group full. It also moves the group to its new places, unless fewer of
- *    those are in service. All other groups keep their places.
+ *    those are in service. All other groups keep their places. An absent member that stays in a moved group remains intact.
  *  - A member that loses its data is neither full nor intact. A group without an intact member is lost.
  *  - When an administrator accepts the loss, a lost group continues with the member that left last. It does not wait for a member
  *    that a completed copy has retired, and that is still in the group only because no other target could take its place.
@@ -282,13 +282,46 @@ places_take(struct group *group, const struct pl_shard *places)
 	group->readers = group->retired = 0;
 }
 
+/** Returns the slot of @group in which the member at @slot of @places has the same data, or the group's size if there is none. */
+static uint32_t
+slot_before(const struct group *group, const struct pl_shard *places, uint32_t slot)
+{
+	for (uint32_t old = 0; old < group->size; old++)
+		if (group->members[old].tgt_id == places[slot].tgt_id && group->members[old].keeps == places[slot].keeps &&
+		    (group->data_nr == 0 || old == slot))
+			return old;
+	return group->size;
+}
+
+/** Members that stay in the group keep their data, so the group keeps what it knows about them. */
+static void
+group_move(struct group *group, const struct pl_shard *places)
+{
+	struct group before = *group;
+	uint32_t     old_slots[PL_REPLAY_SLOT_MAX];
+
+	for (uint32_t slot = 0; slot < before.size; slot++)
+		old_slots[slot] = slot_before(group, places, slot);
+	places_take(group, places);
+	for (uint32_t slot = 0; slot < before.size; slot++) {
+		uint32_t old = old_slots[slot];
+
+		if (old == before.size)
+			continue;
+		group->ages[slot] = before.ages[old];
+		group->copies.intact |= (before.copies.intact >> old & 1) << slot;
+		group->cells.intact |= (before.cells.intact >> old & 1) << slot;
+		group->readers |= (before.readers >> old & 1) << slot;
+	}
+}
+
 static void
 copy_complete(struct group *group, const struct pl_shard *places, const struct pool_past *pasts, uint32_t data_nr)
 {
 	if (!cells_are_active(group, serving_in(group, pasts), POOL_STEP_COPYING))
 		return;
 	if (places != NULL && group_moves(group, places, pasts))
-		places_take(group, places);
+		group_move(group, places);
 	group->retired = replaced_in(group, pasts, true);
 	group->cells.full = serving_in(group, pasts);
 	group->cells.intact |= group->cells.full;

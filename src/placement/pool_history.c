@@ -177,6 +177,21 @@ step_is_detour(const struct pool_history *history, uint32_t step, uint32_t end)
 	return history->steps[step].kind != POOL_STEP_ACCEPTED;
 }
 
+/** The steps after @step are about to be removed. What any rank did in them, every rank in service may have done in @step. */
+static void
+uses_merge(struct pool_history *history, uint32_t step)
+{
+	struct pool_past *pasts = pool_step_targets(history, step);
+	uint8_t           uses = 0;
+
+	for (uint32_t later = step; later < history->step_nr; later++)
+		for (uint32_t id = 0; id < history->tgt_nr; id++)
+			uses |= pool_step_targets(history, later)[id].flags & (POOL_PAST_WROTE | POOL_PAST_READ);
+	for (uint32_t id = 0; id < history->tgt_nr; id++)
+		if ((pasts[id].status & PO_ST_SERVES) != 0)
+			pasts[id].flags |= uses;
+}
+
 /** Removes the steps that change nothing for any group, so that restarts do not make the history of a degraded pool grow. */
 static void
 history_shorten(struct pool_history *history, uint32_t version)
@@ -196,9 +211,7 @@ history_shorten(struct pool_history *history, uint32_t version)
 	history->last_version = version;
 	while (kind == POOL_STEP_COPIED && step > 0 && step_is_detour(history, step, last)) {
 		if (history->steps[step].kind == POOL_STEP_COPIED && steps_are_equal(history, step, last)) {
-			for (uint32_t id = 0; id < history->tgt_nr; id++) /* The steps that are removed may have had any traffic. */
-				if ((pool_step_targets(history, step)[id].status & PO_ST_SERVES) != 0)
-					pool_step_targets(history, step)[id].flags |= POOL_PAST_WROTE | POOL_PAST_READ;
+			uses_merge(history, step);
 			history->step_nr = step + 1;
 			return;
 		}

@@ -27,6 +27,7 @@ struct track {
 	bool           wrote, read; /**< It may have done so while another target was not whole. */
 	uint64_t       first_left;  /**< When it stopped being whole. */
 	uint64_t       last_left;   /**< When it last went out of service. */
+	uint64_t       lost_writes; /**< Targets that left before this time may lack writes that were lost with its data. */
 };
 
 struct tally {
@@ -36,9 +37,15 @@ struct tally {
 	const struct pool_past *pasts;     /**< The targets in the step that was reached. */
 	uint32_t                limit;     /**< So many useless fault domains can stop a group in that step. */
 	uint32_t                limit_max; /**< A group that a copy has left behind gains nothing from nodes that have returned. */
+	bool                    has_moved; /**< Places have changed since every target was last whole. */
+	bool                    outdated;  /**< A target that is not whole may lack data of its groups. */
 };
 
-enum question { ASK_STOPPED, ASK_LOST };
+enum question {
+	ASK_STOPPED,
+	ASK_LOST,
+	ASK_VACANT, /**< All members of the group were given up, and it waits for a migration to give it new ones. */
+};
 
 static bool
 is_serving(const struct pool_past *past)
@@ -64,6 +71,8 @@ is_awaited(const struct tally *tally, uint32_t id)
 static bool
 is_unusable(const struct tally *tally, uint32_t id, enum question question)
 {
+	if (question == ASK_VACANT)
+		return (tally->pasts[id].flags & POOL_PAST_GIVEN_UP) != 0 && !has_no_place(&tally->pasts[id], tally->size);
 	return tally->tracks[id].data == DATA_LOST || (question == ASK_STOPPED && is_awaited(tally, id));
 }
 
@@ -76,10 +85,24 @@ dependent_before(const struct tally *tally, enum question question)
 	for (uint32_t id = 0; id < tally->map->tgt_nr; id++) {
 		const struct track *track = &tally->tracks[id];
 
-		if (is_unusable(tally, id, question) && (track->wrote || (track->read && track->data != DATA_LOST)))
+		if (track->data == DATA_LOST)
+			time = MAX_OF(time, track->lost_writes);
+		if (question == ASK_STOPPED && is_awaited(tally, id) && (track->wrote || track->read))
 			time = MAX_OF(time, track->last_left);
 	}
 	return time;
+}
+
+/** Can a group be in trouble because of the target? @before is the result of dependent_before(). */
+static bool
+is_suspect(const struct tally *tally, uint32_t id, enum question question, uint64_t before)
+{
+	const struct track *track = &tally->tracks[id];
+
+	if (question == ASK_VACANT)
+		return is_unusable(tally, id, question);
+	return is_unusable(tally, id, question) || track->data == DATA_BLANK ||
+	       (track->data == DATA_BEHIND && track->first_left < before);
 }
 
 static bool
@@ -95,18 +118,12 @@ is_in_trouble(const struct tally *tally, enum question question)
 	for (uint32_t first = 0; first < map->rank_nr && any; first++) {
 		bool counts = false;
 
-		for (uint32_t r = first; r < map->rank_nr && map->doms[first].node_at == first && !counts; r++) {
-			for (uint32_t t = 0; t < map->doms[r].tgt_nr && map->doms[r].node_at == first; t++) {
-				uint32_t            id = map->doms[r].tgt_first + t;
-				const struct track *track = &tally->tracks[id];
-
-				counts = counts || is_unusable(tally, id, question) || track->data == DATA_BLANK ||
-					 (track->data == DATA_BEHIND && track->first_left < before);
-			}
-		}
+		for (uint32_t r = first; r < map->rank_nr && map->doms[first].node_at == first && !counts; r++)
+			for (uint32_t t = 0; t < map->doms[r].tgt_nr && map->doms[r].node_at == first; t++)
+				counts = counts || is_suspect(tally, map->doms[r].tgt_first + t, question, before);
 		node_nr += counts;
 	}
-	return node_nr >= tally->limit;
+	return node_nr >= (question == ASK_VACANT ? tally->size : tally->limit);
 }
 
 static void
@@ -135,12 +152,15 @@ tally_begin(struct tally *tally)
 			.data = origin->fseq > 1 ? DATA_BEHIND : DATA_BLANK, .first_left = origin->fseq, .last_left = origin->fseq};
 		if ((past->flags & POOL_PAST_GIVEN_UP) != 0)
 			tally->tracks[id].data = DATA_BLANK;
+		if (tally->tracks[id].data == DATA_BLANK) /* It counts as useless, whatever others have written. */
+			continue;
 		earliest = MIN_OF(earliest, (uint64_t)origin->fseq);
 		unknown = unknown || origin->fseq <= MAX_OF(history->origin_moved, origin->use.wrote);
 	}
 	for (uint32_t id = 0; id < history->tgt_nr; id++) {
 		tally->tracks[id].wrote = unknown || history->origins[id].use.wrote >= earliest;
 		tally->tracks[id].read = history->origins[id].use.read >= earliest;
+		tally->outdated |= tally->tracks[id].wrote;
 	}
 }
 
@@ -158,7 +178,21 @@ step_leave(struct tally *tally)
 			continue;
 		tally->tracks[id].wrote |= dropped || (tally->pasts[id].flags & POOL_PAST_WROTE) != 0;
 		tally->tracks[id].read |= (tally->pasts[id].flags & POOL_PAST_READ) != 0;
+		tally->outdated |= tally->tracks[id].wrote;
 	}
+}
+
+/** A group that moves can get an absent target as a new member, which then lacks all of the group's data. */
+static void
+moves_note(struct tally *tally, const struct pool_past *after)
+{
+	bool absent_has_place = false;
+
+	for (uint32_t id = 0; id < tally->map->tgt_nr; id++) {
+		tally->has_moved |= memcmp(&tally->pasts[id].now, &after[id].now, sizeof(after[id].now)) != 0;
+		absent_has_place |= !is_serving(&after[id]) && !has_no_place(&after[id], tally->size);
+	}
+	tally->outdated |= tally->has_moved && absent_has_place;
 }
 
 /** The step that was reached has copied everything. @after are the targets in the next one. */
@@ -167,15 +201,30 @@ copy_complete(struct tally *tally, const struct pool_past *after)
 {
 	bool all_active = !is_in_trouble(tally, ASK_STOPPED), degraded = false;
 
+	moves_note(tally, after);
 	tally->limit_max = all_active ? tally->size : tally->limit;
 	for (uint32_t id = 0; id < tally->map->tgt_nr; id++) {
 		if (all_active && (is_serving(&tally->pasts[id]) || has_no_place(&after[id], tally->size)))
-			tally->tracks[id] = (struct track){.data = DATA_WHOLE};
+			tally->tracks[id] = (struct track){.data = DATA_WHOLE, .read = tally->tracks[id].read};
 		degraded = degraded || tally->tracks[id].data != DATA_WHOLE;
 	}
-	for (uint32_t id = 0; id < tally->map->tgt_nr; id++) /* A copy passes on writes that an absent target lacks. */
-		if (is_serving(&tally->pasts[id]))
-			tally->tracks[id].wrote = degraded;
+	tally->has_moved &= degraded;
+	tally->outdated &= degraded;
+	for (uint32_t id = 0; id < tally->map->tgt_nr; id++) {
+		if (is_serving(&tally->pasts[id])) /* A copy passes on writes that an absent target lacks. */
+			tally->tracks[id].wrote = tally->outdated;
+		tally->tracks[id].read &= degraded;
+	}
+}
+
+/** What the target stores and serves after it has returned does not depend on what it has lost. */
+static void
+track_lose(struct track *track)
+{
+	track->data = DATA_LOST;
+	if (track->wrote)
+		track->lost_writes = track->last_left;
+	track->wrote = track->read = false;
 }
 
 static void
@@ -191,11 +240,13 @@ step_enter(struct tally *tally, uint32_t step)
 		if (is_serving(&before[id]) && !is_serving(past) &&
 		    (track->data != DATA_WHOLE || !has_no_place(past, tally->size))) {
 			track->last_left = TIME_STEP + step;
-			if (track->data == DATA_WHOLE)
-				*track = (struct track){DATA_BEHIND, track->wrote, track->read, TIME_STEP + step, TIME_STEP + step};
+			if (track->data == DATA_WHOLE) {
+				track->data = DATA_BEHIND;
+				track->first_left = track->last_left;
+			}
 		}
 		if ((past->flags & POOL_PAST_LOST) != 0 && track->data != DATA_WHOLE && !D_PLANTED(D_PLANTED_LOSS_UNRECORDED))
-			track->data = DATA_LOST;
+			track_lose(track);
 		if (tally->map->history->steps[step].kind == POOL_STEP_ACCEPTED && track->data != DATA_WHOLE)
 			track->data = DATA_BLANK;
 	}
@@ -230,7 +281,8 @@ pool_map_verdict(const struct pool_map *map, uint32_t rd_fac)
 		return POOL_DATA_WAITING;
 	if (is_in_trouble(&tally, ASK_LOST))
 		verdict = POOL_DATA_LOST;
-	else if (is_in_trouble(&tally, ASK_STOPPED) || (pool_map_wants_sync(map) && !map->syncing))
+	else if (is_in_trouble(&tally, ASK_STOPPED) || is_in_trouble(&tally, ASK_VACANT) ||
+		 (pool_map_wants_sync(map) && !map->syncing))
 		verdict = POOL_DATA_WAITING;
 	free(tally.tracks);
 	return verdict;

@@ -51,6 +51,8 @@ static struct {
 	struct object        objects[OBJECT_NR];
 	uint32_t             write_nr;
 	bool                 has_lost_data; /**< A disk was lost, or a rank was given up. */
+	uint32_t             lost_ranks;    /**< These have lost their disks. */
+	bool                 may_be_behind; /**< An absent rank may lack data, because of a write, a move or an accepted loss. */
 } world;
 
 static bool     is_verbose;
@@ -175,6 +177,8 @@ map_check(const char *event)
 	for (uint32_t i = 0; i < OBJECT_NR; i++)
 		object_check(&world.objects[i], verdict);
 	REQUIRE(verdict != POOL_DATA_LOST || world.has_lost_data);
+	if (!world.may_be_behind) /* A pool that is only read loses nothing until more disks are lost than it survives. */
+		REQUIRE(verdict != POOL_DATA_LOST || (uint32_t)__builtin_popcount(world.lost_ranks) > world.rd_fac);
 }
 
 /* ---- the data ---- */
@@ -204,6 +208,7 @@ object_write(struct object *object, uint64_t write)
 		object->stripes |= stripe;
 		object->at[shard->tgt_id].values |= shard->keeps ? write : 0;
 		object->at[shard->tgt_id].cells[i % lo->grp_size] |= stripe;
+		world.may_be_behind |= lacks_member(lo);
 		if (lacks_member(lo))
 			world.uses[shard->rank].wrote = world.uses[shard->rank].read = pool_map_version(world.map);
 	}
@@ -364,6 +369,7 @@ rebuild_step(enum pool_rebuild wish, enum rebuild_progress progress)
 		for (uint32_t i = 0; i < OBJECT_NR; i++)
 			object_copy(&world.objects[i]);
 		assert_int_equal(pool_move_end(world.map, true, &after), 0);
+		world.may_be_behind |= rebuild_phase_of(world.map) == REBUILD_PHASE_MIGRATE;
 		map_commit(after, POOL_STEP_COPIED, "complete");
 		for (uint32_t i = 0; i < OBJECT_NR; i++)
 			object_clean(&world.objects[i]);
@@ -418,6 +424,7 @@ rank_lose_disks(d_rank_t rank, bool is_rewound)
 			held->cells[slot] &= kept;
 	}
 	world.has_lost_data = true;
+	world.lost_ranks |= 1u << rank;
 	rank_exclude(rank, ~0u, PO_COMP_ST_DOWN | PO_ST_LOST | (is_rewound ? PO_ST_REWOUND : 0), POOL_STEP_PLAIN, "lost disks");
 }
 
@@ -428,6 +435,7 @@ loss_accept(d_rank_t rank)
 	if (rank != CRT_NO_RANK && !pool_rank_has(world.map, rank, PO_ST_FAILED))
 		rank = CRT_NO_RANK;
 	world.has_lost_data = world.has_lost_data || rank != CRT_NO_RANK;
+	world.may_be_behind = true;
 	for (uint32_t i = 0; i < OBJECT_NR; i++)
 		object_give_up(&world.objects[i], rank);
 	rank_exclude(rank, PO_ST_FAILED, PO_COMP_ST_DOWN | PO_ST_HELD | PO_ST_GIVEN_UP, POOL_STEP_ACCEPTED, "accepted");
@@ -437,7 +445,7 @@ static void
 objects_use(void)
 {
 	uint32_t one_in = 1 + rand_below(OBJECT_NR);
-	bool     writes = rand_below(3) != 0;
+	bool     writes = rand_below(3) != 0 && world.seed % 3 != 0;
 
 	for (uint32_t i = 0; i < OBJECT_NR; i++) {
 		if (rand_below(one_in) != 0)
