@@ -71,15 +71,17 @@ ask_pool_svc(struct engine *eng, const uuid_t pool, void **ret_resp)
 }
 
 MAY_YIELD static int
-up_svc_epoch(struct engine *eng, void *arg, const uuid_t pool, uint32_t *ret_epoch)
+up_svc_grant(struct engine *eng, void *arg, const uuid_t pool, struct mgmt_svc_grant *ret_grant)
 {
-	void *resp;
-	int   rc = ask_pool_svc(eng, pool, &resp);
+	const Mgmt__GetPoolSvcResp *svc;
+	void                       *resp;
+	int                         rc = ask_pool_svc(eng, pool, &resp);
 
 	if (rc != 0)
 		return rc;
-	rc = ((Mgmt__GetPoolSvcResp *)resp)->status;
-	*ret_epoch = ((Mgmt__GetPoolSvcResp *)resp)->svc_epoch;
+	svc = resp;
+	rc = svc->status;
+	*ret_grant = (struct mgmt_svc_grant){.epoch = svc->svc_epoch, .mirror = svc->has_mirror ? svc->mirror : MGMT_NO_MIRROR};
 	protobuf_c_message_free_unpacked(resp, NULL);
 	return rc;
 }
@@ -310,7 +312,7 @@ const struct ds_mgmt_resolver mgmt_resolver_upcall = {
 	.pool_list = up_pool_list,
 	.svc_changed = up_svc_changed,
 	.svc_claim = up_svc_claim,
-	.svc_epoch = up_svc_epoch,
+	.svc_grant = up_svc_grant,
 	.check_cred = up_check_cred,
 	.own_cred = up_own_cred,
 };

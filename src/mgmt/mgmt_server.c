@@ -64,12 +64,12 @@ ds_mgmt_pool_svc_claim(struct engine *eng, const uuid_t pool, const struct mgmt_
 }
 
 MAY_YIELD int
-ds_mgmt_pool_svc_epoch(struct engine *eng, const uuid_t pool, uint32_t *ret_epoch)
+ds_mgmt_pool_svc_grant(struct engine *eng, const uuid_t pool, struct mgmt_svc_grant *ret_grant)
 {
 	struct mgmt *mgmt = mgmt_of(eng);
 
-	*ret_epoch = 0;
-	return mgmt->resolver->svc_epoch == NULL ? 0 : mgmt->resolver->svc_epoch(eng, mgmt->resolver_arg, pool, ret_epoch);
+	*ret_grant = (struct mgmt_svc_grant){.mirror = MGMT_NO_MIRROR};
+	return mgmt->resolver->svc_grant == NULL ? 0 : mgmt->resolver->svc_grant(eng, mgmt->resolver_arg, pool, ret_grant);
 }
 
 MAY_YIELD int

@@ -31,8 +31,8 @@ struct ds_mgmt_resolver {
 	/** See ds_mgmt_pool_svc_claim(). NULL: there is no arbiter, so pool services keep no copies. */
 	MAY_YIELD int (*svc_claim)(struct engine *eng, void *arg, const uuid_t pool, const struct mgmt_svc_claim *claim,
 				   struct mgmt_svc_grant *ret_grant);
-	/** The newest epoch of a pool's service. NULL: it is always 0. */
-	MAY_YIELD int (*svc_epoch)(struct engine *eng, void *arg, const uuid_t pool, uint32_t *ret_epoch);
+	/** See ds_mgmt_pool_svc_grant(). NULL: the epoch is always 0, and there is no mirror. */
+	MAY_YIELD int (*svc_grant)(struct engine *eng, void *arg, const uuid_t pool, struct mgmt_svc_grant *ret_grant);
 	/** Who the engine itself is as a client: packed Auth.Credential, free(). NULL: it cannot be one. */
 	MAY_YIELD int (*own_cred)(struct engine *eng, void *arg, d_iov_t *ret_cred);
 };
@@ -47,8 +47,8 @@ bool ds_mgmt_has_arbiter(struct engine *eng);
 /** On 0 the claim is recorded durably. Errors: STALE a newer epoch exists | NO_PERM refused, for now | NONEXIST | of the call */
 MAY_YIELD int ds_mgmt_pool_svc_claim(struct engine *eng, const uuid_t pool, const struct mgmt_svc_claim *claim,
 				     struct mgmt_svc_grant *ret_grant) MUST_CHECK;
-/** The newest epoch of a pool's service. While the management service is down, this is the epoch that the server last learned. */
-MAY_YIELD int ds_mgmt_pool_svc_epoch(struct engine *eng, const uuid_t pool, uint32_t *ret_epoch) MUST_CHECK;
+/** The newest epoch of a pool's service, and its mirror. While the management service is down, the server's last copy answers. */
+MAY_YIELD int ds_mgmt_pool_svc_grant(struct engine *eng, const uuid_t pool, struct mgmt_svc_grant *ret_grant) MUST_CHECK;
 MAY_YIELD int ds_mgmt_pool_find(struct engine *eng, const char *label, uuid_t ret_pool,
 				d_rank_list_t **ret_ranks) MUST_CHECK;
 /** @ret_ident: free(). */

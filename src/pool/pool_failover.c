@@ -15,13 +15,13 @@
 MAY_YIELD uint32_t
 pool_svc_newest_epoch(struct rsvc *rsvc)
 {
-	uint32_t epoch;
-	int      rc = ds_mgmt_pool_svc_epoch(rsvc->rs_engine, rsvc->rs_uuid, &epoch);
+	struct mgmt_svc_grant grant;
+	int                   rc = ds_mgmt_pool_svc_grant(rsvc->rs_engine, rsvc->rs_uuid, &grant);
 
 	if (rc != 0 && rc != -DER_NONEXIST)
 		D_WARN("pool " DF_UUID ": cannot learn whether its service was recovered on another rank: " DF_RC,
 		       DP_UUID(rsvc->rs_uuid), DP_RC(rc));
-	return rc == 0 ? epoch : 0;
+	return rc == 0 ? grant.epoch : 0;
 }
 
 /** Describes the replica here. Returns false if none runs, or if it has no mirror and is none. */

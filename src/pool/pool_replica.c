@@ -54,10 +54,20 @@ pool_replica_make(struct engine *eng, const uuid_t uuid, uint64_t bytes)
 
 /* ---- who has one ---- */
 
+/** Does the system database know a mirror of the pool's service? A mirror that takes over becomes a replica in the same step. */
+MAY_YIELD static bool
+has_mirror(struct engine *eng, const uuid_t uuid)
+{
+	struct mgmt_svc_grant grant;
+
+	return ds_mgmt_pool_svc_grant(eng, uuid, &grant) == 0 && grant.mirror != MGMT_NO_MIRROR;
+}
+
 MAY_YIELD int
 pool_replica_find(struct engine *eng, const uuid_t uuid, d_rank_t *ret_rank)
 {
 	struct ds_pool *pool = ds_pool_lookup(eng, uuid);
+	bool            mirrored = pool == NULL && has_mirror(eng, uuid);
 	d_rank_list_t  *ranks;
 	int             rc = pool == NULL ? ds_mgmt_pool_svc(eng, uuid, &ranks) : ds_pool_svc_ranks(pool, &ranks);
 
@@ -66,8 +76,9 @@ pool_replica_find(struct engine *eng, const uuid_t uuid, d_rank_t *ret_rank)
 		/* Any: the first one may be dead, and whoever asks comes again. */
 		*ret_rank = ranks->rl_nr == 0 ? CRT_NO_RANK : ranks->rl_ranks[plat_random() % ranks->rl_nr];
 		rc = pool == NULL && ranks->rl_nr == 0 ? -DER_NONEXIST : 0;
-		if (pool != NULL && ranks->rl_nr == 0 && pool->sp_map != NULL && ds_mgmt_has_arbiter(eng) &&
-		    pool_map_nodes_with(pool->sp_map, PO_ST_SERVES) == 2)
+		if (pool != NULL && pool->sp_map != NULL && ds_mgmt_has_arbiter(eng))
+			mirrored = pool_map_nodes_with(pool->sp_map, PO_ST_SERVES) == 2;
+		if (ranks->rl_nr == 0 && mirrored)
 			rc = -DER_AGAIN;
 		d_rank_list_free(ranks);
 	}

@@ -68,6 +68,8 @@ find_pool(struct server *srv, struct drpc_request *req, const char *id)
 			ranks[i] = (uint32_t)json_integer_value(json_array_get(reps, i));
 		resp.svc_reps = ranks;
 		resp.svc_epoch = arbiter_epoch(a.response);
+		resp.mirror = arbiter_mirror(a.response);
+		resp.has_mirror = resp.mirror != MGMT_NO_MIRROR;
 	}
 	drpc_reply_msg(req, &resp.base);
 	json_decref(a.response);
