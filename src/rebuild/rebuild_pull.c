@@ -94,8 +94,7 @@ merged_copy(struct rebuild_round *round, uint32_t id, const uuid_t cont, struct 
 
 	if (rc == 0)
 		rc = vos_cont_set_merged(vos, epoch);
-	while (rc == -DER_BUSY && !rebuild_round_is_over(round) &&
-	       dtx_pause(round->child, PAUSE_NS)) /* An old write is being ended. */
+	while (rc == -DER_BUSY && !rebuild_round_is_over(round) && dtx_pause(round->child, PAUSE_NS))
 		rc = vos_cont_set_merged(vos, epoch);
 	if (rc == 0)
 		rc = vos_cont_wait_durable(vos);

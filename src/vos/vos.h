@@ -133,7 +133,7 @@ int vos_cont_set_snapshots(struct vos_cont *cont, const daos_epoch_t *epochs, ui
  *  container is closed. */
 void vos_cont_set_floor(struct vos_cont *cont, daos_epoch_t epoch);
 /** This is a copy of a container that was aggregated up to @epoch: readers before it would miss what was merged there. Snapshots
- *  stay readable. BUSY: something older is prepared. */
+ *  stay readable, and older writes that are prepared can still be committed. BUSY: the container is being aggregated. */
 MAY_YIELD int vos_cont_set_merged(struct vos_cont *cont, daos_epoch_t epoch) MUST_CHECK;
 /** Is @epoch among those of the last vos_cont_set_snapshots()? */
 bool vos_cont_has_snapshot(const struct vos_cont *cont, daos_epoch_t epoch);

@@ -505,11 +505,12 @@ vos_cont_set_merged(struct vos_cont *cont, daos_epoch_t epoch)
 	vos_cont_check_dram(cont);
 	if (epoch <= cont->df->hae)
 		return 0;
-	if (cont->aggregating || vos_dtx_oldest(cont) <= epoch)
+	if (cont->aggregating)
 		return -DER_BUSY;
 	vos_cont_get(cont);
 	vos_tx_begin(cont->pool);
-	rc = cont_set_epochs(cont, epoch, epoch);
+	/* An older write may stay prepared for as long as its group waits. Aggregation has to pass its epoch after its commit. */
+	rc = cont_set_epochs(cont, MAX_OF(cont->df->hae, MIN_OF(epoch, vos_dtx_oldest(cont) - 1)), epoch);
 	if (rc == 0)
 		rc = cont_set_kept(cont, true); /* for whatever snapshots there were */
 	rc = vos_tx_end(cont->pool, cont->df, rc);

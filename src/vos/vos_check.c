@@ -31,7 +31,7 @@ struct walk {
 	size_t		   blob_cap;
 	uint64_t	   bytes; /**< of the container at hand */
 	uint64_t	   obj_nr;
-	uint64_t	   floor; /**< of the container at hand */
+	uint64_t	   hae; /**< of the container at hand */
 	enum vos_key_level level; /**< of the keys expected */
 	struct vos_repair *repair; /**< NULL: say what is wrong */
 };
@@ -481,7 +481,7 @@ dtx_ent_check(void *ent, void *arg)
 	if (!umem_off_valid(w->pool->umem, e->value, sizeof(*rec)))
 		return bad("transaction outside of the heap", e->value);
 	rec = umem_ptr(w->pool->umem, e->value);
-	if (dtx_id_cmp(&rec->id, &e->id) != 0 || rec->epoch <= w->floor)
+	if (dtx_id_cmp(&rec->id, &e->id) != 0 || rec->epoch <= w->hae)
 		return bad("a transaction's id or epoch is wrong", e->value);
 	rc = vos_dtx_rec_check(w->pool, rec);
 	w->bytes += rec->bytes;
@@ -508,7 +508,7 @@ cont_dtx_check(struct walk *w, struct vos_cont_df *cont)
 	struct vos_btree committed = vos_dtx_committed_tree(w->pool, cont);
 	int		 rc;
 
-	w->floor = cont->floor;
+	w->hae = cont->hae;
 	rc = vos_btree_check(&prepared, dtx_less, dtx_ent_check, w);
 	return rc != 0 ? rc : vos_btree_check(&committed, dtx_less, NULL, NULL);
 }

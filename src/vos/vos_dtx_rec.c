@@ -7,7 +7,7 @@
  * Invariants, checked by dtx_rec_check_invariants():
  *  1. A record's `bytes` is the sum over its segments, and is part of the container's used_bytes.
  *  2. Each heap value of a record has one reference. Each data block of a record belongs to that record alone.
- *  3. A record's epoch is above the container's floor.
+ *  3. A record's epoch is above the epoch up to which the container is aggregated.
  *  4. A transaction id is in at most one of the two trees.
  * Only a new record is asserted; vos_dtx_rec_check() verifies stored ones. tests/unit/vos/test_vos_dtx.c tests items 2 to 4.
  */

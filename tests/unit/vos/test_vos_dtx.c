@@ -501,6 +501,32 @@ aggregation_stops_before_what_is_prepared(void **state)
 	rig_fini(&rig);
 }
 
+/** A write stays prepared while its group waits for an absent member. That must not hold up the rebuild of other groups. */
+static void
+a_rebuild_takes_over_an_epoch_beyond_what_is_prepared(void **state)
+{
+	struct vos_cont_info info;
+	struct dtx_id        id = id_of(2);
+	struct rig           rig;
+
+	rig_init(&rig, RIG_RAM, &small);
+	assert_int_equal(plain_put(&rig, "x", 5, 10, 'a'), 0);
+	assert_int_equal(two_puts(&rig, 2, 20, 'b', VOS_DTX_PREPARE), 0);
+	assert_int_equal(vos_cont_set_merged(rig.cont, 40), 0);
+	rig_reopen(&rig);
+	assert_int_equal(vos_pool_check(rig.pool), 0);
+	assert_false(vos_cont_epoch_kept(rig.cont, 30));
+	assert_int_equal(plain_put(&rig, "z", 30, 10, 'c'), -DER_EP_OLD);
+	assert_int_equal(vos_dtx_commit(rig.cont, &id), 0);
+	assert_int_equal(vos_aggregate(rig.cont, 50, NULL, NULL), 0);
+	vos_cont_query(rig.cont, &info);
+	assert_int_equal(info.hae, 50);
+	assert_int_equal(plain_get(&rig, "x", 60), 'b');
+	assert_int_equal(plain_get(&rig, "y", 60), 'b');
+	assert_int_equal(vos_pool_check(rig.pool), 0);
+	rig_fini(&rig);
+}
+
 /* ---- timestamps ---- */
 
 static int
@@ -934,6 +960,7 @@ group(void)
 		cmocka_unit_test(a_sweep_goes_round_and_forgets_what_may_go),
 		cmocka_unit_test(of_many_ids_the_committed_ones_are_forgotten),
 		cmocka_unit_test(aggregation_stops_before_what_is_prepared),
+		cmocka_unit_test(a_rebuild_takes_over_an_epoch_beyond_what_is_prepared),
 		cmocka_unit_test(writes_below_a_read_restart),
 		cmocka_unit_test(objects_listed_stay_as_they_were),
 		cmocka_unit_test(many_reads_push_others_out_but_none_is_forgotten),
