@@ -277,7 +277,8 @@ gap_find(const struct rebuild_array *list, const struct version *like, uint64_t 
 static int
 own_cb(const struct vos_iter_entry *ent, void *arg)
 {
-	struct version version = {.epoch = ent->epoch, .recx = ent->recx, .rsize = ent->rsize, .code = ent->code};
+	struct version version = {
+		.epoch = ent->epoch, .death = ent->death, .recx = ent->recx, .rsize = ent->rsize, .code = ent->code};
 
 	return rebuild_array_add(arg, &version, sizeof(version));
 }
@@ -416,6 +417,50 @@ versions_prune(struct akey_copy *akey)
 	return rc;
 }
 
+/** Is a part of the local extent @own overwritten only here? The source names the death of an extent if its cause may be gone. */
+static bool
+is_buried(const struct akey_copy *akey, const struct version *own)
+{
+	const struct version *first = akey->theirs.v, *end = first + akey->theirs.nr;
+	const struct version *at = version_from(&akey->theirs, own->death, 0);
+
+	if (own->rsize == 0 || own->death > akey->copy->epoch || is_punched_at(&akey->punches, own->death) ||
+	    (at < end && at->epoch == own->death))
+		return false;
+	at = version_from(&akey->theirs, own->epoch, own->recx.rx_idx);
+	if (at > first && at[-1].epoch == own->epoch)
+		at--;
+	for (; at < end && at->epoch == own->epoch && at->recx.rx_idx < end_of(&own->recx); at++)
+		if (end_of(&at->recx) > own->recx.rx_idx && at->rsize != 0 && at->death == 0)
+			return true;
+	return false;
+}
+
+/**
+ * After an accepted loss, the source can be older than the local shard. A local extent that a snapshot keeps may then be current
+ * again. If the write that replaced it is reclaimed, there is nothing to remove that would uncover the extent. It is therefore
+ * removed itself. Errors: AGAIN the next attempt copies it anew
+ */
+MAY_YIELD static int
+buried_remove(struct akey_copy *akey)
+{
+	struct vos_surplus   surplus = {.oid = akey->copy->to, .dkey = &akey->wanted.dkey, .akey = &akey->wanted.iod.iod_name};
+	struct rebuild_array own = {0};
+	int                  rc = own_list(akey, true, &own);
+
+	surplus.kind = VOS_SURPLUS_VALUES;
+	for (size_t i = 0; i < own.nr && rc == 0; i++) {
+		const struct version *version = (const struct version *)own.v + i;
+
+		if (version->epoch == surplus.lo || !is_buried(akey, version))
+			continue;
+		surplus.lo = surplus.hi = version->epoch;
+		rc = rebuild_discard(akey->copy->round, akey->copy->vos, &surplus);
+	}
+	free(own.v);
+	return rc == 0 && surplus.lo != 0 ? -DER_AGAIN : rc;
+}
+
 /** An akey holds either single values or an array. The source's may have been reclaimed, and written again as the other kind. */
 MAY_YIELD static int
 other_kind_remove(struct akey_copy *akey, bool is_array)
@@ -461,6 +506,8 @@ rebuild_akey_copy(struct rebuild_copy *copy, const daos_key_t *dkey, const struc
 	}
 	if (rc == 0 && akey.prunes)
 		rc = versions_prune(&akey);
+	if (rc == 0 && akey.prunes && key->is_array && akey.theirs.nr > 0)
+		rc = buried_remove(&akey);
 	free(akey.own.v);
 	free(akey.theirs.v);
 	return rc;
