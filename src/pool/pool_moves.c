@@ -53,6 +53,12 @@ is_down(const struct pool_target *tgt, const d_rank_list_t *back)
 }
 
 static bool
+is_given_up(const struct pool_target *tgt, const d_rank_list_t *back)
+{
+	return is_down(tgt, back) && tgt->given_up;
+}
+
+static bool
 stays(const struct pool_target *tgt, const d_rank_list_t *back)
 {
 	return (tgt->status & (PO_COMP_ST_UPIN | PO_COMP_ST_NEW)) != 0 ||
@@ -80,6 +86,8 @@ pool_lost_sizes(const struct pool_map *map, uint32_t redun_fac, const d_rank_lis
 		return 0;
 	if (lost == 0)
 		return pool_map_count(map, PO_COMP_ST_DRAIN) > 0 ? PO_SIZES_ALL : 0;
+	if (redun_fac > 0 && left > 0 && nodes_with(map, is_given_up, back) > redun_fac) /* Some groups have no member left. */
+		return PO_SIZES_FROM(2);
 	/* With too few nodes for all replicas, a group can still gain one, unless every group has a member on every node. */
 	return redun_fac > 0 && left >= 2 && (left > redun_fac || left + lost > redun_fac + 1) ? PO_SIZES_FROM(2) : 0;
 }
