@@ -194,6 +194,21 @@ def test_ranks_that_never_return_are_given_up():
         assert set(read_all(c).values()) == {1}
 
 
+def test_a_drain_ends_when_a_dead_rank_is_given_up():
+    """The pool says why the drain waits, and its advice works."""
+    with five_hosts() as c:
+        power_off(c, 1)
+        wait_for_pool(c, 'available', [1])
+        c.dmg('pool', 'rebuild', 'start', 'tank', '--wait', check=True, timeout=240)
+        c.dmg('pool', 'drain', 'tank', '--ranks=4', check=True)
+        advice = 'give it up with `dmg pool exclude tank --ranks N --force`'
+        wait_until('the pool explains the drain', lambda: advice in ' '.join(c.dmg('pool', 'query', 'tank').out.split()), 240)
+        c.dmg('pool', 'exclude', 'tank', '--ranks', '1', '--force', check=True)
+        wait_for_pool(c, 'available', [1, 4])
+        power_off(c, 4)
+        assert status(c) == 'HEALTHY' and set(read_all(c).values()) == {1}
+
+
 def test_the_list_of_a_container_with_default_classes():
     """Two disks are lost at once. Files are erasure-coded, and have all sizes, hard links and names that are not text."""
     sizes = [100, 70_000, 200_000, 1 << 20, (2 << 20) + 5]

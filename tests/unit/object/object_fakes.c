@@ -405,11 +405,6 @@ ds_cont_hdl_member(const uuid_t pool, const uuid_t cont, struct ds_cont_hdl **re
 	return -DER_NOTSUPPORTED;
 }
 
-void
-ds_cont_returned(struct ds_pool_child *child, uint64_t epoch)
-{
-}
-
 bool
 ds_cont_is_ending(const struct ds_cont_hdl *hdl)
 {
