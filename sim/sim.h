@@ -170,6 +170,8 @@ void sim_engine_stop(struct sim_engine *se);
 void sim_engine_kill(struct sim_engine *se, bool power_loss);
 /** Run fn(arg) in the engine's first thread, from a thread of another node; -DER_UNREACH: it was not up, or ended. */
 int  sim_engine_do(struct sim_engine *se, int (*fn)(struct engine *eng, void *arg), void *arg);
+/** Like sim_engine_do(), but runs fn(arg) on one target after the other, until it fails. */
+int  sim_targets_do(struct sim_engine *se, int (*fn)(void *arg), void *arg);
 uint32_t sim_engines_up_nr(void);
 uint32_t sim_engines_ruined_nr(void);
 

@@ -10,6 +10,8 @@
 
 /** The pool's record in the system database. It is in the world's memory. */
 static json_t *record;
+/** The engine that was granted the service and has not reported since, as a mask. */
+static uint32_t heir;
 
 static json_t *
 members_json(void)
@@ -39,7 +41,10 @@ claim_decide(struct engine *eng, void *arg, const uuid_t pool, const struct mgmt
 	*ret_grant = (struct mgmt_svc_grant){.epoch = arbiter_epoch(record), .mirror = arbiter_mirror(record)};
 	sim_log("rank %u claims %d in epoch %u, configuration %lu%s: %d", claim->rank, claim->kind, claim->epoch,
 		(unsigned long)claim->conf_index, claim->leader_lost ? ", its leader is lost" : "", rc);
+	if (rc == 0 && claim->kind == MGMT_CLAIM_REPORT)
+		heir = 0;
 	if (ret_grant->epoch > epoch) {
+		heir = 1u << claim->rank;
 		sim.pools[0].svc_nr = 1;
 		sim.pools[0].svc_ranks[0] = claim->rank;
 	}
@@ -47,9 +52,9 @@ claim_decide(struct engine *eng, void *arg, const uuid_t pool, const struct mgmt
 }
 
 MAY_YIELD static int
-epoch_get(struct engine *eng, void *arg, const uuid_t pool, uint32_t *ret_epoch)
+grant_get(struct engine *eng, void *arg, const uuid_t pool, struct mgmt_svc_grant *ret_grant)
 {
-	*ret_epoch = arbiter_epoch(record);
+	*ret_grant = (struct mgmt_svc_grant){.epoch = arbiter_epoch(record), .mirror = arbiter_mirror(record)};
 	return 0;
 }
 
@@ -60,8 +65,14 @@ sim_arbiter_resolver(void)
 
 	resolver = sim_resolver;
 	resolver.svc_claim = claim_decide;
-	resolver.svc_epoch = epoch_get;
+	resolver.svc_grant = grant_get;
 	return &resolver;
+}
+
+uint32_t
+sim_arbiter_heir(void)
+{
+	return heir;
 }
 
 uint32_t

@@ -18,7 +18,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include "placement/placement.h"
+#include "placement/pool_history.h"
 #include "pool/pool_server.h"
+#include "rebuild/rebuild_plan.h"
 #include "vos/vos.h"
 
 #define PART_MAX  (1 + SIM_EC_DATA_MAX + SIM_RF_MAX)
@@ -188,16 +190,6 @@ target_look(void *arg)
 	return 0;
 }
 
-static int
-engine_look(struct engine *eng, void *arg)
-{
-	int rc = 0;
-
-	for (uint32_t i = 0; i < sim.opts.tgt_nr && rc == 0; i++)
-		rc = dss_ult_execute(eng, DSS_XS_OF_TGT(i), target_look, arg);
-	return rc;
-}
-
 /* ---- what the census shows ---- */
 
 static bool
@@ -353,7 +345,7 @@ targets_look(void)
 	for (uint32_t i = 0; i < VALUE_NR; i++)
 		census[i].floor_before = values[i].floor;
 	FOR_EACH_ENGINE(se, hosts_running()) {
-		int rc = sim_engine_do(se, engine_look, se);
+		int rc = sim_targets_do(se, target_look, se);
 
 		SIM_CHECK(rc == 0, "%s cannot be looked at: " DF_RC, se->name, DP_RC(rc));
 	}
@@ -390,6 +382,20 @@ census_take(void)
 	}
 }
 
+/** A migration writes to new places. An excluded engine that still has places in the new layouts has missed those writes. */
+static void
+migration_watch(const struct pool_map *map)
+{
+	static uint32_t moved_before;
+	static bool     was_migrating;
+
+	for (uint32_t i = 0; was_migrating && pool_map_moved(map) != moved_before && i < pool_map_target_nr(map); i++)
+		if (pool_map_target(map, i)->status == PO_COMP_ST_DOWN)
+			hosts.missed |= 1u << pool_map_target(map, i)->rank;
+	moved_before = pool_map_moved(map);
+	was_migrating = rebuild_phase_of(map) == REBUILD_PHASE_MIGRATE;
+}
+
 void
 census_watch(void)
 {
@@ -399,6 +405,9 @@ census_watch(void)
 		hosts.missed |= hosts_living() & ~(hosts_running() & in_service);
 	if (!map_is_current())
 		return;
+	migration_watch(sim_newest_map());
+	if (in_service == hosts_living() && !pool_map_has_history(sim_newest_map()))
+		memset(hosts.outlasted_by, 0, sizeof(hosts.outlasted_by));
 	FOR_EACH_ENGINE(se, hosts_living() & ~in_service)
 		hosts.outlasted_by[se->rank] |= hosts_running() & in_service;
 	if (pool_map_version(sim_newest_map()) != census_map_version)

@@ -84,6 +84,8 @@ bool     hosts_have_quorum(uint32_t engines);
 bool hosts_keep_service(uint32_t engines);
 /** Returns the engine that may take over the service, as a mask, or 0 (sim_arbiter.c). */
 uint32_t sim_arbiter_mirror(void);
+/** Returns the engine that is taking over the service, as a mask, or 0. All other replicas are fenced. */
+uint32_t sim_arbiter_heir(void);
 
 /* ---- the clients and their model (sim_values.c) ---- */
 

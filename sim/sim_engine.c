@@ -151,6 +151,28 @@ sim_engine_do(struct sim_engine *se, int (*fn)(struct engine *eng, void *arg), v
 	return rc;
 }
 
+struct targets_job {
+	int (*fn)(void *arg);
+	void *arg;
+};
+
+static int
+targets_visit(struct engine *eng, void *arg)
+{
+	const struct targets_job *job = arg;
+	int                       rc = 0;
+
+	for (uint32_t i = 0; i < sim.opts.tgt_nr && rc == 0; i++)
+		rc = dss_ult_execute(eng, DSS_XS_OF_TGT(i), job->fn, job->arg);
+	return rc;
+}
+
+int
+sim_targets_do(struct sim_engine *se, int (*fn)(void *arg), void *arg)
+{
+	return sim_engine_do(se, targets_visit, &(struct targets_job){fn, arg});
+}
+
 static void
 jobs_run(struct sim_engine *se)
 {

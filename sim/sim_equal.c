@@ -284,16 +284,6 @@ target_look(void *arg)
 	return rc;
 }
 
-static int
-engine_look(struct engine *eng, void *arg)
-{
-	int rc = 0;
-
-	for (uint32_t i = 0; i < sim.opts.tgt_nr && rc == 0; i++)
-		rc = dss_ult_execute(eng, DSS_XS_OF_TGT(i), target_look, arg);
-	return rc;
-}
-
 /* ---- all of them ---- */
 
 static int
@@ -421,7 +411,7 @@ look_around(void)
 	all.nr = all.destroyed_nr = 0;
 	all.unsettled = false;
 	for (uint32_t i = 0; i < sim.opts.engine_nr && !all.unsettled; i++) {
-		int rc = sim_engine_do(&sim.engines[i], engine_look, NULL);
+		int rc = sim_targets_do(&sim.engines[i], target_look, NULL);
 
 		SIM_CHECK(rc == 0 || rc == -DER_UNREACH, "%s cannot be looked at: " DF_RC, sim.engines[i].name, DP_RC(rc));
 	}

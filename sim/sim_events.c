@@ -73,7 +73,7 @@ host_may_be_rewound(uint32_t engines)
 {
 	uint32_t service = hosts_service_engines() | sim_arbiter_mirror();
 
-	if (images[__builtin_ctz(engines)] == NULL || (engines & hosts.destroyed) != 0)
+	if (images[__builtin_ctz(engines)] == NULL || (engines & (hosts.destroyed | sim_arbiter_heir())) != 0)
 		return false;
 	if ((engines & images_with_replica) != 0 && (replicas_rewound & ~engines) != 0)
 		return false;

@@ -133,6 +133,8 @@ hosts_have_quorum(uint32_t engines)
 bool
 hosts_keep_service(uint32_t engines)
 {
+	if (sim_arbiter_heir() != 0)
+		return (sim_arbiter_heir() & engines) != 0;
 	return hosts_have_quorum(engines) || (sim_arbiter_mirror() & engines & ~hosts.destroyed) != 0;
 }
 

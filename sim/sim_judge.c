@@ -57,26 +57,34 @@ insist_on(const char *(*check)(void))
 
 /* ---- the truth ---- */
 
+/**
+ * Returns the engines that were excluded while an engine served that is absent now. They need not take over from that one. It may be
+ * only cut off, and would then go on answering reads with old data.
+ */
+static uint32_t
+engines_outlasted(void)
+{
+	uint32_t engines = 0;
+
+	FOR_EACH_ENGINE(se, hosts_living())
+		engines |= (uint32_t)((hosts.outlasted_by[se->rank] & ~hosts_running()) != 0) << se->rank;
+	return engines;
+}
+
 /** Returns whether no more hosts are absent, destroyed or behind than every value survives. */
 static bool
 is_within_tolerance(void)
 {
-	return hosts_count(hosts.destroyed | hosts.missed | (hosts_living() & ~hosts_running())) <= hosts.tolerance;
+	uint32_t absent = hosts_living() & ~hosts_running();
+
+	return hosts_count(hosts.destroyed | hosts.missed | absent | engines_outlasted()) <= hosts.tolerance;
 }
 
-/**
- * Returns whether running hosts have the value, and nothing was written without them. An engine need not take over from an absent
- * one that has served without it. That one may be only cut off, and would then go on answering reads with old data.
- */
+/** Returns whether running hosts have the value, and nothing was written without them. */
 static bool
 must_be_readable(const struct value *value)
 {
-	uint32_t current = hosts_running() & ~hosts.missed;
-
-	FOR_EACH_ENGINE(se, current)
-		if ((hosts.outlasted_by[se->rank] & ~hosts_running()) != 0)
-			current &= ~(1u << se->rank);
-	return is_within_tolerance() || census_has(value, current);
+	return is_within_tolerance() || census_has(value, hosts_running() & ~hosts.missed & ~engines_outlasted());
 }
 
 /** Returns the best verdict that is true, and the value that causes it. A host that is absent might still have any value. */
