@@ -37,6 +37,7 @@ struct tally {
 	const struct pool_past *pasts;     /**< The targets in the step that was reached. */
 	uint32_t                limit;     /**< So many useless fault domains can stop a group in that step. */
 	uint32_t                limit_max; /**< A group that a copy has left behind gains nothing from nodes that have returned. */
+	bool                    is_copying;
 	bool                    has_moved; /**< Places have changed since every target was last whole. */
 	bool                    outdated;  /**< A target that is not whole may lack data of its groups. */
 };
@@ -101,6 +102,9 @@ is_suspect(const struct tally *tally, uint32_t id, enum question question, uint6
 
 	if (question == ASK_VACANT)
 		return is_unusable(tally, id, question);
+	/* A replica member that the last copy has not reached offers its cells only during the next one. */
+	if (question == ASK_STOPPED && track->data == DATA_BEHIND && is_serving(&tally->pasts[id]) && !tally->is_copying)
+		return true;
 	return is_unusable(tally, id, question) || track->data == DATA_BLANK ||
 	       (track->data == DATA_BEHIND && track->first_left < before);
 }
@@ -130,6 +134,7 @@ static void
 step_reach(struct tally *tally, uint32_t step)
 {
 	tally->pasts = pool_step_targets(tally->map->history, step);
+	tally->is_copying = tally->map->history->steps[step].kind == POOL_STEP_COPYING;
 	tally->limit = MIN_OF(tally->limit_max, tally->map->history->steps[step].slack + 1u);
 }
 
