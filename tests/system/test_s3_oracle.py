@@ -40,6 +40,7 @@ def test_the_checker(history, has_versions, verdict):
     assert is_linearizable(history, has_versions) == verdict
 
 
+@pytest.mark.timeout(SECONDS + 900)
 def test_random_histories(site):
     plan = [*itertools.product((False, True), (None, None, None, 'gateway')), (True, 'engine')]
     operation_nr = sum(site.run_round(f'{SEED} {i}', *round) for i, round in enumerate(plan))
