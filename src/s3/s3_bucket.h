@@ -28,12 +28,12 @@
 struct s3_bucket {
 	char             name[DAOS_PROP_MAX_LABEL_BUF_LEN];
 	dfs_t           *dfs;
-	struct s3_pool  *pool;
+	struct s3_pool    *pool;
 	struct s3_folders *folders;     /**< s3_folders.h */
-	pthread_mutex_t  configuring; /**< held while this gateway changes the configuration */
-	_Atomic uint64_t fence;       /**< @config was read after the fence of the file system had this value */
-	pthread_mutex_t  key_locks[S3_KEY_LOCK_NR];
-	atomic_bool      recovered; /**< a request has looked for displaced versions since the bucket was opened */
+	pthread_mutex_t    configuring; /**< held while this gateway changes the configuration */
+	_Atomic uint64_t   fence;       /**< @config was read after the fence of the file system had this value */
+	pthread_mutex_t    key_locks[S3_KEY_LOCK_NR];
+	atomic_bool        recovered; /**< a request has looked for displaced versions since the bucket was opened */
 	/* Under the lock of struct s3_pool: */
 	d_list_t link;
 	uint32_t ref_nr;

@@ -439,7 +439,7 @@ promote_version(struct commit *m, dfs_obj_t *dir, const struct s3_object *obj)
 	if (!slot->reached)
 		return make_folders(m);
 	if (slot->entry.file != NULL && current_file(m) == NULL)
-		return EEXIST; /* a symbolic link or a special file has the name */
+		return EEXIST;                                               /* a symbolic link or a special file has the name */
 	text = obj->has_new_id ? json_dumps(obj->meta, JSON_COMPACT) : NULL; /* the new name does not tell the ID */
 	if (obj->has_new_id && text == NULL)
 		return ENOMEM;

@@ -59,13 +59,13 @@ enum step_kind {
 };
 
 struct step {
-	struct d_binheap_node node;
-	enum step_kind        kind;
-	uint32_t              batch_nr; /**< names that the previous read of this sequence asked for; 0: there was none */
-	struct dir           *dir;
-	char                 *name;
+	struct d_binheap_node  node;
+	enum step_kind         kind;
+	uint32_t               batch_nr; /**< names that the previous read of this sequence asked for; 0: there was none */
+	struct dir            *dir;
+	char                  *name;
 	struct dfs_page_entry *entry; /**< of a file, with its metadata behind it; or NULL */
-	char                  key[];
+	char                   key[];
 };
 
 struct walk {

@@ -15,7 +15,7 @@ struct s3_list_args {
 	const char *after;     /**< list what comes after this key, or after all that begin with this common prefix */
 	uint32_t    max;       /**< most keys and common prefixes */
 	bool        versions;
-	bool        with_after; /**< list the key @after itself, too, unless it belongs to a common prefix */
+	bool        with_after;   /**< list the key @after itself, too, unless it belongs to a common prefix */
 	bool        with_entries; /**< read the inodes and the metadata of files together with their names */
 };
 

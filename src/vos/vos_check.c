@@ -31,7 +31,7 @@ struct walk {
 	size_t		   blob_cap;
 	uint64_t	   bytes; /**< of the container at hand */
 	uint64_t	   obj_nr;
-	uint64_t	   hae; /**< of the container at hand */
+	uint64_t           hae;   /**< of the container at hand */
 	enum vos_key_level level; /**< of the keys expected */
 	struct vos_repair *repair; /**< NULL: say what is wrong */
 };
