@@ -21,7 +21,7 @@ ODD_KEYS = ['a', 'a/b', 'c/d', 'c', 'a-b', '/', '/rooted', '//', 'a//b', 'a/', '
 def site():
     with Cluster(disk=f'{3 + LIST_KEYS // 100_000}GiB') as c:
         c.up()
-        c.pool('tank', f'{2 + LIST_KEYS // 100_000}GB', '--tier-ratio', '50')  # empty files take only space for metadata
+        c.pool('tank', f'{2 + LIST_KEYS // 200_000}GB', '--tier-ratio', '50')  # empty files take only space for metadata
         yield Site(c)
 
 
