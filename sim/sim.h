@@ -36,6 +36,7 @@ enum sim_scenario {
 	SIM_SCENARIO_SCAN,     /**< counts the objects that a target lists for a rebuild */
 	SIM_SCENARIO_RESTARTS, /**< counts the bytes of a rebuild during which engines restart */
 	SIM_SCENARIO_ROLLING,  /**< counts the bytes that a rolling restart copies */
+	SIM_SCENARIO_FILES,    /**< counts the requests for small files and for a listing */
 };
 
 struct sim_opts {
@@ -51,6 +52,7 @@ struct sim_opts {
 	uint32_t    cache_kib;  /**< of each target, for metadata; 0: the seed says */
 	uint32_t    helper_nr;  /**< of each engine */
 	bool        cores;      /**< with @scale, in place of its steps: what an engine with that many targets can do */
+	bool        progressive; /**< file systems are upgraded to the progressive layout */
 	bool        seal;       /**< containers have checksums, and engines flip bits of what they send and receive */
 	bool        verbose, json;
 	bool        scale;      /**< not a run with faults, but steps that are counted: sim_scale.h */
@@ -72,9 +74,12 @@ sim_is_load(const struct sim_opts *opts)
 	return opts->crowd_nr > 0 || opts->limits || opts->cores || opts->handles;
 }
 
+enum sim_file_step { SIM_FILE_CREATE, SIM_FILE_EXAMINE, SIM_FILE_READ, SIM_FILE_REMOVE, SIM_FILE_STEP_NR };
+
 struct sim_result {
 	uint64_t hash, now_ns, step_nr, op_nr, fault_nr, msg_nr, msg_bytes, raft_nr;
 	uint64_t scanned_nr, layout_nr; /**< SIM_SCENARIO_SCAN: the counts of the busiest target */
+	uint64_t file_request_nrs[SIM_FILE_STEP_NR]; /**< SIM_SCENARIO_FILES */
 };
 
 /** A failure: says what, where and when, and ends the process. Never returns. */
@@ -260,6 +265,8 @@ extern const struct sim_work *const sim_works[SIM_WORK_NR];
 
 /** The class of objects that survive as many engines as this run promises. */
 daos_oclass_id_t sim_oclass(void);
+/** The class for the files of a new file system. With --progressive it is one that dfs_upgrade_layout() accepts. */
+daos_oclass_id_t sim_file_oclass(void);
 /** For a new container (sim_seal.c); NULL: the defaults. Valid until the end of the run. */
 daos_prop_t *sim_cont_props(void);
 /** An engine has started. */

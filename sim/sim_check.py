@@ -175,9 +175,13 @@ code, out = sim('--disasters', '--seeds', '1..20', '--jobs', jobs)
 say(code == 0, f'hosts die, boot late, lose disks and return with old ones, seeds 1..20: {last(out)}', out[-3000:])
 for count, promise in (('scan', 'a target of 100 engines does at most twice the work of one of 10 in a rebuild'),
                        ('restarts', 'a rebuild with a restart every minute ends, and copies at most 1.5 times the bytes'),
-                       ('rolling', 'a rolling restart copies only what was written meanwhile, and empties no replica')):
+                       ('rolling', 'a rolling restart copies only what was written meanwhile, and empties no replica'),
+                       ('files', 'a small file takes as many requests on 100 engines as on 3, and a listing takes few')):
     code, out = sim('--count', count)
     say(code == 0, promise, out[-3000:])
+for options in '--seeds 1..4', '--ec 2 --seeds 1..2':
+    code, out = sim('--progressive', '--work', 'files,leases', '--clients', '2', '--seconds', '60', *options.split(), '--jobs', jobs)
+    say(code == 0, f'files of the progressive layout survive faults, {options}: {last(out)}', out[-3000:])
 code, out = sim('--handles', '--seeds', '1..3')
 say(code == 0, 'evicted handles stop working everywhere, and open ones need no service', out[-3000:])
 code, out = sim('--crowd', '1000')

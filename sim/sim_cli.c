@@ -23,6 +23,7 @@ static const char usage[] =
 	"  --targets N        targets of an engine (2)\n"
 	"  --helpers N        xstreams of an engine that take work from its targets (by the seed: 0 or 1)\n"
 	"  --rf N             engines that may be lost: objects are stored N + 1 times (by the seed: 0 to 2)\n"
+	"  --progressive      file systems are upgraded to the progressive layout\n"
 	"  --seal             containers have checksums, and bits of values flip in engines and on their way\n"
 	"  --ec K             erasure code in place of copies: K data cells, 2 or 4, and N of parity\n"
 	"  --cache KIB        memory of a target for metadata; absent pages are guarded (by the seed: 64, or enough)\n"
@@ -39,7 +40,8 @@ static const char usage[] =
 	"  --disasters        hosts die, boot late, lose disks or return with old ones, also beyond what --rf survives;\n"
 	"                     takes --hosts, --nodes, --targets, --rf, --ec, and --only with the events of --list\n"
 	"  --hosts N          with --disasters: hosts (2 to 7, by the seed); --nodes is then N or twice as many\n"
-	"  --count WHAT       what a rebuild costs, and whether that is within its bound: scan, restarts or rolling\n"
+	"  --count WHAT       what a rebuild costs, and whether that is within its bound: scan, restarts or rolling;\n"
+	"                     with files, the requests for small files and for a listing\n"
 	"  --replay 'OPTIONS' what a failure printed: the same again, with the course of events\n"
 	"  --trace FILE       every step; --trace-bytes: messages, too\n"
 	"  --no-shrink        do not make a failure small\n"
@@ -107,11 +109,13 @@ list_print(void)
 enum { OPT_SEED = 256, OPT_SEEDS, OPT_FRESH, OPT_NODES, OPT_CLIENTS, OPT_TARGETS, OPT_HOURS, OPT_SECONDS, OPT_FAULTS,
        OPT_ONLY, OPT_WORK, OPT_REPLAY, OPT_TRACE, OPT_TRACE_BYTES, OPT_NO_SHRINK, OPT_JOBS, OPT_HASHES,
        OPT_EC, OPT_SEAL, OPT_JSON, OPT_VERBOSE, OPT_LIST, OPT_HELP, OPT_BUG, OPT_FAILURES, OPT_SCALE, OPT_RF,
-       OPT_CROWD, OPT_LIMITS, OPT_CACHE, OPT_HELPERS, OPT_CORES, OPT_HANDLES, OPT_DISASTERS, OPT_HOSTS, OPT_COUNT };
+       OPT_CROWD, OPT_LIMITS, OPT_CACHE, OPT_HELPERS, OPT_CORES, OPT_HANDLES, OPT_DISASTERS, OPT_HOSTS, OPT_COUNT,
+       OPT_PROGRESSIVE };
 
 static const struct option long_options[] = {{"ec", 1, NULL, OPT_EC},
 					     {"cache", 1, NULL, OPT_CACHE},
 					     {"seal", 0, NULL, OPT_SEAL},
+					     {"progressive", 0, NULL, OPT_PROGRESSIVE},
 					     {"seed", 1, NULL, OPT_SEED},
 					     {"seeds", 1, NULL, OPT_SEEDS},
 					     {"fresh", 1, NULL, OPT_FRESH},
@@ -182,8 +186,10 @@ scale_parse(struct cli *cli, const char *list)
 	return cli->scale_nr > 0 ? 0 : -1;
 }
 
-static const char *const count_names[] = {
-	[SIM_SCENARIO_SCAN] = "scan", [SIM_SCENARIO_RESTARTS] = "restarts", [SIM_SCENARIO_ROLLING] = "rolling"};
+static const char *const count_names[] = {[SIM_SCENARIO_SCAN] = "scan",
+					  [SIM_SCENARIO_RESTARTS] = "restarts",
+					  [SIM_SCENARIO_ROLLING] = "rolling",
+					  [SIM_SCENARIO_FILES] = "files"};
 
 static int
 count_parse(struct sim_opts *opts, const char *name)
@@ -191,7 +197,7 @@ count_parse(struct sim_opts *opts, const char *name)
 	for (opts->scenario = SIM_SCENARIO_SCAN; opts->scenario < ARRAY_NR(count_names); opts->scenario++)
 		if (strcmp(name, count_names[opts->scenario]) == 0)
 			return 0;
-	fprintf(stderr, "daos_sim: --count takes scan, restarts or rolling, not '%s'\n", name);
+	fprintf(stderr, "daos_sim: --count takes scan, restarts, rolling or files, not '%s'\n", name);
 	return -1;
 }
 
@@ -276,6 +282,9 @@ option_take(struct cli *cli, int opt, const char *arg)
 	case OPT_TRACE:
 		cli->trace_path = arg;
 		return 0;
+	case OPT_PROGRESSIVE:
+		o->progressive = true;
+		return 0;
 	case OPT_SEAL:
 		o->seal = true;
 		return 0;
@@ -329,6 +338,7 @@ option_applies(int option, enum sim_scenario scenario)
 	case OPT_SECONDS:
 	case OPT_FAULTS:
 	case OPT_WORK:
+	case OPT_PROGRESSIVE:
 	case OPT_SEAL:
 	case OPT_CACHE:
 	case OPT_SCALE:
@@ -469,6 +479,8 @@ cli_opts_print(FILE *out, const struct sim_opts *o)
 	opts_by_seed(&all);
 	fprintf(out, "--seed %lu --nodes %u --clients %u --targets %u --rf %u --seconds %.3f", (unsigned long)o->seed,
 		all.engine_nr, o->client_nr, o->tgt_nr, all.redun_fac, o->run_ns / 1e9);
+	if (o->progressive)
+		fprintf(out, " --progressive");
 	if (o->seal)
 		fprintf(out, " --seal");
 	if ((o->fault_mask & ((1u << SIM_F_NR) - 1)) == 0) {

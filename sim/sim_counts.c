@@ -33,7 +33,7 @@ counts_opts_set(struct sim_opts *opts)
 	opts->client_nr = DISASTER_CLIENT_NR;
 	opts->redun_fac = 1;
 	opts->tgt_nr = opts->scenario == SIM_SCENARIO_ROLLING ? 2 : 1;
-	if (opts->scenario != SIM_SCENARIO_SCAN) /* for that scenario, sim_main.c sets the number */
+	if (opts->scenario != SIM_SCENARIO_SCAN && opts->scenario != SIM_SCENARIO_FILES) /* for those, sim_main.c sets the number */
 		opts->engine_nr = opts->scenario == SIM_SCENARIO_ROLLING ? 10 : 4;
 	opts->host_nr = opts->scenario == SIM_SCENARIO_ROLLING ? 5 : opts->engine_nr;
 }
@@ -219,6 +219,8 @@ counts_direct(struct sim_result *result)
 		scan_count(result);
 	else if (sim.opts.scenario == SIM_SCENARIO_RESTARTS)
 		restarts_count();
+	else if (sim.opts.scenario == SIM_SCENARIO_FILES)
+		counts_of_files(result);
 	else
 		rolling_count();
 }

@@ -216,3 +216,5 @@ void        disaster_direct(struct sim_result *result);
 
 void counts_opts_set(struct sim_opts *opts);
 void counts_direct(struct sim_result *result);
+/** The scenario of --count files (sim_count_files.c). */
+void counts_of_files(struct sim_result *result);

@@ -448,6 +448,33 @@ scan_compare(const struct cli *cli)
 	return 0;
 }
 
+/** Runs --count files with 3 and with 100 engines. Both must take the same number of requests. */
+static int
+files_compare(const struct cli *cli)
+{
+	static const uint32_t engine_nrs[] = {3, 100};
+	struct report         reports[ARRAY_NR(engine_nrs)];
+	struct sim_opts       opts = cli->opts;
+	bool                  failed = false;
+
+	for (opts.seed = cli->seed_first; opts.seed <= cli->seed_last && !failed; opts.seed++) {
+		for (uint32_t i = 0; i < ARRAY_NR(engine_nrs) && !failed; i++) {
+			struct child child;
+
+			opts.engine_nr = engine_nrs[i];
+			failed = child_start(&child, &opts, cli->trace_path) != 0 || child_end(&child, &reports[i]) != 0;
+		}
+		for (uint32_t step = 0; step < SIM_FILE_STEP_NR && !failed; step++) {
+			failed = reports[0].result.file_request_nrs[step] != reports[1].result.file_request_nrs[step];
+			if (failed)
+				printf("a small file takes another number of requests in the large system\n");
+		}
+		if (failed)
+			printf("seed %lu FAILED\n", (unsigned long)opts.seed);
+	}
+	return failed;
+}
+
 int
 main(int argc, char **argv)
 {
@@ -474,6 +501,8 @@ main(int argc, char **argv)
 	setenv("D_LOG_MASK", cli.opts.scenario == SIM_SCENARIO_NONE ? "CRIT" : "FATAL", 0); /* faulty disks are expected there */
 	if (cli.opts.scenario == SIM_SCENARIO_SCAN)
 		return scan_compare(&cli);
+	if (cli.opts.scenario == SIM_SCENARIO_FILES)
+		return files_compare(&cli);
 	if (sim_is_load(&cli.opts))
 		return load_all(&cli);
 	return cli.scale_nr > 0 ? scale_all(&cli) : run_all(&cli);

@@ -27,6 +27,12 @@ sim_oclass(void)
 	return sim.opts.ec_data_nr == 0 ? classes[sim.opts.redun_fac] : coded[sim.opts.ec_data_nr == 4][sim.opts.redun_fac - 1];
 }
 
+daos_oclass_id_t
+sim_file_oclass(void)
+{
+	return sim.opts.progressive && sim.opts.ec_data_nr == 0 ? OC_UNKNOWN : sim_oclass();
+}
+
 uint32_t
 sim_group_size(void)
 {

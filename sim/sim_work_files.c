@@ -7,6 +7,7 @@
  */
 #include "sim.h"
 
+#include <daos/dfs_lib_int.h>
 #include <daos_errno.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -445,7 +446,7 @@ static bool
 files_open(struct sim_worker *w, daos_handle_t *ret_coh, dfs_t **ret_dfs)
 {
 	struct files_model *m = model_of(w);
-	dfs_attr_t          attr = {.da_file_oclass_id = sim_oclass(), .da_props = sim.opts.seal ? sim_cont_props() : NULL};
+	dfs_attr_t          attr = {.da_file_oclass_id = sim_file_oclass(), .da_props = sim.opts.seal ? sim_cont_props() : NULL};
 	char                label[32];
 	int                 err;
 
@@ -466,6 +467,10 @@ files_open(struct sim_worker *w, daos_handle_t *ret_coh, dfs_t **ret_dfs)
 		sim_call_begin(w, "mounting");
 		(void)call_end(w, dfs_mount(w->poh, *ret_coh, O_RDWR, ret_dfs), 0);
 	} while (*ret_dfs == NULL && !sim_work_gives_up(w));
+	for (bool is_done = !sim.opts.progressive; !is_done && *ret_dfs != NULL && !sim_work_gives_up(w);) {
+		sim_call_begin(w, "upgrading the layout");
+		is_done = call_end(w, dfs_upgrade_layout(*ret_dfs), EALREADY);
+	}
 	return *ret_dfs != NULL && !sim_work_over(w);
 }
 

@@ -8,6 +8,7 @@
  */
 #include "sim.h"
 
+#include <daos/dfs_lib_int.h>
 #include <daos_errno.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -368,7 +369,7 @@ static bool
 mount_open(struct mount *m)
 {
 	struct sim_worker *w = m->w;
-	dfs_attr_t         attr = {.da_file_oclass_id = sim_oclass(), .da_props = sim.opts.seal ? sim_cont_props() : NULL};
+	dfs_attr_t         attr = {.da_file_oclass_id = sim_file_oclass(), .da_props = sim.opts.seal ? sim_cont_props() : NULL};
 
 	while (!created && !sim_work_gives_up(w)) {
 		sim_call_begin(w, "creating a file system");
@@ -382,6 +383,10 @@ mount_open(struct mount *m)
 		(void)call_end(w, dfs_mount(w->poh, m->coh, O_RDWR, &m->dfs), ENOENT); /* another is making it */
 		if (m->dfs == NULL && sim.verifying)
 			break; /* and has died */
+	}
+	for (bool is_done = !sim.opts.progressive; !is_done && m->dfs != NULL && !sim_work_gives_up(w);) {
+		sim_call_begin(w, "upgrading the layout");
+		is_done = call_end(w, dfs_upgrade_layout(m->dfs), EALREADY);
 	}
 	while (m->dfs != NULL && m->dirs[1] == NULL && !sim_work_gives_up(w)) {
 		sim_call_begin(w, "opening directories");

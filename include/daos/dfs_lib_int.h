@@ -35,6 +35,13 @@ dfs_file_update_chunk_size(dfs_t *dfs, dfs_obj_t *obj, daos_size_t csize);
  */
 int dfs_begin_maintenance(dfs_t *dfs);
 
+/**
+ * From now on, new files keep their first chunk in one redundancy group. No data is moved. Clients of releases without this layout
+ * refuse to mount the file system afterwards, and the upgrade cannot be undone.
+ * EALREADY: the file system was upgraded before. ENOTSUP: its creator has named a class or a hint for all files.
+ */
+int dfs_upgrade_layout(dfs_t *dfs);
+
 #if defined(__cplusplus)
 }
 #endif

@@ -10,11 +10,13 @@
  *     dkey 0, akey "attr", single value, little endian:
  *     | magic 8 | cell size in bytes 8 | chunk size in cells 8 |
  *
+ * A progressive array keeps its chunks in two objects: client_array_tail.c.
+ *
  * The size of an array is the index after the last record there is; nothing stores it.
  *
  * Invariants, checked by client_array_check_invariants():
  *  1. The cell size and the chunk size of a handle are at least 1.
- *  2. A handle holds one open object. Closing the handle closes the object, and so does the last reference.
+ *  2. A handle holds one open object, and perhaps the tail of a progressive array. Closing the handle closes both.
  *  3. All records of an array have its cell size.
  *
  * cells_against_model() in tests/unit/client/client_array_test.c covers invariant 3.
@@ -31,6 +33,7 @@
 
 #define ARRAY_ATTR_MAGIC   0xda05a77a00000001ULL
 #define ARRAY_GLOBAL_MAGIC 0xda05a77a61000001ULL
+#define HEAD_GLOBAL_MAGIC  0xda05a77a61000002ULL /* of a progressive array, which earlier releases must refuse */
 
 struct array_attr_df {
 	uint64_t magic;
@@ -96,7 +99,7 @@ client_array_put(struct client_array *array)
 bool
 client_array_is_bytes(const struct client_array *array)
 {
-	return daos_obj_id2type(array->oid) == DAOS_OT_ARRAY_BYTE;
+	return array->is_progressive || daos_obj_id2type(array->oid) == DAOS_OT_ARRAY_BYTE;
 }
 
 void
@@ -426,6 +429,7 @@ client_array_close(tse_task_t *task)
 		tse_task_complete(task, -DER_NO_HDL);
 		return -DER_NO_HDL;
 	}
+	array_tail_close(array);
 	close_args.oh = array->oh;
 	return array_obj_call(task, array, dc_obj_close_task, &close_args, sizeof(close_args));
 }
@@ -441,6 +445,8 @@ client_array_destroy(tse_task_t *task)
 		tse_task_complete(task, -DER_NO_HDL);
 		return -DER_NO_HDL;
 	}
+	if (array->is_progressive)
+		return array_destroy_progressive(task, array, args->th);
 	punch.oh = array->oh;
 	return array_obj_call(task, array, dc_obj_punch_task, &punch, sizeof(punch));
 }
@@ -474,7 +480,7 @@ daos_array_update_chunk_size(daos_handle_t oh, daos_size_t chunk_size)
 		return -DER_NO_HDL;
 	if (chunk_size == 0)
 		rc = -DER_INVAL;
-	else if (daos_obj_id2type(array->oid) == DAOS_OT_ARRAY)
+	else if (daos_obj_id2type(array->oid) == DAOS_OT_ARRAY && !array->is_progressive)
 		rc = -DER_NO_PERM; /* it is stored */
 	else
 		array->chunk_cells = chunk_size;
@@ -499,7 +505,7 @@ array_global_fill(struct client_array *array, struct array_global *glob)
 	if (cont == NULL)
 		return -DER_NO_HDL;
 	memset(glob, 0, sizeof(*glob));
-	glob->magic = htole64(ARRAY_GLOBAL_MAGIC);
+	glob->magic = htole64(array->is_progressive ? HEAD_GLOBAL_MAGIC : ARRAY_GLOBAL_MAGIC);
 	glob->oid_hi = htole64(array->oid.hi);
 	glob->oid_lo = htole64(array->oid.lo);
 	glob->cell_bytes = htole64(array->cell_bytes);
@@ -545,7 +551,7 @@ array_global_check(struct client *cl, daos_handle_t coh, const d_iov_t *glob,
 	cont = dc_hdl2cont(cl, coh);
 	if (cont == NULL)
 		return -DER_NO_HDL;
-	if (le64toh(desc->magic) != ARRAY_GLOBAL_MAGIC || desc->cell_bytes == 0 ||
+	if ((le64toh(desc->magic) != ARRAY_GLOBAL_MAGIC && le64toh(desc->magic) != HEAD_GLOBAL_MAGIC) || desc->cell_bytes == 0 ||
 	    desc->chunk_cells == 0)
 		rc = -DER_INVAL;
 	else if (uuid_compare(desc->cont, cont->dc_uuid) != 0)
@@ -554,15 +560,41 @@ array_global_check(struct client *cl, daos_handle_t coh, const d_iov_t *glob,
 	return rc;
 }
 
+/** Opens the object of @array and gives the array a handle. Takes @array, which is NULL if there was no memory. */
+static int
+array_publish(struct client_array *array, daos_handle_t *ret_oh)
+{
+	int rc = array == NULL ? -DER_NOMEM : daos_obj_open(array->coh, array->oid, array->mode, &array->oh, NULL);
+
+	if (rc == 0) {
+		rc = dc_hdl_insert(array->cl, &array->hlink, ret_oh);
+		if (rc != 0)
+			(void)daos_obj_close(array->oh, NULL);
+	}
+	client_array_put(array);
+	return rc;
+}
+
+int
+client_array_open_head(daos_handle_t coh, daos_obj_id_t head, unsigned int mode, uint64_t chunk_bytes, daos_handle_t *ret_oh)
+{
+	struct client_array *array;
+
+	if (!client_array_is_head(head) || chunk_bytes == 0)
+		return -DER_INVAL;
+	array = array_alloc(client_current(), coh, head, mode, 1, chunk_bytes);
+	if (array != NULL)
+		array->is_progressive = true;
+	return array_publish(array, ret_oh);
+}
+
 int
 daos_array_global2local(daos_handle_t coh, d_iov_t glob, unsigned int mode, daos_handle_t *oh)
 {
-	struct client	    *cl = client_current();
-	struct client_array *array;
-	struct array_global  desc;
-	daos_obj_id_t	     oid;
-	daos_handle_t	     obj;
-	int		     rc;
+	struct client      *cl = client_current();
+	struct array_global desc;
+	daos_obj_id_t       oid;
+	int                 rc;
 
 	if (oh == NULL)
 		return -DER_INVAL;
@@ -571,21 +603,9 @@ daos_array_global2local(daos_handle_t coh, d_iov_t glob, unsigned int mode, daos
 		return rc;
 	oid = (daos_obj_id_t){.hi = le64toh(desc.oid_hi), .lo = le64toh(desc.oid_lo)};
 	mode = mode == 0 ? le32toh(desc.mode) : mode;
-	rc = daos_obj_open(coh, oid, mode, &obj, NULL);
-	if (rc != 0)
-		return rc;
-	array =
-	    array_alloc(cl, coh, oid, mode, le64toh(desc.cell_bytes), le64toh(desc.chunk_cells));
-	if (array == NULL) {
-		(void)daos_obj_close(obj, NULL);
-		return -DER_NOMEM;
-	}
-	array->oh = obj;
-	rc = dc_hdl_insert(cl, &array->hlink, oh);
-	client_array_put(array);
-	if (rc != 0)
-		(void)daos_obj_close(obj, NULL);
-	return rc;
+	if (le64toh(desc.magic) == HEAD_GLOBAL_MAGIC)
+		return client_array_open_head(coh, oid, mode, le64toh(desc.chunk_cells), oh);
+	return array_publish(array_alloc(cl, coh, oid, mode, le64toh(desc.cell_bytes), le64toh(desc.chunk_cells)), oh);
 }
 
 int
@@ -598,6 +618,11 @@ client_array_changed_at(daos_handle_t oh, daos_epoch_t *ret_epoch)
 	if (array == NULL)
 		return -DER_NO_HDL;
 	rc = dc_obj_changed_at(cl, array->oh, ret_epoch);
+	if (rc == 0) {
+		daos_epoch_t of_tail = array_tail_changed_at(array);
+
+		*ret_epoch = MAX_OF(*ret_epoch, of_tail);
+	}
 	client_array_put(array);
 	return rc;
 }

@@ -7,6 +7,7 @@
 #include "client/client_internal.h"
 
 #define ARRAY_DKEY_ATTR 0ULL /* the attributes; chunk i is dkey i + 1 */
+#define ARRAY_DKEY_MARK 2ULL /* in the head of a progressive array: the spread mark; in its tail: the first chunk */
 
 struct client_array {
 	struct d_hlink hlink; /* type DAOS_HTYPE_ARRAY */
@@ -19,6 +20,10 @@ struct client_array {
 	_Atomic uint64_t chunk_cells;
 	_Atomic daos_epoch_t seen_at;      /* newest change that client_array_get_usage() told of */
 	_Atomic uint64_t     hole_read_nr; /* reads that filled a hole with zeros */
+
+	bool             is_progressive; /* @oid and @oh are its head: client_array_tail.c */
+	_Atomic bool     is_spread;      /* the head is known to have the spread mark */
+	_Atomic uint64_t tail_cookie;    /* of the handle of the tail; 0: it is not open yet */
 };
 
 /** With a reference; NULL: no such handle. */
@@ -80,6 +85,47 @@ uint64_t array_cells_beyond(const daos_range_t *rgs, uint64_t rg_nr, uint64_t si
 int client_array_size_find(tse_task_t *parent, struct client_array *array, daos_handle_t th,
 			   uint64_t *ret_size, daos_epoch_t *ret_epoch, client_part_cb_t done, void *arg) MUST_CHECK;
 
+/* ---- progressive arrays: client_array_tail.c ---- */
+
+static inline bool
+array_is_in_tail(const struct client_array *array, uint64_t dkey)
+{
+	return array->is_progressive && dkey >= ARRAY_DKEY_MARK;
+}
+/** The open object that holds the chunk with @dkey, in any array. Sends no request. NO_HDL | errors of dc_obj_open() */
+int array_chunk_object(struct client_array *array, uint64_t dkey, daos_handle_t *ret_oh) MUST_CHECK;
+/** The same before a write: it stores the spread mark if necessary, and waits. */
+int array_chunk_prepare(struct client_array *array, uint64_t dkey, daos_handle_t *ret_oh) MUST_CHECK;
+void array_tail_close(struct client_array *array);
+/** The newest change that was made through the handle of the tail, or 0. */
+daos_epoch_t array_tail_changed_at(struct client_array *array);
+/** Stores the spread mark, as a part of @parent. */
+int array_mark_start(tse_task_t *parent, struct client_array *array, daos_handle_t th, client_part_cb_t done, void *arg) MUST_CHECK;
+/** Looks for the spread mark, and waits. */
+int array_mark_find(struct client_array *array, bool *ret_is_spread) MUST_CHECK;
+/** Where array_end_find() puts its results. NULL: that result is not wanted. @newest and @used need @size. */
+struct array_wanted {
+	bool         *is_spread;
+	uint64_t     *size, *used;
+	daos_epoch_t *newest;
+};
+/** Examines a progressive array, as a part of @parent. */
+int array_end_find(tse_task_t *parent, struct client_array *array, daos_handle_t th, struct array_wanted wanted,
+		   client_part_cb_t done, void *arg) MUST_CHECK;
+/** The task function of daos_array_destroy() for a progressive array. It takes the reference to @array. */
+int array_destroy_progressive(tse_task_t *task, struct client_array *array, daos_handle_t th);
+
+/** Is @oid, which an entry of a file system names, the head of a progressive array? */
+bool client_array_is_head(daos_obj_id_t oid);
+/** Composes the ID of a head. @number has 32 bits in each half, and @salt only changes the placement. */
+daos_obj_id_t client_array_head_id(daos_obj_id_t number, daos_oclass_id_t head_cid, daos_oclass_id_t tail_cid, uint8_t salt);
+daos_obj_id_t client_array_tail_of(daos_obj_id_t head);
+/** Opens a progressive array of bytes, for all calls of <daos_array.h>. Sends no request. */
+int client_array_open_head(daos_handle_t coh, daos_obj_id_t head, unsigned int mode, uint64_t chunk_bytes,
+			   daos_handle_t *ret_oh) MUST_CHECK;
+/** Finds out whether the tail has data although the head has no spread mark. With @stores it then stores the mark. */
+int client_array_restore_mark(daos_handle_t oh, bool stores, bool *ret_was_missing) MUST_CHECK;
+
 /* ---- for libdfs: client_array_map.c, client_array_append.c ---- */
 
 struct client_array_usage {
@@ -109,5 +155,7 @@ int client_array_append(daos_handle_t oh, const void *buf, size_t bytes, uint64_
 int client_array_changed_at(daos_handle_t oh, daos_epoch_t *ret_epoch) MUST_CHECK;
 /** Epoch of the newest change, whoever made it, when client_array_get_usage() was last called with this handle. NO_HDL */
 int client_array_seen_at(daos_handle_t oh, daos_epoch_t *ret_epoch) MUST_CHECK;
+/** Takes @epoch as the result of client_array_seen_at(), if the caller has learned the usage in another way. */
+void client_array_note_seen(daos_handle_t oh, daos_epoch_t epoch);
 /** How many reads through this handle have filled a hole with zeros. NO_HDL */
 int client_array_hole_read_nr(daos_handle_t oh, uint64_t *ret_nr) MUST_CHECK;

@@ -85,11 +85,13 @@ note_find(struct client_array *array, uint64_t chunk, bool *ret_found)
 	uint64_t   dkey_nr = chunk + 1;
 	daos_iod_t iod = {.iod_type = DAOS_IOD_SINGLE, .iod_size = DAOS_REC_ANY, .iod_nr = 1};
 	d_iov_t    dkey;
-	int        rc;
+	daos_handle_t oh;
+	int           rc = array_chunk_object(array, dkey_nr, &oh);
 
 	d_iov_set(&dkey, &dkey_nr, sizeof(dkey_nr));
 	note_akey(&iod.iod_name);
-	rc = daos_obj_fetch(array->oh, DAOS_TX_NONE, 0, &dkey, 1, &iod, NULL, NULL, NULL);
+	if (rc == 0)
+		rc = daos_obj_fetch(oh, DAOS_TX_NONE, 0, &dkey, 1, &iod, NULL, NULL, NULL);
 	*ret_found = rc == 0 && iod.iod_size != 0;
 	return rc;
 }
@@ -101,11 +103,13 @@ note_remove(struct client_array *array, uint64_t chunk)
 {
 	uint64_t dkey_nr = chunk + 1;
 	d_iov_t  dkey, akey;
-	int      rc;
+	daos_handle_t oh;
+	int           rc = array_chunk_object(array, dkey_nr, &oh);
 
 	d_iov_set(&dkey, &dkey_nr, sizeof(dkey_nr));
 	note_akey(&akey);
-	rc = daos_obj_punch_akeys(array->oh, DAOS_TX_NONE, 0, &dkey, 1, &akey, NULL);
+	if (rc == 0)
+		rc = daos_obj_punch_akeys(oh, DAOS_TX_NONE, 0, &dkey, 1, &akey, NULL);
 	if (rc != 0)
 		D_DEBUG("the note of an append stays: " DF_RC "\n", DP_RC(rc));
 }
@@ -163,14 +167,11 @@ piece_write(struct append *a, uint64_t end, size_t *ret_bytes)
 	d_iov_t       dkey, iovs[2];
 	d_sg_list_t   sgls[2] = {{.sg_nr = 1, .sg_iovs = &iovs[0]},
 				 {.sg_nr = 1, .sg_iovs = &iovs[1]}};
-	daos_obj_rw_t args = {.oh = a->array->oh,
-			      .th = DAOS_TX_NONE,
-			      .dkey = &dkey,
-			      .nr = bytes < a->left ? 2 : 1,
-			      .iods = iods,
-			      .sgls = sgls};
-	int           rc;
+	daos_obj_rw_t args = {.th = DAOS_TX_NONE, .dkey = &dkey, .nr = bytes < a->left ? 2 : 1, .iods = iods, .sgls = sgls};
+	int           rc = array_chunk_prepare(a->array, dkey_nr, &args.oh);
 
+	if (rc != 0)
+		return rc;
 	D_ASSERT(bytes > 0 && recx.rx_idx + recx.rx_nr <= chunk_cells);
 	d_iov_set(&dkey, &dkey_nr, sizeof(dkey_nr));
 	client_array_akey(&iods[0].iod_name);
@@ -268,13 +269,14 @@ client_array_extend(daos_handle_t oh, uint64_t size)
 	int rc = array == NULL ? -DER_NO_HDL : daos_array_get_size(oh, DAOS_TX_NONE, &end, NULL);
 
 	if (rc == 0 && end < size) {
-		args.oh = array->oh;
 		dkey_nr = (size - 1) / array->chunk_cells + 1;
 		recx.rx_idx = (size - 1) % array->chunk_cells;
 		d_iov_set(&dkey, &dkey_nr, sizeof(dkey_nr));
 		client_array_akey(&iod.iod_name);
 		d_iov_set(&iov, &zero, 1);
-		rc = client_run(dc_obj_update_beyond_task, &args, sizeof(args), NULL);
+		rc = array_chunk_prepare(array, dkey_nr, &args.oh);
+		if (rc == 0)
+			rc = client_run(dc_obj_update_beyond_task, &args, sizeof(args), NULL);
 		rc = rc == -DER_EXIST ? 0 : rc; /* somebody was faster */
 	}
 	client_array_put(array);

@@ -6,6 +6,9 @@
  * A read of an array of bytes asks for the extents that were found. When all was found nothing more
  * is to be done; else the array's size tells how much of what is missing lies beyond the end: that
  * memory stays as it was, holes before it are zeroed.
+ *
+ * Before the first piece goes to the tail of a progressive array, a write stores the spread mark. A read or a punch looks for
+ * the mark, and leaves the tail alone if there is none.
  */
 #define D_LOGFAC LOG_FAC_ARRAY
 #include <stdlib.h>
@@ -39,6 +42,7 @@ struct array_io {
 	uint32_t	      pending_nr;
 	int		      rc;
 	bool		      holes; /* some cells were not found */
+	bool                  uses_tail; /* the array is known to be spread */
 	uint64_t	      size;
 };
 
@@ -193,15 +197,16 @@ array_io_part_start(struct array_io_part *part)
 {
 	struct array_io *io = part->io;
 	daos_obj_rw_t	 args = {.th = io->args.th,
-				 .oh = io->array->oh,
 				 .dkey = &part->dkey_iov,
 				 .nr = 1,
 				 .iods = &part->iod,
 				 .sgls = io->kind == ARRAY_PUNCH ? NULL : &part->piece->sgl};
+	int              rc = array_chunk_object(io->array, part->piece->dkey, &args.oh);
 
+	if (rc != 0)
+		return rc;
 	d_iov_set(&part->dkey_iov, &part->dkey, sizeof(part->dkey));
 	client_array_akey(&part->iod.iod_name);
-	part->dkey = part->piece->dkey;
 	part->iod.iod_type = DAOS_IOD_ARRAY;
 	part->iod.iod_size = io->kind == ARRAY_PUNCH ? 0 : io->array->cell_bytes;
 	part->iod.iod_nr = part->piece->recx_nr;
@@ -224,6 +229,7 @@ array_io_part_init(struct array_io *io, uint32_t idx)
 
 	part->io = io;
 	part->piece = &io->plan.pieces[idx];
+	part->dkey = part->piece->dkey;
 	if (io->kind != ARRAY_READ || !client_array_is_bytes(io->array))
 		return 0;
 	part->iom.iom_nr = part->piece->recx_nr + FOUND_NR_MIN;
@@ -252,6 +258,39 @@ array_io_prepare(struct array_io *io)
 	return rc;
 }
 
+static bool
+array_io_reaches_tail(const struct array_io *io)
+{
+	for (uint32_t i = 0; i < io->plan.piece_nr; i++)
+		if (array_is_in_tail(io->array, io->plan.pieces[i].dkey))
+			return true;
+	return false;
+}
+
+/** Starts all pieces, unless @rc says that the request for the spread mark has failed. */
+static void
+array_io_start(void *arg, int rc)
+{
+	struct array_io *io = arg;
+
+	io->rc = rc;
+	io->pending_nr = 1; /* until all pieces are started */
+	for (uint32_t i = 0; i < io->plan.piece_nr && io->rc == 0; i++) {
+		if (!io->uses_tail && array_is_in_tail(io->array, io->parts[i].dkey)) {
+			D_ASSERT(io->kind != ARRAY_WRITE);
+			io->holes = true;
+			continue;
+		}
+		io->pending_nr++;
+		rc = array_io_part_start(&io->parts[i]);
+		if (rc != 0) {
+			io->pending_nr--;
+			io->rc = rc;
+		}
+	}
+	array_io_pending_drop(io);
+}
+
 static int
 array_io_run(tse_task_t *task, enum array_io_kind kind)
 {
@@ -274,17 +313,20 @@ array_io_run(tse_task_t *task, enum array_io_kind kind)
 		array_io_end(io, rc);
 		return rc;
 	}
-	io->pending_nr = 1; /* until all pieces are started */
-	for (uint32_t i = 0; i < io->plan.piece_nr && io->rc == 0; i++) {
-		io->pending_nr++;
-		rc = array_io_part_start(&io->parts[i]);
-		if (rc != 0) {
-			io->pending_nr--;
-			io->rc = rc;
-		}
+	io->uses_tail = io->array->is_spread;
+	if (io->uses_tail || !array_io_reaches_tail(io)) {
+		array_io_start(io, 0);
+		return 0;
 	}
-	array_io_pending_drop(io);
-	return 0;
+	io->uses_tail = kind == ARRAY_WRITE;
+	if (kind == ARRAY_WRITE)
+		rc = array_mark_start(task, io->array, args->th, array_io_start, io);
+	else
+		rc = array_end_find(task, io->array, args->th, (struct array_wanted){.is_spread = &io->uses_tail}, array_io_start,
+				    io);
+	if (rc != 0)
+		array_io_end(io, rc);
+	return rc;
 }
 
 int

@@ -53,6 +53,11 @@ usage_ask(struct usage_get *get)
 {
 	dc_obj_query_used_t args = {.ret_used = &get->usage.used};
 
+	if (get->array->is_progressive) {
+		struct array_wanted wanted = {.size = &get->usage.size, .used = &get->usage.used, .newest = &get->usage.newest};
+
+		return array_end_find(get->task, get->array, DAOS_TX_NONE, wanted, usage_end, get);
+	}
 	d_iov_set(&get->dkey_iov, &get->dkey, sizeof(get->dkey));
 	client_array_akey(&get->akey_iov);
 	args.query = (daos_obj_query_key_t){.oh = get->array->oh,
@@ -107,6 +112,16 @@ client_array_seen_at(daos_handle_t oh, daos_epoch_t *ret_epoch)
 	return 0;
 }
 
+void
+client_array_note_seen(daos_handle_t oh, daos_epoch_t epoch)
+{
+	struct client_array *array = client_array_get(client_current(), oh);
+
+	if (array != NULL)
+		atomic_store(&array->seen_at, epoch);
+	client_array_put(array);
+}
+
 /* ---- where ---- */
 
 /** Go on from *at, in @runs that are known up to @next. True: what is looked for is there. */
@@ -132,24 +147,47 @@ seek_in(const daos_recx_t *runs, uint32_t nr, uint64_t next, bool data, uint64_t
 	return false;
 }
 
+/** Cuts the map of a head at @end, the end of chunk 0. What the head has behind it is the spread mark. */
+static void
+map_cut(daos_recx_t *runs, uint32_t *nr, uint64_t *next, uint64_t end)
+{
+	while (*nr > 0 && runs[*nr - 1].rx_idx >= end)
+		(*nr)--;
+	if (*nr > 0)
+		runs[*nr - 1].rx_nr = MIN_OF(runs[*nr - 1].rx_nr, end - runs[*nr - 1].rx_idx);
+	*next = MIN_OF(*next, end);
+}
+
 /** Where the array has data, from @from on: at most MAP_NR @runs, known up to *ret_next. */
 static int
 map_ask(struct client_array *array, uint64_t from, daos_recx_t *runs, uint32_t *nr,
 	uint64_t *ret_next)
 {
 	d_iov_t      akey;
-	dc_obj_map_t args = {.oh = array->oh,
-			     .th = DAOS_TX_NONE,
+	dc_obj_map_t args = {.th = DAOS_TX_NONE,
 			     .akey = &akey,
 			     .chunk_cells = array->chunk_cells,
 			     .from = from,
 			     .runs = runs,
 			     .nr = nr,
 			     .ret_next = ret_next};
+	uint64_t     dkey = from < args.chunk_cells ? 1 : ARRAY_DKEY_MARK;
+	bool         may_have_data = true;
+	int          rc = array_is_in_tail(array, dkey) ? array_mark_find(array, &may_have_data) : 0;
 
 	D_ASSERT(*nr > 0 && *nr <= MAP_NR);
 	client_array_akey(&akey);
-	return client_run(dc_obj_map_task, &args, sizeof(args), NULL);
+	if (rc != 0 || !may_have_data) {
+		*nr = 0;
+		*ret_next = UINT64_MAX;
+		return rc;
+	}
+	rc = array_chunk_object(array, dkey, &args.oh);
+	if (rc == 0)
+		rc = client_run(dc_obj_map_task, &args, sizeof(args), NULL);
+	if (rc == 0 && array->is_progressive && dkey == 1)
+		map_cut(runs, nr, ret_next, args.chunk_cells);
+	return rc;
 }
 
 int

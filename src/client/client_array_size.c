@@ -7,6 +7,8 @@
  *   2. if the chunk that holds cell n - 1 exists, punch its records from n on;
  *   3. if cell n - 1 does not exist now, write it as zeroes: the array ends there.
  * An array that keeps no attributes is set to 0 by punching the object.
+ * A progressive array takes these steps in its tail. If n is within chunk 0, it punches the whole tail, and takes steps 2 and 3
+ * in its head. The spread mark always stays.
  * Not atomic: a concurrent writer may win or lose.
  */
 #define D_LOGFAC LOG_FAC_ARRAY
@@ -48,10 +50,13 @@ int
 client_array_size_find(tse_task_t *parent, struct client_array *array, daos_handle_t th,
 		       uint64_t *ret_size, daos_epoch_t *ret_epoch, client_part_cb_t done, void *arg)
 {
-	struct size_find    *find = calloc(1, sizeof(*find));
+	struct size_find    *find;
 	daos_obj_query_key_t args;
 	int		     rc;
 
+	if (array->is_progressive)
+		return array_end_find(parent, array, th, (struct array_wanted){.size = ret_size, .newest = ret_epoch}, done, arg);
+	find = calloc(1, sizeof(*find));
 	if (find == NULL)
 		return -DER_NOMEM;
 	D_ASSERT(done != NULL && ret_size != NULL);
@@ -124,7 +129,8 @@ size_get_run(tse_task_t *task, daos_handle_t oh, daos_handle_t th, daos_size_t *
 	else if (ret_size == NULL && ret_stat == NULL)
 		rc = -DER_INVAL;
 	else
-		rc = client_array_size_find(task, get->array, th, &get->size, &get->epoch, size_get_end, get);
+		rc = client_array_size_find(task, get->array, th, &get->size, ret_stat == NULL ? NULL : &get->epoch, size_get_end,
+					    get);
 	if (rc != 0)
 		size_get_end(get, rc);
 	return rc;
@@ -154,6 +160,8 @@ struct size_set {
 	tse_task_t	    *task;  /* a reference */
 	struct client_array *array; /* a reference */
 	daos_handle_t	     th;
+	daos_handle_t        oh;        /* of the object that holds cell size - 1 */
+	bool                 is_spread; /* of a progressive array */
 	uint64_t	     size;
 	uint64_t	     chunk_cells;
 	uint64_t	     last_dkey;	  /* of cell size - 1; 0 when size is 0 */
@@ -191,7 +199,7 @@ size_set_rw(struct size_set *set, tse_task_func_t func, uint64_t cell_bytes, boo
 	    client_part_cb_t done)
 {
 	daos_obj_rw_t args = {.th = set->th,
-			      .oh = set->array->oh,
+			      .oh = set->oh,
 			      .dkey = &set->dkey_iov,
 			      .nr = 1,
 			      .iods = &set->iod,
@@ -297,7 +305,7 @@ static void
 size_set_listed(void *arg, int rc)
 {
 	struct size_set *set = arg;
-	daos_obj_punch_t args = {.th = set->th, .oh = set->array->oh, .dkey = set->punch_iovs};
+	daos_obj_punch_t args = {.th = set->th, .oh = set->oh, .dkey = set->punch_iovs};
 
 	D_ASSERT(rc != 0 || set->nr <= SIZE_SET_BATCH);
 	for (uint32_t i = 0; rc == 0 && i < set->nr; i++) {
@@ -330,12 +338,8 @@ static void
 size_set_list(void *arg, int rc)
 {
 	struct size_set *set = arg;
-	daos_obj_list_t	 args = {.oh = set->array->oh,
-				 .th = set->th,
-				 .nr = &set->nr,
-				 .kds = set->kds,
-				 .sgl = &set->sgl,
-				 .dkey_anchor = &set->anchor};
+	daos_obj_list_t  args = {
+		 .oh = set->oh, .th = set->th, .nr = &set->nr, .kds = set->kds, .sgl = &set->sgl, .dkey_anchor = &set->anchor};
 
 	if (rc == 0 && daos_anchor_is_eof(&set->anchor)) {
 		size_set_cut_last(set);
@@ -351,16 +355,76 @@ size_set_list(void *arg, int rc)
 		size_set_end(set, rc);
 }
 
+/** Gives chunk 0 of a progressive array its size, after the tail was emptied. */
+static void
+size_set_head(void *arg, int rc)
+{
+	struct size_set *set = arg;
+	daos_obj_punch_t args = {.th = set->th, .oh = set->oh, .dkey = &set->dkey_iov};
+
+	if (rc == 0 && set->size > 0) {
+		set->last_exists = true;
+		size_set_cut_last(set);
+		return;
+	}
+	set->dkey = 1;
+	d_iov_set(&set->dkey_iov, &set->dkey, sizeof(set->dkey));
+	if (rc == 0)
+		rc = client_part_start(set->task, dc_obj_punch_dkeys_task, &args, sizeof(args), size_set_end, set);
+	if (rc != 0)
+		size_set_end(set, rc);
+}
+
+static void
+size_set_empty_tail(void *arg, int rc)
+{
+	struct size_set *set = arg;
+	daos_obj_punch_t args = {.th = set->th};
+
+	if (rc == 0 && set->is_spread)
+		rc = array_chunk_object(set->array, ARRAY_DKEY_MARK, &args.oh);
+	if (rc == 0 && set->is_spread)
+		rc = client_part_start(set->task, dc_obj_punch_task, &args, sizeof(args), size_set_head, set);
+	else if (rc == 0)
+		size_set_head(set, 0);
+	if (rc != 0)
+		size_set_end(set, rc);
+}
+
+static int
+size_set_start_progressive(struct size_set *set)
+{
+	bool ends_in_tail = array_is_in_tail(set->array, set->last_dkey);
+
+	set->is_spread = set->array->is_spread;
+	if (!set->is_spread && ends_in_tail)
+		return array_mark_start(set->task, set->array, set->th, size_set_list, set);
+	if (!set->is_spread)
+		return array_end_find(set->task, set->array, set->th, (struct array_wanted){.is_spread = &set->is_spread},
+				      size_set_empty_tail, set);
+	if (ends_in_tail)
+		size_set_list(set, 0);
+	else
+		size_set_empty_tail(set, 0);
+	return 0;
+}
+
 static int
 size_set_start(struct size_set *set)
 {
 	daos_obj_punch_t args = {.th = set->th, .oh = set->array->oh};
+	int              rc;
 
 	set->chunk_cells = set->array->chunk_cells;
+	set->last_dkey = set->size == 0 ? 0 : (set->size - 1) / set->chunk_cells + 1;
+	rc = array_chunk_object(set->array, set->last_dkey, &set->oh);
+	if (rc != 0)
+		return rc;
+	if (set->array->is_progressive)
+		return size_set_start_progressive(set);
 	if (set->size == 0 && daos_obj_id2type(set->array->oid) != DAOS_OT_ARRAY)
 		return client_part_start(set->task, dc_obj_punch_task, &args, sizeof(args),
 					 size_set_end, set);
-	set->last_dkey = set->size == 0 ? 0 : (set->size - 1) / set->chunk_cells + 1;
 	size_set_list(set, 0);
 	return 0;
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "container/cont_client.h"
+#include "placement/pl_class.h"
 #include "dc/dc_call.h"
 
 static struct daos_obj_layout *
@@ -54,6 +55,26 @@ client_obj_layout(daos_handle_t coh, daos_obj_id_t oid, struct pl_layout **ret_l
 	pool_map_decref(map);
 	dc_cont_put(cont);
 	return rc;
+}
+
+int
+client_obj_first_draw(daos_handle_t coh, daos_obj_id_t oid, daos_oclass_id_t cid, struct pl_first_draw *ret_draw)
+{
+	struct client   *cl = client_current();
+	struct dc_cont  *cont;
+	struct pool_map *map;
+	struct pl_class  cls;
+
+	if (pl_class_find(cid, &cls) != 0)
+		return -DER_INVAL;
+	cont = cl == NULL ? NULL : dc_hdl2cont(cl, coh);
+	if (cont == NULL)
+		return -DER_NO_HDL;
+	map = dc_pool_map_get(cont->dc_pool);
+	*ret_draw = pl_first_draw_of(map, oid, cls.failures_max + 1);
+	pool_map_decref(map);
+	dc_cont_put(cont);
+	return 0;
 }
 
 enum daos_damage

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <daos_damage.h>
+#include "placement/pl_first.h"
 #include "placement/placement.h"
 
 /** The caller frees @ret_layout. Errors: UNINIT | NO_HDL | those of pl_obj_layout() */
@@ -10,3 +11,5 @@ int              client_obj_layout(daos_handle_t coh, daos_obj_id_t oid, struct 
 enum daos_damage client_group_damage(const struct pl_layout *layout, uint32_t grp);
 /** Returns the worst damage of all groups. */
 enum daos_damage client_layout_damage(const struct pl_layout *layout);
+/** pl_first_draw_of() for an object with the redundancy of @cid. Errors: NO_HDL | INVAL unknown class */
+int client_obj_first_draw(daos_handle_t coh, daos_obj_id_t oid, daos_oclass_id_t cid, struct pl_first_draw *ret_draw) MUST_CHECK;

@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "client/client_array.h"
 #include "dfs/quota/quota_charge.h"
 #include "dfs/dfs_tree.h"
 #include "platform/platform.h"
@@ -34,17 +35,52 @@ struct check {
 
 /* ---- marks ---- */
 
-/** An empty file is not in the table. */
+/** Returns a DER. NONEXIST: the object is empty, and so is not in the table */
 static int
-mark(struct check *c, daos_obj_id_t oid)
+mark_object(struct check *c, daos_obj_id_t oid)
 {
 	char    byte = 1;
 	d_iov_t marker;
-	int     rc;
 
 	d_iov_set(&marker, &byte, sizeof(byte));
-	rc = daos_oit_mark(c->table, oid, &marker, NULL);
+	return daos_oit_mark(c->table, oid, &marker, NULL);
+}
+
+/** Readers do not see the tail of a file whose head was lost with its spread mark. A relink stores the mark again. */
+static int
+check_spread_mark(struct check *c, daos_obj_id_t head)
+{
+	bool          stores = (c->flags & DFS_CHECK_RELINK) != 0, was_missing = false;
+	daos_handle_t oh;
+	int           rc = dfs_array_open(c->dfs, head, DAOS_OO_RW, 1, &oh);
+
+	if (rc != 0)
+		return rc;
+	rc = client_array_restore_mark(oh, stores, &was_missing);
+	(void)daos_array_close(oh, NULL);
+	if (rc == 0 && was_missing)
+		printf("DFS checker: file %" PRIu64 ".%" PRIu64 " has data beyond its first chunk that readers do not see; %s\n",
+		       head.hi, head.lo, stores ? "it is visible again" : "flag relink recovers it");
+	return rc;
+}
+
+/** The tail of a progressive file has no name. It shares the fate of its head. */
+static int
+mark_tail(struct check *c, daos_obj_id_t oid)
+{
+	int rc = client_array_is_head(oid) ? mark_object(c, client_array_tail_of(oid)) : -DER_NONEXIST;
+
+	if (rc == 0)
+		rc = check_spread_mark(c, oid);
 	return rc == -DER_NONEXIST ? 0 : daos_der2errno(rc);
+}
+
+static int
+mark(struct check *c, daos_obj_id_t oid)
+{
+	int rc = mark_object(c, oid);
+
+	return rc == 0 || rc == -DER_NONEXIST ? mark_tail(c, oid) : daos_der2errno(rc);
 }
 
 /** Once: an object that is named twice, or names itself, is looked into once. */
@@ -228,6 +264,39 @@ chunk_end(daos_handle_t oh, uint64_t dkey_nr, uint64_t *ret_end)
 	return rc == -DER_NONEXIST ? 0 : daos_der2errno(rc);
 }
 
+/** Some chunks of a lost file, and where each of them ends. */
+struct chunk_sample {
+	uint32_t nr;
+	uint64_t keys[2 * CHUNKS_LOOKED], ends[2 * CHUNKS_LOOKED];
+};
+
+/** Adds chunks of object @oid, but not the spread mark of a head. */
+static int
+chunk_sample_add(struct check *c, daos_obj_id_t oid, struct chunk_sample *sample)
+{
+	daos_key_desc_t kds[CHUNKS_LOOKED];
+	uint64_t        keys[CHUNKS_LOOKED];
+	daos_anchor_t   anchor = DAOS_ANCHOR_INIT;
+	uint32_t        nr = CHUNKS_LOOKED;
+	daos_handle_t   oh;
+	d_iov_t         iov;
+	d_sg_list_t     sgl = {.sg_nr = 1, .sg_iovs = &iov};
+	int             rc = daos_der2errno(daos_obj_open(c->dfs->coh, oid, DAOS_OO_RO, &oh, NULL));
+
+	if (rc != 0)
+		return rc;
+	d_iov_set(&iov, keys, sizeof(keys));
+	rc = daos_der2errno(daos_obj_list_dkey(oh, DAOS_TX_NONE, &nr, kds, &sgl, &anchor, NULL));
+	for (uint32_t i = 0; i < nr && rc == 0; i++) {
+		if (client_array_is_head(oid) && keys[i] == ARRAY_DKEY_MARK)
+			continue;
+		sample->keys[sample->nr] = keys[i];
+		rc = chunk_end(oh, keys[i], &sample->ends[sample->nr++]);
+	}
+	daos_obj_close(oh, NULL);
+	return rc;
+}
+
 /**
  * Only the entry knew the chunk size. Chunks that end at the same place, but for the last, are full; else the default is
  * taken, or more where a chunk has more.
@@ -235,32 +304,23 @@ chunk_end(daos_handle_t oh, uint64_t dkey_nr, uint64_t *ret_end)
 static int
 guess_chunk_size(struct check *c, daos_obj_id_t oid, daos_size_t *ret_bytes)
 {
-	daos_key_desc_t kds[CHUNKS_LOOKED];
-	uint64_t        keys[CHUNKS_LOOKED], end, full = 0, last = 0, last_key = 0;
-	daos_anchor_t   anchor = DAOS_ANCHOR_INIT;
-	uint32_t        nr = CHUNKS_LOOKED;
-	daos_handle_t   oh;
-	d_iov_t         iov;
-	d_sg_list_t     sgl = {.sg_nr = 1, .sg_iovs = &iov};
-	bool            same = true;
-	int             rc = daos_der2errno(daos_obj_open(c->dfs->coh, oid, DAOS_OO_RO, &oh, NULL));
+	struct chunk_sample sample = {0};
+	uint64_t            full = 0, last = 0, last_key = 0;
+	bool                same = true;
+	int                 rc = chunk_sample_add(c, oid, &sample);
 
-	if (rc != 0)
-		return rc;
-	d_iov_set(&iov, keys, sizeof(keys));
-	rc = daos_der2errno(daos_obj_list_dkey(oh, DAOS_TX_NONE, &nr, kds, &sgl, &anchor, NULL));
-	for (uint32_t i = 0; i < nr && rc == 0; i++)
-		last_key = MAX_OF(last_key, keys[i]);
-	for (uint32_t i = 0; i < nr && rc == 0; i++) {
-		rc = chunk_end(oh, keys[i], &end);
-		if (keys[i] == last_key) {
-			last = end;
+	if (rc == 0 && client_array_is_head(oid))
+		rc = chunk_sample_add(c, client_array_tail_of(oid), &sample);
+	for (uint32_t i = 0; i < sample.nr; i++)
+		last_key = MAX_OF(last_key, sample.keys[i]);
+	for (uint32_t i = 0; i < sample.nr; i++) {
+		if (sample.keys[i] == last_key) {
+			last = sample.ends[i];
 			continue;
 		}
-		same = same && (full == 0 || full == end);
-		full = MAX_OF(full, end);
+		same = same && (full == 0 || full == sample.ends[i]);
+		full = MAX_OF(full, sample.ends[i]);
 	}
-	daos_obj_close(oh, NULL);
 	if (full > 0 && same && full >= last && full % CHUNK_MULTIPLE == 0)
 		*ret_bytes = full;
 	else
@@ -350,8 +410,10 @@ handle_lost(struct check *c, daos_obj_id_t oid)
 	if (rc != 0 && rc != ENOENT)
 		return rc;
 	dfs_charge_drop(c->dfs, oid);
-	if (c->flags & DFS_CHECK_REMOVE)
-		return punch(c, oid);
+	if (c->flags & DFS_CHECK_REMOVE) {
+		rc = client_array_is_head(oid) ? punch(c, client_array_tail_of(oid)) : 0;
+		return rc != 0 ? rc : punch(c, oid);
+	}
 	rc = entry_make(c, oid, &entry);
 	return rc == 0 ? dfs_entry_insert(c->lost->oh, name, &entry) : rc;
 }
@@ -431,6 +493,8 @@ run(struct check *c, const char *name)
 		rc = each_lost(c, mark_below);
 	if (rc == 0)
 		rc = mark_below_damaged(c);
+	if (rc == 0)
+		rc = each_lost(c, mark_tail);
 	if (rc == 0)
 		rc = each_lost(c, handle_lost);
 	if (c->lost != NULL)

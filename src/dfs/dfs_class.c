@@ -7,6 +7,7 @@
 #include "dfs/dfs_internal.h"
 
 #include <strings.h>
+#include "client/client_array.h"
 #include "object/obj_client.h"
 
 struct hint_word {
@@ -176,7 +177,9 @@ dfs_oid_mark(dfs_t *dfs, daos_obj_id_t *ret_mark)
 bool
 dfs_oid_is_after_mark(daos_obj_id_t oid, daos_obj_id_t mark)
 {
-	return oid.lo == mark.lo && (uint32_t)oid.hi > (uint32_t)mark.hi;
+	uint64_t lo = client_array_is_head(oid) ? (uint32_t)oid.lo : oid.lo;
+
+	return lo == mark.lo && (uint32_t)oid.hi > (uint32_t)mark.hi;
 }
 
 int
@@ -189,6 +192,8 @@ dfs_oid_new(dfs_t *dfs, const dfs_obj_t *parent, mode_t type, daos_oclass_id_t c
 	rc = oid_number(dfs, &oid);
 	if (rc == 0)
 		rc = dfs_oid_class(dfs, parent, type, cid, &oid);
+	if (rc == 0 && S_ISDIR(type))
+		dfs_dir_note_new(dfs, oid);
 	if (rc == 0)
 		*ret_oid = oid;
 	return rc;

@@ -95,7 +95,8 @@ file_end_find(const dfs_t *dfs, daos_obj_id_t oid, const struct pl_layout *layou
 }
 
 struct damaged_file {
-	daos_obj_id_t     oid;
+	daos_obj_id_t     id;  /**< that its entry names */
+	daos_obj_id_t     oid; /**< that is examined: the same, or the tail of a progressive file whose head is intact */
 	struct pl_layout *layout;
 	uint64_t          chunk_bytes;  /**< 0: unknown, because there is no superblock */
 	uint64_t          stripe_bytes; /**< 0: the file has no erasure code */
@@ -109,6 +110,8 @@ chunk_damage(const struct damaged_file *file, uint64_t dkey, uint64_t bytes)
 	uint64_t key = htole64(dkey);
 	uint32_t grp = group_of_key(file->layout, file->oid, &key, sizeof(key));
 
+	if (dkey < ARRAY_DKEY_MARK && client_array_is_head(file->id))
+		return DAOS_DAMAGE_NONE;
 	return bytes < file->stripe_bytes ? keys_damage(file->layout, grp) : client_group_damage(file->layout, grp);
 }
 
@@ -136,15 +139,35 @@ file_damage(const struct damaged_file *file)
 	bool              may_go_on = end.dkey == 0 || end.bytes >= file->chunk_bytes;
 	enum daos_damage  of_next = may_go_on ? chunk_damage(file, end.dkey + 1, 0) : DAOS_DAMAGE_NONE;
 	enum daos_damage  of_known = known_chunks_damage(file);
-	struct dfs_damage damage = damage_of(file->oid, DFS_DAMAGE_FILE, MAX_OF(of_known, of_next));
+	struct dfs_damage damage = damage_of(file->id, DFS_DAMAGE_FILE, MAX_OF(of_known, of_next));
 
 	if (damage.dd_damage == DAOS_DAMAGE_NONE)
-		damage = damage_of(file->oid, DFS_DAMAGE_FILE_SIZE, client_layout_damage(file->layout));
+		damage = damage_of(file->id, DFS_DAMAGE_FILE_SIZE, client_layout_damage(file->layout));
 	if (of_next == DAOS_DAMAGE_NONE && end.dkey <= 1)
 		damage.dd_size = end.bytes;
 	else if (of_next == DAOS_DAMAGE_NONE && file->chunk_bytes != 0)
 		damage.dd_size = (end.dkey - 1) * file->chunk_bytes + end.bytes;
 	return damage;
+}
+
+/** Finds the end of chunk 0, for a spread file of which the intact groups of the tail hold nothing. */
+static int
+head_end_find(const dfs_t *dfs, daos_obj_id_t head, struct file_end *ret_end)
+{
+	daos_recx_t   recx = {0};
+	d_iov_t       dkey, akey;
+	daos_handle_t oh;
+	int           rc = daos_obj_open(dfs->coh, head, DAOS_OO_RO, &oh, NULL);
+
+	if (rc != 0)
+		return daos_der2errno(rc);
+	ret_end->dkey = 1;
+	d_iov_set(&dkey, &ret_end->dkey, sizeof(ret_end->dkey));
+	client_array_akey(&akey);
+	rc = daos_obj_query_key(oh, DAOS_TX_NONE, DAOS_GET_MAX | DAOS_GET_RECX, &dkey, &akey, &recx, NULL);
+	daos_obj_close(oh, NULL);
+	ret_end->bytes = recx.rx_idx + recx.rx_nr;
+	return daos_der2errno(rc);
 }
 
 static int
@@ -155,20 +178,46 @@ report_file(const struct damage_walk *walk, const dfs_t *dfs, const char *name, 
 
 	if (rc == 0)
 		rc = file_end_find(dfs, file->oid, file->layout, &file->end);
+	if (rc == 0 && file->end.dkey == 0 && client_array_is_head(file->id))
+		rc = head_end_find(dfs, file->id, &file->end);
 	if (rc == EIO)
-		return report_damage(walk, name, damage_of(file->oid, DFS_DAMAGE_FILE, client_layout_damage(file->layout)));
+		return report_damage(walk, name, damage_of(file->id, DFS_DAMAGE_FILE, client_layout_damage(file->layout)));
 	return rc != 0 ? rc : report_damage(walk, name, file_damage(file));
+}
+
+/** Reports a progressive file whose head is damaged. Otherwise finds out whether its tail needs to be examined. */
+static int
+examine_head(const struct damage_walk *walk, const dfs_t *dfs, const char *name, daos_obj_id_t head, bool *ret_is_spread)
+{
+	struct file_end   end = {0};
+	struct pl_layout *layout;
+	enum daos_damage  damage;
+	int               rc = layout_get(dfs, head, &layout);
+
+	if (rc != 0)
+		return rc;
+	damage = client_layout_damage(layout);
+	if (damage == DAOS_DAMAGE_NONE)
+		rc = file_end_find(dfs, head, layout, &end);
+	free(layout);
+	*ret_is_spread = rc == 0 && end.dkey >= ARRAY_DKEY_MARK;
+	return damage != DAOS_DAMAGE_NONE || rc == EIO ? report_damage(walk, name, damage_of(head, DFS_DAMAGE_FILE, damage)) : rc;
 }
 
 static int
 examine_file(const struct damage_walk *walk, const dfs_t *dfs, const char *name, const struct dfs_entry *entry)
 {
 	struct damaged_file file = {
-		.oid = entry->oid,
+		.id = entry->oid,
+		.oid = client_array_is_head(entry->oid) ? client_array_tail_of(entry->oid) : entry->oid,
 		.chunk_bytes = entry->chunk_size != 0 ? entry->chunk_size : dfs->attr.da_chunk_size,
 	};
-	int rc = layout_get(dfs, entry->oid, &file.layout);
+	bool is_spread = true;
+	int  rc = client_array_is_head(entry->oid) ? examine_head(walk, dfs, name, entry->oid, &is_spread) : 0;
 
+	if (rc != 0 || !is_spread)
+		return rc;
+	rc = layout_get(dfs, file.oid, &file.layout);
 	if (rc != 0)
 		return rc;
 	if (client_layout_damage(file.layout) != DAOS_DAMAGE_NONE)

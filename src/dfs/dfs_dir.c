@@ -4,7 +4,9 @@
  * punched after that, so a crash in between leaves an object nobody can reach, never a name of nothing.
  */
 #include "dfs/quota/quota_charge.h"
+#include "client/client_array.h"
 #include "dfs/dfs_expect.h"
+#include "dfs/dfs_listing.h"
 #include "dfs/dfs_record.h"
 #include "dfs/writeback/wb_ops.h"
 
@@ -102,25 +104,44 @@ struct fill {
 	uint32_t       nr;
 };
 
+/** Adds @name. If attributes are wanted, @stat_rc is the result of putting them into the next place. */
 static int
-fill_one(dfs_t *dfs, dfs_obj_t *obj, const char *name, void *arg)
+fill_add(struct fill *fill, const char *name, int stat_rc)
 {
-	struct fill   *fill = arg;
-	struct dirent *d    = &fill->dirs[fill->nr];
-	int            rc   = 0;
+	struct dirent *d = &fill->dirs[fill->nr];
 
+	if (stat_rc != 0)
+		return stat_rc == ENOENT ? 0 : stat_rc;
 	memset(d, 0, sizeof(*d));
 	snprintf(d->d_name, sizeof(d->d_name), "%s", name);
 	if (fill->stbufs != NULL) {
-		struct stat *st = &fill->stbufs[fill->nr];
-
-		rc = dfs_stat(dfs, obj, name, st);
-		if (rc == ENOENT)
-			return 0;
-		d->d_ino  = st->st_ino;
-		d->d_type = IFTODT(st->st_mode);
+		d->d_ino = fill->stbufs[fill->nr].st_ino;
+		d->d_type = IFTODT(fill->stbufs[fill->nr].st_mode);
 	}
-	fill->nr += rc == 0;
+	fill->nr++;
+	return 0;
+}
+
+static int
+fill_one(dfs_t *dfs, dfs_obj_t *obj, const char *name, void *arg)
+{
+	struct fill *fill = arg;
+
+	return fill_add(fill, name, fill->stbufs == NULL ? 0 : dfs_stat(dfs, obj, name, &fill->stbufs[fill->nr]));
+}
+
+/** Adds up to @room names with their attributes. ENOTSUP: as dfs_listing_read() */
+static int
+fill_from_page(dfs_obj_t *obj, daos_anchor_t *anchor, uint32_t room, struct fill *fill)
+{
+	struct dfs_listing *page = NULL;
+	int                 rc = dfs_listing_read(obj, anchor, room, &page);
+
+	for (uint32_t i = 0; rc == 0 && i < page->nr; i++)
+		rc = fill_add(fill, page->names[i].name, dfs_listed_stat(obj, &page->names[i], &fill->stbufs[fill->nr]));
+	if (rc == ENOTSUP && page != NULL) /* the anchor has moved, so the caller must not list these names again */
+		rc = EIO;
+	dfs_listing_free(page);
 	return rc;
 }
 
@@ -137,7 +158,9 @@ fill_dirs(dfs_t *dfs, dfs_obj_t *obj, daos_anchor_t *anchor, uint32_t *nr, struc
 	while (rc == 0 && fill->nr < *nr && !daos_anchor_is_eof(anchor)) {
 		uint32_t ask = MIN_OF(*nr - fill->nr, (uint32_t)LIST_NR_MAX);
 
-		rc = list_names(obj, DAOS_TX_NONE, anchor, &ask, (size_t)ask * (DFS_MAX_NAME + 1), fill_one, fill);
+		rc = fill->stbufs == NULL ? ENOTSUP : fill_from_page(obj, anchor, *nr - fill->nr, fill);
+		if (rc == ENOTSUP)
+			rc = list_names(obj, DAOS_TX_NONE, anchor, &ask, (size_t)ask * (DFS_MAX_NAME + 1), fill_one, fill);
 	}
 	if (rc == 0)
 		*nr = fill->nr;
@@ -241,6 +264,8 @@ dfs_gone_punch(dfs_t *dfs, const struct dfs_gone *gone)
 		return 0;
 	if (gone->is_placed)
 		(void)!dfs_place_forget(dfs, dfs_oid2ino(gone->oid)); /* otherwise a check removes the row */
+	if (client_array_is_head(gone->oid))
+		return dfs_head_destroy(dfs, gone->oid);
 	rc = daos_obj_open(dfs->coh, gone->oid, DAOS_OO_RW, &oh, NULL);
 	if (rc == 0) {
 		rc = daos_obj_punch(oh, DAOS_TX_NONE, DAOS_COND_PUNCH, NULL); /* shards without data have nothing to write */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Features of a file system that the S3 gateway turns on. Each is a bit in the superblock's layout version, so a release that does
- * not know the feature refuses to mount the file system. No feature can be turned off.
+ * Features of a file system that the S3 gateway or an upgrade turns on. Each is a bit in the superblock's layout version, so a
+ * release that does not know the feature refuses to mount the file system. No feature can be turned off.
  */
 #pragma once
 
@@ -17,8 +17,10 @@ enum dfs_feature {
 	DFS_FEATURE_OBJECT_LOCK = 0x100,
 	/** Some files hold objects that the gateway has encrypted. An older gateway would send the ciphertext as their content. */
 	DFS_FEATURE_ENCRYPTED_OBJECTS = 0x200,
+	/** New files get the progressive layout (dfs_progressive.h), unless the user names a class for them. */
+	DFS_FEATURE_PROGRESSIVE = 0x400,
 };
-#define DFS_FEATURES_KNOWN ((unsigned)(DFS_FEATURE_OBJECT_LOCK | DFS_FEATURE_ENCRYPTED_OBJECTS))
+#define DFS_FEATURES_KNOWN ((unsigned)(DFS_FEATURE_OBJECT_LOCK | DFS_FEATURE_ENCRYPTED_OBJECTS | DFS_FEATURE_PROGRESSIVE))
 
 /** Did the file system have the feature when it was mounted, or has this mount added it? Sends no request. */
 bool dfs_has_feature(const dfs_t *dfs, enum dfs_feature feature);

@@ -218,8 +218,7 @@ dfs_get_size_by_oid(dfs_t *dfs, daos_obj_id_t oid, daos_size_t chunk_size, daos_
 
 	if (dfs == NULL || size == NULL || !daos_is_array(oid))
 		return EINVAL;
-	rc = daos_array_open_with_attr(dfs->coh, oid, DAOS_TX_NONE, DAOS_OO_RO, 1,
-				       chunk_size != 0 ? chunk_size : dfs->attr.da_chunk_size, &oh, NULL);
+	rc = dfs_array_open(dfs, oid, DAOS_OO_RO, chunk_size != 0 ? chunk_size : dfs->attr.da_chunk_size, &oh);
 	if (rc != 0)
 		return daos_der2errno(rc);
 	rc = daos_array_get_size(oh, DAOS_TX_NONE, size, NULL);

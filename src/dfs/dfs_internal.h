@@ -31,6 +31,7 @@
 #include "client/client_internal.h"
 #include "dfs/dfs_ext.h"
 #include "dfs/dfs_format.h"
+#include "dfs/dfs_progressive.h"
 
 #define DFS_SYMLINK_DEPTH_MAX 40
 
@@ -99,6 +100,7 @@ struct dfs {
 	pthread_mutex_t     lock;    /**< of what follows, and of the places of open objects: dfs_obj_place() */
 	uint64_t            oid_lo; /**< numbers of new objects: 0 none reserved yet */
 	uint32_t            oid_hi;
+	struct dfs_filling *fillings; /**< of dfs_progressive.c; NULL until it is needed */
 	uint32_t            pool_gets, cont_gets;
 };
 
@@ -323,6 +325,9 @@ int dfs_obj_find(dfs_t *dfs, dfs_obj_t *parent, const char *name, int flags, dfs
 
 /** @param oh  of the file or directory if it is open, else invalid */
 int dfs_entry_stat(dfs_t *dfs, const struct dfs_entry *entry, daos_handle_t oh, struct stat *ret_st) MUST_CHECK;
+struct client_array_usage;
+/** The same without a request, for a file or directory whose @data the caller has learned from the engines. */
+void dfs_entry_stat_with(dfs_t *dfs, const struct dfs_entry *entry, const struct client_array_usage *data, struct stat *ret_st);
 /** Of what was made just now: nothing is asked of its object, which is empty. */
 void dfs_entry_stat_new(dfs_t *dfs, const struct dfs_entry *entry, struct stat *ret_st);
 

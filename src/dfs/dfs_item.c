@@ -181,7 +181,7 @@ dfs_oid_is_compact(dfs_t *dfs, daos_obj_id_t oid)
 	daos_handle_t oh;
 	uint32_t      group_nr = 0;
 
-	if (daos_obj_open(dfs->coh, oid, DAOS_OO_RO, &oh, NULL) != 0)
+	if (client_array_is_head(oid) || daos_obj_open(dfs->coh, oid, DAOS_OO_RO, &oh, NULL) != 0)
 		return false;
 	(void)!dc_obj_grps(client_current(), oh, &group_nr);
 	(void)daos_obj_close(oh, NULL);

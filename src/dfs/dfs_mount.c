@@ -366,6 +366,7 @@ dfs_umount(dfs_t *dfs)
 	if (dfs->snap != 0)
 		daos_cont_close(dfs->coh, NULL);
 	pthread_mutex_destroy(&dfs->lock);
+	free(dfs->fillings);
 	free(dfs->prefix);
 	free(dfs);
 	return rc;

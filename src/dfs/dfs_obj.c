@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Open objects: making, closing, asking. Opening an object of the store is local: no request. */
+#include "client/client_array.h"
 #include "dfs/dfs_record.h"
 #include "dfs/writeback/wb_ops.h"
 
@@ -115,8 +116,7 @@ obj_open_handle(dfs_obj_t *obj)
 	if (mode == DAOS_OO_RW && !dfs->writable)
 		return EPERM;
 	if (S_ISREG(obj->mode))
-		rc = daos_array_open_with_attr(dfs->coh, obj->oid, DAOS_TX_NONE, mode, 1, obj->chunk_size,
-					       &obj->oh, NULL);
+		rc = dfs_array_open(dfs, obj->oid, mode, obj->chunk_size, &obj->oh);
 	else if (S_ISDIR(obj->mode))
 		rc = daos_obj_open(dfs->coh, obj->oid, mode, &obj->oh, NULL);
 	return daos_der2errno(rc);
@@ -317,6 +317,8 @@ dfs_obj_get_info(dfs_t *dfs, dfs_obj_t *obj, dfs_obj_info_t *info)
 	*info = (dfs_obj_info_t){.doi_oid = obj->oid, .doi_oclass_id = daos_obj_id2class(obj->oid)};
 	if (S_ISREG(obj->mode))
 		info->doi_chunk_size = obj->chunk_size;
+	if (client_array_is_head(obj->oid))
+		info->doi_oclass_id = daos_obj_id2class(client_array_tail_of(obj->oid));
 	if (S_ISLNK(obj->mode))
 		info->doi_oclass_id = 0; /* it is all in the directory */
 	if (!S_ISDIR(obj->mode))

@@ -121,7 +121,7 @@ entry_init(struct open_args *a, struct dfs_entry *e)
 	switch (a->mode & S_IFMT) {
 	case S_IFREG:
 		e->chunk_size = a->chunk_size != 0 ? a->chunk_size : a->parent->chunk_size;
-		break;
+		return dfs_file_oid_new(a->dfs, a->parent, a->name, a->cid, &e->oid);
 	case S_IFDIR:
 		e->chunk_size = a->chunk_size != 0 ? a->chunk_size : a->parent->chunk_size;
 		e->oclass     = a->parent->oclass;

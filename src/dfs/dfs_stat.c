@@ -50,8 +50,7 @@ data_stat_by_oid(dfs_t *dfs, const struct dfs_entry *entry, struct client_array_
 	int           rc;
 
 	if (S_ISREG(entry->mode))
-		rc = daos_array_open_with_attr(dfs->coh, entry->oid, DAOS_TX_NONE, DAOS_OO_RO, 1, chunk,
-					       &oh, NULL);
+		rc = dfs_array_open(dfs, entry->oid, DAOS_OO_RO, chunk, &oh);
 	else
 		rc = daos_obj_open(dfs->coh, entry->oid, DAOS_OO_RO, &oh, NULL);
 	if (rc != 0)
@@ -122,6 +121,18 @@ dfs_entry_stat(dfs_t *dfs, const struct dfs_entry *entry, daos_handle_t oh, stru
 	if (rc == 0)
 		entry_to_stat(dfs, &now, &data, ret_st);
 	return rc;
+}
+
+void
+dfs_entry_stat_with(dfs_t *dfs, const struct dfs_entry *entry, const struct client_array_usage *data, struct stat *ret_st)
+{
+	struct client_array_usage known = *data;
+	struct dfs_entry          now = *entry;
+
+	if (S_ISDIR(entry->mode))
+		known.size = known.used = STAT_DIR_BYTES;
+	(void)!wb_size_get(dfs, &now, &known);
+	entry_to_stat(dfs, &now, &known, ret_st);
 }
 
 void

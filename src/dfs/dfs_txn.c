@@ -215,7 +215,7 @@ dfs_txn_takes_data(dfs_t *dfs, dfs_obj_t *dir, size_t bytes)
 
 /** A small file gets one group, so that one request reads all about it. A class that the user has named is used as named. */
 static int
-small_oid_new(dfs_t *dfs, const dfs_obj_t *dir, size_t bytes, daos_obj_id_t *ret_oid)
+small_oid_new(dfs_t *dfs, const dfs_obj_t *dir, const char *name, size_t bytes, daos_obj_id_t *ret_oid)
 {
 	daos_oclass_id_t cid = OC_UNKNOWN;
 	int              rc = 0;
@@ -223,7 +223,7 @@ small_oid_new(dfs_t *dfs, const dfs_obj_t *dir, size_t bytes, daos_obj_id_t *ret
 	if (bytes > 0 && dir->oclass == OC_UNKNOWN && dfs->attr.da_file_oclass_id == OC_UNKNOWN &&
 	    dfs->attr.da_oclass_id == OC_UNKNOWN && dfs->file_hint == 0)
 		rc = daos_der2errno(dc_obj_get_oclass(client_current(), dfs->coh, DAOS_OT_ARRAY_BYTE, DAOS_OCH_SHD_TINY, &cid));
-	return rc != 0 ? rc : dfs_oid_new(dfs, dir, S_IFREG, cid, ret_oid);
+	return rc != 0 ? rc : dfs_file_oid_new(dfs, dir, name, cid, ret_oid);
 }
 
 static int
@@ -256,7 +256,7 @@ entry_prepare(struct dfs_txn *txn, dfs_obj_t *dir, const char *name, const struc
 
 	if (file->staged == NULL) {
 		entry->chunk_size = dir->chunk_size;
-		rc = small_oid_new(txn->dfs, dir, file->bytes, &entry->oid);
+		rc = small_oid_new(txn->dfs, dir, name, file->bytes, &entry->oid);
 		return rc != 0 ? rc : dfs_reserve_new(dir, entry, &follow_up_add(txn, CHARGE_NEW, dir, name, entry)->reservation);
 	}
 	entry->oid = file->staged->oid;

@@ -411,11 +411,15 @@ double dfuse_attr_timeout(const struct dfuse_inode *inode);
 /** Look a name up. @ret_st as told to the kernel. */
 MAY_YIELD int dfuse_lookup(struct dfuse *d, struct dfuse_inode *parent, const char *name,
 		  struct dfuse_inode **ret_inode, struct stat *ret_st) MUST_CHECK;
+struct dfs_listed;
+/** The same with what the request that is being served has listed of the name, or with NULL. */
+MAY_YIELD int dfuse_lookup_listed(struct dfuse *d, struct dfuse_inode *parent, const char *name, const struct dfs_listed *listed,
+				  struct dfuse_inode **ret_inode, struct stat *ret_st) MUST_CHECK;
 
 /* ---- link counts of directories: dfuse_subdirs.c ---- */
 
 #define DFUSE_NEW_DIR_LINKS 2
-/** For @st as libdfs gave it just now; with DFUSE_NEW_DIR_LINKS in it nothing is asked. With the lock held for writing. */
+/** For @st as libdfs gave it just now. A new inode takes an st_nlink of 2 or more as its count. The lock is held for writing. */
 nlink_t dfuse_subdirs_links(struct dfuse_inode *dir, const struct stat *st);
 /** A call that began at @begin_ns gave it @by more subdirectories. @param begin_ns  0: count again */
 MAY_YIELD void dfuse_subdirs_changed(struct dfuse_inode *dir, int by, uint64_t begin_ns);

@@ -5,6 +5,7 @@
  *
  * An open directory keeps the names that it has read since its last seek, sorted by offset. A rewind lists them again.
  */
+#include "dfs/dfs_listing.h"
 #include "dfuse/dfuse_snap.h"
 
 #define INO_UNKNOWN 0xffffffff /* glibc would skip 0 */
@@ -155,14 +156,51 @@ handle_read(struct dir_handle *h, struct dfuse_inode *inode)
 	return rc;
 }
 
-/** Finds the index of the first name at or after @off, and reads that name unless the listing ends before it. */
+/**
+ * Replaces the names of the handle with up to @nr_max names from @off on, and returns them with their attributes. Each READDIRPLUS
+ * does that anew, so no attributes are older than the request. Without a page, the handle is unchanged or empty.
+ */
+static MAY_YIELD struct dfs_listing *
+handle_read_page(struct dir_handle *h, struct dfuse_inode *inode, off_t off, uint32_t nr_max)
+{
+	struct dfs_listing *page;
+	daos_anchor_t       anchor;
+	int                 rc = 0;
+
+	if (h->obj == NULL || inode->cont == NULL || (off > 0 && h->end && h->nr > 0 && off > h->names[h->nr - 1]->offset))
+		return NULL;
+	if (!dfs_anchor_at(h->obj, (uint64_t)MAX_OF(off - DOTS_NR, 0), &anchor) || daos_anchor_is_eof(&anchor) ||
+	    dfs_listing_read(inode->obj, &anchor, nr_max, &page) != 0)
+		return NULL;
+	handle_reset(h);
+	if (off < DOTS_NR)
+		rc = add_dots(h, inode);
+	for (uint32_t i = 0; rc == 0 && i < page->nr; i++)
+		rc = handle_add(h, page->names[i].name, page->names[i].entry.mode & S_IFMT, dfs_oid2ino(page->names[i].entry.oid));
+	if (rc != 0 || h->nr == 0) {
+		handle_reset(h);
+		dfs_listing_free(page);
+		return NULL;
+	}
+	qsort(h->names, h->nr, sizeof(struct dir_name *), name_compare);
+	h->from = off;
+	h->anchor = anchor;
+	h->is_ordered = true;
+	h->end = daos_anchor_is_eof(&anchor);
+	return page;
+}
+
+/**
+ * Finds the index of the first name at or after @off, and reads that name unless the listing ends before it.
+ * @param is_new  this request has read the names of the handle
+ */
 static MAY_YIELD int
-handle_seek(struct dir_handle *h, struct dfuse_inode *inode, off_t off, size_t *ret_idx)
+handle_seek(struct dir_handle *h, struct dfuse_inode *inode, off_t off, bool is_new, size_t *ret_idx)
 {
 	size_t low = 0, high;
 	int    rc = 0;
 
-	if (off == 0 || h->nr == 0 || off < h->from || (!h->end && off > h->names[h->nr - 1]->offset + 1)) {
+	if ((off == 0 && !is_new) || h->nr == 0 || off < h->from || (!h->end && off > h->names[h->nr - 1]->offset + 1)) {
 		handle_reset(h);
 		h->from = off;
 		h->is_ordered = h->obj != NULL && dfs_anchor_at(h->obj, (uint64_t)MAX_OF(off - DOTS_NR, 0), &h->anchor);
@@ -263,6 +301,7 @@ add_plain(fuse_req_t req, char *at, size_t room, const struct dir_name *name, of
 
 #define PLUS_NR_MAX    512
 #define PLUS_AT_A_TIME 16
+#define PLUS_BYTES_MIN 160 /* of one name in the answer */
 
 struct plus_name {
 	const struct dir_name *name;
@@ -275,7 +314,17 @@ struct plus_batch {
 	struct dfuse_inode *dir;
 	struct plus_name   *names;
 	size_t              nr, next;
+	struct dfs_listing *page; /* NULL: each name is looked up */
 };
+
+static const struct dfs_listed *
+page_find(const struct dfs_listing *page, const char *name)
+{
+	for (uint32_t i = 0; page != NULL && i < page->nr; i++)
+		if (strcmp(page->names[i].name, name) == 0)
+			return &page->names[i];
+	return NULL;
+}
 
 static MAY_YIELD void
 plus_lookup(void *arg)
@@ -284,8 +333,9 @@ plus_lookup(void *arg)
 
 	while (b->next < b->nr) {
 		struct plus_name *n = &b->names[b->next++];
+		const char       *text = n->name->text;
 
-		if (!is_dots(n->name->text) && dfuse_lookup(b->d, b->dir, n->name->text, &n->inode, &n->st) != 0)
+		if (!is_dots(text) && dfuse_lookup_listed(b->d, b->dir, text, page_find(b->page, text), &n->inode, &n->st) != 0)
 			n->inode = NULL;
 	}
 }
@@ -373,7 +423,9 @@ read_dir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_fil
 	dfuse_inode_accessed(b.d, inode, h->flags);
 	if (buf != NULL && (b.names != NULL || !plus)) {
 		ult_mutex_lock(&h->lock);
-		rc = handle_seek(h, inode, off, &idx);
+		if (plus) /* one more for the record of the directory, and one to learn whether the listing ends */
+			b.page = handle_read_page(h, inode, off, (uint32_t)MIN_OF(size / PLUS_BYTES_MIN, (size_t)PLUS_NR_MAX) + 2);
+		rc = handle_seek(h, inode, off, b.page != NULL, &idx);
 		if (rc == 0)
 			used = plus ? fill_plus(req, h, idx, buf, size, &b) : fill_plain(req, h, idx, buf, size);
 		ult_mutex_unlock(&h->lock);
@@ -382,6 +434,7 @@ read_dir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_fil
 		dfuse_reply_err(req, rc);
 	else if (fuse_reply_buf(req, buf, used) != 0)
 		plus_undo(&b);
+	dfs_listing_free(b.page);
 	free(b.names);
 	free(buf);
 }

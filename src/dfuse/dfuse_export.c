@@ -13,7 +13,7 @@ dfuse_node_of(const struct dfuse_inode *inode)
 {
 	ino_t ino = dfs_oid2ino(inode->ie.oid);
 
-	if (LIKELY(inode->cont == NULL || !inode->cont->exported) || inode->ie.oid.lo > INT32_MAX)
+	if (LIKELY(inode->cont == NULL || !inode->cont->exported) || ino > INT64_MAX)
 		return inode->record != NULL ? inode->node : (fuse_ino_t)(uintptr_t)inode;
 	return ino == 1 ? FUSE_ROOT_ID : ino << 1 | 1;
 }

@@ -13,6 +13,7 @@
 #include "dfuse/dfuse_snap.h"
 #include "dfuse/restart/restart.h"
 #include "platform/platform.h"
+#include "dfs/dfs_listing.h"
 
 #define DAY_SEC       86400
 #define LOOKUP_TRY_NR 100
@@ -347,12 +348,15 @@ lookup_virtual(struct dfuse *d, struct dfuse_inode *parent, const char *name,
 
 /** If another client replaces a file between our requests for its entry and for its size, the file looks truncated. */
 static int
-lookup_stored(struct dfuse_inode *parent, const char *name, dfs_obj_t **ret_obj, struct stat *ret_st)
+lookup_stored(struct dfuse_inode *parent, const char *name, const struct dfs_listed *listed, dfs_obj_t **ret_obj,
+	      struct stat *ret_st)
 {
 	int flags = (parent->cont->read_only ? O_RDONLY : O_RDWR) | O_NOFOLLOW;
 
 	for (unsigned nr = 0; nr < LOOKUP_TRY_NR; nr++) {
-		int rc = dfs_lookup_rel(parent->cont->dfs, parent->obj, name, flags, ret_obj, NULL, ret_st);
+		int rc = listed != NULL && nr == 0
+				 ? dfs_listed_open(parent->obj, listed, flags, ret_obj, ret_st)
+				 : dfs_lookup_rel(parent->cont->dfs, parent->obj, name, flags, ret_obj, NULL, ret_st);
 
 		if (rc != 0 || ret_st->st_size > 0 || dfs_obj_seen_at(*ret_obj) == 0)
 			return rc;
@@ -366,8 +370,14 @@ lookup_stored(struct dfuse_inode *parent, const char *name, dfs_obj_t **ret_obj,
 }
 
 MAY_YIELD int
-dfuse_lookup(struct dfuse *d, struct dfuse_inode *parent, const char *name,
-	     struct dfuse_inode **ret_inode, struct stat *ret_st)
+dfuse_lookup(struct dfuse *d, struct dfuse_inode *parent, const char *name, struct dfuse_inode **ret_inode, struct stat *ret_st)
+{
+	return dfuse_lookup_listed(d, parent, name, NULL, ret_inode, ret_st);
+}
+
+MAY_YIELD int
+dfuse_lookup_listed(struct dfuse *d, struct dfuse_inode *parent, const char *name, const struct dfs_listed *listed,
+		    struct dfuse_inode **ret_inode, struct stat *ret_st)
 {
 	struct dfuse_cont *cont;
 	struct stat        st;
@@ -378,14 +388,14 @@ dfuse_lookup(struct dfuse *d, struct dfuse_inode *parent, const char *name,
 		rc = lookup_virtual(d, parent, name, ret_inode);
 		return rc == 0 ? dfuse_inode_stat(*ret_inode, ret_st) : rc;
 	}
-	rc = lookup_stored(parent, name, &obj, &st);
+	rc = lookup_stored(parent, name, listed, &obj, &st);
 	if (rc == ENOENT && UNLIKELY(dfuse_snap_is_dir(parent, name))) {
 		rc = dfuse_snap_dir(d, parent->cont, ret_inode);
 		return rc == 0 ? dfuse_inode_stat(*ret_inode, ret_st) : rc;
 	}
 	if (rc != 0)
 		return rc;
-	if (S_ISDIR(st.st_mode)) {
+	if (S_ISDIR(st.st_mode) && (listed == NULL || !listed->is_whole || listed->has_duns)) {
 		rc = follow_link(d, obj, parent, &cont);
 		if (rc != ENODATA && rc != ENOENT) { /* of a container that is gone the directory is left, to be removed */
 			(void)dfs_release(obj);

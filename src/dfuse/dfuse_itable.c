@@ -9,7 +9,7 @@
 static uint64_t
 hash_of(const void *space, daos_obj_id_t oid)
 {
-	uint64_t h = (uint64_t)(uintptr_t)space ^ oid.lo * 0x9e3779b97f4a7c15ULL;
+	uint64_t h = (uint64_t)(uintptr_t)space ^ (uint32_t)oid.lo * 0x9e3779b97f4a7c15ULL;
 
 	h = (h ^ (h >> 29) ^ (uint32_t)oid.hi) * 0xbf58476d1ce4e5b9ULL; /* of the number, without the class */
 	return h ^ (h >> 32);
@@ -148,7 +148,7 @@ dfuse_itable_peek(struct dfuse_itable *t, const void *space, uint64_t lo, uint32
 
 	pthread_mutex_lock(&s->lock);
 	e = *bucket_of(s, hash);
-	while (e != NULL && (e->space != space || e->oid.lo != lo || (uint32_t)e->oid.hi != hi))
+	while (e != NULL && (e->space != space || (uint32_t)e->oid.lo != lo || (uint32_t)e->oid.hi != hi))
 		e = e->next;
 	pthread_mutex_unlock(&s->lock);
 	return e;

@@ -40,7 +40,7 @@ void dfuse_itable_destroy(struct dfuse_itable *t, void (*free_cb)(struct dfuse_i
 void dfuse_ientry_init(struct dfuse_ientry *e, const void *space, daos_obj_id_t oid);
 /** With a reference; NULL: not there. */
 struct dfuse_ientry *dfuse_itable_find(struct dfuse_itable *t, const void *space, daos_obj_id_t oid);
-/** By the number in the object's ID alone, for who has a reference already. */
+/** By the inode number alone, which is the low half of both parts of the ID. The caller has a reference already. */
 struct dfuse_ientry *dfuse_itable_peek(struct dfuse_itable *t, const void *space, uint64_t lo, uint32_t hi);
 /** The entry of that object, with a reference: @fresh, or the one that is there already. */
 struct dfuse_ientry *dfuse_itable_insert(struct dfuse_itable *t, struct dfuse_ientry *fresh);

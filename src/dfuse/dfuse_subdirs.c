@@ -40,7 +40,9 @@ dfuse_subdirs_links(struct dfuse_inode *dir, const struct stat *st)
 
 	if (count_holds(dir, st))
 		return s->link_nr;
-	if (st->st_nlink != DFUSE_NEW_DIR_LINKS)
+	if (st->st_nlink >= DFUSE_NEW_DIR_LINKS && s->counted_ns == 0) /* no call of ours can have overtaken that count */
+		nr = (uint32_t)st->st_nlink - DFUSE_NEW_DIR_LINKS;
+	else
 		rc = dfs_subdirs_count(dir->obj, &nr);
 	if (rc != 0 && rc != E2BIG)
 		return NOT_COUNTED;

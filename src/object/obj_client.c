@@ -181,8 +181,8 @@ obj_create(struct client *cl, struct dc_cont *cont, const daos_obj_open_t *args,
 	return 0;
 }
 
-static int
-obj_open(struct client *cl, const daos_obj_open_t *args)
+int
+dc_obj_open(struct client *cl, const daos_obj_open_t *args)
 {
 	struct dc_cont *cont;
 	struct dc_obj  *obj = NULL;
@@ -226,7 +226,7 @@ dc_obj_list_open(struct client *cl, daos_handle_t coh, daos_handle_t *ret_oh)
 int
 dc_obj_open_task(tse_task_t *task)
 {
-	int rc = obj_open(dc_task2client(task), dc_task_get_args(task));
+	int rc = dc_obj_open(dc_task2client(task), dc_task_get_args(task));
 
 	tse_task_complete(task, rc);
 	return rc;

@@ -161,6 +161,8 @@ typedef struct {
 } dc_obj_settle_t;
 int dc_obj_settle_task(tse_task_t *task);
 
+/** As dc_obj_open_task(), which sends no request. dc_hdl_delete() closes the object. */
+int dc_obj_open(struct client *cl, const daos_obj_open_t *args) MUST_CHECK;
 /** The list of a container's objects; ended with dc_obj_close_task(). Does not wait. NO_HDL | NOMEM */
 int dc_obj_list_open(struct client *cl, daos_handle_t coh, daos_handle_t *ret_oh) MUST_CHECK;
 /** Redundancy groups of an open object: dkeys are listed group by group. NO_HDL | NOMEM */

@@ -102,6 +102,8 @@ op_of(const struct obj_call *call)
 
 	if (opc == OBJ_OPC_CELLS)
 		return call->in->flags & OBJ_RF_CELLS ? DS_POOL_OP_FETCH : DS_POOL_OP_MIGRATE;
+	if (opc == OBJ_OPC_SURVEY) /* it is a pipeline with more in its answer */
+		return (enum ds_pool_op)OBJ_OPC_PIPE;
 	if (call->copies)
 		return DS_POOL_OP_MIGRATE;
 	if (!call->member)

@@ -49,7 +49,8 @@
 	X(PIPE, "pipeline", obj_pipe_format, ds_obj_pipe_hdlr)                                     \
 	X(TX, "transaction", obj_tx_format, ds_obj_tx_hdlr)                                        \
 	X(CELLS, "read of cells", obj_cells_format, ds_obj_cells_hdlr)                                \
-	X(LEASE, "lease", obj_lease_format, ds_obj_lease_hdlr)
+	X(LEASE, "lease", obj_lease_format, ds_obj_lease_hdlr)                                     \
+	X(SURVEY, "survey", obj_survey_format, ds_obj_survey_hdlr)
 
 enum obj_opc {
 #define OBJ_OPC_ENUMERATOR(id, name, format, hdlr) OBJ_OPC_##id,
@@ -220,6 +221,16 @@ CRT_RPC_DECLARE(obj_map, OBJ_MAP_IN, OBJ_MAP_OUT)
 	F(obj_rhdr, hdr) F(obj_kds, kds) F(iov, keys) F(u64s, sizes) F(iov, data) F(u64s, sums) F(uint64_t, scanned)        \
 	F(uint64_t, need) F(obj_anchor, anchor)
 CRT_RPC_DECLARE(obj_pipe, OBJ_PIPE_IN, OBJ_PIPE_OUT)
+
+/** The fields of struct dc_obj_survey (obj_survey.h). @ids: two numbers each, lo and hi. The rooms are those of a pipeline. */
+#define OBJ_SURVEY_IN(F)                                                                                               \
+	F(obj_hdr, hdr) F(obj_iods, iods) F(uint32_t, nr) F(uint64_t, key_room) F(uint64_t, data_room)                 \
+	F(obj_anchor, anchor) F(uint32_t, ref_at) F(u64s, ids) F(iov, akey)
+/** @ends: a struct obj_array_end for each dkey, and then one for each of the IDs. */
+#define OBJ_SURVEY_OUT(F)                                                                                              \
+	F(obj_rhdr, hdr) F(obj_kds, kds) F(iov, keys) F(u64s, sizes) F(iov, data) F(obj_anchor, anchor)                \
+	F(uint64_t, newest) F(u64s, ends)
+CRT_RPC_DECLARE(obj_survey, OBJ_SURVEY_IN, OBJ_SURVEY_OUT)
 
 /** Between members of an erasure-coded group: a struct obj_ec_range of cells that were written at hdr.epoch; NONEXIST: not all
  *  of it is there. @data: the bytes, without @bulk. @csum: with OBJ_RF_REPAIR, their CRC-32C. */

@@ -137,6 +137,13 @@ int           obj_call_draft(struct obj_call *call) MUST_CHECK;
 /** Do the conditions hold that came with it? NONEXIST */
 MAY_YIELD int obj_draft_conds_check(struct obj_call *call) MUST_CHECK;
 
+/* obj_server_pipe.c */
+/** Runs a pipeline within a look. The memory of @out belongs to the call's request. */
+MAY_YIELD int obj_pipe_run(struct obj_call *call, const struct obj_pipe_in *in, struct obj_pipe_out *out) MUST_CHECK;
+
+/** Extents that are counted to tell how much of an array has data. A query stays cheap however many there are. */
+#define OBJ_USED_LOOK_NR 256
+
 /* csum_server_late.c */
 /** Of an update whose parts and cells are known: make room for call->late, if it has OBJ_RF_LATE. PROTO | NOMEM */
 int           obj_late_check(struct obj_call *call) MUST_CHECK;
@@ -151,6 +158,7 @@ MAY_YIELD void ds_obj_punch_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_query_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_map_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_pipe_hdlr(crt_rpc_t *rpc);
+MAY_YIELD void ds_obj_survey_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_tx_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_cells_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_lease_hdlr(crt_rpc_t *rpc);

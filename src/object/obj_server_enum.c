@@ -16,8 +16,6 @@
 
 /* ---- lists ---- */
 
-#define USED_LOOK_NR 256 /**< extents that are counted for a query: it stays cheap however many there are */
-
 #define ENUM_FULL (-DER_TRUNC) /**< from a callback: this entry did not fit */
 
 struct enum_state {
@@ -407,7 +405,7 @@ query_used(struct obj_call *call, const struct obj_query_in *in)
 
 	if (!(in->hdr.flags & OBJ_RF_USED) || in->query != last_cell)
 		return 0;
-	if (vos_array_used(obj_call_vos(call), in->hdr.oid, call->epoch, &in->akey, USED_LOOK_NR, &used) != 0)
+	if (vos_array_used(obj_call_vos(call), in->hdr.oid, call->epoch, &in->akey, OBJ_USED_LOOK_NR, &used) != 0)
 		return 0;
 	return used;
 }

@@ -335,13 +335,11 @@ check_pipe(const struct obj_pipe_in *in)
 	return rc;
 }
 
-MAY_YIELD static int
-do_pipe(struct obj_call *call, const void *vin)
+MAY_YIELD int
+obj_pipe_run(struct obj_call *call, const struct obj_pipe_in *in, struct obj_pipe_out *out)
 {
-	const struct obj_pipe_in *in = vin;
-	struct obj_pipe_out      *out = call->rpc->cr_output;
-	struct pipe_run           run = {.in = in, .hdl = call->hdl, .vos = obj_call_vos(call), .epoch = call->epoch};
-	int                       rc = check_pipe(in);
+	struct pipe_run run = {.in = in, .hdl = call->hdl, .vos = obj_call_vos(call), .epoch = call->epoch};
+	int             rc = check_pipe(in);
 
 	if (rc == 0)
 		rc = run_prepare(&run, call->rpc);
@@ -372,6 +370,12 @@ do_pipe(struct obj_call *call, const void *vin)
 	}
 	run_free(&run);
 	return rc;
+}
+
+MAY_YIELD static int
+do_pipe(struct obj_call *call, const void *in)
+{
+	return obj_pipe_run(call, in, call->rpc->cr_output);
 }
 
 MAY_YIELD void

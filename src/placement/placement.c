@@ -36,6 +36,7 @@
 #include "base/invariants.h"
 #include "base/log.h"
 #include "placement/pl_class.h"
+#include "placement/pl_first.h"
 #include "placement/pool_map_int.h"
 
 #define PL_SEED       0x9ae16a3b2f90404fULL
@@ -447,6 +448,35 @@ pl_place_past(const struct pool_map *map, daos_obj_id_t oid, const struct pl_lay
 		place_copies(&pl, lo, &shards[i]);
 	placing_fini(&pl);
 	return rc;
+}
+
+/** The key of shard 0, as place_shard() computes it. */
+static uint64_t
+first_shard_key(daos_obj_id_t oid)
+{
+	return mix_pair(mix_pair(oid.lo ^ PL_SEED, oid.hi), 0);
+}
+
+struct pl_first_draw
+pl_first_draw_of(const struct pool_map *map, daos_obj_id_t oid, uint32_t copy_nr)
+{
+	struct pl_first_draw draw = {.tgt_nr = pool_map_domain(map, 0)->tgt_nr};
+	uint64_t             key = first_shard_key(oid);
+
+	for (uint32_t r = 0; r < pool_map_rank_nr(map); r++)
+		draw.rank_nr += dom_usable_tgts(map, pool_map_domain(map, r), (struct placed){.sizes = PO_SIZE(copy_nr)}) > 0;
+	draw.rank_idx = jump_hash(mix_pair(key, 0), draw.rank_nr);
+	draw.tgt_idx = jump_hash(mix_pair(~key, 0), draw.tgt_nr);
+	return draw;
+}
+
+bool
+pl_first_draw_matches(const struct pl_first_draw *draw, daos_obj_id_t oid)
+{
+	uint64_t key = first_shard_key(oid);
+
+	return jump_hash(mix_pair(key, 0), draw->rank_nr) == draw->rank_idx &&
+	       jump_hash(mix_pair(~key, 0), draw->tgt_nr) == draw->tgt_idx;
 }
 
 const struct pl_shard *

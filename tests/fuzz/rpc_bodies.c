@@ -297,6 +297,9 @@ seeds_obj(const char *dir)
 	struct obj_map_out   map = {.runs = {2, recxs}, .next = 1000};
 
 	seed(dir, SVC_OBJ, OBJ_OPC_LEASE, false, &(struct obj_lease_in){.hdr = hdr, .step = OBJ_LEASE_KEEP, .serial = 3});
+	seed(dir, SVC_OBJ, OBJ_OPC_SURVEY, false, &(struct obj_survey_in){.hdr = hdr, .iods = rw.iods, .nr = 5, .ids = {2, rooms}});
+	seed(dir, SVC_OBJ, OBJ_OPC_SURVEY, true,
+	     &(struct obj_survey_out){.kds = {2, kds}, .keys = some("abcd"), .ends = {2, rooms}});
 	seed(dir, SVC_OBJ, OBJ_OPC_UPDATE, false, &rw);
 	rw.bulk = NULL;
 	seed(dir, SVC_OBJ, OBJ_OPC_FETCH, false, &rw);

@@ -124,7 +124,9 @@ def wait_for_holds(paths, spares):
         time.sleep(1 + (15 - len(spares)) / 2)  # between polls, each of which uses up a file
         paths.pop().unlink()
         with contextlib.suppress(OSError):
-            if os.pread(spares.pop(), 3, 0) == b'old':
+            spare = spares.pop()
+            os.fchmod(spare, 0o644)  # fails without a hold; a read may succeed, because the data is freed after unlink returns
+            if os.pread(spare, 3, 0) == b'old':
                 return
 
 

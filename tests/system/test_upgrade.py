@@ -101,6 +101,33 @@ def test_backups_between_releases():
         assert (c.mount() / 'file').stat().st_mode & 0o777 == 0o644
 
 
+def test_upgraded_layout_between_releases():
+    """Old engines serve the progressive layout. Old clients are refused with a message, and their check removes nothing."""
+    if 'OLD' not in os.environ:
+        pytest.skip('needs the programs of an earlier release')
+    with stored.new_cluster() as c:
+        new, c.env['PATH'] = {'PATH': c.env['PATH']}, f'{OLD}:{os.environ["PATH"]}'
+        c.up()
+        c.pool(size='100MB')
+        c.cont()
+        m = c.mount()
+        (m / 'old').write_text('text')
+        c.umount(m)
+        wait_until('the upgrade succeeds', lambda: c.daos('fs', 'upgrade', 'tank', 'home', env=new).rc == 0)
+        files = {'old': b'text', 'small': b'small', 'large': os.urandom(3 << 20)}
+        m = c.mount(env=new)
+        for name in 'small', 'large':
+            (m / name).write_bytes(files[name])
+        c.umount(m)
+        wait_until('the mount has closed the container', lambda: c.daos('fs', 'check', 'tank', 'home', env=new).rc == 0)
+        for nr, command in enumerate((('daos', 'fs', 'check', 'tank', 'home', '--flags', 'remove'), ('dfuse', m, 'tank', 'home'))):
+            log = c.dir / f'refusal{nr}.txt'
+            r = c.run(*command, env={'D_LOG_FILE': str(log)})
+            assert r.rc != 0 and 'layout version 1027; this library knows' in r.err + log.read_text(), r
+        m = c.mount(env=new)
+        assert {p.name: p.read_bytes() for p in m.iterdir()} == files
+
+
 def test_all_at_once():
     """For a release whose engines cannot work together with later ones."""
     with stored.new_cluster() as c:

@@ -163,7 +163,7 @@ fs_run_set(struct cli *cli)
 static int
 print_like(struct cli *cli, const dfs_obj_info_t *info, mode_t mode)
 {
-	char    oid[48], cls[16] = "UNKNOWN", dir_cls[16] = "UNKNOWN", file_cls[16] = "UNKNOWN";
+	char    oid[48], cls[16] = "UNKNOWN", dir_cls[16] = "UNKNOWN", file_cls[16] = "UNKNOWN", head_cls[MAX_OBJ_CLASS_NAME_LEN];
 	json_t *doc;
 	int     rc;
 
@@ -173,6 +173,9 @@ print_like(struct cli *cli, const dfs_obj_info_t *info, mode_t mode)
 	(void)daos_oclass_id2name(info->doi_file_oclass_id, file_cls);
 	if (!cli->json) {
 		printf("OID = %s\nObject Class = %s\n", oid, cls);
+		if (S_ISREG(mode) && daos_obj_id2class(info->doi_oid) != info->doi_oclass_id &&
+		    daos_oclass_id2name(daos_obj_id2class(info->doi_oid), head_cls) == 0)
+			printf("First Chunk Object Class = %s\n", head_cls);
 		if (S_ISDIR(mode))
 			printf("Directory Creation Object Class = %s\nFile Creation Object Class = %s\n", dir_cls, file_cls);
 		printf("%s Chunk Size = %llu\n", S_ISDIR(mode) ? "File Creation" : "Object",
@@ -231,6 +234,48 @@ fs_run_chmod(struct cli *cli)
 		rc = err != 0 ? daos_cli_errno(cli, "permissions of", t.path, err) : daos_cli_done(cli);
 	}
 	target_close(cli, &t);
+	return rc;
+}
+
+/* ---- the upgrade of the layout ---- */
+
+static int
+upgrade_report(struct cli *cli, int err)
+{
+	const struct daos_cli *s = cli->data;
+
+	if (err == ENOTSUP)
+		return cli_fail(cli, CLI_FAILED, -DER_NOTSUPPORTED,
+				"container %s was created with an object class or a hint for its files, which is used as named; "
+				"to keep small files in one place, copy them to a container that was created without one",
+				s->cont);
+	if (err != 0 && err != EALREADY)
+		return daos_cli_errno(cli, "upgrade of container", s->cont, err);
+	if (!cli->json)
+		printf("Container %s %s: new files keep their first chunk in one redundancy group\n", s->cont,
+		       err == 0 ? "is upgraded" : "was upgraded before");
+	return daos_cli_done(cli);
+}
+
+/** The exclusive handle ensures that no client of an earlier release has the file system mounted. */
+int
+fs_run_upgrade(struct cli *cli)
+{
+	struct daos_cli *s = cli->data;
+	dfs_t           *dfs;
+	int              err, rc = daos_cli_open(cli, WANT_POOL | WANT_CONT, DAOS_PC_RO, DAOS_COO_EX);
+
+	if (rc == CLI_OK) {
+		err = dfs_mount(s->poh, s->coh, O_RDWR | DFS_BALANCED, &dfs);
+		if (err == 0) {
+			err = dfs_begin_maintenance(dfs);
+			if (err == 0)
+				err = dfs_upgrade_layout(dfs);
+			(void)dfs_umount(dfs);
+		}
+		rc = upgrade_report(cli, err);
+	}
+	daos_cli_close(cli);
 	return rc;
 }
 

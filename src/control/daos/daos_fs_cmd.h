@@ -11,6 +11,7 @@ int fs_run_get(struct cli *cli);
 int fs_run_chmod(struct cli *cli);
 int fs_run_fix_sb(struct cli *cli);
 int fs_run_fix_root(struct cli *cli);
+int fs_run_upgrade(struct cli *cli);
 int fs_run_fix_entry(struct cli *cli);
 int fs_run_scan(struct cli *cli);
 int fs_run_check(struct cli *cli);

@@ -102,6 +102,8 @@ const struct cli_cmd daos_fs_cmds[] = {
 	{"check", NULL, "Find orphaned files and directories; the container must not be in use", CONT_ARGS, 0, 2, check_opts,
 	 .run = fs_run_check},
 	{"scan", NULL, "Count files and their sizes", CONT_ARGS, 0, 2, scan_opts, .run = fs_run_scan},
+	{"upgrade", NULL, "Keep new small files in one place; clients of earlier releases cannot mount the container afterwards",
+	 CONT_ARGS, 0, 2, cont_opts, .run = fs_run_upgrade},
 	{"fix-sb", NULL, "Rewrite the superblock", CONT_ARGS, 0, 2, sb_opts, .run = fs_run_fix_sb},
 	{"fix-root", NULL, "Relink the root directory", CONT_ARGS, 0, 2, cont_opts, .run = fs_run_fix_root},
 	{"fix-entry", NULL, "Correct the type or chunk size of an entry", CONT_ARGS, 0, 2, entry_opts, .run = fs_run_fix_entry},

@@ -46,7 +46,7 @@ struct file_write {
 static int
 file_write_begin(dfs_t *dfs, struct file_write *w, struct wb_file *file)
 {
-	int rc = daos_array_open_with_attr(dfs->coh, file->oid, DAOS_TX_NONE, DAOS_OO_RW, 1, file->chunk_size, &w->oh, NULL);
+	int rc = dfs_array_open(dfs, file->oid, DAOS_OO_RW, file->chunk_size, &w->oh);
 
 	if (rc != 0)
 		return rc;

@@ -331,6 +331,13 @@ dc_obj_open_task(tse_task_t *task)
 	return op_end(task, -DER_NOMEM);
 }
 
+/** Only progressive arrays call this. They are tested against engines, in tests/unit/dfs/dfs_progressive_test.c. */
+int
+dc_obj_open(struct client *cl, const daos_obj_open_t *args)
+{
+	return -DER_NOSYS;
+}
+
 int
 dc_obj_close_task(tse_task_t *task)
 {

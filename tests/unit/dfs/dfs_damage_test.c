@@ -5,6 +5,7 @@
  */
 #include "testcluster.h"
 
+#include <daos/dfs_lib_int.h>
 #include <daos_damage.h>
 #include <daos_fs.h>
 #include <errno.h>
@@ -271,6 +272,77 @@ test_list_agrees_with_reads(void **state)
 	assert_true(all_row_nr > DIR_NR * FILE_NR);
 }
 
+static bool
+file_is_readable(dfs_t *fs, dfs_obj_t *file, uint32_t nr)
+{
+	static char data[FILE_NR * CHUNK_BYTES];
+	daos_size_t bytes;
+	struct stat st;
+	d_iov_t     iov;
+
+	d_iov_set(&iov, data, MAX_OF(size_of_file(nr), 1u));
+	return dfs_read(fs, file, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, 0, &bytes, NULL) == 0 &&
+	       dfs_stat_data(fs, file, &st) == 0;
+}
+
+static void
+progressive_files_create(daos_handle_t *ret_coh, dfs_t **ret_fs, dfs_obj_t *ret_files[2 * FILE_NR])
+{
+	static char data[FILE_NR * CHUNK_BYTES];
+	dfs_attr_t  attr = {.da_chunk_size = CHUNK_BYTES, .da_dir_oclass_id = OC_SX, .da_props = tc_props("rd_fac:0")};
+	d_iov_t     iov;
+	char        name[16];
+
+	assert_int_equal(dfs_cont_create_with_label(world.poh, "progressive", &attr, NULL, ret_coh, ret_fs), 0);
+	daos_prop_free(attr.da_props);
+	assert_int_equal(dfs_upgrade_layout(*ret_fs), 0);
+	for (uint32_t f = 0; f < 2 * FILE_NR; f++) {
+		snprintf(name, sizeof(name), "f%u", f);
+		assert_int_equal(dfs_open(*ret_fs, NULL, name, S_IFREG | 0644, O_RDWR | O_CREAT, 0, 0, NULL, &ret_files[f]), 0);
+		d_iov_set(&iov, data, size_of_file(f % FILE_NR));
+		assert_int_equal(dfs_write(*ret_fs, ret_files[f], &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, 0, NULL), 0);
+	}
+}
+
+/** A progressive file whose name can be read is listed exactly if reading it or asking for its size fails. */
+static void
+test_progressive_files_are_listed(void **state)
+{
+	static struct rows rows;
+	dfs_obj_t         *files[2 * FILE_NR], *found;
+	daos_handle_t      coh;
+	dfs_t             *fs;
+	uint32_t           counts[2] = {0}; /* of files that are not readable, and that are */
+	char               path[16];
+
+	progressive_files_create(&coh, &fs, files);
+	for (d_rank_t rank = 0; rank < RANK_NR; rank++) {
+		rows.nr = 0;
+		map_change(POOL_MAP_EXCLUDE, rank);
+		assert_int_equal(dfs_list_damaged(world.poh, coh, row_keep, &rows), 0);
+		for (uint32_t f = 0; f < 2 * FILE_NR; f++) {
+			const struct dfs_damage *row;
+
+			snprintf(path, sizeof(path), "/f%u", f);
+			if (dfs_lookup_rel(fs, NULL, path + 1, O_RDONLY, &found, NULL, NULL) != 0)
+				continue;
+			row = row_find(&rows, path, DFS_DAMAGE_FILE) ?: row_find(&rows, path, DFS_DAMAGE_FILE_SIZE);
+			assert_int_equal(row == NULL, file_is_readable(fs, found, f % FILE_NR));
+			assert_true(row == NULL || row->dd_size == DFS_DAMAGE_SIZE_UNKNOWN ||
+				    row->dd_size == size_of_file(f % FILE_NR));
+			counts[row == NULL]++;
+			assert_int_equal(dfs_release(found), 0);
+		}
+		map_change(POOL_MAP_REINTEGRATE, rank);
+		wait_for_resync();
+	}
+	assert_true(counts[0] > 0 && counts[1] > 0);
+	for (uint32_t f = 0; f < 2 * FILE_NR; f++)
+		assert_int_equal(dfs_release(files[f]), 0);
+	assert_int_equal(dfs_umount(fs), 0);
+	assert_int_equal(daos_cont_close(coh, NULL), 0);
+}
+
 static int
 row_refuse(const struct dfs_damage *damage, void *arg)
 {
@@ -299,6 +371,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_list_agrees_with_reads),
+		cmocka_unit_test(test_progressive_files_are_listed),
 		cmocka_unit_test(test_errors_end_the_list),
 	};
 

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** Files of the progressive layout (docs/internals/small-files.md): which files get it, and where their heads are placed. */
+#pragma once
+
+#include <daos_fs.h>
+#include "base/util.h"
+
+/** Opens the array of a file of either layout. Sends no request. Returns a DER. */
+int dfs_array_open(dfs_t *dfs, daos_obj_id_t oid, unsigned int mode, daos_size_t chunk_size, daos_handle_t *ret_oh) MUST_CHECK;
+
+/**
+ * Chooses the ID of a new regular file, and with it the layout.
+ * @param name  NULL: the file has no name yet
+ * @param cid   the class that the caller has named, or OC_UNKNOWN
+ */
+int dfs_file_oid_new(dfs_t *dfs, const dfs_obj_t *dir, const char *name, daos_oclass_id_t cid, daos_obj_id_t *ret_oid) MUST_CHECK;
+/** Notes that this mount creates directory @oid, so that the heads of its first files are placed next to it. */
+void dfs_dir_note_new(dfs_t *dfs, daos_obj_id_t oid);
+/** Punches the head of a file, and its tail if the file is spread. */
+int dfs_head_destroy(dfs_t *dfs, daos_obj_id_t head) MUST_CHECK;
