@@ -38,6 +38,8 @@ struct dc_cont {
 	daos_epoch_t         dc_snap;   /**< 0, or what all reads through this handle see: it changes nothing */
 	bool                 dc_shared; /**< another process opened it: closing ends only this handle */
 	_Atomic uint32_t dc_obj_nr; /**< open objects, kept by the object client; for messages */
+
+	_Atomic(struct dc_read_watch *) dc_read_watch; /**< NULL: the handle has no read leases (obj_client_read_lease.h) */
 };
 
 /** The container behind a handle, with a reference for the caller; NULL: no such handle. */

@@ -167,6 +167,8 @@ int dfs_obj_changed_at(dfs_obj_t *obj, daos_epoch_t *ret_epoch, struct timespec 
 daos_epoch_t dfs_obj_seen_at(dfs_obj_t *obj);
 /** A directory was opened again, as @fresh: what is made in it gets the class and chunk size it has now. */
 void dfs_obj_learn(dfs_obj_t *obj, const dfs_obj_t *fresh);
+/** Finds the object that has the entry of @obj, as far as is known. False: the last call found the entry somewhere else. */
+bool dfs_obj_entry_oid(const dfs_obj_t *obj, daos_obj_id_t *ret_oid) MUST_CHECK;
 /** The name it was found by, borrowed, and the directory that has it. */
 const char *dfs_obj_where(const dfs_obj_t *obj, daos_obj_id_t *ret_parent);
 
@@ -212,6 +214,17 @@ int dfs_leases_start(dfs_t *dfs, dfs_spawn_t spawn) MUST_CHECK;
 typedef void (*dfs_lease_cb_t)(void *arg, ino_t dir, bool begins);
 /** Before the first lease. */
 void dfs_leases_watch(dfs_t *dfs, dfs_lease_cb_t cb, void *arg);
+/** For a caller that keeps answers of the write-back cache. Other clients can change those without a recall once the lease ends. */
+struct dfs_lease_end_ops {
+	/** The lease of @dir is ending. The cache may still answer until @answers_until_ns. Must not wait or call libdfs. */
+	void (*on_dir)(void *arg, daos_obj_id_t dir, uint64_t answers_until_ns);
+	/** Follows on_dir() for all directories of the lease, before the lease is returned. May wait, but not for libdfs. */
+	void (*flush)(void *arg);
+};
+/** Before the first lease. */
+void dfs_leases_watch_ends(dfs_t *dfs, const struct dfs_lease_end_ops *ops, void *arg);
+/** Does the write-back cache have all attributes of @obj? */
+bool dfs_obj_is_cached(dfs_obj_t *obj);
 /** All is sent and given back, and what was spawned ends. Wait for that before the unmount. */
 void dfs_leases_stop(dfs_t *dfs);
 /** A directory is about to be changed: ask for its lease, unless that is known to be of no use. */

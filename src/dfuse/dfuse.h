@@ -42,11 +42,15 @@
 #include "dfuse/dfuse_interrupt.h"
 #include "dfuse/dfuse_itable.h"
 #include "dfuse/dfuse_missing.h"
+#include "dfuse/readlease/readlease.h"
+#include "dfuse/readlease/readlease_watchdog.h"
 #include "ult/ult.h"
 
 #define DFUSE_IO_BYTES (1u << 20) /* largest read or write of a request */
 #define DFUSE_MESSAGE_BYTES (DFUSE_IO_BYTES + 4096)
 #define DFUSE_MOUNT_TYPE    "fuse.daos" /* in /proc/mounts */
+#define DFUSE_SELF_DIR        ".dfuse.self" /* in the root; only the helper of dfuse_tell.c can look it up */
+#define DFUSE_FOREVER_TIMEOUT 1e9           /* in seconds, for a reply that the kernel caches until it is told otherwise */
 
 struct dfuse_pool {
 	struct dfuse_pool *next;
@@ -70,6 +74,8 @@ struct dfuse_cont {
 	bool                 wb_cache;
 	bool                 read_only; /* by the command line, or since the user may not write */
 	bool                 exported;  /* it is the root of a mount with --export */
+
+	struct readlease *readlease; /* NULL: it has no read leases, and caches for the times in `caching' */
 
 	_Atomic bool     quota_untold;  /* a ULT is going to tell the accounts */
 	_Atomic uint64_t quota_warn_ns; /* no further warning until then */
@@ -141,6 +147,10 @@ struct dfuse {
 
 	struct dfuse_restart *restart; /* NULL: the mount has no supervisor */
 
+	struct readlease_watchdog watchdog;
+	_Atomic uint64_t          ticket_nr;        /* the last ticket of readlease_ticket() */
+	bool                      can_expire_names; /* the kernel has FUSE_EXPIRE_ONLY */
+
 	_Atomic uint32_t changing_nr; /* requests in flight that give a file a new time */
 	int              clock_fd;    /* dfuse_clock.c; -1: none */
 
@@ -206,6 +216,9 @@ struct dfuse_inode {
 	uint64_t links_unsure_ns; /* until then the kernel may have cached a hard link to it that another client has replaced */
 
 	struct dfuse_hold hold;
+
+	struct readlease_inode readlease;
+	_Atomic bool           pages_doubted; /* with read leases: a change of this mount may hide one by another client */
 
 	_Atomic bool     lost_name;     /* another client has renamed it, and the kernel may still have the old name */
 	_Atomic uint64_t miss_check_ns; /* of a directory: when a missing name last made us check that it still exists */
@@ -364,9 +377,12 @@ MAY_YIELD void dfuse_op_fsync(fuse_req_t req, fuse_ino_t ino, int data_only, str
 
 /** The root of the mount. */
 MAY_YIELD int dfuse_root_make(struct dfuse *d, struct dfuse_pool *pool, struct dfuse_cont *cont) MUST_CHECK;
-/** The inode of what @obj opened, with a reference; takes @obj. */
+/** The inode of what @obj opened, with a reference; takes @obj. @param ticket  from before @st was read (readlease.h), or 0 */
 MAY_YIELD int dfuse_inode_get(struct dfuse *d, struct dfuse_inode *parent, const char *name, dfs_obj_t *obj,
-		     const struct stat *st, struct dfuse_inode **ret_inode) MUST_CHECK;
+			      const struct stat *st, uint64_t ticket, struct dfuse_inode **ret_inode) MUST_CHECK;
+/** The same for a file that was just created, by a request that took @ticket before. */
+MAY_YIELD int dfuse_inode_get_new(struct dfuse *d, struct dfuse_inode *parent, const char *name, dfs_obj_t *obj,
+				  const struct stat *st, uint64_t ticket, struct dfuse_inode **ret_inode) MUST_CHECK;
 /** A directory of containers. */
 int  dfuse_inode_get_pool(struct dfuse *d, struct dfuse_pool *pool, struct dfuse_inode **ret_inode) MUST_CHECK;
 /** A directory of containers, or with @snaps_of of snapshots. @param what  unique to it */
@@ -394,8 +410,8 @@ ino_t dfuse_inode_number(const struct dfuse_cont *cont, ino_t ino);
 void dfuse_inode_known(struct dfuse_inode *inode, struct stat *ret_st);
 /** That is where it is now. With the lock held for writing. */
 void dfuse_inode_rename(struct dfuse_inode *inode, const struct dfuse_inode *dir, const char *name);
-/** They were asked for just now. With the lock held for writing. */
-void dfuse_inode_learn(struct dfuse_inode *inode, const struct stat *st);
+/** They were asked for just now, after @ticket was taken. With the lock held for writing. */
+void dfuse_inode_learn(struct dfuse_inode *inode, const struct stat *st, uint64_t ticket);
 /** Ask for them now. With the lock held for writing. ENOENT: the name is gone, or another file's */
 int dfuse_inode_ask(struct dfuse_inode *inode) MUST_CHECK;
 /** Does the kernel hold data older than what was seen? With the lock held. */
@@ -406,7 +422,7 @@ bool dfuse_inode_is_other(const struct dfuse *d, const struct dfuse_inode *inode
 void dfuse_entry_fill(const struct dfuse_inode *inode, const struct stat *st,
 		      struct fuse_entry_param *ret_entry);
 double dfuse_timeout(uint32_t sec);
-/** How long the kernel may cache the attributes of @inode, in seconds. */
+/** How long the kernel may cache the attributes of @inode, in seconds. With read leases, readlease_attr_timeout() says that. */
 double dfuse_attr_timeout(const struct dfuse_inode *inode);
 /** Look a name up. @ret_st as told to the kernel. */
 MAY_YIELD int dfuse_lookup(struct dfuse *d, struct dfuse_inode *parent, const char *name,
@@ -415,6 +431,10 @@ struct dfs_listed;
 /** The same with what the request that is being served has listed of the name, or with NULL. */
 MAY_YIELD int dfuse_lookup_listed(struct dfuse *d, struct dfuse_inode *parent, const char *name, const struct dfs_listed *listed,
 				  struct dfuse_inode **ret_inode, struct stat *ret_st) MUST_CHECK;
+
+/** The same without a request, from what read leases cover. EAGAIN: dfuse_lookup() is needed */
+MAY_YIELD int dfuse_lookup_leased(struct dfuse *d, struct dfuse_inode *parent, const char *name, struct dfuse_inode **ret_inode,
+				  struct stat *ret_st) MUST_CHECK;
 
 /* ---- link counts of directories: dfuse_subdirs.c ---- */
 
@@ -465,6 +485,10 @@ void dfuse_pages_looked_up(struct dfuse *d, pid_t pid, const char *name, const s
  * @param may_wait  for a moment, so that who asked gets them at once
  */
 MAY_YIELD void dfuse_pages_look(struct dfuse *d, struct dfuse_inode *inode, bool may_wait);
+/** With read leases, in place of dfuse_pages_look(). It waits, because the kernel does not ask again once it has an answer. */
+MAY_YIELD void dfuse_pages_sync(struct dfuse *d, struct dfuse_inode *inode);
+/** False if the file is open here, and the kernel may have outdated pages of it. An open checks the pages of other files. */
+MAY_YIELD bool dfuse_pages_are_current(struct dfuse_inode *inode);
 /** @bytes were written past the kernel's pages, at @at where the kernel asked for @asked. */
 MAY_YIELD void dfuse_pages_passed(struct dfuse *d, struct dfuse_inode *inode, off_t asked, off_t at, size_t bytes);
 /** A program closes a file. If writes bypassed the page cache, the kernel learns their time now. */

@@ -170,6 +170,8 @@ mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t e
 		a->devices = true;
 	} else if (is_word(opt, len, "supervise")) {
 		a->supervised = true;
+	} else if (is_word(opt, len, "read_leases")) {
+		a->read_leases = true;
 	} else if (is_word(opt, len, "allow_suid")) {
 		a->suid = true;
 	} else if (is_word(opt, len, "nosymfollow")) {
@@ -348,6 +350,8 @@ check(struct dfuse_args *a, char *err, size_t err_bytes)
 	else if (a->on_descriptor && (a->suid || a->devices || a->no_symfollow || strstr(a->fuse_opts, ",noexec") != NULL))
 		snprintf(err, err_bytes, "%s is mounted already, so its mounter must set suid, devices, noexec and nosymfollow",
 			 a->mountpoint);
+	else if (a->read_leases && (!a->caching || a->exported || a->on_descriptor))
+		snprintf(err, err_bytes, "read_leases cannot be used together with --disable-caching, --export or /dev/fd/N");
 	else if (a->path[0] != '\0' && a->pool[0] != '\0')
 		snprintf(err, err_bytes, "--path cannot be used together with a pool");
 	else
@@ -368,6 +372,9 @@ static void
 features_derive(struct dfuse_args *a)
 {
 	a->wb_cache &= a->caching && !a->exported && !a->on_descriptor;
+	if (a->snap[0] != '\0' || a->snap_epoch != 0)
+		a->wb_cache = false;    /* with write-back the kernel asks for the attributes of a file after each close */
+	a->wb_cache &= !a->read_leases; /* with write-back, read(2) does not ask again after the attributes were dropped */
 	a->leases = a->caching && !a->exported && !a->on_descriptor && strstr(a->fuse_opts, "sync") == NULL; /* also dirsync */
 	a->leases &= !a->supervised;                         /* a crash would lose what the daemon has acknowledged */
 	a->no_io_uring |= a->on_descriptor || a->supervised; /* the kernel does not repeat the requests of a ring */
@@ -429,7 +436,7 @@ dfuse_args_usage(const char *program)
 	       "      --enable-local-flock   enforce file locks only within this mount, which is faster\n"
 	       "      --lock-timeout=SEC     how long file locks stay after this mount has crashed (default: 30)\n"
 	       "      --export               make file handles persistent, for NFS; disables write-back caching\n"
-	       "      --supervise            restart the daemon after a crash, while programs go on; disables leases\n"
+	       "      --supervise            restart the daemon after a crash, while programs go on; disables write leases\n"
 	       "      --upgrade              replace the daemon of a supervised mount with the installed dfuse\n"
 	       "      --enable-caching       cache attributes, names and data (default)\n"
 	       "      --disable-caching      disable all caching\n"
@@ -440,6 +447,7 @@ dfuse_args_usage(const char *program)
 	       "  -e, --eq-count=N           accepted for compatibility; has no effect\n"
 	       "  -o, --options=LIST         options as for mount(8): pool=P, container=C, ro, multi_user, ...\n"
 	       "                             dirsync makes each change of a name durable without an fsync\n"
+	       "                             read_leases caches until another client changes something\n"
 	       "  -v, --version              print the version\n"
 	       "  -h, --help                 print this help\n",
 	       program, program);

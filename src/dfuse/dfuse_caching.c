@@ -24,6 +24,17 @@ dfuse_caching_default(struct dfuse_caching *c)
 				    .data_sec       = 600};
 }
 
+void
+dfuse_caching_forever(struct dfuse_caching *c)
+{
+	*c = (struct dfuse_caching){.given = true,
+				    .is_forever = true,
+				    .attr_sec = DFUSE_FOREVER_SEC,
+				    .dentry_sec = DFUSE_FOREVER_SEC,
+				    .dentry_dir_sec = DFUSE_FOREVER_SEC,
+				    .data_sec = DFUSE_FOREVER_SEC};
+}
+
 int
 dfuse_time_parse(const char *text, size_t len, uint32_t *ret_sec)
 {

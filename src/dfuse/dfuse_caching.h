@@ -9,6 +9,7 @@
 
 struct dfuse_caching {
 	bool     given; /**< by attributes: else a file that is opened is compared with the store */
+	bool     is_forever; /**< the kernel also keeps listings and missing names */
 	uint32_t attr_sec;
 	uint32_t dentry_sec;
 	uint32_t dentry_dir_sec;
@@ -23,6 +24,8 @@ struct dfuse_caching {
 extern const char *const dfuse_caching_attrs[DFUSE_CACHING_ATTR_NR];
 
 void dfuse_caching_default(struct dfuse_caching *c);
+/** For a snapshot, which never changes. */
+void dfuse_caching_forever(struct dfuse_caching *c);
 /** From attributes: @values[i] of @lens[i] bytes, 0: not set. If any is set, others are 0 or off. */
 void dfuse_caching_set(struct dfuse_caching *c, const char *const values[DFUSE_CACHING_ATTR_NR],
 		       const size_t lens[DFUSE_CACHING_ATTR_NR]);

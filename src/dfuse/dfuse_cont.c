@@ -97,6 +97,7 @@ dfuse_pool_get(struct dfuse *d, const char *name, struct dfuse_pool **ret_pool)
 static void
 cont_free(struct dfuse_cont *cont)
 {
+	readlease_fini(cont);
 	if (cont->dfs != NULL)
 		(void)dfs_umount(cont->dfs);
 	if (daos_handle_is_valid(cont->coh))
@@ -122,7 +123,8 @@ cont_mount(struct dfuse *d, struct dfuse_pool *pool, struct dfuse_cont *cont)
 	if (d->args.caching)
 		dfuse_caching_load(&cont->caching, cont->coh);
 	cont->wb_cache = d->args.wb_cache && (cont->caching.data_sec > 0 || cont->caching.data_open);
-	return dfuse_leases_init(d, cont);
+	rc = dfuse_leases_init(d, cont);
+	return rc != 0 ? rc : readlease_init(d, cont);
 }
 
 static int

@@ -30,6 +30,7 @@ struct dir_handle {
 	bool            end;
 	int                      flags; /* of open() */
 	d_list_t                 link;  /* in dfuse.dirs */
+	uint64_t                 ticket; /* for read leases, from before the first name was read */
 };
 
 static void
@@ -133,6 +134,58 @@ name_compare(const void *a, const void *b)
 	return strcmp(x->text, y->text);
 }
 
+/* ---- listings that a read lease covers: the names without "." and "..", one after the other ---- */
+
+static size_t
+packed_bytes(const struct dir_name *name)
+{
+	return (sizeof(*name) + strlen(name->text) + _Alignof(struct dir_name)) & ~(_Alignof(struct dir_name) - 1);
+}
+
+/** The handle has all names. */
+static void
+listing_store(const struct dir_handle *h, struct dfuse_inode *dir)
+{
+	size_t bytes = 0;
+	char  *data;
+
+	for (size_t i = DOTS_NR; i < h->nr; i++)
+		bytes += packed_bytes(h->names[i]);
+	data = calloc(1, bytes + 1);
+	if (data == NULL)
+		return;
+	for (size_t i = DOTS_NR, at = 0; i < h->nr; at += packed_bytes(h->names[i++]))
+		memcpy(data + at, h->names[i], sizeof(struct dir_name) + strlen(h->names[i]->text));
+	readlease_listing_store(dir, h->ticket, data, bytes);
+}
+
+/** Fills an empty handle with all names, if there is a listing. Otherwise the handle stays empty. */
+static MAY_YIELD void
+listing_load(struct dir_handle *h, struct dfuse_inode *dir)
+{
+	size_t bytes = 0;
+	char  *data = readlease_listing_copy(dir, &bytes);
+	int    rc = data == NULL ? ENOENT : add_dots(h, dir);
+
+	for (size_t at = 0; rc == 0 && at < bytes;) {
+		const struct dir_name *name = (const void *)(data + at);
+
+		rc = handle_add(h, name->text, name->type, 0);
+		if (rc == 0)
+			h->names[h->nr - 1]->ino = name->ino;
+		at += packed_bytes(name);
+	}
+	free(data);
+	if (rc != 0) {
+		handle_reset(h);
+		return;
+	}
+	h->from = 0;
+	h->end = true;
+}
+
+/* ---- reading names ---- */
+
 /** Adds the next names. After an error the handle is empty, so that the next call lists the directory again. */
 static MAY_YIELD int
 handle_read(struct dir_handle *h, struct dfuse_inode *inode)
@@ -153,6 +206,8 @@ handle_read(struct dir_handle *h, struct dfuse_inode *inode)
 		handle_reset(h);
 	else if (h->nr > first)
 		qsort(h->names + first, h->nr - first, sizeof(struct dir_name *), name_compare);
+	if (rc == 0 && h->end && h->from == 0 && h->ticket != 0)
+		listing_store(h, inode);
 	return rc;
 }
 
@@ -204,6 +259,8 @@ handle_seek(struct dir_handle *h, struct dfuse_inode *inode, off_t off, bool is_
 		handle_reset(h);
 		h->from = off;
 		h->is_ordered = h->obj != NULL && dfs_anchor_at(h->obj, (uint64_t)MAX_OF(off - DOTS_NR, 0), &h->anchor);
+		h->ticket = readlease_ticket(inode->cont);
+		listing_load(h, inode);
 	}
 	while (rc == 0 && !h->end && (h->nr == 0 || h->names[h->nr - 1]->offset < off))
 		rc = handle_read(h, inode);
@@ -276,6 +333,7 @@ dfuse_op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 
 	if (rc == 0)
 		rc = dfuse_dir_handle_open(d, inode, fi->flags, &fi->fh);
+	fi->cache_readdir = fi->keep_cache = inode->cont != NULL && inode->cont->caching.is_forever;
 	if (rc != 0)
 		dfuse_reply_err(req, rc);
 	else if (fuse_reply_open(req, fi) != 0)
@@ -315,6 +373,8 @@ struct plus_batch {
 	struct plus_name   *names;
 	size_t              nr, next;
 	struct dfs_listing *page; /* NULL: each name is looked up */
+	uint64_t            ticket;
+	bool                asks; /* names that no read lease covers are looked up too */
 };
 
 static const struct dfs_listed *
@@ -335,7 +395,9 @@ plus_lookup(void *arg)
 		struct plus_name *n = &b->names[b->next++];
 		const char       *text = n->name->text;
 
-		if (!is_dots(text) && dfuse_lookup_listed(b->d, b->dir, text, page_find(b->page, text), &n->inode, &n->st) != 0)
+		if (n->inode != NULL || is_dots(text))
+			continue;
+		if (dfuse_lookup_listed(b->d, b->dir, text, page_find(b->page, text), &n->inode, &n->st) != 0)
 			n->inode = NULL;
 	}
 }
@@ -352,6 +414,18 @@ plus_lookup_all(struct plus_batch *b)
 	plus_lookup(b);
 	while (nr > 0)
 		ult_join(ults[--nr]);
+}
+
+/** Takes what read leases cover. Returns true if other names are left. */
+static MAY_YIELD bool
+plus_lookup_leased(struct plus_batch *b)
+{
+	bool has_others = false;
+
+	for (struct plus_name *n = b->names; n < b->names + b->nr; n++)
+		if (!is_dots(n->name->text) && dfuse_lookup_leased(b->d, b->dir, n->name->text, &n->inode, &n->st) != 0)
+			has_others = true;
+	return has_others;
 }
 
 /** As many names from @idx on as fit into @room. The handle's names stay where they are while its lock is held. */
@@ -373,13 +447,16 @@ fill_plus(fuse_req_t req, const struct dir_handle *h, size_t idx, char *buf, siz
 	size_t used = 0;
 
 	plus_collect(req, h, idx, size, b);
-	plus_lookup_all(b);
+	if (plus_lookup_leased(b) && b->asks)
+		plus_lookup_all(b);
 	for (size_t i = 0; i < b->nr; i++) {
 		struct plus_name       *n = &b->names[i];
 		struct fuse_entry_param entry = {.attr = {.st_ino = n->name->ino, .st_mode = n->name->type}};
 
-		if (n->inode != NULL)
+		if (n->inode != NULL) {
 			dfuse_entry_fill(n->inode, &n->st, &entry);
+			readlease_entry_cache(&(struct readlease_reply){b->dir, n->name->text, b->ticket}, n->inode, &entry);
+		}
 		used += fuse_add_direntry_plus(req, buf + used, size - used, n->name->text, &entry, offset_after(h, idx + i));
 	}
 	return used;
@@ -421,9 +498,16 @@ read_dir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_fil
 	int                 rc    = ENOMEM;
 
 	dfuse_inode_accessed(b.d, inode, h->flags);
+	b.ticket = readlease_ticket(inode->cont);
+	/* With read leases the kernel always wants attributes. This is the rule by which it would otherwise choose. */
+	b.asks = readlease_dir_was_searched(inode) || off == 0 || b.ticket == 0;
 	if (buf != NULL && (b.names != NULL || !plus)) {
 		ult_mutex_lock(&h->lock);
-		if (plus) /* one more for the record of the directory, and one to learn whether the listing ends */
+		/*
+		 * The engines grant no read leases for the sizes in a page. The page has one more name for the record of the
+		 * directory, and one to learn whether the listing ends.
+		 */
+		if (plus && b.ticket == 0)
 			b.page = handle_read_page(h, inode, off, (uint32_t)MIN_OF(size / PLUS_BYTES_MIN, (size_t)PLUS_NR_MAX) + 2);
 		rc = handle_seek(h, inode, off, b.page != NULL, &idx);
 		if (rc == 0)

@@ -68,7 +68,7 @@ dfuse_export_lookup(struct dfuse *d, fuse_ino_t node, bool above, struct dfuse_i
 		(void)dfs_release(obj);
 		return rc == ENOENT ? ESTALE : rc;
 	}
-	rc = dfuse_inode_get(d, d->root, NULL, obj, ret_st, ret_inode);
+	rc = dfuse_inode_get(d, d->root, NULL, obj, ret_st, 0, ret_inode);
 	if (rc == 0) {
 		ult_rwlock_wrlock(&(*ret_inode)->lock);
 		dfuse_inode_known(*ret_inode, ret_st);

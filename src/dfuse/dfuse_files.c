@@ -99,8 +99,9 @@ dfuse_op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 }
 
 static MAY_YIELD void
-reply_create(fuse_req_t req, struct dfuse *d, struct dfuse_inode *inode, struct fuse_file_info *fi)
+reply_create(fuse_req_t req, const struct readlease_reply *how, struct dfuse_inode *inode, struct fuse_file_info *fi)
 {
+	struct dfuse           *d = dfuse_of(req);
 	struct fuse_entry_param entry;
 	int                     rc;
 
@@ -114,6 +115,8 @@ reply_create(fuse_req_t req, struct dfuse *d, struct dfuse_inode *inode, struct 
 		return;
 	}
 	dfuse_entry_fill(inode, &inode->st, &entry);
+	if (!inode->is_tmpfile)
+		readlease_entry_cache(how, inode, &entry);
 	if (fuse_reply_create(req, &entry, fi) != 0) {
 		dfuse_inode_close(d, inode, fi->fh);
 		dfuse_inode_put(d, inode, 1);
@@ -146,6 +149,7 @@ dfuse_op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode
 {
 	struct dfuse       *d   = dfuse_of(req);
 	struct dfuse_inode *dir = dfuse_inode_of(d, parent), *inode;
+	uint64_t            ticket = readlease_ticket(dir->cont);
 	struct stat         st;
 	dfs_obj_t          *obj;
 	int                 rc;
@@ -161,12 +165,12 @@ dfuse_op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode
 		dfuse_new_owner(req, dir, &mode, &st);
 		rc = create_file(d, dir, name, mode, fuse_req_ctx(req)->umask, fi->flags & (O_EXCL | O_TRUNC), &obj, &st);
 		if (rc == 0)
-			rc = dfuse_inode_get(d, dir, name, obj, &st, &inode);
+			rc = dfuse_inode_get_new(d, dir, name, obj, &st, ticket, &inode);
 	}
 	if (rc != 0)
 		dfuse_reply_err(req, rc);
 	else
-		reply_create(req, d, inode, fi);
+		reply_create(req, &(struct readlease_reply){dir, name, ticket, .is_new = true}, inode, fi);
 }
 
 MAY_YIELD void

@@ -55,17 +55,16 @@ call_ustat(uint32_t device)
 #endif
 }
 
-/** Otherwise ps(1) and pgrep(1) would show two daemons for the mount point. */
-static void
-helper_rename(char **argv)
+void
+dfuse_helper_rename(char **argv, const char *name)
 {
 	char *end = argv[0];
 
 	for (char **arg = argv; *arg == end; arg++)
 		end += strlen(*arg) + 1;
 	memset(argv[0], 0, (size_t)(end - argv[0]));
-	snprintf(argv[0], (size_t)(end - argv[0]), HELPER_NAME);
-	(void)prctl(PR_SET_NAME, HELPER_NAME);
+	snprintf(argv[0], (size_t)(end - argv[0]), "%s", name);
+	(void)prctl(PR_SET_NAME, name);
 }
 
 /** Sends one byte if ustat(2) works. Then calls it for each device number that it receives, until dfuse closes the socket. */
@@ -77,7 +76,7 @@ helper_main(int fd, char **argv)
 
 	sigfillset(&all);
 	sigprocmask(SIG_BLOCK, &all, NULL); /* a service manager signals all processes of the unit */
-	helper_rename(argv);
+	dfuse_helper_rename(argv, HELPER_NAME);
 	if (dup2(fd, STDIN_FILENO) < 0 || chdir("/") != 0 || call_ustat(0) != EINVAL)
 		return;
 	closefrom(STDIN_FILENO + 1);

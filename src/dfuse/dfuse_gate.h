@@ -25,6 +25,8 @@ struct dfuse_gate {
 	uint64_t              begun_nr;  /**< such requests so far */
 };
 
+/** Gives a forked helper its own @name. Otherwise ps(1) and pgrep(1) would show two daemons for the mount point. */
+void dfuse_helper_rename(char **argv, const char *name);
 /** Forks the helper; call it before any thread or network exists. The helper overwrites its copy of @argv with its own name. */
 void dfuse_gate_fork(struct dfuse_gate *gate, char **argv);
 /** Ends the helper, after the session with the kernel has ended. */

@@ -47,11 +47,22 @@ dfuse_timeout(uint32_t sec)
 	return sec;
 }
 
+/** The root of a snapshot keeps the times of its container, so that programs notice a destroyed snapshot or a dead mount. */
+static const struct dfuse_caching *
+kernel_caching(const struct dfuse_inode *inode)
+{
+	const struct dfuse_cont *cont = inode->cont;
+
+	return cont->live != NULL && dfs_oid2ino(inode->ie.oid) == 1 ? &cont->live->caching : &cont->caching;
+}
+
 double
 dfuse_attr_timeout(const struct dfuse_inode *inode)
 {
+	if (inode->cont == NULL || inode->cont->readlease != NULL)
+		return 0;
 	/* with an error to report, the next write(2) has to ask: dfuse_writeback.c */
-	return inode->cont == NULL || inode->wb_error != 0 ? 0 : dfuse_timeout(inode->cont->caching.attr_sec);
+	return inode->wb_error != 0 ? 0 : dfuse_timeout(kernel_caching(inode)->attr_sec);
 }
 
 /* ---- making and freeing ---- */
@@ -66,6 +77,7 @@ inode_alloc(const void *space, daos_obj_id_t oid)
 	dfuse_ientry_init(&inode->ie, space, oid);
 	ult_rwlock_init(&inode->lock);
 	dfuse_missing_init(&inode->missing);
+	readlease_inode_init(inode);
 	return inode;
 }
 
@@ -74,6 +86,7 @@ inode_free(struct dfuse_inode *inode)
 {
 	int rc;
 
+	readlease_inode_fini(inode);
 	if (inode->gone_set) {
 		rc = dfs_gone_destroy(inode->cont->dfs, &inode->gone);
 		if (rc != 0)
@@ -173,13 +186,13 @@ dfuse_inode_get_pool(struct dfuse *d, struct dfuse_pool *pool, struct dfuse_inod
 MAY_YIELD int
 dfuse_inode_get_cont(struct dfuse *d, struct dfuse_cont *cont, struct dfuse_inode **ret_inode)
 {
+	uint64_t    ticket = readlease_ticket(cont);
 	struct stat st;
 	dfs_obj_t  *obj;
 	int         rc;
 
 	rc = dfs_lookup(cont->dfs, "/", cont->read_only ? O_RDONLY : O_RDWR, &obj, NULL, &st);
-	return rc == 0 ? dfuse_inode_get(d, &(struct dfuse_inode){.cont = cont}, NULL, obj, &st, ret_inode)
-		       : rc;
+	return rc == 0 ? dfuse_inode_get(d, &(struct dfuse_inode){.cont = cont}, NULL, obj, &st, ticket, ret_inode) : rc;
 }
 
 MAY_YIELD int
@@ -245,8 +258,8 @@ dfuse_inode_rename(struct dfuse_inode *inode, const struct dfuse_inode *dir, con
 
 /** It was found under @name: that is how its attributes are reached from now on. */
 static MAY_YIELD void
-inode_found(struct dfuse_inode *inode, const struct dfuse_inode *parent, const char *name, dfs_obj_t *obj,
-	    const struct stat *st)
+inode_found(struct dfuse_inode *inode, const struct dfuse_inode *parent, const char *name, dfs_obj_t *obj, const struct stat *st,
+	    uint64_t ticket)
 {
 	ult_rwlock_wrlock(&inode->lock);
 	inode->seen_at = MAX_OF(inode->seen_at, dfs_obj_seen_at(obj));
@@ -255,13 +268,13 @@ inode_found(struct dfuse_inode *inode, const struct dfuse_inode *parent, const c
 		inode->gone_set = inode->may_have_name = false;
 	if (name != NULL)
 		dfuse_inode_rename(inode, parent, name);
-	dfuse_inode_learn(inode, st);
+	dfuse_inode_learn(inode, st, ticket);
 	ult_rwlock_unlock(&inode->lock);
 }
 
 MAY_YIELD int
-dfuse_inode_get(struct dfuse *d, struct dfuse_inode *parent, const char *name, dfs_obj_t *obj,
-		const struct stat *st, struct dfuse_inode **ret_inode)
+dfuse_inode_get(struct dfuse *d, struct dfuse_inode *parent, const char *name, dfs_obj_t *obj, const struct stat *st,
+		uint64_t ticket, struct dfuse_inode **ret_inode)
 {
 	struct dfuse_cont   *cont = parent->cont;
 	struct dfuse_inode  *inode, *old = NULL;
@@ -273,9 +286,10 @@ dfuse_inode_get(struct dfuse *d, struct dfuse_inode *parent, const char *name, d
 	if (e != NULL) {
 		old = CONTAINER_OF(e, struct dfuse_inode, ie);
 		if (!changed_by_others(d, old, st)) {
-			inode_found(old, parent, name, obj, st);
+			inode_found(old, parent, name, obj, st, ticket);
 			(void)dfs_release(obj);
-			dfuse_pages_look(d, old, false); /* the directory is locked */
+			if (cont->readlease == NULL)
+				dfuse_pages_look(d, old, false); /* the directory is locked */
 			*ret_inode = old;
 			return 0;
 		}
@@ -290,7 +304,7 @@ dfuse_inode_get(struct dfuse *d, struct dfuse_inode *parent, const char *name, d
 	inode->cont         = cont;
 	inode->obj          = obj;
 	dfs_obj_follow_renames(obj, S_ISDIR(st->st_mode) || cont->exported);
-	dfuse_inode_learn(inode, st);
+	dfuse_inode_learn(inode, st, ticket);
 	inode->kernel_size  = st->st_size;
 	inode->kernel_mtime = st->st_mtim;
 	inode->seen_at = dfs_obj_seen_at(obj);
@@ -300,6 +314,14 @@ dfuse_inode_get(struct dfuse *d, struct dfuse_inode *parent, const char *name, d
 	if (old != NULL)
 		dfuse_inode_put(d, old, 1);
 	return 0;
+}
+
+/** Nothing was read of the new file, so only a write lease can keep other clients from changing it unnoticed. */
+MAY_YIELD int
+dfuse_inode_get_new(struct dfuse *d, struct dfuse_inode *parent, const char *name, dfs_obj_t *obj, const struct stat *st,
+		    uint64_t ticket, struct dfuse_inode **ret_inode)
+{
+	return dfuse_inode_get(d, parent, name, obj, st, ticket != 0 && dfs_obj_is_cached(obj) ? ticket : 0, ret_inode);
 }
 
 /** A directory that stands for a container: *ret_inode is replaced by the root of that. */
@@ -379,6 +401,7 @@ MAY_YIELD int
 dfuse_lookup_listed(struct dfuse *d, struct dfuse_inode *parent, const char *name, const struct dfs_listed *listed,
 		    struct dfuse_inode **ret_inode, struct stat *ret_st)
 {
+	uint64_t           ticket = readlease_ticket(parent->cont);
 	struct dfuse_cont *cont;
 	struct stat        st;
 	dfs_obj_t         *obj;
@@ -403,7 +426,7 @@ dfuse_lookup_listed(struct dfuse *d, struct dfuse_inode *parent, const char *nam
 			return rc == 0 ? dfuse_inode_stat(*ret_inode, ret_st) : rc;
 		}
 	}
-	rc = dfuse_inode_get(d, parent, name, obj, &st, ret_inode);
+	rc = dfuse_inode_get(d, parent, name, obj, &st, ticket, ret_inode);
 	if (rc == 0) {
 		st.st_ino = dfuse_inode_number(parent->cont, st.st_ino);
 		ult_rwlock_rdlock(&(*ret_inode)->lock);
@@ -414,11 +437,48 @@ dfuse_lookup_listed(struct dfuse *d, struct dfuse_inode *parent, const char *nam
 	return rc;
 }
 
+/** May inode->st be used without asking the engines? With the lock held. */
+static bool
+attrs_are_fresh(struct dfuse_inode *inode)
+{
+	enum readlease_attrs state = inode->cont->readlease == NULL ? READLEASE_ATTRS_ADJUSTED : readlease_attrs_state(inode);
+
+	if (state == READLEASE_ATTRS_EXACT)
+		return inode->st_until_ns != 0;
+	return state == READLEASE_ATTRS_ADJUSTED && plat_now_ns() < inode->st_until_ns;
+}
+
+MAY_YIELD int
+dfuse_lookup_leased(struct dfuse *d, struct dfuse_inode *parent, const char *name, struct dfuse_inode **ret_inode,
+		    struct stat *ret_st)
+{
+	daos_obj_id_t             oid;
+	enum readlease_name_state state = readlease_name_find(parent, name, &oid);
+	struct dfuse_ientry      *e = state == READLEASE_NAME_PRESENT ? dfuse_itable_find(d->itable, parent->cont, oid) : NULL;
+	struct dfuse_inode       *inode;
+	bool                      is_known;
+
+	if (e == NULL)
+		return state == READLEASE_NAME_MISSING ? ENOENT : EAGAIN;
+	inode = CONTAINER_OF(e, struct dfuse_inode, ie);
+	ult_rwlock_wrlock(&inode->lock);
+	is_known = !inode->gone_set && !inode->lost_name && attrs_are_fresh(inode);
+	if (is_known)
+		dfuse_inode_known(inode, ret_st);
+	ult_rwlock_unlock(&inode->lock);
+	if (!is_known) {
+		dfuse_inode_put(d, inode, 1);
+		return EAGAIN;
+	}
+	*ret_inode = inode;
+	return 0;
+}
+
 void
 dfuse_entry_fill(const struct dfuse_inode *inode, const struct stat *st,
 		 struct fuse_entry_param *ret_entry)
 {
-	const struct dfuse_caching *c = inode->cont == NULL ? NULL : &inode->cont->caching;
+	const struct dfuse_caching *c = inode->cont == NULL ? NULL : kernel_caching(inode);
 
 	*ret_entry = (struct fuse_entry_param){.ino = dfuse_node_of(inode), .attr = *st};
 	restart_node_count(inode, 1);
@@ -426,7 +486,7 @@ dfuse_entry_fill(const struct dfuse_inode *inode, const struct stat *st,
 		ret_entry->generation = inode->generation;
 	else if (!(ret_entry->ino & 1)) /* addresses are used again: an old handle must not open another file */
 		ret_entry->generation = (dfs_oid2ino(inode->ie.oid) + (uintptr_t)inode->ie.space) * 0x9e3779b97f4a7c15ULL >> 32;
-	if (c == NULL)
+	if (c == NULL || inode->cont->readlease != NULL) /* see readlease_entry_cache() */
 		return;
 	ret_entry->attr_timeout = dfuse_attr_timeout(inode);
 	ret_entry->entry_timeout = dfuse_timeout(S_ISDIR(st->st_mode) ? c->dentry_dir_sec : c->dentry_sec);
@@ -455,7 +515,7 @@ links_compare(struct dfuse_inode *inode, const struct stat *st)
 }
 
 void
-dfuse_inode_learn(struct dfuse_inode *inode, const struct stat *st)
+dfuse_inode_learn(struct dfuse_inode *inode, const struct stat *st, uint64_t ticket)
 {
 	nlink_t link_nr = S_ISDIR(st->st_mode) ? dfuse_subdirs_links(inode, st) : st->st_nlink;
 
@@ -466,6 +526,7 @@ dfuse_inode_learn(struct dfuse_inode *inode, const struct stat *st)
 	inode->asked_ns = plat_now_ns();
 	__atomic_store_n(&inode->written_bytes, 0, __ATOMIC_RELAXED);
 	inode->st_until_ns = inode->asked_ns + MIN_OF(inode->cont->caching.attr_sec, 3600U) * NSEC_PER_SEC;
+	readlease_attrs_learnt(inode, ticket);
 	restart_node_save(inode);
 }
 
@@ -503,6 +564,7 @@ int
 dfuse_inode_ask(struct dfuse_inode *inode)
 {
 	off_t       believed = dfuse_file_size(inode);
+	uint64_t    ticket = readlease_ticket(inode->cont);
 	struct stat st;
 	int         rc;
 
@@ -511,9 +573,13 @@ dfuse_inode_ask(struct dfuse_inode *inode)
 		if (st.st_size < believed && !inode->cont->wb_cache && inode->cached_nr == 0) /* cut by another client */
 			__atomic_compare_exchange_n(&inode->kernel_size, &believed, st.st_size, false, __ATOMIC_RELAXED,
 						    __ATOMIC_RELAXED);
-		if (dfs_obj_relocate(inode->obj) || st.st_nlink == 0)
+		if (dfs_obj_relocate(inode->obj)) {
 			inode->lost_name = true;
-		dfuse_inode_learn(inode, &st);
+			ticket = 0; /* the place that it has now may be newer than the attributes */
+		}
+		if (st.st_nlink == 0)
+			inode->lost_name = true;
+		dfuse_inode_learn(inode, &st, ticket);
 		inode->seen_at = MAX_OF(inode->seen_at, dfs_obj_seen_at(inode->obj));
 	}
 	return rc;
@@ -532,7 +598,7 @@ dfuse_inode_stat(struct dfuse_inode *inode, struct stat *ret_st)
 	if (inode->gone_set) {
 		rc = stat_gone(inode, ret_st);
 	} else {
-		if (plat_now_ns() >= inode->st_until_ns)
+		if (!attrs_are_fresh(inode))
 			rc = dfuse_inode_ask(inode);
 		if (rc == 0)
 			dfuse_inode_known(inode, ret_st);
@@ -683,6 +749,7 @@ dfuse_inode_gone(struct dfuse *d, struct dfuse_cont *cont, struct dfs_gone *gone
 {
 	struct dfuse_ientry *e = dfuse_itable_find(d->itable, cont, gone->oid);
 	struct dfuse_inode  *inode;
+	bool                 is_kept = !gone->found;
 
 	if (gone->found && cont->exported)
 		(void)!dfs_place_forget(cont->dfs, dfs_oid2ino(gone->oid)); /* else a check does */
@@ -702,5 +769,7 @@ dfuse_inode_gone(struct dfuse *d, struct dfuse_cont *cont, struct dfs_gone *gone
 		dfuse_times_changed(d, inode);
 	}
 	ult_rwlock_unlock(&inode->lock);
+	if (is_kept)
+		readlease_attrs_forget(inode);
 	dfuse_inode_put(d, inode, 1);
 }

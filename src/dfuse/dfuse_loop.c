@@ -384,14 +384,18 @@ worker_check_invariants(const struct worker *w)
 }
 
 static MAY_YIELD void
-request_dispatch(struct dfuse *d, struct request *r)
+request_dispatch(struct dfuse *d, struct request *r, bool changes)
 {
 	const struct fuse_in_header *hdr = r->buf.mem;
+	struct readlease_request     leased = {0};
 
+	if (d->args.read_leases)
+		readlease_request_begin(d, &r->buf, changes, &leased);
 	if (d->kills_priv && kills_priv(&r->buf) && !dfuse_tell_is_self(d, (pid_t)hdr->pid))
 		dfuse_priv_kill(d, dfuse_inode_of(d, hdr->nodeid), &(struct fuse_ctx){hdr->uid, hdr->gid, (pid_t)hdr->pid});
 	r->worker->begun = r;
 	fuse_session_process_buf(d->session, &r->buf);
+	readlease_request_end(d, &leased);
 }
 
 static MAY_YIELD void
@@ -409,7 +413,7 @@ request_run(void *arg)
 	if (changes)
 		d->changing_nr++;
 	if (d->restart == NULL || restart_request_begin(d, &r->run, &r->buf, changes))
-		request_dispatch(d, r);
+		request_dispatch(d, r, changes);
 	if (d->restart != NULL)
 		restart_request_end(d, &r->run);
 	if (changes)

@@ -323,9 +323,15 @@ process_run(struct dfuse *d, char **argv)
 	}
 	if (d->args.supervised)
 		return restart_supervise(argv, say_ready, &readiness);
+	rc = d->args.read_leases ? readlease_watchdog_fork(&d->watchdog, argv) : 0;
+	if (rc != 0) {
+		fprintf(stderr, "dfuse: cannot start the watchdog process that read_leases needs: %s\n", strerror(rc));
+		return 1;
+	}
 	if (d->args.leases && !d->args.read_only)
 		dfuse_gate_fork(&d->gate, argv);
 	rc = run(d, &readiness);
+	readlease_watchdog_stop(&d->watchdog);
 	dfuse_gate_fini(&d->gate);
 	return rc;
 }

@@ -10,20 +10,47 @@
 
 /* ---- answers ---- */
 
-void
-dfuse_reply_entry(fuse_req_t req, struct dfuse *d, struct dfuse_inode *inode, const struct stat *st)
+MAY_YIELD void
+dfuse_reply_entry(fuse_req_t req, const struct readlease_reply *how, struct dfuse_inode *inode, const struct stat *st)
 {
+	struct dfuse           *d = dfuse_of(req);
 	struct fuse_entry_param entry;
 
 	dfuse_entry_fill(inode, st, &entry);
+	if (how != NULL)
+		readlease_entry_cache(how, inode, &entry);
 	if (fuse_reply_entry(req, &entry) != 0)
 		dfuse_inode_put(d, inode, 1); /* the kernel did not get it */
 }
 
-static void
-reply_attr(fuse_req_t req, const struct dfuse_inode *inode, const struct stat *st)
+static bool
+has_read_leases(const struct dfuse_inode *inode)
 {
-	fuse_reply_attr(req, st, dfuse_of(req)->phase == DFUSE_SERVING ? dfuse_attr_timeout(inode) : 0);
+	return inode->cont != NULL && inode->cont->readlease != NULL;
+}
+
+/** @param ticket  from before @st was obtained */
+static MAY_YIELD void
+reply_attr(fuse_req_t req, struct dfuse_inode *inode, const struct stat *st, uint64_t ticket)
+{
+	double timeout = has_read_leases(inode) ? readlease_attr_timeout(inode, ticket) : dfuse_attr_timeout(inode);
+
+	fuse_reply_attr(req, st, dfuse_of(req)->phase == DFUSE_SERVING ? timeout : 0);
+}
+
+/** The name does not exist. The kernel may cache that under a read lease, and in a snapshot. */
+static MAY_YIELD void
+reply_no_entry(fuse_req_t req, const struct readlease_reply *how)
+{
+	struct fuse_entry_param none = {0};
+
+	if (how->dir->cont != NULL && how->dir->cont->caching.is_forever && strcmp(how->name, DFUSE_SELF_DIR) != 0)
+		none.entry_timeout = DFUSE_FOREVER_TIMEOUT;
+	readlease_entry_cache(how, NULL, &none);
+	if (none.entry_timeout > 0)
+		fuse_reply_entry(req, &none);
+	else
+		dfuse_reply_err(req, ENOENT);
 }
 
 /** Answer if the name is known to be missing: the kernel may believe it as long as we do. */
@@ -47,23 +74,31 @@ lookup_name(fuse_req_t req, fuse_ino_t parent, const char *name)
 	struct dfuse            *d   = dfuse_of(req);
 	struct dfuse_inode      *dir = dfuse_inode_of(d, parent), *inode;
 	uint32_t                 begun = dfuse_missing_begin(&dir->missing);
+	struct readlease_reply   how = {dir, name, readlease_ticket(dir->cont), dfuse_pages_caller(req)};
 	struct stat              st;
+	bool                     asks;
 	int                      rc;
 
 	if (UNLIKELY(dfuse_tell_lookup(req, parent, name)) || reply_missing(req, dir, name))
 		return;
-	rc = dfuse_lookup(d, dir, name, &inode, &st);
+	rc = dfuse_lookup_leased(d, dir, name, &inode, &st);
+	asks = rc == EAGAIN;
+	if (asks)
+		rc = dfuse_lookup(d, dir, name, &inode, &st);
 	dfuse_pages_looked_up(d, dfuse_pages_caller(req), name, rc == 0 ? inode : NULL);
-	rc = dfuse_lookup_result(d, dir, name, rc);
+	if (asks)
+		rc = dfuse_lookup_result(d, dir, name, rc);
 	if (rc == ENOENT && dir->cont != NULL && dir->cont->caching.ndentry_sec > 0) {
 		dfuse_missing_add(&dir->missing, begun, name,
 				  plat_now_ns() + MIN_OF(dir->cont->caching.ndentry_sec, 3600U) * NSEC_PER_SEC);
 		if (!reply_missing(req, dir, name))
 			dfuse_reply_err(req, ENOENT); /* it is being made */
+	} else if (rc == ENOENT) {
+		reply_no_entry(req, &how);
 	} else if (rc != 0) {
 		dfuse_reply_err(req, rc);
 	} else {
-		dfuse_reply_entry(req, d, inode, &st);
+		dfuse_reply_entry(req, &how, inode, &st);
 	}
 }
 
@@ -82,7 +117,7 @@ dfuse_op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 	if (rc != 0)
 		dfuse_reply_err(req, rc);
 	else
-		dfuse_reply_entry(req, dfuse_of(req), inode, &st);
+		dfuse_reply_entry(req, NULL, inode, &st);
 }
 
 static void
@@ -117,18 +152,23 @@ MAY_YIELD void
 dfuse_op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct dfuse_inode *inode = dfuse_inode_of(dfuse_of(req), ino);
+	uint64_t            ticket;
 	struct stat         st;
 	int                 rc;
 
+	readlease_barrier(inode, dfuse_pages_caller(req));
+	ticket = readlease_ticket(inode->cont);
 	rc = fi == NULL ? 0 : dfuse_writeback_error(dfuse_of(req), inode, fi->fh);
 	if (rc == 0)
 		rc = dfuse_stale_stat(dfuse_of(req), inode, fi != NULL, &st);
-	if (rc == 0)
+	if (rc == 0 && has_read_leases(inode))
+		dfuse_pages_sync(dfuse_of(req), inode);
+	else if (rc == 0)
 		dfuse_pages_look(dfuse_of(req), inode, fi == NULL); /* with an open file it asks within calls that lock it */
 	if (rc != 0)
 		dfuse_reply_err(req, rc);
 	else
-		reply_attr(req, inode, &st);
+		reply_attr(req, inode, &st, ticket);
 }
 
 /* ---- setting attributes ---- */
@@ -182,8 +222,9 @@ set_gone(struct dfuse_inode *inode, struct stat *st, int flags)
 static int
 set_named(const struct dfuse *d, struct dfuse_inode *inode, struct stat *st, int flags)
 {
-	bool takes_all = !d->wb_cache || !S_ISREG(inode->st.st_mode);
-	int  rc = dfs_osetattr(inode->cont->dfs, inode->obj, st, flags);
+	bool     takes_all = !d->wb_cache || !S_ISREG(inode->st.st_mode);
+	uint64_t ticket = readlease_ticket(inode->cont);
+	int      rc = dfs_osetattr(inode->cont->dfs, inode->obj, st, flags);
 
 	if (rc == ENOENT && (flags & ~DFS_SET_ATTR_CTIME) == DFS_SET_ATTR_MTIME) { /* others moved what was written here */
 		inode->kernel_mtime = st->st_mtim;
@@ -192,7 +233,7 @@ set_named(const struct dfuse *d, struct dfuse_inode *inode, struct stat *st, int
 	}
 	if (rc != 0)
 		return rc;
-	dfuse_inode_learn(inode, st);
+	dfuse_inode_learn(inode, st, ticket);
 	*st = inode->st;
 	if (takes_all || (flags & DFS_SET_ATTR_SIZE))
 		inode->kernel_size = st->st_size;
@@ -251,6 +292,7 @@ dfuse_op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 		 struct fuse_file_info *fi)
 {
 	struct dfuse_inode *inode = dfuse_inode_of(dfuse_of(req), ino);
+	uint64_t            ticket = readlease_ticket(inode->cont);
 	struct stat         st    = *attr;
 	int                 flags = set_flags(to_set), rc;
 
@@ -274,7 +316,7 @@ dfuse_op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 	if (rc != 0)
 		dfuse_reply_err(req, dfuse_inode_error(rc));
 	else
-		reply_attr(req, inode, &st);
+		reply_attr(req, inode, &st, ticket);
 }
 
 void
@@ -327,7 +369,7 @@ create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t r
 {
 	struct dfuse       *d   = dfuse_of(req);
 	struct dfuse_inode *dir      = dfuse_inode_of(d, parent), *inode;
-	uint64_t            begin_ns = plat_now_ns();
+	uint64_t            begin_ns = plat_now_ns(), ticket = readlease_ticket(dir->cont);
 	struct stat         st;
 	dfs_obj_t          *obj;
 	int                 rc;
@@ -346,7 +388,7 @@ create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t r
 		dfuse_subdirs_changed(dir, 1, begin_ns);
 	}
 	if (rc == 0)
-		rc = dfuse_inode_get(d, dir, name, obj, &st, &inode);
+		rc = dfuse_inode_get_new(d, dir, name, obj, &st, ticket, &inode);
 	if (rc != 0) {
 		dfuse_reply_err(req, rc);
 		return;
@@ -354,7 +396,7 @@ create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode, dev_t r
 	if (S_ISDIR(mode) && dir->cont->caching.ndentry_sec > 0)
 		dfuse_missing_fresh(&inode->missing,
 				    begin_ns + MIN_OF(dir->cont->caching.ndentry_sec, 3600U) * NSEC_PER_SEC);
-	dfuse_reply_entry(req, d, inode, &inode->st);
+	dfuse_reply_entry(req, &(struct readlease_reply){dir, name, ticket, .is_new = true}, inode, &inode->st);
 }
 
 MAY_YIELD void
@@ -424,8 +466,9 @@ dfuse_op_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t new_parent, const char 
 		dfuse_reply_err(req, rc);
 		return;
 	}
+	readlease_attrs_forget(inode); /* its entry may have moved to a table */
 	dfuse_itable_get(d->itable, &inode->ie);
-	dfuse_reply_entry(req, d, inode, &st);
+	dfuse_reply_entry(req, NULL, inode, &st);
 }
 
 /* ---- removing and renaming ---- */
@@ -458,8 +501,10 @@ remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t type)
 	while (dfuse_holds_await(rc));
 	if (rc == 0 && type == S_IFDIR)
 		dfuse_subdirs_changed(dir, -1, begin_ns);
-	if (rc == 0)
+	if (rc == 0) {
+		readlease_name_removed(dir, name);
 		dfuse_inode_gone(d, dir->cont, &gone);
+	}
 	ult_rwlock_unlock(&d->names_lock);
 	if (rc == 0 && dfs_may_have_quotas(dir->cont->dfs)) { /* the program counts on the room */
 		destroy_gone(dir->cont, &gone);
@@ -503,6 +548,7 @@ follow_rename(struct dfuse *d, struct dfuse_inode *from, struct dfuse_inode *dir
 	dfuse_inode_rename(inode, dir, name);
 	dfuse_times_changed(d, inode);
 	ult_rwlock_unlock(&inode->lock);
+	readlease_attrs_forget(inode);
 	dfuse_inode_put(d, inode, 1);
 }
 
@@ -584,6 +630,8 @@ dfuse_op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t 
 	ult_rwlock_rdlock(&d->names_lock);
 	rc = flags == RENAME_EXCHANGE ? exchange(d, &r) : move(d, &r);
 	ult_rwlock_unlock(&d->names_lock);
+	if (rc == 0)
+		readlease_name_moved(r.dir, name, r.new_dir, new_name, flags == RENAME_EXCHANGE);
 	rc = dfuse_dir_error(r.dir, dfuse_dir_error(r.new_dir, rc));
 	if (rc == 0)
 		destroy_gone(r.dir->cont, &r.gone);

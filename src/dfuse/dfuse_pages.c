@@ -28,6 +28,7 @@
 #define OPEN_WAIT_NS (2 * NSEC_PER_SEC)
 #define LOCK_WAIT_NS (60 * NSEC_PER_SEC)
 #define STAT_WAIT_NS (50 * NSEC_PER_MSEC)
+#define SYNC_POLL_NS (200 * NSEC_PER_USEC)
 
 struct page_job {
 	struct fuse_session *session;
@@ -185,13 +186,26 @@ opened(struct dfuse *d, pid_t pid)
 		atomic_store(&retry->pid, 0);
 }
 
+/** With the lock held: do the known attributes count as those of now, for an open by thread @pid? */
+static bool
+attrs_suit_open(struct dfuse_inode *inode, pid_t pid)
+{
+	bool                 is_young = plat_now_ns() - inode->asked_ns < fresh_ns(inode);
+	enum readlease_attrs state;
+
+	if (inode->cont->readlease == NULL || pid == 0)
+		return is_young;
+	state = readlease_attrs_state(inode);
+	return state == READLEASE_ATTRS_EXACT ? inode->st_until_ns != 0 : state == READLEASE_ATTRS_ADJUSTED && is_young;
+}
+
 /** With the lock held: attributes as they are now. */
 static int
 attrs_of_now(struct dfuse *d, struct dfuse_inode *inode, pid_t pid)
 {
 	int rc = 0;
 
-	if (!inode->gone_set && plat_now_ns() - inode->asked_ns >= fresh_ns(inode))
+	if (!inode->gone_set && !attrs_suit_open(inode, pid))
 		rc = dfuse_inode_ask(inode);
 	if (rc == ENOENT || (rc == 0 && (inode->lost_name || plat_now_ns() < inode->links_unsure_ns)))
 		return refuse_once(d, inode, pid); /* the name may be another file's by now, or nobody's */
@@ -334,7 +348,7 @@ dfuse_pages_open(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, bool may
 	ult_rwlock_unlock(&inode->lock);
 	if (rc != 0)
 		return rc;
-	fi->keep_cache = state == PAGES_GOOD && young;
+	fi->keep_cache = !atomic_exchange(&inode->pages_doubted, false) && state == PAGES_GOOD && young;
 	if (state == PAGES_BEHIND && !catch_up_within(d, inode, may_wait ? OPEN_WAIT_NS : 0)) {
 		fi->direct_io = 1;
 		fi->fh |= DFUSE_FH_PAST;
@@ -390,6 +404,58 @@ dfuse_pages_look(struct dfuse *d, struct dfuse_inode *inode, bool may_wait)
 	(void)catch_up_within(d, inode, may_wait ? STAT_WAIT_NS : 0);
 	__atomic_store_n(&inode->looking, false, __ATOMIC_RELEASE);
 }
+
+/* ---- with read leases ---- */
+
+MAY_YIELD bool
+dfuse_pages_are_current(struct dfuse_inode *inode)
+{
+	bool is_behind;
+
+	if (!S_ISREG(inode->st.st_mode))
+		return true;
+	ult_rwlock_rdlock(&inode->lock);
+	is_behind = inode->open_nr > 0 && !inode->gone_set && (inode->pages_doubted || dfuse_inode_is_behind(inode));
+	ult_rwlock_unlock(&inode->lock);
+	return !is_behind;
+}
+
+/** Drops the pages, and tells the kernel of a longer file. Neither needs a lock that the asking program may hold. */
+static MAY_YIELD void
+pages_renew(struct dfuse *d, struct dfuse_inode *inode)
+{
+	daos_epoch_t seen = __atomic_load_n(&inode->seen_at, __ATOMIC_RELAXED);
+	off_t        size;
+	int          rc;
+
+	inode->pages_doubted = false;
+	dfuse_pages_drop(d, inode, 0);
+	ult_rwlock_wrlock(&inode->lock);
+	rc = dfuse_inode_ask(inode);
+	size = inode->st.st_size;
+	inode->pages_at = MAX_OF(inode->pages_at, seen);
+	if (rc == 0 && size < dfuse_file_size(inode)) /* the kernel learns of that from a short read */
+		__atomic_store_n(&inode->kernel_size, size, __ATOMIC_RELAXED);
+	ult_rwlock_unlock(&inode->lock);
+	if (rc == 0 && size > dfuse_file_size(inode)) /* after dropping pages, the kernel ignores the size in our reply */
+		dfuse_pages_longer(d, inode, size);
+}
+
+MAY_YIELD void
+dfuse_pages_sync(struct dfuse *d, struct dfuse_inode *inode)
+{
+	if (!S_ISREG(inode->st.st_mode) || __atomic_load_n(&inode->open_nr, __ATOMIC_RELAXED) == 0)
+		return;
+	dfuse_request_waits(true); /* the dirty pages of a mapping need room among the requests */
+	while (__atomic_exchange_n(&inode->looking, true, __ATOMIC_ACQUIRE))
+		ult_sleep_ns(SYNC_POLL_NS);
+	if (!dfuse_pages_are_current(inode))
+		pages_renew(d, inode);
+	__atomic_store_n(&inode->looking, false, __ATOMIC_RELEASE);
+	dfuse_request_waits(false);
+}
+
+/* ---- writing past the pages ---- */
 
 MAY_YIELD void
 dfuse_pages_passed(struct dfuse *d, struct dfuse_inode *inode, off_t asked, off_t at, size_t bytes)

@@ -21,6 +21,10 @@ op_init(void *userdata, struct fuse_conn_info *conn)
 				       FUSE_CAP_ASYNC_DIO | FUSE_CAP_READDIRPLUS | FUSE_CAP_READDIRPLUS_AUTO |
 				       FUSE_CAP_ATOMIC_O_TRUNC | FUSE_CAP_AUTO_INVAL_DATA);
 	conn->want |= conn->capable & (FUSE_CAP_POSIX_ACL | FUSE_CAP_DONT_MASK);
+	if (d->args.read_leases) /* dfuse_dirs.c chooses which names get attributes */
+		conn->want &= ~(unsigned)FUSE_CAP_READDIRPLUS_AUTO;
+	if ((d->args.read_leases && !d->args.atime) || d->args.snap[0] != '\0' || d->args.snap_epoch != 0)
+		conn->want |= conn->capable & FUSE_CAP_CACHE_SYMLINKS;
 	d->wb_cache = d->wb_cache && (conn->capable & FUSE_CAP_WRITEBACK_CACHE);
 	if (d->wb_cache)
 		conn->want |= FUSE_CAP_WRITEBACK_CACHE;
@@ -124,6 +128,8 @@ serve_mounted(struct dfuse *d, void (*ready)(void *arg), void *arg)
 	if (rc == 0 && !d->args.local_locks && !d->args.read_only)
 		rc = dfuse_locks_init(d);
 	if (rc == 0)
+		rc = readlease_watchdog_arm(&d->watchdog, fuse_session_fd(d->session));
+	if (rc == 0)
 		rc = restart_mounted(d);
 	if (rc == 0) {
 		if (d->restart == NULL) /* programs would go on trusting the marks of a dead daemon */
@@ -199,6 +205,7 @@ dfuse_serve(struct dfuse *d, void (*ready)(void *arg), void *arg)
 	ult_rwlock_init(&d->names_lock);
 	if (session_mount(d) == 0) {
 		status = mount_finish(d) ? serve_mounted(d, ready, arg) : 1;
+		readlease_watchdog_stop(&d->watchdog); /* an unmount needs the device to be closed */
 		fuse_session_unmount(d->session);
 	} else {
 		fprintf(stderr, "dfuse: cannot mount on %s; see the message above\n", d->args.mountpoint);

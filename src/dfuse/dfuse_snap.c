@@ -26,6 +26,8 @@ snap_mount(struct dfuse *d, struct dfuse_cont *cont, daos_epoch_t epoch, const c
 		return ENOMEM;
 	*snap = (struct dfuse_cont){.pool = cont->pool, .live = cont, .snap = epoch, .caching = cont->caching, .read_only = true};
 	uuid_copy(snap->uuid, cont->uuid);
+	if (d->args.caching && !cont->caching.given)
+		dfuse_caching_forever(&snap->caching);
 	rc = dfs_mount_snap(cont->pool->poh, cont->coh, O_RDONLY, epoch, name, &snap->dfs);
 	if (rc != 0) {
 		free(snap);

@@ -27,6 +27,8 @@ count_holds(struct dfuse_inode *dir, const struct stat *st)
 		return true;
 	if (s->link_nr == NOT_COUNTED)
 		return age_ns < LARGE_NS;
+	if (dir->cont->readlease != NULL && !readlease_has_object(dir)) /* a wrong count would stay until the next recall */
+		return false;
 	return age_ns < OWN_CHANGE_NS && dfs_obj_changed_at(dir->obj, &epoch, &own) == 0 && epoch != 0 &&
 	       dfs_is_same_time(&own, &st->st_mtim);
 }

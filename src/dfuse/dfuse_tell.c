@@ -40,9 +40,8 @@
 #include "platform/platform.h"
 
 /* The helper's path to the file. It has a directory of its own, so that programs that watch the root get no events. */
-#define SELF_DIR    ".dfuse.self"
+#define SELF_DIR    DFUSE_SELF_DIR
 #define SELF_FILE   "file"
-#define FOREVER_SEC 1e9
 #define WAITING_MAX 8
 #define TELL_TRY_NR 3
 
@@ -67,7 +66,7 @@ self_dir_reply(fuse_req_t req, struct dfuse *d)
 		return;
 	}
 	dfuse_entry_fill(dir, &dir->st, &entry); /* the name is not cached, so other programs cannot use it */
-	entry.attr_timeout = FOREVER_SEC;
+	entry.attr_timeout = DFUSE_FOREVER_TIMEOUT;
 	if (fuse_reply_entry(req, &entry) != 0)
 		dfuse_inode_put(d, dir, 1);
 }

@@ -38,7 +38,7 @@ dfuse_tmpfile_make(fuse_req_t req, struct dfuse_inode *dir, mode_t mode, struct 
 	if (rc == 0)
 		rc = dfs_open_unnamed(dir->cont->dfs, dir->obj, mode, &obj, &st);
 	if (rc == 0)
-		rc = dfuse_inode_get(dfuse_of(req), dir, NULL, obj, &st, &inode);
+		rc = dfuse_inode_get(dfuse_of(req), dir, NULL, obj, &st, 0, &inode);
 	if (rc != 0) {
 		dfuse_gone_xattrs_fini(&xattrs);
 		return rc;

@@ -7,6 +7,8 @@ dfuse_sources += files('dfuse_acl.c', 'dfuse_copy.c', 'dfuse_export.c', 'dfuse_g
 dfuse_sources += files('dfuse_clock.c', 'dfuse_gate.c', 'dfuse_stale.c', 'dfuse_writeback.c')
 dfuse_sources += files('restart/restart_intents.c', 'restart/restart_requests.c', 'restart/restart_resume.c', 'restart/restart_save.c',
   'restart/restart_state.c', 'restart/restart_supervisor.c', 'restart/restart_upgrade.c')
+dfuse_sources += files('readlease/readlease_cache.c', 'readlease/readlease_kernel.c', 'readlease/readlease_names.c',
+  'readlease/readlease_sessions.c', 'readlease/readlease_watchdog.c')
 
 # For tests: all but main(), on libraries that hold everything themselves.
 dfuse_lib = static_library('daos_dfuse', dfuse_sources, include_directories: inc,

@@ -12,7 +12,7 @@ foreach dep : ['pool_client_dep', 'container_client_dep']
 endforeach
 object_client_lib = static_library('daos_object_client', 'csum/csum_client.c', 'ec/ec_client.c',
   'obj_client.c', 'obj_client_cond.c', 'obj_client_draft.c', 'obj_client_enum.c', 'obj_client_io.c',
-  'obj_client_lease.c',
+  'obj_client_lease.c', 'obj_client_read_lease.c',
   'obj_client_keys.c', 'obj_client_map.c', 'obj_client_members.c', 'obj_client_own.c', 'obj_client_pipe.c', 'obj_client_tx.c',
   'obj_client_survey.c', 'obj_op.c', 'obj_place.c', include_directories: inc, pic: true, dependencies: object_client_deps)
 object_client_dep = declare_dependency(link_with: object_client_lib, dependencies: object_client_deps)
@@ -27,7 +27,7 @@ if is_variable('container_dep')
 endif
 object_lib = static_library('daos_object',
   'csum/csum_chunks.c', 'csum/csum_peer.c', 'csum/csum_server.c', 'csum/csum_server_late.c', 'ec/ec_aggregate.c', 'ec/ec_cells.c',
-  'ec/ec_offload.c', 'ec/ec_read.c', 'ec/ec_repair.c', 'ec/ec_write.c', 'obj_change.c', 'obj_lease.c',
+  'ec/ec_offload.c', 'ec/ec_read.c', 'ec/ec_repair.c', 'ec/ec_write.c', 'obj_change.c', 'obj_lease.c', 'obj_read_lease.c',
   'obj_metrics.c', 'obj_pace.c', 'obj_peer.c', 'obj_server.c', 'obj_server_draft.c', 'obj_server_enum.c', 'obj_server_io.c',
   'obj_server_limit.c', 'obj_server_map.c', 'obj_server_pipe.c', 'obj_server_survey.c', 'obj_server_tx.c', 'obj_server_warm.c',
   include_directories: inc, pic: true, dependencies: object_deps)

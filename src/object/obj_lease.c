@@ -25,6 +25,7 @@
 #include "base/log.h"
 #include "base/planted.h"
 #include "object/obj_lease_step.h"
+#include "object/obj_read_lease_step.h"
 #include "platform/platform.h"
 
 #define LIFE_NS      (OBJ_LEASE_NS + OBJ_LEASE_NS / 50) /**< clocks run equally fast, but for so much */
@@ -48,7 +49,7 @@ struct lease {
 	d_list_t           link;
 	struct lease_key   key;
 	uint64_t           holder, serial;
-	uint64_t           until_ns;
+	uint64_t           until_ns, life_ns;
 	uint64_t           recalled_ns; /**< 0: it is not */
 	uint32_t           turn;        /**< of the request that waits for a recall */
 };
@@ -135,9 +136,8 @@ same_cont(const struct lease_key *a, const struct lease_key *b)
 	return memcmp(a, b, offsetof(struct lease_key, oid)) == 0;
 }
 
-/** A container's handle in one client. Ids of changes differ from the client's name in their last bytes only. */
-static uint64_t
-holder_of(const struct obj_call *call)
+uint64_t
+obj_call_holder(const struct obj_call *call)
 {
 	uint64_t client, hdl;
 
@@ -227,7 +227,7 @@ cont_is_in_grace(struct obj_leases *ls, const struct vos_cont *vos)
 {
 	if (ls->grace_ns != 0 && plat_boot_ns() >= ls->grace_ns)
 		ls->grace_ns = 0;
-	return ls->grace_ns != 0 && vos_cont_lent_before(vos);
+	return ls->grace_ns != 0 && vos_cont_lent_before(vos, VOS_LEASES_WRITE);
 }
 
 static bool
@@ -250,7 +250,7 @@ obj_lease_pass(struct obj_call *call)
 		return is_in_grace(call) ? -DER_AGAIN : 0;
 	if (call->follows)
 		return D_PLANTED(D_PLANTED_LENT_MEMBER) ? 0 : -DER_NOTLEADER;
-	if (lease->holder == holder_of(call) || D_PLANTED(D_PLANTED_NO_RECALL)) {
+	if (lease->holder == obj_call_holder(call) || D_PLANTED(D_PLANTED_NO_RECALL)) {
 		if (call->access == OBJ_CHANGES && !is_roomy(call)) /* batches come faster than renewals */
 			lease_recall(ls, lease);
 		return 0;
@@ -284,7 +284,9 @@ obj_leases_pass_scan(const struct ds_pool_child *child, const unsigned char cont
 
 	uuid_copy(key.pool, child->spc_pool->sp_uuid);
 	uuid_copy(key.cont, cont);
-	return cont_leases(ls, &key, false, true) > 0 || cont_is_in_grace(ls, vos) ? -DER_AGAIN : 0;
+	if (cont_leases(ls, &key, false, true) > 0 || cont_is_in_grace(ls, vos))
+		return -DER_AGAIN;
+	return obj_read_leases_pass_scan(child, cont, vos);
 }
 
 void
@@ -292,6 +294,7 @@ obj_lease_change_begin(struct obj_call *call)
 {
 	call->slot = slot_of(&call->tls->leases, call->in->oid.id_pub);
 	call->slot->change_nr++;
+	obj_read_lease_change_begin(call);
 }
 
 void
@@ -300,6 +303,7 @@ obj_lease_change_end(struct obj_call *call)
 	if (call->slot != NULL)
 		call->slot->change_nr--;
 	call->slot = NULL;
+	obj_read_lease_change_end(call);
 }
 
 MAY_YIELD void
@@ -348,7 +352,7 @@ lease_of(const struct obj_call *call, const struct obj_lease_in *in)
 {
 	struct lease *lease = lease_find(call);
 
-	return lease != NULL && lease->holder == holder_of(call) && lease->serial == in->serial ? lease : NULL;
+	return lease != NULL && lease->holder == obj_call_holder(call) && lease->serial == in->serial ? lease : NULL;
 }
 
 static int
@@ -358,7 +362,7 @@ lease_renew(struct lease *lease)
 
 	if (lease->recalled_ns != 0 && now_ns - lease->recalled_ns > RECALL_NS)
 		return -DER_EVICTED;
-	lease->until_ns = now_ns + LIFE_NS;
+	lease->until_ns = now_ns + lease->life_ns;
 	return 0;
 }
 
@@ -380,7 +384,9 @@ lease_new(struct obj_call *call, const struct obj_lease_in *in)
 	lease = malloc(sizeof(*lease));
 	if (lease == NULL)
 		return -DER_NOMEM;
-	*lease = (struct lease){.key = key_of(call), .holder = holder_of(call), .serial = in->serial};
+	*lease = (struct lease){.key = key_of(call), .holder = obj_call_holder(call), .serial = in->serial, .life_ns = LIFE_NS};
+	if (obj_read_lease_is_holder(call)) /* its read leases, which last longer, also cover what it has created under this one */
+		lease->life_ns = OBJ_READ_LEASE_TARGET_NS + OBJ_READ_LEASE_KEEP_NS;
 	rc = d_hash_insert(&ls->table, &lease->node, &lease->key, sizeof(lease->key));
 	D_ASSERT(rc == 0);
 	d_list_add_tail(&lease->link, &ls->all);
@@ -400,7 +406,7 @@ take(struct obj_call *call, const struct obj_lease_in *in)
 	else
 		rc = lease == lease_of(call, in) ? lease_renew(lease) : -DER_BUSY;
 	D_CHECK_INVARIANTS(obj_leases_check_invariants(&call->tls->leases));
-	return rc != 0 ? rc : vos_cont_set_lent(obj_call_vos(call), true);
+	return rc != 0 ? rc : vos_cont_set_lent(obj_call_vos(call), VOS_LEASES_WRITE, true);
 }
 
 MAY_YIELD static int
@@ -441,7 +447,7 @@ linger(struct obj_call *call)
 			break;
 	d_list_del(&self.link);
 	if (cont_leases(ls, &self.key, false, false) == 0 && !is_in_grace(call))
-		(void)!vos_cont_set_lent(obj_call_vos(call), false);
+		(void)!vos_cont_set_lent(obj_call_vos(call), VOS_LEASES_WRITE, false);
 }
 
 MAY_YIELD static int
@@ -458,9 +464,13 @@ serve(struct obj_call *call, const struct obj_lease_in *in)
 			lease_free(&call->tls->leases, lease);
 		return 0;
 	}
-	rc = obj_call_place(call);
-	if (rc == 0)
-		rc = pool_check(call);
+	do {
+		rc = obj_call_place(call);
+		if (rc == 0)
+			rc = pool_check(call);
+		if (rc == 0 && in->step == OBJ_LEASE_TAKE) /* the holder will change the object without telling us */
+			rc = obj_read_leases_recall(call);
+	} while (rc == OBJ_CALL_REPEAT);
 	if (rc != 0)
 		return rc;
 	return in->step == OBJ_LEASE_TAKE || in->step == OBJ_LEASE_CLAIM ? take(call, in) : keep(call, in, call->rpc->cr_output);
@@ -471,7 +481,7 @@ ds_obj_lease_hdlr(crt_rpc_t *rpc)
 {
 	const struct obj_lease_in *in = rpc->cr_input;
 	struct obj_call            call;
-	int                        rc = obj_call_open(&call, rpc);
+	int                        rc = obj_call_open(&call, rpc, OBJ_CHANGES);
 
 	crt_req_addref(rpc); /* it goes on after its answer */
 	call.out->rc = rc = rc != 0 ? rc : serve(&call, in);

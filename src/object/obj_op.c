@@ -36,6 +36,7 @@
 #include "base/errno_map.h"
 #include "base/invariants.h"
 #include "base/log.h"
+#include "object/obj_client_read_lease.h"
 #include "object/obj_lease_step.h"
 #include "platform/platform.h"
 
@@ -242,6 +243,26 @@ note_change(struct dc_obj *obj, daos_epoch_t epoch)
 	atomic_store_explicit(&obj->busy_ns, plat_now_ns(), memory_order_relaxed);
 }
 
+/** Only leaders grant read leases. Large reads of file data need none, and keep their choice of a replica. */
+static bool
+wants_read_lease(const struct obj_op *op)
+{
+	return op->obj->cont->dc_read_watch != NULL &&
+	       !(op->kind->opc == OBJ_OPC_FETCH && op->bulk != NULL && daos_is_array(op->obj->oid));
+}
+
+/** Tells the holder of read leases if @rpc has read the present state of an object without getting a lease. */
+static void
+read_lease_note(const struct obj_op *op, const crt_rpc_t *rpc)
+{
+	struct dc_read_watch *watch = op->obj->cont->dc_read_watch;
+
+	if (watch == NULL || op->kind->changes || obj_opc_is_lease(op->kind->opc))
+		return;
+	if ((op->epoch == 0 || (op->req_flags & OBJ_RF_TX)) && !obj_reply_is_leased(rpc->cr_output))
+		watch->on_unleased(watch, op->obj->oid);
+}
+
 /** The member to ask, as in obj_grp_where(). The newest state is known to each that has all data, unless a change of it is so
  *  young that only the leader knows what becomes of it. */
 static uint32_t
@@ -251,12 +272,16 @@ part_turn(const struct obj_part *part)
 
 	if (op->kind->opc == OBJ_OPC_LEASE)
 		return OBJ_MEMBER | part->first;
+	if (op->kind->opc == OBJ_OPC_READ_LEASE)
+		return OBJ_LEADER;
 	if (op->req_flags & OBJ_RF_OWN)
 		return op->obj->own ? OBJ_MEMBER | op->obj->own_member : OBJ_LEADER;
 	if (op->kind->changes || op->epoch != 0 || (op->req_flags & OBJ_RF_TX) || part->asks_leader)
 		return OBJ_LEADER;
 	if (part->turn == 0 && atomic_load_explicit(&op->obj->busy_ns, memory_order_relaxed) + OBJ_BUSY_NS > op->begin_ns)
 		return OBJ_LEADER;
+	if (wants_read_lease(op)) /* if the leader does not answer, each member gets its turn */
+		return part->turn == 0 ? OBJ_LEADER : part->turn;
 	return part->turn;
 }
 
@@ -329,6 +354,8 @@ part_answered(const struct crt_cb_info *info)
 			op->map_wanted = hdr->map_version;
 		if (rc == 0 && op->kind->changes)
 			note_change(op->obj, hdr->epoch);
+		if (!daos_rc_is_transient(rc))
+			read_lease_note(op, info->cci_rpc);
 		if ((op->req_flags & OBJ_RF_TX) && !daos_rc_is_transient(rc))
 			rc = obj_tx_looked(op->tx, op, part, hdr->epoch, rc);
 		if (op->kind->answer != NULL && !daos_rc_is_transient(rc))
@@ -342,7 +369,7 @@ part_answered(const struct crt_cb_info *info)
 static uint32_t
 try_timeout_s(const struct obj_op *op)
 {
-	if (op->kind->opc == OBJ_OPC_LEASE)
+	if (obj_opc_is_lease(op->kind->opc))
 		return 2 * OBJ_LEASE_KEEP_NS / NSEC_PER_SEC;
 	if (!obj_is_replicated(op->obj) || op->timeout_nr >= OBJ_EARLY_NR)
 		return OBJ_TRY_TIMEOUT_S;
@@ -450,7 +477,7 @@ may_retry(struct obj_op *op, int rc)
 {
 	struct obj_client *oc = obj_client_of(op->obj->cl);
 
-	if (op->kind->opc == OBJ_OPC_LEASE || (rc == -DER_NO_HDL && ++op->no_hdl_nr > OBJ_NO_HDL_MAX))
+	if (obj_opc_is_lease(op->kind->opc) || (rc == -DER_NO_HDL && ++op->no_hdl_nr > OBJ_NO_HDL_MAX))
 		return false;
 	return !dc_task_is_aborted(op->task) && plat_now_ns() - op->heard_ns < oc->retry_ns;
 }

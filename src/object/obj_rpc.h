@@ -50,7 +50,8 @@
 	X(TX, "transaction", obj_tx_format, ds_obj_tx_hdlr)                                        \
 	X(CELLS, "read of cells", obj_cells_format, ds_obj_cells_hdlr)                                \
 	X(LEASE, "lease", obj_lease_format, ds_obj_lease_hdlr)                                     \
-	X(SURVEY, "survey", obj_survey_format, ds_obj_survey_hdlr)
+	X(SURVEY, "survey", obj_survey_format, ds_obj_survey_hdlr)                                 \
+	X(READ_LEASE, "read lease", obj_read_lease_format, ds_obj_read_lease_hdlr)
 
 enum obj_opc {
 #define OBJ_OPC_ENUMERATOR(id, name, format, hdlr) OBJ_OPC_##id,
@@ -64,6 +65,11 @@ _Static_assert(OBJ_OPC_UPDATE == 0 && OBJ_OPC_FETCH == 1 && OBJ_OPC_QUERY_KEY ==
 #define OBJ_TAG_OF_TGT(tgt_idx) (2 + (tgt_idx))
 #define OBJ_OPC(idx) CRT_OPC(CRT_MOD_OBJ, OBJ_PROTO_VERSION, idx)
 const char *obj_opc_name(uint32_t idx);
+static inline bool
+obj_opc_is_lease(uint32_t idx)
+{
+	return idx == OBJ_OPC_LEASE || idx == OBJ_OPC_READ_LEASE;
+}
 /** Size of the request's input. */
 size_t obj_opc_in_bytes(uint32_t idx);
 
@@ -118,8 +124,22 @@ struct obj_rhdr {
 	uint32_t map_version; /**< the server's, when newer than the request's */
 	uint64_t epoch;       /**< of the change */
 	uint32_t csum;        /**< OBJ_RF_MEMBER: CRC-32C of the values that were read from the client; 0: none were.
-			       *   OBJ_OPC_CELLS with OBJ_RF_CSUM: of the bytes */
+			       *   OBJ_OPC_CELLS with OBJ_RF_CSUM: of the bytes. A client's read: obj_reply_is_leased() */
 };
+
+/** The reply to a client's read has no checksum in its header. That field says whether the reader has got a read lease. */
+static inline bool
+obj_reply_is_leased(const struct obj_rhdr *hdr)
+{
+	return hdr->csum == 1;
+}
+
+static inline void
+obj_reply_set_leased(struct obj_rhdr *hdr)
+{
+	hdr->csum = 1;
+}
+
 struct obj_iods  { uint32_t nr; daos_iod_t *v; };
 struct obj_keys  { uint32_t nr; daos_key_t *v; };
 struct obj_recxs { uint32_t nr; daos_recx_t *v; };
@@ -244,3 +264,8 @@ CRT_RPC_DECLARE(obj_cells, OBJ_CELLS_IN, OBJ_CELLS_OUT)
 #define OBJ_LEASE_IN(F)  F(obj_hdr, hdr) F(uint32_t, step) F(uint64_t, serial)
 #define OBJ_LEASE_OUT(F) F(obj_rhdr, hdr) F(uint32_t, recalled)
 CRT_RPC_DECLARE(obj_lease, OBJ_LEASE_IN, OBJ_LEASE_OUT)
+
+/** @step: enum obj_read_lease_step. @serial rises with each session of a holder. @acked_nr: all recalls that it has received. */
+#define OBJ_READ_LEASE_IN(F)  F(obj_hdr, hdr) F(uint32_t, step) F(uint64_t, serial) F(uint64_t, acked_nr)
+#define OBJ_READ_LEASE_OUT(F) F(obj_rhdr, hdr) F(u32s, slots)
+CRT_RPC_DECLARE(obj_read_lease, OBJ_READ_LEASE_IN, OBJ_READ_LEASE_OUT)

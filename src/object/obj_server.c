@@ -67,6 +67,7 @@ tls_init(struct dss_xstream *dx)
 	ult_mutex_init(&tls->bufs_lock);
 	d_list_init(&tls->aggregators);
 	obj_leases_init(&tls->leases);
+	obj_read_leases_init(&tls->read_leases);
 	return tls;
 }
 
@@ -77,6 +78,7 @@ tls_fini(struct dss_xstream *dx, void *data)
 
 	obj_ec_aggregators_free(tls);
 	obj_leases_fini(&tls->leases);
+	obj_read_leases_fini(&tls->read_leases);
 	obj_resend_fini(&tls->resend);
 	free(tls->metrics);
 	free(tls);
@@ -89,6 +91,12 @@ struct obj_leases *
 obj_leases_own(void)
 {
 	return &((struct obj_tls *)dss_module_tls(&obj_module_key))->leases;
+}
+
+struct obj_read_leases *
+obj_read_leases_own(void)
+{
+	return &((struct obj_tls *)dss_module_tls(&obj_module_key))->read_leases;
 }
 
 struct obj_pace *
@@ -320,14 +328,18 @@ check_turn(struct obj_call *call)
 		rc = obj_call_place(call);
 		if (rc == 0 && UNLIKELY(obj_leases_matter(&call->tls->leases)))
 			rc = obj_lease_pass(call);
+		if (rc == 0 && call->access == OBJ_CHANGES)
+			rc = obj_read_leases_recall(call);
 	} while (rc == OBJ_CALL_REPEAT);
 	if (rc == 0 && call->access == OBJ_CHANGES)
 		obj_lease_change_begin(call);
+	else if (rc == 0)
+		obj_read_lease_grant(call);
 	return rc;
 }
 
 MAY_YIELD int
-obj_call_open(struct obj_call *call, crt_rpc_t *rpc)
+obj_call_open(struct obj_call *call, crt_rpc_t *rpc, enum obj_access needed)
 {
 	int rc;
 
@@ -335,8 +347,9 @@ obj_call_open(struct obj_call *call, crt_rpc_t *rpc)
 	if (dss_self()->dx_tgt_id < 0)
 		return -DER_BAD_TARGET;
 	call->tls = dss_module_tls(&obj_module_key);
+	call->begun_ns = plat_now_ns();
 	rc = ds_cont_hdl_get(call->in->pool.b, call->in->cont.b, call->in->hdl.b, &call->hdl);
-	return rc != 0 ? not_yet(rc) : check_access(call, OBJ_CHANGES);
+	return rc != 0 ? not_yet(rc) : check_access(call, needed);
 }
 
 MAY_YIELD int
@@ -617,7 +630,7 @@ obj_req_attr(crt_rpc_t *rpc, struct dss_req_attr *attr)
 	if (hdr->flags &
 	    (OBJ_RF_MEMBER | OBJ_RF_COPY | OBJ_RF_PART)) /* it runs at once: two busy engines would wait for each other's queues */
 		return;
-	if (CRT_OPC_IDX(rpc->cr_opc) == OBJ_OPC_LEASE) /* those in the queue may wait for it */
+	if (obj_opc_is_lease(CRT_OPC_IDX(rpc->cr_opc))) /* those in the queue may wait for it */
 		return;
 	uuid_copy(attr->pool, hdr->pool.b);
 	if (attr->waits)
@@ -694,6 +707,7 @@ static MAY_YIELD int
 settle_on(void *arg, uint32_t tgt)
 {
 	obj_leases_settle(&((struct obj_tls *)dss_module_tls(&obj_module_key))->leases);
+	obj_read_leases_settle(obj_read_leases_own());
 	return 0;
 }
 

@@ -8,6 +8,7 @@
 #include "object/ec/ec.h"
 #include "object/obj_lease.h"
 #include "object/obj_pace.h"
+#include "object/obj_read_lease.h"
 #include "object/obj_resend.h"
 #include "object/csum/csum_wire.h"
 #include "vos/vos_dtx.h"
@@ -22,6 +23,8 @@ struct obj_tls {
 	struct ult_mutex      bufs_lock; /**< of who takes several of the device's buffers for one change */
 	d_list_t              aggregators; /**< of ec_aggregate.c */
 	struct obj_leases     leases;
+
+	struct obj_read_leases read_leases;
 };
 
 /** Of the calling xstream, a target's. */
@@ -64,6 +67,8 @@ struct obj_call {
 	struct vos_draft      *draft;     /**< of a look with OBJ_RF_DRAFT; NULL: none */
 	struct ds_cont_pass    pass;
 	struct obj_lease_slot *slot; /**< that counts it as a change under way; NULL: none */
+
+	struct obj_read_traffic *traffic; /**< counts the change for read leases; NULL: it is not counted */
 };
 
 /** The shard that names the members of its change, as in dtx_group_find(). */
@@ -111,8 +116,10 @@ MAY_YIELD int obj_call_await(struct obj_call *call, int rc) MUST_CHECK;
  * client has its answer already
  */
 MAY_YIELD int obj_call_begin(struct obj_call *call, crt_rpc_t *rpc, enum obj_access access) MUST_CHECK;
-/** For a request that is neither look nor change, of who may write: only its handle, which the caller puts if it is there. */
-MAY_YIELD int obj_call_open(struct obj_call *call, crt_rpc_t *rpc) MUST_CHECK;
+/** Begins a request about a lease: gets only its handle, which must allow @needed. The caller puts the handle if it is there. */
+MAY_YIELD int obj_call_open(struct obj_call *call, crt_rpc_t *rpc, enum obj_access needed) MUST_CHECK;
+/** Names a container's handle in one client. IDs of changes differ from the client's name in their last bytes only. */
+uint64_t obj_call_holder(const struct obj_call *call);
 /** Is the target the right one? STALE | AGAIN */
 int obj_call_place(struct obj_call *call) MUST_CHECK;
 /** Of a change, once it has its handle: obj_server_warm.c. IO */
@@ -162,5 +169,6 @@ MAY_YIELD void ds_obj_survey_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_tx_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_cells_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_lease_hdlr(crt_rpc_t *rpc);
+MAY_YIELD void ds_obj_read_lease_hdlr(crt_rpc_t *rpc);
 
 extern const struct dss_module dss_module_obj;

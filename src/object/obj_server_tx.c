@@ -402,8 +402,8 @@ confirm_reads(struct obj_call *call, const void *vin)
 /* ---- a part ---- */
 
 /** From the leader that decides: is the map the same, and do we lead? */
-MAY_YIELD int
-obj_part_begin(struct obj_call *call)
+static int
+part_place(struct obj_call *call)
 {
 	struct ds_pool  *pool = call->hdl->sch_pool->spc_pool;
 	uint32_t         version = pool->sp_map_version;
@@ -423,9 +423,21 @@ obj_part_begin(struct obj_call *call)
 	call->dti = call->in->dti;
 	call->epoch = call->in->epoch;
 	call->joint = true;
-	if (rc != 0 || !group.leads)
-		return rc != 0 ? rc : -DER_AGAIN;
-	rc = UNLIKELY(obj_leases_matter(&call->tls->leases)) ? obj_lease_pass(call) : 0;
+	return rc == 0 && !group.leads ? -DER_AGAIN : rc;
+}
+
+MAY_YIELD int
+obj_part_begin(struct obj_call *call)
+{
+	int rc;
+
+	do {
+		rc = part_place(call);
+		if (rc == 0 && UNLIKELY(obj_leases_matter(&call->tls->leases)))
+			rc = obj_lease_pass(call);
+		if (rc == 0)
+			rc = obj_read_leases_recall(call);
+	} while (rc == OBJ_CALL_REPEAT);
 	if (rc == 0)
 		obj_lease_change_begin(call);
 	return rc;

@@ -62,10 +62,11 @@ struct vos_pool_info {
 	uint64_t shelved_nr, returned_nr; /**< values that have done so since the opening, and that have come back */
 };
 void vos_pool_query(struct vos_pool *pool, struct vos_pool_info *info);
-/** Clients may have leases of the container, or have none. Kept for who lends, and durable when it returns. */
-MAY_YIELD int vos_cont_set_lent(struct vos_cont *cont, bool lent) MUST_CHECK;
-/** Was that so when it was opened? */
-bool vos_cont_lent_before(const struct vos_cont *cont);
+enum vos_leases { VOS_LEASES_WRITE = 1 << 0, VOS_LEASES_READ = 1 << 1 };
+/** Records whether clients may have leases of this kind in the container. The record is durable when this returns. */
+MAY_YIELD int vos_cont_set_lent(struct vos_cont *cont, enum vos_leases kind, bool lent) MUST_CHECK;
+/** What did that record say when the container was opened? */
+bool vos_cont_lent_before(const struct vos_cont *cont, enum vos_leases kind);
 /** Nothing in the pool is of a later epoch; the clock that gives epochs must be above it. 0: nothing was stored yet. */
 daos_epoch_t vos_pool_epoch_max(const struct vos_pool *pool);
 /** The changes that this target's groups share are all here up to this epoch, which is not included. 0: nobody knows;

@@ -145,7 +145,7 @@ vos_cont_open(struct vos_pool *pool, const uuid_t uuid, struct vos_cont **ret_co
 		cont->pool = pool;
 		cont->df = df;
 		cont->snaps_changed = true;
-		cont->lent_before = df->lent != 0;
+		cont->lent_before = df->lent;
 		cont->untidy.unknown_to = pool->df->untidy_max != 0 ? pool->df->untidy_max : pool->df->epoch_max;
 		if (df->dtx_prepared.nr > 0) {
 			int rc = vos_dtx_index_load(cont);
@@ -317,21 +317,22 @@ vos_cont_wait_durable(struct vos_cont *cont)
 }
 
 MAY_YIELD int
-vos_cont_set_lent(struct vos_cont *cont, bool lent)
+vos_cont_set_lent(struct vos_cont *cont, enum vos_leases kind, bool lent)
 {
-	int rc;
+	uint16_t kinds = (uint16_t)(lent ? cont->df->lent | kind : cont->df->lent & ~kind);
+	int      rc;
 
-	if (cont->df->lent == lent)
+	if (cont->df->lent == kinds)
 		return vos_cont_wait_durable(cont);
 	vos_tx_begin(cont->pool);
 	rc = umem_tx_add(cont->pool->umem, &cont->df->lent, sizeof(cont->df->lent));
 	if (rc == 0)
-		cont->df->lent = lent;
+		cont->df->lent = kinds;
 	return vos_tx_end(cont->pool, NULL, rc);
 }
 
 bool
-vos_cont_lent_before(const struct vos_cont *cont)
+vos_cont_lent_before(const struct vos_cont *cont, enum vos_leases kind)
 {
-	return cont->lent_before;
+	return (cont->lent_before & kind) != 0;
 }

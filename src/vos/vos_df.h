@@ -65,7 +65,7 @@ struct vos_cont_df {
 	uint64_t            floor;  /**< >= hae: aggregation up to here began; older writes are refused */
 	uint32_t            op_seq; /**< of the last writing operation; orders those of one epoch */
 	uint16_t            kept;   /**< 1: the last aggregation spared what snapshots see */
-	uint16_t            lent;   /**< 1: clients may have leases */
+	uint16_t            lent;   /**< enum vos_leases: the kinds of leases that clients may have */
 	struct vos_btree_df dtx_prepared;  /**< dtx_id -> vos_dtx_df */
 	struct vos_btree_df dtx_committed; /**< dtx_id -> epoch */
 };

@@ -129,7 +129,7 @@ struct vos_cont {
 	struct vos_untidy     untidy;
 	uint32_t	    refs;
 	bool		    aggregating;
-	bool                  lent_before;   /**< df->lent at the opening */
+	uint16_t              lent_before;   /**< df->lent at the opening */
 	bool		    snaps_changed; /**< since the last aggregation, or the opening */
 	uint32_t	    snap_nr;
 	daos_epoch_t	   *snaps; /**< ascending */

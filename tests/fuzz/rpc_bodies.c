@@ -300,6 +300,7 @@ seeds_obj(const char *dir)
 	seed(dir, SVC_OBJ, OBJ_OPC_SURVEY, false, &(struct obj_survey_in){.hdr = hdr, .iods = rw.iods, .nr = 5, .ids = {2, rooms}});
 	seed(dir, SVC_OBJ, OBJ_OPC_SURVEY, true,
 	     &(struct obj_survey_out){.kds = {2, kds}, .keys = some("abcd"), .ends = {2, rooms}});
+	seed(dir, SVC_OBJ, OBJ_OPC_READ_LEASE, false, &(struct obj_read_lease_in){.hdr = hdr, .step = 1, .acked_nr = 2});
 	seed(dir, SVC_OBJ, OBJ_OPC_UPDATE, false, &rw);
 	rw.bulk = NULL;
 	seed(dir, SVC_OBJ, OBJ_OPC_FETCH, false, &rw);

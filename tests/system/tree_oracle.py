@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Random calls by several clients of one container, which hold directories and files open. test_tree.py runs this program.
 
-    tree_oracle.py sequential|concurrent SEED ROUNDS CALLS LIBDAOS POOL CONTAINER MOUNT...
+    tree_oracle.py sequential|cached|concurrent SEED ROUNDS CALLS LIBDAOS POOL CONTAINER MOUNT...
 
 Sequential: each call is also made in a local directory, and the results must be equal.
+Cached: the same, and after each call every mount looks at some names. That fills the caches which the next calls must recall.
 Concurrent: all clients work at once. No file may be lost or doubled, and no byte may be wrong.
 """
-import collections, concurrent.futures, ctypes, errno, os, random, stat, sys, tempfile, threading
+import collections, concurrent.futures, ctypes, errno, functools, os, random, stat, sys, tempfile, threading
 from ctypes import byref, c_size_t, c_uint32, c_uint64, c_void_p
 
 NAMES = 'abcde'
@@ -47,6 +48,17 @@ class Posix:
     def describe(self, file):
         st = os.fstat(file)
         return st.st_mode, st.st_nlink, st.st_size
+
+    def examine(self, dir, name):
+        """Returns the attributes of a name, and the bytes of a file or the names in a directory."""
+        st = os.stat(name, dir_fd=dir)
+        handle = os.open(name, os.O_RDONLY, dir_fd=dir)
+        try:
+            if stat.S_ISDIR(st.st_mode):
+                return st.st_mode, self.list(handle)
+            return st.st_mode, st.st_nlink, st.st_size, self.read(handle)
+        finally:
+            os.close(handle)
 
     def read(self, file):
         return os.pread(file, 4096, 0)
@@ -273,10 +285,19 @@ class Sequence:
         return self.successes
 
 
-def sequential(clients, top, seed, call_nr):
+class CachedSequence(Sequence):
+    def step(self):
+        super().step()
+        for mount in (c for c in self.clients if isinstance(c, Posix)):
+            self.compare(mount, 'examine', self.rng.choice(self.dirs[mount]), self.rng.choice(NAMES))
+            if self.files[mount]:
+                self.compare(mount, self.rng.choice(['describe', 'read']), self.rng.choice(self.files[mount]))
+
+
+def sequential(clients, top, seed, call_nr, kind=Sequence):
     with tempfile.TemporaryDirectory() as root:
         os.mkdir(f'{root}/{top}')
-        return Sequence(clients, Posix(os.path.realpath(root)), top, random.Random(seed)).run(call_nr)
+        return kind(clients, Posix(os.path.realpath(root)), top, random.Random(seed)).run(call_nr)
 
 
 # ---- all clients at once ----
@@ -344,6 +365,9 @@ def concurrent_calls(clients, top, seed, call_nr):
     return sum((successes for _, successes in results), collections.Counter())
 
 
+MODES = {'sequential': sequential, 'cached': functools.partial(sequential, kind=CachedSequence), 'concurrent': concurrent_calls}
+
+
 def main(mode, seed, round_nr, call_nr, library, pool, container, *mounts):
     os.umask(0o022)
     libdfs = Libdfs(library, pool, container)
@@ -352,7 +376,7 @@ def main(mode, seed, round_nr, call_nr, library, pool, container, *mounts):
         print('seed', seed, file=sys.stderr)
         top = f'{mode}-{seed}'
         libdfs.mkdir(None, top)
-        successes += {'sequential': sequential, 'concurrent': concurrent_calls}[mode](clients, top, seed, int(call_nr))
+        successes += MODES[mode](clients, top, seed, int(call_nr))
         libdfs.call('dfs_remove', None, top, 1, None)
     libdfs.disconnect()
     print(*sorted(successes))

@@ -167,6 +167,9 @@ struct wb_cache {
 	uint64_t         loss_nr;         /**< losses since the mount began */
 	bool             loss_unrecorded; /**< a loss could not be recorded for lack of memory */
 	struct wb_slot   slots[WB_SLOT_NR];
+
+	const struct dfs_lease_end_ops *end_ops; /**< may be NULL */
+	void                           *end_arg;
 };
 
 /* ---- wb_cache.c: records. All functions but wb_lock() need the lock. ---- */

@@ -9,6 +9,7 @@
  */
 #include "dfs/writeback/wb_cache.h"
 
+#include "client/client_array.h"
 #include "object/obj_client.h"
 #include "object/obj_lease_step.h"
 #include "platform/platform.h"
@@ -34,6 +35,21 @@ lease_put(struct wb_lease *lease)
 	free(lease);
 }
 
+/** Tells the watcher that other clients may soon change the directories of @lease. Drops the lock meanwhile. */
+static void
+lease_end_report(struct wb_cache *wb, struct wb_lease *lease)
+{
+	struct wb_dir *dir;
+
+	if (wb->end_ops == NULL)
+		return;
+	d_list_for_each(dir, &lease->dirs, link)
+		wb->end_ops->on_dir(wb->end_arg, dir->oid, lease->until_ns);
+	wb_unlock(wb);
+	wb->end_ops->flush(wb->end_arg);
+	wb_lock(wb);
+}
+
 /** Sends one request about @lease, and drops the lock meanwhile. Returns a DER. */
 static int
 lease_step(struct wb_cache *wb, struct wb_lease *lease, enum obj_lease_step step)
@@ -51,6 +67,8 @@ lease_step(struct wb_cache *wb, struct wb_lease *lease, enum obj_lease_step step
 		lease->until_ns = sent_ns + OBJ_LEASE_NS;
 	if (rc != 0 || recalled)
 		wb_lease_end(wb, lease);
+	if (lease->until_ns != 0 && (rc != 0 || plat_boot_ns() >= lease->until_ns)) /* it may expire before it is returned */
+		lease_end_report(wb, lease);
 	return rc;
 }
 
@@ -209,6 +227,7 @@ static int
 lease_finish(struct wb_cache *wb, struct wb_lease *lease)
 {
 	struct wb_dir *dir;
+	bool           was_granted = lease->until_ns != 0;
 	int            rc;
 
 	if (D_PLANTED(D_PLANTED_GIVE_EARLY))
@@ -219,6 +238,8 @@ lease_finish(struct wb_cache *wb, struct wb_lease *lease)
 		(void)dirs_foreach(wb, lease, dir_flush_mtime);
 		lease->until_ns = 0;
 		lease->returned = true;
+		if (was_granted)
+			lease_end_report(wb, lease);
 		if (lease->requested)
 			(void)lease_step(wb, lease, OBJ_LEASE_GIVE);
 		while ((dir = d_list_first(&lease->dirs, struct wb_dir, link)) != NULL)
@@ -505,6 +526,26 @@ dfs_leases_watch(dfs_t *dfs, dfs_lease_cb_t cb, void *arg)
 	D_ASSERT(dfs->wb != NULL && dfs->wb->lease_nr == 0);
 	dfs->wb->watch = cb;
 	dfs->wb->watch_arg = arg;
+}
+
+void
+dfs_leases_watch_ends(dfs_t *dfs, const struct dfs_lease_end_ops *ops, void *arg)
+{
+	D_ASSERT(dfs->wb != NULL && dfs->wb->lease_nr == 0);
+	dfs->wb->end_ops = ops;
+	dfs->wb->end_arg = arg;
+}
+
+bool
+dfs_obj_is_cached(dfs_obj_t *obj)
+{
+	struct client_array_usage data;
+	struct dfs_entry          entry;
+	bool                      plain;
+
+	if (wb_entry_get(obj, &entry, &plain) != 0)
+		return false;
+	return !(S_ISREG(entry.mode) || S_ISDIR(entry.mode)) || wb_size_get(obj->dfs, &entry, &data) == 0;
 }
 
 void

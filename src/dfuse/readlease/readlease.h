@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * Read leases: what dfuse and the kernel may cache until the engines recall it. docs/internals/read-leases.md explains the design.
+ *
+ * A caller takes a ticket before it asks libdfs, and shows that ticket when it wants to cache the answer. Ticket 0 caches nothing.
+ * Unless a comment says otherwise, these functions do nothing for a container without read leases, and need no lock held.
+ */
+#pragma once
+
+#include <daos_types.h>
+#include <sys/types.h>
+#include "base/list.h"
+#include "base/util.h"
+
+struct dfuse;
+struct dfuse_cont;
+struct dfuse_inode;
+struct fuse_buf;
+struct fuse_entry_param;
+
+enum readlease_dep_kind { READLEASE_DEP_OBJECT, READLEASE_DEP_ENTRY };
+
+/** Says that something cached depends on a slot of object IDs. */
+struct readlease_dep {
+	d_list_t                link; /**< in the list of that slot; empty: it depends on none */
+	uint32_t                slot;
+	enum readlease_dep_kind kind;
+};
+
+/** A part of each inode. The lock of its container's struct readlease protects it. */
+struct readlease_inode {
+	struct readlease_dep  object, entry; /**< on the inode's own object, and on the object that has its entry */
+	d_list_t              link;          /**< in readlease.inodes, once it has had a dependency */
+	d_list_t              drop_link;     /**< in readlease.drops, while the kernel has attributes that it must forget */
+	struct readlease_dir *dir;           /**< NULL: it has no cached names and no listing */
+	uint64_t              object_ticket; /**< the object has been leased since this ticket */
+	uint64_t              attrs_ticket;  /**< with which the attributes were read; 0: they are not leased */
+	uint64_t              change_ticket; /**< when a request of this mount last began or ended a change */
+	uint64_t              told_ns;       /**< when the kernel was last allowed to cache the attributes; 0: it has none */
+	uint32_t              change_nr;     /**< requests of this mount in flight that change the inode */
+	uint32_t              busy_nr;       /**< requests in flight for which the kernel may hold the inode's lock */
+	uint32_t              watch_idx;     /**< in the watchdog's table; 0: none */
+	pid_t                 lookup_pid;    /**< of a directory: the thread of the last LOOKUP */
+	bool                  was_searched;  /**< see readlease_dir_was_searched() */
+};
+
+/* ---- containers and requests: readlease_sessions.c ---- */
+
+/** Gives @cont read leases if the options and the container's attributes allow them. ENOMEM */
+int readlease_init(struct dfuse *d, struct dfuse_cont *cont) MUST_CHECK;
+/** After the inodes were freed, and before the container is closed. */
+void readlease_fini(struct dfuse_cont *cont);
+
+/** The inodes that a request of the kernel uses. */
+struct readlease_request {
+	struct dfuse_inode *inodes[2]; /**< references, or NULL */
+	bool                changes;
+};
+/** The first request of a container waits here until its sessions were tried. @param changes  a program is changing something */
+MAY_YIELD void readlease_request_begin(struct dfuse *d, const struct fuse_buf *buf, bool changes,
+				       struct readlease_request *ret_request);
+/** After the reply. */
+void readlease_request_end(struct dfuse *d, struct readlease_request *request);
+
+/* ---- attributes: readlease_cache.c ---- */
+
+void readlease_inode_init(struct dfuse_inode *inode);
+void readlease_inode_fini(struct dfuse_inode *inode);
+/** @cont may be NULL. */
+uint64_t readlease_ticket(const struct dfuse_cont *cont);
+/** inode->st was just read, after @ticket was taken. The caller holds the inode's write lock. */
+void readlease_attrs_learnt(struct dfuse_inode *inode, uint64_t ticket);
+
+enum readlease_attrs {
+	READLEASE_ATTRS_UNLEASED, /**< another client may have changed them */
+	READLEASE_ATTRS_ADJUSTED, /**< only this mount has changed them; dfuse has applied that as well as it can */
+	READLEASE_ATTRS_EXACT,
+};
+/** The container must have read leases. */
+enum readlease_attrs readlease_attrs_state(struct dfuse_inode *inode);
+/** Is the inode's own object leased? A directory's names then change only through this mount. */
+bool readlease_has_object(struct dfuse_inode *inode);
+/** For how many seconds the kernel may cache attributes that were obtained after @ticket. The container must have read leases. */
+MAY_YIELD double readlease_attr_timeout(struct dfuse_inode *inode, uint64_t ticket);
+/** This mount has changed the attributes, or moved the entry, through a request for another inode. */
+MAY_YIELD void readlease_attrs_forget(struct dfuse_inode *inode);
+
+/* ---- names and listings: readlease_names.c ---- */
+
+/** How a reply came about. */
+struct readlease_reply {
+	struct dfuse_inode *dir;
+	const char         *name;
+	uint64_t            ticket;
+	pid_t               lookup_pid; /**< the thread that sent LOOKUP; 0: another request, which holds the directory's lock */
+	bool                is_new;     /**< the request has created the name */
+};
+/** Records the name, and sets the timeouts of @entry. @param inode  NULL: the name does not exist */
+MAY_YIELD void readlease_entry_cache(const struct readlease_reply *reply, struct dfuse_inode *inode,
+				     struct fuse_entry_param *entry);
+
+enum readlease_name_state { READLEASE_NAME_UNKNOWN, READLEASE_NAME_MISSING, READLEASE_NAME_PRESENT };
+enum readlease_name_state readlease_name_find(struct dfuse_inode *dir, const char *name, daos_obj_id_t *ret_oid);
+/** This mount has removed the name. */
+void readlease_name_removed(struct dfuse_inode *dir, const char *name);
+/** This mount has renamed or exchanged a name. The kernel keeps its timeout under the new name. Call this before the reply. */
+MAY_YIELD void readlease_name_moved(struct dfuse_inode *dir, const char *name, struct dfuse_inode *new_dir, const char *new_name,
+				    bool is_exchange);
+
+/** Keeps a complete listing, in a form of the caller's choice. Takes @data, which comes from malloc(). */
+void readlease_listing_store(struct dfuse_inode *dir, uint64_t ticket, void *data, size_t bytes);
+/** Returns a copy that the caller frees, or NULL if there is no valid listing. */
+void *readlease_listing_copy(struct dfuse_inode *dir, size_t *ret_bytes);
+/** Has a program looked a name up in @dir since the last call? It then probably wants attributes with the listing. */
+bool readlease_dir_was_searched(struct dfuse_inode *dir);
+
+/* ---- the kernel: readlease_kernel.c ---- */
+
+/** Thread @pid has asked for the attributes of @inode. If that is a directory, this waits until its old names have expired. */
+MAY_YIELD void readlease_barrier(struct dfuse_inode *inode, pid_t pid);

@@ -1,0 +1,302 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * Which cached attributes depend on which slot of object IDs, and what a recall of a slot does.
+ *
+ * Invariants, checked by readlease_check_invariants():
+ *  1. Attributes are leased only while the inode depends on the slots of its object and of its entry.
+ *  2. A directory has valid names or a listing only while it depends on the slot of its object.
+ *  3. Nothing depends on any slot while the lease has lapsed.
+ *  4. The kernel may cache the attributes of a directory only while it has no old name of that directory. Otherwise the directory
+ *     is queued for readlease_flush().
+ *  5. A recall takes only readlease.lock. It never waits for an engine, or for the lock of an inode here or in the kernel.
+ *
+ * test_two_mounts_change_one_directory_at_once in tests/system/test_read_leases.py covers item 5.
+ */
+#include "dfuse/readlease/readlease_internal.h"
+
+#include "platform/platform.h"
+
+#define ADJUSTED_SEC 1.0 /* then the engines are asked what a change of this mount has really done */
+
+static uint64_t
+ticket_next(struct readlease *rl)
+{
+	return ++rl->d->ticket_nr;
+}
+
+uint64_t
+readlease_ticket(const struct dfuse_cont *cont)
+{
+	return cont == NULL || cont->readlease == NULL ? 0 : ticket_next(cont->readlease);
+}
+
+static bool
+dep_is_linked(const struct readlease_dep *dep)
+{
+	return !d_list_empty(&dep->link);
+}
+
+static void
+readlease_check_invariants(const struct readlease *rl, const struct dfuse_inode *inode)
+{
+	const struct readlease_inode *lease = &inode->readlease;
+
+	D_ASSERT(lease->attrs_ticket == 0 || (dep_is_linked(&lease->object) && dep_is_linked(&lease->entry)));
+	if (lease->dir != NULL && !dep_is_linked(&lease->object))
+		D_ASSERT(d_list_empty(&lease->dir->valid) && lease->dir->listing == NULL);
+	D_ASSERT(rl->until_ns != 0 || (!dep_is_linked(&lease->object) && !dep_is_linked(&lease->entry)));
+	D_ASSERT(!readlease_dir_has_old_names(inode) || lease->told_ns == 0 || !d_list_empty(&lease->drop_link));
+}
+
+/* ---- recalls ---- */
+
+void
+readlease_dep_link(struct readlease *rl, struct readlease_dep *dep, uint32_t slot)
+{
+	d_list_t *deps = &rl->slots[slot].deps;
+
+	if (deps->next == NULL)
+		d_list_init(deps);
+	d_list_del(&dep->link);
+	d_list_add(&dep->link, deps);
+	dep->slot = slot;
+}
+
+void
+readlease_drop_queue(struct readlease *rl, struct dfuse_inode *inode)
+{
+	if (inode->readlease.told_ns != 0 && d_list_empty(&inode->readlease.drop_link))
+		d_list_add_tail(&inode->readlease.drop_link, &rl->drops);
+}
+
+static void
+entry_recall(struct readlease *rl, struct dfuse_inode *inode)
+{
+	d_list_del(&inode->readlease.entry.link);
+	inode->readlease.attrs_ticket = 0;
+	readlease_drop_queue(rl, inode);
+}
+
+static void
+object_recall(struct readlease *rl, struct dfuse_inode *inode)
+{
+	d_list_del(&inode->readlease.object.link);
+	inode->readlease.attrs_ticket = 0;
+	readlease_drop_queue(rl, inode);
+	readlease_dir_recall(rl, inode);
+}
+
+void
+readlease_slot_recall(struct readlease *rl, uint32_t slot)
+{
+	d_list_t *deps = &rl->slots[slot].deps;
+
+	rl->slots[slot].stamp = ticket_next(rl);
+	while (deps->next != NULL && !d_list_empty(deps)) {
+		struct readlease_dep *dep = d_list_first(deps, struct readlease_dep, link);
+
+		if (dep->kind == READLEASE_DEP_OBJECT)
+			object_recall(rl, CONTAINER_OF(dep, struct dfuse_inode, readlease.object));
+		else
+			entry_recall(rl, CONTAINER_OF(dep, struct dfuse_inode, readlease.entry));
+	}
+}
+
+void
+readlease_recall_all(struct readlease *rl)
+{
+	struct dfuse_inode *inode;
+
+	rl->first_ticket = ticket_next(rl);
+	while ((inode = d_list_first(&rl->inodes, struct dfuse_inode, readlease.link)) != NULL) {
+		d_list_del(&inode->readlease.link);
+		object_recall(rl, inode);
+		entry_recall(rl, inode);
+	}
+}
+
+void
+readlease_until_set(struct readlease *rl, uint64_t until_ns)
+{
+	if (until_ns == 0 || rl->until_ns == 0)
+		readlease_recall_all(rl);
+	rl->until_ns = until_ns;
+	if (until_ns != 0 && rl->deadline_ns != NULL) /* after a lapse the old deadline stays, in case dfuse stops right now */
+		*rl->deadline_ns = until_ns;
+}
+
+void
+readlease_lock(struct readlease *rl)
+{
+	uint64_t now_ns;
+
+	pthread_mutex_lock(&rl->lock);
+	now_ns = plat_boot_ns();
+	if (rl->until_ns != 0 && now_ns >= rl->until_ns)
+		readlease_until_set(rl, 0);
+	if (rl->blocked_ns != 0 && now_ns >= rl->blocked_ns) {
+		rl->blocked_ns = 0;
+		rl->first_ticket = ticket_next(rl);
+	}
+}
+
+void
+readlease_unlock(struct readlease *rl)
+{
+	pthread_mutex_unlock(&rl->lock);
+}
+
+bool
+readlease_covers(struct readlease *rl, uint32_t slot, uint64_t ticket)
+{
+	return rl->until_ns != 0 && rl->blocked_ns == 0 && ticket > rl->first_ticket && ticket > rl->slots[slot].stamp;
+}
+
+/* ---- inodes ---- */
+
+void
+readlease_inode_init(struct dfuse_inode *inode)
+{
+	struct readlease_inode *lease = &inode->readlease;
+
+	lease->object.kind = READLEASE_DEP_OBJECT;
+	lease->entry.kind = READLEASE_DEP_ENTRY;
+	d_list_init(&lease->object.link);
+	d_list_init(&lease->entry.link);
+	d_list_init(&lease->link);
+	d_list_init(&lease->drop_link);
+}
+
+void
+readlease_inode_fini(struct dfuse_inode *inode)
+{
+	struct readlease_inode *lease = &inode->readlease;
+	struct readlease       *rl = readlease_of(inode);
+
+	if (rl == NULL)
+		return;
+	readlease_lock(rl);
+	readlease_dir_free(rl, inode);
+	d_list_del(&lease->object.link);
+	d_list_del(&lease->entry.link);
+	d_list_del(&lease->link);
+	d_list_del(&lease->drop_link);
+	if (rl->dropping == inode)
+		rl->dropping = NULL;
+	readlease_unlock(rl);
+	if (lease->watch_idx != 0)
+		readlease_watchdog_remove(&rl->d->watchdog, lease->watch_idx);
+}
+
+void
+readlease_attrs_learnt(struct dfuse_inode *inode, uint64_t ticket)
+{
+	struct readlease_inode *lease = &inode->readlease;
+	struct readlease       *rl = readlease_of(inode);
+	uint32_t                slot = obj_read_lease_slot(inode->ie.oid);
+	daos_obj_id_t           entry_oid;
+	bool                    has_entry;
+
+	if (rl == NULL)
+		return;
+	has_entry = dfs_obj_entry_oid(inode->obj, &entry_oid);
+	readlease_lock(rl);
+	lease->attrs_ticket = 0;
+	if (readlease_covers(rl, slot, ticket)) {
+		if (!dep_is_linked(&lease->object))
+			lease->object_ticket = ticket_next(rl);
+		readlease_dep_link(rl, &lease->object, slot);
+		if (d_list_empty(&lease->link))
+			d_list_add_tail(&lease->link, &rl->inodes);
+		if (has_entry && readlease_covers(rl, obj_read_lease_slot(entry_oid), ticket)) {
+			readlease_dep_link(rl, &lease->entry, obj_read_lease_slot(entry_oid));
+			lease->attrs_ticket = ticket;
+		}
+	}
+	D_CHECK_INVARIANTS(readlease_check_invariants(rl, inode));
+	readlease_unlock(rl);
+}
+
+static enum readlease_attrs
+attrs_state(const struct readlease_inode *lease)
+{
+	if (lease->attrs_ticket == 0)
+		return READLEASE_ATTRS_UNLEASED;
+	return lease->change_nr > 0 || lease->change_ticket > lease->attrs_ticket ? READLEASE_ATTRS_ADJUSTED
+										  : READLEASE_ATTRS_EXACT;
+}
+
+enum readlease_attrs
+readlease_attrs_state(struct dfuse_inode *inode)
+{
+	struct readlease    *rl = readlease_of(inode);
+	enum readlease_attrs state;
+
+	readlease_lock(rl);
+	state = attrs_state(&inode->readlease);
+	readlease_unlock(rl);
+	return state;
+}
+
+bool
+readlease_has_object(struct dfuse_inode *inode)
+{
+	struct readlease *rl = readlease_of(inode);
+	bool              has_object;
+
+	if (rl == NULL)
+		return false;
+	readlease_lock(rl);
+	has_object = dep_is_linked(&inode->readlease.object);
+	readlease_unlock(rl);
+	return has_object;
+}
+
+/** The caller holds the lock, and has found that the kernel may cache the attributes. */
+static double
+attrs_tell(struct readlease *rl, struct dfuse_inode *inode)
+{
+	struct readlease_inode *lease = &inode->readlease;
+	double                  sec = attrs_state(lease) == READLEASE_ATTRS_EXACT ? DFUSE_FOREVER_TIMEOUT : ADJUSTED_SEC;
+
+	if (lease->watch_idx == 0 && rl->deadline_ns != NULL)
+		lease->watch_idx = readlease_watchdog_add(&rl->d->watchdog, dfuse_ino_of(rl->d, inode));
+	lease->told_ns = plat_boot_ns();
+	if (lease->watch_idx == 0) /* nobody could make the kernel forget them if dfuse stopped */
+		sec = MIN_OF(sec, (double)(rl->until_ns - MIN_OF(lease->told_ns, rl->until_ns)) / 1e9);
+	return sec;
+}
+
+MAY_YIELD double
+readlease_attr_timeout(struct dfuse_inode *inode, uint64_t ticket)
+{
+	struct readlease_inode *lease = &inode->readlease;
+	struct readlease       *rl = readlease_of(inode);
+	double                  sec = 0;
+
+	if (inode->wb_error != 0 || !dfuse_pages_are_current(inode))
+		return 0;
+	if (inode->gone_set) /* it has no entry that another client could change */
+		return ADJUSTED_SEC;
+	readlease_lock(rl);
+	if (lease->attrs_ticket != 0 && readlease_covers(rl, lease->object.slot, ticket) &&
+	    readlease_covers(rl, lease->entry.slot, ticket) && !readlease_dir_has_old_names(inode))
+		sec = attrs_tell(rl, inode);
+	D_CHECK_INVARIANTS(readlease_check_invariants(rl, inode));
+	readlease_unlock(rl);
+	return sec;
+}
+
+MAY_YIELD void
+readlease_attrs_forget(struct dfuse_inode *inode)
+{
+	struct readlease *rl = readlease_of(inode);
+
+	if (rl == NULL)
+		return;
+	readlease_lock(rl);
+	inode->readlease.change_ticket = ticket_next(rl);
+	entry_recall(rl, inode);
+	readlease_unlock(rl);
+	readlease_flush(rl);
+}

@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** What the files of this folder share. readlease_cache.c lists the invariants. */
+#pragma once
+
+#include "base/hash.h"
+#include "dfuse/dfuse.h"
+#include "object/obj_client_read_lease.h"
+
+struct readlease_slot {
+	_Atomic uint64_t stamp; /**< a ticket from the last recall, or from the last read that got no lease */
+	d_list_t         deps;  /**< struct readlease_dep; all zeros before its first use */
+};
+
+/** A name that dfuse or the kernel has cached. It can also say that the name does not exist. */
+struct readlease_name {
+	struct d_hash_node  node; /**< in readlease_dir.names, while the name is valid */
+	d_list_t            link; /**< in readlease_dir.valid or .old */
+	struct dfuse_inode *dir;
+	daos_obj_id_t       oid; /**< nil: the name does not exist */
+	uint64_t            ticket;
+	uint64_t            told_ns;    /**< when the kernel was last allowed to cache it; 0: never */
+	pid_t               lookup_pid; /**< as in struct readlease_reply, at that time */
+	char                text[];
+};
+
+/** What is cached of a directory. A pass is one run of a helper thread that expires old names in the kernel. */
+struct readlease_dir {
+	struct d_hash    names;
+	d_list_t         valid, old; /**< struct readlease_name; the kernel may still use the old ones */
+	void            *listing;    /**< NULL: none */
+	size_t           listing_bytes;
+	uint64_t         listing_ticket;
+	uint64_t         begun_nr, done_nr; /**< passes */
+	_Atomic pid_t    helper_tid;        /**< 0: no helper is in a call that needs the directory's lock */
+	_Atomic uint64_t expired_nr;
+};
+
+/** The read leases of one container. */
+struct readlease {
+	struct dfuse        *d;
+	struct dfuse_cont   *cont;
+	struct dc_read_watch watch;
+	_Atomic bool         has_begun;
+	struct ult_eventual  tried;       /**< each session has been requested once */
+	struct ult_mutex     drop_lock;   /**< is held while the kernel is told of `drops' */
+	uint64_t             serial;      /**< of the last session; only the worker that keeps the sessions uses it */
+	_Atomic uint64_t    *deadline_ns; /**< in the watchdog's memory; NULL: no watchdog guards this container */
+
+	pthread_mutex_t     lock;         /**< of what follows, and of the parts of inodes; never held during a wait */
+	uint64_t            until_ns;     /**< the lease lasts until then, by plat_boot_ns(); 0: it has lapsed */
+	uint64_t            first_ticket; /**< answers with an earlier ticket are not cached */
+	uint64_t            blocked_ns;   /**< nothing is cached until then, because a write lease may expire; 0: none may */
+	d_list_t            inodes, drops;
+	struct dfuse_inode *dropping; /**< the inode of which the kernel is being told; NULL if it was freed meanwhile */
+	uint32_t            name_nr;  /**< valid names */
+	size_t              listing_bytes;
+
+	struct readlease_slot slots[OBJ_READ_LEASE_SLOT_NR];
+};
+
+static inline struct readlease *
+readlease_of(const struct dfuse_inode *inode)
+{
+	return inode->cont == NULL ? NULL : inode->cont->readlease;
+}
+
+/* ---- readlease_cache.c. All but the first need the lock. ---- */
+
+/** Takes the lock. If the lease has run out, it lapses now. */
+void readlease_lock(struct readlease *rl);
+void readlease_unlock(struct readlease *rl);
+/** The sessions last until @until_ns. With 0 the lease lapses: everything is dropped. */
+void readlease_until_set(struct readlease *rl, uint64_t until_ns);
+/** Drops everything that depends on @slot. The kernel learns of that in readlease_flush(). */
+void readlease_slot_recall(struct readlease *rl, uint32_t slot);
+/** Drops everything, and keeps the lease. */
+void readlease_recall_all(struct readlease *rl);
+/** Was @slot leased from before @ticket until now, provided that it was read in that time? */
+bool readlease_covers(struct readlease *rl, uint32_t slot, uint64_t ticket);
+void readlease_dep_link(struct readlease *rl, struct readlease_dep *dep, uint32_t slot);
+/** Queues @inode for readlease_flush(), if the kernel has its attributes. */
+void readlease_drop_queue(struct readlease *rl, struct dfuse_inode *inode);
+
+/* ---- readlease_names.c. All need the lock. ---- */
+
+/** The name is not valid any more. This may free it. */
+void readlease_name_recall(struct readlease *rl, struct readlease_name *name);
+/** The same for all names of @dir, and for its listing. */
+void readlease_dir_recall(struct readlease *rl, struct dfuse_inode *dir);
+void readlease_dir_free(struct readlease *rl, struct dfuse_inode *dir);
+/** Might the kernel use a name of @dir that is not valid? */
+bool readlease_dir_has_old_names(const struct dfuse_inode *dir);
+
+/* ---- readlease_kernel.c ---- */
+
+/** Returns when the kernel has dropped the attributes of all queued inodes. This waits for no lock of a file or directory. */
+MAY_YIELD void readlease_flush(struct readlease *rl);

@@ -1,0 +1,373 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""Mounts with read leases: what they need not ask for, and that they see all changes of other clients, also after failures.
+SEED, ROUNDS and CALLS make the random tests longer. OLD is a folder with the programs of an earlier release, which then write."""
+import collections, concurrent.futures, contextlib, csv, errno, os, pathlib, re, signal, subprocess, sys
+import pytest
+import cluster
+from cluster import Cluster, daemon_of, wait_until
+from s3_http import Connection
+from test_s3 import Gateway
+
+SEED, ROUNDS, CALLS = os.environ.get('SEED', '1'), int(os.environ.get('ROUNDS', '2')), os.environ.get('CALLS', '300')
+OLD_RELEASE = {'PATH': f'{os.environ.get("OLD", cluster.bindir)}:{os.environ["PATH"]}'}
+KERNEL_CACHES_NAMES = cluster.kernel_version() >= (6, 5)
+
+
+def leased(c, name, *options, cont='home', env=None):
+    return c.mount('tank', cont, '-o', 'read_leases', *options, name=name, env=env)
+
+
+def plain(c, name='plain'):
+    return c.mount('tank', 'home', '--disable-caching', name=name, env=OLD_RELEASE)
+
+
+@cluster.shared
+def system():
+    c = Cluster(disk='1200MiB').up()
+    c.pool('tank', '600MB', '--tier-ratio', '30')  # with less metadata space there are no write leases
+    c.cont()
+    c.one, c.two, c.plain = leased(c, 'one'), leased(c, 'two'), plain(c)
+    return c
+
+
+@contextlib.contextmanager
+def mounted(c, mount):
+    try:
+        yield mount
+    finally:
+        c.umount(mount)
+
+
+def tree_make(top, file_nr=3):
+    for dir in (top, top / 'dir', top / 'dir/sub'):
+        dir.mkdir()
+        for i in range(file_nr):
+            (dir / f'file{i}').write_bytes(bytes([i]) * 300 * i)
+    (top / 'symlink').symlink_to('dir/file1')
+    os.link(top / 'file1', top / 'dir/hard_link')
+
+
+def tree_read(top):
+    """Uses each kind of cache, as tar(1) or a compiler would. Returns all that it has seen."""
+    found = {'missing': (top / 'missing').exists()}
+    for name in os.listdir(top):
+        path, st = top / name, (top / name).lstat()
+        content = os.readlink(path) if path.is_symlink() else tree_read(path) if path.is_dir() else path.read_bytes()
+        found[name] = st.st_mode, st.st_nlink, st.st_size, st.st_mtime_ns, content
+    return found
+
+
+# ---- requests ----
+
+def requests(c, mount):
+    """Counts the requests for objects that the engines have served, and those of the kernel. Renewals count as neither."""
+    counts = collections.Counter(c.daos('-j', 'fs', 'query', mount, check=True).json['response']['statistics'])
+    for i in (i for i in range(c.engines) if f'server{i}' in c.procs):
+        out = c.run('daos_metrics', '-C', '--socket_dir', c.dir / f'socket{i}', '--path', 'pool', check=True).out
+        counts['engines'] += sum(int(row[1]) for row in csv.reader(out.splitlines()) if re.search(r'/ops/\w+/', row[0]))
+    return counts
+
+
+def cost_of(c, mount, function):
+    """Returns the requests that the function causes. Counting runs other programs on the mount, which is subtracted."""
+    requests(c, mount)
+    first, second = requests(c, mount), requests(c, mount)
+    function()
+    return (requests(c, mount) - second) - (second - first)
+
+
+def await_cached(c, mount, top):
+    wait_until('reading the tree needs no engine', lambda: cost_of(c, mount, lambda: tree_read(top))['engines'] == 0)
+
+
+def second_reading_cost(c, name, options, is_enough):
+    """A lease lapses if the machine stalls for seconds, so a new mount gets another try."""
+    for _ in range(3):
+        with mounted(c, c.mount('tank', 'home', *options, name='reader')) as mount:
+            seen = []
+            first, second = (cost_of(c, mount, lambda: seen.append(tree_read(mount / name))) for _ in range(2))
+        assert seen == [tree_read(c.plain / name)] * 2
+        assert first['engines'] > 100 and first['read'] > 100, first
+        if is_enough(second):
+            return
+    pytest.fail(f'the second reading costs {second}')
+
+
+@pytest.fixture
+def large_tree():
+    c = system()
+    if not (c.plain / 'large').exists():
+        tree_make(c.plain / 'large', 60)
+    return c
+
+
+@pytest.mark.skipif(not KERNEL_CACHES_NAMES, reason='the kernel cannot expire names')
+@pytest.mark.parametrize('options, getattr_max', [('read_leases,ro', 0), ('read_leases', 1)])
+def test_a_second_reading_sends_no_request(large_tree, options, getattr_max):
+    """On a writable mount, listing a directory makes the kernel ask for its access time. Only the top one is not listed by another."""
+    second_reading_cost(large_tree, 'large', ['-o', options], lambda cost: cost['getattr'] <= getattr_max and not any(
+        cost[kind] for kind in ('engines', 'lookup', 'read', 'readlink')))
+
+
+@pytest.mark.skipif(cluster.kernel_version() < (6, 9), reason='the kernel cannot repeat requests')
+def test_a_supervised_mount_answers_from_its_memory(large_tree):
+    second_reading_cost(large_tree, 'large', ['-o', 'read_leases,supervise'], lambda cost: cost['engines'] == cost['read'] == 0)
+
+
+def test_a_snapshot_is_cached_without_leases(large_tree):
+    """The root of a snapshot is cached for a second only."""
+    large_tree.daos('cont', 'create-snap', 'tank', 'home', '--snap', 'then', check=True)
+    second_reading_cost(large_tree, 'large', ['--snap', 'then'], lambda cost: cost['getattr'] <= 2 and not any(
+        cost[kind] for kind in ('engines', 'lookup', 'read', 'readlink', 'readdir', 'readdirplus')))
+    large_tree.daos('cont', 'destroy-snap', 'tank', 'home', '--snap', 'then', check=True)
+
+
+# ---- changes by other clients ----
+
+def overwrite(path, data, mode='r+b'):
+    with open(path, mode) as f:
+        f.write(data)
+
+
+def replace(path):
+    path.with_name('new').write_text('replaced')
+    path.with_name('new').rename(path)
+
+
+CHANGES = {
+    'create': lambda top: (top / 'dir/missing').write_text('new'),
+    'overwrite': lambda top: overwrite(top / 'file2', b'other'),
+    'append': lambda top: overwrite(top / 'file2', b'more', 'ab'),
+    'write far': lambda top: os.truncate(top / 'dir/file2', 3 << 20) or overwrite(top / 'dir/file2', b'end', 'ab'),
+    'truncate': lambda top: os.truncate(top / 'dir/file2', 5),
+    'write a hard link': lambda top: overwrite(top / 'file1', b'linked', 'ab'),
+    'chmod a hard link': lambda top: (top / 'file1').chmod(0o600),
+    'chmod a directory': lambda top: (top / 'dir/sub').chmod(0o700),
+    'utime': lambda top: os.utime(top / 'dir/sub/file1', (1, 2)),
+    'link': lambda top: os.link(top / 'dir/sub/file2', top / 'missing'),
+    'replace': lambda top: replace(top / 'dir/file1'),
+    'unlink': lambda top: (top / 'dir/hard_link').unlink(),
+    'symlink': lambda top: (top / 'symlink').unlink() or (top / 'symlink').symlink_to('elsewhere'),
+    'mkdir': lambda top: (top / 'dir/sub/missing').mkdir(),
+    'move a directory': lambda top: (top / 'dir/sub').rename(top / 'moved'),
+    'rmdir': lambda top: (top / 'moved/missing').rmdir(),
+}
+
+
+def check_changes(c, reader, writer, name, changes=CHANGES):
+    """The reader looks first after each change, so that no other client's request helps it."""
+    for change in changes:
+        tree_read(reader / name)
+        CHANGES[change](writer / name)
+        assert tree_read(reader / name) == tree_read(c.plain / name), change
+
+
+@pytest.mark.parametrize('writer', ['plain', 'two'])
+def test_each_kind_of_change_is_seen_at_once(writer):
+    c = system()
+    tree_make(c.plain / writer)
+    check_changes(c, c.one, getattr(c, writer), writer)
+
+
+@pytest.mark.parametrize('option', ['--read-only', '--supervise'])
+def test_other_kinds_of_mounts_see_changes_too(option):
+    c, name = system(), option.strip('-')
+    tree_make(c.plain / name)
+    with mounted(c, leased(c, name, option)) as reader:
+        check_changes(c, reader, c.plain, name)
+        with open(reader / name / 'file2', 'rb', buffering=0) as f:
+            for data in (b'long' * 3000, b'short', b'equal'):
+                (c.plain / name / 'file2').write_bytes(data)
+                assert os.pread(f.fileno(), 20000, 0) == data and os.fstat(f.fileno()).st_size == len(data)
+
+
+def test_the_tail_of_a_progressive_file_is_recalled():
+    """After the first write beyond the first chunk, further ones change only the file's second object."""
+    c = system()
+    c.cont('tank', 'upgraded')
+    c.daos('fs', 'upgrade', 'tank', 'upgraded', check=True)
+    with mounted(c, leased(c, 'reader', cont='upgraded')) as reader, mounted(c, c.mount('tank', 'upgraded', name='writer')) as writer:
+        data = b''
+        for piece in (b'head', bytes(5 << 20), b'tail', b'more'):
+            overwrite(writer / 'file', piece, 'ab')
+            data += piece
+            assert os.listdir(reader) == ['file'] and (reader / 'file').stat().st_size == len(data)
+            assert (reader / 'file').read_bytes() == data
+
+
+def test_the_attributes_of_the_root_are_recalled():
+    c = system()
+    for mode in (0o775, 0o755):
+        c.one.stat()
+        c.plain.chmod(mode)
+        assert c.one.stat().st_mode & 0o777 == mode
+
+
+def test_what_was_made_under_a_write_lease_is_recalled():
+    """The engines have never served these empty objects to the mount, so they cannot know that it has them cached."""
+    c = system()
+    (c.plain / 'made').mkdir()
+    (c.one / 'made/dir').mkdir()
+    (c.one / 'made/dir/file').touch()
+    assert (c.one / 'made/dir/file').read_bytes() == b'' and not (c.one / 'made/dir/other').exists()
+    overwrite(c.plain / 'made/dir/file', b'filled')
+    (c.plain / 'made/dir/other').touch()
+    assert (c.one / 'made/dir/file').read_bytes() == b'filled' and (c.one / 'made/dir/other').exists()
+
+
+def test_a_recall_leaves_mount_points_and_working_directories_alone():
+    c = system()
+    (c.plain / 'outer/inner').mkdir(parents=True)
+    subprocess.run(['mount', '-t', 'tmpfs', 'none', c.one / 'outer/inner'], check=True)
+    try:
+        with contextlib.chdir(c.one / 'outer'):
+            (c.plain / 'outer/new').touch()
+            (c.plain / 'beside_outer').touch()
+            assert (c.one / 'outer/new').exists() and os.path.ismount('inner') and os.getcwd() == str(c.one / 'outer')
+    finally:
+        subprocess.run(['umount', c.one / 'outer/inner'], check=True)
+
+
+def test_objects_of_the_s3_gateway_are_seen_at_once():
+    c = system()
+    gateway = Gateway(c)
+    with contextlib.closing(Connection(gateway.url, gateway.user('ann'))) as s3:
+        s3.make_bucket('bucket')
+        with mounted(c, leased(c, 'bucket', cont='bucket')) as mount:
+            for data in (b'first', b'the second'):
+                assert not (mount / 'dir' / data.hex()).exists()
+                for key in ('key', data.hex()):
+                    s3.must('PUT', f'/bucket/dir/{key}', data)
+                    assert (mount / 'dir' / key).read_bytes() == data
+            s3.must('DELETE', '/bucket/dir/key')
+            assert not (mount / 'dir/key').exists() and len(os.listdir(mount / 'dir')) == 2
+    c.stop(gateway.name)
+
+
+def test_two_mounts_change_one_directory_at_once():
+    """Each call holds the kernel's lock of the directory while it waits for a recall of that directory from the other mount."""
+    c = system()
+    (c.plain / 'shared').mkdir()
+
+    def work(mine, other, prefix):
+        for i in range(40):
+            (mine / f'{prefix}{i}').mkdir()
+            assert (other / f'{prefix}{i}').is_dir()
+            (mine / f'{prefix}{i}').rmdir()
+
+    one, two = c.one / 'shared', c.two / 'shared'
+    with concurrent.futures.ThreadPoolExecutor(2) as pool:
+        list(pool.map(work, (one, two), (two, one), 'ab'))
+    assert os.listdir(one) == os.listdir(two) == []
+
+
+def test_options_that_exclude_read_leases_are_refused():
+    c = system()
+    for option in ('--disable-caching', '--export'):
+        r = c.run('dfuse', '-o', 'read_leases', option, c.dir, 'tank', 'home')
+        assert r.rc == 2 and 'read_leases cannot be used together' in r.err, r
+
+
+# ---- random calls ----
+
+def oracle(c, mode, mounts, seed=SEED, round_nr=ROUNDS, call_nr=CALLS, cont='home'):
+    return c.run(sys.executable, pathlib.Path(__file__).with_name('tree_oracle.py'), mode, seed, round_nr, call_nr,
+                 cluster.build.resolve() / 'src/dfs/libdaos.so.2', 'tank', cont, *mounts, timeout=300 * round_nr)
+
+
+def test_calls_in_turn_give_the_results_of_a_local_directory():
+    c = system()
+    r = oracle(c, 'cached', [c.one, c.two])
+    assert r.rc == 0, r.err
+    assert set(r.out.split()) >= {'mkdir', 'open_file', 'rename', 'remove', 'list', 'examine', 'describe', 'read', 'write', 'truncate'}
+
+
+def test_concurrent_calls_lose_no_file():
+    c = system()
+    r = oracle(c, 'concurrent', [c.one, c.two], call_nr=os.environ.get('CALLS', 60))
+    assert r.rc == 0, r.err
+
+
+@pytest.mark.parametrize('bug', ['missed_recall'] + ['no_barrier'] * KERNEL_CACHES_NAMES)
+def test_the_oracle_finds_a_planted_bug(bug):
+    c = system()
+    c.cont('tank', bug)
+    (c.dir / bug).mkdir()
+    (c.dir / bug / 'dfuse').symlink_to(cluster.build.resolve() / 'tests/system/dfuse_planted')
+    env = {'PATH': f'{c.dir / bug}:{os.environ["PATH"]}', 'DFUSE_PLANTED': bug}
+    with mounted(c, leased(c, f'{bug}1', cont=bug, env=env)) as one, mounted(c, leased(c, f'{bug}2', cont=bug, env=env)) as two:
+        r = oracle(c, 'cached', [one, two], 1, 10, 300, bug)
+    assert r.rc != 0 and 'in the local directory' in r.err, r
+
+
+# ---- failures ----
+
+def state_of(pid):
+    return pathlib.Path(f'/proc/{pid}/stat').read_text().rsplit(')', 1)[1].split()[0]
+
+
+@pytest.mark.parametrize('option', ['--enable-caching', '--supervise'])
+def test_a_stopped_mount_delays_a_writer_and_shows_nothing_old(option):
+    c, name = system(), f'stopped{option}'
+    tree_make(c.plain / name)
+    with mounted(c, leased(c, name, option)) as mount:
+        await_cached(c, mount, mount / name)
+        pid = daemon_of(mount)
+        if option == '--supervise':
+            pid = int(pathlib.Path(f'/proc/{pid}/task/{pid}/children').read_text().split()[-1])
+        path, looked = mount / name / 'dir/file1', c.dir / f'{name}.out'
+        path.stat()
+        with cluster.stopped(pid):
+            (c.plain / name / 'dir/file1').unlink()
+            with open(looked, 'w') as out:  # only the kernel can answer now, so the program must block
+                stat = subprocess.Popen(['stat', path], stdout=out, stderr=out)
+            wait_until('stat has ended or waits', lambda: stat.poll() is not None or state_of(stat.pid) == 'S')
+        assert stat.wait() == 1, looked.read_text()
+        assert tree_read(mount / name) == tree_read(c.plain / name)
+        await_cached(c, mount, mount / name)
+
+
+def test_a_killed_mount_delays_a_writer_and_shows_nothing_old():
+    c = system()
+    tree_make(c.plain / 'killed')
+    with mounted(c, leased(c, 'killed')) as mount:
+        await_cached(c, mount, mount / 'killed')
+        (mount / 'killed/dir/file1').stat()
+        os.kill(daemon_of(mount), signal.SIGKILL)
+        (c.plain / 'killed/dir/file1').unlink()
+        for path in (mount, mount / 'killed/dir/file1'):
+            with pytest.raises(OSError) as e:
+                path.stat()
+            assert e.value.errno == errno.ENOTCONN
+
+
+def test_changes_are_seen_across_restarts_of_an_engine():
+    c = system()
+    tree_make(c.plain / 'restart')
+    await_cached(c, c.one, c.one / 'restart')
+    join_nr = c.join_nr()
+    os.kill(c.engine_pid(), signal.SIGKILL)
+    check_changes(c, c.one, c.plain, 'restart', ['create', 'overwrite'])
+    wait_until('the engine has joined again', lambda: c.join_nr() > join_nr)
+    await_cached(c, c.one, c.one / 'restart')
+    c.dmg('system', 'stop', check=True)
+    c.dmg('system', 'start', check=True)
+    check_changes(c, c.one, c.plain, 'restart', ['append', 'replace'])
+    await_cached(c, c.one, c.one / 'restart')
+    check_changes(c, c.one, c.plain, 'restart', ['unlink'])
+
+
+def test_changes_are_seen_across_changes_of_the_pool_map():
+    with Cluster(engines=3, targets=1, disk='1200MiB') as c:
+        c.up().pool('tank', '900MB', '--tier-ratio', '30', '--properties', 'rd_fac:1')
+        c.cont('tank', 'home', '--properties', 'rd_fac:1')
+        reader, c.plain = leased(c, 'reader'), plain(c)
+        tree_make(c.plain / 'top')
+        changes = list(CHANGES)
+        for step, command in enumerate(('exclude', 'reintegrate')):
+            await_cached(c, reader, reader / 'top')
+            c.dmg('pool', command, 'tank', '--rank', '1', check=True)
+            check_changes(c, reader, c.plain, 'top', changes[8 * step:][:4])
+            wait_until('the rebuild has ended', lambda: c.dmg('-j', 'pool', 'query', 'tank').json['response']['rebuild']['state'] != 'busy')
+            await_cached(c, reader, reader / 'top')
+            check_changes(c, reader, c.plain, 'top', changes[8 * step:][4:8])
