@@ -236,6 +236,21 @@ census_has(const struct value *value, uint32_t engines)
 }
 
 bool
+census_has_newest(const struct value *value, uint32_t engines)
+{
+	const struct value_census *vc = &census[value - values];
+	uint32_t                   newest = 0, parts = 0;
+
+	for (uint32_t tgt = 0; tgt < target_nr(); tgt++)
+		if (is_among(tgt, engines))
+			newest = MAX_OF(newest, vc->copies[tgt][0].established_version);
+	for (uint32_t tgt = 0; tgt < target_nr(); tgt++)
+		for (uint32_t part = 0; part < part_nr(value) && is_among(tgt, engines); part++)
+			parts |= (uint32_t)(vc->copies[tgt][part].established_version == newest) << part;
+	return census_has(value, engines) && parts_suffice(value, parts);
+}
+
+bool
 census_is_redundant(const struct value *value)
 {
 	uint32_t replica_nr = 0, host_nr = 0;

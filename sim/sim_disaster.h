@@ -166,6 +166,8 @@ void census_destroy(const struct sim_engine *se, bool rewound);
 bool census_may_have(const struct value *value, uint32_t engines);
 /** Returns whether members of the value's group on @engines certainly hold enough to read the current version. */
 bool census_has(const struct value *value, uint32_t engines);
+/** The same for the newest version that they have. That may be a write whose call has failed, and whose other cells are lost. */
+bool census_has_newest(const struct value *value, uint32_t engines);
 /** Returns whether running members on different hosts hold all replicas and cells of the current version. */
 bool census_is_redundant(const struct value *value);
 /** Prints where the value is, for the analysis of a failure. */

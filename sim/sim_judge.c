@@ -308,7 +308,7 @@ loss_accept(void)
 
 	census_take();
 	for (struct value *value = values; value < values + VALUE_NR; value++) {
-		value->lacks_cells = value->data_nr != 0 && !census_has(value, hosts_running());
+		value->lacks_cells = value->data_nr != 0 && !census_has_newest(value, hosts_running());
 		has_lost_cells |= value->lacks_cells;
 		if (value->probe_rc == 0 || (hosts.rewound == 0 && value->data_nr == 0 && census_has(value, hosts_running())))
 			continue;

@@ -191,6 +191,21 @@ obj_call_place(struct obj_call *call)
 					       : check_member(call); /* where several store it, maps are the same first */
 }
 
+/**
+ * A group that has lost too many cells commits the writes that all of its remaining members had prepared. The absent members may never
+ * have stored their cells, so the client must not be told that such a write has succeeded.
+ */
+static int
+check_cells_remain(const struct obj_call *call)
+{
+	struct dtx_cells cells;
+
+	if (call->hdl->sch_pool->spc_dtx == NULL || dtx_cells_find(call->hdl->sch_pool, call->in->oid, &cells) != 0 || !cells.lost)
+		return 0;
+	/* An error of a commit must not suggest that the transaction had no effect on other groups. */
+	return CRT_OPC_IDX(call->rpc->cr_opc) == OBJ_OPC_TX ? -DER_TX_UNCERTAIN : -DER_DATA_LOSS;
+}
+
 /** A copy of a change that was carried out before is answered from what the container knows of it. */
 static MAY_YIELD int
 find_carried_out(struct obj_call *call)
@@ -207,7 +222,8 @@ find_carried_out(struct obj_call *call)
 	if (state == VOS_DTX_COMMITTED) {
 		call->epoch = call->out->epoch = epoch;
 		call->replayed = true;
-		return vos_cont_wait_durable(obj_call_vos(call));
+		rc = check_cells_remain(call);
+		return rc != 0 ? rc : vos_cont_wait_durable(obj_call_vos(call));
 	}
 	call->epoch = call->out->epoch = hlc_get(dss_hlc(dss_engine()));
 	return 0;

@@ -4,7 +4,7 @@
  *
  * Packed form, in little-endian words of 32 bits:
  *
- *   | step_nr | last_version | origin_moved | tgt_nr x { fseq, wrote, read } | step_nr x { kind + 256 * slack, runs } |
+ *   | step_nr | last_version | origin_moved | tgt_nr x { fseq, wrote, read } | step_nr x { kind + 256 * data_nr, runs } |
  *
  * A run is { number of targets, status + 256 * flags, places }. The runs of a step cover all targets.
  */
@@ -80,13 +80,13 @@ past_of(const struct pool_target *tgt)
 }
 
 static struct pool_past *
-step_append(struct pool_history *history, const struct pool_map *map, enum pool_step_kind kind, uint8_t slack)
+step_append(struct pool_history *history, const struct pool_map *map, enum pool_step_kind kind, uint8_t data_nr)
 {
 	struct pool_past *pasts = pool_step_targets(history, history->step_nr);
 
 	for (uint32_t id = 0; id < history->tgt_nr; id++)
 		pasts[id] = id < map->tgt_nr ? past_of(&map->tgts[id]) : not_added;
-	history->steps[history->step_nr++] = (struct pool_step){.kind = (uint8_t)kind, .slack = slack};
+	history->steps[history->step_nr++] = (struct pool_step){.kind = (uint8_t)kind, .data_nr = data_nr};
 	return pasts;
 }
 
@@ -104,7 +104,7 @@ history_begin(struct pool_history *history, const struct pool_map *before, const
 			history->origins[id] = (struct pool_origin){.fseq = before->tgts[id].fseq, .use = use_of(change, r)};
 	history->origin_moved = before->moved;
 	history->last_version = before->version;
-	(void)step_append(history, before, pool_map_is_copying(before) ? POOL_STEP_COPYING : POOL_STEP_PLAIN, change->slack);
+	(void)step_append(history, before, pool_map_is_copying(before) ? POOL_STEP_COPYING : POOL_STEP_PLAIN, change->data_nr);
 }
 
 static void
@@ -241,7 +241,7 @@ pool_map_record(struct pool_map *after, const struct pool_map *before, const str
 	uses_note(history, before, change);
 	after->syncing = pool_map_is_copying(after);
 	D_ASSERT(kind == POOL_STEP_PLAIN || !after->syncing);
-	losses_note(step_append(history, after, after->syncing ? POOL_STEP_COPYING : kind, change->slack), before, after);
+	losses_note(step_append(history, after, after->syncing ? POOL_STEP_COPYING : kind, change->data_nr), before, after);
 	history_shorten(history, after->version);
 	if (kind != POOL_STEP_PLAIN) /* Groups may have other members now, or other data. */
 		after->moved = after->stirred = after->version;
@@ -294,7 +294,7 @@ pool_history_pack(const struct pool_history *history, void *at)
 	for (uint32_t step = 0; step < history->step_nr; step++) {
 		const struct pool_past *pasts = pool_step_targets(history, step);
 
-		at = pool_put_u32(at, history->steps[step].kind | history->steps[step].slack << 8);
+		at = pool_put_u32(at, history->steps[step].kind | history->steps[step].data_nr << 8);
 		for (uint32_t id = 0, nr; id < history->tgt_nr; id += nr) {
 			const struct pool_past *past = &pasts[id];
 
@@ -321,7 +321,7 @@ step_unpack(struct pool_history *history, const char **at, const char *end)
 
 	if (head >> 16 != 0 || (head & 0xff) >= POOL_STEP_KIND_NR)
 		return -DER_DF_INVAL;
-	history->steps[history->step_nr++] = (struct pool_step){.kind = (uint8_t)head, .slack = (uint8_t)(head >> 8)};
+	history->steps[history->step_nr++] = (struct pool_step){.kind = (uint8_t)head, .data_nr = (uint8_t)(head >> 8)};
 	for (uint32_t id = 0; id < history->tgt_nr;) {
 		uint32_t nr, state, places, status;
 

@@ -26,12 +26,12 @@ struct pool_rank_use {
 
 /** What the pool service knows about a change of the map, beyond the two maps. */
 struct pool_change {
-	enum pool_step_kind         kind;   /**< COPIED, ACCEPTED, or PLAIN for any other change. */
-	bool                        begins; /**< If the old map has no history, the new one starts one. */
-	uint8_t                     slack;  /**< Groups that have found no place for some members survive so many more failures. */
+	enum pool_step_kind kind;   /**< COPIED, ACCEPTED, or PLAIN for any other change. */
+	bool                begins; /**< If the old map has no history, the new one starts one. */
+	/** The most members that any group needs. It may be 0 while every group has found places for all of its members. */
+	uint8_t                     data_nr;
 	const struct pool_rank_use *uses; /**< For each rank of the old map, by position. NULL: any rank may have done anything. */
 };
-#define POOL_SLACK_ANY UINT8_MAX
 
 /** Gives @after, which nobody else has seen yet, the history of @before and this change. Errors: NOMEM | OVERFLOW too many steps */
 int  pool_map_record(struct pool_map *after, const struct pool_map *before, const struct pool_change *change) MUST_CHECK;

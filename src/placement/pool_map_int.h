@@ -43,7 +43,7 @@ struct pool_origin {
 	struct pool_rank_use use;
 };
 struct pool_step {
-	uint8_t kind, slack;
+	uint8_t kind, data_nr;
 };
 /** One allocation. The first step is the last map without a history, and the last step is the present map. */
 struct pool_history {

@@ -4,7 +4,8 @@
  *
  * pl_replay.c gives the exact state of one group. The pool service does not know which groups exist, so this file reasons about
  * all that could. It follows the targets that may be of no use to a group. A group with n replicas, or with n - 1 parity cells,
- * can be in trouble only if such targets lie in n fault domains.
+ * can be in trouble only if such targets lie in n fault domains. The exception is a group that has more members than the pool has
+ * fault domains left. It has a member in each of them, and is in trouble when too few of them are useful.
  */
 #define D_LOGFAC LOG_FAC_PLACEMENT
 #include <stdlib.h>
@@ -24,6 +25,7 @@ enum data_kind {
 
 struct track {
 	enum data_kind data;
+	bool           has_place;   /**< It has had places ever since a copy last reached every group. */
 	bool           wrote, read; /**< It may have done so while another target was not whole. */
 	uint64_t       first_left;  /**< When it stopped being whole. */
 	uint64_t       last_left;   /**< When it last went out of service. */
@@ -35,8 +37,7 @@ struct tally {
 	uint32_t                size; /**< The groups in question survive one failure fewer. */
 	struct track           *tracks;
 	const struct pool_past *pasts;     /**< The targets in the step that was reached. */
-	uint32_t                limit;     /**< So many useless fault domains can stop a group in that step. */
-	uint32_t                limit_max; /**< A group that a copy has left behind gains nothing from nodes that have returned. */
+	uint32_t                data_nr;   /**< The most members that any group needs, or 0. */
 	bool                    is_copying;
 	bool                    has_moved; /**< Places have changed since every target was last whole. */
 	bool                    outdated;  /**< A target that is not whole may lack data of its groups. */
@@ -114,28 +115,37 @@ is_in_trouble(const struct tally *tally, enum question question)
 {
 	const struct pool_map *map = tally->map;
 	uint64_t               before = dependent_before(tally, question);
-	uint32_t               node_nr = 0;
+	uint32_t               suspect_nr = 0, useful_nr = 0;
 	bool                   any = false;
 
 	for (uint32_t id = 0; id < map->tgt_nr; id++)
 		any = any || is_unusable(tally, id, question);
-	for (uint32_t first = 0; first < map->rank_nr && any; first++) {
-		bool counts = false;
+	if (!any)
+		return false;
+	for (uint32_t first = 0; first < map->rank_nr; first++) {
+		bool suspect = false, has_place = false;
 
-		for (uint32_t r = first; r < map->rank_nr && map->doms[first].node_at == first && !counts; r++)
-			for (uint32_t t = 0; t < map->doms[r].tgt_nr && map->doms[r].node_at == first; t++)
-				counts = counts || is_suspect(tally, map->doms[r].tgt_first + t, question, before);
-		node_nr += counts;
+		for (uint32_t r = first; r < map->rank_nr && map->doms[first].node_at == first; r++) {
+			for (uint32_t t = 0; t < map->doms[r].tgt_nr && map->doms[r].node_at == first; t++) {
+				suspect = suspect || is_suspect(tally, map->doms[r].tgt_first + t, question, before);
+				has_place = has_place || tally->tracks[map->doms[r].tgt_first + t].has_place;
+			}
+		}
+		suspect_nr += suspect;
+		useful_nr += has_place && !suspect;
 	}
-	return node_nr >= (question == ASK_VACANT ? tally->size : tally->limit);
+	return suspect_nr >= tally->size || (question != ASK_VACANT && useful_nr < tally->data_nr);
 }
 
 static void
 step_reach(struct tally *tally, uint32_t step)
 {
+	const struct pool_step *reached = &tally->map->history->steps[step];
+
 	tally->pasts = pool_step_targets(tally->map->history, step);
-	tally->is_copying = tally->map->history->steps[step].kind == POOL_STEP_COPYING;
-	tally->limit = MIN_OF(tally->limit_max, tally->map->history->steps[step].slack + 1u);
+	tally->is_copying = reached->kind == POOL_STEP_COPYING;
+	if (reached->data_nr != 0) /* A new leader of the service does not know the number at first. */
+		tally->data_nr = reached->data_nr;
 }
 
 static void
@@ -145,7 +155,6 @@ tally_begin(struct tally *tally)
 	uint64_t                   earliest = UINT64_MAX;
 	bool                       unknown = false;
 
-	tally->limit_max = tally->size;
 	step_reach(tally, 0);
 	for (uint32_t id = 0; id < history->tgt_nr; id++) {
 		const struct pool_origin *origin = &history->origins[id];
@@ -163,6 +172,7 @@ tally_begin(struct tally *tally)
 		unknown = unknown || origin->fseq <= MAX_OF(history->origin_moved, origin->use.wrote);
 	}
 	for (uint32_t id = 0; id < history->tgt_nr; id++) {
+		tally->tracks[id].has_place = !has_no_place(&tally->pasts[id], tally->size);
 		tally->tracks[id].wrote = unknown || history->origins[id].use.wrote >= earliest;
 		tally->tracks[id].read = history->origins[id].use.read >= earliest;
 		tally->outdated |= tally->tracks[id].wrote;
@@ -207,10 +217,12 @@ copy_complete(struct tally *tally, const struct pool_past *after)
 	bool all_active = !is_in_trouble(tally, ASK_STOPPED), degraded = false;
 
 	moves_note(tally, after);
-	tally->limit_max = all_active ? tally->size : tally->limit;
 	for (uint32_t id = 0; id < tally->map->tgt_nr; id++) {
 		if (all_active && (is_serving(&tally->pasts[id]) || has_no_place(&after[id], tally->size)))
 			tally->tracks[id] = (struct track){.data = DATA_WHOLE, .read = tally->tracks[id].read};
+		/* A group that the copy has left behind gains nothing from targets that have got their places back. */
+		if (all_active || tally->tracks[id].has_place)
+			tally->tracks[id].has_place = !has_no_place(&after[id], tally->size);
 		degraded = degraded || tally->tracks[id].data != DATA_WHOLE;
 	}
 	tally->has_moved &= degraded;

@@ -205,6 +205,20 @@ pool_move_is_wanted(const struct pool_map *map)
 	return true;
 }
 
+bool
+pool_moves_beside_absent(const struct pool_map *map)
+{
+	bool returns = false, absent_stays = false;
+
+	for (uint32_t id = 0; id < pool_map_target_nr(map); id++) {
+		const struct pool_target *tgt = pool_map_target(map, id);
+
+		returns = returns || (tgt->status == PO_COMP_ST_UP && pool_target_moves(tgt));
+		absent_stays = absent_stays || (tgt->status == PO_COMP_ST_DOWN && !pool_target_moves(tgt));
+	}
+	return returns && absent_stays;
+}
+
 static void
 done_fn(struct pool_target *tgt, void *arg)
 {

@@ -58,6 +58,8 @@ int pool_move_begin(const struct pool_map *map, uint32_t lost, const d_rank_list
 int pool_resync_begin(const struct pool_map *map, const d_rank_list_t *ranks, struct pool_map **ret_map) MUST_CHECK;
 /** Is there data that could be at its place by now, or a rank that is NEW? */
 bool pool_move_is_wanted(const struct pool_map *map);
+/** Do targets get places while an absent one keeps its own? Only a history can then tell which groups still have that member. */
+bool pool_moves_beside_absent(const struct pool_map *map);
 /** Ends a migration or a resync. With @done everything was copied; otherwise the copy has no effect. */
 int pool_move_end(const struct pool_map *map, bool done, struct pool_map **ret_map) MUST_CHECK;
 /** A map where @ids may come back by themselves, or are not drained any more. */

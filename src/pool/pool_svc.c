@@ -103,7 +103,6 @@ svc_alloc(struct engine *eng, const uuid_t uuid)
 	ult_rwlock_init(&svc->ps_lock);
 	d_list_init(&svc->ps_running);
 	svc->ps_full = CRT_NO_RANK;
-	svc->ps_slack = POOL_SLACK_ANY;
 	return &svc->ps_rsvc;
 }
 

@@ -39,7 +39,7 @@ struct pool_svc {
 	bool               ps_sweep_anew; /**< pool_svc_sweep_anew() */
 	enum pool_rebuild      ps_rebuild;    /**< An administrator's wish, as ps_record has it. */
 	struct pool_record_df *ps_record; /**< As stored (pool_svc_record.h). NULL while not up; changes under the write lock. */
-	uint8_t                ps_slack;  /**< pool_change.slack, as the rebuild last found it. */
+	uint8_t                ps_data_nr; /**< pool_change.data_nr, as the rebuild last found it. */
 	d_rank_list_t          ps_dying;  /**< Dead ranks whose exclusion waits for ps_grace_ns. */
 	uint64_t               ps_grace_ns;
 	int                    ps_rebuild_rc;   /**< An error that the copy keeps running into, or 0. */

@@ -46,12 +46,15 @@ pool_factors_read(struct pool_svc *svc, struct pool_factors *ret_factors)
 }
 
 bool
-pool_map_is_critical(const struct pool_map *map, uint32_t lowest_rd_fac, uint8_t slack)
+pool_map_is_critical(const struct pool_map *map, uint32_t lowest_rd_fac, uint8_t data_nr)
 {
 	/* The only member of an unreplicated object is always full. A container with rd_fac 0 may have replicated objects too. */
 	uint32_t survived = MAX_OF(lowest_rd_fac, 1u);
+	uint32_t absent_nr = pool_map_nodes_absent(map, survived + 1, true);
 
-	return pool_map_nodes_absent(map, survived + 1, true) > MIN_OF(survived, (uint32_t)slack);
+	if (absent_nr == 0 || absent_nr > survived)
+		return absent_nr > 0;
+	return data_nr != 0 && pool_map_nodes_with(map, PO_ST_SERVES | PO_COMP_ST_DOWN) < absent_nr + data_nr;
 }
 
 /* ---- the record ---- */
@@ -285,13 +288,13 @@ needs_history(const struct pool_svc *svc, const struct pool_map *before, const s
 		loses = loses || tgt->loss != POOL_LOSS_NONE || (tgt->given_up && !pool_map_target(before, id)->given_up);
 		loses_single = loses_single || (tgt->loss != POOL_LOSS_NONE && ((tgt->now.out | tgt->now.fresh) & PO_SIZE(1)) == 0);
 	}
-	if (loses_single && lowest_rd_fac == 0)
+	if ((loses_single && lowest_rd_fac == 0) || pool_moves_beside_absent(after))
 		return true;
-	if (!pool_map_is_critical(after, lowest_rd_fac, svc->ps_slack))
+	if (!pool_map_is_critical(after, lowest_rd_fac, svc->ps_data_nr))
 		return false;
-	/* While ranks only fail, fseq keeps their order. But only a history tells the verdict that some groups have no slack. */
+	/* While ranks only fail, fseq keeps their order. But only a history tells the verdict that some groups lack places. */
 	return loses || pool_map_is_copying(after) || pool_map_count(before, PO_COMP_ST_UP) > 0 ||
-	       !pool_map_is_critical(after, lowest_rd_fac, POOL_SLACK_ANY);
+	       !pool_map_is_critical(after, lowest_rd_fac, 0);
 }
 
 MAY_YIELD int
@@ -300,7 +303,7 @@ pool_svc_map_put(struct pool_svc *svc, struct rdb_tx *tx, struct pool_map *map, 
 	uint32_t              rank_nr = pool_map_rank_nr(svc->ps_map);
 	bool                  witnessed = pool_record_has(svc, POOL_RECORD_WITNESSED);
 	struct pool_rank_use *uses = calloc(rank_nr, sizeof(*uses));
-	struct pool_change    change = {.kind = kind, .slack = svc->ps_slack, .uses = witnessed ? uses : NULL};
+	struct pool_change    change = {.kind = kind, .data_nr = svc->ps_data_nr, .uses = witnessed ? uses : NULL};
 	struct pool_factors   factors;
 	int                   rc = uses == NULL ? -DER_NOMEM : pool_factors_get(svc, tx, &factors);
 

@@ -14,8 +14,11 @@ struct pool_factors {
 };
 MAY_YIELD int pool_factors_get(struct pool_svc *svc, struct rdb_tx *tx, struct pool_factors *ret_factors) MUST_CHECK;
 MAY_YIELD int pool_factors_read(struct pool_svc *svc, struct pool_factors *ret_factors) MUST_CHECK;
-/** Are more fault domains absent from @map than every group survives? Then only a history tells which members have all data. */
-bool pool_map_is_critical(const struct pool_map *map, uint32_t lowest_rd_fac, uint8_t slack);
+/**
+ * Are more fault domains absent from @map than every group survives? Then only a history tells which members have all data.
+ * @data_nr is as in struct pool_change.
+ */
+bool pool_map_is_critical(const struct pool_map *map, uint32_t lowest_rd_fac, uint8_t data_nr);
 
 /** Reads the record when the service becomes the leader. */
 MAY_YIELD int pool_record_load(struct pool_svc *svc, struct rdb_tx *tx) MUST_CHECK;

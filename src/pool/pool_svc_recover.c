@@ -248,7 +248,7 @@ recovered_map(struct pool_svc *svc, struct pool_map **ret_map)
 	rc = state_multicast(ranks, &in, keep_newest_map, &newest);
 	if (rc == 0)
 		rc = pool_map_skip_versions(newest, MAP_VERSION_JUMP, ret_map);
-	if (rc == 0 && (rc = pool_map_record(*ret_map, newest, &(struct pool_change){.slack = svc->ps_slack})) != 0)
+	if (rc == 0 && (rc = pool_map_record(*ret_map, newest, &(struct pool_change){.data_nr = svc->ps_data_nr})) != 0)
 		pool_map_decref(*ret_map);
 	pool_map_decref(newest);
 	d_rank_list_free(ranks);

@@ -34,7 +34,7 @@ rebuild_phase_of(const struct pool_map *map)
 static bool
 is_critical(const struct rebuild_facts *facts)
 {
-	return pool_map_is_critical(facts->map, facts->factors.lowest, facts->slack);
+	return pool_map_is_critical(facts->map, facts->factors.lowest, facts->data_nr);
 }
 
 static bool
@@ -189,14 +189,17 @@ idle_next(const struct rebuild_facts *facts, d_rank_t *room)
 	struct rebuild_action  action = {.verb = REBUILD_RESYNC,
 					 .ranks = returning_ranks(facts, PO_COMP_ST_DOWN, true, room),
 					 .per_group = is_per_group(facts)};
-	uint32_t               movable;
+	uint32_t               redun_fac = pool_rebuild_factor(map, facts->factors.pool, facts->factors.highest), movable;
 
 	if (action.ranks.rl_nr > 0)
 		return action;
 	action.verb = REBUILD_MIGRATE;
 	action.ranks = returning_ranks(facts, PO_COMP_ST_DOWNOUT, true, room);
-	movable = pool_lost_sizes(map, pool_rebuild_factor(map, facts->factors.pool, facts->factors.highest), &action.ranks);
+	movable = pool_lost_sizes(map, redun_fac, &action.ranks);
 	action.lost = is_due(facts) && !is_strictly_ordered(facts) ? movable : 0;
+	/* Absent ranks that no other fault domain can replace keep their places. A returning rank does not wait for them for ever. */
+	if (movable == 0 && redun_fac > 0 && pool_map_count(map, PO_COMP_ST_DOWN) > 0 && is_due(facts))
+		action.per_group |= (facts->record_flags & POOL_RECORD_WITNESSED) != 0;
 	if (anything_moves(facts, &action) &&
 	    (action.lost != 0 || action.ranks.rl_nr > 0 || pool_map_count(map, PO_COMP_ST_DOWN) == 0))
 		return action;

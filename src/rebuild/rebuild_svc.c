@@ -340,23 +340,22 @@ map_follow(struct rebuild_driver *driver)
 
 /** After a permanent loss of nodes, wide groups may have too few places for their members. They then survive fewer failures. */
 MAY_YIELD static int
-slack_find(struct rebuild_driver *driver)
+data_nr_find(struct rebuild_driver *driver)
 {
-	uint32_t node_nr = pool_map_nodes_with(driver->map, PO_ST_HAS_ALL | PO_COMP_ST_DOWN), cid = 0, data_nr;
+	uint32_t node_nr = pool_map_nodes_with(driver->map, PO_ST_HAS_ALL | PO_COMP_ST_DOWN), cid = 0;
 	int      rc;
 
-	if (driver->slack_version == pool_map_version(driver->map) || pool_map_is_copying(driver->map))
+	if (driver->data_nr_version == pool_map_version(driver->map) || pool_map_is_copying(driver->map))
 		return 0;
 	if (pool_map_count(driver->map, PO_COMP_ST_DOWNOUT) == 0 || node_nr >= PL_CELL_NR_MAX) {
-		driver->svc->ps_slack = POOL_SLACK_ANY;
+		driver->svc->ps_data_nr = 0;
 		return 0;
 	}
 	rc = pool_svc_widest(driver->svc, &cid);
 	if (rc != 0)
 		return rc;
-	data_nr = MAX_OF(pl_class_data_nr(cid), 1u);
-	driver->svc->ps_slack = (uint8_t)(node_nr > data_nr ? node_nr - data_nr : 0);
-	driver->slack_version = pool_map_version(driver->map);
+	driver->svc->ps_data_nr = (uint8_t)MAX_OF(pl_class_data_nr(cid), 1u);
+	driver->data_nr_version = pool_map_version(driver->map);
 	return 0;
 }
 
@@ -364,7 +363,7 @@ MAY_YIELD static int
 facts_gather(struct rebuild_driver *driver, struct rebuild_facts *facts)
 {
 	struct pool_svc *svc = driver->svc;
-	int              rc = slack_find(driver);
+	int              rc = data_nr_find(driver);
 
 	*facts = (struct rebuild_facts){.map = driver->map, .ranks = driver->ranks};
 	if (rc == 0)
@@ -374,7 +373,7 @@ facts_gather(struct rebuild_driver *driver, struct rebuild_facts *facts)
 		rc = pool_factors_read(svc, &facts->factors);
 	if (rc == 0)
 		rc = pool_svc_heal_policy(svc, &facts->policy);
-	facts->slack = svc->ps_slack;
+	facts->data_nr = svc->ps_data_nr;
 	facts->record_flags = svc->ps_record->flags;
 	facts->wish = svc->ps_rebuild;
 	facts->progress = driver->progress;

@@ -39,7 +39,7 @@ struct rebuild_driver {
 	uint64_t probed_ns;
 	uint32_t told_version; /**< All ranks in service know this version of the map. */
 	uint64_t epoch;        /**< Taken after that, so every write that a new member has missed is older. */
-	uint32_t slack_version;
+	uint32_t data_nr_version;
 
 	uint32_t              progress_version;
 	enum rebuild_progress progress;

@@ -287,7 +287,7 @@ fuzz_pool_map_of(uint32_t format, const uint8_t *data, size_t bytes)
 		id--;
 		must(pool_map_set_status(map, &id, 1, PO_COMP_ST_DOWN, &changed) == 0);
 		if (pool_map_version(map) < UINT32_MAX &&
-		    pool_map_record(changed, map, &(struct pool_change){.slack = POOL_SLACK_ANY}) == 0) {
+		    pool_map_record(changed, map, &(struct pool_change){0}) == 0) {
 			pool_map_forget(changed, 1);
 			map_use(changed);
 		}
@@ -573,7 +573,7 @@ history_seed(const char *dir, const char *name, struct pool_map **map, struct po
 {
 	char buf[1024];
 
-	must(pool_map_record(next, *map, &(struct pool_change){.kind = kind, .begins = true, .slack = POOL_SLACK_ANY}) == 0);
+	must(pool_map_record(next, *map, &(struct pool_change){.kind = kind, .begins = true}) == 0);
 	pool_map_decref(*map);
 	*map = next;
 	must(pool_map_packed_bytes(next) <= sizeof(buf));

@@ -11,7 +11,9 @@
 #include "na/na.h"
 #include "object/obj_client.h"
 #include "object/obj_pipe.h"
+#include "object/obj_survey.h"
 #include "platform/platform.h"
+#include "pool/pool_client.h"
 
 #define VALUE_MAX 20000
 
@@ -89,6 +91,7 @@ NOT_HERE(dc_obj_list_single_task)
 NOT_HERE(dc_obj_list_recx_task)
 NOT_HERE(dc_obj_list_oid_task)
 NOT_HERE(dc_obj_pipe_task)
+NOT_HERE(dc_obj_survey_task)
 NOT_HERE(dc_mgmt_list_task)
 NOT_HERE(dc_mgmt_ask_task)
 NOT_HERE(dc_mgmt_param_task)
@@ -131,6 +134,23 @@ mgmt_pools_free(struct mgmt_pools *pools)
 void
 dc_obj_anchor_grp(daos_anchor_t *anchor, uint32_t grp)
 {
+}
+
+void
+dc_obj_survey_fini(struct dc_obj_survey *survey)
+{
+}
+
+uint64_t
+dc_obj_dkey_order(const daos_key_t *dkey)
+{
+	abort();
+}
+
+struct pool_map *
+dc_pool_map_get(struct dc_pool *pool)
+{
+	abort();
 }
 
 int

@@ -45,7 +45,7 @@ static struct {
 	uint32_t             rank_nr, rd_fac;
 	uint32_t             data_nr; /**< The most members that any group needs. */
 	struct pool_map     *map;
-	uint8_t              slack;
+	uint8_t              known_data_nr; /**< What the pool service knows of that. */
 	struct rebuild_rank  ranks[RANK_NR_MAX];
 	struct pool_rank_use uses[RANK_NR_MAX];
 	struct object        objects[OBJECT_NR];
@@ -168,8 +168,8 @@ map_check(const char *event)
 	enum pool_verdict verdict = pool_map_verdict(world.map, world.rd_fac);
 
 	if (is_verbose) {
-		print_message("version %u, %s: verdict %u, slack %u, %u steps:", pool_map_version(world.map), event, verdict,
-			      world.slack, world.map->history == NULL ? 0 : world.map->history->step_nr);
+		print_message("version %u, %s: verdict %u, %u steps:", pool_map_version(world.map), event, verdict,
+			      world.map->history == NULL ? 0 : world.map->history->step_nr);
 		for (const struct pool_target *tgt = world.map->tgts; tgt < world.map->tgts + world.map->tgt_nr; tgt++)
 			print_message(" %u/%x>%x", tgt->status, tgt->now.out, tgt->next.out);
 		print_message("\n");
@@ -290,21 +290,18 @@ needs_history(const struct pool_map *after)
 	for (uint32_t id = 0; id < world.map->tgt_nr; id++)
 		loses = loses || after->tgts[id].loss != POOL_LOSS_NONE ||
 			(after->tgts[id].given_up && !world.map->tgts[id].given_up);
-	return pool_map_is_critical(after, world.rd_fac, world.slack) &&
+	if (pool_moves_beside_absent(after))
+		return true;
+	return pool_map_is_critical(after, world.rd_fac, world.known_data_nr) &&
 	       (loses || pool_map_is_copying(after) || pool_map_count(world.map, PO_COMP_ST_UP) > 0 ||
-		!pool_map_is_critical(after, world.rd_fac, POOL_SLACK_ANY));
+		!pool_map_is_critical(after, world.rd_fac, 0));
 }
 
 static void
-slack_update(void)
+data_nr_find(void)
 {
-	uint32_t node_nr = pool_map_nodes_with(world.map, PO_ST_HAS_ALL | PO_COMP_ST_DOWN);
-
-	if (pool_map_is_copying(world.map))
-		return;
-	world.slack = (uint8_t)(node_nr > world.data_nr ? node_nr - world.data_nr : 0);
-	if (pool_map_count(world.map, PO_COMP_ST_DOWNOUT) == 0)
-		world.slack = POOL_SLACK_ANY;
+	if (!pool_map_is_copying(world.map))
+		world.known_data_nr = pool_map_count(world.map, PO_COMP_ST_DOWNOUT) == 0 ? 0 : (uint8_t)world.data_nr;
 }
 
 /** A rank that was resynced now has the writes that a rank which is still absent lacks. */
@@ -323,7 +320,7 @@ uses_pass_on(void)
 static void
 map_commit(struct pool_map *after, enum pool_step_kind kind, const char *event)
 {
-	struct pool_change change = {.kind = kind, .begins = needs_history(after), .slack = world.slack, .uses = world.uses};
+	struct pool_change change = {.kind = kind, .begins = needs_history(after), .data_nr = world.known_data_nr, .uses = world.uses};
 	struct pool_map   *repacked;
 
 	assert_int_equal(pool_map_record(after, world.map, &change), 0);
@@ -338,7 +335,7 @@ map_commit(struct pool_map *after, enum pool_step_kind kind, const char *event)
 	layouts_compare(repacked, pool_map_has_history(repacked) && !pool_map_has_history(after));
 	forgotten_nr += pool_map_has_history(repacked) && !pool_map_has_history(after);
 	pool_map_decref(repacked);
-	slack_update();
+	data_nr_find();
 }
 
 /** Returns false if the rebuild has nothing to do. */
@@ -348,7 +345,7 @@ rebuild_step(enum pool_rebuild wish, enum rebuild_progress progress)
 	struct rebuild_facts  facts = {.map = world.map,
 				       .ranks = world.ranks,
 				       .factors = {world.rd_fac, world.rd_fac, world.rd_fac},
-				       .slack = world.slack,
+				       .data_nr = world.known_data_nr,
 				       .record_flags = POOL_RECORD_WITNESSED,
 				       .wish = wish,
 				       .progress = progress};
@@ -495,7 +492,6 @@ world_begin(uint32_t seed)
 	world.rank_nr = 4 + rand_below(RANK_NR_MAX - 3);
 	world.rd_fac = 1 + rand_below(2);
 	world.data_nr = 1 + rand_below(2);
-	world.slack = POOL_SLACK_ANY;
 	assert_int_equal(
 		pool_map_create(&(d_rank_list_t){.rl_ranks = v, .rl_nr = world.rank_nr}, NULL, 1 + rand_below(2), 1, &world.map),
 		0);

@@ -102,7 +102,7 @@ map_of(const struct row *row)
 		migration_begin(&map);
 	if (row->has_history) {
 		assert_int_equal(pool_map_edit(map, keep_target, NULL, &next), 0);
-		assert_int_equal(pool_map_record(next, map, &(struct pool_change){.begins = true, .slack = POOL_SLACK_ANY}), 0);
+		assert_int_equal(pool_map_record(next, map, &(struct pool_change){.begins = true}), 0);
 		map_replace(&map, next);
 	}
 	return map;
@@ -131,7 +131,6 @@ row_holds(const struct row *row)
 	struct rebuild_facts  facts = {.map = map,
 				       .ranks = ranks,
 				       .factors = {rd_fac, rd_fac, rd_fac},
-				       .slack = POOL_SLACK_ANY,
 				       .record_flags = row->flags | (row->old_engines ? 0 : POOL_RECORD_WITNESSED),
 				       .wish = row->wish,
 				       .policy = row->policy != 0 ? row->policy
