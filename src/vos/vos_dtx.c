@@ -380,6 +380,7 @@ dtx_prepare(struct vos_dtx *dtx)
 	struct vos_cont	    *cont = dtx->cont;
 	struct vos_dtx_prep *prep = NULL;
 	struct vos_dtx_df   *rec = NULL;
+	uint64_t             before;
 	int		     rc;
 
 	rc = vos_dtx_prep_new(dtx->op_nr, &prep);
@@ -398,8 +399,10 @@ dtx_prepare(struct vos_dtx *dtx)
 	vos_dtx_index_add(cont, prep, rec);
 	if (D_PLANTED(D_PLANTED_PREPARE_EARLY))
 		return vos_tx_end_async(cont->pool, cont->df, 0, &(uint64_t){0});
+	before = vos_dtx_mark(cont->pool);
 	rc = vos_tx_end(cont->pool, cont->df, 0);
-	if (rc != 0 && !is_prepared(cont, &dtx->id))
+	/* Once the transaction has a place in the log, others can end the record and free @prep while this one waits. */
+	if (rc != 0 && vos_dtx_mark(cont->pool) == before && !is_prepared(cont, &dtx->id))
 		vos_dtx_index_remove(cont, prep);
 	return rc;
 }

@@ -351,11 +351,10 @@ evt_hist_delete(const struct vos_evt *t, const struct vos_ext *e)
 
 	rc = vos_btree_delete(&hist, &key);
 	if (rc == 0 && t->df->hist.nr == 0) {
-		rc = umem_tx_add(t->sp->umem, &t->df->levels, 2 * sizeof(uint64_t));
-		if (rc == 0) {
+		/* gap_epoch stays, because a piece that is being cut leaves the tree empty for a moment. */
+		rc = umem_tx_add(t->sp->umem, &t->df->levels, sizeof(t->df->levels));
+		if (rc == 0)
 			t->df->levels = 0;
-			t->df->gap_epoch = 0;
-		}
 	}
 	return rc;
 }

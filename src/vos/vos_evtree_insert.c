@@ -110,12 +110,15 @@ late_death(const struct vos_ext_list *over, uint64_t at, uint64_t epoch, uint64_
 
 		if (h->lo > at || h->hi <= at || h->death <= epoch || VOS_BUG(VOS_BUG_LATE_EXTENT))
 			continue;
-		death = MIN_OF(death, h->epoch <= epoch ? h->death : h->epoch);
+		if (h->epoch > epoch)
+			death = MIN_OF(death, h->epoch);
+		else if (upper != UINT64_MAX) /* In a gap, the cause of that death is gone. A copy brings it again if it holds. */
+			death = MIN_OF(death, h->death);
 	}
 	return death;
 }
 
-/** The new piece is late: in [lo, hi) something of epoch @upper is live already. */
+/** The new piece is late: in [lo, hi) something of epoch @upper is live already, or (UINT64_MAX) nothing is. */
 static int
 late_place(struct insertion *in, uint64_t lo, uint64_t hi, uint64_t upper)
 {
@@ -154,6 +157,22 @@ out:
 	free(cuts);
 	vos_ext_list_fini(&over);
 	return rc;
+}
+
+/** Can past pieces outlive @ext where no live piece is? Only a copy inserts below the epoch of a piece that was reclaimed. */
+static bool
+is_late_for_gaps(const struct vos_evt *t, const struct vos_ext *ext)
+{
+	return ext->epoch < t->df->gap_epoch;
+}
+
+/** Places the part of the new piece in [lo, hi), where no newer piece is live. */
+static int
+top_place(struct insertion *in, uint64_t lo, uint64_t hi)
+{
+	if (lo < hi && is_late_for_gaps(in->t, in->ext))
+		return late_place(in, lo, hi, UINT64_MAX);
+	return insertion_add(in, lo, hi, UINT64_MAX);
 }
 
 /** Nothing but one live piece with the same bounds is there: take its place in the tree. */
@@ -205,7 +224,7 @@ insertion_run(struct insertion *in, const struct vos_ext_list *over)
 		if (q->epoch <= ext->epoch) {
 			rc = piece_bury(in->t, q, ext->lo, ext->hi, ext->epoch);
 		} else {
-			rc = insertion_add(in, at, lo, UINT64_MAX);
+			rc = top_place(in, at, lo);
 			if (rc == 0)
 				rc = late_place(in, lo, hi, q->epoch);
 			at = hi;
@@ -213,7 +232,7 @@ insertion_run(struct insertion *in, const struct vos_ext_list *over)
 		if (rc != 0)
 			return rc;
 	}
-	rc = insertion_add(in, at, ext->hi, UINT64_MAX);
+	rc = top_place(in, at, ext->hi);
 	return rc != 0 ? rc : parts_insert(in);
 }
 
@@ -231,9 +250,9 @@ vos_evt_insert(const struct vos_evt *t, const struct vos_ext *ext)
 	D_ASSERT((ext->rsize == 0) == vos_media_is(ext->flags, VOS_MEDIA_HOLE));
 	t->sp->tx_bytes += vos_media_bytes(t->sp->umem, ext->flags, ext->addr, vos_ext_bytes(ext));
 	l = evt_live_from(t, ext->lo, &cur);
-	if (l == NULL || l->lo >= ext->hi)
+	if ((l == NULL || l->lo >= ext->hi) && !is_late_for_gaps(t, ext))
 		return evt_live_insert(t, ext);
-	if (l->lo == ext->lo && l->hi == ext->hi && l->epoch <= ext->epoch)
+	if (l != NULL && l->lo == ext->lo && l->hi == ext->hi && l->epoch <= ext->epoch)
 		return live_replace(t, l, ext);
 	for (; l != NULL && l->lo < ext->hi && rc == 0; l = vos_btree_next(&live, &cur)) {
 		struct vos_ext e = evt_ext_of_live(l);

@@ -3,7 +3,7 @@
  * Reclaiming pieces of an array that nobody can see any more, and checking the two trees.
  *
  * First hist, then live, so that what live pieces buried is mostly gone when they go; what is
- * spared for snapshots is told by gap_epoch. Nothing older comes late: containers refuse it.
+ * spared for snapshots is told by gap_epoch. Only a rebuild can insert something older afterwards.
  */
 #define D_LOGFAC LOG_FAC_VOS
 

@@ -194,6 +194,58 @@ a_copied_punch_is_not_repeated(void **state)
 	}
 }
 
+/** Writes @text into the array "1xa" from @idx on, as a rebuild does. With @is_hole, it punches as many records. */
+static void
+extent_copy(struct rig *rig, daos_epoch_t epoch, uint64_t idx, const char *text, bool is_hole)
+{
+	daos_recx_t recx = {idx, strlen(text)};
+	daos_key_t  dkey = key_of("x");
+	daos_iod_t  iod = {.iod_name = key_of("a"), .iod_type = DAOS_IOD_ARRAY, .iod_size = !is_hole, .iod_nr = 1, .iod_recxs = &recx};
+	d_iov_t     iov = {.iov_buf = (void *)text, .iov_len = recx.rx_nr, .iov_buf_len = recx.rx_nr};
+	d_sg_list_t sgl = {.sg_nr = !is_hole, .sg_iovs = &iov};
+
+	assert_int_equal(vos_obj_update(rig->cont, oid_of("1"), epoch, VOS_UPDATE_COPY, &dkey, 1, &iod, &sgl), 0);
+}
+
+static void
+assert_array(struct rig *rig, daos_epoch_t epoch, const char *expected)
+{
+	char        text[] = "---";
+	daos_recx_t recx = {0, strlen(text)};
+	daos_key_t  dkey = key_of("x");
+	daos_iod_t  iod = {.iod_name = key_of("a"), .iod_type = DAOS_IOD_ARRAY, .iod_size = 1, .iod_nr = 1, .iod_recxs = &recx};
+	d_iov_t     iov = {.iov_buf = text, .iov_buf_len = recx.rx_nr};
+	d_sg_list_t sgl = {.sg_nr = 1, .sg_iovs = &iov};
+
+	assert_int_equal(vos_obj_fetch(rig->cont, oid_of("1"), epoch, 0, &dkey, 1, &iod, &sgl), 0);
+	for (uint64_t i = 0; i < recx.rx_nr; i++)
+		if (text[i] == '\0')
+			text[i] = '-';
+	assert_string_equal(text, expected);
+}
+
+/** Snapshots keep an extent whose hole is reclaimed. A rebuild then brings a version from between the two. */
+static void
+a_copy_arrives_where_nothing_is_live(void **state)
+{
+	const daos_epoch_t snapshots[] = {FIRST, SECOND};
+	struct rig         rig;
+
+	rig_init(&rig, RIG_RAM, &small);
+	assert_int_equal(vos_cont_set_snapshots(rig.cont, snapshots, ARRAY_NR(snapshots)), 0);
+	extent_copy(&rig, FIRST, 0, "111", false);
+	extent_copy(&rig, PUNCH, 0, "---", true);
+	assert_int_equal(vos_aggregate(rig.cont, PUNCH + 1, NULL, NULL), 0);
+	extent_copy(&rig, SECOND, 1, "2", false);
+	extent_copy(&rig, PUNCH, 1, "-", true);
+	assert_array(&rig, FIRST, "111");
+	assert_array(&rig, SECOND, "121");
+	assert_array(&rig, 100, "---");
+	path_discard(&rig, "1xa", VOS_SURPLUS_VALUES, PUNCH, PUNCH);
+	assert_array(&rig, 100, "-2-");
+	rig_fini(&rig);
+}
+
 static int
 group_run(void)
 {
@@ -202,6 +254,7 @@ group_run(void)
 		cmocka_unit_test(aggregated_versions_go_too),
 		cmocka_unit_test(prepared_writes_stay),
 		cmocka_unit_test(a_copied_punch_is_not_repeated),
+		cmocka_unit_test(a_copy_arrives_where_nothing_is_live),
 	};
 
 	return cmocka_run_group_tests_name("vos/surplus", tests, NULL, NULL);
