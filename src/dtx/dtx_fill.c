@@ -108,10 +108,9 @@ dtx_next_cont(const struct ds_pool_child *child, struct dtx_ref *at)
 	return vos_cont_list(child->spc_vos, next_cb, at) > 0;
 }
 
-/** Prepared writes whose outcome the other members of their groups have decided without this target. */
+/** Prepared writes whose outcome others have decided without this target, because it is no full member of their groups. */
 struct decided {
 	struct ds_pool_child *child;
-	bool           as_member; /**< Writes of the target's own groups count too. Otherwise only those of foreign groups do. */
 	daos_epoch_t   own;       /**< The earliest of those that belong to its own groups. */
 	struct dtx_ref v[DROP_NR];
 	uint32_t       nr;
@@ -127,7 +126,7 @@ decided_cb(const uuid_t cont, const struct dtx_id *id, daos_epoch_t epoch, daos_
 	if (daos_obj_id_is_nil(oid.id_pub))
 		return 0;
 	rc = dtx_group_find(decided->child, oid.id_pub, oid.id_shard, &group);
-	if (rc != 0 || group.full_nr < MAX_OF(group.data_nr, 1u) || (group.member && !decided->as_member))
+	if (rc != 0 || group.full_nr < MAX_OF(group.data_nr, 1u) || (group.member && group.full))
 		return rc;
 	if (group.member)
 		decided->own = MIN_OF(decided->own, epoch);
@@ -150,7 +149,7 @@ prepared_abort(struct ds_pool_child *child, const struct dtx_ref *ref)
 }
 
 MAY_YIELD static int
-decided_drop(struct ds_pool_child *child, uint32_t version, bool as_member)
+decided_drop(struct ds_pool_child *child, uint32_t version)
 {
 	struct decided *decided = malloc(sizeof(*decided));
 	int             rc;
@@ -159,7 +158,6 @@ decided_drop(struct ds_pool_child *child, uint32_t version, bool as_member)
 		return -DER_NOMEM;
 	do {
 		decided->child = child;
-		decided->as_member = as_member;
 		decided->own = DAOS_EPOCH_MAX;
 		decided->nr = 0;
 		rc = vos_pool_prepared_list(child->spc_vos, decided_cb, decided);
@@ -232,7 +230,7 @@ dtx_target_return(struct ds_pool_child *child, daos_epoch_t since)
 	if (rc == 0) /* The epochs of the prepared writes are part of this, so it has to be durable before they go. */
 		rc = vos_pool_set_whole_to(child->spc_vos, whole_to);
 	if (rc == 0)
-		rc = decided_drop(child, version, true);
+		rc = decided_drop(child, version);
 	return ready_set(child, version, whole_to, rc);
 }
 
@@ -247,7 +245,7 @@ dtx_target_ready(struct ds_pool_child *child)
 	if (child->spc_dtx->ready && child->spc_dtx->ready_at == version)
 		return 0;
 	child->spc_dtx->ready = false;
-	return ready_set(child, version, 0, decided_drop(child, version, false));
+	return ready_set(child, version, 0, decided_drop(child, version));
 }
 
 /* ---- what those who are filled ask for ---- */

@@ -50,7 +50,7 @@ struct dtx_peer {
 enum dtx_needs {
 	DTX_NEEDS_CLIENT,
 	DTX_NEEDS_PARTS, /**< of the transaction that it decides, and the client */
-	DTX_NEEDS_EVER,  /**< parts, but the one who knew which is gone */
+	DTX_NEEDS_EVER,  /**< an absent member, or parts of which nobody knows any more */
 	DTX_NEEDS_NOBODY /**< it is a part */
 };
 
@@ -58,7 +58,6 @@ enum dtx_needs {
 struct dtx_told {
 	enum dtx_needs   needs;
 	struct dtx_told *whole; /**< of a part, at its decider: the transaction, which waits for this */
-	bool             frail; /**< cells, or such a part: a member that is away may be needed with what it has prepared */
 	bool             stays; /**< so it is: the id is not forgotten */
 	d_list_t         link;  /**< dtx_tgt.closed, once all have confirmed */
 	struct dtx_ref   ref;
@@ -98,8 +97,15 @@ enum dtx_rewind_state {
 	DTX_REWIND_FOUND,   /**< a peer has proved it, and the pool map does not record it yet */
 	DTX_REWIND_TRUSTED, /**< the shard was created or declared lost since it was opened, so no peer needs to be asked */
 };
+/** The ULT that raises the bound after writes, and tells it to other nodes. */
+enum dtx_renewal {
+	DTX_RENEWAL_IDLE,    /**< it does not exist */
+	DTX_RENEWAL_DUE,     /**< it has to raise the bound again */
+	DTX_RENEWAL_TELLING, /**< it ends after telling the bound */
+};
 struct dtx_rewind {
 	enum dtx_rewind_state state;
+	enum dtx_renewal      renewal;
 	daos_epoch_t          opened_bound; /**< vos_pool_epoch_max() when the shard was opened */
 	uint64_t              asking_until_ns;
 	struct ult_eventual   first_round;    /**< set when that round has ended */
@@ -223,6 +229,8 @@ void dtx_rewind_told(struct dtx_tgt *tgt);
 void dtx_rewind_witness(struct dtx_peer *peer, daos_epoch_t epoch);
 /** Stores what @peer, which may be NULL, has confirmed. Call it before a flush that happens anyway. */
 MAY_YIELD void dtx_rewind_store(struct dtx_peer *peer);
+/** This target commits writes together with @peer, which may be NULL. Other nodes will hear of that. */
+void dtx_rewind_committed(struct dtx_peer *peer);
 MAY_YIELD int  dtx_answer_confirmed(struct dtx_tgt *tgt, crt_rpc_t *rpc) MUST_CHECK;
 
 /* dtx_ids.c: struct ds_pool_dtx_ops */

@@ -255,6 +255,7 @@ admit_call(struct dtx_tgt *tgt, crt_rpc_t *rpc, struct refs refs)
 		for (uint32_t i = 0; i < refs.nr; i++)
 			dtx_rewind_witness(peer, refs.v[i].epoch);
 		dtx_rewind_store(peer);
+		dtx_rewind_committed(peer);
 	}
 	/* The replies to these requests say nothing about this target's data. */
 	if (rc != 0 || in->op == DTX_COMMIT || in->op == DTX_FORGET || in->op == DTX_PING || in->op == DTX_KNOWS)

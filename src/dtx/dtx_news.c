@@ -143,6 +143,7 @@ tell_commits(struct dtx_peer *peer)
 			break;
 		refs[nr++] = tell->told->ref;
 	}
+	dtx_rewind_committed(peer);
 	rc = serves && !D_PLANTED(D_PLANTED_FORGET_EARLY) ? dtx_call(peer->tgt, &peer->who, DTX_COMMIT, refs, nr, NULL) : 0;
 	free(refs);
 	if (rc == 0) /* the leader is a member, too */
@@ -152,7 +153,7 @@ tell_commits(struct dtx_peer *peer)
 		d_list_del(&tell->link);
 		D_ASSERT(peer->told_nr > 0);
 		peer->told_nr--;
-		tell->told->stays |= tell->told->frail && !serves;
+		tell->told->stays |= !serves; /* When it returns, it can commit its copy instead of dropping it. */
 		dtx_told_confirmed(peer->tgt, tell->told);
 	}
 	return rc;
@@ -243,7 +244,6 @@ dtx_tell_committed(struct dtx_tgt *tgt, const struct dtx_group *group, const str
 	if (told == NULL)
 		return NULL; /* members ask for what they have for long, and the id is left to dtx_ids.c */
 	told->needs = needs;
-	told->frail = group->data_nr > 0;
 	if (needs == DTX_NEEDS_PARTS)
 		return told;
 	dtx_told_confirmed(tgt, told);
@@ -261,7 +261,6 @@ dtx_tell_part(struct dtx_tgt *tgt, const struct dtx_group *group, const struct d
 	}
 	whole->left++;
 	told->whole = whole;
-	told->frail = true;
 	dtx_told_confirmed(tgt, told);
 }
 

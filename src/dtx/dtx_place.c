@@ -163,6 +163,8 @@ dtx_cells_find(struct ds_pool_child *child, daos_unit_oid_t oid, struct dtx_cell
 		ret_cells->members[i] = member_of(shard);
 		if (full)
 			ret_cells->full |= 1u << i;
+		else if (shard->salvaged && (shard->status & PO_ST_SERVES) != 0)
+			ret_cells->remains |= 1u << i;
 		else if (shard_returns(child->spc_pool, lo, shard))
 			ret_cells->returns |= 1u << i;
 		if (!shard_is(shard, &self) && !(lo->moves && shard_is(shard + lo->shard_nr, &self)))

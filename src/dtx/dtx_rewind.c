@@ -10,7 +10,8 @@
  * all that the target has confirmed. A starting target asks its witnesses, and compares their replies with the bound that it had
  * when it was opened. A higher reply proves that confirmed writes are missing.
  *
- * A witness may lose its own disk. That changes the pool map, so under each new map a target also tells its bound to a few others.
+ * A witness may lose its own disk, and an image may lack only the commit of a write, which has no epoch of its own. So a second after
+ * a replicated write, a target raises its bound and tells it to a few other nodes. It also tells them under each new map.
  *
  *     UNASKED ──▶ ASKING ──▶ ASKED ──▶ FOUND ──▶ TRUSTED
  *                    └───────────────────▲          ▲  from any state, when the pool map says that the target's data is lost
@@ -23,7 +24,7 @@
  *  - A target that was found serves no replicated object until the pool map records the loss. The finding survives a restart.
  *  - While the map records the loss, the target raises its bound to the present. Its witnesses' old replies then prove nothing.
  *
- * The bound advances in steps of 134 ms. An image is not detected if no confirmed write is later than the image's bound.
+ * The bound advances in steps of 134 ms. An image is not detected if no witness has heard of an epoch beyond the image's bound.
  * A clock that is ahead of the wall clock can stand still for a second, and that widens the gap.
  */
 #define D_LOGFAC LOG_FAC_DTX
@@ -38,6 +39,7 @@
 #define ASKER_NR       8u                    /**< ranks that are asked at the same time */
 #define KEEPER_NR      3u                    /**< other nodes that are told the bound under each map */
 #define BOUND_STEP_NS  (150 * NSEC_PER_MSEC) /**< a bound is less than this ahead of the clock */
+#define RENEW_NS       (1 * NSEC_PER_SEC)    /**< the bound is raised and told so long after a write */
 #define NEW_MAP_NS     (50 * NSEC_PER_MSEC)
 #define RETRY_NS       (1 * NSEC_PER_SEC)
 /** Takes the place of a peer in the store. A stored epoch other than 0 means that this target was found to have gone back. */
@@ -254,6 +256,38 @@ tell_bound(struct dtx_tgt *tgt)
 	if (bound != 0 && pool_map_node_nr(map) > 1 && vos_dtx_mark_wait(vos, vos_dtx_mark(vos)) == 0)
 		tell_keepers(tgt, map, bound);
 	pool_map_decref(map);
+}
+
+MAY_YIELD static void
+renew_ult(void *arg)
+{
+	struct dtx_tgt    *tgt = arg;
+	struct dtx_rewind *rw = &tgt->rewind;
+
+	while (rw->renewal == DTX_RENEWAL_DUE && dtx_pause(tgt->child, RENEW_NS)) {
+		rw->renewal = DTX_RENEWAL_TELLING;
+		/* A higher bound would hide a rewind from the witnesses that have not been asked yet, if the target then restarts. */
+		if ((rw->state == DTX_REWIND_ASKED || rw->state == DTX_REWIND_TRUSTED) &&
+		    vos_pool_epoch_reserve(tgt->child->spc_vos, hlc_get(dss_hlc(tgt->child->spc_pool->sp_engine))) == 0)
+			tell_bound(tgt);
+	}
+	rw->renewal = DTX_RENEWAL_IDLE;
+	ds_pool_child_put(tgt->child);
+}
+
+void
+dtx_rewind_committed(struct dtx_peer *peer)
+{
+	struct dtx_tgt *tgt = peer == NULL ? NULL : peer->tgt;
+
+	if (tgt == NULL || tgt->stopping || peer->who.rank == dtx_member_self(tgt->child).rank)
+		return;
+	if (tgt->rewind.renewal == DTX_RENEWAL_IDLE) {
+		if (ult_create(NULL, ULT_POOL_GENERIC, renew_ult, tgt, 0, NULL) != 0)
+			return;
+		tgt->child->spc_ref++;
+	}
+	tgt->rewind.renewal = DTX_RENEWAL_DUE;
 }
 
 /* ---- after a finding ---- */

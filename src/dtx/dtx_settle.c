@@ -200,6 +200,8 @@ left_commit(struct dtx_tgt *tgt, const struct dtx_group *group, struct vos_cont 
 	if (dtx_ref_state(cont, ref) == DTX_REF_UNKNOWN)
 		return 0;
 	rc = vos_dtx_commit_async(cont, &ref->id);
+	if (group->lacks && needs == DTX_NEEDS_CLIENT) /* The absent member may ask for the ID when it returns. */
+		needs = DTX_NEEDS_EVER;
 	if (rc == 0)
 		(void)dtx_tell_committed(tgt, group, ref, needs);
 	return rc == -DER_NOSPACE || rc == -DER_NOMEM ? -DER_AGAIN : rc; /* there is no way back: who waits for it asks again */

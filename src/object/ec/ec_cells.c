@@ -426,7 +426,7 @@ slice_compute(struct gather *g, uint32_t slot, char *buf)
 	char *mem = gather_bufs(g, g->ec.data_nr);
 
 	g->nr = 0;
-	g->left = g->where.full & ~(1u << slot);
+	g->left = (g->where.full | g->where.remains) & ~(1u << slot);
 	if (mem == NULL)
 		g->rc = -DER_NOMEM;
 	else if ((uint32_t)__builtin_popcount(g->left) >= g->ec.data_nr)

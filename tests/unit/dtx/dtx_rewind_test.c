@@ -126,8 +126,11 @@ run_witness_has_restarted(void)
 static void
 run_witness_is_late(void)
 {
+	dw_down(2); /* It hears nothing, so target 1 is the only witness. */
 	(void)start_from_image(0);
 	dw_down(1);
+	dw_up(2);
+	dw_be(0);
 	assert_int_equal(dtx_rewind_check(&dw_self()->child, NULL), 0);
 	assert_int_equal(dtx_rewind_check(&dw_self()->child, &(struct dtx_member){.rank = 2}), 0);
 	assert_int_equal(dtx_rewind_check(&dw_self()->child, &(struct dtx_member){.rank = 1}), -DER_AGAIN);
@@ -178,6 +181,46 @@ run_witness_was_replaced(void)
 	dw_down(0);
 	dw.tgts[0].vos = image;
 	dw_up(0);
+	assert_int_equal(dtx_rewind_check(&dw_self()->child, NULL), -DER_AGAIN);
+	repair_target();
+}
+
+/** The other member of the group is lost for good, at the moment at which the target gets its older image. */
+static void
+run_witness_dies_at_once(void)
+{
+	(void)write_led_by(0);
+	ult_sleep_ns(NSEC_PER_SEC);
+	image = dw.tgts[0].vos;
+	(void)write_led_by(0);
+	ult_sleep_ns(NSEC_PER_SEC);
+	dw.report_rc = -DER_TIMEDOUT;
+	dw_down(1);
+	dw_down(0);
+	dw.tgts[0].vos = image;
+	dw_up(0);
+	dw_be(0);
+	assert_int_equal(dtx_rewind_check(&dw_self()->child, NULL), -DER_AGAIN);
+	repair_target();
+}
+
+/** The image has the last write, but not its commit. The other member has forgotten the write's ID by now. */
+static void
+run_image_lacks_only_a_commit(void)
+{
+	struct dw_change change = {.id = dw_id(++write_nr), .oid = write_led_by(1), .csum = 1};
+
+	ult_sleep_ns(NSEC_PER_SEC);
+	dw_be(1);
+	assert_int_equal(dw_change(&change), 0);
+	assert_int_equal(dw_rec(0, &change.id).now.state, VOS_DTX_PREPARED);
+	image = dw.tgts[0].vos;
+	ult_sleep_ns(2 * NSEC_PER_SEC);
+	dw.report_rc = -DER_TIMEDOUT;
+	dw_down(0);
+	dw.tgts[0].vos = image;
+	dw_up(0);
+	dw_be(0);
 	assert_int_equal(dtx_rewind_check(&dw_self()->child, NULL), -DER_AGAIN);
 	repair_target();
 }
@@ -235,14 +278,15 @@ run_silent_peer_delays_little(void)
 static void
 run_each_peer_is_asked_once(void)
 {
-	uint32_t asked_nr;
+	const uint32_t tell_nr = 4; /* After a write, both members tell their bounds to both other nodes. */
+	uint32_t       asked_nr;
 
-	(void)write_led_by(0);
-	asked_nr = dw.op_nr[DTX_CONFIRMED];
-	assert_int_equal(asked_nr, 4);
-	for (uint32_t i = 0; i < 10; i++)
+	for (uint32_t i = 1; i <= 10; i++) {
 		(void)write_led_by(i % 2);
-	assert_int_equal(dw.op_nr[DTX_CONFIRMED], asked_nr);
+		ult_sleep_ns(NSEC_PER_SEC);
+		assert_int_equal(dw.op_nr[DTX_CONFIRMED], 4 + i * tell_nr);
+	}
+	asked_nr = dw.op_nr[DTX_CONFIRMED];
 	dw_be(0);
 	for (uint32_t i = 0; i < 3; i++) {
 		dw_tell(0);
@@ -278,6 +322,8 @@ main(void)
 		WORLD_TEST(run_finding_survives_restart),
 		WORLD_TEST(run_excluded_meanwhile),
 		WORLD_TEST(run_witness_was_replaced),
+		WORLD_TEST(run_witness_dies_at_once),
+		WORLD_TEST(run_image_lacks_only_a_commit),
 		WORLD_TEST(run_replaced_disk),
 		WORLD_TEST(run_crashes_are_not_reported),
 		WORLD_TEST(run_silent_peer_delays_little),
