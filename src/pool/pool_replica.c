@@ -19,8 +19,12 @@
 #define PAUSE_NS_MAX   (60 * NSEC_PER_SEC)
 #define ASK_TIMEOUT_S  10
 
+/** A restart and the service's word each have their own doubt, so the long pause after a restart does not delay the other. */
+enum doubt_cause { DOUBT_RESTARTED, DOUBT_TOLD };
+
 struct doubt {
 	struct ds_pool *pool; /**< with a reference */
+	enum doubt_cause cause;
 	uint64_t        pause_ns;
 };
 
@@ -132,6 +136,12 @@ ask(struct ds_pool *pool, bool *ret_counts)
 	return rc;
 }
 
+static bool
+keeps_watching(const struct doubt *doubt)
+{
+	return doubt->cause == DOUBT_TOLD && CONTAINER_OF(doubt->pool, struct pool_entry, pub)->replica_unnamed;
+}
+
 /** False: there is no doubt any more. */
 MAY_YIELD static bool
 look(struct doubt *doubt)
@@ -149,13 +159,13 @@ look(struct doubt *doubt)
 	if (pm->heal_stopping || rsvc_heard(pool->sp_engine, RSVC_CLASS_POOL, pool->sp_uuid, &now_ns) != 0)
 		return false;
 	if (now_ns != before_ns)
-		return now_ns != UINT64_MAX && CONTAINER_OF(pool, struct pool_entry, pub)->replica_unnamed;
+		return now_ns != UINT64_MAX && keeps_watching(doubt);
 	if (ask(pool, &counts) != 0)
 		return true;
 	if (rsvc_heard(pool->sp_engine, RSVC_CLASS_POOL, pool->sp_uuid, &now_ns) != 0)
 		return false;
 	if (counts) /* the leader never names its copies, so a copy keeps watching for its removal */
-		return CONTAINER_OF(pool, struct pool_entry, pub)->replica_unnamed;
+		return keeps_watching(doubt);
 	if (now_ns != before_ns)
 		return true;
 	D_NOTE("pool " DF_UUID ": the service does without the replica here, which is destroyed", DP_UUID(pool->sp_uuid));
@@ -171,14 +181,15 @@ doubt_ult(void *arg)
 	D_ASSERT(pm->heal_nr > 0);
 	while (look(doubt))
 		;
-	CONTAINER_OF(doubt->pool, struct pool_entry, pub)->replica_doubted = false;
+	if (doubt->cause == DOUBT_TOLD)
+		CONTAINER_OF(doubt->pool, struct pool_entry, pub)->replica_doubted = false;
 	ds_pool_put(doubt->pool);
 	free(doubt);
 	pool_heal_left(pm);
 }
 
 static void
-doubt_begin(struct ds_pool *pool, uint64_t pause_ns)
+doubt_begin(struct ds_pool *pool, enum doubt_cause cause)
 {
 	struct pool_module *pm = pool_module_of(pool->sp_engine);
 	struct pool_entry  *entry = CONTAINER_OF(pool, struct pool_entry, pub);
@@ -186,19 +197,19 @@ doubt_begin(struct ds_pool *pool, uint64_t pause_ns)
 	uint64_t            heard_ns;
 
 	D_ASSERT_SYS_XS();
-	if (entry->replica_doubted || pm->heal_stopping ||
+	if ((cause == DOUBT_TOLD && entry->replica_doubted) || pm->heal_stopping ||
 	    rsvc_heard(pool->sp_engine, RSVC_CLASS_POOL, pool->sp_uuid, &heard_ns) != 0)
 		return;
 	doubt = malloc(sizeof(*doubt));
 	if (doubt == NULL)
 		return; /* until the service tells its replicas again */
-	*doubt = (struct doubt){.pool = pool, .pause_ns = pause_ns};
+	*doubt = (struct doubt){.pool = pool, .cause = cause, .pause_ns = cause == DOUBT_TOLD ? TOLD_PAUSE_NS : START_PAUSE_NS};
 	pool->sp_ref++;
 	pm->heal_nr++;
-	entry->replica_doubted = true;
-	if (dss_ult_create(pool->sp_engine, DSS_TAG_SYS, ULT_POOL_GENERIC, doubt_ult, doubt, NULL) == 0)
+	if (dss_ult_create(pool->sp_engine, DSS_TAG_SYS, ULT_POOL_GENERIC, doubt_ult, doubt, NULL) == 0) {
+		entry->replica_doubted |= cause == DOUBT_TOLD;
 		return;
-	entry->replica_doubted = false;
+	}
 	ds_pool_put(pool);
 	free(doubt);
 	pool_heal_left(pm);
@@ -213,7 +224,7 @@ pool_replica_told(struct ds_pool *pool, const d_rank_list_t *ranks)
 		return;
 	entry->replica_unnamed = d_rank_list_find(ranks, crt_rank_self(dss_crt(pool->sp_engine))) < 0;
 	if (entry->replica_unnamed)
-		doubt_begin(pool, TOLD_PAUSE_NS);
+		doubt_begin(pool, DOUBT_TOLD);
 }
 
 void
@@ -224,5 +235,5 @@ pool_replicas_started(struct engine *eng)
 
 	D_ASSERT_SYS_XS();
 	d_list_for_each(entry, &pm->pools, link) /* the system xstream alone changes the list, and nothing here yields */
-		doubt_begin(&entry->pub, START_PAUSE_NS);
+		doubt_begin(&entry->pub, DOUBT_RESTARTED);
 }

@@ -264,11 +264,38 @@ svc_step_down(struct rsvc *rsvc)
 	svc->ps_dying.rl_nr = 0;
 }
 
+static uint32_t
+engine_map_version(struct rsvc *rsvc)
+{
+	struct ds_pool *pool = ds_pool_lookup(rsvc->rs_engine, rsvc->rs_uuid);
+	uint32_t        version = pool == NULL ? 0 : pool->sp_map_version;
+
+	if (pool != NULL)
+		ds_pool_put(pool);
+	return version;
+}
+
+/**
+ * Raft elects only a replica that has all committed maps, unless a voter was started from an older image of its disk. A leader
+ * whose database lacks the map of version @known, which its engine had before the database was read, must not serve.
+ */
+static int
+check_not_outdated(struct pool_svc *svc, uint32_t known)
+{
+	if (pool_map_version(svc->ps_map) >= known)
+		return 0;
+	D_ERROR("pool " DF_UUID ": the replica of its service has map version %u, but the pool has reached version %u",
+		DP_UUID(svc->ps_rsvc.rs_uuid), pool_map_version(svc->ps_map), known);
+	rdb_fence(svc->ps_rsvc.rs_rdb);
+	return -DER_STALE;
+}
+
 MAY_YIELD static int
 svc_step_up(struct rsvc *rsvc)
 {
 	struct pool_svc               *svc = CONTAINER_OF(rsvc, struct pool_svc, ps_rsvc);
 	const struct ds_pool_cont_ops *ops = pool_module_of(rsvc->rs_engine)->cont_ops;
+	uint32_t                       known = engine_map_version(rsvc);
 	struct rdb_tx                 *tx;
 	int                            rc = pool_tx_begin(svc, false, &tx);
 
@@ -277,6 +304,8 @@ svc_step_up(struct rsvc *rsvc)
 	rc = pool_tx_end(svc, tx, false, load(svc, tx));
 	if (rc == 0)
 		rc = pool_svc_finish_recovery(svc);
+	if (rc == 0)
+		rc = check_not_outdated(svc, known);
 	if (rc == 0 && ops != NULL)
 		rc = ops->step_up(svc);
 	if (rc != 0) {

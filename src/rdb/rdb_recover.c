@@ -53,7 +53,7 @@ rdb_fence(struct rdb *db)
 {
 	if (db->fenced)
 		return;
-	D_NOTE("rdb " DF_UUID ": this replica is fenced, because the database continues in a newer epoch", DP_UUID(db->uuid));
+	D_NOTE("rdb " DF_UUID ": this replica is fenced, because the database has continued without it", DP_UUID(db->uuid));
 	db->fenced = true;
 	db->tick_due = true; /* the tick ends the leadership, and fails the transactions that wait */
 	rdb_wake(&db->wake);

@@ -39,7 +39,8 @@ stop(void **state)
 {
 	struct fixture *f = *state;
 
-	assert_int_equal(daos_pool_disconnect(f->poh, NULL), 0);
+	if (daos_handle_is_valid(f->poh))
+		assert_int_equal(daos_pool_disconnect(f->poh, NULL), 0);
 	tc_client_stop(f->tc, f->cl);
 	tc_stop(f->tc);
 	free(f);
@@ -162,12 +163,44 @@ interrupted_making_leaves_nothing(void **state)
 	set_and_get(f, "well");
 }
 
+/** The engine learns a map that the database lacks, as it does when the replica comes from an older image of its disk. */
+MAY_YIELD static int
+outdate_ult(void *arg)
+{
+	struct fixture *f = arg;
+	struct ds_pool *pool = ds_pool_lookup(dss_engine(), f->pool);
+	struct rsvc    *rsvc;
+
+	assert_non_null(pool);
+	assert_int_equal(rsvc_stop(dss_engine(), RSVC_CLASS_POOL, f->pool, false), 0);
+	pool->sp_map_version++;
+	assert_int_equal(rsvc_start(dss_engine(), RSVC_CLASS_POOL, f->pool), 0);
+	while (!rdb_status(rsvc_rdb(dss_engine(), RSVC_CLASS_POOL, f->pool)).fenced)
+		ult_sleep_ns(10 * NSEC_PER_MSEC);
+	assert_int_not_equal(rsvc_lookup_leader(dss_engine(), RSVC_CLASS_POOL, f->pool, &rsvc, NULL), 0);
+	pool->sp_map_version--;
+	ds_pool_put(pool);
+	return 0;
+}
+
+static void
+an_outdated_replica_does_not_lead(void **state)
+{
+	struct fixture *f = *state;
+
+	set_and_get(f, "first");
+	assert_int_equal(daos_pool_disconnect(f->poh, NULL), 0);
+	f->poh = DAOS_HDL_INVAL;
+	assert_int_equal(dss_ult_execute(tc_engine(f->tc, 0), DSS_TAG_SYS, outdate_ult, f), 0);
+}
+
 int
 main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(moves_from_rank_to_rank, start, stop),
 		cmocka_unit_test_setup_teardown(interrupted_making_leaves_nothing, start, stop),
+		cmocka_unit_test_setup_teardown(an_outdated_replica_does_not_lead, start, stop),
 	};
 
 	if (argc > 1)

@@ -327,6 +327,12 @@ rdb_resign(struct rdb *rdb)
 	(void)rdb;
 }
 
+void
+rdb_fence(struct rdb *rdb)
+{
+	fail_msg("the replica is fenced, although it has every map");
+}
+
 struct pool_map *
 sw_map(void)
 {
