@@ -147,8 +147,8 @@ child_end(struct child *child, struct report *report)
 	close(child->out);
 	close(child->err);
 	if (WIFSIGNALED(status))
-		snprintf(report->text + strlen(report->text), sizeof(report->text) - strlen(report->text),
-			 WTERMSIG(status) == SIGALRM ? " (it hangs)" : " (signal %d)", WTERMSIG(status));
+		fprintf(stderr, "FAILED seed %lu: %s\n", (unsigned long)child->opts.seed,
+			WTERMSIG(status) == SIGALRM ? "it hangs" : strsignal(WTERMSIG(status)));
 	return WIFEXITED(status) && WEXITSTATUS(status) == 0 ? 0 : 1;
 }
 

@@ -9,7 +9,7 @@
  *  - A full member that leaves an active group stops being full. If the group has no other full member in service, it stays full,
  *    and the group waits for it.
  *  - A member that has left remains *intact* until all full members may have stored a write without it. An intact member takes over
- *    when no full member is in service, unless an absent member may still be serving reads that nobody can stop.
+ *    when no full member is in service, unless an absent member has served reads without it. Nobody could stop that one.
  *  - A completed copy makes all serving members of an active group full. It also moves the group to its new places, unless fewer of
  *    those are in service. All other groups keep their places. An absent member that stays in a moved group remains intact.
  *  - A member that loses its data is neither full nor intact. A group without an intact member is lost.
@@ -46,11 +46,11 @@ struct group {
 	uint32_t            data_nr; /**< The cells are active with so many members. 0: the group has no cells. */
 	uint32_t            keeps;   /**< The replica members. */
 	struct replica_sets copies, cells;
-	uint32_t            readers;  /**< These may have served reads while an intact member was absent. */
 	bool                salvaged; /**< The loss was accepted, so the members may have cells of different writes. */
 	uint32_t            retired;  /**< The group's last completed copy was meant to replace these members. */
 	bool                vacant;   /**< The loss was accepted, but no member is left. */
 	uint64_t            ages[PL_REPLAY_SLOT_MAX];
+	uint32_t readers[PL_REPLAY_SLOT_MAX]; /**< For each member, those that may have served reads since it was last full. */
 };
 
 #define FOR_EACH_SLOT(slot, set) \
@@ -224,7 +224,7 @@ group_begin(struct group *group, const struct pool_history *history)
 	FOR_EACH_SLOT(absent, group->copies.intact & ~group->copies.full)
 		FOR_EACH_SLOT(slot, group->keeps)
 			if (history->origins[group->members[slot].tgt_id].use.read >= group->ages[absent])
-				group->readers |= 1u << slot;
+				group->readers[absent] |= 1u << slot;
 }
 
 /* ---- the end of a step ---- */
@@ -240,6 +240,7 @@ static void
 step_leave(struct group *group, const struct pool_past *pasts, enum pool_step_kind kind)
 {
 	uint32_t serving = serving_in(group, pasts), wrote = with_flag(group, pasts, POOL_PAST_WROTE);
+	uint32_t readers = group->copies.full & with_flag(group, pasts, POOL_PAST_READ);
 
 	if (!copies_are_active(group, serving))
 		return;
@@ -247,9 +248,8 @@ step_leave(struct group *group, const struct pool_past *pasts, enum pool_step_ki
 		writes_apply(&group->cells, wrote);
 	writes_apply(&group->copies, wrote);
 	group->copies.intact &= group->cells.intact;
-	group->readers |= group->copies.full & with_flag(group, pasts, POOL_PAST_READ);
-	if (group->copies.intact == group->copies.full)
-		group->readers = 0;
+	FOR_EACH_SLOT(slot, group->copies.intact)
+		group->readers[slot] = group->copies.full >> slot & 1 ? 0 : group->readers[slot] | readers;
 }
 
 static bool
@@ -279,7 +279,8 @@ places_take(struct group *group, const struct pl_shard *places)
 	memset(group->ages, 0, sizeof(group->ages));
 	group->keeps = keeps_of(places, group->size);
 	group->copies = group->cells = (struct replica_sets){0};
-	group->readers = group->retired = 0;
+	memset(group->readers, 0, sizeof(group->readers));
+	group->retired = 0;
 }
 
 /** Returns the slot of @group in which the member at @slot of @places has the same data, or the group's size if there is none. */
@@ -311,7 +312,9 @@ group_move(struct group *group, const struct pl_shard *places)
 		group->ages[slot] = before.ages[old];
 		group->copies.intact |= (before.copies.intact >> old & 1) << slot;
 		group->cells.intact |= (before.cells.intact >> old & 1) << slot;
-		group->readers |= (before.readers >> old & 1) << slot;
+		for (uint32_t other = 0; other < before.size; other++)
+			if (old_slots[other] != before.size)
+				group->readers[slot] |= (before.readers[old] >> old_slots[other] & 1) << other;
 	}
 }
 
@@ -353,7 +356,7 @@ group_salvage(struct group *group, uint32_t candidates, uint32_t serving)
 		group->copies.full = group->copies.intact = newest_of(group, group->keeps & candidates, serving);
 		group->cells.full |= group->copies.full;
 		group->cells.intact |= group->copies.full;
-		group->readers = 0;
+		memset(group->readers, 0, sizeof(group->readers));
 	}
 	group->vacant = group->copies.intact == 0;
 	while (slot_count(group->cells.intact) < group->data_nr && (candidates & ~group->cells.intact) != 0)
@@ -370,14 +373,24 @@ loss_accept(struct group *group, const struct pool_past *pasts)
 	group_salvage(group, all_slots(group) & ~retired & ~with_flag(group, pasts, POOL_PAST_GIVEN_UP), serving);
 }
 
+/** The members in service that may take over a group in which no full member is in service. */
+static uint32_t
+successors_of(const struct group *group, uint32_t serving)
+{
+	uint32_t set = 0;
+
+	FOR_EACH_SLOT(slot, group->copies.intact & serving)
+		set |= (uint32_t)((group->readers[slot] & group->copies.intact & ~serving) == 0) << slot;
+	return set;
+}
+
 static void
 step_enter(struct group *group, const struct pool_past *pasts, enum pool_step_kind kind, uint32_t step)
 {
 	uint32_t serving = serving_in(group, pasts), holders;
 
-	if (!copies_are_active(group, serving) && (group->copies.intact & serving) != 0 &&
-	    (group->copies.intact & ~serving & group->readers) == 0) {
-		group->copies.full |= newest_of(group, group->copies.intact & serving, 0);
+	if (!copies_are_active(group, serving) && successors_of(group, serving) != 0) {
+		group->copies.full |= newest_of(group, successors_of(group, serving), 0);
 		group->cells.full |= group->copies.full;
 	}
 	FOR_EACH_SLOT(slot, serving & (group->copies.full | (group->cells.full & ~group->keeps)))

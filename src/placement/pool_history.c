@@ -46,6 +46,12 @@ pool_map_has_history(const struct pool_map *map)
 	return map->history != NULL;
 }
 
+uint8_t
+pool_map_data_nr(const struct pool_map *map)
+{
+	return map->history == NULL ? 0 : map->history->steps[map->history->step_nr - 1].data_nr;
+}
+
 void
 pool_map_set_syncing(struct pool_map *map, bool syncing)
 {
@@ -243,6 +249,8 @@ pool_map_record(struct pool_map *after, const struct pool_map *before, const str
 	D_ASSERT(kind == POOL_STEP_PLAIN || !after->syncing);
 	losses_note(step_append(history, after, after->syncing ? POOL_STEP_COPYING : kind, change->data_nr), before, after);
 	history_shorten(history, after->version);
+	if (change->data_nr != 0) /* The new step may have been left out. */
+		history->steps[history->step_nr - 1].data_nr = change->data_nr;
 	if (kind != POOL_STEP_PLAIN) /* Groups may have other members now, or other data. */
 		after->moved = after->stirred = after->version;
 	after->history = history;

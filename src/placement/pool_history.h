@@ -36,6 +36,8 @@ struct pool_change {
 /** Gives @after, which nobody else has seen yet, the history of @before and this change. Errors: NOMEM | OVERFLOW too many steps */
 int  pool_map_record(struct pool_map *after, const struct pool_map *before, const struct pool_change *change) MUST_CHECK;
 bool pool_map_has_history(const struct pool_map *map);
+/** The pool_change.data_nr of the last step, or 0 without a history. */
+uint8_t pool_map_data_nr(const struct pool_map *map);
 /** Drops the history of a map that nobody else has seen yet, if no group that survives @rd_fac failures still needs it. */
 void pool_map_forget(struct pool_map *map, uint32_t rd_fac);
 /** With a history, a copy can be in progress although no target changes its state. The map must not be published yet. */

@@ -25,8 +25,8 @@ enum data_kind {
 
 struct track {
 	enum data_kind data;
-	bool           has_place;   /**< It has had places ever since a copy last reached every group. */
-	bool           wrote, read; /**< It may have done so while another target was not whole. */
+	bool           wrote;       /**< It may have done so while another target was not whole. */
+	uint64_t       read_before; /**< It may have served reads without the targets that left before this time. */
 	uint64_t       first_left;  /**< When it stopped being whole. */
 	uint64_t       last_left;   /**< When it last went out of service. */
 	uint64_t       lost_writes; /**< Targets that left before this time may lack writes that were lost with its data. */
@@ -38,6 +38,8 @@ struct tally {
 	struct track           *tracks;
 	const struct pool_past *pasts;     /**< The targets in the step that was reached. */
 	uint32_t                data_nr;   /**< The most members that any group needs, or 0. */
+	uint32_t                step;      /**< The step that was reached. */
+	uint32_t                settled;   /**< The step in which a copy last reached every group, or 0. */
 	bool                    is_copying;
 	bool                    has_moved; /**< Places have changed since every target was last whole. */
 	bool                    outdated;  /**< A target that is not whole may lack data of its groups. */
@@ -89,8 +91,8 @@ dependent_before(const struct tally *tally, enum question question)
 
 		if (track->data == DATA_LOST)
 			time = MAX_OF(time, track->lost_writes);
-		if (question == ASK_STOPPED && is_awaited(tally, id) && (track->wrote || track->read))
-			time = MAX_OF(time, track->last_left);
+		if (question == ASK_STOPPED && is_awaited(tally, id))
+			time = MAX_OF(time, track->wrote ? track->last_left : track->read_before);
 	}
 	return time;
 }
@@ -110,31 +112,70 @@ is_suspect(const struct tally *tally, uint32_t id, enum question question, uint6
 	       (track->data == DATA_BEHIND && track->first_left < before);
 }
 
-static bool
-is_in_trouble(const struct tally *tally, enum question question)
-{
-	const struct pool_map *map = tally->map;
-	uint64_t               before = dependent_before(tally, question);
-	uint32_t               suspect_nr = 0, useful_nr = 0;
-	bool                   any = false;
+struct node_counts {
+	uint32_t suspect; /**< Nodes with a target that is suspect now. */
+	uint32_t useful;  /**< The other nodes that had places in a given step. */
+	uint32_t served;  /**< Nodes that had places in that step, and were in service then. */
+};
 
-	for (uint32_t id = 0; id < map->tgt_nr; id++)
-		any = any || is_unusable(tally, id, question);
-	if (!any)
-		return false;
+static struct node_counts
+nodes_count(const struct tally *tally, enum question question, uint32_t step)
+{
+	const struct pool_map  *map = tally->map;
+	const struct pool_past *pasts = pool_step_targets(map->history, step);
+	uint64_t                before = dependent_before(tally, question);
+	struct node_counts      counts = {0};
+
 	for (uint32_t first = 0; first < map->rank_nr; first++) {
-		bool suspect = false, has_place = false;
+		bool suspect = false, had_place = false, served = false;
 
 		for (uint32_t r = first; r < map->rank_nr && map->doms[first].node_at == first; r++) {
 			for (uint32_t t = 0; t < map->doms[r].tgt_nr && map->doms[r].node_at == first; t++) {
-				suspect = suspect || is_suspect(tally, map->doms[r].tgt_first + t, question, before);
-				has_place = has_place || tally->tracks[map->doms[r].tgt_first + t].has_place;
+				uint32_t id = map->doms[r].tgt_first + t;
+
+				suspect = suspect || is_suspect(tally, id, question, before);
+				had_place = had_place || !has_no_place(&pasts[id], tally->size);
+				served = served || (!has_no_place(&pasts[id], tally->size) && is_serving(&pasts[id]));
 			}
 		}
-		suspect_nr += suspect;
-		useful_nr += has_place && !suspect;
+		counts.suspect += suspect;
+		counts.useful += had_place && !suspect;
+		counts.served += served;
 	}
-	return suspect_nr >= tally->size || (question != ASK_VACANT && useful_nr < tally->data_nr);
+	return counts;
+}
+
+/**
+ * Can a group that is wider than the pool have too few useful members? It has the places of the last copy that has reached it.
+ * A copy reaches only groups that need no more members than there are nodes in service.
+ */
+static bool
+wide_group_is_in_trouble(const struct tally *tally, enum question question)
+{
+	for (uint32_t step = tally->settled; step <= tally->step && tally->data_nr != 0; step++) {
+		bool               is_copied = tally->map->history->steps[step].kind == POOL_STEP_COPIED;
+		struct node_counts counts;
+
+		if (step != 0 && !is_copied)
+			continue;
+		counts = nodes_count(tally, question, step);
+		if (counts.useful < (is_copied ? MIN_OF(tally->data_nr, counts.served) : tally->data_nr))
+			return true;
+	}
+	return false;
+}
+
+static bool
+is_in_trouble(const struct tally *tally, enum question question)
+{
+	bool any = false;
+
+	for (uint32_t id = 0; id < tally->map->tgt_nr; id++)
+		any = any || is_unusable(tally, id, question);
+	if (!any)
+		return false;
+	return nodes_count(tally, question, tally->step).suspect >= tally->size ||
+	       (question != ASK_VACANT && wide_group_is_in_trouble(tally, question));
 }
 
 static void
@@ -142,6 +183,7 @@ step_reach(struct tally *tally, uint32_t step)
 {
 	const struct pool_step *reached = &tally->map->history->steps[step];
 
+	tally->step = step;
 	tally->pasts = pool_step_targets(tally->map->history, step);
 	tally->is_copying = reached->kind == POOL_STEP_COPYING;
 	if (reached->data_nr != 0) /* A new leader of the service does not know the number at first. */
@@ -172,9 +214,8 @@ tally_begin(struct tally *tally)
 		unknown = unknown || origin->fseq <= MAX_OF(history->origin_moved, origin->use.wrote);
 	}
 	for (uint32_t id = 0; id < history->tgt_nr; id++) {
-		tally->tracks[id].has_place = !has_no_place(&tally->pasts[id], tally->size);
 		tally->tracks[id].wrote = unknown || history->origins[id].use.wrote >= earliest;
-		tally->tracks[id].read = history->origins[id].use.read >= earliest;
+		tally->tracks[id].read_before = (uint64_t)history->origins[id].use.read + 1;
 		tally->outdated |= tally->tracks[id].wrote;
 	}
 }
@@ -192,7 +233,8 @@ step_leave(struct tally *tally)
 		if (!is_serving(&tally->pasts[id]))
 			continue;
 		tally->tracks[id].wrote |= dropped || (tally->pasts[id].flags & POOL_PAST_WROTE) != 0;
-		tally->tracks[id].read |= (tally->pasts[id].flags & POOL_PAST_READ) != 0;
+		if ((tally->pasts[id].flags & POOL_PAST_READ) != 0)
+			tally->tracks[id].read_before = TIME_STEP + tally->step + 1;
 		tally->outdated |= tally->tracks[id].wrote;
 	}
 }
@@ -217,21 +259,18 @@ copy_complete(struct tally *tally, const struct pool_past *after)
 	bool all_active = !is_in_trouble(tally, ASK_STOPPED), degraded = false;
 
 	moves_note(tally, after);
+	if (all_active)
+		tally->settled = tally->step + 1;
 	for (uint32_t id = 0; id < tally->map->tgt_nr; id++) {
 		if (all_active && (is_serving(&tally->pasts[id]) || has_no_place(&after[id], tally->size)))
-			tally->tracks[id] = (struct track){.data = DATA_WHOLE, .read = tally->tracks[id].read};
-		/* A group that the copy has left behind gains nothing from targets that have got their places back. */
-		if (all_active || tally->tracks[id].has_place)
-			tally->tracks[id].has_place = !has_no_place(&after[id], tally->size);
+			tally->tracks[id] = (struct track){.data = DATA_WHOLE, .read_before = tally->tracks[id].read_before};
 		degraded = degraded || tally->tracks[id].data != DATA_WHOLE;
 	}
 	tally->has_moved &= degraded;
 	tally->outdated &= degraded;
-	for (uint32_t id = 0; id < tally->map->tgt_nr; id++) {
+	for (uint32_t id = 0; id < tally->map->tgt_nr; id++)
 		if (is_serving(&tally->pasts[id])) /* A copy passes on writes that an absent target lacks. */
 			tally->tracks[id].wrote = tally->outdated;
-		tally->tracks[id].read &= degraded;
-	}
 }
 
 /** What the target stores and serves after it has returned does not depend on what it has lost. */
@@ -241,7 +280,8 @@ track_lose(struct track *track)
 	track->data = DATA_LOST;
 	if (track->wrote)
 		track->lost_writes = track->last_left;
-	track->wrote = track->read = false;
+	track->wrote = false;
+	track->read_before = 0;
 }
 
 static void

@@ -182,6 +182,15 @@ may_change_by_itself(const struct pool_map *map)
 	return false;
 }
 
+/** A rank may have failed before the service knew how many members a group needs. The pool's verdict is too good then. */
+static bool
+lacks_data_nr(const struct rebuild_facts *facts)
+{
+	if (facts->data_nr <= pool_map_data_nr(facts->map) || !is_critical(facts) || !is_per_group(facts))
+		return false;
+	return pool_map_has_history(facts->map) || !pool_map_is_critical(facts->map, facts->factors.lowest, 0);
+}
+
 static struct rebuild_action
 idle_next(const struct rebuild_facts *facts, d_rank_t *room)
 {
@@ -203,6 +212,8 @@ idle_next(const struct rebuild_facts *facts, d_rank_t *room)
 	if (anything_moves(facts, &action) &&
 	    (action.lost != 0 || action.ranks.rl_nr > 0 || pool_map_count(map, PO_COMP_ST_DOWN) == 0))
 		return action;
+	if (lacks_data_nr(facts))
+		return (struct rebuild_action){.verb = REBUILD_RECORD};
 	if (pool_map_wants_sync(map)) /* A migration does that too. */
 		return (struct rebuild_action){.verb = REBUILD_RESYNC, .per_group = true};
 	if (facts->litter == REBUILD_OLD_PLACES ||

@@ -64,6 +64,7 @@ enum rebuild_verb {
 	REBUILD_COPY,      /**< Have the engines copy, and ask for their progress. */
 	REBUILD_RECLAIM,   /**< End the round of copying, and have the engines reclaim space. */
 	REBUILD_NEW_ROUND, /**< Continue the copy with a later epoch. */
+	REBUILD_RECORD,    /**< Commit the same states again, so that the history tells how many members a group needs. */
 	REBUILD_COMPLETE,
 	REBUILD_CANCEL,
 	REBUILD_CLEAN, /**< Have the engines erase the data of groups that are elsewhere. */

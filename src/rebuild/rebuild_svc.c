@@ -162,13 +162,29 @@ keep_target(struct pool_target *tgt, void *arg)
 {
 }
 
+MAY_YIELD static int
+map_renew(struct rebuild_driver *driver)
+{
+	struct pool_map *after;
+	int              rc = pool_map_edit(driver->map, keep_target, NULL, &after);
+
+	return rc != 0 ? rc : map_commit(driver, (struct pool_commit){0}, after);
+}
+
+MAY_YIELD static uint64_t
+history_record(struct rebuild_driver *driver)
+{
+	if (map_renew(driver) != 0)
+		return REBUILD_POLL_NS;
+	pool_svc_distribute(driver->svc, NULL);
+	return 0;
+}
+
 /** Requests of a copy carry the version of the map, so a new version separates the new round from the old one. */
 MAY_YIELD static uint64_t
 round_begin(struct rebuild_driver *driver)
 {
-	struct pool_map *after;
-
-	if (pool_map_edit(driver->map, keep_target, NULL, &after) != 0 || map_commit(driver, (struct pool_commit){0}, after) != 0)
+	if (map_renew(driver) != 0)
 		return REBUILD_POLL_NS;
 	driver->earlier = (struct pool_copied){.recs = driver->svc->ps_copied.recs, .bytes = driver->svc->ps_copied.bytes};
 	driver->round_ns = plat_boot_ns();
@@ -270,6 +286,8 @@ action_run(struct rebuild_driver *driver, const struct rebuild_action *action)
 		return space_reclaim(driver);
 	case REBUILD_NEW_ROUND:
 		return round_begin(driver);
+	case REBUILD_RECORD:
+		return history_record(driver);
 	case REBUILD_COMPLETE:
 	case REBUILD_CANCEL:
 		return copy_end(driver, action->verb == REBUILD_COMPLETE);
