@@ -225,6 +225,10 @@ dtx_target_return(struct ds_pool_child *child, daos_epoch_t since)
 		return -DER_BUSY;
 	child->spc_dtx->ready = false; /* It may have been filled for a while, and have missed writes since. */
 	child->spc_dtx->filled = false;
+	/* An older image has prepared writes that were committed long ago. Their report would make intact members look outdated. */
+	rc = dtx_rewind_check(child, NULL);
+	if (rc != 0)
+		return rc;
 	dtx_ask_leaders(child->spc_dtx);
 	rc = whole_to_find(child, since, &whole_to);
 	if (rc == 0) /* The epochs of the prepared writes are part of this, so it has to be durable before they go. */
