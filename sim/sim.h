@@ -78,7 +78,7 @@ enum sim_file_step { SIM_FILE_CREATE, SIM_FILE_EXAMINE, SIM_FILE_READ, SIM_FILE_
 
 struct sim_result {
 	uint64_t hash, now_ns, step_nr, op_nr, fault_nr, msg_nr, msg_bytes, raft_nr;
-	uint64_t scanned_nr, layout_nr; /**< SIM_SCENARIO_SCAN: the counts of the busiest target */
+	uint64_t scanned_nr, layout_nr;              /**< SIM_SCENARIO_SCAN: the counts of the busiest target */
 	uint64_t file_request_nrs[SIM_FILE_STEP_NR]; /**< SIM_SCENARIO_FILES */
 };
 

@@ -48,7 +48,7 @@
 
 #define DFUSE_IO_BYTES (1u << 20) /* largest read or write of a request */
 #define DFUSE_MESSAGE_BYTES (DFUSE_IO_BYTES + 4096)
-#define DFUSE_MOUNT_TYPE    "fuse.daos" /* in /proc/mounts */
+#define DFUSE_MOUNT_TYPE      "fuse.daos"   /* in /proc/mounts */
 #define DFUSE_SELF_DIR        ".dfuse.self" /* in the root; only the helper of dfuse_tell.c can look it up */
 #define DFUSE_FOREVER_TIMEOUT 1e9           /* in seconds, for a reply that the kernel caches until it is told otherwise */
 

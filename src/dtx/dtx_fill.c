@@ -111,9 +111,9 @@ dtx_next_cont(const struct ds_pool_child *child, struct dtx_ref *at)
 /** Prepared writes whose outcome others have decided without this target, because it is no full member of their groups. */
 struct decided {
 	struct ds_pool_child *child;
-	daos_epoch_t   own;       /**< The earliest of those that belong to its own groups. */
-	struct dtx_ref v[DROP_NR];
-	uint32_t       nr;
+	daos_epoch_t          own; /**< The earliest of those that belong to its own groups. */
+	struct dtx_ref        v[DROP_NR];
+	uint32_t              nr;
 };
 
 static int

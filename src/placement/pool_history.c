@@ -183,24 +183,34 @@ step_is_detour(const struct pool_history *history, uint32_t step, uint32_t end)
 	return history->steps[step].kind != POOL_STEP_ACCEPTED;
 }
 
-/** The steps after @step are about to be removed. What any rank did in them, every rank in service may have done in @step. */
+/** What any rank may have done in the steps from @first on. */
+static uint8_t
+uses_from(const struct pool_history *history, uint32_t first)
+{
+	uint8_t uses = 0;
+
+	for (uint32_t step = first; step < history->step_nr; step++)
+		for (uint32_t id = 0; id < history->tgt_nr; id++)
+			uses |= pool_step_targets(history, step)[id].flags & (POOL_PAST_WROTE | POOL_PAST_READ);
+	return uses;
+}
+
+/** Removes the steps after @step. What any rank did in them, every rank in service may have done in @step. */
 static void
-uses_merge(struct pool_history *history, uint32_t step)
+steps_merge(struct pool_history *history, uint32_t step)
 {
 	struct pool_past *pasts = pool_step_targets(history, step);
-	uint8_t           uses = 0;
+	uint8_t           uses = uses_from(history, step);
 
-	for (uint32_t later = step; later < history->step_nr; later++)
-		for (uint32_t id = 0; id < history->tgt_nr; id++)
-			uses |= pool_step_targets(history, later)[id].flags & (POOL_PAST_WROTE | POOL_PAST_READ);
 	for (uint32_t id = 0; id < history->tgt_nr; id++)
 		if ((pasts[id].status & PO_ST_SERVES) != 0)
 			pasts[id].flags |= uses;
+	history->step_nr = step + 1;
 }
 
 /** Removes the steps that change nothing for any group, so that restarts do not make the history of a degraded pool grow. */
 static void
-history_shorten(struct pool_history *history, uint32_t version)
+history_shorten(struct pool_history *history, uint32_t version, bool skips_writable)
 {
 	uint32_t            last = history->step_nr - 1, step = last - 1;
 	enum pool_step_kind kind = history->steps[last].kind;
@@ -217,8 +227,9 @@ history_shorten(struct pool_history *history, uint32_t version)
 	history->last_version = version;
 	while (kind == POOL_STEP_COPIED && step > 0 && step_is_detour(history, step, last)) {
 		if (history->steps[step].kind == POOL_STEP_COPIED && steps_are_equal(history, step, last)) {
-			uses_merge(history, step);
-			history->step_nr = step + 1;
+			/* A member that has missed writes in a group which the copy has left out still lacks them. */
+			if (!skips_writable || (uses_from(history, step + 1) & POOL_PAST_WROTE) == 0)
+				steps_merge(history, step);
 			return;
 		}
 		step--;
@@ -248,7 +259,7 @@ pool_map_record(struct pool_map *after, const struct pool_map *before, const str
 	after->syncing = pool_map_is_copying(after);
 	D_ASSERT(kind == POOL_STEP_PLAIN || !after->syncing);
 	losses_note(step_append(history, after, after->syncing ? POOL_STEP_COPYING : kind, change->data_nr), before, after);
-	history_shorten(history, after->version);
+	history_shorten(history, after->version, change->skips_writable);
 	if (change->data_nr != 0) /* The new step may have been left out. */
 		history->steps[history->step_nr - 1].data_nr = change->data_nr;
 	if (kind != POOL_STEP_PLAIN) /* Groups may have other members now, or other data. */

@@ -28,6 +28,8 @@ struct pool_rank_use {
 struct pool_change {
 	enum pool_step_kind kind;   /**< COPIED, ACCEPTED, or PLAIN for any other change. */
 	bool                begins; /**< If the old map has no history, the new one starts one. */
+	/** COPIED: the copy may have left out groups that lack cells, but whose replica members accept writes. */
+	bool skips_writable;
 	/** The most members that any group needs. It may be 0 while every group has found places for all of its members. */
 	uint8_t                     data_nr;
 	const struct pool_rank_use *uses; /**< For each rank of the old map, by position. NULL: any rank may have done anything. */

@@ -36,10 +36,10 @@ struct tally {
 	const struct pool_map  *map;
 	uint32_t                size; /**< The groups in question survive one failure fewer. */
 	struct track           *tracks;
-	const struct pool_past *pasts;     /**< The targets in the step that was reached. */
-	uint32_t                data_nr;   /**< The most members that any group needs, or 0. */
-	uint32_t                step;      /**< The step that was reached. */
-	uint32_t                settled;   /**< The step in which a copy last reached every group, or 0. */
+	const struct pool_past *pasts;   /**< The targets in the step that was reached. */
+	uint32_t                data_nr; /**< The most members that any group needs, or 0. */
+	uint32_t                step;    /**< The step that was reached. */
+	uint32_t                settled; /**< The step in which a copy last reached every group, or 0. */
 	bool                    is_copying;
 	bool                    has_moved; /**< Places have changed since every target was last whole. */
 	bool                    outdated;  /**< A target that is not whole may lack data of its groups. */

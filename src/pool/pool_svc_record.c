@@ -14,6 +14,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "base/planted.h"
+#include "placement/pl_class.h"
 #include "pool/pool_internal.h"
 
 /* ---- redundancy factors ---- */
@@ -55,6 +56,13 @@ pool_map_is_critical(const struct pool_map *map, uint32_t lowest_rd_fac, uint8_t
 	if (absent_nr == 0 || absent_nr > survived)
 		return absent_nr > 0;
 	return data_nr != 0 && pool_map_nodes_with(map, PO_ST_SERVES | PO_COMP_ST_DOWN) < absent_nr + data_nr;
+}
+
+bool
+pool_groups_may_lack_places(const struct pool_map *map)
+{
+	return pool_map_count(map, PO_COMP_ST_DOWNOUT) > 0 &&
+	       pool_map_nodes_with(map, PO_ST_HAS_ALL | PO_COMP_ST_DOWN) < PL_CELL_NR_MAX;
 }
 
 /* ---- the record ---- */
@@ -290,6 +298,9 @@ needs_history(const struct pool_svc *svc, const struct pool_map *before, const s
 	}
 	if ((loses_single && lowest_rd_fac == 0) || pool_moves_beside_absent(after))
 		return true;
+	/* A new leader does not know yet whether groups lack places, and a loss that is not recorded now is forgotten. */
+	if (loses && svc->ps_data_nr == 0 && pool_groups_may_lack_places(before))
+		return true;
 	if (!pool_map_is_critical(after, lowest_rd_fac, svc->ps_data_nr))
 		return false;
 	/* While ranks only fail, fseq keeps their order. But only a history tells the verdict that some groups lack places. */
@@ -311,6 +322,8 @@ pool_svc_map_put(struct pool_svc *svc, struct rdb_tx *tx, struct pool_map *map, 
 	for (uint32_t r = 0; r < svc->ps_record->rank_nr && rc == 0; r++)
 		uses[r] = (struct pool_rank_use){svc->ps_record->ranks[r].wrote, svc->ps_record->ranks[r].read};
 	if (rc == 0) {
+		change.skips_writable = kind == POOL_STEP_COPIED && svc->ps_has_wide_codes &&
+					pool_map_verdict(svc->ps_map, factors.lowest) != POOL_DATA_SERVED;
 		change.begins = witnessed && needs_history(svc, svc->ps_map, map, factors.lowest);
 		rc = pool_map_record(map, svc->ps_map, &change);
 	}

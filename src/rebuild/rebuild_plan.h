@@ -45,7 +45,7 @@ struct rebuild_facts {
 	const struct pool_map     *map;
 	const struct rebuild_rank *ranks; /**< By position in the map. */
 	struct pool_factors        factors;
-	uint8_t                    data_nr; /**< As in struct pool_change. */
+	uint8_t                    data_nr;      /**< As in struct pool_change. */
 	uint32_t                   record_flags; /**< enum pool_record_flag */
 	enum pool_rebuild          wish;
 	uint64_t                   policy; /**< DAOS_SELF_HEAL_* */

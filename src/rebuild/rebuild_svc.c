@@ -191,6 +191,15 @@ round_begin(struct rebuild_driver *driver)
 	return 0;
 }
 
+/** With two data cells or fewer, a group that has two full replica members also has enough cells. */
+MAY_YIELD static bool
+may_have_wide_codes(struct rebuild_driver *driver)
+{
+	uint32_t cid = 0;
+
+	return pool_svc_widest(driver->svc, &cid) != 0 || pl_class_data_nr(cid) > 2;
+}
+
 MAY_YIELD static uint64_t
 copy_end(struct rebuild_driver *driver, bool is_complete)
 {
@@ -198,6 +207,7 @@ copy_end(struct rebuild_driver *driver, bool is_complete)
 	struct pool_map       *after;
 	uint32_t               version;
 
+	driver->svc->ps_has_wide_codes = is_complete && pool_map_has_history(map) && may_have_wide_codes(driver);
 	if (pool_move_end(map, is_complete, &after) != 0 ||
 	    map_commit(driver, (struct pool_commit){.kind = is_complete ? POOL_STEP_COPIED : POOL_STEP_PLAIN}, after) != 0)
 		return REBUILD_POLL_NS;
@@ -360,12 +370,12 @@ map_follow(struct rebuild_driver *driver)
 MAY_YIELD static int
 data_nr_find(struct rebuild_driver *driver)
 {
-	uint32_t node_nr = pool_map_nodes_with(driver->map, PO_ST_HAS_ALL | PO_COMP_ST_DOWN), cid = 0;
+	uint32_t cid = 0;
 	int      rc;
 
 	if (driver->data_nr_version == pool_map_version(driver->map) || pool_map_is_copying(driver->map))
 		return 0;
-	if (pool_map_count(driver->map, PO_COMP_ST_DOWNOUT) == 0 || node_nr >= PL_CELL_NR_MAX) {
+	if (!pool_groups_may_lack_places(driver->map)) {
 		driver->svc->ps_data_nr = 0;
 		return 0;
 	}

@@ -286,8 +286,7 @@ fuzz_pool_map_of(uint32_t format, const uint8_t *data, size_t bytes)
 		map_use(map);
 		id--;
 		must(pool_map_set_status(map, &id, 1, PO_COMP_ST_DOWN, &changed) == 0);
-		if (pool_map_version(map) < UINT32_MAX &&
-		    pool_map_record(changed, map, &(struct pool_change){0}) == 0) {
+		if (pool_map_version(map) < UINT32_MAX && pool_map_record(changed, map, &(struct pool_change){0}) == 0) {
 			pool_map_forget(changed, 1);
 			map_use(changed);
 		}

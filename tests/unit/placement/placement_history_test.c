@@ -23,10 +23,12 @@
 
 #define RANK_NR_MAX 7u
 #define TGT_NR_MAX  (2 * RANK_NR_MAX)
-#define SLOT_NR_MAX 4u
+#define SLOT_NR_MAX 5u
 #define OBJECT_NR   12u
 #define EVENT_NR    60u /**< An event writes at most once, so a set of writes fits into 64 bits. */
 #define SEED_NR     150u
+/** With so many data cells, both replica members of a group can be full while it lacks cells. */
+#define WIDE_DATA_NR 4u
 
 /** Sets of writes, with a bit for each. */
 struct holding {
@@ -103,6 +105,13 @@ layout_print(const struct pl_layout *lo, const struct object *object)
 	print_message("\n");
 }
 
+/** After an accepted loss, the pool's verdict does not show such a group. docs/internals/rebuild.md lists that limit. */
+static bool
+has_too_few_nodes(const struct pl_layout *lo)
+{
+	return world.has_lost_data && pool_map_nodes_with(world.map, PO_ST_SERVES | PO_COMP_ST_DOWN) < lo->data_nr;
+}
+
 static void
 object_check(const struct object *object, enum pool_verdict verdict)
 {
@@ -123,7 +132,7 @@ object_check(const struct object *object, enum pool_verdict verdict)
 	}
 	REQUIRE(state != PL_GROUP_ACTIVE || leader != NULL);
 	REQUIRE(state != PL_GROUP_LOST || verdict == POOL_DATA_LOST);
-	REQUIRE(state != PL_GROUP_WAITING || verdict != POOL_DATA_SERVED);
+	REQUIRE(state != PL_GROUP_WAITING || verdict != POOL_DATA_SERVED || has_too_few_nodes(lo));
 	state_nr[state]++;
 	free(lo);
 }
@@ -134,7 +143,7 @@ layouts_compare(const struct pool_map *other, bool must_be_complete)
 	for (const struct object *object = world.objects; object < world.objects + OBJECT_NR; object++) {
 		struct pl_layout *a = layout_of(world.map, object), *b = layout_of(other, object);
 
-		REQUIRE(a->moves == b->moves && pl_group_state(a, 0) == pl_group_state(b, 0));
+		REQUIRE(a->moves == b->moves && (pl_group_state(a, 0) == pl_group_state(b, 0) || has_too_few_nodes(a)));
 		for (uint32_t i = 0; i < a->shard_nr * (a->moves ? 2 : 1); i++) {
 			const struct pl_shard *x = &a->shards[i], *y = &b->shards[i];
 
@@ -143,7 +152,7 @@ layouts_compare(const struct pool_map *other, bool must_be_complete)
 			REQUIRE(!must_be_complete || !is_serving(x) ||
 				(x->full == (x->keeps != 0) && x->has_cells == (a->data_nr != 0)));
 		}
-		REQUIRE(!must_be_complete || pl_group_state(a, 0) == PL_GROUP_ACTIVE);
+		REQUIRE(!must_be_complete || pl_group_state(a, 0) == PL_GROUP_ACTIVE || has_too_few_nodes(a));
 		free(a);
 		free(b);
 	}
@@ -320,9 +329,11 @@ uses_pass_on(void)
 static void
 map_commit(struct pool_map *after, enum pool_step_kind kind, const char *event)
 {
-	struct pool_change change = {.kind = kind, .begins = needs_history(after), .data_nr = world.known_data_nr, .uses = world.uses};
-	struct pool_map   *repacked;
+	struct pool_change change = {
+		.kind = kind, .begins = needs_history(after), .data_nr = world.known_data_nr, .uses = world.uses};
+	struct pool_map *repacked;
 
+	change.skips_writable = world.data_nr > 2 && pool_map_verdict(world.map, world.rd_fac) != POOL_DATA_SERVED;
 	assert_int_equal(pool_map_record(after, world.map, &change), 0);
 	repacked = map_repacked(after);
 	if (kind == POOL_STEP_COPIED) {
@@ -481,7 +492,7 @@ event_happen(void)
 /* ---- a run ---- */
 
 static void
-world_begin(uint32_t seed)
+world_begin(uint32_t seed, uint32_t data_nr)
 {
 	static const daos_oclass_id_t classes[2][2] = {{OC_RP_2G1, OC_EC_2P1G1}, {OC_RP_3G1, OC_EC_2P2G1}};
 	d_rank_t                      v[RANK_NR_MAX] = {0, 1, 2, 3, 4, 5, 6};
@@ -491,7 +502,11 @@ world_begin(uint32_t seed)
 	world.rand_state = seed * 0x9e3779b97f4a7c15ull;
 	world.rank_nr = 4 + rand_below(RANK_NR_MAX - 3);
 	world.rd_fac = 1 + rand_below(2);
-	world.data_nr = 1 + rand_below(2);
+	world.data_nr = data_nr;
+	if (data_nr == WIDE_DATA_NR) {
+		world.rank_nr = MAX_OF(world.rank_nr, SLOT_NR_MAX);
+		world.rd_fac = 1;
+	}
 	assert_int_equal(
 		pool_map_create(&(d_rank_list_t){.rl_ranks = v, .rl_nr = world.rank_nr}, NULL, 1 + rand_below(2), 1, &world.map),
 		0);
@@ -500,10 +515,10 @@ world_begin(uint32_t seed)
 		world.uses[r] = (struct pool_rank_use){1, 1};
 	}
 	for (uint32_t i = 0; i < OBJECT_NR; i++) {
-		uint32_t survived = world.rd_fac + rand_below(3 - world.rd_fac);
+		uint32_t survived = world.rd_fac + rand_below(3 - world.rd_fac), kind = rand_below(world.data_nr);
 
 		world.objects[i].oid.lo = (uint64_t)seed * OBJECT_NR + i;
-		pl_oid_set(&world.objects[i].oid, DAOS_OT_MULTI_HASHED, classes[survived - 1][rand_below(world.data_nr)]);
+		pl_oid_set(&world.objects[i].oid, DAOS_OT_MULTI_HASHED, kind < 2 ? classes[survived - 1][kind] : OC_EC_4P1G1);
 		object_write(&world.objects[i], 1);
 	}
 	world.write_nr = 1;
@@ -538,7 +553,7 @@ full_members_have_every_write(void **state)
 
 	is_verbose = only != NULL;
 	for (uint32_t seed = first; seed <= (only == NULL ? last : first); seed++) {
-		world_begin(seed);
+		world_begin(seed, seed % 5 == 4 ? WIDE_DATA_NR : 1 + seed / 6 % 2);
 		for (uint32_t i = 0; i < EVENT_NR; i++)
 			event_happen();
 		world_heal();
@@ -550,9 +565,9 @@ full_members_have_every_write(void **state)
 
 /** Too many ranks fail, with writes in between. The first of them returns, so that the pool needs a history for a long time. */
 static void
-world_degrade(uint32_t seed)
+world_degrade(uint32_t seed, uint32_t data_nr)
 {
-	world_begin(seed);
+	world_begin(seed, data_nr);
 	for (d_rank_t rank = 0; rank <= world.rd_fac; rank++) {
 		rank_fail(rank);
 		objects_use();
@@ -562,25 +577,45 @@ world_degrade(uint32_t seed)
 	REQUIRE(pool_map_has_history(world.map));
 }
 
+/** A rank that is in service stops, misses some writes, and returns. */
+static void
+rank_restart(void)
+{
+	d_rank_t rank = rand_below(world.rank_nr);
+
+	if (world.ranks[rank].presence == REBUILD_ABSENT)
+		return;
+	rank_fail(rank);
+	objects_use();
+	world.ranks[rank].presence = REBUILD_PRESENT;
+	rebuild_finish(POOL_REBUILD_NOT);
+}
+
 static void
 restarts_do_not_lengthen_the_history(void **state)
 {
 	for (uint32_t seed = 1; seed <= 10; seed++) {
 		uint32_t step_nr;
 
-		world_degrade(seed);
+		world_degrade(seed, 1 + seed / 2 % 2);
 		step_nr = world.map->history->step_nr;
 		for (uint32_t i = 0; i < 20; i++) {
-			d_rank_t rank = rand_below(world.rank_nr);
-
-			if (world.ranks[rank].presence == REBUILD_ABSENT)
-				continue;
-			rank_fail(rank);
-			objects_use();
-			world.ranks[rank].presence = REBUILD_PRESENT;
-			rebuild_finish(POOL_REBUILD_NOT);
+			rank_restart();
 			REQUIRE(world.map->history->step_nr == step_nr);
 		}
+		world_heal();
+		pool_map_decref(world.map);
+	}
+}
+
+/** No copy reaches a group that lacks cells, so a replica member that restarts there does not get the writes that it has missed. */
+static void
+restarts_count_in_groups_without_enough_cells(void **state)
+{
+	for (uint32_t seed = 1; seed <= 10; seed++) {
+		world_degrade(seed, WIDE_DATA_NR);
+		for (uint32_t i = 0; i < 20; i++)
+			rank_restart();
 		world_heal();
 		pool_map_decref(world.map);
 	}
@@ -593,7 +628,7 @@ damaged_bytes_are_refused(void **state)
 	unsigned char   *packed;
 	size_t           bytes;
 
-	world_degrade(1);
+	world_degrade(1, 2);
 	bytes = pool_map_packed_bytes(world.map);
 	packed = malloc(bytes);
 	assert_non_null(packed);
@@ -616,6 +651,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(full_members_have_every_write),
 		cmocka_unit_test(restarts_do_not_lengthen_the_history),
+		cmocka_unit_test(restarts_count_in_groups_without_enough_cells),
 		cmocka_unit_test(damaged_bytes_are_refused),
 	};
 

@@ -200,7 +200,8 @@ extent_copy(struct rig *rig, daos_epoch_t epoch, uint64_t idx, const char *text,
 {
 	daos_recx_t recx = {idx, strlen(text)};
 	daos_key_t  dkey = key_of("x");
-	daos_iod_t  iod = {.iod_name = key_of("a"), .iod_type = DAOS_IOD_ARRAY, .iod_size = !is_hole, .iod_nr = 1, .iod_recxs = &recx};
+	daos_iod_t  iod = {
+		 .iod_name = key_of("a"), .iod_type = DAOS_IOD_ARRAY, .iod_size = !is_hole, .iod_nr = 1, .iod_recxs = &recx};
 	d_iov_t     iov = {.iov_buf = (void *)text, .iov_len = recx.rx_nr, .iov_buf_len = recx.rx_nr};
 	d_sg_list_t sgl = {.sg_nr = !is_hole, .sg_iovs = &iov};
 
