@@ -12,6 +12,7 @@
  *    when no full member is in service, unless an absent member has served reads without it. Nobody could stop that one.
  *  - A completed copy makes all serving members of an active group full. It also moves the group to its new places, unless fewer of
  *    those are in service. All other groups keep their places. An absent member that stays in a moved group remains intact.
+ *  - A group that is as wide as the pool cannot replace a member. The cells of a retired member therefore remain intact as well.
  *  - A member that loses its data is neither full nor intact. A group without an intact member is lost.
  *  - When an administrator accepts the loss, a lost group continues with the member that left last. It does not wait for a member
  *    that a completed copy has retired, and that is still in the group only because no other target could take its place.
@@ -184,9 +185,24 @@ last_to_leave(const struct group *group, uint32_t set, uint32_t need)
 	return last;
 }
 
-/** Adds the members of @set that left before the history began, and without which some full member has stored nothing. */
+/** A group with a member on every rank has no spare targets, so its retired members are still in their slots. */
+static uint32_t
+never_replaced(const struct group *group, const struct pool_map *map)
+{
+	uint32_t set = 0;
+
+	FOR_EACH_SLOT(slot, group->data_nr != 0 && group->size == map->rank_nr ? group->retired : 0)
+		set |= (uint32_t)pool_rank_retired_whole(map, pool_map_find_rank(map, group->members[slot].rank)) << slot;
+	return set;
+}
+
+/**
+ * Adds the members of @set that left before the history began, and without which some full member has stored nothing. Those in
+ * @unmoved count even if places have changed since.
+ */
 static void
-intact_find(const struct group *group, const struct pool_history *history, uint32_t set, struct replica_sets *sets)
+intact_find(const struct group *group, const struct pool_history *history, uint32_t set, uint32_t unmoved,
+	    struct replica_sets *sets)
 {
 	uint32_t wrote = UINT32_MAX;
 
@@ -195,15 +211,17 @@ intact_find(const struct group *group, const struct pool_history *history, uint3
 	sets->intact = sets->full;
 	FOR_EACH_SLOT(slot, set) {
 		const struct pool_origin *origin = &history->origins[group->members[slot].tgt_id];
+		bool                      has_same_place = origin->fseq > history->origin_moved || (unmoved >> slot & 1) != 0;
 
-		if (origin->fseq > 1 && origin->fseq > history->origin_moved && origin->fseq > MAX_OF(wrote, origin->use.wrote))
+		if (origin->fseq > 1 && has_same_place && origin->fseq > MAX_OF(wrote, origin->use.wrote))
 			sets->intact |= 1u << slot;
 	}
 }
 
 static void
-group_begin(struct group *group, const struct pool_history *history)
+group_begin(struct group *group, const struct pool_map *map)
 {
+	const struct pool_history *history = map->history;
 	const struct pool_past *pasts = pool_step_targets(history, 0);
 	uint32_t                whole = with_status(group->members, group->size, pasts, PO_ST_HAS_ALL);
 
@@ -217,8 +235,8 @@ group_begin(struct group *group, const struct pool_history *history)
 	if (group->copies.full == 0)
 		group->copies.full = last_to_leave(group, group->keeps, 1);
 	group->cells.full = whole | group->copies.full | last_to_leave(group, all_slots(group), group->data_nr);
-	intact_find(group, history, group->keeps, &group->copies);
-	intact_find(group, history, all_slots(group), &group->cells);
+	intact_find(group, history, group->keeps, 0, &group->copies);
+	intact_find(group, history, all_slots(group), never_replaced(group, map), &group->cells);
 	group->cells.intact |= group->copies.intact;
 	members_lose(group, with_flag(group, pasts, POOL_PAST_GIVEN_UP));
 	FOR_EACH_SLOT(absent, group->copies.intact & ~group->copies.full)
@@ -464,7 +482,7 @@ replay_begin(struct replay *replay)
 					.data_nr = lo->data_nr,
 					.vacant = !existed};
 		if (existed)
-			group_begin(group, history);
+			group_begin(group, replay->map);
 	}
 	return rc;
 }

@@ -71,6 +71,19 @@ pool_map_wants_sync(const struct pool_map *map)
 	return false;
 }
 
+bool
+pool_rank_retired_whole(const struct pool_map *map, const struct pool_domain *dom)
+{
+	const struct pool_origin *origins = map->history->origins;
+	const struct pool_past   *pasts = pool_step_targets(map->history, 0);
+
+	/* A drained target has lost the places of unreplicated objects too. Its fseq is not the time at which it left. */
+	for (uint32_t id = dom->tgt_first; id < dom->tgt_first + dom->tgt_nr; id++)
+		if (pasts[id].now.out != PO_SIZES_FROM(2) || origins[id].fseq != origins[dom->tgt_first].fseq)
+			return false;
+	return map->made_nr == map->rank_nr && origins[dom->tgt_first].fseq > 1;
+}
+
 /* ---- recording ---- */
 
 /** The state of a target in a step in which it had not yet been added to the pool. */

@@ -55,6 +55,9 @@ struct pool_history {
 	struct pool_step   *steps;        /**< [step_nr] */
 };
 
+/** Did all targets of the rank fail together, and were they rebuilt before the history began, in a pool that has never grown? */
+bool pool_rank_retired_whole(const struct pool_map *map, const struct pool_domain *dom);
+
 static inline struct pool_past *
 pool_step_targets(const struct pool_history *history, uint32_t step)
 {

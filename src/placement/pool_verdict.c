@@ -40,6 +40,8 @@ struct tally {
 	uint32_t                data_nr; /**< The most members that any group needs, or 0. */
 	uint32_t                step;    /**< The step that was reached. */
 	uint32_t                settled; /**< The step in which a copy last reached every group, or 0. */
+	/** The only retired rank, while it has all cells of the groups that are as wide as the pool. Otherwise NULL. */
+	const struct pool_domain *unreplaced;
 	bool                    is_copying;
 	bool                    has_moved; /**< Places have changed since every target was last whole. */
 	bool                    outdated;  /**< A target that is not whole may lack data of its groups. */
@@ -145,6 +147,45 @@ nodes_count(const struct tally *tally, enum question question, uint32_t step)
 	return counts;
 }
 
+/** A group that a copy has reached has all its members in service complete, until one of them leaves. */
+static bool
+any_left_after(const struct tally *tally, uint32_t step)
+{
+	for (uint32_t id = 0; id < tally->map->tgt_nr; id++)
+		if (tally->tracks[id].last_left > TIME_STEP + step)
+			return true;
+	return false;
+}
+
+/** After an accepted loss, a group that is as wide as the pool can still be waiting for the cells of a retired rank. */
+static bool
+retired_is_awaited(const struct tally *tally)
+{
+	bool any_blank = false, any_absent = false;
+
+	for (uint32_t id = 0; id < tally->map->tgt_nr; id++)
+		any_blank = any_blank || tally->tracks[id].data == DATA_BLANK;
+	for (const struct pool_domain *dom = tally->map->doms; dom < tally->map->doms + tally->map->rank_nr && any_blank; dom++) {
+		const struct pool_past *past = &tally->pasts[dom->tgt_first];
+
+		any_absent |=
+			!is_serving(past) && (past->flags & POOL_PAST_GIVEN_UP) == 0 && pool_rank_retired_whole(tally->map, dom);
+	}
+	return any_absent;
+}
+
+static bool
+unreplaced_is_useful(const struct tally *tally, enum question question)
+{
+	const struct pool_domain *dom = tally->unreplaced;
+
+	for (uint32_t t = 0; dom != NULL && t < dom->tgt_nr; t++)
+		if (tally->tracks[dom->tgt_first + t].data == DATA_LOST ||
+		    (question == ASK_STOPPED && !(is_serving(&tally->pasts[dom->tgt_first + t]) && tally->is_copying)))
+			return false;
+	return dom != NULL;
+}
+
 /**
  * Can a group that is wider than the pool have too few useful members? It has the places of the last copy that has reached it.
  * A copy reaches only groups that need no more members than there are nodes in service.
@@ -156,9 +197,10 @@ wide_group_is_in_trouble(const struct tally *tally, enum question question)
 		bool               is_copied = tally->map->history->steps[step].kind == POOL_STEP_COPIED;
 		struct node_counts counts;
 
-		if (step != 0 && !is_copied)
+		if (step != 0 && (!is_copied || (step != tally->settled && !any_left_after(tally, step))))
 			continue;
 		counts = nodes_count(tally, question, step);
+		counts.useful += step == 0 && unreplaced_is_useful(tally, question);
 		if (counts.useful < (is_copied ? MIN_OF(tally->data_nr, counts.served) : tally->data_nr))
 			return true;
 	}
@@ -173,9 +215,40 @@ is_in_trouble(const struct tally *tally, enum question question)
 	for (uint32_t id = 0; id < tally->map->tgt_nr; id++)
 		any = any || is_unusable(tally, id, question);
 	if (!any)
-		return false;
+		return question == ASK_STOPPED && retired_is_awaited(tally) && wide_group_is_in_trouble(tally, question);
 	return nodes_count(tally, question, tally->step).suspect >= tally->size ||
 	       (question != ASK_VACANT && wide_group_is_in_trouble(tally, question));
+}
+
+static const struct pool_domain *
+unreplaced_find(const struct pool_map *map)
+{
+	const struct pool_history *history = map->history;
+	const struct pool_domain  *found = NULL;
+	uint32_t                   retired_nr = 0, wrote = 0;
+
+	for (uint32_t id = 0; id < map->tgt_nr; id++) {
+		retired_nr += pool_step_targets(history, 0)[id].now.out != 0;
+		wrote = MAX_OF(wrote, history->origins[id].use.wrote);
+	}
+	for (uint32_t r = 0; r < map->rank_nr; r++)
+		if (pool_rank_retired_whole(map, &map->doms[r]))
+			found = &map->doms[r];
+	if (found == NULL || retired_nr != found->tgt_nr || pool_map_node_nr(map) != map->rank_nr)
+		return NULL;
+	return wrote < history->origins[found->tgt_first].fseq ? found : NULL;
+}
+
+/** The retired rank stops counting when it loses its data, and after an accepted loss. */
+static void
+unreplaced_check(struct tally *tally)
+{
+	const struct pool_domain *dom = tally->unreplaced;
+
+	for (uint32_t t = 0; dom != NULL && t < dom->tgt_nr; t++)
+		if ((tally->pasts[dom->tgt_first + t].flags & (POOL_PAST_LOST | POOL_PAST_GIVEN_UP)) != 0 ||
+		    tally->map->history->steps[tally->step].kind == POOL_STEP_ACCEPTED)
+			tally->unreplaced = NULL;
 }
 
 static void
@@ -188,6 +261,7 @@ step_reach(struct tally *tally, uint32_t step)
 	tally->is_copying = reached->kind == POOL_STEP_COPYING;
 	if (reached->data_nr != 0) /* A new leader of the service does not know the number at first. */
 		tally->data_nr = reached->data_nr;
+	unreplaced_check(tally);
 }
 
 static void
@@ -197,6 +271,7 @@ tally_begin(struct tally *tally)
 	uint64_t                   earliest = UINT64_MAX;
 	bool                       unknown = false;
 
+	tally->unreplaced = unreplaced_find(tally->map);
 	step_reach(tally, 0);
 	for (uint32_t id = 0; id < history->tgt_nr; id++) {
 		const struct pool_origin *origin = &history->origins[id];
@@ -227,6 +302,8 @@ step_leave(struct tally *tally)
 
 	for (uint32_t id = 0; id < tally->map->tgt_nr; id++) {
 		degraded = degraded || tally->tracks[id].data != DATA_WHOLE;
+		if ((tally->pasts[id].flags & POOL_PAST_WROTE) != 0)
+			tally->unreplaced = NULL;
 		dropped = dropped || (tally->tracks[id].data != DATA_WHOLE && (tally->pasts[id].flags & POOL_PAST_WROTE) != 0);
 	}
 	for (uint32_t id = 0; id < tally->map->tgt_nr && degraded; id++) {
