@@ -157,14 +157,27 @@ any_left_after(const struct tally *tally, uint32_t step)
 	return false;
 }
 
-/** After an accepted loss, a group that is as wide as the pool can still be waiting for the cells of a retired rank. */
+static bool
+has_blank(const struct tally *tally)
+{
+	for (uint32_t id = 0; id < tally->map->tgt_nr; id++)
+		if (tally->tracks[id].data == DATA_BLANK)
+			return true;
+	return false;
+}
+
+/** After an accepted loss, a group that is as wide as the pool can depend on the cells of a retired rank. */
+static bool
+retired_is_needed(const struct tally *tally, uint32_t id)
+{
+	return has_blank(tally) && pool_rank_retired_whole(tally->map, pool_map_find_rank(tally->map, tally->map->tgts[id].rank));
+}
+
 static bool
 retired_is_awaited(const struct tally *tally)
 {
-	bool any_blank = false, any_absent = false;
+	bool any_blank = has_blank(tally), any_absent = false;
 
-	for (uint32_t id = 0; id < tally->map->tgt_nr; id++)
-		any_blank = any_blank || tally->tracks[id].data == DATA_BLANK;
 	for (const struct pool_domain *dom = tally->map->doms; dom < tally->map->doms + tally->map->rank_nr && any_blank; dom++) {
 		const struct pool_past *past = &tally->pasts[dom->tgt_first];
 
@@ -379,7 +392,8 @@ step_enter(struct tally *tally, uint32_t step)
 				track->first_left = track->last_left;
 			}
 		}
-		if ((past->flags & POOL_PAST_LOST) != 0 && track->data != DATA_WHOLE && !D_PLANTED(D_PLANTED_LOSS_UNRECORDED))
+		if ((past->flags & POOL_PAST_LOST) != 0 && (track->data != DATA_WHOLE || retired_is_needed(tally, id)) &&
+		    !D_PLANTED(D_PLANTED_LOSS_UNRECORDED))
 			track_lose(track);
 		if (tally->map->history->steps[step].kind == POOL_STEP_ACCEPTED && track->data != DATA_WHOLE)
 			track->data = DATA_BLANK;

@@ -301,8 +301,10 @@ check_cells(struct pool_svc *svc, const struct pool_map_change_in *in)
 {
 	uint32_t failed;
 
-	if (in->force || !pool_exclusion_fits(svc->ps_map, in->ranks, UINT32_MAX, &failed) || failed <= pool_svc_failed_nr(svc) ||
-	    !pool_strands_cells(svc, svc->ps_map, failed))
+	if (in->force || !pool_exclusion_fits(svc->ps_map, in->ranks, UINT32_MAX, &failed) || failed <= pool_svc_failed_nr(svc))
+		return 0;
+	/* With a history, groups may be waiting for a rank that no longer counts as failed, because its other data was rebuilt. */
+	if (!pool_strands_cells(svc, svc->ps_map, failed + pool_map_has_history(svc->ps_map)))
 		return 0;
 	D_ERROR("pool " DF_UUID ": erasure-coded objects are degraded, and would be unavailable until two ranks have returned; "
 		"reintegrate the other rank first, or force the exclusion",

@@ -93,6 +93,9 @@ def test_an_exclusion_is_refused_after_which_no_rank_could_come_back() -> None:
         c.dmg('pool', 'exclude', 'tank', '--ranks=3', check=True)
         refused = c.dmg('pool', 'exclude', 'tank', '--ranks=2')
         assert refused.rc != 0 and '--force' in refused.err, refused
+        wait_until('the replicated objects are rebuilt', lambda: query(c)['rebuild']['state'] == 'done', 240)
+        refused = c.dmg('pool', 'exclude', 'tank', '--ranks=2')
+        assert refused.rc != 0 and '--force' in refused.err, refused
         c.dmg('pool', 'reintegrate', 'tank', '--ranks=3', check=True)
         wait_until('the rank is back', lambda: query(c)['disabled_ranks'] == [4, 5] and query(c)['state'] == 'Ready', 240)
         check(m, 1)
