@@ -173,6 +173,14 @@ retired_is_needed(const struct tally *tally, uint32_t id)
 	return has_blank(tally) && pool_rank_retired_whole(tally->map, pool_map_find_rank(tally->map, tally->map->tgts[id].rank));
 }
 
+/** While a retired rank returns, a group that is as wide as the pool can write to it instead of to other members. */
+static bool
+retired_took_part(const struct tally *tally, uint32_t id, const struct pool_past *past)
+{
+	return tally->data_nr > 1 && (past->flags & POOL_PAST_WROTE) != 0 &&
+	       pool_rank_retired_whole(tally->map, pool_map_find_rank(tally->map, tally->map->tgts[id].rank));
+}
+
 static bool
 retired_is_awaited(const struct tally *tally)
 {
@@ -385,7 +393,7 @@ step_enter(struct tally *tally, uint32_t step)
 		struct track           *track = &tally->tracks[id];
 
 		if (is_serving(&before[id]) && !is_serving(past) &&
-		    (track->data != DATA_WHOLE || !has_no_place(past, tally->size))) {
+		    (track->data != DATA_WHOLE || !has_no_place(past, tally->size) || retired_took_part(tally, id, &before[id]))) {
 			track->last_left = TIME_STEP + step;
 			if (track->data == DATA_WHOLE) {
 				track->data = DATA_BEHIND;
