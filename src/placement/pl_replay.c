@@ -222,8 +222,8 @@ static void
 group_begin(struct group *group, const struct pool_map *map)
 {
 	const struct pool_history *history = map->history;
-	const struct pool_past *pasts = pool_step_targets(history, 0);
-	uint32_t                whole = with_status(group->members, group->size, pasts, PO_ST_HAS_ALL);
+	const struct pool_past    *pasts = pool_step_targets(history, 0);
+	uint32_t                   whole = with_status(group->members, group->size, pasts, PO_ST_HAS_ALL);
 
 	group->keeps = keeps_of(group->members, group->size);
 	group->retired = replaced_in(group, pasts, false);

@@ -42,9 +42,9 @@ struct tally {
 	uint32_t                settled; /**< The step in which a copy last reached every group, or 0. */
 	/** The only retired rank, while it has all cells of the groups that are as wide as the pool. Otherwise NULL. */
 	const struct pool_domain *unreplaced;
-	bool                    is_copying;
-	bool                    has_moved; /**< Places have changed since every target was last whole. */
-	bool                    outdated;  /**< A target that is not whole may lack data of its groups. */
+	bool                      is_copying;
+	bool                      has_moved; /**< Places have changed since every target was last whole. */
+	bool                      outdated;  /**< A target that is not whole may lack data of its groups. */
 };
 
 enum question {
