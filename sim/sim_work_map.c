@@ -319,7 +319,7 @@ obj_call(struct sim_worker *w, daos_handle_t oh, uint32_t *value, bool write)
 {
 	const struct map_tgt *tgt = obj_target(w, oh);
 	uint64_t              out_nr;
-	int                   rc;
+	int                   rc, expected = -DER_RF;
 
 	sim_call_begin(w, write ? "writing to a target" : "reading from a target");
 	out_nr = tgt->out_nr;
@@ -327,7 +327,10 @@ obj_call(struct sim_worker *w, daos_handle_t oh, uint32_t *value, bool write)
 	SIM_CHECK(rc != 0 || out_nr == 0 || out_nr != tgt->out_nr || obj_target(w, oh) != tgt,
 		  "worker %u: %s succeeds, but target %u of rank %u was excluded before it began", w->id, w->doing,
 		  (uint32_t)(tgt - tgts) % sim.opts.tgt_nr, (uint32_t)(tgt - tgts) / sim.opts.tgt_nr);
-	(void)sim_call_end(w, rc, sim.verifying ? 0 : -DER_RF);
+	/* The object has no replica. While the pool map has a history, it tells that the object was on a disk that is lost. */
+	if (rc == -DER_DATA_LOSS && sim.engines[(tgt - tgts) / sim.opts.tgt_nr].lost_nr > 0)
+		expected = -DER_DATA_LOSS;
+	(void)sim_call_end(w, rc, sim.verifying ? 0 : expected);
 	return rc;
 }
 
