@@ -213,7 +213,7 @@ handle_read(struct dir_handle *h, struct dfuse_inode *inode)
 
 /**
  * Replaces the names of the handle with up to @nr_max names from @off on, and returns them with their attributes. Each READDIRPLUS
- * does that anew, so no attributes are older than the request. Without a page, the handle is unchanged or empty.
+ * does that again, so no attributes are older than the request. Without a page, the handle is unchanged or empty.
  */
 static MAY_YIELD struct dfs_listing *
 handle_read_page(struct dir_handle *h, struct dfuse_inode *inode, off_t off, uint32_t nr_max)

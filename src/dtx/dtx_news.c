@@ -3,6 +3,7 @@
  * Members hear of commits some milliseconds later, many at a time. A committed change's id is needed until all members have
  * committed it durably, for a new leader may ask, and until its client has its answer, for that may ask, too. Then all
  * forget it. The decider of a transaction tells the members of its parts the same way, to learn when they ask no more.
+ * If a member is excluded before it has confirmed a commit, the ID stays until dtx_ids.c removes it.
  */
 #define D_LOGFAC LOG_FAC_DTX
 #include <daos_errno.h>
@@ -39,7 +40,7 @@ dtx_peer_get(struct dtx_tgt *tgt, const struct dtx_member *who)
 	return peer;
 }
 
-/** Is it in service by the present map? Who is not needs no news: it is filled before it counts again. */
+/** Is the peer in service under the current map? An excluded peer is not told about commits. It asks when it returns. */
 static bool
 peer_serves(const struct dtx_peer *peer)
 {

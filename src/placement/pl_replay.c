@@ -16,6 +16,7 @@
  *  - A member that loses its data is neither full nor intact. A group without an intact member is lost.
  *  - When an administrator accepts the loss, a lost group continues with the member that left last. It does not wait for a member
  *    that a completed copy has retired, and that is still in the group only because no other target could take its place.
+ *    A group that such a member can still complete is not lost, and goes on waiting for it.
  *
  * An erasure-coded group has one such state for its replica members and another for its cells. It is copied and moved only while
  * enough members have cells. Every full replica member also has all of its cells, because the leader's cells are the pattern

@@ -19,7 +19,7 @@ MAY_YIELD int pool_factors_read(struct pool_svc *svc, struct pool_factors *ret_f
  * @data_nr is as in struct pool_change.
  */
 bool pool_map_is_critical(const struct pool_map *map, uint32_t lowest_rd_fac, uint8_t data_nr);
-/** Has the pool lost ranks for good, and so few nodes left that a group can be wider than the pool? */
+/** Has the pool lost ranks permanently, and so few nodes left that a group can be wider than the pool? */
 bool pool_groups_may_lack_places(const struct pool_map *map);
 
 /** Reads the record when the service becomes the leader. */

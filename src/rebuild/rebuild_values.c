@@ -439,7 +439,7 @@ is_buried(const struct akey_copy *akey, const struct version *own)
 /**
  * After an accepted loss, the source can be older than the local shard. A local extent that a snapshot keeps may then be current
  * again. If the write that replaced it is reclaimed, there is nothing to remove that would uncover the extent. It is therefore
- * removed itself. Errors: AGAIN the next attempt copies it anew
+ * removed itself. Errors: AGAIN the next attempt copies it again
  */
 MAY_YIELD static int
 buried_remove(struct akey_copy *akey)

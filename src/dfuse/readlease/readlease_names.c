@@ -7,7 +7,7 @@
 
 #include "platform/platform.h"
 
-#define NAME_NR_MAX       (1u << 20)  /* with more valid names in a container, the cache starts anew */
+#define NAME_NR_MAX       (1u << 20)  /* with more valid names in a container, the cache is emptied */
 #define LISTING_BYTES_MAX (64u << 20) /* of all listings of a container; further ones are not kept */
 
 static bool

@@ -185,7 +185,7 @@ run_witness_was_replaced(void)
 	repair_target();
 }
 
-/** The other member of the group is lost for good, at the moment at which the target gets its older image. */
+/** The other member of the group is lost permanently, at the moment at which the target gets its older image. */
 static void
 run_witness_dies_at_once(void)
 {
