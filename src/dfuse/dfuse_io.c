@@ -20,7 +20,9 @@
 #include "dfuse/dfuse_ring.h"
 #include "dfuse/restart/restart.h"
 
-#define DIRECT_IO_ALLOW_MMAP (1ULL << 36) /* younger than Debian 12's headers */
+/* Flags of FUSE_INIT that some of Debian 12's kernel headers lack. */
+#define HAS_EXPIRE_ONLY      (1ULL << 35)
+#define DIRECT_IO_ALLOW_MMAP (1ULL << 36)
 
 static uint64_t
 init_flags(uint32_t flags, uint32_t flags2)
@@ -40,7 +42,7 @@ dfuse_io_arrived(struct dfuse *d, void *message, size_t bytes)
 		d->init_wants = init_flags(in->flags, in->flags2) &
 				(FUSE_PARALLEL_DIROPS | FUSE_HANDLE_KILLPRIV_V2 | DIRECT_IO_ALLOW_MMAP | DFUSE_OVER_IO_URING);
 		d->init_unique = hdr->unique;
-		d->can_expire_names = (init_flags(in->flags, in->flags2) & FUSE_HAS_EXPIRE_ONLY) != 0;
+		d->can_expire_names = (init_flags(in->flags, in->flags2) & HAS_EXPIRE_ONLY) != 0;
 	}
 	if (hdr->opcode == FUSE_TMPFILE)
 		hdr->opcode = FUSE_CREATE; /* which libfuse knows; it differs only in the name: DFUSE_TMPFILE_NAME */
