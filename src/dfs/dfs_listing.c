@@ -48,6 +48,7 @@ usage_take(struct dfs_listed *listed, const struct obj_array_end *end)
 	if (!end->is_known || !listed->is_whole || !S_ISREG(listed->entry.mode))
 		return;
 	listed->has_usage = end->dkey == 1 || (end->dkey == 0 && end->newest == 0);
+	listed->is_leased = end->is_leased != 0;
 	listed->usage = (struct client_array_usage){.size = end->end, .used = MIN_OF(end->used, end->end), .newest = end->newest};
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * Pages of a directory: names with their entries, sizes and times, from one survey (docs/internals/small-files.md). A page is
- * as fresh as a lookup at the time of dfs_listing_read(), and nothing keeps it current. Use it at once.
+ * as fresh as a lookup at the time of dfs_listing_read(), and only read leases keep it current.
  */
 #pragma once
 
@@ -16,6 +16,7 @@ struct dfs_listed {
 	bool                      is_whole;  /**< false for a hard link and for a damaged entry, which need a lookup */
 	bool                      has_duns;  /**< it has the extended attribute by which a directory stands for a container */
 	bool                      has_usage; /**< @usage is known */
+	bool                      is_leased; /**< a read lease covers @usage */
 	struct client_array_usage usage;
 };
 

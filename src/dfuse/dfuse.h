@@ -34,6 +34,7 @@
 #include "base/log.h"
 #include "dfs/dfs_ext.h"
 #include "dfuse/dfuse_args.h"
+#include "dfuse/dfuse_behind.h"
 #include "dfuse/dfuse_caching.h"
 #include "dfuse/dfuse_gate.h"
 #include "dfuse/dfuse_gone.h"
@@ -42,6 +43,7 @@
 #include "dfuse/dfuse_interrupt.h"
 #include "dfuse/dfuse_itable.h"
 #include "dfuse/dfuse_missing.h"
+#include "dfuse/dfuse_prefetch.h"
 #include "dfuse/readlease/readlease.h"
 #include "dfuse/readlease/readlease_watchdog.h"
 #include "ult/ult.h"
@@ -76,6 +78,7 @@ struct dfuse_cont {
 	bool                 exported;  /* it is the root of a mount with --export */
 
 	struct readlease *readlease; /* NULL: it has no read leases, and caches for the times in `caching' */
+	bool writes_behind; /* dfuse_behind.h; only with read leases */
 
 	_Atomic bool     quota_untold;  /* a ULT is going to tell the accounts */
 	_Atomic uint64_t quota_warn_ns; /* no further warning until then */
@@ -150,6 +153,7 @@ struct dfuse {
 	struct readlease_watchdog watchdog;
 	_Atomic uint64_t          ticket_nr;        /* the last ticket of readlease_ticket() */
 	bool                      can_expire_names; /* the kernel has FUSE_EXPIRE_ONLY */
+	_Atomic size_t            behind_bytes;     /* the memory of all write-behind buffers */
 
 	_Atomic uint32_t changing_nr; /* requests in flight that give a file a new time */
 	int              clock_fd;    /* dfuse_clock.c; -1: none */
@@ -219,6 +223,9 @@ struct dfuse_inode {
 
 	struct readlease_inode readlease;
 	_Atomic bool           pages_doubted; /* with read leases: a change of this mount may hide one by another client */
+
+	struct dfuse_prefetch          prefetch;
+	_Atomic(struct dfuse_behind *) behind; /* NULL: it has never had a write-behind buffer */
 
 	_Atomic bool     lost_name;     /* another client has renamed it, and the kernel may still have the old name */
 	_Atomic uint64_t miss_check_ns; /* of a directory: when a missing name last made us check that it still exists */
@@ -428,8 +435,8 @@ double dfuse_attr_timeout(const struct dfuse_inode *inode);
 MAY_YIELD int dfuse_lookup(struct dfuse *d, struct dfuse_inode *parent, const char *name,
 		  struct dfuse_inode **ret_inode, struct stat *ret_st) MUST_CHECK;
 struct dfs_listed;
-/** The same with what the request that is being served has listed of the name, or with NULL. */
-MAY_YIELD int dfuse_lookup_listed(struct dfuse *d, struct dfuse_inode *parent, const char *name, const struct dfs_listed *listed,
+/** The same for a name of a page that is still current. @param ticket  from before the page was read */
+MAY_YIELD int dfuse_lookup_listed(struct dfuse *d, struct dfuse_inode *parent, const struct dfs_listed *listed, uint64_t ticket,
 				  struct dfuse_inode **ret_inode, struct stat *ret_st) MUST_CHECK;
 
 /** The same without a request, from what read leases cover. EAGAIN: dfuse_lookup() is needed */
@@ -644,6 +651,10 @@ const struct dfuse_running_req *dfuse_request_self(void);
 void  dfuse_request_waits(bool waits);
 /** See the messages that go between libfuse and the kernel. Before the first. Returns an errno. */
 int   dfuse_io_hook(struct dfuse *d) MUST_CHECK;
+/** Returns the body of a request if it has at least @bytes, and NULL otherwise. */
+const void *dfuse_request_body(const struct fuse_buf *buf, size_t bytes);
+/** Returns the node that a request changes beside its own, or 0. */
+fuse_ino_t dfuse_request_second_node(const struct fuse_buf *buf);
 /** A request of @bytes is about to go to libfuse. */
 void  dfuse_io_arrived(struct dfuse *d, void *message, size_t bytes);
 /** Serve until the mount ends. Returns an errno. */

@@ -170,8 +170,8 @@ mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t e
 		a->devices = true;
 	} else if (is_word(opt, len, "supervise")) {
 		a->supervised = true;
-	} else if (is_word(opt, len, "read_leases")) {
-		a->read_leases = true;
+	} else if (is_word(opt, len, "read_leases") || is_word(opt, len, "no_read_leases")) {
+		a->read_leases_choice = *opt == 'n' ? DFUSE_CHOICE_OFF : DFUSE_CHOICE_ON;
 	} else if (is_word(opt, len, "allow_suid")) {
 		a->suid = true;
 	} else if (is_word(opt, len, "nosymfollow")) {
@@ -350,7 +350,7 @@ check(struct dfuse_args *a, char *err, size_t err_bytes)
 	else if (a->on_descriptor && (a->suid || a->devices || a->no_symfollow || strstr(a->fuse_opts, ",noexec") != NULL))
 		snprintf(err, err_bytes, "%s is mounted already, so its mounter must set suid, devices, noexec and nosymfollow",
 			 a->mountpoint);
-	else if (a->read_leases && (!a->caching || a->exported || a->on_descriptor))
+	else if (a->read_leases_choice == DFUSE_CHOICE_ON && (!a->caching || a->exported || a->on_descriptor))
 		snprintf(err, err_bytes, "read_leases cannot be used together with --disable-caching, --export or /dev/fd/N");
 	else if (a->path[0] != '\0' && a->pool[0] != '\0')
 		snprintf(err, err_bytes, "--path cannot be used together with a pool");
@@ -367,13 +367,33 @@ is_descriptor_path(const char *path)
 	return has_prefix(path, strlen(path), "/dev/fd/") && *number != '\0' && number[strspn(number, "0123456789")] == '\0';
 }
 
+/** A supervised mount keeps the kernel's write-back cache, which outlives a crash of the daemon. Nobody changes a snapshot. */
+static bool
+wants_read_leases(const struct dfuse_args *a)
+{
+	if (a->read_leases_choice != DFUSE_CHOICE_DEFAULT)
+		return a->read_leases_choice == DFUSE_CHOICE_ON;
+	return a->caching && !a->exported && !a->on_descriptor && !a->supervised && a->snap[0] == '\0' && a->snap_epoch == 0;
+}
+
+void
+dfuse_args_prefer_timed_caching(struct dfuse_args *a)
+{
+	if (a->read_leases_choice == DFUSE_CHOICE_ON || !a->read_leases)
+		return;
+	a->wb_cache = a->write_behind;
+	a->read_leases = a->write_behind = false;
+}
+
 /** Turns off what other options rule out. Write-back, leases and io_uring all need to reach the mount by a path. */
 static void
 features_derive(struct dfuse_args *a)
 {
 	a->wb_cache &= a->caching && !a->exported && !a->on_descriptor;
 	if (a->snap[0] != '\0' || a->snap_epoch != 0)
-		a->wb_cache = false;    /* with write-back the kernel asks for the attributes of a file after each close */
+		a->wb_cache = false; /* with write-back the kernel asks for the attributes of a file after each close */
+	a->read_leases = wants_read_leases(a);
+	a->write_behind = a->wb_cache && a->read_leases && !a->supervised && !has_option(a->fuse_opts, "sync");
 	a->wb_cache &= !a->read_leases; /* with write-back, read(2) does not ask again after the attributes were dropped */
 	a->leases = a->caching && !a->exported && !a->on_descriptor && strstr(a->fuse_opts, "sync") == NULL; /* also dirsync */
 	a->leases &= !a->supervised;                         /* a crash would lose what the daemon has acknowledged */
@@ -440,14 +460,14 @@ dfuse_args_usage(const char *program)
 	       "      --upgrade              replace the daemon of a supervised mount with the installed dfuse\n"
 	       "      --enable-caching       cache attributes, names and data (default)\n"
 	       "      --disable-caching      disable all caching\n"
-	       "      --enable-wb-cache      cache writes in the kernel's page cache (default)\n"
+	       "      --enable-wb-cache      cache writes until fsync or close (default)\n"
 	       "      --disable-wb-cache     write data through to the engines\n"
 	       "      --disable-io-uring     read requests from /dev/fuse even if the kernel offers io_uring\n"
 	       "  -t, --thread-count=N       the number of threads (default: one for two cores, at most 8)\n"
 	       "  -e, --eq-count=N           accepted for compatibility; has no effect\n"
 	       "  -o, --options=LIST         options as for mount(8): pool=P, container=C, ro, multi_user, ...\n"
 	       "                             dirsync makes each change of a name durable without an fsync\n"
-	       "                             read_leases caches until another client changes something\n"
+	       "                             no_read_leases caches for fixed times, and not until the engines recall\n"
 	       "  -v, --version              print the version\n"
 	       "  -h, --help                 print this help\n",
 	       program, program);

@@ -6,6 +6,9 @@
 #include <daos_cont.h>
 #include "base/util.h"
 
+/** What the command line says of a feature. */
+enum dfuse_choice { DFUSE_CHOICE_DEFAULT, DFUSE_CHOICE_ON, DFUSE_CHOICE_OFF };
+
 struct dfuse_args {
 	char        mountpoint[PATH_MAX];
 	char        pool[DAOS_PROP_MAX_LABEL_BUF_LEN]; /**< "": not said */
@@ -18,7 +21,9 @@ struct dfuse_args {
 	uint64_t    snap_epoch;                                     /**< 0: none by epoch */
 	char        dump_handles[PATH_MAX], read_handles[PATH_MAX]; /**< "": do not share handles */
 	unsigned    thread_nr;      /**< 0: as many as there are cores */
-	bool        foreground, caching, wb_cache, multi_user, read_only, allow_other;
+	bool        foreground, caching, multi_user, read_only, allow_other;
+	bool        wb_cache;            /**< the kernel holds written pages back */
+	bool        write_behind;        /**< dfuse holds writes back instead, because the mount has read leases */
 	bool        devices;             /**< device nodes can be opened */
 	bool        suid;                /**< set-user-ID bits and file capabilities take effect */
 	bool        no_symfollow;        /**< paths do not follow symbolic links */
@@ -30,6 +35,7 @@ struct dfuse_args {
 	bool        exported;            /**< file handles last */
 	bool        leases;              /**< names and small new files are durable after fsync, not at once */
 	bool        read_leases;         /**< the mount caches until the engines recall, not for fixed times */
+	enum dfuse_choice read_leases_choice;
 	bool        no_io_uring;         /**< requests come through the device, whatever the kernel offers */
 	bool        supervised;          /**< a supervisor replaces the daemon after a crash, or for an upgrade */
 	bool        upgrade;             /**< do not mount: replace the daemon of the mount point */
@@ -42,5 +48,7 @@ struct dfuse_args {
  * Returns 0 or EINVAL.
  */
 int dfuse_args_parse(int argc, char **argv, struct dfuse_args *ret_args, char *err, size_t err_bytes) MUST_CHECK;
+/** What is mounted does not suit read leases. Unless the command line asks for them, the mount caches for fixed times. */
+void dfuse_args_prefer_timed_caching(struct dfuse_args *args);
 /** Print the usage. */
 void dfuse_args_usage(const char *program);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** Requests about open files. A write is answered when it is durable, or kept under a lease. */
+/** Requests about open files. A write is answered when it is durable, cached under a lease, or in a write-behind buffer. */
 #include "dfuse/dfuse.h"
 
 #include <fcntl.h>
@@ -50,6 +50,8 @@ open_file(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, struct fuse_fil
 
 	open_flags(d, inode, fi);
 	inode->lacks_caps = false;                  /* another client may have set them */
+	if (!fi->direct_io && (fi->flags & (O_ACCMODE | O_TRUNC)) == O_RDONLY)
+		dfuse_prefetch_open(d, inode);
 	if (fi->direct_io || (fi->flags & O_TRUNC)) /* nothing the kernel holds is wanted */
 		rc = dfuse_pages_confirm(d, inode, pid);
 	else
@@ -252,19 +254,10 @@ append(struct dfuse *d, struct dfuse_inode *inode, const void *buf, size_t bytes
 	/* what was written through the pages, and is not sent yet, lies before it */
 	if (__atomic_load_n(&inode->wb_writer_nr, __ATOMIC_RELAXED) > 0)
 		dfuse_pages_drop(d, inode, dfuse_file_size(inode));
+	dfuse_behind_flush(inode);
 	rc = dfs_append(inode->cont->dfs, inode->obj, buf, bytes, &off, ret_bytes);
 	*ret_off = (off_t)off;
 	return rc;
-}
-
-static int
-write_at(struct dfuse_inode *inode, void *buf, size_t bytes, off_t off)
-{
-	d_iov_t     iov;
-	d_sg_list_t sgl = {.sg_nr = 1, .sg_iovs = &iov};
-
-	d_iov_set(&iov, buf, bytes);
-	return dfs_write(inode->cont->dfs, inode->obj, &sgl, (daos_off_t)off, NULL);
 }
 
 void
@@ -320,7 +313,7 @@ dfuse_op_write_buf(fuse_req_t req, fuse_ino_t ino, struct fuse_bufvec *bufv, off
 	if (!fi->writepage && (fi->flags & O_APPEND) && bytes > 0)
 		rc = append(d, inode, buf, bytes, &at, &bytes);
 	else
-		rc = write_at(inode, buf, bytes, off);
+		rc = dfuse_behind_write(d, inode, fi, buf, bytes, off);
 	if (rc == 0 && !fi->writepage && (fi->flags & O_DSYNC)) /* past its pages the kernel sends no fsync */
 		rc = dfuse_inode_sync(inode);
 	dfuse_file_wrote(inode, rc == 0 ? bytes : 0);

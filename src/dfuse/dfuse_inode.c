@@ -87,6 +87,7 @@ inode_free(struct dfuse_inode *inode)
 	int rc;
 
 	readlease_inode_fini(inode);
+	dfuse_behind_free(inode);
 	if (inode->gone_set) {
 		rc = dfs_gone_destroy(inode->cont->dfs, &inode->gone);
 		if (rc != 0)
@@ -391,27 +392,31 @@ lookup_stored(struct dfuse_inode *parent, const char *name, const struct dfs_lis
 	return ESTALE;
 }
 
-MAY_YIELD int
-dfuse_lookup(struct dfuse *d, struct dfuse_inode *parent, const char *name, struct dfuse_inode **ret_inode, struct stat *ret_st)
+/** The attributes that a lookup tells the kernel, after the engines have answered with @st. */
+static MAY_YIELD void
+lookup_attrs(struct dfuse_inode *inode, const struct stat *st, struct stat *ret_st)
 {
-	return dfuse_lookup_listed(d, parent, name, NULL, ret_inode, ret_st);
+	ult_rwlock_wrlock(&inode->lock);
+	if (inode->behind != NULL) { /* the engines may have lacked a write */
+		dfuse_inode_known(inode, ret_st);
+	} else {
+		*ret_st = *st;
+		ret_st->st_ino = dfuse_inode_number(inode->cont, st->st_ino);
+		ret_st->st_nlink = inode->st.st_nlink;
+	}
+	ult_rwlock_unlock(&inode->lock);
 }
 
-MAY_YIELD int
-dfuse_lookup_listed(struct dfuse *d, struct dfuse_inode *parent, const char *name, const struct dfs_listed *listed,
-		    struct dfuse_inode **ret_inode, struct stat *ret_st)
+/** @param listed  what a page has of the name, or NULL. @param ticket  from before that page was read, or from now */
+static MAY_YIELD int
+lookup_in_cont(struct dfuse *d, struct dfuse_inode *parent, const char *name, const struct dfs_listed *listed, uint64_t ticket,
+	       struct dfuse_inode **ret_inode, struct stat *ret_st)
 {
-	uint64_t           ticket = readlease_ticket(parent->cont);
 	struct dfuse_cont *cont;
 	struct stat        st;
 	dfs_obj_t         *obj;
-	int                rc;
+	int                rc = lookup_stored(parent, name, listed, &obj, &st);
 
-	if (parent->cont == NULL) {
-		rc = lookup_virtual(d, parent, name, ret_inode);
-		return rc == 0 ? dfuse_inode_stat(*ret_inode, ret_st) : rc;
-	}
-	rc = lookup_stored(parent, name, listed, &obj, &st);
 	if (rc == ENOENT && UNLIKELY(dfuse_snap_is_dir(parent, name))) {
 		rc = dfuse_snap_dir(d, parent->cont, ret_inode);
 		return rc == 0 ? dfuse_inode_stat(*ret_inode, ret_st) : rc;
@@ -427,14 +432,27 @@ dfuse_lookup_listed(struct dfuse *d, struct dfuse_inode *parent, const char *nam
 		}
 	}
 	rc = dfuse_inode_get(d, parent, name, obj, &st, ticket, ret_inode);
-	if (rc == 0) {
-		st.st_ino = dfuse_inode_number(parent->cont, st.st_ino);
-		ult_rwlock_rdlock(&(*ret_inode)->lock);
-		st.st_nlink = (*ret_inode)->st.st_nlink;
-		ult_rwlock_unlock(&(*ret_inode)->lock);
-		*ret_st   = st;
-	}
+	if (rc == 0)
+		lookup_attrs(*ret_inode, &st, ret_st);
 	return rc;
+}
+
+MAY_YIELD int
+dfuse_lookup(struct dfuse *d, struct dfuse_inode *parent, const char *name, struct dfuse_inode **ret_inode, struct stat *ret_st)
+{
+	int rc;
+
+	if (parent->cont != NULL)
+		return lookup_in_cont(d, parent, name, NULL, readlease_ticket(parent->cont), ret_inode, ret_st);
+	rc = lookup_virtual(d, parent, name, ret_inode);
+	return rc == 0 ? dfuse_inode_stat(*ret_inode, ret_st) : rc;
+}
+
+MAY_YIELD int
+dfuse_lookup_listed(struct dfuse *d, struct dfuse_inode *parent, const struct dfs_listed *listed, uint64_t ticket,
+		    struct dfuse_inode **ret_inode, struct stat *ret_st)
+{
+	return lookup_in_cont(d, parent, listed->name, listed, listed->has_usage && !listed->is_leased ? 0 : ticket, ret_inode, ret_st);
 }
 
 /** May inode->st be used without asking the engines? With the lock held. */
@@ -524,9 +542,12 @@ dfuse_inode_learn(struct dfuse_inode *inode, const struct stat *st, uint64_t tic
 	inode->st.st_nlink = link_nr;
 	inode->st.st_ino = dfuse_inode_number(inode->cont, st->st_ino);
 	inode->asked_ns = plat_now_ns();
-	__atomic_store_n(&inode->written_bytes, 0, __ATOMIC_RELAXED);
+	if (dfuse_behind_overtakes(inode, ticket))
+		inode->st.st_size = MAX_OF(st->st_size, dfuse_file_size(inode));
+	else
+		__atomic_store_n(&inode->written_bytes, 0, __ATOMIC_RELAXED);
 	inode->st_until_ns = inode->asked_ns + MIN_OF(inode->cont->caching.attr_sec, 3600U) * NSEC_PER_SEC;
-	readlease_attrs_learnt(inode, ticket);
+	readlease_attrs_learnt(inode, st->st_size, ticket);
 	restart_node_save(inode);
 }
 
@@ -570,7 +591,8 @@ dfuse_inode_ask(struct dfuse_inode *inode)
 
 	rc = dfs_ostat(inode->cont->dfs, inode->obj, &st);
 	if (rc == 0) {
-		if (st.st_size < believed && !inode->cont->wb_cache && inode->cached_nr == 0) /* cut by another client */
+		if (st.st_size < believed && !inode->cont->wb_cache && inode->cached_nr == 0 &&
+		    !dfuse_behind_overtakes(inode, ticket)) /* cut by another client */
 			__atomic_compare_exchange_n(&inode->kernel_size, &believed, st.st_size, false, __ATOMIC_RELAXED,
 						    __ATOMIC_RELAXED);
 		if (dfs_obj_relocate(inode->obj)) {

@@ -48,6 +48,24 @@ dfuse_io_arrived(struct dfuse *d, void *message, size_t bytes)
 		hdr->opcode = FUSE_CREATE; /* which libfuse knows; it differs only in the name: DFUSE_TMPFILE_NAME */
 }
 
+const void *
+dfuse_request_body(const struct fuse_buf *buf, size_t bytes)
+{
+	return buf->size >= sizeof(struct fuse_in_header) + bytes ? (const struct fuse_in_header *)buf->mem + 1 : NULL;
+}
+
+fuse_ino_t
+dfuse_request_second_node(const struct fuse_buf *buf)
+{
+	const struct fuse_copy_file_range_in *copy = dfuse_request_body(buf, sizeof(*copy));
+	const struct fuse_rename_in          *rename = dfuse_request_body(buf, sizeof(*rename));
+	uint32_t                              opcode = ((const struct fuse_in_header *)buf->mem)->opcode;
+
+	if (opcode == FUSE_COPY_FILE_RANGE && copy != NULL)
+		return copy->nodeid_out;
+	return (opcode == FUSE_RENAME || opcode == FUSE_RENAME2) && rename != NULL ? rename->newdir : 0;
+}
+
 static ssize_t
 io_read(int fd, void *buf, size_t bytes, void *userdata)
 {

@@ -53,8 +53,10 @@ static MAY_YIELD void
 reply_object(fuse_req_t req, struct dfuse_inode *inode)
 {
 	struct dfuse_il_reply reply = {.fir_version = DFUSE_IOCTL_VERSION};
-	int                   rc = dfuse_inode_publish(inode);
+	int                   rc = dfuse_behind_bypass(dfuse_of(req), inode);
 
+	if (rc == 0)
+		rc = dfuse_inode_publish(inode);
 	if (rc != 0) {
 		dfuse_reply_err(req, rc);
 		return;
@@ -163,8 +165,10 @@ static MAY_YIELD void
 reply_bypass_file(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh)
 {
 	struct dfuse_bypass_file *file = calloc(1, sizeof(*file));
-	int                       rc = file == NULL ? ENOMEM : bypass_describe(inode, file);
+	int                       rc = file == NULL ? ENOMEM : dfuse_behind_bypass(dfuse_of(req), inode);
 
+	if (rc == 0)
+		rc = bypass_describe(inode, file);
 	if (rc == 0) {
 		file->magic = DFUSE_BYPASS_MAGIC;
 		file->paged = !(fh & DFUSE_FH_PAST);

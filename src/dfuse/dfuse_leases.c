@@ -137,16 +137,21 @@ dfuse_inode_publish(struct dfuse_inode *inode)
 }
 
 /**
- * Without leases all is durable when it is answered. The kernel, told once that there is no such request, still writes what it
- * holds back and reports errors before close and fsync return.
+ * Without leases and write-behind, all is durable when it is answered. The kernel, told once that there is no such request, still
+ * writes what it holds back and reports errors before close and fsync return.
  */
 MAY_YIELD void
 dfuse_op_fsync(fuse_req_t req, fuse_ino_t ino, int data_only, struct fuse_file_info *fi)
 {
-	struct dfuse *d = dfuse_of(req);
+	struct dfuse       *d = dfuse_of(req);
+	struct dfuse_inode *inode = dfuse_inode_of(d, ino);
+	int                 write_rc, rc;
 
-	if (d->args.leases)
-		dfuse_reply_err(req, dfuse_inode_sync(dfuse_inode_of(d, ino)));
-	else
+	if (!d->args.leases && !d->args.write_behind) {
 		fuse_reply_err(req, ENOSYS);
+		return;
+	}
+	write_rc = dfuse_behind_error(inode, fi->fh);
+	rc = dfuse_inode_sync(inode);
+	dfuse_reply_err(req, write_rc != 0 ? write_rc : rc);
 }

@@ -378,6 +378,7 @@ write_back(struct dfuse *d, struct dfuse_inode *inode, struct dfuse_locked *f)
 	if (__atomic_load_n(&inode->wb_writer_nr, __ATOMIC_RELAXED) == 0)
 		return;
 	ult_mutex_unlock(&f->lock);
+	dfuse_behind_flush(inode);
 	dfuse_pages_drop(d, inode, 0);
 	ult_mutex_lock(&f->lock);
 }
@@ -482,22 +483,28 @@ MAY_YIELD void
 dfuse_op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct dfuse        *d = dfuse_of(req);
-	struct dfuse_locked *f = dfuse_inode_of(d, ino)->locked;
-	bool                 is_needed = d->locks != NULL || (d->wb_cache && !d->args.read_only);
+	struct dfuse_inode  *inode = dfuse_inode_of(d, ino);
+	struct dfuse_locked *f = inode->locked;
+	bool                 is_needed = d->locks != NULL || ((d->wb_cache || d->args.write_behind) && !d->args.read_only);
 	int                  rc = is_needed ? 0 : ENOSYS; /* then the kernel does not ask again */
 
 	if (f != NULL && !dfuse_tell_is_self(d, fuse_req_ctx(req)->pid)) {
+		dfuse_behind_flush(inode); /* invariant 3: closing any descriptor releases the locks */
 		ult_mutex_lock(&f->lock);
 		rc = give_up(f, (struct dfs_lock){.owner = fi->lock_owner, .last = DFS_LOCK_END});
 		ult_mutex_unlock(&f->lock);
 	}
 	if (fi->fh & DFUSE_FH_WRITES) { /* the release comes when the program has gone on */
-		dfuse_times_settle(dfuse_inode_of(d, ino));
-		dfs_quota_settle(dfuse_inode_of(d, ino)->obj);
-		if (dfs_obj_is_lost(dfuse_inode_of(d, ino)->obj))
+		int write_rc = dfuse_behind_error(inode, fi->fh);
+
+		dfuse_times_settle(inode);
+		dfs_quota_settle(inode->obj);
+		if (dfs_obj_is_lost(inode->obj))
 			rc = EIO;
+		else if (write_rc != 0)
+			rc = dfuse_errno(write_rc);
 		else
-			dfuse_pages_closing(d, dfuse_inode_of(d, ino));
+			dfuse_pages_closing(d, inode);
 	}
 	fuse_reply_err(req, rc);
 }

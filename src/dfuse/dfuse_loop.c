@@ -388,7 +388,9 @@ request_dispatch(struct dfuse *d, struct request *r, bool changes)
 {
 	const struct fuse_in_header *hdr = r->buf.mem;
 	struct readlease_request     leased = {0};
+	struct dfuse_behind_request  flushed;
 
+	dfuse_behind_request_begin(d, &r->buf, &flushed);
 	if (d->args.read_leases)
 		readlease_request_begin(d, &r->buf, changes, &leased);
 	if (d->kills_priv && kills_priv(&r->buf) && !dfuse_tell_is_self(d, (pid_t)hdr->pid))
@@ -396,6 +398,7 @@ request_dispatch(struct dfuse *d, struct request *r, bool changes)
 	r->worker->begun = r;
 	fuse_session_process_buf(d->session, &r->buf);
 	readlease_request_end(d, &leased);
+	dfuse_behind_request_end(d, &flushed);
 }
 
 static MAY_YIELD void

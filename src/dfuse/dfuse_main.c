@@ -269,6 +269,10 @@ open_root(struct dfuse *d)
 	}
 	if (rc != 0)
 		return rc;
+	if (cont == NULL) /* such a mount would renew the leases of each container that was ever entered */
+		dfuse_args_prefer_timed_caching(&d->args);
+	if (!d->args.read_leases)
+		readlease_watchdog_stop(&d->watchdog);
 	rc = dfuse_root_make(d, pool, cont);
 	if (rc != 0)
 		complain("root directory of container", d->args.cont, rc);
@@ -324,10 +328,8 @@ process_run(struct dfuse *d, char **argv)
 	if (d->args.supervised)
 		return restart_supervise(argv, say_ready, &readiness);
 	rc = d->args.read_leases ? readlease_watchdog_fork(&d->watchdog, argv) : 0;
-	if (rc != 0) {
-		fprintf(stderr, "dfuse: cannot start the watchdog process that read_leases needs: %s\n", strerror(rc));
-		return 1;
-	}
+	if (rc != 0)
+		fprintf(stderr, "dfuse: warning: cannot start the watchdog process, so the kernel caches less: %s\n", strerror(rc));
 	if (d->args.leases && !d->args.read_only)
 		dfuse_gate_fork(&d->gate, argv);
 	rc = run(d, &readiness);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * With write-back the kernel knows more of a file than the engines do: pages that it has not sent, and times of its own. Such
+ * The kernel or a write-behind buffer can know more of a file than the engines do: data that is not sent yet, and times. Such
  * files are marked in memory that libpil4dfs reads (dfuse_bypass.h), from before the first change until the kernel forgets them.
  * So are directories under a lease, which a lookup at the engines would end.
  * The segment is removed at once, so that it ends with its last user; Linux lets others attach it all the same.
@@ -44,7 +44,8 @@ dfuse_mark_set(struct dfuse *d, struct dfuse_inode *inode)
 {
 	_Atomic uint16_t *count, *none = NULL;
 
-	if (d->marks == NULL || !d->wb_cache || inode->mark != NULL || inode->cont == NULL || S_ISDIR(inode->st.st_mode))
+	if (d->marks == NULL || inode->mark != NULL || inode->cont == NULL || S_ISDIR(inode->st.st_mode) ||
+	    !(d->wb_cache || inode->cont->writes_behind))
 		return;
 	count = &d->marks->counts[dfuse_bypass_mark_idx(dfuse_inode_number(inode->cont, dfs_oid2ino(inode->ie.oid)))];
 	++*count; /* first: who finds the inode marked goes on at once */

@@ -29,12 +29,14 @@ has_read_leases(const struct dfuse_inode *inode)
 	return inode->cont != NULL && inode->cont->readlease != NULL;
 }
 
-/** @param ticket  from before @st was obtained */
+/** @param ticket  from before @st was obtained. @param is_in_read  the kernel asks for its own use, and not for stat(2) */
 static MAY_YIELD void
-reply_attr(fuse_req_t req, struct dfuse_inode *inode, const struct stat *st, uint64_t ticket)
+reply_attr(fuse_req_t req, struct dfuse_inode *inode, struct stat *st, uint64_t ticket, bool is_in_read)
 {
-	double timeout = has_read_leases(inode) ? readlease_attr_timeout(inode, ticket) : dfuse_attr_timeout(inode);
+	double timeout = dfuse_attr_timeout(inode);
 
+	if (has_read_leases(inode))
+		timeout = is_in_read ? readlease_attr_timeout_in_read(inode, st, ticket) : readlease_attr_timeout(inode, st, ticket);
 	fuse_reply_attr(req, st, dfuse_of(req)->phase == DFUSE_SERVING ? timeout : 0);
 }
 
@@ -168,7 +170,7 @@ dfuse_op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	if (rc != 0)
 		dfuse_reply_err(req, rc);
 	else
-		reply_attr(req, inode, &st, ticket);
+		reply_attr(req, inode, &st, ticket, fi != NULL);
 }
 
 /* ---- setting attributes ---- */
@@ -250,6 +252,7 @@ set_attr(const struct dfuse *d, struct dfuse_inode *inode, struct stat *st, int 
 
 	if (rc != 0)
 		return rc;
+	dfuse_behind_flush(inode); /* also before a write takes the set-user-ID bits */
 	ult_rwlock_wrlock(&inode->lock);
 	rc = inode->gone_set ? set_gone(inode, st, flags) : set_named(d, inode, st, flags);
 	if (rc == 0 && (flags & DFS_SET_ATTR_CTIME))
@@ -316,7 +319,7 @@ dfuse_op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 	if (rc != 0)
 		dfuse_reply_err(req, dfuse_inode_error(rc));
 	else
-		reply_attr(req, inode, &st, ticket);
+		reply_attr(req, inode, &st, ticket, false);
 }
 
 void

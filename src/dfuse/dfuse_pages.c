@@ -105,7 +105,7 @@ fresh_ns(const struct dfuse_inode *inode)
 static bool
 pages_young(const struct dfuse_inode *inode)
 {
-	uint32_t sec = inode->cont->caching.data_sec;
+	uint32_t sec = inode->cont->readlease != NULL ? DFUSE_FOREVER_SEC : inode->cont->caching.data_sec;
 
 	if (inode->pages_passed)
 		return false;
@@ -425,17 +425,19 @@ static MAY_YIELD void
 pages_renew(struct dfuse *d, struct dfuse_inode *inode)
 {
 	daos_epoch_t seen = __atomic_load_n(&inode->seen_at, __ATOMIC_RELAXED);
-	off_t        size;
+	off_t        size, believed;
 	int          rc;
 
 	inode->pages_doubted = false;
 	dfuse_pages_drop(d, inode, 0);
+	dfuse_behind_flush(inode); /* otherwise the buffers would hide that another client has made the file shorter */
 	ult_rwlock_wrlock(&inode->lock);
+	believed = dfuse_file_size(inode);
 	rc = dfuse_inode_ask(inode);
 	size = inode->st.st_size;
 	inode->pages_at = MAX_OF(inode->pages_at, seen);
-	if (rc == 0 && size < dfuse_file_size(inode)) /* the kernel learns of that from a short read */
-		__atomic_store_n(&inode->kernel_size, size, __ATOMIC_RELAXED);
+	if (rc == 0 && size < believed) /* the kernel learns of that from a short read */
+		__atomic_compare_exchange_n(&inode->kernel_size, &believed, size, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED);
 	ult_rwlock_unlock(&inode->lock);
 	if (rc == 0 && size > dfuse_file_size(inode)) /* after dropping pages, the kernel ignores the size in our reply */
 		dfuse_pages_longer(d, inode, size);
@@ -514,6 +516,10 @@ dfuse_pages_refresh(struct dfuse *d, struct dfuse_inode *inode)
 	daos_epoch_t seen;
 	bool         good;
 
+	if (inode->cont->readlease != NULL && readlease_attrs_state(inode) != READLEASE_ATTRS_UNLEASED &&
+	    dfuse_pages_are_current(inode))
+		return;
+	dfuse_behind_flush(inode);
 	ult_rwlock_wrlock(&inode->lock);
 	/* our own changes count, too: one by others may lie before them */
 	good = inode->gone_set ||

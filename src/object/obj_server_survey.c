@@ -78,7 +78,9 @@ array_examine(const struct obj_call *call, daos_obj_id_t oid, struct obj_array_e
 	part.joint = part.follows = false;
 	if (obj_akey_check(oid, &query.akey) != 0 || obj_call_place(&part) != 0)
 		return 0;
+	obj_read_lease_grant(&part);
 	rc = obj_call_look(&part, look_at_end);
+	query.found.is_leased = obj_reply_is_leased(&reply);
 	if (rc == 0)
 		*ret_end = query.found;
 	return rc == -DER_NOTLEADER ? 0 : rc;

@@ -12,15 +12,16 @@
 #define OBJ_SURVEY_NR_MAX 2048u      /**< dkeys, and separately named arrays, in one request */
 #define OBJ_SURVEY_NO_REF UINT32_MAX /**< as `ref_at`: the values refer to no arrays */
 
-/** The end of one array. On the wire, these are five numbers in this order. */
+/** The end of one array. On the wire, these are six numbers in this order. */
 struct obj_array_end {
 	uint64_t is_known; /**< 0: the target did not answer for this array, and the other members are 0 */
 	uint64_t dkey;     /**< of the last cell; 0: the array is empty */
 	uint64_t end;      /**< the index behind the last cell, within that dkey */
 	uint64_t used;     /**< as dc_obj_query_used_task() counts */
 	uint64_t newest;   /**< the epoch of the newest change, or 0 */
+	uint64_t is_leased; /**< the target has granted the client a read lease for the array */
 };
-#define OBJ_ARRAY_END_WORDS 5u
+#define OBJ_ARRAY_END_WORDS 6u
 
 /** The question and the answer. dc_obj_survey_fini() frees the answer, also after an error. */
 struct dc_obj_survey {

@@ -14,7 +14,9 @@ KERNEL_CACHES_NAMES = cluster.kernel_version() >= (6, 5)
 
 
 def leased(c, name, *options, cont='home', env=None):
-    return c.mount('tank', cont, '-o', 'read_leases', *options, name=name, env=env)
+    if '--supervise' in options:  # other mounts have read leases by default
+        options += ('-o', 'read_leases')
+    return c.mount('tank', cont, *options, name=name, env=env)
 
 
 def plain(c, name='plain'):
@@ -87,7 +89,7 @@ def second_reading_cost(c, name, options, is_enough):
             seen = []
             first, second = (cost_of(c, mount, lambda: seen.append(tree_read(mount / name))) for _ in range(2))
         assert seen == [tree_read(c.plain / name)] * 2
-        assert first['engines'] > 100 and first['read'] > 100, first
+        assert first['engines'] > 100, first
         if is_enough(second):
             return
     pytest.fail(f'the second reading costs {second}')
@@ -102,7 +104,7 @@ def large_tree():
 
 
 @pytest.mark.skipif(not KERNEL_CACHES_NAMES, reason='the kernel cannot expire names')
-@pytest.mark.parametrize('options, getattr_max', [('read_leases,ro', 0), ('read_leases', 1)])
+@pytest.mark.parametrize('options, getattr_max', [('ro', 0), ('defaults', 1)])
 def test_a_second_reading_sends_no_request(large_tree, options, getattr_max):
     """On a writable mount, listing a directory makes the kernel ask for its access time. Only the top one is not listed by another."""
     second_reading_cost(large_tree, 'large', ['-o', options], lambda cost: cost['getattr'] <= getattr_max and not any(
@@ -120,6 +122,49 @@ def test_a_snapshot_is_cached_without_leases(large_tree):
     second_reading_cost(large_tree, 'large', ['--snap', 'then'], lambda cost: cost['getattr'] <= 2 and not any(
         cost[kind] for kind in ('engines', 'lookup', 'read', 'readlink', 'readdir', 'readdirplus')))
     large_tree.daos('cont', 'destroy-snap', 'tank', 'home', '--snap', 'then', check=True)
+
+
+def is_met_on_a_new_mount(c, function, is_enough):
+    """A lease lapses if the machine stalls for seconds, so a new mount gets another try."""
+    for _ in range(3):
+        with mounted(c, leased(c, 'cold')) as mount:
+            cost = cost_of(c, mount, lambda: function(mount))
+        if is_enough(cost):
+            return
+    pytest.fail(f'that costs {cost}')
+
+
+def test_a_cold_recursive_listing_takes_a_request_for_100_names_and_two_for_a_directory():
+    c, file_nrs = system(), {'top': 0, 'top/a': 30, 'top/a/large': 2500, 'top/b': 150, 'top/b/empty': 0, 'top/c': 5}
+    for dir, file_nr in file_nrs.items():
+        (c.two / dir).mkdir()
+        for i in range(file_nr):
+            (c.two / dir / f'file{i}.c').write_bytes(b'x' * (i % 50))
+    expected = c.run('ls', '-lR', '--full-time', c.plain / 'top', check=True).out.replace(str(c.plain), '')
+    request_nr_max = sum(file_nrs.values()) // 100 + 2 * len(file_nrs)
+
+    def listing(mount):
+        assert c.run('ls', '-lR', '--full-time', mount / 'top', check=True).out.replace(str(mount), '') == expected
+
+    is_met_on_a_new_mount(c, listing, lambda cost: len(file_nrs) <= cost['engines'] <= request_nr_max)
+    is_met_on_a_new_mount(c, lambda mount: [listing(mount) for _ in range(2)], lambda cost: cost['engines'] <= request_nr_max)
+
+
+def test_small_contents_come_with_open_and_ahead_of_it(large_tree):
+    def read(mount, nr):
+        files = [entry.path for entry in os.scandir(mount / 'large/dir/sub') if entry.stat().st_size > 0]
+        for path in files[:nr]:
+            number = int(path.rpartition('file')[2])
+            assert pathlib.Path(path).read_bytes() == bytes([number]) * 300 * number
+
+    def read_in_order(mount):
+        before = requests(large_tree, mount)['engines']
+        read(mount, 2)
+        wait_until('the next files are fetched', lambda: requests(large_tree, mount)['engines'] >= before + 18)
+
+    is_met_on_a_new_mount(large_tree, lambda mount: read(mount, 1), lambda cost: cost['read'] == 0 and cost['engines'] < 18)
+    is_met_on_a_new_mount(large_tree, lambda mount: read(mount, 60), lambda cost: cost['read'] == 0)
+    is_met_on_a_new_mount(large_tree, read_in_order, lambda cost: cost['engines'] < 40)
 
 
 # ---- changes by other clients ----
@@ -193,6 +238,44 @@ def test_the_tail_of_a_progressive_file_is_recalled():
             data += piece
             assert os.listdir(reader) == ['file'] and (reader / 'file').stat().st_size == len(data)
             assert (reader / 'file').read_bytes() == data
+
+
+def test_a_file_that_this_mount_has_spread_is_recalled():
+    """The targets of the tail have served no read of the small file, so they have granted no lease for it."""
+    c = system()
+    (c.plain / 'spread').write_bytes(b'head')
+    with open(c.one / 'spread', 'r+b', buffering=0) as mine, open(c.plain / 'spread', 'r+b', buffering=0) as theirs:
+        os.pwrite(mine.fileno(), b'mine', 1 << 20)
+        os.fsync(mine.fileno())
+        for chunk in range(2, 10):
+            os.pwrite(theirs.fileno(), b'theirs', chunk << 20)
+            assert os.fstat(mine.fileno()).st_size == (chunk << 20) + 6
+
+
+@pytest.mark.parametrize('writer', ['plain', 'reader'])
+def test_a_listing_in_progress_shows_later_changes(writer):
+    """dfuse reads more names and sizes than the kernel has asked for, and keeps the rest for the next requests."""
+    c, name = system(), f'listed_{writer}'
+    (c.two / name).mkdir()
+    for i in range(500):
+        (c.two / name / str(i)).write_bytes(b'old')
+    order = os.listdir(c.plain / name)
+    with mounted(c, leased(c, 'reader')) as reader, os.scandir(reader / name) as entries:
+        next(entries)
+        overwrite((reader if writer == 'reader' else c.plain) / name / order[-1], b' and new', 'ab')
+        assert {entry.name: entry.stat().st_size for entry in entries if entry.stat().st_size != 3} == {order[-1]: 11}
+
+
+def test_prefetched_contents_are_recalled():
+    c = system()
+    (c.plain / 'ahead').mkdir()
+    for i in range(8):
+        (c.plain / f'ahead/{i}').write_bytes(b'old')
+    order = os.listdir(c.one / 'ahead')
+    assert [(c.one / 'ahead' / name).read_bytes() for name in order[:3]] == [b'old'] * 3
+    for name, data in zip(order[3:], (b'new', b'n', b'longer', b'')):
+        (c.plain / 'ahead' / name).write_bytes(data)
+        assert (c.one / 'ahead' / name).read_bytes() == data
 
 
 def test_the_attributes_of_the_root_are_recalled():

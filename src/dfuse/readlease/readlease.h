@@ -8,7 +8,7 @@
 #pragma once
 
 #include <daos_types.h>
-#include <sys/types.h>
+#include <sys/stat.h>
 #include "base/list.h"
 #include "base/util.h"
 
@@ -37,7 +37,9 @@ struct readlease_inode {
 	uint64_t              attrs_ticket;  /**< with which the attributes were read; 0: they are not leased */
 	uint64_t              change_ticket; /**< when a request of this mount last began or ended a change */
 	uint64_t              told_ns;       /**< when the kernel was last allowed to cache the attributes; 0: it has none */
-	uint32_t              change_nr;     /**< requests of this mount in flight that change the inode */
+	off_t                 size_max;      /**< a file that grows beyond this spreads to targets that have granted no lease */
+	_Atomic uint64_t      shown_mtime_ns; /**< the modification time in the last reply to the kernel */
+	uint32_t              change_nr;     /**< requests of this mount in flight that change the inode, and buffered writes */
 	uint32_t              busy_nr;       /**< requests in flight for which the kernel may hold the inode's lock */
 	uint32_t              watch_idx;     /**< in the watchdog's table; 0: none */
 	pid_t                 lookup_pid;    /**< of a directory: the thread of the last LOOKUP */
@@ -68,8 +70,8 @@ void readlease_inode_init(struct dfuse_inode *inode);
 void readlease_inode_fini(struct dfuse_inode *inode);
 /** @cont may be NULL. */
 uint64_t readlease_ticket(const struct dfuse_cont *cont);
-/** inode->st was just read, after @ticket was taken. The caller holds the inode's write lock. */
-void readlease_attrs_learnt(struct dfuse_inode *inode, uint64_t ticket);
+/** inode->st was just read, after @ticket was taken. The caller holds the inode's write lock. @param stored_size  without buffers */
+void readlease_attrs_learnt(struct dfuse_inode *inode, off_t stored_size, uint64_t ticket);
 
 enum readlease_attrs {
 	READLEASE_ATTRS_UNLEASED, /**< another client may have changed them */
@@ -80,8 +82,14 @@ enum readlease_attrs {
 enum readlease_attrs readlease_attrs_state(struct dfuse_inode *inode);
 /** Is the inode's own object leased? A directory's names then change only through this mount. */
 bool readlease_has_object(struct dfuse_inode *inode);
-/** For how many seconds the kernel may cache attributes that were obtained after @ticket. The container must have read leases. */
-MAY_YIELD double readlease_attr_timeout(struct dfuse_inode *inode, uint64_t ticket);
+/** For how many seconds the kernel may cache @st, which was obtained after @ticket. The container must have read leases. */
+MAY_YIELD double readlease_attr_timeout(struct dfuse_inode *inode, const struct stat *st, uint64_t ticket);
+/** The same for attributes that read(2) has asked for. This may change @st, so that the kernel keeps the pages of the file. */
+MAY_YIELD double readlease_attr_timeout_in_read(struct dfuse_inode *inode, struct stat *st, uint64_t ticket);
+/** A change by this mount begins (@by is 1), is sent (0) or has ended (-1). The container must have read leases. */
+void readlease_change_count(struct dfuse_inode *inode, int by);
+/** Would another client's change of object @oid, in the container of @inode, have been recalled since @ticket? */
+bool readlease_covers_object(struct dfuse_inode *inode, daos_obj_id_t oid, uint64_t ticket);
 /** This mount has changed the attributes, or moved the entry, through a request for another inode. */
 MAY_YIELD void readlease_attrs_forget(struct dfuse_inode *inode);
 
@@ -111,6 +119,8 @@ MAY_YIELD void readlease_name_moved(struct dfuse_inode *dir, const char *name, s
 void readlease_listing_store(struct dfuse_inode *dir, uint64_t ticket, void *data, size_t bytes);
 /** Returns a copy that the caller frees, or NULL if there is no valid listing. */
 void *readlease_listing_copy(struct dfuse_inode *dir, size_t *ret_bytes);
+/** Has @dir been leased since before @ticket, and has this mount changed nothing in the container since then? */
+bool readlease_is_quiet_since(struct dfuse_inode *dir, uint64_t ticket);
 /** Has a program looked a name up in @dir since the last call? It then probably wants attributes with the listing. */
 bool readlease_dir_was_searched(struct dfuse_inode *dir);
 

@@ -188,8 +188,19 @@ readlease_inode_fini(struct dfuse_inode *inode)
 		readlease_watchdog_remove(&rl->d->watchdog, lease->watch_idx);
 }
 
+/** The size of a file that ends in its first chunk comes from one target: docs/internals/small-files.md. */
+static off_t
+leased_size_max(const struct dfuse_inode *inode, off_t stored_size)
+{
+	daos_size_t chunk_bytes;
+
+	if (!S_ISREG(inode->st.st_mode) || dfs_get_chunk_size(inode->obj, &chunk_bytes) != 0)
+		return INT64_MAX;
+	return (daos_size_t)stored_size <= chunk_bytes ? (off_t)MIN_OF(chunk_bytes, (daos_size_t)INT64_MAX) : INT64_MAX;
+}
+
 void
-readlease_attrs_learnt(struct dfuse_inode *inode, uint64_t ticket)
+readlease_attrs_learnt(struct dfuse_inode *inode, off_t stored_size, uint64_t ticket)
 {
 	struct readlease_inode *lease = &inode->readlease;
 	struct readlease       *rl = readlease_of(inode);
@@ -202,6 +213,7 @@ readlease_attrs_learnt(struct dfuse_inode *inode, uint64_t ticket)
 	has_entry = dfs_obj_entry_oid(inode->obj, &entry_oid);
 	readlease_lock(rl);
 	lease->attrs_ticket = 0;
+	lease->size_max = leased_size_max(inode, stored_size);
 	if (readlease_covers(rl, slot, ticket)) {
 		if (!dep_is_linked(&lease->object))
 			lease->object_ticket = ticket_next(rl);
@@ -217,13 +229,53 @@ readlease_attrs_learnt(struct dfuse_inode *inode, uint64_t ticket)
 	readlease_unlock(rl);
 }
 
-static enum readlease_attrs
-attrs_state(const struct readlease_inode *lease)
+void
+readlease_change_note(struct readlease *rl, struct dfuse_inode *inode, int by)
 {
+	struct readlease_inode *lease = &inode->readlease;
+
+	lease->change_nr += (uint32_t)by;
+	rl->change_nr += (uint32_t)by;
+	rl->change_ticket = lease->change_ticket = ticket_next(rl);
+	/* This change becomes the file's newest one. It may hide an earlier one by another client, of which the kernel knows nothing. */
+	if (lease->told_ns == 0 || !d_list_empty(&lease->drop_link))
+		inode->pages_doubted = true;
+}
+
+void
+readlease_change_count(struct dfuse_inode *inode, int by)
+{
+	struct readlease *rl = readlease_of(inode);
+
+	readlease_lock(rl);
+	readlease_change_note(rl, inode, by);
+	readlease_unlock(rl);
+}
+
+bool
+readlease_covers_object(struct dfuse_inode *inode, daos_obj_id_t oid, uint64_t ticket)
+{
+	struct readlease *rl = readlease_of(inode);
+	bool              covers;
+
+	if (rl == NULL)
+		return false;
+	readlease_lock(rl);
+	covers = readlease_covers(rl, obj_read_lease_slot(oid), ticket);
+	readlease_unlock(rl);
+	return covers;
+}
+
+static enum readlease_attrs
+attrs_state(const struct dfuse_inode *inode)
+{
+	const struct readlease_inode *lease = &inode->readlease;
+
 	if (lease->attrs_ticket == 0)
 		return READLEASE_ATTRS_UNLEASED;
-	return lease->change_nr > 0 || lease->change_ticket > lease->attrs_ticket ? READLEASE_ATTRS_ADJUSTED
-										  : READLEASE_ATTRS_EXACT;
+	if (lease->change_nr == 0 && lease->change_ticket <= lease->attrs_ticket)
+		return READLEASE_ATTRS_EXACT;
+	return dfuse_file_size(inode) > lease->size_max ? READLEASE_ATTRS_UNLEASED : READLEASE_ATTRS_ADJUSTED;
 }
 
 enum readlease_attrs
@@ -233,7 +285,7 @@ readlease_attrs_state(struct dfuse_inode *inode)
 	enum readlease_attrs state;
 
 	readlease_lock(rl);
-	state = attrs_state(&inode->readlease);
+	state = attrs_state(inode);
 	readlease_unlock(rl);
 	return state;
 }
@@ -257,7 +309,7 @@ static double
 attrs_tell(struct readlease *rl, struct dfuse_inode *inode)
 {
 	struct readlease_inode *lease = &inode->readlease;
-	double                  sec = attrs_state(lease) == READLEASE_ATTRS_EXACT ? DFUSE_FOREVER_TIMEOUT : ADJUSTED_SEC;
+	double                  sec = attrs_state(inode) == READLEASE_ATTRS_EXACT ? DFUSE_FOREVER_TIMEOUT : ADJUSTED_SEC;
 
 	if (lease->watch_idx == 0 && rl->deadline_ns != NULL)
 		lease->watch_idx = readlease_watchdog_add(&rl->d->watchdog, dfuse_ino_of(rl->d, inode));
@@ -268,23 +320,41 @@ attrs_tell(struct readlease *rl, struct dfuse_inode *inode)
 }
 
 MAY_YIELD double
-readlease_attr_timeout(struct dfuse_inode *inode, uint64_t ticket)
+readlease_attr_timeout(struct dfuse_inode *inode, const struct stat *st, uint64_t ticket)
 {
 	struct readlease_inode *lease = &inode->readlease;
 	struct readlease       *rl = readlease_of(inode);
 	double                  sec = 0;
 
+	lease->shown_mtime_ns = (uint64_t)st->st_mtim.tv_sec * NSEC_PER_SEC + (uint64_t)st->st_mtim.tv_nsec;
 	if (inode->wb_error != 0 || !dfuse_pages_are_current(inode))
 		return 0;
 	if (inode->gone_set) /* it has no entry that another client could change */
 		return ADJUSTED_SEC;
 	readlease_lock(rl);
-	if (lease->attrs_ticket != 0 && readlease_covers(rl, lease->object.slot, ticket) &&
+	if (attrs_state(inode) != READLEASE_ATTRS_UNLEASED && readlease_covers(rl, lease->object.slot, ticket) &&
 	    readlease_covers(rl, lease->entry.slot, ticket) && !readlease_dir_has_old_names(inode))
 		sec = attrs_tell(rl, inode);
 	D_CHECK_INVARIANTS(readlease_check_invariants(rl, inode));
 	readlease_unlock(rl);
-	return sec;
+	return dfuse_behind_overtakes(inode, ticket) ? 0 : sec; /* a buffered write gets its time when it is stored */
+}
+
+/**
+ * The kernel drops all pages of a file when it sees a new modification time, even after its own writes. A read(2) needs no time, so
+ * it gets the old one. The kernel must not show that time to stat(2), and therefore may not cache it.
+ */
+MAY_YIELD double
+readlease_attr_timeout_in_read(struct dfuse_inode *inode, struct stat *st, uint64_t ticket)
+{
+	uint64_t        shown_ns = inode->readlease.shown_mtime_ns;
+	struct timespec shown = {(time_t)(shown_ns / NSEC_PER_SEC), (long)(shown_ns % NSEC_PER_SEC)};
+
+	if (!__atomic_load_n(&inode->wrote, __ATOMIC_RELAXED) || dfs_is_same_time(&shown, &st->st_mtim))
+		return readlease_attr_timeout(inode, st, ticket);
+	st->st_mtim = shown;
+	(void)readlease_attr_timeout(inode, st, ticket);
+	return 0;
 }
 
 MAY_YIELD void

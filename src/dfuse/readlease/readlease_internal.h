@@ -54,6 +54,8 @@ struct readlease {
 	struct dfuse_inode *dropping; /**< the inode of which the kernel is being told; NULL if it was freed meanwhile */
 	uint32_t            name_nr;  /**< valid names */
 	size_t              listing_bytes;
+	uint32_t            change_nr;     /**< the sum of that member of all inodes */
+	uint64_t            change_ticket; /**< the latest of that member of all inodes */
 
 	struct readlease_slot slots[OBJ_READ_LEASE_SLOT_NR];
 };
@@ -78,6 +80,8 @@ void readlease_recall_all(struct readlease *rl);
 /** Was @slot leased from before @ticket until now, provided that it was read in that time? */
 bool readlease_covers(struct readlease *rl, uint32_t slot, uint64_t ticket);
 void readlease_dep_link(struct readlease *rl, struct readlease_dep *dep, uint32_t slot);
+/** As readlease_change_count(). */
+void readlease_change_note(struct readlease *rl, struct dfuse_inode *inode, int by);
 /** Queues @inode for readlease_flush(), if the kernel has its attributes. */
 void readlease_drop_queue(struct readlease *rl, struct dfuse_inode *inode);
 

@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include "platform/platform.h"
 
+#define EXPIRE_ONLY   1u                    /* FUSE_EXPIRE_ONLY */
 #define NEW_INODE_NS  NSEC_PER_SEC          /* the kernel has made an inode by then after our reply, or never will */
 #define LOOKUP_MIN_NS NSEC_PER_MSEC         /* a reply has reached the kernel by then */
 #define LOOKUP_MAX_NS (100 * NSEC_PER_MSEC) /* a thread has applied the reply to its LOOKUP by then */
@@ -115,12 +116,11 @@ lookup_await(struct expiry_pass *pass, const struct readlease_name *name)
 	}
 }
 
-/** libfuse has changed the arguments of its function for this between versions. */
+/** libfuse has changed the arguments of its function for this between versions, and older kernel headers lack the flag. */
 static void
 name_expire(int device_fd, fuse_ino_t dir_node, const char *text)
 {
-	struct fuse_notify_inval_entry_out entry = {
-		.parent = dir_node, .namelen = (uint32_t)strlen(text), .flags = FUSE_EXPIRE_ONLY};
+	struct fuse_notify_inval_entry_out entry = {dir_node, (uint32_t)strlen(text), EXPIRE_ONLY};
 	struct fuse_out_header header = {.len = sizeof(header) + sizeof(entry) + entry.namelen + 1,
 					 .error = FUSE_NOTIFY_INVAL_ENTRY};
 	struct iovec           iov[] = {{&header, sizeof(header)}, {&entry, sizeof(entry)}, {(char *)text, entry.namelen + 1}};

@@ -194,7 +194,7 @@ readlease_entry_cache(const struct readlease_reply *reply, struct dfuse_inode *i
 	double            sec;
 
 	if (inode != NULL && readlease_of(inode) != NULL)
-		entry->attr_timeout = readlease_attr_timeout(inode, reply->ticket);
+		entry->attr_timeout = readlease_attr_timeout(inode, &entry->attr, reply->ticket);
 	if (rl == NULL)
 		return;
 	entry->entry_timeout = 0;
@@ -349,6 +349,20 @@ readlease_listing_copy(struct dfuse_inode *inode, size_t *ret_bytes)
 	}
 	readlease_unlock(rl);
 	return copy;
+}
+
+bool
+readlease_is_quiet_since(struct dfuse_inode *dir, uint64_t ticket)
+{
+	struct readlease *rl = readlease_of(dir);
+	bool              is_quiet;
+
+	if (rl == NULL)
+		return false;
+	readlease_lock(rl);
+	is_quiet = dir_is_leased(rl, dir, ticket) && rl->change_nr == 0 && rl->change_ticket < ticket;
+	readlease_unlock(rl);
+	return is_quiet;
 }
 
 bool

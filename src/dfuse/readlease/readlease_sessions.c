@@ -95,7 +95,7 @@ refusal_log(struct session_set *set, int rc)
 		return;
 	set->has_warned = true;
 	D_WARN("a target refuses read leases, so each call asks the engines: " DF_RC
-	       "; if this lasts, upgrade the servers, or mount without read_leases\n",
+	       "; if this lasts, upgrade the servers, or mount with -o no_read_leases\n",
 	       DP_RC(rc));
 }
 
@@ -234,6 +234,7 @@ readlease_init(struct dfuse *d, struct dfuse_cont *cont)
 	d_list_init(&rl->inodes);
 	d_list_init(&rl->drops);
 	cont->readlease = rl;
+	cont->writes_behind = d->args.write_behind && !cont->read_only;
 	if (cont->lent_to != NULL)
 		dfs_leases_watch_ends(cont->dfs, &write_lease_ops, rl);
 	return daos_der2errno(dc_read_watch_set(client_current(), cont->coh, &rl->watch));
@@ -257,30 +258,10 @@ readlease_fini(struct dfuse_cont *cont)
 
 /* ---- requests of the kernel ---- */
 
-/** Returns the body of a request if it has at least @bytes, and NULL otherwise. */
-static const void *
-request_body(const struct fuse_buf *buf, size_t bytes)
-{
-	return buf->size >= sizeof(struct fuse_in_header) + bytes ? (const struct fuse_in_header *)buf->mem + 1 : NULL;
-}
-
-/** Returns the node that a request changes beside its own, or 0. */
-static fuse_ino_t
-second_node(const struct fuse_buf *buf)
-{
-	const struct fuse_copy_file_range_in *copy = request_body(buf, sizeof(*copy));
-	const struct fuse_rename_in          *rename = request_body(buf, sizeof(*rename));
-	uint32_t                              opcode = ((const struct fuse_in_header *)buf->mem)->opcode;
-
-	if (opcode == FUSE_COPY_FILE_RANGE && copy != NULL)
-		return copy->nodeid_out;
-	return (opcode == FUSE_RENAME || opcode == FUSE_RENAME2) && rename != NULL ? rename->newdir : 0;
-}
-
 static bool
 changes_data(const struct fuse_buf *buf)
 {
-	const struct fuse_open_in *open_in = request_body(buf, sizeof(*open_in));
+	const struct fuse_open_in *open_in = dfuse_request_body(buf, sizeof(*open_in));
 	uint32_t                   opcode = ((const struct fuse_in_header *)buf->mem)->opcode;
 
 	return opcode == FUSE_WRITE || (opcode == FUSE_OPEN && open_in != NULL && (open_in->flags & O_TRUNC));
@@ -299,13 +280,8 @@ request_count(struct dfuse_inode *inode, int by, bool changes, pid_t lookup_pid)
 		lease->lookup_pid = lookup_pid;
 		lease->was_searched = true;
 	}
-	if (changes) {
-		lease->change_nr += (uint32_t)by;
-		lease->change_ticket = readlease_ticket(rl->cont);
-	}
-	/* This change becomes the file's newest one. It may hide an earlier one by another client, of which the kernel knows nothing. */
-	if (changes && (lease->told_ns == 0 || !d_list_empty(&lease->drop_link)))
-		inode->pages_doubted = true;
+	if (changes)
+		readlease_change_note(rl, inode, by);
 	readlease_unlock(rl);
 }
 
@@ -313,7 +289,7 @@ MAY_YIELD void
 readlease_request_begin(struct dfuse *d, const struct fuse_buf *buf, bool changes, struct readlease_request *ret_request)
 {
 	const struct fuse_in_header *hdr = buf->mem;
-	fuse_ino_t                   nodes[] = {hdr->nodeid, second_node(buf)};
+	fuse_ino_t                   nodes[] = {hdr->nodeid, dfuse_request_second_node(buf)};
 	pid_t                        pid = hdr->pid != 0 ? (pid_t)hdr->pid : -1;
 	bool uses_names = hdr->opcode == FUSE_LOOKUP || hdr->opcode == FUSE_READDIR || hdr->opcode == FUSE_READDIRPLUS;
 

@@ -167,7 +167,7 @@ readlease_watchdog_arm(struct readlease_watchdog *watchdog, int device_fd)
 	struct device_message message;
 	struct cmsghdr       *rights;
 
-	if (watchdog->shared == NULL)
+	if (watchdog->pid == 0)
 		return 0;
 	device_message_init(&message);
 	rights = CMSG_FIRSTHDR(&message.header);

@@ -73,7 +73,7 @@ options_that_mount(void **state)
 		assert_string_equal(a.mountpoint, "/mnt");
 		assert_string_equal(a.pool, "p");
 		assert_string_equal(a.cont, "c");
-		assert_true(a.caching && a.wb_cache);
+		assert_true(a.caching && a.read_leases && a.write_behind && !a.wb_cache);
 		assert_false(a.read_only || a.multi_user);
 	}
 }
@@ -92,11 +92,19 @@ options_one_by_one(void **state)
 	assert_string_equal(a.sys, "sys");
 	assert_string_equal(a.path, "/p");
 	assert_int_equal(parse("--disable-caching --enable-wb-cache /mnt", &a), 0);
-	assert_false(a.caching || a.wb_cache);
+	assert_false(a.caching || a.wb_cache || a.read_leases || a.write_behind);
 	assert_int_equal(parse("--disable-wb-cache /mnt", &a), 0);
-	assert_true(a.caching && !a.wb_cache);
+	assert_true(a.caching && a.read_leases && !a.wb_cache && !a.write_behind);
 	assert_int_equal(parse("--enable-caching /mnt", &a), 0);
-	assert_true(a.caching && a.wb_cache);
+	assert_true(a.caching && a.write_behind);
+	dfuse_args_prefer_timed_caching(&a);
+	assert_true(a.wb_cache && !a.read_leases && !a.write_behind);
+	assert_true(parse("/mnt -o no_read_leases", &a) == 0 && a.wb_cache && !a.read_leases && !a.write_behind);
+	assert_true(parse("/mnt -o sync", &a) == 0 && a.read_leases && !a.wb_cache && !a.write_behind);
+	assert_true(parse("/mnt -o dirsync", &a) == 0 && a.write_behind && !a.leases);
+	assert_true(parse("/mnt -o supervise,read_leases", &a) == 0 && a.read_leases && !a.wb_cache && !a.write_behind);
+	dfuse_args_prefer_timed_caching(&a);
+	assert_true(a.read_leases);
 	assert_int_equal(parse("--thread-count=3 --eq-count=1 --multi-user --read-only --sys-name=s /mnt", &a), 0);
 	assert_int_equal(a.thread_nr, 3);
 	assert_int_equal(parse("/mnt -o ro,multi_user,noexec,nosuid,allow_other", &a), 0);

@@ -14,6 +14,7 @@ if is_variable('testcluster_dep')
     if name != 'locks'
       test('dfuse/' + name + '_leases', program, args: 'leases', suite: 'dfuse', protocol: 'exitcode', timeout: 300)
     endif
+    test('dfuse/' + name + '_read_leases', program, args: 'read_leases', suite: 'dfuse', protocol: 'exitcode', timeout: 300)
     if name in ['data', 'locks', 'mount', 'shared']
       test('dfuse/' + name + '_io_uring', program, args: 'io_uring', suite: 'dfuse', protocol: 'exitcode', timeout: 300)
     endif

@@ -16,7 +16,7 @@
 #define URING_SWITCH "/sys/module/fuse/parameters/enable_uring"
 
 static struct testcluster *cluster;
-static bool                with_leases;
+static bool                with_leases, with_read_leases;
 static char                uring_wanted; /* 'Y' or 'N'; 0: as the machine has it */
 
 bool
@@ -31,7 +31,8 @@ mount_use_io_uring(bool use)
 bool
 mount_can_test(int argc, char **argv)
 {
-	with_leases = argc > 1 && strcmp(argv[1], "leases") == 0;
+	with_read_leases = argc > 1 && strcmp(argv[1], "read_leases") == 0;
+	with_leases = with_read_leases || (argc > 1 && strcmp(argv[1], "leases") == 0);
 	if (geteuid() != 0 || access("/dev/fuse", R_OK | W_OK) != 0)
 		fprintf(stderr, "needs root and /dev/fuse\n");
 	/* Otherwise a mount namespace that another program creates would get a copy of our mounts, and keep them from ending. */
@@ -134,6 +135,11 @@ mount_start_with(struct mount *m, const char *pool, const char *cont, const stru
 	memset(m, 0, sizeof(*m));
 	m->d.args = *args;
 	m->d.args.leases |= with_leases && args->caching && !args->exported;
+	if (with_read_leases && args->caching && !args->exported && cont != NULL) {
+		m->d.args.read_leases = true;
+		m->d.args.write_behind = args->wb_cache;
+		m->d.args.wb_cache = false;
+	}
 	snprintf(m->dir, sizeof(m->dir), "/tmp/dfuse_mount_XXXXXX");
 	assert_non_null(mkdtemp(m->dir));
 	snprintf(m->d.args.mountpoint, sizeof(m->d.args.mountpoint), "%s", m->dir);

@@ -1,0 +1,598 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * The write-behind buffer of a file is a list of *extents*. A write is merged into the extent in which it begins, or makes a new one.
+ * Each extent is stored by a task of its own:
+ *
+ *     DIRTY ---> IN_FLIGHT ---> freed
+ *
+ * An extent is sent when it reaches the end of its window, when it is in the way or a second old, and when a request needs it.
+ *
+ * Invariants, checked by behind_check_invariants():
+ *   1. The extents of a file do not overlap, so the order in which they are stored does not matter.
+ *   2. An extent lies within one aligned window of DFUSE_IO_BYTES, and does not change while it is in flight.
+ *   3. A timer task runs for as long as the file has extents. It keeps the inode and the worker alive.
+ *   4. A request that depends on the stored data first flushes the file. No reply reads from the buffer.
+ *   5. After a failed extent, the next write fails. So does the next fsync or close of each file that was open at the time.
+ *
+ * tests/system/test_write_behind.py covers items 4 and 5.
+ */
+#include "dfuse/dfuse.h"
+
+#include <fcntl.h>
+#include <linux/fuse.h>
+#include "platform/platform.h"
+
+#define AGE_NS          NSEC_PER_SEC
+#define TICK_NS         (100 * NSEC_PER_MSEC)
+#define SMALL_BYTES_MIN 4096u
+#define SMALL_BYTES_MAX (64u << 10) /* a larger extent takes a whole buffer of the worker */
+#define DIRTY_NR_MAX    16u
+#define EXTENT_NR_MAX   32u
+#define FILE_BYTES_MAX  (8u << 20)
+#define MOUNT_BYTES_MAX (256u << 20)
+#define NOT_STORED      UINT64_MAX
+
+enum extent_state { EXTENT_DIRTY, EXTENT_IN_FLIGHT };
+
+struct extent {
+	d_list_t             link; /* in dfuse_behind.extents, oldest first */
+	struct dfuse_behind *file;
+	enum extent_state    state;
+	uint64_t             serial, born_ns;
+	off_t                from;
+	size_t               bytes, room;
+	char                *buf;
+};
+
+/** What the next write does. */
+enum behind_state {
+	BEHIND_BUFFERS,
+	BEHIND_FAILS,  /* an extent has failed, and no write has reported that */
+	BEHIND_PROBES, /* writes go to the engines at once, until one succeeds */
+};
+
+/** The last failure of an extent. */
+struct behind_failure {
+	int       error; /* 0: none */
+	uint64_t  fh_nr; /* files that were opened after this one get the error only if nobody else has got it */
+	uint64_t *told;  /* the handles that have got it */
+	size_t    told_nr;
+};
+
+struct dfuse_behind {
+	struct dfuse       *d;
+	struct dfuse_inode *inode;
+	_Atomic uint64_t    stored_ticket; /* from when the last extent was freed; NOT_STORED: it has extents */
+
+	struct ult_mutex      lock;   /* of what follows */
+	struct ult_cond       stored; /* an extent was freed */
+	d_list_t              extents;
+	uint32_t              extent_nr, dirty_nr;
+	size_t                room; /* of all extents */
+	uint64_t              last_serial;
+	bool                  has_timer;
+	bool                  is_bypassed; /* see dfuse_behind_bypass() */
+	enum behind_state     state;
+	struct behind_failure failure;
+};
+
+static off_t
+extent_end(const struct extent *extent)
+{
+	return extent->from + (off_t)extent->bytes;
+}
+
+static bool
+extent_overlaps(const struct extent *extent, off_t from, size_t bytes)
+{
+	return from < extent_end(extent) && extent->from < from + (off_t)bytes;
+}
+
+static off_t
+window_of(off_t at)
+{
+	return at / DFUSE_IO_BYTES;
+}
+
+/** The caller holds the lock. */
+static void
+behind_check_invariants(const struct dfuse_behind *file)
+{
+	const struct extent *extent, *other;
+	uint32_t             extent_nr = 0, dirty_nr = 0;
+
+	d_list_for_each(extent, &file->extents, link) {
+		d_list_for_each(other, &file->extents, link)
+			D_ASSERT(other == extent || !extent_overlaps(other, extent->from, extent->bytes)); /* invariant 1 */
+		D_ASSERT(extent->bytes <= extent->room && window_of(extent->from) == window_of(extent_end(extent) - 1));
+		extent_nr++;
+		dirty_nr += extent->state == EXTENT_DIRTY;
+	}
+	D_ASSERT(extent_nr == file->extent_nr && extent_nr <= EXTENT_NR_MAX && dirty_nr == file->dirty_nr);
+	D_ASSERT(extent_nr == 0 || file->has_timer); /* invariant 3 */
+	D_ASSERT((extent_nr > 0) == (file->stored_ticket == NOT_STORED));
+}
+
+/** Returns NULL if there is no memory. */
+static struct dfuse_behind *
+behind_get(struct dfuse *d, struct dfuse_inode *inode)
+{
+	struct dfuse_behind *file = inode->behind, *none = NULL;
+
+	if (file != NULL)
+		return file;
+	file = calloc(1, sizeof(*file));
+	if (file == NULL)
+		return NULL;
+	file->d = d;
+	file->inode = inode;
+	ult_mutex_init(&file->lock);
+	ult_cond_init(&file->stored);
+	d_list_init(&file->extents);
+	if (!atomic_compare_exchange_strong(&inode->behind, &none, file))
+		free(file);
+	return inode->behind;
+}
+
+void
+dfuse_behind_free(struct dfuse_inode *inode)
+{
+	struct dfuse_behind *file = inode->behind;
+
+	if (file == NULL)
+		return;
+	D_ASSERT(file->extent_nr == 0);
+	free(file->failure.told);
+	free(file);
+}
+
+bool
+dfuse_behind_overtakes(const struct dfuse_inode *inode, uint64_t ticket)
+{
+	const struct dfuse_behind *file = inode->behind;
+
+	return file != NULL && file->stored_ticket > ticket;
+}
+
+bool
+dfuse_behind_has_data(const struct dfuse_inode *inode)
+{
+	return dfuse_behind_overtakes(inode, NOT_STORED - 1);
+}
+
+/* ---- the memory of extents; the caller holds the lock ---- */
+
+static void
+extent_buf_free(struct extent *extent)
+{
+	if (extent->room > SMALL_BYTES_MAX)
+		dfuse_io_buf_put(extent->buf);
+	else
+		free(extent->buf);
+	extent->file->room -= extent->room;
+	extent->file->d->behind_bytes -= extent->room;
+}
+
+/** Returns false if there is no memory, or the mount has buffered too much. */
+static bool
+extent_reserve(struct extent *extent, size_t bytes)
+{
+	size_t room = SMALL_BYTES_MIN;
+	char  *buf;
+
+	if (bytes <= extent->room)
+		return true;
+	while (room < bytes)
+		room = room < SMALL_BYTES_MAX ? 2 * room : DFUSE_IO_BYTES;
+	if (extent->file->d->behind_bytes + room > MOUNT_BYTES_MAX)
+		return false;
+	buf = room > SMALL_BYTES_MAX ? dfuse_io_buf_get() : malloc(room);
+	if (buf == NULL)
+		return false;
+	if (extent->buf != NULL)
+		memcpy(buf, extent->buf, extent->bytes);
+	extent_buf_free(extent);
+	extent->buf = buf;
+	extent->room = room;
+	extent->file->room += room;
+	extent->file->d->behind_bytes += room;
+	return true;
+}
+
+/* ---- storing ---- */
+
+static int
+write_at(struct dfuse_inode *inode, const void *buf, size_t bytes, off_t off)
+{
+	d_iov_t     iov;
+	d_sg_list_t sgl = {.sg_nr = 1, .sg_iovs = &iov};
+
+	d_iov_set(&iov, (void *)buf, bytes);
+	return dfs_write(inode->cont->dfs, inode->obj, &sgl, (daos_off_t)off, NULL);
+}
+
+/** The caller holds the lock. */
+static void
+failure_record(struct dfuse_behind *file, int error)
+{
+	if (file->state == BEHIND_BUFFERS)
+		D_WARN("cannot store data that a program wrote to inode %ju: %s\n", (uintmax_t)dfs_oid2ino(file->inode->ie.oid),
+		       strerror(error));
+	if (file->d->phase != DFUSE_SERVING || dfuse_has_ended())
+		file->d->lost_pages = true;
+	file->state = BEHIND_FAILS;
+	file->failure.error = error;
+	file->failure.fh_nr = file->d->fh_nr;
+	file->failure.told_nr = 0;
+}
+
+static MAY_YIELD void
+extent_store(void *arg)
+{
+	struct extent       *extent = arg;
+	struct dfuse_behind *file = extent->file;
+	struct dfuse_inode  *inode = file->inode;
+	int                  rc = dfuse_locks_check(inode);
+
+	readlease_change_count(inode, 0);
+	if (rc == 0)
+		rc = write_at(inode, extent->buf, extent->bytes, extent->from);
+	if (rc != 0) { /* the kernel has pages and a size that the engines lack */
+		inode->pages_doubted = true;
+		readlease_attrs_forget(inode);
+	}
+	readlease_change_count(inode, -1);
+	ult_mutex_lock(&file->lock);
+	if (rc != 0)
+		failure_record(file, rc);
+	d_list_del(&extent->link);
+	extent_buf_free(extent);
+	free(extent);
+	if (--file->extent_nr == 0)
+		file->stored_ticket = readlease_ticket(inode->cont);
+	ult_cond_broadcast(&file->stored);
+	ult_mutex_unlock(&file->lock);
+	dfuse_inode_put(file->d, inode, 1);
+}
+
+/** The caller holds the lock. Without memory for a task the extent stays dirty, and whoever waits for it tries again. */
+static void
+extent_send(struct extent *extent)
+{
+	struct dfuse_behind *file = extent->file;
+
+	if (extent->state != EXTENT_DIRTY || dfuse_aside(extent_store, extent) != 0)
+		return;
+	extent->state = EXTENT_IN_FLIGHT;
+	file->dirty_nr--;
+	dfuse_itable_get(file->d->itable, &file->inode->ie);
+}
+
+/** The caller holds the lock. */
+static void
+oldest_send(struct dfuse_behind *file)
+{
+	struct extent *extent;
+
+	d_list_for_each(extent, &file->extents, link) {
+		if (extent->state == EXTENT_DIRTY) {
+			extent_send(extent);
+			return;
+		}
+	}
+}
+
+static MAY_YIELD void
+progress_await(struct dfuse_behind *file)
+{
+	(void)!ult_cond_timedwait(&file->stored, &file->lock, TICK_NS);
+}
+
+static MAY_YIELD void
+timer_run(void *arg)
+{
+	struct dfuse_behind *file = arg;
+	struct extent       *extent;
+
+	ult_mutex_lock(&file->lock);
+	while (file->extent_nr > 0) {
+		bool     is_ending = file->d->phase != DFUSE_SERVING || dfuse_has_ended();
+		uint64_t now_ns = plat_now_ns();
+
+		d_list_for_each(extent, &file->extents, link)
+			if (is_ending || now_ns >= extent->born_ns + AGE_NS)
+				extent_send(extent);
+		progress_await(file);
+	}
+	file->has_timer = false;
+	ult_mutex_unlock(&file->lock);
+	dfuse_inode_put(file->d, file->inode, 1);
+}
+
+/** The caller holds the lock. Extents that are made meanwhile are not waited for, so a busy writer cannot starve the caller. */
+static MAY_YIELD void
+extents_flush(struct dfuse_behind *file)
+{
+	uint64_t       last_serial = file->last_serial;
+	struct extent *extent;
+
+	while ((extent = d_list_first(&file->extents, struct extent, link)) != NULL && extent->serial <= last_serial) {
+		d_list_for_each(extent, &file->extents, link)
+			if (extent->serial <= last_serial)
+				extent_send(extent);
+		progress_await(file);
+	}
+}
+
+MAY_YIELD void
+dfuse_behind_flush(struct dfuse_inode *inode)
+{
+	struct dfuse_behind *file = inode->behind;
+
+	if (LIKELY(!dfuse_behind_has_data(inode)))
+		return;
+	ult_mutex_lock(&file->lock);
+	extents_flush(file);
+	ult_mutex_unlock(&file->lock);
+}
+
+MAY_YIELD int
+dfuse_behind_bypass(struct dfuse *d, struct dfuse_inode *inode)
+{
+	struct dfuse_behind *file;
+
+	if (!inode->cont->writes_behind || !S_ISREG(inode->st.st_mode))
+		return 0;
+	file = behind_get(d, inode);
+	if (file == NULL)
+		return ENOMEM;
+	ult_mutex_lock(&file->lock);
+	file->is_bypassed = true;
+	extents_flush(file);
+	ult_mutex_unlock(&file->lock);
+	return 0;
+}
+
+/* ---- buffering; the caller holds the lock ---- */
+
+/** Returns a new extent with room for @bytes, or NULL. */
+static struct extent *
+extent_new(struct dfuse_behind *file, off_t from, size_t bytes)
+{
+	struct extent *extent;
+
+	if (!file->has_timer) {
+		if (dfuse_aside(timer_run, file) != 0)
+			return NULL;
+		file->has_timer = true;
+		dfuse_itable_get(file->d->itable, &file->inode->ie);
+	}
+	extent = malloc(sizeof(*extent));
+	if (extent == NULL)
+		return NULL;
+	*extent = (struct extent){.file = file, .serial = ++file->last_serial, .born_ns = plat_now_ns(), .from = from};
+	if (!extent_reserve(extent, bytes)) {
+		free(extent);
+		return NULL;
+	}
+	d_list_add_tail(&extent->link, &file->extents);
+	file->extent_nr++;
+	file->dirty_nr++;
+	file->stored_ticket = NOT_STORED;
+	readlease_change_count(file->inode, 1);
+	return extent;
+}
+
+/**
+ * Finds the extent into which a range can be merged, and sends all others that overlap the range.
+ * Returns false if the caller has to wait for an extent, and otherwise sets *@ret_host. NULL: the range needs a new extent.
+ */
+static bool
+place_find(struct dfuse_behind *file, off_t from, size_t bytes, struct extent **ret_host)
+{
+	struct extent *extent, *host = NULL;
+	bool           is_free = true;
+
+	d_list_for_each(extent, &file->extents, link) {
+		if (host == NULL && extent->state == EXTENT_DIRTY && window_of(extent->from) == window_of(from) &&
+		    extent->from <= from && from <= extent_end(extent)) {
+			host = extent;
+		} else if (extent_overlaps(extent, from, bytes)) {
+			extent_send(extent);
+			is_free = false;
+		}
+	}
+	if (is_free && host == NULL && (file->extent_nr == EXTENT_NR_MAX || file->room >= FILE_BYTES_MAX)) {
+		oldest_send(file);
+		is_free = false;
+	}
+	*ret_host = host;
+	return is_free;
+}
+
+static bool
+may_buffer(const struct dfuse_behind *file)
+{
+	return file->state == BEHIND_BUFFERS && !file->is_bypassed && file->d->phase == DFUSE_SERVING;
+}
+
+/** The range lies within one window. Returns false if it cannot be buffered. */
+static MAY_YIELD bool
+piece_buffer(struct dfuse_behind *file, const char *buf, size_t bytes, off_t from)
+{
+	struct extent *extent = NULL;
+	size_t         at;
+
+	while (may_buffer(file) && !place_find(file, from, bytes, &extent))
+		progress_await(file);
+	if (!may_buffer(file))
+		return false;
+	if (extent == NULL)
+		extent = extent_new(file, from, bytes);
+	if (extent == NULL || !extent_reserve(extent, (size_t)(from - extent->from) + bytes))
+		return false;
+	at = (size_t)(from - extent->from);
+	memcpy(extent->buf + at, buf, bytes);
+	extent->bytes = MAX_OF(extent->bytes, at + bytes);
+	if (extent_end(extent) % DFUSE_IO_BYTES == 0)
+		extent_send(extent);
+	if (file->dirty_nr > DIRTY_NR_MAX)
+		oldest_send(file);
+	D_CHECK_INVARIANTS(behind_check_invariants(file));
+	return true;
+}
+
+/** Returns false if the caller has to store all of the range itself. */
+static MAY_YIELD bool
+range_buffer(struct dfuse_behind *file, const char *buf, size_t bytes, off_t from)
+{
+	for (size_t done = 0, piece; done < bytes; done += piece) {
+		off_t at = from + (off_t)done;
+
+		piece = MIN_OF(bytes - done, (size_t)(DFUSE_IO_BYTES - at % DFUSE_IO_BYTES));
+		if (!piece_buffer(file, buf + done, piece, at))
+			return false;
+	}
+	return true;
+}
+
+/* ---- writes and their errors ---- */
+
+/** A new file that is in the write-back cache of libdfs needs no second buffer. */
+static MAY_YIELD bool
+wants_buffer(struct dfuse_inode *inode, const struct fuse_file_info *fi)
+{
+	bool is_cached;
+
+	if (!inode->cont->writes_behind || fi->writepage || (fi->fh & DFUSE_FH_PAST) || (fi->flags & (O_DSYNC | O_DIRECT)))
+		return false;
+	if (inode->behind != NULL)
+		return true;
+	ult_rwlock_rdlock(&inode->lock);
+	is_cached = dfs_obj_is_cached(inode->obj) || dfs_obj_is_lost(inode->obj);
+	ult_rwlock_unlock(&inode->lock);
+	return !is_cached;
+}
+
+/** The caller holds the lock, which this releases for the write. */
+static MAY_YIELD int
+write_through(struct dfuse_behind *file, const void *buf, size_t bytes, off_t off)
+{
+	int rc;
+
+	extents_flush(file);
+	if (file->state == BEHIND_FAILS) {
+		file->state = BEHIND_PROBES;
+		return file->failure.error;
+	}
+	ult_mutex_unlock(&file->lock);
+	rc = write_at(file->inode, buf, bytes, off);
+	ult_mutex_lock(&file->lock);
+	if (rc == 0 && file->state == BEHIND_PROBES)
+		file->state = BEHIND_BUFFERS;
+	return rc;
+}
+
+MAY_YIELD int
+dfuse_behind_write(struct dfuse *d, struct dfuse_inode *inode, const struct fuse_file_info *fi, const void *buf, size_t bytes,
+		   off_t off)
+{
+	struct dfuse_behind *file = wants_buffer(inode, fi) ? behind_get(d, inode) : NULL;
+	int                  rc = 0;
+
+	if (file == NULL) {
+		dfuse_behind_flush(inode);
+		return write_at(inode, buf, bytes, off);
+	}
+	ult_mutex_lock(&file->lock);
+	if (!range_buffer(file, buf, bytes, off))
+		rc = write_through(file, buf, bytes, off);
+	ult_mutex_unlock(&file->lock);
+	return rc;
+}
+
+/** Without memory to remember @fh, it gets the error again. */
+static int
+failure_tell(struct behind_failure *failure, uint64_t fh)
+{
+	uint64_t *told;
+
+	if (failure->error == 0 || (fh / DFUSE_FH_SERIAL > failure->fh_nr && failure->told_nr > 0))
+		return 0;
+	for (size_t i = 0; i < failure->told_nr; i++)
+		if (failure->told[i] == fh)
+			return 0;
+	told = realloc(failure->told, (failure->told_nr + 1) * sizeof(*told));
+	if (told != NULL) {
+		failure->told = told;
+		told[failure->told_nr++] = fh;
+	}
+	return failure->error;
+}
+
+MAY_YIELD int
+dfuse_behind_error(struct dfuse_inode *inode, uint64_t fh)
+{
+	struct dfuse_behind *file = inode->behind;
+	int                  rc;
+
+	if (file == NULL)
+		return 0;
+	ult_mutex_lock(&file->lock);
+	rc = failure_tell(&file->failure, fh);
+	if (rc != 0 && file->state == BEHIND_FAILS) /* the program knows now, and its next write may have room */
+		file->state = BEHIND_PROBES;
+	ult_mutex_unlock(&file->lock);
+	return rc;
+}
+
+/* ---- other requests: invariant 4 ---- */
+
+static bool
+needs_stored_data(const struct fuse_buf *buf)
+{
+	const struct fuse_getattr_in *getattr = dfuse_request_body(buf, sizeof(*getattr));
+	const struct fuse_flush_in   *flush = dfuse_request_body(buf, sizeof(*flush));
+
+	switch (((const struct fuse_in_header *)buf->mem)->opcode) {
+	case FUSE_GETATTR: /* with an open file, the kernel asks within read(2) or lseek(2), and needs only the size */
+		return getattr == NULL || !(getattr->getattr_flags & FUSE_GETATTR_FH);
+	case FUSE_FLUSH:
+		return flush == NULL || (flush->fh & DFUSE_FH_WRITES);
+	case FUSE_OPEN:
+	case FUSE_RELEASE:
+	case FUSE_READ:
+	case FUSE_FSYNC:
+	case FUSE_SETATTR:
+	case FUSE_FALLOCATE:
+	case FUSE_LSEEK:
+	case FUSE_COPY_FILE_RANGE:
+	case FUSE_IOCTL:
+		return true;
+	}
+	return false;
+}
+
+MAY_YIELD void
+dfuse_behind_request_begin(struct dfuse *d, const struct fuse_buf *buf, struct dfuse_behind_request *ret_request)
+{
+	fuse_ino_t nodes[] = {((const struct fuse_in_header *)buf->mem)->nodeid, dfuse_request_second_node(buf)};
+
+	*ret_request = (struct dfuse_behind_request){0};
+	if (LIKELY(d->behind_bytes == 0) || !needs_stored_data(buf))
+		return;
+	for (unsigned i = 0; i < ARRAY_NR(nodes) && nodes[i] != 0; i++) { /* the request outlives a program that is killed */
+		ret_request->inodes[i] = dfuse_inode_of(d, nodes[i]);
+		dfuse_itable_get(d->itable, &ret_request->inodes[i]->ie);
+	}
+	for (unsigned i = 0; i < ARRAY_NR(nodes) && nodes[i] != 0; i++)
+		dfuse_behind_flush(ret_request->inodes[i]);
+}
+
+void
+dfuse_behind_request_end(struct dfuse *d, struct dfuse_behind_request *request)
+{
+	for (unsigned i = 0; i < ARRAY_NR(request->inodes); i++)
+		if (request->inodes[i] != NULL)
+			dfuse_inode_put(d, request->inodes[i], 1);
+}

@@ -1,0 +1,145 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""The write-behind buffer of a default mount: what it saves, who sees the buffered bytes, and who learns that they were lost."""
+import contextlib, errno, fcntl, os, random, signal
+import pytest
+import cluster
+from cluster import Cluster, wait_until
+from test_mount_loss import errno_of, is_mounted
+from test_read_leases import cost_of
+
+MIB = 1 << 20
+
+
+@cluster.shared
+def system():
+    c = Cluster(disk='1200MiB').up()
+    c.pool('tank', '600MB', '--tier-ratio', '30')
+    c.cont()
+    c.one, c.plain = c.mount(name='one'), c.mount('tank', 'home', '--disable-caching', name='plain')
+    return c
+
+
+@contextlib.contextmanager
+def opened(path, flags=os.O_RDWR):
+    fd = os.open(path, flags)
+    try:
+        yield fd
+    finally:
+        with contextlib.suppress(OSError):
+            os.close(fd)
+
+
+@pytest.fixture
+def name(request):
+    """An empty file that the engines have, so that no write lease caches its data."""
+    (system().plain / request.node.name).touch()
+    return request.node.name
+
+
+@pytest.mark.quick
+def test_small_writes_are_merged(name):
+    c = system()
+
+    def write():
+        with open(c.one / name, 'r+b', buffering=0) as f:
+            for i in range(2000):
+                f.write(b'%99d\n' % i)
+
+    assert cost_of(c, c.one, write)['engines'] < 100
+    assert (c.plain / name).read_bytes() == b''.join(b'%99d\n' % i for i in range(2000))
+
+
+def test_reads_between_writes_come_from_the_page_cache(name):
+    c = system()
+    (c.plain / name).write_bytes(bytes(MIB))
+    with opened(c.one / name) as fd:
+        def work():
+            for i in range(100):
+                os.pwrite(fd, b'%4096d' % i, 0)
+                assert os.pread(fd, 4, 4096 * (i + 1)) == bytes(4)
+
+        os.pread(fd, MIB, 0)
+        assert cost_of(c, c.one, work)['read'] < 50
+
+
+@pytest.mark.parametrize('step', ['fsync', 'close', 'unlock', 'close another descriptor', 'nothing'])
+def test_another_client_sees_the_bytes_after(name, step):
+    c = system()
+    with opened(c.one / name) as fd:
+        fcntl.lockf(fd, fcntl.LOCK_EX)
+        os.pwrite(fd, b'buffered', 0)
+        {'fsync': lambda: os.fsync(fd), 'close': lambda: os.close(os.dup(fd)), 'unlock': lambda: fcntl.lockf(fd, fcntl.LOCK_UN),
+         'close another descriptor': lambda: os.close(os.open(c.one / name, os.O_RDONLY)),
+         'nothing': lambda: wait_until('the buffer is stored', lambda: (c.plain / name).stat().st_size > 0)}[step]()
+        assert (c.plain / name).read_bytes() == b'buffered'
+
+
+def test_a_lookup_or_listing_does_not_shorten_a_buffered_file(name):
+    c = system()
+    with opened(c.one / name) as fd:
+        for size in range(1, 30):
+            os.write(fd, b'x')
+            (c.plain / f'{name}.{size}').touch()  # this recalls the directory, so the next calls ask the engines
+            if size % 2:
+                os.listdir(c.one)
+            os.access(c.one / name, os.R_OK)
+            assert os.lseek(fd, 0, os.SEEK_END) == size
+        shown = os.stat(c.one / name)
+    assert (shown.st_size, shown.st_mtime_ns) == (29, (c.plain / name).stat().st_mtime_ns)
+
+
+def test_two_mounts_write_different_bytes_of_one_page(name):
+    c = system()
+    two = c.mount(name='two')
+    with opened(c.one / name) as even, opened(two / name) as odd:
+        for at in range(0, 200, 2):
+            os.pwrite(even, b'e', at)
+            os.pwrite(odd, b'o', at + 1)
+    assert [(mount / name).read_bytes() for mount in (c.one, two, c.plain)] == [b'eo' * 100] * 3
+    c.umount(two)
+
+
+def test_overlapping_writes_are_stored_in_their_order(name):
+    c, rng, model = system(), random.Random(int(os.environ.get('SEED', '1'))), bytearray(3 * MIB)
+    with opened(c.one / name) as fd:
+        os.ftruncate(fd, len(model))
+        for _ in range(1500):
+            data = rng.randbytes(rng.choice([1, 100, 4096, 5000, 70000]) if rng.random() < 0.99 else MIB + 1)
+            at = rng.choice([0, MIB - 100000]) + rng.randrange(200000)
+            os.pwrite(fd, data, at)
+            model[at:at + len(data)] = data
+    assert (c.plain / name).read_bytes() == model
+
+
+def test_sigterm_stores_the_buffers(name):
+    c = system()
+    mount = c.dir / 'stopped'
+    mount.mkdir()
+    process = c.start('stopped', 'dfuse', '-f', mount, 'tank', 'home')
+    wait_until('it is mounted', lambda: is_mounted(mount))
+    with opened(mount / name) as fd:
+        os.write(fd, b'buffered')
+        process.send_signal(signal.SIGTERM)
+        assert process.wait(60) == 0
+    assert (c.plain / name).read_bytes() == b'buffered'
+
+
+def test_each_descriptor_learns_of_a_lost_write_once():
+    """The quota refuses the bytes only when dfuse stores them."""
+    c = system()
+    c.cont('tank', 'limited')
+    c.daos('fs', 'set-quota', 'tank', 'limited', '--bytes', '1MiB', check=True)
+    mount = c.mount('tank', 'limited', name='limited')
+    (mount / 'file').write_bytes(b'stored')
+    with opened(mount / 'file') as writer, opened(mount / 'file') as bystander:
+        assert os.pwrite(writer, b'lost', 5 * MIB) == 4
+        assert os.fstat(writer).st_size == 6 and os.pread(writer, 100, 0) == b'stored'
+        assert errno_of(os.pwrite, writer, b'S', 0) == errno.EDQUOT
+        with opened(mount / 'file', os.O_RDONLY) as latecomer:  # as the checkpointer of PostgreSQL
+            assert [errno_of(os.fsync, fd) for fd in (latecomer, writer, bystander) * 2] == [errno.EDQUOT] * 3 + [0] * 3
+        assert errno_of(os.pwrite, writer, b'lost', 5 * MIB) == errno.EDQUOT
+        os.pwrite(writer, b'S', 0)
+        os.pwrite(writer, b'lost', 5 * MIB)
+        assert errno_of(os.close, os.dup(writer)) == errno.EDQUOT
+    assert (mount / 'file').read_bytes() == b'Stored'
+    c.umount(mount)
