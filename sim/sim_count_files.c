@@ -173,7 +173,6 @@ writer_main(daos_handle_t poh, void *result)
 	struct counted_fs      fs;
 
 	CALL(dfs_cont_create_with_label(poh, "counted", &attr, NULL, &fs.coh, &fs.dfs));
-	CALL(dfs_upgrade_layout(fs.dfs));
 	steps_count(fs.dfs, result);
 	tree_create(fs.dfs, NULL, 0);
 	fs_unmount(fs);

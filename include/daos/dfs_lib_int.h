@@ -38,9 +38,16 @@ int dfs_begin_maintenance(dfs_t *dfs);
 /**
  * From now on, new files keep their first chunk in one redundancy group. No data is moved. Clients of releases without this layout
  * refuse to mount the file system afterwards, and the upgrade cannot be undone.
- * EALREADY: the file system was upgraded before. ENOTSUP: its creator has named a class or a hint for all files.
+ * EALREADY: the file system has this layout, as a new one does by default. ENOTSUP: its creator has named a class or a hint for all
+ * files.
  */
 int dfs_upgrade_layout(dfs_t *dfs);
+
+/**
+ * Finds the object that holds all chunks of a file but the first, which is in the object of dfs_obj2id().
+ * ENOENT: @obj consists of one object.
+ */
+int dfs_obj2tail_id(dfs_obj_t *obj, daos_obj_id_t *oid);
 
 #if defined(__cplusplus)
 }

@@ -119,6 +119,7 @@ client_array_akey(d_iov_t *akey)
 struct array_open {
 	tse_task_t	    *task; /* a reference */
 	bool		     create;
+	bool                 is_progressive;
 	daos_handle_t	     coh;
 	daos_obj_id_t	     oid;
 	daos_handle_t	     th;
@@ -182,6 +183,7 @@ array_open_handle(struct array_open *op)
 		return;
 	}
 	array->oh = op->oh;
+	array->is_progressive = op->is_progressive;
 	rc = dc_hdl_insert(cl, &array->hlink, &hdl);
 	client_array_put(array); /* the table has its own */
 	if (rc != 0) {
@@ -344,6 +346,20 @@ client_array_create(tse_task_t *task)
 	return array_open_run(task, op, rc);
 }
 
+/** Is @oid the head of a file? In a container without a file system, the same bits are an array with stored attributes. */
+static bool
+is_head_of_file(struct client *cl, daos_handle_t coh, daos_obj_id_t oid)
+{
+	struct dc_cont *cont = client_array_is_head(oid) ? dc_hdl2cont(cl, coh) : NULL;
+	bool            has_files;
+
+	if (cont == NULL)
+		return false;
+	has_files = cont->dc_props.layout_type == DAOS_PROP_CO_LAYOUT_POSIX;
+	dc_cont_put(cont);
+	return has_files;
+}
+
 int
 client_array_open(tse_task_t *task)
 {
@@ -364,7 +380,8 @@ client_array_open(tse_task_t *task)
 		op->cell_bytes = *args->cell_size;
 		op->chunk_cells = *args->chunk_size;
 		rc = array_attr_check(args->oid, op->cell_bytes, op->chunk_cells);
-		if (daos_obj_id2type(args->oid) == DAOS_OT_ARRAY)
+		op->is_progressive = op->cell_bytes == 1 && is_head_of_file(dc_task2client(task), args->coh, args->oid);
+		if (daos_obj_id2type(args->oid) == DAOS_OT_ARRAY && !op->is_progressive)
 			rc = -DER_INVAL; /* what is stored counts, not what the caller thinks */
 	} else {
 		op->ret_cell = args->cell_size;

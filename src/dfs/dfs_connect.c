@@ -98,6 +98,7 @@ fill_container(daos_handle_t poh, const uuid_t uuid, dfs_attr_t *attr, bool has_
 	char                      name[DAOS_UUID_STR_SIZE];
 	daos_handle_t             coh;
 	dfs_t                    *dfs = NULL;
+	unsigned                  features = dfs_attr_names_file_class(attr) ? 0 : dfs_default_features();
 	int                       rc;
 
 	uuid_unparse_lower(uuid, name);
@@ -108,7 +109,7 @@ fill_container(daos_handle_t poh, const uuid_t uuid, dfs_attr_t *attr, bool has_
 	if (rc == 0)
 		rc = dfs_roots_make(coh, attr, root_type, &roots);
 	if (rc == 0)
-		rc = dfs_super_create(coh, &roots, attr, false);
+		rc = dfs_super_create(coh, &roots, attr, features, false);
 	if (rc == 0)
 		rc = dfs_roots_publish(coh, &roots);
 	if (rc == 0 && ret_dfs != NULL)

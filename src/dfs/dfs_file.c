@@ -174,6 +174,7 @@ dfs_write(dfs_t *dfs, dfs_obj_t *obj, d_sg_list_t *sgl, daos_off_t off, daos_eve
 	range = (daos_range_t){.rg_idx = off, .rg_len = sgl_bytes(sgl)};
 	if (is_too_far(&range))
 		return EFBIG;
+	dfs_file_note_write(obj, off, range.rg_len);
 	rc = ev == NULL ? wb_write(obj, sgl, &off) : WB_NOT_CACHED;
 	if (rc != WB_NOT_CACHED)
 		return rc;
@@ -193,6 +194,7 @@ dfs_writex(dfs_t *dfs, dfs_obj_t *obj, dfs_iod_t *iod, d_sg_list_t *sgl, daos_ev
 	for (daos_size_t i = 0; rc == 0 && iod->iod_rgs != NULL && i < iod->iod_nr; i++) {
 		rc = is_too_far(&iod->iod_rgs[i]) ? EFBIG : 0;
 		end = MAX_OF(end, end_of(&iod->iod_rgs[i]));
+		dfs_file_note_write(obj, iod->iod_rgs[i].rg_idx, iod->iod_rgs[i].rg_len);
 	}
 	if (rc != 0)
 		return rc;
@@ -326,6 +328,8 @@ dfs_append(dfs_t *dfs, dfs_obj_t *obj, const void *buf, size_t bytes, daos_off_t
 	*ret_bytes = bytes;
 	if (rc == 0)
 		rc = wb_write(obj, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, ret_off);
+	if (rc == 0)
+		dfs_file_note_write(obj, *ret_off, bytes);
 	if (rc != WB_NOT_CACHED)
 		return rc;
 	rc = dfs_may_have_quotas(dfs) ? dfs_get_size(dfs, obj, &size) : 0;
@@ -334,6 +338,8 @@ dfs_append(dfs_t *dfs, dfs_obj_t *obj, const void *buf, size_t bytes, daos_off_t
 	if (rc != 0)
 		return rc;
 	rc = daos_der2errno(client_array_append(obj->oh, buf, bytes, ret_off, ret_bytes));
+	if (rc == 0)
+		dfs_file_note_write(obj, *ret_off, *ret_bytes);
 	dfs_charge_wrote(obj);
 	return rc;
 }

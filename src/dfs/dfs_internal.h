@@ -358,8 +358,12 @@ int dfs_roots_make(daos_handle_t coh, const dfs_attr_t *attr, enum daos_otype_t 
 		   struct daos_prop_co_roots *ret_roots) MUST_CHECK;
 /** Makes the file system known: the last step of its creation. */
 int dfs_roots_publish(daos_handle_t coh, const struct daos_prop_co_roots *roots) MUST_CHECK;
-/** @param again  replace the superblock that is there; else EEXIST */
-int dfs_super_create(daos_handle_t coh, const struct daos_prop_co_roots *roots, const dfs_attr_t *attr, bool again) MUST_CHECK;
+/**
+ * @param features  bits of enum dfs_feature. A superblock that is replaced keeps its own, unless they are lost.
+ * @param again     replace the superblock that is there; else EEXIST
+ */
+int dfs_super_create(daos_handle_t coh, const struct daos_prop_co_roots *roots, const dfs_attr_t *attr, unsigned features,
+		     bool again) MUST_CHECK;
 /** Before something is stored that older clients would damage: they do not mount the file system from now on. */
 int dfs_super_raise(dfs_t *dfs) MUST_CHECK;
 int dfs_super_version_set(dfs_t *dfs, unsigned version) MUST_CHECK;

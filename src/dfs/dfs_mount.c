@@ -100,7 +100,7 @@ is_known_layout(uint64_t layout)
 }
 
 static int
-sb_write(daos_handle_t super_oh, const dfs_attr_t *attr, bool again)
+sb_write(daos_handle_t super_oh, const dfs_attr_t *attr, unsigned features, bool again)
 {
 	struct superblock sb = {0};
 	uint64_t          version = 0, layout = 0;
@@ -113,7 +113,7 @@ sb_write(daos_handle_t super_oh, const dfs_attr_t *attr, bool again)
 	sb_prepare(&sb);
 	sb.num[SB_MAGIC]       = htole64(DFS_SB_MAGIC);
 	sb.num[SB_VERSION] = htole64(version > DFS_SB_VERSION_NEW && version <= DFS_SB_VERSION ? version : DFS_SB_VERSION_NEW);
-	sb.num[SB_LAYOUT] = htole64(is_known_layout(layout) ? layout : DFS_LAYOUT_VERSION);
+	sb.num[SB_LAYOUT] = htole64(is_known_layout(layout) ? layout : DFS_LAYOUT_VERSION | features);
 	sb.num[SB_CHUNK]       = htole64(attr->da_chunk_size);
 	sb.num[SB_OCLASS]      = htole64(attr->da_oclass_id);
 	sb.num[SB_DIR_OCLASS]  = htole64(attr->da_dir_oclass_id);
@@ -185,7 +185,7 @@ dfs_root_insert(daos_handle_t super_oh, const struct daos_prop_co_roots *roots)
 }
 
 int
-dfs_super_create(daos_handle_t coh, const struct daos_prop_co_roots *roots, const dfs_attr_t *attr, bool again)
+dfs_super_create(daos_handle_t coh, const struct daos_prop_co_roots *roots, const dfs_attr_t *attr, unsigned features, bool again)
 {
 	daos_handle_t oh;
 	int           rc = daos_der2errno(daos_obj_open(coh, roots->cr_oids[0], DAOS_OO_RW, &oh, NULL));
@@ -194,7 +194,7 @@ dfs_super_create(daos_handle_t coh, const struct daos_prop_co_roots *roots, cons
 		return rc;
 	rc = dfs_root_insert(oh, roots);
 	if (rc == 0 || rc == EEXIST) /* there already: an earlier try got that far */
-		rc = sb_write(oh, attr, again);
+		rc = sb_write(oh, attr, features, again);
 	daos_obj_close(oh, NULL);
 	return rc;
 }

@@ -11,15 +11,21 @@
 #include "placement/pl_first.h"
 
 #define FILLING_NR       4096u /* directories whose new files a mount counts */
-#define FIRST_RUN_NR     1024u /* files of a directory whose heads share one target */
 #define TRIES_PER_TARGET 16u   /* one search in nine million fails, and its head lies elsewhere */
+
+/* A run is the heads of one directory that share a target. It ends at the first of these limits. */
+#define RUN_FILE_NR         1024u
+#define RUN_WRITTEN_BYTES   (16ULL << 20)
+#define RUN_UNWRITTEN_BYTES (256ULL << 20) /* what the heads of empty files would take if they were filled later */
 
 /** A directory in which this mount creates files. */
 struct dfs_filling {
 	ino_t    dir;
 	uint64_t file_nr;
-	uint64_t seed;     /**< selects the targets of the heads */
-	bool     stays_by; /**< the first run of heads goes to the directory's own target */
+	uint64_t unwritten_nr;  /**< files whose first byte this mount has not written */
+	uint64_t written_bytes; /**< to heads */
+	uint64_t seed;          /**< selects the target of the first run, unless @stays_by */
+	bool     stays_by;      /**< the first run goes to the directory's own target */
 };
 
 int
@@ -43,7 +49,36 @@ dfs_head_destroy(dfs_t *dfs, daos_obj_id_t head)
 	return daos_der2errno(rc);
 }
 
+int
+dfs_obj2tail_id(dfs_obj_t *obj, daos_obj_id_t *oid)
+{
+	if (obj == NULL || oid == NULL)
+		return EINVAL;
+	if (!client_array_is_head(obj->oid))
+		return ENOENT;
+	*oid = client_array_tail_of(obj->oid);
+	return 0;
+}
+
 /* ---- which files are progressive ---- */
+
+unsigned
+dfs_default_features(void)
+{
+	const char *plain = getenv("DFS_PLAIN_LAYOUT");
+
+	return plain != NULL && strcmp(plain, "1") == 0 ? 0 : DFS_FEATURE_PROGRESSIVE;
+}
+
+bool
+dfs_attr_names_file_class(const dfs_attr_t *attr)
+{
+	daos_oclass_hints_t file_hint, dir_hint;
+
+	if (attr->da_oclass_id != OC_UNKNOWN || attr->da_file_oclass_id != OC_UNKNOWN)
+		return true;
+	return dfs_hints_parse(attr->da_hints, &file_hint, &dir_hint) == 0 && file_hint != 0;
+}
 
 /**
  * Finds the class of heads, or OC_UNKNOWN if the user has named a class or a hint for all files of the container. The superblock
@@ -107,6 +142,26 @@ dfs_dir_note_new(dfs_t *dfs, daos_obj_id_t oid)
 	pthread_mutex_unlock(&dfs->lock);
 }
 
+void
+dfs_file_note_write(dfs_obj_t *file, daos_off_t off, daos_size_t bytes)
+{
+	dfs_t              *dfs = file->dfs;
+	struct dfs_filling *slot;
+	ino_t               dir;
+
+	if (!client_array_is_head(file->oid) || off >= file->chunk_size || bytes == 0)
+		return;
+	pthread_mutex_lock(&dfs->lock);
+	dir = dfs_oid2ino(file->parent_oid);
+	slot = filling_slot(dfs, dir);
+	if (slot != NULL && slot->dir == dir) {
+		slot->written_bytes += MIN_OF(bytes, file->chunk_size - off);
+		if (off == 0 && slot->unwritten_nr > 0)
+			slot->unwritten_nr--;
+	}
+	pthread_mutex_unlock(&dfs->lock);
+}
+
 /** Counts new file @number in @dir, and returns the state before it. */
 static struct dfs_filling
 filling_count(dfs_t *dfs, const dfs_obj_t *dir, daos_obj_id_t number)
@@ -121,33 +176,61 @@ filling_count(dfs_t *dfs, const dfs_obj_t *dir, daos_obj_id_t number)
 	if (slot != NULL) {
 		filling = *slot;
 		slot->file_nr++;
+		slot->unwritten_nr++;
 	}
 	pthread_mutex_unlock(&dfs->lock);
 	return filling;
 }
 
-/**
- * Returns an ID whose first shard is on the target that the head should get. The number of targets grows with the directory, and
- * names that are neighbours in a listing share a target.
- */
-static daos_obj_id_t
-neighbour_choose(dfs_t *dfs, const dfs_obj_t *dir, const char *name, daos_obj_id_t number)
+/** Returns how many runs the heads that @filling has counted would fill. */
+static uint64_t
+full_run_nr(const struct dfs_filling *filling, daos_size_t chunk_bytes)
 {
-	struct dfs_filling filling = filling_count(dfs, dir, number);
-	uint64_t           range = 0, bits = 0;
-	d_iov_t            dkey;
+	uint64_t by_files = filling->file_nr / RUN_FILE_NR;
+	uint64_t by_unwritten = filling->unwritten_nr / MAX_OF(RUN_UNWRITTEN_BYTES / chunk_bytes, 1ULL);
+	uint64_t by_written = filling->written_bytes / RUN_WRITTEN_BYTES;
+	uint64_t by_bytes = MAX_OF(by_written, by_unwritten);
 
-	for (uint64_t nr = filling.file_nr / FIRST_RUN_NR; nr > 0; nr /= 4)
+	return MAX_OF(by_files, by_bytes);
+}
+
+/**
+ * Returns the run of a new file. After run 0, files go to the runs 1 to 4, then to the next 16 runs, and so on. Names that are
+ * neighbours in a listing share a run.
+ */
+static uint64_t
+run_choose(const struct dfs_filling *filling, daos_size_t chunk_bytes, const char *name)
+{
+	uint64_t first_run = 0, bits = 0;
+	d_iov_t  dkey;
+
+	for (uint64_t nr = full_run_nr(filling, chunk_bytes); nr > 0; nr /= 4) {
+		first_run += 1ULL << bits;
 		bits += 2;
-	if (bits == 0 && filling.stays_by)
-		return dir->oid;
-	if (bits > 0 && name != NULL) {
-		d_iov_set(&dkey, (char *)name, strlen(name));
-		range = dc_obj_dkey_order(&dkey) >> (64 - bits);
-	} else if (bits > 0) {
-		range = filling.file_nr % (1ULL << bits);
 	}
-	return (daos_obj_id_t){.lo = filling.seed, .hi = 1ULL << bits | range};
+	if (bits == 0 || name == NULL)
+		return first_run + filling->file_nr % (1ULL << bits);
+	d_iov_set(&dkey, (char *)name, strlen(name));
+	return first_run + (dc_obj_dkey_order(&dkey) >> (64 - bits));
+}
+
+/** Counts new file @number, and finds the target of its head. The runs of a directory take the pool's targets in turn. */
+static int
+head_target_choose(const dfs_obj_t *dir, const char *name, daos_obj_id_t number, daos_oclass_id_t head_cid,
+		   struct pl_first_draw *ret_draw)
+{
+	dfs_t             *dfs = dir->dfs;
+	struct dfs_filling filling = filling_count(dfs, dir, number);
+	daos_obj_id_t      origin = filling.stays_by ? dir->oid : (daos_obj_id_t){.lo = filling.seed};
+	uint64_t           run = run_choose(&filling, dir->chunk_size != 0 ? dir->chunk_size : dfs->attr.da_chunk_size, name);
+	int                rc = client_obj_first_draw(dfs->coh, origin, head_cid, ret_draw);
+
+	if (rc == 0 && ret_draw->rank_nr > 0) {
+		run += ret_draw->rank_idx;
+		ret_draw->rank_idx = (uint32_t)(run % ret_draw->rank_nr);
+		ret_draw->tgt_idx = (uint32_t)((ret_draw->tgt_idx + run / ret_draw->rank_nr) % ret_draw->tgt_nr);
+	}
+	return daos_der2errno(rc);
 }
 
 /** Tries all salts with one number after the other, beginning with @number, until the first draw of placement is @wanted. */
@@ -184,6 +267,6 @@ dfs_file_oid_new(dfs_t *dfs, const dfs_obj_t *dir, const char *name, daos_oclass
 	if (rc != 0 || head_cid == OC_UNKNOWN)
 		return rc;
 	number = (daos_obj_id_t){.lo = ret_oid->lo, .hi = (uint32_t)ret_oid->hi};
-	rc = daos_der2errno(client_obj_first_draw(dfs->coh, neighbour_choose(dfs, dir, name, number), head_cid, &wanted));
+	rc = head_target_choose(dir, name, number, head_cid, &wanted);
 	return rc != 0 ? rc : head_id_search(dfs, &wanted, number, head_cid, daos_obj_id2class(*ret_oid), ret_oid);
 }

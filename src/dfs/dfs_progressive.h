@@ -5,6 +5,11 @@
 #include <daos_fs.h>
 #include "base/util.h"
 
+/** The bits of enum dfs_feature that a new file system gets. $DFS_PLAIN_LAYOUT=1 selects none, for clients of earlier releases. */
+unsigned dfs_default_features(void);
+/** Has the creator of a file system named a class or a hint for its files? Call it before dfs_attr_choose(). */
+bool dfs_attr_names_file_class(const dfs_attr_t *attr);
+
 /** Opens the array of a file of either layout. Sends no request. Returns a DER. */
 int dfs_array_open(dfs_t *dfs, daos_obj_id_t oid, unsigned int mode, daos_size_t chunk_size, daos_handle_t *ret_oh) MUST_CHECK;
 
@@ -16,5 +21,7 @@ int dfs_array_open(dfs_t *dfs, daos_obj_id_t oid, unsigned int mode, daos_size_t
 int dfs_file_oid_new(dfs_t *dfs, const dfs_obj_t *dir, const char *name, daos_oclass_id_t cid, daos_obj_id_t *ret_oid) MUST_CHECK;
 /** Notes that this mount creates directory @oid, so that the heads of its first files are placed next to it. */
 void dfs_dir_note_new(dfs_t *dfs, daos_obj_id_t oid);
+/** Notes a write to @file, so that the heads of later files in its directory move on to other targets before one fills up. */
+void dfs_file_note_write(dfs_obj_t *file, daos_off_t off, daos_size_t bytes);
 /** Punches the head of a file, and its tail if the file is spread. */
 int dfs_head_destroy(dfs_t *dfs, daos_obj_id_t head) MUST_CHECK;

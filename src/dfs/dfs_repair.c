@@ -4,6 +4,10 @@
 
 #include "dfs/dfs_internal.h"
 
+/**
+ * If the features are lost, the file system may have progressive files, whatever classes the caller names. It gets the default
+ * features, because the check of a release without that layout would delete the tails of these files.
+ */
 int
 dfs_recreate_sb(daos_handle_t coh, dfs_attr_t *given)
 {
@@ -15,11 +19,11 @@ dfs_recreate_sb(daos_handle_t coh, dfs_attr_t *given)
 		return rc;
 	rc = dfs_roots_query(coh, &roots);
 	if (rc == 0)
-		return dfs_super_create(coh, &roots, &attr, true);
+		return dfs_super_create(coh, &roots, &attr, dfs_default_features(), true);
 	if (rc == ENOENT)
 		rc = dfs_roots_make(coh, &attr, DAOS_OT_MULTI_HASHED, &roots);
 	if (rc == 0)
-		rc = dfs_super_create(coh, &roots, &attr, true);
+		rc = dfs_super_create(coh, &roots, &attr, dfs_default_features(), true);
 	return rc == 0 ? dfs_roots_publish(coh, &roots) : rc;
 }
 

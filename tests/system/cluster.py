@@ -330,10 +330,7 @@ engines:
         return self.dmg('-j', 'pool', 'create', label, '-z', size, *more, check=True).json['response']
 
     def cont(self, pool='tank', label='home', *more):
-        created = self.daos('-j', 'cont', 'create', pool, label, '--type', 'POSIX', *more, check=True).json['response']
-        if os.environ.get('TEST_PROGRESSIVE'):  # it fails for a container with a named class, which then stays as it is
-            self.daos('fs', 'upgrade', pool, label)
-        return created
+        return self.daos('-j', 'cont', 'create', pool, label, '--type', 'POSIX', *more, check=True).json['response']
 
     def mount(self, pool='tank', cont='home', *more, name='mnt', env=None, io_uring=os.environ.get('FUSE_URING')):
         mnt = self.dir / name

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-"""Containers after `daos filesystem upgrade`: the command, what a listing costs on a mount, and the tools that copy files."""
+"""The progressive layout: the upgrade to it, the balance of targets, what a listing costs on a mount, and the tools that copy files."""
 import ctypes, os, pathlib, random, struct, sys
 import pytest
 import cluster
@@ -16,11 +16,6 @@ def c():
         c.up()
         c.pool('tank', '600MB', '--tier-ratio', '30')
         yield c
-
-
-def upgraded(c: Cluster, label: str) -> None:
-    c.cont('tank', label)
-    c.daos('fs', 'upgrade', 'tank', label, check=True)
 
 
 def unmount(c: Cluster, mount: pathlib.Path, label: str) -> None:
@@ -45,27 +40,52 @@ def contents(top: pathlib.Path) -> dict[str, bytes]:
 
 
 def test_the_upgrade_keeps_old_files_and_refuses_what_it_must(c):
-    c.cont('tank', 'old')
+    c.daos('cont', 'create', 'tank', 'old', '--type', 'POSIX', env={'DFS_PLAIN_LAYOUT': '1'}, check=True)
     m = c.mount('tank', 'old', name='old')
     (m / 'before').write_bytes(b'x' * (CHUNK + 1))
     assert c.daos('fs', 'upgrade', 'tank', 'old').rc != 0, 'the container is mounted'
     unmount(c, m, 'old')
     assert 'is upgraded' in c.daos('fs', 'upgrade', 'tank', 'old', check=True).out
-    assert 'was upgraded before' in c.daos('fs', 'upgrade', 'tank', 'old', check=True).out
+    assert 'needs no upgrade' in c.daos('fs', 'upgrade', 'tank', 'old', check=True).out
     m = c.mount('tank', 'old', name='old')
     (m / 'after').write_bytes((m / 'before').read_bytes())
     assert (m / 'after').read_bytes() == b'x' * (CHUNK + 1)
     unmount(c, m, 'old')
     shown = {name: c.daos('fs', 'get-attr', 'tank', 'old', '--dfs-path', f'/{name}', check=True).out for name in ('before', 'after')}
-    assert 'First Chunk' not in shown['before'] and 'Class = S2\nFirst Chunk Object Class = S1\n' in shown['after'], shown
+    assert 'First Chunk' not in shown['before'] and '\nObject Class = S2\n' in shown['after'], shown
+    assert '\nFirst Chunk Object Class = S1\nLater Chunks OID = ' in shown['after'], shown
+    after = c.daos('-j', 'fs', 'get-attr', 'tank', 'old', '--dfs-path', '/after', check=True).json['response']
+    for member, group_nr in ('oid', 1), ('later_chunks_oid', 2):
+        assert len(c.daos('-j', 'object', 'query', 'tank', 'old', after[member], check=True).json['response']['shards']) == group_nr
     c.cont('tank', 'named', '--file-oclass', 'S2')
     r = c.daos('fs', 'upgrade', 'tank', 'named')
     assert r.rc != 0 and 'is used as named' in r.err, r
 
 
+@pytest.mark.parametrize('file_bytes', [CHUNK // 4, CHUNK])
+def test_the_files_of_one_directory_fill_all_targets(c, file_bytes):
+    """Each of the two targets has 210 MB for data, and the files take 70 % of both."""
+    label = f'filled{file_bytes}'
+    data = random.Random(1).randbytes(file_bytes)
+
+    def space():
+        return c.dmg('-j', 'pool', 'query', 'tank', check=True).json['response']['tier_stats'][1]
+
+    cluster.wait_until('the pool is nearly empty', lambda: space()['free'] > 380e6)
+    c.cont('tank', label)
+    m = c.mount('tank', label, name=label)
+    (m / 'dir').mkdir()
+    for i in range(280 * CHUNK // file_bytes):
+        (m / f'dir/file{i}').write_bytes(data)
+    unmount(c, m, label)
+    filled = space()
+    assert filled['free'] < 140e6 and filled['max'] - filled['min'] < 64 * CHUNK, filled
+    c.daos('cont', 'destroy', 'tank', label, check=True)
+
+
 @pytest.mark.skipif(cluster.kernel_version() < (6, 16), reason='older kernels ask for one page of names at a time')
 def test_a_cold_recursive_listing_takes_few_requests(c):
-    upgraded(c, 'tree')
+    c.cont('tank', 'tree')
     for name in 'dfuse-attr-time', 'dfuse-dentry-time', 'dfuse-dentry-dir-time':  # nothing expires on a slow machine
         c.daos('cont', 'set-attr', 'tank', 'tree', f'{name}:1h', check=True)
     m = c.mount('tank', 'tree', name='tree')
@@ -96,7 +116,7 @@ def test_a_cold_recursive_listing_takes_few_requests(c):
 
 
 def test_copies_snapshots_and_the_check_follow_the_layout(c):
-    upgraded(c, 'source')
+    c.cont('tank', 'source')
     m = c.mount('tank', 'source', name='source')
     fill(m)
     unmount(c, m, 'source')
@@ -133,7 +153,7 @@ def test_copies_snapshots_and_the_check_follow_the_layout(c):
 def test_an_exported_file_has_a_handle_that_outlives_the_mount(c):
     libc = ctypes.CDLL(None, use_errno=True)
     handle = ctypes.create_string_buffer(struct.pack('Ii', 128, 0), 136)
-    upgraded(c, 'exported')
+    c.cont('tank', 'exported')
     m = c.mount('tank', 'exported', '--export', name='exported')
     (m / 'file').write_text('text')
     assert libc.name_to_handle_at(-100, bytes(m / 'file'), handle, ctypes.byref(ctypes.c_int()), 0) == 0, ctypes.get_errno()
@@ -149,7 +169,7 @@ def test_an_exported_file_has_a_handle_that_outlives_the_mount(c):
 
 
 def test_random_calls_on_mounts_give_the_results_of_a_local_directory(c):
-    upgraded(c, 'oracle')
+    c.cont('tank', 'oracle')
     mounts = [c.mount('tank', 'oracle', '--disable-caching', name='uncached'),
               c.mount('tank', 'oracle', '--disable-caching', '-o', 'dirsync', name='no_leases')]
     r = c.run(sys.executable, pathlib.Path(__file__).with_name('tree_oracle.py'), 'sequential', '1', '1', '300',

@@ -128,6 +128,32 @@ def test_upgraded_layout_between_releases():
         assert {p.name: p.read_bytes() for p in m.iterdir()} == files
 
 
+def test_new_containers_between_releases():
+    """Old clients are refused by a new container, unless it was created for them. Such a container can be upgraded later."""
+    if 'OLD' not in os.environ:
+        pytest.skip('needs the programs of an earlier release')
+    with stored.new_cluster() as c:
+        old = {'PATH': f'{OLD}:{os.environ["PATH"]}'}
+        c.up()
+        c.pool(size='100MB')
+        c.cont()
+        log = c.dir / 'refusal.txt'
+        (c.dir / 'refused').mkdir()
+        r = c.run('dfuse', c.dir / 'refused', 'tank', 'home', env={**old, 'D_LOG_FILE': str(log)})
+        assert r.rc != 0 and 'layout version 1027; this library knows' in r.err + log.read_text(), r
+        c.daos('cont', 'create', 'tank', 'shared', '--type', 'POSIX', env={'DFS_PLAIN_LAYOUT': '1'}, check=True)
+        files = {'by_old': os.urandom(3 << 20), 'by_new': os.urandom(3 << 20)}
+        mounts = {name: c.mount(cont='shared', name=name, env=env) for name, env in (('by_new', None), ('by_old', old))}
+        for name, m in mounts.items():
+            (m / name).write_bytes(files[name])
+            stored_features.sync(m, m / name)
+        for m in mounts.values():
+            assert {name: (m / name).read_bytes() for name in files} == files
+            c.umount(m)
+        wait_until('the upgrade succeeds', lambda: 'is upgraded' in c.daos('fs', 'upgrade', 'tank', 'shared').out)
+        assert {p.name: p.read_bytes() for p in c.mount(cont='shared').iterdir()} == files
+
+
 def test_all_at_once():
     """For a release whose engines cannot work together with later ones."""
     with stored.new_cluster() as c:

@@ -160,10 +160,25 @@ fs_run_set(struct cli *cli)
 	return rc;
 }
 
-static int
-print_like(struct cli *cli, const dfs_obj_info_t *info, mode_t mode)
+/** Describes the two objects of a file of the progressive layout, after the members and lines that public DAOS has. */
+static void
+add_two_objects(const struct cli *cli, daos_obj_id_t head, daos_obj_id_t tail, json_t *doc)
 {
-	char    oid[48], cls[16] = "UNKNOWN", dir_cls[16] = "UNKNOWN", file_cls[16] = "UNKNOWN", head_cls[MAX_OBJ_CLASS_NAME_LEN];
+	char tail_oid[48], head_cls[MAX_OBJ_CLASS_NAME_LEN] = "UNKNOWN";
+
+	snprintf(tail_oid, sizeof(tail_oid), "%llu.%llu", (unsigned long long)tail.hi, (unsigned long long)tail.lo);
+	(void)daos_oclass_id2name(daos_obj_id2class(head), head_cls);
+	if (!cli->json)
+		printf("First Chunk Object Class = %s\nLater Chunks OID = %s\n", head_cls, tail_oid);
+	json_object_set_new(doc, "first_chunk_oclass", json_string(head_cls));
+	json_object_set_new(doc, "later_chunks_oid", json_string(tail_oid));
+}
+
+/** @param tail  NULL: it consists of one object */
+static int
+print_like(struct cli *cli, const dfs_obj_info_t *info, const daos_obj_id_t *tail, mode_t mode)
+{
+	char    oid[48], cls[16] = "UNKNOWN", dir_cls[16] = "UNKNOWN", file_cls[16] = "UNKNOWN";
 	json_t *doc;
 	int     rc;
 
@@ -173,9 +188,6 @@ print_like(struct cli *cli, const dfs_obj_info_t *info, mode_t mode)
 	(void)daos_oclass_id2name(info->doi_file_oclass_id, file_cls);
 	if (!cli->json) {
 		printf("OID = %s\nObject Class = %s\n", oid, cls);
-		if (S_ISREG(mode) && daos_obj_id2class(info->doi_oid) != info->doi_oclass_id &&
-		    daos_oclass_id2name(daos_obj_id2class(info->doi_oid), head_cls) == 0)
-			printf("First Chunk Object Class = %s\n", head_cls);
 		if (S_ISDIR(mode))
 			printf("Directory Creation Object Class = %s\nFile Creation Object Class = %s\n", dir_cls, file_cls);
 		printf("%s Chunk Size = %llu\n", S_ISDIR(mode) ? "File Creation" : "Object",
@@ -186,6 +198,8 @@ print_like(struct cli *cli, const dfs_obj_info_t *info, mode_t mode)
 				dir_cls, "file_oclass", file_cls, "chunk_size", (json_int_t)info->doi_chunk_size);
 	else
 		doc = json_pack("{s:s, s:s, s:I}", "oid", oid, "oclass", cls, "chunk_size", (json_int_t)info->doi_chunk_size);
+	if (tail != NULL)
+		add_two_objects(cli, info->doi_oid, *tail, doc);
 	rc = daos_cli_json(cli, doc);
 	return rc < 0 ? CLI_OK : rc;
 }
@@ -195,6 +209,8 @@ fs_run_get(struct cli *cli)
 {
 	struct target  t = {0};
 	dfs_obj_info_t info;
+	daos_obj_id_t  tail;
+	bool           has_tail = false;
 	dfs_obj_t     *obj;
 	mode_t         mode;
 	int            err, rc = target_open(cli, DAOS_COO_RO, &t);
@@ -203,9 +219,13 @@ fs_run_get(struct cli *cli)
 		err = dfs_lookup(t.dfs, t.path, O_RDONLY, &obj, &mode, NULL);
 		if (err == 0) {
 			err = dfs_obj_get_info(t.dfs, obj, &info);
+			has_tail = dfs_obj2tail_id(obj, &tail) == 0;
 			(void)dfs_release(obj);
 		}
-		rc = err != 0 ? daos_cli_errno(cli, "attributes of", t.path, err) : print_like(cli, &info, mode);
+		if (err != 0)
+			rc = daos_cli_errno(cli, "attributes of", t.path, err);
+		else
+			rc = print_like(cli, &info, has_tail ? &tail : NULL, mode);
 	}
 	target_close(cli, &t);
 	return rc;
@@ -253,7 +273,7 @@ upgrade_report(struct cli *cli, int err)
 		return daos_cli_errno(cli, "upgrade of container", s->cont, err);
 	if (!cli->json)
 		printf("Container %s %s: new files keep their first chunk in one redundancy group\n", s->cont,
-		       err == 0 ? "is upgraded" : "was upgraded before");
+		       err == 0 ? "is upgraded" : "needs no upgrade");
 	return daos_cli_done(cli);
 }
 

@@ -11,7 +11,6 @@
 #include <daos_fs_sys.h>
 #include "dfs/dfs_ext.h"
 #include "platform/platform.h"
-#include "dfs_layout_env.h"
 #include "testcluster.h"
 
 static struct testcluster *tc;
@@ -29,7 +28,6 @@ start(void **state)
 	client = tc_client_start(tc);
 	assert_int_equal(daos_pool_connect("pool", NULL, DAOS_PC_RW, &poh, NULL, NULL), 0);
 	assert_int_equal(dfs_cont_create_with_label(poh, "cont", &(dfs_attr_t){.da_props = tc_env_props()}, NULL, &coh, &fs), 0);
-	layout_env_apply(fs);
 	assert_int_equal(dfs_sys_mount(poh, coh, O_RDWR, 0, &sys), 0);
 	return 0;
 }

@@ -295,7 +295,6 @@ progressive_files_create(daos_handle_t *ret_coh, dfs_t **ret_fs, dfs_obj_t *ret_
 
 	assert_int_equal(dfs_cont_create_with_label(world.poh, "progressive", &attr, NULL, ret_coh, ret_fs), 0);
 	daos_prop_free(attr.da_props);
-	assert_int_equal(dfs_upgrade_layout(*ret_fs), 0);
 	for (uint32_t f = 0; f < 2 * FILE_NR; f++) {
 		snprintf(name, sizeof(name), "f%u", f);
 		assert_int_equal(dfs_open(*ret_fs, NULL, name, S_IFREG | 0644, O_RDWR | O_CREAT, 0, 0, NULL, &ret_files[f]), 0);

@@ -14,7 +14,6 @@
 #include "base/errno_map.h"
 #include "dc/dc.h"
 #include "dfs/dfs_ext.h"
-#include "dfs_layout_env.h"
 #include "testcluster.h"
 
 static struct testcluster *tc;
@@ -576,7 +575,6 @@ start(void **state)
 	client = tc_client_start(tc);
 	assert_int_equal(daos_pool_connect("pool", NULL, DAOS_PC_RW, &poh, NULL, NULL), 0);
 	assert_int_equal(dfs_cont_create_with_label(poh, "cont", NULL, NULL, &coh, &fs), 0);
-	layout_env_apply(fs);
 	return 0;
 }
 

@@ -9,7 +9,6 @@
 #include <daos_fs.h>
 #include "dfs/dfs_ext.h"
 #include "platform/platform.h"
-#include "dfs_layout_env.h"
 #include "testcluster.h"
 
 #define CHUNK     4096 /* small, so that appends often cross a border */
@@ -30,7 +29,6 @@ start(void **state)
 	client = tc_client_start(tc);
 	assert_int_equal(daos_pool_connect("pool", NULL, DAOS_PC_RW, &poh, NULL, NULL), 0);
 	assert_int_equal(dfs_cont_create_with_label(poh, "cont", &(dfs_attr_t){.da_props = tc_env_props()}, NULL, &coh, &fs), 0);
-	layout_env_apply(fs);
 	return 0;
 }
 

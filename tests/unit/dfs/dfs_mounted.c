@@ -3,7 +3,6 @@
 
 #include <fcntl.h>
 #include <string.h>
-#include "dfs_layout_env.h"
 
 struct mounted m;
 
@@ -16,7 +15,6 @@ mounted_start(void **state)
 	assert_int_equal(daos_pool_connect("pool", NULL, DAOS_PC_RW, &m.poh, NULL, NULL), 0);
 	assert_int_equal(dfs_cont_create_with_label(m.poh, "cont", &(dfs_attr_t){.da_props = tc_env_props()}, NULL, &m.coh, &m.fs),
 			 0);
-	layout_env_apply(m.fs);
 	assert_int_equal(dfs_sys_mount(m.poh, m.coh, O_RDWR, 0, &m.sys), 0);
 	return 0;
 }

@@ -3,14 +3,18 @@
 #include "testcluster.h"
 
 #include <daos/dfs_lib_int.h>
+#include <daos/object.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include "dfs/dfs_internal.h"
 #include "dfs/dfs_listing.h"
 #include "object/obj_rpc.h"
 
+#define ENGINE_NR 3u
+#define TARGET_NR 2u
 #define CHUNK     4096u
 #define MODEL_MAX (5 * CHUNK)
 #define ROUND_NR  60u
@@ -51,7 +55,8 @@ __wrap_dc_req_create(tse_task_t *task, d_rank_t rank, uint32_t tag, uint32_t opc
 static int
 world_start(void **state)
 {
-	world.tc = tc_start(&(struct tc_opts){.engine_nr = 3, .tgt_nr = 2});
+	OK(unsetenv("DFS_PLAIN_LAYOUT"));
+	world.tc = tc_start(&(struct tc_opts){.engine_nr = ENGINE_NR, .tgt_nr = TARGET_NR});
 	tc_pool_create(world.tc, "pool", NULL);
 	world.client = tc_client_start(world.tc);
 	OK(daos_pool_connect("pool", NULL, DAOS_PC_RW, &world.poh, NULL, NULL));
@@ -100,9 +105,6 @@ fs_start(dfs_attr_t attr, const char *props)
 {
 	fs_create(attr, props);
 	fs_mount();
-	OK(dfs_upgrade_layout(world.fs[0]));
-	fs_unmount(NULL);
-	fs_mount();
 }
 
 static int
@@ -112,10 +114,14 @@ replicated_start(void **state)
 	return 0;
 }
 
+/** The pool is too small for erasure code by default. An upgrade takes the named class for the default. */
 static int
 coded_start(void **state)
 {
 	fs_start((dfs_attr_t){.da_chunk_size = CHUNK, .da_file_oclass_id = OC_EC_2P1GX}, "rd_fac:1");
+	OK(dfs_upgrade_layout(world.fs[0]));
+	fs_unmount(NULL);
+	fs_mount();
 	return 0;
 }
 
@@ -238,11 +244,11 @@ static void
 an_upgrade_changes_only_new_files(void **state)
 {
 	daos_obj_id_t old, named;
-	daos_handle_t oh;
 	dfs_obj_t    *obj;
 
-	fs_create((dfs_attr_t){.da_chunk_size = CHUNK}, "rd_fac:1");
-	fs_mount();
+	OK(setenv("DFS_PLAIN_LAYOUT", "1", 1));
+	fs_start((dfs_attr_t){.da_chunk_size = CHUNK}, "rd_fac:1");
+	OK(unsetenv("DFS_PLAIN_LAYOUT"));
 	old = file_make(NULL, "old", 3 * CHUNK);
 	OK(dfs_upgrade_layout(world.fs[0]));
 	assert_int_equal(dfs_upgrade_layout(world.fs[0]), EALREADY);
@@ -252,8 +258,6 @@ an_upgrade_changes_only_new_files(void **state)
 	assert_int_equal(daos_obj_id2class(named), OC_RP_2G1);
 	assert_int_equal(daos_obj_id2class(client_array_tail_of(named)), daos_obj_id2class(old));
 	assert_int_equal(size_of("/new"), 3 * CHUNK); /* through a mount that is older than the upgrade */
-	/* A program that takes the head for the whole file is refused. */
-	assert_int_equal(daos_array_open_with_attr(world.coh, named, DAOS_TX_NONE, DAOS_OO_RO, 1, CHUNK, &oh, NULL), -DER_INVAL);
 
 	OK(dfs_open(world.fs[0], NULL, "named", S_IFREG | 0644, O_RDWR | O_CREAT, OC_RP_3G2, 0, NULL, &obj));
 	OK(dfs_obj2id(obj, &named));
@@ -281,6 +285,80 @@ a_container_with_a_named_class_is_not_upgraded(void **state)
 		assert_false(client_array_is_head(file_make(NULL, "file", 0)));
 		fs_unmount(NULL);
 	}
+}
+
+static void
+the_layout_is_the_default_unless_a_class_is_named(void **state)
+{
+	static const struct {
+		dfs_attr_t attr;
+		bool       is_progressive;
+	} cases[] = {{{.da_chunk_size = 0}, true},
+		     {{.da_dir_oclass_id = OC_RP_2GX}, true},
+		     {{.da_hints = "dir:max"}, true},
+		     {{.da_hints = "dir:max,file:max"}, false},
+		     {{.da_file_oclass_id = OC_EC_2P1GX}, false}};
+
+	for (size_t i = 0; i < ARRAY_NR(cases); i++) {
+		fs_start(cases[i].attr, "rd_fac:1");
+		assert_int_equal(client_array_is_head(file_make(NULL, "file", 0)), cases[i].is_progressive);
+		fs_unmount(NULL);
+	}
+}
+
+/** Otherwise a release without the layout could mount the file system, and its check would delete the tails. */
+static void
+a_rewritten_superblock_has_the_layout(void **state)
+{
+	object_punch(world.fs[0]->super_oid, DFS_SB_DKEY);
+	OK(dfs_recreate_sb(world.coh, &(dfs_attr_t){.da_chunk_size = CHUNK}));
+	fs_unmount(NULL);
+	fs_mount();
+	assert_int_equal(dfs_upgrade_layout(world.fs[0]), EALREADY);
+}
+
+/* ---- programs that use the ID of a file ---- */
+
+static void
+the_id_of_a_file_opens_the_whole_array(void **state)
+{
+	static char      bytes[3 * CHUNK], expected[3 * CHUNK];
+	daos_obj_id_t    oid = file_make(NULL, "file", 2 * CHUNK), tail;
+	daos_range_t     range = {.rg_len = sizeof(bytes)};
+	daos_array_iod_t iod = {.arr_nr = 1, .arr_rgs = &range};
+	d_iov_t          iov;
+	d_sg_list_t      sgl = {.sg_nr = 1, .sg_iovs = &iov};
+	dfs_obj_t       *file = file_open(1, NULL, "file");
+	daos_handle_t    oh;
+
+	assert_int_equal(daos_array_open_with_attr(world.coh, oid, DAOS_TX_NONE, DAOS_OO_RW, 2, CHUNK, &oh, NULL), -DER_INVAL);
+	OK(daos_array_open_with_attr(world.coh, oid, DAOS_TX_NONE, DAOS_OO_RW, 1, CHUNK, &oh, NULL));
+	d_iov_set(&iov, bytes, sizeof(bytes));
+	OK(daos_array_read(oh, DAOS_TX_NONE, &iod, &sgl, NULL));
+	assert_int_equal(iod.arr_nr_read, 2 * CHUNK);
+	assert_memory_equal(bytes, memset(expected, 'x', sizeof(expected)), 2 * CHUNK);
+	d_iov_set(&iov, memset(expected, 'y', sizeof(expected)), sizeof(expected));
+	OK(daos_array_write(oh, DAOS_TX_NONE, &iod, &sgl, NULL));
+	assert_int_equal(bytes_read(1, file, bytes, sizeof(bytes)), sizeof(bytes));
+	assert_memory_equal(bytes, expected, sizeof(bytes));
+	OK(dfs_obj2tail_id(file, &tail));
+	assert_true(object_has_data(tail));
+	OK(daos_array_destroy(oh, DAOS_TX_NONE, NULL));
+	assert_false(object_has_data(oid) || object_has_data(tail));
+	OK(daos_array_close(oh, NULL));
+	OK(dfs_release(file));
+}
+
+static void
+other_containers_have_no_heads(void **state)
+{
+	daos_obj_id_t oid = client_array_head_id((daos_obj_id_t){.lo = 1}, OC_S1, OC_S2, 0);
+	daos_handle_t coh, oh;
+
+	OK(daos_cont_create_with_label(world.poh, "objects", NULL, NULL, NULL));
+	OK(daos_cont_open(world.poh, "objects", DAOS_COO_RW, &coh, NULL, NULL));
+	assert_int_equal(daos_array_open_with_attr(coh, oid, DAOS_TX_NONE, DAOS_OO_RW, 1, CHUNK, &oh, NULL), -DER_INVAL);
+	OK(daos_cont_close(coh, NULL));
 }
 
 /* ---- random calls against memory ---- */
@@ -671,6 +749,32 @@ a_listing_takes_one_request_for_each_target(void **state)
 	OK(dfs_release(dir));
 }
 
+/** Files that are created now and filled later, or by another process, must not share one target either. */
+static void
+empty_files_take_the_targets_in_turn(void **state)
+{
+	uint32_t   head_nrs[ENGINE_NR][TARGET_NR] = {0};
+	dfs_obj_t *dir;
+	char       name[16];
+
+	fs_start((dfs_attr_t){.da_chunk_size = 16 << 20}, "rd_fac:0"); /* so a run has 16 files */
+	dir = dir_make(NULL, "empty");
+	for (uint32_t i = 0; i < 240; i++) {
+		struct daos_obj_layout      *layout;
+		const struct daos_shard_loc *first;
+
+		snprintf(name, sizeof(name), "file%u", i);
+		OK(daos_obj_layout_get(world.coh, file_make(dir, name, 0), &layout));
+		first = &layout->ol_shards[0]->os_shard_loc[0];
+		head_nrs[first->sd_rank][first->sd_tgt_idx]++;
+		OK(daos_obj_layout_free(layout));
+	}
+	for (uint32_t rank = 0; rank < ENGINE_NR; rank++)
+		for (uint32_t target = 0; target < TARGET_NR; target++)
+			assert_in_range(head_nrs[rank][target], 20, 65);
+	OK(dfs_release(dir));
+}
+
 int
 main(void)
 {
@@ -678,6 +782,10 @@ main(void)
 		cmocka_unit_test(ids_are_as_documented),
 		cmocka_unit_test_teardown(an_upgrade_changes_only_new_files, fs_unmount),
 		cmocka_unit_test(a_container_with_a_named_class_is_not_upgraded),
+		cmocka_unit_test(the_layout_is_the_default_unless_a_class_is_named),
+		cmocka_unit_test_setup_teardown(a_rewritten_superblock_has_the_layout, replicated_start, fs_unmount),
+		cmocka_unit_test_setup_teardown(the_id_of_a_file_opens_the_whole_array, replicated_start, fs_unmount),
+		cmocka_unit_test(other_containers_have_no_heads),
 		cmocka_unit_test_setup_teardown(calls_match_memory, replicated_start, fs_unmount),
 		cmocka_unit_test_setup_teardown(coded_calls_match_memory, coded_start, fs_unmount),
 		cmocka_unit_test_setup_teardown(encrypted_calls_match_memory, encrypted_start, fs_unmount),
@@ -689,6 +797,7 @@ main(void)
 		cmocka_unit_test_setup_teardown(a_listing_equals_the_lookups, encrypted_start, fs_unmount),
 		cmocka_unit_test_setup_teardown(a_listed_name_opens_like_a_lookup, replicated_start, fs_unmount),
 		cmocka_unit_test_setup_teardown(a_listing_takes_one_request_for_each_target, replicated_start, fs_unmount),
+		cmocka_unit_test_teardown(empty_files_take_the_targets_in_turn, fs_unmount),
 	};
 
 	return cmocka_run_group_tests_name("dfs/progressive", tests, world_start, world_stop);

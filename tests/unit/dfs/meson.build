@@ -4,19 +4,25 @@ test('dfs/pure',
   suite: 'dfs', protocol: 'exitcode', timeout: 60)
 
 if is_variable('testcluster_dep')
+  plain_env = {'DFS_PLAIN_LAYOUT': '1'}
   foreach name : ['cluster', 'files', 'sys']
     program = executable('dfs_' + name + '_test', 'dfs_' + name + '_test.c', include_directories: inc,
       dependencies: [dfs_dep, testcluster_dep])
     test('dfs/' + name, program, suite: 'dfs', protocol: 'exitcode', timeout: 300)
+    if name != 'sys'
+      test('dfs/' + name + '_plain', program, env: plain_env, suite: 'dfs', protocol: 'exitcode', timeout: 300)
+    endif
     if name == 'cluster'
       test('dfs/cluster_sealed', program, env: sealed_env, suite: 'dfs', protocol: 'exitcode', timeout: 300)
     endif
   endforeach
   foreach name : ['answers', 'holes', 'links', 'mounts', 'objects', 'paths', 'repair', 'sorted', 'tree', 'xattrs']
-    test('dfs/' + name,
-      executable('dfs_' + name + '_test', 'dfs_' + name + '_test.c', 'dfs_mounted.c', include_directories: inc,
-        dependencies: [dfs_dep, testcluster_dep]),
-      suite: 'dfs', protocol: 'exitcode', timeout: 120)
+    program = executable('dfs_' + name + '_test', 'dfs_' + name + '_test.c', 'dfs_mounted.c', include_directories: inc,
+      dependencies: [dfs_dep, testcluster_dep])
+    test('dfs/' + name, program, suite: 'dfs', protocol: 'exitcode', timeout: 120)
+    if name in ['holes', 'repair']
+      test('dfs/' + name + '_plain', program, env: plain_env, suite: 'dfs', protocol: 'exitcode', timeout: 120)
+    endif
   endforeach
   test('dfs/damage',
     executable('dfs_damage_test', 'dfs_damage_test.c', include_directories: inc, dependencies: [dfs_dep, testcluster_dep]),

@@ -22,7 +22,6 @@
 #include <daos_uns.h>
 #include <dfuse_ioctl.h>
 #include "mount_util.h"
-#include "../dfs/dfs_layout_env.h"
 
 static struct testcluster *tc;
 static daos_handle_t       poh;
@@ -39,7 +38,6 @@ start(void **state)
 	assert_int_equal(client_default_init(tc_client_attr(tc)), 0);
 	assert_int_equal(daos_pool_connect("pool", NULL, DAOS_PC_RW, &poh, NULL, NULL), 0);
 	assert_int_equal(dfs_cont_create_with_label(poh, "cont", &(dfs_attr_t){.da_props = tc_env_props()}, NULL, NULL, NULL), 0);
-	layout_env_apply_to(poh, "cont");
 	assert_non_null(mkdtemp(local));
 	mount_start(&main_mount, "pool", "cont", true, true);
 	return 0;

@@ -11,7 +11,6 @@
 #include <sys/mount.h>
 #include <sys/xattr.h>
 #include <unistd.h>
-#include "../dfs/dfs_layout_env.h"
 
 #define URING_SWITCH "/sys/module/fuse/parameters/enable_uring"
 
@@ -80,7 +79,6 @@ mount_cluster_start(void)
 	assert_int_equal(client_default_init(tc_client_attr(cluster)), 0);
 	assert_int_equal(daos_pool_connect("pool", NULL, DAOS_PC_RW, &poh, NULL, NULL), 0);
 	assert_int_equal(dfs_cont_create_with_label(poh, "cont", &(dfs_attr_t){.da_props = tc_env_props()}, NULL, NULL, NULL), 0);
-	layout_env_apply_to(poh, "cont");
 	assert_int_equal(daos_pool_disconnect(poh, NULL), 0);
 }
 
