@@ -1,30 +1,32 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-"""dfuse against a FUSE pass-through (libfuse's own example, compiled from Debian's package, on /dev/fuse) over the file system that
-holds the storage: the same commands on both mounts. Sequential I/O goes through the page cache and ends with a sync; random I/O goes
-past the kernel's cache of the mount, one at a time, writes durable; caches are dropped between. The pass-through cannot take
+"""Rows local.*, gluster.* and cephfs.* compare a mount with the local disk and with those systems, on the workloads of
+file_workloads.py. They need root, and are the only rows by default.
+
+Rows dfuse.* compare it with a FUSE pass-through (libfuse's own example, compiled from Debian's package, on /dev/fuse) over the file
+system that holds the storage: the same commands on both mounts. Sequential I/O goes through the page cache and ends with a sync; random
+I/O goes past the kernel's cache of the mount, one at a time, writes durable; caches are dropped between. The pass-through cannot take
 O_DIRECT writes, so its random I/O is on a second mount without caching (of FUSE; below it the local file system has its own).
 Rows that end in _device compare with O_DIRECT on the local file system instead.
 
 Rows pil4dfs.* compare programs with libpil4dfs and without, on one mount.
 
-Rows gluster.* compare the mount with one of GlusterFS; that needs root. OPTIONS=dirsync mounts without leases.
-
 Rows bound.* say what FUSE leaves of the goals, without dfuse: the pass-through with O_DIRECT against the device, and the
 pass-through over tmpfs against the one over the disk.
 
-PARTS=data,names,tree,pil4dfs,gluster,bound chooses among the rows. dfuse uses io_uring if root can let the kernel offer it,
-unless FUSE_URING=N."""
+PARTS=local,gluster,cephfs,data,names,tree,pil4dfs,bound chooses among the rows. OPTIONS gives mount options, such as dirsync.
+dfuse uses io_uring if root can let the kernel offer it, unless FUSE_URING=N."""
 import contextlib, json, os, pathlib, resource, shutil, sys, time
 from collections.abc import Iterator
-from measure import compare, file_unit
+from measure import ROUNDS, compare, file_unit, record
 import cluster
-from others import Gluster
+import file_workloads
+from others import CephFS, Gluster
 
 cluster.isolate()
 FILES = 2000
 LEASE_ENDS_S = 4
-PARTS = os.environ.get('PARTS', 'data,names,tree,pil4dfs,gluster,bound').split(',')
+PARTS = os.environ.get('PARTS', 'local,gluster,cephfs').split(',')
 URING = os.environ.get('FUSE_URING', 'Y') if os.access(cluster.URING_SWITCH, os.W_OK) else None
 # The pass-through keeps a descriptor for each file. Where it may not have enough, the tree is a part of /usr/include.
 FD_NR = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
@@ -33,9 +35,9 @@ TREE = '/usr/include' if sum(1 for _ in pathlib.Path('/usr/include').rglob('*'))
 GOALS = {'seqwrite1m': '>=0.9', 'seqread1m': '>=1', 'randread4k': '>=1', 'randread4k_device': '>=0.65', 'randwrite4k_device': '>=0.8',
          'create': '>=1', 'stat': '>=1', 'unlink': '>=1', 'create8': '>=1.5', 'stat8': '>=1.5', 'unlink8': '>=1.5',
          'copy_tree': '<=1.2', 'remove_tree': '<=1.2'}
-
-GLUSTER_GOALS = {'seqwrite1m': '>=1.5', 'seqread1m': '>=1.5', 'randread4k': '>=3', 'randwrite4k': '>=3', 'create': '>=3', 'stat': '>=3',
-                 'unlink': '>=3'}
+OPTIONS = os.environ.get('OPTIONS', 'rw')
+AIMS = {'unpack': '<=1.5', 'list_cold': '<=2', 'read_tree_cold': '<=2', 'read_tree_again': '<=2', 'read_snapshot_again': '<=1.3',
+        'python_start': '<=1.2', 'sqlite_commits': '<=3'}
 
 
 def fio(c, mnt, name, *args):
@@ -103,10 +105,6 @@ def measure(c, mnt, uncached, local=None):
     return {name: value for part in PARTS if part in parts for name, value in parts[part]().items()}
 
 
-def shared_rates(c: cluster.Cluster, mnt: pathlib.Path) -> dict[str, float]:
-    return {name: rate for name, rate in {**data(c, mnt, mnt, None), **names(c, mnt, [('', 1)])}.items() if name in GLUSTER_GOALS}
-
-
 def preloaded(c, mnt, library):
     c.env.update(LD_PRELOAD=str(library), D_IL_NO_BYPASS='1')
     out = names(c, mnt, [('', 1)])
@@ -144,16 +142,54 @@ def bounds(c: cluster.Cluster, through_fuse: bool) -> dict[str, float]:
         return {**out, **names(c, mnt, [('8', 8)])}
 
 
-with cluster.Cluster(disk='3GiB') as c:
+def ours_round(c: cluster.Cluster, work: file_workloads.Workloads) -> dict[str, float]:
+    def snapshot_of(mnt: pathlib.Path) -> pathlib.Path:
+        c.daos('container', 'create-snap', 'tank', 'home', '--snap', 'tree', check=True)
+        return mnt / '.snapshots/tree'
+
+    def umount(mnt: pathlib.Path) -> None:
+        c.umount(mnt)
+        c.wait_closed('tank', 'home')
+
+    figures = work.run(lambda: c.mount('tank', 'home', '-o', OPTIONS, name='ours', io_uring=URING), umount, snapshot_of)
+    c.daos('container', 'destroy-snap', 'tank', 'home', '--snap', 'tree', check=True)
+    return figures
+
+
+def versus(c: cluster.Cluster, out: str) -> None:
+    """Runs all systems in turn in each round, because the speed of the machine drifts."""
+    work, mnt, local = file_workloads.Workloads(c.dir / 'tree.tar'), c.dir / 'other', c.dir / 'local'
+    mnt.mkdir()
+    local.mkdir()
+    with contextlib.ExitStack() as stack:
+        mounters = {'local': lambda mnt: c.run('mount', '--bind', local, mnt, check=True)} if 'local' in PARTS else {}
+        for name, system in (('gluster', Gluster), ('cephfs', CephFS)):
+            if name in PARTS:
+                print(f'  settings of {name}: {system.SETTINGS}')
+                mounters[name] = stack.enter_context(system(c.dir / name)).mount
+        rounds: dict[str, list[dict[str, float]]] = {name: [] for name in ('ours', *mounters)}
+        for _ in range(ROUNDS):
+            rounds['ours'].append(ours_round(c, work))
+            for name, mount in mounters.items():
+                rounds[name].append(work.run(lambda: (mount(mnt), mnt)[1], lambda mnt: c.run('umount', mnt, check=True)))
+    for name in mounters:
+        for row in rounds['ours'][0]:
+            unit = file_workloads.unit_of(row)
+            goal = AIMS.get(row, '') if name == 'local' else '<=1' if unit == 'ms' else '>=1'
+            theirs = [figures.get(row, figures['read_tree_again']) for figures in rounds[name]]  # only ours has a snapshot
+            record(out, f'{name}.{row}', unit, [figures[row] for figures in rounds['ours']], theirs, goal)
+
+
+with cluster.Cluster(disk='6GiB') as c:
     c.up()
-    c.pool('tank', '2500MB', '--tier-ratio', '30')
+    c.pool('tank', '5GB', '--tier-ratio', '30')
     c.cont()
     src = '/usr/share/doc/libfuse3-dev/examples/passthrough_ll.c'
     flags = c.run('pkg-config', '--cflags', '--libs', 'fuse3', check=True).out.split()
     c.run('gcc', '-O2', '-D_GNU_SOURCE', '-DFUSE_USE_VERSION=34', '-DHAVE_POSIX_FALLOCATE', src, '-o', c.dir / 'passthrough', *flags, check=True)
 
     def ours(n, what=lambda m: measure(c, m, m)):
-        m = c.mount('tank', 'home', '-o', os.environ.get('OPTIONS', 'rw'), name=f'ours{n}', io_uring=URING)
+        m = c.mount('tank', 'home', '-o', OPTIONS, name=f'ours{n}', io_uring=URING)
         out = what(m)
         c.umount(m)
         return out
@@ -162,17 +198,17 @@ with cluster.Cluster(disk='3GiB') as c:
         with passed_through(c, c.dir / 'back') as (m, uncached):
             return measure(c, m, uncached, c.dir / 'back')
 
-    compare(sys.argv[1], 'dfuse', lambda name: 'ms' if name.endswith('_tree') else file_unit(name), ours, reference, GOALS)
+    if {'local', 'gluster', 'cephfs'} & set(PARTS):
+        if not os.access('/proc/sys/vm/drop_caches', os.W_OK):
+            sys.exit('bench_dfuse.py: comparing file systems needs root; PARTS=data,names,tree runs without')
+        versus(c, sys.argv[1])
+    if {'data', 'names', 'tree'} & set(PARTS):
+        compare(sys.argv[1], 'dfuse', lambda name: 'ms' if name.endswith('_tree') else file_unit(name), ours, reference, GOALS)
     if 'bound' in PARTS:
         (c.dir / 'memory').mkdir()
         c.run('mount', '-t', 'tmpfs', 'memory', c.dir / 'memory', check=True)
         compare(sys.argv[1], 'bound', file_unit, lambda n: bounds(c, True), lambda n: bounds(c, False))
         c.run('umount', c.dir / 'memory', check=True)
-    if 'gluster' in PARTS and os.access(cluster.URING_SWITCH, os.W_OK):  # root, not only in a namespace
-        print(f'  settings of GlusterFS: {Gluster.SETTINGS}')
-        with Gluster(c.dir / 'gluster') as gluster:
-            compare(sys.argv[1], 'gluster', file_unit, lambda n: ours(n, lambda m: shared_rates(c, m)),
-                    lambda n: shared_rates(c, gluster.mnt), GLUSTER_GOALS)
     if 'pil4dfs' in PARTS:
         m, library = c.mount(io_uring=URING), cluster.build.resolve() / 'src/intercept/libpil4dfs.so'
         compare(sys.argv[1], 'pil4dfs', lambda name: 'us' if name == 'start' else '1/s', lambda n: preloaded(c, m, library),

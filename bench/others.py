@@ -68,10 +68,10 @@ class Redis(Programs):
 
 
 class Ceph(Programs):
-    """A monitor, a manager, and two storage daemons with BlueStore; a pool with two copies."""
+    """A monitor, a manager, and storage daemons with BlueStore; a pool with a copy on each of them."""
     SETTINGS = 'two OSDs with BlueStore on files, size 2, min_size 2, 32 placement groups, no authentication, no compression'
 
-    def __init__(self, folder: pathlib.Path, disk_bytes: int = 4 << 30) -> None:
+    def __init__(self, folder: pathlib.Path, disk_bytes: int = 4 << 30, osd_nr: int = 2) -> None:
         super().__init__(folder)
         self.conf = folder / 'ceph.conf'
         self.conf.write_text(f'''[global]
@@ -88,8 +88,9 @@ mon_data = {folder}/mon
 mgr_data = {folder}/mgr
 osd_data = {folder}/osd$id
 osd_crush_chooseleaf_type = 0
-osd_pool_default_size = 2
-osd_pool_default_min_size = 2
+mds_data = {folder}/mds
+osd_pool_default_size = {osd_nr}
+osd_pool_default_min_size = {osd_nr}
 osd_objectstore = bluestore
 bluestore_block_size = {disk_bytes}
 mon_allow_pool_size_one = true
@@ -101,15 +102,25 @@ mon_allow_pool_size_one = true
         self.start('ceph-mon', '-c', self.conf, '-f', '-i', 'a')
         (folder / 'mgr').mkdir()
         self.start('ceph-mgr', '-c', self.conf, '-f', '-i', 'x')
-        for i in range(2):
-            (folder / f'osd{i}').mkdir()
-            name = str(uuid.uuid4())
-            number = self.ceph('osd', 'new', name).strip()
-            self.run('ceph-osd', '-c', self.conf, '-i', number, '--mkfs', '--osd-uuid', name)
-            self.start('ceph-osd', '-c', self.conf, '-f', '-i', number)
-        wait_until('both OSDs are up', lambda: json.loads(self.ceph('osd', 'stat', '-f', 'json'))['num_up_osds'] == 2, 60)
+        for i in range(osd_nr):
+            self.osd_add(i)
         self.ceph('osd', 'pool', 'create', 'bench', '32', '32')
         wait_until('placement groups are active', self.is_clean, 120)
+
+    def osd_add(self, number: int) -> None:
+        """Debian's storage daemon crashes at some starts, so it is started again until it is up."""
+        (self.folder / f'osd{number}').mkdir()
+        name = str(uuid.uuid4())
+        self.ceph('osd', 'new', name)
+        self.run('ceph-osd', '-c', self.conf, '-i', number, '--mkfs', '--osd-uuid', name)
+        self.start('ceph-osd', '-c', self.conf, '-f', '-i', number)
+
+        def is_up() -> bool:
+            if self.processes[-1].poll() is not None:
+                self.start('ceph-osd', '-c', self.conf, '-f', '-i', number)
+            return bool(json.loads(self.ceph('osd', 'stat', '-f', 'json'))['num_up_osds'] > number)
+
+        wait_until('the OSD is up', is_up, 120)
 
     def ceph(self, *args: str) -> str:
         return self.run('ceph', '-c', self.conf, '--connect-timeout', '60', *args)
@@ -124,15 +135,30 @@ mon_allow_pool_size_one = true
         return float(next(line for line in out.splitlines() if line.startswith('Average IOPS')).split(':')[1])
 
 
+class CephFS(Ceph):
+    """A file system with one metadata server, and one copy of everything."""
+    SETTINGS = 'one OSD with BlueStore on a file, size 1, one MDS, no authentication, ceph-fuse'
+
+    def __init__(self, folder: pathlib.Path) -> None:
+        super().__init__(folder, disk_bytes=12 << 30, osd_nr=1)
+        (folder / 'mds').mkdir()
+        self.ceph('osd', 'pool', 'create', 'metadata', '8')
+        self.ceph('fs', 'new', 'files', 'metadata', 'bench')
+        self.start('ceph-mds', '-c', self.conf, '-f', '-i', 'a')
+        wait_until('the MDS is active', lambda: 'up:active' in self.ceph('mds', 'stat'), 120)
+
+    def mount(self, mnt: pathlib.Path) -> None:
+        """The daemon would keep a pipe open, so it gets none."""
+        subprocess.run(['ceph-fuse', '-c', self.conf, mnt], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=True, timeout=300)
+
+
 class Gluster(Programs):
-    """A volume of one brick, mounted on `mnt`."""
+    """A volume of one brick."""
     SETTINGS = 'one brick, the defaults of `gluster volume create`, its FUSE client'
     ADDRESS = '192.0.2.1'  # it refuses bricks on 127.0.0.1
 
     def __init__(self, folder: pathlib.Path) -> None:
         super().__init__(folder)
-        self.mnt = folder / 'mnt'
-        self.mnt.mkdir()
         self.run('ip', 'address', 'add', f'{self.ADDRESS}/32', 'dev', 'lo')
         for place in ('/var/lib/glusterd', '/var/log/glusterfs', '/run'):  # hides those of a Gluster that runs on this machine
             self.run('mount', '--mkdir', '-t', 'tmpfs', 'gluster', place)
@@ -140,10 +166,12 @@ class Gluster(Programs):
         wait_until('glusterd answers', lambda: subprocess.run(['gluster', 'volume', 'list'], capture_output=True).returncode == 0, 60)
         self.volume('create', f'{self.ADDRESS}:{folder}/brick', 'force')
         self.volume('start')
-        self.run('glusterfs', f'--volfile-server={self.ADDRESS}', '--volfile-id=bench', self.mnt)
+
+    def mount(self, mnt: pathlib.Path) -> None:
+        self.run('glusterfs', f'--volfile-server={self.ADDRESS}', '--volfile-id=bench', mnt)
+        wait_until('it is mounted', mnt.is_mount, 60)
 
     def __exit__(self, *args: object) -> None:
-        self.run('umount', self.mnt)
         self.volume('stop')
         super().__exit__(*args)
 

@@ -4,6 +4,6 @@
 import json, sys
 
 rows = [json.loads(line) for line in open(sys.argv[1])]
-print(f'\n{"name":26} {"ours":>12} {"reference":>12} unit      {"ratio":>6}  goal')
+print(f'\n{"name":28} {"ours":>12} {"reference":>12} unit      {"ratio":>6}  goal')
 for r in rows:
-    print(f'{r["name"]:26} {r["ours"]:12.1f} {r["reference"]:12.1f} {r["unit"]:9} {r["ratio"]:6.2f}  {r["goal"] or "-"}')
+    print(f'{r["name"]:28} {r["ours"]:12.1f} {r["reference"]:12.1f} {r["unit"]:9} {r["ratio"]:6.2f}  {r["goal"] or "-"}')

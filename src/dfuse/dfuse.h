@@ -492,8 +492,11 @@ void dfuse_pages_looked_up(struct dfuse *d, pid_t pid, const char *name, const s
  * @param may_wait  for a moment, so that who asked gets them at once
  */
 MAY_YIELD void dfuse_pages_look(struct dfuse *d, struct dfuse_inode *inode, bool may_wait);
-/** With read leases, in place of dfuse_pages_look(). It waits, because the kernel does not ask again once it has an answer. */
-MAY_YIELD void dfuse_pages_sync(struct dfuse *d, struct dfuse_inode *inode);
+/**
+ * With read leases, in place of dfuse_pages_look(). It waits, because the kernel does not ask again once it has an answer.
+ * Returns true if the pages were outdated. The size that dfuse knows may then have changed.
+ */
+MAY_YIELD bool dfuse_pages_sync(struct dfuse *d, struct dfuse_inode *inode);
 /** False if the file is open here, and the kernel may have outdated pages of it. An open checks the pages of other files. */
 MAY_YIELD bool dfuse_pages_are_current(struct dfuse_inode *inode);
 /** @bytes were written past the kernel's pages, at @at where the kernel asked for @asked. */

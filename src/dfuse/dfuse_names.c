@@ -163,9 +163,9 @@ dfuse_op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	rc = fi == NULL ? 0 : dfuse_writeback_error(dfuse_of(req), inode, fi->fh);
 	if (rc == 0)
 		rc = dfuse_stale_stat(dfuse_of(req), inode, fi != NULL, &st);
-	if (rc == 0 && has_read_leases(inode))
-		dfuse_pages_sync(dfuse_of(req), inode);
-	else if (rc == 0)
+	if (rc == 0 && has_read_leases(inode) && dfuse_pages_sync(dfuse_of(req), inode))
+		rc = dfuse_stale_stat(dfuse_of(req), inode, fi != NULL, &st);
+	else if (rc == 0 && !has_read_leases(inode))
 		dfuse_pages_look(dfuse_of(req), inode, fi == NULL); /* with an open file it asks within calls that lock it */
 	if (rc != 0)
 		dfuse_reply_err(req, rc);

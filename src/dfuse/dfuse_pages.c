@@ -443,18 +443,23 @@ pages_renew(struct dfuse *d, struct dfuse_inode *inode)
 		dfuse_pages_longer(d, inode, size);
 }
 
-MAY_YIELD void
+MAY_YIELD bool
 dfuse_pages_sync(struct dfuse *d, struct dfuse_inode *inode)
 {
+	bool was_outdated;
+
 	if (!S_ISREG(inode->st.st_mode) || __atomic_load_n(&inode->open_nr, __ATOMIC_RELAXED) == 0)
-		return;
+		return false;
 	dfuse_request_waits(true); /* the dirty pages of a mapping need room among the requests */
-	while (__atomic_exchange_n(&inode->looking, true, __ATOMIC_ACQUIRE))
+	for (was_outdated = false; __atomic_exchange_n(&inode->looking, true, __ATOMIC_ACQUIRE); was_outdated = true)
 		ult_sleep_ns(SYNC_POLL_NS);
-	if (!dfuse_pages_are_current(inode))
+	if (!dfuse_pages_are_current(inode)) {
 		pages_renew(d, inode);
+		was_outdated = true;
+	}
 	__atomic_store_n(&inode->looking, false, __ATOMIC_RELEASE);
 	dfuse_request_waits(false);
+	return was_outdated;
 }
 
 /* ---- writing past the pages ---- */

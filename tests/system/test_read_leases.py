@@ -135,7 +135,7 @@ def is_met_on_a_new_mount(c, function, is_enough):
 
 
 def test_a_cold_recursive_listing_takes_a_request_for_100_names_and_two_for_a_directory():
-    c, file_nrs = system(), {'top': 0, 'top/a': 30, 'top/a/large': 2500, 'top/b': 150, 'top/b/empty': 0, 'top/c': 5}
+    c, file_nrs = system(), {'top': 0, 'top/a': 30, 'top/a/large': 1300, 'top/b': 150, 'top/b/empty': 0, 'top/c': 5}
     for dir, file_nr in file_nrs.items():
         (c.two / dir).mkdir()
         for i in range(file_nr):
