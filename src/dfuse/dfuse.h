@@ -305,6 +305,8 @@ MAY_YIELD int dfuse_cont_get(struct dfuse *d, struct dfuse_pool *pool, const cha
 /** Before any other: a container that is open already. Its handles are closed at the end, unless this fails first. */
 MAY_YIELD int dfuse_conts_add(struct dfuse *d, daos_handle_t poh, daos_handle_t coh, struct dfuse_pool **ret_pool,
 			      struct dfuse_cont **ret_cont) MUST_CHECK;
+/** Asks whether a container that the mount has open still exists. */
+MAY_YIELD bool dfuse_cont_is_destroyed(const struct dfuse_cont *cont);
 /** Close all. */
 void dfuse_conts_close(struct dfuse *d);
 
@@ -322,6 +324,8 @@ void dfuse_quota_refused_pages(struct dfuse_inode *inode);
 
 /** Pages up to @end could not be stored: a later write(2) is to fail with @error. */
 MAY_YIELD void dfuse_writeback_failed(struct dfuse *d, struct dfuse_inode *inode, off_t end, int error);
+/** Would another cached write fail with @error for the same reason? */
+bool dfuse_write_error_persists(struct dfuse_inode *inode, int error);
 /** The error for a GETATTR that names open file @fh, or 0. */
 MAY_YIELD int dfuse_writeback_error(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh) MUST_CHECK;
 /** In phase DFUSE_STOPPING: returns when the dirty pages of all open files are stored, or sets d->lost_pages. */

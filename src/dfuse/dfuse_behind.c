@@ -12,7 +12,8 @@
  *   2. An extent lies within one aligned window of DFUSE_IO_BYTES, and does not change while it is in flight.
  *   3. A timer task runs for as long as the file has extents. It keeps the inode and the worker alive.
  *   4. A request that depends on the stored data first flushes the file. No reply reads from the buffer.
- *   5. After a failed extent, the next write fails. So does the next fsync or close of each file that was open at the time.
+ *   5. After a failed extent, the next write fails. So does the next fsync of each file that was open at the time, and each close
+ *      of such a file until then. A close does not use the error up, because a forked child closes the file too.
  *
  * tests/system/test_write_behind.py covers items 4 and 5.
  */
@@ -54,8 +55,8 @@ enum behind_state {
 /** The last failure of an extent. */
 struct behind_failure {
 	int       error; /* 0: none */
-	uint64_t  fh_nr; /* files that were opened after this one get the error only if nobody else has got it */
-	uint64_t *told;  /* the handles that have got it */
+	uint64_t  fh_nr; /* the last file that was opened before; later ones get the error only if no fsync has got it */
+	uint64_t *told;  /* the handles whose fsync has got it */
 	size_t    told_nr;
 };
 
@@ -458,6 +459,12 @@ range_buffer(struct dfuse_behind *file, const char *buf, size_t bytes, off_t fro
 
 /* ---- writes and their errors ---- */
 
+static bool
+was_open_at(const struct behind_failure *failure, uint64_t fh)
+{
+	return fh / DFUSE_FH_SERIAL <= failure->fh_nr;
+}
+
 /** A new file that is in the write-back cache of libdfs needs no second buffer. */
 static MAY_YIELD bool
 wants_buffer(struct dfuse_inode *inode, const struct fuse_file_info *fi)
@@ -474,21 +481,27 @@ wants_buffer(struct dfuse_inode *inode, const struct fuse_file_info *fi)
 	return !is_cached;
 }
 
-/** The caller holds the lock, which this releases for the write. */
+/**
+ * The caller holds the lock, which this releases for the write. After a failure, a program that only writes gets the error for as long
+ * as its cause lasts. A short write could otherwise still find room, behind a gap in the file.
+ */
 static MAY_YIELD int
-write_through(struct dfuse_behind *file, const void *buf, size_t bytes, off_t off)
+write_through(struct dfuse_behind *file, uint64_t fh, const void *buf, size_t bytes, off_t off)
 {
-	int rc;
+	int rc = 0;
 
 	extents_flush(file);
-	if (file->state == BEHIND_FAILS) {
+	if (file->state == BEHIND_FAILS && was_open_at(&file->failure, fh)) {
 		file->state = BEHIND_PROBES;
 		return file->failure.error;
 	}
+	if (file->state == BEHIND_PROBES && !(fh & DFUSE_FH_READS) && was_open_at(&file->failure, fh))
+		rc = file->failure.error;
 	ult_mutex_unlock(&file->lock);
-	rc = write_at(file->inode, buf, bytes, off);
+	if (rc == 0 || !dfuse_write_error_persists(file->inode, rc))
+		rc = write_at(file->inode, buf, bytes, off);
 	ult_mutex_lock(&file->lock);
-	if (rc == 0 && file->state == BEHIND_PROBES)
+	if (rc == 0 && (file->state == BEHIND_PROBES || !was_open_at(&file->failure, fh)))
 		file->state = BEHIND_BUFFERS;
 	return rc;
 }
@@ -506,7 +519,30 @@ dfuse_behind_write(struct dfuse *d, struct dfuse_inode *inode, const struct fuse
 	}
 	ult_mutex_lock(&file->lock);
 	if (!range_buffer(file, buf, bytes, off))
-		rc = write_through(file, buf, bytes, off);
+		rc = write_through(file, fi->fh, buf, bytes, off);
+	ult_mutex_unlock(&file->lock);
+	return rc;
+}
+
+static bool
+failure_is_news(const struct behind_failure *failure, uint64_t fh)
+{
+	for (size_t i = 0; i < failure->told_nr; i++)
+		if (failure->told[i] == fh)
+			return false;
+	return failure->error != 0;
+}
+
+MAY_YIELD int
+dfuse_behind_close_error(struct dfuse_inode *inode, uint64_t fh)
+{
+	struct dfuse_behind *file = inode->behind;
+	int                  rc;
+
+	if (file == NULL)
+		return 0;
+	ult_mutex_lock(&file->lock);
+	rc = was_open_at(&file->failure, fh) && failure_is_news(&file->failure, fh) ? file->failure.error : 0;
 	ult_mutex_unlock(&file->lock);
 	return rc;
 }
@@ -517,11 +553,8 @@ failure_tell(struct behind_failure *failure, uint64_t fh)
 {
 	uint64_t *told;
 
-	if (failure->error == 0 || (fh / DFUSE_FH_SERIAL > failure->fh_nr && failure->told_nr > 0))
+	if (!failure_is_news(failure, fh) || (!was_open_at(failure, fh) && failure->told_nr > 0))
 		return 0;
-	for (size_t i = 0; i < failure->told_nr; i++)
-		if (failure->told[i] == fh)
-			return 0;
 	told = realloc(failure->told, (failure->told_nr + 1) * sizeof(*told));
 	if (told != NULL) {
 		failure->told = told;
@@ -531,7 +564,7 @@ failure_tell(struct behind_failure *failure, uint64_t fh)
 }
 
 MAY_YIELD int
-dfuse_behind_error(struct dfuse_inode *inode, uint64_t fh)
+dfuse_behind_sync_error(struct dfuse_inode *inode, uint64_t fh)
 {
 	struct dfuse_behind *file = inode->behind;
 	int                  rc;

@@ -18,8 +18,10 @@ MAY_YIELD int dfuse_behind_write(struct dfuse *d, struct dfuse_inode *inode, con
 				 size_t bytes, off_t off) MUST_CHECK;
 /** Returns when each write that was buffered before the call has been stored or has failed. */
 MAY_YIELD void dfuse_behind_flush(struct dfuse_inode *inode);
-/** For fsync and close of open file @fh: the error of a buffered write that this open file has not got yet, or 0. */
-MAY_YIELD int dfuse_behind_error(struct dfuse_inode *inode, uint64_t fh) MUST_CHECK;
+/** For fsync of open file @fh: the error of a buffered write that no fsync of it has got yet, or 0. */
+MAY_YIELD int dfuse_behind_sync_error(struct dfuse_inode *inode, uint64_t fh) MUST_CHECK;
+/** The same for close. */
+MAY_YIELD int dfuse_behind_close_error(struct dfuse_inode *inode, uint64_t fh) MUST_CHECK;
 /** A program is going to read the file without the mount, so its writes are not buffered any more. ENOMEM */
 MAY_YIELD int dfuse_behind_bypass(struct dfuse *d, struct dfuse_inode *inode) MUST_CHECK;
 

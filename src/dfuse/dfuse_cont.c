@@ -178,6 +178,20 @@ dfuse_cont_get(struct dfuse *d, struct dfuse_pool *pool, const char *name,
 	return rc;
 }
 
+MAY_YIELD bool
+dfuse_cont_is_destroyed(const struct dfuse_cont *cont)
+{
+	char          name[DAOS_UUID_STR_SIZE];
+	daos_handle_t coh;
+	int           rc;
+
+	uuid_unparse_lower(cont->uuid, name);
+	rc = daos_cont_open(cont->pool->poh, name, DAOS_COO_RO, &coh, NULL, NULL);
+	if (rc == 0)
+		(void)daos_cont_close(coh, NULL);
+	return rc == -DER_NONEXIST;
+}
+
 /* ---- handles that mounts share ---- */
 
 MAY_YIELD int

@@ -325,14 +325,15 @@ dfuse_inode_get_new(struct dfuse *d, struct dfuse_inode *parent, const char *nam
 	return dfuse_inode_get(d, parent, name, obj, st, ticket != 0 && dfs_obj_is_cached(obj) ? ticket : 0, ret_inode);
 }
 
-/** A directory that stands for a container: *ret_inode is replaced by the root of that. */
+/** Finds the root of the container that directory @obj stands for. ENODATA: it stands for none | ENOENT: that is gone */
 static MAY_YIELD int
-follow_link(struct dfuse *d, dfs_obj_t *obj, struct dfuse_inode *parent, struct dfuse_cont **ret_cont)
+follow_link(struct dfuse *d, dfs_obj_t *obj, struct dfuse_inode *parent, struct dfuse_inode **ret_inode)
 {
 	char               value[DUNS_MAX_XATTR_LEN];
 	daos_size_t        bytes = sizeof(value);
 	struct duns_attr_t attr  = {0};
 	struct dfuse_pool *pool;
+	struct dfuse_cont *cont;
 	int                rc;
 
 	rc = dfs_xattr_get(parent->cont->dfs, obj, DUNS_XATTR_NAME, value, &bytes);
@@ -342,7 +343,12 @@ follow_link(struct dfuse *d, dfs_obj_t *obj, struct dfuse_inode *parent, struct 
 	if (rc != 0 || attr.da_type != DAOS_PROP_CO_LAYOUT_POSIX)
 		return ENODATA;
 	rc = dfuse_pool_get(d, attr.da_pool, &pool);
-	return rc == 0 ? dfuse_cont_get(d, pool, attr.da_cont, ret_cont) : rc;
+	if (rc == 0)
+		rc = dfuse_cont_get(d, pool, attr.da_cont, &cont);
+	if (rc != 0)
+		return rc;
+	rc = dfuse_inode_get_cont(d, cont, ret_inode);
+	return rc != 0 && dfuse_cont_is_destroyed(cont) ? ENOENT : rc;
 }
 
 static MAY_YIELD int
@@ -412,10 +418,9 @@ static MAY_YIELD int
 lookup_in_cont(struct dfuse *d, struct dfuse_inode *parent, const char *name, const struct dfs_listed *listed, uint64_t ticket,
 	       struct dfuse_inode **ret_inode, struct stat *ret_st)
 {
-	struct dfuse_cont *cont;
-	struct stat        st;
-	dfs_obj_t         *obj;
-	int                rc = lookup_stored(parent, name, listed, &obj, &st);
+	struct stat st;
+	dfs_obj_t  *obj;
+	int         rc = lookup_stored(parent, name, listed, &obj, &st);
 
 	if (rc == ENOENT && UNLIKELY(dfuse_snap_is_dir(parent, name))) {
 		rc = dfuse_snap_dir(d, parent->cont, ret_inode);
@@ -424,10 +429,9 @@ lookup_in_cont(struct dfuse *d, struct dfuse_inode *parent, const char *name, co
 	if (rc != 0)
 		return rc;
 	if (S_ISDIR(st.st_mode) && (listed == NULL || !listed->is_whole || listed->has_duns)) {
-		rc = follow_link(d, obj, parent, &cont);
+		rc = follow_link(d, obj, parent, ret_inode);
 		if (rc != ENODATA && rc != ENOENT) { /* of a container that is gone the directory is left, to be removed */
 			(void)dfs_release(obj);
-			rc = rc == 0 ? dfuse_inode_get_cont(d, cont, ret_inode) : rc;
 			return rc == 0 ? dfuse_inode_stat(*ret_inode, ret_st) : rc;
 		}
 	}

@@ -151,7 +151,7 @@ dfuse_op_fsync(fuse_req_t req, fuse_ino_t ino, int data_only, struct fuse_file_i
 		fuse_reply_err(req, ENOSYS);
 		return;
 	}
-	write_rc = dfuse_behind_error(inode, fi->fh);
+	write_rc = dfuse_behind_sync_error(inode, fi->fh);
 	rc = dfuse_inode_sync(inode);
 	dfuse_reply_err(req, write_rc != 0 ? write_rc : rc);
 }

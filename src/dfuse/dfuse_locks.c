@@ -495,7 +495,7 @@ dfuse_op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		ult_mutex_unlock(&f->lock);
 	}
 	if (fi->fh & DFUSE_FH_WRITES) { /* the release comes when the program has gone on */
-		int write_rc = dfuse_behind_error(inode, fi->fh);
+		int write_rc = dfuse_behind_close_error(inode, fi->fh);
 
 		dfuse_times_settle(inode);
 		dfs_quota_settle(inode->obj);

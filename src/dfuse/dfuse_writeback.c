@@ -37,9 +37,8 @@ dfuse_writeback_failed(struct dfuse *d, struct dfuse_inode *inode, off_t end, in
 		dfuse_attrs_drop(d, inode);
 }
 
-/** Would another write-back fail for the same reason? */
-static bool
-error_persists(struct dfuse_inode *inode, int error)
+bool
+dfuse_write_error_persists(struct dfuse_inode *inode, int error)
 {
 	uint64_t left;
 
@@ -65,7 +64,7 @@ dfuse_writeback_error(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 		return error;
 	if (fh & DFUSE_FH_READS) /* this may be a read, which has to work on a full pool */
 		inode->wb_error = 0;
-	else if (!error_persists(inode, error))
+	else if (!dfuse_write_error_persists(inode, error))
 		inode->wb_error = 0;
 	return inode->wb_error;
 }

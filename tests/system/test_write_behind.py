@@ -140,6 +140,7 @@ def test_each_descriptor_learns_of_a_lost_write_once():
         assert errno_of(os.pwrite, writer, b'lost', 5 * MIB) == errno.EDQUOT
         os.pwrite(writer, b'S', 0)
         os.pwrite(writer, b'lost', 5 * MIB)
-        assert errno_of(os.close, os.dup(writer)) == errno.EDQUOT
+        assert [errno_of(os.close, os.dup(writer)) for _ in range(2)] == [errno.EDQUOT] * 2  # as a forked child and its parent
+        assert errno_of(os.fsync, writer) == errno.EDQUOT and errno_of(os.close, os.dup(writer)) == 0
     assert (mount / 'file').read_bytes() == b'Stored'
     c.umount(mount)

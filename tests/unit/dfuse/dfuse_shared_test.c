@@ -215,6 +215,8 @@ time_set_during_refresh(void **state)
 	static const char *const texts[] = {"other", "much longer", "cut"};
 
 	(void)state;
+	if (!two.d.wb_cache) /* only the kernel's write-back cache needs such a refresh */
+		skip();
 	succeeds(sem_init(&set_done, 0, 0));
 	for (unsigned i = 0; i < ARRAY_NR(texts); i++) {
 		char        name[16], buf[16];
