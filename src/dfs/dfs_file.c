@@ -150,6 +150,8 @@ write_run(dfs_obj_t *obj, daos_array_iod_t *iod, const daos_range_t *range, daos
 	if (rc != 0)
 		return rc;
 	rc = io_run(obj, iod, range, sgl, true, NULL, ev);
+	if (ev == NULL && rc == ENOSPC)
+		dfs_file_note_no_space(obj);
 	if (ev == NULL) /* else @obj may be gone */
 		dfs_charge_wrote(obj);
 	return rc;
@@ -340,6 +342,8 @@ dfs_append(dfs_t *dfs, dfs_obj_t *obj, const void *buf, size_t bytes, daos_off_t
 	rc = daos_der2errno(client_array_append(obj->oh, buf, bytes, ret_off, ret_bytes));
 	if (rc == 0)
 		dfs_file_note_write(obj, *ret_off, *ret_bytes);
+	else if (rc == ENOSPC)
+		dfs_file_note_no_space(obj);
 	dfs_charge_wrote(obj);
 	return rc;
 }

@@ -26,6 +26,7 @@ struct dfs_filling {
 	uint64_t written_bytes; /**< to heads */
 	uint64_t seed;          /**< selects the target of the first run, unless @stays_by */
 	bool     stays_by;      /**< the first run goes to the directory's own target */
+	bool     has_met_full;  /**< a write has found no space, so each later head takes the next target */
 };
 
 int
@@ -142,24 +143,43 @@ dfs_dir_note_new(dfs_t *dfs, daos_obj_id_t oid)
 	pthread_mutex_unlock(&dfs->lock);
 }
 
+/** Returns the state of the directory of @file, or NULL if this mount has none. The caller holds the mount's lock. */
+static struct dfs_filling *
+filling_of_parent(const dfs_obj_t *file)
+{
+	ino_t               dir = dfs_oid2ino(file->parent_oid);
+	struct dfs_filling *slot = file->dfs->fillings == NULL ? NULL : filling_slot(file->dfs, dir);
+
+	return slot != NULL && slot->dir == dir ? slot : NULL;
+}
+
 void
 dfs_file_note_write(dfs_obj_t *file, daos_off_t off, daos_size_t bytes)
 {
-	dfs_t              *dfs = file->dfs;
-	struct dfs_filling *slot;
-	ino_t               dir;
+	struct dfs_filling *filling;
 
 	if (!client_array_is_head(file->oid) || off >= file->chunk_size || bytes == 0)
 		return;
-	pthread_mutex_lock(&dfs->lock);
-	dir = dfs_oid2ino(file->parent_oid);
-	slot = filling_slot(dfs, dir);
-	if (slot != NULL && slot->dir == dir) {
-		slot->written_bytes += MIN_OF(bytes, file->chunk_size - off);
-		if (off == 0 && slot->unwritten_nr > 0)
-			slot->unwritten_nr--;
+	pthread_mutex_lock(&file->dfs->lock);
+	filling = filling_of_parent(file);
+	if (filling != NULL) {
+		filling->written_bytes += MIN_OF(bytes, file->chunk_size - off);
+		if (off == 0 && filling->unwritten_nr > 0)
+			filling->unwritten_nr--;
 	}
-	pthread_mutex_unlock(&dfs->lock);
+	pthread_mutex_unlock(&file->dfs->lock);
+}
+
+void
+dfs_file_note_no_space(dfs_obj_t *file)
+{
+	struct dfs_filling *filling;
+
+	pthread_mutex_lock(&file->dfs->lock);
+	filling = filling_of_parent(file);
+	if (filling != NULL)
+		filling->has_met_full = true;
+	pthread_mutex_unlock(&file->dfs->lock);
 }
 
 /** Counts new file @number in @dir, and returns the state before it. */
@@ -204,6 +224,8 @@ run_choose(const struct dfs_filling *filling, daos_size_t chunk_bytes, const cha
 	uint64_t first_run = 0, bits = 0;
 	d_iov_t  dkey;
 
+	if (filling->has_met_full)
+		return filling->file_nr;
 	for (uint64_t nr = full_run_nr(filling, chunk_bytes); nr > 0; nr /= 4) {
 		first_run += 1ULL << bits;
 		bits += 2;

@@ -23,5 +23,7 @@ int dfs_file_oid_new(dfs_t *dfs, const dfs_obj_t *dir, const char *name, daos_oc
 void dfs_dir_note_new(dfs_t *dfs, daos_obj_id_t oid);
 /** Notes a write to @file, so that the heads of later files in its directory move on to other targets before one fills up. */
 void dfs_file_note_write(dfs_obj_t *file, daos_off_t off, daos_size_t bytes);
+/** Notes that a write to @file has failed with ENOSPC, so that one full target does not fail all new files of a directory. */
+void dfs_file_note_no_space(dfs_obj_t *file);
 /** Punches the head of a file, and its tail if the file is spread. */
 int dfs_head_destroy(dfs_t *dfs, daos_obj_id_t head) MUST_CHECK;

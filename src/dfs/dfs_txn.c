@@ -256,7 +256,10 @@ entry_prepare(struct dfs_txn *txn, dfs_obj_t *dir, const char *name, const struc
 
 	if (file->staged == NULL) {
 		entry->chunk_size = dir->chunk_size;
-		rc = small_oid_new(txn->dfs, dir, name, file->bytes, &entry->oid);
+		if (file->will_be_large)
+			rc = dfs_oid_new(txn->dfs, dir, S_IFREG, OC_UNKNOWN, &entry->oid);
+		else
+			rc = small_oid_new(txn->dfs, dir, name, file->bytes, &entry->oid);
 		return rc != 0 ? rc : dfs_reserve_new(dir, entry, &follow_up_add(txn, CHARGE_NEW, dir, name, entry)->reservation);
 	}
 	entry->oid = file->staged->oid;

@@ -25,6 +25,7 @@ int dfs_txn_list(struct dfs_txn *txn, dfs_obj_t *dir, int (*fn)(void *arg, const
 struct dfs_txn_file {
 	const void             *data;
 	size_t                  bytes;
+	bool                    will_be_large; /**< it is empty, and gets the plain layout for its later content */
 	dfs_obj_t              *staged;     /**< NULL: the transaction writes @data */
 	dfs_obj_t              *staged_dir; /**< the transaction removes the temporary name from it */
 	struct timespec         mtime;      /**< if the transaction writes @data, stat() shows the time of its commit instead */

@@ -38,17 +38,25 @@ s3_new_open(struct s3_bucket *b, struct s3_new **ret_new)
 
 /* ---- writing ---- */
 
+/**
+ * Content that fills a buffer gets the plain layout, by naming the class that files have anyway. The progressive layout would
+ * cost it more requests, and replicas of its first chunk in place of erasure code.
+ */
 static int
 create_staged_file(struct s3_new *n)
 {
-	uuid_t uuid;
-	int    rc = s3_bucket_hidden(n->b, "new", true, &n->dir);
+	dfs_obj_info_t dir_info = {.doi_file_oclass_id = OC_UNKNOWN};
+	uuid_t         uuid;
+	int            rc = s3_bucket_hidden(n->b, "new", true, &n->dir);
 
 	uuid_generate(uuid);
 	memcpy(n->name, S3_NEW_PREFIX, sizeof(S3_NEW_PREFIX));
 	uuid_unparse_lower(uuid, n->name + strlen(S3_NEW_PREFIX));
+	if (rc == 0 && n->filled == S3_BUF_BYTES)
+		rc = dfs_obj_get_info(n->b->dfs, n->dir, &dir_info);
 	if (rc == 0)
-		rc = dfs_open(n->b->dfs, n->dir, n->name, S_IFREG | 0644, O_RDWR | O_CREAT | O_EXCL, 0, 0, NULL, &n->file);
+		rc = dfs_open(n->b->dfs, n->dir, n->name, S_IFREG | 0644, O_RDWR | O_CREAT | O_EXCL, dir_info.doi_file_oclass_id, 0,
+			      NULL, &n->file);
 	if (rc == 0)
 		n->state = S3_NEW_STAGED;
 	return rc;
@@ -225,6 +233,12 @@ int
 s3_empty_file_create(struct dfs_txn *txn, dfs_obj_t *dir, const char *name, const json_t *meta, struct timespec mtime)
 {
 	return create_with_meta(txn, dir, name, meta, &(struct dfs_txn_file){.mtime = mtime});
+}
+
+int
+s3_data_file_create(struct dfs_txn *txn, dfs_obj_t *dir, const char *name, const json_t *meta, struct timespec mtime)
+{
+	return create_with_meta(txn, dir, name, meta, &(struct dfs_txn_file){.mtime = mtime, .will_be_large = true});
 }
 
 int

@@ -79,3 +79,9 @@ void s3_new_close(struct s3_new *n);
 /** Makes @txn create an empty file that has @meta. */
 int s3_empty_file_create(struct dfs_txn *txn, dfs_obj_t *dir, const char *name, const json_t *meta,
 			 struct timespec mtime) MUST_CHECK;
+/**
+ * The same for the data file of an upload, which gets the plain layout. A part can still arrive after an abort has removed that
+ * file, and the gateway must then free these bytes. In the tail of a progressive file, no spread mark would lead to them.
+ */
+int s3_data_file_create(struct dfs_txn *txn, dfs_obj_t *dir, const char *name, const json_t *meta,
+			struct timespec mtime) MUST_CHECK;

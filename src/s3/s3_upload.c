@@ -226,10 +226,20 @@ sets_stride(const struct reservation *r)
 }
 
 static int
-create_with_number(struct dfs_txn *txn, dfs_obj_t *dir, const char *name, const char *member, uint64_t number)
+create_data_file(struct dfs_txn *txn, dfs_obj_t *dir, uint64_t stride)
 {
-	json_t *meta = json_pack("{s:I}", member, (json_int_t)number);
-	int     rc = meta == NULL ? ENOMEM : s3_empty_file_create(txn, dir, name, meta, dfs_now());
+	json_t *meta = json_pack("{s:I}", "stride", (json_int_t)stride);
+	int     rc = meta == NULL ? ENOMEM : s3_data_file_create(txn, dir, DATA_NAME, meta, dfs_now());
+
+	json_decref(meta);
+	return rc;
+}
+
+static int
+create_reservation(struct dfs_txn *txn, dfs_obj_t *dir, const struct reservation *r)
+{
+	json_t *meta = json_pack("{s:I}", "part", (json_int_t)r->nr);
+	int     rc = meta == NULL ? ENOMEM : s3_empty_file_create(txn, dir, r->name, meta, dfs_now());
 
 	json_decref(meta);
 	return rc;
@@ -250,14 +260,14 @@ reserve_txn(struct dfs_txn *txn, void *arg)
 	s3_object_close(&r->data);
 	rc = s3_object_load(r->u->b, txn, dir, DATA_NAME, &r->data);
 	if (rc == ENOENT)
-		return sets_stride(r) ? create_with_number(txn, dir, DATA_NAME, "stride", r->bytes) : EXDEV;
+		return sets_stride(r) ? create_data_file(txn, dir, r->bytes) : EXDEV;
 	r->stride = (uint64_t)json_integer_value(json_object_get(r->data.meta, "stride"));
 	if (rc != 0 || r->bytes > r->stride || r->stride > STRIDE_MAX || !S_ISREG(r->data.st.st_mode))
 		return rc != 0 ? rc : EXDEV;
 	rc = dfs_item_open(r->u->b->dfs, txn, dir, r->name, &s3_item_attrs, &taken);
 	dfs_item_close(&taken);
 	if (rc == ENOENT)
-		return create_with_number(txn, dir, r->name, "part", r->nr);
+		return create_reservation(txn, dir, r);
 	return rc != 0 ? rc : EXDEV;
 }
 

@@ -88,6 +88,18 @@ def test_a_small_put_is_one_change_and_a_get_two_requests(s3, b, counted, folder
     assert 0 <= extra_nr <= (seconds // 0.75 + seconds // 5 * depth if folder else 0)
 
 
+def test_large_objects_have_the_plain_layout(service, s3, b):
+    """It takes the least requests and space for them. An object of less than a chunk has one group."""
+    s3.must('PUT', f'/{b}/medium', noise(MIB - 1))
+    s3.must('PUT', f'/{b}/large', noise(MIB))
+    upload = re.findall('<UploadId>(.*?)<', s3.must('POST', f'/{b}/parts', uploads='').body.decode())[0]
+    etag = s3.must('PUT', f'/{b}/parts', noise(PART), partNumber='1', uploadId=upload).headers['ETag']
+    s3.must('POST', f'/{b}/parts', part_list({1: etag}), uploadId=upload)
+    shown = [service.c.daos('-j', 'fs', 'get-attr', 'tank', b, '--dfs-path', f'/{key}', check=True).json['response']
+             for key in ('medium', 'large', 'parts')]
+    assert [(one['oclass'], one.get('first_chunk_oclass')) for one in shown] == [('S2', 'S1'), ('S2', None), ('S2', None)], shown
+
+
 def is_stopped(process):
     return ') T ' in pathlib.Path(f'/proc/{process.pid}/stat').read_text()
 

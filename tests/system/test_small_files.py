@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The progressive layout: the upgrade to it, the balance of targets, what a listing costs on a mount, and the tools that copy files."""
-import ctypes, os, pathlib, random, struct, sys
+import ctypes, errno, os, pathlib, random, struct, sys
 import pytest
 import cluster
 from cluster import Cluster
@@ -81,6 +81,31 @@ def test_the_files_of_one_directory_fill_all_targets(c, file_bytes):
     filled = space()
     assert filled['free'] < 140e6 and filled['max'] - filled['min'] < 64 * CHUNK, filled
     c.daos('cont', 'destroy', 'tank', label, check=True)
+
+
+def test_one_full_target_does_not_fail_all_files_of_a_directory():
+    """The first files of a directory are on its own target. Of 16 directories, some are on the full one."""
+    def is_stored(path):
+        try:
+            with open(path, 'ab', buffering=0) as f:
+                return f.write(bytes(CHUNK // 2)) == CHUNK // 2
+        except OSError as e:
+            assert e.errno == errno.ENOSPC
+            return False
+
+    with Cluster() as c:
+        c.up()
+        c.pool('tank', '200MB', '--tier-ratio', '30')
+        c.cont()
+        m = c.mount()
+        c.daos('fs', 'set-attr', '--path', m / 'filler', '--oclass', 'S1', check=True)
+        while is_stored(m / 'filler'):
+            pass
+        stored_nrs = set()
+        for folder in (m / f'dir{i}' for i in range(16)):
+            folder.mkdir()
+            stored_nrs.add(sum(is_stored(folder / str(i)) for i in range(4)))
+        assert stored_nrs == {2, 4}
 
 
 @pytest.mark.skipif(cluster.kernel_version() < (6, 16), reason='older kernels ask for one page of names at a time')
