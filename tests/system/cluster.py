@@ -343,6 +343,14 @@ engines:
                     os.getxattr(mnt, 'security.none')
         return mnt
 
+    @contextlib.contextmanager
+    def mounted(self, **options):
+        """Mounts the container "home" once for each name, with the options that the name has. Yields the mount points by name."""
+        mounts = {name: self.mount('tank', 'home', *more, name=name) for name, more in options.items()}
+        yield mounts
+        for mnt in mounts.values():
+            self.umount(mnt)
+
     def umount(self, mnt):
         """The mount is busy for a moment while dfuse has one of its files open, to tell the kernel a size."""
         def is_not_busy():

@@ -6,7 +6,7 @@ import cluster
 
 MIB = 1 << 20
 LIBRARY = cluster.build.resolve() / 'src/intercept/libioil.so'
-MOUNTS = {'cached': [], 'write-through': ['--disable-wb-cache'], 'uncached': ['--disable-caching']}
+MOUNTS = {'cached': [], 'timed': ['-o', 'no_read_leases'], 'write-through': ['--disable-wb-cache'], 'uncached': ['--disable-caching']}
 
 
 @cluster.shared

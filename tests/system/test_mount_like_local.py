@@ -19,9 +19,9 @@ def c():
 
 
 @pytest.fixture(scope='module')
-def mounts(c):
-    return {'default': c.mount(name='default'), 'no_leases': c.mount('tank', 'home', '-o', 'dirsync', name='no_leases'),
-            'uncached': c.mount('tank', 'home', '--disable-caching', name='uncached')}
+def mounts(c, caching):
+    with c.mounted(default=caching, no_leases=[*caching, '-o', 'dirsync'], uncached=['--disable-caching']) as mounts:
+        yield mounts
 
 
 @pytest.fixture
@@ -132,9 +132,9 @@ def test_learning_of_a_shorter_file_loses_no_cached_write(top):
             assert there.read_bytes()[10000:10004] == b'kept', round
 
 
-def test_a_mount_that_left_its_first_path_shows_new_sizes(c, top):
-    first, bound = c.mount(name='first'), c.dir / 'with space'
-    bound.mkdir()
+def test_a_mount_that_left_its_first_path_shows_new_sizes(c, top, caching):
+    first, bound = c.mount('tank', 'home', *caching, name='first'), c.dir / 'with space'
+    bound.mkdir(exist_ok=True)
     c.run('mount', '--bind', first / top('uncached').name, bound, check=True)
     c.umount(first)
     try:
@@ -253,7 +253,7 @@ def test_mounting_a_named_line_of_fstab_again_changes_nothing(c):
 
 def test_the_mount_point_can_be_a_mounted_descriptor(c, top):
     point = c.dir / 'descriptor'
-    point.mkdir()
+    point.mkdir(exist_ok=True)
     assert 'not an open /dev/fuse' in c.run('dfuse', '/dev/fd/0', 'tank', 'home').err
     device = os.open('/dev/fuse', os.O_RDWR)
     assert libc.mount(b'dfuse', bytes(point), b'fuse', 0, b'fd=%d,rootmode=40000,user_id=0,group_id=0' % device) == 0

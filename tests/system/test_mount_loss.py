@@ -24,12 +24,15 @@ def c():
 
 
 @pytest.fixture(scope='module')
-def mounts(c):
-    return {'one': c.mount(name='one'), 'two': c.mount(name='two'),
-            'uncached': c.mount('tank', 'home', '--disable-caching', name='uncached'),
-            'no_leases': c.mount('tank', 'home', '-o', 'dirsync', name='no_leases'),
-            'write_through': c.mount('tank', 'home', '--disable-wb-cache', name='write_through'),
-            'observer': c.mount('tank', 'cached', '--disable-caching', name='observer')}
+def mounts(c, caching):
+    with c.mounted(one=caching, two=caching, uncached=['--disable-caching'], no_leases=[*caching, '-o', 'dirsync'],
+                   write_through=[*caching, '--disable-wb-cache']) as mounts:
+        yield mounts
+
+
+@pytest.fixture(scope='module')
+def observer(c):
+    return c.mount('tank', 'cached', '--disable-caching', name='observer')
 
 
 @pytest.fixture
@@ -40,7 +43,7 @@ def top(request, mounts):
 
 
 @pytest.fixture
-def holder(c, request, mounts):
+def holder(c, request, observer):
     """A dfuse in the foreground, a new directory that it has leased, and that directory as another mount shows it."""
     mnt = c.dir / 'holder'
     mnt.mkdir(exist_ok=True)
@@ -50,7 +53,7 @@ def holder(c, request, mounts):
         (mnt / request.node.name).mkdir()
     sync(mnt)
     os.stat(mnt / request.node.name)
-    yield process, mnt / request.node.name, mounts['observer'] / request.node.name
+    yield process, mnt / request.node.name, observer / request.node.name
     c.stop('holder', signal.SIGKILL)
     c.run('umount', '-l', mnt)
 
@@ -348,10 +351,10 @@ def test_directories_cannot_be_moved_into_each_other(top, mount):
 
 # ---- a full pool ----
 
-def test_writes_fail_while_the_pool_is_full_and_the_status_says_so(c):
+def test_writes_fail_while_the_pool_is_full_and_the_status_says_so(c, caching):
     c.pool('small', '160MB', '--tier-ratio', '30')
     c.cont('small')
-    mnt = c.mount('small', name='small')
+    mnt = c.mount('small', 'home', *caching, name='small')
     (mnt / 'ballast').write_bytes(OLD * 4)
     fd = os.open(mnt / 'f', os.O_CREAT | os.O_WRONLY)
     assert next(filter(None, (errno_of(os.write, fd, OLD[:MIB]) for _ in range(2000))), 0) == errno.ENOSPC
@@ -363,3 +366,4 @@ def test_writes_fail_while_the_pool_is_full_and_the_status_says_so(c):
     wait_until('the same descriptor works again', lambda: errno_of(os.pwrite, fd, b'line', 0) == 0 and errno_of(os.fsync, fd) == 0)
     os.close(fd)
     c.umount(mnt)
+    c.dmg('pool', 'destroy', 'small', '--recursive', '--force', check=True)

@@ -141,7 +141,7 @@ def stops_in_its_mount(pid):
 
 
 def test_a_mount_that_is_killed_while_it_tells_the_kernel_ends():
-    """Each lock is granted after the kernel has got the file's new size, through the mount itself."""
+    """With timed caching, each lock is granted after the kernel has got the file's new size, through the mount itself."""
     grow = 'import sys\nf = open(sys.argv[1], "ab", 0)\nwhile f.write(b"x"): pass'
     lock = 'import fcntl, sys\nf = open(sys.argv[1], "rb")\nwhile 1: fcntl.flock(f, fcntl.LOCK_EX); fcntl.flock(f, fcntl.LOCK_UN)'
     with Cluster() as c:
@@ -152,7 +152,7 @@ def test_a_mount_that_is_killed_while_it_tells_the_kernel_ends():
             mnt, file = c.dir / f'killed{n}', other / str(n)
             mnt.mkdir()
             file.touch()
-            dfuse = c.start('dfuse', 'dfuse', '-f', mnt, 'tank', 'home')
+            dfuse = c.start('dfuse', 'dfuse', '-f', '-o', 'no_read_leases', mnt, 'tank', 'home')
             wait_until('mounted', mnt.is_mount)
             c.start('grow', sys.executable, '-c', grow, file)
             program = c.start('lock', sys.executable, '-c', lock, mnt / file.name)

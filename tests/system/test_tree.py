@@ -18,10 +18,9 @@ def c():
 
 
 @pytest.fixture(scope='module')
-def mounts(c):
-    return {'one': c.mount(name='one'), 'two': c.mount(name='two'),
-            'uncached': c.mount('tank', 'home', '--disable-caching', name='uncached'),
-            'no_leases': c.mount('tank', 'home', '--disable-caching', '-o', 'dirsync', name='no_leases')}
+def mounts(c, caching):
+    with c.mounted(one=caching, two=caching, uncached=['--disable-caching'], no_leases=['--disable-caching', '-o', 'dirsync']) as mounts:
+        yield mounts
 
 
 @pytest.fixture
@@ -51,9 +50,10 @@ def oracle(c, mode, call_nr, *paths):
     return set(r.out.split())
 
 
-def test_calls_in_turn_give_the_results_of_a_local_directory(c, mounts):
-    """A mount that caches names may be behind for seconds, so only mounts without that cache can give exactly these results."""
-    assert oracle(c, 'sequential', '400', mounts['uncached'], mounts['no_leases']) >= {
+def test_calls_in_turn_give_the_results_of_a_local_directory(c, mounts, caching):
+    """A mount with timed caching may be behind for seconds, so mounts without a cache take its place."""
+    names = ('uncached', 'no_leases') if 'no_read_leases' in caching else ('one', 'two')
+    assert oracle(c, 'sequential', '400', *(mounts[name] for name in names)) >= {
         'mkdir', 'open_dir', 'open_file', 'rename', 'link', 'remove', 'list', 'describe', 'read', 'write', 'chmod', 'truncate'}
 
 
