@@ -18,9 +18,10 @@ DFUSE_HAS_ENDED = '! pgrep --runstates D,R,S -x dfuse'
 # Commands that do not run on any page, with the reason. Our own programs still parse their options and subcommands.
 NOT_RUN = {
     r'(\w+=\S+ )?(make|meson) ': 'builds or tests the checkout; test_run.py and test_install.py cover `make run` and `make install`',
-    r'scripts/(sim|fuzz|arm64)|pytest-3 |build/tests/': 'builds or runs other tests',
+    r'scripts/(sim|fuzz|arm64)|pytest-3 |build/tests/|(\w+=\S+ )?tests/vm/run ': 'builds or runs other tests',
     r'apt install ': 'needs the Debian packages; the hosts have the files of `meson install` instead',
     r'podman ': 'needs a container runtime and a network',
+    r'systemctl \w+ (nfs-ganesha|smbd)|smbpasswd |mount -t (nfs|cifs) ': 'needs those servers; tests/vm/test_gateways.py covers it',
 }
 # Where a page tells the reader to wait for a state before a command: that command, and one that succeeds in that state.
 WAITS = {
