@@ -115,6 +115,13 @@ dfuse_file_read(struct dfuse *d, struct dfuse_inode *inode, void *buf, size_t by
 
 /* ---- directories ---- */
 
+/** Can the kernel reach a directory by a name that another client has changed? With read leases, that name was recalled. */
+static bool
+kernel_has_old_dirs(const struct dfuse_cont *cont)
+{
+	return cont->readlease == NULL && cont->caching.dentry_dir_sec > 0;
+}
+
 /** Is it worth a request to learn whether the kernel has reached @dir by a name that is out of date? */
 static bool
 miss_check_is_due(struct dfuse_inode *dir)
@@ -122,7 +129,7 @@ miss_check_is_due(struct dfuse_inode *dir)
 	const struct dfuse_caching *c = &dir->cont->caching;
 	uint64_t                    now_ns = plat_now_ns();
 
-	if (c->given || c->dentry_dir_sec == 0 || dir->cont->snap != 0 || now_ns - dir->miss_check_ns < MISS_CHECK_NS ||
+	if (c->given || !kernel_has_old_dirs(dir->cont) || dir->cont->snap != 0 || now_ns - dir->miss_check_ns < MISS_CHECK_NS ||
 	    now_ns - __atomic_load_n(&dir->asked_ns, __ATOMIC_RELAXED) < SAME_CALL_NS)
 		return false;
 	dir->miss_check_ns = now_ns;
@@ -175,7 +182,7 @@ dfuse_lookup_result(struct dfuse *d, struct dfuse_inode *dir, const char *name, 
 int
 dfuse_dir_refuse_once(struct dfuse_inode *dir)
 {
-	return dir->lost_name && atomic_exchange(&dir->lost_name, false) && dir->cont->caching.dentry_dir_sec > 0 ? ESTALE : 0;
+	return dir->lost_name && atomic_exchange(&dir->lost_name, false) && kernel_has_old_dirs(dir->cont) ? ESTALE : 0;
 }
 
 MAY_YIELD int

@@ -194,6 +194,11 @@ class Sequence:
     def path_of(self, handle):
         return os.path.relpath(os.readlink(f'/proc/self/fd/{handle.local}'), self.local.root)
 
+    def moves_a_directory(self, dir, name, new_dir, new_name):
+        """While the kernel renames between two directories, it cannot learn that a directory of that call has a new parent."""
+        return self.path_of(dir) != self.path_of(new_dir) and any(
+            os.path.isdir(f'/proc/self/fd/{parent.local}/{child}') for parent, child in ((dir, name), (new_dir, new_name)))
+
     def compare(self, client, call, *args):
         """Makes a call twice, and returns both results if it succeeds."""
         handles = [a for a in args if isinstance(a, Handle)]
@@ -201,7 +206,8 @@ class Sequence:
         self.history.append(f'{client.name}: {call} {[self.path_of(a) if a in handles else a for a in args]}')
         their_args = [a.theirs if a in handles else a for a in args]
         error, theirs = attempt(getattr(client, call), *their_args)
-        if error in (errno.EINVAL, errno.ELOOP, errno.ENOTEMPTY) and isinstance(client, Posix):
+        if isinstance(client, Posix) and (error in (errno.EINVAL, errno.ELOOP, errno.ENOTEMPTY) or
+                                          error == errno.ESTALE and call == 'rename' and self.moves_a_directory(*args)):
             # The kernel refuses some calls by its own picture of the ancestors. A walk from the top brings that up to date.
             for path in tree_of(f'{self.local.root}/{self.top}'):
                 os.stat(f'{client.root}/{self.top}/{path}')
