@@ -270,6 +270,10 @@ inode_found(struct dfuse_inode *inode, const struct dfuse_inode *parent, const c
 	if (name != NULL)
 		dfuse_inode_rename(inode, parent, name);
 	dfuse_inode_learn(inode, st, ticket);
+	if (inode->cont->readlease != NULL && readlease_attrs_state(inode) != READLEASE_ATTRS_EXACT)
+		inode->st_until_ns = 0; /* a change of this mount may have overtaken the lookup, which held no lock */
+	else if (inode->cont->readlease != NULL && inode->open_nr == 0)
+		inode->kernel_size = inode->st.st_size; /* the kernel takes this size, also if another client has cut the file */
 	ult_rwlock_unlock(&inode->lock);
 }
 

@@ -194,16 +194,19 @@ set_flags(int to_set)
 
 /** What has no name has no entry to write to: only its data can change. */
 static int
-set_gone(struct dfuse_inode *inode, struct stat *st, int flags)
+set_gone(const struct dfuse *d, struct dfuse_inode *inode, struct stat *st, int flags)
 {
-	int rc = 0;
+	struct stat stored = inode->st;
+	int         rc = 0;
 
 	if (flags & DFS_SET_ATTR_SIZE)
 		rc = dfs_punch(inode->cont->dfs, inode->obj, (daos_off_t)st->st_size, DFS_MAX_FSIZE);
+	else if (!d->wb_cache) /* the kernel takes the size in the reply, and another client may have changed it */
+		rc = dfs_stat_data(inode->cont->dfs, inode->obj, &stored);
 	if (rc != 0)
 		return rc;
-	if (flags & DFS_SET_ATTR_SIZE)
-		inode->kernel_size = st->st_size;
+	if ((flags & DFS_SET_ATTR_SIZE) || !d->wb_cache)
+		inode->kernel_size = flags & DFS_SET_ATTR_SIZE ? st->st_size : stored.st_size;
 	if (flags & DFS_SET_ATTR_MODE)
 		inode->st.st_mode = st->st_mode;
 	if (flags & DFS_SET_ATTR_UID)
@@ -217,7 +220,7 @@ set_gone(struct dfuse_inode *inode, struct stat *st, int flags)
 	*st          = inode->st;
 	st->st_nlink = 0;
 	st->st_size  = inode->kernel_size;
-	return 0; /* times of what is unlinked are sent by the kernel when it forgets it: not worth a search for its size */
+	return 0; /* with write-back, the kernel sends the times of an unlinked file when it forgets it, and ignores the size */
 }
 
 /** With write-back the kernel takes from the answer neither a size nor a time of modification that it has not set. */
@@ -254,7 +257,7 @@ set_attr(const struct dfuse *d, struct dfuse_inode *inode, struct stat *st, int 
 		return rc;
 	dfuse_behind_flush(inode); /* also before a write takes the set-user-ID bits */
 	ult_rwlock_wrlock(&inode->lock);
-	rc = inode->gone_set ? set_gone(inode, st, flags) : set_named(d, inode, st, flags);
+	rc = inode->gone_set ? set_gone(d, inode, st, flags) : set_named(d, inode, st, flags);
 	if (rc == 0 && (flags & DFS_SET_ATTR_CTIME))
 		inode->told.ctime = ctime;
 	if (rc == 0 && (flags & DFS_SET_ATTR_MTIME)) {

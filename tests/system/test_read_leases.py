@@ -278,6 +278,15 @@ def test_prefetched_contents_are_recalled():
         assert (c.one / 'ahead' / name).read_bytes() == data
 
 
+def test_a_removed_file_keeps_what_another_client_wrote():
+    c = system()
+    with open(c.one / 'removed', 'w+b', buffering=0) as f:
+        overwrite(c.plain / 'removed', b'theirs')
+        (c.one / 'removed').unlink()
+        os.fchmod(f.fileno(), 0o600)
+        assert f.read() == b'theirs'
+
+
 def test_the_attributes_of_the_root_are_recalled():
     c = system()
     for mode in (0o775, 0o755):

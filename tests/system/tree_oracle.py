@@ -194,20 +194,24 @@ class Sequence:
     def path_of(self, handle):
         return os.path.relpath(os.readlink(f'/proc/self/fd/{handle.local}'), self.local.root)
 
-    def moves_a_directory(self, dir, name, new_dir, new_name):
-        """While the kernel renames between two directories, it cannot learn that a directory of that call has a new parent."""
-        return self.path_of(dir) != self.path_of(new_dir) and any(
-            os.path.isdir(f'/proc/self/fd/{parent.local}/{child}') for parent, child in ((dir, name), (new_dir, new_name)))
+    def label_of(self, handle):
+        return f'{self.path_of(handle)} #{os.fstat(handle.local).st_ino}'
+
+    def may_be_by_old_ancestors(self, error, call, args):
+        if call == 'rename' and error == errno.ESTALE:  # between two directories, the kernel cannot give a third one a new parent
+            dir, name, new_dir, new_name = args
+            return self.path_of(dir) != self.path_of(new_dir) and any(
+                os.path.isdir(f'/proc/self/fd/{parent.local}/{child}') for parent, child in ((dir, name), (new_dir, new_name)))
+        return error in (errno.EINVAL, errno.ELOOP, errno.ENOTEMPTY) or (call == 'rename' and error in (errno.EISDIR, errno.ENOTDIR))
 
     def compare(self, client, call, *args):
         """Makes a call twice, and returns both results if it succeeds."""
         handles = [a for a in args if isinstance(a, Handle)]
         in_removed_dir = any(is_removed(h) for h in handles if h in self.dirs[client])
-        self.history.append(f'{client.name}: {call} {[self.path_of(a) if a in handles else a for a in args]}')
+        self.history.append(f'{client.name}: {call} {[self.label_of(a) if a in handles else a for a in args]}')
         their_args = [a.theirs if a in handles else a for a in args]
         error, theirs = attempt(getattr(client, call), *their_args)
-        if isinstance(client, Posix) and (error in (errno.EINVAL, errno.ELOOP, errno.ENOTEMPTY) or
-                                          error == errno.ESTALE and call == 'rename' and self.moves_a_directory(*args)):
+        if isinstance(client, Posix) and self.may_be_by_old_ancestors(error, call, args):
             # The kernel refuses some calls by its own picture of the ancestors. A walk from the top brings that up to date.
             for path in tree_of(f'{self.local.root}/{self.top}'):
                 os.stat(f'{client.root}/{self.top}/{path}')
@@ -282,7 +286,7 @@ class Sequence:
             for mount in (c for c in self.clients if isinstance(c, Posix)):
                 assert tree_of(f'{mount.root}/{self.top}') == tree_of(f'{self.local.root}/{self.top}'), mount.name
         except AssertionError:
-            print(*self.history[-60:], sep='\n', file=sys.stderr)
+            print(*self.history, sep='\n', file=sys.stderr)
             raise
         for client in self.clients:
             for handles in (self.dirs[client], self.files[client]):
