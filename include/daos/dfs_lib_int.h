@@ -44,10 +44,11 @@ int dfs_begin_maintenance(dfs_t *dfs);
 int dfs_upgrade_layout(dfs_t *dfs);
 
 /**
- * Finds the object that holds all chunks of a file but the first, which is in the object of dfs_obj2id().
- * ENOENT: @obj consists of one object.
+ * Finds the object that holds the second and later chunks of a file. Sends no request.
+ * @param oid  from dfs_obj2id(); this object holds the first chunk
+ * ENOENT: the file consists of one object, or @oid is not that of a file.
  */
-int dfs_obj2tail_id(dfs_obj_t *obj, daos_obj_id_t *oid);
+int dfs_oid2tail(daos_obj_id_t oid, daos_obj_id_t *tail);
 
 #if defined(__cplusplus)
 }

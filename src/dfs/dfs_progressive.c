@@ -51,13 +51,13 @@ dfs_head_destroy(dfs_t *dfs, daos_obj_id_t head)
 }
 
 int
-dfs_obj2tail_id(dfs_obj_t *obj, daos_obj_id_t *oid)
+dfs_oid2tail(daos_obj_id_t oid, daos_obj_id_t *tail)
 {
-	if (obj == NULL || oid == NULL)
+	if (tail == NULL)
 		return EINVAL;
-	if (!client_array_is_head(obj->oid))
+	if (!client_array_is_head(oid))
 		return ENOENT;
-	*oid = client_array_tail_of(obj->oid);
+	*tail = client_array_tail_of(oid);
 	return 0;
 }
 

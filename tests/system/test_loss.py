@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """More hosts fail than the redundancy factor allows. The system says so, lists the affected files, and serves all the others."""
 import contextlib, errno, os, random, signal
+import pytest
 from cluster import Cluster, store, wait_until
 
 os.environ['DAOS_REBUILD_AFTER'] = '300'
@@ -209,14 +210,17 @@ def test_a_drain_ends_when_a_dead_rank_is_given_up():
         assert status(c) == 'HEALTHY' and set(read_all(c).values()) == {1}
 
 
-def test_the_list_of_a_container_with_default_classes():
-    """Two disks are lost at once. Files are erasure-coded, and have all sizes, hard links and names that are not text."""
+@pytest.mark.parametrize('options, types', [([], {'file', 'entry'}), (['--hints=file:max'], {'file', 'size', 'entry'})],
+                         ids=['progressive', 'plain'])
+def test_the_list_of_a_container_with_default_classes(options, types):
+    """Two disks are lost at once. Files are erasure-coded, and have all sizes, hard links and names that are not text.
+    The size of a small file of the progressive layout is known whenever its data is."""
     sizes = [100, 70_000, 200_000, 1 << 20, (2 << 20) + 5]
     files = {f'f{n}\n\\'.encode() + b'\xff' * (n % 2): random.Random(n).randbytes(sizes[n % 5]) for n in range(60)}
     with Cluster(engines=5, targets=1, disk='512MiB') as c:
         c.up()
         c.pool('tank', '1500MB')
-        c.cont()
+        c.cont('tank', 'home', *options)
         m = os.fsencode(c.mount())
         for n, (name, data) in enumerate(files.items()):
             with open(m + b'/' + name, 'wb') as f:
@@ -235,8 +239,13 @@ def test_the_list_of_a_container_with_default_classes():
         def path_of(row):
             return row['path'].encode() if row['path'] else row.get('escaped_path', '').encode().decode('unicode_escape').encode('latin1')
 
+        def inode_of(row):
+            return tuple(int(half) & 0xffffffff for half in row['oid'].split('.'))
+
+        inodes = [{inode_of(row) for row in damaged(c) if (row['type'] == 'object') == is_nameless} for is_nameless in (False, True)]
+        assert not inodes[0] & inodes[1], 'the tail of a listed file is listed again, as an object without a path'
         rows = {path_of(row)[1:]: row for row in damaged(c) if row['type'] != 'object'}
-        assert {row['type'] for row in rows.values()} == {'file', 'size', 'entry'}, rows
+        assert {row['type'] for row in rows.values()} == types, rows
         m = os.fsencode(c.mount('tank', 'home', '--disable-caching'))
         unreadable = set()
         for name, data in files.items():
@@ -249,7 +258,9 @@ def test_the_list_of_a_container_with_default_classes():
         assert {name for name in files.keys() & rows.keys() if rows[name]['type'] != 'size'} <= unreadable, rows
         c.umount(c.mounts[0])
         lines = c.daos('cont', 'list-damaged', 'tank', 'home', check=True).out.splitlines()
-        assert all(line.startswith('lost ') for line in lines[1:-2]) and '--all lists them' in lines[-1], lines
+        if 'size' in types:
+            assert '--all lists them' in lines.pop(), lines
+        assert all(line.startswith('lost ') for line in lines[1:-1]) and ' lost, 0 waiting' in lines[-1], lines
 
         c.dmg('pool', 'accept-loss', 'tank', '--force', check=True)
         wait_until('the redundancy is back', lambda: 'Data redundancy: normal' in c.dmg('pool', 'query', 'tank').out, 240)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** daos container list-damaged: the files and objects whose data is lost, or waits for excluded ranks. */
+#include <daos/dfs_lib_int.h>
 #include <daos_changes.h>
 #include <daos_damage.h>
 #include <errno.h>
@@ -101,8 +102,11 @@ static int
 named_damage_add(const struct dfs_damage *damage, void *arg)
 {
 	struct damage_list *list = arg;
+	daos_obj_id_t       tail;
 
 	if (oid_list_add(damage->dd_oid, &list->named) != 0)
+		return ENOMEM;
+	if (dfs_oid2tail(damage->dd_oid, &tail) == 0 && oid_list_add(tail, &list->named) != 0)
 		return ENOMEM;
 	if (damage->dd_part == DFS_DAMAGE_FILE_SIZE && !cli_has(list->cli, "all")) {
 		list->omitted_nr++;

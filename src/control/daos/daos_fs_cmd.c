@@ -160,12 +160,15 @@ fs_run_set(struct cli *cli)
 	return rc;
 }
 
-/** Describes the two objects of a file of the progressive layout, after the members and lines that public DAOS has. */
+/** If @head is a file of the progressive layout, describes its two objects after the members and lines that public DAOS has. */
 static void
-add_two_objects(const struct cli *cli, daos_obj_id_t head, daos_obj_id_t tail, json_t *doc)
+add_two_objects(const struct cli *cli, daos_obj_id_t head, json_t *doc)
 {
-	char tail_oid[48], head_cls[MAX_OBJ_CLASS_NAME_LEN] = "UNKNOWN";
+	char          tail_oid[48], head_cls[MAX_OBJ_CLASS_NAME_LEN] = "UNKNOWN";
+	daos_obj_id_t tail;
 
+	if (dfs_oid2tail(head, &tail) != 0)
+		return;
 	snprintf(tail_oid, sizeof(tail_oid), "%llu.%llu", (unsigned long long)tail.hi, (unsigned long long)tail.lo);
 	(void)daos_oclass_id2name(daos_obj_id2class(head), head_cls);
 	if (!cli->json)
@@ -174,9 +177,8 @@ add_two_objects(const struct cli *cli, daos_obj_id_t head, daos_obj_id_t tail, j
 	json_object_set_new(doc, "later_chunks_oid", json_string(tail_oid));
 }
 
-/** @param tail  NULL: it consists of one object */
 static int
-print_like(struct cli *cli, const dfs_obj_info_t *info, const daos_obj_id_t *tail, mode_t mode)
+print_like(struct cli *cli, const dfs_obj_info_t *info, mode_t mode)
 {
 	char    oid[48], cls[16] = "UNKNOWN", dir_cls[16] = "UNKNOWN", file_cls[16] = "UNKNOWN";
 	json_t *doc;
@@ -198,8 +200,7 @@ print_like(struct cli *cli, const dfs_obj_info_t *info, const daos_obj_id_t *tai
 				dir_cls, "file_oclass", file_cls, "chunk_size", (json_int_t)info->doi_chunk_size);
 	else
 		doc = json_pack("{s:s, s:s, s:I}", "oid", oid, "oclass", cls, "chunk_size", (json_int_t)info->doi_chunk_size);
-	if (tail != NULL)
-		add_two_objects(cli, info->doi_oid, *tail, doc);
+	add_two_objects(cli, info->doi_oid, doc);
 	rc = daos_cli_json(cli, doc);
 	return rc < 0 ? CLI_OK : rc;
 }
@@ -209,8 +210,6 @@ fs_run_get(struct cli *cli)
 {
 	struct target  t = {0};
 	dfs_obj_info_t info;
-	daos_obj_id_t  tail;
-	bool           has_tail = false;
 	dfs_obj_t     *obj;
 	mode_t         mode;
 	int            err, rc = target_open(cli, DAOS_COO_RO, &t);
@@ -219,13 +218,9 @@ fs_run_get(struct cli *cli)
 		err = dfs_lookup(t.dfs, t.path, O_RDONLY, &obj, &mode, NULL);
 		if (err == 0) {
 			err = dfs_obj_get_info(t.dfs, obj, &info);
-			has_tail = dfs_obj2tail_id(obj, &tail) == 0;
 			(void)dfs_release(obj);
 		}
-		if (err != 0)
-			rc = daos_cli_errno(cli, "attributes of", t.path, err);
-		else
-			rc = print_like(cli, &info, has_tail ? &tail : NULL, mode);
+		rc = err != 0 ? daos_cli_errno(cli, "attributes of", t.path, err) : print_like(cli, &info, mode);
 	}
 	target_close(cli, &t);
 	return rc;

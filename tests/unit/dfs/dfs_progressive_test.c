@@ -341,7 +341,7 @@ the_id_of_a_file_opens_the_whole_array(void **state)
 	OK(daos_array_write(oh, DAOS_TX_NONE, &iod, &sgl, NULL));
 	assert_int_equal(bytes_read(1, file, bytes, sizeof(bytes)), sizeof(bytes));
 	assert_memory_equal(bytes, expected, sizeof(bytes));
-	OK(dfs_obj2tail_id(file, &tail));
+	OK(dfs_oid2tail(oid, &tail));
 	assert_true(object_has_data(tail));
 	OK(daos_array_destroy(oh, DAOS_TX_NONE, NULL));
 	assert_false(object_has_data(oid) || object_has_data(tail));
