@@ -280,7 +280,7 @@ the_suggested_class_is_that_of_large_files(void **state)
 	for (size_t i = 0; i < ARRAY_NR(hints); i++) {
 		dfs_attr_t       attr = {.da_props = tc_props("rf:1")};
 		daos_oclass_id_t suggested;
-		daos_obj_id_t    id;
+		dfs_obj_info_t   info;
 		dfs_obj_t       *file;
 		dfs_t           *fs;
 
@@ -290,8 +290,10 @@ the_suggested_class_is_that_of_large_files(void **state)
 		assert_int_equal(dfs_suggest_oclass(fs, "file:max", &suggested), 0);
 		assert_int_equal(suggested >> OC_REDUN_SHIFT, OR_RS_4P1);
 		assert_int_equal(dfs_open(fs, NULL, "file", S_IFREG | 0644, O_RDWR | O_CREAT, 0, 0, NULL, &file), 0);
-		assert_int_equal(dfs_obj2id(file, &id), 0);
-		assert_int_equal(daos_obj_id2class(id), suggested);
+		assert_int_equal(dfs_obj_get_info(fs, file, &info), 0);
+		assert_int_equal(info.doi_oclass_id, suggested);
+		/* Without a hint, the ID is that of the first chunk. */
+		assert_int_equal(daos_obj_id2class(info.doi_oid), hints[i][0] == '\0' ? OC_RP_2G1 : suggested);
 		assert_int_equal(dfs_suggest_oclass(fs, "file:single", &suggested), 0);
 		assert_int_equal(suggested, OC_RP_2G1);
 		assert_int_equal(dfs_release(file), 0);
