@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * The bytes of an object or a part that is being written. They arrive in two buffers. One is written while it is hashed and the
- * other is filled. Small content stays in memory until the transaction that commits it. Larger content is *staged*: it goes to a file with a
- * temporary name in S3_HIDDEN/new, and the transaction moves that file to its key. Functions return 0 or an errno.
+ * other is filled. Small content stays in memory until the transaction that commits it. Larger content is *staged*: it goes to a
+ * file with a temporary name in S3_HIDDEN/new, and the transaction moves that file to its key. Functions return 0 or an errno.
  */
 #pragma once
 

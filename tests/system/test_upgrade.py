@@ -31,7 +31,7 @@ def redundant(c):
 
 def upgrade_under_load(c):
     """Hosts get the new release one by one, while a program writes files."""
-    c.cont()
+    c.daos('cont', 'create', 'tank', 'home', '--type', 'POSIX', env={'DFS_PLAIN_LAYOUT': '1'}, check=True)
     root = c.mount(env=c.old_env()) / 'files'
     root.mkdir()
     copier = Copier(c, root, int(os.environ.get('SEED', '1')))

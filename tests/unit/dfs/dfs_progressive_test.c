@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** Files of the progressive layout and listings with attributes (docs/internals/small-files.md), with two mounts and two replicas. */
+/** Files of the progressive layout and their listings (docs/internals/small-files.md), with two mounts and two replicas. */
 #include "testcluster.h"
 
 #include <daos/dfs_lib_int.h>
