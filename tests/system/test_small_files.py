@@ -12,7 +12,7 @@ CHUNK = 1 << 20
 
 @pytest.fixture(scope='module')
 def c():
-    with Cluster(disk='1200MiB') as c:
+    with Cluster(disk='1600MiB') as c:
         c.up()
         c.pool('tank', '600MB', '--tier-ratio', '30')
         yield c
@@ -62,28 +62,29 @@ def test_the_upgrade_keeps_old_files_and_refuses_what_it_must(c):
     assert r.rc != 0 and 'is used as named' in r.err, r
 
 
+@pytest.fixture
+def empty_pool(c):
+    """A mount of the pool `empty`. Each of its two targets has 140 MB for data."""
+    c.pool('empty', '400MB', '--tier-ratio', '30')
+    c.cont('empty')
+    m = c.mount('empty', name='empty')
+    yield m
+    c.umount(m)
+    c.dmg('pool', 'destroy', 'empty', '--recursive', '--force', check=True)
+
+
 @pytest.mark.parametrize('file_bytes', [CHUNK // 4, CHUNK])
-def test_the_files_of_one_directory_fill_all_targets(c, file_bytes):
-    """Each of the two targets has 210 MB for data, and the files take 70 % of both."""
-    label = f'filled{file_bytes}'
+def test_the_files_of_one_directory_fill_all_targets(c, empty_pool, file_bytes):
     data = random.Random(1).randbytes(file_bytes)
-
-    def space():
-        return c.dmg('-j', 'pool', 'query', 'tank', check=True).json['response']['tier_stats'][1]
-
-    cluster.wait_until('the pool is nearly empty', lambda: space()['free'] > 380e6)
-    c.cont('tank', label)
-    m = c.mount('tank', label, name=label)
-    (m / 'dir').mkdir()
-    for i in range(280 * CHUNK // file_bytes):
-        (m / f'dir/file{i}').write_bytes(data)
-    unmount(c, m, label)
-    filled = space()
-    assert filled['free'] < 140e6 and filled['max'] - filled['min'] < 64 * CHUNK, filled
-    c.daos('cont', 'destroy', 'tank', label, check=True)
+    (empty_pool / 'dir').mkdir()
+    for i in range(190 * CHUNK // file_bytes):
+        (empty_pool / f'dir/file{i}').write_bytes(data)
+    cluster.store(empty_pool)
+    space = c.dmg('-j', 'pool', 'query', 'empty', check=True).json['response']['tier_stats'][1]
+    assert space['free'] < 90e6 and space['max'] - space['min'] < 48 * CHUNK, space
 
 
-def test_one_full_target_does_not_fail_all_files_of_a_directory():
+def test_one_full_target_does_not_fail_all_files_of_a_directory(c, empty_pool):
     """The first files of a directory are on its own target. Of 16 directories, some are on the full one."""
     def is_stored(path):
         try:
@@ -93,19 +94,14 @@ def test_one_full_target_does_not_fail_all_files_of_a_directory():
             assert e.errno == errno.ENOSPC
             return False
 
-    with Cluster() as c:
-        c.up()
-        c.pool('tank', '200MB', '--tier-ratio', '30')
-        c.cont()
-        m = c.mount()
-        c.daos('fs', 'set-attr', '--path', m / 'filler', '--oclass', 'S1', check=True)
-        while is_stored(m / 'filler'):
-            pass
-        stored_nrs = set()
-        for folder in (m / f'dir{i}' for i in range(16)):
-            folder.mkdir()
-            stored_nrs.add(sum(is_stored(folder / str(i)) for i in range(4)))
-        assert stored_nrs == {2, 4}
+    c.daos('fs', 'set-attr', '--path', empty_pool / 'filler', '--oclass', 'S1', check=True)
+    while is_stored(empty_pool / 'filler'):
+        pass
+    stored_nrs = set()
+    for folder in (empty_pool / f'dir{i}' for i in range(16)):
+        folder.mkdir()
+        stored_nrs.add(sum(is_stored(folder / str(i)) for i in range(4)))
+    assert stored_nrs == {2, 4}
 
 
 @pytest.mark.skipif(cluster.kernel_version() < (6, 16), reason='older kernels ask for one page of names at a time')
