@@ -143,15 +143,11 @@ def bounds(c: cluster.Cluster, through_fuse: bool) -> dict[str, float]:
 
 
 def ours_round(c: cluster.Cluster, work: file_workloads.Workloads) -> dict[str, float]:
-    def snapshot_of(mnt: pathlib.Path) -> pathlib.Path:
+    def snapshot_mount() -> pathlib.Path:
         c.daos('container', 'create-snap', 'tank', 'home', '--snap', 'tree', check=True)
-        return mnt / '.snapshots/tree'
+        return c.mount('tank', 'home', '--snap', 'tree', name='snapshot', io_uring=URING)
 
-    def umount(mnt: pathlib.Path) -> None:
-        c.umount(mnt)
-        c.wait_closed('tank', 'home')
-
-    figures = work.run(lambda: c.mount('tank', 'home', '-o', OPTIONS, name='ours', io_uring=URING), umount, snapshot_of)
+    figures = work.run(lambda: c.mount('tank', 'home', '-o', OPTIONS, name='ours', io_uring=URING), c.umount, snapshot_mount)
     c.daos('container', 'destroy-snap', 'tank', 'home', '--snap', 'tree', check=True)
     return figures
 

@@ -51,7 +51,7 @@ class Workloads:
         shell(f'tar -C / -cf {archive} {" ".join(TREE)}')
 
     def run(self, mount: Callable[[], pathlib.Path], umount: Callable[[pathlib.Path], object],
-            snapshot_of: Callable[[pathlib.Path], pathlib.Path] | None = None) -> dict[str, float]:
+            snapshot_mount: Callable[[], pathlib.Path] | None = None) -> dict[str, float]:
         """Returns the figures of one round, and leaves the file system empty and unmounted."""
         def make_cold(mnt: pathlib.Path) -> pathlib.Path:
             """The servers keep running. The programs of the benchmark are loaded again."""
@@ -74,11 +74,12 @@ class Workloads:
         rows |= large_file_rates(mnt)
         rows['sqlite_commits'] = milliseconds(f'(echo "create table t(a);"; seq 300 | sed "s/.*/insert into t values(&);/") | sqlite3 {mnt}/db')
         shell(f'rm {mnt}/big {mnt}/db')
-        if snapshot_of is not None:
-            snapshot = snapshot_of(mnt)
+        if snapshot_mount is not None:
+            snapshot = snapshot_mount()
             tree_read(snapshot)
             time.sleep(PAUSE_S)
             rows['read_snapshot_again'] = tree_read(snapshot)
+            umount(snapshot)
         rows['remove_tree'] = milliseconds(f'rm -r {mnt}/tree')
         umount(mnt)
         return rows
