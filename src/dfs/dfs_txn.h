@@ -26,9 +26,9 @@ struct dfs_txn_file {
 	const void             *data;
 	size_t                  bytes;
 	bool                    will_be_large; /**< it is empty, and gets the plain layout for its later content */
-	dfs_obj_t              *staged;     /**< NULL: the transaction writes @data */
-	dfs_obj_t              *staged_dir; /**< the transaction removes the temporary name from it */
-	struct timespec         mtime;      /**< if the transaction writes @data, stat() shows the time of its commit instead */
+	dfs_obj_t              *staged;        /**< NULL: the transaction writes @data */
+	dfs_obj_t              *staged_dir;    /**< the transaction removes the temporary name from it */
+	struct timespec         mtime;         /**< if the transaction writes @data, stat() shows the time of its commit instead */
 	struct dfs_xattr        xattr;
 	const struct dfs_xattr *more_xattrs;
 	uint32_t                more_xattr_nr;

@@ -77,8 +77,8 @@ struct dfuse_cont {
 	bool                 read_only; /* by the command line, or since the user may not write */
 	bool                 exported;  /* it is the root of a mount with --export */
 
-	struct readlease *readlease; /* NULL: it has no read leases, and caches for the times in `caching' */
-	bool writes_behind; /* dfuse_behind.h; only with read leases */
+	struct readlease *readlease;     /* NULL: it has no read leases, and caches for the times in `caching' */
+	bool              writes_behind; /* dfuse_behind.h; only with read leases */
 
 	_Atomic bool     quota_untold;  /* a ULT is going to tell the accounts */
 	_Atomic uint64_t quota_warn_ns; /* no further warning until then */

@@ -16,29 +16,29 @@ struct dfuse_args {
 	char        path[PATH_MAX]; /**< that names pool and container; "": none */
 	char        sys[DAOS_SYS_NAME_MAX + 1]; /**< "": the default */
 	char        fuse_opts[512]; /**< what of -o goes to the kernel's mount: ",noexec,..." */
-	char        fs_name[512];   /**< of -o fsname; "": none */
+	char              fs_name[512];   /**< of -o fsname; "": none */
 	char        snap[DAOS_SNAPSHOT_MAX_LEN];                    /**< to mount; "": none by name */
 	uint64_t    snap_epoch;                                     /**< 0: none by epoch */
 	char        dump_handles[PATH_MAX], read_handles[PATH_MAX]; /**< "": do not share handles */
 	unsigned    thread_nr;      /**< 0: as many as there are cores */
-	bool        foreground, caching, multi_user, read_only, allow_other;
-	bool        wb_cache;            /**< the kernel holds written pages back */
-	bool        write_behind;        /**< dfuse holds writes back instead, because the mount has read leases */
+	bool              foreground, caching, multi_user, read_only, allow_other;
+	bool              wb_cache;            /**< the kernel holds written pages back */
+	bool              write_behind;        /**< dfuse holds writes back instead, because the mount has read leases */
 	bool        devices;             /**< device nodes can be opened */
-	bool        suid;                /**< set-user-ID bits and file capabilities take effect */
-	bool        no_symfollow;        /**< paths do not follow symbolic links */
-	bool        on_descriptor;       /**< the mount point is /dev/fd/N: the caller has mounted that device already */
+	bool              suid;                /**< set-user-ID bits and file capabilities take effect */
+	bool              no_symfollow;        /**< paths do not follow symbolic links */
+	bool              on_descriptor;       /**< the mount point is /dev/fd/N: the caller has mounted that device already */
 	bool        local_locks;         /**< file locks hold within the mount only */
 	unsigned    lock_sec;            /**< how long they outlive it; 0: the default */
 	bool        atime, no_dir_atime; /**< reading sets access times; but not of directories */
-	bool        strict_atime;        /**< not only the first read after a change sets it */
+	bool              strict_atime;        /**< not only the first read after a change sets it */
 	bool        exported;            /**< file handles last */
 	bool        leases;              /**< names and small new files are durable after fsync, not at once */
-	bool        read_leases;         /**< the mount caches until the engines recall, not for fixed times */
+	bool              read_leases;         /**< the mount caches until the engines recall, not for fixed times */
 	enum dfuse_choice read_leases_choice;
 	bool        no_io_uring;         /**< requests come through the device, whatever the kernel offers */
-	bool        supervised;          /**< a supervisor replaces the daemon after a crash, or for an upgrade */
-	bool        upgrade;             /**< do not mount: replace the daemon of the mount point */
+	bool              supervised;          /**< a supervisor replaces the daemon after a crash, or for an upgrade */
+	bool              upgrade;             /**< do not mount: replace the daemon of the mount point */
 	bool        show_help, show_version;
 };
 

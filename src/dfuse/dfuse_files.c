@@ -49,7 +49,7 @@ open_file(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, struct fuse_fil
 	int rc = 0;
 
 	open_flags(d, inode, fi);
-	inode->lacks_caps = false;                  /* another client may have set them */
+	inode->lacks_caps = false; /* another client may have set them */
 	if (!fi->direct_io && (fi->flags & (O_ACCMODE | O_TRUNC)) == O_RDONLY)
 		dfuse_prefetch_open(d, inode);
 	if (fi->direct_io || (fi->flags & O_TRUNC)) /* nothing the kernel holds is wanted */

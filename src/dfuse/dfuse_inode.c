@@ -460,7 +460,8 @@ MAY_YIELD int
 dfuse_lookup_listed(struct dfuse *d, struct dfuse_inode *parent, const struct dfs_listed *listed, uint64_t ticket,
 		    struct dfuse_inode **ret_inode, struct stat *ret_st)
 {
-	return lookup_in_cont(d, parent, listed->name, listed, listed->has_usage && !listed->is_leased ? 0 : ticket, ret_inode, ret_st);
+	return lookup_in_cont(d, parent, listed->name, listed, listed->has_usage && !listed->is_leased ? 0 : ticket, ret_inode,
+			      ret_st);
 }
 
 /** May inode->st be used without asking the engines? With the lock held. */

@@ -36,7 +36,8 @@ reply_attr(fuse_req_t req, struct dfuse_inode *inode, struct stat *st, uint64_t 
 	double timeout = dfuse_attr_timeout(inode);
 
 	if (has_read_leases(inode))
-		timeout = is_in_read ? readlease_attr_timeout_in_read(inode, st, ticket) : readlease_attr_timeout(inode, st, ticket);
+		timeout =
+			is_in_read ? readlease_attr_timeout_in_read(inode, st, ticket) : readlease_attr_timeout(inode, st, ticket);
 	fuse_reply_attr(req, st, dfuse_of(req)->phase == DFUSE_SERVING ? timeout : 0);
 }
 

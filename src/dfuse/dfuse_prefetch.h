@@ -18,7 +18,7 @@ enum dfuse_prefetch_state {
 /** A part of each inode. */
 struct dfuse_prefetch {
 	_Atomic enum dfuse_prefetch_state state;
-	_Atomic uint64_t                  next_lo, next_hi; /**< the object of the next small file in the last listing; only a hint */
+	_Atomic uint64_t next_lo, next_hi; /**< the object of the next small file in the last listing; only a hint */
 };
 
 /** A listing names @inode. @param last  [in, out] the last small file of this listing, or nil */

@@ -55,8 +55,7 @@ dfuse_quota_is_near(const struct dfuse_inode *inode, int flags)
 
 	/* what is also read may be mapped, which needs pages */
 	return (flags & O_ACCMODE) == O_WRONLY && (inode->cont->wb_cache || inode->cont->writes_behind) &&
-	       dfs_quota_left(inode->obj, &left) == 0 &&
-	       left < NEAR_BYTES;
+	       dfs_quota_left(inode->obj, &left) == 0 && left < NEAR_BYTES;
 }
 
 void

@@ -54,11 +54,11 @@ struct plus_name {
 struct plus_batch {
 	struct dfuse     *d;
 	struct dir_reply *reply;
-	uint64_t          ticket;        /* from before the request read anything */
-	bool              has_own_page;  /* this request has read the page */
-	size_t            first, nr;     /* the names of the handle that fit into the reply */
-	size_t            missing_nr;    /* of these, those that no read lease covers */
-	size_t            next;          /* to be looked up */
+	uint64_t          ticket;       /* from before the request read anything */
+	bool              has_own_page; /* this request has read the page */
+	size_t            first, nr;    /* the names of the handle that fit into the reply */
+	size_t            missing_nr;   /* of these, those that no read lease covers */
+	size_t            next;         /* to be looked up */
 	struct plus_name  names[PLUS_NR_MAX];
 };
 
@@ -87,7 +87,8 @@ plus_collect(struct plus_batch *b)
 		used += fuse_add_direntry_plus(b->reply->req, NULL, 0, n->name->text, NULL, 0);
 		if (used > b->reply->room)
 			break;
-		if (!dir_name_is_dots(n->name->text) && dfuse_lookup_leased(b->d, b->reply->dir, n->name->text, &n->inode, &n->st) != 0)
+		if (!dir_name_is_dots(n->name->text) &&
+		    dfuse_lookup_leased(b->d, b->reply->dir, n->name->text, &n->inode, &n->st) != 0)
 			b->missing_nr++;
 	}
 }
@@ -191,8 +192,8 @@ plus_encode(struct plus_batch *b)
 			readlease_entry_cache(&(struct readlease_reply){reply->dir, n->name->text, b->ticket}, n->inode, &entry);
 			dfuse_prefetch_listed(b->d, n->inode, &n->st, &reply->h->last_small);
 		}
-		reply->used += fuse_add_direntry_plus(reply->req, reply->buf + reply->used, reply->room - reply->used, n->name->text,
-						      &entry, dir_handle_offset_after(reply->h, b->first + i));
+		reply->used += fuse_add_direntry_plus(reply->req, reply->buf + reply->used, reply->room - reply->used,
+						      n->name->text, &entry, dir_handle_offset_after(reply->h, b->first + i));
 	}
 }
 
@@ -240,7 +241,8 @@ dir_read(struct dir_reply *reply, struct plus_batch *b)
 static struct dir_reply
 reply_of(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, const struct fuse_file_info *fi)
 {
-	return (struct dir_reply){req, dfuse_inode_of(dfuse_of(req), ino), (struct dir_handle *)(uintptr_t)fi->fh, off, .room = size};
+	return (struct dir_reply){req, dfuse_inode_of(dfuse_of(req), ino), (struct dir_handle *)(uintptr_t)fi->fh, off,
+				  .room = size};
 }
 
 MAY_YIELD void

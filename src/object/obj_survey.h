@@ -14,11 +14,11 @@
 
 /** The end of one array. On the wire, these are six numbers in this order. */
 struct obj_array_end {
-	uint64_t is_known; /**< 0: the target did not answer for this array, and the other members are 0 */
-	uint64_t dkey;     /**< of the last cell; 0: the array is empty */
-	uint64_t end;      /**< the index behind the last cell, within that dkey */
-	uint64_t used;     /**< as dc_obj_query_used_task() counts */
-	uint64_t newest;   /**< the epoch of the newest change, or 0 */
+	uint64_t is_known;  /**< 0: the target did not answer for this array, and the other members are 0 */
+	uint64_t dkey;      /**< of the last cell; 0: the array is empty */
+	uint64_t end;       /**< the index behind the last cell, within that dkey */
+	uint64_t used;      /**< as dc_obj_query_used_task() counts */
+	uint64_t newest;    /**< the epoch of the newest change, or 0 */
 	uint64_t is_leased; /**< the target has granted the client a read lease for the array */
 };
 #define OBJ_ARRAY_END_WORDS 6u

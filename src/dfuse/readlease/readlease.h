@@ -29,21 +29,21 @@ struct readlease_dep {
 
 /** A part of each inode. The lock of its container's struct readlease protects it. */
 struct readlease_inode {
-	struct readlease_dep  object, entry; /**< on the inode's own object, and on the object that has its entry */
-	d_list_t              link;          /**< in readlease.inodes, once it has had a dependency */
-	d_list_t              drop_link;     /**< in readlease.drops, while the kernel has attributes that it must forget */
-	struct readlease_dir *dir;           /**< NULL: it has no cached names and no listing */
-	uint64_t              object_ticket; /**< the object has been leased since this ticket */
-	uint64_t              attrs_ticket;  /**< with which the attributes were read; 0: they are not leased */
-	uint64_t              change_ticket; /**< when a request of this mount last began or ended a change */
-	uint64_t              told_ns;       /**< when the kernel was last allowed to cache the attributes; 0: it has none */
-	off_t                 size_max;      /**< a file that grows beyond this spreads to targets that have granted no lease */
+	struct readlease_dep  object, entry;  /**< on the inode's own object, and on the object that has its entry */
+	d_list_t              link;           /**< in readlease.inodes, once it has had a dependency */
+	d_list_t              drop_link;      /**< in readlease.drops, while the kernel has attributes that it must forget */
+	struct readlease_dir *dir;            /**< NULL: it has no cached names and no listing */
+	uint64_t              object_ticket;  /**< the object has been leased since this ticket */
+	uint64_t              attrs_ticket;   /**< with which the attributes were read; 0: they are not leased */
+	uint64_t              change_ticket;  /**< when a request of this mount last began or ended a change */
+	uint64_t              told_ns;        /**< when the kernel was last allowed to cache the attributes; 0: it has none */
+	off_t                 size_max;       /**< a file that grows beyond this spreads to targets that have granted no lease */
 	_Atomic uint64_t      shown_mtime_ns; /**< the modification time in the last reply to the kernel */
-	uint32_t              change_nr;     /**< requests of this mount in flight that change the inode, and buffered writes */
-	uint32_t              busy_nr;       /**< requests in flight for which the kernel may hold the inode's lock */
-	uint32_t              watch_idx;     /**< in the watchdog's table; 0: none */
-	pid_t                 lookup_pid;    /**< of a directory: the thread of the last LOOKUP */
-	bool                  was_searched;  /**< see readlease_dir_was_searched() */
+	uint32_t              change_nr;      /**< requests of this mount in flight that change the inode, and buffered writes */
+	uint32_t              busy_nr;        /**< requests in flight for which the kernel may hold the inode's lock */
+	uint32_t              watch_idx;      /**< in the watchdog's table; 0: none */
+	pid_t                 lookup_pid;     /**< of a directory: the thread of the last LOOKUP */
+	bool                  was_searched;   /**< see readlease_dir_was_searched() */
 };
 
 /* ---- containers and requests: readlease_sessions.c ---- */

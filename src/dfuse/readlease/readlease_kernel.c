@@ -121,9 +121,9 @@ static void
 name_expire(int device_fd, fuse_ino_t dir_node, const char *text)
 {
 	struct fuse_notify_inval_entry_out entry = {dir_node, (uint32_t)strlen(text), EXPIRE_ONLY};
-	struct fuse_out_header header = {.len = sizeof(header) + sizeof(entry) + entry.namelen + 1,
-					 .error = FUSE_NOTIFY_INVAL_ENTRY};
-	struct iovec           iov[] = {{&header, sizeof(header)}, {&entry, sizeof(entry)}, {(char *)text, entry.namelen + 1}};
+	struct fuse_out_header             header = {.len = sizeof(header) + sizeof(entry) + entry.namelen + 1,
+						     .error = FUSE_NOTIFY_INVAL_ENTRY};
+	struct iovec iov[] = {{&header, sizeof(header)}, {&entry, sizeof(entry)}, {(char *)text, entry.namelen + 1}};
 
 	while (writev(device_fd, iov, ARRAY_NR(iov)) < 0 && errno == ENOMEM) /* ENOENT: the kernel does not have the name */
 		(void)usleep(1000);
