@@ -58,8 +58,8 @@ insist_on(const char *(*check)(void))
 /* ---- the truth ---- */
 
 /**
- * Returns the engines that were excluded while an engine served that is absent now. They need not take over from that one. It may be
- * only cut off, and would then go on answering reads with old data.
+ * Returns the engines that were excluded while an engine served that is absent now. They need not take over from that one. It may
+ * be only cut off, and would then go on answering reads with old data.
  */
 static uint32_t
 engines_outlasted(void)

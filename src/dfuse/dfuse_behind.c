@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The write-behind buffer of a file is a list of *extents*. A write is merged into the extent in which it begins, or makes a new one.
- * Each extent is stored by a task of its own:
+ * The write-behind buffer of a file is a list of *extents*. A write is merged into the extent in which it begins, or makes a new
+ * one. Each extent is stored by a task of its own:
  *
  *     DIRTY ---> IN_FLIGHT ---> freed
  *
@@ -482,8 +482,8 @@ wants_buffer(struct dfuse_inode *inode, const struct fuse_file_info *fi)
 }
 
 /**
- * The caller holds the lock, which this releases for the write. After a failure, a program that only writes gets the error for as long
- * as its cause lasts. A short write could otherwise still find room, behind a gap in the file.
+ * The caller holds the lock, which this releases for the write. After a failure, a program that only writes gets the error for as
+ * long as its cause lasts. A short write could otherwise still find room, behind a gap in the file.
  */
 static MAY_YIELD int
 write_through(struct dfuse_behind *file, uint64_t fh, const void *buf, size_t bytes, off_t off)

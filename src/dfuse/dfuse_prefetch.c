@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Prefetching of small files. Such a file is put into the kernel's page cache when a program opens it, which saves the kernel a READ
- * and a GETATTR. Each listing also chains its small files. When a program opens two neighbours of a chain, it is probably reading
- * the directory in order, as tar(1) and grep(1) do. Tasks then fetch the next files while the program works on the earlier ones.
+ * Prefetching of small files. Such a file is put into the kernel's page cache when a program opens it, which saves the kernel a
+ * READ and a GETATTR. Each listing also chains its small files. When a program opens two neighbours of a chain, it is probably
+ * reading the directory in order, as tar(1) and grep(1) do. Tasks then fetch the next files while the program works on the earlier
+ * ones.
  */
 #include "dfuse/dfuse.h"
 

@@ -10,8 +10,8 @@
  * all that the target has confirmed. A starting target asks its witnesses, and compares their replies with the bound that it had
  * when it was opened. A higher reply proves that confirmed writes are missing.
  *
- * A witness may lose its own disk, and an image may lack only the commit of a write, which has no epoch of its own. So a second after
- * a replicated write, a target raises its bound and tells it to a few other nodes. It also tells them under each new map.
+ * A witness may lose its own disk, and an image may lack only the commit of a write, which has no epoch of its own. So a second
+ * after a replicated write, a target raises its bound and tells it to a few other nodes. It also tells them under each new map.
  *
  *     UNASKED ──▶ ASKING ──▶ ASKED ──▶ FOUND ──▶ TRUSTED
  *                    └───────────────────▲          ▲  from any state, when the pool map says that the target's data is lost
@@ -266,7 +266,9 @@ renew_ult(void *arg)
 
 	while (rw->renewal == DTX_RENEWAL_DUE && dtx_pause(tgt->child, RENEW_NS)) {
 		rw->renewal = DTX_RENEWAL_TELLING;
-		/* A higher bound would hide a rewind from the witnesses that have not been asked yet, if the target then restarts. */
+		/*
+		 * A higher bound would hide a rewind from the witnesses that have not been asked yet, if the target then restarts.
+		 */
 		if ((rw->state == DTX_REWIND_ASKED || rw->state == DTX_REWIND_TRUSTED) &&
 		    vos_pool_epoch_reserve(tgt->child->spc_vos, hlc_get(dss_hlc(tgt->child->spc_pool->sp_engine))) == 0)
 			tell_bound(tgt);

@@ -192,8 +192,8 @@ obj_call_place(struct obj_call *call)
 }
 
 /**
- * A group that has lost too many cells commits the writes that all of its remaining members had prepared. The absent members may never
- * have stored their cells, so the client must not be told that such a write has succeeded.
+ * A group that has lost too many cells commits the writes that all of its remaining members had prepared. The absent members may
+ * never have stored their cells, so the client must not be told that such a write has succeeded.
  */
 static int
 check_cells_remain(const struct obj_call *call)

@@ -206,7 +206,9 @@ idle_next(const struct rebuild_facts *facts, d_rank_t *room)
 	action.ranks = returning_ranks(facts, PO_COMP_ST_DOWNOUT, true, room);
 	movable = pool_lost_sizes(map, redun_fac, &action.ranks);
 	action.lost = is_due(facts) && !is_strictly_ordered(facts) ? movable : 0;
-	/* Absent ranks that no other fault domain can replace keep their places. A returning rank does not wait for them for ever. */
+	/*
+	 * Absent ranks that no other fault domain can replace keep their places. A returning rank does not wait for them for ever.
+	 */
 	if (movable == 0 && redun_fac > 0 && pool_map_count(map, PO_COMP_ST_DOWN) > 0 && is_due(facts))
 		action.per_group |= (facts->record_flags & POOL_RECORD_WITNESSED) != 0;
 	if (anything_moves(facts, &action) &&

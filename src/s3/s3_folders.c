@@ -13,7 +13,9 @@
 
 #define FOLDER_NR_MAX 4096u
 #define RENEW_NS      (DFS_PATH_LEASE_NS / 4 * 3) /* early, so that other requests keep using the lease meanwhile */
-/** A mount of an earlier release ignores the lease. This limits how long its moves go unnoticed, to what such a mount caches itself. */
+/**
+ * A mount of an earlier release ignores the lease. This limits how long its moves go unnoticed, to what such a mount caches itself.
+ */
 #define AGE_NS_MAX (5 * NSEC_PER_SEC)
 
 struct folder {

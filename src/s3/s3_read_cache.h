@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * The bodies of recent GET responses. Engines read large values past the kernel's page cache, so each repeated read would
- * otherwise go to a disk and through the network. If the cache is full, the bodies that were not used for the longest time leave it.
+ * otherwise go to a disk and through the network. If the cache is full, the bodies that were not used for the longest time leave
+ * it.
  *
  * The cache never needs to be told of a change. Each GET asks the engines which file has the key and when its data last changed,
  * and both are part of the key of a body. The functions are thread safe.

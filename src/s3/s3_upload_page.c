@@ -155,7 +155,9 @@ skip_last_row(struct scan *s)
 	return strcmp(s->from, first) >= 0 && skip_common_prefix(s, last->key, strlen(last->key));
 }
 
-/** Reads the IDs from s->from up to @until. With @is_ordered, they are in the order of their keys, so the scan can skip and stop. */
+/**
+ * Reads the IDs from s->from up to @until. With @is_ordered, they are in the order of their keys, so the scan can skip and stop.
+ */
 static int
 range_scan(struct scan *s, const char *until, bool is_ordered)
 {

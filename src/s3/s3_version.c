@@ -316,7 +316,7 @@ marker_find(const struct visit *v, const char *id, char ret_name[S3_VERSION_NAME
 	if (rc == 0) {
 		snprintf(ret_name, S3_VERSION_NAME_BYTES, "%s", dfs_obj_where(obj.file, &dir_oid));
 		s3_object_close(&obj);
-	} else { /* a deleted "null" without its time counts as the oldest, because a client may delete a version that comes twice */
+	} else { /* a deleted "null" without its time counts as the oldest: a client may delete a version that comes twice */
 		snprintf(ret_name, S3_VERSION_NAME_BYTES, "@%s", id);
 	}
 	return rc == ENOENT ? 0 : rc;

@@ -70,7 +70,9 @@ void readlease_inode_init(struct dfuse_inode *inode);
 void readlease_inode_fini(struct dfuse_inode *inode);
 /** @cont may be NULL. */
 uint64_t readlease_ticket(const struct dfuse_cont *cont);
-/** inode->st was just read, after @ticket was taken. The caller holds the inode's write lock. @param stored_size  without buffers */
+/**
+ * inode->st was just read, after @ticket was taken. The caller holds the inode's write lock. @param stored_size  without buffers
+ */
 void readlease_attrs_learnt(struct dfuse_inode *inode, off_t stored_size, uint64_t ticket);
 
 enum readlease_attrs {

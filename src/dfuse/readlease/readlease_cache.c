@@ -237,7 +237,10 @@ readlease_change_note(struct readlease *rl, struct dfuse_inode *inode, int by)
 	lease->change_nr += (uint32_t)by;
 	rl->change_nr += (uint32_t)by;
 	rl->change_ticket = lease->change_ticket = ticket_next(rl);
-	/* This change becomes the file's newest one. It may hide an earlier one by another client, of which the kernel knows nothing. */
+	/*
+	 * This change becomes the file's newest one. It may hide an earlier one by another client, of which the kernel knows
+	 * nothing.
+	 */
 	if (lease->told_ns == 0 || !d_list_empty(&lease->drop_link))
 		inode->pages_doubted = true;
 }

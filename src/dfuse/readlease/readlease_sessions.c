@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Keeps a session with each target of a container's pool, and follows the requests of the kernel. One task for each container starts
- * a *keeper* task for each target, and starts them again when the pool map changes. All of them run on one worker.
+ * Keeps a session with each target of a container's pool, and follows the requests of the kernel. One task for each container
+ * starts a *keeper* task for each target, and starts them again when the pool map changes. All of them run on one worker.
  */
 #include "dfuse/readlease/readlease_internal.h"
 
