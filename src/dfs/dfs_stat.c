@@ -415,7 +415,7 @@ set_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
 static int
 setattr_cached(dfs_obj_t *obj, const struct setting *set)
 {
-	enum wb_mtime_mode        how = set->flags & DFS_SET_ATTR_MTIME ? WB_MTIME_SET : WB_MTIME_NONE;
+	enum wb_mtime_mode        how = set->flags & DFS_SET_ATTR_MTIME ? WB_SET_MTIME : WB_SET_NO_MTIME;
 	struct client_array_usage data;
 	struct dfs_entry          entry;
 	bool                      plain;
@@ -425,16 +425,16 @@ setattr_cached(dfs_obj_t *obj, const struct setting *set)
 		return rc;
 	if (wb_entry_get(obj, &entry, &plain) != 0 || dfs_entry_has_acl(&entry))
 		return WB_NOT_CACHED;
-	if (how == WB_MTIME_SET && S_ISREG(obj->mode) && wb_size_get(obj->dfs, &entry, &data) != 0) {
+	if (how == WB_SET_MTIME && S_ISREG(obj->mode) && wb_size_get(obj->dfs, &entry, &data) != 0) {
 		if (data_stat(obj->mode, obj->oh, &data) != 0)
 			return WB_NOT_CACHED;
 		entry.epoch = data.newest;
-		how = WB_MTIME_AND_EPOCH;
+		how = WB_SET_MTIME_AND_EPOCH;
 	}
 	(void)entry_apply(&entry, set->st, set->flags);
 	if (wb_setattr(obj, &entry, how) != 0)
 		return WB_NOT_CACHED;
-	if (how != WB_MTIME_AND_EPOCH)
+	if (how != WB_SET_MTIME_AND_EPOCH)
 		return dfs_entry_stat(obj->dfs, &entry, obj->oh, set->st);
 	entry_to_stat(obj->dfs, &entry, &data, set->st);
 	return 0;

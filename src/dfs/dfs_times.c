@@ -51,7 +51,7 @@ dfs_times_keep(dfs_obj_t *obj, const struct dfs_times *times, bool of_write)
 	if (of_write && (shown_init(obj, times, &s) != 0 || shown_apply(&s, &entry) == 0))
 		return false;
 	entry.ctime = times->ctime;
-	return wb_setattr(obj, &entry, of_write ? WB_MTIME_AND_EPOCH : WB_MTIME_NONE) == 0;
+	return wb_setattr(obj, &entry, of_write ? WB_SET_MTIME_AND_EPOCH : WB_SET_NO_MTIME) == 0;
 }
 
 static int

@@ -106,7 +106,7 @@ files_write(dfs_t *dfs, struct wb_file **files, uint32_t nr)
 	return rc;
 }
 
-int
+MAY_YIELD int
 wb_file_flush(struct wb_cache *wb, struct wb_file *file)
 {
 	int rc;
@@ -124,7 +124,7 @@ wb_file_flush(struct wb_cache *wb, struct wb_file *file)
 	return daos_der2errno(rc);
 }
 
-static int
+static MAY_YIELD int
 batch_write_data(struct wb_cache *wb, struct wb_dir *dir)
 {
 	struct wb_file **files;
@@ -176,7 +176,7 @@ struct batch_tx {
 	daos_epoch_t      epoch;
 };
 
-static bool
+static MAY_YIELD bool
 lease_is_valid(const struct batch_tx *s)
 {
 	bool lease_valid;
@@ -229,7 +229,7 @@ names_compare(const struct batch_tx *s)
 }
 
 /** Makes the transaction fail if another client has changed a name that the batch replaces (invariant 4). */
-static int
+static MAY_YIELD int
 names_verify(struct batch_tx *s)
 {
 	const struct wb_name *name;
@@ -308,7 +308,7 @@ name_store(const struct batch_tx *s, const struct wb_name *name)
 	return err == 0 && name->state == WB_NAME_PRESENT ? dfs_entry_insert_tx(s->oh, s->th, name->text, &name->entry) : err;
 }
 
-static int
+static MAY_YIELD int
 names_try(struct batch_tx *s)
 {
 	const struct wb_name *name;
@@ -333,7 +333,7 @@ names_try(struct batch_tx *s)
 	return s->found ? 0 : rc;
 }
 
-static int
+static MAY_YIELD int
 names_store(struct batch_tx *s)
 {
 	int rc = daos_obj_open(s->wb->dfs->coh, s->dir->oid, DAOS_OO_RW, &s->oh, NULL);
@@ -369,10 +369,10 @@ batch_add_dirty(struct wb_dir *dir)
 bool
 wb_batch_start(struct wb_dir *dir)
 {
-	if (dir->started_nr != dir->done_nr || d_list_empty(&dir->dirty))
+	if (dir->batch_state != WB_BATCH_NONE || d_list_empty(&dir->dirty))
 		return false;
 	batch_add_dirty(dir);
-	dir->started_nr++;
+	dir->batch_state = WB_BATCH_STARTED;
 	return true;
 }
 
@@ -390,7 +390,7 @@ name_lose(struct wb_cache *wb, struct wb_name *name)
 	else if (is_there && (S_ISREG(name->entry.mode) || S_ISDIR(name->entry.mode)))
 		wb_loss_record(wb, name->entry.oid, WB_LOSS_OWN);
 	if (name->child != NULL && !is_amended) {
-		name->child->orphaned = true;
+		name->child->state = WB_DIR_ORPHANED;
 		wb_loss_record(wb, name->child->oid, WB_LOSS_ORPHAN);
 	}
 	wb_name_set(name, WB_NAME_UNKNOWN);
@@ -406,8 +406,7 @@ unlink_finish(struct wb_cache *wb, struct wb_file *file, bool unlink_lost)
 	struct wb_dir *dir = file->as_dir;
 
 	d_list_del(&file->link);
-	file->unlink_pending = false;
-	file->unlink_lost = unlink_lost;
+	file->unlink = unlink_lost ? WB_UNLINK_LOST : WB_UNLINK_STORED;
 	file->as_dir = NULL;
 	if (dir != NULL && dir->lease != NULL && !wb_dir_is_dirty(dir))
 		wb_dir_evict(wb, dir);
@@ -439,7 +438,8 @@ batch_end(struct wb_cache *wb, struct wb_dir *dir, int rc, bool found)
 								: d_errdesc(rc));
 		batch_add_dirty(dir);
 		wb_loss_record(wb, dir->oid, WB_LOSS_DIR);
-		dir->complete = dir->mtime_valid = dir->mtime_dirty = false;
+		dir->complete = false;
+		dir->mtime_state = WB_MTIME_UNKNOWN;
 		wb->full_ns = rc == -DER_NOSPACE ? plat_boot_ns() + FULL_PAUSE_NS : wb->full_ns;
 		wb_lease_end(wb, dir->lease);
 	}
@@ -458,21 +458,21 @@ batch_end(struct wb_cache *wb, struct wb_dir *dir, int rc, bool found)
 			      rc != 0 || (found && !lease_valid) ||
 				      (S_ISDIR(file->mode) && (!lease_valid || (file->as_dir != NULL && !file->as_dir->complete))));
 	}
-	dir->maybe_stored = false;
-	dir->done_nr = dir->started_nr;
+	dir->batch_state = WB_BATCH_NONE;
+	dir->done_nr++;
 }
 
 /**
  * Checks that a new directory still exists, if its lease expired while its first batch was in flight. Another client may have found
  * the directory empty and removed it. Returns a DER.
  */
-static int
+static MAY_YIELD int
 dir_confirm(struct wb_cache *wb, struct wb_dir *dir)
 {
 	struct dfs_place place = dfs_place_of(dir->parent_oid, dir->name);
 	int              err;
 
-	if (dir->removed || dir->orphaned || dfs_same_oid(dir->oid, wb->dfs->root.oid) ||
+	if (dir->state != WB_DIR_LINKED || dfs_same_oid(dir->oid, wb->dfs->root.oid) ||
 	    (dir->entry != NULL && !wb_name_is_stored(dir->entry)))
 		return 0;
 	wb_unlock(wb);
@@ -480,17 +480,17 @@ dir_confirm(struct wb_cache *wb, struct wb_dir *dir)
 	wb_lock(wb);
 	if (err != ENOENT)
 		return err == 0 ? 0 : read_der(err);
-	if (!dir->removed) {
+	if (dir->state != WB_DIR_REMOVED) {
 		D_ERROR("another client moved or removed directory \"%s\" after its lease expired; if it was removed, `daos fs "
 			"check' finds the files that were created in it\n",
 			dir->name);
-		dir->orphaned = true;
+		dir->state = WB_DIR_ORPHANED;
 	}
 	return 0;
 }
 
 /** Stores the started batch: removed directories first, then file data, then names. Returns a DER. */
-static int
+static MAY_YIELD int
 batch_store(struct wb_cache *wb, struct wb_dir *dir, bool *ret_found)
 {
 	struct batch_tx s = {.wb = wb, .dir = dir};
@@ -504,10 +504,10 @@ batch_store(struct wb_cache *wb, struct wb_dir *dir, bool *ret_found)
 		rc = batch_write_data(wb, dir);
 	if (rc != 0)
 		return rc;
-	s.compares = dir->maybe_stored;
+	s.compares = dir->batch_state == WB_BATCH_COMMITTING; /* an earlier attempt may have stored the names */
 	s.obj = wb_dir_object(wb, dir);
 	s.record = record_choose(dir);
-	dir->maybe_stored = true;
+	dir->batch_state = WB_BATCH_COMMITTING;
 	wb_unlock(wb);
 	rc = names_store(&s);
 	wb_lock(wb);
@@ -519,7 +519,7 @@ batch_store(struct wb_cache *wb, struct wb_dir *dir, bool *ret_found)
 	return rc == 0 && D_PLANTED(D_PLANTED_NAME_FIRST) ? batch_write_data(wb, dir) : rc;
 }
 
-static int
+static MAY_YIELD int
 batches_flush(struct wb_cache *wb, struct wb_dir *dir, uint64_t wanted_nr)
 {
 	int rc = 0;
@@ -527,14 +527,14 @@ batches_flush(struct wb_cache *wb, struct wb_dir *dir, uint64_t wanted_nr)
 	while (rc == 0 && dir->done_nr < wanted_nr && wb_dir_is_dirty(dir)) {
 		bool found = false;
 
-		if (dir->flushing) {
+		if (wb_batch_is_flushing(dir)) {
 			wb_wait(wb, &wb->changed, NSEC_PER_SEC);
 			continue;
 		}
 		(void)wb_batch_start(dir);
-		dir->flushing = true;
+		dir->batch_state = dir->batch_state == WB_BATCH_STARTED ? WB_BATCH_WRITING : WB_BATCH_COMMITTING;
 		rc = batch_store(wb, dir, &found);
-		dir->flushing = false;
+		dir->batch_state = dir->batch_state == WB_BATCH_WRITING ? WB_BATCH_STARTED : WB_BATCH_IN_DOUBT;
 		if (rc == 0 || !error_is_transient(rc) || wb->stopping) {
 			batch_end(wb, dir, rc, found);
 			rc = 0;
@@ -544,35 +544,35 @@ batches_flush(struct wb_cache *wb, struct wb_dir *dir, uint64_t wanted_nr)
 	return rc == 0 ? 0 : EIO;
 }
 
-int
+MAY_YIELD int
 wb_dir_flush(struct wb_cache *wb, struct wb_dir *dir)
 {
-	return batches_flush(wb, dir, dir->started_nr + !d_list_empty(&dir->dirty));
+	return batches_flush(wb, dir, dir->done_nr + (dir->batch_state != WB_BATCH_NONE) + !d_list_empty(&dir->dirty));
 }
 
-int
+MAY_YIELD int
 wb_batch_flush(struct wb_cache *wb, struct wb_dir *dir)
 {
 	return batches_flush(wb, dir, dir->done_nr + 1);
 }
 
-int
+MAY_YIELD int
 wb_path_flush(struct wb_cache *wb, struct wb_dir *dir, bool all)
 {
 	int rc = all ? wb_dir_flush(wb, dir) : 0;
 
 	dir->refs++;
-	while (rc == 0 && !dir->orphaned && dir->entry != NULL) {
+	while (rc == 0 && dir->state != WB_DIR_ORPHANED && dir->entry != NULL) {
 		struct wb_dir *above = dir->entry->dir;
 
 		above->refs++;
 		if (!d_list_empty(&dir->entry->link))
 			rc = wb_dir_flush(wb, above);
-		rc = rc == 0 && dir->orphaned ? EIO : rc;
+		rc = rc == 0 && dir->state == WB_DIR_ORPHANED ? EIO : rc;
 		wb_dir_put(dir);
 		dir = above;
 	}
-	rc = rc == 0 && dir->orphaned ? EIO : rc;
+	rc = rc == 0 && dir->state == WB_DIR_ORPHANED ? EIO : rc;
 	wb_dir_put(dir);
 	return rc;
 }
@@ -600,7 +600,7 @@ entry_recache(struct wb_cache *wb, const struct wb_dir *dir, uint32_t version, c
  * Without this update the directory's mtime would jump to the time of its last batch. An mtime that a program set explicitly is
  * stored even if the lease has expired.
  */
-void
+MAY_YIELD void
 wb_mtime_flush(struct wb_cache *wb, struct wb_dir *dir)
 {
 	dfs_obj_t        obj;
@@ -611,10 +611,10 @@ wb_mtime_flush(struct wb_cache *wb, struct wb_dir *dir)
 
 	while (dir->mtime_flushing)
 		wb_wait(wb, &wb->changed, NSEC_PER_SEC);
-	if (!dir->mtime_dirty || wb_dir_is_dirty(dir))
+	if (!wb_mtime_is_dirty(dir) || wb_dir_is_dirty(dir))
 		return;
-	was_set = dir->mtime_explicit;
-	dir->mtime_dirty = false;
+	was_set = wb_mtime_is_explicit(dir);
+	wb_mtime_set_dirty(dir, false);
 	if (!wb_dir_is_valid(dir) && !was_set)
 		return;
 	obj = wb_dir_object(wb, dir);
@@ -628,7 +628,7 @@ wb_mtime_flush(struct wb_cache *wb, struct wb_dir *dir)
 	wb_lock(wb);
 	if (rc == 0 && was_known)
 		entry_recache(wb, dir, version, &entry);
-	if (rc != 0 && was_set && !dir->removed) {
+	if (rc != 0 && was_set && dir->state != WB_DIR_REMOVED) {
 		D_ERROR("lost: the modification time that was set for directory \"%s\": %s\n", dir->name, strerror(rc));
 		wb_loss_record(wb, dir->oid, WB_LOSS_DIR);
 	}

@@ -58,26 +58,26 @@ unlinked_files_check(const struct wb_cache *wb, const d_list_t *list)
 		if (++nr > CHECK_NR_MAX)
 			break;
 		file_check(wb, file);
-		D_ASSERT(file->name == NULL && !file->unlink_lost);
+		D_ASSERT(file->name == NULL && file->unlink != WB_UNLINK_LOST);
 		if (list == &wb->pending_deletes)
-			D_ASSERT(!file->unlink_pending && file->closed && nr <= wb->dirty_nr);
+			D_ASSERT(file->unlink == WB_UNLINK_STORED && file->closed && nr <= wb->dirty_nr);
 		else
-			D_ASSERT(file->unlink_pending);
+			D_ASSERT(file->unlink == WB_UNLINK_PENDING);
 	}
 }
 
 static void
 dir_check(const struct wb_cache *wb, const struct wb_dir *dir)
 {
-	bool has_batch = dir->started_nr != dir->done_nr;
+	bool has_batch = dir->batch_state != WB_BATCH_NONE;
 
 	D_ASSERT(dir->refs > 0 && dir->depth <= WB_DEPTH_MAX);
 	D_ASSERT(dir->present_nr <= dir->names.node_nr && dir->names.node_nr <= wb->name_nr);
 	D_ASSERT(!dir->is_due || !d_list_empty(&dir->queue_link));
-	D_ASSERT(!dir->lease->returned || !wb_dir_is_dirty(dir)); /* invariant 2 */
-	D_ASSERT(dir->started_nr - dir->done_nr <= 1);            /* invariant 3 */
-	D_ASSERT(has_batch == !d_list_empty(&dir->batch));
-	D_ASSERT(has_batch || (!dir->flushing && !dir->maybe_stored && d_list_empty(&dir->batch_unlinked)));
+	D_ASSERT(!wb_lease_is_flushed(dir->lease) || !wb_dir_is_dirty(dir)); /* invariant 2 */
+	D_ASSERT(has_batch == !d_list_empty(&dir->batch));                   /* invariant 3 */
+	D_ASSERT(has_batch || d_list_empty(&dir->batch_unlinked));
+	D_ASSERT(dir->state != WB_DIR_REMOVED || dir->entry == NULL);
 	D_ASSERT((dir->weight == 0) == d_list_empty(&dir->dirty));
 	D_ASSERT(d_list_empty(&dir->unlinked) || !d_list_empty(&dir->dirty));
 	dirty_names_check(wb, dir, &dir->dirty);
@@ -93,7 +93,8 @@ lease_check(const struct wb_lease *lease)
 
 	D_ASSERT(lease->refs > 0);
 	D_ASSERT(leased != NULL && leased->lease == lease && leased->depth == 0);
-	D_ASSERT(!lease->returned || (lease->ending && lease->finishing && lease->until_ns == 0)); /* invariant 2 */
+	D_ASSERT(lease->state != WB_LEASE_RETURNED);
+	D_ASSERT(lease->state != WB_LEASE_RETURNING || lease->until_ns == 0); /* invariant 2 */
 }
 
 /**
@@ -128,15 +129,15 @@ wb_cache_check_invariants(const struct wb_cache *wb)
 	unlinked_files_check(wb, &wb->pending_deletes);
 }
 
-/* ---- waiting blocks a thread or yields a ULT; not inlined, so that scripts/check-yield finds its boundary ---- */
+/* ---- the lock: waiting blocks a thread or yields a ULT ---- */
 
-__attribute__((noinline)) void
+MAY_YIELD void
 wb_lock(struct wb_cache *wb)
 {
 	ult_mutex_lock(&wb->lock);
 }
 
-__attribute__((noinline)) void
+MAY_YIELD void
 wb_wait(struct wb_cache *wb, struct ult_cond *cond, uint64_t ns)
 {
 	(void)!ult_cond_timedwait(cond, &wb->lock, ns);
@@ -212,7 +213,7 @@ wb_dir_is_valid(const struct wb_dir *dir)
 {
 	uint64_t now_ns = plat_boot_ns();
 
-	if (dir == NULL || dir->lease == NULL || dir->orphaned || now_ns >= dir->lease->until_ns)
+	if (dir == NULL || dir->lease == NULL || dir->state == WB_DIR_ORPHANED || now_ns >= dir->lease->until_ns)
 		return false;
 	dir->lease->used_ns = now_ns;
 	return true;
@@ -221,14 +222,14 @@ wb_dir_is_valid(const struct wb_dir *dir)
 bool
 wb_dir_accepts_changes(const struct wb_cache *wb, const struct wb_dir *dir)
 {
-	return wb_dir_is_valid(dir) && !dir->lease->ending && !dir->removed && dir->weight < WEIGHT_MAX &&
+	return wb_dir_is_valid(dir) && !wb_lease_is_ending(dir->lease) && dir->state == WB_DIR_LINKED && dir->weight < WEIGHT_MAX &&
 	       wb->dirty_nr < DIRTY_NR_MAX && !dfs_may_have_quotas(wb->dfs);
 }
 
 bool
 wb_dir_is_dirty(const struct wb_dir *dir)
 {
-	return !d_list_empty(&dir->dirty) || dir->started_nr != dir->done_nr;
+	return !d_list_empty(&dir->dirty) || dir->batch_state != WB_BATCH_NONE;
 }
 
 struct wb_dir *
@@ -303,10 +304,10 @@ name_evict(struct d_hash_node *node, void *wb)
 {
 	struct wb_name *name = OWNER(node, struct wb_name);
 
-	if (name->dir->orphaned && name->file != NULL)
+	if (name->dir->state == WB_DIR_ORPHANED && name->file != NULL)
 		wb_file_drop_data(wb, name->file, WB_DATA_LOST);
-	if (name->dir->orphaned && name->child != NULL)
-		name->child->orphaned = true;
+	if (name->dir->state == WB_DIR_ORPHANED && name->child != NULL)
+		name->child->state = WB_DIR_ORPHANED;
 	if (name->child != NULL && wb_is_orphan(wb, name->dir->oid))
 		wb_loss_record(wb, name->child->oid, WB_LOSS_ORPHAN);
 	name_free(wb, name);
@@ -317,14 +318,14 @@ void
 wb_dir_evict(struct wb_cache *wb, struct wb_dir *dir)
 {
 	D_ASSERT(dir->lease != NULL && !wb_dir_is_dirty(dir) && d_list_empty(&dir->unlinked));
-	if (dir->orphaned)
+	if (dir->state == WB_DIR_ORPHANED)
 		wb_loss_record(wb, dir->oid, WB_LOSS_DIR);
 	(void)d_hash_foreach(&dir->names, name_evict, wb);
 	if (dir->entry != NULL)
 		dir->entry->child = NULL;
 	dir->entry = NULL;
 	dir->lease = NULL;
-	dir->mtime_valid = dir->mtime_dirty = false;
+	dir->mtime_state = WB_MTIME_UNKNOWN;
 	d_hash_remove(&wb->dirs, &dir->node);
 	if (wb->watch != NULL)
 		wb->watch(wb->watch_arg, dfs_oid2ino(dir->oid), false);
@@ -342,6 +343,15 @@ wb_dir_put(struct wb_dir *dir)
 	d_hash_fini(&dir->names);
 	free(dir->name);
 	free(dir);
+}
+
+void
+wb_mtime_set_dirty(struct wb_dir *dir, bool is_dirty)
+{
+	if (wb_mtime_is_explicit(dir))
+		dir->mtime_state = is_dirty ? WB_MTIME_EXPLICIT_DIRTY : WB_MTIME_EXPLICIT_CLEAN;
+	else if (dir->mtime_state != WB_MTIME_UNKNOWN)
+		dir->mtime_state = is_dirty ? WB_MTIME_DIRTY : WB_MTIME_CLEAN;
 }
 
 /* ---- names ---- */

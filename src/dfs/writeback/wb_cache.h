@@ -7,7 +7,7 @@
  *
  * Invariants, checked by wb_cache_check_invariants():
  *  1. wb_cache.lock protects all structures here. A task drops the lock to wait or to send a request. The task holds a
- *     reference meanwhile, and checks the state again afterwards.
+ *     reference meanwhile, and checks the state again afterwards. Each function that takes or drops the lock is MAY_YIELD.
  *  2. The cache answers only while the lease is valid, and accepts changes only until the lease starts to end. A lease is
  *     returned only when none of its directories is dirty.
  *  3. A directory has at most one batch at a time, and the names in that batch do not change. A batch is stored atomically,
@@ -34,20 +34,61 @@
 #define WB_DIRTY_BYTES_MAX (8u << 20)    /* dirty data of one mount; engines grant leases only while they have more free space */
 #define WB_FILE_BYTES_MAX  (1020u << 10) /* larger files are written through; this is less than their first write */
 
-/** A lease on one directory. README.md draws its states. */
+/** The states of a lease. README.md draws the transitions of this enum and of the following ones. */
+enum wb_lease_state {
+	WB_LEASE_ACQUIRING, /**< the request for the lease is in flight */
+	WB_LEASE_CANCELLED, /**< that request is still in flight, and the lease will end when the reply arrives */
+	WB_LEASE_HELD,      /**< the cache accepts changes, unless the lease has expired */
+	WB_LEASE_ENDING,    /**< the cache accepts no more changes; the lease waits for a task that flushes it */
+	WB_LEASE_FLUSHING,  /**< a task is flushing the directories of the lease */
+	WB_LEASE_RETURNING, /**< everything is flushed, and that task is returning the lease */
+	WB_LEASE_RETURNED,  /**< the directories are evicted; only references keep the structure */
+};
+
+/** A lease on one directory. */
 struct wb_lease {
-	d_list_t      link; /**< in wb_cache.leases, oldest first */
-	dfs_t        *dfs;
-	uint32_t      refs;
-	d_list_t      dirs; /**< struct wb_dir: the leased one, then the others in order of creation */
-	daos_handle_t oh;
-	uint64_t      serial;
-	uint64_t      until_ns; /**< expiry time, by plat_boot_ns(); 0: the lease is not valid */
-	uint64_t      used_ns, retry_ns;
-	bool          requested; /**< the engines may have recorded the lease, so it must be returned */
-	bool          ending;    /**< the lease accepts no more changes */
-	bool          finishing; /**< a task is acquiring the lease, or is flushing and returning it */
-	bool          returned;  /**< everything is flushed, and the lease is being returned */
+	d_list_t            link; /**< in wb_cache.leases, oldest first */
+	dfs_t              *dfs;
+	uint32_t            refs;
+	enum wb_lease_state state;
+	d_list_t            dirs; /**< struct wb_dir: the leased one, then the others in order of creation */
+	daos_handle_t       oh;
+	uint64_t            serial;
+	uint64_t            until_ns; /**< expiry time, by plat_boot_ns(); 0: the lease is not valid */
+	uint64_t            used_ns, retry_ns;
+	bool                requested; /**< the engines may have recorded the lease, so it must be returned */
+};
+
+/** The states of a directory's batch. */
+enum wb_batch_state {
+	WB_BATCH_NONE,
+	WB_BATCH_STARTED,    /**< the names of the batch are fixed, and wait for a task that flushes them */
+	WB_BATCH_WRITING,    /**< a task is storing the data of the files; no name has been sent */
+	WB_BATCH_COMMITTING, /**< a task is storing the names, or is repeating an attempt to store them */
+	WB_BATCH_IN_DOUBT,   /**< an attempt got no answer, so the engines may have stored the names */
+};
+
+/** The states of a directory's cached mtime. A later batch moves the stored mtime, which makes the cached one dirty again. */
+enum wb_mtime_state {
+	WB_MTIME_UNKNOWN,        /**< only the engines know the mtime */
+	WB_MTIME_CLEAN,          /**< the mtime is that of the last change of a name, and need not be stored */
+	WB_MTIME_DIRTY,          /**< that mtime must be stored after the last batch, if the lease is still valid */
+	WB_MTIME_EXPLICIT_CLEAN, /**< a program has set the mtime, and it need not be stored */
+	WB_MTIME_EXPLICIT_DIRTY, /**< that mtime must be stored after the last batch, even if the lease has expired */
+};
+
+/** Says whether a name still leads to a cached directory. */
+enum wb_dir_state {
+	WB_DIR_LINKED,
+	WB_DIR_REMOVED,  /**< the directory was unlinked in the cache */
+	WB_DIR_ORPHANED, /**< the directory's own name was lost */
+};
+
+/** Says where the names of a directory have changed since it entered the cache. The value only grows. */
+enum wb_dir_changes {
+	WB_CHANGES_NONE,
+	WB_CHANGES_CACHED,   /**< all changes were made in the cache */
+	WB_CHANGES_BYPASSED, /**< a call has changed the directory on the engines, so wb_dir.epoch is not the newest */
 };
 
 /** A cached directory. */
@@ -55,29 +96,35 @@ struct wb_dir {
 	struct d_hash_node node; /**< in wb_cache.dirs, while the directory has a lease */
 	daos_obj_id_t      oid;
 	uint32_t           refs, depth;
+	enum wb_dir_state  state;
 	struct wb_lease   *lease; /**< NULL: the directory was evicted */
 	d_list_t           link;
-	d_list_t           queue_link; /**< in wb_cache.waiting or .due while the directory is dirty */
 	daos_obj_id_t      parent_oid;
-	char              *name;  /**< the directory's name in its parent */
-	struct wb_name    *entry; /**< the name record of a created directory; NULL once it is unlinked */
-	struct d_hash      names;
-	d_list_t           dirty, batch;             /**< struct wb_name: dirty names that wait; names in the batch */
-	d_list_t           unlinked, batch_unlinked; /**< struct wb_file: the files that each of these two lists unlinks */
-	uint32_t           weight, present_nr;       /**< the weight of `dirty'; the number of names that may exist */
-	uint64_t           queued_ns;                /**< when the directory was queued */
-	uint64_t           started_nr, done_nr;      /**< counts of batches that were started and finished */
-	struct timespec    mtime;
-	daos_epoch_t       epoch;                          /**< the epoch of the last batch */
-	bool               complete;                       /**< all names are cached, so a name without a record does not exist */
-	bool               is_due, flushing, maybe_stored; /**< maybe_stored: an earlier attempt may have stored the batch */
-	bool               touched;        /**< the directory's names have changed, in the cache or on the engines */
-	bool               removed;        /**< the directory was unlinked in the cache */
-	bool               has_record;     /**< the directory's record was found or stored after the lease was granted */
-	bool               bypassed;       /**< a call changed it on the engines, so `epoch' is not the newest */
-	bool               mtime_explicit; /**< a program has set mtime explicitly */
-	bool               orphaned;       /**< the directory's own name was lost */
-	bool               mtime_valid, mtime_dirty, mtime_flushing; /**< mtime is valid; must be stored; is being stored */
+	char              *name;       /**< the directory's name in its parent */
+	struct wb_name    *entry;      /**< the name record of a created directory; NULL once it is unlinked */
+	bool               has_record; /**< the directory's record was found or stored after the lease was granted */
+
+	struct d_hash       names;
+	uint32_t            present_nr; /**< the number of names that may exist */
+	bool                complete;   /**< all names are cached, so a name without a record does not exist */
+	enum wb_dir_changes changes;
+
+	d_list_t dirty;      /**< struct wb_name: dirty names that wait for the next batch */
+	d_list_t unlinked;   /**< struct wb_file: the files that those names unlink */
+	uint32_t weight;     /**< of `dirty' */
+	d_list_t queue_link; /**< in wb_cache.waiting or .due while the directory is dirty */
+	bool     is_due;     /**< that queue is wb_cache.due */
+	uint64_t queued_ns;  /**< when the directory was queued */
+
+	enum wb_batch_state batch_state;
+	d_list_t            batch;          /**< struct wb_name: the names in the batch */
+	d_list_t            batch_unlinked; /**< struct wb_file: the files that the batch unlinks */
+	uint64_t            done_nr;        /**< counts the batches that were stored or lost */
+	daos_epoch_t        epoch;          /**< the epoch of the last batch */
+
+	enum wb_mtime_state mtime_state;
+	struct timespec     mtime;
+	bool                mtime_flushing; /**< a task is storing an mtime; the cached one can change meanwhile */
 };
 
 /** What the cache knows about a name. */
@@ -113,6 +160,14 @@ enum wb_data_state {
 	WB_DATA_LOST,     /**< the file's name was dropped with a batch, so the data is unreachable */
 };
 
+/** Says what has become of the last unlink of a file in the cache. */
+enum wb_unlink_state {
+	WB_UNLINK_NONE,
+	WB_UNLINK_PENDING, /**< the unlink is not stored yet */
+	WB_UNLINK_STORED,
+	WB_UNLINK_LOST, /**< the file may still have a name, so it must not be destroyed */
+};
+
 /** A file that was created under a lease, or any object whose unlink is not stored yet. */
 struct wb_file {
 	struct d_hash_node   node; /**< in wb_cache.files */
@@ -121,6 +176,7 @@ struct wb_file {
 	mode_t               mode;
 	uint32_t             refs;
 	enum wb_data_state   data;
+	enum wb_unlink_state unlink;
 	char                *buf;
 	size_t               size, capacity;
 	daos_size_t          chunk_size;
@@ -129,8 +185,6 @@ struct wb_file {
 	bool                 has_data;       /**< the engines may hold data that must be destroyed */
 	bool                 is_placed;      /**< a row of a table must be destroyed with the data: DFS_SIZE_PLACED */
 	bool                 named;          /**< a batch has stored a name for the file */
-	bool                 unlink_pending; /**< the file's unlink is not stored yet */
-	bool                 unlink_lost;    /**< the unlink was lost, so the file may still have a name */
 	bool                 closed;         /**< no program has the file open any more */
 	struct wb_name      *name;           /**< NULL: the file has no cached name */
 	struct wb_dir       *as_dir;         /**< a reference, if the unlinked object is a cached directory */
@@ -172,19 +226,54 @@ struct wb_cache {
 	void                           *end_arg;
 };
 
+/* ---- questions about states. These need the lock. ---- */
+
+/** True from the moment at which the lease must accept no more changes. */
+static inline bool
+wb_lease_is_ending(const struct wb_lease *lease)
+{
+	return lease->state != WB_LEASE_ACQUIRING && lease->state != WB_LEASE_HELD;
+}
+
+/** True once all changes under the lease are stored or lost. */
+static inline bool
+wb_lease_is_flushed(const struct wb_lease *lease)
+{
+	return lease->state == WB_LEASE_RETURNING || lease->state == WB_LEASE_RETURNED;
+}
+
+/** True while a task is storing the batch of @dir. */
+static inline bool
+wb_batch_is_flushing(const struct wb_dir *dir)
+{
+	return dir->batch_state == WB_BATCH_WRITING || dir->batch_state == WB_BATCH_COMMITTING;
+}
+
+static inline bool
+wb_mtime_is_dirty(const struct wb_dir *dir)
+{
+	return dir->mtime_state == WB_MTIME_DIRTY || dir->mtime_state == WB_MTIME_EXPLICIT_DIRTY;
+}
+
+static inline bool
+wb_mtime_is_explicit(const struct wb_dir *dir)
+{
+	return dir->mtime_state == WB_MTIME_EXPLICIT_CLEAN || dir->mtime_state == WB_MTIME_EXPLICIT_DIRTY;
+}
+
 /* ---- wb_cache.c: records. All functions but wb_lock() need the lock. ---- */
 
-void wb_lock(struct wb_cache *wb);
+MAY_YIELD void wb_lock(struct wb_cache *wb);
 void wb_unlock(struct wb_cache *wb);
 /** Waits until @cond is signalled, for at most @ns. Drops the lock meanwhile. */
-void wb_wait(struct wb_cache *wb, struct ult_cond *cond, uint64_t ns);
+MAY_YIELD void wb_wait(struct wb_cache *wb, struct ult_cond *cond, uint64_t ns);
 
-void              wb_tables_init(struct wb_cache *wb);
+void wb_tables_init(struct wb_cache *wb);
 struct wb_slot *wb_slot(struct wb_cache *wb, daos_obj_id_t oid);
 /** True if the cache may answer for @dir, which may be NULL. Marks the lease as used. */
-bool              wb_dir_is_valid(const struct wb_dir *dir);
-bool              wb_dir_accepts_changes(const struct wb_cache *wb, const struct wb_dir *dir);
-bool              wb_dir_is_dirty(const struct wb_dir *dir);
+bool wb_dir_is_valid(const struct wb_dir *dir);
+bool wb_dir_accepts_changes(const struct wb_cache *wb, const struct wb_dir *dir);
+bool wb_dir_is_dirty(const struct wb_dir *dir);
 
 struct wb_dir *wb_dir_find(struct wb_cache *wb, daos_obj_id_t oid);
 /** Adds a directory to @lease. Returns NULL if there is no memory. */
@@ -197,6 +286,8 @@ void wb_dir_update_name(struct wb_dir *dir, const dfs_obj_t *obj);
 /** Removes @dir, which must be clean, from the cache and from its lease. */
 void wb_dir_evict(struct wb_cache *wb, struct wb_dir *dir);
 void wb_dir_put(struct wb_dir *dir);
+/** Says whether the cached mtime of @dir must be stored. An unknown mtime stays unknown. */
+void wb_mtime_set_dirty(struct wb_dir *dir, bool is_dirty);
 
 struct wb_name *wb_name_find(const struct wb_dir *dir, const char *text);
 /** Finds the record of a name, or creates a clean one. Returns NULL if there is no memory. */
@@ -213,7 +304,7 @@ void wb_name_mark_clean(struct wb_cache *wb, struct wb_name *name);
 struct wb_file *wb_file_find(struct wb_cache *wb, daos_obj_id_t oid);
 /** Returns a new record with one reference, or NULL if there is no memory. */
 struct wb_file *wb_file_new(struct wb_cache *wb, daos_obj_id_t oid, mode_t mode);
-void              wb_file_put(struct wb_cache *wb, struct wb_file *file);
+void wb_file_put(struct wb_cache *wb, struct wb_file *file);
 /** Frees the cached data of @file, and sets @data, a state without data in memory. */
 void wb_file_drop_data(struct wb_cache *wb, struct wb_file *file, enum wb_data_state data);
 /** Copies the cached mtime and epoch of @file into the entry of its name. */
@@ -224,17 +315,17 @@ struct timespec wb_now(dfs_obj_t *obj);
 /* ---- wb_batch.c: flushing. These need the lock and a reference, and drop the lock while they wait. ---- */
 
 /** Returns when the present changes of @dir are stored or lost. After an error they are still dirty. */
-int wb_dir_flush(struct wb_cache *wb, struct wb_dir *dir) MUST_CHECK;
+MAY_YIELD int wb_dir_flush(struct wb_cache *wb, struct wb_dir *dir) MUST_CHECK;
 /** Like wb_dir_flush(), but flushes only one batch: the started one, if there is one. */
-int wb_batch_flush(struct wb_cache *wb, struct wb_dir *dir) MUST_CHECK;
+MAY_YIELD int wb_batch_flush(struct wb_cache *wb, struct wb_dir *dir) MUST_CHECK;
 /** Turns the dirty names of @dir into a batch, without dropping the lock. False: there are none, or a batch exists. */
 bool wb_batch_start(struct wb_dir *dir);
 /** Flushes the names that lead from the leased directory down to @dir. With @all it also flushes @dir itself. */
-int wb_path_flush(struct wb_cache *wb, struct wb_dir *dir, bool all) MUST_CHECK;
+MAY_YIELD int wb_path_flush(struct wb_cache *wb, struct wb_dir *dir, bool all) MUST_CHECK;
 /** Stores the mtime of @dir in its entry, if the directory has no dirty names. */
-void wb_mtime_flush(struct wb_cache *wb, struct wb_dir *dir);
+MAY_YIELD void wb_mtime_flush(struct wb_cache *wb, struct wb_dir *dir);
 /** Stores the data of a file that has no name. */
-int wb_file_flush(struct wb_cache *wb, struct wb_file *file) MUST_CHECK;
+MAY_YIELD int wb_file_flush(struct wb_cache *wb, struct wb_file *file) MUST_CHECK;
 
 /* ---- wb_loss.c: lost changes that fsync has to report. These need the lock. ---- */
 
@@ -270,4 +361,4 @@ void wb_delete_queue(struct wb_cache *wb, struct wb_file *file);
 /** Starts to end @lease: a background task flushes its directories and returns it. */
 void wb_lease_end(struct wb_cache *wb, struct wb_lease *lease);
 /** Ends @lease and waits until it is returned. Drops the lock meanwhile. */
-int wb_lease_end_wait(struct wb_cache *wb, struct wb_lease *lease) MUST_CHECK;
+MAY_YIELD int wb_lease_end_wait(struct wb_cache *wb, struct wb_lease *lease) MUST_CHECK;

@@ -9,7 +9,7 @@
 
 #define DIR_BYTES 4096u
 
-void
+MAY_YIELD void
 wb_obj_attach(dfs_obj_t *obj)
 {
 	struct wb_cache *wb = obj->dfs->wb;
@@ -23,7 +23,7 @@ wb_obj_attach(dfs_obj_t *obj)
 	wb_unlock(wb);
 }
 
-void
+MAY_YIELD void
 wb_obj_detach(dfs_obj_t *obj)
 {
 	if (obj->wb_file == NULL)
@@ -39,7 +39,7 @@ wb_data_epoch(const dfs_obj_t *obj)
 	return obj->wb_file == NULL ? 0 : obj->wb_file->epoch;
 }
 
-int
+MAY_YIELD int
 wb_size_get(dfs_t *dfs, struct dfs_entry *entry, struct client_array_usage *ret_data)
 {
 	struct wb_cache *wb = dfs->wb;
@@ -56,7 +56,7 @@ wb_size_get(dfs_t *dfs, struct dfs_entry *entry, struct client_array_usage *ret_
 			     (file->data == WB_DATA_CLEAN && file->name != NULL && wb_dir_is_valid(file->name->dir)))) {
 		*ret_data = (struct client_array_usage){.size = file->size, .used = file->size};
 		entry->mtime = file->mtime;
-	} else if (wb_dir_is_valid(dir) && dir->mtime_valid) {
+	} else if (wb_dir_is_valid(dir) && dir->mtime_state != WB_MTIME_UNKNOWN) {
 		*ret_data = (struct client_array_usage){.size = DIR_BYTES, .used = DIR_BYTES};
 		entry->mtime = dir->mtime;
 	} else {
@@ -69,7 +69,7 @@ wb_size_get(dfs_t *dfs, struct dfs_entry *entry, struct client_array_usage *ret_
 /* ---- handing files and directories over to the engines ---- */
 
 /** Returns when the engines have the data of @file. */
-static int
+static MAY_YIELD int
 file_store(struct wb_cache *wb, struct wb_file *file)
 {
 	int rc = 0;
@@ -94,7 +94,7 @@ file_store(struct wb_cache *wb, struct wb_file *file)
 	return rc == 0 && file->data == WB_DATA_LOST ? EIO : rc;
 }
 
-static int
+static MAY_YIELD int
 file_uncache(struct wb_cache *wb, struct wb_file *file)
 {
 	int rc = file_store(wb, file);
@@ -107,17 +107,17 @@ file_uncache(struct wb_cache *wb, struct wb_file *file)
 	return rc;
 }
 
-static int
+static MAY_YIELD int
 dir_uncache(struct wb_cache *wb, struct wb_dir *dir)
 {
 	int rc;
 
 	dir->refs++;
-	dir->touched = dir->bypassed = true;
+	dir->changes = WB_CHANGES_BYPASSED;
 	rc = wb_dir_flush(wb, dir);
 	if (rc == 0) {
 		wb_mtime_flush(wb, dir);
-		dir->mtime_valid = dir->mtime_dirty = false;
+		dir->mtime_state = WB_MTIME_UNKNOWN;
 	}
 	wb_dir_put(dir);
 	return rc;
@@ -127,7 +127,7 @@ dir_uncache(struct wb_cache *wb, struct wb_dir *dir)
  * Flushes a change of mode or owner (invariant 7). Otherwise a crash could leave secret data readable, or another user's data
  * in a set-user-ID file. The caller does not hold the lock.
  */
-static int
+static MAY_YIELD int
 perm_flush(dfs_obj_t *obj)
 {
 	uint32_t      nr = obj->perm_change_nr;
@@ -145,7 +145,7 @@ perm_flush(dfs_obj_t *obj)
 	return rc;
 }
 
-int
+MAY_YIELD int
 wb_obj_uncache(dfs_obj_t *obj)
 {
 	struct wb_cache *wb = obj->dfs->wb;
@@ -163,7 +163,7 @@ wb_obj_uncache(dfs_obj_t *obj)
 	return rc;
 }
 
-int
+MAY_YIELD int
 wb_destroy_defer(dfs_t *dfs, const struct dfs_gone *gone)
 {
 	struct wb_cache *wb = dfs->wb;
@@ -180,16 +180,16 @@ wb_destroy_defer(dfs_t *dfs, const struct dfs_gone *gone)
 		wb_file_drop_data(wb, file, WB_DATA_CLEAN);
 		file->size = 0;
 	}
-	if (file != NULL && file->unlink_pending)
+	if (file != NULL && file->unlink == WB_UNLINK_PENDING)
 		file->closed = true;
-	else if (file == NULL || ((file->has_data || gone->is_placed) && !file->unlink_lost))
+	else if (file == NULL || ((file->has_data || gone->is_placed) && file->unlink != WB_UNLINK_LOST))
 		rc = WB_NOT_CACHED;
-	if (file != NULL && file->unlink_lost && !d_list_empty(&file->link)) {
+	if (file != NULL && file->unlink == WB_UNLINK_LOST && !d_list_empty(&file->link)) {
 		d_list_del(&file->link);
 		wb_file_put(wb, file);
 	}
 	if (dir != NULL && dir->depth == 0) {
-		dir->mtime_dirty = false;
+		wb_mtime_set_dirty(dir, false);
 		wb_lease_end(wb, dir->lease);
 	}
 	wb_unlock(wb);
@@ -221,7 +221,7 @@ file_reserve(struct wb_cache *wb, struct wb_file *file, daos_off_t off, size_t b
 }
 
 /** Hands @file over to the engines. Returns WB_NOT_CACHED, or an errno. */
-static int
+static MAY_YIELD int
 file_bypass(struct wb_cache *wb, struct wb_file *file)
 {
 	int rc = file_uncache(wb, file);
@@ -229,7 +229,7 @@ file_bypass(struct wb_cache *wb, struct wb_file *file)
 	return rc != 0 ? rc : WB_NOT_CACHED;
 }
 
-int
+MAY_YIELD int
 wb_write(dfs_obj_t *obj, const d_sg_list_t *sgl, daos_off_t *off)
 {
 	struct wb_cache *wb = obj->dfs->wb;
@@ -254,7 +254,7 @@ wb_write(dfs_obj_t *obj, const d_sg_list_t *sgl, daos_off_t *off)
 	return rc;
 }
 
-int
+MAY_YIELD int
 wb_truncate(dfs_obj_t *obj, daos_size_t size)
 {
 	struct wb_cache *wb = obj->dfs->wb;
@@ -274,7 +274,7 @@ wb_truncate(dfs_obj_t *obj, daos_size_t size)
 	return rc;
 }
 
-int
+MAY_YIELD int
 wb_read(dfs_obj_t *obj, d_sg_list_t *sgl, daos_off_t off, daos_size_t *ret_bytes)
 {
 	struct wb_cache *wb = obj->dfs->wb;

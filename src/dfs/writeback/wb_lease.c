@@ -36,7 +36,7 @@ lease_put(struct wb_lease *lease)
 }
 
 /** Tells the watcher that other clients may soon change the directories of @lease. Drops the lock meanwhile. */
-static void
+static MAY_YIELD void
 lease_end_report(struct wb_cache *wb, struct wb_lease *lease)
 {
 	struct wb_dir *dir;
@@ -51,7 +51,7 @@ lease_end_report(struct wb_cache *wb, struct wb_lease *lease)
 }
 
 /** Sends one request about @lease, and drops the lock meanwhile. Returns a DER. */
-static int
+static MAY_YIELD int
 lease_step(struct wb_cache *wb, struct wb_lease *lease, enum obj_lease_step step)
 {
 	uint64_t       sent_ns = plat_boot_ns();
@@ -84,7 +84,7 @@ deletes_are_due(const struct wb_cache *wb)
 						       now_ns >= MIN_OF(wb->changed_ns + TICK_NS, wb->delete_ns + DELETE_DELAY_NS));
 }
 
-static void
+static MAY_YIELD void
 pending_delete_run(struct wb_cache *wb, struct wb_file *file)
 {
 	struct dfs_gone gone = {.oid = file->oid, .mode = file->mode, .found = true, .is_placed = file->is_placed};
@@ -101,7 +101,7 @@ pending_delete_run(struct wb_cache *wb, struct wb_file *file)
 }
 
 /** Flushes one batch of @dir. If the directory has no dirty names, stores its mtime instead. */
-static void
+static MAY_YIELD void
 dir_flush_step(struct wb_cache *wb, struct wb_dir *dir)
 {
 	d_list_del(&dir->queue_link);
@@ -109,14 +109,14 @@ dir_flush_step(struct wb_cache *wb, struct wb_dir *dir)
 	dir->refs++;
 	if (!wb_dir_is_dirty(dir))
 		wb_mtime_flush(wb, dir);
-	else if (!dir->flushing)
+	else if (!wb_batch_is_flushing(dir))
 		(void)!wb_batch_flush(wb, dir);
-	if (dir->lease != NULL && (wb_dir_is_dirty(dir) || dir->mtime_dirty))
+	if (dir->lease != NULL && (wb_dir_is_dirty(dir) || wb_mtime_is_dirty(dir)))
 		wb_dir_queue(wb, dir, false);
 	wb_dir_put(dir);
 }
 
-static void
+static MAY_YIELD void
 flusher_run(void *arg)
 {
 	struct wb_cache *wb = arg;
@@ -143,7 +143,7 @@ flusher_add(struct wb_cache *wb)
 void
 wb_dir_queue(struct wb_cache *wb, struct wb_dir *dir, bool now)
 {
-	if (now && !dir->is_due && !dir->flushing) {
+	if (now && !dir->is_due && !wb_batch_is_flushing(dir)) {
 		d_list_del(&dir->queue_link);
 		d_list_add_tail(&dir->queue_link, &wb->due);
 		dir->is_due = true;
@@ -182,7 +182,7 @@ wb_delete_queue(struct wb_cache *wb, struct wb_file *file)
 /* ---- ending a lease ---- */
 
 /** Runs @fn on each directory of @lease, including those that are added meanwhile. Directories may be evicted while @fn waits. */
-static int
+static MAY_YIELD int
 dirs_foreach(struct wb_cache *wb, struct wb_lease *lease, int (*fn)(struct wb_cache *wb, struct wb_dir *dir))
 {
 	d_list_t *at = lease->dirs.next;
@@ -202,12 +202,12 @@ dirs_foreach(struct wb_cache *wb, struct wb_lease *lease, int (*fn)(struct wb_ca
 static int
 dir_queue_now(struct wb_cache *wb, struct wb_dir *dir)
 {
-	if (wb_dir_is_dirty(dir) || dir->mtime_dirty)
+	if (wb_dir_is_dirty(dir) || wb_mtime_is_dirty(dir))
 		wb_dir_queue(wb, dir, true);
 	return 0;
 }
 
-static int
+static MAY_YIELD int
 dir_flush_mtime(struct wb_cache *wb, struct wb_dir *dir)
 {
 	wb_mtime_flush(wb, dir);
@@ -215,21 +215,22 @@ dir_flush_mtime(struct wb_cache *wb, struct wb_dir *dir)
 }
 
 /** Flushes all directories of @lease, with help from the flushers. After an error some are still dirty. */
-static int
+static MAY_YIELD int
 lease_flush_names(struct wb_cache *wb, struct wb_lease *lease)
 {
 	(void)dirs_foreach(wb, lease, dir_queue_now);
 	return dirs_foreach(wb, lease, wb_dir_flush);
 }
 
-/** Flushes and returns @lease (invariant 2). The caller has set `finishing' and holds a reference. */
-static int
+/** Flushes and returns @lease (invariant 2). The caller has made it WB_LEASE_FLUSHING, and holds a reference. */
+static MAY_YIELD int
 lease_finish(struct wb_cache *wb, struct wb_lease *lease)
 {
 	struct wb_dir *dir;
 	bool           was_granted = lease->until_ns != 0;
 	int            rc;
 
+	D_ASSERT(lease->state == WB_LEASE_FLUSHING);
 	if (D_PLANTED(D_PLANTED_GIVE_EARLY))
 		(void)lease_step(wb, lease, OBJ_LEASE_GIVE);
 	rc = lease_flush_names(wb, lease);
@@ -237,7 +238,7 @@ lease_finish(struct wb_cache *wb, struct wb_lease *lease)
 		(void)dirs_foreach(wb, lease, dir_queue_now);
 		(void)dirs_foreach(wb, lease, dir_flush_mtime);
 		lease->until_ns = 0;
-		lease->returned = true;
+		lease->state = WB_LEASE_RETURNING;
 		if (was_granted)
 			lease_end_report(wb, lease);
 		if (lease->requested)
@@ -249,13 +250,13 @@ lease_finish(struct wb_cache *wb, struct wb_lease *lease)
 		lease->refs--;
 		ult_cond_broadcast(&wb->timer_wake);
 	}
-	lease->finishing = false;
+	lease->state = rc == 0 ? WB_LEASE_RETURNED : WB_LEASE_ENDING;
 	lease->retry_ns = plat_boot_ns() + RETRY_NS;
 	ult_cond_broadcast(&wb->changed);
 	return rc;
 }
 
-static void
+static MAY_YIELD void
 finisher_run(void *arg)
 {
 	struct wb_lease *lease = arg;
@@ -267,27 +268,37 @@ finisher_run(void *arg)
 	wb_unlock(wb);
 }
 
+/** From now on the cache accepts no changes under @lease. */
+static void
+lease_stop_changes(struct wb_lease *lease)
+{
+	if (lease->state == WB_LEASE_ACQUIRING)
+		lease->state = WB_LEASE_CANCELLED;
+	else if (lease->state == WB_LEASE_HELD)
+		lease->state = WB_LEASE_ENDING;
+}
+
 void
 wb_lease_end(struct wb_cache *wb, struct wb_lease *lease)
 {
-	lease->ending = true;
-	if (lease->finishing || lease->returned || plat_boot_ns() < lease->retry_ns || wb->spawn(finisher_run, lease) != 0)
+	lease_stop_changes(lease);
+	if (lease->state != WB_LEASE_ENDING || plat_boot_ns() < lease->retry_ns || wb->spawn(finisher_run, lease) != 0)
 		return;
-	lease->finishing = true;
+	lease->state = WB_LEASE_FLUSHING;
 	lease->refs++;
 }
 
-int
+MAY_YIELD int
 wb_lease_end_wait(struct wb_cache *wb, struct wb_lease *lease)
 {
 	int rc = 0;
 
-	lease->ending = true;
+	lease_stop_changes(lease);
 	lease->refs++;
-	while (lease->finishing)
+	while (lease->state != WB_LEASE_ENDING && lease->state != WB_LEASE_RETURNED) /* another task is working on it */
 		wb_wait(wb, &wb->changed, NSEC_PER_SEC);
-	if (!lease->returned) {
-		lease->finishing = true;
+	if (lease->state == WB_LEASE_ENDING) {
+		lease->state = WB_LEASE_FLUSHING;
 		rc = lease_finish(wb, lease);
 	}
 	lease_put(lease);
@@ -296,7 +307,7 @@ wb_lease_end_wait(struct wb_cache *wb, struct wb_lease *lease)
 
 /* ---- the renewer and the timer ---- */
 
-static void
+static MAY_YIELD void
 renewer_run(void *arg)
 {
 	struct wb_lease *lease = arg;
@@ -304,12 +315,12 @@ renewer_run(void *arg)
 	int              rc = 0;
 
 	wb_lock(wb);
-	while (!lease->returned) {
-		enum obj_lease_step step = lease->ending ? OBJ_LEASE_KEEP_RECALLED : OBJ_LEASE_KEEP;
+	while (!wb_lease_is_flushed(lease)) {
+		enum obj_lease_step step = wb_lease_is_ending(lease) ? OBJ_LEASE_KEEP_RECALLED : OBJ_LEASE_KEEP;
 		uint64_t            until_ns = plat_boot_ns() + RETRY_NS;
 
 		rc = lease_step(wb, lease, rc == 0 ? step : OBJ_LEASE_CLAIM);
-		while (rc != 0 && !lease->returned && plat_boot_ns() < until_ns)
+		while (rc != 0 && !wb_lease_is_flushed(lease) && plat_boot_ns() < until_ns)
 			wb_wait(wb, &wb->changed, TICK_NS);
 	}
 	lease_put(lease);
@@ -330,7 +341,7 @@ timer_tick(struct wb_cache *wb)
 		wb_dir_queue(wb, dir, true);
 	}
 	d_list_for_each(lease, &wb->leases, link) {
-		if (crowded || lease->ending || wb->stopping || lease->used_ns + IDLE_NS <= now_ns)
+		if (crowded || wb_lease_is_ending(lease) || wb->stopping || lease->used_ns + IDLE_NS <= now_ns)
 			wb_lease_end(wb, lease);
 		crowded = false;
 	}
@@ -340,7 +351,7 @@ timer_tick(struct wb_cache *wb)
 		flusher_add(wb);
 }
 
-static void
+static MAY_YIELD void
 timer_run(void *arg)
 {
 	struct wb_cache *wb = arg;
@@ -369,6 +380,7 @@ lease_new(struct wb_cache *wb, const dfs_obj_t *obj)
 	}
 	lease->dfs = wb->dfs;
 	lease->refs = 1;
+	lease->state = WB_LEASE_ACQUIRING;
 	lease->serial = ++wb->serial;
 	lease->used_ns = plat_boot_ns();
 	d_list_init(&lease->dirs);
@@ -381,7 +393,7 @@ lease_new(struct wb_cache *wb, const dfs_obj_t *obj)
 	return lease;
 }
 
-static void
+static MAY_YIELD void
 lease_acquire(struct wb_cache *wb, const dfs_obj_t *obj)
 {
 	struct wb_lease *lease = lease_new(wb, obj);
@@ -390,22 +402,21 @@ lease_acquire(struct wb_cache *wb, const dfs_obj_t *obj)
 
 	if (lease == NULL)
 		return;
-	lease->finishing = true;
 	rc = lease_step(wb, lease, OBJ_LEASE_TAKE);
-	lease->finishing = false;
+	lease->state = lease->state == WB_LEASE_ACQUIRING ? WB_LEASE_HELD : WB_LEASE_ENDING;
 	lease->requested = rc != -DER_NOTSUPPORTED; /* even after an error, some replicas may have granted it */
 	if (rc == 0 && wb->spawn(renewer_run, lease) == 0)
 		lease->refs++;
 	else
-		lease->ending = true;
+		lease->state = WB_LEASE_ENDING;
 	if (rc != 0) /* back off, so that refused requests take a small share of the time */
 		wb_slot(wb, obj->oid)->refused_ns = plat_boot_ns() + REFUSED_NS + 10 * (plat_boot_ns() - begin_ns);
-	if (lease->ending)
+	if (wb_lease_is_ending(lease))
 		wb_lease_end(wb, lease);
 	ult_cond_broadcast(&wb->changed);
 }
 
-void
+MAY_YIELD void
 dfs_lease_want(dfs_obj_t *dir)
 {
 	struct wb_cache *wb = dir->dfs->wb;
@@ -423,7 +434,7 @@ dfs_lease_want(dfs_obj_t *dir)
 		if (wb->lease_nr < LEASE_NR_MAX)
 			lease_acquire(wb, dir);
 		d_list_for_each(lease, &wb->leases, link) { /* end the oldest lease early, to leave slots for new ones */
-			if (wb->lease_nr > LEASE_NR_MAX * 3 / 4 && !lease->ending) {
+			if (wb->lease_nr > LEASE_NR_MAX * 3 / 4 && !wb_lease_is_ending(lease)) {
 				wb_lease_end(wb, lease);
 				break;
 			}
@@ -434,7 +445,7 @@ dfs_lease_want(dfs_obj_t *dir)
 
 /* ---- operations on all leases ---- */
 
-static int
+static MAY_YIELD int
 leases_foreach(dfs_t *dfs, int (*fn)(struct wb_cache *wb, struct wb_lease *lease))
 {
 	struct wb_cache *wb = dfs->wb;
@@ -461,14 +472,14 @@ leases_foreach(dfs_t *dfs, int (*fn)(struct wb_cache *wb, struct wb_lease *lease
 	return rc;
 }
 
-int
+MAY_YIELD int
 wb_flush_all(dfs_t *dfs)
 {
 	return leases_foreach(dfs, lease_flush_names);
 }
 
 /** Flushes @lease, including the mtimes of its directories, which are stored after their last batch. */
-static int
+static MAY_YIELD int
 lease_flush(struct wb_cache *wb, struct wb_lease *lease)
 {
 	int rc = lease_flush_names(wb, lease);
@@ -476,7 +487,7 @@ lease_flush(struct wb_cache *wb, struct wb_lease *lease)
 	return rc != 0 ? rc : dirs_foreach(wb, lease, dir_flush_mtime);
 }
 
-bool
+MAY_YIELD bool
 dfs_leases_are_clean(dfs_t *dfs)
 {
 	struct wb_cache *wb = dfs->wb;
@@ -490,7 +501,7 @@ dfs_leases_are_clean(dfs_t *dfs)
 	return clean;
 }
 
-int
+MAY_YIELD int
 dfs_leases_flush(dfs_t *dfs)
 {
 	return leases_foreach(dfs, lease_flush);
@@ -536,7 +547,7 @@ dfs_leases_watch_ends(dfs_t *dfs, const struct dfs_lease_end_ops *ops, void *arg
 	dfs->wb->end_arg = arg;
 }
 
-bool
+MAY_YIELD bool
 dfs_obj_is_cached(dfs_obj_t *obj)
 {
 	struct client_array_usage data;
@@ -548,7 +559,7 @@ dfs_obj_is_cached(dfs_obj_t *obj)
 	return !(S_ISREG(entry.mode) || S_ISDIR(entry.mode)) || wb_size_get(obj->dfs, &entry, &data) == 0;
 }
 
-void
+MAY_YIELD void
 dfs_leases_stop(dfs_t *dfs)
 {
 	struct wb_cache *wb = dfs->wb;

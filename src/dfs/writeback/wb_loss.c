@@ -103,12 +103,12 @@ static bool
 is_below_orphan(const struct wb_name *name)
 {
 	for (; name != NULL; name = name->dir->entry)
-		if (name->dir->orphaned)
+		if (name->dir->state == WB_DIR_ORPHANED)
 			return true;
 	return false;
 }
 
-bool
+MAY_YIELD bool
 dfs_obj_is_lost(dfs_obj_t *obj)
 {
 	bool lost;
@@ -121,7 +121,7 @@ dfs_obj_is_lost(dfs_obj_t *obj)
 	return lost;
 }
 
-bool
+MAY_YIELD bool
 dfs_leases_lost_changes(dfs_t *dfs)
 {
 	bool lost;

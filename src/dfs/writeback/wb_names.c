@@ -26,7 +26,7 @@ name_is_cached(const struct wb_dir *dir, const struct wb_name *name)
 }
 
 /** Returns when the name @text in directory @oid is clean. */
-static int
+static MAY_YIELD int
 name_flush(struct wb_cache *wb, daos_obj_id_t oid, const char *text)
 {
 	struct wb_name *name;
@@ -43,7 +43,7 @@ name_flush(struct wb_cache *wb, daos_obj_id_t oid, const char *text)
 }
 
 /** Fetches an entry from the engines, and caches it unless another call may have changed it meanwhile (invariant 6). */
-static int
+static MAY_YIELD int
 name_load(struct wb_cache *wb, daos_handle_t oh, struct wb_dir *dir, const char *text, struct dfs_entry *ret_entry)
 {
 	const struct wb_slot *slot = wb_slot(wb, dir->oid);
@@ -73,7 +73,7 @@ name_load(struct wb_cache *wb, daos_handle_t oh, struct wb_dir *dir, const char 
 	return rc;
 }
 
-int
+MAY_YIELD int
 wb_entry_fetch(dfs_obj_t *parent, const char *text, bool value, struct dfs_entry *ret_entry)
 {
 	struct wb_cache *wb = parent->dfs->wb;
@@ -112,7 +112,7 @@ name_of(struct wb_cache *wb, const dfs_obj_t *obj)
 	return name;
 }
 
-int
+MAY_YIELD int
 wb_entry_get(dfs_obj_t *obj, struct dfs_entry *ret_entry, bool *ret_plain)
 {
 	struct wb_cache *wb = obj->dfs->wb;
@@ -130,7 +130,7 @@ wb_entry_get(dfs_obj_t *obj, struct dfs_entry *ret_entry, bool *ret_plain)
 }
 
 /** Waits until neither a batch nor an mtime update of the entry of @obj is in flight. */
-static int
+static MAY_YIELD int
 entry_await(struct wb_cache *wb, const dfs_obj_t *obj)
 {
 	const struct wb_name *name = name_of(wb, obj);
@@ -142,7 +142,7 @@ entry_await(struct wb_cache *wb, const dfs_obj_t *obj)
 	return rc;
 }
 
-int
+MAY_YIELD int
 wb_entry_load(dfs_obj_t *obj)
 {
 	struct wb_cache *wb = obj->dfs->wb;
@@ -188,7 +188,7 @@ name_list(struct d_hash_node *node, void *arg)
 	return to->cb(to->arg, name->text, name->entry.is_pointer ? 0 : name->entry.mode & S_IFMT, dfs_oid2ino(name->entry.oid));
 }
 
-int
+MAY_YIELD int
 wb_list(dfs_obj_t *parent, dfs_typed_cb_t cb, void *arg)
 {
 	struct wb_cache *wb = parent->dfs->wb;
@@ -210,7 +210,7 @@ wb_list(dfs_obj_t *parent, dfs_typed_cb_t cb, void *arg)
 /**
  * Returns the record of a name that may be changed in the cache, or NULL. With @may_fetch it may drop the lock to fetch the entry.
  */
-static struct wb_name *
+static MAY_YIELD struct wb_name *
 name_to_change(struct wb_cache *wb, dfs_obj_t *parent, const char *text, bool may_fetch)
 {
 	struct wb_dir   *dir = wb_dir_find(wb, parent->oid);
@@ -246,7 +246,8 @@ name_mark_dirty(struct wb_cache *wb, struct wb_name *name, uint32_t fields, size
 	wb->changed_ns = dir->lease->used_ns;
 	dir->weight += 1 + (uint32_t)(value_bytes / WEIGHT_BYTES);
 	name->fields = fields;
-	dir->mtime_dirty |= fields == 0;
+	if (fields == 0)
+		wb_mtime_set_dirty(dir, true);
 	wb_dir_queue(wb, dir, dir->weight >= 2 * WB_BATCH_WEIGHT);
 }
 
@@ -258,12 +259,13 @@ name_touch(struct wb_cache *wb, dfs_obj_t *parent, struct wb_name *name, size_t 
 
 	name_mark_dirty(wb, name, 0, value_bytes);
 	dir->mtime = wb_now(parent);
-	dir->touched = dir->mtime_valid = true;
-	dir->mtime_explicit = false;
+	dir->mtime_state = WB_MTIME_DIRTY;
+	if (dir->changes == WB_CHANGES_NONE)
+		dir->changes = WB_CHANGES_CACHED;
 }
 
 /** Calls name_to_change() at the start of an operation. If the name is clean, the earlier changes may become a batch. */
-static struct wb_name *
+static MAY_YIELD struct wb_name *
 name_begin_change(struct wb_cache *wb, dfs_obj_t *parent, const char *text)
 {
 	struct wb_name *name = name_to_change(wb, parent, text, true);
@@ -289,7 +291,8 @@ name_attach_object(struct wb_cache *wb, struct wb_name *name, const struct dfs_e
 		name->child->entry = name;
 		name->child->depth = dir->depth + 1;
 		name->child->mtime = entry->mtime;
-		name->child->complete = name->child->mtime_valid = true;
+		name->child->mtime_state = WB_MTIME_CLEAN;
+		name->child->complete = true;
 	}
 	return S_ISREG(entry->mode) ? name->file != NULL : !S_ISDIR(entry->mode) || name->child != NULL;
 }
@@ -301,7 +304,7 @@ dir_is_confirmed(const struct wb_cache *wb, const struct wb_dir *dir)
 	return dir->depth > 0 || dir->has_record || dfs_is_root(wb->dfs, dir->oid);
 }
 
-int
+MAY_YIELD int
 wb_dir_exists(dfs_obj_t *obj)
 {
 	struct wb_cache *wb = obj->dfs->wb;
@@ -312,7 +315,7 @@ wb_dir_exists(dfs_obj_t *obj)
 		return rc;
 	wb_lock(wb);
 	dir = wb_dir_find(wb, obj->oid);
-	if (wb_is_orphan(wb, obj->oid) || (dir != NULL && dir->removed))
+	if (wb_is_orphan(wb, obj->oid) || (dir != NULL && dir->state == WB_DIR_REMOVED))
 		rc = ENOENT;
 	else if (wb_dir_is_valid(dir) && dir_is_confirmed(wb, dir))
 		rc = 0;
@@ -321,7 +324,7 @@ wb_dir_exists(dfs_obj_t *obj)
 }
 
 /** Before the cache accepts a new name, the directory must be known to exist. May drop the lock. ENOENT */
-static int
+static MAY_YIELD int
 leased_dir_confirm(struct wb_cache *wb, dfs_obj_t *obj)
 {
 	struct wb_dir *dir = wb_dir_find(wb, obj->oid);
@@ -340,7 +343,7 @@ leased_dir_confirm(struct wb_cache *wb, dfs_obj_t *obj)
 	return rc;
 }
 
-int
+MAY_YIELD int
 wb_insert(dfs_obj_t *parent, const char *text, const struct dfs_entry *entry)
 {
 	struct wb_cache *wb = parent->dfs->wb;
@@ -379,7 +382,7 @@ name_unlink(struct wb_cache *wb, dfs_obj_t *parent, struct wb_name *name, struct
 
 	if (file == NULL && (file = wb_file_new(wb, name->entry.oid, name->entry.mode)) != NULL) {
 		file->data = WB_DATA_UNCACHED;
-		file->has_data = S_ISREG(file->mode) || (name->child != NULL && name->child->touched);
+		file->has_data = S_ISREG(file->mode) || (name->child != NULL && name->child->changes != WB_CHANGES_NONE);
 	} else if (file == NULL || !d_list_empty(&file->link)) {
 		return false;
 	} else {
@@ -390,15 +393,15 @@ name_unlink(struct wb_cache *wb, dfs_obj_t *parent, struct wb_name *name, struct
 	file->name = NULL;
 	file->is_placed = dfs_file_has_flag(&name->entry, DFS_SIZE_PLACED);
 	file->has_data |= file->is_placed;
-	file->unlink_pending = true;
-	file->unlink_lost = file->closed = false;
+	file->unlink = WB_UNLINK_PENDING;
+	file->closed = false;
 	file->as_dir = name->child;
 	d_list_add_tail(&file->link, &name->dir->unlinked);
 	if (name->child != NULL) {
 		name->child->refs++;
 		name->child->entry = NULL;
-		name->child->removed = true;
-		name->child->mtime_dirty = false;
+		name->child->state = WB_DIR_REMOVED;
+		wb_mtime_set_dirty(name->child, false);
 		if (wb_dir_is_dirty(name->child))
 			wb_dir_queue(wb, name->child, true);
 	}
@@ -426,7 +429,7 @@ name_can_unlink(const struct wb_name *name, mode_t type)
 	       (child != NULL && child->complete && child->present_nr == 0 && daos_obj_id2grp_nr(child->oid) == 1);
 }
 
-int
+MAY_YIELD int
 wb_unlink(dfs_obj_t *parent, const char *text, mode_t type, struct dfs_gone *ret_gone)
 {
 	struct wb_cache *wb = parent->dfs->wb;
@@ -463,7 +466,7 @@ name_move(struct wb_cache *wb, dfs_obj_t *parent, struct wb_name *from, struct w
 }
 
 /** Renames within one directory. Handles only names that were created under the lease, and no directories. */
-int
+MAY_YIELD int
 wb_rename(dfs_obj_t *parent, const char *text, const char *new_text, daos_obj_id_t *ret_oid, struct dfs_gone *ret_gone)
 {
 	struct wb_cache *wb = parent->dfs->wb;
@@ -491,7 +494,7 @@ wb_rename(dfs_obj_t *parent, const char *text, const char *new_text, daos_obj_id
 static bool
 name_can_setattr(const struct wb_cache *wb, const struct wb_name *name)
 {
-	if (name == NULL || name->in_batch || name->dir->lease->ending)
+	if (name == NULL || name->in_batch || wb_lease_is_ending(name->dir->lease))
 		return false;
 	return !d_list_empty(&name->link) || wb_dir_accepts_changes(wb, name->dir);
 }
@@ -503,25 +506,25 @@ name_can_setattr(const struct wb_cache *wb, const struct wb_name *name)
 static bool
 name_is_replaceable(const struct wb_name *name)
 {
-	return name->plain && name->dir->mtime_valid;
+	return name->plain && name->dir->mtime_state != WB_MTIME_UNKNOWN;
 }
 
 static uint32_t
 fields_of(const struct dfs_entry *entry, enum wb_mtime_mode how)
 {
 	return DFS_FIELD(MODE) | DFS_FIELD(UID) | DFS_FIELD(GID) | DFS_FIELDS_CTIME | (entry->has_atime ? DFS_FIELDS_ATIME : 0) |
-	       (how != WB_MTIME_NONE ? DFS_FIELDS_MTIME : 0);
+	       (how != WB_SET_NO_MTIME ? DFS_FIELDS_MTIME : 0);
 }
 
 /** Sets the mtime of @dir. If the directory has changes, the mtime is stored after its last batch. False: it cannot be cached. */
 static bool
 dir_time_set(struct wb_cache *wb, struct wb_dir *dir, struct timespec mtime)
 {
-	if (dir == NULL || dir->bypassed)
+	if (dir == NULL || dir->changes == WB_CHANGES_BYPASSED)
 		return false;
 	dir->mtime = mtime;
-	if (dir->touched) {
-		dir->mtime_dirty = dir->mtime_explicit = true;
+	if (dir->changes != WB_CHANGES_NONE) {
+		dir->mtime_state = WB_MTIME_EXPLICIT_DIRTY;
 		wb_dir_queue(wb, dir, false);
 	}
 	return true;
@@ -538,7 +541,7 @@ name_time_set(struct wb_cache *wb, struct wb_name *name, const struct dfs_entry 
 		return false;
 	if (name->file != NULL && name->file->data <= WB_DATA_CLEAN)
 		name->file->mtime = entry->mtime;
-	else if (how == WB_MTIME_AND_EPOCH)
+	else if (how == WB_SET_MTIME_AND_EPOCH)
 		name->entry.epoch = entry->epoch;
 	else if (S_ISREG(name->entry.mode))
 		return false;
@@ -546,7 +549,7 @@ name_time_set(struct wb_cache *wb, struct wb_name *name, const struct dfs_entry 
 	return true;
 }
 
-int
+MAY_YIELD int
 wb_setattr(dfs_obj_t *obj, const struct dfs_entry *entry, enum wb_mtime_mode how)
 {
 	struct wb_cache *wb = obj->dfs->wb;
@@ -557,7 +560,7 @@ wb_setattr(dfs_obj_t *obj, const struct dfs_entry *entry, enum wb_mtime_mode how
 	name = name_of(wb, obj);
 	if (name != NULL && d_list_empty(&name->link))
 		wb_batch_start_if_due(wb, name->dir);
-	if (name_can_setattr(wb, name) && (how == WB_MTIME_NONE || name_time_set(wb, name, entry, how))) {
+	if (name_can_setattr(wb, name) && (how == WB_SET_NO_MTIME || name_time_set(wb, name, entry, how))) {
 		if (d_list_empty(&name->link))
 			name_mark_dirty(wb, name, name_is_replaceable(name) ? 0 : fields_of(entry, how),
 					name->entry.value == NULL ? 0 : name->entry.size);
@@ -586,7 +589,7 @@ wb_setattr(dfs_obj_t *obj, const struct dfs_entry *entry, enum wb_mtime_mode how
  * Prepares for a change of a name on the engines. The change may move a file into the directory, so the path to the directory is
  * flushed first. It may also move a created directory to where other clients can reach it, so that directory's lease ends.
  */
-static int
+static MAY_YIELD int
 name_prepare_bypass(struct wb_cache *wb, daos_obj_id_t oid, const char *text)
 {
 	struct wb_dir  *dir = wb_dir_find(wb, oid);
@@ -596,7 +599,7 @@ name_prepare_bypass(struct wb_cache *wb, daos_obj_id_t oid, const char *text)
 	if (dir == NULL)
 		return wb_is_orphan(wb, oid) ? ENOENT : 0;
 	dir->refs++;
-	dir->touched = dir->bypassed = true;
+	dir->changes = WB_CHANGES_BYPASSED;
 	rc = wb_path_flush(wb, dir, true);
 	wb_dir_put(dir);
 	if (rc == 0)
@@ -605,7 +608,7 @@ name_prepare_bypass(struct wb_cache *wb, daos_obj_id_t oid, const char *text)
 	return name != NULL && name->child != NULL ? wb_lease_end_wait(wb, name->dir->lease) : rc;
 }
 
-int
+MAY_YIELD int
 wb_bypass_begin(dfs_t *dfs, daos_obj_id_t oid, const char *text, enum dfs_use use)
 {
 	struct wb_cache *wb = dfs->wb;
@@ -638,7 +641,7 @@ wb_bypass_begin(dfs_t *dfs, daos_obj_id_t oid, const char *text, enum dfs_use us
 	return rc;
 }
 
-void
+MAY_YIELD void
 wb_bypass_end(dfs_t *dfs, daos_obj_id_t oid, enum dfs_use use, int rc)
 {
 	struct wb_cache *wb = dfs->wb;
@@ -651,11 +654,11 @@ wb_bypass_end(dfs_t *dfs, daos_obj_id_t oid, enum dfs_use use, int rc)
 	wb_slot(wb, oid)->version++;
 	dir = use == DFS_USE_NAME && rc == 0 ? wb_dir_find(wb, oid) : NULL;
 	if (dir != NULL) /* the epoch of this change is now the directory's mtime */
-		dir->mtime_valid = dir->mtime_dirty = false;
+		dir->mtime_state = WB_MTIME_UNKNOWN;
 	wb_unlock(wb);
 }
 
-int
+MAY_YIELD int
 wb_flush_dir(dfs_t *dfs, daos_obj_id_t oid)
 {
 	struct wb_cache *wb = dfs->wb;
@@ -677,7 +680,7 @@ wb_flush_dir(dfs_t *dfs, daos_obj_id_t oid)
 
 /* ---- fsync ---- */
 
-static int
+static MAY_YIELD int
 path_sync(struct wb_cache *wb, daos_obj_id_t oid, bool all)
 {
 	struct wb_dir *dir = wb_dir_find(wb, oid);
@@ -687,13 +690,13 @@ path_sync(struct wb_cache *wb, daos_obj_id_t oid, bool all)
 		return 0;
 	dir->refs++;
 	rc = wb_path_flush(wb, dir, all);
-	if (rc == 0 && all && dir->mtime_explicit)
+	if (rc == 0 && all && wb_mtime_is_explicit(dir))
 		wb_mtime_flush(wb, dir);
 	wb_dir_put(dir);
 	return rc;
 }
 
-int
+MAY_YIELD int
 dfs_obj_sync(dfs_obj_t *obj)
 {
 	struct wb_cache *wb = obj->dfs->wb;
@@ -713,7 +716,7 @@ dfs_obj_sync(dfs_obj_t *obj)
 	return rc;
 }
 
-int
+MAY_YIELD int
 dfs_obj_publish(dfs_obj_t *obj)
 {
 	struct wb_cache *wb = obj->dfs->wb;

@@ -2,6 +2,9 @@
 /**
  * The entry points of the write-back cache for the rest of libdfs. A mount that holds a directory's lease changes the directory in
  * memory and flushes the changes in batches (README.md). Before dfs_leases_start() these functions cache nothing.
+ *
+ * libdfs includes no other header of this folder. A caller holds no lock of the cache, so MAY_YIELD tells it no more than that the
+ * call can wait, like any call of libdaos. scripts/check-yield therefore requires the mark only inside this folder.
  */
 #pragma once
 
@@ -14,59 +17,59 @@ struct client_array_usage;
 
 /** Says whether wb_setattr() sets the mtime, and whether the entry also has the newest epoch of the file's data. */
 enum wb_mtime_mode {
-	WB_MTIME_NONE,
-	WB_MTIME_SET,
-	WB_MTIME_AND_EPOCH,
+	WB_SET_NO_MTIME,
+	WB_SET_MTIME,
+	WB_SET_MTIME_AND_EPOCH,
 };
 
 /** Frees the cache at unmount. */
 void wb_cache_destroy(dfs_t *dfs);
 /** Attaches the record of a cached file to an object that was just opened, and detaches it when the object is released. */
-void wb_obj_attach(dfs_obj_t *obj);
-void wb_obj_detach(dfs_obj_t *obj);
+MAY_YIELD void wb_obj_attach(dfs_obj_t *obj);
+MAY_YIELD void wb_obj_detach(dfs_obj_t *obj);
 
 /* ---- calls that the cache serves, or answers with WB_NOT_CACHED ---- */
 
 /** Like dfs_entry_fetch(), but sees dirty names. Never returns WB_NOT_CACHED. */
-int wb_entry_fetch(dfs_obj_t *dir, const char *name, bool value, struct dfs_entry *ret_entry) MUST_CHECK;
+MAY_YIELD int wb_entry_fetch(dfs_obj_t *dir, const char *name, bool value, struct dfs_entry *ret_entry) MUST_CHECK;
 /** Returns the cached entry of an open object. @param ret_plain  the entry is known to have no extended attributes */
-int wb_entry_get(dfs_obj_t *obj, struct dfs_entry *ret_entry, bool *ret_plain) MUST_CHECK;
+MAY_YIELD int wb_entry_get(dfs_obj_t *obj, struct dfs_entry *ret_entry, bool *ret_plain) MUST_CHECK;
 /** Loads the entry of @obj if the cache could change it. Waits while the entry is in flight; an error comes from that flush. */
-int wb_entry_load(dfs_obj_t *obj) MUST_CHECK;
+MAY_YIELD int wb_entry_load(dfs_obj_t *obj) MUST_CHECK;
 /** Returns the cached size of the object of @entry, and puts its cached mtime into @entry. */
-int wb_size_get(dfs_t *dfs, struct dfs_entry *entry, struct client_array_usage *ret_data) MUST_CHECK;
+MAY_YIELD int wb_size_get(dfs_t *dfs, struct dfs_entry *entry, struct client_array_usage *ret_data) MUST_CHECK;
 /** Lists all names of @dir at once. @cb must not wait. */
-int wb_list(dfs_obj_t *dir, dfs_typed_cb_t cb, void *arg) MUST_CHECK;
+MAY_YIELD int wb_list(dfs_obj_t *dir, dfs_typed_cb_t cb, void *arg) MUST_CHECK;
 /** Does @dir exist? Only the cache is asked. ENOENT: it was removed in the cache, or its name was lost with a batch */
-int wb_dir_exists(dfs_obj_t *dir) MUST_CHECK;
-int wb_insert(dfs_obj_t *dir, const char *name, const struct dfs_entry *entry) MUST_CHECK;
-int wb_unlink(dfs_obj_t *dir, const char *name, mode_t type, struct dfs_gone *ret_gone) MUST_CHECK;
-int wb_rename(dfs_obj_t *dir, const char *name, const char *new_name, daos_obj_id_t *ret_oid,
-		    struct dfs_gone *ret_gone) MUST_CHECK;
+MAY_YIELD int wb_dir_exists(dfs_obj_t *dir) MUST_CHECK;
+MAY_YIELD int wb_insert(dfs_obj_t *dir, const char *name, const struct dfs_entry *entry) MUST_CHECK;
+MAY_YIELD int wb_unlink(dfs_obj_t *dir, const char *name, mode_t type, struct dfs_gone *ret_gone) MUST_CHECK;
+MAY_YIELD int wb_rename(dfs_obj_t *dir, const char *name, const char *new_name, daos_obj_id_t *ret_oid,
+			struct dfs_gone *ret_gone) MUST_CHECK;
 /** Copies mode, owner, atime and ctime from @entry to the cached entry of @obj. */
-int wb_setattr(dfs_obj_t *obj, const struct dfs_entry *entry, enum wb_mtime_mode how) MUST_CHECK;
+MAY_YIELD int wb_setattr(dfs_obj_t *obj, const struct dfs_entry *entry, enum wb_mtime_mode how) MUST_CHECK;
 /** Returns 0 if the cache will free the object's space once the unlink is stored, or if there is nothing to free. */
-int wb_destroy_defer(dfs_t *dfs, const struct dfs_gone *gone) MUST_CHECK;
+MAY_YIELD int wb_destroy_defer(dfs_t *dfs, const struct dfs_gone *gone) MUST_CHECK;
 
 /* When a write, read or truncate returns WB_NOT_CACHED, the engines have all earlier data of the file. */
 #define WB_AT_END UINT64_MAX
 /** Writes to a cached file. @param off  [in] the offset, or WB_AT_END [out] the offset that was used */
-int wb_write(dfs_obj_t *obj, const d_sg_list_t *sgl, daos_off_t *off) MUST_CHECK;
-int wb_read(dfs_obj_t *obj, d_sg_list_t *sgl, daos_off_t off, daos_size_t *ret_bytes) MUST_CHECK;
-int wb_truncate(dfs_obj_t *obj, daos_size_t size) MUST_CHECK;
+MAY_YIELD int wb_write(dfs_obj_t *obj, const d_sg_list_t *sgl, daos_off_t *off) MUST_CHECK;
+MAY_YIELD int wb_read(dfs_obj_t *obj, d_sg_list_t *sgl, daos_off_t off, daos_size_t *ret_bytes) MUST_CHECK;
+MAY_YIELD int wb_truncate(dfs_obj_t *obj, daos_size_t size) MUST_CHECK;
 /** Returns the newest epoch at which cached data of @obj was stored, or 0. */
 daos_epoch_t wb_data_epoch(const dfs_obj_t *obj);
 
 /* ---- flushing before a call goes to the engines ---- */
 
 /** Flushes a file's data, or a directory's names and mtime. From then on the engines are the source of its size and mtime. */
-int wb_obj_uncache(dfs_obj_t *obj) MUST_CHECK;
+MAY_YIELD int wb_obj_uncache(dfs_obj_t *obj) MUST_CHECK;
 /** Flushes the dirty names of a directory. */
-int wb_flush_dir(dfs_t *dfs, daos_obj_id_t dir) MUST_CHECK;
+MAY_YIELD int wb_flush_dir(dfs_t *dfs, daos_obj_id_t dir) MUST_CHECK;
 /** Flushes the dirty names of all directories. */
-int wb_flush_all(dfs_t *dfs) MUST_CHECK;
+MAY_YIELD int wb_flush_all(dfs_t *dfs) MUST_CHECK;
 
 /** Flushes what a call on an entry needs, and invalidates what it changes. Call wb_bypass_end() afterwards, also after an error. */
-int  wb_bypass_begin(dfs_t *dfs, daos_obj_id_t dir, const char *name, enum dfs_use use) MUST_CHECK;
+MAY_YIELD int wb_bypass_begin(dfs_t *dfs, daos_obj_id_t dir, const char *name, enum dfs_use use) MUST_CHECK;
 /** Ends what wb_bypass_begin() began. @param rc  the result of the call */
-void wb_bypass_end(dfs_t *dfs, daos_obj_id_t dir, enum dfs_use use, int rc);
+MAY_YIELD void wb_bypass_end(dfs_t *dfs, daos_obj_id_t dir, enum dfs_use use, int rc);

@@ -23,7 +23,7 @@ pool_has_space(const struct daos_pool_space *space)
 	return has_space;
 }
 
-static void
+static MAY_YIELD void
 space_query_run(void *arg)
 {
 	struct wb_cache *wb = arg;
