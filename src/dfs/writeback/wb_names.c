@@ -598,6 +598,8 @@ name_prepare_bypass(struct wb_cache *wb, daos_obj_id_t oid, const char *text)
 
 	if (dir == NULL)
 		return wb_is_orphan(wb, oid) ? ENOENT : 0;
+	if (dir->state == WB_DIR_REMOVED) /* the engines do not know that yet, and would accept a new name */
+		return ENOENT;
 	dir->refs++;
 	dir->changes = WB_CHANGES_BYPASSED;
 	rc = wb_path_flush(wb, dir, true);
