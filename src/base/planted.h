@@ -67,7 +67,16 @@
 	X(D_PLANTED_ONE_WORD, "one rank's word is believed when it says that another is dead") \
 	X(D_PLANTED_DEAD_STAYS, "a dead rank stays in the map when more have failed than the pool survives") \
 	X(D_PLANTED_EMPTIED_FIRST, "a returning target erases its data before it has the new data") \
-	X(D_PLANTED_COPIED_AGAIN, "a copy that starts again does not skip what the target has")
+	X(D_PLANTED_COPIED_AGAIN, "a copy that starts again does not skip what the target has") \
+	X(D_PLANTED_NO_ANCESTORS, "a directory is moved without a check of its new ancestors") \
+	X(D_PLANTED_STALE_ANCESTORS, "the new ancestors of a directory are read outside the transaction that moves it") \
+	X(D_PLANTED_NO_RECORD, "a name is inserted without a test of the directory's record") \
+	X(D_PLANTED_NO_PLACE, "a rename does not note the new place of a file") \
+	X(D_PLANTED_READ_NO_GRACE, "a restarted engine accepts changes while read leases from before the restart are valid") \
+	X(D_PLANTED_READ_OLD_MAP, "a new leader accepts changes while read leases of an older pool map are valid") \
+	X(D_PLANTED_READ_IN_FLIGHT, "a read lease is granted while a change of the object is in flight") \
+	X(D_PLANTED_READ_UNRECALLED, "a write lease is granted without a recall of the read leases") \
+	X(D_PLANTED_BLIND_RECORD, "the first batch of a new directory succeeds though another client has removed the directory")
 
 #define D_PLANTED_ENUM(name, text) name,
 enum d_planted { D_PLANTED_NONE, D_PLANTED_LIST(D_PLANTED_ENUM) D_PLANTED_END };

@@ -160,8 +160,7 @@ batch_write_data(struct wb_cache *wb, struct wb_dir *dir)
 enum batch_record {
 	RECORD_UNUSED, /* the batch adds no name */
 	RECORD_GUARD,  /* the record was stored, and must still exist */
-	RECORD_WRITE,  /* no other client can have removed this new directory, so the batch writes its first record */
-	RECORD_VERIFY, /* the lease of this new directory has expired, so the batch reads its entry before it writes the record */
+	RECORD_FIRST,  /* the directory was created under the lease, and the batch writes its first record */
 };
 
 /** One attempt to store the names of a batch. */
@@ -272,29 +271,71 @@ record_choose(const struct wb_dir *dir)
 		adds |= !name->had && name->state == WB_NAME_PRESENT;
 	if (!adds)
 		return RECORD_UNUSED;
-	if (dir->depth == 0 || dir->has_record)
-		return RECORD_GUARD;
-	if (plat_boot_ns() < dir->lease->until_ns || dir->entry == NULL || !wb_name_is_stored(dir->entry))
-		return RECORD_WRITE;
-	return RECORD_VERIFY;
+	return dir->depth == 0 || dir->has_record ? RECORD_GUARD : RECORD_FIRST;
 }
 
-/** Makes the transaction fail with DER_NONEXIST if another client has removed the directory. */
-static int
-record_use(struct batch_tx *s)
+/**
+ * Can another client have removed the new directory of @s by now? It can if the lease has expired and the directory's name is
+ * stored. If that name is in a batch, this waits for the outcome. Returns a DER.
+ */
+static MAY_YIELD int
+new_dir_is_exposed(const struct batch_tx *s, bool *ret_exposed)
 {
-	struct dfs_place place = dfs_obj_place(&s->obj);
-	int              err = 0;
+	struct wb_dir *dir = s->dir;
+	int            err = 0;
 
-	s->obj.oh = s->oh;
-	s->obj.record_doubted = s->record == RECORD_VERIFY;
-	if (s->record == RECORD_WRITE)
-		err = dfs_record_put(s->wb->dfs, s->th, s->obj.oid, &place);
-	else if (s->record != RECORD_UNUSED)
-		err = dfs_dir_require(&s->obj, s->th, NULL);
+	wb_lock(s->wb);
+	*ret_exposed = plat_boot_ns() >= dir->lease->until_ns;
+	if (*ret_exposed && dir->entry != NULL && !wb_name_is_stored(dir->entry)) {
+		struct wb_dir *parent = dir->entry->dir;
+
+		*ret_exposed = dir->entry->in_batch;
+		parent->refs++;
+		err = *ret_exposed ? wb_batch_flush(s->wb, parent) : 0;
+		wb_dir_put(parent);
+	}
+	wb_unlock(s->wb);
+	return err == 0 ? 0 : -DER_AGAIN;
+}
+
+/** Converts the errno of a step on the record into the DER of the batch. */
+static int
+record_der(int err)
+{
 	if (err == ENOENT)
 		return -DER_NONEXIST;
 	return err == 0 ? 0 : read_der(err);
+}
+
+/**
+ * The commit can arrive long after the lease has expired. So the transaction first reads the directory, and then fails if another
+ * client removes it. If that may have happened before the read, the transaction also reads the directory's entry.
+ */
+static MAY_YIELD int
+record_write_first(struct batch_tx *s)
+{
+	struct dfs_place place = dfs_obj_place(&s->obj);
+	daos_epoch_t     newest;
+	bool             is_exposed = false;
+	int              rc = D_PLANTED(D_PLANTED_BLIND_RECORD) ? 0 : daos_obj_query_max_epoch(s->oh, s->th, &newest, NULL);
+
+	if (rc == 0)
+		rc = new_dir_is_exposed(s, &is_exposed);
+	if (rc != 0)
+		return rc;
+	s->obj.record_doubted = true;
+	return record_der(is_exposed ? dfs_dir_require(&s->obj, s->th, NULL)
+				     : dfs_record_put(s->wb->dfs, s->th, s->obj.oid, &place));
+}
+
+/** Makes the transaction fail with DER_NONEXIST if another client has removed the directory. */
+static MAY_YIELD int
+record_use(struct batch_tx *s)
+{
+	s->obj.oh = s->oh;
+	if (s->record == RECORD_FIRST)
+		return record_write_first(s);
+	return s->record == RECORD_GUARD ? record_der(dfs_dir_require(&s->obj, s->th, NULL)) : 0;
 }
 
 static int
@@ -462,33 +503,6 @@ batch_end(struct wb_cache *wb, struct wb_dir *dir, int rc, bool found)
 	dir->done_nr++;
 }
 
-/**
- * Checks that a new directory still exists, if its lease expired while its first batch was in flight. Another client may have found
- * the directory empty and removed it. Returns a DER.
- */
-static MAY_YIELD int
-dir_confirm(struct wb_cache *wb, struct wb_dir *dir)
-{
-	struct dfs_place place = dfs_place_of(dir->parent_oid, dir->name);
-	int              err;
-
-	if (dir->state != WB_DIR_LINKED || dfs_same_oid(dir->oid, wb->dfs->root.oid) ||
-	    (dir->entry != NULL && !wb_name_is_stored(dir->entry)))
-		return 0;
-	wb_unlock(wb);
-	err = dfs_place_confirm(wb->dfs, DAOS_TX_NONE, &place, dir->oid);
-	wb_lock(wb);
-	if (err != ENOENT)
-		return err == 0 ? 0 : read_der(err);
-	if (dir->state != WB_DIR_REMOVED) {
-		D_ERROR("another client moved or removed directory \"%s\" after its lease expired; if it was removed, `daos fs "
-			"check' finds the files that were created in it\n",
-			dir->name);
-		dir->state = WB_DIR_ORPHANED;
-	}
-	return 0;
-}
-
 /** Stores the started batch: removed directories first, then file data, then names. Returns a DER. */
 static MAY_YIELD int
 batch_store(struct wb_cache *wb, struct wb_dir *dir, bool *ret_found)
@@ -514,8 +528,6 @@ batch_store(struct wb_cache *wb, struct wb_dir *dir, bool *ret_found)
 	dir->epoch = MAX_OF(dir->epoch, s.epoch);
 	*ret_found = s.found;
 	dir->has_record |= rc == 0 && s.record != RECORD_UNUSED;
-	if (rc == 0 && s.record == RECORD_WRITE && plat_boot_ns() >= dir->lease->until_ns)
-		rc = dir_confirm(wb, dir);
 	return rc == 0 && D_PLANTED(D_PLANTED_NAME_FIRST) ? batch_write_data(wb, dir) : rc;
 }
 
