@@ -148,6 +148,7 @@ struct sim_world {
 	bool                  fills;        /**< the pool is small, to be filled */
 	bool                  rots;         /**< stored data does, and the pool is scrubbed */
 	bool                  years;        /**< long runs: everything but the loss of disks happens less often */
+	bool                  map_has_changed; /**< an administrator has begun to change the pool map */
 	bool                  healing;   /**< faults are over, everything must work now */
 	bool                  ending;
 	bool                  group_held; /**< the control plane says nothing for now */
@@ -248,6 +249,8 @@ struct sim_worker {
 };
 struct sim_work {
 	const char *name;
+	/** May be NULL. Creates the workload's files in @top, its directory of the shared file system, before the faults begin. */
+	int (*populate)(dfs_t *dfs, dfs_obj_t *top);
 	/** One life of its client: until sim_work_over(). */
 	void (*run)(struct sim_worker *w);
 	/** All must be as the model says now. In a client, after faults are over; errors are failures. */
@@ -255,12 +258,13 @@ struct sim_work {
 	uint64_t think_ns; /**< mean pause between calls */
 };
 extern const struct sim_work sim_work_keys, sim_work_attr, sim_work_array, sim_work_files, sim_work_life, sim_work_bank,
-	sim_work_full, sim_work_map, sim_work_stripes, sim_work_leases;
-#define SIM_WORK_NR 10
+	sim_work_full, sim_work_map, sim_work_stripes, sim_work_leases, sim_work_turns, sim_work_tree, sim_work_cached;
+#define SIM_WORK_NR 13
 /** Those that run unless asked for others: the first six. */
 #define SIM_WORK_DEFAULT 0x3fu
 #define SIM_WORK_FULL    0x7fu  /**< and that which fills the pool; map and leases: where asked for */
 #define SIM_WORK_EC      0x100u /**< besides, with erasure code */
+#define SIM_WORK_MOUNTS  0x1c00u /**< turns, tree and cached, which share a file system: sim_mount.h */
 extern const struct sim_work *const sim_works[SIM_WORK_NR];
 
 /** The class of objects that survive as many engines as this run promises. */
@@ -275,6 +279,8 @@ void sim_seal_garble(struct engine *eng);
 /** Engines that one of their groups needs. */
 uint32_t sim_group_size(void);
 void sim_workers_init(void);
+/** Creates the file system of SIM_WORK_MOUNTS. */
+void sim_mounts_set_up(daos_handle_t poh);
 void sim_client_work(struct sim_client *sc);
 void sim_client_verify(struct sim_client *sc);
 bool sim_work_over(struct sim_worker *w);
@@ -350,6 +356,8 @@ bool sim_fault_ruins(void);
 void sim_clock_set(uint32_t node);
 /** Nobody but some clients reaches it for a while, if the profile has such faults (leader). */
 void sim_engine_cut_off(const struct sim_engine *se);
+/** Within a moment the client is paused, partitioned or killed, as far as the profile has these faults. */
+void sim_client_strike_soon(const struct sim_client *sc);
 /** It will be started again after a while. */
 void sim_engine_died(struct sim_engine *se);
 

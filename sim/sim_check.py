@@ -30,6 +30,22 @@ def leased(options: str) -> list[str]:
 # Of leases.
 planted += [(43, leased('--faults none --seconds 60')), (44, leased('--faults none --seconds 60 --rf 1 --nodes 3')),
             (45, leased('--faults none --seconds 60')), (47, leased('--faults storm --only client-kill --seconds 200 --nodes 1'))]
+
+
+def mounted(work: str, options: str) -> list[str]:
+    return f'--work {work} --clients 3 --targets 1 --cache 65536 {options}'.split()
+
+
+# Of one tree for many mounts.
+calm = '--nodes 1 --faults none --seconds 5'
+planted += [(bug, mounted('tree', calm)) for bug in (6, 59, 60, 61)]
+planted += [(bug, mounted('turns', calm)) for bug in (43, 59, 61, 62)]
+planted += [(47, mounted('tree', '--nodes 1 --faults storm --only client-kill --seconds 30')),
+            (67, mounted('tree', '--nodes 1 --faults storm --only partition --seconds 60'))]
+# Of read leases.
+planted += [(63, mounted('cached', '--nodes 3 --rf 0 --faults storm --only kill,pause --seconds 40')),
+            (64, mounted('cached', '--nodes 3 --rf 1 --faults storm --only pause --seconds 40')),
+            (65, mounted('cached', '--nodes 2 --rf 1 --faults none --seconds 5')), (66, mounted('cached', calm))]
 # Of replicated objects.
 planted += [(15, replicated('--clients 8 --faults network --only leader --work map,keys')),
             (16, replicated('--clients 8 --faults network --only leader --work map,keys')),
@@ -195,6 +211,10 @@ say(code == 0, f'with helpers: {last(out)}', out[-3000:])
 for options in ('--faults none --seeds 1..3', '--faults storm --seeds 1..12'):
     code, out = sim(*leased(f'--seconds 60 {options}'), '--jobs', jobs)
     say(code == 0, f'mounts with leases, {options}: {last(out)}', out[-3000:])
+for options in ('--faults none --seconds 10 --seeds 1..4', '--faults storm --seconds 30 --seeds 1..16',
+                '--faults storm --seconds 30 --ec 2 --seeds 1..2'):
+    code, out = sim(*mounted('turns,tree,cached', f'--clients 4 {options}'), '--jobs', jobs)
+    say(code == 0, f'mounts share one tree, and read leases keep their promise, {options}: {last(out)}', out[-3000:])
 code, out = sim('--limits')
 say(code == 0, 'limits of pools and containers hold, and are reached', out[-3000:])
 code, out = sim('--seeds', '1..4', '--faults', 'storm', '--work', 'map,attr', '--jobs', jobs)

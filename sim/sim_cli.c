@@ -411,6 +411,8 @@ opts_by_seed(struct sim_opts *opts)
 		opts->cache_kib = 64;
 	if (opts->helper_nr == 0 && !opts->scale && (opts->seed * 0xd6e8feb86659fd93ULL >> 39) % 8 < 2)
 		opts->helper_nr = 1;
+	if ((opts->work_mask & SIM_WORK_MOUNTS) && (opts->seed * 0xe7037ed1a0b428dbULL >> 43) % 2 == 0)
+		opts->progressive = true;
 	if (opts->ec_data_nr != 0) { /* as few engines as a group needs, or up to two more */
 		if (opts->redun_fac == SIM_RF_BY_SEED || opts->redun_fac == 0)
 			opts->redun_fac = 1 + (opts->seed * 0xc3a5c85c97cb3127ULL >> 35) % SIM_RF_MAX;

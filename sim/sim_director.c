@@ -79,6 +79,8 @@ make_shared(struct sim_client *sc)
 	SIM_CHECK(rc == 0, "the pool cannot be connected to: " DF_RC, DP_RC(rc));
 	rc = daos_cont_create_with_label(poh, "shared", sim_cont_props(), NULL, NULL);
 	SIM_CHECK(rc == 0, "the shared container cannot be made: " DF_RC, DP_RC(rc));
+	if (sim.opts.work_mask & SIM_WORK_MOUNTS)
+		sim_mounts_set_up(poh);
 	(void)daos_pool_disconnect(poh, NULL);
 }
 

@@ -597,6 +597,70 @@ strike_client(void)
 }
 
 static bool
+fault_is_enabled(enum sim_fault_kind kind)
+{
+	return (sim.opts.fault_mask & 1u << kind) != 0 && weather.profile->mean_s[kind] > 0;
+}
+
+/** Kills an engine and starts it again at once. A client that is paused or partitioned meanwhile still trusts its leases. */
+static void
+engine_bounce(void)
+{
+	struct sim_engine *se = victim();
+
+	if (se == NULL)
+		return;
+	sim_log("fault: kill of rank %u", se->rank);
+	sim_engine_kill(se, false);
+	mend_after(SIM_F_KILL, se->rank, 0, 10 * SIM_MS);
+}
+
+/** Pauses and partitions last about as long as a lease, so that other clients act both before and after it expires. */
+static void
+client_strike_due(void *arg)
+{
+	struct mend *strike = arg;
+	uint32_t     node = strike->a;
+	uint64_t     ns = psim_between(2 * SIM_SEC, 8 * SIM_SEC);
+
+	if (!weather.over && psim_node_alive(node)) {
+		sim_log("fault: %s of client %u", sim_fault_names[strike->kind], node - 1 - sim.opts.engine_nr);
+		psim_trace("fault", strike->kind, node, 0);
+		sim.fault_nr++;
+		if (strike->kind == SIM_F_PAUSE) {
+			psim_node_pause(node, psim_now() + ns);
+		} else if (strike->kind == SIM_F_CLIENT_KILL) {
+			weather.ends_in[node] = psim_between(1, 8);
+		} else {
+			for (uint32_t n = 1; n < weather.node_nr; n++)
+				weather.pairs[node][n] = weather.pairs[n][node] = (struct pair){.cut = n != node};
+			mend_after(SIM_F_PARTITION, node, 0, ns);
+		}
+		if (fault_is_enabled(SIM_F_KILL) && psim_below(4) == 0)
+			engine_bounce();
+	}
+	psim_world_free(strike);
+}
+
+void
+sim_client_strike_soon(const struct sim_client *sc)
+{
+	static const enum sim_fault_kind kinds[] = {SIM_F_PAUSE, SIM_F_PAUSE, SIM_F_PARTITION, SIM_F_PARTITION, SIM_F_CLIENT_KILL};
+	uint64_t                         first = psim_below(ARRAY_NR(kinds));
+	enum sim_fault_kind              kind = kinds[first];
+	uint64_t                         within_ns = psim_below(2) == 0 ? 10 * SIM_MS : 150 * SIM_MS;
+	struct mend                     *strike;
+
+	for (uint32_t i = 1; i < ARRAY_NR(kinds) && !fault_is_enabled(kind); i++)
+		kind = kinds[(first + i) % ARRAY_NR(kinds)];
+	if (!fault_is_enabled(kind) || sc->node >= NODE_MAX)
+		return;
+	strike = psim_world_alloc(sizeof(*strike));
+	*strike = (struct mend){.event = {.fn = client_strike_due, .arg = strike}, .kind = kind, .a = sc->node};
+	psim_event_at(&strike->event, psim_now() + psim_below(within_ns));
+}
+
+static bool
 strike(enum sim_fault_kind kind)
 {
 	switch (kind) {

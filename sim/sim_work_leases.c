@@ -6,7 +6,7 @@
  * Now and then a worker gives a directory of its own a new mode and time, or removes it; what it has synced it finds again.
  * It does the same to a file that stays, whose extended attribute must stay, too.
  */
-#include "sim.h"
+#include "sim_mount.h"
 
 #include <daos/dfs_lib_int.h>
 #include <daos_errno.h>
@@ -15,13 +15,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include "base/errno_map.h"
-#include "dc/dc_call.h"
-#include "dfs/dfs_ext.h"
 
 #define WORKER_MAX (2 * SIM_CLIENT_MAX)
 #define COMMON     WORKER_MAX /* the files of no worker: this and the next */
 #define RECENT_NR  4096u
-#define TASK_MAX   256u
 #define WORDS_MAX  1500u
 
 /** Versions of a file; 0: none. */
@@ -32,88 +29,6 @@ static struct versions {
 /** Of the common files' recent versions: the newest one that had begun when it was written; 0: it may yet be. */
 static uint32_t written_at[2][RECENT_NR];
 static bool     created;
-
-struct task {
-	struct plat_thread *thread; /* NULL: free */
-	struct client      *cl;
-	void (*fn)(void *arg);
-	void *arg;
-	bool  ended;
-};
-
-/** Of all mounts of a client, in its present life. */
-static struct tasks {
-	uint32_t    life_nr, user_nr;
-	struct task v[TASK_MAX];
-} tasks[SIM_CLIENT_MAX];
-
-/* ---- what libdfs spawns ---- */
-
-static void
-task_main(void *arg)
-{
-	struct task *task = arg;
-
-	client_set_current(task->cl);
-	task->fn(task->arg);
-	client_set_current(NULL);
-	task->ended = true;
-}
-
-static void
-task_join(struct task *task)
-{
-	struct plat_thread *thread = task->thread;
-
-	task->ended = false; /* nobody else joins it */
-	plat_thread_join(thread);
-	task->thread = NULL;
-}
-
-static int
-spawn(void (*fn)(void *arg), void *arg)
-{
-	uint32_t idx = 0;
-
-	while (sim.clients[idx].cl != client_current() || !sim.clients[idx].running)
-		idx++;
-	for (struct task *task = tasks[idx].v; task < tasks[idx].v + TASK_MAX; task++) {
-		if (task->thread != NULL && task->ended)
-			task_join(task);
-		if (task->thread != NULL)
-			continue;
-		*task = (struct task){.cl = client_current(), .fn = fn, .arg = arg};
-		return plat_thread_create("lease", task_main, task, &task->thread) == 0 ? 0 : ENOMEM;
-	}
-	return EAGAIN;
-}
-
-static void
-tasks_begin(const struct sim_client *sc)
-{
-	struct tasks *mine = &tasks[sc->idx];
-
-	if (mine->life_nr != sc->life_nr)
-		*mine = (struct tasks){.life_nr = sc->life_nr};
-	mine->user_nr++;
-}
-
-/** Its mount was stopped: until all of the client are, and their tasks have ended. */
-static void
-tasks_end(const struct sim_client *sc)
-{
-	struct tasks *mine = &tasks[sc->idx];
-
-	mine->user_nr--;
-	for (bool running = true; running; psim_sleep_ns(10 * SIM_MS)) {
-		running = mine->user_nr > 0;
-		for (struct task *task = mine->v; task < mine->v + TASK_MAX; task++) {
-			if (task->thread != NULL && task->ended)
-				task_join(task);
-			running |= task->thread != NULL;
-		}
-	}
-}
 
 /* ---- calls ---- */
 
@@ -392,7 +307,7 @@ mount_open(struct mount *m)
 		sim_call_begin(w, "opening directories");
 		(void)call_end(w, dirs_open(m), 0);
 	}
-	return m->dirs[1] != NULL && dfs_leases_start(m->dfs, spawn) == 0;
+	return m->dirs[1] != NULL && dfs_leases_start(m->dfs, sim_task_spawn) == 0;
 }
 
 static void
@@ -424,7 +339,7 @@ leases_run(struct sim_worker *w)
 	struct mount *m = psim_world_alloc(sizeof(*m));
 
 	*m = (struct mount){.w = w, .coh = DAOS_HDL_INVAL};
-	tasks_begin(w->sc);
+	sim_tasks_begin(w->sc);
 	if (mount_open(m)) {
 		while (!sim.verifying && !sim_work_over(w))
 			step(m);
@@ -434,7 +349,7 @@ leases_run(struct sim_worker *w)
 			file_check(m, COMMON + w->id % 2);
 		dfs_leases_stop(m->dfs);
 	}
-	tasks_end(w->sc);
+	sim_tasks_end(w->sc);
 	for (unsigned i = 0; i < ARRAY_NR(m->dirs); i++)
 		if (m->dirs[i] != NULL)
 			(void)dfs_release(m->dirs[i]);

@@ -183,7 +183,8 @@ reintegrate_all(void)
 static bool
 map_changes(void)
 {
-	bool changes = sim.years;
+	bool is_drawn = (sim.opts.seed * 0xa0761d6478bd642fULL >> 41) % 2 == 0;
+	bool changes = sim.years || ((sim.opts.work_mask & SIM_WORK_MOUNTS) && sim.opts.redun_fac > 0 && is_drawn);
 
 	for (uint32_t i = 0; i < SIM_WORK_NR; i++)
 		changes = changes || (sim_works[i] == &sim_work_map && (sim.opts.work_mask & 1u << i) != 0);
@@ -198,8 +199,12 @@ changer(void *arg)
 				   .idx_nr = psim_below(3) > 0};
 
 		sim_pause(CHANGE_NS_MEAN);
-		if (pick(&c))
-			(void)change(&c);
+		sim.map_has_changed = true;
+		if (!pick(&c))
+			continue;
+		if (sim.opts.work_mask & SIM_WORK_MOUNTS) /* a holder of leases misses the change */
+			sim_client_strike_soon(&sim.clients[psim_below(sim.opts.client_nr)]);
+		(void)change(&c);
 	}
 	while (!reintegrate_all())
 		psim_sleep_ns(SIM_SEC);

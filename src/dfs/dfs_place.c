@@ -6,6 +6,7 @@
  */
 #include "dfs/dfs_record.h"
 
+#include "base/planted.h"
 #include "object/obj_client.h"
 
 struct dfs_place
@@ -114,6 +115,8 @@ dfs_place_moved(dfs_t *dfs, daos_handle_t th, struct dfs_entry *entry, const str
 	if (S_ISDIR(entry->mode))
 		return dfs_record_put(dfs, th, entry->oid, place);
 	if (!S_ISREG(entry->mode)) /* a hard link is found in its table, and other types are not opened */
+		return 0;
+	if (D_PLANTED(D_PLANTED_NO_PLACE))
 		return 0;
 	rc = dfs_row_open(dfs, DFS_ROW_PLACE, dfs_oid2ino(entry->oid), &row);
 	if (rc != 0)

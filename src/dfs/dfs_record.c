@@ -9,6 +9,7 @@
 #include "dfs/dfs_record.h"
 
 #include <stdatomic.h>
+#include "base/planted.h"
 #include "dfs/dfs_tree.h"
 #include "dfs/writeback/wb_ops.h"
 #include "object/obj_client.h"
@@ -124,7 +125,7 @@ dfs_dir_require(dfs_obj_t *dir, daos_handle_t th, const char *name)
 	uint32_t          number;
 	int               rc;
 
-	if (dfs_is_root(dir->dfs, dir->oid))
+	if (dfs_is_root(dir->dfs, dir->oid) || D_PLANTED(D_PLANTED_NO_RECORD))
 		return 0;
 	rc = key_number_beside(dir, name, &number);
 	if (rc != 0)
@@ -364,6 +365,10 @@ dfs_dir_move_check(daos_handle_t th, daos_obj_id_t moved, const dfs_obj_t *old_p
 {
 	daos_obj_id_t dir = new_parent->oid, milestone = dir;
 
+	if (D_PLANTED(D_PLANTED_NO_ANCESTORS))
+		return 0;
+	if (D_PLANTED(D_PLANTED_STALE_ANCESTORS))
+		th = DAOS_TX_NONE;
 	for (uint32_t step = 1; !dfs_is_root(new_parent->dfs, dir) && !dfs_same_oid(dir, old_parent->oid); step++) {
 		struct dfs_place place;
 		int              rc = dfs_same_oid(dir, moved) ? EINVAL : dir_locate(new_parent, th, dir, &place);

@@ -468,8 +468,8 @@ serve(struct obj_call *call, const struct obj_lease_in *in)
 		rc = obj_call_place(call);
 		if (rc == 0)
 			rc = pool_check(call);
-		if (rc == 0 && in->step == OBJ_LEASE_TAKE) /* the holder will change the object without telling us */
-			rc = obj_read_leases_recall(call);
+		if (rc == 0 && in->step == OBJ_LEASE_TAKE && !D_PLANTED(D_PLANTED_READ_UNRECALLED))
+			rc = obj_read_leases_recall(call); /* the holder will change the object without telling us */
 	} while (rc == OBJ_CALL_REPEAT);
 	if (rc != 0)
 		return rc;

@@ -11,7 +11,8 @@
  *  4. A container records durably that it has sessions. After a restart it is not changed until they have expired.
  *
  * The check function asserts the state of one session. The rest involves time and several processes, and
- * tests/system/test_read_leases.py covers it with stopped mounts, restarts and exclusions.
+ * tests/system/test_read_leases.py covers it with stopped mounts, restarts and exclusions. sim/sim_work_cached.c
+ * checks the promise to the holders under simulated faults.
  */
 #define D_LOGFAC LOG_FAC_OBJECT
 #include "object/obj_server.h"
@@ -20,6 +21,7 @@
 #include <stdlib.h>
 #include "base/invariants.h"
 #include "base/log.h"
+#include "base/planted.h"
 #include "object/obj_read_lease_step.h"
 #include "platform/platform.h"
 
@@ -164,7 +166,7 @@ cont_is_in_grace(struct obj_read_leases *leases, const struct vos_cont *vos)
 {
 	if (leases->grace_ns != 0 && plat_boot_ns() >= leases->grace_ns)
 		leases->grace_ns = 0;
-	return leases->grace_ns != 0 && vos_cont_lent_before(vos, VOS_LEASES_READ);
+	return leases->grace_ns != 0 && vos_cont_lent_before(vos, VOS_LEASES_READ) && !D_PLANTED(D_PLANTED_READ_NO_GRACE);
 }
 
 MAY_YIELD static void
@@ -197,7 +199,7 @@ obj_read_lease_grant(struct obj_call *call)
 	if (session == NULL || session->map_version != call->hdl->sch_pool->spc_pool->sp_map_version)
 		return;
 	traffic = traffic_of(call);
-	if (traffic->change_nr > 0 && traffic->changer != session->key.holder)
+	if (traffic->change_nr > 0 && traffic->changer != session->key.holder && !D_PLANTED(D_PLANTED_READ_IN_FLIGHT))
 		return;
 	if (traffic->recall_nr >= PERIOD_RECALL_NR && plat_boot_ns() < traffic->period_ns)
 		return;
@@ -252,7 +254,7 @@ others_recall(struct obj_call *call)
 	d_list_for_each(session, &leases->sessions, link) {
 		if (!is_same_cont(&session->key, &key) || session->key.holder == key.holder)
 			continue;
-		if (session->map_version == call->hdl->sch_pool->spc_pool->sp_map_version) {
+		if (session->map_version == call->hdl->sch_pool->spc_pool->sp_map_version || D_PLANTED(D_PLANTED_READ_OLD_MAP)) {
 			is_cached |= slot_recall(session, slot, &recalled);
 		} else { /* invariant 3 */
 			is_cached = true;

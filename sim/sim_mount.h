@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** Mounts of one file system that the workloads `turns', `tree' and `cached' share. They use libdfs as dfuse does. */
+#pragma once
+
+#include "sim.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include "dfs/dfs_ext.h"
+
+/* ---- the background tasks of the write-back cache (sim_tasks.c) ---- */
+
+/** A worker calls this before it starts the write-back cache. */
+void sim_tasks_begin(const struct sim_client *sc);
+/** The dfs_spawn_t of the simulation. */
+int sim_task_spawn(void (*fn)(void *arg), void *arg);
+/** A worker has stopped its cache. Waits until the client's other workers have done so too, and all their tasks have ended. */
+void sim_tasks_end(const struct sim_client *sc);
+
+/* ---- mounts (sim_mount.c) ---- */
+
+struct sim_mount {
+	struct sim_worker *w;
+	daos_handle_t      coh;
+	dfs_t             *dfs;
+	dfs_obj_t         *top; /**< the directory of the workload */
+	bool               has_write_leases;
+};
+
+/** Mounts the file system for one life of @w. False: the faults ended first. Call sim_mount_close() in both cases. */
+bool sim_mount_open(struct sim_mount *mount, struct sim_worker *w);
+/** Stores what is cached, and unmounts. The caller has released its objects. */
+void sim_mount_close(struct sim_mount *mount);
+/** Asks for the write lease of @dir, and creates and opens a file or directory in it. */
+int sim_mount_create(struct sim_mount *mount, dfs_obj_t *dir, const char *name, mode_t mode, dfs_obj_t **ret_obj);
+int sim_mount_read(struct sim_mount *mount, dfs_obj_t *file, void *buf, size_t bytes, daos_size_t *ret_bytes);
+int sim_mount_write(struct sim_mount *mount, dfs_obj_t *file, const void *buf, size_t bytes, daos_off_t offset);
+
+#define SIM_LISTING_MAX 512u
+struct sim_listing {
+	uint32_t nr;
+	char     names[SIM_LISTING_MAX][24];
+};
+int sim_mount_list(dfs_obj_t *dir, struct sim_listing *ret_listing);
+
+/** sim_call_end() for an errno. True: the call has succeeded, or was refused because of the names in the tree. */
+bool sim_mount_call_end(struct sim_mount *mount, int err);
+/** Waits for the next burst of calls. Bursts of all workers begin together, so that few calls make many races. False: stop */
+bool sim_mount_await_burst(struct sim_mount *mount);
+/** Now and then aims a fault at the mount's client. Call it just before the mount has something to lose. */
+void sim_mount_risk_fault(struct sim_mount *mount);
+/** True until the first fault or change of the pool map. So far no lease can have expired. */
+bool sim_is_calm(void);
+
+/* ---- a holder of read leases (sim_holder.c) ---- */
+
+/** The place for one answer in a holder's cache. */
+struct sim_answer {
+	daos_obj_id_t oids[2]; /**< the objects that the answer depends on */
+	uint64_t      stamp;   /**< a ticket from the last recall of one of them, or from the last read that got no lease */
+	bool          is_cached;
+	uint32_t      version;
+};
+
+struct sim_holder;
+/** Takes sessions, and keeps them in the background. The holder drops the @nr @answers when the engines recall them. */
+struct sim_holder *sim_holder_start(struct sim_mount *mount, struct sim_answer *answers, uint32_t nr);
+/** Ends the sessions. The write-back cache may report to the holder until the unmount, so its memory is never freed. */
+void sim_holder_stop(struct sim_holder *holder);
+/** Take a ticket before a read, and pass it to sim_holder_cache(). */
+uint64_t sim_holder_ticket(struct sim_holder *holder);
+/** Caches @version if the objects of @answer have been leased since before @ticket. */
+void sim_holder_cache(struct sim_holder *holder, struct sim_answer *answer, uint64_t ticket, uint32_t version);
+/** Would a call that begins now get @answer from the cache? Any node may ask, even while the holder is paused. */
+bool sim_holder_has(struct sim_holder *holder, const struct sim_answer *answer);
