@@ -106,7 +106,7 @@ files_write(dfs_t *dfs, struct wb_file **files, uint32_t nr)
 	return rc;
 }
 
-int
+MAY_YIELD int
 wb_file_flush(struct wb_cache *wb, struct wb_file *file)
 {
 	int rc;
@@ -124,7 +124,7 @@ wb_file_flush(struct wb_cache *wb, struct wb_file *file)
 	return daos_der2errno(rc);
 }
 
-static int
+static MAY_YIELD int
 batch_write_data(struct wb_cache *wb, struct wb_dir *dir)
 {
 	struct wb_file **files;
@@ -160,8 +160,7 @@ batch_write_data(struct wb_cache *wb, struct wb_dir *dir)
 enum batch_record {
 	RECORD_UNUSED, /* the batch adds no name */
 	RECORD_GUARD,  /* the record was stored, and must still exist */
-	RECORD_WRITE,  /* no other client can have removed this new directory, so the batch writes its first record */
-	RECORD_VERIFY, /* the lease of this new directory has expired, so the batch reads its entry before it writes the record */
+	RECORD_FIRST,  /* the directory was created under the lease, and the batch writes its first record */
 };
 
 /** One attempt to store the names of a batch. */
@@ -176,7 +175,7 @@ struct batch_tx {
 	daos_epoch_t      epoch;
 };
 
-static bool
+static MAY_YIELD bool
 lease_is_valid(const struct batch_tx *s)
 {
 	bool lease_valid;
@@ -229,7 +228,7 @@ names_compare(const struct batch_tx *s)
 }
 
 /** Makes the transaction fail if another client has changed a name that the batch replaces (invariant 4). */
-static int
+static MAY_YIELD int
 names_verify(struct batch_tx *s)
 {
 	const struct wb_name *name;
@@ -272,29 +271,71 @@ record_choose(const struct wb_dir *dir)
 		adds |= !name->had && name->state == WB_NAME_PRESENT;
 	if (!adds)
 		return RECORD_UNUSED;
-	if (dir->depth == 0 || dir->has_record)
-		return RECORD_GUARD;
-	if (plat_boot_ns() < dir->lease->until_ns || dir->entry == NULL || !wb_name_is_stored(dir->entry))
-		return RECORD_WRITE;
-	return RECORD_VERIFY;
+	return dir->depth == 0 || dir->has_record ? RECORD_GUARD : RECORD_FIRST;
 }
 
-/** Makes the transaction fail with DER_NONEXIST if another client has removed the directory. */
-static int
-record_use(struct batch_tx *s)
+/**
+ * Can another client have removed the new directory of @s by now? It can if the lease has expired and the directory's name is
+ * stored. If that name is in a batch, this waits for the outcome. Returns a DER.
+ */
+static MAY_YIELD int
+new_dir_is_exposed(const struct batch_tx *s, bool *ret_exposed)
 {
-	struct dfs_place place = dfs_obj_place(&s->obj);
-	int              err = 0;
+	struct wb_dir *dir = s->dir;
+	int            err = 0;
 
-	s->obj.oh = s->oh;
-	s->obj.record_doubted = s->record == RECORD_VERIFY;
-	if (s->record == RECORD_WRITE)
-		err = dfs_record_put(s->wb->dfs, s->th, s->obj.oid, &place);
-	else if (s->record != RECORD_UNUSED)
-		err = dfs_dir_require(&s->obj, s->th, NULL);
+	wb_lock(s->wb);
+	*ret_exposed = plat_boot_ns() >= dir->lease->until_ns;
+	if (*ret_exposed && dir->entry != NULL && !wb_name_is_stored(dir->entry)) {
+		struct wb_dir *parent = dir->entry->dir;
+
+		*ret_exposed = dir->entry->in_batch;
+		parent->refs++;
+		err = *ret_exposed ? wb_batch_flush(s->wb, parent) : 0;
+		wb_dir_put(parent);
+	}
+	wb_unlock(s->wb);
+	return err == 0 ? 0 : -DER_AGAIN;
+}
+
+/** Converts the errno of a step on the record into the DER of the batch. */
+static int
+record_der(int err)
+{
 	if (err == ENOENT)
 		return -DER_NONEXIST;
 	return err == 0 ? 0 : read_der(err);
+}
+
+/**
+ * The commit can arrive long after the lease has expired. So the transaction first reads the directory, and then fails if another
+ * client removes it. If that may have happened before the read, the transaction also reads the directory's entry.
+ */
+static MAY_YIELD int
+record_write_first(struct batch_tx *s)
+{
+	struct dfs_place place = dfs_obj_place(&s->obj);
+	daos_epoch_t     newest;
+	bool             is_exposed = false;
+	int              rc = D_PLANTED(D_PLANTED_BLIND_RECORD) ? 0 : daos_obj_query_max_epoch(s->oh, s->th, &newest, NULL);
+
+	if (rc == 0)
+		rc = new_dir_is_exposed(s, &is_exposed);
+	if (rc != 0)
+		return rc;
+	s->obj.record_doubted = true;
+	return record_der(is_exposed ? dfs_dir_require(&s->obj, s->th, NULL)
+				     : dfs_record_put(s->wb->dfs, s->th, s->obj.oid, &place));
+}
+
+/** Makes the transaction fail with DER_NONEXIST if another client has removed the directory. */
+static MAY_YIELD int
+record_use(struct batch_tx *s)
+{
+	s->obj.oh = s->oh;
+	if (s->record == RECORD_FIRST)
+		return record_write_first(s);
+	return s->record == RECORD_GUARD ? record_der(dfs_dir_require(&s->obj, s->th, NULL)) : 0;
 }
 
 static int
@@ -308,7 +349,7 @@ name_store(const struct batch_tx *s, const struct wb_name *name)
 	return err == 0 && name->state == WB_NAME_PRESENT ? dfs_entry_insert_tx(s->oh, s->th, name->text, &name->entry) : err;
 }
 
-static int
+static MAY_YIELD int
 names_try(struct batch_tx *s)
 {
 	const struct wb_name *name;
@@ -333,7 +374,7 @@ names_try(struct batch_tx *s)
 	return s->found ? 0 : rc;
 }
 
-static int
+static MAY_YIELD int
 names_store(struct batch_tx *s)
 {
 	int rc = daos_obj_open(s->wb->dfs->coh, s->dir->oid, DAOS_OO_RW, &s->oh, NULL);
@@ -369,10 +410,10 @@ batch_add_dirty(struct wb_dir *dir)
 bool
 wb_batch_start(struct wb_dir *dir)
 {
-	if (dir->started_nr != dir->done_nr || d_list_empty(&dir->dirty))
+	if (dir->batch_state != WB_BATCH_NONE || d_list_empty(&dir->dirty))
 		return false;
 	batch_add_dirty(dir);
-	dir->started_nr++;
+	dir->batch_state = WB_BATCH_STARTED;
 	return true;
 }
 
@@ -390,7 +431,7 @@ name_lose(struct wb_cache *wb, struct wb_name *name)
 	else if (is_there && (S_ISREG(name->entry.mode) || S_ISDIR(name->entry.mode)))
 		wb_loss_record(wb, name->entry.oid, WB_LOSS_OWN);
 	if (name->child != NULL && !is_amended) {
-		name->child->orphaned = true;
+		name->child->state = WB_DIR_ORPHANED;
 		wb_loss_record(wb, name->child->oid, WB_LOSS_ORPHAN);
 	}
 	wb_name_set(name, WB_NAME_UNKNOWN);
@@ -406,8 +447,7 @@ unlink_finish(struct wb_cache *wb, struct wb_file *file, bool unlink_lost)
 	struct wb_dir *dir = file->as_dir;
 
 	d_list_del(&file->link);
-	file->unlink_pending = false;
-	file->unlink_lost = unlink_lost;
+	file->unlink = unlink_lost ? WB_UNLINK_LOST : WB_UNLINK_STORED;
 	file->as_dir = NULL;
 	if (dir != NULL && dir->lease != NULL && !wb_dir_is_dirty(dir))
 		wb_dir_evict(wb, dir);
@@ -439,7 +479,8 @@ batch_end(struct wb_cache *wb, struct wb_dir *dir, int rc, bool found)
 								: d_errdesc(rc));
 		batch_add_dirty(dir);
 		wb_loss_record(wb, dir->oid, WB_LOSS_DIR);
-		dir->complete = dir->mtime_valid = dir->mtime_dirty = false;
+		dir->complete = false;
+		dir->mtime_state = WB_MTIME_UNKNOWN;
 		wb->full_ns = rc == -DER_NOSPACE ? plat_boot_ns() + FULL_PAUSE_NS : wb->full_ns;
 		wb_lease_end(wb, dir->lease);
 	}
@@ -458,39 +499,12 @@ batch_end(struct wb_cache *wb, struct wb_dir *dir, int rc, bool found)
 			      rc != 0 || (found && !lease_valid) ||
 				      (S_ISDIR(file->mode) && (!lease_valid || (file->as_dir != NULL && !file->as_dir->complete))));
 	}
-	dir->maybe_stored = false;
-	dir->done_nr = dir->started_nr;
-}
-
-/**
- * Checks that a new directory still exists, if its lease expired while its first batch was in flight. Another client may have found
- * the directory empty and removed it. Returns a DER.
- */
-static int
-dir_confirm(struct wb_cache *wb, struct wb_dir *dir)
-{
-	struct dfs_place place = dfs_place_of(dir->parent_oid, dir->name);
-	int              err;
-
-	if (dir->removed || dir->orphaned || dfs_same_oid(dir->oid, wb->dfs->root.oid) ||
-	    (dir->entry != NULL && !wb_name_is_stored(dir->entry)))
-		return 0;
-	wb_unlock(wb);
-	err = dfs_place_confirm(wb->dfs, DAOS_TX_NONE, &place, dir->oid);
-	wb_lock(wb);
-	if (err != ENOENT)
-		return err == 0 ? 0 : read_der(err);
-	if (!dir->removed) {
-		D_ERROR("another client moved or removed directory \"%s\" after its lease expired; if it was removed, `daos fs "
-			"check' finds the files that were created in it\n",
-			dir->name);
-		dir->orphaned = true;
-	}
-	return 0;
+	dir->batch_state = WB_BATCH_NONE;
+	dir->done_nr++;
 }
 
 /** Stores the started batch: removed directories first, then file data, then names. Returns a DER. */
-static int
+static MAY_YIELD int
 batch_store(struct wb_cache *wb, struct wb_dir *dir, bool *ret_found)
 {
 	struct batch_tx s = {.wb = wb, .dir = dir};
@@ -504,22 +518,20 @@ batch_store(struct wb_cache *wb, struct wb_dir *dir, bool *ret_found)
 		rc = batch_write_data(wb, dir);
 	if (rc != 0)
 		return rc;
-	s.compares = dir->maybe_stored;
+	s.compares = dir->batch_state == WB_BATCH_COMMITTING; /* an earlier attempt may have stored the names */
 	s.obj = wb_dir_object(wb, dir);
 	s.record = record_choose(dir);
-	dir->maybe_stored = true;
+	dir->batch_state = WB_BATCH_COMMITTING;
 	wb_unlock(wb);
 	rc = names_store(&s);
 	wb_lock(wb);
 	dir->epoch = MAX_OF(dir->epoch, s.epoch);
 	*ret_found = s.found;
 	dir->has_record |= rc == 0 && s.record != RECORD_UNUSED;
-	if (rc == 0 && s.record == RECORD_WRITE && plat_boot_ns() >= dir->lease->until_ns)
-		rc = dir_confirm(wb, dir);
 	return rc == 0 && D_PLANTED(D_PLANTED_NAME_FIRST) ? batch_write_data(wb, dir) : rc;
 }
 
-static int
+static MAY_YIELD int
 batches_flush(struct wb_cache *wb, struct wb_dir *dir, uint64_t wanted_nr)
 {
 	int rc = 0;
@@ -527,14 +539,14 @@ batches_flush(struct wb_cache *wb, struct wb_dir *dir, uint64_t wanted_nr)
 	while (rc == 0 && dir->done_nr < wanted_nr && wb_dir_is_dirty(dir)) {
 		bool found = false;
 
-		if (dir->flushing) {
+		if (wb_batch_is_flushing(dir)) {
 			wb_wait(wb, &wb->changed, NSEC_PER_SEC);
 			continue;
 		}
 		(void)wb_batch_start(dir);
-		dir->flushing = true;
+		dir->batch_state = dir->batch_state == WB_BATCH_STARTED ? WB_BATCH_WRITING : WB_BATCH_COMMITTING;
 		rc = batch_store(wb, dir, &found);
-		dir->flushing = false;
+		dir->batch_state = dir->batch_state == WB_BATCH_WRITING ? WB_BATCH_STARTED : WB_BATCH_IN_DOUBT;
 		if (rc == 0 || !error_is_transient(rc) || wb->stopping) {
 			batch_end(wb, dir, rc, found);
 			rc = 0;
@@ -544,35 +556,35 @@ batches_flush(struct wb_cache *wb, struct wb_dir *dir, uint64_t wanted_nr)
 	return rc == 0 ? 0 : EIO;
 }
 
-int
+MAY_YIELD int
 wb_dir_flush(struct wb_cache *wb, struct wb_dir *dir)
 {
-	return batches_flush(wb, dir, dir->started_nr + !d_list_empty(&dir->dirty));
+	return batches_flush(wb, dir, dir->done_nr + (dir->batch_state != WB_BATCH_NONE) + !d_list_empty(&dir->dirty));
 }
 
-int
+MAY_YIELD int
 wb_batch_flush(struct wb_cache *wb, struct wb_dir *dir)
 {
 	return batches_flush(wb, dir, dir->done_nr + 1);
 }
 
-int
+MAY_YIELD int
 wb_path_flush(struct wb_cache *wb, struct wb_dir *dir, bool all)
 {
 	int rc = all ? wb_dir_flush(wb, dir) : 0;
 
 	dir->refs++;
-	while (rc == 0 && !dir->orphaned && dir->entry != NULL) {
+	while (rc == 0 && dir->state != WB_DIR_ORPHANED && dir->entry != NULL) {
 		struct wb_dir *above = dir->entry->dir;
 
 		above->refs++;
 		if (!d_list_empty(&dir->entry->link))
 			rc = wb_dir_flush(wb, above);
-		rc = rc == 0 && dir->orphaned ? EIO : rc;
+		rc = rc == 0 && dir->state == WB_DIR_ORPHANED ? EIO : rc;
 		wb_dir_put(dir);
 		dir = above;
 	}
-	rc = rc == 0 && dir->orphaned ? EIO : rc;
+	rc = rc == 0 && dir->state == WB_DIR_ORPHANED ? EIO : rc;
 	wb_dir_put(dir);
 	return rc;
 }
@@ -600,7 +612,7 @@ entry_recache(struct wb_cache *wb, const struct wb_dir *dir, uint32_t version, c
  * Without this update the directory's mtime would jump to the time of its last batch. An mtime that a program set explicitly is
  * stored even if the lease has expired.
  */
-void
+MAY_YIELD void
 wb_mtime_flush(struct wb_cache *wb, struct wb_dir *dir)
 {
 	dfs_obj_t        obj;
@@ -611,10 +623,10 @@ wb_mtime_flush(struct wb_cache *wb, struct wb_dir *dir)
 
 	while (dir->mtime_flushing)
 		wb_wait(wb, &wb->changed, NSEC_PER_SEC);
-	if (!dir->mtime_dirty || wb_dir_is_dirty(dir))
+	if (!wb_mtime_is_dirty(dir) || wb_dir_is_dirty(dir))
 		return;
-	was_set = dir->mtime_explicit;
-	dir->mtime_dirty = false;
+	was_set = wb_mtime_is_explicit(dir);
+	wb_mtime_set_dirty(dir, false);
 	if (!wb_dir_is_valid(dir) && !was_set)
 		return;
 	obj = wb_dir_object(wb, dir);
@@ -628,7 +640,7 @@ wb_mtime_flush(struct wb_cache *wb, struct wb_dir *dir)
 	wb_lock(wb);
 	if (rc == 0 && was_known)
 		entry_recache(wb, dir, version, &entry);
-	if (rc != 0 && was_set && !dir->removed) {
+	if (rc != 0 && was_set && dir->state != WB_DIR_REMOVED) {
 		D_ERROR("lost: the modification time that was set for directory \"%s\": %s\n", dir->name, strerror(rc));
 		wb_loss_record(wb, dir->oid, WB_LOSS_DIR);
 	}
