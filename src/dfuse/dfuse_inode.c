@@ -582,7 +582,8 @@ dfuse_inode_known(struct dfuse_inode *inode, struct stat *ret_st)
 		st->st_size = MAX_OF(st->st_size, dfuse_file_size(inode));
 		st->st_blocks = MIN_OF(st->st_blocks + (blkcnt_t)(written + 511) / 512, (st->st_size + 511) / 512);
 	}
-	if (dfs_obj_changed_at(inode->obj, &epoch, &mtime) == 0 && is_news(inode, epoch, &mtime)) {
+	if (dfs_obj_changed_at(inode->obj, &epoch, &mtime) == 0 && is_news(inode, epoch, &mtime) &&
+	    !readlease_attrs_have_own_changes(inode)) {
 		st->st_mtim = mtime;
 		if (dfs_is_later(&mtime, &st->st_ctim))
 			st->st_ctim = mtime;

@@ -260,6 +260,59 @@ pages_state(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, enum pages_st
 	return rc;
 }
 
+/**
+ * With read leases: drops the pages, and tells the kernel of a longer file. Neither needs a lock that the asking program may hold.
+ *
+ * The order matters. The kernel pads the last page of a file with zeros, which programs would read if the file then grew. So the
+ * kernel learns only a size that was known before the pages were dropped. It needs to be told, because it ignores the size in a reply
+ * if pages were dropped during the request.
+ */
+static MAY_YIELD void
+pages_renew(struct dfuse *d, struct dfuse_inode *inode)
+{
+	daos_epoch_t seen;
+	off_t        size, believed;
+	int          rc;
+
+	inode->pages_renewing = true;
+	inode->pages_doubted = false;
+	dfuse_behind_flush(inode); /* otherwise the buffers would hide that another client has made the file shorter */
+	ult_rwlock_wrlock(&inode->lock);
+	believed = dfuse_file_size(inode);
+	rc = __atomic_load_n(&inode->wrote, __ATOMIC_RELAXED) ? dfuse_inode_ask(inode) : 0; /* st_size may be too large */
+	seen = inode->seen_at;
+	size = inode->st.st_size;
+	if (rc == 0) /* the kernel learns of a shorter file from a short read */
+		__atomic_compare_exchange_n(&inode->kernel_size, &believed, size, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED);
+	ult_rwlock_unlock(&inode->lock);
+	dfuse_pages_drop(d, inode, 0);
+	if (rc == 0 && size > 0 && __atomic_load_n(&inode->open_nr, __ATOMIC_RELAXED) > 0) {
+		dfuse_pages_longer(d, inode, size);
+		if (__atomic_load_n(&inode->writer_nr, __ATOMIC_RELAXED) > 0) /* a program may have overwritten that last byte */
+			dfuse_pages_drop(d, inode, size - 1);
+	}
+	ult_rwlock_wrlock(&inode->lock);
+	inode->pages_at = MAX_OF(inode->pages_at, seen);
+	inode->pages_renewing = false;
+	ult_rwlock_unlock(&inode->lock);
+}
+
+/** With read leases. Returns true if the pages were outdated. @param is_forced  they are, even if the file is not open */
+static MAY_YIELD bool
+pages_renew_in_turn(struct dfuse *d, struct dfuse_inode *inode, bool is_forced)
+{
+	bool was_outdated = false;
+
+	for (; __atomic_exchange_n(&inode->looking, true, __ATOMIC_ACQUIRE); was_outdated = true)
+		ult_sleep_ns(SYNC_POLL_NS);
+	if (is_forced || !dfuse_pages_are_current(inode)) {
+		pages_renew(d, inode);
+		was_outdated = true;
+	}
+	__atomic_store_n(&inode->looking, false, __ATOMIC_RELEASE);
+	return was_outdated;
+}
+
 /** Others changed what is open here, or what cannot be looked up again. */
 static MAY_YIELD bool
 pages_catch_up(struct dfuse *d, struct dfuse_inode *inode)
@@ -268,6 +321,8 @@ pages_catch_up(struct dfuse *d, struct dfuse_inode *inode)
 	off_t        size;
 	int          rc;
 
+	if (inode->cont->readlease != NULL)
+		return pages_renew_in_turn(d, inode, true);
 	if (d->wb_cache && dfuse_tell(d, inode) == 0)
 		return true;
 	dfuse_pages_drop(d, inode, 0);
@@ -415,32 +470,9 @@ dfuse_pages_are_current(struct dfuse_inode *inode)
 	if (!S_ISREG(inode->st.st_mode))
 		return true;
 	ult_rwlock_rdlock(&inode->lock);
-	is_behind = inode->open_nr > 0 && !inode->gone_set && (inode->pages_doubted || dfuse_inode_is_behind(inode));
+	is_behind = inode->open_nr > 0 && !inode->gone_set && (inode->pages_doubted || inode->pages_renewing || dfuse_inode_is_behind(inode));
 	ult_rwlock_unlock(&inode->lock);
 	return !is_behind;
-}
-
-/** Drops the pages, and tells the kernel of a longer file. Neither needs a lock that the asking program may hold. */
-static MAY_YIELD void
-pages_renew(struct dfuse *d, struct dfuse_inode *inode)
-{
-	daos_epoch_t seen = __atomic_load_n(&inode->seen_at, __ATOMIC_RELAXED);
-	off_t        size, believed;
-	int          rc;
-
-	inode->pages_doubted = false;
-	dfuse_pages_drop(d, inode, 0);
-	dfuse_behind_flush(inode); /* otherwise the buffers would hide that another client has made the file shorter */
-	ult_rwlock_wrlock(&inode->lock);
-	believed = dfuse_file_size(inode);
-	rc = dfuse_inode_ask(inode);
-	size = inode->st.st_size;
-	inode->pages_at = MAX_OF(inode->pages_at, seen);
-	if (rc == 0 && size < believed) /* the kernel learns of that from a short read */
-		__atomic_compare_exchange_n(&inode->kernel_size, &believed, size, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED);
-	ult_rwlock_unlock(&inode->lock);
-	if (rc == 0 && size > dfuse_file_size(inode)) /* after dropping pages, the kernel ignores the size in our reply */
-		dfuse_pages_longer(d, inode, size);
 }
 
 MAY_YIELD bool
@@ -451,13 +483,7 @@ dfuse_pages_sync(struct dfuse *d, struct dfuse_inode *inode)
 	if (!S_ISREG(inode->st.st_mode) || __atomic_load_n(&inode->open_nr, __ATOMIC_RELAXED) == 0)
 		return false;
 	dfuse_request_waits(true); /* the dirty pages of a mapping need room among the requests */
-	for (was_outdated = false; __atomic_exchange_n(&inode->looking, true, __ATOMIC_ACQUIRE); was_outdated = true)
-		ult_sleep_ns(SYNC_POLL_NS);
-	if (!dfuse_pages_are_current(inode)) {
-		pages_renew(d, inode);
-		was_outdated = true;
-	}
-	__atomic_store_n(&inode->looking, false, __ATOMIC_RELEASE);
+	was_outdated = pages_renew_in_turn(d, inode, false);
 	dfuse_request_waits(false);
 	return was_outdated;
 }
@@ -470,6 +496,8 @@ dfuse_pages_passed(struct dfuse *d, struct dfuse_inode *inode, off_t asked, off_
 	off_t before = dfuse_file_size(inode), end = at + (off_t)bytes;
 
 	dfuse_file_reached(inode, asked + (off_t)bytes); /* what the kernel makes of it */
+	if (!d->wb_cache)
+		dfuse_file_reached(inode, end); /* reads after the drop must reach that far */
 	if (__atomic_load_n(&inode->cached_nr, __ATOMIC_RELAXED) > 0)
 		dfuse_pages_drop(d, inode, MIN_OF(before, MIN_OF(asked, at)));
 	else
@@ -477,8 +505,6 @@ dfuse_pages_passed(struct dfuse *d, struct dfuse_inode *inode, off_t asked, off_
 	__atomic_store_n(&inode->time_passed, d->wb_cache, __ATOMIC_RELAXED);
 	if (d->wb_cache && end > dfuse_file_size(inode))
 		dfuse_pages_longer(d, inode, end);
-	else
-		dfuse_file_reached(inode, end);
 }
 
 /** Otherwise the next lookup would take our own write for another client's, and give the kernel a second inode for the file. */
@@ -521,10 +547,11 @@ dfuse_pages_refresh(struct dfuse *d, struct dfuse_inode *inode)
 	daos_epoch_t seen;
 	bool         good;
 
-	if (inode->cont->readlease != NULL && readlease_attrs_state(inode) != READLEASE_ATTRS_UNLEASED &&
-	    dfuse_pages_are_current(inode))
+	if (inode->cont->readlease != NULL) {
+		if (dfuse_inode_stat(inode, &(struct stat){0}) == 0)
+			(void)dfuse_pages_sync(d, inode);
 		return;
-	dfuse_behind_flush(inode);
+	}
 	ult_rwlock_wrlock(&inode->lock);
 	/* our own changes count, too: one by others may lie before them */
 	good = inode->gone_set ||

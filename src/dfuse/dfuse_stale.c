@@ -45,10 +45,16 @@ dfuse_stale_stat(struct dfuse *d, struct dfuse_inode *inode, bool of_open_file, 
 
 	if (rc == 0 && S_ISDIR(ret_st->st_mode) && __atomic_load_n(&inode->open_nr, __ATOMIC_RELAXED) == 0)
 		return dfuse_dir_refuse_once(inode); /* it is not open, so this is not fstat(2), which has no retry */
+	if (rc != ESTALE || of_open_file || S_ISDIR(inode->st.st_mode) || plat_now_ns() - inode->asked_ns >= JUST_NOW_NS)
+		return rc;
 	/* This may be the kernel's one retry of a call by path. That call must not fail with ESTALE because the name is gone. */
-	if (rc == ESTALE && !of_open_file && !S_ISDIR(inode->st.st_mode) && plat_now_ns() - inode->asked_ns < JUST_NOW_NS)
+	if (inode->cont->readlease == NULL)
 		return ENOENT;
-	return rc;
+	/* With read leases the name was right when the call used it, and another file may have it now. The call counts as made then. */
+	ult_rwlock_wrlock(&inode->lock);
+	dfuse_inode_known(inode, ret_st);
+	ult_rwlock_unlock(&inode->lock);
+	return 0;
 }
 
 /* ---- files ---- */

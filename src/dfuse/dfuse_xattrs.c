@@ -30,6 +30,20 @@ is_known_missing(const struct dfuse_inode *inode, const char *name)
 	return dfs_xattr_is_flagged(name) && (inode->cont == NULL || (!inode->gone_set && !dfs_obj_may_have_acl(inode->obj)));
 }
 
+/** The kernel asks without checking its attributes first, and caches a missing ACL until it is told to drop them. */
+static MAY_YIELD void
+flag_renew(struct dfuse_inode *inode, const char *name)
+{
+	struct stat st;
+
+	if (inode->cont == NULL || inode->cont->readlease == NULL || !dfs_xattr_is_flagged(name))
+		return;
+	if (!inode->gone_set && readlease_attrs_state(inode) == READLEASE_ATTRS_UNLEASED)
+		(void)!dfuse_inode_stat(inode, &st); /* after an error, the old flag is all that is known */
+	if (dfs_acl_is_name(name))
+		readlease_acl_tell(inode);
+}
+
 static bool
 is_cont_root(const struct dfuse_inode *inode)
 {
@@ -83,6 +97,7 @@ dfuse_op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 	void               *value = NULL;
 	int                 rc;
 
+	flag_renew(inode, name);
 	if (is_known_missing(inode, name)) {
 		dfuse_reply_err(req, ENODATA);
 		return;

@@ -178,7 +178,7 @@ def test_security_attributes_are_stored(top):
 
 def test_a_missing_security_attribute_needs_no_engine(c, top):
     (top('uncached') / 'f').touch()
-    with open(top('no_leases') / 'f') as f, cluster.stopped(c.engine_pid()):
+    with open(top('uncached') / 'f') as f, cluster.stopped(c.engine_pid()):
         assert errno_of(os.getxattr, f.fileno(), 'security.selinux') == errno.ENODATA
 
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Mounts with read leases: what they need not ask for, and that they see all changes of other clients, also after failures.
 SEED, ROUNDS and CALLS make the random tests longer. OLD is a folder with the programs of an earlier release, which then write."""
-import collections, concurrent.futures, contextlib, csv, errno, os, pathlib, re, signal, subprocess, sys
+import collections, concurrent.futures, contextlib, csv, errno, fcntl, os, pathlib, re, signal, struct, subprocess, sys, threading
 import pytest
 import cluster
 from cluster import Cluster, daemon_of, wait_until
@@ -359,6 +359,88 @@ def test_two_mounts_change_one_directory_at_once():
     with concurrent.futures.ThreadPoolExecutor(2) as pool:
         list(pool.map(work, (one, two), (two, one), 'ab'))
     assert os.listdir(one) == os.listdir(two) == []
+
+
+@pytest.mark.parametrize('lock', [fcntl.flock, fcntl.lockf])
+def test_mounts_take_turns_at_the_end_of_a_file(lock):
+    """After some quick turns the engine grants no more leases for the file. Every fifth turn makes the file shorter."""
+    c, name, size = system(), f'turns_{lock.__name__}', 0
+    with open(c.one / name, 'w+b', buffering=0) as one, open(c.two / name, 'r+b', buffering=0) as two:
+        for turn, f in enumerate([one, two] * 30):
+            lock(f, fcntl.LOCK_EX)
+            assert f.seek(0, os.SEEK_END) == size, turn
+            size = f.truncate(size - 3) if turn % 5 == 4 else size + f.write(b'record')
+            lock(f, fcntl.LOCK_UN)
+
+
+def test_a_mapping_reaches_as_far_as_an_append_after_that_of_another_client():
+    c = system()
+    with open(c.one / 'mapped', 'w+b') as reader, open(c.one / 'mapped', 'ab', buffering=0) as appender:
+        overwrite(c.plain / 'mapped', b'x' * 150000)
+        appender.write(b'end')
+        code = 'import mmap; print(mmap.mmap(0, 0, prot=mmap.PROT_READ)[149999:])'
+        assert subprocess.run([sys.executable, '-c', code], stdin=reader, capture_output=True).stdout == b"b'xend'\n"
+
+
+def meanwhile(work, *loops):
+    """Calls each of the loops again and again, in threads of their own, until work() has returned."""
+    done = threading.Event()
+
+    def repeat(loop):
+        while not done.is_set():
+            loop()
+
+    with concurrent.futures.ThreadPoolExecutor(len(loops)) as pool:
+        repeating = [pool.submit(repeat, loop) for loop in loops]
+        try:
+            work()
+        finally:
+            done.set()
+    for future in repeating:
+        future.result()
+
+
+def test_following_a_growing_file_reads_no_zeros():
+    c = system()
+    (c.plain / 'follow').mkdir()
+    with open(c.one / 'follow/log', 'wb', buffering=0) as writer, open(c.two / 'follow/log', 'rb', buffering=0) as reader:
+        def write():
+            for i in range(200):
+                writer.write(b'x' * (1 + i * 997 % 3000))
+                os.fsync(writer.fileno())
+
+        def follow():
+            assert b'\0' not in reader.read(1 << 20)
+
+        meanwhile(write, follow, lambda: (os.listdir(c.two / 'follow'), os.stat(c.two / 'follow/log')))
+
+
+def test_a_name_that_is_replaced_again_and_again_never_seems_missing():
+    c = system()
+    (c.plain / 'published').mkdir()
+    path = c.two / 'published/file'
+    path.touch()
+    meanwhile(lambda: [replace(c.one / 'published/file') for _ in range(100)], path.stat, lambda: os.close(os.open(path, os.O_RDONLY)))
+
+
+def test_creating_succeeds_while_another_mount_removes_the_name():
+    c = system()
+    (c.plain / 'removing').mkdir()
+    theirs = c.one / 'removing/file'
+    meanwhile(lambda: [open(theirs, 'a').close() or theirs.unlink() for _ in range(100)], lambda: open(c.two / 'removing/file', 'a').close())
+
+
+def test_the_acl_of_a_hard_link_is_recalled():
+    c, name = system(), 'system.posix_acl_access'
+    (c.plain / 'acl').touch()
+    os.link(c.plain / 'acl', c.plain / 'acl_link')
+    assert name not in os.listxattr(c.one / 'acl_link')
+    with pytest.raises(OSError):
+        os.getxattr(c.one / 'acl_link', name)
+    for rights in 7, 4, 0:
+        acl = struct.pack('<I' + 'HHi' * 5, 2, 1, 7, -1, 2, rights, 0, 4, 5, -1, 16, 7, -1, 32, 0, -1)
+        os.setxattr(c.plain / 'acl', name, acl)
+        assert os.getxattr(c.one / 'acl_link', name) == acl
 
 
 def test_options_that_exclude_read_leases_are_refused():

@@ -35,6 +35,7 @@ struct readlease_inode {
 	struct readlease_dir *dir;            /**< NULL: it has no cached names and no listing */
 	uint64_t              object_ticket;  /**< the object has been leased since this ticket */
 	uint64_t              attrs_ticket;   /**< with which the attributes were read; 0: they are not leased */
+	uint64_t              learnt_ticket; /**< the same, whether or not they are leased */
 	uint64_t              change_ticket;  /**< when a request of this mount last began or ended a change */
 	uint64_t              told_ns;        /**< when the kernel was last allowed to cache the attributes; 0: it has none */
 	off_t                 size_max;       /**< a file that grows beyond this spreads to targets that have granted no lease */
@@ -43,6 +44,7 @@ struct readlease_inode {
 	uint32_t              busy_nr;        /**< requests in flight for which the kernel may hold the inode's lock */
 	uint32_t              watch_idx;      /**< in the watchdog's table; 0: none */
 	pid_t                 lookup_pid;     /**< of a directory: the thread of the last LOOKUP */
+	bool                  has_told_acl; /**< the kernel has cached an ACL since it last dropped the attributes */
 	bool                  was_searched;   /**< see readlease_dir_was_searched() */
 };
 
@@ -71,7 +73,8 @@ void readlease_inode_fini(struct dfuse_inode *inode);
 /** @cont may be NULL. */
 uint64_t readlease_ticket(const struct dfuse_cont *cont);
 /**
- * inode->st was just read, after @ticket was taken. The caller holds the inode's write lock. @param stored_size  without buffers
+ * inode->st was just read, after @ticket was taken. The caller holds the inode's write lock.
+ * @param stored_size  as the engines reported it, without buffered writes
  */
 void readlease_attrs_learnt(struct dfuse_inode *inode, off_t stored_size, uint64_t ticket);
 
@@ -82,12 +85,16 @@ enum readlease_attrs {
 };
 /** The container must have read leases. */
 enum readlease_attrs readlease_attrs_state(struct dfuse_inode *inode);
+/** Were the attributes read after the last change by this mount had ended? */
+bool readlease_attrs_have_own_changes(struct dfuse_inode *inode);
 /** Is the inode's own object leased? A directory's names then change only through this mount. */
 bool readlease_has_object(struct dfuse_inode *inode);
 /** For how many seconds the kernel may cache @st, which was obtained after @ticket. The container must have read leases. */
 MAY_YIELD double readlease_attr_timeout(struct dfuse_inode *inode, const struct stat *st, uint64_t ticket);
 /** The same for attributes that read(2) has asked for. This may change @st, so that the kernel keeps the pages of the file. */
 MAY_YIELD double readlease_attr_timeout_in_read(struct dfuse_inode *inode, struct stat *st, uint64_t ticket);
+/** The kernel is about to cache an ACL of @inode, or that it has none. The container must have read leases. */
+void readlease_acl_tell(struct dfuse_inode *inode);
 /** A change by this mount begins (@by is 1), is sent (0) or has ended (-1). The container must have read leases. */
 void readlease_change_count(struct dfuse_inode *inode, int by);
 /** Would another client's change of object @oid, in the container of @inode, have been recalled since @ticket? */

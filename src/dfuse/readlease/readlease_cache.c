@@ -65,7 +65,7 @@ readlease_dep_link(struct readlease *rl, struct readlease_dep *dep, uint32_t slo
 void
 readlease_drop_queue(struct readlease *rl, struct dfuse_inode *inode)
 {
-	if (inode->readlease.told_ns != 0 && d_list_empty(&inode->readlease.drop_link))
+	if ((inode->readlease.told_ns != 0 || inode->readlease.has_told_acl) && d_list_empty(&inode->readlease.drop_link))
 		d_list_add_tail(&inode->readlease.drop_link, &rl->drops);
 }
 
@@ -213,6 +213,7 @@ readlease_attrs_learnt(struct dfuse_inode *inode, off_t stored_size, uint64_t ti
 	has_entry = dfs_obj_entry_oid(inode->obj, &entry_oid);
 	readlease_lock(rl);
 	lease->attrs_ticket = 0;
+	lease->learnt_ticket = ticket;
 	lease->size_max = leased_size_max(inode, stored_size);
 	if (readlease_covers(rl, slot, ticket)) {
 		if (!dep_is_linked(&lease->object))
@@ -294,6 +295,20 @@ readlease_attrs_state(struct dfuse_inode *inode)
 }
 
 bool
+readlease_attrs_have_own_changes(struct dfuse_inode *inode)
+{
+	struct readlease *rl = readlease_of(inode);
+	bool              has_all;
+
+	if (rl == NULL)
+		return false;
+	readlease_lock(rl);
+	has_all = inode->readlease.change_nr == 0 && inode->readlease.change_ticket < inode->readlease.learnt_ticket;
+	readlease_unlock(rl);
+	return has_all;
+}
+
+bool
 readlease_has_object(struct dfuse_inode *inode)
 {
 	struct readlease *rl = readlease_of(inode);
@@ -330,7 +345,12 @@ readlease_attr_timeout(struct dfuse_inode *inode, const struct stat *st, uint64_
 	double                  sec = 0;
 
 	lease->shown_mtime_ns = (uint64_t)st->st_mtim.tv_sec * NSEC_PER_SEC + (uint64_t)st->st_mtim.tv_nsec;
-	if (inode->wb_error != 0 || !dfuse_pages_are_current(inode))
+	if (!dfuse_pages_are_current(inode)) {
+		/* This makes the kernel ignore the reply. With a larger size it would show the zeros that pad its old last page. */
+		dfuse_attrs_drop(rl->d, inode);
+		return 0;
+	}
+	if (inode->wb_error != 0)
 		return 0;
 	if (inode->gone_set) /* it has no entry that another client could change */
 		return ADJUSTED_SEC;
@@ -358,6 +378,16 @@ readlease_attr_timeout_in_read(struct dfuse_inode *inode, struct stat *st, uint6
 	st->st_mtim = shown;
 	(void)readlease_attr_timeout(inode, st, ticket);
 	return 0;
+}
+
+void
+readlease_acl_tell(struct dfuse_inode *inode)
+{
+	struct readlease *rl = readlease_of(inode);
+
+	readlease_lock(rl);
+	inode->readlease.has_told_acl = true;
+	readlease_unlock(rl);
 }
 
 MAY_YIELD void

@@ -37,6 +37,7 @@ drops_send(void *arg)
 
 		d_list_del(&inode->readlease.drop_link);
 		inode->readlease.told_ns = 0;
+		inode->readlease.has_told_acl = false;
 		rl->dropping = inode;
 		do { /* a reply with these attributes may still be on its way to a new inode */
 			readlease_unlock(rl);
