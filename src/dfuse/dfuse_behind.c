@@ -471,7 +471,7 @@ wants_buffer(struct dfuse_inode *inode, const struct fuse_file_info *fi)
 {
 	bool is_cached;
 
-	if (!inode->cont->writes_behind || fi->writepage || (fi->fh & DFUSE_FH_PAST) || (fi->flags & (O_DSYNC | O_DIRECT)))
+	if (!(fi->fh & DFUSE_FH_BUFFERED) || fi->writepage || (fi->flags & (O_DSYNC | O_DIRECT)))
 		return false;
 	if (inode->behind != NULL)
 		return true;

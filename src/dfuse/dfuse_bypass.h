@@ -18,7 +18,7 @@ struct dfuse_bypass_mount {
 /** Where a file's data is. It gives no rights: who uses it connects under their own name. */
 struct dfuse_bypass_file {
 	uint32_t                  magic;
-	uint32_t                  paged;      /**< this open file is read and written through the kernel's pages */
+	uint32_t                  paged;      /**< this open file is read and written through a cache */
 	uint32_t                  write_back; /**< the kernel holds changed pages back, and keeps the file's time itself */
 	struct dfuse_bypass_mount mount;
 	uint32_t                  desc_bytes;

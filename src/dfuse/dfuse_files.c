@@ -21,6 +21,13 @@ open_flags(struct dfuse *d, const struct dfuse_inode *inode, struct fuse_file_in
 	fi->fh = (fi->direct_io ? DFUSE_FH_PAST : 0) | (writes ? DFUSE_FH_WRITES : 0) | ++d->fh_nr * DFUSE_FH_SERIAL;
 	if ((fi->flags & O_ACCMODE) != O_WRONLY)
 		fi->fh |= DFUSE_FH_READS;
+	if (!inode->cont->writes_behind || fi->direct_io || !writes)
+		return;
+	fi->fh |= DFUSE_FH_BUFFERED;
+	if (!(fi->fh & DFUSE_FH_READS)) { /* on its way through the pages, the kernel would split each unaligned write in two */
+		fi->direct_io = 1;
+		fi->fh |= DFUSE_FH_PAST;
+	}
 }
 
 static MAY_YIELD int

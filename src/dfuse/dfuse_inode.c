@@ -701,7 +701,8 @@ count_open(struct dfuse_inode *inode, uint64_t fh, int by)
 	if (fh & DFUSE_FH_PAST)
 		return;
 	inode->cached_nr += (uint32_t)by;
-	inode->pages_passed &= by < 0; /* the kernel forgot them when it opened */
+	if (by > 0 && inode->cont->readlease == NULL) /* the kernel forgot them when it opened */
+		inode->pages_passed = false;
 	if (fh & DFUSE_FH_WRITES)
 		__atomic_fetch_add(&inode->wb_writer_nr, (uint32_t)by, __ATOMIC_RELAXED);
 }

@@ -171,7 +171,7 @@ reply_bypass_file(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh)
 		rc = bypass_describe(inode, file);
 	if (rc == 0) {
 		file->magic = DFUSE_BYPASS_MAGIC;
-		file->paged = !(fh & DFUSE_FH_PAST);
+		file->paged = !(fh & DFUSE_FH_PAST) || (fh & DFUSE_FH_BUFFERED);
 		file->write_back = dfuse_of(req)->wb_cache;
 		fuse_reply_ioctl(req, 0, file, sizeof(*file));
 	} else {

@@ -375,11 +375,14 @@ take(struct dfuse *d, struct dfuse_locked *f, const struct dfs_lock *want, bool 
 static MAY_YIELD void
 write_back(struct dfuse *d, struct dfuse_inode *inode, struct dfuse_locked *f)
 {
-	if (__atomic_load_n(&inode->wb_writer_nr, __ATOMIC_RELAXED) == 0)
+	bool has_pages = __atomic_load_n(&inode->wb_writer_nr, __ATOMIC_RELAXED) > 0;
+
+	if (!has_pages && !dfuse_behind_has_data(inode))
 		return;
 	ult_mutex_unlock(&f->lock);
 	dfuse_behind_flush(inode);
-	dfuse_pages_drop(d, inode, 0);
+	if (has_pages)
+		dfuse_pages_drop(d, inode, 0);
 	ult_mutex_lock(&f->lock);
 }
 

@@ -257,6 +257,9 @@ pages_state(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, enum pages_st
 	/* A write-back of ours can be the newest change, and hide an earlier append by another client. The size shows that. */
 	if (dfuse_inode_is_behind(inode) || (d->wb_cache && inode->open_nr > 0 && inode->st.st_size > dfuse_file_size(inode)))
 		*ret_state = PAGES_BEHIND;
+	/* The kernel would drop the pages after our reply. But the open may still fail, and another one may overtake it. */
+	if (inode->cont->readlease != NULL && (inode->pages_doubted || inode->pages_passed || inode->pages_renewing))
+		*ret_state = PAGES_BEHIND;
 	return rc;
 }
 
@@ -276,6 +279,7 @@ pages_renew(struct dfuse *d, struct dfuse_inode *inode)
 
 	inode->pages_renewing = true;
 	inode->pages_doubted = false;
+	__atomic_store_n(&inode->pages_passed, false, __ATOMIC_RELAXED);
 	dfuse_behind_flush(inode); /* otherwise the buffers would hide that another client has made the file shorter */
 	ult_rwlock_wrlock(&inode->lock);
 	believed = dfuse_file_size(inode);
@@ -403,7 +407,7 @@ dfuse_pages_open(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, bool may
 	ult_rwlock_unlock(&inode->lock);
 	if (rc != 0)
 		return rc;
-	fi->keep_cache = !atomic_exchange(&inode->pages_doubted, false) && state == PAGES_GOOD && young;
+	fi->keep_cache = state == PAGES_GOOD && young;
 	if (state == PAGES_BEHIND && !catch_up_within(d, inode, may_wait ? OPEN_WAIT_NS : 0)) {
 		fi->direct_io = 1;
 		fi->fh |= DFUSE_FH_PAST;
@@ -470,7 +474,9 @@ dfuse_pages_are_current(struct dfuse_inode *inode)
 	if (!S_ISREG(inode->st.st_mode))
 		return true;
 	ult_rwlock_rdlock(&inode->lock);
-	is_behind = inode->open_nr > 0 && !inode->gone_set && (inode->pages_doubted || inode->pages_renewing || dfuse_inode_is_behind(inode));
+	is_behind = inode->open_nr > 0 && !inode->gone_set &&
+		    (inode->pages_doubted || inode->pages_renewing || (inode->pages_passed && inode->cached_nr > 0) ||
+		     dfuse_inode_is_behind(inode));
 	ult_rwlock_unlock(&inode->lock);
 	return !is_behind;
 }

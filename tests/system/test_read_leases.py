@@ -427,7 +427,8 @@ def test_creating_succeeds_while_another_mount_removes_the_name():
     c = system()
     (c.plain / 'removing').mkdir()
     theirs = c.one / 'removing/file'
-    meanwhile(lambda: [open(theirs, 'a').close() or theirs.unlink() for _ in range(100)], lambda: open(c.two / 'removing/file', 'a').close())
+    meanwhile(lambda: [open(theirs, 'a').close() or theirs.unlink() for _ in range(100)],
+              lambda: os.close(os.open(c.two / 'removing/file', os.O_WRONLY | os.O_CREAT | os.O_APPEND)))
 
 
 def test_the_acl_of_a_hard_link_is_recalled():

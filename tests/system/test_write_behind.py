@@ -63,9 +63,10 @@ def test_reads_between_writes_come_from_the_page_cache(name):
 
 
 @pytest.mark.parametrize('step', ['fsync', 'close', 'unlock', 'close another descriptor', 'nothing'])
-def test_another_client_sees_the_bytes_after(name, step):
+@pytest.mark.parametrize('flags', [os.O_RDWR, os.O_WRONLY])
+def test_another_client_sees_the_bytes_after(name, step, flags):
     c = system()
-    with opened(c.one / name) as fd:
+    with opened(c.one / name, flags) as fd:
         fcntl.lockf(fd, fcntl.LOCK_EX)
         os.pwrite(fd, b'buffered', 0)
         {'fsync': lambda: os.fsync(fd), 'close': lambda: os.close(os.dup(fd)), 'unlock': lambda: fcntl.lockf(fd, fcntl.LOCK_UN),
@@ -74,9 +75,19 @@ def test_another_client_sees_the_bytes_after(name, step):
         assert (c.plain / name).read_bytes() == b'buffered'
 
 
-def test_a_lookup_or_listing_does_not_shorten_a_buffered_file(name):
+def test_a_reader_on_the_same_mount_sees_each_write_of_a_write_only_descriptor(name):
+    """These writes pass the page cache, from which the reader reads."""
     c = system()
-    with opened(c.one / name) as fd:
+    with opened(c.one / name, os.O_WRONLY) as writer, opened(c.one / name, os.O_RDONLY) as reader:
+        for i in range(1, 20):
+            os.pwrite(writer, b'%d' % (i % 10) * i, 0)
+            assert os.pread(reader, 100, 0) == b'%d' % (i % 10) * i
+
+
+@pytest.mark.parametrize('flags', [os.O_RDWR, os.O_WRONLY])
+def test_a_lookup_or_listing_does_not_shorten_a_buffered_file(name, flags):
+    c = system()
+    with opened(c.one / name, flags) as fd:
         for size in range(1, 30):
             os.write(fd, b'x')
             (c.plain / f'{name}.{size}').touch()  # this recalls the directory, so the next calls ask the engines
