@@ -252,7 +252,7 @@ enum dfuse_fh {
 	DFUSE_FH_GONE = 1 << 2, /* it lost its name before it was opened: an empty file */
 	DFUSE_FH_READS = 1 << 3,
 	DFUSE_FH_BUFFERED = 1 << 4, /* its writes may go to the write-behind buffer */
-	DFUSE_FH_SERIAL = 1 << 8, /* times a number that no other open file has */
+	DFUSE_FH_SERIAL = 1 << 8,   /* times a number that no other open file has */
 };
 
 /* ---- nodes: dfuse_export.c ---- */

@@ -35,7 +35,7 @@ struct readlease_inode {
 	struct readlease_dir *dir;            /**< NULL: it has no cached names and no listing */
 	uint64_t              object_ticket;  /**< the object has been leased since this ticket */
 	uint64_t              attrs_ticket;   /**< with which the attributes were read; 0: they are not leased */
-	uint64_t              learnt_ticket; /**< the same, whether or not they are leased */
+	uint64_t              learnt_ticket;  /**< the same, whether or not they are leased */
 	uint64_t              change_ticket;  /**< when a request of this mount last began or ended a change */
 	uint64_t              told_ns;        /**< when the kernel was last allowed to cache the attributes; 0: it has none */
 	off_t                 size_max;       /**< a file that grows beyond this spreads to targets that have granted no lease */
@@ -44,7 +44,7 @@ struct readlease_inode {
 	uint32_t              busy_nr;        /**< requests in flight for which the kernel may hold the inode's lock */
 	uint32_t              watch_idx;      /**< in the watchdog's table; 0: none */
 	pid_t                 lookup_pid;     /**< of a directory: the thread of the last LOOKUP */
-	bool                  has_told_acl; /**< the kernel has cached an ACL since it last dropped the attributes */
+	bool                  has_told_acl;   /**< the kernel has cached an ACL since it last dropped the attributes */
 	bool                  was_searched;   /**< see readlease_dir_was_searched() */
 };
 
