@@ -521,13 +521,23 @@ dfuse_entry_fill(const struct dfuse_inode *inode, const struct stat *st,
 
 /* ---- attributes ---- */
 
-/** With the lock held: what has no name any more has its last attributes, and its own size. */
+/** With the write lock held: what has no name any more has its last attributes, and its own size. */
 static int
 stat_gone(struct dfuse_inode *inode, struct stat *ret_st)
 {
-	*ret_st          = inode->st;
+	uint64_t ticket = readlease_ticket(inode->cont);
+	int      rc;
+
+	*ret_st = inode->st;
 	ret_st->st_nlink = 0;
-	return dfs_stat_data(inode->cont->dfs, inode->obj, ret_st);
+	rc = dfs_stat_data(inode->cont->dfs, inode->obj, ret_st);
+	if (rc != 0 || inode->cont->readlease == NULL)
+		return rc;
+	if (dfuse_behind_overtakes(inode, ticket))
+		ret_st->st_size = MAX_OF(ret_st->st_size, dfuse_file_size(inode));
+	inode->st.st_size = ret_st->st_size;
+	inode->seen_at = MAX_OF(inode->seen_at, dfs_obj_seen_at(inode->obj));
+	return 0;
 }
 
 /** The attributes of a file with hard links are not stored under a name. Only its ctime shows that it may have lost one. */
@@ -791,6 +801,8 @@ dfuse_inode_gone(struct dfuse *d, struct dfuse_cont *cont, struct dfs_gone *gone
 	inode = CONTAINER_OF(e, struct dfuse_inode, ie);
 	ult_rwlock_wrlock(&inode->lock);
 	if (gone->found) {
+		if (cont->readlease != NULL && readlease_attrs_state(inode) == READLEASE_ATTRS_UNLEASED)
+			inode->pages_doubted = true; /* another client may have written to it */
 		inode->gone_set = true;
 		inode->gone = *gone;
 		inode->gone.found = inode->open_nr > 0; /* then it is freed when it is closed */

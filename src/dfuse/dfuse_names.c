@@ -447,6 +447,7 @@ add_name(struct dfuse *d, struct dfuse_inode *inode, struct dfuse_inode *dir, co
 
 	if (rc != 0)
 		return rc;
+	dfuse_behind_flush(inode); /* a temporary file appears with its contents */
 	ult_rwlock_wrlock(&inode->lock);
 	rc = inode->gone_set ? dfuse_tmpfile_name(inode, dir, name) : dfs_hard_link(dir->cont->dfs, inode->obj, dir->obj, name);
 	if (rc == 0 && dfuse_inode_ask(inode) != 0)

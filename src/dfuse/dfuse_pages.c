@@ -267,15 +267,15 @@ pages_state(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, enum pages_st
  * With read leases: drops the pages, and tells the kernel of a longer file. Neither needs a lock that the asking program may hold.
  *
  * The order matters. The kernel pads the last page of a file with zeros, which programs would read if the file then grew. So the
- * kernel learns only a size that was known before the pages were dropped. It needs to be told, because it ignores the size in a reply
- * if pages were dropped during the request.
+ * kernel learns only a size that was known before the pages were dropped. It needs to be told, because it ignores the size in a
+ * reply if pages were dropped during the request.
  */
 static MAY_YIELD void
 pages_renew(struct dfuse *d, struct dfuse_inode *inode)
 {
 	daos_epoch_t seen;
 	off_t        size, believed;
-	int          rc;
+	int          rc = 0;
 
 	inode->pages_renewing = true;
 	inode->pages_doubted = false;
@@ -283,7 +283,8 @@ pages_renew(struct dfuse *d, struct dfuse_inode *inode)
 	dfuse_behind_flush(inode); /* otherwise the buffers would hide that another client has made the file shorter */
 	ult_rwlock_wrlock(&inode->lock);
 	believed = dfuse_file_size(inode);
-	rc = __atomic_load_n(&inode->wrote, __ATOMIC_RELAXED) ? dfuse_inode_ask(inode) : 0; /* st_size may be too large */
+	if (__atomic_load_n(&inode->wrote, __ATOMIC_RELAXED) && !inode->gone_set) /* st_size may be too large */
+		rc = dfuse_inode_ask(inode);
 	seen = inode->seen_at;
 	size = inode->st.st_size;
 	if (rc == 0) /* the kernel learns of a shorter file from a short read */
@@ -474,7 +475,7 @@ dfuse_pages_are_current(struct dfuse_inode *inode)
 	if (!S_ISREG(inode->st.st_mode))
 		return true;
 	ult_rwlock_rdlock(&inode->lock);
-	is_behind = inode->open_nr > 0 && !inode->gone_set &&
+	is_behind = inode->open_nr > 0 &&
 		    (inode->pages_doubted || inode->pages_renewing || (inode->pages_passed && inode->cached_nr > 0) ||
 		     dfuse_inode_is_behind(inode));
 	ult_rwlock_unlock(&inode->lock);

@@ -50,7 +50,7 @@ dfuse_stale_stat(struct dfuse *d, struct dfuse_inode *inode, bool of_open_file, 
 	/* This may be the kernel's one retry of a call by path. That call must not fail with ESTALE because the name is gone. */
 	if (inode->cont->readlease == NULL)
 		return ENOENT;
-	/* With read leases the name was right when the call used it, and another file may have it now. The call counts as made then. */
+	/* With read leases the name was right when the call used it, so the call counts as made then. */
 	ult_rwlock_wrlock(&inode->lock);
 	dfuse_inode_known(inode, ret_st);
 	ult_rwlock_unlock(&inode->lock);

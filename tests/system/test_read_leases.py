@@ -286,13 +286,17 @@ def test_prefetched_contents_are_recalled():
         assert (c.one / 'ahead' / name).read_bytes() == data
 
 
-def test_a_removed_file_keeps_what_another_client_wrote():
+@pytest.mark.parametrize('mine', [b'', b'mine', b'mine!!'])
+@pytest.mark.parametrize('then', [lambda fd: None, lambda fd: os.fchmod(fd, 0o600), lambda fd: os.pwrite(fd, b't', 0)])
+def test_a_removed_file_keeps_what_another_client_wrote(mine, then):
     c = system()
-    with open(c.one / 'removed', 'w+b', buffering=0) as f:
+    (c.plain / 'removed').write_bytes(mine)
+    with open(c.one / 'removed', 'r+b', buffering=0) as f:
+        assert f.read() == mine
         overwrite(c.plain / 'removed', b'theirs')
         (c.one / 'removed').unlink()
-        os.fchmod(f.fileno(), 0o600)
-        assert f.read() == b'theirs'
+        then(f.fileno())
+        assert os.pread(f.fileno(), 100, 0) == b'theirs'
 
 
 def test_the_attributes_of_the_root_are_recalled():

@@ -99,6 +99,21 @@ def test_a_lookup_or_listing_does_not_shorten_a_buffered_file(name, flags):
     assert (shown.st_size, shown.st_mtime_ns) == (29, (c.plain / name).stat().st_mtime_ns)
 
 
+def test_a_file_without_a_name_has_its_buffered_bytes(name):
+    c = system()
+    with opened(c.one / name) as removed, opened(c.one, os.O_RDWR | os.O_TMPFILE) as temporary:
+        (c.one / name).unlink()
+        for fd in removed, temporary:
+            for size in range(1, 10):
+                os.write(fd, b'x')
+                assert os.lseek(fd, 0, os.SEEK_END) == size
+            assert os.pread(fd, 100, 0) == b'x' * 9
+        os.write(temporary, b'end')
+        with opened(c.one, os.O_RDONLY) as root:
+            os.link(f'/proc/self/fd/{temporary}', name, dst_dir_fd=root)
+        assert (c.plain / name).read_bytes() == b'x' * 9 + b'end'
+
+
 def test_two_mounts_write_different_bytes_of_one_page(name):
     c = system()
     two = c.mount(name='two')

@@ -242,7 +242,7 @@ readlease_change_note(struct readlease *rl, struct dfuse_inode *inode, int by)
 	 * This change becomes the file's newest one. It may hide an earlier one by another client, of which the kernel knows
 	 * nothing.
 	 */
-	if (lease->told_ns == 0 || !d_list_empty(&lease->drop_link))
+	if (!inode->gone_set && (lease->told_ns == 0 || !d_list_empty(&lease->drop_link)))
 		inode->pages_doubted = true;
 }
 
