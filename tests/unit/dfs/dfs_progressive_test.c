@@ -363,6 +363,15 @@ other_containers_have_no_heads(void **state)
 
 /* ---- random calls against memory ---- */
 
+static unsigned draw_state;
+
+/** libuuid seeds random(3) anew, so a test cannot repeat its sequence. */
+static long
+draw(void)
+{
+	return rand_r(&draw_state);
+}
+
 static struct {
 	size_t  size;
 	uint8_t bytes[MODEL_MAX];
@@ -373,13 +382,13 @@ static struct {
 static size_t
 offset_draw(void)
 {
-	switch (random() % 4) {
+	switch (draw() % 4) {
 	case 0:
-		return (size_t)random() % (4 * CHUNK);
+		return (size_t)draw() % (4 * CHUNK);
 	case 1:
-		return CHUNK - 2 + (size_t)random() % 5;
+		return CHUNK - 2 + (size_t)draw() % 5;
 	default:
-		return (size_t)random() % (CHUNK / 2);
+		return (size_t)draw() % (CHUNK / 2);
 	}
 }
 
@@ -405,12 +414,12 @@ model_resize(size_t size)
 static void
 change_at_random(unsigned mount, dfs_obj_t *file)
 {
-	size_t     off = offset_draw(), nr = 1 + (size_t)random() % (random() % 2 ? 3 : CHUNK), wrote;
+	size_t     off = offset_draw(), nr = 1 + (size_t)draw() % (draw() % 2 ? 3 : CHUNK), wrote;
 	uint8_t    bytes[CHUNK];
 	daos_off_t end;
-	long       kind = random() % 8;
+	long       kind = draw() % 8;
 
-	memset(bytes, 1 + (int)(random() % 200), nr);
+	memset(bytes, 1 + (int)(draw() % 200), nr);
 	if (kind < 3) {
 		OK(bytes_write(mount, file, off, bytes, nr));
 		model_write(off, bytes, nr);
@@ -426,7 +435,7 @@ change_at_random(unsigned mount, dfs_obj_t *file)
 		memset(model.bytes + off, 0, nr);
 		memset(model.is_stored + off, false, nr);
 	} else {
-		off = random() % 3 == 0 ? 0 : off;
+		off = draw() % 3 == 0 ? 0 : off;
 		OK(dfs_punch(world.fs[mount], file, off, DFS_MAX_FSIZE));
 		model_resize(off);
 	}
@@ -436,7 +445,7 @@ static void
 holes_compare(unsigned mount, dfs_obj_t *file)
 {
 	size_t      from = offset_draw(), expected = from, missing = 0;
-	bool        wants_data = random() % 2;
+	bool        wants_data = draw() % 2;
 	daos_size_t found;
 
 	for (size_t i = from; i < MODEL_MAX; i++)
@@ -471,7 +480,7 @@ file_compare(unsigned mount, dfs_obj_t *file, daos_epoch_t *newest, bool checks_
 static void
 calls_compare(unsigned round_nr, bool checks_holes)
 {
-	srandom(1);
+	draw_state = 1;
 	for (unsigned round = 0; round < round_nr; round++) {
 		dfs_obj_t    *files[2] = {file_open(0, NULL, "file"), file_open(1, NULL, "file")}, *fresh;
 		daos_epoch_t  newest = 0, own;
@@ -479,14 +488,14 @@ calls_compare(unsigned round_nr, bool checks_holes)
 
 		memset(&model, 0, sizeof(model));
 		for (unsigned step = 0; step < STEP_NR; step++) {
-			unsigned mount = (unsigned)random() % 2;
+			unsigned mount = (unsigned)draw() % 2;
 
 			change_at_random(mount, files[mount]);
 			OK(dfs_obj_changed_at(files[mount], &own, &(struct timespec){0}));
 			fresh = file_open(0, NULL, "file");
 			file_compare(0, fresh, &newest, checks_holes);
 			OK(dfs_release(fresh));
-			if (random() % 4 == 0)
+			if (draw() % 4 == 0)
 				file_compare(!mount, files[!mount], &newest, checks_holes);
 			assert_true(newest >= own);
 		}
