@@ -222,7 +222,7 @@ struct dfuse_inode {
 	struct dfuse_hold hold;
 
 	struct readlease_inode readlease;
-	_Atomic bool           pages_doubted; /* with read leases: a change of this mount may hide one by another client */
+	_Atomic bool           pages_doubted;  /* with read leases: a change of this mount may hide one by another client */
 	_Atomic bool           pages_renewing; /* with read leases: a task is dropping the pages; later doubts need another drop */
 
 	struct dfuse_prefetch          prefetch;

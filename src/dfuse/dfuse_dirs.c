@@ -352,10 +352,16 @@ dfuse_dir_handle_open(struct dfuse *d, struct dfuse_inode *inode, int flags, uin
 	return 0;
 }
 
+struct dir_handle *
+dir_handle_of(uint64_t fh)
+{
+	return (struct dir_handle *)(uintptr_t)fh;
+}
+
 MAY_YIELD void
 dfuse_dir_handle_close(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 {
-	handle_free(d, (struct dir_handle *)(uintptr_t)fh);
+	handle_free(d, dir_handle_of(fh));
 	dfuse_inode_close(d, inode, DFUSE_FH_PAST);
 }
 

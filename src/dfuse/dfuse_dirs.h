@@ -38,6 +38,9 @@ dir_name_is_dots(const char *name)
 	return name[0] == '.' && (name[1] == '\0' || (name[1] == '.' && name[2] == '\0'));
 }
 
+/** @param fh  from dfuse_dir_handle_open() */
+struct dir_handle *dir_handle_of(uint64_t fh);
+
 /** Prepares the handle for a listing that goes on at @off. It keeps or finds the names that it can, and sends no request. */
 MAY_YIELD void dir_handle_seek(struct dir_handle *h, struct dfuse_inode *dir, off_t off);
 /** Does the handle have the first name at or after @off, or know that there is none? */

@@ -475,9 +475,8 @@ dfuse_pages_are_current(struct dfuse_inode *inode)
 	if (!S_ISREG(inode->st.st_mode))
 		return true;
 	ult_rwlock_rdlock(&inode->lock);
-	is_behind = inode->open_nr > 0 &&
-		    (inode->pages_doubted || inode->pages_renewing || (inode->pages_passed && inode->cached_nr > 0) ||
-		     dfuse_inode_is_behind(inode));
+	is_behind = inode->open_nr > 0 && (inode->pages_doubted || inode->pages_renewing ||
+					   (inode->pages_passed && inode->cached_nr > 0) || dfuse_inode_is_behind(inode));
 	ult_rwlock_unlock(&inode->lock);
 	return !is_behind;
 }

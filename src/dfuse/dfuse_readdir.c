@@ -241,8 +241,7 @@ dir_read(struct dir_reply *reply, struct plus_batch *b)
 static struct dir_reply
 reply_of(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, const struct fuse_file_info *fi)
 {
-	return (struct dir_reply){req, dfuse_inode_of(dfuse_of(req), ino), (struct dir_handle *)(uintptr_t)fi->fh, off,
-				  .room = size};
+	return (struct dir_reply){req, dfuse_inode_of(dfuse_of(req), ino), dir_handle_of(fi->fh), off, .room = size};
 }
 
 MAY_YIELD void

@@ -181,13 +181,13 @@ struct wb_file {
 	size_t               size, capacity;
 	daos_size_t          chunk_size;
 	struct timespec      mtime;
-	_Atomic daos_epoch_t epoch;          /**< the epoch at which the data was stored */
-	bool                 has_data;       /**< the engines may hold data that must be destroyed */
-	bool                 is_placed;      /**< a row of a table must be destroyed with the data: DFS_SIZE_PLACED */
-	bool                 named;          /**< a batch has stored a name for the file */
-	bool                 closed;         /**< no program has the file open any more */
-	struct wb_name      *name;           /**< NULL: the file has no cached name */
-	struct wb_dir       *as_dir;         /**< a reference, if the unlinked object is a cached directory */
+	_Atomic daos_epoch_t epoch;     /**< the epoch at which the data was stored */
+	bool                 has_data;  /**< the engines may hold data that must be destroyed */
+	bool                 is_placed; /**< a row of a table must be destroyed with the data: DFS_SIZE_PLACED */
+	bool                 named;     /**< a batch has stored a name for the file */
+	bool                 closed;    /**< no program has the file open any more */
+	struct wb_name      *name;      /**< NULL: the file has no cached name */
+	struct wb_dir       *as_dir;    /**< a reference, if the unlinked object is a cached directory */
 };
 
 /** State shared by all directories whose IDs hash to this slot, whether they are cached or not. */
