@@ -365,6 +365,16 @@ dfuse_dir_handle_close(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 	dfuse_inode_close(d, inode, DFUSE_FH_PAST);
 }
 
+static void
+kernel_cache_choose(struct dfuse_inode *dir, struct fuse_file_info *fi)
+{
+	bool                       is_forever = dir->cont != NULL && dir->cont->caching.is_forever;
+	enum readlease_listing_use use = is_forever ? READLEASE_LISTING_KEEP : readlease_listing_use(dir);
+
+	fi->cache_readdir = use != READLEASE_LISTING_IGNORE;
+	fi->keep_cache = use == READLEASE_LISTING_KEEP;
+}
+
 MAY_YIELD void
 dfuse_op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
@@ -374,7 +384,7 @@ dfuse_op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 
 	if (rc == 0)
 		rc = dfuse_dir_handle_open(d, inode, fi->flags, &fi->fh);
-	fi->cache_readdir = fi->keep_cache = inode->cont != NULL && inode->cont->caching.is_forever;
+	kernel_cache_choose(inode, fi);
 	if (rc != 0)
 		dfuse_reply_err(req, rc);
 	else if (fuse_reply_open(req, fi) != 0)

@@ -232,6 +232,7 @@ dfuse_op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fus
 		return;
 	}
 	dfuse_inode_accessed(d, inode, fi->flags);
+	inode->readlease.lacks_atime = !d->args.read_only;
 	size = MIN_OF(size, (size_t)DFUSE_IO_BYTES);
 	rc = dfuse_file_read(d, inode, buf, fi->fh & DFUSE_FH_PAST ? size : wanted(inode, off, size), off, &got);
 	if (rc != 0)

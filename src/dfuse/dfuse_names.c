@@ -433,6 +433,7 @@ dfuse_op_readlink(fuse_req_t req, fuse_ino_t ino)
 	int                 rc;
 
 	dfuse_inode_accessed(dfuse_of(req), inode, O_RDONLY);
+	inode->readlease.lacks_atime = !dfuse_of(req)->args.read_only;
 	rc = inode->cont == NULL ? EINVAL : dfs_get_symlink_value(inode->obj, buf, &bytes);
 	if (rc != 0)
 		dfuse_reply_err(req, rc);

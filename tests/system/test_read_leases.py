@@ -118,6 +118,31 @@ def test_a_second_reading_sends_no_request(large_tree, options, getattr_max):
         cost[kind] for kind in ('engines', 'lookup', 'read', 'readlink')))
 
 
+@pytest.mark.skipif(not KERNEL_CACHES_NAMES, reason='the kernel cannot expire names')
+@pytest.mark.parametrize('top, getattr_max', [('large/dir', 0), ('large', 1)])
+def test_a_second_archive_needs_no_attributes(large_tree, top, getattr_max):
+    """tar(1) examines each directory after it has listed it. It does not do that for a symbolic link, which "large" has."""
+    c = large_tree
+    for _ in range(3):  # a lease lapses if the machine stalls for seconds
+        with mounted(c, leased(c, 'reader')) as mount:
+            _, cost = (cost_of(c, mount, lambda: c.run('tar', '-C', mount, '-cf', c.dir / 'tar', top, check=True)) for _ in range(2))
+        if cost['getattr'] <= getattr_max and not any(cost[kind] for kind in ('engines', 'lookup', 'read', 'readlink')):
+            return
+    pytest.fail(f'the second archive costs {cost}')
+
+
+def test_an_open_directory_lists_a_new_name_although_its_time_is_the_same():
+    c = system()
+    (c.plain / 'same_time').mkdir()
+    os.utime(c.plain / 'same_time', (1, 2))
+    fd = os.open(c.one / 'same_time', os.O_RDONLY)
+    for nr in range(3):
+        assert len(os.listdir(fd)) == len(os.listdir(c.one / 'same_time')) == nr
+        (c.plain / f'same_time/{nr}').touch()
+        os.utime(c.plain / 'same_time', (1, 2))
+    os.close(fd)
+
+
 @pytest.mark.skipif(cluster.kernel_version() < (6, 9), reason='the kernel cannot repeat requests')
 def test_a_supervised_mount_answers_from_its_memory(large_tree):
     second_reading_cost(large_tree, 'large', ['-o', 'read_leases,supervise'], lambda cost: cost['engines'] == cost['read'] == 0)

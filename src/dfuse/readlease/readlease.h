@@ -45,6 +45,7 @@ struct readlease_inode {
 	uint32_t              watch_idx;      /**< in the watchdog's table; 0: none */
 	pid_t                 lookup_pid;     /**< of a directory: the thread of the last LOOKUP */
 	bool                  has_told_acl;   /**< the kernel has cached an ACL since it last dropped the attributes */
+	_Atomic bool          lacks_atime;    /**< the kernel has read from dfuse, and now wants the access time again */
 	bool                  was_searched;   /**< see readlease_dir_was_searched() */
 };
 
@@ -128,6 +129,10 @@ MAY_YIELD void readlease_name_moved(struct dfuse_inode *dir, const char *name, s
 void readlease_listing_store(struct dfuse_inode *dir, uint64_t ticket, void *data, size_t bytes);
 /** Returns a copy that the caller frees, or NULL if there is no valid listing. */
 void *readlease_listing_copy(struct dfuse_inode *dir, size_t *ret_bytes);
+/** What the kernel does with its own cache of a listing, for one open directory. */
+enum readlease_listing_use { READLEASE_LISTING_IGNORE, READLEASE_LISTING_REFILL, READLEASE_LISTING_KEEP };
+/** The kernel may keep a valid listing, unless a READDIRPLUS would save it further requests for attributes. */
+enum readlease_listing_use readlease_listing_use(struct dfuse_inode *dir);
 /** Has @dir been leased since before @ticket, and has this mount changed nothing in the container since then? */
 bool readlease_is_quiet_since(struct dfuse_inode *dir, uint64_t ticket);
 /** Has a program looked a name up in @dir since the last call? It then probably wants attributes with the listing. */

@@ -332,6 +332,7 @@ attrs_tell(struct readlease *rl, struct dfuse_inode *inode)
 	if (lease->watch_idx == 0 && rl->deadline_ns != NULL)
 		lease->watch_idx = readlease_watchdog_add(&rl->d->watchdog, dfuse_ino_of(rl->d, inode));
 	lease->told_ns = plat_boot_ns();
+	lease->lacks_atime = false;
 	if (lease->watch_idx == 0) /* nobody could make the kernel forget them if dfuse stopped */
 		sec = MIN_OF(sec, (double)(rl->until_ns - MIN_OF(lease->told_ns, rl->until_ns)) / 1e9);
 	return sec;

@@ -33,6 +33,7 @@ drops_send(void *arg)
 	while ((inode = d_list_first(&rl->drops, struct dfuse_inode, readlease.drop_link)) != NULL) {
 		fuse_ino_t node = dfuse_ino_of(rl->d, inode);
 		uint64_t   told_ns = inode->readlease.told_ns;
+		bool       is_dir = S_ISDIR(inode->st.st_mode);
 		int        rc;
 
 		d_list_del(&inode->readlease.drop_link);
@@ -41,7 +42,10 @@ drops_send(void *arg)
 		rl->dropping = inode;
 		do { /* a reply with these attributes may still be on its way to a new inode */
 			readlease_unlock(rl);
-			rc = readlease_attrs_drop(fuse_session_fd(rl->d->session), node);
+			if (is_dir) /* also the pages of its listing, which the kernel never keeps locked during a request */
+				rc = -fuse_lowlevel_notify_inval_inode(rl->d->session, node, 0, 0);
+			else
+				rc = readlease_attrs_drop(fuse_session_fd(rl->d->session), node);
 			if (rc == ENOENT && plat_boot_ns() < told_ns + NEW_INODE_NS && !fuse_session_exited(rl->d->session))
 				(void)usleep(500);
 			else

@@ -351,6 +351,63 @@ readlease_listing_copy(struct dfuse_inode *inode, size_t *ret_bytes)
 	return copy;
 }
 
+/** Returns the objects of the valid names of @dir, which the caller frees, or NULL. The caller holds the lock. */
+static daos_obj_id_t *
+named_oids(const struct readlease_dir *dir, size_t *ret_nr)
+{
+	daos_obj_id_t               *oids = malloc((dir->names.node_nr + 1) * sizeof(*oids));
+	const struct readlease_name *name;
+
+	*ret_nr = 0;
+	if (oids == NULL)
+		return NULL;
+	d_list_for_each(name, &dir->valid, link)
+		if (!daos_obj_id_is_nil(name->oid))
+			oids[(*ret_nr)++] = name->oid;
+	return oids;
+}
+
+static bool
+kernel_has_attrs(struct readlease *rl, daos_obj_id_t oid)
+{
+	struct dfuse_ientry *e = dfuse_itable_find(rl->d->itable, rl->cont, oid);
+	struct dfuse_inode  *inode;
+	bool                 has_attrs;
+
+	if (e == NULL)
+		return false;
+	inode = CONTAINER_OF(e, struct dfuse_inode, ie);
+	has_attrs = !inode->readlease.lacks_atime && readlease_attrs_state(inode) == READLEASE_ATTRS_EXACT;
+	dfuse_inode_put(rl->d, inode, 1);
+	return has_attrs;
+}
+
+enum readlease_listing_use
+readlease_listing_use(struct dfuse_inode *inode)
+{
+	struct readlease     *rl = readlease_of(inode);
+	struct readlease_dir *dir;
+	daos_obj_id_t        *oids = NULL;
+	size_t                nr = 0;
+	bool                  is_leased, keeps;
+
+	if (rl == NULL || !kernel_may_cache_names(rl) || rl->d->args.atime)
+		return READLEASE_LISTING_IGNORE;
+	readlease_lock(rl);
+	dir = inode->readlease.dir;
+	is_leased = !d_list_empty(&inode->readlease.object.link);
+	if (dir != NULL && dir->listing != NULL && dir_is_unchanged(inode, dir->listing_ticket))
+		oids = named_oids(dir, &nr);
+	readlease_unlock(rl);
+	keeps = oids != NULL;
+	for (size_t i = 0; keeps && i < nr; i++)
+		keeps = kernel_has_attrs(rl, oids[i]);
+	free(oids);
+	if (keeps)
+		return READLEASE_LISTING_KEEP;
+	return is_leased ? READLEASE_LISTING_REFILL : READLEASE_LISTING_IGNORE;
+}
+
 bool
 readlease_is_quiet_since(struct dfuse_inode *dir, uint64_t ticket)
 {
