@@ -126,6 +126,7 @@ def test_repairs():
     r = fs(c, 'fix-sb', 'tank', 'broken')
     assert r.rc == 1 and 'in use' in r.err, r
     c.umount(m)
+    c.wait_closed('tank', 'broken')
     fs(c, 'fix-sb', 'tank', 'broken', '--chunk-size', '4MiB', '--mode', 'relaxed', check=True)
     assert c.daos('-j', 'cont', 'query', 'tank', 'broken', check=True).json['response']['chunk_size'] == 4 << 20
     assert 'is intact' in fs(c, 'fix-root', 'tank', 'broken', check=True).out
@@ -133,6 +134,7 @@ def test_repairs():
     m = c.mount('tank', 'broken', name='broken')
     assert (m / 'file').read_bytes() == b'x' * (5 << 20)
     c.umount(m)
+    c.wait_closed('tank', 'broken')
     assert fs(c, 'fix-entry', 'tank', 'broken', '-H', '/file').rc == 2
 
 

@@ -163,6 +163,7 @@ def test_copies_snapshots_and_the_check_follow_the_layout(c):
         m = c.mount('tank', label, name=label)
         assert contents(m) == second, label
         c.umount(m)
+    c.wait_closed('tank', 'source')
     c.daos('cont', 'rollback', 'tank', 'source', '--snap', 'first', check=True)
     m = c.mount('tank', 'source', name='source')
     assert {name: row[3::3] for name, row in everything(m).items()} == {name: row[3::3] for name, row in first.items()}

@@ -13,6 +13,7 @@
 
 #define RETRY_MIN_NS (20 * NSEC_PER_MSEC)
 #define RETRY_MAX_NS NSEC_PER_SEC
+#define END_POLL_NS  (250 * NSEC_PER_MSEC)
 #define FIRST_TRY_NS (2 * NSEC_PER_SEC) /* the first requests of a container wait this long for its sessions */
 
 /** The sessions under one version of the pool map. */
@@ -128,6 +129,20 @@ keeper_run(void *arg)
 
 /* ---- all sessions ---- */
 
+/**
+ * Returns when the keepers are ending. A target holds each renewal for a second, and the container would stay open for that long
+ * after an unmount. So this ends the sessions at once, which makes the targets reply.
+ */
+static MAY_YIELD void
+set_end_await(struct session_set *set)
+{
+	while (!set->is_ending && set->nr > 0 && dfuse_pause(END_POLL_NS))
+		;
+	for (uint32_t i = 0; i < set->nr && dfuse_has_ended(); i++)
+		if (set->keepers[i].until_ns != 0)
+			session_end(&set->keepers[i]);
+}
+
 /** Returns when the pool map has changed, the mount is ending, or there is no memory. */
 static MAY_YIELD void
 set_run(struct readlease *rl, daos_handle_t oh)
@@ -144,6 +159,7 @@ set_run(struct readlease *rl, daos_handle_t oh)
 		set.keepers[i] = (struct keeper){.set = &set, .target_id = targets.ids[i]};
 		set.is_ending |= ult_create(NULL, ULT_POOL_IO, keeper_run, &set.keepers[i], 0, &set.keepers[i].ult) != 0;
 	}
+	set_end_await(&set);
 	for (uint32_t i = 0; i < set.nr; i++)
 		if (set.keepers[i].ult != NULL)
 			ult_join(set.keepers[i].ult);
