@@ -48,7 +48,7 @@ struct dfuse_args {
  * Returns 0 or EINVAL.
  */
 int dfuse_args_parse(int argc, char **argv, struct dfuse_args *ret_args, char *err, size_t err_bytes) MUST_CHECK;
-/** What is mounted does not suit read leases. Unless the command line asks for them, the mount caches for fixed times. */
+/** Selects timed caching, unless the command line asks for read leases. For whole pools, and containers with caching attributes. */
 void dfuse_args_prefer_timed_caching(struct dfuse_args *args);
 /** Print the usage. */
 void dfuse_args_usage(const char *program);

@@ -14,6 +14,8 @@
  *     file only while no program writes.
  *
  * An open that cannot be helped this way goes past the pages.
+ *
+ * That is for timed caching. With read leases, dfuse asks only after a recall, and pages_renew() handles all three cases.
  */
 #include "dfuse/dfuse.h"
 

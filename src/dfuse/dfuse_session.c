@@ -21,7 +21,7 @@ op_init(void *userdata, struct fuse_conn_info *conn)
 				       FUSE_CAP_ASYNC_DIO | FUSE_CAP_READDIRPLUS | FUSE_CAP_READDIRPLUS_AUTO |
 				       FUSE_CAP_ATOMIC_O_TRUNC | FUSE_CAP_AUTO_INVAL_DATA);
 	conn->want |= conn->capable & (FUSE_CAP_POSIX_ACL | FUSE_CAP_DONT_MASK);
-	if (d->args.read_leases) /* dfuse_dirs.c chooses which names get attributes */
+	if (d->args.read_leases) /* dfuse_readdir.c chooses which names get attributes */
 		conn->want &= ~(unsigned)FUSE_CAP_READDIRPLUS_AUTO;
 	if ((d->args.read_leases && !d->args.atime) || d->args.snap[0] != '\0' || d->args.snap_epoch != 0)
 		conn->want |= conn->capable & FUSE_CAP_CACHE_SYMLINKS;
