@@ -243,6 +243,8 @@ void raft_leader_ended(struct raft *r);
 /** Have another server lead: @to, or, for 0, any voter. Each is asked until it does or an election's time is over.
  *  Errors: NOTLEADER | BUSY it is doing so | NONEXIST no such voter. */
 int  raft_handover(struct raft *r, uint64_t now_ns, uint64_t to) MUST_CHECK;
+/** The leader becomes a follower, and an election follows. */
+void raft_step_down(struct raft *r, uint64_t now_ns);
 /** Ask a majority whether we lead. We did, now, once raft_confirmed() reaches *@ret_ticket. Errors: NOTLEADER. */
 int  raft_read(struct raft *r, uint64_t now_ns, uint64_t *ret_ticket) MUST_CHECK;
 

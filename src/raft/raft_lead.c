@@ -237,6 +237,15 @@ raft_lead_end(struct raft *r, uint64_t now_ns)
 	r->timer_ns = now_ns;
 }
 
+void
+raft_step_down(struct raft *r, uint64_t now_ns)
+{
+	D_ASSERT(r->state == RAFT_LEADER);
+	raft_begin(r, now_ns);
+	raft_lead_end(r, now_ns);
+	raft_end(r);
+}
+
 static void
 advance_commit(struct raft *r)
 {

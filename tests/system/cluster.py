@@ -134,7 +134,7 @@ class Cluster:
         self.providers, self.helpers = providers, helpers
         self.procs, self.mounts = {}, []
         self.env = {**os.environ, 'PATH': f'{bindir}:{os.environ["PATH"]}', 'DAOS_AGENT_DRPC_DIR': str(self.dir / 'agent'),
-                    'D_LOG_FILE': str(self.dir / 'client.log')}
+                    'D_LOG_FILE': str(self.dir / 'client.log'), 'XDG_CACHE_HOME': str(self.dir / 'cache')}
         if secure:
             self.run('daos_server', 'cert', 'generate', '-d', self.dir / 'certs', check=True)
         self.configure()

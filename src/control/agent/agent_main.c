@@ -24,6 +24,7 @@
 #include "base/log.h"
 #include "base/log_reopen.h"
 #include "control/agent/agent_attach.h"
+#include "control/agent/agent_follow.h"
 #include "control/agent/agent_watch.h"
 #include "control/common/cli.h"
 #include "control/common/ctl_cert.h"
@@ -99,6 +100,7 @@ struct agent {
 	uint64_t              silent_ns;  /**< no server answered: until then none is asked again */
 	struct agent_watch   *watch;      /**< NULL: handles of dead processes stay open */
 	struct ctl_http      *watch_http; /**< its thread's */
+	struct agent_follow  *follow;
 };
 
 static void __attribute__((format(printf, 1, 2)))
@@ -143,9 +145,30 @@ ask_servers(const struct agent_config *cfg, struct ctl_http *http, const char *m
 {
 	static const char *const dflt[] = {"localhost"};
 	bool                     named = cfg->access_points_count > 0;
+	const char              *state_dir = getenv("STATE_DIRECTORY"); /* of systemd; it outlasts a reboot */
+	char                     cache[4200];
 
+	snprintf(cache, sizeof(cache), "%s/hosts.json", state_dir != NULL ? state_dir : cfg->runtime_dir);
+	ctl_http_set_cache(http, cache);
 	return ctl_ms_call(http, named ? cfg->access_points : (const char **)dflt, named ? cfg->access_points_count : 1, cfg->port,
 			   method, req, ret_resp, errors, errors_bytes);
+}
+
+/** Any reply updates the cached hosts. A failure is reported when a client needs the servers. */
+static void
+refresh_hosts(void *arg)
+{
+	const struct agent_config *cfg = arg;
+	struct ctl_http           *http;
+	json_t                    *resp;
+	char                       errors[1024];
+
+	if (ctl_http_open(&cfg->transport_config, 20, &http, errors, sizeof(errors)) != 0)
+		return;
+	ctl_http_set_system(http, cfg->name);
+	if (ask_servers(cfg, http, "system/get-replicas", NULL, &resp, errors, sizeof(errors)) == 0)
+		json_decref(resp);
+	ctl_http_close(http);
 }
 
 /**
@@ -567,6 +590,8 @@ serve(struct cli *cli, struct agent *ag)
 		rc = listen_at(ag, errors, sizeof(errors));
 	if (rc != 0)
 		return cli_fail(cli, CLI_FAILED, rc, "%s", errors);
+	if (agent_follow_start(refresh_hosts, ag->cfg, &ag->follow) != 0)
+		say("a thread cannot be started: this agent learns of a moved system database only when a client connects");
 	drpc_listener_watch(ag->listener, on_session_end, SESSION_NR_MAX);
 	if (watch_fd >= 0 && inotify_add_watch(watch_fd, ag->cfg->runtime_dir, IN_DELETE | IN_MOVED_FROM) < 0)
 		say("%s is not watched: %s", ag->cfg->runtime_dir, strerror(errno));
@@ -589,6 +614,7 @@ serve(struct cli *cli, struct agent *ag)
 static void
 close_agent(struct agent *ag)
 {
+	agent_follow_stop(ag->follow);
 	agent_watch_destroy(ag->watch);
 	ctl_http_close(ag->watch_http);
 	ctl_http_close(ag->http);

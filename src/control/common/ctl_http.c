@@ -14,6 +14,7 @@
 #include "control/common/ctl_addr.h"
 #include "control/common/ctl_cert.h"
 #include "control/common/ctl_http.h"
+#include "control/common/ctl_ms_cache.h"
 #include "platform/platform.h"
 
 #define BODY_MAX       (64u << 20)
@@ -35,6 +36,8 @@ struct ctl_http {
 	const char                 *system;    /* borrowed */
 	uint32_t                    host_idx;  /* of the management service's hosts: who was asked last */
 	uint32_t                    patience_ms;
+	char                       *cache_path; /* NULL: none */
+	json_t                     *ms_hosts;   /* "mgmt_svc_hosts" of the last successful reply that had them */
 	uint64_t                    begun_ns; /* the present call */
 	bool                        answered; /* a server did, so certificates are in order */
 	char                        curl_error[CURL_ERROR_SIZE];
@@ -188,6 +191,13 @@ ctl_http_set_system(struct ctl_http *http, const char *name)
 }
 
 void
+ctl_http_set_cache(struct ctl_http *http, const char *path)
+{
+	free(http->cache_path);
+	http->cache_path = strdup(path);
+}
+
+void
 ctl_http_set_patience(struct ctl_http *http, uint32_t ms)
 {
 	http->patience_ms = ms;
@@ -208,6 +218,8 @@ ctl_http_close(struct ctl_http *http)
 	curl_easy_cleanup(http->curl);
 	curl_slist_free_all(http->headers);
 	curl_slist_free_all(http->connect_to);
+	json_decref(http->ms_hosts);
+	free(http->cache_path);
 	free(http);
 }
 
@@ -262,7 +274,7 @@ transport_error(struct ctl_http *http, CURLcode code, const char *host, char *er
 }
 
 static int
-take_answer(const struct body *b, long http_status, const char *host, const char *method, json_t **ret_response, char *errors,
+take_answer(struct ctl_http *http, const struct body *b, long http_status, const char *host, json_t **ret_response, char *errors,
 	    size_t errors_bytes)
 {
 	json_error_t jerr;
@@ -274,6 +286,10 @@ take_answer(const struct body *b, long http_status, const char *host, const char
 		rc = -DER_NO_PERM;
 	else if (!json_is_object(doc) || !json_is_integer(json_object_get(doc, "status")))
 		rc = -DER_PROTO;
+	if (rc == 0 && json_is_array(json_object_get(doc, "mgmt_svc_hosts"))) {
+		json_decref(http->ms_hosts);
+		http->ms_hosts = json_incref(json_object_get(doc, "mgmt_svc_hosts"));
+	}
 	if (rc == 0 || rc == -DER_NOTLEADER) {
 		json_t *response = json_object_get(doc, "response");
 
@@ -356,7 +372,7 @@ ctl_http_call(struct ctl_http *http, const char *host, uint32_t port_default, co
 	curl_easy_getinfo(http->curl, CURLINFO_RESPONSE_CODE, &http_status);
 	http->answered |= code == CURLE_OK;
 	rc = code != CURLE_OK ? transport_error(http, code, host, errors, errors_bytes)
-			      : take_answer(&body, http_status, host, method, ret_response, errors, errors_bytes);
+			      : take_answer(http, &body, http_status, host, ret_response, errors, errors_bytes);
 	free(text);
 	free(body.data);
 	return rc;
@@ -448,9 +464,9 @@ ms_ask_all(struct ms_call *c)
 	return rc;
 }
 
-int
-ctl_ms_call(struct ctl_http *http, const char *const *hosts, uint32_t host_nr, uint32_t port_default, const char *method,
-	    const json_t *request, json_t **ret_response, char *errors, size_t errors_bytes)
+static int
+ms_call_hosts(struct ctl_http *http, const char *const *hosts, uint32_t host_nr, uint32_t port_default, const char *method,
+	      const json_t *request, json_t **ret_response, char *errors, size_t errors_bytes)
 {
 	struct ms_call c = {
 		.http = http,
@@ -493,5 +509,33 @@ ctl_ms_call(struct ctl_http *http, const char *const *hosts, uint32_t host_nr, u
 		snprintf(errors, errors_bytes, "%s", c.says);
 		rc = -DER_NOTLEADER;
 	}
+	return rc;
+}
+
+int
+ctl_ms_call(struct ctl_http *http, const char *const *hosts, uint32_t host_nr, uint32_t port_default, const char *method,
+	    const json_t *request, json_t **ret_response, char *errors, size_t errors_bytes)
+{
+	json_t      *configured = json_array(), *cached;
+	const char **all;
+	uint32_t     nr;
+	int          rc = -DER_NOMEM;
+
+	for (uint32_t i = 0; i < host_nr; i++)
+		json_array_append_new(configured, json_string(hosts[i]));
+	cached = http->cache_path != NULL ? ctl_ms_cache_read(http->cache_path, configured) : NULL;
+	nr = host_nr + (uint32_t)json_array_size(cached);
+	all = calloc(nr + 1, sizeof(*all));
+	snprintf(errors, errors_bytes, "out of memory");
+	if (all != NULL) {
+		for (uint32_t i = 0; i < nr; i++)
+			all[i] = i < host_nr ? hosts[i] : json_string_value(json_array_get(cached, i - host_nr));
+		rc = ms_call_hosts(http, all, nr, port_default, method, request, ret_response, errors, errors_bytes);
+	}
+	if (rc == 0 && http->cache_path != NULL && http->ms_hosts != NULL && !json_equal(cached, http->ms_hosts))
+		ctl_ms_cache_write(http->cache_path, configured, http->ms_hosts);
+	free(all);
+	json_decref(cached);
+	json_decref(configured);
 	return rc;
 }

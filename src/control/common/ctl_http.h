@@ -16,6 +16,8 @@ void ctl_http_set_system(struct ctl_http *http, const char *name);
 int  ctl_http_open(const struct ctl_transport *transport, uint32_t timeout_s, struct ctl_http **ret_http, char *errors,
 		   size_t errors_bytes) __attribute__((warn_unused_result));
 void ctl_http_close(struct ctl_http *http);
+/** ctl_ms_call() then keeps the hosts of the system database in the file @path, and asks them after the configured hosts. */
+void ctl_http_set_cache(struct ctl_http *http, const char *path);
 /** How long ctl_ms_call() waits for a leader. */
 void ctl_http_set_patience(struct ctl_http *http, uint32_t ms);
 /**

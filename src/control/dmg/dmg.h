@@ -22,6 +22,11 @@ int dmg_run_system_exclude(struct cli *cli);
 int dmg_run_system_drain(struct cli *cli);
 int dmg_run_system_cleanup(struct cli *cli);
 
+/* dmg_replicas.c */
+int dmg_run_set_replicas(struct cli *cli);
+/** Lets calls fall back to the hosts that had the system database at the last call. */
+void dmg_use_host_cache(struct dmg *dmg);
+
 /** Until the pool's data has been copied, showing how far it is; with -j silently. An exit code. */
 int dmg_wait(struct cli *cli, const char *id);
 #define DMG_WAIT_OPT \

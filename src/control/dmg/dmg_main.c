@@ -115,6 +115,8 @@ before(struct cli *cli)
 	rc = ctl_http_open(dmg->config->transport_config, 300, &dmg->http, errors, sizeof(errors));
 	if (rc != 0)
 		return cli_fail(cli, CLI_FAILED, rc, "%s", errors);
+	if (!cli_has(cli, "host-list"))
+		dmg_use_host_cache(dmg);
 	if (dmg->config->named)
 		ctl_http_set_system(dmg->http, dmg->config->name);
 	return CLI_OK;

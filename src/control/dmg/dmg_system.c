@@ -388,6 +388,8 @@ const struct cli_cmd dmg_system_cmds[] = {
 	{"events", NULL, "Show the failures and recoveries of ranks, disks and pools", .opts = events_opts, .run = run_events},
 	{"erase", NULL, "Erase all data and metadata of the system", .run = run_ranks, .data = (uintptr_t) "system/erase"},
 	{"leader-query", NULL, "Show the leader of the management service", .opts = leader_opts, .run = run_leader},
+	{"set-replicas", NULL, "Move the system database to 1, 3 or 5 hosts, in service", "<host[,host...]>", 1, 1,
+	 .run = dmg_run_set_replicas},
 	{"list-pools", NULL, "List pools", .opts = dmg_pool_list_opts, .run = dmg_pool_run_list},
 	{"get-prop", NULL, "Print system properties", "[key[,key...]]", 0, 1, .run = run_get},
 	{"set-prop", NULL, "Set system properties", "<key:val[,key:val...]>", 1, 1, .run = run_set},

@@ -72,6 +72,7 @@ struct server_engine {
 
 struct server_db;
 struct server_ms;
+struct server_mover;
 struct server_console;
 struct server_db_copier;
 struct ctl_admission;
@@ -85,9 +86,10 @@ struct server {
 	struct server_engine   *engines;
 	struct server_engine    elsewhere; /**< stands for those of other hosts (server_relay.h) */
 	char                    addr[300]; /**< "host:port" as others reach it */
-	struct server_replicas  replicas;  /**< of the system database */
-	struct server_db       *db;        /**< where one is; it is the system's while server_leads() */
-	struct server_ms       *ms;        /**< server_lead.c; NULL: the database is on one host, or elsewhere */
+	struct server_replicas   configured; /**< mgmt_svc_replicas; server_ms_hosts() has the present hosts */
+	struct server_db        *db;         /**< it is the system's while server_leads() */
+	struct server_ms        *ms;         /**< server_replica.h */
+	struct server_mover     *mover;      /**< server_ms_move.h */
 	uint64_t                lead_term; /**< of the raft; 0: another replica leads, or none */
 	bool                    took_over; /**< from another leader: engines are to have the group map */
 	json_t                 *known_pools;           /**< server_known.c */
@@ -99,7 +101,7 @@ struct server {
 	bool                    checking, check_stops; /**< on the MS: server_check.c */
 	pthread_cond_t          tell;
 	struct plat_thread     *teller;
-	struct server_db_copier *copier; /**< NULL: this host is not in mgmt_svc_replicas */
+	struct server_db_copier *copier;
 	struct drpc_listener   *listener;
 	int                     wake_fd;   /**< eventfd: wakes the dRPC thread to quit */
 	struct plat_thread     *drpc_thread;

@@ -73,6 +73,7 @@ static const cyaml_schema_field_t metadata_fields[] = {
 static const cyaml_schema_field_t config_fields[] = {
 	STR("name", struct server_config, name),
 	STRS("mgmt_svc_replicas", struct server_config, ms_replicas),
+	CTL_FIELD_BOOL("mgmt_svc_spread", OPT, struct server_config, ms_spread),
 	STRS("access_points", struct server_config, access_points),
 	CYAML_FIELD_MAPPING("control_metadata", OPT, struct server_config, control_metadata, metadata_fields),
 	CYAML_FIELD_UINT("port", OPT | CTL_FLAG_NOT_ZERO, struct server_config, port),
@@ -347,7 +348,8 @@ check_replicas(struct checker *c, const struct server_config *cfg)
 
 	for (uint32_t i = 0; same && i < cfg->access_points_count; i++)
 		same = strcmp(cfg->access_points[i], cfg->ms_replicas[i]) == 0;
-	if (cfg->ms_replicas_count > SERVER_REPLICAS_MAX || (cfg->ms_replicas_count > 0 && cfg->ms_replicas_count % 2 == 0))
+	if (cfg->ms_replicas_count > SERVER_REPLICAS_MAX ||
+	    (!cfg->ms_spread && cfg->ms_replicas_count > 0 && cfg->ms_replicas_count % 2 == 0))
 		return refuse(c, "mgmt_svc_replicas: %u hosts are given, expected 1, 3 or 5: a majority of them must be running",
 			      cfg->ms_replicas_count);
 	if (cfg->access_points_count > 0 && !same)

@@ -43,6 +43,7 @@ struct server_config {
 	const char                  *name;
 	const char                 **ms_replicas;
 	uint32_t                     ms_replicas_count;
+	bool                         ms_spread;     /**< the system database spreads to three and five hosts by itself */
 	const char                 **access_points; /**< the older name */
 	uint32_t                     access_points_count;
 	struct { const char *path, *device; } control_metadata;

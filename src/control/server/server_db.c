@@ -158,6 +158,13 @@ server_db_check(const char *path, const json_t *doc, const char *system, char *e
 	return 0;
 }
 
+void
+server_db_share(struct server_db *db, int (*put)(void *arg, const json_t *doc), void *arg)
+{
+	db->put = put;
+	db->put_arg = arg;
+}
+
 int
 server_db_shared(const char *system, int (*put)(void *arg, const json_t *doc), void *arg, struct server_db **ret_db)
 {
@@ -166,8 +173,7 @@ server_db_shared(const char *system, int (*put)(void *arg, const json_t *doc), v
 	if (db == NULL)
 		return -DER_NOMEM;
 	db->doc = server_db_new_doc(system);
-	db->put = put;
-	db->put_arg = arg;
+	server_db_share(db, put, arg);
 	*ret_db = db;
 	return 0;
 }

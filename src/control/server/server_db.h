@@ -15,6 +15,8 @@
  * "recovered_at": when `daos_server ms recover` or `ms restore` made this database the system's, in seconds. May be absent.
  * "service", of a pool: the copies of its service, and who may take over (server_arbiter.h). May be absent.
  * "raft": of a database that several hosts keep (server_log.h). Absent, when one does.
+ * "mgmt_svc": the hosts that keep the database (server_replica_set.h). Absent until they first change.
+ * "mgmt_svc_wanted": {address: true} of the hosts that the database is moving to (server_ms_move.h). Else absent.
  * "dead", of a member: true while it is found dead, and self_heal does not exclude it. Else absent.
  * "host", of a member: the name of its machine. Absent if its server is of an earlier release.
  * "secondary_uris", by secondary provider: absent from members that joined before the field was there.
@@ -30,11 +32,16 @@
 
 #define SERVER_REPLICAS_MAX 5 /**< hosts that keep it */
 
+#define SERVER_DB_REPLICA_SET "mgmt_svc"
+#define SERVER_DB_WANTED      "mgmt_svc_wanted"
+
 struct server_db;
 /** Opens or, when there is none, creates. DF_INVAL: damaged, @errors says where; it is left as it is. */
 int  server_db_open(const char *dir, const char *system, struct server_db **ret_db, char *errors, size_t errors_bytes) MUST_CHECK;
 /** One that @put makes durable, somewhere; it is empty until server_db_take(). @put's errors are those of server_db_save(). */
 int  server_db_shared(const char *system, int (*put)(void *arg, const json_t *doc), void *arg, struct server_db **ret_db) MUST_CHECK;
+/** From now on @put makes the database durable, instead of its file. */
+void server_db_share(struct server_db *db, int (*put)(void *arg, const json_t *doc), void *arg);
 /** @doc taken: it is the whole of it. */
 void server_db_take(struct server_db *db, json_t *doc);
 void server_db_close(struct server_db *db);

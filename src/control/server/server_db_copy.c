@@ -11,6 +11,7 @@
 #include "control/server/server_db.h"
 #include "control/server/server_lead.h"
 #include "control/server/server_log.h"
+#include "control/server/server_ms_hosts.h"
 #include "platform/platform.h"
 
 #define COPY_HOSTS_MAX  5
@@ -97,18 +98,20 @@ store_copy(struct server *srv, json_t *doc, struct answer *a)
 int
 method_db_copy(struct server *srv, json_t *req, struct answer *a)
 {
-	json_t *sent = json_object_get(req, "db"), *own;
-	int     rc = 0;
+	json_t            *sent = json_object_get(req, "db"), *own;
+	struct replica_set set;
+	int                rc = 0;
 
+	server_ms_hosts(srv, &set);
 	pthread_mutex_lock(&copy_file_lock);
-	own = read_doc(srv->cfg, srv->replicas.self != 0 ? "daos_system.json" : SERVER_DB_COPY_NAME);
-	if (sent != NULL && srv->replicas.self == 0 && !supersedes(own, sent))
+	own = read_doc(srv->cfg, server_ms_is_here(srv) ? "daos_system.json" : SERVER_DB_COPY_NAME);
+	if (sent != NULL && !server_ms_is_here(srv) && !supersedes(own, sent))
 		rc = store_copy(srv, sent, a);
 	pthread_mutex_unlock(&copy_file_lock);
 	if (rc == 0)
-		a->response = json_pack("{s:s, s:I, s:o, s:b}", "uuid", db_str(own, "uuid"), "recovered_at",
-					(json_int_t)db_int(own, "recovered_at"), "replicas", server_replicas_json(&srv->replicas),
-					"leads", server_leads(srv));
+		a->response = json_pack("{s:s, s:I, s:o, s:b, s:o*}", "uuid", db_str(own, "uuid"), "recovered_at",
+					(json_int_t)db_int(own, "recovered_at"), "replicas", replica_set_names(&set), "leads",
+					server_leads(srv), SERVER_DB_REPLICA_SET, replica_set_encode(&set));
 	json_decref(own);
 	return rc;
 }
@@ -129,11 +132,11 @@ call_host(struct ctl_http *http, const char *addr, json_t *doc)
 	return response;
 }
 
-/** Returns {address: answer} of the first hosts of @doc that answer. It does not ask @self. */
+/** Returns {address: answer} of the first @hosts that answer, and takes @hosts. It does not ask @self. */
 static json_t *
-ask_hosts(const struct server_config *cfg, const json_t *doc, const char *self)
+ask_hosts(const struct server_config *cfg, json_t *hosts, const char *self)
 {
-	json_t          *hosts = hosts_of(doc), *answers = json_object(), *serves;
+	json_t          *answers = json_object(), *serves;
 	struct ctl_http *http = NULL;
 	const char      *addr;
 	char             errors[1024];
@@ -156,7 +159,7 @@ ask_hosts(const struct server_config *cfg, const json_t *doc, const char *self)
 bool
 server_db_find_leader(const struct server_config *cfg, const json_t *doc, char *ret_addr, size_t addr_bytes)
 {
-	json_t     *answers = ask_hosts(cfg, doc, ""), *answer;
+	json_t     *answers = ask_hosts(cfg, hosts_of(doc), ""), *answer;
 	const char *addr;
 	bool        found = false;
 
@@ -172,14 +175,15 @@ server_db_find_leader(const struct server_config *cfg, const json_t *doc, char *
 
 /**
  * If the answer of @addr shows that @doc is superseded, says so. Hosts with the same mgmt_svc_replicas settle that among
- * themselves.
+ * themselves. A leader with a recorded replica set announces it, which retires the superseded database.
  */
 static bool
 report_if_superseded(struct server *srv, const json_t *doc, const char *addr, const json_t *answer)
 {
-	json_t *own = server_replicas_json(&srv->replicas), *theirs = json_object_get(answer, "replicas");
-	bool    superseded = supersedes(answer, doc) && !json_equal(own, theirs);
-	char    names[2000];
+	json_t *own = server_replicas_json(&srv->configured), *theirs = json_object_get(answer, "replicas");
+	bool    superseded =
+		supersedes(answer, doc) && !json_equal(own, theirs) && json_object_get(answer, SERVER_DB_REPLICA_SET) == NULL;
+	char names[2000];
 
 	json_decref(own);
 	if (superseded)
@@ -192,13 +196,23 @@ report_if_superseded(struct server *srv, const json_t *doc, const char *addr, co
 int
 server_db_copy_check(struct server *srv)
 {
-	json_t     *doc = srv->replicas.self != 0 ? read_doc(srv->cfg, "daos_system.json") : NULL;
-	json_t     *answers = ask_hosts(srv->cfg, doc, srv->addr), *answer;
-	const char *addr;
-	bool        superseded = false;
+	struct replica_set set;
+	json_t            *doc = NULL, *hosts, *answers, *answer;
+	const char        *addr;
+	bool               superseded = false;
 
-	json_object_foreach(answers, addr, answer)
+	server_ms_hosts(srv, &set);
+	if (srv->configured.self != 0 || set.index != 0 || srv->cfg->ms_spread)
+		doc = read_doc(srv->cfg, "daos_system.json");
+	hosts = hosts_of(doc);
+	for (uint32_t i = 0; i < set.nr && doc == NULL && srv->cfg->ms_spread && srv->configured.is_first; i++)
+		json_object_set_new(hosts, set.of[i].addr, json_true()); /* before this host begins a new system */
+	answers = ask_hosts(srv->cfg, hosts, srv->addr);
+	json_object_foreach(answers, addr, answer) {
+		if (replica_set_decode(json_object_get(answer, SERVER_DB_REPLICA_SET), &set) == 0)
+			server_ms_hosts_learn(srv, &set);
 		superseded = superseded || report_if_superseded(srv, doc, addr, answer);
+	}
 	json_decref(answers);
 	json_decref(doc);
 	return superseded ? -DER_STALE : 0;
@@ -207,17 +221,17 @@ server_db_copy_check(struct server *srv)
 /* ---- the leader sends copies ---- */
 
 static bool
-is_replica(const struct server *srv, const char *addr)
+is_replica(struct server *srv, const char *addr)
 {
-	for (uint32_t i = 0; i < srv->replicas.nr; i++)
-		if (strcmp(srv->replicas.addrs[i], addr) == 0)
-			return true;
-	return strcmp(addr, srv->addr) == 0;
+	struct replica_set set;
+
+	server_ms_hosts(srv, &set);
+	return replica_set_find_addr(&set, addr) >= 0 || strcmp(addr, srv->addr) == 0;
 }
 
 /** Returns {address: whether it serves} of the hosts that should have a copy of @doc. Retired hosts do not count. */
 static json_t *
-receivers_of(const struct server *srv, const json_t *doc)
+receivers_of(struct server *srv, const json_t *doc)
 {
 	json_t     *hosts = hosts_of(doc), *serves;
 	const char *addr;
@@ -318,11 +332,8 @@ copier_thread(void *arg)
 int
 server_db_copy_start(struct server *srv)
 {
-	struct server_db_copier *copier;
+	struct server_db_copier *copier = calloc(1, sizeof(*copier));
 
-	if (srv->replicas.self == 0)
-		return 0;
-	copier = calloc(1, sizeof(*copier));
 	if (copier == NULL)
 		return -DER_NOMEM;
 	copier->srv = srv;
@@ -330,7 +341,7 @@ server_db_copy_start(struct server *srv)
 	srv->copier = copier;
 	pthread_mutex_lock(&srv->lock);
 	server_db_watch(srv->db, on_saved, copier);
-	if (srv->ms == NULL)
+	if (server_leads(srv))
 		on_saved(copier, server_db_doc(srv->db));
 	pthread_mutex_unlock(&srv->lock);
 	return plat_thread_create("db-copy", copier_thread, copier, &copier->thread);

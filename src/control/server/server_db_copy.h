@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * Copies of the system database. In a system of at most five hosts, the leader of the management service sends each new document to
- * the hosts that are not in mgmt_svc_replicas. They keep it in daos_system.copy.json, for `daos_server ms recover`.
+ * the hosts that have no replica. They keep it in daos_system.copy.json, for `daos_server ms recover`.
  *
  * A recovery stamps the database with "recovered_at". A server that holds an older database of the same system is superseded. It
  * does not start, or stops when it finds out, so that a system does not get two management services.
@@ -12,11 +12,11 @@
 
 #define SERVER_DB_COPY_NAME "daos_system.copy.json"
 
-/** Refuses to start with a superseded database, and says why. Errors: STALE */
+/** Learns from other hosts where the database has moved. Refuses to start with a superseded database, and says why. Errors: STALE */
 int  server_db_copy_check(struct server *srv) MUST_CHECK;
 int  server_db_copy_start(struct server *srv) MUST_CHECK;
 void server_db_copy_stop(struct server *srv);
-/** Stores "db", if the request has one. Answers {"uuid", "recovered_at", "replicas", "leads"} about this host. */
+/** Stores "db", if the request has one. Answers {"uuid", "recovered_at", "replicas", "leads", "mgmt_svc"} about this host. */
 int  method_db_copy(struct server *srv, json_t *req, struct answer *a);
 
 /** Is document @a newer than @b? Either may be NULL. */

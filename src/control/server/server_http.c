@@ -18,6 +18,7 @@
 #include "control/common/ctl_cert.h"
 #include "control/common/ctl_peer.h"
 #include "control/server/server.h"
+#include "control/server/server_ms_hosts.h"
 
 #define BODY_MAX       (16u << 20)
 #define AGENT_BODY_MAX (64u << 10)
@@ -134,8 +135,8 @@ run_request(struct server *srv, struct MHD_Connection *conn, const char *name, c
 	json_decref(req);
 	if (rc != 0) /* admit_request() has refused all of these */
 		return MHD_NO;
-	resp = json_pack("{s:i, s:o, s:o}", "status", a.status, "response", a.response ? a.response : json_null(), "error",
-			 a.status ? json_string(a.error) : json_null());
+	resp = json_pack("{s:i, s:o, s:o, s:o*}", "status", a.status, "response", a.response ? a.response : json_null(), "error",
+			 a.status ? json_string(a.error) : json_null(), "mgmt_svc_hosts", server_ms_hosts_moved(srv));
 	return reply_json(conn, MHD_HTTP_OK, resp, of_agent && a.status != -DER_NOTLEADER ? CLOSE_CONNECTION : KEEP_CONNECTION);
 }
 

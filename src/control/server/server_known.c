@@ -7,6 +7,7 @@
 #include "control/server/server_db.h"
 #include "control/server/server_events.h"
 #include "control/server/server_lead.h"
+#include "control/server/server_ms_move.h"
 #include "platform/platform.h"
 
 /** So long a management service that did not answer is left alone, for what is known anyway. */
@@ -116,7 +117,7 @@ teller(void *arg)
 
 	pthread_mutex_lock(&srv->lock);
 	while (!srv->quit) {
-		if (srv->ms != NULL && srv->lead_term == 0) { /* another replica does it */
+		if (!server_ms_in_office(srv)) { /* another replica does it */
 			pthread_cond_wait(&srv->tell, &srv->lock);
 			continue;
 		}
@@ -191,13 +192,14 @@ void
 server_known_joined(struct server *srv)
 {
 	srv->rank_joined = true;
+	server_mover_wake(srv);
 	pthread_cond_signal(&srv->tell);
 }
 
 int
 server_known_start(struct server *srv)
 {
-	return srv->replicas.self != 0 ? plat_thread_create("pools", teller, srv, &srv->teller) : 0;
+	return plat_thread_create("pools", teller, srv, &srv->teller);
 }
 
 void

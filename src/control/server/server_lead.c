@@ -8,6 +8,7 @@
 #include "control/common/ctl_http.h"
 #include "control/server/server_db.h"
 #include "control/server/server_known.h"
+#include "control/server/server_ms_hosts.h"
 #include "control/server/server_pool_call.h"
 #include "control/server/server_replica.h"
 
@@ -18,7 +19,7 @@
 static void
 on_send(void *arg, uint64_t to, json_t *msg)
 {
-	server_peers_send(((struct server *)arg)->ms->peers, to, msg);
+	server_peers_send(((struct server *)arg)->ms->peers, db_str(msg, "receiver"), msg);
 }
 
 static void
@@ -50,6 +51,11 @@ on_step_up(void *arg, uint64_t term, json_t *doc)
 	struct server *srv = arg;
 
 	pthread_mutex_lock(&srv->lock);
+	if (__atomic_load_n(&srv->lead_term, __ATOMIC_ACQUIRE) == term) { /* server_replica_convert() */
+		pthread_mutex_unlock(&srv->lock);
+		json_decref(doc);
+		return;
+	}
 	server_db_take(srv->db, json_deep_copy(doc));
 	json_decref(doc);
 	__atomic_store_n(&srv->lead_term, term, __ATOMIC_RELEASE);
@@ -76,9 +82,12 @@ int
 server_lead_put(void *arg, const json_t *doc)
 {
 	struct server *srv = arg;
+	struct server_raft *raft = server_raft_of(srv);
 	json_t        *copy = json_deep_copy(doc);
-	int            rc = copy == NULL ? -DER_NOMEM : server_raft_put(server_raft_of(srv), srv->lead_term, copy);
+	int                 rc = -DER_NOTLEADER;
 
+	if (raft != NULL)
+		rc = copy == NULL ? -DER_NOMEM : server_raft_put(raft, srv->lead_term, copy);
 	json_decref(copy);
 	return rc;
 }
@@ -88,11 +97,32 @@ const struct server_raft_cbs server_lead_cbs = {.send = on_send, .step_up = on_s
 bool
 server_leads(struct server *srv)
 {
+	enum ms_role        role = server_ms_role(srv);
+	struct server_raft *raft = server_raft_of(srv);
 	uint64_t term = __atomic_load_n(&srv->lead_term, __ATOMIC_ACQUIRE);
 
-	if (srv->ms == NULL)
-		return srv->replicas.self != 0;
-	return term != 0 && server_raft_leads(server_raft_of(srv), term);
+	return role == MS_ALONE || (raft != NULL && term != 0 && server_raft_leads(raft, term));
+}
+
+bool
+server_ms_in_office(struct server *srv)
+{
+	return server_ms_role(srv) == MS_ALONE || __atomic_load_n(&srv->lead_term, __ATOMIC_ACQUIRE) != 0;
+}
+
+bool
+server_ms_is_here(struct server *srv)
+{
+	return server_ms_role(srv) != MS_ELSEWHERE;
+}
+
+bool
+server_ms_is_only_here(struct server *srv)
+{
+	struct server_raft_state state;
+
+	server_replica_query(srv, &state);
+	return server_ms_role(srv) == MS_ALONE || (state.leads && replica_set_voter_nr(&state.set) == 1);
 }
 
 /* ---- methods ---- */
@@ -108,41 +138,37 @@ method_ms_message(struct server *srv, json_t *req, struct answer *a)
 int
 method_ms_state(struct server *srv, json_t *req, struct answer *a)
 {
-	json_t  *names = server_replicas_json(&srv->replicas);
+	json_t  *names = server_replicas_json(&srv->configured), *moved = server_ms_hosts_moved(srv);
+	bool     takes_part = server_ms_role(srv) == MS_FOUNDING || server_ms_role(srv) == MS_REPLICA;
 	uint64_t id = db_int(req, "id");
 	char     text[2000];
 
-	if (srv->ms == NULL || id == 0 || id > srv->replicas.nr || !json_equal(names, json_object_get(req, "replicas")))
+	if (moved != NULL)
+		answer_fail(a, -DER_MISMATCH, "the system database has moved to %s", server_names_text(moved, text, sizeof(text)));
+	else if (!takes_part || id == 0 || id > srv->configured.nr || !json_equal(names, json_object_get(req, "replicas")))
 		answer_fail(a, -DER_MISMATCH, "mgmt_svc_replicas is %s there: it must be the same on all hosts",
-			    server_replicas_text(&srv->replicas, text, sizeof(text)));
+			    server_replicas_text(&srv->configured, text, sizeof(text)));
 	else
 		a->response = server_replica_state(srv->ms, id);
+	json_decref(moved);
 	json_decref(names);
 	return a->status;
-}
-
-/** The other replica that leads, as far as this one knows; NULL: none. */
-static const char *
-leader_name(struct server *srv)
-{
-	struct server_raft_state state = {0};
-
-	if (server_raft_of(srv) != NULL)
-		server_raft_state(server_raft_of(srv), &state);
-	return state.leader != 0 && state.leader != srv->replicas.self ? srv->replicas.names[state.leader - 1] : NULL;
 }
 
 int
 server_ms_redirect(struct server *srv, struct answer *a)
 {
-	const char *leader = leader_name(srv);
+	struct server_raft_state state;
+	struct replica_set       set;
 	char        names[2000];
 
-	a->response = json_pack("{s:o}", "replicas", server_replicas_json(&srv->replicas));
-	if (srv->replicas.nr == 1)
-		return answer_fail(a, -DER_NOTLEADER, "the management service is at %s", srv->replicas.names[0]);
-	json_object_set_new(a->response, "leader", leader != NULL ? json_string(leader) : json_null());
-	if (srv->ms != NULL && server_raft_of(srv) == NULL) {
+	server_replica_query(srv, &state);
+	server_ms_hosts(srv, &set);
+	a->response = json_pack("{s:o}", "replicas", replica_set_names(&set));
+	if (set.nr == 1 && set.index == 0)
+		return answer_fail(a, -DER_NOTLEADER, "the management service is at %s", set.of[0].name);
+	json_object_set_new(a->response, "leader", state.leader[0] != '\0' ? json_string(state.leader) : json_null());
+	if (server_ms_role(srv) == MS_FOUNDING) {
 		pthread_mutex_lock(&srv->ms->lock);
 		answer_fail(a, -DER_NOTLEADER, "there is no system database yet: %s", srv->ms->why);
 		pthread_mutex_unlock(&srv->ms->lock);
@@ -150,7 +176,7 @@ server_ms_redirect(struct server *srv, struct answer *a)
 		answer_fail(
 			a, -DER_NOTLEADER,
 			"this host does not lead the management service, which is at %s: a majority of those hosts must be running",
-			server_replicas_text(&srv->replicas, names, sizeof(names)));
+			server_names_text(json_object_get(a->response, "replicas"), names, sizeof(names)));
 	}
 	return -DER_NOTLEADER;
 }
@@ -160,42 +186,58 @@ server_is_silent(struct server *srv, const char *addr)
 {
 	struct server_raft_state state;
 
-	if (server_raft_of(srv) == NULL)
-		return false;
-	server_raft_state(server_raft_of(srv), &state);
-	for (uint32_t i = 0; i < srv->replicas.nr; i++)
-		if (state.silent[i] && (addr == NULL || strcmp(srv->replicas.addrs[i], addr) == 0))
+	server_replica_query(srv, &state);
+	for (uint32_t i = 0; i < state.set.nr; i++) {
+		const struct replica *replica = &state.set.of[i];
+		const char           *its_addr = state.set.index != 0 ? replica->addr : srv->configured.addrs[i];
+
+		if (replica->votes && replica->silent && (addr == NULL || strcmp(its_addr, addr) == 0))
 			return true;
+	}
 	return false;
 }
 
-/** Where to ask: who leads first, as far as we know, and not here. */
+/** Appends @name to the @nr @hosts unless it is empty or there already. Returns their new number. */
 static uint32_t
-hosts_to_ask(struct server *srv, const char **hosts)
+add_host(const char **hosts, uint32_t nr, const char *name)
 {
-	const char *leader = leader_name(srv);
-	uint32_t    nr = 0;
+	for (uint32_t i = 0; i < nr; i++)
+		if (strcmp(hosts[i], name) == 0)
+			return nr;
+	hosts[nr] = name;
+	return nr + (name[0] != '\0');
+}
 
-	if (leader != NULL)
-		hosts[nr++] = leader;
-	for (uint32_t i = 0; i < srv->replicas.nr; i++)
-		if (i + 1 != srv->replicas.self && srv->replicas.names[i] != leader)
-			hosts[nr++] = srv->replicas.names[i];
-	return nr;
+/** Asks the leader first, then the announced replicas, then the other hosts of mgmt_svc_replicas. */
+static int
+call_elsewhere(struct server *srv, struct ctl_http *http, const char *method, json_t *req, struct answer *a)
+{
+	const char              *hosts[1 + REPLICA_SET_MAX + SERVER_REPLICAS_MAX];
+	struct server_raft_state state;
+	struct replica_set       set;
+	uint32_t                 nr;
+
+	server_replica_query(srv, &state);
+	server_ms_hosts(srv, &set);
+	nr = add_host(hosts, 0, state.leader);
+	for (uint32_t i = 0; i < set.nr && set.index != 0; i++)
+		nr = add_host(hosts, nr, set.of[i].name);
+	for (uint32_t i = 0; i < srv->configured.nr; i++)
+		if (i + 1 != srv->configured.self)
+			nr = add_host(hosts, nr, srv->configured.names[i]);
+	return ctl_ms_call(http, hosts, nr, CTL_PORT_DEFAULT, method, req, &a->response, a->error, sizeof(a->error));
 }
 
 int
 server_ms_try(struct server *srv, const char *method, json_t *req, uint32_t patience_ms, struct answer *a)
 {
-	const char      *hosts[SERVER_REPLICAS_MAX];
 	struct ctl_http *http;
-	uint32_t         nr;
 	int              rc;
 
 	if (server_leads(srv)) {
 		rc = server_method_run(srv, method, CALLER_SERVER, req, a);
 		rc = rc != 0 ? rc : a->status;
-		if (rc != -DER_NOTLEADER || srv->ms == NULL)
+		if (rc != -DER_NOTLEADER || server_ms_role(srv) == MS_ALONE)
 			return rc;
 		json_decref(a->response);
 		*a = (struct answer){0};
@@ -204,8 +246,7 @@ server_ms_try(struct server *srv, const char *method, json_t *req, uint32_t pati
 	if (rc != 0)
 		return rc;
 	ctl_http_set_patience(http, patience_ms);
-	nr = hosts_to_ask(srv, hosts);
-	rc = ctl_ms_call(http, hosts, nr, CTL_PORT_DEFAULT, method, req, &a->response, a->error, sizeof(a->error));
+	rc = call_elsewhere(srv, http, method, req, a);
 	ctl_http_close(http);
 	a->status = rc;
 	return rc;
@@ -220,13 +261,20 @@ server_ms_call(struct server *srv, const char *method, json_t *req, struct answe
 int
 method_leader_query(struct server *srv, json_t *req, struct answer *a)
 {
-	json_t *names = srv->ms != NULL ? server_replicas_json(&srv->replicas) : json_pack("[s]", srv->addr), *down = json_array();
+	struct server_raft_state state;
+	const char              *leader = srv->addr;
+	json_t                  *down = json_array();
 
-	for (uint32_t i = 0; i < srv->replicas.nr; i++)
-		if (server_is_silent(srv, srv->replicas.addrs[i]))
-			json_array_append_new(down, json_string(srv->replicas.names[i]));
-	a->response = json_pack("{s:s, s:o, s:o}", "current_leader",
-				srv->ms != NULL ? srv->replicas.names[srv->replicas.self - 1] : srv->addr, "replicas", names,
+	server_replica_query(srv, &state);
+	if (state.set.nr == 0)
+		replica_set_add(&state.set, 1, srv->addr, srv->addr, true);
+	for (const struct replica *replica = state.set.of; replica < state.set.of + state.set.nr; replica++) {
+		if (replica->id == state.id)
+			leader = replica->name;
+		if (replica->votes && replica->silent)
+			json_array_append_new(down, json_string(replica->name));
+	}
+	a->response = json_pack("{s:s, s:o, s:o}", "current_leader", leader, "replicas", replica_set_names(&state.set),
 				"down_replicas", down);
 	return 0;
 }

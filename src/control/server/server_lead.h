@@ -19,6 +19,12 @@ void server_ms_close(struct server *srv);
 
 /** Does this host answer for the system, and nobody else? With or without the lock. */
 bool server_leads(struct server *srv);
+/** Is this host the leader, even if its lease has lapsed for the moment? */
+bool server_ms_in_office(struct server *srv);
+/** Does this host keep the database or a replica of it? */
+bool server_ms_is_here(struct server *srv);
+/** Does the management service depend on this host alone? */
+bool server_ms_is_only_here(struct server *srv);
 /** -DER_NOTLEADER, and where to ask. */
 int  server_ms_redirect(struct server *srv, struct answer *a);
 /** Does the server at @addr, as members have it, keep silent as a replica? The leader knows. NULL: does any? */

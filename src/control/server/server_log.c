@@ -118,6 +118,7 @@ static json_t *
 raft_json(const struct server_log *log, const struct server_snap *snap, bool alone)
 {
 	json_t *entries = json_array();
+	json_t *replicas = json_object_get(snap->doc, SERVER_DB_REPLICA_SET) == NULL ? log->replicas : NULL;
 
 	for (uint64_t i = snap->index + 1; !alone && i <= log->snap.index + log->nr; i++) {
 		const struct server_entry *e = server_log_at(log, i);
@@ -125,9 +126,9 @@ raft_json(const struct server_log *log, const struct server_snap *snap, bool alo
 		D_ASSERT(e != NULL);
 		json_array_append_new(entries, json_pack("{s:I, s:O?}", "term", (json_int_t)e->term, "db", e->doc));
 	}
-	return json_pack("{s:s, s:O, s:I, s:I, s:I, s:I, s:o}", "group", log->group, "replicas", log->replicas, "term",
-			 (json_int_t)log->term, "vote", (json_int_t)log->vote, "index", (json_int_t)snap->index, "index_term",
-			 (json_int_t)snap->term, "entries", entries);
+	return json_pack("{s:s, s:O*, s:I, s:I, s:I, s:I, s:I, s:o}", "group", log->group, "replicas", replicas, "id",
+			 (json_int_t)log->id, "term", (json_int_t)log->term, "vote", (json_int_t)log->vote, "index",
+			 (json_int_t)snap->index, "index_term", (json_int_t)snap->term, "entries", entries);
 }
 
 json_t *
@@ -175,12 +176,14 @@ static int
 raft_read(struct server_log *log, const json_t *raft)
 {
 	json_t *replicas = json_object_get(raft, "replicas");
+	bool    has_set = json_object_get(log->snap.doc, SERVER_DB_REPLICA_SET) != NULL;
 
-	if (strlen(db_str(raft, "group")) != sizeof(log->group) - 1 || json_array_size(replicas) == 0 ||
+	if (strlen(db_str(raft, "group")) != sizeof(log->group) - 1 || (json_array_size(replicas) == 0 && !has_set) ||
 	    json_array_size(replicas) > SERVER_REPLICAS_MAX)
 		return -DER_DF_INVAL;
 	strcpy(log->group, db_str(raft, "group"));
 	log->replicas = json_incref(replicas);
+	log->id = db_int(raft, "id");
 	log->term = db_int(raft, "term");
 	log->vote = db_int(raft, "vote");
 	log->snap.index = db_int(raft, "index");

@@ -2,10 +2,12 @@
 /**
  * What a replica of the system database has stored: daos_system.json, as server_db.h describes it, with one more member
  *
- *     "raft": {"group": "uuid", "replicas": ["host:port"], "term", "vote", "index", "index_term", "entries": [{"term", "db"}]}
+ *     "raft": {"group": "uuid", "replicas": ["host:port"], "id", "term", "vote", "index", "index_term", "entries": [{"term", "db"}]}
  *
  * The document around it is the state at "index". An entry is a whole document, or null, which changes nothing. The file is
  * replaced as a whole, so all in it fits together whenever the host loses power.
+ *
+ * "replicas" is absent once the document records the replica set itself. Earlier releases therefore refuse such a file.
  */
 #pragma once
 
@@ -25,7 +27,8 @@ struct server_entry {
 struct server_log {
 	char                 path[4200];
 	char                 group[37]; /**< made when the replicas began */
-	json_t              *replicas;  /**< ["host:port"], sorted; the place of one, from 1, is its id */
+	json_t  *replicas; /**< the first ones: ["host:port"], sorted; the place of one, from 1, is its id. May be NULL. */
+	uint64_t id;       /**< of this replica; 0 in a file of an earlier release */
 	uint64_t             term, vote;
 	struct server_snap   snap;
 	struct server_entry *entries; /**< the first has the index after the snapshot's */

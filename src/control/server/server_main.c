@@ -33,6 +33,8 @@
 #include "control/server/server_pool_service.h"
 #include "control/server/server_lead.h"
 #include "control/server/server_metrics.h"
+#include "control/server/server_ms_hosts.h"
+#include "control/server/server_ms_move.h"
 #include "control/server/server_preflight.h"
 
 #define JOIN_MAX_S 60 /**< so long a start waits for engines */
@@ -47,15 +49,22 @@ find_self(struct server *srv)
 	const char                 *iface = cfg->control_iface ? cfg->control_iface : cfg->engines[0].fabric.of[0].iface;
 	struct sockaddr_storage     at, self;
 	char                        ip[INET6_ADDRSTRLEN], why[1024];
-	int                         rc = server_replicas_find(cfg, &srv->replicas, &at, why, sizeof(why));
+	struct replica_set          known;
+	int                         rc = server_ms_hosts_load(srv);
 
+	if (rc != 0)
+		return rc;
+	server_ms_hosts(srv, &known);
+	rc = server_replicas_find(cfg, known.index != 0 || cfg->ms_spread, &srv->configured, &at, why, sizeof(why));
 	if (rc != 0) {
 		server_say("mgmt_svc_replicas: %s", why);
 		return rc;
 	}
+	if (at.ss_family == AF_UNSPEC) /* no configured name resolves */
+		at.ss_family = known.of[0].addr[0] == '[' ? AF_INET6 : AF_INET;
 	self = at;
 	/* A name that resolves to loopback proves nothing: Debian's /etc/hosts maps the host's own name to 127.0.1.1. */
-	if ((cfg->control_iface != NULL || !srv->replicas.loopback_only) && ctl_iface_or_ip(iface, at.ss_family, &self) != 0) {
+	if ((cfg->control_iface != NULL || !srv->configured.loopback_only) && ctl_iface_or_ip(iface, at.ss_family, &self) != 0) {
 		server_say("interface %s does not exist or has no address; check control_iface and fabric_iface", iface);
 		return -DER_NONEXIST;
 	}
@@ -97,6 +106,8 @@ start_all(struct server *srv)
 	if (rc == 0)
 		rc = server_http_start(srv);
 	if (rc == 0)
+		rc = server_mover_start(srv);
+	if (rc == 0)
 		rc = server_metrics_start(srv);
 	if (rc == 0)
 		rc = server_console_start(srv);
@@ -110,6 +121,7 @@ stop_all(struct server *srv)
 	for (uint32_t i = 0; srv->engines != NULL && i < srv->cfg->engines_count; i++)
 		if (srv->engines[i].thread != NULL)
 			server_engine_settle(&srv->engines[i]);
+	server_mover_stop(srv);
 	server_ms_resign(srv);
 	server_engines_stop(srv);
 	server_pool_await_releases(srv);
@@ -232,7 +244,7 @@ serve(struct server_config *cfg, bool formats)
 	if (rc == 0) {
 		server_say("DAOS Control Server v%s (pid %d) listening on %s%s; %u engine%s%s", CLI_VERSION, getpid(), srv.addr,
 			   cfg->transport_config.allow_insecure ? " without certificates" : "", cfg->engines_count,
-			   cfg->engines_count == 1 ? "" : "s", srv.replicas.self != 0 ? "; has the system database" : "");
+			   cfg->engines_count == 1 ? "" : "s", server_ms_is_here(&srv) ? "; has the system database" : "");
 		if (srv.formats) { /* who waits for the start can make a pool then */
 			server_auto_format(&srv);
 			await_engines(&srv);

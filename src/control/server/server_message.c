@@ -26,6 +26,21 @@ number(const struct raft_msg *msg, size_t i)
 	return (uint64_t *)((char *)msg + numbers[i].at);
 }
 
+/** An earlier release would store a changed replica set, and still count votes by the old one. It refuses a message without "db". */
+static const char *
+key_for(const json_t *db)
+{
+	return json_object_get(db, SERVER_DB_REPLICA_SET) != NULL ? "moved_db" : "db";
+}
+
+static json_t *
+db_in(const json_t *obj)
+{
+	json_t *db = json_object_get(obj, "moved_db");
+
+	return db != NULL ? db : json_object_get(obj, "db");
+}
+
 json_t *
 server_message_encode(const struct raft_msg *msg, const struct server_log *log)
 {
@@ -36,11 +51,11 @@ server_message_encode(const struct raft_msg *msg, const struct server_log *log)
 	for (size_t i = 0; i < ARRAY_NR(numbers); i++)
 		json_object_set_new(doc, numbers[i].key, json_integer((json_int_t)*number(msg, i)));
 	if (e != NULL)
-		json_object_set_new(doc, "entry", json_pack("{s:I, s:O?}", "term", (json_int_t)e->term, "db", e->doc));
+		json_object_set_new(doc, "entry", json_pack("{s:I, s:O?}", "term", (json_int_t)e->term, key_for(e->doc), e->doc));
 	if (msg->type == RAFT_SNAPSHOT) {
 		json_object_set_new(doc, "index", json_integer((json_int_t)log->snap.index));
 		json_object_set_new(doc, "log_term", json_integer((json_int_t)log->snap.term));
-		json_object_set(doc, "db", log->snap.doc);
+		json_object_set(doc, key_for(log->snap.doc), log->snap.doc);
 	}
 	return doc;
 }
@@ -48,13 +63,13 @@ server_message_encode(const struct raft_msg *msg, const struct server_log *log)
 static int
 entry_decode(const json_t *entry, struct server_message *m)
 {
-	json_t *doc = json_object_get(entry, "db");
+	json_t *doc = db_in(entry);
 
 	if (!json_is_integer(json_object_get(entry, "term")) || (!json_is_null(doc) && !server_db_is_doc(doc)))
 		return -DER_PROTO;
 	m->entry.term = db_int(entry, "term");
 	m->entry.type = json_is_null(doc) ? RAFT_BARRIER : RAFT_COMMAND;
-	m->entry.data = json_is_null(doc) ? NULL : doc;
+	m->entry.data = m->doc = json_is_null(doc) ? NULL : doc;
 	m->entry.len = 1;
 	m->msg.entries = &m->entry;
 	m->msg.entry_nr = 1;
@@ -79,7 +94,7 @@ server_message_decode(const json_t *doc, const char *group, struct server_messag
 		*number(&ret_m->msg, i) = (uint64_t)json_integer_value(value);
 	}
 	if (ret_m->msg.type == RAFT_SNAPSHOT) {
-		ret_m->doc = json_object_get(doc, "db");
+		ret_m->doc = db_in(doc);
 		return server_db_is_doc(ret_m->doc) ? 0 : -DER_PROTO;
 	}
 	return entry != NULL && ret_m->msg.type == RAFT_APPEND ? entry_decode(entry, ret_m) : 0;

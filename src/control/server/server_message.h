@@ -13,7 +13,7 @@ json_t *server_message_encode(const struct raft_msg *msg, const struct server_lo
 struct server_message {
 	struct raft_msg   msg;
 	struct raft_entry entry; /**< its data is the document, of the message; NULL: none */
-	json_t           *doc;   /**< of a snapshot; borrowed from the message */
+	json_t           *doc;   /**< of the entry or the snapshot; borrowed from the message */
 };
 /**
  * @group  messages of other replicas than these are refused

@@ -16,6 +16,8 @@
 #include "control/server/server_known.h"
 #include "control/server/server_lead.h"
 #include "control/server/server_metrics.h"
+#include "control/server/server_ms_hosts.h"
+#include "control/server/server_ms_move.h"
 #include "control/server/server_pool_service.h"
 #include "control/server/server_relay.h"
 #include "control/server/server_users.h"
@@ -236,6 +238,7 @@ static const struct method {
 	{"host/engine-runs", CALLER_SERVER, false, method_engine_runs},
 	{"host/probe", CALLER_SERVER, false, method_probe},
 	{"ms/message", CALLER_SERVER, false, method_ms_message},
+	{"ms/announce", CALLER_SERVER, false, method_ms_announce},
 	{"ms/state", CALLER_SERVER, false, method_ms_state},
 	{"attach-info", CALLER_ADMIN | CALLER_AGENT | CALLER_SERVER, true, method_attach_info},
 	{"system/starting", CALLER_SERVER, true, method_starting},
@@ -255,6 +258,8 @@ static const struct method {
 	{"system/cleanup", CALLER_ADMIN, true, method_system_cleanup},
 	{"system/self-heal-eval", CALLER_ADMIN, true, method_self_heal_eval},
 	{"system/leader-query", CALLER_ADMIN, true, method_leader_query},
+	{"system/get-replicas", CALLER_ADMIN | CALLER_AGENT | CALLER_SERVER, true, method_get_replicas},
+	{"system/set-replicas", CALLER_ADMIN, true, method_set_replicas},
 	{"system/get-prop", CALLER_ADMIN, true, method_system_get},
 	{"system/get-attr", CALLER_ADMIN, true, method_system_get},
 	{"system/set-prop", CALLER_ADMIN, true, method_system_set},

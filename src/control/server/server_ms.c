@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The management service: membership of the system. It lives in the daos_server that mgmt_svc_replicas names, so
+ * The management service: membership of the system. It lives in the daos_server that has the system database, so
  * that ranks can be queried, started and erased while no engine runs.
  *
  * A member is found again by the UUID of its storage: it keeps its rank for ever. New storage gets a new rank, or on

@@ -15,6 +15,7 @@
 #include "control/server/server_db_copy.h"
 #include "control/server/server_host_cmd.h"
 #include "control/server/server_log.h"
+#include "control/server/server_replica_set.h"
 #include "control/server/server_replicas.h"
 #include "platform/platform.h"
 
@@ -53,6 +54,23 @@ copy_read(struct copy *c, const char *path, char *errors, size_t errors_bytes)
 }
 
 static json_t *
+replica_names(const struct copy *c)
+{
+	struct replica_set set;
+
+	if (replica_set_decode(json_object_get(c->db, SERVER_DB_REPLICA_SET), &set) == 0)
+		return replica_set_names(&set);
+	return json_incref(c->log.replicas);
+}
+
+/** Will the server tell the other hosts of a recovery, so that their files need no change? */
+static bool
+announces_itself(const struct copy *c, const struct server_config *cfg)
+{
+	return cfg->ms_spread || json_object_get(c->db, SERVER_DB_REPLICA_SET) != NULL;
+}
+
+static json_t *
 describe(const struct copy *c, const char *path)
 {
 	const json_t *db = c->db;
@@ -73,7 +91,7 @@ describe(const struct copy *c, const char *path)
 		      text != NULL ? text : "", "pools", pools);
 	free(text);
 	if (c->replicated) {
-		json_object_set(p, "replicas", c->log.replicas);
+		json_object_set_new(p, "replicas", replica_names(c));
 		json_object_set_new(p, "last_index", json_integer((json_int_t)c->log.snap.index + (json_int_t)c->log.nr));
 	}
 	return p;
@@ -95,7 +113,8 @@ print(struct cli *cli, const char *title, const char *path, const struct copy *c
 		printf("%s%s", i > 0 ? "," : "", json_string_value(pool));
 	putchar('\n');
 	if (c->replicated)
-		printf("  Replicas: %s\n  Last Index: %llu\n", server_names_text(c->log.replicas, names, sizeof(names)),
+		printf("  Replicas: %s\n  Last Index: %llu\n",
+		       server_names_text(json_object_get(doc, "replicas"), names, sizeof(names)),
 		       (unsigned long long)db_int(doc, "last_index"));
 	json_decref(doc);
 	return CLI_OK;
@@ -137,6 +156,7 @@ install_db(struct copy *c, const struct server_config *cfg, char ret_path[4200])
 	uint64_t now_s = plat_realtime_ns() / NSEC_PER_SEC, after_s = db_int(c->db, "recovered_at") + 1;
 
 	json_object_set_new(c->db, "recovered_at", json_integer((json_int_t)MAX_OF(now_s, after_s)));
+	json_object_del(c->db, SERVER_DB_WANTED);
 	arbiter_forget_mirrors(c->db);
 	c->replicated = false;
 	db_path(cfg, ret_path, 4200);
@@ -151,8 +171,8 @@ check_no_leader(struct cli *cli, const struct server_config *cfg, const json_t *
 	if (!server_db_find_leader(cfg, doc, addr, sizeof(addr)))
 		return CLI_OK;
 	return cli_fail(cli, CLI_FAILED, -DER_ALREADY,
-			"the management service still answers at %s, so nothing was changed. To move the database, stop "
-			"daos_server on all hosts first",
+			"the management service still answers at %s, so nothing was changed. To move the database, run "
+			"`dmg system set-replicas`",
 			addr);
 }
 
@@ -169,12 +189,12 @@ consent(struct cli *cli, const char *question)
 
 /** What is to be done on the other hosts, when there are any. */
 static void
-say_others(const struct cli *cli, const struct server_config *cfg)
+say_others(const struct cli *cli, const struct copy *c, const struct server_config *cfg)
 {
 	char path[4200];
 
 	db_path(cfg, path, sizeof(path));
-	if (cfg->ms_replicas_count > 1 && !cli->json)
+	if (cfg->ms_replicas_count > 1 && !announces_itself(c, cfg) && !cli->json)
 		printf("Move %s away on the other hosts in mgmt_svc_replicas, then start all servers. They will copy the database "
 		       "from this host.\n",
 		       path);
@@ -231,10 +251,10 @@ run_recover(struct cli *cli)
 		rc = cli_fail(cli, CLI_FAILED, err, "%s cannot be written: %s", path, d_errdesc(err));
 	if (rc == CLI_OK) {
 		rc = print(cli, "The system database is intact; start the servers.", path, &c);
-		if (c.is_copy && !cli->json)
+		if (c.is_copy && !announces_itself(&c, cfg) && !cli->json)
 			printf("Before you start them, name this host in mgmt_svc_replicas on all servers, and in access_points on "
 			       "all agents.\n");
-		say_others(cli, cfg);
+		say_others(cli, &c, cfg);
 	}
 	server_log_free(&c.log);
 	server_config_free(cfg);
@@ -265,7 +285,7 @@ run_restore(struct cli *cli)
 		rc = err != 0 ? cli_fail(cli, CLI_FAILED, err, "%s cannot be written: %s", path, d_errdesc(err))
 			      : print(cli, "Successfully restored management service", path, &c);
 		if (err == 0)
-			say_others(cli, cfg);
+			say_others(cli, &c, cfg);
 	}
 	server_log_free(&c.log);
 	server_config_free(cfg);

@@ -157,7 +157,7 @@ mirrors_are_released(struct server *srv, const char *unused)
 void
 server_pool_await_releases(struct server *srv)
 {
-	if (srv->db != NULL && srv->ms == NULL && srv->http != NULL)
+	if (server_ms_is_only_here(srv) && srv->http != NULL)
 		(void)await_database(srv, mirrors_are_released, NULL, RELEASE_WAIT_NS);
 }
 
@@ -205,7 +205,7 @@ count_rank(struct server *srv, const json_t *pool, const Mgmt__PoolQueryResp *qu
 	host->lacks_data |= (!runs && enabled) || is_among(query->lacking_ranks, query->n_lacking_ranks, rank);
 	host->voter_nr += runs && is_among(query->svc_reps, query->n_svc_reps, rank);
 	host->has_copy |= runs && has_rank(json_object_get(json_object_get(pool, "service"), "copies"), rank);
-	host->has_system_db |= srv->ms == NULL && rank_is_here(srv, rank);
+	host->has_system_db |= server_ms_is_only_here(srv) && rank_is_here(srv, rank);
 }
 
 /** @hosts and @nodes have room for each rank of the pool. With the lock. */

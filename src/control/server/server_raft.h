@@ -10,11 +10,12 @@
 #include <jansson.h>
 
 #include "control/server/server_log.h"
+#include "control/server/server_replica_set.h"
 
 struct server_raft;
 
 struct server_raft_cbs {
-	/** Send @msg (taken) to replica @to; it may be lost. Must not block, nor call the raft. */
+	/** Send @msg (taken) to replica @to, whose name is the "receiver" of @msg. It may be lost. Must not block, nor call the raft. */
 	void (*send)(void *arg, uint64_t to, json_t *msg);
 	/** This replica leads @term. @doc is the newest, taken. The two are called by turns, by one thread. */
 	void (*step_up)(void *arg, uint64_t term, json_t *doc);
@@ -23,7 +24,7 @@ struct server_raft_cbs {
 };
 
 /**
- * @id    of this replica: its place in log->replicas, from 1
+ * @id    of this replica
  * @log   taken, as server_log_read() or server_log_begin() made it
  * Errors: DF_INVAL the log makes no sense | NOMEM
  */
@@ -41,15 +42,23 @@ int  server_raft_receive(struct server_raft *raft, const json_t *msg) MUST_CHECK
  * Errors: NOTLEADER it does not lead that term, or ceased to: the document is stored, or not | NOMEM
  */
 int  server_raft_put(struct server_raft *raft, uint64_t term, json_t *doc) MUST_CHECK;
+/**
+ * Commits a replica set that differs from the present one by at most one voter. @set has the index of the set that it replaces.
+ * Errors: as server_raft_put() | BUSY the set has changed, the new voter lags, or too few voters answer | INVAL
+ */
+int  server_raft_change(struct server_raft *raft, uint64_t term, const struct replica_set *set) MUST_CHECK;
+/** Waits a few seconds at most until this replica leads. Returns its term, or 0. */
+uint64_t server_raft_await_lead(struct server_raft *raft);
 /** Does it lead @term, and nobody else can? */
 bool server_raft_leads(struct server_raft *raft, uint64_t term);
 /** Have another replica lead, and wait for it a short time. */
 void server_raft_resign(struct server_raft *raft);
 
 struct server_raft_state {
-	uint64_t leader;                      /**< 0: unknown */
+	uint64_t           id;
+	char               leader[REPLICA_NAME_BYTES];  /**< the name of another replica that leads, or "" */
 	bool     leads;                       /**< it is this one, and sure of it */
-	bool     silent[SERVER_REPLICAS_MAX]; /**< as the leader sees it: by id - 1 */
+	struct replica_set set;                         /**< the committed one; only the leader knows which replicas are silent */
 	uint64_t term, index;
 	bool     only_begun; /**< has nothing but what it began with */
 };

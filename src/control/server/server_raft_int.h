@@ -23,7 +23,8 @@ struct server_raft {
 	struct server_log  log;      /**< as the core sees it */
 	struct server_snap applied;  /**< the newest document that is committed */
 	struct server_snap install;  /**< the leader's, until it is durable; its doc is NULL: none */
-	json_t            *incoming; /**< a snapshot's document, of the message that is received; borrowed */
+	json_t            *incoming; /**< the document of the present input; borrowed */
+	json_t            *names;    /**< {id: name} of all replicas that this one has heard of */
 	int                err;      /**< its file cannot be written */
 	uint64_t           err_ns;
 
@@ -42,6 +43,10 @@ struct server_raft {
 	uint64_t want_term, up_term;
 };
 
+/** Returns the name of replica @id, or "". With the lock. */
+const char *server_raft_name(const struct server_raft *r, uint64_t id);
+/** Notes the names of the replicas in @doc, which may be NULL. With the lock. */
+void server_raft_note_names(struct server_raft *r, const json_t *doc);
 /** Carry out what the last input to the core left. With the lock. */
 void server_raft_drive(struct server_raft *r);
 /** A thread: writes the file, and tells the core. */

@@ -49,7 +49,9 @@ store(struct server_raft *r, const struct raft_act *act)
 	for (uint32_t i = 0; i < act->entry_nr && rc == 0; i++) {
 		const struct raft_entry *e = &act->entries[i];
 
-		rc = server_log_append(&r->log, e->term, e->type == RAFT_COMMAND ? (json_t *)e->data : NULL);
+		rc = server_log_append(&r->log, e->term, e->type != RAFT_BARRIER ? r->incoming : NULL);
+		if (e->type == RAFT_CHANGE)
+			server_raft_note_names(r, r->incoming);
 	}
 	if (rc != 0) {
 		fail(r, rc);
@@ -104,6 +106,8 @@ act_one(struct server_raft *r, const struct raft_act *act)
 		break;
 	case RAFT_DO_SEND:
 		msg = server_message_encode(&act->msg, &r->log);
+		json_object_set_new(msg, "sender", json_string(server_raft_name(r, r->id)));
+		json_object_set_new(msg, "receiver", json_string(server_raft_name(r, act->msg.to)));
 		if (r->save_nr > r->saved_nr)
 			hold(r, act->msg.to, msg);
 		else
@@ -206,6 +210,7 @@ installed(struct server_raft *r)
 	server_log_compact(&r->log, &r->install);
 	json_decref(r->applied.doc);
 	r->applied = r->install;
+	server_raft_note_names(r, r->applied.doc);
 	r->install = (struct server_snap){0};
 	raft_installed(&r->raft, plat_now_ns(), true);
 	server_raft_drive(r);

@@ -67,10 +67,11 @@ locate(const struct server_config *cfg, struct server_replicas *r, uint32_t i, s
 }
 
 int
-server_replicas_find(const struct server_config *cfg, struct server_replicas *r, struct sockaddr_storage *ret_at, char *errors,
-		     size_t errors_bytes)
+server_replicas_find(const struct server_config *cfg, bool contacts_only, struct server_replicas *r,
+		     struct sockaddr_storage *ret_at, char *errors, size_t errors_bytes)
 {
 	struct ctl_addr addr;
+	char            first[sizeof(r->names[0])];
 	uint32_t        unresolved_nr = 0;
 	int             rc = 0;
 
@@ -83,16 +84,19 @@ server_replicas_find(const struct server_config *cfg, struct server_replicas *r,
 		if (rc == 0)
 			ctl_addr_text(addr.host, addr.port, r->names[i], sizeof(r->names[i]));
 	}
+	strcpy(first, r->names[0]);
 	if (rc == 0)
 		qsort(r->names, r->nr, sizeof(r->names[0]), compare);
 	r->loopback_only = true;
 	ret_at->ss_family = AF_UNSPEC;
 	for (uint32_t i = 0; i < r->nr && rc == 0; i++) {
 		rc = locate(cfg, r, i, ret_at, errors, errors_bytes);
-		if (rc == -DER_NONEXIST &&
-		    ++unresolved_nr <= r->nr / 2) /* a majority is enough; each call resolves the name again */
+		/* A majority is enough, because each call resolves the name again. */
+		if (rc == -DER_NONEXIST && (++unresolved_nr <= r->nr / 2 || contacts_only))
 			rc = 0;
 	}
+	r->loopback_only = r->loopback_only && unresolved_nr < r->nr;
+	r->is_first = r->self != 0 && strcmp(r->names[r->self - 1], first) == 0;
 	return rc;
 }
 
@@ -134,7 +138,8 @@ server_replicas_text(const struct server_replicas *r, char *buf, size_t bytes)
 
 struct peer {
 	struct server_peers *all;
-	const char          *name;
+	struct peer         *next;
+	char                 name[300];
 	json_t              *queue[QUEUE_MAX];
 	uint32_t             nr;
 	pthread_cond_t       more;
@@ -145,8 +150,8 @@ struct peer {
 struct server_peers {
 	pthread_mutex_t lock;
 	bool            closing;
-	uint32_t        nr;
-	struct peer     of[SERVER_REPLICAS_MAX];
+	const struct ctl_transport *transport;
+	struct peer                *first;
 };
 
 /** Say when it ceases to answer, and when it does again. */
@@ -183,7 +188,12 @@ sender(void *arg)
 		msg = p->queue[0];
 		memmove(p->queue, p->queue + 1, --p->nr * sizeof(msg));
 		pthread_mutex_unlock(&all->lock);
-		rc = ctl_http_call(p->http, p->name, CTL_PORT_DEFAULT, "ms/message", msg, &response, errors, sizeof(errors));
+		rc = p->http != NULL ? 0 : ctl_http_open(all->transport, 0, &p->http, errors, sizeof(errors));
+		if (rc == 0) {
+			ctl_http_set_timeout(p->http, CONNECT_MS, SEND_MS);
+			rc = ctl_http_call(p->http, p->name, CTL_PORT_DEFAULT, "ms/message", msg, &response, errors,
+					   sizeof(errors));
+		}
 		note_answer(p, rc, errors);
 		json_decref(response);
 		json_decref(msg);
@@ -192,13 +202,43 @@ sender(void *arg)
 	pthread_mutex_unlock(&all->lock);
 }
 
-void
-server_peers_send(struct server_peers *peers, uint64_t to, json_t *msg)
+/** Finds the peer, or starts its thread. Returns NULL if that fails. With the lock. */
+static struct peer *
+peer_get(struct server_peers *peers, const char *name)
 {
-	struct peer *p = &peers->of[to - 1];
+	struct peer *p;
 
-	D_ASSERT(to >= 1 && to <= peers->nr);
+	for (p = peers->first; p != NULL; p = p->next)
+		if (strncmp(p->name, name, sizeof(p->name) - 1) == 0)
+			return p;
+	p = calloc(1, sizeof(*p));
+	if (p == NULL)
+		return NULL;
+	p->all = peers;
+	p->next = peers->first;
+	snprintf(p->name, sizeof(p->name), "%s", name);
+	pthread_cond_init(&p->more, NULL);
+	if (plat_thread_create("ms-send", sender, p, &p->thread) != 0) {
+		pthread_cond_destroy(&p->more);
+		free(p);
+		return NULL;
+	}
+	peers->first = p;
+	return p;
+}
+
+void
+server_peers_send(struct server_peers *peers, const char *name, json_t *msg)
+{
+	struct peer *p;
+
 	pthread_mutex_lock(&peers->lock);
+	p = peer_get(peers, name);
+	if (p == NULL) {
+		pthread_mutex_unlock(&peers->lock);
+		json_decref(msg);
+		return;
+	}
 	if (p->nr == QUEUE_MAX) {
 		json_decref(p->queue[0]);
 		memmove(p->queue, p->queue + 1, --p->nr * sizeof(msg));
@@ -209,38 +249,14 @@ server_peers_send(struct server_peers *peers, uint64_t to, json_t *msg)
 }
 
 int
-server_peers_start(const struct ctl_transport *transport, const struct server_replicas *replicas, struct server_peers **ret_peers)
+server_peers_start(const struct ctl_transport *transport, struct server_peers **ret_peers)
 {
 	struct server_peers *peers = calloc(1, sizeof(*peers));
-	char                 errors[1024];
-	int                  rc = peers != NULL ? 0 : -DER_NOMEM;
 
-	if (rc != 0)
-		return rc;
+	if (peers == NULL)
+		return -DER_NOMEM;
 	pthread_mutex_init(&peers->lock, NULL);
-	peers->nr = replicas->nr;
-	for (uint32_t i = 0; i < peers->nr; i++) {
-		peers->of[i].all = peers;
-		peers->of[i].name = replicas->names[i];
-		pthread_cond_init(&peers->of[i].more, NULL);
-	}
-	for (uint32_t i = 0; i < peers->nr && rc == 0; i++) {
-		struct peer *p = &peers->of[i];
-
-		if (i + 1 == replicas->self)
-			continue;
-		rc = ctl_http_open(transport, 0, &p->http, errors, sizeof(errors));
-		if (rc != 0) {
-			server_say("%s", errors);
-			break;
-		}
-		ctl_http_set_timeout(p->http, CONNECT_MS, SEND_MS);
-		rc = plat_thread_create("ms-send", sender, p, &p->thread);
-	}
-	if (rc != 0) {
-		server_peers_stop(peers);
-		return rc;
-	}
+	peers->transport = transport;
 	*ret_peers = peers;
 	return 0;
 }
@@ -252,18 +268,19 @@ server_peers_stop(struct server_peers *peers)
 		return;
 	pthread_mutex_lock(&peers->lock);
 	peers->closing = true;
-	for (uint32_t i = 0; i < peers->nr; i++)
-		pthread_cond_signal(&peers->of[i].more);
+	for (struct peer *p = peers->first; p != NULL; p = p->next)
+		pthread_cond_signal(&p->more);
 	pthread_mutex_unlock(&peers->lock);
-	for (uint32_t i = 0; i < peers->nr; i++) {
-		struct peer *p = &peers->of[i];
+	while (peers->first != NULL) {
+		struct peer *p = peers->first;
 
-		if (p->thread != NULL)
-			plat_thread_join(p->thread);
+		peers->first = p->next;
+		plat_thread_join(p->thread);
 		ctl_http_close(p->http);
 		while (p->nr > 0)
 			json_decref(p->queue[--p->nr]);
 		pthread_cond_destroy(&p->more);
+		free(p);
 	}
 	pthread_mutex_destroy(&peers->lock);
 	free(peers);

@@ -34,6 +34,7 @@ test('control/watch', executable('control_watch_test', 'control_watch_test.c', '
   protocol: 'exitcode', timeout: 60)
 control_server = '../../../src/control/server'
 test('control/server_raft', executable('control_server_raft_test', 'control_server_raft_test.c', control_server / 'server_raft.c', control_server / 'server_raft_io.c',
+  control_server / 'server_replica_set.c',
   control_server / 'server_message.c', control_server / 'server_log.c', control_server / 'server_db.c', include_directories: inc,
   link_with: control_test_util, dependencies: [ctl_common_dep, raft_dep, threads_dep, cmocka_dep]), suite: 'control',
   protocol: 'exitcode', timeout: 120)
