@@ -163,6 +163,11 @@ bool dss_dev_serves(const struct engine *eng, uint32_t idx, const uuid_t pool, u
  * Errors: NONEXIST no device has that path | BUSY it is not faulty | ALREADY there is one | EXIST the disk is not empty | of bio
  */
 MAY_YIELD int dss_dev_add(struct engine *eng, const char *path, uuid_t ret_uuid) MUST_CHECK;
+/**
+ * The same for the device @old, which need not be faulty yet, and for a disk at any path. A repeated call returns the same disk.
+ * Errors: NONEXIST | ALREADY another disk was added | EXIST | NOSPACE the disk is too small for what @old holds | of bio
+ */
+MAY_YIELD int dss_dev_add_for(struct engine *eng, const uuid_t old, const char *path, uuid_t ret_uuid) MUST_CHECK;
 /** The place of device @uuid, which @spare can take. Errors: NONEXIST | BUSY it is not faulty | UNINIT there is no such spare */
 int  dss_dev_find(struct engine *eng, const uuid_t uuid, const uuid_t spare, uint32_t *ret_idx) MUST_CHECK;
 /** The spare takes its place, for all xstreams. Nothing is open there. On xstream 0. */

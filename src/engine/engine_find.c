@@ -4,7 +4,8 @@
  * lead to another disk after a boot. The superblock of a device holds the UUID of its engine and its own UUID, and those decide.
  *
  *  1. Every device in the engine's list (engine_known.c) must be found: at a path of its own bdev_list, at a path of another
- *     engine of the host, or, for a block device, at the path in the list. Without a list, all that carry the engine's UUID count.
+ *     engine of the host, at the path that it had as a replacement, or, for a block device, at the path in the list.
+ *     Without a list, all that carry the engine's UUID count.
  *  2. Each of them stands for one entry of bdev_list, which gives it its roles and limits.
  *  3. An entry that is left over is a device to add. It must be blank.
  */
@@ -22,6 +23,7 @@ enum candidate_state { CANDIDATE_UNUSED, CANDIDATE_MEMBER, CANDIDATE_ASSIGNED };
 struct candidate {
 	const char          *path;
 	const char          *listed_path; /**< of a member, in the engine's list; else NULL */
+	bool                 is_linked;   /**< it is a replacement that bdev_list does not name */
 	struct bio_probe     probe;
 	enum candidate_state state;
 };
@@ -115,6 +117,10 @@ member_find(struct search *s, const struct engine_known_dev *dev)
 		candidates_add_others(s);
 		rc = match_uuid(s, dev->uuid, s->attr->bdev_nr, s->cand_nr, &match);
 	}
+	if (rc == 0 && match == NULL && dev->linked[0] != '\0') {
+		candidate_add(s, dev->linked)->is_linked = true;
+		rc = match_uuid(s, dev->uuid, s->cand_nr - 1, s->cand_nr, &match);
+	}
 	/* A replacement has a new name in /dev/disk/by-id. A file at the listed path may be the original of a copied system. */
 	if (rc == 0 && match == NULL && stat(dev->path, &st) == 0 && S_ISBLK(st.st_mode)) {
 		candidate_add(s, dev->path);
@@ -149,7 +155,7 @@ members_find_without_list(struct search *s)
 /* ---- 2: their entries of bdev_list ---- */
 
 /** From the best reason to the worst. An administrator may have changed the roles of an entry since the format. */
-enum match_rule { MATCH_PATH_AND_ROLES, MATCH_PATH_AS_BEFORE, MATCH_ROLES, MATCH_PATH, MATCH_ANY, MATCH_RULE_NR };
+enum match_rule { MATCH_PATH_AND_ROLES, MATCH_PATH_AS_BEFORE, MATCH_REPLACED, MATCH_ROLES, MATCH_PATH, MATCH_ANY, MATCH_RULE_NR };
 
 static bool
 rule_holds(const struct search *s, enum match_rule rule, uint32_t cand, uint32_t entry)
@@ -162,6 +168,8 @@ rule_holds(const struct search *s, enum match_rule rule, uint32_t cand, uint32_t
 		return cand == entry && same_roles;
 	case MATCH_PATH_AS_BEFORE:
 		return cand == entry && c->listed_path != NULL && strcmp(c->listed_path, c->path) == 0;
+	case MATCH_REPLACED:
+		return c->is_linked && strcmp(c->listed_path, s->cands[entry].path) == 0;
 	case MATCH_ROLES:
 		return same_roles;
 	case MATCH_PATH:
@@ -248,7 +256,7 @@ search_run(struct search *s)
 {
 	int rc = 0;
 
-	s->cands = calloc(s->attr->bdev_nr + s->attr->other_path_nr + s->known.nr + 1, sizeof(*s->cands));
+	s->cands = calloc(s->attr->bdev_nr + s->attr->other_path_nr + 2 * s->known.nr + 1, sizeof(*s->cands));
 	if (s->cands == NULL)
 		return -DER_NOMEM;
 	for (uint32_t i = 0; i < s->attr->bdev_nr; i++) {

@@ -2,6 +2,7 @@
 /**
  * The list of an engine's devices, <storage path>/devices. It has a line for each device, "UUID PATH". PATH is the entry of
  * bdev_list that the device stood for, or the device's own path if nothing existed at that entry.
+ * The symbolic link <storage path>/devices.UUID leads to a device that has replaced another one under a new path.
  */
 #define D_LOGFAC LOG_FAC_BIO
 #include "engine/engine_known.h"
@@ -27,6 +28,8 @@ static int
 add_line(struct engine_known *known, char *line)
 {
 	struct engine_known_dev *devs;
+	char                     link[PATH_MAX + UUID_STR_LEN];
+	ssize_t                  len;
 
 	line[strcspn(line, "\r\n")] = '\0';
 	if (line[0] == '\0')
@@ -39,6 +42,9 @@ add_line(struct engine_known *known, char *line)
 	known->devs = devs;
 	line[UUID_CHARS] = '\0';
 	snprintf(devs[known->nr].path, sizeof(devs->path), "%s", line + UUID_CHARS + 1);
+	snprintf(link, sizeof(link), "%s.%s", known->file, line);
+	len = readlink(link, devs[known->nr].linked, sizeof(devs->linked) - 1);
+	devs[known->nr].linked[MAX_OF(len, 0)] = '\0';
 	return uuid_parse(line, devs[known->nr++].uuid) == 0 ? 0 : -DER_DF_INVAL;
 }
 
@@ -109,6 +115,23 @@ engine_known_write(const struct engine *eng)
 		return;
 	D_ERROR("%s cannot be written: %s. If a device was added or replaced, the next start refuses it", path, strerror(errno));
 	unlink(new);
+}
+
+int
+engine_known_link(const char *storage_path, const struct bio_dev *dev)
+{
+	char   link[PATH_MAX], text[UUID_STR_LEN];
+	uuid_t uuid;
+
+	if (!has_folder(storage_path))
+		return 0;
+	bio_dev_uuid(dev, uuid);
+	uuid_unparse_lower(uuid, text);
+	snprintf(link, sizeof(link), "%s/devices.%s", storage_path, text);
+	if (symlink(bio_dev_name(dev), link) == 0 && d_file_sync_name(link) == 0)
+		return 0;
+	D_ERROR("%s cannot be created: %s", link, strerror(errno));
+	return -DER_IO;
 }
 
 int

@@ -8,6 +8,7 @@
 struct engine_known_dev {
 	uuid_t uuid;
 	char   path[PATH_MAX];
+	char   linked[PATH_MAX]; /**< as engine_known_link() recorded it, or "" */
 };
 struct engine_known {
 	char                     file[PATH_MAX];
@@ -19,6 +20,8 @@ struct engine_known {
 int  engine_known_read(const char *storage_path, struct engine_known *ret_known) MUST_CHECK;
 /** Record the devices that the engine has open. */
 void engine_known_write(const struct engine *eng);
+/** Records the path of a replacement that bdev_list does not name. Does nothing without @storage_path. Blocks. Errors: IO */
+int engine_known_link(const char *storage_path, const struct bio_dev *dev) MUST_CHECK;
 /** The devices are about to be formatted or erased. Errors, which are logged: IO */
 int  engine_known_forget(const char *storage_path) MUST_CHECK;
 

@@ -5,9 +5,11 @@
  */
 #define D_LOGFAC LOG_FAC_SERVER
 #include <daos_errno.h>
+#include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
 #include "base/log.h"
+#include "bio/bio_df.h"
 #include "engine/engine_internal.h"
 #include "engine/engine_known.h"
 
@@ -15,15 +17,53 @@ struct add {
 	struct bio_dev_attr attr;
 	uuid_t              system_uuid;
 	struct bio_dev     *dev;
+	const char         *storage_path; /**< where the path of the new disk is recorded; NULL: nowhere */
+	uint64_t            needed_bytes;
 };
+
+/** Checked before the format, so that a refused disk stays blank. A file is created with the configured size. */
+static bool
+is_too_small(const struct add *add)
+{
+	int   fd = add->attr.kind == BIO_KDEV ? open(add->attr.path, O_RDONLY | O_CLOEXEC | O_NONBLOCK) : -1;
+	off_t bytes = fd >= 0 ? lseek(fd, 0, SEEK_END) : -1;
+
+	if (fd >= 0)
+		close(fd);
+	return bytes >= 0 && (uint64_t)bytes < add->needed_bytes;
+}
 
 static int
 add_blocking(void *arg)
 {
 	struct add *add = arg;
-	int         rc = bio_dev_format(&add->attr, add->system_uuid, false);
+	int         rc = is_too_small(add) ? -DER_NOSPACE : bio_dev_format(&add->attr, add->system_uuid, false);
 
-	return rc != 0 ? rc : bio_dev_open(&add->attr, &add->dev);
+	if (rc == 0)
+		rc = bio_dev_open(&add->attr, &add->dev);
+	if (rc == 0 && (rc = engine_known_link(add->storage_path, add->dev)) != 0)
+		bio_dev_close(add->dev);
+	return rc;
+}
+
+MAY_YIELD static int
+spare_create(struct engine_dev *slot, const char *path, uuid_t ret_uuid)
+{
+	struct add add = {.attr = {.kind = slot->kind, .path = path, .size_bytes = slot->size_bytes, .roles = slot->roles}};
+	struct bio_dev_space space;
+	int                  rc;
+
+	if (strcmp(path, slot->configured) != 0)
+		add.storage_path = slot->eng->storage_path;
+	bio_dev_space(slot->dev, &space);
+	add.needed_bytes = space.total_bytes - space.free_bytes + (uint64_t)BIO_FIRST_CLUSTER * BIO_CLUSTER_BYTES;
+	bio_dev_system_uuid(slot->dev, add.system_uuid);
+	rc = ult_offload(add_blocking, &add);
+	if (rc != 0)
+		return rc == -DER_BUSY ? -DER_EXIST : rc; /* locked by us: it is the old one still */
+	slot->spare = add.dev;
+	bio_dev_uuid(add.dev, ret_uuid);
+	return 0;
 }
 
 /** A name in /dev/disk/by-id goes with the disk that is pulled, and the new disk brings another one. */
@@ -51,8 +91,6 @@ MAY_YIELD int
 dss_dev_add(struct engine *eng, const char *path, uuid_t ret_uuid)
 {
 	struct engine_dev *slot = slot_for_path(eng, path);
-	struct add         add = {0};
-	int                rc;
 
 	if (slot == NULL)
 		return -DER_NONEXIST;
@@ -60,14 +98,24 @@ dss_dev_add(struct engine *eng, const char *path, uuid_t ret_uuid)
 		return -DER_BUSY;
 	if (slot->spare != NULL)
 		return -DER_ALREADY;
-	add.attr = (struct bio_dev_attr){.kind = slot->kind, .path = path, .size_bytes = slot->size_bytes, .roles = slot->roles};
-	bio_dev_system_uuid(slot->dev, add.system_uuid);
-	rc = ult_offload(add_blocking, &add);
-	if (rc != 0)
-		return rc == -DER_BUSY ? -DER_EXIST : rc; /* locked by us: it is the old one still */
-	slot->spare = add.dev;
-	bio_dev_uuid(add.dev, ret_uuid);
-	return 0;
+	return spare_create(slot, path, ret_uuid);
+}
+
+MAY_YIELD int
+dss_dev_add_for(struct engine *eng, const uuid_t old, const char *path, uuid_t ret_uuid)
+{
+	for (struct engine_dev *slot = eng->devs; slot < eng->devs + eng->dev_nr; slot++) {
+		uuid_t own;
+
+		bio_dev_uuid(slot->dev, own);
+		if (uuid_compare(own, old) != 0)
+			continue;
+		if (slot->spare == NULL)
+			return spare_create(slot, path, ret_uuid);
+		bio_dev_uuid(slot->spare, ret_uuid);
+		return strcmp(bio_dev_name(slot->spare), path) == 0 ? 0 : -DER_ALREADY;
+	}
+	return -DER_NONEXIST;
 }
 
 int

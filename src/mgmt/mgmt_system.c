@@ -351,13 +351,16 @@ add_dev(struct engine *eng, struct dss_drpc_call *call)
 	Mgmt__DevAddReq *req = mgmt__dev_add_req__unpack(NULL, call->body_bytes, call->body);
 	Mgmt__DevAddResp resp = MGMT__DEV_ADD_RESP__INIT;
 	char             text[37] = "";
-	uuid_t           uuid;
+	uuid_t           uuid, old;
 
 	if (req == NULL) {
 		ds_mgmt_drpc_malformed(call);
 		return;
 	}
-	resp.status = dss_dev_add(eng, req->path, uuid);
+	if (req->old_uuid[0] == '\0')
+		resp.status = dss_dev_add(eng, req->path, uuid);
+	else
+		resp.status = uuid_parse(req->old_uuid, old) == 0 ? dss_dev_add_for(eng, old, req->path, uuid) : -DER_INVAL;
 	if (resp.status == 0)
 		uuid_unparse_lower(uuid, text);
 	resp.uuid = text;

@@ -244,21 +244,40 @@ enum { REBUILD_IDLE, REBUILD_DONE, REBUILD_BUSY }; /* PoolQueryResp.rebuild_stat
 
 /** Ranks of the map, split by whether all their targets are out of use; counts of targets. */
 struct split {
-	uint32_t *in, *out, *lacking; /* in one allocation */
-	size_t    in_nr, out_nr, lacking_nr;
+	uint32_t *in, *out, *lacking, *rebuilt, *vacated; /* in one allocation */
+	size_t    in_nr, out_nr, lacking_nr, rebuilt_nr, vacated_nr;
 	uint32_t  active, disabled;
 };
+
+static void
+note_departure(const struct pool_map *map, const struct pool_domain *dom, struct split *split)
+{
+	bool vacated = true;
+
+	for (uint32_t t = 0; t < dom->tgt_nr; t++) {
+		const struct pool_target *tgt = pool_map_target(map, dom->tgt_first + t);
+
+		if (tgt->status != PO_COMP_ST_DOWNOUT)
+			return;
+		vacated = vacated && tgt->held && (tgt->given_up || (tgt->now.out | tgt->now.fresh) == PO_SIZES_ALL);
+	}
+	split->rebuilt[split->rebuilt_nr++] = dom->rank;
+	if (vacated)
+		split->vacated[split->vacated_nr++] = dom->rank;
+}
 
 static int
 split_ranks(const struct pool_map *map, struct split *split)
 {
 	uint32_t rank_nr = pool_map_rank_nr(map);
 
-	split->in = calloc(3 * rank_nr + 1, sizeof(uint32_t));
+	split->in = calloc(5 * rank_nr + 1, sizeof(uint32_t));
 	if (split->in == NULL)
 		return -DER_NOMEM;
 	split->out = split->in + rank_nr;
 	split->lacking = split->out + rank_nr;
+	split->rebuilt = split->lacking + rank_nr;
+	split->vacated = split->rebuilt + rank_nr;
 	split->active = pool_map_count(map, PO_ST_SERVES);
 	split->disabled = pool_map_count(map, PO_COMP_ST_DOWN | PO_COMP_ST_DOWNOUT);
 	for (uint32_t i = 0; i < rank_nr; i++) {
@@ -267,6 +286,7 @@ split_ranks(const struct pool_map *map, struct split *split)
 
 		for (uint32_t t = 0; t < dom->tgt_nr; t++)
 			lacks |= pool_target_lacks(pool_map_target(map, dom->tgt_first + t));
+		note_departure(map, dom, split);
 		if (lacks)
 			split->lacking[split->lacking_nr++] = dom->rank;
 		for (uint32_t t = 0; t < dom->tgt_nr; t++)
@@ -278,6 +298,21 @@ split_ranks(const struct pool_map *map, struct split *split)
 			split->in[split->in_nr++] = dom->rank;
 	}
 	return 0;
+}
+
+static void
+ranks_fill(Mgmt__PoolQueryResp *resp, const struct split *split)
+{
+	resp->enabled_ranks = split->in;
+	resp->n_enabled_ranks = split->in_nr;
+	resp->disabled_ranks = split->out;
+	resp->n_disabled_ranks = split->out_nr;
+	resp->lacking_ranks = split->lacking;
+	resp->n_lacking_ranks = split->lacking_nr;
+	resp->rebuilt_ranks = split->rebuilt;
+	resp->n_rebuilt_ranks = split->rebuilt_nr;
+	resp->vacated_ranks = split->vacated;
+	resp->n_vacated_ranks = split->vacated_nr;
 }
 
 static void
@@ -354,12 +389,7 @@ reply_query(struct dss_drpc_call *call, char *uuid, const struct pool_query_out 
 			resp.self_heal = policy;
 		resp.version = out->map_version;
 		resp.leader = out->leader;
-		resp.enabled_ranks = split.in;
-		resp.n_enabled_ranks = split.in_nr;
-		resp.disabled_ranks = split.out;
-		resp.n_disabled_ranks = split.out_nr;
-		resp.lacking_ranks = split.lacking;
-		resp.n_lacking_ranks = split.lacking_nr;
+		ranks_fill(&resp, &split);
 		resp.redun_fac = (uint32_t)prop_list_num(prop, DAOS_PROP_PO_REDUN_FAC, 0);
 		resp.svc_reps = out->svc_ranks == NULL ? NULL : out->svc_ranks->rl_ranks;
 		resp.n_svc_reps = out->svc_ranks == NULL ? 0 : out->svc_ranks->rl_nr;

@@ -7,10 +7,11 @@ from hosts import Hosts
 
 
 @contextlib.contextmanager
-def under_load(c):
+def under_load(c, folder='load'):
     """Writes and syncs files in tank/home all through the block. A new mount then compares them."""
     mnt = c.mount()
-    writer = copier.Copier(c, mnt, 1)
+    (mnt / folder).mkdir()
+    writer = copier.Copier(c, mnt / folder, 1)
     try:
         wait_until('files are written', lambda: len(writer.synced) > 20, 120)
         yield mnt
@@ -20,8 +21,15 @@ def under_load(c):
         writer.stop()
     assert not writer.error
     c.umount(mnt)
-    copier.check(c.mount(), writer)
+    copier.check(c.mount() / folder, writer)
     c.umount(mnt)
+
+
+def wait_redundant(c):
+    def is_redundant():
+        pool = c.dmg('-j', 'pool', 'query', 'tank').json['response']
+        return pool and pool['state'] == 'Ready' and pool['disabled_targets'] == 0 and pool['rebuild']['state'] != 'busy'
+    wait_until('the pool has all its replicas', is_redundant, 240)
 
 
 def addr(i):

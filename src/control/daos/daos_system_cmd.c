@@ -283,7 +283,7 @@ print_pool(const json_t *pool, bool verbose)
 		printf("Rebuilding (%lld objects; %lld records)\n",
 		       (long long)json_integer_value(json_object_get(rebuild, "objects")),
 		       (long long)json_integer_value(json_object_get(rebuild, "records")));
-	else if (pool_lost_ranks(pool, lost, sizeof(lost))[0] != '\0')
+	else if (json_is_true(json_object_get(rebuild, "degraded")) && pool_lost_ranks(pool, lost, sizeof(lost))[0] != '\0')
 		printf("Degraded: %s\n", lost);
 	else if (strcmp(text_at(pool, "state", NULL), "Ready") != 0)
 		printf("%s\n", text_at(pool, "state", NULL));

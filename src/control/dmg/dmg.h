@@ -20,12 +20,19 @@ extern const struct cli_cmd dmg_storage_cmds[], dmg_network_cmds[], dmg_system_c
 extern const struct cli_cmd dmg_system_rebuild_cmds[], dmg_system_heal_cmds[];
 int dmg_run_system_exclude(struct cli *cli);
 int dmg_run_system_drain(struct cli *cli);
+int dmg_run_system_remove(struct cli *cli);
 int dmg_run_system_cleanup(struct cli *cli);
 
 /* dmg_replicas.c */
 int dmg_run_set_replicas(struct cli *cli);
 /** Lets calls fall back to the hosts that had the system database at the last call. */
 void dmg_use_host_cache(struct dmg *dmg);
+
+/**
+ * Repeats @request, which it takes, until "waits_for" of *@response is empty. Each answer replaces *@response, and a failure frees it.
+ * Returns an exit code.
+ */
+int dmg_await_steps(struct cli *cli, const char *method, json_t *request, json_t **response);
 
 /** Until the pool's data has been copied, showing how far it is; with -j silently. An exit code. */
 int dmg_wait(struct cli *cli, const char *id);

@@ -516,6 +516,30 @@ run_replace(struct cli *cli)
 	return CLI_OK;
 }
 
+static int
+run_replace_disk(struct cli *cli)
+{
+	const struct dmg *dmg = cli->data;
+	json_t           *resp;
+	int               rc;
+
+	if (dmg->config->hostlist_count != 1)
+		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "name the one host that has the disk with -l HOST");
+	rc = one_host(
+		cli, "host/storage-replace-disk",
+		json_pack("{s:s, s:s*, s:b}", "path", cli_arg(cli, 0), "old", cli_get(cli, "old"), "force", cli_has(cli, "force")),
+		&resp);
+	if (rc != CLI_OK || (rc = dmg_json_done(cli, resp)) >= 0)
+		return rc;
+	printf("%s has replaced device %s and is being rebuilt\n", jstr(resp, "path"), jstr(resp, "old_uuid"));
+	if (strcmp(jstr(resp, "path"), jstr(resp, "configured_path")) != 0)
+		printf("The engine remembers that path. Before you format or reinstall the host, put it into bdev_list instead of "
+		       "%s\n",
+		       jstr(resp, "configured_path"));
+	json_decref(resp);
+	return CLI_OK;
+}
+
 /** The first that failed, or NULL. */
 static json_t *
 led_failed(const json_t *resp, uint32_t *ret_nr)
@@ -805,6 +829,11 @@ static const struct cli_opt replace_opts[] = {
 	{"new-uuid", 0, CLI_VALUE, "UUID", "UUID of the new device", .required = true},
 	{0},
 };
+static const struct cli_opt replace_disk_opts[] = {
+	{"old", 0, CLI_VALUE, "DISK", "UUID or path of the disk to replace (default: the host's only faulty disk)"},
+	{"force", 'f', CLI_FLAG, NULL, "replace a disk that is not faulty"},
+	{0},
+};
 static const struct cli_opt identify_opts[] = {
 	{"timeout", 0, CLI_VALUE, "MINUTES", "accepted for compatibility; the LED stays on until --reset", .hidden = true},
 	{"reset", 0, CLI_FLAG, NULL, "turn the LED off"},
@@ -821,6 +850,8 @@ static const struct cli_opt add_opts[] = {
 	{0},
 };
 static const struct cli_cmd replace_cmds[] = {
+	{"disk", NULL, "Format a blank disk, and put it in the place of a failed one", "<path>", 1, 1, replace_disk_opts,
+	 .run = run_replace_disk},
 	{"nvme", NULL, "Replace a failed disk with a new one", .opts = replace_opts, .run = run_replace},
 	{0},
 };

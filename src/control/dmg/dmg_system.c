@@ -361,6 +361,13 @@ run_events(struct cli *cli)
 	return CLI_OK;
 }
 
+static const struct cli_opt remove_opts[] = {
+	{"ranks", 'r', CLI_VALUE, "RANKS", "ranks to remove, such as 0-3,5", .adds = true},
+	{"rank-hosts", 0, CLI_VALUE, "HOSTS", "remove all ranks of these hosts", .adds = true},
+	{"force", 'f', CLI_FLAG, NULL, "also remove failed ranks, and give up their data without redundancy"},
+	{0},
+};
+
 static const struct cli_opt events_opts[] = {
 	{"last", 'n', CLI_VALUE, "N", "show only the last N events"},
 	{"pool", 'p', CLI_VALUE, "POOL", "show only the events of this pool"},
@@ -381,6 +388,8 @@ const struct cli_cmd dmg_system_cmds[] = {
 	 .run = dmg_run_system_drain},
 	{"reintegrate", "reint", "Reintegrate ranks into all their pools", .opts = drain_opts, .run = dmg_run_system_drain,
 	 .data = 1},
+	{"remove", NULL, "Move everything off ranks or hosts, then remove them for good", .opts = remove_opts,
+	 .run = dmg_run_system_remove},
 	{"rebuild", NULL, "Start or stop rebuilds", .subs = dmg_system_rebuild_cmds},
 	{"self-heal", NULL, "Control the automatic recovery from rank failures", .subs = dmg_system_heal_cmds},
 	{"cleanup", NULL, "Close the pool handles of all programs on a client host", "<machine>", 1, 1, cleanup_opts,

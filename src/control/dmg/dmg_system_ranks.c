@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** dmg system exclude, clear-exclude, drain, reintegrate, rebuild, self-heal, cleanup: ranks of the system, in all pools. */
+/** dmg system exclude, clear-exclude, drain, reintegrate, remove, rebuild, self-heal, cleanup: ranks of the system, in all pools. */
 #include <daos_errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -148,6 +148,28 @@ dmg_run_system_drain(struct cli *cli)
 	if (wait_rc != CLI_OK || dmg_json_done(cli, resp) < 0)
 		json_decref(resp);
 	return rc != CLI_OK ? rc : wait_rc;
+}
+
+/* ---- remove ---- */
+
+int
+dmg_run_system_remove(struct cli *cli)
+{
+	int     rc = CLI_OK;
+	json_t *req = named_ranks(cli, &rc), *resp;
+
+	if (req == NULL)
+		return rc;
+	json_object_set_new(req, "force", json_boolean(cli_has(cli, "force")));
+	rc = dmg_ms(cli, "system/remove", req, &resp);
+	if (rc == CLI_OK)
+		rc = dmg_await_steps(cli, "system/remove",
+				     json_pack("{s:s, s:b}", "ranks", jstr(resp, "ranks"), "force", cli_has(cli, "force")), &resp);
+	if (rc != CLI_OK || (rc = dmg_json_done(cli, resp)) >= 0)
+		return rc;
+	printf("Removed ranks: %s\n", jstr(resp, "ranks"));
+	json_decref(resp);
+	return CLI_OK;
 }
 
 /* ---- rebuild ---- */

@@ -181,6 +181,8 @@ int  method_storage_format(struct server *srv, json_t *req, struct answer *a);
 /* ---- server_disk.c ---- */
 int  method_storage_add(struct server *srv, json_t *req, struct answer *a);
 int  method_storage_replace(struct server *srv, json_t *req, struct answer *a);
+/** {"path", "old", "force"}: both of the above in one call. "old" is a UUID or a path; by default it is the only faulty disk. */
+int  method_storage_replace_disk(struct server *srv, json_t *req, struct answer *a);
 
 /** Format those that are not, and start them. */
 void server_auto_format(struct server *srv);

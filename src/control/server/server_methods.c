@@ -20,6 +20,7 @@
 #include "control/server/server_ms_move.h"
 #include "control/server/server_pool_service.h"
 #include "control/server/server_relay.h"
+#include "control/server/server_remove.h"
 #include "control/server/server_users.h"
 #include "control/server/server_witness.h"
 #include "drpc/drpc_modules.h"
@@ -216,6 +217,7 @@ static const struct method {
 	{"host/storage-set-faulty", CALLER_ADMIN, false, method_storage_set_faulty},
 	{"host/storage-add", CALLER_ADMIN, false, method_storage_add},
 	{"host/storage-replace", CALLER_ADMIN, false, method_storage_replace},
+	{"host/storage-replace-disk", CALLER_ADMIN, false, method_storage_replace_disk},
 	{"host/storage-pools", CALLER_ADMIN, false, method_storage_pools},
 	{"host/storage-usage", CALLER_ADMIN, false, method_storage_usage},
 	{"host/pool-room", CALLER_ADMIN | CALLER_SERVER, false, method_pool_room},
@@ -254,6 +256,7 @@ static const struct method {
 	{"system/events", CALLER_ADMIN, true, method_events},
 	{"system/exclude", CALLER_ADMIN, true, method_system_exclude},
 	{"system/drain", CALLER_ADMIN, true, method_system_drain},
+	{"system/remove", CALLER_ADMIN, true, method_system_remove},
 	{"system/rebuild", CALLER_ADMIN, true, method_system_rebuild},
 	{"system/cleanup", CALLER_ADMIN, true, method_system_cleanup},
 	{"system/self-heal-eval", CALLER_ADMIN, true, method_self_heal_eval},

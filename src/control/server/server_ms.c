@@ -23,6 +23,7 @@
 #include "control/server/server_known.h"
 #include "control/server/server_lead.h"
 #include "control/server/server_notes.h"
+#include "control/server/server_remove.h"
 #include "control/server/server_select.h"
 #include "control/server/server_sysprop.h"
 #include "control/server/server_witness.h"
@@ -146,7 +147,7 @@ free_rank(struct server *srv)
 {
 	uint32_t rank = 0;
 
-	while (server_db_member(srv->db, rank) != NULL)
+	while (server_db_member(srv->db, rank) != NULL || server_rank_is_removed(srv, rank))
 		rank++;
 	return rank;
 }
@@ -259,6 +260,11 @@ join_member(struct server *srv, const json_t *req, struct answer *a)
 	enum ms_join        verdict;
 
 	a->status = check_join_request(req, a);
+	if (a->status == 0 && server_storage_is_removed(srv, uuid))
+		answer_fail(a, -DER_EXCLUDED,
+			    "this engine was removed from the system; `dmg -l %s storage format --force` erases it and makes it a "
+			    "new rank",
+			    applicant.host);
 	if (a->status == 0)
 		a->status = look_for_twin(srv, uuid, &applicant);
 	if (a->status != 0)

@@ -102,8 +102,7 @@ check_hosts(struct server *srv, const struct replica_set *set, const json_t *wan
 		int  rc = a->status == 0 && (is_wanted || set->index == 0) ? call_host(srv, addr, NULL, &reply) : 0;
 
 		if (rc == -DER_NONEXIST)
-			answer_fail(a, -DER_NOTSUPPORTED, "%s runs an earlier release: upgrade it before the system database moves",
-				    addr);
+			answer_fail(a, -DER_NOTSUPPORTED, "%s runs an earlier release: upgrade all hosts first", addr);
 		else if (rc != 0 && is_wanted && replica_set_find_addr(set, addr) < 0)
 			answer_fail(a, -DER_AGAIN, "the system database cannot move to a host that is down: %s", reply.error);
 	}
@@ -450,7 +449,7 @@ server_mover_vacate(struct server *srv, const json_t *leaving, struct answer *a)
 	for (uint32_t i = 0; i < set.nr; i++)
 		has_replica = has_replica || json_object_get(leaving, set.of[i].addr) != NULL;
 	if (!has_replica && !is_wanted)
-		return 0;
+		return check_hosts(srv, &set, NULL, a);
 	wanted = choose_hosts(srv, leaving, wanted_nr > 0 ? wanted_nr : set.nr);
 	rc = start_move(srv, wanted, a);
 	json_decref(wanted);

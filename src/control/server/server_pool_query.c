@@ -9,6 +9,7 @@
 #include "control/server/server_notes.h"
 #include "control/server/server_pool_call.h"
 #include "control/server/server_pool_service.h"
+#include "control/server/server_remove.h"
 #include "drpc/drpc_modules.h"
 
 /* ---- query ---- */
@@ -111,32 +112,45 @@ query_json(const json_t *rec, const Mgmt__PoolQueryResp *r, bool health_only, bo
 }
 
 int
-method_pool_query(struct server *srv, json_t *req, struct answer *a)
+pool_query_begin(struct server *srv, json_t *req, struct pool_call *call, struct answer *a)
 {
-	Mgmt__PoolQueryReq   msg = MGMT__POOL_QUERY_REQ__INIT;
-	Mgmt__PoolQueryResp *resp;
-	struct rank_array    dead;
-	struct pool_call     c;
-	int                  rc = pool_call_begin(srv, req, &c, a);
+	Mgmt__PoolQueryReq msg = MGMT__POOL_QUERY_REQ__INIT;
+	int                rc = pool_call_begin(srv, req, call, a);
 
 	if (rc != 0)
 		return rc;
-	msg.uuid = (char *)db_str(c.rec, "uuid");
-	msg.n_svc_ranks = c.svc.n;
-	msg.svc_ranks = c.svc.v;
+	msg.uuid = (char *)db_str(call->rec, "uuid");
+	msg.n_svc_ranks = call->svc.n;
+	msg.svc_ranks = call->svc.v;
 	msg.health_only = json_is_true(json_object_get(req, "health_only"));
-	rc = pool_call_send(&c, DRPC_METHOD_MGMT_POOL_QUERY, &msg.base, &mgmt__pool_query_resp__descriptor, a);
-	if (rc == 0) {
-		resp = (Mgmt__PoolQueryResp *)c.resp;
-		a->response = query_json(c.rec, resp, msg.health_only, json_is_true(json_object_get(req, "show_enabled")));
-		pool_dead_ranks(srv, c.rec, resp->disabled_ranks, resp->n_disabled_ranks, &dead);
-		add_dead(a->response, &dead);
-		server_pool_add_survival(srv, msg.uuid, resp, a->response);
-		json_object_set_new(a->response, "notes",
-				    server_notes_pool(resp->outlook, db_str(c.rec, "label"), db_str(a->response, "dead_ranks")));
-	}
-	pool_call_end(&c);
+	rc = pool_call_send(call, DRPC_METHOD_MGMT_POOL_QUERY, &msg.base, &mgmt__pool_query_resp__descriptor, a);
+	if (rc == 0)
+		server_hide_removed(srv, (Mgmt__PoolQueryResp *)call->resp);
+	else
+		pool_call_end(call);
 	return rc;
+}
+
+int
+method_pool_query(struct server *srv, json_t *req, struct answer *a)
+{
+	Mgmt__PoolQueryResp *resp;
+	struct rank_array    dead;
+	struct pool_call     c;
+	int                  rc = pool_query_begin(srv, req, &c, a);
+
+	if (rc != 0)
+		return rc;
+	resp = (Mgmt__PoolQueryResp *)c.resp;
+	a->response = query_json(c.rec, resp, json_is_true(json_object_get(req, "health_only")),
+				 json_is_true(json_object_get(req, "show_enabled")));
+	pool_dead_ranks(srv, c.rec, resp->disabled_ranks, resp->n_disabled_ranks, &dead);
+	add_dead(a->response, &dead);
+	server_pool_add_survival(srv, db_str(c.rec, "uuid"), resp, a->response);
+	json_object_set_new(a->response, "notes",
+			    server_notes_pool(resp->outlook, db_str(c.rec, "label"), db_str(a->response, "dead_ranks")));
+	pool_call_end(&c);
+	return 0;
 }
 
 /** A pool that did not answer, or was not asked: what the system database knows of it. */
