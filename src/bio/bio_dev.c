@@ -16,6 +16,7 @@
 #include <sys/statvfs.h>
 #include "base/file.h"
 #include "base/log.h"
+#include "bio/bio_grow.h"
 #include "bio/bio_int.h"
 #include "bio/bio_probe.h"
 #include "platform/platform.h"
@@ -505,6 +506,40 @@ bio_dev_open(const struct bio_dev_attr *attr, struct bio_dev **ret_dev)
 	}
 	*ret_dev = dev;
 	return 0;
+}
+
+/** Reserves the new part of a file that has @file_bytes now. It does not touch the part that is in use. */
+static int
+lengthen_file(struct bio_dev *dev, uint64_t file_bytes, uint64_t bytes)
+{
+	int err = cannot_fit(dev, bytes) ? ENOSPC
+					 : posix_fallocate(dev->fd, (off_t)dev->size_bytes, (off_t)(bytes - dev->size_bytes));
+
+	if (err == 0)
+		return sync_file(dev);
+	(void)!ftruncate(dev->fd, (off_t)file_bytes);
+	return bio_errno2der(err == EFBIG ? ENOSPC : err);
+}
+
+int
+bio_dev_enlarge(struct bio_dev *dev, uint64_t bytes)
+{
+	uint64_t medium = 0;
+	int      rc = medium_bytes(dev, &medium);
+
+	if (dev->kind != BIO_FILE && (bytes == 0 || bytes > medium))
+		bytes = medium;
+	if (rc != 0 || bytes / BIO_CLUSTER_BYTES <= dev->cluster_nr)
+		return rc;
+	if (bytes / BIO_CLUSTER_BYTES > UINT32_MAX)
+		return -DER_INVAL;
+	if (dev->kind == BIO_FILE)
+		rc = lengthen_file(dev, medium, bytes);
+	if (rc == 0)
+		rc = bio_super_resize(dev, bytes);
+	if (rc == 0)
+		D_NOTE("%s: enlarged to %lu bytes", dev->name, bytes);
+	return rc;
 }
 
 void

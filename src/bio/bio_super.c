@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The superblock: written once by format, twice on the device. Either copy opens the device; a bad
+ * The superblock: written by format and when the device is enlarged, twice on the device. Either copy opens the device; a bad
  * one is reported and left alone.
  */
 #define D_LOGFAC LOG_FAC_BIO
@@ -98,6 +98,36 @@ bio_super_heal(struct bio_dev *dev, unsigned *nr)
 		if (rc == 0)
 			rc = bio_dev_sync(dev);
 		*nr += rc == 0;
+	}
+	free(df);
+	return rc;
+}
+
+/** The copy that an opening reads is written last, so the next start repeats an interrupted change. */
+int
+bio_super_resize(struct bio_dev *dev, uint64_t bytes)
+{
+	struct bio_super_df *df = NULL;
+	enum bio_super_state state[2];
+	unsigned             healed_nr = 0;
+	int                  rc = bio_super_heal(dev, &healed_nr);
+
+	if (rc == 0)
+		rc = super_load(dev, &df, state);
+	if (rc != 0)
+		return rc;
+	rc = state[0] == BIO_SUPER_GOOD ? 0 : -DER_IO;
+	df->size_bytes = bytes;
+	df->cluster_nr = bytes / BIO_CLUSTER_BYTES;
+	df->crc = bio_super_crc(df);
+	for (int i = 1; i >= 0 && rc == 0; i--) {
+		rc = bio_dev_pwrite(dev, copy_off[i], df, sizeof(*df));
+		if (rc == 0)
+			rc = bio_dev_sync(dev);
+	}
+	if (rc == 0) {
+		dev->size_bytes = bytes;
+		dev->cluster_nr = df->cluster_nr;
 	}
 	free(df);
 	return rc;

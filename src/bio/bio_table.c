@@ -16,6 +16,7 @@
 #include "base/crc32c.h"
 #include "base/invariants.h"
 #include "base/log.h"
+#include "bio/bio_grow.h"
 #include "bio/bio_int.h"
 
 static uint32_t
@@ -388,6 +389,69 @@ bio_blob_destroy(struct bio_dev *dev, const struct bio_blob_id *id)
 	rc = destroy_locked(dev, id);
 	pthread_mutex_unlock(&dev->change_lock);
 	return rc;
+}
+
+/** Gives the blob the role @role, and at least @cluster_nr clusters. */
+static int
+change_locked(struct bio_dev *dev, const struct bio_blob_id *id, uint32_t role, uint64_t cluster_nr)
+{
+	struct bio_table_df *t;
+	int                  at = bio_table_find(dev->table, id), rc = 0;
+	uint64_t             old_nr;
+
+	if (at < 0)
+		return -DER_NONEXIST;
+	if (cluster_nr > dev->cluster_nr)
+		return -DER_NOSPACE;
+	t = table_copy(dev);
+	if (t == NULL)
+		return -DER_NOMEM;
+	t->entries[at].role = role;
+	old_nr = entry_clusters(&t->entries[at]);
+	if (cluster_nr > old_nr)
+		rc = entry_allocate(dev, t, cluster_nr - old_nr, &t->entries[at]);
+	if (rc == 0)
+		rc = table_replace(dev, t);
+	if (rc != 0)
+		free(t);
+	return rc;
+}
+
+int
+bio_blob_extend(struct bio_dev *dev, const struct bio_blob_id *id, uint64_t bytes)
+{
+	int rc;
+
+	pthread_mutex_lock(&dev->change_lock);
+	rc = change_locked(dev, id, id->role, align_up(bytes, BIO_CLUSTER_BYTES) / BIO_CLUSTER_BYTES);
+	pthread_mutex_unlock(&dev->change_lock);
+	return rc;
+}
+
+int
+bio_blob_set_role(struct bio_dev *dev, const struct bio_blob_id *id, uint32_t role)
+{
+	struct bio_blob_id renamed = *id;
+	int                rc;
+
+	renamed.role = role;
+	pthread_mutex_lock(&dev->change_lock);
+	rc = bio_table_find(dev->table, &renamed) >= 0 ? -DER_EXIST : change_locked(dev, id, role, 0);
+	pthread_mutex_unlock(&dev->change_lock);
+	return rc;
+}
+
+uint64_t
+bio_blob_size(struct bio_dev *dev, const struct bio_blob_id *id)
+{
+	uint64_t bytes;
+	int      at;
+
+	pthread_mutex_lock(&dev->table_lock);
+	at = bio_table_find(dev->table, id);
+	bytes = at >= 0 ? entry_clusters(&dev->table->entries[at]) * BIO_CLUSTER_BYTES : 0;
+	pthread_mutex_unlock(&dev->table_lock);
+	return bytes;
 }
 
 int

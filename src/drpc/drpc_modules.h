@@ -45,6 +45,7 @@ enum drpc_module {
 	X(MGMT_DEV_SET_FAULTY, 242, Mgmt__SetFaultyReq, Mgmt__DaosResp)                            \
 	X(MGMT_POOL_RANKS, 241, Mgmt__PoolRanksReq, Mgmt__PoolRanksResp)                           \
 	X(MGMT_POOL_ROOM, 243, Mgmt__PoolRoomReq, Mgmt__PoolRoomResp)                              \
+	X(MGMT_POOL_GROW, 285, Mgmt__PoolGrowReq, Mgmt__PoolGrowResp)                              \
 	X(MGMT_DEV_ADD, 246, Mgmt__DevAddReq, Mgmt__DevAddResp)                                   \
 	X(MGMT_DEV_REPLACE, 247, Mgmt__DevReplaceReq, Mgmt__DaosResp)                             \
 	X(MGMT_CONT_TARGETS_LIST, 244, Mgmt__ContTargetsReq, Mgmt__ContTargetsResp)                \

@@ -10,6 +10,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "bio/bio_fault.h"
+#include "bio/bio_grow.h"
 #include "engine/engine_internal.h"
 #include "engine/engine_known.h"
 #include "platform/platform.h"
@@ -44,6 +45,9 @@ open_one(const struct bio_dev_attr *attr, struct engine_dev *ret_dev)
 		bio_dev_close(ret_dev->dev);
 		return -DER_UNINIT;
 	}
+	rc = attr->kind != BIO_RAM ? bio_dev_enlarge(ret_dev->dev, attr->size_bytes) : 0;
+	if (rc != 0)
+		D_ERROR("device %s cannot be enlarged, and keeps its size: " DF_RC, attr->path, DP_RC(rc));
 	ret_dev->roles = attr->roles;
 	ret_dev->kind = attr->kind;
 	ret_dev->size_bytes = attr->size_bytes;
@@ -253,7 +257,9 @@ engine_devs_open(struct engine *eng, const struct engine_attr *attr)
 		engine_known_write(eng);
 	if (rc == 0)
 		rc = check_target_nr(eng);
-	return rc != 0 ? rc : roles_collect(eng);
+	if (rc == 0)
+		rc = roles_collect(eng);
+	return rc != 0 ? rc : bio_successors_settle(eng->all.devs, eng->all.nr);
 }
 
 void

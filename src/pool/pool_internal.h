@@ -21,6 +21,7 @@ struct pool_module {
 	d_list_t                       pools; /**< of struct pool_entry */
 	const struct ds_pool_cont_ops *cont_ops;
 	bool                           set_up; /**< what the devices hold was started */
+	int                            grow_rc;    /**< why the growth at this start failed, until that is reported */
 	struct ult_mutex               start_stop; /**< held while a pool starts or stops */
 	bool                           stopping;   /**< none starts any more */
 	uint64_t                       rebuild_after_ns; /**< so long a rank may be away before its data is copied to others */
@@ -131,6 +132,12 @@ MAY_YIELD int pool_shard_lost_page(struct ds_pool_child *child) MUST_CHECK;
 MAY_YIELD int pool_shard_worn(struct ds_pool_child *child) MUST_CHECK;
 /* pool_tgt_replace.c */
 extern const struct ds_mgmt_drpc_method pool_disk_methods[];
+
+/* pool_tgt_grow.c */
+extern const struct ds_mgmt_drpc_method pool_grow_methods[];
+/** Carries out a stored request. It fails only if the pools must not be opened. */
+MAY_YIELD int pool_grow_at_start(struct engine *eng) MUST_CHECK;
+
 /* pool_target.c: one shard, on its target's xstream */
 MAY_YIELD int pool_child_close(struct ds_pool *pool, uint32_t tgt) MUST_CHECK;
 MAY_YIELD int pool_child_open(struct ds_pool *pool, uint32_t tgt) MUST_CHECK;

@@ -133,11 +133,15 @@ pool_init(struct engine *eng)
 	ult_eventual_init(&pm->heal_over);
 	pm->rebuild_after_ns = rebuild_after_ns();
 	dss_module_set_data(eng, CRT_MOD_POOL, pm);
-	rc = rsvc_class_register(eng, RSVC_CLASS_POOL, &pool_rsvc_ops);
+	rc = pool_grow_at_start(eng);
+	if (rc == 0)
+		rc = rsvc_class_register(eng, RSVC_CLASS_POOL, &pool_rsvc_ops);
 	if (rc == 0)
 		rc = ds_mgmt_drpc_register(eng, pool_drpc_methods);
 	if (rc == 0)
 		rc = ds_mgmt_drpc_register(eng, pool_disk_methods);
+	if (rc == 0)
+		rc = ds_mgmt_drpc_register(eng, pool_grow_methods);
 	if (rc == 0)
 		rc = ds_mgmt_drpc_register(eng, pool_recover_methods);
 	if (rc == 0)

@@ -150,8 +150,8 @@ child_full(void *arg)
 	struct ds_pool       *pool = child->spc_pool;
 	struct dss_ras        event = {.id = "pool_space_low", .sev = DSS_RAS_WARNING, .of_rank = true, .pool = pool->sp_uuid};
 
-	dss_ras(pool->sp_engine, &event, "the pool is %u %% full: target %u of rank %u. Extend it, or delete data", VOS_FULL_PCT,
-		child->spc_tgt_idx, crt_rank_self(dss_crt(pool->sp_engine)));
+	dss_ras(pool->sp_engine, &event, "the pool is %u %% full: target %u of rank %u. Grow or extend it, or delete data",
+		VOS_FULL_PCT, child->spc_tgt_idx, crt_rank_self(dss_crt(pool->sp_engine)));
 }
 
 MAY_YIELD static int

@@ -14,7 +14,7 @@
 #define UMEM_CLASS_NR     40u
 #define UMEM_HEAP_MAGIC   0x70616568736f6164ULL /**< "daosheap" */
 #define UMEM_HEAP_VERSION 1u
-#define UMEM_TAB_OFF      4096u /**< heap offset of the chunk table */
+#define UMEM_TAB_OFF      4096u /**< heap offset of the chunk table, until the heap grows */
 
 /** Heap offset 0. */
 struct umem_heap_df {
@@ -45,6 +45,19 @@ struct umem_chunk_df {
 	uint32_t chunk_nr;
 };
 _Static_assert(sizeof(struct umem_chunk_df) == 8, "durable layout");
+
+static inline uint64_t
+heap_table_bytes(uint64_t heap_bytes)
+{
+	return heap_bytes / UMEM_CHUNK_BYTES * sizeof(struct umem_chunk_df);
+}
+
+/** Returns the chunks that a new heap takes for its header and its chunk table. */
+static inline uint32_t
+heap_fixed_chunk_nr(uint64_t heap_bytes)
+{
+	return (UMEM_TAB_OFF + heap_table_bytes(heap_bytes) + UMEM_CHUNK_BYTES - 1) / UMEM_CHUNK_BYTES;
+}
 
 /** Begins a tray. A bit for each granule of UMEM_ALIGN_BYTES. */
 struct umem_tray_df {

@@ -61,6 +61,29 @@ table_hdr_init(struct meta_hdr_df *hdr, uint64_t heap_bytes, const unsigned char
 	layout(heap_bytes, new_page_bytes(), hdr);
 }
 
+static bool
+chunk_table_fits(const struct meta_hdr_df *hdr)
+{
+	if (hdr->version != META_VERSION_GROWN)
+		return hdr->chunk_tab_off == 0 && hdr->fixed_chunk_nr == 0;
+	return hdr->chunk_tab_off % UMEM_CHUNK_BYTES == 0 && hdr->fixed_chunk_nr > 0 &&
+	       hdr->fixed_chunk_nr <= hdr->chunk_tab_off / UMEM_CHUNK_BYTES &&
+	       hdr->chunk_tab_off <= hdr->heap_bytes - heap_table_bytes(hdr->heap_bytes);
+}
+
+int
+table_hdr_grow(struct meta_hdr_df *hdr, uint64_t blob_bytes)
+{
+	if (hdr->version != META_VERSION_GROWN)
+		hdr->fixed_chunk_nr = heap_fixed_chunk_nr(hdr->heap_bytes);
+	hdr->version = META_VERSION_GROWN;
+	hdr->chunk_tab_off = hdr->heap_bytes;
+	layout(umem_heap_bytes(blob_bytes), hdr->page_bytes, hdr);
+	while (hdr->pages_off + hdr->heap_bytes > blob_bytes) /* its pages are smaller than this machine's */
+		layout(hdr->heap_bytes - UMEM_CHUNK_BYTES, hdr->page_bytes, hdr);
+	return chunk_table_fits(hdr) ? 0 : -DER_NOSPACE;
+}
+
 static uint32_t
 hdr_crc(const struct meta_hdr_df *hdr)
 {
@@ -73,7 +96,7 @@ hdr_crc(const struct meta_hdr_df *hdr)
 static bool
 version_is_read(uint32_t version)
 {
-	return version == META_VERSION || version == META_VERSION_RELEASED;
+	return version >= META_VERSION_RELEASED && version <= META_VERSION_GROWN;
 }
 
 static bool
@@ -85,7 +108,7 @@ hdr_good(const struct bio_blob *blob, const unsigned char uuid[16], const struct
 		return false;
 	if (!version_is_read(hdr->version))
 		return true;
-	if (hdr->page_bytes < BIO_BLOCK_BYTES || UMEM_CHUNK_BYTES % hdr->page_bytes != 0 ||
+	if (!chunk_table_fits(hdr) || hdr->page_bytes < BIO_BLOCK_BYTES || UMEM_CHUNK_BYTES % hdr->page_bytes != 0 ||
 	    hdr->heap_bytes % UMEM_CHUNK_BYTES != 0 || hdr->heap_bytes > bio_blob_bytes(blob) ||
 	    (hdr->version == META_VERSION_RELEASED && hdr->page_bytes != META_V3_PAGE_BYTES))
 		return false;
@@ -111,8 +134,8 @@ hdr_choose(struct bio_blob *blob, const unsigned char uuid[16], const struct met
 		D_WARN("%s: copy %d of the header is damaged; using the other one. The device may be failing", bio_blob_name(blob),
 		       !use);
 	if (!version_is_read(copies[use].version)) {
-		D_ERROR("%s: format %u, this program reads %u and %u", bio_blob_name(blob), copies[use].version,
-			META_VERSION_RELEASED, META_VERSION);
+		D_ERROR("%s: format %u, this program reads %u to %u", bio_blob_name(blob), copies[use].version,
+			META_VERSION_RELEASED, META_VERSION_GROWN);
 		return -DER_DF_INCOMPT;
 	}
 	*ret_hdr = copies[use];
@@ -136,7 +159,7 @@ table_hdr_write(struct umem_table *t)
 {
 	int rc = 0;
 
-	t->hdr->version = META_VERSION;
+	t->hdr->version = MAX_OF(t->hdr->version, META_VERSION);
 	t->hdr->crc = hdr_crc(t->hdr);
 	for (uint64_t copy = 0; rc == 0 && copy < 2; copy++)
 		rc = bio_writev_flush(t->blob, copy * BIO_BLOCK_BYTES, &(struct iovec){t->hdr, BIO_BLOCK_BYTES}, 1);

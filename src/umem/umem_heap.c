@@ -519,8 +519,11 @@ int
 heap_index_create(struct umem_heap *h)
 {
 	h->chunk_nr    = h->bytes / UMEM_CHUNK_BYTES;
-	h->first_chunk = (heap_table_end(h) + UMEM_CHUNK_BYTES - 1) / UMEM_CHUNK_BYTES;
-	h->tab         = (struct umem_chunk_df *)(h->base + UMEM_TAB_OFF);
+	if (h->tab_off == 0) {
+		h->tab_off = UMEM_TAB_OFF;
+		h->first_chunk = heap_fixed_chunk_nr(h->bytes);
+	}
+	h->tab = (struct umem_chunk_df *)(h->base + h->tab_off);
 	h->chunks      = calloc(h->chunk_nr, sizeof(*h->chunks));
 	if (h->chunks == NULL)
 		return -DER_NOMEM;
@@ -585,5 +588,5 @@ heap_fixed_bytes(const struct umem_heap *h)
 uint64_t
 heap_table_end(const struct umem_heap *h)
 {
-	return UMEM_TAB_OFF + (uint64_t)h->chunk_nr * sizeof(*h->tab);
+	return h->tab_off + heap_table_bytes(h->bytes);
 }

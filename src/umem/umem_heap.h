@@ -33,6 +33,7 @@ struct umem_heap {
 	uint32_t              chunk_nr;
 	uint32_t              first_chunk; /**< behind the fixed ones */
 	struct umem_chunk_df *tab;
+	uint64_t tab_off; /**< of `tab`; for a heap that has grown, it and first_chunk are set before heap_index_create() */
 	struct heap_chunk    *chunks;
 	uint32_t              backed_nr; /**< chunks below have had their memory, or will get it page by page */
 	uint64_t              used_bytes;

@@ -49,3 +49,6 @@ void umem_fail(struct umem *u, int rc, const char *what, const struct bio_blob *
 MAY_YIELD int umem_log_sync(struct umem *u) MUST_CHECK;
 /** After a pause, since there was no memory, and not too often yet? Each repeats only what may be written twice. */
 MAY_YIELD bool umem_try_again(int rc, uint32_t *try_nr);
+
+/** Can this machine open a heap of @bytes? Errors, which are logged: INVAL | NOMEM */
+int umem_check_bytes(uint64_t bytes, const unsigned char uuid[16], bool has_cache) MUST_CHECK;

@@ -83,6 +83,7 @@ _Static_assert(sizeof(struct wal_data_df) == 8, "durable layout");
 
 #define META_HDR_MAGIC        0x6174656d6f616464ULL
 #define META_VERSION          4U
+#define META_VERSION_GROWN    5U /**< the chunk table is at chunk_tab_off */
 #define META_VERSION_RELEASED 3U /**< each page lies in the slot of its number */
 #define META_SLOT_MIX         0x9e3779b1U
 #define META_SLOT_UNMIX       0x0e8b2f51U
@@ -99,7 +100,9 @@ struct meta_hdr_df {
 	uint64_t      table_off;
 	uint64_t      spare_off; /**< a block, then the spare slots */
 	uint64_t      pages_off;
-	uint8_t       reserved[BIO_BLOCK_BYTES - 80];
+	uint64_t      chunk_tab_off;  /**< in the heap; 0 unless the heap has grown, as is the next member */
+	uint64_t      fixed_chunk_nr; /**< as the heap was formatted */
+	uint8_t       reserved[BIO_BLOCK_BYTES - 96];
 };
 _Static_assert(sizeof(struct meta_hdr_df) == BIO_BLOCK_BYTES, "durable layout");
 

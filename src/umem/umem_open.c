@@ -45,8 +45,8 @@ umem_free_all(struct umem *u)
 }
 
 /** Better now than when it has grown. */
-static int
-check_bytes(uint64_t bytes, const unsigned char uuid[16], bool has_cache)
+int
+umem_check_bytes(uint64_t bytes, const unsigned char uuid[16], bool has_cache)
 {
 	if (bytes < UMEM_BYTES_MIN || bytes > UMEM_BYTES_MAX) {
 		D_ERROR("heap " DF_UUID ": %lu bytes of metadata were requested; a target supports %u to %llu", DP_UUID(uuid),
@@ -76,6 +76,10 @@ umem_new(const struct umem_attr *attr, const struct meta_hdr_df *hdr, const unsi
 	memcpy(u->uuid, uuid, sizeof(u->uuid));
 	rc = pages_create(u, hdr != NULL ? hdr->page_bytes : UMEM_CHUNK_BYTES, attr->cache);
 	u->heap = (struct umem_heap){.u = u, .base = u->base, .bytes = u->bytes};
+	if (hdr != NULL) {
+		u->heap.tab_off = hdr->chunk_tab_off;
+		u->heap.first_chunk = hdr->fixed_chunk_nr;
+	}
 	if (rc == 0)
 		rc = heap_index_create(&u->heap);
 	if (rc == 0 && hdr != NULL)
@@ -166,7 +170,7 @@ umem_format(const struct umem_attr *attr, const unsigned char uuid[16])
 	bytes = attr->bytes != 0 ? align_down(attr->bytes, UMEM_CHUNK_BYTES) : umem_heap_bytes(bio_blob_bytes(attr->meta));
 	rc = check_sizes(attr, bytes);
 	if (rc == 0)
-		rc = check_bytes(bytes, uuid, attr->cache != NULL);
+		rc = umem_check_bytes(bytes, uuid, attr->cache != NULL);
 	if (rc != 0)
 		return rc;
 	table_hdr_init(&hdr, bytes, uuid, plat_random());
@@ -192,7 +196,11 @@ pages_load(struct umem *u)
 	pages_placed(pg);
 	if (pg->blank == NULL || pg->owed_nr * page_bytes(pg) <= MIN_OF(cache_room(pg->cache), PRELOAD_BYTES))
 		rc = pages_read_all(pg, false);
-	return rc != 0 ? rc : umem_keep(u, 0, heap_table_end(&u->heap));
+	if (rc == 0 && u->heap.tab_off == UMEM_TAB_OFF)
+		return umem_keep(u, 0, heap_table_end(&u->heap));
+	if (rc == 0)
+		rc = umem_keep(u, 0, sizeof(struct umem_heap_df));
+	return rc != 0 ? rc : umem_keep(u, u->heap.tab_off, heap_table_bytes(u->bytes));
 }
 
 /** Nothing is written, unless the log holds more than the cache does. */
@@ -294,7 +302,7 @@ open_durable(struct umem_attr attr, const unsigned char uuid[16], struct umem **
 		return rc;
 	if (hdr.page_bytes < plat_page_bytes()) /* formatted on another kind of machine: this one cannot drop such pages */
 		attr.cache = NULL;
-	rc = check_bytes(hdr.heap_bytes, uuid, attr.cache != NULL);
+	rc = umem_check_bytes(hdr.heap_bytes, uuid, attr.cache != NULL);
 	if (rc == 0)
 		rc = umem_new(&attr, &hdr, uuid, &u);
 	if (rc != 0)
@@ -319,7 +327,7 @@ MAY_YIELD static int
 open_volatile(const struct umem_attr *attr, const unsigned char uuid[16], struct umem **ret_umem)
 {
 	struct umem *u;
-	int          rc = check_bytes(attr->bytes, uuid, false);
+	int          rc = umem_check_bytes(attr->bytes, uuid, false);
 
 	if (rc == 0)
 		rc = umem_new(&(struct umem_attr){.data = attr->data, .bytes = attr->bytes}, NULL, uuid, &u);

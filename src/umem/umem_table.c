@@ -267,7 +267,7 @@ table_begin(struct umem_table *t)
 	if (t->begun)
 		return 0;
 	rc = t->changed_nr > 0 ? table_commit(t) : flush(t);
-	if (rc == 0 && t->hdr->version != META_VERSION)
+	if (rc == 0 && t->hdr->version == META_VERSION_RELEASED)
 		rc = table_hdr_write(t);
 	t->begun = rc == 0;
 	return rc;

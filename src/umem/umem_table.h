@@ -32,6 +32,8 @@ struct umem_table {
 
 /** The header of a new heap. */
 void table_hdr_init(struct meta_hdr_df *hdr, uint64_t heap_bytes, const unsigned char uuid[16], uint64_t format_id);
+/** Changes @hdr for a larger blob. Errors: NOSPACE the new space cannot hold the chunk table */
+int table_hdr_grow(struct meta_hdr_df *hdr, uint64_t blob_bytes) MUST_CHECK;
 /** Errors: DF_INVAL, DF_INCOMPT, IO, NOMEM */
 MAY_YIELD int table_hdr_read(struct bio_blob *blob, const unsigned char uuid[16], struct meta_hdr_df *ret_hdr) MUST_CHECK;
 MAY_YIELD int table_hdr_write(struct umem_table *t) MUST_CHECK;
@@ -39,7 +41,7 @@ MAY_YIELD int table_hdr_write(struct umem_table *t) MUST_CHECK;
 /** All pages are nowhere. */
 int  table_create(struct umem *u, struct bio_blob *blob, const struct meta_hdr_df *hdr, struct umem_table **ret_table) MUST_CHECK;
 void table_destroy(struct umem_table *t);
-/** Write that; pages may be written afterwards. */
+/** Writes all entries; pages may be written afterwards. */
 MAY_YIELD int table_format(struct umem_table *t) MUST_CHECK;
 /** Read and check it; nothing is written. */
 MAY_YIELD int table_load(struct umem_table *t) MUST_CHECK;

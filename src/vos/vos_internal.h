@@ -191,6 +191,10 @@ void vos_prepare_kick(struct vos_pool *pool);
 /** Until nothing is being prepared; true if something was. */
 MAY_YIELD bool vos_prepare_wait(struct vos_pool *pool);
 
+uint32_t vos_pool_root_crc(const struct vos_pool_df *df);
+/** Calls umem_copy_larger() for a closed pool. */
+MAY_YIELD int vos_pool_copy_heap(struct vos_store *store, const uuid_t uuid, struct bio_blob *to) MUST_CHECK;
+
 /** Bring a pool of VOS_POOL_VERSION_RELEASED to the present format (vos_upgrade.c). */
 MAY_YIELD int vos_pool_upgrade(struct vos_pool *pool) MUST_CHECK;
 

@@ -273,8 +273,8 @@ pool_umem_close(struct vos_pool *pool)
 	pool->umem = NULL;
 }
 
-static uint32_t
-root_crc(const struct vos_pool_df *df)
+uint32_t
+vos_pool_root_crc(const struct vos_pool_df *df)
 {
 	return d_crc32c(0, df->uuid,
 			offsetof(struct vos_pool_df, conts) - offsetof(struct vos_pool_df, uuid));
@@ -287,7 +287,7 @@ root_check(struct vos_pool *pool)
 	const struct vos_pool_df *df = pool->df;
 	uint64_t blk_nr = pool->data == NULL ? 0 : bio_blob_bytes(pool->data) / BIO_BLOCK_BYTES;
 
-	if (df->magic != VOS_POOL_MAGIC || df->crc != root_crc(df) ||
+	if (df->magic != VOS_POOL_MAGIC || df->crc != vos_pool_root_crc(df) ||
 	    (df->version != VOS_POOL_VERSION_RELEASED && umem_root_bytes(pool->umem) < sizeof(*df)) ||
 	    uuid_compare(df->uuid, pool->uuid) != 0) {
 		D_ERROR("pool " DF_UUID
@@ -303,6 +303,8 @@ root_check(struct vos_pool *pool)
 			DP_UUID(pool->uuid), df->version, VOS_POOL_VERSION_RELEASED, VOS_POOL_VERSION_PACKED);
 		return -DER_DF_INCOMPT;
 	}
+	if (df->data_blk_nr > 0 && df->data_blk_nr < blk_nr) /* the blob has grown, and vos_pool_grow_space() has not finished */
+		blk_nr = df->data_blk_nr;
 	if (df->data_blk_nr != blk_nr ||
 	    (blk_nr > 0 && !umem_off_valid(pool->umem, df->bitmap, vea_bitmap_bytes(blk_nr))) ||
 	    (df->csums != UMEM_NULL &&
@@ -411,6 +413,21 @@ vos_pool_close(struct vos_pool *pool)
 	pool_free(pool);
 }
 
+MAY_YIELD int
+vos_pool_copy_heap(struct vos_store *store, const uuid_t uuid, struct bio_blob *to)
+{
+	struct vos_pool *pool;
+	struct umem_attr attr;
+	int              rc = pool_new(store, uuid, &pool);
+
+	if (rc != 0)
+		return rc;
+	attr = pool_attr(pool);
+	rc = umem_copy_larger(&attr, uuid, to);
+	pool_free(pool);
+	return rc;
+}
+
 /* ---- creating and destroying ---- */
 
 /** What the heap keeps for each block of the data blob. */
@@ -449,7 +466,7 @@ root_fill(struct vos_pool *pool, bool csums)
 	df->untidy_max = 1;
 	df->blk_bytes = BIO_BLOCK_BYTES;
 	uuid_copy(df->uuid, pool->uuid);
-	df->crc = root_crc(df);
+	df->crc = vos_pool_root_crc(df);
 	return 0;
 }
 

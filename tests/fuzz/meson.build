@@ -6,6 +6,7 @@ fuzz_targets = {
   'na_link': [[], [na_dep]],
   'device_input': [[], [engine_dep]],
   'drpc_decode': [[], [drpc_dep]],
+  'replica_set': [files('../../src/control/server/server_replica_set.c', '../../src/control/server/server_db.c'), [ctl_common_dep]],
   'cli_words': [[], [ctl_common_dep]],
   'admin_lists': [[], [ctl_common_dep, security_dep]],
   'metrics_text': [[], [ctl_common_dep]],

@@ -70,6 +70,10 @@ int dmg_put_selection(struct cli *cli, json_t *request);
 /** "k:v,k2:v2" into [{"name","value"}]. */
 int dmg_put_props(struct cli *cli, const char *text, json_t *request, const char *key);
 
+/* dmg_pool_grow.c */
+extern const struct cli_opt dmg_pool_grow_opts[];
+int dmg_pool_run_grow(struct cli *cli);
+
 /* dmg_pool_loss.c */
 extern const struct cli_opt dmg_pool_accept_loss_opts[];
 int                         dmg_pool_run_accept_loss(struct cli *cli);

@@ -590,6 +590,8 @@ const struct cli_cmd dmg_pool_cmds[] = {
 	 .data = (uintptr_t) "pool/reintegrate"},
 	{"drain", NULL, "Migrate data to other targets, then take the targets out of service", "<pool>", 1, 1, ranks_tgts_opts,
 	 .run = run_ranks, .data = (uintptr_t) "pool/drain"},
+	{"grow", NULL, "Enlarge a pool on its ranks, whose engines restart one at a time", "<pool>", 1, 1, dmg_pool_grow_opts,
+	 .run = dmg_pool_run_grow},
 	{"extend", NULL, "Add ranks to a pool and rebalance its data", "<pool>", 1, 1, ranks_opts, .run = run_ranks,
 	 .data = (uintptr_t) "pool/extend"},
 	{"rebuild", NULL, "Start or stop rebuilds", .subs = rebuild_cmds},

@@ -99,6 +99,7 @@ struct server {
 	bool                    rank_joined;           /**< on the MS: it may hold a part of a destroyed pool */
 	bool                    to_distribute;         /**< on the MS: the group map */
 	bool                    checking, check_stops; /**< on the MS: server_check.c */
+	bool                     growing;               /**< on the MS, atomic: a request of server_pool_grow.c is running */
 	pthread_cond_t          tell;
 	struct plat_thread     *teller;
 	struct server_db_copier *copier;
@@ -254,6 +255,10 @@ int method_pool_exclude(struct server *srv, json_t *req, struct answer *a);
 int method_pool_reintegrate(struct server *srv, json_t *req, struct answer *a);
 int method_pool_drain(struct server *srv, json_t *req, struct answer *a);
 int method_pool_extend(struct server *srv, json_t *req, struct answer *a);
+/** {"id", "total_bytes"} or {"id", "meta_bytes", "data_bytes"}. The caller repeats it until "waits_for" of the answer is empty. */
+int method_pool_grow(struct server *srv, json_t *req, struct answer *a);
+/** {"rank", "rank_nr", "uuid", "meta_bytes", "data_bytes", "restart"}, for an engine of this host. Answers {"grown"}. */
+int method_rank_grow(struct server *srv, json_t *req, struct answer *a);
 int method_pool_rebuild_start(struct server *srv, json_t *req, struct answer *a);
 int method_pool_rebuild_stop(struct server *srv, json_t *req, struct answer *a);
 int method_pool_accept_loss(struct server *srv, json_t *req, struct answer *a);

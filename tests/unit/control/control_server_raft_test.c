@@ -454,6 +454,45 @@ messages_of_others_are_refused(void **state)
 	assert_int_equal(put(leader(net, NULL), "second"), 0);
 }
 
+/** Takes one step towards @wanted. An election may interrupt it, so the caller repeats it. Returns false if no step is left. */
+static bool
+step_towards(struct net *net, const json_t *wanted)
+{
+	struct node             *n = leader(net, NULL);
+	struct server_raft_state state;
+	enum replica_step        step;
+	int                      rc = 0;
+
+	server_raft_state(n->raft, &state);
+	step = replica_set_step(&state.set, wanted, n->id);
+	if (step == REPLICA_STEP_CHANGE)
+		rc = server_raft_change(n->raft, state.term, &state.set);
+	else if (step == REPLICA_STEP_HAND_OVER)
+		server_raft_resign(n->raft);
+	assert_true(rc == 0 || rc == -DER_BUSY || rc == -DER_NOTLEADER);
+	return step != REPLICA_STEP_NONE;
+}
+
+static void
+a_changed_set_decides_the_quorum_after_a_restart(void **state)
+{
+	struct net  *net = *state;
+	struct node *kept = &net->nodes[leader(net, NULL)->id % NR];
+	json_t      *wanted = json_pack("{s:b}", json_string_value(json_array_get(net->replicas, kept->id - 1)), 1);
+	uint64_t     end = plat_now_ns() + WAIT_NS;
+
+	while (step_towards(net, wanted))
+		assert_true(plat_now_ns() < end);
+	json_decref(wanted);
+	assert_ptr_equal(leader(net, NULL), kept);
+	for (int i = 0; i < 20; i++) /* the changes leave the log */
+		assert_int_equal(put(kept, "alone"), 0);
+	for (int i = 0; i < NR; i++)
+		stop(&net->nodes[i]);
+	start(kept);
+	assert_string_equal(leader(net, NULL)->mark, "alone");
+}
+
 #define CASE(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
 
 int
@@ -467,6 +506,7 @@ main(void)
 		CASE(who_was_away_long_catches_up),
 		CASE(who_lost_its_disk_begins_anew),
 		CASE(the_leader_resigns),
+		CASE(a_changed_set_decides_the_quorum_after_a_restart),
 		CASE(who_cannot_write_pauses),
 		CASE(messages_of_others_are_refused),
 	};
