@@ -7,7 +7,7 @@
 #define D_LOGFAC LOG_FAC_VOS
 
 #include "base/log.h"
-#include "vos/vos_internal.h"
+#include "vos/vos_dtx_depend.h"
 
 #define LOOK_NR_MAX 1024u /**< dkeys a call looks at: those that were punched count, too */
 
@@ -198,6 +198,9 @@ vos_array_map(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, co
 	struct question q = {cont, oid, epoch, akey, map};
 	int             rc = vos_warm(cont->pool, question_look, &q);
 
+	/* The client of a prepared change may already have its reply, because the leader commits first. */
+	if (rc == 0 && UNLIKELY(cont->dtx != NULL))
+		rc = vos_dtx_query_check(cont, oid, DAOS_GET_DKEY, epoch, NULL);
 	return rc != 0 ? rc : vos_sighted(cont->pool, map_answer(&q, map));
 }
 

@@ -204,6 +204,39 @@ the_newest_change_may_be_prepared(void **state)
 	rig_fini(&rig);
 }
 
+/** A map that left out a prepared write would show a hole where a client has been told that its data is stored. */
+static void
+the_map_of_an_array_waits_for_prepared_writes(void **state)
+{
+	daos_unit_oid_t      oid = test_oid(DAOS_OT_ARRAY_BYTE, 1);
+	daos_recx_t          written = {.rx_idx = 3, .rx_nr = 5}, run;
+	struct vos_array_map map = {.chunk_cells = 100, .runs = &run, .nr_max = 1};
+	daos_iod_t           iod = {.iod_name = key_of("0"), .iod_type = DAOS_IOD_ARRAY, .iod_size = 1, .iod_nr = 1};
+	struct dtx_id        id = id_of(7);
+	uint64_t             second_chunk = 2;
+	daos_key_t           dkey;
+	struct vos_dtx      *dtx;
+	struct vos_io       *io;
+	struct rig           rig;
+
+	rig_init(&rig, RIG_RAM, &small);
+	iod.iod_recxs = &written;
+	d_iov_set(&dkey, &second_chunk, sizeof(second_chunk));
+	assert_int_equal(vos_dtx_begin(rig.cont, &id, 10, &dtx), 0);
+	assert_int_equal(vos_dtx_update_begin(dtx, oid, 0, &dkey, 1, &iod, &io), 0);
+	memset(vos_io_sgl(io, 0)->sg_iovs[0].iov_buf, 'a', written.rx_nr);
+	assert_int_equal(vos_dtx_update(dtx, io), 0);
+	assert_int_equal(vos_dtx_end(dtx, VOS_DTX_PREPARE), 0);
+
+	assert_blocked_by(&rig, vos_array_map(rig.cont, oid, DAOS_EPOCH_MAX, &iod.iod_name, &map), 7);
+	assert_int_equal(vos_array_map(rig.cont, oid, 9, &iod.iod_name, &map), 0);
+	assert_int_equal(map.nr, 0);
+	assert_int_equal(vos_dtx_commit(rig.cont, &id), 0);
+	assert_int_equal(vos_array_map(rig.cont, oid, DAOS_EPOCH_MAX, &iod.iod_name, &map), 0);
+	assert_true(map.nr == 1 && run.rx_idx == 103 && run.rx_nr == 5);
+	rig_fini(&rig);
+}
+
 static void
 one_failing_operation_takes_all_back(void **state)
 {
@@ -950,6 +983,7 @@ group(void)
 		cmocka_unit_test(prepared_is_invisible_and_holds_readers_back),
 		cmocka_unit_test(aborting_and_rolling_back_leave_nothing),
 		cmocka_unit_test(the_newest_change_may_be_prepared),
+		cmocka_unit_test(the_map_of_an_array_waits_for_prepared_writes),
 		cmocka_unit_test(one_failing_operation_takes_all_back),
 		cmocka_unit_test(conditions_see_what_their_transaction_did_before),
 		cmocka_unit_test(two_record_sizes_in_one_array_are_refused),
