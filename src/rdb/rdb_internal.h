@@ -34,6 +34,7 @@ struct rdb {
 	d_list_t           link;          /**< rdb_module.dbs */
 	uuid_t             uuid;
 	uint64_t           opened_ns;     /**< monotonic: tells it from the one before, when it is opened again */
+	uint64_t              ended_heard_ns; /**< the last message of a leader that has ended; raft forgets it, to vote at once */
 	uint32_t           ref;
 	const struct rdb_cbs *cbs;
 	void              *cb_arg;

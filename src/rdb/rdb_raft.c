@@ -319,6 +319,7 @@ ev_rank_left(struct rdb *db, struct rdb_event *ev)
 	    !dss_has_ended(db->engine, RDB_RANK_OF_ID(r->leader), db->leader_life))
 		return;
 	D_NOTE("rdb " DF_UUID ": rank %u led, and has ended", DP_UUID(db->uuid), RDB_RANK_OF_ID(r->leader));
+	db->ended_heard_ns = r->heard_ns;
 	raft_leader_ended(r);
 	db->campaigning = true;
 	db->campaign_ns = plat_now_ns() - plat_random() % CAMPAIGN_ROUND_NS;

@@ -32,7 +32,7 @@ rdb_status(struct rdb *db)
 				     .last_term = raft_last_term(r),
 				     .last_index = r->log.last,
 				     .commit = r->commit,
-				     .silent_ns = plat_now_ns() - last_heard_ns(db),
+				     .silent_ns = plat_now_ns() - MAX_OF(last_heard_ns(db), db->ended_heard_ns),
 				     .conf_index = r->conf_index,
 				     .first_voter = rank_in_role(db, RAFT_VOTER),
 				     .mirror = rank_in_role(db, RAFT_MIRROR),

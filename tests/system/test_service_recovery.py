@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Pool services and the system database survive what the data survives: by failover, or by recovery from one copy."""
-import json, os, signal
+import json, os, signal, time
 from cluster import Cluster, store, wait_until
 
 
@@ -176,3 +176,17 @@ def test_the_mirror_takes_over_from_a_faulty_disk():
         wait_until('the mirror leads without the disk', lambda: {'svc_reps': [1], 'disabled_targets': 1}.items() <= c.query().items(), 120)
         c.put('after')
         assert c.has('before', 'after')
+
+
+def test_the_mirror_waits_for_a_voter_that_has_stopped():
+    """The delay of 10 s counts from the voter's last message, and not from the start of the mirror."""
+    with System(engines=3, targets=1, disk='512MiB') as c:
+        c.begin(db_host=2)
+        c.pool('tank', '400MB', '--ranks=0,1')
+        created = written = time.monotonic()
+        while written < created + 10:
+            written = time.monotonic()
+            c.daos('pool', 'set-attr', 'tank', f'written:{written}', check=True)
+        c.stop('server0')
+        wait_until('the mirror leads', lambda: c.query().get('svc_reps') == [1], 120)
+        assert time.monotonic() - written >= 10
