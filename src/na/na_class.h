@@ -57,6 +57,7 @@ struct na {
 	const struct na_class *cls;
 	char                   provider[32]; /**< as in URIs */
 	uint32_t               host;         /**< na_host(); set by na_open() */
+	bool                   has_rdma;     /**< the network adapter moves remote memory, and not the processors */
 };
 struct na_ep {
 	const struct na_class *cls;

@@ -204,6 +204,7 @@ provider_set(struct ofi_na *n, const char *provider)
 		n->form = OFI_URI_STRING;
 	n->probe = strcmp(prov, "tcp;ofi_rxm") == 0 || strcmp(prov, "net") == 0;
 	n->revoke = revoke_method(prov);
+	n->na.has_rdma = n->revoke == OFI_REVOKE_CLOSE;
 	n->paced = strcmp(prov, "sockets") == 0;
 	snprintf(n->na.provider, sizeof(n->na.provider), OFI_PREFIX "%s", prov);
 	return prov;

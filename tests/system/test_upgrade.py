@@ -66,6 +66,17 @@ def test_one_by_one():
         upgrade_under_load(c)
 
 
+def test_with_all_features_of_the_fabric():
+    """Both releases authenticate each other over the network, whichever of them calls."""
+    if 'OLD' not in os.environ:
+        pytest.skip('needs the programs of an earlier release')
+    with Releases(disk='2GiB', fabric='encrypted') as c:
+        c.env['DAOS_LOCAL_SHM'] = '0'
+        c.up()
+        c.pool('tank', '4800MB', '--properties=rd_fac:1')
+        upgrade_under_load(c)
+
+
 def test_with_all_features():
     with Releases(disk='2GiB') as c:
         c.up()

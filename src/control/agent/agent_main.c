@@ -177,6 +177,9 @@ attach_info(struct agent *ag, bool with_grant, char *errors, size_t errors_bytes
 	json_decref(resp);
 	if (rc != 0)
 		return rc;
+	/* Each answer has another agent key, and a program that gets another ticket repeats all its handshakes. */
+	if (na_agent_key_is_current(str_of(ag->attach, "grant"), str_of(selected, "grant")))
+		json_object_set(selected, "grant", json_object_get(ag->attach, "grant"));
 	json_decref(ag->attach);
 	ag->attach = selected;
 	ag->attach_ns = now;

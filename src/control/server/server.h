@@ -78,6 +78,7 @@ struct ctl_admission;
 struct server {
 	struct server_config   *cfg;
 	struct na_secrets       secrets; /**< of fabric_key; none with fabric_security none */
+	_Atomic uint32_t         agent_key_serial; /**< of the last agent key that this server has issued */
 	pthread_mutex_t         lock;
 	pthread_cond_t          changed;   /**< any engine's state, or quit */
 	bool                    quit;

@@ -5,6 +5,7 @@
  */
 #include <daos_errno.h>
 #include <daos_version.h>
+#include <stdatomic.h>
 
 #include "base/util.h"
 #include "control/server/server_attach.h"
@@ -94,18 +95,20 @@ server_attach_providers(const struct server_config *cfg)
 	return list;
 }
 
-/** All of one hour are the same, so clients that ask again keep their channels. */
+/** A counter, unlike a random number, cannot give a host that asks very often the key of another host. */
 int
-server_attach_grant(const struct na_secrets *secrets, json_t *info)
+server_attach_grant(const struct na_secrets *secrets, _Atomic uint32_t *serial, json_t *info)
 {
-	uint64_t                 end_s = (plat_realtime_ns() / NSEC_PER_SEC / 3600 + 1) * 3600 + NA_AGENT_KEY_LIFE_S;
+	uint32_t                 end_s = (uint32_t)(plat_realtime_ns() / NSEC_PER_SEC) + NA_AGENT_KEY_USE_S + NA_AGENT_KEY_LIFE_S;
 	struct na_session_ticket grant;
 	char                     text[NA_TICKET_TEXT_BYTES];
 	int            rc;
 
 	if (secrets->level == NA_SECURE_NONE)
 		return 0;
-	rc = na_ticket_issue(secrets, end_s, &grant);
+	/* Each server counts from another number, because the clock of the next leader may be behind. */
+	(void)atomic_compare_exchange_strong(serial, &(uint32_t){0}, (uint32_t)plat_random());
+	rc = na_ticket_issue(secrets, end_s, ++*serial, &grant);
 	if (rc != 0)
 		return rc;
 	na_ticket_print(&grant, text);

@@ -11,5 +11,5 @@
 json_t *server_attach_info(const struct server_config *cfg, const json_t *members, uint32_t map_version);
 /** Names of the system's providers, the primary first; new. */
 json_t *server_attach_providers(const struct server_config *cfg);
-/** Add to @info the grant from which an agent makes the passes of its host's programs, if they need any. Errors: NOMEM */
-int server_attach_grant(const struct na_secrets *secrets, json_t *info) MUST_CHECK;
+/** Adds a new agent key to @info, if programs need session tickets. @serial counts the keys, and is 0 at first. Errors: NOMEM */
+int server_attach_grant(const struct na_secrets *secrets, _Atomic uint32_t *serial, json_t *info) MUST_CHECK;

@@ -548,5 +548,6 @@ method_attach_info(struct server *srv, json_t *req, struct answer *a)
 		json_object_set_new(a->response, "ms_ranks", ranks_to_ask(srv, members));
 	json_decref(members);
 	pthread_mutex_unlock(&srv->lock);
-	return json_is_true(json_object_get(req, "grant")) ? server_attach_grant(&srv->secrets, a->response) : 0;
+	return json_is_true(json_object_get(req, "grant")) ? server_attach_grant(&srv->secrets, &srv->agent_key_serial, a->response)
+							   : 0;
 }

@@ -3,7 +3,7 @@
  * A secure endpoint wraps an inner endpoint of any provider, including its local links. Two secure endpoints communicate over a
  * *secure channel*. The first message to an address waits for the handshake (na_secure_handshake.c). After that, each message is
  * protected by authenticated encryption or a signature (na_secure_cipher.c), and the receiver learns which user sent it. A reply
- * goes to the channel on which its request arrived, so nobody can redirect it to other keys. Remote memory also travels in messages
+ * goes to the channel on which its request arrived, so nobody can redirect it to other keys. Remote memory is protected as well
  * (na_secure_rma.c).
  *
  * Invariants, checked by secure_ep_check_invariants():
@@ -18,7 +18,7 @@
  */
 #define D_LOGFAC LOG_FAC_NA
 #include <daos_errno.h>
-#include <openssl/crypto.h>
+#include <openssl/ssl.h>
 #include <stdlib.h>
 #include "base/invariants.h"
 #include "base/log.h"
@@ -69,13 +69,26 @@ unauthenticated_recv(struct secure_ep *g, struct na_msg *msg)
 	na_addr_put(g->ep.inner, from);
 }
 
-/** Handles a HELLO, or a protected message for a channel that does not exist. */
+static bool
+is_hello(const struct secure_tail *tail)
+{
+	return tail->kind == SECURE_TLS_HELLO || tail->kind == SECURE_HELLO;
+}
+
+/** A kind that this release does not know counts as protected. A later release can rely on UNKNOWN as the answer to its hello. */
+static bool
+is_protected(const struct secure_tail *tail)
+{
+	return tail->kind >= SECURE_MESSAGE && (tail->kind < SECURE_TLS_HELLO || tail->kind > SECURE_TLS_FLIGHT);
+}
+
+/** Handles a hello, or a protected message for a channel that does not exist. */
 static void
 unknown_recv(struct secure_ep *g, const struct secure_tail *tail, const struct na_msg *msg)
 {
 	na_addr_t from = sender_of(g, msg, tail->name, tail->name_bytes);
 
-	if (from != NA_ADDR_NONE && tail->kind == SECURE_HELLO)
+	if (from != NA_ADDR_NONE && is_hello(tail))
 		secure_hello_recv(g, from, tail, msg);
 	else if (from != NA_ADDR_NONE)
 		secure_plain_send(
@@ -138,6 +151,7 @@ inner_recv(void *arg, struct na_msg *msg)
 	struct secure_ep      *g = arg;
 	struct secure_channel *ch;
 	struct secure_tail     tail;
+	bool                   has_keys;
 	int                    rc = 0;
 
 	if (!tail_get(msg, &tail)) {
@@ -146,16 +160,18 @@ inner_recv(void *arg, struct na_msg *msg)
 	}
 	msg->len -= sizeof(tail);
 	ch = secure_channel_find(g, tail.to);
-	if (tail.kind == SECURE_UNKNOWN && ch != NULL) {
+	has_keys = ch != NULL && (ch->state == SECURE_UP || ch->state == SECURE_ACCEPTED);
+	if (is_hello(&tail) || (is_protected(&tail) && !has_keys)) {
+		unknown_recv(g, &tail, msg);
+	} else if (is_protected(&tail)) {
+		if (protected_recv(g, ch, &tail, msg))
+			return;
+	} else if (ch != NULL && (ch->state == SECURE_CALLING || ch->state == SECURE_ANSWERING)) {
+		rc = secure_handshake_recv(g, ch, &tail, msg);
+	} else if (ch != NULL && tail.kind == SECURE_UNKNOWN && tail.from == ch->peer_id) {
 		gone_recv(g, ch, &tail, msg);
 		return;
 	}
-	if (tail.kind == SECURE_HELLO || (tail.kind >= SECURE_MESSAGE && (ch == NULL || ch->state == SECURE_BROKEN)))
-		unknown_recv(g, &tail, msg);
-	else if (ch != NULL && ch->state == SECURE_CALLING && (tail.kind == SECURE_WELCOME || tail.kind == SECURE_REFUSED))
-		rc = secure_reply_recv(g, ch, &tail, msg);
-	else if (ch != NULL && ch->state != SECURE_CALLING && tail.kind >= SECURE_MESSAGE && protected_recv(g, ch, &tail, msg))
-		return;
 	if (rc != 0)
 		secure_channel_end(g, ch, rc);
 	na_msg_put(g->ep.inner, msg);
@@ -209,6 +225,8 @@ secure_ep_open(struct na *na, const struct na_ep_attr *attr, struct na_ep **ret_
 	g->attr = *attr;
 	secure_channels_init(g);
 	secure_mrs_init(g);
+	d_list_init(&g->stages_idle);
+	d_list_init(&g->stages_filling);
 	d_list_init(&g->failed);
 	d_list_init(&g->rmas_done);
 	*ret_ep = &g->ep;
@@ -231,6 +249,7 @@ secure_ep_stop(struct na_ep *ep)
 		na_msg_put(ep->inner, msg);
 	}
 	na_ep_stop(ep->inner);
+	secure_stages_fini(g);
 }
 
 static void
@@ -380,6 +399,7 @@ secure_close(struct na *na)
 	struct secure_na *secure = CONTAINER_OF(na, struct secure_na, na);
 
 	na_close(secure->inner);
+	SSL_CTX_free(secure->tls_context);
 	pthread_mutex_destroy(&secure->lock);
 	OPENSSL_cleanse(secure, sizeof(*secure));
 	free(secure);
@@ -432,14 +452,17 @@ na_secure_open(struct na *inner, const struct na_secure_attr *attr, struct na **
 {
 	struct secure_na        *secure = calloc(1, sizeof(*secure));
 	struct na_session_ticket session = {0};
+	SSL_CTX                 *tls_context = NULL;
 	int                      rc = secure == NULL ? -DER_NOMEM : 0;
 
 	if (rc == 0 && attr->secrets != NULL)
-		rc = na_ticket_issue(attr->secrets, 0, &session);
+		rc = na_ticket_issue(attr->secrets, 0, 0, &session);
 	else if (rc == 0)
 		session = *attr->session;
 	if (rc == 0 && session.ticket.level != NA_SECURE_SIGNED && session.ticket.level != NA_SECURE_ENCRYPTED)
 		rc = -DER_INVAL;
+	if (rc == 0)
+		rc = na_tls_context_create(&tls_context);
 	if (rc != 0) {
 		free(secure);
 		na_close(inner);
@@ -447,6 +470,7 @@ na_secure_open(struct na *inner, const struct na_secure_attr *attr, struct na **
 	}
 	*secure = (struct secure_na){.na = *inner,
 				     .inner = inner,
+				     .tls_context = tls_context,
 				     .is_engine = attr->secrets != NULL,
 				     .encrypts = session.ticket.level == NA_SECURE_ENCRYPTED,
 				     .user = session.ticket.user,

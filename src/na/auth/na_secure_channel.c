@@ -8,7 +8,7 @@
  * Invariants, checked by secure_ep_check_invariants():
  *  1. A channel is in by_id and in channels from secure_channel_new() until secure_channel_end().
  *  2. Of the channels that this end opened to one address, at most one is in by_addr. The others only finish their operations.
- *  3. A channel that is CALLING or has RMAs is in the list watched.
+ *  3. A channel that is CALLING, or has RMAs or offers, is in the list watched.
  */
 #define D_LOGFAC LOG_FAC_NA
 #include <daos_errno.h>
@@ -44,6 +44,13 @@ secure_channels_init(struct secure_ep *g)
 	d_hash_init(&g->by_addr, has_addr);
 	d_list_init(&g->channels);
 	d_list_init(&g->watched);
+	d_list_init(&g->answering);
+}
+
+static bool
+awaits_peer(const struct secure_channel *ch)
+{
+	return ch->state == SECURE_CALLING || !d_list_empty(&ch->rmas) || !d_list_empty(&ch->offers);
 }
 
 static void
@@ -52,11 +59,12 @@ channel_check_invariants(const struct secure_ep *g, const struct secure_channel 
 	D_ASSERT(d_hash_find(&g->by_id, &ch->id, sizeof(ch->id)) == &ch->by_id);
 	D_ASSERT(ch->is_found == (d_hash_find(&g->by_addr, &ch->addr, sizeof(ch->addr)) == &ch->by_addr));
 	D_ASSERT(ch->calls || !ch->is_found);
-	if (ch->state == SECURE_CALLING || !d_list_empty(&ch->rmas))
+	D_ASSERT((ch->state == SECURE_ANSWERING) != d_list_empty(&ch->answering));
+	if (awaits_peer(ch))
 		D_ASSERT(!d_list_empty(&ch->watch));
 	/* Nothing is sent or delivered before the handshake has produced the keys. */
-	if (ch->state == SECURE_CALLING)
-		D_ASSERT(ch->hello != NULL && ch->sent_nr == 0 && ch->received_nr == 0);
+	if (ch->state == SECURE_CALLING || ch->state == SECURE_ANSWERING)
+		D_ASSERT((ch->hello != NULL) != (ch->tls != NULL) && ch->sent_nr == 0 && ch->received_nr == 0);
 	if (ch->state == SECURE_ACCEPTED || ch->state == SECURE_UP)
 		D_ASSERT(ch->send_cipher != NULL && ch->recv_cipher != NULL);
 	/* Only engines have channels to clients, and a client's ticket always expires. */
@@ -100,7 +108,7 @@ channels_sweep(struct secure_ep *g, uint64_t now_ns)
 }
 
 struct secure_channel *
-secure_channel_new(struct secure_ep *g, na_addr_t addr, bool calls)
+secure_channel_new(struct secure_ep *g, na_addr_t addr, enum secure_state state)
 {
 	struct secure_channel *ch = calloc(1, sizeof(*ch));
 
@@ -116,15 +124,48 @@ secure_channel_new(struct secure_ep *g, na_addr_t addr, bool calls)
 		 d_hash_insert(&g->by_id, &ch->by_id, &ch->id, sizeof(ch->id)) != 0);
 	na_addr_get(g->ep.inner, addr);
 	ch->addr = addr;
-	ch->calls = calls;
-	ch->state = calls ? SECURE_CALLING : SECURE_ACCEPTED;
+	ch->calls = state == SECURE_CALLING;
+	ch->state = state;
 	ch->heard_ns = plat_boot_ns();
 	d_list_init(&ch->watch);
 	d_list_init(&ch->waiting);
 	d_list_init(&ch->rmas);
+	d_list_init(&ch->offers);
+	d_list_init(&ch->answering);
 	channels_sweep(g, ch->heard_ns);
 	d_list_add_tail(&ch->link, &g->channels);
+	if (state == SECURE_ANSWERING) {
+		d_list_add_tail(&ch->answering, &g->answering);
+		g->answering_nr++;
+	}
 	return ch;
+}
+
+void
+secure_channel_drop_handshake(struct secure_ep *g, struct secure_channel *ch)
+{
+	g->answering_nr -= !d_list_empty(&ch->answering);
+	d_list_del(&ch->answering);
+	na_tls_free(ch->tls);
+	ch->tls = NULL;
+	free(ch->hello);
+	ch->hello = NULL;
+	OPENSSL_cleanse(ch->ticket_key, sizeof(ch->ticket_key));
+}
+
+int
+secure_channel_up(struct secure_ep *g, struct secure_channel *ch)
+{
+	struct na_msg *waiting;
+
+	secure_channel_drop_handshake(g, ch);
+	ch->state = SECURE_UP;
+	secure_channel_heard(g, ch);
+	while ((waiting = d_list_first(&ch->waiting, struct na_msg, link)) != NULL) {
+		d_list_del(&waiting->link);
+		secure_msg_send(g, ch, waiting);
+	}
+	return secure_rmas_begin(g, ch);
 }
 
 static void
@@ -149,6 +190,8 @@ channel_empty(struct secure_ep *g, struct secure_channel *ch, int rc)
 	}
 	while ((rma = d_list_first(&ch->rmas, struct na_rma, link)) != NULL)
 		secure_rma_end(g, rma, rc);
+	secure_stages_withdraw(g, ch);
+	secure_channel_drop_handshake(g, ch);
 	channel_retire(g, ch);
 	d_list_del(&ch->watch);
 }
@@ -169,8 +212,6 @@ secure_channel_end(struct secure_ep *g, struct secure_channel *ch, int rc)
 	na_addr_put(g->ep.inner, ch->addr);
 	EVP_CIPHER_CTX_free(ch->send_cipher);
 	EVP_CIPHER_CTX_free(ch->recv_cipher);
-	free(ch->hello);
-	OPENSSL_cleanse(ch->ticket_key, sizeof(ch->ticket_key));
 	free(ch);
 }
 
@@ -193,7 +234,7 @@ secure_channel_addr(const struct secure_channel *ch)
 static int
 channel_call(struct secure_ep *g, na_addr_t addr, struct secure_channel **ret_ch)
 {
-	struct secure_channel *ch = secure_channel_new(g, addr, true);
+	struct secure_channel *ch = secure_channel_new(g, addr, SECURE_CALLING);
 	int                    rc;
 
 	if (ch == NULL)
@@ -344,7 +385,7 @@ secure_channel_heard(struct secure_ep *g, struct secure_channel *ch)
 void
 secure_channel_watch(struct secure_ep *g, struct secure_channel *ch)
 {
-	if (ch->state == SECURE_UP && d_list_empty(&ch->rmas))
+	if (!awaits_peer(ch))
 		secure_channel_heard(g, ch); /* The timeout counts from now. */
 	if (d_list_empty(&ch->watch))
 		d_list_add_tail(&ch->watch, &g->watched);
@@ -387,7 +428,7 @@ secure_channels_poll(struct secure_ep *g)
 	d_list_for_each_safe(ch, next, &g->watched, watch) {
 		int rc = 0;
 
-		if (ch->state == SECURE_UP && d_list_empty(&ch->rmas))
+		if (!awaits_peer(ch))
 			d_list_del(&ch->watch);
 		else
 			rc = channel_probe(g, ch, now_ns);

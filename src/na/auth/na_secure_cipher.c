@@ -5,54 +5,65 @@
  * if the security level asks for that.
  */
 #include <daos_errno.h>
-#include <openssl/crypto.h>
 #include "na/auth/na_secure_int.h"
 
 #define NONCE_BYTES        12
 #define TAIL_COVERED_BYTES ((int)offsetof(struct secure_tail, tag))
 
-static int
-cipher_make(const uint8_t master[NA_KEY_BYTES], const char *purpose, bool sends, EVP_CIPHER_CTX **ret_cipher)
-{
-	uint8_t key[NA_KEY_BYTES];
-	int     rc = na_hmac(master, purpose, strlen(purpose), key);
+/** A part of the nonce. It keeps a staging buffer apart from the message that offers it. */
+enum nonce_use { NONCE_OF_MESSAGE, NONCE_OF_OFFER };
 
+static bool
+cipher_make(const uint8_t key[NA_KEY_BYTES], bool sends, EVP_CIPHER_CTX **ret_cipher)
+{
 	EVP_CIPHER_CTX_free(*ret_cipher);
 	*ret_cipher = EVP_CIPHER_CTX_new();
-	if (rc == 0 && (*ret_cipher == NULL || EVP_CipherInit_ex(*ret_cipher, EVP_aes_256_gcm(), NULL, key, NULL, sends) != 1))
-		rc = -DER_NOMEM;
-	OPENSSL_cleanse(key, sizeof(key));
-	return rc;
+	return *ret_cipher != NULL && EVP_CipherInit_ex(*ret_cipher, EVP_aes_256_gcm(), NULL, key, NULL, sends) == 1;
 }
 
 int
-secure_keys_set(struct secure_channel *ch, const uint8_t key[NA_KEY_BYTES], const struct secure_handshake *hello,
-		const struct secure_handshake *welcome, uint8_t ret_mac[NA_KEY_BYTES])
+secure_keys_set(struct secure_channel *ch, const uint8_t send_key[NA_KEY_BYTES], const uint8_t recv_key[NA_KEY_BYTES])
 {
-	struct secure_handshake both[2] = {*hello, *welcome};
-	uint8_t                 master[NA_KEY_BYTES];
-	int                     rc = na_hmac(key, both, sizeof(both) - sizeof(both[1].mac), master);
+	return cipher_make(send_key, true, &ch->send_cipher) && cipher_make(recv_key, false, &ch->recv_cipher) ? 0 : -DER_NOMEM;
+}
 
-	if (rc == 0)
-		rc = cipher_make(master, "from the caller", ch->calls, ch->calls ? &ch->send_cipher : &ch->recv_cipher);
-	if (rc == 0)
-		rc = cipher_make(master, "to the caller", !ch->calls, ch->calls ? &ch->recv_cipher : &ch->send_cipher);
-	if (rc == 0)
-		rc = na_hmac(master, "welcome", strlen("welcome"), ret_mac);
-	OPENSSL_cleanse(master, sizeof(master));
-	return rc;
+static bool
+nonce_set(EVP_CIPHER_CTX *cipher, uint64_t seq, enum nonce_use use)
+{
+	uint8_t nonce[NONCE_BYTES] = {[sizeof(seq)] = use};
+
+	memcpy(nonce, &seq, sizeof(seq));
+	return EVP_CipherInit_ex(cipher, NULL, NULL, NULL, nonce, -1) == 1;
 }
 
 /** Sets the nonce and authenticates the tail. */
 static bool
 cipher_begin(EVP_CIPHER_CTX *cipher, const struct secure_tail *tail)
 {
-	uint8_t nonce[NONCE_BYTES] = {0};
+	int len;
+
+	return nonce_set(cipher, tail->seq, NONCE_OF_MESSAGE) &&
+	       EVP_CipherUpdate(cipher, NULL, &len, (const uint8_t *)tail, TAIL_COVERED_BYTES) == 1;
+}
+
+static bool
+tag_make(EVP_CIPHER_CTX *cipher, uint8_t ret_tag[SECURE_TAG_BYTES])
+{
+	uint8_t none[1];
 	int     len;
 
-	memcpy(nonce, &tail->seq, sizeof(tail->seq));
-	return EVP_CipherInit_ex(cipher, NULL, NULL, NULL, nonce, -1) == 1 &&
-	       EVP_CipherUpdate(cipher, NULL, &len, (const uint8_t *)tail, TAIL_COVERED_BYTES) == 1;
+	return EVP_CipherFinal_ex(cipher, none, &len) == 1 &&
+	       EVP_CIPHER_CTX_ctrl(cipher, EVP_CTRL_GCM_GET_TAG, SECURE_TAG_BYTES, ret_tag) == 1;
+}
+
+static bool
+tag_matches(EVP_CIPHER_CTX *cipher, const uint8_t tag[SECURE_TAG_BYTES])
+{
+	uint8_t none[1];
+	int     len;
+
+	return EVP_CIPHER_CTX_ctrl(cipher, EVP_CTRL_GCM_SET_TAG, SECURE_TAG_BYTES, (void *)tag) == 1 &&
+	       EVP_CipherFinal_ex(cipher, none, &len) == 1;
 }
 
 /** Passes bytes of the body through the cipher, from @from to @to. Both may be the same address. */
@@ -73,13 +84,9 @@ cipher_update(EVP_CIPHER_CTX *cipher, bool encrypt, char *to, const void *from, 
 int
 secure_protect(EVP_CIPHER_CTX *cipher, bool encrypt, struct secure_tail *tail, struct na_msg *msg, struct secure_source first)
 {
-	char   *rest = msg->data + first.bytes;
-	uint8_t none[1];
-	int     len;
-	bool    done = cipher_begin(cipher, tail) && cipher_update(cipher, encrypt, msg->data, first.src, first.bytes) &&
-		    cipher_update(cipher, encrypt, rest, rest, msg->len - first.bytes) &&
-		    EVP_CipherFinal_ex(cipher, none, &len) == 1 &&
-		    EVP_CIPHER_CTX_ctrl(cipher, EVP_CTRL_GCM_GET_TAG, SECURE_TAG_BYTES, tail->tag) == 1;
+	char *rest = msg->data + first.bytes;
+	bool  done = cipher_begin(cipher, tail) && cipher_update(cipher, encrypt, msg->data, first.src, first.bytes) &&
+		    cipher_update(cipher, encrypt, rest, rest, msg->len - first.bytes) && tag_make(cipher, tail->tag);
 
 	return done ? 0 : -DER_NOMEM;
 }
@@ -87,10 +94,25 @@ secure_protect(EVP_CIPHER_CTX *cipher, bool encrypt, struct secure_tail *tail, s
 bool
 secure_verify(EVP_CIPHER_CTX *cipher, bool encrypt, const struct secure_tail *tail, struct na_msg *msg)
 {
-	uint8_t none[1];
-	int     len;
-
 	return cipher_begin(cipher, tail) && cipher_update(cipher, encrypt, msg->data, msg->data, msg->len) &&
-	       EVP_CIPHER_CTX_ctrl(cipher, EVP_CTRL_GCM_SET_TAG, SECURE_TAG_BYTES, (void *)tail->tag) == 1 &&
-	       EVP_CipherFinal_ex(cipher, none, &len) == 1;
+	       tag_matches(cipher, tail->tag);
+}
+
+int
+secure_offer_encrypt(EVP_CIPHER_CTX *cipher, struct secure_offer *offer, void *to, const void *from)
+{
+	bool done = nonce_set(cipher, offer->seq, NONCE_OF_OFFER) && cipher_update(cipher, true, to, from, offer->piece.bytes) &&
+		    tag_make(cipher, offer->tag);
+
+	return done ? 0 : -DER_NOMEM;
+}
+
+bool
+secure_offer_decrypt(EVP_CIPHER_CTX *cipher, const struct secure_offer *offer, void *to, const void *from)
+{
+	if (nonce_set(cipher, offer->seq, NONCE_OF_OFFER) && cipher_update(cipher, true, to, from, offer->piece.bytes) &&
+	    tag_matches(cipher, offer->tag))
+		return true;
+	memset(to, 0, offer->piece.bytes);
+	return false;
 }

@@ -1,24 +1,26 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The handshake of a secure channel. It takes one round trip, in which each end presents its ticket and adds a nonce.
+ * Carries the TLS handshake of a secure channel (na_tls.h) in messages. A call to an engine takes one round trip:
  *
- *     caller ── HELLO: ticket, nonce, signed with the ticket's key ──▶ other end
- *            ◀── WELCOME: ticket, nonce, proof that it has the keys ──
- *            ── the first protected message: the caller's proof ──▶
+ *     caller ── TLS_HELLO: ClientHello ──▶ engine
+ *            ◀── TLS_FLIGHT: ServerHello to Finished ──
+ *            ── TLS_FLIGHT: Finished; then protected messages ──▶
  *
- * The channel's keys are derived from both handshake messages and from the key of the client's ticket, whichever end the client is.
- * Between two engines the caller's ticket is used. The client thereby knows that its peer is an engine, the engine knows the
- * client's user, and recorded messages cannot be replayed. A client cannot verify an engine's HELLO, and relies on the caller's
- * proof instead. Clients do not talk to each other.
+ * An engine calls a client to access its memory. A client cannot be the TLS server, because it can derive no keys. It therefore
+ * answers TLS_HELLO with TLS_REVERSE, which has its own ClientHello, and the engine continues as the server. Clients do not talk to
+ * each other.
+ *
+ * A peer of release 3480b63 answers TLS_HELLO with UNKNOWN. The caller then falls back to na_secure_legacy.c.
  */
 #define D_LOGFAC LOG_FAC_NA
 #include <daos_errno.h>
 #include <openssl/crypto.h>
-#include <stdlib.h>
 #include "base/log.h"
 #include "na/auth/na_secure_int.h"
 #include "platform/platform.h"
 
+#define ANSWERING_NS         (60 * NSEC_PER_SEC) /**< A caller may take this long to finish its handshake. */
+#define ANSWERING_CROWDED_NS (2 * NSEC_PER_SEC)  /**< The same, while further callers are waiting for room. */
 #define FRESH_NS (10 * NSEC_PER_SEC) /**< Renewing a ticket that is younger than this would not help. */
 
 void
@@ -32,30 +34,74 @@ secure_warn(struct secure_ep *g, const char *text)
 	D_ERROR("%s", text);
 }
 
-/** Builds a handshake message with the current session ticket, and returns that ticket's key. */
+/* ---- both ends ---- */
+
+/** Makes this end the TLS client, with the current session ticket. */
 static int
-handshake_make(struct secure_na *na, struct secure_channel *ch, struct secure_handshake *ret_handshake,
-	       uint8_t ret_key[NA_KEY_BYTES])
+client_begin(struct secure_na *na, struct secure_channel *ch)
 {
 	pthread_mutex_lock(&na->lock);
-	*ret_handshake = (struct secure_handshake){.id = ch->id, .ticket = na->session.ticket};
-	memcpy(ret_key, na->session.key, NA_KEY_BYTES);
+	ch->tls = na_tls_client_new(na->tls_context, &na->session);
 	ch->ticket_nr = na->ticket_nr;
 	pthread_mutex_unlock(&na->lock);
-	return na_random(ret_handshake->nonce, sizeof(ret_handshake->nonce));
+	return ch->tls == NULL ? -DER_NOMEM : na_tls_step(ch->tls, NULL, 0);
 }
 
+/** Makes this engine the TLS server for the ClientHello in @msg. */
 static int
-hello_mac(const uint8_t key[NA_KEY_BYTES], const struct secure_handshake *hello, uint8_t ret_mac[NA_KEY_BYTES])
-{
-	return na_hmac(key, hello, offsetof(struct secure_handshake, mac), ret_mac);
-}
-
-static int
-ticket_key_derive(const struct secure_na *na, const struct na_ticket *ticket, uint8_t ret_key[NA_KEY_BYTES])
+server_begin(struct secure_na *na, struct secure_channel *ch, const struct na_msg *msg)
 {
 	D_ASSERT(na->is_engine);
-	return na_ticket_key(&na->secrets, ticket, plat_realtime_ns() / NSEC_PER_SEC, ret_key);
+	na_tls_free(ch->tls);
+	ch->tls = na_tls_server_new(na->tls_context, &na->secrets);
+	return ch->tls == NULL ? -DER_NOMEM : na_tls_step(ch->tls, msg->data, msg->len);
+}
+
+static void
+flight_send(struct secure_ep *g, struct secure_channel *ch, enum secure_kind kind)
+{
+	if (ch->tls->flight_bytes > 0)
+		secure_plain_send(g, ch->addr, (struct secure_tail){.to = ch->peer_id, .from = ch->id, .kind = kind},
+				  ch->tls->flight, ch->tls->flight_bytes);
+}
+
+/** TLS does not cover the tails of its messages. So the keys depend on the channel's IDs, and on which end has called. */
+static int
+handshake_complete(struct secure_ep *g, struct secure_channel *ch)
+{
+	bool     is_server = ch->tls->secrets != NULL;
+	uint64_t binding[] = {ch->calls ? ch->id : ch->peer_id, ch->calls ? ch->peer_id : ch->id, ch->calls == is_server};
+	uint8_t  keys[2][NA_KEY_BYTES];
+	int      rc = na_tls_export(ch->tls, binding, sizeof(binding), keys[0], keys[1]);
+
+	if (rc == 0)
+		rc = secure_keys_set(ch, keys[0], keys[1]);
+	OPENSSL_cleanse(keys, sizeof(keys));
+	if (rc != 0)
+		return rc;
+	if (is_server) {
+		ch->user = ch->tls->session.ticket.user;
+		ch->end_s = ch->tls->session.ticket.end_s;
+	}
+	return secure_channel_up(g, ch);
+}
+
+static int
+peer_distrust(struct secure_ep *g)
+{
+	secure_warn(g, "a peer has no valid session ticket for this system; nothing is sent to it");
+	return -DER_UNREACH;
+}
+
+/** Each end receives one TLS_FLIGHT, which completes its handshake. */
+static int
+flight_recv(struct secure_ep *g, struct secure_channel *ch, const struct secure_tail *tail, const struct na_msg *msg)
+{
+	if (na_tls_step(ch->tls, msg->data, msg->len) != 0 || !na_tls_is_complete(ch->tls))
+		return peer_distrust(g);
+	ch->peer_id = tail->from;
+	flight_send(g, ch, SECURE_TLS_FLIGHT);
+	return handshake_complete(g, ch);
 }
 
 /* ---- the caller ---- */
@@ -64,18 +110,18 @@ void
 secure_hello_send(struct secure_ep *g, struct secure_channel *ch)
 {
 	D_ASSERT(ch->state == SECURE_CALLING);
-	secure_plain_send(g, ch->addr, (struct secure_tail){.from = ch->id, .kind = SECURE_HELLO}, ch->hello, sizeof(*ch->hello));
+	if (ch->protocol == SECURE_LEGACY)
+		secure_plain_send(g, ch->addr, (struct secure_tail){.from = ch->id, .kind = SECURE_HELLO}, ch->hello,
+				  sizeof(*ch->hello));
+	else
+		flight_send(g, ch, ch->tls->secrets == NULL ? SECURE_TLS_HELLO : SECURE_TLS_FLIGHT);
 }
 
 int
 secure_call(struct secure_ep *g, struct secure_channel *ch)
 {
-	int rc;
+	int rc = client_begin(g->na, ch);
 
-	ch->hello = malloc(sizeof(*ch->hello));
-	rc = ch->hello == NULL ? -DER_NOMEM : handshake_make(g->na, ch, ch->hello, ch->ticket_key);
-	if (rc == 0)
-		rc = hello_mac(ch->ticket_key, ch->hello, ch->hello->mac);
 	if (rc == 0)
 		secure_hello_send(g, ch);
 	return rc;
@@ -92,7 +138,7 @@ refusal_reason(struct secure_ep *g, const struct na_msg *msg)
 
 	if (msg->len == sizeof(why))
 		memcpy(&why, msg->data, sizeof(why));
-	if (why == -DER_NOMEM)
+	if (why == -DER_NOMEM || why == -DER_AGAIN)
 		return -DER_UNREACH;
 	if (g->na->is_engine)
 		secure_warn(g, "another engine refused to authenticate this engine: all servers need the same "
@@ -112,115 +158,99 @@ refusal_reason(struct secure_ep *g, const struct na_msg *msg)
 }
 
 static int
-welcome_check(struct secure_ep *g, struct secure_channel *ch, const struct secure_handshake *welcome)
+reverse_recv(struct secure_ep *g, struct secure_channel *ch, const struct secure_tail *tail, const struct na_msg *msg)
 {
-	uint8_t mac[NA_KEY_BYTES];
-	int     rc = 0;
-
-	if (welcome->ticket.user != 0)
-		rc = g->na->is_engine ? ticket_key_derive(g->na, &welcome->ticket, ch->ticket_key) : -DER_NO_PERM;
-	if (rc == 0)
-		rc = secure_keys_set(ch, ch->ticket_key, ch->hello, welcome, mac);
-	if (rc == 0 && CRYPTO_memcmp(mac, welcome->mac, sizeof(mac)) != 0)
-		rc = -DER_NO_PERM;
-	if (rc != 0)
-		secure_warn(g, "a peer has no valid session ticket for this system; nothing is sent to it");
-	return rc == 0 ? 0 : -DER_UNREACH;
+	if (!g->na->is_engine) {
+		secure_warn(g, "another client answers at the address of an engine; nothing is sent to it");
+		return -DER_NO_PERM;
+	}
+	if (server_begin(g->na, ch, msg) != 0 || ch->tls->session.ticket.user == 0)
+		return peer_distrust(g);
+	ch->peer_id = tail->from;
+	flight_send(g, ch, SECURE_TLS_FLIGHT);
+	return 0;
 }
 
-int
-secure_reply_recv(struct secure_ep *g, struct secure_channel *ch, const struct secure_tail *tail, const struct na_msg *msg)
+static int
+fall_back(struct secure_ep *g, struct secure_channel *ch)
 {
-	struct secure_handshake welcome;
-	struct na_msg          *waiting;
-	int                     rc;
+	int rc = secure_legacy_call(g, ch);
 
-	D_ASSERT(ch->state == SECURE_CALLING);
-	if (tail->kind == SECURE_REFUSED)
+	if (rc == 0)
+		secure_hello_send(g, ch);
+	return rc;
+}
+
+/** A hello is repeated until it is answered, so answers can come twice. Whatever does not fit the channel's state is ignored. */
+int
+secure_handshake_recv(struct secure_ep *g, struct secure_channel *ch, const struct secure_tail *tail, const struct na_msg *msg)
+{
+	D_ASSERT(ch->state == SECURE_CALLING || ch->state == SECURE_ANSWERING);
+	if (ch->calls && tail->kind == SECURE_REFUSED)
 		return refusal_reason(g, msg);
-	if (msg->len != sizeof(welcome))
-		return -DER_UNREACH;
-	memcpy(&welcome, msg->data, sizeof(welcome));
-	rc = welcome_check(g, ch, &welcome);
-	if (rc != 0)
-		return rc;
-	free(ch->hello);
-	ch->hello = NULL;
-	ch->peer_id = welcome.id;
-	ch->user = welcome.ticket.user;
-	ch->end_s = welcome.ticket.end_s;
-	ch->state = SECURE_UP;
-	secure_channel_heard(g, ch);
-	while ((waiting = d_list_first(&ch->waiting, struct na_msg, link)) != NULL) {
-		d_list_del(&waiting->link);
-		secure_msg_send(g, ch, waiting);
-	}
-	return secure_rmas_begin(g, ch);
+	if (ch->protocol == SECURE_LEGACY)
+		return tail->kind == SECURE_WELCOME ? secure_legacy_welcome_recv(g, ch, msg) : 0;
+	if (tail->kind == SECURE_TLS_FLIGHT)
+		return flight_recv(g, ch, tail, msg);
+	if (!ch->calls || ch->tls->secrets != NULL)
+		return 0;
+	if (tail->kind == SECURE_TLS_REVERSE)
+		return reverse_recv(g, ch, tail, msg);
+	return tail->kind == SECURE_UNKNOWN ? fall_back(g, ch) : 0;
 }
 
 /* ---- the accepting end ---- */
 
-/** Verifies a HELLO on an engine. Errors: NO_PERM | TIMEDOUT | NOMEM */
-static int
-hello_check(struct secure_ep *g, const struct secure_handshake *hello, uint8_t ret_key[NA_KEY_BYTES])
+/** Ends the handshakes whose callers are gone. Returns false if there is no room for another one. */
+static bool
+answering_make_room(struct secure_ep *g)
 {
-	uint8_t mac[NA_KEY_BYTES];
-	int     rc = ticket_key_derive(g->na, &hello->ticket, ret_key);
+	uint64_t               now_ns = plat_boot_ns();
+	struct secure_channel *ch, *next;
 
-	if (rc == 0)
-		rc = hello_mac(ret_key, hello, mac);
-	if (rc == 0 && CRYPTO_memcmp(mac, hello->mac, sizeof(mac)) != 0)
-		rc = -DER_NO_PERM;
-	if (rc == -DER_NO_PERM)
-		secure_warn(g, "refused a handshake: the peer's session ticket is forged, or was issued with another "
-			       "fabric_key or fabric_security");
-	return rc;
+	d_list_for_each_safe(ch, next, &g->answering, answering) {
+		if (now_ns - ch->heard_ns < (g->answering_nr < SECURE_ANSWERING_NR_MAX ? ANSWERING_NS : ANSWERING_CROWDED_NS))
+			break;
+		secure_channel_end(g, ch, -DER_UNREACH);
+	}
+	return g->answering_nr < SECURE_ANSWERING_NR_MAX;
 }
 
-/** Accepts a channel and sends WELCOME. @callers_key is NULL on a client, which uses the key of its own ticket. */
 static int
-welcome_send(struct secure_ep *g, na_addr_t from, const struct secure_handshake *hello, const uint8_t *callers_key)
+tls_hello_recv(struct secure_ep *g, na_addr_t from, const struct secure_tail *tail, const struct na_msg *msg)
 {
-	struct secure_channel  *ch = secure_channel_new(g, from, false);
-	struct secure_handshake welcome;
-	uint8_t                 own_key[NA_KEY_BYTES];
-	int                     rc;
+	enum secure_kind       answer = g->na->is_engine ? SECURE_TLS_FLIGHT : SECURE_TLS_REVERSE;
+	struct secure_channel *ch;
+	int                    rc;
 
+	d_list_for_each(ch, &g->answering, answering) {
+		if (ch->peer_id == tail->from && ch->addr == from) { /* The caller has repeated its hello. */
+			flight_send(g, ch, answer);
+			return 0;
+		}
+	}
+	if (!answering_make_room(g))
+		return 0; /* The caller will repeat its hello. */
+	ch = secure_channel_new(g, from, SECURE_ANSWERING);
 	if (ch == NULL)
 		return -DER_NOMEM;
-	rc = handshake_make(g->na, ch, &welcome, own_key);
+	ch->peer_id = tail->from;
+	rc = g->na->is_engine ? server_begin(g->na, ch, msg) : client_begin(g->na, ch);
 	if (rc == 0)
-		rc = secure_keys_set(ch, callers_key != NULL ? callers_key : own_key, hello, &welcome, welcome.mac);
-	OPENSSL_cleanse(own_key, sizeof(own_key));
-	if (rc != 0) {
+		flight_send(g, ch, answer);
+	else
 		secure_channel_end(g, ch, rc);
-		return rc;
-	}
-	ch->peer_id = hello->id;
-	ch->user = hello->ticket.user;
-	ch->end_s = hello->ticket.end_s;
-	secure_plain_send(g, from, (struct secure_tail){.to = hello->id, .from = ch->id, .kind = SECURE_WELCOME}, &welcome,
-			  sizeof(welcome));
-	return 0;
+	return rc;
 }
 
 void
 secure_hello_recv(struct secure_ep *g, na_addr_t from, const struct secure_tail *tail, const struct na_msg *msg)
 {
-	struct secure_handshake hello;
-	uint8_t                 key[NA_KEY_BYTES];
-	int32_t                 rc;
+	int32_t rc = tail->kind == SECURE_TLS_HELLO ? tls_hello_recv(g, from, tail, msg) : secure_legacy_hello_recv(g, from, msg);
 
-	if (msg->len != sizeof(hello))
-		return;
-	memcpy(&hello, msg->data, sizeof(hello));
-	if (g->na->is_engine)
-		rc = hello_check(g, &hello, key);
-	else
-		rc = hello.ticket.user == 0 && hello.ticket.end_s == 0 ? 0 : -DER_NO_PERM;
-	if (rc == 0)
-		rc = welcome_send(g, from, &hello, g->na->is_engine ? key : NULL);
+	if (rc == -DER_NO_PERM)
+		secure_warn(g, "refused a handshake: the peer's session ticket is forged, or was issued with another "
+			       "fabric_key or fabric_security");
 	if (rc != 0)
 		secure_plain_send(g, from, (struct secure_tail){.to = tail->from, .kind = SECURE_REFUSED}, &rc, sizeof(rc));
-	OPENSSL_cleanse(key, sizeof(key));
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Remote memory access over a secure channel. No memory is registered with the provider, because the provider admits anybody who
- * knows a key. The bytes travel in protected messages, in rounds of up to ROUND_BYTES, and are copied to their destination only
- * after verification.
+ * Remote memory access over a secure channel. The user's memory is not registered with the provider, because the provider admits
+ * anybody who guesses a key. The bytes travel in rounds. A round consists of protected messages, or on an RDMA fabric of one OFFER
+ * (na_secure_stage.c).
  *
  *     READ ──▶                           WRITE, WRITE, ... ──▶
  *          ◀── BYTES, BYTES, ...                           ◀── WRITTEN
@@ -17,7 +17,6 @@
 #include "base/log.h"
 #include "na/auth/na_secure_int.h"
 
-#define ROUND_BYTES (1u << 20)
 #define PIECE_BYTES ((uint32_t)((SECURE_BODY_BYTES_MAX - sizeof(struct secure_piece)) / 64 * 64))
 #define USER_BITS   0xffffffffULL
 
@@ -34,6 +33,7 @@ struct rma_round {
 	uint64_t op;
 	uint64_t at;  /**< The number of bytes that are done. */
 	uint64_t end; /**< The number of bytes that will be done after this round. */
+	bool     is_offered; /**< The peer has answered this round's READ with an OFFER. */
 };
 _Static_assert(sizeof(struct rma_round) <= sizeof(((struct na_rma *)NULL)->prov), "fits");
 
@@ -131,12 +131,21 @@ pieces_send(struct secure_ep *g, struct secure_channel *ch, enum secure_kind kin
 }
 
 static int
+round_send(struct secure_ep *g, struct secure_channel *ch, enum secure_kind kind, struct secure_piece piece, const char *src)
+{
+	bool is_offered;
+	int  rc = secure_stage_offer(g, ch, (struct secure_offer){.piece = piece, .kind = kind}, src, &is_offered);
+
+	return rc != 0 || is_offered ? rc : pieces_send(g, ch, kind, piece, src);
+}
+
+static int
 read_serve(struct secure_ep *g, struct secure_channel *ch, struct secure_piece piece)
 {
-	const char *src = piece.bytes <= ROUND_BYTES ? mr_reach(g, ch, &piece, NA_MR_PEER_READS) : NULL;
+	const char *src = piece.bytes <= SECURE_ROUND_BYTES ? mr_reach(g, ch, &piece, NA_MR_PEER_READS) : NULL;
 
 	if (src != NULL)
-		return pieces_send(g, ch, SECURE_BYTES, piece, src);
+		return round_send(g, ch, SECURE_BYTES, piece, src);
 	piece.rc = -DER_NO_PERM;
 	return piece_send(g, ch, SECURE_BYTES, &piece, (struct secure_source){0});
 }
@@ -173,7 +182,7 @@ rma_go(struct secure_ep *g, struct secure_channel *ch, struct na_rma *rma)
 {
 	struct rma_round   *round = round_of(rma);
 	struct secure_piece piece = {
-		.key = rma->key, .off = rma->remote + round->at, .bytes = MIN_OF(rma->bytes - round->at, ROUND_BYTES)};
+		.key = rma->key, .off = rma->remote + round->at, .bytes = MIN_OF(rma->bytes - round->at, SECURE_ROUND_BYTES)};
 	bool is_owner = ch->user == 0 || ((rma->key ^ ch->user) & USER_BITS) == 0;
 
 	D_ASSERT(round->at == round->end);
@@ -183,9 +192,10 @@ rma_go(struct secure_ep *g, struct secure_channel *ch, struct na_rma *rma)
 	}
 	piece.op = round->op = ++g->op_nr;
 	round->end += piece.bytes;
+	round->is_offered = false;
 	if (rma->kind == NA_RMA_READ)
 		return piece_send(g, ch, SECURE_READ, &piece, (struct secure_source){0});
-	return pieces_send(g, ch, SECURE_WRITE, piece, (const char *)rma->local + round->at);
+	return round_send(g, ch, SECURE_WRITE, piece, (const char *)rma->local + round->at);
 }
 
 int
@@ -221,30 +231,92 @@ secure_rma_start(struct na_ep *ep, struct na_rma *rma)
 		secure_channel_end(g, ch, rc);
 }
 
-/** Handles BYTES or WRITTEN. Replies arrive in the order of the rounds, so the search is short. */
+/** Returns the RMA that a reply belongs to, or NULL. Replies arrive nearly in the order of the rounds, so the search is short. */
+static struct na_rma *
+rma_find(struct secure_channel *ch, enum na_rma_kind kind, const struct secure_piece *piece)
+{
+	struct na_rma *rma;
+
+	d_list_for_each(rma, &ch->rmas, link)
+		if (round_of(rma)->op == piece->op && rma->kind == kind)
+			return rma;
+	return NULL;
+}
+
+/** Handles BYTES or WRITTEN. */
 static int
 reply_take(struct secure_ep *g, struct secure_channel *ch, enum na_rma_kind kind, const struct secure_piece *piece,
 	   struct secure_source got)
 {
-	struct na_rma *rma;
+	struct na_rma    *rma = rma_find(ch, kind, piece);
+	struct rma_round *round = rma == NULL ? NULL : round_of(rma);
 
-	d_list_for_each(rma, &ch->rmas, link) {
-		struct rma_round *round = round_of(rma);
-
-		if (round->op != piece->op)
-			continue;
-		if (kind != rma->kind || got.bytes > round->end - round->at)
-			return -DER_PROTO;
-		if (piece->rc != 0) {
-			secure_rma_end(g, rma, -DER_NO_PERM);
-			return 0;
-		}
-		if (kind == NA_RMA_READ)
-			memcpy((char *)rma->local + round->at, got.src, got.bytes);
-		round->at = kind == NA_RMA_READ ? round->at + got.bytes : round->end;
-		return round->at < round->end ? 0 : rma_go(g, ch, rma);
+	if (rma == NULL || round->is_offered || got.bytes > round->end - round->at)
+		return -DER_PROTO;
+	if (piece->rc != 0) {
+		secure_rma_end(g, rma, -DER_NO_PERM);
+		return 0;
 	}
-	return -DER_PROTO;
+	if (kind == NA_RMA_READ)
+		memcpy((char *)rma->local + round->at, got.src, got.bytes);
+	round->at = kind == NA_RMA_READ ? round->at + got.bytes : round->end;
+	return round->at < round->end ? 0 : rma_go(g, ch, rma);
+}
+
+/* ---- offers ---- */
+
+static int
+offer_decrypt(struct secure_ep *g, struct secure_channel *ch, const struct secure_offer *offer, void *to, const void *from)
+{
+	if (secure_offer_decrypt(ch->recv_cipher, offer, to, from))
+		return 0;
+	secure_warn(g, "dropped bulk data that was modified in transit, or that its sender had withdrawn");
+	return -DER_UNREACH;
+}
+
+static int
+bytes_pulled(struct secure_ep *g, struct secure_channel *ch, const struct secure_offer *offer, const void *bytes)
+{
+	struct na_rma *rma = rma_find(ch, NA_RMA_READ, &offer->piece);
+	int            rc = rma == NULL ? -DER_PROTO : offer_decrypt(g, ch, offer, (char *)rma->local + round_of(rma)->at, bytes);
+
+	if (rc != 0)
+		return rc;
+	round_of(rma)->at = round_of(rma)->end;
+	return rma_go(g, ch, rma);
+}
+
+/** The memory is looked up only now, because its owner may have taken it back since the OFFER. */
+static int
+write_pulled(struct secure_ep *g, struct secure_channel *ch, const struct secure_offer *offer, const void *bytes)
+{
+	struct secure_piece piece = offer->piece;
+	char               *dst = mr_reach(g, ch, &piece, NA_MR_PEER_WRITES);
+	int                 rc = dst == NULL ? 0 : offer_decrypt(g, ch, offer, dst, bytes);
+
+	piece.rc = dst == NULL ? -DER_NO_PERM : 0;
+	return rc != 0 ? rc : piece_send(g, ch, SECURE_WRITTEN, &piece, (struct secure_source){0});
+}
+
+/** Handles OFFER or TAKEN. Each pull occupies a buffer here, so a client can offer only what this end has asked for. */
+static int
+offer_recv(struct secure_ep *g, struct secure_channel *ch, enum secure_kind kind, const struct na_msg *msg)
+{
+	struct secure_offer offer;
+	struct na_rma      *rma;
+
+	if (msg->len != sizeof(offer))
+		return -DER_PROTO;
+	memcpy(&offer, msg->data, sizeof(offer));
+	if (kind == SECURE_TAKEN)
+		return secure_stage_taken(g, ch, &offer);
+	if (offer.kind == SECURE_WRITE && ch->user == 0)
+		return secure_stage_pull(g, ch, &offer, write_pulled);
+	rma = offer.kind == SECURE_BYTES ? rma_find(ch, NA_RMA_READ, &offer.piece) : NULL;
+	if (rma == NULL || round_of(rma)->is_offered || offer.piece.bytes != round_of(rma)->end - round_of(rma)->at)
+		return -DER_PROTO;
+	round_of(rma)->is_offered = true;
+	return secure_stage_pull(g, ch, &offer, bytes_pulled);
 }
 
 int
@@ -253,6 +325,8 @@ secure_piece_recv(struct secure_ep *g, struct secure_channel *ch, enum secure_ki
 	struct secure_piece  piece;
 	struct secure_source got;
 
+	if (kind == SECURE_OFFER || kind == SECURE_TAKEN)
+		return offer_recv(g, ch, kind, msg);
 	if (msg->len < sizeof(piece))
 		return -DER_PROTO;
 	got = (struct secure_source){msg->data, msg->len - sizeof(piece)};

@@ -136,12 +136,12 @@ secret_id_of(const uint8_t secret[NA_KEY_BYTES], uint32_t *ret_id)
 }
 
 int
-na_ticket_issue(const struct na_secrets *secrets, uint64_t end_s, struct na_session_ticket *ret_session)
+na_ticket_issue(const struct na_secrets *secrets, uint32_t end_s, uint32_t serial, struct na_session_ticket *ret_session)
 {
 	struct na_ticket *ticket = &ret_session->ticket;
 	int               rc;
 
-	*ticket = (struct na_ticket){.level = secrets->level, .end_s = end_s};
+	*ticket = (struct na_ticket){.level = secrets->level, .end_s = end_s, .serial = serial};
 	rc = secret_id_of(secrets->keys[0], &ticket->secret_id);
 	return rc != 0 ? rc : na_hmac(secrets->keys[0], ticket, offsetof(struct na_ticket, user), ret_session->key);
 }
@@ -160,16 +160,32 @@ na_ticket_print(const struct na_session_ticket *session, char ret_text[NA_TICKET
 	(void)OPENSSL_buf2hexstr_ex(ret_text, NA_TICKET_TEXT_BYTES, NULL, (const unsigned char *)session, sizeof(*session), '\0');
 }
 
+static bool
+agent_key_parse(const char *text, struct na_session_ticket *ret_key)
+{
+	size_t bytes = 0;
+
+	return OPENSSL_hexstr2buf_ex((unsigned char *)ret_key, sizeof(*ret_key), &bytes, text, '\0') == 1 &&
+	       bytes == sizeof(*ret_key);
+}
+
 int
 na_ticket_from_agent_key(const char *text, const char *principal, struct na_session_ticket *ret_session)
 {
 	struct na_session_ticket agent_key;
-	size_t         bytes = 0;
 
-	if (OPENSSL_hexstr2buf_ex((unsigned char *)&agent_key, sizeof(agent_key), &bytes, text, '\0') != 1 ||
-	    bytes != sizeof(agent_key))
-		return -DER_PROTO;
-	return na_ticket_for_user(&agent_key, na_user_of(principal), ret_session);
+	return agent_key_parse(text, &agent_key) ? na_ticket_for_user(&agent_key, na_user_of(principal), ret_session) : -DER_PROTO;
+}
+
+/** A key without a serial number is from release 3480b63, which gave the same key to all agents. */
+bool
+na_agent_key_is_current(const char *held, const char *issued)
+{
+	struct na_session_ticket older, newer;
+
+	return agent_key_parse(held, &older) && agent_key_parse(issued, &newer) && older.ticket.serial != 0 &&
+	       older.ticket.secret_id == newer.ticket.secret_id && older.ticket.level == newer.ticket.level &&
+	       newer.ticket.end_s - older.ticket.end_s < NA_AGENT_KEY_USE_S;
 }
 
 int

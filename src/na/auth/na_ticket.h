@@ -5,7 +5,7 @@
  * the key from it:
  *
  *     secret ──HMAC of the ticket without user──▶ agent key ──HMAC of the user──▶ key of a session ticket
- *     servers, engines                            an agent, for a day             programs of one user
+ *     servers, engines                            one agent, for a day            programs of one user
  */
 #pragma once
 
@@ -13,7 +13,8 @@
 
 #define NA_KEY_BYTES        32
 #define NA_SECRET_NR_MAX    4
-#define NA_AGENT_KEY_LIFE_S 86400
+#define NA_AGENT_KEY_USE_S  3600  /**< An agent derives tickets from one key for this long. */
+#define NA_AGENT_KEY_LIFE_S 86400 /**< The key and its tickets stay valid for this long afterwards. */
 
 enum na_secure_level { NA_SECURE_NONE, NA_SECURE_SIGNED, NA_SECURE_ENCRYPTED, NA_SECURE_LEVEL_NR };
 /** The names of the levels: "none", "signed" and "encrypted". */
@@ -28,7 +29,8 @@ int na_secure_level_parse(const char *name, enum na_secure_level *ret_level) MUS
 struct na_ticket {
 	uint32_t secret_id; /**< Identifies the secret that the key is derived from. */
 	uint32_t level;     /**< enum na_secure_level */
-	uint64_t end_s;     /**< The expiry time in seconds since 1970, by the servers' clocks. */
+	uint32_t end_s;     /**< The expiry time in seconds since 1970, by the servers' clocks. */
+	uint32_t serial;    /**< Makes each agent key unique. Release 3480b63 takes it for the upper half of @end_s. */
 	uint64_t user;      /**< The result of na_user_of(). */
 };
 
@@ -56,8 +58,9 @@ int na_secrets_load(const char *path, enum na_secure_level level, struct na_secr
 
 /** Returns the number that stands for a principal such as "alice@". It is never 0. */
 uint64_t na_user_of(const char *principal);
-/** Issues an agent key that expires at @end_s. If @end_s is 0, it issues an engine's ticket. Errors: NOMEM */
-int na_ticket_issue(const struct na_secrets *secrets, uint64_t end_s, struct na_session_ticket *ret_session) MUST_CHECK;
+/** Issues an agent key that expires at @end_s. If @end_s and @serial are 0, it issues an engine's ticket. Errors: NOMEM */
+int na_ticket_issue(const struct na_secrets *secrets, uint32_t end_s, uint32_t serial,
+		    struct na_session_ticket *ret_session) MUST_CHECK;
 /** Derives a user's session ticket from an agent key. Errors: NOMEM */
 int na_ticket_for_user(const struct na_session_ticket *agent_key, uint64_t user, struct na_session_ticket *ret_session) MUST_CHECK;
 /**
@@ -72,6 +75,8 @@ int na_ticket_key(const struct na_secrets *secrets, const struct na_ticket *tick
 void na_ticket_print(const struct na_session_ticket *session, char ret_text[NA_TICKET_TEXT_BYTES]);
 /** Derives the session ticket of @principal from the text of an agent key. Errors: PROTO | NOMEM */
 int na_ticket_from_agent_key(const char *text, const char *principal, struct na_session_ticket *ret_session) MUST_CHECK;
+/** Can an agent keep the key @held, now that a server has issued @issued? Both are texts. */
+bool na_agent_key_is_current(const char *held, const char *issued);
 
 /** Computes HMAC-SHA-256. Errors: NOMEM */
 int na_hmac(const uint8_t key[NA_KEY_BYTES], const void *bytes, size_t len, uint8_t ret_mac[NA_KEY_BYTES]) MUST_CHECK;

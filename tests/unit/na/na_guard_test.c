@@ -7,6 +7,7 @@
 #include <string.h>
 #include <cmocka.h>
 #include <daos_errno.h>
+#include <openssl/ssl.h>
 #include "base/log.h"
 #include "na/auth/na_secure.h"
 #include "na/auth/na_secure_int.h"
@@ -25,6 +26,7 @@ struct side {
 	na_addr_t     from; /**< of the last message */
 	uint64_t      user;
 	uint32_t      len;
+	struct side  *passes_flights_to; /**< Of a relay. */
 	char          last[NA_MSG_BYTES_MAX];
 };
 
@@ -32,8 +34,11 @@ static struct {
 	struct na_self_world *world;
 	struct na_secrets     secrets;
 	struct side           sides[SIDE_NR_MAX];
-	uint32_t              side_nr;
+	uint32_t              side_nr, key_nr;
+	bool                  has_rdma; /**< Makes the provider count as RDMA hardware. */
 } net;
+
+static void flight_pass(struct side *middle);
 
 static void
 on_recv(void *arg, struct na_msg *msg)
@@ -46,6 +51,8 @@ on_recv(void *arg, struct na_msg *msg)
 	s->len = msg->len;
 	memcpy(s->last, msg->data, msg->len);
 	na_msg_put(s->ep, msg);
+	if (s->passes_flights_to != NULL)
+		flight_pass(s);
 }
 
 static void
@@ -86,6 +93,7 @@ side_open(const struct na_secure_attr *guard)
 
 	attr.interface = attr.local ? "lo" : NULL;
 	assert_int_equal(na_open(&attr, &s->na), 0);
+	s->na->has_rdma |= net.has_rdma;
 	if (guard != NULL)
 		assert_int_equal(na_secure_open(s->na, guard, &s->na), 0);
 	assert_int_equal(na_ep_open(s->na, &ep, &s->ep), 0);
@@ -103,7 +111,7 @@ pass_of(const char *user, int64_t life_s)
 {
 	struct na_session_ticket grant, pass;
 
-	assert_int_equal(na_ticket_issue(&net.secrets, plat_realtime_ns() / NSEC_PER_SEC + life_s, &grant), 0);
+	assert_int_equal(na_ticket_issue(&net.secrets, plat_realtime_ns() / NSEC_PER_SEC + life_s, ++net.key_nr, &grant), 0);
 	assert_int_equal(na_ticket_for_user(&grant, na_user_of(user), &pass), 0);
 	return pass;
 }
@@ -221,13 +229,15 @@ static void
 bad_passes_are_refused(void **state)
 {
 	struct side   *engine = engine_open(), *stranger = side_open(NULL), *client;
-	struct na_session_ticket bad[6] = {pass_of("eve@", 100), pass_of("eve@", 100), pass_of("eve@", 100), pass_of("eve@", -1),
+	struct na_session_ticket bad[7] = {pass_of("eve@", 100), pass_of("eve@", 100), pass_of("eve@", 100), pass_of("eve@", -1),
 					   pass_of("eve@", -1)};
 
 	bad[0].ticket.user = na_user_of("alice@");
 	bad[1].ticket = (struct na_ticket){.secret_id = bad[1].ticket.secret_id, .level = net.secrets.level}; /* an engine's */
-	assert_int_equal(na_ticket_issue(&net.secrets, bad[2].ticket.end_s, &bad[2]), 0);
+	assert_int_equal(na_ticket_issue(&net.secrets, bad[2].ticket.end_s, 1, &bad[2]), 0);
 	bad[4].ticket.end_s += 100;
+	bad[6] = pass_of("eve@", 100);
+	bad[6].ticket.serial--; /* the same user on another host */
 	net.secrets.keys[0][0]++;
 	bad[5] = pass_of("eve@", 100);
 	for (uint32_t i = 0; i < ARRAY_NR(bad); i++) {
@@ -322,21 +332,57 @@ relay_pass(struct relay *r)
 	send_bytes(r->middle, r->to_engine, r->middle->last, r->middle->len);
 }
 
-/** Until the first sealed message is caught. */
-static struct relay
-relay_open(void)
+static struct secure_tail
+relay_tail(const struct relay *r)
 {
-	struct relay      r = {client_open(pass_of("alice@", 100)), side_open(NULL), engine_open()};
-	struct secure_tail tail = {.kind = SECURE_HELLO};
+	struct secure_tail tail;
+
+	memcpy(&tail, r->middle->last + r->middle->len - sizeof(tail), sizeof(tail));
+	return tail;
+}
+
+/** A caller's last flight is followed at once by its first message, so the relay cannot wait to be asked. */
+static void
+flight_pass(struct side *middle)
+{
+	if (relay_tail(&(struct relay){.middle = middle}).kind == SECURE_TLS_FLIGHT)
+		send_bytes(middle, addr_of(middle, middle->passes_flights_to), middle->last, middle->len);
+}
+
+/** Answers the message that was caught, in place of the engine. */
+static void
+relay_answer(struct relay *r, enum secure_kind kind, const void *body, int bytes)
+{
+	struct secure_tail tail = {.to = relay_tail(r).from, .kind = kind, .magic = SECURE_MAGIC};
+	char               answer[NA_MSG_BYTES_MAX];
+
+	assert_true(bytes >= 0);
+	memcpy(mempcpy(answer, body, bytes), &tail, sizeof(tail));
+	send_bytes(r->middle, addr_of(r->middle, r->alice), answer, bytes + sizeof(tail));
+}
+
+/** Catches the hello. */
+static struct relay
+relay_begin(void)
+{
+	struct relay r = {client_open(pass_of("alice@", 100)), side_open(NULL), engine_open()};
 
 	r.to_middle = addr_of(r.alice, r.middle);
 	r.to_engine = addr_of(r.middle, r.engine);
 	relay_catch(&r, SECRET_TEXT);
+	return r;
+}
+
+/** Passes the handshake on, and catches the first protected message. */
+static struct relay
+relay_open(void)
+{
+	struct relay r = relay_begin();
+
+	r.middle->passes_flights_to = r.engine;
 	relay_pass(&r);
-	while (tail.kind == SECURE_HELLO) { /* it is repeated if this takes long */
+	while (relay_tail(&r).kind != SECURE_MESSAGE)
 		until(&r.middle->recv_nr, r.middle->recv_nr + 1);
-		memcpy(&tail, r.middle->last + r.middle->len - sizeof(tail), sizeof(tail));
-	}
 	return r;
 }
 
@@ -375,6 +421,117 @@ a_lost_message_ends_the_channel(void **state)
 	assert_int_equal(r.engine->recv_nr, 0);
 }
 
+/** Returns the TLS handshake of the only channel of @side. */
+static struct na_tls *
+tls_of(struct side *side)
+{
+	return d_list_entry(secure_ep_of(side->ep)->channels.next, struct secure_channel, link)->tls;
+}
+
+static void
+the_handshake_is_tls_with_a_key_exchange(void **state)
+{
+	struct relay r = relay_begin();
+	EVP_PKEY    *share = NULL;
+
+	relay_pass(&r);
+	until(&secure_ep_of(r.engine->ep)->answering_nr, 1);
+	assert_int_equal(SSL_version(tls_of(r.engine)->ssl), TLS1_3_VERSION);
+	assert_int_equal(SSL_get_peer_tmp_key(tls_of(r.engine)->ssl, &share), 1);
+	assert_true(EVP_PKEY_is_a(share, "X25519"));
+	EVP_PKEY_free(share);
+}
+
+static void
+a_certificate_does_not_replace_the_key(void **state)
+{
+	struct relay r = relay_begin();
+	EVP_PKEY    *key = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
+	X509        *cert = X509_new();
+	SSL_CTX     *context = SSL_CTX_new(TLS_server_method());
+	SSL         *server = SSL_new(context);
+	char         flight[NA_TLS_FLIGHT_BYTES_MAX];
+
+	assert_true(X509_gmtime_adj(X509_getm_notBefore(cert), 0) && X509_gmtime_adj(X509_getm_notAfter(cert), 1000));
+	assert_true(X509_set_pubkey(cert, key) == 1 && X509_sign(cert, key, NULL) > 0);
+	assert_int_equal(SSL_use_cert_and_key(server, cert, key, NULL, 1), 1);
+	SSL_set_bio(server, BIO_new_mem_buf(tls_of(r.alice)->flight, (int)tls_of(r.alice)->flight_bytes), BIO_new(BIO_s_mem()));
+	BIO_set_mem_eof_return(SSL_get_rbio(server), -1);
+	assert_int_equal(SSL_get_error(server, SSL_accept(server)), SSL_ERROR_WANT_READ);
+	relay_answer(&r, SECURE_TLS_FLIGHT, flight, BIO_read(SSL_get_wbio(server), flight, sizeof(flight)));
+	until(&r.alice->failed_nr, 1);
+	assert_int_equal(relay_tail(&r).kind, SECURE_TLS_HELLO);
+	SSL_free(server);
+	SSL_CTX_free(context);
+	X509_free(cert);
+	EVP_PKEY_free(key);
+}
+
+/** Answers as an engine of release 3480b63 does, and catches the legacy HELLO. */
+static struct relay
+relay_fall_back(void)
+{
+	struct relay r = relay_begin();
+
+	relay_answer(&r, SECURE_UNKNOWN, "", 0);
+	while (relay_tail(&r).kind != SECURE_HELLO)
+		until(&r.middle->recv_nr, r.middle->recv_nr + 1);
+	return r;
+}
+
+static void
+nobody_can_force_the_legacy_handshake(void **state)
+{
+	for (int removes_mark = 0; removes_mark < 2; removes_mark++) {
+		struct relay r = relay_fall_back();
+
+		if (removes_mark)
+			r.middle->last[offsetof(struct secure_handshake, nonce)] = 0;
+		relay_pass(&r);
+		until(&r.alice->failed_nr, 1);
+		assert_int_equal(r.alice->failed_rc, removes_mark ? -DER_NO_PERM : -DER_UNREACH);
+		assert_int_equal(secure_ep_of(r.engine->ep)->by_id.node_nr, 0);
+	}
+}
+
+/** Such a client sends a legacy HELLO without the mark of a fallback. */
+static void
+a_client_of_the_last_release_is_served(void **state)
+{
+	struct relay           r = relay_fall_back();
+	struct secure_channel *ch = secure_channel_find(secure_ep_of(r.alice->ep), relay_tail(&r).from);
+
+	ch->hello->nonce[0] = 0;
+	assert_int_equal(na_hmac(ch->ticket_key, ch->hello, offsetof(struct secure_handshake, mac), ch->hello->mac), 0);
+	memcpy(r.middle->last, ch->hello, sizeof(*ch->hello));
+	relay_pass(&r);
+	while (relay_tail(&r).kind != SECURE_MESSAGE)
+		until(&r.middle->recv_nr, r.middle->recv_nr + 1);
+	relay_pass(&r);
+	until(&r.engine->recv_nr, 1);
+	assert_string_equal(r.engine->last, SECRET_TEXT);
+	assert_int_equal(r.engine->user, na_user_of("alice@"));
+	says(r.engine, r.engine->from, r.alice, "answer");
+}
+
+static void
+replayed_hellos_take_bounded_memory(void **state)
+{
+	struct relay       r = relay_begin();
+	struct side       *bob = client_open(pass_of("bob@", 100));
+	struct secure_tail tail = relay_tail(&r);
+
+	for (tail.from = 1; tail.from < SECURE_ANSWERING_NR_MAX + 50; tail.from++) {
+		memcpy(r.middle->last + r.middle->len - sizeof(tail), &tail, sizeof(tail));
+		relay_pass(&r);
+		progress_all(UINT64_MAX);
+	}
+	send_bytes(r.middle, r.to_engine, "end", 4);
+	until(&r.engine->refused_nr, 1);
+	assert_int_equal(secure_ep_of(r.engine->ep)->by_id.node_nr, SECURE_ANSWERING_NR_MAX);
+	says(bob, addr_of(bob, r.engine), r.engine, "there is room again");
+}
+
 static void
 random_bytes_do_no_harm(void **state)
 {
@@ -388,7 +545,7 @@ random_bytes_do_no_harm(void **state)
 		char              bytes[512];
 		uint32_t           len = i % 3 == 0 ? sizeof(struct secure_handshake) : rand_r(&seed) % 300;
 		struct secure_tail tail = {
-			.to = i % 2, .name_bytes = i % 5 == 0 ? 200 : name_bytes, .kind = i % 13, .magic = SECURE_MAGIC};
+			.to = i % 2, .name_bytes = i % 5 == 0 ? 200 : name_bytes, .kind = i % 71, .magic = SECURE_MAGIC};
 
 		for (uint32_t at = 0; at < len; at++)
 			bytes[at] = (char)rand_r(&seed);
@@ -505,6 +662,123 @@ a_transfer_ends_with_its_peer(void **state)
 	assert_int_equal(t.rc, -DER_UNREACH);
 }
 
+/* ---- remote memory on an RDMA fabric ---- */
+
+static void
+rdma_carries_large_transfers(void **state)
+{
+	net.has_rdma = true;
+	engines_move_bytes_of_clients(state);
+	for (uint32_t i = 0; i < net.side_nr; i++) {
+		struct secure_channel *ch;
+
+		assert_int_equal(secure_ep_of(net.sides[i].ep)->stage_nr, 1);
+		d_list_for_each(ch, &secure_ep_of(net.sides[i].ep)->channels, link)
+			assert_true(ch->sent_nr < 80); /* Messages alone would take 160. */
+	}
+}
+
+/** A client's memory, and an engine's transfers to or from it. */
+enum { BULK_BYTES = 128 << 10, BULK_NR = 40 };
+static struct {
+	struct side        *engine, *alice;
+	struct na_mr       *mr;
+	struct na_mr_remote remote;
+	struct transfer     transfers[BULK_NR];
+	char                of_alice[BULK_NR][BULK_BYTES], of_engine[BULK_NR][BULK_BYTES];
+} bulk;
+
+static void
+bulk_open(void)
+{
+	net.has_rdma = true;
+	memset(&bulk, 0, sizeof(bulk));
+	bulk.engine = engine_open();
+	bulk.alice = client_open(pass_of("alice@", 100));
+	assert_int_equal(na_mr_create(bulk.alice->ep, bulk.of_alice, sizeof(bulk.of_alice), NA_MR_PEER_READS | NA_MR_PEER_WRITES,
+				      &bulk.mr, &bulk.remote),
+			 0);
+	says(bulk.alice, addr_of(bulk.alice, bulk.engine), bulk.engine, "here is my memory");
+}
+
+static void
+bulk_start(uint32_t idx, enum na_rma_kind kind)
+{
+	bulk.transfers[idx].rma = (struct na_rma){.kind = kind,
+						  .peer = bulk.engine->from,
+						  .local = bulk.of_engine[idx],
+						  .bytes = BULK_BYTES,
+						  .remote = (uint64_t)idx * BULK_BYTES,
+						  .key = bulk.remote.key,
+						  .done = transfer_done};
+	na_rma_start(bulk.engine->ep, &bulk.transfers[idx].rma);
+}
+
+static int
+bulk_wait(uint32_t idx)
+{
+	until(&bulk.transfers[idx].done_nr, 1);
+	return bulk.transfers[idx].rc;
+}
+
+static void
+more_transfers_than_staging_buffers_complete(void **state)
+{
+	bulk_open();
+	plat_random_bytes(bulk.of_alice, sizeof(bulk.of_alice));
+	plat_random_bytes(bulk.of_engine, sizeof(bulk.of_engine));
+	for (uint32_t i = 0; i < BULK_NR; i++)
+		bulk_start(i, i % 2 == 0 ? NA_RMA_READ : NA_RMA_WRITE);
+	for (uint32_t i = 0; i < BULK_NR; i++)
+		assert_int_equal(bulk_wait(i), 0);
+	assert_memory_equal(bulk.of_alice, bulk.of_engine, sizeof(bulk.of_alice));
+	assert_in_range(secure_ep_of(bulk.engine->ep)->stage_nr, 1, 16);
+	assert_in_range(secure_ep_of(bulk.alice->ep)->stage_nr, 1, 16);
+	na_mr_destroy(bulk.alice->ep, bulk.mr);
+}
+
+static void
+a_staging_buffer_hides_its_bytes_and_cannot_be_changed(void **state)
+{
+	char *staged;
+
+	bulk_open();
+	memset(bulk.of_engine[0], 'x', BULK_BYTES);
+	bulk_start(0, NA_RMA_WRITE);
+	/* The link of a staging buffer is followed by a short header, and then by the bytes. */
+	staged = (char *)secure_channel_find(secure_ep_of(bulk.engine->ep), bulk.engine->from & ~SECURE_ACCEPTED_BIT)->offers.next;
+	assert_null(memmem(staged, BULK_BYTES, "xxxxxxxx", 8));
+	staged[BULK_BYTES / 2] ^= 1;
+	assert_int_equal(bulk_wait(0), -DER_UNREACH);
+	assert_null(memchr(bulk.of_alice[0], 'x', BULK_BYTES));
+	na_mr_destroy(bulk.alice->ep, bulk.mr);
+}
+
+static void
+memory_that_is_taken_back_during_a_pull_stays_untouched(void **state)
+{
+	bulk_open();
+	memset(bulk.of_engine[0], 'x', BULK_BYTES);
+	bulk_start(0, NA_RMA_WRITE);
+	while (secure_ep_of(bulk.alice->ep)->stage_nr == 0)
+		assert_true(na_ep_progress(bulk.engine->ep, 1) >= 0 && na_ep_progress(bulk.alice->ep, 1) >= 0);
+	na_mr_destroy(bulk.alice->ep, bulk.mr);
+	assert_int_equal(bulk_wait(0), -DER_NO_PERM);
+	assert_null(memchr(bulk.of_alice[0], 'x', BULK_BYTES));
+}
+
+static void
+an_offer_ends_with_its_peer(void **state)
+{
+	bulk_open();
+	bulk_start(0, NA_RMA_WRITE);
+	na_mr_destroy(bulk.alice->ep, bulk.mr);
+	na_ep_close(bulk.alice->ep);
+	bulk.alice->ep = NULL;
+	assert_int_equal(bulk_wait(0), -DER_UNREACH);
+	assert_false(d_list_empty(&secure_ep_of(bulk.engine->ep)->stages_idle));
+}
+
 static enum na_secure_level SIGNED = NA_SECURE_SIGNED, ENCRYPTED = NA_SECURE_ENCRYPTED;
 #define AT(fn, level) \
 	{ \
@@ -524,11 +798,21 @@ main(int argc, char **argv)
 		AT(changed_and_repeated_messages_are_dropped, SIGNED),
 		AT(changed_and_repeated_messages_are_dropped, ENCRYPTED),
 		AT(a_lost_message_ends_the_channel, SIGNED),
+		AT(the_handshake_is_tls_with_a_key_exchange, SIGNED),
+		AT(a_certificate_does_not_replace_the_key, SIGNED),
+		AT(nobody_can_force_the_legacy_handshake, SIGNED),
+		AT(a_client_of_the_last_release_is_served, ENCRYPTED),
+		AT(replayed_hellos_take_bounded_memory, SIGNED),
 		AT(random_bytes_do_no_harm, SIGNED),
 		AT(engines_move_bytes_of_clients, SIGNED),
 		AT(engines_move_bytes_of_clients, ENCRYPTED),
 		AT(memory_is_not_for_everybody, SIGNED),
 		AT(a_transfer_ends_with_its_peer, SIGNED),
+		AT(rdma_carries_large_transfers, SIGNED),
+		AT(more_transfers_than_staging_buffers_complete, ENCRYPTED),
+		AT(a_staging_buffer_hides_its_bytes_and_cannot_be_changed, SIGNED),
+		AT(memory_that_is_taken_back_during_a_pull_stays_untouched, SIGNED),
+		AT(an_offer_ends_with_its_peer, SIGNED),
 	};
 	int rc;
 

@@ -73,7 +73,7 @@ an_engine_finds_the_key_that_an_agent_made(void **state)
 	uint8_t        key[NA_KEY_BYTES];
 
 	assert_int_equal(load(SECRET, strlen(SECRET), 0600), 0);
-	assert_int_equal(na_ticket_issue(&secrets, 1000, &grant), 0);
+	assert_int_equal(na_ticket_issue(&secrets, 1000, 1, &grant), 0);
 	na_ticket_print(&grant, text);
 	assert_int_equal(na_ticket_from_agent_key(text, "alice@", &alice), 0);
 	assert_int_equal(na_ticket_from_agent_key(text, "bob@", &bob), 0);
@@ -86,12 +86,41 @@ an_engine_finds_the_key_that_an_agent_made(void **state)
 	assert_int_equal(na_ticket_key(&secrets, &alice.ticket, 999, key), -DER_NO_PERM);
 }
 
+static void
+agent_key_print(uint32_t end_s, uint32_t serial, char ret_text[NA_TICKET_TEXT_BYTES])
+{
+	struct na_session_ticket key;
+
+	assert_int_equal(na_ticket_issue(&secrets, end_s, serial, &key), 0);
+	na_ticket_print(&key, ret_text);
+}
+
+static void
+an_agent_keeps_its_key_for_an_hour_unless_the_secret_changes(void **state)
+{
+	char held[NA_TICKET_TEXT_BYTES], issued[NA_TICKET_TEXT_BYTES];
+
+	assert_int_equal(load(SECRET, strlen(SECRET), 0600), 0);
+	agent_key_print(1000, 1, held);
+	agent_key_print(1000 + NA_AGENT_KEY_USE_S - 1, 2, issued);
+	assert_true(na_agent_key_is_current(held, issued));
+	assert_false(na_agent_key_is_current("", issued) || na_agent_key_is_current(held, ""));
+	agent_key_print(1000 + NA_AGENT_KEY_USE_S, 3, issued);
+	assert_false(na_agent_key_is_current(held, issued));
+	secrets.keys[0][0]++;
+	agent_key_print(1000, 4, issued);
+	assert_false(na_agent_key_is_current(held, issued));
+	agent_key_print(1000, 0, held);
+	assert_false(na_agent_key_is_current(held, issued));
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(files_are_read_or_refused),
 		cmocka_unit_test(an_engine_finds_the_key_that_an_agent_made),
+		cmocka_unit_test(an_agent_keeps_its_key_for_an_hour_unless_the_secret_changes),
 	};
 
 	return cmocka_run_group_tests_name("na/pass", tests, NULL, NULL);

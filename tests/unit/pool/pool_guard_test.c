@@ -33,7 +33,7 @@ pass_of(const char *user, int64_t life_s)
 {
 	struct na_session_ticket grant, pass;
 
-	assert_int_equal(na_ticket_issue(&secrets, plat_realtime_ns() / NSEC_PER_SEC + life_s, &grant), 0);
+	assert_int_equal(na_ticket_issue(&secrets, plat_realtime_ns() / NSEC_PER_SEC + life_s, 1, &grant), 0);
 	assert_int_equal(na_ticket_for_user(&grant, na_user_of(user), &pass), 0);
 	return pass;
 }
