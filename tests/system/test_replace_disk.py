@@ -21,7 +21,8 @@ def test_a_disk_is_replaced_under_another_name():
         used.write_text('important')
         for args, message in (((new,), '0 faulty disks'), ((new, '--old', old), 'is not faulty'),
                               ((new, '--old', used), 'no running engine has'), (('new', '--old', old, '-f'), 'absolute path'),
-                              ((used, '--old', old, '-f'), 'is not empty'), ((c.dir / 'disk1', '--old', old, '-f'), 'is not empty')):
+                              ((used, '--old', old, '-f'), 'is not empty'),
+                              ((c.dir / 'disk1', '--old', old, '-f'), 'is not empty')):
             refused = c.dmg(*HOST, 'storage', 'replace', 'disk', *args)
             assert refused.rc == 1 and message in refused.err, refused
         assert c.dmg('storage', 'replace', 'disk', new).rc == 2

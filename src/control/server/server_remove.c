@@ -141,6 +141,19 @@ note_progress(struct removal *rm, const json_t *pool, const Mgmt__PoolQueryResp 
 	return query->verdict != 0 || query->next == POOL_QUERY_NEXT_WAITS ? answer_fail(a, -DER_BUSY, "%s", rm->waits_for) : 0;
 }
 
+/** A service keeps one absent voter if no rank is free to replace it (pool/pool_svc_plan.c). The others are a majority then. */
+static bool
+service_has_left(const struct removal *rm, const Mgmt__PoolQueryResp *query)
+{
+	size_t leaving_nr = 0, enabled_nr = 0;
+
+	for (size_t i = 0; i < query->n_svc_reps; i++) {
+		leaving_nr += contains_rank(rm->ranks.v, rm->ranks.n, query->svc_reps[i]);
+		enabled_nr += contains_rank(query->enabled_ranks, query->n_enabled_ranks, query->svc_reps[i]);
+	}
+	return leaving_nr == 0 || (leaving_nr == 1 && enabled_nr == query->n_enabled_ranks && 2 * enabled_nr > query->n_svc_reps);
+}
+
 static int
 advance_pool(struct removal *rm, const json_t *pool, const Mgmt__PoolQueryResp *query, struct answer *a)
 {
@@ -153,9 +166,9 @@ advance_pool(struct removal *rm, const json_t *pool, const Mgmt__PoolQueryResp *
 		struct rank_array *alike = &ranks[departure_of(rm, query, rm->ranks.v[i])];
 
 		alike->v[alike->n++] = rm->ranks.v[i];
-		if (contains_rank(query->svc_reps, query->n_svc_reps, rm->ranks.v[i]))
-			snprintf(rm->waits_for, sizeof(rm->waits_for), "pool %s: its service is moving", db_str(pool, "label"));
 	}
+	if (!service_has_left(rm, query))
+		snprintf(rm->waits_for, sizeof(rm->waits_for), "pool %s: its service is moving", db_str(pool, "label"));
 	if (ranks[DEPARTURE_DONE].n < rm->ranks.n)
 		rc = note_progress(rm, pool, query, a);
 	for (int departure = DEPARTURE_GIVE_UP; departure > DEPARTURE_DONE && rc == 0; departure--)
