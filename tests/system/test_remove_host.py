@@ -22,7 +22,7 @@ def test_hosts_are_removed_under_load():
         c.wait_replicas(0, 1, 2)
         c.add(3)
         c.start_agent()
-        c.pool('tank', '5GB', '--properties=rd_fac:1')
+        c.insist('pool', 'create', 'tank', '-z', '5GB', '--ranks=0-3', '--properties=rd_fac:1')
         c.cont()
         for which, message in (('0-3', 'no rank would remain'), ('0-2', 'too few nodes'), ('7', '7')):
             refused = c.dmg('system', 'remove', f'--ranks={which}')
