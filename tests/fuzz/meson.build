@@ -8,6 +8,7 @@ fuzz_targets = {
   'drpc_decode': [[], [drpc_dep]],
   'cli_words': [[], [ctl_common_dep]],
   'admin_lists': [[], [ctl_common_dep, security_dep]],
+  'join_token': [[], [ctl_common_dep]],
   'metrics_text': [[], [ctl_common_dep]],
   'yaml_config': [files('../../src/control/server/server_config.c', '../../src/control/server/server_fabric.c'), [ctl_common_dep, na_dep]],
   'rpc_bodies': [[], [rdb_dep, cont_rpc_dep, mgmt_rpc_dep, object_wire_dep]],

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """`daos_server start --auto`: a system from nothing, in a folder, a file or a disk, which an ordinary user may start, too."""
-import pathlib, socket, subprocess
+import pathlib, re, socket, subprocess
 
 import pytest
 import cluster
@@ -53,6 +53,24 @@ def test_in_a_folder():
         assert (c.home / 'daos_server.yml').read_text() == text and (c.home / 'disk0').stat().st_size >= 950 << 20
         pools = c.run('dmg', '-o', c.home / 'daos_control.yml', 'pool', 'list', check=True)
         assert 'tank' in pools.out, pools
+
+
+def test_a_new_system_authenticates_and_an_older_one_warns():
+    with Auto() as c:
+        c.start_auto('--size', '1GB')
+        c.stop('server0')
+        config = c.home / 'daos_server.yml'
+        assert 'fabric_security: signed' in config.read_text() and 'not authenticated' not in c.console('server0')
+        older = re.sub(r'(?m)^(fabric_security|fabric_key|ca_key):.*\n', '', config.read_text())
+        config.write_text(older)
+        c.start_auto()
+        assert config.read_text() == older and 'WARNING: requests to engines are not authenticated' in c.console('server0')
+
+
+def test_a_new_system_without_certificates_starts():
+    with Auto() as c:
+        c.start_auto('--size', '1GB', '--insecure')
+        assert 'not authenticated' in c.console('server0')
 
 
 def test_in_a_file():

@@ -40,7 +40,7 @@ def test_a_generated_configuration_starts():
         text = c.run(*cmd, check=True).out
         conf = json.loads(c.run(*cmd[:1], '-j', *cmd[1:], check=True).out)['response']
         assert conf['provider'] == 'ofi+tcp' and conf['mgmt_svc_replicas'] == ['localhost'] and conf['engines'][0]['fabric_iface'] == 'lo', conf
-        assert conf['engines'][0]['storage'][1]['class'] == 'file', conf
+        assert conf['engines'][0]['storage'][1]['class'] == 'file' and conf['fabric_security'] == 'signed', conf
         home = c.dir / 'generated'
         text = text.replace('/var/lib/daos', str(home)).replace('/var/log', str(home)).replace('/etc/daos/certs', str(home / 'certs'))
         text += f'port: 10009\nsocket_dir: {home}/run\n'

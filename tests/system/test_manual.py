@@ -13,6 +13,7 @@ from machines import Machines
 PROGRAMS = r'(?:dmg|daos|daos_\w+|dfuse|ddb|cart_ctl|self_test)'
 HEALTHY = 'dmg -j pool query tank | jq -e \'.response | .state == "Ready" and .disabled_targets == 0\''
 RANK_2_IS_EXCLUDED = 'dmg pool query tank --health-only | grep -F "Disabled ranks: [2]"'
+BLANK_DISK = 'truncate -s 2G /srv/sdb; ln -s /srv/sdb /dev/sdb'
 DFUSE_HAS_ENDED = '! pgrep --runstates D,R,S -x dfuse'
 
 # Commands that do not run on any page, with the reason. Our own programs still parse their options and subcommands.
@@ -47,6 +48,12 @@ PREPARED = {
             rm -r /etc/daos/* /var/lib/daos/*""",
     },
     'docs/start/install-cluster.md': {
+        'daos_server init': f'for host in host1 host2 host3; do ssh $host "{BLANK_DISK}"; done',
+        # test_join.py uses the tokens that `daos_server init` prints.
+        'ssh host2': 'STORAGE_TOKEN=$(dmg token create storage) CLIENT_TOKEN=$(dmg token create client)',
+    },
+    'docs/operate/tokens.md': {'dmg token create': 'daos_server init --size 1GB'},
+    'docs/start/install-by-hand.md': {
         'daos_server config check': """
             sed -i 's/targets: .*/targets: 1/; s|class: kdev.*|class: file, bdev_list: [/srv/disk], bdev_size: 1GiB}|' /tmp/1.yaml
             for host in host1 host2 host3; do
@@ -59,7 +66,8 @@ PREPARED = {
     },
 }
 # Pages that begin with hosts on which nothing is configured, with the number of hosts.
-BLANK = {'docs/start/install.md': 1, 'docs/start/install-cluster.md': 3, 'docs/use/embedded.md': 1}
+BLANK = {'docs/start/install.md': 1, 'docs/start/install-cluster.md': 4, 'docs/start/install-by-hand.md': 3,
+         'docs/operate/tokens.md': 1, 'docs/use/embedded.md': 1}
 
 # A page with such a command leaves a system that the next page cannot use.
 DISTURBS = r'dmg .*(system (?!query|leader-query|events|get-prop)|storage (?!query|scan))|systemctl|ssh |> */etc/|useradd|groupadd'

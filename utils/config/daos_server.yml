@@ -3,7 +3,7 @@
 name: daos_server
 mgmt_svc_replicas: [server1]        # 1, 3 or 5 management service replicas; use the same list on every server
 provider: ofi+tcp
-# fabric_security: signed           # authenticates clients; `encrypted` also encrypts. Both need certs/fabric.key
+fabric_security: signed             # authenticates clients; `encrypted` also encrypts. Both need certs/fabric.key
 transport_config:                   # created by: daos_server cert generate
   ca_cert: /etc/daos/certs/daosCA.crt
   cert: /etc/daos/certs/server.crt

@@ -3,6 +3,7 @@
 name: daos_server
 mgmt_svc_replicas: [localhost]
 provider: ofi+tcp
+fabric_security: signed
 transport_config:                   # created by: daos_server cert generate
   ca_cert: /etc/daos/certs/daosCA.crt
   cert: /etc/daos/certs/server.crt

@@ -24,6 +24,7 @@
 #include "base/log.h"
 #include "base/log_reopen.h"
 #include "control/agent/agent_attach.h"
+#include "control/agent/agent_join.h"
 #include "control/agent/agent_watch.h"
 #include "control/common/cli.h"
 #include "control/common/ctl_cert.h"
@@ -757,6 +758,8 @@ static const struct cli_opt dump_opts[] = {
 };
 static const struct cli_cmd cmds[] = {
 	{"start", NULL, "Serve the clients of this host (the default command)", .run = run_start},
+	{"join", NULL, "Make this host a client of a system, and start the agent; - reads the token from standard input", "<token>",
+	 1, 1, .run = agent_run_join},
 	{"dump-attachinfo", NULL, "Print the connection information that clients receive", .opts = dump_opts, .run = run_dump},
 	{"dump-topology", NULL, "Show the NUMA nodes, disks and network interfaces of this host", .opts = topology_opts,
 	 .run = run_topology},

@@ -33,6 +33,7 @@ static const cyaml_schema_field_t client_fields[] = {
 	CYAML_FIELD_UINT("port", CYAML_FLAG_OPTIONAL | CTL_FLAG_NOT_ZERO, struct ctl_client_config, port),
 	CYAML_FIELD_SEQUENCE("hostlist", CYAML_FLAG_OPTIONAL | CYAML_FLAG_POINTER, struct ctl_client_config, hostlist, &host_schema,
 			     0, 1024),
+	CTL_FIELD_BOOL("discover_hosts", CYAML_FLAG_OPTIONAL, struct ctl_client_config, discover_hosts),
 	CYAML_FIELD_MAPPING_PTR("transport_config", CYAML_FLAG_OPTIONAL | CYAML_FLAG_POINTER, struct ctl_client_config,
 				transport_config, ctl_transport_fields),
 	CYAML_FIELD_END};

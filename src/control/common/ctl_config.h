@@ -38,6 +38,7 @@ struct ctl_client_config {
 	uint32_t             port;
 	const char         **hostlist;
 	uint32_t             hostlist_count;
+	bool                  discover_hosts; /**< commands about hosts go to all members, and not to hostlist */
 	struct ctl_transport *transport_config;
 	bool                  named; /**< the file gives the name */
 };

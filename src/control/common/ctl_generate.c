@@ -275,6 +275,8 @@ ctl_generate(const struct ctl_generate *g, const json_t *hosts, json_t **ret_con
 	plan_storage(g, hosts, &p);
 	config = json_pack("{s:s, s:o, s:s}", "name", "daos_server", "mgmt_svc_replicas", words(g->replicas), "provider",
 			   p.provider);
+	json_object_set_new(config, "fabric_security", json_string("signed"));
+	json_object_set_new(config, "fabric_key", json_string("/etc/daos/certs/fabric.key"));
 	if (g->metadata != NULL)
 		json_object_set_new(config, "control_metadata", json_pack("{s:s}", "path", g->metadata));
 	json_object_set_new(config, "transport_config",

@@ -140,16 +140,11 @@ set_tls(CURL *c, const struct ctl_transport *t)
 	curl_easy_setopt(c, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
 }
 
-int
-ctl_http_open(const struct ctl_transport *transport, uint32_t timeout_s, struct ctl_http **ret_http, char *errors,
-	      size_t errors_bytes)
+static int
+http_create(const struct ctl_transport *transport, uint32_t timeout_s, struct ctl_http **ret_http)
 {
-	struct ctl_http *http;
-	int              rc = transport->allow_insecure ? 0 : check_files(transport, errors, errors_bytes);
+	struct ctl_http *http = calloc(1, sizeof(*http));
 
-	if (rc != 0)
-		return rc;
-	http = calloc(1, sizeof(*http));
 	if (http == NULL)
 		return -DER_NOMEM;
 	http->transport = transport;
@@ -178,6 +173,33 @@ ctl_http_open(const struct ctl_transport *transport, uint32_t timeout_s, struct 
 	/* A proxy between the nodes of a storage system is a mistake of the environment. */
 	curl_easy_setopt(http->curl, CURLOPT_NOPROXY, "*");
 	*ret_http = http;
+	return 0;
+}
+
+int
+ctl_http_open(const struct ctl_transport *transport, uint32_t timeout_s, struct ctl_http **ret_http, char *errors,
+	      size_t errors_bytes)
+{
+	int rc = transport->allow_insecure ? 0 : check_files(transport, errors, errors_bytes);
+
+	return rc != 0 ? rc : http_create(transport, timeout_s, ret_http);
+}
+
+int
+ctl_http_open_anonymous(const char *ca_pem, uint32_t timeout_s, struct ctl_http **ret_http)
+{
+	static const struct ctl_transport without_files;
+	struct curl_blob ca = {.data = (void *)ca_pem, .len = ca_pem != NULL ? strlen(ca_pem) : 0, .flags = CURL_BLOB_COPY};
+	int              rc = http_create(&without_files, timeout_s, ret_http);
+
+	if (rc != 0)
+		return rc;
+	if (ca_pem == NULL) {
+		curl_easy_setopt((*ret_http)->curl, CURLOPT_SSL_VERIFYPEER, 0L);
+	} else if (curl_easy_setopt((*ret_http)->curl, CURLOPT_CAINFO_BLOB, &ca) != CURLE_OK) {
+		ctl_http_close(*ret_http);
+		return -DER_NOMEM;
+	}
 	return 0;
 }
 

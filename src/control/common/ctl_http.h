@@ -15,6 +15,12 @@ void ctl_http_set_system(struct ctl_http *http, const char *name);
 /** Prepares for calls; checks that certificates and key can be read and that the key is not open to others. @errors says what is wrong. */
 int  ctl_http_open(const struct ctl_transport *transport, uint32_t timeout_s, struct ctl_http **ret_http, char *errors,
 		   size_t errors_bytes) __attribute__((warn_unused_result));
+/**
+ * Prepares for calls of a host that has no certificate yet. Servers are verified against @ca_pem, which is copied.
+ * With NULL they are not verified at all: send no secret, and trust no reply. Errors: NOMEM
+ */
+int  ctl_http_open_anonymous(const char *ca_pem, uint32_t timeout_s, struct ctl_http **ret_http)
+	__attribute__((warn_unused_result));
 void ctl_http_close(struct ctl_http *http);
 /** How long ctl_ms_call() waits for a leader. */
 void ctl_http_set_patience(struct ctl_http *http, uint32_t ms);

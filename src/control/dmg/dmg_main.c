@@ -60,6 +60,7 @@ static const struct cli_cmd cmds[] = {
 	{"config", "cfg", "Generate server configurations", .subs = dmg_config_cmds},
 	{"support", "supp", "Collect logs for troubleshooting", .subs = dmg_support_cmds},
 	{"telemetry", "telem", "Read server metrics and configure Prometheus", .subs = dmg_telemetry_cmds},
+	{"token", NULL, "Create and revoke the tokens with which hosts join", .subs = dmg_token_cmds},
 	{"console", NULL, "Manage the web console", .subs = dmg_console_cmds},
 	{"faults", NULL, "Inject faults to test the system checker", .subs = dmg_fault_cmds, .hidden = true},
 	{"server-version", NULL, "Print the servers' versions", .run = run_server_version},
@@ -168,19 +169,41 @@ dmg_ms_quiet(struct cli *cli, const char *method, json_t *request, json_t **ret_
 	return rc;
 }
 
+/** The hosts that a command about hosts goes to, as the keys of an object. A failed discovery is added to @failed. */
+static json_t *
+target_hosts(struct cli *cli, json_t *failed)
+{
+	const struct ctl_client_config *config = ((struct dmg *)cli->data)->config;
+	json_t                         *hosts = json_object(), *resp = NULL, *member;
+	uint32_t                        configured_nr = config->hostlist_count;
+	size_t                          i;
+
+	if (config->discover_hosts && !cli_has(cli, "host-list")) {
+		if (dmg_ms_quiet(cli, "system/query", json_object(), &resp) != 0)
+			json_object_set_new(failed, "discover_hosts",
+					    json_string("the management service does not list the hosts, so only the first of "
+							"hostlist was asked; name the others with -l"));
+		json_array_foreach(json_object_get(resp, "members"), i, member)
+			json_object_set_new(hosts, jstr(member, "addr"), json_true());
+		json_decref(resp);
+		configured_nr = json_object_size(hosts) == 0 ? 1 : 0;
+	}
+	for (i = 0; i < configured_nr; i++)
+		json_object_set_new_nocheck(hosts, config->hostlist[i], json_true());
+	return hosts;
+}
+
 int
 dmg_hosts(struct cli *cli, const char *method, json_t *request, json_t **ret_response)
 {
 	struct dmg *dmg = cli->data;
-	json_t     *ok = json_object(), *failed = json_object(), *resp;
-	char        errors[4096];
-	uint32_t    i;
+	json_t     *ok = json_object(), *failed = json_object(), *hosts = target_hosts(cli, failed), *resp, *unused;
+	char        errors[4096] = "";
+	const char *host;
 	int         rc = 0;
 
 	debug_print(cli, "request", method, request);
-	for (i = 0; i < dmg->config->hostlist_count; i++) {
-		const char *host = dmg->config->hostlist[i];
-
+	json_object_foreach(hosts, host, unused) {
 		rc = ctl_http_call(dmg->http, host, dmg->config->port, method, request, &resp, errors, sizeof(errors));
 		if (rc == 0)
 			json_object_set_new(ok, host, resp);
@@ -188,6 +211,7 @@ dmg_hosts(struct cli *cli, const char *method, json_t *request, json_t **ret_res
 			json_object_set_new(failed, host, json_string(errors));
 	}
 	json_decref(request);
+	json_decref(hosts);
 	if (json_object_size(ok) == 0) {
 		json_decref(ok);
 		json_decref(failed);

@@ -128,7 +128,7 @@ struct sockaddr_storage;
 int  server_listen_addr(const struct server_config *cfg, uint32_t port, struct sockaddr_storage *sa) MUST_CHECK;
 
 /* ---- server_methods.c ---- */
-enum caller { CALLER_ADMIN = 1, CALLER_AGENT = 2, CALLER_SERVER = 4 };
+enum caller { CALLER_ADMIN = 1, CALLER_AGENT = 2, CALLER_SERVER = 4, CALLER_ANYONE = 8 /**< needs no certificate */ };
 /** Who may call the method, as bits of enum caller; 0: there is none of that name. */
 unsigned server_method_callers(const char *name);
 /** Run the method; -DER_NONEXIST: none of that name, -DER_NO_PERM: not for this caller. */

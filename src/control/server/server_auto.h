@@ -1,15 +1,19 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** `daos_server start --auto`: a system for this host alone, without a configuration file. */
+/** Writes the configuration of a host, for `daos_server start --auto`, `init` and `join`. */
 #pragma once
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include "base/util.h"
 
 struct server_auto {
 	const char *config;  /**< path of daos_server.yml */
-	const char *storage; /**< a disk, a file or a folder; NULL: a folder */
+	const char *storage; /**< a folder, or disks and files separated by commas; NULL: a folder */
 	const char *size;    /**< of the file that is made in a folder, "20GB"; NULL: a part of what is free */
+	json_t     *system;  /**< the keys that all storage hosts share; NULL: a system for this host alone */
+	const char *iface;   /**< with @system: the network interface */
+	bool        insecure; /**< without @system: the server will run without certificates */
 };
 
 /**
@@ -19,3 +23,10 @@ struct server_auto {
  * Errors: INVAL | EXIST there is something on the storage, or another one is configured | NO_PERM | NOSPACE; @error says what to do
  */
 int server_auto_prepare(const struct server_auto *a, bool *ret_ours, char *error, size_t error_bytes) MUST_CHECK;
+/** Checks the storage as server_auto_prepare() does, and also that it holds no engine of another system. It writes no file. */
+int server_auto_check_unused(const struct server_auto *a, char *error, size_t error_bytes) MUST_CHECK;
+/**
+ * The text of a generated single-host configuration, changed so that other hosts reach it on @iface at @addr. All other lines stay.
+ * The caller frees @ret_text. Errors: INVAL a person has edited the lines concerned | those of ctl_file_read()
+ */
+int server_auto_networked_text(const char *config, const char *iface, const char *addr, char **ret_text, char *why) MUST_CHECK;

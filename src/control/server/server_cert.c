@@ -8,7 +8,6 @@
  */
 #include <daos_errno.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
@@ -17,21 +16,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/file.h"
 #include "base/util.h"
+#include "control/common/ctl_cert.h"
 #include "control/common/ctl_config.h"
 #include "control/common/ctl_dir.h"
+#include "control/common/ctl_new_file.h"
 #include "control/server/server_cert.h"
 #include "platform/platform.h"
 #include "na/auth/na_ticket.h"
-
-#define CERT_DAYS 1095
-#define CA_DAYS   3650 /* so that a renewal seldom has to change it on every host */
-
-struct identity {
-	EVP_PKEY *key;
-	X509     *cert;
-};
 
 static int
 add_ext(X509 *cert, X509 *issuer, int nid, const char *value)
@@ -48,7 +40,7 @@ add_ext(X509 *cert, X509 *issuer, int nid, const char *value)
 }
 
 static int
-fill(struct identity *id, const struct identity *ca, const char *cn, const char *org)
+fill(struct server_identity *id, const struct server_identity *ca, const char *cn, const char *org)
 {
 	X509_NAME *name = X509_get_subject_name(id->cert);
 	X509      *issuer = ca ? ca->cert : id->cert;
@@ -57,7 +49,7 @@ fill(struct identity *id, const struct identity *ca, const char *cn, const char 
 
 	if (!X509_set_version(id->cert, 2) || !ASN1_INTEGER_set_uint64(X509_get_serialNumber(id->cert), plat_random() >> 1) ||
 	    !X509_gmtime_adj(X509_getm_notBefore(id->cert), -300) ||
-	    !X509_gmtime_adj(X509_getm_notAfter(id->cert), 86400L * (ca ? CERT_DAYS : CA_DAYS)) ||
+	    !X509_gmtime_adj(X509_getm_notAfter(id->cert), 86400L * (ca ? SERVER_CERT_DAYS : SERVER_CA_DAYS)) ||
 	    !X509_set_pubkey(id->cert, id->key) ||
 	    !X509_NAME_add_entry_by_txt(name, "O", MBSTRING_UTF8, (const unsigned char *)org, -1, -1, 0) ||
 	    !X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_UTF8, (const unsigned char *)cn, -1, -1, 0) ||
@@ -82,92 +74,40 @@ fill(struct identity *id, const struct identity *ca, const char *cn, const char 
 	return rc;
 }
 
-static void
-identity_fini(struct identity *id)
+void
+server_identity_fini(struct server_identity *id)
 {
 	EVP_PKEY_free(id->key);
 	X509_free(id->cert);
 }
 
-/** A file is written under a temporary name, so that a failure leaves the present key or certificate as it is. */
-struct new_file {
-	FILE *stream;
-	char  path[4200], temporary[4210];
-};
-
-/** A file that replaces another one keeps its owner, group and group's read access, so that the daemon that reads it still can. */
-static bool
-new_file_set_access(int fd, const char *path, mode_t mode)
-{
-	struct stat old;
-
-	if (stat(path, &old) != 0)
-		return fchmod(fd, mode) == 0;
-	return (geteuid() != 0 || fchown(fd, old.st_uid, old.st_gid) == 0) && fchmod(fd, mode | (old.st_mode & S_IRGRP)) == 0;
-}
-
-/** A new file gets exactly the permissions of @mode, whatever the umask. */
 static int
-new_file_open(struct new_file *f, const char *dir, const char *name, const char *suffix, mode_t mode, char *error,
+new_file_open(struct ctl_new_file *f, const char *dir, const char *name, const char *suffix, mode_t mode, char *error,
 	      size_t error_bytes)
 {
-	int fd;
+	char path[4200];
 
-	snprintf(f->path, sizeof(f->path), "%s/%s.%s", dir, name, suffix);
-	snprintf(f->temporary, sizeof(f->temporary), "%s.partial", f->path);
-	unlink(f->temporary);
-	fd = open(f->temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
-	f->stream = fd >= 0 && new_file_set_access(fd, f->path, mode) ? fdopen(fd, "w") : NULL;
-	if (f->stream != NULL)
-		return 0;
-	snprintf(error, error_bytes, "cannot create %s: %s", f->path, strerror(errno));
-	if (fd >= 0)
-		close(fd);
-	return -DER_NO_PERM;
-}
-
-/** Makes the content durable and closes the stream. @written: the caller's writes succeeded. */
-static int
-new_file_close(struct new_file *f, bool written, char *error, size_t error_bytes)
-{
-	bool ok = written && fflush(f->stream) == 0 && fsync(fileno(f->stream)) == 0;
-
-	if (fclose(f->stream) == 0 && ok)
-		return 0;
-	snprintf(error, error_bytes, "cannot write %s: %s", f->path, strerror(errno));
-	unlink(f->temporary);
-	return -DER_IO;
-}
-
-/** Gives a closed file its name. */
-static int
-new_file_publish(const struct new_file *f, char *error, size_t error_bytes)
-{
-	int err = rename(f->temporary, f->path) == 0 ? d_file_sync_name(f->path) : errno;
-
-	if (err == 0)
-		return 0;
-	snprintf(error, error_bytes, "cannot write %s: %s", f->path, strerror(err));
-	unlink(f->temporary);
-	return -DER_IO;
+	snprintf(path, sizeof(path), "%s/%s.%s", dir, name, suffix);
+	return ctl_new_file_open(f, path, mode, error, error_bytes);
 }
 
 static int
-stage_certificate(struct new_file *f, X509 *cert, const char *dir, const char *name, char *error, size_t error_bytes)
+stage_certificate(struct ctl_new_file *f, X509 *cert, const char *dir, const char *name, char *error, size_t error_bytes)
 {
 	int rc = new_file_open(f, dir, name, "crt", 0644, error, error_bytes);
 
-	return rc != 0 ? rc : new_file_close(f, PEM_write_X509(f->stream, cert), error, error_bytes);
+	return rc != 0 ? rc : ctl_new_file_close(f, PEM_write_X509(f->stream, cert), error, error_bytes);
 }
 
 static int
-write_identity(const struct identity *id, const char *dir, const char *name, char *error, size_t error_bytes)
+write_identity(const struct server_identity *id, const char *dir, const char *name, char *error, size_t error_bytes)
 {
-	struct new_file key, cert;
+	struct ctl_new_file key, cert;
 	int             rc = new_file_open(&key, dir, name, "key", 0400, error, error_bytes);
 
 	if (rc == 0)
-		rc = new_file_close(&key, PEM_write_PrivateKey(key.stream, id->key, NULL, NULL, 0, NULL, NULL), error, error_bytes);
+		rc = ctl_new_file_close(&key, PEM_write_PrivateKey(key.stream, id->key, NULL, NULL, 0, NULL, NULL), error,
+					error_bytes);
 	if (rc != 0)
 		return rc;
 	rc = stage_certificate(&cert, id->cert, dir, name, error, error_bytes);
@@ -175,15 +115,15 @@ write_identity(const struct identity *id, const char *dir, const char *name, cha
 		unlink(key.temporary);
 		return rc;
 	}
-	rc = new_file_publish(&key, error, error_bytes);
-	return rc != 0 ? rc : new_file_publish(&cert, error, error_bytes);
+	rc = ctl_new_file_publish(&key, error, error_bytes);
+	return rc != 0 ? rc : ctl_new_file_publish(&cert, error, error_bytes);
 }
 
 static int
-make(const char *dir, const char *file, const char *cn, const char *org, const struct identity *ca, struct identity *ret_id, char *error,
-     size_t error_bytes)
+make(const char *dir, const char *file, const char *cn, const char *org, const struct server_identity *ca,
+     struct server_identity *ret_id, char *error, size_t error_bytes)
 {
-	struct identity id = {.key = EVP_EC_gen("P-256"), .cert = X509_new()};
+	struct server_identity id = {.key = EVP_EC_gen("P-256"), .cert = X509_new()};
 	int             rc = id.key && id.cert ? fill(&id, ca, cn, org) : -DER_NOMEM;
 
 	if (rc != 0)
@@ -191,14 +131,14 @@ make(const char *dir, const char *file, const char *cn, const char *org, const s
 	else
 		rc = write_identity(&id, dir, file, error, error_bytes);
 	if (rc != 0 || ret_id == NULL)
-		identity_fini(&id);
+		server_identity_fini(&id);
 	else
 		*ret_id = id;
 	return rc;
 }
 
 static int
-make_roles(const char *dir, const char *system, const struct identity *ca, char *error, size_t error_bytes)
+make_roles(const char *dir, const char *system, const struct server_identity *ca, char *error, size_t error_bytes)
 {
 	static const char *const roles[] = {"server", "agent", "admin"};
 	size_t                   i;
@@ -209,12 +149,11 @@ make_roles(const char *dir, const char *system, const struct identity *ca, char 
 	return rc;
 }
 
-/** For fabric_security. */
-static int
-make_fabric_key(const char *dir, char *error, size_t error_bytes)
+int
+server_fabric_key_generate(const char *dir, char *error, size_t error_bytes)
 {
 	uint8_t         secret[NA_KEY_BYTES];
-	struct new_file f;
+	struct ctl_new_file f;
 	int             rc = na_random(secret, sizeof(secret));
 
 	if (rc != 0)
@@ -225,8 +164,8 @@ make_fabric_key(const char *dir, char *error, size_t error_bytes)
 		return rc;
 	for (size_t i = 0; i < sizeof(secret); i++)
 		fprintf(f.stream, "%02x", secret[i]);
-	rc = new_file_close(&f, fputc('\n', f.stream) != EOF, error, error_bytes);
-	return rc != 0 ? rc : new_file_publish(&f, error, error_bytes);
+	rc = ctl_new_file_close(&f, fputc('\n', f.stream) != EOF, error, error_bytes);
+	return rc != 0 ? rc : ctl_new_file_publish(&f, error, error_bytes);
 }
 
 /** The first of the files of `cert generate` that exists in @dir, or NULL. A link counts even if its target is not mounted. */
@@ -250,7 +189,7 @@ int
 server_certs_generate(const char *dir, const char *system, bool force, char *error, size_t error_bytes)
 {
 	const char     *existing = force ? NULL : existing_file(dir);
-	struct identity ca;
+	struct server_identity ca;
 	int             rc;
 
 	if (ctl_dirs_make(dir, 0755) != 0) {
@@ -268,8 +207,8 @@ server_certs_generate(const char *dir, const char *system, bool force, char *err
 	if (rc != 0)
 		return rc;
 	rc = make_roles(dir, system, &ca, error, error_bytes);
-	identity_fini(&ca);
-	return rc != 0 ? rc : make_fabric_key(dir, error, error_bytes);
+	server_identity_fini(&ca);
+	return rc != 0 ? rc : server_fabric_key_generate(dir, error, error_bytes);
 }
 
 /* ---- renewal ---- */
@@ -290,12 +229,12 @@ open_part(const char *dir, const char *suffix, char *error, size_t error_bytes)
 }
 
 static int
-read_ca(const char *dir, struct identity *ca, char *error, size_t error_bytes)
+read_ca(const char *dir, struct server_identity *ca, char *error, size_t error_bytes)
 {
 	FILE *key = open_part(dir, "key", error, error_bytes), *cert = key ? open_part(dir, "crt", error, error_bytes) : NULL;
 	int   rc = -DER_NO_CERT;
 
-	*ca = (struct identity){0};
+	*ca = (struct server_identity){0};
 	if (cert != NULL) {
 		ca->key = PEM_read_PrivateKey(key, NULL, NULL, NULL);
 		ca->cert = PEM_read_X509(cert, NULL, NULL, NULL);
@@ -310,48 +249,91 @@ read_ca(const char *dir, struct identity *ca, char *error, size_t error_bytes)
 	return rc;
 }
 
-static bool
-ends_within(const X509 *cert, long days)
+bool
+server_ca_extend(const struct server_identity *ca, X509 *cert, long days)
 {
-	time_t end = (time_t)(plat_realtime_ns() / NSEC_PER_SEC) + 86400L * days;
-
-	return X509_cmp_time(X509_get0_notAfter(cert), &end) < 0;
+	return X509_verify(cert, ca->key) == 1 && ASN1_INTEGER_set_uint64(X509_get_serialNumber(cert), plat_random() >> 1) &&
+	       X509_gmtime_adj(X509_getm_notAfter(cert), 86400L * days) && X509_sign(cert, ca->key, EVP_sha512());
 }
 
 /** The same authority for longer: subject and key stay, so what it signed stays good. */
 static int
-prolong_ca(const char *dir, struct identity *ca, char *error, size_t error_bytes)
+prolong_ca(const char *dir, struct server_identity *ca, char *error, size_t error_bytes)
 {
-	struct new_file f;
+	struct ctl_new_file f;
 	int             rc;
 
-	if (!ASN1_INTEGER_set_uint64(X509_get_serialNumber(ca->cert), plat_random() >> 1) ||
-	    !X509_gmtime_adj(X509_getm_notBefore(ca->cert), -300) ||
-	    !X509_gmtime_adj(X509_getm_notAfter(ca->cert), 86400L * CA_DAYS) || !X509_sign(ca->cert, ca->key, EVP_sha512())) {
+	if (!server_ca_extend(ca, ca->cert, SERVER_CA_DAYS)) {
 		snprintf(error, error_bytes, "OpenSSL could not renew the CA's certificate");
 		return -DER_MISC;
 	}
 	rc = stage_certificate(&f, ca->cert, dir, "daosCA", error, error_bytes);
-	return rc != 0 ? rc : new_file_publish(&f, error, error_bytes);
+	return rc != 0 ? rc : ctl_new_file_publish(&f, error, error_bytes);
 }
 
 int
 server_certs_renew(const char *dir, bool *ret_ca_changed, char *error, size_t error_bytes)
 {
-	struct identity ca;
+	struct server_identity ca;
 	char            system[256] = CTL_SYS_DEFAULT;
 	int             rc = read_ca(dir, &ca, error, error_bytes);
 
 	*ret_ca_changed = false;
 	if (rc == 0) {
 		X509_NAME_get_text_by_NID(X509_get_subject_name(ca.cert), NID_organizationName, system, sizeof(system));
-		if (ends_within(ca.cert, CERT_DAYS)) {
+		if (ctl_pki_ends_within(ca.cert, SERVER_CERT_DAYS)) {
 			rc = prolong_ca(dir, &ca, error, error_bytes);
 			*ret_ca_changed = rc == 0;
 		}
 	}
 	if (rc == 0)
 		rc = make_roles(dir, system, &ca, error, error_bytes);
-	identity_fini(&ca);
+	server_identity_fini(&ca);
 	return rc;
+}
+
+/* ---- the authority of a running server ---- */
+
+int
+server_ca_open(const struct server_config *cfg, struct server_identity *ca, char *why)
+{
+	char *pem;
+	BIO  *in;
+	int   rc;
+
+	*ca = (struct server_identity){0};
+	if (cfg->ca_key == NULL || cfg->transport_config.allow_insecure)
+		return CTL_FAIL(why, -DER_NOTSUPPORTED,
+				"this server issues no certificates: its daos_server.yml needs `ca_key`, the path of daosCA.key, "
+				"and must not have allow_insecure");
+	rc = ctl_pem_read(cfg->ca_key, true, &pem, why, CTL_WHY_BYTES);
+	if (rc != 0)
+		return rc;
+	in = BIO_new_mem_buf(pem, -1);
+	ca->key = in != NULL ? PEM_read_bio_PrivateKey(in, NULL, NULL, (void *)"") : NULL;
+	BIO_free(in);
+	OPENSSL_cleanse(pem, strlen(pem));
+	free(pem);
+	ca->cert = ctl_pki_cert_load(cfg->transport_config.ca_cert, why);
+	if (ca->cert != NULL && ca->key != NULL && X509_verify(ca->cert, ca->key) == 1 &&
+	    X509_check_private_key(ca->cert, ca->key) == 1)
+		return 0;
+	if (ca->cert != NULL)
+		ctl_why_set(why, "ca_key: %s is not the key of the self-signed authority in %s; copy both from the same directory",
+			    cfg->ca_key, cfg->transport_config.ca_cert);
+	server_identity_fini(ca);
+	return -DER_NO_CERT;
+}
+
+X509 *
+server_ca_issue(const struct server_identity *ca, const char *name, EVP_PKEY *key)
+{
+	struct server_identity id = {.key = key, .cert = X509_new()};
+	char                   system[256] = CTL_SYS_DEFAULT;
+
+	X509_NAME_get_text_by_NID(X509_get_subject_name(ca->cert), NID_organizationName, system, sizeof(system));
+	if (id.cert != NULL && fill(&id, ca, name, system) == 0)
+		return id.cert;
+	X509_free(id.cert);
+	return NULL;
 }

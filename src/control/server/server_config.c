@@ -85,6 +85,7 @@ static const cyaml_schema_field_t config_fields[] = {
 	CYAML_FIELD_UINT("crt_timeout", OPT, struct server_config, crt_timeout),
 	STR("fabric_security", struct server_config, fabric_security),
 	STR("fabric_key", struct server_config, fabric_key),
+	STR("ca_key", struct server_config, ca_key),
 	CYAML_FIELD_IGNORE("disable_srx", OPT),
 	CYAML_FIELD_IGNORE("fabric_auth_key", OPT),
 	CYAML_FIELD_IGNORE("core_dump_filter", OPT),
@@ -363,7 +364,14 @@ check_paths(struct checker *c, const struct server_config *cfg)
 	const struct {
 		const char *key, *path;
 	} paths[] = {
-		{"control_metadata.path", cfg->control_metadata.path}, {"socket_dir", cfg->socket_dir}, {"control_log_file", cfg->control_log_file}, {"console_cert", cfg->console_cert}, {"console_key", cfg->console_key}, {"fabric_key", cfg->fabric_key}};
+		{"control_metadata.path", cfg->control_metadata.path},
+		{"socket_dir", cfg->socket_dir},
+		{"control_log_file", cfg->control_log_file},
+		{"console_cert", cfg->console_cert},
+		{"console_key", cfg->console_key},
+		{"fabric_key", cfg->fabric_key},
+		{"ca_key", cfg->ca_key},
+	};
 	uint32_t i;
 	int      rc = ctl_transport_check(&cfg->transport_config, c->errors, c->bytes);
 

@@ -56,6 +56,7 @@ struct server_config {
 	uint32_t                     crt_timeout;
 	const char                  *fabric_security; /**< na_secure_level_names */
 	const char                  *fabric_key;      /**< path */
+	const char                  *ca_key;          /**< path; NULL: this server issues and renews no certificates */
 	const char                  *socket_dir;
 	const char                  *control_log_mask;
 	const char                  *control_log_file;
@@ -69,6 +70,10 @@ struct server_config {
 	struct server_engine_config *engines;
 	uint32_t                     engines_count;
 };
+
+#define SERVER_UNAUTHENTICATED_WARNING \
+	"requests to engines are not authenticated, so anyone who can reach their ports can read and destroy all data. " \
+	"Set `fabric_security: signed` on all storage hosts, and restart them together"
 
 /** Reads, fills in defaults and checks. @errors names the key and what is wrong with it. */
 int  server_config_load(const char *path, struct server_config **ret_config, char *errors, size_t errors_bytes)

@@ -11,6 +11,7 @@
  * "events": the last ones (server_events.h). May be absent.
  * "left": pools that were destroyed, and ranks that were away then and may still hold a part of them. May be absent.
  * "check": of the checker (server_check.h). May be absent.
+ * "tokens": with which hosts join (server_token.h). May be absent.
  * "users": of the web console (server_users.h). May be absent.
  * "recovered_at": when `daos_server ms recover` or `ms restore` made this database the system's, in seconds. May be absent.
  * "service", of a pool: the copies of its service, and who may take over (server_arbiter.h). May be absent.

@@ -21,6 +21,7 @@
 
 #define BODY_MAX       (16u << 20)
 #define AGENT_BODY_MAX (64u << 10)
+#define JOIN_BODY_MAX  (4u << 10)
 #define CONNECTION_MAX 16384u
 #define IDLE_S         120u
 #define AGENT_IDLE_S   10u /* while it asks again and again for a leader */
@@ -98,6 +99,11 @@ admit_request(struct server *srv, struct MHD_Connection *conn, const char *url, 
 		return reply_error(conn, MHD_HTTP_NOT_FOUND, -DER_NONEXIST, "methods are at /v1/<method>");
 	r->callers = caller_of(srv, conn, &peer);
 	allowed = server_method_callers(url + 4);
+	if (allowed == CALLER_ANYONE) { /* the connection stays under the limits for anonymous clients */
+		r->callers = CALLER_ANYONE;
+		r->len_max = JOIN_BODY_MAX;
+		return MHD_YES;
+	}
 	if (peer.why[0] != '\0')
 		return reply_error(conn, MHD_HTTP_FORBIDDEN, -DER_NO_PERM, peer.why);
 	if (r->callers != 0 && allowed == 0)
@@ -170,7 +176,7 @@ handle(void *cls, struct MHD_Connection *conn, const char *url, const char *meth
 		return run_request(cls, conn, url + 4, r);
 	append_body(r, data, *data_bytes);
 	*data_bytes = 0;
-	return MHD_YES;
+	return r->too_large && r->callers == CALLER_ANYONE ? MHD_NO : MHD_YES;
 }
 
 static void

@@ -34,6 +34,7 @@
 #include "control/server/server_lead.h"
 #include "control/server/server_metrics.h"
 #include "control/server/server_preflight.h"
+#include "control/server/server_setup.h"
 
 #define JOIN_MAX_S 60 /**< so long a start waits for engines */
 
@@ -143,6 +144,8 @@ warn_of_config(const struct server_config *cfg)
 	server_preflight_run(cfg, &found);
 	print_warnings(found.errors);
 	print_warnings(found.warnings);
+	if (strcmp(cfg->fabric_security, "none") == 0)
+		server_say("WARNING: " SERVER_UNAUTHENTICATED_WARNING);
 	server_preflight_free(&found);
 }
 
@@ -264,7 +267,10 @@ whole_path(const char *path)
 static int
 prepare_auto(struct cli *cli, const char *path, bool *ret_formats)
 {
-	struct server_auto a = {.config = path, .storage = cli_get(cli, "storage"), .size = cli_get(cli, "size")};
+	struct server_auto a = {.config = path,
+				.storage = cli_get(cli, "storage"),
+				.size = cli_get(cli, "size"),
+				.insecure = cli_has(cli, "insecure")};
 	char               error[4400];
 	bool               ours = false;
 	int                rc;
@@ -509,6 +515,10 @@ static const struct cli_cmd cert_cmds[] = {
 	{0},
 };
 static const struct cli_cmd cmds[] = {
+	{"init", NULL, "Create a system on this host, and print the tokens with which other hosts join", .opts = server_setup_opts,
+	 .run = server_run_init},
+	{"join", NULL, "Add this host and its storage to a system; - reads the token from standard input", "<token>", 1, 1,
+	 server_setup_opts, .run = server_run_join},
 	{"start", NULL, "Start the server and this host's engines", .opts = start_opts, .run = run_start},
 	{"config", "cfg", "Generate or validate the configuration file", .opts = config_group_opts, .subs = config_cmds},
 	{"nvme", NULL, "Manage NVMe disks and their drivers", .subs = server_nvme_cmds},

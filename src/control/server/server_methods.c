@@ -18,6 +18,7 @@
 #include "control/server/server_metrics.h"
 #include "control/server/server_pool_service.h"
 #include "control/server/server_relay.h"
+#include "control/server/server_token.h"
 #include "control/server/server_users.h"
 #include "control/server/server_witness.h"
 #include "drpc/drpc_modules.h"
@@ -285,6 +286,11 @@ static const struct method {
 	{"pool/delete-acl", CALLER_ADMIN, true, method_pool_delete_acl},
 	{"host/pool-parts", CALLER_SERVER, false, method_pool_parts},
 	{"host/cont-discard", CALLER_SERVER, false, method_cont_discard},
+	{"token/create", CALLER_ADMIN, true, method_token_create},
+	{"token/list", CALLER_ADMIN, true, method_token_list},
+	{"token/revoke", CALLER_ADMIN, true, method_token_revoke},
+	{"join/authority", CALLER_ANYONE, false, method_join_authority},
+	{"join/enroll", CALLER_ANYONE, true, method_join_enroll},
 	{"console/users", CALLER_ADMIN, true, method_users},
 	{"console/set-user", CALLER_ADMIN, true, method_user_set},
 	{"console/remove-user", CALLER_ADMIN, true, method_user_remove},

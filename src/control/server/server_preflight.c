@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "control/common/ctl_addr.h"
 #include "control/common/ctl_cert.h"
+#include "control/server/server_cert.h"
 
 /** @status  0 for a warning */
 static void PRINTF_LIKE(3, 4) add_finding(struct server_preflight *p, int status, const char *fmt, ...)
@@ -247,6 +248,19 @@ check_certificates(struct server_preflight *p, const struct ctl_transport *t)
 			    st.st_mode & 0777);
 }
 
+static void
+check_authority(struct server_preflight *p, const struct server_config *cfg)
+{
+	struct server_identity ca;
+	char                   why[CTL_WHY_BYTES];
+	int                    rc = server_ca_open(cfg, &ca, why);
+
+	if (rc == 0)
+		server_identity_fini(&ca);
+	else
+		add_finding(p, rc, "%s", why);
+}
+
 /** The console acts as an administrator and as an agent. It looks for their pairs in the directory of the server's key. */
 static void
 check_console_keys(struct server_preflight *p, const struct server_config *cfg)
@@ -285,6 +299,8 @@ server_preflight_run(const struct server_config *cfg, struct server_preflight *p
 	*p = (struct server_preflight){.errors = json_array(), .warnings = json_array()};
 	if (!cfg->transport_config.allow_insecure)
 		check_certificates(p, &cfg->transport_config);
+	if (cfg->ca_key != NULL && !cfg->transport_config.allow_insecure)
+		check_authority(p, cfg);
 	if (cfg->console_port != 0)
 		check_console_keys(p, cfg);
 	check_disks(p, cfg);

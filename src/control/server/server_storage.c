@@ -322,8 +322,12 @@ server_auto_format(struct server *srv)
 		pthread_mutex_lock(&srv->lock);
 		wanted = eng->state == ENGINE_AWAIT_FORMAT;
 		pthread_mutex_unlock(&srv->lock);
-		if (wanted && format_engine(eng, false, false, error, sizeof(error)) != 0)
-			server_say("engine %u: %s", eng->idx, error);
+		if (!wanted || format_engine(eng, false, false, error, sizeof(error)) == 0)
+			continue;
+		server_say("engine %u: %s", eng->idx, error);
+		pthread_mutex_lock(&srv->lock);
+		snprintf(eng->error, sizeof(eng->error), "%.*s", (int)sizeof(eng->error) - 1, error);
+		pthread_mutex_unlock(&srv->lock);
 	}
 }
 
