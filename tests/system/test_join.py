@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Hosts that join by token: docs/start/install-cluster.md and docs/operate/tokens.md."""
-import json, os, re, shlex, stat
+import json, os, re, shlex, stat, time
 import cluster
 import test_manual
 from cluster import wait_until
@@ -11,6 +11,7 @@ from test_security import OtherAgent
 
 CERTS = '/etc/daos/certs'
 LIMIT = 300
+DAY = 86400
 
 
 class Bare(Machines):
@@ -182,6 +183,56 @@ def test_nothing_on_a_host_is_overwritten():
     m.refuses(f'daos_agent join {m.token("client")}', 'set up for another system', 'host3')
     m.refuses('daos_server init', 'was written by hand', 'host3')
     assert m.response('daos_server init --storage /dev/sdb')['ranks'] == [0]
+
+
+def shorten(m, name, role, seconds):
+    """Replaces a certificate of a host with one that ends in so many seconds."""
+    end = int(time.time()) + seconds
+    key, folder = m.root(name) / f'etc/daos/certs/{role}.key', m.root() / 'etc/daos/certs'
+    (m.dir / 'ca.conf').write_text(f'[ca]\ndefault_ca = c\n[c]\nnew_certs_dir = {m.dir}\ndatabase = {m.dir}/index\nrand_serial = yes\n'
+                                   'default_md = sha256\ncopy_extensions = copy\npolicy = p\n[p]\nO = supplied\nCN = supplied\n')
+    (m.dir / 'index').write_text('')
+    m.run('openssl', 'x509', '-x509toreq', '-copy_extensions', 'copy', '-in', key.with_suffix('.crt'), '-key', key, '-out', m.dir / 'csr',
+          check=True)
+    m.run('openssl', 'ca', '-batch', '-notext', '-config', m.dir / 'ca.conf', '-in', m.dir / 'csr', '-cert', folder / 'daosCA.crt',
+          '-keyfile', folder / 'daosCA.key', '-startdate', '20200101000000Z', '-enddate', time.strftime('%Y%m%d%H%M%SZ', time.gmtime(end)),
+          '-out', key.with_suffix('.new'), check=True)
+    key.with_suffix('.new').rename(key.with_suffix('.crt'))
+
+
+def lasts(role, days=1000):
+    return f'openssl x509 -checkend {days * DAY} -in {CERTS}/{role}.crt'
+
+
+def test_certificates_renew_in_service():
+    with Bare(2) as m:
+        token = m.response('daos_server init --storage /dev/sdb')['client_token']
+        m.shell(f'dmg pool create tank -z 80%; ssh host2 daos_agent join {token}')
+        for name, role in (('host1', 'server'), ('host1', 'admin'), ('host2', 'agent'), ('host1', 'daosCA')):
+            shorten(m, name, role, 20 * DAY)
+            assert not m.works(lasts(role), name)
+        m.shell(f'ssh host2 "cat > {CERTS}/daosCA.crt" < {CERTS}/daosCA.crt')
+        m.shell('systemctl reload daos_server')
+        m.eventually(f'{lasts("server")} && {lasts("admin")} && {lasts("daosCA", 3000)}')
+        m.eventually(f'openssl s_client -connect 10.0.0.1:10001 </dev/null | openssl x509 | cmp - {CERTS}/server.crt')
+        m.shell('systemctl reload daos_agent', 'host2')
+        m.eventually(f'{lasts("agent")} && {lasts("daosCA", 3000)}', 'host2')
+        m.shell('dmg pool query tank; ssh host2 daos pool query tank')
+        assert m.shell('cat /var/log/daos_server.journal.log').count('joined as rank') == 1
+
+
+def test_hosts_return_after_their_certificates_have_expired():
+    m = system()
+    m.shell(f'dmg pool create tank -z 80%; ssh host5 daos_agent join {m.token("client")}; systemctl stop daos_agent daos_server')
+    for name, role in (('host1', 'server'), ('host1', 'admin'), ('host1', 'agent'), ('host5', 'agent')):
+        shorten(m, name, role, -DAY)
+    m.shell('systemctl start daos_agent daos_server; systemctl reload daos_agent')  # the agent starts with the expired one
+    m.eventually('dmg pool query tank && daos pool query tank')
+    m.shell('systemctl restart daos_agent', 'host5')
+    m.refuses('daos pool query tank', 'expired', 'host5')
+    for cert in (m.shell(f'cat {CERTS}/agent.crt', 'host5'), m.shell(f'cat {CERTS}/admin.crt'), (m.dir / 'certs/agent.crt').read_text(), ''):
+        assert 'not a valid certificate of an agent' in m.post('cert/renew', {'cert': cert}, 'agent')['error']
+    m.shell(f'daos_agent join {m.token("client")}; daos pool query tank', 'host5')
 
 
 def test_disks_get_stable_names_and_a_failed_join_can_be_repeated(loop):  # noqa: F811

@@ -25,6 +25,7 @@
 #include "base/log_reopen.h"
 #include "control/agent/agent_attach.h"
 #include "control/agent/agent_join.h"
+#include "control/agent/agent_renew.h"
 #include "control/agent/agent_watch.h"
 #include "control/common/cli.h"
 #include "control/common/ctl_cert.h"
@@ -529,6 +530,33 @@ check_socket(struct agent *ag, int watch_fd)
 		say("%s was removed: %s", ag->sock, errors);
 }
 
+/** Renews the certificate if that is due, and warns of its end. It runs at the start, once a day, and after SIGHUP. */
+static void
+maintain_certificate(struct agent *ag)
+{
+	const struct ctl_transport *t = &ag->cfg->transport_config;
+	char                        why[CTL_WHY_BYTES];
+	json_t                     *request, *reply = NULL;
+
+	if (t->allow_insecure)
+		return;
+	request = agent_renew_request(t);
+	if (request != NULL) {
+		int rc = ask_servers(ag->cfg, ag->http, "cert/renew", request, &reply, why, sizeof(why));
+
+		if (rc == 0)
+			rc = agent_renew_store(t, reply, why);
+		if (rc == 0)
+			say("renewed the certificate %s", t->cert);
+		else if (rc != -DER_NOTSUPPORTED && rc != -DER_NONEXIST) /* such a system is renewed by hand */
+			say("WARNING: cannot renew the certificate %s, and will try again in a day: %s", t->cert, why);
+	}
+	json_decref(request);
+	json_decref(reply);
+	agent_renew_reload(t->cert, &ag->cert);
+	cert_expired(ag);
+}
+
 static void
 serve_clients(struct agent *ag, int sig_fd, int watch_fd)
 {
@@ -536,15 +564,19 @@ serve_clients(struct agent *ag, int sig_fd, int watch_fd)
 				{.fd = sig_fd, .events = POLLIN},
 				{.fd = watch_fd, .events = POLLIN}};
 	bool          unread = false; /* clients may have said more */
+	uint64_t      due_ms = 0;     /* of maintain_certificate() */
 
-	cert_expired(ag);
 	while (!(fds[1].revents & POLLIN) || !signal_ends_agent(sig_fd)) {
-		int nr = poll(fds, ARRAY_NR(fds), unread ? 0 : DAY_MS);
+		uint64_t now_ms = plat_now_ns() / NSEC_PER_MSEC;
+		int      nr;
 
+		if (now_ms >= due_ms || (fds[1].revents & POLLIN)) {
+			maintain_certificate(ag);
+			due_ms = now_ms + DAY_MS;
+		}
+		nr = poll(fds, ARRAY_NR(fds), unread ? 0 : (int)(due_ms - now_ms));
 		if (nr == 0 && unread && ag->watch != NULL)
 			agent_watch_settle(ag->watch);
-		else if (nr == 0 && !unread)
-			cert_expired(ag);
 		unread = nr > 0 && (fds[0].revents & POLLIN);
 		if (unread)
 			drpc_progress(ag->listener, 0);

@@ -13,6 +13,7 @@
 	"`daos_server cert generate`, or set `transport_config: {allow_insecure: true}`"
 
 #define CTL_CERT_WARN_DAYS 30
+#define CTL_CERT_RENEW_DAYS 365 /**< automatic renewal begins so long before the end */
 
 enum ctl_cert_state { CTL_CERT_GOOD, CTL_CERT_ENDS_SOON, CTL_CERT_EXPIRED };
 

@@ -106,7 +106,6 @@ struct server {
 	struct MHD_Daemon      *http, *metrics; /**< NULL: none */
 	struct ctl_admission    *http_admission, *metrics_admission;
 	struct server_console   *console; /**< NULL: none */
-	char                   *http_cert, *http_key, *http_ca;
 };
 
 /* ---- results of methods ---- */

@@ -15,9 +15,9 @@
 
 #include "control/common/ctl_addr.h"
 #include "control/common/ctl_admission.h"
-#include "control/common/ctl_cert.h"
 #include "control/common/ctl_peer.h"
 #include "control/server/server.h"
+#include "control/server/server_tls.h"
 
 #define BODY_MAX       (16u << 20)
 #define AGENT_BODY_MAX (64u << 10)
@@ -193,18 +193,6 @@ completed(void *cls, struct MHD_Connection *conn, void **con_cls, enum MHD_Reque
 
 /* ---- start and stop ---- */
 
-/** What is wrong is said. */
-static int
-read_file(const char *path, bool secret, char **ret_text)
-{
-	char why[4600];
-	int  rc = ctl_pem_read(path, secret, ret_text, why, sizeof(why));
-
-	if (rc != 0)
-		server_say("%s", why);
-	return rc;
-}
-
 /** Can sockets be of IPv6 here? It may be switched off. */
 static bool
 has_ipv6(void)
@@ -254,20 +242,12 @@ server_http_start(struct server *srv)
 			MHD_start_daemon(flags, (uint16_t)srv->cfg->port, NULL, NULL, handle, srv, MHD_OPTION_SOCK_ADDR, &sa,
 					 MHD_OPTION_NOTIFY_COMPLETED, completed, NULL, MHD_OPTION_ARRAY, limits, MHD_OPTION_END);
 	} else {
-		rc = read_file(t->ca_cert, false, &srv->http_ca);
-		if (rc == 0)
-			rc = read_file(t->cert, false, &srv->http_cert);
-		if (rc == 0)
-			rc = read_file(t->key, true, &srv->http_key);
-		if (rc != 0)
-			return rc;
 		errno = 0;
-		srv->http =
-			MHD_start_daemon(flags | MHD_USE_TLS, (uint16_t)srv->cfg->port, NULL, NULL, handle, srv,
-					 MHD_OPTION_SOCK_ADDR, &sa, MHD_OPTION_HTTPS_MEM_KEY, srv->http_key,
-					 MHD_OPTION_HTTPS_MEM_CERT, srv->http_cert, MHD_OPTION_HTTPS_MEM_TRUST, srv->http_ca,
-					 MHD_OPTION_HTTPS_PRIORITIES, "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2",
-					 MHD_OPTION_NOTIFY_COMPLETED, completed, NULL, MHD_OPTION_ARRAY, limits, MHD_OPTION_END);
+		srv->http = MHD_start_daemon(flags | MHD_USE_TLS, (uint16_t)srv->cfg->port, NULL, NULL, handle, srv,
+					     MHD_OPTION_SOCK_ADDR, &sa, MHD_OPTION_HTTPS_CERT_CALLBACK, server_tls_retrieve,
+					     MHD_OPTION_HTTPS_MEM_TRUST, server_tls_pem()->ca, MHD_OPTION_HTTPS_PRIORITIES,
+					     "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2", MHD_OPTION_NOTIFY_COMPLETED, completed,
+					     NULL, MHD_OPTION_ARRAY, limits, MHD_OPTION_END);
 	}
 	if (srv->http == NULL) {
 		server_say("cannot listen on port %u: %s; %s", srv->cfg->port, strerror(errno),
@@ -286,8 +266,4 @@ server_http_stop(struct server *srv)
 	srv->http = NULL;
 	ctl_admission_destroy(srv->http_admission);
 	srv->http_admission = NULL;
-	free(srv->http_ca);
-	free(srv->http_cert);
-	free(srv->http_key);
-	srv->http_ca = srv->http_cert = srv->http_key = NULL;
 }

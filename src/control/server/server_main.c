@@ -34,7 +34,9 @@
 #include "control/server/server_lead.h"
 #include "control/server/server_metrics.h"
 #include "control/server/server_preflight.h"
+#include "control/server/server_renew.h"
 #include "control/server/server_setup.h"
+#include "control/server/server_tls.h"
 
 #define JOIN_MAX_S 60 /**< so long a start waits for engines */
 
@@ -72,6 +74,8 @@ start_all(struct server *srv)
 	char errors[4500];
 	int  rc = server_config_secrets(srv->cfg, &srv->secrets, errors, sizeof(errors));
 
+	if (rc == 0 && !srv->cfg->transport_config.allow_insecure)
+		rc = server_tls_load(&srv->cfg->transport_config, errors);
 	if (rc != 0)
 		server_say("%s", errors);
 	else
@@ -183,6 +187,7 @@ wait_signal(struct server *srv, const sigset_t *set)
 	int                   sig;
 
 	do {
+		server_renew_in_service(srv);
 		warn_of_certs(srv->cfg);
 		sig = sigtimedwait(set, NULL, &day);
 		if (sig == SIGHUP)
@@ -230,6 +235,7 @@ serve(struct server_config *cfg, bool formats)
 	pthread_mutex_init(&srv.lock, NULL);
 	pthread_cond_init(&srv.changed, NULL);
 	pthread_cond_init(&srv.tell, NULL);
+	server_renew_files(cfg);
 	warn_of_config(cfg);
 	rc = start_all(&srv);
 	if (rc == 0) {
@@ -246,6 +252,7 @@ serve(struct server_config *cfg, bool formats)
 		ctl_http_end_soon();
 	}
 	stop_all(&srv);
+	server_tls_free();
 	pthread_cond_destroy(&srv.changed);
 	pthread_cond_destroy(&srv.tell);
 	pthread_mutex_destroy(&srv.lock);

@@ -18,6 +18,7 @@
 #include "control/server/server_metrics.h"
 #include "control/server/server_pool_service.h"
 #include "control/server/server_relay.h"
+#include "control/server/server_renew.h"
 #include "control/server/server_token.h"
 #include "control/server/server_users.h"
 #include "control/server/server_witness.h"
@@ -291,6 +292,7 @@ static const struct method {
 	{"token/revoke", CALLER_ADMIN, true, method_token_revoke},
 	{"join/authority", CALLER_ANYONE, false, method_join_authority},
 	{"join/enroll", CALLER_ANYONE, true, method_join_enroll},
+	{"cert/renew", CALLER_ADMIN | CALLER_AGENT, true, method_cert_renew},
 	{"console/users", CALLER_ADMIN, true, method_users},
 	{"console/set-user", CALLER_ADMIN, true, method_user_set},
 	{"console/remove-user", CALLER_ADMIN, true, method_user_remove},

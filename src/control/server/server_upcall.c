@@ -18,6 +18,7 @@
 #include "control/server/server_known.h"
 #include "control/server/server_pool_call.h"
 #include "control/server/server_pool_service.h"
+#include "control/server/server_tls.h"
 #include "drpc/drpc.h"
 #include "platform/platform.h"
 
@@ -167,7 +168,7 @@ on_validate(struct server *srv, struct drpc_request *req)
 		return;
 	}
 	if (!srv->cfg->transport_config.allow_insecure)
-		resp.status = ctl_cred_check(msg->cred, srv->http_ca, geteuid());
+		resp.status = ctl_cred_check(msg->cred, server_tls_pem()->ca, geteuid());
 	if (resp.status == 0 && srv->secrets.level != NA_SECURE_NONE) /* its user may have left a group since */
 		resp.status = ctl_cred_check_age(msg->cred, NA_AGENT_KEY_LIFE_S);
 	if (resp.status == 0)
@@ -183,8 +184,10 @@ on_engine_creds(struct server *srv, struct drpc_request *req)
 	struct ctl_cred_maker maker = {.host = srv->addr, .origin = "server"};
 
 	if (!srv->cfg->transport_config.allow_insecure) {
-		maker.key_pem = srv->http_key;
-		maker.cert_pem = srv->http_cert;
+		const struct server_tls_pem *pem = server_tls_pem();
+
+		maker.key_pem = pem->key;
+		maker.cert_pem = pem->cert;
 	}
 	ctl_cred_reply(req, geteuid(), getegid(), &maker);
 }
