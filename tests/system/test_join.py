@@ -101,6 +101,12 @@ def test_seven_commands_make_a_cluster_that_survives_its_first_host():
         m.start_enabled_units('host4')
         m.eventually('dmg system query -v --ranks 3 | grep Joined', 'host4')
 
+        # The first host is reinstalled. It joins the system that it once created, and does not begin another.
+        m.shell(f'systemctl stop daos_agent daos_server; rm -r /etc/daos /var/lib/daos /dev/sdb /srv/sdb; {test_manual.BLANK_DISK}')
+        m.cut_off(0, False)
+        assert 'rank 4' in m.shell(f'daos_server join {m.token("storage", "host2")} --storage /dev/sdb')
+        m.eventually('daos container query tank home')
+
 
 def test_the_system_of_quickstart_grows():
     """These hosts have no systemd, and each resolves its own name to a loopback address, as Debian does."""
@@ -204,23 +210,6 @@ def lasts(role, days=1000):
     return f'openssl x509 -checkend {days * DAY} -in {CERTS}/{role}.crt'
 
 
-def test_certificates_renew_in_service():
-    with Bare(2) as m:
-        token = m.response('daos_server init --storage /dev/sdb')['client_token']
-        m.shell(f'dmg pool create tank -z 80%; ssh host2 daos_agent join {token}')
-        for name, role in (('host1', 'server'), ('host1', 'admin'), ('host2', 'agent'), ('host1', 'daosCA')):
-            shorten(m, name, role, 20 * DAY)
-            assert not m.works(lasts(role), name)
-        m.shell(f'ssh host2 "cat > {CERTS}/daosCA.crt" < {CERTS}/daosCA.crt')
-        m.shell('systemctl reload daos_server')
-        m.eventually(f'{lasts("server")} && {lasts("admin")} && {lasts("daosCA", 3000)}')
-        m.eventually(f'openssl s_client -connect 10.0.0.1:10001 </dev/null | openssl x509 | cmp - {CERTS}/server.crt')
-        m.shell('systemctl reload daos_agent', 'host2')
-        m.eventually(f'{lasts("agent")} && {lasts("daosCA", 3000)}', 'host2')
-        m.shell('dmg pool query tank; ssh host2 daos pool query tank')
-        assert m.shell('cat /var/log/daos_server.journal.log').count('joined as rank') == 1
-
-
 def test_hosts_return_after_their_certificates_have_expired():
     m = system()
     m.shell(f'dmg pool create tank -z 80%; ssh host5 daos_agent join {m.token("client")}; systemctl stop daos_agent daos_server')
@@ -247,3 +236,21 @@ def test_disks_get_stable_names_and_a_failed_join_can_be_repeated(loop):  # noqa
     assert m.response(join, 'host4')['ranks'] == m.response(join, 'host4')['ranks'] == [1]
     assert re.findall('/dev/[^"]*', m.shell('cat /etc/daos/daos_server.yml', 'host4')) == ['/dev/disk/by-id/wwn-sdc', '/dev/disk/by-id/wwn-sdd']
     cluster.end_shared()  # the loop devices end with this test
+
+
+def test_certificates_renew_in_service():
+    with Bare(2) as m:
+        token = m.response('daos_server init --storage /dev/sdb')['client_token']
+        m.shell(f'dmg pool create tank -z 80%; ssh host2 daos_agent join {token}')
+        for name, role in (('host1', 'server'), ('host1', 'admin'), ('host2', 'agent')):
+            shorten(m, name, role, 20 * DAY)
+            assert not m.works(lasts(role), name)
+        m.shell(f'cd {CERTS}; openssl x509 -in daosCA.crt -key daosCA.key -days 20 -out new; mv new daosCA.crt; '
+                f'ssh host2 "cat > {CERTS}/daosCA.crt" < daosCA.crt; ! {lasts("daosCA")}')
+        m.shell('systemctl reload daos_server')
+        m.eventually(f'{lasts("server")} && {lasts("admin")} && {lasts("daosCA", 3000)}')
+        m.eventually(f'openssl s_client -connect 10.0.0.1:10001 </dev/null | openssl x509 | cmp - {CERTS}/server.crt')
+        m.shell('systemctl reload daos_agent', 'host2')
+        m.eventually(f'{lasts("agent")} && {lasts("daosCA", 3000)}', 'host2')
+        m.shell('dmg pool query tank; ssh host2 daos pool query tank')
+        assert m.shell('cat /var/log/daos_server.journal.log').count('joined as rank') == 1

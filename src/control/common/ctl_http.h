@@ -22,6 +22,8 @@ int  ctl_http_open(const struct ctl_transport *transport, uint32_t timeout_s, st
 int  ctl_http_open_anonymous(const char *ca_pem, uint32_t timeout_s, struct ctl_http **ret_http)
 	__attribute__((warn_unused_result));
 void ctl_http_close(struct ctl_http *http);
+/** ctl_ms_call() then keeps the hosts of the system database in the file @path, and asks them after the configured hosts. */
+void ctl_http_set_cache(struct ctl_http *http, const char *path);
 /** How long ctl_ms_call() waits for a leader. */
 void ctl_http_set_patience(struct ctl_http *http, uint32_t ms);
 /**

@@ -493,13 +493,16 @@ server_auto_check_unused(const struct server_auto *a, char *error, size_t error_
 static bool
 print_networked(FILE *out, char *text, const char *iface, const char *addr)
 {
-	bool has_ca_key = strstr(text, "\nca_key:") != NULL, replicas_done = false, iface_done = false;
+	bool has_ca_key = strstr(text, "\nca_key:") != NULL, has_spread = strstr(text, "\nmgmt_svc_spread:") != NULL;
+	bool replicas_done = false, iface_done = false;
 
 	while (text != NULL && text[0] != '\0') {
 		const char *line = strsep(&text, "\n");
 
 		if (strcmp(line, "mgmt_svc_replicas: [localhost]") == 0) {
 			fprintf(out, "mgmt_svc_replicas: [\"%s\"]\n", addr);
+			if (!has_spread)
+				fputs("mgmt_svc_spread: true\n", out);
 			if (!has_ca_key)
 				fputs("ca_key: " CTL_CERTS "/daosCA.key\n", out);
 			replicas_done = true;

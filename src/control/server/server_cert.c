@@ -252,8 +252,12 @@ read_ca(const char *dir, struct server_identity *ca, char *error, size_t error_b
 bool
 server_ca_extend(const struct server_identity *ca, X509 *cert, long days)
 {
-	return X509_verify(cert, ca->key) == 1 && ASN1_INTEGER_set_uint64(X509_get_serialNumber(cert), plat_random() >> 1) &&
-	       X509_gmtime_adj(X509_getm_notAfter(cert), 86400L * days) && X509_sign(cert, ca->key, EVP_sha512());
+	if (X509_verify(cert, ca->key) != 1)
+		return false;
+	/* The authority keeps its serial number, because certificates from other tools may name their issuer by it. */
+	if (X509_cmp(cert, ca->cert) != 0 && !ASN1_INTEGER_set_uint64(X509_get_serialNumber(cert), plat_random() >> 1))
+		return false;
+	return X509_gmtime_adj(X509_getm_notAfter(cert), 86400L * days) && X509_sign(cert, ca->key, EVP_sha512());
 }
 
 /** The same authority for longer: subject and key stay, so what it signed stays good. */

@@ -19,9 +19,12 @@
 #include "control/server/server_db.h"
 #include "control/server/server_host_cmd.h"
 #include "control/server/server_iface.h"
+#include "platform/platform.h"
 
 #define CALL_TIMEOUT_S 300
 #define PATIENCE_MS    60000
+#define SPREAD_S 120
+#define SPREAD_POLL_US 200000
 
 const struct cli_opt server_setup_opts[] = {
 	{"storage", 's', CLI_VALUE, "PATHS", "blank disks or files, separated by commas, or one folder (default /var/lib/daos)",
@@ -217,7 +220,7 @@ create_system(struct setup *s)
 				"this host has the certificates of a system already. `daos_server join` adds its storage to that "
 				"system. For a new system, move " CTL_ETC " away");
 	s->wanted.iface = s->iface.name;
-	s->wanted.system = json_pack("{s:s, s:[s], s:s, s:s}", "name", CTL_SYS_DEFAULT, "mgmt_svc_replicas", addr, "provider",
+	s->wanted.system = json_pack("{s:s, s:[s], s:b, s:s, s:s}", "name", CTL_SYS_DEFAULT, "mgmt_svc_replicas", addr, "mgmt_svc_spread", true, "provider",
 				     "ofi+tcp", "fabric_security", "signed");
 	rc = s->wanted.system != NULL ? prepare_config(s) : CTL_FAIL(s->why, -DER_NOMEM, "out of memory");
 	json_decref(s->wanted.system);
@@ -308,6 +311,44 @@ enroll_host(struct setup *s, struct ctl_join *join)
 	return rc != 0 ? rc : ctl_join_store(join, s->why);
 }
 
+/** Has the system database as many replicas as the hosts in service allow? */
+static bool
+has_spread(struct setup *s, size_t *ret_replica_nr)
+{
+	json_t *system = NULL, *replicas = NULL, *hosts = json_object(), *member;
+	bool known = call_server(s, "system/query", NULL, &system) == 0 && call_server(s, "system/get-replicas", NULL, &replicas) == 0;
+	size_t i, host_nr, nr = json_array_size(json_object_get(replicas, "replicas"));
+
+	json_array_foreach(json_object_get(system, "members"), i, member)
+		if (strcasecmp(db_str(member, "state"), "joined") == 0)
+			json_object_set_new(hosts, db_str(member, "addr"), json_true());
+	host_nr = json_object_size(hosts);
+	json_decref(hosts);
+	json_decref(system);
+	json_decref(replicas);
+	*ret_replica_nr = nr;
+	return known && nr % 2 == 1 && (nr == SERVER_REPLICAS_MAX || nr + 2 > host_nr);
+}
+
+/** When the command returns, the system shall survive what its number of hosts promises. */
+static int
+await_spread(struct setup *s)
+{
+	uint64_t end_ns = plat_now_ns() + SPREAD_S * NSEC_PER_SEC;
+	size_t replica_nr;
+
+	while (!has_spread(s, &replica_nr)) {
+		if (plat_now_ns() > end_ns)
+			return CTL_FAIL(s->why, -DER_TIMEDOUT, "this host has joined, but the system database has not spread within %d s; check that all storage hosts reach each other's port %u", SPREAD_S, s->cfg->port);
+		usleep(SPREAD_POLL_US);
+	}
+	if (!s->cli->json && replica_nr == 1)
+		printf("The system database is on one host. It spreads when a third storage host joins.\n");
+	else if (!s->cli->json)
+		printf("The system database is on %zu hosts.\n", replica_nr);
+	return 0;
+}
+
 static int
 join_steps(struct setup *s)
 {
@@ -319,7 +360,9 @@ join_steps(struct setup *s)
 	if (rc == 0)
 		rc = prepare_config(s);
 	ctl_join_free(&join);
-	return rc != 0 ? rc : enter_service(s);
+	if (rc == 0)
+		rc = enter_service(s);
+	return rc == 0 && s->cfg->ms_spread ? await_spread(s) : rc;
 }
 
 int

@@ -9,6 +9,7 @@
 #include "control/common/ctl_token.h"
 #include "control/server/server_cert.h"
 #include "control/server/server_events.h"
+#include "control/server/server_ms_hosts.h"
 #include "platform/platform.h"
 
 #define ID_CHARS   12
@@ -51,11 +52,24 @@ stored_tokens(struct server *srv)
 	return json_object_get(server_db_doc(srv->db), "tokens");
 }
 
-/** The hosts that a new host contacts first. */
+/**
+ * The hosts that a new host contacts first. This leader heads the list, because a host that finds its own address in the first place
+ * creates a new system. A reinstalled host may still be one of the others.
+ */
 static json_t *
 contact_hosts(struct server *srv)
 {
-	return server_replicas_json(&srv->replicas);
+	json_t *hosts = json_array();
+	struct replica_set set;
+
+	server_ms_hosts(srv, &set);
+	for (const struct replica *each = set.of; each < set.of + set.nr; each++)
+		if (each->votes)
+			json_array_insert_new(hosts, strcmp(each->addr, srv->addr) == 0 ? 0 : json_array_size(hosts), json_string(each->name));
+	/* During a move, the set can have a size that mgmt_svc_replicas does not allow. */
+	if (json_array_size(hosts) > SERVER_REPLICAS_MAX || (!srv->cfg->ms_spread && json_array_size(hosts) % 2 == 0))
+		json_array_remove(hosts, json_array_size(hosts) - 1);
+	return hosts;
 }
 
 /* ---- methods for administrators ---- */
@@ -70,7 +84,7 @@ compose_token(struct server *srv, struct ctl_token *token, struct answer *a)
 	bool                   pinned;
 	int                    rc;
 
-	if (srv->replicas.loopback_only)
+	if (srv->configured.loopback_only)
 		return answer_fail(
 			a, -DER_INVAL,
 			"this system listens on the loopback interface only; `daos_server init` opens it to other hosts");
@@ -246,7 +260,7 @@ static int
 add_storage_settings(const struct server *srv, const struct server_identity *ca, json_t *reply, struct answer *a)
 {
 	const struct server_config *cfg = srv->cfg;
-	json_t *settings = json_pack("{s:i, s:s, s:s}", "port", (int)cfg->port, "provider", cfg->provider, "fabric_security",
+	json_t *settings = json_pack("{s:b, s:i, s:s, s:s}", "mgmt_svc_spread", cfg->ms_spread, "port", (int)cfg->port, "provider", cfg->provider, "fabric_security",
 				     cfg->fabric_security);
 
 	if (json_object_update_new(json_object_get(reply, "system"), settings) != 0 ||
