@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Hosts that join by token: docs/start/install-cluster.md and docs/operate/tokens.md."""
 import json, os, re, shlex, stat, time
+import pytest
 import cluster
 import test_manual
 from cluster import wait_until
@@ -129,6 +130,17 @@ def test_the_system_of_quickstart_grows():
             m.shell('mkdir -p /mnt/home; dfuse /mnt/home tank home; grep kept /mnt/home/file', name)
 
 
+def test_a_system_of_an_earlier_release_grows_and_keeps_its_setting():
+    with Bare(3) as m:
+        m.shell(f'''mkdir /var/lib/daos; mount -t tmpfs -o size=4G none /var/lib/daos
+                    systemctl start daos_server; systemctl stop daos_server
+                    sed -i -E '/^(fabric_security|fabric_key|ca_key):/d' /etc/daos/daos_server.yml; rm {CERTS}/fabric.key''')
+        assert 'not authenticated' in m.shell('daos_server init')
+        join = f'daos_server join {m.token("storage")} --storage /dev/sdb'
+        printed = m.shell(f'ssh host2 {join} & ssh host3 {join}; wait $!')  # both at once
+        assert printed.count('not authenticated') == 2 and 'is on 3 hosts' in printed
+
+
 @cluster.shared
 def system():
     """host1 has a system. host2 stays bare. Each further host belongs to one test."""
@@ -172,6 +184,8 @@ def test_a_client_token_gets_only_the_certificate_of_an_agent():
     reply = m.post('join/enroll', {**request, 'public_keys': {'agent': key}})['response']
     assert set(reply) == {'ca_cert', 'certs', 'system'} and set(reply['certs']) == {'agent'}
     assert re.search('CN ?= ?agent$', m.shell(f'openssl x509 -noout -subject <<<"{reply["certs"]["agent"]}"'))
+    with pytest.raises(AssertionError, match='curl: '):  # the server ends the connection
+        m.post('join/enroll', {**request, 'public_keys': {'agent': key}, 'padding': 'x' * 5000})
     assert 'may not call' in m.post('token/create', {'role': 'storage'}, 'agent')['error']
     assert 'no certificate' in m.post('token/create', {'role': 'storage'})['error']
 
@@ -241,6 +255,7 @@ def test_disks_get_stable_names_and_a_failed_join_can_be_repeated(loop):  # noqa
 def test_certificates_renew_in_service():
     with Bare(2) as m:
         token = m.response('daos_server init --storage /dev/sdb')['client_token']
+        m.shell('echo "console_port: 8443" >> /etc/daos/daos_server.yml; systemctl restart daos_server')
         m.shell(f'dmg pool create tank -z 80%; ssh host2 daos_agent join {token}')
         for name, role in (('host1', 'server'), ('host1', 'admin'), ('host2', 'agent')):
             shorten(m, name, role, 20 * DAY)
@@ -249,8 +264,9 @@ def test_certificates_renew_in_service():
                 f'ssh host2 "cat > {CERTS}/daosCA.crt" < daosCA.crt; ! {lasts("daosCA")}')
         m.shell('systemctl reload daos_server')
         m.eventually(f'{lasts("server")} && {lasts("admin")} && {lasts("daosCA", 3000)}')
-        m.eventually(f'openssl s_client -connect 10.0.0.1:10001 </dev/null | openssl x509 | cmp - {CERTS}/server.crt')
+        for port in (10001, 8443):
+            m.eventually(f'openssl s_client -connect 10.0.0.1:{port} </dev/null | openssl x509 | cmp - {CERTS}/server.crt')
         m.shell('systemctl reload daos_agent', 'host2')
         m.eventually(f'{lasts("agent")} && {lasts("daosCA", 3000)}', 'host2')
         m.shell('dmg pool query tank; ssh host2 daos pool query tank')
-        assert m.shell('cat /var/log/daos_server.journal.log').count('joined as rank') == 1
+        assert m.shell('cat /var/log/daos_server.journal.log').count('joined as rank') == 2  # once for each start

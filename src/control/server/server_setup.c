@@ -23,7 +23,7 @@
 
 #define CALL_TIMEOUT_S 300
 #define PATIENCE_MS    60000
-#define SPREAD_S 120
+#define SPREAD_S       120
 #define SPREAD_POLL_US 200000
 
 const struct cli_opt server_setup_opts[] = {
@@ -220,8 +220,8 @@ create_system(struct setup *s)
 				"this host has the certificates of a system already. `daos_server join` adds its storage to that "
 				"system. For a new system, move " CTL_ETC " away");
 	s->wanted.iface = s->iface.name;
-	s->wanted.system = json_pack("{s:s, s:[s], s:b, s:s, s:s}", "name", CTL_SYS_DEFAULT, "mgmt_svc_replicas", addr, "mgmt_svc_spread", true, "provider",
-				     "ofi+tcp", "fabric_security", "signed");
+	s->wanted.system = json_pack("{s:s, s:[s], s:b, s:s, s:s}", "name", CTL_SYS_DEFAULT, "mgmt_svc_replicas", addr,
+				     "mgmt_svc_spread", true, "provider", "ofi+tcp", "fabric_security", "signed");
 	rc = s->wanted.system != NULL ? prepare_config(s) : CTL_FAIL(s->why, -DER_NOMEM, "out of memory");
 	json_decref(s->wanted.system);
 	return rc;
@@ -316,7 +316,8 @@ static bool
 has_spread(struct setup *s, size_t *ret_replica_nr)
 {
 	json_t *system = NULL, *replicas = NULL, *hosts = json_object(), *member;
-	bool known = call_server(s, "system/query", NULL, &system) == 0 && call_server(s, "system/get-replicas", NULL, &replicas) == 0;
+	bool    known =
+		call_server(s, "system/query", NULL, &system) == 0 && call_server(s, "system/get-replicas", NULL, &replicas) == 0;
 	size_t i, host_nr, nr = json_array_size(json_object_get(replicas, "replicas"));
 
 	json_array_foreach(json_object_get(system, "members"), i, member)
@@ -335,11 +336,14 @@ static int
 await_spread(struct setup *s)
 {
 	uint64_t end_ns = plat_now_ns() + SPREAD_S * NSEC_PER_SEC;
-	size_t replica_nr;
+	size_t   replica_nr;
 
 	while (!has_spread(s, &replica_nr)) {
 		if (plat_now_ns() > end_ns)
-			return CTL_FAIL(s->why, -DER_TIMEDOUT, "this host has joined, but the system database has not spread within %d s; check that all storage hosts reach each other's port %u", SPREAD_S, s->cfg->port);
+			return CTL_FAIL(s->why, -DER_TIMEDOUT,
+					"this host has joined, but the system database has not spread within %d s; check that all "
+					"storage hosts reach each other's port %u",
+					SPREAD_S, s->cfg->port);
 		usleep(SPREAD_POLL_US);
 	}
 	if (!s->cli->json && replica_nr == 1)

@@ -59,13 +59,14 @@ stored_tokens(struct server *srv)
 static json_t *
 contact_hosts(struct server *srv)
 {
-	json_t *hosts = json_array();
+	json_t            *hosts = json_array();
 	struct replica_set set;
 
 	server_ms_hosts(srv, &set);
 	for (const struct replica *each = set.of; each < set.of + set.nr; each++)
 		if (each->votes)
-			json_array_insert_new(hosts, strcmp(each->addr, srv->addr) == 0 ? 0 : json_array_size(hosts), json_string(each->name));
+			json_array_insert_new(hosts, strcmp(each->addr, srv->addr) == 0 ? 0 : json_array_size(hosts),
+					      json_string(each->name));
 	/* During a move, the set can have a size that mgmt_svc_replicas does not allow. */
 	if (json_array_size(hosts) > SERVER_REPLICAS_MAX || (!srv->cfg->ms_spread && json_array_size(hosts) % 2 == 0))
 		json_array_remove(hosts, json_array_size(hosts) - 1);
@@ -260,8 +261,8 @@ static int
 add_storage_settings(const struct server *srv, const struct server_identity *ca, json_t *reply, struct answer *a)
 {
 	const struct server_config *cfg = srv->cfg;
-	json_t *settings = json_pack("{s:b, s:i, s:s, s:s}", "mgmt_svc_spread", cfg->ms_spread, "port", (int)cfg->port, "provider", cfg->provider, "fabric_security",
-				     cfg->fabric_security);
+	json_t *settings = json_pack("{s:b, s:i, s:s, s:s}", "mgmt_svc_spread", cfg->ms_spread, "port", (int)cfg->port, "provider",
+				     cfg->provider, "fabric_security", cfg->fabric_security);
 
 	if (json_object_update_new(json_object_get(reply, "system"), settings) != 0 ||
 	    json_object_set_new(reply, "ca_key", ctl_pki_private_key_pem(ca->key)) != 0)
