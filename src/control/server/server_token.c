@@ -53,8 +53,8 @@ stored_tokens(struct server *srv)
 }
 
 /**
- * The hosts that a new host contacts first. This leader heads the list, because a host that finds its own address in the first place
- * creates a new system. A reinstalled host may still be one of the others.
+ * The hosts that a new host contacts first. This leader heads the list, because a host that finds its own address in the first
+ * place creates a new system. A reinstalled host may still be one of the others.
  */
 static json_t *
 contact_hosts(struct server *srv)
@@ -134,7 +134,7 @@ method_token_create(struct server *srv, json_t *req, struct answer *a)
 {
 	const char        *role = db_str(req, "role");
 	uint64_t           ttl = json_object_get(req, "ttl") != NULL ? db_int(req, "ttl") : CTL_TOKEN_TTL_S;
-	json_int_t         expires = (json_int_t)(now_seconds() + ttl);
+	json_int_t         expires;
 	struct ctl_token   token = {0};
 	struct fingerprint print;
 	char               text[CTL_TOKEN_BYTES];
@@ -151,6 +151,7 @@ method_token_create(struct server *srv, json_t *req, struct answer *a)
 		return rc;
 	if (!make_fingerprint(token.secret, &print))
 		return -DER_NOMEM;
+	expires = (json_int_t)now_seconds() + (json_int_t)ttl;
 	pthread_mutex_lock(&srv->lock);
 	rc = store_token(srv, &print, role, expires, a);
 	pthread_mutex_unlock(&srv->lock);
