@@ -15,13 +15,14 @@
 
 #include "control/common/ctl_addr.h"
 #include "control/common/ctl_admission.h"
-#include "control/common/ctl_cert.h"
 #include "control/common/ctl_peer.h"
 #include "control/server/server.h"
+#include "control/server/server_tls.h"
 #include "control/server/server_ms_hosts.h"
 
 #define BODY_MAX       (16u << 20)
 #define AGENT_BODY_MAX (64u << 10)
+#define JOIN_BODY_MAX  (4u << 10)
 #define CONNECTION_MAX 16384u
 #define IDLE_S         120u
 #define AGENT_IDLE_S   10u /* while it asks again and again for a leader */
@@ -99,6 +100,11 @@ admit_request(struct server *srv, struct MHD_Connection *conn, const char *url, 
 		return reply_error(conn, MHD_HTTP_NOT_FOUND, -DER_NONEXIST, "methods are at /v1/<method>");
 	r->callers = caller_of(srv, conn, &peer);
 	allowed = server_method_callers(url + 4);
+	if (allowed == CALLER_ANYONE) { /* the connection stays under the limits for anonymous clients */
+		r->callers = CALLER_ANYONE;
+		r->len_max = JOIN_BODY_MAX;
+		return MHD_YES;
+	}
 	if (peer.why[0] != '\0')
 		return reply_error(conn, MHD_HTTP_FORBIDDEN, -DER_NO_PERM, peer.why);
 	if (r->callers != 0 && allowed == 0)
@@ -171,7 +177,7 @@ handle(void *cls, struct MHD_Connection *conn, const char *url, const char *meth
 		return run_request(cls, conn, url + 4, r);
 	append_body(r, data, *data_bytes);
 	*data_bytes = 0;
-	return MHD_YES;
+	return r->too_large && r->callers == CALLER_ANYONE ? MHD_NO : MHD_YES;
 }
 
 static void
@@ -187,18 +193,6 @@ completed(void *cls, struct MHD_Connection *conn, void **con_cls, enum MHD_Reque
 }
 
 /* ---- start and stop ---- */
-
-/** What is wrong is said. */
-static int
-read_file(const char *path, bool secret, char **ret_text)
-{
-	char why[4600];
-	int  rc = ctl_pem_read(path, secret, ret_text, why, sizeof(why));
-
-	if (rc != 0)
-		server_say("%s", why);
-	return rc;
-}
 
 /** Can sockets be of IPv6 here? It may be switched off. */
 static bool
@@ -249,20 +243,12 @@ server_http_start(struct server *srv)
 			MHD_start_daemon(flags, (uint16_t)srv->cfg->port, NULL, NULL, handle, srv, MHD_OPTION_SOCK_ADDR, &sa,
 					 MHD_OPTION_NOTIFY_COMPLETED, completed, NULL, MHD_OPTION_ARRAY, limits, MHD_OPTION_END);
 	} else {
-		rc = read_file(t->ca_cert, false, &srv->http_ca);
-		if (rc == 0)
-			rc = read_file(t->cert, false, &srv->http_cert);
-		if (rc == 0)
-			rc = read_file(t->key, true, &srv->http_key);
-		if (rc != 0)
-			return rc;
 		errno = 0;
-		srv->http =
-			MHD_start_daemon(flags | MHD_USE_TLS, (uint16_t)srv->cfg->port, NULL, NULL, handle, srv,
-					 MHD_OPTION_SOCK_ADDR, &sa, MHD_OPTION_HTTPS_MEM_KEY, srv->http_key,
-					 MHD_OPTION_HTTPS_MEM_CERT, srv->http_cert, MHD_OPTION_HTTPS_MEM_TRUST, srv->http_ca,
-					 MHD_OPTION_HTTPS_PRIORITIES, "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2",
-					 MHD_OPTION_NOTIFY_COMPLETED, completed, NULL, MHD_OPTION_ARRAY, limits, MHD_OPTION_END);
+		srv->http = MHD_start_daemon(flags | MHD_USE_TLS, (uint16_t)srv->cfg->port, NULL, NULL, handle, srv,
+					     MHD_OPTION_SOCK_ADDR, &sa, MHD_OPTION_HTTPS_CERT_CALLBACK, server_tls_retrieve,
+					     MHD_OPTION_HTTPS_MEM_TRUST, server_tls_pem()->ca, MHD_OPTION_HTTPS_PRIORITIES,
+					     "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2", MHD_OPTION_NOTIFY_COMPLETED, completed,
+					     NULL, MHD_OPTION_ARRAY, limits, MHD_OPTION_END);
 	}
 	if (srv->http == NULL) {
 		server_say("cannot listen on port %u: %s; %s", srv->cfg->port, strerror(errno),
@@ -281,8 +267,4 @@ server_http_stop(struct server *srv)
 	srv->http = NULL;
 	ctl_admission_destroy(srv->http_admission);
 	srv->http_admission = NULL;
-	free(srv->http_ca);
-	free(srv->http_cert);
-	free(srv->http_key);
-	srv->http_ca = srv->http_cert = srv->http_key = NULL;
 }

@@ -36,6 +36,9 @@
 #include "control/server/server_ms_hosts.h"
 #include "control/server/server_ms_move.h"
 #include "control/server/server_preflight.h"
+#include "control/server/server_renew.h"
+#include "control/server/server_setup.h"
+#include "control/server/server_tls.h"
 
 #define JOIN_MAX_S 60 /**< so long a start waits for engines */
 
@@ -80,6 +83,8 @@ start_all(struct server *srv)
 	char errors[4500];
 	int  rc = server_config_secrets(srv->cfg, &srv->secrets, errors, sizeof(errors));
 
+	if (rc == 0 && !srv->cfg->transport_config.allow_insecure)
+		rc = server_tls_load(&srv->cfg->transport_config, errors);
 	if (rc != 0)
 		server_say("%s", errors);
 	else
@@ -155,6 +160,8 @@ warn_of_config(const struct server_config *cfg)
 	server_preflight_run(cfg, &found);
 	print_warnings(found.errors);
 	print_warnings(found.warnings);
+	if (strcmp(cfg->fabric_security, "none") == 0)
+		server_say("WARNING: " SERVER_UNAUTHENTICATED_WARNING);
 	server_preflight_free(&found);
 }
 
@@ -192,6 +199,7 @@ wait_signal(struct server *srv, const sigset_t *set)
 	int                   sig;
 
 	do {
+		server_renew_in_service(srv);
 		warn_of_certs(srv->cfg);
 		sig = sigtimedwait(set, NULL, &day);
 		if (sig == SIGHUP)
@@ -239,6 +247,7 @@ serve(struct server_config *cfg, bool formats)
 	pthread_mutex_init(&srv.lock, NULL);
 	pthread_cond_init(&srv.changed, NULL);
 	pthread_cond_init(&srv.tell, NULL);
+	server_renew_files(cfg);
 	warn_of_config(cfg);
 	rc = start_all(&srv);
 	if (rc == 0) {
@@ -255,6 +264,7 @@ serve(struct server_config *cfg, bool formats)
 		ctl_http_end_soon();
 	}
 	stop_all(&srv);
+	server_tls_free();
 	pthread_cond_destroy(&srv.changed);
 	pthread_cond_destroy(&srv.tell);
 	pthread_mutex_destroy(&srv.lock);
@@ -276,7 +286,10 @@ whole_path(const char *path)
 static int
 prepare_auto(struct cli *cli, const char *path, bool *ret_formats)
 {
-	struct server_auto a = {.config = path, .storage = cli_get(cli, "storage"), .size = cli_get(cli, "size")};
+	struct server_auto a = {.config = path,
+				.storage = cli_get(cli, "storage"),
+				.size = cli_get(cli, "size"),
+				.insecure = cli_has(cli, "insecure")};
 	char               error[4400];
 	bool               ours = false;
 	int                rc;
@@ -521,6 +534,10 @@ static const struct cli_cmd cert_cmds[] = {
 	{0},
 };
 static const struct cli_cmd cmds[] = {
+	{"init", NULL, "Create a system on this host, and print the tokens with which other hosts join", .opts = server_setup_opts,
+	 .run = server_run_init},
+	{"join", NULL, "Add this host and its storage to a system; - reads the token from standard input", "<token>", 1, 1,
+	 server_setup_opts, .run = server_run_join},
 	{"start", NULL, "Start the server and this host's engines", .opts = start_opts, .run = run_start},
 	{"config", "cfg", "Generate or validate the configuration file", .opts = config_group_opts, .subs = config_cmds},
 	{"nvme", NULL, "Manage NVMe disks and their drivers", .subs = server_nvme_cmds},

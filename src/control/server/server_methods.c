@@ -21,6 +21,8 @@
 #include "control/server/server_pool_service.h"
 #include "control/server/server_relay.h"
 #include "control/server/server_remove.h"
+#include "control/server/server_renew.h"
+#include "control/server/server_token.h"
 #include "control/server/server_users.h"
 #include "control/server/server_witness.h"
 #include "drpc/drpc_modules.h"
@@ -295,6 +297,12 @@ static const struct method {
 	{"pool/delete-acl", CALLER_ADMIN, true, method_pool_delete_acl},
 	{"host/pool-parts", CALLER_SERVER, false, method_pool_parts},
 	{"host/cont-discard", CALLER_SERVER, false, method_cont_discard},
+	{"token/create", CALLER_ADMIN, true, method_token_create},
+	{"token/list", CALLER_ADMIN, true, method_token_list},
+	{"token/revoke", CALLER_ADMIN, true, method_token_revoke},
+	{"join/authority", CALLER_ANYONE, false, method_join_authority},
+	{"join/enroll", CALLER_ANYONE, true, method_join_enroll},
+	{"cert/renew", CALLER_ADMIN | CALLER_AGENT, true, method_cert_renew},
 	{"console/users", CALLER_ADMIN, true, method_users},
 	{"console/set-user", CALLER_ADMIN, true, method_user_set},
 	{"console/remove-user", CALLER_ADMIN, true, method_user_remove},
