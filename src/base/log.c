@@ -31,6 +31,7 @@
 #include <unistd.h>
 #include "base/errno_map.h"
 #include "base/invariants.h"
+#include "base/log_cause.h"
 #include "base/log_reopen.h"
 #include "base/log_watch.h"
 
@@ -72,6 +73,7 @@ static struct {
 	char            path[LOG_PATH_BYTES];
 	char            host[64];
 	void (*watcher)(const struct log_state *state);
+	char first_error[D_LOG_CAUSE_BYTES];
 } logger = {
 	.lock = PTHREAD_MUTEX_INITIALIZER,
 	.fd = STDERR_FILENO,
@@ -482,12 +484,21 @@ log_emit(int fd, const char *line, size_t len)
 }
 
 void
+d_log_first_error(char buf[D_LOG_CAUSE_BYTES])
+{
+	pthread_mutex_lock(&logger.lock);
+	memcpy(buf, logger.first_error, D_LOG_CAUSE_BYTES);
+	pthread_mutex_unlock(&logger.lock);
+}
+
+void
 d_log_write(enum log_fac fac, enum log_prio prio, const char *file, int line_no, const char *func,
 	    const char *fmt, ...)
 {
 	int     saved_errno = errno;
 	char    line[LOG_LINE_BYTES];
 	int     len = log_prefix(line, sizeof(line), fac, prio, file, line_no, func);
+	int     prefix_len = len;
 	int     text_len;
 	va_list ap;
 
@@ -500,6 +511,8 @@ d_log_write(enum log_fac fac, enum log_prio prio, const char *file, int line_no,
 		line[len++] = '\n';
 
 	pthread_mutex_lock(&logger.lock);
+	if (prio >= LOG_PRIO_ERR && logger.first_error[0] == '\0' && text_len > 0)
+		snprintf(logger.first_error, sizeof(logger.first_error), "%.*s", len - prefix_len - 1, line + prefix_len);
 	log_emit(logger.fd, line, len);
 	if (logger.fd != STDERR_FILENO) {
 		logger.size_bytes += len;

@@ -66,7 +66,8 @@ struct dss_dev_info {
 	struct bio_dev_space  space;
 	unsigned char         uuid[16];
 	struct bio_dev_health health;
-	bool                  faulty;
+	bool                  faulty, slow;
+	uint32_t              fault;                      /**< enum bio_fault */
 	uint64_t              max_io_errs, max_csum_errs; /**< that many make it faulty; 0: never */
 };
 int          dss_dev_info(struct engine *eng, uint32_t idx, struct dss_dev_info *ret_info) MUST_CHECK;

@@ -342,6 +342,8 @@ dss_dev_info(struct engine *eng, uint32_t idx, struct dss_dev_info *ret_info)
 	bio_dev_uuid(eng->devs[idx].dev, ret_info->uuid);
 	bio_dev_health(eng->devs[idx].dev, &ret_info->health);
 	ret_info->faulty = bio_dev_is_faulty(eng->devs[idx].dev);
+	ret_info->fault = bio_dev_fault(eng->devs[idx].dev);
+	ret_info->slow = __atomic_load_n(&eng->devs[idx].slow, __ATOMIC_RELAXED);
 	ret_info->max_io_errs = eng->devs[idx].max_io_errs;
 	ret_info->max_csum_errs = eng->devs[idx].max_csum_errs;
 	return 0;

@@ -62,6 +62,7 @@ struct engine_dev {
 	enum bio_kind   kind;
 	char           *configured; /**< its entry of bdev_list; the device may be at another path */
 	bool            never_faulty;
+	bool            slow; /**< atomic; engine_watch.c sets it */
 	uint64_t        max_io_errs, max_csum_errs;
 	uint64_t        size_bytes; /**< as configured, of a file */
 	struct bio_dev *spare;      /**< is going to take its place; NULL: none */

@@ -14,6 +14,7 @@
 #include "base/descriptors.h"
 #include "base/hlc.h"
 #include "base/log.h"
+#include "base/log_cause.h"
 #include "base/log_reopen.h"
 #include "base/version.h"
 #include "drpc/drpc.h"
@@ -107,6 +108,25 @@ notify_ready(struct engine *eng)
 
 /* ---- commands ---- */
 
+/** daos_server reads the file, and shows the cause in `dmg status`. */
+static void
+report_failed_start(const struct engine_options *opts, int rc)
+{
+	char  cause[D_LOG_CAUSE_BYTES], path[4200];
+	FILE *f;
+
+	d_log_first_error(cause);
+	if (cause[0] == '\0')
+		snprintf(cause, sizeof(cause), "%s", d_errdesc(rc));
+	fprintf(stderr, "daos_engine: %s did not start: %s (%d): %s\n", opts->name, d_errstr(rc), rc, cause);
+	snprintf(path, sizeof(path), "%s/daos_engine_%u.error", opts->attr.drpc_dir, opts->attr.instance_idx);
+	f = fopen(path, "wxe");
+	if (f == NULL)
+		return;
+	fputs(cause, f);
+	(void)fclose(f);
+}
+
 MAY_YIELD static int
 run(const struct engine_options *opts, const sigset_t *signals)
 {
@@ -114,8 +134,7 @@ run(const struct engine_options *opts, const sigset_t *signals)
 	int            sig, rc = engine_start(&opts->attr, &eng);
 
 	if (rc != 0) {
-		fprintf(stderr, "daos_engine: %s did not start: %s (%d): %s; the log says more\n", opts->name,
-			d_errstr(rc), rc, d_errdesc(rc));
+		report_failed_start(opts, rc);
 		return EXIT_FAILED;
 	}
 	if (!signal_is_pending())

@@ -90,6 +90,7 @@ look_for_slow(struct engine *eng, struct slow_dev *devs)
 
 		if (!bio_dev_is_faulty(eng->devs[i].dev) && slow_dev_judge(&devs[i], peers_ns))
 			report_speed(eng, eng->devs[i].dev, &devs[i], peers_ns);
+		__atomic_store_n(&eng->devs[i].slow, devs[i].slow, __ATOMIC_RELAXED);
 	}
 }
 

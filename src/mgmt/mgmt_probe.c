@@ -12,6 +12,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "base/rank_list.h"
+#include "base/telemetry.h"
 #include "mgmt/mgmt_rpc.h"
 #include "platform/platform.h"
 
@@ -213,10 +214,15 @@ MAY_YIELD static void
 watch_ult(void *arg)
 {
 	struct mgmt_link_watch *watch = arg;
+	struct d_tm_node       *peer = NULL; /* `dmg status` reads this metric */
 	int                     value;
 
-	while (ult_eventual_timedwait(&watch->stop, WATCH_PERIOD_NS, &value) == -DER_TIMEDOUT)
+	(void)!d_tm_add_metric(dss_tm(watch->eng), &peer, D_TM_GAUGE, "1 + the rank that only small messages reach, or 0", "",
+			       "net/small_mtu_peer");
+	while (ult_eventual_timedwait(&watch->stop, WATCH_PERIOD_NS, &value) == -DER_TIMEDOUT) {
 		watch_step(watch);
+		d_tm_set_gauge(peer, watch->broken ? watch->rank + 1ull : 0);
+	}
 }
 
 int

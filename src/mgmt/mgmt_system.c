@@ -4,6 +4,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "base/rank_list.h"
+#include "bio/bio_fault.h"
 #include "drpc/drpc.h"
 #include "drpc/mgmt.pb-c.h"
 #include "mgmt/mgmt_internal.h"
@@ -310,6 +311,9 @@ dev_fill(struct engine *eng, uint32_t idx, Mgmt__StorageDevice *dev, char *uuid)
 	uuid_unparse(info.uuid, uuid);
 	dev->uuid = uuid;
 	dev->faulty = info.faulty;
+	dev->fault = info.fault;
+	dev->fault_text = (char *)bio_fault_text(info.fault);
+	dev->slow = info.slow;
 	dev->reads = info.health.read_nr;
 	dev->read_bytes = info.health.read_bytes;
 	dev->writes = info.health.write_nr;

@@ -300,7 +300,7 @@ dc_obj_coded_oclass(struct client *cl, daos_handle_t coh, daos_oclass_id_t *cid,
 
 	if (cont != NULL)
 		dc_cont_put(cont);
-	if (rc == 0 && chosen == OC_UNKNOWN && room.node_nr >= OBJ_EC_NODES_MIN && room.node_nr > room.rf)
+	if (rc == 0 && chosen == OC_UNKNOWN && room.node_nr >= PL_FILE_EC_DOMAINS_MIN && room.node_nr > room.rf)
 		rc = pl_class_choose(room.rf, room.node_nr, room.tgt_nr, DAOS_OT_ARRAY_BYTE, 0, &chosen);
 	if (rc != 0)
 		return rc;

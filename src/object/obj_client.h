@@ -128,10 +128,10 @@ int dc_obj_get_oclass(struct client *cl, daos_handle_t coh, enum daos_otype_t ty
 		      daos_oclass_id_t *ret_cid) MUST_CHECK;
 /** The same for a class that was asked for: one like SX gets its number of groups. Errors: as daos_obj_generate_oid() */
 int dc_obj_fit_oclass(struct client *cl, daos_handle_t coh, daos_oclass_id_t *cid) MUST_CHECK;
-#define OBJ_EC_NODES_MIN 5u
 /**
  * For large arrays. *@cid OC_UNKNOWN: it becomes the erasure-coded class that public DAOS chooses, with all groups, if the pool has
- * OBJ_EC_NODES_MIN nodes and the container redundancy. *ret_stripe_bytes: of *@cid in this container; 0: it has no erasure code.
+ * PL_FILE_EC_DOMAINS_MIN nodes and the container redundancy.
+ * *ret_stripe_bytes: of *@cid in this container; 0: it has no erasure code.
  */
 int dc_obj_coded_oclass(struct client *cl, daos_handle_t coh, daos_oclass_id_t *cid, uint64_t *ret_stripe_bytes) MUST_CHECK;
 /** Where the shards of an open object are, for daos_obj_query-like tools and tests: [*nr] ranks and target

@@ -11,6 +11,9 @@
 
 #define PL_CELL_NR_MAX 19u /**< of EC_16P3 */
 
+/** By default, files are erasure-coded in a pool that has at least so many fault domains. */
+#define PL_FILE_EC_DOMAINS_MIN 5
+
 /** The dimensions of a class. */
 struct pl_class {
 	enum daos_obj_redun redun;

@@ -63,3 +63,25 @@ tests:
       exp_annotations:
         summary: 'The clock of h2 is 3s off that of Prometheus'
         action: 'Check NTP on both hosts'
+- interval: 1m
+  input_series:
+  - {series: 'up{job="daos",instance="h"}', values: '1x40'}
+  - {series: 'daos_health_status{job="daos",instance="h"}', values: '2x15'}
+  - {series: 'daos_health_problem{instance="h",problem="pool_full",severity="critical",subject="tank"}', values: '1x15'}
+  - {series: 'daos_health_problem{instance="h2",problem="pool_full",severity="critical",subject="tank"}', values: '1x15'}
+  alert_rule_test:
+  - alertname: DaosProblem
+    eval_time: 5m
+    exp_alerts:
+    - exp_labels: {problem: pool_full, severity: critical, subject: tank}
+      exp_annotations:
+        summary: 'dmg status reports pool_full for tank'
+        action: 'dmg status shows the cause and the commands that correct it'
+  - {alertname: DaosHealthUnknown, eval_time: 15m}
+  - alertname: DaosHealthUnknown
+    eval_time: 35m
+    exp_alerts:
+    - exp_labels: {job: daos, severity: critical}
+      exp_annotations:
+        summary: 'No host of the management service reports the health of the system'
+        action: 'Run dmg status, and check that Prometheus scrapes the hosts of the system database'

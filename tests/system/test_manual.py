@@ -31,6 +31,8 @@ WAITS = {
     'docs/operate/failures.md': {'dmg pool query tank --health-only': RANK_2_IS_EXCLUDED},
     'docs/operate/hosts.md': {'dmg system start': RANK_2_IS_EXCLUDED, 'dmg system drain': HEALTHY,
                               'dmg system reintegrate': 'dmg system query -v --ranks 2 | grep Joined'},
+    'docs/operate/status.md': {'dmg status': 'dmg status'},
+    'docs/operate/troubleshooting.md': {'dmg status': 'dmg status'},
     'docs/use/embedded.md': {'daos_agent': 'dmg -o store/daos_control.yml pool query tank',
                              'DAOS_AGENT_DRPC_DIR': 'DAOS_AGENT_DRPC_DIR=store/agent daos pool query tank'},
     'docs/use/snapshots.md': {'daos container rollback': DFUSE_HAS_ENDED},

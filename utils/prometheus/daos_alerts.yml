@@ -3,6 +3,19 @@
 groups:
 - name: daos
   rules:
+  - alert: DaosProblem
+    expr: max without (instance) (daos_health_problem) > 0
+    for: 1m
+    annotations:
+      summary: 'dmg status reports {{ $labels.problem }} for {{ $labels.subject }}'
+      action: 'dmg status shows the cause and the commands that correct it'
+  - alert: DaosHealthUnknown
+    expr: count by (job) (up{job="daos"}) unless on (job) daos_health_status
+    for: 10m
+    labels: {severity: critical}
+    annotations:
+      summary: 'No host of the management service reports the health of the system'
+      action: 'Run dmg status, and check that Prometheus scrapes the hosts of the system database'
   - alert: DaosPoolNearlyFull
     expr: |
       sum by (pool) (engine_pool_vos_space_nvme_used) / sum by (pool) (engine_pool_vos_space_nvme_total) > 0.85
@@ -61,7 +74,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: 'Engine {{ $labels.engine }} of {{ $labels.instance }} is down'
-      action: 'dmg system query -v shows the reason'
+      action: 'dmg status shows the reason'
   - alert: DaosServerDown
     expr: up{job="daos"} == 0
     for: 1m

@@ -15,10 +15,10 @@
 #define DAY_S   86400
 #define PEM_MAX (1 << 20)
 
-int
-ctl_cert_end(const char *path, time_t *ret_end)
+/** Closes @f, which may be NULL. */
+static int
+read_end(FILE *f, time_t *ret_end)
 {
-	FILE     *f = fopen(path, "re");
 	X509     *cert = f != NULL ? PEM_read_X509(f, NULL, NULL, NULL) : NULL;
 	struct tm tm = {0};
 	int       ok = cert != NULL && ASN1_TIME_to_tm(X509_get0_notAfter(cert), &tm);
@@ -29,6 +29,18 @@ ctl_cert_end(const char *path, time_t *ret_end)
 	if (f != NULL)
 		fclose(f);
 	return ok ? 0 : -DER_NO_CERT;
+}
+
+int
+ctl_cert_end(const char *path, time_t *ret_end)
+{
+	return read_end(fopen(path, "re"), ret_end);
+}
+
+int
+ctl_cert_text_end(const char *pem, time_t *ret_end)
+{
+	return read_end(fmemopen((char *)pem, strlen(pem), "r"), ret_end);
 }
 
 char *

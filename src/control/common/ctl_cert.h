@@ -19,6 +19,8 @@ enum ctl_cert_state { CTL_CERT_GOOD, CTL_CERT_ENDS_SOON, CTL_CERT_EXPIRED };
 
 /** When the certificate in the file ends. Errors: NO_CERT it cannot be read */
 int ctl_cert_end(const char *path, time_t *ret_end) MUST_CHECK;
+/** When the certificate in the text @pem ends. Errors: NO_CERT */
+int ctl_cert_text_end(const char *pem, time_t *ret_end) MUST_CHECK;
 /**
  * @param text  unless it is good: "certificate /etc/daos/certs/agent.crt expired on 2027-01-31; ..."
  * What cannot be read is good here: who uses it says so.

@@ -417,6 +417,7 @@ struct ms_call {
 	bool               electing;   /**< one of several replicas answered: soon one will lead, if none does */
 	uint64_t           busy_ns;    /**< from this time on, a silent leader counts as busy */
 	char               says[1024]; /**< what it said */
+	json_t            *down;       /**< hosts that did not respond to their last call: {"host:port": true} */
 };
 
 /** Worth asking another host: this one cannot be reached, does not lead, or ended while it was asked. */
@@ -425,6 +426,37 @@ try_next(const struct ms_call *c, int rc)
 {
 	return rc == -DER_UNREACH || rc == -DER_TIMEDOUT || rc == -DER_NOTLEADER ||
 	       ((c->host_nr > 1 || c->electing) && (rc == -DER_BAD_CERT || rc == -DER_PROTO));
+}
+
+static void
+note_if_down(struct ms_call *c, const char *host, int rc)
+{
+	struct ctl_addr addr;
+	char            text[CTL_ADDR_TEXT];
+
+	if (ctl_addr_parse(host, c->port_default, &addr, text, sizeof(text)) != 0)
+		return;
+	ctl_addr_text(addr.host, addr.port, text, sizeof(text));
+	if (rc == -DER_UNREACH || rc == -DER_TIMEDOUT)
+		json_object_set_new(c->down, text, json_true());
+	else
+		json_object_del(c->down, text);
+}
+
+/** The hosts that are down come first, because they are the cause. */
+static void
+explain_no_leader(const struct ms_call *c)
+{
+	char        hosts[512] = "";
+	const char *host;
+	json_t     *value;
+
+	json_object_foreach(c->down, host, value)
+		snprintf(hosts + strlen(hosts), sizeof(hosts) - strlen(hosts), "%s%s", hosts[0] != '\0' ? ", " : "", host);
+	if (hosts[0] == '\0')
+		snprintf(c->errors, c->errors_bytes, "%s", c->says);
+	else
+		snprintf(c->errors, c->errors_bytes, "no response from %s; see `dmg status`. %s", hosts, c->says);
 }
 
 /** Ask a host, and @follow who leads as it says. */
@@ -437,6 +469,7 @@ ms_ask(struct ms_call *c, const char *host, bool follow)
 	if (json_object_get(c->silent, host) != NULL)
 		return -DER_TIMEDOUT;
 	rc = ctl_http_call(c->http, host, c->port_default, c->method, c->request, &response, c->errors, c->errors_bytes);
+	note_if_down(c, host, rc);
 	if (rc == -DER_TIMEDOUT)
 		json_object_set_new(c->silent, host, json_true());
 	if (rc != -DER_NOTLEADER) {
@@ -501,6 +534,7 @@ ms_call_hosts(struct ctl_http *http, const char *const *hosts, uint32_t host_nr,
 		.errors = errors,
 		.errors_bytes = errors_bytes,
 		.silent = json_object(),
+		.down = json_object(),
 		.busy_ns = UINT64_MAX,
 	};
 	uint64_t end = 0;
@@ -527,10 +561,11 @@ ms_call_hosts(struct ctl_http *http, const char *const *hosts, uint32_t host_nr,
 		rc = ms_ask_all(&c);
 	}
 	json_decref(c.silent);
-	if (c.electing && rc != -DER_NOTLEADER && try_next(&c, rc)) {
-		snprintf(errors, errors_bytes, "%s", c.says);
+	if (c.electing && try_next(&c, rc)) {
+		explain_no_leader(&c);
 		rc = -DER_NOTLEADER;
 	}
+	json_decref(c.down);
 	return rc;
 }
 

@@ -109,12 +109,15 @@ pool_lost_ranks(const json_t *pool, char *buf, size_t bytes)
 	return buf;
 }
 
-/** Is anything missing? A pool whose data was copied to other ranks has all of it. */
+/** Is all data available? It is after a rebuild, and while the redundancy of every container covers the excluded ranks. */
 static bool
 is_whole(const json_t *pool)
 {
 	const json_t *rebuild = json_object_get(pool, "rebuild");
 
+	if (strcmp(str_of(pool, "data_state"), "available") == 0 && str_of(pool, "dead_ranks")[0] == '\0' &&
+	    int_of(pool, "rd_fac") > 0)
+		return true;
 	return json_is_object(rebuild) && !json_is_true(json_object_get(rebuild, "degraded"));
 }
 

@@ -16,6 +16,10 @@ extern const struct cli_cmd dmg_storage_cmds[], dmg_network_cmds[], dmg_system_c
 	dmg_container_cmds[], dmg_check_cmds[], dmg_config_cmds[], dmg_support_cmds[], dmg_telemetry_cmds[], dmg_fault_cmds[],
 	dmg_console_cmds[], dmg_token_cmds[];
 
+/* dmg_status.c */
+extern const struct cli_opt dmg_status_opts[];
+int dmg_run_status(struct cli *cli);
+
 /* dmg_system_ranks.c */
 extern const struct cli_cmd dmg_system_rebuild_cmds[], dmg_system_heal_cmds[];
 int dmg_run_system_exclude(struct cli *cli);

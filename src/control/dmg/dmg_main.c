@@ -49,6 +49,8 @@ static const struct cli_opt global_opts[] = {
 };
 
 static const struct cli_cmd cmds[] = {
+	{"status", NULL, "Check the health of the system, and explain each problem", .opts = dmg_status_opts,
+	 .run = dmg_run_status},
 	{"storage", "sto", "Scan and format storage", .subs = dmg_storage_cmds},
 	{"network", "net", "Scan network interfaces", .subs = dmg_network_cmds},
 	{"system", "sys", "Query, start, stop and erase the system", .subs = dmg_system_cmds},

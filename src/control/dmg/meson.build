@@ -3,4 +3,5 @@ executable('dmg', 'dmg_main.c', 'dmg_check.c', 'dmg_console.c', 'dmg_fault.c', '
   'dmg_replicas.c',
   'dmg_system.c', 'dmg_system_ranks.c', 'dmg_pool.c', 'dmg_pool_loss.c', 'dmg_storage.c', 'dmg_telemetry.c', 'dmg_wait.c',
   'dmg_token.c',
+  'dmg_status.c',
   include_directories: inc, dependencies: [ctl_common_dep, security_dep], install: true)

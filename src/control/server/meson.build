@@ -67,6 +67,12 @@ executable('daos_server', 'server_main.c',
   'server_upcall.c',
   'server_users.c',
   'server_witness.c',
+  'status/status.c',
+  'status/status_calls.c',
+  'status/status_gather.c',
+  'status/status_local.c',
+  'status/status_ports.c',
+  'status/status_rules.c',
   include_directories: inc, install: true,
   dependencies: [ctl_common_dep, ctl_cred_dep, ctl_fabric_dep, ctl_peer_dep, drpc_dep, raft_dep, base_dep, platform_dep, security_dep, na_dep, microhttpd_dep, gnutls_dep,
-    openssl_dep, threads_dep])
+    openssl_dep, placement_dep, threads_dep])

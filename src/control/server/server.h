@@ -76,6 +76,7 @@ struct server_mover;
 struct server_console;
 struct server_db_copier;
 struct ctl_admission;
+struct status_cache;
 struct server {
 	struct server_config   *cfg;
 	struct na_secrets       secrets; /**< of fabric_key; none with fabric_security none */
@@ -103,6 +104,7 @@ struct server {
 	pthread_cond_t          tell;
 	struct plat_thread     *teller;
 	struct server_db_copier *copier;
+	struct status_cache     *status;
 	struct drpc_listener   *listener;
 	int                     wake_fd;   /**< eventfd: wakes the dRPC thread to quit */
 	struct plat_thread     *drpc_thread;

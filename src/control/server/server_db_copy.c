@@ -67,6 +67,12 @@ read_doc(const struct server_config *cfg, const char *name)
 	return doc;
 }
 
+json_t *
+server_db_read_local(struct server *srv)
+{
+	return read_doc(srv->cfg, server_ms_is_here(srv) ? "daos_system.json" : SERVER_DB_COPY_NAME);
+}
+
 /** Returns {address: whether one of its engines serves} for the hosts of @doc. */
 static json_t *
 hosts_of(const json_t *doc)
@@ -104,7 +110,7 @@ method_db_copy(struct server *srv, json_t *req, struct answer *a)
 
 	server_ms_hosts(srv, &set);
 	pthread_mutex_lock(&copy_file_lock);
-	own = read_doc(srv->cfg, server_ms_is_here(srv) ? "daos_system.json" : SERVER_DB_COPY_NAME);
+	own = server_db_read_local(srv);
 	if (sent != NULL && !server_ms_is_here(srv) && !supersedes(own, sent))
 		rc = store_copy(srv, sent, a);
 	pthread_mutex_unlock(&copy_file_lock);

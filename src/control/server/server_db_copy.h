@@ -19,6 +19,8 @@ void server_db_copy_stop(struct server *srv);
 /** Stores "db", if the request has one. Answers {"uuid", "recovered_at", "replicas", "leads", "mgmt_svc"} about this host. */
 int  method_db_copy(struct server *srv, json_t *req, struct answer *a);
 
+/** The newest document in this host's replica or copy. It may be out of date. New; NULL: the host has none. */
+json_t *server_db_read_local(struct server *srv);
 /** Is document @a newer than @b? Either may be NULL. */
 bool server_db_is_newer(const json_t *a, const json_t *b);
 /** Finds a host of the system @doc that leads a management service for it. Returns false if no such host answers. */

@@ -137,6 +137,26 @@ exec_engine(const struct server_engine *eng, const char *bdevs)
 	_exit(127);
 }
 
+/** An engine that cannot start leaves the cause in a file. With the lock. */
+static void
+explain_exit(struct server_engine *eng, int status)
+{
+	char  path[4200], cause[480];
+	FILE *f;
+
+	snprintf(path, sizeof(path), "%s/daos_engine_%u.error", eng->srv->cfg->socket_dir, eng->idx);
+	f = fopen(path, "re");
+	if (f == NULL || fgets(cause, sizeof(cause), f) == NULL)
+		snprintf(cause, sizeof(cause), "its log says why (%s)", eng->cfg->log_file ? eng->cfg->log_file : "stderr");
+	if (f != NULL)
+		(void)fclose(f);
+	(void)unlink(path);
+	for (char *c = cause; *c != '\0'; c++) /* JSON refuses a character that was cut in two */
+		if ((*c & 0x80) != 0)
+			*c = '?';
+	snprintf(eng->error, sizeof(eng->error), "exited with status %d; %s", status, cause);
+}
+
 static void
 wait_child(void *arg)
 {
@@ -153,8 +173,7 @@ wait_child(void *arg)
 	else if (WIFSIGNALED(status))
 		snprintf(eng->error, sizeof(eng->error), "killed by signal %d (%s)", WTERMSIG(status), strsignal(WTERMSIG(status)));
 	else if (WEXITSTATUS(status) != 0)
-		snprintf(eng->error, sizeof(eng->error), "exited with status %d; its log says why (%s)", WEXITSTATUS(status),
-			 eng->cfg->log_file ? eng->cfg->log_file : "stderr");
+		explain_exit(eng, WEXITSTATUS(status));
 	else
 		eng->error[0] = '\0';
 	eng->exited = true;

@@ -39,6 +39,7 @@
 #include "control/server/server_renew.h"
 #include "control/server/server_setup.h"
 #include "control/server/server_tls.h"
+#include "control/server/status/status.h"
 
 #define JOIN_MAX_S 60 /**< so long a start waits for engines */
 
@@ -109,6 +110,8 @@ start_all(struct server *srv)
 	if (rc == 0)
 		rc = server_known_start(srv);
 	if (rc == 0)
+		rc = status_start(srv);
+	if (rc == 0)
 		rc = server_http_start(srv);
 	if (rc == 0)
 		rc = server_mover_start(srv);
@@ -134,6 +137,7 @@ stop_all(struct server *srv)
 	server_ms_stop(srv);
 	server_metrics_stop(srv);
 	server_http_stop(srv);
+	status_stop(srv);
 	server_upcalls_stop(srv);
 	server_known_stop(srv);
 	server_engines_free(srv);

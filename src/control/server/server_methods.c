@@ -24,6 +24,7 @@
 #include "control/server/server_token.h"
 #include "control/server/server_users.h"
 #include "control/server/server_witness.h"
+#include "control/server/status/status.h"
 #include "drpc/drpc_modules.h"
 
 void
@@ -249,6 +250,10 @@ static const struct method {
 	{"system/dead", CALLER_SERVER, true, method_dead},
 	{"system/ended", CALLER_SERVER, true, method_ended},
 	{"system/query", CALLER_ADMIN, true, method_system_query},
+	{"system/status", CALLER_ADMIN, false, method_system_status},
+	{"status/roster", CALLER_SERVER, false, method_status_roster},
+	{"status/host", CALLER_SERVER, false, method_status_host},
+	{"status/pool", CALLER_SERVER, true, method_status_pool},
 	{"system/start", CALLER_ADMIN, true, method_system_start},
 	{"system/stop", CALLER_ADMIN, true, method_system_stop},
 	{"system/erase", CALLER_ADMIN, true, method_system_erase},

@@ -20,6 +20,7 @@
 #include "control/server/server_db.h"
 #include "control/server/server_lead.h"
 #include "control/server/server_prom.h"
+#include "control/server/status/status.h"
 #include "platform/platform.h"
 
 #define CONNECTION_MAX 64u
@@ -131,7 +132,7 @@ reply_page(struct MHD_Connection *conn, unsigned status, const char *page)
 
 /** @ret_text: taken, free(). */
 static int
-metrics_text(struct server *srv, bool typed, char **ret_text, size_t *ret_bytes)
+metrics_text(struct server *srv, bool typed, bool with_health, char **ret_text, size_t *ret_bytes)
 {
 	struct prom *prom;
 	int          rc = prom_create(&prom);
@@ -139,6 +140,8 @@ metrics_text(struct server *srv, bool typed, char **ret_text, size_t *ret_bytes)
 	if (rc != 0)
 		return rc;
 	rc = collect(srv, prom);
+	if (with_health)
+		status_add_metrics(srv, prom);
 	if (rc == 0)
 		rc = prom_text(prom, typed, ret_text, ret_bytes);
 	prom_destroy(prom);
@@ -188,7 +191,7 @@ method_metrics(struct server *srv, json_t *req, struct answer *a)
 	const json_t *names = json_object_get(req, "names");
 	char         *text;
 	size_t        bytes;
-	int           rc = metrics_text(srv, true, &text, &bytes);
+	int           rc = metrics_text(srv, true, json_array_size(names) == 0, &text, &bytes);
 
 	if (rc != 0)
 		return rc;
@@ -205,7 +208,7 @@ reply_metrics(struct server *srv, struct MHD_Connection *conn)
 	bool   typed = MHD_lookup_connection_value(conn, MHD_GET_ARGUMENT_KIND, "typed") != NULL;
 	char  *text;
 	size_t bytes;
-	int    rc = metrics_text(srv, typed, &text, &bytes);
+	int    rc = metrics_text(srv, typed, true, &text, &bytes);
 
 	if (rc != 0)
 		return reply_page(conn, MHD_HTTP_INTERNAL_SERVER_ERROR, "not enough memory\n");

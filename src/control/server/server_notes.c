@@ -14,10 +14,8 @@ static const struct {
 	{"stopped", "Rank %s is stopped: `dmg system start --ranks %s`", "Ranks %s are stopped: `dmg system start --ranks %s`"},
 	{"errored", "The engine of rank %s exited and is being restarted; `dmg system query -v` shows the reason",
 	 "The engines of ranks %s exited and are being restarted; `dmg system query -v` shows the reason"},
-	{"excluded",
-	 "Rank %s does not answer, and pools continue without it. It rejoins automatically once its server and engine are running",
-	 "Ranks %s do not answer, and pools continue without them. They rejoin automatically once their servers and engines are "
-	 "running"},
+	{"excluded", "Rank %s does not answer, and pools continue without it. `dmg status` shows the cause and the remedy",
+	 "Ranks %s do not answer, and pools continue without them. `dmg status` shows the causes and the remedies"},
 	{"adminexcluded", "Rank %s was excluded by an administrator: `dmg system clear-exclude --ranks %s` allows it to rejoin",
 	 "Ranks %s were excluded by an administrator: `dmg system clear-exclude --ranks %s` allows them to rejoin"},
 	{"unresponsive", "The server of rank %s does not answer: check that its host is up and runs `daos_server`",

@@ -12,6 +12,7 @@
 
 #define FAILOVER_WAIT_NS (15 * NSEC_PER_SEC)
 #define POLL_US          10000
+#define CALL_TIMEOUT_S   280u
 
 void
 pool_ranks_read(const json_t *array, struct rank_array *out)
@@ -113,6 +114,7 @@ int
 pool_call_begin(struct server *srv, const json_t *req, struct pool_call *c, struct answer *a)
 {
 	memset(c, 0, sizeof(*c));
+	c->timeout_s = (uint32_t)MIN_OF(db_int(req, "timeout_s"), CALL_TIMEOUT_S);
 	c->rec = pool_record(srv, req, a);
 	c->eng = c->rec ? pool_any_engine(srv, a) : NULL;
 	if (c->eng == NULL) {
@@ -203,7 +205,7 @@ call_engine(struct pool_call *c, int method, const ProtobufCMessage *req, const 
 	if (c->resp != NULL)
 		protobuf_c_message_free_unpacked(c->resp, NULL);
 	c->resp = NULL;
-	rc = server_engine_call(c->eng, method, req, desc, 280, &c->resp);
+	rc = server_engine_call(c->eng, method, req, desc, c->timeout_s != 0 ? c->timeout_s : CALL_TIMEOUT_S, &c->resp);
 	/* Every reply begins with its status: DaosResp stands for all of them. */
 	return rc != 0 ? rc : *(int32_t *)((char *)c->resp + offsetof(Mgmt__DaosResp, status));
 }

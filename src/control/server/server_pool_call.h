@@ -41,6 +41,7 @@ struct pool_call {
 	struct server_engine *eng;
 	struct rank_array     svc;
 	ProtobufCMessage     *resp;
+	uint32_t              timeout_s; /**< for the engine, from the request; 0: as long as the engine keeps trying */
 };
 int  pool_call_begin(struct server *srv, const json_t *req, struct pool_call *c, struct answer *a) MUST_CHECK;
 int  pool_call_send(struct pool_call *c, int method, const ProtobufCMessage *req, const ProtobufCMessageDescriptor *desc,

@@ -33,6 +33,8 @@ test('control/watch', executable('control_watch_test', 'control_watch_test.c', '
   include_directories: inc, dependencies: [ctl_common_dep, base_dep, platform_dep, uuid_dep, cmocka_dep]), suite: 'control',
   protocol: 'exitcode', timeout: 60)
 control_server = '../../../src/control/server'
+test('control/status', executable('control_status_test', 'control_status_test.c', control_server / 'status/status_rules.c',
+  include_directories: inc, dependencies: [ctl_common_dep, placement_dep, cmocka_dep]), suite: 'control', protocol: 'exitcode')
 test('control/server_raft', executable('control_server_raft_test', 'control_server_raft_test.c', control_server / 'server_raft.c', control_server / 'server_raft_io.c',
   control_server / 'server_replica_set.c',
   control_server / 'server_message.c', control_server / 'server_log.c', control_server / 'server_db.c', include_directories: inc,

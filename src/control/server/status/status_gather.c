@@ -1,0 +1,378 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * Collects the facts of a health check in two rounds. The first requests the list of members and pools from the replicas of the
+ * system database. Without a leader, the newest stored list is used. The second round goes to all hosts and pools.
+ *
+ * Even this host's own facts come over the management API, so the time limits apply to them too.
+ */
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "control/server/server_db.h"
+#include "control/server/server_ms_hosts.h"
+#include "control/server/server_witness.h"
+#include "control/server/status/status.h"
+#include "control/server/status/status_calls.h"
+#include "platform/platform.h"
+
+#define ROSTER_MS     4000
+#define FACTS_MS      12000
+#define POOL_S        8
+#define ELECTION_NS   (5 * NSEC_PER_SEC)
+#define ELECTION_US   250000 /* between two attempts to find the leader */
+#define PEER_HOST_MAX 3      /* each host tests the ports of so many hosts after it */
+
+struct check {
+	struct server      *srv;
+	struct replica_set  replicas;
+	struct status_call  rosters[REPLICA_SET_MAX + 1]; /**< to each replica, and then to this host */
+	const json_t       *roster, *members, *pools;     /**< the best response to those calls, and its lists */
+	struct status_call *calls;                        /**< to each host of the facts, and then to each pool */
+	size_t              call_nr;
+	struct status_facts facts;
+};
+
+static bool
+is_set(const json_t *doc, const char *key)
+{
+	return json_is_true(json_object_get(doc, key));
+}
+
+/* ---- the first round ---- */
+
+/** Returns whether an election may be in progress: a majority of the replicas runs, but none leads. */
+static bool
+request_rosters(struct check *c)
+{
+	uint32_t nr, running_nr = 0;
+
+	status_calls_release(c->rosters, ARRAY_NR(c->rosters));
+	server_ms_hosts(c->srv, &c->replicas);
+	nr = c->replicas.nr + (replica_set_find_addr(&c->replicas, c->srv->addr) < 0);
+	for (uint32_t i = 0; i < nr; i++) {
+		/* This host's own name may resolve to an address on which it does not listen. */
+		bool is_self = i == c->replicas.nr || strcmp(c->replicas.of[i].addr, c->srv->addr) == 0;
+
+		c->rosters[i] = (struct status_call){.addr = is_self ? c->srv->addr : c->replicas.of[i].name,
+						     .method = "status/roster",
+						     .timeout_ms = ROSTER_MS};
+	}
+	status_calls_run(&c->srv->cfg->transport_config, c->rosters, nr);
+	c->roster = NULL;
+	for (uint32_t i = 0; i < nr && !is_set(c->roster, "leads"); i++) {
+		const json_t *roster = c->rosters[i].response;
+
+		running_nr += i < c->replicas.nr && c->replicas.of[i].votes && roster != NULL;
+		if (is_set(roster, "leads") || db_int(roster, "map_version") > db_int(c->roster, "map_version"))
+			c->roster = roster;
+	}
+	c->members = json_object_get(c->roster, "members");
+	c->pools = json_object_get(c->roster, "pools");
+	return !is_set(c->roster, "leads") && 2 * running_nr > replica_set_voter_nr(&c->replicas);
+}
+
+static struct status_host *
+find_or_add_host(struct status_facts *f, const char *addr, const char *name)
+{
+	for (size_t i = 0; i < f->host_nr; i++)
+		if (strcmp(f->hosts[i].addr, addr) == 0)
+			return &f->hosts[i];
+	f->hosts[f->host_nr] = (struct status_host){.addr = addr, .name = name};
+	return &f->hosts[f->host_nr++];
+}
+
+static void
+list_hosts(struct check *c)
+{
+	json_t *member;
+	size_t  i;
+
+	json_array_foreach(c->members, i, member)
+		find_or_add_host(&c->facts, db_str(member, "addr"), db_str(member, "host"));
+	for (i = 0; i < c->replicas.nr; i++) {
+		const json_t       *roster = c->rosters[i].response;
+		const char         *addr = roster != NULL ? db_str(roster, "addr") : c->replicas.of[i].addr;
+		struct status_host *host = find_or_add_host(&c->facts, addr, c->replicas.of[i].name);
+
+		host->is_replica = c->replicas.of[i].votes;
+		if (is_set(roster, "leads"))
+			c->facts.leader = host;
+	}
+	find_or_add_host(&c->facts, c->srv->addr, "");
+}
+
+/* ---- the second round ---- */
+
+static json_t *
+peers_of(const struct check *c, size_t host_idx)
+{
+	const struct status_facts *f = &c->facts;
+	json_t                    *peers = json_array(), *member;
+	size_t                     i;
+
+	for (size_t step = 1; step <= PEER_HOST_MAX && step < f->host_nr; step++)
+		json_array_foreach(c->members, i, member)
+			if (strcmp(db_str(member, "addr"), f->hosts[(host_idx + step) % f->host_nr].addr) == 0 &&
+			    server_member_serves(member))
+				json_array_append_new(peers, json_deep_copy(member));
+	return peers;
+}
+
+static void
+request_facts(struct check *c)
+{
+	json_t *pool;
+	size_t  i;
+
+	for (i = 0; i < c->facts.host_nr; i++)
+		c->calls[c->call_nr++] = (struct status_call){.addr = c->facts.hosts[i].addr,
+							      .method = "status/host",
+							      .request = json_pack("{s:o}", "peers", peers_of(c, i)),
+							      .timeout_ms = FACTS_MS};
+	json_array_foreach(c->pools, i, pool) {
+		bool    can_reply = c->facts.leader != NULL && strcmp(db_str(pool, "state"), "creating") != 0;
+		json_t *request =
+			json_pack("{s:s, s:i, s:[s]}", "id", db_str(pool, "uuid"), "timeout_s", POOL_S, "names", "space_rb");
+
+		c->calls[c->call_nr++] = (struct status_call){.addr = can_reply ? c->facts.leader->addr : NULL,
+							      .method = "status/pool",
+							      .request = request,
+							      .timeout_ms = FACTS_MS};
+	}
+	status_calls_run(&c->srv->cfg->transport_config, c->calls, c->call_nr);
+}
+
+/* ---- from responses to facts ---- */
+
+static const json_t *
+host_list(const struct check *c, size_t host_idx, const char *key)
+{
+	return json_object_get(c->calls[host_idx].response, key);
+}
+
+static bool
+allocate_facts(struct check *c)
+{
+	struct status_facts *f = &c->facts;
+	size_t               engine_nr = json_array_size(c->members), disk_nr = 0, closed_nr = 0, k;
+	json_t              *engine;
+
+	for (size_t i = 0; i < f->host_nr; i++) {
+		closed_nr += json_array_size(host_list(c, i, "closed_ports"));
+		engine_nr += json_array_size(host_list(c, i, "engines"));
+		json_array_foreach(host_list(c, i, "engines"), k, engine)
+			disk_nr += json_array_size(json_object_get(engine, "disks"));
+	}
+	f->engines = calloc(engine_nr + 1, sizeof(*f->engines));
+	f->disks = calloc(disk_nr + 1, sizeof(*f->disks));
+	f->links = calloc(closed_nr + engine_nr + 1, sizeof(*f->links));
+	f->pools = calloc(json_array_size(c->pools) + 1, sizeof(*f->pools));
+	return f->engines != NULL && f->disks != NULL && f->links != NULL && f->pools != NULL;
+}
+
+static void
+read_host(struct status_host *host, const struct status_call *call)
+{
+	const json_t *doc = call->response;
+
+	host->reply = call->reply;
+	host->error = call->error;
+	if (call->reply != STATUS_REPLIED)
+		return;
+	host->name = db_str(doc, "name");
+	host->clock_min_ms = (int64_t)db_int(doc, "replied_ms") - call->replied_ms;
+	host->clock_max_ms = (int64_t)db_int(doc, "received_ms") - call->sent_ms;
+	host->cert = db_str(doc, "cert");
+	host->cert_end_s = (int64_t)db_int(doc, "cert_end");
+	host->full_dir = json_string_value(json_object_get(doc, "full_dir"));
+}
+
+/** Servers without a name, or with the same name, are shown by their addresses. */
+static void
+make_names_unique(struct status_facts *f)
+{
+	for (size_t i = 0; i < f->host_nr; i++) {
+		const char *name = f->hosts[i].name;
+
+		if (name[0] == '\0')
+			f->hosts[i].name = f->hosts[i].addr;
+		for (size_t k = i + 1; k < f->host_nr; k++)
+			if (strcmp(f->hosts[k].name, name) == 0) {
+				f->hosts[i].name = f->hosts[i].addr;
+				f->hosts[k].name = f->hosts[k].addr;
+			}
+	}
+}
+
+static void
+read_member(struct status_facts *f, const json_t *record)
+{
+	struct ms_member          member = server_member_of(record);
+	const struct status_host *host = find_or_add_host(f, member.host, "");
+
+	f->engines[f->engine_nr++] = (struct status_engine){
+		.host = host,
+		.idx = member.idx,
+		.rank = member.rank,
+		.member = member.silent && member.state == MS_MEMBER_JOINED ? MS_MEMBER_EXCLUDED : member.state,
+		.process = host->reply == STATUS_REPLIED ? STATUS_PROCESS_ABSENT : STATUS_PROCESS_UNKNOWN};
+}
+
+/** An engine that has lost its rank with its storage stands for the last member that ran in its place. */
+static struct status_engine *
+find_or_add_engine(struct status_facts *f, const struct status_host *host, uint32_t idx, uint32_t rank)
+{
+	for (size_t i = f->engine_nr; i-- > 0;) {
+		struct status_engine *eng = &f->engines[i];
+
+		if (eng->host == host && (rank != NO_RANK ? eng->rank == rank : eng->idx == idx))
+			return eng;
+	}
+	f->engines[f->engine_nr] = (struct status_engine){.host = host, .idx = idx, .rank = rank, .member = MS_MEMBER_JOINING};
+	return &f->engines[f->engine_nr++];
+}
+
+static void
+read_engine(struct status_facts *f, const struct status_host *host, uint32_t idx, const json_t *doc)
+{
+	struct status_engine *eng = find_or_add_engine(f, host, idx, (uint32_t)db_int(doc, "rank"));
+	uint64_t              process = db_int(doc, "process");
+	json_t               *disk;
+	size_t                i;
+
+	eng->process = process <= STATUS_PROCESS_SERVING ? (enum status_process)process : STATUS_PROCESS_FAILED;
+	if (eng->process == STATUS_PROCESS_SERVING && eng->member == MS_MEMBER_JOINING) /* it has joined between the rounds */
+		eng->member = MS_MEMBER_JOINED;
+	eng->error = db_str(doc, "error");
+	eng->damaged_nr = db_int(doc, "damaged");
+	json_array_foreach(json_object_get(doc, "disks"), i, disk)
+		f->disks[f->disk_nr++] = (struct status_disk){.engine = eng,
+							      .path = db_str(disk, "path"),
+							      .uuid = db_str(disk, "uuid"),
+							      .fault = (enum bio_fault)db_int(disk, "fault"),
+							      .cause = db_str(disk, "cause"),
+							      .is_slow = is_set(disk, "slow"),
+							      .free_bytes = db_int(disk, "free_bytes")};
+}
+
+/** Does nothing unless @to is a known rank. */
+static void
+add_link(struct status_facts *f, struct status_link link, const json_t *to)
+{
+	for (size_t i = 0; i < f->engine_nr && json_is_integer(to) && link.to == NULL; i++)
+		if (f->engines[i].rank == json_integer_value(to))
+			link.to = &f->engines[i];
+	if (link.to != NULL)
+		f->links[f->link_nr++] = link;
+}
+
+static void
+read_links(struct check *c, size_t host_idx)
+{
+	struct status_link link = {.from = &c->facts.hosts[host_idx], .kind = STATUS_LINK_SMALL_ONLY};
+	json_t            *item;
+	size_t             i;
+
+	json_array_foreach(host_list(c, host_idx, "engines"), i, item)
+		add_link(&c->facts, link, json_object_get(item, "small_mtu_peer"));
+	link.kind = STATUS_LINK_CLOSED;
+	json_array_foreach(host_list(c, host_idx, "closed_ports"), i, item) {
+		link.port = (uint32_t)db_int(item, "port");
+		link.first_port = (uint32_t)db_int(item, "first");
+		link.last_port = (uint32_t)db_int(item, "last");
+		add_link(&c->facts, link, json_object_get(item, "rank"));
+	}
+}
+
+static struct status_tier
+read_tier(const json_t *query, size_t idx)
+{
+	const json_t *tier = json_array_get(json_object_get(query, "tier_stats"), idx);
+
+	return (struct status_tier){.total = db_int(tier, "total"), .least_free = db_int(tier, "min")};
+}
+
+static void
+read_pool(struct status_facts *f, const json_t *record, const struct status_call *call)
+{
+	const json_t      *doc = call->response, *rebuild = json_object_get(doc, "rebuild");
+	const char        *error = json_string_value(json_object_get(doc, "error")), *progress = db_str(rebuild, "derived_state");
+	struct status_pool pool = {.label = db_str(record, db_str(record, "label")[0] != '\0' ? "label" : "uuid"),
+				   .uuid = db_str(record, "uuid"),
+				   .reply = error != NULL ? STATUS_FAILED : call->reply,
+				   .error = error != NULL ? error : call->error,
+				   .dead_ranks = db_str(doc, "dead_ranks"),
+				   .notes = json_object_get(doc, "notes"),
+				   .redun_fac = (uint32_t)db_int(doc, "rd_fac"),
+				   .domain_nr = (uint32_t)db_int(doc, "domains"),
+				   .target_nr = (uint32_t)db_int(doc, "active_targets"),
+				   .reserve_pct = (uint32_t)db_int(doc, "space_rb"),
+				   .meta = read_tier(doc, 0),
+				   .bulk = read_tier(doc, 1)};
+
+	if (strcmp(db_str(doc, "data_state"), "available") != 0)
+		pool.data = strcmp(db_str(doc, "data_state"), "lost") == 0 ? STATUS_DATA_LOST : STATUS_DATA_WAITING;
+	if (strcmp(progress, "failing") == 0 || strcmp(progress, "failed") == 0)
+		pool.redundancy = STATUS_REDUNDANCY_FAILING;
+	else if (is_set(rebuild, "degraded") || is_set(rebuild, "reduced"))
+		pool.redundancy = STATUS_REDUNDANCY_DEGRADED;
+	if (!is_set(doc, "gone") && strcmp(db_str(record, "state"), "creating") != 0)
+		f->pools[f->pool_nr++] = pool;
+}
+
+static json_t *
+evaluate_responses(struct check *c)
+{
+	struct status_facts *f = &c->facts;
+	json_t              *item, *report;
+	size_t               i, k;
+
+	if (!allocate_facts(c))
+		return NULL;
+	for (i = 0; i < f->host_nr; i++)
+		read_host(&f->hosts[i], &c->calls[i]);
+	make_names_unique(f);
+	json_array_foreach(c->members, i, item)
+		read_member(f, item);
+	for (i = 0; i < f->host_nr; i++)
+		json_array_foreach(host_list(c, i, "engines"), k, item)
+			read_engine(f, &f->hosts[i], (uint32_t)k, item);
+	for (i = 0; i < f->host_nr; i++)
+		read_links(c, i);
+	json_array_foreach(c->pools, i, item)
+		read_pool(f, item, &c->calls[f->host_nr + i]);
+	f->now_s = status_now_ms() / 1000;
+	report = status_evaluate(f);
+	json_object_set_new(report, "checked_by", json_string(find_or_add_host(f, c->srv->addr, "")->name));
+	return report;
+}
+
+json_t *
+status_check_system(struct server *srv)
+{
+	struct check c = {.srv = srv, .facts.system = srv->cfg->name};
+	uint64_t     elected_ns = plat_now_ns() + ELECTION_NS;
+	json_t      *report = NULL;
+	size_t       host_max;
+
+	while (request_rosters(&c) && plat_now_ns() < elected_ns)
+		usleep(ELECTION_US);
+	host_max = json_array_size(c.members) + ARRAY_NR(c.rosters);
+	c.facts.hosts = calloc(host_max, sizeof(*c.facts.hosts));
+	c.calls = calloc(host_max + json_array_size(c.pools), sizeof(*c.calls));
+	if (c.facts.hosts != NULL && c.calls != NULL) {
+		list_hosts(&c);
+		request_facts(&c);
+		report = evaluate_responses(&c);
+	}
+	status_calls_release(c.calls, c.call_nr);
+	status_calls_release(c.rosters, ARRAY_NR(c.rosters));
+	free(c.calls);
+	free(c.facts.hosts);
+	free(c.facts.engines);
+	free(c.facts.disks);
+	free(c.facts.links);
+	free(c.facts.pools);
+	return report;
+}
