@@ -150,8 +150,8 @@ say_rebuild(struct outlook *o, const struct subject *s, bool now)
 	else if (o->lost == 0)
 		say(o,
 		    RANKS_FMT
-		    " excluded, and too few nodes are left for a rebuild: no other node could take the replicas. Restart the "
-		    "ranks, or add a host and run `dmg pool extend {pool}`",
+		    " excluded, and too few nodes are left for a rebuild: no other node could take the replicas. Restart or "
+		    "reintegrate the ranks, or add a host and run `dmg pool extend {pool}`",
 		    RANKS_ARG(*s));
 	else if (is_held_by_old_engines(o))
 		say(o, RANKS_FMT " excluded. After so many failures, a rebuild requires that all engines of the pool are upgraded",

@@ -103,6 +103,7 @@ def test_dead_host():
     with Named() as c:
         c.up()
         c.pool('tank', '900MB', '--properties=rd_fac:1')
+        assert '/node2' in c.dmg('system', 'query', '-v', check=True).out
         c.power_off(0)
         problem = wait_named(c, 'host_down', 'Host node0')
         wait_named(c, 'pool_degraded', 'tank')
@@ -200,8 +201,10 @@ def test_small_mtu():
     with NamedNetwork(nr=2) as c:
         c.up()
         c.set_switch_mtu(1, 6000)
-        assert 'the MTU that `ip link` shows' in advice(wait_named(c, 'mtu_too_small', 'node0', 'node1'), 'Give the switch ports')
+        problem = wait_named(c, 'mtu_too_small', 'node0', 'node1')
+        assert 'the MTU that `ip link` shows' in advice(problem, 'Give the switch ports')
         c.set_switch_mtu(1, re.search(r'mtu (\d+)', c.run('ip', '-n', 'host1', 'link', 'show', 'eth0').out)[1])
+        follow(c, problem, 'If the problem remains')
         wait_healthy(c)
 
 
@@ -225,7 +228,9 @@ def test_expiring_certificate():
         c.up()
         certs = c.dir / 'certs'
         c.stop('server0')
-        sh(f'openssl x509 -in {certs}/server.crt -CA {certs}/daosCA.crt -CAkey {certs}/daosCA.key -days 10 -out {certs}/short.crt')
+        sh(f'openssl x509 -x509toreq -copy_extensions copy -in {certs}/server.crt -key {certs}/server.key -out {c.dir}/request')
+        sh(f'openssl x509 -req -copy_extensions copy -in {c.dir}/request -CA {certs}/daosCA.crt -CAkey {certs}/daosCA.key -days 10 '
+           f'-out {certs}/short.crt')
         (certs / 'short.crt').rename(certs / 'server.crt')
         (certs / 'daosCA.key').rename(c.dir / 'safe.key')
         c.start_server(0)

@@ -39,11 +39,15 @@ print_members_verbose(const json_t *members)
 	size_t                   i;
 
 	json_array_foreach(members, i, m) {
-		char rank[16];
+		char        rank[16], host_path[260];
+		const char *domain = jstr(m, "fault_domain");
 
 		snprintf(rank, sizeof(rank), "%u", (unsigned)jint(m, "rank"));
-		text_table_row(t, (const char *[]){rank, jstr(m, "uuid"), jstr(m, "addr"), jstr(m, "fault_domain"), jstr(m, "state"),
-						   jstr(m, "info")});
+		snprintf(host_path, sizeof(host_path), "/%s", jstr(m, "host"));
+		if (domain[0] == '\0' && host_path[1] != '\0') /* as public DAOS shows a host without a fault_path */
+			domain = host_path;
+		text_table_row(t,
+			       (const char *[]){rank, jstr(m, "uuid"), jstr(m, "addr"), domain, jstr(m, "state"), jstr(m, "info")});
 	}
 	text_table_print(t, stdout);
 	text_table_free(t);
