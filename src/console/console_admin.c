@@ -13,7 +13,10 @@
 static const char *const methods[] = {"console/remove-user", "console/set-user",   "console/users",     "pool/create",
 				      "pool/delete-acl",     "pool/destroy",       "pool/get-acl",      "pool/get-prop",
 				      "pool/query",          "pool/rebuild-start", "pool/rebuild-stop", "pool/set-prop",
-				      "pool/update-acl",     "system/events",      "system/query"};
+				      "pool/update-acl",     "system/events",      "system/query",      "system/start",
+				      "system/stop",         "system/drain",       "system/get-attr",   "system/set-attr"};
+/** Methods below host/ that pages call. */
+static const char *const host_methods[] = {"storage-add", "storage-replace", "storage-set-faulty"};
 
 int
 con_hash_password(struct con_req *r)
@@ -78,23 +81,46 @@ drop_secrets(json_t *response)
 		json_object_del(user, "hash");
 }
 
+static void
+describe_pool_props(json_t *props)
+{
+	json_t *prop;
+	size_t  i;
+
+	json_array_foreach(props, i, prop) {
+		const struct prop_desc *desc = prop_desc_by_name(PROP_POOL, json_string_value(json_object_get(prop, "name")));
+
+		if (desc == NULL)
+			continue;
+		json_object_set_new(prop, "fixed", json_boolean(desc->flags & (PROP_SERVICE | PROP_CREATE | PROP_OWNED)));
+		con_add_choices(prop, desc);
+	}
+}
+
+static int
+check_method(struct con_req *r, const char *const *allowed, size_t nr)
+{
+	for (size_t i = 0; i < nr; i++)
+		if (strcmp(allowed[i], r->rest) == 0)
+			return 0;
+	return con_fail(r, -DER_NONEXIST, "%.200s is not a method of the console", r->rest);
+}
+
 int
 con_run_call(struct con_req *r)
 {
 	json_t *response = NULL;
-	size_t  i = 0;
-	int     rc;
+	int     rc = check_method(r, methods, ARRAY_NR(methods));
 
-	while (i < ARRAY_NR(methods) && strcmp(methods[i], r->rest) != 0)
-		i++;
-	if (i == ARRAY_NR(methods))
-		return con_fail(r, -DER_NONEXIST, "%.200s is not a method of the console", r->rest);
-	rc = fill_request(r);
+	if (rc == 0)
+		rc = fill_request(r);
 	if (rc == 0)
 		rc = con_call(r->con, r->rest, r->in, &response, r->error);
 	if (rc != 0)
 		return rc;
 	drop_secrets(response);
+	if (strcmp(r->rest, "pool/get-prop") == 0)
+		describe_pool_props(response);
 	r->out = json_pack("{s:o}", "response", response);
 	return 0;
 }
@@ -109,6 +135,43 @@ con_run_hosts(struct con_req *r)
 	if (rc == 0)
 		r->out = json_pack("{s:o}", "hosts", hosts);
 	return rc;
+}
+
+/** The console connects only to hosts of the system, whatever a browser names. */
+static int
+check_host(struct con_req *r, const char *host)
+{
+	json_t *system, *member;
+	size_t  i;
+	bool    is_member = false;
+	int     rc = con_call(r->con, "system/query", NULL, &system, r->error);
+
+	if (rc != 0)
+		return rc;
+	json_array_foreach(json_object_get(system, "members"), i, member)
+		is_member |= strcmp(json_string_value(json_object_get(member, "addr")), host) == 0;
+	json_decref(system);
+	return is_member ? 0 : con_fail(r, -DER_NONEXIST, "'%.200s' is not the address of a host of this system", host);
+}
+
+/** /api/host/METHOD?host */
+int
+con_run_host_call(struct con_req *r)
+{
+	char method[64];
+	int  rc = check_method(r, host_methods, ARRAY_NR(host_methods));
+
+	if (rc == 0)
+		rc = check_host(r, con_arg(r, "host"));
+	snprintf(method, sizeof(method), "host/%s", r->rest);
+	return rc != 0 ? rc : con_call_host(r->con, con_arg(r, "host"), method, r->in, &r->out, r->error);
+}
+
+int
+con_run_status(struct con_req *r)
+{
+	json_object_set_new(r->in, "cached", json_true());
+	return con_call_host(r->con, r->con->server, "system/status", r->in, &r->out, r->error);
 }
 
 int

@@ -9,6 +9,7 @@
 #include "control/common/ctl_http.h"
 
 #define FREE_MAX  8
+#define CONNECT_MS 10000
 #define TIMEOUT_S 300
 /* Of one host of many: one that is gone shall not keep the others waiting. */
 #define HOST_CONNECT_MS 1000
@@ -85,8 +86,23 @@ con_call(struct console *con, const char *method, const json_t *request, json_t 
 
 	if (rc != 0)
 		return rc;
-	ctl_http_set_timeout(http, 10000, TIMEOUT_S * 1000);
+	ctl_http_set_timeout(http, CONNECT_MS, TIMEOUT_S * 1000);
 	rc = ctl_ms_call(http, &con->server, 1, CTL_PORT_DEFAULT, method, request, ret_response, error, CON_ERROR_BYTES);
+	give(con, http);
+	return rc;
+}
+
+static int
+call_host_within(struct console *con, const char *host, uint32_t connect_ms, uint32_t ms, const char *method, const json_t *request,
+		 json_t **ret_response, char error[CON_ERROR_BYTES])
+{
+	struct ctl_http *http;
+	int              rc = take(con, &http, error);
+
+	if (rc != 0)
+		return rc;
+	ctl_http_set_timeout(http, connect_ms, ms);
+	rc = ctl_http_call(http, host, CTL_PORT_DEFAULT, method, request, ret_response, error, CON_ERROR_BYTES);
 	give(con, http);
 	return rc;
 }
@@ -95,15 +111,7 @@ int
 con_call_host(struct console *con, const char *host, const char *method, const json_t *request, json_t **ret_response,
 	      char error[CON_ERROR_BYTES])
 {
-	struct ctl_http *http;
-	int              rc = take(con, &http, error);
-
-	if (rc != 0)
-		return rc;
-	ctl_http_set_timeout(http, HOST_CONNECT_MS, HOST_MS);
-	rc = ctl_http_call(http, host, CTL_PORT_DEFAULT, method, request, ret_response, error, CON_ERROR_BYTES);
-	give(con, http);
-	return rc;
+	return call_host_within(con, host, CONNECT_MS, TIMEOUT_S * 1000, method, request, ret_response, error);
 }
 
 /** Is the member's host to be asked, and was not yet? */
@@ -135,7 +143,7 @@ con_call_hosts(struct console *con, const char *state, const char *method, const
 
 		if (host == NULL)
 			continue;
-		if (con_call_host(con, host, method, request, &one, error) != 0)
+		if (call_host_within(con, host, HOST_CONNECT_MS, HOST_MS, method, request, &one, error) != 0)
 			one = json_pack("{s:s}", "error", error);
 		json_object_set_new(all, host, one);
 	}

@@ -12,6 +12,7 @@
 #include "console/console_ops.h"
 #include "control/common/cli_text.h"
 #include "control/common/ctl_acl.h"
+#include "control/common/ctl_password.h"
 
 #define CONT_MAX 65536
 
@@ -110,6 +111,16 @@ acl_json(struct daos_acl *acl)
 	return list;
 }
 
+void
+con_add_choices(json_t *prop, const struct prop_desc *desc)
+{
+	if (desc->form != PROP_FORM_WORD)
+		return;
+	json_object_set_new(prop, "choices", json_array());
+	for (const struct prop_word *word = desc->words; word->word != NULL; word++)
+		json_array_append_new(json_object_get(prop, "choices"), json_string(word->word));
+}
+
 /** One property into "properties", or "acl". */
 static void
 add_prop(json_t *doc, const struct daos_prop_entry *entry)
@@ -117,16 +128,19 @@ add_prop(json_t *doc, const struct daos_prop_entry *entry)
 	const struct prop_desc *desc = prop_desc_by_type(entry->dpe_type);
 	char                    text[4096];
 
-	if (desc->kind == PROP_KIND_ACL)
+	if (desc->kind == PROP_KIND_ACL) {
 		json_object_set_new(doc, "acl", acl_json(entry->dpe_val_ptr));
-	else if (desc->kind != PROP_KIND_ROOTS && prop_entry_to_text(desc, entry, text, sizeof(text)) >= 0)
-		json_array_append_new(json_object_get(doc, "properties"),
-				      json_pack("{s:s, s:s, s:s, s:b}", "name", desc->name, "description", desc->title, "value",
-						text, "fixed", (desc->flags & (PROP_SERVICE | PROP_CREATE | PROP_OWNED)) != 0));
+	} else if (desc->kind != PROP_KIND_ROOTS && prop_entry_to_text(desc, entry, text, sizeof(text)) >= 0) {
+		json_t *prop = json_pack("{s:s, s:s, s:s, s:b}", "name", desc->name, "description", desc->title, "value", text,
+					 "fixed", (desc->flags & (PROP_SERVICE | PROP_CREATE | PROP_OWNED)) != 0);
+
+		con_add_choices(prop, desc);
+		json_array_append_new(json_object_get(doc, "properties"), prop);
+	}
 }
 
 static int
-describe(struct con_req *r, daos_handle_t coh)
+describe(struct con_req *r, daos_handle_t coh, bool with_acl)
 {
 	uint32_t                nr;
 	const struct prop_desc *table = prop_table(PROP_CONT, &nr);
@@ -137,12 +151,14 @@ describe(struct con_req *r, daos_handle_t coh)
 
 	if (props == NULL)
 		return -DER_NOMEM;
+	props->dpp_nr = 0;
 	for (uint32_t i = 0; i < nr; i++)
-		props->dpp_entries[i].dpe_type = table[i].type;
+		if (with_acl || table[i].kind != PROP_KIND_ACL)
+			props->dpp_entries[props->dpp_nr++].dpe_type = table[i].type;
 	rc = daos_cont_query(coh, &info, props, NULL);
 	if (rc == 0) {
 		uuid_unparse_lower(info.ci_uuid, uuid);
-		r->out = json_pack("{s:s, s:i, s:b, s:[], s:[]}", "uuid", uuid, "snapshots", (int)info.ci_nsnapshots, "posix",
+		r->out = json_pack("{s:s, s:i, s:b, s:[], s:n}", "uuid", uuid, "snapshots", (int)info.ci_nsnapshots, "posix",
 				   prop_list_num(props, DAOS_PROP_CO_LAYOUT_TYPE, 0) == DAOS_PROP_CO_LAYOUT_POSIX, "properties",
 				   "acl");
 		for (uint32_t i = 0; i < props->dpp_nr; i++)
@@ -159,7 +175,9 @@ con_run_cont_get(struct con_req *r)
 	int              rc = con_open_cont(r, con_arg(r, "pool"), con_arg(r, "cont"), DAOS_COO_RO | DAOS_COO_RO_MDSTATS, &p);
 
 	if (rc == 0)
-		rc = describe(r, p.coh);
+		rc = describe(r, p.coh, true);
+	if (rc == -DER_NO_PERM && p.cont_open) /* a user may be allowed to read the files, but not the access list */
+		rc = describe(r, p.coh, false);
 	con_close(&p);
 	return rc;
 }
@@ -256,6 +274,33 @@ con_run_cont_set(struct con_req *r)
 		rc = set_acl(r, p.coh);
 	con_close(&p);
 	daos_prop_free(props);
+	return rc;
+}
+
+/**
+ * {"pool", "cont", "owner"}: adds the administrator to the container's access list, in the name of its owner. This is no new
+ * privilege, because an administrator can create a console user with the owner's name.
+ */
+int
+con_run_cont_grant(struct con_req *r)
+{
+	struct con_session *admin = r->session, *owner;
+	const char         *name = con_text(r, "owner");
+	int                 rc;
+
+	if (!ctl_user_name_ok(name))
+		return con_fail(r, -DER_INVAL, "'%.100s' is not a user name", name);
+	rc = con_login_as(r->con, name, false, NULL, &owner);
+	if (rc != 0)
+		return rc;
+	json_object_del(r->in, "properties");
+	json_object_del(r->in, "acl_remove");
+	json_object_set_new(r->in, "acl_entry", json_sprintf("A::%s@:rwdtTaAo", admin->user));
+	r->session = owner;
+	rc = con_run_cont_set(r);
+	r->session = admin;
+	con_logout(r->con, owner);
+	con_session_put(r->con, owner);
 	return rc;
 }
 

@@ -13,7 +13,9 @@
 #include "console/console_open.h"
 #include "console/console_ops.h"
 #include "console/console_path.h"
+#include "control/common/cli_text.h"
 #include "dc/dc.h"
+#include "placement/pl_class.h"
 
 #define READ_BYTES (1u << 20)
 
@@ -179,20 +181,95 @@ struct upload {
 	uint64_t         bytes;
 };
 
+static bool
+is_compressed(daos_handle_t coh)
+{
+	struct daos_prop_entry entry = {.dpe_type = DAOS_PROP_CO_COMPRESS};
+
+	return daos_cont_query(coh, NULL, &(daos_prop_t){.dpp_nr = 1, .dpp_entries = &entry}, NULL) == 0 &&
+	       entry.dpe_val != DAOS_PROP_CO_COMPRESS_OFF;
+}
+
+/** An upper bound for the size of a new file in @dir, after the pool's reserve and the file's redundancy. */
+static uint64_t
+largest_file(const struct con_place *place, dfs_obj_t *dir)
+{
+	struct daos_prop_entry   reserve_pct = {.dpe_type = DAOS_PROP_PO_SPACE_RB};
+	daos_pool_info_t         pool = {.pi_bits = DPI_SPACE};
+	const struct daos_space *space = &pool.pi_space.ps_space;
+	dfs_obj_info_t           info;
+	struct pl_class          cls;
+	uint64_t                 bytes;
+	unsigned                 tier;
+
+	if (is_compressed(place->coh) ||
+	    daos_pool_query(place->poh, NULL, &pool, &(daos_prop_t){.dpp_nr = 1, .dpp_entries = &reserve_pct}, NULL) != 0)
+		return UINT64_MAX;
+	tier = space->s_total[DAOS_MEDIA_NVME] > 0 ? DAOS_MEDIA_NVME : DAOS_MEDIA_SCM;
+	bytes = space->s_free[tier] - MIN_OF(space->s_free[tier], space->s_total[tier] / 100 * reserve_pct.dpe_val);
+	if (dfs_obj_get_info(place->dfs, dir, &info) != 0 || pl_class_find(info.doi_file_oclass_id, &cls) != 0)
+		return bytes;
+	return bytes / cls.grp_size * (cls.ec ? cls.grp_size - cls.parity_nr : 1);
+}
+
+/** Opens the directory of an upload. Refuses a file of @bytes that cannot fit, which would fill the pool for all its users. */
 static int
-begin_upload(struct con_req *r, struct upload *u)
+open_destination(struct con_req *r, struct upload *u, uint64_t bytes)
 {
 	const char *path = con_arg(r, "path");
-	uint64_t    random;
+	char        size[32], available[32];
+	uint64_t    largest;
+	dfs_obj_t  *root;
 	int         err, rc = con_open_files(r, true, &u->place);
 
 	if (rc != 0)
 		return rc;
 	err = con_path_open(u->place.dfs, path, &u->to);
-	if (err == 0 && RAND_bytes((unsigned char *)&random, sizeof(random)) != 1)
+	if (err != 0)
+		return con_fail_errno(r, path, err);
+	if (bytes <= READ_BYTES || dfs_lookup(u->place.dfs, "/", O_RDONLY, &root, NULL, NULL) != 0)
+		return 0;
+	largest = largest_file(&u->place, u->to.parent != NULL ? u->to.parent : root);
+	(void)dfs_release(root);
+	if (bytes <= largest)
+		return 0;
+	return con_fail(r, -DER_NOSPACE, "%s has %s, but the pool has space for only %s", path,
+			text_bytes(bytes, size, sizeof(size)), text_bytes(largest, available, sizeof(available)));
+}
+
+/** ?pool&cont&path&size. A browser sends a whole file before it reads the response, so the page checks an upload first. */
+int
+con_run_upload_check(struct con_req *r)
+{
+	struct upload u = {0};
+	struct stat   st;
+	uint64_t      bytes;
+	int           rc;
+
+	if (text_parse_size(con_arg(r, "size"), &bytes) != 0)
+		return con_fail(r, -DER_INVAL, "'%.40s' is not a size", con_arg(r, "size"));
+	rc = open_destination(r, &u, bytes);
+	if (rc == 0)
+		r->out = json_pack("{s:b}", "exists", dfs_stat(u.place.dfs, u.to.parent, u.to.name, &st) == 0);
+	con_path_close(&u.to);
+	con_close(&u.place);
+	return rc;
+}
+
+static int
+begin_upload(struct con_req *r, struct upload *u)
+{
+	const char *path = con_arg(r, "path");
+	const char *length = MHD_lookup_connection_value(r->conn, MHD_HEADER_KIND, "Content-Length");
+	uint64_t    random;
+	int         err = 0, rc = open_destination(r, u, length != NULL ? strtoull(length, NULL, 10) : 0);
+
+	if (rc != 0)
+		return rc;
+	if (RAND_bytes((unsigned char *)&random, sizeof(random)) != 1)
 		err = EIO;
 	if (err == 0) {
-		snprintf(u->part, sizeof(u->part), ".upload-%016llx", (unsigned long long)random);
+		snprintf(u->part, sizeof(u->part), CON_UPLOAD_PREFIX "%016llx", (unsigned long long)random);
 		err = dfs_open(u->place.dfs, u->to.parent, u->part, S_IFREG | 0644, O_RDWR | O_CREAT | O_EXCL, 0, 0, NULL,
 			       &u->file);
 		if (err != 0)

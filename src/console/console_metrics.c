@@ -1,17 +1,21 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "console/console_metrics.h"
 
+#include <semaphore.h>
 #include <stdlib.h>
 #include <string.h>
 #include <daos_errno.h>
 
 #include "console/console_access.h"
 #include "console/console_ops.h"
+#include "control/common/ctl_http.h"
 #include "control/common/ctl_metrics.h"
 #include "platform/platform.h"
 
 #define SAMPLE_NR 300
 #define SPACE_MS  1900
+#define DAY_SPACE_MS 300000
+#define SAMPLER_S    30
 
 /** Metrics that are shown, and what a sample calls them. */
 static const struct {
@@ -28,39 +32,34 @@ static const struct {
 	     {"engine_pool_latency_update_seconds", "write_latency", true},
 	     {"engine_pool_latency_fetch_seconds", "read_latency", true}};
 
-/** Samples are {"t": ms, "pools": {uuid: {"written": bytes, .., "write_latency": [count up to each bound]}}}. */
-struct con_samples {
-	pthread_mutex_t lock;   /**< of what follows */
-	pthread_mutex_t taking; /**< one thread asks the hosts */
-	json_t         *bounds; /**< of latencies, in seconds; the last one is no limit */
-	json_t         *ring[SAMPLE_NR];
-	uint64_t        nr; /**< taken so far; the last one is in (nr - 1) % SAMPLE_NR */
-	json_int_t      last_ms;
+/** Samples are {"t": ms, "hosts": that responded, "pools": {uuid: {"written": bytes, .., "write_latency": [counts]}}}. */
+struct sample_ring {
+	json_t    *samples[SAMPLE_NR];
+	uint64_t   nr; /**< taken so far; the last one is in (nr - 1) % SAMPLE_NR */
+	json_int_t last_ms;
 };
 
-int
-con_samples_open(struct console *con)
+struct con_samples {
+	pthread_mutex_t     taking; /**< one thread asks the hosts */
+	struct plat_thread *sampler;
+	sem_t               stop;
+	pthread_mutex_t     lock;   /**< of what follows */
+	json_t             *bounds; /**< of latencies, in seconds; the last one is no limit */
+	struct sample_ring  recent, day;
+};
+
+static bool
+ring_is_due(const struct sample_ring *ring, json_int_t now_ms, json_int_t interval_ms)
 {
-	con->samples = calloc(1, sizeof(*con->samples));
-	if (con->samples == NULL)
-		return -DER_NOMEM;
-	pthread_mutex_init(&con->samples->lock, NULL);
-	pthread_mutex_init(&con->samples->taking, NULL);
-	return 0;
+	return now_ms - ring->last_ms >= interval_ms || now_ms < ring->last_ms;
 }
 
-void
-con_samples_close(struct console *con)
+static void
+ring_add(struct sample_ring *ring, json_int_t now_ms, json_t *pools, int host_nr)
 {
-	if (con->samples == NULL)
-		return;
-	for (uint32_t i = 0; i < SAMPLE_NR; i++)
-		json_decref(con->samples->ring[i]);
-	json_decref(con->samples->bounds);
-	pthread_mutex_destroy(&con->samples->lock);
-	pthread_mutex_destroy(&con->samples->taking);
-	free(con->samples);
-	con->samples = NULL;
+	json_decref(ring->samples[ring->nr % SAMPLE_NR]);
+	ring->samples[ring->nr++ % SAMPLE_NR] = json_pack("{s:I, s:O, s:i}", "t", now_ms, "pools", pools, "hosts", host_nr);
+	ring->last_ms = now_ms;
 }
 
 /* ---- one sample ---- */
@@ -148,7 +147,7 @@ take_sample(struct console *con, json_int_t now_ms, char error[CON_ERROR_BYTES])
 	struct con_samples *all = con->samples;
 	json_t             *request = json_pack("{s:[]}", "names"), *hosts, *host, *pools, *bounds;
 	const char         *name;
-	int                 rc;
+	int                 host_nr = 0, rc;
 
 	for (size_t i = 0; i < ARRAY_NR(shown); i++)
 		json_array_append_new(json_object_get(request, "names"), json_string(shown[i].name));
@@ -158,20 +157,88 @@ take_sample(struct console *con, json_int_t now_ms, char error[CON_ERROR_BYTES])
 		return rc;
 	pools = json_object();
 	bounds = json_array();
-	json_object_foreach(hosts, name, host)
+	json_object_foreach(hosts, name, host) {
 		add_host(pools, host, bounds);
+		host_nr += json_object_get(host, "text") != NULL;
+	}
 	json_decref(hosts);
 	pthread_mutex_lock(&all->lock);
-	json_decref(all->ring[all->nr % SAMPLE_NR]);
-	all->ring[all->nr++ % SAMPLE_NR] = json_pack("{s:I, s:o}", "t", now_ms, "pools", pools);
+	ring_add(&all->recent, now_ms, pools, host_nr);
+	if (ring_is_due(&all->day, now_ms, DAY_SPACE_MS))
+		ring_add(&all->day, now_ms, pools, host_nr);
+	json_decref(pools);
 	if (json_array_size(bounds) > 0) {
 		json_decref(all->bounds);
 		all->bounds = json_incref(bounds);
 	}
-	all->last_ms = now_ms;
 	pthread_mutex_unlock(&all->lock);
 	json_decref(bounds);
 	return 0;
+}
+
+static int
+sample_if_due(struct console *con, char error[CON_ERROR_BYTES])
+{
+	json_int_t now_ms;
+	int        rc = 0;
+
+	pthread_mutex_lock(&con->samples->taking);
+	now_ms = (json_int_t)(plat_realtime_ns() / NSEC_PER_MSEC);
+	if (ring_is_due(&con->samples->recent, now_ms, SPACE_MS))
+		rc = take_sample(con, now_ms, error);
+	pthread_mutex_unlock(&con->samples->taking);
+	return rc;
+}
+
+/* ---- the sampler ---- */
+
+/** A sample that fails leaves a gap in the charts. */
+static void
+run_sampler(void *arg)
+{
+	struct console *con = arg;
+	struct timespec next = {0};
+	char            error[CON_ERROR_BYTES];
+
+	do {
+		(void)sample_if_due(con, error);
+		next.tv_sec = (time_t)(plat_realtime_ns() / NSEC_PER_SEC) + SAMPLER_S;
+	} while (sem_timedwait(&con->samples->stop, &next) != 0);
+}
+
+int
+con_samples_open(struct console *con)
+{
+	con->samples = calloc(1, sizeof(*con->samples));
+	if (con->samples == NULL)
+		return -DER_NOMEM;
+	pthread_mutex_init(&con->samples->lock, NULL);
+	pthread_mutex_init(&con->samples->taking, NULL);
+	sem_init(&con->samples->stop, 0, 0);
+	return plat_thread_create("sampler", run_sampler, con, &con->samples->sampler);
+}
+
+void
+con_samples_close(struct console *con)
+{
+	struct con_samples *all = con->samples;
+
+	if (all == NULL)
+		return;
+	ctl_http_end_soon();
+	sem_post(&all->stop);
+	if (all->sampler != NULL)
+		plat_thread_join(all->sampler);
+	for (uint32_t i = 0; i < SAMPLE_NR; i++) {
+		json_decref(all->recent.samples[i]);
+		json_decref(all->day.samples[i]);
+	}
+	json_decref(all->bounds);
+	sem_destroy(&all->stop);
+	pthread_mutex_destroy(&all->lock);
+	pthread_mutex_destroy(&all->taking);
+	free(all);
+	con->samples = NULL;
 }
 
 /* ---- the operation ---- */
@@ -186,18 +253,19 @@ sample_for(const json_t *sample, const json_t *seen)
 	json_object_foreach(json_object_get(sample, "pools"), uuid, pool)
 		if (seen == NULL || json_object_get(seen, uuid) != NULL)
 			json_object_set_new(pools, uuid, json_deep_copy(pool));
-	return json_pack("{s:I, s:o}", "t", json_integer_value(json_object_get(sample, "t")), "pools", pools);
+	return json_pack("{s:O, s:O, s:o}", "t", json_object_get(sample, "t"), "hosts", json_object_get(sample, "hosts"), "pools",
+			 pools);
 }
 
 /** All that are younger than @since_ms. */
 static json_t *
-samples_since(struct con_samples *all, json_int_t since_ms, const json_t *seen)
+samples_since(struct con_samples *all, const struct sample_ring *ring, json_int_t since_ms, const json_t *seen)
 {
 	json_t *list = json_array(), *out;
 
 	pthread_mutex_lock(&all->lock);
-	for (uint64_t i = all->nr > SAMPLE_NR ? all->nr - SAMPLE_NR : 0; i < all->nr; i++) {
-		const json_t *sample = all->ring[i % SAMPLE_NR];
+	for (uint64_t i = ring->nr > SAMPLE_NR ? ring->nr - SAMPLE_NR : 0; i < ring->nr; i++) {
+		const json_t *sample = ring->samples[i % SAMPLE_NR];
 
 		if (json_integer_value(json_object_get(sample, "t")) > since_ms)
 			json_array_append_new(list, sample_for(sample, seen));
@@ -211,18 +279,15 @@ int
 con_run_metrics(struct con_req *r)
 {
 	struct con_samples *all = r->con->samples;
-	json_int_t          now_ms = (json_int_t)(plat_realtime_ns() / NSEC_PER_MSEC);
 	json_t             *seen = NULL;
 	int                 rc = r->session->admin ? 0 : con_access(r->con, r->session, &seen, r->error);
 
 	if (rc != 0)
 		return rc;
-	pthread_mutex_lock(&all->taking);
-	if (now_ms - all->last_ms >= SPACE_MS || now_ms < all->last_ms)
-		rc = take_sample(r->con, now_ms, r->error);
-	pthread_mutex_unlock(&all->taking);
+	rc = sample_if_due(r->con, r->error);
 	if (rc == 0)
-		r->out = samples_since(all, strtoll(con_arg(r, "since"), NULL, 10), seen);
+		r->out = samples_since(all, strcmp(con_arg(r, "range"), "day") == 0 ? &all->day : &all->recent,
+				       strtoll(con_arg(r, "since"), NULL, 10), seen);
 	json_decref(seen);
 	return rc;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The last ten minutes of the engines' metrics, summed up by pool. Nothing is collected while nobody looks: who asks takes the
- * next sample, if the last one is two seconds old.
+ * The engines' metrics, summed up by pool. A thread takes a sample every half minute, and a request takes one if the last is two
+ * seconds old. One ring holds the latest samples. Another holds one sample for each five minutes of the last day.
  */
 #pragma once
 

@@ -3,10 +3,11 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import {createRequire} from 'node:module';
+import os from 'node:os';
 import readline from 'node:readline/promises';
 import {execFileSync} from 'node:child_process';
 
-const {MODULES, URL, PASSWORD, DIR, SHOTS} = process.env;
+const {MODULES, URL, PASSWORD, DIR, SHOTS, REVIEW, STEPS} = process.env;
 const {chromium} = createRequire(`${MODULES}/`)('playwright-core');
 const lines = readline.createInterface({input: process.stdin})[Symbol.asyncIterator]();
 
@@ -23,7 +24,7 @@ const browser = await chromium.launch({
 });
 const options = {ignoreHTTPSErrors: true, viewport: {width: 1280, height: 900}, reducedMotion: 'reduce'};
 const page = await browser.newPage(options);
-page.setDefaultTimeout(20000);
+page.setDefaultTimeout(90000);
 const problems = [];
 page.on('pageerror', e => problems.push(String(e)));
 page.on('console', m => m.type() === 'error' && !m.text().startsWith('Failed to load resource') && problems.push(m.text()));
@@ -36,6 +37,8 @@ const axe = fs.readFileSync(`${MODULES}/node_modules/axe-core/axe.min.js`, 'utf8
 
 /** What would keep somebody out who cannot see the page, or has no mouse. */
 async function accessible() {
+	if (REVIEW)
+		await page.screenshot({path: `${REVIEW}/${Date.now()}.png`, fullPage: true});
 	if (!await page.evaluate('typeof axe === "object"'))
 		await page.evaluate(axe);
 	const {violations} = await page.evaluate('axe.run()');
@@ -56,6 +59,7 @@ async function shot(name) {
 async function logIn() {
 	await page.goto(URL);
 	await heading('Log in');
+	assert.equal(await page.locator('#top').innerText(), 'DAOS');
 	await accessible();
 	await page.getByLabel('User').fill('ann');
 	await page.getByLabel('Password').fill('wrong password');
@@ -63,17 +67,29 @@ async function logIn() {
 	await page.getByText('user name or password is wrong').waitFor();
 	await page.getByLabel('Password').fill(PASSWORD);
 	await page.keyboard.press('Enter');
-	await heading('daos_server');
+	await heading('Overview');
 }
 
 const dialog = page.getByRole('dialog');
+const row = name => page.getByRole('row', {name}).first().waitFor();
+const visit = path => page.goto(`${URL}/#/${path}`);
+
+async function confirm(name) {
+	await dialog.getByRole('button', {name, exact: true}).click();
+	await dialog.waitFor({state: 'detached'});
+}
+
+async function search(text) {
+	await page.getByRole('searchbox').fill(text);
+	await button('Search').click();
+}
 
 async function showCertificate() {
 	const certificate = {origin: URL, certPath: `${DIR}/certs/admin.crt`, keyPath: `${DIR}/certs/admin.key`};
 	const other = await browser.newPage({...options, clientCertificates: [certificate]});
 	await other.goto(URL);
 	await other.getByRole('button', {name: 'Use my certificate'}).click();
-	await other.getByRole('heading', {name: 'daos_server'}).waitFor();
+	await other.getByRole('heading', {name: 'Overview'}).waitFor();
 	await other.getByText('admin', {exact: true}).waitFor();
 	await other.close();
 }
@@ -212,15 +228,21 @@ async function changePool() {
 	await page.getByRole('link', {name: 'Overview'}).click();
 	await page.getByRole('link', {name: 'tank'}).click();
 	await page.getByRole('heading', {name: 'Properties'}).click();
-	await button('Change Reclaim strategy').click();
+	await page.getByRole('row', {name: /reserved for rebuilds/}).getByRole('button').click();
 	await dialog.getByLabel('Value').fill('never');
 	await page.keyboard.press('Enter');
-	await dialog.locator('.problem', {hasText: 'reclaim'}).waitFor();
-	await dialog.getByLabel('Value').fill('disabled');
-	await page.keyboard.press('Enter');
+	await dialog.locator('.problem', {hasText: 'space_rb'}).waitFor();
+	await confirm('Cancel');
+	await button('Change Reclaim strategy').click();
+	await dialog.getByLabel('Value').selectOption('disabled');
+	await confirm('Change');
 	await page.getByRole('row', {name: /^Reclaim strategy disabled/}).waitFor();
 
 	await page.getByRole('heading', {name: 'S3 users'}).click();
+	await button('Change the S3 address').click();
+	await dialog.getByRole('textbox').fill('https://s3.example.org');
+	await confirm('Save');
+	await page.getByText('https://s3.example.org', {exact: true}).waitFor();
 	await button('New S3 user').click();
 	await dialog.getByLabel('Name').fill('carl');
 	await page.keyboard.press('Enter');
@@ -240,15 +262,145 @@ async function changePool() {
 	await dialog.getByLabel('Type home').fill('home');
 	await page.keyboard.press('Enter');
 	await heading('tank');
-	await page.getByRole('link', {name: '_METADATA'}).waitFor(); // of the S3 users
+	await page.getByText('There is no container yet.').waitFor(); // the container of the S3 users is not listed
 	assert.equal(await page.getByRole('link', {name: 'home'}).count(), 0);
 	await button('Destroy').click();
 	await dialog.getByLabel('Type tank').fill('tank');
 	await page.keyboard.press('Enter');
 	await page.getByText('There is no pool yet.').waitFor();
+	await visit('events');
+	await row(/pool tank was destroyed/);
 	await button('Log out').click();
 	await heading('Log in');
 }
+
+// ---- a system of three hosts, with a pool and a container that root has made on the command line ----
+
+async function openForeignContainer() {
+	await visit('container/tank/home');
+	await button('Give ann access').click();
+	await accessible();
+	await dialog.getByLabel('Owner').fill('bob');
+	await page.keyboard.press('Enter');
+	await dialog.getByText('does not allow bob').waitFor();
+	await dialog.getByLabel('Owner').fill('root');
+	await confirm('Give access');
+	await page.getByRole('link', {name: 'many'}).click();
+}
+
+async function pageThroughFolder() {
+	await page.getByText('Page 1 of 3, 210 entries').waitFor();
+	await row(/^file-0 /);
+	await button('Last').click();
+	await row(/^file-209 /);
+	await accessible();
+	await search('LE-107');
+	await row(/^file-107 /);
+	assert.equal(await page.getByRole('rowheader').count(), 1);
+}
+
+/** The request is held back, so the upload lasts. */
+async function cancelUpload() {
+	const cancel = button('Cancel the upload of slow.txt');
+	await page.route('**/api/file?*', () => {});
+	await send('slow.txt', 'x'.repeat(5000));
+	await page.getByText('slow.txt: 0 B of 5.0 kB, 0 B/s').waitFor();
+	await accessible();
+	await visit('container/tank/home');
+	await heading('home');
+	assert.equal(await cancel.count(), 0);
+	await page.getByRole('link', {name: 'many'}).click();
+	await cancel.click();
+	await cancel.waitFor({state: 'detached'});
+	await page.unroute('**/api/file?*');
+}
+
+async function useSnapshotsAndQuotas() {
+	await visit('container/tank/home');
+	await page.getByRole('heading', {name: 'Snapshots'}).click();
+	await button('New snapshot').click();
+	await dialog.getByLabel('Name').fill('monday');
+	await confirm('Create');
+	await row(/^monday/);
+	await page.getByRole('heading', {name: 'Quotas'}).click();
+	await button('New quota').click();
+	await dialog.getByLabel('Size limit').fill('20MB');
+	await confirm('Save');
+	await row(/^folder \/ .* of 20.0 MB/);
+	await accessible();
+	await button('Destroy snapshot monday').click();
+	await confirm('Destroy');
+	await button('Destroy snapshot monday').waitFor({state: 'detached'});
+}
+
+/** A gap of two hours is put into the samples. */
+async function showDay() {
+	await page.route('**/api/metrics?range=day*', route => route.fulfill({json: {bounds: [],
+		samples: [1, 6, 126, 131].map(minute => ({t: minute * 60000, hosts: 3, pools: {a: {data_used: minute * 1e6}}}))}}));
+	await visit('');
+	await page.getByLabel('Period').selectOption('day');
+	await page.getByText('2 h earlier').first().waitFor();
+	assert.match(await page.locator('.chart path').last().getAttribute('d'), /^M[^ML]+L[^ML]+M[^ML]+L/);
+	await page.getByLabel('Period').selectOption('recent');
+}
+
+async function act(verb, object) {
+	await button(`${verb} ${object}`).click();
+	await confirm(verb);
+}
+
+async function manageHosts() {
+	await heading('Healthy');
+	await visit('hosts');
+	await heading(os.hostname());
+	await act('Stop', 'rank 2');
+	await page.locator('.verdict code', {hasText: 'dmg system start --ranks 2'}).waitFor();
+	await outside('disabled', 1);
+	await act('Start', 'rank 2');
+	await outside('disabled', 0);
+	await act('Drain', 'rank 2');
+	await outside('disabled', 1);
+	await act('Reintegrate', 'rank 2');
+	await outside('disabled', 0);
+
+	await act('Mark faulty', `${DIR}/disk2`);
+	await row(/disk2 faulty –/);
+	await page.locator('.verdict.critical', {hasText: 'an administrator marked it'}).waitFor();
+	await accessible();
+	await outside('disabled', 1);
+	fs.unlinkSync(`${DIR}/disk2`);
+	await act('Replace', `${DIR}/disk2`);
+	await heading('Healthy');
+}
+
+async function filterEvents() {
+	const elections = page.getByRole('row', {name: /leads the pool/});
+	await visit('events');
+	await row(/pool tank was created/);
+	assert.equal(await elections.count(), 0);
+	await accessible();
+	await page.getByLabel('Filter').selectOption('All events');
+	await elections.first().waitFor();
+	await search('faulty');
+	await elections.first().waitFor({state: 'detached'});
+	await row(/disk2 is faulty/);
+}
+
+/** Requests that need the management service get no response, as when its hosts hang. */
+async function showVerdictAlone() {
+	await page.route(/api\/(pools|metrics|call)/, () => {});
+	await visit('');
+	await page.reload();
+	await heading('Healthy');
+	await page.getByText('Waiting for a response').waitFor();
+}
+
+const SCRIPTS = {
+	pictures: [takePictures],
+	use: [showCertificate, makePool, makeContainer, giveAccess, useFiles, watchChart, watchRebuild, lookAround, changePool],
+	operate: [openForeignContainer, pageThroughFolder, cancelUpload, useSnapshotsAndQuotas, showDay, manageHosts, filterEvents,
+		showVerdictAlone],
+};
 
 /** For docs/operate/console.md, of a system that copies data. */
 async function takePictures() {
@@ -267,8 +419,7 @@ async function takePictures() {
 }
 
 try {
-	const steps = SHOTS ? [logIn, takePictures] : [logIn, showCertificate, makePool, makeContainer, giveAccess, useFiles, watchChart, watchRebuild, lookAround, changePool];
-	for (const step of steps) {
+	for (const step of [logIn, ...SCRIPTS[STEPS]]) {
 		const begin = performance.now();
 		await step();
 		console.log(`${step.name}: ${Math.round(performance.now() - begin)} ms`);

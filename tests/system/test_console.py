@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The web console: in Debian's chromium (tests/console/browser.mjs says what is clicked), and what other programs may ask of it.
-SHOTS=dir only takes pictures for the documentation."""
-import http.client, json, os, pathlib, ssl, subprocess
+SHOTS=dir only takes pictures for the documentation. REVIEW=dir saves a picture of each page that the tests visit."""
+import http.client, json, os, pathlib, ssl, subprocess, time
 
 import pytest
 from cluster import Cluster, wait_until
@@ -55,9 +55,10 @@ class Visitor:
         return status, answer
 
 
-def browse(c, **does):
+def browse(c, steps, **does):
     """Runs the browser's script. What it cannot do itself it asks for in a line, and goes on when it is told."""
-    env = {**c.env, 'MODULES': str(modules), 'URL': f'https://localhost:{PORT}', 'PASSWORD': PASSWORD, 'DIR': str(c.dir)}
+    env = {**c.env, 'MODULES': str(modules), 'URL': f'https://localhost:{PORT}', 'PASSWORD': PASSWORD, 'DIR': str(c.dir),
+           'STEPS': steps}
     p = subprocess.Popen(['node', top / 'tests/console/browser.mjs'], env=env, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                          stderr=subprocess.STDOUT, text=True)
     out = []
@@ -78,7 +79,7 @@ def browse(c, **does):
 
 def pages_in_a_browser():
     with ConsoleCluster(secure=True).up() as c:
-        browse(c, mount=lambda pool, cont: c.mount(pool, cont, '--disable-caching'), umount=lambda: c.umount(c.mounts[0]))
+        browse(c, 'use', mount=lambda pool, cont: c.mount(pool, cont, '--disable-caching'), umount=lambda: c.umount(c.mounts[0]))
 
 
 def pictures():
@@ -98,15 +99,76 @@ def pictures():
             for i in range(150):
                 (m / f'photos/{i}.jpg').write_bytes(os.urandom(6_000_000))
                 (m / f'photos/{i // 2}.jpg').read_bytes()
-        browse(c, load=load, drain=lambda: c.dmg('pool', 'drain', 'tank', '--ranks=2', check=True))
+        browse(c, 'pictures', load=load, drain=lambda: c.dmg('pool', 'drain', 'tank', '--ranks=2', check=True))
 
 
-@pytest.mark.skipif(not (modules / 'node_modules/playwright-core').exists(), reason='needs tests/console/install')
+needs_browser = pytest.mark.skipif(not (modules / 'node_modules/playwright-core').exists(), reason='needs tests/console/install')
+
+
+@needs_browser
 def test_pages_in_a_browser():
     if os.environ.get('SHOTS'):
         pictures()
     else:
         pages_in_a_browser()
+
+
+def create_many_files(c):
+    c.pool('tank', '450MB', '--properties=rd_fac:1')
+    c.cont()
+    m = c.mount()
+    (m / 'many').mkdir()
+    for name in [f'file-{n}' for n in range(210)] + ['.upload-0123456789abcdef']:
+        (m / 'many' / name).touch()
+    c.umount(m)
+
+
+@needs_browser
+def test_operating_in_a_browser():
+    def wait_disabled(nr):
+        def has_come():
+            pool = c.dmg('-j', 'pool', 'query', 'tank').json['response']
+            return pool and pool['disabled_targets'] == int(nr) and pool['rebuild']['state'] != 'busy' and \
+                (nr != '0' or pool['state'] == 'Ready')
+        wait_until(f'{nr} targets are disabled', has_come, 240)
+
+    with ConsoleCluster(engines=3, targets=1, secure=True).up() as c:
+        create_many_files(c)
+        browse(c, 'operate', disabled=wait_disabled)
+
+
+def test_folders_uploads_and_history():
+    with ConsoleCluster(engines=2, targets=1).up() as c:
+        create_many_files(c)
+        ann, bob, home = Visitor(c), Visitor(c), 'pool=tank&cont=home'
+        assert ann.login(user='ann', password=PASSWORD)[0] == 200 and bob.login(user='bob', password=PASSWORD)[0] == 200
+        c.dmg('pool', 'update-acl', 'tank', '-e', 'A::EVERYONE@:r', check=True)
+        c.daos('cont', 'update-acl', 'tank', 'home', '-e', 'A::bob@:rt', check=True)
+        grant = {'pool': 'tank', 'cont': 'home', 'owner': 'root'}
+        assert ann.ask('POST', '/api/grant', grant)[0] == 200
+        assert bob.ask('GET', f'/api/cont?{home}')[1]['acl'] is None
+        for method, path, body in (('POST', '/api/grant', grant), ('GET', '/api/status', None),
+                                   ('POST', '/api/host/storage-add', {}), ('POST', f'/api/snapshots?{home}', {'name': 'x'}),
+                                   ('POST', f'/api/quotas?{home}', {'path': '/', 'bytes': '1G', 'files': ''})):
+            assert bob.ask(method, path, body)[0] == 403, path
+
+        pages = [bob.ask('GET', f'/api/dir?{home}&path=/many&page={n}')[1] for n in (0, 1, 99)]
+        assert [e['name'] for page in pages for e in page['entries']] == [f'file-{n}' for n in range(210)]
+        assert ann.ask('GET', f'/api/upload-check?{home}&path=/many/file-7&size=150000000') == (200, {'exists': True})
+        for method, path, body, why in (
+                ('GET', f'/api/upload-check?{home}&path=/big&size=220000000', None, 'has 220 MB, but the pool has space for only'),
+                ('PUT', f'/api/file?{home}&path=/big', bytes(220_000_000), 'has 220 MB, but the pool has space for only'),
+                ('GET', f'/api/dir?{home}&page=-1', None, 'not the number of a page'),
+                ('DELETE', f'/api/snapshots?{home}', None, 'not the epoch'),
+                ('POST', f'/api/snapshots?{home}', {'name': 'a/b'}, 'no slash'),
+                ('POST', f'/api/quotas?{home}', {'path': '/', 'bytes': 'much', 'files': ''}, 'the limit of bytes'),
+                ('POST', '/api/host/storage-format?host=127.0.0.1:10001', {}, 'not a method'),
+                ('POST', f'/api/host/storage-add?host=127.0.0.1:{PORT}', {}, 'not the address of a host')):
+            status, answer = ann.ask(method, path, body)
+            assert status >= 400 and why in answer['error'], (path, status, answer)
+
+        first_request_ms = time.time() * 1000
+        assert ann.ask('GET', '/api/metrics?range=day')[1]['samples'][0]['t'] < first_request_ms
 
 
 def test_who_may_log_in():

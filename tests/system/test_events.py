@@ -22,7 +22,7 @@ def test_a_rank_is_lost_and_its_data_copied():
         joined = [e for e in events(c) if e['id'] == 'swim_rank_alive']
         assert sorted(e['rank'] for e in joined) == [0, 1, 2], joined
         uuid = c.pool('tank', '2400MB', '--properties=rd_fac:1')['uuid']
-        wait_until('the service has a leader', lambda: ids(c, '--pool=tank') == ['pool_leader_changed'])
+        wait_until('the service has a leader', lambda: sorted(ids(c, '--pool=tank')) == ['pool_created', 'pool_leader_changed'])
         c.lose(2)
         wait_until('its data is elsewhere', lambda: 'pool_rebuild_finished' in ids(c, '--pool=tank'), 120)
         told = ids(c)

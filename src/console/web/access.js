@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause-Patent
 // Access lists and properties, which pools and containers have alike.
-import {el, say, table} from './dom.js';
+import {el, action, say, table} from './dom.js';
 import {ask} from './dialog.js';
 
 const RIGHTS = {r: 'read', w: 'write', c: 'create containers', d: 'delete', t: 'see properties', T: 'change properties',
@@ -42,18 +42,31 @@ export function accessList(entries, levels, change) {
 				say('The access list has changed');
 				change.again();
 			}, true)}, 'Remove')]);
-	return el('details', {}, el('summary', {}, el('h2', {}, 'Access')), table('Access list', ['User or group', 'Permissions', 'Change'], rows),
+	return el('details', {}, el('summary', {}, el('h2', {}, 'Access')), table('Access list', ['User or group', 'Permissions', 'Actions'], rows),
 		el('button', {type: 'button', onclick: () => addEntry(levels, change)}, 'Give access'));
 }
 
-/** @props: [{name, description, value, fixed}] @change: {set(name, value), again()} */
+/** The properties that most people need, with their meanings. The others are listed as advanced. */
+const COMMON = {
+	label: 'The name', owner: 'The user who owns it', rd_fac: 'How many nodes can fail without data loss',
+	space_rb: 'The share of space that is reserved for rebuilds', reclaim: 'Whether overwritten data is freed',
+	scrub: 'Whether checksums are verified in the background', status: 'UNCLEAN while data is lost or unavailable',
+	cksum: 'The end-to-end checksum', compression: 'How clients compress data', encryption: 'How clients encrypt data',
+};
+
+/** @props: [{name, description, value, fixed, choices}] @change: {set(name, value), again()} */
 export function properties(props, change) {
-	const edit = p => ask(p.description, [{label: 'Value', name: 'value', value: p.value, required: true}], 'Change', async ({value}) => {
+	const input = p => ({label: 'Value', name: 'value', value: p.value, required: true, hint: COMMON[p.name],
+		options: p.choices?.map(word => [word, word])});
+	const edit = p => ask(p.description, [input(p)], 'Change', async ({value}) => {
 		await change.set(p.name, value);
 		say(`${p.description}: ${value}`);
 		change.again();
 	});
-	return el('details', {}, el('summary', {}, el('h2', {}, 'Properties')), table('Properties', ['Property', 'Value', 'Change'],
-		props.map(p => [p.description, p.value || '–', !p.fixed && el('button', {type: 'button', 'aria-label': `Change ${p.description}`,
-			onclick: () => edit(p)}, 'Change')])));
+	const row = p => [p.description, p.value || '–', COMMON[p.name] ?? el('code', {}, p.name),
+		!p.fixed && action('Change', p.description, () => edit(p))];
+	return el('details', {}, el('summary', {}, el('h2', {}, 'Properties')),
+		table('Properties', ['Property', 'Value', 'Meaning', 'Actions'], props.filter(p => COMMON[p.name]).map(row)),
+		el('details', {}, el('summary', {}, 'Advanced'), table('Advanced properties',
+			['Property', 'Value', 'Name in the manual', 'Actions'], props.filter(p => !COMMON[p.name]).map(row))));
 }

@@ -1,37 +1,35 @@
 // SPDX-License-Identifier: BSD-2-Clause-Patent
-// Pages of administrators: hosts with their engines and disks, events, users of the console.
-import {el, badge, say, table, usage} from './dom.js';
-import {call, get} from './api.js';
+// Pages of administrators: events, and users of the console.
+import {el, badge, choice, say, searchForm, sentence, table} from './dom.js';
+import {call} from './api.js';
 import {ask} from './dialog.js';
-import {notes} from './overview.js';
 
-const state = (text, good) => badge(good ? 'good' : 'bad', text);
+const FILTERS = {
+	'Without leader changes': e => !e.id.endsWith('_leader_changed'),
+	'Errors and warnings': e => e.severity !== 'NOTICE',
+	'All events': () => true,
+};
+const shown = {filter: Object.keys(FILTERS)[0], search: ''};
 
-function host(name, scan, members) {
-	const engines = members.filter(m => m.addr === name);
-	return el('section', {}, el('h2', {}, name),
-		table(`Engines of ${name}`, ['Rank', 'State', 'Place', 'Why'], engines.map(m =>
-			[String(m.rank), state(m.state, m.state === 'Joined'), m.fault_domain || '–', m.info || '–'])),
-		scan.error ? el('p', {class: 'problem'}, scan.error)
-			: table(`Disks of ${name}`, ['Disk', 'State', 'Space used', 'For'], (scan.bdevs ?? []).map(d =>
-				[d.path, state(d.state, d.state === 'ok'), usage(`Space of ${d.path}`, d.size_bytes - (d.free_bytes ?? 0), d.size_bytes),
-					Array.isArray(d.roles) ? d.roles.join(', ') : d.roles || '–'])),
-		notes(scan.notes ?? []));
-}
-
-export async function hosts() {
-	const [system, scans] = await Promise.all([call('system/query'), get('/api/hosts')]);
-	return el('div', {}, el('h1', {}, 'Hosts'), notes(system.notes ?? []),
-		Object.entries(scans.hosts).map(([name, scan]) => host(name, scan, system.members)));
-}
-
-export async function events() {
-	const list = (await call('system/events', {last: 200})).events.reverse();
-	const about = e => [e.rank != null && `rank ${e.rank}`, e.pool_label && `pool ${e.pool_label}`].filter(Boolean).join(', ') || '–';
+export async function events({again}) {
+	const [{events: all}, {members}] = await Promise.all([call('system/events', {last: 200}), call('system/query')]);
+	const about = e => [members.find(m => m.rank === e.rank)?.host, e.rank != null && `rank ${e.rank}`,
+		e.pool_label && `pool ${e.pool_label}`].filter(Boolean).join(', ') || '–';
 	const kinds = {ERROR: 'bad', WARNING: 'busy', NOTICE: 'good'};
-	return el('div', {}, el('h1', {}, 'Events'), list.length === 0 ? el('p', {}, 'There are no events.')
-		: table('Events, newest first', ['When', 'What', 'Kind', 'About', 'Host'], list.map(e =>
-			[new Date(e.timestamp).toLocaleString(), e.msg, badge(kinds[e.severity] ?? 'good', e.severity.toLowerCase()), about(e), e.hostname])));
+	const list = all.reverse().filter(FILTERS[shown.filter])
+		.filter(e => `${e.id} ${e.msg} ${about(e)}`.toLowerCase().includes(shown.search.toLowerCase()));
+	const show = change => {
+		Object.assign(shown, change);
+		again();
+	};
+	return el('div', {}, el('h1', {}, 'Events'),
+		el('div', {class: 'tools'},
+			choice('Filter', Object.keys(FILTERS).map(name => [name, name]), shown.filter, filter => show({filter})),
+			searchForm('Text, host or pool', shown.search, search => show({search}))),
+		list.length === 0 ? el('p', {}, 'There are no such events.')
+			: table('Events, newest first', ['Time', 'Event', 'Severity', 'Concerns', 'Reported by'], list.map(e =>
+				[new Date(e.timestamp).toLocaleString(), sentence(e.msg),
+					badge(kinds[e.severity] ?? 'good', e.severity.toLowerCase()), about(e), e.hostname])));
 }
 
 // ---- users ----
@@ -63,7 +61,7 @@ export async function users({again}) {
 	const list = (await call('console/users')).users.sort((a, b) => a.name.localeCompare(b.name));
 	return el('div', {}, el('div', {class: 'title'}, el('h1', {}, 'Users'), el('button', {type: 'button', onclick: () => addUser(again)}, 'New user')),
 		list.length === 0 ? el('p', {}, 'Nobody has a password: administrators log in with certificates.')
-			: table('Users', ['User', 'Rights', 'Change'], list.map(u => [u.name, u.admin ? 'administrator' : 'per access list',
+			: table('Users', ['User', 'Rights', 'Actions'], list.map(u => [u.name, u.admin ? 'administrator' : 'per access list',
 				el('span', {class: 'buttons'}, el('button', {type: 'button', 'aria-label': `New password for ${u.name}`, onclick: () => setPassword(u.name, again)},
 					'Password'),
 				el('button', {type: 'button', 'aria-label': `Remove ${u.name}`, onclick: () => dropUser(u.name, again)}, 'Remove'))])));

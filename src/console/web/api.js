@@ -29,20 +29,52 @@ export const forgetAnswers = () => kept.clear();
 export async function recent(path, args) {
 	const key = `${path}?${query(args)}`, now = Date.now();
 	if (!(kept.get(key)?.until > now))
-		kept.set(key, {until: now + 15000, doc: await get(path, args)});
-	return structuredClone(kept.get(key).doc);
+		kept.set(key, {until: now + 15000, doc: get(path, args)});
+	try {
+		return structuredClone(await kept.get(key).doc);
+	} catch (e) {
+		kept.delete(key);
+		throw e;
+	}
 }
 
 /** A method of the management API. */
 export const call = async (method, request = {}) => (await post(`/api/call/${method}`, request)).response;
 
-/** Sends a file; @progress(share) is called now and then. */
-export function upload(args, file, progress) {
+/** A method that reports a result for each rank, or for each rank of each pool. Fails if one of them has failed. */
+export async function callForRanks(method, request) {
+	const response = await call(method, request);
+	const failed = (response.responses ?? [response]).flatMap(r => r.results).filter(result => result.errored);
+	if (failed.length > 0)
+		throw new Error(failed.map(result => result.msg).join('; '));
+}
+
+const PATIENCE_MS = 2000, STALE_MS = 15000;
+const results = new Map(); // key -> {pending, last, at}
+export const forgetResults = () => results.clear();
+
+/**
+ * Returns {value} or {error} of @request() within two seconds, so that a host that hangs does not block a page. A slow request
+ * continues, and a later call with the same @key gets its result.
+ */
+export async function promptly(key, request) {
+	const entry = results.get(key) ?? {};
+	results.set(key, entry);
+	entry.pending ??= request().then(value => ({value}), e => ({error: e.message}))
+		.then(last => Object.assign(entry, {pending: null, last, at: Date.now()}));
+	await Promise.race([entry.pending, new Promise(resolve => setTimeout(resolve, PATIENCE_MS))]);
+	return Date.now() - entry.at < STALE_MS ? entry.last : {error: 'Waiting for a response …'};
+}
+
+/** Sends a file; @progress(bytes) is called now and then. The AbortSignal @signal cancels it. */
+export function upload(args, file, progress, signal) {
 	return new Promise((resolve, reject) => {
 		const request = new XMLHttpRequest();
 		request.open('PUT', `/api/file?${query(args)}`);
 		request.setRequestHeader('X-Daos-Console', '1');
-		request.upload.onprogress = e => e.lengthComputable && progress(e.loaded / e.total);
+		request.upload.onprogress = e => progress(e.loaded);
+		signal.onabort = () => request.abort();
+		request.onabort = () => reject(new Error(`The upload of ${file.name} is canceled`));
 		request.onerror = () => reject(new Error(`${file.name}: the connection was lost`));
 		request.onload = () => {
 			if (request.status < 300)

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: BSD-2-Clause-Patent
 // The frame: who is logged in, which page is shown, and what keeps it up to date.
-import {el, link, patch, say} from './dom.js';
+import {el, link, patch, say, sentence} from './dom.js';
 import {ask} from './dialog.js';
-import {forgetAnswers, get, post, whenLoggedOut} from './api.js';
+import {forgetAnswers, forgetResults, get, post, whenLoggedOut} from './api.js';
+import {forgetSamples} from './chart.js';
 import {overview} from './overview.js';
 import {pool} from './pool.js';
 import {container} from './cont.js';
-import {events, hosts, users} from './admin.js';
+import {hosts} from './hosts.js';
+import {events, users} from './admin.js';
 
 const LOOK_MS = 3000;
 const main = document.getElementById('main');
@@ -22,17 +24,20 @@ function place() {
 	return {name, rest};
 }
 
+/** Most systems keep the default name, which says nothing to a user. */
+const systemName = () => session && session.system !== 'daos_server' ? session.system : 'DAOS';
+
 function showTop() {
 	const {name} = place();
 	const tabs = menu.filter(([path]) => session?.admin || path === '');
-	document.getElementById('top').replaceChildren(
-		el('a', {class: 'brand', href: '#/'}, el('img', {src: '/icon.svg', alt: '', width: 28, height: 28}), session?.system ?? 'DAOS'),
+	document.getElementById('top').replaceChildren(...[
+		el('a', {class: 'brand', href: '#/'}, el('img', {src: '/icon.svg', alt: '', width: 28, height: 28}), systemName()),
 		session && el('nav', {'aria-label': 'Pages'}, tabs.map(([path, text]) =>
 			el('a', {href: link(path), 'aria-current': path === name && 'page'}, text))),
 		session && el('div', {class: 'who'}, session.has_password
 			? el('button', {type: 'button', 'aria-label': `${session.user}: change password`, onclick: changePassword}, session.user)
 			: el('span', {}, session.user),
-			el('button', {type: 'button', onclick: logout}, 'Log out')));
+			el('button', {type: 'button', onclick: logout}, 'Log out'))].filter(Boolean));
 }
 
 function changePassword() {
@@ -54,25 +59,28 @@ async function show(moved) {
 	const mine = ++shown;
 	const {name, rest} = place();
 	const page = pages[name] ?? (() => el('p', {}, 'There is no such page.'));
+	let started = 0, drawn = 0; // a slow draw must not replace a later one
 	const draw = async () => {
+		const turn = ++started;
 		clearTimeout(timer);
 		let view;
 		try {
 			view = await page({session, rest, again: anew});
 		} catch (e) {
-			view = el('div', {}, el('h1', {}, 'The page cannot be shown'), el('p', {class: 'problem'}, e.message));
+			view = el('div', {}, el('h1', {}, 'The page cannot be shown'), el('p', {class: 'problem'}, sentence(e.message)));
 		}
-		if (mine !== shown || !session)
+		if (mine !== shown || !session || turn < drawn)
 			return;
+		drawn = turn;
 		const frame = el('main', {id: 'main', tabindex: -1}, view);
 		patch(main, frame);
-		document.title = `${main.querySelector('h1')?.textContent ?? ''} – ${session.system}`;
+		document.title = `${main.querySelector('h1')?.textContent ?? ''} – ${systemName()}`;
 		clearTimeout(timer);
 		timer = setTimeout(() => document.hidden || draw(), main.querySelector('.rebuild') ? LOOK_MS / 3 : LOOK_MS);
 	};
 	const anew = () => {
 		forgetAnswers();
-		return draw();
+		return show.draw(); // an upload can end while another page is shown
 	};
 	forgetAnswers();
 	show.draw = draw;
@@ -99,6 +107,8 @@ async function enter(request, form) {
 function login() {
 	session = null;
 	shown++;
+	forgetResults();
+	forgetSamples();
 	clearTimeout(timer);
 	document.title = 'Log in – DAOS';
 	showTop();

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause-Patent
 // Forms in a dialog: they stay open until what they ask for is done.
-import {el} from './dom.js';
+import {el, sentence} from './dom.js';
 
 let last = 0;
 
@@ -38,7 +38,7 @@ export function ask(title, fields, button, run, danger = false) {
 			await run(Object.fromEntries(new FormData(form)));
 			dialog.close();
 		} catch (error) {
-			problem.textContent = error.message;
+			problem.replaceChildren(...sentence(error.message));
 			submit.disabled = false;
 			form.removeAttribute('aria-busy');
 		}

@@ -65,6 +65,8 @@ export function duration(s) {
 		return `${Math.round(s * 1e6)} µs`;
 	if (s < 0.9995)
 		return `${(s * 1e3).toFixed(s < 0.00995 ? 1 : 0)} ms`;
+	if (s >= 7200)
+		return `${Math.round(s / 3600)} h`;
 	return s < 120 ? `${Math.round(s)} s` : `${Math.round(s / 60)} min`;
 }
 
@@ -95,6 +97,28 @@ export function usage(label, used, total) {
 }
 
 export const badge = (kind, text) => el('span', {class: `badge ${kind}`}, text);
+
+/** A button in a row of a table. A screen reader also hears its @object. */
+export const action = (verb, object, onclick) => el('button', {type: 'button', 'aria-label': `${verb} ${object}`, onclick}, verb);
+
+/** A message of the server, which puts commands between backticks. */
+export const sentence = text => text.split('`').map((part, i) => i % 2 === 1 ? el('code', {}, part) : part);
+
+export const notes = list => list.length > 0 &&
+	el('ul', {class: 'notes', 'aria-label': 'Notes'}, list.map(text => el('li', {}, sentence(text))));
+
+/** @options: [[value, text]] */
+export const choice = (label, options, value, onchange) => el('select', {'aria-label': label, onchange: e => onchange(e.target.value)},
+	options.map(([option, text]) => el('option', {value: option, selected: option === value}, text)));
+
+export function searchForm(label, value, search) {
+	const onsubmit = e => {
+		e.preventDefault();
+		search(e.target.elements.text.value);
+	};
+	return el('form', {role: 'search', onsubmit},
+		el('input', {type: 'search', name: 'text', value, 'aria-label': label, placeholder: label}), el('button', {}, 'Search'));
+}
 
 /** Tells it to everybody, also to who cannot see the page. */
 export function say(text, bad = false) {

@@ -1,43 +1,71 @@
 // SPDX-License-Identifier: BSD-2-Clause-Patent
 // The files of a POSIX container.
-import {el, bytes, count, date, link, say, table} from './dom.js';
-import {post, query, recent, upload} from './api.js';
+import {el, action, bytes, count, date, link, say, searchForm, table} from './dom.js';
+import {get, post, query, recent, upload} from './api.js';
 import {ask} from './dialog.js';
 
-const uploads = new Map(); // path -> {id, name, share that is sent}
+const uploads = new Set(); // of {key of the folder, file, sent, begun, abort}
+let shown = {}; // {key of the folder, search, page}
 
+const keyOf = (place, folder) => query({...place, folder});
 const change = (place, path, body) => post(`/api/dir?${query({...place, path})}`, body);
 
 async function send(place, folder, file, replace, again) {
-	const path = `${folder}/${file.name}`, one = {id: `upload-${Date.now()}-${uploads.size}`, name: file.name, share: 0};
-	uploads.set(path, one);
+	const one = {key: keyOf(place, folder), file, sent: 0, begun: Date.now(), abort: new AbortController()};
+	uploads.add(one);
 	again();
 	try {
-		await upload({...place, path, ...replace && {replace: 1}}, file, share => {
-			one.share = share;
-			document.getElementById(one.id)?.setAttribute('value', share);
-		});
+		await upload({...place, path: `${folder}/${file.name}`, ...replace && {replace: 1}}, file,
+			sent => { one.sent = sent; }, one.abort.signal);
 		say(`${file.name} is uploaded`);
 	} catch (e) {
-		say(e.message, true);
+		say(e.message, !one.abort.signal.aborted);
 	}
-	uploads.delete(path);
+	uploads.delete(one);
 	again();
 }
 
-/** Those that are there already are asked about, all at once. */
-function sendAll(place, folder, list, entries, again) {
-	const there = new Set(entries.map(e => e.name)), old = list.filter(f => there.has(f.name));
-	list.filter(f => !there.has(f.name)).forEach(f => send(place, folder, f, false, again));
+function progress({file, sent, begun, abort}) {
+	const speed = sent * 1000 / Math.max(Date.now() - begun, 1);
+	return el('div', {class: 'rebuild'},
+		el('div', {class: 'title'}, el('p', {}, `${file.name}: ${bytes(sent)} of ${bytes(file.size)}, ${bytes(speed)}/s`),
+			action('Cancel', `the upload of ${file.name}`, () => abort.abort())),
+		el('progress', {max: file.size || 1, value: sent, 'aria-label': `Upload of ${file.name}`}));
+}
+
+/** Sends nothing if one file is too large. One dialog asks about all files that exist already. */
+async function sendAll(place, folder, list, again) {
+	const old = [];
+	try {
+		for (const file of list)
+			if ((await get('/api/upload-check', {...place, path: `${folder}/${file.name}`, size: file.size})).exists)
+				old.push(file);
+	} catch (e) {
+		say(`Nothing was uploaded: ${e.message}`, true);
+		return;
+	}
+	list.filter(f => !old.includes(f)).forEach(f => send(place, folder, f, false, again));
 	if (old.length > 0)
 		ask(`Replace ${old.length === 1 ? old[0].name : count(old.length, 'file')}?`,
 			[el('p', {}, `This folder already contains ${old.map(f => f.name).join(', ')}. The existing content will be lost.`)], 'Replace',
 			async () => old.forEach(f => send(place, folder, f, true, again)), true);
 }
 
-function tools(place, folder, entries, again) {
+function show(change, again) {
+	Object.assign(shown, change);
+	again();
+}
+
+function pager({page, pages, total}, again) {
+	const turn = (text, to) => el('button', {type: 'button', disabled: to === page, onclick: () => show({page: to}, again)}, text);
+	return el('nav', {class: 'tools', 'aria-label': 'Pages of the folder'},
+		turn('First', 0), turn('Previous', Math.max(page - 1, 0)), turn('Next', Math.min(page + 1, pages - 1)),
+		turn('Last', pages - 1), el('span', {}, `Page ${page + 1} of ${pages}, ${total} entries`));
+}
+
+function tools(place, folder, again) {
 	const input = el('input', {type: 'file', id: 'upload', multiple: true, class: 'unseen', onchange: e => {
-		sendAll(place, folder, [...e.target.files], entries, again);
+		sendAll(place, folder, [...e.target.files], again);
 		e.target.value = '';
 	}});
 	return el('div', {class: 'tools'}, input, el('label', {for: 'upload', class: 'button main'}, 'Upload files'),
@@ -45,7 +73,8 @@ function tools(place, folder, entries, again) {
 			async ({name}) => {
 				await change(place, `${folder}/${name}`, {do: 'mkdir'});
 				again();
-			})}, 'New folder'));
+			})}, 'New folder'),
+		searchForm('Names in this folder', shown.search, search => show({search, page: 0}, again)));
 }
 
 function entry(place, folder, e, again) {
@@ -70,17 +99,21 @@ function entry(place, folder, e, again) {
 /** @path: names of the folders that lead here. */
 export async function files({pool, cont, path, again}) {
 	const place = {pool, cont}, folder = path.map(p => `/${p}`).join('');
-	const {entries, more} = await recent('/api/dir', {...place, path: folder || '/'});
-	entries.sort((a, b) => (b.kind === 'dir') - (a.kind === 'dir') || a.name.localeCompare(b.name, undefined, {numeric: true}));
+	const key = keyOf(place, folder);
+	if (shown.key !== key)
+		shown = {key, search: '', page: 0};
+	const list = await recent('/api/dir', {...place, path: folder || '/', search: shown.search, page: shown.page});
+	const {entries} = list;
+	if (list.pages === 1)
+		entries.sort((a, b) => (b.kind === 'dir') - (a.kind === 'dir') || a.name.localeCompare(b.name, undefined, {numeric: true}));
 	const take = e => {
 		e.preventDefault();
-		sendAll(place, folder, [...e.dataTransfer.files], entries, again);
+		sendAll(place, folder, [...e.dataTransfer.files], again);
 	};
 	return el('section', {class: 'files', ondragover: e => e.preventDefault(), ondrop: take},
-		tools(place, folder, entries, again),
-		[...uploads.values()].map(u => el('div', {class: 'rebuild'}, el('p', {}, u.name),
-			el('progress', {id: u.id, max: 1, value: u.share, 'aria-label': `Upload of ${u.name}`}))),
-		entries.length === 0 ? el('p', {}, 'This folder is empty.')
-			: table('Files', ['Name', 'Size', 'Changed', 'Change'], entries.map(e => entry(place, folder, e, again))),
-		more && el('p', {}, `Only the first ${count(entries.length, 'entry', 'entries')} are shown.`));
+		tools(place, folder, again), el('div', {class: 'stack'}, [...uploads].filter(u => u.key === key).map(progress)),
+		list.truncated && el('p', {class: 'problem'}, 'This list is incomplete: more than a million names match. Search for fewer.'),
+		list.pages > 1 && pager(list, again),
+		entries.length === 0 ? el('p', {}, shown.search ? 'No name contains this text.' : 'This folder is empty.')
+			: table('Files', ['Name', 'Size', 'Modified', 'Actions'], entries.map(e => entry(place, folder, e, again))));
 }

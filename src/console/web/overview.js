@@ -1,20 +1,10 @@
 // SPDX-License-Identifier: BSD-2-Clause-Patent
 // The system at a glance: what runs, what needs somebody, how busy it is, its pools.
-import {el, badge, bytes, count, duration, link, say, table, usage} from './dom.js';
-import {call, get} from './api.js';
+import {el, badge, bytes, count, duration, link, notes, say, sentence, table, usage} from './dom.js';
+import {call, get, promptly} from './api.js';
 import {charts, collect} from './chart.js';
 import {ask} from './dialog.js';
-
-/** Of each pool: how many nodes it may lose. Asked once, as it seldom changes. */
-const factors = new Map();
-export const forgetFactor = uuid => factors.delete(uuid);
-async function factor(uuid) {
-	if (!factors.has(uuid)) {
-		const [prop] = await call('pool/get-prop', {id: uuid, names: ['rd_fac']});
-		factors.set(uuid, Number(prop.value));
-	}
-	return factors.get(uuid);
-}
+import {statusReport, verdict} from './status.js';
 
 /** All tiers of a pool together. */
 export function space(pool) {
@@ -55,8 +45,6 @@ export function rebuilding(pool) {
 		el('p', {}, todo > 0 ? `${done} of ${count(todo, 'object')}, ${bytes(rebuild.bytes)}${left}` : 'Scanning for objects to rebuild'));
 }
 
-export const notes = list => list.length > 0 && el('ul', {class: 'notes', 'aria-label': 'To do'}, list.map(n => el('li', {}, n)));
-
 function createPool(again) {
 	ask('New pool', [
 		{label: 'Name', name: 'label', required: true, pattern: '[A-Za-z0-9._:\\-]{1,127}', autocomplete: 'off', hint: 'Letters, digits and . _ : -'},
@@ -70,30 +58,38 @@ function createPool(again) {
 	});
 }
 
-async function poolTable(pools, admin) {
-	const lines = await Promise.all(pools.map(async p => {
-		const {size, used} = space(p), lost = admin && p.state === 'Ready' ? await factor(p.uuid).catch(() => null) : null;
-		return [el('a', {href: link('pool', p.label || p.uuid)}, p.label || p.uuid), health(p), usage(`Space of ${p.label}`, used, size),
-			...admin ? [lost == null ? '–' : lost === 0 ? 'none' : `tolerates ${count(lost, 'failed node')}`] : []];
-	}));
-	return lines.length > 0 ? table('Pools', ['Pool', 'State', 'Space used', ...admin ? ['Redundancy'] : []], lines)
-		: el('p', {}, admin ? 'There is no pool yet.' : 'You have no access to any pool. Ask an administrator to add you to an access list.');
+/** @report: of `dmg status`, which only administrators get. */
+function poolTable(pools, admin, report) {
+	const redundancy = factor => factor === 0 ? 'none' : `tolerates ${count(factor, 'failed node')}`;
+	const lines = pools.map(p => {
+		const {size, used} = space(p), available = report?.pools.find(r => r.uuid === p.uuid)?.available_bytes;
+		return [el('a', {href: link('pool', p.label || p.uuid)}, p.label || p.uuid),
+			available === 0 && p.state === 'Ready' ? badge('bad', 'full') : health(p),
+			p.usage ? usage(`Space of ${p.label}`, used, size) : '–', p.rd_fac == null ? '–' : redundancy(p.rd_fac),
+			...admin ? [available == null ? '–' : `${bytes(available)} for files`] : []];
+	});
+	if (lines.length > 0)
+		return table('Pools', ['Pool', 'State', 'Raw space used', 'Redundancy', ...admin ? ['Available'] : []], lines);
+	return el('p', {}, admin ? 'There is no pool yet.'
+		: 'You have no access to any pool. Ask an administrator to add you to an access list.');
 }
 
-function summary(system, pools) {
-	const serving = system.members.filter(m => m.state === 'Joined').length, hosts = new Set(system.members.map(m => m.addr)).size;
-	const size = pools.reduce((n, p) => n + space(p).size, 0), used = pools.reduce((n, p) => n + space(p).used, 0);
+function summary(report) {
 	const fact = (value, name, bad) => el('div', {class: bad ? 'bad' : ''}, el('dt', {}, name), el('dd', {}, value));
-	return el('dl', {class: 'facts'}, fact(hosts, 'hosts'),
-		fact(`${serving} of ${system.members.length}`, 'engines running', serving < system.members.length),
-		fact(pools.length, 'pools'), fact(bytes(used), `used of ${bytes(size)}`));
+	const share = ({ok, total}, thing, state) => fact(`${ok} of ${total}`, `${thing}${total === 1 ? '' : 's'} ${state}`, ok < total);
+	return el('dl', {class: 'facts'}, share(report.hosts, 'host', 'responding'), share(report.engines, 'engine', 'in service'),
+		share(report.disks, 'disk', 'working'), fact(bytes(report.unreserved_bytes), 'not in any pool'));
 }
 
-export async function overview({session, again}) {
-	const [system, {pools}] = await Promise.all([session.admin ? call('system/query') : null, get('/api/pools'), collect()]);
-	const todo = [...system?.notes ?? [], ...pools.flatMap(p => (p.notes ?? []).map(n => `${p.label}: ${n}`))];
-	return el('div', {}, el('h1', {}, session.system), system && summary(system, pools), notes(todo), pools.map(rebuilding), charts(),
+export async function overview({session: {admin}, again}) {
+	const [status, list] = await Promise.all([admin && statusReport(), promptly('pools', () => get('/api/pools')), collect()]);
+	const pools = list.value?.pools ?? [], report = status.value;
+	const advised = new Set(report?.problems.map(p => p.subject));
+	const todo = pools.filter(p => !advised.has(p.label)).flatMap(p => (p.notes ?? []).map(n => `${p.label}: ${n}`));
+	return el('div', {}, el('h1', {}, 'Overview'),
+		el('div', {class: 'stack'}, admin && verdict(status), report && summary(report), notes(todo), pools.map(rebuilding)),
+		charts(again),
 		el('section', {}, el('div', {class: 'title'}, el('h2', {}, 'Pools'),
-			session.admin && el('button', {type: 'button', onclick: () => createPool(again)}, 'New pool')),
-		await poolTable(pools, session.admin)));
+			admin && el('button', {type: 'button', onclick: () => createPool(again)}, 'New pool')),
+		list.error ? el('p', {class: 'problem'}, sentence(list.error)) : poolTable(pools, admin, report)));
 }

@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: BSD-2-Clause-Patent
 // A pool: its space, load and containers; for administrators its properties, access list and S3 users.
-import {el, link, say, table, usage} from './dom.js';
+import {el, action, link, notes, say, table, usage} from './dom.js';
 import {call, get, post, recent, remove} from './api.js';
 import {charts, collect} from './chart.js';
 import {ask, tell} from './dialog.js';
 import {accessList, properties} from './access.js';
-import {forgetFactor, health, notes, rebuilding} from './overview.js';
+import {health, rebuilding} from './overview.js';
 
 const TIERS = {SCM: 'Metadata', NVME: 'Data'};
 const LEVELS = [['r', 'read'], ['rw', 'read and write'], ['', 'nothing']];
-/** The service sets these itself. */
-const FIXED = new Set(['global_version', 'obj_version', 'svc_list', 'upgrade_status', 'owner', 'group', 'owner_group']);
 
 function destroyPool(pool) {
 	ask(`Destroy pool ${pool.label}?`, [el('p', {}, 'All its containers and their data will be deleted. This cannot be undone.'),
@@ -54,7 +52,8 @@ function noEntry(error, pool, session, again) {
 async function containers(pool, session, again) {
 	let list;
 	try {
-		list = (await recent('/api/conts', {pool: pool.uuid})).containers;
+		list = (await recent('/api/conts', {pool: pool.label || pool.uuid})).containers
+			.filter(c => c.label !== '_METADATA'); // the S3 gateway keeps its users there
 	} catch (e) {
 		return noEntry(e, pool, session, again);
 	}
@@ -78,7 +77,19 @@ function addS3User(pool, again) {
 	});
 }
 
-function s3Users(pool, again) {
+/** Gateways run anywhere, often behind a proxy, so an administrator records their address in an attribute of the system. */
+async function s3Address(pool, again) {
+	const key = `s3_address.${pool.uuid}`, address = (await call('system/get-attr')).attributes?.[key];
+	const edit = () => ask('S3 address', [{label: 'Address', name: 'address', type: 'url', value: address, required: true,
+		hint: 'Where clients reach the gateways, such as https://s3.example.org:9000'}], 'Save', async values => {
+		await call('system/set-attr', {attributes: {[key]: values.address}});
+		again();
+	});
+	return el('p', {class: 'tools'}, 'Address for clients:', address ? el('code', {}, address) : ' not recorded',
+		action('Change', 'the S3 address', edit));
+}
+
+async function s3Users(pool, again) {
 	const look = async () => {
 		if (s3?.pool === pool.uuid)
 			return;
@@ -93,9 +104,9 @@ function s3Users(pool, again) {
 		s3 = null;
 		await look();
 	}, true);
-	return el('details', {id: 's3'}, el('summary', {onclick: look}, el('h2', {}, 'S3 users')),
+	return el('details', {id: 's3'}, el('summary', {onclick: look}, el('h2', {}, 'S3 users')), await s3Address(pool, again),
 		known.error && el('p', {class: 'problem'}, known.error), !known.error && !known.users && el('p', {}, 'Asking …'),
-		known.users && table('S3 users', ['User', 'Access key', 'Rights', 'Change'], known.users.map(u => [u.name, el('code', {}, u.access_key),
+		known.users && table('S3 users', ['User', 'Access key', 'Rights', 'Actions'], known.users.map(u => [u.name, el('code', {}, u.access_key),
 			u.admin ? 'all buckets' : 'own buckets', el('button', {type: 'button', 'aria-label': `Remove ${u.name}`, onclick: () => drop(u.name)}, 'Remove')])),
 		known.users && el('button', {type: 'button', onclick: () => addS3User(pool, async () => { await look(); again(); })}, 'New S3 user'));
 }
@@ -104,13 +115,11 @@ function s3Users(pool, again) {
 
 async function forAdmins(pool, again) {
 	const id = pool.uuid, [props, acl] = await Promise.all([call('pool/get-prop', {id}), call('pool/get-acl', {id})]);
-	return [properties(props.filter(p => p.name !== 'acl').map(p => ({...p, fixed: FIXED.has(p.name)})), {again, set: async (name, value) => {
-		await call('pool/set-prop', {id, properties: [{name, value}]});
-		forgetFactor(id);
-	}}),
+	return [properties(props.filter(p => p.name !== 'acl'),
+		{again, set: (name, value) => call('pool/set-prop', {id, properties: [{name, value}]})}),
 	accessList(acl.entries, LEVELS, {again, add: entry => call('pool/update-acl', {id, entries: [entry]}),
 		remove: principal => call('pool/delete-acl', {id, principal})}),
-	s3Users(pool, again)];
+	await s3Users(pool, again)];
 }
 
 export async function pool({session, rest: [name], again}) {
@@ -123,7 +132,7 @@ export async function pool({session, rest: [name], again}) {
 	notes(found.notes ?? []), rebuilding(found),
 	(found.usage ?? []).map(t => el('div', {class: 'tier'}, el('span', {}, TIERS[t.tier_name] ?? t.tier_name),
 		usage(TIERS[t.tier_name] ?? t.tier_name, t.size - t.free, t.size))),
-	charts(found.uuid),
+	charts(again, found.uuid),
 	el('section', {}, el('div', {class: 'title'}, el('h2', {}, 'Containers'),
 		el('button', {type: 'button', onclick: () => createContainer(found, again)}, 'New container')),
 	await containers(found, session, again)),

@@ -13,6 +13,7 @@
 #include "control/common/cli_text.h"
 #include "control/common/ctl_acl.h"
 #include "control/server/server_db.h"
+#include "control/server/server_events.h"
 #include "control/server/server_known.h"
 #include "control/server/server_lead.h"
 #include "control/server/server_pool_call.h"
@@ -489,8 +490,11 @@ method_pool_create(struct server *srv, json_t *req, struct answer *a)
 	} else {
 		rc = create_done(srv, c, resp, a);
 	}
-	if (rc == 0)
+	if (rc == 0) {
 		add_survival(srv, c, a);
+		server_event(srv, &(struct server_event){"pool_created", SEVERITY_NOTICE, .pool = c->uuid}, "pool %s was created",
+			     c->msg.label);
+	}
 	if (msg != NULL)
 		protobuf_c_message_free_unpacked(msg, NULL);
 	create_free(c);

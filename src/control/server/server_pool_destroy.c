@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "control/server/server_db.h"
+#include "control/server/server_events.h"
 #include "control/server/server_known.h"
 #include "control/server/server_pool_call.h"
 #include "drpc/drpc_modules.h"
@@ -277,6 +278,9 @@ method_pool_destroy(struct server *srv, json_t *req, struct answer *a)
 		rc = check_service(&c, force, &p, a);
 	if (rc == 0)
 		rc = destroy(srv, req, &c, &p, a);
+	if (rc == 0)
+		server_event(srv, &(struct server_event){"pool_destroyed", SEVERITY_NOTICE, .pool = db_str(c.rec, "uuid")},
+			     "pool %s was destroyed", db_str(c.rec, "label"));
 	pool_call_end(&c);
 	return rc;
 }
