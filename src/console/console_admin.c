@@ -167,10 +167,11 @@ con_run_host_call(struct con_req *r)
 	return rc != 0 ? rc : con_call_host(r->con, con_arg(r, "host"), method, r->in, &r->out, r->error);
 }
 
+/** ?fresh */
 int
 con_run_status(struct con_req *r)
 {
-	json_object_set_new(r->in, "cached", json_true());
+	json_object_set_new(r->in, "cached", json_boolean(strcmp(con_arg(r, "fresh"), "true") != 0));
 	return con_call_host(r->con, r->con->server, "system/status", r->in, &r->out, r->error);
 }
 

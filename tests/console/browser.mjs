@@ -174,7 +174,7 @@ async function watchChart() {
 	await page.getByRole('navigation', {name: 'Place'}).getByRole('link', {name: 'tank'}).click();
 	const written = page.locator('.key', {hasText: 'written'}).locator('strong');
 	await written.waitFor();
-	const data = Buffer.alloc(4 << 20, 'x');
+	const data = Buffer.alloc(256 << 10, 'x');
 	for (let i = 0; !/[1-9].* [kMG]B/.test(await written.innerText()); i++)
 		fs.writeFileSync(`${DIR}/mnt/load${i % 8}`, data);
 }
@@ -202,7 +202,7 @@ async function watchRebuild() {
 	await page.locator('progress[value="0.5000"]').waitFor();
 	dataState = 'lost';
 	await page.getByText('data lost', {exact: true}).waitFor();
-	await page.unroute('**/api/pools');
+	await page.unrouteAll({behavior: 'wait'});
 	await bar.waitFor({state: 'detached'});
 }
 
@@ -344,9 +344,15 @@ async function showDay() {
 	await page.getByLabel('Period').selectOption('recent');
 }
 
+/** The buttons move whenever the verdict changes. The system may refuse an action until all ranks know of the previous one. */
 async function act(verb, object) {
-	await button(`${verb} ${object}`).click();
-	await confirm(verb);
+	const end = Date.now() + 120000;
+	await button(`${verb} ${object}`).dispatchEvent('click');
+	do {
+		assert.ok(Date.now() < end, `${verb} ${object} is refused`);
+		await dialog.getByRole('button', {name: verb, exact: true}).click();
+		await page.locator('dialog form[aria-busy]').waitFor({state: 'detached'});
+	} while (await dialog.count() > 0);
 }
 
 async function manageHosts() {
@@ -392,7 +398,7 @@ async function showVerdictAlone() {
 	await visit('');
 	await page.reload();
 	await heading('Healthy');
-	await page.getByText('Waiting for a response').waitFor();
+	await page.getByText('Waiting for a response').first().waitFor();
 }
 
 const SCRIPTS = {

@@ -125,6 +125,7 @@ def test_a_slow_disk_raises_an_event_and_stays_in_service(bad_disk):
                 return [e for e in events if e['id'] == 'device_slow']
             switch('slow').touch()
             [event] = wait_until('the disk is reported', slow_events, 300)
+            wait_until('dmg status names it', lambda: '"disk_slow"' in c.dmg('-j', 'status').out, 120)
             switch('slow').unlink()
             assert f'device {c.dir}/disk0 is slow' in event['msg'] and event['rank'] == 0, event
             assert c.faulty() == []

@@ -49,7 +49,8 @@ def test_lost_redundancy_is_shown():
         c.cont('tank', 'once', '--properties=rf:0')
         c.stop('server2')
         wait_until('the pool goes on without the rank', lambda: 'Disabled ranks: [2]' in c.dmg('pool', 'query', 'tank', check=True).out)
-        wait_until('the container without redundancy waits', lambda: 'some data is unavailable' in c.dmg('pool', 'query', 'tank').out)
+        wait_until('the container without redundancy waits',
+                   lambda: 'some data is unavailable' in c.dmg('pool', 'query', 'tank').out)
         says(c.dmg('pool', 'query', 'tank'), 'state=Degraded', 'Data redundancy: degraded', 'data stored only on disabled ranks [2]')
         says(c.dmg('pool', 'query', 'tank'), 'Rank 2 is excluded; the rebuild starts in 5 min')
         says(c.dmg('pool', 'list'), 'tank: Rank 2 is excluded')

@@ -42,7 +42,8 @@ export function accessList(entries, levels, change) {
 				say('The access list has changed');
 				change.again();
 			}, true)}, 'Remove')]);
-	return el('details', {}, el('summary', {}, el('h2', {}, 'Access')), table('Access list', ['User or group', 'Permissions', 'Actions'], rows),
+	return el('details', {}, el('summary', {}, el('h2', {}, 'Access')),
+		table('Access list', ['User or group', 'Permissions', 'Actions'], rows),
 		el('button', {type: 'button', onclick: () => addEntry(levels, change)}, 'Give access'));
 }
 

@@ -61,7 +61,8 @@ export async function users({again}) {
 	const list = (await call('console/users')).users.sort((a, b) => a.name.localeCompare(b.name));
 	return el('div', {}, el('div', {class: 'title'}, el('h1', {}, 'Users'), el('button', {type: 'button', onclick: () => addUser(again)}, 'New user')),
 		list.length === 0 ? el('p', {}, 'Nobody has a password: administrators log in with certificates.')
-			: table('Users', ['User', 'Rights', 'Actions'], list.map(u => [u.name, u.admin ? 'administrator' : 'per access list',
+			: table('Users', ['User', 'Rights', 'Actions'],
+				list.map(u => [u.name, u.admin ? 'administrator' : 'per access list',
 				el('span', {class: 'buttons'}, el('button', {type: 'button', 'aria-label': `New password for ${u.name}`, onclick: () => setPassword(u.name, again)},
 					'Password'),
 				el('button', {type: 'button', 'aria-label': `Remove ${u.name}`, onclick: () => dropUser(u.name, again)}, 'Remove'))])));

@@ -4,6 +4,7 @@ import {el, link, patch, say, sentence} from './dom.js';
 import {ask} from './dialog.js';
 import {forgetAnswers, forgetResults, get, post, whenLoggedOut} from './api.js';
 import {forgetSamples} from './chart.js';
+import {forgetStatus} from './status.js';
 import {overview} from './overview.js';
 import {pool} from './pool.js';
 import {container} from './cont.js';
@@ -67,7 +68,8 @@ async function show(moved) {
 		try {
 			view = await page({session, rest, again: anew});
 		} catch (e) {
-			view = el('div', {}, el('h1', {}, 'The page cannot be shown'), el('p', {class: 'problem'}, sentence(e.message)));
+			view = el('div', {}, el('h1', {}, 'The page cannot be shown'),
+				el('p', {class: 'problem'}, sentence(e.message)));
 		}
 		if (mine !== shown || !session || turn < drawn)
 			return;
@@ -80,9 +82,11 @@ async function show(moved) {
 	};
 	const anew = () => {
 		forgetAnswers();
+		forgetStatus();
 		return show.draw(); // an upload can end while another page is shown
 	};
 	forgetAnswers();
+	forgetStatus();
 	show.draw = draw;
 	showTop();
 	if (moved)

@@ -65,7 +65,7 @@ function ceiling(y) {
 	return [1, 2, 5, 10].map(n => n * power).find(n => n >= y) ?? y;
 }
 
-/** @lines: [{name, points}] */
+/** @lines: [{name, points, lags}]. A line that lags behind a figure elsewhere on the page shows no figure of its own. */
 function chart(title, lines, format, floor) {
 	const end = samples.at(-1)?.t ?? 0, top = ceiling(Math.max(floor, ...lines.flatMap(l => l.points.map(p => p.y))));
 	const begin = Math.min(end - 60000, samples[0]?.t ?? end);
@@ -74,11 +74,12 @@ function chart(title, lines, format, floor) {
 	const last = l => end - l.points.at(-1)?.t <= RANGES[range].gapMs ? format(l.points.at(-1).y) : '–';
 	return el('figure', {class: 'chart'},
 		el('figcaption', {}, el('h2', {}, title), lines.map((l, i) =>
-			el('span', {class: `key line-${i}`}, `${l.name} `, el('strong', {}, last(l))))),
+			el('span', {class: `key line-${i}`}, `${l.name} `, !l.lags && el('strong', {}, last(l))))),
 		el('div', {class: 'plot'}, el('span', {class: 'top'}, format(top)),
 			svg('svg', {viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: 'none', 'aria-hidden': 'true'},
 				lines.map((l, i) => svg('path', {class: `line-${i}`, d: l.points.map(segment).join('')}))),
-			el('span', {class: 'since'}, `${duration((end - begin) / 1000)} earlier`), el('span', {class: 'now'}, end > 0 && new Date(end).toLocaleTimeString())));
+			el('span', {class: 'since'}, `${duration((end - begin) / 1000)} earlier`),
+				el('span', {class: 'now'}, end > 0 && new Date(end).toLocaleTimeString())));
 }
 
 /** @pool: a UUID; none: all together. */
@@ -90,9 +91,10 @@ export function charts(again, pool) {
 	};
 	const speed = n => `${bytes(n)}/s`;
 	return el('section', {class: 'charts', 'aria-label': 'Charts'},
-		el('div', {class: 'tools'}, choice('Period', Object.entries(RANGES).map(([key, r]) => [key, r.title]), range, choose)),
+		el('div', {class: 'tools'},
+			choice('Period', Object.entries(RANGES).map(([key, r]) => [key, r.title]), range, choose)),
 		chart('Throughput', [{name: 'read', points: rate('read', pool)}, {name: 'written', points: rate('written', pool)}], speed, 1e6),
 		chart('Latency, 99th percentile', [{name: 'read', points: quantile('read_latency', pool, 0.99)},
 			{name: 'write', points: quantile('write_latency', pool, 0.99)}], duration, 1e-3),
-		chart('Raw space', [{name: 'used', points: used(pool)}], bytes, 1e6));
+		chart('Raw space', [{name: 'used', points: used(pool), lags: true}], bytes, 1e6));
 }

@@ -25,7 +25,8 @@ function destroy(pool, cont) {
 
 function grant(place, user, again) {
 	ask(`Give ${user} access to ${place.cont}`, [
-		el('p', {}, `The console acts as the container's owner, and gives ${user} all permissions. The owner stays the same.`),
+		el('p', {},
+			`The console acts as the container's owner, and gives ${user} all permissions. The owner stays the same.`),
 		{label: 'Owner', name: 'owner', value: 'root', required: true, hint: 'Usually the user who created the container'}],
 	'Give access', async ({owner}) => {
 		await post('/api/grant', {...place, owner});

@@ -108,7 +108,8 @@ export const notes = list => list.length > 0 &&
 	el('ul', {class: 'notes', 'aria-label': 'Notes'}, list.map(text => el('li', {}, sentence(text))));
 
 /** @options: [[value, text]] */
-export const choice = (label, options, value, onchange) => el('select', {'aria-label': label, onchange: e => onchange(e.target.value)},
+export const choice = (label, options, value, onchange) =>
+	el('select', {'aria-label': label, onchange: e => onchange(e.target.value)},
 	options.map(([option, text]) => el('option', {value: option, selected: option === value}, text)));
 
 export function searchForm(label, value, search) {
@@ -117,7 +118,8 @@ export function searchForm(label, value, search) {
 		search(e.target.elements.text.value);
 	};
 	return el('form', {role: 'search', onsubmit},
-		el('input', {type: 'search', name: 'text', value, 'aria-label': label, placeholder: label}), el('button', {}, 'Search'));
+		el('input', {type: 'search', name: 'text', value, 'aria-label': label, placeholder: label}),
+			el('button', {}, 'Search'));
 }
 
 /** Tells it to everybody, also to who cannot see the page. */

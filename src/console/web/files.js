@@ -57,7 +57,8 @@ function show(change, again) {
 }
 
 function pager({page, pages, total}, again) {
-	const turn = (text, to) => el('button', {type: 'button', disabled: to === page, onclick: () => show({page: to}, again)}, text);
+	const turn = (text, to) =>
+		el('button', {type: 'button', disabled: to === page, onclick: () => show({page: to}, again)}, text);
 	return el('nav', {class: 'tools', 'aria-label': 'Pages of the folder'},
 		turn('First', 0), turn('Previous', Math.max(page - 1, 0)), turn('Next', Math.min(page + 1, pages - 1)),
 		turn('Last', pages - 1), el('span', {}, `Page ${page + 1} of ${pages}, ${total} entries`));
@@ -105,15 +106,18 @@ export async function files({pool, cont, path, again}) {
 	const list = await recent('/api/dir', {...place, path: folder || '/', search: shown.search, page: shown.page});
 	const {entries} = list;
 	if (list.pages === 1)
-		entries.sort((a, b) => (b.kind === 'dir') - (a.kind === 'dir') || a.name.localeCompare(b.name, undefined, {numeric: true}));
+		entries.sort((a, b) =>
+			(b.kind === 'dir') - (a.kind === 'dir') || a.name.localeCompare(b.name, undefined, {numeric: true}));
 	const take = e => {
 		e.preventDefault();
 		sendAll(place, folder, [...e.dataTransfer.files], again);
 	};
 	return el('section', {class: 'files', ondragover: e => e.preventDefault(), ondrop: take},
 		tools(place, folder, again), el('div', {class: 'stack'}, [...uploads].filter(u => u.key === key).map(progress)),
-		list.truncated && el('p', {class: 'problem'}, 'This list is incomplete: more than a million names match. Search for fewer.'),
+		list.truncated && el('p', {class: 'problem'},
+			'This list is incomplete: more than a million names match. Search for fewer.'),
 		list.pages > 1 && pager(list, again),
 		entries.length === 0 ? el('p', {}, shown.search ? 'No name contains this text.' : 'This folder is empty.')
-			: table('Files', ['Name', 'Size', 'Modified', 'Actions'], entries.map(e => entry(place, folder, e, again))));
+			: table('Files', ['Name', 'Size', 'Modified', 'Actions'],
+				entries.map(e => entry(place, folder, e, again))));
 }

@@ -73,7 +73,8 @@ function host(addr, members, scan, again) {
 		table(`Engines of ${addr}`, ['Engine', 'State', 'Fault domain', 'Reason', 'Actions'],
 			members.map(m => engineRow(m, again))),
 		scan.bdevs ? table(`Disks of ${addr}`, ['Disk', 'State', 'Reserved by pools', 'Errors', 'Roles', 'Actions'],
-			scan.bdevs.map(disk => diskRow(addr, disk, again))) : el('p', {class: 'problem'}, sentence(scan.error ?? '')),
+			scan.bdevs.map(disk => diskRow(addr, disk, again))) : el('p', {class: 'problem'},
+				sentence(scan.error ?? '')),
 		notes(scan.notes ?? []));
 }
 

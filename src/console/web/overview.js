@@ -39,7 +39,7 @@ export function rebuilding(pool) {
 	const todo = rebuild.total_objects, done = Math.min(rebuild.objects, todo), label = `Rebuild of ${pool.label}`;
 	const left = rebuild.seconds_left == null ? '' : `, ${duration(rebuild.seconds_left)} left`;
 	if (rebuild.state !== 'busy')
-		return el('div', {class: 'rebuild'}, el('h2', {}, label), el('p', {}, 'The rebuild starts soon.'));
+		return el('div', {class: 'rebuild'}, el('h2', {}, label), el('p', {}, 'The rebuild has not started yet.'));
 	return el('div', {class: 'rebuild'}, el('h2', {}, label),
 		el('progress', {max: 1, value: todo > 0 ? (done / todo).toFixed(4) : null, 'aria-label': label}),
 		el('p', {}, todo > 0 ? `${done} of ${count(todo, 'object')}, ${bytes(rebuild.bytes)}${left}` : 'Scanning for objects to rebuild'));
@@ -76,7 +76,8 @@ function poolTable(pools, admin, report) {
 
 function summary(report) {
 	const fact = (value, name, bad) => el('div', {class: bad ? 'bad' : ''}, el('dt', {}, name), el('dd', {}, value));
-	const share = ({ok, total}, thing, state) => fact(`${ok} of ${total}`, `${thing}${total === 1 ? '' : 's'} ${state}`, ok < total);
+	const share = ({ok, total}, thing, state) =>
+		fact(`${ok} of ${total}`, `${thing}${total === 1 ? '' : 's'} ${state}`, ok < total);
 	return el('dl', {class: 'facts'}, share(report.hosts, 'host', 'responding'), share(report.engines, 'engine', 'in service'),
 		share(report.disks, 'disk', 'working'), fact(bytes(report.unreserved_bytes), 'not in any pool'));
 }
@@ -87,7 +88,8 @@ export async function overview({session: {admin}, again}) {
 	const advised = new Set(report?.problems.map(p => p.subject));
 	const todo = pools.filter(p => !advised.has(p.label)).flatMap(p => (p.notes ?? []).map(n => `${p.label}: ${n}`));
 	return el('div', {}, el('h1', {}, 'Overview'),
-		el('div', {class: 'stack'}, admin && verdict(status), report && summary(report), notes(todo), pools.map(rebuilding)),
+		el('div', {class: 'stack'}, admin && verdict(status), report && summary(report), notes(todo),
+			pools.map(rebuilding)),
 		charts(again),
 		el('section', {}, el('div', {class: 'title'}, el('h2', {}, 'Pools'),
 			admin && el('button', {type: 'button', onclick: () => createPool(again)}, 'New pool')),

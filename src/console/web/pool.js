@@ -106,7 +106,8 @@ async function s3Users(pool, again) {
 	}, true);
 	return el('details', {id: 's3'}, el('summary', {onclick: look}, el('h2', {}, 'S3 users')), await s3Address(pool, again),
 		known.error && el('p', {class: 'problem'}, known.error), !known.error && !known.users && el('p', {}, 'Asking …'),
-		known.users && table('S3 users', ['User', 'Access key', 'Rights', 'Actions'], known.users.map(u => [u.name, el('code', {}, u.access_key),
+		known.users && table('S3 users', ['User', 'Access key', 'Rights', 'Actions'],
+			known.users.map(u => [u.name, el('code', {}, u.access_key),
 			u.admin ? 'all buckets' : 'own buckets', el('button', {type: 'button', 'aria-label': `Remove ${u.name}`, onclick: () => drop(u.name)}, 'Remove')])),
 		known.users && el('button', {type: 'button', onclick: () => addS3User(pool, async () => { await look(); again(); })}, 'New S3 user'));
 }

@@ -5,12 +5,21 @@ import {get, promptly} from './api.js';
 
 const TITLES = {healthy: 'Healthy', warning: 'Warning', critical: 'Critical'};
 
-export const statusReport = () => promptly('status', () => get('/api/status'));
+/** After an action, and on a new page, the server's cached report may be out of date. */
+let fresh = true;
+export const forgetStatus = () => { fresh = true; };
+
+export const statusReport = () => promptly('status', () => {
+	const report = get('/api/status', {fresh});
+	fresh = false;
+	return report;
+});
 
 /** Takes the result of statusReport(). */
 export function verdict({value: report, error}) {
 	if (!report)
-		return el('section', {class: 'verdict', 'aria-label': 'Health'}, el('h2', {}, 'Health unknown'), el('p', {}, error));
+		return el('section', {class: 'verdict', 'aria-label': 'Health'}, el('h2', {}, 'Health unknown'),
+			el('p', {}, error));
 	const {problems} = report, time = new Date(report.checked_at * 1000).toLocaleTimeString();
 	return el('section', {class: `verdict ${report.verdict}`, 'aria-label': 'Health'},
 		el('div', {class: 'title'},
