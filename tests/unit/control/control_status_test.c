@@ -200,8 +200,10 @@ test_capacity_counts_the_reserve_the_redundancy_and_the_fullest_target(void **st
 static void
 test_the_worst_state_of_a_pool_is_reported(void **state)
 {
+	pool.redundancy = STATUS_REDUNDANCY_REDUCED;
+	expect_report("warning pool_degraded", "pool extend tank");
 	pool.redundancy = STATUS_REDUNDANCY_DEGRADED;
-	expect_report("warning pool_degraded", "");
+	expect_report("warning pool_degraded", "do not respond");
 	pool.redundancy = STATUS_REDUNDANCY_FAILING;
 	expect_report("critical rebuild_failing", "");
 	pool.dead_ranks = "[1]";

@@ -315,8 +315,10 @@ read_pool(struct status_facts *f, const json_t *record, const struct status_call
 		pool.data = strcmp(db_str(doc, "data_state"), "lost") == 0 ? STATUS_DATA_LOST : STATUS_DATA_WAITING;
 	if (strcmp(progress, "failing") == 0 || strcmp(progress, "failed") == 0)
 		pool.redundancy = STATUS_REDUNDANCY_FAILING;
-	else if (is_set(rebuild, "degraded") || is_set(rebuild, "reduced"))
+	else if (is_set(rebuild, "degraded"))
 		pool.redundancy = STATUS_REDUNDANCY_DEGRADED;
+	else if (is_set(rebuild, "reduced"))
+		pool.redundancy = STATUS_REDUNDANCY_REDUCED;
 	if (!is_set(doc, "gone") && strcmp(db_str(record, "state"), "creating") != 0)
 		f->pools[f->pool_nr++] = pool;
 }

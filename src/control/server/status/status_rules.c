@@ -443,16 +443,20 @@ check_data(struct verdict *v, const struct status_pool *pool)
 		add_problem(v, CRITICAL, "data_unavailable", json_string(label), "Some data of pool %s is unavailable.", label);
 	else if (pool->redundancy == STATUS_REDUNDANCY_FAILING)
 		add_problem(v, CRITICAL, "rebuild_failing", json_string(label), "Pool %s cannot finish its rebuild.", label);
-	else if (pool->redundancy == STATUS_REDUNDANCY_DEGRADED)
+	else if (pool->redundancy != STATUS_REDUNDANCY_NORMAL)
 		add_problem(v, WARNING, "pool_degraded", json_string(label), "Pool %s has less redundancy than it should.", label);
 	else
 		return;
 	json_array_foreach(pool->notes, i, note)
 		if (json_is_string(note))
 			add_advice(v, "%s.", json_string_value(note));
-	if (json_array_size(pool->notes) == 0)
-		add_advice(v, "Restart or reintegrate the ranks that `dmg pool query %s` lists as disabled, or extend the pool.",
-			   label);
+	if (pool->redundancy == STATUS_REDUNDANCY_REDUCED)
+		add_advice(
+			v,
+			"Too few hosts are left for its erasure coding. Add one, and run `dmg pool extend %s --ranks NEW_RANKS`.",
+			label);
+	else if (json_array_size(pool->notes) == 0)
+		add_advice(v, "Some of its targets do not respond. Solve the problems of hosts, ports, engines and disks first.");
 }
 
 static void

@@ -82,7 +82,12 @@ struct status_pool {
 	enum status_reply reply;
 	const char       *error; /**< unless it replied; the members below are set only if it did */
 	enum { STATUS_DATA_AVAILABLE, STATUS_DATA_WAITING, STATUS_DATA_LOST } data;
-	enum { STATUS_REDUNDANCY_NORMAL, STATUS_REDUNDANCY_DEGRADED, STATUS_REDUNDANCY_FAILING } redundancy;
+	enum {
+		STATUS_REDUNDANCY_NORMAL,
+		STATUS_REDUNDANCY_REDUCED,
+		STATUS_REDUNDANCY_DEGRADED,
+		STATUS_REDUNDANCY_FAILING
+	} redundancy;
 	const char        *dead_ranks; /**< "[1-2]": down, and not excluded from the pool; "": none */
 	const json_t      *notes;      /**< sentences of the pool service about its rebuild */
 	uint32_t           redun_fac, domain_nr, target_nr, reserve_pct;
