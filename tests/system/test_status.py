@@ -119,6 +119,17 @@ def test_dead_host():
         wait_until('the metrics agree', lambda: re.findall('^daos_health.*', metrics(1), re.M) == ['daos_health_status 0'], 120)
 
 
+def test_the_only_configured_host_is_down_after_the_database_has_spread():
+    with Named(replicas=1) as c:
+        c.up()
+        (c.dir / 'dmg.yml').write_text(f'hostlist: [10.0.0.1]\ndiscover_hosts: true\n{c.transport("admin")}\n')
+        wait_until('the move', lambda: c.dmg('system', 'set-replicas', '10.0.0.1,10.0.0.2,10.0.0.3', timeout=200).rc == 0, 240)
+        wait_until('dmg learns the hosts', lambda: c.dmg('system', 'query').rc == 0)
+        c.stop('server0')
+        wait_named(c, 'host_down', 'node0')
+        wait_for_report(c, 'a new leader', lambda report: report['leader'] in ('node1', 'node2'), 240)
+
+
 def test_lost_quorum():
     """One server hangs, and another has ended."""
     with Named() as c:

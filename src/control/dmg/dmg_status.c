@@ -139,6 +139,11 @@ dmg_run_status(struct cli *cli)
 		rc = request_report(dmg, dmg->config->hostlist[i], &report, error, sizeof(error));
 		snprintf(errors + strlen(errors), sizeof(errors) - strlen(errors), "\n  %s", error);
 	}
+	/* The list that `daos_server init` writes has only the first host. This call also tries the cached database hosts. */
+	if (rc != 0 && dmg->config->discover_hosts) {
+		ctl_http_set_timeout(dmg->http, ALIVE_MS, REPORT_MS);
+		rc = dmg_ms_quiet(cli, "system/status", json_object(), &report);
+	}
 	if (rc != 0)
 		return cli_fail(cli, cli_has(cli, "nagios") ? NAGIOS_UNKNOWN : CLI_FAILED, rc,
 				"the status is unknown, because no server has reported it:%s", errors);
