@@ -16,6 +16,7 @@
 #include "control/common/ctl_disk_name.h"
 #include "control/common/ctl_sysfs.h"
 #include "platform/platform.h"
+#include "platform/platform_cgroup.h"
 
 /* ---- block devices ---- */
 
@@ -149,7 +150,7 @@ ctl_hardware_scan(void)
 		json_array_append_new(nodes, json_pack("{s:i, s:s}", "node", 0, "cores", cores));
 	}
 	return json_pack("{s:I, s:I, s:i, s:o, s:o}", "memory_bytes", (json_int_t)plat_memory_bytes(), "free_bytes",
-			 (json_int_t)free_bytes(), "cores", (int)plat_core_nr(), "numa_nodes", nodes, "block_devices", disks);
+			 (json_int_t)free_bytes(), "cores", (int)plat_core_budget(), "numa_nodes", nodes, "block_devices", disks);
 }
 
 static void

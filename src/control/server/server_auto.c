@@ -28,6 +28,7 @@
 #include "control/server/server_cert.h"
 #include "control/server/server_db.h"
 #include "platform/platform.h"
+#include "platform/platform_cgroup.h"
 
 #define OURS          "# Written by `daos_server start --auto`, which formats the storage below if it is not formatted."
 #define ALONE         "# It is for this host alone"
@@ -244,7 +245,7 @@ plan_storage(const struct server_auto *a, struct plan *p, char *error, size_t by
 static int
 make_plan(const struct server_auto *a, struct plan *p, char *error, size_t bytes)
 {
-	long cores = sysconf(_SC_NPROCESSORS_ONLN);
+	long cores = plat_core_budget();
 
 	p->wanted = a;
 	snprintf(p->dir, sizeof(p->dir), "%s", a->config);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 #include <cmocka.h>
 #include "platform/platform.h"
+#include "platform/platform_cgroup.h"
 
 static char root[64];
 
@@ -80,6 +81,29 @@ container(void **state)
 	assert_int_equal(plat_cgroup_limit(root), 1073741824);
 }
 
+static void
+cores_version_2(void **state)
+{
+	put("proc/self/cgroup", "0::/pod/daos\n");
+	put("sys/fs/cgroup/pod/daos/cpu.max", "max 100000\n");
+	assert_true(plat_cgroup_core_limit(root) == UINT64_MAX);
+	put("sys/fs/cgroup/pod/cpu.max", "400000 100000\n");
+	assert_int_equal(plat_cgroup_core_limit(root), 4);
+	put("sys/fs/cgroup/pod/daos/cpu.max", "75000 50000\n");
+	assert_int_equal(plat_cgroup_core_limit(root), 2);
+}
+
+static void
+cores_version_1(void **state)
+{
+	put("proc/self/cgroup", "5:cpuset:/other\n4:cpu,cpuacct:/job\nmalformed\n");
+	put("sys/fs/cgroup/cpu/job/cpu.cfs_period_us", "100000\n");
+	put("sys/fs/cgroup/cpu/job/cpu.cfs_quota_us", "-1\n");
+	assert_true(plat_cgroup_core_limit(root) == UINT64_MAX);
+	put("sys/fs/cgroup/cpu/job/cpu.cfs_quota_us", "1000\n");
+	assert_int_equal(plat_cgroup_core_limit(root), 1);
+}
+
 int
 main(void)
 {
@@ -88,6 +112,8 @@ main(void)
 		cmocka_unit_test_setup_teardown(version_2, setup, teardown),
 		cmocka_unit_test_setup_teardown(version_1, setup, teardown),
 		cmocka_unit_test_setup_teardown(container, setup, teardown),
+		cmocka_unit_test_setup_teardown(cores_version_2, setup, teardown),
+		cmocka_unit_test_setup_teardown(cores_version_1, setup, teardown),
 	};
 
 	return cmocka_run_group_tests_name("platform/memory", tests, NULL, NULL);
