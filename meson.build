@@ -30,33 +30,38 @@ has_tests = get_option('tests') and has_server
 # Installed programs find the libraries beside them, under whatever prefix.
 program_rpath = '$ORIGIN/..' / get_option('libdir')
 
+# The minimum versions are those of Debian 12, the oldest that the tests cover.
 threads_dep = dependency('threads')
 dl_dep = cc.find_library('dl', required: false)
 m_dep = cc.find_library('m', required: false)
-uuid_dep = dependency('uuid')
-fabric_dep = dependency('libfabric')
+uuid_dep = dependency('uuid', version: '>=2.38')
+fabric_dep = dependency('libfabric', version: '>=1.17')
 # The product loads libfabric at its first use: src/na/na_ofi_lib.h says why.
 fabric_headers_dep = fabric_dep.partial_dependency(compile_args: true, includes: true)
-uring_dep = dependency('liburing')
-blkid_dep = dependency('blkid')
-isal_dep = dependency('libisal')
-protobuf_c_dep = dependency('libprotobuf-c')
+uring_dep = dependency('liburing', version: '>=2.3')
+blkid_dep = dependency('blkid', version: '>=2.38')
+isal_dep = dependency('libisal', version: '>=2.30')
+protobuf_c_dep = dependency('libprotobuf-c', version: '>=1.4')
 protoc_c = find_program('protoc-c')
-microhttpd_dep = dependency('libmicrohttpd', required: has_server)
-curl_dep = dependency('libcurl')
-jansson_dep = dependency('jansson')
-openssl_dep = dependency('openssl')
-gnutls_dep = dependency('gnutls', required: has_server)
-cyaml_dep = [dependency('libcyaml'), dependency('yaml-0.1')]
-fuse_dep = dependency('fuse3')
-xxhash_dep = dependency('libxxhash')
+microhttpd_dep = dependency('libmicrohttpd', version: '>=0.9.75', required: has_server)
+curl_dep = dependency('libcurl', version: '>=7.88')
+jansson_dep = dependency('jansson', version: '>=2.14')
+openssl_dep = dependency('openssl', version: '>=3.0')
+gnutls_dep = dependency('gnutls', version: '>=3.7', required: has_server)
+cyaml_dep = [dependency('libcyaml', version: '>=1.3'), dependency('yaml-0.1', version: '>=0.2')]
+fuse_dep = dependency('fuse3', version: '>=3.14')
+xxhash_dep = dependency('libxxhash', version: '>=0.8')
 # Tests are most of the lines to compile, and little of the time to run, so they are compiled with less optimization.
 # Linking 200 test programs is a fifth of the build, and gold does it four times as fast. The product uses the default linker.
 use_gold = not meson.is_cross_build() and not get_option('fuzz') and not get_option('sim')
 test_link_args = use_gold ? cc.get_supported_link_arguments('-fuse-ld=gold') : []
 cmocka_dep = declare_dependency(dependencies: dependency('cmocka', required: has_tests or get_option('sim')),
   compile_args: get_option('sim') ? [] : ['-O0', '-g1'], link_args: test_link_args)
-boost_context_dep = cc.find_library('boost_context')
+# On x86-64, src/ult switches stacks by itself. Other processors need a function that newer releases of Boost hide.
+needs_boost = host_machine.cpu_family() != 'x86_64'
+boost_context_dep = cc.find_library('boost_context', required: needs_boost)
+has_fcontext = boost_context_dep.found() and cc.has_function('jump_fcontext', dependencies: boost_context_dep)
+assert(has_fcontext or not needs_boost, 'libboost_context does not export jump_fcontext: use Boost 1.86 or older')
 
 # Layers, lowest first: a folder may use only what stands before it (scripts/check-layers).
 folders = ['base', 'platform', 'ult', 'tse', 'na', 'bio', 'security', 'seal', 'placement', 'cart', 'umem',

@@ -27,5 +27,7 @@ if hiredis_dep.found()
 endif
 executable('fabric_bench', 'fabric_bench.c', include_directories: inc, dependencies: [fabric_dep])
 executable('rpc_bench', 'rpc_bench.c', include_directories: inc, dependencies: [cart_dep, ult_dep])
-executable('ult_bench', 'ult_bench.c', include_directories: inc, dependencies: [ult_dep, boost_context_dep],
-  link_args: ['-Wl,--wrap=plat_map_stack'])
+if has_fcontext
+  executable('ult_bench', 'ult_bench.c', include_directories: inc, dependencies: [ult_dep, boost_context_dep],
+    link_args: ['-Wl,--wrap=plat_map_stack'])
+endif
