@@ -31,6 +31,8 @@ static const struct env_var {
 	{"FI_OFI_RXM_CM_PROGRESS_INTERVAL=300"},
 	/* 16 KiB buffers for what arrives; by default 4096: an endpoint takes 70 MB, so 20 MB */
 	{"FI_OFI_RXM_MSG_RX_SIZE=256", .alone = true},
+	/* all connections of an endpoint share those buffers; by default each connection of verbs pins 4 MiB of its own */
+	{"FI_OFI_RXM_USE_SRX=1"},
 	/* fi_av_remove() closes the peer's connection, which stops a stalled transfer */
 	{"FI_AV_REMOVE_CLEANUP=1"},
 	/* a region in the registration cache stays open to peers after it was closed */

@@ -76,6 +76,10 @@ open_failed(struct ofi_ep *e, int fi_rc)
 		D_ERROR("%s is in use by another process (see `ss -ltnp sport = :%d`); end it, "
 			"or choose another port\n",
 			at, e->attr.port);
+	else if (strstr(e->na->na.provider, "verbs") != NULL)
+		D_ERROR("%s endpoint at %s cannot be opened: %s; RDMA needs `ulimit -l unlimited`, and a device with small queues, "
+			"such as Soft-RoCE, needs FI_UNIVERSE_SIZE=128\n",
+			e->na->na.provider, at, ofi_lib.strerror(-fi_rc));
 	else
 		D_ERROR("%s endpoint at %s cannot be opened: %s\n", e->na->na.provider, at, ofi_lib.strerror(-fi_rc));
 }

@@ -3,6 +3,7 @@
 
 #include <ifaddrs.h>
 #include <net/if.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,18 +32,43 @@ class_of(const char *iface)
 										 : "ethernet";
 }
 
+static bool
+is_same_ip(const struct sockaddr *a, const struct sockaddr *b)
+{
+	if (a == NULL || b == NULL || a->sa_family != b->sa_family)
+		return false;
+	if (a->sa_family == AF_INET6)
+		return IN6_ARE_ADDR_EQUAL(&((const struct sockaddr_in6 *)a)->sin6_addr,
+					  &((const struct sockaddr_in6 *)b)->sin6_addr);
+	return a->sa_family == AF_INET &&
+	       ((const struct sockaddr_in *)a)->sin_addr.s_addr == ((const struct sockaddr_in *)b)->sin_addr.s_addr;
+}
+
+/** The domain of verbs is an adapter, such as mlx5_0, so only the IP address leads to the interface. */
+static bool
+runs_on(const struct fi_info *fi, const struct ifaddrs *ifs, const char *iface)
+{
+	const char *domain = fi->domain_attr && fi->domain_attr->name ? fi->domain_attr->name : "";
+
+	if (strcmp(fi->fabric_attr->prov_name, "verbs;ofi_rxm") != 0)
+		return strncmp(domain, iface, strlen(iface)) == 0 || strstr(fi->fabric_attr->prov_name, "tcp") != NULL;
+	for (; ifs != NULL; ifs = ifs->ifa_next)
+		if (strcmp(ifs->ifa_name, iface) == 0 && is_same_ip(ifs->ifa_addr, fi->src_addr))
+			return true;
+	return false;
+}
+
 /** What the fabric library offers for the interface. */
 static void
-add_providers(json_t *out, const struct fi_info *all, const char *iface, const char *wanted)
+add_providers(json_t *out, const struct fi_info *all, const struct ifaddrs *ifs, const char *iface, const char *wanted)
 {
 	const struct fi_info *fi;
 	json_t               *seen = json_object();
 
 	for (fi = all; fi != NULL; fi = fi->next) {
-		char        name[128];
-		const char *domain = fi->domain_attr && fi->domain_attr->name ? fi->domain_attr->name : "";
+		char name[128];
 
-		if (strncmp(domain, iface, strlen(iface)) != 0 && strstr(fi->fabric_attr->prov_name, "tcp") == NULL)
+		if (!runs_on(fi, ifs, iface))
 			continue;
 		snprintf(name, sizeof(name), "ofi+%s", fi->fabric_attr->prov_name);
 		if (fi->ep_attr->type != FI_EP_RDM || json_object_get(seen, name) != NULL)
@@ -64,6 +90,8 @@ ctl_fabric_interfaces(const char *provider)
 	json_t         *out = json_array(), *done = json_object();
 
 	if (hints != NULL) {
+		/* Providers for RDMA hardware appear only if the caller accepts their rules for memory, as src/na does. */
+		hints->domain_attr->mr_mode = FI_MR_VIRT_ADDR | FI_MR_ALLOCATED | FI_MR_PROV_KEY | FI_MR_ENDPOINT;
 		if (ofi_lib.getinfo(FI_VERSION(1, 14), NULL, NULL, 0, hints, &all) != 0)
 			all = NULL;
 		ofi_lib.freeinfo(hints);
@@ -74,7 +102,7 @@ ctl_fabric_interfaces(const char *provider)
 			    !(i->ifa_flags & IFF_UP) || json_object_get(done, i->ifa_name) != NULL)
 				continue;
 			json_object_set_new(done, i->ifa_name, json_true());
-			add_providers(out, all, i->ifa_name, provider);
+			add_providers(out, all, ifs, i->ifa_name, provider);
 		}
 		freeifaddrs(ifs);
 	}
