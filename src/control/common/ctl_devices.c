@@ -16,14 +16,15 @@
 
 /* ---- controllers ---- */
 
+/** With the kernel's multipath support, a controller lists nvme0c1n2, which is its hidden path to the device nvme0n2. */
 static int
 add_block(const char *name, void *arg)
 {
-	char path[300];
+	char subsystem[16], number[16];
 
-	snprintf(path, sizeof(path), "/dev/%s", name);
-	if (strncmp(name, "nvme", 4) == 0)
-		json_array_append_new(arg, json_string(path));
+	if (sscanf(name, "nvme%15[0-9]n%15[0-9]", subsystem, number) == 2 ||
+	    sscanf(name, "nvme%15[0-9]c%*[0-9]n%15[0-9]", subsystem, number) == 2)
+		json_array_append_new(arg, json_sprintf("/dev/nvme%sn%s", subsystem, number));
 	return 0;
 }
 
@@ -36,23 +37,32 @@ add_namespaces(const char *name, void *arg)
 	return sysfs_list(&dir, add_block, ((void **)arg)[1]);
 }
 
-static int
-add_controller(const char *name, void *arg)
+json_t *
+ctl_nvme_controller(const char *pci)
 {
 	struct sysfs_dir dir = {0}, nvme = {0};
 	char class[16], driver[64] = "", node[16] = "0";
 	json_t *blocks;
 
-	if (sysfs_read(class, sizeof(class), "bus/pci/devices/%s/class", name) != 0 || strcmp(class, NVME_CLASS) != 0)
-		return 0;
-	(void)!sysfs_link(driver, sizeof(driver), "bus/pci/devices/%s/driver", name);
-	(void)!sysfs_read(node, sizeof(node), "bus/pci/devices/%s/numa_node", name);
+	if (sysfs_read(class, sizeof(class), "bus/pci/devices/%s/class", pci) != 0 || strcmp(class, NVME_CLASS) != 0)
+		return NULL;
+	(void)!sysfs_link(driver, sizeof(driver), "bus/pci/devices/%s/driver", pci);
+	(void)!sysfs_read(node, sizeof(node), "bus/pci/devices/%s/numa_node", pci);
 	blocks = json_array();
-	snprintf(dir.path, sizeof(dir.path), "bus/pci/devices/%.64s", name);
+	snprintf(dir.path, sizeof(dir.path), "bus/pci/devices/%.64s", pci);
 	snprintf(nvme.path, sizeof(nvme.path), "%.400s/nvme", dir.path);
 	(void)!sysfs_list(&nvme, add_namespaces, (void *[]){&dir, blocks});
-	json_array_append_new(arg, json_pack("{s:s, s:s, s:i, s:o}", "pci", name, "driver", driver, "numa_node",
-					     MAX_OF(atoi(node), 0), "block_devices", blocks));
+	return json_pack("{s:s, s:s, s:i, s:o}", "pci", pci, "driver", driver, "numa_node", MAX_OF(atoi(node), 0), "block_devices",
+			 blocks);
+}
+
+static int
+add_controller(const char *name, void *arg)
+{
+	json_t *controller = ctl_nvme_controller(name);
+
+	if (controller != NULL)
+		json_array_append_new(arg, controller);
 	return 0;
 }
 

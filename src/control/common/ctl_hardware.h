@@ -15,6 +15,8 @@ json_t *ctl_hardware_scan(void);
 
 /** [{"pci", "driver", "numa_node", "block_devices": [path]}] of NVMe controllers. */
 json_t *ctl_nvme_scan(void);
+/** The entry of ctl_nvme_scan() for one PCI address, or NULL if no NVMe controller is there. */
+json_t *ctl_nvme_controller(const char *pci);
 /** Give a controller to the kernel's nvme driver, whoever has it now. Errors: NONEXIST | NO_PERM | MISC, with @errors */
 int ctl_nvme_bind(const char *pci, char *errors, size_t errors_bytes) __attribute__((warn_unused_result));
 

@@ -10,6 +10,7 @@
 #include "base/util.h"
 #include "control/common/cli_text.h"
 #include "control/common/ctl_addr.h"
+#include "control/common/ctl_nvme.h"
 #include "control/server/server_config.h"
 #include "control/server/server_db.h"
 #include "na/auth/na_ticket.h"
@@ -70,6 +71,11 @@ static const cyaml_schema_field_t metadata_fields[] = {
 			   4096),
     CYAML_FIELD_END};
 
+static const cyaml_schema_field_t telemetry_fields[] = {
+	CYAML_FIELD_UINT("telemetry_port", OPT, struct server_telemetry, port),
+	CYAML_FIELD_END,
+};
+
 static const cyaml_schema_field_t config_fields[] = {
 	STR("name", struct server_config, name),
 	STRS("mgmt_svc_replicas", struct server_config, ms_replicas),
@@ -108,6 +114,7 @@ static const cyaml_schema_field_t config_fields[] = {
 	CYAML_FIELD_IGNORE("helper_log_file", OPT),
 	CYAML_FIELD_IGNORE("firmware_helper_log_file", OPT),
 	CYAML_FIELD_UINT("telemetry_port", OPT, struct server_config, telemetry_port),
+	CYAML_FIELD_MAPPING("telemetry_config", OPT, struct server_config, telemetry_config, telemetry_fields),
 	CYAML_FIELD_UINT("console_port", OPT, struct server_config, console_port),
 	STR("console_cert", struct server_config, console_cert),
 	STR("console_key", struct server_config, console_key),
@@ -188,7 +195,7 @@ check_tier_paths(struct checker *c, const struct server_tier *t, uint32_t e, uin
 	snprintf(key, sizeof(key), "engines[%u].storage[%u]: scm_mount", e, i);
 	rc = ctl_path_check(key, t->scm_mount, c->errors, c->bytes);
 	snprintf(key, sizeof(key), "engines[%u].storage[%u]: bdev_list", e, i);
-	for (k = 0; k < t->bdev_list_count && rc == 0 && strcmp(t->class, "nvme") != 0; k++)
+	for (k = 0; k < t->bdev_list_count && rc == 0; k++)
 		rc = ctl_path_check(key, t->bdev_list[k], c->errors, c->bytes);
 	return rc;
 }
@@ -200,7 +207,7 @@ check_tier(struct checker *c, const struct server_tier *t, uint32_t e, uint32_t 
 	int      rc;
 
 	if (t->class == NULL)
-		return refuse(c, "engines[%u].storage[%u]: class is missing (ram, file or kdev)", e, i);
+		return refuse(c, "engines[%u].storage[%u]: class is missing (ram, file, kdev or nvme)", e, i);
 	rc = check_tier_paths(c, t, e, i);
 	if (rc != 0)
 		return rc;
@@ -214,13 +221,13 @@ check_tier(struct checker *c, const struct server_tier *t, uint32_t e, uint32_t 
 				      i, t->scm_size);
 		return 0;
 	}
-	if (strcmp(t->class, "nvme") == 0 || strcmp(t->class, "dcpm") == 0)
+	if (strcmp(t->class, "dcpm") == 0)
 		return refuse(c,
-			      "engines[%u].storage[%u]: class %s is not supported: use kdev with the block device (/dev/nvme0n1), "
-			      "or file",
-			      e, i, t->class);
+			      "engines[%u].storage[%u]: class dcpm is not supported without a tier of class nvme: use class ram, "
+			      "and a tier of class kdev with the block device (/dev/pmem0)",
+			      e, i);
 	if (strcmp(t->class, "file") != 0 && strcmp(t->class, "kdev") != 0)
-		return refuse(c, "engines[%u].storage[%u]: class '%s' is unknown (ram, file or kdev)", e, i, t->class);
+		return refuse(c, "engines[%u].storage[%u]: class '%s' is unknown (ram, file, kdev or nvme)", e, i, t->class);
 	if (t->bdev_list_count == 0)
 		return refuse(c, "engines[%u].storage[%u]: bdev_list is empty: specify the %s", e, i,
 			      strcmp(t->class, "file") == 0 ? "file's path" : "block device");
@@ -478,6 +485,75 @@ fill_defaults(struct server_config *cfg)
 	return 0;
 }
 
+/* ---- the spellings of public DAOS ---- */
+
+static bool
+tier_is(const struct server_tier *t, const char *class)
+{
+	return t->class != NULL && strcmp(t->class, class) == 0;
+}
+
+/** Takes ownership of @value, which is NULL if its allocation failed. */
+static int
+string_replace(const char **field, const char *value)
+{
+	if (value == NULL)
+		return -DER_NOMEM;
+	free((char *)*field);
+	*field = value;
+	return 0;
+}
+
+static int
+translate_nvme_tier(struct checker *c, struct server_tier *t, uint32_t e, uint32_t i)
+{
+	char why[512] = "out of memory", *path;
+
+	if (t->bdev_list_count == 0)
+		return refuse(c, "engines[%u].storage[%u]: bdev_list is empty: specify the disk's PCI address", e, i);
+	for (uint32_t k = 0; k < t->bdev_list_count; k++)
+		if (ctl_nvme_path(t->bdev_list[k], &path, why, sizeof(why)) != 0 || string_replace(&t->bdev_list[k], path) != 0)
+			return refuse(c, "engines[%u].storage[%u]: bdev_list: %s", e, i, why);
+	return string_replace(&t->class, strdup("kdev"));
+}
+
+/** Memory can stand in for persistent memory only if the engine has disks, which then store the metadata too. */
+static int
+translate_tiers(struct checker *c, struct server_engine_config *eng, uint32_t e)
+{
+	bool has_nvme = false;
+	int  rc = 0;
+
+	for (uint32_t i = 0; i < eng->storage_count; i++)
+		has_nvme |= tier_is(&eng->storage[i], "nvme");
+	for (uint32_t i = 0; i < eng->storage_count && has_nvme && rc == 0; i++) {
+		struct server_tier *t = &eng->storage[i];
+
+		t->was_dcpm = tier_is(t, "dcpm");
+		if (t->was_dcpm)
+			rc = string_replace(&t->class, strdup("ram"));
+		else if (tier_is(t, "nvme"))
+			rc = translate_nvme_tier(c, t, e, i);
+	}
+	return rc;
+}
+
+static int
+translate_config(struct checker *c, struct server_config *cfg)
+{
+	int rc = 0;
+
+	if (cfg->telemetry_port == 0)
+		cfg->telemetry_port = cfg->telemetry_config.port;
+	if (cfg->telemetry_config.port != 0 && cfg->telemetry_config.port != cfg->telemetry_port)
+		return refuse(c, "telemetry_port differs from the port in telemetry_config: remove one of them");
+	for (uint32_t e = 0; e < cfg->engines_count && rc == 0; e++)
+		rc = translate_tiers(c, &cfg->engines[e], e);
+	return rc;
+}
+
+/* ---- loading ---- */
+
 int
 server_config_check(struct server_config *config, char *errors, size_t errors_bytes)
 {
@@ -517,6 +593,8 @@ server_config_load(const char *path, struct server_config **ret_config, char *er
 	if (rc != 0)
 		return rc;
 	rc = fill_defaults(cfg);
+	if (rc == 0)
+		rc = translate_config(&(struct checker){errors, errors_bytes}, cfg);
 	if (rc == 0)
 		rc = server_config_check(cfg, errors, errors_bytes);
 	if (rc != 0) {

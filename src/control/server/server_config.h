@@ -12,7 +12,8 @@ struct server_auto_faulty {
 	uint32_t *max_csum_errs; /**< likewise */
 };
 struct server_tier {
-	const char  *class;      /**< "ram"; "file", "kdev" */
+	const char *class; /**< "ram"; "file", "kdev". Loading turns "nvme" into "kdev", and "dcpm" into "ram". */
+	bool                       was_dcpm;
 	const char  *scm_mount;  /**< ram: directory of the engine's own files */
 	const char  *scm_size;   /**< ram: DRAM for metadata; a bare number is GiB; NULL or 0: as the devices allow */
 	const char **bdev_list;
@@ -39,6 +40,9 @@ struct server_engine_config {
 	struct server_tier *storage;
 	uint32_t            storage_count;
 };
+struct server_telemetry {
+	uint32_t port;
+};
 struct server_config {
 	const char                  *name;
 	const char                 **ms_replicas;
@@ -62,6 +66,7 @@ struct server_config {
 	const char                  *control_log_mask;
 	const char                  *control_log_file;
 	uint32_t                     telemetry_port;             /**< 0: metrics are not served */
+	struct server_telemetry      telemetry_config;           /**< loading copies it to telemetry_port */
 	uint32_t                     console_port;               /**< 0: there is no web console */
 	const char                  *console_cert, *console_key; /**< NULL: the server's own */
 	bool                         disable_engine_auto_restart;

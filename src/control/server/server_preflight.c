@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "control/common/ctl_addr.h"
 #include "control/common/ctl_cert.h"
+#include "control/common/ctl_nvme.h"
 #include "control/server/server_cert.h"
 
 /** @status  0 for a warning */
@@ -50,11 +51,13 @@ disk_identity(const char *path, char *buf, size_t bytes)
 static void
 check_disk(struct server_preflight *p, uint32_t engine, const char *class, const char *path, json_t *seen)
 {
-	char        identity[PATH_MAX + 1];
+	char        identity[PATH_MAX + 1], why[256];
 	struct stat st;
 	int         err = stat(path, &st) == 0 ? 0 : errno;
 
-	if (err != 0 && (err != ENOENT || strcmp(class, "file") != 0))
+	if (err == ENOENT && ctl_nvme_explain_absence(path, why, sizeof(why)))
+		add_finding(p, -DER_NONEXIST, "engines[%u]: bdev_list: %s", engine, why);
+	else if (err != 0 && (err != ENOENT || strcmp(class, "file") != 0))
 		add_finding(p, -DER_NONEXIST,
 			    "engines[%u]: bdev_list: %s: %s; `daos_server nvme scan` lists the disks of this host", engine, path,
 			    strerror(err));
@@ -108,6 +111,11 @@ check_disks(struct server_preflight *p, const struct server_config *cfg)
 				    "engines[%u] has no disk, so it loses all its data when it stops; to keep data, add a tier of "
 				    "class "
 				    "kdev or file",
+				    e);
+		if (server_ram_tier(eng)->was_dcpm)
+			add_finding(p, 0,
+				    "engines[%u] does not use its persistent memory: metadata stays in RAM, and is stored on the "
+				    "disks; change class dcpm to ram",
 				    e);
 		check_scm_mount(p, e, server_ram_tier(eng)->scm_mount);
 	}
