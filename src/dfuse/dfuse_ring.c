@@ -171,12 +171,15 @@ static void
 command_fill(struct dfuse_ring_entry *e, struct io_uring_sqe *sqe)
 {
 	struct ring_cmd_wire cmd = {.commit_id = e->unique, .queue_idx = (uint16_t)e->queue->core};
+	char                 wide[2 * sizeof(*sqe)] = {0}; /* the command extends beyond the end of struct io_uring_sqe */
 
-	memset(sqe, 0, 2 * sizeof(*sqe));
+	memset(sqe, 0, sizeof(*sqe));
 	io_uring_prep_rw(IORING_OP_URING_CMD, sqe, fuse_session_fd(e->ring->attr.d->session), e->iovs, ARRAY_NR(e->iovs), 0);
 	sqe->cmd_op = e->unique == 0 ? RING_CMD_REGISTER : RING_CMD_COMMIT_AND_FETCH;
-	memcpy((char *)sqe + offsetof(struct io_uring_sqe, cmd), &cmd, sizeof(cmd));
 	io_uring_sqe_set_data(sqe, e);
+	memcpy(wide, sqe, sizeof(*sqe));
+	memcpy(wide + offsetof(struct io_uring_sqe, cmd), &cmd, sizeof(cmd));
+	memcpy(sqe, wide, sizeof(wide));
 }
 
 static bool
