@@ -24,6 +24,7 @@ static const struct env_var {
 	const char *text;  /**< NAME=value */
 	bool        must;  /**< whatever the user says */
 	bool        alone; /**< not where MPI would get it, too */
+	bool        rdma;  /**< only on a host that has an RDMA device */
 } vars[] = {
 	{"FI_OFI_RXM_BUFFER_SIZE=16384", .must = true},
 	{"FI_OFI_RXM_EAGER_LIMIT=16384", .must = true},
@@ -33,6 +34,8 @@ static const struct env_var {
 	{"FI_OFI_RXM_MSG_RX_SIZE=256", .alone = true},
 	/* all connections of an endpoint share those buffers; by default each connection of verbs pins 4 MiB of its own */
 	{"FI_OFI_RXM_USE_SRX=1"},
+	/* the send queue of a connection, which drivers round up to 64 entries; the default takes 128 KiB on Soft-RoCE */
+	{"FI_OFI_RXM_MSG_TX_SIZE=63", .alone = true, .rdma = true},
 	/* fi_av_remove() closes the peer's connection, which stops a stalled transfer */
 	{"FI_AV_REMOVE_CLEANUP=1"},
 	/* a region in the registration cache stays open to peers after it was closed */
@@ -77,6 +80,7 @@ static struct env_array *
 array_make(char **env)
 {
 	bool              mpi = dlsym(RTLD_DEFAULT, "MPI_Init") != NULL;
+	bool              has_rdma = access("/dev/infiniband", F_OK) == 0;
 	struct env_array *a;
 	size_t            nr = 0, at = 0;
 
@@ -88,6 +92,8 @@ array_make(char **env)
 	for (size_t i = 0; i < ARRAY_NR(vars); i++) {
 		char *theirs = find(env, vars[i].text);
 
+		if (vars[i].rdma && !has_rdma)
+			continue;
 		if (vars[i].must || (theirs == NULL && !(vars[i].alone && mpi)))
 			a->env[at++] = (char *)vars[i].text;
 	}
