@@ -80,8 +80,7 @@ def follow(c, problem, opening):
     commands = re.findall('`(.*?)`', text)
     assert commands, text
     for command in commands:
-        if 'NEW_UUID' in command:
-            command = command.replace('NEW_UUID', re.search('[0-9a-f-]{36}', out)[0])
+        command = command.replace('NEW_DISK', str(c.dir / 'new-disk'))
         program, *args = command.replace('CONTAINER', 'home').split()
         if command == 'systemctl restart daos_server':
             i = int(re.search(r'on node(\d)', text)[1])
@@ -161,7 +160,6 @@ def test_dead_or_hung_disk(bad_disk, trouble):
             test_disk_faults.write(m, range(10))
             if trouble == 'fail':
                 problem = wait_named(c, 'disk_faulty', f'{disk} of rank 2', 'a write failed')
-                disk.unlink()
                 follow(c, problem, 'If the disk is broken')
             else:
                 problem = wait_named(c, 'disk_hung', f'{disk} of rank 2')

@@ -355,11 +355,8 @@ check_disk(struct verdict *v, const struct status_disk *disk)
 	}
 	if (disk->fault == BIO_FAULT_HUNG)
 		add_advice(v, "First reset the disk or pull it, so that the kernel ends its requests.");
-	add_advice(
-		v,
-		"If the disk is broken, put a blank one in its place. Run `dmg -l %s storage nvme-add-device -a %s -e %u`, which "
-		"prints NEW_UUID, and `dmg -l %s storage replace nvme --old-uuid %s --new-uuid NEW_UUID`.",
-		addr, disk->path, eng->idx, addr, disk->uuid);
+	add_advice(v, "If the disk is broken, insert a blank one, and run `dmg -l %s storage replace disk NEW_DISK --old %s`.",
+		   addr, disk->uuid);
 	add_advice(v, "Only if the same disk works again, run " RESTART_RANK ".", eng->rank, eng->rank);
 }
 
@@ -420,6 +417,8 @@ check_space(struct verdict *v, const struct status_pool *pool)
 		add_problem(v, WARNING, "pool_nearly_full", json_string(pool->label),
 			    "Pool %s is nearly full: a target has used %u%% of its %s space.", pool->label, pct, tier);
 	add_advice(v, "Destroy snapshots that you do not need, and delete files. Their space is free after about half a minute.");
+	add_advice(v, "Or run `dmg pool grow %s --size NEW_SIZE`. If its disks have no room, add or enlarge some first.",
+		   pool->label);
 	add_advice(v, "Or add a host, and run `dmg pool extend %s --ranks NEW_RANKS`.", pool->label);
 }
 
