@@ -66,6 +66,17 @@ def test_a_move_survives_crashes():
 
         c.stop_servers()
         c.ms(2, 'recover', '--force')
+        for i in (1, 3):
+            c.start_server(i)
+        c.insist('system', 'set-attr', 'shape:round')
+        late = c.run('nsenter', '--net=/run/netns/host2', 'daos_server', 'start', '-o', c.server_yml(2))
+        assert late.rc == 1 and 'runs with the earlier one' in late.out, late
+        c.db(2).unlink()
+        c.start_server(2)
+        wait_until('the host has the replica of the others', lambda: c.db(2).exists() and 'round' in c.db(2).read_text())
+
+        c.stop_servers()
+        c.ms(2, 'recover', '--force')
         for i in (2, 0, 1, 3):
             c.start_server(i)
         c.wait_replicas(2)

@@ -199,6 +199,23 @@ report_if_superseded(struct server *srv, const json_t *doc, const char *addr, co
 	return superseded;
 }
 
+/** The first start after a recovery retires all earlier replicas. If those have been started meanwhile, their changes would be lost. */
+static bool
+report_if_overtaken(struct server *srv, const json_t *doc, const char *addr, const json_t *answer)
+{
+	struct replica_set own;
+
+	if (!supersedes(doc, answer) || json_object_get(answer, SERVER_DB_REPLICA_SET) == NULL ||
+	    replica_set_decode(json_object_get(doc, SERVER_DB_REPLICA_SET), &own) != 0 || own.epoch >= db_int(doc, "recovered_at"))
+		return false;
+	server_say("the system database was recovered on this host, but %s runs with the earlier one. If the earlier replicas have "
+		   "a quorum, they may have changes. To "
+		   "keep those, move %s/daos_system.json away, and start daos_server again. Otherwise stop all "
+		   "other servers, and start this one first",
+		   addr, server_db_dir(srv->cfg));
+	return true;
+}
+
 int
 server_db_copy_check(struct server *srv)
 {
@@ -217,7 +234,8 @@ server_db_copy_check(struct server *srv)
 	json_object_foreach(answers, addr, answer) {
 		if (replica_set_decode(json_object_get(answer, SERVER_DB_REPLICA_SET), &set) == 0)
 			server_ms_hosts_learn(srv, &set);
-		superseded = superseded || report_if_superseded(srv, doc, addr, answer);
+		superseded =
+			superseded || report_if_superseded(srv, doc, addr, answer) || report_if_overtaken(srv, doc, addr, answer);
 	}
 	json_decref(answers);
 	json_decref(doc);

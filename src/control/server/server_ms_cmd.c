@@ -194,6 +194,8 @@ say_others(const struct cli *cli, const struct copy *c, const struct server_conf
 	char path[4200];
 
 	db_path(cfg, path, sizeof(path));
+	if (announces_itself(c, cfg) && !cli->json)
+		printf("Start daos_server on this host before you start it on the others.\n");
 	if (cfg->ms_replicas_count > 1 && !announces_itself(c, cfg) && !cli->json)
 		printf("Move %s away on the other hosts in mgmt_svc_replicas, then start all servers. They will copy the database "
 		       "from this host.\n",
