@@ -67,6 +67,10 @@ list_connected(void *arg, int rc)
 	struct pool_list      *l = arg;
 	daos_pool_disconnect_t args = {.poh = l->poh};
 
+	if (rc == -DER_BAD_CERT) { /* it would hide every pool */
+		list_end(l, rc);
+		return;
+	}
 	if (rc == 0 || rc == -DER_BUSY) /* somebody else has it for himself: the user might, too */
 		list_hand_out(l);
 	if (rc != 0 || client_part_start(l->task, dc_pool_disconnect, &args, sizeof(args), list_disconnected, l) != 0)

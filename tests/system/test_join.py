@@ -109,6 +109,17 @@ def test_seven_commands_make_a_cluster_that_survives_its_first_host():
         m.eventually('daos container query tank home')
 
 
+def test_a_reinstalled_host_returns_with_its_data():
+    with Bare(2) as m:
+        join = f'daos_server join {m.response("daos_server init --storage /dev/sdb")["storage_token"]} --storage /dev/sdb'
+        m.refuses(f'{join} --keep-data', 'is not the disk of an engine', 'host2')
+        m.shell(f'{join}; dmg pool create tank -z 80% --ranks 1; daos container create tank keys; daos kv put tank keys key kept', 'host2')
+        m.shell('systemctl stop daos_agent daos_server; rm -r /etc/daos/* /var/lib/daos', 'host2')
+        m.refuses(join, '--keep-data', 'host2')
+        assert m.response(f'{join} --keep-data', 'host2')['ranks'] == [1]
+        m.eventually('daos kv get tank keys key | grep kept', 'host2')
+
+
 def test_the_system_of_quickstart_grows():
     """These hosts have no systemd, and each resolves its own name to a loopback address, as Debian does."""
     with Bare(3) as m:
@@ -229,13 +240,14 @@ def test_hosts_return_after_their_certificates_have_expired():
     m.shell(f'dmg pool create tank -z 80%; ssh host5 daos_agent join {m.token("client")}; systemctl stop daos_agent daos_server')
     for name, role in (('host1', 'server'), ('host1', 'admin'), ('host1', 'agent'), ('host5', 'agent')):
         shorten(m, name, role, -DAY)
-    m.shell('systemctl start daos_agent daos_server; systemctl reload daos_agent')  # the agent starts with the expired one
+    m.shell('systemctl start daos_agent daos_server')  # the agent starts with the expired one
     m.eventually('dmg pool query tank && daos pool query tank')
     m.shell('systemctl restart daos_agent', 'host5')
     m.refuses('daos pool query tank', 'expired', 'host5')
     for cert in (m.shell(f'cat {CERTS}/agent.crt', 'host5'), m.shell(f'cat {CERTS}/admin.crt'), (m.dir / 'certs/agent.crt').read_text(), ''):
         assert 'not a valid certificate of an agent' in m.post('cert/renew', {'cert': cert}, 'agent')['error']
-    m.shell(f'daos_agent join {m.token("client")}; daos pool query tank', 'host5')
+    m.shell('sed -i s/10.0.0.1/10.0.0.2/ /etc/daos/daos_agent.yml', 'host5')  # as if the only host that it knew were gone
+    m.shell(f'daos_agent join " {m.token("client")} "; daos pool query tank', 'host5')
 
 
 def test_disks_get_stable_names_and_a_failed_join_can_be_repeated(loop):  # noqa: F811

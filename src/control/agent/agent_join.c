@@ -2,11 +2,30 @@
 #include "control/agent/agent_join.h"
 
 #include <daos_errno.h>
+#include <string.h>
+#include <unistd.h>
 
+#include "control/common/ctl_file.h"
 #include "control/common/ctl_join.h"
 #include "control/common/ctl_service.h"
 
-/** A host that is already a client of this system gets a new key and certificate, and keeps its configuration. */
+/** Has an earlier join of this client written the configuration, with nothing but the system's name and its hosts of that time? */
+static bool
+config_is_generated(void)
+{
+	char  *text, why[256];
+	size_t bytes;
+	int    end = 0;
+
+	if (ctl_file_read(CTL_AGENT_YML, &text, &bytes, why, sizeof(why)) != 0)
+		return false;
+	if (strstr(text, "localhost") == NULL) /* the agent of a storage host asks its own server */
+		(void)sscanf(text, "name: %*s access_points: [\"%*[^\n#] %n", &end);
+	free(text);
+	return end > 0 && (size_t)end == bytes;
+}
+
+/** A host that is already a client of this system gets a new key and certificate. It keeps a configuration that a person has extended. */
 static int
 join_as_client(struct ctl_join *join, const char *token, char *why)
 {
@@ -18,6 +37,8 @@ join_as_client(struct ctl_join *join, const char *token, char *why)
 		rc = ctl_service_stop(CTL_SERVICE_AGENT, why);
 	if (rc == 0)
 		rc = ctl_join_store(join, why);
+	if (rc == 0 && config_is_generated())
+		(void)unlink(CTL_AGENT_YML);
 	if (rc == 0)
 		rc = ctl_join_write_agent_config(json_object_get(join->reply, "system"), why);
 	return rc != 0 ? rc : ctl_service_start(CTL_SERVICE_AGENT, why);

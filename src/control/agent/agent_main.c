@@ -94,6 +94,7 @@ struct agent {
 	struct agent_config *cfg;
 	struct ctl_http     *http;
 	char                *key, *cert; /**< PEM; NULL: insecure */
+	bool                  cert_was_expired; /**< at the last daily check */
 	char                 host[256];
 	char                  sock[4200];
 	struct drpc_listener *listener;
@@ -305,8 +306,11 @@ on_attach(struct agent *ag, struct drpc_request *req)
 static void
 on_creds(struct agent *ag, struct drpc_request *req)
 {
-	struct ctl_cred_maker maker = {.host = ag->host, .origin = "agent", .key_pem = ag->key, .cert_pem = ag->cert};
+	struct ctl_cred_maker maker = {.host = ag->host, .origin = "agent", .key_pem = ag->key};
 
+	if (ag->cert_was_expired) /* the server of this host may have renewed the file since */
+		agent_renew_reload(ag->cfg->transport_config.cert, &ag->cert);
+	maker.cert_pem = ag->cert;
 	ctl_cred_reply(req, req->uid, req->gid, &maker);
 }
 
@@ -579,8 +583,8 @@ maintain_certificate(struct agent *ag)
 	}
 	json_decref(request);
 	json_decref(reply);
+	ag->cert_was_expired = cert_expired(ag);
 	agent_renew_reload(t->cert, &ag->cert);
-	cert_expired(ag);
 }
 
 static void

@@ -10,6 +10,7 @@
 #include "control/common/ctl_http.h"
 #include "control/common/ctl_new_file.h"
 
+#define BLANKS         " \t\r\n" /* around a pasted token */
 #define CALL_TIMEOUT_S 60
 #define PATIENCE_MS    60000 /* the system database may be spreading to a host that joined a moment ago */
 
@@ -56,10 +57,12 @@ ctl_join_begin(struct ctl_join *join, const char *text, enum ctl_token_role role
 	if (strcmp(text, "-") == 0) {
 		if (fgets(line, sizeof(line), stdin) == NULL)
 			return CTL_FAIL(why, -DER_INVAL, "the standard input has no token");
-		line[strcspn(line, "\r\n")] = '\0';
-		text = line;
+	} else {
+		snprintf(line, sizeof(line), "%s", text);
 	}
-	rc = ctl_token_parse(text, &join->token, why);
+	for (size_t len = strlen(line); len > 0 && strchr(BLANKS, line[len - 1]) != NULL; len--)
+		line[len - 1] = '\0';
+	rc = ctl_token_parse(line + strspn(line, BLANKS), &join->token, why);
 	if (rc != 0)
 		return rc;
 	if (join->token.role != role)

@@ -74,7 +74,7 @@ fail(char *error, size_t bytes, int rc, const char *fmt, ...)
 
 /** Nothing that somebody may want is overwritten. */
 static int
-check_blank(const char *path, char *error, size_t bytes)
+check_contents(const struct server_auto *a, const char *path, char *error, size_t bytes)
 {
 	struct bio_probe probe;
 	char             remedy[PATH_MAX + 128];
@@ -83,12 +83,17 @@ check_blank(const char *path, char *error, size_t bytes)
 	if (probe.busy)
 		return fail(error, bytes, -DER_BUSY, "cannot use %s: it is mounted, part of another device, or open in an engine",
 			    path);
-	if (probe.content == BIO_CONTENT_BLANK)
+	if (probe.content == (a->keeps_data ? BIO_CONTENT_OURS : BIO_CONTENT_BLANK))
 		return 0;
 	if (probe.content == BIO_CONTENT_MISSING || probe.content == BIO_CONTENT_UNREADABLE)
 		return fail(error, bytes, -DER_NO_PERM, "cannot use %s: it %s", path, probe.what);
+	if (a->keeps_data)
+		return fail(error, bytes, -DER_UNINIT, "--keep-data: %s is not the disk of an engine", path);
 	bio_probe_remedy(path, &probe, remedy, sizeof(remedy));
-	return fail(error, bytes, -DER_EXIST, "%s is not empty: it %s%s", path, probe.what, remedy);
+	return fail(error, bytes, -DER_EXIST, "%s is not empty: it %s%s%s", path, probe.what, remedy,
+		    probe.content == BIO_CONTENT_OURS
+			    ? ". A reinstalled host of a cluster returns with `daos_server join --keep-data`"
+			    : "");
 }
 
 static int
@@ -191,7 +196,7 @@ plan_device(const char *path, struct plan *p, char *error, size_t bytes)
 	if (!d->is_disk && d->file_bytes < FILE_MIN)
 		return fail(error, bytes, -DER_NOSPACE, "%s is smaller than 256 MiB: enlarge it, for example with truncate -s 20G",
 			    path);
-	return check_blank(path, error, bytes);
+	return check_contents(p->wanted, path, error, bytes);
 }
 
 /** Copies the first path of a list, and returns the rest, or NULL. A comma is part of a name if the whole text exists as a path. */
@@ -231,6 +236,8 @@ plan_storage(const struct server_auto *a, struct plan *p, char *error, size_t by
 			return fail(error, bytes, -DER_INVAL, "--storage=%s: specify an absolute path", path);
 		path = whole;
 	}
+	if (a->keeps_data && means_folder(path))
+		return fail(error, bytes, -DER_INVAL, "--keep-data needs the disks or files in --storage, such as %s/disk0", path);
 	if (has_system(path))
 		return plan_system(a, path, p, error, bytes);
 	if (means_folder(path))
@@ -483,7 +490,7 @@ server_auto_check_unused(const struct server_auto *a, char *error, size_t error_
 		rc = fail(error, error_bytes, -DER_EXIST,
 			  "%s holds the engine of an earlier system; move it away if this host is to begin anew", p->state);
 	if (rc == 0 && access(p->devices[0].path, F_OK) == 0) /* the file in a folder has not been checked yet */
-		rc = check_blank(p->devices[0].path, error, error_bytes);
+		rc = check_contents(a, p->devices[0].path, error, error_bytes);
 	free(p);
 	return rc;
 }

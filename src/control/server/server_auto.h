@@ -13,7 +13,8 @@ struct server_auto {
 	const char *size;    /**< of the file that is made in a folder, "20GB"; NULL: a part of what is free */
 	json_t     *system;  /**< the keys that all storage hosts share; NULL: a system for this host alone */
 	const char *iface;   /**< with @system: the network interface */
-	bool        insecure; /**< without @system: the server will run without certificates */
+	bool        insecure;   /**< without @system: the server will run without certificates */
+	bool        keeps_data; /**< the disks must be those of an engine, instead of blank */
 };
 
 /**

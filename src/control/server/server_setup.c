@@ -31,6 +31,7 @@ const struct cli_opt server_setup_opts[] = {
 	 .adds = true},
 	{"size", 0, CLI_VALUE, "SIZE", "with a folder: the space to use (default: a quarter of the free space, up to 100 GiB)"},
 	{"iface", 0, CLI_VALUE, "NAME", "the network interface through which the other hosts reach this one"},
+	{"keep-data", 0, CLI_FLAG, NULL, "with join: this host was reinstalled, and returns with the rank and data of its disks"},
 	{0},
 };
 
@@ -179,7 +180,10 @@ run_setup(struct cli *cli, int (*steps)(struct setup *s))
 {
 	struct setup s = {
 		.cli = cli,
-		.wanted = {.config = CONFIG_PATH, .storage = cli_get(cli, "storage"), .size = cli_get(cli, "size")},
+		.wanted = {.config = CONFIG_PATH,
+			   .storage = cli_get(cli, "storage"),
+			   .size = cli_get(cli, "size"),
+			   .keeps_data = cli_has(cli, "keep-data")},
 		.result = json_object(),
 	};
 	int rc = steps(&s), code = CLI_OK;
@@ -267,6 +271,8 @@ init_steps(struct setup *s)
 {
 	int rc;
 
+	if (s->wanted.keeps_data)
+		return CTL_FAIL(s->why, -DER_INVAL, "--keep-data applies only to `daos_server join`");
 	if (geteuid() != 0)
 		return CTL_FAIL(s->why, -DER_NO_PERM, "run this command as root");
 	rc = access(CONFIG_PATH, F_OK) == 0 ? open_system(s) : create_system(s);
@@ -364,6 +370,10 @@ join_steps(struct setup *s)
 	if (rc == 0)
 		rc = prepare_config(s);
 	ctl_join_free(&join);
+	if (rc == 0 && s->wanted.keeps_data)
+		rc = stop_unformatted_server(s);
+	if (rc == 0 && s->wanted.keeps_data)
+		rc = server_storage_recover(s->cfg, NULL, s->why);
 	if (rc == 0)
 		rc = enter_service(s);
 	return rc == 0 && s->cfg->ms_spread ? await_spread(s) : rc;
