@@ -40,5 +40,5 @@ if is_variable('container_srv')
 endif
 object_srv = shared_library('daos_srv_obj',
   objects: [object_lib.extract_all_objects(recursive: false), object_wire_lib.extract_all_objects(recursive: false)],
-  dependencies: [uuid_dep], link_with: object_srv_links, override_options: ['b_lundef=false'],
+  dependencies: [uuid_dep, m_dep], link_with: object_srv_links, override_options: ['b_lundef=false'],
   install: true, install_dir: get_option('libdir') / 'daos_srv', install_rpath: '$ORIGIN')
