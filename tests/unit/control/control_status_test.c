@@ -177,7 +177,7 @@ test_disks(void **state)
 	disk.fault = BIO_FAULT_FULL;
 	expect_report("critical disk_faulty", "Free some space");
 	disk.fault = BIO_FAULT_HUNG;
-	expect_report("critical disk_hung", "--old-uuid U");
+	expect_report("critical disk_hung", "replace disk NEW_DISK --old U");
 }
 
 static void
