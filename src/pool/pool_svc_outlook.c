@@ -7,6 +7,7 @@
 #include <daos_errno.h>
 #include <stdarg.h>
 #include "base/rank_list.h"
+#include "placement/pl_class.h"
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
 
@@ -16,6 +17,7 @@ struct outlook {
 	const d_rank_list_t   *members; /**< of the system */
 	uint32_t               redun_fac;
 	uint32_t               lost;   /**< pool_lost_sizes() */
+	uint32_t               drain_needs; /**< nodes that erasure coding needs, if a drain would leave fewer; otherwise 0 */
 	uint64_t               policy; /**< DAOS_SELF_HEAL_* */
 	struct pool_outlook   *to;
 	size_t                 len;
@@ -186,6 +188,18 @@ drain_is_held_up(const struct pool_map *map)
 	return is_stuck && !has_more;
 }
 
+/** Only the targets know the classes in use. They refuse a drain by the same rule. */
+MAY_YIELD static uint32_t
+drain_needs(struct pool_svc *svc, const struct pool_map *map)
+{
+	uint32_t left = pool_map_nodes_with(map, PO_COMP_ST_UPIN | PO_COMP_ST_NEW), cid = 0;
+
+	if (pool_map_count(map, PO_COMP_ST_DRAIN) == 0 || pool_map_count(map, PO_COMP_ST_DOWN) > 0 || left >= PL_CELL_NR_MAX ||
+	    pool_svc_widest(svc, &cid) != 0)
+		return 0;
+	return pl_class_cell_nr(cid) > left ? pl_class_cell_nr(cid) : 0;
+}
+
 static void
 say_waiting(struct outlook *o)
 {
@@ -203,6 +217,12 @@ say_waiting(struct outlook *o)
 		    " waiting to be drained, because too few nodes are left for all replicas: %u with complete data are needed. "
 		    "Restart the excluded ranks, or add a host and run `dmg pool extend {pool}`",
 		    RANKS_ARG(s), o->redun_fac + 1);
+	else if (s.nr > 0 && o->drain_needs > 0)
+		say(o,
+		    RANKS_FMT
+		    " waiting to be drained, because erasure-coded objects need %u nodes. No other rebuild can run meanwhile. "
+		    "Add a host and run `dmg pool extend {pool}`, or cancel with `dmg pool reintegrate {pool} --ranks %s`",
+		    RANKS_ARG(s), o->drain_needs, s.text);
 	else if (s.nr > 0 && drain_is_held_up(o->map))
 		say(o,
 		    RANKS_FMT " drained of all redundant data. Data without redundancy cannot move while an excluded rank may "
@@ -267,6 +287,8 @@ next_of(const struct outlook *o, bool copying)
 
 	if (copying || pool_map_wants_sync(o->map))
 		return POOL_NEXT_SOON;
+	if (o->drain_needs > 0)
+		return POOL_NEXT_WAITS;
 	if ((down && !rebuild_waits(o)) || (drain && o->lost != 0) || find(o, (struct kind){PO_COMP_ST_DOWN, -1, 0, 1}, &s) > 0 ||
 	    pool_move_is_wanted(o->map))
 		return POOL_NEXT_SOON;
@@ -304,6 +326,7 @@ pool_svc_outlook(struct pool_svc *svc, struct pool_outlook *ret)
 	if (rc == 0)
 		rc = pool_svc_replicas_lacking(svc, &ret->svc_lacks);
 	if (rc == 0) {
+		o.drain_needs = copying ? 0 : drain_needs(svc, map);
 		o.members = members;
 		o.lost = pool_lost_sizes(map, o.redun_fac, NULL);
 		say_faulty(&o, members);

@@ -169,7 +169,11 @@ check_calm(struct server *srv, const json_t *pool, struct answer *a)
 
 	json_decref(req);
 	json_decref(query.response);
-	return is_calm ? 0 : answer_fail(a, -DER_INPROGRESS, "pool %s is degraded or is copying data", db_str(pool, "label"));
+	return is_calm ? 0
+		       : answer_fail(a, -DER_INPROGRESS,
+				     "pool %s is degraded or is copying data; if a drain lacks space, cancel it with `dmg pool "
+				     "reintegrate`",
+				     db_str(pool, "label"));
 }
 
 /** A restart counts as a failure for every pool on the rank, so none of them may have another one. */

@@ -319,6 +319,8 @@ read_pool(struct status_facts *f, const json_t *record, const struct status_call
 		pool.redundancy = STATUS_REDUNDANCY_DEGRADED;
 	else if (is_set(rebuild, "reduced"))
 		pool.redundancy = STATUS_REDUNDANCY_REDUCED;
+	else if (strcmp(db_str(rebuild, "next"), "waits") == 0) /* such as a drain that cannot begin */
+		pool.redundancy = STATUS_REDUNDANCY_FAILING;
 	if (!is_set(doc, "gone") && strcmp(db_str(record, "state"), "creating") != 0)
 		f->pools[f->pool_nr++] = pool;
 }
