@@ -143,8 +143,10 @@ MAY_YIELD int pool_child_close(struct ds_pool *pool, uint32_t tgt) MUST_CHECK;
 MAY_YIELD int pool_child_open(struct ds_pool *pool, uint32_t tgt) MUST_CHECK;
 
 /* pool_svc_disk.c */
-/** POOL_MAP_DISK_LOST. Errors: BUSY they are in service */
+/** POOL_MAP_DISK_LOST. Errors: BUSY they are in service | RF they may have the last copy of some data */
 MAY_YIELD int pool_svc_disk_lost(struct pool_svc *svc, const struct pool_map_change_in *in) MUST_CHECK;
+/** POOL_MAP_DISK_SPARE. Errors: RF */
+MAY_YIELD int pool_svc_disk_spare(struct pool_svc *svc, const struct pool_map_change_in *in) MUST_CHECK;
 /** POOL_MAP_SHARD_DAMAGED. Errors: RF the pool cannot go on without them */
 MAY_YIELD int pool_svc_shard_damaged(struct pool_svc *svc, const struct pool_map_change_in *in) MUST_CHECK;
 /** POOL_MAP_DISK_FAILED. Errors: RF the pool cannot go on without them */

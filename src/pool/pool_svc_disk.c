@@ -36,6 +36,31 @@ pool_svc_disk_failed(struct pool_svc *svc, const struct pool_map_change_in *in)
 	return rc;
 }
 
+/** Has an administrator drained or excluded all the targets? */
+static bool
+are_taken_out(const struct pool_map *map, const struct pool_map_change_in *in)
+{
+	for (uint32_t i = 0; i < in->tgts.nr; i++) {
+		const struct pool_target *tgt = pool_map_find(map, in->ranks->rl_ranks[0], in->tgts.v[i]);
+
+		if (tgt == NULL || !tgt->held)
+			return false;
+	}
+	return true;
+}
+
+MAY_YIELD int
+pool_svc_disk_spare(struct pool_svc *svc, const struct pool_map_change_in *in)
+{
+	struct pool_factors factors;
+	uint32_t            failed;
+	int                 rc = pool_factors_read(svc, &factors);
+
+	if (rc != 0 || are_taken_out(svc->ps_map, in))
+		return rc;
+	return factors.lowest > 0 && pool_exclusion_fits(svc->ps_map, in->ranks, factors.lowest, &failed) ? 0 : -DER_RF;
+}
+
 MAY_YIELD int
 pool_svc_disk_lost(struct pool_svc *svc, const struct pool_map_change_in *in)
 {
@@ -49,8 +74,12 @@ pool_svc_disk_lost(struct pool_svc *svc, const struct pool_map_change_in *in)
 		rc = -DER_BUSY;
 	if (rc == 0)
 		rc = pool_map_exclude(map, ids.v, ids.nr, PO_COMP_ST_DOWN | PO_ST_LOST, &after);
-	if (rc == 0)
-		rc = pool_svc_commit(svc, &(struct pool_commit){.version = pool_map_version(map)}, after);
+	if (rc == 0) { /* A faulty disk may work again, but a replaced one never returns. */
+		struct pool_commit commit = {.version = pool_map_version(map),
+					     .forbids_loss = in->change == POOL_MAP_DISK_LOST && !are_taken_out(map, in)};
+
+		rc = pool_svc_commit(svc, &commit, after);
+	}
 	if (rc == 0) {
 		(void)d_rank_list_del(&svc->ps_faulty, in->ranks->rl_ranks[0]); /* the device is being replaced */
 		pool_svc_distribute(svc, NULL);

@@ -377,6 +377,16 @@ commit_note(const struct pool_svc *svc, const struct pool_commit *commit, const 
 	return 0;
 }
 
+/** @map already has its history. */
+MAY_YIELD static int
+check_no_loss(struct pool_svc *svc, struct rdb_tx *tx, const struct pool_map *map)
+{
+	struct pool_factors factors;
+	int                 rc = pool_factors_get(svc, tx, &factors);
+
+	return rc == 0 && pool_map_verdict(map, factors.lowest) == POOL_DATA_LOST ? -DER_RF : rc;
+}
+
 MAY_YIELD int
 pool_svc_commit(struct pool_svc *svc, const struct pool_commit *commit, struct pool_map *map)
 {
@@ -396,6 +406,8 @@ pool_svc_commit(struct pool_svc *svc, const struct pool_commit *commit, struct p
 		rc = commit_note(svc, commit, map, record);
 	if (record != NULL && rc == 0)
 		rc = pool_svc_map_put(svc, tx, map, commit->kind == POOL_STEP_COPIED ? POOL_STEP_COPIED : POOL_STEP_PLAIN);
+	if (record != NULL && rc == 0 && commit->forbids_loss)
+		rc = check_no_loss(svc, tx, map);
 	rc = record_commit(svc, tx, record, true, rc);
 	if (rc == 0) {
 		struct pool_map *old = svc->ps_map;

@@ -44,6 +44,7 @@ struct pool_commit {
 	enum pool_step_kind  kind;      /**< COPYING if a copy begins, COPIED if it is complete, and otherwise PLAIN. */
 	const d_rank_list_t *returning; /**< The ranks that a resync begins with, or NULL. */
 	daos_epoch_t         since;     /**< The pool_record_since() with which they were prepared. */
+	bool                 forbids_loss; /**< The commit fails with RF if the pool would have lost data under the new map. */
 };
 /**
  * Makes @map the pool's map, and takes the reference.

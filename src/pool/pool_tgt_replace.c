@@ -55,14 +55,14 @@ pools_put(struct pools *pools)
 	free(pools->v);
 }
 
-/** Its service notes that the targets have lost everything. Errors: BUSY they are in service */
+/** Its service notes that the targets have lost everything. Errors: BUSY they are in service | RF they are needed */
 MAY_YIELD static int
 note_lost(struct ds_pool *pool, uint32_t idx)
 {
 	int rc = pool_disk_tell(pool, idx, POOL_MAP_DISK_LOST);
 
 	if (rc != 0)
-		D_ERROR("pool " DF_UUID ": a device cannot be replaced, since its targets there are in service, or its service "
+		D_ERROR("pool " DF_UUID ": a device cannot be replaced, since the pool needs its targets there, or its service "
 			"does not answer: " DF_RC,
 			DP_UUID(pool->sp_uuid), DP_RC(rc));
 	return rc;
@@ -217,6 +217,26 @@ replace(struct engine *eng, const Mgmt__DevReplaceReq *req)
 	return rc;
 }
 
+/** Asks each pool whether it can do without a device that still works. Errors: RF one cannot | NONEXIST */
+MAY_YIELD static int
+check_spare(struct engine *eng, const char *uuid_text)
+{
+	struct dss_dev_info info;
+	struct pools        pools = {0};
+	uuid_t              uuid;
+	uint32_t            idx = 0;
+	int                 rc = uuid_parse(uuid_text, uuid) == 0 ? 0 : -DER_INVAL;
+
+	while (rc == 0 && (rc = dss_dev_info(eng, idx, &info)) == 0 && uuid_compare(info.uuid, uuid) != 0)
+		idx++;
+	if (rc == 0)
+		rc = pools_on(eng, idx, &pools);
+	for (uint32_t i = 0; i < pools.nr && rc == 0; i++)
+		rc = pool_disk_tell(pools.v[i], idx, POOL_MAP_DISK_SPARE);
+	pools_put(&pools);
+	return rc;
+}
+
 MAY_YIELD static void
 drpc_replace(struct engine *eng, struct dss_drpc_call *call)
 {
@@ -226,7 +246,7 @@ drpc_replace(struct engine *eng, struct dss_drpc_call *call)
 		ds_mgmt_drpc_malformed(call);
 		return;
 	}
-	ds_mgmt_drpc_reply_status(call, replace(eng, req));
+	ds_mgmt_drpc_reply_status(call, req->only_check ? check_spare(eng, req->old_uuid) : replace(eng, req));
 	mgmt__dev_replace_req__free_unpacked(req, NULL);
 }
 

@@ -7,9 +7,9 @@ from life_cycle import under_load, wait_redundant
 HOST = ('-l', 'localhost:10003')
 
 
-def disk_of(c):
-    hosts = c.dmg('-j', *HOST, 'storage', 'scan', check=True, env={'DAOS_JSON_LEGACY': '1'}).json['response']['host_responses']
-    return hosts[HOST[1]]['bdevs'][0]
+def disk_of(c, host=HOST):
+    hosts = c.dmg('-j', *host, 'storage', 'scan', check=True, env={'DAOS_JSON_LEGACY': '1'}).json['response']['host_responses']
+    return hosts[host[1]]['bdevs'][0]
 
 
 def test_a_disk_is_replaced_under_another_name():
@@ -45,3 +45,42 @@ def test_a_disk_is_replaced_under_another_name():
         wait_redundant(c)
         c.stop('server1')
         assert tree(c.mount()) == files
+
+
+def test_the_last_copy_is_not_replaced():
+    """The pool's service has five replicas, so that it survives what the data does not."""
+    with Cluster(engines=5, targets=1, disk='512MiB') as c:
+        c.up()
+        c.pool('tank', '1GB', '--properties=rd_fac:1,self_heal:exclude')
+        other = ('-l', 'localhost:10002')
+
+        def replace(host):
+            return c.dmg(*host, 'storage', 'replace', 'disk', c.dir / f'new{host[1][-1]}', '--old', disk_of(c, host)['uuid'], '--force', timeout=300)
+
+        def refusal_says(words):
+            refused = replace(HOST)
+            assert refused.rc == 1, (refused, c.dmg('pool', 'query', 'tank').out)
+            return words in refused.err
+
+        def fail(host, nr):
+            c.dmg(*host, 'storage', 'set', 'nvme-faulty', '--uuid', disk_of(c, host)['uuid'], '--force', check=True)
+            wait_until('the pool excludes the target', lambda: f'disabled={nr}' in c.dmg('pool', 'query', 'tank').out, 120)
+
+        c.cont('tank', 'single', '--properties=rd_fac:0')
+        assert refusal_says('cannot do without')
+        c.daos('cont', 'destroy', 'tank', 'single', check=True)
+        fail(other, 1)
+        wait_until('a working disk is kept', lambda: refusal_says('cannot do without'), 120)
+        assert disk_of(c)['state'] == 'ok'
+
+        c.cont('tank', 'home', '--file-oclass=RP_2G1')
+        mnt = c.mount()
+        for i in range(200):  # some of them have their only replica on the second disk
+            (mnt / f'file{i}').write_text('the first disk lacks this')
+        c.umount(mnt)
+        fail(HOST, 2)
+        wait_until('a faulty disk is kept', lambda: refusal_says('may have the last copy'), 120)
+        pool = c.dmg('-j', 'pool', 'query', 'tank', check=True).json['response']
+        assert pool['data_state'] != 'lost'
+        c.dmg('pool', 'exclude', 'tank', '--ranks', ','.join(map(str, pool['disabled_ranks'])), '--force', check=True)
+        assert replace(HOST).rc == 0

@@ -71,7 +71,7 @@ method_storage_add(struct server *srv, json_t *req, struct answer *a)
 	case -DER_EXIST:
 		return refuse_not_blank(a, path);
 	default:
-		return answer_fail(a, rc, "%s cannot be formatted: %s; the engine's log says why", path, d_errdesc(rc));
+		return answer_fail(a, rc, "%s cannot be formatted: %s", path, d_errdesc(rc));
 	}
 }
 
@@ -109,8 +109,15 @@ method_storage_replace(struct server *srv, json_t *req, struct answer *a)
 				   "%s is in use: it is not faulty, or a pool still depends on its targets; to give up those "
 				   "targets and their data, run `dmg pool exclude --force --target-idx`",
 				   msg.old_uuid);
+	case -DER_RF:
+		return answer_fail(
+			a, rc,
+			"%s may have the last copy of some data. If the disk still works, restart its engine, and wait for "
+			"the rebuild. To give that data up, run `dmg pool exclude --force --target-idx`",
+			msg.old_uuid);
 	default:
-		return answer_fail(a, rc, "%s could not be replaced: %s; the engine's log says why", msg.old_uuid, d_errdesc(rc));
+		return answer_fail(a, rc, "%s could not be replaced: %s; `dmg status` shows whether its pools respond",
+				   msg.old_uuid, d_errdesc(rc));
 	}
 }
 
@@ -156,6 +163,33 @@ check_new_path(const json_t *old, const char *path, struct answer *a)
 	if (strcmp(db_str(old, "class"), "file") == 0 && is_block_device)
 		return answer_fail(a, -DER_INVAL, "%s is a file, so its replacement must be a file too", db_str(old, "path"));
 	return 0;
+}
+
+/** A disk that works is not marked as faulty unless every pool can lose it. */
+static int
+check_spare(struct server *srv, const json_t *old, struct answer *a)
+{
+	Mgmt__DevReplaceReq msg = MGMT__DEV_REPLACE_REQ__INIT;
+	ProtobufCMessage   *resp;
+	int                 rc;
+
+	msg.old_uuid = (char *)db_str(old, "uuid");
+	msg.only_check = true;
+	rc = server_engine_call(&srv->engines[db_int(old, "engine")], DRPC_METHOD_MGMT_DEV_REPLACE, &msg.base,
+				&mgmt__daos_resp__descriptor, REPLACE_TIMEOUT_S, &resp);
+	if (rc == 0) {
+		rc = ((Mgmt__DaosResp *)resp)->status;
+		protobuf_c_message_free_unpacked(resp, NULL);
+	}
+	if (rc == -DER_RF)
+		return answer_fail(
+			a, rc,
+			"a pool cannot do without %s, and nothing was changed. If `dmg status` shows a degraded pool, wait for "
+			"its rebuild. If a container has no redundancy, first move its data with `dmg pool drain`",
+			db_str(old, "path"));
+	return rc == 0 ? 0
+		       : answer_fail(a, rc, "a pool on %s does not say whether it can do without that disk: %s; see `dmg status`",
+				     db_str(old, "path"), d_errdesc(rc));
 }
 
 /** Calls @method with @req, which it takes. The answer replaces the one that @a had. */
@@ -216,6 +250,8 @@ method_storage_replace_disk(struct server *srv, json_t *req, struct answer *a)
 		old = find_old_disk(json_object_get(scan.response, "bdevs"), req, a);
 		rc = old != NULL ? check_new_path(old, db_str(req, "path"), a) : a->status;
 	}
+	if (rc == 0 && strcmp(db_str(old, "state"), "faulty") != 0)
+		rc = check_spare(srv, old, a);
 	if (rc == 0)
 		rc = replace_disk(srv, old, db_str(req, "path"), a);
 	json_decref(scan.response);
