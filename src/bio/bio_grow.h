@@ -15,7 +15,10 @@
 #define BIO_ROLE_UNFINISHED 0x100U
 #define BIO_ROLE_FINISHED   0x200U
 
-/** Lets the device use @bytes, as bio_dev_attr.size_bytes gives them, if that is more than now. No blob is open. Errors: NOSPACE | IO */
+/**
+ * Lets the device use @bytes, as bio_dev_attr.size_bytes gives them, if that is more than now. No blob is open. Errors: NOSPACE |
+ * IO
+ */
 int bio_dev_enlarge(struct bio_dev *dev, uint64_t bytes) MUST_CHECK;
 /** Returns 0 if the device has no such blob. Does not block. */
 uint64_t bio_blob_size(struct bio_dev *dev, const struct bio_blob_id *id);

@@ -30,7 +30,9 @@ move_shard(struct grow_plan *plan, const struct grow_blob *first)
 			blob->to = (uint32_t)(best - plan->devs);
 }
 
-/** Moves come first, because they make room. Metadata comes before data, because it needs room for its old and its new blob at once. */
+/**
+ * Moves come first, because they make room. Metadata comes before data, because it needs room for its old and its new blob at once.
+ */
 static int64_t
 order_of(const struct grow_blob *blob)
 {

@@ -21,7 +21,7 @@ struct grow_plan {
 };
 
 /**
- * Plans metadata and data blobs of at least the given sizes. Blobs stay on their device if it has room. Otherwise all blobs that one
- * target has there move together. Sorts plan->blobs into an order in which they can change. Returns false if they do not fit.
+ * Plans metadata and data blobs of at least the given sizes. Blobs stay on their device if it has room. Otherwise all blobs that
+ * one target has there move together. Sorts plan->blobs into an order in which they can change. Returns false if they do not fit.
  */
 bool pool_grow_plan(struct grow_plan *plan, uint64_t meta_bytes, uint64_t data_bytes);

@@ -40,10 +40,10 @@ MAY_YIELD int pool_svc_map_put(struct pool_svc *svc, struct rdb_tx *tx, struct p
 
 /** A change of the map that no request asked for. */
 struct pool_commit {
-	uint32_t             version;   /**< Of the map that was changed. */
-	enum pool_step_kind  kind;      /**< COPYING if a copy begins, COPIED if it is complete, and otherwise PLAIN. */
-	const d_rank_list_t *returning; /**< The ranks that a resync begins with, or NULL. */
-	daos_epoch_t         since;     /**< The pool_record_since() with which they were prepared. */
+	uint32_t             version;      /**< Of the map that was changed. */
+	enum pool_step_kind  kind;         /**< COPYING if a copy begins, COPIED if it is complete, and otherwise PLAIN. */
+	const d_rank_list_t *returning;    /**< The ranks that a resync begins with, or NULL. */
+	daos_epoch_t         since;        /**< The pool_record_since() with which they were prepared. */
 	bool                 forbids_loss; /**< The commit fails with RF if the pool would have lost data under the new map. */
 };
 /**

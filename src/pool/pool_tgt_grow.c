@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Grows the shards of a pool on this engine. The running engine checks a request, and stores it in <storage path>/grow. The next start
- * carries it out before it opens any pool, and then deletes the file. A start after a crash therefore continues the work.
+ * Grows the shards of a pool on this engine. The running engine checks a request, and stores it in <storage path>/grow. The next
+ * start carries it out before it opens any pool, and then deletes the file. A start after a crash therefore continues the work.
  */
 #define D_LOGFAC LOG_FAC_POOL
 #include <daos_errno.h>

@@ -54,8 +54,8 @@ MAY_YIELD int  umem_format(const struct umem_attr *attr, const unsigned char uui
  *  one formatted. Volatile heaps (no blobs) are formatted by open. */
 MAY_YIELD int  umem_open(const struct umem_attr *attr, const unsigned char uuid[16], struct umem **ret_umem) MUST_CHECK;
 /**
- * Writes the closed heap of @attr durably to the larger blob @to, and lets it fill that blob. The copy works with the same log, until
- * the original is changed. Errors: those of umem_open() | CSUM | NOSPACE @to is hardly larger
+ * Writes the closed heap of @attr durably to the larger blob @to, and lets it fill that blob. The copy works with the same log,
+ * until the original is changed. Errors: those of umem_open() | CSUM | NOSPACE @to is hardly larger
  */
 MAY_YIELD int umem_copy_larger(const struct umem_attr *attr, const unsigned char uuid[16], struct bio_blob *to) MUST_CHECK;
 /** Drawn when it was formatted; 0: it is volatile. */

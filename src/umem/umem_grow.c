@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Copies a closed heap into a larger metadata blob. Every allocation keeps its offset. The chunk table has no room to grow at the start
- * of the heap, so the copy has it in a large allocation at the start of the new space, which the blob's header names.
+ * Copies a closed heap into a larger metadata blob. Every allocation keeps its offset. The chunk table has no room to grow at the
+ * start of the heap, so the copy has it in a large allocation at the start of the new space, which the blob's header names.
  */
 #define D_LOGFAC LOG_FAC_UMEM
 
@@ -88,7 +88,9 @@ copy_chunk_table(struct heap_copy *copy)
 	return rc;
 }
 
-/** Copies the next pages from *@page on that have a slot. A page that fails its checksum fails the copy: the read may be at fault. */
+/**
+ * Copies the next pages from *@page on that have a slot. A page that fails its checksum fails the copy: the read may be at fault.
+ */
 MAY_YIELD static int
 copy_some_pages(struct heap_copy *copy, uint32_t *page)
 {

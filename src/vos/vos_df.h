@@ -45,7 +45,7 @@ struct vos_pool_df {
 	uint64_t            untidy_max;  /**< nothing later has left work for aggregation; 0: not known */
 	struct vos_btree_df packs;       /**< block -> vos_pack_df */
 	umem_off_t          new_table;   /**< the unfinished successor of @bitmap or @csums (vos_grow.c); 0: none */
-	struct vos_btree_df peers; /**< peer -> vos_peer_df */
+	struct vos_btree_df peers;       /**< peer -> vos_peer_df */
 };
 #define VOS_POOL_BYTES_V3 offsetof(struct vos_pool_df, epoch_max)
 _Static_assert(sizeof(struct vos_pool_df) == 192 && VOS_POOL_BYTES_V3 == 112, "durable layout");

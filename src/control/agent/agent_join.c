@@ -25,7 +25,10 @@ config_is_generated(void)
 	return end > 0 && (size_t)end == bytes;
 }
 
-/** A host that is already a client of this system gets a new key and certificate. It keeps a configuration that a person has extended. */
+/**
+ * A host that is already a client of this system gets a new key and certificate. It keeps a configuration that a person has
+ * extended.
+ */
 static int
 join_as_client(struct ctl_join *join, const char *token, char *why)
 {

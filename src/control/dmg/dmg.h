@@ -33,8 +33,8 @@ int dmg_run_set_replicas(struct cli *cli);
 void dmg_use_host_cache(struct dmg *dmg);
 
 /**
- * Repeats @request, which it takes, until "waits_for" of *@response is empty. Each answer replaces *@response, and a failure frees it.
- * Returns an exit code.
+ * Repeats @request, which it takes, until "waits_for" of *@response is empty. Each answer replaces *@response, and a failure frees
+ * it. Returns an exit code.
  */
 int dmg_await_steps(struct cli *cli, const char *method, json_t *request, json_t **response);
 

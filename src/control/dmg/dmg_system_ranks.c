@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** dmg system exclude, clear-exclude, drain, reintegrate, remove, rebuild, self-heal, cleanup: ranks of the system, in all pools. */
+/**
+ * dmg system exclude, clear-exclude, drain, reintegrate, remove, rebuild, self-heal, cleanup: ranks of the system, in all pools.
+ */
 #include <daos_errno.h>
 #include <stdlib.h>
 #include <string.h>

@@ -103,7 +103,7 @@ static int
 write_identity(const struct server_identity *id, const char *dir, const char *name, char *error, size_t error_bytes)
 {
 	struct ctl_new_file key, cert;
-	int             rc = new_file_open(&key, dir, name, "key", 0400, error, error_bytes);
+	int                 rc = new_file_open(&key, dir, name, "key", 0400, error, error_bytes);
 
 	if (rc == 0)
 		rc = ctl_new_file_close(&key, PEM_write_PrivateKey(key.stream, id->key, NULL, NULL, 0, NULL, NULL), error,
@@ -152,9 +152,9 @@ make_roles(const char *dir, const char *system, const struct server_identity *ca
 int
 server_fabric_key_generate(const char *dir, char *error, size_t error_bytes)
 {
-	uint8_t         secret[NA_KEY_BYTES];
+	uint8_t             secret[NA_KEY_BYTES];
 	struct ctl_new_file f;
-	int             rc = na_random(secret, sizeof(secret));
+	int                 rc = na_random(secret, sizeof(secret));
 
 	if (rc != 0)
 		snprintf(error, error_bytes, "cannot get random numbers for fabric.key");
@@ -188,7 +188,7 @@ existing_file(const char *dir)
 int
 server_certs_generate(const char *dir, const char *system, bool force, char *error, size_t error_bytes)
 {
-	const char     *existing = force ? NULL : existing_file(dir);
+	const char            *existing = force ? NULL : existing_file(dir);
 	struct server_identity ca;
 	int             rc;
 
@@ -265,7 +265,7 @@ static int
 prolong_ca(const char *dir, struct server_identity *ca, char *error, size_t error_bytes)
 {
 	struct ctl_new_file f;
-	int             rc;
+	int                 rc;
 
 	if (!server_ca_extend(ca, ca->cert, SERVER_CA_DAYS)) {
 		snprintf(error, error_bytes, "OpenSSL could not renew the CA's certificate");

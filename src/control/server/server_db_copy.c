@@ -199,7 +199,9 @@ report_if_superseded(struct server *srv, const json_t *doc, const char *addr, co
 	return superseded;
 }
 
-/** The first start after a recovery retires all earlier replicas. If those have been started meanwhile, their changes would be lost. */
+/**
+ * The first start after a recovery retires all earlier replicas. If those have been started meanwhile, their changes would be lost.
+ */
 static bool
 report_if_overtaken(struct server *srv, const json_t *doc, const char *addr, const json_t *answer)
 {

@@ -12,7 +12,9 @@
 
 #define SERVER_DB_COPY_NAME "daos_system.copy.json"
 
-/** Learns from other hosts where the database has moved. Refuses to start with a superseded database, and says why. Errors: STALE */
+/**
+ * Learns from other hosts where the database has moved. Refuses to start with a superseded database, and says why. Errors: STALE
+ */
 int  server_db_copy_check(struct server *srv) MUST_CHECK;
 int  server_db_copy_start(struct server *srv) MUST_CHECK;
 void server_db_copy_stop(struct server *srv);

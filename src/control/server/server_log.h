@@ -2,7 +2,8 @@
 /**
  * What a replica of the system database has stored: daos_system.json, as server_db.h describes it, with one more member
  *
- *     "raft": {"group": "uuid", "replicas": ["host:port"], "id", "term", "vote", "index", "index_term", "entries": [{"term", "db"}]}
+ *     "raft": {"group": "uuid", "replicas": ["host:port"], "id", "term", "vote", "index", "index_term",
+ *              "entries": [{"term", "db"}]}
  *
  * The document around it is the state at "index". An entry is a whole document, or null, which changes nothing. The file is
  * replaced as a whole, so all in it fits together whenever the host loses power.

@@ -26,7 +26,9 @@ number(const struct raft_msg *msg, size_t i)
 	return (uint64_t *)((char *)msg + numbers[i].at);
 }
 
-/** An earlier release would store a changed replica set, and still count votes by the old one. It refuses a message without "db". */
+/**
+ * An earlier release would store a changed replica set, and still count votes by the old one. It refuses a message without "db".
+ */
 static const char *
 key_for(const json_t *db)
 {

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * Where the system database is, as far as this server knows. The leader announces each replica set to all hosts. A server keeps the
- * newest one in daos_system.hosts.json, and creates or retires its own replica to match. None of these functions needs the server's lock.
+ * newest one in daos_system.hosts.json, and creates or retires its own replica to match. None of these functions needs the server's
+ * lock.
  */
 #pragma once
 
@@ -15,7 +16,8 @@ void server_ms_hosts(struct server *srv, struct replica_set *ret_set);
 /** Returns the names of the voters as a new array, or NULL while mgmt_svc_replicas still decides them. */
 json_t *server_ms_hosts_moved(struct server *srv);
 /**
- * Remembers the committed @set, and retires this host's replica if it is not part of it. The caller must not hold the server's lock.
+ * Remembers the committed @set, and retires this host's replica if it is not part of it. The caller must not hold the server's
+ * lock.
  * Errors: STALE this host knows a newer set | MISMATCH this host keeps another system's database | those of server_file_replace()
  */
 int  server_ms_hosts_learn(struct server *srv, const struct replica_set *set);

@@ -152,7 +152,10 @@ record_address(struct server *srv, const struct replica_set *set, int at, const 
 	return propose_set(srv, &changed);
 }
 
-/** Tells @addr the set. A host of the set that then reports no replica gets a seed, which is therefore newer than any replica it lost. */
+/**
+ * Tells @addr the set. A host of the set that then reports no replica gets a seed, which is therefore newer than any replica it
+ * lost.
+ */
 static int
 announce_to(struct server_mover *mover, const struct replica_set *set, const char *addr)
 {

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Moves the system database to other hosts while it is in service. A request only stores the wanted hosts in the database. A thread of
- * the leader then changes the replica set by one host at a time, so the next leader continues a move that a crash has interrupted.
+ * Moves the system database to other hosts while it is in service. A request only stores the wanted hosts in the database. A thread
+ * of the leader then changes the replica set by one host at a time, so the next leader continues a move that a crash has
+ * interrupted.
  */
 #pragma once
 

@@ -72,5 +72,7 @@ void pool_props_complete(const json_t *defaults, struct pool_props *props);
 /* Values of PoolQueryResp */
 #define POOL_QUERY_REBUILD_BUSY 2
 #define POOL_QUERY_NEXT_WAITS   2
-/** Queries the pool of {"id", "health_only"}. After success, call->resp is a PoolQueryResp, and the caller calls pool_call_end(). */
+/**
+ * Queries the pool of {"id", "health_only"}. After success, call->resp is a PoolQueryResp, and the caller calls pool_call_end().
+ */
 int pool_query_begin(struct server *srv, json_t *req, struct pool_call *call, struct answer *a) MUST_CHECK;

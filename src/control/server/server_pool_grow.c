@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Grows a pool on the ranks that it has. An engine enlarges its shards while it starts (pool/pool_tgt_grow.c), so the engines restart
- * one at a time. The management service keeps no state for this: each request asks all ranks, and restarts the first that has not grown.
+ * Grows a pool on the ranks that it has. An engine enlarges its shards while it starts (pool/pool_tgt_grow.c), so the engines
+ * restart one at a time. The management service keeps no state for this: each request asks all ranks, and restarts the first that
+ * has not grown.
  */
 #include <daos_errno.h>
 #include <stdlib.h>

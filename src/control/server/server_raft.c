@@ -53,7 +53,9 @@ conf_of(const struct server_raft *r, const json_t *doc, struct raft_conf *ret_co
 	return rc;
 }
 
-/** Describes @doc at @index to the core. The entry changes the configuration if its set has that index. @entry then points to @buf. */
+/**
+ * Describes @doc at @index to the core. The entry changes the configuration if its set has that index. @entry then points to @buf.
+ */
 static int
 describe_entry(const struct server_raft *r, const json_t *doc, uint64_t index, char buf[RAFT_CONF_BYTES_MAX],
 	       struct raft_entry *entry)

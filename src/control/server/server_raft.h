@@ -15,7 +15,10 @@
 struct server_raft;
 
 struct server_raft_cbs {
-	/** Send @msg (taken) to replica @to, whose name is the "receiver" of @msg. It may be lost. Must not block, nor call the raft. */
+	/**
+	 * Send @msg (taken) to replica @to, whose name is the "receiver" of @msg. It may be lost. Must not block, nor call the
+	 * raft.
+	 */
 	void (*send)(void *arg, uint64_t to, json_t *msg);
 	/** This replica leads @term. @doc is the newest, taken. The two are called by turns, by one thread. */
 	void (*step_up)(void *arg, uint64_t term, json_t *doc);

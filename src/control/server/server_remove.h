@@ -9,8 +9,9 @@
 #include "control/server/server.h"
 
 /**
- * {"ranks", "hosts", "force"}: starts the next step, and does not wait for it. The caller repeats the request until "waits_for" is empty.
- * Answers {"ranks", "waits_for"}. Errors: NONEXIST | INVAL no rank would remain | NO_PERM it needs "force" | RF | BUSY a pool is stuck
+ * {"ranks", "hosts", "force"}: starts the next step, and does not wait for it. The caller repeats the request until "waits_for" is
+ * empty. Answers {"ranks", "waits_for"}. Errors: NONEXIST | INVAL no rank would remain | NO_PERM it needs "force" | RF | BUSY a
+ * pool is stuck
  */
 int method_system_remove(struct server *srv, json_t *req, struct answer *a);
 

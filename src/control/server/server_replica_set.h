@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The replica set: the hosts that keep the system database. This module has its stored form and the rules for changing it, and no I/O.
+ * The replica set: the hosts that keep the system database. This module has its stored form and the rules for changing it, and no
+ * I/O.
  *
  * The first set of a system comes from mgmt_svc_replicas. Once the set has changed, the database records it in the member
  *

@@ -21,7 +21,7 @@
 
 #define ANSWERING_NS         (60 * NSEC_PER_SEC) /**< A caller may take this long to finish its handshake. */
 #define ANSWERING_CROWDED_NS (2 * NSEC_PER_SEC)  /**< The same, while further callers are waiting for room. */
-#define FRESH_NS (10 * NSEC_PER_SEC) /**< Renewing a ticket that is younger than this would not help. */
+#define FRESH_NS             (10 * NSEC_PER_SEC) /**< Renewing a ticket that is younger than this would not help. */
 
 void
 secure_warn(struct secure_ep *g, const char *text)

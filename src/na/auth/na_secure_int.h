@@ -104,8 +104,8 @@ enum secure_state {
 
 struct secure_channel {
 	struct d_hash_node       by_id, by_addr;
-	d_list_t                 link;  /**< In secure_ep.channels. */
-	d_list_t                 watch; /**< In secure_ep.watched. */
+	d_list_t                 link;      /**< In secure_ep.channels. */
+	d_list_t                 watch;     /**< In secure_ep.watched. */
 	d_list_t                 answering; /**< In secure_ep.answering. */
 	uint64_t                 id, peer_id;
 	na_addr_t                addr;     /**< A reference to the peer's address at the inner endpoint. */
@@ -133,15 +133,15 @@ struct secure_ep {
 	struct secure_na *na;
 	struct na_ep_attr attr;
 	struct d_hash     by_id, by_addr, mrs;
-	d_list_t          channels; /**< All channels, the longest idle first. */
-	d_list_t          watched;  /**< The channels that wait for their peer. */
+	d_list_t          channels;  /**< All channels, the longest idle first. */
+	d_list_t          watched;   /**< The channels that wait for their peer. */
 	d_list_t          answering; /**< The channels that are ANSWERING, the oldest first. */
 	uint32_t          answering_nr;
 	d_list_t          stages_idle, stages_filling; /**< The staging buffers that no channel offers. */
 	uint32_t          stage_nr;                    /**< Counts all staging buffers. */
 	bool              registration_failed; /**< The provider has refused a staging buffer, so no further one is tried. */
-	uint64_t          poll_ns;  /**< When the watched channels are checked next. */
-	d_list_t          failed;   /**< Failed struct na_msg, with the address in peer and the error in len. */
+	uint64_t          poll_ns;             /**< When the watched channels are checked next. */
+	d_list_t          failed;              /**< Failed struct na_msg, with the address in peer and the error in len. */
 	d_list_t          rmas_done;
 	uint64_t          op_nr;
 	uint64_t          warned_ns;

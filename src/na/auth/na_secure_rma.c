@@ -31,8 +31,8 @@ struct secure_mr {
 /** The progress of an RMA, stored in na_rma.prov. */
 struct rma_round {
 	uint64_t op;
-	uint64_t at;  /**< The number of bytes that are done. */
-	uint64_t end; /**< The number of bytes that will be done after this round. */
+	uint64_t at;         /**< The number of bytes that are done. */
+	uint64_t end;        /**< The number of bytes that will be done after this round. */
 	bool     is_offered; /**< The peer has answered this round's READ with an OFFER. */
 };
 _Static_assert(sizeof(struct rma_round) <= sizeof(((struct na_rma *)NULL)->prov), "fits");
