@@ -16,8 +16,8 @@
 #define BIO_ROLE_FINISHED   0x200U
 
 /**
- * Lets the device use @bytes, as bio_dev_attr.size_bytes gives them, if that is more than now. No blob is open. Errors: NOSPACE |
- * IO
+ * Lets the device use @bytes, as bio_dev_attr.size_bytes gives them, if that is more than now. No blob is open.
+ * Errors: NOSPACE | IO
  */
 int bio_dev_enlarge(struct bio_dev *dev, uint64_t bytes) MUST_CHECK;
 /** Returns 0 if the device has no such blob. Does not block. */

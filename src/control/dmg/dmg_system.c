@@ -392,7 +392,7 @@ const struct cli_cmd dmg_system_cmds[] = {
 	 .run = dmg_run_system_drain},
 	{"reintegrate", "reint", "Reintegrate ranks into all their pools", .opts = drain_opts, .run = dmg_run_system_drain,
 	 .data = 1},
-	{"remove", NULL, "Move everything off ranks or hosts, then remove them for good", .opts = remove_opts,
+	{"remove", NULL, "Move everything off ranks or hosts, then remove them permanently", .opts = remove_opts,
 	 .run = dmg_run_system_remove},
 	{"rebuild", NULL, "Start or stop rebuilds", .subs = dmg_system_rebuild_cmds},
 	{"self-heal", NULL, "Control the automatic recovery from rank failures", .subs = dmg_system_heal_cmds},

@@ -488,7 +488,7 @@ server_auto_check_unused(const struct server_auto *a, char *error, size_t error_
 	snprintf(superblock, sizeof(superblock), "%s/engine0/superblock.json", p->state);
 	if (rc == 0 && (has_system(p->state) || access(superblock, F_OK) == 0))
 		rc = fail(error, error_bytes, -DER_EXIST,
-			  "%s holds the engine of an earlier system; move it away if this host is to begin anew", p->state);
+			  "%s holds the engine of an earlier system; move it away if this host is to start over", p->state);
 	if (rc == 0 && access(p->devices[0].path, F_OK) == 0) /* the file in a folder has not been checked yet */
 		rc = check_contents(a, p->devices[0].path, error, error_bytes);
 	free(p);

@@ -10,7 +10,7 @@
  *
  * "events": the last ones (server_events.h). May be absent.
  * "left": pools that were destroyed, and ranks that were away then and may still hold a part of them. May be absent.
- * "removed": [{"rank", "uuid"}] of the members that were removed for good (server_remove.h). May be absent.
+ * "removed": [{"rank", "uuid"}] of the members that were removed permanently (server_remove.h). May be absent.
  * "check": of the checker (server_check.h). May be absent.
  * "tokens": with which hosts join (server_token.h). May be absent.
  * "users": of the web console (server_users.h). May be absent.

@@ -326,7 +326,7 @@ leave_system(struct removal *rm, const char *ranks, struct answer *a)
 	pthread_mutex_unlock(&srv->lock);
 	if (rc == 0)
 		server_event(srv, &(struct server_event){"system_ranks_removed", SEVERITY_NOTICE, .state_change = true},
-			     "an administrator has removed ranks %s for good", ranks);
+			     "an administrator has removed ranks %s permanently", ranks);
 	return rc;
 }
 

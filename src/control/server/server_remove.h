@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Removes ranks from the system for good. The pools move their data and their services off the ranks, the engines stop, the system
+ * Removes ranks permanently. The pools move their data and their services off the ranks, the engines stop, the system
  * database leaves their hosts, and then the members are deleted. "removed" in the database keeps the rank and the UUID of each one,
  * because pool maps still contain the rank: no other engine may get it.
  */
