@@ -43,6 +43,36 @@ struct daos_obj_changes {
  */
 int daos_obj_query_changes(daos_handle_t oh, struct daos_obj_changes *changes);
 
+/** How much of an object a change covers. */
+enum daos_change_scope {
+	DAOS_CHANGE_OBJECT,  /**< Any key may differ, because the object was punched. */
+	DAOS_CHANGE_DKEY,    /**< Anything below the dkey may differ. */
+	DAOS_CHANGE_AKEY,    /**< The akey's single value, or any record of its array, may differ. */
+	DAOS_CHANGE_RECORDS, /**< A range of the akey's array may differ. */
+};
+
+/** The keys are valid until the callback returns. Fields below the scope are zero. */
+struct daos_change {
+	daos_obj_id_t dch_oid;
+	uint32_t      dch_scope; /**< enum daos_change_scope */
+	uint32_t      dch_padding;
+	daos_key_t    dch_dkey;
+	daos_key_t    dch_akey;
+	daos_recx_t   dch_records;
+};
+
+/** A result other than 0 ends the list, which then returns that result. The callback may call libdaos. */
+typedef int (*daos_change_cb_t)(const struct daos_change *change, void *arg);
+
+/**
+ * Calls @cb for everything that differs between the states at @from and at @to. Each is a snapshot or a moment of the history, and
+ * @from is the earlier one. Whatever is not reported is equal in both states. Changes come in no order, they may overlap, and one
+ * may cover data that is equal. The work grows with the changes, and not with the container.
+ * Errors: NO_HDL | NO_PERM | INVAL | NOMEM | EP_OLD a state is not kept | DATA_LOSS the list would be incomplete |
+ * NOTSUPPORTED an engine runs an earlier release
+ */
+int daos_cont_list_changes(daos_handle_t coh, daos_epoch_t from, daos_epoch_t to, daos_change_cb_t cb, void *arg);
+
 #if defined(__cplusplus)
 }
 #endif

@@ -184,9 +184,17 @@ daos_cont_list_snap(daos_handle_t coh, int *nr, daos_epoch_t *epochs, char **nam
 int
 daos_cont_aggregate(daos_handle_t coh, daos_epoch_t epoch, daos_event_t *ev);
 
-/** Reserved: -DER_NOSYS, as in public DAOS. */
+/**
+ * Gives all objects the contents that they had at @epoch, which is a snapshot or a moment of the history (<daos_history.h>).
+ * The rollback is atomic, and needs no free space. Later snapshots and moments remain. Public DAOS returns -DER_NOSYS.
+ * Close the container's objects and transactions first, and unmount it from libdfs.
+ * Errors: NO_HDL | NO_PERM | NONEXIST that state is not kept | BUSY the container has another open handle |
+ * NOTSUPPORTED an engine runs an earlier release | OVERFLOW the container has reached its limit of rollbacks
+ */
 int
 daos_cont_rollback(daos_handle_t coh, daos_epoch_t epoch, daos_event_t *ev);
+
+/** Reserved: -DER_NOSYS, as in public DAOS. */
 int
 daos_cont_subscribe(daos_handle_t coh, daos_epoch_t *epoch, daos_event_t *ev);
 

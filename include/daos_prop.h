@@ -182,6 +182,10 @@ enum daos_cont_props {
 	/* Public DAOS lacks these. They are not counted in DAOS_PROP_CO_NUM, and a query of all properties leaves them out. */
 	DAOS_PROP_CO_MAX_IOPS = 0x1830, /**< requests a second, to all targets together; 0: no limit */
 	DAOS_PROP_CO_MAX_BW,            /**< the same of bytes, read and written */
+	DAOS_PROP_CO_HISTORY,           /**< for how many seconds the state of every second is kept (<daos_history.h>) */
+	DAOS_PROP_CO_HISTORY_HOURLY,    /**< the same for the state of every full hour */
+	DAOS_PROP_CO_HISTORY_DAILY,     /**< the same for the state of every midnight in UTC */
+	DAOS_PROP_CO_HISTORY_LOCK,      /**< 1: no user can shorten the history or destroy the container */
 };
 
 #define DAOS_PROP_CO_NUM (DAOS_PROP_CO_MAX - DAOS_PROP_CO_MIN - 1)

@@ -29,6 +29,7 @@ enum prop_form { /**< of a number as text */
 		 PROP_FORM_LEVEL,  /**< of 32 bits; the largest, "-1", is no limit */
 		 PROP_FORM_RATE,   /**< "10k/s"; 0, "none", is no limit */
 		 PROP_FORM_SPEED,  /**< the same of bytes: "100 MiB/s" */
+		 PROP_FORM_PERIOD, /**< of seconds: "90m", "3d"; 0 is "off" */
 };
 enum prop_flags {
 	PROP_SERVICE = 1 << 0, /**< set by the service alone */

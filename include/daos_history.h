@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * The history of a container: past states that the engines keep without a snapshot. Not in public DAOS.
+ *
+ * The properties DAOS_PROP_CO_HISTORY* say which states are kept. Each of them is a *moment*. The epoch of a moment works wherever
+ * that of a snapshot does: in daos_tx_open_snap(), daos_cont_list_changes() and daos_cont_rollback(). Once a moment has left the
+ * history, a read at its epoch fails with -DER_EP_OLD.
+ *
+ * Times are seconds since 1970 in UTC. The functions wait, and return 0 or -DER_*.
+ */
+#ifndef __DAOS_HISTORY_H__
+#define __DAOS_HISTORY_H__
+
+#include <daos.h>
+
+#if defined(__cplusplus)
+extern "C" {
+#endif
+
+/** All times are 0 for a container without a history. */
+struct daos_history_info {
+	uint64_t hi_oldest;       /**< No earlier moment is kept. */
+	uint64_t hi_hours_from;   /**< From this time on, every full hour is kept. */
+	uint64_t hi_seconds_from; /**< From this time on, every second is kept. */
+	uint64_t hi_now;          /**< The newest moment, by the clock of the engines. */
+	uint64_t hi_bytes;        /**< The space of all replicas of overwritten and deleted data that is kept. */
+};
+
+/** Errors: NO_HDL | INVAL | NOTSUPPORTED an engine runs an earlier release */
+int daos_cont_query_history(daos_handle_t coh, struct daos_history_info *info);
+
+/**
+ * Finds the latest moment at or before @time. The moment has all writes that were acknowledged before its second began.
+ * @param kept_time  NULL, or gets the time of that moment
+ * Errors: NO_HDL | NONEXIST the history is off, or begins later | INVAL @time is in the future | NOTSUPPORTED
+ */
+int daos_cont_find_moment(daos_handle_t coh, uint64_t time, daos_epoch_t *epoch, uint64_t *kept_time);
+
+#if defined(__cplusplus)
+}
+#endif
+
+#endif /* __DAOS_HISTORY_H__ */
