@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * Fuzz target: command lines, one word a line. The program's commands check that what reaches them
- * is what their tables promise, and hand their words to the parsers of sizes, rank sets and labels.
+ * is what their tables promise, and hand their words to the parsers of sizes, rank sets, times and labels.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include "base/moment.h"
 #include "base/util.h"
 #include "control/common/cli.h"
 #include "control/common/cli_text.h"
@@ -33,6 +34,19 @@ read_ranks(const char *text)
 	free(ranks);
 }
 
+static void
+read_time(const char *text)
+{
+	char             why[MOMENT_WHY_BYTES] = "", canonical[MOMENT_TEXT_BYTES];
+	uint64_t         time, again;
+	enum moment_form form = moment_parse(text, 1792971000, &time, why);
+
+	if (form == MOMENT_UNKNOWN || form == MOMENT_REFUSED)
+		D_ASSERT(why[0] != '\0');
+	else if (moment_parse(moment_format(time, canonical), 0, &again, why) != MOMENT_FIXED || again != time)
+		abort();
+}
+
 static int
 run(struct cli *cli)
 {
@@ -53,6 +67,7 @@ run(struct cli *cli)
 	}
 	for (i = 0; i < cli->arg_nr; i++) {
 		read_ranks(cli_arg(cli, i));
+		read_time(cli_arg(cli, i));
 		if (text_is_label(cli_arg(cli, i)) && text_is_uuid(cli_arg(cli, i)))
 			abort();
 	}
@@ -108,6 +123,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 void
 fuzz_start(void)
 {
+	setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
 #ifndef FUZZ_LIBFUZZER
 	if (freopen("/dev/null", "w", stderr) == NULL)
 		abort();

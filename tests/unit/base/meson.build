@@ -7,3 +7,5 @@ test('base/spin', executable('spin_test', 'spin_test.c', include_directories: in
   suite: 'base', protocol: 'exitcode')
 test('base/invariants', executable('invariants_test', 'invariants_test.c', include_directories: inc,
   dependencies: [base_dep, cmocka_dep]), suite: 'base', protocol: 'exitcode')
+test('base/moment', executable('moment_test', 'moment_test.c', include_directories: inc, dependencies: [base_dep, cmocka_dep]),
+  suite: 'base', protocol: 'exitcode')
