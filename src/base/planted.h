@@ -76,7 +76,8 @@
 	X(D_PLANTED_READ_OLD_MAP, "a new leader accepts changes while read leases of an older pool map are valid") \
 	X(D_PLANTED_READ_IN_FLIGHT, "a read lease is granted while a change of the object is in flight") \
 	X(D_PLANTED_READ_UNRECALLED, "a write lease is granted without a recall of the read leases") \
-	X(D_PLANTED_BLIND_RECORD, "the first batch of a new directory succeeds though another client has removed the directory")
+	X(D_PLANTED_BLIND_RECORD, "the first batch of a new directory succeeds though another client has removed the directory") \
+	X(D_PLANTED_UNLISTED_PUNCH, "a list of changes leaves out punched dkeys")
 
 #define D_PLANTED_ENUM(name, text) name,
 enum d_planted { D_PLANTED_NONE, D_PLANTED_LIST(D_PLANTED_ENUM) D_PLANTED_END };

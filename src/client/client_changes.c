@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** <daos_changes.h>: the objects of a container, and the last change of an object. */
+/** <daos_changes.h>: the objects of a container, its changes, and the last change of an object. */
 #include <daos_changes.h>
 #include <stdlib.h>
 
 #include "base/unit_oid.h"
 #include "client/client_oit.h"
+#include "object/obj_changes.h"
 
 struct listed_batch {
 	daos_key_desc_t kds[OIT_BATCH_NR];
@@ -80,4 +81,23 @@ daos_obj_query_changes(daos_handle_t oh, struct daos_obj_changes *changes)
 	args.ret_epoch = &changes->oc_epoch;
 	args.ret_grp_nr = &changes->oc_group_nr;
 	return client_run(dc_obj_query_changes_task, &args, sizeof(args), NULL);
+}
+
+int
+daos_cont_list_changes(daos_handle_t coh, daos_epoch_t from, daos_epoch_t to, daos_change_cb_t cb, void *arg)
+{
+	struct client *cl = client_current();
+	daos_handle_t  list;
+	int            rc;
+
+	if (cb == NULL || from == 0 || from > to || to == DAOS_EPOCH_MAX)
+		return -DER_INVAL;
+	if (cl == NULL)
+		return -DER_UNINIT;
+	rc = dc_obj_list_open(cl, coh, &list);
+	if (rc != 0)
+		return rc;
+	rc = dc_obj_list_changes(cl, list, (daos_epoch_range_t){from, to}, cb, arg);
+	oit_hdl_drop(cl, list, DAOS_HTYPE_OBJ);
+	return rc;
 }

@@ -241,7 +241,7 @@ MAY_YIELD void cont_tgt_fetch_handler(crt_rpc_t *rpc);
 void cont_tgt_close(struct cont_tgt *tgt, const struct cont_hdl_filter *filter);
 MAY_YIELD int  cont_tgt_destroy(struct cont_tgt *tgt, const uuid_t cont) MUST_CHECK;
 /** @none_new: as in CONT_TGT_SNAPS. Errors: AGAIN aggregation has passed the newest snapshot | NOMEM */
-int cont_tgt_set_snaps(struct cont_tgt *tgt, const uuid_t cont, struct cont_snaps snaps, bool none_new) MUST_CHECK;
+MAY_YIELD int cont_tgt_set_snaps(struct cont_tgt *tgt, const uuid_t cont, struct cont_snaps snaps, bool none_new) MUST_CHECK;
 MAY_YIELD int  cont_child_open(struct ds_pool_child *child) MUST_CHECK;
 MAY_YIELD void cont_child_close(struct ds_pool_child *child);
 void cont_child_gone(struct ds_pool_child *child);

@@ -20,6 +20,7 @@
 #include "base/invariants.h"
 #include "base/log.h"
 #include "container/cont_internal.h"
+#include "vos/vos_changes.h"
 
 #define MEMBER_TRY_NR    4 /**< fetches for a change without a handle, if other messages keep overtaking them */
 #define DESTROY_WAIT_NS  (5ull * 1000000000)
@@ -118,7 +119,7 @@ snap_is_late(const struct cont_child *cc, struct cont_snaps snaps)
 }
 
 /** A shard that no handle keeps open takes the list too, because it may have space to reclaim after a snapshot is removed. */
-int
+MAY_YIELD int
 cont_tgt_set_snaps(struct cont_tgt *tgt, const uuid_t cont, struct cont_snaps snaps, bool none_new)
 {
 	struct cont_child *cc;
@@ -141,6 +142,7 @@ cont_tgt_set_snaps(struct cont_tgt *tgt, const uuid_t cont, struct cont_snaps sn
 		if (rc == 0 && !cc->cc_ending) {
 			cont_agg_touch(cc); /* what only a snapshot kept goes */
 			tgt->reclaim.changed = MAX_OF(tgt->reclaim.changed, cc->cc_touched);
+			vos_change_index_start(cc->cc_vos);
 		}
 	}
 	cont_child_put(cc);
@@ -336,6 +338,8 @@ hdl_fetch_step(struct cont_tgt *tgt, const uuid_t cont, const uuid_t hdl)
 	if (tgt->news_nr == news_nr && hdl_find(tgt, hdl) == NULL) /* invariant 4 */
 		rc = hdl_open(tgt, &value);
 	free(value.snaps.epochs.v);
+	if (hdl_find(tgt, hdl) != NULL)
+		vos_change_index_start(hdl_find(tgt, hdl)->pub.sch_vos);
 	if (rc == -DER_NONEXIST) /* the handle is valid, so the container exists */
 		rc = vos_cont_create(tgt->pool->spc_vos, cont);
 	return rc == -DER_EXIST ? 0 : rc;

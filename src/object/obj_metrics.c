@@ -20,6 +20,7 @@ struct obj_metrics {
 	struct d_tm_node *active[DS_POOL_OP_NR];
 	struct d_tm_node *latency[DS_POOL_OP_NR];                                 /**< of those without values */
 	struct d_tm_node *update[SIZE_NR], *fetch[SIZE_NR], *tgt_update[SIZE_NR]; /**< latency by size */
+	struct d_tm_node *changes_visited, *changes_scans;
 	uint32_t          active_nr[DS_POOL_OP_NR];
 };
 
@@ -90,6 +91,12 @@ obj_metrics_open(struct engine *eng, uint32_t tgt)
 		rc = add_sizes(dss_tm(eng), tgt, "fetch", m->fetch);
 	if (rc == 0)
 		rc = add_sizes(dss_tm(eng), tgt, "tgt_update", m->tgt_update);
+	if (rc == 0)
+		rc = d_tm_add_metric(dss_tm(eng), &m->changes_visited, D_TM_COUNTER, "Objects and keys visited by lists of changes",
+				     "records", "io/changes/visited/tgt_%u", tgt);
+	if (rc == 0)
+		rc = d_tm_add_metric(dss_tm(eng), &m->changes_scans, D_TM_COUNTER, "Lists of changes that scanned a container",
+				     "ops", "io/changes/scans/tgt_%u", tgt);
 	if (rc != 0)
 		D_WARN("target %u could not create some of its metrics, and runs without them: " DF_RC, tgt, DP_RC(rc));
 	return m;
@@ -100,10 +107,14 @@ op_of(const struct obj_call *call)
 {
 	uint32_t opc = CRT_OPC_IDX(call->rpc->cr_opc);
 
+	if (LIKELY(opc < OBJ_OPC_CELLS && !call->copies && !call->member))
+		return opc;
 	if (opc == OBJ_OPC_CELLS)
 		return call->in->flags & OBJ_RF_CELLS ? DS_POOL_OP_FETCH : DS_POOL_OP_MIGRATE;
 	if (opc == OBJ_OPC_SURVEY) /* it is a pipeline with more in its answer */
 		return (enum ds_pool_op)OBJ_OPC_PIPE;
+	if (opc == OBJ_OPC_CHANGES)
+		return (enum ds_pool_op)OBJ_OPC_ENUM;
 	if (call->copies)
 		return DS_POOL_OP_MIGRATE;
 	if (!call->member)
@@ -150,4 +161,15 @@ obj_metrics_end(const struct obj_call *call, int rc)
 		d_tm_own_sample(m->fetch[size_idx(call->bytes)], us);
 	else
 		d_tm_own_sample(m->latency[op], us);
+}
+
+void
+obj_metrics_count_changes(const struct obj_call *call, uint64_t visit_nr, uint64_t scan_nr)
+{
+	struct obj_metrics *m = call->tls->metrics;
+
+	if (m == NULL)
+		return;
+	d_tm_own_count(m->changes_visited, visit_nr);
+	d_tm_own_count(m->changes_scans, scan_nr);
 }

@@ -13,3 +13,5 @@ struct obj_metrics *obj_metrics_open(struct engine *eng, uint32_t tgt);
 void obj_metrics_begin(struct obj_call *call);
 /** It is about to be answered with @rc. */
 void obj_metrics_end(const struct obj_call *call, int rc);
+/** Adds the work of a list of changes: struct vos_changes_work. */
+void obj_metrics_count_changes(const struct obj_call *call, uint64_t visit_nr, uint64_t scan_nr);

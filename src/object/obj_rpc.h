@@ -51,7 +51,8 @@
 	X(CELLS, "read of cells", obj_cells_format, ds_obj_cells_hdlr)                                \
 	X(LEASE, "lease", obj_lease_format, ds_obj_lease_hdlr)                                     \
 	X(SURVEY, "survey", obj_survey_format, ds_obj_survey_hdlr)                                 \
-	X(READ_LEASE, "read lease", obj_read_lease_format, ds_obj_read_lease_hdlr)
+	X(READ_LEASE, "read lease", obj_read_lease_format, ds_obj_read_lease_hdlr)                 \
+	X(CHANGES, "list of changes", obj_changes_format, ds_obj_changes_hdlr)
 
 enum obj_opc {
 #define OBJ_OPC_ENUMERATOR(id, name, format, hdlr) OBJ_OPC_##id,
@@ -269,3 +270,11 @@ CRT_RPC_DECLARE(obj_lease, OBJ_LEASE_IN, OBJ_LEASE_OUT)
 #define OBJ_READ_LEASE_IN(F)  F(obj_hdr, hdr) F(uint32_t, step) F(uint64_t, serial) F(uint64_t, acked_nr)
 #define OBJ_READ_LEASE_OUT(F) F(obj_rhdr, hdr) F(u32s, slots)
 CRT_RPC_DECLARE(obj_read_lease, OBJ_READ_LEASE_IN, OBJ_READ_LEASE_OUT)
+
+/** The fields of struct vos_changes_anchor. The stage is 0 in the first request and in the last reply. */
+#define OBJ_CHANGES_ANCHOR(F) \
+	F(uint32_t, stage) F(uint32_t, source) F(uint64_t, epoch) F(uint32_t, seq) F(obj_uoid, oid) F(iov, dkey) F(iov, akey)
+/** A target's changes between @from and hdr.epoch. obj_changes.h describes @changes. */
+#define OBJ_CHANGES_IN(F)  F(obj_hdr, hdr) F(uint64_t, from) OBJ_CHANGES_ANCHOR(F)
+#define OBJ_CHANGES_OUT(F) F(obj_rhdr, hdr) OBJ_CHANGES_ANCHOR(F) F(iov, changes)
+CRT_RPC_DECLARE(obj_changes, OBJ_CHANGES_IN, OBJ_CHANGES_OUT)

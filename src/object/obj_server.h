@@ -166,6 +166,7 @@ MAY_YIELD void ds_obj_query_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_map_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_pipe_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_survey_hdlr(crt_rpc_t *rpc);
+MAY_YIELD void ds_obj_changes_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_tx_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_cells_hdlr(crt_rpc_t *rpc);
 MAY_YIELD void ds_obj_lease_hdlr(crt_rpc_t *rpc);

@@ -22,6 +22,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "base/log.h"
+#include "vos/vos_change_index.h"
 #include "vos/vos_dtx_index.h"
 
 #define SLICE_CREDITS 128u
@@ -560,6 +561,7 @@ vos_aggregate(struct vos_cont *cont, daos_epoch_t epoch, bool (*stop)(void *arg)
 	free(agg.views);
 	vos_key_pos_fini(&agg.dkey);
 	vos_key_pos_fini(&agg.akey);
+	rc = rc != 0 || agg.stopped ? rc : vos_change_index_maintain(cont, stop, arg);
 	cont->aggregating = false;
 	vos_cont_close(cont);
 	return rc;

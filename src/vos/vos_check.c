@@ -10,6 +10,7 @@
 #include <string.h>
 #include "base/log.h"
 #include "bio/bio.h"
+#include "vos/vos_change_index.h"
 #include "vos/vos_dtx_rec.h"
 #include "vos/vos_pack.h"
 #include "vos/vos_parcel.h"
@@ -629,6 +630,8 @@ pool_walk(struct vos_pool *pool, struct vos_repair *repair)
 		rc = space_check(&w);
 	if (rc == 0)
 		rc = vos_peers_check(pool);
+	if (rc == 0)
+		rc = vos_change_index_check(pool);
 	if (rc == 0)
 		rc = account_check(&w, &pool->df->obj_nr, w.obj_nr, "objects are counted wrong");
 	free(w.packed);

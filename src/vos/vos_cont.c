@@ -7,6 +7,7 @@
 #include <string.h>
 #include "base/log.h"
 #include "platform/platform.h"
+#include "vos/vos_change_index.h"
 #include "vos/vos_dtx_index.h"
 
 void
@@ -156,6 +157,8 @@ vos_cont_open(struct vos_pool *pool, const uuid_t uuid, struct vos_cont **ret_co
 			}
 		}
 		umem_pin(pool->umem, df, sizeof(*df));
+		cont->changes.newest = df->objs.nr == 0 ? 0 : pool->df->epoch_max;
+		vos_change_index_open(cont);
 		d_list_add_tail(&cont->link, &pool->conts);
 	}
 	cont->refs++;
@@ -182,6 +185,7 @@ vos_cont_close(struct vos_cont *cont)
 	D_ASSERT(!cont->aggregating); /* aggregation holds it open */
 	d_list_del(&cont->link);
 	ult_cond_broadcast(&cont->pool->cont_closed);
+	vos_change_index_close(cont);
 	vos_dtx_index_free(cont);
 	umem_unpin(cont->pool->umem, cont->df, sizeof(*cont->df));
 	free(cont->untidy.spots);

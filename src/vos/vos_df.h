@@ -13,6 +13,7 @@
 #define VOS_POOL_VERSION          4u
 #define VOS_POOL_VERSION_SEALED   5u /**< the same, from the first parcel on: releases that know none must not open it */
 #define VOS_POOL_VERSION_PACKED   6u /**< likewise from the first packed block on */
+#define VOS_POOL_VERSION_CHANGES  7u /**< likewise from the first index of changes on */
 #define VOS_POOL_VERSION_RELEASED 3u /**< converted when it is opened: vos_upgrade.c */
 
 /** Root of a B+tree. The nodes' layout depends on the class, see vos_btree.h. */
@@ -295,3 +296,42 @@ struct vos_gc_df {
 	uint32_t   reserved;
 };
 _Static_assert(sizeof(struct vos_gc_df) == 32, "durable layout");
+
+/** The whole root object. That of an older pool ends after @pool, and is enlarged when the pool is opened. */
+struct vos_root_df {
+	struct vos_pool_df  pool;
+	struct vos_btree_df change_indexes; /**< offset of a vos_cont_df -> vos_change_index_ent_df */
+	uint64_t            reserved[6];
+};
+_Static_assert(sizeof(struct vos_root_df) == 256, "durable layout");
+
+struct vos_change_index_ent_df {
+	umem_off_t cont;
+	umem_off_t index; /**< vos_change_index_df */
+};
+
+/** A container's index of changes (vos_change_index.c). */
+struct vos_change_index_df {
+	struct vos_btree_df changes;        /**< (epoch, seq) -> vos_change_df */
+	uint64_t            complete_after; /**< Changes up to this epoch may be missing. UINT64_MAX: the index is being removed. */
+	uint64_t            thin_from;      /**< Entries from this epoch on have not been thinned yet. */
+};
+_Static_assert(sizeof(struct vos_change_index_df) == 32, "durable layout");
+
+enum vos_change_kind {
+	VOS_CHANGE_OBJECT = 1, /**< The object was punched. */
+	VOS_CHANGE_ORDER = 2,  /**< @dkey is the order number of the dkey. */
+	VOS_CHANGE_PREFIX = 3, /**< @dkey is the offset of a copy of the dkey's first @prefix_bytes. */
+};
+
+struct vos_change_df {
+	uint64_t        epoch;
+	uint32_t        seq;
+	uint32_t        previous_seq;
+	uint64_t        previous_epoch; /**< An earlier change of the same dkey, or 0. */
+	daos_unit_oid_t oid;
+	uint64_t        dkey;
+	uint32_t        kind; /**< enum vos_change_kind */
+	uint32_t        prefix_bytes;
+};
+_Static_assert(sizeof(struct vos_change_df) == 64, "durable layout");

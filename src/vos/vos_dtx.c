@@ -472,8 +472,12 @@ record_end_async(struct vos_cont *cont, struct vos_dtx_df *rec, bool commit, uin
 		vos_dtx_index_unhide(cont, prep);
 	else
 		vos_dtx_index_drop(cont, prep);
+	if (rc == -DER_REC2BIG) { /* A prepared transaction cannot be refused. The next try leaves out the index of changes. */
+		cont->changes.skips_to = cont->changes.newest;
+		rc = -DER_NOSPACE;
+	}
 	vos_cont_close(cont);
-	return rc == -DER_REC2BIG ? -DER_NOSPACE : rc; /* what is prepared was promised, and cannot be refused any more */
+	return rc;
 }
 
 MAY_YIELD static int

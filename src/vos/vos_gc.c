@@ -8,6 +8,7 @@
 #define D_LOGFAC LOG_FAC_VOS
 
 #include "base/log.h"
+#include "vos/vos_change_index.h"
 #include "vos/vos_dtx_rec.h"
 
 int
@@ -133,6 +134,8 @@ cont_drain(struct vos_pool *pool, struct vos_cont_df *cont, uint32_t *credits)
 		if (rc == 0)
 			rc = vos_obj_free(pool, obj);
 	}
+	if (rc == 0)
+		rc = vos_change_index_drain(pool, cont, credits);
 	return rc != 0 ? rc : vos_dtx_drain(pool, cont, credits);
 }
 

@@ -123,6 +123,14 @@ vos_warm(struct vos_pool *pool, umem_look_t fn, void *arg)
 	return rc == -DER_CSUM ? -DER_IO : rc;
 }
 
+/** What an open container knows about its changes (vos_change_index.h). */
+struct vos_cont_changes {
+	struct vos_change_index_df *index;      /**< It is pinned. NULL: the container has no index. */
+	daos_epoch_t                newest;     /**< No change is later. */
+	daos_epoch_t                skips_to;   /**< Changes up to this epoch get no entries, so that a commit fits into the log. */
+	daos_epoch_t                sweep_from; /**< The sweep over old entries continues here. */
+};
+
 struct vos_cont {
 	struct vos_pool	   *pool;
 	struct vos_cont_df   *df; /**< pinned */
@@ -139,6 +147,8 @@ struct vos_cont {
 	struct vos_dtx_index *dtx_spare; /**< empty, for the next time */
 	struct dtx_id	     blocker;
 	struct dtx_id	     swept; /**< where vos_dtx_sweep() stopped; zeroed: at the beginning */
+
+	struct vos_cont_changes changes;
 };
 
 void vos_cont_get(struct vos_cont *cont);
@@ -197,6 +207,8 @@ MAY_YIELD int vos_pool_copy_heap(struct vos_store *store, const uuid_t uuid, str
 
 /** Bring a pool of VOS_POOL_VERSION_RELEASED to the present format (vos_upgrade.c). */
 MAY_YIELD int vos_pool_upgrade(struct vos_pool *pool) MUST_CHECK;
+/** Enlarges the root of an older pool to struct vos_root_df. A full pool keeps its root, which is not an error. */
+MAY_YIELD int vos_pool_enlarge_root(struct vos_pool *pool) MUST_CHECK;
 
 /* ---- objects and keys (vos_key.c) ---- */
 

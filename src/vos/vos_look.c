@@ -6,6 +6,7 @@
 #define D_LOGFAC LOG_FAC_VOS
 
 #include "base/log.h"
+#include "vos/vos_change_index.h"
 #include "vos/vos_evtree_int.h"
 #include "vos/vos_internal.h"
 #include "vos/vos_pack.h"
@@ -74,6 +75,7 @@ vos_aim_look(struct vos_cont *cont, const struct vos_aim *aim)
 	struct vos_key_df   *dkey = NULL, *akey;
 	struct vos_key_probe probe;
 
+	vos_change_index_look(cont);
 	if (obj != NULL && vos_key_probe_init(&probe, vos_dkey_kind(aim->oid), aim->dkey) == 0)
 		dkey = vos_key_find(pool, &obj->dkeys, &probe);
 	if (dkey == NULL)

@@ -231,7 +231,7 @@ pool_attr(const struct vos_pool *pool)
 				  .wal = pool->wal,
 				  .data = pool->data,
 				  .cache = pool->store->cache,
-				  .root_bytes = sizeof(struct vos_pool_df),
+				  .root_bytes = sizeof(struct vos_root_df),
 				  .replay_ms = pool->store->replay_ms};
 }
 
@@ -296,11 +296,11 @@ root_check(struct vos_pool *pool)
 			DP_UUID(pool->uuid));
 		return -DER_DF_INVAL;
 	}
-	if (df->version < VOS_POOL_VERSION_RELEASED || df->version > VOS_POOL_VERSION_PACKED || df->blk_bytes != BIO_BLOCK_BYTES) {
+	if (df->version < VOS_POOL_VERSION_RELEASED || df->version > VOS_POOL_VERSION_CHANGES || df->blk_bytes != BIO_BLOCK_BYTES) {
 		D_ERROR("pool " DF_UUID
 			": format version %u, this program knows %u to %u; use a matching "
 			"release\n",
-			DP_UUID(pool->uuid), df->version, VOS_POOL_VERSION_RELEASED, VOS_POOL_VERSION_PACKED);
+			DP_UUID(pool->uuid), df->version, VOS_POOL_VERSION_RELEASED, VOS_POOL_VERSION_CHANGES);
 		return -DER_DF_INCOMPT;
 	}
 	if (df->data_blk_nr > 0 && df->data_blk_nr < blk_nr) /* the blob has grown, and vos_pool_grow_space() has not finished */
@@ -362,6 +362,8 @@ pool_load(struct vos_pool *pool)
 		rc = bitmap_load(pool);
 	if (rc == 0 && pool->df->version == VOS_POOL_VERSION_RELEASED)
 		rc = vos_pool_upgrade(pool);
+	if (rc == 0)
+		rc = vos_pool_enlarge_root(pool);
 	if (rc == 0)
 		pool->space.packs = &pool->df->packs;
 	return rc == -DER_CSUM ? -DER_DF_INVAL : rc;
@@ -507,7 +509,7 @@ MAY_YIELD static int
 ram_pool_create(struct vos_store *store, const uuid_t uuid, const struct vos_pool_size *size)
 {
 	struct umem_attr     attr = {.bytes = size->meta_bytes,
-				     .root_bytes = sizeof(struct vos_pool_df)};
+				     .root_bytes = sizeof(struct vos_root_df)};
 	struct vos_ram_pool *rp;
 	int		     rc;
 

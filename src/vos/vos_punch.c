@@ -7,6 +7,7 @@
 #define D_LOGFAC LOG_FAC_VOS
 
 #include "base/log.h"
+#include "vos/vos_change_index.h"
 #include "vos/vos_dtx_depend.h"
 #include "vos/vos_dtx_ts.h"
 #include "vos/vos_headroom.h"
@@ -121,6 +122,8 @@ vos_punch_apply(const struct vos_punch *p)
 		rc = vos_obj_make(pool, p->cont->df, &p->oid, &obj);
 	if (rc == 0 && p->dkey == NULL)
 		rc = vos_tx_untidy(p->cont, &p->oid, VOS_UNTIDY_WHOLE, p->epoch);
+	if (rc == 0 && p->dkey == NULL)
+		rc = vos_change_note(p->cont, &p->oid, NULL, ver);
 	if (rc != 0)
 		return rc;
 	if (p->dkey == NULL)
@@ -130,6 +133,8 @@ vos_punch_apply(const struct vos_punch *p)
 		rc = vos_key_probe_init(&probe, vos_dkey_kind(p->oid), p->dkey);
 	if (rc == 0)
 		rc = vos_key_make(pool, &obj->dkeys, VOS_DKEY, &probe, &dkey);
+	if (rc == 0)
+		rc = vos_change_note(p->cont, &p->oid, dkey, ver);
 	if (rc == 0)
 		rc = vos_tx_untidy(p->cont, &p->oid, probe.ord, p->epoch);
 	if (rc != 0)

@@ -18,6 +18,7 @@
 #include "base/crc32c.h"
 #include "base/log.h"
 #include "bio/bio_group.h"
+#include "vos/vos_change_index.h"
 #include "vos/vos_dtx_depend.h"
 #include "vos/vos_dtx_ts.h"
 #include "vos/vos_headroom.h"
@@ -731,6 +732,8 @@ vos_update_apply(struct vos_io *io)
 		rc = vos_key_probe_init(&probe, vos_dkey_kind(io->cond.oid), io->cond.dkey);
 	if (rc == 0)
 		rc = vos_key_make(pool, &obj->dkeys, VOS_DKEY, &probe, &dkey);
+	if (rc == 0)
+		rc = vos_change_note(io->cont, &io->cond.oid, dkey, ver);
 	if (rc == 0)
 		rc = vos_inc_touch(pool->umem, &dkey->inc, ver);
 	if (rc != 0)

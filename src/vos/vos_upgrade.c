@@ -100,3 +100,19 @@ vos_pool_upgrade(struct vos_pool *pool)
 			VOS_POOL_VERSION_RELEASED, DP_RC(rc));
 	return rc;
 }
+
+MAY_YIELD int
+vos_pool_enlarge_root(struct vos_pool *pool)
+{
+	int rc;
+
+	if (umem_root_bytes(pool->umem) >= sizeof(struct vos_root_df) || vos_space_admit(pool, sizeof(struct vos_root_df), 0, false) != 0)
+		return 0;
+	vos_tx_begin(pool);
+	rc = vos_tx_end(pool, NULL, umem_root_grow(pool->umem, sizeof(struct vos_root_df)));
+	if (rc == 0)
+		rc = umem_keep(pool->umem, umem_root(pool->umem), umem_root_bytes(pool->umem));
+	if (rc == 0)
+		pool->df = umem_ptr(pool->umem, umem_root(pool->umem));
+	return rc == -DER_NOSPACE ? 0 : rc;
+}

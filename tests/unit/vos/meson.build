@@ -13,6 +13,10 @@ foreach name : ['paged', 'btree', 'evtree', 'model', 'ops', 'crash', 'dtx', 'pow
 endforeach
 test('vos/grow', executable('vos_grow_test', 'vos_grow_test.c', include_directories: inc, link_with: vos_test_util,
   dependencies: [vos_dep, cmocka_dep]), suite: 'vos', protocol: 'exitcode', timeout: 600)
+vos_changes_test = executable('vos_changes_test', 'vos_changes_test.c', include_directories: inc, link_with: vos_test_util,
+  dependencies: [vos_dep, cmocka_dep])
+test('vos/changes', vos_changes_test, suite: 'vos', protocol: 'exitcode', timeout: 300)
+test('vos/changes_paged', vos_changes_test, suite: 'vos', protocol: 'exitcode', timeout: 300, env: few_pages)
 
 # The model checker, also with bugs planted (option planted_bugs): both are programs of their own.
 model_sources = files('model_alloc.c', 'model_read.c', 'model_ref.c', 'model_run.c', 'model_write.c', 'vos_model.c')

@@ -1,0 +1,210 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * The client's side of a list of changes. It asks each target in service for the groups that the target leads. If the pool map
+ * changes, groups may get other leaders, so the list starts again.
+ */
+#define D_LOGFAC LOG_FAC_OBJECT
+#include "object/obj_changes.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include "dc/dc.h"
+#include "dc/dc_call.h"
+#include "object/obj_client_int.h"
+#include "placement/pl_class.h"
+#include "placement/pool_history.h"
+#include "tse/tse.h"
+
+#define MAP_CHANGE_NR_MAX 64u
+
+struct change_list {
+	daos_handle_t      oh;
+	struct dc_cont    *cont;
+	daos_epoch_range_t epochs;
+	daos_change_cb_t   cb;
+	void              *cb_arg;
+
+	struct pool_map       *map;
+	uint32_t               served_from; /**< Objects that survive so many failures are known to be in service. */
+	bool                   is_outdated; /**< A request has failed, and the pool has another map by now. */
+	uint32_t               target;
+	struct obj_changes_out page; /**< The target's last reply. Its buffers are copies. */
+};
+
+static void
+page_clear(struct obj_changes_out *page)
+{
+	free(page->dkey.iov_buf);
+	free(page->akey.iov_buf);
+	free(page->changes.iov_buf);
+	*page = (struct obj_changes_out){0};
+}
+
+/* ---- one request ---- */
+
+static struct change_list *
+list_of(void *task_args)
+{
+	return *(struct change_list **)task_args;
+}
+
+static int
+prepare_page(struct obj_op *op)
+{
+	op->epoch = list_of(op->args)->epochs.epr_hi;
+	op->req_flags = 0;
+	obj_op_set_part(op, list_of(op->args)->target);
+	return 0;
+}
+
+static int
+fill_page(struct obj_op *op, struct obj_part *part, void *request)
+{
+	const struct change_list *list = list_of(op->args);
+	struct obj_changes_in    *in = request;
+
+	in->from = list->epochs.epr_lo;
+#define COPY_FIELD(type, name) in->name = list->page.name;
+	OBJ_CHANGES_ANCHOR(COPY_FIELD)
+#undef COPY_FIELD
+	return in->hdr.map_version == pool_map_version(list->map) ? 0 : -DER_MISMATCH;
+}
+
+/** Replaces the buffer of @iov with a copy, or with NULL if there is no memory. */
+static void
+iov_detach(d_iov_t *iov)
+{
+	void *copy = malloc(iov->iov_len + 1);
+
+	if (copy != NULL && iov->iov_len > 0)
+		memcpy(copy, iov->iov_buf, iov->iov_len);
+	d_iov_set(iov, copy, iov->iov_len);
+}
+
+static int
+answer_page(struct obj_op *op, struct obj_part *part, void *reply, int rc)
+{
+	struct obj_changes_out *page = &list_of(op->args)->page;
+
+	if (rc != 0)
+		return rc;
+	page_clear(page);
+	*page = *(struct obj_changes_out *)reply;
+	iov_detach(&page->dkey);
+	iov_detach(&page->akey);
+	iov_detach(&page->changes);
+	return page->dkey.iov_buf == NULL || page->akey.iov_buf == NULL || page->changes.iov_buf == NULL ? -DER_NOMEM : 0;
+}
+
+static const struct obj_op_kind page_kind = {
+	.opc = OBJ_OPC_CHANGES, .prepare = prepare_page, .fill = fill_page, .answer = answer_page};
+
+static int
+page_task(tse_task_t *task)
+{
+	return obj_op_run(task, &page_kind, list_of(dc_task_get_args(task))->oh, DAOS_TX_NONE, 0);
+}
+
+static void
+map_refreshed(void *task, int rc)
+{
+	tse_task_complete(task, rc);
+}
+
+static int
+map_refresh_task(tse_task_t *task)
+{
+	dc_pool_map_refresh(task, list_of(dc_task_get_args(task))->cont->dc_pool, 0, map_refreshed, task);
+	return 0;
+}
+
+static int
+task_run(tse_task_func_t func, struct change_list *list)
+{
+	tse_task_t *task;
+	int         rc = dc_task_create(func, NULL, NULL, &task);
+
+	if (rc != 0)
+		return rc;
+	*(struct change_list **)dc_task_get_args(task) = list;
+	return dc_task_schedule(task, true);
+}
+
+/* ---- all targets ---- */
+
+/** Does every group that survives @failure_nr failures have a leader? */
+static int
+check_served(struct change_list *list, uint32_t failure_nr)
+{
+	if (failure_nr >= list->served_from)
+		return 0;
+	list->served_from = failure_nr;
+	return pool_map_verdict(list->map, failure_nr) == POOL_DATA_SERVED ? 0 : -DER_DATA_LOSS;
+}
+
+/** An object can have less redundancy than its container asks for. If one has changed, an excluded target may hold others. */
+static int
+change_report(const struct daos_change *change, void *arg)
+{
+	struct change_list *list = arg;
+	struct pl_class     cls;
+	int                 rc = pl_class_find(daos_obj_id2class(change->dch_oid), &cls);
+
+	if (rc == 0)
+		rc = check_served(list, cls.failures_max);
+	return rc != 0 ? rc : list->cb(change, list->cb_arg);
+}
+
+static int
+list_target(struct change_list *list)
+{
+	int rc;
+
+	do {
+		rc = task_run(page_task, list);
+		list->is_outdated = rc != 0 && dc_pool_map_version(list->cont->dc_pool) != pool_map_version(list->map);
+		if (rc == -DER_UNREG)
+			rc = -DER_NOTSUPPORTED;
+		if (rc == 0)
+			rc = obj_changes_unpack(list->page.changes.iov_buf, list->page.changes.iov_len, change_report, list);
+	} while (rc == 0 && list->page.stage != 0);
+	page_clear(&list->page);
+	return rc;
+}
+
+static int
+list_targets(struct change_list *list)
+{
+	struct pool_map *map = dc_pool_map_get(list->cont->dc_pool);
+	int              rc;
+
+	list->map = map;
+	list->served_from = UINT32_MAX;
+	list->is_outdated = false;
+	rc = check_served(list, (uint32_t)list->cont->dc_props.redun_fac);
+	for (list->target = 0; rc == 0 && list->target < pool_map_target_nr(map); list->target++)
+		if (pool_map_target(map, list->target)->status & PO_ST_SERVES)
+			rc = list_target(list);
+	pool_map_decref(map);
+	return rc;
+}
+
+int
+dc_obj_list_changes(struct client *cl, daos_handle_t oh, daos_epoch_range_t epochs, daos_change_cb_t cb, void *arg)
+{
+	struct change_list list = {.oh = oh, .epochs = epochs, .cb = cb, .cb_arg = arg};
+	struct dc_obj     *obj = dc_hdl2obj(cl, oh);
+	int                rc;
+
+	if (obj == NULL)
+		return -DER_NO_HDL;
+	list.cont = obj->cont;
+	/* An old map may name a leader that has missed writes, and that does not know of its own exclusion. */
+	rc = task_run(map_refresh_task, &list);
+	if (rc == 0)
+		rc = list_targets(&list);
+	for (uint32_t i = 0; list.is_outdated && i < MAP_CHANGE_NR_MAX; i++)
+		rc = list_targets(&list);
+	dc_obj_put(obj);
+	return list.is_outdated ? -DER_TIMEDOUT : rc;
+}
