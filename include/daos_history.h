@@ -20,13 +20,14 @@ extern "C" {
 /** All times are 0 for a container without a history. */
 struct daos_history_info {
 	uint64_t hi_oldest;       /**< No earlier moment is kept. */
-	uint64_t hi_hours_from;   /**< From this time on, every full hour is kept. */
-	uint64_t hi_seconds_from; /**< From this time on, every second is kept. */
+	uint64_t hi_hours_from;   /**< From this time on, every full hour is kept. 0: hours are not kept. */
+	uint64_t hi_seconds_from; /**< From this time on, every second is kept. 0: seconds are not kept. */
 	uint64_t hi_now;          /**< The newest moment, by the clock of the engines. */
-	uint64_t hi_bytes;        /**< The space of all replicas of overwritten and deleted data that is kept. */
+	uint64_t hi_bytes;        /**< What only the history keeps, in all replicas. UINT64_MAX: not counted yet. */
 };
 
-/** Errors: NO_HDL | INVAL | NOTSUPPORTED an engine runs an earlier release */
+/** Makes the engines walk the container, and waits for up to 5 seconds.
+ * Errors: NO_HDL | INVAL | NOTSUPPORTED an engine runs an earlier release */
 int daos_cont_query_history(daos_handle_t coh, struct daos_history_info *info);
 
 /**

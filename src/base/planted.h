@@ -77,7 +77,11 @@
 	X(D_PLANTED_READ_IN_FLIGHT, "a read lease is granted while a change of the object is in flight") \
 	X(D_PLANTED_READ_UNRECALLED, "a write lease is granted without a recall of the read leases") \
 	X(D_PLANTED_BLIND_RECORD, "the first batch of a new directory succeeds though another client has removed the directory") \
-	X(D_PLANTED_UNLISTED_PUNCH, "a list of changes leaves out punched dkeys")
+	X(D_PLANTED_UNLISTED_PUNCH, "a list of changes leaves out punched dkeys") \
+	X(D_PLANTED_NO_MOMENTS, "aggregation does not spare the moments of the history") \
+	X(D_PLANTED_NO_FORK, "aggregation does not spare the target of a rollback while a later state is kept") \
+	X(D_PLANTED_NO_REVIVAL, "aggregation reclaims an extent whose overwrite was rolled back") \
+	X(D_PLANTED_BLIND_DIFF, "a list of changes ignores the rollbacks between its two states")
 
 #define D_PLANTED_ENUM(name, text) name,
 enum d_planted { D_PLANTED_NONE, D_PLANTED_LIST(D_PLANTED_ENUM) D_PLANTED_END };

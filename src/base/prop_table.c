@@ -174,6 +174,8 @@ static const struct prop_desc cont_props[] = {
 
 #define IOPS .form = PROP_FORM_RATE, RANGE(1, 1000000000000, 0)
 #define BW   .form = PROP_FORM_SPEED, RANGE(KIB(1), KIB(1ULL << 40), 0)
+#define PERIOD .form = PROP_FORM_PERIOD, RANGE(0, 3650ULL * 86400, 0)
+static const struct prop_word lock_words[] = {{"off", 0}, {"on", 1}, {NULL, 0}};
 static const struct prop_desc pool_extras[] = {
 	NUM(DAOS_PROP_PO_MAX_IOPS, "max_iops", "Limit of operations", IOPS),
 	NUM(DAOS_PROP_PO_MAX_BW, "max_bw", "Limit of bandwidth", BW),
@@ -181,6 +183,10 @@ static const struct prop_desc pool_extras[] = {
 static const struct prop_desc cont_extras[] = {
 	NUM(DAOS_PROP_CO_MAX_IOPS, "max_iops", "Limit of Operations", IOPS),
 	NUM(DAOS_PROP_CO_MAX_BW, "max_bw", "Limit of Bandwidth", BW),
+	NUM(DAOS_PROP_CO_HISTORY, "history", "History of Seconds", PERIOD),
+	NUM(DAOS_PROP_CO_HISTORY_HOURLY, "history_hourly", "History of Hours", PERIOD),
+	NUM(DAOS_PROP_CO_HISTORY_DAILY, "history_daily", "History of Days", PERIOD),
+	NUM(DAOS_PROP_CO_HISTORY_LOCK, "history_lock", "History Lock", WORDS(lock_words, 0)),
 };
 #pragma GCC diagnostic pop
 _Static_assert(ARRAY_NR(pool_extras) <= PROP_EXTRA_NR_MAX && ARRAY_NR(cont_extras) <= PROP_EXTRA_NR_MAX,

@@ -116,6 +116,38 @@ speed_to_text(uint64_t bytes, char *buf, size_t buf_bytes)
 	return snprintf(buf, buf_bytes, "%lu %s/s", (unsigned long)(bytes / unit->value), unit->word);
 }
 
+static const struct prop_word period_units[] = {{"d", 86400}, {"h", 3600}, {"m", 60}, {"s", 1}, {"w", 604800}, {NULL, 0}};
+
+/** A number without a unit is refused, and so is "M": a wrong guess would keep far less than the user expects. */
+static int
+period_from_text(const char *text, uint64_t *ret_seconds)
+{
+	size_t digit_nr = strspn(text, "0123456789");
+
+	*ret_seconds = 0;
+	if (strcasecmp(text, "off") == 0 || strcmp(text, "0") == 0)
+		return 0;
+	for (const struct prop_word *unit = period_units; unit->word != NULL && digit_nr > 0 && digit_nr < 10; unit++) {
+		if (strcmp(text + digit_nr, unit->word) == 0) {
+			*ret_seconds = strtoull(text, NULL, 10) * unit->value;
+			return 0;
+		}
+	}
+	return -DER_INVAL;
+}
+
+static int
+period_to_text(uint64_t seconds, char *buf, size_t buf_bytes)
+{
+	const struct prop_word *unit = period_units;
+
+	if (seconds == 0)
+		return snprintf(buf, buf_bytes, "off");
+	while (seconds % unit->value != 0)
+		unit++;
+	return snprintf(buf, buf_bytes, "%lu%s", (unsigned long)(seconds / unit->value), unit->word);
+}
+
 static int
 word_from_text(const struct prop_word *words, const char *text, size_t len, uint64_t *ret_value)
 {
@@ -164,6 +196,8 @@ value_from_text(const struct prop_desc *desc, const char *text, uint64_t *ret_va
 	case PROP_FORM_RATE:
 	case PROP_FORM_SPEED:
 		return rate_from_text(desc, text, ret_value);
+	case PROP_FORM_PERIOD:
+		return period_from_text(text, ret_value);
 	case PROP_FORM_WORD:
 		return word_from_text(desc->words, text, strlen(text), ret_value);
 	case PROP_FORM_FLAGS:
@@ -268,6 +302,8 @@ number_to_text(const struct prop_desc *desc, uint64_t value, char *buf, size_t b
 		return value == 0 ? snprintf(buf, buf_bytes, "none") : snprintf(buf, buf_bytes, "%lu/s", (unsigned long)value);
 	case PROP_FORM_SPEED:
 		return value == 0 ? snprintf(buf, buf_bytes, "none") : speed_to_text(value, buf, buf_bytes);
+	case PROP_FORM_PERIOD:
+		return period_to_text(value, buf, buf_bytes);
 	case PROP_FORM_WORD:
 		for (const struct prop_word *w = desc->words; w->word != NULL; w++) {
 			if (w->value == value)
@@ -349,6 +385,8 @@ prop_desc_values(const struct prop_desc *desc, char *buf, size_t buf_bytes)
 		return snprintf(buf, buf_bytes, "operations a second from 1 to 1T, such as 500 or 20k, or none");
 	if (desc->form == PROP_FORM_SPEED)
 		return snprintf(buf, buf_bytes, "bytes a second from 1KiB to 1PiB, such as 100MiB or 2GB/s, or none");
+	if (desc->form == PROP_FORM_PERIOD)
+		return snprintf(buf, buf_bytes, "a period of up to 3650d, such as 90s, 30m, 12h, 3d or 2w, or off");
 	if (desc->max == UINT64_MAX)
 		return snprintf(buf, buf_bytes, "a number");
 	if (desc->form == PROP_FORM_BYTES) {

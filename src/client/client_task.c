@@ -7,6 +7,7 @@
 #include "base/invariants.h"
 #include "base/log.h"
 #include "client/client_internal.h"
+#include "container/cont_client_history.h"
 #include "client/client_oit.h"
 #include "container/cont_client.h"
 #include "dc/dc.h"
@@ -41,7 +42,7 @@
 	X(CONT_UPDATE_ACL, dc_cont_update_acl, daos_cont_update_acl_t)                             \
 	X(CONT_DELETE_ACL, dc_cont_delete_acl, daos_cont_delete_acl_t)                             \
 	X(CONT_AGGREGATE, dc_cont_aggregate, daos_cont_aggregate_t)                                \
-	X(CONT_ROLLBACK, client_no_such, daos_cont_rollback_t)                                     \
+	X(CONT_ROLLBACK, dc_cont_rollback, daos_cont_rollback_t)                                     \
 	X(CONT_SUBSCRIBE, client_no_such, daos_cont_subscribe_t)                                   \
 	X(CONT_LIST_ATTR, dc_cont_list_attr, daos_cont_list_attr_t)                                \
 	X(CONT_GET_ATTR, dc_cont_get_attr, daos_cont_get_attr_t)                                   \

@@ -21,7 +21,7 @@
  * A change that finds no space waits (ds_cont_reclaim()): the ULT leaves its pause, and a pass with
  * a short lag takes in all that was deleted before. While space comes back who waits tries again;
  * when that pass is over what finds none fails. So does at once what finds none when nothing has
- * changed since such a pass.
+ * changed since such a pass. Before it fails, the oldest history on the target gives way (cont_tgt_history.c).
  */
 #define D_LOGFAC LOG_FAC_CONTAINER
 #include <daos_errno.h>
@@ -39,6 +39,8 @@
 #define ROUND_NS_MIN       (2 * NSEC_PER_SEC)  /**< A round of copying gets this time, and twice as much after each early end. */
 #define ROUND_WAIT_NS      (30 * NSEC_PER_SEC) /**< A write does not wait longer for the end of a round. It fails instead. */
 #define ROUND_LOOK_NS      (100 * NSEC_PER_MSEC)
+#define STALLED_NR_MAX 8 /**< A write fails after so many passes that could not reclaim what a history has given up. */
+#define FULL_FREE_PCT 5
 #define GC_CREDITS         256
 #define GC_PAUSE_NS        (1 * NSEC_PER_MSEC)
 
@@ -172,7 +174,7 @@ pass_one(struct cont_tgt *tgt, struct cont_child *cc, daos_epoch_t epoch)
 	bool                 merged;
 	int                  rc;
 
-	if (cc->cc_ending || cc->cc_snaps_version < tgt->returned) { /* being destroyed, or snapshots may be missing */
+	if (cc->cc_ending || !cont_child_is_informed(cc)) { /* being destroyed, or snapshots may be missing */
 		cont_agg_forget(cc);
 		return false;
 	}
@@ -299,6 +301,21 @@ reclaim(struct cont_tgt *tgt)
 	cont_agg_moved(tgt);
 }
 
+/** Only a history needs a timer. */
+MAY_YIELD static void
+work_await(struct cont_tgt *tgt)
+{
+	uint64_t ns = cont_tgt_expiry_ns(tgt);
+	int      value;
+
+	if (ns == UINT64_MAX)
+		(void)ult_eventual_wait(&tgt->wake);
+	else if (ult_eventual_timedwait(&tgt->wake, ns + NUDGE_NS, &value) != 0)
+		return;
+	if (!tgt->stopping)
+		ult_eventual_reset(&tgt->wake);
+}
+
 MAY_YIELD static void
 agg_ult(void *arg)
 {
@@ -309,15 +326,14 @@ agg_ult(void *arg)
 	collect(tgt); /* what was left when the engine ended */
 	while (!tgt->stopping) {
 		if (next_dirty(tgt, NULL) == NULL && !is_wanted(tgt)) {
-			(void)ult_eventual_wait(&tgt->wake);
+			work_await(tgt);
 			delay_mult = 1;
-			if (!tgt->stopping)
-				ult_eventual_reset(&tgt->wake);
 		}
 		if (is_wanted(tgt)) {
 			reclaim(tgt);
 			continue;
 		}
+		cont_tgt_expire_history(tgt);
 		if (tgt->gc)
 			collect(tgt);
 		if (next_dirty(tgt, NULL) == NULL || is_wanted(tgt) ||
@@ -342,6 +358,7 @@ cont_agg_start(struct cont_tgt *tgt)
 	ult_eventual_init(&tgt->wake);
 	ult_eventual_init(&tgt->hurry);
 	ult_mutex_init(&tgt->reclaim.lock);
+	ult_mutex_init(&tgt->reclaim.trim_lock);
 	ult_cond_init(&tgt->reclaim.moved);
 	tgt->reclaim.changed = 1; /* who knows what was left when the engine ended */
 	return ult_create(NULL, ULT_POOL_GENERIC, agg_ult, tgt, 0, &tgt->agg);
@@ -425,15 +442,72 @@ move_await(struct cont_tgt *tgt, uint64_t since)
 	r->waiters--;
 }
 
+/**
+ * Gives up the oldest history, unless that has happened after *@since, or space of a history is about to come back anyway.
+ * Returns 0 if the caller should wait for a pass up to the new *@since.
+ */
+MAY_YIELD static int
+history_trim(struct cont_tgt *tgt, uint64_t *since)
+{
+	struct cont_reclaim *r = &tgt->reclaim;
+	int                  rc = 0;
+
+	if (tgt->pool->spc_pool->sp_reclaim == DAOS_RECLAIM_DISABLED)
+		return -DER_NOSPACE;
+	ult_mutex_lock(&r->trim_lock);
+	if (r->trimmed <= *since) {
+		r->stalled_nr = cont_tgt_awaits_reclaim(tgt) ? r->stalled_nr + 1 : 0;
+		if (r->stalled_nr == 0)
+			rc = cont_tgt_trim_history(tgt);
+		else if (r->stalled_nr % STALLED_NR_MAX == 0)
+			rc = -DER_NOSPACE;
+		if (rc == 0)
+			r->changed = r->trimmed = now_less(tgt, 0);
+	}
+	*since = MAX_OF(*since, r->trimmed);
+	ult_mutex_unlock(&r->trim_lock);
+	return tgt->stopping ? -DER_SHUTDOWN : rc;
+}
+
+MAY_YIELD int
+ds_cont_reclaim_history(struct ds_cont_hdl *hdl, uint64_t *since)
+{
+	struct cont_tgt *tgt = hdl->sch_pool->spc_cont_data;
+	int              rc = history_trim(tgt, since);
+
+	if (rc == 0 && tgt->reclaim.covered < *since)
+		move_await(tgt, *since);
+	return rc;
+}
+
+MAY_YIELD static void
+pass_await(struct cont_tgt *tgt, uint64_t since)
+{
+	while (!tgt->stopping && tgt->reclaim.covered < since && tgt->pool->spc_pool->sp_reclaim != DAOS_RECLAIM_DISABLED)
+		move_await(tgt, since);
+}
+
+static bool
+is_full(struct cont_tgt *tgt)
+{
+	struct vos_pool_info info;
+
+	vos_pool_query(tgt->pool->spc_vos, &info);
+	return info.scm_free < info.scm_total / 100 * FULL_FREE_PCT || info.nvme_free < info.nvme_total / 100 * FULL_FREE_PCT;
+}
+
 MAY_YIELD void
 ds_cont_reclaim_all(struct ds_pool_child *child)
 {
 	struct cont_tgt *tgt = child->spc_cont_data;
-	uint64_t         since = tgt == NULL ? 0 : now_less(tgt, 0);
+	uint64_t         since;
 
-	while (tgt != NULL && !tgt->stopping && tgt->reclaim.covered < since &&
-	       child->spc_pool->sp_reclaim != DAOS_RECLAIM_DISABLED)
-		move_await(tgt, since);
+	if (tgt == NULL)
+		return;
+	since = now_less(tgt, 0);
+	pass_await(tgt, since);
+	if (is_full(tgt) && history_trim(tgt, &since) == 0)
+		pass_await(tgt, since);
 }
 
 MAY_YIELD int

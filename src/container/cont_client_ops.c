@@ -411,7 +411,7 @@ snap_open_done(tse_task_t *task, crt_rpc_t *rpc, int rc, void *arg)
 
 	while (rc == 0 && i < out->epochs.nr && out->epochs.v[i] != args->epoch)
 		i++;
-	if (rc == 0 && i == out->epochs.nr)
+	if (rc == 0 && i == out->epochs.nr && !out->is_moment)
 		rc = -DER_NONEXIST;
 	if (rc == 0)
 		rc = cont_tx_insert(dc_task2client(task), op->cont, args->epoch, args->th);
@@ -423,7 +423,7 @@ int
 dc_tx_open_snap(tse_task_t *task)
 {
 	const daos_tx_open_snap_t *args = dc_task_get_args(task);
-	struct cont_snap_op_in     in = {0};
+	struct cont_snap_op_in     in = {.lo = args->epoch};
 	struct op                 *op;
 	int                        rc = op_make(task, args->coh, CONT_SNAP_LIST, &op);
 

@@ -10,8 +10,9 @@
  *              props   property number -> value
  *              attrs   attribute -> value
  *              snaps   epoch (8 bytes) -> number of the call that took it (8 bytes), then its name, without NUL
- *            and has the value
+ *            and has the values
  *              seal    struct seal_conf, if the container has checksums, compression or encryption
+ *              timeline  struct cont_timeline, if the container has had a history or a rollback
  */
 #pragma once
 
@@ -42,3 +43,4 @@ _Static_assert(sizeof(struct cont_hdl_df) == 48, "stored");
 #define CONT_SUB_ATTRS  "attrs"
 #define CONT_SUB_SNAPS  "snaps"
 #define CONT_KEY_SEAL   "seal"
+#define CONT_KEY_TIMELINE "timeline"

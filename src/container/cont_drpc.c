@@ -85,29 +85,51 @@ drpc_list(struct engine *eng, struct dss_drpc_call *call)
 	mgmt__pool_req__free_unpacked(req, NULL);
 }
 
+/** Passes @in, which begins with struct pool_in_head, to the pool's service, and replies with the result. */
 MAY_YIELD static void
-drpc_set_owner(struct engine *eng, struct dss_drpc_call *call)
+forward(struct dss_drpc_call *call, const char *pool, d_rank_list_t ranks, uint32_t idx, void *in, size_t in_bytes)
 {
-	Mgmt__ContSetOwnerReq   *req = mgmt__cont_set_owner_req__unpack(NULL, call->body_bytes, call->body);
-	struct cont_set_owner_in in = {0};
-	d_rank_list_t            ranks;
-	crt_rpc_t               *rpc;
-	int                      rc = -DER_INVAL;
+	crt_rpc_t *rpc;
+	int        rc = -DER_INVAL;
+
+	if (uuid_parse(pool, ((struct pool_in_head *)in)->pool.b) == 0)
+		rc = ds_pool_svc_call(&ranks, CONT_OPC(idx), in, in_bytes, SVC_TIMEOUT_S, &rpc);
+	if (rc == 0)
+		crt_req_decref(rpc);
+	ds_mgmt_drpc_reply_status(call, rc);
+}
+
+MAY_YIELD static void
+drpc_unlock_history(struct engine *eng, struct dss_drpc_call *call)
+{
+	Mgmt__ContUnlockHistoryReq   *req = mgmt__cont_unlock_history_req__unpack(NULL, call->body_bytes, call->body);
+	struct cont_history_unlock_in in = {0};
 
 	if (req == NULL) {
 		ds_mgmt_drpc_malformed(call);
 		return;
 	}
-	ranks = (d_rank_list_t){.rl_ranks = req->svc_ranks, .rl_nr = req->n_svc_ranks};
+	if (uuid_parse(req->cont, in.cont.b) != 0)
+		in.label = req->cont;
+	forward(call, req->pool_uuid, (d_rank_list_t){req->svc_ranks, req->n_svc_ranks}, CONT_HISTORY_UNLOCK, &in, sizeof(in));
+	mgmt__cont_unlock_history_req__free_unpacked(req, NULL);
+}
+
+MAY_YIELD static void
+drpc_set_owner(struct engine *eng, struct dss_drpc_call *call)
+{
+	Mgmt__ContSetOwnerReq   *req = mgmt__cont_set_owner_req__unpack(NULL, call->body_bytes, call->body);
+	struct cont_set_owner_in in = {0};
+
+	if (req == NULL) {
+		ds_mgmt_drpc_malformed(call);
+		return;
+	}
 	if (uuid_parse(req->cont, in.cont.b) != 0)
 		in.label = req->cont;
 	in.user = req->owner_user;
 	in.group = req->owner_group;
-	if (uuid_parse(req->pool_uuid, in.pool.b) == 0)
-		rc = ds_pool_svc_call(&ranks, CONT_OPC(CONT_SET_OWNER), &in, sizeof(in), SVC_TIMEOUT_S, &rpc);
-	if (rc == 0)
-		crt_req_decref(rpc);
-	ds_mgmt_drpc_reply_status(call, rc);
+	forward(call, req->pool_uuid, (d_rank_list_t){req->svc_ranks, req->n_svc_ranks}, CONT_SET_OWNER, &in, sizeof(in));
 	mgmt__cont_set_owner_req__free_unpacked(req, NULL);
 }
 
@@ -138,5 +160,6 @@ const struct ds_mgmt_drpc_method cont_drpc_methods[] = {
 	{DRPC_METHOD_MGMT_CONT_LABEL_MEND, drpc_label_mend},
 	{DRPC_METHOD_MGMT_LIST_CONTAINERS, drpc_list},
 	{DRPC_METHOD_MGMT_CONT_SET_OWNER, drpc_set_owner},
+	{DRPC_METHOD_MGMT_CONT_UNLOCK_HISTORY, drpc_unlock_history},
 	{0, NULL},
 };

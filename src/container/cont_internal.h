@@ -9,6 +9,7 @@
 #include "container/cont_rpc.h"
 #include "container/cont_rules.h"
 #include "container/cont_server.h"
+#include "container/cont_timeline.h"
 #include "mgmt/mgmt_server.h"
 #include "pool/pool_svc.h"
 
@@ -17,7 +18,8 @@
 /** The container part of a pool service that leads: containers being destroyed, which can't be opened. */
 struct cont_svc {
 	d_list_t         destroying; /**< of struct cont_destroying */
-	struct ult_mutex snap_lock;  /**< one change of snapshots at a time, until the targets know */
+	struct ult_mutex snap_lock;  /**< one change of snapshots or timelines at a time, until the targets know */
+	uuid_t frozen; /**< The container whose rollback is being decided; null: none */
 	d_list_t         budgets;    /**< of cont_svc_limit.c */
 	struct cont_holders *holders;    /**< of cont_svc_holders.c */
 };
@@ -61,8 +63,23 @@ MAY_YIELD int cont_skip_oids(struct rdb_tx *tx) MUST_CHECK;
 MAY_YIELD int cont_redun_facs(struct rdb_tx *tx, uint32_t *ret_lowest, uint32_t *ret_highest) MUST_CHECK;
 /** Records that the container's metadata has changed now (ci_md_mtime). */
 MAY_YIELD int cont_mtime_update(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont) MUST_CHECK;
-/** Epochs ascending, in memory of the request. */
+/** The snapshots, ascending, and the timeline, in memory of the request. */
 MAY_YIELD int cont_snaps_get(struct rdb_tx *tx, const uuid_t cont, crt_rpc_t *rpc, struct cont_snaps *ret_snaps) MUST_CHECK;
+/** Returns the timeline of cont_snaps_get() for a change, which may add one rollback. It creates an empty one if there is none. */
+struct cont_timeline *cont_timeline_edit(struct cont_snaps *snaps);
+int cont_timeline_put(struct rdb_tx *tx, const uuid_t cont, const struct cont_snaps *snaps) MUST_CHECK;
+static inline const struct cont_history *
+cont_history_of(const struct cont_snaps *snaps)
+{
+	return &cont_timeline_of(snaps->timeline.v, snaps->timeline.nr)->history;
+}
+/** Joins the two fields of a message. */
+static inline struct cont_snaps
+cont_snaps_with(struct cont_snaps snaps, struct crt_u64_array timeline)
+{
+	snaps.timeline = timeline;
+	return snaps;
+}
 
 /** A request about an open container: checks the handle and what it may do. @df of the handle. */
 MAY_YIELD int cont_hdl_check(struct rdb_tx *tx, const uuid_t cont, const uuid_t hdl, uint64_t capa, struct cont_hdl_df *ret_df) MUST_CHECK;
@@ -142,7 +159,31 @@ MAY_YIELD int cont_op_snap_create(struct pool_svc *svc, crt_rpc_t *rpc);
 MAY_YIELD int cont_op_snap_destroy(struct pool_svc *svc, crt_rpc_t *rpc);
 MAY_YIELD int cont_op_snap_list(struct pool_svc *svc, crt_rpc_t *rpc);
 
+/* cont_svc_history.c */
+/** Does @prop, which may be NULL, name a property of the history? */
+bool cont_props_have_history(const daos_prop_t *prop);
+/** Starts the history of a new container. Errors: INVAL a lock without a history */
+MAY_YIELD int cont_history_create(struct pool_op *op, const uuid_t cont, const daos_prop_t *prop) MUST_CHECK;
+/** Takes the first step towards the settings in @prop. cont_history_settle() must follow. Errors: NO_PERM it is locked | INVAL */
+MAY_YIELD int cont_history_set(struct pool_op *op, const uuid_t cont, const daos_prop_t *prop) MUST_CHECK;
+/** Takes both steps of cont_timeline.h. The caller holds snap_lock. */
+MAY_YIELD int cont_history_settle(struct pool_svc *svc, crt_rpc_t *rpc, const uuid_t cont, daos_epoch_t cut) MUST_CHECK;
+/** Errors: NO_PERM */
+MAY_YIELD int cont_history_check_unlocked(struct pool_op *op, const uuid_t cont) MUST_CHECK;
+/** Is @epoch a moment that cannot change any more? */
+bool cont_history_offers(const struct cont_history *history, daos_epoch_t epoch);
+MAY_YIELD int cont_op_moment_find(struct pool_svc *svc, crt_rpc_t *rpc);
+MAY_YIELD int cont_op_history_query(struct pool_svc *svc, crt_rpc_t *rpc);
+MAY_YIELD int cont_op_history_trim(struct pool_svc *svc, crt_rpc_t *rpc);
+MAY_YIELD int cont_op_history_unlock(struct pool_svc *svc, crt_rpc_t *rpc);
+
+/* cont_svc_rollback.c */
+MAY_YIELD int cont_op_rollback(struct pool_svc *svc, crt_rpc_t *rpc);
+
 /* cont_svc_tgts.c: to the engines of the pool; the first error */
+/** Brings this engine's clock past theirs. Errors: NOTSUPPORTED one of them would ignore a timeline */
+MAY_YIELD int cont_tgts_probe(struct pool_svc *svc) MUST_CHECK;
+MAY_YIELD int cont_tgts_history_space(struct pool_svc *svc, const uuid_t cont, uint64_t *ret_bytes) MUST_CHECK;
 MAY_YIELD int cont_tgts_limits(struct pool_svc *svc, const uuid_t cont, const struct cont_limits *limits) MUST_CHECK;
 MAY_YIELD int cont_tgts_destroy(struct pool_svc *svc, const uuid_t cont) MUST_CHECK;
 /** The same for ranks that are in service alone, with little patience. */
@@ -161,6 +202,21 @@ extern const struct ds_mgmt_drpc_method cont_drpc_methods[], cont_drpc_tgt_metho
 
 /* ---- a target's side ---- */
 
+/** A container's timeline on a target, beside what VOS has of it (cont_tgt_history.c). */
+struct cont_child_timeline {
+	enum cont_timeline_state {
+		CONT_TIMELINE_NONE,
+		CONT_TIMELINE_KEPT,  /**< This state and the next hold a reference to the container. */
+		CONT_TIMELINE_FROZEN /**< A rollback is being decided. */
+	} state;
+	struct cont_history history;
+	daos_epoch_t        rollback;    /**< The epoch of the last one, or 0. */
+	uint64_t        quiet_ns;         /**< The target does not ask for an expiry again before this time. */
+	daos_epoch_t        barren_hae;  /**< At this aggregated epoch, giving up moments would have freed nothing. */
+	uint64_t            locked_ns;   /**< Nor does it report again that a locked history fills it before this one. */
+	uint64_t            bytes;       /**< The last count of the history's space, */
+	uint64_t            recount_ns;  /**< which is used until this time. UINT64_MAX: a count is running. */
+};
 /** A container open on a target. */
 struct cont_child {
 	struct cont_tgt *cc_tgt;
@@ -173,6 +229,7 @@ struct cont_child {
 	bool             cc_dirty;    /**< may have changed since the last pass; holds a reference */
 	uint64_t         cc_touched;  /**< HLC of the last request that may change it */
 	bool             cc_ending;   /**< somebody waits to destroy it */
+	struct cont_child_timeline cc_timeline;
 };
 struct cont_hdl {
 	struct ds_cont_hdl pub;       /**< first */
@@ -190,6 +247,9 @@ struct cont_reclaim {
 	uint64_t         wanted;  /**< who waits wants back what was deleted before */
 	uint64_t         covered; /**< all that was deleted before is reclaimed */
 	uint64_t         changed; /**< the newest change that may have left something */
+	struct ult_mutex trim_lock; /**< One request at a time shortens a history, */
+	uint64_t         trimmed; /**< and the last one did so at this time. */
+	uint32_t stalled_nr; /**< Passes since then that have left its space unreclaimed. */
 	bool             all_touched; /**< cont_tgt_touch_all() has succeeded since the last start or copy. */
 	uint32_t         rounds_of;   /**< The ds_pool.sp_copy_nr that the next two belong to. */
 	uint64_t         round_ended_ns,
@@ -225,12 +285,15 @@ struct cont_hdl_value {
 /* cont_iv.c: the pool's incast variables on this engine */
 /**
  * Returns the engine's copy of a handle, after fetching it if there is none, or only one from before the HLC @not_before. On any
- * xstream. The caller frees ret_value->snaps.epochs.v. Errors: NO_HDL | AGAIN the pool does not run here | of the service's call
+ * xstream. The caller frees ret_value->snaps.epochs.v, and with it the timeline.
+ * Errors: NO_HDL | AGAIN the pool does not run here | of the service's call
  */
 MAY_YIELD int cont_iv_fetch(struct ds_pool *pool, const uuid_t cont, const uuid_t hdl, uint64_t not_before,
 			    struct cont_hdl_value *ret_value) MUST_CHECK;
 /** Fetches a container's snapshots without a handle, and with little patience. The caller frees the epochs. Errors: NONEXIST */
 MAY_YIELD int cont_iv_fetch_snaps(struct ds_pool *pool, const uuid_t cont, struct cont_snaps *ret_snaps) MUST_CHECK;
+/** Sends CONT_HISTORY_TRIM to the service, with little patience. */
+MAY_YIELD int cont_iv_trim_history(struct ds_pool *pool, const uuid_t cont, daos_epoch_t cut) MUST_CHECK;
 /** These two run on xstream 0, before the targets hear of the same change. */
 void cont_iv_invalidate(struct ds_pool *pool, const struct cont_hdl_filter *filter);
 void cont_iv_refresh_snaps(struct ds_pool *pool, const uuid_t cont, struct cont_snaps snaps);
@@ -246,6 +309,25 @@ MAY_YIELD int  cont_child_open(struct ds_pool_child *child) MUST_CHECK;
 MAY_YIELD void cont_child_close(struct ds_pool_child *child);
 void cont_child_gone(struct ds_pool_child *child);
 void cont_child_put(struct cont_child *cc);
+/** Has the target the current snapshots and timeline? */
+static inline bool
+cont_child_is_informed(const struct cont_child *cc)
+{
+	return cc->cc_snaps_version > cc->cc_tgt->returned && cc->cc_timeline.state != CONT_TIMELINE_FROZEN;
+}
+/** Fetches them from the service. */
+MAY_YIELD int cont_child_refresh(struct cont_child *cc) MUST_CHECK;
+/* cont_tgt_history.c */
+/** Has the service expire the moments that are due. */
+MAY_YIELD void cont_tgt_expire_history(struct cont_tgt *tgt);
+/** Returns the time until that has something to do, or UINT64_MAX. */
+uint64_t cont_tgt_expiry_ns(const struct cont_tgt *tgt);
+/** Has a history given up moments whose space is not reclaimed yet? */
+bool cont_tgt_awaits_reclaim(const struct cont_tgt *tgt);
+/** Has the service give up the oldest moments that take space here. Errors: NOSPACE there are none | AGAIN no answer */
+MAY_YIELD int cont_tgt_trim_history(struct cont_tgt *tgt) MUST_CHECK;
+/** Errors: INPROGRESS another request is counting | AGAIN | IO */
+MAY_YIELD int cont_tgt_history_space(struct cont_tgt *tgt, const uuid_t cont, uint64_t *ret_bytes) MUST_CHECK;
 /* cont_tgt_limit.c */
 /** They were set; older ones than it has are ignored. @cont null: of the pool. NOMEM */
 int cont_tgt_set_limits(struct cont_tgt *tgt, const uuid_t cont, const struct cont_limits *limits) MUST_CHECK;
@@ -274,3 +356,4 @@ MAY_YIELD void cont_tgt_close_handler(crt_rpc_t *rpc);
 MAY_YIELD void cont_tgt_destroy_handler(crt_rpc_t *rpc);
 MAY_YIELD void cont_tgt_snaps_handler(crt_rpc_t *rpc);
 MAY_YIELD void cont_tgt_limits_handler(crt_rpc_t *rpc);
+MAY_YIELD void cont_tgt_history_space_handler(crt_rpc_t *rpc);

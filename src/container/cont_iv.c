@@ -31,6 +31,7 @@
 #define RELAY_TIMEOUT_S 1
 #define ROOT_TIMEOUT_S  30
 #define SNAPS_TIMEOUT_S 1
+#define TRIM_TIMEOUT_S  5
 
 struct cont_iv {
 	struct ds_pool *pool; /**< referenced */
@@ -131,7 +132,7 @@ iv_hdl_drop(struct cont_iv *iv, struct iv_hdl *hdl)
 	free(hdl);
 }
 
-/** Replaces *@own, which owns its epochs, by a copy of @news, unless that is older. */
+/** Replaces *@own, which owns its epochs, by a copy of @news, unless that is older. The timeline lies behind the epochs. */
 static int
 snaps_copy(struct cont_snaps *own, struct cont_snaps news)
 {
@@ -139,14 +140,23 @@ snaps_copy(struct cont_snaps *own, struct cont_snaps news)
 
 	if (news.version <= own->version)
 		return 0;
-	epochs = calloc(MAX_OF(news.epochs.nr, 1u), sizeof(*epochs));
+	epochs = calloc((size_t)news.epochs.nr + news.timeline.nr + 1, sizeof(*epochs));
 	if (epochs == NULL)
 		return -DER_NOMEM;
 	for (uint32_t i = 0; i < news.epochs.nr; i++)
 		epochs[i] = news.epochs.v[i];
+	for (uint32_t i = 0; i < news.timeline.nr; i++)
+		epochs[news.epochs.nr + i] = news.timeline.v[i];
 	free(own->epochs.v);
 	*own = (struct cont_snaps){.version = news.version, .epochs = {.nr = news.epochs.nr, .v = epochs}};
+	own->timeline = (struct crt_u64_array){.nr = news.timeline.nr, .v = epochs + news.epochs.nr};
 	return 0;
+}
+
+static struct cont_snaps
+snaps_of_reply(const struct cont_hdl_find_out *out)
+{
+	return cont_snaps_with(out->snaps, out->timeline);
 }
 
 /** Updates or creates a container's copy from a reply, and returns it with a reference. Returns NULL if memory runs out. */
@@ -163,7 +173,7 @@ iv_cont_keep(struct cont_iv *iv, const uuid_t uuid, const struct cont_hdl_find_o
 		d_list_add(&cont->link, &iv->conts);
 	}
 	cont->ref++;
-	if (snaps_copy(&cont->snaps, out->snaps) != 0) {
+	if (snaps_copy(&cont->snaps, snaps_of_reply(out)) != 0) {
 		iv_cont_put(cont);
 		return NULL;
 	}
@@ -396,7 +406,7 @@ MAY_YIELD static int
 ask_upwards(struct cont_iv *iv, struct fetch *fetch, d_rank_t self)
 {
 	struct ds_pool         *pool = iv->pool;
-	struct cont_hdl_find_in in = {.map_version = pool->sp_map_version, .askers = fetch->askers};
+	struct cont_hdl_find_in in = {.map_version = pool->sp_map_version, .askers = fetch->askers, .knows_timeline = true};
 	bool                    relays = fetch->askers->rl_nr > 1 || fetch->askers->rl_ranks[0] != self;
 	d_rank_t                relay = self;
 
@@ -571,7 +581,7 @@ MAY_YIELD static int
 snaps_lookup_ult(void *arg)
 {
 	struct lookup          *lookup = arg;
-	struct cont_hdl_find_in in = {0};
+	struct cont_hdl_find_in in = {.knows_timeline = true};
 	crt_rpc_t              *reply = NULL;
 	struct cont_iv         *iv;
 	int                     rc = iv_get(lookup->pool, &iv);
@@ -583,7 +593,7 @@ snaps_lookup_ult(void *arg)
 	in.map_version = iv->pool->sp_map_version;
 	rc = ask_root(iv, &in, SNAPS_TIMEOUT_S, &reply);
 	if (rc == 0)
-		rc = snaps_copy(&lookup->value->snaps, ((struct cont_hdl_find_out *)reply->cr_output)->snaps);
+		rc = snaps_copy(&lookup->value->snaps, snaps_of_reply(reply->cr_output));
 	if (reply != NULL)
 		crt_req_decref(reply);
 	iv_put(iv);
@@ -598,6 +608,25 @@ cont_iv_fetch_snaps(struct ds_pool *pool, const uuid_t cont, struct cont_snaps *
 	int                   rc = dss_ult_execute(pool->sp_engine, DSS_TAG_SYS, snaps_lookup_ult, &lookup);
 
 	*ret_snaps = value.snaps;
+	return rc;
+}
+
+MAY_YIELD int
+cont_iv_trim_history(struct ds_pool *pool, const uuid_t cont, daos_epoch_t cut)
+{
+	struct cont_history_in in = {.epoch = cut};
+	d_rank_list_t         *ranks;
+	crt_rpc_t             *reply;
+	int                    rc = ds_pool_svc_ranks(pool, &ranks);
+
+	if (rc != 0)
+		return rc;
+	uuid_copy(in.pool.b, pool->sp_uuid);
+	uuid_copy(in.cont.b, cont);
+	rc = ds_pool_svc_call(ranks, CONT_OPC(CONT_HISTORY_TRIM), &in, sizeof(in), TRIM_TIMEOUT_S, &reply);
+	d_rank_list_free(ranks);
+	if (rc == 0)
+		crt_req_decref(reply);
 	return rc;
 }
 

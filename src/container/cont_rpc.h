@@ -40,7 +40,13 @@
 	SVC(SET_KEY, set_key, cont_set_key)                                                        \
 	SVC(LIMIT_ASK, limit_ask, cont_limit_ask) /* engines only */                               \
 	ENG(TGT_LIMITS, tgt_limits, cont_tgt_limits)                                               \
-	ENG(TGT_FETCH, tgt_fetch, cont_hdl_find)
+	ENG(TGT_FETCH, tgt_fetch, cont_hdl_find) \
+	SVC(ROLLBACK, rollback, cont_history) \
+	SVC(MOMENT_FIND, moment_find, cont_history) \
+	SVC(HISTORY_QUERY, history_query, cont_history) \
+	SVC(HISTORY_TRIM, history_trim, cont_history) /* engines only */ \
+	SVC(HISTORY_UNLOCK, history_unlock, cont_history_unlock) /* engines only: the control plane's */ \
+	ENG(TGT_HISTORY_SPACE, tgt_history_space, cont_tgt_history_space)
 
 enum cont_rpc {
 #define CONT_RPC_ID(id, fn, msg) CONT_##id,
@@ -57,6 +63,8 @@ enum cont_rpc {
 struct cont_snaps {
 	uint64_t             version;
 	struct crt_u64_array epochs;
+	/** A struct cont_timeline of the same version. Messages have it in a field of its own, because they grow only at their end. */
+	struct crt_u64_array timeline;
 };
 CRT_FIELD_TYPE(cont_snaps, struct cont_snaps)
 enum cont_measure { CONT_OPS, CONT_BYTES, CONT_MEASURE_NR };
@@ -138,11 +146,28 @@ CRT_RPC_DECLARE(cont_alloc_oids, CONT_ALLOC_OIDS_IN, CONT_ALLOC_OIDS_OUT)
 
 /**
  * CREATE returns one epoch, the same for the same number in lo; LIST all, with a name for each that ends with NUL ("": none); DESTROY
- * takes those in lo..hi.
+ * takes those in lo..hi. LIST also tells whether lo is a moment of the history.
  */
 #define CONT_SNAP_IN(F)  POOL_IN_HEAD(F) CONT_HDL(F) F(uint64_t, lo) F(uint64_t, hi) F(string, name)
-#define CONT_SNAP_OUT(F) POOL_OUT_HEAD(F) F(u64s, epochs) F(iov, names)
+#define CONT_SNAP_OUT(F) POOL_OUT_HEAD(F) F(u64s, epochs) F(iov, names) F(bool, is_moment)
 CRT_RPC_DECLARE(cont_snap_op, CONT_SNAP_IN, CONT_SNAP_OUT)
+
+/**
+ * ROLLBACK returns to @epoch. MOMENT_FIND returns the last @moment up to @epoch. HISTORY_QUERY returns the newest @moment and the
+ * other fields. HISTORY_TRIM has no handle, and its @epoch is the cut of cont_history_begin().
+ */
+#define CONT_HISTORY_IN(F) POOL_IN_HEAD(F) CONT_HDL(F) F(uint64_t, epoch)
+#define CONT_HISTORY_OUT(F) \
+	POOL_OUT_HEAD(F) F(uint64_t, moment) F(uint64_t, oldest) F(uint64_t, hours_from) F(uint64_t, seconds_from) F(uint64_t, bytes)
+CRT_RPC_DECLARE(cont_history, CONT_HISTORY_IN, CONT_HISTORY_OUT)
+
+#define CONT_HISTORY_UNLOCK_IN(F)  POOL_IN_HEAD(F) CONT_NAME(F)
+#define CONT_HISTORY_UNLOCK_OUT(F) POOL_OUT_HEAD(F)
+CRT_RPC_DECLARE(cont_history_unlock, CONT_HISTORY_UNLOCK_IN, CONT_HISTORY_UNLOCK_OUT)
+
+#define CONT_TGT_HISTORY_SPACE_IN(F)  F(uuid, pool) F(uuid, cont)
+#define CONT_TGT_HISTORY_SPACE_OUT(F) F(int32_t, rc) F(uint64_t, bytes)
+CRT_RPC_DECLARE(cont_tgt_history_space, CONT_TGT_HISTORY_SPACE_IN, CONT_TGT_HISTORY_SPACE_OUT)
 
 /**
  * Fetches a handle and its container's variables (cont_iv.c): CONT_HDL_FIND from the leader, and CONT_TGT_FETCH from a relay.
@@ -150,10 +175,10 @@ CRT_RPC_DECLARE(cont_snap_op, CONT_SNAP_IN, CONT_SNAP_OUT)
  * @askers: the ranks that will keep a copy; NULL means the sender. The leader adds the pool's map if it is newer than
  * @map_version, and with @wants_props the pool's properties as in POOL_TGT_UPDATE.
  */
-#define CONT_HDL_FIND_IN(F) POOL_IN_HEAD(F) CONT_HDL(F) F(uint32_t, map_version) F(ranks, askers) F(bool, wants_props)
+#define CONT_HDL_FIND_IN(F) POOL_IN_HEAD(F) CONT_HDL(F) F(uint32_t, map_version) F(ranks, askers) F(bool, wants_props) F(bool, knows_timeline)
 #define CONT_HDL_FIND_OUT(F)                                                                       \
 	POOL_OUT_HEAD(F) F(uint64_t, flags) F(uint64_t, capas) F(uuid, pool_hdl) F(cont_snaps, snaps) F(iov, map) F(ranks, svc_ranks) \
-	F(uint64_t, user) F(cont_limits, limits) F(cont_limits, pool_limits) F(iov, pool_props)
+	F(uint64_t, user) F(cont_limits, limits) F(cont_limits, pool_limits) F(iov, pool_props) F(u64s, timeline)
 CRT_RPC_DECLARE(cont_hdl_find, CONT_HDL_FIND_IN, CONT_HDL_FIND_OUT)
 
 #define CONT_SET_OWNER_IN(F)  POOL_IN_HEAD(F) CONT_NAME(F) F(string, user) F(string, group)
@@ -192,8 +217,8 @@ CRT_RPC_DECLARE(cont_tgt_close, CONT_TGT_CLOSE_IN, CONT_TGT_CLOSE_OUT)
 CRT_RPC_DECLARE(cont_tgt_destroy, CONT_TGT_DESTROY_IN, CONT_TGT_DESTROY_OUT)
 
 /** @none_new: a snapshot was removed, so the list has none that a target could refuse as too late. */
-#define CONT_TGT_SNAPS_IN(F)  F(uuid, pool) F(uuid, cont) F(cont_snaps, snaps) F(bool, none_new)
-#define CONT_TGT_SNAPS_OUT(F) F(int32_t, rc)
+#define CONT_TGT_SNAPS_IN(F)  F(uuid, pool) F(uuid, cont) F(cont_snaps, snaps) F(bool, none_new) F(u64s, timeline)
+#define CONT_TGT_SNAPS_OUT(F) F(int32_t, rc) F(bool, knows_timeline)
 CRT_RPC_DECLARE(cont_tgt_snaps, CONT_TGT_SNAPS_IN, CONT_TGT_SNAPS_OUT)
 
 /** They were set. @cont null: of the pool. */

@@ -30,6 +30,10 @@ MAY_YIELD int ds_cont_hdl_local(const uuid_t pool, const uuid_t cont, struct ds_
  * Errors: NONEXIST the container is destroyed | NO_HDL there is no shard, and no answer
  */
 MAY_YIELD int ds_cont_hdl_member(const uuid_t pool, const uuid_t cont, struct ds_cont_hdl **ret_hdl) MUST_CHECK;
+/** The same for work that depends on the container's rollbacks. Errors: NONEXIST it is not here | AGAIN they are not known */
+MAY_YIELD int ds_cont_hdl_informed(const uuid_t pool, const uuid_t cont, struct ds_cont_hdl **ret_hdl) MUST_CHECK;
+/** Is it certain that the container has not been rolled back at or after @epoch? */
+bool ds_cont_continues_from(const struct ds_cont_hdl *hdl, daos_epoch_t epoch);
 void ds_cont_hdl_put(struct ds_cont_hdl *hdl);
 /** What a request was let through for. */
 struct ds_cont_pass {
@@ -61,7 +65,9 @@ bool ds_cont_is_ending(const struct ds_cont_hdl *hdl);
  * the container is being destroyed
  */
 MAY_YIELD int ds_cont_reclaim(struct ds_cont_hdl *hdl, uint64_t *since) MUST_CHECK;
+/** After NOSPACE from ds_cont_reclaim(): gives up some of the oldest history on the target, and waits in the same way. */
+MAY_YIELD int ds_cont_reclaim_history(struct ds_cont_hdl *hdl, uint64_t *since) MUST_CHECK;
 /** A rebuild has stored data on the target. That may include deleted data, in containers that no client writes to. */
 void ds_cont_copied(struct ds_pool_child *child);
-/** Returns when the target has reclaimed all that was deleted before. */
+/** Returns when the target has reclaimed all that was deleted before. A full target also gives up some of its history. */
 MAY_YIELD void ds_cont_reclaim_all(struct ds_pool_child *child);

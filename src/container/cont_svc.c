@@ -135,7 +135,10 @@ create_tx(struct pool_op *op, void *given)
 	if (!(hdl.capas & SEC_POOL_CAPA_CREATE_CONT))
 		return -DER_NO_PERM;
 	rc = cont_get(op->tx, in->cont.b, &df); /* repeated, where no records are kept */
-	return rc == -DER_NONEXIST ? create_new(op->svc, op->tx, in, &hdl, given) : rc;
+	if (rc != -DER_NONEXIST)
+		return rc;
+	rc = create_new(op->svc, op->tx, in, &hdl, given);
+	return rc == 0 && cont_props_have_history(given) ? cont_history_create(op, in->cont.b, given) : rc;
 }
 
 MAY_YIELD int
@@ -150,7 +153,9 @@ cont_op_create(struct pool_svc *svc, crt_rpc_t *rpc)
 	rc = prop_list_decode(in->props.iov_buf, in->props.iov_len, &given);
 	if (rc != 0)
 		return rc;
-	rc = pool_op_run(svc, rpc, create_tx, given);
+	rc = cont_props_have_history(given) ? cont_tgts_probe(svc) : 0;
+	if (rc == 0)
+		rc = pool_op_run(svc, rpc, create_tx, given);
 	daos_prop_free(given);
 	if (rc == 0)
 		pool_svc_conts_changed(svc);
@@ -484,6 +489,8 @@ destroy_begin_tx(struct pool_op *op, uuid_t ret_cont, struct cont_revocation **r
 		rc = -DER_INPROGRESS;
 	if (rc == 0 && !op->found)
 		rc = may_destroy(op->tx, op->rpc, ret_cont);
+	if (rc == 0 && !op->found)
+		rc = cont_history_check_unlocked(op, ret_cont);
 	if (rc == 0)
 		rc = cont_hdls_find(op->tx, ret_cont, NULL, 0, &hdls);
 	if (rc == 0 && hdls.nr > 0 && !in->force)
@@ -573,6 +580,23 @@ cont_op_destroy(struct pool_svc *svc, crt_rpc_t *rpc)
 
 /* ---- for engines, and object numbers ---- */
 
+/** An engine of an earlier release would show what was rolled back, and reclaim the history. It therefore gets no handle. */
+MAY_YIELD static int
+snaps_reply(struct pool_svc *svc, struct rdb_tx *tx, crt_rpc_t *rpc)
+{
+	struct cont_hdl_find_in  *in = rpc->cr_input;
+	struct cont_hdl_find_out *out = rpc->cr_output;
+	struct cont_svc          *cs = svc->ps_cont;
+	int                       rc = cont_snaps_get(tx, in->cont.b, rpc, &out->snaps);
+
+	if (rc != 0)
+		return rc;
+	if (uuid_compare(cs->frozen, in->cont.b) == 0)
+		cont_timeline_edit(&out->snaps)->frozen = 1;
+	out->timeline = out->snaps.timeline;
+	return out->timeline.nr > 0 && !in->knows_timeline ? -DER_NOTSUPPORTED : 0;
+}
+
 MAY_YIELD static int
 hdl_find_tx(struct pool_svc *svc, struct rdb_tx *tx, crt_rpc_t *rpc)
 {
@@ -596,18 +620,17 @@ hdl_find_tx(struct pool_svc *svc, struct rdb_tx *tx, crt_rpc_t *rpc)
 		rc = cont_limits_get(tx, NULL, &out->pool_limits);
 	if (rc == 0 && in->wants_props)
 		rc = pool_tgt_props_reply(tx, rpc, &out->pool_props);
-	return rc != 0 ? rc : cont_snaps_get(tx, in->cont.b, rpc, &out->snaps);
+	return rc != 0 ? rc : snaps_reply(svc, tx, rpc);
 }
 
 MAY_YIELD static int
 snaps_find_tx(struct pool_svc *svc, struct rdb_tx *tx, crt_rpc_t *rpc)
 {
 	struct cont_hdl_find_in  *in = rpc->cr_input;
-	struct cont_hdl_find_out *out = rpc->cr_output;
 	struct cont_df            df;
 	int                       rc = destroying_find(svc, in->cont.b) != NULL ? -DER_NONEXIST : cont_get(tx, in->cont.b, &df);
 
-	return rc != 0 ? rc : cont_snaps_get(tx, in->cont.b, rpc, &out->snaps);
+	return rc != 0 ? rc : snaps_reply(svc, tx, rpc);
 }
 
 MAY_YIELD int

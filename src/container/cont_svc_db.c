@@ -289,6 +289,54 @@ snap_cb(const d_iov_t *key, const d_iov_t *value, void *arg)
 	return 0;
 }
 
+static d_iov_t
+timeline_key(void)
+{
+	d_iov_t key;
+
+	d_iov_set(&key, CONT_KEY_TIMELINE, strlen(CONT_KEY_TIMELINE));
+	return key;
+}
+
+/** The copy has space for cont_timeline_edit(). */
+MAY_YIELD static int
+timeline_get(struct rdb_tx *tx, const uuid_t cont, crt_rpc_t *rpc, struct crt_u64_array *ret_words)
+{
+	struct rdb_path path = pool_path_uuid(CONT_KVS_CONT, cont);
+	d_iov_t         key = timeline_key(), value = {0};
+	int             rc = rdb_tx_lookup(tx, &path, &key, &value);
+
+	if (rc != 0 && rc != -DER_NONEXIST)
+		return rc;
+	ret_words->nr = value.iov_len / sizeof(uint64_t);
+	ret_words->v = crt_req_alloc(rpc, MAX_OF(value.iov_len, sizeof(struct cont_timeline)) + sizeof(struct vos_rollback));
+	if (ret_words->v == NULL)
+		return -DER_NOMEM;
+	memset(ret_words->v, 0, sizeof(struct cont_timeline));
+	if (value.iov_len > 0)
+		memcpy(ret_words->v, value.iov_buf, value.iov_len);
+	return value.iov_len % sizeof(uint64_t) == 0 && cont_timeline_is_valid(ret_words->v, ret_words->nr) ? 0 : -DER_DF_INVAL;
+}
+
+struct cont_timeline *
+cont_timeline_edit(struct cont_snaps *snaps)
+{
+	snaps->timeline.nr = MAX_OF(snaps->timeline.nr, CONT_TIMELINE_HEAD_NR);
+	return (struct cont_timeline *)snaps->timeline.v;
+}
+
+int
+cont_timeline_put(struct rdb_tx *tx, const uuid_t cont, const struct cont_snaps *snaps)
+{
+	struct rdb_path path = pool_path_uuid(CONT_KVS_CONT, cont);
+	d_iov_t         key = timeline_key(), value;
+
+	if (!cont_timeline_is_valid(snaps->timeline.v, snaps->timeline.nr)) /* The clock is years behind the stored epochs. */
+		return -DER_HLC_SYNC;
+	d_iov_set(&value, snaps->timeline.v, snaps->timeline.nr * sizeof(uint64_t));
+	return rdb_tx_update(tx, &path, &key, &value);
+}
+
 MAY_YIELD int
 cont_snaps_get(struct rdb_tx *tx, const uuid_t cont, crt_rpc_t *rpc, struct cont_snaps *ret_snaps)
 {
@@ -296,8 +344,13 @@ cont_snaps_get(struct rdb_tx *tx, const uuid_t cont, crt_rpc_t *rpc, struct cont
 	struct snaps    snaps = {.rpc = rpc};
 	int             rc = rdb_tx_iterate(tx, &path, snap_cb, &snaps);
 
+	if (rc == 0)
+		rc = timeline_get(tx, cont, rpc, &ret_snaps->timeline);
 	if (rc != 0)
 		return rc;
+	/* After all clocks were set back, a new snapshot or rollback must still be later than the stored ones. */
+	(void)!hlc_follow(dss_hlc(dss_engine()), MAX_OF(snaps.nr == 0 ? 0 : snaps.v[snaps.nr - 1],
+							cont_timeline_floor(ret_snaps->timeline.v, ret_snaps->timeline.nr)));
 	ret_snaps->version = hlc_get(dss_hlc(dss_engine()));
 	ret_snaps->epochs = (struct crt_u64_array){.nr = snaps.nr, .v = snaps.v};
 	return 0;

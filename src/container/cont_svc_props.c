@@ -342,9 +342,28 @@ prop_set_tx(struct pool_op *op, void *vprop)
 		rc = status_clear(svc, tx, in->cont.b, status);
 	if (rc == 0 && label != NULL)
 		rc = cont_label_set(tx, in->cont.b, label);
+	if (rc == 0 && cont_props_have_history(prop))
+		rc = cont_history_set(op, in->cont.b, prop);
 	if (rc == 0)
 		rc = pool_props_put(tx, &path, prop);
 	return rc != 0 ? rc : cont_mtime_update(svc, tx, in->cont.b);
+}
+
+MAY_YIELD static int
+set_with_history(struct pool_svc *svc, crt_rpc_t *rpc, daos_prop_t *prop)
+{
+	struct cont_prop_set_in *in = rpc->cr_input;
+	struct cont_svc         *cs = svc->ps_cont;
+	int                      rc;
+
+	ult_mutex_lock(&cs->snap_lock);
+	rc = cont_tgts_probe(svc);
+	if (rc == 0)
+		rc = pool_op_run(svc, rpc, prop_set_tx, prop);
+	if (rc == 0)
+		rc = cont_history_settle(svc, rpc, in->cont.b, 0);
+	ult_mutex_unlock(&cs->snap_lock);
+	return rc;
 }
 
 MAY_YIELD int
@@ -362,7 +381,7 @@ cont_op_prop_set(struct pool_svc *svc, crt_rpc_t *rpc)
 	if (rc == 0 && acl != NULL)
 		rc = sec_acl_check_cont(acl->dpe_val_ptr);
 	if (rc == 0)
-		rc = pool_op_run(svc, rpc, prop_set_tx, prop);
+		rc = cont_props_have_history(prop) ? set_with_history(svc, rpc, prop) : pool_op_run(svc, rpc, prop_set_tx, prop);
 	if (rc == 0 &&
 	    (daos_prop_entry_get(prop, DAOS_PROP_CO_MAX_IOPS) != NULL || daos_prop_entry_get(prop, DAOS_PROP_CO_MAX_BW) != NULL))
 		rc = cont_limits_changed(svc, in->cont.b);

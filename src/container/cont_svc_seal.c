@@ -91,6 +91,8 @@ set_key_tx(struct pool_op *op, void *arg)
 	d_iov_t                       stored;
 	int                           rc = cont_hdl_check(op->tx, in->cont.b, in->cont_hdl.b, SEC_CONT_CAPA_SET_OWNER, &hdl);
 
+	if (rc == 0) /* A new secret would make the history unreadable for those who have the old one. */
+		rc = cont_history_check_unlocked(op, in->cont.b);
 	if (rc == 0)
 		rc = seal_get(op->tx, in->cont.b, &stored);
 	if (rc != 0)

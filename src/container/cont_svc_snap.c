@@ -141,7 +141,7 @@ check_and_list(struct pool_op *op, struct cont_snaps *ret_snaps)
 	return rc != 0 ? rc : cont_snaps_get(op->tx, in->cont.b, op->rpc, ret_snaps);
 }
 
-/** Take one at *@epoch, or learn which one the first copy took. @ret_snaps: all there are then. */
+/** Take one now, or learn which one the first copy took. @ret_snaps: all there are then. */
 MAY_YIELD static int
 create_tx(struct pool_op *op, uint64_t *epoch, struct cont_snaps *ret_snaps)
 {
@@ -153,8 +153,10 @@ create_tx(struct pool_op *op, uint64_t *epoch, struct cont_snaps *ret_snaps)
 	rc = check_and_list(op, ret_snaps);
 	if (rc == 0 && op->found)
 		return pool_op_replied(op, epoch, sizeof(*epoch)) ? 0 : -DER_DF_INVAL;
-	if (rc == 0)
-		rc = add_one(op->tx, in, ret_snaps->epochs.nr, epoch);
+	if (rc != 0)
+		return rc;
+	*epoch = ret_snaps->version;
+	rc = add_one(op->tx, in, ret_snaps->epochs.nr, epoch);
 	if (rc == 0)
 		rc = cont_mtime_update(op->svc, op->tx, in->cont.b);
 	if (rc != 0)
@@ -200,7 +202,6 @@ create_locked(struct pool_svc *svc, crt_rpc_t *rpc, uint64_t *epoch)
 		rc = pool_op_begin(svc, rpc, &op);
 	if (rc != 0)
 		return rc;
-	*epoch = hlc_get(dss_hlc(svc->ps_rsvc.rs_engine));
 	rc = pool_op_end(&op, create_tx(&op, epoch, &snaps));
 	if (rc != 0)
 		return rc;
@@ -336,6 +337,7 @@ list_tx(struct rdb_tx *tx, crt_rpc_t *rpc)
 		rc = rdb_tx_iterate(tx, &path, name_cb, &names);
 	if (rc == 0) {
 		out->epochs = snaps.epochs;
+		out->is_moment = cont_history_offers(cont_history_of(&snaps), in->lo);
 		d_iov_set(&out->names, names.buf, names.len);
 	}
 	return rc;

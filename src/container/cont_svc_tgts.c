@@ -15,6 +15,8 @@ struct cast {
 	struct pool_svc *svc;
 	const char      *what;
 	bool             again; /**< nobody waits for it: ranks that are out of service are left out */
+	int (*examine)(struct cast *cast, const void *out); /**< NULL, or gets each successful reply. */
+	uint64_t bytes;
 };
 
 _Static_assert(offsetof(struct cont_tgt_destroy_out, rc) == 0 && offsetof(struct cont_tgt_snaps_out, rc) == 0 &&
@@ -28,6 +30,8 @@ cast_done(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
 
 	if (rc == 0)
 		rc = *(int32_t *)rpc->cr_output;
+	if (rc == 0 && cast->examine != NULL)
+		rc = cast->examine(cast, rpc->cr_output);
 	if (rc != 0)
 		D_INFO("pool " DF_UUID ": %s on rank %u: " DF_RC, DP_UUID(cast->svc->ps_rsvc.rs_uuid), cast->what, rank,
 		       DP_RC(rc));
@@ -94,7 +98,7 @@ MAY_YIELD int
 cont_tgts_snaps(struct pool_svc *svc, const uuid_t cont, struct cont_snaps snaps, bool none_new)
 {
 	struct cast              cast = {.svc = svc, .what = "telling snapshots"};
-	struct cont_tgt_snaps_in in = {.snaps = snaps, .none_new = none_new};
+	struct cont_tgt_snaps_in in = {.snaps = snaps, .none_new = none_new, .timeline = snaps.timeline};
 
 	uuid_copy(in.pool.b, svc->ps_rsvc.rs_uuid);
 	uuid_copy(in.cont.b, cont);
@@ -111,4 +115,42 @@ cont_tgts_recall(struct pool_svc *svc, const uuid_t cont)
 	uuid_copy(in.pool.b, svc->ps_rsvc.rs_uuid);
 	uuid_copy(in.cont.b, cont);
 	(void)!cast_all(&cast, CONT_TGT_SNAPS, &in, sizeof(in));
+}
+
+static int
+examine_probe(struct cast *cast, const void *out)
+{
+	return ((const struct cont_tgt_snaps_out *)out)->knows_timeline ? 0 : -DER_NOTSUPPORTED;
+}
+
+/** It recalls the leases of no container, which all releases answer. */
+MAY_YIELD int
+cont_tgts_probe(struct pool_svc *svc)
+{
+	struct cast              cast = {.svc = svc, .what = "asking for the release", .again = true, .examine = examine_probe};
+	struct cont_tgt_snaps_in in = {0};
+
+	uuid_copy(in.pool.b, svc->ps_rsvc.rs_uuid);
+	return cast_all(&cast, CONT_TGT_SNAPS, &in, sizeof(in));
+}
+
+static int
+examine_space(struct cast *cast, const void *out)
+{
+	cast->bytes += ((const struct cont_tgt_history_space_out *)out)->bytes;
+	return 0;
+}
+
+MAY_YIELD int
+cont_tgts_history_space(struct pool_svc *svc, const uuid_t cont, uint64_t *ret_bytes)
+{
+	struct cast cast = {.svc = svc, .what = "counting the space of a history", .again = true, .examine = examine_space};
+	struct cont_tgt_history_space_in in;
+	int                              rc;
+
+	uuid_copy(in.pool.b, svc->ps_rsvc.rs_uuid);
+	uuid_copy(in.cont.b, cont);
+	rc = cast_all(&cast, CONT_TGT_HISTORY_SPACE, &in, sizeof(in));
+	*ret_bytes = cast.bytes;
+	return rc;
 }

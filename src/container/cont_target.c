@@ -13,6 +13,7 @@
  *     opening and at each change, so before any aggregation. A list that was in flight while another arrived may be stale, and is
  *     requested again. So is a list from before the target was last out of service.
  *  4. A handle enters `hdls` only if `news_nr` has not changed since before the target read it from the engine's copy.
+ *  5. A container that is frozen for a rollback has no handle in `hdls`, so each request asks the service for the outcome.
  * tests/unit/container/cont_space_test.c tests late lists of snapshots.
  */
 #define D_LOGFAC LOG_FAC_CONTAINER
@@ -61,15 +62,70 @@ cont_child_put(struct cont_child *cc)
 	free(cc);
 }
 
+static void
+timeline_state_set(struct cont_child *cc, enum cont_timeline_state state)
+{
+	bool held = cc->cc_timeline.state != CONT_TIMELINE_NONE;
+
+	cc->cc_timeline.state = state;
+	cc->cc_ref += state != CONT_TIMELINE_NONE;
+	if (held)
+		cont_child_put(cc);
+}
+
+/** Lets the container close. If it stays open after all, the target has to ask for the timeline again. */
+static void
+timeline_drop(struct cont_child *cc)
+{
+	if (cc->cc_timeline.state == CONT_TIMELINE_NONE)
+		return;
+	cc->cc_tgt->snaps_lost = MAX_OF(cc->cc_tgt->snaps_lost, cc->cc_snaps_version);
+	cc->cc_snaps_version = 0;
+	timeline_state_set(cc, CONT_TIMELINE_NONE);
+}
+
+/** A container with a timeline stays open, so that its history expires, and gives way when the target is full. */
+static int
+timeline_set(struct cont_child *cc, struct crt_u64_array words)
+{
+	const struct cont_timeline *timeline = cont_timeline_of(words.v, words.nr);
+	struct vos_rollbacks        rollbacks;
+	int                         rc;
+
+	if (words.nr == 0 && cc->cc_timeline.state == CONT_TIMELINE_NONE)
+		return 0;
+	if (!cont_timeline_is_valid(words.v, words.nr))
+		return -DER_PROTO;
+	if (cc->cc_ending || cc->cc_tgt->stopping)
+		return -DER_AGAIN;
+	rollbacks = cont_timeline_rollbacks(words.v, words.nr);
+	rc = vos_cont_set_timeline(cc->cc_vos, &(struct vos_timeline){timeline->history.readable, timeline->history.kept, rollbacks});
+	if (rc != 0)
+		return rc;
+	vos_cont_set_floor(cc->cc_vos, cont_timeline_floor(words.v, words.nr));
+	(void)!hlc_follow(dss_hlc(cc->cc_tgt->pool->spc_pool->sp_engine), cont_timeline_floor(words.v, words.nr));
+	cc->cc_timeline.history = timeline->history;
+	cc->cc_timeline.rollback = rollbacks.nr == 0 ? 0 : rollbacks.v[rollbacks.nr - 1].at;
+	timeline_state_set(cc, timeline->frozen ? CONT_TIMELINE_FROZEN : CONT_TIMELINE_KEPT);
+	cont_agg_touch(cc);
+	return 0;
+}
+
 /** What readers at a snapshot see does not change any more: changes under way with an epoch before it are repeated with a new one. */
 static int
 snaps_set(struct cont_child *cc, struct cont_snaps snaps)
 {
+	struct cont_hdl_filter of_cont = cont_hdl_filter_of_cont(cc->cc_uuid);
+	bool was_frozen = cc->cc_timeline.state == CONT_TIMELINE_FROZEN;
 	int rc;
 
 	if (snaps.version <= cc->cc_snaps_version)
 		return 0; /* it was overtaken */
-	rc = vos_cont_set_snapshots(cc->cc_vos, snaps.epochs.v, snaps.epochs.nr);
+	rc = timeline_set(cc, snaps.timeline);
+	if (rc == 0)
+		rc = vos_cont_set_snapshots(cc->cc_vos, snaps.epochs.v, snaps.epochs.nr);
+	if (cc->cc_timeline.state == CONT_TIMELINE_FROZEN && !was_frozen) /* invariant 5 */
+		cont_tgt_close(cc->cc_tgt, &of_cont);
 	if (rc != 0)
 		return rc;
 	cc->cc_snaps_version = snaps.version;
@@ -183,6 +239,7 @@ cont_tgt_check_invariants(struct cont_tgt *tgt, const struct cont_hdl *hdl)
 	child_check(hdl->child);
 	D_ASSERT(hdl_find(tgt, hdl->pub.sch_uuid) == hdl);
 	D_ASSERT(child_find(tgt, hdl->pub.sch_cont_uuid) == hdl->child);
+	D_ASSERT(hdl->child->cc_timeline.state != CONT_TIMELINE_FROZEN);
 	D_ASSERT(hdl->child->cc_tgt == tgt && hdl->pub.sch_pool == tgt->pool);
 }
 
@@ -199,7 +256,7 @@ ds_cont_hdl_put(struct ds_cont_hdl *pub)
 	free(hdl);
 }
 
-/** Errors: NONEXIST the container has no shard here | SHUTDOWN | NOMEM */
+/** Errors: NONEXIST the container has no shard here | AGAIN it is frozen | SHUTDOWN | NOMEM */
 static int
 hdl_open(struct cont_tgt *tgt, const struct cont_hdl_value *value)
 {
@@ -213,6 +270,10 @@ hdl_open(struct cont_tgt *tgt, const struct cont_hdl_value *value)
 		return rc;
 	hdl = calloc(1, sizeof(*hdl));
 	rc = hdl == NULL ? -DER_NOMEM : snaps_set(cc, value->snaps);
+	if (rc == 0 && cc->cc_timeline.state == CONT_TIMELINE_FROZEN) { /* The next request must not get the engine's copy again. */
+		tgt->trusts_from = hlc_get(dss_hlc(tgt->pool->spc_pool->sp_engine));
+		rc = -DER_AGAIN;
+	}
 	if (rc != 0) {
 		free(hdl);
 		cont_child_put(cc);
@@ -305,7 +366,10 @@ cont_tgt_destroy(struct cont_tgt *tgt, const uuid_t cont)
 	cc = child_find(tgt, cont);
 	if (cc != NULL) { /* requests under way, or aggregation */
 		cc->cc_ending = true;
+		cc->cc_ref++;
 		cont_agg_forget(cc);
+		timeline_drop(cc);
+		cont_child_put(cc);
 		cont_agg_moved(tgt);
 	}
 	/* Also for transactions that are told their end: they have it open without a handle. */
@@ -476,7 +540,7 @@ hdl_of_member(struct cont_tgt *tgt, const uuid_t cont, struct ds_cont_hdl **ret_
 	struct cont_child *cc = child_find(tgt, cont);
 	int                fetch_rc, rc;
 
-	if (cc != NULL && cc->cc_snaps_version > tgt->returned)
+	if (cc != NULL && cont_child_is_informed(cc))
 		return hdl_local(tgt->pool, cont, ret_hdl);
 	fetch_rc = hdl_local_fetched(tgt, cont, ret_hdl);
 	if (fetch_rc == 0 || fetch_rc == -DER_NOSPACE)
@@ -497,6 +561,48 @@ ds_cont_hdl_member(const uuid_t pool, const uuid_t cont, struct ds_cont_hdl **re
 	rc = hdl_of_member(child->spc_cont_data, cont, ret_hdl);
 	ds_pool_child_put(child);
 	return rc;
+}
+
+MAY_YIELD int
+cont_child_refresh(struct cont_child *cc)
+{
+	struct cont_snaps snaps;
+	uint64_t          news_nr = cc->cc_tgt->news_nr;
+	int               rc = cont_iv_fetch_snaps(cc->cc_tgt->pool->spc_pool, cc->cc_uuid, &snaps);
+
+	if (rc != 0)
+		return rc;
+	/* A container without any list ignores some newer ones (cont_tgt_set_snaps()), which may have overtaken this one. */
+	rc = cc->cc_snaps_version == 0 && cc->cc_tgt->news_nr != news_nr ? -DER_AGAIN : snaps_set(cc, snaps);
+	free(snaps.epochs.v);
+	return rc;
+}
+
+MAY_YIELD int
+ds_cont_hdl_informed(const uuid_t pool, const uuid_t cont, struct ds_cont_hdl **ret_hdl)
+{
+	struct ds_cont_hdl *hdl;
+	struct cont_child  *cc;
+	int                 rc = ds_cont_hdl_local(pool, cont, &hdl);
+
+	if (rc != 0)
+		return rc;
+	cc = CONTAINER_OF(hdl, struct cont_hdl, pub)->child;
+	rc = cont_child_is_informed(cc) ? 0 : cont_child_refresh(cc);
+	if (!cont_child_is_informed(cc)) {
+		ds_cont_hdl_put(hdl);
+		return rc == -DER_NONEXIST ? rc : -DER_AGAIN;
+	}
+	*ret_hdl = hdl;
+	return 0;
+}
+
+bool
+ds_cont_continues_from(const struct ds_cont_hdl *hdl, daos_epoch_t epoch)
+{
+	const struct cont_child *cc = CONTAINER_OF(hdl, struct cont_hdl, pub)->child;
+
+	return cont_child_is_informed(cc) && cc->cc_timeline.rollback < epoch;
 }
 
 /** Replaces the UUID in @arg with the next higher one. */
@@ -526,7 +632,7 @@ cont_tgt_touch_all(struct cont_tgt *tgt)
 			continue;
 		}
 		cc = CONTAINER_OF(hdl, struct cont_hdl, pub)->child;
-		if (cc->cc_snaps_version <= tgt->returned) /* The service did not answer, so the snapshots are not known. */
+		if (!cont_child_is_informed(cc)) /* The service did not answer, so the snapshots are not known. */
 			all = false;
 		else if (!cc->cc_ending)
 			cont_agg_touch(cc);
@@ -570,10 +676,13 @@ MAY_YIELD void
 cont_child_close(struct ds_pool_child *child)
 {
 	struct cont_tgt *tgt = child->spc_cont_data;
+	struct cont_child *cc, *next;
 
 	D_ASSERT(tgt->pool == child && !tgt->stopping);
 	tgt->stopping = true;
 	cont_agg_stop(tgt);
+	d_list_for_each_safe(cc, next, &tgt->conts, cc_link)
+		timeline_drop(cc);
 	cont_tgt_close(tgt, &all_hdls);
 }
 

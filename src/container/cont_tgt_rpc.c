@@ -140,7 +140,7 @@ snaps_in_iv(struct ds_pool *pool, const void *vin)
 	const struct cont_tgt_snaps_in *in = vin;
 
 	if (in->snaps.version != 0)
-		cont_iv_refresh_snaps(pool, in->cont.b, in->snaps);
+		cont_iv_refresh_snaps(pool, in->cont.b, cont_snaps_with(in->snaps, in->timeline));
 }
 
 MAY_YIELD static int
@@ -153,7 +153,7 @@ snaps_one(struct cont_tgt *tgt, const void *vin)
 		ds_pool_recall(tgt->pool, in->cont.b);
 		return 0;
 	}
-	rc = cont_tgt_set_snaps(tgt, in->cont.b, in->snaps, in->none_new);
+	rc = cont_tgt_set_snaps(tgt, in->cont.b, cont_snaps_with(in->snaps, in->timeline), in->none_new);
 	/* The engine's next life begins after it, whatever the clock says. A shard that can't write leaves that to others. */
 	if (rc == 0 && in->snaps.epochs.nr > 0)
 		(void)!vos_pool_epoch_reserve(tgt->pool->spc_vos, in->snaps.epochs.v[in->snaps.epochs.nr - 1]);
@@ -167,6 +167,7 @@ cont_tgt_snaps_handler(crt_rpc_t *rpc)
 	struct cont_tgt_snaps_out *out = rpc->cr_output;
 
 	out->rc = from_client(rpc) ? -DER_NO_PERM : on_each(in->pool.b, snaps_in_iv, snaps_one, in);
+	out->knows_timeline = true;
 	crt_reply_send(rpc);
 }
 
@@ -186,5 +187,33 @@ cont_tgt_limits_handler(crt_rpc_t *rpc)
 
 	/* The engine's copies keep the old limits. A target ignores them, because their version is lower. */
 	out->rc = from_client(rpc) ? -DER_NO_PERM : on_each(in->pool.b, NULL, limits_one, in);
+	crt_reply_send(rpc);
+}
+
+struct space_sum {
+	const unsigned char *cont;
+	_Atomic uint64_t    *bytes;
+};
+
+MAY_YIELD static int
+space_one(struct cont_tgt *tgt, const void *arg)
+{
+	const struct space_sum *sum = arg;
+	uint64_t                bytes = 0;
+	int                     rc = cont_tgt_history_space(tgt, sum->cont, &bytes);
+
+	atomic_fetch_add(sum->bytes, bytes);
+	return rc;
+}
+
+MAY_YIELD void
+cont_tgt_history_space_handler(crt_rpc_t *rpc)
+{
+	struct cont_tgt_history_space_in  *in = rpc->cr_input;
+	struct cont_tgt_history_space_out *out = rpc->cr_output;
+	_Atomic uint64_t                   bytes = 0;
+
+	out->rc = from_client(rpc) ? -DER_NO_PERM : on_each(in->pool.b, NULL, space_one, &(struct space_sum){in->cont.b, &bytes});
+	out->bytes = bytes;
 	crt_reply_send(rpc);
 }

@@ -122,6 +122,18 @@ read_from(const struct obj_peer *peer, const struct vos_wanted *wanted, void *bu
 	return rc;
 }
 
+/** An exact read relies on both members seeing the same version at its epoch. The target remembers rollbacks that it has learnt. */
+MAY_YIELD static bool
+learn_rollbacks(struct ds_pool_child *child, const uuid_t cont)
+{
+	struct ds_cont_hdl *hdl;
+
+	if (ds_cont_hdl_informed(child->spc_pool->sp_uuid, cont, &hdl) != 0)
+		return false;
+	ds_cont_hdl_put(hdl);
+	return true;
+}
+
 /** From the first full member but @asked that has it. @rc is what that one has said. */
 MAY_YIELD static int
 read_from_others(const struct obj_peer *asked, const struct vos_wanted *wanted, void *buf, int rc)
@@ -133,6 +145,8 @@ read_from_others(const struct obj_peer *asked, const struct vos_wanted *wanted, 
 	if (one != 0)
 		return one;
 	if (group.version != peer.version || (wanted->exact && !group.full))
+		return -DER_AGAIN;
+	if (wanted->exact && !learn_rollbacks(peer.child, wanted->cont))
 		return -DER_AGAIN;
 	for (uint32_t i = 0; i < group.full_nr && rc != 0; i++) {
 		peer.who = group.others[i];

@@ -283,7 +283,7 @@ begin_copy(struct obj_call *call)
 		obj_pace_user(&call->tls->pace, call->begun_ns);
 	else
 		call->paced_ns = obj_pace_begin(&call->tls->pace);
-	rc = ds_cont_hdl_local(call->in->pool.b, call->in->cont.b, &call->hdl);
+	rc = (call->in->flags & OBJ_RF_KEPT ? ds_cont_hdl_informed : ds_cont_hdl_local)(call->in->pool.b, call->in->cont.b, &call->hdl);
 	if (rc != 0)
 		return rc;
 	if (CRT_OPC_IDX(call->rpc->cr_opc) != OBJ_OPC_CELLS)
@@ -564,8 +564,8 @@ obj_call_look(struct obj_call *call, int (*look)(struct obj_call *call, const vo
 			return call->in->flags & OBJ_RF_OWN ? -DER_AGAIN : -DER_NOTLEADER; /* it hears of the end in a moment */
 		rc = obj_call_await(call, rc);
 	} while (rc == OBJ_CALL_REPEAT);
-	/* Aggregation may have passed while it waited for metadata. */
-	if ((call->copies ? rc == 0 && (call->in->flags & OBJ_RF_KEPT) : vos_cont_is_paged(obj_call_vos(call))) &&
+	/* Aggregation may have passed while it waited, and a snapshot or a moment may have gone. */
+	if ((call->copies ? rc == 0 && (call->in->flags & OBJ_RF_KEPT) : call->epoch != DAOS_EPOCH_MAX) &&
 	    !vos_cont_epoch_kept(obj_call_vos(call), call->epoch))
 		return -DER_EP_OLD;
 	/* Asked afterwards: what was seen was the newest state at some moment since the request came. */
@@ -584,6 +584,8 @@ space_await(struct obj_call *call, uint64_t begun_ns, uint64_t *since)
 	uint64_t now_ns = plat_now_ns(), until_ns = now_ns + MIN_OF(OBJ_RECLAIM_SHARE * (now_ns - begun_ns), OBJ_RECLAIM_NS_MAX);
 	int      rc = ds_cont_reclaim(call->hdl, since);
 
+	if (rc == -DER_NOSPACE)
+		rc = ds_cont_reclaim_history(call->hdl, since);
 	while (rc == 0 && plat_now_ns() < until_ns && ds_cont_reclaim(call->hdl, since) == 0)
 		;
 	return rc;

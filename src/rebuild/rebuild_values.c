@@ -431,15 +431,15 @@ is_buried(const struct akey_copy *akey, const struct version *own)
 	if (at > first && at[-1].epoch == own->epoch)
 		at--;
 	for (; at < end && at->epoch == own->epoch && at->recx.rx_idx < end_of(&own->recx); at++)
-		if (end_of(&at->recx) > own->recx.rx_idx && at->rsize != 0 && at->death == 0)
+		if (end_of(&at->recx) > own->recx.rx_idx && at->rsize != 0 && (at->death == 0 || at->death > own->death))
 			return true;
 	return false;
 }
 
 /**
- * After an accepted loss, the source can be older than the local shard. A local extent that a snapshot keeps may then be current
- * again. If the write that replaced it is reclaimed, there is nothing to remove that would uncover the extent. It is therefore
- * removed itself. Errors: AGAIN the next attempt copies it again
+ * After a rollback or an accepted loss, the source can lack writes of the local shard. A local extent that a snapshot keeps then
+ * lives longer at the source. If the write that replaced it is reclaimed, there is nothing to remove that would uncover the extent.
+ * It is therefore removed itself. Errors: AGAIN the next attempt copies it again
  */
 MAY_YIELD static int
 buried_remove(struct akey_copy *akey)

@@ -2,7 +2,7 @@
 /**
  * Aggregation up to epoch E of a container: whatever only readers before E could see goes.
  *
- *   - Readers are the snapshots (vos_cont_set_snapshots) and all from E on; "low" is the oldest.
+ *   - Readers are the snapshots, the moments of the history and all from E on (vos_readers.h); "low" is the oldest.
  *   - An object or key under whose newest punch <= low nothing newer lies is unlinked as a whole
  * and queued for vos_gc(), if no later punch has to be kept.
  *   - In an akey that stays, values and pieces no reader sees are freed.
@@ -34,8 +34,8 @@ struct agg {
 	daos_epoch_t	 epoch;
 	daos_epoch_t	 since; /**< the last time up to here */
 	daos_epoch_t	 low;	/**< the oldest reader: a snapshot, or E */
-	struct vos_view *views; /**< of the readers, snapshots first, then E */
-	uint32_t	 view_nr;
+	struct vos_readers readers;
+	daos_epoch_t revisit_from; /**< taken over from the container */
 	bool (*stop)(void *arg);
 	void	       *stop_arg;
 	uint32_t	credits;
@@ -119,49 +119,57 @@ agg_tick(struct agg *agg)
 	return agg_tick_skip(agg, NULL);
 }
 
-/** Readers ascend, the last is all from the epoch on; below the container's floor nothing is written any more. */
+/** Below the container's floor nothing is written any more. */
 static void
 agg_check(const struct agg *agg)
 {
-	D_ASSERT(agg->view_nr > 0 && agg->views[agg->view_nr - 1].epoch == agg->epoch);
 	D_ASSERT(agg->low <= agg->epoch && agg->since <= agg->epoch);
 	D_ASSERT(agg->cont->aggregating && agg->cont->df->floor >= agg->epoch);
 }
 
 /** The records on the way to where the walk stands; those not there are NULL. */
 struct agg_path {
+	const struct agg *agg;
 	struct vos_obj_df *obj;
 	struct vos_key_df *dkey;
 	struct vos_key_df *akey;
 	struct vos_ver	   punch; /**< the newest the oldest reader knows, of all of them */
 };
 
-/** The newest punch of all records on @p up to @epoch. */
 static struct vos_ver
-path_punch(struct agg *agg, const struct agg_path *p, daos_epoch_t epoch)
+punch_below(const struct agg *agg, const struct vos_inc_df *inc, daos_epoch_t epoch, struct vos_ver above)
 {
-	struct umem   *u = agg->pool->umem;
-	struct vos_ver punch = VOS_VER_NONE;
+	if (inc->punch_nr == 0)
+		return above;
+	return vos_ver_max(above, vos_inc_punch_shown(agg->pool->umem, inc, &agg->readers.abandoned, DAOS_EPOCH_MAX, epoch));
+}
+
+/** The newest punch of all records on a struct agg_path up to @epoch. Abandoned punches do not count. */
+static struct vos_ver
+path_punch(const void *path, daos_epoch_t epoch)
+{
+	const struct agg_path *p = path;
+	struct vos_ver         punch = VOS_VER_NONE;
 
 	if (p->obj != NULL)
-		punch = vos_ver_max(punch, vos_inc_punch_at(u, &p->obj->inc, epoch));
+		punch = punch_below(p->agg, &p->obj->inc, epoch, punch);
 	if (p->dkey != NULL)
-		punch = vos_ver_max(punch, vos_inc_punch_at(u, &p->dkey->inc, epoch));
+		punch = punch_below(p->agg, &p->dkey->inc, epoch, punch);
 	if (p->akey != NULL)
-		punch = vos_ver_max(punch, vos_inc_punch_at(u, &p->akey->inc, epoch));
+		punch = punch_below(p->agg, &p->akey->inc, epoch, punch);
 	return punch;
 }
 
 static struct agg_path
 agg_find(struct agg *agg, bool dkey, bool akey)
 {
-	struct agg_path p = {.obj = vos_obj_find(agg->pool, agg->cont->df, &agg->oid)};
+	struct agg_path p = {.agg = agg, .obj = vos_obj_find(agg->pool, agg->cont->df, &agg->oid)};
 
 	if (p.obj != NULL && dkey)
 		p.dkey = vos_key_find(agg->pool, &p.obj->dkeys, &agg->dkey.probe);
 	if (p.dkey != NULL && akey)
 		p.akey = vos_key_find(agg->pool, &p.dkey->akeys, &agg->akey.probe);
-	p.punch = path_punch(agg, &p, agg->low);
+	p.punch = path_punch(&p, agg->low);
 	return p;
 }
 
@@ -170,7 +178,7 @@ agg_find(struct agg *agg, bool dkey, bool akey)
 static bool
 path_is_new(struct agg *agg, const struct agg_path *p)
 {
-	return agg->since == 0 || path_punch(agg, p, agg->epoch).epoch > agg->since || p->punch.epoch != 0;
+	return agg->since == 0 || path_punch(p, agg->epoch).epoch > agg->since || p->punch.epoch != 0;
 }
 
 /** Did nothing change since the last time? */
@@ -213,18 +221,18 @@ struct akey_pos {
 static int
 akey_slice(struct agg *agg, const struct agg_path *p, struct akey_pos *pos, bool *ret_done)
 {
-	struct vos_readers readers = {agg->views, agg->view_nr, uoid_has_cells(agg->oid.id_shard)};
-	struct vos_evt	   evt = vos_akey_evt(agg->pool, p->akey);
-	uint32_t	   i;
-	int		   rc = 0;
+	struct vos_readers readers = agg->readers;
+	struct vos_evt     evt = vos_akey_evt(agg->pool, p->akey);
+	int                rc = 0;
 
-	for (i = 0; i < agg->view_nr; i++)
-		agg->views[i].punch = path_punch(agg, p, agg->views[i].epoch);
+	readers.by_epoch = uoid_has_cells(agg->oid.id_shard);
+	readers.punch_at = path_punch;
+	readers.punch_arg = p;
 	pos->started = true;
 	*ret_done = true;
 	if (p->akey->type == VOS_AKEY_SINGLE) {
 		rc = vos_sv_reclaim(agg->pool, p->akey, &readers, &pos->sv, &agg->credits);
-		*ret_done = pos->sv.done;
+		*ret_done = pos->sv.phase == VOS_SV_DONE;
 	} else if (p->akey->type == VOS_AKEY_ARRAY) {
 		rc = vos_evt_reclaim(&evt, &readers, &pos->evt, &agg->credits);
 		*ret_done = pos->evt.phase == VOS_EVT_DONE;
@@ -255,7 +263,7 @@ agg_akey(struct agg *agg)
 	p = agg_find(agg, true, true);
 	if (p.akey == NULL)
 		return 0;
-	rc = vos_inc_thin(agg->pool->umem, &p.akey->inc, agg->views, agg->view_nr);
+	rc = vos_inc_thin(agg->pool->umem, &p.akey->inc, &agg->readers);
 	if (rc == 0 && vos_akey_is_empty(p.akey) && p.akey->inc.punch_nr == 0)
 		rc = key_remove(agg, &p.dkey->akeys, p.akey, true);
 	return rc;
@@ -287,7 +295,7 @@ agg_dkey(struct agg *agg)
 	p = agg_find(agg, true, false);
 	if (p.dkey == NULL)
 		return 0;
-	rc = vos_inc_thin(agg->pool->umem, &p.dkey->inc, agg->views, agg->view_nr);
+	rc = vos_inc_thin(agg->pool->umem, &p.dkey->inc, &agg->readers);
 	if (rc == 0 && p.dkey->akeys.nr == 0 && p.dkey->inc.punch_nr == 0)
 		rc = key_remove(agg, &p.obj->dkeys, p.dkey, true);
 	return rc;
@@ -355,7 +363,7 @@ agg_obj(struct agg *agg)
 	p = agg_find(agg, false, false);
 	if (p.obj == NULL)
 		return 0;
-	rc = vos_inc_thin(agg->pool->umem, &p.obj->inc, agg->views, agg->view_nr);
+	rc = vos_inc_thin(agg->pool->umem, &p.obj->inc, &agg->readers);
 	if (rc == 0 && p.obj->dkeys.nr == 0 && p.obj->inc.punch_nr == 0)
 		rc = obj_remove(agg, p.obj, true);
 	return rc;
@@ -441,25 +449,21 @@ cont_set_epochs(struct vos_cont *cont, daos_epoch_t hae, daos_epoch_t floor)
 _Static_assert(offsetof(struct vos_cont_df, floor) == offsetof(struct vos_cont_df, hae) + 8,
 	       "neighbours");
 
-/** Who reads: the snapshots before E, and everybody from E on. */
+/** Finds the readers, and how far back the walk has to look. */
 static int
 agg_set_readers(struct agg *agg)
 {
 	struct vos_cont *cont = agg->cont;
-	uint32_t	 i;
+	int              rc = vos_readers_init(&agg->readers, agg->epoch, cont->snaps, cont->snap_nr, &cont->timeline);
 
-	agg->views = calloc(cont->snap_nr + 1, sizeof(*agg->views));
-	if (agg->views == NULL)
-		return -DER_NOMEM;
-	for (i = VOS_BUG(VOS_BUG_LOST_SNAPSHOT) ? 1 : 0; i < cont->snap_nr && cont->snaps[i] < agg->epoch; i++)
-		agg->views[agg->view_nr++].epoch = cont->snaps[i];
-	agg->views[agg->view_nr++].epoch = agg->epoch;
-	agg->low = agg->views[0].epoch;
-	/* What was spared for a snapshot that is gone does not look changed. */
-	agg->walks = cont->df->kept && cont->snaps_changed;
-	if (agg->walks)
-		agg->since = 0;
-	cont->snaps_changed = false;
+	if (rc != 0)
+		return rc;
+	agg->low = vos_readers_first(&agg->readers, 0);
+	/* What was spared for a reader that is gone, and what a rollback has hidden, does not look changed. */
+	agg->revisit_from = cont->df->kept ? cont->revisit_from : DAOS_EPOCH_MAX;
+	agg->since = vos_rollbacks_fork(&cont->timeline.rollbacks, MIN_OF(cont->df->hae, agg->revisit_from), agg->epoch);
+	agg->walks = agg->since < cont->df->hae || vos_rollbacks_next(&agg->readers.abandoned, agg->since) != NULL;
+	cont->revisit_from = DAOS_EPOCH_MAX;
 	return 0;
 }
 
@@ -483,7 +487,7 @@ agg_begin(struct agg *agg)
 	int rc;
 
 	rc = cont_set_epochs(agg->cont, agg->cont->df->hae, agg->epoch);
-	if (rc == 0 && agg->view_nr > 1)
+	if (rc == 0 && agg->low < agg->epoch)
 		rc = cont_set_kept(agg->cont, true);
 	return rc;
 }
@@ -495,7 +499,7 @@ agg_complete(struct agg *agg)
 
 	agg_check(agg);
 	rc = cont_set_epochs(agg->cont, agg->epoch, agg->epoch);
-	return rc != 0 ? rc : cont_set_kept(agg->cont, agg->view_nr > 1);
+	return rc != 0 ? rc : cont_set_kept(agg->cont, agg->low < agg->epoch);
 }
 
 MAY_YIELD int
@@ -515,7 +519,7 @@ vos_cont_set_merged(struct vos_cont *cont, daos_epoch_t epoch)
 	if (rc == 0)
 		rc = cont_set_kept(cont, true); /* for whatever snapshots there were */
 	rc = vos_tx_end(cont->pool, cont->df, rc);
-	cont->snaps_changed = true; /* Nothing was reclaimed up to the new epoch, so the next aggregation must not skip anything. */
+	cont->revisit_from = 0; /* Nothing was reclaimed up to the new epoch, so the next aggregation must not skip anything. */
 	vos_cont_close(cont);
 	return rc;
 }
@@ -539,7 +543,7 @@ vos_aggregate(struct vos_cont *cont, daos_epoch_t epoch, bool (*stop)(void *arg)
 		return -DER_INVAL;
 	/* What is prepared must find its past when it is committed. */
 	agg.epoch = epoch = MIN_OF(epoch, vos_dtx_oldest(cont) - 1);
-	if (epoch <= cont->df->hae)
+	if (epoch < cont->df->hae || (epoch == cont->df->hae && !vos_cont_awaits_reclaim(cont)))
 		return 0;
 	rc = agg_set_readers(&agg);
 	if (rc != 0)
@@ -556,9 +560,9 @@ vos_aggregate(struct vos_cont *cont, daos_epoch_t epoch, bool (*stop)(void *arg)
 		rc = agg_complete(&agg);
 	rc = vos_tx_end(cont->pool, cont->df, rc);
 	if (rc != 0 || agg.stopped)
-		cont->snaps_changed = true;
+		cont->revisit_from = MIN_OF(cont->revisit_from, agg.revisit_from);
 	vos_untidy_return(&cont->untidy, &agg.untidy, rc != 0 || agg.stopped ? 0 : epoch);
-	free(agg.views);
+	vos_readers_fini(&agg.readers);
 	vos_key_pos_fini(&agg.dkey);
 	vos_key_pos_fini(&agg.akey);
 	rc = rc != 0 || agg.stopped ? rc : vos_change_index_maintain(cont, stop, arg);

@@ -19,7 +19,7 @@ static int
 array_end(struct vos_cont *cont, const struct vos_cond *cond, struct vos_key_df *dkey,
 	  const daos_iod_t *iod, struct vos_ver punch, uint64_t *ret_end)
 {
-	struct vos_view      view = {DAOS_EPOCH_MAX, punch};
+	struct vos_view      view = vos_view_of(cont, DAOS_EPOCH_MAX, punch);
 	struct vos_ext_list  list = {0};
 	struct vos_key_probe probe;
 	struct vos_key_df   *akey;
@@ -30,7 +30,7 @@ array_end(struct vos_cont *cont, const struct vos_cond *cond, struct vos_key_df 
 	rc = vos_key_probe_init(&probe, vos_akey_kind(cond->oid), &iod->iod_name);
 	akey = rc == 0 ? vos_key_find(cont->pool, &dkey->akeys, &probe) : NULL;
 	if (akey == NULL || akey->type != VOS_AKEY_ARRAY ||
-	    !vos_inc_enter(cont->pool->umem, &akey->inc, DAOS_EPOCH_MAX, &view.punch))
+	    !vos_inc_enter(cont, &akey->inc, DAOS_EPOCH_MAX, &view.punch))
 		return rc;
 	evt = vos_akey_evt(cont->pool, akey);
 	rc = vos_evt_fetch_rev(&evt, &view, 0, UINT64_MAX, 1, &list, NULL);
@@ -58,9 +58,9 @@ ends_check(struct vos_cont *cont, const struct vos_cond *cond)
 	}
 	rc = vos_key_probe_init(&probe, vos_dkey_kind(cond->oid), cond->dkey);
 	if (rc == 0 && obj != NULL &&
-	    vos_inc_enter(cont->pool->umem, &obj->inc, DAOS_EPOCH_MAX, &punch))
+	    vos_inc_enter(cont, &obj->inc, DAOS_EPOCH_MAX, &punch))
 		dkey = vos_key_find(cont->pool, &obj->dkeys, &probe);
-	if (dkey != NULL && !vos_inc_enter(cont->pool->umem, &dkey->inc, DAOS_EPOCH_MAX, &punch))
+	if (dkey != NULL && !vos_inc_enter(cont, &dkey->inc, DAOS_EPOCH_MAX, &punch))
 		dkey = NULL;
 	for (i = 0; rc == 0 && i < cond->nr; i++) {
 		const daos_iod_t *iod = &cond->iods[i];
@@ -114,7 +114,7 @@ akeys_check(struct vos_cont *cont, const struct vos_cond *cond, struct vos_key_d
 			akey = NULL; /* a fetch would find nothing */
 		rc = cond_verdict(
 			flags, DAOS_COND_AKEY_INSERT, DAOS_COND_AKEY_UPDATE | DAOS_COND_AKEY_FETCH,
-			akey != NULL && vos_akey_visible(cont->pool, akey, cond->epoch, punch));
+			akey != NULL && vos_akey_visible(cont, akey, cond->epoch, punch));
 		if (rc != 0)
 			return rc;
 	}
@@ -138,17 +138,17 @@ vos_cond_ask(struct vos_cont *cont, const struct vos_cond *cond)
 		return rc;
 	obj = vos_obj_find(pool, cont->df, &cond->oid);
 	if (obj != NULL) {
-		(void)vos_inc_enter(pool->umem, &obj->inc, cond->epoch, &punch);
+		(void)vos_inc_enter(cont, &obj->inc, cond->epoch, &punch);
 		dkey = vos_key_find(pool, &obj->dkeys, &probe);
 	}
 	if (cond->flags & VOS_COND_DKEY) {
 		rc = cond_verdict(cond->flags, DAOS_COND_DKEY_INSERT,
 				  DAOS_COND_DKEY_UPDATE | DAOS_COND_DKEY_FETCH,
-				  dkey != NULL && vos_dkey_visible(pool, dkey, cond->epoch, punch));
+				  dkey != NULL && vos_dkey_visible(cont, dkey, cond->epoch, punch));
 		if (rc != 0)
 			return rc;
 	}
 	if (dkey != NULL)
-		(void)vos_inc_enter(pool->umem, &dkey->inc, cond->epoch, &punch);
+		(void)vos_inc_enter(cont, &dkey->inc, cond->epoch, &punch);
 	return akeys_check(cont, cond, dkey, punch);
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "base/log.h"
+#include "base/planted.h"
 #include "platform/platform.h"
 #include "vos/vos_change_index.h"
 #include "vos/vos_dtx_index.h"
@@ -145,7 +146,6 @@ vos_cont_open(struct vos_pool *pool, const uuid_t uuid, struct vos_cont **ret_co
 			return -DER_NOMEM;
 		cont->pool = pool;
 		cont->df = df;
-		cont->snaps_changed = true;
 		cont->lent_before = df->lent;
 		cont->untidy.unknown_to = pool->df->untidy_max != 0 ? pool->df->untidy_max : pool->df->epoch_max;
 		if (df->dtx_prepared.nr > 0) {
@@ -190,6 +190,7 @@ vos_cont_close(struct vos_cont *cont)
 	umem_unpin(cont->pool->umem, cont->df, sizeof(*cont->df));
 	free(cont->untidy.spots);
 	free(cont->snaps);
+	free(cont->timeline.rollbacks.v);
 	free(cont);
 }
 
@@ -247,13 +248,76 @@ vos_cont_set_snapshots(struct vos_cont *cont, const daos_epoch_t *epochs, uint32
 		memcpy(snaps, epochs, nr * sizeof(*snaps));
 		qsort(snaps, nr, sizeof(*snaps), epoch_cmp);
 	}
-	if (nr != cont->snap_nr || (nr > 0 && memcmp(snaps, cont->snaps, nr * sizeof(*snaps)) != 0))
-		cont->snaps_changed = true;
+	for (uint32_t i = 0; i < cont->snap_nr; i++)
+		if (nr == 0 || bsearch(&cont->snaps[i], snaps, nr, sizeof(*snaps), epoch_cmp) == NULL)
+			cont->revisit_from = MIN_OF(cont->revisit_from, cont->snaps[i]);
 	free(cont->snaps);
 	cont->snaps = snaps;
 	cont->snap_nr = nr;
 	vos_cont_check_dram(cont);
 	return 0;
+}
+
+static int
+rollbacks_set(struct vos_cont *cont, const struct vos_rollbacks *rollbacks)
+{
+	struct vos_rollbacks *own = &cont->timeline.rollbacks;
+	size_t                bytes = rollbacks->nr * sizeof(*rollbacks->v);
+	struct vos_rollback  *copy;
+
+	if (rollbacks->nr == own->nr && (bytes == 0 || memcmp(rollbacks->v, own->v, bytes) == 0))
+		return 0;
+	copy = calloc(rollbacks->nr + 1, sizeof(*copy));
+	if (copy == NULL)
+		return -DER_NOMEM;
+	for (uint32_t i = 0; i < rollbacks->nr; i++)
+		copy[i] = rollbacks->v[i];
+	/* Other xstreams may be reading with the old list (vos_lend.c). The beginning of a transaction waits for them. */
+	vos_tx_begin(cont->pool);
+	umem_tx_abort(cont->pool->umem);
+	free(own->v);
+	*own = (struct vos_rollbacks){copy, rollbacks->nr};
+	return 0;
+}
+
+int
+vos_cont_set_timeline(struct vos_cont *cont, const struct vos_timeline *timeline)
+{
+	int rc = rollbacks_set(cont, &timeline->rollbacks);
+
+	if (rc != 0)
+		return rc;
+	for (enum vos_tier tier = 0; tier < VOS_TIER_NR; tier++) {
+		daos_epoch_t before = cont->timeline.kept.from[tier];
+
+		if (before != 0 && before != timeline->kept.from[tier])
+			cont->revisit_from = MIN_OF(cont->revisit_from, before);
+	}
+	cont->timeline.kept = timeline->kept;
+	cont->timeline.readable = timeline->readable;
+	return 0;
+}
+
+daos_epoch_t
+vos_cont_oldest_kept(const struct vos_cont *cont)
+{
+	daos_epoch_t oldest = vos_moments_first(&cont->timeline.kept, 0);
+
+	if (cont->snap_nr > 0)
+		oldest = MIN_OF(oldest, cont->snaps[0]);
+	return vos_rollbacks_fork(&cont->timeline.rollbacks, oldest, DAOS_EPOCH_MAX);
+}
+
+daos_epoch_t
+vos_cont_fork_epoch(const struct vos_cont *cont, daos_epoch_t from, daos_epoch_t to)
+{
+	return D_PLANTED(D_PLANTED_BLIND_DIFF) ? from : vos_rollbacks_fork(&cont->timeline.rollbacks, from, to);
+}
+
+bool
+vos_cont_awaits_reclaim(const struct vos_cont *cont)
+{
+	return cont->df->kept && cont->revisit_from != DAOS_EPOCH_MAX;
 }
 
 void
@@ -266,10 +330,8 @@ vos_cont_set_floor(struct vos_cont *cont, daos_epoch_t epoch)
 bool
 vos_cont_has_snapshot(const struct vos_cont *cont, daos_epoch_t epoch)
 {
-	for (uint32_t i = 0; i < cont->snap_nr; i++)
-		if (cont->snaps[i] == epoch)
-			return true;
-	return false;
+	return (cont->snap_nr > 0 && bsearch(&epoch, cont->snaps, cont->snap_nr, sizeof(epoch), epoch_cmp) != NULL) ||
+	       vos_moments_have(&cont->timeline.readable, epoch);
 }
 
 bool

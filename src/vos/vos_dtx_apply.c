@@ -62,7 +62,7 @@ op_update(struct vos_cont *cont, const struct vos_dtx_op_df *op, daos_epoch_t ep
 	d_iov_set(&dkey, (void *)op->body, op->dkey_bytes);
 	io.cond = (struct vos_cond){.oid = op->oid,
 				    .epoch = epoch,
-				    .flags = op->kind == VOS_DTX_UPDATE_QUIET ? VOS_UPDATE_QUIET : 0,
+				    .flags = VOS_UPDATE_JUDGED | (op->kind == VOS_DTX_UPDATE_QUIET ? VOS_UPDATE_QUIET : 0),
 				    .dkey = &dkey,
 				    .nr = op->part_nr,
 				    .iods = iods};

@@ -210,24 +210,23 @@ static int
 kind_check(struct vos_cont *cont, const struct vos_cond *cond, const daos_iod_t *iod)
 {
 	struct vos_obj_df   *obj = vos_obj_find(cont->pool, cont->df, &cond->oid);
-	struct umem         *u = cont->pool->umem;
 	struct vos_key_probe probe;
 	struct vos_key_df   *key = NULL;
 	struct vos_ver       punch;
 
 	if (obj == NULL)
 		return 0;
-	punch = vos_inc_punch_last(u, &obj->inc);
+	punch = vos_punch_seen(cont, &obj->inc, DAOS_EPOCH_MAX, VOS_VER_NONE);
 	if (vos_key_probe_init(&probe, vos_dkey_kind(cond->oid), cond->dkey) == 0)
 		key = vos_key_find(cont->pool, &obj->dkeys, &probe);
 	if (key == NULL || vos_key_probe_init(&probe, vos_akey_kind(cond->oid), &iod->iod_name) != 0)
 		return 0;
-	punch = vos_ver_max(punch, vos_inc_punch_last(u, &key->inc));
+	punch = vos_punch_seen(cont, &key->inc, DAOS_EPOCH_MAX, punch);
 	key = vos_key_find(cont->pool, &key->akeys, &probe);
 	if (key == NULL)
 		return 0;
-	punch = vos_ver_max(punch, vos_inc_punch_last(u, &key->inc));
-	return vos_akey_check(cont->pool, key, iod, punch);
+	punch = vos_punch_seen(cont, &key->inc, DAOS_EPOCH_MAX, punch);
+	return vos_akey_check(cont, key, iod, punch);
 }
 
 int

@@ -235,8 +235,8 @@ dkey_find(const struct name *n, struct vos_key_df **ret_dkey, struct vos_ver *re
 	*ret_dkey = vos_key_find(pool, &obj->dkeys, &probe);
 	if (*ret_dkey == NULL)
 		return false;
-	(void)vos_inc_enter(pool->umem, &obj->inc, n->epoch, ret_punch);
-	(void)vos_inc_enter(pool->umem, &(*ret_dkey)->inc, n->epoch, ret_punch);
+	(void)vos_inc_enter(n->cont, &obj->inc, n->epoch, ret_punch);
+	(void)vos_inc_enter(n->cont, &(*ret_dkey)->inc, n->epoch, ret_punch);
 	return true;
 }
 
@@ -245,7 +245,7 @@ static int
 akey_there(const struct name *n)
 {
 	struct vos_pool		*pool = n->cont->pool;
-	struct vos_view		 view = {.epoch = n->epoch};
+	struct vos_view		 view = vos_view_of(n->cont, n->epoch, VOS_VER_NONE);
 	const struct vos_dtx_op *op;
 	struct vos_key_probe	 probe;
 	struct vos_key_df	*key;
@@ -260,7 +260,7 @@ akey_there(const struct name *n)
 	    vos_key_probe_init(&probe, vos_akey_kind(n->oid), n->akey) != 0)
 		return 0;
 	key = vos_key_find(pool, &key->akeys, &probe);
-	if (key == NULL || !vos_inc_enter(pool->umem, &key->inc, n->epoch, &view.punch))
+	if (key == NULL || !vos_inc_enter(n->cont, &key->inc, n->epoch, &view.punch))
 		return 0;
 	if (key->type == VOS_AKEY_SINGLE)
 		return vos_sv_find(pool, key, &view) != NULL;
@@ -303,7 +303,7 @@ other_akey_there(const struct name *n)
 	     ent = vos_btree_next(&tree, &cur)) {
 		struct vos_key_df *akey = vos_key_of(pool, ent);
 
-		if (vos_akey_visible(pool, akey, n->epoch, punch) && !akey_is_own(n, dkey, akey))
+		if (vos_akey_visible(n->cont, akey, n->epoch, punch) && !akey_is_own(n, dkey, akey))
 			return 1;
 	}
 	return 0;
@@ -357,14 +357,14 @@ other_dkey_there(const struct name *n)
 	struct vos_key_ent_df *ent;
 	struct vos_btree       tree;
 
-	if (obj == NULL || !vos_inc_enter(pool->umem, &obj->inc, n->epoch, &punch))
+	if (obj == NULL || !vos_inc_enter(n->cont, &obj->inc, n->epoch, &punch))
 		return 0;
 	tree = vos_key_tree(pool, &obj->dkeys);
 	for (ent = vos_btree_probe(&tree, VOS_BTREE_FIRST, NULL, &cur); ent != NULL;
 	     ent = vos_btree_next(&tree, &cur)) {
 		struct vos_key_df *dkey = vos_key_of(pool, ent);
 
-		if (vos_dkey_visible(pool, dkey, n->epoch, punch) && !dkey_is_own(n, obj, dkey))
+		if (vos_dkey_visible(n->cont, dkey, n->epoch, punch) && !dkey_is_own(n, obj, dkey))
 			return 1;
 	}
 	return 0;

@@ -510,3 +510,34 @@ evt_ext_free(const struct vos_evt *t, const struct vos_ext *e)
 		return blocks_free(t, e);
 	return vos_media_is(e->flags, VOS_MEDIA_PARCEL) ? vos_parcel_unref(t->sp, e->addr) : 0;
 }
+
+int
+evt_gap_note(const struct vos_evt *t, uint64_t epoch)
+{
+	int rc;
+
+	if (t->df->hist.nr == 0 || epoch <= t->df->gap_epoch)
+		return 0;
+	rc = umem_tx_add(t->sp->umem, &t->df->gap_epoch, sizeof(t->df->gap_epoch));
+	if (rc == 0)
+		t->df->gap_epoch = epoch;
+	return rc;
+}
+
+int
+evt_piece_drop(const struct vos_evt *t, const struct vos_ext *e)
+{
+	int rc = e->death == UINT64_MAX ? evt_gap_note(t, e->epoch) : 0;
+
+	if (rc == 0)
+		rc = e->death == UINT64_MAX ? evt_live_delete(t, e->lo) : evt_hist_delete(t, e);
+	return rc != 0 ? rc : evt_ext_free(t, e);
+}
+
+int
+evt_ext_cmp_lo(const void *a, const void *b)
+{
+	const struct vos_ext *x = a, *y = b;
+
+	return x->lo < y->lo ? -1 : x->lo > y->lo;
+}

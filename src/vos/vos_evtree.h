@@ -7,7 +7,7 @@
 #pragma once
 
 #include "vos/vos_btree.h"
-#include "vos/vos_space.h"
+#include "vos/vos_readers.h"
 
 /** A piece of an array, in DRAM. */
 struct vos_ext {
@@ -53,11 +53,6 @@ vos_ext_bytes(const struct vos_ext *e)
  * last one wins. @ext->death is ignored. Errors: NOSPACE, NOMEM */
 int vos_evt_insert(const struct vos_evt *t, const struct vos_ext *ext) MUST_CHECK;
 
-/** What a reader at @epoch sees who sees nothing at or before @punch. */
-struct vos_view {
-	uint64_t       epoch;
-	struct vos_ver punch;
-};
 /**
  * The visible pieces in [lo, hi), clipped, ascending, holes left out; stops behind @max_nr pieces
  * (several more may come from one place).
@@ -70,17 +65,9 @@ int vos_evt_fetch_rev(const struct vos_evt *t, const struct vos_view *view, uint
 		      uint64_t hi, uint32_t max_nr, struct vos_ext_list *list,
 		      uint64_t *ret_start) MUST_CHECK;
 
-/** Whom reclaiming must not take anything from: readers at some epochs (snapshots), ascending, and
- * last all readers at or after one. */
-struct vos_readers {
-	const struct vos_view *views;
-	uint32_t	       nr; /**< at least 1 */
-	bool                   by_epoch; /**< they ask when a piece was written: pieces of different epochs are not joined */
-};
-
 /** Where a sliced reclaim stands; zeroed to start. */
 struct vos_evt_pos {
-	enum { VOS_EVT_HIST, VOS_EVT_LIVE, VOS_EVT_DONE } phase;
+	enum { VOS_EVT_ABANDON_LIVE, VOS_EVT_ABANDON_HIST, VOS_EVT_REVIVE, VOS_EVT_HIST, VOS_EVT_LIVE, VOS_EVT_DONE } phase;
 	uint32_t level;
 	uint64_t lo;
 	uint64_t epoch;

@@ -38,18 +38,21 @@ reading_hist_cb(const struct vos_ext *e, void *arg)
 }
 
 static int
-ext_cmp_lo(const void *a, const void *b)
+reading_part_cb(const struct vos_ext *e, void *arg)
 {
-	const struct vos_ext *x = a;
-	const struct vos_ext *y = b;
+	return reading_add(arg, e, e->lo, e->hi);
+}
 
-	return x->lo < y->lo ? -1 : x->lo > y->lo;
+static bool
+is_after_rollback(const struct vos_view *view)
+{
+	return view->rollbacks != NULL && view->rollbacks->nr > 0 && view->rollbacks->v[0].at < view->epoch;
 }
 
 static int
 ext_cmp_lo_rev(const void *a, const void *b)
 {
-	return ext_cmp_lo(b, a);
+	return evt_ext_cmp_lo(b, a);
 }
 
 typedef int (*ext_order_t)(const void *, const void *);
@@ -66,7 +69,10 @@ reading_hist(const struct vos_evt *t, struct reading *rd, uint64_t lo, uint64_t 
 		return 0;
 	rd->lo = lo;
 	rd->hi = hi;
-	rc = evt_hist_scan(t, lo, hi, rd->view->epoch, reading_hist_cb, rd);
+	if (is_after_rollback(rd->view))
+		rc = evt_hist_scan_rolled_back(t, rd->view, lo, hi, reading_part_cb, rd);
+	else
+		rc = evt_hist_scan(t, lo, hi, rd->view->epoch, reading_hist_cb, rd);
 	if (rc == 0 && rd->list->nr > nr + 1)
 		qsort(rd->list->exts + nr, rd->list->nr - nr, sizeof(struct vos_ext), order);
 	return rc;
@@ -79,7 +85,7 @@ reading_live(const struct vos_evt *t, struct reading *rd, const struct vos_live_
 {
 	struct vos_ext e;
 
-	if (l->epoch <= rd->view->epoch) {
+	if (l->epoch <= rd->view->epoch && !vos_rollbacks_hide(rd->view->rollbacks, rd->view->epoch, l->epoch)) {
 		e = evt_ext_of_live(l);
 		return reading_add(rd, &e, lo, hi);
 	}
@@ -91,7 +97,7 @@ static int
 reading_gap(const struct vos_evt *t, struct reading *rd, uint64_t lo, uint64_t hi,
 	    ext_order_t order)
 {
-	if (rd->view->epoch >= t->df->gap_epoch)
+	if (lo >= hi || (rd->view->epoch >= t->df->gap_epoch && !is_after_rollback(rd->view)))
 		return 0;
 	return reading_hist(t, rd, lo, hi, order);
 }
@@ -114,16 +120,16 @@ vos_evt_fetch(const struct vos_evt *t, const struct vos_view *view, uint64_t lo,
 			hi = l->lo;
 			break;
 		}
-		rc = reading_gap(t, &rd, at, l->lo, ext_cmp_lo);
+		rc = reading_gap(t, &rd, at, l->lo, evt_ext_cmp_lo);
 		if (rc == 0)
-			rc = reading_live(t, &rd, l, lo, hi, ext_cmp_lo);
+			rc = reading_live(t, &rd, l, lo, hi, evt_ext_cmp_lo);
 		if (rc != 0)
 			return rc;
 		at = l->hi;
 	}
 	if (ret_end != NULL)
 		*ret_end = hi;
-	return reading_gap(t, &rd, at, hi, ext_cmp_lo);
+	return reading_gap(t, &rd, at, hi, evt_ext_cmp_lo);
 }
 
 int

@@ -46,3 +46,14 @@ int evt_piece_cut(const struct vos_evt *t, const struct vos_ext *e, uint64_t lo,
 int evt_gap_note(const struct vos_evt *t, uint64_t epoch) MUST_CHECK;
 /** Give back the storage of @e, which is in neither tree any more. */
 int evt_ext_free(const struct vos_evt *t, const struct vos_ext *e) MUST_CHECK;
+/** Removes @e from its tree, and gives back its storage. */
+int evt_piece_drop(const struct vos_evt *t, const struct vos_ext *e) MUST_CHECK;
+/** Compares the offsets of two struct vos_ext, for qsort(). */
+int evt_ext_cmp_lo(const void *a, const void *b);
+
+/* vos_evtree_rollback.c */
+/** Calls @cb, in no order, with the parts of past pieces that a reader after a rollback finds in [lo, hi). Errors: NOMEM */
+int evt_hist_scan_rolled_back(const struct vos_evt *t, const struct vos_view *view, uint64_t lo, uint64_t hi, evt_hist_cb_t cb,
+			      void *arg) MUST_CHECK;
+/** Examines one piece in the phases before VOS_EVT_HIST, which take back the writes of abandoned epochs. */
+int evt_abandon_step(const struct vos_evt *t, const struct vos_readers *readers, struct vos_evt_pos *pos) MUST_CHECK;

@@ -15,32 +15,16 @@
 #define RECLAIM_BATCH  32u
 #define JOIN_BYTES_MAX (64ull << 20)
 
-static const struct vos_view *
-newest(const struct vos_readers *readers)
-{
-	return &readers->views[readers->nr - 1];
-}
-
-/** Does a reader see anything of @e? A hole only matters to those who come: it must outlive what
- * they may bury. */
+/**
+ * Does a reader see anything of @e? The deaths of other pieces normally tell where a hole was. After a fork they do not, because a
+ * piece may have died in the epochs that the rollback hides.
+ */
 static bool
 ext_needed(const struct vos_ext *e, const struct vos_readers *readers)
 {
-	const struct vos_view *last = newest(readers);
-	uint32_t	       i;
-
-	if (e->rsize == 0)
-		return e->epoch > last->epoch;
-	if (e->death > last->epoch && vos_ver_after(vos_ext_ver(e), last->punch))
-		return true;
-	for (i = 0; i + 1 < readers->nr; i++) {
-		const struct vos_view *view = &readers->views[i];
-
-		if (e->epoch <= view->epoch && view->epoch < e->death &&
-		    vos_ver_after(vos_ext_ver(e), view->punch))
-			return true;
-	}
-	return false;
+	if (e->rsize == 0 && (readers->first_fork == 0 || e->epoch <= readers->first_fork))
+		return e->epoch > readers->epoch;
+	return vos_readers_see(readers, vos_ext_ver(e), e->death);
 }
 
 static int
@@ -69,9 +53,7 @@ hist_reclaim(const struct vos_evt *t, const struct vos_readers *readers, struct 
 	else
 		*pos = (struct vos_evt_pos){VOS_EVT_HIST, h->level, h->lo, h->epoch};
 	for (i = 0; i < dead_nr; i++) {
-		rc = evt_hist_delete(t, &dead[i]);
-		if (rc == 0)
-			rc = evt_ext_free(t, &dead[i]);
+		rc = evt_piece_drop(t, &dead[i]);
 		if (rc != 0)
 			return rc;
 	}
@@ -82,15 +64,10 @@ hist_reclaim(const struct vos_evt *t, const struct vos_readers *readers, struct 
 static bool
 same_readers(const struct vos_ext *a, const struct vos_ext *b, const struct vos_readers *readers)
 {
-	uint32_t i;
+	struct vos_ver punch = readers->punch_at == NULL ? VOS_VER_NONE : readers->punch_at(readers->punch_arg, readers->epoch);
 
-	if (!vos_ver_after(vos_ext_ver(a), newest(readers)->punch) ||
-	    !vos_ver_after(vos_ext_ver(b), newest(readers)->punch))
-		return false;
-	for (i = 0; i < readers->nr; i++)
-		if ((a->epoch <= readers->views[i].epoch) != (b->epoch <= readers->views[i].epoch))
-			return false;
-	return true;
+	return vos_ver_after(vos_ext_ver(a), punch) && vos_ver_after(vos_ext_ver(b), punch) &&
+	       vos_readers_first(readers, a->epoch) == vos_readers_first(readers, b->epoch);
 }
 
 /** Can @b be appended to @a in one entry, for all readers? */
@@ -98,7 +75,7 @@ static bool
 can_join(const struct vos_ext *a, const struct vos_ext *b, const struct vos_readers *readers)
 {
 	uint32_t shared = VOS_EXT_HEAD_SHARED | VOS_EXT_TAIL_SHARED | VOS_EXT_PACKED;
-	uint64_t epoch = newest(readers)->epoch;
+	uint64_t epoch = readers->epoch;
 
 	if (readers->by_epoch && a->epoch != b->epoch)
 		return false;
@@ -131,19 +108,6 @@ live_join(const struct vos_evt *t, const struct vos_ext *a, const struct vos_ext
 	return 0;
 }
 
-int
-evt_gap_note(const struct vos_evt *t, uint64_t epoch)
-{
-	int rc;
-
-	if (t->df->hist.nr == 0 || epoch <= t->df->gap_epoch)
-		return 0;
-	rc = umem_tx_add(t->sp->umem, &t->df->gap_epoch, sizeof(t->df->gap_epoch));
-	if (rc == 0)
-		t->df->gap_epoch = epoch;
-	return rc;
-}
-
 static int
 live_reclaim(const struct vos_evt *t, const struct vos_readers *readers, struct vos_evt_pos *pos,
 	     uint32_t *credits)
@@ -169,11 +133,7 @@ live_reclaim(const struct vos_evt *t, const struct vos_readers *readers, struct 
 			next = evt_ext_of_live(l);
 		pos->lo = e.hi;
 		if (!ext_needed(&e, readers)) {
-			rc = evt_gap_note(t, e.epoch);
-			if (rc == 0)
-				rc = evt_live_delete(t, e.lo);
-			if (rc == 0)
-				rc = evt_ext_free(t, &e);
+			rc = evt_piece_drop(t, &e);
 		} else if (l != NULL && can_join(&e, &next, readers)) {
 			pos->lo = e.lo;
 			rc = live_join(t, &e, &next);
@@ -190,6 +150,10 @@ vos_evt_reclaim(const struct vos_evt *t, const struct vos_readers *readers, stru
 {
 	int rc = 0;
 
+	if (pos->phase == VOS_EVT_ABANDON_LIVE && readers->abandoned.nr == 0)
+		pos->phase = VOS_EVT_HIST;
+	for (; rc == 0 && *credits > 0 && pos->phase < VOS_EVT_HIST; (*credits)--)
+		rc = evt_abandon_step(t, readers, pos);
 	while (rc == 0 && *credits > 0 && pos->phase != VOS_EVT_DONE) {
 		if (pos->phase == VOS_EVT_HIST)
 			rc = hist_reclaim(t, readers, pos, credits);
@@ -303,15 +267,6 @@ hist_less(const struct umem *u, const void *a, const void *b)
 	return x->lo < y->lo || (x->lo == y->lo && x->epoch < y->epoch);
 }
 
-static int
-ext_cmp_lo(const void *a, const void *b)
-{
-	const struct vos_ext *x = a;
-	const struct vos_ext *y = b;
-
-	return x->lo < y->lo ? -1 : x->lo > y->lo;
-}
-
 /** Invariant 2, over pieces sorted by offset. */
 static int
 overlaps_check(const struct vos_ext_list *all)
@@ -340,7 +295,7 @@ vos_evt_check(const struct vos_evt *t, int (*fn)(const struct vos_ext *ext, void
 	if (rc == 0)
 		rc = vos_btree_check(&hist, hist_less, hist_check_cb, &c);
 	if (rc == 0 && c.all.nr > 1)
-		qsort(c.all.exts, c.all.nr, sizeof(struct vos_ext), ext_cmp_lo);
+		qsort(c.all.exts, c.all.nr, sizeof(struct vos_ext), evt_ext_cmp_lo);
 	if (rc == 0)
 		rc = overlaps_check(&c.all);
 	for (i = 0; i < c.all.nr && rc == 0 && fn != NULL; i++)

@@ -121,7 +121,7 @@ static int
 plan_iod(struct vos_io *io, unsigned idx, struct vos_key_df *dkey, struct vos_ver punch)
 {
 	const daos_iod_t    *iod = &io->cond.iods[idx];
-	struct vos_view	     view = {io->cond.epoch, punch};
+	struct vos_view	     view = vos_view_of(io->cont, io->cond.epoch, punch);
 	struct vos_key_probe probe;
 	struct vos_key_df   *akey;
 	uint32_t	     i;
@@ -132,7 +132,7 @@ plan_iod(struct vos_io *io, unsigned idx, struct vos_key_df *dkey, struct vos_ve
 		return rc;
 	akey = vos_key_find(io->cont->pool, &dkey->akeys, &probe);
 	if (akey == NULL ||
-	    !vos_inc_enter(io->cont->pool->umem, &akey->inc, view.epoch, &view.punch))
+	    !vos_inc_enter(io->cont, &akey->inc, view.epoch, &view.punch))
 		return 0;
 	if (!vos_akey_suits(akey, iod))
 		return 0; /* there is no value of this kind, which is how programs find out the kind */
@@ -155,13 +155,13 @@ plan_dkey(struct vos_io *io, struct vos_key_df **ret_dkey, struct vos_ver *ret_p
 
 	*ret_dkey = NULL;
 	*ret_punch = VOS_VER_NONE;
-	if (obj == NULL || !vos_inc_enter(pool->umem, &obj->inc, io->cond.epoch, ret_punch))
+	if (obj == NULL || !vos_inc_enter(io->cont, &obj->inc, io->cond.epoch, ret_punch))
 		return 0;
 	rc = vos_key_probe_init(&probe, vos_dkey_kind(io->cond.oid), io->cond.dkey);
 	if (rc != 0)
 		return rc;
 	dkey = vos_key_find(pool, &obj->dkeys, &probe);
-	if (dkey != NULL && vos_inc_enter(pool->umem, &dkey->inc, io->cond.epoch, ret_punch))
+	if (dkey != NULL && vos_inc_enter(io->cont, &dkey->inc, io->cond.epoch, ret_punch))
 		*ret_dkey = dkey;
 	return 0;
 }

@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include "base/log.h"
-#include "vos/vos_evtree.h"
 #include "vos/vos_inc.h"
 
 static const struct vos_punch_df *
@@ -54,6 +53,17 @@ vos_inc_punch_at(const struct umem *u, const struct vos_inc_df *inc, uint64_t ep
 	if (n == 0)
 		return VOS_VER_NONE;
 	return (struct vos_ver){punches_of(u, inc)[n - 1].epoch, punches_of(u, inc)[n - 1].seq};
+}
+
+struct vos_ver
+vos_inc_punch_shown(const struct umem *u, const struct vos_inc_df *inc, const struct vos_rollbacks *rollbacks, uint64_t reader,
+		    uint64_t epoch)
+{
+	struct vos_ver punch = vos_inc_punch_at(u, inc, epoch);
+
+	while (vos_rollbacks_hide(rollbacks, reader, punch.epoch))
+		punch = vos_inc_punch_at(u, inc, vos_rollbacks_shown(rollbacks, reader, punch.epoch));
+	return punch;
 }
 
 struct vos_ver
@@ -208,17 +218,16 @@ vos_inc_trim(struct umem *u, struct vos_inc_df *inc, uint64_t epoch)
 
 /** Copies the punches that vos_inc_thin() keeps to @to, unless that is NULL. Returns their number. */
 static uint32_t
-punches_needed(const struct umem *u, const struct vos_inc_df *inc, const struct vos_view *readers, uint32_t nr,
-	       struct vos_punch_df *to)
+punches_needed(const struct umem *u, const struct vos_inc_df *inc, const struct vos_readers *readers, struct vos_punch_df *to)
 {
 	const struct vos_punch_df *all = punches_of(u, inc);
-	uint32_t                   kept_nr = 0, reader = 0;
+	uint32_t                   kept_nr = 0;
 
-	for (uint32_t i = punch_bound(u, inc, readers[0].epoch); i < inc->punch_nr; i++) {
-		while (reader < nr && readers[reader].epoch < all[i].epoch)
-			reader++;
-		if (reader < nr && i + 1 < inc->punch_nr && all[i + 1].epoch <= readers[reader].epoch)
-			continue; /* Each reader that sees this punch also sees the next one. */
+	for (uint32_t i = punch_bound(u, inc, vos_readers_first(readers, 0)); i < inc->punch_nr; i++) {
+		daos_epoch_t reader = MAX_OF(all[i].epoch, vos_readers_first(readers, all[i].epoch));
+
+		if (vos_inc_punch_shown(u, inc, &readers->abandoned, DAOS_EPOCH_MAX, reader).epoch != all[i].epoch)
+			continue; /* It is abandoned, or each reader that sees it also sees a later one. */
 		if (to != NULL)
 			to[kept_nr] = all[i];
 		kept_nr++;
@@ -227,18 +236,19 @@ punches_needed(const struct umem *u, const struct vos_inc_df *inc, const struct 
 }
 
 int
-vos_inc_thin(struct umem *u, struct vos_inc_df *inc, const struct vos_view *readers, uint32_t nr)
+vos_inc_thin(struct umem *u, struct vos_inc_df *inc, const struct vos_readers *readers)
 {
-	uint32_t             kept_nr = punches_needed(u, inc, readers, nr, NULL);
+	daos_epoch_t         low = vos_readers_first(readers, 0);
+	uint32_t             kept_nr = punches_needed(u, inc, readers, NULL);
 	struct vos_punch_df *kept;
 	int                  rc;
 
-	if (kept_nr == inc->punch_nr - punch_bound(u, inc, readers[0].epoch))
-		return vos_inc_trim(u, inc, readers[0].epoch);
-	kept = calloc(kept_nr, sizeof(*kept));
+	if (kept_nr == inc->punch_nr - punch_bound(u, inc, low))
+		return vos_inc_trim(u, inc, low);
+	kept = calloc(kept_nr + 1, sizeof(*kept));
 	if (kept == NULL)
 		return -DER_NOMEM;
-	rc = punches_set(u, inc, kept, punches_needed(u, inc, readers, nr, kept));
+	rc = punches_set(u, inc, kept, punches_needed(u, inc, readers, kept));
 	free(kept);
 	return rc;
 }

@@ -5,9 +5,7 @@
  */
 #pragma once
 
-#include "vos/vos_space.h"
-
-struct vos_view;
+#include "vos/vos_readers.h"
 
 #define VOS_INC_QUIET_SHIFT 32 /**< quiet changes are noted to a quarter of a second */
 
@@ -15,6 +13,9 @@ struct vos_view;
 const struct vos_punch_df *vos_inc_punches(const struct umem *u, const struct vos_inc_df *inc, uint32_t *ret_nr);
 /** Newest punch at or before @epoch; VOS_VER_NONE if there is none. */
 struct vos_ver vos_inc_punch_at(const struct umem *u, const struct vos_inc_df *inc, uint64_t epoch);
+/** The newest punch up to @epoch that @rollbacks do not hide from a reader at @reader. */
+struct vos_ver vos_inc_punch_shown(const struct umem *u, const struct vos_inc_df *inc, const struct vos_rollbacks *rollbacks,
+				   uint64_t reader, uint64_t epoch);
 /** Newest punch of all. */
 struct vos_ver vos_inc_punch_last(const struct umem *u, const struct vos_inc_df *inc);
 /** Of one epoch the last punch counts. Inside a transaction. */
@@ -26,10 +27,10 @@ int vos_inc_touch_quiet(struct umem *u, struct vos_inc_df *inc, struct vos_ver v
 /** Drop the punches at or before @epoch. */
 int vos_inc_trim(struct umem *u, struct vos_inc_df *inc, uint64_t epoch) MUST_CHECK;
 /**
- * Drops the punches that are of no use to readers at the @nr ascending epochs @readers, nor to later ones. Those are all up to the
- * first reader, and all but the newest between two readers. The caller has removed the values that none of the readers sees.
+ * Drops the punches that are of no use to @readers: the abandoned ones, all up to the first reader, and all but the newest between
+ * two readers. The caller has removed the values that none of the readers sees.
  */
-int vos_inc_thin(struct umem *u, struct vos_inc_df *inc, const struct vos_view *readers, uint32_t nr) MUST_CHECK;
+int vos_inc_thin(struct umem *u, struct vos_inc_df *inc, const struct vos_readers *readers) MUST_CHECK;
 /** Drop the punches in [lo, hi]. */
 int vos_inc_discard(struct umem *u, struct vos_inc_df *inc, uint64_t lo, uint64_t hi) MUST_CHECK;
 /** Free what the log holds outside of itself. */
@@ -47,13 +48,4 @@ static inline uint64_t
 vos_inc_newest(const struct vos_inc_df *inc)
 {
 	return MAX_OF(inc->change_epoch, (uint64_t)inc->quiet << VOS_INC_QUIET_SHIFT);
-}
-
-/** Narrow @punch (of the parents) by the own punches; true if something below may be visible. */
-static inline bool
-vos_inc_enter(const struct umem *u, const struct vos_inc_df *inc, uint64_t epoch,
-	      struct vos_ver *punch)
-{
-	*punch = vos_ver_max(*punch, vos_inc_punch_at(u, inc, epoch));
-	return vos_ver_after(vos_inc_change(inc), *punch);
 }

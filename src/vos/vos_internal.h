@@ -138,7 +138,8 @@ struct vos_cont {
 	uint32_t	    refs;
 	bool		    aggregating;
 	uint16_t              lent_before;   /**< df->lent at the opening */
-	bool		    snaps_changed; /**< since the last aggregation, or the opening */
+	daos_epoch_t revisit_from; /**< Readers from here on have gone since the last aggregation. DAOS_EPOCH_MAX: none */
+	struct vos_timeline timeline;
 	uint32_t	    snap_nr;
 	daos_epoch_t	   *snaps; /**< ascending */
 	daos_epoch_t	    floor; /**< vos_cont_set_floor() */
@@ -154,6 +155,29 @@ struct vos_cont {
 void vos_cont_get(struct vos_cont *cont);
 /** What holds of an open container between two operations, as far as DRAM tells. */
 void vos_cont_check_dram(const struct vos_cont *cont);
+
+static inline struct vos_view
+vos_view_of(const struct vos_cont *cont, daos_epoch_t epoch, struct vos_ver punch)
+{
+	return (struct vos_view){epoch, punch, &cont->timeline.rollbacks};
+}
+
+/** Returns the newer of @above and the newest punch of @inc that a reader at @epoch sees. */
+static inline struct vos_ver
+vos_punch_seen(const struct vos_cont *cont, const struct vos_inc_df *inc, daos_epoch_t epoch, struct vos_ver above)
+{
+	if (LIKELY(inc->punch_nr == 0))
+		return above;
+	return vos_ver_max(above, vos_inc_punch_shown(cont->pool->umem, inc, &cont->timeline.rollbacks, epoch, epoch));
+}
+
+/** Narrows @punch, which is that of the parents, by the punches of @inc. Returns true if something below may be visible. */
+static inline bool
+vos_inc_enter(const struct vos_cont *cont, const struct vos_inc_df *inc, daos_epoch_t epoch, struct vos_ver *punch)
+{
+	*punch = vos_punch_seen(cont, inc, epoch, *punch);
+	return vos_ver_after(vos_inc_change(inc), *punch);
+}
 
 /** Someone who reads blocks found in the trees. */
 struct vos_reader {
@@ -300,7 +324,7 @@ int vos_sv_repoint(struct vos_pool *pool, struct vos_key_df *akey, const struct 
 struct vos_sv_pos {
 	uint64_t epoch; /**< next to look at */
 	bool	 older; /**< something before it stays */
-	bool	 done;
+	enum { VOS_SV_ABANDON, VOS_SV_RECLAIM, VOS_SV_DONE } phase;
 };
 int  vos_sv_reclaim(struct vos_pool *pool, struct vos_key_df *akey,
 		    const struct vos_readers *readers, struct vos_sv_pos *pos,
@@ -312,13 +336,10 @@ int  vos_sv_drain(struct vos_pool *pool, struct vos_key_df *akey, uint32_t *cred
 bool vos_akey_is_empty(const struct vos_key_df *akey);
 /** Is @iod of the kind of value the akey has, if it has one? */
 bool vos_akey_suits(const struct vos_key_df *akey, const daos_iod_t *iod);
-/** Set the type, or refuse a value of another (-DER_NO_PERM), and of an array another record size (-DER_INVAL). */
-int vos_akey_admit(struct vos_pool *pool, struct vos_key_df *akey, const daos_iod_t *iod,
-		   struct vos_ver punch) MUST_CHECK;
-
-/** Would vos_akey_admit() refuse? */
-int vos_akey_check(struct vos_pool *pool, struct vos_key_df *akey, const daos_iod_t *iod,
-		   struct vos_ver punch) MUST_CHECK;
+/** Sets the type and the record size. Errors: NO_PERM the akey has values of another type */
+int vos_akey_admit(struct vos_pool *pool, struct vos_key_df *akey, const daos_iod_t *iod) MUST_CHECK;
+/** May a new write have this type (-DER_NO_PERM) and this record size (-DER_INVAL)? */
+int vos_akey_check(struct vos_cont *cont, struct vos_key_df *akey, const daos_iod_t *iod, struct vos_ver punch) MUST_CHECK;
 
 /* ---- punches (vos_punch.c) ---- */
 
@@ -349,11 +370,11 @@ vos_epoch_admit(const struct vos_cont *cont, daos_epoch_t epoch)
 /* ---- visibility (vos_visible.c): does a reader at @epoch, from whom the parents hide all up to
  * @punch, see anything? ---- */
 
-bool vos_akey_visible(struct vos_pool *pool, struct vos_key_df *akey, daos_epoch_t epoch,
+bool vos_akey_visible(struct vos_cont *cont, struct vos_key_df *akey, daos_epoch_t epoch,
 		      struct vos_ver punch);
-bool vos_dkey_visible(struct vos_pool *pool, struct vos_key_df *dkey, daos_epoch_t epoch,
+bool vos_dkey_visible(struct vos_cont *cont, struct vos_key_df *dkey, daos_epoch_t epoch,
 		      struct vos_ver punch);
-bool vos_obj_visible(struct vos_pool *pool, struct vos_obj_df *obj, daos_epoch_t epoch);
+bool vos_obj_visible(struct vos_cont *cont, struct vos_obj_df *obj, daos_epoch_t epoch);
 /** The same of the dkey, or with @akey of that. */
 bool vos_name_visible(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch, const daos_key_t *dkey, const daos_key_t *akey);
 

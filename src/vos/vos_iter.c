@@ -24,10 +24,10 @@ anchor_set_eof(daos_anchor_t *anchor)
 /* ---- keys ---- */
 
 static bool
-key_visible(struct vos_pool *pool, struct vos_key_df *key, daos_epoch_t epoch, struct vos_ver punch)
+key_visible(struct vos_cont *cont, struct vos_key_df *key, daos_epoch_t epoch, struct vos_ver punch)
 {
-	return key->level == VOS_DKEY ? vos_dkey_visible(pool, key, epoch, punch)
-				      : vos_akey_visible(pool, key, epoch, punch);
+	return key->level == VOS_DKEY ? vos_dkey_visible(cont, key, epoch, punch)
+				      : vos_akey_visible(cont, key, epoch, punch);
 }
 
 /** Did anything below change, or the thing itself get punched, since the caller looked last? */
@@ -71,7 +71,7 @@ keys_slice(struct vos_iter *it, struct vos_btree_df *df, enum vos_key_kind kind,
 		d_iov_set(&e.key, vos_key_bytes(key), key->key_bytes);
 		if (it->param->all)
 			e.punches = vos_inc_punches(it->pool->umem, &key->inc, &e.punch_nr);
-		if (is_changed(it, &key->inc) && (it->param->all || key_visible(it->pool, key, it->param->epoch, punch)))
+		if (is_changed(it, &key->inc) && (it->param->all || key_visible(it->param->cont, key, it->param->epoch, punch)))
 			rc = it->cb(&e, it->arg);
 		if (rc < 0)
 			break;
@@ -102,7 +102,7 @@ keys_enter(struct vos_iter *it, enum vos_key_level level, struct vos_key_df **re
 	*ret_dkey = NULL;
 	*ret_obj = NULL;
 	*punch = VOS_VER_NONE;
-	if (obj == NULL || (!vos_inc_enter(it->pool->umem, &obj->inc, it->param->epoch, punch) && !it->param->all))
+	if (obj == NULL || (!vos_inc_enter(it->param->cont, &obj->inc, it->param->epoch, punch) && !it->param->all))
 		return 0;
 	*ret_obj = obj;
 	if (level == VOS_DKEY)
@@ -111,7 +111,7 @@ keys_enter(struct vos_iter *it, enum vos_key_level level, struct vos_key_df **re
 	if (rc != 0)
 		return rc;
 	dkey = vos_key_find(it->pool, &obj->dkeys, &probe);
-	if (dkey != NULL && (vos_inc_enter(it->pool->umem, &dkey->inc, it->param->epoch, punch) || it->param->all))
+	if (dkey != NULL && (vos_inc_enter(it->param->cont, &dkey->inc, it->param->epoch, punch) || it->param->all))
 		*ret_dkey = dkey;
 	return 0;
 }
@@ -168,7 +168,7 @@ obj_slice(struct vos_iter *it)
 
 		if (it->param->all)
 			e.punches = vos_inc_punches(it->pool->umem, &obj->inc, &e.punch_nr);
-		if (is_changed(it, &obj->inc) && (it->param->all || vos_obj_visible(it->pool, obj, it->param->epoch)))
+		if (is_changed(it, &obj->inc) && (it->param->all || vos_obj_visible(it->param->cont, obj, it->param->epoch)))
 			rc = it->cb(&e, it->arg);
 		if (rc < 0)
 			break;
@@ -197,7 +197,7 @@ akey_enter(struct vos_iter *it, struct vos_key_df **ret_akey, struct vos_view *v
 	int		     rc;
 
 	*ret_akey = NULL;
-	view->epoch = it->param->epoch;
+	*view = vos_view_of(it->param->cont, it->param->epoch, VOS_VER_NONE);
 	rc = keys_enter(it, VOS_AKEY, &dkey, &obj, &view->punch);
 	if (rc != 0 || dkey == NULL)
 		return rc;
@@ -205,7 +205,7 @@ akey_enter(struct vos_iter *it, struct vos_key_df **ret_akey, struct vos_view *v
 	if (rc != 0)
 		return rc;
 	akey = vos_key_find(it->pool, &dkey->akeys, &probe);
-	if (akey != NULL && vos_inc_enter(it->pool->umem, &akey->inc, view->epoch, &view->punch))
+	if (akey != NULL && vos_inc_enter(it->param->cont, &akey->inc, view->epoch, &view->punch))
 		*ret_akey = akey;
 	return 0;
 }

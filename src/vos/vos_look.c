@@ -81,7 +81,7 @@ vos_aim_look(struct vos_cont *cont, const struct vos_aim *aim)
 	if (dkey == NULL)
 		return;
 	if (aim->nr == 0) /* as a condition asks */
-		(void)vos_dkey_visible(pool, dkey, DAOS_EPOCH_MAX, VOS_VER_NONE);
+		(void)vos_dkey_visible(cont, dkey, DAOS_EPOCH_MAX, VOS_VER_NONE);
 	for (unsigned i = 0; i < aim->nr; i++) {
 		if (vos_key_probe_init(&probe, vos_akey_kind(aim->oid),
 				       aim->iods != NULL ? &aim->iods[i].iod_name : &aim->akeys[i]) != 0)

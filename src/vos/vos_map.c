@@ -21,6 +21,7 @@ struct question {
 };
 
 struct map_walk {
+	struct vos_cont     *cont;
 	struct vos_pool     *pool;
 	struct vos_obj_df   *obj;
 	struct vos_ver       punch; /**< of the object */
@@ -33,11 +34,11 @@ static int
 walk_init(struct map_walk *w, struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch,
 	  const daos_key_t *akey)
 {
-	*w = (struct map_walk){.pool = cont->pool, .epoch = epoch, .punch = VOS_VER_NONE};
+	*w = (struct map_walk){.cont = cont, .pool = cont->pool, .epoch = epoch, .punch = VOS_VER_NONE};
 	if (vos_dkey_kind(oid) != VOS_KEY_U64)
 		return -DER_INVAL;
 	w->obj = vos_obj_find(cont->pool, cont->df, &oid);
-	if (w->obj != NULL && !vos_inc_enter(cont->pool->umem, &w->obj->inc, epoch, &w->punch))
+	if (w->obj != NULL && !vos_inc_enter(w->cont, &w->obj->inc, epoch, &w->punch))
 		w->obj = NULL;
 	return vos_key_probe_init(&w->akey, vos_akey_kind(oid), akey);
 }
@@ -67,16 +68,16 @@ static int
 extents_of(struct map_walk *w, struct vos_key_df *dkey, uint64_t lo, uint32_t nr_max,
 	   struct vos_ext_list *list, uint64_t *ret_end)
 {
-	struct vos_view    view = {w->epoch, w->punch};
+	struct vos_view    view = vos_view_of(w->cont, w->epoch, w->punch);
 	struct vos_key_df *akey;
 	struct vos_evt     evt;
 
 	*ret_end = UINT64_MAX;
-	if (!vos_inc_enter(w->pool->umem, &dkey->inc, w->epoch, &view.punch))
+	if (!vos_inc_enter(w->cont, &dkey->inc, w->epoch, &view.punch))
 		return 0;
 	akey = vos_key_find(w->pool, &dkey->akeys, &w->akey);
 	if (akey == NULL || akey->type != VOS_AKEY_ARRAY ||
-	    !vos_inc_enter(w->pool->umem, &akey->inc, w->epoch, &view.punch))
+	    !vos_inc_enter(w->cont, &akey->inc, w->epoch, &view.punch))
 		return 0;
 	evt = vos_akey_evt(w->pool, akey);
 	return vos_evt_fetch(&evt, &view, lo, UINT64_MAX, nr_max, list, ret_end);

@@ -155,15 +155,16 @@ is_seen_at(struct vos_cont *cont, const struct vos_wanted *w, daos_epoch_t epoch
 	return vos_cont_epoch_kept(cont, epoch) && vos_fetch_is_from(cont, &cond, addr);
 }
 
-/** An epoch at which @x is read: @first, that of a snapshot, or its own. 0: none of these. */
+/** An epoch at which @x is read: @first, that of a snapshot or a moment, or its own. 0: none of these. */
 static daos_epoch_t
 reader_of(const struct mend *m, const struct vos_wanted *w, const struct vos_ext *x, daos_epoch_t first)
 {
 	struct vos_cont *cont;
-	daos_epoch_t     epoch;
+	daos_epoch_t     epoch, moment;
 
 	if (vos_cont_open(m->pool, m->cont, &cont) != 0)
 		return 0;
+	moment = vos_moments_first(&cont->timeline.readable, x->epoch);
 	epoch = is_seen_at(cont, w, first, x->addr) ? first : 0;
 	for (uint32_t i = 0; i <= cont->snap_nr && epoch == 0; i++) {
 		daos_epoch_t other = i < cont->snap_nr ? cont->snaps[i] : x->epoch;
@@ -171,6 +172,8 @@ reader_of(const struct mend *m, const struct vos_wanted *w, const struct vos_ext
 		if (other >= x->epoch && is_seen_at(cont, w, other, x->addr))
 			epoch = other;
 	}
+	if (epoch == 0 && moment <= first && is_seen_at(cont, w, moment, x->addr))
+		epoch = moment;
 	vos_cont_close(cont);
 	return epoch;
 }

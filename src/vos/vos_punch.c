@@ -36,13 +36,13 @@ akeys_exist(const struct vos_punch *p, struct vos_key_df *dkey, struct vos_ver p
 	unsigned	     i;
 	int		     rc;
 
-	(void)vos_inc_enter(p->cont->pool->umem, &dkey->inc, p->epoch, &punch);
+	(void)vos_inc_enter(p->cont, &dkey->inc, p->epoch, &punch);
 	for (i = 0; i < p->akey_nr; i++) {
 		rc = vos_key_probe_init(&probe, vos_akey_kind(p->oid), &p->akeys[i]);
 		if (rc != 0)
 			return rc;
 		akey = vos_key_find(p->cont->pool, &dkey->akeys, &probe);
-		if (akey == NULL || !vos_akey_visible(p->cont->pool, akey, p->epoch, punch))
+		if (akey == NULL || !vos_akey_visible(p->cont, akey, p->epoch, punch))
 			return -DER_NONEXIST;
 	}
 	return 0;
@@ -65,14 +65,14 @@ punch_cond_check(const struct vos_punch *p)
 	if (obj == NULL)
 		return -DER_NONEXIST;
 	if (p->dkey == NULL)
-		return vos_obj_visible(pool, obj, p->epoch) ? 0 : -DER_NONEXIST;
-	if (!vos_inc_enter(pool->umem, &obj->inc, p->epoch, &punch))
+		return vos_obj_visible(p->cont, obj, p->epoch) ? 0 : -DER_NONEXIST;
+	if (!vos_inc_enter(p->cont, &obj->inc, p->epoch, &punch))
 		return -DER_NONEXIST;
 	rc = vos_key_probe_init(&probe, vos_dkey_kind(p->oid), p->dkey);
 	if (rc != 0)
 		return rc;
 	dkey = vos_key_find(pool, &obj->dkeys, &probe);
-	if (dkey == NULL || !vos_dkey_visible(pool, dkey, p->epoch, punch))
+	if (dkey == NULL || !vos_dkey_visible(p->cont, dkey, p->epoch, punch))
 		return -DER_NONEXIST;
 	return p->flags & DAOS_COND_PUNCH ? akeys_exist(p, dkey, punch) : 0;
 }

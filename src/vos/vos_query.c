@@ -51,11 +51,11 @@ static int
 recx_query(struct query *q, struct vos_key_df *akey, struct vos_ver punch)
 {
 	struct vos_evt	    evt = vos_akey_evt(q->pool, akey);
-	struct vos_view	    view = {q->epoch, punch};
+	struct vos_view	    view = vos_view_of(q->cont, q->epoch, punch);
 	struct vos_ext_list list = {0};
 	int		    rc;
 
-	if (!vos_inc_enter(q->pool->umem, &akey->inc, q->epoch, &view.punch) ||
+	if (!vos_inc_enter(q->cont, &akey->inc, q->epoch, &view.punch) ||
 	    akey->type != VOS_AKEY_ARRAY)
 		return -DER_NONEXIST;
 	if (query_max(q))
@@ -76,7 +76,7 @@ akey_query(struct query *q, struct vos_key_df *akey, struct vos_ver punch)
 {
 	if (q->flags & DAOS_GET_RECX)
 		return recx_query(q, akey, punch);
-	return vos_akey_visible(q->pool, akey, q->epoch, punch) ? 0 : -DER_NONEXIST;
+	return vos_akey_visible(q->cont, akey, q->epoch, punch) ? 0 : -DER_NONEXIST;
 }
 
 static int
@@ -105,11 +105,11 @@ akeys_query(struct query *q, struct vos_key_df *dkey, struct vos_ver punch)
 static int
 dkey_query(struct query *q, struct vos_key_df *dkey, struct vos_ver punch)
 {
-	if (!vos_inc_enter(q->pool->umem, &dkey->inc, q->epoch, &punch))
+	if (!vos_inc_enter(q->cont, &dkey->inc, q->epoch, &punch))
 		return -DER_NONEXIST;
 	if (q->flags & (DAOS_GET_AKEY | DAOS_GET_RECX))
 		return akeys_query(q, dkey, punch);
-	return vos_dkey_visible(q->pool, dkey, q->epoch, punch) ? 0 : -DER_NONEXIST;
+	return vos_dkey_visible(q->cont, dkey, q->epoch, punch) ? 0 : -DER_NONEXIST;
 }
 
 /** Some more dkeys; -DER_AGAIN: more are left. */
@@ -122,7 +122,7 @@ dkeys_slice(struct query *q)
 	uint32_t	       nr;
 	int		       rc;
 
-	if (obj == NULL || !vos_inc_enter(q->pool->umem, &obj->inc, q->epoch, &punch))
+	if (obj == NULL || !vos_inc_enter(q->cont, &obj->inc, q->epoch, &punch))
 		return -DER_NONEXIST;
 	for (nr = 0; nr < SLICE_NR; nr++) {
 		ent = int_key_next(q, &obj->dkeys, q->started ? &q->found_dkey : NULL);
@@ -149,7 +149,7 @@ one_dkey_query(struct query *q)
 	rc = vos_key_probe_init(&probe, vos_dkey_kind(q->oid), q->dkey);
 	if (rc != 0)
 		return rc;
-	if (obj == NULL || !vos_inc_enter(q->pool->umem, &obj->inc, q->epoch, &punch))
+	if (obj == NULL || !vos_inc_enter(q->cont, &obj->inc, q->epoch, &punch))
 		return -DER_NONEXIST;
 	dkey = vos_key_find(q->pool, &obj->dkeys, &probe);
 	return dkey == NULL ? -DER_NONEXIST : dkey_query(q, dkey, punch);
@@ -313,11 +313,11 @@ vos_obj_last_change(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t *re
 		return rc;
 	obj = vos_obj_find(cont->pool, cont->df, &oid);
 	last = cont->dtx != NULL ? vos_dtx_newest(cont, oid, DAOS_EPOCH_MAX, true) : 0;
-	*ret_has_data = last != 0 || (obj != NULL && vos_obj_visible(cont->pool, obj, DAOS_EPOCH_MAX));
+	*ret_has_data = last != 0 || (obj != NULL && vos_obj_visible(cont, obj, DAOS_EPOCH_MAX));
 	if (obj != NULL) {
 		last = MAX_OF(last, vos_inc_newest(&obj->inc));
 		last = MAX_OF(last, vos_inc_punch_last(cont->pool->umem, &obj->inc).epoch);
 	}
-	*ret_epoch = last;
+	*ret_epoch = vos_rollbacks_last_change(&cont->timeline.rollbacks, DAOS_EPOCH_MAX, last);
 	return vos_sighted(cont->pool, 0);
 }

@@ -4,12 +4,15 @@
  * its newest change of all. If that is later than the snapshot, the keys and values of an array tell which one came before.
  * The keys of other objects do not, because they count quiet changes too. For those, and for an array that is too large to search
  * without yielding, the answer is the snapshot's own epoch.
+ *
+ * An object whose newest write is hidden by a rollback counts as changed by that rollback.
  */
 #include "vos/vos_internal.h"
 
 #define SEARCH_CREDITS 4096u /**< keys and values that one search visits */
 
 struct change_search {
+	struct vos_cont *cont;
 	struct vos_pool *pool;
 	daos_epoch_t     snapshot;
 	daos_epoch_t     newest; /**< found so far; not after the snapshot */
@@ -27,18 +30,26 @@ spend_credit(struct change_search *s)
 	return true;
 }
 
+static daos_epoch_t
+change_as_seen(const struct change_search *s, daos_epoch_t change)
+{
+	const struct vos_rollbacks *rollbacks = &s->cont->timeline.rollbacks;
+
+	return vos_rollbacks_hide(rollbacks, s->snapshot, change) ? vos_rollbacks_last_change(rollbacks, s->snapshot, change) : change;
+}
+
 static void
 note_change(struct change_search *s, daos_epoch_t epoch)
 {
 	if (epoch <= s->snapshot)
-		s->newest = MAX_OF(s->newest, epoch);
+		s->newest = MAX_OF(s->newest, change_as_seen(s, epoch));
 }
 
 /** Note what @inc records. True: something below it changed after the snapshot, so the caller has to search there. */
 static bool
 note_log(struct change_search *s, const struct vos_inc_df *inc)
 {
-	note_change(s, vos_inc_punch_at(s->pool->umem, inc, s->snapshot).epoch);
+	note_change(s, vos_punch_seen(s->cont, inc, s->snapshot, VOS_VER_NONE).epoch);
 	note_change(s, inc->change_epoch);
 	return inc->change_epoch > s->snapshot;
 }
@@ -72,22 +83,13 @@ search_keys(struct change_search *s, struct vos_btree_df *df, enum vos_key_level
 	}
 }
 
-static bool
-is_snapshot(const struct vos_cont *cont, daos_epoch_t epoch)
-{
-	for (uint32_t i = cont->snap_nr; i > 0 && cont->snaps[i - 1] >= epoch; i--)
-		if (cont->snaps[i - 1] == epoch)
-			return true;
-	return false;
-}
-
 daos_epoch_t
 vos_obj_change_seen(struct vos_cont *cont, daos_unit_oid_t oid, struct vos_obj_df *obj, daos_epoch_t epoch)
 {
-	struct change_search s = {.pool = cont->pool, .snapshot = epoch, .credits = SEARCH_CREDITS};
+	struct change_search s = {.cont = cont, .pool = cont->pool, .snapshot = epoch, .credits = SEARCH_CREDITS};
 	daos_epoch_t         newest = MAX_OF(obj->inc.change_epoch, vos_inc_punch_last(cont->pool->umem, &obj->inc).epoch);
 
-	if (LIKELY(newest <= epoch) || !is_snapshot(cont, epoch))
+	if (LIKELY(newest <= epoch) ? cont->timeline.rollbacks.nr == 0 : !vos_cont_has_snapshot(cont, epoch))
 		return newest;
 	if (!note_log(&s, &obj->inc))
 		return s.newest;

@@ -691,8 +691,11 @@ akey_update(struct vos_io *io, struct vos_key_df *dkey, unsigned idx, struct vos
 		rc = vos_inc_touch(pool->umem, &akey->inc, ver);
 	if (rc != 0)
 		return rc;
-	punch = vos_ver_max(punch, vos_inc_punch_last(pool->umem, &akey->inc));
-	rc = vos_akey_admit(pool, akey, iod, punch);
+	/* A commit or a copy was checked before, and may run while the container's rollbacks are not known. */
+	if ((io->cond.flags & (VOS_UPDATE_JUDGED | VOS_UPDATE_COPY)) == 0)
+		rc = vos_akey_check(io->cont, akey, iod, vos_punch_seen(io->cont, &akey->inc, DAOS_EPOCH_MAX, punch));
+	if (rc == 0)
+		rc = vos_akey_admit(pool, akey, iod);
 	while (rc == 0 && *seg_idx < io->seg_nr && io->segs[*seg_idx].iod_idx == idx)
 		rc = seg_insert(io, &io->segs[(*seg_idx)++], dkey, akey, ver);
 	return rc;
@@ -738,8 +741,8 @@ vos_update_apply(struct vos_io *io)
 		rc = vos_inc_touch(pool->umem, &dkey->inc, ver);
 	if (rc != 0)
 		return rc;
-	punch = vos_ver_max(vos_inc_punch_last(pool->umem, &obj->inc),
-			    vos_inc_punch_last(pool->umem, &dkey->inc));
+	punch = vos_punch_seen(io->cont, &obj->inc, DAOS_EPOCH_MAX, VOS_VER_NONE);
+	punch = vos_punch_seen(io->cont, &dkey->inc, DAOS_EPOCH_MAX, punch);
 	for (i = 0; i < io->cond.nr && rc == 0; i++)
 		rc = akey_update(io, dkey, i, ver, punch, &seg_idx);
 	D_ASSERT(rc != 0 || seg_idx == io->seg_nr); /* all is in the trees */

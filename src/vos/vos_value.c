@@ -20,6 +20,11 @@ vos_sv_find(const struct vos_pool *pool, struct vos_key_df *akey, const struct v
 
 	if (sv->epoch > view->epoch || sv->epoch == 0)
 		sv = vos_btree_probe(&tree, VOS_BTREE_LE, &view->epoch, NULL);
+	while (sv != NULL && vos_rollbacks_hide(view->rollbacks, view->epoch, sv->epoch)) {
+		daos_epoch_t shown = vos_rollbacks_shown(view->rollbacks, view->epoch, sv->epoch);
+
+		sv = vos_btree_probe(&tree, VOS_BTREE_LE, &shown, NULL);
+	}
 	if (sv == NULL || sv->epoch == 0 || vos_media_is(sv->flags, VOS_MEDIA_HOLE))
 		return NULL;
 	return vos_ver_after((struct vos_ver){sv->epoch, sv->seq}, view->punch) ? sv : NULL;
@@ -117,91 +122,6 @@ sv_cur_delete(struct vos_pool *pool, struct vos_key_df *akey)
 	return sv_free(pool, &old);
 }
 
-/** What a reader who finds @sv as the newest value gets out of it. */
-enum sv_use {
-	SV_UNSEEN, /**< punched above, as all older ones are */
-	SV_HOLE,   /**< hides older ones */
-	SV_SEEN,
-};
-
-static enum sv_use
-sv_use(const struct vos_sv_df *sv, const struct vos_view *view)
-{
-	if (!vos_ver_after((struct vos_ver){sv->epoch, sv->seq}, view->punch))
-		return SV_UNSEEN;
-	return vos_media_is(sv->flags, VOS_MEDIA_HOLE) ? SV_HOLE : SV_SEEN;
-}
-
-/** Must @sv stay, which ends at @death? @older: an older one does. */
-static bool
-sv_needed(const struct vos_sv_df *sv, uint64_t death, const struct vos_readers *readers, bool older)
-{
-	const struct vos_view *last = &readers->views[readers->nr - 1];
-	enum sv_use	       use;
-	uint32_t	       i;
-
-	if (sv->epoch > last->epoch)
-		return true;
-	for (i = 0; i < readers->nr; i++) {
-		const struct vos_view *view = &readers->views[i];
-
-		if (sv->epoch > view->epoch || death <= view->epoch)
-			continue;
-		use = sv_use(sv, view);
-		if (use == SV_SEEN || (use == SV_HOLE && older))
-			return true;
-	}
-	return false;
-}
-
-int
-vos_sv_reclaim(struct vos_pool *pool, struct vos_key_df *akey, const struct vos_readers *readers,
-	       struct vos_sv_pos *pos, uint32_t *credits)
-{
-	struct vos_btree     tree = vos_sv_tree(pool, &akey->sv);
-	struct vos_sv_df    *cur = &akey->sv.cur;
-	struct vos_btree_cur at;
-	struct vos_sv_df    *sv;
-	struct vos_sv_df    *next;
-	int		     rc = 0;
-
-	for (; *credits > 0 && rc == 0; (*credits)--) {
-		sv = vos_btree_probe(&tree, VOS_BTREE_GE, &pos->epoch, &at);
-		if (sv == NULL)
-			break;
-		next = vos_btree_next(&tree, &at);
-		pos->epoch = sv->epoch + 1;
-		if (sv_needed(sv,
-			      next != NULL	? next->epoch
-			      : cur->epoch != 0 ? cur->epoch
-						: UINT64_MAX,
-			      readers, pos->older))
-			pos->older = true;
-		else
-			rc = sv_hist_delete(pool, akey, sv);
-	}
-	if (rc != 0 || *credits == 0)
-		return rc;
-	pos->done = true;
-	if (cur->epoch != 0 && !sv_needed(cur, UINT64_MAX, readers, pos->older))
-		rc = sv_cur_delete(pool, akey);
-	return rc;
-}
-
-int
-vos_sv_drain(struct vos_pool *pool, struct vos_key_df *akey, uint32_t *credits)
-{
-	struct vos_btree tree = vos_sv_tree(pool, &akey->sv);
-	int		 rc = 0;
-
-	for (; *credits > 0 && rc == 0 && !vos_akey_is_empty(akey); (*credits)--) {
-		struct vos_sv_df *sv = vos_btree_probe(&tree, VOS_BTREE_FIRST, NULL, NULL);
-
-		rc = sv != NULL ? sv_hist_delete(pool, akey, sv) : sv_cur_delete(pool, akey);
-	}
-	return rc;
-}
-
 /** The newest of the older ones becomes the newest. */
 static int
 sv_cur_restore(struct vos_pool *pool, struct vos_key_df *akey)
@@ -219,6 +139,89 @@ sv_cur_restore(struct vos_pool *pool, struct vos_key_df *akey)
 		rc = umem_tx_add(pool->umem, &akey->sv.cur, sizeof(akey->sv.cur));
 	if (rc == 0)
 		akey->sv.cur = newest;
+	return rc;
+}
+
+/** Removes the values of abandoned epochs. It ends with the newest one, which a concurrent write may move into the tree. */
+static int
+sv_abandon(struct vos_pool *pool, struct vos_key_df *akey, const struct vos_readers *readers, struct vos_sv_pos *pos,
+	   uint32_t *credits)
+{
+	struct vos_btree  tree = vos_sv_tree(pool, &akey->sv);
+	struct vos_sv_df *sv;
+	int               rc = 0;
+
+	while (rc == 0 && readers->abandoned.nr > 0 && (sv = vos_btree_probe(&tree, VOS_BTREE_GE, &pos->epoch, NULL)) != NULL) {
+		if (*credits == 0)
+			return 0;
+		(*credits)--;
+		pos->epoch = sv->epoch + 1;
+		if (vos_readers_abandon(readers, sv->epoch))
+			rc = sv_hist_delete(pool, akey, sv);
+	}
+	*pos = (struct vos_sv_pos){.phase = VOS_SV_RECLAIM};
+	if (rc != 0 || !vos_readers_abandon(readers, akey->sv.cur.epoch))
+		return rc;
+	rc = sv_cur_delete(pool, akey);
+	return rc != 0 ? rc : sv_cur_restore(pool, akey);
+}
+
+/** Must @sv stay, which ends at @death? A hole is needed only to hide an older value that stays, which @older tells. */
+static bool
+sv_needed(const struct vos_sv_df *sv, uint64_t death, const struct vos_readers *readers, bool older)
+{
+	if (sv->epoch > readers->epoch)
+		return true;
+	return (older || !vos_media_is(sv->flags, VOS_MEDIA_HOLE)) && vos_readers_see(readers, (struct vos_ver){sv->epoch, sv->seq}, death);
+}
+
+int
+vos_sv_reclaim(struct vos_pool *pool, struct vos_key_df *akey, const struct vos_readers *readers,
+	       struct vos_sv_pos *pos, uint32_t *credits)
+{
+	struct vos_btree     tree = vos_sv_tree(pool, &akey->sv);
+	struct vos_sv_df    *cur = &akey->sv.cur;
+	struct vos_btree_cur at;
+	struct vos_sv_df    *sv;
+	struct vos_sv_df    *next;
+	int		     rc = 0;
+
+	if (pos->phase == VOS_SV_ABANDON)
+		rc = sv_abandon(pool, akey, readers, pos, credits);
+	for (; *credits > 0 && rc == 0; (*credits)--) {
+		sv = vos_btree_probe(&tree, VOS_BTREE_GE, &pos->epoch, &at);
+		if (sv == NULL)
+			break;
+		next = vos_btree_next(&tree, &at);
+		pos->epoch = sv->epoch + 1;
+		if (sv_needed(sv,
+			      next != NULL	? next->epoch
+			      : cur->epoch != 0 ? cur->epoch
+						: UINT64_MAX,
+			      readers, pos->older))
+			pos->older = true;
+		else
+			rc = sv_hist_delete(pool, akey, sv);
+	}
+	if (rc != 0 || *credits == 0)
+		return rc;
+	pos->phase = VOS_SV_DONE;
+	if (cur->epoch != 0 && !sv_needed(cur, UINT64_MAX, readers, pos->older))
+		rc = sv_cur_delete(pool, akey);
+	return rc;
+}
+
+int
+vos_sv_drain(struct vos_pool *pool, struct vos_key_df *akey, uint32_t *credits)
+{
+	struct vos_btree tree = vos_sv_tree(pool, &akey->sv);
+	int		 rc = 0;
+
+	for (; *credits > 0 && rc == 0 && !vos_akey_is_empty(akey); (*credits)--) {
+		struct vos_sv_df *sv = vos_btree_probe(&tree, VOS_BTREE_FIRST, NULL, NULL);
+
+		rc = sv != NULL ? sv_hist_delete(pool, akey, sv) : sv_cur_delete(pool, akey);
+	}
 	return rc;
 }
 
@@ -261,19 +264,18 @@ vos_akey_is_empty(const struct vos_key_df *akey)
 	}
 }
 
-/** Has the array, as the newest reader sees it, records of another size? */
+/** Errors: INVAL the newest reader sees records of another size in the array | NOMEM */
 static int
-rsize_differs(struct vos_pool *pool, struct vos_key_df *akey, struct vos_ver punch,
-	      bool *ret_differs)
+rsize_check(struct vos_cont *cont, struct vos_key_df *akey, struct vos_ver punch, uint64_t rsize)
 {
-	struct vos_evt	    evt = vos_akey_evt(pool, akey);
-	struct vos_view	    view = {DAOS_EPOCH_MAX, punch};
-	struct vos_ext_list list = {0};
-	int		    rc;
+	struct vos_evt      evt = vos_akey_evt(cont->pool, akey);
+	struct vos_view     view = vos_view_of(cont, DAOS_EPOCH_MAX, punch);
+	struct vos_ext      first;
+	struct vos_ext_list list = {.exts = &first, .cap = 1, .borrowed = true};
+	int                 rc = vos_evt_fetch(&evt, &view, 0, UINT64_MAX, 1, &list, NULL);
 
-	rc = vos_evt_fetch(&evt, &view, 0, UINT64_MAX, 1, &list, NULL);
-	if (rc == 0)
-		*ret_differs = list.nr > 0;
+	if (rc == 0 && list.nr > 0 && list.exts[0].rsize != rsize)
+		rc = -DER_INVAL;
 	vos_ext_list_fini(&list);
 	return rc;
 }
@@ -286,35 +288,27 @@ vos_akey_suits(const struct vos_key_df *akey, const daos_iod_t *iod)
 }
 
 int
-vos_akey_check(struct vos_pool *pool, struct vos_key_df *akey, const daos_iod_t *iod,
-	       struct vos_ver punch)
+vos_akey_check(struct vos_cont *cont, struct vos_key_df *akey, const daos_iod_t *iod, struct vos_ver punch)
 {
-	bool differs = false;
-	int  rc;
-
 	if (!vos_akey_suits(akey, iod))
 		return -DER_NO_PERM;
-	if (iod->iod_type == DAOS_IOD_ARRAY && iod->iod_size != 0 && akey->rsize != iod->iod_size &&
-	    akey->rsize != 0) {
-		rc = rsize_differs(pool, akey, punch, &differs);
-		if (rc != 0 || differs)
-			return rc != 0 ? rc : -DER_INVAL;
-	}
-	return 0;
+	if (iod->iod_type != DAOS_IOD_ARRAY || iod->iod_size == 0 || akey->rsize == 0)
+		return 0;
+	/* After a rollback, the size that was written last may be a hidden one. */
+	return akey->rsize == iod->iod_size && cont->timeline.rollbacks.nr == 0 ? 0 : rsize_check(cont, akey, punch, iod->iod_size);
 }
 
 int
-vos_akey_admit(struct vos_pool *pool, struct vos_key_df *akey, const daos_iod_t *iod,
-	       struct vos_ver punch)
+vos_akey_admit(struct vos_pool *pool, struct vos_key_df *akey, const daos_iod_t *iod)
 {
 	uint8_t type = iod->iod_type == DAOS_IOD_SINGLE ? VOS_AKEY_SINGLE : VOS_AKEY_ARRAY;
-	int	rc = vos_akey_check(pool, akey, iod, punch);
+	int     rc;
 
-	if (rc != 0)
-		return rc;
 	if (akey->type == type &&
 	    (type == VOS_AKEY_SINGLE || iod->iod_size == 0 || akey->rsize == iod->iod_size))
 		return 0;
+	if (!vos_akey_suits(akey, iod))
+		return -DER_NO_PERM;
 	rc = umem_tx_add(pool->umem, &akey->rsize, sizeof(akey->rsize) + 8);
 	if (rc != 0)
 		return rc;

@@ -25,12 +25,13 @@ array_visible(struct vos_pool *pool, struct vos_key_df *akey, const struct vos_v
 }
 
 bool
-vos_akey_visible(struct vos_pool *pool, struct vos_key_df *akey, daos_epoch_t epoch,
+vos_akey_visible(struct vos_cont *cont, struct vos_key_df *akey, daos_epoch_t epoch,
 		 struct vos_ver punch)
 {
-	struct vos_view view = {epoch, punch};
+	struct vos_pool *pool = cont->pool;
+	struct vos_view view = vos_view_of(cont, epoch, punch);
 
-	if (!vos_inc_enter(pool->umem, &akey->inc, epoch, &view.punch))
+	if (!vos_inc_enter(cont, &akey->inc, epoch, &view.punch))
 		return false;
 	switch (akey->type) {
 	case VOS_AKEY_SINGLE:
@@ -43,35 +44,37 @@ vos_akey_visible(struct vos_pool *pool, struct vos_key_df *akey, daos_epoch_t ep
 }
 
 bool
-vos_dkey_visible(struct vos_pool *pool, struct vos_key_df *dkey, daos_epoch_t epoch,
+vos_dkey_visible(struct vos_cont *cont, struct vos_key_df *dkey, daos_epoch_t epoch,
 		 struct vos_ver punch)
 {
+	struct vos_pool *pool = cont->pool;
 	struct vos_btree       tree = vos_key_tree(pool, &dkey->akeys);
 	struct vos_btree_cur   cur;
 	struct vos_key_ent_df *ent;
 
-	if (!vos_inc_enter(pool->umem, &dkey->inc, epoch, &punch))
+	if (!vos_inc_enter(cont, &dkey->inc, epoch, &punch))
 		return false;
 	for (ent = vos_btree_probe(&tree, VOS_BTREE_FIRST, NULL, &cur); ent != NULL;
 	     ent = vos_btree_next(&tree, &cur))
-		if (vos_akey_visible(pool, vos_key_of(pool, ent), epoch, punch) || umem_sight(pool->umem) != 0)
+		if (vos_akey_visible(cont, vos_key_of(pool, ent), epoch, punch) || umem_sight(pool->umem) != 0)
 			return true;
 	return false;
 }
 
 bool
-vos_obj_visible(struct vos_pool *pool, struct vos_obj_df *obj, daos_epoch_t epoch)
+vos_obj_visible(struct vos_cont *cont, struct vos_obj_df *obj, daos_epoch_t epoch)
 {
+	struct vos_pool *pool = cont->pool;
 	struct vos_btree       tree = vos_key_tree(pool, &obj->dkeys);
 	struct vos_ver	       punch = VOS_VER_NONE;
 	struct vos_btree_cur   cur;
 	struct vos_key_ent_df *ent;
 
-	if (!vos_inc_enter(pool->umem, &obj->inc, epoch, &punch))
+	if (!vos_inc_enter(cont, &obj->inc, epoch, &punch))
 		return false;
 	for (ent = vos_btree_probe(&tree, VOS_BTREE_FIRST, NULL, &cur); ent != NULL; ent = vos_btree_next(&tree, &cur)) {
 		uint32_t scope = umem_scope_begin(pool->umem);
-		bool     visible = vos_dkey_visible(pool, vos_key_of(pool, ent), epoch, punch);
+		bool     visible = vos_dkey_visible(cont, vos_key_of(pool, ent), epoch, punch);
 
 		umem_scope_end(pool->umem, scope);
 		if (visible || umem_sight(pool->umem) != 0)
@@ -91,13 +94,13 @@ vos_name_visible(struct vos_cont *cont, daos_unit_oid_t oid, daos_epoch_t epoch,
 
 	if (obj == NULL || vos_key_probe_init(&probe, vos_dkey_kind(oid), dkey) != 0)
 		return false;
-	(void)vos_inc_enter(pool->umem, &obj->inc, epoch, &punch);
+	(void)vos_inc_enter(cont, &obj->inc, epoch, &punch);
 	key = vos_key_find(pool, &obj->dkeys, &probe);
 	if (key == NULL || akey == NULL)
-		return key != NULL && vos_dkey_visible(pool, key, epoch, punch);
+		return key != NULL && vos_dkey_visible(cont, key, epoch, punch);
 	if (vos_key_probe_init(&probe, vos_akey_kind(oid), akey) != 0)
 		return false;
-	(void)vos_inc_enter(pool->umem, &key->inc, epoch, &punch);
+	(void)vos_inc_enter(cont, &key->inc, epoch, &punch);
 	key = vos_key_find(pool, &key->akeys, &probe);
-	return key != NULL && vos_akey_visible(pool, key, epoch, punch);
+	return key != NULL && vos_akey_visible(cont, key, epoch, punch);
 }

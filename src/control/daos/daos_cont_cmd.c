@@ -18,6 +18,7 @@
 #include "control/daos/daos_attr_cmd.h"
 #include "control/daos/daos_cli.h"
 #include "control/daos/daos_cont_cmd.h"
+#include "control/daos/daos_history_text.h"
 #include "control/daos/daos_pool_cmd.h"
 #include "control/daos/daos_reach.h"
 
@@ -306,6 +307,7 @@ layout_text(uint64_t layout)
 }
 
 struct cont_facts {
+	struct daos_history_info history;
 	uint32_t         lacking_nr; /**< cells of each stripe of its files that have no node */
 	daos_cont_info_t info;
 	daos_prop_t     *props;
@@ -365,6 +367,8 @@ gather(struct cli *cli, struct cont_facts *f)
 		rc = daos_pool_query(s->poh, NULL, &pool, NULL, NULL);
 	if (rc == 0)
 		rc = reach_add(s->poh, f->reach);
+	if (rc == 0 && (rc = daos_cont_query_history(s->coh, &f->history)) == -DER_NOTSUPPORTED) /* an earlier release */
+		rc = 0;
 	if (rc != 0)
 		return rc;
 	uuid_copy(f->pool, pool.pi_uuid);
@@ -429,6 +433,7 @@ facts_json(const struct cont_facts *f)
 			layout_text(prop_list_num(f->props, DAOS_PROP_CO_LAYOUT_TYPE, 0)), "health",
 			st.dcs_status == DAOS_PROP_CO_HEALTHY ? "HEALTHY" : "UNCLEAN");
 	json_object_update(doc, f->reach);
+	history_add_json(doc, &f->history);
 	json_object_set_new(doc, "reachable", json_string(reach_text(f, reach, sizeof(reach))[0] != '\0' ? reach : "all data"));
 	if (f->asked) {
 		json_object_set_new(doc, "chunk_size", json_integer((json_int_t)f->attr.da_chunk_size));
@@ -472,6 +477,7 @@ facts_print(const struct cont_facts *f, bool verbose)
 		cont_epoch_text(f->info.ci_lsnapshot, b, sizeof(b));
 		printf("  Latest Persistent Snapshot  : %s\n", b);
 	}
+	history_print(&f->history);
 	if (reach_text(f, reach, sizeof(reach))[0] != '\0')
 		printf("  Available data              : %s\n", reach);
 	if (!f->asked)
@@ -555,7 +561,7 @@ run_destroy(struct cli *cli)
 		if (err == 0 && s->path != NULL && remove(s->path) != 0) /* in a mount it is shown as an empty directory now */
 			err = daos_errno_to_der(errno);
 		if (err != 0)
-			rc = daos_cli_error(cli, "destroy container", s->cont, err);
+			rc = history_explain_error(cli, "destroy container", err);
 		else if (!cli->json)
 			printf("Successfully destroyed container %s\n", s->path ? s->path : s->cont);
 		if (err == 0 && cli->json)
@@ -685,8 +691,10 @@ static const struct cli_opt damaged_opts[] = {
 static const struct cli_opt rollback_opts[] = {
 	{"snap", 's', CLI_VALUE, "NAME", "name of the snapshot"},
 	{"epc", 'e', CLI_VALUE, "EPOCH", "epoch of the snapshot, as shown by list-snaps"},
-	{"force", 'f', CLI_FLAG, NULL, "skip the checks, and take no snapshot for undoing the rollback"},
-	{"abandon", 0, CLI_FLAG, NULL, "give up an interrupted rollback and keep the current content"},
+	{"to", 0, CLI_VALUE, "TIME", "a time in the history, such as 14:02 or \"10 minutes ago\""},
+	{"evict", 0, CLI_FLAG, NULL, "close the handles of all other clients first"},
+	{"force", 'f', CLI_FLAG, NULL, "has no effect: a rollback needs no free space"},
+	{"abandon", 0, CLI_FLAG, NULL, "keep the mixed content that an interrupted rollback of an earlier release has left"},
 	POOL_CONT_OPTS,
 	{0},
 };
@@ -747,7 +755,7 @@ const struct cli_cmd daos_cont_cmds[] = {
 	{"list-snap", "list-snaps,list-snapshots", "Snapshots", CONT_ARGS, 0, 2, opts, .run = cont_run_snap, .data = SNAP_LIST},
 	{"destroy-snap", "destroy-snapshot", "Destroy a snapshot, or a range of snapshots", CONT_ARGS, 0, 2, unsnap_opts,
 	 .run = cont_run_snap, .data = SNAP_DESTROY},
-	{"rollback", NULL, "Roll the whole container back to a snapshot; the container must not be in use", CONT_ARGS, 0, 2,
+	{"rollback", NULL, "Roll the whole container back to a snapshot, or to a time in its history", CONT_ARGS, 0, 2,
 	 rollback_opts, .run = cont_run_rollback},
 	{"list-objects", "list-obj", "List the IDs of all objects", CONT_ARGS, 0, 2, objects_opts, .run = cont_run_list_objects},
 	{"list-damaged", NULL, "List the files and objects that are lost, or that wait for excluded ranks", CONT_ARGS, 0, 2,

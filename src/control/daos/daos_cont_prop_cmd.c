@@ -11,6 +11,7 @@
 #include "control/common/ctl_json.h"
 #include "control/common/pool_print.h"
 #include "control/daos/daos_cont_cmd.h"
+#include "control/daos/daos_history_text.h"
 
 int
 daos_errno_to_der(int err)
@@ -289,6 +290,10 @@ set_prop(struct cli *cli)
 	if (rc != CLI_OK)
 		return rc;
 	err = daos_cont_set_prop(s->coh, props, NULL);
+	if (err != 0 && history_is_named(props)) {
+		daos_prop_free(props);
+		return history_explain_setting(cli, err);
+	}
 	daos_prop_free(props);
 	if (err == -DER_DATA_LOSS)
 		return cli_fail(
@@ -565,7 +570,8 @@ cont_run_set_key(struct cli *cli)
 	else if (err == -DER_NO_PERM)
 		rc = cli_fail(cli, CLI_FAILED, err,
 			      "the secret of container %s was not changed: this requires the current secret (DAOS_KEY_FILE or "
-			      "DAOS_KEY_COMMAND), a new secret of 32 to 4096 bytes, and permission to change the owner",
+			      "DAOS_KEY_COMMAND), a new secret of 32 to 4096 bytes, permission to change the owner, and that "
+			      "the history is not locked",
 			      s->cont);
 	else if (err != 0)
 		rc = daos_cli_error(cli, "key of container", s->cont, err);

@@ -482,6 +482,19 @@ run_set_owner(struct cli *cli)
 	return CLI_OK;
 }
 
+static int
+run_unlock_history(struct cli *cli)
+{
+	json_t *req = json_pack("{s:s, s:s}", "pool", cli_arg(cli, 0), "cont", cli_arg(cli, 1)), *resp;
+	int     rc = dmg_ms(cli, "cont/unlock-history", req, &resp);
+
+	if (rc != 0 || (rc = dmg_json_done(cli, resp)) >= 0)
+		return rc;
+	printf("The history of container %s is unlocked\n", cli_arg(cli, 1));
+	json_decref(resp);
+	return CLI_OK;
+}
+
 static const struct cli_opt owner_opts[] = {
 	{"user", 'u', CLI_VALUE, "USER@", "new owner"},
 	{"group", 'g', CLI_VALUE, "GROUP@", "new owner group"},
@@ -490,5 +503,7 @@ static const struct cli_opt owner_opts[] = {
 
 const struct cli_cmd dmg_container_cmds[] = {
 	{"set-owner", NULL, "Change the owner of a container", "<pool> <container>", 2, 2, owner_opts, .run = run_set_owner},
+	{"unlock-history", NULL, "Let the owner shorten the history of a container again", "<pool> <container>", 2, 2, NULL,
+	 .run = run_unlock_history},
 	{0},
 };

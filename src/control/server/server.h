@@ -272,6 +272,7 @@ int method_pool_get_acl(struct server *srv, json_t *req, struct answer *a);
 int method_pool_overwrite_acl(struct server *srv, json_t *req, struct answer *a);
 int method_pool_update_acl(struct server *srv, json_t *req, struct answer *a);
 int method_pool_delete_acl(struct server *srv, json_t *req, struct answer *a);
+int method_cont_unlock_history(struct server *srv, json_t *req, struct answer *a);
 int method_cont_set_owner(struct server *srv, json_t *req, struct answer *a);
 /** Call a host's method: here, or over HTTPS. @addr as members have it. */
 int server_host_call(struct server *srv, const char *addr, const char *method, json_t *req, struct answer *a);

@@ -320,6 +320,7 @@ static const struct method {
 	{"check/get-policy", CALLER_ADMIN, true, method_check_get_policy},
 	{"check/repair", CALLER_ADMIN, true, method_check_repair},
 	{"cont/set-owner", CALLER_ADMIN, true, method_cont_set_owner},
+	{"cont/unlock-history", CALLER_ADMIN, true, method_cont_unlock_history},
 	{"faults/report", CALLER_ADMIN, true, method_fault_report},
 	{"faults/ms-pool", CALLER_ADMIN, true, method_fault_ms_pool},
 	{"faults/pool-svc", CALLER_ADMIN, true, method_fault_pool_svc},

@@ -348,3 +348,25 @@ method_cont_set_owner(struct server *srv, json_t *req, struct answer *a)
 	pool_call_end(&c);
 	return rc;
 }
+
+int
+method_cont_unlock_history(struct server *srv, json_t *req, struct answer *a)
+{
+	Mgmt__ContUnlockHistoryReq msg = MGMT__CONT_UNLOCK_HISTORY_REQ__INIT;
+	struct pool_call           c;
+	int                        rc;
+
+	json_object_set(req, "id", json_object_get(req, "pool"));
+	rc = pool_call_begin(srv, req, &c, a);
+	if (rc != 0)
+		return rc;
+	msg.pool_uuid = (char *)db_str(c.rec, "uuid");
+	msg.cont = (char *)db_str(req, "cont");
+	msg.n_svc_ranks = c.svc.n;
+	msg.svc_ranks = c.svc.v;
+	rc = pool_call_send(&c, DRPC_METHOD_MGMT_CONT_UNLOCK_HISTORY, &msg.base, &mgmt__daos_resp__descriptor, a);
+	if (rc == -DER_NONEXIST)
+		answer_fail(a, rc, "container %s: no such container in pool %s", msg.cont, db_str(c.rec, "label"));
+	pool_call_end(&c);
+	return rc;
+}

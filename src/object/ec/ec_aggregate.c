@@ -123,8 +123,10 @@ change_send(struct pass *pass, const struct obj_rw_in *what, daos_epoch_t epoch)
 	struct dtx_id      id = dtx_id_make(hlc_get(dss_hlc(dss_engine())), agg->self, true);
 	struct obj_rw_in  *in;
 	crt_rpc_t         *rpc;
-	int                rc = crt_req_create(dss_self()->dx_ctx, &self, OBJ_OPC(OBJ_OPC_UPDATE), &rpc);
+	int                rc = -DER_AGAIN;
 
+	if (ds_cont_continues_from(pass->hdl, pass->at.epoch)) /* A rollback makes overwritten stubs visible again. */
+		rc = crt_req_create(dss_self()->dx_ctx, &self, OBJ_OPC(OBJ_OPC_UPDATE), &rpc);
 	if (rc != 0)
 		return rc;
 	in = rpc->cr_input;
@@ -507,7 +509,7 @@ cont_pass(struct aggregator *agg, daos_epoch_t from, daos_epoch_t epoch)
 {
 	struct pass   pass = {.agg = agg, .at = {.epoch = epoch, .epoch_lo = from}};
 	struct cursor cur;
-	int           rc = ds_cont_hdl_local(agg->pool, agg->cont, &pass.hdl);
+	int           rc = ds_cont_hdl_informed(agg->pool, agg->cont, &pass.hdl);
 
 	if (rc != 0)
 		return rc == -DER_NONEXIST ? 0 : rc;

@@ -591,6 +591,8 @@ aggregate_check(const struct obj_ec_update *up, const struct obj_rw_in *in)
 
 	if (rc != 0 || D_PLANTED(D_PLANTED_EC_FOLD))
 		return rc;
+	if (!ds_cont_continues_from(up->call->hdl, in->hdr.dti.hlc))
+		return -DER_AGAIN;
 	return state.whole && state.newest == in->hdr.epoch ? 0 : -DER_NONEXIST;
 }
 

@@ -523,7 +523,7 @@ aggregation_is_a_writers(void **state)
 	assert_int_equal(daos_cont_open(poh, "a", DAOS_COO_RO, &ro, NULL, NULL), 0);
 	assert_int_equal(daos_cont_aggregate(ro, 0, NULL), -DER_NO_PERM);
 	assert_int_equal(daos_cont_close(ro, NULL), 0);
-	assert_int_equal(daos_cont_rollback(coh, 1, NULL), -DER_NOSYS);
+	assert_int_equal(daos_cont_rollback(coh, 1, NULL), -DER_NONEXIST);
 	assert_int_equal(daos_cont_subscribe(coh, &(daos_epoch_t){0}, NULL), -DER_NOSYS);
 }
 

@@ -215,8 +215,7 @@ check(struct fixture *f)
 static void
 reclaim(struct fixture *f, uint64_t epoch)
 {
-	struct vos_view	   view = {epoch, VOS_VER_NONE};
-	struct vos_readers readers = {.views = &view, .nr = 1};
+	struct vos_readers readers = {.epoch = epoch};
 	struct vos_evt_pos pos = {0};
 
 	while (pos.phase != VOS_EVT_DONE) {

@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+#include "container/cont_client_history.h"
+
+#include <daos_errno.h>
+#include "base/hlc.h"
+#include "container/cont_client_int.h"
+#include "dc/dc_call.h"
+#include "platform/platform.h"
+
+static uint64_t
+time_of(daos_epoch_t epoch)
+{
+	return epoch == 0 ? 0 : hlc_to_unix_ns(epoch) / NSEC_PER_SEC;
+}
+
+static daos_epoch_t
+epoch_of(uint64_t time)
+{
+	if (time > time_of(DAOS_EPOCH_MAX))
+		return DAOS_EPOCH_MAX;
+	return time < HLC_START_UNIX_SEC ? 0 : hlc_span_from_ns((time - HLC_START_UNIX_SEC) * NSEC_PER_SEC);
+}
+
+static int
+call_start(tse_task_t *task, daos_handle_t coh, uint32_t idx, daos_epoch_t epoch, dc_rpc_done_t done)
+{
+	struct cont_history_in in = {.epoch = epoch};
+	struct dc_cont        *cont = dc_hdl2cont(dc_task2client(task), coh);
+
+	return cont == NULL ? cont_task_fail(task, -DER_NO_HDL) : cont_svc_call(task, cont, idx, &in, sizeof(in), done, cont);
+}
+
+static int
+call_done(tse_task_t *task, crt_rpc_t *rpc, int rc, void *cont)
+{
+	dc_cont_put(cont);
+	return rc == -DER_UNREG ? -DER_NOTSUPPORTED : rc;
+}
+
+static int
+find_done(tse_task_t *task, crt_rpc_t *rpc, int rc, void *cont)
+{
+	const struct dc_cont_history_args *args = dc_task_get_args(task);
+
+	if (rc == 0)
+		*args->ret_epoch = ((const struct cont_history_out *)rpc->cr_output)->moment;
+	if (rc == 0 && args->ret_time != NULL)
+		*args->ret_time = time_of(*args->ret_epoch);
+	return call_done(task, rpc, rc, cont);
+}
+
+int
+dc_cont_find_moment(tse_task_t *task)
+{
+	const struct dc_cont_history_args *args = dc_task_get_args(task);
+
+	return call_start(task, args->coh, CONT_MOMENT_FIND, epoch_of(args->time), find_done);
+}
+
+static int
+query_done(tse_task_t *task, crt_rpc_t *rpc, int rc, void *cont)
+{
+	const struct dc_cont_history_args *args = dc_task_get_args(task);
+
+	if (rc == 0) {
+		const struct cont_history_out *out = rpc->cr_output;
+
+		*args->ret_info = (struct daos_history_info){.hi_oldest = time_of(out->oldest),
+							     .hi_hours_from = time_of(out->hours_from),
+							     .hi_seconds_from = time_of(out->seconds_from),
+							     .hi_now = time_of(out->moment),
+							     .hi_bytes = out->bytes};
+	}
+	return call_done(task, rpc, rc, cont);
+}
+
+int
+dc_cont_query_history(tse_task_t *task)
+{
+	const struct dc_cont_history_args *args = dc_task_get_args(task);
+
+	return call_start(task, args->coh, CONT_HISTORY_QUERY, 0, query_done);
+}
+
+int
+dc_cont_rollback(tse_task_t *task)
+{
+	const daos_cont_rollback_t *args = dc_task_get_args(task);
+
+	return call_start(task, args->coh, CONT_ROLLBACK, args->epoch, call_done);
+}

@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * The rollback of a container. It is one entry in the container's timeline, so one transaction of the service decides it.
+ *
+ *  1. The leader freezes the container on all targets in service. Their replies bring its clock past all their writes.
+ *  2. It commits the entry, with the present epoch.
+ *  3. It sends the new timeline to the targets.
+ *
+ * A frozen target serves no request of the container, and asks the service for the timeline instead. The freeze is only in the
+ * leader's memory. So after any failure, the targets learn the outcome, and nothing has to be undone.
+ */
+#define D_LOGFAC LOG_FAC_CONTAINER
+#include <daos_errno.h>
+#include "base/log.h"
+#include "container/cont_internal.h"
+
+static bool
+is_kept(const struct cont_snaps *snaps, daos_epoch_t epoch)
+{
+	for (uint32_t i = 0; i < snaps->epochs.nr; i++)
+		if (snaps->epochs.v[i] == epoch)
+			return true;
+	return cont_history_offers(cont_history_of(snaps), epoch);
+}
+
+/** Returns how many entries are needed beside a new rollback to @to. The others hide less than it, and have no later reader. */
+static uint32_t
+count_needed(const struct cont_snaps *snaps, daos_epoch_t to)
+{
+	struct vos_rollbacks rollbacks = cont_timeline_rollbacks(snaps->timeline.v, snaps->timeline.nr);
+	daos_epoch_t         reader = vos_moments_last(&cont_history_of(snaps)->kept, snaps->version);
+	uint32_t             nr = rollbacks.nr;
+
+	if (snaps->epochs.nr > 0)
+		reader = MAX_OF(reader, snaps->epochs.v[snaps->epochs.nr - 1]);
+	while (nr > 0 && rollbacks.v[nr - 1].to >= to && rollbacks.v[nr - 1].at >= reader)
+		nr--;
+	return nr;
+}
+
+MAY_YIELD static int
+check_request(struct pool_op *op, struct cont_snaps *ret_snaps)
+{
+	const struct cont_history_in *in = op->rpc->cr_input;
+	struct cont_hdl_df            hdl;
+	struct cont_hdls              hdls;
+	int                           rc = cont_hdl_check(op->tx, in->cont.b, in->cont_hdl.b, SEC_CONT_CAPA_WRITE_DATA, &hdl);
+
+	if (rc == 0)
+		rc = cont_snaps_get(op->tx, in->cont.b, op->rpc, ret_snaps);
+	if (rc == 0)
+		rc = cont_hdls_find(op->tx, in->cont.b, NULL, 0, &hdls);
+	if (rc != 0)
+		return rc;
+	free(hdls.v);
+	if (!is_kept(ret_snaps, in->epoch))
+		return -DER_NONEXIST;
+	if (count_needed(ret_snaps, in->epoch) >= CONT_ROLLBACK_NR_MAX)
+		return -DER_OVERFLOW;
+	return hdls.nr > 1 ? -DER_BUSY : 0;
+}
+
+/** Step 1. Errors: ALREADY an earlier copy of the request has succeeded */
+MAY_YIELD static int
+freeze(struct pool_svc *svc, crt_rpc_t *rpc)
+{
+	const struct cont_history_in *in = rpc->cr_input;
+	struct cont_svc              *cs = svc->ps_cont;
+	struct cont_snaps             snaps;
+	struct pool_op                op;
+	int                           rc = pool_op_begin(svc, rpc, &op);
+
+	if (rc != 0)
+		return rc;
+	if (op.found) {
+		rc = pool_op_end(&op, op.rec.rc);
+		return rc != 0 ? rc : -DER_ALREADY;
+	}
+	rc = check_request(&op, &snaps);
+	if (rc != 0)
+		return pool_op_end(&op, rc);
+	uuid_copy(cs->frozen, in->cont.b);
+	cont_timeline_edit(&snaps)->frozen = 1;
+	rc = pool_tx_end(svc, op.tx, true, 0);
+	return rc != 0 ? rc : cont_tgts_snaps(svc, in->cont.b, snaps, true);
+}
+
+/** Step 2. The version of the new timeline is also the epoch of the rollback. */
+MAY_YIELD static int
+decide_tx(struct pool_op *op, void *ret_snaps)
+{
+	const struct cont_history_in *in = op->rpc->cr_input;
+	struct cont_svc              *cs = op->svc->ps_cont;
+	struct cont_snaps            *snaps = ret_snaps;
+	struct cont_timeline         *timeline;
+	uint32_t                      nr;
+	int                           rc = check_request(op, snaps);
+
+	uuid_clear(cs->frozen); /* Nobody reads the timeline before this transaction has ended. */
+	if (rc != 0)
+		return rc;
+	nr = count_needed(snaps, in->epoch);
+	timeline = cont_timeline_edit(snaps);
+	timeline->rollbacks[nr++] = (struct vos_rollback){.to = in->epoch, .at = snaps->version};
+	snaps->timeline.nr = CONT_TIMELINE_HEAD_NR + 2 * nr;
+	rc = cont_timeline_put(op->tx, in->cont.b, snaps);
+	return rc != 0 ? rc : cont_mtime_update(op->svc, op->tx, in->cont.b);
+}
+
+MAY_YIELD int
+cont_op_rollback(struct pool_svc *svc, crt_rpc_t *rpc)
+{
+	const struct cont_history_in *in = rpc->cr_input;
+	struct dss_ras                event = {.id = "container_rolled_back", .sev = DSS_RAS_NOTICE, .pool = in->pool.b};
+	struct cont_svc              *cs = svc->ps_cont;
+	struct cont_snaps             snaps = {0};
+	int                           rc;
+
+	ult_mutex_lock(&cs->snap_lock);
+	rc = cont_tgts_probe(svc);
+	if (rc == 0)
+		rc = freeze(svc, rpc);
+	if (rc == 0)
+		rc = pool_op_run(svc, rpc, decide_tx, &snaps);
+	uuid_clear(cs->frozen);
+	if (rc == 0) {
+		dss_ras(dss_engine(), &event, "container " DF_UUID " was rolled back to epoch %#lx", DP_UUID(in->cont.b),
+			(unsigned long)in->epoch);
+		(void)!cont_tgts_snaps(svc, in->cont.b, snaps, true);
+	}
+	ult_mutex_unlock(&cs->snap_lock);
+	return rc == -DER_ALREADY ? 0 : rc;
+}
