@@ -11,7 +11,7 @@ daos_sim = executable('daos_sim', sim_commit_h, 'sim_bugs.c', 'sim_cli.c', 'sim_
   'sim_holder.c', 'sim_mount.c', 'sim_tasks.c', 'sim_tree_model.c', 'sim_work_cached.c', 'sim_work_tree.c', 'sim_work_turns.c',
   'sim_arbiter.c', files('../src/control/server/server_arbiter.c', '../src/control/server/server_db.c'),
   'sim_census.c', 'sim_count_files.c', 'sim_counts.c', 'sim_disaster.c', 'sim_events.c', 'sim_hosts.c', 'sim_judge.c', 'sim_values.c',
-  'sim_members.c', '../src/control/server/server_members.c',
+  'sim_work_past.c', 'sim_members.c', '../src/control/server/server_members.c',
   include_directories: inc, link_args: [sim_wraps, '-Wl,--wrap=dc_req_create'],
   dependencies: [engine_dep, rdb_dep, rsvc_dep, mgmt_dep, pool_dep, container_dep, rebuild_dep, client_dep, dfs_dep,
     boost_context_dep, jansson_dep])

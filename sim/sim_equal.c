@@ -11,6 +11,7 @@
 #include <string.h>
 #include "base/crc32c.h"
 #include "base/log.h"
+#include "container/cont_server.h"
 #include "placement/pl_class.h"
 #include "placement/placement.h"
 #include "pool/pool_internal.h"
@@ -255,6 +256,18 @@ cont_take(const uuid_t uuid, void *arg)
 	return 0;
 }
 
+/** What a target shows depends on the container's rollbacks. It keeps them once it has heard of them. */
+MAY_YIELD static void
+rollbacks_learn(struct ds_pool_child *child, const uuid_t cont)
+{
+	struct ds_cont_hdl *hdl;
+	int                 rc = ds_cont_hdl_informed(child->spc_pool->sp_uuid, cont, &hdl);
+
+	if (rc == 0)
+		ds_cont_hdl_put(hdl);
+	all.unsettled |= rc == -DER_AGAIN;
+}
+
 static MAY_YIELD int
 target_look(void *arg)
 {
@@ -275,6 +288,8 @@ target_look(void *arg)
 	for (uint32_t i = 0; rc == 0 && i < conts.nr; i++) {
 		if (sim.healing && sim_life_was_destroyed(conts.v[i]))
 			all.destroyed_nr++;
+		if (sim.opts.work_mask & SIM_WORK_PAST)
+			rollbacks_learn(child, conts.v[i]);
 		if (vos_cont_open(child->spc_vos, conts.v[i], &cont) != 0)
 			continue;
 		cont_look(cont, conts.v[i]);
