@@ -15,19 +15,17 @@
 #define SLICE_ENTRY_NR 60u /**< entries that one transaction examines */
 #define SWEEP_SLICE_NR 16u /**< slices of older entries that each pass examines at least */
 
-static daos_epoch_t
-vos_cont_oldest_kept(const struct vos_cont *cont)
-{
-	return cont->snap_nr > 0 ? cont->snaps[0] : DAOS_EPOCH_MAX;
-}
-
+/** A listing can also begin at the target of a rollback. */
 static bool
 keeps_state_in(const struct vos_cont *cont, daos_epoch_t lo, daos_epoch_t hi)
 {
 	for (uint32_t i = 0; i < cont->snap_nr; i++)
 		if (lo <= cont->snaps[i] && cont->snaps[i] < hi)
 			return true;
-	return false;
+	for (uint32_t i = 0; i < cont->timeline.rollbacks.nr; i++)
+		if (lo <= cont->timeline.rollbacks.v[i].to && cont->timeline.rollbacks.v[i].to < hi)
+			return true;
+	return vos_moments_first(&cont->timeline.kept, lo) < hi;
 }
 
 /** Ends a transaction that creates or removes the index. Other writes can run during the commit, and must see the new state. */

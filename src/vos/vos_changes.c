@@ -159,13 +159,12 @@ single_has_changed(const struct listing *list, struct vos_key_df *akey)
 
 /* ---- finding the records of a step; this may run as a look, on blank pages ---- */
 
-/** The index is thinned for listings that begin at kept states. */
 static bool
 index_is_complete(const struct listing *list)
 {
 	const struct vos_change_index_df *index = list->cont->changes.index;
 
-	return index != NULL && index->complete_after <= list->after && vos_cont_epoch_kept(list->cont, list->after);
+	return index != NULL && index->complete_after <= list->after;
 }
 
 static struct vos_key_df *
@@ -443,7 +442,7 @@ vos_changes_list(struct vos_cont *cont, const struct vos_changes_query *query, c
 
 	if (rc != 0)
 		return rc;
-	list.after = query->from;
+	list.after = vos_cont_fork_epoch(cont, query->from, query->to);
 	vos_cont_get(cont);
 	rc = prepared_check(&list);
 	if (rc == 0)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-"""daos container rollback: it restores every kind of change, copies only differences, and is safe when it cannot finish."""
+"""daos container rollback: it restores every kind of change, needs no space, and keeps later snapshots."""
 import errno, itertools, os, random, signal, stat, sys
 import pytest
 import cluster
@@ -23,7 +23,6 @@ def c(system):
     """A new pool for each test, because several tests fill theirs."""
     system.pool('tank', '300MB')
     yield system
-    system.stop('rollback', signal.SIGKILL)
     for m in list(system.mounts):
         system.umount(m)
     system.dmg('pool', 'destroy', 'tank', '--recursive', '--force', check=True)
@@ -65,10 +64,6 @@ def snapshots(c):
 
 def rollback(c, *how, **kw):
     return c.daos('cont', 'rollback', 'tank', 'home', *(how or ('--snap', 'good')), **kw)
-
-
-def free_data_bytes(c):
-    return c.dmg('-j', 'pool', 'query', 'tank', check=True).json['response']['tier_stats'][1]['free']
 
 
 def write(path, data, at=0):
@@ -139,88 +134,76 @@ def test_every_change_is_rolled_back(c, options):
         assert edit(c, change) != wanted
         rollback(c, check=True)
         assert edit(c) == wanted
-    assert '; 0 objects had changed' in rollback(c, check=True).out
     assert list(snapshots(c)) == ['good']
 
 
-def test_only_differences_take_space(c):
-    c.cont('tank', 'home', '--properties', 'rd_fac:0')
-    wanted = snapshot(c, lambda m: write(m / 'large', random.randbytes(40 * MIB)))
-    edit(c, lambda m: write(m / 'large', b'changed', 20 * MIB))
-    free = free_data_bytes(c)
-    rollback(c, check=True)
-    assert free - free_data_bytes(c) < MIB
-    assert edit(c) == wanted
-
-
-def test_without_space_nothing_changes(c):
+def test_a_full_pool_is_rolled_back_and_gets_its_space_back(c):
     c.cont('tank', 'home', '--properties', 'rd_fac:1')
     wanted = snapshot(c, lambda m: write(m / 'large', random.randbytes(30 * MIB)))
-    before = edit(c, lambda m: os.truncate(m / 'large', 10))
+    edit(c, lambda m: write(m / 'large', random.randbytes(30 * MIB)))
     filler = fill_pool(c)
-    r = rollback(c)
-    assert r.rc == 1 and 'not enough space' in r.err and 'Nothing was changed' in r.err, r
-    assert edit(c) == before and list(snapshots(c)) == ['good']
-    c.umount(filler)
-    c.daos('cont', 'destroy', 'tank', 'filler', '--force', check=True)
-    wait_until('the rollback has space', lambda: rollback(c).rc == 0)
+    rollback(c, check=True)
+    assert edit(c) == wanted
+    write(filler / 'more', bytes(20 * MIB))
+    sync(filler / 'more')
     assert edit(c) == wanted
 
 
-def begin_slow_rollback(c):
-    """Returns the states of the snapshot and before the rollback, and the process, which has written a part."""
+def test_a_rollback_can_be_rolled_back_after_all_engines_were_killed(c):
+    c.cont('tank', 'home', '--properties', 'rd_fac:1')
+    first = snapshot(c, first_files)
+    second = edit(c, change_content)
+    c.daos('cont', 'create-snap', 'tank', 'home', '--snap', 'later', check=True)
+    rollback(c, check=True)
+    c.daos('cont', 'destroy-snap', 'tank', 'home', '--snap', 'good', check=True)
+    joins = c.join_nr()
+    for pid in [c.engine_pid(i) for i in range(3)]:
+        os.kill(pid, signal.SIGKILL)
+    wait_until('the engines have restarted', lambda: all(c.join_nr()[i] > joins[i] for i in range(3)))
+    assert edit(c) == first
+    edit(c, change_attributes)
+    rollback(c, '--snap', 'later', check=True)
+    assert edit(c) == second
+
+
+def test_a_refused_rollback_evicts_nobody(c):
+    c.cont('tank', 'home')
+    snapshot(c, None)
+    m = c.mount(cont='home', name='busy')
+    assert 'in use' in rollback(c).err
+    assert rollback(c, '--snap', 'other', '--evict').rc == 1
+    assert rollback(c, '--to', '1 minute ago', '--evict').rc == 1
+    write(m / 'new', b'new')
+    sync(m / 'new')
+
+
+MARK_PROGRAM = """
+import ctypes, struct, sys
+lib, pool, cont = ctypes.CDLL(sys.argv[1]), ctypes.c_uint64(), ctypes.c_uint64()
+ref, mark = ctypes.byref, struct.pack('<QQQ', 1, int(sys.argv[2]), 0)
+assert lib.daos_init() == lib.daos_pool_connect2(b'tank', None, 2, ref(pool), None, None) == 0
+assert lib.daos_cont_open2(pool, b'home', 2, ref(cont), None, None) == 0
+name, value = ctypes.c_char_p(b'daos.internal.unfinished'), ctypes.c_char_p(mark)
+assert lib.daos_cont_set_attr(cont, 1, ref(name), ref(value), ref(ctypes.c_size_t(len(mark))), None) == 0
+assert lib.daos_cont_close(cont, None) == lib.daos_pool_disconnect(pool, None) == lib.daos_fini() == 0
+"""
+
+
+@pytest.mark.parametrize('way_out', ['finish', 'abandon'])
+def test_the_mark_of_an_interrupted_copying_rollback_still_counts(c, way_out):
     c.cont('tank', 'home', '--properties', 'rd_fac:0')
-    wanted = snapshot(c, lambda m: write(m / 'large', random.randbytes(48 * MIB)))
-    before = edit(c, lambda m: (m / 'large').unlink() or (m / 'newer').write_text('newer'))
-    c.dmg('pool', 'set-prop', 'tank', 'max_bw:4MiB', check=True)
-    free = free_data_bytes(c)
-    p = c.start('rollback', 'daos', 'cont', 'rollback', 'tank', 'home', '--snap', 'good')
-    wait_until('the rollback writes', lambda: free - free_data_bytes(c) > MIB or p.poll() is not None)
-    p.send_signal(signal.SIGSTOP)
-    assert p.poll() is None, c.console('rollback')
-    c.dmg('pool', 'set-prop', 'tank', 'max_bw:0', check=True)
-    return wanted, before, p
-
-
-@pytest.mark.parametrize('way_out', ['finish', 'undo', 'abandon'])
-def test_a_killed_rollback_is_not_silent(c, way_out):
-    wanted, before, _ = begin_slow_rollback(c)
-    assert 'a rollback is running' in c.daos('cont', 'query', 'tank', 'home').err
-    c.stop('rollback', signal.SIGKILL)
-    wait_until('its handle is evicted', lambda: 'a rollback was interrupted' in c.daos('cont', 'query', 'tank', 'home').err)
+    wanted = snapshot(c, lambda m: write(m / 'file', b'old'))
+    mixed = edit(c, lambda m: write(m / 'file', b'new'))
+    c.run(sys.executable, '-c', MARK_PROGRAM, cluster.build / 'src/dfs/libdaos.so.2', snapshots(c)['good'], check=True)
+    assert 'a rollback was interrupted' in c.daos('cont', 'query', 'tank', 'home').err
     assert c.run('dfuse', '-m', c.dir / 'mnt-home', '--pool', 'tank', '--container', 'home').rc != 0
     assert c.daos('cont', 'backup', 'tank', 'home', '--to', c.dir / 'backup').rc == 1
     assert c.daos('cont', 'clone', '--src', 'daos://tank/home', '--dst', 'daos://tank/copy').rc == 1
     assert 'home: Unclean' in c.daos('health', 'check', '-v').out
     assert 'finish the rollback first' in c.daos('cont', 'destroy-snap', 'tank', 'home', '--snap', 'good').err
-    undo, = (epoch for name, epoch in snapshots(c).items() if name != 'good')
-    assert f'--epc {undo:#x}' in c.daos('cont', 'query', 'tank', 'home').err
-    if way_out == 'abandon':
-        rollback(c, '--abandon', check=True)
-        assert len(snapshots(c)) == 2 and c.daos('cont', 'query', 'tank', 'home').rc == 0
-        assert rollback(c, '--abandon').rc == 1
-        return
-    rollback(c, *(('--epc', undo) if way_out == 'undo' else ()), check=True)
-    assert edit(c) == (before if way_out == 'undo' else wanted)
-    assert list(snapshots(c)) == ['good']
-
-
-def test_a_rollback_is_undone_when_another_client_fills_the_pool(c):
-    _, before, p = begin_slow_rollback(c)
-    fill_pool(c)
-    p.send_signal(signal.SIGCONT)
-    assert p.wait(120) == 1 and 'It was undone' in c.console('rollback'), c.console('rollback')
-    assert edit(c) == before and list(snapshots(c)) == ['good']
-
-
-def test_a_rollback_outlasts_the_restart_of_an_engine(c):
-    wanted, _, p = begin_slow_rollback(c)
-    joins = c.join_nr()[1]
-    os.kill(c.engine_pid(1), signal.SIGKILL)
-    p.send_signal(signal.SIGCONT)
-    wait_until('the engine has restarted', lambda: c.join_nr()[1] > joins)
-    assert p.wait(120) == 0, c.console('rollback')
-    assert edit(c) == wanted
+    rollback(c, *(['--abandon'] if way_out == 'abandon' else []), check=True)
+    assert edit(c) == (mixed if way_out == 'abandon' else wanted)
+    assert rollback(c, '--abandon').rc == 1
 
 
 def test_objects_of_every_kind(c):
@@ -235,5 +218,4 @@ def test_objects_of_every_kind(c):
     wanted = values('--epc', epoch)
     assert values() != wanted
     rollback(c, '--epc', epoch, check=True)
-    assert '; 0 objects had changed' in rollback(c, '--epc', epoch, check=True).out
     assert values() == wanted
