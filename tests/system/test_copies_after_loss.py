@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-"""Backup, clone and rollback do not report success when more ranks have failed than the container's rd_fac allows."""
+"""Backup and clone do not report success when more ranks have failed than the container's rd_fac allows."""
 import signal
 import cluster
 from cluster import wait_until
@@ -45,13 +45,12 @@ def test_more_failed_ranks_than_rd_fac():
             assert process.wait(60) == 1 and 'may lack objects' in c.console(name), c.console(name)
         assert 'may lack objects' in c.daos('cont', 'list-backups', '--from', place, check=True).out
 
-        # The rank has failed before they begin: the same, and rollback refuses.
+        # The rank has failed before they begin: the same. A rollback is complete, because the rank hears of it later.
         for command in (backup, clone('after')):
             r = c.daos(*command)
             assert r.rc == 1 and 'may lack objects' in r.err, r
         assert 'after' in containers()
-        r = c.daos('cont', 'rollback', 'tank', 'home', '--snap', 'good')
-        assert r.rc == 1 and 'redundancy factor' in r.err and 'Nothing was changed' in r.err, r
+        c.daos('cont', 'rollback', 'tank', 'home', '--snap', 'good', check=True)
 
         # The rank is back: the next backup does not build on the doubtful one.
         c.start_server(1)

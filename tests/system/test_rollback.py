@@ -166,6 +166,18 @@ def test_a_rollback_can_be_rolled_back_after_all_engines_were_killed(c):
     assert edit(c) == second
 
 
+def test_a_rank_with_the_only_copies_learns_of_the_rollback_when_it_returns(c):
+    c.cont('tank', 'home', '--properties', 'rd_fac:0')
+    wanted = snapshot(c, first_files)
+    edit(c, change_content)
+    c.stop('server1')
+    wait_until('the rank is excluded', lambda: 'Disabled ranks: [1]' in c.dmg('pool', 'query', 'tank').out)
+    rollback(c, check=True)
+    c.start_server(1)
+    wait_until('the rank is back', lambda: 'Data redundancy: normal' in c.dmg('pool', 'query', 'tank').out)
+    assert edit(c) == wanted
+
+
 def test_a_refused_rollback_evicts_nobody(c):
     c.cont('tank', 'home')
     snapshot(c, None)
