@@ -7,6 +7,7 @@
 #define __DAOS_UNDO_H__
 
 #include <daos.h>
+#include <daos_fs.h>
 
 #if defined(__cplusplus)
 extern "C" {
@@ -41,6 +42,56 @@ int daos_cont_resolve_moment(daos_handle_t coh, const char *text, struct daos_mo
  * Errors: as daos_cont_create_snap()
  */
 int daos_cont_mark_moment(daos_handle_t coh, struct daos_moment *moment);
+
+enum daos_undo_flags {
+	DAOS_UNDO_DRY_RUN = 1 << 0,    /**< Report the changes, and make none. */
+	DAOS_UNDO_KEEP_NEW = 1 << 1,   /**< Keep the names and dkeys that were created later. */
+	DAOS_UNDO_MAY_REMOVE = 1 << 2, /**< If the path, object or dkey itself did not exist, remove it instead of failing. */
+	DAOS_UNDO_NO_MARK = 1 << 3,    /**< Do not call daos_cont_mark_moment(). */
+};
+
+enum daos_undo_action {
+	DAOS_UNDO_RECREATED,
+	DAOS_UNDO_REPLACED,
+	DAOS_UNDO_ATTRIBUTES, /**< Only the mode, owner, times or extended attributes were restored. */
+	DAOS_UNDO_REMOVED,
+	DAOS_UNDO_FAILED, /**< One file could not be restored. The undo continues with the others, and fails at its end. */
+	DAOS_UNDO_ACTION_NR,
+};
+
+/** @param name  a path or a dkey, borrowed. @param error  the errno of DAOS_UNDO_FAILED */
+typedef void (*daos_undo_cb_t)(enum daos_undo_action action, const void *name, size_t name_len, int error, void *arg);
+
+/** Zero it, and set at least du_epoch. Several calls can share one, and then add up their results. */
+struct daos_undo {
+	daos_epoch_t        du_epoch;  /**< The past state. */
+	uint64_t            du_flags;  /**< enum daos_undo_flags */
+	daos_undo_cb_t      du_report; /**< NULL, or is called after each change. */
+	void               *du_arg;
+	const volatile int *du_stop; /**< NULL, or a flag with which a signal handler cancels the undo. */
+
+	uint64_t du_counts[DAOS_UNDO_ACTION_NR]; /**< Results, which are also valid after an error. */
+	uint64_t du_bytes;                       /**< The data that was copied. */
+	/** The state before the first change. Its epoch is 0 if there was none. If it cannot be marked, the undo is canceled. */
+	struct daos_moment du_before;
+};
+
+/**
+ * Returns a file or a tree to a past state, while other clients keep using the file system. Each file is replaced atomically, and
+ * unchanged files stay as they are. After an error, the same call continues the work.
+ * @param path  from the root of the container, without symbolic links, "." and "..". Missing parents are restored.
+ * Returns 0 or an errno: ENODATA @path did not exist | ESTALE the state is not kept | EROFS | ECANCELED | ENOSPC | EDQUOT | ...
+ */
+int dfs_undo(dfs_t *dfs, const char *path, struct daos_undo *undo);
+
+/**
+ * Returns an object of any type, such as a key-value store or an array, to a past state. Each dkey changes atomically, unless its
+ * differences exceed the limits of a transaction, or an array's record size has changed. After an error, the same call continues the
+ * work. Use dfs_undo() for files.
+ * @param dkey  NULL for the whole object. A key of <daos_kv.h> is a dkey, without its NUL.
+ * Errors: NONEXIST the object or the dkey had no values | EP_OLD the state is not kept | INVAL | NO_PERM | CANCELED | NOSPACE
+ */
+int daos_obj_undo(daos_handle_t coh, daos_obj_id_t oid, daos_key_t *dkey, struct daos_undo *undo);
 
 #if defined(__cplusplus)
 }

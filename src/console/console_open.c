@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <string.h>
 #include <daos_errno.h>
+#include <daos_undo.h>
 
 #include "base/errno_map.h"
 
@@ -53,14 +54,32 @@ con_open_cont(struct con_req *r, const char *pool, const char *cont, unsigned fl
 }
 
 int
+con_find_past(struct con_req *r, const struct con_place *p, const char *text, daos_epoch_t *ret_epoch)
+{
+	struct daos_moment moment;
+	int                rc = daos_cont_resolve_moment(p->coh, text, &moment);
+
+	if (rc == 0 && moment.dm_kind == DAOS_MOMENT_THINNED)
+		rc = -DER_NONEXIST;
+	*ret_epoch = moment.dm_epoch;
+	return rc == 0 ? 0 : con_fail(r, rc, "%s", moment.dm_message);
+}
+
+int
 con_open_files(struct con_req *r, bool writes, struct con_place *p)
 {
-	const char *cont = con_arg(r, "cont");
+	const char *cont = con_arg(r, "cont"), *at = con_arg(r, "at");
+	daos_epoch_t past = 0;
 	int         rc = con_open_cont(r, con_arg(r, "pool"), cont, writes ? DAOS_COO_RW : DAOS_COO_RO, p), err;
 
+	if (rc == 0 && at[0] != '\0')
+		rc = writes ? con_fail(r, -DER_INVAL, "a past state cannot be modified") : con_find_past(r, p, at, &past);
 	if (rc != 0)
 		return rc;
-	err = dfs_mount(p->poh, p->coh, (writes ? O_RDWR : O_RDONLY) | DFS_BALANCED, &p->dfs);
+	if (past != 0)
+		err = dfs_mount_snap(p->poh, p->coh, O_RDONLY, past, NULL, &p->dfs);
+	else
+		err = dfs_mount(p->poh, p->coh, (writes ? O_RDWR : O_RDONLY) | DFS_BALANCED, &p->dfs);
 	if (err == EINVAL)
 		return con_fail(r, -DER_INVAL, "%s has no files: it is not a POSIX container", cont);
 	return err == 0 ? 0 : con_fail_errno(r, cont, err);

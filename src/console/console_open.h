@@ -20,8 +20,10 @@ struct con_place {
 int  con_open_pool(struct con_req *r, const char *pool, unsigned flags, struct con_place *p) MUST_CHECK;
 /** And a container. @flags: DAOS_COO_* */
 int  con_open_cont(struct con_req *r, const char *pool, const char *cont, unsigned flags, struct con_place *p) MUST_CHECK;
-/** And its file system. */
+/** And its file system. The argument "at" selects a past state, which cannot be written. */
 int  con_open_files(struct con_req *r, bool writes, struct con_place *p) MUST_CHECK;
+/** Finds exactly the snapshot or the time that @text names. */
+int con_find_past(struct con_req *r, const struct con_place *p, const char *text, daos_epoch_t *ret_epoch) MUST_CHECK;
 /** Also after a failed opening. The thread is nobody again. */
 void con_close(struct con_place *p);
 

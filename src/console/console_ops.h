@@ -30,6 +30,9 @@ void con_add_choices(json_t *prop, const struct prop_desc *desc);
 int con_run_snap_list(struct con_req *r);
 int con_run_snap_create(struct con_req *r);
 int con_run_snap_destroy(struct con_req *r);
+/* console_undo.c */
+int con_run_moment(struct con_req *r);
+int con_run_undo(struct con_req *r);
 /* console_quota.c */
 int con_run_quota_list(struct con_req *r);
 int con_run_quota_set(struct con_req *r);

@@ -2,7 +2,11 @@
 /** Mounts of a container as it was at a snapshot. Such a mount has a container handle of its own, which only reads there. */
 #include "dfs/dfs_internal.h"
 
+#include <daos_history.h>
+#include "base/hlc.h"
 #include "container/cont_client.h"
+#include "dfs/dfs_snap.h"
+#include "platform/platform.h"
 
 #define SNAPS_AT_ONCE 64
 
@@ -53,6 +57,18 @@ snap_find(daos_handle_t coh, const char *name, daos_epoch_t *epoch)
 }
 
 int
+dfs_past_epoch_check(daos_handle_t coh, daos_epoch_t epoch)
+{
+	daos_epoch_t found = epoch;
+	int          rc = epoch == 0 ? EINVAL : snap_find(coh, "", &found);
+
+	if (rc != ENOENT)
+		return rc;
+	rc = daos_cont_find_moment(coh, (hlc_to_unix_ns(epoch) + NSEC_PER_SEC / 2) / NSEC_PER_SEC, &found, NULL);
+	return rc == -DER_INVAL || rc == -DER_NOTSUPPORTED || (rc == 0 && found != epoch) ? ENOENT : daos_der2errno(rc);
+}
+
+int
 dfs_mount_snap(daos_handle_t poh, daos_handle_t coh, int flags, daos_epoch_t epoch, const char *name, dfs_t **dfs)
 {
 	struct daos_prop_co_roots roots;
@@ -61,7 +77,7 @@ dfs_mount_snap(daos_handle_t poh, daos_handle_t coh, int flags, daos_epoch_t epo
 	if (dfs == NULL || (flags & O_ACCMODE) == O_WRONLY || (epoch == 0 && (name == NULL || name[0] == '\0')) ||
 	    (epoch != 0 && name != NULL))
 		return EINVAL;
-	rc = snap_find(coh, name, &epoch);
+	rc = epoch != 0 ? dfs_past_epoch_check(coh, epoch) : snap_find(coh, name, &epoch);
 	if (rc == 0)
 		rc = dfs_roots_query(coh, &roots);
 	return rc == 0 ? dfs_mount_at(poh, coh, epoch, &roots, dfs) : rc;

@@ -80,6 +80,8 @@ struct dfuse_cont {
 	struct readlease *readlease;     /* NULL: it has no read leases, and caches for the times in `caching' */
 	bool              writes_behind; /* dfuse_behind.h; only with read leases */
 
+	struct dfuse_moment *moment; /* NULL, unless it is a moment of dfuse_moment.h, which is not in the list of containers */
+
 	_Atomic bool     quota_untold;  /* a ULT is going to tell the accounts */
 	_Atomic uint64_t quota_warn_ns; /* no further warning until then */
 };
@@ -149,6 +151,7 @@ struct dfuse {
 	int                        marks_id;
 
 	struct dfuse_restart *restart; /* NULL: the mount has no supervisor */
+	struct dfuse_moments *moments; /* NULL until the first one is looked up */
 
 	struct readlease_watchdog watchdog;
 	_Atomic uint64_t          ticket_nr;        /* the last ticket of readlease_ticket() */

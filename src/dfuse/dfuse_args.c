@@ -449,7 +449,7 @@ dfuse_args_usage(const char *program)
 	       "  -f, --foreground           stay in the foreground\n"
 	       "  -M, --multi-user           allow other users to access the mount\n"
 	       "  -r, --read-only            mount read-only\n"
-	       "  -s, --snap=NAME            mount the snapshot with this name\n"
+	       "  -s, --snap=NAME            mount the snapshot with this name, or the history at @TIME\n"
 	       "  -N, --snap-epoch=EPOCH     mount the snapshot with this epoch\n"
 	       "      --dump-handles=FILE    write the pool and container handles to a file, for other mounts\n"
 	       "      --read-handles=FILE    use the handles of another mount, which must stay mounted\n"

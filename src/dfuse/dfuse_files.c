@@ -6,6 +6,7 @@
 #include <unistd.h>
 #include "dfuse/dfuse_names.h"
 #include "dfuse/restart/restart.h"
+#include "dfuse/dfuse_moment.h"
 
 /* ---- opening ---- */
 
@@ -236,7 +237,7 @@ dfuse_op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fus
 	size = MIN_OF(size, (size_t)DFUSE_IO_BYTES);
 	rc = dfuse_file_read(d, inode, buf, fi->fh & DFUSE_FH_PAST ? size : wanted(inode, off, size), off, &got);
 	if (rc != 0)
-		dfuse_reply_err(req, rc);
+		dfuse_reply_err(req, dfuse_moment_errno(inode, rc));
 	else
 		fuse_reply_buf(req, buf, got);
 	if (lent == NULL)

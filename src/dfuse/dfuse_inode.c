@@ -10,6 +10,7 @@
 #include <daos_uns.h>
 #include <fcntl.h>
 #include <unistd.h>
+#include "dfuse/dfuse_moment.h"
 #include "dfuse/dfuse_snap.h"
 #include "dfuse/restart/restart.h"
 #include "platform/platform.h"
@@ -100,6 +101,7 @@ inode_free(struct dfuse_inode *inode)
 	dfuse_mark_clear(inode);
 	dfuse_missing_fini(&inode->missing);
 	dfuse_gone_xattrs_fini(&inode->gone_xattrs);
+	dfuse_moment_put(inode->cont);
 	free(inode);
 }
 
@@ -117,6 +119,7 @@ dfuse_inodes_free(struct dfuse *d)
 	d->itable = NULL;
 	dfuse_locks_fini(d);
 	dfuse_marks_fini(d);
+	dfuse_moments_fini(d);
 }
 
 void
@@ -306,6 +309,7 @@ dfuse_inode_get(struct dfuse *d, struct dfuse_inode *parent, const char *name, d
 			dfuse_inode_put(d, old, 1);
 		return ENOMEM;
 	}
+	dfuse_moment_get(cont);
 	inode->cont         = cont;
 	inode->obj          = obj;
 	dfs_obj_follow_renames(obj, S_ISDIR(st->st_mode) || cont->exported);
@@ -365,6 +369,8 @@ lookup_virtual(struct dfuse *d, struct dfuse_inode *parent, const char *name,
 
 	if (parent->snaps_of != NULL) {
 		rc = dfuse_snap_lookup(d, parent->snaps_of, name, &cont);
+		if (rc == ENOENT && name[0] == '@')
+			return dfuse_moment_lookup(d, parent, name, ret_inode);
 		return rc == 0 ? dfuse_inode_get_cont(d, cont, ret_inode) : rc;
 	}
 	if (strlen(name) > DAOS_PROP_LABEL_MAX_LEN)
@@ -431,7 +437,7 @@ lookup_in_cont(struct dfuse *d, struct dfuse_inode *parent, const char *name, co
 		return rc == 0 ? dfuse_inode_stat(*ret_inode, ret_st) : rc;
 	}
 	if (rc != 0)
-		return rc;
+		return dfuse_moment_errno(parent, rc);
 	if (S_ISDIR(st.st_mode) && (listed == NULL || !listed->is_whole || listed->has_duns)) {
 		rc = follow_link(d, obj, parent, ret_inode);
 		if (rc != ENODATA && rc != ENOENT) { /* of a container that is gone the directory is left, to be removed */
@@ -624,7 +630,7 @@ dfuse_inode_ask(struct dfuse_inode *inode)
 		dfuse_inode_learn(inode, &st, ticket);
 		inode->seen_at = MAX_OF(inode->seen_at, dfs_obj_seen_at(inode->obj));
 	}
-	return rc;
+	return dfuse_moment_errno(inode, rc);
 }
 
 MAY_YIELD int

@@ -8,6 +8,7 @@
 #include "dfuse/dfuse_handles.h"
 #include "dfuse/dfuse_snap.h"
 
+#include <daos_undo.h>
 #include <daos_uns.h>
 #include <daos_version.h>
 #include <fcntl.h>
@@ -201,16 +202,32 @@ resolve(struct dfuse_args *a)
 	return rc;
 }
 
+/** --snap @TIME. The mount stays at this moment, also if the time is relative. */
+static int
+resolve_moment(const struct dfuse_args *a, const struct dfuse_cont *cont, daos_epoch_t *ret_epoch)
+{
+	struct daos_moment moment;
+	int                rc = daos_cont_resolve_moment(cont->coh, a->snap, &moment);
+
+	if (rc != 0 || moment.dm_kind == DAOS_MOMENT_THINNED)
+		fprintf(stderr, "dfuse: container %s: %s%s\n", a->cont, moment.dm_message, rc == 0 ? ", which is used instead" : "");
+	*ret_epoch = moment.dm_epoch;
+	return daos_der2errno(rc);
+}
+
 /** --snap, --snap-epoch: *@cont becomes the snapshot. */
 static MAY_YIELD int
 take_snapshot(struct dfuse *d, struct dfuse_cont **cont)
 {
 	const struct dfuse_args *a = &d->args;
+	daos_epoch_t             epoch = a->snap_epoch;
 	int                      rc;
 
 	if (a->snap[0] == '\0' && a->snap_epoch == 0)
 		return 0;
-	rc = *cont == NULL ? EINVAL : dfuse_snap_get(d, *cont, a->snap_epoch, a->snap_epoch != 0 ? NULL : a->snap, cont);
+	if (*cont != NULL && a->snap[0] == '@' && (rc = resolve_moment(a, *cont, &epoch)) != 0)
+		return rc;
+	rc = *cont == NULL ? EINVAL : dfuse_snap_get(d, *cont, epoch, epoch != 0 ? NULL : a->snap, cont);
 	if (rc == ENOENT)
 		fprintf(stderr, "dfuse: container %s has no such snapshot; `daos container list-snaps` lists its snapshots\n",
 			a->cont);

@@ -7,6 +7,7 @@
 #include "dfuse/dfuse_names.h"
 #include "dfuse/restart/restart.h"
 #include "platform/platform.h"
+#include "dfuse/dfuse_moment.h"
 
 /* ---- answers ---- */
 
@@ -19,6 +20,8 @@ dfuse_reply_entry(fuse_req_t req, const struct readlease_reply *how, struct dfus
 	dfuse_entry_fill(inode, st, &entry);
 	if (how != NULL)
 		readlease_entry_cache(how, inode, &entry);
+	if (how != NULL && UNLIKELY(how->dir->snaps_of != NULL))
+		dfuse_moment_limit_entry(how->name, inode->cont, &entry);
 	if (fuse_reply_entry(req, &entry) != 0)
 		dfuse_inode_put(d, inode, 1); /* the kernel did not get it */
 }

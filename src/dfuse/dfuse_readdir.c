@@ -4,6 +4,7 @@
  * a page of the directory (dfs/dfs_listing.h), or a lookup. Without a read lease, a page is good only for the request that read it.
  */
 #include "dfuse/dfuse_dirs.h"
+#include "dfuse/dfuse_moment.h"
 
 #define PLUS_NR_MAX    512
 #define PLUS_AT_A_TIME 16
@@ -232,7 +233,7 @@ dir_read(struct dir_reply *reply, struct plus_batch *b)
 		ult_mutex_unlock(&reply->h->lock);
 	}
 	if (rc != 0)
-		dfuse_reply_err(reply->req, rc);
+		dfuse_reply_err(reply->req, dfuse_moment_errno(reply->dir, rc));
 	else
 		is_sent = fuse_reply_buf(reply->req, reply->buf, reply->used) == 0;
 	free(reply->buf);

@@ -5,8 +5,8 @@
 
 #define SNAPS_AT_ONCE 64
 
-static struct dfuse_cont *
-snap_find(struct dfuse *d, const struct dfuse_cont *cont, daos_epoch_t epoch)
+struct dfuse_cont *
+dfuse_snap_find(struct dfuse *d, const struct dfuse_cont *cont, daos_epoch_t epoch)
 {
 	struct dfuse_cont *c = d->conts;
 
@@ -16,6 +16,16 @@ snap_find(struct dfuse *d, const struct dfuse_cont *cont, daos_epoch_t epoch)
 }
 
 /** It shares the handles of the container, which is open until the mount ends. */
+int
+dfuse_snap_init(struct dfuse *d, struct dfuse_cont *cont, daos_epoch_t epoch, const char *name, struct dfuse_cont *snap)
+{
+	*snap = (struct dfuse_cont){.pool = cont->pool, .live = cont, .snap = epoch, .caching = cont->caching, .read_only = true};
+	uuid_copy(snap->uuid, cont->uuid);
+	if (d->args.caching && !cont->caching.given)
+		dfuse_caching_forever(&snap->caching);
+	return dfs_mount_snap(cont->pool->poh, cont->coh, O_RDONLY, epoch, name, &snap->dfs);
+}
+
 static int
 snap_mount(struct dfuse *d, struct dfuse_cont *cont, daos_epoch_t epoch, const char *name, struct dfuse_cont **ret_snap)
 {
@@ -24,11 +34,7 @@ snap_mount(struct dfuse *d, struct dfuse_cont *cont, daos_epoch_t epoch, const c
 
 	if (snap == NULL)
 		return ENOMEM;
-	*snap = (struct dfuse_cont){.pool = cont->pool, .live = cont, .snap = epoch, .caching = cont->caching, .read_only = true};
-	uuid_copy(snap->uuid, cont->uuid);
-	if (d->args.caching && !cont->caching.given)
-		dfuse_caching_forever(&snap->caching);
-	rc = dfs_mount_snap(cont->pool->poh, cont->coh, O_RDONLY, epoch, name, &snap->dfs);
+	rc = dfuse_snap_init(d, cont, epoch, name, snap);
 	if (rc != 0) {
 		free(snap);
 		return rc;
@@ -47,7 +53,7 @@ dfuse_snap_get(struct dfuse *d, struct dfuse_cont *cont, daos_epoch_t epoch, con
 	int                rc = 0;
 
 	ult_mutex_lock(&d->lock);
-	snap = epoch == 0 ? NULL : snap_find(d, cont, epoch);
+	snap = epoch == 0 ? NULL : dfuse_snap_find(d, cont, epoch);
 	if (snap == NULL)
 		rc = snap_mount(d, cont, epoch, name, &snap);
 	ult_mutex_unlock(&d->lock);

@@ -10,6 +10,11 @@
 
 #define DFUSE_SNAPS_NAME DFUSE_BYPASS_SNAPSHOTS
 
+/** Returns the snapshot if it is open, or NULL. The caller holds the lock of @d. */
+struct dfuse_cont *dfuse_snap_find(struct dfuse *d, const struct dfuse_cont *cont, daos_epoch_t epoch);
+/** Mounts a past state of @cont in @snap, which gets no slot and is in no list. */
+int dfuse_snap_init(struct dfuse *d, struct dfuse_cont *cont, daos_epoch_t epoch, const char *name,
+		    struct dfuse_cont *snap) MUST_CHECK;
 /** The snapshot of a container. @param epoch 0: the one called @name. ENOENT */
 MAY_YIELD int dfuse_snap_get(struct dfuse *d, struct dfuse_cont *cont, daos_epoch_t epoch, const char *name,
 			     struct dfuse_cont **ret_snap) MUST_CHECK;

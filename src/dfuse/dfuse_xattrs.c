@@ -11,6 +11,7 @@
 #include "dfuse/dfuse_names.h"
 #include "dfuse/dfuse_ring.h"
 #include "dfuse/restart/restart.h"
+#include "dfuse/dfuse_moment.h"
 
 #define CAPS_XATTR "security.capability"
 
@@ -122,7 +123,7 @@ dfuse_op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 			     : dfs_xattr_get(inode->cont->dfs, inode->obj, name, value, &bytes);
 	ult_rwlock_unlock(&inode->lock);
 	if (rc != 0)
-		dfuse_reply_err(req, rc);
+		dfuse_reply_err(req, dfuse_moment_errno(inode, rc));
 	else
 		reply_value(req, value, bytes, size);
 	free(value);
@@ -153,7 +154,7 @@ dfuse_op_listxattr(fuse_req_t req, fuse_ino_t ino, size_t size)
 		rc = 0;
 	ult_rwlock_unlock(&inode->lock);
 	if (rc != 0)
-		dfuse_reply_err(req, rc);
+		dfuse_reply_err(req, dfuse_moment_errno(inode, rc));
 	else
 		reply_value(req, list, bytes, size);
 	free(list);

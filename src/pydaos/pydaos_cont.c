@@ -58,7 +58,10 @@ open_names(struct pydaos_cont *c, bool writable)
 
 	if (rc == 0 && roots.cr_oids[0].hi == 0)
 		rc = writable ? set_roots(c->coh, &roots) : -DER_NONEXIST;
-	return rc == 0 ? daos_kv_open(c->coh, roots.cr_oids[0], writable ? DAOS_OO_RW : DAOS_OO_RO, &c->names, NULL) : rc;
+	if (rc != 0)
+		return rc;
+	c->names_oid = roots.cr_oids[0];
+	return daos_kv_open(c->coh, c->names_oid, writable ? DAOS_OO_RW : DAOS_OO_RO, &c->names, NULL);
 }
 
 /** It is no error if another process has just created the container. */

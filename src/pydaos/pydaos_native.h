@@ -27,6 +27,7 @@ const char *pydaos_error_text(int rc);
 
 struct pydaos_cont {
 	daos_handle_t poh, coh, names;
+	daos_obj_id_t names_oid;
 };
 
 enum pydaos_type { PYDAOS_DICT, PYDAOS_ARRAY, PYDAOS_NDARRAY };

@@ -315,6 +315,24 @@ async function cancelUpload() {
 	await page.unroute('**/api/file?*');
 }
 
+async function restoreFromSnapshot() {
+	await button('Remove letter').click();
+	await confirm('Remove');
+	await button('Show earlier state').click();
+	await dialog.getByRole('button', {name: 'Show'}).click();
+	await dialog.getByText('the history is off').waitFor();
+	await dialog.getByRole('combobox').selectOption('monday');
+	await confirm('Show');
+	await page.getByText('as it was in snapshot monday').waitFor();
+	await accessible();
+	await button('Restore letter').click();
+	await button('Restore').click();
+	await page.getByText('1 item restored, 0 removed').waitFor();
+	await confirm('Close');
+	await button('Back to the present').click();
+	await button('Remove letter').waitFor();
+}
+
 async function useSnapshotsAndQuotas() {
 	await visit('container/tank/home');
 	await page.getByRole('heading', {name: 'Snapshots'}).click();
@@ -328,6 +346,7 @@ async function useSnapshotsAndQuotas() {
 	await confirm('Save');
 	await row(/^folder \/ .* of 20.0 MB/);
 	await accessible();
+	await restoreFromSnapshot();
 	await button('Destroy snapshot monday').click();
 	await confirm('Destroy');
 	await button('Destroy snapshot monday').waitFor({state: 'detached'});

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The web console: in Debian's chromium (tests/console/browser.mjs says what is clicked), and what other programs may ask of it.
 SHOTS=dir only takes pictures for the documentation. REVIEW=dir saves a picture of each page that the tests visit."""
-import http.client, json, os, pathlib, ssl, subprocess, time
+import http.client, json, os, pathlib, ssl, subprocess, time, urllib.parse
 
 import pytest
 from cluster import Cluster, wait_until
@@ -118,6 +118,7 @@ def create_many_files(c):
     c.cont()
     m = c.mount()
     (m / 'many').mkdir()
+    (m / 'letter').write_text('Dear Bob')
     for name in [f'file-{n}' for n in range(210)] + ['.upload-0123456789abcdef']:
         (m / 'many' / name).touch()
     c.umount(m)
@@ -135,6 +136,21 @@ def test_operating_in_a_browser():
     with ConsoleCluster(engines=3, targets=1, secure=True).up() as c:
         create_many_files(c)
         browse(c, 'operate', disabled=wait_disabled)
+
+
+def check_past_states(c, writer, reader, home):
+    c.daos('cont', 'set-prop', 'tank', 'home', 'history:1h', check=True)
+    then = wait_until('the history has a moment', lambda: reader.ask('GET', f'/api/moment?{home}&at=now')[1].get('name'))
+    letter, at = f'{home}&path=/letter', f'at={urllib.parse.quote(then)}'
+    assert writer.ask('POST', f'/api/dir?{letter}&{at}', {'do': 'remove'})[0] == 400
+    assert writer.ask('POST', f'/api/dir?{letter}', {'do': 'remove'})[0] == 200
+    assert 'letter' in [e['name'] for e in reader.ask('GET', f'/api/dir?{home}&{at}')[1]['entries']]
+    assert reader.ask('GET', f'/api/file?{letter}&{at}') == (200, b'Dear Bob')
+    assert Visitor(c).ask('GET', f'/api/file?{letter}&{at}')[0] == 401
+    assert reader.ask('POST', f'/api/undo?{letter}', {'to': then})[0] == 403
+    assert writer.ask('POST', f'/api/undo?{letter}', {'to': then, 'dry_run': True})[0] == 400
+    assert writer.ask('POST', f'/api/undo?{letter}', {'to': then})[1]['restored'] == 1
+    assert reader.ask('GET', f'/api/file?{letter}') == (200, b'Dear Bob')
 
 
 def test_folders_uploads_and_history():
@@ -169,6 +185,7 @@ def test_folders_uploads_and_history():
 
         first_request_ms = time.time() * 1000
         assert ann.ask('GET', '/api/metrics?range=day')[1]['samples'][0]['t'] < first_request_ms
+        check_past_states(c, ann, bob, home)
 
 
 def test_who_may_log_in():

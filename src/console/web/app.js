@@ -5,6 +5,7 @@ import {ask} from './dialog.js';
 import {forgetAnswers, forgetResults, get, post, whenLoggedOut} from './api.js';
 import {forgetSamples} from './chart.js';
 import {forgetStatus} from './status.js';
+import {forgetPast} from './past.js';
 import {overview} from './overview.js';
 import {pool} from './pool.js';
 import {container} from './cont.js';
@@ -113,6 +114,7 @@ function login() {
 	shown++;
 	forgetResults();
 	forgetSamples();
+	forgetPast();
 	clearTimeout(timer);
 	document.title = 'Log in – DAOS';
 	showTop();

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: BSD-2-Clause-Patent
 // The files of a POSIX container.
-import {el, action, bytes, count, date, link, say, searchForm, table} from './dom.js';
+import {el, action, bytes, count, date, link, say, searchForm, sentence, table} from './dom.js';
 import {get, post, query, recent, upload} from './api.js';
 import {ask} from './dialog.js';
+import {chooseButton, pastBanner, pastOf, restore} from './past.js';
 
 const uploads = new Set(); // of {key of the folder, file, sent, begun, abort}
 let shown = {}; // {key of the folder, search, page}
 
 const keyOf = (place, folder) => query({...place, folder});
+const shownState = place => ({...place, ...pastOf(place) && {at: pastOf(place).name}});
 const change = (place, path, body) => post(`/api/dir?${query({...place, path})}`, body);
 
 async function send(place, folder, file, replace, again) {
@@ -65,6 +67,9 @@ function pager({page, pages, total}, again) {
 }
 
 function tools(place, folder, again) {
+	const finder = searchForm('Names in this folder', shown.search, search => show({search, page: 0}, again));
+	if (pastOf(place))
+		return [pastBanner(place, folder, again), el('div', {class: 'tools'}, finder)];
 	const input = el('input', {type: 'file', id: 'upload', multiple: true, class: 'unseen', onchange: e => {
 		sendAll(place, folder, [...e.target.files], again);
 		e.target.value = '';
@@ -75,13 +80,14 @@ function tools(place, folder, again) {
 				await change(place, `${folder}/${name}`, {do: 'mkdir'});
 				again();
 			})}, 'New folder'),
-		searchForm('Names in this folder', shown.search, search => show({search, page: 0}, again)));
+		chooseButton(place, 'Show earlier state', again), finder);
 }
 
 function entry(place, folder, e, again) {
 	const path = `${folder}/${e.name}`, parts = path.split('/').slice(1);
 	const name = e.odd ? e.name : e.kind === 'dir' ? el('a', {class: 'dir', href: link('container', place.pool, place.cont, ...parts)}, e.name)
-		: e.kind === 'file' ? el('a', {href: `/api/file?${query({...place, path})}`, download: e.name}, e.name) : e.name;
+		: e.kind === 'file' ? el('a', {href: `/api/file?${query({...shownState(place), path})}`, download: e.name}, e.name)
+			: e.name;
 	const rename = () => ask(`Rename ${e.name}`, [{label: 'New name', name: 'name', value: e.name, required: true, autocomplete: 'off'}], 'Rename',
 		async ({name: to}) => {
 			await change(place, path, {do: 'rename', to: `${folder}/${to}`});
@@ -93,8 +99,8 @@ function entry(place, folder, e, again) {
 		again();
 	}, true);
 	return [name, e.kind === 'file' ? bytes(e.size) : e.kind === 'dir' ? 'folder' : e.kind, date(e.changed), !e.odd && el('span', {class: 'buttons'},
-		el('button', {type: 'button', 'aria-label': `Rename ${e.name}`, onclick: rename}, 'Rename'),
-		el('button', {type: 'button', 'aria-label': `Remove ${e.name}`, onclick: drop}, 'Remove'))];
+		pastOf(place) ? action('Restore', e.name, () => restore(place, path, e.kind === 'dir', again))
+			: [action('Rename', e.name, rename), action('Remove', e.name, drop)])];
 }
 
 /** @path: names of the folders that lead here. */
@@ -103,13 +109,22 @@ export async function files({pool, cont, path, again}) {
 	const key = keyOf(place, folder);
 	if (shown.key !== key)
 		shown = {key, search: '', page: 0};
-	const list = await recent('/api/dir', {...place, path: folder || '/', search: shown.search, page: shown.page});
+	let list;
+	try {
+		list = await recent('/api/dir', {...shownState(place), path: folder || '/', search: shown.search, page: shown.page});
+	} catch (e) {
+		if (!pastOf(place))
+			throw e;
+		return el('section', {}, pastBanner(place, folder, again), el('p', {class: 'problem'}, sentence(e.message)));
+	}
 	const {entries} = list;
 	if (list.pages === 1)
 		entries.sort((a, b) =>
 			(b.kind === 'dir') - (a.kind === 'dir') || a.name.localeCompare(b.name, undefined, {numeric: true}));
 	const take = e => {
 		e.preventDefault();
+		if (pastOf(place))
+			return say('Go back to the present to upload files', true);
 		sendAll(place, folder, [...e.dataTransfer.files], again);
 	};
 	return el('section', {class: 'files', ondragover: e => e.preventDefault(), ondrop: take},

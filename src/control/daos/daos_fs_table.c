@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** daos filesystem: the table of commands. */
 #include "control/daos/daos_fs_cmd.h"
+#include "control/daos/daos_undo_cmd.h"
 
 #define FILE_OPTS                                                                                                        \
 	{"dfs-path", 'H', CLI_VALUE, "PATH", "path of the file inside the container"},                                  \
@@ -43,6 +44,7 @@ static const struct cli_opt sb_opts[] = {
 	POOL_CONT_OPTS,
 	{0},
 };
+static const struct cli_opt undo_opts[] = {UNDO_OPTS, {0}};
 static const struct cli_opt cont_opts[] = {POOL_CONT_OPTS, {0}};
 static const struct cli_opt check_opts[] = {
 	{"flags", 'f', CLI_VALUE, "FLAGS", "actions: print, remove, relink (into /lost+found), evict (close other handles first)",
@@ -92,6 +94,8 @@ const struct cli_cmd daos_fs_cmds[] = {
 	 .data = FS_RESET_CHUNK_SIZE},
 	{"reset-oclass", NULL, "Reset only the object class", CONT_ARGS, 0, 2, file_opts, .run = fs_run_set,
 	 .data = FS_RESET_OCLASS},
+	{"undo", NULL, "Restore a file or a tree as it was at a time or in a snapshot", "<path>", 1, 1, undo_opts,
+	 .run = fs_run_undo},
 	{"chmod", NULL, "Change permissions", CONT_ARGS, 0, 2, chmod_opts, .run = fs_run_chmod},
 	{"set-quota", NULL, "Set the quota of a container, directory, user or group", CONT_ARGS, 0, 2, set_quota_opts,
 	 .run = fs_run_quota, .data = FS_QUOTA_SET},

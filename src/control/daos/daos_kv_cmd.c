@@ -14,7 +14,8 @@
 #include <unistd.h>
 #include <xxhash.h>
 
-#include "control/daos/daos_cli.h"
+#include "control/daos/daos_moment.h"
+#include "control/daos/daos_undo_cmd.h"
 
 #define STORE_DEFAULT "default"
 #define HASHED_BIT                                                                                 \
@@ -25,6 +26,7 @@
 
 struct kv {
 	daos_handle_t oh;
+	daos_handle_t th; /**< reads the state of --at, or is DAOS_TX_NONE */
 	daos_obj_id_t oid;
 	char          oid_text[48];
 	const char   *key, *value; /**< arguments */
@@ -127,6 +129,19 @@ find_store(struct cli *cli, struct kv *kv)
 	return rc == 0 ? CLI_OK : daos_cli_error(cli, "store", name, rc);
 }
 
+static int
+open_past(struct cli *cli, struct kv *kv)
+{
+	struct daos_cli   *s = cli->data;
+	struct daos_moment moment;
+	int                rc = daos_cli_moment(cli, cli_get(cli, "at"), &moment);
+
+	if (rc != CLI_OK)
+		return rc;
+	rc = daos_tx_open_snap(s->coh, moment.dm_epoch, &kv->th, NULL);
+	return rc == 0 ? CLI_OK : daos_cli_error(cli, "container", s->cont, rc);
+}
+
 /** Open the container and the store, and take @arg_nr arguments, of which the last @optional may
  * lack. */
 static int
@@ -149,6 +164,8 @@ kv_open(struct cli *cli, bool change, int arg_nr, int optional, struct kv *kv)
 	if (kv->key != NULL && kv->key[0] == '\0')
 		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "the key must not be empty");
 	rc = find_store(cli, kv);
+	if (rc == CLI_OK && cli_has(cli, "at"))
+		rc = open_past(cli, kv);
 	if (rc != CLI_OK)
 		return rc;
 	snprintf(kv->oid_text, sizeof(kv->oid_text), "%lu.%lu", kv->oid.hi, kv->oid.lo);
@@ -161,6 +178,8 @@ kv_open(struct cli *cli, bool change, int arg_nr, int optional, struct kv *kv)
 static void
 kv_close(struct cli *cli, struct kv *kv)
 {
+	if (daos_handle_is_valid(kv->th))
+		daos_tx_close(kv->th, NULL);
 	if (daos_handle_is_valid(kv->oh))
 		daos_kv_close(kv->oh, NULL);
 	daos_cli_close(cli);
@@ -223,7 +242,7 @@ get_value(const struct kv *kv, struct bytes *ret)
 	int         rc;
 
 	do {
-		rc = daos_kv_get(kv->oh, DAOS_TX_NONE, DAOS_COND_KEY_GET, kv->key, &size, NULL,
+		rc = daos_kv_get(kv->oh, kv->th, DAOS_COND_KEY_GET, kv->key, &size, NULL,
 				 NULL);
 		if (rc != 0)
 			return rc;
@@ -232,7 +251,7 @@ get_value(const struct kv *kv, struct bytes *ret)
 		if (ret->data == NULL)
 			return -DER_NOMEM;
 		if (size > 0)
-			rc = daos_kv_get(kv->oh, DAOS_TX_NONE, DAOS_COND_KEY_GET, kv->key, &size,
+			rc = daos_kv_get(kv->oh, kv->th, DAOS_COND_KEY_GET, kv->key, &size,
 					 ret->data, NULL);
 	} while (rc == -DER_REC2BIG);
 	ret->len = size;
@@ -303,7 +322,7 @@ list_keys(struct cli *cli, const struct kv *kv, json_t *doc)
 		d_sg_list_t sgl = {.sg_nr = 1, .sg_iovs = &iov};
 		uint32_t    nr = LIST_NR;
 
-		rc = daos_kv_list(kv->oh, DAOS_TX_NONE, &nr, kds, &sgl, &anchor, NULL);
+		rc = daos_kv_list(kv->oh, kv->th, &nr, kds, &sgl, &anchor, NULL);
 		if (rc == 0)
 			list_part(cli, kds, nr, keys, doc);
 	}
@@ -332,6 +351,18 @@ run_list(struct cli *cli)
 	return rc;
 }
 
+static int
+run_undo(struct cli *cli)
+{
+	struct kv kv;
+	int       rc = kv_open(cli, !cli_has(cli, "dry-run"), 1, 1, &kv);
+
+	if (rc == CLI_OK)
+		rc = undo_run_object(cli, kv.oid, kv.key);
+	kv_close(cli, &kv);
+	return rc;
+}
+
 #define STORE_OPTS                                                                                 \
 	{"store", 's', CLI_VALUE, "NAME", "use the key-value store with this name"},         \
 	{                                                                                          \
@@ -346,17 +377,20 @@ static const struct cli_opt put_opts[] = {
 	{0},
 };
 static const struct cli_opt get_opts[] = {
+	{"at", 0, CLI_VALUE, "TIME", "read a snapshot, or the state at a time such as 14:02"},
 	{"file", 'f', CLI_VALUE, "PATH", "write the value to a file"},
 	STORE_OPTS,
 	POOL_CONT_OPTS,
 	{0},
 };
 static const struct cli_opt list_opts[] = {
+	{"at", 0, CLI_VALUE, "TIME", "read a snapshot, or the state at a time such as 14:02"},
 	{"null", '0', CLI_FLAG, NULL, "end each key with a NUL byte instead of a newline"},
 	STORE_OPTS,
 	POOL_CONT_OPTS,
 	{0},
 };
+static const struct cli_opt undo_opts[] = {UNDO_OPTS, STORE_OPTS, POOL_CONT_OPTS, {0}};
 static const struct cli_opt del_opts[] = {STORE_OPTS, POOL_CONT_OPTS, {0}};
 
 const struct cli_cmd daos_kv_cmds[] = {
@@ -364,5 +398,7 @@ const struct cli_cmd daos_kv_cmds[] = {
 	{"get", NULL, "Print a value", "<pool> <container> <key>", 0, 3, get_opts, .run = run_get},
 	{"list", "ls", "Print the keys", "<pool> <container>", 0, 2, list_opts, .run = run_list},
 	{"del", "delete,rm", "Delete a key and its value", "<pool> <container> <key>", 0, 3, del_opts, .run = run_del},
+	{"undo", NULL, "Restore a key, or all keys, as at a time or in a snapshot", "<pool> <container> [<key>]", 0, 3, undo_opts,
+	 .run = run_undo},
 	{0},
 };

@@ -138,6 +138,8 @@ name_args(struct cli *cli, int want)
 	struct daos_cli *s = state(cli);
 	const char      *path = cli_get(cli, "path");
 
+	if (want & WANT_NAMED)
+		return CLI_OK;
 	s->pool = cli_get(cli, "pool");
 	s->cont = cli_get(cli, "cont");
 	if (path != NULL && path_is_pool(cli, path)) {

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-executable('daos', 'daos_main.c', 'daos_pool_cmd.c', 'daos_cont_cmd.c', 'daos_cont_prop_cmd.c', 'daos_moment.c',
+executable('daos', 'daos_main.c', 'daos_pool_cmd.c', 'daos_cont_cmd.c', 'daos_cont_prop_cmd.c', 'daos_moment.c', 'daos_undo_cmd.c',
   'daos_attr_cmd.c', 'daos_obj_copy.c', 'daos_object_cmd.c', 'daos_objects_cmd.c', 'daos_kv_cmd.c', 'daos_reach.c', 'daos_snap_cmd.c', 'daos_system_cmd.c',
   'daos_backup.c', 'daos_settings.c', 'daos_backup_cmd.c', 'daos_like.c', 'daos_restore.c', 'daos_store.c', 'daos_stream.c', 'daos_times.c',
   'daos_damage_cmd.c',

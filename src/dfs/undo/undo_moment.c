@@ -8,11 +8,6 @@
 #include "base/moment.h"
 #include "platform/platform.h"
 
-#pragma weak daos_cont_find_moment
-#pragma weak daos_cont_query_history
-#define daos_cont_find_moment(...)   (daos_cont_find_moment ? daos_cont_find_moment(__VA_ARGS__) : -DER_NOTSUPPORTED)
-#define daos_cont_query_history(...) (daos_cont_query_history ? daos_cont_query_history(__VA_ARGS__) : -DER_NOTSUPPORTED)
-
 #define SNAPS_AT_ONCE 64
 #define MARK_PAUSE_NS (NSEC_PER_SEC / 10)
 #define MARK_TRY_NR   50

@@ -17,7 +17,7 @@ from collections.abc import Sequence
 from ctypes import byref, c_char_p, c_int, c_uint32, c_uint64, c_void_p
 from typing import Any, NamedTuple
 
-from ._native import KEY2BIG, Anchor, Cont, NativeStat, address, check, decode, text, unfilled_bytes
+from ._native import KEY2BIG, Anchor, Cont, NativeMoment, NativeStat, address, check, decode, text, unfilled_bytes
 
 KEYS_PER_PAGE = 512
 STOP_WAIT_SECONDS = 10
@@ -44,6 +44,12 @@ class Stat(NamedTuple):
     mode: int
     uid: int
     gid: int
+
+
+class Moment(NamedTuple):
+    epoch: int
+    name: str  # keeps its meaning, unlike a relative time
+    warning: str  # not empty if the history has only a moment before the one that was asked for
 
 
 def _stat(st: NativeStat) -> Stat:
@@ -149,6 +155,35 @@ class Driver:
         oh = c_uint64()
         check(f"'{name}' cannot be opened", self._call(kind + '_open', cont.value, entry, byref(oh)))
         return self._opened(oh.value, kind + '_close', cont)
+
+    # ---- past states ----
+
+    def keep_history(self, cont: Handle, seconds: int) -> None:
+        check('the length of the history cannot be set', self._call('keep_history', cont.value, seconds))
+
+    def moment(self, cont: Handle, when: str | None) -> Moment:
+        """Finds a snapshot or a time. Without `when`, it gives the present state a name."""
+        found = NativeMoment()
+        rc = self._call('moment', cont.value, None if when is None else text(when), found)
+        check(decode(found.message), rc)
+        return Moment(found.epoch, decode(found.name), decode(found.message))
+
+    def past_open(self, cont: Handle, epoch: int) -> Handle:
+        past = Cont()
+        check('the past state cannot be opened', self._call('past_open', cont.value, epoch, past))
+        return self._opened(past, 'past_close', cont)
+
+    def undo(self, cont: Handle, name: str, epoch: int, steps: Sequence[tuple[bytes | None, bytes | None]]) -> str | None:
+        """Each step has the entry and the key for pydaos_undo(). Returns the name of the state before the first change."""
+        before = NativeMoment()
+        for entry, key in steps:
+            rc = self._call('undo', cont.value, epoch, entry, key, before)
+            way_back = f' completely (the state before is {decode(before.name)})' if before.epoch else ''
+            check(decode(before.message) or f"'{name}' cannot be restored{way_back}", rc)
+        return decode(before.name) or None
+
+    def rollback(self, cont: Handle, epoch: int) -> None:
+        check('the container cannot be rolled back', self._call('rollback', cont.value, epoch))
 
     # ---- dictionaries ----
 

@@ -14,7 +14,12 @@ CLUSTER_LIBRARY, EMBEDDED_LIBRARY = 'libpydaos.so', 'libpydaos_embed.so'
 
 
 class Cont(ctypes.Structure):
-    _fields_ = [('poh', c_uint64), ('coh', c_uint64), ('names', c_uint64)]
+    _fields_ = [('poh', c_uint64), ('coh', c_uint64), ('names', c_uint64), ('names_oid', c_uint64 * 2)]
+
+
+class NativeMoment(ctypes.Structure):
+    _fields_ = [('epoch', c_uint64), ('time', c_uint64), ('kind', c_uint32), ('padding', c_uint32), ('name', ctypes.c_char * 128),
+                ('message', ctypes.c_char * 512)]
 
 
 class Anchor(ctypes.Structure):
@@ -34,6 +39,12 @@ _ARGUMENTS: dict[str, tuple[Any, ...]] = {
     'cont_close': (POINTER(Cont),),
     'make': (POINTER(Cont), _str, _str, _ptr, _u64),
     'unmake': (POINTER(Cont), _str, _ptr),
+    'keep_history': (POINTER(Cont), _u64),
+    'moment': (POINTER(Cont), _str, POINTER(NativeMoment)),
+    'past_open': (POINTER(Cont), _u64, POINTER(Cont)),
+    'past_close': (POINTER(Cont),),
+    'undo': (POINTER(Cont), _u64, _ptr, _str, POINTER(NativeMoment)),
+    'rollback': (POINTER(Cont), _u64),
     'dict_open': (POINTER(Cont), _ptr, POINTER(_u64)),
     'dict_close': (_u64,),
     'dict_put': (_u64, _u64, _ptr, _ptr, _ptr),

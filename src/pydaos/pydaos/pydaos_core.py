@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import builtins
+import copy
+import datetime
 import importlib
 import operator
+import warnings
 import weakref
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any
@@ -12,14 +15,15 @@ from typing import TYPE_CHECKING, Any
 from ._array import DArray, NeedsNumpy, as_cells, as_numpy
 from ._client import Pool, cluster_driver
 from ._dict import DDict, Value
-from ._driver import Handle
-from ._native import INVAL, PyDError, text
+from ._driver import Handle, Moment
+from ._native import INVAL, NONEXIST, PyDError, text
 from ._object import DObject, Entry, Kind, list_keys, undone_on_error
 
 if TYPE_CHECKING:
     from ._ndarray import DNdArray
 
 ENTRY_BYTES = 1024  # a longer entry takes a second request
+When = str | datetime.datetime  # a snapshot or a time
 
 
 def _numpy_arrays() -> Any:
@@ -44,6 +48,7 @@ class DCont:
     names to dictionaries and arrays. With `create`, a missing container is created; that is the default in an embedded system.
     It can be pickled, used after fork(), and used in a `with` statement, which closes it.
     """
+    _past: Moment | None = None  # of a result of at()
 
     def __init__(self, pool: str | None = None, cont: str | None = None, path: str | None = None, create: bool | None = None) -> None:
         if path is None and (pool is None or cont is None):
@@ -58,8 +63,10 @@ class DCont:
 
     def _open(self, create: bool) -> Handle:
         if self._path is not None:
-            return cluster_driver().cont_open_path(self._path)
-        return self._pool.driver().cont_open(self._pool.name, self.cont or '', create)
+            handle = cluster_driver().cont_open_path(self._path)
+        else:
+            handle = self._pool.driver().cont_open(self._pool.name, self.cont or '', create)
+        return handle if self._past is None else handle.driver.past_open(handle, self._past.epoch)
 
     @property
     def handle(self) -> Handle:
@@ -183,6 +190,70 @@ class DCont:
             else:
                 new.extend(v)
         return new
+
+    def _present_handle(self) -> Handle:
+        if self._past is not None:
+            raise ValueError(f'this is {self!r} as it was at {self._past.name}. Use the container itself')
+        return self.handle
+
+    def keep_history(self, period: datetime.timedelta) -> None:
+        """Sets for how long the state of every second is kept. A shorter period discards the older states."""
+        if period.days < 0 or period.microseconds != 0:
+            raise ValueError('the period must be whole seconds, and not negative')
+        handle = self._present_handle()
+        handle.driver.keep_history(handle, int(period.total_seconds()))
+
+    def mark(self) -> str:
+        """Returns a name for the present state. It waits for the next second of the history, or takes a snapshot without one."""
+        handle = self._present_handle()
+        return handle.driver.moment(handle, None).name
+
+    def _moment(self, when: When, exact: bool) -> Moment:
+        if isinstance(when, datetime.datetime):
+            when = when.astimezone(datetime.timezone.utc).isoformat(timespec='seconds')
+        if not isinstance(when, str):
+            raise TypeError(f'a snapshot or a time must be a string or a datetime, not {type(when).__name__}')
+        handle = self._present_handle()
+        moment = handle.driver.moment(handle, when)
+        if moment.warning and exact:
+            raise PyDError(moment.warning, NONEXIST)
+        if moment.warning:
+            warnings.warn(moment.warning, stacklevel=3)
+        return moment
+
+    def _view(self, moment: Moment) -> DCont:
+        view, handle = copy.copy(self), self.handle
+        view._past, view._handle = moment, handle.driver.past_open(handle, moment.epoch)
+        return view
+
+    def at(self, when: When) -> DCont:
+        """The container as it was in a snapshot, or at a time such as '14:02' or '10 minutes ago'. It can only be read."""
+        return self._view(self._moment(when, exact=False))
+
+    def undo(self, name: str, to: When, key: str | bytes | None = None) -> str | None:
+        """
+        Restores a dictionary or an array, also a deleted one, or one key of a dictionary. Returns the `to` of the state before,
+        or None if nothing had changed. Raises DObjNotFound if the name did not exist then.
+        """
+        moment = self._moment(to, exact=True)
+        with self._view(moment) as past:
+            entry = past._entry(name)
+        then, now = entry.pack(), self._stored_entry(name)
+        steps: list[tuple[bytes | None, bytes | None]] = [(then, None), (None, text(name))]
+        if key is not None:
+            if entry.kind != Kind.DICT or now != then:
+                raise PyDError(f"'{name}' is not a dictionary, or was deleted since then. Restore it without a key", INVAL)
+            steps = [(then, text(key))]
+        elif now is not None and now != then:
+            steps.append((Entry.unpack(name, now).pack(), None))  # frees the later object that had the name
+        return self.handle.driver.undo(self.handle, name, moment.epoch, steps)
+
+    def rollback(self, to: When) -> None:
+        """Returns the whole container to a past state, atomically. No other DCont or process may have it open."""
+        moment = self._moment(to, exact=True)
+        for child in list(self._children.values()):
+            child.close()
+        self.handle.driver.rollback(self.handle, moment.epoch)
 
     def __str__(self) -> str:
         return f'{self.pool}/{self.cont}'
