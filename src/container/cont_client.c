@@ -210,6 +210,7 @@ open_take(struct dc_cont *cont, const struct cont_open_out *out, daos_handle_t *
 	props_take(prop, &cont->dc_props);
 	uuid_copy(cont->dc_uuid, out->cont.b);
 	cont->dc_capas = out->capas;
+	cont->dc_snap = out->snapshot;
 	rc = cont_seal_opened(cont, prop, out);
 	daos_prop_free(prop);
 	return rc != 0 ? rc : dc_hdl_insert(cont->dc_pool->dp_client, &cont->dc_hlink, ret_coh);
@@ -287,7 +288,7 @@ int
 dc_cont_open(tse_task_t *task)
 {
 	const daos_cont_open_t *args = dc_task_get_args(task);
-	struct cont_open_in     in = {.flags = args->flags, .seal_version = SEAL_CONF_VERSION};
+	struct cont_open_in     in = {.flags = args->flags, .seal_version = SEAL_CONF_VERSION, .knows_copies = true};
 	struct dc_cont         *cont;
 	int                     rc = args->coh == NULL ? -DER_INVAL : cont_name_check(args->cont);
 

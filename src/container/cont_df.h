@@ -13,6 +13,7 @@
  *            and has the values
  *              seal    struct seal_conf, if the container has checksums, compression or encryption
  *              timeline  struct cont_timeline, if the container has had a history or a rollback
+ *              readers the snapshot that each reader of a follower's copy uses (cont_svc_copy.c)
  */
 #pragma once
 

@@ -100,9 +100,10 @@ CRT_RPC_DECLARE(cont_create, CONT_CREATE_IN, CONT_CREATE_OUT)
 CRT_RPC_DECLARE(cont_destroy, CONT_DESTROY_IN, CONT_DESTROY_OUT)
 
 /** @seal_version: SEAL_CONF_VERSION of the sender; 0 of releases that seal nothing. @seal: empty if the values are plain. */
-#define CONT_OPEN_IN(F)  POOL_IN_HEAD(F) CONT_NAME(F) F(handle, cont_hdl) F(uint64_t, flags) F(uint32_t, seal_version)
+#define CONT_OPEN_IN(F)  POOL_IN_HEAD(F) CONT_NAME(F) F(handle, cont_hdl) F(uint64_t, flags) F(uint32_t, seal_version) \
+	F(bool, knows_copies)
 #define CONT_OPEN_OUT(F) POOL_OUT_HEAD(F) F(uuid, cont) F(uint64_t, capas) F(cont_info, info) F(iov, props) \
-	F(uint32_t, seal_version) F(iov, seal)
+	F(uint32_t, seal_version) F(iov, seal) F(uint64_t, snapshot) /* not 0: all reads use it (cont_copy.h) */
 CRT_RPC_DECLARE(cont_open, CONT_OPEN_IN, CONT_OPEN_OUT)
 
 #define CONT_CLOSE_IN(F)  POOL_IN_HEAD(F) CONT_HDL(F)

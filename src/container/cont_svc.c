@@ -19,6 +19,7 @@
 #include "base/log.h"
 #include "base/prop_table.h"
 #include "container/cont_internal.h"
+#include "container/cont_svc_copy.h"
 
 struct cont_destroying {
 	d_list_t link;
@@ -283,6 +284,8 @@ make_way(struct rdb_tx *tx, uint64_t flags, const struct pool_hdl *pool_hdl, str
 			free(ident);
 		}
 	}
+	if (rc == 0 && (flags & CONT_OPEN_COPY_WRITER))
+		rc = cont_copy_replace_writer(tx, flags, &hdls, &o->evicted);
 	if (rc == 0 && !cont_open_fits(flags, hdls.nr, hdls.exclusive))
 		rc = -DER_BUSY;
 	free(hdls.v);
@@ -369,6 +372,8 @@ open_tx(struct pool_op *op, struct opening *o)
 	if (rc != 0)
 		return rc;
 	rc = cont_seal_tell(op->tx, o->cont, op->rpc);
+	if (rc == 0)
+		rc = cont_copy_admit(op->tx, o->cont, op->rpc);
 	if (rc == 0 && o->is_new)
 		rc = open_new(op->svc, op->tx, in, &hdl, prop, o);
 	if (rc == 0)
@@ -384,7 +389,8 @@ cont_op_open(struct pool_svc *svc, crt_rpc_t *rpc)
 	struct cont_open_out *out = rpc->cr_output;
 	struct opening        o = {0};
 	struct pool_op        op;
-	int                   rc = uuid_is_null(in->cont_hdl.b) ? -DER_INVAL : cont_open_flags_check(in->flags);
+	uint64_t              own_flags = in->flags & CONT_OPEN_COPY_WRITER ? CONT_OPEN_COPY_FLAGS : 0;
+	int                   rc = uuid_is_null(in->cont_hdl.b) ? -DER_INVAL : cont_open_flags_check(in->flags & ~own_flags);
 
 	if (rc == 0)
 		rc = pool_op_begin(svc, rpc, &op);
@@ -393,7 +399,7 @@ cont_op_open(struct pool_svc *svc, crt_rpc_t *rpc)
 	rc = pool_op_end(&op, open_tx(&op, &o));
 	if (rc != 0 && o.is_new)
 		cont_holders_forget(svc, in->cont_hdl.b);
-	if (in->flags & (DAOS_COO_EVICT | DAOS_COO_EVICT_ALL))
+	if (in->flags & (DAOS_COO_EVICT | DAOS_COO_EVICT_ALL | CONT_OPEN_COPY_TAKE_OVER))
 		rc = cont_revoke_end(svc, o.revocation, DS_POOL_EVICT, rc);
 	if (rc == 0) {
 		uuid_copy(out->cont.b, o.cont);

@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/prop_table.h"
 #include "container/cont_internal.h"
+#include "container/cont_svc_copy.h"
 
 static struct rdb_path
 snaps_path(const uuid_t cont)
@@ -241,6 +242,8 @@ destroy_tx(struct pool_op *op, void *ret_snaps)
 	uint32_t                      nr = 0;
 	int                           rc = check_and_list(op, &snaps);
 
+	if (rc == 0)
+		rc = cont_copy_check_unused(op->tx, in->cont.b, in->lo, in->hi);
 	for (uint32_t i = 0; rc == 0 && i < snaps.epochs.nr; i++) {
 		if (snaps.epochs.v[i] < in->lo || snaps.epochs.v[i] > in->hi)
 			continue;

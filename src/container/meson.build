@@ -12,7 +12,7 @@ if not has_server
 endif
 
 container_lib = static_library('daos_container', 'cont_agg.c', 'cont_drpc.c', 'cont_drpc_tgts.c', 'cont_hdl_filter.c', 'cont_iv.c',
-  'cont_rules.c', 'cont_server.c', 'cont_svc.c',
+  'cont_rules.c', 'cont_server.c', 'cont_svc.c', 'cont_svc_copy.c',
   'cont_svc_db.c', 'cont_svc_gone.c', 'cont_svc_holders.c',
   'cont_svc_label.c', 'cont_svc_limit.c', 'cont_svc_list.c', 'cont_svc_props.c', 'cont_svc_seal.c', 'cont_svc_snap.c',
   'cont_svc_history.c', 'cont_svc_rollback.c', 'cont_tgt_history.c', 'cont_timeline.c',

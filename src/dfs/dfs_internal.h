@@ -80,6 +80,7 @@ struct dfs_ledger;  /* quota_ledger.c */
 struct dfs {
 	daos_handle_t       poh, coh;
 	bool                writable;
+	bool                reads_copy; /**< It reads a follower's copy, where each entry has the right mtime. */
 	uint32_t            mode; /**< DFS_RELAXED or DFS_BALANCED */
 	dfs_attr_t          attr;
 	daos_oclass_hints_t file_hint, dir_hint;

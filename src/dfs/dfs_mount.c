@@ -8,6 +8,7 @@
 
 #include <endian.h>
 #include <unistd.h>
+#include "container/cont_client.h"
 #include "dfs/dfs_feature.h"
 
 /* ---- superblock ---- */
@@ -319,6 +320,19 @@ dfs_mount_without_super(daos_handle_t poh, daos_handle_t coh, const struct daos_
 	return mount_create(poh, coh, O_RDONLY, roots, mount_init_without_super, ret_dfs);
 }
 
+/** A handle from daos_cont_open() reads a snapshot only if the container is a follower's copy. */
+static bool
+is_reader_of_copy(daos_handle_t coh)
+{
+	struct client  *cl = client_current();
+	struct dc_cont *cont = cl == NULL ? NULL : dc_hdl2cont(cl, coh);
+	bool            is_reader = cont != NULL && cont->dc_snap != 0 && !cont->dc_shared;
+
+	if (cont != NULL)
+		dc_cont_put(cont);
+	return is_reader;
+}
+
 int
 dfs_mount(daos_handle_t poh, daos_handle_t coh, int flags, dfs_t **dfs)
 {
@@ -338,6 +352,7 @@ dfs_mount(daos_handle_t poh, daos_handle_t coh, int flags, dfs_t **dfs)
 		(void)dfs_umount(mounted);
 		return EPERM;
 	}
+	mounted->reads_copy = is_reader_of_copy(coh);
 	mounted->mode = mounted->attr.da_mode | (uint32_t)(flags & DFS_BALANCED);
 	*dfs          = mounted;
 	return 0;

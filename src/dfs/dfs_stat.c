@@ -95,7 +95,7 @@ entry_to_stat(dfs_t *dfs, const struct dfs_entry *entry, const struct client_arr
 	if (dfs_is_device(entry->mode))
 		st->st_rdev = makedev((uint32_t)(entry->device >> 32), (uint32_t)entry->device);
 	st_set_size(st, data);
-	st_set_times(st, entry, data->newest);
+	st_set_times(st, entry, dfs->reads_copy ? 0 : data->newest);
 }
 
 static struct client_array_usage

@@ -625,6 +625,11 @@ op_join_tx(struct obj_op *op, daos_handle_t th)
 	struct dc_tx *tx = dc_hdl2tx(op->obj->cl, th);
 	int           rc;
 
+	if (tx != NULL && tx->dt_data != NULL && op->obj->cont->dc_snap != 0) { /* reads of a snapshot cannot conflict */
+		dc_tx_put(tx);
+		op->epoch = op->obj->cont->dc_snap;
+		return op->kind->changes ? -DER_NO_PERM : 0;
+	}
 	if (tx != NULL && tx->dt_data != NULL) {
 		op->tx = tx;
 		if (uuid_compare(op->obj->cont->dc_uuid, tx->dt_cont->dc_uuid) != 0)

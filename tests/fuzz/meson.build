@@ -10,6 +10,7 @@ fuzz_targets = {
   'replica_set': [files('../../src/control/server/server_replica_set.c', '../../src/control/server/server_db.c'), [ctl_common_dep]],
   'cli_words': [[], [ctl_common_dep]],
   'admin_lists': [[], [ctl_common_dep, security_dep]],
+  'backup_records': [files('../../src/control/daos/daos_link.c', '../../src/control/daos/daos_record.c'), [ctl_common_dep]],
   'join_token': [[], [ctl_common_dep]],
   'metrics_text': [[], [ctl_common_dep]],
   'yaml_config': [files('../../src/control/server/server_config.c', '../../src/control/server/server_fabric.c'), [ctl_common_dep, na_dep]],

@@ -50,7 +50,7 @@ def attributes(path):
 
 
 def test_changes_of_attributes(c):
-    """Each file has a directory of its own, because a backup writes a directory as a whole."""
+    """Each file has a directory of its own, so that no change hides another one."""
     changes = {
         'mode': lambda p: os.chmod(p, 0o600),
         'new xattr': lambda p: os.setxattr(p, 'user.added', b'new'),
@@ -76,18 +76,19 @@ def test_changes_of_attributes(c):
 
 
 def test_deletions_that_the_engine_has_forgotten(c):
-    """Once a target has reclaimed the only chunk that it had of a file, it has no record of the change."""
+    """Once a target has reclaimed the only chunk that it had of a file, it has no record of the change. That can happen only
+    without the base snapshot. test_backup_changes.py punches holes while the base exists."""
     def free_bytes():
         return c.dmg('-j', 'pool', 'query', 'tank', check=True).json['response']['tier_stats'][1]['free']
     m = mount_new(c, 'cut', '--file-oclass', 'SX')
     for i in range(8):
         (m / str(i)).write_bytes(b'x' * 2 * MIB)
-    settle(c, 'cut')
+    backup(c, 'cut', '--no-base')
     free = free_bytes()
     for i in range(8):
         c.run('fallocate', '--punch-hole', '--offset', 0, '--length', MIB, m / str(i), check=True)
     wait_until('the space is reclaimed', lambda: free_bytes() - free > 7.5 * MIB, 120)
-    assert backup(c, 'cut')['since'] != 0
+    assert backup(c, 'cut')['since'] == 0
     copy = mount_restored(c, 'cut')
     assert [i for i in range(8) if (copy / str(i)).read_bytes() != bytes(MIB) + b'x' * MIB] == []
 
@@ -96,10 +97,15 @@ def test_no_backup_builds_on_one_of_an_earlier_release(c):
     m, place = mount_new(c, 'old'), c.dir / 'old.backups'
     (m / 'file').write_text('text')
     backup(c, 'old')
-    backup(c, 'old')
+    backup(c, 'old', '--full')
+    second = json.loads((place / '000001/backup.json').read_text())  # such an increment lists the objects of earlier backups
+    (place / '000002/backup.json').write_text(json.dumps({**second, 'since': 1, 'data': {'bytes': 0, 'crc32c': []}}))
+    for name in 'objects.000000', 'times.000000':
+        shutil.copy(place / '000001' / name, place / '000002')
     for path in place.glob('*/backup.json'):
-        path.write_text(json.dumps({k: v for k, v in json.loads(path.read_text()).items() if k not in ('groups', 'incomplete')}))
+        path.write_text(json.dumps({k: v for k, v in json.loads(path.read_text()).items() if k not in ('object_count', 'incomplete')}))
     assert 'Warning: backup 2 is an increment' in c.daos('cont', 'restore', 'tank', 'doubtful', '--from', place, check=True).err
+    assert (c.mount(cont='doubtful', name='doubtful') / 'file').read_text() == 'text'
     r = backup(c, 'old')
     assert r['since'] == 0 and r['changed'] == r['objects'] and 'an earlier release' in r['notes'], r
     listed = c.daos('-j', 'cont', 'list-backups', '--from', place, check=True).json['response']

@@ -21,6 +21,7 @@ NOT_RUN = {
     r'(\w+=\S+ )?(make|meson) ': 'builds or tests the checkout; test_run.py and test_install.py cover `make run` and `make install`',
     r'scripts/(sim|fuzz|arm64)|pytest-3 |build/tests/|(\w+=\S+ )?tests/vm/run ': 'builds or runs other tests',
     r'apt install ': 'needs the Debian packages; the hosts have the files of `meson install` instead',
+    r'daos container backup .*--via ': 'needs a second system; test_follow.py covers it',
     r'podman ': 'needs a container runtime and a network',
     r'systemctl \w+ (nfs-ganesha|smbd)|smbpasswd |mount -t (nfs|cifs) ': 'needs those servers; tests/vm/test_gateways.py covers it',
 }
@@ -31,6 +32,7 @@ WAITS = {
     'docs/operate/failures.md': {'dmg pool query tank --health-only': RANK_2_IS_EXCLUDED},
     'docs/operate/hosts.md': {'dmg system start': RANK_2_IS_EXCLUDED, 'dmg system drain': HEALTHY,
                               'dmg system reintegrate': 'dmg system query -v --ranks 2 | grep Joined'},
+    'docs/operate/second-site.md': {'dfuse': 'daos container query tank standby'},
     'docs/operate/status.md': {'dmg status': 'dmg status'},
     'docs/operate/troubleshooting.md': {'dmg status': 'dmg status'},
     'docs/use/embedded.md': {'daos_agent': 'dmg -o store/daos_control.yml pool query tank',

@@ -4,9 +4,11 @@
 #include <string.h>
 #include <time.h>
 
+#include "control/common/cli_number.h"
 #include "control/common/cli_text.h"
 #include "control/daos/daos_backup.h"
 #include "control/daos/daos_cont_cmd.h"
+#include "control/daos/daos_workers.h"
 
 static int
 open_store(struct cli *cli, const char *opt, struct store **ret_store)
@@ -33,6 +35,8 @@ report_backup(struct cli *cli, const struct backup_stats *stats)
 
 	if (stats->notice != NULL)
 		fprintf(stderr, "Note: %s\n", stats->notice);
+	if (stats->base_notice != NULL)
+		fprintf(stderr, "Note: %s\n", stats->base_notice);
 	if (stats->doubt != NULL)
 		return cli_fail(cli, CLI_FAILED, -DER_RF, "backup %u was written, but it %s", stats->nr, stats->doubt);
 	if (cli->json)
@@ -45,28 +49,49 @@ report_backup(struct cli *cli, const struct backup_stats *stats)
 	return CLI_OK;
 }
 
-int
-cont_run_backup(struct cli *cli)
+static int
+backup_once(struct cli *cli)
 {
 	struct daos_cli    *s = cli->data;
 	struct backup_stats stats = {0};
-	struct store       *store;
-	daos_epoch_t        epoch = 0;
+	struct backup_args  args = {.is_full = cli_has(cli, "full"), .worker_nr = WORKERS_DEFAULT};
 	char                why[BACKUP_WHY] = "";
-	int                 err, rc = open_store(cli, "to", &store);
+	int                 err, rc = cli_get_number(cli, "workers", 1, WORKERS_MAX, &args.worker_nr);
 
+	if (rc == CLI_OK)
+		rc = open_store(cli, "to", &args.store);
 	if (rc != CLI_OK)
 		return rc;
 	rc = daos_cli_open(cli, WANT_POOL | WANT_CONT, DAOS_PC_RW, DAOS_COO_RW);
 	if (rc == CLI_OK && (cli_has(cli, "snap") || cli_has(cli, "epc")))
-		rc = cont_find_snap(cli, &epoch);
+		rc = cont_find_snap(cli, &args.epoch);
 	if (rc == CLI_OK) {
-		err = backup_write(s->poh, s->coh, epoch, cli_has(cli, "full"), store, &stats, why);
+		args.poh = s->poh;
+		args.coh = s->coh;
+		args.keeps_base = !cli_has(cli, "no-base");
+		err = backup_write(&args, &stats, why);
 		rc = err != 0 ? fail(cli, "backup of container", s->cont, err, why) : report_backup(cli, &stats);
 	}
 	daos_cli_close(cli);
-	store_close(store);
+	store_close(args.store);
 	return rc;
+}
+
+int
+cont_run_backup(struct cli *cli)
+{
+	static const char *const once_opts[] = {"snap", "epc", "endpoint", "no-base", NULL};
+	static const char *const follow_opts[] = {"via", "interval", "timeout", "metrics", NULL};
+	bool                     follows = cli_has(cli, "follow");
+
+	for (const char *const *opt = follows ? once_opts : follow_opts; *opt != NULL; opt++)
+		if (cli_has(cli, *opt))
+			return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--%s %s --follow", *opt,
+					follows ? "cannot be used with" : "needs");
+	if (!follows && strncmp(cli_get(cli, "to"), "daos://", 7) == 0)
+		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--to=%s needs --follow; `daos container clone` makes a single copy",
+				cli_get(cli, "to"));
+	return follows ? cont_run_follow(cli) : backup_once(cli);
 }
 
 /* ---- restore ---- */
@@ -90,19 +115,22 @@ cont_run_restore(struct cli *cli)
 	struct daos_cli    *s = cli->data;
 	struct backup_stats stats = {0};
 	struct store       *store = NULL;
-	uint32_t            nr = 0;
+	uint32_t            nr = 0, worker_nr = WORKERS_DEFAULT;
 	char                why[BACKUP_WHY] = "", name[DAOS_PROP_MAX_LABEL_BUF_LEN] = "";
 	int                 err, rc = number(cli, &nr);
 
+	if (rc == CLI_OK)
+		rc = cli_get_number(cli, "workers", 1, WORKERS_MAX, &worker_nr);
 	if (rc == CLI_OK)
 		rc = open_store(cli, "from", &store);
 	if (rc != CLI_OK)
 		return rc;
 	rc = daos_cli_open(cli, WANT_POOL, DAOS_PC_RW, 0);
 	if (rc == CLI_OK) {
-		const char *label = cli_arg(cli, s->arg_first);
+		const char         *label = cli_arg(cli, s->arg_first);
+		struct restore_args args = {.poh = s->poh, .store = store, .nr = nr, .label = label, .worker_nr = worker_nr};
 
-		err = backup_restore(s->poh, label, nr, store, name, &stats, why);
+		err = backup_restore(&args, name, &stats, why);
 		if (err == 0 && stats.doubt != NULL)
 			fprintf(stderr, "Warning: backup %u %s\n", stats.nr, stats.doubt);
 		if (err != 0)

@@ -41,6 +41,11 @@ int cont_run_backup(struct cli *cli);
 int cont_run_restore(struct cli *cli);
 int cont_run_list_backups(struct cli *cli);
 
+/* daos_follow_cmd.c, daos_receive_cmd.c and daos_promote_cmd.c */
+int cont_run_follow(struct cli *cli);
+int cont_run_receive(struct cli *cli);
+int cont_run_promote(struct cli *cli);
+
 /* daos_cont_use_cmd.c */
 int cont_run_link(struct cli *cli);
 int cont_run_evict(struct cli *cli);

@@ -5,23 +5,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "control/daos/daos_grow.h"
+
 #define KEYS_AT_ONCE  128
 #define LIST_BYTES    65536
 #define RECXS_AT_ONCE 64
 #define PIECE_BYTES   (4u << 20)
 
-/** An object while it is read. */
-struct job {
-	daos_handle_t src, th;
-	daos_key_t   *dkey; /**< that is being read */
-	obj_put_t     put;
-	void         *arg;
-	char         *buf;
-	size_t        room;
-};
-
 static int
-reserve(struct job *j, size_t bytes)
+reserve(struct obj_reader *j, size_t bytes)
 {
 	char *buf = bytes <= j->room ? j->buf : realloc(j->buf, bytes);
 
@@ -34,53 +26,124 @@ reserve(struct job *j, size_t bytes)
 
 /** Read what @iod names, and give it away. */
 static int
-move(struct job *j, daos_key_t *dkey, daos_iod_t *iod, size_t bytes)
+move(struct obj_reader *j, daos_key_t *dkey, daos_iod_t *iod, size_t bytes)
 {
 	d_iov_t     iov;
 	d_sg_list_t sgl = {.sg_nr = 1, .sg_iovs = &iov};
+	uint64_t    rec_bytes = iod->iod_size;
 	int         rc = reserve(j, bytes);
 
 	if (rc != 0)
 		return rc;
 	d_iov_set(&iov, j->buf, bytes);
-	rc = daos_obj_fetch(j->src, j->th, 0, dkey, 1, iod, &sgl, NULL, NULL);
+	rc = daos_obj_fetch(j->oh, j->th, 0, dkey, 1, iod, &sgl, NULL, NULL);
 	if (rc != 0)
 		return rc;
+	if (iod->iod_size != rec_bytes) /* the snapshot no longer has a value that it has listed */
+		return -DER_DATA_LOSS;
 	return j->put(j->arg, dkey, iod, j->buf, bytes);
 }
 
 static int
-copy_single(struct job *j, daos_key_t *dkey, daos_key_t *akey)
+copy_single(struct obj_reader *j, daos_key_t *dkey, daos_key_t *akey)
 {
 	daos_iod_t iod = {.iod_name = *akey, .iod_type = DAOS_IOD_SINGLE, .iod_size = DAOS_REC_ANY, .iod_nr = 1};
-	int        rc = daos_obj_fetch(j->src, j->th, 0, dkey, 1, &iod, NULL, NULL, NULL);
+	int        rc = daos_obj_fetch(j->oh, j->th, 0, dkey, 1, &iod, NULL, NULL, NULL);
 
 	return rc != 0 || iod.iod_size == 0 ? rc : move(j, dkey, &iod, iod.iod_size);
 }
 
 static int
-copy_array(struct job *j, daos_key_t *dkey, daos_key_t *akey)
+extents_add(struct obj_extents *list, daos_recx_t extent)
 {
-	daos_recx_t        recxs[RECXS_AT_ONCE], piece;
+	daos_recx_t *last = list->nr == 0 ? NULL : &list->v[list->nr - 1];
+
+	if (last != NULL && extent.rx_idx < last->rx_idx)
+		return -DER_PROTO;
+	if (last != NULL && extent.rx_idx - last->rx_idx <= last->rx_nr) {
+		last->rx_nr = MAX_OF(last->rx_nr, extent.rx_idx - last->rx_idx + extent.rx_nr);
+		return 0;
+	}
+	if (LIST_MAKE_ROOM(list) != 0)
+		return -DER_NOMEM;
+	list->v[list->nr++] = extent;
+	return 0;
+}
+
+int
+obj_extents_list(daos_handle_t oh, daos_handle_t th, daos_key_t *dkey, daos_key_t *akey, struct obj_extents *list)
+{
+	daos_recx_t        recxs[RECXS_AT_ONCE];
 	daos_epoch_range_t eprs[RECXS_AT_ONCE];
 	daos_anchor_t      anchor = {0};
-	daos_iod_t         iod = {.iod_name = *akey, .iod_type = DAOS_IOD_ARRAY, .iod_nr = 1, .iod_recxs = &piece};
 	int                rc = 0;
 
 	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
-		uint32_t nr = RECXS_AT_ONCE, i;
+		uint32_t    nr = RECXS_AT_ONCE;
+		daos_size_t rec_bytes = 0;
 
-		rc = daos_obj_list_recx(j->src, j->th, dkey, akey, &iod.iod_size, &nr, recxs, eprs, &anchor, true, NULL);
-		for (i = 0; rc == 0 && i < nr; i++) {
-			uint64_t end = recxs[i].rx_idx + recxs[i].rx_nr, at_once = MAX_OF(PIECE_BYTES / iod.iod_size, 1u);
-
-			for (piece = recxs[i]; rc == 0 && piece.rx_idx < end; piece.rx_idx += piece.rx_nr) {
-				piece.rx_nr = MIN_OF(end - piece.rx_idx, at_once);
-				rc = move(j, dkey, &iod, piece.rx_nr * iod.iod_size);
-			}
+		rc = daos_obj_list_recx(oh, th, dkey, akey, &rec_bytes, &nr, recxs, eprs, &anchor, true, NULL);
+		for (uint32_t i = 0; rc == 0 && i < nr; i++) {
+			list->rec_bytes = rec_bytes;
+			rc = rec_bytes == 0 ? -DER_PROTO : extents_add(list, recxs[i]);
 		}
 	}
 	return rc;
+}
+
+bool
+obj_extents_first(const struct obj_extents *list, uint64_t idx, uint64_t end, daos_recx_t *ret_part)
+{
+	size_t low = 0, high = list->nr;
+
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+
+		if (list->v[middle].rx_idx + list->v[middle].rx_nr <= idx)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	if (idx >= end || low == list->nr || list->v[low].rx_idx >= end)
+		return false;
+	ret_part->rx_idx = MAX_OF(idx, list->v[low].rx_idx);
+	ret_part->rx_nr = MIN_OF(end, list->v[low].rx_idx + list->v[low].rx_nr) - ret_part->rx_idx;
+	return true;
+}
+
+/** Pieces end at multiples of their size, so that they do not cut the stripes of an erasure code. */
+int
+obj_read_extent(struct obj_reader *reader, daos_key_t *dkey, daos_key_t *akey, uint64_t rec_bytes, daos_recx_t extent)
+{
+	uint64_t    end = extent.rx_idx + extent.rx_nr, at_once = MAX_OF(PIECE_BYTES / rec_bytes, 1u);
+	daos_recx_t piece = extent;
+	daos_iod_t  iod = {.iod_name = *akey, .iod_type = DAOS_IOD_ARRAY, .iod_size = rec_bytes, .iod_nr = 1, .iod_recxs = &piece};
+	int         rc = 0;
+
+	for (; rc == 0 && piece.rx_idx < end; piece.rx_idx += piece.rx_nr) {
+		piece.rx_nr = MIN_OF(end - piece.rx_idx, at_once - piece.rx_idx % at_once);
+		rc = move(reader, dkey, &iod, piece.rx_nr * rec_bytes);
+	}
+	return rc;
+}
+
+static int
+copy_array(struct obj_reader *j, daos_key_t *dkey, daos_key_t *akey)
+{
+	struct obj_extents list = {0};
+	int                rc = obj_extents_list(j->oh, j->th, dkey, akey, &list);
+
+	for (size_t i = 0; rc == 0 && i < list.nr; i++)
+		rc = obj_read_extent(j, dkey, akey, list.rec_bytes, list.v[i]);
+	free(list.v);
+	return rc;
+}
+
+/** An akey is empty if it is read as the other kind of value. */
+int
+obj_read_akey(struct obj_reader *reader, daos_key_t *dkey, daos_key_t *akey)
+{
+	return copy_single(reader, dkey, akey) ?: copy_array(reader, dkey, akey);
 }
 
 /** A list of keys under way: dkeys, or those of one. */
@@ -157,32 +220,68 @@ obj_each_key(daos_handle_t oh, daos_handle_t th, daos_key_t *dkey, obj_key_cb_t 
 static int
 copy_akey(void *arg, daos_key_t *akey, const daos_key_desc_t *kd)
 {
-	struct job *j = arg;
+	struct obj_reader *j = arg;
 
 	return kd->kd_val_type == DAOS_IOD_ARRAY ? copy_array(j, j->dkey, akey) : copy_single(j, j->dkey, akey);
+}
+
+int
+obj_read_dkey(struct obj_reader *reader, daos_key_t *dkey)
+{
+	reader->dkey = dkey;
+	return obj_each_key(reader->oh, reader->th, dkey, copy_akey, reader);
 }
 
 static int
 copy_dkey(void *arg, daos_key_t *dkey, const daos_key_desc_t *kd)
 {
-	struct job *j = arg;
-
-	j->dkey = dkey;
-	return obj_each_key(j->src, j->th, dkey, copy_akey, j);
+	return obj_read_dkey(arg, dkey);
 }
 
 int
+obj_read_all(struct obj_reader *reader)
+{
+	return obj_each_key(reader->oh, reader->th, NULL, copy_dkey, reader);
+}
+
+static int
 obj_read(daos_handle_t coh, daos_handle_t th, daos_obj_id_t oid, obj_put_t put, void *arg)
 {
-	struct job j = {.th = th, .put = put, .arg = arg};
-	int        rc = daos_obj_open(coh, oid, DAOS_OO_RO, &j.src, NULL);
+	struct obj_reader reader = {.th = th, .put = put, .arg = arg};
+	int               rc = daos_obj_open(coh, oid, DAOS_OO_RO, &reader.oh, NULL);
 
 	if (rc != 0)
 		return rc;
-	rc = obj_each_key(j.src, th, NULL, copy_dkey, &j);
-	(void)daos_obj_close(j.src, NULL);
-	free(j.buf);
+	rc = obj_read_all(&reader);
+	(void)daos_obj_close(reader.oh, NULL);
+	free(reader.buf);
 	return rc;
+}
+
+int
+obj_punch_by_id(daos_handle_t coh, daos_obj_id_t oid)
+{
+	daos_handle_t oh;
+	int           rc = daos_obj_open(coh, oid, DAOS_OO_RW, &oh, NULL);
+
+	if (rc != 0)
+		return rc;
+	rc = daos_obj_punch(oh, DAOS_TX_NONE, 0, NULL);
+	(void)daos_obj_close(oh, NULL);
+	return rc;
+}
+
+/** The library unwraps the container's key when it opens the first object. */
+int
+obj_check_secret(daos_handle_t coh)
+{
+	daos_obj_id_t oid = {.lo = 1};
+	daos_handle_t oh;
+	int           rc = daos_obj_generate_oid(coh, &oid, DAOS_OT_MULTI_HASHED, OC_UNKNOWN, 0, 0);
+
+	if (rc == 0)
+		rc = daos_obj_open(coh, oid, DAOS_OO_RO, &oh, NULL);
+	return rc != 0 ? rc : daos_obj_close(oh, NULL);
 }
 
 /** An object that is written. */

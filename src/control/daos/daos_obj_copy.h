@@ -14,8 +14,37 @@ int obj_each_key(daos_handle_t oh, daos_handle_t th, daos_key_t *dkey, obj_key_c
 /** Takes a value of an object, or up to 4 MiB of an array. Not 0 ends the reading with that. */
 typedef int (*obj_put_t)(void *arg, daos_key_t *dkey, daos_iod_t *iod, void *data, size_t bytes);
 
-/** Give all keys and values of an object to @put. @th  a transaction that reads: daos_tx_open_snap() */
-int obj_read(daos_handle_t coh, daos_handle_t th, daos_obj_id_t oid, obj_put_t put, void *arg) MUST_CHECK;
+/** The parts of an array that have data. They are sorted, and do not touch. Zeroed: empty. free(v) */
+struct obj_extents {
+	daos_recx_t *v;
+	size_t       nr, capacity;
+	uint64_t     rec_bytes; /**< 0 if there are no extents */
+};
+int obj_extents_list(daos_handle_t oh, daos_handle_t th, daos_key_t *dkey, daos_key_t *akey, struct obj_extents *list) MUST_CHECK;
+/** Finds the first run of data from @idx to before @end. Returns false if there is none. */
+bool obj_extents_first(const struct obj_extents *list, uint64_t idx, uint64_t end, daos_recx_t *ret_part);
+
+/** Gives values of an open object to @put. The caller sets the first four members, zeroes the others, and finally frees @buf. */
+struct obj_reader {
+	daos_handle_t oh, th; /**< @th is from daos_tx_open_snap() */
+	obj_put_t     put;
+	void         *arg;
+	daos_key_t   *dkey; /**< that is being read */
+	char         *buf;
+	size_t        room;
+};
+int obj_read_all(struct obj_reader *reader) MUST_CHECK;
+int obj_read_dkey(struct obj_reader *reader, daos_key_t *dkey) MUST_CHECK;
+int obj_read_akey(struct obj_reader *reader, daos_key_t *dkey, daos_key_t *akey) MUST_CHECK;
+/** All records of @extent must exist. */
+int obj_read_extent(struct obj_reader *reader, daos_key_t *dkey, daos_key_t *akey, uint64_t rec_bytes,
+		    daos_recx_t extent) MUST_CHECK;
+
+int obj_punch_by_id(daos_handle_t coh, daos_obj_id_t oid) MUST_CHECK;
+/** Errors: NO_PERM the container is encrypted, and the environment does not have its secret */
+int obj_check_secret(daos_handle_t coh) MUST_CHECK;
+#define SECRET_IS_WRONG   "the secret is missing or wrong: check DAOS_KEY_FILE or DAOS_KEY_COMMAND"
+#define POOL_MAY_BE_SMALL "the pool may have too few targets or hosts for the object classes of the source"
 
 struct obj_copy {
 	daos_handle_t src, th; /**< container, and a transaction that reads it: daos_tx_open_snap() */

@@ -1,126 +1,117 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Making a container from a backup: its properties and attributes, all objects, then the times of files, which storing
- * them has changed.
+ * Creates a container from a backup. It writes the last full backup, then the changes of each later one, and finally the
+ * modification times.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/prop_table.h"
 #include "control/daos/daos_backup.h"
+#include "control/daos/daos_import.h"
 #include "control/daos/daos_like.h"
+#include "control/daos/daos_obj_copy.h"
 #include "control/daos/daos_settings.h"
 #include "control/daos/daos_times.h"
 #include "control/daos/daos_unfinished.h"
 
-#define VALUE_MAX (1u << 30)
-
-/* ---- objects ---- */
-
 struct restoring {
-	daos_handle_t        coh;
-	struct store        *store;
-	struct backup_stats *stats;
-	struct stream_in     data;
-	uint64_t             data_of; /**< the backup whose data is open; 0: none */
-	char                *buf;
-	size_t               room;
-	char                *why;
+	const struct restore_args *args;
+	struct backup_stats       *stats;
+	struct importer            importer;
+	uint64_t                   nr;   /**< the backup that the next three members belong to; 0: none */
+	json_t                    *desc;
+	struct backup_key          key;
+	struct stream_in           data;
+	struct record_buf          record;
+	char                      *why;
 };
 
+/* ---- reading a backup ---- */
+
+static void
+close_backup(struct restoring *r)
+{
+	stream_in_close(&r->data);
+	backup_key_wipe(&r->key);
+	json_decref(r->desc);
+	r->desc = NULL;
+	r->nr = 0;
+}
+
 static bool
-is_value(const struct backup_value *v, uint64_t left)
+open_stream(struct restoring *r, const char *kind, struct stream_in *in)
 {
-	uint64_t keys = (uint64_t)v->dkey_bytes + v->akey_bytes;
+	const json_t *desc = json_object_get(r->desc, kind);
 
-	if ((v->type != DAOS_IOD_ARRAY && v->type != DAOS_IOD_SINGLE) || keys > left || v->rec_bytes == 0 || v->nr == 0 ||
-	    v->rec_bytes > VALUE_MAX || v->nr > VALUE_MAX)
-		return false;
-	return v->rec_bytes * v->nr <= VALUE_MAX && v->rec_bytes * v->nr <= left - keys;
+	return stream_in_open(in, r->args->store, (uint32_t)r->nr, kind, desc, &r->key, r->why, BACKUP_WHY);
 }
 
-/** Read the value at *off, and store it. */
 static int
-restore_value(struct restoring *r, daos_handle_t oh, uint64_t *off, uint64_t end)
-{
-	struct backup_value v;
-	daos_recx_t         recx;
-	daos_iod_t          iod;
-	daos_key_t          dkey;
-	d_iov_t             iov;
-	d_sg_list_t         sgl = {.sg_nr = 1, .sg_iovs = &iov};
-	size_t              bytes;
-
-	if (end - *off < sizeof(v) || !stream_in_read(&r->data, *off, &v, sizeof(v)) || !is_value(&v, end - *off - sizeof(v))) {
-		if (r->why[0] == '\0')
-			snprintf(r->why, BACKUP_WHY, "backup %llu is damaged: its data has no valid value at byte %llu",
-				 (unsigned long long)r->data_of, (unsigned long long)*off);
-		return -DER_IO;
-	}
-	*off += sizeof(v);
-	bytes = v.dkey_bytes + v.akey_bytes + v.rec_bytes * v.nr;
-	if (bytes > r->room) {
-		char *more = realloc(r->buf, bytes);
-
-		if (more == NULL)
-			return -DER_NOMEM;
-		r->buf = more;
-		r->room = bytes;
-	}
-	if (!stream_in_read(&r->data, *off, r->buf, bytes))
-		return -DER_IO;
-	*off += bytes;
-	d_iov_set(&dkey, r->buf, v.dkey_bytes);
-	recx = (daos_recx_t){.rx_idx = v.idx, .rx_nr = v.nr};
-	iod = (daos_iod_t){.iod_type = (daos_iod_type_t)v.type,
-			   .iod_size = v.rec_bytes,
-			   .iod_nr = 1,
-			   .iod_recxs = v.type == DAOS_IOD_ARRAY ? &recx : NULL};
-	d_iov_set(&iod.iod_name, r->buf + v.dkey_bytes, v.akey_bytes);
-	d_iov_set(&iov, r->buf + v.dkey_bytes + v.akey_bytes, v.rec_bytes * v.nr);
-	r->stats->bytes += v.rec_bytes * v.nr;
-	return daos_obj_update(oh, DAOS_TX_NONE, 0, &dkey, 1, &iod, &sgl, NULL);
-}
-
-/** The data of the backup that has the object. */
-static int
-open_data(struct restoring *r, uint64_t backup)
+open_backup(struct restoring *r, uint64_t backup)
 {
 	uint32_t nr;
-	json_t  *desc;
-	bool     good;
+	int      rc;
 
-	if (r->data_of == backup)
+	if (backup == 0 || backup > UINT32_MAX)
+		return -DER_PROTO;
+	if (r->nr == backup)
 		return 0;
-	stream_in_close(&r->data);
-	r->data_of = 0;
-	desc = backup == 0 || backup > UINT32_MAX ? NULL : backup_read(r->store, (uint32_t)backup, &nr, r->why);
-	good = desc != NULL && stream_in_open(&r->data, r->store, nr, "data", json_object_get(desc, "data"), r->why, BACKUP_WHY);
-	json_decref(desc);
-	r->data_of = good ? backup : 0;
-	return good ? 0 : -DER_IO;
+	close_backup(r);
+	r->desc = backup_read(r->args->store, (uint32_t)backup, &nr, r->why);
+	if (r->desc == NULL)
+		return -DER_IO;
+	r->nr = nr;
+	rc = backup_key_open(r->desc, &r->key);
+	if (rc == -DER_NO_PERM)
+		snprintf(r->why, BACKUP_WHY, "backup %u is encrypted, and " SECRET_IS_WRONG, nr);
+	else if (rc == -DER_IO)
+		snprintf(r->why, BACKUP_WHY, "backup %u is damaged: its key is invalid", nr);
+	return rc == 0 && !open_stream(r, "data", &r->data) ? -DER_IO : rc;
 }
 
+/** Reads a stream of the open backup that is a list of structs of @size bytes. The caller frees it, also after an error. */
 static int
-restore_object(struct restoring *r, const struct backup_object *o)
+read_list(struct restoring *r, const char *kind, size_t size, void **ret_list, size_t *ret_nr)
 {
-	daos_obj_id_t oid = {.hi = o->hi, .lo = o->lo};
-	uint64_t      off = o->off, end = o->off + o->bytes;
-	daos_handle_t oh;
-	int           rc = open_data(r, o->backup);
+	struct stream_in in;
+	int              rc = open_stream(r, kind, &in) ? 0 : -DER_IO;
 
-	if (rc == 0 && end < off)
+	*ret_list = rc == 0 ? calloc(in.bytes / size + 1, size) : NULL;
+	*ret_nr = in.bytes / size;
+	if (rc == 0 && *ret_list == NULL)
+		rc = -DER_NOMEM;
+	if (rc == 0 && !stream_in_read(&in, 0, *ret_list, in.bytes))
 		rc = -DER_IO;
-	if (rc == 0)
-		rc = daos_obj_open(r->coh, oid, DAOS_OO_RW, &oh, NULL);
-	if (rc != 0)
-		return rc;
-	while (rc == 0 && off < end)
-		rc = restore_value(r, oh, &off, end);
-	(void)daos_obj_close(oh, NULL);
-	r->stats->obj_nr++;
+	stream_in_close(&in);
 	return rc;
 }
+
+/** Imports the records in a range of the open backup's data. Errors: PROTO they are not valid */
+static int
+restore_records(struct restoring *r, uint64_t off, uint64_t bytes)
+{
+	int rc = 0;
+
+	for (size_t size; rc == 0 && bytes > 0; off += size, bytes -= size) {
+		struct record_head head;
+
+		if (!stream_in_read(&r->data, off, &head, sizeof(head)))
+			return -DER_IO;
+		size = record_size(&head);
+		if (size == 0 || size > bytes)
+			return -DER_PROTO;
+		if (record_buf_reserve(&r->record, size) != 0)
+			return -DER_NOMEM;
+		memcpy(r->record.v, &head, sizeof(head));
+		if (!stream_in_read(&r->data, off + sizeof(head), r->record.v + sizeof(head), size - sizeof(head)))
+			return -DER_IO;
+		rc = record_each(r->record.v, size, import_record, &r->importer);
+	}
+	return rc;
+}
+
+/* ---- objects and times ---- */
 
 /** As the data lies, so that each file of it is read once. */
 static int
@@ -132,36 +123,77 @@ by_place(const void *a, const void *b)
 											    : 0;
 }
 
+/** In an incremental backup of an earlier release, the list also refers to the data of other backups. */
 static int
-restore_objects(struct restoring *r, const json_t *desc)
+restore_objects(struct restoring *r)
 {
-	struct backup_object *objects = NULL;
-	uint64_t              nr = 0;
-	int                   rc = backup_objects(r->store, r->stats->nr, desc, &objects, &nr, r->why) ? 0 : -DER_IO;
+	struct backup_object *objects;
+	size_t                nr;
+	int                   rc = read_list(r, "objects", sizeof(*objects), (void **)&objects, &nr);
 
 	if (rc == 0 && nr > 0)
 		qsort(objects, nr, sizeof(*objects), by_place);
-	for (uint64_t i = 0; rc == 0 && i < nr; i++)
-		rc = restore_object(r, &objects[i]);
+	for (size_t i = 0; rc == 0 && i < nr; i++) {
+		const struct backup_object *o = &objects[i];
+
+		rc = open_backup(r, o->backup) ?: import_object(&r->importer, (daos_obj_id_t){.hi = o->hi, .lo = o->lo});
+		if (rc == 0)
+			rc = restore_records(r, o->off, o->bytes);
+	}
+	r->stats->obj_nr = nr;
 	free(objects);
-	stream_in_close(&r->data);
-	free(r->buf);
 	return rc;
 }
 
-/* ---- times ---- */
+static int
+note_all_times(struct restoring *r)
+{
+	struct file_time *times;
+	size_t            nr;
+	int               rc = read_list(r, "times", sizeof(*times), (void **)&times, &nr);
+
+	for (size_t i = 0; rc == 0 && i < nr; i++)
+		rc = time_notes_add(&r->importer.notes, TIME_OF_ENTRY, times[i]);
+	free(times);
+	return rc;
+}
 
 static int
-restore_times(daos_handle_t poh, struct restoring *r, const json_t *desc)
+restore_one_backup(struct restoring *r, const json_t *desc)
 {
-	struct file_times times = {0};
-	uint64_t          nr;
-	int               rc;
+	bool has_changes = json_object_get(desc, "objects") == NULL;
+	int  rc = open_backup(r, backup_number(desc, "number"));
 
-	if (!backup_list(r->store, r->stats->nr, desc, "times", sizeof(*times.v), (void **)&times.v, &nr, r->why))
-		return -DER_IO;
-	times.nr = nr;
-	rc = file_times_write(poh, r->coh, &times);
+	r->importer.has_punches = has_changes;
+	r->stats->obj_nr = backup_number(desc, "object_count");
+	if (rc == 0)
+		rc = import_begin(&r->importer);
+	if (rc == 0 && has_changes)
+		rc = restore_records(r, 0, r->data.bytes);
+	else if (rc == 0)
+		rc = note_all_times(r) ?: restore_objects(r);
+	rc = import_end(&r->importer, rc);
+	if (rc == -DER_PROTO)
+		snprintf(r->why, BACKUP_WHY, "backup %u is damaged: its data has an invalid record", (uint32_t)r->nr);
+	else if (rc == -DER_INVAL)
+		snprintf(r->why, BACKUP_WHY, "an object cannot be written (%s); " POOL_MAY_BE_SMALL, d_errstr(rc));
+	return rc;
+}
+
+static int
+restore_times(struct restoring *r)
+{
+	struct time_notes *notes = &r->importer.notes;
+	struct file_times  times = {0};
+	int                rc;
+
+	time_notes_merge(notes);
+	times.v = calloc(notes->nr + 1, sizeof(*times.v));
+	if (times.v == NULL)
+		return -DER_NOMEM;
+	for (; times.nr < notes->nr; times.nr++)
+		times.v[times.nr] = notes->v[times.nr].time;
+	rc = file_times_write(r->args->poh, r->importer.coh, &times);
 	free(times.v);
 	return rc;
 }
@@ -195,12 +227,33 @@ create(daos_handle_t poh, const char *label, const json_t *desc, char name[DAOS_
 	return rc;
 }
 
-int
-backup_restore(daos_handle_t poh, const char *label, uint32_t nr, struct store *store, char ret_name[DAOS_PROP_MAX_LABEL_BUF_LEN],
-	       struct backup_stats *stats, char why[BACKUP_WHY])
+static int
+fill_container(struct restoring *r, const char *name, const json_t *chain)
 {
-	struct restoring r = {.store = store, .stats = stats, .why = why};
-	json_t          *desc = backup_read(store, nr, &stats->nr, why);
+	daos_handle_t coh;
+	int           rc = daos_cont_open(r->args->poh, name, DAOS_COO_RW, &coh, NULL, NULL);
+
+	if (rc != 0)
+		return rc;
+	r->importer = (struct importer){.coh = coh, .worker_nr = r->args->worker_nr};
+	rc = unfinished_mark(coh, &(struct cont_unfinished_df){.kind = CONT_UNFINISHED_RESTORE});
+	if (rc == 0)
+		rc = settings_set_attrs(coh, json_array_get(chain, 0), SETTINGS_ALL_ATTRS);
+	for (size_t i = json_array_size(chain); rc == 0 && i > 0; i--)
+		rc = restore_one_backup(r, json_array_get(chain, i - 1));
+	if (rc == 0)
+		rc = restore_times(r) ?: unfinished_clear(coh);
+	free(r->importer.notes.v);
+	(void)daos_cont_close(coh, NULL);
+	return rc;
+}
+
+int
+backup_restore(const struct restore_args *args, char ret_name[DAOS_PROP_MAX_LABEL_BUF_LEN], struct backup_stats *stats,
+	       char why[BACKUP_WHY])
+{
+	struct restoring r = {.args = args, .stats = stats, .why = why};
+	json_t          *chain, *desc = backup_read(args->store, args->nr, &stats->nr, why);
 	int              rc;
 
 	if (desc == NULL) {
@@ -209,26 +262,18 @@ backup_restore(daos_handle_t poh, const char *label, uint32_t nr, struct store *
 		return -DER_NONEXIST;
 	}
 	stats->doubt = backup_doubt(desc);
-	rc = create(poh, label, desc, ret_name, why);
-	if (rc != 0) {
-		json_decref(desc);
-		return rc;
-	}
-	rc = daos_cont_open(poh, ret_name, DAOS_COO_RW, &r.coh, NULL, NULL);
+	chain = json_array();
+	rc = backup_chain(args->store, stats->nr, chain, why) ?: open_backup(&r, stats->nr); /* that checks the secret */
+	if (rc == 0)
+		rc = create(args->poh, args->label, desc, ret_name, why);
 	if (rc == 0) {
-		rc = unfinished_mark(r.coh, &(struct cont_unfinished_df){.kind = CONT_UNFINISHED_RESTORE});
-		if (rc == 0)
-			rc = settings_set_attrs(r.coh, desc, SETTINGS_ALL_ATTRS);
-		if (rc == 0)
-			rc = restore_objects(&r, desc);
-		if (rc == 0)
-			rc = restore_times(poh, &r, desc);
-		if (rc == 0)
-			rc = unfinished_clear(r.coh);
-		(void)daos_cont_close(r.coh, NULL);
+		rc = fill_container(&r, ret_name, chain);
+		if (rc != 0) /* a part of a container is of no use */
+			(void)daos_cont_destroy(args->poh, ret_name, 1, NULL);
 	}
-	if (rc != 0) /* a part of a container is of no use */
-		(void)daos_cont_destroy(poh, ret_name, 1, NULL);
+	close_backup(&r);
+	free(r.record.v);
+	json_decref(chain);
 	json_decref(desc);
 	return rc;
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/prop_table.h"
+#include "container/cont_copy.h"
 #include "control/daos/daos_like.h"
 
 static json_t *
@@ -72,7 +73,8 @@ attrs_read(daos_handle_t coh, json_t *attrs)
 	names = calloc(1, room + 1);
 	rc = names == NULL ? -DER_NOMEM : daos_cont_list_attr(coh, names, &bytes, NULL);
 	for (char *p = names; rc == 0 && p < names + room && *p != '\0'; p += strlen(p) + 1)
-		rc = attr_read(coh, p, attrs);
+		if (strcmp(p, CONT_ATTR_COPY) != 0)
+			rc = attr_read(coh, p, attrs);
 	free(names);
 	return rc;
 }
@@ -154,5 +156,59 @@ settings_set_attrs(daos_handle_t coh, const json_t *settings, enum settings_attr
 		if (rc != 0)
 			break;
 	}
+	return rc;
+}
+
+/** Deletes the attribute @attr of a container, unless @wanted has one of that name. */
+static int
+attr_delete_surplus(daos_handle_t coh, const json_t *attr, const json_t *wanted)
+{
+	size_t bytes = 0;
+	char  *name;
+	int    rc;
+
+	for (size_t i = 0; i < json_array_size(wanted); i++)
+		if (json_equal(json_array_get(json_array_get(wanted, i), 0), json_array_get(attr, 0)))
+			return 0;
+	name = from_base64(json_array_get(attr, 0), &bytes);
+	if (name == NULL)
+		return -DER_NOMEM;
+	name[bytes] = '\0';
+	rc = daos_cont_del_attr(coh, 1, (char const *const *)&name, NULL);
+	free(name);
+	return rc;
+}
+
+static int
+next_oid_of(const json_t *settings, uint64_t *ret_next)
+{
+	daos_prop_t *props;
+	int          rc = settings_props(settings, &props);
+
+	if (rc != 0)
+		return rc;
+	*ret_next = prop_list_num(props, DAOS_PROP_CO_ALLOCED_OID, 0);
+	daos_prop_free(props);
+	return 0;
+}
+
+int
+settings_update(daos_handle_t coh, const json_t *settings)
+{
+	json_t       *own = json_object();
+	uint64_t      layout, own_next = 0, next = 0, first;
+	int           rc = settings_read(coh, own, &layout);
+	const json_t *own_attrs = json_object_get(own, "attributes"), *attrs = json_object_get(settings, "attributes");
+
+	if (rc == 0)
+		rc = next_oid_of(own, &own_next) ?: next_oid_of(settings, &next);
+	if (rc == 0 && next > own_next)
+		rc = daos_cont_alloc_oids(coh, next - own_next, &first, NULL);
+	if (rc == 0 && !json_equal(own_attrs, attrs)) {
+		rc = settings_set_attrs(coh, settings, SETTINGS_ALL_ATTRS);
+		for (size_t i = 0; rc == 0 && i < json_array_size(own_attrs); i++)
+			rc = attr_delete_surplus(coh, json_array_get(own_attrs, i), attrs);
+	}
+	json_decref(own);
 	return rc;
 }

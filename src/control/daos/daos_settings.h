@@ -15,3 +15,5 @@ int settings_props(const json_t *settings, daos_prop_t **ret_props) MUST_CHECK;
 enum settings_attrs { SETTINGS_ALL_ATTRS, SETTINGS_MISSING_ATTRS };
 /** Sets the attributes on a container: all of them, or only those that it lacks. */
 int settings_set_attrs(daos_handle_t coh, const json_t *settings, enum settings_attrs which) MUST_CHECK;
+/** Gives a container exactly the attributes of @settings, and reserves the object IDs that their container has handed out. */
+int settings_update(daos_handle_t coh, const json_t *settings) MUST_CHECK;

@@ -11,10 +11,11 @@
 /* ---- out ---- */
 
 bool
-stream_out_open(struct stream_out *o, struct store *store, uint32_t backup, const char *kind, char *why, size_t why_bytes)
+stream_out_open(struct stream_out *o, struct store *store, uint32_t backup, const char *kind, const struct backup_key *key,
+		char *why, size_t why_bytes)
 {
-	*o = (struct stream_out){
-		.store = store, .buf = malloc(STREAM_PIECE_BYTES), .crcs = json_array(), .why = why, .why_bytes = why_bytes};
+	*o = (struct stream_out){.store = store, .key = key, .crcs = json_array(), .why = why, .why_bytes = why_bytes};
+	o->buf = malloc(STREAM_PIECE_BYTES + BACKUP_TRAILER_BYTES);
 	snprintf(o->name, sizeof(o->name), "%06u/%s", backup, kind);
 	if (o->buf == NULL || o->crcs == NULL)
 		snprintf(why, why_bytes, "out of memory");
@@ -29,6 +30,13 @@ flush(struct stream_out *o)
 	if (o->filled == 0)
 		return true;
 	snprintf(name, sizeof(name), "%s.%06zu", o->name, json_array_size(o->crcs));
+	if (o->key->is_set) {
+		if (!backup_encrypt(o->key, name, o->buf, o->filled)) {
+			snprintf(o->why, o->why_bytes, "OpenSSL cannot encrypt file %s", name);
+			return false;
+		}
+		o->filled += BACKUP_TRAILER_BYTES;
+	}
 	if (!store_put(o->store, name, o->buf, o->filled, o->why, o->why_bytes))
 		return false;
 	json_array_append_new(o->crcs, json_integer(d_crc32c(0, o->buf, o->filled)));
@@ -70,10 +78,10 @@ stream_out_close(struct stream_out *o)
 /* ---- in ---- */
 
 bool
-stream_in_open(struct stream_in *i, struct store *store, uint32_t backup, const char *kind, const json_t *desc, char *why,
-	       size_t why_bytes)
+stream_in_open(struct stream_in *i, struct store *store, uint32_t backup, const char *kind, const json_t *desc,
+	       const struct backup_key *key, char *why, size_t why_bytes)
 {
-	*i = (struct stream_in){.store = store, .piece_nr = SIZE_MAX, .why = why, .why_bytes = why_bytes};
+	*i = (struct stream_in){.store = store, .key = key, .piece_nr = SIZE_MAX, .why = why, .why_bytes = why_bytes};
 	snprintf(i->name, sizeof(i->name), "%06u/%s", backup, kind);
 	i->crcs = json_incref(json_object_get(desc, "crc32c"));
 	i->bytes = (uint64_t)json_integer_value(json_object_get(desc, "bytes"));
@@ -87,7 +95,7 @@ stream_in_open(struct stream_in *i, struct store *store, uint32_t backup, const 
 static bool
 load(struct stream_in *i, size_t nr)
 {
-	uint64_t         left = i->bytes - (uint64_t)nr * STREAM_PIECE_BYTES;
+	uint64_t         plain_bytes = MIN_OF(i->bytes - (uint64_t)nr * STREAM_PIECE_BYTES, (uint64_t)STREAM_PIECE_BYTES);
 	char             name[80];
 	void            *data = NULL;
 	size_t           bytes = 0;
@@ -101,15 +109,16 @@ load(struct stream_in *i, size_t nr)
 		snprintf(i->why, i->why_bytes, "the backup is damaged: file %s is missing", name);
 	if (found != STORE_FOUND)
 		return false;
-	if (bytes != MIN_OF(left, (uint64_t)STREAM_PIECE_BYTES) ||
-	    d_crc32c(0, data, bytes) != (uint32_t)json_integer_value(json_array_get(i->crcs, nr))) {
+	if (bytes != plain_bytes + (i->key->is_set ? BACKUP_TRAILER_BYTES : 0) ||
+	    d_crc32c(0, data, bytes) != (uint32_t)json_integer_value(json_array_get(i->crcs, nr)) ||
+	    (i->key->is_set && !backup_decrypt(i->key, name, data, plain_bytes))) {
 		snprintf(i->why, i->why_bytes, "the backup is damaged: file %s differs from what was written", name);
 		free(data);
 		return false;
 	}
 	free(i->piece);
 	i->piece = data;
-	i->piece_bytes = bytes;
+	i->piece_bytes = plain_bytes;
 	i->piece_nr = nr;
 	return true;
 }

@@ -4,6 +4,7 @@
 
 #include <jansson.h>
 
+#include "control/daos/daos_backup_key.h"
 #include "control/daos/daos_store.h"
 
 #define STREAM_PIECE_BYTES (16u << 20)
@@ -17,11 +18,13 @@ struct stream_out {
 	json_t       *crcs;  /**< of the files that are written */
 	char         *why;
 	size_t        why_bytes;
+
+	const struct backup_key *key; /**< borrowed */
 };
 
 /** Errors of the store come as false, with a text in @why, which is borrowed. */
-bool stream_out_open(struct stream_out *o, struct store *store, uint32_t backup, const char *kind, char *why,
-		     size_t why_bytes) MUST_CHECK;
+bool stream_out_open(struct stream_out *o, struct store *store, uint32_t backup, const char *kind, const struct backup_key *key,
+		     char *why, size_t why_bytes) MUST_CHECK;
 bool stream_out_add(struct stream_out *o, const void *data, size_t bytes) MUST_CHECK;
 /** The rest, and a description to open it with: json_decref(). NULL: it failed */
 json_t *stream_out_end(struct stream_out *o);
@@ -37,11 +40,13 @@ struct stream_in {
 	size_t        piece_nr; /**< which one is in memory; SIZE_MAX: none */
 	char         *why;
 	size_t        why_bytes;
+
+	const struct backup_key *key; /**< borrowed */
 };
 
 /** @desc  of stream_out_end() */
-bool stream_in_open(struct stream_in *i, struct store *store, uint32_t backup, const char *kind, const json_t *desc, char *why,
-		    size_t why_bytes) MUST_CHECK;
+bool stream_in_open(struct stream_in *i, struct store *store, uint32_t backup, const char *kind, const json_t *desc,
+		    const struct backup_key *key, char *why, size_t why_bytes) MUST_CHECK;
 /** false: it is damaged, or ends before */
 bool stream_in_read(struct stream_in *i, uint64_t off, void *buf, size_t bytes) MUST_CHECK;
 void stream_in_close(struct stream_in *i);

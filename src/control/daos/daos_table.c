@@ -59,7 +59,7 @@ oid_list_add_all(struct oid_list *list, daos_handle_t coh, daos_handle_t th)
 }
 
 int
-snapshot_tx_open(daos_handle_t coh, daos_epoch_t epoch, daos_handle_t *ret_th)
+snapshot_check(daos_handle_t coh, daos_epoch_t epoch)
 {
 	daos_anchor_t anchor = {0};
 
@@ -70,10 +70,16 @@ snapshot_tx_open(daos_handle_t coh, daos_epoch_t epoch, daos_handle_t *ret_th)
 		if (rc != 0)
 			return rc;
 		for (size_t i = 0; i < ARRAY_NR(epochs); i++)
-			if (epochs[i] == epoch)
-				return daos_tx_open_snap(coh, epoch, ret_th, NULL);
+			if (epochs[i] == epoch && epoch != 0)
+				return 0;
 	}
 	return -DER_NONEXIST;
+}
+
+int
+snapshot_tx_open(daos_handle_t coh, daos_epoch_t epoch, daos_handle_t *ret_th)
+{
+	return snapshot_check(coh, epoch) ?: daos_tx_open_snap(coh, epoch, ret_th, NULL);
 }
 
 int

@@ -19,6 +19,8 @@ bool oid_list_has(const struct oid_list *list, daos_obj_id_t oid);
 /** Add the objects that @th sees (DAOS_TX_NONE: those of now). */
 int oid_list_add_all(struct oid_list *list, daos_handle_t coh, daos_handle_t th) MUST_CHECK;
 
+/** Errors: NONEXIST there is no snapshot at @epoch */
+int snapshot_check(daos_handle_t coh, daos_epoch_t epoch) MUST_CHECK;
 /** daos_tx_open_snap(), but only at the epoch of a snapshot. NONEXIST: there is no such snapshot */
 int snapshot_tx_open(daos_handle_t coh, daos_epoch_t epoch, daos_handle_t *ret_th) MUST_CHECK;
 

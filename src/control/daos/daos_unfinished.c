@@ -4,6 +4,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "control/daos/daos_standby.h"
+
 static const char *const attr_name = CONT_ATTR_UNFINISHED;
 
 int
@@ -56,6 +58,8 @@ int
 unfinished_explain(struct cli *cli, daos_handle_t poh, const char *pool, const char *cont)
 {
 	struct cont_unfinished_df mark;
+	struct cont_copy_df       copy;
+	bool                      is_copy = false;
 	daos_handle_t             coh;
 	char                      advice[1024];
 	unsigned                  flags = DAOS_COO_RO | DAOS_COO_RO_MDSTATS | DAOS_COO_FORCE;
@@ -68,8 +72,12 @@ unfinished_explain(struct cli *cli, daos_handle_t poh, const char *pool, const c
 				cont);
 	if (rc == 0) {
 		rc = unfinished_read(coh, &mark);
+		is_copy = standby_state_read(coh, &copy) == 0;
 		(void)daos_cont_close(coh, NULL);
 	}
+	if (is_copy)
+		return cli_fail(cli, CLI_FAILED, -DER_RF, "container %s is a follower's copy: wait for its first transfer to end",
+				cont);
 	if (rc != 0 || mark.kind == CONT_FINISHED)
 		return daos_cli_error(cli, "container", cont, -DER_RF);
 	if (mark.kind == CONT_UNFINISHED_ROLLBACK)

@@ -1,0 +1,383 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** Writes a backup: takes a snapshot, chooses between all objects and the changes since the base, and keeps the next base. */
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/prop_table.h"
+#include "control/daos/daos_backup.h"
+#include "control/daos/daos_export.h"
+#include "control/daos/daos_obj_copy.h"
+#include "control/daos/daos_series.h"
+#include "control/daos/daos_settings.h"
+#include "control/daos/daos_table.h"
+#include "control/daos/daos_times.h"
+
+#define IS_FULL ": this one is a full backup"
+
+struct writing {
+	const struct backup_args *args;
+	struct backup_stats      *stats;
+	json_t                   *desc;
+	json_t                   *last; /**< the description of the previous backup, or NULL */
+	uint32_t                  last_nr;
+	char                      series[SERIES_PREFIX_BYTES];
+	daos_epoch_t              epoch;
+	uint64_t                  snapshot_max;
+	bool                      has_files;
+	struct delta              delta; /**< is used if stats->since is not 0 */
+	struct backup_key         key;
+	struct stream_out         data, objects;
+	struct backup_object      object; /**< the one whose values are being written; backup 0: none */
+	char                     *why;
+};
+
+/* ---- the destination ---- */
+
+/** Chooses the number of the new backup, and reads the description of the previous one. */
+static int
+find_last(struct writing *w, const char *uuid)
+{
+	const char *of;
+
+	w->last = backup_read(w->args->store, 0, &w->last_nr, w->why);
+	w->stats->nr = w->last_nr + 1;
+	while (w->why[0] == '\0' && backup_exists(w->args->store, w->stats->nr, w->why)) /* the file "latest" is old, or lost */
+		w->stats->nr++;
+	if (w->why[0] != '\0')
+		return -DER_IO;
+	of = json_string_value(json_object_get(w->last, "container")) ?: "";
+	if (w->last == NULL || w->args->is_full || strcmp(of, uuid) == 0)
+		return 0;
+	snprintf(w->why, BACKUP_WHY,
+		 "the existing backups belong to another container, %s: choose another destination, or use --full to add to them",
+		 of);
+	return -DER_EXIST;
+}
+
+/** The file "id" holds the UUID after which the destination's snapshots are named. */
+static int
+find_series(struct writing *w)
+{
+	char             id[UUID_STR_LEN] = "";
+	void            *data = NULL;
+	size_t           bytes = 0;
+	uuid_t           uuid;
+	enum store_found found = store_get(w->args->store, "id", &data, &bytes, w->why, BACKUP_WHY);
+
+	if (found == STORE_FOUND && bytes == sizeof(id) - 1)
+		memcpy(id, data, bytes);
+	free(data);
+	if (found == STORE_FAILED)
+		return -DER_IO;
+	if (found == STORE_NONE) {
+		uuid_generate_random(uuid);
+		uuid_unparse_lower(uuid, id);
+		if (!store_put(w->args->store, "id", id, strlen(id), w->why, BACKUP_WHY))
+			return -DER_IO;
+	} else if (uuid_parse(id, uuid) != 0) {
+		snprintf(w->why, BACKUP_WHY, "the destination's file \"id\" does not hold a UUID: move that file away");
+		return -DER_IO;
+	}
+	snprintf(w->series, sizeof(w->series), "backup-%.13s-", id);
+	return 0;
+}
+
+static int
+publish_backup(struct writing *w)
+{
+	char  name[32], latest[64];
+	char *text = json_dumps(w->desc, JSON_INDENT(1));
+	bool  good;
+
+	snprintf(name, sizeof(name), "%06u/backup.json", w->stats->nr);
+	snprintf(latest, sizeof(latest), "{\"number\": %u}\n", w->stats->nr);
+	good = text != NULL && store_put(w->args->store, name, text, strlen(text), w->why, BACKUP_WHY) &&
+	       store_put(w->args->store, "latest", latest, strlen(latest), w->why, BACKUP_WHY);
+	free(text);
+	return good ? 0 : -DER_IO;
+}
+
+/* ---- the source ---- */
+
+/** The secret must be that of the container. A backup that reads no object would otherwise be encrypted with any secret. */
+static int
+inspect_source(struct writing *w, char ret_uuid[UUID_STR_LEN])
+{
+	struct daos_prop_entry entries[] = {{.dpe_type = DAOS_PROP_CO_ENCRYPT}, {.dpe_type = DAOS_PROP_CO_SNAPSHOT_MAX}};
+	daos_prop_t            props = {.dpp_nr = ARRAY_NR(entries), .dpp_entries = entries};
+	daos_cont_info_t       info = {0};
+	int                    rc = daos_cont_query(w->args->coh, &info, &props, NULL);
+
+	if (rc != 0)
+		return rc;
+	uuid_unparse_lower(info.ci_uuid, ret_uuid);
+	json_object_set_new(w->desc, "container", json_string(ret_uuid));
+	w->snapshot_max = prop_list_num(&props, DAOS_PROP_CO_SNAPSHOT_MAX, 0);
+	if (prop_list_num(&props, DAOS_PROP_CO_ENCRYPT, 0) == DAOS_PROP_CO_ENCRYPT_OFF)
+		return 0;
+	rc = obj_check_secret(w->args->coh);
+	if (rc == -DER_NO_PERM)
+		snprintf(w->why, BACKUP_WHY, "the container is encrypted, and " SECRET_IS_WRONG);
+	/* Release 83982d6 accepted the property without encrypting. Only such a container opens without a secret. */
+	if (rc != 0 || (getenv("DAOS_KEY_FILE") == NULL && getenv("DAOS_KEY_COMMAND") == NULL))
+		return rc;
+	return backup_key_create(w->desc, &w->key);
+}
+
+static bool
+has_free_snapshot(const struct writing *w)
+{
+	daos_cont_info_t info = {0};
+
+	return w->snapshot_max == 0 || daos_cont_query(w->args->coh, &info, NULL, NULL) != 0 ||
+	       info.ci_nsnapshots < w->snapshot_max;
+}
+
+/** At the limit of snapshots, the base gives way to the new snapshot. */
+static int
+take_snapshot(struct writing *w)
+{
+	int rc = series_prune(w->args->coh, w->series, backup_number(w->last, "epoch"));
+
+	if (rc == 0 && !has_free_snapshot(w))
+		rc = series_prune(w->args->coh, w->series, 0);
+	if (rc == 0)
+		rc = series_add(w->args->coh, w->series, &w->epoch);
+	if (rc == -DER_NOSPACE && !has_free_snapshot(w))
+		snprintf(w->why, BACKUP_WHY, "the container has reached its max_snapshot: destroy a snapshot, or use --snap");
+	return rc;
+}
+
+/** Keeps only the snapshot of the new backup. The base never takes the last snapshot that max_snapshot allows. */
+static void
+keep_base(struct writing *w)
+{
+	int rc = series_prune(w->args->coh, w->series, w->args->keeps_base ? w->epoch : w->args->epoch);
+
+	if (rc == 0 && w->args->keeps_base && w->args->epoch == 0 && !has_free_snapshot(w)) {
+		w->stats->base_notice = "max_snapshot leaves no space for a base snapshot, so the next backup will be a full one";
+		rc = series_prune(w->args->coh, w->series, 0);
+	}
+	if (rc != 0)
+		w->stats->base_notice = "a snapshot that is no longer needed could not be destroyed; the next backup tries again";
+}
+
+/* ---- full or incremental ---- */
+
+/** One secret must open all backups that a restore reads. */
+static bool
+last_has_same_secret(const struct writing *w)
+{
+	struct backup_key key = {0};
+	bool              is_same = backup_key_open(w->last, &key) == 0 && key.is_set == w->key.is_set;
+
+	backup_key_wipe(&key);
+	return is_same;
+}
+
+/** Returns why the description of the last backup rules it out as a base, or NULL. */
+static const char *
+last_objection(const struct writing *w)
+{
+	if (json_object_get(w->last, "incomplete") == NULL || json_object_get(w->last, "object_count") == NULL)
+		return "an earlier release wrote the last backup, which may lack changes" IS_FULL;
+	if (json_is_true(json_object_get(w->last, "incomplete")))
+		return "the last backup may lack objects" IS_FULL;
+	if (w->epoch < backup_number(w->last, "epoch"))
+		return "the snapshot is older than the last backup" IS_FULL;
+	return last_has_same_secret(w) ? NULL : "the last backup was encrypted with another secret" IS_FULL;
+}
+
+/** Lists the changes since the last backup, and sets stats->since. If that is not possible, stats->notice says why. */
+static int
+find_changes(struct writing *w)
+{
+	daos_epoch_t base = backup_number(w->last, "epoch");
+	json_t      *chain;
+	int          rc;
+
+	w->stats->notice = last_objection(w);
+	if (w->stats->notice != NULL)
+		return 0;
+	chain = json_array();
+	rc = backup_chain(w->args->store, w->last_nr, chain, w->why);
+	json_decref(chain);
+	if (rc == -DER_NONEXIST) {
+		w->why[0] = '\0';
+		w->stats->notice = "a backup that the last one builds on is missing" IS_FULL;
+		return 0;
+	}
+	if (rc == 0)
+		rc = snapshot_check(w->args->coh, base) ?: delta_read(w->args->coh, base, w->epoch, &w->delta);
+	if (rc == 0)
+		w->stats->since = w->last_nr;
+	else if (rc == -DER_NONEXIST || rc == -DER_EP_OLD)
+		w->stats->notice = "the snapshot of the last backup no longer exists" IS_FULL;
+	else if (rc == -DER_NOTSUPPORTED)
+		w->stats->notice = "engines of an earlier release cannot list changes" IS_FULL;
+	else if (rc == -DER_DATA_LOSS)
+		w->stats->notice = "the changes cannot be listed, because too many ranks have failed" IS_FULL;
+	else
+		return rc;
+	return 0;
+}
+
+/* ---- the streams ---- */
+
+static int
+open_stream(struct writing *w, const char *kind, struct stream_out *out)
+{
+	return stream_out_open(out, w->args->store, w->stats->nr, kind, &w->key, w->why, BACKUP_WHY) ? 0 : -DER_NOMEM;
+}
+
+static int
+end_stream(struct writing *w, const char *kind, struct stream_out *out)
+{
+	return json_object_set_new(w->desc, kind, stream_out_end(out)) == 0 ? 0 : -DER_IO;
+}
+
+static int
+store_record(void *arg, const struct record *record)
+{
+	struct writing *w = arg;
+
+	return stream_out_add(&w->data, record->encoded.iov_buf, record->encoded.iov_len) ? 0 : -DER_IO;
+}
+
+static int
+end_object(struct writing *w)
+{
+	w->object.bytes = w->data.bytes - w->object.off;
+	return w->object.backup == 0 || stream_out_add(&w->objects, &w->object, sizeof(w->object)) ? 0 : -DER_IO;
+}
+
+/** A full backup has the IDs of its objects in a stream of their own. */
+static int
+store_record_of_full(void *arg, const struct record *record)
+{
+	struct writing *w = arg;
+	int             rc;
+
+	if (record->head.type != RECORD_OBJECT)
+		return store_record(w, record);
+	rc = end_object(w);
+	w->object = (struct backup_object){.hi = record->head.idx, .lo = record->head.nr, .off = w->data.bytes};
+	w->object.backup = w->stats->nr;
+	return rc;
+}
+
+static int
+write_all_times(struct writing *w)
+{
+	struct file_times times = {0};
+	struct stream_out out = {0};
+	int               rc = open_stream(w, "times", &out);
+
+	if (rc == 0 && w->has_files)
+		rc = file_times_read(w->args->poh, w->args->coh, w->epoch, &times);
+	if (rc == 0)
+		rc = stream_out_add(&out, times.v, times.nr * sizeof(*times.v)) ? end_stream(w, "times", &out) : -DER_IO;
+	stream_out_close(&out);
+	free(times.v);
+	return rc;
+}
+
+static int
+write_full(struct writing *w, struct export_args *export, struct export_counts *ret_counts)
+{
+	int rc = write_all_times(w); /* first, because a later change can make a time less exact */
+
+	export->sink = store_record_of_full;
+	if (rc == 0)
+		rc = open_stream(w, "objects", &w->objects);
+	if (rc == 0)
+		rc = export_run(export, ret_counts);
+	if (rc == 0)
+		rc = end_object(w);
+	return rc != 0 ? rc : end_stream(w, "objects", &w->objects);
+}
+
+static int
+write_changes(struct writing *w, struct export_args *export, struct export_counts *ret_counts)
+{
+	export->sink = store_record;
+	export->delta = &w->delta;
+	export->base = backup_number(w->last, "epoch");
+	export->with_times = w->has_files;
+	w->stats->obj_nr = backup_number(w->last, "object_count");
+	if (json_object_set_new(w->desc, "base_epoch", json_integer((json_int_t)export->base)) != 0)
+		return -DER_NOMEM;
+	return export_run(export, ret_counts);
+}
+
+static int
+describe_backup(struct writing *w, bool is_incomplete)
+{
+	int     format = w->stats->since != 0 || w->key.is_set ? BACKUP_FORMAT_EXTENDED : BACKUP_FORMAT_PLAIN;
+	json_t *more = json_pack("{s:i, s:I, s:i, s:I, s:b}", "format", format, "epoch", (json_int_t)w->epoch, "since",
+				 w->stats->since, "object_count", (json_int_t)w->stats->obj_nr, "incomplete", is_incomplete);
+
+	return json_object_update_new(w->desc, more) == 0 ? 0 : -DER_NOMEM;
+}
+
+/** The settings are read after the snapshot was taken, so they cover all object IDs that it uses. */
+static int
+write_snapshot(struct writing *w)
+{
+	const struct backup_args *args = w->args;
+	struct export_args        export = {.poh = args->poh, .coh = args->coh, .epoch = w->epoch, .sink_arg = w};
+	struct export_counts      counts = {0};
+	uint64_t                  layout = 0;
+	bool                      is_incomplete = table_may_lack_objects(args->coh);
+	int                       rc = settings_read(args->coh, w->desc, &layout);
+
+	export.worker_nr = args->worker_nr;
+	w->has_files = layout == DAOS_PROP_CO_LAYOUT_POSIX;
+	json_object_set_new(w->desc, "time", json_integer((json_int_t)time(NULL)));
+	if (rc == 0 && w->last != NULL && !args->is_full)
+		rc = find_changes(w);
+	if (rc == 0)
+		rc = open_stream(w, "data", &w->data);
+	if (rc == 0)
+		rc = w->stats->since == 0 ? write_full(w, &export, &counts) : write_changes(w, &export, &counts);
+	if (rc == 0)
+		rc = end_stream(w, "data", &w->data);
+	w->stats->bytes = w->data.bytes;
+	w->stats->changed_nr = counts.visited_nr;
+	w->stats->obj_nr += (uint64_t)counts.added_nr;
+	if (rc == 0) /* ranks may have failed while the objects were read */
+		rc = describe_backup(w, is_incomplete || table_may_lack_objects(args->coh));
+	return rc != 0 ? rc : publish_backup(w);
+}
+
+int
+backup_write(const struct backup_args *args, struct backup_stats *stats, char why[BACKUP_WHY])
+{
+	struct writing w = {.args = args, .stats = stats, .desc = json_object(), .epoch = args->epoch, .why = why};
+	char           uuid[UUID_STR_LEN];
+	int            rc;
+
+	why[0] = '\0';
+	rc = inspect_source(&w, uuid);
+	if (rc == 0 && !store_lock(args->store, why, BACKUP_WHY))
+		rc = -DER_IO;
+	if (rc == 0)
+		rc = find_last(&w, uuid) ?: find_series(&w);
+	if (rc == 0)
+		rc = args->epoch == 0 ? take_snapshot(&w) : snapshot_check(args->coh, args->epoch);
+	if (rc == 0)
+		rc = write_snapshot(&w);
+	if (rc == 0)
+		keep_base(&w);
+	else if (w.epoch != args->epoch)
+		(void)!series_prune(args->coh, w.series, backup_number(w.last, "epoch"));
+	stats->doubt = backup_doubt(w.desc);
+	stream_out_close(&w.data);
+	stream_out_close(&w.objects);
+	backup_key_wipe(&w.key);
+	delta_free(&w.delta);
+	json_decref(w.last);
+	json_decref(w.desc);
+	return rc;
+}

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * A series of snapshots that a backup destination or a follower keeps. Their names have a common prefix with a random ID, so the
+ * next run finds the snapshots that a killed run has left, and never touches those of the user.
+ */
+#pragma once
+
+#include <daos.h>
+
+#include "base/util.h"
+
+#define SERIES_PREFIX_BYTES 64
+
+/** Errors: NOSPACE the container has reached its max_snapshot */
+int series_add(daos_handle_t coh, const char *prefix, daos_epoch_t *ret_epoch) MUST_CHECK;
+/** Destroys the snapshots of the series, except the one at @keep and those that readers of a copy use. */
+int series_prune(daos_handle_t coh, const char *prefix, daos_epoch_t keep) MUST_CHECK;
