@@ -172,6 +172,8 @@ check_changes(struct past *p, const struct past_state *from, const struct past_s
 		return;
 	sim_call_begin(p->w, "listing changes");
 	rc = daos_cont_list_changes(p->coh, from->epoch, to->epoch, replay_change, &replay);
+	if (rc == -DER_RF && !sim.verifying) /* A list does not wait for groups whose members are all excluded. */
+		rc = -DER_AGAIN;
 	if (!past_call_end(p, rc, from->time != 0 ? from : to))
 		return;
 	for (uint32_t key = 0; key < KEY_NR; key++)

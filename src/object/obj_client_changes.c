@@ -139,7 +139,9 @@ check_served(struct change_list *list, uint32_t failure_nr)
 	if (failure_nr >= list->served_from)
 		return 0;
 	list->served_from = failure_nr;
-	return pool_map_verdict(list->map, failure_nr) == POOL_DATA_SERVED ? 0 : -DER_DATA_LOSS;
+	if (pool_map_verdict(list->map, failure_nr) == POOL_DATA_SERVED)
+		return 0;
+	return pool_map_verdict(list->map, failure_nr) == POOL_DATA_LOST ? -DER_DATA_LOSS : -DER_RF;
 }
 
 /** An object can have less redundancy than its container asks for. If one has changed, an excluded target may hold others. */

@@ -39,7 +39,7 @@ leads_group(daos_unit_oid_t oid, void *arg)
 		return rc;
 	if (group.version != reply->call->in->map_version)
 		return -DER_STALE;
-	return group.leader.rank == CRT_NO_RANK ? -DER_DATA_LOSS : group.leads;
+	return group.leader.rank == CRT_NO_RANK ? -DER_RF : group.leads;
 }
 
 static int
