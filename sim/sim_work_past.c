@@ -13,6 +13,7 @@
 #include <daos_history.h>
 #include <stdlib.h>
 #include <string.h>
+#include "placement/pool_history.h"
 
 #define OBJ_NR      2U
 #define KEY_NR      8U /**< The bits of a key's number choose its object, its dkey and its akey. Odd keys are single values. */
@@ -162,18 +163,31 @@ replay_change(const struct daos_change *change, void *arg)
 	return 0;
 }
 
+static bool
+pool_reports_loss(void)
+{
+	const struct pool_map *map = sim_newest_map();
+
+	return map != NULL && pool_map_verdict(map, sim.opts.redun_fac) == POOL_DATA_LOST;
+}
+
 static void
 check_changes(struct past *p, const struct past_state *from, const struct past_state *to)
 {
 	struct replay replay = {0};
+	bool was_lost;
 	int           rc;
 
 	if (from->epoch == 0 || from->epoch >= to->epoch)
 		return;
 	sim_call_begin(p->w, "listing changes");
+	was_lost = pool_reports_loss();
 	rc = daos_cont_list_changes(p->coh, from->epoch, to->epoch, replay_change, &replay);
-	if (rc == -DER_RF && !sim.verifying) /* A list does not wait for groups whose members are all excluded. */
-		rc = -DER_AGAIN;
+	/* A list does not wait for excluded groups, and is refused while the pool cannot rule out a loss. */
+	if ((rc == -DER_RF && !sim.verifying) || (rc == -DER_DATA_LOSS && (was_lost || pool_reports_loss()))) {
+		(void)sim_call_end(p->w, rc, rc);
+		return;
+	}
 	if (!past_call_end(p, rc, from->time != 0 ? from : to))
 		return;
 	for (uint32_t key = 0; key < KEY_NR; key++)

@@ -301,6 +301,9 @@ needs_history(const struct pool_svc *svc, const struct pool_map *before, const s
 	/* A new leader does not know yet whether groups lack places, and a loss that is not recorded now is forgotten. */
 	if (loses && svc->ps_data_nr == 0 && pool_groups_may_lack_places(before))
 		return true;
+	/* Ranks that return to their places make the pool look wider, but have no cells yet for the groups that lack them. */
+	if (pool_map_is_copying(after) && pool_map_is_critical(before, lowest_rd_fac, svc->ps_data_nr))
+		return true;
 	if (!pool_map_is_critical(after, lowest_rd_fac, svc->ps_data_nr))
 		return false;
 	/* While ranks only fail, fseq keeps their order. But only a history tells the verdict that some groups lack places. */
