@@ -68,8 +68,8 @@ typedef int (*daos_change_cb_t)(const struct daos_change *change, void *arg);
  * Calls @cb for everything that differs between the states at @from and at @to. Each is a snapshot or a moment of the history, and
  * @from is the earlier one. Whatever is not reported is equal in both states. Changes come in no order, they may overlap, and one
  * may cover data that is equal. The work grows with the changes, and not with the container.
- * Errors: NO_HDL | NO_PERM | INVAL | NOMEM | EP_OLD a state is not kept | DATA_LOSS the list would be incomplete |
- * NOTSUPPORTED an engine runs an earlier release
+ * Errors: NO_HDL | NO_PERM | INVAL | NOMEM | EP_OLD a state is not kept | DATA_LOSS data may be lost |
+ * RF data is only on excluded ranks | NOTSUPPORTED an engine runs an earlier release
  */
 int daos_cont_list_changes(daos_handle_t coh, daos_epoch_t from, daos_epoch_t to, daos_change_cb_t cb, void *arg);
 

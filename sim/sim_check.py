@@ -72,6 +72,9 @@ planted += [(39, replicated('--ec 2 --clients 2 --faults none --work stripes')),
             (41, replicated('--ec 2 --clients 2 --faults none --work stripes'))]
 # Of handles.
 planted += [(51, ['--handles']), (52, ['--handles'])]
+# Of past states.
+past = '--work past --clients 2 --targets 1 --seconds 150'.split()
+planted += [(bug, [*past, '--nodes', '1', '--faults', 'none']) for bug in range(68, 73)]
 # Of membership.
 members = '--faults members --work keys --clients 2 --cache 65536 --seconds 200'.split()
 planted += [(55, members)]
@@ -215,6 +218,9 @@ for options in ('--faults none --seconds 10 --seeds 1..4', '--faults storm --sec
                 '--faults storm --seconds 30 --ec 2 --seeds 1..2'):
     code, out = sim(*mounted('turns,tree,cached', f'--clients 4 {options}'), '--jobs', jobs)
     say(code == 0, f'mounts share one tree, and read leases keep their promise, {options}: {last(out)}', out[-3000:])
+for options in '--nodes 3 --seeds 1..10', '--ec 2 --seeds 1..4':
+    code, out = sim(*past, '--faults', 'storm', *options.split(), '--jobs', jobs)
+    say(code == 0, f'moments, rollbacks and lists of changes match their model, {options}: {last(out)}', out[-3000:])
 code, out = sim('--limits')
 say(code == 0, 'limits of pools and containers hold, and are reached', out[-3000:])
 code, out = sim('--seeds', '1..4', '--faults', 'storm', '--work', 'map,attr', '--jobs', jobs)

@@ -284,9 +284,8 @@ pool_op_witness(struct pool_svc *svc, crt_rpc_t *rpc)
 
 /* ---- new maps ---- */
 
-/** Can the states of the targets alone no longer describe every group after the change from @before to @after? */
-static bool
-needs_history(const struct pool_svc *svc, const struct pool_map *before, const struct pool_map *after, uint32_t lowest_rd_fac)
+bool
+pool_map_needs_history(const struct pool_map *before, const struct pool_map *after, uint32_t lowest_rd_fac, uint8_t data_nr)
 {
 	bool loses = false, loses_single = false;
 
@@ -299,12 +298,12 @@ needs_history(const struct pool_svc *svc, const struct pool_map *before, const s
 	if ((loses_single && lowest_rd_fac == 0) || pool_moves_beside_absent(after))
 		return true;
 	/* A new leader does not know yet whether groups lack places, and a loss that is not recorded now is forgotten. */
-	if (loses && svc->ps_data_nr == 0 && pool_groups_may_lack_places(before))
+	if (loses && data_nr == 0 && pool_groups_may_lack_places(before))
 		return true;
 	/* Ranks that return to their places make the pool look wider, but have no cells yet for the groups that lack them. */
-	if (pool_map_is_copying(after) && pool_map_is_critical(before, lowest_rd_fac, svc->ps_data_nr))
+	if (pool_map_is_copying(after) && pool_map_is_critical(before, lowest_rd_fac, data_nr))
 		return true;
-	if (!pool_map_is_critical(after, lowest_rd_fac, svc->ps_data_nr))
+	if (!pool_map_is_critical(after, lowest_rd_fac, data_nr))
 		return false;
 	/* While ranks only fail, fseq keeps their order. But only a history tells the verdict that some groups lack places. */
 	return loses || pool_map_is_copying(after) || pool_map_count(before, PO_COMP_ST_UP) > 0 ||
@@ -327,7 +326,7 @@ pool_svc_map_put(struct pool_svc *svc, struct rdb_tx *tx, struct pool_map *map, 
 	if (rc == 0) {
 		change.skips_writable = kind == POOL_STEP_COPIED && svc->ps_has_wide_codes &&
 					pool_map_verdict(svc->ps_map, factors.lowest) != POOL_DATA_SERVED;
-		change.begins = witnessed && needs_history(svc, svc->ps_map, map, factors.lowest);
+		change.begins = witnessed && pool_map_needs_history(svc->ps_map, map, factors.lowest, svc->ps_data_nr);
 		rc = pool_map_record(map, svc->ps_map, &change);
 	}
 	if (rc == 0 && kind == POOL_STEP_COPIED)

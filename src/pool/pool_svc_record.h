@@ -19,6 +19,8 @@ MAY_YIELD int pool_factors_read(struct pool_svc *svc, struct pool_factors *ret_f
  * @data_nr is as in struct pool_change.
  */
 bool pool_map_is_critical(const struct pool_map *map, uint32_t lowest_rd_fac, uint8_t data_nr);
+/** Can the states of the targets alone no longer describe every group after the change from @before to @after? */
+bool pool_map_needs_history(const struct pool_map *before, const struct pool_map *after, uint32_t lowest_rd_fac, uint8_t data_nr);
 /** Has the pool lost ranks permanently, and so few nodes left that a group can be wider than the pool? */
 bool pool_groups_may_lack_places(const struct pool_map *map);
 

@@ -216,7 +216,7 @@ find_changes(struct writing *w)
 		w->stats->notice = "the snapshot of the last backup no longer exists" IS_FULL;
 	else if (rc == -DER_NOTSUPPORTED)
 		w->stats->notice = "engines of an earlier release cannot list changes" IS_FULL;
-	else if (rc == -DER_DATA_LOSS)
+	else if (rc == -DER_DATA_LOSS || rc == -DER_RF)
 		w->stats->notice = "the changes cannot be listed, because too many ranks have failed" IS_FULL;
 	else
 		return rc;

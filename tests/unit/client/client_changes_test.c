@@ -139,7 +139,7 @@ exclusion_during_a_list_loses_nothing(void **state)
 	assert_int_equal(daos_cont_list_changes(world.coh, from, to, change_note, &seen), 0);
 	for (uint64_t key = 0; key < KEY_NR; key++)
 		assert_true(seen.ranges[key].rx_idx == key && seen.ranges[key].rx_nr == 1);
-	assert_int_equal(daos_cont_list_changes(world.coh, to, later, change_note, &seen), -DER_DATA_LOSS);
+	assert_int_equal(daos_cont_list_changes(world.coh, to, later, change_note, &seen), -DER_RF);
 }
 
 int

@@ -13,6 +13,7 @@
 #include "container/cont_internal.h"
 #include "jumptime.h"
 #include "platform/platform.h"
+#include "vos/vos_changes.h"
 
 #define DELETED_MAX 32u
 
@@ -248,6 +249,48 @@ cont_iv_fetch(struct ds_pool *p, const uuid_t cont, const uuid_t hdl, uint64_t n
 	if (fn != NULL)
 		fn();
 	return rc;
+}
+
+/* These containers have no history, and no index of changes. */
+
+MAY_YIELD void
+vos_change_index_start(struct vos_cont *cont)
+{
+}
+
+int
+vos_cont_set_timeline(struct vos_cont *cont, const struct vos_timeline *timeline)
+{
+	return 0;
+}
+
+void
+vos_pool_query(struct vos_pool *p, struct vos_pool_info *info)
+{
+	*info = (struct vos_pool_info){0};
+}
+
+MAY_YIELD void
+cont_tgt_expire_history(struct cont_tgt *tgt)
+{
+}
+
+uint64_t
+cont_tgt_expiry_ns(const struct cont_tgt *tgt)
+{
+	return UINT64_MAX;
+}
+
+bool
+cont_tgt_awaits_reclaim(const struct cont_tgt *tgt)
+{
+	return false;
+}
+
+MAY_YIELD int
+cont_tgt_trim_history(struct cont_tgt *tgt)
+{
+	return -DER_NOSPACE;
 }
 
 MAY_YIELD int

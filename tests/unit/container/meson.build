@@ -17,7 +17,7 @@ foreach name : ['bytes', 'calls', 'destroy', 'faults', 'holders', 'props', 'righ
   test('container/' + name, executable('cont_' + name + '_test', 'cont_' + name + '_test.c', include_directories: inc,
     dependencies: svc_world_dep), suite: 'container', protocol: 'exitcode', timeout: 120)
 endforeach
-foreach name : ['iv', 'space']
+foreach name : ['iv', 'space', 'timeline']
   test('container/' + name, executable('cont_' + name + '_test', 'cont_' + name + '_test.c', include_directories: inc,
     dependencies: [container_dep, jumptime_dep, cmocka_dep]), suite: 'container', protocol: 'exitcode', timeout: 60)
 endforeach

@@ -48,6 +48,7 @@ static struct {
 	uint32_t             data_nr; /**< The most members that any group needs. */
 	struct pool_map     *map;
 	uint8_t              known_data_nr; /**< What the pool service knows of that. */
+	bool verdict_lags; /**< A new leader has yet to find that out, and to correct its verdict. */
 	struct rebuild_rank  ranks[RANK_NR_MAX];
 	struct pool_rank_use uses[RANK_NR_MAX];
 	struct object        objects[OBJECT_NR];
@@ -132,7 +133,7 @@ object_check(const struct object *object, enum pool_verdict verdict)
 	}
 	REQUIRE(state != PL_GROUP_ACTIVE || leader != NULL);
 	REQUIRE(state != PL_GROUP_LOST || verdict == POOL_DATA_LOST);
-	REQUIRE(state != PL_GROUP_WAITING || verdict != POOL_DATA_SERVED || has_too_few_nodes(lo));
+	REQUIRE(state != PL_GROUP_WAITING || verdict != POOL_DATA_SERVED || has_too_few_nodes(lo) || world.verdict_lags);
 	state_nr[state]++;
 	free(lo);
 }
@@ -291,21 +292,6 @@ object_give_up(struct object *object, d_rank_t given_up)
 
 /* ---- the pool service, as in pool_svc_record.c and rebuild_svc.c ---- */
 
-static bool
-needs_history(const struct pool_map *after)
-{
-	bool loses = false;
-
-	for (uint32_t id = 0; id < world.map->tgt_nr; id++)
-		loses = loses || after->tgts[id].loss != POOL_LOSS_NONE ||
-			(after->tgts[id].given_up && !world.map->tgts[id].given_up);
-	if (pool_moves_beside_absent(after))
-		return true;
-	return pool_map_is_critical(after, world.rd_fac, world.known_data_nr) &&
-	       (loses || pool_map_is_copying(after) || pool_map_count(world.map, PO_COMP_ST_UP) > 0 ||
-		!pool_map_is_critical(after, world.rd_fac, 0));
-}
-
 static void
 data_nr_find(void)
 {
@@ -330,7 +316,7 @@ static void
 map_commit(struct pool_map *after, enum pool_step_kind kind, const char *event)
 {
 	struct pool_change change = {
-		.kind = kind, .begins = needs_history(after), .data_nr = world.known_data_nr, .uses = world.uses};
+		.kind = kind, .begins = pool_map_needs_history(world.map, after, world.rd_fac, world.known_data_nr), .data_nr = world.known_data_nr, .uses = world.uses};
 	struct pool_map *repacked;
 
 	change.skips_writable = world.data_nr > 2 && pool_map_verdict(world.map, world.rd_fac) != POOL_DATA_SERVED;
@@ -621,6 +607,31 @@ restarts_count_in_groups_without_enough_cells(void **state)
 	}
 }
 
+/** The pool shrinks to two ranks. One of them fails under a new leader, just before the others return. */
+static void
+returning_ranks_do_not_replace_cells_that_are_needed(void **state)
+{
+	for (uint32_t seed = 1; seed <= 10; seed++) {
+		world_begin(seed, 2);
+		for (d_rank_t rank = 2; rank < world.rank_nr; rank++) {
+			rank_fail(rank);
+			if (rank + 2 != world.rank_nr || world.rd_fac == 1)
+				rebuild_finish(POOL_REBUILD_NOW);
+		}
+		for (uint32_t i = 0; i < OBJECT_NR; i++)
+			object_write(&world.objects[i], 1ull << world.write_nr);
+		world.known_data_nr = 0;
+		world.verdict_lags = true;
+		rank_fail(0);
+		world.verdict_lags = false;
+		for (d_rank_t rank = 2; rank < world.rank_nr; rank++)
+			world.ranks[rank].presence = REBUILD_PRESENT;
+		rebuild_finish(POOL_REBUILD_NOW);
+		world_heal();
+		pool_map_decref(world.map);
+	}
+}
+
 static void
 damaged_bytes_are_refused(void **state)
 {
@@ -652,6 +663,7 @@ main(void)
 		cmocka_unit_test(full_members_have_every_write),
 		cmocka_unit_test(restarts_do_not_lengthen_the_history),
 		cmocka_unit_test(restarts_count_in_groups_without_enough_cells),
+		cmocka_unit_test(returning_ranks_do_not_replace_cells_that_are_needed),
 		cmocka_unit_test(damaged_bytes_are_refused),
 	};
 
