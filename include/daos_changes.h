@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * For backup tools: which objects a container has, and whether an object has changed since a snapshot. Not in public DAOS.
- * Both functions wait, write nothing, and return 0 or -DER_*.
+ * For backup tools: which objects a container has, and what has changed since a snapshot. Not in public DAOS.
+ * The functions wait, write nothing, and return 0 or -DER_*.
  */
 #ifndef __DAOS_CHANGES_H__
 #define __DAOS_CHANGES_H__
@@ -68,6 +68,7 @@ typedef int (*daos_change_cb_t)(const struct daos_change *change, void *arg);
  * Calls @cb for everything that differs between the states at @from and at @to. Each is a snapshot or a moment of the history, and
  * @from is the earlier one. Whatever is not reported is equal in both states. Changes come in no order, they may overlap, and one
  * may cover data that is equal. The work grows with the changes, and not with the container.
+ * While ranks are excluded, changes of objects with less redundancy than the container's rd_fac can be missing.
  * Errors: NO_HDL | NO_PERM | INVAL | NOMEM | EP_OLD a state is not kept | DATA_LOSS data may be lost |
  * RF data is only on excluded ranks | NOTSUPPORTED an engine runs an earlier release
  */

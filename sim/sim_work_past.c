@@ -84,11 +84,13 @@ read_all(struct past *p, daos_handle_t th, struct past_state *ret_state)
 
 		d_iov_set(&iov, memset(p->buf, 0, sizeof(p->buf)), sizeof(p->buf));
 		p->w->since_ns = psim_now();
-		rc = daos_obj_fetch(p->objs[key / 4], th, 0, &dkey, 1, &iod, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, NULL, NULL);
+		rc = daos_obj_fetch(p->objs[key / 4], th, 0, &dkey, 1, &iod, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}, NULL,
+				    NULL);
 		for (uint32_t i = 0; i < BLOCK_NR && rc == 0; i++) {
 			const uint8_t *block = p->buf + i * BLOCK_BYTES;
 
-			SIM_CHECK(memcmp(block, block + 1, BLOCK_BYTES - 1) == 0, "worker %u: block %u of key %u is torn", p->w->id, i, key);
+			SIM_CHECK(memcmp(block, block + 1, BLOCK_BYTES - 1) == 0, "worker %u: block %u of key %u is torn", p->w->id,
+				  i, key);
 			ret_state->blocks[key][i] = *block;
 		}
 	}
@@ -238,7 +240,8 @@ keep(struct past *p, struct past_state *slot)
 
 	forget(p, slot);
 	sim_call_begin(p->w, "keeping the present state");
-	rc = has_history(p->w) && psim_below(4) != 0 ? await_moment(p, &state) : daos_cont_create_snap(p->coh, &state.epoch, NULL, NULL);
+	rc = has_history(p->w) && psim_below(4) != 0 ? await_moment(p, &state)
+						     : daos_cont_create_snap(p->coh, &state.epoch, NULL, NULL);
 	if (past_call_end(p, rc == -DER_ALREADY ? 0 : rc, &state) && rc == 0)
 		*slot = state;
 	sim_log("worker %u keeps epoch %lx", p->w->id, (unsigned long)slot->epoch);
@@ -263,7 +266,8 @@ send_change(struct past *p, const struct past_change *change)
 	if (change->value == 0)
 		iod.iod_size = 0;
 	d_iov_set(&iov, memset(p->buf, change->value, recx.rx_nr), recx.rx_nr);
-	return daos_obj_update(oh, DAOS_TX_NONE, 0, &dkey, 1, &iod, &(d_sg_list_t){.sg_nr = change->value != 0, .sg_iovs = &iov}, NULL);
+	return daos_obj_update(oh, DAOS_TX_NONE, 0, &dkey, 1, &iod, &(d_sg_list_t){.sg_nr = change->value != 0, .sg_iovs = &iov},
+			       NULL);
 }
 
 static void

@@ -218,7 +218,8 @@ moment_parse(const char *text, uint64_t now, uint64_t *ret_time, char why[MOMENT
 	if (read_age(text, &age)) {
 		time = (time_t)now - age;
 	} else if (!read_calendar(text, &w)) {
-		snprintf(why, MOMENT_WHY_BYTES, "write a time as 14:02, 2026-12-29T14:02:30, 'yesterday 14:02' or '10 minutes ago'");
+		snprintf(why, MOMENT_WHY_BYTES,
+			 "write a time as 14:02, 2026-12-29T14:02:30, 'yesterday 14:02' or '10 minutes ago'");
 		return MOMENT_UNKNOWN;
 	} else if (!clock_reading(&w, (time_t)now, &time)) {
 		snprintf(why, MOMENT_WHY_BYTES, "there is no such date or time of day; write YEAR-MONTH-DAY, and 0:00 to 23:59:59");

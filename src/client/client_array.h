@@ -117,6 +117,8 @@ int array_destroy_progressive(tse_task_t *task, struct client_array *array, daos
 
 /** Is @oid, which an entry of a file system names, the head of a progressive array? */
 bool client_array_is_head(daos_obj_id_t oid);
+/** Is @oid, an object of a file system, the tail of a progressive array? */
+bool client_array_is_tail(daos_obj_id_t oid);
 /** Composes the ID of a head. @number has 32 bits in each half, and @salt only changes the placement. */
 daos_obj_id_t client_array_head_id(daos_obj_id_t number, daos_oclass_id_t head_cid, daos_oclass_id_t tail_cid, uint8_t salt);
 daos_obj_id_t client_array_tail_of(daos_obj_id_t head);

@@ -30,6 +30,12 @@ client_array_is_head(daos_obj_id_t oid)
 	return daos_obj_id2type(oid) == DAOS_OT_ARRAY && oid.lo >> REDUN_SHIFT != 0;
 }
 
+bool
+client_array_is_tail(daos_obj_id_t oid)
+{
+	return daos_obj_id2type(oid) == DAOS_OT_ARRAY_BYTE && oid.lo >> REDUN_SHIFT != 0;
+}
+
 daos_obj_id_t
 client_array_head_id(daos_obj_id_t number, daos_oclass_id_t head_cid, daos_oclass_id_t tail_cid, uint8_t salt)
 {

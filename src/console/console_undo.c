@@ -37,8 +37,9 @@ undo_fail(struct con_req *r, const char *path, const struct daos_undo *undo, int
 		why = before->dm_message;
 	if (before->dm_epoch == 0)
 		return con_fail(r, daos_errno2der(err), "%s: %s. Nothing was changed", path, why);
-	return con_fail(r, daos_errno2der(err), "%s is not completely restored: %s. Restore it again to continue. The state before is %s",
-			path, why, before->dm_name);
+	return con_fail(r, daos_errno2der(err),
+			"%s is not completely restored: %s. Restore it again to continue. The state before is %s", path, why,
+			before->dm_name);
 }
 
 /** ?pool&cont&path, {"to": a snapshot or a time, "keep_new": false} */
@@ -62,8 +63,8 @@ con_run_undo(struct con_req *r)
 		rc = undo_fail(r, path, &undo, err);
 	restored_nr = nr[DAOS_UNDO_RECREATED] + nr[DAOS_UNDO_REPLACED] + nr[DAOS_UNDO_ATTRIBUTES];
 	if (rc == 0)
-		r->out = json_pack("{s:I, s:I, s:s}", "restored", (json_int_t)restored_nr, "removed", (json_int_t)nr[DAOS_UNDO_REMOVED],
-				   "before", undo.du_before.dm_name);
+		r->out = json_pack("{s:I, s:I, s:s}", "restored", (json_int_t)restored_nr, "removed",
+				   (json_int_t)nr[DAOS_UNDO_REMOVED], "before", undo.du_before.dm_name);
 	con_close(&p);
 	return rc;
 }

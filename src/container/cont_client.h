@@ -39,6 +39,8 @@ struct dc_cont {
 	bool                 dc_shared; /**< another process opened it: closing ends only this handle */
 	_Atomic uint32_t dc_obj_nr; /**< open objects, kept by the object client; for messages */
 
+	_Atomic uint64_t dc_kept_state_ns; /**< The time of the newest snapshot or moment that a write has learned of, or 0. */
+
 	_Atomic(struct dc_read_watch *) dc_read_watch; /**< NULL: the handle has no read leases (obj_client_read_lease.h) */
 };
 

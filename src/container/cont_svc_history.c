@@ -22,7 +22,8 @@ bool
 cont_props_have_history(const daos_prop_t *prop)
 {
 	for (uint32_t i = 0; prop != NULL && i < prop->dpp_nr; i++)
-		if (prop->dpp_entries[i].dpe_type >= DAOS_PROP_CO_HISTORY && prop->dpp_entries[i].dpe_type <= DAOS_PROP_CO_HISTORY_LOCK)
+		if (prop->dpp_entries[i].dpe_type >= DAOS_PROP_CO_HISTORY &&
+		    prop->dpp_entries[i].dpe_type <= DAOS_PROP_CO_HISTORY_LOCK)
 			return true;
 	return false;
 }

@@ -78,7 +78,7 @@ cont_history_may_become(const struct cont_history *before, const struct cont_his
 static daos_epoch_t
 tier_due(const struct cont_history *history, enum vos_tier tier)
 {
-	uint64_t     period = cont_history_period(history, tier), span = span_of(period + MAX_OF(period / SLACK_SHARE, SLACK_S_MIN));
+	uint64_t period = cont_history_period(history, tier), span = span_of(period + MAX_OF(period / SLACK_SHARE, SLACK_S_MIN));
 	daos_epoch_t from = history->offered.from[tier];
 
 	return from == 0 || from > DAOS_EPOCH_MAX - span ? DAOS_EPOCH_MAX : from + span;

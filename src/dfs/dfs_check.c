@@ -270,7 +270,7 @@ struct chunk_sample {
 	uint64_t keys[2 * CHUNKS_LOOKED], ends[2 * CHUNKS_LOOKED];
 };
 
-/** Adds chunks of object @oid, but not the spread mark of a head. */
+/** Adds chunks of object @oid, but not its path hint or the spread mark of a head. */
 static int
 chunk_sample_add(struct check *c, daos_obj_id_t oid, struct chunk_sample *sample)
 {
@@ -288,7 +288,7 @@ chunk_sample_add(struct check *c, daos_obj_id_t oid, struct chunk_sample *sample
 	d_iov_set(&iov, keys, sizeof(keys));
 	rc = daos_der2errno(daos_obj_list_dkey(oh, DAOS_TX_NONE, &nr, kds, &sgl, &anchor, NULL));
 	for (uint32_t i = 0; i < nr && rc == 0; i++) {
-		if (client_array_is_head(oid) && keys[i] == ARRAY_DKEY_MARK)
+		if (keys[i] == ARRAY_DKEY_ATTR || (client_array_is_head(oid) && keys[i] == ARRAY_DKEY_MARK))
 			continue;
 		sample->keys[sample->nr] = keys[i];
 		rc = chunk_end(oh, keys[i], &sample->ends[sample->nr++]);

@@ -4,6 +4,7 @@
 #include "dfs/writeback/wb_ops.h"
 
 #include "client/client_array.h"
+#include "dfs/diff/diff_hint.h"
 
 #define PUNCH_CHUNK_NR 16 /* at a time */
 
@@ -149,12 +150,15 @@ write_run(dfs_obj_t *obj, daos_array_iod_t *iod, const daos_range_t *range, daos
 		rc = dfs_charge_write(obj, end);
 	if (rc != 0)
 		return rc;
+	if (ev != NULL && dfs_hint_is_due(obj) && end > 0)
+		dfs_hint_store(obj);
 	rc = io_run(obj, iod, range, sgl, true, NULL, ev);
-	if (ev == NULL && rc == ENOSPC)
+	if (ev != NULL) /* @obj may be gone */
+		return rc;
+	if (rc == ENOSPC)
 		dfs_file_note_no_space(obj);
-	if (ev == NULL) /* else @obj may be gone */
-		dfs_charge_wrote(obj);
-	return rc;
+	dfs_charge_wrote(obj);
+	return dfs_hint_after(obj, rc);
 }
 
 static daos_size_t
@@ -241,7 +245,11 @@ dfs_size_set(dfs_obj_t *obj, daos_size_t size)
 {
 	int rc = wb_truncate(obj, size);
 
-	return rc != WB_NOT_CACHED ? rc : dfs_charge_resize(obj, size, array_size_set);
+	if (rc != WB_NOT_CACHED)
+		return rc;
+	if (size == 0 && !client_array_is_head(obj->oid) && obj->findable_ns == DFS_HINT_STORED) /* This punches the hint, too. */
+		obj->findable_ns = 0;
+	return dfs_hint_after(obj, dfs_charge_resize(obj, size, array_size_set));
 }
 
 static int
@@ -252,7 +260,7 @@ punch_chunks(dfs_obj_t *obj, daos_off_t offset, daos_size_t len)
 
 	if (len == 0)
 		return 0;
-	return daos_der2errno(daos_array_punch(obj->oh, DAOS_TX_NONE, &iod, NULL));
+	return dfs_hint_after(obj, daos_der2errno(daos_array_punch(obj->oh, DAOS_TX_NONE, &iod, NULL)));
 }
 
 /** Each chunk that is punched is a request, whether it exists or not: holes in a long range are skipped. */
@@ -345,7 +353,7 @@ dfs_append(dfs_t *dfs, dfs_obj_t *obj, const void *buf, size_t bytes, daos_off_t
 	else if (rc == ENOSPC)
 		dfs_file_note_no_space(obj);
 	dfs_charge_wrote(obj);
-	return rc;
+	return dfs_hint_after(obj, rc);
 }
 
 int
@@ -373,7 +381,7 @@ dfs_extend(dfs_t *dfs, dfs_obj_t *obj, daos_size_t size)
 		rc = EFBIG;
 	if (rc == 0)
 		rc = wb_obj_uncache(obj);
-	return rc != 0 ? rc : dfs_charge_resize(obj, size, client_array_extend);
+	return rc != 0 ? rc : dfs_hint_after(obj, dfs_charge_resize(obj, size, client_array_extend));
 }
 
 int

@@ -70,6 +70,8 @@ struct dfs_obj {
 	_Atomic uint32_t perm_change_nr, perm_flushed_nr; /**< changes of its mode or owner in memory; those known to be sent */
 	daos_obj_id_t    perm_dir;                        /**< where the last one was made */
 
+	_Atomic uint64_t findable_ns; /**< A diff from a state before this time can find the file's name: diff/diff_hint.h. */
+
 	_Atomic enum dfs_unsettled unsettled;
 	_Atomic uint64_t           charged_bytes, charged_ns; /**< of a file under quotas: as last seen, and when */
 };
@@ -103,6 +105,8 @@ struct dfs {
 	uint32_t            oid_hi;
 	struct dfs_filling *fillings; /**< of dfs_progressive.c; NULL until it is needed */
 	uint32_t            pool_gets, cont_gets;
+
+	const _Atomic uint64_t *kept_state_ns; /**< in the struct dc_cont of @coh, which every open object keeps alive */
 };
 
 static inline bool

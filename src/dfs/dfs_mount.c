@@ -4,6 +4,7 @@
  * the super object and the root directory. It is set last when a file system is created: what it
  * names is complete.
  */
+#include "dfs/diff/diff_hint.h"
 #include "dfs/writeback/wb_ops.h"
 
 #include <endian.h>
@@ -294,6 +295,8 @@ mount_create(daos_handle_t poh, daos_handle_t coh, int flags, const struct daos_
 	if (rc == 0)
 		rc = daos_der2errno(
 			daos_obj_open(coh, dfs->super_oid, dfs->writable ? DAOS_OO_RW : DAOS_OO_RO, &dfs->super_oh, NULL));
+	if (rc == 0)
+		rc = dfs_hint_init(dfs);
 	if (rc == 0)
 		rc = init(dfs, roots);
 	if (rc == 0) {

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Open objects: making, closing, asking. Opening an object of the store is local: no request. */
 #include "client/client_array.h"
+#include "dfs/diff/diff_hint.h"
+#include "platform/platform.h"
 #include "dfs/dfs_record.h"
 #include "dfs/writeback/wb_ops.h"
 
@@ -150,6 +152,7 @@ dfs_obj_from_entry(dfs_t *dfs, daos_obj_id_t parent_oid, const char *name, int f
 	obj->oclass     = entry->oclass;
 	obj->parent_oid = parent_oid;
 	obj->in_table = entry->link_nr > 0;
+	atomic_init(&obj->findable_ns, (uint64_t)entry->ctime.tv_sec * NSEC_PER_SEC + (uint64_t)entry->ctime.tv_nsec);
 	obj->has_acl = dfs_entry_has_acl(entry);
 	if (dfs_entry_has_quota_mark(entry))
 		dfs_ledger_hint(dfs);
@@ -196,9 +199,11 @@ dfs_dup(dfs_t *dfs, dfs_obj_t *obj, int flags, dfs_obj_t **new_obj)
 		return EINVAL;
 	entry = dfs_obj_as_entry(obj);
 	rc = dfs_obj_from_entry(dfs, obj->parent_oid, obj->name, flags, &entry, new_obj);
-	if (rc == 0)
-		(*new_obj)->trail = dfs_trail_get(obj->trail);
-	return rc;
+	if (rc != 0)
+		return rc;
+	(*new_obj)->trail = dfs_trail_get(obj->trail);
+	atomic_init(&(*new_obj)->findable_ns, obj->findable_ns);
+	return 0;
 }
 
 int
@@ -238,6 +243,8 @@ dfs_obj_rename(dfs_obj_t *obj, const dfs_obj_t *parent, const char *name)
 	obj->parent_oid = parent->oid;
 	snprintf(obj->name, sizeof(obj->name), "%s", name);
 	obj->displaced = false;
+	if (obj->findable_ns == DFS_HINT_STORED) /* The hint has the old name. */
+		obj->findable_ns = 0;
 	pthread_mutex_unlock(&obj->dfs->lock);
 }
 

@@ -14,7 +14,8 @@ padded_bytes(uint64_t bytes)
 static uint64_t
 record_bytes(const struct obj_change_head *head)
 {
-	return sizeof(*head) + padded_bytes(head->dkey_bytes) + padded_bytes(head->akey_bytes) + head->range_nr * sizeof(daos_recx_t);
+	return sizeof(*head) + padded_bytes(head->dkey_bytes) + padded_bytes(head->akey_bytes) +
+	       head->range_nr * sizeof(daos_recx_t);
 }
 
 static void

@@ -25,6 +25,25 @@ int obj_changes_pack(struct obj_change_pack *pack, const struct obj_change_head 
 /** Calls @cb for each change in @buf. Errors: PROTO | the result of @cb */
 int obj_changes_unpack(void *buf, size_t bytes, daos_change_cb_t cb, void *arg) MUST_CHECK;
 
+/*
+ * The reply to a client's write has no checksum in its header. That field has the age of the container's newest snapshot or moment
+ * instead, or 0 if there is none. libdfs decides by it whether a file needs a path hint.
+ */
+#define OBJ_STATE_AGE_SHIFT 14 /**< The unit is about a microsecond. An age of more than 73 minutes is cut to that. */
+
+static inline uint32_t
+obj_state_age(daos_epoch_t state, daos_epoch_t write)
+{
+	return write <= state ? 1 : (uint32_t)MIN_OF(((write - state) >> OBJ_STATE_AGE_SHIFT) + 1, (uint64_t)UINT32_MAX);
+}
+
+static inline daos_epoch_t
+obj_state_of_age(uint32_t age, daos_epoch_t write)
+{
+	return write - ((uint64_t)age << OBJ_STATE_AGE_SHIFT);
+}
+
 struct client;
 /** daos_cont_list_changes() with the handle of dc_obj_list_open(). It waits for the replies. */
-int dc_obj_list_changes(struct client *cl, daos_handle_t list, daos_epoch_range_t epochs, daos_change_cb_t cb, void *arg) MUST_CHECK;
+int dc_obj_list_changes(struct client *cl, daos_handle_t list, daos_epoch_range_t epochs, daos_change_cb_t cb,
+			void *arg) MUST_CHECK;

@@ -36,6 +36,7 @@
 #include "base/errno_map.h"
 #include "base/invariants.h"
 #include "base/log.h"
+#include "object/obj_changes.h"
 #include "object/obj_client_read_lease.h"
 #include "object/obj_lease_step.h"
 #include "platform/platform.h"
@@ -234,10 +235,12 @@ part_settle(struct obj_part *part, int rc)
 }
 
 static void
-note_change(struct dc_obj *obj, daos_epoch_t epoch)
+note_change(struct dc_obj *obj, const struct obj_rhdr *reply)
 {
-	daos_epoch_t seen = atomic_load(&obj->changed_at);
+	daos_epoch_t seen = atomic_load(&obj->changed_at), epoch = reply->epoch;
 
+	if (UNLIKELY(reply->csum != 0))
+		obj->cont->dc_kept_state_ns = hlc_to_unix_ns(obj_state_of_age(reply->csum, epoch));
 	while (seen < epoch && !atomic_compare_exchange_weak(&obj->changed_at, &seen, epoch))
 		;
 	atomic_store_explicit(&obj->busy_ns, plat_now_ns(), memory_order_relaxed);
@@ -353,7 +356,7 @@ part_answered(const struct crt_cb_info *info)
 		if (hdr->map_version > op->map_wanted)
 			op->map_wanted = hdr->map_version;
 		if (rc == 0 && op->kind->changes)
-			note_change(op->obj, hdr->epoch);
+			note_change(op->obj, hdr);
 		if (!daos_rc_is_transient(rc))
 			read_lease_note(op, info->cci_rpc);
 		if ((op->req_flags & OBJ_RF_TX) && !daos_rc_is_transient(rc))

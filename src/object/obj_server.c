@@ -18,6 +18,7 @@
 #define D_LOGFAC LOG_FAC_OBJECT
 #include "object/obj_server.h"
 #include "object/ec/ec_server.h"
+#include "object/obj_changes.h"
 #include "object/obj_metrics.h"
 #include "object/obj_peer.h"
 
@@ -32,6 +33,7 @@
 #include "placement/pl_class.h"
 #include "platform/platform.h"
 #include "security/sec_capas.h"
+#include "vos/vos_changes.h"
 #include "vos/vos_draft.h"
 
 #define OBJ_RESEND_ENDED_MAX  8192
@@ -226,6 +228,9 @@ find_carried_out(struct obj_call *call)
 		return rc != 0 ? rc : vos_cont_wait_durable(obj_call_vos(call));
 	}
 	call->epoch = call->out->epoch = hlc_get(dss_hlc(dss_engine()));
+	epoch = vos_cont_state_before(call->hdl->sch_vos, call->epoch);
+	if (UNLIKELY(epoch != 0))
+		call->out->csum = obj_state_age(epoch, call->epoch);
 	return 0;
 }
 

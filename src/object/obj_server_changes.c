@@ -43,7 +43,7 @@ leads_group(daos_unit_oid_t oid, void *arg)
 }
 
 static int
-reply_add(const struct vos_change *change, void *arg)
+reply_add(const struct vos_difference *change, void *arg)
 {
 	struct changes_reply  *reply = arg;
 	struct obj_change_head head = {.oid = change->oid.id_pub,

@@ -135,7 +135,8 @@ range_trim(struct trim *trim, daos_epoch_range_t epochs, uint64_t *mark, uint64_
 	for (uint64_t i = 0; rc == 0 && trim->next.epoch <= trim->last_epoch; i++) {
 		if (i > 0)
 			ult_yield();
-		if ((i >= slice_nr && trim->next.epoch > epochs.epr_lo) || (i > 0 && trim->stop != NULL && trim->stop(trim->stop_arg)))
+		if ((i >= slice_nr && trim->next.epoch > epochs.epr_lo) ||
+		    (i > 0 && trim->stop != NULL && trim->stop(trim->stop_arg)))
 			break;
 		rc = slice_trim(trim, mark);
 		trim->slice_nr++;

@@ -73,7 +73,7 @@ key_of_pos(const struct vos_key_pos *pos)
 static int
 change_report(const struct listing *list, enum daos_change_scope scope, const daos_recx_t *ranges, uint32_t range_nr)
 {
-	struct vos_change change = {.oid = list->oid, .scope = scope, .ranges = ranges, .range_nr = range_nr};
+	struct vos_difference change = {.oid = list->oid, .scope = scope, .ranges = ranges, .range_nr = range_nr};
 
 	if (scope >= DAOS_CHANGE_DKEY)
 		change.dkey = key_of_pos(&list->dkey);
@@ -373,7 +373,8 @@ list_resume(struct listing *list, const struct vos_changes_anchor *anchor)
 {
 	int rc;
 
-	if (anchor->stage >= STAGE_DONE || anchor->source > SOURCE_SCAN || (anchor->stage == STAGE_AKEY && anchor->dkey.iov_len == 0))
+	if (anchor->stage >= STAGE_DONE || anchor->source > SOURCE_SCAN ||
+	    (anchor->stage == STAGE_AKEY && anchor->dkey.iov_len == 0))
 		return -DER_INVAL;
 	if (anchor->stage == STAGE_START) {
 		list->stage = list->cont->changes.newest <= list->after || list->after == list->query->to ? STAGE_DONE : STAGE_ITEM;
@@ -457,4 +458,15 @@ vos_changes_list(struct vos_cont *cont, const struct vos_changes_query *query, c
 	vos_key_pos_fini(&list.akey);
 	vos_cont_close(cont);
 	return rc;
+}
+
+daos_epoch_t
+vos_cont_state_before(const struct vos_cont *cont, daos_epoch_t epoch)
+{
+	daos_epoch_t moment;
+
+	if (LIKELY(cont->changes.index == NULL))
+		return 0;
+	moment = vos_moments_last(&cont->timeline.readable, epoch);
+	return cont->snap_nr == 0 ? moment : MAX_OF(moment, cont->snaps[cont->snap_nr - 1]);
 }

@@ -16,7 +16,7 @@ struct vos_changes_anchor {
 };
 
 /** One changed object, dkey or akey. Its memory is valid during the callback. */
-struct vos_change {
+struct vos_difference {
 	daos_unit_oid_t        oid;
 	enum daos_change_scope scope;
 	daos_key_t             dkey, akey;
@@ -31,7 +31,7 @@ struct vos_changes_query {
 	/** Returns 1 if the shard belongs in the list, and 0 if it does not. */
 	int (*selects)(daos_unit_oid_t oid, void *arg);
 	/** Returns 0 to continue, or 1 to pause after this change. */
-	int (*report)(const struct vos_change *change, void *arg);
+	int (*report)(const struct vos_difference *change, void *arg);
 	/** Gets the anchor if the listing pauses before its end. The keys are valid during the call. */
 	int (*paused)(const struct vos_changes_anchor *anchor, void *arg);
 	void *arg;
@@ -52,3 +52,5 @@ MAY_YIELD int vos_changes_list(struct vos_cont *cont, const struct vos_changes_q
 
 /** Starts the index of changes if the container keeps past states and has none yet. If that fails, listings scan the container. */
 MAY_YIELD void vos_change_index_start(struct vos_cont *cont);
+/** Returns the newest snapshot or moment before a new write at @epoch. Without an index of changes, it returns 0. */
+daos_epoch_t vos_cont_state_before(const struct vos_cont *cont, daos_epoch_t epoch);

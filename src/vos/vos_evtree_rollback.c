@@ -61,7 +61,8 @@ search_range(const struct vos_evt *t, struct search *s, struct vos_ext range, ev
 }
 
 int
-evt_hist_scan_rolled_back(const struct vos_evt *t, const struct vos_view *view, uint64_t lo, uint64_t hi, evt_hist_cb_t cb, void *arg)
+evt_hist_scan_rolled_back(const struct vos_evt *t, const struct vos_view *view, uint64_t lo, uint64_t hi, evt_hist_cb_t cb,
+			  void *arg)
 {
 	struct search s = {.view = view};
 	int           rc = 0;

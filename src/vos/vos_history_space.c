@@ -104,7 +104,8 @@ count_version(struct census *c, const struct path *path, const struct vos_ext *e
 	if (vos_readers_first(&c->others, ext->epoch) < end || vos_moments_first(&c->moments, ext->epoch) >= end)
 		return;
 	bucket = &c->buckets[(end - c->oldest) / ((c->until - c->oldest) / BUCKET_NR + 1)];
-	bucket->bytes += sizeof(struct vos_hist_df) + vos_media_bytes(c->cont->pool->umem, ext->flags, ext->addr, vos_ext_bytes(ext));
+	bucket->bytes +=
+		sizeof(struct vos_hist_df) + vos_media_bytes(c->cont->pool->umem, ext->flags, ext->addr, vos_ext_bytes(ext));
 	bucket->cut = MAX_OF(bucket->cut, end);
 }
 

@@ -35,7 +35,8 @@ change_as_seen(const struct change_search *s, daos_epoch_t change)
 {
 	const struct vos_rollbacks *rollbacks = &s->cont->timeline.rollbacks;
 
-	return vos_rollbacks_hide(rollbacks, s->snapshot, change) ? vos_rollbacks_last_change(rollbacks, s->snapshot, change) : change;
+	return vos_rollbacks_hide(rollbacks, s->snapshot, change) ? vos_rollbacks_last_change(rollbacks, s->snapshot, change)
+								  : change;
 }
 
 static void

@@ -106,7 +106,8 @@ vos_pool_enlarge_root(struct vos_pool *pool)
 {
 	int rc;
 
-	if (umem_root_bytes(pool->umem) >= sizeof(struct vos_root_df) || vos_space_admit(pool, sizeof(struct vos_root_df), 0, false) != 0)
+	if (umem_root_bytes(pool->umem) >= sizeof(struct vos_root_df) ||
+	    vos_space_admit(pool, sizeof(struct vos_root_df), 0, false) != 0)
 		return 0;
 	vos_tx_begin(pool);
 	rc = vos_tx_end(pool, NULL, umem_root_grow(pool->umem, sizeof(struct vos_root_df)));

@@ -18,6 +18,7 @@
 #include "engine/engine_cast.h"
 #include "fuzz_replay.h"
 #include "mgmt/mgmt_rpc.h"
+#include "object/obj_changes.h"
 #include "object/obj_check.h"
 #include "object/obj_pack.h"
 #include "object/obj_lease_step.h"
@@ -150,6 +151,23 @@ check_enum_out(const struct obj_enum_out *out)
 	must(bytes == out->keys.iov_len);
 }
 
+static int
+change_touch(const struct daos_change *change, void *arg)
+{
+	touch(&change->dch_dkey);
+	touch(&change->dch_akey);
+	must((change->dch_scope == DAOS_CHANGE_RECORDS) == (change->dch_records.rx_nr > 0));
+	return 0;
+}
+
+static void
+check_changes_out(const struct obj_changes_out *out)
+{
+	int rc = obj_changes_unpack(out->changes.iov_buf, out->changes.iov_len, change_touch, NULL);
+
+	must(rc == 0 || rc == -DER_PROTO);
+}
+
 /** A message of raft's. */
 static void
 check_raft(const struct rdb_msg_in *in, uint32_t type)
@@ -188,6 +206,8 @@ check(uint32_t svc, uint32_t idx, bool out, void *v)
 		check_rw_out(v, 4096);
 	else if (idx >= OBJ_OPC_ENUM_DKEY && idx <= OBJ_OPC_ENUM && out)
 		check_enum_out(v);
+	else if (idx == OBJ_OPC_CHANGES && out)
+		check_changes_out(v);
 }
 
 /* ---- an input ---- */
@@ -376,10 +396,22 @@ seeds_raft(const char *dir)
 	}
 }
 
+static void
+seeds_changes(const char *dir)
+{
+	struct obj_change_head head = {.scope = DAOS_CHANGE_RECORDS, .dkey_bytes = 1, .akey_bytes = 1, .range_nr = 1};
+	struct obj_change_pack pack = {0};
+
+	must(obj_changes_pack(&pack, &head, "d", "a", &(daos_recx_t){3, 4}) == 0);
+	seed(dir, SVC_OBJ, OBJ_OPC_CHANGES, true, &(struct obj_changes_out){.changes = {pack.buf, pack.bytes, pack.bytes}});
+	free(pack.buf);
+}
+
 void
 fuzz_seeds(const char *dir)
 {
 	seeds_obj(dir);
+	seeds_changes(dir);
 	seeds_services(dir);
 	seeds_raft(dir);
 }

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "control/daos/daos_cont_cmd.h"
+#include "control/daos/daos_path_text.h"
 #include "control/daos/daos_reach.h"
 #include "control/daos/daos_table.h"
 
@@ -35,40 +36,6 @@ struct damage_list {
 	struct oid_list known;                         /**< affected objects that running targets know */
 };
 
-/** Control characters and the backslash become \ooo, and with @is_ascii all bytes above 127, too. The caller frees the result. */
-static char *
-path_escape(const char *path, bool is_ascii)
-{
-	char *text = malloc(4 * strlen(path) + 1), *at = text;
-
-	if (text == NULL)
-		return NULL;
-	for (const unsigned char *c = (const unsigned char *)path; *c != '\0'; c++) {
-		if (*c < ' ' || *c == '\\' || *c == 127 || (is_ascii && *c > 127))
-			at += sprintf(at, "\\%03o", *c);
-		else
-			*at++ = (char)*c;
-	}
-	*at = '\0';
-	return text;
-}
-
-/** JSON cannot hold a path that is not UTF-8. Such a path is stored escaped, under another key. */
-static int
-json_path_set(json_t *row, const char *path)
-{
-	json_t *plain = path == NULL ? json_null() : json_string(path);
-	char   *escaped;
-	int     rc;
-
-	if (plain != NULL)
-		return json_object_set_new(row, "path", plain);
-	escaped = path_escape(path, true);
-	rc = json_object_set_new(row, "path", json_null()) | json_object_set_new(row, "escaped_path", json_string(escaped));
-	free(escaped);
-	return rc;
-}
-
 /** @damage->dd_path is NULL for an object without a path. Returns 0 or ENOMEM. */
 static int
 row_add(struct damage_list *list, const char *type, const struct dfs_damage *damage)
@@ -83,7 +50,7 @@ row_add(struct damage_list *list, const char *type, const struct dfs_damage *dam
 					has_size ? json_integer((json_int_t)damage->dd_size) : json_null());
 
 		list->row_nr[damage->dd_damage]++;
-		return json_array_append_new(list->rows, row) == 0 && json_path_set(row, damage->dd_path) == 0 ? 0 : ENOMEM;
+		return json_array_append_new(list->rows, row) == 0 && json_path_set(row, "path", damage->dd_path) == 0 ? 0 : ENOMEM;
 	}
 	path = path_escape(damage->dd_path != NULL ? damage->dd_path : "-", false);
 	if (path == NULL)

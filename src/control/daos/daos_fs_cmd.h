@@ -25,3 +25,6 @@ int fs_run_copy(struct cli *cli);
 
 /* daos_mount_cmd.c; whether to evict is the command's data */
 int fs_run_mount(struct cli *cli);
+
+/* daos_diff_cmd.c */
+int fs_run_diff(struct cli *cli);

@@ -58,6 +58,13 @@ static const struct cli_opt scan_opts[] = {
 	POOL_CONT_OPTS,
 	{0},
 };
+static const struct cli_opt diff_opts[] = {
+	{"from", 0, CLI_VALUE, "WHEN", "the earlier state: a snapshot, or a time such as 14:02 or '10 minutes ago'"},
+	{"to", 0, CLI_VALUE, "WHEN", "the later state (default: now)"},
+	{"follow", 0, CLI_FLAG, NULL, "keep printing new changes until interrupted"},
+	POOL_CONT_OPTS,
+	{0},
+};
 static const struct cli_opt copy_opts[] = {
 	{"src", 's', CLI_VALUE, "PATH", "source: a local path, or daos://POOL/CONTAINER[/PATH]", .required = true},
 	{"dst", 'd', CLI_VALUE, "PATH", "destination, in the same form; a missing container is created", .required = true},
@@ -106,6 +113,8 @@ const struct cli_cmd daos_fs_cmds[] = {
 	{"check", NULL, "Find orphaned files and directories; the container must not be in use", CONT_ARGS, 0, 2, check_opts,
 	 .run = fs_run_check},
 	{"scan", NULL, "Count files and their sizes", CONT_ARGS, 0, 2, scan_opts, .run = fs_run_scan},
+	{"diff", NULL, "List the paths that were created, removed, renamed or modified", CONT_ARGS, 0, 2, diff_opts,
+	 .run = fs_run_diff},
 	{"upgrade", NULL, "Keep new small files in one place; clients of earlier releases cannot mount the container afterwards",
 	 CONT_ARGS, 0, 2, cont_opts, .run = fs_run_upgrade},
 	{"fix-sb", NULL, "Rewrite the superblock", CONT_ARGS, 0, 2, sb_opts, .run = fs_run_fix_sb},

@@ -43,8 +43,9 @@ history_add_json(json_t *doc, const struct daos_history_info *info)
 		return;
 	json_object_set_new(doc, "history",
 			    json_pack("{s:s, s:s?, s:s?, s:o}", "oldest", time_text(info->hi_oldest, oldest), "hours_from",
-				      time_text(info->hi_hours_from, hours), "seconds_from", time_text(info->hi_seconds_from, seconds),
-				      "bytes", info->hi_bytes == UINT64_MAX ? json_null() : json_integer((json_int_t)info->hi_bytes)));
+				      time_text(info->hi_hours_from, hours), "seconds_from",
+				      time_text(info->hi_seconds_from, seconds), "bytes",
+				      info->hi_bytes == UINT64_MAX ? json_null() : json_integer((json_int_t)info->hi_bytes)));
 }
 
 static bool
@@ -52,7 +53,7 @@ is_locked(const struct daos_cli *s)
 {
 	struct daos_prop_entry entry = {.dpe_type = DAOS_PROP_CO_HISTORY_LOCK};
 	daos_handle_t          coh;
-	int                    rc = daos_cont_open(s->poh, s->cont, DAOS_COO_RO | DAOS_COO_RO_MDSTATS | DAOS_COO_FORCE, &coh, NULL, NULL);
+	int rc = daos_cont_open(s->poh, s->cont, DAOS_COO_RO | DAOS_COO_RO_MDSTATS | DAOS_COO_FORCE, &coh, NULL, NULL);
 
 	if (rc != 0)
 		return false;
@@ -69,8 +70,8 @@ history_explain_error(struct cli *cli, const char *what, int err)
 	if (err != -DER_NO_PERM || !is_locked(s))
 		return daos_cli_error(cli, what, s->cont, err);
 	return cli_fail(cli, CLI_FAILED, err,
-			"%s %s: its history is locked. An administrator can unlock it with `dmg container unlock-history %s %s`", what,
-			s->cont, s->pool, s->cont);
+			"%s %s: its history is locked. An administrator can unlock it with `dmg container unlock-history %s %s`",
+			what, s->cont, s->pool, s->cont);
 }
 
 bool

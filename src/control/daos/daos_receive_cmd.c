@@ -348,7 +348,8 @@ cont_run_receive(struct cli *cli)
 	int             in_fd, out_fd, rc;
 
 	if (isatty(STDIN_FILENO) || isatty(STDOUT_FILENO))
-		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "`daos container backup --follow` runs this command, without a terminal");
+		return cli_fail(cli, CLI_USAGE, -DER_INVAL,
+				"`daos container backup --follow` runs this command, without a terminal");
 	/* Neither the log nor a DAOS_KEY_COMMAND may touch the link. */
 	in_fd = fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3);
 	out_fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3);

@@ -33,8 +33,8 @@ report_failure(struct cli *cli, int err)
 	if (refusal_text(err) != NULL)
 		return cli_fail(cli, CLI_FAILED, err, "container %s was not rolled back: %s", s->cont, refusal_text(err));
 	return cli_fail(cli, CLI_FAILED, err,
-			"rollback of container %s: %s (%s). It is either complete or has changed nothing. Repeat the command", s->cont,
-			d_errdesc(err), d_errstr(err));
+			"rollback of container %s: %s (%s). It is either complete or has changed nothing. Repeat the command",
+			s->cont, d_errdesc(err), d_errstr(err));
 }
 
 /** The exclusive handle keeps the evicted clients from opening the container again before the rollback. */
@@ -75,7 +75,8 @@ run_rollback(struct cli *cli)
 {
 	struct daos_cli   *s = cli->data;
 	struct daos_moment moment = {0};
-	int rc = cli_has(cli, "to") ? daos_cli_exact_moment(cli, cli_get(cli, "to"), &moment) : cont_find_snap(cli, &moment.dm_epoch);
+	int                rc = cli_has(cli, "to") ? daos_cli_exact_moment(cli, cli_get(cli, "to"), &moment)
+						   : cont_find_snap(cli, &moment.dm_epoch);
 
 	if (rc == CLI_OK)
 		rc = roll_back(cli, moment.dm_epoch);

@@ -314,9 +314,10 @@ fs_run_undo(struct cli *cli)
 	int         rc = locate_path(cli->data, path);
 
 	if (rc != 0)
-		return cli_fail(cli, CLI_FAILED, -DER_NONEXIST, "%s: %s; name a path in a mount, or daos://POOL/CONTAINER/PATH", path,
-				rc == ENODATA || rc == ENOTSUP || rc == EINVAL ? "not in a container" : strerror(rc));
-	rc = daos_cli_open(cli, WANT_POOL | WANT_CONT | WANT_NAMED, DAOS_PC_RO, cli_has(cli, "dry-run") ? DAOS_COO_RO : DAOS_COO_RW);
+		return cli_fail(cli, CLI_FAILED, -DER_NONEXIST, "%s: %s; name a path in a mount, or daos://POOL/CONTAINER/PATH",
+				path, rc == ENODATA || rc == ENOTSUP || rc == EINVAL ? "not in a container" : strerror(rc));
+	rc = daos_cli_open(cli, WANT_POOL | WANT_CONT | WANT_NAMED, DAOS_PC_RO,
+			   cli_has(cli, "dry-run") ? DAOS_COO_RO : DAOS_COO_RW);
 	if (rc == CLI_OK)
 		rc = undo_path(cli, path);
 	daos_cli_close(cli);

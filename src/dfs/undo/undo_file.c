@@ -112,7 +112,8 @@ examine_original(dfs_t *dfs, const struct undo_links *links, const struct undo_n
 
 /** @param ret_oid  gets the successor, except for STEP_COPY */
 static int
-choose_step(dfs_t *dfs, const struct undo_links *links, const struct undo_name *at, enum file_step *ret_step, daos_obj_id_t *ret_oid)
+choose_step(dfs_t *dfs, const struct undo_links *links, const struct undo_name *at, enum file_step *ret_step,
+	    daos_obj_id_t *ret_oid)
 {
 	daos_obj_id_t       past = at->past.entry.oid;
 	struct d_hash_node *known = d_hash_find(&links->by_past, &past, sizeof(past));

@@ -59,7 +59,8 @@ find_second(daos_handle_t coh, uint64_t time, struct daos_moment *moment)
 	moment->dm_kind = moment->dm_time == time ? DAOS_MOMENT_EXACT : DAOS_MOMENT_THINNED;
 	snprintf(moment->dm_name, sizeof(moment->dm_name), "%s", moment_format(moment->dm_time, kept));
 	if (moment->dm_kind == DAOS_MOMENT_THINNED)
-		EXPLAIN(moment, "the history does not keep %s; the latest moment before it is %s", moment_format(time, asked), kept);
+		EXPLAIN(moment, "the history does not keep %s; the latest moment before it is %s", moment_format(time, asked),
+			kept);
 	return 0;
 }
 

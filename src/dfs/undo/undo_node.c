@@ -116,7 +116,8 @@ compare_bytes(const struct undo_node *past, const struct undo_node *now, bool *r
 	*ret_same = true;
 	while (rc == 0 && *ret_same && (rc = next_common_piece(past, now, &piece)) == 0 && piece.rg_len > 0) {
 		rc = undo_read_piece(past, piece, both);
-		*ret_same = rc == 0 && undo_read_piece(now, piece, both + bytes) == 0 && memcmp(both, both + bytes, piece.rg_len) == 0;
+		*ret_same =
+			rc == 0 && undo_read_piece(now, piece, both + bytes) == 0 && memcmp(both, both + bytes, piece.rg_len) == 0;
 	}
 	free(both);
 	return rc;

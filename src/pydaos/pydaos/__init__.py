@@ -16,10 +16,12 @@ from typing import Any
 from ._array import DArray
 from ._client import DaosClient, EmbeddedSystem, embed
 from ._dict import DDict
+from ._diff import Change, diff, follow
 from ._native import PyDError
 from .pydaos_core import DCont, DObjNotFound
 
-__all__ = ['DArray', 'DCont', 'DDict', 'DObjNotFound', 'DaosClient', 'EmbeddedSystem', 'PyDError', 'embed']
+__all__ = ['Change', 'DArray', 'DCont', 'DDict', 'DObjNotFound', 'DaosClient', 'EmbeddedSystem', 'PyDError', 'diff', 'embed',
+           'follow']
 
 
 def __getattr__(name: str) -> Any:

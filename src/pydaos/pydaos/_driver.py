@@ -339,3 +339,28 @@ class Driver:
     def file_append(self, file: Handle, data: Buffer) -> None:
         view = memoryview(data)
         _check_errno(self._call('file_append', file.value, address(view), view.nbytes))
+
+    # ---- changes of files ----
+
+    def fs_moment(self, fs: Handle, when: str) -> Moment:
+        found = NativeMoment()
+        rc = self._call('fs_moment', fs.value, text(when), found)
+        check(decode(found.message), rc)
+        return Moment(found.epoch, decode(found.name), decode(found.message))
+
+    def diff_open(self, fs: Handle, epoch: int, follows: bool) -> Handle:
+        cursor = c_void_p()
+        _check_errno(self._call('diff_open', fs.value, epoch, follows, byref(cursor)))
+        return self._opened(cursor, 'diff_close', fs)
+
+    def diff_next(self, cursor: Handle, epoch: int) -> bytes:
+        """Returns a sequence of struct pydaos_change."""
+        buf, size = c_void_p(), c_uint64()
+        rc = self._call('diff_next', cursor.value, epoch, byref(buf), byref(size))
+        changes = self._take_buffer(buf, size)
+        if rc == errno.ESTALE:
+            raise OSError(rc, 'The container no longer keeps one of the two states')
+        if rc == errno.ENODATA:
+            raise OSError(rc, 'The list would be incomplete, because data may be lost or on excluded ranks')
+        _check_errno(rc)
+        return changes

@@ -147,7 +147,8 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		{"erasure code", coded_stripes_give_exact_ranges, world_start, world_stop, "rd_fac:1"},
-		{"encrypted erasure code", coded_stripes_give_exact_ranges, world_start, world_stop, "rd_fac:1,encryption:aes-gcm256"},
+		{"encrypted erasure code", coded_stripes_give_exact_ranges, world_start, world_stop,
+		 "rd_fac:1,encryption:aes-gcm256"},
 		{"exclusion", exclusion_during_a_list_loses_nothing, world_start, world_stop, "rd_fac:1"},
 	};
 

@@ -63,7 +63,8 @@ put(uint32_t key, daos_recx_t recx, uint64_t rsize, uint8_t value)
 	d_iov_t    iov;
 
 	d_iov_set(&iov, memset(w.buf, value, sizeof(w.buf)), recx.rx_nr * rsize);
-	return vos_obj_update(w.rig.cont, oid_of(key), ++w.now.epoch, 0, &dkey, 1, &iod, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov});
+	return vos_obj_update(w.rig.cont, oid_of(key), ++w.now.epoch, 0, &dkey, 1, &iod,
+			      &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov});
 }
 
 static void
@@ -82,7 +83,8 @@ punch(uint32_t key, uint32_t key_nr)
 {
 	daos_key_t dkey = name_of(key & 2), akey = name_of(key & 1);
 
-	assert_int_equal(vos_obj_punch(w.rig.cont, oid_of(key), ++w.now.epoch, 0, key_nr == 4 ? NULL : &dkey, key_nr == 1, &akey), 0);
+	assert_int_equal(vos_obj_punch(w.rig.cont, oid_of(key), ++w.now.epoch, 0, key_nr == 4 ? NULL : &dkey, key_nr == 1, &akey),
+			 0);
 	for (uint32_t i = 0; i < key_nr; i++)
 		memset(w.now.recs[key / key_nr * key_nr + i], 0, REC_NR);
 }
@@ -105,7 +107,8 @@ verify_key(uint32_t key, daos_epoch_t epoch, const uint8_t *recs)
 	d_iov_t               iov;
 
 	d_iov_set(&iov, memset(w.buf, 0, sizeof(w.buf)), sizeof(w.buf));
-	assert_int_equal(vos_obj_fetch(at.cont, at.oid, epoch, 0, &at.dkey, 1, &iod, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}), 0);
+	assert_int_equal(vos_obj_fetch(at.cont, at.oid, epoch, 0, &at.dkey, 1, &iod, &(d_sg_list_t){.sg_nr = 1, .sg_iovs = &iov}),
+			 0);
 	for (size_t i = 0; i < REC_NR; i++) {
 		assert_int_equal(w.buf[i * REC_BYTES], recs[i]);
 		end = recs[i] != 0 ? i + 1 : end;
@@ -114,8 +117,9 @@ verify_key(uint32_t key, daos_epoch_t epoch, const uint8_t *recs)
 	assert_int_equal(listed[key & 1], end > 0);
 	if (key & 1)
 		return;
-	assert_int_equal(vos_obj_query_key(at.cont, at.oid, DAOS_GET_RECX | DAOS_GET_MAX, epoch, &at.dkey, &iod.iod_name, &last, NULL, NULL),
-			 end > 0 ? 0 : -DER_NONEXIST);
+	assert_int_equal(
+		vos_obj_query_key(at.cont, at.oid, DAOS_GET_RECX | DAOS_GET_MAX, epoch, &at.dkey, &iod.iod_name, &last, NULL, NULL),
+		end > 0 ? 0 : -DER_NONEXIST);
 	assert_int_equal(last.rx_idx + last.rx_nr, end);
 }
 
