@@ -22,6 +22,14 @@ def describe(top):
     return found
 
 
+def differences(found, wanted):
+    for name in sorted({*found, *wanted}):
+        has, should = found.get(name, {}), wanted.get(name, {})
+        for key in sorted({*has, *should}):
+            if has.get(key) != should.get(key):
+                yield f'{name}: {key} is {has.get(key)}, not {should.get(key)}'
+
+
 def remove(path):
     if path.is_dir() and not path.is_symlink():
         shutil.rmtree(path)

@@ -7,7 +7,7 @@ import errno, os, random, time
 import pytest
 import cluster
 from cluster import Cluster, wait_until
-from file_trees import change_randomly, describe, regular_files, remove, write_at
+from file_trees import change_randomly, describe, differences, regular_files, remove, write_at
 
 SECONDS = int(os.environ.get('HISTORY_SECONDS', 3))
 MOMENTS = int(os.environ.get('HISTORY_MOMENTS', 2))
@@ -72,8 +72,9 @@ def survive_ransomware(c, label, file_class, halfway=lambda: None):
     assert os.listdir(other) == ['PAY-US']
     wait_until('a rebuild has ended', lambda: 'Data redundancy: normal' in c.dmg('pool', 'query', 'tank').out, 300)
 
-    for second, state in states.items():
-        assert describe(other / f'.snapshots/@{utc(second)}') == state, f'second {second - min(states)}'
+    wrong = [f'{utc(second)} {line}' for second, state in states.items()
+             for line in differences(describe(other / f'.snapshots/@{utc(second)}'), state)]
+    assert not wrong, '\n'.join([f'of {utc(min(states))} to {utc(max(states))}:', *wrong])
     last = max(states)
     out = c.daos('fs', 'undo', mnt, '--to', utc(last), check=True).out
     assert describe(other) == states[last] and describe(mnt) == states[last]
