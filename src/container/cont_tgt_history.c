@@ -7,6 +7,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "container/cont_internal.h"
+#include "container/cont_tgt_history.h"
 #include "platform/platform.h"
 
 #define ASK_PAUSE_NS    (5 * NSEC_PER_SEC)
@@ -175,6 +176,21 @@ cont_tgt_trim_history(struct cont_tgt *tgt)
 }
 
 /* ---- for queries ---- */
+
+bool
+ds_cont_tgt_has_history(const struct ds_pool_child *child)
+{
+	const struct cont_tgt   *tgt = child->spc_cont_data;
+	const struct cont_child *cc;
+
+	if (tgt == NULL)
+		return false;
+	d_list_for_each(cc, &tgt->conts, cc_link) {
+		if (cc->cc_timeline.history.kept.from[VOS_DAYS] != 0)
+			return true;
+	}
+	return false;
+}
 
 MAY_YIELD static int
 count_space(struct cont_child *cc)

@@ -11,7 +11,8 @@
  * the new one greets it, and the reply carries its clock. A leader that has left cannot be asked. It has read at most DTX_AHEAD
  * beyond the clock of its last request here, so the new leader moves its clock there. That point has usually passed, because it
  * takes longer to exclude a dead rank. Otherwise epochs, and so file times, lead the wall clock by up to DTX_AHEAD. Such leads do
- * not add up: the leader first waits until an earlier one has passed.
+ * not add up: the leader first waits until an earlier one has passed. In a pool with a history it waits out its own lead too, because
+ * a write with an epoch in the future would be missing from the next moment.
  *
  * Changes of objects that are stored once are not listed by their leader, until there are tables.
  */
@@ -19,6 +20,7 @@
 #include <daos_errno.h>
 #include <stdlib.h>
 #include "base/planted.h"
+#include "container/cont_tgt_history.h"
 #include "dtx/dtx_internal.h"
 #include "platform/platform.h"
 
@@ -196,7 +198,9 @@ dtx_marks_pass_reads(struct dtx_tgt *tgt)
 	now = hlc_get(hlc);
 	if (clock != 0 && clock + DTX_AHEAD > now) {
 		wall = hlc_from_unix_ns(hlc->realtime_ns());
-		if (clock > wall)
+		if (clock + DTX_AHEAD > wall && ds_cont_tgt_has_history(tgt->child))
+			(void)dtx_pause(tgt->child, hlc_span_to_ns(MIN_OF(clock + DTX_AHEAD - wall, 2 * DTX_AHEAD)));
+		else if (clock > wall)
 			(void)dtx_pause(tgt->child, hlc_span_to_ns(MIN_OF(clock - wall, clock + DTX_AHEAD - now)));
 		(void)!hlc_follow(hlc, clock + DTX_AHEAD);
 	}
