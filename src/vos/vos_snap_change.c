@@ -61,8 +61,10 @@ search_values(struct change_search *s, struct vos_key_df *akey)
 	struct vos_piece_pos pos = {0};
 	struct vos_ext       ext;
 
-	while (vos_piece_next(s->pool, akey, &pos, &ext) && spend_credit(s))
+	while (vos_piece_next(s->pool, akey, &pos, &ext) && spend_credit(s)) {
 		note_change(s, ext.epoch);
+		note_change(s, ext.death); /* The hole that a truncation has written may be reclaimed already. */
+	}
 }
 
 static void
