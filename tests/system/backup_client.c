@@ -10,10 +10,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define OBJECT_NR 3
-#define DKEY_NR   3
-#define AKEY_NR   3 /* the first one has a single value */
-#define SPAN      300000
+#define OBJECT_NR  3
+#define DKEY_NR    3
+#define AKEY_NR    3 /* the first one has a single value */
+#define SPAN       300000
 #define MUST(call) must_succeed(call, #call)
 
 static daos_handle_t poh, coh, objects[OBJECT_NR];

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-"""daos container backup --follow, between two systems. The second one has a network namespace of its own, and one link joins them."""
+"""daos container backup --follow, between two systems. The second one has its own network namespace, and one link joins them."""
 import contextlib, os, random, re, signal, socket, sys, threading, time, urllib.request
 import pytest
 import cluster
@@ -239,6 +239,22 @@ def test_kills_and_promotion(sites):
     b.wait_closed('tank', 'work')
     leaks = b.daos('fs', 'check', 'tank', 'work', '--flags', 'print', check=True).out
     assert int(re.search(r'leaked OIDs in namespace = (\d+)', leaks)[1]) <= 3, 'only the objects of the client have no name'
+
+
+def test_both_systems_restart(sites):
+    a, b = sites
+    a.daos('cont', 'create', 'tank', 'keys', check=True)
+    follower = Follower(a, 'keys')
+    for value, site in enumerate(sites):
+        follower.catch_up()
+        site.stop('server0')
+        site.start_server()
+        site.wait_joined()
+        wait_until('the handles are evicted', lambda: site.dmg('pool', 'evict', 'tank').rc == 0)
+        a.daos('kv', 'put', 'tank', 'keys', 'key', value, check=True)
+    follower.catch_up()
+    follower.kill()
+    assert b.daos('kv', 'get', 'tank', 'keys', 'key', check=True).out.strip() == '1'
 
 
 def test_an_encrypted_copy_that_loses_its_base(sites):

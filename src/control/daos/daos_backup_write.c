@@ -306,7 +306,7 @@ write_changes(struct writing *w, struct export_args *export, struct export_count
 	export->base = backup_number(w->last, "epoch");
 	export->with_times = w->has_files;
 	w->stats->obj_nr = backup_number(w->last, "object_count");
-	if (json_object_set_new(w->desc, "base_epoch", json_integer((json_int_t)export->base)) != 0)
+	if (json_object_set_new(w->desc, "base_epoch", json_integer((json_int_t) export->base)) != 0)
 		return -DER_NOMEM;
 	return export_run(export, ret_counts);
 }
@@ -326,11 +326,11 @@ static int
 write_snapshot(struct writing *w)
 {
 	const struct backup_args *args = w->args;
-	struct export_args        export = {.poh = args->poh, .coh = args->coh, .epoch = w->epoch, .sink_arg = w};
-	struct export_counts      counts = {0};
-	uint64_t                  layout = 0;
-	bool                      is_incomplete = table_may_lack_objects(args->coh);
-	int                       rc = settings_read(args->coh, w->desc, &layout);
+	struct export_args export = {.poh = args->poh, .coh = args->coh, .epoch = w->epoch, .sink_arg = w};
+	struct export_counts counts = {0};
+	uint64_t             layout = 0;
+	bool                 is_incomplete = table_may_lack_objects(args->coh);
+	int                  rc = settings_read(args->coh, w->desc, &layout);
 
 	export.worker_nr = args->worker_nr;
 	w->has_files = layout == DAOS_PROP_CO_LAYOUT_POSIX;

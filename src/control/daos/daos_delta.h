@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** The differences between two states of a container. They are sorted by object, dkey, akey and index, and none overlaps another. */
+/** The differences between two states of a container, sorted by object, dkey, akey and index. None overlaps another. */
 #pragma once
 
 #include <daos_changes.h>

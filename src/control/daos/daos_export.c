@@ -36,7 +36,6 @@ struct exporter {
 	pthread_cond_t  turn_of[WORKERS_MAX];
 	uint64_t        turn; /**< the number of the job that may call the sink */
 	int             rc;
-	struct oid_list rolled_back; /**< in @lo: the inode numbers of files whose times a rollback has changed */
 };
 
 enum job_kind {
@@ -143,62 +142,16 @@ emit_entry_time(struct job *job)
 	return emit_time(job, RECORD_ENTRY_TIME, ino, mtime);
 }
 
-static int
-query_last_write(const struct job *job, daos_handle_t th, daos_epoch_t *ret_epoch)
-{
-	int rc;
-
-	*ret_epoch = 0;
-	rc = daos_obj_query_max_epoch(job->reader.oh, th, ret_epoch, NULL);
-	return rc == -DER_NONEXIST ? 0 : rc;
-}
-
-/** The object's last write, at @newest, precedes the base. If the base shows another one, the container was rolled back. */
-static int
-note_if_rolled_back(struct job *job, daos_epoch_t newest)
-{
-	struct exporter *ex = job->ex;
-	daos_epoch_t     in_base;
-	int              rc = query_last_write(job, ex->base_th, &in_base);
-
-	if (rc != 0 || in_base == newest)
-		return rc;
-	pthread_mutex_lock(&ex->lock);
-	rc = oid_list_add((daos_obj_id_t){.lo = dfs_oid_to_ino(job->oid)}, &ex->rolled_back);
-	pthread_mutex_unlock(&ex->lock);
-	return rc;
-}
-
-/** A rollback can make the time in an unchanged entry valid again. Only a walk of the tree finds that entry. */
-static int
-emit_rolled_back_times(struct exporter *ex)
-{
-	struct record_head head = {.type = RECORD_WRITE_TIME, .rec_bytes = sizeof(struct file_time), .nr = 1};
-	struct record_buf  records = {0};
-	struct file_times  all = {0};
-	int                rc = file_times_read(ex->args->poh, ex->args->coh, ex->args->epoch, &all);
-
-	oid_list_sort(&ex->rolled_back);
-	for (size_t i = 0; rc == 0 && i < all.nr; i++)
-		if (oid_list_has(&ex->rolled_back, (daos_obj_id_t){.lo = all.v[i].ino}))
-			rc = record_append(&records, head, NULL, NULL, &all.v[i]);
-	if (rc == 0)
-		rc = record_each(records.v, records.bytes, ex->args->sink, ex->args->sink_arg);
-	free(records.v);
-	free(all.v);
-	return rc;
-}
-
-/** A write after the base is later than any time that an unchanged entry holds, so it sets the modification time. */
+/** A write or rollback after the base is later than the epoch in an unchanged entry, so it sets the modification time. */
 static int
 emit_write_time(struct job *job)
 {
 	struct timespec mtime;
-	daos_epoch_t    newest;
-	int             rc = query_last_write(job, job->ex->th, &newest);
+	daos_epoch_t    newest = 0;
+	int             rc = daos_obj_query_max_epoch(job->reader.oh, job->ex->th, &newest, NULL);
 
 	if (rc != 0 || newest <= job->ex->args->base)
-		return rc != 0 ? rc : note_if_rolled_back(job, newest);
+		return rc == -DER_NONEXIST ? 0 : rc;
 	rc = daos_hlc2timespec(newest, &mtime);
 	return rc != 0 ? rc : emit_time(job, RECORD_WRITE_TIME, dfs_oid_to_ino(job->oid), mtime);
 }
@@ -446,9 +399,6 @@ export_run(const struct export_args *args, struct export_counts *ret_counts)
 		rc = workers_start(args->worker_nr, job_run, &ex, &ex.workers);
 	if (rc == 0)
 		rc = workers_finish(ex.workers, args->delta == NULL ? submit_all(&ex) : submit_delta(&ex, args->delta));
-	if (rc == 0 && ex.rolled_back.nr > 0)
-		rc = emit_rolled_back_times(&ex);
-	free(ex.rolled_back.v);
 	if (ex.dfs != NULL)
 		(void)dfs_umount(ex.dfs);
 	if (daos_handle_is_valid(ex.base_th))

@@ -224,8 +224,8 @@ static int
 send_objects(struct follower *f, daos_epoch_t epoch, bool has_files)
 {
 	struct export_args export = {.poh = f->poh, .coh = f->coh, .epoch = epoch, .sink = send_record, .sink_arg = f};
-	struct delta       delta = {0};
-	int                rc = -DER_NONEXIST;
+	struct delta delta = {0};
+	int          rc = -DER_NONEXIST;
 
 	export.base = f->metrics.copied_epoch;
 	export.with_times = has_files;

@@ -50,8 +50,8 @@ print_metrics(FILE *out, const struct follow_metrics *metrics)
 }
 
 static enum MHD_Result
-handle_request(void *arg, struct MHD_Connection *conn, const char *url, const char *method, const char *version,
-	       const char *upload, size_t *upload_bytes, void **state)
+handle_request(void *arg, struct MHD_Connection *conn, const char *url, const char *method, const char *version, const char *upload,
+	       size_t *upload_bytes, void **state)
 {
 	char                 text[8192] = "";
 	FILE                *out = fmemopen(text, sizeof(text) - 1, "w");

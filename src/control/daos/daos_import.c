@@ -84,7 +84,7 @@ job_run(void *arg, struct worker *worker, void *queued)
 	return rc != 0 ? rc : record_each(job->encoded, job->bytes, write_record, job);
 }
 
-/** The first object of a file is small, and has one worker. Any other object has several, so its punch must end before they begin. */
+/** The first object of a file has one worker. Any other object has several, so its punch must end before they begin. */
 static int
 job_submit(struct importer *im, const struct record *record)
 {

@@ -7,14 +7,14 @@
 
 /** The caller sets the first four members, zeroes the others, and finally frees notes.v. */
 struct importer {
-	daos_handle_t              coh;
-	uint32_t                   worker_nr;
-	const struct entry_index  *index;       /**< gets the places of entries; NULL: the container has no index */
-	bool                       has_punches; /**< keys of the container may have been punched */
-	struct time_notes          notes;       /**< the modification times of all passes, which the caller has to set */
-	struct workers            *workers;     /**< NULL between passes */
-	daos_obj_id_t              oid;
-	bool                       has_oid;
+	daos_handle_t             coh;
+	uint32_t                  worker_nr;
+	const struct entry_index *index;       /**< gets the places of entries; NULL: the container has no index */
+	bool                      has_punches; /**< keys of the container may have been punched */
+	struct time_notes         notes;       /**< the modification times of all passes, which the caller has to set */
+	struct workers           *workers;     /**< NULL between passes */
+	daos_obj_id_t             oid;
+	bool                      has_oid;
 };
 
 /** Begins a pass, which takes the records of one export. */

@@ -9,8 +9,8 @@
 
 #include "base/util.h"
 
-#define LINK_MAGIC     0x31464144u /* "DAF1" */
-#define LINK_TIMEOUT_S 30u
+#define LINK_MAGIC         0x31464144u /* "DAF1" */
+#define LINK_TIMEOUT_S     30u
 #define LINK_TIMEOUT_MAX_S 3600u
 
 /** docs/internals/backup.md describes the bodies. */

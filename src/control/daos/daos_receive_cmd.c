@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** daos container receive: a follower starts this command on the other system. It writes the copy, and talks on stdin and stdout. */
+/** daos container receive: a follower runs it on the other system. It writes the copy, and talks on stdin and stdout. */
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdlib.h>
@@ -151,8 +151,8 @@ accept_hello(struct receiver *r, json_t *hello)
 	json_t     *settings;
 	int         worker_nr, rc;
 
-	if (json_unpack(hello, "{s:s, s:s, s:s, s:i, s:i, s:o}", "source", &source, "follower", &follower, "copy", &copy,
-			"timeout", &r->timeout_s, "workers", &worker_nr, "settings", &settings) != 0 ||
+	if (json_unpack(hello, "{s:s, s:s, s:s, s:i, s:i, s:o}", "source", &source, "follower", &follower, "copy", &copy, "timeout",
+			&r->timeout_s, "workers", &worker_nr, "settings", &settings) != 0 ||
 	    uuid_parse(source, r->source) != 0 || uuid_parse(follower, r->follower) != 0 || uuid_parse(copy, r->known_copy) != 0 ||
 	    r->timeout_s < 1 || r->timeout_s > (int)LINK_TIMEOUT_MAX_S || worker_nr < 1 || worker_nr > (int)WORKERS_MAX)
 		return -DER_PROTO;
@@ -200,9 +200,9 @@ send_state(struct receiver *r)
 {
 	char uuid[UUID_STR_LEN];
 
-	return link_send_json(r->link, LINK_STATE,
-			      json_pack("{s:s, s:I}", "copy", uuid_text(r->copy.uuid, uuid), "epoch",
-					(json_int_t)r->copy.state.source_epoch));
+	return link_send_json(
+		r->link, LINK_STATE,
+		json_pack("{s:s, s:I}", "copy", uuid_text(r->copy.uuid, uuid), "epoch", (json_int_t)r->copy.state.source_epoch));
 }
 
 static int

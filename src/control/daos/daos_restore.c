@@ -19,7 +19,7 @@ struct restoring {
 	const struct restore_args *args;
 	struct backup_stats       *stats;
 	struct importer            importer;
-	uint64_t                   nr;   /**< the backup that the next three members belong to; 0: none */
+	uint64_t                   nr; /**< the backup that the next three members belong to; 0: none */
 	json_t                    *desc;
 	struct backup_key          key;
 	struct stream_in           data;

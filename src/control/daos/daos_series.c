@@ -16,7 +16,7 @@ struct epoch_list {
 int
 series_add(daos_handle_t coh, const char *prefix, daos_epoch_t *ret_epoch)
 {
-	char name[DAOS_SNAPSHOT_MAX_LEN], unique[UUID_STR_LEN];
+	char   name[DAOS_SNAPSHOT_MAX_LEN], unique[UUID_STR_LEN];
 	uuid_t uuid;
 
 	uuid_generate_random(uuid);

@@ -145,10 +145,10 @@ list_unfinished_writes(const struct standby *copy, daos_epoch_t *ret_now, struct
 int
 standby_repair(const struct standby *copy)
 {
-	struct importer    importer;
-	struct delta       delta = {0};
+	struct importer importer;
+	struct delta    delta = {0};
 	struct export_args export = {.coh = copy->coh, .epoch = copy->state.snapshot, .delta = &delta, .sink = import_record};
-	int                pruned, rc = list_unfinished_writes(copy, &export.base, &delta);
+	int pruned, rc = list_unfinished_writes(copy, &export.base, &delta);
 
 	export.worker_nr = copy->worker_nr;
 	export.sink_arg = &importer;
