@@ -10,6 +10,7 @@
 
 #define SNAPS_AT_ONCE 64
 #define MARK_PAUSE_NS (NSEC_PER_SEC / 10)
+#define CLOCK_LEAD_MAX_S 4
 #define MARK_TRY_NR   50
 
 #define EXPLAIN(moment, ...) snprintf((moment)->dm_message, sizeof((moment)->dm_message), __VA_ARGS__)
@@ -132,18 +133,40 @@ daos_cont_resolve_moment(daos_handle_t coh, const char *text, struct daos_moment
 	return rc;
 }
 
+/**
+ * Finds a second that has not begun on the engines, or returns 0 if there is no history. daos_cont_query_history() would tell their
+ * time, but it also counts the space of a history, which takes long in a large container.
+ */
+static uint64_t
+find_future_second(daos_handle_t coh)
+{
+	struct daos_history_info info;
+	daos_epoch_t             epoch;
+	uint64_t                 now = (uint64_t)dfs_now().tv_sec;
+
+	for (uint64_t time = now; time < now + CLOCK_LEAD_MAX_S; time++) {
+		int rc = daos_cont_find_moment(coh, time, &epoch, NULL);
+
+		if (rc == -DER_INVAL)
+			return time;
+		if (rc != 0)
+			break;
+	}
+	return daos_cont_query_history(coh, &info) == 0 && info.hi_now != 0 ? info.hi_now + 1 : 0;
+}
+
 /** False: the history does not keep the next second. */
 static bool
 await_next_second(daos_handle_t coh, struct daos_moment *moment)
 {
-	struct daos_history_info info = {0};
-	int                      rc = -DER_INVAL;
+	uint64_t next = find_future_second(coh);
+	int      rc = -DER_INVAL;
 
-	if (daos_cont_query_history(coh, &info) != 0 || info.hi_now == 0)
+	if (next == 0)
 		return false;
 	for (unsigned nr = 0; rc == -DER_INVAL && nr < MARK_TRY_NR; nr++) {
 		dfs_pause(MARK_PAUSE_NS);
-		rc = find_second(coh, info.hi_now + 1, moment);
+		rc = find_second(coh, next, moment);
 	}
 	return rc == 0 && moment->dm_kind == DAOS_MOMENT_EXACT;
 }
