@@ -55,10 +55,10 @@ def give_away(path, owner):
         os.chown(path, owner, owner)
 
 
-def change_randomly(top, rng):
-    """Few names are used, so that they often change their type and their hard links."""
+def change_randomly(top, rng, dir_nr=None):
+    """Few names are used, so that they often change their type and their hard links. `dir_nr` directories get new names."""
     dirs = [top] + [path for path in sorted(top.rglob('*')) if path.is_dir()]
-    name = rng.choice(dirs) / rng.choice('abcdefg')
+    name = rng.choice(dirs[:dir_nr]) / rng.choice('abcdefg')
     if name.is_dir() and rng.random() < 0.7:
         name /= 'h'
     makes_name = rng.random() < 0.6

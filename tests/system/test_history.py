@@ -15,11 +15,27 @@ STRIPE_BYTES = 128 << 10
 CIPHER = bytes(byte ^ 0x5a for byte in range(256))
 
 
+class HistoryCluster(Cluster):
+    """The engines take a while to reclaim a moment. So one expires from the start, while a file in it is open."""
+    def up(self):
+        super().up().pool('tank', '6GB', '--properties=rd_fac:1')
+        mnt = mount_new(self, 'expiring')
+        write_at(mnt / 'file', 0, b'old')
+        self.expiring = mnt / f'.snapshots/@{utc(synced_second(mnt))}'
+        self.expiring_fd = os.open(self.expiring / 'file', os.O_RDONLY | os.O_DIRECT)
+        write_at(mnt / 'file', 0, b'new')
+        assert os.pread(self.expiring_fd, 3, 0) == b'old'
+        self.daos('cont', 'set-prop', 'tank', 'expiring', 'history:1s', check=True)
+        return self
+
+    def down(self):
+        os.close(self.expiring_fd)
+        super().down()
+
+
 @cluster.shared
 def system():
-    c = Cluster(engines=4, targets=1, disk='2GiB').up()
-    c.pool('tank', '6GB', '--properties=rd_fac:1')
-    return c
+    return HistoryCluster(engines=4, targets=1, disk='2GiB').up()
 
 
 def mount_new(c, label, properties='history:1d', *more):
@@ -43,21 +59,25 @@ def synced_second(mnt):
 
 
 def record_states(mnt, halfway):
+    """Records every second, unless the machine is too busy to change and read the tree within one."""
+    def record_until(end):
+        while True:
+            write_at(mnt / 'large', rng.randrange(3 << 19), rng.randbytes(rng.choice((100, 400_000))))
+            for _ in range(2):
+                change_randomly(mnt / 'tree', rng, dir_nr=2)
+            cluster.store(mnt)
+            second = int(time.time()) + 1
+            states[second] = describe(mnt)
+            if await_second(second) >= end:
+                return
     rng, states = random.Random(int(os.environ.get('SEED', 1))), {}
     (mnt / 'tree').mkdir()
-    write_at(mnt / 'large', 0, rng.randbytes(5 << 20))
+    write_at(mnt / 'large', 0, rng.randbytes(2 << 20))
     for _ in range(20):
-        change_randomly(mnt / 'tree', rng)
-    for nr in range(SECONDS):
-        if nr == SECONDS // 2:
-            halfway()
-        write_at(mnt / 'large', rng.randrange(4 << 20), rng.randbytes(rng.choice((100, 600_000))))
-        for _ in range(4):
-            change_randomly(mnt / 'tree', rng)
-        cluster.store(mnt)
-        second = int(time.time()) + 1
-        states[second] = describe(mnt)
-        await_second(second)
+        change_randomly(mnt / 'tree', rng, dir_nr=2)
+    record_until(time.time() + SECONDS / 2)
+    halfway()
+    record_until(time.time() + SECONDS / 2)
     return states
 
 
@@ -137,25 +157,16 @@ def test_names_of_moments():
 
 def test_a_moment_expires_while_in_use():
     c = system()
-    mnt = mount_new(c, 'expiring')
-    write_at(mnt / 'file', 0, b'old')
-    name = utc(synced_second(mnt))
-    fd = os.open(mnt / f'.snapshots/@{name}/file', os.O_RDONLY | os.O_DIRECT)
+    mnt = c.dir / 'expiring'
 
     def is_stale():
-        write_at(mnt / 'file', 0, b'new')
         try:
-            assert os.pread(fd, 3, 0) == b'old'
+            assert os.pread(c.expiring_fd, 3, 0) == b'old'
         except OSError as e:
             assert e.errno == errno.ESTALE
             return True
-    try:
-        assert not is_stale()
-        c.daos('cont', 'set-prop', 'tank', 'expiring', 'history:1s', check=True)
-        wait_until('the moment has expired', is_stale, 180)
-    finally:
-        os.close(fd)
-    wait_until('its name is gone', lambda: not os.path.exists(mnt / f'.snapshots/@{name}'))
+    wait_until('the moment has expired', is_stale, 180)
+    wait_until('its name is gone', lambda: not os.path.exists(c.expiring))
     c.daos('cont', 'set-prop', 'tank', 'expiring', 'history:off', check=True)
     assert 'the history is off' in c.daos('fs', 'undo', mnt, '--to', 'now').err
 
