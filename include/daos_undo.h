@@ -86,8 +86,8 @@ int dfs_undo(dfs_t *dfs, const char *path, struct daos_undo *undo);
 
 /**
  * Returns an object of any type, such as a key-value store or an array, to a past state. Each dkey changes atomically, unless its
- * differences exceed the limits of a transaction, or an array's record size has changed. After an error, the same call continues the
- * work. Use dfs_undo() for files.
+ * differences exceed the limits of a transaction, or an array's record size has changed. After an error, the same call continues
+ * the work. Use dfs_undo() for files.
  * @param dkey  NULL for the whole object. A key of <daos_kv.h> is a dkey, without its NUL.
  * Errors: NONEXIST the object or the dkey had no values | EP_OLD the state is not kept | INVAL | NO_PERM | CANCELED | NOSPACE
  */

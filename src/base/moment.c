@@ -26,10 +26,8 @@ static const struct {
 	const char *names[5];
 	long        seconds;
 } units[] = {
-	{{"s", "sec", "secs", "second", "seconds"}, 1},
-	{{"m", "min", "mins", "minute", "minutes"}, 60},
-	{{"h", "hr", "hrs", "hour", "hours"}, HOUR_SEC},
-	{{"d", "day", "days"}, DAY_SEC},
+	{{"s", "sec", "secs", "second", "seconds"}, 1},  {{"m", "min", "mins", "minute", "minutes"}, 60},
+	{{"h", "hr", "hrs", "hour", "hours"}, HOUR_SEC}, {{"d", "day", "days"}, DAY_SEC},
 	{{"w", "week", "weeks"}, 7 * DAY_SEC},
 };
 

@@ -68,7 +68,7 @@ con_find_past(struct con_req *r, const struct con_place *p, const char *text, da
 int
 con_open_files(struct con_req *r, bool writes, struct con_place *p)
 {
-	const char *cont = con_arg(r, "cont"), *at = con_arg(r, "at");
+	const char  *cont = con_arg(r, "cont"), *at = con_arg(r, "at");
 	daos_epoch_t past = 0;
 	int         rc = con_open_cont(r, con_arg(r, "pool"), cont, writes ? DAOS_COO_RW : DAOS_COO_RO, p), err;
 

@@ -210,7 +210,8 @@ resolve_moment(const struct dfuse_args *a, const struct dfuse_cont *cont, daos_e
 	int                rc = daos_cont_resolve_moment(cont->coh, a->snap, &moment);
 
 	if (rc != 0 || moment.dm_kind == DAOS_MOMENT_THINNED)
-		fprintf(stderr, "dfuse: container %s: %s%s\n", a->cont, moment.dm_message, rc == 0 ? ", which is used instead" : "");
+		fprintf(stderr, "dfuse: container %s: %s%s\n", a->cont, moment.dm_message,
+			rc == 0 ? ", which is used instead" : "");
 	*ret_epoch = moment.dm_epoch;
 	return daos_der2errno(rc);
 }

@@ -11,8 +11,8 @@
  * the new one greets it, and the reply carries its clock. A leader that has left cannot be asked. It has read at most DTX_AHEAD
  * beyond the clock of its last request here, so the new leader moves its clock there. That point has usually passed, because it
  * takes longer to exclude a dead rank. Otherwise epochs, and so file times, lead the wall clock by up to DTX_AHEAD. Such leads do
- * not add up: the leader first waits until an earlier one has passed. In a pool with a history it waits out its own lead too, because
- * a write with an epoch in the future would be missing from the next moment.
+ * not add up: the leader first waits until an earlier one has passed. In a pool with a history it waits out its own lead too,
+ * because a write with an epoch in the future would be missing from the next moment.
  *
  * Changes of objects that are stored once are not listed by their leader, until there are tables.
  */

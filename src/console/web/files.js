@@ -111,7 +111,8 @@ export async function files({pool, cont, path, again}) {
 		shown = {key, search: '', page: 0};
 	let list;
 	try {
-		list = await recent('/api/dir', {...shownState(place), path: folder || '/', search: shown.search, page: shown.page});
+		list = await recent('/api/dir',
+			{...shownState(place), path: folder || '/', search: shown.search, page: shown.page});
 	} catch (e) {
 		if (!pastOf(place))
 			throw e;

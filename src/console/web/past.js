@@ -34,7 +34,7 @@ export const chooseButton = (place, text, again) => el('button', {type: 'button'
 export function restore(place, path, isFolder, again) {
 	const past = pastOf(place), name = path.split('/').at(-1) || place.cont;
 	ask(`Restore ${name}?`, [
-		el('p', {}, `This replaces its present contents with those ${when(past)}. You can return to the present ones later.`),
+		el('p', {}, `This replaces its present contents with those ${when(past)}. You can undo this later.`),
 		isFolder && {label: 'Also remove files that were created later', name: 'prune', type: 'checkbox'}].filter(Boolean),
 	'Restore', async ({prune}) => {
 		const done = await post(`/api/undo?${query({...place, path})}`, {to: past.name, keep_new: prune !== 'on'});

@@ -242,8 +242,7 @@ get_value(const struct kv *kv, struct bytes *ret)
 	int         rc;
 
 	do {
-		rc = daos_kv_get(kv->oh, kv->th, DAOS_COND_KEY_GET, kv->key, &size, NULL,
-				 NULL);
+		rc = daos_kv_get(kv->oh, kv->th, DAOS_COND_KEY_GET, kv->key, &size, NULL, NULL);
 		if (rc != 0)
 			return rc;
 		free(ret->data);
@@ -251,8 +250,7 @@ get_value(const struct kv *kv, struct bytes *ret)
 		if (ret->data == NULL)
 			return -DER_NOMEM;
 		if (size > 0)
-			rc = daos_kv_get(kv->oh, kv->th, DAOS_COND_KEY_GET, kv->key, &size,
-					 ret->data, NULL);
+			rc = daos_kv_get(kv->oh, kv->th, DAOS_COND_KEY_GET, kv->key, &size, ret->data, NULL);
 	} while (rc == -DER_REC2BIG);
 	ret->len = size;
 	return rc;

@@ -119,7 +119,7 @@ static const struct cli_opt opts[] = {{"oid", 'i', CLI_VALUE, "HI.LO", "object I
 
 const struct cli_cmd daos_object_cmds[] = {
 	{"query", NULL, "Show the placement of an object's shards", "<pool> <container> <HI.LO>", 0, 3, opts, .run = run_query},
-	{"undo", NULL, "Restore an array or another object as it was at a time or in a snapshot", "<pool> <container> <HI.LO>", 0, 3,
-	 undo_opts, .run = run_undo},
+	{"undo", NULL, "Restore an array or another object as it was at a time or in a snapshot", "<pool> <container> <HI.LO>", 0,
+	 3, undo_opts, .run = run_undo},
 	{0},
 };

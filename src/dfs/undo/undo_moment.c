@@ -8,10 +8,10 @@
 #include "base/moment.h"
 #include "platform/platform.h"
 
-#define SNAPS_AT_ONCE 64
-#define MARK_PAUSE_NS (NSEC_PER_SEC / 10)
+#define SNAPS_AT_ONCE    64
+#define MARK_PAUSE_NS    (NSEC_PER_SEC / 10)
 #define CLOCK_LEAD_MAX_S 4
-#define MARK_TRY_NR   50
+#define MARK_TRY_NR      50
 
 #define EXPLAIN(moment, ...) snprintf((moment)->dm_message, sizeof((moment)->dm_message), __VA_ARGS__)
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * dfs_undo(): walking the past and the present tree side by side. One pass restores the past names, and a second one removes the new
- * names. In that order, a renamed file keeps at least one name if the undo fails.
+ * dfs_undo(): walking the past and the present tree side by side. One pass restores the past names, and a second one removes the
+ * new names. In that order, a renamed file keeps at least one name if the undo fails.
  */
 #include "dfs/undo/undo.h"
 
@@ -9,7 +9,7 @@
 #define NAMES_AT_ONCE 64
 
 enum undo_pass {
-	PASS_RESTORE,       /* leaves out files for which a quota is too small */
+	PASS_RESTORE, /* leaves out files for which a quota is too small */
 	PASS_REMOVE,
 	PASS_RESTORE_AGAIN, /* for those files, after the removals have freed quota */
 };

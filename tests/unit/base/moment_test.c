@@ -67,11 +67,12 @@ impossible_times_are_refused_with_advice(void **state)
 static void
 other_text_is_not_guessed_at(void **state)
 {
-	static const char *const cases[] = {
-		"", "ago", "yesterday", "14", "14:2", "14:022", "2:02 pm", "14:02 CET", "14:02+1", "14:02+01:", "14:02+25",
-		"10 minutes", "1 month ago", "-1 s ago", "1.5 h ago", "now!", "2026-12-29T", "2026-12-2914:02", "14:02:30.5"};
-	char     why[MOMENT_WHY_BYTES];
-	uint64_t time;
+	static const char *const cases[] = {"",         "ago",         "yesterday",       "14",        "14:2",
+					    "14:022",   "2:02 pm",     "14:02 CET",       "14:02+1",   "14:02+01:",
+					    "14:02+25", "10 minutes",  "1 month ago",     "-1 s ago",  "1.5 h ago",
+					    "now!",     "2026-12-29T", "2026-12-2914:02", "14:02:30.5"};
+	char                     why[MOMENT_WHY_BYTES];
+	uint64_t                 time;
 
 	for (size_t i = 0; i < ARRAY_NR(cases); i++)
 		assert_int_equal(moment_parse(cases[i], NOW, &time, why), MOMENT_UNKNOWN);
