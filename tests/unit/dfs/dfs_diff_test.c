@@ -10,6 +10,7 @@
 
 #define TARGET_NR 2u
 #define CHANGE_NR 100u
+#define BATCH_NR  100u
 
 static struct {
 	dfs_diff_t          *cursor;
@@ -27,7 +28,7 @@ larger_file_nr(void)
 static int
 cluster_start(void **state)
 {
-	uint64_t meta_bytes = align_up((96u << 20) + 1100 * larger_file_nr(), (uint64_t)1 << 26);
+	uint64_t meta_bytes = align_up((96u << 20) + 2200 * larger_file_nr(), (uint64_t)1 << 26);
 
 	m.tc = tc_start(&(struct tc_opts){.engine_nr = 1, .tgt_nr = TARGET_NR, .dev_bytes = (512u << 20) + 2 * meta_bytes});
 	tc_pool_create_sized(m.tc, "pool", meta_bytes, 0, NULL);
@@ -313,20 +314,52 @@ engine_count(const char *name)
 	return sum;
 }
 
+/** Creates files as a mount does: it writes their data concurrently, and then stores their names in one transaction. */
+static void
+batch_create(daos_handle_t eq, uint64_t first)
+{
+	static daos_event_t events[BATCH_NR];
+	dfs_obj_t          *files[BATCH_NR];
+	d_sg_list_t         sgl = {.sg_nr = 1, .sg_iovs = &(d_iov_t){"data", 4, 4}};
+	daos_handle_t       th;
+
+	assert_int_equal(daos_tx_open(m.coh, &th, DAOS_TF_COND_AT_COMMIT, NULL), 0);
+	for (uint32_t i = 0; i < BATCH_NR; i++) {
+		struct dfs_entry entry;
+		char             name[32];
+
+		snprintf(name, sizeof(name), "%ju", (uintmax_t)(first + i));
+		assert_int_equal(dfs_open_unnamed(m.fs, NULL, 0644, &files[i], &(struct stat){0}), 0);
+		entry = dfs_obj_as_entry(files[i]);
+		assert_int_equal(dfs_entry_insert_tx(m.fs->root.oh, th, name, &entry), 0);
+		assert_int_equal(daos_event_init(&events[i], eq, NULL), 0);
+	}
+	for (uint32_t i = 0; i < BATCH_NR; i++)
+		assert_int_equal(dfs_write(m.fs, files[i], &sgl, 0, &events[i]), 0);
+	for (uint32_t i = 0; i < BATCH_NR; i++) {
+		daos_event_t *done;
+
+		assert_int_equal(daos_eq_poll(eq, 0, DAOS_EQ_WAIT, 1, &done), 1);
+		assert_int_equal(done->ev_error, 0);
+		assert_int_equal(daos_event_fini(done), 0);
+		assert_int_equal(dfs_release(files[done - events]), 0);
+	}
+	assert_int_equal(daos_tx_commit(th, NULL), 0);
+	assert_int_equal(daos_tx_close(th, NULL), 0);
+}
+
 /** All files are in one directory, and each has data. The engine restarts between the changes and the diff. */
 static uint64_t
 visits_after_changes(uint64_t file_nr)
 {
-	dfs_obj_t *file;
-	char       path[32], other[32];
+	char          path[32], other[32];
+	daos_handle_t eq;
 
+	assert_int_equal(daos_eq_create(&eq), 0);
 	assert_int_equal(container_create(NULL), 0);
-	for (uint64_t i = 0; i < file_nr; i++) {
-		snprintf(path, sizeof(path), "%ju", (uintmax_t)i);
-		assert_int_equal(dfs_open(m.fs, NULL, path, S_IFREG | 0644, O_RDWR | O_CREAT | O_EXCL, 0, 0, NULL, &file), 0);
-		text_write(file, 0, "data");
-		assert_int_equal(dfs_release(file), 0);
-	}
+	for (uint64_t i = 0; i < file_nr; i += BATCH_NR)
+		batch_create(eq, i);
+	assert_int_equal(daos_eq_destroy(eq, 0), 0);
 	diff_begin(0);
 	for (uint32_t i = 0; i < CHANGE_NR; i++) {
 		snprintf(path, sizeof(path), "/%ju", (uintmax_t)(file_nr / CHANGE_NR * i));
