@@ -10,7 +10,7 @@ import cluster
 from cluster import wait_until
 
 MIB = 1 << 20
-FILE_BYTES = 40 * MIB
+FILE_BYTES = 20 * MIB
 
 
 @pytest.fixture(scope='module')
