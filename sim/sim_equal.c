@@ -155,6 +155,7 @@ akey_crc(struct look *look, const struct vos_iter_param *at, bool is_array)
 	daos_anchor_t anchor = {0};
 	uint64_t      end = UINT64_MAX;
 	uint32_t      crc = key_crc(is_array, &at->akey);
+	uint32_t      epochs = 0; /* A sum of its own, so that it does not matter where a stub is cut. */
 	struct entry *e = malloc(sizeof(*e));
 
 	while (entry_next(at, is_array ? VOS_ITER_RECX : VOS_ITER_SINGLE, &anchor, e)) {
@@ -164,12 +165,12 @@ akey_crc(struct look *look, const struct vos_iter_param *at, bool is_array)
 			crc = d_crc32c(crc, &e->ent.recx.rx_idx, sizeof(e->ent.recx.rx_idx));
 		end = e->ent.recx.rx_idx + e->ent.recx.rx_nr;
 		if (e->ent.code != 0 || e->ent.note != NULL || uoid_has_cells(at->oid.id_shard))
-			crc = epoch_crc(&e->ent, is_array, crc);
+			epochs = epoch_crc(&e->ent, is_array, epochs);
 		if (e->ent.code == 0)
 			crc = bytes_crc(look, at, &e->ent, is_array, crc);
 	}
 	free(e);
-	return crc;
+	return d_crc32c(crc, &epochs, sizeof(epochs));
 }
 
 static void
