@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/planted.h"
 #include "rebuild/rebuild_copy.h"
+#include "vos/vos_lifetime.h"
 
 #define COPY_BYTES_MAX (1ull << 20)   /**< Values are copied in pieces of at most this size. Records are never split. */
 #define COPY_BYTES_LOW (128ull << 10) /**< The size while requests of users wait behind each piece. */
@@ -174,31 +175,22 @@ value_copy(struct rebuild_copy *copy, const struct rebuild_punches *punches, str
 
 /**
  * An extent that the source keeps for a snapshot was overwritten at @death, perhaps by a hole that is reclaimed there. So where it
- * still shows here at that epoch, a hole is put. If data overwrote it, that is copied later, and of one epoch the last one counts.
+ * is still alive here at that epoch, a hole is put. If data overwrote it, that is copied later, and of one epoch the last one counts.
  */
 MAY_YIELD static int
 death_copy(struct rebuild_copy *copy, struct vos_wanted w, daos_epoch_t death)
 {
-	daos_recx_t    hole = {0};
-	struct vos_io *io;
-	int            rc;
+	struct vos_wanted hole = w;
+	daos_recx_t       part = {0};
+	int               rc = 0;
 
 	if (death == 0 || w.iod.iod_recxs == NULL || death > copy->epoch || w.iod.iod_size == 0 || D_PLANTED(D_PLANTED_NO_HOLES))
 		return 0;
-	rc = vos_fetch_begin(copy->vos, copy->to, death, VOS_FETCH_DRY, &w.dkey, 1, &w.iod, &io);
-	if (rc != 0)
-		return rc == -DER_INPROGRESS ? -DER_AGAIN : rc;
-	w.oid = copy->to;
-	hole.rx_idx = w.iod.iod_recxs->rx_idx;
-	w.epoch = death;
-	w.iod.iod_size = 0;
-	w.iod.iod_recxs = &hole;
-	for (uint32_t i = 0; i < vos_io_sgl(io, 0)->sg_nr && rc == 0; hole.rx_idx += hole.rx_nr, i++) {
-		hole.rx_nr = vos_io_sgl(io, 0)->sg_iovs[i].iov_buf_len / vos_io_iod_size(io, 0);
-		if (vos_io_stretch(io, 0, i).epoch == w.written)
-			rc = value_store(copy, &w, 0, NULL);
-	}
-	vos_fetch_end(io);
+	hole.epoch = death;
+	hole.iod.iod_size = 0;
+	hole.iod.iod_recxs = &part;
+	while (rc == 0 && (rc = vos_extent_find_alive(copy->vos, &w, death, &part)) == 0 && part.rx_nr > 0)
+		rc = value_store(copy, &hole, 0, NULL);
 	return rc;
 }
 
@@ -398,25 +390,6 @@ extent_trim(struct akey_copy *akey, const struct version *own)
 	return rc;
 }
 
-/** Removing a version uncovers those below it, so the holes above the versions that snapshots keep are put in last. */
-MAY_YIELD static int
-versions_prune(struct akey_copy *akey)
-{
-	struct version *theirs = akey->theirs.v;
-	int             rc = 0;
-
-	if (akey->theirs.nr > 0)
-		qsort(theirs, akey->theirs.nr, sizeof(*theirs), version_cmp);
-	for (size_t i = 0, nr; i < akey->own.nr && rc == 0; i += MAX_OF(nr, (size_t)1)) {
-		nr = epochs_prune(akey, i, &rc);
-		if (nr == 0)
-			rc = extent_trim(akey, (const struct version *)akey->own.v + i);
-	}
-	for (size_t i = 0; i < akey->theirs.nr && rc == 0; i++)
-		rc = death_copy(akey->copy, wanted_of(akey, &theirs[i], &theirs[i].recx), theirs[i].death);
-	return rc;
-}
-
 /** Is a part of the local extent @own overwritten only here? The source names the death of an extent if its cause may be gone. */
 static bool
 is_buried(const struct akey_copy *akey, const struct version *own)
@@ -439,26 +412,43 @@ is_buried(const struct akey_copy *akey, const struct version *own)
 /**
  * After a rollback or an accepted loss, the source can lack writes of the local shard. A local extent that a snapshot keeps then
  * lives longer at the source. If the write that replaced it is reclaimed, there is nothing to remove that would uncover the extent.
- * It is therefore removed itself. Errors: AGAIN the next attempt copies it again
  */
 MAY_YIELD static int
-buried_remove(struct akey_copy *akey)
+buried_revive(struct akey_copy *akey)
 {
-	struct vos_surplus   surplus = {.oid = akey->copy->to, .dkey = &akey->wanted.dkey, .akey = &akey->wanted.iod.iod_name};
 	struct rebuild_array own = {0};
 	int                  rc = own_list(akey, true, &own);
 
-	surplus.kind = VOS_SURPLUS_VALUES;
 	for (size_t i = 0; i < own.nr && rc == 0; i++) {
-		const struct version *version = (const struct version *)own.v + i;
+		struct version   *version = (struct version *)own.v + i;
+		struct vos_wanted extent = wanted_of(akey, version, &version->recx);
 
-		if (version->epoch == surplus.lo || !is_buried(akey, version))
-			continue;
-		surplus.lo = surplus.hi = version->epoch;
-		rc = rebuild_discard(akey->copy->round, akey->copy->vos, &surplus);
+		if (is_buried(akey, version))
+			rc = vos_extent_revive(akey->copy->vos, &extent);
 	}
 	free(own.v);
-	return rc == 0 && surplus.lo != 0 ? -DER_AGAIN : rc;
+	return rc;
+}
+
+/** Removing a version uncovers those below it, so the holes above the versions that snapshots keep are put in last. */
+MAY_YIELD static int
+versions_prune(struct akey_copy *akey)
+{
+	struct version *theirs = akey->theirs.v;
+	int             rc = 0;
+
+	if (akey->theirs.nr > 0)
+		qsort(theirs, akey->theirs.nr, sizeof(*theirs), version_cmp);
+	for (size_t i = 0, nr; i < akey->own.nr && rc == 0; i += MAX_OF(nr, (size_t)1)) {
+		nr = epochs_prune(akey, i, &rc);
+		if (nr == 0)
+			rc = extent_trim(akey, (const struct version *)akey->own.v + i);
+	}
+	if (rc == 0 && akey->wanted.iod.iod_type == DAOS_IOD_ARRAY && akey->theirs.nr > 0)
+		rc = buried_revive(akey);
+	for (size_t i = 0; i < akey->theirs.nr && rc == 0; i++)
+		rc = death_copy(akey->copy, wanted_of(akey, &theirs[i], &theirs[i].recx), theirs[i].death);
+	return rc;
 }
 
 /** An akey holds either single values or an array. The source's may have been reclaimed, and written again as the other kind. */
@@ -506,8 +496,6 @@ rebuild_akey_copy(struct rebuild_copy *copy, const daos_key_t *dkey, const struc
 	}
 	if (rc == 0 && akey.prunes)
 		rc = versions_prune(&akey);
-	if (rc == 0 && akey.prunes && key->is_array && akey.theirs.nr > 0)
-		rc = buried_remove(&akey);
 	free(akey.own.v);
 	free(akey.theirs.v);
 	return rc;

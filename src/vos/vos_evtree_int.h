@@ -55,5 +55,7 @@ int evt_ext_cmp_lo(const void *a, const void *b);
 /** Calls @cb, in no order, with the parts of past pieces that a reader after a rollback finds in [lo, hi). Errors: NOMEM */
 int evt_hist_scan_rolled_back(const struct vos_evt *t, const struct vos_view *view, uint64_t lo, uint64_t hi, evt_hist_cb_t cb,
 			      void *arg) MUST_CHECK;
+/** Lets each part of the past @piece live until the next write that is not abandoned. */
+int evt_revive(const struct vos_evt *t, const struct vos_readers *readers, const struct vos_ext *piece) MUST_CHECK;
 /** Examines one piece in the phases before VOS_EVT_HIST, which take back the writes of abandoned epochs. */
 int evt_abandon_step(const struct vos_evt *t, const struct vos_readers *readers, struct vos_evt_pos *pos) MUST_CHECK;

@@ -117,9 +117,8 @@ death_at(const struct revival *r, uint64_t at, uint64_t *ret_end)
 	return death;
 }
 
-/** Lets each part of @piece live until the next write that is not abandoned. */
-static int
-revive(const struct vos_evt *t, const struct vos_readers *readers, const struct vos_ext *piece)
+int
+evt_revive(const struct vos_evt *t, const struct vos_readers *readers, const struct vos_ext *piece)
 {
 	struct revival r = {.readers = readers, .piece = *piece};
 	int            rc = evt_scan(t, piece->lo, piece->hi, later_cb, &r);
@@ -181,6 +180,6 @@ evt_abandon_step(const struct vos_evt *t, const struct vos_readers *readers, str
 	if (vos_readers_abandon(readers, e.epoch))
 		return evt_piece_drop(t, &e);
 	if (pos->phase == VOS_EVT_REVIVE && vos_readers_abandon(readers, e.death) && !D_PLANTED(D_PLANTED_NO_REVIVAL))
-		return revive(t, readers, &e);
+		return evt_revive(t, readers, &e);
 	return 0;
 }

@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+#include "vos/vos_lifetime.h"
+
+#include "vos/vos_evtree_int.h"
+#include "vos/vos_internal.h"
+
+static struct vos_key_df *
+array_find(struct vos_cont *cont, const struct vos_wanted *extent)
+{
+	struct vos_obj_df   *obj = vos_obj_find(cont->pool, cont->df, &extent->oid);
+	struct vos_key_df   *key = NULL;
+	struct vos_key_probe probe;
+
+	if (obj != NULL && vos_key_probe_init(&probe, vos_dkey_kind(extent->oid), &extent->dkey) == 0)
+		key = vos_key_find(cont->pool, &obj->dkeys, &probe);
+	if (key == NULL || vos_key_probe_init(&probe, vos_akey_kind(extent->oid), &extent->iod.iod_name) != 0)
+		return NULL;
+	key = vos_key_find(cont->pool, &key->akeys, &probe);
+	return key != NULL && key->type == VOS_AKEY_ARRAY ? key : NULL;
+}
+
+MAY_YIELD int
+vos_extent_find_alive(struct vos_cont *cont, const struct vos_wanted *extent, daos_epoch_t epoch, daos_recx_t *ret_part)
+{
+	const daos_recx_t  *recx = extent->iod.iod_recxs;
+	struct vos_ext_list alive = {0};
+	int                 rc = vos_aim_warm(cont, &(struct vos_aim){extent->oid, &extent->dkey, 1, &extent->iod});
+	struct vos_key_df  *akey = rc == 0 ? array_find(cont, extent) : NULL;
+
+	*ret_part = (daos_recx_t){0};
+	if (akey != NULL) {
+		struct vos_evt evt = vos_akey_evt(cont->pool, akey);
+
+		rc = vos_evt_fetch(&evt, &(struct vos_view){.epoch = epoch}, recx->rx_idx, recx->rx_idx + recx->rx_nr, UINT32_MAX, &alive,
+				   NULL);
+	}
+	for (uint32_t i = 0; i < alive.nr && ret_part->rx_nr == 0; i++)
+		if (alive.exts[i].epoch == extent->written)
+			*ret_part = (daos_recx_t){alive.exts[i].lo, alive.exts[i].hi - alive.exts[i].lo};
+	vos_ext_list_fini(&alive);
+	return vos_sighted(cont->pool, rc);
+}
+
+static int
+collect_cb(const struct vos_ext *ext, void *list)
+{
+	return vos_ext_list_add(list, ext);
+}
+
+MAY_YIELD int
+vos_extent_revive(struct vos_cont *cont, const struct vos_wanted *extent)
+{
+	const daos_recx_t  *recx = extent->iod.iod_recxs;
+	struct vos_ext_list past = {0};
+	struct vos_evt      evt;
+	int                 rc = vos_aim_warm(cont, &(struct vos_aim){extent->oid, &extent->dkey, 1, &extent->iod});
+	struct vos_key_df  *akey = rc == 0 ? array_find(cont, extent) : NULL;
+
+	if (akey == NULL)
+		return vos_sighted(cont->pool, rc);
+	evt = vos_akey_evt(cont->pool, akey);
+	vos_tx_begin(cont->pool);
+	rc = evt_hist_scan(&evt, recx->rx_idx, recx->rx_idx + recx->rx_nr, extent->written, collect_cb, &past);
+	for (uint32_t i = 0; i < past.nr && rc == 0; i++)
+		if (past.exts[i].epoch == extent->written)
+			rc = evt_revive(&evt, &(struct vos_readers){0}, &past.exts[i]);
+	vos_ext_list_fini(&past);
+	return vos_tx_end(cont->pool, cont->df, rc);
+}

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * Lets a rebuild give an extent the lifetime that it has at the source, where the write that replaced it may be reclaimed. In both
+ * functions, @extent names one range of records and the epoch at which they were written. Punches and rollbacks play no part.
+ */
+#pragma once
+
+#include "vos/vos_mend.h"
+
+/** Finds the first part of @extent that nothing has replaced by @epoch. Its rx_nr is 0 if there is none. Errors: NOMEM | IO */
+MAY_YIELD int vos_extent_find_alive(struct vos_cont *cont, const struct vos_wanted *extent, daos_epoch_t epoch,
+				    daos_recx_t *ret_part) MUST_CHECK;
+/** Lets @extent live until the next write that is still stored. Errors: NOSPACE | NOMEM | IO */
+MAY_YIELD int vos_extent_revive(struct vos_cont *cont, const struct vos_wanted *extent) MUST_CHECK;
