@@ -5,6 +5,10 @@ if is_variable('libdaos_dep')
   executable('kvput_bench', 'kvput_bench.c', include_directories: inc, dependencies: libdaos_dep, build_by_default: true)
   executable('busy_client', 'busy_client.c', include_directories: inc, dependencies: [libdaos_dep])
   executable('idle_client', 'idle_client.c', include_directories: inc, dependencies: [libdaos_dep])
+  executable('io500_bench', 'io500_bench.c', 'io500_fs.c', include_directories: inc, dependencies: [libdaos_dep, threads_dep])
+  executable('work_client', 'work_client.c', include_directories: inc, dependencies: libdaos_dep)
+  # This library needs the headers of valgrind, so only bench_work.py builds it.
+  shared_module('work_preload', 'work_preload.c', dependencies: uring_dep, build_by_default: false)
 endif
 if client_ready
   executable('seal_bench', 'seal_bench.c', include_directories: inc, dependencies: client_dep, build_by_default: true)
