@@ -43,6 +43,7 @@ struct con_req {
 	char                   error[CON_ERROR_BYTES];
 	char                   cookie[160]; /**< to be set; "": none */
 	void                  *state;       /**< the operation's */
+	uint64_t               cont_cookie; /**< of the container handle that the request has opened, or 0 */
 };
 
 /** Of the query; "" if absent. */

@@ -8,6 +8,20 @@
 #include <daos_undo.h>
 
 #include "base/errno_map.h"
+#include "container/cont_client_eviction.h"
+#include "dc/dc_call.h"
+
+static bool
+was_evicted(const struct con_req *r)
+{
+	return r->cont_cookie != 0 && dc_cont_was_refused(client_current(), (daos_handle_t){r->cont_cookie});
+}
+
+static int
+fail_evicted(struct con_req *r, const char *what)
+{
+	return con_fail(r, -DER_BUSY, "%s: a rollback or another command has taken over the container; try again", what);
+}
 
 int
 con_fail_der(struct con_req *r, const char *what, int rc)
@@ -20,6 +34,8 @@ con_fail_der(struct con_req *r, const char *what, int rc)
 int
 con_fail_errno(struct con_req *r, const char *what, int err)
 {
+	if (was_evicted(r))
+		return fail_evicted(r, what);
 	return con_fail(r, daos_errno2der(err), "%s: %s", what, strerror(err));
 }
 
@@ -50,6 +66,9 @@ con_open_cont(struct con_req *r, const char *pool, const char *cont, unsigned fl
 		return con_fail(r, -DER_INVAL, "which container?");
 	rc = daos_cont_open(p->poh, cont, flags, &p->coh, NULL, NULL);
 	p->cont_open = rc == 0;
+	r->cont_cookie = p->coh.cookie;
+	if (rc == -DER_BUSY)
+		return fail_evicted(r, cont);
 	return rc == 0 ? 0 : con_fail_der(r, cont, rc);
 }
 
@@ -80,6 +99,8 @@ con_open_files(struct con_req *r, bool writes, struct con_place *p)
 		err = dfs_mount_snap(p->poh, p->coh, O_RDONLY, past, NULL, &p->dfs);
 	else
 		err = dfs_mount(p->poh, p->coh, (writes ? O_RDWR : O_RDONLY) | DFS_BALANCED, &p->dfs);
+	if (err == EINVAL && daos_cont_query(p->coh, NULL, NULL, NULL) == -DER_NO_HDL)
+		return fail_evicted(r, cont);
 	if (err == EINVAL)
 		return con_fail(r, -DER_INVAL, "%s has no files: it is not a POSIX container", cont);
 	return err == 0 ? 0 : con_fail_errno(r, cont, err);

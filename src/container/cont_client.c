@@ -211,6 +211,7 @@ open_take(struct dc_cont *cont, const struct cont_open_out *out, daos_handle_t *
 	uuid_copy(cont->dc_uuid, out->cont.b);
 	cont->dc_capas = out->capas;
 	cont->dc_snap = out->snapshot;
+	cont->dc_last_rollback = out->last_rollback;
 	rc = cont_seal_opened(cont, prop, out);
 	daos_prop_free(prop);
 	return rc != 0 ? rc : dc_hdl_insert(cont->dc_pool->dp_client, &cont->dc_hlink, ret_coh);

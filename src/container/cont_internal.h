@@ -179,6 +179,10 @@ MAY_YIELD int cont_op_history_unlock(struct pool_svc *svc, crt_rpc_t *rpc);
 
 /* cont_svc_rollback.c */
 MAY_YIELD int cont_op_rollback(struct pool_svc *svc, crt_rpc_t *rpc);
+/** Reads the epoch at which the container was last rolled back, or 0. */
+MAY_YIELD int cont_last_rollback(struct rdb_tx *tx, const uuid_t cont, crt_rpc_t *rpc, daos_epoch_t *ret_epoch) MUST_CHECK;
+/** Serves dc_cont_query_eviction(). The request has the client's last rollback. The reply's `moment' is a later one, or 0. */
+MAY_YIELD int cont_op_eviction_query(struct pool_svc *svc, crt_rpc_t *rpc);
 
 /* cont_svc_tgts.c: to the engines of the pool; the first error */
 /** Brings this engine's clock past theirs. Errors: NOTSUPPORTED one of them would ignore a timeline */

@@ -46,7 +46,8 @@
 	SVC(HISTORY_QUERY, history_query, cont_history) \
 	SVC(HISTORY_TRIM, history_trim, cont_history) /* engines only */ \
 	SVC(HISTORY_UNLOCK, history_unlock, cont_history_unlock) /* engines only: the control plane's */ \
-	ENG(TGT_HISTORY_SPACE, tgt_history_space, cont_tgt_history_space)
+	ENG(TGT_HISTORY_SPACE, tgt_history_space, cont_tgt_history_space) \
+	SVC(EVICTION_QUERY, eviction_query, cont_history)
 
 enum cont_rpc {
 #define CONT_RPC_ID(id, fn, msg) CONT_##id,
@@ -103,7 +104,8 @@ CRT_RPC_DECLARE(cont_destroy, CONT_DESTROY_IN, CONT_DESTROY_OUT)
 #define CONT_OPEN_IN(F)  POOL_IN_HEAD(F) CONT_NAME(F) F(handle, cont_hdl) F(uint64_t, flags) F(uint32_t, seal_version) \
 	F(bool, knows_copies)
 #define CONT_OPEN_OUT(F) POOL_OUT_HEAD(F) F(uuid, cont) F(uint64_t, capas) F(cont_info, info) F(iov, props) \
-	F(uint32_t, seal_version) F(iov, seal) F(uint64_t, snapshot) /* not 0: all reads use it (cont_copy.h) */
+	F(uint32_t, seal_version) F(iov, seal) F(uint64_t, snapshot) /* not 0: all reads use it (cont_copy.h) */ \
+	F(uint64_t, last_rollback)
 CRT_RPC_DECLARE(cont_open, CONT_OPEN_IN, CONT_OPEN_OUT)
 
 #define CONT_CLOSE_IN(F)  POOL_IN_HEAD(F) CONT_HDL(F)

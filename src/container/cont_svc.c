@@ -378,6 +378,8 @@ open_tx(struct pool_op *op, struct opening *o)
 		rc = open_new(op->svc, op->tx, in, &hdl, prop, o);
 	if (rc == 0)
 		rc = reply_props(op->rpc, prop, &out->props);
+	if (rc == 0)
+		rc = cont_last_rollback(op->tx, o->cont, op->rpc, &out->last_rollback);
 	daos_prop_free(prop);
 	return rc != 0 ? rc : cont_info_fill(op->tx, op->rpc, o->cont, &out->info);
 }

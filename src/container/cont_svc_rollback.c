@@ -131,3 +131,51 @@ cont_op_rollback(struct pool_svc *svc, crt_rpc_t *rpc)
 	ult_mutex_unlock(&cs->snap_lock);
 	return rc == -DER_ALREADY ? 0 : rc;
 }
+
+/* ---- clients that a rollback has evicted ---- */
+
+MAY_YIELD int
+cont_last_rollback(struct rdb_tx *tx, const uuid_t cont, crt_rpc_t *rpc, daos_epoch_t *ret_epoch)
+{
+	struct vos_rollbacks rollbacks;
+	struct cont_snaps    snaps;
+	int                  rc = cont_snaps_get(tx, cont, rpc, &snaps);
+
+	if (rc != 0)
+		return rc;
+	rollbacks = cont_timeline_rollbacks(snaps.timeline.v, snaps.timeline.nr);
+	*ret_epoch = rollbacks.nr == 0 ? 0 : rollbacks.v[rollbacks.nr - 1].at;
+	return 0;
+}
+
+MAY_YIELD static int
+eviction_query_tx(struct rdb_tx *tx, crt_rpc_t *rpc)
+{
+	const struct cont_history_in *in = rpc->cr_input;
+	struct cont_history_out      *out = rpc->cr_output;
+	struct pool_hdl               pool_hdl;
+	struct cont_hdl_df            hdl;
+	struct cont_hdls              hdls;
+	int                           rc = pool_hdl_get(tx, rpc, &pool_hdl);
+
+	if (rc != 0)
+		return rc;
+	rc = cont_hdl_check(tx, in->cont.b, in->cont_hdl.b, 0, &hdl);
+	if (rc != -DER_NO_HDL)
+		return rc;
+	rc = cont_hdls_find(tx, in->cont.b, NULL, 0, &hdls);
+	if (rc != 0)
+		return rc;
+	free(hdls.v);
+	rc = hdls.exclusive ? -DER_BUSY : cont_last_rollback(tx, in->cont.b, rpc, &out->moment);
+	return rc == 0 && out->moment <= in->epoch ? -DER_NO_HDL : rc;
+}
+
+MAY_YIELD int
+cont_op_eviction_query(struct pool_svc *svc, crt_rpc_t *rpc)
+{
+	struct rdb_tx *tx;
+	int            rc = pool_tx_begin(svc, false, &tx);
+
+	return rc != 0 ? rc : pool_tx_end(svc, tx, false, eviction_query_tx(tx, rpc));
+}

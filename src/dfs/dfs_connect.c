@@ -6,6 +6,8 @@
  * The list is the library's only state that is not reached through a handle, as daos_init()'s is.
  */
 #include "dfs/dfs_internal.h"
+#include "container/cont_client_eviction.h"
+#include "dc/dc_call.h"
 #include "dfs/dfs_sorted.h"
 
 #include "base/list.h"
@@ -547,6 +549,22 @@ dfs_connect_snap(const char *pool, const char *sys, const char *cont, int flags,
 	const struct snap_name snap = {.epoch = epoch, .name = name};
 
 	return (flags & O_ACCMODE) == O_WRONLY ? EINVAL : connect_any(pool, sys, cont, O_RDONLY, NULL, &snap, true, dfs);
+}
+
+bool
+dfs_handle_was_refused(dfs_t *dfs)
+{
+	return dc_cont_was_refused(client_current(), dfs->coh);
+}
+
+void
+dfs_handle_stop_sharing(dfs_t *dfs)
+{
+	pthread_mutex_lock(&connections.lock);
+	d_list_del(&dfs->handles->link);
+	if (dfs->handles->cached)
+		handles_uncache(dfs->handles);
+	pthread_mutex_unlock(&connections.lock);
 }
 
 int

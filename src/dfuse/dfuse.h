@@ -44,6 +44,7 @@
 #include "dfuse/dfuse_itable.h"
 #include "dfuse/dfuse_missing.h"
 #include "dfuse/dfuse_prefetch.h"
+#include "dfuse/dfuse_rollback.h"
 #include "dfuse/readlease/readlease.h"
 #include "dfuse/readlease/readlease_watchdog.h"
 #include "ult/ult.h"
@@ -81,6 +82,8 @@ struct dfuse_cont {
 	bool              writes_behind; /* dfuse_behind.h; only with read leases */
 
 	struct dfuse_moment *moment; /* NULL, unless it is a moment of dfuse_moment.h, which is not in the list of containers */
+
+	struct dfuse_rollback rollback;
 
 	_Atomic bool     quota_untold;  /* a ULT is going to tell the accounts */
 	_Atomic uint64_t quota_warn_ns; /* no further warning until then */
@@ -126,7 +129,6 @@ struct dfuse {
 	struct dfuse_args    args;
 	struct fuse_session *session;
 	struct dfuse_itable *itable;
-	struct dfuse_inode  *root;
 	struct ult_mutex     lock; /* of the lists */
 	struct dfuse_pool   *pools;
 	struct dfuse_cont   *conts;
@@ -146,6 +148,10 @@ struct dfuse {
 	_Atomic uint64_t     op_nrs[DFUSE_OP_NR]; /* requests by the kernel's number for their kind */
 	pthread_mutex_t      dirs_lock;
 	d_list_t             dirs; /* open ones */
+
+	_Atomic(struct dfuse_inode *) root;
+	_Atomic(struct dfuse_inode *) former_root; /* the root before the last rollback, or NULL */
+	struct ult_mutex              root_lock;   /* is held while the root is replaced; taken before `lock' */
 
 	struct dfuse_bypass_marks *marks; /* NULL: none */
 	int                        marks_id;
@@ -223,6 +229,7 @@ struct dfuse_inode {
 	uint64_t links_unsure_ns; /* until then the kernel may have cached a hard link to it that another client has replaced */
 
 	struct dfuse_hold hold;
+	_Atomic bool      was_root; /* it was the root of the mount until a rollback */
 
 	struct readlease_inode readlease;
 	_Atomic bool           pages_doubted;  /* with read leases: a change of this mount may hide one by another client */
@@ -289,7 +296,7 @@ dfuse_inode_of(struct dfuse *d, fuse_ino_t ino)
 static inline fuse_ino_t
 dfuse_ino_of(const struct dfuse *d, const struct dfuse_inode *inode)
 {
-	return inode == d->root ? FUSE_ROOT_ID : dfuse_node_of(inode);
+	return inode == d->root || inode->was_root ? FUSE_ROOT_ID : dfuse_node_of(inode);
 }
 
 /** What the kernel gets for an errno of libdfs: what only a network has becomes EIO. */
@@ -630,7 +637,7 @@ MAY_YIELD void dfuse_op_readdirplus(fuse_req_t req, fuse_ino_t ino, size_t size,
 MAY_YIELD void dfuse_op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 /** Opens a directory with the @flags of open(2). The handle is ended with dfuse_dir_handle_close(). */
 MAY_YIELD int  dfuse_dir_handle_open(struct dfuse *d, struct dfuse_inode *inode, int flags, uint64_t *ret_fh) MUST_CHECK;
-MAY_YIELD void dfuse_dir_handle_close(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh);
+MAY_YIELD void dfuse_dir_handle_close(struct dfuse *d, uint64_t fh);
 void dfuse_dirs_init(struct dfuse *d);
 /** Of directories that were closed just before the mount ended the kernel may have told nothing. */
 void dfuse_dirs_fini(struct dfuse *d);
@@ -663,6 +670,8 @@ const struct dfuse_running_req *dfuse_request_self(void);
 void  dfuse_request_waits(bool waits);
 /** See the messages that go between libfuse and the kernel. Before the first. Returns an errno. */
 int   dfuse_io_hook(struct dfuse *d) MUST_CHECK;
+/** Answers a request that libfuse does not see, with an errno or 0. */
+void dfuse_io_reply(struct dfuse *d, uint64_t unique, int error);
 /** Returns the body of a request if it has at least @bytes, and NULL otherwise. */
 const void *dfuse_request_body(const struct fuse_buf *buf, size_t bytes);
 /** Returns the node that a request changes beside its own, or 0. */

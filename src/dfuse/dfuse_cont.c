@@ -20,9 +20,19 @@ cont_find(struct dfuse *d, const struct dfuse_pool *pool, const uuid_t uuid)
 {
 	struct dfuse_cont *c = d->conts;
 
-	while (c != NULL && (c->live != NULL || c->pool != pool || uuid_compare(c->uuid, uuid) != 0))
+	while (c != NULL && (c->live != NULL || c->pool != pool || dfuse_cont_is_stale(c) || uuid_compare(c->uuid, uuid) != 0))
 		c = c->next;
 	return c;
+}
+
+/** Inode numbers stay the same after a rollback. But the saved locks of a supervised mount find their container by its slot. */
+static unsigned
+slot_choose(struct dfuse *d, const struct dfuse_cont *cont)
+{
+	for (const struct dfuse_cont *c = d->conts; c != NULL && d->restart == NULL; c = c->next)
+		if (c->live == NULL && c->pool == cont->pool && uuid_compare(c->uuid, cont->uuid) == 0)
+			return c->slot;
+	return d->cont_nr++;
 }
 
 struct connect_job {
@@ -145,6 +155,7 @@ cont_open(struct dfuse *d, struct dfuse_pool *pool, const char *name, struct dfu
 	if (rc != 0)
 		return daos_der2errno(rc);
 	uuid_copy(cont->uuid, info.ci_uuid);
+	dfuse_rollback_init(d, cont);
 	return cont_mount(d, pool, cont);
 }
 
@@ -167,7 +178,7 @@ dfuse_cont_get(struct dfuse *d, struct dfuse_pool *pool, const char *name,
 			cont_free(cont);
 			cont = other;
 		} else if (cont != NULL) {
-			cont->slot = d->cont_nr++;
+			cont->slot = slot_choose(d, cont);
 			cont->next = d->conts;
 			d->conts   = cont;
 		}

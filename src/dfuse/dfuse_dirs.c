@@ -342,6 +342,7 @@ dfuse_dir_handle_open(struct dfuse *d, struct dfuse_inode *inode, int flags, uin
 		return rc;
 	}
 	ult_mutex_init(&h->lock);
+	h->inode = inode;
 	h->cont = inode->cont;
 	h->obj = inode->obj;
 	h->flags = flags;
@@ -359,8 +360,10 @@ dir_handle_of(uint64_t fh)
 }
 
 MAY_YIELD void
-dfuse_dir_handle_close(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
+dfuse_dir_handle_close(struct dfuse *d, uint64_t fh)
 {
+	struct dfuse_inode *inode = dir_handle_of(fh)->inode;
+
 	handle_free(d, dir_handle_of(fh));
 	dfuse_inode_close(d, inode, DFUSE_FH_PAST);
 }
@@ -388,12 +391,12 @@ dfuse_op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	if (rc != 0)
 		dfuse_reply_err(req, rc);
 	else if (fuse_reply_open(req, fi) != 0)
-		dfuse_dir_handle_close(d, inode, fi->fh);
+		dfuse_dir_handle_close(d, fi->fh);
 }
 
 MAY_YIELD void
 dfuse_op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
-	dfuse_dir_handle_close(dfuse_of(req), dfuse_inode_of(dfuse_of(req), ino), fi->fh);
+	dfuse_dir_handle_close(dfuse_of(req), fi->fh);
 	dfuse_reply_err(req, 0);
 }

@@ -13,6 +13,7 @@ struct dir_name {
 };
 
 struct dir_handle {
+	struct dfuse_inode      *inode; /**< after a rollback, the node of the root stands for another inode */
 	const struct dfuse_cont *cont;
 	const dfs_obj_t         *obj;   /**< NULL: a directory that is not stored */
 	int                      flags; /**< of open() */

@@ -162,7 +162,8 @@ round_pick(struct holds_task *task, struct dfuse_hold *ret_holds[ROUND_NR])
 static MAY_YIELD bool
 hold_drop(struct holds_task *task, struct dfuse_hold *hold)
 {
-	int rc = hold->obj == NULL || task->is_cut_off ? 0 : dfs_hold_drop(hold->obj, hold->holder_id);
+	bool is_possible = !task->is_cut_off && !dfuse_cont_is_stale(inode_of_hold(hold)->cont);
+	int  rc = hold->obj == NULL || !is_possible ? 0 : dfs_hold_drop(hold->obj, hold->holder_id);
 
 	hold->term = 0;
 	if (rc != 0)

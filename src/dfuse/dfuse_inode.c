@@ -89,7 +89,7 @@ inode_free(struct dfuse_inode *inode)
 
 	readlease_inode_fini(inode);
 	dfuse_behind_free(inode);
-	if (inode->gone_set) {
+	if (inode->gone_set && !dfuse_cont_is_stale(inode->cont)) {
 		rc = dfs_gone_destroy(inode->cont->dfs, &inode->gone);
 		if (rc != 0)
 			D_ERROR("cannot free the space of an unlinked file: %s\n", strerror(rc));
@@ -202,10 +202,14 @@ dfuse_inode_get_cont(struct dfuse *d, struct dfuse_cont *cont, struct dfuse_inod
 MAY_YIELD int
 dfuse_root_make(struct dfuse *d, struct dfuse_pool *pool, struct dfuse_cont *cont)
 {
+	struct dfuse_inode *root = NULL;
+	int                 rc;
+
 	if (cont != NULL)
 		cont->exported = d->args.exported;
-	return cont == NULL ? dfuse_inode_get_pool(d, pool, &d->root)
-			    : dfuse_inode_get_cont(d, cont, &d->root);
+	rc = cont == NULL ? dfuse_inode_get_pool(d, pool, &root) : dfuse_inode_get_cont(d, cont, &root);
+	d->root = root;
+	return rc;
 }
 
 /* ---- inodes of containers ---- */
@@ -355,7 +359,7 @@ follow_link(struct dfuse *d, dfs_obj_t *obj, struct dfuse_inode *parent, struct 
 		rc = dfuse_cont_get(d, pool, attr.da_cont, &cont);
 	if (rc != 0)
 		return rc;
-	rc = dfuse_inode_get_cont(d, cont, ret_inode);
+	rc = dfuse_rollback_get_root(d, cont, ret_inode);
 	return rc != 0 && dfuse_cont_is_destroyed(cont) ? ENOENT : rc;
 }
 
@@ -382,7 +386,7 @@ lookup_virtual(struct dfuse *d, struct dfuse_inode *parent, const char *name,
 		return rc == 0 ? dfuse_inode_get_pool(d, pool, ret_inode) : rc;
 	}
 	rc = dfuse_cont_get(d, pool, name, &cont);
-	return rc == 0 ? dfuse_inode_get_cont(d, cont, ret_inode) : rc;
+	return rc == 0 ? dfuse_rollback_get_root(d, cont, ret_inode) : rc;
 }
 
 /** If another client replaces a file between our requests for its entry and for its size, the file looks truncated. */
@@ -786,7 +790,7 @@ dfuse_inode_close(struct dfuse *d, struct dfuse_inode *inode, uint64_t fh)
 	}
 	D_CHECK_INVARIANTS(dfuse_inode_check_invariants(inode));
 	ult_rwlock_unlock(&inode->lock);
-	rc = inode->cont == NULL ? 0 : dfs_gone_destroy(inode->cont->dfs, &gone);
+	rc = inode->cont == NULL || dfuse_cont_is_stale(inode->cont) ? 0 : dfs_gone_destroy(inode->cont->dfs, &gone);
 	if (rc != 0)
 		D_ERROR("cannot free the space of an unlinked file: %s\n", strerror(rc));
 	d->open_nr--;

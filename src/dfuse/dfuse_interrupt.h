@@ -17,6 +17,8 @@ struct dfuse_running_req {
 	_Atomic bool signalled; /**< that thread has got a signal */
 	_Atomic bool answered;  /**< it is to end, and does not wait any more */
 
+	struct dfuse_cont *cont; /**< whose handle the request uses, or NULL: dfuse_rollback.c */
+
 	/* Only on a supervised mount: restart/restart_requests.c */
 	const struct fuse_in_header *request;
 	struct dfuse_inode          *inodes[2]; /**< that it names; references */

@@ -93,10 +93,12 @@ static ssize_t
 io_writev(int fd, struct iovec *iov, int count, void *userdata)
 {
 	struct dfuse                 *d = userdata;
-	const struct fuse_out_header *hdr = iov[0].iov_base;
+	struct fuse_out_header       *hdr = iov[0].iov_base;
 	struct dfuse_ring            *ring = hdr->unique == 0 ? NULL : dfuse_ring_self(); /* 0: a notification, of any thread */
 	size_t                        bytes;
 
+	if (hdr->error < 0)
+		hdr->error = -dfuse_rollback_errno(d, hdr->unique, -hdr->error);
 	if (d->changing_nr > 0) /* this may be the reply to one of them */
 		dfuse_clock_advance(d);
 	bytes = ring == NULL ? 0 : dfuse_ring_answer(ring, iov, count);
@@ -108,6 +110,15 @@ io_writev(int fd, struct iovec *iov, int count, void *userdata)
 			init_answer(d, iov[1].iov_base);
 	}
 	return d->restart != NULL ? restart_reply_write(d, fd, iov, count) : writev(fd, iov, count);
+}
+
+void
+dfuse_io_reply(struct dfuse *d, uint64_t unique, int error)
+{
+	struct fuse_out_header hdr = {.len = sizeof(hdr), .error = -error, .unique = unique};
+
+	if (io_writev(fuse_session_fd(d->session), &(struct iovec){&hdr, sizeof(hdr)}, 1, d) < 0 && errno != ENOENT)
+		D_WARN("cannot reply to a request: %s\n", strerror(errno));
 }
 
 int

@@ -2,6 +2,7 @@
 /** A mount with leases: libdfs keeps changes of directories in memory, its tasks are ULTs of the workers, and fsync matters. */
 #include "dfuse/dfuse.h"
 
+#include "dfuse/dfuse_dirs.h"
 #include "platform/platform.h"
 
 #define SERIES_NS (100 * NSEC_PER_MSEC)
@@ -49,7 +50,7 @@ MAY_YIELD bool
 dfuse_leases_are_clean(struct dfuse *d)
 {
 	for (struct dfuse_cont *cont = first_cont(d); cont != NULL; cont = cont->next)
-		if (cont->lent_to != NULL && !dfs_leases_are_clean(cont->dfs))
+		if (cont->lent_to != NULL && !dfuse_cont_is_stale(cont) && !dfs_leases_are_clean(cont->dfs))
 			return false;
 	return true;
 }
@@ -60,7 +61,7 @@ dfuse_leases_flush(struct dfuse *d)
 	int rc = 0;
 
 	for (struct dfuse_cont *cont = first_cont(d); rc == 0 && cont != NULL; cont = cont->next)
-		if (cont->lent_to != NULL)
+		if (cont->lent_to != NULL && !dfuse_cont_is_stale(cont))
 			rc = dfs_leases_flush(cont->dfs);
 	return rc;
 }
@@ -149,6 +150,10 @@ dfuse_op_fsync(fuse_req_t req, fuse_ino_t ino, int data_only, struct fuse_file_i
 
 	if (!d->args.leases && !d->args.write_behind) {
 		fuse_reply_err(req, ENOSYS);
+		return;
+	}
+	if (ino == FUSE_ROOT_ID && dir_handle_of(fi->fh)->inode != inode) { /* it was opened before a rollback */
+		fuse_reply_err(req, ESTALE);
 		return;
 	}
 	write_rc = dfuse_behind_sync_error(inode, fi->fh);

@@ -203,7 +203,7 @@ mend_run(void *arg)
 
 	while (mending && dfuse_pause(MEND_EACH_NS)) {
 		ult_mutex_lock(&f->lock);
-		f->mending = mending = store(f, &f->set, NULL, NULL) != 0;
+		f->mending = mending = !dfuse_cont_is_stale(f->cont) && store(f, &f->set, NULL, NULL) != 0;
 		holder_put_if_unused(f);
 		locked_save(f);
 		ult_mutex_unlock(&f->lock);

@@ -415,7 +415,8 @@ request_run(void *arg)
 	is_gated = dfuse_gate_enter(&d->gate, hdr->opcode);
 	if (changes)
 		d->changing_nr++;
-	if (d->restart == NULL || restart_request_begin(d, &r->run, &r->buf, changes))
+	if (dfuse_rollback_admit(d, &r->run, &r->buf, changes) &&
+	    (d->restart == NULL || restart_request_begin(d, &r->run, &r->buf, changes)))
 		request_dispatch(d, r, changes);
 	if (d->restart != NULL)
 		restart_request_end(d, &r->run);

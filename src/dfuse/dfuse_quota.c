@@ -22,7 +22,7 @@ telling_run(void *arg)
 		goes_on = dfuse_pause(NSEC_PER_SEC);
 		cont->quota_untold = false;
 		rc = dfs_quota_sync(cont->dfs);
-	} while (rc != 0 && goes_on && !atomic_exchange(&cont->quota_untold, true));
+	} while (rc != 0 && goes_on && !dfuse_cont_is_stale(cont) && !atomic_exchange(&cont->quota_untold, true));
 }
 
 static void

@@ -223,6 +223,10 @@ dir_read(struct dir_reply *reply, struct plus_batch *b)
 	bool is_sent = false;
 	int  rc = ENOMEM;
 
+	if (dfuse_cont_is_stale(reply->dir->cont)) {
+		dfuse_reply_err(reply->req, ESTALE);
+		return false;
+	}
 	dfuse_inode_accessed(dfuse_of(reply->req), reply->dir, reply->h->flags);
 	reply->dir->readlease.lacks_atime = !dfuse_of(reply->req)->args.read_only;
 	reply->buf = malloc(reply->room);
@@ -241,15 +245,15 @@ dir_read(struct dir_reply *reply, struct plus_batch *b)
 }
 
 static struct dir_reply
-reply_of(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, const struct fuse_file_info *fi)
+reply_of(fuse_req_t req, size_t size, off_t off, const struct fuse_file_info *fi)
 {
-	return (struct dir_reply){req, dfuse_inode_of(dfuse_of(req), ino), dir_handle_of(fi->fh), off, .room = size};
+	return (struct dir_reply){req, dir_handle_of(fi->fh)->inode, dir_handle_of(fi->fh), off, .room = size};
 }
 
 MAY_YIELD void
 dfuse_op_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi)
 {
-	struct dir_reply reply = reply_of(req, ino, size, off, fi);
+	struct dir_reply reply = reply_of(req, size, off, fi);
 
 	(void)dir_read(&reply, NULL);
 }
@@ -257,7 +261,7 @@ dfuse_op_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct 
 MAY_YIELD void
 dfuse_op_readdirplus(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi)
 {
-	struct dir_reply   reply = reply_of(req, ino, size, off, fi);
+	struct dir_reply   reply = reply_of(req, size, off, fi);
 	struct plus_batch *b = malloc(sizeof(*b));
 
 	if (b == NULL) {

@@ -202,6 +202,7 @@ dfuse_serve(struct dfuse *d, void (*ready)(void *arg), void *arg)
 		return 1;
 	}
 	ult_mutex_init(&d->tell.lock);
+	ult_mutex_init(&d->root_lock);
 	ult_rwlock_init(&d->names_lock);
 	if (session_mount(d) == 0) {
 		status = mount_finish(d) ? serve_mounted(d, ready, arg) : 1;

@@ -26,6 +26,7 @@
  */
 #define D_LOGFAC LOG_FAC_OBJECT
 #include "base/hlc.h"
+#include "container/cont_client_eviction.h"
 #include "dc/dc.h"
 #include "dc/dc_call.h"
 #include "tse/tse.h"
@@ -581,6 +582,15 @@ wants_address(int rc)
 	return rc == -DER_OOG || rc == -DER_UNREACH || rc == -DER_TIMEDOUT;
 }
 
+/** A stale map is nothing that a user could do something about, so it counts as a timeout. */
+static void
+give_up(struct obj_op *op, int rc)
+{
+	if (rc == -DER_NO_HDL)
+		dc_cont_note_refusal(op->obj->cont);
+	tse_task_complete(op->task, rc == -DER_STALE ? -DER_TIMEDOUT : rc);
+}
+
 static void
 round_end(struct obj_op *op)
 {
@@ -595,8 +605,8 @@ round_end(struct obj_op *op)
 		note_busy(op);
 		if (wants_address(rc))
 			client_refresh(op->obj->cl);
-		if (!may_retry(op, rc)) /* a stale map is nothing that a user could do something about */
-			tse_task_complete(op->task, rc == -DER_STALE ? -DER_TIMEDOUT : rc);
+		if (!may_retry(op, rc))
+			give_up(op, rc);
 		else if (wants_map(op, rc))
 			refresh_map(op, rc);
 		else

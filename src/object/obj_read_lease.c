@@ -336,6 +336,8 @@ target_check(const struct obj_call *call)
 
 	if (ds_cont_is_ending(call->hdl) || ds_pool_is_stopping(pool) || plat_boot_ns() < call->tls->read_leases.closed_ns)
 		return -DER_SHUTDOWN;
+	if (call->hdl->sch_closed)
+		return -DER_NO_HDL;
 	return call->in->map_version != pool->sp_map_version ? -DER_STALE : 0;
 }
 

@@ -220,7 +220,8 @@ config_reload(struct s3_pool *p, struct s3_bucket *b)
 		json_decref(b->config);
 		b->config = json_incref(config);
 		b->config_ns = begin_ns;
-	} else if (rc != 0 && !b->gone) { /* it may have been destroyed, and another of its name made */
+	} else if (rc != 0 && !b->gone) { /* it may have been rolled back, or destroyed and made again */
+		dfs_handle_stop_sharing(b->dfs);
 		b->gone = true;
 		d_list_del(&b->link);
 	}
@@ -239,6 +240,14 @@ s3_bucket_refresh(struct s3_pool *p, struct s3_bucket *b)
 	fresh = now_ns <= b->config_ns + CONFIG_NS;
 	pthread_mutex_unlock(&p->lock);
 	return fresh || config_reload(p, b);
+}
+
+enum s3_code
+s3_bucket_error(struct s3_bucket *b, enum s3_code code)
+{
+	if (b == NULL || code == S3_OK || (code != S3_INVALID_ARGUMENT && !dfs_handle_was_refused(b->dfs)))
+		return code;
+	return config_reload(b->pool, b) ? code : S3_BUCKET_REOPENING;
 }
 
 bool

@@ -73,6 +73,11 @@ pthread_mutex_t *s3_bucket_lock_key(struct s3_bucket *b, const char *key);
 bool s3_bucket_refresh(struct s3_pool *p, struct s3_bucket *b) MUST_CHECK;
 /** Read the configuration again, because a transaction has found the fence (dfs_txn.h) at @fence. false: that failed */
 bool s3_bucket_pass_fence(struct s3_bucket *b, uint64_t fence) MUST_CHECK;
+/**
+ * Returns @code, or an error that clients retry if the bucket's handle was evicted, as by a rollback. libdfs reports that as
+ * EINVAL. The next request then opens the bucket again. @b may be NULL.
+ */
+enum s3_code s3_bucket_error(struct s3_bucket *b, enum s3_code code);
 /** Wait until all gateways use the configuration that is stored now. */
 void s3_bucket_await_gateways(void);
 /** Its configuration, at most a second older than s3_bucket_get() or s3_bucket_refresh(); json_decref(). */

@@ -80,6 +80,7 @@
 	X(SIGNATURE, "SignatureDoesNotMatch", 403, \
 	  "The signature is not that of the secret key, or something changed the request on its way") \
 	X(TIME_TOO_SKEWED, "RequestTimeTooSkewed", 403, "The clocks of client and gateway differ by more than 15 minutes") \
+	X(BUCKET_REOPENING, "ServiceUnavailable", 503, "The gateway has to open the bucket again: try again") \
 	X(TOO_MANY, "SlowDown", 503, "Too many requests at once: try again")
 
 enum s3_code {

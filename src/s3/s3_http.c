@@ -95,6 +95,7 @@ send_response(struct s3_req *r)
 	struct ctl_admission_use use = ctl_admission_use(r->gw->admission);
 
 	r->last = atomic_load(&r->gw->draining) || use.authenticated_nr > use.connection_max - use.connection_max / 8;
+	r->code = s3_bucket_error(r->b, r->code);
 	return s3_reply(r);
 }
 

@@ -77,6 +77,7 @@ write_result(struct s3_req *r, const struct deletion *d, enum s3_code code)
 	if (d->version != NULL)
 		s3_text_tag(&r->out, "VersionId", d->version);
 	if (code != S3_OK) {
+		code = s3_bucket_error(r->b, code);
 		s3_text_tag(&r->out, "Code", s3_error(code)->name);
 		s3_text_tag(&r->out, "Message", r->detail[0] != '\0' ? r->detail : s3_error(code)->text);
 	} else if (d->mark) {

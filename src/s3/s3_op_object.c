@@ -425,6 +425,7 @@ copy_object(struct s3_req *r, json_t *meta)
 			code = copy_content(r, &s, meta);
 	}
 	json_decref(meta);
+	code = s3_bucket_error(s.b, code);
 	s3_source_close(r, &s);
 	return code;
 }

@@ -143,6 +143,7 @@ copy_part(struct s3_req *r)
 		code = s3_store_begin_part(r, len);
 	if (code == S3_OK)
 		code = s3_fail_errno(r, s3_copy_bytes(s.b, &s.obj, off, len, r->file, NULL));
+	code = s3_bucket_error(s.b, code);
 	s3_source_close(r, &s);
 	return code;
 }

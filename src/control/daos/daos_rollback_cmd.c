@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** daos container rollback. The pool service does the work (container/cont_svc_rollback.c). */
 #include <inttypes.h>
+#include <unistd.h>
 
 #include "control/daos/daos_cont_cmd.h"
 #include "control/daos/daos_moment.h"
 #include "control/daos/daos_unfinished.h"
+
+/** Targets tell a mount with read leases of its eviction within 100 ms. Until then the mount answers from its caches. */
+#define MOUNTS_NOTICE_US 500000
 
 static const char *
 refusal_text(int err)
@@ -67,6 +71,8 @@ roll_back(struct cli *cli, daos_epoch_t epoch)
 		err = daos_cont_rollback(s->coh, epoch, NULL);
 	if (err == 0 && mark.kind != CONT_FINISHED)
 		err = unfinished_clear(s->coh);
+	if (err == 0 && cli_has(cli, "evict"))
+		(void)usleep(MOUNTS_NOTICE_US);
 	return err == 0 ? CLI_OK : report_failure(cli, err);
 }
 

@@ -53,6 +53,8 @@ struct readlease_inode {
 
 /** Gives @cont read leases if the options and the container's attributes allow them. ENOMEM */
 int readlease_init(struct dfuse *d, struct dfuse_cont *cont) MUST_CHECK;
+/** Ends the leases of a container that is stale after a rollback. */
+MAY_YIELD void readlease_retire(struct dfuse_cont *cont);
 /** After the inodes were freed, and before the container is closed. */
 void readlease_fini(struct dfuse_cont *cont);
 
@@ -142,3 +144,5 @@ bool readlease_dir_was_searched(struct dfuse_inode *dir);
 
 /** Thread @pid has asked for the attributes of @inode. If that is a directory, this waits until its old names have expired. */
 MAY_YIELD void readlease_barrier(struct dfuse_inode *inode, pid_t pid);
+/** Expires the old names of @dir without waiting for a request. Only a task of dfuse_aside() may call this. */
+MAY_YIELD void readlease_names_expire(struct dfuse_inode *dir);

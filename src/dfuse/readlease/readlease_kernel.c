@@ -251,3 +251,19 @@ readlease_barrier(struct dfuse_inode *inode, pid_t pid)
 	barrier_await(rl, inode, pid, &wait);
 	dfuse_request_waits(false);
 }
+
+MAY_YIELD void
+readlease_names_expire(struct dfuse_inode *dir)
+{
+	struct readlease   *rl = readlease_of(dir);
+	struct barrier_wait wait = {.patience_ns = UINT64_MAX};
+
+	if (rl == NULL)
+		return;
+	readlease_lock(rl);
+	if (readlease_dir_has_old_names(dir))
+		wait.pass_nr = dir->readlease.dir->begun_nr + !d_list_empty(&dir->readlease.dir->old);
+	readlease_unlock(rl);
+	if (wait.pass_nr != 0)
+		barrier_await(rl, dir, -1, &wait);
+}

@@ -40,7 +40,7 @@ struct keeper {
 static void
 lease_update(struct session_set *set)
 {
-	uint64_t until_ns = UINT64_MAX;
+	uint64_t until_ns = dfuse_cont_is_stale(set->rl->cont) ? 0 : UINT64_MAX;
 
 	for (uint32_t i = 0; i < set->nr; i++)
 		until_ns = MIN_OF(until_ns, set->keepers[i].until_ns);
@@ -57,6 +57,8 @@ session_step(struct keeper *keeper, enum obj_read_lease_step step)
 	uint64_t            sent_ns = plat_boot_ns();
 	int                 rc = client_run(dc_obj_read_lease_task, &args, sizeof(args), NULL);
 
+	if (rc == -DER_NO_HDL)
+		dfuse_rollback_check(set->rl->cont);
 	readlease_lock(set->rl);
 	if (rc == 0 && step == OBJ_READ_LEASE_KEEP && plat_boot_ns() >= keeper->until_ns)
 		rc = -DER_TIMEDOUT;
@@ -86,6 +88,7 @@ static bool
 set_is_over(struct session_set *set)
 {
 	set->is_ending |= dfuse_has_ended() || dc_read_lease_map_version(client_current(), set->rl->cont->coh) != set->map_version;
+	set->is_ending |= dfuse_cont_is_stale(set->rl->cont);
 	return set->is_ending;
 }
 
@@ -177,7 +180,7 @@ sessions_run(void *arg)
 	if (rc == 0) {
 		do
 			set_run(rl, oh);
-		while (dfuse_pause(RETRY_MIN_NS));
+		while (!dfuse_cont_is_stale(rl->cont) && dfuse_pause(RETRY_MIN_NS));
 		(void)daos_obj_close(oh, NULL);
 	} else {
 		D_ERROR("cannot request read leases, so each call asks the engines: " DF_RC "\n", DP_RC(rc));
@@ -254,6 +257,24 @@ readlease_init(struct dfuse *d, struct dfuse_cont *cont)
 	if (cont->lent_to != NULL)
 		dfs_leases_watch_ends(cont->dfs, &write_lease_ops, rl);
 	return daos_der2errno(dc_read_watch_set(client_current(), cont->coh, &rl->watch));
+}
+
+MAY_YIELD void
+readlease_retire(struct dfuse_cont *cont)
+{
+	struct readlease *rl = cont->readlease;
+
+	if (rl == NULL)
+		return;
+	readlease_lock(rl);
+	readlease_until_set(rl, 0);
+	readlease_unlock(rl);
+	readlease_flush(rl);
+	readlease_lock(rl);
+	if (rl->deadline_ns != NULL)
+		readlease_watchdog_deadline_put(rl->deadline_ns);
+	rl->deadline_ns = NULL;
+	readlease_unlock(rl);
 }
 
 void

@@ -30,6 +30,8 @@ int restart_mounted(struct dfuse *d) MUST_CHECK;
 /** No daemon is to follow this one. */
 void restart_end(struct dfuse *d);
 
+/** @root is about to become the root of the mount. */
+void restart_root_save(struct dfuse *d, const struct dfuse_inode *root);
 void restart_pool_save(struct dfuse *d, const struct dfuse_pool *pool);
 /** Gives a new inode its record, and with it a node number that stays valid for the next daemon. */
 void restart_node_add(struct dfuse *d, struct dfuse_inode *inode);

@@ -57,6 +57,7 @@ struct saved_node {
 	uint64_t             pages_at, set_at;
 	struct dfs_obj_facts facts;
 	struct stat          st;
+	uint64_t             last_rollback; /**< before its container was opened; records of earlier releases end before it */
 };
 
 /** Replaced as a whole. */

@@ -93,7 +93,7 @@ unanswered_open_close(struct dfuse *d, uint64_t unique)
 	own_fh = search.found->own_fh;
 	handle_remove(d->restart, search.found);
 	if (saved.is_dir)
-		dfuse_dir_handle_close(d, dfuse_inode_of(d, saved.node), own_fh);
+		dfuse_dir_handle_close(d, own_fh);
 	else
 		dfuse_inode_close(d, dfuse_inode_of(d, saved.node), own_fh);
 }

@@ -3,7 +3,8 @@
  * Rebuilds the daemon's memory from the shared state. A daemon can die here too, so every step may be repeated.
  *
  * An error that may pass, such as engines that do not answer, ends this daemon, and the supervisor starts another. If a linked
- * container has been destroyed, its nodes get no inodes, and requests for them fail with ESTALE.
+ * container has been destroyed, its nodes get no inodes, and requests for them fail with ESTALE. The same goes for
+ * nodes from before a rollback, whose dirty pages and pending removals must not reach the container.
  */
 #include "dfuse/restart/restart_internal.h"
 
@@ -154,15 +155,33 @@ name_attach(struct dfuse *d, struct restart_record *record)
 }
 
 static MAY_YIELD int
-cont_reopen(struct dfuse *d, const struct saved_node *saved, struct dfuse_cont **ret_cont)
+live_cont_reopen(struct dfuse *d, const struct saved_node *saved, struct dfuse_cont **ret_cont)
 {
 	struct dfuse_pool *pool;
 	char               name[DAOS_UUID_STR_SIZE];
 	int                rc = saved->slot + 1 == d->restart->lost_slot ? ENOENT : pool_by_uuid(d, saved->pool, &pool);
 
 	uuid_unparse_lower(saved->cont, name);
-	if (rc == 0)
-		rc = dfuse_cont_get(d, pool, name, ret_cont);
+	return rc != 0 ? rc : dfuse_cont_get(d, pool, name, ret_cont);
+}
+
+/** A node that an earlier release has saved counts as older than all rollbacks. */
+static daos_epoch_t
+last_rollback_of(const struct saved_node *saved)
+{
+	const struct restart_record *record = (const void *)((const char *)saved - offsetof(struct restart_record, data));
+
+	return record->bytes >= sizeof(*saved) ? saved->last_rollback : 0;
+}
+
+/** Fails with ESTALE if the container was rolled back since the node was saved. */
+static MAY_YIELD int
+cont_reopen(struct dfuse *d, const struct saved_node *saved, struct dfuse_cont **ret_cont)
+{
+	int rc = live_cont_reopen(d, saved, ret_cont);
+
+	if (rc == 0 && (*ret_cont)->rollback.last != last_rollback_of(saved))
+		return ESTALE;
 	if (rc == 0 && saved->snap != 0)
 		rc = dfuse_snap_get(d, *ret_cont, saved->snap, NULL, ret_cont);
 	if (rc == 0)
@@ -258,6 +277,8 @@ node_restore(struct dfuse *d, struct restart_record *record)
 	if (node == header->resizing_node) /* the kernel has the old size or the new one; with the old one it is told again */
 		saved->kernel_size = (int64_t)header->resizing_from_bytes;
 	rc = saved->type == SAVED_FILE ? file_reopen(d, saved, (void *)name->data, &inode) : virtual_dir_reopen(d, saved, &inode);
+	if (rc == ESTALE)
+		return 0;
 	if (rc == ENOENT && node == header->root_node)
 		restart_end(d);
 	if (rc != 0)
@@ -298,6 +319,30 @@ node_release(struct dfuse *d, struct restart_record *record)
 	return 0;
 }
 
+/** Makes a new root in place of one from before a rollback. */
+static MAY_YIELD int
+root_replace(struct dfuse *d, const struct restart_record *record)
+{
+	const struct saved_node *saved = (const void *)record->data;
+	struct dfuse_cont       *cont;
+	int                      rc = live_cont_reopen(d, saved, &cont);
+
+	if (rc == 0 && d->args.exported) { /* see dfuse_rollback_init() */
+		D_ERROR("the container was rolled back, so a mount with --export cannot continue; mount it again\n");
+		restart_end(d);
+		return ESTALE;
+	}
+	if (rc == 0 && (saved->snap != 0 || d->args.snap[0] != '\0'))
+		rc = dfuse_snap_get(d, cont, saved->snap, saved->snap != 0 ? NULL : d->args.snap, &cont);
+	if (rc == 0)
+		rc = dfuse_root_make(d, cont->pool, cont);
+	if (rc != 0)
+		return rc;
+	dfuse_itable_get(d->itable, &d->root->ie); /* for node_release() */
+	restart_root_save(d, d->root);
+	return 0;
+}
+
 static MAY_YIELD int
 nodes_restore(struct dfuse *d)
 {
@@ -312,8 +357,11 @@ nodes_restore(struct dfuse *d)
 		return rc;
 	header->resizing_node = 0;
 	d->root = dfuse_saved_inode(d, header->root_node);
-	if (d->root == NULL)
-		return EIO;
+	if (d->root == NULL) {
+		const struct restart_record *record = restart_record_at(&d->restart->state, header->root_node, SAVED_NODE);
+
+		return record == NULL ? EIO : root_replace(d, record);
+	}
 	if (d->root->cont != NULL)
 		d->root->cont->exported = d->args.exported;
 	return 0;

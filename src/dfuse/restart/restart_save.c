@@ -69,6 +69,13 @@ restart_mounted(struct dfuse *d)
 }
 
 void
+restart_root_save(struct dfuse *d, const struct dfuse_inode *root)
+{
+	if (d->restart != NULL)
+		d->restart->state.header->root_node = root->node;
+}
+
+void
 restart_end(struct dfuse *d)
 {
 	if (d->restart != NULL)
@@ -246,6 +253,7 @@ restart_node_add(struct dfuse *d, struct dfuse_inode *inode)
 		uuid_copy(saved->cont, cont->uuid);
 		saved->snap = cont->snap;
 		saved->slot = cont->slot;
+		saved->last_rollback = (cont->live != NULL ? cont->live : cont)->rollback.last;
 	}
 	restart_node_save(inode);
 	restart_record_publish(inode->record, SAVED_NODE);

@@ -32,7 +32,7 @@ daemon_hand_over(struct dfuse *d)
 	requests_drain(d, RESTART_HOLD_ALL, &d->restart->serving_nr, 1);
 	ult_mutex_lock(&d->lock);
 	for (struct dfuse_cont *cont = d->conts; cont != NULL; cont = cont->next)
-		if (!cont->read_only && dfs_quota_sync(cont->dfs) != 0)
+		if (!cont->read_only && !dfuse_cont_is_stale(cont) && dfs_quota_sync(cont->dfs) != 0)
 			D_WARN("cannot store the usage of quotas; run `daos filesystem recount-quota`\n");
 	_exit(0);
 }
