@@ -4,7 +4,7 @@ import itertools, os, random, shutil, signal
 import pytest
 import cluster
 from cluster import Cluster, wait_until
-from file_trees import change_randomly, describe, write_at
+from file_trees import change_randomly, describe, differences, write_at
 
 ROUNDS = int(os.environ.get('UNDO_ROUNDS', 2))
 numbers = itertools.count()
@@ -59,7 +59,9 @@ def test_random_trees_with_quotas(f):
         assert describe(f.other) == present and planned['changes'] and planned['before'] is None
         done = f.undo(f.m, to)
         assert (done['recreated'], done['removed']) == (planned['recreated'], planned['removed'])
-        assert describe(f.other) == states[to] and describe(f.m) == states[to]
+        wrong = [f'{top.name}/{line}' for top in (f.m / '.snapshots' / to, f.other, f.m)
+                 for line in differences(describe(top), states[to])]
+        assert not wrong, '\n'.join(wrong)
         assert f.undo(f.m, to, '--verbose')['changes'] == []
         states[done['before']] = present
     f.umount()
