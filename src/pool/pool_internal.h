@@ -147,7 +147,7 @@ MAY_YIELD int pool_child_open(struct ds_pool *pool, uint32_t tgt) MUST_CHECK;
 MAY_YIELD int pool_svc_disk_lost(struct pool_svc *svc, const struct pool_map_change_in *in) MUST_CHECK;
 /** POOL_MAP_DISK_SPARE. Errors: RF */
 MAY_YIELD int pool_svc_disk_spare(struct pool_svc *svc, const struct pool_map_change_in *in) MUST_CHECK;
-/** POOL_MAP_SHARD_DAMAGED. Errors: RF the pool cannot go on without them */
+/** POOL_MAP_SHARD_DAMAGED and POOL_MAP_PAGE_LOST. Errors: RF the pool cannot go on without them */
 MAY_YIELD int pool_svc_shard_damaged(struct pool_svc *svc, const struct pool_map_change_in *in) MUST_CHECK;
 /** POOL_MAP_DISK_FAILED. Errors: RF the pool cannot go on without them */
 MAY_YIELD int pool_svc_disk_failed(struct pool_svc *svc, const struct pool_map_change_in *in) MUST_CHECK;

@@ -107,5 +107,5 @@ pool_svc_shard_damaged(struct pool_svc *svc, const struct pool_map_change_in *in
 	if (redun_fac == 0 || !pool_exclusion_fits(svc->ps_map, in->ranks, redun_fac, &failed)) /* even if it is out already */
 		return -DER_RF;
 	rc = pool_svc_disk_failed(svc, in);
-	return rc != 0 ? rc : pool_svc_disk_lost(svc, in);
+	return rc != 0 || in->change == POOL_MAP_PAGE_LOST ? rc : pool_svc_disk_lost(svc, in);
 }

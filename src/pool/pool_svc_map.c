@@ -396,7 +396,7 @@ storage_change(struct pool_svc *svc, const struct pool_map_change_in *in)
 		return -DER_INVAL;
 	if (in->change == POOL_MAP_DISK_SPARE)
 		return pool_svc_disk_spare(svc, in);
-	if (in->change == POOL_MAP_SHARD_DAMAGED)
+	if (in->change == POOL_MAP_SHARD_DAMAGED || in->change == POOL_MAP_PAGE_LOST)
 		return pool_svc_shard_damaged(svc, in);
 	return in->change == POOL_MAP_DISK_LOST ? pool_svc_disk_lost(svc, in) : pool_svc_disk_failed(svc, in);
 }
@@ -413,7 +413,8 @@ pool_op_map_change(struct pool_svc *svc, crt_rpc_t *rpc)
 		return -DER_NO_PERM;
 	if (in->change == POOL_MAP_SHARD_REWOUND)
 		return pool_svc_shard_rewound(svc, in);
-	if ((in->change >= POOL_MAP_DISK_FAILED && in->change <= POOL_MAP_SHARD_DAMAGED) || in->change == POOL_MAP_DISK_SPARE)
+	if ((in->change >= POOL_MAP_DISK_FAILED && in->change <= POOL_MAP_SHARD_DAMAGED) || in->change == POOL_MAP_DISK_SPARE ||
+	    in->change == POOL_MAP_PAGE_LOST)
 		return storage_change(svc, in);
 	if (in->change >= POOL_MAP_REBUILD && in->change <= POOL_MAP_HEAL_EVAL)
 		return rebuild_set(svc, rpc);

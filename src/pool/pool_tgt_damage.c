@@ -53,7 +53,7 @@ damage_step(struct damage *d)
 	struct pool_module *pm = pool_module_of(d->pool->sp_engine);
 	struct ds_pool     *running;
 	int                 rc = pool_tgts_tell(d->pool, (struct crt_u32_array){.nr = 1, .v = &d->tgt},
-                                d->open ? POOL_MAP_DISK_FAILED : POOL_MAP_SHARD_DAMAGED);
+                                d->open ? POOL_MAP_PAGE_LOST : POOL_MAP_SHARD_DAMAGED);
 
 	ult_mutex_lock(&pm->start_stop);
 	running = ds_pool_lookup(d->pool->sp_engine, d->pool->sp_uuid);

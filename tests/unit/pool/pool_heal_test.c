@@ -402,6 +402,10 @@ run_disk(void)
 	assert_int_equal(pool_map_find(sw.svc->ps_map, 1, 1)->status, PO_COMP_ST_DOWN);
 	assert_int_equal(status_of(1), PO_COMP_ST_UPIN);
 	in.ranks = &others;
+	in.change = POOL_MAP_PAGE_LOST; /* The other pages of that shard may be the last replicas, so it stays in service. */
+	assert_int_equal(sw_rc(SW_POOL(MAP_CHANGE, in)), -DER_RF);
+	assert_int_equal(pool_map_find(sw.svc->ps_map, 2, 1)->status, PO_COMP_ST_UPIN);
+	in.change = POOL_MAP_DISK_FAILED;
 	assert_int_equal(sw_rc(SW_POOL(MAP_CHANGE, in)), is_old ? -DER_RF : 0); /* This is more than the objects survive. */
 	in.ranks = &ranks;
 	in.change = POOL_MAP_DISK_LOST;
