@@ -78,6 +78,9 @@ NOT_HERE(dc_cont_del_attr)
 NOT_HERE(dc_cont_list_snap)
 NOT_HERE(dc_cont_create_snap)
 NOT_HERE(dc_cont_destroy_snap)
+NOT_HERE(dc_cont_rollback)
+NOT_HERE(dc_cont_query_history)
+NOT_HERE(dc_cont_find_moment)
 NOT_HERE(dc_tx_open_snap)
 NOT_HERE(dc_tx_close)
 NOT_HERE(dc_tx_close_task)
@@ -218,6 +221,12 @@ struct dc_cont *
 dc_hdl2cont(struct client *cl, daos_handle_t coh)
 {
 	return coh.cookie == 1 ? &fake_cont : NULL;
+}
+
+bool
+dc_cont_was_refused(struct client *cl, daos_handle_t coh)
+{
+	return false;
 }
 
 void

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include "container/cont_tgt_history.h"
 #include "jumptime.h"
 #include "placement/pl_class.h"
 
@@ -164,6 +165,12 @@ ds_pool_child_put(struct ds_pool_child *child)
 {
 	assert_true(child->spc_ref > 0);
 	child->spc_ref--;
+}
+
+bool
+ds_cont_tgt_has_history(const struct ds_pool_child *child)
+{
+	return false;
 }
 
 bool

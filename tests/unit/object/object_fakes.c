@@ -176,7 +176,18 @@ ds_cont_reclaim(struct ds_cont_hdl *hdl, uint64_t *since)
 	return -DER_NOSPACE;
 }
 
+MAY_YIELD int
+ds_cont_reclaim_history(struct ds_cont_hdl *hdl, uint64_t *since)
+{
+	return ds_cont_reclaim(hdl, since);
+}
+
 /* ---- the client's side ---- */
+
+void
+dc_cont_note_refusal(struct dc_cont *cont)
+{
+}
 
 static struct pool_map *client_map;
 static uint32_t         client_ranks, client_tgts;
@@ -403,6 +414,18 @@ MAY_YIELD int
 ds_cont_hdl_member(const uuid_t pool, const uuid_t cont, struct ds_cont_hdl **ret_hdl)
 {
 	return -DER_NOTSUPPORTED;
+}
+
+MAY_YIELD int
+ds_cont_hdl_informed(const uuid_t pool, const uuid_t cont, struct ds_cont_hdl **ret_hdl)
+{
+	return -DER_NOTSUPPORTED;
+}
+
+bool
+ds_cont_continues_from(const struct ds_cont_hdl *hdl, daos_epoch_t epoch)
+{
+	return true;
 }
 
 bool
