@@ -288,3 +288,5 @@ def test_mistakes_are_refused(sites):
         assert r.rc != 0 and message in r.err, r
     assert "not a follower's copy" in a.daos('cont', 'promote', 'tank', 'mine', '--force').err
     assert snapshots(a, 'mine') == []
+    assert a.daos('container', 'receive', 'tank', 'stray', input='Welcome! This is the banner of a login shell.\n').rc == 1
+    assert 'stray' not in a.daos('cont', 'list', 'tank', check=True).out
