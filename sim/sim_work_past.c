@@ -177,7 +177,7 @@ static void
 check_changes(struct past *p, const struct past_state *from, const struct past_state *to)
 {
 	struct replay replay = {0};
-	bool was_lost;
+	bool          was_lost;
 	int           rc;
 
 	if (from->epoch == 0 || from->epoch >= to->epoch)

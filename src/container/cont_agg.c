@@ -39,8 +39,8 @@
 #define ROUND_NS_MIN       (2 * NSEC_PER_SEC)  /**< A round of copying gets this time, and twice as much after each early end. */
 #define ROUND_WAIT_NS      (30 * NSEC_PER_SEC) /**< A write does not wait longer for the end of a round. It fails instead. */
 #define ROUND_LOOK_NS      (100 * NSEC_PER_MSEC)
-#define STALLED_NR_MAX 8 /**< A write fails after so many passes that could not reclaim what a history has given up. */
-#define FULL_FREE_PCT 5
+#define STALLED_NR_MAX     8 /**< A write fails after so many passes that could not reclaim what a history has given up. */
+#define FULL_FREE_PCT      5
 #define GC_CREDITS         256
 #define GC_PAUSE_NS        (1 * NSEC_PER_MSEC)
 

@@ -18,8 +18,8 @@
 /** The container part of a pool service that leads: containers being destroyed, which can't be opened. */
 struct cont_svc {
 	d_list_t         destroying; /**< of struct cont_destroying */
-	struct ult_mutex snap_lock;  /**< one change of snapshots or timelines at a time, until the targets know */
-	uuid_t frozen; /**< The container whose rollback is being decided; null: none */
+	struct ult_mutex     snap_lock;  /**< one change of snapshots or timelines at a time, until the targets know */
+	uuid_t               frozen;     /**< The container whose rollback is being decided; null: none */
 	d_list_t         budgets;    /**< of cont_svc_limit.c */
 	struct cont_holders *holders;    /**< of cont_svc_holders.c */
 };
@@ -214,12 +214,12 @@ struct cont_child_timeline {
 		CONT_TIMELINE_FROZEN /**< A rollback is being decided. */
 	} state;
 	struct cont_history history;
-	daos_epoch_t        rollback;    /**< The epoch of the last one, or 0. */
-	uint64_t        quiet_ns;         /**< The target does not ask for an expiry again before this time. */
-	daos_epoch_t        barren_hae;  /**< At this aggregated epoch, giving up moments would have freed nothing. */
-	uint64_t            locked_ns;   /**< Nor does it report again that a locked history fills it before this one. */
-	uint64_t            bytes;       /**< The last count of the history's space, */
-	uint64_t            recount_ns;  /**< which is used until this time. UINT64_MAX: a count is running. */
+	daos_epoch_t        rollback;   /**< The epoch of the last one, or 0. */
+	uint64_t            quiet_ns;   /**< The target does not ask for an expiry again before this time. */
+	daos_epoch_t        barren_hae; /**< At this aggregated epoch, giving up moments would have freed nothing. */
+	uint64_t            locked_ns;  /**< Nor does it report again that a locked history fills it before this one. */
+	uint64_t            bytes;      /**< The last count of the history's space, */
+	uint64_t            recount_ns; /**< which is used until this time. UINT64_MAX: a count is running. */
 };
 /** A container open on a target. */
 struct cont_child {
@@ -251,9 +251,9 @@ struct cont_reclaim {
 	uint64_t         wanted;  /**< who waits wants back what was deleted before */
 	uint64_t         covered; /**< all that was deleted before is reclaimed */
 	uint64_t         changed; /**< the newest change that may have left something */
-	struct ult_mutex trim_lock; /**< One request at a time shortens a history, */
-	uint64_t         trimmed; /**< and the last one did so at this time. */
-	uint32_t stalled_nr; /**< Passes since then that have left its space unreclaimed. */
+	struct ult_mutex trim_lock;   /**< One request at a time shortens a history, */
+	uint64_t         trimmed;     /**< and the last one did so at this time. */
+	uint32_t         stalled_nr;  /**< Passes since then that have left its space unreclaimed. */
 	bool             all_touched; /**< cont_tgt_touch_all() has succeeded since the last start or copy. */
 	uint32_t         rounds_of;   /**< The ds_pool.sp_copy_nr that the next two belong to. */
 	uint64_t         round_ended_ns,

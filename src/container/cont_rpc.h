@@ -178,7 +178,8 @@ CRT_RPC_DECLARE(cont_tgt_history_space, CONT_TGT_HISTORY_SPACE_IN, CONT_TGT_HIST
  * @askers: the ranks that will keep a copy; NULL means the sender. The leader adds the pool's map if it is newer than
  * @map_version, and with @wants_props the pool's properties as in POOL_TGT_UPDATE.
  */
-#define CONT_HDL_FIND_IN(F) POOL_IN_HEAD(F) CONT_HDL(F) F(uint32_t, map_version) F(ranks, askers) F(bool, wants_props) F(bool, knows_timeline)
+#define CONT_HDL_FIND_IN(F) \
+	POOL_IN_HEAD(F) CONT_HDL(F) F(uint32_t, map_version) F(ranks, askers) F(bool, wants_props) F(bool, knows_timeline)
 #define CONT_HDL_FIND_OUT(F)                                                                       \
 	POOL_OUT_HEAD(F) F(uint64_t, flags) F(uint64_t, capas) F(uuid, pool_hdl) F(cont_snaps, snaps) F(iov, map) F(ranks, svc_ranks) \
 	F(uint64_t, user) F(cont_limits, limits) F(cont_limits, pool_limits) F(iov, pool_props) F(u64s, timeline)

@@ -634,9 +634,9 @@ hdl_find_tx(struct pool_svc *svc, struct rdb_tx *tx, crt_rpc_t *rpc)
 MAY_YIELD static int
 snaps_find_tx(struct pool_svc *svc, struct rdb_tx *tx, crt_rpc_t *rpc)
 {
-	struct cont_hdl_find_in  *in = rpc->cr_input;
-	struct cont_df            df;
-	int                       rc = destroying_find(svc, in->cont.b) != NULL ? -DER_NONEXIST : cont_get(tx, in->cont.b, &df);
+	struct cont_hdl_find_in *in = rpc->cr_input;
+	struct cont_df           df;
+	int                      rc = destroying_find(svc, in->cont.b) != NULL ? -DER_NONEXIST : cont_get(tx, in->cont.b, &df);
 
 	return rc != 0 ? rc : snaps_reply(svc, tx, rpc);
 }

@@ -99,7 +99,8 @@ timeline_set(struct cont_child *cc, struct crt_u64_array words)
 	if (cc->cc_ending || cc->cc_tgt->stopping)
 		return -DER_AGAIN;
 	rollbacks = cont_timeline_rollbacks(words.v, words.nr);
-	rc = vos_cont_set_timeline(cc->cc_vos, &(struct vos_timeline){timeline->history.readable, timeline->history.kept, rollbacks});
+	rc = vos_cont_set_timeline(cc->cc_vos,
+				   &(struct vos_timeline){timeline->history.readable, timeline->history.kept, rollbacks});
 	if (rc != 0)
 		return rc;
 	vos_cont_set_floor(cc->cc_vos, cont_timeline_floor(words.v, words.nr));
@@ -116,8 +117,8 @@ static int
 snaps_set(struct cont_child *cc, struct cont_snaps snaps)
 {
 	struct cont_hdl_filter of_cont = cont_hdl_filter_of_cont(cc->cc_uuid);
-	bool was_frozen = cc->cc_timeline.state == CONT_TIMELINE_FROZEN;
-	int rc;
+	bool                   was_frozen = cc->cc_timeline.state == CONT_TIMELINE_FROZEN;
+	int                    rc;
 
 	if (snaps.version <= cc->cc_snaps_version)
 		return 0; /* it was overtaken */
@@ -675,7 +676,7 @@ cont_child_open(struct ds_pool_child *child)
 MAY_YIELD void
 cont_child_close(struct ds_pool_child *child)
 {
-	struct cont_tgt *tgt = child->spc_cont_data;
+	struct cont_tgt   *tgt = child->spc_cont_data;
 	struct cont_child *cc, *next;
 
 	D_ASSERT(tgt->pool == child && !tgt->stopping);

@@ -111,8 +111,7 @@ find_cut(struct cont_child *cc)
 	struct vos_cont_info     info;
 
 	vos_cont_query(cc->cc_vos, &info);
-	if (info.hae == cc->cc_timeline.barren_hae ||
-	    vos_cont_history_space(cc->cc_vos, info.hae, should_stop, cc, &space) != 0)
+	if (info.hae == cc->cc_timeline.barren_hae || vos_cont_history_space(cc->cc_vos, info.hae, should_stop, cc, &space) != 0)
 		return DAOS_EPOCH_MAX;
 	if (space.bytes == 0)
 		cc->cc_timeline.barren_hae = info.hae;

@@ -288,7 +288,8 @@ begin_copy(struct obj_call *call)
 		obj_pace_user(&call->tls->pace, call->begun_ns);
 	else
 		call->paced_ns = obj_pace_begin(&call->tls->pace);
-	rc = (call->in->flags & OBJ_RF_KEPT ? ds_cont_hdl_informed : ds_cont_hdl_local)(call->in->pool.b, call->in->cont.b, &call->hdl);
+	rc = (call->in->flags & OBJ_RF_KEPT ? ds_cont_hdl_informed : ds_cont_hdl_local)(call->in->pool.b, call->in->cont.b,
+											&call->hdl);
 	if (rc != 0)
 		return rc;
 	if (CRT_OPC_IDX(call->rpc->cr_opc) != OBJ_OPC_CELLS)

@@ -35,7 +35,7 @@ struct agg {
 	daos_epoch_t	 since; /**< the last time up to here */
 	daos_epoch_t	 low;	/**< the oldest reader: a snapshot, or E */
 	struct vos_readers readers;
-	daos_epoch_t revisit_from; /**< taken over from the container */
+	daos_epoch_t       revisit_from; /**< taken over from the container */
 	bool (*stop)(void *arg);
 	void	       *stop_arg;
 	uint32_t	credits;
@@ -129,7 +129,7 @@ agg_check(const struct agg *agg)
 
 /** The records on the way to where the walk stands; those not there are NULL. */
 struct agg_path {
-	const struct agg *agg;
+	const struct agg  *agg;
 	struct vos_obj_df *obj;
 	struct vos_key_df *dkey;
 	struct vos_key_df *akey;

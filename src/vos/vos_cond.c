@@ -29,8 +29,7 @@ array_end(struct vos_cont *cont, const struct vos_cond *cond, struct vos_key_df 
 	*ret_end = 0;
 	rc = vos_key_probe_init(&probe, vos_akey_kind(cond->oid), &iod->iod_name);
 	akey = rc == 0 ? vos_key_find(cont->pool, &dkey->akeys, &probe) : NULL;
-	if (akey == NULL || akey->type != VOS_AKEY_ARRAY ||
-	    !vos_inc_enter(cont, &akey->inc, DAOS_EPOCH_MAX, &view.punch))
+	if (akey == NULL || akey->type != VOS_AKEY_ARRAY || !vos_inc_enter(cont, &akey->inc, DAOS_EPOCH_MAX, &view.punch))
 		return rc;
 	evt = vos_akey_evt(cont->pool, akey);
 	rc = vos_evt_fetch_rev(&evt, &view, 0, UINT64_MAX, 1, &list, NULL);
@@ -57,8 +56,7 @@ ends_check(struct vos_cont *cont, const struct vos_cond *cond)
 			return rc;
 	}
 	rc = vos_key_probe_init(&probe, vos_dkey_kind(cond->oid), cond->dkey);
-	if (rc == 0 && obj != NULL &&
-	    vos_inc_enter(cont, &obj->inc, DAOS_EPOCH_MAX, &punch))
+	if (rc == 0 && obj != NULL && vos_inc_enter(cont, &obj->inc, DAOS_EPOCH_MAX, &punch))
 		dkey = vos_key_find(cont->pool, &obj->dkeys, &probe);
 	if (dkey != NULL && !vos_inc_enter(cont, &dkey->inc, DAOS_EPOCH_MAX, &punch))
 		dkey = NULL;
@@ -112,9 +110,8 @@ akeys_check(struct vos_cont *cont, const struct vos_cond *cond, struct vos_key_d
 			akey = vos_key_find(cont->pool, &dkey->akeys, &probe);
 		if (akey != NULL && (flags & DAOS_COND_AKEY_FETCH) && !vos_akey_suits(akey, &cond->iods[i]))
 			akey = NULL; /* a fetch would find nothing */
-		rc = cond_verdict(
-			flags, DAOS_COND_AKEY_INSERT, DAOS_COND_AKEY_UPDATE | DAOS_COND_AKEY_FETCH,
-			akey != NULL && vos_akey_visible(cont, akey, cond->epoch, punch));
+		rc = cond_verdict(flags, DAOS_COND_AKEY_INSERT, DAOS_COND_AKEY_UPDATE | DAOS_COND_AKEY_FETCH,
+				  akey != NULL && vos_akey_visible(cont, akey, cond->epoch, punch));
 		if (rc != 0)
 			return rc;
 	}
@@ -142,8 +139,7 @@ vos_cond_ask(struct vos_cont *cont, const struct vos_cond *cond)
 		dkey = vos_key_find(pool, &obj->dkeys, &probe);
 	}
 	if (cond->flags & VOS_COND_DKEY) {
-		rc = cond_verdict(cond->flags, DAOS_COND_DKEY_INSERT,
-				  DAOS_COND_DKEY_UPDATE | DAOS_COND_DKEY_FETCH,
+		rc = cond_verdict(cond->flags, DAOS_COND_DKEY_INSERT, DAOS_COND_DKEY_UPDATE | DAOS_COND_DKEY_FETCH,
 				  dkey != NULL && vos_dkey_visible(cont, dkey, cond->epoch, punch));
 		if (rc != 0)
 			return rc;

@@ -245,7 +245,7 @@ static int
 akey_there(const struct name *n)
 {
 	struct vos_pool		*pool = n->cont->pool;
-	struct vos_view		 view = vos_view_of(n->cont, n->epoch, VOS_VER_NONE);
+	struct vos_view          view = vos_view_of(n->cont, n->epoch, VOS_VER_NONE);
 	const struct vos_dtx_op *op;
 	struct vos_key_probe	 probe;
 	struct vos_key_df	*key;

@@ -121,7 +121,7 @@ static int
 plan_iod(struct vos_io *io, unsigned idx, struct vos_key_df *dkey, struct vos_ver punch)
 {
 	const daos_iod_t    *iod = &io->cond.iods[idx];
-	struct vos_view	     view = vos_view_of(io->cont, io->cond.epoch, punch);
+	struct vos_view      view = vos_view_of(io->cont, io->cond.epoch, punch);
 	struct vos_key_probe probe;
 	struct vos_key_df   *akey;
 	uint32_t	     i;
@@ -131,8 +131,7 @@ plan_iod(struct vos_io *io, unsigned idx, struct vos_key_df *dkey, struct vos_ve
 	if (rc != 0)
 		return rc;
 	akey = vos_key_find(io->cont->pool, &dkey->akeys, &probe);
-	if (akey == NULL ||
-	    !vos_inc_enter(io->cont, &akey->inc, view.epoch, &view.punch))
+	if (akey == NULL || !vos_inc_enter(io->cont, &akey->inc, view.epoch, &view.punch))
 		return 0;
 	if (!vos_akey_suits(akey, iod))
 		return 0; /* there is no value of this kind, which is how programs find out the kind */

@@ -137,9 +137,9 @@ struct vos_cont {
 	struct vos_untidy     untidy;
 	uint32_t	    refs;
 	bool		    aggregating;
-	uint16_t              lent_before;   /**< df->lent at the opening */
-	daos_epoch_t revisit_from; /**< Readers from here on have gone since the last aggregation. DAOS_EPOCH_MAX: none */
-	struct vos_timeline timeline;
+	uint16_t              lent_before;  /**< df->lent at the opening */
+	daos_epoch_t          revisit_from; /**< Readers from here on have gone since the last aggregation. DAOS_EPOCH_MAX: none */
+	struct vos_timeline   timeline;
 	uint32_t	    snap_nr;
 	daos_epoch_t	   *snaps; /**< ascending */
 	daos_epoch_t	    floor; /**< vos_cont_set_floor() */

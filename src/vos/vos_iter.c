@@ -26,8 +26,7 @@ anchor_set_eof(daos_anchor_t *anchor)
 static bool
 key_visible(struct vos_cont *cont, struct vos_key_df *key, daos_epoch_t epoch, struct vos_ver punch)
 {
-	return key->level == VOS_DKEY ? vos_dkey_visible(cont, key, epoch, punch)
-				      : vos_akey_visible(cont, key, epoch, punch);
+	return key->level == VOS_DKEY ? vos_dkey_visible(cont, key, epoch, punch) : vos_akey_visible(cont, key, epoch, punch);
 }
 
 /** Did anything below change, or the thing itself get punched, since the caller looked last? */

@@ -31,8 +31,8 @@ vos_extent_find_alive(struct vos_cont *cont, const struct vos_wanted *extent, da
 	if (akey != NULL) {
 		struct vos_evt evt = vos_akey_evt(cont->pool, akey);
 
-		rc = vos_evt_fetch(&evt, &(struct vos_view){.epoch = epoch}, recx->rx_idx, recx->rx_idx + recx->rx_nr, UINT32_MAX, &alive,
-				   NULL);
+		rc = vos_evt_fetch(&evt, &(struct vos_view){.epoch = epoch}, recx->rx_idx, recx->rx_idx + recx->rx_nr, UINT32_MAX,
+				   &alive, NULL);
 	}
 	for (uint32_t i = 0; i < alive.nr && ret_part->rx_nr == 0; i++)
 		if (alive.exts[i].epoch == extent->written)

@@ -76,8 +76,7 @@ extents_of(struct map_walk *w, struct vos_key_df *dkey, uint64_t lo, uint32_t nr
 	if (!vos_inc_enter(w->cont, &dkey->inc, w->epoch, &view.punch))
 		return 0;
 	akey = vos_key_find(w->pool, &dkey->akeys, &w->akey);
-	if (akey == NULL || akey->type != VOS_AKEY_ARRAY ||
-	    !vos_inc_enter(w->cont, &akey->inc, w->epoch, &view.punch))
+	if (akey == NULL || akey->type != VOS_AKEY_ARRAY || !vos_inc_enter(w->cont, &akey->inc, w->epoch, &view.punch))
 		return 0;
 	evt = vos_akey_evt(w->pool, akey);
 	return vos_evt_fetch(&evt, &view, lo, UINT64_MAX, nr_max, list, ret_end);

@@ -297,8 +297,7 @@ root_check(struct vos_pool *pool)
 		return -DER_DF_INVAL;
 	}
 	if (df->version < VOS_POOL_VERSION_RELEASED || df->version > VOS_POOL_VERSION_CHANGES || df->blk_bytes != BIO_BLOCK_BYTES) {
-		D_ERROR("pool " DF_UUID
-			": format version %u, this program knows %u to %u; use a matching "
+		D_ERROR("pool " DF_UUID ": format version %u, this program knows %u to %u; use a matching "
 			"release\n",
 			DP_UUID(pool->uuid), df->version, VOS_POOL_VERSION_RELEASED, VOS_POOL_VERSION_CHANGES);
 		return -DER_DF_INCOMPT;
@@ -508,8 +507,7 @@ pool_format(struct vos_store *store, const uuid_t uuid, bool csums)
 MAY_YIELD static int
 ram_pool_create(struct vos_store *store, const uuid_t uuid, const struct vos_pool_size *size)
 {
-	struct umem_attr     attr = {.bytes = size->meta_bytes,
-				     .root_bytes = sizeof(struct vos_root_df)};
+	struct umem_attr     attr = {.bytes = size->meta_bytes, .root_bytes = sizeof(struct vos_root_df)};
 	struct vos_ram_pool *rp;
 	int		     rc;
 

@@ -51,12 +51,11 @@ static int
 recx_query(struct query *q, struct vos_key_df *akey, struct vos_ver punch)
 {
 	struct vos_evt	    evt = vos_akey_evt(q->pool, akey);
-	struct vos_view	    view = vos_view_of(q->cont, q->epoch, punch);
+	struct vos_view     view = vos_view_of(q->cont, q->epoch, punch);
 	struct vos_ext_list list = {0};
 	int		    rc;
 
-	if (!vos_inc_enter(q->cont, &akey->inc, q->epoch, &view.punch) ||
-	    akey->type != VOS_AKEY_ARRAY)
+	if (!vos_inc_enter(q->cont, &akey->inc, q->epoch, &view.punch) || akey->type != VOS_AKEY_ARRAY)
 		return -DER_NONEXIST;
 	if (query_max(q))
 		rc = vos_evt_fetch_rev(&evt, &view, 0, UINT64_MAX, 1, &list, NULL);

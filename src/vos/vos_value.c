@@ -129,7 +129,7 @@ sv_cur_restore(struct vos_pool *pool, struct vos_key_df *akey)
 	struct vos_btree  tree = vos_sv_tree(pool, &akey->sv);
 	struct vos_sv_df *sv = vos_btree_probe(&tree, VOS_BTREE_LAST, NULL, NULL);
 	struct vos_sv_df  newest;
-	int		  rc;
+	int               rc;
 
 	if (sv == NULL)
 		return 0;
@@ -172,7 +172,8 @@ sv_needed(const struct vos_sv_df *sv, uint64_t death, const struct vos_readers *
 {
 	if (sv->epoch > readers->epoch)
 		return true;
-	return (older || !vos_media_is(sv->flags, VOS_MEDIA_HOLE)) && vos_readers_see(readers, (struct vos_ver){sv->epoch, sv->seq}, death);
+	return (older || !vos_media_is(sv->flags, VOS_MEDIA_HOLE)) &&
+	       vos_readers_see(readers, (struct vos_ver){sv->epoch, sv->seq}, death);
 }
 
 int

@@ -25,11 +25,10 @@ array_visible(struct vos_pool *pool, struct vos_key_df *akey, const struct vos_v
 }
 
 bool
-vos_akey_visible(struct vos_cont *cont, struct vos_key_df *akey, daos_epoch_t epoch,
-		 struct vos_ver punch)
+vos_akey_visible(struct vos_cont *cont, struct vos_key_df *akey, daos_epoch_t epoch, struct vos_ver punch)
 {
 	struct vos_pool *pool = cont->pool;
-	struct vos_view view = vos_view_of(cont, epoch, punch);
+	struct vos_view  view = vos_view_of(cont, epoch, punch);
 
 	if (!vos_inc_enter(cont, &akey->inc, epoch, &view.punch))
 		return false;
@@ -44,10 +43,9 @@ vos_akey_visible(struct vos_cont *cont, struct vos_key_df *akey, daos_epoch_t ep
 }
 
 bool
-vos_dkey_visible(struct vos_cont *cont, struct vos_key_df *dkey, daos_epoch_t epoch,
-		 struct vos_ver punch)
+vos_dkey_visible(struct vos_cont *cont, struct vos_key_df *dkey, daos_epoch_t epoch, struct vos_ver punch)
 {
-	struct vos_pool *pool = cont->pool;
+	struct vos_pool       *pool = cont->pool;
 	struct vos_btree       tree = vos_key_tree(pool, &dkey->akeys);
 	struct vos_btree_cur   cur;
 	struct vos_key_ent_df *ent;
@@ -64,7 +62,7 @@ vos_dkey_visible(struct vos_cont *cont, struct vos_key_df *dkey, daos_epoch_t ep
 bool
 vos_obj_visible(struct vos_cont *cont, struct vos_obj_df *obj, daos_epoch_t epoch)
 {
-	struct vos_pool *pool = cont->pool;
+	struct vos_pool       *pool = cont->pool;
 	struct vos_btree       tree = vos_key_tree(pool, &obj->dkeys);
 	struct vos_ver	       punch = VOS_VER_NONE;
 	struct vos_btree_cur   cur;

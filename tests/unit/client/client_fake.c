@@ -7,6 +7,8 @@
 #include "base/iov.h"
 #include "client_fake.h"
 #include "container/cont_client.h"
+#include "container/cont_client_eviction.h"
+#include "container/cont_client_history.h"
 #include "mgmt/mgmt_client.h"
 #include "na/na.h"
 #include "object/obj_client.h"

@@ -20,7 +20,8 @@ take_steps(struct cont_history *history, daos_epoch_t now, daos_epoch_t cut)
 
 	cont_history_begin(history, now, cut);
 	for (enum vos_tier tier = 0; tier < VOS_TIER_NR; tier++)
-		assert_true(before.from[tier] == 0 ? history->offered.from[tier] == 0 : history->kept.from[tier] == before.from[tier]);
+		assert_true(before.from[tier] == 0 ? history->offered.from[tier] == 0
+						   : history->kept.from[tier] == before.from[tier]);
 	cont_history_finish(history, now);
 	assert_true(cont_history_due(history) > now);
 }

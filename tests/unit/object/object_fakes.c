@@ -5,6 +5,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "container/cont_client.h"
+#include "container/cont_client_eviction.h"
 #include "container/cont_server.h"
 #include "object/obj_server.h"
 #include "security/sec_capas.h"

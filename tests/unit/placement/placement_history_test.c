@@ -48,7 +48,7 @@ static struct {
 	uint32_t             data_nr; /**< The most members that any group needs. */
 	struct pool_map     *map;
 	uint8_t              known_data_nr; /**< What the pool service knows of that. */
-	bool verdict_lags; /**< A new leader has yet to find that out, and to correct its verdict. */
+	bool                 verdict_lags;  /**< A new leader has yet to find that out, and to correct its verdict. */
 	struct rebuild_rank  ranks[RANK_NR_MAX];
 	struct pool_rank_use uses[RANK_NR_MAX];
 	struct object        objects[OBJECT_NR];
@@ -315,9 +315,11 @@ uses_pass_on(void)
 static void
 map_commit(struct pool_map *after, enum pool_step_kind kind, const char *event)
 {
-	struct pool_change change = {
-		.kind = kind, .begins = pool_map_needs_history(world.map, after, world.rd_fac, world.known_data_nr), .data_nr = world.known_data_nr, .uses = world.uses};
-	struct pool_map *repacked;
+	struct pool_change change = {.kind = kind,
+				     .begins = pool_map_needs_history(world.map, after, world.rd_fac, world.known_data_nr),
+				     .data_nr = world.known_data_nr,
+				     .uses = world.uses};
+	struct pool_map   *repacked;
 
 	change.skips_writable = world.data_nr > 2 && pool_map_verdict(world.map, world.rd_fac) != POOL_DATA_SERVED;
 	assert_int_equal(pool_map_record(after, world.map, &change), 0);
