@@ -113,6 +113,19 @@ def test_only_what_was_named_and_has_changed(f):
     assert f.undo(f.m, to, '--no-snapshot')['removed'] == 1
 
 
+def test_a_directory_that_has_become_a_link(f):
+    for name in ('dir', 'other'):
+        (f.m / name).mkdir()
+        (f.m / name / 'file').write_text(name)
+    to = f.snap()
+    f.c.run('sh', '-c', f'cd {f.m} && rm -r dir && ln -s other dir && printf new > other/file', check=True)
+    for path in ('dir/file', 'dir/'):
+        assert '/dir is a symbolic link' in f.c.daos('fs', 'undo', f'{f.m}/{path}', '--to', to).err
+    (f.c.dir / 'shortcut').symlink_to(f.m)
+    f.undo(f.c.dir / 'shortcut/dir', to)
+    assert [(f.other / name / 'file').read_text() for name in ('dir', 'other')] == ['dir', 'new']
+
+
 def test_a_full_quota(f):
     f.daos('fs', 'set-quota', '--bytes=2500000')
     for name in 'ab':

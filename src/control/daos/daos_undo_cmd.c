@@ -222,6 +222,8 @@ explain_errno(int err)
 		return "the container's access control list does not allow you to write";
 	case ENOTDIR:
 		return "one of its parents is or was not a directory; restore that parent";
+	case EISDIR:
+		return "a directory with new files has taken the place of a file; move that directory away";
 	case EINVAL:
 		return "a path in a container must not contain '.' or '..'";
 	default:
@@ -283,6 +285,27 @@ locate_path(struct daos_cli *s, const char *path)
 	return s->cont[0] == '\0' ? EINVAL : rc;
 }
 
+/** Returns the length of the first parent in @path that is a symbolic link in a container, or 0. */
+static int
+find_linked_parent(const char *path)
+{
+	for (const char *name = path, *end; (end = strchr(name, '/')) != NULL; name = end + 1) {
+		struct duns_attr_t attr = {0};
+		struct stat        st;
+		char               prefix[PATH_MAX];
+
+		snprintf(prefix, sizeof(prefix), "%.*s", (int)(end - path), path);
+		if (lstat(prefix, &st) != 0 || !S_ISLNK(st.st_mode))
+			continue;
+		snprintf(prefix, sizeof(prefix), "%.*s.", (int)(name - path), path);
+		if (duns_resolve_path(prefix, &attr) == 0) {
+			duns_destroy_attr(&attr);
+			return (int)(end - path);
+		}
+	}
+	return 0;
+}
+
 static int
 undo_path(struct cli *cli, const char *path)
 {
@@ -311,8 +334,13 @@ int
 fs_run_undo(struct cli *cli)
 {
 	const char *path = cli_arg(cli, 0);
-	int         rc = locate_path(cli->data, path);
+	int         link_len = find_linked_parent(path), rc = locate_path(cli->data, path);
 
+	if (link_len > 0)
+		return cli_fail(
+			cli, CLI_FAILED, -DER_NOTDIR,
+			"%.*s is a symbolic link, and may have been something else then; restore it, or use the path of its target",
+			link_len, path);
 	if (rc != 0)
 		return cli_fail(cli, CLI_FAILED, -DER_NONEXIST, "%s: %s; name a path in a mount, or daos://POOL/CONTAINER/PATH",
 				path, rc == ENODATA || rc == ENOTSUP || rc == EINVAL ? "not in a container" : strerror(rc));
