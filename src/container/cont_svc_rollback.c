@@ -14,6 +14,9 @@
 #include "base/log.h"
 #include "container/cont_internal.h"
 
+/** Ransomware must not use up all rollbacks. The last ones need an administrator, who removes the lock. */
+#define LOCKED_ROLLBACK_NR_MAX (CONT_ROLLBACK_NR_MAX - 24)
+
 static bool
 is_kept(const struct cont_snaps *snaps, daos_epoch_t epoch)
 {
@@ -55,9 +58,21 @@ check_request(struct pool_op *op, struct cont_snaps *ret_snaps)
 	free(hdls.v);
 	if (!is_kept(ret_snaps, in->epoch))
 		return -DER_NONEXIST;
-	if (count_needed(ret_snaps, in->epoch) >= CONT_ROLLBACK_NR_MAX)
+	if (count_needed(ret_snaps, in->epoch) >=
+	    (cont_history_of(ret_snaps)->locked ? LOCKED_ROLLBACK_NR_MAX : CONT_ROLLBACK_NR_MAX))
 		return -DER_OVERFLOW;
 	return hdls.nr > 1 ? -DER_BUSY : 0;
+}
+
+/** Lets the next second begin. Its moment keeps the last writes before the rollback. */
+MAY_YIELD static void
+await_moment(void)
+{
+	struct hlc  *hlc = dss_hlc(dss_engine());
+	daos_epoch_t now = hlc_get(hlc), moment = vos_tier_ceil(VOS_SECONDS, now);
+
+	ult_sleep_ns(hlc_span_to_ns(moment - now));
+	(void)!hlc_follow(hlc, moment);
 }
 
 /** Step 1. Errors: ALREADY an earlier copy of the request has succeeded */
@@ -82,7 +97,11 @@ freeze(struct pool_svc *svc, crt_rpc_t *rpc)
 	uuid_copy(cs->frozen, in->cont.b);
 	cont_timeline_edit(&snaps)->frozen = 1;
 	rc = pool_tx_end(svc, op.tx, true, 0);
-	return rc != 0 ? rc : cont_tgts_snaps(svc, in->cont.b, snaps, true);
+	if (rc == 0)
+		rc = cont_tgts_snaps(svc, in->cont.b, snaps, true);
+	if (rc == 0 && cont_history_period(cont_history_of(&snaps), VOS_SECONDS) != 0)
+		await_moment();
+	return rc;
 }
 
 /** Step 2. The version of the new timeline is also the epoch of the rollback. */

@@ -47,5 +47,7 @@ def test_times_and_rollback(own):
     pets['dog'] = '?'
     own.dict('later')
     assert own.at(then)['pets']['dog'] == b'bark'
+    written = datetime.datetime.now()
     own.rollback(then)
+    assert own.at(written.replace(microsecond=0) + datetime.timedelta(seconds=1))['pets']['dog'] == b'?'
     assert list(own) == ['pets'] and pets == {'dog': 'bark'}

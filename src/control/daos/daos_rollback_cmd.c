@@ -23,7 +23,8 @@ refusal_text(int err)
 	case -DER_NOTSUPPORTED:
 		return "an engine of the pool runs an earlier release. Finish the upgrade first";
 	case -DER_OVERFLOW:
-		return "it has reached the limit of 1,024 rollbacks. Use `daos filesystem undo`, or continue in a clone";
+		return "it has reached the limit of 1,024 rollbacks, or of 1,000 while its history is locked. "
+		       "Use `daos filesystem undo`, or continue in a clone";
 	default:
 		return NULL;
 	}
@@ -61,9 +62,9 @@ roll_back(struct cli *cli, daos_epoch_t epoch)
 	struct cont_unfinished_df mark;
 	int                       err = unfinished_read(s->coh, &mark);
 
-	if (err != 0)
+	if (err != 0 && err != -DER_DF_INVAL)
 		return daos_cli_error(cli, "attribute " CONT_ATTR_UNFINISHED " of container", s->cont, err);
-	if (mark.kind != CONT_FINISHED && mark.kind != CONT_UNFINISHED_ROLLBACK)
+	if (err != 0 || (mark.kind != CONT_FINISHED && mark.kind != CONT_UNFINISHED_ROLLBACK))
 		return unfinished_explain(cli, s->poh, s->pool, s->cont);
 	if (cli_has(cli, "evict"))
 		err = evict_others(s);

@@ -78,6 +78,10 @@ unfinished_explain(struct cli *cli, daos_handle_t poh, const char *pool, const c
 	if (is_copy)
 		return cli_fail(cli, CLI_FAILED, -DER_RF, "container %s is a follower's copy: wait for its first transfer to end",
 				cont);
+	if (rc == -DER_DF_INVAL)
+		return cli_fail(cli, CLI_FAILED, -DER_RF,
+				"container %s has an invalid attribute %s. `daos container rollback %s %s --abandon` removes it",
+				cont, attr_name, pool, cont);
 	if (rc != 0 || mark.kind == CONT_FINISHED)
 		return daos_cli_error(cli, "container", cont, -DER_RF);
 	if (mark.kind == CONT_UNFINISHED_ROLLBACK)
