@@ -121,6 +121,12 @@ def test_a_place_with_missing_files_or_another_writer(c):
         shutil.rmtree(folder)
     r = backup(c, 'gaps')
     assert r['since'] == 0 and 'is missing' in r['notes'], r
+    for damage in (lambda folder: os.truncate(folder / 'data.000000', 1), lambda folder: (folder / 'objects.000000').unlink(),
+                   shutil.rmtree):
+        damage(place / f'{r["number"]:06}')
+        c.daos('cont', 'list-backups', '--from', place, check=True)
+        r = backup(c, 'gaps')
+        assert r['since'] == 0 and 'is missing' in r['notes'], r
     (place / 'latest').write_text(json.dumps({'number': r['number'] - 1}))
     assert backup(c, 'gaps')['number'] == r['number'] + 1, 'a backup was overwritten'
     assert (mount_restored(c, 'gaps') / 'file').read_text() == 'text'

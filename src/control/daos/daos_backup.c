@@ -32,24 +32,33 @@ read_json(struct store *store, const char *name, char why[BACKUP_WHY])
 	return doc;
 }
 
+uint32_t
+backup_latest(struct store *store, char why[BACKUP_WHY])
+{
+	json_t  *latest = read_json(store, "latest", why);
+	uint32_t nr = (uint32_t)backup_number(latest, "number");
+
+	if (latest != NULL && nr == 0)
+		snprintf(why, BACKUP_WHY, "the backup is damaged: file latest names no backup");
+	json_decref(latest);
+	return nr;
+}
+
 json_t *
 backup_read(struct store *store, uint32_t nr, uint32_t *ret_nr, char why[BACKUP_WHY])
 {
 	char    name[32];
-	json_t *latest, *desc;
+	json_t *desc;
 
 	why[0] = '\0';
-	if (nr == 0) {
-		latest = read_json(store, "latest", why);
-		if (latest == NULL)
-			return NULL;
-		nr = (uint32_t)json_integer_value(json_object_get(latest, "number"));
-		json_decref(latest);
-	}
+	if (nr == 0)
+		nr = backup_latest(store, why);
+	if (nr == 0)
+		return NULL;
 	snprintf(name, sizeof(name), "%06u/backup.json", nr);
 	desc = read_json(store, name, why);
 	if (desc == NULL && why[0] == '\0')
-		snprintf(why, BACKUP_WHY, "there is no backup %u", nr);
+		snprintf(why, BACKUP_WHY, "there is no backup %u; `daos container list-backups` shows the others", nr);
 	if (desc != NULL && backup_number(desc, "format") != BACKUP_FORMAT_PLAIN &&
 	    backup_number(desc, "format") != BACKUP_FORMAT_EXTENDED) {
 		snprintf(why, BACKUP_WHY, "backup %u has an unknown format: a newer version of daos wrote it", nr);

@@ -66,3 +66,5 @@ struct restore_args {
 /** Creates a container from a backup. @ret_name gets its UUID. */
 int backup_restore(const struct restore_args *args, char ret_name[DAOS_PROP_MAX_LABEL_BUF_LEN], struct backup_stats *stats,
 		   char why[BACKUP_WHY]) MUST_CHECK;
+/** Returns the number in the file "latest", or 0 if there is none. After an error, @why is not empty. */
+uint32_t backup_latest(struct store *store, char why[BACKUP_WHY]);

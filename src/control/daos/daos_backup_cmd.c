@@ -196,15 +196,15 @@ cont_run_list_backups(struct cli *cli)
 	struct store *store;
 	uint32_t      last = 0, nr;
 	char          why[BACKUP_WHY] = "";
-	json_t       *desc, *list = json_array();
+	json_t       *list = json_array();
 	int           rc = open_store(cli, "from", &store);
 
 	if (rc != CLI_OK) {
 		json_decref(list);
 		return rc;
 	}
-	desc = backup_read(store, 0, &last, why);
-	if (desc == NULL && why[0] == '\0')
+	last = backup_latest(store, why);
+	if (last == 0 && why[0] == '\0')
 		snprintf(why, sizeof(why), "there is no backup in %s, or its file \"latest\" is missing", cli_get(cli, "from"));
 	for (uint32_t i = 1; why[0] == '\0' && i <= last; i++) {
 		json_t *one = backup_exists(store, i, why) ? backup_read(store, i, &nr, why) : NULL;
@@ -214,7 +214,6 @@ cont_run_list_backups(struct cli *cli)
 		json_decref(one);
 	}
 	store_close(store);
-	json_decref(desc);
 	if (why[0] != '\0') {
 		json_decref(list);
 		return cli_fail(cli, CLI_FAILED, -DER_IO, "%s", why);

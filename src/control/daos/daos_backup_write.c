@@ -40,7 +40,11 @@ find_last(struct writing *w, const char *uuid)
 {
 	const char *of;
 
-	w->last = backup_read(w->args->store, 0, &w->last_nr, w->why);
+	w->last_nr = backup_latest(w->args->store, w->why);
+	if (w->last_nr != 0 && backup_exists(w->args->store, w->last_nr, w->why))
+		w->last = backup_read(w->args->store, w->last_nr, &w->last_nr, w->why);
+	else if (w->last_nr != 0)
+		w->stats->notice = "the last backup is missing" IS_FULL;
 	w->stats->nr = w->last_nr + 1;
 	while (w->why[0] == '\0' && backup_exists(w->args->store, w->stats->nr, w->why)) /* the file "latest" is old, or lost */
 		w->stats->nr++;
@@ -189,6 +193,22 @@ last_objection(const struct writing *w)
 	return last_has_same_secret(w) ? NULL : "the last backup was encrypted with another secret" IS_FULL;
 }
 
+static bool
+chain_lacks_files(struct store *store, const json_t *chain)
+{
+	static const char *const kinds[] = {"data", "objects", "times"};
+
+	for (size_t i = 0; i < json_array_size(chain); i++) {
+		const json_t *desc = json_array_get(chain, i);
+		uint32_t      nr = (uint32_t)backup_number(desc, "number");
+
+		for (size_t k = 0; k < ARRAY_NR(kinds); k++)
+			if (stream_lacks_files(store, nr, kinds[k], json_object_get(desc, kinds[k])))
+				return true;
+	}
+	return false;
+}
+
 /** Lists the changes since the last backup, and sets stats->since. If that is not possible, stats->notice says why. */
 static int
 find_changes(struct writing *w)
@@ -202,10 +222,12 @@ find_changes(struct writing *w)
 		return 0;
 	chain = json_array();
 	rc = backup_chain(w->args->store, w->last_nr, chain, w->why);
+	if (rc == 0 && chain_lacks_files(w->args->store, chain))
+		rc = -DER_NONEXIST;
 	json_decref(chain);
 	if (rc == -DER_NONEXIST) {
 		w->why[0] = '\0';
-		w->stats->notice = "a backup that the last one builds on is missing" IS_FULL;
+		w->stats->notice = "a backup that the last one builds on is missing or incomplete" IS_FULL;
 		return 0;
 	}
 	if (rc == 0)

@@ -411,3 +411,13 @@ store_get(struct store *s, const char *name, void **ret_data, size_t *ret_bytes,
 	return s->curl != NULL ? s3_get(s, name, ret_data, ret_bytes, why, why_bytes)
 			       : folder_get(s, name, ret_data, ret_bytes, why, why_bytes);
 }
+
+bool
+store_lacks(struct store *s, const char *name, uint64_t bytes)
+{
+	char        path[sizeof(s->place) + 80];
+	struct stat st;
+
+	snprintf(path, sizeof(path), "%s/%s", s->place, name);
+	return s->curl == NULL && (stat(path, &st) != 0 || (uint64_t)st.st_size < bytes);
+}

@@ -24,3 +24,5 @@ enum store_found { STORE_FAILED, STORE_NONE, STORE_FOUND };
 /** @ret_data: free() */
 enum store_found store_get(struct store *s, const char *name, void **ret_data, size_t *ret_bytes, char *why,
 			   size_t why_bytes) MUST_CHECK;
+/** Is a file of a folder missing, or shorter than @bytes? Buckets are not checked, because each file would cost a request. */
+bool store_lacks(struct store *s, const char *name, uint64_t bytes);

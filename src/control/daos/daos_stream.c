@@ -78,6 +78,20 @@ stream_out_close(struct stream_out *o)
 /* ---- in ---- */
 
 bool
+stream_lacks_files(struct store *store, uint32_t backup, const char *kind, const json_t *desc)
+{
+	uint64_t bytes = (uint64_t)json_integer_value(json_object_get(desc, "bytes"));
+	char     name[80];
+
+	for (size_t nr = 0; nr < json_array_size(json_object_get(desc, "crc32c")); nr++) {
+		snprintf(name, sizeof(name), "%06u/%s.%06zu", backup, kind, nr);
+		if (store_lacks(store, name, MIN_OF(bytes - nr * STREAM_PIECE_BYTES, (uint64_t)STREAM_PIECE_BYTES)))
+			return true;
+	}
+	return false;
+}
+
+bool
 stream_in_open(struct stream_in *i, struct store *store, uint32_t backup, const char *kind, const json_t *desc,
 	       const struct backup_key *key, char *why, size_t why_bytes)
 {

@@ -44,6 +44,8 @@ struct stream_in {
 	const struct backup_key *key; /**< borrowed */
 };
 
+/** Checks each file of a stream with store_lacks(). @desc may be NULL. */
+bool stream_lacks_files(struct store *store, uint32_t backup, const char *kind, const json_t *desc);
 /** @desc  of stream_out_end() */
 bool stream_in_open(struct stream_in *i, struct store *store, uint32_t backup, const char *kind, const json_t *desc,
 		    const struct backup_key *key, char *why, size_t why_bytes) MUST_CHECK;
