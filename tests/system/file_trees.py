@@ -50,6 +50,12 @@ def write_at(path, offset, data):
         os.close(fd)
 
 
+def truncate(path, size):
+    """Stores the time too, because a past state can forget when a file was truncated (docs/use/snapshots.md)."""
+    os.truncate(path, size)
+    os.utime(path, ns=(1, path.stat().st_mtime_ns))
+
+
 def give_away(path, owner):
     with contextlib.suppress(OSError):  # a user namespace has only one user
         os.chown(path, owner, owner)
@@ -73,7 +79,7 @@ def change_randomly(top, rng, dir_nr=None):
              lambda: write_at(name, 0, data), lambda: os.link(file, name), lambda: os.link(file, name), lambda: file.rename(name),
              lambda: name.symlink_to(data[:4].hex()), lambda: os.mkfifo(name)]
     edits = [lambda: write_at(file, rng.randrange(file.stat().st_size + 1), data), lambda: write_at(file, 0, data[:3]),
-             lambda: os.truncate(file, rng.randrange(100_000)), lambda: either.chmod(rng.choice((0o700, 0o751, 0o1777))),
+             lambda: truncate(file, rng.randrange(100_000)), lambda: either.chmod(rng.choice((0o700, 0o751, 0o1777))),
              lambda: os.utime(file, ns=(1, rng.randrange(10 ** 18))), lambda: os.setxattr(either, f'user.{name.name}', data[:20]),
              lambda: os.setxattr(either, 'system.posix_acl_access', ACL), lambda: give_away(file, rng.randrange(3)),
              lambda: os.setxattr(file.parent, 'system.posix_acl_default', ACL)]
