@@ -64,7 +64,7 @@ enum cont_rpc {
 struct cont_snaps {
 	uint64_t             version;
 	struct crt_u64_array epochs;
-	/** A struct cont_timeline of the same version. Messages have it in a field of its own, because they grow only at their end. */
+	/** A struct cont_timeline of the same version. It is a separate field, because messages grow only at their end. */
 	struct crt_u64_array timeline;
 };
 CRT_FIELD_TYPE(cont_snaps, struct cont_snaps)

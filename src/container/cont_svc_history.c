@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The history of a container in the pool service. Only the service decides which moments exist, so all targets agree on them as they
- * do on snapshots. It has no timer: targets ask for the expiry of old moments (cont_tgt_history.c).
+ * The history of a container in the pool service. Only the service decides which moments exist, so all targets agree on them as
+ * they do on snapshots. It has no timer: targets ask for the expiry of old moments (cont_tgt_history.c).
  */
 #define D_LOGFAC LOG_FAC_CONTAINER
 #include <daos_errno.h>

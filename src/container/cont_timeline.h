@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The record of a container's history and rollbacks, and the pure rules by which it changes. The pool service stores the record, and
- * sends it to the targets with each list of snapshots. docs/internals/history.md describes the protocol.
+ * The record of a container's history and rollbacks, and the pure rules by which it changes. The pool service stores the record,
+ * and sends it to the targets with each list of snapshots. docs/internals/history.md describes the protocol.
  *
  * The history changes in two steps, between which all targets in service must have received the record. So every target keeps a
  * moment before a client can name it, and refuses to read a moment before any target reclaims it.

@@ -175,7 +175,8 @@ value_copy(struct rebuild_copy *copy, const struct rebuild_punches *punches, str
 
 /**
  * An extent that the source keeps for a snapshot was overwritten at @death, perhaps by a hole that is reclaimed there. So where it
- * is still alive here at that epoch, a hole is put. If data overwrote it, that is copied later, and of one epoch the last one counts.
+ * is still alive here at that epoch, a hole is put. If data overwrote it, that is copied later, and of one epoch the last one
+ * counts.
  */
 MAY_YIELD static int
 death_copy(struct rebuild_copy *copy, struct vos_wanted w, daos_epoch_t death)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The extent tree after a rollback. The tree records which piece has overwritten which, and knows nothing of rollbacks. A piece whose
- * death is hidden is therefore visible again, wherever no write after the rollback covers it. Readers work that out each time, until
- * the hidden epochs are abandoned and aggregation corrects the tree.
+ * The extent tree after a rollback. The tree records which piece has overwritten which, and knows nothing of rollbacks. A piece
+ * whose death is hidden is therefore visible again, wherever no write after the rollback covers it. Readers work that out each
+ * time, until the hidden epochs are abandoned and aggregation corrects the tree.
  */
 #include <stdlib.h>
 #include "base/planted.h"

@@ -3,9 +3,9 @@
  * The readers from whom aggregation must not take anything: the snapshots, the moments of the history, and everybody from one epoch
  * on. A version is needed if the first reader at or after its epoch sees it.
  *
- * That rule holds for rollbacks too, after two preparations. Epochs that are hidden from all readers are *abandoned*, and aggregation
- * removes their versions first, as if they had never been written. The target of a rollback counts as a reader, a *fork*, until all
- * that the rollback hides is abandoned.
+ * That rule holds for rollbacks too, after two preparations. Epochs that are hidden from all readers are *abandoned*, and
+ * aggregation removes their versions first, as if they had never been written. The target of a rollback counts as a reader, a
+ * *fork*, until all that the rollback hides is abandoned.
  */
 #pragma once
 

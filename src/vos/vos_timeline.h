@@ -2,8 +2,8 @@
 /**
  * The timeline of a container: the moments of its history, and its rollbacks. docs/internals/history.md describes the design.
  *
- * A *moment* is a full second, hour or day whose state is kept like that of a snapshot. A *rollback* hides a range of epochs from all
- * later readers, and writes nothing. The pool service stores the timeline, and VOS is told of it after each open.
+ * A *moment* is a full second, hour or day whose state is kept like that of a snapshot. A *rollback* hides a range of epochs from
+ * all later readers, and writes nothing. The pool service stores the timeline, and VOS is told of it after each open.
  */
 #pragma once
 
@@ -57,7 +57,9 @@ const struct vos_rollback *vos_rollbacks_next(const struct vos_rollbacks *rollba
 const struct vos_rollback *vos_rollbacks_previous(const struct vos_rollbacks *rollbacks, daos_epoch_t epoch);
 /** Returns an epoch up to which all readers from @from to @to see the same versions. */
 daos_epoch_t vos_rollbacks_fork(const struct vos_rollbacks *rollbacks, daos_epoch_t from, daos_epoch_t to);
-/** Returns the epoch of the last rollback before @reader that has affected an object which was last written at @change, or @change. */
+/**
+ * Returns the epoch of the last rollback before @reader that has affected an object which was last written at @change, or @change.
+ */
 daos_epoch_t vos_rollbacks_last_change(const struct vos_rollbacks *rollbacks, daos_epoch_t reader, daos_epoch_t change);
 
 /** Does a rollback hide the versions of @epoch from a reader at @reader? @rollbacks may be NULL. */
