@@ -15,7 +15,7 @@ LARGE_MIB = int(os.environ.get('BACKUP_LARGE_MIB', 16))
 @cluster.shared
 def one_engine():
     gib = 1 + LARGE_MIB // 700 + sum(FILE_COUNTS) // 100_000
-    c = cluster.Cluster(disk=f'{gib + 1}GiB').up()
+    c = cluster.Cluster(disk=f'{2 * gib}GiB').up()
     c.pool('tank', f'{gib}GB', *(['--tier-ratio', '50'] if sum(FILE_COUNTS) > 10_000 else []))
     return c
 
