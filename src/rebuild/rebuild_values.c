@@ -375,18 +375,22 @@ epochs_prune(struct akey_copy *akey, size_t first, int *rc)
 	return end - first;
 }
 
-/** The source has kept only parts of a local extent. The other parts become holes of the same epoch. */
+/**
+ * Removes the parts of a local extent that the source does not have at that epoch. The source may have reclaimed them. Or it has
+ * their bytes at older epochs, because only the local aggregation has merged the extents. So a hole must not take their place.
+ */
 MAY_YIELD static int
 extent_trim(struct akey_copy *akey, const struct version *own)
 {
-	struct version hole = {.epoch = own->epoch};
-	int            rc = 0;
+	int rc = 0;
 
-	for (hole.recx = gap_find(&akey->theirs, own, own->recx.rx_idx); hole.recx.rx_nr > 0 && own->rsize != 0 && rc == 0;
-	     hole.recx = gap_find(&akey->theirs, own, end_of(&hole.recx))) {
-		struct vos_wanted wanted = wanted_of(akey, &hole, &hole.recx);
+	if (akey->wanted.iod.iod_type != DAOS_IOD_ARRAY || own->rsize == 0 || D_PLANTED(D_PLANTED_UNCLEAN))
+		return 0;
+	for (daos_recx_t gap = gap_find(&akey->theirs, own, own->recx.rx_idx); gap.rx_nr > 0 && rc == 0;
+	     gap = gap_find(&akey->theirs, own, end_of(&gap))) {
+		struct vos_wanted wanted = wanted_of(akey, own, &gap);
 
-		rc = D_PLANTED(D_PLANTED_UNCLEAN) ? 0 : value_store(akey->copy, &wanted, 0, NULL);
+		rc = vos_extent_discard(akey->copy->vos, &wanted, own->code);
 	}
 	return rc;
 }

@@ -49,13 +49,12 @@ lifetime_return(const struct vos_evt *t, const struct vos_ext *e)
 	return rc;
 }
 
+/** @e is in neither tree any more. */
 static int
-piece_discard(const struct vos_evt *t, const struct vos_ext *e)
+piece_forget(const struct vos_evt *t, const struct vos_ext *e)
 {
-	int rc = evt_piece_delete(t, e);
+	int rc = evt_ext_free(t, e);
 
-	if (rc == 0)
-		rc = evt_ext_free(t, e);
 	if (rc == 0)
 		rc = lifetime_return(t, e);
 	/* Where it buried holes that were reclaimed since, nothing comes back to be live. */
@@ -108,8 +107,31 @@ vos_evt_discard(const struct vos_evt *t, uint64_t lo, uint64_t hi, uint32_t *cre
 			*ret_done = true;
 			return 0;
 		}
-		rc = piece_discard(t, &e);
+		rc = evt_piece_delete(t, &e) ?: piece_forget(t, &e);
 	}
+	return rc;
+}
+
+static int
+collect_cb(const struct vos_ext *e, void *list)
+{
+	return vos_ext_list_add(list, e);
+}
+
+int
+evt_discard_part(const struct vos_evt *t, const struct vos_ext *part, uint32_t code)
+{
+	struct vos_ext_list found = {0};
+	int                 rc = evt_scan(t, part->lo, part->hi, collect_cb, &found);
+
+	for (uint32_t i = 0; i < found.nr && rc == 0; i++) {
+		const struct vos_ext *e = &found.exts[i];
+		struct vos_ext        mid;
+
+		if (e->epoch == part->epoch && e->rsize == part->rsize && vos_media_code(e->flags, e->addr) == code)
+			rc = evt_piece_cut(t, e, part->lo, part->hi, &mid) ?: piece_forget(t, &mid);
+	}
+	vos_ext_list_fini(&found);
 	return rc;
 }
 

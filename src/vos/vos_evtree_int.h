@@ -59,3 +59,6 @@ int evt_hist_scan_rolled_back(const struct vos_evt *t, const struct vos_view *vi
 int evt_revive(const struct vos_evt *t, const struct vos_readers *readers, const struct vos_ext *piece) MUST_CHECK;
 /** Examines one piece in the phases before VOS_EVT_HIST, which take back the writes of abandoned epochs. */
 int evt_abandon_step(const struct vos_evt *t, const struct vos_readers *readers, struct vos_evt_pos *pos) MUST_CHECK;
+
+/** Discards the range of @part from the pieces that have its epoch, its record size and @code. */
+int evt_discard_part(const struct vos_evt *t, const struct vos_ext *part, uint32_t code) MUST_CHECK;

@@ -67,3 +67,20 @@ vos_extent_revive(struct vos_cont *cont, const struct vos_wanted *extent)
 	vos_ext_list_fini(&past);
 	return vos_tx_end(cont->pool, cont->df, rc);
 }
+
+MAY_YIELD int
+vos_extent_discard(struct vos_cont *cont, const struct vos_wanted *extent, uint32_t code)
+{
+	const daos_recx_t *recx = extent->iod.iod_recxs;
+	struct vos_ext     part = {.lo = recx->rx_idx, .hi = recx->rx_idx + recx->rx_nr, .epoch = extent->written};
+	struct vos_evt     evt;
+	int                rc = vos_aim_warm(cont, &(struct vos_aim){extent->oid, &extent->dkey, 1, &extent->iod});
+	struct vos_key_df *akey = rc == 0 ? array_find(cont, extent) : NULL;
+
+	if (akey == NULL)
+		return vos_sighted(cont->pool, rc);
+	part.rsize = (uint32_t)extent->iod.iod_size;
+	evt = vos_akey_evt(cont->pool, akey);
+	vos_tx_begin(cont->pool);
+	return vos_tx_end(cont->pool, cont->df, evt_discard_part(&evt, &part, code));
+}

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Lets a rebuild give an extent the lifetime that it has at the source, where the write that replaced it may be reclaimed. In both
+ * Lets a rebuild give an extent the lifetime that it has at the source, where the write that replaced it may be reclaimed. In all
  * functions, @extent names one range of records and the epoch at which they were written. Punches and rollbacks play no part.
  */
 #pragma once
@@ -12,3 +12,5 @@ MAY_YIELD int vos_extent_find_alive(struct vos_cont *cont, const struct vos_want
 				    daos_recx_t *ret_part) MUST_CHECK;
 /** Lets @extent live until the next write that is still stored. Errors: NOSPACE | NOMEM | IO */
 MAY_YIELD int vos_extent_revive(struct vos_cont *cont, const struct vos_wanted *extent) MUST_CHECK;
+/** Removes @extent, which may be a part of a stored one, and so uncovers what is below it. @code: as in struct vos_stretch. */
+MAY_YIELD int vos_extent_discard(struct vos_cont *cont, const struct vos_wanted *extent, uint32_t code) MUST_CHECK;

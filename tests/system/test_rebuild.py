@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Redundancy is restored on the engines that are left: they are lost one after the other, and not replaced."""
-import json, os
+import json, os, random
 import pytest
 import copier as copies
 from cluster import Cluster, store, wait_until
+from file_trees import write_at
 
 os.environ['DAOS_REBUILD_AFTER'] = '1'
 
@@ -67,6 +68,34 @@ def test_a_rank_is_drained_and_comes_back():
         wait_rebuilt(c, [])
         c.lose(1)
         check(m, 250)
+
+
+def test_a_rank_returns_whose_extents_were_merged_differently():
+    """Aggregation merges extents that are neighbours on its own disk, so the replicas of a file end up with different extents."""
+    with Cluster(engines=3, targets=1) as c:
+        c.up()
+        c.pool('tank', '2GB', '--properties=rd_fac:1')
+        c.cont('tank', 'home', '--file-oclass=RP_2GX')
+        m, rng, files = c.mount(), random.Random(1), {f'log{n}': b'' for n in range(6)}
+        for _ in range(120):
+            name, data = rng.choice(list(files)), rng.randbytes(32 << 10)
+            write_at(m / name, len(files[name]), data)
+            files[name] += data
+        free = query(c)['tier_stats'][1]['free']
+        for n in range(8):
+            write_at(m / f'filler{n}', 0, rng.randbytes(1 << 20))
+            os.truncate(m / f'filler{n}', 0)
+        c.umount(m)
+        wait_until('aggregation has passed all writes', lambda: query(c)['tier_stats'][1]['free'] > free - (1 << 19), 120)
+        for rank in range(3):
+            c.dmg('system', 'stop', f'--ranks={rank}', check=True)
+            c.dmg('pool', 'exclude', 'tank', f'--ranks={rank}', check=True)
+            wait_rebuilt(c, [rank])
+            c.dmg('system', 'start', f'--ranks={rank}', check=True)
+            wait_until('the rank is reintegrated', lambda: c.dmg('pool', 'reintegrate', 'tank', f'--ranks={rank}').rc == 0)
+            wait_rebuilt(c, [])
+        m = c.mount(name='again')
+        assert [name for name in files if (m / name).read_bytes() != files[name]] == []
 
 
 @pytest.mark.quick
