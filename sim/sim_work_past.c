@@ -38,7 +38,7 @@ struct past_change {
 struct past_model {
 	bool               created;
 	struct past_state  now, kept[KEPT_NR];
-	struct past_change in_flight;
+	struct past_change in_flight, last_append;
 };
 
 /** One open handle. */
@@ -304,6 +304,18 @@ write_some(struct past *p)
 	finish_write(p);
 }
 
+/** Whole disk blocks in a row. Aggregation merges those that are neighbours on its disk, so each replica merges others. */
+static void
+append_block(struct past *p)
+{
+	struct past_change *last = &p->m->last_append;
+	uint32_t            lo = (last->lo + last->nr) % BLOCK_NR, key = lo != 0 ? last->key : 2 * psim_below(KEY_NR / 2);
+
+	*last = (struct past_change){.kind = CHANGE_WRITE, .key = key, .lo = lo, .nr = 2, .value = psim_between(1, 255)};
+	p->m->in_flight = *last;
+	finish_write(p);
+}
+
 static void
 roll_back(struct past *p, uint32_t slot)
 {
@@ -394,7 +406,9 @@ take_steps(struct past *p)
 		uint32_t           kind = psim_below(40), slot = psim_below(KEPT_NR);
 		struct past_state *state = &p->m->kept[slot];
 
-		if (kind < 22)
+		if (kind < 18 && sim.opts.seed % 4 >= 2)
+			append_block(p);
+		else if (kind < 22)
 			write_some(p);
 		else if (kind < 25)
 			keep(p, state);
