@@ -152,12 +152,14 @@ struct census {
 	d_rank_t unfit; /**< the first choice is one that is silent, the last one the leader's */
 };
 
-/** Of replicas that may go, the one with most goes first: without the dead ones, those who answer remain a majority. */
+/**
+ * Ranks the replicas that may be removed. Dead ones must go first, so that the living ones remain a majority. A replica that has
+ * just died does not count as silent yet, but it has not acknowledged its own exclusion.
+ */
 static uint32_t
 urge_to_go(const struct pool_svc_want *want, const struct rdb_replica *r)
 {
-	return r->rank == want->self ? 1 : r->silent ? 3
-						     : 2;
+	return r->rank == want->self ? 1 : 2 + 2 * r->behind + r->silent;
 }
 
 static struct census

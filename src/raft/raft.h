@@ -277,6 +277,8 @@ bool     raft_has_lease(const struct raft *r, uint64_t now_ns);
 uint64_t raft_confirmed(const struct raft *r);
 /** On a leader: the server has nearly all entries, and the rest is on its way. A standby may become a voter then. */
 bool     raft_is_filled(const struct raft *r, uint64_t id);
+/** Has this follower yet to acknowledge a committed entry? Only a leader knows. */
+bool raft_is_behind(const struct raft *r, uint64_t id);
 /** On a leader: the server answered within an election's time. */
 bool     raft_answers(const struct raft *r, uint64_t now_ns, uint64_t id);
 /** The configuration at @index, for a snapshot. @ret_index: the entry that has it. NULL: it changed twice since. */

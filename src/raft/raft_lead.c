@@ -481,6 +481,14 @@ raft_is_filled(const struct raft *r, uint64_t id)
 }
 
 bool
+raft_is_behind(const struct raft *r, uint64_t id)
+{
+	int32_t i = raft_conf_find(&r->conf, id);
+
+	return i >= 0 && id != r->id && r->state == RAFT_LEADER && r->peers[i].match < r->commit;
+}
+
+bool
 raft_answers(const struct raft *r, uint64_t now_ns, uint64_t id)
 {
 	int32_t i = raft_conf_find(&r->conf, id);

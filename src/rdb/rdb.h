@@ -55,6 +55,7 @@ struct rdb_replica {
 	bool     lost;   /**< its engine runs, and has nothing stored of it. The leader alone knows */
 	bool     faulty; /**< its engine runs, and has it on a device that has failed, and may work again. Likewise */
 	bool     silent; /**< it has not answered the leader for a while */
+	bool     behind; /**< it has not acknowledged the last committed entry */
 	bool     filled; /**< the leader knows that it has caught up with the log */
 	bool     mirror; /**< it is the copy without which the leader commits nothing */
 };

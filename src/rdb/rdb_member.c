@@ -110,6 +110,7 @@ list_members(struct rdb *db, bool copies, struct rdb_replica *ret_v)
 						   .lost = trouble != NULL && trouble->rc == -DER_NOTREPLICA,
 						   .faulty = trouble != NULL && trouble->rc == -DER_NVME_IO,
 						   .silent = db->lead_term != 0 && !raft_answers(&db->raft, plat_now_ns(), s->id),
+						   .behind = raft_is_behind(&db->raft, s->id),
 						   .filled = raft_is_filled(&db->raft, s->id),
 						   .mirror = s->role == RAFT_MIRROR};
 	}

@@ -211,6 +211,9 @@ test_silent(void **state)
 		s.v[silent].silent = true;
 		assert_int_equal(plan(&s, &rank), POOL_SVC_REMOVE);
 		assert_int_equal(rank, silent);
+		s.v[silent] = (struct rdb_replica){.rank = silent, .votes = true, .behind = true}; /* It has just died. */
+		assert_int_equal(plan(&s, &rank), POOL_SVC_REMOVE);
+		assert_int_equal(rank, silent);
 		pool_map_decref(s.map);
 	}
 }
