@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 #include "base/errno_map.h"
+#include "placement/pool_history.h"
 
 #define WORKERS_PER_CLIENT 2u
 #define THINK_NS           (400 * SIM_MS)
@@ -82,10 +83,22 @@ sim_call_begin(struct sim_worker *w, const char *what)
 	w->begin_ns = w->since_ns;
 }
 
+/** The administrator can exclude a rank just after another one has failed unnoticed. Calls do not wait for such a rank. */
+static bool
+is_excluded_beyond_redundancy(void)
+{
+	const struct pool_map *map = sim_newest_map();
+
+	for (uint32_t id = 0; map != NULL && id < pool_map_target_nr(map); id++)
+		if (pool_map_target(map, id)->held)
+			return pool_map_verdict(map, sim.opts.redun_fac) != POOL_DATA_SERVED;
+	return false;
+}
+
 static bool
 is_excused(int rc, uint64_t since_ns)
 {
-	if (sim_fault_ruins() || sim_fault_excuses(rc, since_ns))
+	if (sim_fault_ruins() || sim_fault_excuses(rc, since_ns) || (rc == -DER_RF && is_excluded_beyond_redundancy()))
 		return true;
 	return daos_rc_ask_again(rc) || rc == -DER_CANCELED || rc == -DER_BUSY || rc == -DER_EXCLUDED;
 }
