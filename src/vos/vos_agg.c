@@ -459,7 +459,7 @@ agg_set_readers(struct agg *agg)
 	if (rc != 0)
 		return rc;
 	agg->low = vos_readers_first(&agg->readers, 0);
-	/* What was spared for a reader that is gone, and what a rollback has hidden, does not look changed. */
+	/* Versions of a destroyed snapshot or an expired moment do not look changed. Nor do those that a rollback hides. */
 	agg->revisit_from = cont->df->kept ? cont->revisit_from : DAOS_EPOCH_MAX;
 	agg->since = vos_rollbacks_fork(&cont->timeline.rollbacks, MIN_OF(cont->df->hae, agg->revisit_from), agg->epoch);
 	agg->walks = agg->since < cont->df->hae || vos_rollbacks_next(&agg->readers.abandoned, agg->since) != NULL;
