@@ -11,7 +11,9 @@ fs = import('fs')
 add_project_arguments(cc.get_supported_arguments([
   '-D_GNU_SOURCE', '-fno-omit-frame-pointer', '-fno-strict-aliasing', '-Wno-missing-field-initializers',
   '-Wstrict-prototypes', '-Wmissing-prototypes', '-Wundef', '-Wno-sign-compare', '-Wno-unused-parameter',
-  '-Wvla', '-fcallgraph-info', '-Wno-format-truncation']), language: 'c')
+  '-Wvla', '-Wno-format-truncation']), language: 'c')
+# Object files do not name the checkout, so that ccache can give them to other checkouts too.
+add_project_arguments('-fdebug-prefix-map=' + meson.current_build_dir() + '=build', language: 'c')
 # Nothing replaces our functions when they are loaded, so the compiler may inline those of one file into each other.
 add_project_arguments(cc.get_supported_arguments('-fno-semantic-interposition'), language: 'c')
 
