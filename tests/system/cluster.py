@@ -44,6 +44,16 @@ def kernel_version():
     return tuple(int(n) for n in re.findall(r'\d+', os.uname().release)[:2])
 
 
+class WrongResult(AssertionError):
+    """The symptom of a known defect."""
+
+
+def expect_right(condition: object, symptom: str) -> None:
+    """The assertion that a known defect breaks."""
+    if not condition:
+        raise WrongResult(symptom)
+
+
 def wait_until(what, condition, limit=60):
     """Poll a condition of the outside world; the limit only ends a hang. Asking takes CPU time from what is waited for, so pauses grow."""
     begin = time.monotonic()

@@ -21,6 +21,13 @@ def pytest_cmdline_main():
     subprocess.run(['mount', '--bind', '/dev/null', '/proc/kallsyms'], stderr=subprocess.DEVNULL)
 
 
+def pytest_collection_modifyitems(items):
+    """A test of a known defect must fail with cluster.WrongResult. Any other failure, such as one of its set-up, is a failure."""
+    for item in items:
+        if mark := item.get_closest_marker('known_defect'):
+            item.add_marker(pytest.mark.xfail(reason=mark.args[0], strict=True, raises=cluster.WrongResult))
+
+
 @pytest.fixture(autouse=True, scope='module')
 def namespaces_of_the_file():
     """Interfaces and mounts that one file leaves behind do not reach the next file."""
