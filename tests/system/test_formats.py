@@ -3,14 +3,15 @@
 import pathlib, sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / 'formats'))
-import stored, stored_features
+import stored, stored_features, stored_wide
 import pytest
 
 
 ARCHIVES = sorted(stored.here.glob('*.tar.zst'))
 CLUSTERS = [path for path in ARCHIVES if '-cluster' in path.name]
-SINGLE_ENGINES = [path for path in ARCHIVES if path not in CLUSTERS]
-assert CLUSTERS and SINGLE_ENGINES, 'tests/formats lacks a stored system'
+WIDE = [path for path in ARCHIVES if '-wide' in path.name]
+SINGLE_ENGINES = [path for path in ARCHIVES if path not in CLUSTERS + WIDE]
+assert CLUSTERS and WIDE and SINGLE_ENGINES, 'tests/formats lacks a stored system'
 
 
 def name_of(archive):
@@ -25,6 +26,14 @@ def test_cluster_of_a_release_opens(archive):
         stored_features.check(c)
         c.dmg('system', 'stop', '--ranks', 1, '--force', check=True)  # now the other replicas and the parity are read
         stored_features.check_containers(c)
+
+
+@pytest.mark.parametrize('archive', WIDE, ids=name_of)
+def test_wide_system_of_a_release_opens(archive):
+    with stored_wide.new_cluster() as c:
+        stored.unpack(c, archive)
+        c.up(format=False)
+        stored_wide.check(c)
 
 
 @pytest.mark.quick
