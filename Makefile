@@ -5,7 +5,7 @@ ENGINES  ?=
 JOBS     ?= $(shell nproc)
 export BUILD ENGINES JOBS PREFIX
 
-.PHONY: run stop check check-all bench deb site install format build programs deps soak
+.PHONY: run stop check check-all release-check bench deb site install format build programs deps soak
 run: programs
 	@scripts/run
 stop:
@@ -15,7 +15,9 @@ check:
 	@scripts/check quick
 check-all:
 	@scripts/deps check-all
-	@scripts/check all
+	@scripts/check product
+release-check: build
+	@scripts/soak release
 bench: build
 	@bench/run
 install: deps

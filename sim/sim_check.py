@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-"""What make check-all asks of the simulation: a seed determines the run, whatever the compiler; fixed seeds
-pass; planted bugs are found. Prints `ok NAME` and `not ok NAME: why`."""
+"""Runs the simulation with fixed seeds. Prints `ok NAME` and `not ok NAME: why`.
+
+`sim_check.py itself` tests the simulation instead: a seed gives the same run with both compilers, and planted bugs are found."""
 import json, math, os, pathlib, re, subprocess, sys, tempfile, time
 
 top = pathlib.Path(__file__).resolve().parent.parent
@@ -88,8 +89,8 @@ def disasters(host_nr: int, events: str) -> list[str]:
 
 # Of disasters.
 planted += [(53, disasters(3, 'away,lose')), (54, disasters(3, 'rewind')), (56, disasters(6, 'die')), (57, disasters(3, 'away'))]
-# Those that take longer: make soak looks for them.
-planted_slow = [(58, ['--count', 'restarts']),
+# Those that take longer.
+planted += [(58, ['--count', 'restarts']),
                 (46, leased('--faults storm --only client-kill --seconds 200 --nodes 1')),
                 (48, leased('--faults storm --only pause,partition --seconds 200 --nodes 1')),
                 (40, replicated('--ec 2 --seconds 600 --faults network --only slow-link --work stripes')),
@@ -112,7 +113,7 @@ def say(ok, name, why=''):
     return ok
 
 
-def sim(*options, dir='sim', cc=None, timeout=600):
+def sim(*options, dir='sim', cc=None, timeout=3600):
     env = {**os.environ, 'SIM_BUILD': f'{build}/{dir}', 'BUILD': build} | ({'CC': cc} if cc else {})
     p = subprocess.run(['scripts/sim', *options], cwd=top, env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                        errors='replace', timeout=timeout, stdin=subprocess.DEVNULL)
@@ -142,20 +143,20 @@ def find(bugs):
         say(found and code == 0, f'planted bug {bug} is found, in {time.monotonic() - begin:.0f} s', out[-1000:].replace('\n', ' '))
 
 
-if sys.argv[1:] == ['planted']:  # nothing else, but all of them
-    find(planted + planted_slow)
-    sys.exit(failed > 0)
-for dir, cc in (('sim', None), ('sim-clang', 'clang')):
+tests_itself = sys.argv[1:] == ['itself']
+for dir, cc in (('sim', None), ('sim-clang', 'clang'))[:1 + tests_itself]:
     code, out = sim('build', dir=dir, cc=cc, timeout=None)
     if not say(code == 0, f'simulation builds with {cc or "the default compiler"}', out[-2000:]):
         sys.exit(1)
-if sys.argv[1:] == ['build']:
-    sys.exit(0)
+if tests_itself:
+    first, other = hashes('first'), hashes('clang', dir='sim-clang', cc='clang')
+    say(first and first == other, 'a seed is the same run when clang compiled it', f'{first} {other}')
+    find(planted)
+    sys.exit(failed > 0)
 p = subprocess.run(['scripts/check-sim', f'{build}/sim'], cwd=top, stdout=subprocess.PIPE, text=True)
 say(p.returncode == 0, 'nothing of the machine gets into the simulation', p.stdout[-2000:])
-first, second, other = hashes('first'), hashes('second'), hashes('clang', dir='sim-clang', cc='clang')
+first, second = hashes('first'), hashes('second')
 say(first and first == second, 'a seed run twice is the same run', f'{first} {second}')
-say(first and first == other, 'a seed is the same run when clang compiled it', f'{first} {other}')
 code, out = sim('--seeds', fixed, '--jobs', jobs)
 say(code == 0, f'seeds {fixed}: {last(out)}', out[-3000:])
 code, out = sim('--seeds', '9..14', '--jobs', jobs)
@@ -249,5 +250,4 @@ for seed in range(7, 400):  # About one seed in fifty reaches that state. Any ch
         break
 say(code == 0, f'ranks fail until cells have too few nodes, and come back: {last(out)}', out[-3000:])
 say(reached, 'meanwhile the dead ranks are excluded, and the pool reports that data is unavailable', 'no seed comes to that')
-find(planted)
 sys.exit(failed > 0)

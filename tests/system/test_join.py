@@ -183,6 +183,7 @@ def test_a_token_that_is_not_valid_is_refused():
     m.refuses(f'dmg token revoke {revoked["id"]}', 'no token has this ID')
 
 
+@pytest.mark.quick
 def test_a_client_token_gets_only_the_certificate_of_an_agent():
     m = system()
     token = m.token('client')

@@ -501,6 +501,7 @@ def test_concurrent_calls_lose_no_file():
 
 
 @pytest.mark.parametrize('bug', ['missed_recall'] + ['no_barrier'] * KERNEL_CACHES_NAMES)
+@pytest.mark.planted
 def test_the_oracle_finds_a_planted_bug(bug):
     c = system()
     c.cont('tank', bug)

@@ -40,6 +40,11 @@ def test_the_checker(history, has_versions, verdict):
     assert is_linearizable(history, has_versions) == verdict
 
 
+@pytest.mark.quick
+def test_a_random_history(site):
+    assert site.run_round(f'{SEED} short', True) > 0
+
+
 @pytest.mark.timeout(SECONDS + 900)
 def test_random_histories(site):
     plan = [*itertools.product((False, True), (None, None, None, 'gateway')), (True, 'engine')]
@@ -53,6 +58,7 @@ def test_random_histories(site):
     print(f'{operation_nr} operations are linearizable')
 
 
+@pytest.mark.planted
 @pytest.mark.parametrize('fault, has_versions, finding', [
     ('condition', False, 'not linearizable'),
     ('empty-read', False, '0 bytes that no client wrote'),

@@ -57,6 +57,12 @@ def test_calls_in_turn_give_the_results_of_a_local_directory(c, mounts, caching)
         'mkdir', 'open_dir', 'open_file', 'rename', 'link', 'remove', 'list', 'describe', 'read', 'write', 'chmod', 'truncate'}
 
 
+@pytest.mark.quick
+def test_a_short_run_of_the_oracle(c):
+    with c.mounted(first=[], second=[]) as mounts:
+        assert oracle(c, 'sequential', '100', *mounts.values()) >= {'mkdir', 'open_file', 'rename', 'remove'}
+
+
 def test_concurrent_calls_lose_no_file(c, mounts):
     assert oracle(c, 'concurrent', '80', mounts['one'], mounts['two'], mounts['no_leases']) >= {'mkdir', 'open_dir', 'store', 'rename'}
 
