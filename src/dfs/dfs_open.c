@@ -7,6 +7,7 @@
 #include <unistd.h>
 #include "dfs/dfs_acl.h"
 #include "dfs/dfs_record.h"
+#include "dfs/dfs_unnamed.h"
 
 /** What dfs_open_stat() was asked for. */
 struct open_args {
@@ -342,7 +343,19 @@ dfs_lookup_rel(dfs_t *dfs, dfs_obj_t *parent, const char *name, int flags, dfs_o
 int
 dfs_open_unnamed(dfs_t *dfs, dfs_obj_t *parent, mode_t mode, dfs_obj_t **obj, struct stat *stbuf)
 {
-	struct open_args   a = {.dfs = dfs, .parent = parent, .mode = S_IFREG | (mode & 07777), .stbuf = stbuf};
+	return dfs_open_unnamed_as(dfs, parent, mode, OC_UNKNOWN, 0, obj, stbuf);
+}
+
+int
+dfs_open_unnamed_as(dfs_t *dfs, dfs_obj_t *parent, mode_t mode, daos_oclass_id_t cid, daos_size_t chunk_size, dfs_obj_t **obj,
+		    struct stat *stbuf)
+{
+	struct open_args   a = {.dfs = dfs,
+				.parent = parent,
+				.mode = S_IFREG | (mode & 07777),
+				.cid = cid,
+				.chunk_size = chunk_size,
+				.stbuf = stbuf};
 	struct dfs_delta   reservation = {0};
 	struct dfs_entry   entry;
 	int                rc = dfs_parent_check(dfs, &a.parent);

@@ -5,11 +5,11 @@ python_dir = 'lib/python3/dist-packages'
 pydaos_dir = python_dir / 'pydaos'
 pydaos_modules = files('pydaos/__init__.py', 'pydaos/_array.py', 'pydaos/_client.py', 'pydaos/_dict.py', 'pydaos/_driver.py',
   'pydaos/_file.py', 'pydaos/_native.py', 'pydaos/_ndarray.py', 'pydaos/_object.py', 'pydaos/_sharing.py', 'pydaos/filesystem.py',
-  'pydaos/_diff.py', 'pydaos/py.typed', 'pydaos/pydaos_core.py', 'pydaos/torch.py')
+  'pydaos/_diff.py', 'pydaos/_open_file.py', 'pydaos/_unwinding.py', 'pydaos/py.typed', 'pydaos/pydaos_core.py', 'pydaos/torch.py')
 install_data(pydaos_modules, install_dir: pydaos_dir)
 
 pydaos_sources = files('pydaos_array.c', 'pydaos_cont.c', 'pydaos_dict.c', 'pydaos_file.c', 'pydaos_mount.c', 'pydaos_paths.c')
-pydaos_sources += files('pydaos_diff.c', 'pydaos_past.c')
+pydaos_sources += files('pydaos_attrs.c', 'pydaos_diff.c', 'pydaos_past.c')
 pydaos_options = {'include_directories': inc, 'link_args': ['-Wl,--exclude-libs,ALL', '-Wl,--no-undefined'], 'install': true,
   'install_dir': pydaos_dir}
 pydaos_libraries = [shared_module('pydaos', pydaos_sources, 'pydaos_start.c', dependencies: dfs_dep, kwargs: pydaos_options).full_path()]

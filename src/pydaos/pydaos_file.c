@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "dfs/dfs_acl.h"
-#include "dfs/dfs_ext.h"
+#include "dfs/dfs_unnamed.h"
 #include "pydaos/pydaos_files.h"
 
 enum file_state {
@@ -26,6 +26,7 @@ struct pydaos_file {
 	char       *name;
 	void       *acl; /**< the default ACL of @parent, or NULL */
 	daos_size_t acl_bytes;
+	bool        is_exclusive, imposes_mode;
 };
 
 /** Ends each function that opens a file: hands @file to the caller, or closes it if @rc is an error. */
@@ -85,54 +86,66 @@ pydaos_file_open_to_append(struct pydaos_mount *fs, const char *path, uint32_t u
 	return finish_open(file, rc, ret_file, ret_st);
 }
 
-/** Can the file take its name? Sets *ret_old to what has the name now, or to zeros. */
+/** Can the file take its name? */
 static int
-check_replaceable(const struct pydaos_file *file, struct stat *ret_old)
+check_replaceable(const struct pydaos_file *file)
 {
-	int rc = dfs_stat(file->dfs, file->parent, file->name, ret_old);
+	struct stat old;
+	int         rc = dfs_stat(file->dfs, file->parent, file->name, &old);
 
-	if (rc == ENOENT) {
-		*ret_old = (struct stat){0};
-		return 0;
-	}
-	return rc == 0 && S_ISDIR(ret_old->st_mode) ? EISDIR : rc;
+	if (rc != 0)
+		return rc == ENOENT ? 0 : rc;
+	if (file->is_exclusive)
+		return EEXIST;
+	return S_ISDIR(old.st_mode) ? EISDIR : 0;
+}
+
+static int
+class_parse(const char *name, daos_oclass_id_t *ret_cid)
+{
+	if (strncmp(name, "OC_", 3) == 0)
+		name += 3;
+	*ret_cid = strcmp(name, "UNKNOWN") == 0 ? OC_UNKNOWN : daos_oclass_name2id(name);
+	return *ret_cid == OC_UNKNOWN && strcmp(name, "UNKNOWN") != 0 ? EINVAL : 0;
 }
 
 int
-pydaos_file_create(struct pydaos_mount *fs, const char *path, uint32_t umask_bits, struct pydaos_file **ret_file,
+pydaos_file_create(struct pydaos_mount *fs, const char *path, const struct pydaos_new_file *how, struct pydaos_file **ret_file,
 		   struct pydaos_stat *ret_st)
 {
 	struct pydaos_file *file = file_alloc(fs);
+	daos_oclass_id_t    cid;
 	const char         *name;
 	dfs_obj_t          *dir;
-	struct stat         old;
 	int                 rc;
 
 	if (file == NULL)
 		return ENOMEM;
-	rc = pydaos_parent_open(fs, path, &dir, &name);
+	rc = class_parse(how->oclass, &cid);
+	if (rc == 0)
+		rc = pydaos_parent_open(fs, path, &dir, &name);
 	if (rc != 0)
 		return finish_open(file, rc, ret_file, ret_st);
 	file->parent = dir;
+	file->is_exclusive = how->is_exclusive != 0;
+	file->imposes_mode = how->imposes_mode != 0;
 	file->st = (struct stat){.st_uid = geteuid(), .st_gid = getegid()};
 	file->name = strdup(name);
-	rc = file->name == NULL ? ENOMEM : check_replaceable(file, &old);
+	rc = file->name == NULL ? ENOMEM : check_replaceable(file);
 	if (rc == 0)
 		rc = dfs_acl_load(dir, DFS_ACL_DEFAULT, &file->acl, &file->acl_bytes);
 	if (rc == 0)
-		rc = dfs_open_unnamed(fs->dfs, dir, dfs_acl_new_mode(file->acl, file->acl_bytes, 0666, umask_bits), &file->obj,
-				      &file->st);
+		rc = dfs_open_unnamed_as(fs->dfs, dir, dfs_acl_new_mode(file->acl, file->acl_bytes, how->mode, how->umask_bits),
+					 cid, how->chunk_bytes, &file->obj, &file->st);
 	if (rc == 0)
 		file->state = FILE_UNNAMED;
 	return finish_open(file, rc, ret_file, ret_st);
 }
 
 static int
-give_name(struct pydaos_file *file, const char *name)
+give_name(struct pydaos_file *file, const char *name, const struct dfs_unnamed *unnamed)
 {
-	struct dfs_xattr   acl = {DFS_ACL_ACCESS, file->acl, file->acl_bytes};
-	struct dfs_unnamed unnamed = {.st = file->st, .xattrs = &acl, .xattr_nr = dfs_acl_is_extended(file->acl_bytes) ? 1 : 0};
-	int                rc = dfs_name_give(file->dfs, file->obj, file->parent, name, &unnamed);
+	int rc = dfs_name_give(file->dfs, file->obj, file->parent, name, unnamed);
 
 	/* After another error, such as a timeout, the name may exist. Then the data must stay. */
 	if (rc != EEXIST && rc != ENOENT && rc != EDQUOT && rc != ENOSPC && rc != EINVAL)
@@ -142,18 +155,13 @@ give_name(struct pydaos_file *file, const char *name)
 
 /** Only a rename replaces an entry atomically, so the file has a hidden name for a moment. */
 static int
-replace_existing(struct pydaos_file *file)
+replace_existing(struct pydaos_file *file, const struct dfs_unnamed *unnamed)
 {
-	char        hidden[sizeof(".pydaos-") + 16];
-	struct stat old;
-	int         rc = check_replaceable(file, &old);
+	char hidden[sizeof(".pydaos-") + 16];
+	int  rc;
 
-	if (rc != 0)
-		return rc;
-	if (S_ISREG(old.st_mode))
-		file->st.st_mode = S_IFREG | (old.st_mode & 0777);
 	snprintf(hidden, sizeof(hidden), ".pydaos-%016llx", (unsigned long long)file->st.st_ino);
-	rc = give_name(file, hidden);
+	rc = give_name(file, hidden, unnamed);
 	if (rc != 0)
 		return rc;
 	rc = dfs_move(file->dfs, file->parent, hidden, file->parent, file->name, NULL);
@@ -162,12 +170,74 @@ replace_existing(struct pydaos_file *file)
 	return rc;
 }
 
-int
-pydaos_file_publish(struct pydaos_file *file, int exclusive)
+/** A write ends the capabilities of a program. The S3 gateway's attributes describe the old bytes: checksums, parts and keys. */
+static bool
+outlives_contents(const char *xattr)
 {
-	int rc = file->state == FILE_UNNAMED ? give_name(file, file->name) : EINVAL;
+	return strcmp(xattr, "security.capability") != 0 && strcmp(xattr, "user.s3") != 0 &&
+	       strncmp(xattr, "user.s3.", strlen("user.s3.")) != 0;
+}
 
-	return rc == EEXIST && !exclusive ? replace_existing(file) : rc;
+/** Loads the attributes of the file that has the name now. Leaves *ret_old zeroed if there is no such file. */
+static int
+predecessor_load(const struct pydaos_file *file, struct pydaos_attrs *ret_old)
+{
+	struct stat st;
+	dfs_obj_t  *obj;
+	int         rc;
+
+	do {
+		rc = dfs_lookup_rel(file->dfs, file->parent, file->name, O_RDONLY | O_NOFOLLOW, &obj, NULL, &st);
+		if (rc != 0)
+			return rc == ENOENT ? 0 : rc;
+		if (S_ISREG(st.st_mode))
+			rc = pydaos_attrs_load(file->dfs, obj, &st, outlives_contents, ret_old);
+		(void)dfs_release(obj);
+	} while (rc == ESTALE); /* another writer was faster */
+	return rc;
+}
+
+/** To its users the new file is the old one with other contents, so the same users may read it. */
+static int
+replace_and_inherit(struct pydaos_file *file, struct dfs_unnamed unnamed)
+{
+	struct pydaos_attrs old = {0};
+	int                 rc = predecessor_load(file, &old);
+
+	if (rc == 0 && S_ISREG(old.st.mode)) {
+		unnamed.st.st_mode = file->imposes_mode ? file->st.st_mode : S_IFREG | (old.st.mode & 0777);
+		unnamed.st.st_uid = old.st.uid;
+		unnamed.st.st_gid = old.st.gid;
+		unnamed.xattrs = old.xattrs;
+		unnamed.xattr_nr = old.xattr_nr;
+	}
+	if (rc == 0)
+		rc = replace_existing(file, &unnamed);
+	pydaos_attrs_fini(&old);
+	return rc;
+}
+
+int
+pydaos_file_publish(struct pydaos_file *file, const struct pydaos_attrs *attrs)
+{
+	struct dfs_xattr   acl = {DFS_ACL_ACCESS, file->acl, file->acl_bytes};
+	struct dfs_unnamed unnamed = {.st = file->st, .xattrs = &acl, .xattr_nr = dfs_acl_is_extended(file->acl_bytes) ? 1 : 0};
+	struct timespec    written;
+	int                rc = file->state == FILE_UNNAMED ? 0 : EINVAL;
+
+	if (rc == 0 && attrs != NULL) {
+		unnamed =
+			(struct dfs_unnamed){.st = pydaos_attrs_stat(attrs), .xattrs = attrs->xattrs, .xattr_nr = attrs->xattr_nr};
+		rc = dfs_obj_changed_at(file->obj, &unnamed.mtime_at, &written);
+	}
+	if (rc == 0)
+		rc = give_name(file, file->name, &unnamed);
+	if (rc != EEXIST)
+		return rc;
+	rc = check_replaceable(file);
+	if (rc != 0 || file->is_exclusive)
+		return rc ?: EEXIST;
+	return attrs != NULL ? replace_existing(file, &unnamed) : replace_and_inherit(file, unnamed);
 }
 
 int

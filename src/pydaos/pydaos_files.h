@@ -7,6 +7,7 @@
 
 #include <daos_fs_sys.h>
 #include "base/util.h"
+#include "dfs/dfs_ext.h"
 
 /* ---- mounts: pydaos_mount.c ---- */
 
@@ -51,16 +52,29 @@ int pydaos_fs_parts(struct pydaos_mount *fs, const char *dir, uint32_t *ret_nr);
 /** Lists one part. For each entry, *ret_buf has a struct pydaos_stat and the name. The caller frees it. */
 int pydaos_fs_list(struct pydaos_mount *fs, const char *dir, uint32_t part, char **ret_buf, uint64_t *ret_bytes);
 int pydaos_fs_stat(struct pydaos_mount *fs, const char *path, int follow, struct pydaos_stat *ret);
-/** Reads a part of each file. @param sizes  [nr] [in] of each buffer [out] bytes read, fewer at the end of a file */
-int pydaos_fs_read(struct pydaos_mount *fs, uint64_t nr, const char *const *paths, const uint64_t *offsets, void *const *bufs,
-		   uint64_t *sizes);
-/** @param flags  of open(); with O_CREAT what follows is for a new file  @param class "UNKNOWN": the container's default */
-int pydaos_fs_write(struct pydaos_mount *fs, const char *path, uint32_t mode, int flags, const char *class, uint64_t chunk_bytes,
-		    uint64_t offset, const void *buf, uint64_t bytes);
 int pydaos_fs_mkdir(struct pydaos_mount *fs, const char *path, uint32_t umask_bits);
 /** Replaces what has the name @new_path. */
 int pydaos_fs_rename(struct pydaos_mount *fs, const char *path, const char *new_path);
 int pydaos_fs_remove(struct pydaos_mount *fs, const char *path, int recursive);
+
+/* ---- attributes: pydaos_attrs.c ---- */
+
+/** Mode, owner, modification time and extended attributes. The POSIX ACLs are among the latter. */
+struct pydaos_attrs {
+	struct pydaos_stat st;
+	struct dfs_xattr  *xattrs;
+	uint32_t           xattr_nr;
+};
+
+/** @param st  of @obj  @param wanted  selects extended attributes; NULL: all. ESTALE: @obj has lost its name */
+int pydaos_attrs_load(dfs_t *dfs, dfs_obj_t *obj, const struct stat *st, bool (*wanted)(const char *name),
+		      struct pydaos_attrs *ret) MUST_CHECK;
+/** Frees what pydaos_attrs_load() or pydaos_fs_get_attrs() has returned. */
+void pydaos_attrs_fini(struct pydaos_attrs *attrs);
+struct stat pydaos_attrs_stat(const struct pydaos_attrs *attrs);
+int pydaos_fs_get_attrs(struct pydaos_mount *fs, const char *path, struct pydaos_attrs *ret);
+/** Also removes ACLs that @attrs lacks, such as those that a new directory has inherited. */
+int pydaos_fs_set_attrs(struct pydaos_mount *fs, const char *path, const struct pydaos_attrs *attrs);
 
 /* ---- open files: pydaos_file.c ---- */
 
@@ -71,11 +85,23 @@ int pydaos_file_open(struct pydaos_mount *fs, const char *path, struct pydaos_fi
 /** Opens a file for pydaos_file_append(), and creates it if it is missing. */
 int pydaos_file_open_to_append(struct pydaos_mount *fs, const char *path, uint32_t umask_bits, struct pydaos_file **ret_file,
 			       struct pydaos_stat *ret_st);
-/** Creates a file that has no name until pydaos_file_publish() gives it @path. */
-int pydaos_file_create(struct pydaos_mount *fs, const char *path, uint32_t umask_bits, struct pydaos_file **ret_file,
+/** How a file is created. */
+struct pydaos_new_file {
+	const char *oclass;      /**< such as "OC_RP_2G1"; "OC_UNKNOWN": the default */
+	uint64_t    chunk_bytes; /**< 0: the default */
+	uint32_t    mode, umask_bits;
+	uint32_t    is_exclusive; /**< it replaces no file */
+	uint32_t    imposes_mode; /**< it has @mode even if it replaces a file */
+};
+
+/** Creates a file that has no name until pydaos_file_publish() gives it @path. EINVAL: there is no such class */
+int pydaos_file_create(struct pydaos_mount *fs, const char *path, const struct pydaos_new_file *how, struct pydaos_file **ret_file,
 		       struct pydaos_stat *ret_st);
-/** The file appears whole. It replaces a file of that name and takes its permissions, unless @exclusive. EEXIST | EISDIR */
-int pydaos_file_publish(struct pydaos_file *file, int exclusive);
+/**
+ * The file appears whole, and with all its attributes. EEXIST | EISDIR
+ * @param attrs  NULL: the mode, owner and extended attributes of the file that it replaces, or else those of a new file
+ */
+int pydaos_file_publish(struct pydaos_file *file, const struct pydaos_attrs *attrs);
 /** Also deletes a file that was created but not published. */
 int pydaos_file_close(struct pydaos_file *file);
 /** Reads exactly @bytes. ESTALE: another client has removed, replaced or truncated the file */

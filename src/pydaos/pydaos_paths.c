@@ -138,47 +138,6 @@ pydaos_fs_stat(struct pydaos_mount *fs, const char *path, int follow, struct pyd
 	return rc;
 }
 
-/* ---- reading and writing ---- */
-
-int
-pydaos_fs_read(struct pydaos_mount *fs, uint64_t nr, const char *const *paths, const uint64_t *offsets, void *const *bufs,
-	       uint64_t *sizes)
-{
-	dfs_obj_t *file;
-	int        rc = 0;
-
-	for (uint64_t i = 0; i < nr && rc == 0; i++) {
-		rc = dfs_sys_open(fs->sys, paths[i], S_IFREG, O_RDONLY, 0, 0, NULL, &file);
-		if (rc != 0)
-			break;
-		if (sizes[i] > 0)
-			rc = dfs_sys_read(fs->sys, file, bufs[i], offsets[i], &sizes[i], NULL);
-		(void)dfs_sys_close(file);
-	}
-	return rc;
-}
-
-int
-pydaos_fs_write(struct pydaos_mount *fs, const char *path, uint32_t mode, int flags, const char *class, uint64_t chunk_bytes,
-		uint64_t offset, const void *buf, uint64_t bytes)
-{
-	daos_oclass_id_t cid = OC_UNKNOWN;
-	dfs_obj_t       *file;
-	int              rc;
-
-	if (strncmp(class, "OC_", 3) == 0)
-		class += 3;
-	if (strcmp(class, "UNKNOWN") != 0 && (cid = daos_oclass_name2id(class)) == OC_UNKNOWN)
-		return EINVAL;
-	rc = dfs_sys_open(fs->sys, path, S_IFREG | (mode & ~(uint32_t)S_IFMT), flags, cid, chunk_bytes, NULL, &file);
-	if (rc != 0)
-		return rc;
-	if (bytes > 0)
-		rc = dfs_sys_write(fs->sys, file, buf, offset, &bytes, NULL);
-	(void)dfs_sys_close(file);
-	return rc;
-}
-
 /* ---- names ---- */
 
 int

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Tests of the Python package. tests/system/test_python.py runs them on a cluster, and on an embedded system.
 
-PYDAOS_TEST_POOL names a cluster's pool that has the POSIX containers `files` and `other`. Without it, they use an embedded system."""
+PYDAOS_TEST_POOL names a cluster's pool that has the POSIX containers `files`, `other` and `empty`. Without it, they use an embedded system."""
 import os
 import uuid
 import fsspec

@@ -34,3 +34,16 @@ def test_a_partitioned_parquet_data_set(daos, folder):
     assert len(pandas.read_parquet(f'daos://{folder}/sales', filters=[('year', '=', 2021)])) == 10_000
     sales.to_csv(f'daos://{folder}/sales.csv.gz', index=False)
     assert pandas.read_csv(f'daos://{folder}/sales.csv.gz').equals(sales)
+
+
+@pytest.mark.parametrize('suffix', ['csv', 'csv.gz'])
+def test_an_error_within_pandas_keeps_the_old_file(daos, folder, suffix):
+    class Unprintable:
+        def __str__(self):
+            raise RuntimeError
+    pandas = pytest.importorskip('pandas')
+    url, good = f'daos://{folder}/sales.{suffix}', pandas.DataFrame({'a': [1, 2]})
+    good.to_csv(url, index=False)
+    with pytest.raises(RuntimeError):
+        pandas.DataFrame({'a': [3, Unprintable()]}).to_csv(url, chunksize=1)
+    assert pandas.read_csv(url).equals(good)

@@ -2,6 +2,7 @@
 """What the fsspec file system promises beyond fsspec's own tests."""
 import errno
 import os
+import pickle
 import random
 import threading
 import fsspec
@@ -157,3 +158,43 @@ def test_errors_name_the_cause(daos, pool, cont, folder):
         daos.ls(f'{pool}/{cont.cont}')
     with pytest.raises(TypeError, match='anon'):
         fsspec.filesystem('daos', anon=True)
+
+
+def test_an_empty_container_can_be_cleared(daos, pool):
+    daos.pipe(f'{pool}/empty/f', b'')
+    daos.rm(f'{pool}/empty/*')
+    daos.rm(f'{pool}/empty', recursive=True)
+    assert daos.ls(f'{pool}/empty') == []
+
+
+def test_a_move_in_a_failed_transaction_loses_nothing(daos, pool, folder, name):
+    daos.pipe(f'{folder}/f', b'the only copy')
+    with pytest.raises(RuntimeError), daos.transaction:
+        daos.mv(f'{folder}/f', f'{pool}/other/{name}')
+        raise RuntimeError
+    assert daos.cat(f'{pool}/other/{name}') == b'the only copy' and daos.ls(folder) == []
+
+
+def test_a_move_does_not_remove_what_has_replaced_its_source(daos, pool, folder, name, monkeypatch):
+    daos.pipe(f'{folder}/f', b'first')
+    publish = Driver.file_publish
+
+    def publish_and_replace(*args):
+        monkeypatch.undo()
+        publish(*args)
+        daos.pipe(f'{folder}/f', b'later')
+    monkeypatch.setattr(Driver, 'file_publish', publish_and_replace)
+    with pytest.raises(OSError, match='was not removed'):
+        daos.mv(f'{folder}/f', f'{pool}/other/{name}')
+    assert daos.cat(f'{folder}/f') == b'later'
+
+
+def test_a_pickled_reader_goes_on_in_the_same_file_or_fails(daos, folder):
+    daos.pipe(f'{folder}/f', b'0123')
+    with daos.open(f'{folder}/f') as f:
+        f.read(2)
+        pickled = pickle.dumps(f)
+    assert pickle.loads(pickled).read() == b'23'
+    daos.pipe(f'{folder}/f', b'abcd')
+    with pytest.raises(OSError, match='replaced'):
+        pickle.loads(pickled)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The Python package, in processes of their own: what one stores another finds."""
-import os, pathlib, shutil, sys
+import os, pathlib, shutil, struct, sys
 import pytest
 import cluster
 from cluster import Cluster
@@ -117,13 +117,14 @@ for bad, kind in ((lambda: a[4], IndexError), (lambda: a.__setitem__(slice(0, 2)
 SAMPLES = """
 import io, multiprocessing, os, pydaos, pydaos.torch
 data = pydaos.torch.Dataset('tank', 'images', transform_fn=bytes)
-assert len(data) == 303 and data.objects == sorted(data.objects), len(data)
+assert len(data) == 304 and data.objects == sorted(data.objects), len(data)
 want = [(b'%d,' % i) * i for i in range(300)]
 by_name = {path: idx for idx, (path, size) in enumerate(data.objects)}
-assert data[by_name['/a/7']] == want[7] and data[by_name['/a/0']] == b'' and data[by_name['/big']] == b'x' * 5_000_000
+assert data[by_name['/a/7']] == want[7] and data[by_name['/a/0']] == b'' and data[by_name['/big']] == data[by_name['/link']] == b'x' * 5_000_000
 indices = [by_name[f'/a/{i}'] for i in range(300)]
 assert data.__getitems__(indices) == want
 assert len(pydaos.torch.Dataset('tank', 'images', '/b')) == 2
+assert pydaos.torch.Dataset('tank', 'links', '/train').objects == [('/train/class/1', 1), ('/train/file', 1)]
 
 def part(i):
     return data.__getitems__(indices[i::4])
@@ -138,7 +139,7 @@ if pydaos.torch._data is not None:
         loader = torch.utils.data.DataLoader(data, batch_size=16, num_workers=3, collate_fn=list, worker_init_fn=data.worker_init,
                                              multiprocessing_context=method)
         got = [x for batch in loader for x in batch]
-        assert len(got) == 303 and set(want) <= set(got)
+        assert len(got) == 304 and set(want) <= set(got)
     loader = torch.utils.data.DataLoader(stream, batch_size=16, num_workers=3, collate_fn=list)
     assert sorted(x for batch in loader for x in batch) == sorted(want)
 print('torch' if pydaos.torch._data else 'none')
@@ -180,7 +181,7 @@ if pydaos.torch._data is not None:
 
 @pytest.mark.quick
 def test_files_for_pytorch():
-    """With PyTorch's own loader, where Debian's python3-torch is installed."""
+    """With PyTorch's own loader, if DATA_PYTHON has PyTorch."""
     c = system()
     c.cont('tank', 'images')
     m = c.mount('tank', 'images')
@@ -193,7 +194,15 @@ def test_files_for_pytorch():
     (m / 'b/deep/two').write_bytes(b'2')
     (m / 'link').symlink_to('big')
     c.umount(m)
-    interpreter = '/usr/bin/python3' if c.run('/usr/bin/python3', '-c', 'import torch').rc == 0 else sys.executable
+    c.cont('tank', 'links')
+    m = c.mount('tank', 'links')
+    (m / 'all').mkdir()
+    (m / 'all/1').write_bytes(b'1')
+    (m / 'train').mkdir()
+    for name, target in (('class', '../all'), ('file', '../all/1'), ('loop', '.'), ('self', 'self'), ('gone', 'none'), ('out', '/etc/passwd')):
+        (m / 'train' / name).symlink_to(target)
+    c.umount(m)
+    interpreter = DATA_PYTHON if c.run(DATA_PYTHON, '-c', 'import torch').rc == 0 else sys.executable
     for code in (SAMPLES, CHECKPOINTS):
         print(c.run(interpreter, '-c', code, check=True).out)
 
@@ -255,6 +264,7 @@ def test_package_on_a_cluster():
     c = system()
     c.cont('tank', 'files')
     c.cont('tank', 'other')
+    c.cont('tank', 'empty')
     run_package_tests(c, DATA_PYTHON, {'PYDAOS_TEST_POOL': 'tank'})
 
 
@@ -289,6 +299,50 @@ with fsspec.filesystem('daos') as fs:
     assert sorted(os.listdir(m)) == ['kept', 'new'] and (m / 'kept/f').read_text() == 'from the mount'
     assert (m / 'new/f').read_text() == 'from fsspec'
     c.umount(m)
+
+
+def acl_for(uid):
+    """The owner may read and write, the user `uid` may read, and nobody else has access."""
+    entries = ((0x01, 6, -1), (0x02, 4, uid), (0x04, 0, -1), (0x10, 4, -1), (0x20, 0, -1))
+    return struct.pack('<I', 2) + b''.join(struct.pack('<HHi', *entry) for entry in entries)
+
+
+def test_replaced_and_moved_files_keep_their_access_rights():
+    def attributes(path):
+        st = path.stat()
+        return st.st_mode, st.st_uid, st.st_gid, {name: os.getxattr(path, name) for name in os.listxattr(path)}
+    c = system()
+    c.cont('tank', 'from')
+    c.cont('tank', 'to')
+    source, target = c.mount('tank', 'from', '-o', 'acl'), c.mount('tank', 'to', '-o', 'acl', name='to')
+    os.setxattr(target, 'system.posix_acl_default', acl_for(99))
+    (source / 'dir').mkdir()
+    (source / 'dir/plain').write_text('has no ACL, and must not get one')
+    for name in ('file', 'checkpoint', 'dir/file'):
+        (source / name).write_text('old')
+    for name in ('file', 'checkpoint', 'dir/file', 'dir'):
+        os.chown(source / name, 1234, 5678)
+        os.setxattr(source / name, 'system.posix_acl_access', acl_for(77))
+        os.setxattr(source / name, 'user.note', b'')
+        os.utime(source / name, ns=(1, 1_000_000_007))
+    before = {name: attributes(source / name) for name in ('file', 'checkpoint', 'dir', 'dir/file', 'dir/plain')}
+    os.setxattr(source / 'file', 'user.s3', b'the checksum of the old bytes')
+    c.umount(source)
+    c.umount(target)
+    c.run(DATA_PYTHON, '-c', """
+import fsspec, pydaos.torch
+fs = fsspec.filesystem('daos')
+fs.pipe('tank/from/file', b'new')
+with pydaos.torch.Checkpoint('tank', 'from').writer('checkpoint') as f:
+    f.write(b'new')
+fs.mv('tank/from/dir', 'tank/to/dir', recursive=True)
+""", check=True, timeout=600)
+    source, target = c.mount('tank', 'from', '-o', 'acl'), c.mount('tank', 'to', '-o', 'acl', name='to')
+    assert {name: attributes((target if name.startswith('dir') else source) / name) for name in before} == before
+    assert (source / 'file').read_text() == 'new' and (source / 'file').stat().st_mtime > 2
+    assert (target / 'dir').stat().st_mtime_ns == (target / 'dir/file').stat().st_mtime_ns == 1_000_000_007
+    c.umount(source)
+    c.umount(target)
 
 
 @pytest.mark.quick

@@ -17,7 +17,8 @@ from collections.abc import Sequence
 from ctypes import byref, c_char_p, c_int, c_uint32, c_uint64, c_void_p
 from typing import Any, NamedTuple
 
-from ._native import KEY2BIG, Anchor, Cont, NativeMoment, NativeStat, address, check, decode, text, unfilled_bytes
+from ._native import (KEY2BIG, Anchor, Cont, NativeAttrs, NativeMoment, NativeNewFile, NativeStat, NativeXattr, address, check, decode,
+                      text, unfilled_bytes)
 
 KEYS_PER_PAGE = 512
 STOP_WAIT_SECONDS = 10
@@ -46,6 +47,22 @@ class Stat(NamedTuple):
     gid: int
 
 
+class Attrs(NamedTuple):
+    """What a file takes along to another container."""
+    st: bytes  # a NativeStat, which has the time to the nanosecond
+    xattrs: list[tuple[bytes, bytes]]
+
+
+class NewFile(NamedTuple):
+    """struct pydaos_new_file"""
+    oclass: str = 'OC_UNKNOWN'
+    chunk_size: int = 0
+    mode: int = 0o666
+    umask: int = 0
+    is_exclusive: bool = False
+    imposes_mode: bool = False
+
+
 class Moment(NamedTuple):
     epoch: int
     name: str  # keeps its meaning, unlike a relative time
@@ -54,6 +71,12 @@ class Moment(NamedTuple):
 
 def _stat(st: NativeStat) -> Stat:
     return Stat(st.size, st.ino, st.mtime + st.mtime_ns / 1e9, st.mode, st.uid, st.gid)
+
+
+def _native_attrs(attrs: Attrs) -> NativeAttrs:
+    """It points into `attrs`, which the caller must keep."""
+    xattrs = [NativeXattr(name, address(memoryview(value)), len(value)) for name, value in attrs.xattrs]
+    return NativeAttrs(NativeStat.from_buffer_copy(attrs.st), (NativeXattr * len(xattrs))(*xattrs), len(xattrs))
 
 
 def _check_errno(rc: int, path: str | None = None) -> None:
@@ -69,8 +92,14 @@ class Handle:
     def __init__(self, driver: Driver, value: Any, closer: str | None, parent: Handle | None = None) -> None:
         self.driver, self.value, self.closer = driver, value, closer
         self._parent = parent  # is closed after this one
+        self._is_finalized = False
+
+    def is_usable(self) -> bool:
+        """The garbage collector finalizes a cycle in any order, so another finalizer can meet a closed handle."""
+        return not self._is_finalized and self.driver.is_live()
 
     def __del__(self) -> None:
+        self._is_finalized = True
         if self.closer is not None and self.driver.is_live():
             self.driver.release(self)
 
@@ -82,6 +111,7 @@ class Driver:
         self._lib, self._pid, self._state = lib, os.getpid(), State.RUNNING
         self._handles: weakref.WeakValueDictionary[int, Handle] = weakref.WeakValueDictionary()  # by the order of opening
         self._numbers = itertools.count()
+        self._parents: dict[int, Handle | None] = {}  # by the child's id(); a parent is thus never garbage together with its child
         self._in_flight: collections.deque[None] = collections.deque()  # has an item for each running call
 
     def is_live(self, _getpid: Any = os.getpid, _running: State = State.RUNNING) -> bool:
@@ -103,6 +133,7 @@ class Driver:
     def release(self, handle: Handle) -> None:
         """Every write is durable when its call returns, so a failure to close loses nothing."""
         self._call(str(handle.closer), handle.value)
+        self._parents.pop(id(handle), None)
 
     def _call(self, function: str, *args: Any) -> int:
         self._in_flight.append(None)
@@ -116,6 +147,7 @@ class Driver:
 
     def _opened(self, value: Any, closer: str, parent: Handle | None = None) -> Handle:
         handle = self._handles[next(self._numbers)] = Handle(self, value, closer, parent)
+        self._parents[id(handle)] = parent
         return handle
 
     def _take_buffer(self, buf: c_void_p, size: c_uint64) -> bytes:
@@ -279,23 +311,16 @@ class Driver:
         _check_errno(self._call('fs_stat', fs.value, text(path), follow, st), path)
         return _stat(st)
 
-    def fs_read(self, fs: Handle, items: Sequence[tuple[str, int, int]]) -> list[bytearray]:
-        """Reads one part of each file. An item is the path, the size and the offset."""
-        nr = len(items)
-        bufs = [bytearray(size) for _, size, _ in items]
-        paths = (c_char_p * nr)(*(text(path) for path, _, _ in items))
-        offsets, sizes = (c_uint64 * nr)(*(offset for _, _, offset in items)), (c_uint64 * nr)(*map(len, bufs))
-        starts = (c_void_p * nr)(*(address(memoryview(buf)) for buf in bufs))
-        _check_errno(self._call('fs_read', fs.value, nr, paths, offsets, starts, sizes), items[0][0] if nr == 1 else None)
-        for (path, expected, _), size in zip(items, sizes):
-            if size != expected:
-                raise ValueError(f"Short read of '{path}': expected {expected} bytes to read but got only {size}")
-        return bufs
+    def fs_get_attrs(self, fs: Handle, path: str) -> Attrs:
+        attrs = NativeAttrs()
+        _check_errno(self._call('fs_get_attrs', fs.value, text(path), attrs), path)
+        try:
+            return Attrs(bytes(attrs.st), [(one.name, ctypes.string_at(one.value, one.size)) for one in attrs.xattrs[:attrs.xattr_nr]])
+        finally:
+            self._lib.pydaos_attrs_fini(attrs)
 
-    def fs_write(self, fs: Handle, path: str, mode: int, flags: int, class_name: str, chunk_size: int, offset: int, data: Buffer) -> None:
-        view = memoryview(data)
-        rc = self._call('fs_write', fs.value, text(path), mode, flags, text(class_name), chunk_size, offset, address(view), view.nbytes)
-        _check_errno(rc, path)
+    def fs_set_attrs(self, fs: Handle, path: str, attrs: Attrs) -> None:
+        _check_errno(self._call('fs_set_attrs', fs.value, text(path), _native_attrs(attrs)), path)
 
     def fs_mkdir(self, fs: Handle, path: str, umask: int) -> None:
         _check_errno(self._call('fs_mkdir', fs.value, text(path), umask), path)
@@ -308,7 +333,7 @@ class Driver:
 
     # ---- open files ----
 
-    def _file_opened(self, function: str, fs: Handle, path: str, *more: int) -> tuple[Handle, Stat]:
+    def _file_opened(self, function: str, fs: Handle, path: str, *more: Any) -> tuple[Handle, Stat]:
         file, st = c_void_p(), NativeStat()
         _check_errno(self._call(function, fs.value, text(path), *more, byref(file), st), path)
         return self._opened(file, 'file_close', fs), _stat(st)
@@ -319,11 +344,26 @@ class Driver:
     def file_open_to_append(self, fs: Handle, path: str, umask: int) -> tuple[Handle, Stat]:
         return self._file_opened('file_open_to_append', fs, path, umask)
 
-    def file_create(self, fs: Handle, path: str, umask: int) -> tuple[Handle, Stat]:
-        return self._file_opened('file_create', fs, path, umask)
+    def file_create(self, fs: Handle, path: str, how: NewFile) -> tuple[Handle, Stat]:
+        return self._file_opened('file_create', fs, path, NativeNewFile(text(how.oclass), *how[1:]))
 
-    def file_publish(self, file: Handle, exclusive: bool) -> None:
-        _check_errno(self._call('file_publish', file.value, exclusive))
+    def file_publish(self, file: Handle, attrs: Attrs | None) -> None:
+        _check_errno(self._call('file_publish', file.value, None if attrs is None else _native_attrs(attrs)))
+
+    def files_read(self, fs: Handle, paths: Sequence[str]) -> list[bytes]:
+        return [self.file_read_slice(fs, path, None, None) for path in paths]
+
+    def file_read_slice(self, fs: Handle, path: str, start: int | None, end: int | None) -> bytes:
+        """If another client replaces the file meanwhile, the slice is of the old file or of the new one."""
+        while True:
+            file, st = self.file_open(fs, path)
+            first, last, _ = slice(start, end).indices(st.size)
+            try:
+                return self.file_read(file, first, last - first)
+            except OSError as e:
+                if e.errno != errno.ESTALE or self.fs_stat(fs, path, True).ino == st.ino:
+                    e.filename = path
+                    raise
 
     def file_read(self, file: Handle, offset: int, size: int) -> bytes:
         if size <= 0:

@@ -5,16 +5,15 @@ from __future__ import annotations
 import contextlib
 import errno
 import io
-import os
 import stat
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any
 
 from fsspec.spec import AbstractBufferedFile  # type: ignore[import]
+from fsspec.transaction import Transaction  # type: ignore[import]
 
-from ._driver import Handle, Stat
-
-Opener = Callable[[], tuple[Handle, Stat]]
+from ._driver import Attrs, Stat
+from ._open_file import FileReader, FileWriter, Opener, WriterState
 
 
 def details_of(path: str, st: Stat) -> dict[str, Any]:
@@ -35,64 +34,57 @@ def errors_naming(path: str) -> Iterator[None]:
         raise
 
 
+class _Buffer(io.BytesIO):
+    def __del__(self) -> None:
+        """The garbage collector finalizes a cycle in any order. The finalizers of a file and its wrappers still use the buffer."""
+
+
 class DaosFile(AbstractBufferedFile):  # type: ignore[misc]
     """
-    A file for reading ('rb'), writing ('wb', 'xb') or appending ('ab'). A written file appears whole when it is closed. If its
-    `with` block raises an exception or a write fails, it does not appear, and an older file of that name stays.
+    A file for reading ('rb'), writing ('wb', 'xb') or appending ('ab'). A written file appears whole when it is closed. It does
+    not appear if a write fails, if an exception ends the code that writes it, or if nobody closes it. An older file then stays.
     """
     DEFAULT_BLOCK_SIZE = 4 << 20
     READ_BLOCK_SIZE = 1 << 20
-    _handle: Handle | None = None  # None after the file was closed, published or discarded
-    _failure: OSError | None = None  # of a write; all later ones fail in the same way
-    _pid = 0
-    buffer: io.BytesIO  # what was written and not yet sent
+    attrs: Attrs | None = None  # for a new file, in place of those that it would get
+    _reader: FileReader
+    _writer: FileWriter
+    _skips_close = False  # the next close() comes from the finalizer of a wrapper
 
     def __init__(self, fs: Any, path: str, mode: str, opener: Opener, block_size: Any = None, **options: Any) -> None:
-        self._opener, self._is_exclusive, self._pid = opener, mode == 'xb', os.getpid()
-        self._handle, self._stat = opener()
         if mode == 'rb':
+            self._reader = FileReader(opener)
+            st = self._reader.stat
             block_size = self.READ_BLOCK_SIZE if block_size in (None, 'default') else block_size
-            options['size'] = self._stat.size
+            options['size'] = st.size
+        else:
+            handle, st = opener()
+            self._writer = FileWriter(handle, f'daos://{path}')
         super().__init__(fs, path, 'wb' if mode == 'xb' else mode, block_size or 'default', **options)
-        self._details = details_of(path, self._stat) if mode == 'rb' else None
+        self._details = details_of(path, st) if mode == 'rb' else None
         if mode == 'ab':
-            self.loc = self._stat.size
+            self.loc = st.size
 
-    def _reading_handle(self) -> Handle:
-        """A forked child opens the file again. It must find the same file."""
-        if self._handle is None or not self._handle.driver.is_live():
-            handle, st = self._opener()
-            if st.ino != self._stat.ino:
-                raise OSError(errno.ESTALE, 'Another client has replaced the file')
-            self._handle = handle
-        return self._handle
+    @property
+    def buffer(self) -> io.BytesIO:
+        """What was written and not yet sent. fsspec assigns an empty buffer after each transfer."""
+        return self._buffer
 
-    def _writing_handle(self) -> Handle:
-        if self._failure is not None:
-            raise self._failure
-        if self._handle is None or not self._handle.driver.is_live():
-            raise OSError(errno.EBADF, 'The file cannot be written: it was discarded, the client has stopped, or another process opened it')
-        return self._handle
+    @buffer.setter
+    def buffer(self, empty: io.BytesIO) -> None:
+        self._buffer = _Buffer()
+
+    @property
+    def is_published(self) -> bool:
+        return self.mode == 'wb' and self._writer.state is WriterState.PUBLISHED
 
     def _fetch_range(self, start: int, end: int) -> bytes:
         with errors_naming(self.path):
-            handle = self._reading_handle()
-            return handle.driver.file_read(handle, start, min(end, self.size) - start)
+            return self._reader.read(start, end)
 
     def _upload_chunk(self, final: bool = False) -> bool:
-        try:
-            with errors_naming(self.path), self.buffer.getbuffer() as data:
-                handle = self._writing_handle()
-                if len(data) > 0 and self.mode == 'ab':
-                    handle.driver.file_append(handle, data)
-                elif len(data) > 0:
-                    handle.driver.file_write(handle, self.offset, data)
-        except BaseException as e:
-            self._failure = e if isinstance(e, OSError) else OSError(errno.EINTR, 'A write was interrupted', f'daos://{self.path}')
-            self.discard()
-            raise
-        if final and self.autocommit:
-            self.commit()
+        with errors_naming(self.path), self.buffer.getbuffer() as data:
+            self._writer.write(None if self.mode == 'ab' else self.offset, data)
         return True
 
     def flush(self, force: bool = False) -> None:
@@ -102,35 +94,49 @@ class DaosFile(AbstractBufferedFile):  # type: ignore[misc]
             self.buffer = io.BytesIO()
         super().flush(force)
 
+    def check_complete(self) -> None:
+        if self.mode == 'wb' and not (self.closed or self.forced):
+            raise OSError(errno.EBUSY, 'The file cannot be committed, because it was not closed', f'daos://{self.path}')
+        if self.mode == 'wb':
+            self._writer.raise_failure()
+
     def commit(self) -> None:
-        """Gives a new file its name. close() calls this, unless an fsspec transaction is open."""
-        if self._handle is None and self._failure is None:
-            return  # it was published or discarded before
-        try:
+        """Gives a new file its name. close() does this, unless an fsspec transaction is open."""
+        if self.mode == 'wb':
+            self.check_complete()
             with errors_naming(self.path):
-                handle = self._writing_handle()
-                if self.mode == 'wb':
-                    handle.driver.file_publish(handle, self._is_exclusive)
-        finally:
-            self._handle = None
+                self._writer.publish(self.attrs)
 
     def discard(self) -> None:
-        self._handle = None
-
-    def _abandon(self) -> None:
-        self.discard()
-        self.closed = True
+        if self.mode != 'rb':
+            self._writer.discard()
+            self.closed = True
 
     def close(self) -> None:
-        if self.mode != 'rb' and self._pid != os.getpid():
-            self._abandon()  # the buffered bytes are the parent's to write
+        if self._skips_close:
+            self._skips_close = False
+        elif self.mode == 'rb':
+            super().close()
+            if self.closed:
+                self._reader.close()
+        elif not self.closed and not getattr(self, '_unclosable', False):
+            self._close_writer()
+
+    def _close_writer(self) -> None:
+        if self.mode == 'wb':
+            self._writer.discard_if_unwinding()
+        if self._writer.is_inherited() or self._writer.state is WriterState.DISCARDED:
+            self.discard()
+            return
         try:
             super().close()
         except BaseException:
-            self._abandon()
+            self.discard()
             raise
-        if self.mode == 'rb' and self.closed:
-            self._handle = None
+        if self.mode == 'ab':
+            self._writer.discard()  # all is stored, so this only closes the handle
+        elif self.autocommit:
+            self.commit()
 
     def seekable(self) -> bool:
         """A text file asks only a seekable file for its position. It must know that, or it appends another byte order mark."""
@@ -138,14 +144,115 @@ class DaosFile(AbstractBufferedFile):  # type: ignore[misc]
 
     def __exit__(self, kind: Any, *rest: Any) -> None:
         if kind is not None and self.mode == 'wb':
+            self.discard()
+        self._skips_close = False
+        self.close()
+
+    def _dealloc_warn(self, wrapper: object) -> None:
+        """Python calls this before the finalizer of a TextIOWrapper or BufferedWriter closes the file. The program has not closed it."""
+        self._skips_close = self.mode == 'wb'
+
+    def __del__(self) -> None:
+        if not self.closed and self.mode == 'wb':
+            self._writer.discard_unclosed()
+        elif not self.closed:
+            self.close()
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        if self.mode != 'rb':
+            raise ValueError('a file that is open for writing cannot be pickled')
+        return _reopen, (self.fs, self.path, self._reader.stat.ino, self.blocksize, self.loc)
+
+
+def _reopen(fs: Any, path: str, ino: int, block_size: int, position: int) -> DaosFile:
+    """A pickled copy goes on where the original was, so it must find the same file."""
+    file: DaosFile = fs.open(path, 'rb', block_size)
+    if file.details['ino'] != ino:
+        raise OSError(errno.ESTALE, 'Another client has replaced the file', f'daos://{path}')
+    file.seek(position)
+    return file
+
+
+class CompressedFile(io.BufferedIOBase):
+    """A compressor that writes to a DaosFile. fsspec's own compressors leave it to the finalizer to close their file."""
+
+    def __init__(self, codec: Any, file: DaosFile) -> None:
+        self._codec, self._file, self.mode = codec, file, file.mode
+        self._skips_close = False
+
+    def writable(self) -> bool:
+        return True
+
+    def write(self, data: Any) -> int:
+        self._codec.write(data)
+        return memoryview(data).nbytes
+
+    def tell(self) -> int:
+        return int(self._codec.tell())
+
+    def flush(self) -> None:
+        if not self._file.closed:
+            self._codec.flush()
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith('_'):
+            raise AttributeError(name)
+        return getattr(self._codec, name)
+
+    def close(self) -> None:
+        if self._skips_close:
+            self._skips_close = False
+        elif not self.closed:
+            try:
+                with self._file:
+                    self._codec.close()
+            finally:
+                super().close()
+
+    def __exit__(self, kind: Any, *rest: Any) -> None:  # type: ignore[override]
+        if kind is not None and self.mode == 'wb':
             self._abandon()
         self.close()
+
+    def _abandon(self) -> None:
+        self._file.discard()
+        with contextlib.suppress(ValueError):  # the compressor finds its file closed
+            self._codec.close()
+        super().close()
+
+    def _dealloc_warn(self, wrapper: object) -> None:
+        self._skips_close = self.mode == 'wb'
+
+    def __del__(self) -> None:
+        if self.closed or self.mode != 'wb':
+            self.close()
+        else:
+            self._file.__del__()
+            self._abandon()
 
 
 class DaosTextFile(io.TextIOWrapper):
     """Passes the exception of its `with` block on to the DaosFile."""
 
     def __exit__(self, kind: Any, *rest: Any) -> None:  # type: ignore[override]
-        if kind is not None and self.buffer.mode == 'wb':
+        if kind is not None and getattr(self.buffer, 'mode', None) == 'wb':
             self.buffer.__exit__(kind, *rest)
         self.close()
+
+
+class DaosTransaction(Transaction):  # type: ignore[misc]
+    """Publishes nothing if a file is still open. It always ends: a file system that stayed in it would publish no later file."""
+
+    def complete(self, commit: bool = True) -> None:
+        files: list[DaosFile] = list(self.files)
+        self.files.clear()
+        self.fs._intrans, self.fs._transaction = False, None
+        try:
+            for file in files if commit else []:
+                file.check_complete()
+            for file in files if commit else []:
+                file.commit()
+        finally:
+            for file in files:
+                if file.mode == 'wb':
+                    file.discard()

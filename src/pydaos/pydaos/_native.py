@@ -31,6 +31,19 @@ class NativeStat(ctypes.Structure):
                 ('uid', c_uint32), ('gid', c_uint32), ('name_bytes', c_uint32)]
 
 
+class NativeXattr(ctypes.Structure):
+    _fields_ = [('name', c_char_p), ('value', c_void_p), ('size', ctypes.c_size_t)]
+
+
+class NativeAttrs(ctypes.Structure):
+    _fields_ = [('st', NativeStat), ('xattrs', POINTER(NativeXattr)), ('xattr_nr', c_uint32)]
+
+
+class NativeNewFile(ctypes.Structure):
+    _fields_ = [('oclass', c_char_p), ('chunk_size', c_uint64), ('mode', c_uint32), ('umask', c_uint32), ('is_exclusive', c_uint32),
+                ('imposes_mode', c_uint32)]
+
+
 _ptr, _str, _u64, _u32 = c_void_p, c_char_p, c_uint64, c_uint32
 _ARGUMENTS: dict[str, tuple[Any, ...]] = {
     'stop': (),
@@ -65,8 +78,9 @@ _ARGUMENTS: dict[str, tuple[Any, ...]] = {
     'fs_parts': (_ptr, _str, POINTER(_u32)),
     'fs_list': (_ptr, _str, _u32, POINTER(_ptr), POINTER(_u64)),
     'fs_stat': (_ptr, _str, c_int, POINTER(NativeStat)),
-    'fs_read': (_ptr, _u64, _ptr, _ptr, _ptr, _ptr),
-    'fs_write': (_ptr, _str, _u32, c_int, _str, _u64, _u64, _ptr, _u64),
+    'fs_get_attrs': (_ptr, _str, POINTER(NativeAttrs)),
+    'fs_set_attrs': (_ptr, _str, POINTER(NativeAttrs)),
+    'attrs_fini': (POINTER(NativeAttrs),),
     'fs_mkdir': (_ptr, _str, _u32),
     'fs_rename': (_ptr, _str, _str),
     'fs_remove': (_ptr, _str, c_int),
@@ -76,8 +90,8 @@ _ARGUMENTS: dict[str, tuple[Any, ...]] = {
     'diff_close': (_ptr,),
     'file_open': (_ptr, _str, POINTER(_ptr), POINTER(NativeStat)),
     'file_open_to_append': (_ptr, _str, _u32, POINTER(_ptr), POINTER(NativeStat)),
-    'file_create': (_ptr, _str, _u32, POINTER(_ptr), POINTER(NativeStat)),
-    'file_publish': (_ptr, c_int),
+    'file_create': (_ptr, _str, POINTER(NativeNewFile), POINTER(_ptr), POINTER(NativeStat)),
+    'file_publish': (_ptr, POINTER(NativeAttrs)),
     'file_close': (_ptr,),
     'file_read': (_ptr, _u64, _ptr, _u64),
     'file_write': (_ptr, _u64, _ptr, _u64),

@@ -11,7 +11,6 @@ import contextlib
 import datetime
 import errno
 import glob
-import io
 import os
 import posixpath
 import re
@@ -21,22 +20,16 @@ from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+from fsspec.compression import compr  # type: ignore[import]
+from fsspec.core import get_compression  # type: ignore[import]
 from fsspec.spec import AbstractFileSystem  # type: ignore[import]
 
 from ._client import Pool
-from ._driver import Access, Handle, Stat
-from ._file import DaosFile, DaosTextFile, details_of, errors_naming
+from ._driver import Access, Handle, NewFile, Stat
+from ._file import CompressedFile, DaosFile, DaosTextFile, DaosTransaction, details_of, errors_naming
+from ._open_file import current_umask
 
 _DIRECTORY = Stat(size=0, ino=0, mtime=0.0, mode=stat.S_IFDIR | 0o555, uid=0, gid=0)  # of pools, which store no attributes
-
-
-def _umask() -> int:
-    """os.umask() would change it for a moment, also for other threads."""
-    with contextlib.suppress(OSError), open('/proc/self/status', 'rb') as status:
-        found = re.search(rb'^Umask:\s*(\d+)', status.read(), re.M)
-        if found:
-            return int(found[1], 8)
-    return 0o077
 
 
 def _error(code: int, path: str, message: str | None = None) -> OSError:
@@ -61,6 +54,7 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
     creates missing directories. `embedded` is set in pickled copies, so that they find the embedded system of the original.
     """
     protocol = 'daos'
+    _transaction: DaosTransaction | None
 
     def __init__(self, max_concurrency: int = 16, auto_mkdir: bool = True, embedded: tuple[str, str] | None = None, **options: Any) -> None:
         unknown = set(options) - {'use_listings_cache', 'listings_expiry_time', 'max_paths', 'skip_instance_cache', 'asynchronous', 'loop'}
@@ -87,6 +81,16 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
 
     def __exit__(self, *exception: Any) -> None:
         self.close()
+
+    @property
+    def transaction(self) -> DaosTransaction:
+        if self._transaction is None:
+            self._transaction = DaosTransaction(self)
+        return self._transaction
+
+    def start_transaction(self) -> DaosTransaction:
+        self.transaction.start()
+        return self.transaction
 
     # ---- from paths to mounts ----
 
@@ -205,12 +209,12 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
     def mkdir(self, path: str, create_parents: bool = True, **kwargs: Any) -> None:
         path = self._strip_protocol(path)
         try:
-            self._call('fs_mkdir', path, _umask(), to_write=True)
+            self._call('fs_mkdir', path, current_umask(), to_write=True)
         except FileNotFoundError:
             if not create_parents or path.count('/') < 3:
                 raise
             self.makedirs(posixpath.dirname(path), exist_ok=True)
-            self._call('fs_mkdir', path, _umask())
+            self._call('fs_mkdir', path, current_umask())
 
     def makedirs(self, path: str, exist_ok: bool = False) -> None:
         try:
@@ -248,6 +252,8 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
                 self._remove_tree(name, recursive, maxdepth)
 
     def _remove_tree(self, path: str, recursive: bool, maxdepth: int | None) -> None:
+        if recursive and path.count('/') == 1 and not self._entries(path):
+            return  # Zarr clears the path of a new store. A container with files is refused, because its path may be an accident.
         is_dir = stat.S_ISDIR(self._removable(path).mode)
         if is_dir and not recursive:
             raise _error(errno.EISDIR, path, 'Is a directory. Pass recursive=True, or call rmdir()')
@@ -259,7 +265,7 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
     # ---- moving. fsspec's own mv() copies and then removes by pattern, which also removes copies that match. ----
 
     def mv(self, path1: Any, path2: Any, recursive: bool = False, maxdepth: int | None = None, **kwargs: Any) -> None:
-        """Moves one path after the other. Within a container, each move is an atomic rename."""
+        """Moves one path after the other. Within a container, each move is an atomic rename. A transaction does not defer a move."""
         if maxdepth is not None:
             raise NotImplementedError('mv() moves whole directories, so it takes no maxdepth')
         if isinstance(path2, (list, tuple)):
@@ -307,14 +313,32 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
     def _copy_and_remove(self, source: str, target: str, is_dir: bool) -> None:
         """Removes only what it has copied. So a file that another client adds meanwhile stays, and its directory too."""
         if is_dir:
-            self.makedirs(target, exist_ok=True)
-            for name, st in self._entries(source):
-                self._copy_and_remove(f'{source}/{name}', f'{target}/{name}', stat.S_ISDIR(st.mode))
+            self._copy_directory_and_remove_entries(source, target)
         elif self.isfile(source):
-            self.cp_file(source, target)
+            self._copy_file_to_move(source, target)
         else:
             raise _error(errno.EXDEV, source, 'Only files and directories can be moved to another container')
         self._call('fs_remove', source, False)
+
+    def _copy_directory_and_remove_entries(self, source: str, target: str) -> None:
+        attrs = self._call('fs_get_attrs', source)
+        self.makedirs(target, exist_ok=True)
+        is_new = target.count('/') >= 2 and not self._entries(target)
+        if is_new:  # before it has files, which its mode may have to protect
+            self._call('fs_set_attrs', target, attrs)
+        for name, st in self._entries(source):
+            self._copy_and_remove(f'{source}/{name}', f'{target}/{name}', stat.S_ISDIR(st.mode))
+        if is_new:  # the new entries have changed its time
+            self._call('fs_set_attrs', target, attrs)
+
+    def _copy_file_to_move(self, source: str, target: str) -> None:
+        """When it returns, the copy has its name, even in a transaction, and the source is still what was copied."""
+        before = self._call('fs_stat', source, True)
+        with self._open(source, 'rb', cache_type='none') as old, self._open(target, 'wb', autocommit=True) as new:
+            new.attrs = self._call('fs_get_attrs', source)
+            shutil.copyfileobj(old, new, DaosFile.DEFAULT_BLOCK_SIZE)
+        if not new.is_published or self._call('fs_stat', source, True) != before:
+            raise _error(errno.ESTALE, source, 'Another client has changed the file while it was copied, so it was not removed')
 
     # ---- contents ----
 
@@ -327,12 +351,16 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
         self.makedirs(posixpath.dirname(path), exist_ok=True)
         return action()
 
-    def open(self, path: Any, mode: str = 'rb', *args: Any, **options: Any) -> Any:
-        """As fsspec's own method. But like a binary file, a text file is not published if its `with` block raises an exception."""
-        file = super().open(path, mode, *args, **options)
-        if isinstance(file, io.TextIOWrapper) and isinstance(file.buffer, DaosFile):
-            return DaosTextFile(file.detach(), **{name: options[name] for name in ('encoding', 'errors', 'newline') if name in options})
-        return file
+    def open(self, path: Any, mode: str = 'rb', block_size: Any = None, cache_options: Any = None, compression: str | None = None,
+             **options: Any) -> Any:
+        """As fsspec's own method. But a text file or a compressed file is published or discarded just as a binary file is."""
+        text_options = {} if 'b' in mode else {name: options.pop(name) for name in ('encoding', 'errors', 'newline') if name in options}
+        compression = get_compression(self._strip_protocol(path), compression)
+        file = super().open(path, mode.replace('t', '').replace('b', '') + 'b', block_size, cache_options, **options)
+        if compression is not None:
+            codec = compr[compression](file, mode=mode[0])
+            file = codec if 'r' in mode else CompressedFile(codec, file)
+        return file if 'b' in mode else DaosTextFile(file, **text_options)
 
     def touch(self, path: str, truncate: bool = True, **kwargs: Any) -> None:
         """Creates an empty file. Without `truncate`, an existing file stays as it is, including its times."""
@@ -340,29 +368,21 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
 
     def _open(self, path: str, mode: str = 'rb', **options: Any) -> DaosFile:
         path = self._strip_protocol(path)
-        method = {'rb': 'file_open', 'wb': 'file_create', 'xb': 'file_create', 'ab': 'file_open_to_append'}.get(mode)
-        if method is None:
+        if mode not in ('rb', 'wb', 'xb', 'ab'):
             raise NotImplementedError(f"daos:// files cannot be opened with the mode '{mode}'. The modes are r, w, x and a")
-        if mode == 'xb' and self.exists(path):  # close() checks again, atomically
-            raise _error(errno.EEXIST, path)
 
         def opener() -> Any:
             if mode == 'rb':
                 return self._call('file_open', path)
-            return self._with_parents(path, lambda: self._call(str(method), path, _umask(), to_write=True))
+            if mode == 'ab':
+                return self._with_parents(path, lambda: self._call('file_open_to_append', path, current_umask(), to_write=True))
+            how = NewFile(umask=current_umask(), is_exclusive=mode == 'xb')
+            return self._with_parents(path, lambda: self._call('file_create', path, how, to_write=True))
         return DaosFile(self, path, mode, opener, **options)
 
     def cat_file(self, path: str, start: int | None = None, end: int | None = None, **kwargs: Any) -> bytes:
-        path = self._strip_protocol(path)
-        with errors_naming(path):
-            while True:
-                file, st = self._call('file_open', path)
-                try:
-                    return _read_range(file, st.size, start, end)
-                except OSError as e:
-                    # After another client has replaced the file, the new one is read.
-                    if e.errno != errno.ESTALE or self._call('fs_stat', path, True).ino == st.ino:
-                        raise
+        data: bytes = self._call('file_read_slice', self._strip_protocol(path), start, end)
+        return data
 
     def cat_ranges(self, paths: list[str], starts: Any, ends: Any, max_gap: int | None = None, on_error: str = 'return',
                    **kwargs: Any) -> list[Any]:

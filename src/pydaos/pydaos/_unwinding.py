@@ -1,0 +1,45 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""Tells whether code runs as the clean-up for an exception.
+
+pandas, gzip and fsspec.open() close a file also when an exception has ended its writing, and do not tell it so. A program that
+catches an exception and then closes its file means what it does. sys.exc_info() is the same in both cases. The difference is in
+the code that handles the exception: the first raises it again."""
+from __future__ import annotations
+
+import dis
+import sys
+from types import FrameType
+
+_RAISES = {'RERAISE', 'RAISE_VARARGS'}
+_ENDS_HANDLING = {'POP_EXCEPT', 'RETURN_VALUE', 'RETURN_CONST', 'YIELD_VALUE'}
+
+
+def handled_exception() -> BaseException | None:
+    return sys.exc_info()[1]
+
+
+def is_unwinding(exception: BaseException) -> bool:
+    """Is the handled `exception` leaving a `with` block, or will its `finally` or `except` block raise on every path?"""
+    return exception.__traceback__ is not None and _always_raises(exception.__traceback__.tb_frame)
+
+
+def _always_raises(handler: FrameType) -> bool:
+    code = list(dis.get_instructions(handler.f_code))
+    index_at = {instruction.offset: i for i, instruction in enumerate(code)}
+    now = max(i for offset, i in index_at.items() if offset <= handler.f_lasti)
+    if code[now].opname == 'WITH_EXCEPT_START':
+        return True
+    todo, seen = [now], set()
+    while todo:
+        i = todo.pop()
+        if i in seen or (i < len(code) and code[i].opname in _RAISES):
+            continue
+        if i == len(code) or code[i].opname in _ENDS_HANDLING:
+            return False
+        seen.add(i)
+        name = code[i].opname
+        if code[i].opcode in dis.hasjrel + dis.hasjabs and not name.startswith('SETUP_'):
+            todo.append(index_at[code[i].argval])
+        if not name.startswith('JUMP') or '_IF_' in name:
+            todo.append(i + 1)
+    return True

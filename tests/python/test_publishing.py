@@ -1,0 +1,182 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""Each way to write a file, with each way to end: only a close that the program means replaces the old file."""
+import contextlib
+import gc
+import gzip
+import io
+import fsspec
+import pytest
+import pydaos.torch
+
+
+def checkpoint(fs, path):
+    pool, cont, name = path.split('/', 2)
+    return pydaos.torch.Checkpoint(pool, cont, transfer_chunk_size=2).writer(name)
+
+
+WRITERS = {
+    'binary': lambda fs, path: fs.open(path, 'wb'),
+    'text': lambda fs, path: fs.open(path, 'w'),
+    'gzip': lambda fs, path: fs.open(path, 'wb', compression='gzip'),
+    'gzip text': lambda fs, path: fs.open(path, 'w', compression='gzip'),
+    'own wrapper': lambda fs, path: io.TextIOWrapper(fs.open(path, 'wb')),
+    'fsspec.open': lambda fs, path: fsspec.open(f'daos://{path}', 'w').open(),
+    'checkpoint': checkpoint,
+}
+
+
+def write(f):
+    f.write('new' if isinstance(f, io.TextIOBase) else b'new')
+
+
+def write_and_fail(f):
+    write(f)
+    raise MemoryError
+
+
+def never_closed(opener):
+    write(opener())
+
+
+def never_closed_in_a_cycle(opener):
+    cycle = [opener()]
+    cycle.append(cycle)
+    write(cycle[0])
+
+
+def fails_in_with(opener):
+    with opener() as f:
+        write_and_fail(f)
+
+
+def fails_in_closing(opener):
+    with contextlib.closing(opener()) as f:
+        write_and_fail(f)
+
+
+def fails_before_finally(opener):
+    f = opener()
+    try:
+        write_and_fail(f)
+    finally:
+        if f is not None:
+            f.close()
+
+
+def fails_and_raises_again(opener):
+    f = opener()
+    try:
+        write_and_fail(f)
+    except MemoryError:
+        f.close()
+        raise
+
+
+def closed(opener):
+    f = opener()
+    try:
+        write(f)
+    finally:
+        f.close()
+
+
+def closed_after_catching(opener):
+    f = opener()
+    try:
+        write_and_fail(f)
+    except MemoryError as e:
+        f.close()
+        if e.args:
+            raise
+
+
+def saved_because_of_an_exception(opener):
+    try:
+        raise MemoryError
+    finally:
+        with opener() as f:
+            write(f)
+
+
+def closed_by_a_generator(opener):
+    def sink():
+        with contextlib.closing(opener()) as f:
+            write(f)
+            yield
+    running = sink()
+    next(running)
+    running.close()
+
+
+KEEP_THE_OLD = [never_closed, never_closed_in_a_cycle, fails_in_with, fails_in_closing, fails_before_finally, fails_and_raises_again]
+PUBLISH = [closed, closed_after_catching, saved_because_of_an_exception, closed_by_a_generator]
+
+
+# From Python 3.12 on, gzip itself complains when it is collected in a cycle, whatever its file is.
+@pytest.mark.filterwarnings('error', 'ignore:(?s).*(lost gzip_file|GzipFile.__del__)')
+@pytest.mark.parametrize('kind', WRITERS)
+def test_only_a_close_that_is_meant_publishes(daos, folder, kind, caplog):
+    path = f'{folder}/f'
+    for program in KEEP_THE_OLD + PUBLISH:
+        daos.pipe(path, b'old')
+        caplog.clear()
+        with contextlib.suppress(MemoryError):
+            program(lambda: WRITERS[kind](daos, path))
+        gc.collect()
+        stored = daos.cat(path)
+        if program in PUBLISH:
+            assert (gzip.decompress(stored) if 'gzip' in kind else stored) == b'new' and not caplog.text, program
+        else:
+            assert stored == b'old' and (program is fails_in_with or 'was not stored' in caplog.text), program
+    assert daos.find(folder) == [path]
+
+
+@pytest.mark.parametrize('compression', [None, 'gzip'])
+def test_an_error_within_fsspec_open_keeps_the_old_file(daos, folder, compression):
+    daos.pipe(f'{folder}/f', b'old')
+    with pytest.raises(MemoryError):
+        fails_in_with(lambda: fsspec.open(f'daos://{folder}/f', 'w', compression=compression))
+    assert daos.cat(f'{folder}/f') == b'old'
+
+
+@pytest.mark.parametrize('compression', ['gzip', 'bz2', 'xz', 'zip'])
+def test_a_compressed_file_is_whole_in_a_transaction(daos, folder, compression):
+    with daos.transaction, daos.open(f'{folder}/f', 'w', compression=compression) as f:
+        write(f)
+    with daos.open(f'{folder}/f', 'r', compression=compression) as f:
+        assert f.read() == 'new'
+
+
+def test_a_forgotten_wrapper_leaves_its_file_open(daos, folder):
+    with daos.open(f'{folder}/f', 'wb') as f:
+        write(io.TextIOWrapper(f))
+        assert daos.ls(folder) == []
+    assert daos.cat(f'{folder}/f') == b'new'
+
+
+def test_a_writer_can_be_collected_together_with_its_connection(daos, pool, folder, name):
+    cycle = [pydaos.torch.Checkpoint(pool, 'files')]
+    cycle += [cycle, cycle[0].writer(f'{name}/f')]
+    order = []
+    driver = cycle[0]._dfs._mounted[0].driver
+    call = driver._call
+    with pytest.MonkeyPatch.context() as patch:
+        gc.collect()
+        patch.setattr(driver, '_call', lambda function, *args: order.append(function) or call(function, *args))
+        del cycle
+        gc.collect()
+    assert order == ['file_close', 'fs_disconnect'] and daos.ls(folder) == []
+
+
+def test_appended_bytes_need_no_close(daos, folder):
+    write(daos.open(f'{folder}/log', 'a'))
+    gc.collect()
+    assert daos.cat(f'{folder}/log') == b'new'
+
+
+def test_a_transaction_with_an_open_file_fails_and_ends(daos, folder):
+    with pytest.raises(OSError, match='not closed'), daos.transaction:
+        daos.pipe(f'{folder}/whole', b'1')
+        write(daos.open(f'{folder}/half', 'wb'))
+    daos.pipe(f'{folder}/later', b'2')
+    assert daos.find(folder) == [f'{folder}/later']
