@@ -62,11 +62,11 @@ daos_tx_open(daos_handle_t coh, daos_handle_t *th, uint64_t flags, daos_event_t 
 int
 daos_tx_commit(daos_handle_t th, daos_event_t *ev);
 
-/** Forget all changes. The handle has to be closed. Errors: ALREADY it is aborted | NO_PERM it is committed, or has to restart */
+/** Forget all changes. The handle has to be closed. Errors: ALREADY it is aborted | NO_PERM it is committed */
 int
 daos_tx_abort(daos_handle_t th, daos_event_t *ev);
 
-/** Forget all changes, and begin again with the same handle. NO_PERM: no call with it has returned -DER_TX_RESTART. */
+/** Forget all changes, and begin again with the same handle. NO_PERM: it is committed or aborted. */
 int
 daos_tx_restart(daos_handle_t th, daos_event_t *ev);
 

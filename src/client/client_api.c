@@ -493,9 +493,6 @@ daos_obj_fetch(daos_handle_t oh, daos_handle_t th, uint64_t flags, daos_key_t *d
 	       unsigned int nr, daos_iod_t *iods, d_sg_list_t *sgls, daos_iom_t *ioms,
 	       daos_event_t *ev)
 {
-	for (unsigned int i = 0; sgls == NULL && iods != NULL && i < nr; i++)
-		if (iods[i].iod_type == DAOS_IOD_ARRAY && iods[i].iod_size != DAOS_REC_ANY)
-			return -DER_INVAL; /* records of a known size are asked for, and there is no room for them */
 	return client_call(DAOS_OPC_OBJ_FETCH,
 			   ARGS(daos_obj_fetch_t, .th = th, .oh = oh, .flags = flags, .dkey = dkey,
 				.nr = nr, .iods = iods, .sgls = sgls, .ioms = ioms),

@@ -4,6 +4,7 @@
 #include "base/hlc.h"
 #include "base/log.h"
 #include "base/rank_list.h"
+#include "base/release.h"
 #include "client/client_init.h"
 #include "client/client_internal.h"
 #include "container/cont_client.h"
@@ -24,7 +25,12 @@ daos_init(void)
 	rc = d_log_init();
 	if (rc != 0)
 		return rc;
-	rc = client_default_init(&default_attr);
+	if (d_compat_is_valid()) {
+		rc = client_default_init(&default_attr);
+	} else {
+		D_ERROR(D_COMPAT_INVALID);
+		rc = -DER_INVAL;
+	}
 	if (rc != 0)
 		d_log_fini();
 	return rc;

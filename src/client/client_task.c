@@ -6,6 +6,7 @@
 #define D_LOGFAC LOG_FAC_CLIENT
 #include "base/invariants.h"
 #include "base/log.h"
+#include "base/release.h"
 #include "client/client_internal.h"
 #include "container/cont_client_history.h"
 #include "client/client_oit.h"
@@ -144,7 +145,7 @@ client_obj_key2anchor(tse_task_t *task)
 
 /** Any epoch will do, as in public DAOS. An engine that has reclaimed its values refuses the reads with -DER_EP_OLD. */
 static int
-client_tx_open_snap(tse_task_t *task)
+open_any_epoch(tse_task_t *task)
 {
 	const daos_tx_open_snap_t *args = dc_task_get_args(task);
 	struct client             *cl = dc_task2client(task);
@@ -157,6 +158,13 @@ client_tx_open_snap(tse_task_t *task)
 		dc_cont_put(cont);
 	tse_task_complete(task, rc);
 	return rc;
+}
+
+/** Release 3480b63 refused an epoch that the container does not keep. */
+static int
+client_tx_open_snap(tse_task_t *task)
+{
+	return d_compat_3480b63() ? dc_tx_open_snap(task) : open_any_epoch(task);
 }
 
 /* the object client has one anchor; a user of the task interface names it after what is listed */

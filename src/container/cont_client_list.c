@@ -17,6 +17,13 @@ id_take(const struct pool_attr *c, struct daos_pool_cont_info *id)
 	return 0;
 }
 
+/** How many of @nr containers go into a buffer for @room. As in public DAOS, a buffer that is too small stays untouched. */
+static uint32_t
+nr_to_fill(daos_size_t room, uint32_t nr)
+{
+	return nr <= room ? nr : 0;
+}
+
 /* ---- all ---- */
 
 static int
@@ -25,7 +32,7 @@ list_take(const daos_pool_list_cont_t *args, const struct cont_list_out *out)
 	daos_size_t room = args->cont_buf == NULL ? 0 : *args->ncont;
 	int         rc = 0;
 
-	for (uint32_t i = 0; i < MIN_OF(room, (daos_size_t)out->conts.nr) && rc == 0; i++)
+	for (uint32_t i = 0; i < nr_to_fill(room, out->conts.nr) && rc == 0; i++)
 		rc = id_take(&out->conts.v[i], &args->cont_buf[i]);
 	*args->ncont = out->conts.nr;
 	return rc == 0 && room > 0 && out->conts.nr > room ? -DER_TRUNC : rc;
@@ -70,7 +77,7 @@ filter_take(const daos_pool_filter_cont_t *args, const struct cont_filter_out *o
 	daos_size_t room = args->cont_buf == NULL ? 0 : *args->ncont;
 	int         rc = out->infos.nr == out->conts.nr ? 0 : -DER_PROTO;
 
-	for (uint32_t i = 0; i < MIN_OF(room, (daos_size_t)out->conts.nr) && rc == 0; i++) {
+	for (uint32_t i = 0; i < nr_to_fill(room, out->conts.nr) && rc == 0; i++) {
 		memset(&args->cont_buf[i], 0, sizeof(args->cont_buf[i]));
 		args->cont_buf[i].pci_cinfo = out->infos.v[i];
 		rc = id_take(&out->conts.v[i], &args->cont_buf[i].pci_id);

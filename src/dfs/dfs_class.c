@@ -10,6 +10,7 @@
 #include "client/client_array.h"
 #include "dfs/dfs_record.h"
 #include "object/obj_client.h"
+#include "placement/pl_class.h"
 
 struct hint_word {
 	const char         *word;
@@ -77,12 +78,28 @@ dir_type_in(const dfs_t *dfs, const dfs_obj_t *parent)
 	return dfs->sorts_new_dirs || daos_is_dkey_lexical(parent->oid) ? DAOS_OT_DKEY_LEXICAL : DAOS_OT_MULTI_HASHED;
 }
 
+/**
+ * The class that a subdirectory takes from its parent. Entries are too small for erasure coding. In its place the subdirectory gets
+ * the container's class for directories, or else replicas that survive as many failures.
+ */
+static daos_oclass_id_t
+inherited_dir_class(const dfs_t *dfs, daos_oclass_id_t of_parent)
+{
+	static const daos_oclass_id_t by_parity_nr[] = {OC_S1, OC_RP_2G1, OC_RP_3G1, OC_RP_4G1};
+	struct pl_class               cls;
+
+	if (of_parent == OC_UNKNOWN || pl_class_find(of_parent, &cls) != 0 || !cls.ec)
+		return of_parent;
+	D_ASSERT(cls.parity_nr < ARRAY_NR(by_parity_nr));
+	return dfs->attr.da_dir_oclass_id != OC_UNKNOWN ? dfs->attr.da_dir_oclass_id : by_parity_nr[cls.parity_nr];
+}
+
 /** Returns the class that the caller, the directory or the container names for a new object, or OC_UNKNOWN. */
 static daos_oclass_id_t
 named_class(const dfs_t *dfs, const dfs_obj_t *parent, mode_t type, daos_oclass_id_t cid)
 {
 	if (cid == OC_UNKNOWN)
-		cid = parent->oclass;
+		cid = S_ISREG(type) ? parent->oclass : inherited_dir_class(dfs, parent->oclass);
 	if (cid == OC_UNKNOWN)
 		cid = S_ISREG(type) ? dfs->attr.da_file_oclass_id : dfs->attr.da_dir_oclass_id;
 	return cid == OC_UNKNOWN ? dfs->attr.da_oclass_id : cid;

@@ -11,6 +11,7 @@
 #include "dfs/dfs_sorted.h"
 
 #include "base/list.h"
+#include "base/release.h"
 #include "dfs/dfs_connect.h"
 
 /* ---- creating ---- */
@@ -524,7 +525,7 @@ connect_any(const char *pool, const char *sys, const char *cont, int flags, dfs_
 	rc = connect_locked(pool, sys, cont, flags, attr, snap, dfs);
 	if (rc != 0 && idle_close(pool, sys)) /* the cached connection to the pool may have been evicted */
 		rc = connect_locked(pool, sys, cont, flags, attr, snap, dfs);
-	if (rc == 0 && cache)
+	if (rc == 0 && cache && !d_compat_3480b63())
 		handles_cache((*dfs)->handles);
 	pthread_mutex_unlock(&connections.lock);
 	return rc;

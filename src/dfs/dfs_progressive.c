@@ -2,6 +2,7 @@
 #include "dfs/dfs_progressive.h"
 
 #include <daos/dfs_lib_int.h>
+#include "base/release.h"
 #include "client/client_array.h"
 #include "client/client_layout.h"
 #include "dfs/dfs_feature.h"
@@ -68,7 +69,7 @@ dfs_default_features(void)
 {
 	const char *plain = getenv("DFS_PLAIN_LAYOUT");
 
-	return plain != NULL && strcmp(plain, "1") == 0 ? 0 : DFS_FEATURES_OF_LAYOUT;
+	return d_compat_3480b63() || (plain != NULL && strcmp(plain, "1") == 0) ? 0 : DFS_FEATURES_OF_LAYOUT;
 }
 
 bool

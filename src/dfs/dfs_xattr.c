@@ -199,7 +199,7 @@ get_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
 	d_iov_set(&iovs[0], &tag, 1);
 	d_iov_set(&iovs[1], x->value, x->bytes);
 	d_iov_set(&iovs[2], inode, sizeof(inode));
-	if (x->bytes == 0) /* a fetch without buffers must not name a record size */
+	if (x->bytes == 0) /* only the sizes are fetched */
 		iods[1].iod_size = DAOS_REC_ANY;
 	rc = daos_obj_fetch(oh, DAOS_TX_NONE, 0, &dkey, 2, iods, x->bytes > 0 ? sgls : NULL, NULL, NULL);
 	if (rc == -DER_REC2BIG && iods[0].iod_size > 0) {

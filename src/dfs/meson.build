@@ -41,6 +41,11 @@ if client_ready
     run_command('ln', '-sfn', 'libdaos.so.2', meson.current_build_dir() / 'lib' + name + '.so', check: true)
     install_symlink('lib' + name + '.so', pointing_to: 'libdaos.so.2', install_dir: get_option('libdir'))
   endforeach
+  # Binaries that were built for public DAOS name these two. meson wants a new name for each target, hence 'gurt.so'.
+  foreach name, source : {'gurt': gurt_public_source, 'cart': 'libdfs.c'}
+    shared_library(name + '.so', source, name_suffix: '4', include_directories: inc, link_with: libdaos,
+      link_args: ['-Wl,--push-state,--no-as-needed', libdaos.full_path(), '-Wl,--pop-state'], install: true, install_rpath: '$ORIGIN')
+  endforeach
   import('pkgconfig').generate(name: 'daos', filebase: 'daos',
     description: 'DAOS, the distributed asynchronous object store: objects, arrays, files',
     libraries: ['-L${libdir}', '-ldaos', '-ldfs', '-lduns'])

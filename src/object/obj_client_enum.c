@@ -11,6 +11,7 @@
 
 #include <stdlib.h>
 #include <xxhash.h>
+#include <daos/object.h>
 #include <daos_errno.h>
 #include "base/iov.h"
 #include "base/log.h"
@@ -169,6 +170,8 @@ finish_list_dkey(struct obj_op *op, int rc)
 			return OBJ_OP_NEXT;
 		}
 	}
+	for (uint32_t i = 0; i < op->found_nr; i++)
+		args->kds[i].kd_val_type = OBJ_ITER_DKEY;
 	return finish_keys(op, 0);
 }
 

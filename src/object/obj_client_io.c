@@ -410,19 +410,6 @@ take_values(struct obj_op *op, const struct obj_rw_out *out)
 	return rc == 0 && args->ioms != NULL ? take_maps(args, out) : rc;
 }
 
-/** Public DAOS splits the buffer of an erasure-coded single value by iod_size, so that size must not be too small. */
-static bool
-single_is_understated(const struct obj_op *op, const struct obj_rw_out *out)
-{
-	const daos_obj_rw_t *args = op->args;
-
-	for (uint32_t i = 0; op->obj->ec.data_nr != 0 && i < args->nr; i++)
-		if (args->iods[i].iod_type == DAOS_IOD_SINGLE && args->iods[i].iod_size != DAOS_REC_ANY &&
-		    args->iods[i].iod_size < out->sizes.v[i])
-			return true;
-	return false;
-}
-
 static int
 answer_fetch(struct obj_op *op, struct obj_part *part, void *out_, int rc)
 {
@@ -435,7 +422,7 @@ answer_fetch(struct obj_op *op, struct obj_part *part, void *out_, int rc)
 	if (out->sizes.nr != args->nr)
 		return rc == 0 ? -DER_PROTO : rc;
 	if (rc == 0 && !(op->req_flags & OBJ_RF_SIZE_ONLY))
-		rc = single_is_understated(op, out) ? -DER_REC2BIG : take_values(op, out);
+		rc = take_values(op, out);
 	if (rc == 0 || rc == -DER_REC2BIG)
 		for (uint32_t i = 0; i < args->nr; i++)
 			args->iods[i].iod_size = out->sizes.v[i];

@@ -28,6 +28,7 @@
 #include <stdlib.h>
 #include "base/iov.h"
 #include "base/planted.h"
+#include "base/release.h"
 #include "object/obj_check.h"
 #include "object/obj_client_tx.h"
 
@@ -127,7 +128,7 @@ dc_tx_open_task(tse_task_t *task)
 	}
 	pthread_mutex_init(&tx->lock, NULL);
 	tx->read_only = (args->flags & DAOS_TF_RDONLY) != 0;
-	tx->cond_at_commit = (args->flags & DAOS_TF_COND_AT_COMMIT) != 0;
+	tx->cond_at_commit = (args->flags & DAOS_TF_COND_AT_COMMIT) != 0 || d_compat_3480b63();
 	d_list_init(&tx->ops);
 	d_list_init(&tx->reads);
 	rc = dc_tx_insert(cl, cont, 0, tx, tx_free, args->th);
@@ -137,22 +138,45 @@ dc_tx_open_task(tse_task_t *task)
 	return end_task(task, rc);
 }
 
-/** What a call returns in each state, instead of being carried out. The results are those of public DAOS, except in TX_RESTARTS. */
-static const struct {
+/** What a call returns in a state, instead of being carried out. */
+struct refusal {
 	int use, commit, abort, restart;
-} refusals[] = {
-	[TX_OPEN] = {.restart = -DER_NO_PERM},
+};
+
+/** Those of public DAOS, except that a transaction which has not ended can always be aborted or restarted, and in TX_RESTARTS. */
+static const struct refusal refusals[] = {
 	[TX_COMMITTING] = {.use = -DER_NO_PERM, .commit = -DER_INPROGRESS, .abort = -DER_NO_PERM, .restart = -DER_NO_PERM},
 	[TX_COMMITTED] = {.use = -DER_NO_PERM, .commit = -DER_ALREADY, .abort = -DER_NO_PERM, .restart = -DER_NO_PERM},
 	[TX_ABORTED] = {.use = -DER_NO_PERM, .commit = -DER_NO_PERM, .abort = -DER_ALREADY, .restart = -DER_NO_PERM},
-	[TX_RESTARTS] = {.use = -DER_TX_RESTART, .commit = -DER_TX_RESTART, .abort = -DER_NO_PERM},
-	[TX_FAILED] = {.use = -DER_NO_PERM, .commit = -DER_NO_PERM, .abort = -DER_NO_PERM},
+	[TX_RESTARTS] = {.use = -DER_TX_RESTART, .commit = -DER_TX_RESTART},
+	[TX_FAILED] = {.use = -DER_NO_PERM, .commit = -DER_NO_PERM},
 };
+
+static const struct refusal refusals_of_3480b63[] = {
+	[TX_COMMITTING] = {.use = -DER_NO_PERM, .commit = -DER_NO_PERM, .abort = -DER_NO_PERM, .restart = -DER_NO_PERM},
+	[TX_COMMITTED] = {.use = -DER_NO_PERM, .commit = -DER_NO_PERM, .abort = -DER_NO_PERM, .restart = -DER_NO_PERM},
+	[TX_ABORTED] = {.use = -DER_NO_PERM, .commit = -DER_NO_PERM, .restart = -DER_NO_PERM},
+	[TX_RESTARTS] = {.use = -DER_TX_RESTART, .commit = -DER_TX_RESTART},
+	[TX_FAILED] = {.use = -DER_TX_RESTART, .commit = -DER_TX_RESTART},
+};
+
+static const struct refusal *
+refusal_of(const struct obj_tx *tx)
+{
+	return tx->state != TX_OPEN && d_compat_3480b63() ? &refusals_of_3480b63[tx->state] : &refusals[tx->state];
+}
 
 static int
 usable(const struct obj_tx *tx)
 {
-	return refusals[tx->state].use;
+	return refusal_of(tx)->use;
+}
+
+/** Release d558e95 refused to abort a transaction that has to restart, so its programs may still restart one afterwards. */
+static enum tx_state
+state_after_abort(const struct obj_tx *tx)
+{
+	return (tx->state == TX_RESTARTS || tx->state == TX_FAILED) && !d_compat_3480b63() ? TX_FAILED : TX_ABORTED;
 }
 
 /** For abort and restart: what was done so far is forgotten. The handle of a snapshot has nothing to forget, and never fails. */
@@ -167,10 +191,10 @@ tx_reset(tse_task_t *task, daos_handle_t th, enum tx_state state)
 		return end_task(task, -DER_NO_HDL);
 	if (tx != NULL) {
 		pthread_mutex_lock(&tx->lock);
-		rc = state == TX_OPEN ? refusals[tx->state].restart : refusals[tx->state].abort;
+		rc = state == TX_OPEN ? refusal_of(tx)->restart : refusal_of(tx)->abort;
 		if (rc == 0) {
 			tx_clear(tx);
-			tx->state = state;
+			tx->state = state == TX_OPEN ? TX_OPEN : state_after_abort(tx);
 		}
 		pthread_mutex_unlock(&tx->lock);
 	}
@@ -203,7 +227,7 @@ dc_tx_close_task(tse_task_t *task)
 		pthread_mutex_unlock(&tx->lock);
 	}
 	dc_tx_put(dtx);
-	return commits ? end_task(task, -DER_BUSY) : dc_tx_close(task);
+	return commits && !d_compat_3480b63() ? end_task(task, -DER_BUSY) : dc_tx_close(task);
 }
 
 int
@@ -784,7 +808,7 @@ dc_tx_commit_task(tse_task_t *task)
 		return end_task(task, rc);
 	}
 	pthread_mutex_lock(&tx->lock);
-	rc = refusals[tx->state].commit;
+	rc = refusal_of(tx)->commit;
 	changes = !d_list_empty(&tx->ops);
 	if (rc == 0 && !changes && (tx->nr <= 1 || D_PLANTED(D_PLANTED_UNCONFIRMED))) /* one read is of one moment */
 		tx->state = TX_COMMITTED;

@@ -29,6 +29,7 @@
 #include "base/invariants.h"
 #include "base/log.h"
 #include "base/planted.h"
+#include "base/release.h"
 #include "base/uuid.h"
 #include "dtx/dtx_server.h"
 #include "placement/pl_class.h"
@@ -128,7 +129,7 @@ check_access(const struct obj_call *call, enum obj_access access)
 
 	/* As in public DAOS, reintegration:no_data_sync makes a pool read-only. Members follow their leader's decision. */
 	if (access == OBJ_CHANGES && !(call->in->flags & OBJ_RF_MEMBER) &&
-	    call->hdl->sch_pool->spc_pool->sp_reint_mode == DAOS_REINT_MODE_NO_DATA_SYNC)
+	    call->hdl->sch_pool->spc_pool->sp_reint_mode == DAOS_REINT_MODE_NO_DATA_SYNC && !d_compat_3480b63())
 		return -DER_NO_PERM;
 	return (call->hdl->sch_sec_capas & need) ? 0 : -DER_NO_PERM;
 }

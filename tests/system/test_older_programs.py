@@ -91,3 +91,55 @@ def test_a_binding_finds_the_names_of_public_daos():
     c = system()
     c.cont('tank', 'bound')
     c.run(sys.executable, '-c', BINDING, LIBRARIES, check=True)
+
+
+# It declares the functions as the headers of public DAOS do, so it asks the loader for their plain names.
+PUBLIC_BINARY = '''
+typedef struct { unsigned *ranks, nr; } list_t;
+list_t *d_rank_list_alloc(unsigned nr);
+int d_rank_list_dup(list_t **dst, const list_t *src), d_rank_list_del(list_t *list, unsigned rank);
+_Bool d_rank_list_find(list_t *list, unsigned rank, int *idx);
+int main(void)
+{
+    list_t *copy;
+    int at;
+    return d_rank_list_dup(&copy, d_rank_list_alloc(3)) || d_rank_list_del(copy, 0) || !d_rank_list_find(copy, 2, &at) || at != 1;
+}
+'''
+
+
+@pytest.mark.quick
+def test_a_binary_for_public_daos_finds_its_libraries():
+    c = system()
+    source = c.dir / 'public.c'
+    source.write_text(PUBLIC_BINARY)
+    names = ['libgurt.so.4', 'libcart.so.4', 'libgurt.so.2', 'libdaos.so.2']
+    program = compiled(c, source, LIBRARIES, '-Wl,--no-as-needed', *(f'-l:{name}' for name in names))
+    needed = c.run('readelf', '-d', program, check=True).out
+    assert all(f'[{name}]' in needed for name in names)
+    c.run(program, check=True)
+
+
+def test_commands_act_as_in_the_release_that_the_variable_names():
+    c = system()
+    old = {'DAOS_COMPAT': '3480b63'}
+    c.daos('container', 'create', 'tank', 'old', '--type', 'POSIX', env=old, check=True)
+    c.daos('container', 'set-attr', 'tank', 'old', 'colour:blue', check=True)
+    assert c.daos('-j', 'container', 'get-attr', 'tank', 'old', 'colour', env=old, check=True).json['response'][0]['value'] == 'blue'
+    assert c.dmg('-j', 'pool', 'query', 'tank', env=old, check=True).json['response']['disabled_ranks'] == ''
+    assert c.dmg('-j', 'pool', 'query', 'tank', env={'DAOS_COMPAT': 'd558e95'}, check=True).json['response']['disabled_ranks'] == []
+
+    c.cont('tank', 'new')
+    (c.dir / 'file').write_text('x')
+    for cont, is_progressive in (('old', False), ('new', True)):
+        c.daos('filesystem', 'copy', '--src', c.dir / 'file', '--dst', f'daos://tank/{cont}', check=True)
+        attrs = c.daos('-j', 'filesystem', 'get-attr', 'tank', cont, '--dfs-path', '/file', check=True).out
+        assert ('later_chunks_oid' in attrs) == is_progressive, attrs
+
+    c.daos('container', 'backup', 'tank', 'old', '--to', c.dir / 'backups', env=old, check=True)
+    assert not c.daos('-j', 'container', 'list-snaps', 'tank', 'old', check=True).json['response']
+
+    mistyped = {'DAOS_COMPAT': '3480', 'D_LOG_FILE': ''}
+    binding = f'import ctypes; exit(ctypes.CDLL("{LIBRARIES}/libdaos.so.2").daos_init() != 0)'
+    for r in (c.dmg('pool', 'list', env=mistyped), c.run(sys.executable, '-c', binding, env=mistyped)):
+        assert r.rc != 0 and 'DAOS_COMPAT names no release' in r.err, r

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/invariants.h"
+#include "base/release.h"
 #include "base/util.h"
 #include "control/common/cli.h"
 #include "control/common/cli_int.h"
@@ -433,8 +434,14 @@ parse_and_run(const struct cli_program *program, int argc, char **argv, void *da
 int
 cli_main(const struct cli_program *program, int argc, char **argv, void *data)
 {
-	int rc = parse_and_run(program, argc, argv, data);
-	int err = fflush(stdout) == 0 ? 0 : errno;
+	int rc, err;
+
+	if (!d_compat_is_valid()) {
+		fprintf(stderr, "ERROR: %s: %s\n", program->name, D_COMPAT_INVALID);
+		return CLI_USAGE;
+	}
+	rc = parse_and_run(program, argc, argv, data);
+	err = fflush(stdout) == 0 ? 0 : errno;
 
 	/* Lost output, for example on a full disk, is a failure. A daemon clears the stream's error before it returns. */
 	if ((err == 0 && !ferror(stdout)) || rc > CLI_OK)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/release.h"
 #include "base/util.h"
 #include "control/common/cli_text.h"
 
@@ -12,7 +13,7 @@ ctl_json_is_legacy(void)
 {
 	const char *value = getenv("DAOS_JSON_LEGACY");
 
-	return value != NULL && value[0] != '\0' && strcmp(value, "0") != 0;
+	return d_compat_3480b63() || (value != NULL && value[0] != '\0' && strcmp(value, "0") != 0);
 }
 
 json_t *

@@ -8,7 +8,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-/** Has the user asked, with DAOS_JSON_LEGACY=1, for the forms that release 3480b63 printed? */
+/** Has the user asked, with DAOS_COMPAT or DAOS_JSON_LEGACY=1, for the forms that release 3480b63 printed? */
 bool ctl_json_is_legacy(void);
 
 /** Turns the sets of ranks, such as "[0-2]", into arrays of numbers, in all pools and containers that @doc describes. */

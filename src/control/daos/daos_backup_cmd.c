@@ -4,6 +4,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/release.h"
 #include "control/common/cli_number.h"
 #include "control/common/cli_text.h"
 #include "control/daos/daos_backup.h"
@@ -68,7 +69,7 @@ backup_once(struct cli *cli)
 	if (rc == CLI_OK) {
 		args.poh = s->poh;
 		args.coh = s->coh;
-		args.keeps_base = !cli_has(cli, "no-base");
+		args.keeps_base = !cli_has(cli, "no-base") && !d_compat_3480b63();
 		err = backup_write(&args, &stats, why);
 		rc = err != 0 ? fail(cli, "backup of container", s->cont, err, why) : report_backup(cli, &stats);
 	}

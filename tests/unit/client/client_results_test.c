@@ -3,6 +3,7 @@
 #include "testcluster.h"
 
 #include <daos.h>
+#include <daos/object.h>
 #include <daos_fs.h>
 #include <stdlib.h>
 #include <string.h>
@@ -94,7 +95,8 @@ arrays_read_as_bytes(struct object *o, size_t bytes)
 		d_iov_set(&iovs[i], stored + i * bytes, bytes);
 	}
 	assert_int_equal(daos_obj_update(o->oh, DAOS_TX_NONE, 0, &o->dkey, 2, iods, sgls, NULL), 0);
-	assert_int_equal(daos_obj_fetch(o->oh, DAOS_TX_NONE, 0, &o->dkey, 2, iods, NULL, NULL, NULL), -DER_INVAL);
+	assert_int_equal(daos_obj_fetch(o->oh, DAOS_TX_NONE, 0, &o->dkey, 2, iods, NULL, NULL, NULL), 0);
+	assert_true(iods[0].iod_size == 4 && iods[1].iod_size == 4);
 
 	for (size_t room = bytes - 1; room <= bytes; room++) {
 		memset(got, UNTOUCHED, 2 * bytes + 1);
@@ -129,7 +131,7 @@ holes_behind_the_data_need_no_room(void **state)
 }
 
 static void
-an_erasure_coded_single_value_needs_its_size(void **state)
+a_single_value_needs_only_room(void **state)
 {
 	static const daos_oclass_id_t classes[] = {OC_RP_2G1, OC_EC_2P1G1};
 
@@ -143,11 +145,9 @@ an_erasure_coded_single_value_needs_its_size(void **state)
 		d_iov_set(&iov, buf, sizeof(buf));
 		assert_int_equal(daos_obj_update(o.oh, DAOS_TX_NONE, 0, &o.dkey, 1, &iod, &sgl, NULL), 0);
 		iod.iod_size = 7;
-		assert_int_equal(daos_obj_fetch(o.oh, DAOS_TX_NONE, 0, &o.dkey, 1, &iod, &sgl, NULL, NULL),
-				 classes[i] == OC_EC_2P1G1 ? -DER_REC2BIG : 0);
-		assert_int_equal(iod.iod_size, 50);
 		memset(buf, 0, sizeof(buf));
 		assert_int_equal(daos_obj_fetch(o.oh, DAOS_TX_NONE, 0, &o.dkey, 1, &iod, &sgl, NULL, NULL), 0);
+		assert_int_equal(iod.iod_size, 50);
 		assert_string_equal(buf, "value");
 		object_destroy(&o);
 	}
@@ -210,6 +210,40 @@ a_buffer_without_room_counts_containers(void **state)
 	nr = 0;
 	assert_int_equal(daos_pool_filter_cont(poh, NULL, &nr, &cont, NULL), 0);
 	assert_int_equal(nr, 1);
+	object_destroy(&o);
+}
+
+static void
+a_buffer_that_is_too_small_stays_untouched(void **state)
+{
+	struct object               o = object_make("rf:0", OC_S1);
+	struct daos_pool_cont_info2 cont = {0};
+	daos_size_t                 nr = 1;
+
+	assert_int_equal(daos_cont_create_with_label(poh, "second", NULL, NULL, NULL), 0);
+	assert_int_equal(daos_pool_list_cont(poh, &nr, &cont.pci_id, NULL), -DER_TRUNC);
+	assert_true(nr == 2 && uuid_is_null(cont.pci_id.pci_uuid));
+	nr = 1;
+	assert_int_equal(daos_pool_filter_cont(poh, NULL, &nr, &cont, NULL), -DER_TRUNC);
+	assert_true(nr == 2 && uuid_is_null(cont.pci_id.pci_uuid));
+	assert_int_equal(daos_cont_destroy(poh, "second", 0, NULL), 0);
+	object_destroy(&o);
+}
+
+static void
+a_listed_dkey_has_its_kind(void **state)
+{
+	struct object   o = object_make("rf:0", OC_S2);
+	char            buf[8] = "value";
+	daos_iod_t      iod = {.iod_name = o.dkey, .iod_type = DAOS_IOD_SINGLE, .iod_size = sizeof(buf), .iod_nr = 1};
+	d_iov_t         iov = {.iov_buf = buf, .iov_buf_len = sizeof(buf), .iov_len = sizeof(buf)};
+	d_sg_list_t     sgl = {.sg_nr = 1, .sg_iovs = &iov};
+	daos_key_desc_t kd;
+	uint32_t        nr = 1;
+
+	assert_int_equal(daos_obj_update(o.oh, DAOS_TX_NONE, 0, &o.dkey, 1, &iod, &sgl, NULL), 0);
+	assert_int_equal(daos_obj_list_dkey(o.oh, DAOS_TX_NONE, &nr, &kd, &sgl, &(daos_anchor_t){0}, NULL), 0);
+	assert_true(nr == 1 && kd.kd_val_type == OBJ_ITER_DKEY);
 	object_destroy(&o);
 }
 
@@ -302,6 +336,33 @@ the_suggested_class_is_that_of_large_files(void **state)
 	}
 }
 
+/** Creates @name in @parent, and returns its class. */
+static daos_oclass_id_t
+class_of_new(dfs_t *fs, dfs_obj_t *parent, const char *name, mode_t type, dfs_obj_t **ret_obj)
+{
+	daos_obj_id_t oid;
+
+	assert_int_equal(dfs_open(fs, parent, name, type | 0755, O_RDWR | O_CREAT, 0, 0, NULL, ret_obj), 0);
+	assert_int_equal(dfs_obj2id(*ret_obj, &oid), 0);
+	return daos_obj_id2class(oid);
+}
+
+static void
+only_files_inherit_erasure_coding(void **state)
+{
+	dfs_obj_t *top, *sub, *file;
+	dfs_t     *fs;
+
+	assert_int_equal(dfs_connect("pool", NULL, "fs", O_RDWR | O_CREAT, NULL, &fs), 0);
+	(void)class_of_new(fs, NULL, "top", S_IFDIR, &top);
+	assert_int_equal(dfs_obj_set_oclass(fs, top, 0, OC_EC_2P2G1), 0);
+	assert_int_equal(class_of_new(fs, top, "sub", S_IFDIR, &sub), OC_RP_3G1);
+	assert_int_equal(class_of_new(fs, sub, "file", S_IFREG, &file), OC_EC_2P2G1);
+	assert_true(dfs_release(file) == 0 && dfs_release(sub) == 0 && dfs_release(top) == 0);
+	assert_int_equal(dfs_disconnect(fs), 0);
+	assert_int_equal(dfs_destroy("pool", NULL, "fs", 0, NULL), 0);
+}
+
 /** Connects to "fs", creating it if necessary, and disconnects. Returns whether it had the directory that each visit makes. */
 static bool
 was_visited(void)
@@ -355,14 +416,17 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(holes_behind_the_data_need_no_room),
-		cmocka_unit_test(an_erasure_coded_single_value_needs_its_size),
+		cmocka_unit_test(a_single_value_needs_only_room),
 		cmocka_unit_test(a_large_update_works_with_tiny_checksum_chunks),
 		cmocka_unit_test(rank_lists_hold_what_public_daos_puts_there),
 		cmocka_unit_test(a_buffer_without_room_counts_containers),
+		cmocka_unit_test(a_buffer_that_is_too_small_stays_untouched),
+		cmocka_unit_test(a_listed_dkey_has_its_kind),
 		cmocka_unit_test(snapshots_change_the_metadata_time),
 		cmocka_unit_test(ranges_of_properties_are_checked_at_creation),
 		cmocka_unit_test(a_directory_can_be_created_twice),
 		cmocka_unit_test(the_suggested_class_is_that_of_large_files),
+		cmocka_unit_test(only_files_inherit_erasure_coding),
 		cmocka_unit_test(a_disconnected_container_stays_open),
 	};
 

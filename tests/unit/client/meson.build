@@ -10,7 +10,7 @@ foreach name : ['api', 'array', 'kv', 'types']
   test('client/' + name, exe, suite: 'client', protocol: 'exitcode', timeout: 120)
 endforeach
 if is_variable('testcluster_dep')
-  foreach name : ['changes', 'conts', 'lists', 'pipe', 'results', 'share', 'verify', 'walk']
+  foreach name : ['changes', 'compat', 'conts', 'lists', 'pipe', 'results', 'share', 'verify', 'walk']
     program = executable('client_' + name + '_test', 'client_' + name + '_test.c', include_directories: inc,
       dependencies: [dfs_dep, testcluster_dep])
     test('client/' + name, program, suite: 'client', protocol: 'exitcode', timeout: 300)

@@ -861,7 +861,6 @@ test_each_state_answers_as_in_public_daos(void **state)
 	daos_handle_t th = tx_open(0);
 	daos_epoch_t  read_at, committed_at;
 
-	assert_int_equal(daos_tx_restart(th, NULL), -DER_NO_PERM);
 	assert_int_equal(get(th, 0, "states", ""), 0);
 	assert_int_equal(daos_tx_hdl2epoch(th, &read_at), 0);
 	assert_int_equal(put(th, 0, "states", "one", 0), 0);
@@ -879,8 +878,22 @@ test_each_state_answers_as_in_public_daos(void **state)
 	assert_int_equal(put(th, 0, "states", "lost", 0), 0);
 	assert_int_equal(put(DAOS_TX_NONE, 0, "states", "two", 0), 0);
 	assert_int_equal(daos_tx_commit(th, NULL), -DER_TX_RESTART);
-	assert_refuses(th, -DER_NO_PERM, -DER_NO_PERM, 0);
+	assert_refuses(th, -DER_NO_PERM, 0, 0);
 	assert_int_equal(daos_tx_hdl2epoch(DAOS_TX_NONE, &read_at), -DER_INVAL);
+}
+
+static void
+test_a_restart_forgets_the_changes_of_an_open_transaction(void **state)
+{
+	daos_handle_t th = tx_open(0);
+
+	assert_int_equal(put(th, 0, "thought", "first", 0), 0);
+	assert_int_equal(daos_tx_restart(th, NULL), 0);
+	assert_int_equal(put(th, 1, "thought", "second", 0), 0);
+	assert_int_equal(daos_tx_commit(th, NULL), 0);
+	assert_int_equal(daos_tx_close(th, NULL), 0);
+	assert_int_equal(get(DAOS_TX_NONE, 0, "thought", ""), 0);
+	assert_int_equal(get(DAOS_TX_NONE, 1, "thought", "second"), 0);
 }
 
 /** Aggregation may reclaim the epoch at any moment. The read then fails, and never shows the newer value. */
@@ -910,6 +923,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_all_objects_change_together),
 		cmocka_unit_test(test_abort_leaves_nothing),
+		cmocka_unit_test(test_a_restart_forgets_the_changes_of_an_open_transaction),
 		cmocka_unit_test(test_own_writes_are_seen),
 		cmocka_unit_test(test_conditions_are_of_all),
 		cmocka_unit_test(test_what_was_read_must_not_change),
