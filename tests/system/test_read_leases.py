@@ -5,6 +5,7 @@ import collections, concurrent.futures, contextlib, csv, errno, fcntl, os, pathl
 import pytest
 import cluster
 from cluster import Cluster, daemon_of, wait_until
+from defects import run_tree_oracle
 from s3_http import Connection
 from test_s3 import Gateway
 
@@ -90,16 +91,12 @@ def await_cached(c, mount, top):
 
 
 def second_reading_cost(c, name, options, is_enough):
-    """A lease lapses if the machine stalls for seconds, so a new mount gets another try."""
-    for _ in range(3):
-        with mounted(c, c.mount('tank', 'home', *options, name='reader')) as mount:
-            seen = []
-            first, second = (cost_of(c, mount, lambda: seen.append(tree_read(mount / name))) for _ in range(2))
-        assert seen == [tree_read(c.plain / name)] * 2
-        assert first['engines'] > 100, first
-        if is_enough(second):
-            return
-    pytest.fail(f'the second reading costs {second}')
+    with mounted(c, c.mount('tank', 'home', *options, name='reader')) as mount:
+        seen = []
+        first, second = (cost_of(c, mount, lambda: seen.append(tree_read(mount / name))) for _ in range(2))
+    assert seen == [tree_read(c.plain / name)] * 2
+    assert first['engines'] > 100, first
+    assert is_enough(second), second
 
 
 @pytest.fixture
@@ -123,12 +120,9 @@ def test_a_second_reading_sends_no_request(large_tree, options, getattr_max):
 def test_a_second_archive_needs_no_attributes(large_tree, top, getattr_max):
     """tar(1) examines each directory after it has listed it. It does not do that for a symbolic link, which "large" has."""
     c = large_tree
-    for _ in range(3):  # a lease lapses if the machine stalls for seconds
-        with mounted(c, leased(c, 'reader')) as mount:
-            _, cost = (cost_of(c, mount, lambda: c.run('tar', '-C', mount, '-cf', c.dir / 'tar', top, check=True)) for _ in range(2))
-        if cost['getattr'] <= getattr_max and not any(cost[kind] for kind in ('engines', 'lookup', 'read', 'readlink')):
-            return
-    pytest.fail(f'the second archive costs {cost}')
+    with mounted(c, leased(c, 'reader')) as mount:
+        _, cost = (cost_of(c, mount, lambda: c.run('tar', '-C', mount, '-cf', c.dir / 'tar', top, check=True)) for _ in range(2))
+    assert cost['getattr'] <= getattr_max and not any(cost[kind] for kind in ('engines', 'lookup', 'read', 'readlink')), cost
 
 
 def test_an_open_directory_lists_a_new_name_although_its_time_is_the_same():
@@ -157,13 +151,9 @@ def test_a_snapshot_is_cached_without_leases(large_tree):
 
 
 def is_met_on_a_new_mount(c, function, is_enough):
-    """A lease lapses if the machine stalls for seconds, so a new mount gets another try."""
-    for _ in range(3):
-        with mounted(c, leased(c, 'cold')) as mount:
-            cost = cost_of(c, mount, lambda: function(mount))
-        if is_enough(cost):
-            return
-    pytest.fail(f'that costs {cost}')
+    with mounted(c, leased(c, 'cold')) as mount:
+        cost = cost_of(c, mount, lambda: function(mount))
+    assert is_enough(cost), cost
 
 
 @only_this_release
@@ -483,8 +473,7 @@ def test_options_that_exclude_read_leases_are_refused():
 # ---- random calls ----
 
 def oracle(c, mode, mounts, seed=SEED, round_nr=ROUNDS, call_nr=CALLS, cont='home'):
-    return c.run(sys.executable, pathlib.Path(__file__).with_name('tree_oracle.py'), mode, seed, round_nr, call_nr,
-                 cluster.build.resolve() / 'src/dfs/libdaos.so.2', 'tank', cont, *mounts, timeout=300 * round_nr)
+    return run_tree_oracle(c, mode, seed, round_nr, call_nr, cont, mounts)
 
 
 def test_calls_in_turn_give_the_results_of_a_local_directory():

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The progressive layout: the upgrade to it, the balance of targets, what a listing costs on a mount, and the tools that copy files."""
-import ctypes, errno, os, pathlib, random, struct, sys
+import ctypes, errno, os, pathlib, random, struct
 import pytest
 import cluster
 from cluster import Cluster
+from defects import run_tree_oracle
 from test_backup import everything
 from test_requests import sent
 
@@ -194,8 +195,7 @@ def test_random_calls_on_mounts_give_the_results_of_a_local_directory(c):
     c.cont('tank', 'oracle')
     mounts = [c.mount('tank', 'oracle', '--disable-caching', name='uncached'),
               c.mount('tank', 'oracle', '--disable-caching', '-o', 'dirsync', name='no_leases')]
-    r = c.run(sys.executable, pathlib.Path(__file__).with_name('tree_oracle.py'), 'sequential', '1', '1', '300',
-              cluster.build.resolve() / 'src/dfs/libdaos.so.2', 'tank', 'oracle', *mounts, timeout=600)
+    r = run_tree_oracle(c, 'sequential', 1, 1, 300, 'oracle', mounts)
     assert r.rc == 0 and {'list', 'read', 'write', 'truncate'} <= set(r.out.split()), r
     for m in mounts:
         c.umount(m)

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Several mounts and libdfs share one tree. SEED, ROUNDS and CALLS make the random tests longer (make soak)."""
-import contextlib, ctypes, os, pathlib, struct, sys, time
+import contextlib, ctypes, os, struct, sys, time
 import pytest
 import cluster
 from cluster import Cluster
+from defects import run_tree_oracle
 
 SEED, ROUNDS = os.environ.get('SEED', '1'), int(os.environ.get('ROUNDS', '2'))
 
@@ -42,10 +43,9 @@ def opened():
 
 # ---- random calls ----
 
-def oracle(c, mode, call_nr, *paths):
+def oracle(c, mode, call_nr, *paths, **options):
     """Returns the kinds of calls that have succeeded."""
-    r = c.run(sys.executable, pathlib.Path(__file__).with_name('tree_oracle.py'), mode, SEED, str(ROUNDS), os.environ.get('CALLS', call_nr),
-              cluster.build.resolve() / 'src/dfs/libdaos.so.2', 'tank', 'home', *paths, timeout=300 * ROUNDS)
+    r = run_tree_oracle(c, mode, SEED, ROUNDS, os.environ.get('CALLS', call_nr), 'home', paths, **options)
     assert r.rc == 0, r.err
     return set(r.out.split())
 
@@ -61,6 +61,10 @@ def test_calls_in_turn_give_the_results_of_a_local_directory(c, mounts, caching)
 def test_a_short_run_of_the_oracle(c):
     with c.mounted(first=[], second=[]) as mounts:
         assert oracle(c, 'sequential', '100', *mounts.values()) >= {'mkdir', 'open_file', 'rename', 'remove'}
+
+
+def test_a_single_mount_gives_the_results_of_a_local_directory(c, mounts):
+    assert oracle(c, 'alone', '200', mounts['one'], avoid=()) >= {'mkdir', 'open_file', 'rename', 'remove', 'list', 'read', 'write'}
 
 
 def test_concurrent_calls_lose_no_file(c, mounts):

@@ -1,16 +1,21 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Random calls by several clients of one container, which hold directories and files open. test_tree.py runs this program.
 
-    tree_oracle.py sequential|cached|concurrent SEED ROUNDS CALLS LIBDAOS POOL CONTAINER MOUNT...
+    tree_oracle.py [--avoid=DEFECT]... sequential|cached|alone|concurrent SEED ROUNDS CALLS LIBDAOS POOL CONTAINER MOUNT...
 
 Sequential: each call is also made in a local directory, and the results must be equal.
 Cached: the same, and after each call every mount looks at some names. That fills the caches which the next calls must recall.
+Alone: sequential calls by the first mount only. That suits timed caching, which may show the changes of others late.
 Concurrent: all clients work at once. No file may be lost or doubled, and no byte may be wrong.
+
+The oracle accepts no wrong result, and repeats no call. With --avoid, it does not generate the situation of that entry of
+docs/reference/known-defects.md, so that it can go on to find other faults.
 """
-import collections, concurrent.futures, ctypes, errno, functools, os, random, stat, sys, tempfile, threading
+import argparse, collections, concurrent.futures, ctypes, errno, functools, os, random, stat, sys, tempfile, threading
 from ctypes import byref, c_size_t, c_uint32, c_uint64, c_void_p
 
 NAMES = 'abcde'
+REMOVED_FILE, MOVED_DIRECTORY = 'open-file-is-removed', 'moved-directory-refuses-calls'
 
 
 class Posix:
@@ -164,6 +169,11 @@ def attempt(function, *args):
         return e.errno, None
 
 
+def cached_path(dir):
+    """The path of a directory as the kernel of its mount knows it. Another client may have moved the directory since."""
+    return os.readlink(f'/proc/self/fd/{dir}')
+
+
 def tree_of(top):
     """Maps each path to None for a directory, or to the mode, the link count and the bytes of a file."""
     found = {}
@@ -185,39 +195,41 @@ def is_removed(handle):
 
 
 class Sequence:
-    def __init__(self, clients, local, top, rng):
-        self.clients, self.local, self.top, self.rng = clients, local, top, rng
+    def __init__(self, clients, local, top, rng, avoid):
+        self.clients, self.local, self.top, self.rng, self.avoid = clients, local, top, rng, avoid
         self.dirs = {c: [Handle(c.open_top(top), local.open_top(top))] for c in clients}
         self.files = {c: [] for c in clients}
         self.history, self.successes = [], collections.Counter()
 
     def path_of(self, handle):
-        return os.path.relpath(os.readlink(f'/proc/self/fd/{handle.local}'), self.local.root)
+        return os.path.relpath(cached_path(handle.local), self.local.root)
 
     def label_of(self, handle):
         return f'{self.path_of(handle)} #{os.fstat(handle.local).st_ino}'
 
-    def may_be_by_old_ancestors(self, error, call, args):
-        if call == 'rename' and error == errno.ESTALE:  # between two directories, the kernel cannot give a third one a new parent
-            dir, name, new_dir, new_name = args
-            return self.path_of(dir) != self.path_of(new_dir) and any(
-                os.path.isdir(f'/proc/self/fd/{parent.local}/{child}') for parent, child in ((dir, name), (new_dir, new_name)))
-        return error in (errno.EINVAL, errno.ELOOP, errno.ENOTEMPTY) or (call == 'rename' and error in (errno.EISDIR, errno.ENOTDIR))
+    def may_meet_old_ancestors(self, mount, call, args):
+        """The kernel refuses some calls on a directory by its own picture of the ancestors. During a rename between two
+        directories, it also cannot give a third one its new parent."""
+        entries = [(dir, name) for dir, name in zip(args, args[1:]) if isinstance(dir, Handle) and isinstance(name, str)]
+        if not any(os.path.isdir(f'/proc/self/fd/{dir.local}/{name}') for dir, name in entries):
+            return False
+        return (call == 'rename' and len({self.path_of(dir) for dir, _ in entries}) > 1) or any(
+            os.path.relpath(cached_path(dir.theirs), mount.root) != self.path_of(dir) for dir, _ in entries)
+
+    def refresh_ancestors(self, mount):
+        for dir, _, _ in os.walk(f'{self.local.root}/{self.top}'):
+            os.stat(f'{mount.root}/{os.path.relpath(dir, self.local.root)}')
 
     def compare(self, client, call, *args):
         """Makes a call twice, and returns both results if it succeeds."""
         handles = [a for a in args if isinstance(a, Handle)]
         in_removed_dir = any(is_removed(h) for h in handles if h in self.dirs[client])
         self.history.append(f'{client.name}: {call} {[self.label_of(a) if a in handles else a for a in args]}')
-        their_args = [a.theirs if a in handles else a for a in args]
-        error, theirs = attempt(getattr(client, call), *their_args)
-        if isinstance(client, Posix) and self.may_be_by_old_ancestors(error, call, args):
-            # The kernel refuses some calls by its own picture of the ancestors. A walk from the top brings that up to date.
-            for path in tree_of(f'{self.local.root}/{self.top}'):
-                os.stat(f'{client.root}/{self.top}/{path}')
-            error, theirs = attempt(getattr(client, call), *their_args)
+        if MOVED_DIRECTORY in self.avoid and isinstance(client, Posix) and self.may_meet_old_ancestors(client, call, args):
+            self.refresh_ancestors(client)
+        error, theirs = attempt(getattr(client, call), *(a.theirs if a in handles else a for a in args))
         local_error, local = attempt(getattr(self.local, call), *(a.local if a in handles else a for a in args))
-        if in_removed_dir and call == 'list' and error in (errno.ESTALE, errno.ENOENT):
+        if in_removed_dir and call == 'list' and error in (errno.ESTALE, errno.ENOENT):  # as on NFS
             return None
         if in_removed_dir or isinstance(client, Libdfs):  # these report another of several possible errors
             error, local_error = bool(error), bool(local_error)
@@ -277,7 +289,8 @@ class Sequence:
             self.compare(client, call, dir)
         elif call == 'file' and files:
             self.file_step(client, rng.choice(files))
-        self.forget_removed_files(client)
+        if REMOVED_FILE in self.avoid:
+            self.forget_removed_files(client)
 
     def run(self, call_nr):
         try:
@@ -304,10 +317,14 @@ class CachedSequence(Sequence):
                 self.compare(mount, self.rng.choice(['describe', 'read']), self.rng.choice(self.files[mount]))
 
 
-def sequential(clients, top, seed, call_nr, kind=Sequence):
+def sequential(clients, top, seed, call_nr, avoid, kind=Sequence):
     with tempfile.TemporaryDirectory() as root:
         os.mkdir(f'{root}/{top}')
-        return kind(clients, Posix(os.path.realpath(root)), top, random.Random(seed)).run(call_nr)
+        return kind(clients, Posix(os.path.realpath(root)), top, random.Random(seed), avoid).run(call_nr)
+
+
+def alone(clients, *args):
+    return sequential(clients[:1], *args)
 
 
 # ---- all clients at once ----
@@ -316,16 +333,21 @@ def content_of(name):
     return name.encode() * 20
 
 
-def shuffle_tree(client, top, seed, call_nr, start):
+def shuffle_tree(client, top, seed, call_nr, avoid, start):
     """All names are unique and no file is removed, so each stored file must survive. Returns their names, and the successes."""
+    def is_avoided(name, *parents):
+        """The kernel would look a directory up below itself."""
+        return MOVED_DIRECTORY in avoid and isinstance(client, Posix) and any(
+            name in cached_path(parent).replace(' (deleted)', '').split('/') for parent in parents)
     rng, stored, successes = random.Random(seed), set(), collections.Counter()
     dirs = [client.open_top(top)]
     start.wait()
     for step in range(call_nr):
-        dir, unique = rng.choice(dirs), f'{seed}-{step}'
+        dir, new_dir, unique = rng.choice(dirs), rng.choice(dirs), f'{seed}-{step}'
         call = rng.choices(['mkdir', 'open_dir', 'store', 'rename', 'rmdir'], [3, 5, 3, 7, 3])[0]
         try:
             names = [name for name in client.list(dir) if name[0] == 'd' or call == 'rename']
+            names = [name for name in names if not is_avoided(name, dir, new_dir)]
             if call == 'mkdir':
                 client.mkdir(dir, 'd' + unique)
             elif call == 'store':
@@ -341,12 +363,13 @@ def shuffle_tree(client, top, seed, call_nr, start):
                 dirs.append(client.open_dir(dir, rng.choice(names)))
             elif call == 'rename':
                 name = rng.choice(names)
-                client.rename(dir, name, rng.choice(dirs), name)
+                client.rename(dir, name, new_dir, name)
             else:
                 client.remove(dir, rng.choice(names))
             successes[call] += 1
-        except OSError as e:  # EIO and EBUSY: on a slow machine a lease can expire, and a transaction can give up
-            assert e.errno in (errno.ENOENT, errno.ESTALE, errno.EINVAL, errno.ELOOP, errno.ENOTEMPTY, errno.EIO, errno.EBUSY), e
+        except OSError as e:  # another client has just removed, moved or filled a directory
+            is_cycle = call == 'rename' and e.errno == errno.EINVAL
+            assert is_cycle or e.errno in (errno.ENOENT, errno.ESTALE, errno.ENOTEMPTY), (call, e)
         if len(dirs) > 5:
             client.close(dirs.pop(rng.randrange(1, len(dirs))))
     for dir in dirs:
@@ -361,10 +384,10 @@ def files_below(client, dir):
         client.close(handle)
 
 
-def concurrent_calls(clients, top, seed, call_nr):
+def concurrent_calls(clients, top, seed, call_nr, avoid):
     start = threading.Barrier(len(clients))
     with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
-        results = list(pool.map(lambda i: shuffle_tree(clients[i], top, seed * 10 + i, call_nr, start), range(len(clients))))
+        results = list(pool.map(lambda i: shuffle_tree(clients[i], top, seed * 10 + i, call_nr, avoid, start), range(len(clients))))
     libdfs = clients[-1]  # it caches nothing
     dir = libdfs.open_top(top)
     found = list(files_below(libdfs, dir))
@@ -375,10 +398,11 @@ def concurrent_calls(clients, top, seed, call_nr):
     return sum((successes for _, successes in results), collections.Counter())
 
 
-MODES = {'sequential': sequential, 'cached': functools.partial(sequential, kind=CachedSequence), 'concurrent': concurrent_calls}
+MODES = {'sequential': sequential, 'cached': functools.partial(sequential, kind=CachedSequence), 'alone': alone,
+         'concurrent': concurrent_calls}
 
 
-def main(mode, seed, round_nr, call_nr, library, pool, container, *mounts):
+def main(avoid, mode, seed, round_nr, call_nr, library, pool, container, *mounts):
     os.umask(0o022)
     libdfs = Libdfs(library, pool, container)
     clients, successes = [*map(Posix, mounts), libdfs], collections.Counter()
@@ -386,11 +410,14 @@ def main(mode, seed, round_nr, call_nr, library, pool, container, *mounts):
         print('seed', seed, file=sys.stderr)
         top = f'{mode}-{seed}'
         libdfs.mkdir(None, top)
-        successes += MODES[mode](clients, top, seed, int(call_nr))
+        successes += MODES[mode](clients, top, seed, int(call_nr), avoid)
         libdfs.call('dfs_remove', None, top, 1, None)
     libdfs.disconnect()
     print(*sorted(successes))
 
 
 if __name__ == '__main__':
-    main(*sys.argv[1:])
+    parser = argparse.ArgumentParser()
+    parser.add_argument('--avoid', action='append', default=[], choices=[REMOVED_FILE, MOVED_DIRECTORY])
+    options, words = parser.parse_known_args()
+    main(options.avoid, *words)

@@ -1,0 +1,223 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""The right results for the known defects of disks, hosts and clocks (docs/reference/known-defects.md)."""
+import contextlib, mmap, os, pathlib, shutil, sys, time
+import pytest
+import cluster
+from cluster import Cluster, expect_right, wait_until
+from defects import attempts, outcome, write_synced
+from test_disk_contents import Host, disks, loop, signatures  # noqa: F401 (loop is a fixture)
+from test_history import synced_second, utc
+from test_loss import power_off, wait_for_pool
+from test_scrub import blocks_on, small_files, turn_bits, turn_bits_of_small_values, write_file
+
+
+# ---- disks ----
+
+@pytest.mark.known_defect('disk-looks-blank')
+def test_other_tools_see_that_a_disk_is_in_use():
+    with Cluster(targets=1, disk='256MiB') as c:
+        c.up().down()
+        expect_right(signatures(c.dir / 'disk0'), 'wipefs finds nothing on the disk')
+
+
+@pytest.mark.known_defect('format-takes-an-spdk-disk')
+def test_a_format_spares_a_disk_of_public_daos(loop):  # noqa: F811
+    """SPDK begins its blob store with this signature."""
+    with Host() as c:
+        with open(disk := loop(), 'r+b') as file:
+            file.write(b'SPDKBLOB' + (3).to_bytes(4, 'little'))
+        c.serve(disks(disk))
+        expect_right(c.dmg('storage', 'format').rc != 0, 'the disk is formatted without --force')
+
+
+@pytest.mark.known_defect('system-disk-takes-the-data')
+def test_a_single_host_returns_with_its_data_disk_alone():
+    with Cluster(targets=1, disk='256MiB') as c:
+        c.up().pool(size='100MB')
+        c.down()
+        shutil.rmtree(c.dir / 'engine0')
+        c.run('daos_server', 'storage', 'recover', '-o', c.server_yml(0), check=True)
+        c.start_server()
+        wait_until('the engine joins or is refused', lambda: c.join_nr() == [2] or 'does not know' in c.console('server0'))
+        expect_right(c.dmg('pool', 'query', 'tank').rc == 0, 'the pool cannot be reached')
+
+
+@pytest.mark.known_defect('bad-page-erases-a-shard')
+def test_a_bad_page_does_not_cost_the_last_copy_of_another_file():
+    with Cluster(engines=2, targets=1, disk='256MiB') as c:
+        c.up().pool('tank', '200MB', '--properties=rd_fac:1')
+        c.cont()
+        mnt = c.mount('tank', 'home', '--disable-caching')
+        small, thesis = small_files(mnt), write_file(mnt / 'thesis', 128)
+        c.stop('server1')
+        turn_bits(c.dir / 'disk0', [blocks_on(c.dir / 'disk0')[50]])
+        turn_bits_of_small_values(c.dir / 'disk1', small['file0'])
+        c.start_server(1)
+        wait_until('the damage is found', lambda: 'damaged' in c.dmg('system', 'events').out)
+        wait_for_pool(c, 'available', [])
+        expect_right(outcome((mnt / 'thesis').read_bytes) == thesis, 'the intact copy was erased')
+
+
+# ---- hosts that return ----
+
+class ThreeReplicas(Cluster):
+    def server_config(self, i):
+        return super().server_config(i).replace('["localhost:10001"]', '["localhost:10001", "localhost:10002", "localhost:10003"]')
+
+
+@pytest.mark.known_defect('old-image-is-believed')
+def test_an_old_image_does_not_elect_a_leader_that_lacks_a_change():
+    def attributes():
+        return wait_until('a leader answers', lambda: (r := c.dmg('system', 'get-attr')).rc == 0 and r, 120).out
+    with ThreeReplicas(engines=3, targets=1, disk='256MiB') as c:
+        c.up()
+        c.stop('server2')
+        shutil.copytree(c.dir / 'engine2', c.dir / 'image')
+        c.stop('server1')
+        c.start_server(2)
+        wait_until('the change is stored', lambda: c.dmg('system', 'set-attr', 'colour:blue').rc == 0, 120)
+        c.down()
+        shutil.rmtree(c.dir / 'engine2')
+        (c.dir / 'image').rename(c.dir / 'engine2')
+        for i in 1, 2:
+            c.start_server(i)
+        with contextlib.suppress(AssertionError):  # these two may rightly refuse to serve
+            attributes()
+        c.start_server(0)
+        expect_right('blue' in attributes(), 'an acknowledged change of the system database is lost')
+
+
+def content(name):
+    return f'the file {name:10}'.encode() * 500
+
+
+def names_on(disk, names):
+    with open(disk, 'rb') as file, mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ) as data:
+        starts = {data[at:at + 32] for at in range(0, len(data), 4096)}
+    return [name for name in names if content(name)[:32] in starts]
+
+
+@cluster.shared
+def after_a_loss():
+    """Host 4 is off until its data is rebuilt. Hosts 2 and 3 then lose their disks, host 4 returns, and the loss is accepted."""
+    c = Cluster(engines=5, targets=1, disk='256MiB')
+    c.env['DAOS_REBUILD_AFTER'] = '1'
+    c.up().pool('tank', '500MB', '--properties=rd_fac:1,svc_rf:2')
+    c.cont('tank', 'home', '--oclass=RP_4G1', '--dir-oclass=RP_4G1', '--file-oclass=RP_2G1')
+    mnt, c.names = c.mount(), [str(i) for i in range(150)]
+    for name in c.names:
+        (mnt / name).write_bytes(content(name))
+    c.umount(mnt)
+    c.daos('cont', 'backup', 'tank', 'home', '--to', c.dir / 'backup', check=True)
+    c.stop('server4')
+    c.names_of_host4 = names_on(c.dir / 'disk4', c.names)
+    wait_until('the data is rebuilt', lambda: 'Rebuild done' in c.dmg('pool', 'query', 'tank').out, 240)
+    power_off(c, 2, 3)
+    c.start_server(4)
+    for i in 2, 3:
+        shutil.rmtree(c.dir / f'engine{i}')
+        (c.dir / f'disk{i}').unlink()
+        c.start_server(i)
+        wait_until('it is formatted', lambda: c.dmg('-l', f'localhost:{10001 + i}', 'storage', 'format', '--replace').rc == 0, 120)
+    c.wait_joined()
+    wait_until('the pool service answers', lambda: c.dmg('pool', 'recover-service', 'tank').rc == 0 or
+               c.dmg('pool', 'query', 'tank').rc == 0, 240)
+    wait_for_pool(c, 'lost', [])
+    c.dmg('pool', 'accept-loss', 'tank', '--force', check=True)
+    wait_for_pool(c, 'available', [])
+    c.mnt = c.mount()
+    return c
+
+
+@pytest.mark.known_defect('old-copy-goes-unused')
+def test_a_host_that_returns_gives_the_last_copy():
+    c = after_a_loss()
+    wrong = [name for name in c.names_of_host4 if outcome((c.mnt / name).read_bytes) != content(name)]
+    expect_right(not wrong, f'a running host had {len(wrong)} of the lost files')
+
+
+@pytest.mark.known_defect('increment-misses-a-loss')
+def test_a_backup_after_a_loss_equals_its_source():
+    c = after_a_loss()
+    c.daos('cont', 'backup', 'tank', 'home', '--to', c.dir / 'backup', check=True)
+    c.daos('cont', 'restore', 'tank', 'restored', '--from', c.dir / 'backup', check=True)
+    expect_right(cluster.tree(c.mount(cont='restored', name='restored')) == cluster.tree(c.mnt), 'the backup has other bytes')
+
+
+@pytest.mark.known_defect('backup-omits-weak-objects')
+def test_a_backup_without_a_rank_is_complete_or_fails():
+    program = '''if True:
+        import sys, pydaos
+        cont = pydaos.DCont('tank', sys.argv[1])
+        for i in range(20):
+            print(cont.dict(str(i), {'key': 'value'}, cid='OC_S1') if sys.argv[1] == 'things' else len(cont[str(i)]))'''
+    with Cluster(engines=3, targets=1, disk='256MiB') as c:
+        c.env['PYTHONPATH'] = str(cluster.build / 'python')
+        c.up().pool('tank', '300MB', '--properties=rd_fac:1')
+        c.daos('cont', 'create', 'tank', 'things', '--type', 'PYTHON', check=True)
+        c.run(sys.executable, '-c', program, 'things', check=True)
+        c.stop('server2')
+        wait_until('the rank is excluded', lambda: 'Disabled ranks: [2]' in c.dmg('pool', 'query', 'tank').out, 120)
+        backup = c.daos('cont', 'backup', 'tank', 'things', '--to', c.dir / 'backup')
+        c.start_server(2)
+        wait_for_pool(c, 'available', [])
+        c.daos('cont', 'restore', 'tank', 'restored', '--from', c.dir / 'backup')
+        if backup.rc == 0:
+            sizes = c.run(sys.executable, '-c', program, 'restored', check=True).out.split()
+            expect_right(sizes == ['1'] * 20, f'a backup that has succeeded lacks objects: {sizes}')
+
+
+# ---- clocks ----
+
+@pytest.mark.known_defect('moment-lacks-its-last-second')
+def test_a_moment_is_complete_while_another_pool_changes():
+    """After a running rank has left a pool, the next transaction in that pool moves the engine's clock a second ahead."""
+    def work():
+        (busy / 'a/file').rename(busy / 'b/file')
+        (busy / 'b/file').rename(busy / 'a/file')
+        (mnt / (name := str(time.time()))).touch()
+        last_of_second[int(time.time()) + 1] = name
+    with Cluster(engines=2, targets=1, disk='512MiB') as c:
+        c.up().pool('tank', '100MB', '--ranks=0')
+        c.pool('other', '200MB', '--properties=rd_fac:1')
+        c.cont('tank', 'home', '--properties=history:1d')
+        c.cont('other', 'home')
+        mnt, busy = (c.mount(pool, 'home', '--disable-caching', '-o', 'dirsync', name=pool) for pool in ('tank', 'other'))
+        for name in 'ab':
+            (busy / name).mkdir()
+        (busy / 'a/file').touch()
+        for nr in attempts():
+            last_of_second, verb = {}, ('exclude', 'reintegrate')[nr % 2]
+            change = c.start('dmg', 'dmg', '-o', c.dir / 'dmg.yml', 'pool', verb, 'other', '--ranks=1', '--wait')
+            while change.poll() is None or len(last_of_second) < 2:
+                work()
+            wait_until('the last moment has begun', lambda: time.time() > max(last_of_second) + 1.1)
+            for second, name in last_of_second.items():
+                expect_right(name in os.listdir(mnt / f'.snapshots/@{utc(second)}'), 'a moment lacks an acknowledged file')
+
+
+@pytest.mark.known_defect('fast-clock-misleads-the-history')
+def test_an_undo_is_right_after_one_clock_was_fast():
+    def is_ahead():
+        write_synced(mnt / 'work/report', b'old draft')
+        return (mnt / 'work/report').stat().st_mtime > time.time() + 30
+    with Cluster(engines=2, targets=1, disk='256MiB') as c:
+        library, switch = c.dir / 'wrong_clock.so', c.dir / 'ahead'
+        c.run('cc', '-shared', '-fPIC', '-o', library, pathlib.Path(__file__).with_name('wrong_clock.c'), check=True)
+        c.up().pool('tank', '100MB', '--ranks=0')
+        c.cont('tank', 'home', '--properties=history:1d')
+        mnt = c.mount('tank', 'home', '--disable-caching')
+        (mnt / 'work').mkdir()
+        synced_second(mnt)
+        c.stop('server1')
+        switch.touch()
+        c.start('server1', 'daos_server', 'start', '-o', c.server_yml(1),
+                env={'LD_PRELOAD': str(library), 'WRONG_CLOCK': str(switch)})
+        with contextlib.suppress(AssertionError):  # the host may rightly be refused
+            wait_until('the other engine follows that clock', is_ahead, 240)
+        switch.unlink()
+        write_synced(mnt / 'work/report', b'good text')
+        good = synced_second(mnt)
+        write_synced(mnt / 'work/report', b'a mistake')
+        undo = c.daos('fs', 'undo', mnt / 'work', '--to', utc(good))
+        expect_right(undo.rc != 0 or outcome((mnt / 'work/report').read_bytes) == b'good text', 'another state is restored')

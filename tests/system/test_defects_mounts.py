@@ -1,0 +1,387 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""The right results for the known defects of mounts (docs/reference/known-defects.md)."""
+import concurrent.futures, contextlib, ctypes, fcntl, mmap, os, pathlib, signal, subprocess, threading
+import pytest
+import cluster
+from cluster import Cluster, daemon_of, expect_right, wait_until
+from defects import TREE_DEFECTS, attempts, outcome, paused, run_tree_oracle, write_synced
+from hosts import Hosts
+from test_health import NO_URING
+from test_mount_restart import Supervised, is_mounted, text_of
+
+libc = ctypes.CDLL(None, use_errno=True)
+
+
+@cluster.shared
+def system():
+    c = Cluster(disk='1200MiB').up()
+    c.pool('tank', '600MB', '--tier-ratio', '30')  # with less metadata space there are no write leases
+    c.cont()
+    c.one, c.two, c.plain = c.mount(name='one'), c.mount(name='two'), c.mount('tank', 'home', '--disable-caching', name='plain')
+    return c
+
+
+@pytest.fixture
+def c():
+    return system()
+
+
+@pytest.fixture
+def stack():
+    with contextlib.ExitStack() as stack:
+        yield stack
+
+
+@pytest.fixture
+def mount(c, stack):
+    """Makes a further mount, which ends with the test."""
+    def mount(name, *options):
+        stack.callback(c.umount, mnt := c.mount('tank', 'home', *options, name=name))
+        return mnt
+    return mount
+
+
+@pytest.fixture
+def name(request):
+    """A name that no other test uses."""
+    return request.node.name
+
+
+@contextlib.contextmanager
+def unbuffered(path, mode='r+b'):
+    """An error of the close must not hide the result of a test."""
+    file = open(path, mode, buffering=0)
+    try:
+        yield file
+    finally:
+        outcome(file.close)
+
+
+def children_of(pid):
+    return [int(child) for task in pathlib.Path(f'/proc/{pid}/task').iterdir() for child in text_of(task / 'children').split()]
+
+
+# ---- random calls ----
+
+@pytest.mark.parametrize('defect', [pytest.param(name, marks=pytest.mark.known_defect(name)) for name in TREE_DEFECTS])
+def test_the_tree_oracle_passes_without_avoiding(c, defect):
+    c.cont('tank', defect)
+    mounts = [c.mount('tank', defect, name=f'{defect}{i}') for i in range(2)]
+    for nr in attempts():
+        r = run_tree_oracle(c, 'sequential', nr + 1, 1, 400, defect, mounts, set(TREE_DEFECTS) - {defect})
+        expect_right('in the local directory' not in r.err, r.err[-500:])
+        assert r.rc == 0, r
+
+
+# ---- files that another client removes ----
+
+@pytest.mark.known_defect('open-file-is-removed')
+@pytest.mark.parametrize('options', ['rw', 'ro'])
+def test_an_open_file_outlives_its_replacement(c, mount, name, options):
+    reader, old = mount('reader', '-o', options), b'o' * (2 << 20)
+    for _ in attempts():
+        write_synced(c.plain / name, old)
+        with unbuffered(reader / name, 'rb') as file:
+            write_synced(c.plain / f'{name}.new', b'new')
+            os.rename(c.plain / f'{name}.new', c.plain / name)
+            expect_right(outcome(file.read) == old, 'the open file has lost its bytes')
+
+
+@pytest.mark.known_defect('open-file-is-removed')
+def test_a_removed_lock_file_shows_no_link(c, name):
+    """Programs that remove their lock file test its link count once they have the lock."""
+    for _ in attempts():
+        write_synced(c.plain / name, b'')
+        with unbuffered(c.one / name) as file:
+            os.unlink(c.plain / name)
+            expect_right(outcome(lambda: os.fstat(file.fileno()).st_nlink) != 1, 'the removed file has a link')
+
+
+# ---- pages ----
+
+@pytest.mark.known_defect('timed-caching-loses-writes')
+def test_mounts_with_timed_caching_write_different_records(c, mount, name):
+    mounts = [mount(f'timed{i}', '-o', 'no_read_leases') for i in range(2)]
+    for _ in attempts():
+        write_synced(c.plain / name, b'..')
+        with unbuffered(mounts[0] / name) as first, unbuffered(mounts[1] / name) as second:
+            for at, file in enumerate((first, second)):
+                fcntl.lockf(file, fcntl.LOCK_EX, 1, at)
+                os.pwrite(file.fileno(), b'x', at)
+            for file in first, second:
+                os.fsync(file.fileno())
+        expect_right((c.plain / name).read_bytes() == b'xx', 'a synced record is lost')
+
+
+@pytest.mark.known_defect('mappings-lose-writes')
+def test_two_mounts_write_to_a_mapping_in_turn(c, name):
+    for _ in attempts():
+        write_synced(c.plain / name, b'....')
+        with unbuffered(c.one / name) as one, unbuffered(c.two / name) as two, \
+                mmap.mmap(one.fileno(), 0) as first, mmap.mmap(two.fileno(), 0) as second:
+            for at, mapping in enumerate((first, second) * 2):
+                mapping[at] = ord('x')
+                mapping.flush()
+        expect_right((c.plain / name).read_bytes() == b'xxxx', 'a synced byte is lost')
+
+
+@pytest.mark.known_defect('sendfile-gives-old-data')
+def test_sendfile_sees_a_finished_write(c, name):
+    for _ in attempts():
+        write_synced(c.plain / name, b'old')
+        with unbuffered(c.one / name, 'rb') as file, unbuffered(c.dir / 'sent', 'w+b') as sent:
+            assert file.read() == b'old'
+            with unbuffered(c.plain / name) as writer:
+                writer.write(b'new')
+            os.sendfile(sent.fileno(), file.fileno(), 0, 3)
+            expect_right(os.pread(sent.fileno(), 3, 0) == b'new', 'sendfile gives the old bytes')
+
+
+# ---- old answers ----
+
+@pytest.mark.known_defect('busy-mount-misses-changes')
+@pytest.mark.skipif(cluster.kernel_version() < (6, 5), reason='the kernel caches no names')
+def test_a_busy_mount_sees_finished_changes(c, name, stack):
+    def make_temporary_files(path):
+        while not is_over.wait(0.005):
+            path.touch()
+            path.unlink()
+    (c.plain / name).mkdir()
+    is_over, neighbours = threading.Event(), stack.enter_context(concurrent.futures.ThreadPoolExecutor(4))
+    stack.callback(is_over.set)
+    for i in range(4):
+        neighbours.submit(make_temporary_files, c.two / name / str(i))
+    for _ in attempts():
+        (c.one / name / 'result').write_bytes(b'42')
+        expect_right(outcome((c.two / name / 'result').read_bytes) == b'42', 'a closed file is missing')
+        (c.one / name / 'result').unlink()
+        expect_right(not (c.two / name / 'result').exists(), 'a removed file is still there')
+
+
+@pytest.mark.known_defect('paused-mount-gives-old-data')
+def test_a_mount_that_is_paused_with_its_watchdog_gives_no_old_data(c, mount, name):
+    mnt = mount('frozen')
+    for _ in attempts():
+        write_synced(c.plain / name, b'old')
+        with unbuffered(mnt / name, 'rb') as file, concurrent.futures.ThreadPoolExecutor(1) as reader:
+            assert [os.pread(file.fileno(), 3, 0) for _ in range(2)] == [b'old'] * 2
+            with paused(daemon := daemon_of(mnt), *children_of(daemon)):
+                with unbuffered(c.plain / name) as writer:
+                    writer.write(b'new')
+                read = reader.submit(os.pread, file.fileno(), 3, 0)
+                concurrent.futures.wait([read], 2)  # the right read waits for dfuse
+            expect_right(read.result() == b'new', 'the kernel answers from its cache')
+
+
+@pytest.mark.known_defect('pod-mount-opens-old-file')
+def test_a_mount_in_another_pid_namespace_opens_the_new_file(c, name, stack):
+    def read(_):
+        together.wait()
+        return outcome((mnt / name).read_bytes)
+    mnt, together = c.dir / 'pod', threading.Barrier(8)
+    mnt.mkdir()
+    pod = c.start('pod', 'unshare', '--pid', '--fork', '--kill-child', 'dfuse', '-f', '-o', 'no_read_leases', mnt, 'tank', 'home')
+    wait_until('it is mounted', lambda: is_mounted(mnt))
+    c.mounts.append(mnt)
+    stack.callback(pod.wait, 60)
+    stack.callback(c.umount, mnt)
+    readers = stack.enter_context(concurrent.futures.ThreadPoolExecutor(8))
+    for nr in attempts():
+        write_synced(c.plain / f'{name}.new', b'%6d' % nr)
+        os.rename(c.plain / f'{name}.new', c.plain / name)
+        expect_right(set(readers.map(read, range(8))) == {b'%6d' % nr}, 'a program has opened the replaced file')
+
+
+# ---- writes that are not stored yet ----
+
+@pytest.mark.known_defect('sync-stores-nothing')
+def test_syncfs_stores_what_was_written(c, name):
+    for _ in attempts():
+        write_synced(c.plain / name, b'old')
+        with unbuffered(c.one / name) as file:
+            file.write(b'new')
+            assert libc.syncfs(file.fileno()) == 0
+            expect_right((c.plain / name).read_bytes() == b'new', 'the write is still in the memory of dfuse')
+
+
+@pytest.mark.known_defect('unmount-does-not-wait')
+def test_an_unmount_waits_on_a_host_without_ustat(c, name):
+    """A seccomp filter stands for the architectures that lack the call. The host goes down as soon as the unmount has returned."""
+    launcher, mnt = [], c.dir / 'no_ustat'
+    if os.uname().machine == 'x86_64':
+        launcher = [c.dir / 'without_ustat']
+        c.run('gcc', '-xc', '-', '-o', *launcher, input=NO_URING.replace('__NR_io_uring_setup', '__NR_ustat'), check=True)
+    mnt.mkdir()
+    for nr in attempts():
+        (c.plain / f'{name}{nr}').mkdir()
+        daemon = c.start('no_ustat', *launcher, 'dfuse', '-f', mnt, 'tank', 'home')
+        wait_until('it is mounted', lambda: is_mounted(mnt))
+        for file in 'abc':
+            (mnt / f'{name}{nr}' / file).write_text('closed')
+        with paused(daemon.pid), concurrent.futures.ThreadPoolExecutor(1) as pool:
+            unmount = pool.submit(libc.umount, os.fsencode(mnt))
+            if not concurrent.futures.wait([unmount], 5).done:  # the right unmount waits for dfuse
+                daemon.send_signal(signal.SIGCONT)
+            has_succeeded = unmount.result() == 0
+            c.stop('no_ustat', signal.SIGKILL)
+        if has_succeeded:
+            expect_right(len(os.listdir(c.plain / f'{name}{nr}')) == 3, 'closed files are lost after an unmount')
+        else:
+            c.run('umount', '-cl', mnt, check=True)
+
+
+@pytest.mark.known_defect('unmount-leaves-the-container-open')
+def test_a_container_is_closed_when_its_unmount_returns(c):
+    c.cont('tank', 'unmounted')
+    mnt = c.mount('tank', 'unmounted', name='unmounted')
+    c.mounts.remove(mnt)
+    with concurrent.futures.ThreadPoolExecutor(1) as pool, paused(daemon := daemon_of(mnt)):
+        unmount = pool.submit(libc.umount, os.fsencode(mnt))
+        if not concurrent.futures.wait([unmount], 60).done:  # the right unmount waits for dfuse
+            os.kill(daemon, signal.SIGCONT)
+        assert unmount.result() == 0
+        handle_nr = c.daos('-j', 'cont', 'query', 'tank', 'unmounted', check=True).json['response']['num_handles']
+    expect_right(handle_nr == 1, 'the query has not the only handle')
+
+
+@pytest.mark.known_defect('conflict-drops-closed-files')
+def test_a_conflict_on_one_name_spares_the_other_files(c, mount, name):
+    slow = mount(name)
+    daemon = daemon_of(slow)
+    for nr in attempts():
+        (c.plain / (dir := f'{name}{nr}')).mkdir()
+        for file in 'first', 'result', 'status':
+            (slow / dir / file).write_text('slow')
+        with paused(daemon):
+            write_synced(c.plain / dir / 'status', b'other')
+        c.run('sync', slow / dir)
+        expect_right((c.plain / dir / 'result').exists(), 'a closed file that no other client has touched is lost')
+
+
+@pytest.mark.known_defect('two-mounts-create-one-name')
+def test_only_one_mount_creates_a_lock_directory(c, mount, name):
+    slow = mount(name)
+    daemon = daemon_of(slow)
+    for nr in attempts():
+        (c.plain / (dir := f'{name}{nr}')).mkdir()
+        (slow / dir / 'first').touch()
+        (slow / dir / 'lock').mkdir()
+        with paused(daemon):
+            expect_right(outcome(os.mkdir, c.plain / dir / 'lock') == 'EEXIST', 'both mounts have the lock')
+
+
+# ---- appends ----
+
+@pytest.mark.known_defect('fcntl-append-overwrites')
+def test_o_append_by_fcntl_keeps_all_records(c, mount, name):
+    """Mounts with read leases would hang (fcntl-append-hangs), and no signal would end this test."""
+    mounts = [mount(f'timed{i}', '-o', 'no_read_leases') for i in range(2)]
+    for _ in attempts():
+        write_synced(c.plain / name, b'')
+        with unbuffered(mounts[0] / name) as one, unbuffered(mounts[1] / name) as two:
+            for file in one, two:
+                fcntl.fcntl(file, fcntl.F_SETFL, os.O_APPEND)
+            for file in (one, two) * 2:
+                file.write(b'record')
+        expect_right((c.plain / name).read_bytes() == b'record' * 4, 'a record has overwritten another one')
+
+
+@pytest.mark.known_defect('append-is-torn')
+def test_a_paused_append_stays_in_one_piece(c, name):
+    """A record that crosses the border of a chunk takes two updates. The mount is paused between them."""
+    def append(path, data):
+        with unbuffered(path, 'ab') as file:
+            assert file.write(data) == len(data)
+    record_bytes, daemon = 900_001, daemon_of(c.one)
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        for nr in attempts():
+            write_synced(c.plain / name, b'x' * record_bytes)
+            slow = pool.submit(append, c.one / name, b'a' * record_bytes)
+            while not slow.done():
+                with paused(daemon):
+                    if (c.plain / name).stat().st_size % record_bytes != 0:
+                        append(c.plain / name, b'b')
+                        break
+                concurrent.futures.wait([slow], 0.0001 * (nr % 10))
+            slow.result()
+            expect_right(b'a' * record_bytes in (c.plain / name).read_bytes(), 'one record lies inside another one')
+
+
+@pytest.mark.known_defect('restart-mistakes-an-append')
+@pytest.mark.skipif(cluster.kernel_version() < (6, 9), reason='the kernel cannot repeat requests')
+def test_an_append_survives_a_crash_while_another_client_appends_the_same(c, name, stack):
+    def append_until(is_over, path):
+        """Returns how many appends have succeeded."""
+        with unbuffered(path, 'ab') as file:
+            done_nr = 0
+            while not is_over.is_set():
+                done_nr += outcome(file.write, b'x') == 1
+            return done_nr
+    m = stack.enter_context(Supervised(c, 'supervised', 'tank', 'home'))
+    pool = stack.enter_context(concurrent.futures.ThreadPoolExecutor(1))
+    for nr in attempts():
+        path, is_over, daemon = c.plain / f'{name}{nr}', threading.Event(), m.daemon()
+        path.touch()
+        stack.callback(is_over.set)
+        appended = pool.submit(append_until, is_over, m.mnt / path.name)
+        wait_until('it appends', lambda: path.stat().st_size > 3)
+        with paused(m.supervisor.pid):
+            os.kill(daemon, signal.SIGKILL)
+            is_over.set()
+            wait_until('the daemon is dead', lambda: not text_of(f'/proc/{daemon}/cmdline'))
+            with unbuffered(path, 'ab') as file:
+                file.write(b'x')
+        expect_right(appended.result() + 1 <= path.stat().st_size, 'an acknowledged append is missing')
+
+
+# ---- locks ----
+
+@pytest.mark.known_defect('some-locks-are-local')
+@pytest.mark.parametrize('options, create', [('ro', pathlib.Path.touch), ('rw', pathlib.Path.mkdir)],
+                         ids=['read-only', 'directory'])
+def test_a_lock_excludes_another_mount(c, mount, name, stack, options, create):
+    create(c.plain / name)
+    fds = [os.open(mnt / name, os.O_RDONLY) for mnt in (mount('locker', '-o', options), c.two)]
+    for fd in fds:
+        stack.callback(os.close, fd)
+    errors = [outcome(fcntl.flock, fd, fcntl.LOCK_EX | fcntl.LOCK_NB) for fd in fds]
+    expect_right(any(errors), 'both mounts have the lock')
+
+
+@pytest.mark.known_defect('write-outlives-its-lock')
+def test_a_write_is_refused_once_its_lock_is_lost():
+    """The second host runs no server, but the mount that loses its network."""
+    def write_late():
+        os.pwrite(far.fileno(), b'stale ', 0)
+        os.fsync(far.fileno())
+    with Hosts(replicas=1, nr=2) as c:
+        c.engines = c.nr = 1
+        c.configure()
+        c.nr = 2
+        c.up().pool()
+        c.cont()
+        near, mnt = c.mount('tank', 'home', '--disable-caching', name='near'), c.dir / 'far'
+        mnt.mkdir()
+        c.run('nsenter', '--net=/run/netns/host1', 'dfuse', '--lock-timeout', 6, '--disable-caching', mnt, 'tank', 'home',
+              check=True)
+        c.mounts.append(mnt)
+        # A program that started later would have to close the files of this one, and would wait for the network to do so.
+        link = c.procs['link'] = subprocess.Popen(['sh', '-c', 'while read -r state; do ip link set port1 $state; echo; done'],
+                                                  stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+
+        def set_link(state):
+            link.stdin.write(state + b'\n')
+            link.stdout.readline()
+        for _ in attempts():
+            write_synced(near / 'state', b'start ')
+            with unbuffered(mnt / 'state') as far, concurrent.futures.ThreadPoolExecutor(1) as pool:
+                fcntl.lockf(far, fcntl.LOCK_EX)
+                set_link(b'down')
+                try:
+                    pool.submit(write_late)
+                    with unbuffered(near / 'state') as file:
+                        fcntl.lockf(file, fcntl.LOCK_EX)
+                        file.write(b'newest')
+                finally:
+                    set_link(b'up')
+            expect_right((near / 'state').read_bytes() == b'newest', 'the mount without the lock has overwritten the next owner')

@@ -1,0 +1,244 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""The right results for the known defects of the S3 gateway (docs/reference/known-defects.md)."""
+import base64, concurrent.futures, contextlib, hashlib, json, os, signal
+import pytest
+import cluster
+from cluster import Cluster, expect_right, store
+from defects import attempts, outcome, write_synced
+from s3_http import Connection
+from test_full_metadata import fill
+from test_s3 import Gateway
+from test_s3_serving import Receiver
+
+DEFAULT_RETENTION = (b'<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>'
+                     b'<Mode>COMPLIANCE</Mode><Days>30</Days></DefaultRetention></Rule></ObjectLockConfiguration>')
+DEFAULT_ENCRYPTION = (b'<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256'
+                      b'</SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>')
+
+
+@cluster.shared
+def system():
+    c = Cluster().up()
+    c.pool()
+    (c.dir / 'key').write_text(os.urandom(32).hex())
+    (c.dir / 'key').chmod(0o600)
+    c.gateway = Gateway(c, '--address', '127.0.0.1', '--sse-key-file', c.dir / 'key')
+    c.keys = {name: c.gateway.user(name) for name in ('ann', 'bob')}
+    return c
+
+
+@pytest.fixture
+def c():
+    return system()
+
+
+@pytest.fixture
+def connect(c):
+    """Connects with the keys of a user, until the test ends."""
+    with contextlib.ExitStack() as stack:
+        yield lambda keys, gateway=c.gateway: stack.enter_context(contextlib.closing(Connection(gateway.url, keys)))
+
+
+@pytest.fixture
+def ann(c, connect):
+    return connect(c.keys['ann'])
+
+
+@pytest.fixture
+def bob(c, connect):
+    return connect(c.keys['bob'])
+
+
+@contextlib.contextmanager
+def mounted(c, bucket):
+    mnt = c.mount('tank', bucket, name=bucket)
+    try:
+        yield mnt
+        store(mnt)
+    finally:
+        c.umount(mnt)
+
+
+def put_version(s3, path, body):
+    return s3.must('PUT', path, body).headers['x-amz-version-id']
+
+
+def set_policy(s3, bucket, *statements):
+    rules = [{'Principal': '*', 'Resource': f'arn:aws:s3:::{bucket}/*', **statement} for statement in statements]
+    s3.must('PUT', f'/{bucket}', json.dumps({'Version': '2012-10-17', 'Statement': rules}).encode(), policy='')
+
+
+# ---- mounts and administrators ----
+
+@pytest.mark.known_defect('mount-changes-versions')
+def test_a_version_keeps_its_bytes(c, ann):
+    ann.make_bucket('contracts', versions=True)
+    version = put_version(ann, '/contracts/key', b'signed')
+    with mounted(c, 'contracts') as mnt:
+        outcome(write_synced, mnt / 'key', b'something else')
+    expect_right(ann.send('GET', '/contracts/key', versionId=version).body == b'signed', 'the version has other bytes')
+
+
+@pytest.mark.known_defect('etag-follows-the-time')
+def test_other_bytes_have_another_etag(c, ann):
+    ann.make_bucket('songs')
+    etag = ann.must('PUT', '/songs/key', bytes(200_000)).headers['ETag']
+    with mounted(c, 'songs') as mnt:
+        before = (mnt / 'key').stat()
+        with open(mnt / 'key', 'r+b') as file:
+            file.write(b'edit')
+        os.utime(mnt / 'key', ns=(before.st_atime_ns, before.st_mtime_ns))
+    reply = ann.must('GET', '/songs/key')
+    expect_right(reply.body[:4] == bytes(4) or reply.headers['ETag'] != etag, 'the edited object has its old ETag')
+
+
+@pytest.mark.known_defect('undo-breaks-versions')
+def test_an_undo_of_a_folder_keeps_the_versions(c, ann):
+    ann.make_bucket('drafts', versions=True)
+    versions = {b'one': put_version(ann, '/drafts/folder/key', b'one')}
+    c.daos('cont', 'create-snap', 'tank', 'drafts', '--snap', 'good', check=True)
+    versions |= {body: put_version(ann, '/drafts/folder/key', body) for body in (b'two', b'three')}
+    c.daos('fs', 'undo', 'daos://tank/drafts/folder', '--to', 'good')
+    kept = [body for body, version in versions.items() if ann.send('GET', '/drafts/folder/key', versionId=version).body == body]
+    expect_right(kept in ([b'one'], [b'one', b'two', b'three']), f'the key has the versions {kept}')
+
+
+@pytest.mark.known_defect('rollback-ends-object-lock')
+def test_object_lock_outlasts_a_rollback(c, ann):
+    ann.make_bucket('records', versions=True)
+    c.daos('cont', 'create-snap', 'tank', 'records', '--snap', 'earlier', check=True)
+    ann.must('PUT', '/records', DEFAULT_RETENTION, **{'object-lock': ''})
+    locked = put_version(ann, '/records/key', b'locked')
+    c.daos('cont', 'rollback', 'tank', 'records', '--snap', 'earlier', '--evict')
+    with mounted(c, 'records') as mnt:
+        expect_right((mnt / 'key').exists(), f'the locked version {locked} is gone')
+
+
+@pytest.mark.known_defect('mount-skips-encryption')
+def test_a_bucket_with_default_encryption_takes_no_plaintext(c, ann):
+    ann.make_bucket('private')
+    ann.must('PUT', '/private', DEFAULT_ENCRYPTION, encryption='')
+    with mounted(c, 'private') as mnt:
+        outcome(write_synced, mnt / 'key', b'a secret')
+    reply = ann.send('GET', '/private/key')
+    expect_right(reply.status == 404 or 'x-amz-server-side-encryption' in reply.headers, 'the object is not encrypted')
+
+
+@pytest.mark.known_defect('etag-reveals-the-plaintext')
+def test_the_etag_of_an_object_with_a_customer_key_confirms_no_guess(ann):
+    key, header = os.urandom(32), 'x-amz-server-side-encryption-customer'
+    ann.make_bucket('salaries')
+    headers = {f'{header}-algorithm': 'AES256', f'{header}-key': base64.b64encode(key).decode(),
+               f'{header}-key-md5': base64.b64encode(hashlib.md5(key).digest()).decode()}
+    reply = ann.must('PUT', '/salaries/key', b'50000', headers)
+    expect_right(hashlib.md5(b'50000').hexdigest() not in reply.headers['ETag'], 'the ETag is the MD5 of the plaintext')
+
+
+@pytest.mark.known_defect('download-breaks')
+def test_a_download_outlives_the_removal_of_its_file(c, connect, ann):
+    """The object is larger than the buffers of the connection."""
+    ann.make_bucket('films')
+    with mounted(c, 'films') as mnt:
+        for _ in attempts():
+            ann.must('PUT', '/films/key', bytes(48 << 20))
+            (reader := connect(c.keys['ann'])).begin('GET', '/films/key')
+            response = reader.http.getresponse()
+            size = (mnt / 'key').stat().st_size
+            (mnt / 'key').unlink()
+            store(mnt)
+            received = outcome(sum, map(len, iter(lambda: response.read(1 << 20), b'')))
+            expect_right(received == size, 'the gateway has closed the connection')
+
+
+# ---- rights ----
+
+@pytest.mark.known_defect('container-is-open-to-s3-users')
+def test_a_container_that_nobody_has_shared_is_private(c, bob):
+    c.cont('tank', 'home')
+    reply = bob.send('PUT', '/home/key', b'x')
+    expect_right(reply.status != 200, 'a user without any right has written to it')
+
+
+@pytest.mark.known_defect('new-user-inherits-buckets')
+def test_a_new_user_does_not_get_the_buckets_of_a_namesake(c, connect):
+    first = connect(c.gateway.user('chris'))
+    first.make_bucket('diary')
+    first.must('PUT', '/diary/key', b'private')
+    c.run('daos_s3', 'user', 'remove', 'tank', 'chris', check=True)
+    expect_right(connect(c.gateway.user('chris')).send('GET', '/diary/key').body != b'private', 'the new user reads the bucket')
+
+
+@pytest.mark.known_defect('tag-condition-is-tested-early')
+def test_a_condition_on_tags_holds_for_the_object_that_is_replaced(ann, bob):
+    ann.make_bucket('tagged')
+    set_policy(ann, 'tagged', {'Effect': 'Allow', 'Action': 's3:PutObject',
+                               'Condition': {'StringEquals': {'s3:ExistingObjectTag/state': 'draft'}}})
+    ann.must('PUT', '/tagged/key', b'draft', {'x-amz-tagging': 'state=draft'})
+    bob.begin('PUT', '/tagged/key', headers={'Content-Length': 1, 'Expect': '100-continue'})
+    assert bob.http.sock.recv(100).startswith(b'HTTP/1.1 100')
+    ann.must('PUT', '/tagged/key', b'final', {'x-amz-tagging': 'state=final'})
+    bob.http.send(b'x')
+    bob.reply()
+    expect_right(ann.must('GET', '/tagged/key').body == b'final', 'a user has replaced an object against the policy')
+
+
+@pytest.mark.known_defect('restored-bucket-loses-its-deny')
+def test_a_deny_applies_to_a_bucket_that_was_restored_under_another_label(c, ann):
+    ann.make_bucket('archive')
+    ann.must('PUT', '/archive/key', b'kept')
+    set_policy(ann, 'archive', {'Effect': 'Deny', 'Action': 's3:DeleteObject'})
+    assert ann.send('DELETE', '/archive/key').status == 403
+    c.daos('cont', 'backup', 'tank', 'archive', '--to', c.dir / 'backup', check=True)
+    warning = c.daos('cont', 'restore', 'tank', 'restored', '--from', c.dir / 'backup', check=True).err
+    expect_right('policy' in warning or ann.send('DELETE', '/restored/key').status == 403, 'the Deny has no effect')
+
+
+# ---- several gateways ----
+
+@pytest.mark.known_defect('events-are-lost')
+def test_an_event_survives_its_gateway(c, connect):
+    rules = (b'<NotificationConfiguration><QueueConfiguration><Queue>arn:aws:sqs:::index</Queue><Event>s3:ObjectCreated:*</Event>'
+             b'</QueueConfiguration></NotificationConfiguration>')
+    with Receiver() as receiver, contextlib.ExitStack() as stack:
+        stack.callback(receiver.shutdown)
+        (c.dir / 'webhooks').write_text(json.dumps({'index': {'url': receiver.url}}))
+        options = '--address', '127.0.0.1', '--webhooks', c.dir / 'webhooks'
+        s3, receiver.status = connect(c.keys['ann'], Gateway(c, *options, name='web-killed')), 503
+        s3.make_bucket('watched')
+        s3.must('PUT', '/watched', rules, notification='')
+        s3.must('PUT', '/watched/first', b'x')
+        c.stop('web-killed', signal.SIGKILL)
+        receiver.status = 200
+        (c.dir / 'webhooks').write_text(json.dumps({'index': {'url': f'{receiver.url}/next'}}))
+        connect(c.keys['ann'], Gateway(c, *options, name='web-next')).must('PUT', '/watched/second', b'x')
+        stack.callback(c.stop, 'web-next')
+        delivered = []
+        while 'second' not in delivered:  # events arrive in their order
+            _, path, _, record = receiver.calls.get(timeout=120)
+            if path == '/next':
+                delivered.append(record['s3']['object']['key'])
+        expect_right('first' in delivered, 'the event of an acknowledged upload is lost')
+
+
+@pytest.mark.known_defect('gateway-undoes-a-setting')
+def test_two_gateways_change_different_settings_in_a_full_pool():
+    documents = {'tagging': b'<Tagging><TagSet><Tag><Key>nr</Key><Value>%d</Value></Tag></TagSet></Tagging>',
+                 'cors': b'<CORSConfiguration><CORSRule><AllowedMethod>GET</AllowedMethod><AllowedOrigin>%d</AllowedOrigin>'
+                         b'</CORSRule></CORSConfiguration>'}
+    with Cluster(targets=1) as c, contextlib.ExitStack() as stack, concurrent.futures.ThreadPoolExecutor(2) as pool:
+        c.up().dmg('pool', 'create', 'tank', '--scm-size', '16MiB', check=True)
+        gateways = [Gateway(c, '--address', '127.0.0.1', name=f'web{i}') for i in range(2)]
+        keys = gateways[0].user('ann')
+        clients = [stack.enter_context(contextlib.closing(Connection(gateway.url, keys))) for gateway in gateways]
+        clients[0].make_bucket('full')
+        mnt = c.mount('tank', 'full', '--disable-caching')
+        fill(mnt / 'large')
+        for nr in attempts():
+            for i in range(20):  # takes the space that the engine has freed meanwhile
+                outcome((mnt / f'{nr}.{i}').touch)
+            replies = list(pool.map(lambda s3, kind: s3.send('PUT', '/full', documents[kind] % nr, **{kind: ''}),
+                                    clients, documents))
+            replies.append(clients[0].send('DELETE', '/full', lifecycle=''))  # makes this gateway read the stored settings
+            if all(reply.status < 300 for reply in replies):
+                stored = [clients[0].send('GET', '/full', **{kind: ''}).body for kind in documents]
+                expect_right(all(b'>%d<' % nr in body for body in stored), f'a setting is undone in round {nr}')
