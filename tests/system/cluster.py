@@ -371,7 +371,7 @@ engines:
             self.umount(mnt)
 
     def umount(self, mnt):
-        """The mount is busy for a moment while dfuse has one of its files open, to tell the kernel a size."""
+        """Works around the known defect unmount-says-busy: dfuse opens one of its files for a moment, to tell the kernel a size."""
         def is_not_busy():
             r = self.run('fusermount3', '-u', mnt, env={'LC_ALL': 'C'})
             assert r.rc == 0 or 'busy' in r.err, f'fusermount3 -u {mnt}: {r}\n{self.logs()}'
@@ -380,7 +380,7 @@ engines:
         self.mounts.remove(mnt)
 
     def wait_closed(self, pool, cont, env=None):
-        """An unmount returns before dfuse has closed its container. The one handle that remains is that of the query."""
+        """Works around the known defect unmount-leaves-the-container-open. The one handle that remains is that of the query."""
         def handles():
             return self.daos('-j', 'cont', 'query', pool, cont, check=True, env=env).json['response']['num_handles']
         wait_until(f'nobody has {cont} open', lambda: handles() == 1)

@@ -2,11 +2,12 @@
 """Random changes to a tree of files, and a complete description of its state."""
 import contextlib, hashlib, os, shutil, stat, struct
 
+WRONG_TIMES = 'past-times-are-wrong'  # an entry of docs/reference/known-defects.md
 ACL = struct.pack('<I' + 'HHi' * 5, 2, 1, 7, -1, 2, 5, 0, 4, 5, -1, 16, 7, -1, 32, 0, -1)
 
 
 def describe(top):
-    """Maps each path to all that an undo restores. Times of directories are left out: a past state may not know them."""
+    """Maps each path to all that an undo restores. It does not ask for the times of directories (WRONG_TIMES)."""
     found, first_names = {}, {}
     for path in [top, *sorted(top.rglob('*'))]:
         st, name = path.lstat(), str(path.relative_to(top))
@@ -50,10 +51,11 @@ def write_at(path, offset, data):
         os.close(fd)
 
 
-def truncate(path, size):
-    """Stores the time too, because a past state can forget when a file was truncated (docs/use/snapshots.md)."""
+def truncate(path, size, avoid):
+    """A past state can forget when a file was truncated, but not a time that a program has set."""
     os.truncate(path, size)
-    os.utime(path, ns=(1, path.stat().st_mtime_ns))
+    if WRONG_TIMES in avoid:
+        os.utime(path, ns=(1, path.stat().st_mtime_ns))
 
 
 def give_away(path, owner):
@@ -61,7 +63,7 @@ def give_away(path, owner):
         os.chown(path, owner, owner)
 
 
-def change_randomly(top, rng, dir_nr=None):
+def change_randomly(top, rng, dir_nr=None, avoid=()):
     """Few names are used, so that they often change their type and their hard links. `dir_nr` directories get new names."""
     dirs = [top] + [path for path in sorted(top.rglob('*')) if path.is_dir()]
     name = rng.choice(dirs[:dir_nr]) / rng.choice('abcdefg')
@@ -79,7 +81,7 @@ def change_randomly(top, rng, dir_nr=None):
              lambda: write_at(name, 0, data), lambda: os.link(file, name), lambda: os.link(file, name), lambda: file.rename(name),
              lambda: name.symlink_to(data[:4].hex()), lambda: os.mkfifo(name)]
     edits = [lambda: write_at(file, rng.randrange(file.stat().st_size + 1), data), lambda: write_at(file, 0, data[:3]),
-             lambda: truncate(file, rng.randrange(100_000)), lambda: either.chmod(rng.choice((0o700, 0o751, 0o1777))),
+             lambda: truncate(file, rng.randrange(100_000), avoid), lambda: either.chmod(rng.choice((0o700, 0o751, 0o1777))),
              lambda: os.utime(file, ns=(1, rng.randrange(10 ** 18))), lambda: os.setxattr(either, f'user.{name.name}', data[:20]),
              lambda: os.setxattr(either, 'system.posix_acl_access', ACL), lambda: give_away(file, rng.randrange(3)),
              lambda: os.setxattr(file.parent, 'system.posix_acl_default', ACL)]

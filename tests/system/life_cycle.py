@@ -70,5 +70,10 @@ class MovingHosts(Hosts):
         wait_until(f'the system database is on hosts {hosts}', all_answer, 120)
 
     def insist(self, *args):
-        """Runs a dmg command until it succeeds, because a loaded machine may have an election at any time."""
-        return wait_until(f'dmg {args}', lambda: (r := self.dmg(*args)).rc == 0 and r, 120)
+        """Works around the known defects dmg-fails-in-an-election and format-races-with-restarts. Prints each error."""
+        def succeeds():
+            r = self.dmg(*args)
+            if r.rc != 0:
+                print(f'dmg {args} has failed, and is repeated: {r}')
+            return r.rc == 0 and r
+        return wait_until(f'dmg {args}', succeeds, 120)

@@ -3,8 +3,11 @@
 
 A run consists of rounds, and each round has keys of its own. Every read must give one whole object with its own ETag and metadata.
 The history of each key must be linearizable (s3_history.py). A round ends by reading every version that was ever acknowledged, so
-the same check finds a version that is lost. Without a fault in the round, every request must get a proper answer."""
-import concurrent.futures, contextlib, hashlib, http.client, itertools, os, random, re, signal, threading, time
+the same check finds a version that is lost. Without a fault in the round, every request must get a proper answer.
+
+The oracle accepts no wrong result. It does not generate the situations of the known defects in Site.avoid, so that it can go on to
+find other faults (docs/reference/known-defects.md)."""
+import concurrent.futures, contextlib, errno, hashlib, http.client, itertools, os, random, re, signal, threading, time
 
 from cluster import wait_until
 from s3_history import ABSENT, DONE, REFUSED, Operation, describe, is_linearizable
@@ -17,6 +20,7 @@ SIZES = [1000] * 11 + [20_000] * 2 + [70_000] * 2 + [1_100_000]
 KEYS = ['d/one', 'd/one', 'd/one', 'd/two', 'd/two', 'd']
 MOUNT_KEY = 'd/one'
 FAULTS = ('gateway', 'engine')
+BROKEN_DOWNLOAD, REMOVED_FILE = 'download-breaks', 'open-file-is-removed'
 
 
 class Violation(AssertionError):
@@ -38,6 +42,35 @@ def value_of(body):
     return value
 
 
+class Pause:
+    """Lets one thread work while no change is in flight."""
+    def __init__(self):
+        self.condition, self.change_nr, self.is_wanted = threading.Condition(), 0, False
+
+    @contextlib.contextmanager
+    def change(self):
+        with self.condition:
+            self.condition.wait_for(lambda: not self.is_wanted)
+            self.change_nr += 1
+        try:
+            yield
+        finally:
+            with self.condition:
+                self.change_nr -= 1
+                self.condition.notify_all()
+
+    @contextlib.contextmanager
+    def without_changes(self):
+        with self.condition:
+            self.is_wanted = True
+            self.condition.wait_for(lambda: self.change_nr == 0)
+            try:
+                yield
+            finally:
+                self.is_wanted = False
+                self.condition.notify_all()
+
+
 class Round:
     def __init__(self, site, number, has_versions, seed):
         self.site, self.has_versions, self.seed = site, has_versions, seed
@@ -47,7 +80,7 @@ class Round:
         self.etags = {key: [] for key in KEYS}  # (value, ETag) of each put that was begun
         self.ids = {key: [] for key in KEYS}  # (value, version ID) of each acknowledged put or delete marker
         self.expects_errors = False
-        self.mount_begun_nr = self.mount_ended_nr = 0  # changes of MOUNT_KEY by the mount
+        self.has_mount, self.pause = bool(site.mount) and not has_versions, Pause()
         self.is_under_way = threading.Event()
 
     def record(self, key, op, call):
@@ -74,7 +107,6 @@ class Client:
 
     def send(self, method, key, body=b'', headers=None, **args):
         site, path = self.round.site, f'/{self.round.bucket}' + ('' if key is None else f'/{self.round.prefix}{key}')
-        mount_ended_nr = self.round.mount_ended_nr
         try:
             self.connection = self.connection or Connection(site.urls[self.number % 2], site.keys)
             reply = self.connection.send(method, path, body, headers, **args)
@@ -83,12 +115,6 @@ class Client:
             problem = f'{reply.status} {reply.body[:300]}'
         except (OSError, http.client.HTTPException) as e:
             problem = repr(e)
-            # A mount destroys the file that it replaces at once, which breaks off a download that runs at that moment.
-            # The gateway reads up to 1 MiB before it answers, so only a longer download can break.
-            is_long = isinstance(e, http.client.IncompleteRead) and len(e.partial) + (e.expected or 0) > 1 << 20
-            if is_long and key == MOUNT_KEY and self.round.mount_begun_nr > mount_ended_nr:
-                self.close()
-                raise NoAnswer from e
         self.close()
         self.has_failed = True
         if not self.round.expects_errors:
@@ -101,7 +127,8 @@ class Client:
         self.connection = None
 
     def run(self, key, kind, call, argument=None, condition=None):
-        self.round.record(key, Operation(kind, argument, condition, client=f'client {self.number}'), call)
+        with self.round.pause.change() if key == MOUNT_KEY and kind in ('put', 'delete') else contextlib.nullcontext():
+            self.round.record(key, Operation(kind, argument, condition, client=f'client {self.number}'), call)
 
     def condition_for(self, key, may_be_absent):
         """Returns a condition of the model, and its headers."""
@@ -130,7 +157,8 @@ class Client:
 
     def put(self, key):
         value, in_parts = next(self.round.values), self.random.random() < 0.1
-        body, meta = content_of(value, self.random.choice(SIZES) + value), {'x-amz-meta-value': value}
+        is_short = self.round.has_mount and key == MOUNT_KEY and BROKEN_DOWNLOAD in self.round.site.avoid
+        body, meta = content_of(value, self.random.choice(SIZES[:-1] if is_short else SIZES) + value), {'x-amz-meta-value': value}
         md5 = hashlib.md5(body)
         self.round.etags[key].append((value, f'"{hashlib.md5(md5.digest()).hexdigest()}-1"' if in_parts else f'"{md5.hexdigest()}"'))
         condition, headers = self.condition_for(key, True)
@@ -221,27 +249,40 @@ class Client:
 
 
 class MountClient:
-    """Replaces and removes a file by its name. A mount may answer from its cache, so its reads need only be whole."""
+    """Replaces, reads and removes a file by its name. The gateways create and remove its folder meanwhile."""
     def __init__(self, round):
         self.round, self.random = round, random.Random(f'{round.seed} mount')
         self.path = round.site.mount / round.prefix / MOUNT_KEY
 
+    def run(self, kind, value, call, errors_if_absent):
+        """A call that finds no file or no folder changes nothing, and counts as a read."""
+        op = Operation(kind, value, client='mount')
+
+        def result():
+            try:
+                return call()
+            except OSError as e:
+                if e.errno in errors_if_absent:
+                    op.kind = 'get'
+                    return ABSENT
+                if not self.round.expects_errors:
+                    raise Violation(f'{kind} on the mount has failed without a fault: {e}') from e
+                raise NoAnswer from e
+        self.round.record(MOUNT_KEY, op, result)
+
     def change(self, kind, value, call):
         def call_and_sync():
+            folder = os.open(self.path.parent, os.O_RDONLY | os.O_DIRECTORY)
             try:
-                call()
-                folder = os.open(self.path.parent, os.O_RDONLY)
+                call(folder)
                 try:
                     os.fsync(folder)
-                finally:
-                    os.close(folder)
-            except OSError as e:  # the folder comes and goes
-                raise NoAnswer from e
+                except OSError as e:  # this does not say that the call had no effect
+                    raise OSError(errno.EIO, f'fsync: {e}') from e
+            finally:
+                os.close(folder)
             return DONE
-        if self.path.parent.is_dir():
-            self.round.mount_begun_nr += 1
-            self.round.record(MOUNT_KEY, Operation(kind, value, client='mount'), call_and_sync)
-            self.round.mount_ended_nr += 1
+        self.run(kind, value, call_and_sync, (errno.ENOENT, errno.ENOTDIR, errno.ESTALE))
 
     def step(self):
         value, temporary = next(self.round.values), self.round.site.mount / 'temporary'
@@ -249,16 +290,16 @@ class MountClient:
             file.write(content_of(value, SIZES[0] + value))
             file.flush()
             os.fsync(file.fileno())
-        self.change('put', value, lambda: temporary.rename(self.path))
+        self.change('put', value, lambda folder: os.rename(temporary, self.path.name, dst_dir_fd=folder))
         temporary.unlink(missing_ok=True)
-        value_of(self.path.read_bytes())
+        with self.round.pause.without_changes() if REMOVED_FILE in self.round.site.avoid else contextlib.nullcontext():
+            self.run('get', None, lambda: value_of(self.path.read_bytes()), (errno.ENOENT, errno.ENOTDIR))
         if self.random.random() < 0.5:
-            self.change('delete', None, self.path.unlink)
+            self.change('delete', None, lambda folder: os.unlink(self.path.name, dir_fd=folder))
 
     def work(self):
         for _ in range(STEP_NR // 4):
-            with contextlib.suppress(OSError):
-                self.step()
+            self.step()
 
     def close(self):
         pass
@@ -266,6 +307,8 @@ class MountClient:
 
 class Site:
     """Two gateways of the pool "tank", with two buckets, and a mount of the one without versions."""
+    avoid = BROKEN_DOWNLOAD, REMOVED_FILE
+
     def __init__(self, c, name='oracle', program='daos_s3', env=None, like=None):
         """@like is a site whose buckets and user these gateways share. They have no mount then."""
         self.c, self.name, self.program, self.env, self.urls = c, name, program, env, [None, None]
@@ -319,7 +362,7 @@ class Site:
         """Raises Violation. Returns the number of operations."""
         round = Round(self, next(self.numbers), has_versions, seed)
         clients = [Client(round, i) for i in range(CLIENT_NR)]
-        if self.mount and not has_versions:
+        if round.has_mount:
             clients.append(MountClient(round))
         round.expects_errors = fault is not None
         with contextlib.ExitStack() as stack, concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:

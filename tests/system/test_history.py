@@ -7,7 +7,7 @@ import errno, os, random, time
 import pytest
 import cluster
 from cluster import Cluster, wait_until
-from file_trees import change_randomly, describe, differences, regular_files, remove, write_at
+from file_trees import WRONG_TIMES, change_randomly, describe, differences, regular_files, remove, write_at
 
 SECONDS = int(os.environ.get('HISTORY_SECONDS', 3))
 MOMENTS = int(os.environ.get('HISTORY_MOMENTS', 2))
@@ -64,7 +64,7 @@ def record_states(mnt, halfway):
         while True:
             write_at(mnt / 'large', rng.randrange(3 << 19), rng.randbytes(rng.choice((100, 400_000))))
             for _ in range(2):
-                change_randomly(mnt / 'tree', rng, dir_nr=2)
+                change_randomly(mnt / 'tree', rng, dir_nr=2, avoid=[WRONG_TIMES])
             cluster.store(mnt)
             second = int(time.time()) + 1
             states[second] = describe(mnt)
@@ -74,20 +74,20 @@ def record_states(mnt, halfway):
     (mnt / 'tree').mkdir()
     write_at(mnt / 'large', 0, rng.randbytes(2 << 20))
     for _ in range(20):
-        change_randomly(mnt / 'tree', rng, dir_nr=2)
+        change_randomly(mnt / 'tree', rng, dir_nr=2, avoid=[WRONG_TIMES])
     record_until(time.time() + SECONDS / 2)
     halfway()
     record_until(time.time() + SECONDS / 2)
     return states
 
 
-def compare(top, state, second, is_coded):
-    """In a past state, the aggregation of a stripe counts as a write. So an erasure-coded file can show a later time."""
-    found = describe(top)
-    for name in found.keys() & state.keys():
-        if is_coded and state[name].get('size', 0) >= STRIPE_BYTES and state[name]['mtime'] < found[name]['mtime'] <= second * 1e9:
-            found[name]['mtime'] = state[name]['mtime']
-    return [f'{top.name}/{line}' for line in differences(found, state)]
+def compare(top, state, avoid):
+    """The engines encode a stripe when they like, and a past state takes that for a write. No test can keep them from it.
+    So to avoid WRONG_TIMES, the comparison leaves out the times of files that have a whole stripe."""
+    def asked(tree):
+        coded = {name for name, facts in tree.items() if WRONG_TIMES in avoid and facts.get('size', 0) >= STRIPE_BYTES}
+        return {name: facts | {'mtime': None} if name in coded else facts for name, facts in tree.items()}
+    return [f'{top.name}/{line}' for line in differences(asked(describe(top)), asked(state))]
 
 
 def survive_ransomware(c, label, file_class, halfway=lambda: None):
@@ -102,12 +102,13 @@ def survive_ransomware(c, label, file_class, halfway=lambda: None):
     assert os.listdir(other) == ['PAY-US']
     wait_until('a rebuild has ended', lambda: 'Data redundancy: normal' in c.dmg('pool', 'query', 'tank').out, 300)
 
+    avoid = [WRONG_TIMES] if file_class else []
     wrong = [line for second, state in states.items()
-             for line in compare(other / f'.snapshots/@{utc(second)}', state, second, bool(file_class))]
+             for line in compare(other / f'.snapshots/@{utc(second)}', state, avoid)]
     assert not wrong, '\n'.join([f'of {utc(min(states))} to {utc(max(states))}:', *wrong])
     last = max(states)
     out = c.daos('fs', 'undo', mnt, '--to', utc(last), check=True).out
-    assert compare(other, states[last], last, bool(file_class)) == [] and describe(mnt) == describe(other)
+    assert compare(other, states[last], avoid) == [] and describe(mnt) == describe(other)
     assert os.listdir(mnt / '.snapshots') == []
     print(f'{label}: {len(states)} states in {last - min(states) + 1} s. {out.splitlines()[-1]}')
     c.run('sh', '-c', out.splitlines()[0].split(': ', 1)[1], check=True)

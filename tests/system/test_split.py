@@ -26,7 +26,7 @@ def split_groups(c, label):
 
 
 def fill_until_split(c, label):
-    """On a busy machine, the processes can be too slow to crowd the directory in one run."""
+    """Works around the known defect directory-does-not-split: on a busy machine, one run can be too slow to crowd it."""
     for _ in range(5):
         run_phase(c, label, 'mdtest_hard_write')
         if split_groups(c, label):

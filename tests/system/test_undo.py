@@ -4,7 +4,7 @@ import itertools, os, random, shutil, signal
 import pytest
 import cluster
 from cluster import Cluster, wait_until
-from file_trees import change_randomly, describe, differences, write_at
+from file_trees import WRONG_TIMES, change_randomly, describe, differences, write_at
 
 ROUNDS = int(os.environ.get('UNDO_ROUNDS', 2))
 numbers = itertools.count()
@@ -52,7 +52,7 @@ def test_random_trees_with_quotas(f):
     for _ in range(ROUNDS):
         for change_nr in (40, 25):
             for _ in range(change_nr):
-                change_randomly(f.m, rng)
+                change_randomly(f.m, rng, avoid=[WRONG_TIMES])
             states[f.snap()] = present = describe(f.other)
         to = rng.choice(list(states)[:-1])
         planned = f.undo(f.m, to, '--dry-run')
