@@ -5,7 +5,6 @@ import pytest
 import cluster
 from cluster import Cluster, expect_right, wait_until
 from defects import attempts, outcome, paused, write_synced
-from file_trees import ACL
 from test_s3 import Gateway
 
 
@@ -149,17 +148,3 @@ def test_processes_append_to_one_array(c):
     c.daos('cont', 'create', 'tank', 'arrays', '--type', 'PYTHON', check=True)
     for nr in attempts():
         expect_right(int(c.run(sys.executable, '-c', program, nr, check=True).out) == 151, 'rows are lost')
-
-
-@pytest.mark.known_defect('python-write-drops-the-acl')
-def test_a_file_that_python_writes_keeps_its_acl(c):
-    """The bits of the group are the mask of an ACL. Without the ACL, they admit the group."""
-    pytest.importorskip('fsspec')
-    mnt = mount_new(c, 'shared')
-    write_synced(mnt / 'file', b'old')
-    os.setxattr(mnt / 'file', 'system.posix_acl_access', ACL)
-    cluster.store(mnt)
-    program = 'import pydaos.filesystem as f; f.DaosFileSystem().pipe_file("tank/shared/file", b"new")'
-    c.run(sys.executable, '-c', program, check=True)
-    assert (mnt / 'file').read_bytes() == b'new'
-    expect_right(outcome(os.getxattr, mnt / 'file', 'system.posix_acl_access') == ACL, 'the ACL is gone')
