@@ -292,6 +292,21 @@ make_way(struct rdb_tx *tx, uint64_t flags, const struct pool_hdl *pool_hdl, str
 	return rc;
 }
 
+/** A connection with fewer container handles than this has few. */
+#define FEW_HDLS_NR 32
+
+/** A program that leaks handles cannot take the reserve with which the others open containers. */
+MAY_YIELD static int
+choose_level(struct pool_svc *svc, struct rdb_tx *tx, const struct cont_open_in *in)
+{
+	struct cont_hdls hdls = {0};
+	int              rc = pool_svc_is_full(svc) ? cont_hdls_find(tx, NULL, &in->hdl.b, 1, &hdls) : 0;
+
+	rdb_tx_set_level(tx, hdls.nr < FEW_HDLS_NR ? RDB_URGENT : RDB_PREFERRED);
+	free(hdls.v);
+	return rc;
+}
+
 MAY_YIELD static int
 open_new(struct pool_svc *svc, struct rdb_tx *tx, const struct cont_open_in *in, const struct pool_hdl *hdl,
 	 daos_prop_t *prop, struct opening *o)
@@ -301,6 +316,8 @@ open_new(struct pool_svc *svc, struct rdb_tx *tx, const struct cont_open_in *in,
 
 	if (rc == 0 && !(in->flags & DAOS_COO_FORCE))
 		rc = cont_check_finished(tx, o->cont);
+	if (rc == 0)
+		rc = choose_level(svc, tx, in);
 	if (rc == 0)
 		rc = make_way(tx, in->flags, hdl, o);
 	if (rc == 0)

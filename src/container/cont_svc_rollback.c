@@ -118,6 +118,7 @@ decide_tx(struct pool_op *op, void *ret_snaps)
 	uuid_clear(cs->frozen); /* Nobody reads the timeline before this transaction has ended. */
 	if (rc != 0)
 		return rc;
+	rdb_tx_set_level(op->tx, RDB_PREFERRED);
 	nr = count_needed(snaps, in->epoch);
 	timeline = cont_timeline_edit(snaps);
 	timeline->rollbacks[nr++] = (struct vos_rollback){.to = in->epoch, .at = snaps->version};

@@ -127,14 +127,15 @@ CRT_RPC_DECLARE(pool_disconnect, POOL_DISCONNECT_IN, POOL_DISCONNECT_OUT)
 
 /** @bits: DPI_SPACE asks the targets. @props: those of @prop_types, or all. copied_*: since data was copied last to restore redundancy,
  *  of @todo_objs; then @left_s, @next, @svc_lacks and @outlook as struct pool_outlook has them. @too_wide: with DPI_SPACE or
- *  POOL_QUERY_HEALTH, a class of erasure code that objects have, and too few nodes are left for. */
+ *  POOL_QUERY_HEALTH, a class of erasure code that objects have, and too few nodes are left for. @svc_bytes: what the
+ *  service's database holds, and @svc_bytes_max: what users can fill of it. */
 #define POOL_QUERY_HEALTH (1ull << 63)
 #define POOL_QUERY_EXTRAS (1ull << 62) /**< of the control plane: all @props, and the prop_extras() that are not 0 */
 #define POOL_QUERY_IN(F)                                                                           \
 	POOL_IN_HEAD(F) F(uint64_t, bits) F(uint32_t, map_version) F(bool, prop_all) F(u32s, prop_types)
 #define POOL_QUERY_OUT(F) POOL_OUT_HEAD(F) POOL_INFO_OUT(F) F(iov, props) F(uint64_t, copied_objs) F(uint64_t, copied_recs) \
 	F(uint64_t, copied_bytes) F(uint64_t, todo_objs) F(uint32_t, left_s) F(uint32_t, next) F(string, outlook) F(uint32_t, too_wide) \
-	F(uint32_t, svc_lacks) F(pool_status, status)
+	F(uint32_t, svc_lacks) F(pool_status, status) F(uint64_t, svc_bytes) F(uint64_t, svc_bytes_max)
 CRT_RPC_DECLARE(pool_query, POOL_QUERY_IN, POOL_QUERY_OUT)
 
 /** @states: enum pool_comp_status; @space: of each four numbers, tier 0 total, free, tier 1 total, free. */

@@ -42,6 +42,8 @@ pool_tx_begin(struct pool_svc *svc, bool write, struct rdb_tx **ret_tx)
 	rc = rdb_tx_begin(svc->ps_rsvc.rs_rdb, svc->ps_rsvc.rs_term, ret_tx);
 	if (rc != 0)
 		ult_rwlock_unlock(&svc->ps_lock);
+	else
+		rdb_tx_set_level(*ret_tx, RDB_VITAL); /* pool_op_begin() lowers it for the requests of users */
 	return rc;
 }
 

@@ -92,6 +92,8 @@ struct pool_op {
 };
 /** Begin the transaction, with the write lock taken. Errors: TX_UNCERTAIN it may have been carried out. */
 MAY_YIELD int pool_op_begin(struct pool_svc *svc, crt_rpc_t *rpc, struct pool_op *op) MUST_CHECK;
+/** Is the database beyond what users can store, so that only its reserves are left? */
+bool pool_svc_is_full(struct pool_svc *svc);
 /** For the record, to be found in rec.reply by copies. */
 void pool_op_reply(struct pool_op *op, const void *reply, size_t bytes);
 /** What a found record holds; false: it is of another size. */

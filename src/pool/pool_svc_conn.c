@@ -106,6 +106,41 @@ check_exclusive(struct rdb_tx *tx, uint64_t flags)
 	return rc;
 }
 
+/** A user whose connections take less than this has few of them: about a hundred. */
+#define FEW_HDLS_BYTES (16u << 10)
+
+struct user_hdls {
+	const char *user;
+	size_t      bytes;
+};
+
+static int
+user_hdls_cb(const d_iov_t *key, const d_iov_t *value, void *arg)
+{
+	const struct pool_hdl_df *df = value->iov_buf;
+	struct user_hdls         *hdls = arg;
+	struct sec_ident         *ident;
+
+	if (value->iov_len < sizeof(*df) || mgmt_cred_ident(df + 1, value->iov_len - sizeof(*df), &ident) != 0)
+		return 0;
+	if (strcmp(ident->user, hdls->user) == 0)
+		hdls->bytes += value->iov_len;
+	free(ident);
+	return hdls->bytes >= FEW_HDLS_BYTES;
+}
+
+/** A user who leaks handles cannot take the reserve with which the others connect. */
+MAY_YIELD static int
+choose_level(struct pool_op *op, const struct sec_ident *ident)
+{
+	struct rdb_path  path = pool_path(POOL_KVS_HDLS);
+	struct user_hdls hdls = {.user = ident->user};
+	int              rc = pool_svc_is_full(op->svc) ? rdb_tx_iterate(op->tx, &path, user_hdls_cb, &hdls) : 0;
+
+	rdb_tx_set_level(op->tx, hdls.bytes < FEW_HDLS_BYTES ? RDB_URGENT : RDB_PREFERRED);
+	return rc;
+}
+
 static int
 put_hdl(struct rdb_tx *tx, const struct pool_connect_in *in, uint64_t capas)
 {
@@ -129,11 +164,12 @@ put_hdl(struct rdb_tx *tx, const struct pool_connect_in *in, uint64_t capas)
 }
 
 MAY_YIELD static int
-connect_tx(struct rdb_tx *tx, const crt_rpc_t *rpc, const struct sec_ident *ident, uint64_t *ret_capas)
+connect_tx(struct pool_op *op, const struct sec_ident *ident, uint64_t *ret_capas)
 {
-	const struct pool_connect_in *in = rpc->cr_input;
+	const struct pool_connect_in *in = op->rpc->cr_input;
+	struct rdb_tx                *tx = op->tx;
 	struct pool_hdl               present;
-	int                           rc = pool_hdl_get(tx, rpc, &present);
+	int                           rc = pool_hdl_get(tx, op->rpc, &present);
 
 	if (rc == 0) { /* repeated */
 		*ret_capas = present.capas;
@@ -143,6 +179,8 @@ connect_tx(struct rdb_tx *tx, const crt_rpc_t *rpc, const struct sec_ident *iden
 		rc = decide(tx, ident, in->flags, ret_capas);
 	if (rc == 0)
 		rc = check_exclusive(tx, in->flags);
+	if (rc == 0)
+		rc = choose_level(op, ident);
 	if (rc == 0)
 		rc = put_hdl(tx, in, *ret_capas);
 	return rc;
@@ -186,8 +224,7 @@ pool_op_connect(struct pool_svc *svc, crt_rpc_t *rpc)
 	}
 	rc = pool_op_begin(svc, rpc, &op);
 	if (rc == 0)
-		rc = pool_op_end(&op, op.found ? connect_again(&op, &out->capas)
-				       : connect_tx(op.tx, rpc, ident, &out->capas));
+		rc = pool_op_end(&op, op.found ? connect_again(&op, &out->capas) : connect_tx(&op, ident, &out->capas));
 	if (rc == 0)
 		D_INFO("pool " DF_UUID ": " DF_UUID " connected, user %s on %s, flags %lx, capas %lx", DP_UUID(in->pool.b),
 		       DP_UUID(in->hdl.b), ident->user, ident->machine, (unsigned long)in->flags,

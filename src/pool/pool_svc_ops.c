@@ -6,6 +6,13 @@
  * What an asker takes for the end of its request is recorded, failures included: else a copy that comes late could
  * succeed after the asker was told that it failed. What makes it ask again (daos_rc_ask_again()) is not, nor is that a
  * handle isn't open: handles don't come back, so no copy fares better.
+ *
+ * No user can lock the service by filling its database, because each kind of change has its own limit:
+ *
+ *   RDB_ORDINARY   what users store: containers, attributes, properties, snapshots
+ *   RDB_PREFERRED  handles, and what a recovery needs: pins and rollbacks
+ *   RDB_URGENT     the handles of users who have few
+ *   RDB_VITAL      the changes of administrators and of the service itself, and the records of changes that take no space
  */
 #define D_LOGFAC LOG_FAC_POOL
 #include <daos_errno.h>
@@ -18,6 +25,8 @@
 /** Of the rdb's state, at most this part is records; and about what one takes. */
 #define OPS_SHARE       4
 #define OPS_BYTES_ABOUT 96
+/** In a full database, the records are cut down to a part of one reserve. */
+#define OPS_SHARE_FULL 32
 
 struct dtx_id
 pool_op_id(const crt_rpc_t *rpc)
@@ -27,6 +36,12 @@ pool_op_id(const crt_rpc_t *rpc)
 
 	uuid_copy(id.uuid, in->op_who.b);
 	return id;
+}
+
+bool
+pool_svc_is_full(struct pool_svc *svc)
+{
+	return rdb_state_bytes(svc->ps_rsvc.rs_rdb) > rdb_state_bytes_max(svc->ps_rsvc.rs_rdb);
 }
 
 MAY_YIELD static int
@@ -41,7 +56,7 @@ read_props(struct pool_op *op)
 
 	if (rc != 0)
 		return rc;
-	nr_max = rdb_state_bytes_max(svc->ps_rsvc.rs_rdb) / OPS_SHARE / OPS_BYTES_ABOUT;
+	nr_max = rdb_state_bytes_max(svc->ps_rsvc.rs_rdb) / (pool_svc_is_full(svc) ? OPS_SHARE_FULL : OPS_SHARE) / OPS_BYTES_ABOUT;
 	op->recorded = prop->dpp_entries[0].dpe_val != 0;
 	now = hlc_get(dss_hlc(svc->ps_rsvc.rs_engine));
 	op->lim = (struct rsvc_ops_limits){.now = now,
@@ -86,6 +101,8 @@ pool_op_begin(struct pool_svc *svc, crt_rpc_t *rpc, struct pool_op *op)
 	rc = pool_tx_begin(svc, true, &op->tx);
 	if (rc != 0)
 		return rc;
+	if (rpc->cr_ep.ep_rank == CRT_NO_RANK)
+		rdb_tx_set_level(op->tx, RDB_ORDINARY);
 	rc = find_record(op);
 	return rc == 0 ? 0 : pool_tx_end(svc, op->tx, true, rc);
 }
@@ -129,6 +146,8 @@ put_record(struct pool_op *op, int rc)
 {
 	if (!op->recorded)
 		return 0;
+	if (!rdb_tx_grows(op->tx)) /* A deletion must not fail for lack of space for its record. */
+		rdb_tx_set_level(op->tx, RDB_VITAL);
 	op->rec.rc = rc;
 	return rsvc_ops_put(op->tx, &op->id, &op->rec, &op->lim);
 }

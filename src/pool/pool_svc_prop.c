@@ -127,6 +127,8 @@ query_outlook(struct pool_svc *svc, crt_rpc_t *rpc)
 	out->left_s = outlook.left_s;
 	out->next = outlook.next;
 	out->svc_lacks = outlook.svc_lacks;
+	out->svc_bytes = rdb_state_bytes(svc->ps_rsvc.rs_rdb);
+	out->svc_bytes_max = rdb_state_bytes_max(svc->ps_rsvc.rs_rdb);
 	out->outlook = crt_req_alloc(rpc, strlen(outlook.text) + WIDTH_TEXT_BYTES + SCRUB_TEXT_BYTES);
 	if (out->outlook == NULL)
 		return -DER_NOMEM;

@@ -111,8 +111,12 @@ struct rdb_status {
 struct rdb_status rdb_status(struct rdb *db);
 
 void rdb_get_uuid(struct rdb *db, uuid_t uuid);
-/** What the applied state may grow to. */
+
+/** How far a transaction may fill the database. Each level has a reserve that the levels before it cannot take. */
+enum rdb_level { RDB_ORDINARY, RDB_PREFERRED, RDB_URGENT, RDB_VITAL, RDB_LEVEL_NR };
+/** What the applied state may grow to by transactions of RDB_ORDINARY. */
 uint64_t rdb_state_bytes_max(struct rdb *db);
+uint64_t rdb_state_bytes(struct rdb *db);
 
 struct rdb_path { d_iov_t keys[6]; uint32_t nr; }; /**< keys borrowed */
 
@@ -121,6 +125,10 @@ MAY_YIELD int  rdb_tx_begin(struct rdb *db, uint64_t term, struct rdb_tx **ret_t
 /** Error EXIST or NONEXIST: another transaction came between, nothing is done. NOSPACE.
  *  Replicate and apply what the tx wrote. MAY YIELD for a round trip and a log write. -DER_NOTLEADER: not done or unknown; see rsvc/rsvc_ops.h. */
 MAY_YIELD int  rdb_tx_commit(struct rdb_tx *tx) MUST_CHECK;
+/** A transaction begins as RDB_ORDINARY. One that does not make the state larger commits at any level. */
+void rdb_tx_set_level(struct rdb_tx *tx, enum rdb_level level);
+/** Do the transaction's writes so far make the state larger? */
+bool rdb_tx_grows(const struct rdb_tx *tx);
 /** After commit, or instead of it. */
 void rdb_tx_end(struct rdb_tx *tx);
 enum rdb_kvs_kind { RDB_KVS_BYTES /**< memcmp order */, RDB_KVS_U64 };

@@ -195,13 +195,21 @@ put_free(struct rdb_snap_put *put)
 
 MAY_YIELD static void ev_snap_put(struct rdb *db, struct rdb_event *ev);
 
+/** Every replica compacts such a log at once. A few large entries would otherwise fill its heap. */
+static bool
+log_is_large(struct rdb *db)
+{
+	return rdb_store_log_bytes(db->store) > rdb_state_bytes_max(db) / 2;
+}
+
 MAY_YIELD static void
 snap_put_ult(void *arg)
 {
 	struct rdb_snap_put *put = arg;
 	struct rdb          *db = put->db;
+	uint32_t             trailing_nr = log_is_large(db) ? 1 : db->trailing_nr;
 
-	put->rc = rdb_store_snap_put(db->store, &put->meta, put->data, put->len, put->root != NULL ? 0 : db->trailing_nr);
+	put->rc = rdb_store_snap_put(db->store, &put->meta, put->data, put->len, put->root != NULL ? 0 : trailing_nr);
 	rdb_event_push(db, &put->ev, ev_snap_put);
 }
 
@@ -270,8 +278,8 @@ snap_take(struct rdb *db)
 	uint64_t                conf_index;
 	int                     rc;
 
-	if (db->snap_put != NULL || db->raft.installing != 0 || db->applied < db->raft.log.snap_index + db->snap_nr ||
-	    db->applied == db->snap_tried)
+	if (db->snap_put != NULL || db->raft.installing != 0 || db->applied == db->snap_tried ||
+	    db->applied < db->raft.log.snap_index + (log_is_large(db) ? 1 : db->snap_nr))
 		return;
 	db->snap_tried = db->applied;
 	conf = raft_conf_at(&db->raft, db->applied, &conf_index);

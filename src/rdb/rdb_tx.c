@@ -14,14 +14,20 @@
 #include "base/planted.h"
 #include "rdb/rdb_internal.h"
 
-/** Of the heap: the state in force, its snapshot, the snapshot being written, and the log. */
-#define STATE_SHARE 5
+/**
+ * The heap has five shares. It holds the log, the snapshot in force and the one being written, so 2 * 1.375 + 1.75 shares at most.
+ * Ordinary transactions fill one share, which is all that earlier releases could fill. Their full databases thus have the reserves.
+ */
+#define STATE_SHARE     5
+#define RESERVE_DIVISOR 8 /**< Each further level adds this part of a share. */
 
 struct rdb_tx {
 	struct rdb    *db;
 	uint64_t       term;
 	struct rdb_buf buf;
 	struct d_arena arena;
+	enum rdb_level level;
+	int64_t        growth; /**< of the state, in bytes, if no other transaction comes between */
 	bool           committed;
 };
 
@@ -87,18 +93,35 @@ rdb_state_bytes_max(struct rdb *db)
 	return rdb_store_heap_bytes(db->store) / STATE_SHARE;
 }
 
-/** The state must fit into the heap twice, beside the log; a log that grows large is compacted early. */
-static int
-check_space(struct rdb *db, size_t bytes)
+uint64_t
+rdb_state_bytes(struct rdb *db)
 {
-	uint64_t share = rdb_state_bytes_max(db);
-	uint64_t log_bytes = rdb_store_log_bytes(db->store);
+	return db->state_bytes;
+}
 
-	if (db->state_bytes + bytes > share || log_bytes + bytes > 2 * share)
+void
+rdb_tx_set_level(struct rdb_tx *tx, enum rdb_level level)
+{
+	tx->level = level;
+}
+
+bool
+rdb_tx_grows(const struct rdb_tx *tx)
+{
+	return tx->growth > 0;
+}
+
+/** The log is only full until the snapshot that snap_take() has begun is stored. */
+static int
+check_space(const struct rdb_tx *tx)
+{
+	struct rdb *db = tx->db;
+	uint64_t    share = rdb_state_bytes_max(db);
+	uint64_t    log_max = share + share / 2 + (tx->level > RDB_ORDINARY || !rdb_tx_grows(tx) ? share / 4 : 0);
+
+	if (rdb_tx_grows(tx) && db->state_bytes + tx->growth > share + tx->level * (share / RESERVE_DIVISOR))
 		return -DER_NOSPACE;
-	db->snap_nr = log_bytes + bytes > share / 2 ? 1 : db->mod->compact_nr;
-	db->trailing_nr = log_bytes + bytes > share / 2 ? 1 : MIN_OF(64u, db->mod->compact_nr);
-	return 0;
+	return rdb_store_log_bytes(db->store) + tx->buf.len > log_max ? -DER_NOSPACE : 0;
 }
 
 MAY_YIELD int
@@ -111,7 +134,7 @@ rdb_tx_commit(struct rdb_tx *tx)
 	tx->committed = true;
 	if (rc != 0 || tx->buf.op_nr == 0)
 		return rc;
-	rc = check_space(db, tx->buf.len);
+	rc = check_space(tx);
 	if (rc != 0)
 		return rc;
 	rdb_entry_seal(&tx->buf);
@@ -183,14 +206,15 @@ view_of(struct rdb_tx *tx, const struct rdb_path *path)
 
 /** What a key holds for the transaction. */
 struct found {
-	bool    is_there, is_kvs;
-	d_iov_t value;
+	bool             is_there, is_kvs;
+	d_iov_t          value;
+	struct rdb_node *node; /**< NULL unless it is the committed one */
 };
 
 static void
 found_node(struct rdb_node *node, struct found *f)
 {
-	*f = (struct found){.is_there = node != NULL};
+	*f = (struct found){.is_there = node != NULL, .node = node};
 	if (node == NULL)
 		return;
 	f->is_kvs = node->kvs != NULL;
@@ -203,6 +227,7 @@ found_op(const struct rdb_op *op, struct found *f)
 	f->is_there = op->kind == RDB_OP_UPDATE || op->kind == RDB_OP_CREATE;
 	f->is_kvs = op->kind == RDB_OP_CREATE;
 	f->value = op->value;
+	f->node = NULL;
 }
 
 static void
@@ -234,13 +259,30 @@ look(struct rdb_tx *tx, const struct rdb_path *path, const d_iov_t *key, struct 
 
 /* ---- writing ---- */
 
-static int
-add_op(struct rdb_tx *tx, const struct rdb_op *op)
+/** What a key takes of the state. */
+static int64_t
+found_bytes(const d_iov_t *key, const struct found *f)
 {
-	int rc = check_leader(tx->db, tx->term);
+	if (f->node != NULL)
+		return (int64_t)rdb_node_bytes(f->node);
+	return f->is_there ? RDB_NODE_HEAD_BYTES + key->iov_len + (f->is_kvs ? RDB_NODE_HEAD_BYTES : f->value.iov_len) : 0;
+}
+
+/** @before: what the key of @op holds so far */
+static int
+add_op(struct rdb_tx *tx, const struct rdb_op *op, const struct found *before)
+{
+	struct found after;
+	int          rc = check_leader(tx->db, tx->term);
 
 	D_ASSERT(!tx->committed);
-	return rc != 0 ? rc : rdb_entry_add(&tx->buf, op);
+	if (rc == 0)
+		rc = rdb_entry_add(&tx->buf, op);
+	if (rc != 0)
+		return rc;
+	found_op(op, &after);
+	tx->growth += found_bytes(&op->key, &after) - found_bytes(&op->key, before);
+	return 0;
 }
 
 int
@@ -255,7 +297,7 @@ rdb_tx_create_kvs(struct rdb_tx *tx, const struct rdb_path *parent, const d_iov_
 		return rc;
 	if (view.kind == RDB_KVS_U64 && key->iov_len != sizeof(uint64_t))
 		return -DER_INVAL;
-	return f.is_there ? -DER_EXIST : add_op(tx, &op);
+	return f.is_there ? -DER_EXIST : add_op(tx, &op, &f);
 }
 
 int
@@ -267,7 +309,7 @@ rdb_tx_destroy_kvs(struct rdb_tx *tx, const struct rdb_path *parent, const d_iov
 
 	if (rc != 0)
 		return rc;
-	return f.is_kvs ? add_op(tx, &op) : -DER_NONEXIST;
+	return f.is_kvs ? add_op(tx, &op, &f) : -DER_NONEXIST;
 }
 
 int
@@ -282,7 +324,7 @@ rdb_tx_update(struct rdb_tx *tx, const struct rdb_path *kvs, const d_iov_t *key,
 		return rc;
 	if (view.kind == RDB_KVS_U64 && key->iov_len != sizeof(uint64_t))
 		return -DER_INVAL;
-	return f.is_kvs ? -DER_EXIST : add_op(tx, &op);
+	return f.is_kvs ? -DER_EXIST : add_op(tx, &op, &f);
 }
 
 int
@@ -296,7 +338,7 @@ rdb_tx_delete(struct rdb_tx *tx, const struct rdb_path *kvs, const d_iov_t *key)
 		return rc;
 	if (f.is_kvs)
 		return -DER_EXIST;
-	return f.is_there ? add_op(tx, &op) : 0;
+	return f.is_there ? add_op(tx, &op, &f) : 0;
 }
 
 /* ---- reading ---- */

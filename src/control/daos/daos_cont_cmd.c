@@ -230,6 +230,11 @@ say_create_failed(struct cli *cli, const struct create_args *a, int rc)
 			cli, CLI_FAILED, rc,
 			"create container %s: rf:%u requires a pool with ranks in %u fault domains (hosts, or fault_path values)",
 			a->label ? a->label : "", (unsigned)rf, (unsigned)rf + 1);
+	if (rc == -DER_NOSPACE)
+		return cli_fail(cli, CLI_FAILED, rc,
+				"create container %s: the pool or its service is full (DER_NOSPACE); `dmg status` says which, and "
+				"what to do",
+				a->label ? a->label : "");
 	return daos_cli_error(cli, "create container", a->label ? a->label : "", rc);
 }
 

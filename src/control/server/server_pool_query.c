@@ -93,6 +93,8 @@ query_json(const json_t *rec, const Mgmt__PoolQueryResp *r, bool health_only, bo
 			(json_int_t)r->rebuild_records, "total_objects", (json_int_t)r->rebuild_todo, "degraded", r->degraded);
 	json_object_set_new(doc, "data_state", json_string(data_states[MIN_OF(r->verdict, ARRAY_NR(data_states) - 1)]));
 	json_object_set_new(doc, "rd_fac", json_integer(r->redun_fac));
+	json_object_set_new(doc, "svc_bytes", json_integer((json_int_t)r->svc_bytes));
+	json_object_set_new(doc, "svc_bytes_max", json_integer((json_int_t)r->svc_bytes_max));
 	add_progress(json_object_get(doc, "rebuild"), r);
 	if (health_only) {
 		json_decref(tiers);

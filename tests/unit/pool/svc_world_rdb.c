@@ -314,6 +314,24 @@ rdb_get_replicas(struct rdb *rdb, d_rank_list_t **ret_ranks)
 	return d_rank_list_dup(&list, ret_ranks);
 }
 
+/* This database is never full. */
+void
+rdb_tx_set_level(struct rdb_tx *tx, enum rdb_level level)
+{
+}
+
+bool
+rdb_tx_grows(const struct rdb_tx *tx)
+{
+	return true;
+}
+
+uint64_t
+rdb_state_bytes(struct rdb *rdb)
+{
+	return 0;
+}
+
 uint64_t
 rdb_state_bytes_max(struct rdb *rdb)
 {

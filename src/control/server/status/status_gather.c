@@ -308,6 +308,8 @@ read_pool(struct status_facts *f, const json_t *record, const struct status_call
 				   .domain_nr = (uint32_t)db_int(doc, "domains"),
 				   .target_nr = (uint32_t)db_int(doc, "active_targets"),
 				   .reserve_pct = (uint32_t)db_int(doc, "space_rb"),
+				   .svc_bytes = (uint64_t)db_int(doc, "svc_bytes"),
+				   .svc_bytes_max = (uint64_t)db_int(doc, "svc_bytes_max"),
 				   .meta = read_tier(doc, 0),
 				   .bulk = read_tier(doc, 1)};
 

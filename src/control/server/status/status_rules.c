@@ -10,6 +10,7 @@
 
 #define CLOCK_LIMIT_MS   1000
 #define NEARLY_FULL_PCT  85u
+#define SERVICE_FULL_PCT 99u          /* a pool service refuses a request that would exceed its limit, so it stays below 100 % */
 #define FULL_SLACK_BYTES (2ull << 20) /* a target refuses a write a little before it reaches its reserve */
 #define DAY_S            86400
 
@@ -423,6 +424,24 @@ check_space(struct verdict *v, const struct status_pool *pool)
 }
 
 static void
+check_service_space(struct verdict *v, const struct status_pool *pool)
+{
+	unsigned pct = pool->svc_bytes_max == 0 ? 0 : (unsigned)(pool->svc_bytes * 100 / pool->svc_bytes_max);
+
+	if (pct < NEARLY_FULL_PCT)
+		return;
+	if (pct >= SERVICE_FULL_PCT)
+		add_problem(v, CRITICAL, "pool_service_full", json_string(pool->label),
+			    "The service of pool %s is full, so it refuses new containers, snapshots and attributes.", pool->label);
+	else
+		add_problem(v, WARNING, "pool_service_nearly_full", json_string(pool->label),
+			    "The service of pool %s has used %u%% of its space for containers, snapshots, attributes and handles.",
+			    pool->label, pct);
+	add_advice(v, "Destroy containers and snapshots that you do not need, and delete large attributes.");
+	add_advice(v, "Or put new containers into another pool. The service does not grow with its pool.");
+}
+
+static void
 check_data(struct verdict *v, const struct status_pool *pool)
 {
 	const char *label = pool->label;
@@ -464,6 +483,7 @@ check_pool(struct verdict *v, const struct status_pool *pool)
 	if (pool->reply == STATUS_REPLIED) {
 		check_data(v, pool);
 		check_space(v, pool);
+		check_service_space(v, pool);
 	} else if (pool->reply != STATUS_SKIPPED) {
 		add_problem(v, CRITICAL, "pool_unresponsive", json_string(pool->label), "Pool %s does not respond (%s).",
 			    pool->label, pool->error);

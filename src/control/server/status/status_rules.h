@@ -91,6 +91,7 @@ struct status_pool {
 	const char        *dead_ranks; /**< "[1-2]": down, and not excluded from the pool; "": none */
 	const json_t      *notes;      /**< sentences of the pool service about its rebuild */
 	uint32_t           redun_fac, domain_nr, target_nr, reserve_pct;
+	uint64_t           svc_bytes, svc_bytes_max; /**< the database of the pool service; 0: not known */
 	struct status_tier meta, bulk; /**< the metadata tier, and the data tier */
 };
 
