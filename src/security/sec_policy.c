@@ -115,6 +115,12 @@ sec_pool_capas(struct daos_acl *acl, const struct sec_owner *owner, const struct
 	return 0;
 }
 
+bool
+sec_is_owner(const struct sec_owner *owner, const struct sec_ident *ident)
+{
+	return same(ident->user, owner->user);
+}
+
 int
 sec_cont_capas(struct daos_acl *acl, const struct sec_owner *owner, const struct sec_ident *ident, uint64_t flags,
 	       uint64_t *ret_capas)
@@ -123,8 +129,10 @@ sec_cont_capas(struct daos_acl *acl, const struct sec_owner *owner, const struct
 		perms_to_capas(cont_map, ARRAY_NR(cont_map), sec_acl_perms(acl, owner, ident));
 	uint64_t owners = perms_to_capas(cont_map, ARRAY_NR(cont_map), CONT_OWNER_PERMS);
 
-	if (!same(ident->user, owner->user))
+	if (!sec_is_owner(owner, ident))
 		owners = 0;
+	if ((flags & DAOS_COO_EVICT_ALL) && owners == 0)
+		return -DER_NO_PERM;
 	if (flags & DAOS_COO_RO)
 		capas &= CONT_CAPAS_READING;
 	else if (capas != 0 && (!(capas & CONT_CAPAS_READING) || !(capas & CONT_CAPAS_WRITING)))

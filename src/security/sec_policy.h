@@ -29,9 +29,10 @@ uint64_t sec_acl_perms(struct daos_acl *acl, const struct sec_owner *owner, cons
  * not to write. */
 int sec_pool_capas(struct daos_acl *acl, const struct sec_owner *owner, const struct sec_ident *ident, uint64_t flags,
 		   uint64_t *ret_capas) MUST_CHECK;
+bool sec_is_owner(const struct sec_owner *owner, const struct sec_ident *ident);
 /** SEC_CONT_CAPA_* of a handle opened with @flags (DAOS_COO_*). A container's owner can always read
  * and set the ACL, through any handle: one to read if the list gives something, but nothing to
- * write. Errors: NO_PERM may not open, or not to write. */
+ * write. Only the owner may evict other users. Errors: NO_PERM may not open, or not with these flags. */
 int sec_cont_capas(struct daos_acl *acl, const struct sec_owner *owner, const struct sec_ident *ident, uint64_t flags,
 		   uint64_t *ret_capas) MUST_CHECK;
 /** Whether the container may be destroyed: by its own ACL, or by the pool handle's right to delete containers. */

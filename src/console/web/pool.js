@@ -8,7 +8,7 @@ import {accessList, properties} from './access.js';
 import {health, rebuilding} from './overview.js';
 
 const TIERS = {SCM: 'Metadata', NVME: 'Data'};
-const LEVELS = [['r', 'read'], ['rw', 'read and write'], ['', 'nothing']];
+const LEVELS = [['r', 'use containers'], ['rw', 'create and destroy any container'], ['', 'nothing']];
 
 function destroyPool(pool) {
 	ask(`Destroy pool ${pool.label}?`, [el('p', {}, 'All its containers and their data will be deleted. This cannot be undone.'),

@@ -104,6 +104,21 @@ publish_backup(struct writing *w)
 
 /* ---- the source ---- */
 
+/** The general error names no permission, and nobody expects that a backup reads the access control list. */
+static int
+check_permissions(struct writing *w)
+{
+	daos_prop_t *acl = NULL;
+	int          rc = daos_cont_get_acl(w->args->coh, &acl, NULL);
+
+	daos_prop_free(acl);
+	if (rc == -DER_NO_PERM)
+		snprintf(w->why, BACKUP_WHY,
+			 "you lack the permission 'a' to read the container's ACL, which a backup contains; a backup needs "
+			 "'rwta', or 'rta' with --snap");
+	return rc;
+}
+
 /** The secret must be that of the container. A backup that reads no object would otherwise be encrypted with any secret. */
 static int
 inspect_source(struct writing *w, char ret_uuid[UUID_STR_LEN])
@@ -381,7 +396,7 @@ backup_write(const struct backup_args *args, struct backup_stats *stats, char wh
 	int            rc;
 
 	why[0] = '\0';
-	rc = inspect_source(&w, uuid);
+	rc = check_permissions(&w) ?: inspect_source(&w, uuid);
 	if (rc == 0 && !store_lock(args->store, why, BACKUP_WHY))
 		rc = -DER_IO;
 	if (rc == 0)

@@ -196,6 +196,8 @@ daos_cli_open(struct cli *cli, int want, unsigned pool_flags, unsigned cont_flag
 		rc = daos_cont_open(s->poh, s->cont, DAOS_COO_RO | (cont_flags & DAOS_COO_FORCE), &s->coh, NULL, NULL);
 	if (rc == -DER_RF)
 		return unfinished_explain(cli, s->poh, s->pool, s->cont);
+	if (rc == -DER_NO_PERM && (cont_flags & DAOS_COO_EVICT_ALL))
+		return cli_fail(cli, CLI_FAILED, rc, "container %s: only its owner can evict other users (DER_NO_PERM)", s->cont);
 	return rc == 0 ? CLI_OK : daos_cli_error(cli, "container", s->cont, rc);
 }
 

@@ -80,6 +80,8 @@ model_open(uint32_t pool_hdl, uint32_t nr, uint64_t flags)
 	uint32_t   left_nr = 0;
 	bool       exclusive = (flags & DAOS_COO_EX) != 0;
 
+	if ((flags & DAOS_COO_EVICT_ALL) != 0 && strcmp(user_of(pool_hdl), user_of(0)) != 0)
+		return -DER_NO_PERM; /* only the owner may */
 	for (uint32_t i = 0; i < model.nr; i++) {
 		bool same_user = model.v[i].pool_hdl % 2 == pool_hdl % 2;
 
