@@ -37,6 +37,25 @@ int daos_cont_query_history(daos_handle_t coh, struct daos_history_info *info);
  */
 int daos_cont_find_moment(daos_handle_t coh, uint64_t time, daos_epoch_t *epoch, uint64_t *kept_time);
 
+/**
+ * Turns the moment @epoch into a snapshot, which stays until it is destroyed. The snapshot has the same epoch.
+ * @param name  NULL, or as in daos_cont_create_snap()
+ * Errors: NONEXIST the moment is not kept | ALREADY it is a user's snapshot | NOTSUPPORTED | those of daos_cont_create_snap()
+ */
+int daos_cont_snapshot_moment(daos_handle_t coh, daos_epoch_t epoch, const char *name);
+
+/**
+ * Keeps the moment @epoch readable until daos_cont_unpin_moment(), or until the handle is closed. If the history gives way in a
+ * full pool meanwhile, the moment becomes a snapshot "pinned-...", which stays until it is destroyed. dfs_mount_snap() and the
+ * functions of <daos_undo.h> pin their moment themselves. The user needs the permission to write, but the handle may be
+ * read-only.
+ * @param pin  gets the number of the pin. It is 0 after an error, and may be 0 for a snapshot, which needs no pin.
+ * Errors: NO_HDL | NO_PERM | NONEXIST the moment is not kept | OVERFLOW the container has 256 pins | NOSPACE | NOTSUPPORTED
+ */
+int daos_cont_pin_moment(daos_handle_t coh, daos_epoch_t epoch, uint64_t *pin);
+/** Does nothing if @pin is 0. */
+int daos_cont_unpin_moment(daos_handle_t coh, uint64_t pin);
+
 #if defined(__cplusplus)
 }
 #endif

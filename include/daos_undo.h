@@ -48,6 +48,7 @@ enum daos_undo_flags {
 	DAOS_UNDO_KEEP_NEW = 1 << 1,   /**< Keep the names and dkeys that were created later. */
 	DAOS_UNDO_MAY_REMOVE = 1 << 2, /**< If the path, object or dkey itself did not exist, remove it instead of failing. */
 	DAOS_UNDO_NO_MARK = 1 << 3,    /**< Do not call daos_cont_mark_moment(). */
+	DAOS_UNDO_FORCE = 1 << 4,      /**< Begin even if the copies do not seem to fit into the pool. */
 };
 
 enum daos_undo_action {
@@ -62,6 +63,12 @@ enum daos_undo_action {
 /** @param name  a path or a dkey, borrowed. @param error  the errno of DAOS_UNDO_FAILED */
 typedef void (*daos_undo_cb_t)(enum daos_undo_action action, const void *name, size_t name_len, int error, void *arg);
 
+/*
+ * An undo first compares its copies with the free space of the pool, and fails without a change if they do not fit. So does a dry
+ * run. While an undo writes, a moment is the snapshot "pinned-...". That snapshot stays after a failure, or if the history has
+ * lost the moment meanwhile.
+ */
+
 /** Zero it, and set at least du_epoch. Several calls can share one, and then add up their results. */
 struct daos_undo {
 	daos_epoch_t        du_epoch;  /**< The past state. */
@@ -72,7 +79,10 @@ struct daos_undo {
 
 	uint64_t du_counts[DAOS_UNDO_ACTION_NR]; /**< Results, which are also valid after an error. */
 	uint64_t du_bytes;                       /**< The data that was copied. */
-	/** The state before the first change. Its epoch is 0 if there was none. If it cannot be marked, the undo is canceled. */
+	/**
+	 * The state before the first change. Its epoch is 0 if there was none. If it cannot be marked, the undo is canceled.
+	 * Its message explains that, and also why an undo that does not fit has not begun.
+	 */
 	struct daos_moment du_before;
 };
 

@@ -8,6 +8,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "base/prop_table.h"
+#include "container/cont_client_creation.h"
 #include "container/cont_client_int.h"
 #include "dc/dc.h"
 #include "dc/dc_call.h"
@@ -121,8 +122,8 @@ create_done(tse_task_t *task, crt_rpc_t *rpc, int rc, void *arg)
 	return rc;
 }
 
-int
-dc_cont_create(tse_task_t *task)
+static int
+create_start(tse_task_t *task, uint32_t idx)
 {
 	const daos_cont_create_t *args = dc_task_get_args(task);
 	struct dc_pool           *pool = dc_hdl2pool(dc_task2client(task), args->poh);
@@ -151,17 +152,42 @@ dc_cont_create(tse_task_t *task)
 	}
 	uuid_copy(in.cont.b, create->uuid);
 	in.props = create->props;
-	return dc_pool_svc_call(task, pool, CONT_OPC(CONT_CREATE), &in, sizeof(in), create_done, create);
+	return dc_pool_svc_call(task, pool, CONT_OPC(idx), &in, sizeof(in), create_done, create);
+}
+
+int
+dc_cont_create(tse_task_t *task)
+{
+	return create_start(task, CONT_CREATE);
+}
+
+int
+dc_cont_create_begin(tse_task_t *task)
+{
+	return create_start(task, CONT_CREATE_BEGIN);
+}
+
+static int
+pool_call_done(tse_task_t *task, crt_rpc_t *rpc, int rc, void *pool)
+{
+	dc_pool_put(pool);
+	return rc;
+}
+
+int
+dc_cont_create_end(tse_task_t *task)
+{
+	const struct dc_cont_create_end_args *args = dc_task_get_args(task);
+	struct dc_pool                       *pool = dc_hdl2pool(dc_task2client(task), args->poh);
+	struct cont_create_end_in             in = {.abandons = args->abandons};
+
+	if (pool == NULL)
+		return cont_task_fail(task, -DER_NO_HDL);
+	uuid_copy(in.cont.b, args->cont);
+	return dc_pool_svc_call(task, pool, CONT_OPC(CONT_CREATE_END), &in, sizeof(in), pool_call_done, pool);
 }
 
 /* ---- destroy ---- */
-
-static int
-destroy_done(tse_task_t *task, crt_rpc_t *rpc, int rc, void *arg)
-{
-	dc_pool_put(arg);
-	return rc;
-}
 
 int
 dc_cont_destroy(tse_task_t *task)
@@ -174,7 +200,7 @@ dc_cont_destroy(tse_task_t *task)
 	if (pool == NULL)
 		return cont_task_fail(task, rc != 0 ? rc : -DER_NO_HDL);
 	cont_name_fill(args->cont, &in.label, in.cont.b);
-	return dc_pool_svc_call(task, pool, CONT_OPC(CONT_DESTROY), &in, sizeof(in), destroy_done, pool);
+	return dc_pool_svc_call(task, pool, CONT_OPC(CONT_DESTROY), &in, sizeof(in), pool_call_done, pool);
 }
 
 /* ---- open ---- */

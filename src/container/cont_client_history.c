@@ -97,3 +97,16 @@ dc_cont_rollback(tse_task_t *task)
 
 	return call_start(task, args->coh, CONT_ROLLBACK, args->epoch, rollback_done);
 }
+
+int
+dc_cont_pin(tse_task_t *task)
+{
+	const struct dc_cont_pin_args *args = dc_task_get_args(task);
+	struct cont_moment_pin_in in = {.action = args->action, .epoch = args->epoch, .id = args->id, .seconds = args->seconds};
+	struct dc_cont           *cont = dc_hdl2cont(dc_task2client(task), args->coh);
+
+	in.name = (char *)args->name;
+	if (cont == NULL)
+		return cont_task_fail(task, -DER_NO_HDL);
+	return cont_svc_call(task, cont, CONT_MOMENT_PIN, &in, sizeof(in), call_done, cont);
+}

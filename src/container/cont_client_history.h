@@ -4,6 +4,7 @@
 
 #include <daos_history.h>
 #include "container/cont_client.h"
+#include "container/cont_pin.h"
 
 struct dc_cont_history_args {
 	daos_handle_t             coh;
@@ -17,3 +18,13 @@ int dc_cont_find_moment(tse_task_t *task);
 int dc_cont_query_history(tse_task_t *task);
 /** Its arguments are a daos_cont_rollback_t. */
 int dc_cont_rollback(tse_task_t *task);
+
+struct dc_cont_pin_args {
+	daos_handle_t        coh;
+	enum cont_pin_action action;
+	uint32_t             seconds;
+	daos_epoch_t         epoch;
+	uint64_t             id;
+	const char          *name;
+};
+int dc_cont_pin(tse_task_t *task);

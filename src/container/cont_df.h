@@ -6,6 +6,7 @@
  *   labels   label -> container UUID
  *   chdls    handle UUID -> struct cont_hdl_df
  *   gone     container UUID -> HLC of its destruction, while targets may have some of it; made with its first entry
+ *   creating container UUID -> its creator and its label, while it is hidden (cont_svc_creation.c); made with its first entry
  *   cont     parent of a store for each container, named by its UUID, which is the parent of
  *              props   property number -> value
  *              attrs   attribute -> value
@@ -13,6 +14,7 @@
  *            and has the values
  *              seal    struct seal_conf, if the container has checksums, compression or encryption
  *              timeline  struct cont_timeline, if the container has had a history or a rollback
+ *              pins    the moments that handles are reading (cont_svc_pin.c)
  *              readers the snapshot that each reader of a follower's copy uses (cont_svc_copy.c)
  */
 #pragma once

@@ -57,7 +57,7 @@ struct cont_hdls {
 /** Those of a container, and of any of the pool handles; NULL or 0: whichever. */
 MAY_YIELD int cont_hdls_find(struct rdb_tx *tx, const unsigned char *cont, const uuid_t *pool_hdls, uint32_t pool_hdl_nr,
 			     struct cont_hdls *ret_hdls) MUST_CHECK;
-/** ds_pool_cont_ops.skip_oids */
+/** A recovered service must not hand out the object IDs that its lost leader may have handed out. */
 MAY_YIELD int cont_skip_oids(struct rdb_tx *tx) MUST_CHECK;
 /** ds_pool_cont_ops.redun_facs */
 MAY_YIELD int cont_redun_facs(struct rdb_tx *tx, uint32_t *ret_lowest, uint32_t *ret_highest) MUST_CHECK;
@@ -158,6 +158,42 @@ extern const struct ds_pool_cont_ops cont_pool_ops;
 MAY_YIELD int cont_op_snap_create(struct pool_svc *svc, crt_rpc_t *rpc);
 MAY_YIELD int cont_op_snap_destroy(struct pool_svc *svc, crt_rpc_t *rpc);
 MAY_YIELD int cont_op_snap_list(struct pool_svc *svc, crt_rpc_t *rpc);
+/** A snapshot as it is stored. */
+struct cont_snap_df {
+	uint64_t call;                        /**< the random number of the call that took it, or an enum cont_pin_snap */
+	char     name[DAOS_SNAPSHOT_MAX_LEN]; /**< stored without its NUL */
+};
+/** Errors: NONEXIST */
+MAY_YIELD int cont_snap_get(struct rdb_tx *tx, const uuid_t cont, uint64_t epoch, struct cont_snap_df *ret_df) MUST_CHECK;
+int cont_snap_put(struct rdb_tx *tx, const uuid_t cont, uint64_t epoch, uint64_t call, const char *name) MUST_CHECK;
+int cont_snap_del(struct rdb_tx *tx, const uuid_t cont, uint64_t epoch) MUST_CHECK;
+/** Errors: EXIST a snapshot has that name */
+MAY_YIELD int cont_snap_check_name(struct rdb_tx *tx, const uuid_t cont, const char *name) MUST_CHECK;
+/** May a container with @nr snapshots get another one? Errors: NOSPACE */
+MAY_YIELD int cont_snap_check_count(struct rdb_tx *tx, const uuid_t cont, uint32_t nr) MUST_CHECK;
+
+/* cont_svc_pin.c */
+MAY_YIELD int cont_op_moment_pin(struct pool_svc *svc, crt_rpc_t *rpc);
+/**
+ * Stores the timeline of @snaps, whose history was @before. Pinned moments that have left it become snapshots. @snaps gets them.
+ * @param gives_way  the history is shortened because a target is full
+ */
+MAY_YIELD int cont_pins_put_timeline(struct rdb_tx *tx, crt_rpc_t *rpc, const uuid_t cont, const struct cont_history *before,
+				     bool gives_way, struct cont_snaps *snaps) MUST_CHECK;
+
+/* cont_svc_access.c */
+/** What a container's list gives the user of a pool handle now. A container handle may have less, or have it from an older list. */
+struct cont_rights {
+	uint64_t perms; /**< DAOS_ACL_PERM_* */
+	bool     is_owner;
+};
+MAY_YIELD int cont_rights_get(struct rdb_tx *tx, const uuid_t cont, const uuid_t pool_hdl, struct cont_rights *ret_rights) MUST_CHECK;
+/** May @hdl set or delete @attrs? Some attributes close the container to everybody. Errors: NO_PERM */
+MAY_YIELD int cont_attrs_check_reserved(struct rdb_tx *tx, const struct cont_hdl_df *hdl, const struct pool_attrs *attrs,
+					bool sets) MUST_CHECK;
+
+/* cont_svc_creation.c */
+MAY_YIELD int cont_op_create_end(struct pool_svc *svc, crt_rpc_t *rpc);
 
 /* cont_svc_history.c */
 /** Does @prop, which may be NULL, name a property of the history? */

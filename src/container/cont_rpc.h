@@ -47,7 +47,10 @@
 	SVC(HISTORY_TRIM, history_trim, cont_history) /* engines only */ \
 	SVC(HISTORY_UNLOCK, history_unlock, cont_history_unlock) /* engines only: the control plane's */ \
 	ENG(TGT_HISTORY_SPACE, tgt_history_space, cont_tgt_history_space) \
-	SVC(EVICTION_QUERY, eviction_query, cont_history)
+	SVC(EVICTION_QUERY, eviction_query, cont_history) \
+	SVC(MOMENT_PIN, moment_pin, cont_moment_pin) \
+	SVC(CREATE_BEGIN, create, cont_create) \
+	SVC(CREATE_END, create_end, cont_create_end)
 
 enum cont_rpc {
 #define CONT_RPC_ID(id, fn, msg) CONT_##id,
@@ -95,6 +98,11 @@ CRT_FIELD_TYPE(cont_infos, struct cont_infos)
 #define CONT_CREATE_IN(F)  POOL_IN_HEAD(F) F(uuid, cont) F(iov, props) F(iov, seal)
 #define CONT_CREATE_OUT(F) POOL_OUT_HEAD(F)
 CRT_RPC_DECLARE(cont_create, CONT_CREATE_IN, CONT_CREATE_OUT)
+
+/** Ends what CREATE_BEGIN has begun (cont_svc_creation.h). */
+#define CONT_CREATE_END_IN(F)  POOL_IN_HEAD(F) F(uuid, cont) F(bool, abandons)
+#define CONT_CREATE_END_OUT(F) POOL_OUT_HEAD(F)
+CRT_RPC_DECLARE(cont_create_end, CONT_CREATE_END_IN, CONT_CREATE_END_OUT)
 
 #define CONT_DESTROY_IN(F)  POOL_IN_HEAD(F) CONT_NAME(F) F(bool, force)
 #define CONT_DESTROY_OUT(F) POOL_OUT_HEAD(F)
@@ -163,6 +171,12 @@ CRT_RPC_DECLARE(cont_snap_op, CONT_SNAP_IN, CONT_SNAP_OUT)
 #define CONT_HISTORY_OUT(F) \
 	POOL_OUT_HEAD(F) F(uint64_t, moment) F(uint64_t, oldest) F(uint64_t, hours_from) F(uint64_t, seconds_from) F(uint64_t, bytes)
 CRT_RPC_DECLARE(cont_history, CONT_HISTORY_IN, CONT_HISTORY_OUT)
+
+/** @action: enum cont_pin_action, which says what the other fields mean. */
+#define CONT_MOMENT_PIN_IN(F) \
+	POOL_IN_HEAD(F) CONT_HDL(F) F(uint32_t, action) F(uint64_t, epoch) F(uint64_t, id) F(uint32_t, seconds) F(string, name)
+#define CONT_MOMENT_PIN_OUT(F) POOL_OUT_HEAD(F)
+CRT_RPC_DECLARE(cont_moment_pin, CONT_MOMENT_PIN_IN, CONT_MOMENT_PIN_OUT)
 
 #define CONT_HISTORY_UNLOCK_IN(F)  POOL_IN_HEAD(F) CONT_NAME(F)
 #define CONT_HISTORY_UNLOCK_OUT(F) POOL_OUT_HEAD(F)

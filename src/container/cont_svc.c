@@ -20,6 +20,7 @@
 #include "base/prop_table.h"
 #include "container/cont_internal.h"
 #include "container/cont_svc_copy.h"
+#include "container/cont_svc_creation.h"
 
 struct cont_destroying {
 	d_list_t link;
@@ -101,10 +102,25 @@ label_check(struct rdb_tx *tx, const char *label)
 	return rc == -DER_NONEXIST ? 0 : rc;
 }
 
+/** Moves the label from the properties of a new container to the record of its creation. */
 MAY_YIELD static int
-create_new(struct pool_svc *svc, struct rdb_tx *tx, const struct cont_create_in *in, const struct pool_hdl *hdl,
-	   const daos_prop_t *given)
+hide(struct rdb_tx *tx, const struct cont_create_in *in, daos_prop_t *prop)
 {
+	struct daos_prop_entry *label = daos_prop_entry_get(prop, DAOS_PROP_CO_LABEL);
+	int                     rc = cont_creation_begin(tx, in->cont.b, in->hdl.b, label->dpe_str);
+
+	if (rc != 0)
+		return rc;
+	prop_entry_fini(label);
+	return prop_entry_default(prop_desc_by_type(DAOS_PROP_CO_LABEL), label);
+}
+
+MAY_YIELD static int
+create_new(struct pool_op *op, const struct pool_hdl *hdl, const daos_prop_t *given)
+{
+	const struct cont_create_in *in = op->rpc->cr_input;
+	struct pool_svc             *svc = op->svc;
+	struct rdb_tx               *tx = op->tx;
 	struct sec_ident *ident;
 	daos_prop_t      *prop = NULL;
 	int               rc = hdl_ident(hdl, &ident);
@@ -115,6 +131,8 @@ create_new(struct pool_svc *svc, struct rdb_tx *tx, const struct cont_create_in 
 	free(ident);
 	if (rc == 0)
 		rc = label_check(tx, prop_list_str(prop, DAOS_PROP_CO_LABEL));
+	if (rc == 0 && CRT_OPC_IDX(op->rpc->cr_opc) == CONT_CREATE_BEGIN)
+		rc = hide(tx, in, prop);
 	if (rc == 0)
 		rc = make_records(svc, tx, in->cont.b, prop);
 	if (rc == 0)
@@ -138,7 +156,7 @@ create_tx(struct pool_op *op, void *given)
 	rc = cont_get(op->tx, in->cont.b, &df); /* repeated, where no records are kept */
 	if (rc != -DER_NONEXIST)
 		return rc;
-	rc = create_new(op->svc, op->tx, in, &hdl, given);
+	rc = create_new(op, &hdl, given);
 	return rc == 0 && cont_props_have_history(given) ? cont_history_create(op, in->cont.b, given) : rc;
 }
 
@@ -364,6 +382,8 @@ open_find(struct pool_op *op, struct pool_hdl *hdl, struct opening *o, daos_prop
 		rc = cont_find(op->tx, in->label, in->cont.b, o->cont);
 	if (rc == 0 && destroying_find(op->svc, o->cont) != NULL)
 		rc = -DER_NONEXIST;
+	if (rc == 0)
+		rc = cont_creation_check_visible(op->tx, o->cont, in->hdl.b);
 	if (rc != 0)
 		return rc;
 	path = props_path(o->cont);
@@ -542,6 +562,8 @@ destroy_end_tx(struct rdb_tx *tx, const uuid_t cont)
 		return rc;
 	label = prop->dpp_entries[0].dpe_str;
 	rc = cont_label_drop(tx, cont, label);
+	if (rc == 0)
+		rc = cont_creation_forget(tx, cont);
 	if (rc == 0)
 		rc = cont_remove(tx, cont);
 	daos_prop_free(prop);
@@ -787,7 +809,15 @@ cont_hdls_closed(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t *pool_hdl
 		return rc;
 	rc = cont_revoke_begin(svc, tx, hdls.v, hdls.nr, ret_revocation);
 	free(hdls.v);
-	return rc;
+	return rc != 0 ? rc : cont_creations_discard(svc, tx, pool_hdls, nr);
+}
+
+MAY_YIELD static int
+cont_recover(struct rdb_tx *tx)
+{
+	int rc = cont_skip_oids(tx);
+
+	return rc != 0 ? rc : cont_creations_recover(tx);
 }
 
 static int
@@ -819,7 +849,7 @@ const struct ds_pool_cont_ops cont_pool_ops = {
 	.limits_changed = cont_limits_changed,
 	.count = cont_count,
 	.redun_facs = cont_redun_facs,
-	.skip_oids = cont_skip_oids,
+	.recover = cont_recover,
 	.child_open = cont_child_open,
 	.child_close = cont_child_close,
 	.child_gone = cont_child_gone,

@@ -44,7 +44,9 @@ settings_apply(struct pool_op *op, const uuid_t cont, const daos_prop_t *prop, s
 	if (!cont_history_may_become(&before, history))
 		return -DER_NO_PERM;
 	cont_history_begin(history, now(), 0);
-	return history->locked && cont_history_period(history, VOS_DAYS) == 0 ? -DER_INVAL : 0;
+	if (history->locked && cont_history_period(history, VOS_DAYS) == 0)
+		return -DER_INVAL;
+	return cont_pins_put_timeline(op->tx, op->rpc, cont, &before, false, ret_snaps);
 }
 
 MAY_YIELD int
@@ -63,9 +65,8 @@ MAY_YIELD int
 cont_history_set(struct pool_op *op, const uuid_t cont, const daos_prop_t *prop)
 {
 	struct cont_snaps snaps;
-	int               rc = settings_apply(op, cont, prop, &snaps);
 
-	return rc != 0 ? rc : cont_timeline_put(op->tx, cont, &snaps);
+	return settings_apply(op, cont, prop, &snaps);
 }
 
 MAY_YIELD int
@@ -84,17 +85,24 @@ enum step { STEP_BEGIN, STEP_FINISH };
 MAY_YIELD static int
 step_commit(struct pool_svc *svc, crt_rpc_t *rpc, const uuid_t cont, enum step step, daos_epoch_t cut, struct cont_snaps *ret_snaps)
 {
-	struct rdb_tx *tx;
-	int            rc = pool_tx_begin(svc, true, &tx);
+	struct cont_history before;
+	struct rdb_tx      *tx;
+	int                 rc = pool_tx_begin(svc, true, &tx);
 
 	if (rc != 0)
 		return rc;
 	rc = cont_snaps_get(tx, cont, rpc, ret_snaps);
-	if (rc == 0 && step == STEP_BEGIN)
+	if (rc != 0)
+		return pool_tx_end(svc, tx, true, rc);
+	before = *cont_history_of(ret_snaps);
+	if (step == STEP_BEGIN) {
 		cont_history_begin(&cont_timeline_edit(ret_snaps)->history, now(), cut);
-	else if (rc == 0)
+		rc = cont_pins_put_timeline(tx, rpc, cont, &before, cut != 0, ret_snaps);
+	} else {
 		cont_history_finish(&cont_timeline_edit(ret_snaps)->history, now());
-	return pool_tx_end(svc, tx, true, rc != 0 ? rc : cont_timeline_put(tx, cont, ret_snaps));
+		rc = cont_timeline_put(tx, cont, ret_snaps);
+	}
+	return pool_tx_end(svc, tx, true, rc);
 }
 
 MAY_YIELD int
@@ -169,6 +177,17 @@ cont_history_offers(const struct cont_history *history, daos_epoch_t epoch)
 	return epoch <= history->final && vos_moments_have(&history->offered, epoch);
 }
 
+/** A second keeps its name after it has left the history, if it has become a snapshot. Errors: NONEXIST */
+MAY_YIELD static int
+check_snapshot(struct pool_svc *svc, const uuid_t cont, daos_epoch_t second)
+{
+	struct cont_snap_df df;
+	struct rdb_tx      *tx;
+	int                 rc = pool_tx_begin(svc, false, &tx);
+
+	return rc != 0 ? rc : pool_tx_end(svc, tx, false, cont_snap_get(tx, cont, second, &df));
+}
+
 MAY_YIELD int
 cont_op_moment_find(struct pool_svc *svc, crt_rpc_t *rpc)
 {
@@ -178,6 +197,10 @@ cont_op_moment_find(struct pool_svc *svc, crt_rpc_t *rpc)
 	int                           rc = in->epoch > now() ? -DER_INVAL : history_read_settled(svc, rpc, in->epoch, &history);
 
 	if (rc != 0)
+		return rc;
+	out->moment = vos_tier_floor(VOS_SECONDS, in->epoch);
+	rc = cont_history_offers(&history, out->moment) ? 0 : check_snapshot(svc, in->cont.b, out->moment);
+	if (rc != -DER_NONEXIST)
 		return rc;
 	out->moment = vos_moments_last(&history.offered, in->epoch);
 	return cont_history_offers(&history, out->moment) ? 0 : -DER_NONEXIST;

@@ -3,7 +3,7 @@
 #define D_LOGFAC LOG_FAC_CONTAINER
 #include <daos_errno.h>
 #include "base/log.h"
-#include "container/cont_internal.h"
+#include "container/cont_svc_creation.h"
 
 struct conts {
 	crt_rpc_t        *rpc;
@@ -61,7 +61,24 @@ label_of(struct rdb_tx *tx, crt_rpc_t *rpc, const uuid_t cont, char **ret_label)
 	return label == NULL ? -DER_NOMEM : 0;
 }
 
-/** All of the pool, without labels. */
+MAY_YIELD static int
+conts_drop_hidden(struct rdb_tx *tx, struct conts *conts)
+{
+	uint32_t nr = 0;
+
+	for (uint32_t i = 0; i < conts->nr; i++) {
+		int rc = cont_creation_check_visible(tx, conts->v[i].value.iov_buf, NULL);
+
+		if (rc == 0)
+			conts->v[nr++] = conts->v[i];
+		else if (rc != -DER_NONEXIST)
+			return rc;
+	}
+	conts->nr = nr;
+	return 0;
+}
+
+/** All of the pool, without labels. Engines also get the hidden ones, or the checker would take their shards for orphans. */
 MAY_YIELD static int
 conts_find(struct rdb_tx *tx, crt_rpc_t *rpc, struct conts *ret_conts)
 {
@@ -72,7 +89,9 @@ conts_find(struct rdb_tx *tx, crt_rpc_t *rpc, struct conts *ret_conts)
 	if (rc == 0 && !(hdl.capas & SEC_POOL_CAPA_READ))
 		rc = -DER_NO_PERM;
 	*ret_conts = (struct conts){.rpc = rpc};
-	return rc != 0 ? rc : rdb_tx_iterate(tx, &path, conts_cb, ret_conts);
+	if (rc == 0)
+		rc = rdb_tx_iterate(tx, &path, conts_cb, ret_conts);
+	return rc != 0 || rpc->cr_ep.ep_rank != CRT_NO_RANK ? rc : conts_drop_hidden(tx, ret_conts);
 }
 
 MAY_YIELD static int

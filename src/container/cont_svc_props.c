@@ -4,7 +4,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "base/prop_table.h"
-#include "container/cont_internal.h"
+#include "container/cont_svc_creation.h"
 #include "container/cont_unfinished.h"
 
 /* ---- of a new container ---- */
@@ -341,7 +341,7 @@ prop_set_tx(struct pool_op *op, void *vprop)
 	if (rc == 0 && status != NULL)
 		rc = status_clear(svc, tx, in->cont.b, status);
 	if (rc == 0 && label != NULL)
-		rc = cont_label_set(tx, in->cont.b, label);
+		rc = cont_label_set(tx, in->cont.b, label) ?: cont_creation_forget(tx, in->cont.b);
 	if (rc == 0 && cont_props_have_history(prop))
 		rc = cont_history_set(op, in->cont.b, prop);
 	if (rc == 0)
@@ -488,6 +488,8 @@ attr_write_tx(struct pool_op *op, void *arg)
 	int rc = cont_hdl_check(op->tx, in->cont.b, in->cont_hdl.b, SEC_CONT_CAPA_WRITE_DATA, &df);
 
 	(void)arg;
+	if (rc == 0)
+		rc = cont_attrs_check_reserved(op->tx, &df, &in->attrs, CRT_OPC_IDX(op->rpc->cr_opc) == CONT_ATTR_SET);
 	if (rc == 0)
 		rc = CRT_OPC_IDX(op->rpc->cr_opc) == CONT_ATTR_SET ? pool_attrs_set(op->tx, &path, &in->attrs)
 								   : pool_attrs_del(op->tx, &path, &in->attrs);

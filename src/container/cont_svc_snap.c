@@ -21,37 +21,43 @@ snaps_path(const uuid_t cont)
 	return pool_path_uuid_kvs(CONT_KVS_CONT, cont, CONT_SUB_SNAPS);
 }
 
-/** What is stored with an epoch. */
-struct snap_df {
-	uint64_t call;
-	char     name[DAOS_SNAPSHOT_MAX_LEN]; /* as long as it is: without NUL */
-};
-
-static int
-snap_put(struct rdb_tx *tx, const uuid_t cont, uint64_t epoch, uint64_t call, const char *name)
+int
+cont_snap_put(struct rdb_tx *tx, const uuid_t cont, uint64_t epoch, uint64_t call, const char *name)
 {
 	struct rdb_path path = snaps_path(cont);
-	struct snap_df  df = {.call = call};
+	struct cont_snap_df df = {.call = call};
 	size_t          len = name == NULL ? 0 : strlen(name);
 	d_iov_t         key, value;
 
 	D_ASSERT(len < sizeof(df.name) && epoch != 0);
 	memcpy(df.name, name == NULL ? "" : name, len);
 	d_iov_set(&key, &epoch, sizeof(epoch));
-	d_iov_set(&value, &df, offsetof(struct snap_df, name) + len);
+	d_iov_set(&value, &df, offsetof(struct cont_snap_df, name) + len);
 	return rdb_tx_update(tx, &path, &key, &value);
 }
 
 /** @ret_df  its name ends with NUL */
 static int
-snap_get(const d_iov_t *key, const d_iov_t *value, struct snap_df *ret_df)
+snap_decode(const d_iov_t *key, const d_iov_t *value, struct cont_snap_df *ret_df)
 {
-	if (key->iov_len != sizeof(uint64_t) || value->iov_len < offsetof(struct snap_df, name) ||
+	if (key->iov_len != sizeof(uint64_t) || value->iov_len < offsetof(struct cont_snap_df, name) ||
 	    value->iov_len >= sizeof(*ret_df))
 		return -DER_DF_INVAL;
 	memset(ret_df, 0, sizeof(*ret_df));
 	memcpy(ret_df, value->iov_buf, value->iov_len);
 	return 0;
+}
+
+MAY_YIELD int
+cont_snap_get(struct rdb_tx *tx, const uuid_t cont, uint64_t epoch, struct cont_snap_df *ret_df)
+{
+	struct rdb_path path = snaps_path(cont);
+	d_iov_t         key, value = {0};
+	int             rc;
+
+	d_iov_set(&key, &epoch, sizeof(epoch));
+	rc = rdb_tx_lookup(tx, &path, &key, &value);
+	return rc != 0 ? rc : snap_decode(&key, &value, ret_df);
 }
 
 struct snap_search {
@@ -64,8 +70,8 @@ static int
 snap_search_cb(const d_iov_t *key, const d_iov_t *value, void *arg)
 {
 	struct snap_search *search = arg;
-	struct snap_df      df;
-	int                 rc = snap_get(key, value, &df);
+	struct cont_snap_df df;
+	int                 rc = snap_decode(key, value, &df);
 
 	if (rc != 0)
 		return rc;
@@ -88,8 +94,18 @@ snap_find(struct rdb_tx *tx, const uuid_t cont, uint64_t call, const char *name,
 	return rc == 0 && search.epoch == 0 && search.name_taken ? -DER_EXIST : rc;
 }
 
-static int
-snap_del(struct rdb_tx *tx, const uuid_t cont, uint64_t epoch)
+MAY_YIELD int
+cont_snap_check_name(struct rdb_tx *tx, const uuid_t cont, const char *name)
+{
+	struct rdb_path    path = snaps_path(cont);
+	struct snap_search search = {.name = name};
+	int                rc = rdb_tx_iterate(tx, &path, snap_search_cb, &search);
+
+	return rc == 0 && search.name_taken ? -DER_EXIST : rc;
+}
+
+int
+cont_snap_del(struct rdb_tx *tx, const uuid_t cont, uint64_t epoch)
 {
 	struct rdb_path path = snaps_path(cont);
 	d_iov_t         key;
@@ -98,8 +114,8 @@ snap_del(struct rdb_tx *tx, const uuid_t cont, uint64_t epoch)
 	return rdb_tx_delete(tx, &path, &key);
 }
 
-MAY_YIELD static int
-check_room(struct rdb_tx *tx, const uuid_t cont, uint32_t nr)
+MAY_YIELD int
+cont_snap_check_count(struct rdb_tx *tx, const uuid_t cont, uint32_t nr)
 {
 	static const uint32_t type = DAOS_PROP_CO_SNAPSHOT_MAX;
 	struct rdb_path       path = pool_path_uuid_kvs(CONT_KVS_CONT, cont, CONT_SUB_PROPS);
@@ -127,8 +143,8 @@ add_one(struct rdb_tx *tx, const struct cont_snap_op_in *in, uint32_t nr, uint64
 		*epoch = before;
 		return 0;
 	}
-	rc = check_room(tx, in->cont.b, nr);
-	return rc != 0 ? rc : snap_put(tx, in->cont.b, *epoch, in->lo, in->name);
+	rc = cont_snap_check_count(tx, in->cont.b, nr);
+	return rc != 0 ? rc : cont_snap_put(tx, in->cont.b, *epoch, in->lo, in->name);
 }
 
 /** May the handle change snapshots? @ret_snaps: those there are. */
@@ -178,7 +194,7 @@ take_back(struct pool_svc *svc, crt_rpc_t *rpc, uint64_t epoch, int why)
 	D_ASSERT(why != 0);
 	if (rc != 0)
 		return rc;
-	rc = snap_del(op.tx, in->cont.b, epoch);
+	rc = cont_snap_del(op.tx, in->cont.b, epoch);
 	if (rc == 0)
 		rc = cont_snaps_get(op.tx, in->cont.b, rpc, &snaps);
 	rc = rc != 0 ? pool_tx_end(svc, op.tx, true, rc) : pool_op_end_undone(&op, why);
@@ -247,7 +263,7 @@ destroy_tx(struct pool_op *op, void *ret_snaps)
 	for (uint32_t i = 0; rc == 0 && i < snaps.epochs.nr; i++) {
 		if (snaps.epochs.v[i] < in->lo || snaps.epochs.v[i] > in->hi)
 			continue;
-		rc = snap_del(op->tx, in->cont.b, snaps.epochs.v[i]);
+		rc = cont_snap_del(op->tx, in->cont.b, snaps.epochs.v[i]);
 		nr++;
 	}
 	if (rc == 0 && nr == 0)
@@ -299,9 +315,9 @@ static int
 name_cb(const d_iov_t *key, const d_iov_t *value, void *arg)
 {
 	struct snap_names *names = arg;
-	struct snap_df     df;
+	struct cont_snap_df df;
 	size_t             bytes;
-	int                rc = snap_get(key, value, &df);
+	int                 rc = snap_decode(key, value, &df);
 
 	if (rc != 0)
 		return rc;

@@ -10,6 +10,7 @@
 #include "dc/dc_call.h"
 #include "dfs/dfs_sorted.h"
 
+#include <daos_creation.h>
 #include "base/list.h"
 #include "base/release.h"
 #include "dfs/dfs_connect.h"
@@ -93,69 +94,91 @@ dfs_attr_check(const dfs_attr_t *given, dfs_attr_t *ret_attr)
 	return dfs_hints_parse(ret_attr->da_hints, &file, &dir);
 }
 
+/** Writes an empty file system. *@ret_coh stays open, also after an error. */
 static int
-fill_container(daos_handle_t poh, const uuid_t uuid, dfs_attr_t *attr, bool has_chunk_size, enum daos_otype_t root_type,
-	       daos_handle_t *ret_coh, dfs_t **ret_dfs)
+fill_container(const struct daos_cont_creation *creation, dfs_attr_t *attr, bool has_chunk_size, enum daos_otype_t root_type,
+	       daos_handle_t *ret_coh)
 {
 	struct daos_prop_co_roots roots;
-	char                      name[DAOS_UUID_STR_SIZE];
-	daos_handle_t             coh;
-	dfs_t                    *dfs = NULL;
 	unsigned                  features = dfs_attr_names_file_class(attr) ? 0 : dfs_default_features();
-	int                       rc;
+	int rc = daos_der2errno(daos_cont_open(creation->cc_poh, creation->cc_name, DAOS_COO_RW, ret_coh, NULL, NULL));
 
-	uuid_unparse_lower(uuid, name);
-	rc = daos_der2errno(daos_cont_open(poh, name, DAOS_COO_RW, &coh, NULL, NULL));
-	if (rc != 0)
-		return rc;
-	rc = dfs_attr_choose(coh, has_chunk_size, attr);
 	if (rc == 0)
-		rc = dfs_roots_make(coh, attr, root_type, &roots);
+		rc = dfs_attr_choose(*ret_coh, has_chunk_size, attr);
 	if (rc == 0)
-		rc = dfs_super_create(coh, &roots, attr, features, false);
+		rc = dfs_roots_make(*ret_coh, attr, root_type, &roots);
 	if (rc == 0)
-		rc = dfs_roots_publish(coh, &roots);
-	if (rc == 0 && ret_dfs != NULL)
-		rc = dfs_mount(poh, coh, O_RDWR | DFS_BALANCED, &dfs);
-	if (rc != 0 || ret_coh == NULL)
-		daos_cont_close(coh, NULL);
-	else
-		*ret_coh = coh;
-	if (rc == 0 && ret_dfs != NULL)
-		*ret_dfs = dfs;
-	return rc;
+		rc = dfs_super_create(*ret_coh, &roots, attr, features, false);
+	return rc != 0 ? rc : dfs_roots_publish(*ret_coh, &roots);
 }
 
+/** After a success, the caller closes *@ret_coh and ends the creation. */
 static int
-cont_create(daos_handle_t poh, const char *label, uuid_t *ret_uuid, dfs_attr_t *given, enum daos_otype_t root_type,
-	    daos_handle_t *coh, dfs_t **dfs)
+creation_begin(daos_handle_t poh, const char *label, dfs_attr_t *given, enum daos_otype_t root_type,
+	       struct daos_cont_creation *ret_creation, daos_handle_t *ret_coh)
 {
-	char         name[DAOS_UUID_STR_SIZE];
 	daos_prop_t *props;
 	dfs_attr_t   attr;
-	uuid_t       uuid;
-	int          rc;
+	int          rc = dfs_attr_check(given, &attr);
 
-	if (dfs != NULL && coh == NULL)
-		return EINVAL; /* a mount needs its handle */
-	rc = dfs_attr_check(given, &attr);
 	if (rc != 0)
 		return rc;
 	props = props_make(attr.da_props, label);
 	if (props == NULL)
 		return ENOMEM;
-	rc = daos_der2errno(daos_cont_create(poh, &uuid, props, NULL));
+	rc = daos_der2errno(daos_cont_creation_begin(poh, props, ret_creation));
 	daos_prop_free(props);
 	if (rc != 0)
 		return rc;
-	rc = fill_container(poh, uuid, &attr, given != NULL && given->da_chunk_size != 0, root_type, coh, dfs);
-	if (rc != 0) {
-		uuid_unparse_lower(uuid, name);
-		(void)daos_cont_destroy(poh, name, 1, NULL);
+	*ret_coh = DAOS_HDL_INVAL;
+	rc = fill_container(ret_creation, &attr, given != NULL && given->da_chunk_size != 0, root_type, ret_coh);
+	if (rc != 0 && daos_handle_is_valid(*ret_coh))
+		(void)daos_cont_close(*ret_coh, NULL);
+	return rc != 0 ? daos_cont_creation_end(ret_creation, rc) : 0;
+}
+
+int
+dfs_cont_creation_begin(daos_handle_t poh, const char *label, dfs_attr_t *attr, struct daos_cont_creation *creation)
+{
+	daos_handle_t coh;
+	int           rc = creation_begin(poh, label, attr, DAOS_OT_MULTI_HASHED, creation, &coh);
+
+	if (rc == 0)
+		(void)daos_cont_close(coh, NULL);
+	return rc;
+}
+
+static int
+cont_create(daos_handle_t poh, const char *label, uuid_t *ret_uuid, dfs_attr_t *given, daos_handle_t *ret_coh, dfs_t **ret_dfs)
+{
+	struct daos_cont_creation creation;
+	daos_handle_t             coh;
+	dfs_t                    *dfs = NULL;
+	int                       rc, end_rc;
+
+	if (ret_dfs != NULL && ret_coh == NULL)
+		return EINVAL; /* a mount needs its handle */
+	rc = creation_begin(poh, label, given, DAOS_OT_MULTI_HASHED, &creation, &coh);
+	if (rc != 0)
 		return rc;
+	if (ret_dfs != NULL)
+		rc = dfs_mount(poh, coh, O_RDWR | DFS_BALANCED, &dfs);
+	if (ret_coh == NULL) /* before others can see the container, which they may want to open exclusively */
+		(void)daos_cont_close(coh, NULL);
+	end_rc = daos_cont_creation_end(&creation, rc);
+	if (end_rc != 0) {
+		if (dfs != NULL)
+			(void)dfs_umount(dfs);
+		if (ret_coh != NULL)
+			(void)daos_cont_close(coh, NULL);
+		return rc != 0 ? rc : daos_der2errno(end_rc);
 	}
 	if (ret_uuid != NULL)
-		uuid_copy(*ret_uuid, uuid);
+		uuid_copy(*ret_uuid, creation.cc_uuid);
+	if (ret_coh != NULL)
+		*ret_coh = coh;
+	if (ret_dfs != NULL)
+		*ret_dfs = dfs;
 	return 0;
 }
 
@@ -164,20 +187,30 @@ dfs_cont_create(daos_handle_t poh, uuid_t *uuid, dfs_attr_t *attr, daos_handle_t
 {
 	if (uuid == NULL)
 		return EINVAL; /* it has no other name */
-	return cont_create(poh, NULL, uuid, attr, DAOS_OT_MULTI_HASHED, coh, dfs);
+	return cont_create(poh, NULL, uuid, attr, coh, dfs);
 }
 
 int
 dfs_cont_create_sorted(daos_handle_t poh, uuid_t *ret_uuid, daos_handle_t *ret_coh, dfs_t **ret_dfs)
 {
-	return cont_create(poh, NULL, ret_uuid, NULL, DAOS_OT_DKEY_LEXICAL, ret_coh, ret_dfs);
+	struct daos_cont_creation creation;
+	int                       rc = creation_begin(poh, NULL, NULL, DAOS_OT_DKEY_LEXICAL, &creation, ret_coh);
+
+	if (rc != 0)
+		return rc;
+	uuid_copy(*ret_uuid, creation.cc_uuid);
+	rc = dfs_mount(poh, *ret_coh, O_RDWR | DFS_BALANCED, ret_dfs);
+	if (rc == 0)
+		return 0;
+	(void)daos_cont_close(*ret_coh, NULL);
+	return daos_cont_creation_end(&creation, rc);
 }
 
 int
 dfs_cont_create_with_label(daos_handle_t poh, const char *label, dfs_attr_t *attr, uuid_t *uuid,
 			   daos_handle_t *coh, dfs_t **dfs)
 {
-	return label == NULL ? EINVAL : cont_create(poh, label, uuid, attr, DAOS_OT_MULTI_HASHED, coh, dfs);
+	return label == NULL ? EINVAL : cont_create(poh, label, uuid, attr, coh, dfs);
 }
 
 int

@@ -102,6 +102,7 @@ struct dfs {
 	char               *prefix; /**< NULL: none */
 	struct dfs_handles *handles; /**< NULL: mounted by dfs_mount() */
 	daos_epoch_t        snap;    /**< 0, or the snapshot that is seen; @coh is the mount's own then */
+	uint64_t            pin;     /**< 0, or the pin that keeps the moment @snap */
 	pthread_mutex_t     lock;    /**< of what follows, and of the places of open objects: dfs_obj_place() */
 	uint64_t            oid_lo; /**< numbers of new objects: 0 none reserved yet */
 	uint32_t            oid_hi;

@@ -5,6 +5,7 @@
  * names is complete.
  */
 #include "dfs/diff/diff_hint.h"
+#include <daos_history.h>
 #include "dfs/writeback/wb_ops.h"
 
 #include <endian.h>
@@ -382,6 +383,7 @@ dfs_umount(dfs_t *dfs)
 	dfs_ledger_destroy(dfs->ledger);
 	rc = dfs_obj_close_handle(&dfs->root);
 	daos_obj_close(dfs->super_oh, NULL);
+	(void)daos_cont_unpin_moment(dfs->coh, dfs->pin); /* After an error, it ends with the container's handle. */
 	if (dfs->snap != 0)
 		daos_cont_close(dfs->coh, NULL);
 	pthread_mutex_destroy(&dfs->lock);

@@ -4,7 +4,7 @@
 
 #include <daos_history.h>
 #include "base/hlc.h"
-#include "container/cont_client.h"
+#include "client/client_history.h"
 #include "dfs/dfs_snap.h"
 #include "platform/platform.h"
 
@@ -69,16 +69,32 @@ dfs_past_epoch_check(daos_handle_t coh, daos_epoch_t epoch)
 }
 
 int
-dfs_mount_snap(daos_handle_t poh, daos_handle_t coh, int flags, daos_epoch_t epoch, const char *name, dfs_t **dfs)
+dfs_mount_unpinned(daos_handle_t poh, daos_handle_t coh, daos_epoch_t epoch, const char *name, dfs_t **dfs)
 {
 	struct daos_prop_co_roots roots;
 	int                       rc;
 
-	if (dfs == NULL || (flags & O_ACCMODE) == O_WRONLY || (epoch == 0 && (name == NULL || name[0] == '\0')) ||
-	    (epoch != 0 && name != NULL))
+	if (dfs == NULL || (epoch == 0 && (name == NULL || name[0] == '\0')) || (epoch != 0 && name != NULL))
 		return EINVAL;
 	rc = epoch != 0 ? dfs_past_epoch_check(coh, epoch) : snap_find(coh, name, &epoch);
 	if (rc == 0)
 		rc = dfs_roots_query(coh, &roots);
 	return rc == 0 ? dfs_mount_at(poh, coh, epoch, &roots, dfs) : rc;
+}
+
+void
+dfs_pin(dfs_t *dfs, enum cont_pin_action action)
+{
+	if (dfs->pin == 0)
+		(void)!client_pin(dfs->coh, action, dfs->snap, &dfs->pin);
+}
+
+int
+dfs_mount_snap(daos_handle_t poh, daos_handle_t coh, int flags, daos_epoch_t epoch, const char *name, dfs_t **dfs)
+{
+	int rc = (flags & O_ACCMODE) == O_WRONLY ? EINVAL : dfs_mount_unpinned(poh, coh, epoch, name, dfs);
+
+	if (rc == 0)
+		dfs_pin(*dfs, CONT_PIN_READ);
+	return rc;
 }

@@ -12,7 +12,10 @@
 #include "base/util.h"
 #include "dfs/dfs_format.h"
 
-/** As dfs_cont_create() with default attributes, but the root directory is sorted. */
+/**
+ * As dfs_cont_create() with default attributes, but the root directory is sorted. The container stays hidden (<daos_creation.h>)
+ * until the caller gives it a label.
+ */
 int dfs_cont_create_sorted(daos_handle_t poh, uuid_t *ret_uuid, daos_handle_t *ret_coh, dfs_t **ret_dfs) MUST_CHECK;
 /** Makes all directories sorted that this mount creates from now on. Call it before other threads use the mount. */
 void dfs_sort_new_dirs(dfs_t *dfs);

@@ -94,6 +94,7 @@ dfuse_op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	struct dfuse_inode *inode = dfuse_inode_of(d, ino);
 	int                 rc;
 
+	dfuse_moment_use(inode->cont);
 	if (inode->cont == NULL)
 		rc = EISDIR;
 	else if (inode->cont->read_only && (fi->flags & O_ACCMODE) != O_RDONLY)

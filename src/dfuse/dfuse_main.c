@@ -6,6 +6,7 @@
  */
 #include "base/descriptors.h"
 #include "dfuse/dfuse_handles.h"
+#include "dfs/dfs_snap.h"
 #include "dfuse/dfuse_snap.h"
 
 #include <daos_undo.h>
@@ -234,6 +235,8 @@ take_snapshot(struct dfuse *d, struct dfuse_cont **cont)
 			a->cont);
 	else if (rc != 0)
 		complain("snapshot of container", a->cont, rc);
+	else
+		dfs_pin((*cont)->dfs, CONT_PIN_READ);
 	return rc;
 }
 

@@ -3,10 +3,13 @@
 
 #include <daos_undo.h>
 #include "base/moment.h"
+#include "client/client_history.h"
 #include "dfuse/dfuse_snap.h"
 
 #define NAME_NR         64   /* names of moments that the kernel may keep */
 #define MOMENT_NR_MAX   4096 /* moments that programs may use at once */
+#define PIN_S           60   /* a moment stays pinned for so long after a use, less the time to the next renewal */
+#define PIN_RENEWAL_S   15
 #define KERNEL_TICK_SEC 0.02 /* the kernel rounds a timeout up by less than this */
 
 struct dfuse_moment {
@@ -15,6 +18,7 @@ struct dfuse_moment {
 	d_list_t              link;
 	uint64_t              time;
 	uint64_t              ref_nr;
+	_Atomic uint64_t      renewal_ns; /* the next use after this time renews the pin */
 };
 
 /** A name that the kernel has looked up. */
@@ -65,6 +69,24 @@ dfuse_moment_put(struct dfuse_cont *cont)
 		(void)dfs_umount(cont->dfs);
 		free(moment);
 	}
+}
+
+/** The kernel keeps inodes long after their last use. The pin therefore runs out, and does not wait for the end of the moment. */
+MAY_YIELD void
+dfuse_moment_use(const struct dfuse_cont *cont)
+{
+	struct dfuse_moment *moment = cont != NULL ? cont->moment : NULL;
+	uint64_t             due_ns = moment != NULL ? moment->renewal_ns : 0, now_ns;
+	int                  rc;
+
+	if (moment == NULL || (now_ns = plat_now_ns()) < due_ns ||
+	    !atomic_compare_exchange_strong(&moment->renewal_ns, &due_ns, now_ns + PIN_RENEWAL_S * NSEC_PER_SEC))
+		return;
+	rc = client_pin_request((struct dc_cont_pin_args){
+		.coh = cont->live->coh, .action = CONT_PIN_READ, .epoch = cont->snap, .id = cont->snap, .seconds = PIN_S});
+	if (rc != 0 && rc != -DER_NO_PERM && rc != -DER_NONEXIST)
+		D_WARN("a moment in " DFUSE_SNAPS_NAME " is not pinned, and can leave the history while it is read: " DF_RC "\n",
+		       DP_RC(rc));
 }
 
 static int

@@ -16,6 +16,8 @@ void dfuse_moment_limit_entry(const char *name, const struct dfuse_cont *cont, s
 /** Each inode has a reference to its moment. Both functions do nothing for other containers, and for NULL. */
 void dfuse_moment_get(struct dfuse_cont *cont);
 void dfuse_moment_put(struct dfuse_cont *cont);
+/** A program opens or reads a file of @cont. If that is a moment, it stays pinned for the next minute. */
+MAY_YIELD void dfuse_moment_use(const struct dfuse_cont *cont);
 /** Follows the freeing of all inodes. */
 void dfuse_moments_fini(struct dfuse *d);
 

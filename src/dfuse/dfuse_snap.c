@@ -2,6 +2,7 @@
 #include "dfuse/dfuse_snap.h"
 
 #include <time.h>
+#include "dfs/dfs_snap.h"
 
 #define SNAPS_AT_ONCE 64
 
@@ -23,7 +24,7 @@ dfuse_snap_init(struct dfuse *d, struct dfuse_cont *cont, daos_epoch_t epoch, co
 	uuid_copy(snap->uuid, cont->uuid);
 	if (d->args.caching && !cont->caching.given)
 		dfuse_caching_forever(&snap->caching);
-	return dfs_mount_snap(cont->pool->poh, cont->coh, O_RDONLY, epoch, name, &snap->dfs);
+	return dfs_mount_unpinned(cont->pool->poh, cont->coh, epoch, name, &snap->dfs);
 }
 
 static int

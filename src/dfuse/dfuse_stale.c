@@ -13,6 +13,7 @@
 
 #include <fcntl.h>
 #include "platform/platform.h"
+#include "dfuse/dfuse_moment.h"
 
 #define JUST_NOW_NS   (900 * NSEC_PER_MSEC) /* less than the default time for which the kernel caches attributes */
 #define MISS_CHECK_NS (20 * NSEC_PER_MSEC)  /* a series of missing names checks their directory this often */
@@ -109,6 +110,7 @@ dfuse_file_read(struct dfuse *d, struct dfuse_inode *inode, void *buf, size_t by
 	daos_size_t got = 0;
 	int         rc;
 
+	dfuse_moment_use(inode->cont);
 	d_iov_set(&iov, buf, bytes);
 	rc = dfs_read(inode->cont->dfs, inode->obj, &sgl, (daos_off_t)off, &got, NULL);
 	*ret_bytes = got;

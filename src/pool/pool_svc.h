@@ -219,8 +219,8 @@ struct ds_pool_cont_ops {
 	MAY_YIELD int (*sweep)(struct pool_svc *svc, uuid_t at);
 	/** max_iops or max_bw was set. @cont NULL: of the pool. */
 	MAY_YIELD int (*limits_changed)(struct pool_svc *svc, const unsigned char *cont);
-	/** The service was recovered from a replica that may have missed allocations: skips object ids in every container. */
-	MAY_YIELD int (*skip_oids)(struct rdb_tx *tx);
+	/** The service was recovered from a replica that may have missed allocations of object ids, and ends of creations. */
+	MAY_YIELD int (*recover)(struct rdb_tx *tx);
 	/** Containers there are. */
 	MAY_YIELD int (*count)(struct rdb_tx *tx, uint64_t *ret_nr);
 	/** The lowest and the highest redundancy factor of the containers. Without containers they are UINT32_MAX and 0. */

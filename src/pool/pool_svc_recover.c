@@ -291,7 +291,7 @@ store_recovery(struct pool_svc *svc, const struct pool_map *map, uint32_t epoch)
 	if (rc == 0)
 		rc = pool_record_recover(svc, tx, map);
 	if (rc == 0 && ops != NULL)
-		rc = ops->skip_oids(tx);
+		rc = ops->recover(tx);
 	return pool_tx_end(svc, tx, true, rc);
 }
 

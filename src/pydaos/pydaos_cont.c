@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Containers of Python: a key-value store has the names of all dictionaries and arrays. */
 #include <string.h>
+
+#include <daos_creation.h>
 #include <daos_uns.h>
 
 #include "pydaos/pydaos_native.h"
@@ -64,18 +66,36 @@ open_names(struct pydaos_cont *c, bool writable)
 	return daos_kv_open(c->coh, c->names_oid, writable ? DAOS_OO_RW : DAOS_OO_RO, &c->names, NULL);
 }
 
+static int
+set_first_roots(const struct daos_cont_creation *creation)
+{
+	struct daos_prop_co_roots roots = {0};
+	daos_handle_t             coh;
+	int                       rc = daos_cont_open(creation->cc_poh, creation->cc_name, DAOS_COO_RW, &coh, NULL, NULL);
+
+	if (rc != 0)
+		return rc;
+	rc = set_roots(coh, &roots);
+	(void)daos_cont_close(coh, NULL);
+	return rc;
+}
+
 /** It is no error if another process has just created the container. */
 static int
 create_container(const char *pool, const char *cont)
 {
-	struct daos_prop_entry type = {.dpe_type = DAOS_PROP_CO_LAYOUT_TYPE, .dpe_val = DAOS_PROP_CO_LAYOUT_PYTHON};
-	daos_prop_t            prop = {.dpp_nr = 1, .dpp_entries = &type};
+	struct daos_prop_entry    entries[] = {{.dpe_type = DAOS_PROP_CO_LAYOUT_TYPE, .dpe_val = DAOS_PROP_CO_LAYOUT_PYTHON},
+					       {.dpe_type = DAOS_PROP_CO_LABEL, .dpe_str = (char *)cont}};
+	daos_prop_t               prop = {.dpp_nr = 2, .dpp_entries = entries};
+	struct daos_cont_creation creation;
 	daos_handle_t          poh;
 	int                    rc = daos_pool_connect(pool, NULL, DAOS_PC_RW, &poh, NULL, NULL);
 
 	if (rc != 0)
 		return rc;
-	rc = daos_cont_create_with_label(poh, cont, &prop, NULL, NULL);
+	rc = daos_label_is_valid(cont) ? daos_cont_creation_begin(poh, &prop, &creation) : -DER_INVAL;
+	if (rc == 0)
+		rc = daos_cont_creation_end(&creation, set_first_roots(&creation));
 	(void)daos_pool_disconnect(poh, NULL);
 	return rc == -DER_EXIST ? 0 : rc;
 }

@@ -28,6 +28,7 @@ const char *pydaos_error_text(int rc);
 struct pydaos_cont {
 	daos_handle_t poh, coh, names;
 	daos_obj_id_t names_oid;
+	uint64_t      pin; /**< of a past state */
 };
 
 enum pydaos_type { PYDAOS_DICT, PYDAOS_ARRAY, PYDAOS_NDARRAY };

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "pydaos/pydaos_past.h"
 
+#include <daos_history.h>
 #include <string.h>
 
 #include "client/client_internal.h"
@@ -32,14 +33,18 @@ pydaos_past_open(const struct pydaos_cont *c, uint64_t epoch, struct pydaos_cont
 	rc = daos_kv_open(ret->coh, c->names_oid, DAOS_OO_RO, &ret->names, NULL);
 	if (rc != 0)
 		(void)daos_cont_close(ret->coh, NULL);
+	else /* Without a pin, reads work while the history lasts. */
+		(void)daos_cont_pin_moment(ret->coh, epoch, &ret->pin);
 	return rc;
 }
 
 int
 pydaos_past_close(const struct pydaos_cont *past)
 {
-	int rc = daos_kv_close(past->names, NULL), closed = daos_cont_close(past->coh, NULL);
+	int rc = daos_kv_close(past->names, NULL), closed;
 
+	(void)daos_cont_unpin_moment(past->coh, past->pin);
+	closed = daos_cont_close(past->coh, NULL);
 	return rc != 0 ? rc : closed;
 }
 

@@ -15,27 +15,11 @@ STRIPE_BYTES = 128 << 10
 CIPHER = bytes(byte ^ 0x5a for byte in range(256))
 
 
-class HistoryCluster(Cluster):
-    """The engines take a while to reclaim a moment. So one expires from the start, while a file in it is open."""
-    def up(self):
-        super().up().pool('tank', '6GB', '--properties=rd_fac:1')
-        mnt = mount_new(self, 'expiring')
-        write_at(mnt / 'file', 0, b'old')
-        self.expiring = mnt / f'.snapshots/@{utc(synced_second(mnt))}'
-        self.expiring_fd = os.open(self.expiring / 'file', os.O_RDONLY | os.O_DIRECT)
-        write_at(mnt / 'file', 0, b'new')
-        assert os.pread(self.expiring_fd, 3, 0) == b'old'
-        self.daos('cont', 'set-prop', 'tank', 'expiring', 'history:1s', check=True)
-        return self
-
-    def down(self):
-        os.close(self.expiring_fd)
-        super().down()
-
-
 @cluster.shared
 def system():
-    return HistoryCluster(engines=4, targets=1, disk='2GiB').up()
+    c = Cluster(engines=4, targets=1, disk='2GiB').up()
+    c.pool('tank', '6GB', '--properties=rd_fac:1')
+    return c
 
 
 def mount_new(c, label, properties='history:1d', *more):
@@ -158,16 +142,27 @@ def test_names_of_moments():
 
 def test_a_moment_expires_while_in_use():
     c = system()
-    mnt = c.dir / 'expiring'
+    mnt = mount_new(c, 'expiring')
+    write_at(mnt / 'file', 0, b'old')
+    moment = mnt / f'.snapshots/@{utc(synced_second(mnt))}'
+    write_at(mnt / 'file', 0, b'new')
+
+    def snapshots():
+        return c.daos('-j', 'cont', 'list-snaps', 'tank', 'expiring', check=True).json['response']
 
     def is_stale():
         try:
-            assert os.pread(c.expiring_fd, 3, 0) == b'old'
+            assert os.pread(file.fileno(), 3, 0) == b'old'
         except OSError as e:
             assert e.errno == errno.ESTALE
             return True
-    wait_until('the moment has expired', is_stale, 180)
-    wait_until('its name is gone', lambda: not os.path.exists(c.expiring))
+    with open(os.open(moment / 'file', os.O_RDONLY | os.O_DIRECT), 'rb') as file:
+        c.daos('cont', 'set-prop', 'tank', 'expiring', 'history:1s', check=True)
+        [kept] = wait_until('the moment has become a snapshot', lambda: not is_stale() and snapshots())
+        assert kept['name'].startswith('reading-') and not is_stale()
+        c.daos('cont', 'destroy-snap', 'tank', 'expiring', '--snap', kept['name'], check=True)
+        wait_until('the moment is gone', is_stale, 180)
+    wait_until('its name is gone', lambda: not os.path.exists(moment))
     c.daos('cont', 'set-prop', 'tank', 'expiring', 'history:off', check=True)
     assert 'the history is off' in c.daos('fs', 'undo', mnt, '--to', 'now').err
 

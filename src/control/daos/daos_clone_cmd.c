@@ -41,7 +41,6 @@ create(struct end *src, struct end *dst, uuid_t ret_uuid)
 {
 	const char  *label = dst->attr.da_cont;
 	daos_prop_t *props;
-	char         uuid[37];
 	int          rc = like_props(src->coh, &props);
 
 	if (rc != 0)
@@ -49,10 +48,8 @@ create(struct end *src, struct end *dst, uuid_t ret_uuid)
 	dst->has_files = prop_list_num(props, DAOS_PROP_CO_LAYOUT_TYPE, 0) == DAOS_PROP_CO_LAYOUT_POSIX;
 	rc = like_set_label(&props, label);
 	if (rc == 0)
-		rc = daos_cont_create(dst->poh, (uuid_t *)ret_uuid, props, NULL);
+		rc = unfinished_create(dst->poh, props, CONT_UNFINISHED_CLONE, ret_uuid, &dst->coh);
 	daos_prop_free(props);
-	if (rc == 0)
-		rc = daos_cont_open(dst->poh, uuid_text(ret_uuid, uuid), DAOS_COO_RW, &dst->coh, NULL, NULL);
 	return rc;
 }
 
@@ -115,10 +112,8 @@ static int
 copy_content(struct end *src, struct end *dst, struct obj_table *t)
 {
 	struct obj_copy c = {.src = src->coh, .th = t->th, .dst = dst->coh};
-	int             rc = unfinished_mark(dst->coh, &(struct cont_unfinished_df){.kind = CONT_UNFINISHED_CLONE});
+	int             rc = copy_attrs(src->coh, dst->coh);
 
-	if (rc == 0)
-		rc = copy_attrs(src->coh, dst->coh);
 	if (rc == 0)
 		rc = table_each(t, copy_one, &c);
 	if (rc == 0 && dst->has_files)

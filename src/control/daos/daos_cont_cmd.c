@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** daos container: create, list, query, destroy, attributes. Properties and ACLs are in daos_cont_prop_cmd.c. */
+#include <daos_creation.h>
 #include <daos_damage.h>
 #include <daos_fs.h>
 #include <daos_uns.h>
@@ -193,8 +194,9 @@ set_create_attrs(struct cli *cli, const char *cont)
 	return rc;
 }
 
+/** A container with a path is not hidden, because a mount opens it when it gets the link. */
 static int
-create_one(struct cli *cli, struct create_args *a, uuid_t uuid)
+create_begin(struct cli *cli, struct create_args *a, struct daos_cont_creation *creation)
 {
 	struct daos_cli *s = cli->data;
 	int              rc;
@@ -211,12 +213,14 @@ create_one(struct cli *cli, struct create_args *a, uuid_t uuid)
 		duns.da_file_oclass_id = a->attr.da_file_oclass_id;
 		memcpy(duns.da_hints, a->attr.da_hints, sizeof(duns.da_hints));
 		rc = duns_create_path(s->poh, s->new_path, &duns);
-		uuid_parse(duns.da_cont, uuid);
+		*creation = (struct daos_cont_creation){.cc_poh = s->poh};
+		uuid_copy(creation->cc_uuid, duns.da_cuuid);
+		uuid_unparse_lower(duns.da_cuuid, creation->cc_name);
 		return daos_errno_to_der(rc);
 	}
 	if (a->layout == DAOS_PROP_CO_LAYOUT_POSIX)
-		return daos_errno_to_der(dfs_cont_create(s->poh, (uuid_t *)uuid, &a->attr, NULL, NULL));
-	return daos_cont_create(s->poh, (uuid_t *)uuid, a->props, NULL);
+		return daos_errno_to_der(dfs_cont_creation_begin(s->poh, NULL, &a->attr, creation));
+	return daos_cont_creation_begin(s->poh, a->props, creation);
 }
 
 /** The service refuses a redundancy factor that the pool can't keep with a number only. */
@@ -242,20 +246,21 @@ static int
 create(struct cli *cli, struct create_args *a)
 {
 	struct daos_cli *s = cli->data;
-	uuid_t           uuid;
-	char             text[37];
+	struct daos_cont_creation creation;
 	int              rc = parse_create(cli, a);
 
 	if (rc != CLI_OK)
 		return rc;
-	rc = create_one(cli, a, uuid);
+	rc = create_begin(cli, a, &creation);
 	if (rc != 0)
 		return say_create_failed(cli, a, rc);
-	uuid_text(uuid, text);
-	rc = set_create_attrs(cli, text);
-	if (rc != CLI_OK)
-		return rc;
-	s->cont = text;
+	rc = set_create_attrs(cli, creation.cc_name);
+	if (rc != CLI_OK) /* a container with a path stays, or the path would lead to nothing */
+		return s->new_path != NULL ? rc : daos_cont_creation_end(&creation, rc);
+	rc = daos_cont_creation_end(&creation, 0);
+	if (rc != 0)
+		return say_create_failed(cli, a, rc);
+	s->cont = creation.cc_name;
 	return cont_print_info(cli, true);
 }
 
@@ -621,7 +626,12 @@ static const struct cli_opt attr_opts[] = {
 	POOL_CONT_OPTS,
 	{0},
 };
-static const struct cli_opt snap_opts[] = {{"snap", 's', CLI_VALUE, "NAME", "name of the new snapshot"}, POOL_CONT_OPTS, {0}};
+static const struct cli_opt snap_opts[] = {
+	{"snap", 's', CLI_VALUE, "NAME", "name of the new snapshot"},
+	{"at", 0, CLI_VALUE, "TIME", "keep this moment of the history instead of the current state"},
+	POOL_CONT_OPTS,
+	{0},
+};
 static const struct cli_opt unsnap_opts[] = {
 	{"snap", 's', CLI_VALUE, "NAME", "name of the snapshot"},
 	{"epc", 'e', CLI_VALUE, "EPOCH", "epoch of the snapshot, as shown by list-snaps"},

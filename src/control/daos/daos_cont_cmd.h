@@ -23,6 +23,8 @@ enum snap_verb { SNAP_CREATE, SNAP_LIST, SNAP_DESTROY };
 int cont_run_snap(struct cli *cli);
 /** The snapshot that --snap or --epc names, which is there; an exit code. */
 int cont_find_snap(struct cli *cli, daos_epoch_t *ret_epoch);
+/** False: the open container has no snapshot at @epoch, or its snapshots cannot be listed. */
+bool cont_snap_name_at(struct cli *cli, daos_epoch_t epoch, char ret_name[DAOS_SNAPSHOT_MAX_LEN]);
 
 /* daos_objects_cmd.c */
 int cont_run_list_objects(struct cli *cli);

@@ -138,6 +138,7 @@ open_past(struct cli *cli, struct kv *kv)
 
 	if (rc != CLI_OK)
 		return rc;
+	(void)daos_cont_pin_moment(s->coh, moment.dm_epoch, &(uint64_t){0}); /* until the container is closed */
 	rc = daos_tx_open_snap(s->coh, moment.dm_epoch, &kv->th, NULL);
 	return rc == 0 ? CLI_OK : daos_cli_error(cli, "container", s->cont, rc);
 }

@@ -2,6 +2,7 @@
 /** Options that name a past state of the open container: a snapshot or a time. The functions print errors and return exit codes. */
 #pragma once
 
+#include <daos_history.h>
 #include <daos_undo.h>
 
 #include "control/daos/daos_cli.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** daos container receive: a follower runs it on the other system. It writes the copy, and talks on stdin and stdout. */
+#include <daos_creation.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdlib.h>
@@ -77,8 +78,7 @@ create_copy(struct receiver *r, const json_t *settings)
 {
 	struct daos_prop_entry *snapshot_max;
 	daos_prop_t            *props;
-	char                    text[UUID_STR_LEN];
-	uuid_t                  uuid;
+	struct daos_cont_creation creation;
 	int                     rc = settings_props(settings, &props);
 
 	if (rc != 0)
@@ -86,16 +86,11 @@ create_copy(struct receiver *r, const json_t *settings)
 	snapshot_max = daos_prop_entry_get(props, DAOS_PROP_CO_SNAPSHOT_MAX);
 	if (snapshot_max != NULL) /* each reader may hold a snapshot */
 		snapshot_max->dpe_val = 0;
-	rc = like_set_label(&props, "") ?: daos_cont_create(r->copy.poh, &uuid, props, NULL);
+	rc = like_set_label(&props, "") ?: daos_cont_creation_begin(r->copy.poh, props, &creation);
 	daos_prop_free(props);
 	if (rc == -DER_INVAL || rc == -DER_NOTSUPPORTED)
 		return refuse_follower(r, rc, "its pool does not accept the properties of the source, such as rd_fac");
-	if (rc != 0)
-		return rc;
-	rc = mark_and_label(r, uuid_text(uuid, text));
-	if (rc != 0)
-		(void)daos_cont_destroy(r->copy.poh, text, 0, NULL);
-	return rc;
+	return rc != 0 ? rc : daos_cont_creation_end(&creation, mark_and_label(r, creation.cc_name));
 }
 
 /** Reads the state of the copy, and checks that it belongs to the follower's source. */

@@ -202,7 +202,8 @@ restore_times(struct restoring *r)
 
 /** As the backup describes it; with another label, if there is one. */
 static int
-create(daos_handle_t poh, const char *label, const json_t *desc, char name[DAOS_PROP_MAX_LABEL_BUF_LEN], char why[BACKUP_WHY])
+create(daos_handle_t poh, const char *label, const json_t *desc, char name[DAOS_PROP_MAX_LABEL_BUF_LEN], daos_handle_t *ret_coh,
+       char why[BACKUP_WHY])
 {
 	daos_prop_t            *props;
 	struct daos_prop_entry *entry;
@@ -217,7 +218,7 @@ create(daos_handle_t poh, const char *label, const json_t *desc, char name[DAOS_
 		rc = like_set_label(&props, label);
 	entry = daos_prop_entry_get(props, DAOS_PROP_CO_LABEL);
 	if (rc == 0)
-		rc = daos_cont_create(poh, &uuid, props, NULL);
+		rc = unfinished_create(poh, props, CONT_UNFINISHED_RESTORE, uuid, ret_coh);
 	if (rc == -DER_EXIST)
 		snprintf(why, BACKUP_WHY, "a container %s already exists: choose another name",
 			 entry != NULL ? entry->dpe_str : "of that name");
@@ -227,18 +228,13 @@ create(daos_handle_t poh, const char *label, const json_t *desc, char name[DAOS_
 	return rc;
 }
 
+/** Closes @coh. */
 static int
-fill_container(struct restoring *r, const char *name, const json_t *chain)
+fill_container(struct restoring *r, daos_handle_t coh, const json_t *chain)
 {
-	daos_handle_t coh;
-	int           rc = daos_cont_open(r->args->poh, name, DAOS_COO_RW, &coh, NULL, NULL);
+	int rc = settings_set_attrs(coh, json_array_get(chain, 0), SETTINGS_ALL_ATTRS);
 
-	if (rc != 0)
-		return rc;
 	r->importer = (struct importer){.coh = coh, .worker_nr = r->args->worker_nr};
-	rc = unfinished_mark(coh, &(struct cont_unfinished_df){.kind = CONT_UNFINISHED_RESTORE});
-	if (rc == 0)
-		rc = settings_set_attrs(coh, json_array_get(chain, 0), SETTINGS_ALL_ATTRS);
 	for (size_t i = json_array_size(chain); rc == 0 && i > 0; i--)
 		rc = restore_one_backup(r, json_array_get(chain, i - 1));
 	if (rc == 0)
@@ -254,6 +250,7 @@ backup_restore(const struct restore_args *args, char ret_name[DAOS_PROP_MAX_LABE
 {
 	struct restoring r = {.args = args, .stats = stats, .why = why};
 	json_t          *chain, *desc = backup_read(args->store, args->nr, &stats->nr, why);
+	daos_handle_t    coh = DAOS_HDL_INVAL;
 	int              rc;
 
 	if (desc == NULL) {
@@ -265,9 +262,9 @@ backup_restore(const struct restore_args *args, char ret_name[DAOS_PROP_MAX_LABE
 	chain = json_array();
 	rc = backup_chain(args->store, stats->nr, chain, why) ?: open_backup(&r, stats->nr); /* that checks the secret */
 	if (rc == 0)
-		rc = create(args->poh, args->label, desc, ret_name, why);
+		rc = create(args->poh, args->label, desc, ret_name, &coh, why);
 	if (rc == 0) {
-		rc = fill_container(&r, ret_name, chain);
+		rc = fill_container(&r, coh, chain);
 		if (rc != 0) /* a part of a container is of no use */
 			(void)daos_cont_destroy(args->poh, ret_name, 1, NULL);
 	}

@@ -7,6 +7,7 @@
 #include "control/common/cli_text.h"
 #include "control/common/ctl_json.h"
 #include "control/daos/daos_cont_cmd.h"
+#include "control/daos/daos_moment.h"
 #include "control/daos/daos_unfinished.h"
 
 #define SNAPS_AT_ONCE 64
@@ -30,10 +31,19 @@ snap_json(daos_epoch_t epoch, const char *name)
 static int
 create(struct cli *cli)
 {
-	struct daos_cli *s = cli->data;
-	daos_epoch_t     epoch = 0;
-	int              rc = daos_cont_create_snap(s->coh, &epoch, (char *)cli_get(cli, "snap"), NULL);
+	struct daos_cli   *s = cli->data;
+	struct daos_moment moment = {0};
+	daos_epoch_t       epoch;
+	int                rc = cli_has(cli, "at") ? daos_cli_exact_moment(cli, cli_get(cli, "at"), &moment) : CLI_OK;
 
+	if (rc != CLI_OK)
+		return rc;
+	epoch = moment.dm_epoch;
+	rc = epoch != 0 ? daos_cont_snapshot_moment(s->coh, epoch, cli_get(cli, "snap"))
+			: daos_cont_create_snap(s->coh, &epoch, (char *)cli_get(cli, "snap"), NULL);
+	if (rc == -DER_ALREADY)
+		return cli_fail(cli, CLI_FAILED, rc, "container %s: %s is the snapshot %#llx already", s->cont, moment.dm_name,
+				(unsigned long long)epoch);
 	if (rc != 0)
 		return daos_cli_error(cli, "snapshot of container", s->cont, rc);
 	if (!cli->json) {
@@ -138,6 +148,22 @@ find_name(struct cli *cli, daos_epoch_t *ret_epoch)
 					  "snapshot %s of container %s: no snapshot has that name; `daos cont list-snap` lists the "
 					  "snapshots",
 					  name, s->cont);
+}
+
+bool
+cont_snap_name_at(struct cli *cli, daos_epoch_t epoch, char ret_name[DAOS_SNAPSHOT_MAX_LEN])
+{
+	struct snap *snaps;
+	int          i, nr;
+
+	if (fetch(cli->data, &snaps, &nr) != 0)
+		return false;
+	for (i = 0; i < nr && snaps[i].epoch != epoch; i++)
+		;
+	if (i < nr)
+		memcpy(ret_name, snaps[i].name, DAOS_SNAPSHOT_MAX_LEN);
+	free(snaps);
+	return i < nr;
 }
 
 /** A number, decimal or with 0x, to its end or to a dash. */

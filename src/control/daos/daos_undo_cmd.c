@@ -10,6 +10,7 @@
 #include "base/errno_map.h"
 #include "control/common/cli_interrupt.h"
 #include "control/common/cli_text.h"
+#include "control/daos/daos_cont_cmd.h"
 #include "control/daos/daos_moment.h"
 #include "control/daos/daos_place.h"
 
@@ -141,11 +142,38 @@ print_summary(const struct undo_cmd *cmd)
 	return CLI_OK;
 }
 
+/** The snapshot takes space until the user destroys it, so the user must hear of it. */
+static void
+announce_pin(const struct undo_cmd *cmd)
+{
+	const struct daos_cli *s = cmd->cli->data;
+	char                   name[DAOS_SNAPSHOT_MAX_LEN];
+
+	if (cmd->to.dm_kind != DAOS_MOMENT_SNAPSHOT && cont_snap_name_at(cmd->cli, cmd->to.dm_epoch, name) &&
+	    strncmp(name, "pinned-", strlen("pinned-")) == 0)
+		fprintf(stderr, "daos: the snapshot %s keeps %s. To free its space: daos container destroy-snap %s %s --snap %s\n",
+			name, cmd->to.dm_name, s->pool, s->cont, name);
+}
+
+static int
+print_misfit(const struct undo_cmd *cmd)
+{
+	const struct daos_cli *s = cmd->cli->data;
+
+	return cli_fail(
+		cmd->cli, CLI_FAILED, -DER_NOSPACE,
+		"cannot restore %s to %s: %s. Nothing was changed. Restore a smaller part, grow the pool, or add --force to "
+		"try. `daos container rollback %s %s --to %s` restores the whole container, and needs no space",
+		cmd->subject, cmd->to.dm_name, cmd->undo.du_before.dm_message, s->pool, s->cont, cmd->to.dm_name);
+}
+
 static int
 print_failure(const struct undo_cmd *cmd, int rc, const char *why)
 {
 	const struct daos_moment *before = &cmd->undo.du_before;
 
+	if (rc == -DER_NOSPACE && before->dm_epoch == 0 && before->dm_message[0] != '\0')
+		return print_misfit(cmd);
 	if (before->dm_epoch == 0 && before->dm_message[0] != '\0')
 		return cli_fail(cmd->cli, CLI_FAILED, rc, "%s. Nothing was changed; --no-snapshot restores without a way back",
 				before->dm_message);
@@ -181,6 +209,7 @@ undo_begin(struct undo_cmd *cmd)
 	cmd->undo.du_flags |= cli_has(cli, "keep-new") ? DAOS_UNDO_KEEP_NEW : 0;
 	cmd->undo.du_flags |= cli_has(cli, "remove") ? DAOS_UNDO_MAY_REMOVE : 0;
 	cmd->undo.du_flags |= cli_has(cli, "no-snapshot") ? DAOS_UNDO_NO_MARK : 0;
+	cmd->undo.du_flags |= cli_has(cli, "force") ? DAOS_UNDO_FORCE : 0;
 	cmd->changes = json_array();
 	return CLI_OK;
 }
@@ -190,6 +219,7 @@ static int
 undo_end(struct undo_cmd *cmd, int rc, const char *why)
 {
 	announce_reverse(cmd);
+	announce_pin(cmd);
 	if (rc != 0)
 		rc = print_failure(cmd, rc, why);
 	else

@@ -8,6 +8,7 @@
 	{"to", 't', CLI_VALUE, "TIME", "a snapshot, or a time such as 14:02 or '10 minutes ago'", .required = true}, \
 		{"dry-run", 'n', CLI_FLAG, NULL, "list the changes, and make none"}, \
 		{"keep-new", 0, CLI_FLAG, NULL, "keep the files or keys that were created later"}, \
+		{"force", 0, CLI_FLAG, NULL, "begin even if the copies do not seem to fit into the pool"}, \
 		{"remove", 0, CLI_FLAG, NULL, "remove the path, key or object itself if it did not exist then"}, \
 	{ \
 		"no-snapshot", 0, CLI_FLAG, NULL, "do not preserve the present state; without a history, the undo is final" \

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include "control/daos/daos_unfinished.h"
 
+#include <daos_creation.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -8,13 +9,35 @@
 
 static const char *const attr_name = CONT_ATTR_UNFINISHED;
 
-int
+static int
 unfinished_mark(daos_handle_t coh, const struct cont_unfinished_df *mark)
 {
 	const void *value = mark;
 	size_t      bytes = sizeof(*mark);
 
 	return daos_cont_set_attr(coh, 1, &attr_name, &value, &bytes, NULL);
+}
+
+int
+unfinished_create(daos_handle_t poh, daos_prop_t *props, enum cont_unfinished_kind kind, uuid_t ret_uuid, daos_handle_t *ret_coh)
+{
+	struct daos_cont_creation creation;
+	daos_handle_t             coh = DAOS_HDL_INVAL;
+	int                       rc = daos_cont_creation_begin(poh, props, &creation);
+
+	if (rc != 0)
+		return rc;
+	rc = daos_cont_open(poh, creation.cc_name, DAOS_COO_RW, &coh, NULL, NULL);
+	if (rc == 0)
+		rc = unfinished_mark(coh, &(struct cont_unfinished_df){.kind = kind});
+	rc = daos_cont_creation_end(&creation, rc);
+	if (rc == 0) {
+		uuid_copy(ret_uuid, creation.cc_uuid);
+		*ret_coh = coh;
+	} else if (daos_handle_is_valid(coh)) {
+		(void)daos_cont_close(coh, NULL);
+	}
+	return rc;
 }
 
 int

@@ -6,7 +6,9 @@
 #include "container/cont_unfinished.h"
 #include "control/daos/daos_cli.h"
 
-int unfinished_mark(daos_handle_t coh, const struct cont_unfinished_df *mark) MUST_CHECK;
+/** Creates and opens a container that no other client ever sees without the mark. */
+int unfinished_create(daos_handle_t poh, daos_prop_t *props, enum cont_unfinished_kind kind, uuid_t ret_uuid,
+		      daos_handle_t *ret_coh) MUST_CHECK;
 /** Without a mark, the kind is CONT_FINISHED. DF_INVAL: this release does not understand the mark */
 int unfinished_read(daos_handle_t coh, struct cont_unfinished_df *ret_mark) MUST_CHECK;
 int unfinished_clear(daos_handle_t coh) MUST_CHECK;

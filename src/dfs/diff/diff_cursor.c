@@ -4,6 +4,7 @@
 
 #include <daos_changes.h>
 #include <daos_history.h>
+#include "dfs/dfs_snap.h"
 #include "platform/platform.h"
 
 struct diff_state {
@@ -91,6 +92,8 @@ states_compare(dfs_diff_t *diff, struct dfs_diff_info *info, dfs_change_cb_t cb,
 	diff_graph_init(&run);
 	if (rc == 0)
 		rc = dfs_mount_at(diff->poh, diff->coh, info->di_to, &diff->roots, &run.mounts[DIFF_NEW]);
+	for (enum diff_side side = DIFF_OLD; side < DIFF_SIDE_NR && rc == 0; side++)
+		dfs_pin(run.mounts[side], CONT_PIN_COMPARE);
 	if (rc == 0)
 		rc = diff_collect(&run);
 	if (rc == 0)

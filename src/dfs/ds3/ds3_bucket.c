@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include <daos.h>
 
+#include <daos_creation.h>
 #include "dfs/dfs_internal.h"
 #include "dfs/dfs_connect.h"
 #include "dfs/dfs_names.h"
@@ -99,28 +100,35 @@ ds3_bucket_close(ds3_bucket_t *ds3b, daos_event_t *ev)
 	return ds3_done(rc, ev);
 }
 
+static int
+write_first_info(const struct daos_cont_creation *creation, const struct ds3_bucket_info *info)
+{
+	const char   *name = DS3_BUCKET_ATTR;
+	daos_handle_t coh;
+	int           rc = daos_cont_open(creation->cc_poh, creation->cc_name, DAOS_COO_RW, &coh, NULL, NULL);
+
+	if (rc != 0)
+		return rc;
+	rc = daos_cont_set_attr(coh, 1, &name, (void const *const *)&info->encoded, &info->encoded_length, NULL);
+	(void)daos_cont_close(coh, NULL);
+	return rc;
+}
+
 int
 ds3_bucket_create(const char *name, struct ds3_bucket_info *info, dfs_attr_t *attr, ds3_t *ds3, daos_event_t *ev)
 {
-	dfs_t *dfs = NULL;
-	int    rc;
+	struct daos_cont_creation creation;
+	int                       rc;
 
 	if (ds3 == NULL || info == NULL || !is_bucket_name(name))
 		return -EINVAL;
-	rc = dfs_cont_create_with_label(ds3->poh, name, attr, NULL, NULL, NULL);
+	rc = dfs_cont_creation_begin(ds3->poh, name, attr, &creation);
 	if (rc != 0)
 		return -rc;
 	rc = dfs_mkdir(ds3->meta, ds3->dirs[DS3_MULTIPART], name, 0700, 0);
-	rc = rc == EEXIST ? 0 : rc;
-	if (rc == 0)
-		rc = bucket_mount(ds3, name, &dfs);
-	if (rc == 0) {
-		rc = info_write(dfs, info);
-		(void)dfs_disconnect(dfs);
-	}
-	if (rc != 0)
-		(void)daos_cont_destroy(ds3->poh, name, 1, NULL);
-	return ds3_done(rc, ev);
+	if (rc != 0 && rc != EEXIST)
+		return ds3_done(daos_cont_creation_end(&creation, rc), ev);
+	return ds3_done(daos_der2errno(daos_cont_creation_end(&creation, write_first_info(&creation, info))), ev);
 }
 
 static int

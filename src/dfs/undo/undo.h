@@ -19,6 +19,29 @@ bool undo_is_stopped(const struct daos_undo *undo);
 int  undo_prepare_write(daos_handle_t coh, struct daos_undo *undo) MUST_CHECK;
 void undo_report(struct daos_undo *undo, enum daos_undo_action action, const void *name, size_t name_len, int error);
 
+/** What the copies of an undo take in the pool, with their replicas and parity. */
+struct undo_cost {
+	uint64_t copied;   /**< bytes */
+	uint64_t replaced; /**< the bytes of the present files that they replace */
+};
+/** Compares the two states once, and writes the differences unless @undo is a dry run. */
+typedef int (*undo_walk_t)(struct daos_undo *undo, struct undo_cost *cost, void *arg);
+/** Runs @walk with the past state pinned, and only if its copies fit. Returns a DER, or the result of @walk in @ret_walk_rc. */
+int undo_run(daos_handle_t coh, struct daos_undo *undo, undo_walk_t walk, void *arg, int *ret_walk_rc) MUST_CHECK;
+
+/* ---- undo_space.c ---- */
+
+/** The space of a pool, in bytes of all targets. */
+struct undo_space {
+	uint64_t used, available;
+};
+/** Returns a DER. */
+int undo_space_query(daos_handle_t coh, struct undo_space *ret_space) MUST_CHECK;
+/** Adds the replicas or the parity of a class to @bytes. */
+uint64_t undo_stored_bytes(daos_oclass_id_t cid, uint64_t bytes);
+/** If the copies do not fit, this explains it in undo->du_before. */
+bool undo_fits(daos_handle_t coh, struct daos_undo *undo, const struct undo_space *space, const struct undo_cost *cost);
+
 /* ---- undo_node.c: reading and comparing ---- */
 
 /** An open file of any type, in the past or in the present. It is zeroed if there is no such file. */

@@ -10,6 +10,7 @@
 struct object_undo {
 	struct daos_undo *undo;
 	daos_handle_t     coh, oh;
+	daos_oclass_id_t  cid;
 	daos_handle_t     past; /* the transaction that reads the past state */
 	daos_key_t       *dkey; /* that is being restored */
 };
@@ -342,10 +343,25 @@ run_passes(struct object_undo *o, daos_key_t *dkey)
 	return dkey != NULL ? visit_dkey(o, dkey, NULL, &pass) : each_key(o, DAOS_TX_NONE, NULL, visit_dkey, &pass);
 }
 
+static int
+walk_object(struct daos_undo *undo, struct undo_cost *cost, void *arg)
+{
+	struct object_undo o = *(struct object_undo *)arg;
+	uint64_t           bytes_before = undo->du_bytes;
+	int                rc;
+
+	o.undo = undo;
+	rc = run_passes(&o, o.dkey);
+	cost->copied = undo_stored_bytes(o.cid, undo->du_bytes - bytes_before);
+	cost->replaced = undo->du_counts[DAOS_UNDO_REPLACED] > 0 ? cost->copied : 0; /* at most */
+	return rc;
+}
+
 int
 daos_obj_undo(daos_handle_t coh, daos_obj_id_t oid, daos_key_t *dkey, struct daos_undo *undo)
 {
-	struct object_undo o = {.undo = undo, .coh = coh};
+	struct object_undo o = {.coh = coh, .cid = daos_obj_id2class(oid), .dkey = dkey};
+	int                walk_rc;
 	int                rc = undo_check(coh, undo);
 
 	if (rc != 0)
@@ -355,7 +371,7 @@ daos_obj_undo(daos_handle_t coh, daos_obj_id_t oid, daos_key_t *dkey, struct dao
 		return rc;
 	rc = daos_tx_open_snap(coh, undo->du_epoch, &o.past, NULL);
 	if (rc == 0) {
-		rc = run_passes(&o, dkey);
+		rc = undo_run(coh, undo, walk_object, &o, &walk_rc) ?: walk_rc;
 		(void)daos_tx_close(o.past, NULL);
 	}
 	(void)daos_obj_close(o.oh, NULL);

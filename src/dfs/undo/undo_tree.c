@@ -5,6 +5,8 @@
  */
 #include "dfs/undo/undo.h"
 
+#include "dfs/dfs_snap.h"
+
 #define DEPTH_MAX     2048
 #define NAMES_AT_ONCE 64
 
@@ -17,6 +19,7 @@ enum undo_pass {
 struct tree_walk {
 	dfs_t            *dfs;
 	struct daos_undo *undo;
+	struct undo_cost *cost;
 	struct undo_links links;
 	enum undo_pass    pass;
 	uint32_t          depth;
@@ -202,6 +205,29 @@ restore_dir_attrs(struct tree_walk *w, const struct undo_name *at)
 	return rc;
 }
 
+static uint64_t
+stored_bytes(const struct undo_node *node)
+{
+	dfs_obj_info_t info;
+
+	if (!S_ISREG(node->st.st_mode) || dfs_obj_get_info(node->obj->dfs, node->obj, &info) != 0)
+		return 0;
+	return undo_stored_bytes(info.doi_oclass_id, (uint64_t)MIN_OF(node->st.st_size, node->st.st_blocks * 512));
+}
+
+static int
+restore_file(struct tree_walk *w, const struct undo_name *at)
+{
+	uint64_t bytes_before = w->undo->du_bytes;
+	int      rc = undo_file(w->dfs, w->undo, &w->links, at);
+
+	if (w->undo->du_bytes != bytes_before) {
+		w->cost->copied += stored_bytes(&at->past);
+		w->cost->replaced += stored_bytes(&at->now);
+	}
+	return rc;
+}
+
 /** A directory gets its permissions before its files, so that private files do not appear in a public directory. */
 static int
 restore_name(struct tree_walk *w, struct undo_name *at)
@@ -214,7 +240,7 @@ restore_name(struct tree_walk *w, struct undo_name *at)
 	if (dir_of(&at->past) == NULL) {
 		if (dir_of(&at->now) != NULL)
 			rc = w->undo->du_flags & DAOS_UNDO_KEEP_NEW ? EISDIR : remove_tree(w, at);
-		return rc != 0 ? rc : undo_file(w->dfs, w->undo, &w->links, at);
+		return rc != 0 ? rc : restore_file(w, at);
 	}
 	mtime = dir_of(&at->now) != NULL && undo_same_mtime(&at->past, &at->now) ? at->now.st.st_mtim : at->past.st.st_mtim;
 	rc = dir_of(&at->now) == NULL ? recreate_dir(w, at) : restore_dir_attrs(w, at);
@@ -297,22 +323,39 @@ run_passes(struct tree_walk *w, dfs_t *past, const char *path)
 	return rc != 0 ? rc : w->first_error;
 }
 
+struct tree {
+	dfs_t      *dfs, *past;
+	const char *path;
+};
+
+static int
+walk_tree(struct daos_undo *undo, struct undo_cost *cost, void *arg)
+{
+	const struct tree *tree = arg;
+	struct tree_walk   w = {.dfs = tree->dfs, .undo = undo, .cost = cost, .pass = PASS_RESTORE};
+	int                rc;
+
+	undo_links_init(&w.links);
+	rc = run_passes(&w, tree->past, tree->path);
+	undo_links_fini(&w.links);
+	return rc;
+}
+
 int
 dfs_undo(dfs_t *dfs, const char *path, struct daos_undo *undo)
 {
-	struct tree_walk w = {.dfs = dfs, .undo = undo, .pass = PASS_RESTORE};
-	dfs_t           *past;
-	int              rc = dfs == NULL || path == NULL || path[0] != '/' ? EINVAL : undo_check(dfs->coh, undo);
+	struct tree tree = {.dfs = dfs, .path = path};
+	int         der, rc = dfs == NULL || path == NULL || path[0] != '/' ? EINVAL : undo_check(dfs->coh, undo);
 
 	if (rc == 0 && !undo_is_dry(undo) && !dfs->writable)
 		rc = EROFS;
 	if (rc == 0)
-		rc = dfs_mount_snap(dfs->poh, dfs->coh, O_RDONLY, undo->du_epoch, NULL, &past);
+		rc = dfs_mount_unpinned(dfs->poh, dfs->coh, undo->du_epoch, NULL, &tree.past);
 	if (rc != 0)
 		return rc;
-	undo_links_init(&w.links);
-	rc = run_passes(&w, past, path);
-	undo_links_fini(&w.links);
-	(void)dfs_umount(past);
+	der = undo_run(dfs->coh, undo, walk_tree, &tree, &rc);
+	if (der != 0)
+		rc = daos_der2errno(der);
+	(void)dfs_umount(tree.past);
 	return rc == EPERM && undo_check(dfs->coh, undo) == ESTALE ? ESTALE : rc; /* -DER_EP_OLD becomes EPERM */
 }

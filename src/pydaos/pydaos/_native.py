@@ -14,7 +14,7 @@ CLUSTER_LIBRARY, EMBEDDED_LIBRARY = 'libpydaos.so', 'libpydaos_embed.so'
 
 
 class Cont(ctypes.Structure):
-    _fields_ = [('poh', c_uint64), ('coh', c_uint64), ('names', c_uint64), ('names_oid', c_uint64 * 2)]
+    _fields_ = [('poh', c_uint64), ('coh', c_uint64), ('names', c_uint64), ('names_oid', c_uint64 * 2), ('pin', c_uint64)]
 
 
 class NativeMoment(ctypes.Structure):

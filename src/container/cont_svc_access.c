@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** The access rules of containers that do not follow from the permissions of a handle alone. */
+#define D_LOGFAC LOG_FAC_CONTAINER
+#include <daos_errno.h>
+#include "base/prop_table.h"
+#include "container/cont_copy.h"
+#include "container/cont_internal.h"
+#include "container/cont_unfinished.h"
+
+MAY_YIELD int
+cont_rights_get(struct rdb_tx *tx, const uuid_t cont, const uuid_t pool_hdl, struct cont_rights *ret_rights)
+{
+	static const uint32_t types[] = {DAOS_PROP_CO_ACL, DAOS_PROP_CO_OWNER, DAOS_PROP_CO_OWNER_GROUP};
+	struct rdb_path       path = cont_props_path(cont);
+	struct sec_ident     *ident;
+	struct pool_hdl       hdl;
+	daos_prop_t          *prop;
+	int                   rc = pool_hdl_find(tx, pool_hdl, &hdl);
+
+	if (rc == 0)
+		rc = mgmt_cred_ident(hdl.cred, hdl.cred_bytes, &ident);
+	if (rc != 0)
+		return rc;
+	rc = pool_props_get(tx, &path, true, types, ARRAY_NR(types), &prop);
+	if (rc == 0) {
+		struct sec_owner owner = {prop_list_str(prop, DAOS_PROP_CO_OWNER), prop_list_str(prop, DAOS_PROP_CO_OWNER_GROUP)};
+
+		ret_rights->perms = sec_acl_perms(daos_prop_entry_get(prop, DAOS_PROP_CO_ACL)->dpe_val_ptr, &owner, ident);
+		ret_rights->is_owner = sec_is_owner(&owner, ident);
+		daos_prop_free(prop);
+	}
+	free(ident);
+	return rc;
+}
+
+static bool
+marks_rollback(const d_iov_t *value)
+{
+	struct cont_unfinished_df mark;
+
+	if (value->iov_len != sizeof(mark))
+		return false;
+	memcpy(&mark, value->iov_buf, sizeof(mark));
+	return mark.kind == CONT_UNFINISHED_ROLLBACK;
+}
+
+/**
+ * Other users than the owner may continue a follower's copy. They may also roll back, and release 3480b63 marks the container
+ * meanwhile, through an exclusive handle. Any later rollback removes that mark.
+ */
+static bool
+writer_may_change(const struct cont_hdl_df *hdl, const struct pool_attr *attr, const d_iov_t *stored, bool sets)
+{
+	if (strcmp(attr->name, CONT_ATTR_COPY) == 0)
+		return !sets || stored->iov_len == sizeof(struct cont_copy_df);
+	if (stored->iov_buf != NULL && !marks_rollback(stored))
+		return false;
+	return !sets || ((hdl->flags & DAOS_COO_EX) && marks_rollback(&attr->value));
+}
+
+MAY_YIELD int
+cont_attrs_check_reserved(struct rdb_tx *tx, const struct cont_hdl_df *hdl, const struct pool_attrs *attrs, bool sets)
+{
+	struct rdb_path path = pool_path_uuid_kvs(CONT_KVS_CONT, hdl->cont, CONT_SUB_ATTRS);
+
+	for (uint32_t i = 0; i < attrs->nr; i++) {
+		const char        *name = attrs->v[i].name;
+		struct cont_rights rights;
+		d_iov_t            key, stored = {0};
+		int                rc;
+
+		if (name == NULL || (strcmp(name, CONT_ATTR_UNFINISHED) != 0 && strcmp(name, CONT_ATTR_COPY) != 0))
+			continue;
+		d_iov_set(&key, (void *)name, strlen(name));
+		rc = rdb_tx_lookup(tx, &path, &key, &stored);
+		if (rc == 0 || rc == -DER_NONEXIST)
+			rc = cont_rights_get(tx, hdl->cont, hdl->pool_hdl, &rights);
+		if (rc != 0)
+			return rc;
+		if (!rights.is_owner && !writer_may_change(hdl, &attrs->v[i], &stored, sets))
+			return -DER_NO_PERM;
+	}
+	return 0;
+}
