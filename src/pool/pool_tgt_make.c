@@ -6,6 +6,7 @@
  * gets both requests at once, in any order. Nobody will ask a second time, so:
  *  1. Shards of one pool are made and unmade in turns.
  *  2. A request to make them that was sent before one to destroy them is refused. A later one may use the UUID again.
+ *  3. Shards are made only where there are none. The clean-up after a failure or a crash therefore erases only new ones.
  */
 #define D_LOGFAC LOG_FAC_POOL
 #include <daos_errno.h>
@@ -32,6 +33,20 @@ struct tgts_make {
 	struct vos_store           *stores; /* [tgt_nr] the devices that were chosen */
 	bool                       *made;   /* [targets of the engine] by this call */
 };
+
+/** Errors: EXIST some device has a shard of the pool for this target, even one that does not open */
+static int
+check_on(void *arg, uint32_t tgt)
+{
+	const struct tgts_make *make = arg;
+	const struct vos_store *store = &dss_self()->dx_store;
+	struct bio_blob_id      id = {.tgt = store->tgt, .role = BIO_ROLE_META};
+	struct bio_dev         *dev;
+
+	uuid_copy(id.pool, make->uuid);
+	dev = vos_store_dev(store, &id);
+	return dev != NULL && bio_blob_exists(dev, &id) ? -DER_EXIST : 0;
+}
 
 MAY_YIELD static int
 make_on(void *arg, uint32_t tgt)
@@ -118,7 +133,9 @@ make_all(struct engine *eng, const uuid_t uuid, uint32_t tgt_nr, const struct vo
 
 	if (tgt_nr == 0 || tgt_nr > dss_tgt_nr(eng))
 		return -DER_INVAL;
-	rc = make_init(eng, &make);
+	rc = dss_tgt_collective(eng, check_on, &make);
+	if (rc == 0)
+		rc = make_init(eng, &make);
 	if (rc == 0)
 		rc = mark_set(uuid, true);
 	if (rc != 0) {

@@ -120,7 +120,8 @@ def test_containers_that_a_rank_still_has():
         reports = check(c)
         assert set(reports) == {(DOWN, pool['uuid']), (CONT, pool['uuid'])}, reports
         left = reports[CONT, pool['uuid']]
-        assert (left['cont_uuid'], left['rank'], left['action'], left['result']) == (gone, away, DISCARD, 0), left
+        assert (left['cont_uuid'], left['rank'], left['action']) == (gone, away, INTERACT), left
+        c.dmg('check', 'repair', left['seq'], left['act_choices'].index(DISCARD), check=True)
         reports = check(c, '-p', 'ENGINE_DOWN_IN_MAP:READD')
         assert set(reports) == {(DOWN, pool['uuid'])}, reports
         assert check(c) == {}

@@ -103,6 +103,8 @@ def test_of_containers():
         assert names() == ['kept', 'named']
         report = check(c)
         assert set(report) == {(CONT, gone)} and report[CONT, gone]['rank'] == 1, report
+        assert check(c)[CONT, gone]['action'] == INTERACT, 'by default, the checker erases no container'
+        assert check(c, '-p', 'CONT_NONEXIST_ON_PS:DISCARD')[CONT, gone]['result'] == 0
         assert check(c) == {}
 
         c.daos('faults', 'container', 'tank', 'named', '-l', 'DAOS_CHK_CONT_BAD_LABEL', check=True)

@@ -10,7 +10,6 @@
 #include "platform/platform.h"
 
 #define AT_ONCE     64
-#define CONT_LABEL  "autotest_cont"
 #define SMALL_BYTES 128u
 #define PAGE_BYTES  4096u
 #define LARGE_BYTES (1u << 20)
@@ -36,6 +35,7 @@ struct autotest {
 	uint64_t      done_nr;     /* of this step; 0: nothing to count */
 	char          comment[128];
 	json_t       *steps;
+	char          cont[DAOS_UUID_STR_SIZE]; /* the container that this run has created; "": none */
 };
 
 /* ---- values: known from their number ---- */
@@ -139,9 +139,15 @@ static int
 step_create(struct autotest *t)
 {
 	struct daos_cli *s = t->cli->data;
+	char             label[64];
+	uuid_t           uuid;
+	int              rc;
 
-	(void)!daos_cont_destroy(s->poh, CONT_LABEL, 1, NULL); /* of a test that was killed */
-	return daos_cont_create_with_label(s->poh, CONT_LABEL, NULL, NULL, NULL);
+	snprintf(label, sizeof(label), "autotest_cont_%08x", (unsigned)plat_random());
+	rc = daos_cont_create_with_label(s->poh, label, NULL, &uuid, NULL);
+	if (rc == 0)
+		uuid_unparse_lower(uuid, t->cont);
+	return rc;
 }
 
 static int
@@ -149,7 +155,7 @@ step_open(struct autotest *t)
 {
 	struct daos_cli *s = t->cli->data;
 
-	return daos_cont_open(s->poh, CONT_LABEL, DAOS_COO_RW, &s->coh, NULL, NULL);
+	return daos_cont_open(s->poh, t->cont, DAOS_COO_RW, &s->coh, NULL, NULL);
 }
 
 static int
@@ -233,7 +239,7 @@ step_destroy(struct autotest *t)
 {
 	struct daos_cli *s = t->cli->data;
 
-	return daos_cont_destroy(s->poh, CONT_LABEL, 1, NULL);
+	return t->cont[0] == '\0' ? 0 : daos_cont_destroy(s->poh, t->cont, 1, NULL);
 }
 
 static const struct step {

@@ -725,15 +725,67 @@ await_servers(struct cli *cli)
 	}
 }
 
+/** While a part of the system runs, a forced format of all hosts would erase just the engines that happen to be stopped. */
+static int
+check_hosts_are_named(struct cli *cli)
+{
+	json_t *resp = NULL, *member, *hosts = json_object();
+	bool    is_in_use = cli_has(cli, "replace") || cli_has(cli, "engines");
+	size_t  host_nr = ((struct dmg *)cli->data)->config->hostlist_count, i;
+
+	if (dmg_ms_quiet(cli, "system/query", json_object(), &resp) != 0)
+		resp = NULL;
+	json_array_foreach(json_object_get(resp, "members"), i, member) {
+		is_in_use |= strcmp(jstr(member, "state"), "Joined") == 0;
+		json_object_set_new(hosts, jstr(member, "addr"), json_true());
+	}
+	if (((struct dmg *)cli->data)->config->discover_hosts)
+		host_nr = json_object_size(hosts);
+	json_decref(hosts);
+	json_decref(resp);
+	if (!is_in_use || host_nr <= 1)
+		return CLI_OK;
+	return cli_fail(
+		cli, CLI_FAILED, -DER_BUSY,
+		"--force would erase the stopped engines of %zu hosts. Nothing was formatted. Name the host with -l, or, to "
+		"erase the whole system, run `dmg system stop` first and omit --replace and --engines",
+		host_nr);
+}
+
+static int
+put_engines(struct cli *cli, json_t *req)
+{
+	json_t   *engines;
+	uint32_t *indexes = NULL, nr = 0;
+
+	if (text_parse_ranks(cli_get(cli, "engines"), &indexes, &nr) != 0 || nr == 0) {
+		free(indexes);
+		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--engines: '%s' is not a list of engines, such as 0,1",
+				cli_get(cli, "engines"));
+	}
+	engines = json_array();
+	for (uint32_t i = 0; i < nr; i++)
+		json_array_append_new(engines, json_integer(indexes[i]));
+	json_object_set_new(req, "engines", engines);
+	free(indexes);
+	return CLI_OK;
+}
+
 static int
 run_format(struct cli *cli)
 {
 	json_t *req = json_pack("{s:b, s:b}", "reformat", cli_has(cli, "force"), "replace", cli_has(cli, "replace")), *resp;
-	int     failed, rc;
+	int     failed, rc = cli_has(cli, "engines") ? put_engines(cli, req) : CLI_OK;
 
-	await_servers(cli);
-	rc = dmg_hosts(cli, "host/storage-format", req, &resp);
-
+	if (rc == CLI_OK)
+		await_servers(cli);
+	if (rc == CLI_OK && cli_has(cli, "force") && !cli_has(cli, "host-list"))
+		rc = check_hosts_are_named(cli);
+	if (rc != CLI_OK) {
+		json_decref(req);
+		return rc;
+	}
+	rc = dmg_hosts(cli, cli_has(cli, "engines") ? "host/engines-format" : "host/storage-format", req, &resp);
 	if (rc != 0)
 		return rc;
 	failed = count_failed(resp);
@@ -788,6 +840,7 @@ static const struct cli_opt scan_opts[] = {
 };
 static const struct cli_opt format_opts[] = {
 	{"force", 0, CLI_FLAG, NULL, "erase existing data"},
+	{"engines", 0, CLI_VALUE, "LIST", "format only these engines of the host; the first in its configuration is 0"},
 	{"replace", 0, CLI_FLAG, NULL, "take over the rank of a lost engine"},
 	{"verbose", 'v', CLI_FLAG, NULL, "show more detail"},
 	{0},

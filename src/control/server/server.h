@@ -102,6 +102,7 @@ struct server {
 	bool                    to_distribute;         /**< on the MS: the group map */
 	bool                    checking, check_stops; /**< on the MS: server_check.c */
 	bool                     growing;               /**< on the MS, atomic: a request of server_pool_grow.c is running */
+	json_t                  *creations;             /**< on the MS: {uuid: true} of the pools that requests are creating */
 	pthread_cond_t          tell;
 	struct plat_thread     *teller;
 	struct server_db_copier *copier;
@@ -179,6 +180,7 @@ void server_engine_binary(char *buf, size_t bytes);
 void server_storage_note(struct server_engine *eng);
 int  method_storage_scan(struct server *srv, json_t *req, struct answer *a);
 int  method_storage_set_faulty(struct server *srv, json_t *req, struct answer *a);
+/** {"reformat", "replace", "engines"}. "engines" lists indexes in the configuration; without it, all are formatted. */
 int  method_storage_format(struct server *srv, json_t *req, struct answer *a);
 
 /* ---- server_disk.c ---- */
@@ -245,7 +247,7 @@ int method_pool_replicas(struct server *srv, json_t *req, struct answer *a);
 int method_pool_find(struct server *srv, json_t *req, struct answer *a);
 int method_pool_create(struct server *srv, json_t *req, struct answer *a);
 int method_pool_destroy(struct server *srv, json_t *req, struct answer *a);
-/** Remove what destroyed pools left on ranks that are back. Without the lock; calls engines. */
+/** Settles abandoned creations, and removes what destroyed pools left on ranks that are back. Without the lock; calls engines. */
 void server_pool_clean(struct server *srv);
 int method_storage_pools(struct server *srv, json_t *req, struct answer *a);
 int method_storage_usage(struct server *srv, json_t *req, struct answer *a);

@@ -275,6 +275,14 @@ check_report_add(struct server *srv, json_t *report, struct answer *a)
 	return rc;
 }
 
+static bool
+is_reported_by(const struct check_found *found, const json_t *report)
+{
+	return found->class == db_int(report, "class") && strcmp(found->pool, db_str(report, "pool_uuid")) == 0 &&
+	       (found->rank == NO_RANK || found->rank == db_int(report, "rank")) &&
+	       (found->cont == NULL || strcmp(found->cont, db_str(report, "cont_uuid")) == 0);
+}
+
 void
 check_report(struct check *check, const struct check_found *found, const char *fmt, ...)
 {
@@ -286,6 +294,10 @@ check_report(struct check *check, const struct check_found *found, const char *f
 	va_list           ap;
 	int               rc = 0;
 
+	if (check->sought != NULL) {
+		check->is_found |= is_reported_by(found, check->sought);
+		return;
+	}
 	va_start(ap, fmt);
 	vsnprintf(msg, sizeof(msg), fmt, ap);
 	va_end(ap);
@@ -406,7 +418,7 @@ check_all(struct check *check)
 	json_t *recs, *rec;
 	size_t  i;
 
-	check_gather(check);
+	check->parts = check_parts(check->srv, NULL, NULL);
 	if (json_array_size(check->pools) == 0 || check->orphans)
 		check_orphans(check);
 	pthread_mutex_lock(&check->srv->lock);

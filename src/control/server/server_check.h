@@ -31,10 +31,16 @@ struct check {
 	bool           dry_run, failout, automatic, orphans;
 	bool           failed; /**< a repair */
 	json_t        *parts;  /**< {rank: {pool: {"svc", "targets", "conts"}}} of the ranks that answer */
+	const json_t  *sought; /**< NULL, or a report. The scan then only looks for that difference, and sets is_found. */
+	bool           is_found;
 };
 
-/** Ask all engines. */
-void check_gather(struct check *check);
+/** Asks the engines of @ranks what they have of @pool. NULL means all. Returns new parts as in struct check. Without the lock. */
+json_t *check_parts(struct server *srv, const char *pool, const json_t *ranks);
+/** What the rank has of the pool. @ret_answers: whether it tells at all. */
+const json_t *check_part_of(const json_t *parts, uint32_t rank, const char *uuid, bool *ret_answers);
+/** Scans the report's pool again: is the difference still there? Without the lock. */
+bool check_still_holds(struct server *srv, const json_t *report);
 /** Without the lock; false: neither engines nor the pool's service tell enough. */
 bool check_pool(struct check *check, const json_t *rec);
 /** Pools that engines have, and the system database does not. */

@@ -25,13 +25,14 @@ static const struct check_choice choices[] = {
 	{CHECK_POOL_BAD_LABEL, CHECK_TRUST_PS, "Use the label in the pool service"},
 	{CHECK_POOL_BAD_LABEL, CHECK_TRUST_MS, "Use the label in the system database"},
 	{CHECK_POOL_BAD_LABEL, CHECK_IGNORE, "Leave both labels"},
-	{CHECK_ENGINE_NONEXIST_IN_MAP, CHECK_DISCARD, "Remove the rank's shards of the pool"},
+	{CHECK_ENGINE_NONEXIST_IN_MAP, CHECK_DISCARD, "Remove the rank's shards of the pool, with all their data"},
 	{CHECK_ENGINE_NONEXIST_IN_MAP, CHECK_IGNORE, "Keep the rank's shards of the pool: they only use space"},
 	{CHECK_ENGINE_DOWN_IN_MAP, CHECK_IGNORE, "Leave the rank excluded"},
 	{CHECK_ENGINE_DOWN_IN_MAP, CHECK_READD, "Reintegrate the rank"},
 	{CHECK_ENGINE_HAS_NO_STORAGE, CHECK_DISCARD, "Exclude the rank from the pool"},
 	{CHECK_ENGINE_HAS_NO_STORAGE, CHECK_IGNORE, "Leave the rank in the pool map"},
-	{CHECK_CONT_NONEXIST_ON_PS, CHECK_DISCARD, "Remove the rank's shards of the container"},
+	{CHECK_CONT_NONEXIST_ON_PS, CHECK_INTERACT, "Ask"},
+	{CHECK_CONT_NONEXIST_ON_PS, CHECK_DISCARD, "Remove the rank's shards of the container, with all their data"},
 	{CHECK_CONT_NONEXIST_ON_PS, CHECK_IGNORE, "Keep the rank's shards of the container: they only use space"},
 	{CHECK_CONT_BAD_LABEL, CHECK_TRUST_PS, "Use the label in the pool service's index"},
 	{CHECK_CONT_BAD_LABEL, CHECK_TRUST_TARGET, "Use the container's own label property"},
@@ -85,12 +86,9 @@ check_record_put(struct server *srv, const char *uuid, json_t *rec, struct answe
 static int
 trust_service(struct server *srv, const char *uuid, const char *key, struct answer *a)
 {
-	struct check now = {.srv = srv};
-	json_t      *rec, *part;
+	json_t *parts = check_parts(srv, uuid, NULL), *rec = check_record_make(srv, parts, uuid, a), *part;
 
-	check_gather(&now);
-	rec = check_record_make(srv, now.parts, uuid, a);
-	json_decref(now.parts);
+	json_decref(parts);
 	if (rec == NULL)
 		return a->status != 0 ? a->status : answer_fail(a, -DER_NONEXIST, "no engine hosts the service of pool %s", uuid);
 	if (key != NULL) {
@@ -123,16 +121,14 @@ destroy_parts(struct server *srv, const char *uuid, struct rank_array *ranks, st
 int
 check_destroy_everywhere(struct server *srv, const char *uuid, struct answer *a)
 {
-	struct check      now = {.srv = srv};
 	struct rank_array ranks = {0};
 	const char       *rank;
-	json_t           *pools;
+	json_t           *parts = check_parts(srv, uuid, NULL), *pools;
 
-	check_gather(&now);
-	json_object_foreach(now.parts, rank, pools)
+	json_object_foreach(parts, rank, pools)
 		if (json_object_get(pools, uuid) != NULL && ranks.n < RANKS_MAX)
 			ranks.v[ranks.n++] = (uint32_t)strtol(rank, NULL, 10);
-	json_decref(now.parts);
+	json_decref(parts);
 	return ranks.n > 0 ? destroy_parts(srv, uuid, &ranks, a) : 0;
 }
 
@@ -198,14 +194,18 @@ check_repair(struct server *srv, const json_t *report, enum check_action action,
 
 	if (action == CHECK_IGNORE)
 		return 0;
+	/* The report may be days old, and even a running check compares answers that it got at different times. */
+	if (action == CHECK_DISCARD && !check_still_holds(srv, report))
+		return answer_fail(a, -DER_MISMATCH,
+				   "the checker does not find this difference any more, so nothing was removed; run "
+				   "`dmg check start` again");
 	switch ((enum check_class)db_int(report, "class")) {
 	case CHECK_POOL_LESS_SVC_WITHOUT_QUORUM:
 		return run(srv, method_pool_destroy, json_pack("{s:s, s:b, s:b}", "id", uuid, "force", 1, "recursive", 1), a);
 	case CHECK_POOL_NONEXIST_ON_MS:
 		return action == CHECK_READD ? trust_service(srv, uuid, NULL, a) : check_destroy_everywhere(srv, uuid, a);
 	case CHECK_POOL_NONEXIST_ON_ENGINE:
-		pool_forget(srv, uuid, NULL);
-		return 0;
+		return pool_forget(srv, uuid, NULL);
 	case CHECK_POOL_BAD_SVCL:
 		return trust_service(srv, uuid, "svc_reps", a);
 	case CHECK_POOL_BAD_LABEL:

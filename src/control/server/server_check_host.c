@@ -2,6 +2,7 @@
 /** What the targets of this host's engines have of pools and containers, whatever their services know. */
 #include <daos_errno.h>
 #include <string.h>
+#include <strings.h>
 
 #include "control/server/server_check.h"
 #include "control/server/server_db.h"
@@ -32,9 +33,9 @@ conts_of(struct server_engine *eng, const char *pool)
 	return list;
 }
 
-/** {pool: {"svc", "targets", "conts"}}; NULL: the engine does not answer. */
+/** {pool: {"svc", "targets", "conts"}} of the pool @only, or of all if that is "". NULL: the engine does not answer. */
 static json_t *
-parts_of(struct server_engine *eng)
+parts_of(struct server_engine *eng, const char *only)
 {
 	Mgmt__Empty                   msg = MGMT__EMPTY__INIT;
 	const Mgmt__StoragePoolsResp *blobs;
@@ -49,6 +50,8 @@ parts_of(struct server_engine *eng)
 	blobs = (const Mgmt__StoragePoolsResp *)resp;
 	pools = json_object();
 	for (i = 0; i < blobs->n_blobs; i++) {
+		if (only[0] != '\0' && strcasecmp(only, blobs->blobs[i]->pool) != 0)
+			continue;
 		if (json_object_get(pools, blobs->blobs[i]->pool) == NULL)
 			json_object_set_new(pools, blobs->blobs[i]->pool, json_pack("{s:b, s:b}", "svc", 0, "targets", 0));
 		json_object_set_new(json_object_get(pools, blobs->blobs[i]->pool),
@@ -72,7 +75,7 @@ method_pool_parts(struct server *srv, json_t *req, struct answer *a)
 	for (i = 0; i < srv->cfg->engines_count; i++) {
 		struct server_engine *eng = &srv->engines[i];
 
-		pools = eng->pid != 0 && eng->rank != NO_RANK ? parts_of(eng) : NULL;
+		pools = eng->pid != 0 && eng->rank != NO_RANK ? parts_of(eng, db_str(req, "pool")) : NULL;
 		if (pools != NULL)
 			json_array_append_new(engines, json_pack("{s:I, s:o}", "rank", (json_int_t)eng->rank, "pools", pools));
 	}

@@ -11,20 +11,30 @@
 
 /* ---- what engines have ---- */
 
-void
-check_gather(struct check *check)
+static bool
+is_listed(const json_t *ranks, const json_t *member)
 {
-	struct server *srv = check->srv;
-	json_t        *hosts = json_object(), *m, *ask = json_object(), *value;
-	const char    *addr;
-	size_t         i;
+	json_t *rank;
+	size_t  i;
+
+	json_array_foreach(ranks, i, rank)
+		if (json_equal(rank, json_object_get(member, "rank")))
+			return true;
+	return ranks == NULL;
+}
+
+json_t *
+check_parts(struct server *srv, const char *pool, const json_t *ranks)
+{
+	json_t     *parts = json_object(), *hosts = json_object(), *ask = json_pack("{s:s*}", "pool", pool), *m, *value;
+	const char *addr;
+	size_t      i;
 
 	pthread_mutex_lock(&srv->lock);
 	json_array_foreach(server_db_members(srv->db), i, m)
-		if (server_member_serves(m))
+		if (server_member_serves(m) && is_listed(ranks, m))
 			json_object_set_new(hosts, db_str(m, "addr"), json_true());
 	pthread_mutex_unlock(&srv->lock);
-	check->parts = json_object();
 	json_object_foreach(hosts, addr, value) {
 		struct answer one = {0};
 		char          rank[16];
@@ -33,17 +43,17 @@ check_gather(struct check *check)
 			continue;
 		json_array_foreach(json_object_get(one.response, "engines"), i, m) {
 			snprintf(rank, sizeof(rank), "%u", (unsigned)db_int(m, "rank"));
-			json_object_set(check->parts, rank, json_object_get(m, "pools"));
+			json_object_set(parts, rank, json_object_get(m, "pools"));
 		}
 		json_decref(one.response);
 	}
 	json_decref(hosts);
 	json_decref(ask);
+	return parts;
 }
 
-/** What the rank has of the pool. @ret_answers whether it tells at all. */
-static const json_t *
-part_of(const json_t *parts, uint32_t rank, const char *uuid, bool *ret_answers)
+const json_t *
+check_part_of(const json_t *parts, uint32_t rank, const char *uuid, bool *ret_answers)
 {
 	const json_t *pools;
 	char          key[16];
@@ -152,7 +162,7 @@ count_parts(struct pool *p)
 	size_t        i;
 
 	for (i = 0; i < p->ranks.n; i++) {
-		part = part_of(p->check->parts, p->ranks.v[i], p->uuid, &answers);
+		part = check_part_of(p->check->parts, p->ranks.v[i], p->uuid, &answers);
 		p->having += has(part, "targets");
 		p->silent += !answers;
 	}
@@ -167,7 +177,7 @@ check_replicas(struct pool *p, const uint32_t *v, size_t nr, bool answered)
 	bool               answers;
 
 	for (i = 0; i < nr; i++)
-		lost += !has(part_of(p->check->parts, v[i], p->uuid, &answers), "svc") && answers;
+		lost += !has(check_part_of(p->check->parts, v[i], p->uuid, &answers), "svc") && answers;
 	found.class = answered ? CHECK_POOL_LESS_SVC_WITH_QUORUM : CHECK_POOL_LESS_SVC_WITHOUT_QUORUM;
 	if (lost > 0 && (answered || 2 * (nr - lost) <= nr))
 		check_report(p->check, &found, "%zu of %zu replicas of the pool's service are lost%s", lost, nr,
@@ -241,7 +251,11 @@ check_map(struct pool *p, const Mgmt__PoolQueryResp *r)
 				     rank);
 		}
 		if (has(part, "targets") && !enabled && !disabled) {
+			const json_t *conts = json_object_get(part, "conts");
+
 			found.class = CHECK_ENGINE_NONEXIST_IN_MAP;
+			/* A recovered service may have missed that the pool was extended. */
+			found.instead = conts == NULL || json_array_size(conts) > 0 ? CHECK_INTERACT : CHECK_DEFAULT;
 			check_report(p->check, &found, "rank %u has shards of the pool, but is not in the pool map", rank);
 		} else if (has(part, "targets") && disabled && !enabled) {
 			found.class = CHECK_ENGINE_DOWN_IN_MAP;
@@ -324,8 +338,11 @@ check_conts(struct pool *p)
 						    .cont = json_string_value(cont)};
 
 			if (json_object_get(known, found.cont) == NULL)
-				check_report(p->check, &found, "rank %u has a container that the pool's service does not know",
-					     found.rank);
+				check_report(
+					p->check, &found,
+					"rank %u has a container that the pool's service does not know: it was destroyed, or a "
+					"recovered service has missed its creation",
+					found.rank);
 		}
 	}
 	json_decref(known);
@@ -405,4 +422,25 @@ check_orphans(struct check *check)
 		json_decref(rec);
 	}
 	json_decref(seen);
+}
+
+/* ---- reports that may be out of date ---- */
+
+bool
+check_still_holds(struct server *srv, const json_t *report)
+{
+	const char  *uuid = db_str(report, "pool_uuid");
+	struct check again = {.srv = srv, .sought = report, .parts = check_parts(srv, uuid, NULL)};
+	json_t      *rec;
+
+	pthread_mutex_lock(&srv->lock);
+	rec = json_deep_copy(server_db_pool(srv->db, uuid));
+	pthread_mutex_unlock(&srv->lock);
+	if (rec == NULL)
+		check_orphans(&again);
+	else if (strcmp(db_str(rec, "state"), "creating") != 0)
+		check_pool(&again, rec);
+	json_decref(rec);
+	json_decref(again.parts);
+	return again.is_found;
 }

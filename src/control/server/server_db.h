@@ -6,10 +6,11 @@
  *      "members": [{"rank", "uuid", "addr", "idx", "uri", "secondary_uris", "nctxs", "incarnation", "state", "info",
  *      "fault_domain", "host"}],
  *      "pools": [{"uuid", "label", "svc_reps", "ranks", "tier_bytes", "state"}],
- *      "left": [{"uuid", "label", "ranks"}], "check": {}, "props": {}, "attrs": {}}}
+ *      "left": [{"uuid", "label", "ranks", "destroyed"}], "check": {}, "props": {}, "attrs": {}}}
  *
  * "events": the last ones (server_events.h). May be absent.
- * "left": pools that were destroyed, and ranks that were away then and may still hold a part of them. May be absent.
+ * "left": pools that do not exist any more, and the ranks that may still hold a part of them. May be absent.
+ * "destroyed", of such a pool: true if an administrator has destroyed it. Otherwise the clean-up keeps shards with containers.
  * "removed": [{"rank", "uuid"}] of the members that were removed permanently (server_remove.h). May be absent.
  * "check": of the checker (server_check.h). May be absent.
  * "tokens": with which hosts join (server_token.h). May be absent.

@@ -8,6 +8,7 @@
 
 #include "control/common/ctl_addr.h"
 #include "control/server/server_db.h"
+#include "control/server/server_known.h"
 #include "platform/platform.h"
 
 /** {addr: [ranks]} of the selected members, grouped by host. */
@@ -99,10 +100,9 @@ record_states(struct server *srv, const json_t *results)
 		if (strcmp(state, "Unresponsive") == 0)
 			json_object_set_new(m, "state", json_string("unresponsive"));
 	}
-	i = (size_t)-server_db_save(srv->db);
+	if (server_db_save(srv->db) != 0)
+		server_known_save(srv);
 	pthread_mutex_unlock(&srv->lock);
-	if (i != 0)
-		server_say("the states of ranks could not be recorded in the system database: %s", d_errdesc(-(int)i));
 }
 
 json_t *

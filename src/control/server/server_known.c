@@ -3,6 +3,7 @@
 
 #include <daos_errno.h>
 #include <string.h>
+#include <time.h>
 
 #include "control/server/server_db.h"
 #include "control/server/server_events.h"
@@ -12,6 +13,8 @@
 
 /** So long a management service that did not answer is left alone, for what is known anyway. */
 #define SILENT_NS (30 * NSEC_PER_SEC)
+
+#define SAVE_PAUSE_S 2 /**< after a save that has failed */
 
 #define PATIENCE_MS 3000 /**< with an election, for what is not known */
 
@@ -109,11 +112,31 @@ tell_all(struct server *srv, const json_t *hosts, json_t *request)
 	}
 }
 
+/** Saves the system database. After a failure it pauses, and the teller tries again. With the lock. */
+static void
+save(struct server *srv, bool *is_failing)
+{
+	int             rc = server_db_save(srv->db);
+	struct timespec until;
+
+	srv->to_save = rc != 0 && rc != -DER_NOTLEADER; /* The next leader does not have these changes. */
+	if (rc != 0 && !*is_failing)
+		server_say("the system database cannot be written, so its latest changes are only in memory: %s", d_errdesc(rc));
+	srv->rank_joined |= rc == 0 && *is_failing; /* The clean-up may have waited for this. */
+	*is_failing = srv->to_save;
+	if (!*is_failing)
+		return;
+	clock_gettime(CLOCK_MONOTONIC, &until);
+	until.tv_sec += SAVE_PAUSE_S;
+	pthread_cond_clockwait(&srv->tell, &srv->lock, CLOCK_MONOTONIC, &until);
+}
+
 static void
 teller(void *arg)
 {
 	struct server *srv = arg;
 	json_t        *hosts, *request;
+	bool           is_failing = false;
 
 	pthread_mutex_lock(&srv->lock);
 	while (!srv->quit) {
@@ -144,12 +167,8 @@ teller(void *arg)
 			pthread_mutex_lock(&srv->lock);
 			continue;
 		}
-		if (srv->to_save) {
-			int rc = server_db_save(srv->db);
-
-			srv->to_save = false;
-			if (rc != 0)
-				server_say("the latest events are recorded only in the log: %s", d_errdesc(rc));
+		if (srv->to_save && !(is_failing && srv->pools_changed)) {
+			save(srv, &is_failing);
 			continue;
 		}
 		if (!srv->pools_changed) {
@@ -213,5 +232,6 @@ server_known_stop(struct server *srv)
 		plat_thread_join(srv->teller);
 	srv->teller = NULL;
 	json_decref(srv->known_pools);
-	srv->known_pools = NULL;
+	json_decref(srv->creations);
+	srv->known_pools = srv->creations = NULL;
 }

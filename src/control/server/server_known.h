@@ -12,7 +12,7 @@ int  server_known_start(struct server *srv) MUST_CHECK;
 void server_known_stop(struct server *srv);
 /** The management service's pools have changed: tell the others, soon and in the background. With the lock. */
 void server_known_tell(struct server *srv);
-/** Something in the system database has changed that nobody waits for: make it durable, soon. With the lock. */
+/** Something in the system database has changed that nobody waits for: save it soon, until that succeeds. With the lock. */
 void server_known_save(struct server *srv);
 /** Give the group map to all ranks, soon and in the background. With the lock. */
 void server_known_distribute(struct server *srv);

@@ -9,7 +9,6 @@
 #include "control/server/server_db.h"
 #include "control/server/server_known.h"
 #include "control/server/server_ms_hosts.h"
-#include "control/server/server_pool_call.h"
 #include "control/server/server_replica.h"
 
 #define PATIENCE_MS 8000 /* with an election */
@@ -60,7 +59,6 @@ on_step_up(void *arg, uint64_t term, json_t *doc)
 	json_decref(doc);
 	__atomic_store_n(&srv->lead_term, term, __ATOMIC_RELEASE);
 	server_lead_stop_own(srv);
-	pool_creating_end(srv);
 	srv->took_over = true;
 	server_known_tell(srv);
 	server_known_joined(srv);

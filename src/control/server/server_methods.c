@@ -226,6 +226,8 @@ static const struct method {
 	{"host/pool-room", CALLER_ADMIN | CALLER_SERVER, false, method_pool_room},
 	{"host/pool-grow", CALLER_SERVER, false, method_rank_grow},
 	{"host/storage-format", CALLER_ADMIN, false, method_storage_format},
+	/* A server of an earlier release would ignore "engines", and erase all. It does not know this name. */
+	{"host/engines-format", CALLER_ADMIN, false, method_storage_format},
 	{"host/network-scan", CALLER_ADMIN, false, method_network_scan},
 	{"host/hardware-scan", CALLER_ADMIN, false, method_hardware_scan},
 	{"host/storage-led", CALLER_ADMIN, false, method_storage_led},

@@ -235,14 +235,14 @@ refuse_join(enum ms_join verdict, const struct ms_member *member, const json_t *
 	else if ((uint32_t)db_int(req, "rank") == NO_RANK)
 		answer_fail(a, -DER_NONEXIST,
 			    "the recovered disks belong to engine %s, which this system does not know. If they are from another "
-			    "system, `dmg storage format --force` destroys their data and lets the engine join",
-			    db_str(req, "uuid"));
+			    "system, `dmg -l %s storage format --force` destroys their data and lets the engine join",
+			    db_str(req, "uuid"), db_str(req, "addr"));
 	else
 		answer_fail(a, -DER_NONEXIST,
 			    "engine %s says it is rank %u, but this system does not know it. If the system database was lost, "
 			    "restore it with `daos_server ms restore`. If the engine belongs to another system or to an erased "
-			    "one, `dmg storage format --force` destroys its data and lets it join",
-			    db_str(req, "uuid"), (uint32_t)db_int(req, "rank"));
+			    "one, `dmg -l %s storage format --force` destroys its data and lets it join",
+			    db_str(req, "uuid"), (uint32_t)db_int(req, "rank"), db_str(req, "addr"));
 }
 
 /** The member, new or known. With the lock, which it may release. NULL: refused, with the reason in the answer. */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "control/server/server_events.h"
+#include "control/server/server_known.h"
 #include "control/server/server_lead.h"
 #include "control/server/server_ms_hosts.h"
 #include "control/server/server_replica.h"
@@ -219,12 +220,11 @@ announce_set(struct server_mover *mover, const struct replica_set *set)
 static void
 finish_move(struct server *srv, const json_t *wanted)
 {
-	struct answer ignored = {0}; /* the next leader finishes the move */
-
 	pthread_mutex_lock(&srv->lock);
 	if (json_equal(wanted, json_object_get(server_db_doc(srv->db), SERVER_DB_WANTED))) {
 		json_object_del(server_db_doc(srv->db), SERVER_DB_WANTED);
-		server_ms_save(srv, &ignored);
+		if (server_db_save(srv->db) != 0)
+			server_known_save(srv);
 	}
 	pthread_mutex_unlock(&srv->lock);
 }

@@ -48,13 +48,25 @@ int  pool_call_send(struct pool_call *c, int method, const ProtobufCMessage *req
 		    struct answer *a) MUST_CHECK;
 void pool_call_end(struct pool_call *c);
 
-/** Take it out of the system database. @skipped ranks that may still hold a part of it; NULL: none. Without the lock.
- *  Errors: as server_db_save(), which are also said. */
-int  pool_forget(struct server *srv, const char *uuid, const struct rank_array *skipped);
+/** What the ranks of a pool have on their disks. Each member is a number of ranks. */
+struct pool_holdings {
+	size_t shard_nr, voter_nr; /**< have shards; have the voting replica that the record names */
+	size_t lacking_nr;         /**< lack their shards or that replica */
+	size_t used_nr;            /**< have a container */
+	size_t unknown_nr;         /**< do not tell whether they have one */
+};
+/** Asks the engines, and not the pool's service. @rec: {"uuid", "ranks", "svc_reps"}. Without the lock. */
+struct pool_holdings pool_holdings_of(struct server *srv, const json_t *rec);
+
+/**
+ * Takes a destroyed pool out of the system database. @skipped: ranks that may still hold a part of it, or NULL. Without the lock.
+ * Errors: as server_db_save(); the record then stays
+ */
+int  pool_forget(struct server *srv, const char *uuid, const struct rank_array *skipped) MUST_CHECK;
 /** Its service deals with ranks that have failed, as self_heal says by now. @req: {"id"} */
 int  pool_heal_eval(struct server *srv, json_t *req, struct answer *a);
-/** Pools whose creation nobody will end any more: what there is of them is removed. With the lock. */
-void pool_creating_end(struct server *srv);
+/** Ends a creation for which no request runs any more: keeps a complete pool, and removes an incomplete one. Without the lock. */
+void pool_creation_settle(struct server *srv, const char *uuid);
 /** Was it destroyed, while a rank that has a part of it was away? With the lock. */
 bool pool_is_left(struct server *srv, const char *uuid);
 

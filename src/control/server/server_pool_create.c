@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * A pool is recorded before it is created ("creating") and taken out after it is destroyed (server_pool_destroy.c), so that a
- * crash in between leaves a name that can be destroyed, not storage that nobody knows.
+ * crash in between leaves a name, not storage that nobody knows. The creation is confirmed only when the state "ready" is durable.
+ * server_pool_clean.c settles a creation that has ended in any other way.
  */
 #include <daos_errno.h>
 #include <pwd.h>
@@ -309,6 +310,27 @@ create_free(struct create *c)
 	free(c);
 }
 
+/** A creation that fails erases the shards of its UUID. They must not be those of a pool that the system database lacks. */
+static int
+check_uuid_is_new(struct server *srv, const struct create *c, struct answer *a)
+{
+	json_t              *rec = json_pack("{s:s, s:o}", "uuid", c->uuid, "ranks", pool_ranks_json(c->ranks.v, c->ranks.n));
+	struct pool_holdings held;
+
+	if (rec == NULL)
+		return -DER_NOMEM;
+	held = pool_holdings_of(srv, rec);
+	json_decref(rec);
+	if (held.shard_nr > 0)
+		return answer_fail(a, -DER_EXIST,
+				   "%zu ranks have shards of a pool %s already: choose another UUID, or run `dmg check`",
+				   held.shard_nr, c->uuid);
+	if (held.unknown_nr > 0)
+		return answer_fail(a, -DER_UNREACH, "%zu ranks do not tell whether they have a pool %s; see `dmg system query`",
+				   held.unknown_nr, c->uuid);
+	return 0;
+}
+
 static int
 create_fill(struct server *srv, const json_t *req, struct create *c, struct answer *a)
 {
@@ -319,8 +341,8 @@ create_fill(struct server *srv, const json_t *req, struct create *c, struct answ
 	mgmt__pool_create_req__init(&c->msg);
 	plat_uuid_generate(uuid);
 	uuid_unparse_lower(uuid, c->uuid);
-	if (text_is_uuid(db_str(req, "uuid")))
-		snprintf(c->uuid, sizeof(c->uuid), "%s", db_str(req, "uuid"));
+	if (text_is_uuid(db_str(req, "uuid")) && uuid_parse(db_str(req, "uuid"), uuid) == 0)
+		uuid_unparse_lower(uuid, c->uuid);
 	c->msg.uuid = c->uuid;
 	c->msg.label = (char *)db_str(req, "label");
 	if (!text_is_label(c->msg.label))
@@ -328,6 +350,8 @@ create_fill(struct server *srv, const json_t *req, struct create *c, struct answ
 				   "'%s' is not a valid label: use 1 to 127 letters, digits and ._:- that do not form a UUID",
 				   c->msg.label);
 	rc = choose_ranks(srv, req, c, a);
+	if (rc == 0 && text_is_uuid(db_str(req, "uuid")))
+		rc = check_uuid_is_new(srv, c, a);
 	if (rc == 0)
 		rc = choose_svc(srv, req, c, a);
 	if (rc == 0)
@@ -361,6 +385,14 @@ create_record(struct server *srv, const struct create *c, struct answer *a)
 
 	pthread_mutex_lock(&srv->lock);
 	pools = server_db_pools(srv->db);
+	if (strcmp(db_str(server_db_pool(srv->db, c->msg.label), "state"), "creating") == 0) {
+		pthread_mutex_unlock(&srv->lock);
+		return answer_fail(
+			a, -DER_EXIST,
+			"pool %s exists already, but its creation has not ended. If that creation was interrupted, start "
+			"the pool's ranks, or run `dmg pool destroy --force`",
+			c->msg.label);
+	}
 	if (server_db_pool(srv->db, c->msg.label) != NULL || server_db_pool(srv->db, c->uuid) != NULL) {
 		pthread_mutex_unlock(&srv->lock);
 		return answer_fail(a, -DER_EXIST, "pool %s exists already", c->msg.label);
@@ -374,8 +406,11 @@ create_record(struct server *srv, const struct create *c, struct answer *a)
 					       "state", "creating", "ranks", pool_ranks_json(c->ranks.v, c->ranks.n), "svc_reps",
 					       pool_ranks_json(c->svc.v, c->svc.n), "tier_bytes", (json_int_t)c->msg.meta_bytes,
 					       (json_int_t)c->msg.data_bytes));
-	rc = server_db_save(srv->db);
+	if (srv->creations == NULL)
+		srv->creations = json_object();
+	rc = json_object_set_new(srv->creations, c->uuid, json_true()) == 0 ? server_db_save(srv->db) : -DER_NOMEM;
 	if (rc != 0) {
+		json_object_del(srv->creations, c->uuid);
 		json_array_remove(pools, json_array_size(pools) - 1);
 		answer_fail(a, rc, "the system database cannot be written: %s", d_errdesc(rc));
 	}
@@ -383,7 +418,20 @@ create_record(struct server *srv, const struct create *c, struct answer *a)
 	return rc;
 }
 
-/** Errors: NOTLEADER another leads meanwhile, and takes it for a pool that was not made to the end: it is removed. */
+/** Takes back a pool whose creation cannot be recorded. Its service refuses if a client has found the pool and uses it. */
+static void
+create_take_back(struct server *srv, const struct create *c)
+{
+	json_t       *req = json_pack("{s:s}", "id", c->uuid);
+	struct answer a = {0};
+
+	if (req != NULL && method_pool_destroy(srv, req, &a) != 0)
+		server_say("%s", a.error);
+	json_decref(a.response);
+	json_decref(req);
+}
+
+/** Errors: NOTLEADER the next leader settles the creation | those of server_db_save() */
 static int
 create_done(struct server *srv, const struct create *c, const Mgmt__PoolCreateResp *resp, struct answer *a)
 {
@@ -402,13 +450,22 @@ create_done(struct server *srv, const struct create *c, const Mgmt__PoolCreateRe
 		json_object_set_new(p, "tier_bytes", json_pack("[I, I]", (json_int_t)meta, (json_int_t)data));
 		rc = server_db_save(srv->db);
 		if (rc != 0)
-			server_say("the system database cannot be written: %s", d_errdesc(rc));
+			json_object_set_new(p, "state", json_string("creating"));
 		server_known_tell(srv);
 	}
 	pthread_mutex_unlock(&srv->lock);
 	if (rc == -DER_NOTLEADER)
-		return answer_fail(a, rc, "pool %s: the leader of the management service changed; create the pool again",
+		return answer_fail(a, rc,
+				   "pool %s: the leader of the management service changed; create the pool again unless `dmg pool "
+				   "list` shows it",
 				   c->msg.label);
+	if (rc != 0) {
+		create_take_back(srv, c);
+		return answer_fail(a, rc,
+				   "pool %s cannot be created: the system database cannot be written: %s; check the disk under "
+				   "control_metadata",
+				   c->msg.label, d_errdesc(rc));
+	}
 	a->response = json_pack("{s:s, s:I, s:o, s:o, s:[I, I], s:I, s:b}", "uuid", c->uuid, "svc_ldr", (json_int_t)resp->leader,
 				"svc_reps", pool_ranks_json(svc, svc_nr), "tgt_ranks", pool_ranks_json(c->ranks.v, c->ranks.n),
 				"tier_bytes", (json_int_t)meta, (json_int_t)data, "mem_file_bytes", (json_int_t)meta,
@@ -452,6 +509,22 @@ add_survival(struct server *srv, struct create *c, struct answer *a)
 	json_decref(ask);
 }
 
+/** After a failure, the record is still there. The shards decide what becomes of it: the engine's answer may have been lost. */
+static void
+create_end(struct server *srv, const struct create *c, int rc)
+{
+	pthread_mutex_lock(&srv->lock);
+	json_object_del(srv->creations, c->uuid);
+	pthread_mutex_unlock(&srv->lock);
+	if (rc == 0)
+		return;
+	if (server_leads(srv))
+		pool_creation_settle(srv, c->uuid);
+	pthread_mutex_lock(&srv->lock);
+	server_known_joined(srv);
+	pthread_mutex_unlock(&srv->lock);
+}
+
 int
 method_pool_create(struct server *srv, json_t *req, struct answer *a)
 {
@@ -486,10 +559,10 @@ method_pool_create(struct server *srv, json_t *req, struct answer *a)
 		explain_space(srv, req, c, rc, why, sizeof(why));
 		answer_fail(a, rc, "pool %s cannot be created: %s%s%s%s", c->msg.label, d_errdesc(rc),
 			    resp && resp->message[0] ? "; " : "", resp ? resp->message : "", why);
-		pool_forget(srv, c->uuid, NULL);
 	} else {
 		rc = create_done(srv, c, resp, a);
 	}
+	create_end(srv, c, rc);
 	if (rc == 0) {
 		add_survival(srv, c, a);
 		server_event(srv, &(struct server_event){"pool_created", SEVERITY_NOTICE, .pool = c->uuid}, "pool %s was created",

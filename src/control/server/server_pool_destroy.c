@@ -1,166 +1,15 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * Destroying pools, also without ranks that do not run. The system database remembers under "left" what such ranks still hold,
- * and it is removed when they join again.
+ * and server_pool_clean.c removes it when they join again.
  */
 #include <daos_errno.h>
 #include <string.h>
-#include <strings.h>
 
 #include "control/server/server_db.h"
 #include "control/server/server_events.h"
-#include "control/server/server_known.h"
 #include "control/server/server_pool_call.h"
 #include "drpc/drpc_modules.h"
-
-/* ---- what ranks that were away still hold ---- */
-
-/** [{"uuid", "label", "ranks"}]. With the lock. */
-static json_t *
-left_list(struct server *srv)
-{
-	json_t *doc = server_db_doc(srv->db);
-
-	if (json_object_get(doc, "left") == NULL)
-		json_object_set_new(doc, "left", json_array());
-	return json_object_get(doc, "left");
-}
-
-/** With the lock. NULL: none. */
-static json_t *
-left_find(struct server *srv, const char *uuid, size_t *ret_at)
-{
-	json_t *left;
-	size_t  i;
-
-	json_array_foreach(left_list(srv), i, left) {
-		if (strcasecmp(db_str(left, "uuid"), uuid) == 0) {
-			*ret_at = i;
-			return left;
-		}
-	}
-	return NULL;
-}
-
-bool
-pool_is_left(struct server *srv, const char *uuid)
-{
-	size_t at;
-
-	return left_find(srv, uuid, &at) != NULL;
-}
-
-/** The rank holds nothing of it any more. */
-static void
-left_done(struct server *srv, const char *uuid, uint32_t rank)
-{
-	json_t *ranks;
-	size_t  at = 0, k;
-
-	pthread_mutex_lock(&srv->lock);
-	ranks = json_object_get(left_find(srv, uuid, &at), "ranks");
-	for (k = json_array_size(ranks); k-- > 0;)
-		if (json_integer_value(json_array_get(ranks, k)) == rank)
-			json_array_remove(ranks, k);
-	if (ranks != NULL && json_array_size(ranks) == 0)
-		json_array_remove(left_list(srv), at);
-	if (server_db_save(srv->db) != 0)
-		server_say("the system database cannot be written");
-	pthread_mutex_unlock(&srv->lock);
-}
-
-static void
-clean_rank(struct server *srv, const json_t *left, uint32_t rank)
-{
-	Mgmt__PoolDestroyReq  msg = MGMT__POOL_DESTROY_REQ__INIT;
-	struct server_engine *eng;
-	ProtobufCMessage     *resp;
-	int                   rc;
-
-	pthread_mutex_lock(&srv->lock);
-	eng = srv->quit || strcmp(db_str(server_db_member(srv->db, rank), "state"), "joined") != 0 ? NULL : server_any_engine(srv);
-	pthread_mutex_unlock(&srv->lock);
-	if (eng == NULL)
-		return;
-	msg.uuid = (char *)db_str(left, "uuid");
-	msg.n_ranks = 1;
-	msg.ranks = &rank;
-	rc = server_engine_call(eng, DRPC_METHOD_MGMT_POOL_DESTROY, &msg.base, &mgmt__pool_destroy_resp__descriptor, 60, &resp);
-	if (rc == 0) {
-		rc = ((Mgmt__PoolDestroyResp *)resp)->status;
-		protobuf_c_message_free_unpacked(resp, NULL);
-	}
-	if (rc == 0)
-		left_done(srv, msg.uuid, rank);
-	server_say("pool %s (%s) was destroyed while rank %u was offline: its remaining shards %s rank %u%s%s",
-		   db_str(left, "label"), msg.uuid, rank, rc == 0 ? "were removed from" : "stay, until the next rank joins, on",
-		   rank, rc == 0 ? "" : ": ", rc == 0 ? "" : d_errdesc(rc));
-}
-
-void
-server_pool_clean(struct server *srv)
-{
-	json_t *all, *left, *rank;
-	size_t  i, k;
-
-	pthread_mutex_lock(&srv->lock);
-	all = json_deep_copy(left_list(srv));
-	pthread_mutex_unlock(&srv->lock);
-	json_array_foreach(all, i, left)
-		json_array_foreach(json_object_get(left, "ranks"), k, rank)
-			clean_rank(srv, left, (uint32_t)json_integer_value(rank));
-	json_decref(all);
-}
-
-/* ---- destroy ---- */
-
-int
-pool_forget(struct server *srv, const char *uuid, const struct rank_array *skipped)
-{
-	json_t *pools, *p;
-	size_t  i;
-	int     rc;
-
-	pthread_mutex_lock(&srv->lock);
-	pools = server_db_pools(srv->db);
-	json_array_foreach(pools, i, p) {
-		if (strcmp(db_str(p, "uuid"), uuid) != 0)
-			continue;
-		if (skipped != NULL && skipped->n > 0)
-			json_array_append_new(left_list(srv),
-					      json_pack("{s:s, s:s, s:o}", "uuid", uuid, "label", db_str(p, "label"), "ranks",
-							pool_ranks_json(skipped->v, skipped->n)));
-		json_array_remove(pools, i);
-		break;
-	}
-	rc = server_db_save(srv->db);
-	if (rc != 0)
-		server_say("the system database cannot be written: %s", d_errdesc(rc));
-	server_known_tell(srv);
-	server_known_joined(srv); /* one that was skipped may have */
-	pthread_mutex_unlock(&srv->lock);
-	return rc;
-}
-
-void
-pool_creating_end(struct server *srv)
-{
-	json_t *pools = server_db_pools(srv->db), *p;
-	bool    changed = false;
-
-	for (size_t i = json_array_size(pools); i-- > 0;) {
-		p = json_array_get(pools, i);
-		if (strcmp(db_str(p, "state"), "creating") != 0)
-			continue;
-		server_say("the creation of pool %s did not finish: removing the incomplete pool", db_str(p, "label"));
-		json_array_append_new(left_list(srv), json_pack("{s:O, s:O, s:O}", "uuid", json_object_get(p, "uuid"), "label",
-								json_object_get(p, "label"), "ranks", json_object_get(p, "ranks")));
-		json_array_remove(pools, i);
-		changed = true;
-	}
-	if (changed && server_db_save(srv->db) != 0)
-		server_say("the system database cannot be written");
-}
 
 /** Who takes part, and who is skipped. */
 struct parts {
@@ -227,6 +76,21 @@ check_service(const struct pool_call *c, bool force, struct parts *p, struct ans
 			   db_str(c->rec, "label"), c->svc.n - living, c->svc.n);
 }
 
+/** A service that has lost its replicas does not object to the destruction, so the shards must show that the pool is empty. */
+static int
+check_lost_service(struct server *srv, const struct pool_call *c, struct answer *a)
+{
+	struct pool_holdings held = pool_holdings_of(srv, c->rec);
+
+	if (held.used_nr == 0 || 2 * held.voter_nr > c->svc.n)
+		return 0;
+	return answer_fail(
+		a, -DER_BUSY,
+		"pool %s has containers on %zu ranks, and its service lacks replicas: `dmg pool recover-service` may save "
+		"the pool, and --recursive destroys it with its containers",
+		db_str(c->rec, "label"), held.used_nr);
+}
+
 /** Tell the engines, and remember whom they missed. */
 static int
 destroy(struct server *srv, const json_t *req, struct pool_call *c, struct parts *p, struct answer *a)
@@ -255,10 +119,15 @@ destroy(struct server *srv, const json_t *req, struct pool_call *c, struct parts
 	resp = (const Mgmt__PoolDestroyResp *)c->resp;
 	for (i = 0; i < resp->n_missed && p->skipped.n < RANKS_MAX; i++)
 		p->skipped.v[p->skipped.n++] = resp->missed[i];
-	if (pool_forget(srv, msg.uuid, &p->skipped) == -DER_NOTLEADER)
-		return answer_fail(a, -DER_NOTLEADER,
-				   "pool %s: the leader of the management service changed; destroy the pool again",
+	rc = pool_forget(srv, msg.uuid, &p->skipped);
+	if (rc == -DER_NOTLEADER)
+		return answer_fail(a, rc, "pool %s: the leader of the management service changed; destroy the pool again",
 				   db_str(c->rec, "label"));
+	if (rc != 0)
+		return answer_fail(a, rc,
+				   "pool %s: its data is destroyed, but the system database cannot be written: %s; check the disk "
+				   "under control_metadata, and destroy the pool again",
+				   db_str(c->rec, "label"), d_errdesc(rc));
 	a->response = json_pack("{s:o}", "skipped_ranks", pool_ranks_json(p->skipped.v, p->skipped.n));
 	return 0;
 }
@@ -276,6 +145,8 @@ method_pool_destroy(struct server *srv, json_t *req, struct answer *a)
 	rc = choose_parts(srv, &c, force, &p, a);
 	if (rc == 0)
 		rc = check_service(&c, force, &p, a);
+	if (rc == 0 && !force && !json_is_true(json_object_get(req, "recursive")))
+		rc = check_lost_service(srv, &c, a);
 	if (rc == 0)
 		rc = destroy(srv, req, &c, &p, a);
 	if (rc == 0)

@@ -217,6 +217,43 @@ is_done_already(struct removal *rm, const struct server_selection *sel)
 	return sel->nr > 0;
 }
 
+/** Did @later take the place of @earlier? A host that was replaced keeps its name, and often its address. */
+static bool
+has_replaced(const json_t *later, const json_t *earlier, const struct server_selection *sel)
+{
+	const char *name = db_str(later, "host");
+
+	if (server_member_serves(earlier) || db_int(later, "idx") != db_int(earlier, "idx") ||
+	    db_int(later, "rank") <= db_int(earlier, "rank"))
+		return false;
+	return strcmp(db_str(later, "addr"), db_str(earlier, "addr")) == 0 ||
+	       (strcmp(name, db_str(earlier, "host")) == 0 && server_selection_has_name(sel, name));
+}
+
+/** A host name that stands for a failed rank and for its replacement does not tell which of them is to go. With the lock. */
+static int
+check_hosts_are_unique(struct server *srv, const struct server_selection *sel, struct answer *a)
+{
+	json_t *members = server_db_members(srv->db), *later, *earlier;
+	size_t  i, k;
+
+	json_array_foreach(members, i, later) {
+		if (sel->nr > 0 || !server_selected(sel, later))
+			continue;
+		json_array_foreach(members, k, earlier) {
+			uint32_t old = (uint32_t)db_int(earlier, "rank"), new = (uint32_t)db_int(later, "rank");
+
+			if (has_replaced(later, earlier, sel))
+				return answer_fail(
+					a, -DER_INVAL,
+					"%s names both rank %u (%s) and its replacement, rank %u (%s). Nothing was removed. "
+					"Name the ranks instead: `dmg system remove --ranks %u` removes the old one",
+					sel->hosts, old, db_str(earlier, "state"), new, db_str(later, "state"), old);
+		}
+	}
+	return 0;
+}
+
 /** With the lock. */
 static int
 collect_ranks(struct removal *rm, const struct server_selection *sel, struct answer *a)
@@ -362,7 +399,7 @@ method_system_remove(struct server *srv, json_t *req, struct answer *a)
 	pthread_mutex_lock(&srv->lock);
 	if (is_done_already(&rm, &sel))
 		a->response = json_pack("{s:s, s:s}", "ranks", db_str(req, "ranks"), "waits_for", "");
-	else if ((rc = server_selection_check(srv, &sel, a)) == 0)
+	else if ((rc = server_selection_check(srv, &sel, a)) == 0 && (rc = check_hosts_are_unique(srv, &sel, a)) == 0)
 		rc = collect_ranks(&rm, &sel, a);
 	pthread_mutex_unlock(&srv->lock);
 	if (rc == 0 && rm.ranks.n > 0)

@@ -223,6 +223,22 @@ server_selection_names(const struct server_selection *sel)
 	return sel->nr > 0 || sel->hosts[0] != '\0';
 }
 
+bool
+server_selection_has_name(const struct server_selection *sel, const char *name)
+{
+	char word[256];
+
+	for (const char *p = sel->hosts; *p != '\0'; p += strspn(p, ",")) {
+		size_t len = strcspn(p, ",");
+
+		snprintf(word, sizeof(word), "%.*s", (int)len, p);
+		if (same_host_name(word, name))
+			return true;
+		p += len;
+	}
+	return false;
+}
+
 char *
 server_absent_ranks(struct server *srv, const struct server_selection *sel)
 {

@@ -22,6 +22,8 @@ void server_selection_free(struct server_selection *sel);
 bool server_selected(const struct server_selection *sel, const json_t *member);
 /** Does it name ranks or hosts? */
 bool server_selection_names(const struct server_selection *sel);
+/** Is @name among its hosts as a name, and not merely by its address? */
+bool server_selection_has_name(const struct server_selection *sel, const char *name);
 
 /** Ranks that are named, and that no member has: "5,7". free(). With the lock. */
 char *server_absent_ranks(struct server *srv, const struct server_selection *sel);

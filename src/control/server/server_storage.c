@@ -346,24 +346,96 @@ await_join(struct server_engine *eng, char *error, size_t error_bytes)
 	return rc;
 }
 
+/** Are all disks of the engine there, and formatted together? It may then hold the last copy of some data. */
+static bool
+has_intact_disks(const struct server_engine *eng)
+{
+	json_t          *devs = engine_devices(eng), *dev;
+	bool             intact = json_array_size(devs) > 0;
+	struct bio_probe first, probe;
+	size_t           i;
+
+	json_array_foreach(devs, i, dev) {
+		bio_probe_content(db_str(dev, "path"), &probe);
+		if (i == 0)
+			first = probe;
+		intact = intact && probe.content == BIO_CONTENT_OURS && uuid_compare(probe.owner, first.owner) == 0;
+	}
+	json_decref(devs);
+	return intact;
+}
+
+struct format {
+	bool is_chosen;
+	int  rc;
+	char error[1024];
+};
+
+/**
+ * A forced format that names no engines is meant for the failed ones. It spares those that are merely stopped, unless the whole
+ * host is stopped and intact, and starts afresh.
+ */
+static void
+spare_intact(struct server *srv, bool replace, struct format *formats)
+{
+	uint32_t nr = srv->cfg->engines_count, intact_nr = 0;
+
+	for (uint32_t i = 0; i < nr; i++) {
+		if (srv->engines[i].pid != 0 || !has_intact_disks(&srv->engines[i]))
+			continue;
+		intact_nr++;
+		formats[i].rc = -DER_EXIST;
+		snprintf(
+			formats[i].error, sizeof(formats[i].error),
+			"its disks hold data, and the host has %u engines, so it was not formatted; add `--engines %u` to erase it",
+			nr, i);
+	}
+	for (uint32_t i = 0; i < nr && intact_nr == nr && !replace; i++)
+		formats[i].rc = 0;
+}
+
+static int
+choose_engines(struct server *srv, const json_t *named, struct format *formats, struct answer *a)
+{
+	uint32_t nr = srv->cfg->engines_count;
+	json_t  *idx;
+	size_t   k;
+
+	for (uint32_t i = 0; i < nr; i++)
+		formats[i].is_chosen = named == NULL;
+	if (named != NULL && json_array_size(named) == 0)
+		return answer_fail(a, -DER_INVAL, "engines must be a list of numbers, such as [0]");
+	json_array_foreach(named, k, idx) {
+		if (!json_is_integer(idx) || (uint64_t)json_integer_value(idx) >= nr)
+			return answer_fail(a, -DER_INVAL, "this host has the engines 0 to %u; nothing was formatted", nr - 1);
+		formats[json_integer_value(idx)].is_chosen = true;
+	}
+	return 0;
+}
+
 int
 method_storage_format(struct server *srv, json_t *req, struct answer *a)
 {
-	bool     force = json_is_true(json_object_get(req, "reformat")), replace = json_is_true(json_object_get(req, "replace"));
-	uint32_t nr = srv->cfg->engines_count, i;
-	json_t  *list = json_array();
-	struct {
-		int  rc;
-		char error[1024];
-	} *done = calloc(nr, sizeof(*done));
+	bool force = json_is_true(json_object_get(req, "reformat")), replace = json_is_true(json_object_get(req, "replace"));
+	const json_t  *named = json_object_get(req, "engines");
+	uint32_t       nr = srv->cfg->engines_count, i;
+	struct format *done = calloc(nr, sizeof(*done));
+	int            rc = done != NULL ? choose_engines(srv, named, done, a) : -DER_NOMEM;
+	json_t        *list;
 
-	if (done == NULL) {
-		json_decref(list);
-		return -DER_NOMEM;
+	if (rc != 0) {
+		free(done);
+		return rc;
 	}
+	if (force && named == NULL && nr > 1)
+		spare_intact(srv, replace, done);
 	for (i = 0; i < nr; i++)
-		done[i].rc = format_engine(&srv->engines[i], force, replace, done[i].error, sizeof(done[i].error));
+		if (done[i].is_chosen && done[i].rc == 0)
+			done[i].rc = format_engine(&srv->engines[i], force, replace, done[i].error, sizeof(done[i].error));
+	list = json_array();
 	for (i = 0; i < nr; i++) {
+		if (!done[i].is_chosen)
+			continue;
 		if (done[i].rc == 0)
 			done[i].rc = await_join(&srv->engines[i], done[i].error, sizeof(done[i].error));
 		json_array_append_new(list, json_pack("{s:i, s:i, s:s, s:s, s:o}", "idx", (int)i, "status", done[i].rc, "error",

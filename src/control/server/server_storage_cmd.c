@@ -25,7 +25,7 @@ check_disk(uint32_t idx, const char *path, uuid_t owner, char *why)
 		return CTL_FAIL(
 			why, -DER_UNINIT,
 			"engine %u: %s is missing, unreadable or not formatted for an engine. Correct bdev_list. If the disk is "
-			"lost, use `dmg storage format --force --replace`",
+			"lost, use `dmg -l HOST storage format --force --replace`",
 			idx, path);
 	if (probe.busy)
 		return CTL_FAIL(why, -DER_BUSY, "engine %u: %s is in use: stop daos_server on this host first", idx, path);

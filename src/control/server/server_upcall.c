@@ -246,6 +246,8 @@ method_pool_replicas(struct server *srv, json_t *req, struct answer *a)
 	if (json_array_size(reps) > 0 && pool != NULL && !json_equal(json_object_get(pool, "svc_reps"), reps)) {
 		json_object_set(pool, "svc_reps", reps);
 		rc = server_db_save(srv->db);
+		if (rc != 0) /* A repeated report finds no difference any more. */
+			server_known_save(srv);
 		server_known_tell(srv);
 		changed = rc == 0;
 	}

@@ -1,0 +1,182 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""Nothing is destroyed on the word of a record (docs/internals/deletions.md): pools, containers, ranks and disks."""
+import contextlib, json, os, signal, subprocess, urllib.request
+from cluster import Cluster, wait_until
+from test_check import DISCARD, INTERACT, ON_MS, check_pools, edited
+
+GHOST = '01234567-89ab-cdef-0123-456789abcdef'
+
+
+def stored(c):
+    return json.loads((c.dir / 'engine0/daos_system.json').read_text())['db']
+
+
+def pools_on_disks(c):
+    return {p['uuid'] for p in call(c, 'host/storage-pools')['response']['pools']}
+
+
+def call(c, method, **request):
+    sent = urllib.request.Request(f'http://localhost:10001/v1/{method}', json.dumps(request).encode(), {'Content-Type': 'application/json'})
+    try:
+        return json.load(urllib.request.build_opener(urllib.request.ProxyHandler({})).open(sent))
+    except urllib.error.HTTPError as refusal:
+        return json.load(refusal)
+
+
+def pool_with_data(c, label, *more):
+    uuid = c.pool(label, '100MB', *more)['uuid']
+    c.daos('cont', 'create', label, 'values', check=True)
+    c.daos('kv', 'put', label, 'values', 'key', 'only copy', check=True)
+    return uuid
+
+
+def has_data(c, label):
+    return c.daos('kv', 'get', label, 'values', 'key').out.strip() == 'only copy'
+
+
+@contextlib.contextmanager
+def full(folder):
+    with contextlib.suppress(OSError):
+        (folder / 'filler').write_bytes(bytes(2 << 20))
+    yield
+    (folder / 'filler').unlink()
+
+
+def test_a_full_system_disk_confirms_no_creation_and_no_destruction():
+    with Cluster() as c:
+        folder = c.dir / 'engine0'
+        folder.mkdir()
+        subprocess.run(['mount', '-t', 'tmpfs', '-o', 'size=1M', 'none', folder], check=True)
+        c.up()
+        old = c.pool('old', '100MB')['uuid']
+        os.kill(c.engine_pid(), signal.SIGSTOP)
+        create = c.start('create', 'dmg', '-o', c.dir / 'dmg.yml', 'pool', 'create', 'new', '-z', '100MB')
+        wait_until('the creation is recorded', lambda: len(stored(c)['pools']) == 2)
+        with full(folder):
+            os.kill(c.engine_pid(), signal.SIGCONT)
+            assert create.wait() == 1 and 'system database cannot be written' in c.console('create'), c.console('create')
+            assert pools_on_disks(c) == {old}
+            refused = c.dmg('pool', 'destroy', 'old')
+            assert refused.rc == 1 and 'destroy the pool again' in refused.err, refused
+        c.dmg('pool', 'destroy', 'old', check=True)
+        wait_until('the failed creation is forgotten', lambda: stored(c)['pools'] == [])
+        c.pool('new', '100MB')
+        c.down()
+        subprocess.run(['umount', folder], check=True)
+
+
+def test_the_shards_decide_what_becomes_of_an_unfinished_creation():
+    with Cluster() as c:
+        c.up()
+        used, empty, dropped = pool_with_data(c, 'used'), c.pool('empty', '100MB')['uuid'], pool_with_data(c, 'dropped')
+        leftover = c.pool('leftover', '100MB')['uuid']
+        with edited(c) as db:
+            old = {p['label']: {**p, 'state': 'creating'} for p in db['pools']}
+            db['pools'] = [old['used'], old['empty'], {**old['empty'], 'uuid': GHOST, 'label': 'ghost'}]
+            db['left'] = [{key: old[label][key] for key in ('uuid', 'label', 'ranks')} for label in ('dropped', 'leftover')]
+        wait_until('the clean-up has ended', lambda: stored(c)['left'] == [])
+        assert pools_on_disks(c) == {used, empty, dropped}, leftover
+        assert {p['label']: p['state'] for p in stored(c)['pools']} == {'used': 'ready', 'empty': 'ready'}
+        assert has_data(c, 'used')
+        wait_until('an event names the kept shards', lambda: 'containers of pool dropped' in c.dmg('system', 'events').out)
+
+        too_large = call(c, 'pool/create', label='again', uuid=dropped, total_bytes=1 << 40)
+        assert 'have shards of a pool' in too_large['error'], too_large
+        c.dmg('check', 'enable', check=True)
+        assert set(check_pools(c)) == {(ON_MS, dropped)}
+        assert has_data(c, 'dropped')
+
+
+def test_the_checker_does_not_act_on_an_old_report():
+    with Cluster() as c:
+        c.up()
+        uuid = pool_with_data(c, 'tank')
+        c.dmg('check', 'enable', check=True)
+        with edited(c) as db:
+            record = db['pools'].pop()
+        report = check_pools(c, '-p', 'POOL_NONEXIST_ON_MS:INTERACT')[ON_MS, uuid]
+        assert report['action'] == INTERACT
+        with edited(c) as db:
+            db['pools'].append(record)
+        refused = c.dmg('check', 'repair', report['seq'], report['act_choices'].index(DISCARD))
+        assert refused.rc == 1 and 'nothing was removed' in refused.err, refused
+        assert has_data(c, 'tank')
+
+
+def test_a_pool_without_its_service_is_not_taken_for_empty():
+    with Cluster(engines=2) as c:
+        c.up()
+        pool = c.pool('tank', '200MB', '--properties=rd_fac:0,svc_rf:0')
+        c.cont()
+        mnt = c.mount()
+        for name in range(20):
+            (mnt / str(name)).write_bytes(os.urandom(100 << 10))
+        c.umount(mnt)
+        voter = pool['svc_reps'][0]
+        members = c.dmg('-j', 'system', 'query', check=True).json['response']['members']
+        host = next(m['addr'] for m in members if m['rank'] == voter)
+        c.dmg('system', 'stop', '--ranks', voter, check=True)
+        c.dmg('-l', host, 'storage', 'format', '--force', '--replace', check=True)
+        refused = c.dmg('pool', 'destroy', 'tank')
+        assert refused.rc == 1 and 'has containers' in refused.err, refused
+        c.dmg('pool', 'destroy', 'tank', '--recursive', '--force', check=True)
+
+
+def test_a_host_name_does_not_stand_for_a_failed_rank_and_its_replacement():
+    def ranks():
+        return {m['rank']: m['state'] for m in c.dmg('-j', 'system', 'query', check=True).json['response']['members']}
+
+    with Cluster(engines=2) as c:
+        c.up()
+        members = c.dmg('-j', 'system', 'query', check=True).json['response']['members']
+        old = next(m['rank'] for m in members if m['addr'].endswith(':10002'))
+        c.dmg('system', 'stop', '--ranks', old, check=True)
+        refused = c.dmg('storage', 'format', '--force')
+        assert refused.rc == 1 and 'Name the host with -l' in refused.err, refused
+        assert len(ranks()) == 2
+        c.dmg('-l', 'localhost:10002', 'storage', 'format', '--force', check=True)
+
+        refused = c.dmg('system', 'remove', '--rank-hosts', 'localhost:10002', '--force')
+        assert refused.rc == 1 and f'--ranks {old}' in refused.err, refused
+        c.dmg('system', 'remove', '--ranks', old, '--force', check=True)
+        assert ranks() == {1 - old: 'Joined', 2: 'Joined'}
+
+
+class TwoEngines(Cluster):
+    def server_config(self, i):
+        head, engine = super().server_config(i).split('engines:\n')
+        second = engine.replace('engine0', 'engine1').replace('disk0', 'disk1').replace('port: 31416', 'port: 31516')
+        return f'{head}engines:\n{engine}{second}'
+
+    def identities(self):
+        return [json.loads((self.dir / f'engine{i}/superblock.json').read_text())['db']['uuid'] for i in range(2)]
+
+
+def test_a_format_spares_the_engines_that_are_merely_stopped():
+    def erased_by(*options, rc=0):
+        c.dmg('system', 'stop', check=True)
+        before = c.identities()
+        result = c.dmg('storage', 'format', '--force', *options)
+        assert result.rc == rc, result
+        return [i for i in range(2) if c.identities()[i] != before[i]]
+
+    with TwoEngines(targets=1, disk='256MiB') as c:
+        c.start_server()
+        c.dmg('storage', 'format', check=True)
+        assert erased_by('--replace', rc=1) == []
+        assert erased_by('--engines', '2', rc=1) == []
+        assert erased_by('--engines', 'all', rc=2) == []
+        assert erased_by('--replace', '--engines', '1') == [1]
+        c.dmg('system', 'stop', check=True)
+        (c.dir / 'disk0').unlink()
+        assert erased_by('--replace', rc=1) == [0]
+        assert erased_by() == [0, 1]
+
+
+def test_the_test_of_a_pool_destroys_only_its_own_container():
+    with Cluster() as c:
+        c.up()
+        c.pool('tank', '300MB')
+        c.daos('cont', 'create', 'tank', 'autotest_cont', check=True)
+        c.daos('pool', 'autotest', 'tank', '-D', '1', '--skip-big', check=True)
+        assert [cont['label'] for cont in c.daos('-j', 'cont', 'list', 'tank', check=True).json['response']] == ['autotest_cont']
