@@ -57,6 +57,7 @@ struct pool_entry {
 	uint64_t             counted_epoch;   /**< The counts of copied objects belong to the round with this epoch. */
 	bool                 replica_unnamed; /**< the service said last that it has no replica here */
 	bool                 replica_doubted; /**< a ULT finds out whether ours is one still */
+	uint32_t             damaged_nr;      /**< of shards that pool_tgt_damage.c keeps closed */
 	bool                 claiming;        /**< a ULT of pool_failover.c runs */
 };
 /** ds_pool_child and what others need not see. */
@@ -123,7 +124,7 @@ MAY_YIELD int pool_disk_tell(struct ds_pool *pool, uint32_t idx, uint32_t change
 /** The same of the targets @tgts. */
 MAY_YIELD int pool_tgts_tell(struct ds_pool *pool, struct crt_u32_array tgts, uint32_t change) MUST_CHECK;
 /* pool_tgt_damage.c */
-/** The shard of @tgt cannot be opened, for what is stored is wrong: it is emptied when the service agrees. */
+/** The shard of @tgt cannot be opened, for what is stored is wrong: it is emptied when the others are verified. */
 int pool_shard_damaged(struct ds_pool *pool, uint32_t tgt) MUST_CHECK;
 /** The same of one that is open, on its target's xstream; once. */
 MAY_YIELD int pool_shard_lost_page(struct ds_pool_child *child) MUST_CHECK;

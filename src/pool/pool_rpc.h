@@ -209,9 +209,10 @@ CRT_RPC_DECLARE(pool_tgt_create, POOL_TGT_CREATE_IN, POOL_TGT_CREATE_OUT)
 CRT_RPC_DECLARE(pool_tgt_destroy, POOL_TGT_DESTROY_IN, POOL_TGT_DESTROY_OUT)
 
 /** @space as in POOL_QUERY_TGTS, by target index. @scrub: enum pool_scrub_count, the sums of all. @widest: if asked
- *  for, the class of erasure code with most cells. */
-#define POOL_TGT_QUERY_IN(F)  F(uuid, pool) F(bool, asks_widest)
-#define POOL_TGT_QUERY_OUT(F) F(int32_t, rc) F(u64s, space) F(u64s, scrub) F(uint32_t, widest)
+ *  for, the class of erasure code with most cells. @verify_since: 0, or an epoch after which the shards in service are to read
+ *  all that they store. @verified: enum pool_verified, the worst of those shards. */
+#define POOL_TGT_QUERY_IN(F)  F(uuid, pool) F(bool, asks_widest) F(uint64_t, verify_since)
+#define POOL_TGT_QUERY_OUT(F) F(int32_t, rc) F(u64s, space) F(u64s, scrub) F(uint32_t, widest) F(uint32_t, verified)
 CRT_RPC_DECLARE(pool_tgt_query, POOL_TGT_QUERY_IN, POOL_TGT_QUERY_OUT)
 
 /** What targets have to know, when it changes. @props: encoded. */

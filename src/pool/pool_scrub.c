@@ -6,6 +6,8 @@
  *     lazy    while no user asks the target for anything, half of the time
  *     timed   evenly over the whole period, at most half of the time, users or not
  *
+ * Before another engine erases a damaged shard, it asks for a pass (pool_scrub_verify()). That pass takes half of the time.
+ *
  * What cannot be mended is tried again after growing pauses, and soon after a new map: another copy may be back.
  */
 #define D_LOGFAC LOG_FAC_POOL
@@ -41,12 +43,15 @@ struct pool_scrub {
 	struct vos_scrub  at;
 	bool              running;
 	uint64_t          begun_s, marked_ns, step_due_ns, pass_nr, read_nr;
+	uint64_t          begun_epoch, verified_epoch; /**< when this pass began, and the last complete one; 0: before the start */
+	uint64_t          wanted_epoch;                /**< another engine waits for a pass that begins after this */
 	/* mending */
 	uint64_t               mended_ns, retry_ns; /**< when the last walk ended; how long after it the next one is due */
 	uint32_t               failed_nr;           /**< in this walk */
 	struct vos_damage_stat said;                /**< by the last event */
 	uint64_t               worn_nr;             /**< blocks that were found when it asked to be drained last */
 	bool                   lost, lost_told;     /**< a page of the metadata */
+	bool                   lacks_page;
 };
 
 static struct pool_scrub *
@@ -166,18 +171,25 @@ used_bytes(const struct pool_scrub *s, bool with_meta)
 	return info.nvme_total - info.nvme_free + (with_meta ? info.scm_total - info.scm_free : 0);
 }
 
+static bool
+is_verifying(const struct pool_scrub *s)
+{
+	return s->wanted_epoch > s->verified_epoch;
+}
+
 /** Begin a pass if it is time; else returns in how many nanoseconds it is. A clock that was set back delays none. */
 static uint64_t
 pass_begin(struct pool_scrub *s)
 {
 	uint64_t now_s = plat_realtime_ns() / NSEC_PER_SEC;
 
-	D_ASSERT(!s->running && s->at.blk_off == 0);
-	if (s->begun_s != 0 && now_s >= s->begun_s && now_s - s->begun_s < s->freq_s)
+	D_ASSERT(is_verifying(s) || (!s->running && s->at.blk_off == 0));
+	if (!is_verifying(s) && s->begun_s != 0 && now_s >= s->begun_s && now_s - s->begun_s < s->freq_s)
 		return (s->freq_s - (now_s - s->begun_s)) * NSEC_PER_SEC;
 	s->meta = (struct umem_scrub){0};
 	s->at = (struct vos_scrub){0};
 	s->begun_s = now_s;
+	s->begun_epoch = MAX_OF(mend_now(s), s->wanted_epoch);
 	s->running = true;
 	return 0;
 }
@@ -189,9 +201,9 @@ step(struct pool_scrub *s)
 	uint64_t begun_ns = plat_now_ns(), before = s->at.checked_nr, took_ns, share_ns;
 	int      rc;
 
-	if (!s->running)
+	if (!s->running || s->begun_epoch < s->wanted_epoch)
 		return pass_begin(s);
-	if (s->mode == DAOS_SCRUB_MODE_LAZY && obj_ops(s) != NULL && obj_ops(s)->has_users())
+	if (!is_verifying(s) && s->mode == DAOS_SCRUB_MODE_LAZY && obj_ops(s) != NULL && obj_ops(s)->has_users())
 		return BUSY_NS;
 	rc = s->meta.ended ? 0 : vos_pool_scrub_meta(s->child->spc_vos, &s->meta, (uint64_t)STEP_BLK_NR * BIO_BLOCK_BYTES);
 	if (rc == 0 && s->meta.ended)
@@ -199,6 +211,8 @@ step(struct pool_scrub *s)
 	s->read_nr += s->at.checked_nr - before;
 	s->running = !s->at.ended;
 	s->pass_nr += s->at.ended;
+	if (rc == 0 && s->at.ended)
+		s->verified_epoch = s->begun_epoch;
 	if (rc == 0 && (s->at.ended || begun_ns - s->marked_ns >= MARK_NS)) {
 		s->marked_ns = begun_ns;
 		rc = vos_pool_set_scrub_mark(s->child->spc_vos, (struct vos_scrub_mark){s->begun_s, s->at.blk_off});
@@ -206,7 +220,7 @@ step(struct pool_scrub *s)
 	if (rc != 0)
 		return FAILED_NS; /* the device, or the log, has said why */
 	took_ns = plat_now_ns() - begun_ns;
-	if (s->mode == DAOS_SCRUB_MODE_LAZY || s->at.ended)
+	if (s->mode == DAOS_SCRUB_MODE_LAZY || is_verifying(s) || s->at.ended)
 		return took_ns;
 	share_ns = s->freq_s * NSEC_PER_SEC / (used_bytes(s, true) / BIO_BLOCK_BYTES / STEP_BLK_NR + 1);
 	return MAX_OF(share_ns, 2 * took_ns) - took_ns;
@@ -221,7 +235,7 @@ scrub_main(void *arg)
 
 	while (!s->stopping) {
 		uint64_t now = plat_now_ns(), mend_ns = mend_due_ns(s),
-			 step_ns = s->mode == DAOS_SCRUB_MODE_OFF ? NEVER : s->step_due_ns;
+			 step_ns = s->mode == DAOS_SCRUB_MODE_OFF && !is_verifying(s) ? NEVER : s->step_due_ns;
 		uint64_t due = MIN_OF(mend_ns, step_ns);
 		int      value;
 
@@ -257,8 +271,10 @@ wake(void *arg)
 static void
 page_lost(void *arg)
 {
-	((struct pool_scrub *)arg)->lost = true;
-	wake(arg);
+	struct pool_scrub *s = arg;
+
+	s->lost = s->lacks_page = true;
+	wake(s);
 }
 
 int
@@ -308,11 +324,27 @@ pool_scrub_told(struct ds_pool_child *child, const daos_prop_t *prop)
 
 /* ---- what it says ---- */
 
+enum pool_verified
+pool_scrub_verify(struct ds_pool_child *child, uint64_t since)
+{
+	struct pool_scrub     *s = scrub_of(child);
+	struct vos_damage_stat stat;
+
+	if (s->verified_epoch < since) {
+		s->wanted_epoch = MAX_OF(s->wanted_epoch, since);
+		s->step_due_ns = 0;
+		wake(s);
+		return POOL_VERIFIED_NOT_YET;
+	}
+	vos_pool_damage(child->spc_vos, &stat);
+	return s->lacks_page || stat.left_nr > 0 ? POOL_VERIFIED_DAMAGED : POOL_VERIFIED_INTACT;
+}
+
 void
 pool_scrub_counts(const struct ds_pool_child *child, uint64_t ret_counts[POOL_SCRUB_COUNT_NR])
 {
 	const struct pool_scrub *s = scrub_of(child);
-	bool                     running = s->running && s->mode != DAOS_SCRUB_MODE_OFF;
+	bool                     running = s->running && (s->mode != DAOS_SCRUB_MODE_OFF || is_verifying(s));
 	struct vos_damage_stat   stat;
 
 	vos_pool_damage(child->spc_vos, &stat);

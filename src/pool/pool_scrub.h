@@ -17,9 +17,19 @@ enum pool_scrub_count {
 	POOL_SCRUB_COUNT_NR
 };
 
+/** Whether shards can be read completely. It travels between engines. A greater value is worse. */
+enum pool_verified {
+	POOL_VERIFIED_UNKNOWN, /**< An engine of an earlier release replies with this. */
+	POOL_VERIFIED_INTACT,
+	POOL_VERIFIED_NOT_YET,
+	POOL_VERIFIED_DAMAGED,
+};
+
 /** Sets pool_child.scrub, which is free()d when VOS is closed. */
 int  pool_scrub_open(struct ds_pool_child *child) MUST_CHECK;
 MAY_YIELD void pool_scrub_stop(struct ds_pool_child *child);
 /** The service has told the pool's properties, and its map. */
 void pool_scrub_told(struct ds_pool_child *child, const daos_prop_t *prop);
 void pool_scrub_counts(const struct ds_pool_child *child, uint64_t ret_counts[POOL_SCRUB_COUNT_NR]);
+/** Returns the result of a pass that began after the epoch @since. It starts such a pass if needed, whatever the properties say. */
+enum pool_verified pool_scrub_verify(struct ds_pool_child *child, uint64_t since);

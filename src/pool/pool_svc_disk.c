@@ -90,6 +90,19 @@ pool_svc_disk_lost(struct pool_svc *svc, const struct pool_map_change_in *in)
 	return rc;
 }
 
+/** Does every container survive the loss of the target? Errors: RF */
+MAY_YIELD static int
+check_erasure(struct pool_svc *svc, const struct pool_map_change_in *in)
+{
+	struct pool_factors factors;
+	uint32_t            failed;
+	int                 rc = pool_factors_read(svc, &factors);
+
+	if (rc != 0)
+		return rc;
+	return factors.lowest > 0 && pool_exclusion_fits(svc->ps_map, in->ranks, factors.lowest, &failed) ? 0 : -DER_RF;
+}
+
 MAY_YIELD int
 pool_svc_shard_damaged(struct pool_svc *svc, const struct pool_map_change_in *in)
 {
@@ -101,11 +114,14 @@ pool_svc_shard_damaged(struct pool_svc *svc, const struct pool_map_change_in *in
 		rc = pool_svc_redun_fac(svc, &redun_fac);
 	if (rc != 0)
 		return rc;
-	/* The engine erases the shard after a yes. One container with replicas must not decide that for those without. */
+	/* The engine closes the shard after a yes. One container with replicas must not decide that for those without. */
 	if (pool_svc_has_weaker(svc))
 		redun_fac = (uint32_t)of_pool;
 	if (redun_fac == 0 || !pool_exclusion_fits(svc->ps_map, in->ranks, redun_fac, &failed)) /* even if it is out already */
 		return -DER_RF;
 	rc = pool_svc_disk_failed(svc, in);
-	return rc != 0 || in->change == POOL_MAP_PAGE_LOST ? rc : pool_svc_disk_lost(svc, in);
+	if (rc != 0 || in->change == POOL_MAP_PAGE_LOST)
+		return rc;
+	rc = check_erasure(svc, in);
+	return rc != 0 ? rc : pool_svc_disk_lost(svc, in);
 }

@@ -1,26 +1,80 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * Shards whose heap or log is found damaged when the engine starts. The pool runs here without them. They are left as they are
- * until the pool's service has said that others have their data; then each is emptied where it lies, and filled like
- * one that has lost its disk.
+ * Shards whose heap or log is damaged. Such a shard may still hold the only intact copy of other data, so it is erased last:
  *
- * A shard that comes upon a damaged page later is taken out of service and closed first. If the pool cannot do without it, it goes
- * on with all that the page does not hold.
+ *  1. The pool's service takes the target out of service, and the engine closes the shard. If the pool cannot do without an open
+ *     shard, that shard goes on with all that the damaged page does not hold.
+ *  2. The targets of all other ranks read everything that they store. The shard stays as it is while one of them finds damage.
+ *  3. The service confirms that every container survives the loss. The shard is then emptied, and filled like one on a new disk.
  */
 #define D_LOGFAC LOG_FAC_POOL
 #include <daos_errno.h>
 #include "base/log.h"
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
+#include "pool/pool_rules.h"
+#include "pool/pool_scrub.h"
 
 #define PAUSE_NS     (1 * NSEC_PER_SEC)
 #define PAUSE_NS_MAX (60 * NSEC_PER_SEC)
 
+#define ASK_TIMEOUT_S 10
+
+enum damage_outcome {
+	DAMAGE_UNDECIDED, /**< a request has failed */
+	DAMAGE_SERVES,
+	DAMAGE_NEEDED,
+	DAMAGE_VERIFYING,
+	DAMAGE_OTHERS_DAMAGED,
+	DAMAGE_UNREPLICATED,
+	DAMAGE_ERASED,
+	DAMAGE_GONE, /**< the pool has stopped, or the disk was replaced */
+};
+
+static const char *const outcome_texts[] = {
+	[DAMAGE_SERVES] = "It keeps serving readable data, because the pool has too few replicas. Bring back the ranks that are "
+			  "offline, or restore the pool from a backup",
+	[DAMAGE_NEEDED] = "It is kept but serves no requests, because the pool has too few replicas. Bring back the ranks that are "
+			  "offline, or restore the pool from a backup",
+	[DAMAGE_VERIFYING] = "It is out of service, and is kept until the other ranks have verified their replicas",
+	[DAMAGE_OTHERS_DAMAGED] =
+		"It is out of service, and is kept, because another rank has damaged data too. Overwrite or delete "
+		"that data; the log of that rank names it",
+	[DAMAGE_UNREPLICATED] =
+		"It is out of service, and is kept, because a container has too little redundancy to lose it. Bring "
+		"back the ranks that are offline, or destroy the containers with rd_fac:0",
+	[DAMAGE_ERASED] = "The target was erased and is being rebuilt from replicas; check its disk",
+};
+
 struct damage {
 	struct ds_pool *pool; /**< with a reference */
 	uint32_t        tgt;
-	bool            open; /**< still */
+	bool            open;              /**< still */
+	uint64_t        since;             /**< the epoch after which the others must have read their data; 0: none yet */
+	bool            others_had_damage; /**< in the passes since then */
 };
+
+static struct pool_entry *
+entry_of(const struct damage *d)
+{
+	return CONTAINER_OF(d->pool, struct pool_entry, pub);
+}
+
+/* ---- on the target ---- */
+
+/** Errors: ALREADY its device was replaced meanwhile */
+MAY_YIELD static int
+check_on_target(void *arg)
+{
+	const struct damage  *d = arg;
+	struct ds_pool_child *child = d->open ? NULL : ds_pool_child_lookup(d->pool->sp_uuid);
+
+	D_ASSERT(dss_self()->dx_tgt_id == (int)d->tgt);
+	if (child == NULL)
+		return 0;
+	ds_pool_child_put(child);
+	return -DER_ALREADY;
+}
 
 MAY_YIELD static int
 close_on_target(void *arg)
@@ -33,52 +87,165 @@ close_on_target(void *arg)
 MAY_YIELD static int
 wipe_on_target(void *arg)
 {
-	const struct damage  *d = arg;
-	struct ds_pool_child *child = ds_pool_child_lookup(d->pool->sp_uuid);
-	int                   rc;
+	const struct damage *d = arg;
+	int                  rc = check_on_target(arg);
 
-	D_ASSERT(dss_self()->dx_tgt_id == (int)d->tgt);
-	if (child != NULL) { /* its device was replaced meanwhile */
-		ds_pool_child_put(child);
-		return 0;
-	}
-	rc = vos_pool_wipe(&dss_self()->dx_store, d->pool->sp_uuid);
+	D_ASSERT(!d->open);
+	if (rc == 0)
+		rc = vos_pool_wipe(&dss_self()->dx_store, d->pool->sp_uuid);
 	return rc != 0 ? rc : pool_child_open(d->pool, d->tgt);
 }
 
-/** Errors: SHUTDOWN the pool runs here no more | RF it cannot do without the shard | of asking, and of emptying */
+/** Errors: SHUTDOWN the pool runs here no more | those of @fn */
 MAY_YIELD static int
-damage_step(struct damage *d)
+run_on_target(struct damage *d, int (*fn)(void *arg))
 {
 	struct pool_module *pm = pool_module_of(d->pool->sp_engine);
 	struct ds_pool     *running;
-	int                 rc = pool_tgts_tell(d->pool, (struct crt_u32_array){.nr = 1, .v = &d->tgt},
-                                d->open ? POOL_MAP_PAGE_LOST : POOL_MAP_SHARD_DAMAGED);
+	int                 rc = -DER_SHUTDOWN;
 
 	ult_mutex_lock(&pm->start_stop);
 	running = ds_pool_lookup(d->pool->sp_engine, d->pool->sp_uuid);
-	if (pm->stopping || running != d->pool)
-		rc = -DER_SHUTDOWN;
-	else if (rc == 0)
-		rc = dss_ult_execute(d->pool->sp_engine, DSS_XS_OF_TGT(d->tgt), d->open ? close_on_target : wipe_on_target, d);
+	if (!pm->stopping && running == d->pool)
+		rc = dss_ult_execute(d->pool->sp_engine, DSS_XS_OF_TGT(d->tgt), fn, d);
 	if (running != NULL)
 		ds_pool_put(running);
 	ult_mutex_unlock(&pm->start_stop);
 	return rc;
 }
 
+/* ---- the other ranks ---- */
+
+static int
+verify_answered(crt_rpc_t *rpc, d_rank_t rank, int rc, void *arg)
+{
+	const struct pool_tgt_query_out *out = rc == 0 ? rpc->cr_output : NULL;
+	uint32_t                        *worst = arg;
+
+	if (out == NULL || out->rc != 0 || out->verified == POOL_VERIFIED_UNKNOWN)
+		*worst = MAX_OF(*worst, (uint32_t)POOL_VERIFIED_NOT_YET);
+	else
+		*worst = MAX_OF(*worst, out->verified);
+	return 0;
+}
+
+/** Asks each other rank in service. One that does not answer has verified nothing. */
+MAY_YIELD static enum pool_verified
+others_ask(const struct damage *d, const struct pool_map *map)
+{
+	struct pool_tgt_query_in in = {.verify_since = d->since};
+	d_rank_list_t            ranks = {.rl_ranks = calloc(pool_map_rank_nr(map), sizeof(d_rank_t))};
+	uint32_t                 worst = POOL_VERIFIED_INTACT;
+	struct dss_cast          all = {.ranks = &ranks,
+					.tag = DSS_TAG_SYS,
+					.opc = POOL_OPC(POOL_TGT_QUERY),
+					.in = &in,
+					.in_bytes = sizeof(in),
+					.timeout_s = ASK_TIMEOUT_S,
+					.done = verify_answered,
+					.arg = &worst};
+
+	uuid_copy(in.pool.b, d->pool->sp_uuid);
+	for (uint32_t r = 0; r < pool_map_rank_nr(map) && ranks.rl_ranks != NULL; r++)
+		if (pool_rank_has(map, r, PO_ST_SERVES) &&
+		    pool_map_domain(map, r)->rank != crt_rank_self(dss_crt(d->pool->sp_engine)))
+			ranks.rl_ranks[ranks.rl_nr++] = pool_map_domain(map, r)->rank;
+	if (ranks.rl_nr == 0 || dss_rpc_multicast(dss_self(), &all) != 0)
+		worst = POOL_VERIFIED_NOT_YET;
+	free(ranks.rl_ranks);
+	return (enum pool_verified)MIN_OF(worst, (uint32_t)POOL_VERIFIED_DAMAGED);
+}
+
+/** Damage may last for days. When it is gone, the passes that found it are too old to vouch for the rest. */
+MAY_YIELD static enum pool_verified
+others_verify(struct damage *d, const struct pool_map *map)
+{
+	enum pool_verified verified;
+
+	if (d->since == 0)
+		d->since = hlc_get(dss_hlc(d->pool->sp_engine));
+	verified = others_ask(d, map);
+	if (verified == POOL_VERIFIED_INTACT && d->others_had_damage) {
+		d->since = 0;
+		d->others_had_damage = false;
+		return POOL_VERIFIED_NOT_YET;
+	}
+	d->others_had_damage |= verified == POOL_VERIFIED_DAMAGED;
+	return verified;
+}
+
+/* ---- the steps ---- */
+
+MAY_YIELD static int
+service_tell(struct damage *d, uint32_t change)
+{
+	return pool_tgts_tell(d->pool, (struct crt_u32_array){.nr = 1, .v = &d->tgt}, change);
+}
+
+/** Errors: RF the pool cannot do without the shard | ALREADY | SHUTDOWN | those of asking */
+MAY_YIELD static int
+take_out_of_service(struct damage *d)
+{
+	int rc = run_on_target(d, check_on_target);
+
+	if (rc == 0)
+		rc = service_tell(d, POOL_MAP_PAGE_LOST);
+	if (rc != 0 || !d->open)
+		return rc;
+	entry_of(d)->damaged_nr++;
+	rc = run_on_target(d, close_on_target);
+	d->open = rc != 0;
+	entry_of(d)->damaged_nr -= d->open;
+	return rc;
+}
+
+static enum damage_outcome
+outcome_of_error(const struct damage *d, int rc)
+{
+	if (rc == -DER_SHUTDOWN || rc == -DER_ALREADY)
+		return DAMAGE_GONE;
+	D_WARN("pool " DF_UUID ": the damaged shard of target %u could not be replaced yet: " DF_RC, DP_UUID(d->pool->sp_uuid),
+	       d->tgt, DP_RC(rc));
+	return DAMAGE_UNDECIDED;
+}
+
+MAY_YIELD static enum damage_outcome
+damage_step(struct damage *d)
+{
+	struct pool_map   *map;
+	enum pool_verified verified;
+	int                rc = take_out_of_service(d);
+
+	if (rc == -DER_RF) {
+		d->since = 0;
+		return d->open ? DAMAGE_SERVES : DAMAGE_NEEDED;
+	}
+	if (rc != 0)
+		return outcome_of_error(d, rc);
+	map = ds_pool_map_get(d->pool);
+	if (map == NULL) {
+		ds_pool_behind(d->pool);
+		return DAMAGE_UNDECIDED;
+	}
+	verified = others_verify(d, map);
+	pool_map_decref(map);
+	if (verified != POOL_VERIFIED_INTACT)
+		return verified == POOL_VERIFIED_DAMAGED ? DAMAGE_OTHERS_DAMAGED : DAMAGE_VERIFYING;
+	rc = service_tell(d, POOL_MAP_SHARD_DAMAGED);
+	if (rc == -DER_RF)
+		return DAMAGE_UNREPLICATED;
+	if (rc == 0)
+		rc = run_on_target(d, wipe_on_target);
+	return rc == 0 ? DAMAGE_ERASED : outcome_of_error(d, rc);
+}
+
 static void
-damage_tell(const struct damage *d, int rc)
+damage_tell(const struct damage *d, enum damage_outcome outcome)
 {
 	struct dss_ras event = {.id = "pool_shard_damaged", .sev = DSS_RAS_ERROR, .of_rank = true, .pool = d->pool->sp_uuid};
 
 	dss_ras(d->pool->sp_engine, &event, "the metadata of target %u of rank %u is damaged. %s", d->tgt,
-		crt_rank_self(dss_crt(d->pool->sp_engine)),
-		rc == 0   ? "The target was erased and is being rebuilt from replicas; check its disk"
-		: d->open ? "It keeps serving readable data, because the pool has too few replicas. Bring back the ranks that are "
-			    "offline, or restore the pool from a backup"
-			  : "It is kept but serves no requests, because the pool has too few replicas. Bring back the ranks "
-			    "that are offline, or restore the pool from a backup");
+		crt_rank_self(dss_crt(d->pool->sp_engine)), outcome_texts[outcome]);
 }
 
 MAY_YIELD static void
@@ -86,24 +253,21 @@ damage_ult(void *arg)
 {
 	struct damage      *d = arg;
 	struct pool_module *pm = pool_module_of(d->pool->sp_engine);
-	bool                told = false;
-	int                 stopped, rc = -DER_AGAIN;
+	enum damage_outcome outcome = DAMAGE_UNDECIDED, told = DAMAGE_UNDECIDED;
+	uint64_t            pause_ns = PAUSE_NS;
+	int                 stopped;
 
 	D_ASSERT_SYS_XS();
-	for (uint64_t pause_ns = PAUSE_NS; rc != 0 && rc != -DER_SHUTDOWN; pause_ns = MIN_OF(pause_ns * 2, PAUSE_NS_MAX)) {
+	while (outcome != DAMAGE_ERASED && outcome != DAMAGE_GONE) {
 		(void)!ult_eventual_timedwait(&pm->heal_stop, pause_ns, &stopped);
-		rc = pm->heal_stopping ? -DER_SHUTDOWN : damage_step(d);
-		if (rc == 0 && d->open) {
-			d->open = false;
-			rc = damage_step(d);
+		pause_ns = MIN_OF(pause_ns + pause_ns / 4, PAUSE_NS_MAX);
+		outcome = pm->heal_stopping ? DAMAGE_GONE : damage_step(d);
+		if (outcome != told && outcome != DAMAGE_UNDECIDED && outcome != DAMAGE_GONE) {
+			damage_tell(d, outcome);
+			told = outcome;
 		}
-		if (rc == 0 || (rc == -DER_RF && !told))
-			damage_tell(d, rc);
-		else if (rc != -DER_RF && rc != -DER_SHUTDOWN)
-			D_WARN("pool " DF_UUID ": the damaged shard of target %u could not be erased yet: " DF_RC,
-			       DP_UUID(d->pool->sp_uuid), d->tgt, DP_RC(rc));
-		told = told || rc == -DER_RF;
 	}
+	entry_of(d)->damaged_nr -= !d->open;
 	ds_pool_put(d->pool);
 	free(d);
 	pool_heal_left(pm);
@@ -126,8 +290,10 @@ damage_start(void *arg)
 	*d = *what;
 	d->pool->sp_ref++;
 	pm->heal_nr++;
+	entry_of(d)->damaged_nr += !d->open;
 	rc = dss_ult_create(d->pool->sp_engine, DSS_TAG_SYS, ULT_POOL_GENERIC, damage_ult, d, NULL);
 	if (rc != 0) {
+		entry_of(d)->damaged_nr -= !d->open;
 		ds_pool_put(d->pool);
 		free(d);
 		pool_heal_left(pm);

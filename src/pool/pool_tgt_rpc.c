@@ -79,6 +79,45 @@ widest_on(void *arg, uint32_t tgt)
 	return 0;
 }
 
+struct verify {
+	struct ds_pool  *pool;
+	uint64_t         since;
+	_Atomic uint32_t worst; /**< enum pool_verified */
+};
+
+MAY_YIELD static int
+verify_on(void *arg, uint32_t tgt)
+{
+	struct verify        *verify = arg;
+	struct ds_pool_child *child;
+	uint32_t              result = POOL_VERIFIED_DAMAGED, worst = verify->worst;
+
+	if (tgt >= verify->pool->sp_tgt_nr || (verify->pool->sp_tgt_status[tgt] & PO_ST_SERVES) == 0)
+		return 0;
+	child = ds_pool_child_lookup(verify->pool->sp_uuid);
+	if (child != NULL) {
+		result = pool_scrub_verify(child, verify->since);
+		ds_pool_child_put(child);
+	}
+	while (result > worst && !atomic_compare_exchange_weak(&verify->worst, &worst, result))
+		;
+	return 0;
+}
+
+MAY_YIELD static int
+tgts_verify(const uuid_t uuid, uint64_t since, uint32_t *ret_verified)
+{
+	struct verify verify = {.pool = ds_pool_lookup(dss_engine(), uuid), .since = since, .worst = POOL_VERIFIED_INTACT};
+	int           rc;
+
+	if (verify.pool == NULL)
+		return -DER_NONEXIST;
+	rc = dss_tgt_collective(dss_engine(), verify_on, &verify);
+	ds_pool_put(verify.pool);
+	*ret_verified = verify.worst;
+	return rc;
+}
+
 MAY_YIELD void
 pool_tgt_query_handler(crt_rpc_t *rpc)
 {
@@ -93,6 +132,8 @@ pool_tgt_query_handler(crt_rpc_t *rpc)
 		out->rc = -DER_AGAIN; /* what is stored here is not started yet */
 	if (out->rc == 0 && in->asks_widest)
 		out->rc = dss_tgt_collective(dss_engine(), widest_on, &widest);
+	if (out->rc == 0 && in->verify_since != 0)
+		out->rc = tgts_verify(in->pool.b, in->verify_since, &out->verified);
 	out->widest = widest.cid;
 	out->space.v = v;
 	out->scrub.v = scrub;

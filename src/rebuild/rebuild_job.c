@@ -47,6 +47,30 @@ job_of_child(struct ds_pool_child *child, const struct pool_heal_job *job)
 	}
 }
 
+/** A target that an administrator has excluded does not return with its rank. */
+static bool
+is_held(struct ds_pool *pool, uint32_t idx)
+{
+	struct pool_map          *map = ds_pool_map_get(pool);
+	const struct pool_target *tgt = map == NULL ? NULL : pool_map_find(map, crt_rank_self(dss_crt(pool->sp_engine)), idx);
+	bool                      held = tgt != NULL && tgt->held;
+
+	if (map != NULL)
+		pool_map_decref(map);
+	return held;
+}
+
+/** Does a faulty device or a damaged shard keep the rank's targets from returning? job_on_target() tests each shard again. */
+static bool
+lacks_storage(struct pool_entry *entry)
+{
+	uint32_t held_nr = 0;
+
+	for (uint32_t t = 0; t < entry->pub.sp_tgt_nr && entry->damaged_nr > 0; t++)
+		held_nr += is_held(&entry->pub, t);
+	return entry->damaged_nr > held_nr || !pool_tgts_disks_work(&entry->pub, PO_ST_FAILED | PO_COMP_ST_NEW);
+}
+
 MAY_YIELD static int
 job_on_target(void *arg, uint32_t tgt)
 {
@@ -56,7 +80,7 @@ job_on_target(void *arg, uint32_t tgt)
 
 	/* A shard that is away with its device must not pass for an empty one. */
 	if (child == NULL && (tgt >= entry->pub.sp_tgt_nr || entry->heal.what == POOL_HEAL_RETURN))
-		return tgt < entry->pub.sp_tgt_nr ? -DER_AGAIN : 0;
+		return tgt < entry->pub.sp_tgt_nr && !is_held(&entry->pub, tgt) ? -DER_AGAIN : 0;
 	if (child == NULL)
 		return (entry->pub.sp_tgt_status[tgt] & PO_ST_SERVES) != 0 ? -DER_AGAIN : 0;
 	D_ASSERT(tgt < entry->pub.sp_tgt_nr && entry->heal.running);
@@ -118,13 +142,13 @@ job_ask(struct ds_pool *pool, struct pool_tgt_heal_in *in)
 	if (in->what < POOL_HEAL_RETURN || in->what > POOL_HEAL_ROUND)
 		return -DER_INVAL;
 	if (in->what == POOL_HEAL_PROBE)
-		return version == 0 || pool_tgts_disks_work(pool, PO_ST_FAILED | PO_COMP_ST_NEW) ? 0 : -DER_NVME_IO;
+		return version == 0 || !lacks_storage(entry) ? 0 : -DER_NVME_IO;
 	if (in->version != version) {
 		if (in->version > version)
 			ds_pool_behind(pool);
 		return -DER_AGAIN;
 	}
-	if (in->what == POOL_HEAL_RETURN && !pool_tgts_disks_work(pool, PO_ST_FAILED | PO_COMP_ST_NEW))
+	if (in->what == POOL_HEAL_RETURN && lacks_storage(entry))
 		return -DER_NVME_IO;
 	if (in->what == POOL_HEAL_ROUND) {
 		pool->sp_round_may_end = version;
