@@ -10,9 +10,14 @@ LIBRARIES = cluster.build / 'src/dfs'
 ARCHIVES = cluster.top / 'tests/api/examples'
 
 
+class WithOlderEngine(Cluster):
+    def server_config(self, i):
+        return super().server_config(i).replace('  storage:', '  env_vars: [DAOS_COMPAT=3480b63]\n  storage:')
+
+
 @cluster.shared
 def system() -> Cluster:
-    c = Cluster(targets=1)
+    c = WithOlderEngine(targets=1)
     c.up()
     c.pool()
     return c
@@ -143,3 +148,13 @@ def test_commands_act_as_in_the_release_that_the_variable_names():
     binding = f'import ctypes; exit(ctypes.CDLL("{LIBRARIES}/libdaos.so.2").daos_init() != 0)'
     for r in (c.dmg('pool', 'list', env=mistyped), c.run(sys.executable, '-c', binding, env=mistyped)):
         assert r.rc != 0 and 'DAOS_COMPAT names no release' in r.err, r
+
+
+def test_no_data_sync_has_no_effect_on_an_engine_with_the_variable():
+    c = system()
+    c.cont('tank', 'written')
+    c.dmg('pool', 'set-prop', 'tank', 'reintegration:no_data_sync', check=True)
+    try:
+        c.daos('kv', 'put', 'tank', 'written', 'key', 'value', check=True)
+    finally:
+        c.dmg('pool', 'set-prop', 'tank', 'reintegration:data_sync', check=True)
