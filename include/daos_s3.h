@@ -116,7 +116,7 @@ ds3_bucket_list(daos_size_t *nbuck, struct ds3_bucket_info *buf, char *marker, b
 /** @param attr  NULL, or of the container. -EEXIST */
 int
 ds3_bucket_create(const char *name, struct ds3_bucket_info *info, dfs_attr_t *attr, ds3_t *ds3, daos_event_t *ev);
-/** @param force  with all objects; else -ENOTEMPTY */
+/** @param force  with all objects, snapshots and the history; else any of these gives -ENOTEMPTY */
 int
 ds3_bucket_destroy(const char *name, bool force, ds3_t *ds3, daos_event_t *ev);
 int

@@ -531,8 +531,10 @@ connect_locked(const char *pool, const char *sys, const char *cont, int flags, d
 		handles_put(ph);
 		return rc;
 	}
+	pthread_mutex_unlock(&connections.lock); /* a container whose targets are slow must not stop connects to other containers */
 	rc = snap == NULL ? dfs_mount(ch->pool->hdl, ch->hdl, flags & (O_ACCMODE | DFS_BALANCED), &dfs)
 			  : dfs_mount_snap(ch->pool->hdl, ch->hdl, O_RDONLY, snap->epoch, snap->name, &dfs);
+	pthread_mutex_lock(&connections.lock);
 	if (rc != 0) {
 		handles_put(ch);
 		return rc;
@@ -540,6 +542,23 @@ connect_locked(const char *pool, const char *sys, const char *cont, int flags, d
 	dfs->handles = ch;
 	*ret_dfs     = dfs;
 	return 0;
+}
+
+/** Mounts may still hold handles that were evicted. This keeps new mounts from sharing them. Returns whether there were any. */
+static bool
+ended_unshare(const char *pool, const char *sys, const char *cont, bool writable)
+{
+	struct dfs_handles *ph = handles_find(NULL, pool, sys ?: "", writable);
+	struct dfs_handles *ended = ph == NULL ? NULL : handles_find(ph, cont, ph->sys, writable);
+
+	if (ph != NULL && daos_pool_query(ph->hdl, NULL, NULL, NULL, NULL) == -DER_NO_HDL)
+		ended = ph;
+	else if (ended == NULL || cont_is_current(ended))
+		return false;
+	d_list_del(&ended->link);
+	if (ended->cached)
+		handles_uncache(ended);
+	return true;
 }
 
 static int
@@ -557,6 +576,8 @@ connect_any(const char *pool, const char *sys, const char *cont, int flags, dfs_
 	pthread_mutex_lock(&connections.lock);
 	rc = connect_locked(pool, sys, cont, flags, attr, snap, dfs);
 	if (rc != 0 && idle_close(pool, sys)) /* the cached connection to the pool may have been evicted */
+		rc = connect_locked(pool, sys, cont, flags, attr, snap, dfs);
+	if (rc == EINVAL && ended_unshare(pool, sys, cont, (flags & O_ACCMODE) == O_RDWR))
 		rc = connect_locked(pool, sys, cont, flags, attr, snap, dfs);
 	if (rc == 0 && cache && !d_compat_3480b63())
 		handles_cache((*dfs)->handles);
@@ -589,16 +610,6 @@ bool
 dfs_handle_was_refused(dfs_t *dfs)
 {
 	return dc_cont_was_refused(client_current(), dfs->coh);
-}
-
-void
-dfs_handle_stop_sharing(dfs_t *dfs)
-{
-	pthread_mutex_lock(&connections.lock);
-	d_list_del(&dfs->handles->link);
-	if (dfs->handles->cached)
-		handles_uncache(dfs->handles);
-	pthread_mutex_unlock(&connections.lock);
 }
 
 int

@@ -10,5 +10,3 @@
 int dfs_connect_uncached(const char *pool, const char *sys, const char *cont, int flags, dfs_attr_t *attr, dfs_t **dfs) MUST_CHECK;
 /** Returns true if the engines have refused the container handle of this mount, as they do after an eviction. */
 bool dfs_handle_was_refused(dfs_t *dfs);
-/** Makes later connects open the container again, instead of sharing the handle of this mount from dfs_connect_uncached(). */
-void dfs_handle_stop_sharing(dfs_t *dfs);

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * The buckets that a gateway has open. Concurrent requests share them, and the lock of struct s3_pool protects the list.
+ * The buckets that a gateway has open. Concurrent requests share them, and the lock of struct s3_pool protects the list. Opening or
+ * closing a bucket can take any time, so it happens outside that lock.
  *
  * Invariants, checked by s3_pool_check_invariants():
  * 1. The list has at most one bucket of each name.
  * 2. An open bucket has a mounted file system, and its configuration is a JSON object.
- * 3. An open bucket is in the list unless it is marked as gone. Only the requests that already hold a gone bucket can use it.
+ * 3. A bucket is in the list unless it is marked as gone. Only the requests that already hold a gone bucket can use it.
  * 4. A bucket that a request holds has a reference count above zero, so the gateway does not close it.
  *
  * README.md lists the rules for stored objects, which several gateways share.
@@ -18,6 +19,7 @@
 
 #include "base/crc32c.h"
 #include "base/invariants.h"
+#include "dfs/dfs_bucket.h"
 #include "dfs/dfs_connect.h"
 #include "dfs/dfs_sorted.h"
 #include "dfs/dfs_feature.h"
@@ -29,6 +31,7 @@
 
 #define CONFIG_NS     NSEC_PER_SEC
 #define IDLE_NS       (2 * NSEC_PER_SEC)
+#define OPEN_WAIT_S   20 /* for the thread that opens a bucket */
 #define CONFIG_MAX    (256u << 10)
 #define CHECKED_MAX   32          /* buckets that one check of the invariants visits */
 #define DS3_CONTAINER "_METADATA" /* of libds3: users, not files */
@@ -38,16 +41,15 @@ s3_pool_open(struct s3_pool *p, const char *name, const char *sys)
 {
 	int rc;
 
-	*p = (struct s3_pool){.name = name, .sys = sys, .known = json_object()};
+	*p = (struct s3_pool){.name = name, .known = json_object()};
 	if (p->known == NULL)
 		return -DER_NOMEM;
 	pthread_mutex_init(&p->lock, NULL);
 	d_list_init(&p->buckets);
-	rc = daos_pool_connect(name, sys, DAOS_PC_RW, &p->poh, NULL, NULL);
-	if (rc == -DER_NO_PERM)
-		rc = daos_pool_connect(name, sys, DAOS_PC_RO, &p->poh, NULL, NULL);
+	s3_jobs_init(&p->jobs);
+	rc = s3_connector_open(&p->connector, name, sys);
 	if (rc == 0 && s3_reaper_start(p) != 0) {
-		daos_pool_disconnect(p->poh, NULL);
+		s3_connector_close(&p->connector);
 		rc = -DER_NOMEM;
 	}
 	if (rc != 0)
@@ -55,13 +57,20 @@ s3_pool_open(struct s3_pool *p, const char *name, const char *sys)
 	return rc;
 }
 
+/** NULL is allowed. */
 static void
 bucket_free(struct s3_bucket *b)
 {
+	if (b == NULL)
+		return;
 	s3_folders_destroy(b->folders);
 	if (b->dfs != NULL)
-		(void)dfs_disconnect(b->dfs);
+		(void)dfs_umount(b->dfs);
+	if (b->conn != NULL)
+		(void)daos_cont_close(b->coh, NULL);
+	s3_connection_put(b->conn);
 	json_decref(b->config);
+	pthread_cond_destroy(&b->released);
 	pthread_mutex_destroy(&b->configuring);
 	for (unsigned i = 0; i < S3_KEY_LOCK_NR; i++)
 		pthread_mutex_destroy(&b->key_locks[i]);
@@ -73,48 +82,31 @@ s3_pool_close(struct s3_pool *p)
 {
 	struct s3_bucket *b, *next;
 
+	s3_jobs_finish(&p->jobs);
 	s3_reaper_stop(p);
+	s3_jobs_fini(&p->jobs);
 	d_list_for_each_safe(b, next, &p->buckets, link) {
 		d_list_del(&b->link);
 		bucket_free(b);
 	}
 	json_decref(p->known);
-	daos_pool_disconnect(p->poh, NULL);
+	s3_connector_close(&p->connector);
 	pthread_mutex_destroy(&p->lock);
-}
-
-void
-s3_pool_tidy(struct s3_pool *p)
-{
-	struct s3_bucket *b, *next;
-	uint64_t          now_ns = plat_now_ns();
-
-	pthread_mutex_lock(&p->lock);
-	d_list_for_each_safe(b, next, &p->buckets, link)
-		if (b->ref_nr == 0 && now_ns > b->used_ns + IDLE_NS) {
-			d_list_del(&b->link);
-			bucket_free(b);
-		}
-	pthread_mutex_unlock(&p->lock);
 }
 
 /* ---- the attribute ---- */
 
 int
-s3_config_read(dfs_t *dfs, json_t **ret_config)
+s3_config_read(daos_handle_t coh, json_t **ret_config)
 {
-	const char   *name = S3_ATTR;
-	size_t        size = CONFIG_MAX;
-	void         *buf = malloc(CONFIG_MAX);
-	daos_handle_t coh;
-	int           rc = buf == NULL ? ENOMEM : dfs_cont_get(dfs, &coh);
+	const char *name = S3_ATTR;
+	size_t      size = CONFIG_MAX;
+	void       *buf = malloc(CONFIG_MAX);
+	int         rc;
 
-	if (rc != 0) {
-		free(buf);
-		return rc;
-	}
+	if (buf == NULL)
+		return ENOMEM;
 	rc = daos_cont_get_attr(coh, 1, &name, &buf, &size, NULL);
-	(void)dfs_cont_put(dfs, coh);
 	*ret_config = rc == 0 ? json_loadb(buf, MIN_OF(size, (size_t)CONFIG_MAX), 0, NULL) : NULL;
 	free(buf);
 	if (rc != 0 && rc != -DER_NONEXIST)
@@ -129,19 +121,15 @@ s3_config_read(dfs_t *dfs, json_t **ret_config)
 }
 
 static int
-config_write(dfs_t *dfs, const json_t *config)
+config_write(daos_handle_t coh, const json_t *config)
 {
-	const char   *name = S3_ATTR;
-	char         *text = json_dumps(config, JSON_COMPACT);
-	size_t        size = text == NULL ? 0 : strlen(text);
-	daos_handle_t coh;
-	int           rc = text == NULL ? ENOMEM : size >= CONFIG_MAX ? E2BIG
-								      : dfs_cont_get(dfs, &coh);
+	const char *name = S3_ATTR;
+	char       *text = json_dumps(config, JSON_COMPACT);
+	size_t      size = text == NULL ? 0 : strlen(text);
+	int         rc = text == NULL ? ENOMEM : E2BIG;
 
-	if (rc == 0) {
+	if (text != NULL && size < CONFIG_MAX)
 		rc = daos_der2errno(daos_cont_set_attr(coh, 1, &name, (void const *const *)&text, &size, NULL));
-		(void)dfs_cont_put(dfs, coh);
-	}
 	free(text);
 	return rc;
 }
@@ -168,44 +156,88 @@ s3_pool_check_invariants(struct s3_pool *p, const struct s3_bucket *held)
 
 	D_ASSERT(held->ref_nr > 0);
 	D_ASSERT(held->dfs != NULL && json_is_object(held->config));
-	D_ASSERT((find(p, held->name) == held) == !held->gone);
+	D_ASSERT((find(p, held->name) == held) == (held->state != S3_BUCKET_GONE));
 	d_list_for_each(b, &p->buckets, link) {
 		if (++visited_nr > CHECKED_MAX)
 			break;
 		D_ASSERT(find(p, b->name) == b);
-		D_ASSERT(b->dfs != NULL && json_is_object(b->config));
-		D_ASSERT(!b->gone);
+		D_ASSERT(b->state == S3_BUCKET_RESERVED || (b->dfs != NULL && json_is_object(b->config)));
+		D_ASSERT(b->state != S3_BUCKET_GONE);
 	}
 }
 
-static int
-bucket_open(struct s3_pool *p, const char *name, struct s3_bucket **ret_bucket)
+/** Adds a reserved bucket with one reference. The caller holds p->lock, and has not found the name. */
+static struct s3_bucket *
+bucket_add(struct s3_pool *p, const char *name)
 {
 	struct s3_bucket *b = calloc(1, sizeof(*b));
-	int               rc;
 
 	if (b == NULL)
-		return ENOMEM;
+		return NULL;
 	b->pool = p;
+	b->state = S3_BUCKET_RESERVED;
+	b->ref_nr = 1;
+	snprintf(b->name, sizeof(b->name), "%s", name);
+	pthread_cond_init(&b->released, NULL);
 	pthread_mutex_init(&b->configuring, NULL);
 	for (unsigned i = 0; i < S3_KEY_LOCK_NR; i++)
 		pthread_mutex_init(&b->key_locks[i], NULL);
+	d_list_add(&b->link, &p->buckets);
+	return b;
+}
+
+/** The caller holds p->lock. */
+static void
+bucket_set_state(struct s3_bucket *b, enum s3_bucket_state state)
+{
+	b->state = state;
+	if (state == S3_BUCKET_GONE)
+		d_list_del(&b->link);
+	pthread_cond_broadcast(&b->released);
+}
+
+/** Gives up a reference, and then p->lock. */
+static void
+put_and_unlock(struct s3_bucket *b)
+{
+	bool is_last = --b->ref_nr == 0 && b->state == S3_BUCKET_GONE;
+
+	pthread_mutex_unlock(&b->pool->lock);
+	if (is_last)
+		bucket_free(b);
+}
+
+static int
+container_open(struct s3_connection *conn, void *bucket)
+{
+	struct s3_bucket *b = bucket;
+	daos_cont_info_t  info = {0};
+	int               rc = daos_cont_open(conn->poh, b->name, DAOS_COO_RW, &b->coh, &info, NULL);
+
+	if (rc == 0) {
+		b->conn = s3_connection_hold(conn);
+		uuid_copy(b->uuid, info.ci_uuid);
+	}
+	return rc;
+}
+
+/** The caller has reserved @b. */
+static int
+bucket_open(struct s3_bucket *b)
+{
+	int rc = daos_der2errno(s3_connector_call(&b->pool->connector, container_open, b));
+
+	if (rc == 0)
+		rc = dfs_mount(b->conn->poh, b->coh, O_RDWR, &b->dfs);
+	if (rc != 0)
+		return rc;
+	dfs_allow_locked_writes(b->dfs);
+	dfs_sort_new_dirs(b->dfs);
 	b->config_ns = plat_now_ns();
-	snprintf(b->name, sizeof(b->name), "%s", name);
-	rc = dfs_connect_uncached(p->name, p->sys, name, O_RDWR, NULL, &b->dfs);
-	if (rc == 0)
-		dfs_allow_locked_writes(b->dfs);
-	if (rc == 0)
-		rc = s3_config_read(b->dfs, &b->config);
+	rc = s3_config_read(b->coh, &b->config);
 	if (rc == 0 && (b->folders = s3_folders_create(b->dfs)) == NULL)
 		rc = ENOMEM;
-	if (rc != 0) {
-		bucket_free(b);
-		return rc;
-	}
-	dfs_sort_new_dirs(b->dfs);
-	*ret_bucket = b;
-	return 0;
+	return rc;
 }
 
 static bool
@@ -213,17 +245,15 @@ config_reload(struct s3_pool *p, struct s3_bucket *b)
 {
 	uint64_t begin_ns = plat_now_ns();
 	json_t  *config = NULL;
-	int      rc = s3_config_read(b->dfs, &config);
+	int      rc = s3_config_read(b->coh, &config);
 
 	pthread_mutex_lock(&p->lock);
 	if (rc == 0 && begin_ns > b->config_ns) { /* else a newer one has come meanwhile */
 		json_decref(b->config);
 		b->config = json_incref(config);
 		b->config_ns = begin_ns;
-	} else if (rc != 0 && !b->gone) { /* it may have been rolled back, or destroyed and made again */
-		dfs_handle_stop_sharing(b->dfs);
-		b->gone = true;
-		d_list_del(&b->link);
+	} else if (rc != 0) { /* it may have been evicted, rolled back, or destroyed and made again */
+		bucket_set_state(b, S3_BUCKET_GONE);
 	}
 	pthread_mutex_unlock(&p->lock);
 	json_decref(config);
@@ -268,30 +298,68 @@ s3_bucket_await_gateways(void)
 		;
 }
 
+/**
+ * Takes a reference to the bucket @name, and waits while another thread has it reserved.
+ * @param ret_is_new  the caller has reserved the bucket, and must open it
+ */
+static int
+hold_or_reserve(struct s3_pool *p, const char *name, struct s3_bucket **ret_bucket, bool *ret_is_new)
+{
+	struct timespec until;
+	int             rc = 0;
+
+	clock_gettime(CLOCK_MONOTONIC, &until);
+	until.tv_sec += OPEN_WAIT_S;
+	while (rc == 0) {
+		struct s3_bucket *b;
+
+		pthread_mutex_lock(&p->lock);
+		b = find(p, name);
+		*ret_is_new = b == NULL;
+		if (b != NULL)
+			b->ref_nr++;
+		while (b != NULL && b->state == S3_BUCKET_RESERVED && rc == 0)
+			rc = pthread_cond_clockwait(&b->released, &p->lock, CLOCK_MONOTONIC, &until);
+		if (b == NULL || b->state == S3_BUCKET_OPEN) {
+			*ret_bucket = b != NULL ? b : bucket_add(p, name);
+			pthread_mutex_unlock(&p->lock);
+			return *ret_bucket == NULL ? ENOMEM : 0;
+		}
+		put_and_unlock(b); /* the failure of an earlier attempt says nothing, because the bucket may exist by now */
+	}
+	return EBUSY;
+}
+
 static enum s3_code
 get_once(struct s3_pool *p, const char *name, struct s3_bucket **ret_bucket)
 {
 	struct s3_bucket *b;
-	int               rc = 0;
+	bool              is_new;
+	int               rc = hold_or_reserve(p, name, &b, &is_new);
 
-	pthread_mutex_lock(&p->lock);
-	b = find(p, name);
-	if (b == NULL) {
-		rc = bucket_open(p, name, &b);
-		if (rc == 0)
-			d_list_add(&b->link, &p->buckets);
-	}
-	if (rc == 0)
-		b->ref_nr++;
-	pthread_mutex_unlock(&p->lock);
 	if (rc != 0)
+		return s3_error_of(rc);
+	if (is_new && (rc = bucket_open(b)) != 0) {
+		s3_bucket_unreserve(b);
 		return rc == ENOENT || rc == EINVAL ? S3_NO_SUCH_BUCKET : s3_error_of(rc);
-	if (!s3_bucket_refresh(p, b)) {
+	}
+	if (is_new) {
+		pthread_mutex_lock(&p->lock);
+		bucket_set_state(b, S3_BUCKET_OPEN);
+		pthread_mutex_unlock(&p->lock);
+	} else if (!s3_bucket_refresh(p, b)) {
 		s3_bucket_put(p, b);
-		return S3_NO_SUCH_BUCKET;
+		return S3_BUCKET_REOPENING;
 	}
 	*ret_bucket = b;
 	return S3_OK;
+}
+
+/** Only a label names a bucket. A UUID would reach DS3_CONTAINER, and policies would not recognize their bucket. */
+static bool
+is_bucket_name(const char *name)
+{
+	return daos_label_is_valid(name) && strcmp(name, DS3_CONTAINER) != 0;
 }
 
 enum s3_code
@@ -299,12 +367,11 @@ s3_bucket_get(struct s3_pool *p, const char *name, struct s3_bucket **ret_bucket
 {
 	enum s3_code code;
 
-	/* Only a label names a bucket. A UUID would reach DS3_CONTAINER, and policies would not recognize their bucket. */
-	if (!daos_label_is_valid(name) || strcmp(name, DS3_CONTAINER) == 0)
+	if (!is_bucket_name(name))
 		return S3_NO_SUCH_BUCKET;
 	code = get_once(p, name, ret_bucket);
 	/* What was open may be an old one of the same name. */
-	return code == S3_NO_SUCH_BUCKET ? get_once(p, name, ret_bucket) : code;
+	return code == S3_BUCKET_REOPENING ? get_once(p, name, ret_bucket) : code;
 }
 
 struct s3_bucket *
@@ -319,14 +386,9 @@ s3_bucket_hold(struct s3_pool *p, struct s3_bucket *b)
 void
 s3_bucket_put_idle(struct s3_pool *p, struct s3_bucket *b)
 {
-	bool last;
-
 	pthread_mutex_lock(&p->lock);
 	D_CHECK_INVARIANTS(s3_pool_check_invariants(p, b));
-	last = --b->ref_nr == 0 && b->gone;
-	pthread_mutex_unlock(&p->lock);
-	if (last)
-		bucket_free(b);
+	put_and_unlock(b);
 }
 
 void
@@ -340,16 +402,81 @@ s3_bucket_put(struct s3_pool *p, struct s3_bucket *b)
 	s3_bucket_put_idle(p, b);
 }
 
-void
-s3_bucket_close_unused(struct s3_pool *p, const char *name)
-{
-	struct s3_bucket *b = find(p, name);
+/* ---- closing ---- */
 
-	if (b != NULL && b->ref_nr == 0) {
-		d_list_del(&b->link);
-		bucket_free(b);
-	}
+static bool
+is_idle(const struct s3_bucket *b)
+{
+	return b->ref_nr == 0 && plat_now_ns() > b->used_ns + IDLE_NS;
 }
+
+void
+s3_bucket_close_idle(struct s3_pool *p, const char *name)
+{
+	struct s3_bucket *b;
+
+	pthread_mutex_lock(&p->lock);
+	b = find(p, name);
+	if (b != NULL && is_idle(b))
+		bucket_set_state(b, S3_BUCKET_GONE);
+	else
+		b = NULL;
+	pthread_mutex_unlock(&p->lock);
+	bucket_free(b);
+}
+
+static void
+close_job(void *pool, const char *name)
+{
+	s3_bucket_close_idle(pool, name);
+}
+
+void
+s3_pool_tidy(struct s3_pool *p)
+{
+	json_t           *idle = json_array(), *name;
+	struct s3_bucket *b;
+	size_t            i;
+
+	pthread_mutex_lock(&p->lock);
+	d_list_for_each(b, &p->buckets, link)
+		if (is_idle(b))
+			json_array_append_new(idle, json_string(b->name));
+	pthread_mutex_unlock(&p->lock);
+	json_array_foreach(idle, i, name)
+		(void)s3_jobs_run(&p->jobs, close_job, p, json_string_value(name), 0);
+	json_decref(idle);
+}
+
+int
+s3_bucket_reserve(struct s3_pool *p, const char *name, struct s3_bucket **ret_reservation)
+{
+	struct s3_bucket *open;
+
+	pthread_mutex_lock(&p->lock);
+	open = find(p, name);
+	if (open != NULL && open->ref_nr > 0) {
+		pthread_mutex_unlock(&p->lock);
+		return EBUSY;
+	}
+	if (open != NULL)
+		bucket_set_state(open, S3_BUCKET_GONE);
+	*ret_reservation = bucket_add(p, name);
+	pthread_mutex_unlock(&p->lock);
+	bucket_free(open);
+	return *ret_reservation == NULL ? ENOMEM : 0;
+}
+
+void
+s3_bucket_unreserve(struct s3_bucket *reservation)
+{
+	pthread_mutex_lock(&reservation->pool->lock);
+	D_ASSERT(reservation->state == S3_BUCKET_RESERVED);
+	bucket_set_state(reservation, S3_BUCKET_GONE);
+	put_and_unlock(reservation);
+}
+
+/* ---- keys and settings ---- */
 
 uint32_t
 s3_bucket_key_stripe(const char *key)
@@ -387,13 +514,13 @@ s3_bucket_configure(struct s3_pool *p, struct s3_bucket *b, const char *member, 
 	pthread_mutex_lock(&b->configuring);
 	rc = s3_settings_lock(b->dfs, &holder);
 	if (rc == 0)
-		rc = s3_config_read(b->dfs, &config);
+		rc = s3_config_read(b->coh, &config);
 	if (rc == 0 && value != NULL)
 		rc = json_object_set_new(config, member, json_incref(value)) == 0 ? 0 : ENOMEM;
 	else if (rc == 0)
 		json_object_del(config, member);
 	if (rc == 0)
-		rc = config_write(b->dfs, config);
+		rc = config_write(b->coh, config);
 	json_decref(value);
 	pthread_mutex_lock(&p->lock);
 	if (rc == 0) {
@@ -415,13 +542,13 @@ s3_bucket_configure(struct s3_pool *p, struct s3_bucket *b, const char *member, 
 /* ---- creating and listing ---- */
 
 static int
-write_first_config(dfs_t *dfs, const char *owner, bool with_versions)
+write_first_config(daos_handle_t coh, const char *owner, bool with_versions)
 {
 	char            created[S3_TIME_BYTES];
 	struct timespec now = {.tv_sec = time(NULL)};
 	json_t         *config = json_pack("{s:s, s:s*, s:s*}", "created", s3_time_iso(now, created), "owner", owner, "versioning",
                                    with_versions ? "Enabled" : NULL);
-	int             rc = config == NULL ? ENOMEM : config_write(dfs, config);
+	int             rc = config == NULL ? ENOMEM : config_write(coh, config);
 
 	json_decref(config);
 	return rc;
@@ -436,14 +563,43 @@ set_label(daos_handle_t coh, const char *label)
 	return daos_der2errno(daos_cont_set_prop(coh, &(daos_prop_t){.dpp_nr = 1, .dpp_entries = &entry}, NULL));
 }
 
+struct creation {
+	const char *name, *owner;
+	bool        with_object_lock;
+	int         error;
+};
+
+static int
+create_container(struct s3_connection *conn, void *arg)
+{
+	struct creation *c = arg;
+	char             id[DAOS_UUID_STR_SIZE];
+	daos_handle_t    coh;
+	uuid_t           uuid;
+	dfs_t           *dfs;
+
+	c->error = dfs_cont_create_sorted(conn->poh, &uuid, &coh, &dfs);
+	if (c->error != 0)
+		return c->error == EINVAL ? -DER_NO_HDL : 0; /* libdfs reports an ended connection as EINVAL */
+	c->error = write_first_config(coh, c->owner, c->with_object_lock);
+	if (c->error == 0 && c->with_object_lock)
+		c->error = dfs_add_feature(dfs, DFS_FEATURE_OBJECT_LOCK);
+	(void)dfs_umount(dfs);
+	if (c->error == 0)
+		c->error = set_label(coh, c->name);
+	(void)daos_cont_close(coh, NULL);
+	if (c->error != 0) {
+		uuid_unparse_lower(uuid, id);
+		(void)daos_cont_destroy(conn->poh, id, 0, NULL);
+	}
+	return 0;
+}
+
 enum s3_code
 s3_bucket_create(struct s3_pool *p, const char *name, const char *owner, bool with_object_lock)
 {
-	char              id[DAOS_UUID_STR_SIZE];
+	struct creation   c = {.name = name, .owner = owner, .with_object_lock = with_object_lock};
 	struct s3_bucket *b;
-	daos_handle_t     coh;
-	uuid_t            uuid;
-	dfs_t            *dfs;
 	int               rc;
 
 	if (!daos_label_is_valid(name))
@@ -452,44 +608,46 @@ s3_bucket_create(struct s3_pool *p, const char *name, const char *owner, bool wi
 		s3_bucket_put_idle(p, b);
 		return S3_BUCKET_EXISTS;
 	}
-	rc = dfs_cont_create_sorted(p->poh, &uuid, &coh, &dfs);
-	if (rc != 0)
-		return s3_error_of(rc);
-	rc = write_first_config(dfs, owner, with_object_lock);
-	if (rc == 0 && with_object_lock)
-		rc = dfs_add_feature(dfs, DFS_FEATURE_OBJECT_LOCK);
-	(void)dfs_umount(dfs);
-	if (rc == 0)
-		rc = set_label(coh, name);
-	(void)daos_cont_close(coh, NULL);
-	if (rc != 0) {
-		uuid_unparse_lower(uuid, id);
-		(void)daos_cont_destroy(p->poh, id, 0, NULL);
-	}
+	rc = daos_der2errno(s3_connector_call(&p->connector, create_container, &c)) ?: c.error;
 	return rc == EEXIST ? S3_BUCKET_EXISTS : s3_error_of(rc);
 }
 
-/** What to list of a container; NULL: it is no bucket, or not for us. */
+struct description {
+	const char *name;
+	json_t     *result;
+};
+
+/** A container that was not created through S3 has no time of creation. It shows when it was last closed or changed. */
+static int
+describe_container(struct s3_connection *conn, void *arg)
+{
+	struct description *d = arg;
+	char                changed[S3_TIME_BYTES];
+	struct timespec     when = {0};
+	daos_cont_info_t    info = {0};
+	daos_handle_t       coh;
+	json_t             *config = NULL;
+	int                 rc = daos_cont_open(conn->poh, d->name, DAOS_COO_RW, &coh, &info, NULL);
+
+	if (rc != 0)
+		return rc;
+	(void)daos_hlc2timespec(info.ci_md_mtime, &when);
+	if (dfs_cont_has_files(coh) && s3_config_read(coh, &config) == 0)
+		d->result = json_pack("{s:s, s:s, s:O*}", "name", d->name, "created",
+				      json_string_value(json_object_get(config, "created")) ?: s3_time_iso(when, changed), "owner",
+				      json_object_get(config, "owner"));
+	json_decref(config);
+	(void)daos_cont_close(coh, NULL);
+	return 0;
+}
+
+/** What to list of a container; NULL: it is no bucket, or not for us. It is not mounted, because that could stall the listing. */
 static json_t *
 describe(struct s3_pool *p, const char *name)
 {
-	char              buf[S3_TIME_BYTES];
-	struct s3_bucket *b;
-	struct stat       st = {0};
-	json_t           *config, *found;
-	const char       *created;
+	struct description d = {.name = name};
 
-	if (name[0] == '\0' || s3_bucket_get(p, name, &b) != S3_OK)
-		return NULL;
-	config = s3_bucket_config(p, b);
-	created = json_string_value(json_object_get(config, "created"));
-	if (created == NULL && dfs_stat(b->dfs, NULL, NULL, &st) == 0)
-		created = s3_time_iso(st.st_ctim, buf);
-	found = json_pack("{s:s, s:s, s:O*}", "name", name, "created", created == NULL ? "" : created, "owner",
-			  json_object_get(config, "owner"));
-	json_decref(config);
-	s3_bucket_put_idle(p, b);
-	return found;
+	return is_bucket_name(name) && s3_connector_call(&p->connector, describe_container, &d) == 0 ? d.result : NULL;
 }
 
 static int
@@ -498,42 +656,45 @@ by_label(const void *a, const void *b)
 	return strcmp(((const struct daos_pool_cont_info *)a)->pci_label, ((const struct daos_pool_cont_info *)b)->pci_label);
 }
 
-/** The containers of the pool by label; free(). Returns a DER. */
-static int
-containers_list(struct s3_pool *p, struct daos_pool_cont_info **ret_conts, daos_size_t *ret_nr)
-{
-	int rc = daos_pool_list_cont(p->poh, ret_nr, NULL, NULL);
+struct containers {
+	struct daos_pool_cont_info *all; /**< by label; free() */
+	daos_size_t                 nr;
+};
 
-	*ret_conts = NULL;
+static int
+containers_list(struct s3_connection *conn, void *arg)
+{
+	struct containers *c = arg;
+	int                rc = daos_pool_list_cont(conn->poh, &c->nr, NULL, NULL);
+
 	while (rc == 0 || rc == -DER_TRUNC) {
-		free(*ret_conts);
-		*ret_nr += 16;
-		*ret_conts = calloc(*ret_nr, sizeof(**ret_conts));
-		rc = *ret_conts == NULL ? -DER_NOMEM : daos_pool_list_cont(p->poh, ret_nr, *ret_conts, NULL);
+		free(c->all);
+		c->nr += 16;
+		c->all = calloc(c->nr, sizeof(*c->all));
+		rc = c->all == NULL ? -DER_NOMEM : daos_pool_list_cont(conn->poh, &c->nr, c->all, NULL);
 		if (rc == 0)
 			break;
 	}
 	if (rc == 0)
-		qsort(*ret_conts, *ret_nr, sizeof(**ret_conts), by_label);
+		qsort(c->all, c->nr, sizeof(*c->all), by_label);
 	return rc;
 }
 
 enum s3_code
 s3_pool_each(struct s3_pool *p, const char *prefix, const char *after, s3_bucket_cb_t cb, void *arg)
 {
-	struct daos_pool_cont_info *conts;
-	json_t                     *known = json_object();
-	daos_size_t                 nr = 0;
-	bool                        wants_more = true;
-	int                         rc = containers_list(p, &conts, &nr);
+	struct containers conts = {0};
+	json_t           *known = json_object();
+	bool              wants_more = true;
+	int               rc = s3_connector_call(&p->connector, containers_list, &conts);
 
-	for (daos_size_t i = 0; rc == 0 && i < nr; i++) {
-		const char *label = conts[i].pci_label;
+	for (daos_size_t i = 0; rc == 0 && i < conts.nr; i++) {
+		const char *label = conts.all[i].pci_label;
 		bool        is_wanted = wants_more && strncmp(label, prefix, strlen(prefix)) == 0 && strcmp(label, after) > 0;
 		char        key[DAOS_UUID_STR_SIZE + DAOS_PROP_MAX_LABEL_BUF_LEN + 1], uuid[DAOS_UUID_STR_SIZE];
 		json_t     *one;
 
-		uuid_unparse_lower(conts[i].pci_uuid, uuid);
+		uuid_unparse_lower(conts.all[i].pci_uuid, uuid);
 		snprintf(key, sizeof(key), "%s %s", uuid, label); /* the label can change */
 		pthread_mutex_lock(&p->lock);
 		one = json_incref(json_object_get(p->known, key));
@@ -545,7 +706,7 @@ s3_pool_each(struct s3_pool *p, const char *prefix, const char *after, s3_bucket
 		if (one != NULL)
 			json_object_set_new(known, key, one);
 	}
-	free(conts);
+	free(conts.all);
 	pthread_mutex_lock(&p->lock);
 	json_decref(p->known);
 	p->known = known;

@@ -17,7 +17,9 @@
 #include "base/errno_map.h"
 #include "base/list.h"
 #include "dfs/dfs_txn.h"
+#include "s3/s3_connection.h"
 #include "s3/s3_error.h"
+#include "s3/s3_jobs.h"
 
 /** Where the gateway keeps what is no object: uploads, versions, files that are being written. Not part of the bucket. */
 #define S3_HIDDEN "/.daos_s3"
@@ -25,9 +27,18 @@
 
 #define S3_KEY_LOCK_NR DFS_FENCE_COPY_NR
 
+enum s3_bucket_state {
+	S3_BUCKET_RESERVED, /**< one thread opens the container, or needs it closed; the other requests for this name wait */
+	S3_BUCKET_OPEN,
+	S3_BUCKET_GONE, /**< in no list: ends with its last user */
+};
+
 struct s3_bucket {
 	char             name[DAOS_PROP_MAX_LABEL_BUF_LEN];
 	dfs_t           *dfs;
+	struct s3_connection *conn;
+	daos_handle_t coh;
+	uuid_t uuid; /**< of the container */
 	struct s3_pool    *pool;
 	struct s3_folders *folders;     /**< s3_folders.h */
 	pthread_mutex_t    configuring; /**< held while this gateway changes the configuration */
@@ -39,13 +50,15 @@ struct s3_bucket {
 	uint32_t ref_nr;
 	json_t  *config; /**< replaced, never changed */
 	uint64_t config_ns, used_ns;
-	bool     gone; /**< in no list: ends with its last user */
+	enum s3_bucket_state state;
+	pthread_cond_t released; /**< the state is no longer S3_BUCKET_RESERVED */
 };
 
 struct s3_pool {
-	const char     *name, *sys;
-	daos_handle_t   poh;
-	pthread_mutex_t lock;
+	const char     *name;
+	struct s3_connector connector;
+	struct s3_jobs jobs;
+	pthread_mutex_t lock; /**< no request is sent under it */
 	d_list_t        buckets;
 	json_t         *known; /**< by UUID, what s3_pool_list() learnt of containers */
 	struct s3_reaper *reaper; /**< s3_dead.h */
@@ -54,17 +67,21 @@ struct s3_pool {
 /** @name, @sys borrowed. -DER_* */
 int  s3_pool_open(struct s3_pool *p, const char *name, const char *sys) MUST_CHECK;
 void s3_pool_close(struct s3_pool *p);
-/** Close buckets that nobody uses. */
+/** Starts to close the buckets that nobody has used for some seconds. */
 void s3_pool_tidy(struct s3_pool *p);
 
+/** TOO_MANY: another thread has been opening the bucket for a long time */
 enum s3_code s3_bucket_get(struct s3_pool *p, const char *name, struct s3_bucket **ret_bucket) MUST_CHECK;
 /** For one more user of it. */
 struct s3_bucket *s3_bucket_hold(struct s3_pool *p, struct s3_bucket *b);
 void         s3_bucket_put(struct s3_pool *p, struct s3_bucket *b);
 /** The same after the gateway's own use, which must not keep a bucket open. */
 void s3_bucket_put_idle(struct s3_pool *p, struct s3_bucket *b);
-/** Close the bucket of that name now, unless a request uses it. With p->lock held. */
-void s3_bucket_close_unused(struct s3_pool *p, const char *name);
+/** Closes the bucket of that name if nobody has used it for some seconds. */
+void s3_bucket_close_idle(struct s3_pool *p, const char *name);
+/** Closes the bucket of that name, and makes its requests wait until s3_bucket_unreserve(). EBUSY: a request uses it | ENOMEM */
+int  s3_bucket_reserve(struct s3_pool *p, const char *name, struct s3_bucket **ret_reservation) MUST_CHECK;
+void s3_bucket_unreserve(struct s3_bucket *reservation);
 /** A number below S3_KEY_LOCK_NR that depends on @key alone. */
 uint32_t s3_bucket_key_stripe(const char *key);
 /** Lock out this gateway's other changes of @key. Returns the mutex to unlock. */
@@ -85,8 +102,8 @@ json_t *s3_bucket_config(struct s3_pool *p, struct s3_bucket *b);
 /** Set a member of the configuration, or remove it: @value NULL. Takes @value. */
 enum s3_code s3_bucket_configure(struct s3_pool *p, struct s3_bucket *b, const char *member, json_t *value);
 
-/** Reads the configuration of a mounted container: an empty object if it has none. Returns 0 or an errno. */
-int s3_config_read(dfs_t *dfs, json_t **ret_config) MUST_CHECK;
+/** Reads the configuration of a container: an empty object if it has none. Returns 0 or an errno. */
+int s3_config_read(daos_handle_t coh, json_t **ret_config) MUST_CHECK;
 
 /** A container of that name. It gets the name last, so no request finds it without its owner. @owner NULL: all users'. */
 enum s3_code s3_bucket_create(struct s3_pool *p, const char *name, const char *owner, bool with_object_lock);
@@ -94,5 +111,5 @@ enum s3_code s3_bucket_create(struct s3_pool *p, const char *name, const char *o
 enum s3_code s3_pool_list(struct s3_pool *p, json_t **ret_list);
 /** Gets one member of that list. Returns false if it wants no more. */
 typedef bool (*s3_bucket_cb_t)(void *arg, json_t *bucket);
-/** Visits the buckets whose names begin with @prefix and sort behind @after. It opens no other container. */
+/** Visits the buckets whose names begin with @prefix and sort behind @after. Only the pool service is asked. */
 enum s3_code s3_pool_each(struct s3_pool *p, const char *prefix, const char *after, s3_bucket_cb_t cb, void *arg);

@@ -11,6 +11,7 @@
 
 #define KEEP_S      30 /* how long a dead file stays, and a pin counts; the rest is a margin for clocks and slow requests */
 #define PIN_EVERY_S 5
+#define REAP_WAIT_S 1 /* for the pass over one bucket; pins must not wait much longer */
 
 /* The name of a dead file or a pin is its kind, the inode number, and the time until which it stays. */
 #define KIND_FILE   "file-"
@@ -50,15 +51,19 @@ s3_dead_add(struct s3_bucket *b, struct dfs_txn *txn, dfs_obj_t *dir, const stru
 	return rc != 0 ? rc : dfs_txn_retire(txn, dir, &obj->item, *dead_dir, name);
 }
 
+static void
+schedule_pass(struct s3_reaper *r, const char *bucket)
+{
+	pthread_mutex_lock(&r->lock);
+	if (json_object_get(r->due, bucket) == NULL) /* without memory, the next lifecycle pass finds the files */
+		json_object_set_new(r->due, bucket, json_integer(time(NULL) + KEEP_S + 1));
+	pthread_mutex_unlock(&r->lock);
+}
+
 void
 s3_dead_schedule(struct s3_bucket *b)
 {
-	struct s3_reaper *r = b->pool->reaper;
-
-	pthread_mutex_lock(&r->lock);
-	if (json_object_get(r->due, b->name) == NULL) /* without memory, the next lifecycle pass finds the files */
-		json_object_set_new(r->due, b->name, json_integer(time(NULL) + KEEP_S + 1));
-	pthread_mutex_unlock(&r->lock);
+	schedule_pass(b->pool->reaper, b->name);
 }
 
 /* ---- pins ---- */
@@ -106,14 +111,30 @@ store_pin(struct s3_bucket *b, ino_t ino)
 	s3_dead_schedule(b);
 }
 
-static void
-store_due_pins(struct s3_reaper *r)
+/** The caller holds the lock. */
+static struct s3_pin *
+find_due_pin(struct s3_reaper *r, const char *bucket, uint64_t now_ns)
 {
-	uint64_t       now_ns = plat_now_ns();
 	struct s3_pin *pin;
 
+	d_list_for_each(pin, &r->pins, link) {
+		if (pin->due_ns > now_ns)
+			break;
+		if (strcmp(pin->b->name, bucket) == 0)
+			return pin;
+	}
+	return NULL;
+}
+
+static void
+pin_job(void *reaper, const char *bucket)
+{
+	struct s3_reaper *r = reaper;
+	uint64_t          now_ns = plat_now_ns();
+	struct s3_pin    *pin;
+
 	pthread_mutex_lock(&r->lock);
-	while ((pin = d_list_first(&r->pins, struct s3_pin, link)) != NULL && pin->due_ns <= now_ns) {
+	while ((pin = find_due_pin(r, bucket, now_ns)) != NULL) {
 		struct s3_bucket *b = s3_bucket_hold(r->pool, pin->b);
 		ino_t             ino = pin->ino;
 
@@ -126,6 +147,24 @@ store_due_pins(struct s3_reaper *r)
 		pthread_mutex_lock(&r->lock);
 	}
 	pthread_mutex_unlock(&r->lock);
+}
+
+static void
+store_due_pins(struct s3_reaper *r)
+{
+	uint64_t       now_ns = plat_now_ns();
+	json_t        *buckets = json_object(), *unused;
+	const char    *name;
+	struct s3_pin *pin;
+
+	pthread_mutex_lock(&r->lock);
+	d_list_for_each(pin, &r->pins, link)
+		if (pin->due_ns <= now_ns)
+			json_object_set_new(buckets, pin->b->name, json_true());
+	pthread_mutex_unlock(&r->lock);
+	json_object_foreach(buckets, name, unused)
+		(void)s3_jobs_run(&r->pool->jobs, pin_job, r, name, 0);
+	json_decref(buckets);
 }
 
 /* ---- reaping ---- */
@@ -159,7 +198,6 @@ reap_name(void *arg, const char *name, mode_t type)
 		p->left_nr++;
 	else
 		p->removed_nr += !is_pin;
-	store_due_pins(p->b->pool->reaper); /* a pass can take longer than a pin counts */
 	return 0;
 }
 
@@ -201,6 +239,17 @@ take_due_bucket(struct s3_reaper *r, char ret_name[DAOS_PROP_MAX_LABEL_BUF_LEN])
 	return false;
 }
 
+static void
+reap_job(void *pool, const char *name)
+{
+	struct s3_bucket *b;
+
+	if (s3_bucket_get(pool, name, &b) != S3_OK)
+		return;
+	(void)s3_dead_reap(b, S3_REAP_DUE);
+	s3_bucket_put_idle(pool, b);
+}
+
 static void *
 reaper_main(void *arg)
 {
@@ -209,17 +258,14 @@ reaper_main(void *arg)
 
 	pthread_mutex_lock(&r->lock);
 	while (!r->stops) {
-		bool              is_due = take_due_bucket(r, name);
-		struct s3_bucket *b;
+		bool is_due = take_due_bucket(r, name);
 
 		if (!is_due)
-			pthread_cond_timedwait(&r->wake, &r->lock, &(struct timespec){.tv_sec = time(NULL) + 2});
+			pthread_cond_timedwait(&r->wake, &r->lock, &(struct timespec){.tv_sec = dfs_now().tv_sec + 2});
 		pthread_mutex_unlock(&r->lock);
 		store_due_pins(r);
-		if (is_due && s3_bucket_get(r->pool, name, &b) == S3_OK) {
-			(void)s3_dead_reap(b, S3_REAP_DUE);
-			s3_bucket_put_idle(r->pool, b);
-		}
+		if (is_due && !s3_jobs_run(&r->pool->jobs, reap_job, r->pool, name, REAP_WAIT_S))
+			schedule_pass(r, name);
 		pthread_mutex_lock(&r->lock);
 	}
 	pthread_mutex_unlock(&r->lock);

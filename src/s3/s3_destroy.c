@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "dfs/dfs_bucket.h"
 #include "s3/s3_exclusive.h"
 #include "s3/s3_object.h"
 #include "s3/s3_recover.h"
@@ -95,54 +96,53 @@ search_entry(dfs_t *dfs, dfs_obj_t *dir, const char name[], void *arg)
 	return rc;
 }
 
-/** ENOTEMPTY, with the reason in @s. */
+/** ENOTEMPTY, with the reason in @s. Past states count as content: an administrator keeps them in case S3 keys are misused. */
 static int
 check_empty(dfs_t *dfs, daos_handle_t coh, struct search *s)
 {
-	daos_cont_info_t info = {0};
-	dfs_obj_t       *root;
-	int              rc = daos_der2errno(daos_cont_query(coh, &info, NULL, NULL));
+	static const char *const reasons[] = {
+		[DFS_PAST_SNAPSHOTS] = "has snapshots: remove them first, with `daos container destroy-snap`",
+		[DFS_PAST_HISTORY] = "keeps a history: turn that off first, with `daos container set-prop POOL BUCKET "
+				     "history:off,history_hourly:off,history_daily:off`",
+	};
+	enum dfs_past past = DFS_PAST_NONE;
+	dfs_obj_t    *root;
+	int           rc = dfs_lookup(dfs, "/", O_RDONLY, &root, NULL, NULL);
 
-	if (rc == 0)
-		rc = dfs_lookup(dfs, "/", O_RDONLY, &root, NULL, NULL);
 	if (rc != 0)
 		return rc;
 	rc = search_dir(dfs, root, s);
 	(void)dfs_release(root);
-	if (rc != 0 || info.ci_nsnapshots == 0)
+	if (rc == 0)
+		rc = dfs_cont_query_past(coh, &past);
+	if (rc != 0 || past == DFS_PAST_NONE)
 		return rc;
-	snprintf(s->why, s->why_bytes,
-		 "The bucket's container has snapshots: remove them first, with `daos container destroy-snap`");
+	snprintf(s->why, s->why_bytes, "The bucket's container %s", reasons[past]);
 	return ENOTEMPTY;
 }
 
 static int
-destroy_if_empty(struct s3_pool *p, const char *id, daos_handle_t coh, void *search)
+destroy_if_empty(daos_handle_t poh, const char *id, daos_handle_t coh, void *search)
 {
 	dfs_t *dfs;
-	int    rc = dfs_mount(p->poh, coh, O_RDONLY, &dfs);
+	int    rc = dfs_mount(poh, coh, O_RDONLY, &dfs);
 
 	if (rc == 0) {
 		rc = check_empty(dfs, coh, search);
 		(void)dfs_umount(dfs);
 	}
 	/* By force, which ends only the exclusive handle. */
-	return rc != 0 ? rc : daos_der2errno(daos_cont_destroy(p->poh, id, 1, NULL));
+	return rc != 0 ? rc : daos_der2errno(daos_cont_destroy(poh, id, 1, NULL));
 }
 
 enum s3_code
 s3_bucket_destroy(struct s3_pool *p, struct s3_bucket *b, char *why, size_t why_bytes)
 {
 	struct search s = {.area = AREA_ROOT, .why = why, .why_bytes = why_bytes};
-	daos_handle_t coh;
 	int           rc = s3_recover_versions(b);
 
-	if (rc == 0)
-		rc = dfs_cont_get(b->dfs, &coh);
-	if (rc == 0) { /* most buckets that are not empty are refused here, without a wait */
-		rc = check_empty(b->dfs, coh, &s);
-		(void)dfs_cont_put(b->dfs, coh);
-	}
+	if (rc == 0) /* most buckets that are not empty are refused here, without a wait */
+		rc = check_empty(b->dfs, b->coh, &s);
 	if (rc == 0)
 		rc = s3_bucket_run_alone(p, b, destroy_if_empty, &s);
 	else

@@ -10,53 +10,53 @@
 #define WAIT_NS  (8 * NSEC_PER_SEC) /* other gateways close an idle bucket within about three seconds */
 #define PAUSE_US 100000
 
+struct lone_job {
+	char          id[DAOS_UUID_STR_SIZE];
+	s3_alone_fn_t fn;
+	void         *arg;
+	int           result;
+};
+
+/** Opens the container by its UUID, because the name can pass to another bucket. -DER_BUSY: another client has it open */
 static int
-query_uuid(struct s3_bucket *b, char ret_id[DAOS_UUID_STR_SIZE])
+run_exclusively(struct s3_connection *conn, void *arg)
 {
-	daos_cont_info_t info = {0};
+	struct lone_job *job = arg;
 	daos_handle_t    coh;
-	int              rc = dfs_cont_get(b->dfs, &coh);
+	int              rc = daos_cont_open(conn->poh, job->id, DAOS_COO_EX, &coh, NULL, NULL);
 
 	if (rc != 0)
 		return rc;
-	rc = daos_der2errno(daos_cont_query(coh, &info, NULL, NULL));
-	(void)dfs_cont_put(b->dfs, coh);
-	uuid_unparse_lower(info.ci_uuid, ret_id);
-	return rc;
+	job->result = job->fn(conn->poh, job->id, coh, job->arg);
+	(void)daos_cont_close(coh, NULL);
+	return 0;
 }
 
-/** Opens the container by its UUID, because the name can pass to another bucket. EBUSY: another client has it open */
 static int
-run_if_alone(struct s3_pool *p, const char *id, s3_alone_fn_t fn, void *arg)
+run_if_alone(struct s3_pool *p, const char *name, struct lone_job *job)
 {
-	daos_handle_t coh;
-	int           rc = daos_der2errno(daos_cont_open(p->poh, id, DAOS_COO_EX, &coh, NULL, NULL));
+	struct s3_bucket *reservation;
+	int               rc = s3_bucket_reserve(p, name, &reservation);
 
 	if (rc != 0)
 		return rc;
-	rc = fn(p, id, coh, arg);
-	(void)daos_cont_close(coh, NULL);
-	return rc;
+	rc = daos_der2errno(s3_connector_call(&p->connector, run_exclusively, job));
+	s3_bucket_unreserve(reservation);
+	return rc != 0 ? rc : job->result;
 }
 
 int
 s3_bucket_run_alone(struct s3_pool *p, struct s3_bucket *b, s3_alone_fn_t fn, void *arg)
 {
-	uint64_t until_ns = plat_now_ns() + WAIT_NS;
-	char     name[sizeof(b->name)], id[DAOS_UUID_STR_SIZE];
-	int      rc = query_uuid(b, id);
+	uint64_t        until_ns = plat_now_ns() + WAIT_NS;
+	struct lone_job job = {.fn = fn, .arg = arg};
+	char            name[sizeof(b->name)];
+	int             rc;
 
+	uuid_unparse_lower(b->uuid, job.id);
 	memcpy(name, b->name, sizeof(name));
 	s3_bucket_put(p, b);
-	if (rc != 0)
-		return rc;
-	for (;;) {
-		pthread_mutex_lock(&p->lock); /* this gateway's requests wait for the outcome */
-		s3_bucket_close_unused(p, name);
-		rc = run_if_alone(p, id, fn, arg);
-		pthread_mutex_unlock(&p->lock);
-		if (rc != EBUSY || plat_now_ns() > until_ns)
-			return rc;
+	while ((rc = run_if_alone(p, name, &job)) == EBUSY && plat_now_ns() <= until_ns)
 		usleep(PAUSE_US);
-	}
+	return rc;
 }

@@ -5,7 +5,7 @@
 #include "s3/s3_bucket.h"
 
 /** Works on the container with the UUID @id, which is open exclusively as @coh. Returns 0 or an errno. */
-typedef int (*s3_alone_fn_t)(struct s3_pool *p, const char *id, daos_handle_t coh, void *arg);
+typedef int (*s3_alone_fn_t)(daos_handle_t poh, const char *id, daos_handle_t coh, void *arg);
 
 /**
  * Releases the caller's reference to @b, waits until no other client or request uses the bucket, and returns the result of @fn.

@@ -61,8 +61,7 @@ begin_request(struct s3_req *r, const char *method)
 	s3_route(r);
 	if (r->code != S3_OK || r->op == NULL)
 		return;
-	r->slot = s3_load_take(&r->gw->load, r->user.name[0] == '\0' ? S3_LOAD_UNSIGNED : S3_LOAD_SIGNED, SLOT_WAIT_S);
-	if (r->slot == S3_LOAD_NONE)
+	if (!s3_load_take(&r->gw->load, &r->share, r->user.name[0] == '\0' ? S3_LOAD_UNSIGNED : S3_LOAD_SIGNED, SLOT_WAIT_S))
 		r->code = s3_fail(r, S3_TOO_MANY, "The gateway is working on as many requests as --max-requests allows: try again");
 	else if (r->op->body == S3_FORM)
 		s3_form_start(r);
@@ -173,7 +172,7 @@ on_end(void *cls, struct MHD_Connection *conn, void **con_cls, enum MHD_RequestT
 	s3_text_fini(&r->out);
 	s3_headers_fini(&r->sent);
 	s3_uri_fini(&r->uri);
-	s3_load_release(&r->gw->load, r->slot);
+	s3_load_leave(&r->gw->load, &r->share);
 	if (r->started)
 		atomic_fetch_sub(&r->gw->request_nr, 1);
 	free(r->bucket);

@@ -6,12 +6,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "platform/platform.h"
 #include "s3/s3_commit.h"
 #include "s3/s3_recover.h"
 #include "s3/s3_rule.h"
 #include "s3/s3_upload.h"
 
 #define DAY_S     86400
+#define BUCKET_WAIT_S 60u /* a pass goes on to the next bucket after that time */
 #define TICK_S    1
 #define LEFT_S    DAY_S /* what a request that broke off left behind is that old */
 #define REMOVE_AT 1000u /* objects between two looks at the bucket */
@@ -206,52 +208,61 @@ apply_rules(struct s3_pool *pool, struct s3_bucket *b, time_t now)
 	json_decref(config);
 }
 
+/* ---- the threads ---- */
+
 static void
-apply_all(struct s3_gateway *gw)
+bucket_job(void *pool, const char *name)
 {
-	json_t *list, *one;
-	size_t  i;
-	time_t  now = time(NULL);
+	time_t            now = time(NULL);
+	struct s3_bucket *b;
+	json_t           *config;
 
-	if (s3_pool_list(&gw->pool, &list) != S3_OK)
+	if (s3_bucket_get(pool, name, &b) != S3_OK)
 		return;
-	json_array_foreach(list, i, one) {
-		struct s3_bucket *b;
-		json_t           *config;
-
-		if (s3_bucket_get(&gw->pool, json_string_value(json_object_get(one, "name")), &b) != S3_OK)
-			continue;
-		config = s3_bucket_config(&gw->pool, b);
-		s3_recover_and_clean(b, config, now - LEFT_S);
-		json_decref(config);
-		apply_rules(&gw->pool, b, now);
-		s3_bucket_put_idle(&gw->pool, b);
-		s3_pool_tidy(&gw->pool); /* a pass can be long, and no other gateway can delete a bucket that is open here */
-	}
-	json_decref(list);
+	config = s3_bucket_config(pool, b);
+	s3_recover_and_clean(b, config, now - LEFT_S);
+	json_decref(config);
+	apply_rules(pool, b, now);
+	s3_bucket_put_idle(pool, b);
+	s3_bucket_close_idle(pool, name); /* no other gateway can delete a bucket that is open here */
 }
 
-/* ---- the thread ---- */
+/** Visits one bucket after the other, but leaves a slow one behind. */
+static void
+pass_job(void *keeper, const char *unused)
+{
+	const struct s3_keeper *k = keeper;
+	struct s3_pool         *pool = &k->gw->pool;
+	json_t                 *list, *one;
+	size_t                  i;
+
+	if (s3_pool_list(pool, &list) != S3_OK)
+		return;
+	json_array_foreach(list, i, one)
+		(void)s3_jobs_run(&pool->jobs, bucket_job, pool, json_string_value(json_object_get(one, "name")),
+				  MIN_OF(k->interval_s, BUCKET_WAIT_S));
+	json_decref(list);
+}
 
 static void *
 keep(void *arg)
 {
 	struct s3_keeper *k = arg;
-	time_t            next = time(NULL) + k->interval_s;
+	uint64_t          next_ns = plat_now_ns() + k->interval_s * NSEC_PER_SEC;
 
 	pthread_mutex_lock(&k->lock);
 	while (!k->stop) {
 		struct timespec until;
 
 		clock_gettime(CLOCK_REALTIME, &until);
-		until.tv_sec += MIN_OF(TICK_S, k->interval_s);
+		until.tv_sec += TICK_S;
 		pthread_cond_timedwait(&k->wake, &k->lock, &until);
 		if (k->stop)
 			break;
 		pthread_mutex_unlock(&k->lock);
-		if (time(NULL) >= next) {
-			apply_all(k->gw);
-			next = time(NULL) + k->interval_s;
+		if (plat_now_ns() >= next_ns) {
+			next_ns = plat_now_ns() + k->interval_s * NSEC_PER_SEC;
+			(void)s3_jobs_run(&k->gw->pool.jobs, pass_job, k, "", 0);
 		}
 		s3_pool_tidy(&k->gw->pool);
 		pthread_mutex_lock(&k->lock);
@@ -277,6 +288,7 @@ s3_keeper_stop(struct s3_keeper *k)
 	pthread_cond_signal(&k->wake);
 	pthread_mutex_unlock(&k->lock);
 	pthread_join(k->thread, NULL);
+	s3_jobs_finish(&k->gw->pool.jobs);
 	pthread_cond_destroy(&k->wake);
 	pthread_mutex_destroy(&k->lock);
 }

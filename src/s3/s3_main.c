@@ -335,7 +335,7 @@ list_users(struct cli *cli, struct s3_users *users)
 	struct text_table       *table;
 	json_t                  *list, *one;
 	size_t                   i;
-	int                      rc = s3_user_list(users, cli_arg(cli, 0), cli_get(cli, "sys-name"), &list);
+	int                      rc = s3_user_list(users, &list);
 
 	if (rc != 0)
 		return fail_errno(cli, cli_arg(cli, 0), rc);

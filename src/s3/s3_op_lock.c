@@ -36,15 +36,15 @@ get_lock_settings(struct s3_req *r)
 
 /** No other client has the container open, so versioning cannot be suspended meanwhile. EDOM: it is not enabled */
 static int
-enable_when_alone(struct s3_pool *p, const char *id, daos_handle_t coh, void *arg)
+enable_when_alone(daos_handle_t poh, const char *id, daos_handle_t coh, void *arg)
 {
 	json_t *config = NULL;
 	dfs_t  *dfs;
-	int     rc = dfs_mount(p->poh, coh, O_RDWR, &dfs);
+	int     rc = dfs_mount(poh, coh, O_RDWR, &dfs);
 
 	if (rc != 0)
 		return rc;
-	rc = s3_config_read(dfs, &config);
+	rc = s3_config_read(coh, &config);
 	if (rc == 0)
 		rc = s3_versioning_of(config) == S3_VERSIONS_ON ? dfs_add_feature(dfs, DFS_FEATURE_OBJECT_LOCK) : EDOM;
 	(void)dfs_umount(dfs);

@@ -82,7 +82,7 @@ struct s3_req {
 	char                   id[17];
 	bool                   started;
 	uint64_t               begin_ns;
-	enum s3_load_slot      slot;
+	struct s3_load_share   share;
 	struct s3_uri          uri;
 	struct s3_headers      sent;   /**< the request's headers */
 	char                  *bucket; /**< "": none */

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "control/common/ctl_admission.h"
 #include "s3/s3_recover.h"
 #include "s3/s3_store.h"
 
@@ -247,6 +248,8 @@ s3_route(struct s3_req *r)
 		r->code = s3_fail(r, S3_INVALID_ARGUMENT, "The URL has an invalid escape sequence, a NUL, or too many parameters");
 	else if (!split_path(r))
 		r->code = S3_INTERNAL;
+	else if (!s3_load_enter(&r->gw->load, r->bucket, ctl_admission_use(r->gw->admission).connection_max, &r->share))
+		r->code = s3_fail(r, S3_TOO_MANY, "The bucket's requests occupy most connections of the gateway: try again");
 	else if (strcmp(r->method, "OPTIONS") == 0)
 		r->code = open_bucket(r);
 	else

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <openssl/crypto.h>
 #include <openssl/rand.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,18 +18,84 @@
 #define INFO_MAX     1024
 #define DS3_METADATA "_METADATA"
 
+/** A connection of libds3 that requests share. */
+struct s3_user_store {
+	ds3_t      *ds3;
+	atomic_uint ref_nr;
+};
+
+static int
+store_connect(const struct s3_users *users, struct s3_user_store **ret_store)
+{
+	struct s3_user_store *store = malloc(sizeof(*store));
+	int                   rc = store == NULL ? ENOMEM : -ds3_connect(users->pool, users->sys, &store->ds3, NULL);
+
+	if (rc != 0) {
+		free(store);
+		return rc;
+	}
+	atomic_init(&store->ref_nr, 1);
+	*ret_store = store;
+	return 0;
+}
+
+static struct s3_user_store *
+store_hold(struct s3_users *users)
+{
+	struct s3_user_store *store;
+
+	pthread_mutex_lock(&users->lock);
+	store = users->store;
+	atomic_fetch_add(&store->ref_nr, 1);
+	pthread_mutex_unlock(&users->lock);
+	return store;
+}
+
+static void
+store_put(struct s3_user_store *store)
+{
+	if (atomic_fetch_sub(&store->ref_nr, 1) > 1)
+		return;
+	(void)ds3_disconnect(store->ds3, NULL);
+	free(store);
+}
+
+/** Several threads may connect at once. The connection of the first one stays. */
+static int
+store_replace(struct s3_users *users, struct s3_user_store *failed)
+{
+	struct s3_user_store *surplus;
+	dfs_t                *existing;
+	/* ds3_connect() would create a missing container, and take the label from an administrator who is restoring it. */
+	int rc = dfs_connect_uncached(users->pool, users->sys, DS3_METADATA, O_RDWR, NULL, &existing);
+
+	if (rc != 0)
+		return rc;
+	rc = store_connect(users, &surplus);
+	(void)dfs_disconnect(existing);
+	if (rc != 0)
+		return rc;
+	pthread_mutex_lock(&users->lock);
+	if (users->store == failed) {
+		users->store = surplus;
+		surplus = failed;
+	}
+	pthread_mutex_unlock(&users->lock);
+	store_put(surplus);
+	return 0;
+}
+
 int
 s3_users_open(struct s3_users *users, const char *pool, const char *sys)
 {
-	memset(users, 0, sizeof(*users));
-	pthread_mutex_init(&users->lock, NULL);
-	return -ds3_connect(pool, sys, &users->ds3, NULL);
+	*users = (struct s3_users){.pool = pool, .sys = sys, .lock = PTHREAD_MUTEX_INITIALIZER};
+	return store_connect(users, &users->store);
 }
 
 void
 s3_users_close(struct s3_users *users)
 {
-	(void)ds3_disconnect(users->ds3, NULL);
+	store_put(users->store);
 	pthread_mutex_destroy(&users->lock);
 	OPENSSL_cleanse(users->seen, sizeof(users->seen));
 }
@@ -43,16 +110,33 @@ copy(const json_t *doc, const char *member, char *buf, size_t bytes)
 	return text == NULL || snprintf(buf, bytes, "%s", text) >= (int)bytes ? EIO : 0;
 }
 
+typedef int (*user_getter_t)(const char *name, struct ds3_user_info *info, ds3_t *ds3, daos_event_t *ev);
+
+/** Calls @get, and once more with a new connection if the handles were evicted. libds3 reports that as EINVAL. */
+static int
+fetch(struct s3_users *users, user_getter_t get, const char *name, struct ds3_user_info *info)
+{
+	struct s3_user_store *store = store_hold(users);
+	int                   rc = -get(name, info, store->ds3, NULL);
+
+	if (rc == EINVAL && (rc = store_replace(users, store)) == 0) {
+		store_put(store);
+		store = store_hold(users);
+		rc = -get(name, info, store->ds3, NULL);
+	}
+	store_put(store);
+	return rc;
+}
+
 /** Read what @get finds under @name. */
 static int
-load(struct s3_users *users, int (*get)(const char *, struct ds3_user_info *, ds3_t *, daos_event_t *), const char *name,
-     struct s3_user *ret_user)
+load(struct s3_users *users, user_getter_t get, const char *name, struct s3_user *ret_user)
 {
 	char                 buf[INFO_MAX];
 	struct ds3_user_info info = {.encoded = buf, .encoded_length = sizeof(buf)};
 	struct s3_user       user = {0};
 	json_t              *doc;
-	int                  rc = -get(name, &info, users->ds3, NULL);
+	int                  rc = fetch(users, get, name, &info);
 
 	if (rc != 0)
 		return rc;
@@ -158,7 +242,7 @@ s3_user_add(struct s3_users *users, struct s3_user *user)
 					     .encoded = text,
 					     .encoded_length = strlen(text)};
 
-		rc = -ds3_user_set(user->name, &info, NULL, users->ds3, NULL);
+		rc = -ds3_user_set(user->name, &info, NULL, users->store->ds3, NULL);
 		OPENSSL_cleanse(text, strlen(text));
 	}
 	free(text);
@@ -182,18 +266,18 @@ s3_user_remove(struct s3_users *users, const char *name)
 	if (rc == 0) {
 		struct ds3_user_info info = {.email = "", .access_ids = ids, .access_ids_nr = 1};
 
-		rc = -ds3_user_remove(name, &info, users->ds3, NULL);
+		rc = -ds3_user_remove(name, &info, users->store->ds3, NULL);
 	}
 	return rc;
 }
 
 int
-s3_user_list(struct s3_users *users, const char *pool, const char *sys, json_t **ret_list)
+s3_user_list(struct s3_users *users, json_t **ret_list)
 {
 	struct dfs_names_args args = {.prefix = "", .after = "", .nr_max = 1 << 16};
 	struct dfs_names      names = {0};
 	json_t               *list = json_array();
-	int                   rc = dfs_connect_uncached(pool, sys, DS3_METADATA, O_RDONLY, NULL, &args.dfs);
+	int                   rc = dfs_connect_uncached(users->pool, users->sys, DS3_METADATA, O_RDONLY, NULL, &args.dfs);
 
 	if (rc == 0) {
 		rc = dfs_lookup(args.dfs, "/users", O_RDONLY, &args.dir, NULL, NULL);

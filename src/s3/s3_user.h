@@ -23,15 +23,16 @@ struct s3_user {
 
 /** Users that were looked up a short time ago. */
 struct s3_users {
-	ds3_t          *ds3;
-	pthread_mutex_t lock;
+	const char *pool, *sys;
+	pthread_mutex_t lock; /**< no request is sent under it */
+	struct s3_user_store *store; /**< replaced after an eviction */
 	struct {
 		struct s3_user user;
 		uint64_t       until_ns;
 	} seen[64];
 };
 
-/** Returns 0 or an errno. */
+/** Borrows @pool and @sys. Returns 0 or an errno. */
 int  s3_users_open(struct s3_users *users, const char *pool, const char *sys) MUST_CHECK;
 void s3_users_close(struct s3_users *users);
 /** INVALID_ACCESS_KEY: it is nobody's */
@@ -45,4 +46,4 @@ int s3_user_add(struct s3_users *users, struct s3_user *user);
 int s3_user_get(struct s3_users *users, const char *name, struct s3_user *ret_user);
 int s3_user_remove(struct s3_users *users, const char *name);
 /** [{"name", "access_key", "admin"}]; json_decref(). */
-int s3_user_list(struct s3_users *users, const char *pool, const char *sys, json_t **ret_list);
+int s3_user_list(struct s3_users *users, json_t **ret_list);

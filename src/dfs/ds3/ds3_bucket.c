@@ -3,6 +3,7 @@
 
 #include <daos_creation.h>
 #include "dfs/dfs_internal.h"
+#include "dfs/dfs_bucket.h"
 #include "dfs/dfs_connect.h"
 #include "dfs/dfs_names.h"
 #include "dfs/ds3/ds3_internal.h"
@@ -131,15 +132,17 @@ ds3_bucket_create(const char *name, struct ds3_bucket_info *info, dfs_attr_t *at
 	return ds3_done(daos_der2errno(daos_cont_creation_end(&creation, write_first_info(&creation, info))), ev);
 }
 
+/** ENOTEMPTY: the container has files, snapshots or a history */
 static int
-check_empty(ds3_t *ds3, const char *name)
+check_empty(ds3_t *ds3, daos_handle_t coh)
 {
 	daos_anchor_t anchor = {0};
 	struct dirent entry;
+	enum dfs_past past = DFS_PAST_NONE;
 	dfs_obj_t    *root = NULL;
 	uint32_t      nr = 0;
 	dfs_t        *dfs;
-	int           rc = bucket_mount(ds3, name, &dfs);
+	int           rc = dfs_mount(ds3->poh, coh, O_RDONLY, &dfs);
 
 	if (rc != 0)
 		return rc;
@@ -150,8 +153,45 @@ check_empty(ds3_t *ds3, const char *name)
 	}
 	if (root != NULL)
 		(void)dfs_release(root);
-	(void)dfs_disconnect(dfs);
-	return rc == 0 && nr > 0 ? ENOTEMPTY : rc;
+	(void)dfs_umount(dfs);
+	if (rc == 0)
+		rc = dfs_cont_query_past(coh, &past);
+	return rc == 0 && (nr > 0 || past != DFS_PAST_NONE) ? ENOTEMPTY : rc;
+}
+
+/** Evicts all other handles, so that no client can store an object between the check and the destruction. */
+static int
+destroy_exclusively(ds3_t *ds3, const char *id)
+{
+	daos_handle_t coh;
+	int           rc = daos_cont_open(ds3->poh, id, DAOS_COO_EX | DAOS_COO_EVICT_ALL, &coh, NULL, NULL);
+
+	if (rc == -DER_NO_PERM) /* only the owner may evict; for other users, the pool service refuses if the container is open */
+		return daos_der2errno(daos_cont_destroy(ds3->poh, id, 0, NULL));
+	if (rc != 0)
+		return daos_der2errno(rc);
+	rc = check_empty(ds3, coh);
+	if (rc == 0)
+		rc = daos_der2errno(daos_cont_destroy(ds3->poh, id, 1, NULL));
+	(void)daos_cont_close(coh, NULL);
+	return rc;
+}
+
+/** The first check spares the users of a bucket that is not empty from being evicted. The label may pass to another container. */
+static int
+destroy_if_empty(ds3_t *ds3, const char *name)
+{
+	char             id[DAOS_UUID_STR_SIZE];
+	daos_cont_info_t info = {0};
+	daos_handle_t    coh;
+	int              rc = daos_der2errno(daos_cont_open(ds3->poh, name, DAOS_COO_RW, &coh, &info, NULL));
+
+	if (rc != 0)
+		return rc;
+	rc = check_empty(ds3, coh);
+	(void)daos_cont_close(coh, NULL);
+	uuid_unparse_lower(info.ci_uuid, id);
+	return rc != 0 ? rc : destroy_exclusively(ds3, id);
 }
 
 int
@@ -161,10 +201,9 @@ ds3_bucket_destroy(const char *name, bool force, ds3_t *ds3, daos_event_t *ev)
 
 	if (ds3 == NULL || name == NULL)
 		return -EINVAL;
-	rc = !is_bucket_name(name) ? ENOENT : force ? 0
-						    : check_empty(ds3, name);
-	if (rc == 0)
-		rc = daos_der2errno(daos_cont_destroy(ds3->poh, name, 1, NULL));
+	if (!is_bucket_name(name))
+		return -ENOENT;
+	rc = force ? daos_der2errno(daos_cont_destroy(ds3->poh, name, 1, NULL)) : destroy_if_empty(ds3, name);
 	if (rc == 0) {
 		rc = dfs_remove(ds3->meta, ds3->dirs[DS3_MULTIPART], name, true, NULL);
 		rc = rc == ENOENT ? 0 : rc; /* an older program made the bucket, or it is half destroyed */

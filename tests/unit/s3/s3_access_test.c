@@ -287,20 +287,70 @@ the_policy_of_a_form_covers_each_field(void **state)
 
 /* ---- load ---- */
 
+static bool
+take_slot(struct s3_load *load, const char *bucket, enum s3_load_slot kind, struct s3_load_share *share)
+{
+	return s3_load_enter(load, bucket, UINT32_MAX, share) && s3_load_take(load, share, kind, 0);
+}
+
+static void
+stalled_buckets_leave_slots_to_others(void **state)
+{
+	static struct s3_load_share shares[4][1024];
+	const char *const           buckets[] = {"slow", "slower", "slowest", "healthy"};
+
+	for (enum s3_load_slot kind = S3_LOAD_SIGNED; kind <= S3_LOAD_UNSIGNED; kind++) {
+		uint32_t       max = kind == S3_LOAD_SIGNED ? 1024 : 512;
+		struct s3_load load;
+
+		s3_load_init(&load, 1024);
+		for (size_t b = 0; b < ARRAY_NR(buckets); b++) {
+			uint32_t nr = 0;
+
+			while (take_slot(&load, buckets[b], kind, &shares[b][nr]))
+				nr++;
+			assert_int_equal(nr, b == 0 ? max / 4 * 3 : max / 64);
+		}
+		for (size_t b = 0; b < ARRAY_NR(buckets); b++)
+			for (size_t i = 0; i < ARRAY_NR(shares[b]); i++)
+				s3_load_leave(&load, &shares[b][i]);
+		s3_load_fini(&load);
+	}
+}
+
+static void
+one_bucket_leaves_threads_to_others(void **state)
+{
+	struct s3_load       load;
+	struct s3_load_share shares[8] = {0};
+
+	s3_load_init(&load, 1024);
+	for (size_t i = 0; i < 7; i++)
+		assert_int_equal(s3_load_enter(&load, "slow", 8, &shares[i]), i < 6);
+	assert_true(s3_load_enter(&load, "healthy", 8, &shares[7]));
+	s3_load_leave(&load, &shares[0]);
+	assert_true(s3_load_enter(&load, "slow", 8, &shares[6]));
+	for (size_t i = 0; i < ARRAY_NR(shares); i++)
+		s3_load_leave(&load, &shares[i]);
+	s3_load_fini(&load);
+}
+
 static void
 unsigned_requests_get_half_of_the_slots(void **state)
 {
-	struct s3_load load;
+	struct s3_load       load;
+	struct s3_load_share shares[4] = {0};
 
 	s3_load_init(&load, 2);
-	assert_int_equal(s3_load_take(&load, S3_LOAD_UNSIGNED, 0), S3_LOAD_UNSIGNED);
-	assert_int_equal(s3_load_take(&load, S3_LOAD_UNSIGNED, 0), S3_LOAD_NONE);
-	assert_int_equal(s3_load_take(&load, S3_LOAD_SIGNED, 0), S3_LOAD_SIGNED);
-	assert_int_equal(s3_load_take(&load, S3_LOAD_SIGNED, 0), S3_LOAD_NONE);
-	s3_load_release(&load, S3_LOAD_UNSIGNED);
+	assert_true(take_slot(&load, "b", S3_LOAD_UNSIGNED, &shares[0]));
+	assert_false(take_slot(&load, "b", S3_LOAD_UNSIGNED, &shares[1]));
+	assert_true(take_slot(&load, "b", S3_LOAD_SIGNED, &shares[2]));
+	assert_false(take_slot(&load, "b", S3_LOAD_SIGNED, &shares[3]));
+	s3_load_leave(&load, &shares[0]);
 	s3_load_close(&load);
-	assert_int_equal(s3_load_take(&load, S3_LOAD_SIGNED, 3600), S3_LOAD_NONE);
-	s3_load_release(&load, S3_LOAD_SIGNED);
+	assert_false(s3_load_take(&load, &shares[3], S3_LOAD_SIGNED, 3600));
+	for (size_t i = 0; i < ARRAY_NR(shares); i++)
+		s3_load_leave(&load, &shares[i]);
 	s3_load_fini(&load);
 }
 
@@ -317,6 +367,8 @@ main(void)
 		cmocka_unit_test(a_form_may_be_split_anywhere),
 		cmocka_unit_test(the_policy_of_a_form_covers_each_field),
 		cmocka_unit_test(unsigned_requests_get_half_of_the_slots),
+		cmocka_unit_test(stalled_buckets_leave_slots_to_others),
+		cmocka_unit_test(one_bucket_leaves_threads_to_others),
 	};
 
 	return cmocka_run_group_tests_name("s3 access", tests, NULL, NULL);

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+#include "dfs/dfs_bucket.h"
+
+#include "container/cont_client_eviction.h"
+#include "dc/dc_call.h"
+#include "dfs/dfs_internal.h"
+
+bool
+dfs_cont_has_files(daos_handle_t coh)
+{
+	struct daos_prop_co_roots roots;
+
+	return dfs_roots_query(coh, &roots) == 0;
+}
+
+int
+dfs_cont_query_past(daos_handle_t coh, enum dfs_past *ret_past)
+{
+	struct daos_prop_entry periods[] = {
+		{.dpe_type = DAOS_PROP_CO_HISTORY},
+		{.dpe_type = DAOS_PROP_CO_HISTORY_HOURLY},
+		{.dpe_type = DAOS_PROP_CO_HISTORY_DAILY},
+	};
+	daos_cont_info_t info = {0};
+	int              rc = daos_cont_query(coh, &info, &(daos_prop_t){.dpp_nr = ARRAY_NR(periods), .dpp_entries = periods}, NULL);
+
+	if (rc == -DER_INVAL) /* a pool service of a release without histories does not know these properties */
+		rc = daos_cont_query(coh, &info, NULL, NULL);
+	*ret_past = info.ci_nsnapshots > 0 ? DFS_PAST_SNAPSHOTS : DFS_PAST_NONE;
+	for (size_t i = 0; rc == 0 && i < ARRAY_NR(periods); i++)
+		if (periods[i].dpe_val != 0)
+			*ret_past = DFS_PAST_HISTORY;
+	return daos_der2errno(rc);
+}
+
+int
+dfs_super_changed_at(dfs_t *dfs, struct timespec *ret_time)
+{
+	daos_epoch_t epoch = 0;
+	int          rc = daos_obj_query_max_epoch(dfs->super_oh, DAOS_TX_NONE, &epoch, NULL);
+
+	return daos_der2errno(rc != 0 ? rc : daos_hlc2timespec(epoch, ret_time));
+}
+
+time_t
+dfs_rolled_back_at(dfs_t *dfs)
+{
+	daos_epoch_t    epoch = dc_cont_last_rollback(client_current(), dfs->coh);
+	struct timespec when = {0};
+
+	if (epoch != 0)
+		(void)daos_hlc2timespec(epoch, &when);
+	return when.tv_sec;
+}
