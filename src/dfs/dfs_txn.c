@@ -37,6 +37,7 @@ struct dfs_txn {
 	struct follow_up follow_ups[FOLLOW_UP_NR_MAX];
 	uint32_t         follow_up_nr;
 	uint32_t         try_nr; /**< so far, including the present one */
+	struct timespec  ctime;
 };
 
 static dfs_obj_t *
@@ -108,6 +109,7 @@ txn_try(daos_handle_t th, void *arg)
 	follow_ups_cancel(txn);
 	txn->th = th;
 	txn->try_nr++;
+	txn->ctime = dfs_now();
 	return txn->fn(txn, txn->arg);
 }
 
@@ -134,6 +136,12 @@ daos_handle_t
 dfs_txn_handle(const struct dfs_txn *txn)
 {
 	return txn->th;
+}
+
+struct timespec
+dfs_txn_ctime(const struct dfs_txn *txn)
+{
+	return txn->ctime;
 }
 
 int
@@ -408,7 +416,7 @@ entry_update(struct dfs_txn *txn, dfs_obj_t *dir, const char *name, const struct
 		rc = dfs_row_open(txn->dfs, DFS_ROW_ENTRY, dfs_oid2ino(entry.oid), &row);
 	if (rc != 0)
 		return rc;
-	entry.ctime = dfs_now();
+	entry.ctime = txn->ctime;
 	rc = dfs_entry_change_tx(row.oh, txn->th, in_table ? row.key : name, fields | DFS_FIELDS_CTIME, &entry);
 	if (rc == 0 && xattr != NULL)
 		rc = xattr_write(txn, row.oh, in_table ? row.key : name, xattr);

@@ -17,6 +17,8 @@
  */
 int           dfs_txn_run(dfs_t *dfs, int (*fn)(struct dfs_txn *txn, void *arg), void *arg) MUST_CHECK;
 daos_handle_t dfs_txn_handle(const struct dfs_txn *txn);
+/** The time of change that the present try gives to the entries whose attributes it sets. */
+struct timespec dfs_txn_ctime(const struct dfs_txn *txn);
 
 /** Calls @fn with each name of @dir. Any change of the directory conflicts with the transaction. */
 int dfs_txn_list(struct dfs_txn *txn, dfs_obj_t *dir, int (*fn)(void *arg, const char *name), void *arg) MUST_CHECK;

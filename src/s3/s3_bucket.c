@@ -280,13 +280,21 @@ s3_bucket_error(struct s3_bucket *b, enum s3_code code)
 	return config_reload(b->pool, b) ? code : S3_BUCKET_REOPENING;
 }
 
-bool
-s3_bucket_pass_fence(struct s3_bucket *b, uint64_t fence)
+int
+s3_bucket_config_in(struct s3_bucket *b, struct dfs_txn *txn, const char *key, json_t **ret_config)
 {
-	if (!config_reload(b->pool, b))
-		return false;
-	atomic_store(&b->fence, fence);
-	return true;
+	uint64_t fence;
+	int      rc = dfs_txn_read_fence(txn, s3_bucket_key_stripe(key), &fence);
+
+	if (rc != 0)
+		return rc;
+	if (fence > atomic_load(&b->fence)) {
+		if (!config_reload(b->pool, b))
+			return EIO;
+		atomic_store(&b->fence, fence);
+	}
+	*ret_config = s3_bucket_config(b->pool, b);
+	return 0;
 }
 
 void
@@ -504,6 +512,18 @@ s3_bucket_config(struct s3_pool *p, struct s3_bucket *b)
 	return config;
 }
 
+/** A transaction that relies on the old value of @member must not commit any more. */
+static int
+stop_older_transactions(struct s3_bucket *b, const char *member)
+{
+	int rc = s3_words_have("versioning lifecycle", member) ? dfs_fence_raise(b->dfs) : 0;
+
+	if (rc != ENOSPC || strcmp(member, "lifecycle") != 0)
+		return rc;
+	s3_bucket_await_gateways(); /* a full pool must not keep an owner from setting the rule that frees it */
+	return 0;
+}
+
 enum s3_code
 s3_bucket_configure(struct s3_pool *p, struct s3_bucket *b, const char *member, json_t *value)
 {
@@ -533,8 +553,8 @@ s3_bucket_configure(struct s3_pool *p, struct s3_bucket *b, const char *member, 
 	pthread_mutex_unlock(&p->lock);
 	s3_settings_unlock(b->dfs, &holder);
 	pthread_mutex_unlock(&b->configuring);
-	if (rc == 0 && strcmp(member, "versioning") == 0) /* a change that relies on the old state must not commit any more */
-		rc = dfs_fence_raise(b->dfs);
+	if (rc == 0)
+		rc = stop_older_transactions(b, member);
 	json_decref(config);
 	return rc == E2BIG ? S3_ENTITY_TOO_LARGE : s3_error_of(rc);
 }

@@ -44,6 +44,7 @@ struct s3_bucket {
 	pthread_mutex_t    configuring; /**< held while this gateway changes the configuration */
 	_Atomic uint64_t   fence;       /**< @config was read after the fence of the file system had this value */
 	pthread_mutex_t    key_locks[S3_KEY_LOCK_NR];
+	_Atomic time_t arrival; /**< s3_arrival_of_bucket(); 0: not known yet */
 	atomic_bool        recovered; /**< a request has looked for displaced versions since the bucket was opened */
 	/* Under the lock of struct s3_pool: */
 	d_list_t link;
@@ -88,8 +89,11 @@ uint32_t s3_bucket_key_stripe(const char *key);
 pthread_mutex_t *s3_bucket_lock_key(struct s3_bucket *b, const char *key);
 /** For a user that has held the bucket for long: read the configuration again if it is older than a second. false: that failed */
 bool s3_bucket_refresh(struct s3_pool *p, struct s3_bucket *b) MUST_CHECK;
-/** Read the configuration again, because a transaction has found the fence (dfs_txn.h) at @fence. false: that failed */
-bool s3_bucket_pass_fence(struct s3_bucket *b, uint64_t fence) MUST_CHECK;
+/**
+ * The configuration, for a transaction about @key that must not commit after the versioning state or the lifecycle rules have
+ * changed; json_decref(). Returns 0 or an errno.
+ */
+int s3_bucket_config_in(struct s3_bucket *b, struct dfs_txn *txn, const char *key, json_t **ret_config) MUST_CHECK;
 /**
  * Returns @code, or an error that clients retry if the bucket's handle was evicted, as by a rollback. libdfs reports that as
  * EINVAL. The next request then opens the bucket again. @b may be NULL.

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "platform/platform.h"
+#include "s3/s3_arrival.h"
 #include "s3/s3_dead.h"
 #include "s3/s3_lock.h"
 #include "s3/s3_slot.h"
@@ -30,7 +31,6 @@ struct attempt {
 	struct s3_object   older;     /**< an older version that the try removes or edits, or the file that it recovers */
 	struct s3_object   successor; /**< the older version that becomes current */
 	enum s3_versioning how;
-	uint64_t           fence; /**< the value for which @how is known to be right */
 };
 
 struct commit {
@@ -110,12 +110,20 @@ test_destruction(struct commit *m, const struct s3_object *obj)
 static int
 rely_on_settings(struct commit *m)
 {
-	uint64_t fence;
-	int      rc = dfs_txn_read_fence(m->at.txn, s3_bucket_key_stripe(m->c->key), &fence);
+	json_t *config;
+	int     rc = s3_bucket_config_in(m->c->b, m->at.txn, m->c->key, &config);
 
-	if (rc != 0 || fence <= m->at.fence)
+	if (rc != 0)
 		return rc;
-	return s3_bucket_pass_fence(m->c->b, fence) ? ERESTART : EIO;
+	rc = s3_versioning_of(config) == m->at.how ? 0 : ERESTART;
+	json_decref(config);
+	return rc;
+}
+
+static int
+run_also(struct commit *m)
+{
+	return m->c->also == NULL ? 0 : m->c->also(m->at.txn, m->c->also_arg);
 }
 
 /* ---- what steps share ---- */
@@ -316,7 +324,7 @@ put_step(struct commit *m)
 {
 	struct s3_slot *slot = &m->at.slot;
 	char            name[S3_VERSION_NAME_BYTES];
-	int             rc = m->c->also == NULL ? 0 : m->c->also(m->at.txn, m->c->also_arg);
+	int             rc = run_also(m);
 
 	json_object_del(m->meta, "version");
 	if (rc == 0)
@@ -362,6 +370,8 @@ delete_step(struct commit *m)
 	char            name[S3_VERSION_NAME_BYTES];
 	int             rc = test_condition(m, s3_slot_current_dir(slot), s3_slot_current(slot));
 
+	if (rc == 0)
+		rc = run_also(m);
 	if (rc != 0)
 		return rc;
 	m->has_vacated |= s3_slot_current(slot) != NULL;
@@ -457,6 +467,8 @@ delete_version_step(struct commit *m)
 	dfs_obj_t        *dir;
 	int               rc = load_target(m, &dir, &target);
 
+	if (rc == 0)
+		rc = run_also(m);
 	if (rc != 0)
 		return rc;
 	if (target != &m->at.older && m->c->noncurrent_only)
@@ -508,6 +520,8 @@ edit_step(struct commit *m)
 	rc = refuse_unless_ok(m, m->edit(m->edit_arg, target));
 	if (rc == 0 && m->edit_kind == S3_EDIT_RENEW)
 		rc = renew_version(m, dir, target, was_as_stored);
+	if (rc == 0 && S_ISREG(target->st.st_mode))
+		rc = s3_arrival_keep(target, m->at.txn);
 	if (rc == 0)
 		rc = store_meta(m, dir, target, target->meta);
 	return rc == 0 && target == &m->at.older ? touch_slot(m) : rc;
@@ -563,7 +577,6 @@ attempt_run(struct dfs_txn *txn, void *arg)
 	m->c->id[0] = '\0';
 	m->c->mark = false;
 	m->at.txn = txn;
-	m->at.fence = atomic_load(&b->fence); /* before the settings, which are then at least as new */
 	if (!s3_bucket_refresh(b->pool, b))
 		return EIO;
 	config = s3_bucket_config(b->pool, b);

@@ -21,7 +21,8 @@ struct s3_change {
 	/* Each callback may be NULL. */
 	s3_guard_t condition; /**< sees the version that the request is about, or NULL if there is none */
 	void      *arg;       /**< of these two */
-	int (*also)(struct dfs_txn *txn, void *also_arg); /**< adds changes of other files to a put, or ends it with an errno */
+	/** Adds reads or changes to the transaction, or ends it with an errno. It runs first in a put, and after @condition in a deletion. */
+	int (*also)(struct dfs_txn *txn, void *also_arg);
 	void *also_arg;
 	bool  noncurrent_only;   /**< a deletion of @version is refused if that is the current one */
 	bool  bypass_governance; /**< the change may remove a version that has governance retention */

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "s3/s3_arrival.h"
 #include "s3/s3_rule.h"
 
 #define DAY_S 86400
@@ -70,6 +71,15 @@ s3_expiry_report(struct s3_req *r, const json_t *meta, uint64_t size, time_t sto
 		s3_set_header(r, "x-amz-expiration", value.data);
 	s3_text_fini(&value);
 	s3_text_fini(&id);
+}
+
+void
+s3_expiry_report_stored(struct s3_req *r, const struct s3_object *obj)
+{
+	time_t of_file = s3_arrival_of_file(obj), of_bucket;
+
+	if (json_object_get(r->config, "lifecycle") != NULL && s3_arrival_of_bucket(r->b, S3_STAMPS_READ, &of_bucket) == 0)
+		s3_expiry_report(r, obj->meta, (uint64_t)obj->st.st_size, MAX_OF(of_file, of_bucket));
 }
 
 void

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * A rule's pass over a bucket lists a batch of what is due, and then removes it. Clients go on meanwhile, so the listing only
+ * proposes. The transaction that removes something tests the rule again, and commits only if the bucket still has that rule.
+ */
 #include "s3/s3_lifecycle.h"
 
 #include <errno.h>
@@ -7,6 +11,7 @@
 #include <string.h>
 
 #include "platform/platform.h"
+#include "s3/s3_arrival.h"
 #include "s3/s3_commit.h"
 #include "s3/s3_recover.h"
 #include "s3/s3_rule.h"
@@ -16,149 +21,332 @@
 #define BUCKET_WAIT_S 60u /* a pass goes on to the next bucket after that time */
 #define TICK_S    1
 #define LEFT_S    DAY_S /* what a request that broke off left behind is that old */
+#define RULES_CHANGED EXDEV
 #define REMOVE_AT 1000u /* objects between two looks at the bucket */
 
-/* ---- which objects ---- */
+enum due_kind { DUE_CURRENT, DUE_NONCURRENT, DUE_MARKER };
 
-/** @days 0: never. */
-static bool
-have_passed(uint64_t days, time_t since, time_t now)
-{
-	return days > 0 && now - since >= (time_t)days * DAY_S;
-}
+/** The members of an entry in the list of what is due. */
+enum { DUE_KIND, DUE_KEY, DUE_VERSION, DUE_INO, DUE_WITNESS };
 
-static bool
-is_expired(const struct s3_rule *rule, time_t stored, time_t now)
-{
-	time_t when;
-
-	return s3_rule_expiry(rule, stored, &when) && now >= when;
-}
-
-/** One rule's pass over a bucket. It lists a batch of what is due, and then removes it. */
+/** One rule's pass over a bucket. */
 struct sweep {
-	struct s3_pool       *pool;
 	struct s3_bucket     *b;
 	const json_t         *lifecycle; /**< the document that has the rule */
 	const struct s3_rule *rule;
 	time_t                now;
-	json_t               *due; /**< [[key, version or null, inode number]] */
-	/* Of the key that is being listed. */
-	const char *key;
-	time_t      newer;         /**< when the version before was stored, which made the next one noncurrent */
-	uint64_t    noncurrent_nr; /**< so far */
-	uint64_t    content_nr;    /**< those of them that the filter selects and that are not delete markers */
-	json_t     *mark;          /**< as in @due, if the newest version is a delete marker */
+	time_t                bucket_arrival;
+	json_t               *due;
+	struct {
+		daos_obj_id_t    oid;
+		time_t           arrival;
+		enum s3_stamping stamping;
+	} dir; /**< of the last current object that was listed */
+};
+
+/** What the versions of a key have shown so far, from the newest on. */
+struct tally {
+	uint64_t version_nr;
+	uint64_t content_nr; /**< noncurrent versions that the filter selects. Delete markers do not count: the user wants contents. */
+	/** The first version that has the age of NoncurrentDays, or "". All older ones have been noncurrent for that long. */
+	char witness[S3_VERSION_BYTES];
+};
+
+/* ---- the rule ---- */
+
+/** @days 0: never. */
+static bool
+have_passed(const struct sweep *s, uint64_t days, time_t arrival)
+{
+	return days > 0 && MAX_OF(arrival, s->bucket_arrival) <= s->now - (time_t)days * DAY_S;
+}
+
+static bool
+is_selected(const struct sweep *s, const struct s3_object *obj)
+{
+	return s3_rule_selects(s->rule, (uint64_t)obj->st.st_size, json_object_get(obj->meta, "tags"));
+}
+
+static bool
+is_expired(const struct sweep *s, time_t arrival)
+{
+	time_t when;
+
+	return s3_rule_expiry(s->rule, MAX_OF(arrival, s->bucket_arrival), &when) && s->now >= when;
+}
+
+static bool
+has_noncurrent_age(const struct sweep *s, const struct s3_object *obj)
+{
+	return have_passed(s, s->rule->noncurrent_days, s3_arrival_of_file(obj));
+}
+
+/** The part of the rule that one version decides alone. */
+static bool
+may_be_due(const struct sweep *s, enum due_kind kind, const struct s3_object *obj)
+{
+	if (!is_selected(s, obj))
+		return false;
+	if (kind == DUE_MARKER)
+		return s->rule->expire_markers && s3_version_is_mark(obj);
+	if (kind == DUE_CURRENT)
+		return !s3_version_is_mark(obj) && is_expired(s, s3_arrival_of_file(obj));
+	return has_noncurrent_age(s, obj);
+}
+
+static void
+tally_add(struct tally *t, const struct sweep *s, const struct s3_object *obj, bool newest)
+{
+	t->version_nr++;
+	t->content_nr += !newest && !s3_version_is_mark(obj) && is_selected(s, obj);
+	if (t->witness[0] == '\0' && has_noncurrent_age(s, obj))
+		snprintf(t->witness, sizeof(t->witness), "%s", s3_version_of(obj));
+}
+
+/* ---- listing ---- */
+
+struct key_scan {
+	struct sweep              *s;
+	const struct s3_list_item *item;
+	struct tally               tally;
+	json_t                    *marker; /**< the entry for the newest version, if that is a delete marker */
 };
 
 static json_t *
-due_entry(const struct sweep *s, const char *id, const struct s3_object *obj)
+due_entry(const struct key_scan *k, enum due_kind kind, const struct s3_object *obj)
 {
-	return json_pack("[s, s?, I]", s->key, id, (json_int_t)obj->st.st_ino);
+	return json_pack("[i, o, s, I, s]", kind, json_string_nocheck(k->item->key), s3_version_of(obj), (json_int_t)obj->st.st_ino,
+			 k->tally.witness);
+}
+
+/** Stamps the directories of a current object if they have changed after it. Most buckets never need a stamp. */
+static bool
+is_path_expired(struct sweep *s, const char *key, const struct s3_object *obj)
+{
+	daos_obj_id_t dir_oid;
+	int           rc = 0;
+
+	(void)dfs_obj_where(obj->file, &dir_oid);
+	if (!dfs_same_oid(dir_oid, s->dir.oid)) {
+		s->dir.stamping = S3_STAMPS_READ;
+		rc = s3_arrival_of_path(s->b, NULL, key, obj->st.st_ino, s->dir.stamping, &s->dir.arrival);
+	}
+	if (rc == 0 && s->dir.stamping == S3_STAMPS_READ && s->dir.arrival > s3_arrival_of_file(obj)) {
+		s->dir.stamping = S3_STAMPS_WRITE;
+		rc = s3_arrival_of_path(s->b, NULL, key, obj->st.st_ino, s->dir.stamping, &s->dir.arrival);
+	}
+	s->dir.oid = rc == 0 ? dir_oid : DAOS_OBJ_NIL;
+	return rc == 0 && is_expired(s, s->dir.arrival);
 }
 
 static int
 look_at_version(void *arg, const struct s3_object *obj, bool newest)
 {
-	struct sweep *s = arg;
-	time_t        since = s->newer;
+	struct key_scan *k = arg;
+	struct sweep    *s = k->s;
 
-	s->newer = obj->st.st_mtim.tv_sec;
-	s->noncurrent_nr += !newest;
-	if (!s3_rule_selects(s->rule, (uint64_t)obj->st.st_size, json_object_get(obj->meta, "tags")))
-		return 0;
-	if (newest && s3_version_is_mark(obj))
-		s->mark = due_entry(s, s3_version_of(obj), obj);
-	else if (newest && is_expired(s->rule, obj->st.st_mtim.tv_sec, s->now))
-		json_array_append_new(s->due, due_entry(s, NULL, obj));
-	if (newest)
-		return 0;
-	/* Delete markers do not count towards the versions to keep: the user wants that many contents. */
-	s->content_nr += !s3_version_is_mark(obj);
-	if (s->content_nr + s3_version_is_mark(obj) > s->rule->noncurrent_kept &&
-	    have_passed(s->rule->noncurrent_days, since, s->now))
-		json_array_append_new(s->due, due_entry(s, s3_version_of(obj), obj));
+	if (!newest) {
+		if (k->tally.witness[0] != '\0' && k->tally.content_nr >= s->rule->noncurrent_kept && may_be_due(s, DUE_NONCURRENT, obj))
+			json_array_append_new(s->due, due_entry(k, DUE_NONCURRENT, obj));
+	} else if (may_be_due(s, DUE_MARKER, obj)) {
+		k->marker = due_entry(k, DUE_MARKER, obj);
+	} else if (k->item->now && (s->rule->expire_days == 0 || is_path_expired(s, k->item->key, obj)) && may_be_due(s, DUE_CURRENT, obj)) {
+		json_array_append_new(s->due, due_entry(k, DUE_CURRENT, obj));
+	}
+	tally_add(&k->tally, s, obj, newest);
 	return 0;
 }
 
 static int
 look_at(void *arg, const struct s3_list_item *item)
 {
-	struct sweep *s = arg;
-	int           rc;
+	struct key_scan k = {.s = arg, .item = item};
 
 	if (item->folder)
 		return 0;
-	s->key = item->key;
-	s->newer = s->now;
-	s->noncurrent_nr = s->content_nr = 0;
-	s->mark = NULL;
-	rc = s3_version_each(s->b, item, look_at_version, s);
-	if (rc == 0 && s->rule->expire_markers && s->mark != NULL && s->noncurrent_nr == 0)
-		json_array_append(s->due, s->mark);
-	json_decref(s->mark);
-	return json_array_size(s->due) >= REMOVE_AT ? S3_LIST_STOP : 0;
+	if (s3_version_each(k.s->b, item, look_at_version, &k) == 0 && k.marker != NULL && k.tally.version_nr == 1)
+		json_array_append(k.s->due, k.marker);
+	json_decref(k.marker);
+	return json_array_size(k.s->due) >= REMOVE_AT ? S3_LIST_STOP : 0;
+}
+
+/* ---- testing again, inside the transaction ---- */
+
+struct removal {
+	const struct sweep *s;
+	enum due_kind       kind;
+	const char         *key, *version, *witness;
+	ino_t               ino;
+	struct tally        tally;
+};
+
+/** Makes @txn depend on the bucket's rules. RULES_CHANGED */
+static int
+confirm_rules(const struct sweep *s, struct dfs_txn *txn, const char *key)
+{
+	json_t *config;
+	int     rc = s3_bucket_config_in(s->b, txn, key, &config);
+
+	if (rc != 0)
+		return rc;
+	rc = json_equal(json_object_get(config, "lifecycle"), s->lifecycle) ? 0 : RULES_CHANGED;
+	json_decref(config);
+	return rc;
+}
+
+static enum s3_code
+confirm_version(void *arg, const struct s3_object *obj)
+{
+	const struct removal *r = arg;
+
+	return obj != NULL && obj->st.st_ino == r->ino && may_be_due(r->s, r->kind, obj) ? S3_OK : S3_PRECONDITION_FAILED;
+}
+
+/** A directory that has moved since the listing may have taken the file out of the rule's prefix. */
+static int
+confirm_path(const struct removal *r, struct dfs_txn *txn)
+{
+	time_t arrival;
+	int    rc = s3_arrival_of_path(r->s->b, txn, r->key, r->ino, S3_STAMPS_READ, &arrival);
+
+	return rc == 0 && !is_expired(r->s, arrival) ? ECANCELED : rc;
+}
+
+static int
+count_until_second(void *arg, const struct s3_object *obj, bool newest)
+{
+	struct removal *r = arg;
+
+	return ++r->tally.version_nr > 1 ? ECANCELED : 0;
+}
+
+static int
+count_until_kept(void *arg, const struct s3_object *obj, bool newest)
+{
+	struct removal *r = arg;
+
+	if (strcmp(s3_version_of(obj), r->version) == 0)
+		return ECANCELED;
+	tally_add(&r->tally, r->s, obj, newest);
+	return r->tally.content_nr >= r->s->rule->noncurrent_kept ? S3_LIST_STOP : 0;
+}
+
+static int
+confirm_older_witness(const struct removal *r)
+{
+	struct s3_object obj = {0};
+	dfs_obj_t       *dir;
+	int              rc = s3_versions_open(r->s->b, r->key, false, &dir);
+
+	if (rc != 0)
+		return rc == ENOENT ? ECANCELED : rc;
+	rc = s3_versions_load(r->s->b, NULL, dir, r->witness, &obj);
+	if (rc == 0)
+		rc = s3_object_finish(r->s->b, dir, S3_FOR_METADATA, &obj);
+	if (rc == ENOENT || (rc == 0 && !has_noncurrent_age(r->s, &obj)))
+		rc = ECANCELED;
+	s3_object_close(&obj);
+	(void)dfs_release(dir);
+	return rc;
+}
+
+/** Visits only the versions that the rule keeps, and the witness. A key can have very many others that are not due yet. */
+static int
+confirm_newer_versions(struct removal *r)
+{
+	int rc = s3_version_each_of_key(r->s->b, r->key, count_until_kept, r);
+
+	if (rc != S3_LIST_STOP)
+		return rc == 0 ? ECANCELED : rc;
+	return r->tally.witness[0] != '\0' ? 0 : confirm_older_witness(r);
+}
+
+/** The other versions are read outside @txn. That is safe, because each change of the key conflicts with it (s3_commit.c). */
+static int
+confirm_surroundings(struct dfs_txn *txn, void *arg)
+{
+	struct removal *r = arg;
+	int             rc = confirm_rules(r->s, txn, r->key);
+
+	r->tally = (struct tally){0};
+	if (rc != 0)
+		return rc;
+	if (r->kind == DUE_CURRENT)
+		return confirm_path(r, txn);
+	return r->kind == DUE_MARKER ? s3_version_each_of_key(r->s->b, r->key, count_until_second, r) : confirm_newer_versions(r);
 }
 
 /* ---- removing ---- */
 
-/** Only the file that was listed is due: a client may have stored another one at its key since. */
-static enum s3_code
-is_listed_file(void *entry, const struct s3_object *obj)
+static int
+remove_entry(const struct sweep *s, const json_t *entry)
 {
-	return obj != NULL && obj->st.st_ino == (ino_t)json_integer_value(json_array_get(entry, 2)) ? S3_OK
-												    : S3_PRECONDITION_FAILED;
-}
-
-static void
-remove_entry(struct s3_bucket *b, json_t *entry)
-{
+	struct removal r = {
+		.s = s,
+		.kind = (enum due_kind)json_integer_value(json_array_get(entry, DUE_KIND)),
+		.key = json_string_value(json_array_get(entry, DUE_KEY)),
+		.version = json_string_value(json_array_get(entry, DUE_VERSION)),
+		.witness = json_string_value(json_array_get(entry, DUE_WITNESS)),
+		.ino = (ino_t)json_integer_value(json_array_get(entry, DUE_INO)),
+	};
 	struct s3_change change = {
-		.b = b,
-		.key = json_string_value(json_array_get(entry, 0)),
-		.version = json_string_value(json_array_get(entry, 1)),
-		.condition = is_listed_file,
-		.arg = entry,
+		.b = s->b,
+		.key = r.key,
+		.version = r.kind == DUE_CURRENT ? NULL : r.version,
+		.condition = confirm_version,
+		.arg = &r,
+		.also = confirm_surroundings,
+		.also_arg = &r,
 		.noncurrent_only = true,
 	};
 
-	(void)!s3_commit_delete(&change);
+	return s3_commit_delete(&change);
 }
 
 /** false: the owner has changed the rules meanwhile. */
 static bool
-remove_due(struct sweep *s)
+remove_due(const struct sweep *s)
 {
 	json_t *entry;
 	size_t  i;
 
-	json_array_foreach(s->due, i, entry) {
-		json_t *config = s3_bucket_refresh(s->pool, s->b) ? s3_bucket_config(s->pool, s->b) : NULL;
-		bool    same = json_equal(json_object_get(config, "lifecycle"), s->lifecycle);
-
-		if (same)
-			remove_entry(s->b, entry);
-		json_decref(config);
-		if (!same)
+	json_array_foreach(s->due, i, entry)
+		if (remove_entry(s, entry) == RULES_CHANGED)
 			return false;
-	}
 	return true;
 }
 
+/** @param made  when the upload's directory was created, which a copy or an undo does again; 0: not known yet */
+static bool
+is_upload_due(const struct sweep *s, const json_t *meta, time_t made)
+{
+	const char *created = json_string_value(json_object_get(meta, "created"));
+	time_t      began;
+
+	return strncmp(json_string_value(json_object_get(meta, "key")), s->rule->prefix, strlen(s->rule->prefix)) == 0 &&
+	       created != NULL && s3_time_parse(created, &began) && have_passed(s, s->rule->abort_days, MAX_OF(began, made));
+}
+
+static int
+confirm_upload(void *sweep, const struct s3_upload *u, struct dfs_txn *txn)
+{
+	if (!is_upload_due(sweep, u->meta, u->obj.item.entry.ctime.tv_sec))
+		return ECANCELED;
+	return s3_bucket_refresh(u->b->pool, u->b) ? confirm_rules(sweep, txn, u->id) : EIO;
+}
+
 static void
-abort_uploads(const struct sweep *s)
+abort_uploads(struct sweep *s)
 {
 	json_t *list, *u;
 	size_t  i;
-	time_t  began;
 
 	if (s->rule->abort_days == 0 || s3_upload_list(s->b, &list) != 0)
 		return;
 	json_array_foreach(list, i, u)
-		if (strncmp(json_string_value(json_object_get(u, "key")), s->rule->prefix, strlen(s->rule->prefix)) == 0 &&
-		    s3_time_parse(json_string_value(json_object_get(u, "created")), &began) &&
-		    have_passed(s->rule->abort_days, began, s->now))
-			(void)s3_upload_remove(s->b, json_string_value(json_object_get(u, "id")));
+		if (is_upload_due(s, u, 0) &&
+		    s3_upload_remove(s->b, json_string_value(json_object_get(u, "id")), confirm_upload, s) == RULES_CHANGED)
+			break;
 	json_decref(list);
 }
 
@@ -177,7 +365,7 @@ apply_rule(struct sweep *s)
 		s->due = json_array();
 		if (s3_list(s->b, &args, look_at, s, &more) != 0)
 			more = false;
-		last = json_string_value(json_array_get(json_array_get(s->due, json_array_size(s->due) - 1), 0));
+		last = json_string_value(json_array_get(json_array_get(s->due, json_array_size(s->due) - 1), DUE_KEY));
 		more = remove_due(s) && more && last != NULL;
 		if (more)
 			snprintf(after, sizeof(after), "%s", last);
@@ -191,12 +379,13 @@ apply_rules(struct s3_pool *pool, struct s3_bucket *b, time_t now)
 {
 	json_t        *config = s3_bucket_config(pool, b);
 	struct s3_rule rule;
-	struct sweep   s = {.pool = pool, .b = b, .lifecycle = json_object_get(config, "lifecycle"), .rule = &rule, .now = now};
+	struct sweep   s = {.b = b, .lifecycle = json_object_get(config, "lifecycle"), .rule = &rule, .now = now};
 	struct s3_xml *doc = s3_xml_read(json_string_value(s.lifecycle), json_string_length(s.lifecycle), "LifecycleConfiguration");
 	char           why[256];
 	unsigned       nr = 0;
+	bool           is_dated = doc != NULL && s3_arrival_of_bucket(b, S3_STAMPS_WRITE, &s.bucket_arrival) == 0;
 
-	for (const struct s3_xml *x = s3_xml_child(doc, "Rule"); x != NULL; x = s3_xml_next(x)) {
+	for (const struct s3_xml *x = s3_xml_child(doc, "Rule"); is_dated && x != NULL; x = s3_xml_next(x)) {
 		nr++;
 		if (!s3_rule_read(x, &rule, why, sizeof(why)))
 			fprintf(stderr, "daos_s3: bucket %s: lifecycle rule %u is not applied: %s. Put the lifecycle again\n",

@@ -169,7 +169,7 @@ s3_meta_write(struct s3_req *r, const struct s3_object *obj)
 	if (json_object_get(obj->meta, "version") != NULL)
 		s3_set_header(r, "x-amz-version-id", s3_version_of(obj));
 	if (s3_arg(r, "versionId") == NULL && S_ISREG(obj->st.st_mode))
-		s3_expiry_report(r, obj->meta, (uint64_t)obj->st.st_size, obj->st.st_mtim.tv_sec);
+		s3_expiry_report_stored(r, obj);
 	s3_lock_report(r, obj->meta);
 	s3_sse_report(r, obj->meta);
 }

@@ -13,6 +13,7 @@
  *     acl                 the name of a canned ACL that is not private (s3_acl.h)
  *     version             of a bucket with versions; "null" is a name, too
  *     parts               [[size, count], ...]: the parts that it was uploaded in (s3_parts.h)
+ *     arrived             [seconds, ctime in ns]: when it had arrived before its metadata was edited (s3_arrival.h)
  *     upload              the ID of the multipart upload that made it
  *
  * s3_checksum.h, s3_retention.h, s3_sse.h and s3_table_attr.h describe further members. Functions return 0 or an errno.

@@ -293,7 +293,7 @@ abort_upload(struct s3_req *r)
 	if (code != S3_OK)
 		return code;
 	s3_upload_close(&u);
-	rc = s3_upload_remove(r->b, arg_or(r, "uploadId"));
+	rc = s3_upload_remove(r->b, arg_or(r, "uploadId"), NULL, NULL);
 	r->status = MHD_HTTP_NO_CONTENT;
 	return rc == ENOENT ? S3_NO_SUCH_UPLOAD : s3_fail_errno(r, rc); /* a completion or another abort has come first */
 }

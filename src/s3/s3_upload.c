@@ -111,25 +111,36 @@ s3_upload_purge(struct s3_upload *u)
 	(void)dfs_remove(u->b->dfs, u->parent, u->id, true, NULL);
 }
 
+struct removal {
+	struct s3_upload  u;
+	s3_upload_guard_t guard;
+	void             *arg;
+	bool              is_permitted; /**< by the last try */
+};
+
 static int
-end_txn(struct dfs_txn *txn, void *upload)
+end_txn(struct dfs_txn *txn, void *arg)
 {
-	return s3_upload_end(upload, txn);
+	struct removal *r = arg;
+	int             rc = r->guard == NULL ? 0 : r->guard(r->arg, &r->u, txn);
+
+	r->is_permitted = rc == 0;
+	return rc != 0 ? rc : s3_upload_end(&r->u, txn);
 }
 
 int
-s3_upload_remove(struct s3_bucket *b, const char *id)
+s3_upload_remove(struct s3_bucket *b, const char *id, s3_upload_guard_t guard, void *arg)
 {
-	struct s3_upload u;
-	int              rc = s3_upload_open(b, id, NULL, &u);
+	struct removal r = {.guard = guard, .arg = arg};
+	int            rc = s3_upload_open(b, id, NULL, &r.u);
 
 	if (rc == 0)
-		rc = dfs_txn_run(b->dfs, end_txn, &u);
-	if (rc == 0 || rc == ENOSPC) { /* a full pool must not keep a user from freeing space */
-		rc = dfs_remove(b->dfs, u.parent, u.id, true, NULL);
+		rc = dfs_txn_run(b->dfs, end_txn, &r);
+	if (rc == 0 || (rc == ENOSPC && r.is_permitted)) { /* a full pool must not keep a user from freeing space */
+		rc = dfs_remove(b->dfs, r.u.parent, r.u.id, true, NULL);
 		rc = rc == ENOENT ? 0 : rc; /* another gateway has freed the space already */
 	}
-	s3_upload_close(&u);
+	s3_upload_close(&r.u);
 	return rc == EIDRM ? ENOENT : rc;
 }
 

@@ -37,6 +37,9 @@ struct s3_part {
 	json_t         *meta;   /**< all that s3_upload_keep() has stored */
 };
 
+/** Runs in the transaction that ends an upload. Returns 0, or an errno to keep the upload. */
+typedef int (*s3_upload_guard_t)(void *arg, const struct s3_upload *u, struct dfs_txn *txn);
+
 /** Takes @meta. */
 int  s3_upload_create(struct s3_bucket *b, const char *key, const char *user, json_t *meta, char ret_id[S3_UPLOAD_BYTES]);
 /** ENOENT: there is none of this ID for this key. @key NULL: any */
@@ -50,8 +53,8 @@ int s3_upload_list(struct s3_bucket *b, json_t **ret_list);
 int  s3_upload_end(struct s3_upload *u, struct dfs_txn *txn) MUST_CHECK;
 /** Frees the space of an upload that has ended. */
 void s3_upload_purge(struct s3_upload *u);
-/** Ends an upload and frees its space. ENOENT */
-int  s3_upload_remove(struct s3_bucket *b, const char *id);
+/** Ends an upload and frees its space. @guard may be NULL. ENOENT */
+int  s3_upload_remove(struct s3_bucket *b, const char *id, s3_upload_guard_t guard, void *arg);
 /** Frees the space of all uploads that have ended, which a crash can leave. */
 void s3_upload_purge_ended(struct s3_bucket *b);
 

@@ -7,6 +7,7 @@ import base64, datetime, email.utils, errno, hashlib, itertools, json, os, rando
 import pytest
 from cluster import Cluster, wait_until
 from s3_clients import Boto
+from s3_gated import DAY, GatedGateway
 from test_s3 import Gateway, code
 from test_s3_strict import MIB, Site, send, together
 
@@ -346,20 +347,16 @@ def test_no_mount_can_change_a_locked_bucket(site):
 def test_lifecycle_rules_skip_locked_versions(site):
     b = site.bucket(versions=True)
     held, _, newest = (site.version(b) for _ in range(3))
-    mount, long_ago = site.c.mount('tank', b), time.time() - 3 * 86400
-    for path in [mount / 'k', *(mount / '.daos_s3/versions/k').iterdir()]:
-        os.utime(path, (long_ago, long_ago))
-    site.c.umount(mount)
-    site.c.wait_closed('tank', b)
     wait_until('no gateway uses the bucket', lambda: site.refusal('put_object_lock_configuration', Bucket=b, **lock_settings()) is None)
     site.ann.call('put_object_legal_hold', **held, LegalHold={'Status': 'ON'})
     site.ann.delete(b, 'last')  # the pass removes this lone marker after it is done with the key k
     site.ann.call('put_bucket_lifecycle_configuration', Bucket=b, LifecycleConfiguration={'Rules': [{
         'Status': 'Enabled', 'Filter': {}, 'Expiration': {'ExpiredObjectDeleteMarker': True}, 'NoncurrentVersionExpiration': {'NoncurrentDays': 1}}]})
-    wait_until('the rule is applied', lambda: 'last' not in dict(site.versions(b)))
-    assert site.versions(b) == [('k', newest['VersionId']), ('k', held['VersionId'])]
-    site.ann.call('put_object_legal_hold', **held, LegalHold={'Status': 'OFF'})
-    wait_until('the released version is removed', lambda: len(site.versions(b)) == 1)
+    with GatedGateway(site.c).apply_rules(time.time() + 3 * DAY):
+        wait_until('the rule is applied', lambda: len(site.versions(b)) == 2)
+        assert site.versions(b) == [('k', newest['VersionId']), ('k', held['VersionId'])]
+        site.ann.call('put_object_legal_hold', **held, LegalHold={'Status': 'OFF'})
+        wait_until('the released version is removed', lambda: len(site.versions(b)) == 1)
 
 
 # ---- encryption ----

@@ -6,6 +6,7 @@ import urllib.parse, uuid, zlib
 import pytest
 from cluster import Cluster, build, stopped, top, wait_until
 from s3_clients import Boto, Refused
+from s3_gated import DAY, GatedGateway
 from test_s3 import Gateway, code
 
 import botocore.auth, botocore.awsrequest, botocore.credentials, botocore.session  # on the path that s3_clients has set
@@ -321,14 +322,11 @@ def test_lifecycle_keeps_newer_versions_and_removes_lone_markers(site):
     site.put(b, 'hidden')
     for key in ('hidden', 'lone'):
         site.ann.delete(b, key)
-    mount, long_ago = site.c.mount('tank', b), time.time() - 3 * 86400
-    for path in [mount / 'k', *(mount / '.daos_s3/versions/k').iterdir()]:
-        os.utime(path, (long_ago, long_ago))
-    site.c.umount(mount)
     site.ann.call('put_bucket_lifecycle_configuration', Bucket=b, LifecycleConfiguration={'Rules': [{
         'Status': 'Enabled', 'Filter': {}, 'Expiration': {'ExpiredObjectDeleteMarker': True},
         'NoncurrentVersionExpiration': {'NoncurrentDays': 1, 'NewerNoncurrentVersions': 3}}]})
-    wait_until('the last key is done', lambda: 'lone' not in dict(site.versions(b)))
+    with GatedGateway(site.c).apply_rules(time.time() + 3 * DAY):
+        wait_until('the last key is done', lambda: 'lone' not in dict(site.versions(b)) and ('k', ids[0]) not in site.versions(b))
     assert [v for key, v in site.versions(b) if key == 'k'] == ids[:1:-1]
     assert [key for key, _ in site.versions(b)].count('hidden') == 2
 
