@@ -35,6 +35,13 @@ dfs_file_update_chunk_size(dfs_t *dfs, dfs_obj_t *obj, daos_size_t csize);
  */
 int dfs_begin_maintenance(dfs_t *dfs);
 
+/** Is the container an S3 bucket with object lock? Sends no request. */
+bool dfs_has_object_lock(const dfs_t *dfs);
+/** Gives the copy of such a bucket object lock too. All later mounts are read-only, and that cannot be undone. */
+int dfs_enable_object_lock(dfs_t *dfs);
+/** Call this before copying an encrypted S3 object into the file system. Releases that would serve its ciphertext then refuse to mount. */
+int dfs_allow_encrypted_objects(dfs_t *dfs);
+
 /**
  * From now on, new files keep their first chunk in one redundancy group. No data is moved. Clients of releases without this layout
  * refuse to mount the file system afterwards, and the upgrade cannot be undone.

@@ -33,6 +33,8 @@ undo_fail(struct con_req *r, const char *path, const struct daos_undo *undo, int
 
 	if (err == ENODATA)
 		why = "it did not exist then";
+	if (err == EXDEV)
+		why = "it is in an S3 bucket, and its versions have changed since. Copy the old versions through S3";
 	if (before->dm_message[0] != '\0')
 		why = before->dm_message;
 	if (before->dm_epoch == 0)

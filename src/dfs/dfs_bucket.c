@@ -22,7 +22,7 @@ dfs_cont_query_past(daos_handle_t coh, enum dfs_past *ret_past)
 		{.dpe_type = DAOS_PROP_CO_HISTORY_DAILY},
 	};
 	daos_cont_info_t info = {0};
-	int              rc = daos_cont_query(coh, &info, &(daos_prop_t){.dpp_nr = ARRAY_NR(periods), .dpp_entries = periods}, NULL);
+	int rc = daos_cont_query(coh, &info, &(daos_prop_t){.dpp_nr = ARRAY_NR(periods), .dpp_entries = periods}, NULL);
 
 	if (rc == -DER_INVAL) /* a pool service of a release without histories does not know these properties */
 		rc = daos_cont_query(coh, &info, NULL, NULL);

@@ -56,6 +56,24 @@ dfs_add_feature(dfs_t *dfs, enum dfs_feature feature)
 	return rc;
 }
 
+bool
+dfs_has_object_lock(const dfs_t *dfs)
+{
+	return dfs != NULL && dfs_has_feature(dfs, DFS_FEATURE_OBJECT_LOCK);
+}
+
+int
+dfs_enable_object_lock(dfs_t *dfs)
+{
+	return dfs == NULL ? EINVAL : dfs_add_feature(dfs, DFS_FEATURE_OBJECT_LOCK);
+}
+
+int
+dfs_allow_encrypted_objects(dfs_t *dfs)
+{
+	return dfs == NULL ? EINVAL : dfs_add_feature(dfs, DFS_FEATURE_ENCRYPTED_OBJECTS);
+}
+
 void
 dfs_allow_locked_writes(dfs_t *dfs)
 {

@@ -221,6 +221,15 @@ container_open(struct s3_connection *conn, void *bucket)
 	return rc;
 }
 
+/** A rollback can take the mark of object lock out of the file system, but it leaves the configuration alone. */
+static int
+restore_object_lock(struct s3_bucket *b, const json_t *config)
+{
+	if (!json_is_true(json_object_get(config, "object_lock")) && json_object_get(config, "default_retention") == NULL)
+		return 0;
+	return dfs_add_feature(b->dfs, DFS_FEATURE_OBJECT_LOCK);
+}
+
 /** The caller has reserved @b. */
 static int
 bucket_open(struct s3_bucket *b)
@@ -235,6 +244,8 @@ bucket_open(struct s3_bucket *b)
 	dfs_sort_new_dirs(b->dfs);
 	b->config_ns = plat_now_ns();
 	rc = s3_config_read(b->coh, &b->config);
+	if (rc == 0)
+		rc = restore_object_lock(b, b->config);
 	if (rc == 0 && (b->folders = s3_folders_create(b->dfs)) == NULL)
 		rc = ENOMEM;
 	return rc;
@@ -247,6 +258,8 @@ config_reload(struct s3_pool *p, struct s3_bucket *b)
 	json_t  *config = NULL;
 	int      rc = s3_config_read(b->coh, &config);
 
+	if (rc == 0)
+		rc = restore_object_lock(b, config);
 	pthread_mutex_lock(&p->lock);
 	if (rc == 0 && begin_ns > b->config_ns) { /* else a newer one has come meanwhile */
 		json_decref(b->config);
@@ -562,13 +575,13 @@ s3_bucket_configure(struct s3_pool *p, struct s3_bucket *b, const char *member, 
 /* ---- creating and listing ---- */
 
 static int
-write_first_config(daos_handle_t coh, const char *owner, bool with_versions)
+write_first_config(daos_handle_t coh, const char *owner, bool with_object_lock)
 {
 	char            created[S3_TIME_BYTES];
 	struct timespec now = {.tv_sec = time(NULL)};
-	json_t         *config = json_pack("{s:s, s:s*, s:s*}", "created", s3_time_iso(now, created), "owner", owner, "versioning",
-                                   with_versions ? "Enabled" : NULL);
-	int             rc = config == NULL ? ENOMEM : config_write(coh, config);
+	json_t *config = json_pack("{s:s, s:s*, s:s*, s:o*}", "created", s3_time_iso(now, created), "owner", owner, "versioning",
+				   with_object_lock ? "Enabled" : NULL, "object_lock", with_object_lock ? json_true() : NULL);
+	int     rc = config == NULL ? ENOMEM : config_write(coh, config);
 
 	json_decref(config);
 	return rc;

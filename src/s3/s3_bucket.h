@@ -3,7 +3,7 @@
  * Buckets: the POSIX containers of a pool. An open one is a mount that requests share; it is closed when nobody used it for
  * some seconds, so that others can destroy the container. What S3 knows of a bucket beside its files is in its container's
  * attribute "s3", a JSON object: owner, created, versioning, policy, lifecycle, cors, tags; acl, ownership and
- * public_access_block (s3_acl.h); notification (s3_event.h).
+ * public_access_block (s3_acl.h); notification (s3_event.h); object_lock and default_retention (s3_lock.h).
  */
 #pragma once
 
@@ -37,14 +37,14 @@ struct s3_bucket {
 	char             name[DAOS_PROP_MAX_LABEL_BUF_LEN];
 	dfs_t           *dfs;
 	struct s3_connection *conn;
-	daos_handle_t coh;
-	uuid_t uuid; /**< of the container */
+	daos_handle_t         coh;
+	uuid_t                uuid; /**< of the container */
 	struct s3_pool    *pool;
 	struct s3_folders *folders;     /**< s3_folders.h */
 	pthread_mutex_t    configuring; /**< held while this gateway changes the configuration */
 	_Atomic uint64_t   fence;       /**< @config was read after the fence of the file system had this value */
 	pthread_mutex_t    key_locks[S3_KEY_LOCK_NR];
-	_Atomic time_t arrival; /**< s3_arrival_of_bucket(); 0: not known yet */
+	_Atomic time_t        arrival;   /**< s3_arrival_of_bucket(); 0: not known yet */
 	atomic_bool        recovered; /**< a request has looked for displaced versions since the bucket was opened */
 	/* Under the lock of struct s3_pool: */
 	d_list_t link;
@@ -52,14 +52,14 @@ struct s3_bucket {
 	json_t  *config; /**< replaced, never changed */
 	uint64_t config_ns, used_ns;
 	enum s3_bucket_state state;
-	pthread_cond_t released; /**< the state is no longer S3_BUCKET_RESERVED */
+	pthread_cond_t       released; /**< the state is no longer S3_BUCKET_RESERVED */
 };
 
 struct s3_pool {
-	const char     *name;
+	const char         *name;
 	struct s3_connector connector;
-	struct s3_jobs jobs;
-	pthread_mutex_t lock; /**< no request is sent under it */
+	struct s3_jobs      jobs;
+	pthread_mutex_t     lock; /**< no request is sent under it */
 	d_list_t        buckets;
 	json_t         *known; /**< by UUID, what s3_pool_list() learnt of containers */
 	struct s3_reaper *reaper; /**< s3_dead.h */

@@ -5,7 +5,7 @@
  * different keys share no name.
  *
  * The versioning state is part of the bucket's settings, which a gateway caches. A change that discards a version because of that
- * state reads the fence of the file system (dfs_txn.h). s3_bucket_configure() raises the fence.
+ * state reads the fence of the file system, with s3_bucket_config_in(). s3_bucket_configure() raises the fence.
  */
 #include "s3/s3_commit.h"
 

@@ -37,7 +37,7 @@
 	X(INVALID_DIGEST, "InvalidDigest", 400, "The checksum is none") \
 	X(INVALID_ENCRYPTION, "InvalidEncryptionAlgorithmError", 400, "The encryption algorithm must be AES256") \
 	X(INVALID_KEY, "InvalidObjectName", 400, "The key of an object cannot be empty") \
-	X(INVALID_OBJECT_STATE, "InvalidObjectState", 403, "The object cannot be decrypted") \
+	X(INVALID_OBJECT_STATE, "InvalidObjectState", 403, "The object cannot be decrypted, or a mount has changed it") \
 	X(INVALID_PART, "InvalidPart", 400, "A part was not uploaded, or has another ETag") \
 	X(INVALID_PART_NUMBER, "InvalidPartNumber", 416, "The object has no part of this number") \
 	X(INVALID_PART_ORDER, "InvalidPartOrder", 400, "Parts are listed by ascending number") \

@@ -13,6 +13,7 @@
 #include "platform/platform.h"
 #include "s3/s3_arrival.h"
 #include "s3/s3_commit.h"
+#include "s3/s3_lock.h"
 #include "s3/s3_recover.h"
 #include "s3/s3_rule.h"
 #include "s3/s3_upload.h"
@@ -47,7 +48,8 @@ struct sweep {
 /** What the versions of a key have shown so far, from the newest on. */
 struct tally {
 	uint64_t version_nr;
-	uint64_t content_nr; /**< noncurrent versions that the filter selects. Delete markers do not count: the user wants contents. */
+	uint64_t
+		content_nr; /**< noncurrent versions that the filter selects. Delete markers do not count: the user wants contents. */
 	/** The first version that has the age of NoncurrentDays, or "". All older ones have been noncurrent for that long. */
 	char witness[S3_VERSION_BYTES];
 };
@@ -146,11 +148,13 @@ look_at_version(void *arg, const struct s3_object *obj, bool newest)
 	struct sweep    *s = k->s;
 
 	if (!newest) {
-		if (k->tally.witness[0] != '\0' && k->tally.content_nr >= s->rule->noncurrent_kept && may_be_due(s, DUE_NONCURRENT, obj))
+		if (k->tally.witness[0] != '\0' && k->tally.content_nr >= s->rule->noncurrent_kept &&
+		    may_be_due(s, DUE_NONCURRENT, obj))
 			json_array_append_new(s->due, due_entry(k, DUE_NONCURRENT, obj));
 	} else if (may_be_due(s, DUE_MARKER, obj)) {
 		k->marker = due_entry(k, DUE_MARKER, obj);
-	} else if (k->item->now && (s->rule->expire_days == 0 || is_path_expired(s, k->item->key, obj)) && may_be_due(s, DUE_CURRENT, obj)) {
+	} else if (k->item->now && (s->rule->expire_days == 0 || is_path_expired(s, k->item->key, obj)) &&
+		   may_be_due(s, DUE_CURRENT, obj)) {
 		json_array_append_new(s->due, due_entry(k, DUE_CURRENT, obj));
 	}
 	tally_add(&k->tally, s, obj, newest);
@@ -411,6 +415,7 @@ bucket_job(void *pool, const char *name)
 	config = s3_bucket_config(pool, b);
 	s3_recover_and_clean(b, config, now - LEFT_S);
 	json_decref(config);
+	(void)s3_lock_record(b); /* earlier releases did not */
 	apply_rules(pool, b, now);
 	s3_bucket_put_idle(pool, b);
 	s3_bucket_close_idle(pool, name); /* no other gateway can delete a bucket that is open here */

@@ -18,6 +18,16 @@ s3_lock_is_enabled(const struct s3_bucket *b)
 	return dfs_has_feature(b->dfs, DFS_FEATURE_OBJECT_LOCK);
 }
 
+enum s3_code
+s3_lock_record(struct s3_bucket *b)
+{
+	json_t *config = s3_bucket_config(b->pool, b);
+	bool    is_missing = s3_lock_is_enabled(b) && json_object_get(config, "object_lock") == NULL;
+
+	json_decref(config);
+	return is_missing ? s3_bucket_configure(b->pool, b, "object_lock", json_true()) : S3_OK;
+}
+
 int64_t
 s3_lock_now_ms(void)
 {

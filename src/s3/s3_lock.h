@@ -15,6 +15,8 @@
 #define S3_TAKES_BYPASS "x-amz-bypass-governance-retention "
 
 bool    s3_lock_is_enabled(const struct s3_bucket *b);
+/** If the bucket has object lock, its configuration gets the member "object_lock", which outlasts a rollback. */
+enum s3_code s3_lock_record(struct s3_bucket *b);
 int64_t s3_lock_now_ms(void);
 
 /** Adds the retention and the legal hold that the request's headers ask for to the metadata of a new object. */

@@ -7,6 +7,7 @@
 
 #include "s3/s3_acl.h"
 #include "s3/s3_expiry.h"
+#include "s3/s3_intact.h"
 #include "s3/s3_lock.h"
 #include "s3/s3_sse.h"
 #include "s3/s3_xml.h"
@@ -166,7 +167,7 @@ s3_meta_write(struct s3_req *r, const struct s3_object *obj)
 		snprintf(text, sizeof(text), "%zu", json_object_size(json_object_get(obj->meta, "tags")));
 		s3_set_header(r, "x-amz-tagging-count", text);
 	}
-	if (json_object_get(obj->meta, "version") != NULL)
+	if (json_object_get(obj->meta, "version") != NULL && s3_intact_has_id(obj))
 		s3_set_header(r, "x-amz-version-id", s3_version_of(obj));
 	if (s3_arg(r, "versionId") == NULL && S_ISREG(obj->st.st_mode))
 		s3_expiry_report_stored(r, obj);

@@ -111,6 +111,8 @@ put_lock_settings(struct s3_req *r)
 	if (code == S3_OK && !s3_lock_is_enabled(r->b))
 		code = enable_lock(r);
 	if (code == S3_OK)
+		code = s3_lock_record(r->b);
+	if (code == S3_OK)
 		code = s3_bucket_configure(&r->gw->pool, r->b, "default_retention", json_incref(by_default));
 	if (code == S3_OK) /* a gateway that has not seen the change would store objects with the old default */
 		s3_bucket_await_gateways();

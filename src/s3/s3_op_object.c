@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "s3/s3_expiry.h"
+#include "s3/s3_intact.h"
 #include "s3/s3_lock.h"
 #include "s3/s3_notify.h"
 #include "s3/s3_parts.h"
@@ -215,7 +216,7 @@ static enum s3_code
 unlock_object(struct s3_req *r, struct s3_object *obj)
 {
 	enum s3_code code =
-		s3_sse_check_file(r, (struct s3_change){.b = r->b, .key = r->key, .version = s3_arg(r, "versionId")}, obj);
+		s3_intact_check(r, (struct s3_change){.b = r->b, .key = r->key, .version = s3_arg(r, "versionId")}, obj);
 
 	if (code != S3_OK)
 		return code;

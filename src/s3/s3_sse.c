@@ -10,7 +10,6 @@
 #include "s3/s3_table_attr.h"
 
 #define SSE_HEADER   "x-amz-server-side-encryption"
-#define VERIFY_BYTES (1u << 20)
 
 enum key_holder { HELD_BY_NOBODY, HELD_BY_GATEWAY, HELD_BY_CUSTOMER };
 
@@ -313,66 +312,4 @@ s3_sse_unlock(struct s3_req *r, enum s3_sse_role role, struct s3_bucket *b, stru
 	rc = obj->st.st_size == 0 ? ENODATA : s3_table_load(b, obj);
 	obj->has_key = rc == 0 || rc == ENODATA;
 	return obj->has_key ? S3_OK : s3_fail_errno(r, rc);
-}
-
-/* ---- files that a mount has touched ---- */
-
-/** EBADMSG: the file does not have the ciphertext that was stored */
-static int
-verify_ciphertext(struct s3_bucket *b, struct s3_object *obj)
-{
-	const char   *stored = json_string_value(json_object_get(json_object_get(obj->meta, "encryption"), "crc"));
-	uint64_t      size = (uint64_t)obj->st.st_size;
-	struct s3_sum crc = {.kind = S3_SUM_CRC32C};
-	char          text[S3_SUM_TEXT_MAX], *buf;
-	int           rc;
-
-	if (stored == NULL || json_integer_value(json_object_get(obj->meta, "size")) != obj->st.st_size)
-		return EBADMSG;
-	buf = malloc(VERIFY_BYTES);
-	rc = buf == NULL ? ENOMEM : 0;
-	for (uint64_t at = 0; rc == 0 && at < size; at += VERIFY_BYTES) {
-		size_t len = MIN_OF(size - at, (uint64_t)VERIFY_BYTES);
-
-		rc = s3_object_read_stored(b, obj, at, buf, len);
-		if (rc == 0)
-			s3_sum_add(&crc, buf, len);
-	}
-	free(buf);
-	s3_sum_end(&crc, text);
-	return rc == 0 && strcmp(text, stored) != 0 ? EBADMSG : rc;
-}
-
-/** Records the time of the file that was verified. If the file has changed again, it has another time, and is verified again. */
-static enum s3_code
-accept_time(void *arg, struct s3_object *obj)
-{
-	const struct stat *verified = arg;
-	json_int_t         mtime = (json_int_t)s3_timespec_ns(verified->st_mtim);
-
-	if (obj->st.st_ino != verified->st_ino)
-		return S3_PRECONDITION_FAILED;
-	return json_object_set_new(obj->meta, "mtime", json_integer(mtime)) == 0 ? S3_OK : S3_INTERNAL;
-}
-
-enum s3_code
-s3_sse_check_file(struct s3_req *r, struct s3_change where, struct s3_object *obj)
-{
-	const char *etag = json_string_value(json_object_get(obj->meta, "etag"));
-	int         rc;
-
-	if (!s3_sse_is_encrypted(obj->meta) || obj->st.st_size == 0 || s3_object_is_as_stored(obj))
-		return S3_OK;
-	rc = verify_ciphertext(where.b, obj);
-	if (rc == EBADMSG)
-		return s3_fail(
-			r, S3_INVALID_OBJECT_STATE,
-			"The object is encrypted, but a program has written to its file on a mount. Upload it again, or remove "
-			"the file's extended attribute user.s3 to serve the file as it is");
-	if (rc != 0)
-		return s3_fail_errno(r, rc);
-	(void)!s3_commit_edit(&where, S3_EDIT_METADATA, accept_time, &obj->st); /* if this fails, the next request verifies again */
-	if (etag != NULL)
-		snprintf(obj->etag, sizeof(obj->etag), "%s", etag);
-	return accept_time(&obj->st, obj);
 }

@@ -50,11 +50,5 @@ enum s3_code s3_sse_find_key(struct s3_req *r, enum s3_sse_role role, const json
 enum s3_code s3_sse_verify(struct s3_req *r, const json_t *meta) MUST_CHECK;
 /** For a completion that repeats encryption headers: verifies that they agree with the upload, whose object has @meta. */
 enum s3_code s3_sse_verify_repeated(struct s3_req *r, const json_t *meta) MUST_CHECK;
-/**
- * Refuses an encrypted object whose file a mount has written to, because the key would turn the new bytes into garbage. If only the
- * file's time has changed, this reads the file to make sure, and then corrects the stored metadata and @obj.
- * @param where  has the bucket, the key and the version of @obj
- */
-enum s3_code s3_sse_check_file(struct s3_req *r, struct s3_change where, struct s3_object *obj) MUST_CHECK;
-/** Lets s3_object_read() decrypt @obj, which is in the bucket @b and has passed s3_sse_check_file(). */
+/** Lets s3_object_read() decrypt @obj, which is in the bucket @b and has passed s3_intact_check(). */
 enum s3_code s3_sse_unlock(struct s3_req *r, enum s3_sse_role role, struct s3_bucket *b, struct s3_object *obj) MUST_CHECK;

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "s3/s3_expiry.h"
+#include "s3/s3_intact.h"
 #include "s3/s3_lock.h"
 #include "s3/s3_notify.h"
 #include "s3/s3_sse.h"
@@ -274,7 +275,7 @@ s3_source_check_absent(struct s3_req *r)
 static enum s3_code
 unlock_source(struct s3_req *r, struct s3_source *s)
 {
-	enum s3_code code = s3_sse_check_file(r, (struct s3_change){.b = s->b, .key = s->key, .version = s->version}, &s->obj);
+	enum s3_code code = s3_intact_check(r, (struct s3_change){.b = s->b, .key = s->key, .version = s->version}, &s->obj);
 
 	return code != S3_OK ? code : s3_sse_unlock(r, S3_SSE_COPY_SOURCE, s->b, &s->obj);
 }

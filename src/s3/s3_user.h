@@ -23,8 +23,8 @@ struct s3_user {
 
 /** Users that were looked up a short time ago. */
 struct s3_users {
-	const char *pool, *sys;
-	pthread_mutex_t lock; /**< no request is sent under it */
+	const char           *pool, *sys;
+	pthread_mutex_t       lock;  /**< no request is sent under it */
 	struct s3_user_store *store; /**< replaced after an eviction */
 	struct {
 		struct s3_user user;

@@ -76,7 +76,7 @@ def test_a_version_keeps_its_bytes(c, ann):
     version = put_version(ann, '/contracts/key', b'signed')
     with mounted(c, 'contracts') as mnt:
         outcome(write_synced, mnt / 'key', b'something else')
-    expect_right(ann.send('GET', '/contracts/key', versionId=version).body == b'signed', 'the version has other bytes')
+    expect_right(ann.send('GET', '/contracts/key', versionId=version).body == b'signed', 'the version is lost')
 
 
 @pytest.mark.known_defect('etag-follows-the-time')
@@ -92,22 +92,11 @@ def test_other_bytes_have_another_etag(c, ann):
     expect_right(reply.body[:4] == bytes(4) or reply.headers['ETag'] != etag, 'the edited object has its old ETag')
 
 
-@pytest.mark.known_defect('undo-breaks-versions')
-def test_an_undo_of_a_folder_keeps_the_versions(c, ann):
-    ann.make_bucket('drafts', versions=True)
-    versions = {b'one': put_version(ann, '/drafts/folder/key', b'one')}
-    c.daos('cont', 'create-snap', 'tank', 'drafts', '--snap', 'good', check=True)
-    versions |= {body: put_version(ann, '/drafts/folder/key', body) for body in (b'two', b'three')}
-    c.daos('fs', 'undo', 'daos://tank/drafts/folder', '--to', 'good')
-    kept = [body for body, version in versions.items() if ann.send('GET', '/drafts/folder/key', versionId=version).body == body]
-    expect_right(kept in ([b'one'], [b'one', b'two', b'three']), f'the key has the versions {kept}')
-
-
-@pytest.mark.known_defect('rollback-ends-object-lock')
-def test_object_lock_outlasts_a_rollback(c, ann):
+@pytest.mark.known_defect('rollback-removes-locked-versions')
+def test_a_locked_version_outlasts_a_rollback(c, ann):
     ann.make_bucket('records', versions=True)
-    c.daos('cont', 'create-snap', 'tank', 'records', '--snap', 'earlier', check=True)
     ann.must('PUT', '/records', DEFAULT_RETENTION, **{'object-lock': ''})
+    c.daos('cont', 'create-snap', 'tank', 'records', '--snap', 'earlier', check=True)
     locked = put_version(ann, '/records/key', b'locked')
     c.daos('cont', 'rollback', 'tank', 'records', '--snap', 'earlier', '--evict')
     with mounted(c, 'records') as mnt:

@@ -53,6 +53,8 @@ def test_age_counts_from_the_arrival_at_the_key(site):
     b = site.bucket('tmp/old', 'tmp/tagged', 'tmp/rewritten', 'keep/renamed', 'keep/linked', 'keep/folder/deep/file', 'tmp/w', 'tmp/w/x')
     with site.mounted(b) as m:
         (m / 'tmp/from-mount').write_text('x')
+        os.link(m / 'tmp/from-mount', m / 'tmp/old-link')  # the first link changes the superblock, which dates a bucket without a stamp
+        (m / 'tmp/old-link').unlink()
         later = ageing()
         (m / 'tmp/copied').write_text('x')
         (m / 'tmp/rewritten').write_text('new')

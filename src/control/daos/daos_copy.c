@@ -107,20 +107,25 @@ copy_file(struct copy *c, const char *src, const char *dst, const struct stat *s
 {
 	struct place_file from, to;
 	struct stat       there;
+	bool              existed = place_stat_target(c->dst, dst, &there) == 0, is_object = false;
 	int               rc, rc_close;
 
-	if (place_stat_target(c->dst, dst, &there) == 0 && is_same_file(c, st, &there))
+	if (existed && is_same_file(c, st, &there))
 		return note(c, dst, EINVAL); /* opening it for writing would empty the source */
 	rc = note(c, src, place_file_open(c->src, src, false, 0, &from));
 	if (rc != 0)
 		return rc;
 	rc = note(c, dst, place_file_open(c->dst, dst, true, 0600, &to));
 	if (rc == 0) {
-		rc = copy_data(c, &from, &to, src, dst);
+		rc = note(c, dst, copy_s3_attrs(&c->s3, src, dst, existed, &is_object));
+		if (rc == 0)
+			rc = copy_data(c, &from, &to, src, dst);
 		rc_close = note(c, dst, place_file_close(c->dst, &to));
 		rc = rc != 0 ? rc : rc_close;
 	}
 	(void)!place_file_close(c->src, &from);
+	if (rc == 0 && is_object)
+		rc = note(c, dst, copy_s3_mtime(&c->s3, dst, st->st_mtim));
 	if (rc == 0)
 		rc = copy_mode(c, dst, mode_of_copy(c, dst, st));
 	c->stats.file_nr += rc == 0;
@@ -165,6 +170,7 @@ copy_dir(struct copy *c, char *src, char *dst, int depth, const struct stat *st)
 	struct copy_level level = {.c = c, .src = src, .dst = dst, .depth = depth};
 	struct stat       there;
 	int               rc = place_mkdir(c->dst, dst, 0700); /* until all is in it */
+	bool              is_new = rc == 0, is_object;
 
 	if (rc == EEXIST && place_stat(c->dst, dst, &there) == 0 && S_ISDIR(there.st_mode))
 		rc = 0;
@@ -172,6 +178,10 @@ copy_dir(struct copy *c, char *src, char *dst, int depth, const struct stat *st)
 		rc = place_stat(c->dst, dst, &c->top);
 	if (rc == 0 && is_same_file(c, st, &c->top))
 		rc = EINVAL;
+	if (rc == 0 && is_new)
+		rc = copy_s3_attrs(&c->s3, src, dst, false, &is_object);
+	if (rc == 0 && depth == 0)
+		rc = copy_s3_top(&c->s3, dst);
 	rc = note(c, dst, rc);
 	if (rc == 0)
 		rc = note(c, src, place_list(c->src, src, copy_child, &level));
@@ -253,7 +263,12 @@ copy_run(struct copy *c)
 	c->buf = malloc(BUF_BYTES);
 	if (c->buf == NULL)
 		return ENOMEM;
-	rc = copy_any(c, src, dst, 0);
+	rc = note(c, dst, copy_s3_begin(&c->s3, c->src, src, c->dst, dst));
+	if (rc == 0)
+		rc = copy_any(c, src, dst, 0);
+	if (rc == 0)
+		rc = note(c, dst, copy_s3_finish(&c->s3));
+	copy_s3_fini(&c->s3);
 	free(c->buf);
 	return rc;
 }

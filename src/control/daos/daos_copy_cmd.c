@@ -15,6 +15,7 @@ print(struct cli *cli, const struct copy *c)
 	const struct copy_stats *n = &c->stats;
 	int                      rc;
 
+	copy_s3_warn(&c->s3);
 	if (n->skipped_nr > 0 && !cli_has(cli, "ignore-unsupported"))
 		return cli_fail(cli, CLI_FAILED, -DER_NOTSUPPORTED,
 				"%llu FIFOs, sockets or devices were not copied, but everything else was; "
@@ -51,26 +52,12 @@ parse(struct cli *cli, const char *opt, struct place *p)
 
 /* ---- --preserve-props ---- */
 
-/** The handle stays valid until the place is closed. */
-static int
-container_of_place(const struct place *p, daos_handle_t *ret_coh)
-{
-	dfs_t *dfs;
-	int    err = dfs_sys2base(p->sys, &dfs);
-
-	if (err == 0)
-		err = dfs_cont_get(dfs, ret_coh);
-	if (err == 0)
-		err = dfs_cont_put(dfs, *ret_coh);
-	return daos_errno2der(err);
-}
-
 static int
 settings_save(struct cli *cli, const struct place *src, const char *path, json_t **ret_settings)
 {
 	daos_handle_t coh;
 	uint64_t      layout;
-	int           rc = container_of_place(src, &coh);
+	int           rc = daos_errno2der(place_container(src, &coh));
 
 	*ret_settings = json_object();
 	if (rc == 0)
@@ -132,13 +119,24 @@ destination_open(struct cli *cli, struct place *dst, const json_t *settings)
 		return daos_cli_errno(cli, "destination", cli_get(cli, "dst"), rc);
 	if (settings == NULL || dst->sys == NULL)
 		return CLI_OK;
-	rc = container_of_place(dst, &coh);
+	rc = daos_errno2der(place_container(dst, &coh));
 	if (rc == 0)
 		rc = settings_set_attrs(coh, settings, SETTINGS_MISSING_ATTRS);
 	return rc == 0 ? CLI_OK : daos_cli_error(cli, "set the attributes of", cli_get(cli, "dst"), rc);
 }
 
 /* ---- the command ---- */
+
+static const char *
+explain_errno(int err)
+{
+	if (err == EINVAL)
+		return "the source is inside the destination, or the destination is inside the source";
+	if (err == ENOKEY)
+		return "it is an encrypted S3 object, and the destination cannot store the extended attributes that have its key. "
+		       "Use `daos container backup`, or download the object through S3";
+	return strerror(err);
+}
 
 int
 fs_run_copy(struct cli *cli)
@@ -164,9 +162,7 @@ fs_run_copy(struct cli *cli)
 	if (rc == CLI_OK)
 		rc = destination_open(cli, &dst, settings);
 	if (rc == CLI_OK && (err = copy_run(&c)) != 0)
-		rc = cli_fail(cli, CLI_FAILED, daos_errno2der(err), "copy stopped at %s: %s", c.failed,
-			      err == EINVAL ? "the source is inside the destination, or the destination is inside the source"
-					    : strerror(err));
+		rc = cli_fail(cli, CLI_FAILED, daos_errno2der(err), "copy stopped at %s: %s", c.failed, explain_errno(err));
 	if (rc == CLI_OK)
 		rc = print(cli, &c);
 	json_decref(settings);

@@ -10,12 +10,15 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "base/errno_map.h"
 
 #define SNAPS_DIR      "/.snapshots/" /* dfuse/dfuse_snap.h */
 #define OR_ERRNO(call) ((call) == 0 ? 0 : errno)
+#define NAMES_BYTES_USUAL 1024
+#define NAMES_BYTES_MAX   (32u << 20)
 
 int
 place_resolve(const char *path, struct duns_attr_t *attr)
@@ -67,20 +70,27 @@ place_parse(const char *text, struct place *p)
 	return rc;
 }
 
+int
+place_container(const struct place *p, daos_handle_t *ret_coh)
+{
+	dfs_t *dfs;
+	int    rc = dfs_sys2base(p->sys, &dfs);
+
+	if (rc == 0)
+		rc = dfs_cont_get(dfs, ret_coh);
+	return rc != 0 ? rc : dfs_cont_put(dfs, *ret_coh);
+}
+
 static int
 query_cont_uuid(struct place *p)
 {
 	daos_cont_info_t info = {0};
 	daos_handle_t    coh;
-	dfs_t           *dfs;
-	int              rc = dfs_sys2base(p->sys, &dfs);
+	int              rc = place_container(p, &coh);
 
-	if (rc == 0)
-		rc = dfs_cont_get(dfs, &coh);
 	if (rc != 0)
 		return rc;
 	rc = daos_der2errno(daos_cont_query(coh, &info, NULL, NULL));
-	(void)dfs_cont_put(dfs, coh);
 	uuid_copy(p->cont_uuid, info.ci_uuid);
 	return rc;
 }
@@ -192,6 +202,79 @@ place_list(struct place *p, const char *path, int (*cb)(const char *name, void *
 	else if (dir != NULL)
 		closedir(dir);
 	return rc;
+}
+
+/* ---- attributes ---- */
+
+int
+place_set_mtime(struct place *p, const char *path, struct timespec mtime)
+{
+	const struct timespec times[2] = {{.tv_nsec = UTIME_OMIT}, mtime};
+
+	return p->sys != NULL ? dfs_sys_utimens(p->sys, path, times, 0) : OR_ERRNO(utimensat(AT_FDCWD, path, times, 0));
+}
+
+static int
+xattr_list_once(struct place *p, const char *path, char *names, size_t *bytes)
+{
+	daos_size_t size = *bytes;
+	ssize_t     len;
+	int         rc;
+
+	if (p->sys != NULL) {
+		rc = dfs_sys_listxattr(p->sys, path, names, &size, 0);
+		*bytes = size;
+		return rc;
+	}
+	len = listxattr(path, names, *bytes);
+	*bytes = len < 0 ? 0 : (size_t)len;
+	return len >= 0 || errno == ENOTSUP ? 0 : errno;
+}
+
+int
+place_xattr_list(struct place *p, const char *path, char **ret_names, size_t *ret_bytes)
+{
+	char *names = NULL;
+	int   rc = ERANGE;
+
+	for (size_t room = NAMES_BYTES_USUAL; rc == ERANGE && room <= NAMES_BYTES_MAX; room *= 8) {
+		free(names);
+		names = malloc(room);
+		*ret_bytes = room;
+		rc = names == NULL ? ENOMEM : xattr_list_once(p, path, names, ret_bytes);
+	}
+	if (rc == 0)
+		*ret_names = names;
+	else
+		free(names);
+	return rc;
+}
+
+int
+place_xattr_get(struct place *p, const char *path, const char *name, void *value, size_t *bytes)
+{
+	daos_size_t size = *bytes;
+	ssize_t     len;
+	int         rc;
+
+	if (p->sys != NULL) {
+		rc = dfs_sys_getxattr(p->sys, path, name, value, &size, 0);
+		*bytes = size;
+		return rc;
+	}
+	len = getxattr(path, name, value, *bytes);
+	*bytes = len < 0 ? 0 : (size_t)len;
+	return len >= 0 ? 0 : errno;
+}
+
+int
+place_xattr_set(struct place *p, const char *path, const char *name, const void *value, size_t bytes)
+{
+	if (value == NULL)
+		return p->sys != NULL ? dfs_sys_removexattr(p->sys, path, name, 0) : OR_ERRNO(removexattr(path, name));
+	if (p->sys != NULL)
+		return dfs_sys_setxattr(p->sys, path, name, value, bytes, 0, 0);
+	return OR_ERRNO(setxattr(path, name, value, bytes, 0));
 }
 
 /* ---- files ---- */

@@ -27,6 +27,8 @@ int  place_parse(const char *text, struct place *ret_place) MUST_CHECK;
 /** Connect. @param attr  NULL: read; else write, and make a container that is missing like this */
 int  place_open(struct place *p, const char *sys, dfs_attr_t *attr) MUST_CHECK;
 void place_close(struct place *p);
+/** The handle of the container of a place that has one. It stays valid until the place is closed. */
+int place_container(const struct place *p, daos_handle_t *ret_coh) MUST_CHECK;
 
 int place_stat(struct place *p, const char *path, struct stat *ret_st) MUST_CHECK; /**< a link itself */
 int place_stat_target(struct place *p, const char *path, struct stat *ret_st) MUST_CHECK; /**< what a link points to */
@@ -38,6 +40,14 @@ int place_symlink(struct place *p, const char *text, const char *path) MUST_CHEC
 int place_remove(struct place *p, const char *path) MUST_CHECK;
 /** Call @cb with each name of a directory; not 0 ends the list with that. */
 int place_list(struct place *p, const char *path, int (*cb)(const char *name, void *arg), void *arg) MUST_CHECK;
+int place_set_mtime(struct place *p, const char *path, struct timespec mtime) MUST_CHECK;
+
+/** The names of the extended attributes, each with its NUL. The caller frees them. A file system without attributes has none. */
+int place_xattr_list(struct place *p, const char *path, char **ret_names, size_t *ret_bytes) MUST_CHECK;
+/** @param bytes  [in] of @value [out] read */
+int place_xattr_get(struct place *p, const char *path, const char *name, void *value, size_t *bytes) MUST_CHECK;
+/** @param value  NULL removes the attribute */
+int place_xattr_set(struct place *p, const char *path, const char *name, const void *value, size_t bytes) MUST_CHECK;
 
 /** @param create  a new or emptied file to write, else one to read */
 int place_file_open(struct place *p, const char *path, bool create, mode_t mode, struct place_file *ret_file) MUST_CHECK;

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** daos container rollback. The pool service does the work (container/cont_svc_rollback.c). */
+#include <daos/dfs_lib_int.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <unistd.h>
 
 #include "control/daos/daos_cont_cmd.h"
+#include "control/daos/daos_copy_s3.h"
 #include "control/daos/daos_moment.h"
 #include "control/daos/daos_unfinished.h"
 
@@ -54,6 +57,32 @@ evict_others(struct daos_cli *s)
 	return daos_cont_open(s->poh, s->cont, DAOS_COO_EX | DAOS_COO_EVICT_ALL | DAOS_COO_FORCE, &s->coh, NULL, NULL);
 }
 
+/** @param epoch  0: the present. @param if_unknown  the result for a state that cannot be mounted */
+static bool
+is_locked_at(const struct daos_cli *s, daos_epoch_t epoch, bool if_unknown)
+{
+	dfs_t *dfs;
+	bool   is_locked;
+
+	if ((epoch == 0 ? dfs_mount(s->poh, s->coh, O_RDONLY, &dfs)
+			: dfs_mount_snap(s->poh, s->coh, O_RDONLY, epoch, NULL, &dfs)) != 0)
+		return if_unknown;
+	is_locked = dfs_has_object_lock(dfs);
+	(void)dfs_umount(dfs);
+	return is_locked;
+}
+
+/** Object lock is a part of the data. A state from before it has none of the locked versions either. */
+static bool
+would_end_object_lock(const struct daos_cli *s, daos_epoch_t epoch)
+{
+	const char *name = BUCKET_ATTR;
+	size_t      bytes = 0;
+
+	return daos_cont_get_attr(s->coh, 1, &name, NULL, &bytes, NULL) == 0 && is_locked_at(s, 0, false) &&
+	       !is_locked_at(s, epoch, true);
+}
+
 /** A rollback also ends the mixed state that an interrupted rollback of an earlier release has left. */
 static int
 roll_back(struct cli *cli, daos_epoch_t epoch)
@@ -66,6 +95,11 @@ roll_back(struct cli *cli, daos_epoch_t epoch)
 		return daos_cli_error(cli, "attribute " CONT_ATTR_UNFINISHED " of container", s->cont, err);
 	if (err != 0 || (mark.kind != CONT_FINISHED && mark.kind != CONT_UNFINISHED_ROLLBACK))
 		return unfinished_explain(cli, s->poh, s->pool, s->cont);
+	if (would_end_object_lock(s, epoch))
+		return cli_fail(cli, CLI_FAILED, -DER_NO_PERM,
+				"container %s was not rolled back: it is an S3 bucket with object lock, and had no lock then. "
+				"Choose a later state, or read that one with `dfuse --snap`",
+				s->cont);
 	if (cli_has(cli, "evict"))
 		err = evict_others(s);
 	if (err == 0)

@@ -42,6 +42,11 @@ uint64_t undo_stored_bytes(daos_oclass_id_t cid, uint64_t bytes);
 /** If the copies do not fit, this explains it in undo->du_before. */
 bool undo_fits(daos_handle_t coh, struct daos_undo *undo, const struct undo_space *space, const struct undo_cost *cost);
 
+/* ---- undo_bucket.c ---- */
+
+/** EXDEV: @path is in an S3 bucket, and its older versions have changed since the past state. */
+int undo_check_bucket(dfs_t *dfs, const char *path, const struct daos_undo *undo) MUST_CHECK;
+
 /* ---- undo_node.c: reading and comparing ---- */
 
 /** An open file of any type, in the past or in the present. It is zeroed if there is no such file. */

@@ -350,6 +350,8 @@ dfs_undo(dfs_t *dfs, const char *path, struct daos_undo *undo)
 	if (rc == 0 && !undo_is_dry(undo) && !dfs->writable)
 		rc = EROFS;
 	if (rc == 0)
+		rc = undo_check_bucket(dfs, path, undo);
+	if (rc == 0)
 		rc = dfs_mount_unpinned(dfs->poh, dfs->coh, undo->du_epoch, NULL, &tree.past);
 	if (rc != 0)
 		return rc;

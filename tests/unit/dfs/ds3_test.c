@@ -167,6 +167,54 @@ buckets_are_listed_by_name(void **state)
 	assert_int_equal(ds3_bucket_destroy("aa", false, ds3, NULL), -ENOENT);
 }
 
+static void
+set_history(daos_handle_t coh, uint64_t seconds)
+{
+	struct daos_prop_entry period = {.dpe_type = DAOS_PROP_CO_HISTORY, .dpe_val = seconds};
+
+	assert_int_equal(daos_cont_set_prop(coh, &(daos_prop_t){.dpp_nr = 1, .dpp_entries = &period}, NULL), 0);
+}
+
+static void
+past_states_keep_a_bucket(void **state)
+{
+	struct ds3_bucket_info info = {.encoded = "i", .encoded_length = 1};
+	daos_handle_t          poh, coh;
+	daos_epoch_t           snap;
+
+	assert_int_equal(ds3_bucket_create("past", &info, NULL, ds3, NULL), 0);
+	assert_int_equal(daos_pool_connect("pool", NULL, DAOS_PC_RW, &poh, NULL, NULL), 0);
+	assert_int_equal(daos_cont_open(poh, "past", DAOS_COO_RW, &coh, NULL, NULL), 0);
+	assert_int_equal(daos_cont_create_snap(coh, &snap, NULL, NULL), 0);
+	assert_int_equal(ds3_bucket_destroy("past", false, ds3, NULL), -ENOTEMPTY);
+	assert_int_equal(daos_cont_destroy_snap(coh, (daos_epoch_range_t){snap, snap}, NULL), 0);
+	set_history(coh, 3600);
+	assert_int_equal(ds3_bucket_destroy("past", false, ds3, NULL), -ENOTEMPTY);
+	set_history(coh, 0);
+	assert_int_equal(ds3_bucket_destroy("past", false, ds3, NULL), 0); /* although it is open */
+	(void)daos_cont_close(coh, NULL);
+	assert_int_equal(daos_pool_disconnect(poh, NULL), 0);
+}
+
+static void
+an_evicted_handle_is_not_shared(void **state)
+{
+	struct ds3_bucket_info info = {.encoded = "i", .encoded_length = 1};
+	ds3_bucket_t          *evicted, *again;
+	daos_handle_t          poh, coh;
+
+	assert_int_equal(ds3_bucket_create("evicted", &info, NULL, ds3, NULL), 0);
+	assert_int_equal(ds3_bucket_open("evicted", &evicted, ds3, NULL), 0);
+	assert_int_equal(daos_pool_connect("pool", NULL, DAOS_PC_RW, &poh, NULL, NULL), 0);
+	assert_int_equal(daos_cont_open(poh, "evicted", DAOS_COO_EX | DAOS_COO_EVICT_ALL, &coh, NULL, NULL), 0);
+	assert_int_equal(daos_cont_close(coh, NULL), 0);
+	assert_int_equal(daos_pool_disconnect(poh, NULL), 0);
+	assert_int_equal(ds3_bucket_open("evicted", &again, ds3, NULL), 0);
+	assert_int_equal(ds3_bucket_close(evicted, NULL), 0);
+	assert_int_equal(ds3_bucket_close(again, NULL), 0);
+	assert_int_equal(ds3_bucket_destroy("evicted", false, ds3, NULL), 0);
+}
+
 /* ---- objects ---- */
 
 static void
@@ -365,10 +413,9 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(connections_are_counted),
-		cmocka_unit_test(users_have_names_emails_and_keys),
-		cmocka_unit_test(buckets_are_listed_by_name),
-		cmocka_unit_test(objects_with_folders_and_versions),
+		cmocka_unit_test(connections_are_counted),         cmocka_unit_test(users_have_names_emails_and_keys),
+		cmocka_unit_test(buckets_are_listed_by_name),      cmocka_unit_test(past_states_keep_a_bucket),
+		cmocka_unit_test(an_evicted_handle_is_not_shared), cmocka_unit_test(objects_with_folders_and_versions),
 		cmocka_unit_test(uploads_and_their_parts),
 	};
 

@@ -1,0 +1,309 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+#include "control/daos/daos_copy_s3.h"
+
+#include <daos/dfs_lib_int.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/errno_map.h"
+
+#define OBJECT_XATTR   "user.s3" /* the other attributes of the gateway begin with this name and a dot */
+#define SETTINGS_XATTR "user.s3.bucket"
+#define STAMP_XATTR    "user.s3.arrived" /* holds for one container only */
+#define DS3_PREFIX     "rgw_"            /* of the attributes of libds3 */
+#define DS3_ATTR       "rgw_info"
+#define VALUE_BYTES    (256u << 10)
+
+/** The errors by which a file system refuses an attribute that it has no place for. */
+static bool
+is_unsupported(const struct copy_s3 *s, int rc)
+{
+	return rc == ENOTSUP || rc == E2BIG ||
+	       (s->dst->sys == NULL && (rc == ENOSPC || rc == ERANGE || rc == EPERM || rc == EACCES));
+}
+
+/* ---- settings ---- */
+
+/** Reads an attribute of the container of @p into s->value. ENOENT */
+static int
+container_attr_get(struct copy_s3 *s, const struct place *p, const char *name, size_t *ret_bytes)
+{
+	daos_handle_t coh;
+	int           rc = p->sys == NULL ? ENOENT : place_container(p, &coh);
+
+	*ret_bytes = VALUE_BYTES;
+	if (rc == 0)
+		rc = daos_der2errno(daos_cont_get_attr(coh, 1, &name, (void *const *)&s->value, ret_bytes, NULL));
+	return rc == 0 && *ret_bytes > VALUE_BYTES ? E2BIG : rc;
+}
+
+static int
+container_attr_set(const struct place *p, const char *name, const void *value, size_t bytes)
+{
+	daos_handle_t coh;
+	int           rc = place_container(p, &coh);
+
+	return rc != 0 ? rc : daos_der2errno(daos_cont_set_attr(coh, 1, &name, &value, &bytes, NULL));
+}
+
+/** As for the gateway, settings that make no sense admit only administrators. */
+static json_t *
+settings_parse(const char *text, size_t bytes)
+{
+	json_t *settings = json_loadb(text, bytes, 0, NULL);
+
+	if (json_is_object(settings))
+		return settings;
+	json_decref(settings);
+	return json_pack("{s:s}", "owner", "");
+}
+
+/** @ret_settings stays NULL if the container has none. */
+static int
+settings_of_container(struct copy_s3 *s, const struct place *p, json_t **ret_settings)
+{
+	size_t bytes;
+	int    rc = container_attr_get(s, p, BUCKET_ATTR, &bytes);
+
+	if (rc != 0)
+		return rc == ENOENT ? 0 : rc;
+	*ret_settings = settings_parse(s->value, bytes);
+	return *ret_settings == NULL ? ENOMEM : 0;
+}
+
+static bool
+is_container_root(struct place *p, const char *path)
+{
+	struct stat st, root;
+
+	return p->sys != NULL && place_stat(p, path, &st) == 0 && place_stat(p, "/", &root) == 0 && st.st_ino == root.st_ino;
+}
+
+static int
+settings_of_source(struct copy_s3 *s, const char *path)
+{
+	struct stat st;
+	size_t      bytes = DFS_MAX_XATTR_LEN;
+	dfs_t      *dfs;
+	int         rc = place_stat(s->src, path, &st);
+
+	if (rc != 0)
+		return rc;
+	s->is_whole = is_container_root(s->src, path);
+	if (!s->is_whole && S_ISDIR(st.st_mode) && place_xattr_get(s->src, path, SETTINGS_XATTR, s->value, &bytes) == 0) {
+		s->is_whole = true;
+		s->settings = settings_parse(s->value, bytes);
+		return s->settings == NULL ? ENOMEM : 0;
+	}
+	rc = settings_of_container(s, s->src, &s->settings);
+	if (rc == 0 && s->settings != NULL && dfs_sys2base(s->src->sys, &dfs) == 0 && dfs_has_object_lock(dfs))
+		rc = json_object_set_new(s->settings, "object_lock", json_true()) == 0 ? 0 : ENOMEM;
+	return rc;
+}
+
+static int
+refuse_any_name(const char *name, void *arg)
+{
+	return ENOTEMPTY;
+}
+
+static int
+settings_adopt(struct copy_s3 *s)
+{
+	json_t *owner = json_pack("{s:O*}", "owner", json_object_get(s->settings, "owner"));
+	char   *text = json_dumps(s->fills_root ? s->settings : owner, JSON_COMPACT);
+	int     rc = text == NULL ? ENOMEM : container_attr_set(s->dst, BUCKET_ATTR, text, strlen(text));
+
+	free(text);
+	json_decref(owner);
+	return rc;
+}
+
+/** libds3 lists only the buckets that have this attribute. */
+static int
+ds3_info_adopt(struct copy_s3 *s)
+{
+	size_t bytes;
+	int    rc = container_attr_get(s, s->dst, DS3_ATTR, &bytes);
+
+	if (rc == ENOENT && (rc = container_attr_get(s, s->src, DS3_ATTR, &bytes)) == 0)
+		return container_attr_set(s->dst, DS3_ATTR, s->value, bytes);
+	return rc == ENOENT ? 0 : rc;
+}
+
+/** The files that a container has already must not get another owner, or lifecycle rules that delete them. */
+static int
+prepare_container(struct copy_s3 *s)
+{
+	json_t *own = NULL;
+	int     rc = settings_of_container(s, s->dst, &own);
+
+	if (rc == 0 && s->fills_root)
+		rc = ds3_info_adopt(s);
+	if (rc == 0 && own == NULL && s->settings != NULL && (rc = place_list(s->dst, "/", refuse_any_name, NULL)) == 0) {
+		rc = settings_adopt(s);
+		s->has_foreign_policy =
+			s->fills_root && json_object_get(s->settings, "policy") != NULL && strcmp(s->src->cont, s->dst->cont) != 0;
+		return rc;
+	}
+	s->has_lost_settings = s->fills_root && s->settings != NULL && !json_equal(own, s->settings);
+	s->has_no_owner = json_object_get(own, "owner") == NULL;
+	json_decref(own);
+	return rc == ENOTEMPTY ? 0 : rc;
+}
+
+int
+copy_s3_begin(struct copy_s3 *s, struct place *src, const char *src_path, struct place *dst, const char *dst_path)
+{
+	int rc;
+
+	*s = (struct copy_s3){.src = src, .dst = dst, .value = malloc(VALUE_BYTES)};
+	rc = s->value == NULL ? ENOMEM : settings_of_source(s, src_path);
+	s->fills_root = s->is_whole && is_container_root(dst, dst_path);
+	return rc != 0 || dst->sys == NULL ? rc : prepare_container(s);
+}
+
+int
+copy_s3_top(struct copy_s3 *s, const char *dst_path)
+{
+	char *text;
+	int   rc;
+
+	if (s->settings == NULL || !s->is_whole || s->fills_root)
+		return 0;
+	text = json_dumps(s->settings, JSON_COMPACT);
+	rc = text == NULL ? ENOMEM : place_xattr_set(s->dst, dst_path, SETTINGS_XATTR, text, strlen(text));
+	free(text);
+	s->has_lost_settings = is_unsupported(s, rc);
+	return s->has_lost_settings ? 0 : rc;
+}
+
+int
+copy_s3_finish(struct copy_s3 *s)
+{
+	json_t *own = NULL;
+	dfs_t  *dfs;
+	int     rc = s->fills_root ? settings_of_container(s, s->dst, &own) : 0;
+
+	if (rc == 0 && json_is_true(json_object_get(own, "object_lock")) && (rc = dfs_sys2base(s->dst->sys, &dfs)) == 0)
+		rc = dfs_enable_object_lock(dfs);
+	json_decref(own);
+	return rc;
+}
+
+void
+copy_s3_fini(struct copy_s3 *s)
+{
+	json_decref(s->settings);
+	free(s->value);
+	s->settings = NULL;
+	s->value = NULL;
+}
+
+/* ---- objects ---- */
+
+static bool
+is_s3_attr(const char *name)
+{
+	return strcmp(name, OBJECT_XATTR) == 0 || strncmp(name, DS3_PREFIX, strlen(DS3_PREFIX)) == 0 ||
+	       (strncmp(name, OBJECT_XATTR ".", strlen(OBJECT_XATTR ".")) == 0 && strcmp(name, STAMP_XATTR) != 0);
+}
+
+static int
+remove_old_attrs(struct copy_s3 *s, const char *path)
+{
+	char  *names = NULL;
+	size_t bytes = 0;
+	int    rc = place_xattr_list(s->dst, path, &names, &bytes);
+
+	for (size_t at = 0; rc == 0 && at < bytes; at += strlen(names + at) + 1)
+		if (is_s3_attr(names + at))
+			rc = place_xattr_set(s->dst, path, names + at, NULL, 0);
+	free(names);
+	return rc;
+}
+
+static bool
+describes_encrypted(const char *text, size_t bytes)
+{
+	json_t *meta = json_loadb(text, bytes, 0, NULL);
+	bool    is_encrypted = json_object_get(meta, "encryption") != NULL;
+
+	json_decref(meta);
+	return is_encrypted;
+}
+
+struct attrs_outcome {
+	bool has_any, is_encrypted, has_lost;
+};
+
+static int
+copy_attr(struct copy_s3 *s, const char *src_path, const char *dst_path, const char *name, struct attrs_outcome *o)
+{
+	size_t bytes = DFS_MAX_XATTR_LEN;
+	dfs_t *dfs;
+	int    rc = place_xattr_get(s->src, src_path, name, s->value, &bytes);
+
+	if (rc != 0)
+		return rc;
+	o->has_any = true;
+	if (strcmp(name, OBJECT_XATTR) == 0)
+		o->is_encrypted = describes_encrypted(s->value, bytes);
+	if (o->is_encrypted && s->dst->sys != NULL && (rc = dfs_sys2base(s->dst->sys, &dfs)) == 0)
+		rc = dfs_allow_encrypted_objects(dfs);
+	if (rc == 0)
+		rc = place_xattr_set(s->dst, dst_path, name, s->value, bytes);
+	o->has_lost |= is_unsupported(s, rc);
+	return is_unsupported(s, rc) ? 0 : rc;
+}
+
+int
+copy_s3_attrs(struct copy_s3 *s, const char *src_path, const char *dst_path, bool existed, bool *ret_is_object)
+{
+	struct attrs_outcome o = {0};
+	char                *names = NULL;
+	size_t               bytes = 0;
+	int                  rc = existed ? remove_old_attrs(s, dst_path) : 0;
+
+	if (rc == 0)
+		rc = place_xattr_list(s->src, src_path, &names, &bytes);
+	for (size_t at = 0; rc == 0 && at < bytes; at += strlen(names + at) + 1)
+		if (is_s3_attr(names + at))
+			rc = copy_attr(s, src_path, dst_path, names + at, &o);
+	free(names);
+	s->object_nr += o.has_any;
+	s->attrs_lost_nr += o.has_lost;
+	*ret_is_object = o.has_any && !o.has_lost;
+	return rc == 0 && o.has_lost && o.is_encrypted ? ENOKEY : rc;
+}
+
+int
+copy_s3_mtime(struct copy_s3 *s, const char *dst_path, struct timespec mtime)
+{
+	int rc = place_set_mtime(s->dst, dst_path, mtime);
+
+	s->attrs_lost_nr += is_unsupported(s, rc);
+	return is_unsupported(s, rc) ? 0 : rc;
+}
+
+void
+copy_s3_warn(const struct copy_s3 *s)
+{
+	if (s->attrs_lost_nr > 0)
+		fprintf(stderr,
+			"Not copied: the ETags, metadata and version IDs of %llu S3 objects. The destination cannot store their "
+			"extended attributes\n",
+			(unsigned long long)s->attrs_lost_nr);
+	if (s->has_lost_settings)
+		fprintf(stderr,
+			"Not copied: the bucket's owner, policy and other settings. To keep them, copy into a new container\n");
+	if (s->has_no_owner && s->object_nr > 0)
+		fprintf(stderr,
+			"Warning: container %s has no S3 owner. If a gateway can open it, all S3 users can read the copies\n",
+			s->dst->cont);
+	if (s->has_foreign_policy)
+		fprintf(stderr, "Warning: the bucket's policy has no effect unless it names the bucket %s. Put the policy again\n",
+			s->dst->cont);
+}

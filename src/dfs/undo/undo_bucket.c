@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * An S3 bucket keeps the older versions of a key in a tree of their own (docs/internals/formats/s3-objects.md). An undo of the key
+ * alone would destroy its current version, and leave the restored one in both trees.
+ */
+#include "dfs/undo/undo.h"
+
+#define HIDDEN_DIR   ".daos_s3"
+#define VERSIONS_DIR "/" HIDDEN_DIR "/versions/"
+#define TRIAL_FLAGS  (DAOS_UNDO_DRY_RUN | DAOS_UNDO_MAY_REMOVE | DAOS_UNDO_FORCE)
+
+int
+undo_check_bucket(dfs_t *dfs, const char *path, const struct daos_undo *undo)
+{
+	struct daos_undo trial = {.du_epoch = undo->du_epoch, .du_flags = TRIAL_FLAGS, .du_stop = undo->du_stop};
+	const uint64_t  *nr = trial.du_counts;
+	struct stat      st;
+	char            *versions;
+	int              rc;
+
+	path += strspn(path, "/");
+	if (strcspn(path, "/") == strlen(HIDDEN_DIR) && strncmp(path, HIDDEN_DIR, strlen(HIDDEN_DIR)) == 0)
+		return 0;
+	if (path[0] == '\0' && !(undo->du_flags & DAOS_UNDO_KEEP_NEW))
+		return 0; /* both trees are restored */
+	rc = dfs_stat(dfs, NULL, HIDDEN_DIR, &st);
+	if (rc != 0)
+		return rc == ENOENT ? 0 : rc;
+	if (asprintf(&versions, VERSIONS_DIR "%s", path) < 0)
+		return ENOMEM;
+	rc = dfs_undo(dfs, versions, &trial);
+	free(versions);
+	if (rc != 0)
+		return rc == ENOTDIR ? 0 : rc;
+	return nr[DAOS_UNDO_RECREATED] + nr[DAOS_UNDO_REPLACED] + nr[DAOS_UNDO_REMOVED] > 0 ? EXDEV : 0;
+}
