@@ -36,6 +36,7 @@
 #include "dfuse/dfuse_args.h"
 #include "dfuse/dfuse_behind.h"
 #include "dfuse/dfuse_caching.h"
+#include "dfuse/dfuse_direct.h"
 #include "dfuse/dfuse_gate.h"
 #include "dfuse/dfuse_gone.h"
 #include "dfuse/dfuse_holder.h"
@@ -102,6 +103,7 @@ struct dfuse_tell {
 	off_t               believed; /* the kernel's size when @st was taken */
 	uint32_t            mtime_set_nr; /* the inode's count when @st was taken */
 	bool                resize;
+	bool                only_size;    /* without write-back: the helper's lookup is all that the kernel needs */
 	bool                with_writers; /* the file becomes shorter although programs have it open for cached writes */
 	daos_epoch_t        wrote_at;     /* with writers: the last change by this mount when @st was taken */
 	_Atomic int         fd;           /* with writers: the helper's descriptor of the file */
@@ -164,6 +166,8 @@ struct dfuse {
 	bool                      can_expire_names; /* the kernel has FUSE_EXPIRE_ONLY */
 	_Atomic size_t            behind_bytes;     /* the memory of all write-behind buffers */
 
+	bool cleans_for_direct_io; /* the kernel writes the dirty pages of a range back before direct I/O: Linux 6.6 */
+
 	_Atomic uint32_t changing_nr; /* requests in flight that give a file a new time */
 	int              clock_fd;    /* dfuse_clock.c; -1: none */
 
@@ -182,6 +186,9 @@ struct dfuse_subdirs {
 	uint64_t        counted_ns;
 };
 
+/** With read leases: does the kernel need dfuse_tell_size() for an open file? */
+enum dfuse_size_state { DFUSE_SIZE_TOLD, DFUSE_SIZE_UNTOLD, DFUSE_SIZE_TELLING };
+
 struct dfuse_inode {
 	struct dfuse_ientry ie; /* space: the container, or the pool, or the mount */
 	struct dfuse_cont       *cont;     /* NULL: a directory of containers, of pools, or of snapshots */
@@ -196,6 +203,7 @@ struct dfuse_inode {
 	uint32_t                 writer_nr;    /* of these: that may write */
 	uint32_t                 cached_nr;    /* of all: that use the kernel's pages */
 	uint32_t                 wb_writer_nr; /* of these: that write through them */
+	uint32_t                 reader_nr;    /* of all: that may read, and so may be mapped */
 	bool                wrote;   /* since it was opened */
 	uint64_t                 written_bytes; /* since st_blocks was asked for or told: that much it may have grown */
 	bool                     ctime_stored;  /* by a change after which the kernel sends its times */
@@ -235,9 +243,17 @@ struct dfuse_inode {
 	_Atomic bool           pages_doubted;  /* with read leases: a change of this mount may hide one by another client */
 	_Atomic bool           pages_renewing; /* with read leases: a task is dropping the pages; later doubts need another drop */
 
+	_Atomic enum dfuse_size_state size_state;
+	_Atomic off_t                 refused_off; /* of the last read-ahead that began beyond the end of the file */
+
+	struct dfuse_direct direct;
+	_Atomic bool        may_be_mapped;    /* the kernel may have pages of it, even if all its descriptors are direct */
+	_Atomic bool        has_written_back; /* the kernel has sent dirty pages since it was opened for writing */
+
 	struct dfuse_prefetch          prefetch;
 	_Atomic(struct dfuse_behind *) behind; /* NULL: it has never had a write-behind buffer */
 
+	uint64_t         named_ns;      /* when it got its present name here */
 	_Atomic bool     lost_name;     /* another client has renamed it, and the kernel may still have the old name */
 	_Atomic uint64_t miss_check_ns; /* of a directory: when a missing name last made us check that it still exists */
 
@@ -523,6 +539,12 @@ MAY_YIELD void dfuse_pages_closing(struct dfuse *d, struct dfuse_inode *inode);
 MAY_YIELD void dfuse_pages_longer(struct dfuse *d, struct dfuse_inode *inode, off_t end);
 /** Forget pages from @from on, after those that were changed are written. */
 MAY_YIELD void dfuse_pages_drop(struct dfuse *d, struct dfuse_inode *inode, off_t from);
+#define DFUSE_TO_END 0
+/** The same for the pages of a range. @param bytes  or DFUSE_TO_END */
+MAY_YIELD void dfuse_pages_drop_range(struct dfuse *d, struct dfuse_inode *inode, off_t from, size_t bytes);
+/** Reads for the kernel's pages. Fails with ESTALE where the kernel would show zeros beyond the end of the file. */
+MAY_YIELD int dfuse_pages_read(struct dfuse *d, struct dfuse_inode *inode, void *buf, size_t bytes, off_t off,
+			       size_t *ret_bytes) MUST_CHECK;
 /** A lock was granted: make the kernel see the file as it is stored. */
 MAY_YIELD void dfuse_pages_refresh(struct dfuse *d, struct dfuse_inode *inode);
 /** Have the kernel ask for attributes the next time it needs them. */
@@ -533,6 +555,8 @@ MAY_YIELD int dfuse_name_forget(struct dfuse *d, struct dfuse_inode *inode) MUST
 MAY_YIELD int dfuse_tell(struct dfuse *d, struct dfuse_inode *inode) MUST_CHECK;
 /** Like dfuse_tell(), for a file that became shorter while it is open for cached writes. EAGAIN: programs are writing to it */
 MAY_YIELD int dfuse_tell_shorter(struct dfuse *d, struct dfuse_inode *inode) MUST_CHECK;
+/** Without write-back: makes the kernel take dfuse_file_size(). EAGAIN, EBUSY: try again */
+MAY_YIELD int dfuse_tell_size(struct dfuse *d, struct dfuse_inode *inode) MUST_CHECK;
 /** Runs @fn, which uses our own mount, on a thread that has none of our descriptors. Blocks. Returns its errno. */
 int dfuse_self_call(int (*fn)(void *arg), void *arg);
 /** Is the thread @pid the one that tells? */

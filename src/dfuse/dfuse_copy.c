@@ -96,7 +96,7 @@ end_find(struct copy *c)
 	daos_size_t size;
 	int         rc;
 
-	if (__atomic_load_n(&c->from->wb_writer_nr, __ATOMIC_RELAXED) > 0)
+	if (c->d->wb_cache && __atomic_load_n(&c->from->wb_writer_nr, __ATOMIC_RELAXED) > 0)
 		return 0;
 	rc = dfs_get_size(c->from->cont->dfs, c->from->obj, &size);
 	if (rc == 0)

@@ -10,25 +10,24 @@
 
 /* ---- opening ---- */
 
-/** Appends go past the kernel's pages: it would put them where it last saw the end. */
+/**
+ * Appends go past the kernel's pages: it would put them where it last saw the end. Near a quota no write is held back, so that
+ * write(2) itself fails.
+ */
 static void
 open_flags(struct dfuse *d, const struct dfuse_inode *inode, struct fuse_file_info *fi)
 {
 	const struct dfuse_caching *c = &inode->cont->caching;
 	bool                        writes = (fi->flags & O_ACCMODE) != O_RDONLY;
+	bool                        is_near_quota = dfuse_quota_is_near(inode, fi->flags);
 
 	fi->direct_io = (c->data_sec == 0 && !c->data_open) || ((fi->flags & O_DIRECT) && !c->no_direct) ||
-			(writes && (fi->flags & O_APPEND)) || dfuse_quota_is_near(inode, fi->flags) || d->phase != DFUSE_SERVING;
+			(writes && (fi->flags & O_APPEND)) || (is_near_quota && d->wb_cache) || d->phase != DFUSE_SERVING;
 	fi->fh = (fi->direct_io ? DFUSE_FH_PAST : 0) | (writes ? DFUSE_FH_WRITES : 0) | ++d->fh_nr * DFUSE_FH_SERIAL;
 	if ((fi->flags & O_ACCMODE) != O_WRONLY)
 		fi->fh |= DFUSE_FH_READS;
-	if (!inode->cont->writes_behind || fi->direct_io || !writes)
-		return;
-	fi->fh |= DFUSE_FH_BUFFERED;
-	if (!(fi->fh & DFUSE_FH_READS)) { /* on its way through the pages, the kernel would split each unaligned write in two */
-		fi->direct_io = 1;
-		fi->fh |= DFUSE_FH_PAST;
-	}
+	if (inode->cont->writes_behind && writes && !fi->direct_io && !is_near_quota)
+		fi->fh |= DFUSE_FH_BUFFERED;
 }
 
 static MAY_YIELD int
@@ -198,18 +197,11 @@ dfuse_op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 
 /* ---- reading and writing ---- */
 
-/**
- * The kernel asks for whole pages and knows where the file ends: asking for what lies beyond that would cost a search for
- * the end. At least a byte, so that a file others made shorter is noticed.
- */
-static size_t
-wanted(struct dfuse_inode *inode, off_t off, size_t size)
+/** The kernel names a lock owner only if it reads for a program. It also fills the pages of a direct descriptor that is mapped. */
+static bool
+fills_pages(const struct fuse_file_info *fi)
 {
-	off_t end = dfuse_file_size_max(inode);
-
-	if (off >= end || (size_t)(end - off) >= size)
-		return size;
-	return (size_t)(end - off);
+	return fi->lock_owner == 0;
 }
 
 /** Then its program waits for pages, not for the answer, and can be killed without one. */
@@ -236,7 +228,7 @@ dfuse_op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fus
 	dfuse_inode_accessed(d, inode, fi->flags);
 	inode->readlease.lacks_atime = !d->args.read_only;
 	size = MIN_OF(size, (size_t)DFUSE_IO_BYTES);
-	rc = dfuse_file_read(d, inode, buf, fi->fh & DFUSE_FH_PAST ? size : wanted(inode, off, size), off, &got);
+	rc = fills_pages(fi) ? dfuse_pages_read(d, inode, buf, size, off, &got) : dfuse_direct_read(d, inode, buf, size, off, &got);
 	if (rc != 0)
 		dfuse_reply_err(req, dfuse_moment_errno(inode, rc));
 	else
@@ -253,21 +245,6 @@ write_bytes(const struct fuse_bufvec *bufv, void **ret_buf)
 		return -EIO;
 	*ret_buf = (char *)bufv->buf[0].mem + bufv->off;
 	return (ssize_t)(bufv->buf[0].size - bufv->off);
-}
-
-static MAY_YIELD int
-append(struct dfuse *d, struct dfuse_inode *inode, const void *buf, size_t bytes, off_t *ret_off, size_t *ret_bytes)
-{
-	daos_off_t off = 0;
-	int        rc;
-
-	/* what was written through the pages, and is not sent yet, lies before it */
-	if (__atomic_load_n(&inode->wb_writer_nr, __ATOMIC_RELAXED) > 0)
-		dfuse_pages_drop(d, inode, dfuse_file_size(inode));
-	dfuse_behind_flush(inode);
-	rc = dfs_append(inode->cont->dfs, inode->obj, buf, bytes, &off, ret_bytes);
-	*ret_off = (off_t)off;
-	return rc;
 }
 
 void
@@ -296,13 +273,27 @@ write_fail(fuse_req_t req, struct dfuse_inode *inode, const struct fuse_file_inf
 	dfuse_reply_err(req, error);
 }
 
+/** The kernel has these bytes in its pages. */
+static MAY_YIELD int
+write_cached(struct dfuse *d, struct dfuse_inode *inode, const struct fuse_file_info *fi, void *buf, size_t bytes, off_t off)
+{
+	int rc = fi->writepage ? dfuse_direct_write_back(d, inode, fi, buf, bytes, off)
+			       : dfuse_behind_write(d, inode, fi, buf, bytes, off);
+
+	dfuse_file_wrote(inode, rc == 0 ? bytes : 0);
+	if (fi->writepage && d->wb_cache) /* their time may have come before them */
+		inode->told_due = true;
+	if (rc == 0)
+		dfuse_file_reached(inode, off + (off_t)bytes);
+	return rc;
+}
+
 MAY_YIELD void
 dfuse_op_write_buf(fuse_req_t req, fuse_ino_t ino, struct fuse_bufvec *bufv, off_t off,
 		   struct fuse_file_info *fi)
 {
 	struct dfuse       *d = dfuse_of(req);
 	struct dfuse_inode *inode = dfuse_inode_of(d, ino);
-	off_t               at = off;
 	bool                passes = !fi->writepage && ((fi->fh & DFUSE_FH_PAST) || (fi->flags & O_APPEND));
 	void               *buf;
 	ssize_t             given;
@@ -320,19 +311,9 @@ dfuse_op_write_buf(fuse_req_t req, fuse_ino_t ino, struct fuse_bufvec *bufv, off
 		return;
 	}
 	bytes = (size_t)given;
-	if (!fi->writepage && (fi->flags & O_APPEND) && bytes > 0)
-		rc = append(d, inode, buf, bytes, &at, &bytes);
-	else
-		rc = dfuse_behind_write(d, inode, fi, buf, bytes, off);
+	rc = passes ? dfuse_direct_write(d, inode, fi, buf, &bytes, off) : write_cached(d, inode, fi, buf, bytes, off);
 	if (rc == 0 && !fi->writepage && (fi->flags & O_DSYNC)) /* past its pages the kernel sends no fsync */
 		rc = dfuse_inode_sync(inode);
-	dfuse_file_wrote(inode, rc == 0 ? bytes : 0);
-	if (fi->writepage && d->wb_cache) /* their time may have come before them */
-		inode->told_due = true;
-	if (rc == 0 && passes)
-		dfuse_pages_passed(d, inode, off, at, bytes);
-	else if (rc == 0)
-		dfuse_file_reached(inode, off + (off_t)bytes);
 	if (rc != 0)
 		write_fail(req, inode, fi, off + given, rc);
 	else

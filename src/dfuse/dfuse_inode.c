@@ -77,6 +77,7 @@ inode_alloc(const void *space, daos_obj_id_t oid)
 		return NULL;
 	dfuse_ientry_init(&inode->ie, space, oid);
 	ult_rwlock_init(&inode->lock);
+	ult_rwlock_init(&inode->direct.lock);
 	dfuse_missing_init(&inode->missing);
 	readlease_inode_init(inode);
 	return inode;
@@ -545,6 +546,8 @@ stat_gone(struct dfuse_inode *inode, struct stat *ret_st)
 		return rc;
 	if (dfuse_behind_overtakes(inode, ticket))
 		ret_st->st_size = MAX_OF(ret_st->st_size, dfuse_file_size(inode));
+	if (inode->open_nr > 0 && ret_st->st_size < dfuse_file_size_max(inode))
+		inode->size_state = DFUSE_SIZE_UNTOLD;
 	inode->st.st_size = ret_st->st_size;
 	inode->seen_at = MAX_OF(inode->seen_at, dfs_obj_seen_at(inode->obj));
 	return 0;
@@ -565,6 +568,7 @@ void
 dfuse_inode_learn(struct dfuse_inode *inode, const struct stat *st, uint64_t ticket)
 {
 	nlink_t link_nr = S_ISDIR(st->st_mode) ? dfuse_subdirs_links(inode, st) : st->st_nlink;
+	off_t   size_before = dfuse_file_size_max(inode);
 
 	links_compare(inode, st);
 	inode->st          = *st;
@@ -575,6 +579,8 @@ dfuse_inode_learn(struct dfuse_inode *inode, const struct stat *st, uint64_t tic
 		inode->st.st_size = MAX_OF(st->st_size, dfuse_file_size(inode));
 	else
 		__atomic_store_n(&inode->written_bytes, 0, __ATOMIC_RELAXED);
+	if (inode->cont->readlease != NULL && S_ISREG(st->st_mode) && inode->open_nr > 0 && inode->st.st_size < size_before)
+		inode->size_state = DFUSE_SIZE_UNTOLD;
 	inode->st_until_ns = inode->asked_ns + MIN_OF(inode->cont->caching.attr_sec, 3600U) * NSEC_PER_SEC;
 	readlease_attrs_learnt(inode, st->st_size, ticket);
 	restart_node_save(inode);
@@ -621,10 +627,8 @@ dfuse_inode_ask(struct dfuse_inode *inode)
 
 	rc = dfs_ostat(inode->cont->dfs, inode->obj, &st);
 	if (rc == 0) {
-		if (st.st_size < believed && !inode->cont->wb_cache && inode->cached_nr == 0 &&
-		    !dfuse_behind_overtakes(inode, ticket)) /* cut by another client */
-			__atomic_compare_exchange_n(&inode->kernel_size, &believed, st.st_size, false, __ATOMIC_RELAXED,
-						    __ATOMIC_RELAXED);
+		bool is_cut = st.st_size < believed && !dfuse_behind_overtakes(inode, ticket); /* by another client */
+
 		if (dfs_obj_relocate(inode->obj)) {
 			inode->lost_name = true;
 			ticket = 0; /* the place that it has now may be newer than the attributes */
@@ -632,6 +636,9 @@ dfuse_inode_ask(struct dfuse_inode *inode)
 		if (st.st_nlink == 0)
 			inode->lost_name = true;
 		dfuse_inode_learn(inode, &st, ticket);
+		if (is_cut && !inode->cont->wb_cache && inode->cached_nr == 0)
+			__atomic_compare_exchange_n(&inode->kernel_size, &believed, st.st_size, false, __ATOMIC_RELAXED,
+						    __ATOMIC_RELAXED);
 		inode->seen_at = MAX_OF(inode->seen_at, dfs_obj_seen_at(inode->obj));
 	}
 	return dfuse_moment_errno(inode, rc);
@@ -704,7 +711,7 @@ static void
 dfuse_inode_check_invariants(const struct dfuse_inode *inode)
 {
 	D_ASSERT(inode->open_nr <= INT32_MAX); /* the count has not wrapped below zero */
-	D_ASSERT(inode->writer_nr <= inode->open_nr && inode->cached_nr <= inode->open_nr);
+	D_ASSERT(inode->writer_nr <= inode->open_nr && inode->cached_nr <= inode->open_nr && inode->reader_nr <= inode->open_nr);
 	D_ASSERT(inode->wb_writer_nr <= inode->writer_nr && inode->wb_writer_nr <= inode->cached_nr);
 	D_ASSERT(!inode->gone.found || inode->open_nr > 0); /* invariant 3 */
 }
@@ -716,8 +723,14 @@ count_open(struct dfuse_inode *inode, uint64_t fh, int by)
 	inode->open_nr += (uint32_t)by;
 	if (S_ISREG(inode->st.st_mode) && !inode->cont->exported) /* a closed file is only reached by its name */
 		dfs_obj_follow_renames(inode->obj, inode->open_nr > 0);
-	if ((fh & DFUSE_FH_WRITES) && __atomic_add_fetch(&inode->writer_nr, (uint32_t)by, __ATOMIC_RELAXED) == 0)
+	if ((fh & DFUSE_FH_WRITES) && __atomic_add_fetch(&inode->writer_nr, (uint32_t)by, __ATOMIC_RELAXED) == 0) {
 		inode->wb_error = 0;
+		inode->has_written_back = false;
+	}
+	if (fh & DFUSE_FH_READS)
+		inode->reader_nr += (uint32_t)by;
+	if (inode->reader_nr == 0 || !(fh & DFUSE_FH_PAST)) /* a mapping of a direct descriptor shares the pages of the others */
+		inode->may_be_mapped = inode->reader_nr > 0;
 	if (fh & DFUSE_FH_PAST)
 		return;
 	inode->cached_nr += (uint32_t)by;

@@ -43,6 +43,7 @@ dfuse_io_arrived(struct dfuse *d, void *message, size_t bytes)
 				(FUSE_PARALLEL_DIROPS | FUSE_HANDLE_KILLPRIV_V2 | DIRECT_IO_ALLOW_MMAP | DFUSE_OVER_IO_URING);
 		d->init_unique = hdr->unique;
 		d->can_expire_names = (init_flags(in->flags, in->flags2) & HAS_EXPIRE_ONLY) != 0;
+		d->cleans_for_direct_io = (d->init_wants & DIRECT_IO_ALLOW_MMAP) != 0;
 	}
 	if (hdr->opcode == FUSE_TMPFILE)
 		hdr->opcode = FUSE_CREATE; /* which libfuse knows; it differs only in the name: DFUSE_TMPFILE_NAME */

@@ -154,6 +154,15 @@ dfuse_op_forget_multi(fuse_req_t req, size_t count, struct fuse_forget_data *for
 	fuse_reply_none(req);
 }
 
+/** With an open file the kernel asks within calls that may lock it. But a read of a shorter file would fail without the wait. */
+static bool
+may_wait_for_kernel(const struct dfuse_inode *inode, const struct fuse_file_info *fi, const struct stat *st)
+{
+	if (fi == NULL || inode->cont == NULL)
+		return fi == NULL;
+	return inode->cont->wb_cache && !(fi->fh & DFUSE_FH_WRITES) && st->st_size < dfuse_file_size(inode);
+}
+
 MAY_YIELD void
 dfuse_op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
@@ -170,7 +179,7 @@ dfuse_op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	if (rc == 0 && has_read_leases(inode) && dfuse_pages_sync(dfuse_of(req), inode))
 		rc = dfuse_stale_stat(dfuse_of(req), inode, fi != NULL, &st);
 	else if (rc == 0 && !has_read_leases(inode))
-		dfuse_pages_look(dfuse_of(req), inode, fi == NULL); /* with an open file it asks within calls that lock it */
+		dfuse_pages_look(dfuse_of(req), inode, may_wait_for_kernel(inode, fi, &st));
 	if (rc != 0)
 		dfuse_reply_err(req, rc);
 	else
@@ -246,6 +255,8 @@ set_named(const struct dfuse *d, struct dfuse_inode *inode, struct stat *st, int
 	*st = inode->st;
 	if (takes_all || (flags & DFS_SET_ATTR_SIZE))
 		inode->kernel_size = st->st_size;
+	if (flags & DFS_SET_ATTR_SIZE)
+		inode->size_state = DFUSE_SIZE_TOLD;
 	if (takes_all || (flags & DFS_SET_ATTR_MTIME))
 		inode->kernel_mtime = st->st_mtim;
 	return 0;

@@ -20,15 +20,16 @@
 #include "dfuse/dfuse.h"
 
 #include <fcntl.h>
+#include <unistd.h>
 #include "base/crc32c.h"
 #include "dfuse/restart/restart.h"
 #include "platform/platform.h"
 
 #define SAME_CALL_NS (100 * 1000ULL) /* from the answer of a lookup to the open it was made for */
-#define PAGE_MASK    4095
 /* Who waits may hold a lock of the kernel that telling it needs: nobody waits for ever. */
 #define OPEN_WAIT_NS (2 * NSEC_PER_SEC)
 #define LOCK_WAIT_NS (60 * NSEC_PER_SEC)
+#define SIZE_WAIT_NS (5 * NSEC_PER_SEC)
 #define STAT_WAIT_NS (50 * NSEC_PER_MSEC)
 #define SYNC_POLL_NS (200 * NSEC_PER_USEC)
 
@@ -36,6 +37,7 @@ struct page_job {
 	struct fuse_session *session;
 	fuse_ino_t           ino;
 	off_t                from;
+	off_t                bytes; /* to drop; 0: all from there on */
 	char                 byte; /* the last one of a longer file */
 };
 
@@ -46,7 +48,7 @@ drop_run(void *arg)
 {
 	struct page_job *job = arg;
 
-	return -fuse_lowlevel_notify_inval_inode(job->session, job->ino, job->from, 0);
+	return -fuse_lowlevel_notify_inval_inode(job->session, job->ino, job->from, job->bytes);
 }
 
 static int
@@ -60,12 +62,17 @@ longer_run(void *arg)
 }
 
 MAY_YIELD void
-dfuse_pages_drop(struct dfuse *d, struct dfuse_inode *inode, off_t from)
+dfuse_pages_drop_range(struct dfuse *d, struct dfuse_inode *inode, off_t from, size_t bytes)
 {
-	struct page_job job = {
-		.session = d->session, .ino = dfuse_ino_of(d, inode), .from = from & ~(off_t)PAGE_MASK};
+	struct page_job job = {.session = d->session, .ino = dfuse_ino_of(d, inode), .from = from, .bytes = (off_t)bytes};
 
 	(void)ult_offload(drop_run, &job); /* ENOENT: the kernel does not know it any more */
+}
+
+MAY_YIELD void
+dfuse_pages_drop(struct dfuse *d, struct dfuse_inode *inode, off_t from)
+{
+	dfuse_pages_drop_range(d, inode, from, DFUSE_TO_END);
 }
 
 MAY_YIELD void
@@ -270,7 +277,7 @@ pages_state(struct dfuse *d, struct dfuse_inode *inode, pid_t pid, enum pages_st
  *
  * The order matters. The kernel pads the last page of a file with zeros, which programs would read if the file then grew. So the
  * kernel learns only a size that was known before the pages were dropped. It needs to be told, because it ignores the size in a
- * reply if pages were dropped during the request.
+ * reply if pages were dropped during the request. size_await() tells it of a shorter file.
  */
 static MAY_YIELD void
 pages_renew(struct dfuse *d, struct dfuse_inode *inode)
@@ -289,11 +296,13 @@ pages_renew(struct dfuse *d, struct dfuse_inode *inode)
 		rc = dfuse_inode_ask(inode);
 	seen = inode->seen_at;
 	size = inode->st.st_size;
-	if (rc == 0) /* the kernel learns of a shorter file from a short read */
+	if (rc == 0)
 		__atomic_compare_exchange_n(&inode->kernel_size, &believed, size, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED);
 	ult_rwlock_unlock(&inode->lock);
 	dfuse_pages_drop(d, inode, 0);
-	if (rc == 0 && size > 0 && __atomic_load_n(&inode->open_nr, __ATOMIC_RELAXED) > 0) {
+	if (rc == 0 && (size < believed || inode->has_written_back)) { /* dfuse_pages_longer() could undo a store to a mapping */
+		inode->size_state = inode->open_nr > 0 ? DFUSE_SIZE_UNTOLD : DFUSE_SIZE_TOLD;
+	} else if (rc == 0 && size > 0 && __atomic_load_n(&inode->open_nr, __ATOMIC_RELAXED) > 0) {
 		dfuse_pages_longer(d, inode, size);
 		if (__atomic_load_n(&inode->writer_nr, __ATOMIC_RELAXED) > 0) /* a program may have overwritten that last byte */
 			dfuse_pages_drop(d, inode, size - 1);
@@ -302,6 +311,57 @@ pages_renew(struct dfuse *d, struct dfuse_inode *inode)
 	inode->pages_at = MAX_OF(inode->pages_at, seen);
 	inode->pages_renewing = false;
 	ult_rwlock_unlock(&inode->lock);
+}
+
+struct size_job {
+	struct dfuse       *d;
+	struct dfuse_inode *inode; /* a reference */
+};
+
+static MAY_YIELD void
+size_tell_run(void *arg)
+{
+	struct size_job      *job = arg;
+	enum dfuse_size_state telling = DFUSE_SIZE_TELLING;
+	int                   rc = dfuse_tell_size(job->d, job->inode);
+
+	/* After other errors the helper cannot reach the mount. The kernel then learns the size from a short read. */
+	atomic_compare_exchange_strong(&job->inode->size_state, &telling,
+				       rc == EAGAIN || rc == EBUSY ? DFUSE_SIZE_UNTOLD : DFUSE_SIZE_TOLD);
+	dfuse_inode_put(job->d, job->inode, 1);
+	free(job);
+}
+
+/** Starts a task that tells the kernel the size, unless one runs already. */
+static void
+size_tell_begin(struct dfuse *d, struct dfuse_inode *inode)
+{
+	enum dfuse_size_state untold = DFUSE_SIZE_UNTOLD;
+	struct size_job      *job;
+
+	if (!atomic_compare_exchange_strong(&inode->size_state, &untold, DFUSE_SIZE_TELLING))
+		return;
+	job = malloc(sizeof(*job));
+	if (job == NULL || dfuse_aside(size_tell_run, job) != 0) {
+		free(job);
+		inode->size_state = DFUSE_SIZE_UNTOLD;
+		return;
+	}
+	*job = (struct size_job){d, inode};
+	dfuse_itable_get(d->itable, &inode->ie);
+}
+
+/** The wait has a limit, because the helper needs the lock of the mount's root, and the asking program may hold that. */
+static MAY_YIELD void
+size_await(struct dfuse *d, struct dfuse_inode *inode)
+{
+	uint64_t until_ns = plat_now_ns() + SIZE_WAIT_NS;
+
+	while (inode->size_state != DFUSE_SIZE_TOLD && plat_now_ns() < until_ns) {
+		size_tell_begin(d, inode);
+		if (!dfuse_pause(SYNC_POLL_NS))
+			return;
+	}
 }
 
 /** With read leases. Returns true if the pages were outdated. @param is_forced  they are, even if the file is not open */
@@ -317,6 +377,7 @@ pages_renew_in_turn(struct dfuse *d, struct dfuse_inode *inode, bool is_forced)
 		was_outdated = true;
 	}
 	__atomic_store_n(&inode->looking, false, __ATOMIC_RELEASE);
+	size_await(d, inode);
 	return was_outdated;
 }
 
@@ -496,23 +557,84 @@ dfuse_pages_sync(struct dfuse *d, struct dfuse_inode *inode)
 	return was_outdated;
 }
 
+/* ---- filling the pages ---- */
+
+/**
+ * The kernel asks for whole pages and knows where the file ends: asking for what lies beyond that would cost a search for
+ * the end. At least a byte, so that a file others made shorter is noticed.
+ */
+static size_t
+wanted(struct dfuse_inode *inode, off_t off, size_t size)
+{
+	off_t end = dfuse_file_size_max(inode);
+
+	if (off >= end || (size_t)(end - off) >= size)
+		return size;
+	return (size_t)(end - off);
+}
+
+/** With write-back the kernel ignores a short read, and pads it with zeros up to the size that it knows. */
+static MAY_YIELD bool
+is_cut_for_readers(struct dfuse_inode *inode, off_t end)
+{
+	bool is_cut;
+
+	ult_rwlock_wrlock(&inode->lock);
+	is_cut = inode->writer_nr == 0 && end < dfuse_file_size(inode) && !inode->gone_set && dfuse_inode_ask(inode) == 0 &&
+		 inode->st.st_size < dfuse_file_size(inode);
+	ult_rwlock_unlock(&inode->lock);
+	return is_cut;
+}
+
+MAY_YIELD int
+dfuse_pages_read(struct dfuse *d, struct dfuse_inode *inode, void *buf, size_t bytes, off_t off, size_t *ret_bytes)
+{
+	size_t asked = wanted(inode, off, bytes);
+	int    rc;
+
+	inode->may_be_mapped = true;
+	rc = dfuse_file_read(d, inode, buf, asked, off, ret_bytes);
+	if (rc != 0 || *ret_bytes == asked)
+		return rc;
+	if (d->wb_cache) {
+		if (!is_cut_for_readers(inode, off + (off_t)*ret_bytes))
+			return 0;
+		(void)catch_up_within(d, inode, 0);
+		return ESTALE;
+	}
+	/*
+	 * The kernel takes the end of the first short read for the end of the file, and ignores the others that are in flight. An
+	 * empty read-ahead would set an end that is too late. Programs do not see its error: the kernel asks again if it needs to.
+	 */
+	if (*ret_bytes == 0 && off > 0 && bytes > (size_t)getpagesize() && atomic_exchange(&inode->refused_off, off) != off)
+		return ESTALE;
+	return 0;
+}
+
 /* ---- writing past the pages ---- */
 
 MAY_YIELD void
 dfuse_pages_passed(struct dfuse *d, struct dfuse_inode *inode, off_t asked, off_t at, size_t bytes)
 {
-	off_t before = dfuse_file_size(inode), end = at + (off_t)bytes;
+	off_t before = dfuse_file_size(inode), end = at + (off_t)bytes, from = MIN_OF(before, MIN_OF(asked, at));
+	bool  is_cached = __atomic_load_n(&inode->cached_nr, __ATOMIC_RELAXED) > 0;
+	bool  is_inside = asked == at && end <= before;
 
 	dfuse_file_reached(inode, asked + (off_t)bytes); /* what the kernel makes of it */
 	if (!d->wb_cache)
 		dfuse_file_reached(inode, end); /* reads after the drop must reach that far */
-	if (__atomic_load_n(&inode->cached_nr, __ATOMIC_RELAXED) > 0)
-		dfuse_pages_drop(d, inode, MIN_OF(before, MIN_OF(asked, at)));
-	else
+	if (is_cached || inode->may_be_mapped)
+		dfuse_pages_drop_range(d, inode, from, is_inside ? bytes : DFUSE_TO_END);
+	if (!is_cached)
 		__atomic_store_n(&inode->pages_passed, true, __ATOMIC_RELAXED);
 	__atomic_store_n(&inode->time_passed, d->wb_cache, __ATOMIC_RELAXED);
-	if (d->wb_cache && end > dfuse_file_size(inode))
+	if (end > before && inode->has_written_back) {
+		/* Until the kernel has the new size, each write-back of the last page clears the new bytes in that page. */
 		dfuse_pages_longer(d, inode, end);
+		dfuse_pages_drop(d, inode, from);
+	} else if (d->wb_cache && end > dfuse_file_size(inode)) {
+		dfuse_pages_longer(d, inode, end);
+	}
 }
 
 /** Otherwise the next lookup would take our own write for another client's, and give the kernel a second inode for the file. */

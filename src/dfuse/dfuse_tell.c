@@ -7,6 +7,9 @@
  * program: it opens the file in our own mount, by a name that only its requests can look up, and
  * sets both. Its requests come back to the workers and change nothing.
  *
+ * Without write-back the kernel takes a size from any reply, unless pages were dropped during that request. Then the helper only
+ * looks the file up, which needs no lock of the file.
+ *
  * Invariants, checked by dfuse_tell_check_invariants():
  *   1. The helper's requests need no engine, and no lock that is held during a wait for the helper.
  *   2. No request waits long for the helper, because the requesting program may hold a lock that the helper needs.
@@ -86,6 +89,8 @@ dfuse_tell_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 	if (dfuse_inode_of(d, parent)->ie.space != &d->tell)
 		return false;
 	dfuse_itable_get(d->itable, &d->tell.inode->ie);
+	if (d->tell.only_size) /* programs may have written since; the kernel ignores this reply if they do so from now on */
+		d->tell.st.st_size = dfuse_file_size(d->tell.inode);
 	dfuse_entry_fill(d->tell.inode, &d->tell.st, &entry);
 	entry.entry_timeout = 0; /* the next time it is another file */
 	d->tell.dir_node = parent;
@@ -201,6 +206,18 @@ mtime_set(int fd, struct timespec mtime)
 	return utimensat(fd, "", (struct timespec[]){{.tv_nsec = UTIME_OMIT}, mtime}, AT_EMPTY_PATH) == 0 ? 0 : errno;
 }
 
+/** Sends no request. EAGAIN: the kernel has ignored the size in the reply to the lookup */
+static int
+size_confirm(const struct dfuse_tell *t, int fd)
+{
+	struct statx stx;
+
+	if (statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_SIZE, &stx) != 0)
+		return errno;
+	/* Programs may have written more since the lookup. */
+	return (off_t)stx.stx_size >= t->st.st_size && (off_t)stx.stx_size <= dfuse_file_size(t->inode) ? 0 : EAGAIN;
+}
+
 /** Tells the kernel through the mount at @mount_path. Returns an errno. */
 static int
 attrs_set_below(struct dfuse_tell *t, const char *mount_path)
@@ -219,7 +236,7 @@ attrs_set_below(struct dfuse_tell *t, const char *mount_path)
 	if (rc == 0 && t->resize && ftruncate(fd, t->st.st_size) != 0)
 		rc = errno;
 	if (rc == 0)
-		rc = mtime_set(fd, t->st.st_mtim);
+		rc = t->only_size ? size_confirm(t, fd) : mtime_set(fd, t->st.st_mtim);
 	(void)syscall(SYS_close, fd);
 	return rc;
 }
@@ -270,7 +287,8 @@ tell_run(void *arg)
 	struct dfuse_tell *t = &d->tell;
 	int                rc;
 
-	(void)fuse_lowlevel_notify_inval_inode(d->session, dfuse_ino_of(d, t->inode), 0, 0);
+	if (!t->only_size)
+		(void)fuse_lowlevel_notify_inval_inode(d->session, dfuse_ino_of(d, t->inode), 0, 0);
 	atomic_store(&t->found, false);
 	rc = dfuse_self_call(attrs_set, d);
 	if (atomic_load(&t->found)) /* the name would keep the kernel from forgetting the file */
@@ -381,6 +399,7 @@ static void
 tell_end(struct dfuse_tell *t)
 {
 	t->inode = NULL;
+	t->only_size = false;
 	ult_mutex_unlock(&t->lock);
 	atomic_fetch_sub(&t->waiting_nr, 1);
 }
@@ -396,6 +415,25 @@ dfuse_tell_shorter(struct dfuse *d, struct dfuse_inode *inode)
 	rc = shorter_prepare(t, inode) ? ult_offload(tell_run, d) : EAGAIN;
 	if (rc == 0)
 		tell_done(inode, t);
+	tell_end(t);
+	return rc;
+}
+
+MAY_YIELD int
+dfuse_tell_size(struct dfuse *d, struct dfuse_inode *inode)
+{
+	struct dfuse_tell *t = &d->tell;
+	int                rc;
+
+	if (!tell_begin(t))
+		return EBUSY;
+	t->inode = inode;
+	t->only_size = true;
+	t->resize = t->with_writers = false;
+	ult_rwlock_wrlock(&inode->lock);
+	dfuse_inode_known(inode, &t->st);
+	ult_rwlock_unlock(&inode->lock);
+	rc = ult_offload(tell_run, d);
 	tell_end(t);
 	return rc;
 }

@@ -381,6 +381,8 @@ handle_restore(struct dfuse *d, struct restart_record *record)
 	if (inode == NULL) /* the record stays, so that no later daemon uses its fh again */
 		return 0;
 	rc = saved->is_dir ? dfuse_dir_handle_open(d, inode, (int)saved->flags, &own_fh) : dfuse_inode_open(d, inode, own_fh);
+	if (rc == 0 && !saved->is_dir && (own_fh & DFUSE_FH_READS)) /* the last daemon may have filled its pages */
+		inode->may_be_mapped = true;
 	if (rc == 0 && !saved->is_dir)
 		rc = dfuse_locks_attach(d, inode);
 	return rc != 0 ? rc : restart_handle_insert(d->restart, record, own_fh);

@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * A direct write changes the stored file, and then makes the kernel drop its pages of that range. A mapping may have made such a
+ * page dirty, or may do so at any moment. The kernel then writes the whole page back, with the old bytes in that range.
+ *
+ * So dfuse keeps a direct write in a list from before it is stored until the pages are gone. It copies the bytes of the listed
+ * writes into each write-back that overlaps them. A write-back that began earlier ends before the write enters the list.
+ */
+#include "dfuse/dfuse.h"
+
+#include <fcntl.h>
+
+struct direct_write {
+	struct direct_write *next;
+	const char          *buf;
+	off_t                from, to;
+};
+
+/* ---- the list ---- */
+
+static MAY_YIELD void
+write_enlist(struct dfuse_direct *direct, struct direct_write *write, const void *buf, size_t bytes, off_t off)
+{
+	ult_rwlock_wrlock(&direct->lock);
+	*write = (struct direct_write){direct->writes, buf, off, off + (off_t)bytes};
+	direct->writes = write;
+	ult_rwlock_unlock(&direct->lock);
+}
+
+static MAY_YIELD void
+write_delist(struct dfuse_direct *direct, const struct direct_write *write)
+{
+	struct direct_write **link = &direct->writes;
+
+	ult_rwlock_wrlock(&direct->lock);
+	while (*link != write)
+		link = &(*link)->next;
+	*link = write->next;
+	ult_rwlock_unlock(&direct->lock);
+}
+
+MAY_YIELD int
+dfuse_direct_write_back(struct dfuse *d, struct dfuse_inode *inode, const struct fuse_file_info *fi, void *buf, size_t bytes,
+			off_t off)
+{
+	int rc;
+
+	inode->has_written_back = true;
+	ult_rwlock_rdlock(&inode->direct.lock);
+	for (const struct direct_write *write = inode->direct.writes; write != NULL; write = write->next) {
+		off_t from = MAX_OF(write->from, off), to = MIN_OF(write->to, off + (off_t)bytes);
+
+		if (from < to)
+			memcpy((char *)buf + (from - off), write->buf + (from - write->from), (size_t)(to - from));
+	}
+	rc = dfuse_behind_write(d, inode, fi, buf, bytes, off);
+	ult_rwlock_unlock(&inode->direct.lock);
+	return rc;
+}
+
+/* ---- writing ---- */
+
+static bool
+has_cached_writer(const struct dfuse_inode *inode)
+{
+	return __atomic_load_n(&inode->wb_writer_nr, __ATOMIC_RELAXED) > 0;
+}
+
+/** The kernel writes nothing back beyond the size that it knows, so an append needs the list only once it has its offset. */
+static MAY_YIELD int
+append(struct dfuse *d, struct dfuse_inode *inode, const void *buf, size_t *bytes, off_t asked)
+{
+	struct direct_write write;
+	daos_off_t          at = 0;
+	int                 rc;
+
+	if (has_cached_writer(inode)) /* cached writes that the kernel has not sent yet lie before the new bytes */
+		dfuse_pages_drop(d, inode, dfuse_file_size(inode));
+	dfuse_behind_flush(inode);
+	rc = dfs_append(inode->cont->dfs, inode->obj, buf, *bytes, &at, bytes);
+	dfuse_file_wrote(inode, rc == 0 ? *bytes : 0);
+	if (rc != 0)
+		return rc;
+	write_enlist(&inode->direct, &write, buf, *bytes, (off_t)at);
+	dfuse_pages_passed(d, inode, asked, (off_t)at, *bytes);
+	write_delist(&inode->direct, &write);
+	return 0;
+}
+
+MAY_YIELD int
+dfuse_direct_write(struct dfuse *d, struct dfuse_inode *inode, const struct fuse_file_info *fi, const void *buf, size_t *bytes,
+		   off_t off)
+{
+	struct direct_write write;
+	int                 rc;
+
+	if ((fi->flags & O_APPEND) && *bytes > 0)
+		return append(d, inode, buf, bytes, off);
+	write_enlist(&inode->direct, &write, buf, *bytes, off);
+	rc = dfuse_behind_write(d, inode, fi, buf, *bytes, off);
+	dfuse_file_wrote(inode, rc == 0 ? *bytes : 0);
+	if (rc == 0)
+		dfuse_pages_passed(d, inode, off, off, *bytes);
+	write_delist(&inode->direct, &write);
+	return rc;
+}
+
+/* ---- reading ---- */
+
+static MAY_YIELD void
+dirty_pages_store(struct dfuse *d, struct dfuse_inode *inode, off_t from, size_t bytes)
+{
+	dfuse_request_waits(true); /* the pages need room among the requests */
+	dfuse_pages_drop_range(d, inode, from, bytes);
+	dfuse_request_waits(false);
+}
+
+MAY_YIELD int
+dfuse_direct_read(struct dfuse *d, struct dfuse_inode *inode, void *buf, size_t bytes, off_t off, size_t *ret_bytes)
+{
+	int rc;
+
+	if (has_cached_writer(inode) && !d->cleans_for_direct_io)
+		dirty_pages_store(d, inode, off, bytes);
+	rc = dfuse_file_read(d, inode, buf, bytes, off, ret_bytes);
+	if (rc != 0 || *ret_bytes == bytes || !d->wb_cache || !has_cached_writer(inode))
+		return rc;
+	dirty_pages_store(d, inode, off + (off_t)*ret_bytes, DFUSE_TO_END); /* what looks like the end may be a hole before them */
+	return dfuse_file_read(d, inode, buf, bytes, off, ret_bytes);
+}
