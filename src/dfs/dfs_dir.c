@@ -309,6 +309,7 @@ struct unlinking {
 	const char     *name;
 	mode_t          type;
 	ino_t           expected;
+	struct dfs_permit permit;
 	struct dfs_gone gone;
 };
 
@@ -323,6 +324,8 @@ unlink_tx(daos_handle_t th, void *arg)
 		rc = unlink_type_check(u->type, entry.mode);
 	if (rc == 0)
 		rc = dfs_expect_check(u->expected, dfs_oid2ino(entry.oid));
+	if (rc == 0 && !dfs_permit_covers(&u->permit, dfs_oid2ino(entry.oid), entry.mode, entry.uid))
+		rc = ESTALE;
 	if (rc == 0 && S_ISDIR(entry.mode))
 		rc = dfs_dir_retire(u->dfs, th, entry.oid);
 	if (rc == 0)
@@ -334,7 +337,14 @@ unlink_tx(daos_handle_t th, void *arg)
 int
 dfs_unlink(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t type, struct dfs_gone *ret_gone)
 {
-	struct unlinking u = {.dfs = dfs, .name = name, .type = type};
+	return dfs_unlink_permitted(dfs, parent, name, type, &(struct dfs_permit){0}, ret_gone);
+}
+
+int
+dfs_unlink_permitted(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t type, const struct dfs_permit *permit,
+		     struct dfs_gone *ret_gone)
+{
+	struct unlinking u = {.dfs = dfs, .name = name, .type = type, .permit = *permit};
 	int              rc;
 
 	rc = dfs_parent_check(dfs, &parent);
@@ -343,7 +353,7 @@ dfs_unlink(dfs_t *dfs, dfs_obj_t *parent, const char *name, mode_t type, struct 
 	if (rc == 0)
 		rc = dfs_write_check(dfs);
 	if (rc == 0)
-		rc = wb_unlink(parent, name, type, ret_gone);
+		rc = wb_unlink(parent, name, type, permit, ret_gone);
 	if (rc != WB_NOT_CACHED)
 		return rc;
 	u.parent = parent;

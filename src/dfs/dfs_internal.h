@@ -184,7 +184,7 @@ int dfs_entry_change(daos_handle_t parent_oh, const char *name, uint32_t fields,
 int dfs_entry_change_tx(daos_handle_t oh, daos_handle_t th, const char *name, uint32_t fields,
 			const struct dfs_entry *entry) MUST_CHECK;
 /** As daos_obj_update() of what is in an entry: the directory's time of modification stays. Returns a DER. */
-int dfs_quiet_update(daos_handle_t parent_oh, uint64_t conds, d_iov_t *dkey, unsigned nr, daos_iod_t *iods,
+int dfs_quiet_update(daos_handle_t parent_oh, daos_handle_t th, uint64_t conds, d_iov_t *dkey, unsigned nr, daos_iod_t *iods,
 		     d_sg_list_t *sgls) MUST_CHECK;
 /** ENOENT */
 int dfs_entry_remove(daos_handle_t parent_oh, daos_handle_t th, const char *name) MUST_CHECK;
@@ -324,6 +324,8 @@ int dfs_obj_close_handle(dfs_obj_t *obj) MUST_CHECK;
 int dfs_parent_open(dfs_t *dfs, const dfs_obj_t *obj, bool write, daos_handle_t *ret_oh) MUST_CHECK;
 /** For a dfs_entry_fn_t: fetch the entry. ENOENT: it is gone, a pointer, or another file's by now */
 int dfs_obj_entry(dfs_obj_t *obj, daos_handle_t oh, const char *key, struct dfs_entry *ret_entry) MUST_CHECK;
+/** The same in transaction @th, whose commit then fails if the name has got another file. */
+int dfs_obj_entry_tx(dfs_obj_t *obj, daos_handle_t oh, daos_handle_t th, const char *key, struct dfs_entry *ret_entry) MUST_CHECK;
 /** dfs_entry_change() of an open object. */
 int dfs_obj_change(dfs_t *dfs, dfs_obj_t *obj, uint32_t fields, const struct dfs_entry *entry) MUST_CHECK;
 /** Walk @path from @start. O_NOFOLLOW: a link at the end is what is wanted. */

@@ -66,7 +66,13 @@ dfs_obj_may_have_acl(const dfs_obj_t *obj)
 int
 dfs_obj_entry(dfs_obj_t *obj, daos_handle_t oh, const char *key, struct dfs_entry *ret_entry)
 {
-	int rc = dfs_entry_fetch(oh, key, false, ret_entry);
+	return dfs_obj_entry_tx(obj, oh, DAOS_TX_NONE, key, ret_entry);
+}
+
+int
+dfs_obj_entry_tx(dfs_obj_t *obj, daos_handle_t oh, daos_handle_t th, const char *key, struct dfs_entry *ret_entry)
+{
+	int rc = dfs_entry_fetch_tx(oh, th, key, false, ret_entry);
 
 	if (rc == 0 && (ret_entry->is_pointer || !dfs_same_oid(ret_entry->oid, obj->oid)))
 		rc = ENOENT;

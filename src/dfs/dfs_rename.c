@@ -20,12 +20,23 @@ struct move {
 	dfs_obj_t              *parent, *new_parent;
 	const char             *name, *new_name;
 	bool                    no_replace;
+	const struct dfs_permit *permits;
 	struct dfs_entry_image *src, *dst; /* dst NULL: a new name */
 	struct dfs_gone         gone;      /* what had the new name */
 	const struct dfs_entry *whiteout;  /* gets the old name; NULL: nothing does */
 	bool                    has_moved; /* false: both names are those of one file */
 	daos_obj_id_t           moved_dirs[2]; /* for names_run() */
 };
+
+static const struct dfs_permit any_entries[2];
+
+static int
+permit_check(const struct dfs_permit *permit, struct dfs_entry_image *image)
+{
+	const struct dfs_entry *entry = dfs_image_entry(image);
+
+	return dfs_permit_covers(permit, dfs_oid2ino(entry->oid), entry->mode, entry->uid) ? 0 : ESTALE;
+}
 
 static int
 names_check(dfs_t *dfs, dfs_obj_t **p1, const char *name1, dfs_obj_t **p2, const char *name2)
@@ -165,6 +176,8 @@ target_load(struct move *m, daos_handle_t th)
 		return 0;
 	if (rc == 0 && m->no_replace)
 		rc = EEXIST;
+	if (rc == 0)
+		rc = permit_check(&m->permits[1], m->dst);
 	return rc != 0 || dfs_same_oid(dfs_image_entry(m->src)->oid, dfs_image_entry(m->dst)->oid) ? rc : replace_check(m, th);
 }
 
@@ -208,7 +221,9 @@ move_tx(daos_handle_t th, void *arg)
 		return rc;
 	if (dfs_same_oid(m->parent->oid, m->new_parent->oid) && strcmp(m->name, m->new_name) == 0)
 		return m->no_replace ? EEXIST : 0;
-	rc = loop_check(th, dfs_image_entry(m->src), m->parent, m->new_parent);
+	rc = permit_check(&m->permits[0], m->src);
+	if (rc == 0)
+		rc = loop_check(th, dfs_image_entry(m->src), m->parent, m->new_parent);
 	if (rc == 0)
 		rc = target_load(m, th);
 	if (rc != 0)
@@ -270,7 +285,14 @@ int
 dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_parent, const char *new_name, unsigned int flags,
 	   daos_obj_id_t *ret_oid, struct dfs_gone *ret_gone)
 {
-	struct move     m = {.dfs = dfs, .name = name, .new_name = new_name};
+	return dfs_rename_permitted(dfs, parent, name, new_parent, new_name, flags, any_entries, ret_oid, ret_gone);
+}
+
+int
+dfs_rename_permitted(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_parent, const char *new_name, unsigned int flags,
+		     const struct dfs_permit permits[2], daos_obj_id_t *ret_oid, struct dfs_gone *ret_gone)
+{
+	struct move     m = {.dfs = dfs, .name = name, .new_name = new_name, .permits = permits};
 	int             rc;
 
 	if (flags & ~(unsigned int)(RENAME_NOREPLACE | RENAME_WHITEOUT))
@@ -278,7 +300,7 @@ dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_paren
 	rc = names_check(dfs, &parent, name, &new_parent, new_name);
 	if (rc != 0)
 		return rc;
-	if (flags == 0 && dfs_same_oid(parent->oid, new_parent->oid) && wb_rename(parent, name, new_name, ret_oid, ret_gone) == 0)
+	if (flags == 0 && dfs_same_oid(parent->oid, new_parent->oid) && wb_rename(parent, name, new_name, permits, ret_oid, ret_gone) == 0)
 		return 0;
 	m.parent     = parent;
 	m.new_parent = new_parent;
@@ -307,6 +329,8 @@ dfs_move(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_parent,
 struct exchange {
 	dfs_obj_t    *parents[2];
 	const char   *names[2];
+	const struct dfs_permit *permits;
+	daos_obj_id_t found[2]; /* that had them */
 	daos_obj_id_t oids[2]; /* that have them afterwards; 0: as before */
 	daos_obj_id_t moved_dirs[2]; /* for names_run() */
 };
@@ -320,6 +344,13 @@ exchange_tx(daos_handle_t th, void *arg)
 
 	if (rc == 0)
 		rc = dfs_image_load(x->parents[1]->oh, th, x->names[1], &b);
+	if (rc == 0) {
+		x->found[0] = dfs_image_entry(a)->oid;
+		x->found[1] = dfs_image_entry(b)->oid;
+		rc = permit_check(&x->permits[0], a);
+	}
+	if (rc == 0)
+		rc = permit_check(&x->permits[1], b);
 	if (rc == 0)
 		rc = loop_check(th, dfs_image_entry(a), x->parents[0], x->parents[1]);
 	if (rc == 0)
@@ -361,5 +392,18 @@ exchange_run(dfs_t *dfs, struct exchange *x)
 int
 dfs_exchange(dfs_t *dfs, dfs_obj_t *parent1, const char *name1, dfs_obj_t *parent2, const char *name2)
 {
-	return exchange_run(dfs, &(struct exchange){.parents = {parent1, parent2}, .names = {name1, name2}});
+	daos_obj_id_t oids[2];
+
+	return dfs_exchange_permitted(dfs, parent1, name1, parent2, name2, any_entries, oids);
+}
+
+int
+dfs_exchange_permitted(dfs_t *dfs, dfs_obj_t *parent1, const char *name1, dfs_obj_t *parent2, const char *name2,
+		       const struct dfs_permit permits[2], daos_obj_id_t ret_oids[2])
+{
+	struct exchange x = {.parents = {parent1, parent2}, .names = {name1, name2}, .permits = permits};
+	int             rc = exchange_run(dfs, &x);
+
+	memcpy(ret_oids, x.found, sizeof(x.found));
+	return rc;
 }

@@ -188,7 +188,7 @@ dfs_obj_seen_at(dfs_obj_t *obj)
 
 /** The entry and what is known of the data, asked for at the same time. */
 static int
-entry_and_data(dfs_obj_t *obj, daos_handle_t oh, const char *key, struct dfs_entry *ret_entry, struct client_array_usage *ret_data)
+entry_and_data(dfs_obj_t *obj, daos_handle_t oh, daos_handle_t th, const char *key, struct dfs_entry *ret_entry, struct client_array_usage *ret_data)
 {
 	daos_event_t ev;
 	bool         ended;
@@ -202,7 +202,7 @@ entry_and_data(dfs_obj_t *obj, daos_handle_t oh, const char *key, struct dfs_ent
 		rc_data = client_array_get_usage(obj->oh, ret_data, &ev);
 	else
 		rc_data = daos_obj_query_max_epoch(obj->oh, DAOS_TX_NONE, &ret_data->newest, &ev);
-	rc = dfs_obj_entry(obj, oh, key, ret_entry);
+	rc = dfs_obj_entry_tx(obj, oh, th, key, ret_entry);
 	if (rc_data == 0) {
 		rc_data = daos_event_test(&ev, DAOS_EQ_WAIT, &ended);
 		if (rc_data == 0)
@@ -241,7 +241,7 @@ stat_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *stbuf)
 		rc = dfs_obj_entry(obj, oh, key, &entry);
 		return rc != 0 ? rc : dfs_entry_stat(obj->dfs, &entry, obj->oh, stbuf);
 	}
-	rc = entry_and_data(obj, oh, key, &entry, &data);
+	rc = entry_and_data(obj, oh, DAOS_TX_NONE, key, &entry, &data);
 	if (rc == 0 && may_be_removed(obj, seen_before, &data))
 		rc = dfs_obj_entry(obj, oh, key, &entry);
 	if (rc != 0)
@@ -365,51 +365,69 @@ struct setting {
 	int          flags;
 };
 
+/** A setting, applied to the entry at one place. */
+struct set_job {
+	const struct setting     *set;
+	dfs_obj_t                *obj;
+	daos_handle_t             oh;
+	const char               *key;
+	struct dfs_entry          entry;
+	struct client_array_usage data;
+	struct dfs_delta          reservation;
+};
+
 /** The entry, and the data as it is once it has the size that is asked for. */
 static int
-set_prepare(dfs_obj_t *obj, daos_handle_t oh, const char *key, const struct setting *set, struct dfs_entry *ret_entry,
-	    struct client_array_usage *ret_data)
+set_prepare(struct set_job *job, daos_handle_t th)
 {
-	bool resizes = set->flags & DFS_SET_ATTR_SIZE;
-	int  rc;
+	dfs_obj_t *obj = job->obj;
+	bool       resizes = job->set->flags & DFS_SET_ATTR_SIZE;
+	int        rc;
 
 	if ((S_ISREG(obj->mode) || S_ISDIR(obj->mode)) && !resizes)
-		return entry_and_data(obj, oh, key, ret_entry, ret_data);
-	rc = dfs_obj_entry(obj, oh, key, ret_entry);
+		return entry_and_data(obj, job->oh, th, job->key, &job->entry, &job->data);
+	rc = dfs_obj_entry_tx(obj, job->oh, th, job->key, &job->entry);
 	if (rc != 0)
 		return rc;
-	*ret_data = data_of_new(ret_entry);
+	job->data = data_of_new(&job->entry);
 	if (!resizes)
 		return 0;
-	rc = dfs_size_set(obj, (daos_size_t)set->st->st_size);
-	return rc != 0 ? rc : data_stat(obj->dfs, obj->mode, obj->oh, ret_data);
+	rc = dfs_size_set(obj, (daos_size_t)job->set->st->st_size);
+	return rc != 0 ? rc : data_stat(obj->dfs, obj->mode, obj->oh, &job->data);
 }
 
 static int
-set_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
+set_tx(daos_handle_t th, void *arg)
 {
-	const struct setting     *set = arg;
-	struct client_array_usage data;
-	struct dfs_entry          entry;
-	struct dfs_delta          reservation = {0};
-	bool                      gives = set->flags & (DFS_SET_ATTR_UID | DFS_SET_ATTR_GID);
-	uint32_t                  fields;
-	int                       rc = set_prepare(obj, oh, key, set, &entry, &data);
+	struct set_job       *job = arg;
+	const struct setting *set = job->set;
+	uint32_t              fields;
+	int                   rc = set_prepare(job, th);
 
 	if (rc != 0)
 		return rc;
 	if (set->flags & DFS_SET_ATTR_MTIME)
-		entry.epoch = data.newest;
-	fields = entry_apply(&entry, set->st, set->flags);
-	if (gives)
-		rc = dfs_reserve_change(obj->dfs, &entry, NULL, &reservation);
-	if (rc == 0)
-		rc = dfs_entry_change(oh, key, fields, &entry);
+		job->entry.epoch = job->data.newest;
+	fields = entry_apply(&job->entry, set->st, set->flags);
+	dfs_delta_cancel(job->obj->dfs, &job->reservation); /* of an earlier try */
+	if (set->flags & (DFS_SET_ATTR_UID | DFS_SET_ATTR_GID))
+		rc = dfs_reserve_change(job->obj->dfs, &job->entry, NULL, &job->reservation);
+	return rc != 0 ? rc : dfs_entry_change_tx(job->oh, th, job->key, fields, &job->entry);
+}
+
+/** Mode and owner change in a transaction. Without one they would go to a file that takes the name after the entry was read. */
+static int
+set_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
+{
+	struct set_job job = {.set = arg, .obj = obj, .oh = oh, .key = key};
+	bool           gives = job.set->flags & (DFS_SET_ATTR_UID | DFS_SET_ATTR_GID);
+	int rc = gives || (job.set->flags & DFS_SET_ATTR_MODE) ? dfs_tx_run(obj->dfs, set_tx, &job) : set_tx(DAOS_TX_NONE, &job);
+
 	if (rc == 0 && gives)
-		dfs_charge_chown(obj, oh, key, &reservation);
-	dfs_delta_cancel(obj->dfs, &reservation);
+		dfs_charge_chown(obj, oh, key, &job.reservation);
+	dfs_delta_cancel(obj->dfs, &job.reservation);
 	if (rc == 0)
-		entry_to_stat(obj->dfs, &entry, &data, set->st);
+		entry_to_stat(obj->dfs, &job.entry, &job.data, job.set->st);
 	return rc;
 }
 

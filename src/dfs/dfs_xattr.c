@@ -286,23 +286,23 @@ size_extent_narrow(daos_recx_t *recxs, d_iov_t *iovs, unsigned nr)
 	}
 }
 
-/** Value, change time and @fields of @entry in one update, on the condition that the entry is there. */
+/** Value, change time and @fields of @entry in one update. Transaction @th has read the entry. */
 static int
-xattr_update(daos_handle_t oh, const char *key, struct xattr *x, uint32_t fields, struct dfs_entry *entry)
+xattr_update(daos_handle_t oh, daos_handle_t th, const char *key, const struct xattr *x, uint32_t fields, struct dfs_entry *entry)
 {
 	uint8_t     bytes[DFS_INODE_BYTES], tag = DFS_XATTR_TAG;
 	daos_recx_t recxs[DFS_F_NR];
 	d_iov_t     dkey, value_iovs[2], inode_iovs[DFS_F_NR];
 	d_sg_list_t sgls[2] = {{.sg_nr = x->bytes > 0 ? 2 : 1, .sg_iovs = value_iovs}, {.sg_iovs = inode_iovs}};
-	daos_iod_t  iods[2] = {{.iod_type = DAOS_IOD_SINGLE, .iod_size = x->bytes + 1, .iod_nr = 1, .iod_flags = x->cond},
-			       {.iod_type = DAOS_IOD_ARRAY, .iod_size = 1, .iod_recxs = recxs, .iod_flags = DAOS_COND_AKEY_UPDATE}};
+	daos_iod_t  iods[2] = {{.iod_type = DAOS_IOD_SINGLE, .iod_size = x->bytes + 1, .iod_nr = 1},
+			       {.iod_type = DAOS_IOD_ARRAY, .iod_size = 1, .iod_recxs = recxs}};
 
 	entry->ctime = dfs_now();
 	dfs_inode_encode(entry, bytes);
 	iods[1].iod_nr = sgls[1].sg_nr = dfs_fields_extents(fields | DFS_FIELDS_CTIME, bytes, recxs, inode_iovs);
 	size_extent_narrow(recxs, inode_iovs, iods[1].iod_nr);
 	d_iov_set(&dkey, (char *)key, strlen(key));
-	d_iov_set(&iods[0].iod_name, x->akey, strlen(x->akey));
+	d_iov_set(&iods[0].iod_name, (char *)x->akey, strlen(x->akey));
 	d_iov_set(&iods[1].iod_name, DFS_INODE_AKEY, strlen(DFS_INODE_AKEY));
 	d_iov_set(&value_iovs[0], &tag, 1);
 	d_iov_set(&value_iovs[1], x->value, x->bytes);
@@ -310,38 +310,70 @@ xattr_update(daos_handle_t oh, const char *key, struct xattr *x, uint32_t fields
 		iods[0].iod_size = 0;
 		sgls[0] = (d_sg_list_t){0};
 	}
-	return daos_der2errno(dfs_quiet_update(oh, DAOS_COND_DKEY_UPDATE | DAOS_COND_PER_AKEY, &dkey, 2, iods, sgls));
+	return daos_der2errno(dfs_quiet_update(oh, th, 0, &dkey, 2, iods, sgls));
+}
+
+/** A change of one attribute. It is a transaction, so that it cannot go to a file that takes the name meanwhile. */
+struct xattr_job {
+	struct xattr *x;
+	dfs_obj_t    *obj;
+	daos_handle_t oh;
+	const char   *key;
+};
+
+/** EEXIST | ENODATA */
+static int
+cond_check(const struct xattr_job *job, daos_handle_t th)
+{
+	daos_iod_t iod = {.iod_type = DAOS_IOD_SINGLE, .iod_size = DAOS_REC_ANY, .iod_nr = 1};
+	d_iov_t    dkey;
+	int        rc;
+
+	if (job->x->cond == 0)
+		return 0;
+	d_iov_set(&dkey, (char *)job->key, strlen(job->key));
+	d_iov_set(&iod.iod_name, job->x->akey, strlen(job->x->akey));
+	rc = daos_der2errno(daos_obj_fetch(job->oh, th, 0, &dkey, 1, &iod, NULL, NULL, NULL));
+	if (rc != 0 || (iod.iod_size > 0) == (job->x->cond == DAOS_COND_AKEY_UPDATE))
+		return rc;
+	return iod.iod_size > 0 ? EEXIST : ENODATA;
 }
 
 static int
-change_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
+change_tx(daos_handle_t th, void *arg)
 {
-	struct xattr    *x = arg;
-	struct dfs_entry entry;
-	bool             flags = x->value != NULL && !S_ISLNK(obj->mode) && is_security_name(x->akey + strlen(DFS_XATTR_PREFIX));
-	int              rc = dfs_obj_entry(obj, oh, key, &entry);
+	const struct xattr_job *job = arg;
+	const struct xattr     *x = job->x;
+	struct dfs_entry        entry;
+	bool flags = x->value != NULL && !S_ISLNK(job->obj->mode) && is_security_name(x->akey + strlen(DFS_XATTR_PREFIX));
+	int  rc = dfs_obj_entry_tx(job->obj, job->oh, th, job->key, &entry);
 
+	if (rc == 0)
+		rc = cond_check(job, th);
 	if (rc != 0)
 		return rc;
 	if (flags) {
 		entry.size |= DFS_SIZE_ACL;
-		dfs_obj_acl_seen(obj);
+		dfs_obj_acl_seen(job->obj);
 	}
-	rc = xattr_update(oh, key, x, flags ? DFS_FIELD(SIZE) : 0, &entry);
-	if (rc != ENOENT || x->cond != DAOS_COND_AKEY_UPDATE)
-		return rc;
-	rc = dfs_obj_entry(obj, oh, key, &entry); /* which of the two is missing? */
-	return rc == 0 ? ENODATA : rc;
+	return xattr_update(job->oh, th, job->key, x, flags ? DFS_FIELD(SIZE) : 0, &entry);
+}
+
+static int
+change_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *x)
+{
+	return dfs_tx_run(obj->dfs, change_tx, &(struct xattr_job){x, obj, oh, key});
 }
 
 /** An access list sets the mode, in the same update, and is kept only if it says more. */
 static int
-set_acl_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
+set_acl_tx(daos_handle_t th, void *arg)
 {
-	struct xattr     x = *(struct xattr *)arg;
-	struct dfs_entry entry;
-	uint32_t         fields = is_access_acl(&x) ? DFS_FIELD(MODE) : 0;
-	int              rc = dfs_obj_entry(obj, oh, key, &entry);
+	const struct xattr_job *job = arg;
+	struct xattr            x = *job->x;
+	struct dfs_entry        entry;
+	uint32_t                fields = is_access_acl(&x) ? DFS_FIELD(MODE) : 0;
+	int                     rc = dfs_obj_entry_tx(job->obj, job->oh, th, job->key, &entry);
 
 	if (rc != 0)
 		return rc;
@@ -349,13 +381,19 @@ set_acl_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *arg)
 	if (is_access_acl(&x) && !dfs_acl_is_extended(x.bytes)) {
 		x.value = NULL;
 		entry.ctime = dfs_now();
-		return dfs_entry_has_acl(&entry) ? xattr_update(oh, key, &x, fields, &entry)
-						 : dfs_entry_change(oh, key, fields | DFS_FIELDS_CTIME, &entry);
+		return dfs_entry_has_acl(&entry) ? xattr_update(job->oh, th, job->key, &x, fields, &entry)
+						 : dfs_entry_change_tx(job->oh, th, job->key, fields | DFS_FIELDS_CTIME, &entry);
 	}
 	entry.size |= DFS_SIZE_ACL;
-	dfs_obj_acl_seen(obj);
-	rc = dfs_super_raise(obj->dfs);
-	return rc != 0 ? rc : xattr_update(oh, key, &x, fields | DFS_FIELD(SIZE), &entry);
+	dfs_obj_acl_seen(job->obj);
+	rc = dfs_super_raise(job->obj->dfs);
+	return rc != 0 ? rc : xattr_update(job->oh, th, job->key, &x, fields | DFS_FIELD(SIZE), &entry);
+}
+
+static int
+set_acl_at(dfs_obj_t *obj, daos_handle_t oh, const char *key, void *x)
+{
+	return dfs_tx_run(obj->dfs, set_acl_tx, &(struct xattr_job){x, obj, oh, key});
 }
 
 static int

@@ -174,6 +174,8 @@ mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t e
 		a->read_leases_choice = *opt == 'n' ? DFUSE_CHOICE_OFF : DFUSE_CHOICE_ON;
 	} else if (is_word(opt, len, "allow_suid")) {
 		a->suid = true;
+	} else if (is_word(opt, len, "private_snapshots")) {
+		a->private_snaps = true;
 	} else if (is_word(opt, len, "nosymfollow")) {
 		a->no_symfollow = true;
 	} else if (is_word(opt, len, "local_locks")) {
@@ -468,6 +470,7 @@ dfuse_args_usage(const char *program)
 	       "  -o, --options=LIST         options as for mount(8): pool=P, container=C, ro, multi_user, ...\n"
 	       "                             dirsync makes each change of a name durable without an fsync\n"
 	       "                             no_read_leases caches for fixed times, and not until the engines recall\n"
+	       "                             private_snapshots closes .snapshots to the other users of the mount\n"
 	       "  -v, --version              print the version\n"
 	       "  -h, --help                 print this help\n",
 	       program, program);

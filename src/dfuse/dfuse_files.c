@@ -5,8 +5,11 @@
 #include <fcntl.h>
 #include <unistd.h>
 #include "dfuse/dfuse_names.h"
+#include "dfuse/dfuse_permit.h"
 #include "dfuse/restart/restart.h"
 #include "dfuse/dfuse_moment.h"
+
+#define CREATE_TRY_NR 100
 
 /* ---- opening ---- */
 
@@ -133,24 +136,56 @@ reply_create(fuse_req_t req, const struct readlease_reply *how, struct dfuse_ino
 	}
 }
 
+struct creating {
+	struct dfuse          *d;
+	const struct fuse_ctx *who;
+	struct dfuse_inode    *dir;
+	const char            *name;
+	mode_t                 mode;
+	int                    flags;     /* of open(2) */
+	bool                   is_resent; /* a daemon that has crashed may have created the file for this request */
+};
+
+/** The kernel checks no permissions on a file that it takes for new. After ESTALE it looks the name up again, and checks them. */
+static MAY_YIELD int
+open_instead(const struct creating *c, dfs_obj_t **ret_obj, struct stat *ret_st)
+{
+	dfs_t *dfs = c->dir->cont->dfs;
+	bool   is_ours;
+	int    rc = dfs_lookup_rel(dfs, c->dir->obj, c->name, O_RDWR | O_NOFOLLOW, ret_obj, NULL, ret_st);
+
+	if (rc != 0)
+		return rc;
+	is_ours = c->is_resent && ret_st->st_uid == c->who->uid;
+	if (!S_ISREG(ret_st->st_mode) || !(is_ours || dfuse_permits_open(c->who, c->dir, *ret_obj, ret_st, c->flags)))
+		rc = ESTALE;
+	if (rc == 0 && (c->flags & O_TRUNC))
+		rc = dfs_punch(dfs, *ret_obj, 0, DFS_MAX_FSIZE);
+	if (rc == 0 && (c->flags & O_TRUNC))
+		rc = dfs_ostat(dfs, *ret_obj, ret_st);
+	if (rc != 0)
+		(void)dfs_release(*ret_obj);
+	return rc;
+}
+
 /** The kernel has just looked for it in vain, so it is not looked for again: if others were faster, then it is. */
 static MAY_YIELD int
-create_file(struct dfuse *d, struct dfuse_inode *dir, const char *name, mode_t mode, mode_t umask_bits, int flags,
-	    dfs_obj_t **ret_obj, struct stat *st)
+create_file(const struct creating *c, dfs_obj_t **ret_obj, struct stat *st)
 {
 	struct stat owner = *st;
-	bool        fresh = !(flags & O_EXCL);
-	int         rc    = EEXIST;
 
-	dfuse_missing_forget(&dir->missing, name);
-	if (fresh)
-		rc = dfuse_dir_open(d, dir, name, mode, umask_bits, O_CREAT | O_EXCL | O_RDWR, NULL, ret_obj, st);
-	if (!fresh || rc == EEXIST) {
+	for (unsigned nr = 0; nr < CREATE_TRY_NR; nr++) {
+		int rc;
+
 		*st = owner;
-		rc = dfuse_dir_open(d, dir, name, mode, umask_bits, O_CREAT | O_RDWR | flags, NULL, ret_obj, st);
+		rc = dfuse_dir_open(c->d, c->dir, c->name, c->mode, c->who->umask, O_CREAT | O_EXCL | O_RDWR, NULL, ret_obj, st);
+		if (rc != EEXIST || (c->flags & O_EXCL))
+			return rc;
+		rc = open_instead(c, ret_obj, st);
+		if (rc != ENOENT)
+			return rc;
 	}
-	dfuse_missing_forget(&dir->missing, name);
-	return rc;
+	return EBUSY;
 }
 
 MAY_YIELD void
@@ -160,6 +195,7 @@ dfuse_op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode
 	struct dfuse       *d   = dfuse_of(req);
 	struct dfuse_inode *dir = dfuse_inode_of(d, parent), *inode;
 	uint64_t            ticket = readlease_ticket(dir->cont);
+	bool                is_resent = (dfuse_request_self()->unique & RESTART_RESENT) != 0;
 	struct stat         st;
 	dfs_obj_t          *obj;
 	int                 rc;
@@ -173,7 +209,9 @@ dfuse_op_create(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t mode
 		rc = dfuse_tmpfile_make(req, dir, mode, &inode);
 	} else {
 		dfuse_new_owner(req, dir, &mode, &st);
-		rc = create_file(d, dir, name, mode, fuse_req_ctx(req)->umask, fi->flags & (O_EXCL | O_TRUNC), &obj, &st);
+		dfuse_missing_forget(&dir->missing, name);
+		rc = create_file(&(struct creating){d, fuse_req_ctx(req), dir, name, mode, fi->flags, is_resent}, &obj, &st);
+		dfuse_missing_forget(&dir->missing, name);
 		if (rc == 0)
 			rc = dfuse_inode_get_new(d, dir, name, obj, &st, ticket, &inode);
 	}

@@ -178,6 +178,8 @@ dfuse_inode_get_virtual(struct dfuse *d, const void *what, struct dfuse_pool *po
 	inode->pool = pool;
 	inode->snaps_of = snaps_of;
 	inode->st = virtual_dir(what);
+	if (snaps_of != NULL && d->args.private_snaps)
+		inode->st.st_mode = S_IFDIR | S_IRWXU;
 	*ret_inode = inode_insert(d, NULL, inode);
 	return 0;
 }
@@ -257,11 +259,13 @@ dfuse_inode_rename(struct dfuse_inode *inode, const struct dfuse_inode *dir, con
 {
 	daos_obj_id_t was;
 
-	inode->lost_name = false;
+	if (atomic_exchange(&inode->lost_name, false))
+		inode->named_ns = plat_now_ns();
 	dfuse_hold_named(inode, name);
 	if (strcmp(dfs_obj_where(inode->obj, &was), name) == 0 && was.lo == dir->ie.oid.lo && was.hi == dir->ie.oid.hi)
 		return;
 	dfs_obj_rename(inode->obj, dir->obj, name);
+	inode->named_ns = plat_now_ns();
 	dfuse_export_note(inode);
 }
 
@@ -317,6 +321,7 @@ dfuse_inode_get(struct dfuse *d, struct dfuse_inode *parent, const char *name, d
 	dfuse_moment_get(cont);
 	inode->cont         = cont;
 	inode->obj          = obj;
+	inode->named_ns = plat_now_ns();
 	dfs_obj_follow_renames(obj, S_ISDIR(st->st_mode) || cont->exported);
 	dfuse_inode_learn(inode, st, ticket);
 	inode->kernel_size  = st->st_size;
@@ -443,7 +448,8 @@ lookup_in_cont(struct dfuse *d, struct dfuse_inode *parent, const char *name, co
 	}
 	if (rc != 0)
 		return dfuse_moment_errno(parent, rc);
-	if (S_ISDIR(st.st_mode) && (listed == NULL || !listed->is_whole || listed->has_duns)) {
+	/* In a snapshot a link is an ordinary directory. It would otherwise lead to present files, which programs can delete. */
+	if (S_ISDIR(st.st_mode) && parent->cont->live == NULL && (listed == NULL || !listed->is_whole || listed->has_duns)) {
 		rc = follow_link(d, obj, parent, ret_inode);
 		if (rc != ENODATA && rc != ENOENT) { /* of a container that is gone the directory is left, to be removed */
 			(void)dfs_release(obj);

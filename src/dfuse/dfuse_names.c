@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include "dfuse/dfuse_names.h"
+#include "dfuse/dfuse_permit.h"
 #include "dfuse/restart/restart.h"
 #include "platform/platform.h"
 #include "dfuse/dfuse_moment.h"
@@ -513,15 +514,18 @@ remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, mode_t type)
 	struct dfuse_inode *dir = dfuse_inode_of(d, parent);
 	struct dfs_gone     gone;
 	uint64_t            begin_ns = plat_now_ns();
+	struct dfuse_permits permits;
 	int                 rc;
 
+	dfuse_permits_init(&permits, d);
+	dfuse_permits_add(&permits, fuse_req_ctx(req), dir, name, false);
 	dfuse_lease_want(dir);
 	if (dir->cont != NULL && type != S_IFDIR)
 		dfuse_holds_save_xattrs(d, dir, name);
 	ult_rwlock_rdlock(&d->names_lock);
 	do
-		rc = dir->cont == NULL ? EROFS : dfs_unlink(dir->cont->dfs, dir->obj, name, type, &gone);
-	while (dfuse_holds_await(rc));
+		rc = dir->cont == NULL ? EROFS : dfs_unlink_permitted(dir->cont->dfs, dir->obj, name, type, permits.permits, &gone);
+	while (dfuse_holds_await(rc) || dfuse_permits_extend(&permits, rc));
 	if (rc == 0 && type == S_IFDIR)
 		dfuse_subdirs_changed(dir, -1, begin_ns);
 	if (rc == 0) {
@@ -575,41 +579,26 @@ follow_rename(struct dfuse *d, struct dfuse_inode *from, struct dfuse_inode *dir
 	dfuse_inode_put(d, inode, 1);
 }
 
-/** The object of a name, for an exchange. */
-static int
-oid_of(struct dfuse_inode *dir, const char *name, daos_obj_id_t *ret_oid)
-{
-	dfs_obj_t *obj;
-	int        rc;
-
-	rc = dfs_lookup_rel(dir->cont->dfs, dir->obj, name, O_RDONLY | O_NOFOLLOW, &obj, NULL, NULL);
-	if (rc != 0)
-		return rc;
-	(void)dfs_obj2id(obj, ret_oid);
-	return dfs_release(obj);
-}
-
 struct renaming {
 	struct dfuse_inode *dir, *new_dir;
 	const char         *name, *new_name;
 	unsigned int        flags;
 	struct dfs_gone     gone; /* what had the new name */
+	struct dfuse_permits permits;
 };
 
 static MAY_YIELD int
 exchange(struct dfuse *d, struct renaming *r)
 {
-	daos_obj_id_t oid1, oid2;
+	daos_obj_id_t oids[2];
 	int           rc;
 
-	rc = oid_of(r->dir, r->name, &oid1);
-	if (rc == 0)
-		rc = oid_of(r->new_dir, r->new_name, &oid2);
-	if (rc == 0) /* no name is added */
-		rc = dfs_exchange(r->dir->cont->dfs, r->dir->obj, r->name, r->new_dir->obj, r->new_name);
+	do /* no name is added */
+		rc = dfs_exchange_permitted(r->dir->cont->dfs, r->dir->obj, r->name, r->new_dir->obj, r->new_name, r->permits.permits, oids);
+	while (dfuse_permits_extend(&r->permits, rc));
 	if (rc == 0) {
-		follow_rename(d, r->dir, r->new_dir, r->new_name, oid1);
-		follow_rename(d, r->new_dir, r->dir, r->name, oid2);
+		follow_rename(d, r->dir, r->new_dir, r->new_name, oids[0]);
+		follow_rename(d, r->new_dir, r->dir, r->name, oids[1]);
 	}
 	return rc;
 }
@@ -624,8 +613,8 @@ move(struct dfuse *d, struct renaming *r)
 	dfuse_holds_save_xattrs(d, r->new_dir, r->new_name);
 	dfuse_missing_forget(&r->new_dir->missing, r->new_name);
 	do
-		rc = dfs_rename(cont->dfs, r->dir->obj, r->name, r->new_dir->obj, r->new_name, r->flags, &oid, &r->gone);
-	while (dfuse_holds_await(rc));
+		rc = dfs_rename_permitted(cont->dfs, r->dir->obj, r->name, r->new_dir->obj, r->new_name, r->flags, r->permits.permits, &oid, &r->gone);
+	while (dfuse_holds_await(rc) || dfuse_permits_extend(&r->permits, rc));
 	dfuse_missing_forget(&r->new_dir->missing, r->new_name);
 	if (rc != 0)
 		return rc;
@@ -650,6 +639,9 @@ dfuse_op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t 
 		dfuse_reply_err(req, ESTALE);
 		return;
 	}
+	dfuse_permits_init(&r.permits, d);
+	dfuse_permits_add(&r.permits, fuse_req_ctx(req), r.dir, name, r.dir != r.new_dir);
+	dfuse_permits_add(&r.permits, fuse_req_ctx(req), r.new_dir, new_name, r.dir != r.new_dir && flags == RENAME_EXCHANGE);
 	ult_rwlock_rdlock(&d->names_lock);
 	rc = flags == RENAME_EXCHANGE ? exchange(d, &r) : move(d, &r);
 	ult_rwlock_unlock(&d->names_lock);

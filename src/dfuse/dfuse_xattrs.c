@@ -51,6 +51,27 @@ is_cont_root(const struct dfuse_inode *inode)
 	return inode->cont != NULL && inode->cont->live == NULL && dfs_oid2ino(inode->ie.oid) == 1;
 }
 
+/** A link in a snapshot names no container. Commands that get its path would modify or destroy the present one. */
+static bool
+hides_links(const struct dfuse_inode *inode)
+{
+	return inode->cont != NULL && inode->cont->live != NULL;
+}
+
+/** Takes the name of a link's attribute out of a list of names. Returns the new size. */
+static size_t
+link_unlist(char *list, size_t bytes)
+{
+	for (size_t at = 0, name_bytes; at < bytes; at += name_bytes) {
+		name_bytes = strlen(list + at) + 1;
+		if (strcmp(list + at, DUNS_XATTR_NAME) == 0) {
+			memmove(list + at, list + at + name_bytes, bytes - at - name_bytes);
+			return bytes - name_bytes;
+		}
+	}
+	return bytes;
+}
+
 static void
 reply_value(fuse_req_t req, const void *value, size_t bytes, size_t room)
 {
@@ -99,7 +120,7 @@ dfuse_op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 	int                 rc;
 
 	flag_renew(inode, name);
-	if (is_known_missing(inode, name)) {
+	if (is_known_missing(inode, name) || (hides_links(inode) && strcmp(name, DUNS_XATTR_NAME) == 0)) {
 		dfuse_reply_err(req, ENODATA);
 		return;
 	}
@@ -150,6 +171,8 @@ dfuse_op_listxattr(fuse_req_t req, fuse_ino_t ino, size_t size)
 		rc = dfs_xattr_list(inode->cont->dfs, inode->obj, list, &bytes);
 	if (rc == 0 && bytes == 0)
 		dfuse_hold_saw_no_xattrs(inode);
+	if (rc == 0 && list != NULL && hides_links(inode))
+		bytes = link_unlist(list, bytes);
 	if (rc == ERANGE && size == 0) /* that was the question */
 		rc = 0;
 	ult_rwlock_unlock(&inode->lock);

@@ -282,6 +282,16 @@ def test_timed_caching_does_not_pad_a_file_that_was_cut(mode, name):
         wait_until('the kernel has the new size', read_ends_at_the_cut)
 
 
+@pytest.mark.known_defect('timed-caching-pads-cut-file')
+def test_timed_caching_does_not_pad_a_file_that_is_open_for_writing(name):
+    theirs = system().other / name
+    theirs.write_bytes(b'o' * 900000)
+    with opened(mount_of('timed') / name, os.O_RDWR) as fd:
+        os.truncate(theirs, 5000)
+        data = os.pread(fd, 1 << 20, 0)
+    cluster.expect_right(data.count(0) == 0, 'the read returns zeros')
+
+
 @pytest.mark.known_defect('sendfile-uses-old-size')
 def test_sendfile_alone_sees_that_another_client_has_appended(name):
     theirs = system().other / name

@@ -142,7 +142,7 @@ mark_set(const struct dfs_tree_item *item, bool is_marked)
 	d_iov_set(&dkey, (char *)item->name, strlen(item->name));
 	d_iov_set(&iod.iod_name, DFS_INODE_AKEY, strlen(DFS_INODE_AKEY));
 	d_iov_set(&iov, &byte, 1);
-	rc = daos_der2errno(dfs_quiet_update(oh, DAOS_COND_AKEY_UPDATE, &dkey, 1, &iod, &sgl));
+	rc = daos_der2errno(dfs_quiet_update(oh, DAOS_TX_NONE, DAOS_COND_AKEY_UPDATE, &dkey, 1, &iod, &sgl));
 	daos_obj_close(oh, NULL);
 	return rc == ENOENT ? 0 : rc;
 }

@@ -429,8 +429,15 @@ name_can_unlink(const struct wb_name *name, mode_t type)
 	       (child != NULL && child->complete && child->present_nr == 0 && daos_obj_id2grp_nr(child->oid) == 1);
 }
 
+static bool
+name_is_permitted(const struct wb_name *name, const struct dfs_permit *permit)
+{
+	return name->state == WB_NAME_MISSING ||
+	       dfs_permit_covers(permit, dfs_oid2ino(name->entry.oid), name->entry.mode, name->entry.uid);
+}
+
 MAY_YIELD int
-wb_unlink(dfs_obj_t *parent, const char *text, mode_t type, struct dfs_gone *ret_gone)
+wb_unlink(dfs_obj_t *parent, const char *text, mode_t type, const struct dfs_permit *permit, struct dfs_gone *ret_gone)
 {
 	struct wb_cache *wb = parent->dfs->wb;
 	struct wb_name  *name;
@@ -444,7 +451,7 @@ wb_unlink(dfs_obj_t *parent, const char *text, mode_t type, struct dfs_gone *ret
 		type = name->entry.mode & S_IFMT;
 	if (name != NULL && name->state == WB_NAME_MISSING)
 		rc = ENOENT;
-	else if (name != NULL && name_can_unlink(name, type) && name_unlink(wb, parent, name, ret_gone))
+	else if (name != NULL && name_can_unlink(name, type) && name_is_permitted(name, permit) && name_unlink(wb, parent, name, ret_gone))
 		rc = 0;
 	wb_unlock(wb);
 	return rc;
@@ -469,7 +476,8 @@ name_move(struct wb_cache *wb, dfs_obj_t *parent, struct wb_name *from, struct w
 
 /** Renames within one directory. Handles only names that were created under the lease, and no directories. */
 MAY_YIELD int
-wb_rename(dfs_obj_t *parent, const char *text, const char *new_text, daos_obj_id_t *ret_oid, struct dfs_gone *ret_gone)
+wb_rename(dfs_obj_t *parent, const char *text, const char *new_text, const struct dfs_permit permits[2], daos_obj_id_t *ret_oid,
+	  struct dfs_gone *ret_gone)
 {
 	struct wb_cache *wb = parent->dfs->wb;
 	struct wb_name  *from, *to;
@@ -481,7 +489,7 @@ wb_rename(dfs_obj_t *parent, const char *text, const char *new_text, daos_obj_id
 	to = name_to_change(wb, parent, new_text, true);
 	from = to == NULL ? NULL : name_to_change(wb, parent, text, false);
 	*ret_gone = (struct dfs_gone){0};
-	if (from != NULL && from != to && from->plain && name_can_unlink(from, 0) &&
+	if (from != NULL && from != to && from->plain && name_can_unlink(from, 0) && name_is_permitted(from, &permits[0]) && name_is_permitted(to, &permits[1]) &&
 	    (to->state == WB_NAME_MISSING || (name_can_unlink(to, 0) && name_unlink(wb, parent, to, ret_gone)))) {
 		name_move(wb, parent, from, to);
 		*ret_oid = to->entry.oid;

@@ -9,6 +9,7 @@
 #pragma once
 
 #include "dfs/dfs_internal.h"
+#include "dfs/dfs_permit.h"
 
 struct client_array_usage;
 
@@ -43,9 +44,11 @@ MAY_YIELD int wb_list(dfs_obj_t *dir, dfs_typed_cb_t cb, void *arg) MUST_CHECK;
 /** Does @dir exist? Only the cache is asked. ENOENT: it was removed in the cache, or its name was lost with a batch */
 MAY_YIELD int wb_dir_exists(dfs_obj_t *dir) MUST_CHECK;
 MAY_YIELD int wb_insert(dfs_obj_t *dir, const char *name, const struct dfs_entry *entry) MUST_CHECK;
-MAY_YIELD int wb_unlink(dfs_obj_t *dir, const char *name, mode_t type, struct dfs_gone *ret_gone) MUST_CHECK;
-MAY_YIELD int wb_rename(dfs_obj_t *dir, const char *name, const char *new_name, daos_obj_id_t *ret_oid,
+/** These two leave an entry that its permit does not cover to the engines. */
+MAY_YIELD int wb_unlink(dfs_obj_t *dir, const char *name, mode_t type, const struct dfs_permit *permit,
 			struct dfs_gone *ret_gone) MUST_CHECK;
+MAY_YIELD int wb_rename(dfs_obj_t *dir, const char *name, const char *new_name, const struct dfs_permit permits[2],
+			daos_obj_id_t *ret_oid, struct dfs_gone *ret_gone) MUST_CHECK;
 /** Copies mode, owner, atime and ctime from @entry to the cached entry of @obj. */
 MAY_YIELD int wb_setattr(dfs_obj_t *obj, const struct dfs_entry *entry, enum wb_mtime_mode how) MUST_CHECK;
 /** Returns 0 if the cache will free the object's space once the unlink is stored, or if there is nothing to free. */

@@ -7,6 +7,8 @@
 
 #include <sys/uio.h>
 #include "dfuse/dfuse.h"
+
+#define RESTART_RESENT (1ULL << 63) /* in the number of a request that an earlier daemon has read */
 #include "dfuse/restart/restart_supervisor.h"
 
 /** Has the daemon replaced, and returns when the new one serves. The result is a struct restart_upgrade_result. */

@@ -10,8 +10,6 @@
 #include "dfuse/restart/restart.h"
 #include "dfuse/restart/restart_state.h"
 
-#define RESTART_RESENT (1ULL << 63) /* in the number of a request that an earlier daemon has read */
-
 enum saved_kind {
 	SAVED_SESSION = 1, /**< struct saved_session */
 	SAVED_POOL,        /**< struct saved_pool */

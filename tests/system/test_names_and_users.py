@@ -1,0 +1,232 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""A change needs permission on the entry that it really changes, and not on the one that the kernel has seen under that name.
+The mount `stale` caches names for an hour, so its kernel certainly checks an entry that another mount has replaced."""
+import concurrent.futures, contextlib, ctypes, errno, os, pathlib, pickle, stat, struct, threading
+import pytest
+import cluster
+from cluster import Cluster
+
+ANN, BOB, TEAM = 1001, 1002, 2000
+RENAME_EXCHANGE, AT_FDCWD, CAP_FOWNER, PR_SET_KEEPCAPS = 2, -100, 3, 8
+libc = ctypes.CDLL(None, use_errno=True)
+needs_users = pytest.mark.skipif(pathlib.Path('/proc/self/uid_map').read_text().split()[2] == '1', reason='needs root')
+
+
+@cluster.shared
+def system():
+    c = Cluster().up()
+    c.pool()
+    c.cont()
+    c.leased, c.other = (c.mount('tank', 'home', '--multi-user', name=name) for name in ('leased', 'other'))
+    c.plain = c.mount('tank', 'home', '--disable-caching', name='plain')
+    c.daos('cont', 'set-attr', 'tank', 'home', 'dfuse-attr-time:1h,dfuse-dentry-time:1h,dfuse-ndentry-time:1h', check=True)
+    c.stale = c.mount('tank', 'home', '--multi-user', name='stale')
+    return c
+
+
+@pytest.fixture
+def top(request):
+    """A sticky directory in which everybody may create names."""
+    make(system().plain / request.node.name, 0, stat.S_IFDIR | 0o1777)
+    return request.node.name
+
+
+def make(path, owner, mode=0o600, group=None):
+    path.mkdir() if stat.S_ISDIR(mode) else path.write_text(str(owner))
+    os.chown(path, owner, owner if group is None else group)
+    path.chmod(stat.S_IMODE(mode))
+
+
+def remove(path):
+    path.rmdir() if path.is_dir() else path.unlink()
+
+
+def exchange(first, second):
+    if libc.renameat2(AT_FDCWD, os.fsencode(first), AT_FDCWD, os.fsencode(second), RENAME_EXCHANGE) != 0:
+        raise OSError(ctypes.get_errno(), 'renameat2')
+
+
+def as_user(uid, folder, function, groups=(), capabilities=0):
+    """Calls @function in a process of that user in @folder. Returns its result, or the name of its errno."""
+    ours, theirs = os.pipe()
+    child = os.fork()
+    if child == 0:
+        try:
+            os.chdir(folder)
+            os.setgroups(groups)
+            os.setgid(uid)
+            libc.prctl(PR_SET_KEEPCAPS, 1)
+            os.setuid(uid)
+            assert libc.capset(struct.pack('Ii', 0x20080522, 0), struct.pack('6I', capabilities, capabilities, 0, 0, 0, 0)) == 0
+            try:
+                result = function()
+            except OSError as e:
+                result = errno.errorcode[e.errno]
+            os.write(theirs, pickle.dumps(result))
+        finally:
+            os._exit(0)
+    os.close(theirs)
+    os.waitpid(child, 0)
+    with open(ours, 'rb') as f:
+        return pickle.loads(os.read(f.fileno(), 1 << 16))
+
+
+def create(name, flags=os.O_RDWR | os.O_TRUNC):
+    with open(os.open(name, os.O_CREAT | flags, 0o600), 'wb', 0) as f:
+        f.write(b'new') if flags & os.O_ACCMODE else None
+
+
+@needs_users
+@pytest.mark.parametrize('owner, mode, flags, result', [
+    (BOB, 0o600, os.O_RDWR | os.O_TRUNC, 'EACCES'), (BOB, 0o600, os.O_RDONLY, 'EACCES'), (BOB, 0o644, os.O_WRONLY, 'EACCES'),
+    (BOB, 0o644, os.O_RDONLY | os.O_TRUNC, 'EACCES'), (BOB, 0o606, os.O_WRONLY, 'EACCES'), (ANN, 0o400, os.O_WRONLY, 'EACCES'),
+    (BOB, 0o660, os.O_WRONLY | os.O_TRUNC, None), (BOB, 0o666, os.O_RDWR | os.O_TRUNC, None), (ANN, 0o600, os.O_RDWR | os.O_TRUNC, None)])
+def test_a_create_that_finds_a_file_needs_its_permissions(top, owner, mode, flags, result):
+    c = system()
+    (c.plain / top).chmod(0o777)
+    assert not (c.stale / top / 'file').exists()
+    make(c.plain / top / 'file', owner, mode, TEAM)
+    assert as_user(ANN, c.stale / top, lambda: create('file', flags), [TEAM]) == result
+    assert (c.plain / top / 'file').read_text() == (str(owner) if result else 'new')
+
+
+@needs_users
+def test_a_create_that_finds_a_symbolic_link_follows_it(top):
+    c = system()
+    (c.plain / top).chmod(0o777)
+    assert not (c.stale / top / 'link').exists()
+    (c.plain / top / 'link').symlink_to('file')
+    assert as_user(ANN, c.stale / top, lambda: create('link')) is None
+    assert (c.plain / top / 'file').read_text() == 'new'
+
+
+@needs_users
+def test_of_two_users_who_create_one_name_one_is_refused(top):
+    c, name_nr = system(), 40
+    pipes = os.pipe(), os.pipe()
+
+    def create_all(idx):
+        created = []
+        for nr in range(name_nr):
+            os.write(pipes[idx][1], b'.')
+            os.read(pipes[1 - idx][0], 1)
+            with contextlib.suppress(PermissionError):
+                create(str(nr))
+                created.append(nr)
+        return created
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        anns, bobs = pool.map(lambda uid, mount, idx: as_user(uid, mount / top, lambda: create_all(idx)), (ANN, BOB),
+                              (c.leased, c.other), (0, 1))
+    for fd in sum(pipes, ()):
+        os.close(fd)
+    assert sorted(anns + bobs) == list(range(name_nr))
+
+
+CHANGES = {'unlink': (0o600, lambda: os.unlink('name')), 'rmdir': (stat.S_IFDIR | 0o700, lambda: os.rmdir('name')),
+           'rename': (0o600, lambda: os.rename('name', 'new')), 'replace': (0o600, lambda: os.rename('own', 'name')),
+           'exchange': (0o600, lambda: exchange('own', 'name'))}
+
+
+@needs_users
+@pytest.mark.parametrize('new_owner', [ANN, BOB])
+@pytest.mark.parametrize('change', CHANGES)
+def test_a_sticky_directory_protects_an_entry_that_has_taken_the_name(top, change, new_owner):
+    c, (mode, function) = system(), CHANGES[change]
+    name = c.plain / top / 'name'
+    make(name, ANN, mode)
+    make(c.plain / top / 'own', ANN)
+    assert (c.stale / top / 'name').stat().st_uid == ANN
+    remove(name)
+    make(name, new_owner, mode)
+    before = name.stat().st_ino
+    assert as_user(ANN, c.stale / top, function) == ('EPERM' if new_owner == BOB else None)
+    assert (name.exists() and name.stat().st_ino == before) == (new_owner == BOB)
+
+
+@needs_users
+def test_a_sticky_directory_protects_a_name_that_was_missing(top):
+    c = system()
+    make(c.plain / top / 'own', ANN)
+    assert not (c.stale / top / 'name').exists()
+    make(c.plain / top / 'name', BOB)
+    assert as_user(ANN, c.stale / top, CHANGES['replace'][1]) == 'EPERM'
+    assert (c.plain / top / 'name').read_text() == str(BOB)
+
+
+@needs_users
+@pytest.mark.parametrize('reason', ['hard link', 'owner of the directory', 'CAP_FOWNER'])
+@pytest.mark.parametrize('change', ['unlink', 'rename', 'replace', 'exchange'])
+def test_a_sticky_directory_permits_what_the_kernel_permits(top, change, reason):
+    c = system()
+    folder = c.leased / top
+    make(folder / 'own', ANN)
+    make(folder / 'name', ANN if reason == 'hard link' else BOB)
+    if reason == 'hard link':
+        os.link(folder / 'name', folder / 'second')
+    if reason == 'owner of the directory':
+        os.chown(folder, ANN, ANN)
+    assert as_user(ANN, folder, CHANGES[change][1], capabilities=(reason == 'CAP_FOWNER') << CAP_FOWNER) is None
+
+
+@needs_users
+@pytest.mark.parametrize('mode, result', [(0o755, 'EACCES'), (0o775, None)])
+def test_moving_a_directory_needs_write_permission_on_the_one_that_moves(top, mode, result):
+    c = system()
+    (c.plain / top).chmod(0o777)
+    make(c.plain / top / 'below', ANN, stat.S_IFDIR | 0o755)
+    make(c.plain / top / 'name', ANN, stat.S_IFDIR | 0o755)
+    assert (c.stale / top / 'name').stat().st_uid == ANN
+    remove(c.plain / top / 'name')
+    make(c.plain / top / 'name', BOB, stat.S_IFDIR | mode, TEAM)
+    assert as_user(ANN, c.stale / top, lambda: os.rename('name', 'below/name'), [TEAM]) == result
+    assert (c.plain / top / 'name').exists() == (result is not None)
+
+
+@needs_users
+@pytest.mark.parametrize('function', [lambda: os.chmod('name', 0o666), lambda: os.truncate('name', 0), lambda: create('name'),
+                                      lambda: os.setxattr('name', 'user.a', b'1'), lambda: os.link('name', 'second')],
+                         ids=['chmod', 'truncate', 'open', 'setxattr', 'link'])
+def test_a_call_on_a_replaced_file_does_not_reach_its_successor(top, function):
+    c = system()
+    name = c.plain / top / 'name'
+    make(name, ANN)
+    assert (c.stale / top / 'name').stat().st_uid == ANN
+    remove(name)
+    make(name, BOB)
+    may_link = pathlib.Path('/proc/sys/fs/protected_hardlinks').read_text().strip() == '0'
+    is_linked = as_user(ANN, c.stale / top, function) is None and (c.plain / top / 'second').exists()
+    assert (name.read_text(), stat.S_IMODE(name.stat().st_mode), os.listxattr(name)) == (str(BOB), 0o600, [])
+    assert may_link or not is_linked
+
+
+def acl_for_all(nr):
+    entries = [(1, 6, -1), (2, 6, nr), (4, 6, -1), (16, 6, -1), (32, 6, -1)]
+    return struct.pack('<I', 2) + b''.join(struct.pack('<HHi', *entry) for entry in entries)
+
+
+@pytest.mark.parametrize('function', [lambda fd, nr: os.fchmod(fd, 0o666 + nr % 2), lambda fd, nr: os.setxattr(fd, 'user.a', b'%d' % nr),
+                                      lambda fd, nr: os.setxattr(fd, 'system.posix_acl_access', acl_for_all(0))],
+                         ids=['chmod', 'setxattr', 'acl'])
+def test_attributes_do_not_go_to_a_file_that_takes_the_name_meanwhile(top, function):
+    c, is_done = system(), threading.Event()
+    for name in 'ours', 'theirs':
+        make(c.plain / top / name, 0)
+
+    def swap():
+        try:
+            for _ in range(100):
+                exchange(c.other / top / 'ours', c.other / top / 'theirs')
+        finally:
+            is_done.set()
+
+    with open(c.plain / top / 'ours') as ours, concurrent.futures.ThreadPoolExecutor() as pool:
+        swapping, nr = pool.submit(swap), 0
+        while not is_done.is_set():
+            try:
+                function(ours.fileno(), nr := nr + 1)
+            except OSError as e:
+                assert e.errno == errno.ESTALE  # the file has changed its name too often during the call
+        swapping.result()
+    theirs = c.plain / top / 'theirs'
+    assert (stat.S_IMODE(theirs.stat().st_mode), os.listxattr(theirs)) == (0o600, [])
