@@ -164,7 +164,8 @@ dfs_entry_insert_tx(daos_handle_t parent_oh, daos_handle_t th, const char *name,
 }
 
 int
-dfs_quiet_update(daos_handle_t parent_oh, daos_handle_t th, uint64_t conds, d_iov_t *dkey, unsigned nr, daos_iod_t *iods, d_sg_list_t *sgls)
+dfs_quiet_update(daos_handle_t parent_oh, daos_handle_t th, uint64_t conds, d_iov_t *dkey, unsigned nr, daos_iod_t *iods,
+		 d_sg_list_t *sgls)
 {
 	daos_obj_update_t args = {.oh = parent_oh, .th = th, .flags = conds, .dkey = dkey, .nr = nr, .iods = iods, .sgls = sgls};
 

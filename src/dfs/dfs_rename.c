@@ -289,8 +289,8 @@ dfs_rename(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_paren
 }
 
 int
-dfs_rename_permitted(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_parent, const char *new_name, unsigned int flags,
-		     const struct dfs_permit permits[2], daos_obj_id_t *ret_oid, struct dfs_gone *ret_gone)
+dfs_rename_permitted(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t *new_parent, const char *new_name,
+		     unsigned int flags, const struct dfs_permit permits[2], daos_obj_id_t *ret_oid, struct dfs_gone *ret_gone)
 {
 	struct move     m = {.dfs = dfs, .name = name, .new_name = new_name, .permits = permits};
 	int             rc;
@@ -300,7 +300,8 @@ dfs_rename_permitted(dfs_t *dfs, dfs_obj_t *parent, const char *name, dfs_obj_t 
 	rc = names_check(dfs, &parent, name, &new_parent, new_name);
 	if (rc != 0)
 		return rc;
-	if (flags == 0 && dfs_same_oid(parent->oid, new_parent->oid) && wb_rename(parent, name, new_name, permits, ret_oid, ret_gone) == 0)
+	if (flags == 0 && dfs_same_oid(parent->oid, new_parent->oid) &&
+	    wb_rename(parent, name, new_name, permits, ret_oid, ret_gone) == 0)
 		return 0;
 	m.parent     = parent;
 	m.new_parent = new_parent;
@@ -330,7 +331,7 @@ struct exchange {
 	dfs_obj_t    *parents[2];
 	const char   *names[2];
 	const struct dfs_permit *permits;
-	daos_obj_id_t found[2]; /* that had them */
+	daos_obj_id_t            found[2]; /* that had them */
 	daos_obj_id_t oids[2]; /* that have them afterwards; 0: as before */
 	daos_obj_id_t moved_dirs[2]; /* for names_run() */
 };

@@ -188,7 +188,8 @@ dfs_obj_seen_at(dfs_obj_t *obj)
 
 /** The entry and what is known of the data, asked for at the same time. */
 static int
-entry_and_data(dfs_obj_t *obj, daos_handle_t oh, daos_handle_t th, const char *key, struct dfs_entry *ret_entry, struct client_array_usage *ret_data)
+entry_and_data(dfs_obj_t *obj, daos_handle_t oh, daos_handle_t th, const char *key, struct dfs_entry *ret_entry,
+	       struct client_array_usage *ret_data)
 {
 	daos_event_t ev;
 	bool         ended;

@@ -249,10 +249,12 @@ reply_bypass_wrote(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh, const
 	}
 }
 
+/** EXDEV sends the write through the mount. Without write-back only a mapping has dirty pages, and they could undo the write. */
 static MAY_YIELD void
 reply_bypass_may_write(fuse_req_t req, struct dfuse_inode *inode, uint64_t fh)
 {
-	int rc = dfs_may_have_quotas(inode->cont->dfs) ? EXDEV : dfuse_locks_check(inode);
+	bool is_mapped = inode->has_written_back && !dfuse_of(req)->wb_cache;
+	int  rc = is_mapped || dfs_may_have_quotas(inode->cont->dfs) ? EXDEV : dfuse_locks_check(inode);
 
 	if (rc == 0 && (fh & DFUSE_FH_WRITES))
 		rc = dfuse_caps_remove(inode);

@@ -594,7 +594,8 @@ exchange(struct dfuse *d, struct renaming *r)
 	int           rc;
 
 	do /* no name is added */
-		rc = dfs_exchange_permitted(r->dir->cont->dfs, r->dir->obj, r->name, r->new_dir->obj, r->new_name, r->permits.permits, oids);
+		rc = dfs_exchange_permitted(r->dir->cont->dfs, r->dir->obj, r->name, r->new_dir->obj, r->new_name,
+					    r->permits.permits, oids);
 	while (dfuse_permits_extend(&r->permits, rc));
 	if (rc == 0) {
 		follow_rename(d, r->dir, r->new_dir, r->new_name, oids[0]);
@@ -613,7 +614,8 @@ move(struct dfuse *d, struct renaming *r)
 	dfuse_holds_save_xattrs(d, r->new_dir, r->new_name);
 	dfuse_missing_forget(&r->new_dir->missing, r->new_name);
 	do
-		rc = dfs_rename_permitted(cont->dfs, r->dir->obj, r->name, r->new_dir->obj, r->new_name, r->flags, r->permits.permits, &oid, &r->gone);
+		rc = dfs_rename_permitted(cont->dfs, r->dir->obj, r->name, r->new_dir->obj, r->new_name, r->flags,
+					  r->permits.permits, &oid, &r->gone);
 	while (dfuse_holds_await(rc) || dfuse_permits_extend(&r->permits, rc));
 	dfuse_missing_forget(&r->new_dir->missing, r->new_name);
 	if (rc != 0)

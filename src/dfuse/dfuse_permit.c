@@ -48,7 +48,8 @@ kernel_has_seen(const struct dfuse_permits *p, unsigned idx, daos_obj_id_t oid)
 		return false;
 	inode = CONTAINER_OF(e, struct dfuse_inode, ie);
 	ult_rwlock_rdlock(&inode->lock);
-	has_seen = !inode->lost_name && inode->named_ns < p->begin_ns && strcmp(dfs_obj_where(inode->obj, &parent), p->names[idx]) == 0 &&
+	has_seen = !inode->lost_name && inode->named_ns < p->begin_ns &&
+		   strcmp(dfs_obj_where(inode->obj, &parent), p->names[idx]) == 0 &&
 		   dfs_oid2ino(parent) == dfs_oid2ino(dir->ie.oid);
 	ult_rwlock_unlock(&inode->lock);
 	dfuse_inode_put(p->d, inode, 1);
@@ -102,7 +103,8 @@ dfuse_permits_extend(struct dfuse_permits *p, int rc)
 }
 
 bool
-dfuse_permits_open(const struct fuse_ctx *who, const struct dfuse_inode *dir, const dfs_obj_t *obj, const struct stat *st, int flags)
+dfuse_permits_open(const struct fuse_ctx *who, const struct dfuse_inode *dir, const dfs_obj_t *obj, const struct stat *st,
+		   int flags)
 {
 	bool   writes = (flags & O_ACCMODE) != O_RDONLY || (flags & O_TRUNC);
 	mode_t wanted = ((flags & O_ACCMODE) != O_WRONLY ? S_IROTH : 0) | (writes ? S_IWOTH : 0);

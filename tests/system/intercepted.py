@@ -93,6 +93,8 @@ def mapped() -> None:
         assert memory[4095:4097] == b'ab'
         memory[5000:5003] = b'xyz'
         assert os.pread(fd, 5, 4999) == b'bxyzb'
+        os.pwrite(fd, b'c', 6000)  # the page is being modified, so the kernel must merge this write
+        assert memory[6000:6001] == b'c'
     with mmap.mmap(fd, MIB) as memory:  # as the memory of calls: the kernel's
         copy = create('copy')
         assert os.write(copy, memory) == MIB and os.preadv(copy, [memory], 0) == MIB

@@ -451,7 +451,8 @@ wb_unlink(dfs_obj_t *parent, const char *text, mode_t type, const struct dfs_per
 		type = name->entry.mode & S_IFMT;
 	if (name != NULL && name->state == WB_NAME_MISSING)
 		rc = ENOENT;
-	else if (name != NULL && name_can_unlink(name, type) && name_is_permitted(name, permit) && name_unlink(wb, parent, name, ret_gone))
+	else if (name != NULL && name_can_unlink(name, type) && name_is_permitted(name, permit) &&
+		 name_unlink(wb, parent, name, ret_gone))
 		rc = 0;
 	wb_unlock(wb);
 	return rc;
@@ -489,7 +490,8 @@ wb_rename(dfs_obj_t *parent, const char *text, const char *new_text, const struc
 	to = name_to_change(wb, parent, new_text, true);
 	from = to == NULL ? NULL : name_to_change(wb, parent, text, false);
 	*ret_gone = (struct dfs_gone){0};
-	if (from != NULL && from != to && from->plain && name_can_unlink(from, 0) && name_is_permitted(from, &permits[0]) && name_is_permitted(to, &permits[1]) &&
+	if (from != NULL && from != to && from->plain && name_can_unlink(from, 0) && name_is_permitted(from, &permits[0]) &&
+	    name_is_permitted(to, &permits[1]) &&
 	    (to->state == WB_NAME_MISSING || (name_can_unlink(to, 0) && name_unlink(wb, parent, to, ret_gone)))) {
 		name_move(wb, parent, from, to);
 		*ret_oid = to->entry.oid;
