@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/util.h"
+
 enum release {
 	RELEASE_83982D6,
 	RELEASE_8D816AE,
@@ -16,14 +18,21 @@ enum release {
 static enum release
 release_selected(void)
 {
-	static const char *const names[] = {"83982d6", "8d816ae", "3480b63", "d558e95", ""};
-	const char              *value = getenv(D_COMPAT_VARIABLE);
+	static const struct {
+		const char  *name;
+		enum release release;
+	} names[] = {
+		{"1", RELEASE_83982D6},       {"83982d6", RELEASE_83982D6}, {"8d816ae", RELEASE_8D816AE},
+		{"2", RELEASE_3480B63},       {"3480b63", RELEASE_3480B63}, {"3", RELEASE_D558E95},
+		{"d558e95", RELEASE_D558E95}, {"4", RELEASE_PRESENT},       {"", RELEASE_PRESENT},
+	};
+	const char *value = getenv(D_COMPAT_VARIABLE);
 
 	if (value == NULL)
 		return RELEASE_PRESENT;
-	for (enum release release = 0; release < RELEASE_UNKNOWN; release++)
-		if (strcmp(value, names[release]) == 0)
-			return release;
+	for (size_t i = 0; i < ARRAY_NR(names); i++)
+		if (strcmp(value, names[i].name) == 0)
+			return names[i].release;
 	return RELEASE_UNKNOWN;
 }
 

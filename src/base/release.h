@@ -8,9 +8,9 @@
 #include <stdbool.h>
 
 #define D_COMPAT_VARIABLE "DAOS_COMPAT"
-#define D_COMPAT_INVALID  D_COMPAT_VARIABLE " names no release. Set it to 83982d6, 8d816ae, 3480b63 or d558e95, or unset it"
+#define D_COMPAT_INVALID  D_COMPAT_VARIABLE " names no release. Set it to 1, 2, 3 or 4, or unset it"
 
-/** Is the variable unset, empty, or the name of a release? A program must not start otherwise. */
+/** Is the variable unset, empty, or the number or commit of a release? A program must not start otherwise. */
 bool d_compat_is_valid(void);
 /** Does it name 3480b63 or an earlier release? Each call reads the environment. */
 bool d_compat_3480b63(void);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dfs/dfs_expect.h"
 #include "dfs/dfs_ext.h"
 #include "pydaos/pydaos_files.h"
 
@@ -178,4 +179,33 @@ int
 pydaos_fs_remove(struct pydaos_mount *fs, const char *path, int recursive)
 {
 	return dfs_sys_remove(fs->sys, path, recursive != 0, NULL);
+}
+
+int
+pydaos_fs_remove_if(struct pydaos_mount *fs, const char *path, uint64_t ino)
+{
+	dfs_obj_t  *dir;
+	const char *name;
+	int         rc = pydaos_parent_open(fs, path, &dir, &name);
+
+	if (rc != 0)
+		return rc;
+	rc = dfs_remove_if(fs->dfs, dir, name, ino);
+	(void)dfs_release(dir);
+	return rc;
+}
+
+int
+pydaos_fs_rmdir(struct pydaos_mount *fs, const char *path)
+{
+	struct dfs_gone gone;
+	dfs_obj_t      *dir;
+	const char     *name;
+	int             rc = pydaos_parent_open(fs, path, &dir, &name);
+
+	if (rc != 0)
+		return rc;
+	rc = dfs_unlink(fs->dfs, dir, name, S_IFDIR, &gone);
+	(void)dfs_release(dir);
+	return rc != 0 ? rc : dfs_gone_destroy(fs->dfs, &gone);
 }

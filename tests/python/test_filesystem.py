@@ -189,6 +189,23 @@ def test_a_move_does_not_remove_what_has_replaced_its_source(daos, pool, folder,
     assert daos.cat(f'{folder}/f') == b'later'
 
 
+@pytest.mark.parametrize('is_dir', [False, True])
+def test_a_move_does_not_remove_what_arrives_after_its_last_look(daos, pool, folder, name, is_dir, monkeypatch):
+    daos.mkdir(f'{folder}/f') if is_dir else daos.pipe(f'{folder}/f', b'first')
+    call = type(daos)._call
+
+    def replace_before_removal(fs, function, *args, **options):
+        if function.startswith(('fs_remove', 'fs_rmdir')):
+            monkeypatch.undo()
+            daos.rm(f'{folder}/f', recursive=True)
+            daos.pipe(f'{folder}/f', b'later')
+        return call(fs, function, *args, **options)
+    monkeypatch.setattr(type(daos), '_call', replace_before_removal)
+    with pytest.raises(OSError):
+        daos.mv(f'{folder}/f', f'{pool}/other/{name}', recursive=True)
+    assert daos.cat(f'{folder}/f') == b'later'
+
+
 def test_a_pickled_reader_goes_on_in_the_same_file_or_fails(daos, folder):
     daos.pipe(f'{folder}/f', b'0123')
     with daos.open(f'{folder}/f') as f:

@@ -1,12 +1,18 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Each way to write a file, with each way to end: only a close that the program means replaces the old file."""
+import asyncio
 import contextlib
 import gc
 import gzip
 import io
+import os
+import pathlib
+import subprocess
+import sys
 import fsspec
 import pytest
 import pydaos.torch
+from pydaos import _unwinding
 
 
 def checkpoint(fs, path):
@@ -22,6 +28,7 @@ WRITERS = {
     'own wrapper': lambda fs, path: io.TextIOWrapper(fs.open(path, 'wb')),
     'fsspec.open': lambda fs, path: fsspec.open(f'daos://{path}', 'w').open(),
     'checkpoint': checkpoint,
+    'wrapped checkpoint': lambda fs, path: io.TextIOWrapper(checkpoint(fs, path)),
 }
 
 
@@ -72,6 +79,37 @@ def fails_and_raises_again(opener):
         raise
 
 
+def fails_in_async_with(opener):
+    async def save():
+        async with contextlib.AsyncExitStack() as stack:
+            await asyncio.sleep(0)
+            write_and_fail(stack.enter_context(contextlib.closing(opener())))
+    asyncio.run(save())
+
+
+def fails_before_finally_that_awaits(opener):
+    async def save():
+        f = opener()
+        try:
+            write_and_fail(f)
+        finally:
+            f.close()
+            await asyncio.sleep(0)
+    asyncio.run(save())
+
+
+def left_in_a_dropped_generator(opener):
+    def steps():
+        with opener() as f:
+            write(f)
+            yield
+    next(steps())
+
+
+def closed_by_a_dropped_generator(opener):
+    left_in_a_dropped_generator(lambda: contextlib.closing(opener()))
+
+
 def closed(opener):
     f = opener()
     try:
@@ -100,15 +138,19 @@ def saved_because_of_an_exception(opener):
 
 def closed_by_a_generator(opener):
     def sink():
-        with contextlib.closing(opener()) as f:
+        f = opener()
+        try:
             write(f)
             yield
+        except GeneratorExit:
+            f.close()
     running = sink()
     next(running)
     running.close()
 
 
-KEEP_THE_OLD = [never_closed, never_closed_in_a_cycle, fails_in_with, fails_in_closing, fails_before_finally, fails_and_raises_again]
+KEEP_THE_OLD = [never_closed, never_closed_in_a_cycle, fails_in_with, fails_in_closing, fails_before_finally, fails_and_raises_again,
+                fails_in_async_with, fails_before_finally_that_awaits, left_in_a_dropped_generator, closed_by_a_dropped_generator]
 PUBLISH = [closed, closed_after_catching, saved_because_of_an_exception, closed_by_a_generator]
 
 
@@ -129,6 +171,52 @@ def test_only_a_close_that_is_meant_publishes(daos, folder, kind, caplog):
         else:
             assert stored == b'old' and (program is fails_in_with or 'was not stored' in caplog.text), program
     assert daos.find(folder) == [path]
+
+
+@pytest.mark.parametrize('kind', WRITERS)
+def test_a_program_for_an_earlier_release_needs_no_close(daos, folder, kind, monkeypatch):
+    for release, stored in (('3', True), ('d558e95', True), ('2', True), ('4', False)):
+        monkeypatch.setenv('DAOS_COMPAT', release)
+        for program in (never_closed, fails_before_finally):
+            path = f'{folder}/{release}-{program.__name__}'
+            with contextlib.suppress(MemoryError):
+                program(lambda: WRITERS[kind](daos, path))
+            assert daos.exists(path) == stored, path
+            assert not stored or (gzip.decompress if 'gzip' in kind else bytes)(daos.cat(path)) == b'new'
+
+
+def test_stderr_names_each_lost_file_whatever_the_logging_is(pool, folder):
+    system = pydaos._client.Pool.named(pool).folder
+    program = f'''
+import logging, sys, fsspec, pydaos, pydaos.torch
+logging.disable()
+{system!r} and pydaos.embed({system!r})
+fs = fsspec.filesystem('daos')
+fs.open('{folder}/dropped', 'wb').write(b'x')
+text = fs.open('{folder}/text-at-exit', 'w')
+saved = pydaos.torch.Checkpoint('{pool}', 'files').writer('{folder.split("/")[2]}/checkpoint-at-exit')
+with fs.open('{folder}/exit', 'wb'):
+    sys.exit()
+'''
+    env = {**os.environ, 'PYTHONPATH': str(pathlib.Path(pydaos.__file__).parents[1])}
+    said = subprocess.run([sys.executable, '-c', program], env=env, capture_output=True, text=True, check=True).stderr
+    for lost in ('dropped', 'text-at-exit', 'checkpoint-at-exit', 'exit'):
+        assert said.count(f'/{lost} was not stored') == 1, said
+
+
+@pytest.mark.parametrize('kind', ['binary', 'checkpoint'])
+@pytest.mark.parametrize('renamed', ['_RAISES', '_ENDS_HANDLING'])
+def test_unknown_bytecode_keeps_the_old_file(daos, folder, kind, renamed, monkeypatch, request):
+    daos.pipe(f'{folder}/f', b'old')
+    monkeypatch.setattr(_unwinding, renamed, set())
+    _unwinding.understands_bytecode.cache_clear()
+    request.addfinalizer(_unwinding.understands_bytecode.cache_clear)
+    for program in (fails_before_finally, closed_after_catching):
+        with pytest.raises(OSError, match='cannot tell'):
+            program(lambda: WRITERS[kind](daos, f'{folder}/f'))
+        assert daos.cat(f'{folder}/f') == b'old'
+    closed(lambda: WRITERS[kind](daos, f'{folder}/f'))
+    assert daos.cat(f'{folder}/f') == b'new'
 
 
 @pytest.mark.parametrize('compression', [None, 'gzip'])

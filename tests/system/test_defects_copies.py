@@ -134,6 +134,46 @@ def test_a_user_who_loses_access_loses_it_to_the_copy_too(c):
 
 # ---- Python ----
 
+@pytest.mark.known_defect('move-drops-late-writes')
+def test_a_file_grows_just_before_its_move_removes_it(c):
+    program = '''if True:
+        import contextlib, fsspec, pydaos._driver
+        fs, remove = fsspec.filesystem('daos'), pydaos._driver.Driver.fs_remove_if
+        def append_and_remove(*args):
+            with fs.open('tank/move-from/log', 'ab') as f:
+                f.write(b' late')
+            remove(*args)
+        pydaos._driver.Driver.fs_remove_if = append_and_remove
+        fs.pipe('tank/move-from/log', b'early')
+        with contextlib.suppress(OSError):
+            fs.mv('tank/move-from/log', 'tank/move-to/log')
+        print(fs.cat(['tank/move-from/log', 'tank/move-to/log'], on_error='omit'))'''
+    for cont in ('move-from', 'move-to'):
+        c.daos('cont', 'create', 'tank', cont, '--type', 'POSIX', check=True)
+    expect_right('late' in c.run('/usr/bin/python3', '-c', program, check=True).out, 'the appended bytes are lost')
+
+
+@pytest.mark.known_defect('finalizer-closes-python-file')
+def test_the_finalizer_of_another_object_closes_a_half_written_file(c):
+    program = '''if True:
+        import contextlib, fsspec
+        fs = fsspec.filesystem('daos')
+        class Writer:
+            def __del__(self):
+                self.file.close()
+        def save():
+            writer = Writer()
+            writer.file = fs.open('tank/finalized/f', 'wb')
+            writer.file.write(b'half')
+            raise MemoryError
+        fs.pipe('tank/finalized/f', b'good')
+        with contextlib.suppress(MemoryError):
+            save()
+        print(fs.cat('tank/finalized/f'))'''
+    c.daos('cont', 'create', 'tank', 'finalized', '--type', 'POSIX', check=True)
+    expect_right('good' in c.run('/usr/bin/python3', '-c', program, check=True).out, 'the good file is replaced')
+
+
 @pytest.mark.known_defect('array-appends-overwrite')
 def test_processes_append_to_one_array(c):
     program = '''if True:

@@ -132,7 +132,8 @@ def test_commands_act_as_in_the_release_that_the_variable_names():
     c.daos('container', 'set-attr', 'tank', 'old', 'colour:blue', check=True)
     assert c.daos('-j', 'container', 'get-attr', 'tank', 'old', 'colour', env=old, check=True).json['response'][0]['value'] == 'blue'
     assert c.dmg('-j', 'pool', 'query', 'tank', env=old, check=True).json['response']['disabled_ranks'] == ''
-    assert c.dmg('-j', 'pool', 'query', 'tank', env={'DAOS_COMPAT': 'd558e95'}, check=True).json['response']['disabled_ranks'] == []
+    for release, ranks in (('1', ''), ('2', ''), ('3', []), ('d558e95', []), ('4', [])):
+        assert c.dmg('-j', 'pool', 'query', 'tank', env={'DAOS_COMPAT': release}, check=True).json['response']['disabled_ranks'] == ranks
 
     c.cont('tank', 'new')
     (c.dir / 'file').write_text('x')

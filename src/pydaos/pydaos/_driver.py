@@ -331,6 +331,12 @@ class Driver:
     def fs_remove(self, fs: Handle, path: str, recursive: bool) -> None:
         _check_errno(self._call('fs_remove', fs.value, text(path), recursive), path)
 
+    def fs_remove_if(self, fs: Handle, path: str, ino: int) -> None:
+        _check_errno(self._call('fs_remove_if', fs.value, text(path), ino), path)
+
+    def fs_rmdir(self, fs: Handle, path: str) -> None:
+        _check_errno(self._call('fs_rmdir', fs.value, text(path)), path)
+
     # ---- open files ----
 
     def _file_opened(self, function: str, fs: Handle, path: str, *more: Any) -> tuple[Handle, Stat]:

@@ -78,6 +78,10 @@ class DaosFile(AbstractBufferedFile):  # type: ignore[misc]
     def is_published(self) -> bool:
         return self.mode == 'wb' and self._writer.state is WriterState.PUBLISHED
 
+    @property
+    def needs_explicit_close(self) -> bool:
+        return self.mode == 'wb' and self._writer.needs_explicit_close
+
     def _fetch_range(self, start: int, end: int) -> bytes:
         with errors_naming(self.path):
             return self._reader.read(start, end)
@@ -144,16 +148,17 @@ class DaosFile(AbstractBufferedFile):  # type: ignore[misc]
 
     def __exit__(self, kind: Any, *rest: Any) -> None:
         if kind is not None and self.mode == 'wb':
+            self._writer.discard_at_exit(kind)
             self.discard()
         self._skips_close = False
         self.close()
 
     def _dealloc_warn(self, wrapper: object) -> None:
         """Python calls this before the finalizer of a TextIOWrapper or BufferedWriter closes the file. The program has not closed it."""
-        self._skips_close = self.mode == 'wb'
+        self._skips_close = self.needs_explicit_close
 
     def __del__(self) -> None:
-        if not self.closed and self.mode == 'wb':
+        if not self.closed and self.needs_explicit_close:
             self._writer.discard_unclosed()
         elif not self.closed:
             self.close()
@@ -211,6 +216,7 @@ class CompressedFile(io.BufferedIOBase):
 
     def __exit__(self, kind: Any, *rest: Any) -> None:  # type: ignore[override]
         if kind is not None and self.mode == 'wb':
+            self._file.__exit__(kind, *rest)
             self._abandon()
         self.close()
 
@@ -221,10 +227,10 @@ class CompressedFile(io.BufferedIOBase):
         super().close()
 
     def _dealloc_warn(self, wrapper: object) -> None:
-        self._skips_close = self.mode == 'wb'
+        self._skips_close = self._file.needs_explicit_close
 
     def __del__(self) -> None:
-        if self.closed or self.mode != 'wb':
+        if self.closed or not self._file.needs_explicit_close:
             self.close()
         else:
             self._file.__del__()

@@ -84,6 +84,8 @@ _ARGUMENTS: dict[str, tuple[Any, ...]] = {
     'fs_mkdir': (_ptr, _str, _u32),
     'fs_rename': (_ptr, _str, _str),
     'fs_remove': (_ptr, _str, c_int),
+    'fs_remove_if': (_ptr, _str, _u64),
+    'fs_rmdir': (_ptr, _str),
     'fs_moment': (_ptr, _str, POINTER(NativeMoment)),
     'diff_open': (_ptr, _u64, c_int, POINTER(_ptr)),
     'diff_next': (_ptr, _u64, POINTER(_ptr), POINTER(_u64)),

@@ -11,13 +11,16 @@ import errno
 import logging
 import os
 import re
+import sys
 from collections.abc import Callable
 
 from ._driver import Attrs, Buffer, Handle, Stat
-from ._unwinding import handled_exception, is_unwinding
+from ._unwinding import handled_exception, is_unwinding, understands_bytecode
 
 Opener = Callable[[], tuple[Handle, Stat]]
 _log = logging.getLogger('pydaos')
+# The values of DAOS_COMPAT for the releases in which every close() published a file, even that of a finalizer.
+_EVERY_CLOSE_PUBLISHED = {'1', '2', '3', '83982d6', '8d816ae', '3480b63', 'd558e95'}
 
 
 def current_umask() -> int:
@@ -67,6 +70,7 @@ class FileWriter:
         self._failure = OSError(errno.EBADF, 'The file cannot be written: it was discarded, the client has stopped, or another '
                                 'process opened it', name)
         self._older_exception = handled_exception()  # a program may well save its state because of an exception
+        self.needs_explicit_close = os.environ.get('DAOS_COMPAT') not in _EVERY_CLOSE_PUBLISHED
 
     def _open_handle(self) -> Handle:
         handle = self._handle
@@ -121,17 +125,34 @@ class FileWriter:
     def discard_if_unwinding(self) -> bool:
         """For close(): discards the file if the call is the clean-up for an exception that has ended its writing."""
         cause = handled_exception()
-        # GeneratorExit is the regular end of a generator that writes what it is sent.
-        if cause is None or cause is self._older_exception or isinstance(cause, GeneratorExit) or not is_unwinding(cause):
+        if cause is None or cause is self._older_exception or not self.needs_explicit_close:
+            return False
+        if not understands_bytecode():
+            self.fail(OSError(errno.ENOTSUP, f'The file was not stored. With this version of Python, pydaos cannot tell whether '
+                              f'{type(cause).__name__} has ended its writing. Close it after the except block', self._name))
+            return False
+        if not is_unwinding(cause):
             return False
         self._discard_and_tell(f'{type(cause).__name__} ended its writing')
         return True
+
+    def discard_at_exit(self, kind: type[BaseException]) -> None:
+        """For a `with` block that an exception leaves. Python reports nothing about two of them."""
+        if issubclass(kind, (GeneratorExit, SystemExit)):
+            self._discard_and_tell(f'{kind.__name__} ended its writing')
+        self.discard()
 
     def discard_unclosed(self) -> None:
         """For finalizers."""
         self._discard_and_tell('the program did not close it')
 
     def _discard_and_tell(self, reason: str) -> None:
-        if self.state is WriterState.OPEN and not self.is_inherited():
-            _log.warning('pydaos: %s was not stored, because %s. An older file of that name is unchanged', self._name, reason)
+        """No caller gets an error. So the message goes to stderr, however the program has set up its logging."""
+        is_lost = self.state is WriterState.OPEN and not self.is_inherited()
         self.discard()
+        if is_lost:
+            message = f'pydaos: {self._name} was not stored, because {reason}. An older file of that name is unchanged'
+            with contextlib.suppress(AttributeError, OSError, ValueError):  # stderr is None or closed
+                sys.stderr.write(message + '\n')
+            if _log.hasHandlers():
+                _log.error(message)

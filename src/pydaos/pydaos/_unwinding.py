@@ -6,12 +6,15 @@ catches an exception and then closes its file means what it does. sys.exc_info()
 the code that handles the exception: the first raises it again."""
 from __future__ import annotations
 
+import contextlib
 import dis
+import functools
 import sys
 from types import FrameType
 
 _RAISES = {'RERAISE', 'RAISE_VARARGS'}
-_ENDS_HANDLING = {'POP_EXCEPT', 'RETURN_VALUE', 'RETURN_CONST', 'YIELD_VALUE'}
+_AWAITS = {'SEND', 'YIELD_FROM', 'YIELD_VALUE'}
+_ENDS_HANDLING = {'POP_EXCEPT', 'RETURN_VALUE', 'RETURN_CONST'}
 
 
 def handled_exception() -> BaseException | None:
@@ -20,14 +23,47 @@ def handled_exception() -> BaseException | None:
 
 def is_unwinding(exception: BaseException) -> bool:
     """Is the handled `exception` leaving a `with` block, or will its `finally` or `except` block raise on every path?"""
-    return exception.__traceback__ is not None and _always_raises(exception.__traceback__.tb_frame)
+    try:
+        return exception.__traceback__ is None or _always_raises(exception.__traceback__.tb_frame)
+    except (LookupError, ValueError):  # A handler in an extension module has no bytecode. In doubt, the old file must stay.
+        return True
+
+
+@functools.cache
+def understands_bytecode() -> bool:
+    """Bytecode changes with each version of Python. Is is_unwinding() right about one handler of each kind?"""
+    answers: list[bool] = []
+
+    def ask() -> None:
+        exception = handled_exception()
+        answers.append(exception is not None and is_unwinding(exception))
+
+    with contextlib.suppress(Exception):
+        try:
+            raise ArithmeticError
+        except ArithmeticError:
+            ask()
+        try:
+            with contextlib.ExitStack() as stack:
+                stack.callback(ask)
+                raise ArithmeticError
+        except ArithmeticError:
+            ask()
+            raise
+        finally:
+            ask()
+    return answers == [False, True, True, True]
 
 
 def _always_raises(handler: FrameType) -> bool:
     code = list(dis.get_instructions(handler.f_code))
     index_at = {instruction.offset: i for i, instruction in enumerate(code)}
     now = max(i for offset, i in index_at.items() if offset <= handler.f_lasti)
-    if code[now].opname == 'WITH_EXCEPT_START':
+    if code[now].opname in _AWAITS:  # `async with` awaits what WITH_EXCEPT_START has returned
+        call = max((i for i in range(now) if code[i].opname == 'GET_AWAITABLE'), default=now + 1) - 1
+    else:
+        call = now
+    if code[call].opname == 'WITH_EXCEPT_START':
         return True
     todo, seen = [now], set()
     while todo:

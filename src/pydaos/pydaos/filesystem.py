@@ -227,7 +227,7 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
         path = self._strip_protocol(path)
         if not stat.S_ISDIR(self._removable(path).mode):
             raise _error(errno.ENOTDIR, path)
-        self._call('fs_remove', path, False)
+        self._call('fs_rmdir', path)
 
     def rm_file(self, path: str) -> None:
         path = self._strip_protocol(path)
@@ -314,11 +314,13 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]
         """Removes only what it has copied. So a file that another client adds meanwhile stays, and its directory too."""
         if is_dir:
             self._copy_directory_and_remove_entries(source, target)
+            self._call('fs_rmdir', source)
         elif self.isfile(source):
+            ino = self._removable(source).ino
             self._copy_file_to_move(source, target)
+            self._call('fs_remove_if', source, ino)
         else:
             raise _error(errno.EXDEV, source, 'Only files and directories can be moved to another container')
-        self._call('fs_remove', source, False)
 
     def _copy_directory_and_remove_entries(self, source: str, target: str) -> None:
         attrs = self._call('fs_get_attrs', source)

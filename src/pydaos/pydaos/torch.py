@@ -241,6 +241,7 @@ class IterableDataset(_Samples, _IterableBase):  # type: ignore[misc]
 
 class WriteBuffer(io.BufferedIOBase):
     """A checkpoint that is being written. It has its name, and replaces what had it, once close() has returned."""
+    _skips_close = False  # the next close() comes from the finalizer of a wrapper
 
     def __init__(self, writer: FileWriter, chunk_size: int, chunks_limit: int) -> None:
         super().__init__()
@@ -287,6 +288,9 @@ class WriteBuffer(io.BufferedIOBase):
         super().close()
 
     def close(self) -> None:
+        if self._skips_close:
+            self._skips_close = False
+            return
         try:
             if not (self.closed or self._writer.is_inherited() or self._writer.discard_if_unwinding()):
                 self._writer.write(self._offset, memoryview(self._buffer))
@@ -297,14 +301,22 @@ class WriteBuffer(io.BufferedIOBase):
             self.abort()
 
     def __exit__(self, kind: Any, *rest: Any) -> None:
+        self._skips_close = False
         if kind is None:
             self.close()
         else:
+            self._writer.discard_at_exit(kind)
             self.abort()
 
+    def _dealloc_warn(self, wrapper: object) -> None:
+        """Python calls this before the finalizer of a TextIOWrapper or BufferedWriter closes the file."""
+        self._skips_close = self._writer.needs_explicit_close
+
     def __del__(self) -> None:
-        """The inherited finalizer would call close()."""
-        self._writer.discard_unclosed()
+        if self._writer.needs_explicit_close:
+            self._writer.discard_unclosed()
+        else:
+            self.close()
 
 
 class Checkpoint(_Connected):
