@@ -59,6 +59,10 @@ int rebuild_keys_note(struct rebuild_array *marks, const struct rebuild_key *key
 MAY_YIELD int rebuild_keys_prune(struct rebuild_copy *copy, const daos_key_t *dkey, struct rebuild_array *marks) MUST_CHECK;
 MAY_YIELD int rebuild_discard(struct rebuild_round *round, struct vos_cont *vos, const struct vos_surplus *surplus) MUST_CHECK;
 
+/* rebuild_offer.c */
+/** Offers the local records @own to all full members of the group, unless they are damaged here too. */
+MAY_YIELD int rebuild_offer(struct rebuild_copy *copy, const struct vos_wanted *own, bool *ret_readable) MUST_CHECK;
+
 /* rebuild_values.c */
 MAY_YIELD int rebuild_akey_copy(struct rebuild_copy *copy, const daos_key_t *dkey, const struct rebuild_key *key,
 				const struct rebuild_punches *above) MUST_CHECK;

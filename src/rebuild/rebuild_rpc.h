@@ -7,7 +7,7 @@
 #include "cart/crt_proc.h"
 
 #define REBUILD_PROTO_VERSION 1
-enum rebuild_rpc { REBUILD_LIST, REBUILD_DIGEST, REBUILD_RPC_NR };
+enum rebuild_rpc { REBUILD_LIST, REBUILD_DIGEST, REBUILD_OFFER, REBUILD_RPC_NR };
 #define REBUILD_OPC(idx) CRT_OPC(CRT_MOD_REBUILD, REBUILD_PROTO_VERSION, idx)
 
 /** A shard that a target has to copy. */
@@ -23,7 +23,7 @@ struct rebuild_entry {
 };
 _Static_assert(sizeof(struct rebuild_entry) == 64, "sent");
 
-/** How both requests begin. @version and @epoch name the round of copying. */
+/** How all requests begin. @version and @epoch name the round of copying. */
 struct rebuild_head {
 	crt_uuid_t pool;
 	uint32_t   version;
@@ -45,3 +45,9 @@ CRT_RPC_DECLARE(rebuild_list, REBUILD_LIST_IN, REBUILD_LIST_OUT)
 #define REBUILD_DIGEST_IN(F)  REBUILD_HEAD(F) F(uuid, cont) F(uint64_t, hi) F(uint64_t, lo) F(uint32_t, shard) F(uint32_t, layout)
 #define REBUILD_DIGEST_OUT(F) F(int32_t, rc) F(uint64_t, digest)
 CRT_RPC_DECLARE(rebuild_digest, REBUILD_DIGEST_IN, REBUILD_DIGEST_OUT)
+
+/** vos_extent_offer() of @bytes, which are records of @rsize bytes from index @idx on. */
+#define REBUILD_OFFER_IN(F) \
+	REBUILD_DIGEST_IN(F) F(iov, dkey) F(iov, akey) F(uint64_t, idx) F(uint64_t, rsize) F(iov, bytes)
+#define REBUILD_OFFER_OUT(F) F(int32_t, rc)
+CRT_RPC_DECLARE(rebuild_offer, REBUILD_OFFER_IN, REBUILD_OFFER_OUT)

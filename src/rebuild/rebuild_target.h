@@ -99,6 +99,9 @@ MAY_YIELD void rebuild_list_handler(crt_rpc_t *rpc);
 MAY_YIELD int  rebuild_digest(struct vos_cont *vos, daos_unit_oid_t oid, daos_epoch_t epoch, uint64_t *ret_digest) MUST_CHECK;
 MAY_YIELD void rebuild_digest_handler(crt_rpc_t *rpc);
 
+/* rebuild_offer.c */
+MAY_YIELD void rebuild_offer_handler(crt_rpc_t *rpc);
+
 /* rebuild_work.c */
 /** Completes round->work. The target has all writes before @since; 0: unknown. */
 MAY_YIELD int rebuild_work_gather(struct rebuild_round *round, daos_epoch_t since) MUST_CHECK;

@@ -4,6 +4,10 @@
  *
  * A committed version never changes, so its key, epoch and range identify its bytes. The copy skips the versions that the local
  * shard has. It removes the versions that only the local shard has after it has stored all others.
+ *
+ * The converse does not hold: aggregation gives merged extents their newest epoch, so the same bytes can have different epochs on
+ * two replicas. Records that no member can read are therefore stored as lost only after the members have refused the local bytes
+ * of that range (rebuild_offer.c). prune_check_losses() asserts this.
  */
 #define D_LOGFAC LOG_FAC_REBUILD
 #include <daos_errno.h>
@@ -17,185 +21,7 @@
 #define COPY_BYTES_LOW (128ull << 10) /**< The size while requests of users wait behind each piece. */
 #define COPY_BYTES_MIN 4096ull        /**< The size around corrupt data. */
 
-/* ---- storing ---- */
-
-/** Cells are plain bytes in any container. */
-static bool
-has_parcels(const struct rebuild_copy *copy, daos_unit_oid_t oid)
-{
-	return copy->sealed && !uoid_has_cells(oid.id_shard);
-}
-
-MAY_YIELD static int
-value_store(struct rebuild_copy *copy, const struct vos_wanted *w, uint64_t flags, void *buf)
-{
-	struct obj_pace *pace = obj_pace_own();
-	uint64_t         begun = obj_pace_begin(pace);
-	d_iov_t          iov;
-	d_sg_list_t      sgl = {.sg_nr = buf != NULL, .sg_iovs = &iov};
-	int              rc;
-
-	d_iov_set(&iov, buf, obj_wanted_bytes(w));
-	rc = vos_obj_update(copy->vos, w->oid, w->epoch, flags | VOS_UPDATE_COPY | VOS_UPDATE_QUIET, &w->dkey, 1, &w->iod, &sgl);
-	obj_pace_end(pace, begun);
-	return rc;
-}
-
-/** Too few members have them. As a rule they were overwritten, and the others were first to reclaim them; else more has failed than
- *  the group survives, and readers are told so. What was said under another map means nothing. */
-static int
-cells_leave(const struct rebuild_copy *copy, const struct vos_wanted *w)
-{
-	D_INFO("object " DF_UOID " in container " DF_UUID ": cells of epoch %lx are not to be had, and are left out",
-	       DP_UOID(w->oid), DP_UUID(w->cont), (unsigned long)w->epoch);
-	return rebuild_copy_is_over(copy) ? -DER_AGAIN : 0;
-}
-
-/** As it was at its epoch: all of it is there, since it was written then. If it is damaged on all members: CSUM, or with @least
- *  it is stored as lost, so that everything else gets its copy. */
-MAY_YIELD static int
-piece_copy(struct rebuild_copy *copy, const struct vos_wanted *w, bool least)
-{
-	uint64_t bytes = obj_wanted_bytes(w);
-	void    *buf;
-	int      rc;
-
-	if (bytes == 0)
-		return value_store(copy, w, 0, NULL);
-	if (has_parcels(copy, w->oid)) {
-		rc = obj_csum_copy(&copy->source, copy->vos, w, least);
-		copy->source.child->spc_pool->sp_copied_bytes += rc == 0 ? bytes : 0;
-		return rc;
-	}
-	buf = malloc(bytes);
-	rc = buf == NULL ? -DER_NOMEM : obj_peer_read(&copy->source, w, buf);
-	if (rc == 0)
-		rc = value_store(copy, w, 0, buf);
-	else if ((rc == -DER_DATA_LOSS || rc == -DER_RF) && uoid_has_cells(w->oid.id_shard))
-		rc = cells_leave(copy, w);
-	else if (rc == -DER_CSUM && least)
-		rc = value_store(copy, w, VOS_UPDATE_LOST, memset(buf, 0, bytes));
-	free(buf);
-	if (rc == 0)
-		copy->source.child->spc_pool->sp_copied_bytes += bytes;
-	return rc;
-}
-
-static uint64_t
-records_at_once(uint64_t rsize)
-{
-	uint64_t bytes = obj_pace_has_users(obj_pace_own()) ? COPY_BYTES_LOW : COPY_BYTES_MAX;
-
-	return rsize == 0 ? UINT64_MAX : MAX_OF(bytes / rsize, 1ull);
-}
-
-/** One value or extent, in pieces. A piece that is damaged is asked for again a block at a time. */
-MAY_YIELD static int
-pieces_copy(struct rebuild_copy *copy, struct vos_wanted w)
-{
-	bool        is_array = w.iod.iod_type == DAOS_IOD_ARRAY;
-	daos_recx_t piece = is_array ? *w.iod.iod_recxs : (daos_recx_t){.rx_nr = 1};
-	uint64_t    end = piece.rx_idx + piece.rx_nr, damaged_end = 0;
-	uint64_t    least_nr = MAX_OF(COPY_BYTES_MIN / MAX_OF(w.iod.iod_size, 1ull), 1ull);
-	int         rc = 0;
-
-	w.iod.iod_recxs = is_array ? &piece : NULL;
-	while (piece.rx_idx < end && rc == 0) {
-		bool least = piece.rx_idx < damaged_end;
-
-		piece.rx_nr = MIN_OF(end - piece.rx_idx, least ? least_nr : records_at_once(w.iod.iod_size));
-		rc = piece_copy(copy, &w, least);
-		if (rc == -DER_CSUM && !least) {
-			damaged_end = piece.rx_idx + piece.rx_nr;
-			rc = 0;
-		} else {
-			piece.rx_idx += piece.rx_nr;
-		}
-	}
-	return rc;
-}
-
-/** A write of sealed values is listed chunk by chunk. Returns how many entries from @first on can be asked for at once. */
-static uint32_t
-parcels_adjoining(const struct obj_enum_out *out, uint32_t first)
-{
-	const daos_recx_t *recxs = out->recxs.v;
-	uint64_t           rec_nr_max = records_at_once(out->rsize);
-	uint32_t           end = first + 1;
-
-	while (end < out->recxs.nr && out->rsize > 0 && out->epochs.v[end] == out->epochs.v[first] &&
-	       recxs[end].rx_idx == recxs[end - 1].rx_idx + recxs[end - 1].rx_nr &&
-	       recxs[end].rx_idx + recxs[end].rx_nr - recxs[first].rx_idx <= rec_nr_max)
-		end++;
-	return end - first;
-}
-
-/** @nr entries from @first on, of which @w is the first. CSUM: no member has all of them whole. */
-MAY_YIELD static int
-parcels_copy(struct rebuild_copy *copy, struct vos_wanted w, const daos_recx_t *first, uint32_t nr)
-{
-	daos_recx_t recx = {first->rx_idx, first[nr - 1].rx_idx + first[nr - 1].rx_nr - first->rx_idx};
-
-	w.oid = copy->to;
-	w.iod.iod_recxs = &recx;
-	copy->source.child->spc_pool->sp_copied_recs++;
-	copy->record_nr++;
-	return piece_copy(copy, &w, false);
-}
-
-static bool
-is_punched_at(const struct rebuild_punches *punches, daos_epoch_t epoch)
-{
-	for (; punches != NULL; punches = punches->above)
-		for (uint32_t i = 0; i < punches->nr; i++)
-			if (punches->v[i] == epoch)
-				return true;
-	return false;
-}
-
-/** @code: as in struct vos_stretch. A transaction may have written a value and punched it: then no reader ever sees it. */
-MAY_YIELD static int
-value_copy(struct rebuild_copy *copy, const struct rebuild_punches *punches, struct vos_wanted w, uint32_t code)
-{
-	bool shows = true;
-	int  rc = 0;
-
-	w.oid = copy->from;
-	if (w.iod.iod_size != 0 && is_punched_at(punches, w.epoch))
-		rc = obj_peer_shows(&copy->source, &w, &shows);
-	if (rc != 0 || !shows)
-		return rc;
-	w.oid = copy->to;
-	copy->source.child->spc_pool->sp_copied_recs++;
-	copy->record_nr++;
-	if (code == 0)
-		return pieces_copy(copy, w);
-	return vos_obj_update_coded(copy->vos, w.oid, w.epoch, VOS_UPDATE_COPY | VOS_UPDATE_QUIET, &w.dkey, &w.iod, code);
-}
-
-/**
- * An extent that the source keeps for a snapshot was overwritten at @death, perhaps by a hole that is reclaimed there. So where it
- * is still alive here at that epoch, a hole is put. If data overwrote it, that is copied later, and of one epoch the last one
- * counts.
- */
-MAY_YIELD static int
-death_copy(struct rebuild_copy *copy, struct vos_wanted w, daos_epoch_t death)
-{
-	struct vos_wanted hole = w;
-	daos_recx_t       part = {0};
-	int               rc = 0;
-
-	if (death == 0 || w.iod.iod_recxs == NULL || death > copy->epoch || w.iod.iod_size == 0 || D_PLANTED(D_PLANTED_NO_HOLES))
-		return 0;
-	hole.epoch = death;
-	hole.iod.iod_size = 0;
-	hole.iod.iod_recxs = &part;
-	while (rc == 0 && (rc = vos_extent_find_alive(copy->vos, &w, death, &part)) == 0 && part.rx_nr > 0)
-		rc = value_store(copy, &hole, 0, NULL);
-	return rc;
-}
-
-/* ---- comparing ---- */
+/* ---- lists of versions ---- */
 
 /** A single value is an extent of one record. */
 struct version {
@@ -209,8 +35,10 @@ struct akey_copy {
 	struct rebuild_copy   *copy;
 	struct rebuild_punches punches;
 	struct vos_wanted      wanted;
-	struct rebuild_array   own;    /**< Of struct version: what the local shard had, in the order of version_cmp(). */
-	struct rebuild_array   theirs; /**< The source's versions. They are kept only if surplus versions have to be found. */
+	struct rebuild_array   own;     /**< Of struct version: what the local shard had, in the order of version_cmp(). */
+	struct rebuild_array   theirs;  /**< The source's versions. They are kept only if surplus versions have to be found. */
+	struct rebuild_array   lost;    /**< Of daos_recx_t: the records that this copy has stored as lost. */
+	struct rebuild_array   refused; /**< Of struct version: local records that are damaged, or that repaired no member. */
 	bool                   prunes;
 };
 
@@ -267,6 +95,279 @@ gap_find(const struct rebuild_array *list, const struct version *like, uint64_t 
 	return (daos_recx_t){from, end > from ? end - from : 0};
 }
 
+static struct vos_wanted
+wanted_of(const struct akey_copy *akey, const struct version *version, daos_recx_t *recx)
+{
+	struct vos_wanted wanted = akey->wanted;
+
+	wanted.oid = akey->copy->to;
+	wanted.epoch = wanted.written = version->epoch;
+	wanted.iod.iod_size = version->rsize;
+	wanted.iod.iod_recxs = wanted.iod.iod_type == DAOS_IOD_ARRAY ? recx : NULL;
+	return wanted;
+}
+
+/* ---- storing ---- */
+
+/** Cells are plain bytes in any container. */
+static bool
+has_parcels(const struct rebuild_copy *copy, daos_unit_oid_t oid)
+{
+	return copy->sealed && !uoid_has_cells(oid.id_shard);
+}
+
+MAY_YIELD static int
+value_store(struct rebuild_copy *copy, const struct vos_wanted *w, uint64_t flags, void *buf)
+{
+	struct obj_pace *pace = obj_pace_own();
+	uint64_t         begun = obj_pace_begin(pace);
+	d_iov_t          iov;
+	d_sg_list_t      sgl = {.sg_nr = buf != NULL, .sg_iovs = &iov};
+	int              rc;
+
+	d_iov_set(&iov, buf, obj_wanted_bytes(w));
+	rc = vos_obj_update(copy->vos, w->oid, w->epoch, flags | VOS_UPDATE_COPY | VOS_UPDATE_QUIET, &w->dkey, 1, &w->iod, &sgl);
+	obj_pace_end(pace, begun);
+	return rc;
+}
+
+/** Too few members have them. As a rule they were overwritten, and the others were first to reclaim them; else more has failed than
+ *  the group survives, and readers are told so. What was said under another map means nothing. */
+static int
+cells_leave(const struct rebuild_copy *copy, const struct vos_wanted *w)
+{
+	D_INFO("object " DF_UOID " in container " DF_UUID ": cells of epoch %lx are not to be had, and are left out",
+	       DP_UOID(w->oid), DP_UUID(w->cont), (unsigned long)w->epoch);
+	return rebuild_copy_is_over(copy) ? -DER_AGAIN : 0;
+}
+
+MAY_YIELD static int
+lost_store(struct akey_copy *akey, const struct vos_wanted *w, void *zeroes)
+{
+	int rc = w->iod.iod_recxs == NULL ? 0 : rebuild_array_add(&akey->lost, w->iod.iod_recxs, sizeof(daos_recx_t));
+
+	return rc != 0 ? rc : value_store(akey->copy, w, VOS_UPDATE_LOST, zeroes);
+}
+
+/** As it was at its epoch: all of it is there, since it was written then. If it is damaged on all members: CSUM, or with @least
+ *  it is stored as lost, so that everything else gets its copy. Only damaged_copy() may decide that. */
+MAY_YIELD static int
+piece_copy(struct akey_copy *akey, const struct vos_wanted *w, bool least)
+{
+	struct rebuild_copy *copy = akey->copy;
+	uint64_t             bytes = obj_wanted_bytes(w);
+	void                *buf;
+	int                  rc;
+
+	if (bytes == 0)
+		return value_store(copy, w, 0, NULL);
+	if (has_parcels(copy, w->oid)) {
+		rc = obj_csum_copy(&copy->source, copy->vos, w, least);
+		copy->source.child->spc_pool->sp_copied_bytes += rc == 0 ? bytes : 0;
+		return rc;
+	}
+	buf = malloc(bytes);
+	rc = buf == NULL ? -DER_NOMEM : obj_peer_read(&copy->source, w, buf);
+	if (rc == 0)
+		rc = value_store(copy, w, 0, buf);
+	else if ((rc == -DER_DATA_LOSS || rc == -DER_RF) && uoid_has_cells(w->oid.id_shard))
+		rc = cells_leave(copy, w);
+	else if (rc == -DER_CSUM && least)
+		rc = lost_store(akey, w, memset(buf, 0, bytes));
+	free(buf);
+	if (rc == 0)
+		copy->source.child->spc_pool->sp_copied_bytes += bytes;
+	return rc;
+}
+
+static uint64_t
+records_at_once(uint64_t rsize)
+{
+	uint64_t bytes = obj_pace_has_users(obj_pace_own()) ? COPY_BYTES_LOW : COPY_BYTES_MAX;
+
+	return rsize == 0 ? UINT64_MAX : MAX_OF(bytes / rsize, 1ull);
+}
+
+/** Single values, encoded chunks and cells are never merged, so their epochs do identify their bytes. */
+static bool
+may_be_merged(const struct akey_copy *akey, const struct version *own)
+{
+	return akey->wanted.iod.iod_type == DAOS_IOD_ARRAY && own->rsize != 0 && own->code == 0 && !akey->copy->sealed &&
+	       !uoid_has_cells(akey->copy->to.id_shard);
+}
+
+/** The records of @own that lie in @recx, or at most @margin records beside it. */
+static struct version
+version_within(const struct version *own, const daos_recx_t *recx, uint64_t margin)
+{
+	struct version part = *own;
+	uint64_t       lo = MAX_OF(own->recx.rx_idx, recx->rx_idx - MIN_OF(margin, recx->rx_idx));
+	uint64_t       hi = MIN_OF(end_of(&own->recx), end_of(recx) + MIN_OF(margin, UINT64_MAX - end_of(recx)));
+
+	part.recx = (daos_recx_t){lo, hi > lo ? hi - lo : 0};
+	return part;
+}
+
+/** Offers the part of @own in @damaged. It adds the records around that part if it can, because a block may reach into them. */
+MAY_YIELD static int
+version_offer(struct akey_copy *akey, const struct version *own, const daos_recx_t *damaged)
+{
+	struct version    part = version_within(own, damaged, 0);
+	struct version    wide = version_within(own, damaged, COPY_BYTES_MIN / own->rsize);
+	struct vos_wanted w = wanted_of(akey, own, &wide.recx);
+	bool              is_readable;
+	int               rc;
+
+	if (part.recx.rx_nr == 0)
+		return 0;
+	rc = rebuild_offer(akey->copy, &w, &is_readable);
+	w.iod.iod_recxs = &part.recx;
+	if (rc == 0 && !is_readable)
+		rc = rebuild_offer(akey->copy, &w, &is_readable);
+	return rc != 0 ? rc : rebuild_array_add(&akey->refused, &part, sizeof(part));
+}
+
+/** Copies a piece of the least size that may be damaged on all members. */
+MAY_YIELD static int
+damaged_copy(struct akey_copy *akey, struct vos_wanted w)
+{
+	const struct version *own = akey->own.v;
+	struct version        like = {.epoch = w.epoch, .recx = {.rx_nr = 1}, .rsize = w.iod.iod_size};
+	size_t                refused_nr = akey->refused.nr;
+	daos_recx_t           gap;
+	int                   rc = akey->own.nr == 0 ? -DER_CSUM : piece_copy(akey, &w, false);
+
+	if (rc != -DER_CSUM)
+		return rc;
+	if (w.iod.iod_recxs != NULL)
+		like.recx = *w.iod.iod_recxs;
+	rc = 0;
+	for (size_t i = 0; i < akey->own.nr && rc == 0; i++)
+		if (may_be_merged(akey, &own[i]))
+			rc = version_offer(akey, &own[i], &like.recx);
+	if (rc == 0 && akey->refused.nr > refused_nr && (rc = piece_copy(akey, &w, false)) == 0) {
+		akey->refused.nr = refused_nr;
+		return 0;
+	}
+	rc = rc == -DER_CSUM ? 0 : rc;
+	/* The local records of the same epoch are the very ones that the members cannot read, so they stay. */
+	w.iod.iod_recxs = w.iod.iod_recxs == NULL ? NULL : &gap;
+	for (gap = gap_find(&akey->own, &like, like.recx.rx_idx); gap.rx_nr > 0 && rc == 0;
+	     gap = gap_find(&akey->own, &like, end_of(&gap)))
+		rc = piece_copy(akey, &w, true);
+	return rc;
+}
+
+/** One value or extent, in pieces. A piece that is damaged is asked for again a block at a time. */
+MAY_YIELD static int
+pieces_copy(struct akey_copy *akey, struct vos_wanted w)
+{
+	bool        is_array = w.iod.iod_type == DAOS_IOD_ARRAY;
+	daos_recx_t piece = is_array ? *w.iod.iod_recxs : (daos_recx_t){.rx_nr = 1};
+	uint64_t    end = piece.rx_idx + piece.rx_nr, damaged_end = 0;
+	uint64_t    least_nr = MAX_OF(COPY_BYTES_MIN / MAX_OF(w.iod.iod_size, 1ull), 1ull);
+	int         rc = 0;
+
+	w.iod.iod_recxs = is_array ? &piece : NULL;
+	while (piece.rx_idx < end && rc == 0) {
+		bool least = piece.rx_idx < damaged_end;
+
+		piece.rx_nr = MIN_OF(end - piece.rx_idx, least ? least_nr : records_at_once(w.iod.iod_size));
+		rc = least ? damaged_copy(akey, w) : piece_copy(akey, &w, false);
+		if (rc == -DER_CSUM && !least) {
+			damaged_end = piece.rx_idx + piece.rx_nr;
+			rc = 0;
+		} else {
+			piece.rx_idx += piece.rx_nr;
+		}
+	}
+	return rc;
+}
+
+/** A write of sealed values is listed chunk by chunk. Returns how many entries from @first on can be asked for at once. */
+static uint32_t
+parcels_adjoining(const struct obj_enum_out *out, uint32_t first)
+{
+	const daos_recx_t *recxs = out->recxs.v;
+	uint64_t           rec_nr_max = records_at_once(out->rsize);
+	uint32_t           end = first + 1;
+
+	while (end < out->recxs.nr && out->rsize > 0 && out->epochs.v[end] == out->epochs.v[first] &&
+	       recxs[end].rx_idx == recxs[end - 1].rx_idx + recxs[end - 1].rx_nr &&
+	       recxs[end].rx_idx + recxs[end].rx_nr - recxs[first].rx_idx <= rec_nr_max)
+		end++;
+	return end - first;
+}
+
+/** @nr entries from @first on, of which @w is the first. CSUM: no member has all of them whole. */
+MAY_YIELD static int
+parcels_copy(struct akey_copy *akey, struct vos_wanted w, const daos_recx_t *first, uint32_t nr)
+{
+	struct rebuild_copy *copy = akey->copy;
+	daos_recx_t          recx = {first->rx_idx, first[nr - 1].rx_idx + first[nr - 1].rx_nr - first->rx_idx};
+
+	w.oid = copy->to;
+	w.iod.iod_recxs = &recx;
+	copy->source.child->spc_pool->sp_copied_recs++;
+	copy->record_nr++;
+	return piece_copy(akey, &w, false);
+}
+
+static bool
+is_punched_at(const struct rebuild_punches *punches, daos_epoch_t epoch)
+{
+	for (; punches != NULL; punches = punches->above)
+		for (uint32_t i = 0; i < punches->nr; i++)
+			if (punches->v[i] == epoch)
+				return true;
+	return false;
+}
+
+/** @code: as in struct vos_stretch. A transaction may have written a value and punched it: then no reader ever sees it. */
+MAY_YIELD static int
+value_copy(struct akey_copy *akey, struct vos_wanted w, uint32_t code)
+{
+	struct rebuild_copy *copy = akey->copy;
+	bool                 shows = true;
+	int                  rc = 0;
+
+	w.oid = copy->from;
+	if (w.iod.iod_size != 0 && is_punched_at(&akey->punches, w.epoch))
+		rc = obj_peer_shows(&copy->source, &w, &shows);
+	if (rc != 0 || !shows)
+		return rc;
+	w.oid = copy->to;
+	copy->source.child->spc_pool->sp_copied_recs++;
+	copy->record_nr++;
+	if (code == 0)
+		return pieces_copy(akey, w);
+	return vos_obj_update_coded(copy->vos, w.oid, w.epoch, VOS_UPDATE_COPY | VOS_UPDATE_QUIET, &w.dkey, &w.iod, code);
+}
+
+/**
+ * An extent that the source keeps for a snapshot was overwritten at @death, perhaps by a hole that is reclaimed there. So where it
+ * is still alive here at that epoch, a hole is put. If data overwrote it, that is copied later, and of one epoch the last one
+ * counts.
+ */
+MAY_YIELD static int
+death_copy(struct rebuild_copy *copy, struct vos_wanted w, daos_epoch_t death)
+{
+	struct vos_wanted hole = w;
+	daos_recx_t       part = {0};
+	int               rc = 0;
+
+	if (death == 0 || w.iod.iod_recxs == NULL || death > copy->epoch || w.iod.iod_size == 0 || D_PLANTED(D_PLANTED_NO_HOLES))
+		return 0;
+	hole.epoch = death;
+	hole.iod.iod_size = 0;
+	hole.iod.iod_recxs = &part;
+	while (rc == 0 && (rc = vos_extent_find_alive(copy->vos, &w, death, &part)) == 0 && part.rx_nr > 0)
+		rc = value_store(copy, &hole, 0, NULL);
+	return rc;
+}
+
+/* ---- comparing ---- */
+
 static int
 own_cb(const struct vos_iter_entry *ent, void *arg)
 {
@@ -293,18 +394,6 @@ own_list(struct akey_copy *akey, bool is_array, struct rebuild_array *list)
 	return rc;
 }
 
-static struct vos_wanted
-wanted_of(const struct akey_copy *akey, const struct version *version, daos_recx_t *recx)
-{
-	struct vos_wanted wanted = akey->wanted;
-
-	wanted.oid = akey->copy->to;
-	wanted.epoch = wanted.written = version->epoch;
-	wanted.iod.iod_size = version->rsize;
-	wanted.iod.iod_recxs = wanted.iod.iod_type == DAOS_IOD_ARRAY ? recx : NULL;
-	return wanted;
-}
-
 static struct version
 version_in(const struct obj_enum_out *out, uint32_t idx)
 {
@@ -329,10 +418,10 @@ entry_copy(struct akey_copy *akey, const struct obj_enum_out *out, uint32_t idx,
 	if (has_parcels(akey->copy, akey->copy->to) && wanted.iod.iod_recxs != NULL &&
 	    !is_punched_at(&akey->punches, version.epoch))
 		nr = parcels_adjoining(out, idx);
-	rc = nr > 1 ? parcels_copy(akey->copy, wanted, &out->recxs.v[idx], nr) : -DER_CSUM;
+	rc = nr > 1 ? parcels_copy(akey, wanted, &out->recxs.v[idx], nr) : -DER_CSUM;
 	if (rc == 0)
 		*copied_end = idx + nr;
-	return rc == -DER_CSUM ? value_copy(akey->copy, &akey->punches, wanted, version.code) : rc;
+	return rc == -DER_CSUM ? value_copy(akey, wanted, version.code) : rc;
 }
 
 MAY_YIELD static int
@@ -435,6 +524,33 @@ buried_revive(struct akey_copy *akey)
 	return rc;
 }
 
+static bool
+is_refused(const struct akey_copy *akey, const struct version *part)
+{
+	const struct version *refused = akey->refused.v;
+
+	for (size_t i = 0; i < akey->refused.nr; i++)
+		if (refused[i].epoch == part->epoch && version_within(part, &refused[i].recx, 0).recx.rx_nr == part->recx.rx_nr)
+			return true;
+	return false;
+}
+
+/** No local bytes are removed, or stay hidden, in favour of a lost block, unless the members have refused them. */
+static void
+prune_check_losses(const struct akey_copy *akey)
+{
+	const struct version *own = akey->own.v;
+	const daos_recx_t    *lost = akey->lost.v;
+
+	for (size_t k = 0; k < akey->lost.nr; k++) {
+		for (size_t i = 0; i < akey->own.nr; i++) {
+			struct version part = version_within(&own[i], &lost[k], 0);
+
+			D_ASSERT(!may_be_merged(akey, &part) || part.recx.rx_nr == 0 || is_refused(akey, &part));
+		}
+	}
+}
+
 /** Removing a version uncovers those below it, so the holes above the versions that snapshots keep are put in last. */
 MAY_YIELD static int
 versions_prune(struct akey_copy *akey)
@@ -442,6 +558,7 @@ versions_prune(struct akey_copy *akey)
 	struct version *theirs = akey->theirs.v;
 	int             rc = 0;
 
+	prune_check_losses(akey);
 	if (akey->theirs.nr > 0)
 		qsort(theirs, akey->theirs.nr, sizeof(*theirs), version_cmp);
 	for (size_t i = 0, nr; i < akey->own.nr && rc == 0; i += MAX_OF(nr, (size_t)1)) {
@@ -503,6 +620,8 @@ rebuild_akey_copy(struct rebuild_copy *copy, const daos_key_t *dkey, const struc
 		rc = versions_prune(&akey);
 	free(akey.own.v);
 	free(akey.theirs.v);
+	free(akey.lost.v);
+	free(akey.refused.v);
 	return rc;
 }
 

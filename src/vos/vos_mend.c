@@ -29,6 +29,7 @@
 #include "vos/vos_evtree_int.h"
 #include "vos/vos_io.h"
 #include "vos/vos_move.h"
+#include "vos/vos_offer.h"
 #include "vos/vos_parcel.h"
 #include "vos/vos_sealed.h"
 
@@ -41,6 +42,7 @@ struct mend {
 	daos_unit_oid_t          oid;
 	struct vos_key_pos       dkey, akey;
 	bool                     is_array;
+	const daos_recx_t       *only; /**< NULL, or the records to whose blocks the repair is limited */
 	uint32_t                 step_nr;
 	char                    *patched; /**< a block: as it was read, with the pieces put in */
 	char                    *fresh;   /**< another: the pieces, and zeroes */
@@ -477,12 +479,20 @@ step(struct mend *m)
 	return m->pool->damage.stat.left_nr == 0 || m->mender->stop(m->mender->arg) ? -DER_CANCELED : 0;
 }
 
+static bool
+is_in_scope(const struct mend *m, const struct vos_ext *x, uint64_t blk)
+{
+	struct vos_ext part = part_in(x, blk);
+
+	return m->only == NULL || (part.hi > m->only->rx_idx && part.lo < m->only->rx_idx + m->only->rx_nr);
+}
+
 /** The first damaged block of @x from *@blk on; false: none. */
 static bool
 damaged_next(const struct mend *m, const struct vos_ext *x, uint64_t *blk)
 {
 	for (*blk = MAX_OF(*blk, x->addr / BIO_BLOCK_BYTES); has_bytes_in(x, *blk); (*blk)++)
-		if (vos_damage_has(m->pool, *blk))
+		if (vos_damage_has(m->pool, *blk) && is_in_scope(m, x, *blk))
 			return true;
 	return false;
 }
@@ -586,6 +596,71 @@ vos_pool_mend(struct vos_pool *pool, const struct vos_mender *mender)
 	}
 	vos_key_pos_fini(&m.dkey);
 	vos_key_pos_fini(&m.akey);
+	free(m.patched);
+	return rc == -DER_CANCELED ? 0 : rc;
+}
+
+/* ---- bytes that a target offers ---- */
+
+struct offer {
+	const struct vos_wanted *what;
+	const char              *bytes;
+};
+
+/** It refuses exact reads, so that only a block's checksum can vouch for the bytes. */
+static int
+offer_read(void *arg, const struct vos_wanted *w, void *buf)
+{
+	const struct offer *offer = arg;
+	const daos_recx_t  *have = offer->what->iod.iod_recxs, *want = w->iod.iod_recxs;
+	uint64_t            rsize = offer->what->iod.iod_size;
+
+	if (w->exact || w->parcel_bytes != 0 || want == NULL || w->iod.iod_size != rsize || want->rx_idx < have->rx_idx ||
+	    want->rx_idx + want->rx_nr > have->rx_idx + have->rx_nr)
+		return -DER_NONEXIST;
+	memcpy(buf, offer->bytes + (want->rx_idx - have->rx_idx) * rsize, want->rx_nr * rsize);
+	return 0;
+}
+
+static void
+offer_failed(void *arg, const struct vos_wanted *wanted)
+{
+	D_DEBUG("object " DF_UOID ": the offered bytes do not match a damaged block", DP_UOID(wanted->oid));
+}
+
+static daos_epoch_t
+offer_now(void *arg)
+{
+	return DAOS_EPOCH_MAX - 1;
+}
+
+static bool
+offer_stop(void *arg)
+{
+	return false;
+}
+
+MAY_YIELD int
+vos_extent_offer(struct vos_cont *cont, const struct vos_wanted *offered, const char *bytes)
+{
+	struct offer      offer = {offered, bytes};
+	struct vos_mender mender = {offer_read, offer_failed, offer_now, offer_stop, &offer};
+	struct mend       m = {.pool = cont->pool, .mender = &mender, .oid = offered->oid, .only = offered->iod.iod_recxs};
+	int               rc = vos_key_probe_init(&m.dkey.probe, vos_dkey_kind(m.oid), &offered->dkey);
+
+	if (rc == 0)
+		rc = vos_key_probe_init(&m.akey.probe, vos_akey_kind(m.oid), &offered->iod.iod_name);
+	if (rc == 0)
+		rc = vos_aim_warm(cont, &(struct vos_aim){m.oid, &offered->dkey, 1, &offered->iod});
+	if (rc != 0)
+		return rc;
+	uuid_copy(m.cont, offered->cont);
+	m.dkey.set = m.akey.set = true;
+	m.patched = aligned_alloc(BIO_BLOCK_BYTES, (size_t)2 * BIO_BLOCK_BYTES);
+	if (m.patched == NULL)
+		return -DER_NOMEM;
+	m.fresh = m.patched + BIO_BLOCK_BYTES;
+	rc = akey_walk(&m);
 	free(m.patched);
 	return rc == -DER_CANCELED ? 0 : rc;
 }

@@ -1,0 +1,66 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""A rank returns with the only readable copy of some blocks. The other replica has merged its extents meanwhile."""
+import errno, os, random
+import pytest
+from cluster import Cluster, wait_until
+from file_trees import write_at
+from test_scrub import BLOCK, MARK, blocks_on, turn_bits
+
+PIECE_BLOCKS, FILE_BLOCKS = 8, 32
+rng = random.Random(1)
+
+
+def blocks(first, nr):
+    return b''.join((MARK + i.to_bytes(4, 'big')).ljust(32) + rng.randbytes(BLOCK - 32) for i in range(first, first + nr))
+
+
+def append_in_pieces(path, first):
+    data = blocks(first, FILE_BLOCKS)
+    for at in range(0, len(data), PIECE_BLOCKS * BLOCK):
+        write_at(path, at, data[at:at + PIECE_BLOCKS * BLOCK])
+    return data
+
+
+def aggregate_now(mnt):
+    """A target that runs out of space aggregates without its usual delay."""
+    with pytest.raises(OSError) as full:
+        for n in range(1000):
+            write_at(mnt / 'filler', n << 20, bytes([1]) * (1 << 20))
+    assert full.value.errno == errno.ENOSPC
+    os.unlink(mnt / 'filler')
+
+
+def test_a_returning_rank_repairs_the_source_but_never_with_outdated_bytes():
+    with Cluster(engines=2, targets=1, disk='384MiB') as c:
+        c.up()
+        c.pool('tank', '200MB', '--properties=rd_fac:1')
+        c.cont('tank', 'home', '--file-oclass=RP_2G1')
+        mnt = c.mount('tank', 'home', '--disable-caching')
+        files = {name: append_in_pieces(mnt / name, 100 * n) for n, name in enumerate(('first', 'last', 'grown', 'changed'))}
+        away = 1 - c.dmg('-j', 'pool', 'query', 'tank').json['response']['svc_reps'][0]
+        server = next(i for i in range(2) if f'joined as rank {away}' not in c.console(f'server{i}'))
+        c.dmg('system', 'stop', f'--ranks={away}', check=True)
+        c.dmg('pool', 'exclude', 'tank', f'--ranks={away}', check=True)
+        more = blocks(200 + FILE_BLOCKS, PIECE_BLOCKS)
+        write_at(mnt / 'grown', len(files['grown']), more)
+        files['grown'] += more
+        write_at(mnt / 'changed', 0, blocks(400, PIECE_BLOCKS))
+        aggregate_now(mnt)
+        c.umount(mnt)
+
+        disk = c.dir / f'disk{server}'
+        places = blocks_on(disk)
+        turn_bits(disk, [places[n] for n in (0, 9, 10, 100 + FILE_BLOCKS - 1, 203, 402)])
+        c.dmg('system', 'stop', check=True)  # which empties the engine's cache of blocks
+        c.dmg('system', 'start', check=True)
+        wait_until('the rank is reintegrated', lambda: c.dmg('pool', 'reintegrate', 'tank', f'--ranks={away}').rc == 0)
+        wait_until('it has caught up', lambda: c.dmg('-j', 'pool', 'query', 'tank').json['response']['state'] == 'Ready')
+
+        mnt = c.mount('tank', 'home', '--disable-caching')
+        for name in 'first', 'last', 'grown':
+            assert (mnt / name).read_bytes() == files[name], name
+        with open(mnt / 'changed', 'rb', buffering=0) as f:
+            assert os.pread(f.fileno(), BLOCK, PIECE_BLOCKS * BLOCK) == files['changed'][PIECE_BLOCKS * BLOCK:][:BLOCK]
+            with pytest.raises(OSError) as lost:
+                os.pread(f.fileno(), BLOCK, 2 * BLOCK)
+            assert lost.value.errno == errno.EIO
