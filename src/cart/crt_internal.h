@@ -60,6 +60,7 @@ struct crt_where {
 #define CRT_NEAR_NR 16u
 
 struct crt {
+	bool             reconnects; /* crt_reconnect_after_cuts() */
 	struct crt_attr  attr; /* pointers in it are not kept */
 	struct na       *na;
 	struct hlc      *hlc; /* own_hlc, or another instance's */
@@ -385,6 +386,7 @@ struct crt_peer {
 	uint32_t            incarnation; /* of the process that answered last; 0: not known */
 	uint32_t            inflight_nr;
 	bool                resolving, kicking, pinging;
+	bool                is_cut;   /* NA_CUT_LASTS */
 	uint64_t            heard_ns; /* last reply */
 	char                uri[NA_URI_BYTES_MAX]; /* tag 0: what addr was made from */
 	na_addr_t           net;        /* through the provider; addr is this or link */

@@ -9,6 +9,7 @@
 #include "base/crc32c.h"
 #include "base/log.h"
 #include "cart/crt_internal.h"
+#include "na/na_cut.h"
 #include "platform/platform.h"
 
 /* ---- bodies too large for a message ---- */
@@ -336,6 +337,9 @@ reply_recv(struct crt_ctx *ctx, const struct crt_hdr_wire *hdr, struct na_msg *m
 	rpc->hlc     = hdr->hlc;
 	rpc->peer_id = hdr->reply_id;
 	rpc->peer->heard_ns = plat_now_ns();
+	if (UNLIKELY(rpc->peer->is_cut))
+		na_cut_forget(ctx->ep, rpc->peer->addr);
+	rpc->peer->is_cut = false;
 	rpc->peer->takes_bundles = (hdr->flags & CRT_MSG_BUNDLES) != 0;
 	rpc->host    = hdr->host;
 	if (!rpc->peer->near && hdr->host != 0 && hdr->host == ctx->crt->host) {

@@ -19,7 +19,9 @@
 #include <string.h>
 #include "base/log.h"
 #include "base/planted.h"
+#include "cart/crt_cut.h"
 #include "cart/crt_internal.h"
+#include "na/na_cut.h"
 #include "cart/crt_print.h"
 #include "na/auth/na_ticket.h"
 #include "platform/platform.h"
@@ -207,6 +209,24 @@ rpc_expire(struct crt_rpc_priv *rpc)
 		crt_req_complete(rpc, -DER_TIMEDOUT);
 }
 
+void
+crt_reconnect_after_cuts(struct crt *crt)
+{
+	crt->reconnects = true;
+}
+
+/** Returns false if the peer's requests have failed, because its connection was reset. */
+static bool
+peer_check_cut(struct crt_peer *peer)
+{
+	enum na_cut_state state = na_cut_check(peer->ctx->ep, peer->addr);
+
+	peer->is_cut = state == NA_CUT_LASTS;
+	if (state == NA_CUT_HEALED)
+		crt_peer_abort(peer, -DER_UNREACH);
+	return state != NA_CUT_HEALED;
+}
+
 /** Not expired yet, but unanswered for a while: see whether the peer is there. */
 static void
 rpc_check(struct crt_rpc_priv *rpc, uint64_t now)
@@ -214,7 +234,9 @@ rpc_check(struct crt_rpc_priv *rpc, uint64_t now)
 	struct crt_peer *peer = rpc->peer;
 
 	req_check_invariants(rpc);
-	rpc->wake_ns  = MIN_OF(rpc->deadline_ns, now + rpc->check_ns);
+	if (peer->ctx->crt->reconnects && (peer->pinging || peer->is_cut) && !peer_check_cut(peer))
+		return;
+	rpc->wake_ns = MIN_OF(rpc->deadline_ns, now + (peer->is_cut ? NA_CUT_CHECK_NS : rpc->check_ns));
 	rpc->check_ns = MIN_OF(rpc->check_ns * 2, CRT_CHECK_NS_MAX);
 	d_binheap_update(&rpc->pub.cr_ctx->timeouts, &rpc->heap);
 	if (rpc->state == CRT_RPC_SENT && now - peer->heard_ns >= CRT_CHECK_NS_MIN)

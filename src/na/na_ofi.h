@@ -87,6 +87,8 @@ struct ofi_addr {
 	d_list_t           link; /* ofi_ep.blocked iff msgs or rmas has something */
 	uint64_t           blocked_ns, probe_ns;
 	uint64_t           sent_ns; /* of the last message to this peer; 0: none */
+	struct ofi_cut    *cut;     /* NULL, or its host does not acknowledge: na_ofi_cut.c */
+	uint64_t           scanned_ns; /* when na_cut_check() has last looked at its sockets */
 	uint32_t           probe_nr;
 	uint32_t           sent_bytes; /* of sends under way, each with OFI_PACED_EXTRA */
 	pid_t              pid;      /* shm: of the peer */
@@ -281,3 +283,6 @@ void ofi_copy_probe(struct ofi_ep *e, struct na_rma *rma);
 /** Handles any control message other than BEGIN and END. */
 void ofi_copy_receive(struct ofi_ep *e, const struct ofi_control *control, const char *data, size_t data_bytes);
 void ofi_copy_send_failed(struct ofi_ep *e, const struct ofi_control *request, int rc);
+
+/* na_ofi_cut.c */
+void ofi_cut_free(struct ofi_addr *a);

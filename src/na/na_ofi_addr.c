@@ -254,6 +254,7 @@ idle_trim(struct ofi_ep *e)
 		if (fi_av_remove(e->av, &a->fi, 1, 0) != 0)
 			D_DEBUG("an address stays in libfabric's table\n");
 		d_hash_remove(&e->addrs, &a->node);
+		ofi_cut_free(a);
 		free(a);
 	}
 }
@@ -324,6 +325,7 @@ static int
 addr_free(struct d_hash_node *node, void *arg)
 {
 	d_hash_remove(arg, node);
+	ofi_cut_free(CONTAINER_OF(node, struct ofi_addr, node));
 	free(CONTAINER_OF(node, struct ofi_addr, node));
 	return 0;
 }

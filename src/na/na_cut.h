@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** Recovery of TCP connections after the network was cut. na_ofi_cut.c has the theory. */
+#pragma once
+
+#include "na/na.h"
+
+enum na_cut_state {
+	NA_CUT_NONE,   /**< The peer's host acknowledges what is sent, or the provider does not use TCP. */
+	NA_CUT_LASTS,  /**< It does not. Call again within NA_CUT_CHECK_NS. */
+	NA_CUT_HEALED, /**< The host is reachable again. The connection was reset, and the messages on it are lost. */
+};
+#define NA_CUT_CHECK_NS (250 * 1000000ULL)
+
+/** For a peer that does not answer. This looks at all descriptors of the process, at most once a second. */
+enum na_cut_state na_cut_check(struct na_ep *ep, na_addr_t addr);
+/** The peer has answered. */
+void na_cut_forget(struct na_ep *ep, na_addr_t addr);

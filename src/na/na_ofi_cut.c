@@ -1,0 +1,245 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * TCP doubles its pause after each lost retransmission, up to two minutes. A connection therefore stays silent long after the
+ * network has returned. So we probe the peer with a new connection every second, and reset the old one when a probe gets through.
+ *
+ * The old connection must stay open until then, and must end with a reset. The peer would not learn of an earlier close, and rxm
+ * refuses a second connection of a process for as long as it has the first. libfabric offers neither a reset nor a socket's
+ * descriptor, so this file finds the sockets among the descriptors of the process. To libfabric, a reset looks like the peer's.
+ *
+ * tests/system/test_outage.py cuts the network.
+ */
+#define D_LOGFAC LOG_FAC_NA
+#include "na/na_cut.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <unistd.h>
+#include "base/log.h"
+#include "na/na_ofi.h"
+#include "platform/platform.h"
+
+#define LOST_NR_MIN 3 /* retransmissions in a row, which take about 1.5 s */
+#define SCAN_NS     NSEC_PER_SEC
+#define PROBE_NS    NSEC_PER_SEC
+#define SOCKET_NR   32u
+
+struct ofi_cut {
+	int      probe_fd; /* -1: none */
+	uint64_t probe_ns; /* when that probe began */
+	uint32_t socket_nr;
+	struct cut_socket {
+		int      fd;
+		uint64_t cookie; /* tells the socket from a later one with the same descriptor */
+	} sockets[SOCKET_NR];
+};
+
+static uint64_t
+cookie_of(int fd)
+{
+	uint64_t  cookie = 0;
+	socklen_t len = sizeof(cookie);
+
+	return getsockopt(fd, SOL_SOCKET, SO_COOKIE, &cookie, &len) == 0 ? cookie : 0;
+}
+
+/** Returns a descriptor that no other thread can close, or -1 if the socket is gone. */
+static int
+socket_hold(const struct cut_socket *sock)
+{
+	int fd = cookie_of(sock->fd) == sock->cookie ? fcntl(sock->fd, F_DUPFD_CLOEXEC, 0) : -1;
+
+	if (fd < 0 || cookie_of(fd) == sock->cookie)
+		return fd;
+	close(fd);
+	return -1;
+}
+
+static struct sockaddr_storage
+sockaddr_of(const char *name, size_t bytes)
+{
+	struct sockaddr_storage addr = {0};
+
+	memcpy(&addr, name, MIN_OF(bytes, sizeof(addr)));
+	return addr;
+}
+
+/** Either side may have opened the connection. If the peer has, it leads from any port of its host to this endpoint's port. */
+static bool
+leads_to(int fd, const struct ofi_ep *e, const struct ofi_addr *a)
+{
+	struct sockaddr_storage peer = sockaddr_of(a->name, a->name_bytes), self = sockaddr_of(e->name, e->name_bytes);
+	struct sockaddr_storage far = {0}, near = {0};
+	socklen_t               len = (socklen_t)a->name_bytes;
+
+	/* Unlike getpeername(), this works while the socket is connecting. */
+	if (getsockopt(fd, SOL_SOCKET, SO_PEERNAME, &far, &len) != 0 || far.ss_family != peer.ss_family)
+		return false;
+	if (memcmp(&far, &peer, a->name_bytes) == 0)
+		return true;
+	len = sizeof(near);
+	ofi_port_set(&far, 0);
+	ofi_port_set(&peer, 0);
+	return memcmp(&far, &peer, a->name_bytes) == 0 && getsockname(fd, (struct sockaddr *)&near, &len) == 0 &&
+	       memcmp(&near, &self, e->name_bytes) == 0;
+}
+
+/** The host of a peer that is merely slow or stopped still acknowledges. Probes count what could not even be sent. */
+static bool
+is_unacknowledged(int fd)
+{
+	struct tcp_info info = {0};
+	socklen_t       len = sizeof(info);
+
+	return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 &&
+	       (info.tcpi_retransmits >= LOST_NR_MIN || info.tcpi_probes >= LOST_NR_MIN);
+}
+
+static void
+socket_note(struct ofi_addr *a, struct cut_socket sock)
+{
+	struct ofi_cut *cut = a->cut != NULL ? a->cut : calloc(1, sizeof(*cut));
+	uint32_t        nr = 0;
+	int             fd;
+
+	if (cut == NULL)
+		return;
+	if (a->cut == NULL)
+		cut->probe_fd = -1;
+	a->cut = cut;
+	for (uint32_t i = 0; i < cut->socket_nr; i++)
+		if (cut->sockets[i].fd != sock.fd && cookie_of(cut->sockets[i].fd) == cut->sockets[i].cookie)
+			cut->sockets[nr++] = cut->sockets[i];
+	if (nr < SOCKET_NR)
+		cut->sockets[nr++] = sock;
+	cut->socket_nr = nr;
+	fd = socket_hold(&sock);
+	if (fd < 0)
+		return;
+	/* The kernel would close the connection after about 15 minutes. */
+	(void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &(int){INT_MAX}, sizeof(int));
+	close(fd);
+}
+
+static void
+sockets_scan(const struct ofi_ep *e, struct ofi_addr *a)
+{
+	DIR           *dir = opendir("/proc/self/fd");
+	struct dirent *entry;
+
+	while (dir != NULL && (entry = readdir(dir)) != NULL) {
+		struct cut_socket sock = {.fd = (int)strtol(entry->d_name, NULL, 10)};
+
+		sock.cookie = entry->d_name[0] == '.' ? 0 : cookie_of(sock.fd);
+		if (sock.cookie != 0 && leads_to(sock.fd, e, a) && is_unacknowledged(sock.fd))
+			socket_note(a, sock);
+	}
+	if (dir != NULL)
+		closedir(dir);
+}
+
+/** A refusal also comes from the peer's host. The result of an old probe says nothing about the network now. */
+static bool
+probe_gets_through(struct ofi_addr *a, uint64_t now_ns)
+{
+	struct sockaddr_storage peer = sockaddr_of(a->name, a->name_bytes);
+	struct ofi_cut         *cut = a->cut;
+	struct pollfd           done = {.fd = cut->probe_fd, .events = POLLOUT};
+	socklen_t               len = sizeof(int);
+	int                     error = -1;
+
+	if (done.fd >= 0 && now_ns - cut->probe_ns < 2 * PROBE_NS && poll(&done, 1, 0) == 1 &&
+	    getsockopt(done.fd, SOL_SOCKET, SO_ERROR, &error, &len) == 0) {
+		if (error == 0 || error == ECONNREFUSED)
+			return true;
+	} else if (now_ns - cut->probe_ns < PROBE_NS) {
+		return false;
+	}
+	if (cut->probe_fd >= 0)
+		close(cut->probe_fd);
+	cut->probe_ns = now_ns;
+	cut->probe_fd = socket(peer.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	if (cut->probe_fd < 0)
+		return false;
+	error = connect(cut->probe_fd, (struct sockaddr *)&peer, (socklen_t)a->name_bytes) == 0 ? 0 : errno;
+	if (error != EINPROGRESS) {
+		close(cut->probe_fd);
+		cut->probe_fd = -1;
+	}
+	return error == 0 || error == ECONNREFUSED;
+}
+
+static void
+sockets_reset(const struct ofi_ep *e, const struct ofi_addr *a)
+{
+	char uri[NA_URI_BYTES_MAX];
+
+	if (ofi_name_to_uri(e->na, a->name, a->name_bytes, uri, sizeof(uri)) == 0)
+		D_INFO("the host of %s is reachable again: reconnecting\n", uri);
+	for (uint32_t i = 0; i < a->cut->socket_nr; i++) {
+		int fd = socket_hold(&a->cut->sockets[i]);
+
+		if (fd < 0)
+			continue;
+		if (connect(fd, &(struct sockaddr){.sa_family = AF_UNSPEC}, sizeof(struct sockaddr)) != 0) /* see connect(2) */
+			D_WARN("cannot reset a connection, so it waits for TCP's next retransmission: %s\n", strerror(errno));
+		else /* This fails with ENOTCONN, but makes the socket readable. Only then does libfabric notice the end. */
+			(void)shutdown(fd, SHUT_RDWR);
+		close(fd);
+	}
+}
+
+void
+ofi_cut_free(struct ofi_addr *a)
+{
+	if (a->cut != NULL && a->cut->probe_fd >= 0)
+		close(a->cut->probe_fd);
+	free(a->cut);
+	a->cut = NULL;
+}
+
+/** Returns NULL unless @addr is a peer that libfabric reaches through the kernel's IP stack. */
+static struct ofi_ep *
+ip_endpoint_of(struct na_ep *ep, na_addr_t addr)
+{
+	if (ep->inner != NULL)
+		ep = ep->inner;
+	if (ep->cls != &na_ofi_class || addr == NA_ADDR_NONE || na_addr_is_link(addr))
+		return NULL;
+	return ofi_ep_of(ep)->na->form == OFI_URI_IP && !ofi_ep_of(ep)->na->na.has_rdma ? ofi_ep_of(ep) : NULL;
+}
+
+enum na_cut_state
+na_cut_check(struct na_ep *ep, na_addr_t addr)
+{
+	struct ofi_ep   *e = ip_endpoint_of(ep, addr);
+	struct ofi_addr *a = e == NULL ? NULL : ofi_addr_of(addr);
+	uint64_t         now_ns = plat_now_ns();
+
+	if (a == NULL)
+		return NA_CUT_NONE;
+	if (now_ns - a->scanned_ns >= SCAN_NS) {
+		a->scanned_ns = now_ns;
+		sockets_scan(e, a);
+	}
+	if (a->cut == NULL)
+		return NA_CUT_NONE;
+	if (!probe_gets_through(a, now_ns))
+		return NA_CUT_LASTS;
+	sockets_reset(e, a);
+	ofi_cut_free(a);
+	e->young_ns = now_ns;
+	return NA_CUT_HEALED;
+}
+
+void
+na_cut_forget(struct na_ep *ep, na_addr_t addr)
+{
+	if (ip_endpoint_of(ep, addr) != NULL)
+		ofi_cut_free(ofi_addr_of(addr));
+}
