@@ -234,9 +234,10 @@ CRT_RPC_DECLARE(cont_tgt_close, CONT_TGT_CLOSE_IN, CONT_TGT_CLOSE_OUT)
 #define CONT_TGT_DESTROY_OUT(F) F(int32_t, rc)
 CRT_RPC_DECLARE(cont_tgt_destroy, CONT_TGT_DESTROY_IN, CONT_TGT_DESTROY_OUT)
 
-/** @none_new: a snapshot was removed, so the list has none that a target could refuse as too late. */
+/** @none_new: a snapshot was removed, so the list has none that a target could refuse as too late.
+ *  @wall_clock: the engine's time of day, as an epoch. Unlike its logical clock, it does not follow other engines. */
 #define CONT_TGT_SNAPS_IN(F)  F(uuid, pool) F(uuid, cont) F(cont_snaps, snaps) F(bool, none_new) F(u64s, timeline)
-#define CONT_TGT_SNAPS_OUT(F) F(int32_t, rc) F(bool, knows_timeline)
+#define CONT_TGT_SNAPS_OUT(F) F(int32_t, rc) F(bool, knows_timeline) F(uint64_t, wall_clock)
 CRT_RPC_DECLARE(cont_tgt_snaps, CONT_TGT_SNAPS_IN, CONT_TGT_SNAPS_OUT)
 
 /** They were set. @cont null: of the pool. */

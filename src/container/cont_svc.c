@@ -21,6 +21,7 @@
 #include "container/cont_internal.h"
 #include "container/cont_svc_copy.h"
 #include "container/cont_svc_creation.h"
+#include "platform/platform.h"
 
 struct cont_destroying {
 	d_list_t link;
@@ -772,6 +773,8 @@ cont_step_up(struct pool_svc *svc)
 	d_list_init(&cs->destroying);
 	d_list_init(&cs->budgets);
 	ult_mutex_init(&cs->snap_lock);
+	cs->term_wall_ns = plat_realtime_ns();
+	cs->term_boot_ns = plat_boot_ns();
 	svc->ps_cont = cs;
 	return 0;
 }

@@ -2,6 +2,9 @@
 /**
  * The history of a container in the pool service. Only the service decides which moments exist, so all targets agree on them as
  * they do on snapshots. It has no timer: targets ask for the expiry of old moments (cont_tgt_history.c).
+ *
+ * Moments do not expire by the logical clock, which follows the fastest host of the whole system. They expire by the slowest
+ * wall clock of the pool's engines, and no faster than time passes at the leader.
  */
 #define D_LOGFAC LOG_FAC_CONTAINER
 #include <daos_errno.h>
@@ -9,11 +12,24 @@
 #include "base/log.h"
 #include "base/prop_table.h"
 #include "container/cont_internal.h"
+#include "platform/platform.h"
+
+#define DRIFT_SHARE 64U /**< A wall clock that was set forward is believed by this part of the time that passes. */
 
 static daos_epoch_t
 now(void)
 {
 	return hlc_get(dss_hlc(dss_engine()));
+}
+
+/** The leader's wall clock, without the jumps forward that it has made in this term. */
+static daos_epoch_t
+steady_now(const struct pool_svc *svc)
+{
+	const struct cont_svc *cs = svc->ps_cont;
+	uint64_t               elapsed_ns = plat_boot_ns() - cs->term_boot_ns;
+
+	return hlc_from_unix_ns(MIN_OF(plat_realtime_ns(), cs->term_wall_ns + elapsed_ns + elapsed_ns / DRIFT_SHARE));
 }
 
 /* ---- settings ---- */
@@ -43,7 +59,7 @@ settings_apply(struct pool_op *op, const uuid_t cont, const daos_prop_t *prop, s
 	history->locked = prop_list_num(prop, DAOS_PROP_CO_HISTORY_LOCK, history->locked);
 	if (!cont_history_may_become(&before, history))
 		return -DER_NO_PERM;
-	cont_history_begin(history, now(), 0);
+	cont_history_begin(history, now(), 0, 0);
 	if (history->locked && cont_history_period(history, VOS_DAYS) == 0)
 		return -DER_INVAL;
 	return cont_pins_put_timeline(op->tx, op->rpc, cont, &before, false, ret_snaps);
@@ -83,7 +99,8 @@ cont_history_check_unlocked(struct pool_op *op, const uuid_t cont)
 enum step { STEP_BEGIN, STEP_FINISH };
 
 MAY_YIELD static int
-step_commit(struct pool_svc *svc, crt_rpc_t *rpc, const uuid_t cont, enum step step, daos_epoch_t cut, struct cont_snaps *ret_snaps)
+step_commit(struct pool_svc *svc, crt_rpc_t *rpc, const uuid_t cont, enum step step, daos_epoch_t reached, daos_epoch_t cut,
+	    struct cont_snaps *ret_snaps)
 {
 	struct cont_history before;
 	struct rdb_tx      *tx;
@@ -96,7 +113,7 @@ step_commit(struct pool_svc *svc, crt_rpc_t *rpc, const uuid_t cont, enum step s
 		return pool_tx_end(svc, tx, true, rc);
 	before = *cont_history_of(ret_snaps);
 	if (step == STEP_BEGIN) {
-		cont_history_begin(&cont_timeline_edit(ret_snaps)->history, now(), cut);
+		cont_history_begin(&cont_timeline_edit(ret_snaps)->history, now(), reached, cut);
 		rc = cont_pins_put_timeline(tx, rpc, cont, &before, cut != 0, ret_snaps);
 	} else {
 		cont_history_finish(&cont_timeline_edit(ret_snaps)->history, now());
@@ -109,14 +126,15 @@ MAY_YIELD int
 cont_history_settle(struct pool_svc *svc, crt_rpc_t *rpc, const uuid_t cont, daos_epoch_t cut)
 {
 	struct cont_snaps first, second;
-	int               rc = cont_tgts_probe(svc);
+	daos_epoch_t      slowest;
+	int               rc = cont_tgts_slowest_clock(svc, &slowest);
 
 	if (rc == 0)
-		rc = step_commit(svc, rpc, cont, STEP_BEGIN, cut, &first);
+		rc = step_commit(svc, rpc, cont, STEP_BEGIN, MIN_OF(slowest, steady_now(svc)), cut, &first);
 	if (rc == 0)
 		rc = cont_tgts_snaps(svc, cont, first, true);
 	if (rc == 0)
-		rc = step_commit(svc, rpc, cont, STEP_FINISH, 0, &second);
+		rc = step_commit(svc, rpc, cont, STEP_FINISH, 0, 0, &second);
 	/* A target that misses the second step asks for it later. */
 	if (rc == 0 && cont_history_is_changing(cont_history_of(&first)))
 		(void)!cont_tgts_snaps(svc, cont, second, true);
@@ -148,9 +166,10 @@ history_read(struct pool_svc *svc, crt_rpc_t *rpc, struct cont_history *ret_hist
 }
 
 static bool
-needs_steps(const struct cont_history *history, daos_epoch_t epoch)
+needs_steps(const struct pool_svc *svc, const struct cont_history *history, daos_epoch_t epoch)
 {
-	return cont_history_due(history) <= now() || vos_moments_last(&history->offered, epoch) > history->final;
+	return cont_history_due(history) <= cont_history_clock(history, now(), steady_now(svc)) ||
+	       vos_moments_last(&history->offered, epoch) > history->final;
 }
 
 /** As history_read(), after the changes that are due, and when the moments up to @epoch are final. */
@@ -161,11 +180,11 @@ history_read_settled(struct pool_svc *svc, crt_rpc_t *rpc, daos_epoch_t epoch, s
 	struct cont_svc              *cs = svc->ps_cont;
 	int                           rc = history_read(svc, rpc, ret_history);
 
-	if (rc != 0 || !needs_steps(ret_history, epoch))
+	if (rc != 0 || !needs_steps(svc, ret_history, epoch))
 		return rc;
 	ult_mutex_lock(&cs->snap_lock);
 	rc = history_read(svc, rpc, ret_history);
-	if (rc == 0 && needs_steps(ret_history, epoch))
+	if (rc == 0 && needs_steps(svc, ret_history, epoch))
 		rc = cont_history_settle(svc, rpc, in->cont.b, 0);
 	ult_mutex_unlock(&cs->snap_lock);
 	return rc != 0 ? rc : history_read(svc, rpc, ret_history);

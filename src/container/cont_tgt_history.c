@@ -70,7 +70,7 @@ expiry_ns(const struct cont_child *cc)
 	due = cont_child_is_informed(cc) ? cont_history_due(&cc->cc_timeline.history) : 0;
 	if (due == DAOS_EPOCH_MAX)
 		return UINT64_MAX;
-	now = now_of(cc->cc_tgt);
+	now = cont_history_clock(&cc->cc_timeline.history, now_of(cc->cc_tgt), hlc_from_unix_ns(plat_realtime_ns()));
 	now_ns = plat_now_ns();
 	return MAX_OF(due > now ? hlc_span_to_ns(due - now) : 0, quiet_ns > now_ns ? quiet_ns - now_ns : 0);
 }

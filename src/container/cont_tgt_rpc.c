@@ -5,6 +5,7 @@
 #include "base/fault.h"
 #include "base/log.h"
 #include "container/cont_internal.h"
+#include "platform/platform.h"
 
 /** Run on each target of the pool; nothing where the pool isn't. */
 struct each {
@@ -168,6 +169,7 @@ cont_tgt_snaps_handler(crt_rpc_t *rpc)
 
 	out->rc = from_client(rpc) ? -DER_NO_PERM : on_each(in->pool.b, snaps_in_iv, snaps_one, in);
 	out->knows_timeline = true;
+	out->wall_clock = hlc_from_unix_ns(plat_realtime_ns());
 	crt_reply_send(rpc);
 }
 

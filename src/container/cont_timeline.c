@@ -102,19 +102,26 @@ cont_history_due(const struct cont_history *history)
 	return due;
 }
 
-void
-cont_history_begin(struct cont_history *history, daos_epoch_t now, daos_epoch_t cut)
+daos_epoch_t
+cont_history_clock(const struct cont_history *history, daos_epoch_t now, daos_epoch_t reached)
 {
+	return cont_history_is_changing(history) ? now : MIN_OF(now, reached);
+}
+
+void
+cont_history_begin(struct cont_history *history, daos_epoch_t now, daos_epoch_t reached, daos_epoch_t cut)
+{
+	reached = MIN_OF(reached, now);
 	for (enum vos_tier tier = 0; tier < VOS_TIER_NR; tier++) {
 		uint64_t      span = span_of(cont_history_period(history, tier));
 		daos_epoch_t *offered = &history->offered.from[tier], *kept = &history->kept.from[tier];
-		daos_epoch_t  from = now > span ? now - span : 0;
+		daos_epoch_t  from = reached > span ? reached - span : 0;
 
 		if (!history->locked && cut > from)
 			from = MIN_OF(cut, now);
 		if (span == 0)
 			*offered = 0;
-		else if (*offered != 0 && (cut != 0 || now >= tier_due(history, tier)))
+		else if (*offered != 0 && (cut != 0 || reached >= tier_due(history, tier)))
 			*offered = MAX_OF(*offered, vos_tier_ceil(tier, from));
 		history->readable.from[tier] = span != 0 && *offered == 0 ? vos_tier_ceil(tier, now) : *offered;
 		if (*kept == 0)

@@ -42,7 +42,7 @@ def test_a_single_host_returns_with_its_data_disk_alone():
         expect_right(c.dmg('pool', 'query', 'tank').rc == 0, 'the pool cannot be reached')
 
 
-@pytest.mark.known_defect('bad-page-erases-a-shard')
+@pytest.mark.known_defect('damaged-shard-unread')
 def test_a_bad_page_does_not_cost_the_last_copy_of_another_file():
     with Cluster(engines=2, targets=1, disk='256MiB') as c:
         c.up().pool('tank', '200MB', '--properties=rd_fac:1')
@@ -55,7 +55,7 @@ def test_a_bad_page_does_not_cost_the_last_copy_of_another_file():
         c.start_server(1)
         wait_until('the damage is found', lambda: 'damaged' in c.dmg('system', 'events').out)
         wait_for_pool(c, 'available', [])
-        expect_right(outcome((mnt / 'thesis').read_bytes) == thesis, 'the intact copy was erased')
+        expect_right(outcome((mnt / 'thesis').read_bytes) == thesis, 'the intact copy is not used')
 
 
 # ---- hosts that return ----

@@ -18,7 +18,7 @@ take_steps(struct cont_history *history, daos_epoch_t now, daos_epoch_t cut)
 {
 	struct vos_moments before = history->offered;
 
-	cont_history_begin(history, now, cut);
+	cont_history_begin(history, now, now, cut);
 	for (enum vos_tier tier = 0; tier < VOS_TIER_NR; tier++)
 		assert_true(before.from[tier] == 0 ? history->offered.from[tier] == 0
 						   : history->kept.from[tier] == before.from[tier]);
@@ -46,6 +46,22 @@ seconds_thin_to_hours_and_days(void **state)
 		assert_int_equal(vos_moments_last(&history.kept, now - 35 * DAY), 0);
 	}
 	assert_true(change_nr < 60 * 10);
+}
+
+static void
+a_logical_clock_that_leads_expires_nothing(void **state)
+{
+	for (uint64_t locked = 0; locked <= 1; locked++) {
+		struct cont_history history = {.periods = {DAY / SECOND, 0, 30 * DAY / SECOND}, .locked = locked};
+
+		take_steps(&history, DAY, 0);
+		cont_history_begin(&history, 41 * DAY, DAY + HOUR, locked ? 40 * DAY : 0);
+		cont_history_finish(&history, 41 * DAY);
+		assert_true(vos_moments_have(&history.offered, DAY + SECOND));
+		assert_true(cont_history_due(&history) > cont_history_clock(&history, 41 * DAY, DAY + HOUR));
+		cont_history_begin(&history, 43 * DAY, 3 * DAY, 0);
+		assert_int_equal(history.offered.from[VOS_SECONDS], 2 * DAY);
+	}
 }
 
 static void
@@ -84,6 +100,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(seconds_thin_to_hours_and_days),
+		cmocka_unit_test(a_logical_clock_that_leads_expires_nothing),
 		cmocka_unit_test(only_an_unlocked_history_is_cut_and_nothing_returns),
 		cmocka_unit_test(a_malformed_timeline_is_refused),
 	};
