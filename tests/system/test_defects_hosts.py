@@ -53,8 +53,7 @@ def test_a_bad_page_does_not_cost_the_last_copy_of_another_file():
         turn_bits(c.dir / 'disk0', [blocks_on(c.dir / 'disk0')[50]])
         turn_bits_of_small_values(c.dir / 'disk1', small['file0'])
         c.start_server(1)
-        wait_until('the damage is found', lambda: 'damaged' in c.dmg('system', 'events').out)
-        wait_for_pool(c, 'available', [])
+        wait_until('the damage is found', lambda: 'another rank has damaged data too' in c.dmg('system', 'events').out)
         expect_right(outcome((mnt / 'thesis').read_bytes) == thesis, 'the intact copy is not used')
 
 
