@@ -111,7 +111,7 @@ rdb_tx_grows(const struct rdb_tx *tx)
 	return tx->growth > 0;
 }
 
-/** The log is only full until the snapshot that snap_take() has begun is stored. */
+/** The log is only full until the snapshot that snap_take() has begun is stored, so the caller may ask again. */
 static int
 check_space(const struct rdb_tx *tx)
 {
@@ -121,7 +121,9 @@ check_space(const struct rdb_tx *tx)
 
 	if (rdb_tx_grows(tx) && db->state_bytes + tx->growth > share + tx->level * (share / RESERVE_DIVISOR))
 		return -DER_NOSPACE;
-	return rdb_store_log_bytes(db->store) + tx->buf.len > log_max ? -DER_NOSPACE : 0;
+	if (rdb_store_log_bytes(db->store) + tx->buf.len <= log_max)
+		return 0;
+	return db->snap_put != NULL ? -DER_INPROGRESS : -DER_NOSPACE;
 }
 
 MAY_YIELD int
