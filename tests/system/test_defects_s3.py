@@ -6,6 +6,7 @@ import cluster
 from cluster import Cluster, expect_right, store
 from defects import attempts, outcome, write_synced
 from s3_http import Connection
+from s3_oracle import BROKEN_DOWNLOAD, Site, Violation
 from test_full_metadata import fill
 from test_s3 import Gateway
 from test_s3_serving import Receiver
@@ -137,6 +138,17 @@ def test_a_download_outlives_the_removal_of_its_file(c, connect, ann):
             store(mnt)
             received = outcome(sum, map(len, iter(lambda: response.read(1 << 20), b'')))
             expect_right(received == size, 'the gateway has closed the connection')
+
+
+@pytest.mark.known_defect('open-file-is-removed')
+def test_the_s3_oracle_passes_while_its_mount_reads_during_changes(c):
+    site = Site(c)
+    site.avoid = [BROKEN_DOWNLOAD]
+    for nr in attempts():
+        try:
+            site.run_round(nr, has_versions=False)
+        except Violation as violation:
+            expect_right(False, str(violation))
 
 
 # ---- rights ----
