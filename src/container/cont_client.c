@@ -63,11 +63,13 @@ int
 cont_svc_call(tse_task_t *task, struct dc_cont *cont, uint32_t idx, void *in, size_t in_bytes, dc_rpc_done_t done, void *arg)
 {
 	struct cont_in_head *head = in;
+	struct dc_svc_call   call = {.opc = CONT_OPC(idx), .may_wait = true, .in_bytes = in_bytes, .done = done, .arg = arg};
 
+	call.may_repeat = idx == CONT_ALLOC_OIDS; /* that only leaves some IDs unused */
 	D_ASSERT(!uuid_is_null(cont->dc_uuid)); /* it is open */
 	uuid_copy(head->cont.b, cont->dc_uuid);
 	uuid_copy(head->cont_hdl.b, cont->dc_hdl);
-	return dc_pool_svc_call(task, cont->dc_pool, CONT_OPC(idx), in, in_bytes, done, arg);
+	return dc_pool_svc_send(task, cont->dc_pool, &call, in);
 }
 
 int

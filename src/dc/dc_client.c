@@ -12,7 +12,9 @@
 #include "base/hlc.h"
 #include "base/log.h"
 #include "base/rank_list.h"
+#include "cart/crt_cut.h"
 #include "dc/dc_internal.h"
+#include "dc/dc_outage.h"
 #include "na/auth/na_secure.h"
 #include "platform/platform.h"
 
@@ -94,6 +96,7 @@ client_net_init(struct client *cl, const struct client_attr *attr)
 			cl->att->provider, cl->att->interface, DP_RC(rc));
 		return rc;
 	}
+	crt_reconnect_after_cuts(cl->crt);
 	rc = crt_group_set(cl->crt, MAX_OF(cl->att->map_version, 1u), cl->att->member_nr,
 			   cl->att->members);
 	if (rc != 0)
@@ -280,6 +283,34 @@ client_members_set(struct client *cl, uint32_t version, uint32_t nr, const struc
 		rc = dc_attach_set_members(cl->att, nr, members);
 	pthread_mutex_unlock(&cl->lock);
 	return rc != 0 ? rc : crt_group_set(cl->crt, version, nr, members);
+}
+
+/* ---- outages ---- */
+
+void
+client_set_waits(struct client *cl, bool waits)
+{
+	cl->waits = waits;
+}
+
+bool
+client_waits(const struct client *cl)
+{
+	return cl->waits;
+}
+
+void
+client_set_write_fence(struct client *cl, struct dc_write_fence *fence)
+{
+	cl->write_fence = fence;
+}
+
+int
+client_write_fence_check(const struct client *cl, const uuid_t cont, daos_obj_id_t oid)
+{
+	struct dc_write_fence *fence = cl->write_fence;
+
+	return fence == NULL ? 0 : fence->check(fence, cont, oid);
 }
 
 /* ---- what others ask ---- */

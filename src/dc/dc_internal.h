@@ -116,6 +116,9 @@ struct client {
 	uint32_t            module_up_nr;
 	void               *module_data[DC_MODULE_NR];
 
+	_Atomic bool                     waits; /* dc_outage.h */
+	_Atomic(struct dc_write_fence *) write_fence;
+
 	pthread_mutex_t     lock; /* everything below; innermost */
 	struct dc_attach   *att;
 	struct dc_ctx      *sync_ctxs[DC_SYNC_CTX_NR_MAX];

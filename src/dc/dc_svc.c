@@ -8,7 +8,8 @@
  * there is a pause, each a quarter longer than the one before up to PAUSE_NS_MAX,
  * with a random part so that clients do not come back together. The overall deadline ends the call
  * with the last error seen; or DAOS_SVC_LOST_S, while in each round half of the replicas or more are out of the system or have lost
- * their part of the service: it can only answer when somebody brings them back.
+ * their part of the service: it can only answer when somebody brings them back. The deadline moves on for as long as the call waits
+ * through an outage (dc_outage.h).
  *
  * A call has a name (ds_name), the same in all copies of its request from the first that may have been carried out, so that
  * the service recognizes the others. A name has a time. It is the service's, as heard in its last reply and carried on by
@@ -29,11 +30,13 @@
 #include "base/log.h"
 #include "base/rank_list.h"
 #include "dc/dc_internal.h"
+#include "dc/dc_outage.h"
 #include "dc/dc_svc.h"
 #include "platform/platform.h"
 
 #define PAUSE_NS_MIN (20 * NSEC_PER_MSEC)
 #define PAUSE_NS_MAX (2 * NSEC_PER_SEC)
+#define PAUSE_NS_WAITING (500 * NSEC_PER_MSEC) /* the most for a call that waits: its program should go on soon after an outage */
 #define HOP_NR_MAX   4
 
 /* ---- RPCs ---- */
@@ -341,11 +344,23 @@ svc_call_is_lost(struct svc_call *call, uint64_t now)
 	return call->lost_ns != 0 && now - call->lost_ns >= call->patience_ns;
 }
 
+/** Moves the deadline on, if the call waits through outages. */
+static void
+svc_call_prolong(struct svc_call *call, uint64_t now)
+{
+	if (!call->c.may_wait || !client_waits(call->dctx->cl))
+		return;
+	call->deadline_ns = MAX_OF(call->deadline_ns, now + DC_SVC_TIMEOUT_S * NSEC_PER_SEC);
+	call->pause_ns = MIN_OF(call->pause_ns, PAUSE_NS_WAITING);
+}
+
 static void
 svc_call_pause(struct svc_call *call)
 {
-	uint64_t pause = call->pause_ns + plat_random() % call->pause_ns, now = plat_now_ns();
+	uint64_t pause, now = plat_now_ns();
 
+	svc_call_prolong(call, now);
+	pause = call->pause_ns + plat_random() % call->pause_ns;
 	if (now + pause >= call->deadline_ns || svc_call_is_lost(call, now)) {
 		svc_call_give_up(call);
 		return;
@@ -413,13 +428,15 @@ svc_call_next(struct svc_call *call, const struct dc_svc_reply *reply)
 	svc_call_pause(call);
 }
 
-/** The call's name was refused, though nothing was carried out under it: try again with another. */
+/** The call's name was refused, and no harm was done under it: try again with another. */
 static bool
 svc_call_renamed(struct svc_call *call, const struct dc_svc_reply *reply)
 {
-	if (call->begun || reply->time == 0 || call->hop_nr >= HOP_NR_MAX || dc_task_is_aborted(call->task))
+	if ((call->begun && !call->c.may_repeat) || reply->time == 0 || call->hop_nr >= HOP_NR_MAX ||
+	    dc_task_is_aborted(call->task))
 		return false;
 	call->hop_nr++;
+	call->begun = false;
 	svc_time_heard(call->c.svc, reply->time, true);
 	svc_call_try(call, call->rank);
 	return true;
@@ -477,6 +494,7 @@ svc_call_try(struct svc_call *call, d_rank_t rank)
 	int	   rc;
 
 	svc_call_check(call);
+	svc_call_prolong(call, now);
 	if (now >= call->deadline_ns) {
 		svc_call_give_up(call);
 		return;
@@ -504,7 +522,7 @@ svc_call_try(struct svc_call *call, d_rank_t rank)
 	(void)crt_req_send(rpc, svc_call_replied, call);
 }
 
-/** Seconds; not a number, or none: as long as for anything else. */
+/** Seconds; not a number, or none: only the deadline counts. */
 static uint64_t
 patience_ns(uint32_t timeout_s)
 {
@@ -512,7 +530,7 @@ patience_ns(uint32_t timeout_s)
 	char       *end = NULL;
 	uint64_t    s = text != NULL ? strtoull(text, &end, 10) : 0;
 
-	return (text == NULL || end == text || *end != '\0' ? timeout_s : MIN_OF(s, timeout_s)) * NSEC_PER_SEC;
+	return text == NULL || end == text || *end != '\0' ? UINT64_MAX : MIN_OF(s, timeout_s) * NSEC_PER_SEC;
 }
 
 int

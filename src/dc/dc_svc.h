@@ -61,6 +61,8 @@ struct dc_svc_call {
 	struct dc_svc *svc;
 	crt_opcode_t   opc;
 	uint32_t       timeout_s; /**< overall; 0: DC_SVC_TIMEOUT_S */
+	bool           may_wait;  /**< it has no overall limit while client_waits() */
+	bool           may_repeat; /**< it does no harm if it is carried out twice, so it can take a new name at any time */
 	const void    *in;        /**< the struct of the request's input, copied for each attempt */
 	size_t         in_bytes;
 	/**

@@ -164,6 +164,10 @@ mount_opt(struct dfuse_args *a, const char *opt, size_t len, char *err, size_t e
 		return 0;
 	if (is_word(opt, len, "ro")) {
 		a->read_only = true;
+	} else if (is_word(opt, len, "soft") || is_word(opt, len, "hard")) {
+		a->soft_choice = *opt == 's' ? DFUSE_CHOICE_ON : DFUSE_CHOICE_OFF;
+	} else if (is_word(opt, len, "bg")) {
+		a->early = true;
 	} else if (is_word(opt, len, "multi_user")) {
 		a->multi_user = true;
 	} else if (is_word(opt, len, "devices")) { /* not "dev": mount.fuse3 passes that unasked */
@@ -354,6 +358,8 @@ check(struct dfuse_args *a, char *err, size_t err_bytes)
 			 a->mountpoint);
 	else if (a->read_leases_choice == DFUSE_CHOICE_ON && (!a->caching || a->exported || a->on_descriptor))
 		snprintf(err, err_bytes, "read_leases cannot be used together with --disable-caching, --export or /dev/fd/N");
+	else if (a->early && (a->dump_handles[0] != '\0' || a->read_handles[0] != '\0'))
+		snprintf(err, err_bytes, "bg cannot be used together with --dump-handles or --read-handles");
 	else if (a->path[0] != '\0' && a->pool[0] != '\0')
 		snprintf(err, err_bytes, "--path cannot be used together with a pool");
 	else
@@ -471,6 +477,8 @@ dfuse_args_usage(const char *program)
 	       "                             dirsync makes each change of a name durable without an fsync\n"
 	       "                             no_read_leases caches for fixed times, and not until the engines recall\n"
 	       "                             private_snapshots closes .snapshots to the other users of the mount\n"
+	       "                             bg mounts at once, and lets programs wait until the engines are up\n"
+	       "                             soft fails calls after 180 s without the engines, instead of waiting\n"
 	       "  -v, --version              print the version\n"
 	       "  -h, --help                 print this help\n",
 	       program, program);

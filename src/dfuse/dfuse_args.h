@@ -40,6 +40,8 @@ struct dfuse_args {
 	bool        no_io_uring;         /**< requests come through the device, whatever the kernel offers */
 	bool              supervised;          /**< a supervisor replaces the daemon after a crash, or for an upgrade */
 	bool              upgrade;             /**< do not mount: replace the daemon of the mount point */
+	enum dfuse_choice soft_choice;         /**< calls fail after a time without the engines */
+	bool              early;               /**< mount first, and then wait for the agent and the engines */
 	bool        show_help, show_version;
 };
 

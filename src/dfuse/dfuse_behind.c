@@ -8,6 +8,9 @@
  * An extent is sent when it reaches the end of its window, when it is in the way or a second old, and when a request needs it.
  * The other dirty extents of its window go with it. One task stores this *batch* with one write, which leaves the gaps untouched.
  *
+ * An outage does not fail a batch. On a soft mount the client gives up after a time. That is a *stall*: the task writes the batch
+ * again, and only the requests that wait for the file fail.
+ *
  * Invariants, checked by behind_check_invariants():
  *   1. The extents of a file do not overlap, so the order in which they are stored does not matter.
  *   2. An extent lies within one aligned window of DFUSE_IO_BYTES, and does not change while it is in flight.
@@ -80,6 +83,7 @@ struct dfuse_behind {
 	uint32_t              extent_nr, dirty_nr;
 	size_t                room; /* of all extents */
 	uint64_t              last_serial;
+	uint64_t              stall_nr;
 	bool                  has_timer;
 	bool                  is_bypassed; /* see dfuse_behind_bypass() */
 	enum behind_state     state;
@@ -278,17 +282,40 @@ batch_write(struct dfuse_inode *inode, struct extent_batch *batch)
 	return rc == EDQUOT || rc == ENOSPC || rc == EFBIG ? batch_write_singly(inode, batch) : rc;
 }
 
+/** What libdfs returns when the client has stopped retrying. */
+static bool
+is_outage(int error)
+{
+	return error == ETIMEDOUT || error == EHOSTUNREACH || error == EAGAIN || error == EBUSY;
+}
+
+static MAY_YIELD int
+batch_store(struct dfuse_behind *file, struct extent_batch *batch)
+{
+	for (;;) {
+		int rc = dfuse_locks_check(file->inode);
+
+		if (rc == 0)
+			rc = batch_write(file->inode, batch);
+		if (!is_outage(rc) || !dfuse_pause(TICK_NS))
+			return rc;
+		ult_mutex_lock(&file->lock);
+		file->stall_nr++;
+		ult_cond_broadcast(&file->stored);
+		ult_mutex_unlock(&file->lock);
+	}
+}
+
 static MAY_YIELD void
 batch_run(void *arg)
 {
 	struct extent_batch *batch = arg;
 	struct dfuse_behind *file = batch->extents[0]->file;
 	struct dfuse_inode  *inode = file->inode;
-	int                  rc = dfuse_locks_check(inode);
+	int                  rc;
 
 	readlease_change_count(inode, 0);
-	if (rc == 0)
-		rc = batch_write(inode, batch);
+	rc = batch_store(file, batch);
 	if (rc != 0) { /* the kernel has pages and a size that the engines lack */
 		inode->pages_doubted = true;
 		readlease_attrs_forget(inode);
@@ -387,31 +414,54 @@ timer_run(void *arg)
 	dfuse_inode_put(file->d, file->inode, 1);
 }
 
-/** The caller holds the lock. Extents that are made meanwhile are not waited for, so a busy writer cannot starve the caller. */
-static MAY_YIELD void
-extents_flush(struct dfuse_behind *file)
+/**
+ * The caller holds the lock. Extents that are made meanwhile are not waited for, so a busy writer cannot starve the caller.
+ * Returns false after a stall.
+ */
+static MAY_YIELD bool
+extents_try_flush(struct dfuse_behind *file)
 {
-	uint64_t       last_serial = file->last_serial;
+	uint64_t       last_serial = file->last_serial, stall_nr = file->stall_nr;
 	struct extent *extent;
 
 	while ((extent = d_list_first(&file->extents, struct extent, link)) != NULL && extent->serial <= last_serial) {
+		if (file->stall_nr != stall_nr)
+			return false;
 		d_list_for_each(extent, &file->extents, link)
 			if (extent->serial <= last_serial)
 				extent_send(extent);
 		progress_await(file);
 	}
+	return true;
+}
+
+static MAY_YIELD void
+extents_flush(struct dfuse_behind *file)
+{
+	while (!extents_try_flush(file))
+		;
+}
+
+/** EIO after a stall. */
+static MAY_YIELD int
+inode_try_flush(struct dfuse_inode *inode)
+{
+	struct dfuse_behind *file = inode->behind;
+	bool                 is_flushed;
+
+	if (LIKELY(!dfuse_behind_has_data(inode)))
+		return 0;
+	ult_mutex_lock(&file->lock);
+	is_flushed = extents_try_flush(file);
+	ult_mutex_unlock(&file->lock);
+	return is_flushed ? 0 : EIO;
 }
 
 MAY_YIELD void
 dfuse_behind_flush(struct dfuse_inode *inode)
 {
-	struct dfuse_behind *file = inode->behind;
-
-	if (LIKELY(!dfuse_behind_has_data(inode)))
-		return;
-	ult_mutex_lock(&file->lock);
-	extents_flush(file);
-	ult_mutex_unlock(&file->lock);
+	while (inode_try_flush(inode) != 0)
+		;
 }
 
 MAY_YIELD int
@@ -522,10 +572,14 @@ static MAY_YIELD bool
 piece_buffer(struct dfuse_behind *file, const char *buf, size_t bytes, off_t from)
 {
 	struct extent *extent = NULL;
+	uint64_t       stall_nr = file->stall_nr;
 	size_t         at;
 
-	while (may_buffer(file) && !place_find(file, from, bytes, &extent))
+	while (may_buffer(file) && !place_find(file, from, bytes, &extent)) {
+		if (file->stall_nr != stall_nr)
+			return false;
 		progress_await(file);
+	}
 	if (!may_buffer(file))
 		return false;
 	if (extent == NULL)
@@ -590,7 +644,8 @@ write_through(struct dfuse_behind *file, uint64_t fh, const void *buf, size_t by
 {
 	int rc = 0;
 
-	extents_flush(file);
+	if (!extents_try_flush(file))
+		return EIO;
 	if (file->state == BEHIND_FAILS && was_open_at(&file->failure, fh)) {
 		file->state = BEHIND_PROBES;
 		return file->failure.error;
@@ -614,8 +669,8 @@ dfuse_behind_write(struct dfuse *d, struct dfuse_inode *inode, const struct fuse
 	int                  rc = 0;
 
 	if (file == NULL) {
-		dfuse_behind_flush(inode);
-		return write_at(inode, buf, bytes, off);
+		rc = inode_try_flush(inode);
+		return rc != 0 ? rc : write_at(inode, buf, bytes, off);
 	}
 	ult_mutex_lock(&file->lock);
 	if (!range_buffer(file, buf, bytes, off))
@@ -706,20 +761,35 @@ needs_stored_data(const struct fuse_buf *buf)
 	return false;
 }
 
-MAY_YIELD void
+/** The kernel repeats neither the release of a file nor that of its locks. */
+static bool
+must_run(const struct fuse_buf *buf, const struct dfuse_inode *inode)
+{
+	uint32_t opcode = ((const struct fuse_in_header *)buf->mem)->opcode;
+
+	return opcode == FUSE_RELEASE || (opcode == FUSE_FLUSH && inode->locked != NULL);
+}
+
+MAY_YIELD int
 dfuse_behind_request_begin(struct dfuse *d, const struct fuse_buf *buf, struct dfuse_behind_request *ret_request)
 {
 	fuse_ino_t nodes[] = {((const struct fuse_in_header *)buf->mem)->nodeid, dfuse_request_second_node(buf)};
+	int        rc = 0;
 
 	*ret_request = (struct dfuse_behind_request){0};
 	if (LIKELY(d->behind_bytes == 0) || !needs_stored_data(buf))
-		return;
+		return 0;
 	for (unsigned i = 0; i < ARRAY_NR(nodes) && nodes[i] != 0; i++) { /* the request outlives a program that is killed */
 		ret_request->inodes[i] = dfuse_inode_of(d, nodes[i]);
 		dfuse_itable_get(d->itable, &ret_request->inodes[i]->ie);
 	}
-	for (unsigned i = 0; i < ARRAY_NR(nodes) && nodes[i] != 0; i++)
-		dfuse_behind_flush(ret_request->inodes[i]);
+	for (unsigned i = 0; i < ARRAY_NR(nodes) && nodes[i] != 0 && rc == 0; i++) {
+		if (must_run(buf, ret_request->inodes[i]))
+			dfuse_behind_flush(ret_request->inodes[i]);
+		else
+			rc = inode_try_flush(ret_request->inodes[i]);
+	}
+	return rc;
 }
 
 void

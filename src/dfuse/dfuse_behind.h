@@ -36,7 +36,8 @@ void dfuse_behind_free(struct dfuse_inode *inode);
 struct dfuse_behind_request {
 	struct dfuse_inode *inodes[2]; /**< references, or NULL */
 };
-/** Flushes the files of a request that reads, changes or shows their stored data. */
-MAY_YIELD void dfuse_behind_request_begin(struct dfuse *d, const struct fuse_buf *buf, struct dfuse_behind_request *ret_request);
+/** Flushes the files of a request that reads, changes or shows their stored data. EIO: a soft mount gives the request up */
+MAY_YIELD int dfuse_behind_request_begin(struct dfuse *d, const struct fuse_buf *buf,
+					 struct dfuse_behind_request *ret_request) MUST_CHECK;
 /** After the reply. */
 void dfuse_behind_request_end(struct dfuse *d, struct dfuse_behind_request *request);

@@ -14,6 +14,24 @@ dfuse_holder_init(struct dfuse_holder *h, dfs_t *dfs, unsigned life_sec)
 	ult_mutex_init(&h->lock);
 }
 
+/** After each change of h->stored. */
+static void
+validity_publish(struct dfuse_holder *h)
+{
+	h->valid_id = h->stored.id;
+	h->valid_until_ns = h->stored.sent_ns + h->life_ns / 2;
+}
+
+int
+dfuse_holder_peek(const struct dfuse_holder *h, uint64_t id)
+{
+	bool is_late = plat_boot_ns() > h->valid_until_ns; /* read first, so that it is not newer than the ID */
+
+	if (h->valid_id != id)
+		return ENOLCK;
+	return is_late ? EAGAIN : 0;
+}
+
 /** With the lock held, as the next. If it was too late there is no holder afterwards. */
 static int
 renew(struct dfuse_holder *h)
@@ -23,14 +41,14 @@ renew(struct dfuse_holder *h)
 
 	if (rc == 0 && h->stored.id != 0 && h->stored.got_ns - previous_ns > h->life_ns / 2)
 		h->term++;
-	if (rc != ENOENT)
-		return rc;
-	if (h->use == DFUSE_HOLDER_OF_LOCKS)
+	if (rc == ENOENT && h->use == DFUSE_HOLDER_OF_LOCKS)
 		D_ERROR("the file locks of this mount are lost, because it could not renew them for %u s (--lock-timeout). "
 			"Writes to locked files fail until they are unlocked or closed\n",
 			(unsigned)(h->life_ns / NSEC_PER_SEC));
-	h->stored.id = 0;
-	return 0;
+	if (rc == ENOENT)
+		h->stored.id = 0;
+	validity_publish(h);
+	return rc == ENOENT ? 0 : rc;
 }
 
 static int
@@ -56,9 +74,12 @@ renewing_run(void *arg)
 		h->renewing = goes_on = goes_on && h->user_nr > 0;
 		if (goes_on) {
 			rc = renew(h);
+			if (rc == 0) /* a renewal that has waited through an outage is old when it returns */
+				rc = renew_if_late(h);
 		} else {
 			rc = h->stored.id == 0 ? 0 : dfs_holder_end(h->dfs, &h->stored);
 			h->stored.id = 0;
+			validity_publish(h);
 		}
 		ult_mutex_unlock(&h->lock);
 		if (rc != 0)
@@ -79,6 +100,7 @@ dfuse_holder_get(struct dfuse_holder *h, uint64_t *ret_id)
 		rc = renew_if_late(h);
 	if (rc == 0 && h->stored.id == 0)
 		rc = dfs_holder_begin(h->dfs, h->life_ns, &h->stored);
+	validity_publish(h);
 	h->user_nr += rc == 0;
 	*ret_id = h->stored.id;
 	ult_mutex_unlock(&h->lock);
@@ -122,4 +144,5 @@ dfuse_holder_adopt(struct dfuse_holder *h, const struct dfs_holder *stored)
 {
 	if (!h->renewing)
 		h->stored = *stored;
+	validity_publish(h);
 }

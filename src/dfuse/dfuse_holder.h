@@ -15,6 +15,8 @@ struct dfuse_holder {
 	uint32_t          user_nr;
 	bool              renewing; /* a ULT does */
 
+	_Atomic uint64_t valid_id, valid_until_ns; /* of `stored`, for dfuse_holder_peek() */
+
 	enum dfuse_holder_use use;
 	_Atomic uint64_t      term; /* from 1; rises with a renewal so late that others may have taken the holder for dead */
 };
@@ -26,6 +28,8 @@ MAY_YIELD int  dfuse_holder_get(struct dfuse_holder *h, uint64_t *ret_id) MUST_C
 MAY_YIELD void dfuse_holder_put(struct dfuse_holder *h);
 /** Is it still holder @id, with time to spare? Renews if need be. ENOLCK: its locks are lost */
 MAY_YIELD int dfuse_holder_confirm(struct dfuse_holder *h, uint64_t id, struct dfs_holder *ret_stored) MUST_CHECK;
+/** The same without waiting. EAGAIN: nobody knows until the next renewal */
+int dfuse_holder_peek(const struct dfuse_holder *h, uint64_t id) MUST_CHECK;
 /** Returns what the next daemon needs to go on as the same holder. */
 MAY_YIELD struct dfs_holder dfuse_holder_stored(struct dfuse_holder *h);
 /** After a restart, before any request: continues as the holder @stored, unless the holder is in use already. */

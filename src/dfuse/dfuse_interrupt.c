@@ -8,9 +8,16 @@
  * many programs do not expect it. So the program is watched: once it is to end, its request is
  * answered with EINTR. What it asked for goes on, or is given up when its time is over; the second
  * answer finds nobody. Only a wait for a file lock ends with any signal (dfuse_locks.c).
+ *
+ * EINTR tells a program that nothing has happened, so the program repeats the call. dfuse cannot watch a program in another PID
+ * namespace. Such a program therefore gets EINTR only for a request without an effect.
+ *
+ * With the answer, the kernel lets the next writer of the file in. The write of the killed program is then *abandoned*, but still
+ * in flight. Later requests for that file wait for it, so that it cannot overwrite them.
  */
 #include "dfuse/dfuse_interrupt.h"
 
+#include <fcntl.h>
 #include <linux/fuse.h>
 #include <signal.h>
 #include <stdio.h>
@@ -20,6 +27,7 @@
 
 #define LOOK_EACH_NS    (100 * NSEC_PER_MSEC)
 #define SUSPECT_EACH_NS NSEC_PER_SEC
+#define AWAIT_EACH_NS   (20 * NSEC_PER_MSEC)
 #define UNKNOWN_WAIT_NS (10 * NSEC_PER_SEC) /* of a program that cannot be seen */
 
 /* ---- requests under way ---- */
@@ -56,6 +64,8 @@ dfuse_running_del(struct dfuse_running *r, struct dfuse_running_req *req)
 
 	pthread_mutex_lock(&s->lock);
 	d_list_del(&req->link);
+	if (req->is_abandoned)
+		r->abandoned_nr--;
 	pthread_mutex_unlock(&s->lock);
 }
 
@@ -92,20 +102,101 @@ dfuse_running_find(struct dfuse_running *r, uint64_t unique, pid_t *ret_pid)
 	return found;
 }
 
-static void
-mark(struct dfuse_running *r, uint64_t unique, bool answered)
+/** What is known of a program that has got a signal. */
+enum caller_state {
+	CALLER_LIVES,
+	CALLER_UNSEEN, /* it has waited for long, and may be dying */
+	CALLER_DIES,
+};
+
+/** Returns true if the request is to be answered now. */
+static bool
+mark(struct dfuse_running *r, uint64_t unique, enum caller_state caller)
 {
 	struct dfuse_running_stripe *s = stripe_of(r, unique);
 	struct dfuse_running_req    *req;
+	bool                         answers = false;
 
 	pthread_mutex_lock(&s->lock);
 	d_list_for_each(req, &s->reqs, link) {
-		if (req->unique == unique) {
-			req->signalled = true;
-			req->answered |= answered;
+		if (req->unique != unique)
+			continue;
+		answers = caller == CALLER_DIES || (caller == CALLER_UNSEEN && !req->has_effect);
+		if (answers && req->has_effect && !req->is_abandoned) {
+			req->is_abandoned = true;
+			r->abandoned_nr++;
 		}
+		req->signalled = true;
+		req->answered |= answers;
 	}
 	pthread_mutex_unlock(&s->lock);
+	return answers;
+}
+
+/** FSYNC and FLUSH count as effects, because write(2) with O_SYNC and close(2) return their errors. */
+bool
+dfuse_request_has_effect(const struct fuse_buf *buf)
+{
+	const struct fuse_open_in *open = dfuse_request_body(buf, sizeof(*open));
+
+	switch (((const struct fuse_in_header *)buf->mem)->opcode) {
+	case FUSE_OPEN:
+		return open == NULL || (open->flags & O_TRUNC);
+	case FUSE_LOOKUP:
+	case FUSE_FORGET:
+	case FUSE_BATCH_FORGET:
+	case FUSE_GETATTR:
+	case FUSE_READLINK:
+	case FUSE_READ:
+	case FUSE_LSEEK:
+	case FUSE_STATFS:
+	case FUSE_GETXATTR:
+	case FUSE_LISTXATTR:
+	case FUSE_ACCESS:
+	case FUSE_OPENDIR:
+	case FUSE_READDIR:
+	case FUSE_READDIRPLUS:
+	case FUSE_GETLK:
+		return false;
+	}
+	return true;
+}
+
+static bool
+follows_abandoned(struct dfuse_running *r, const struct dfuse_running_req *req)
+{
+	const struct dfuse_running_req *other;
+	bool                            found = false;
+
+	for (struct dfuse_running_stripe *s = r->stripes; s < r->stripes + DFUSE_RUNNING_STRIPES && !found; s++) {
+		pthread_mutex_lock(&s->lock);
+		d_list_for_each(other, &s->reqs, link)
+			found |= other->is_abandoned && other->node == req->node && other->unique < req->unique;
+		pthread_mutex_unlock(&s->lock);
+	}
+	return found;
+}
+
+/** The killed program itself closes its files, and has to end. */
+static bool
+is_close(uint32_t opcode)
+{
+	return opcode == FUSE_FLUSH || opcode == FUSE_RELEASE || opcode == FUSE_RELEASEDIR;
+}
+
+MAY_YIELD bool
+dfuse_abandoned_await(struct dfuse *d, const struct dfuse_running_req *req, uint32_t opcode)
+{
+	if (LIKELY(d->running.abandoned_nr == 0) || !req->has_effect || is_close(opcode) || !follows_abandoned(&d->running, req))
+		return true;
+	dfuse_request_waits(true);
+	while (!req->answered && dfuse_pause(AWAIT_EACH_NS) && follows_abandoned(&d->running, req))
+		;
+	dfuse_request_waits(false);
+	if (!req->answered && !dfuse_has_ended())
+		return true;
+	dfuse_io_reply(d, req->unique, EIO); /* if its program was killed too, the kernel may have forgotten the node */
+	return false;
 }
 
 /* ---- who is killed ---- */
@@ -169,11 +260,18 @@ look_at(pid_t pid, int (*judge)(const char *status))
 	return pid == 0 ? -1 : ult_offload(look_run, &(struct look){pid, judge});
 }
 
+/** When dfuse gives up, the programs live on, and their requests may still take effect. */
+int
+dfuse_interrupt_error(const struct dfuse *d)
+{
+	return d->phase == DFUSE_ABANDONING ? EIO : EINTR;
+}
+
 /** One that came through a ring is not known to the device: its worker sees the mark, and answers. */
 static void
 answer(struct dfuse *d, uint64_t unique)
 {
-	const struct fuse_out_header out = {.len = sizeof(out), .error = -EINTR, .unique = unique};
+	const struct fuse_out_header out = {.len = sizeof(out), .error = -dfuse_interrupt_error(d), .unique = unique};
 
 	if (write(fuse_session_fd(d->session), &out, sizeof(out)) != sizeof(out) && errno != ENOENT)
 		D_WARN("cannot interrupt the request of a killed program: %s\n", strerror(errno));
@@ -206,11 +304,10 @@ dfuse_interrupt_watch(struct dfuse *d, uint64_t unique)
 		if (!dfuse_running_find(&d->running, unique, &pid)) {
 			missed++;
 		} else {
-			mark(&d->running, unique, false);
+			(void)mark(&d->running, unique, CALLER_LIVES);
 			dying = look_at(pid, dfuse_is_dying);
-			if (dying > 0 ||
-			    (dying < 0 && plat_now_ns() - begin_ns > UNKNOWN_WAIT_NS)) {
-				mark(&d->running, unique, true);
+			if ((dying > 0 || (dying < 0 && plat_now_ns() - begin_ns > UNKNOWN_WAIT_NS)) &&
+			    mark(&d->running, unique, dying > 0 ? CALLER_DIES : CALLER_UNSEEN)) {
 				answer(d, unique);
 				return;
 			}

@@ -13,6 +13,9 @@ struct dfuse_running_req {
 	d_list_t link;
 	uint64_t unique; /**< the kernel's number of it */
 	pid_t    pid;    /**< the thread that asks; 0: the kernel itself, or one we cannot see */
+	uint64_t node;
+	bool     has_effect;   /**< dfuse_request_has_effect() */
+	bool     is_abandoned; /**< it has an effect and is answered; under the lock of its stripe */
 
 	_Atomic bool signalled; /**< that thread has got a signal */
 	_Atomic bool answered;  /**< it is to end, and does not wait any more */
@@ -32,6 +35,7 @@ struct dfuse_running {
 		pthread_mutex_t lock;
 		d_list_t        reqs;
 	} stripes[DFUSE_RUNNING_STRIPES];
+	_Atomic uint32_t abandoned_nr;
 };
 
 void dfuse_running_init(struct dfuse_running *r);
@@ -50,9 +54,16 @@ int dfuse_is_dying(const char *status);
 int dfuse_is_signalled(const char *status);
 
 struct dfuse;
+struct fuse_buf;
+/** False only if a program can safely repeat the system call after this request has failed. */
+bool dfuse_request_has_effect(const struct fuse_buf *buf);
+/** Lets a request with an effect wait for the earlier ones on its node whose programs were killed. False: it must not run. */
+MAY_YIELD bool dfuse_abandoned_await(struct dfuse *d, const struct dfuse_running_req *req, uint32_t opcode);
+/** The errno of a request that is answered before its handler has ended. */
+int dfuse_interrupt_error(const struct dfuse *d);
 /** The kernel may have failed to tell of a signal for @unique: look for one until it ends. ENOMEM */
 int dfuse_interrupt_suspect(struct dfuse *d, uint64_t unique) MUST_CHECK;
 /** Until @unique ends: should its program be killed, answer it. */
 MAY_YIELD void dfuse_interrupt_watch(struct dfuse *d, uint64_t unique);
-/** Fails every request in flight with EINTR. Their handlers go on. */
+/** Fails every request in flight, when dfuse gives up. Their handlers go on. */
 void dfuse_interrupt_all(struct dfuse *d);

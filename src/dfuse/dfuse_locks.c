@@ -8,7 +8,8 @@
  *      and is released here first. A read-only container stores no locks.
  *   2. After a failed request the engines may store more. A ULT then writes the locks again until that succeeds.
  *   3. Data that was written under a lock is stored before the lock is released. The next owner sees the stored data.
- *   4. Nothing is written to a file whose locks are lost.
+ *   4. Nothing is written to a file whose locks are lost. A write that waits through an outage is not sent again until they are
+ *      renewed.
  *
  * Items 2 to 4 are about order in time. data_follows_the_lock in tests/unit/dfuse/dfuse_locks_test.c covers item 3, and
  * test_locks_end_with_their_mount in tests/system/test_posix.py covers item 4.
@@ -17,6 +18,8 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
+#include "dc/dc_call.h"
+#include "dc/dc_outage.h"
 #include "dfuse/restart/restart.h"
 #include "platform/platform.h"
 
@@ -31,6 +34,9 @@ struct dfuse_locks {
 	struct dfuse_itable *files;
 	pthread_mutex_t      lock; /* of the list */
 	d_list_t             waiters;
+
+	struct dc_write_fence fence;
+	struct client        *client;
 };
 
 /** Not a part of the inode, since a file can have several: each refers to it from its first lock on. */
@@ -58,6 +64,37 @@ struct waiter {
 
 /* ---- files with locks ---- */
 
+struct fenced_write {
+	const unsigned char *cont;
+	daos_obj_id_t        oid;
+	int                 *ret_rc;
+};
+
+static bool
+forbids_write(const struct dfuse_ientry *e, const void *arg)
+{
+	const struct dfuse_locked *f = CONTAINER_OF(e, struct dfuse_locked, ie);
+	const struct fenced_write *write = arg;
+	uint64_t                   id = f->holder;
+
+	if (id == 0 || e->oid.lo != write->oid.lo || e->oid.hi != write->oid.hi || uuid_compare(f->cont->uuid, write->cont) != 0)
+		return false;
+	*write->ret_rc = dfuse_holder_peek(&f->cont->holder, id);
+	return *write->ret_rc != 0;
+}
+
+/** Invariant 4. An earlier copy of the write may have arrived while the locks were valid. */
+static int
+fence_check(struct dc_write_fence *fence, const uuid_t cont, daos_obj_id_t oid)
+{
+	struct dfuse_locks *locks = CONTAINER_OF(fence, struct dfuse_locks, fence);
+	int                 rc = 0;
+
+	if (!dfuse_itable_has(locks->files, forbids_write, &(struct fenced_write){cont, oid, &rc}))
+		return 0;
+	return rc == EAGAIN ? -DER_AGAIN : -DER_TX_UNCERTAIN;
+}
+
 int
 dfuse_locks_init(struct dfuse *d)
 {
@@ -68,7 +105,12 @@ dfuse_locks_init(struct dfuse *d)
 	pthread_mutex_init(&d->locks->lock, NULL);
 	d_list_init(&d->locks->waiters);
 	d->locks->files = dfuse_itable_create();
-	return d->locks->files == NULL ? ENOMEM : 0;
+	if (d->locks->files == NULL)
+		return ENOMEM;
+	d->locks->fence.check = fence_check;
+	d->locks->client = client_current();
+	client_set_write_fence(d->locks->client, &d->locks->fence);
+	return 0;
 }
 
 static void
@@ -85,6 +127,8 @@ dfuse_locks_fini(struct dfuse *d)
 {
 	if (d->locks == NULL)
 		return;
+	if (d->locks->client != NULL)
+		client_set_write_fence(d->locks->client, NULL);
 	dfuse_itable_destroy(d->locks->files, locked_free);
 	pthread_mutex_destroy(&d->locks->lock);
 	free(d->locks);

@@ -27,6 +27,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 #include "dc/dc.h"
+#include "dc/dc_outage.h"
 #include "dfuse/dfuse_ring.h"
 #include "dfuse/restart/restart.h"
 #include "platform/platform.h"
@@ -390,7 +391,11 @@ request_dispatch(struct dfuse *d, struct request *r, bool changes)
 	struct readlease_request     leased = {0};
 	struct dfuse_behind_request  flushed;
 
-	dfuse_behind_request_begin(d, &r->buf, &flushed);
+	if (dfuse_behind_request_begin(d, &r->buf, &flushed) != 0) {
+		dfuse_io_reply(d, hdr->unique, EIO);
+		dfuse_behind_request_end(d, &flushed);
+		return;
+	}
 	if (d->args.read_leases)
 		readlease_request_begin(d, &r->buf, changes, &leased);
 	if (d->kills_priv && kills_priv(&r->buf) && !dfuse_tell_is_self(d, (pid_t)hdr->pid))
@@ -410,12 +415,13 @@ request_run(void *arg)
 	const struct fuse_in_header *hdr = r->buf.mem;
 	bool                         is_init = hdr->opcode == FUSE_INIT, changes = is_change(&r->buf), is_gated;
 
-	r->run = (struct dfuse_running_req){.unique = hdr->unique, .pid = (pid_t)hdr->pid};
+	r->run = (struct dfuse_running_req){.unique = hdr->unique, .pid = (pid_t)hdr->pid, .node = hdr->nodeid};
+	r->run.has_effect = dfuse_request_has_effect(&r->buf);
 	dfuse_running_add(&d->running, &r->run);
 	is_gated = dfuse_gate_enter(&d->gate, hdr->opcode);
 	if (changes)
 		d->changing_nr++;
-	if (dfuse_rollback_admit(d, &r->run, &r->buf, changes) &&
+	if (dfuse_abandoned_await(d, &r->run, hdr->opcode) && dfuse_rollback_admit(d, &r->run, &r->buf, changes) &&
 	    (d->restart == NULL || restart_request_begin(d, &r->run, &r->buf, changes)))
 		request_dispatch(d, r, changes);
 	if (d->restart != NULL)
@@ -675,6 +681,7 @@ worker_main(void *arg)
 	worker_begin(w);
 	(void)ult_eventual_wait(&w->end);
 	w->ended = true;
+	client_set_waits(loop->client, false); /* dfuse has to end, with or without the engines */
 	reading_set(w, false);
 	ult_timer_cancel(&w->stuck);
 	if (w->ring != NULL)
@@ -751,6 +758,17 @@ worker_nr(const struct dfuse_args *args)
 	return MIN_OF(MAX_OF(plat_core_nr() / 2, 1U), 8U); /* engines and users need cores, too */
 }
 
+/** Whoever sets a time limit for the client's retries wants calls to fail after it. */
+static bool
+is_soft(const struct dfuse_args *args)
+{
+	const char *limit = getenv("DAOS_OBJ_RETRY_S");
+
+	if (args->soft_choice != DFUSE_CHOICE_DEFAULT)
+		return args->soft_choice == DFUSE_CHOICE_ON;
+	return limit != NULL && *limit != '\0';
+}
+
 /** The calling thread is the first worker. */
 static MAY_YIELD int
 workers_run(struct loop *loop)
@@ -791,6 +809,7 @@ dfuse_loop(struct dfuse *d)
 		ult_eventual_init(&loop->workers[i].end);
 		ult_eventual_init(&loop->workers[i].idle);
 	}
+	client_set_waits(loop->client, !is_soft(&d->args));
 	rc = signals_open(loop);
 	if (rc == 0 && fcntl(loop->fd, F_SETFL, fcntl(loop->fd, F_GETFL) | O_NONBLOCK) != 0)
 		rc = errno;

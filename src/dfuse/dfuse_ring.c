@@ -459,7 +459,7 @@ entry_waits(struct dfuse_ring *ring, struct dfuse_ring_entry *e)
 	if (e->lent) /* invariant 2 */
 		return;
 	if (e->run->answered)
-		entry_commit(e, -EINTR, 0);
+		entry_commit(e, -dfuse_interrupt_error(ring->attr.d), 0);
 	else if (e->tick_nr == LONG_TICK_NR && e->wire.in.opcode != FUSE_RELEASE && e->wire.in.opcode != FUSE_RELEASEDIR &&
 		 dfuse_interrupt_suspect(ring->attr.d, e->unique) != 0)
 		e->tick_nr--;

@@ -46,6 +46,7 @@ obj_client_init(struct client *cl)
 	pthread_mutex_init(&oc->lock, NULL);
 	d_list_init(&oc->changes);
 	oc->retry_ns = retry_ns_from_env();
+	oc->resend_ns = OBJ_RESEND_NS_MAX;
 	client_module_set_data(cl, CRT_MOD_OBJ, oc);
 	return 0;
 }

@@ -21,6 +21,7 @@
 struct obj_client {
 	uuid_t          uuid;     /**< names this client in its changes */
 	uint64_t        retry_ns; /**< how long an operation is retried */
+	uint64_t        resend_ns; /**< OBJ_RESEND_NS_MAX, except in tests */
 	pthread_mutex_t lock;     /**< guards changes, which several contexts use, and the split maps here and of handles */
 	d_list_t        changes;  /**< struct obj_part that were sent and have no answer, oldest first */
 
@@ -147,13 +148,15 @@ struct obj_op {
 	enum obj_route            route;
 	bool                      is_probe;  /**< a read that judges a condition: obj_client_cond.c */
 	daos_epoch_t              epoch;     /**< of a read: a snapshot; 0: now */
-	uint64_t                  begin_ns;
+	uint64_t                  first_ns;  /**< when it began */
+	uint64_t begin_ns; /**< the same, or a later time before which no copy of its present names has had effect */
 	uint64_t                  heard_ns;  /**< when it began, or servers said last that they are busy */
 	uint32_t                  busy_nr;   /**< rounds that ended so */
 	uint32_t                  retry_nr;  /**< rounds that ended in another try */
 	uint32_t                  timeout_nr; /**< of those, because a server did not answer */
 	uint32_t                  no_hdl_nr; /**< of those, because the server doesn't know the handle */
 	uint32_t                  pending;   /**< requests under way; 1 more while a round is begun */
+	bool                      in_doubt;  /**< it has new names, and may have been carried out under the old ones */
 	bool                      map_asked;  /**< a target is out of service by our map: the newest was asked for */
 	uint32_t                  map_wanted; /**< a server has this version: get it before the next round */
 	uint32_t                  part_nr;

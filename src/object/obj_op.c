@@ -14,11 +14,16 @@
  * operation waits, longer from try to try, so that its caller sees a pause. After retry_ns the last
  * error is the result. Time in which servers say that they are busy (OVERLOAD_RETRY) does not count.
  *
+ * A client that waits through outages (dc_outage.h) has no such limit. But engines remember the name of a write for only
+ * OBJ_RESEND_NS_MAX. A write that is older gets a new name, and is then *in doubt*. If it has no condition, a second application
+ * stores the same bytes again. If it has one, its own first application makes that fail. Such a failure proves nothing, so its
+ * result is TX_UNCERTAIN. The caller then does not repeat an append at the new end, or take its own insert for another client's.
+ *
  * Invariants, checked by obj_op_check_invariants():
  *  1. All functions here run under the lock of the task's context.
  *  2. A round ends once, when `pending` falls to 0. round_begin() holds one count of `pending` while it sends the requests.
- *  3. A part that is done is not sent again. All copies of a part's request carry the same dti, and all but the first carry the
- *     resend flag. A write's part is on the client's list `changes` from its first copy until its reply.
+ *  3. A part that is done is not sent again. All copies of a part's request carry the same dti, until op_rename(). All but the
+ *     first carry the resend flag. A write's part is on the client's list `changes` from its first copy until its reply.
  *  4. The task holds one reference, and each request in flight holds another. Only the task's completion callback releases the
  *     task's reference, so a task that its scheduler cancels needs no special case.
  *
@@ -29,9 +34,11 @@
 #include "container/cont_client_eviction.h"
 #include "dc/dc.h"
 #include "dc/dc_call.h"
+#include "dc/dc_outage.h"
 #include "tse/tse.h"
 #include "object/csum/csum_client.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <daos_errno.h>
 #include "base/errno_map.h"
@@ -54,6 +61,9 @@
 #define OBJ_NO_HDL_MAX    6
 #define OBJ_MAP_EACH      4 /**< tries after which a newer pool map is asked for unasked */
 #define OBJ_BUSY_NS         (20 * NSEC_PER_MSEC) /**< within this time members hear that a change is committed */
+
+/** Earlier resends belong to ordinary operation, and need not pay for a look at the write fence. */
+#define OBJ_FENCE_AFTER_NS NSEC_PER_SEC
 
 /** How long a read waits for a replica that cannot answer yet, when the other replicas are damaged. */
 #define OBJ_UNDECIDED_NS (5 * NSEC_PER_SEC)
@@ -101,6 +111,27 @@ change_settle(struct obj_part *part)
 	pthread_mutex_lock(&oc->lock);
 	d_list_del(&part->link);
 	pthread_mutex_unlock(&oc->lock);
+}
+
+static bool
+names_have_expired(const struct obj_op *op)
+{
+	return op->kind->changes && plat_now_ns() - op->begin_ns > obj_client_of(op->obj->cl)->resend_ns;
+}
+
+/** An old name must not be used again: one member of a group may have forgotten it while another one still knows it. */
+static void
+op_rename(struct obj_op *op)
+{
+	for (struct obj_part *part = op->parts; part < op->parts + op->part_nr; part++) {
+		if (part->done || !part->sent)
+			continue;
+		change_settle(part);
+		part->dti.hlc = 0;
+		(void)change_name(part);
+		op->in_doubt = true;
+	}
+	op->begin_ns = plat_now_ns();
 }
 
 /* ---- life ---- */
@@ -366,6 +397,8 @@ part_answered(const struct crt_cb_info *info)
 		return;
 	}
 	rc = part_excuse(part, rc);
+	if (UNLIKELY(op->in_doubt) && rc != 0 && is_result(rc) && !needs_other_map(rc))
+		rc = -DER_TX_UNCERTAIN;
 	if (info->cci_rc == 0) {
 		const struct obj_rhdr *hdr = info->cci_rpc->cr_output;
 
@@ -395,6 +428,14 @@ try_timeout_s(const struct obj_op *op)
 	return op->timeout_nr == 0 ? OBJ_FIRST_TIMEOUT_S : OBJ_NEXT_TIMEOUT_S;
 }
 
+static int
+op_check_fence(const struct obj_op *op)
+{
+	if (!op->kind->changes || op->retry_nr == 0 || plat_now_ns() - op->first_ns < OBJ_FENCE_AFTER_NS)
+		return 0;
+	return client_write_fence_check(op->obj->cl, op->obj->cont->dc_uuid, op->obj->oid);
+}
+
 /** Returns an error if nothing was sent. */
 static int
 part_send(struct obj_part *part)
@@ -405,9 +446,11 @@ part_send(struct obj_part *part)
 	int              rc;
 
 	D_ASSERT(!part->done && op->pending > 0); /* invariant 3 */
-	if (part->sent && op->kind->changes && plat_now_ns() - op->begin_ns > OBJ_RESEND_NS_MAX)
-		return -DER_TX_UNCERTAIN; /* servers may have forgotten that they carried it out */
-	rc = obj_grp_where(op->obj, part->grp, part_turn(part), &where);
+	if (part->sent && names_have_expired(op)) /* servers may have forgotten that they carried it out */
+		return client_waits(op->obj->cl) ? -DER_AGAIN : -DER_TX_UNCERTAIN;
+	rc = op_check_fence(op);
+	if (rc == 0)
+		rc = obj_grp_where(op->obj, part->grp, part_turn(part), &where);
 	if (rc == 0)
 		rc = dc_req_create(op->task, where.rank, OBJ_TAG_OF_TGT(where.tgt_idx),
 				   OBJ_OPC(op->kind->opc), &rpc);
@@ -440,6 +483,8 @@ round_begin(struct obj_op *op)
 	D_ASSERT(op->pending == 0);
 	op->pending++;
 	obj_op_check(op);
+	if (op->retry_nr > 0 && client_waits(op->obj->cl) && names_have_expired(op))
+		op_rename(op);
 	for (uint32_t i = 0; i < op->part_nr && op->task != NULL; i++) {
 		struct obj_part *part = &op->parts[i];
 		int              rc;
@@ -498,7 +543,10 @@ may_retry(struct obj_op *op, int rc)
 
 	if (obj_opc_is_lease(op->kind->opc) || (rc == -DER_NO_HDL && ++op->no_hdl_nr > OBJ_NO_HDL_MAX))
 		return false;
-	return !dc_task_is_aborted(op->task) && plat_now_ns() - op->heard_ns < oc->retry_ns;
+	if (dc_task_is_aborted(op->task))
+		return false;
+	/* NO_HDL has its own limit. An engine that is starting says it too, and the caller would take it for an eviction. */
+	return rc == -DER_NO_HDL || client_waits(op->obj->cl) || plat_now_ns() - op->heard_ns < oc->retry_ns;
 }
 
 /** All servers that are needed are there, and have no room or are at a limit: that is waited for as long as it takes. */
@@ -597,13 +645,18 @@ wants_address(int rc)
 	return rc == -DER_OOG || rc == -DER_UNREACH || rc == -DER_TIMEDOUT;
 }
 
-/** A stale map is nothing that a user could do something about, so it counts as a timeout. */
+/**
+ * A stale map is nothing that a user could do something about, so it counts as a timeout. So does each error of a write that a
+ * caller of libdfs could not tell from a final one. Such a caller may want to keep its data, and try again.
+ */
 static void
 give_up(struct obj_op *op, int rc)
 {
 	if (rc == -DER_NO_HDL)
 		dc_cont_note_refusal(op->obj->cont);
-	tse_task_complete(op->task, rc == -DER_STALE ? -DER_TIMEDOUT : rc);
+	if (rc == -DER_STALE || (op->kind->changes && daos_rc_is_transient(rc) && daos_der2errno(rc) == EIO))
+		rc = -DER_TIMEDOUT;
+	tse_task_complete(op->task, rc);
 }
 
 static void
@@ -717,7 +770,7 @@ op_create(tse_task_t *task, const struct obj_op_kind *kind, struct dc_obj *obj, 
 			      .args     = dc_task_get_args(task),
 			      .conds    = conds,
 			      .begin_ns = plat_now_ns()};
-	op->heard_ns = op->begin_ns;
+	op->first_ns = op->heard_ns = op->begin_ns;
 	op->parts = &op->part1;
 	op->obj = obj;
 	if (obj != NULL && obj->cont->dc_sealer != NULL)

@@ -107,20 +107,22 @@ dc_pool_rpc_result(crt_rpc_t *rpc, void *arg, struct dc_svc_reply *ret_reply)
 }
 
 int
-dc_pool_svc_call(tse_task_t *task, struct dc_pool *pool, crt_opcode_t opc, void *in, size_t in_bytes, dc_rpc_done_t done, void *arg)
+dc_pool_svc_send(tse_task_t *task, struct dc_pool *pool, struct dc_svc_call *call, void *in)
 {
 	struct pool_in_head *head = in;
-	struct dc_svc_call   call = {.svc = &pool->dp_svc,
-				     .opc = opc,
-				     .in = in,
-				     .in_bytes = in_bytes,
-				     .result = dc_pool_rpc_result,
-				     .done = done,
-				     .arg = arg};
 
+	call->svc = &pool->dp_svc;
+	call->in = in;
+	call->result = dc_pool_rpc_result;
 	uuid_copy(head->pool.b, pool->dp_uuid);
 	uuid_copy(head->hdl.b, pool->dp_hdl);
-	return dc_svc_call(task, &call);
+	return dc_svc_call(task, call);
+}
+
+int
+dc_pool_svc_call(tse_task_t *task, struct dc_pool *pool, crt_opcode_t opc, void *in, size_t in_bytes, dc_rpc_done_t done, void *arg)
+{
+	return dc_pool_svc_send(task, pool, &(struct dc_svc_call){.opc = opc, .in_bytes = in_bytes, .done = done, .arg = arg}, in);
 }
 
 /** dc_svc.ds_name of pool services. */

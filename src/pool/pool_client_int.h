@@ -15,6 +15,8 @@ int dc_pool_svc_init(struct dc_pool *pool, const d_rank_list_t *svc_ranks) MUST_
  * which puts the reference of @pool.
  */
 int dc_pool_svc_call(tse_task_t *task, struct dc_pool *pool, crt_opcode_t opc, void *in, size_t in_bytes, dc_rpc_done_t done, void *arg);
+/** The same for a call with further settings. This fills in its service and its result function, and the head of @in. */
+int dc_pool_svc_send(tse_task_t *task, struct dc_pool *pool, struct dc_svc_call *call, void *in);
 
 /** dc_svc_call.result of every request to a pool's service: @arg is not looked at. */
 int dc_pool_rpc_result(crt_rpc_t *rpc, void *arg, struct dc_svc_reply *ret_reply);

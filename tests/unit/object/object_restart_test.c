@@ -6,7 +6,10 @@
 #include <daos_errno.h>
 #include "base/hlc.h"
 #include "base/iov.h"
+#include "cart/crt_fault.h"
 #include "dc/dc_call.h"
+#include "dc/dc_outage.h"
+#include "object/obj_client_int.h"
 #include "object/obj_rpc.h"
 #include "platform/platform.h"
 
@@ -269,6 +272,78 @@ test_own_work_is_not_met(void **state)
 	assert_int_equal(oc_close(oh), 0);
 }
 
+/* ---- long outages ---- */
+
+#define OUTAGE_TRY_NR 7 /* their pauses take at least 127 ms */
+
+/** The next updates fail on their way to the engines, or are carried out and then fail. */
+static void
+outage_begin(enum crt_fault_where where)
+{
+	struct crt_fault_rule rule = {.where = where,
+				      .what = CRT_FAULT_ERROR,
+				      .arg = -DER_UNREACH,
+				      .opc = OBJ_OPC(OBJ_OPC_UPDATE),
+				      .rank = CRT_FAULT_ANY_RANK,
+				      .prob_ppm = 1000000,
+				      .fires_max = OUTAGE_TRY_NR};
+
+	for (uint32_t idx = 0; idx < (where == CRT_FAULT_REQUEST ? 1 : fw.eng_nr); idx++) {
+		struct crt *crt = where == CRT_FAULT_REQUEST ? client_crt(cl) : dss_crt(fw.w.engs[idx]);
+
+		crt_faults_reset(crt, 1);
+		assert_int_equal(crt_fault_set(crt, &rule), 0);
+		crt_faults_enable(crt, true);
+	}
+}
+
+static int
+limits_restore(void **state)
+{
+	(void)state;
+	obj_client_of(cl)->retry_ns = OBJ_RETRY_S_DEFAULT * NSEC_PER_SEC;
+	obj_client_of(cl)->resend_ns = OBJ_RESEND_NS_MAX;
+	client_set_waits(cl, false);
+	crt_faults_enable(client_crt(cl), false);
+	return 0;
+}
+
+static void
+test_a_client_that_waits_has_no_time_limit(void **state)
+{
+	daos_handle_t oh = open_obj(78, OC_S1);
+
+	(void)state;
+	obj_client_of(cl)->retry_ns = NSEC_PER_MSEC;
+	outage_begin(CRT_FAULT_REQUEST);
+	assert_int_equal(oc_put(oh, "d", "a", "x", 1, DAOS_COND_DKEY_INSERT), -DER_UNREACH);
+	client_set_waits(cl, true);
+	outage_begin(CRT_FAULT_REPLY);
+	outage_begin(CRT_FAULT_REQUEST);
+	assert_int_equal(oc_put(oh, "d", "a", "x", 1, DAOS_COND_DKEY_INSERT), 0);
+	assert_int_equal(oc_close(oh), 0);
+}
+
+/** The outage lasts longer than engines remember a write. */
+static void
+test_a_forgotten_write_is_not_taken_for_a_conflict(void **state)
+{
+	daos_handle_t oh = open_obj(79, OC_S1);
+
+	(void)state;
+	obj_client_of(cl)->resend_ns = 50 * NSEC_PER_MSEC;
+	outage_begin(CRT_FAULT_REQUEST);
+	assert_int_equal(oc_put(oh, "soft", "a", "x", 1, 0), -DER_TX_UNCERTAIN);
+	client_set_waits(cl, true);
+	outage_begin(CRT_FAULT_REQUEST);
+	assert_int_equal(oc_put(oh, "never arrived", "a", "x", 1, DAOS_COND_DKEY_INSERT), 0);
+	outage_begin(CRT_FAULT_REPLY);
+	assert_int_equal(oc_put(oh, "no condition", "a", "x", 1, 0), 0);
+	outage_begin(CRT_FAULT_REPLY);
+	assert_int_equal(oc_put(oh, "arrived", "a", "x", 1, DAOS_COND_DKEY_INSERT), -DER_TX_UNCERTAIN);
+	assert_int_equal(oc_close(oh), 0);
+}
+
 /* ---- many at a time ---- */
 
 #define AT_ONCE 64
@@ -410,15 +485,17 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(test_a_second_copy_is_answered_not_done),
-	    cmocka_unit_test(test_many_at_a_time),
-	    cmocka_unit_test(test_one_inserter_wins),
-	    cmocka_unit_test(test_restarts_are_pauses),
-	    cmocka_unit_test(test_a_second_copy_is_known_after_a_restart),
-	    cmocka_unit_test(test_a_settled_change_is_not_done),
-	    cmocka_unit_test(test_settled_ids_are_forgotten),
-	    cmocka_unit_test(test_own_work_is_not_met),
-	    cmocka_unit_test(test_full_target),
+		cmocka_unit_test(test_a_second_copy_is_answered_not_done),
+		cmocka_unit_test(test_many_at_a_time),
+		cmocka_unit_test(test_one_inserter_wins),
+		cmocka_unit_test(test_restarts_are_pauses),
+		cmocka_unit_test(test_a_second_copy_is_known_after_a_restart),
+		cmocka_unit_test(test_a_settled_change_is_not_done),
+		cmocka_unit_test(test_settled_ids_are_forgotten),
+		cmocka_unit_test(test_own_work_is_not_met),
+		cmocka_unit_test_teardown(test_a_client_that_waits_has_no_time_limit, limits_restore),
+		cmocka_unit_test_teardown(test_a_forgotten_write_is_not_taken_for_a_conflict, limits_restore),
+		cmocka_unit_test(test_full_target),
 	};
 
 	return cmocka_run_group_tests(tests, start, stop);
