@@ -5,6 +5,7 @@
  * a pipe that the mount works, and ends with 0; if the child ends before, with the child's status.
  */
 #include "base/descriptors.h"
+#include "dfuse/dfuse_early.h"
 #include "dfuse/dfuse_handles.h"
 #include "dfs/dfs_snap.h"
 #include "dfuse/dfuse_snap.h"
@@ -95,9 +96,10 @@ struct readiness {
 static void
 say_ready(void *arg)
 {
-	const struct readiness *readiness = arg;
-	int                     fd = readiness->fd;
+	struct readiness *readiness = arg;
+	int               fd = readiness->fd;
 
+	readiness->fd = -1;
 	if (readiness->in_background)
 		terminal_leave();
 	if (fd < 0)
@@ -301,6 +303,36 @@ open_root(struct dfuse *d)
 	return rc;
 }
 
+static MAY_YIELD void
+system_close(struct dfuse *d)
+{
+	if (d->itable == NULL) /* the client has not started */
+		return;
+	dfuse_inodes_free(d);
+	dfuse_conts_close(d);
+	(void)daos_fini();
+}
+
+/** Starts the client unless it runs, and opens the root. Returns an errno. */
+static MAY_YIELD int
+system_open(struct dfuse *d)
+{
+	int rc = d->itable != NULL ? 0 : daos_init();
+
+	if (rc != 0) {
+		fprintf(stderr, "dfuse: the DAOS client cannot start: " DF_RC "; does daos_agent run here?\n", DP_RC(rc));
+		return EHOSTUNREACH;
+	}
+	if (d->itable == NULL && (d->itable = dfuse_itable_create()) == NULL) {
+		(void)daos_fini();
+		return ENOMEM;
+	}
+	rc = restart_is_resuming(d) ? 0 : open_root(d); /* the first worker opens what the last daemon had open */
+	if (rc != 0 && d->pools == NULL)                /* a client that has started before any engine knows no rank to ask */
+		system_close(d);
+	return rc;
+}
+
 static MAY_YIELD int
 run(struct dfuse *d, struct readiness *readiness)
 {
@@ -314,20 +346,12 @@ run(struct dfuse *d, struct readiness *readiness)
 	}
 	if (rc != 0)
 		return 1;
-	rc = daos_init();
-	if (rc != 0) {
-		fprintf(stderr, "dfuse: the DAOS client cannot start: " DF_RC "; does daos_agent run here?\n",
-			DP_RC(rc));
-		return 1;
-	}
-	d->itable = dfuse_itable_create();
-	rc = d->itable == NULL;
-	if (rc == 0 && !restart_is_resuming(d)) /* otherwise the first worker opens what the last daemon had open */
-		rc = open_root(d);
-	rc = rc != 0 ? 1 : dfuse_serve(d, say_ready, readiness);
-	dfuse_inodes_free(d);
-	dfuse_conts_close(d);
-	(void)daos_fini();
+	if (d->args.early && !restart_is_resuming(d))
+		rc = dfuse_early_mount(d, &(struct dfuse_early_ops){system_open, say_ready, readiness});
+	else
+		rc = system_open(d);
+	rc = rc == 0 ? dfuse_serve(d, say_ready, readiness) : rc != ECANCELED;
+	system_close(d);
 	return rc;
 }
 

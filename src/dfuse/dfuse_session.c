@@ -6,6 +6,7 @@
 #include <sys/mount.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
+#include "dfuse/dfuse_early.h"
 #include "dfuse/restart/restart.h"
 
 static void
@@ -186,31 +187,51 @@ mount_finish(struct dfuse *d)
 	return false;
 }
 
-MAY_YIELD int
-dfuse_serve(struct dfuse *d, void (*ready)(void *arg), void *arg)
+void
+dfuse_session_close(struct dfuse *d)
 {
-	int status = 1;
+	readlease_watchdog_stop(&d->watchdog); /* an unmount needs the device to be closed */
+	fuse_session_unmount(d->session);
+	fuse_session_destroy(d->session);
+	d->session = NULL;
+}
 
+bool
+dfuse_session_open(struct dfuse *d)
+{
 	if (d->args.suid && geteuid() != 0) {
 		fprintf(stderr, "dfuse: only root can mount with suid; remove that option\n");
-		return 1;
+		return false;
 	}
 	if (!d->args.on_descriptor && !restart_is_resuming(d) && !device_check())
-		return 1;
+		return false;
 	if (session_new(d) == NULL) {
 		fprintf(stderr, "dfuse: the FUSE library rejected the mount options\n");
-		return 1;
+		return false;
 	}
 	ult_mutex_init(&d->tell.lock);
 	ult_mutex_init(&d->root_lock);
 	ult_rwlock_init(&d->names_lock);
-	if (session_mount(d) == 0) {
-		status = mount_finish(d) ? serve_mounted(d, ready, arg) : 1;
-		readlease_watchdog_stop(&d->watchdog); /* an unmount needs the device to be closed */
-		fuse_session_unmount(d->session);
-	} else {
+	if (session_mount(d) != 0) {
 		fprintf(stderr, "dfuse: cannot mount on %s; see the message above\n", d->args.mountpoint);
+		fuse_session_destroy(d->session);
+		d->session = NULL;
+		return false;
 	}
-	fuse_session_destroy(d->session);
+	if (mount_finish(d))
+		return true;
+	dfuse_session_close(d);
+	return false;
+}
+
+MAY_YIELD int
+dfuse_serve(struct dfuse *d, void (*ready)(void *arg), void *arg)
+{
+	int status;
+
+	if (d->session == NULL && !dfuse_session_open(d))
+		return 1;
+	status = serve_mounted(d, ready, arg);
+	dfuse_session_close(d);
 	return status;
 }

@@ -62,9 +62,13 @@ restart_mounted(struct dfuse *d)
 	header = d->restart->state.header;
 	snprintf(header->mount_path, sizeof(header->mount_path), "%s", d->tell.mount_path);
 	header->device = d->tell.device;
-	header->root_node = d->root->node;
+	if (d->root != NULL)
+		header->root_node = d->root->node;
+	if (d->restart->inherited.socket_fd < 0) /* dfuse_early_mount() has sent the device */
+		return 0;
 	rc = restart_device_send(d->restart->inherited.socket_fd, fuse_session_fd(d->session));
 	close(d->restart->inherited.socket_fd);
+	d->restart->inherited.socket_fd = -1;
 	return rc;
 }
 

@@ -1,0 +1,251 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""Mounts while the network, the engines or the agent are away."""
+import concurrent.futures, contextlib, errno, fcntl, os, pathlib, re, signal, subprocess, sys, tempfile, time
+import pytest
+import cluster
+from cluster import Cluster, wait_until
+from hosts import Hosts
+
+NO_RETRIES = {'DAOS_OBJ_RETRY_S': '0'}
+MANUAL = pathlib.Path(__file__).parents[2] / 'docs/use/mount.md'
+
+
+class ServerAndClient(Hosts):
+    """Host 0 is the server, and host 1 runs a mount."""
+
+    def __init__(self):
+        super().__init__(replicas=1, nr=2)
+
+    def configure(self):
+        self.engines = self.nr = 1
+        super().configure()
+        self.nr = 2
+
+    def shell(self, command):
+        """A new child would close its copies of the test's open files, and wait for the mount. So one shell runs all commands."""
+        if 'shell' not in self.procs:
+            self.procs['shell'] = subprocess.Popen(['sh', '-e'], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        print(f'{command}; echo end', file=self.procs['shell'].stdin, flush=True)
+        lines = []
+        while (line := self.procs['shell'].stdout.readline()) != 'end\n':
+            assert line, f'{command} has failed'
+            lines.append(line)
+        return ''.join(lines)
+
+    @contextlib.contextmanager
+    def cut(self):
+        """The switch drops all packets, and neither host notices."""
+        self.shell('bridge link set dev port1 state 0')
+        try:
+            yield
+        finally:
+            self.shell('bridge link set dev port1 state 3')
+
+    def await_backoff(self, nr):
+        """Until TCP has doubled its pause so often on a connection of the client."""
+        wait_until('TCP has backed off', lambda: any(
+            int(n) >= nr for n in re.findall(r'backoff:(\d+)', self.shell('ip netns exec host1 ss -tin state established'))))
+
+
+@cluster.shared
+def system():
+    c = ServerAndClient().up()
+    c.pool('tank', '500MB')
+    c.cont()
+    c.shell('true')
+    return c
+
+
+@contextlib.contextmanager
+def far_mount(c, *options, env=None):
+    """A mount on the host that c.cut() applies to."""
+    mnt = pathlib.Path(tempfile.mkdtemp(dir=c.dir))
+    c.run('nsenter', '--net=/run/netns/host1', 'dfuse', *options, mnt, 'tank', 'home', check=True,
+          env={'DAOS_LOCAL_SHM': '0', **(env or {})})
+    c.mounts.append(mnt)
+    yield mnt
+    c.umount(mnt)
+
+
+def stored_file(path, flags=0):
+    fd = os.open(path, os.O_CREAT | os.O_RDWR | flags)
+    os.write(fd, b'start\n')
+    os.fsync(fd)
+    return fd
+
+
+def create(c, name, data=b''):
+    """A file that the mount has created itself would be in its write-back cache, and not have a write-behind buffer."""
+    with c.mounted(near=['--disable-caching']) as mounts:
+        (mounts['near'] / name).write_bytes(data)
+
+
+def stored(c, name):
+    with c.mounted(judge=['--disable-caching']) as mounts:
+        return (mounts['judge'] / name).read_bytes()
+
+
+def test_a_mount_waits_through_a_cut_and_goes_on_at_once():
+    """TCP's next retransmission is 12 s away when the network returns."""
+    c = system()
+    with far_mount(c, '-o', 'hard', env=NO_RETRIES) as mnt, concurrent.futures.ThreadPoolExecutor(4) as threads:
+        create(c, 'old', b'old')
+        create(c, 'buffered')
+        buffered, log = stored_file(mnt / 'buffered'), stored_file(mnt / 'log', os.O_APPEND)
+        with c.cut():
+            assert threads.submit(os.write, buffered, b'accepted\n').result(5) == 9
+            calls = [threads.submit(os.fsync, buffered), threads.submit(os.write, log, b'once\n'),
+                     threads.submit((mnt / 'old').read_bytes), threads.submit((mnt / 'new').write_bytes, b'new')]
+            c.await_backoff(6)
+            assert not any(call.done() for call in calls[:3])
+        back = time.monotonic()
+        assert [call.result(60) for call in calls] == [None, 5, b'old', 3]
+        print(f'the mount went on after {time.monotonic() - back:.1f} s')
+        assert time.monotonic() - back < 10
+        os.close(buffered)
+        os.close(log)
+        cluster.store(mnt)
+        assert [stored(c, name) for name in ('buffered', 'log', 'new')] == [b'start\naccepted\n', b'start\nonce\n', b'new']
+
+
+def test_a_soft_mount_fails_calls_but_keeps_what_it_has_accepted():
+    c = system()
+    with far_mount(c, env=NO_RETRIES) as mnt:
+        create(c, 'soft')
+        fd = stored_file(mnt / 'soft')
+        c.stop('server0')
+        try:
+            os.write(fd, b'accepted\n')
+            with pytest.raises(OSError) as failure:
+                os.fsync(fd)
+            assert failure.value.errno == errno.EIO
+            with pytest.raises(OSError):
+                os.close(fd)
+        finally:
+            c.start_again(0)
+
+        wait_until('the write is stored', lambda: stored(c, 'soft') == b'start\naccepted\n', 30)
+
+
+def test_a_write_does_not_outlive_its_lock():
+    """The write begins when its connection is silent already, so no copy of it arrives before the mount has reconnected."""
+    c = system()
+    with far_mount(c, '--disable-caching', '--lock-timeout=2') as mnt, c.mounted(near=['--disable-caching']) as near, \
+            concurrent.futures.ThreadPoolExecutor(1) as threads:
+        fd = stored_file(mnt / 'database')
+        fcntl.flock(fd, fcntl.LOCK_EX)
+        with c.cut():
+            late = threads.submit(os.pwrite, fd, b'stale', 0)
+            with open(near['near'] / 'database', 'r+b', buffering=0) as f:
+                fcntl.flock(f, fcntl.LOCK_EX)
+                f.write(b'newer')
+            c.await_backoff(5)
+        with pytest.raises(OSError) as failure:
+            late.result(60)
+        assert failure.value.errno == errno.EIO
+        with contextlib.suppress(OSError):
+            os.close(fd)
+        assert (near['near'] / 'database').read_bytes() == b'newer\n'
+
+
+def waits_in_fuse(pid):
+    return pathlib.Path(f'/proc/{pid}/wchan').read_text().startswith(('request_wait_answer', 'fuse_'))
+
+
+def python(script, *args):
+    return subprocess.Popen([sys.executable, '-c', 'import os, signal, sys\n' + script, *map(str, args)], stdin=subprocess.PIPE,
+                            stdout=subprocess.PIPE, text=True)
+
+
+def begin_call(program):
+    """The program has printed a line, and makes its call when it gets one."""
+    print(file=program.stdin, flush=True)
+    wait_until('it waits for dfuse', lambda: waits_in_fuse(program.pid))
+
+
+def test_a_write_of_a_program_that_dfuse_cannot_see_is_not_interrupted():
+    """dfuse has a PID namespace of its own. The read of a second program shows when it stops waiting for such programs."""
+    c = system()
+    mnt = c.dir / 'pod'
+    mnt.mkdir()
+    c.start('pod', 'unshare', '--pid', '--fork', 'dfuse', '-f', '--disable-caching', mnt, 'tank', 'home')
+    wait_until('it is mounted', mnt.is_mount)
+    c.mounts.append(mnt)
+    (mnt / 'other').write_bytes(b'other')
+    start = 'fd = os.open(sys.argv[1], os.O_CREAT | os.O_RDWR | os.O_APPEND)\nsignal.signal(signal.SIGUSR1, lambda *_: None)\n' \
+            'print(flush=True)\ninput()\n'
+    writer, reader = python(start + 'os.write(fd, b"pay\\n")', mnt / 'ledger'), python(start + 'os.read(fd, 5)', mnt / 'other')
+    assert writer.stdout.readline() and reader.stdout.readline()
+    engine = c.engine_pid()
+    os.kill(engine, signal.SIGSTOP)
+    try:
+        begin_call(writer)
+        writer.send_signal(signal.SIGUSR1)
+        begin_call(reader)
+        reader.kill()
+        reader.wait(60)
+    finally:
+        os.kill(engine, signal.SIGCONT)
+    assert writer.wait(60) == 0
+    c.umount(mnt)
+    assert c.procs.pop('pod').wait(60) == 0
+    assert stored(c, 'ledger') == b'pay\n'
+
+
+def test_the_write_of_a_killed_program_does_not_overwrite_a_later_one():
+    c = system()
+    with far_mount(c, '--disable-caching') as mnt:
+        script = 'fd = os.open(sys.argv[1], os.O_CREAT | os.O_WRONLY)\nos.write(fd, b"start")\nprint(flush=True)\ninput()\n' \
+                 'os.pwrite(fd, sys.argv[2].encode(), 0)'
+        pairs = [(python(script, mnt / f'job{n}', 'first'), python(script, mnt / f'job{n}', 'again')) for n in range(6)]
+        assert all(program.stdout.readline() for pair in pairs for program in pair)
+        with c.cut():
+            for first, _ in pairs:
+                begin_call(first)
+            c.await_backoff(4)
+            for first, again in pairs:
+                first.kill()
+                begin_call(again)
+        assert [(first.wait(60), again.wait(60)) for first, again in pairs] == [(-signal.SIGKILL, 0)] * 6
+    assert [stored(c, f'job{n}') for n in range(6)] == [b'again'] * 6
+
+
+def fstab_options():
+    options = re.search(r'^dfuse \S+ fuse3 (\S+)', MANUAL.read_text(), re.M)[1]
+    assert 'requires=' not in options, 'systemd would unmount whenever the agent restarts'
+    return options.replace('container=projects', 'container=home')
+
+
+@pytest.mark.parametrize('more', ['', ',supervise'])
+def test_the_fstab_line_mounts_before_the_servers_and_outlives_the_agent(more):
+    if more and cluster.kernel_version() < (6, 9):
+        pytest.skip('--supervise needs Linux 6.9')
+    with Cluster(targets=1) as c:
+        c.up()
+        c.pool()
+        c.cont()
+        mnt, unused, table = c.dir / 'mnt', c.dir / 'unused', c.dir / 'fstab'
+        mnt.mkdir()
+        unused.mkdir()
+        misspelt = c.run('dfuse', mnt, '-o', f'bg,pool=tank,container=hmoe{more}')
+        assert misspelt.rc == 1 and 'hmoe' in misspelt.err and not mnt.is_mount(), misspelt
+        c.down()
+
+        table.write_text(''.join(f'{cluster.bindir}/dfuse {at} fuse3 {fstab_options()}{more} 0 0\n' for at in (mnt, unused)))
+        for at in mnt, unused:
+            c.run('mount', '-T', table, at, check=True)
+        c.mounts.append(mnt)
+        job = python('open(sys.argv[1], "w").write("early")', mnt / 'job')
+        wait_until('the program waits', lambda: waits_in_fuse(job.pid))
+        c.run('umount', '-c', unused, check=True)
+        wait_until('its dfuse has ended', lambda: not c.run('pgrep', '-f', f'dfuse.* {unused}').out)
+
+        c.up(format=False)
+        assert job.wait(60) == 0
+        c.stop('agent')
+        (mnt / 'without').write_text('agent')
+        c.start_agent()
+        (mnt / 'with').write_text('agent')
+        c.umount(mnt)
+        assert list(mnt.iterdir()) == []
+        assert [stored(c, name) for name in ('job', 'without', 'with')] == [b'early', b'agent', b'agent']
