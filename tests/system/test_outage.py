@@ -41,10 +41,14 @@ class ServerAndClient(Hosts):
         finally:
             self.shell('bridge link set dev port1 state 3')
 
+    def backoff(self):
+        """How often TCP has doubled its pause on the client's most silent connection."""
+        return max(map(int, re.findall(r'backoff:(\d+)', self.shell('ip netns exec host1 ss -tin state established'))), default=0)
+
     def await_backoff(self, nr):
-        """Until TCP has doubled its pause so often on a connection of the client."""
-        wait_until('TCP has backed off', lambda: any(
-            int(n) >= nr for n in re.findall(r'backoff:(\d+)', self.shell('ip netns exec host1 ss -tin state established'))))
+        """Returns just after a retransmission, at least the one with this number."""
+        nr = max(nr, self.backoff() + 1)
+        wait_until('TCP has backed off', lambda: self.backoff() >= nr)
 
 
 @cluster.shared
@@ -128,7 +132,7 @@ def test_a_soft_mount_fails_calls_but_keeps_what_it_has_accepted():
 
 
 def test_a_write_does_not_outlive_its_lock():
-    """The write begins when its connection is silent already, so no copy of it arrives before the mount has reconnected."""
+    """The mount reconnects before TCP retransmits the first copy of the write, so only a resent copy could arrive."""
     c = system()
     with far_mount(c, '--disable-caching', '--lock-timeout=2') as mnt, c.mounted(near=['--disable-caching']) as near, \
             concurrent.futures.ThreadPoolExecutor(1) as threads:
@@ -179,6 +183,8 @@ def test_a_write_of_a_program_that_dfuse_cannot_see_is_not_interrupted():
     engine = c.engine_pid()
     os.kill(engine, signal.SIGSTOP)
     try:
+        threads = list(pathlib.Path(f'/proc/{engine}/task').glob('*/stat'))
+        wait_until('the engine has stopped', lambda: all(') T ' in thread.read_text() for thread in threads))
         begin_call(writer)
         writer.send_signal(signal.SIGUSR1)
         begin_call(reader)
