@@ -39,7 +39,7 @@ int dfs_begin_maintenance(dfs_t *dfs);
 bool dfs_has_object_lock(const dfs_t *dfs);
 /** Gives the copy of such a bucket object lock too. All later mounts are read-only, and that cannot be undone. */
 int dfs_enable_object_lock(dfs_t *dfs);
-/** Call this before copying an encrypted S3 object into the file system. Releases that would serve its ciphertext then refuse to mount. */
+/** Call this before copying an encrypted S3 object in. Releases that would serve its ciphertext then refuse to mount. */
 int dfs_allow_encrypted_objects(dfs_t *dfs);
 
 /**

@@ -21,7 +21,7 @@ struct s3_change {
 	/* Each callback may be NULL. */
 	s3_guard_t condition; /**< sees the version that the request is about, or NULL if there is none */
 	void      *arg;       /**< of these two */
-	/** Adds reads or changes to the transaction, or ends it with an errno. It runs first in a put, and after @condition in a deletion. */
+	/** Adds reads or changes to the transaction, or ends it with an errno. In a deletion it runs after @condition. */
 	int (*also)(struct dfs_txn *txn, void *also_arg);
 	void *also_arg;
 	bool  noncurrent_only;   /**< a deletion of @version is refused if that is the current one */

@@ -107,7 +107,7 @@ accept_time(void *arg, struct s3_object *obj)
 	return json_object_set_new(obj->meta, "mtime", json_integer(mtime)) == 0 ? S3_OK : S3_INTERNAL;
 }
 
-/** A file without an ETag comes from a mount. A file with a new ID has got that as it was. The ID "null" is given again and again. */
+/** A file without an ETag comes from a mount. A file with a new ID has got that as it was. The ID "null" is reused. */
 bool
 s3_intact_has_id(const struct s3_object *obj)
 {

@@ -49,7 +49,7 @@ struct sweep {
 struct tally {
 	uint64_t version_nr;
 	uint64_t
-		content_nr; /**< noncurrent versions that the filter selects. Delete markers do not count: the user wants contents. */
+		content_nr; /**< noncurrent versions that the filter selects, without delete markers */
 	/** The first version that has the age of NoncurrentDays, or "". All older ones have been noncurrent for that long. */
 	char witness[S3_VERSION_BYTES];
 };
