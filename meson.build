@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 project('daos', 'c',
-  version: '2.8.0',
+  version: '2.8.0+4',
   license: 'BSD-2-Clause-Patent',
   meson_version: '>=1.0.0',
   default_options: ['c_std=gnu11', 'warning_level=2', 'werror=true', 'buildtype=debugoptimized',

@@ -5,6 +5,7 @@
  * a pipe that the mount works, and ends with 0; if the child ends before, with the child's status.
  */
 #include "base/descriptors.h"
+#include "base/version.h"
 #include "dfuse/dfuse_early.h"
 #include "dfuse/dfuse_handles.h"
 #include "dfs/dfs_snap.h"
@@ -12,7 +13,6 @@
 
 #include <daos_undo.h>
 #include <daos_uns.h>
-#include <daos_version.h>
 #include <fcntl.h>
 #include <mntent.h>
 #include <sys/stat.h>
@@ -399,8 +399,7 @@ main(int argc, char **argv)
 		return 0;
 	}
 	if (d.args.show_version) {
-		printf("dfuse version %d.%d.%d\nUsing fuse %s\n", DAOS_VERSION_MAJOR, DAOS_VERSION_MINOR,
-		       DAOS_VERSION_FIX, fuse_pkgversion());
+		printf("dfuse version %s\nUsing fuse %s\n", D_RELEASE_NAME, fuse_pkgversion());
 		return 0;
 	}
 	if (d.args.upgrade)

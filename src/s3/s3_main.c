@@ -404,8 +404,8 @@ static int
 run_version(struct cli *cli)
 {
 	if (cli->json)
-		return cli_json_out(cli, json_pack("{s:s, s:s}", "name", "DAOS S3 gateway", "version", CLI_VERSION), NULL, 0);
-	printf("daos_s3 version %s\n", CLI_VERSION);
+		return cli_json_out(cli, cli_version_doc("DAOS S3 gateway"), NULL, 0);
+	printf("daos_s3 version %s\n", D_RELEASE_NAME);
 	return CLI_OK;
 }
 

@@ -108,6 +108,18 @@ def test_versions():
     assert '.SS dmg pool create' in c.dmg('manpage', check=True).out
 
 
+def test_programs_and_packages_name_one_release():
+    c = system()
+    doc = answer(c.daos, 'version')
+    name = f'{doc["version"]}+{doc["release"]}'
+    assert doc['version'] == '2.8.0' and answer(c.dmg, 'server-version')['release'] == doc['release']
+    printed = [c.dmg('server-version'), c.run('dfuse', '--version'), c.run('daos_engine', '--version'),
+               *(c.run(program, 'version') for program in ('daos', 'dmg', 'daos_server', 'daos_agent', 'daos_s3'))]
+    assert [r for r in printed if name not in r.out] == []
+    assert (cluster.top / 'debian/changelog').read_text().startswith(f'daos ({name})')
+    assert f"version: '{name}'" in (cluster.top / 'meson.build').read_text()
+
+
 def test_agents():
     """One that is started by name serves clients, and says so."""
     c = system()

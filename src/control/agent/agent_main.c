@@ -635,7 +635,7 @@ serve(struct cli *cli, struct agent *ag)
 	drpc_listener_watch(ag->listener, on_session_end, SESSION_NR_MAX);
 	if (watch_fd >= 0 && inotify_add_watch(watch_fd, ag->cfg->runtime_dir, IN_DELETE | IN_MOVED_FROM) < 0)
 		say("%s is not watched: %s", ag->cfg->runtime_dir, strerror(errno));
-	say("DAOS Agent v%s (pid %d) listening on %s%s", CLI_VERSION, getpid(), ag->sock,
+	say("DAOS Agent v%s (pid %d) listening on %s%s", D_RELEASE_NAME, getpid(), ag->sock,
 	    ag->cfg->transport_config.allow_insecure ? " without certificates" : "");
 	ctl_notify_ready();
 	serve_clients(ag, sig_fd, watch_fd);
@@ -742,13 +742,14 @@ run_server_version(struct cli *cli)
 	for (uint32_t i = 0; rc == CLI_OK && err != 0 && i < MAX_OF(ag.cfg->access_points_count, 1u); i++)
 		err = ctl_http_call(ag.http, ag.cfg->access_points_count > 0 ? ag.cfg->access_points[i] : "localhost", ag.cfg->port,
 				    "host/server-version", NULL, &resp, errors, sizeof(errors));
-	if (rc == CLI_OK && err != 0)
+	if (rc == CLI_OK && err != 0) {
 		rc = cli_fail(cli, CLI_FAILED, err, "%s", errors);
-	else if (rc == CLI_OK && cli->json)
+	} else if (rc == CLI_OK && cli->json) {
 		cli_json_out(cli, json_incref(resp), NULL, 0);
-	else if (rc == CLI_OK)
-		printf("%s v%s\n", json_string_value(json_object_get(resp, "name")),
-		       json_string_value(json_object_get(resp, "version")));
+	} else if (rc == CLI_OK) {
+		printf("%s v", json_string_value(json_object_get(resp, "name")));
+		cli_version_print(resp);
+	}
 	json_decref(resp);
 	close_agent(&ag);
 	return rc;
@@ -794,8 +795,8 @@ static int
 run_version(struct cli *cli)
 {
 	if (cli->json)
-		return cli_json_out(cli, json_pack("{s:s, s:s}", "name", "DAOS Agent", "version", CLI_VERSION), NULL, 0);
-	printf("DAOS Agent v%s\n", CLI_VERSION);
+		return cli_json_out(cli, cli_version_doc("DAOS Agent"), NULL, 0);
+	printf("DAOS Agent v%s\n", D_RELEASE_NAME);
 	return CLI_OK;
 }
 

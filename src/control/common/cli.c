@@ -100,6 +100,24 @@ message_json(const char *text)
 	return value;
 }
 
+json_t *
+cli_version_doc(const char *program_name)
+{
+	return json_pack("{s:s, s:s, s:i}", "name", program_name, "version", D_VERSION, "release", D_RELEASE);
+}
+
+void
+cli_version_print(const json_t *doc)
+{
+	const char *version = json_string_value(json_object_get(doc, "version"));
+	json_t     *release = json_object_get(doc, "release");
+
+	printf("%s", version != NULL ? version : "unknown");
+	if (json_is_integer(release))
+		printf("+%" JSON_INTEGER_FORMAT, json_integer_value(release));
+	printf("\n");
+}
+
 int
 cli_json_out(struct cli *cli, struct json_t *response, const char *error, int status)
 {

@@ -14,8 +14,6 @@
 
 #include "base/version.h"
 
-#define CLI_VERSION D_VERSION
-
 /** What scripts can rely on. */
 enum cli_exit { CLI_OK = 0, CLI_FAILED = 1, CLI_USAGE = 2 };
 
@@ -94,3 +92,8 @@ int cli_fail(struct cli *cli, int code, int status, const char *fmt, ...) __attr
 /** The JSON document every command prints with -j: {"response": .., "error": .., "status": n}. Takes @response. */
 struct json_t;
 int cli_json_out(struct cli *cli, struct json_t *response, const char *error, int status);
+
+/** The JSON of the commands `version` and `server-version`. */
+struct json_t *cli_version_doc(const char *program_name);
+/** Prints the version of such a document as D_RELEASE_NAME, and ends the line. Servers before release 4 send no number. */
+void cli_version_print(const struct json_t *doc);

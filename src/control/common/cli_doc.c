@@ -139,7 +139,7 @@ cli_run_manpage(struct cli *cli)
 
 	if (f == NULL)
 		return cli_fail(cli, CLI_FAILED, -errno, "%s: %s", path, strerror(errno));
-	fprintf(f, ".TH %s 8 \"\" \"DAOS %s\"\n.SH NAME\n%s \\- ", cli->program->name, CLI_VERSION, cli->program->name);
+	fprintf(f, ".TH %s 8 \"\" \"DAOS %s\"\n.SH NAME\n%s \\- ", cli->program->name, D_RELEASE_NAME, cli->program->name);
 	put_text(f, cli->program->help);
 	fputs("\n.SH OPTIONS\n", f);
 	put_opts(f, cli->program->opts);

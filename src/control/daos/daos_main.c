@@ -219,8 +219,8 @@ static int
 run_version(struct cli *cli)
 {
 	if (cli->json)
-		return cli_json_out(cli, json_pack("{s:s, s:s}", "name", "DAOS CLI", "version", CLI_VERSION), NULL, 0);
-	printf("daos version %s, libdaos v%d.%d.%d\n", CLI_VERSION, DAOS_API_VERSION_MAJOR, DAOS_API_VERSION_MINOR,
+		return cli_json_out(cli, cli_version_doc("DAOS CLI"), NULL, 0);
+	printf("daos version %s, libdaos v%d.%d.%d\n", D_RELEASE_NAME, DAOS_API_VERSION_MAJOR, DAOS_API_VERSION_MINOR,
 	       DAOS_API_VERSION_FIX);
 	return CLI_OK;
 }

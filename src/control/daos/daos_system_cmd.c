@@ -214,7 +214,7 @@ add_versions(json_t *doc)
 	snprintf(lib, sizeof(lib), "%d.%d.%d", DAOS_API_VERSION_MAJOR, DAOS_API_VERSION_MINOR, DAOS_API_VERSION_FIX);
 	if (rc == 0)
 		json_object_set_new(builds, "server", json_pack("{s:s}", "version", server));
-	json_object_set_new(builds, "client", json_pack("{s:s}", "version", CLI_VERSION));
+	json_object_set_new(builds, "client", json_pack("{s:s}", "version", D_VERSION));
 	json_object_set_new(builds, "libdaos", json_pack("{s:s}", "version", lib));
 	json_object_set_new(doc, "component_build_info", builds);
 	return rc;

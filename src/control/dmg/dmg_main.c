@@ -13,8 +13,8 @@ static int
 run_version(struct cli *cli)
 {
 	if (cli->json)
-		return cli_json_out(cli, json_pack("{s:s, s:s}", "name", "DAOS Management Tool", "version", CLI_VERSION), NULL, 0);
-	printf("dmg version %s\n", CLI_VERSION);
+		return cli_json_out(cli, cli_version_doc("DAOS Management Tool"), NULL, 0);
+	printf("dmg version %s\n", D_RELEASE_NAME);
 	return CLI_OK;
 }
 
@@ -27,8 +27,10 @@ run_server_version(struct cli *cli)
 
 	if (rc != 0 || (rc = dmg_json_done(cli, resp)) >= 0)
 		return rc;
-	json_object_foreach(json_object_get(resp, "host_responses"), host, one)
-		printf("%s: %s %s\n", host, jstr(one, "name"), jstr(one, "version"));
+	json_object_foreach(json_object_get(resp, "host_responses"), host, one) {
+		printf("%s: %s ", host, jstr(one, "name"));
+		cli_version_print(one);
+	}
 	rc = dmg_print_host_errors(resp);
 	json_decref(resp);
 	return rc;

@@ -255,7 +255,7 @@ serve(struct server_config *cfg, bool formats)
 	warn_of_config(cfg);
 	rc = start_all(&srv);
 	if (rc == 0) {
-		server_say("DAOS Control Server v%s (pid %d) listening on %s%s; %u engine%s%s", CLI_VERSION, getpid(), srv.addr,
+		server_say("DAOS Control Server v%s (pid %d) listening on %s%s; %u engine%s%s", D_RELEASE_NAME, getpid(), srv.addr,
 			   cfg->transport_config.allow_insecure ? " without certificates" : "", cfg->engines_count,
 			   cfg->engines_count == 1 ? "" : "s", server_ms_is_here(&srv) ? "; has the system database" : "");
 		if (srv.formats) { /* who waits for the start can make a pool then */
@@ -424,8 +424,8 @@ static int
 run_version(struct cli *cli)
 {
 	if (cli->json)
-		return cli_json_out(cli, json_pack("{s:s, s:s}", "name", "DAOS Control Server", "version", CLI_VERSION), NULL, 0);
-	printf("DAOS Control Server v%s\n", CLI_VERSION);
+		return cli_json_out(cli, cli_version_doc("DAOS Control Server"), NULL, 0);
+	printf("DAOS Control Server v%s\n", D_RELEASE_NAME);
 	return CLI_OK;
 }
 

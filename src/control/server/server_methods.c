@@ -56,7 +56,7 @@ answer_fail(struct answer *a, int status, const char *fmt, ...)
 static int
 method_version(struct server *srv, json_t *req, struct answer *a)
 {
-	a->response = json_pack("{s:s, s:s}", "name", "DAOS Control Server", "version", CLI_VERSION);
+	a->response = cli_version_doc("DAOS Control Server");
 	return 0;
 }
 

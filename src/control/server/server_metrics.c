@@ -100,7 +100,7 @@ collect(struct server *srv, struct prom *prom)
 	add_pools(prom, pools);
 	json_decref(pools);
 	add_certs(srv, prom);
-	snprintf(labels, sizeof(labels), "version=\"%s\"", CLI_VERSION);
+	snprintf(labels, sizeof(labels), "version=\"%s\",release=\"%d\"", D_VERSION, D_RELEASE);
 	prom_add(prom, PROM_GAUGE, "daos_server_build_info", "Version of the programs", labels, 1);
 	prom_add(prom, PROM_GAUGE, "daos_server_leads", "1: this host leads the management service", NULL, leads);
 	prom_add(prom, PROM_GAUGE, "daos_server_time_seconds", "The host's clock", NULL, plat_realtime_ns() / 1e9);
