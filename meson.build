@@ -21,6 +21,11 @@ if get_option('buildtype') == 'debugoptimized' and not get_option('debug_variabl
   add_project_arguments('-g1', language: 'c')
 endif
 
+# The code tests this macro of gcc, which clang 14 lacks.
+if cc.get_id() == 'clang' and get_option('b_sanitize').contains('address')
+  add_project_arguments('-D__SANITIZE_ADDRESS__=1', language: 'c')
+endif
+
 if get_option('sim')
   add_project_arguments('-DPLATFORM_SIM', language: 'c')
   if get_option('planted_bugs')
