@@ -105,10 +105,10 @@ label_check(struct rdb_tx *tx, const char *label)
 
 /** Moves the label from the properties of a new container to the record of its creation. */
 MAY_YIELD static int
-hide(struct rdb_tx *tx, const struct cont_create_in *in, daos_prop_t *prop)
+hide(struct pool_svc *svc, struct rdb_tx *tx, const struct cont_create_in *in, daos_prop_t *prop)
 {
 	struct daos_prop_entry *label = daos_prop_entry_get(prop, DAOS_PROP_CO_LABEL);
-	int                     rc = cont_creation_begin(tx, in->cont.b, in->hdl.b, label->dpe_str);
+	int                     rc = cont_creation_begin(svc, tx, in->cont.b, in->hdl.b, label->dpe_str);
 
 	if (rc != 0)
 		return rc;
@@ -133,7 +133,7 @@ create_new(struct pool_op *op, const struct pool_hdl *hdl, const daos_prop_t *gi
 	if (rc == 0)
 		rc = label_check(tx, prop_list_str(prop, DAOS_PROP_CO_LABEL));
 	if (rc == 0 && CRT_OPC_IDX(op->rpc->cr_opc) == CONT_CREATE_BEGIN)
-		rc = hide(tx, in, prop);
+		rc = hide(svc, tx, in, prop);
 	if (rc == 0)
 		rc = make_records(svc, tx, in->cont.b, prop);
 	if (rc == 0)

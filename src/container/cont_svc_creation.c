@@ -5,6 +5,7 @@
 #include <daos_errno.h>
 #include "base/log.h"
 #include "platform/platform.h"
+#include "raft/raft.h"
 
 #define KVS_CREATING "creating"
 
@@ -18,8 +19,9 @@ struct creation_df {
 	uint8_t  pool_hdl[16];
 	uint64_t begun; /**< HLC */
 	char     label[128];
+	uint64_t svc_epoch; /**< Each recovery of the service begins another one. */
 };
-_Static_assert(sizeof(struct creation_df) == 152 && DAOS_PROP_LABEL_MAX_LEN < 128, "stored");
+_Static_assert(sizeof(struct creation_df) == 160 && DAOS_PROP_LABEL_MAX_LEN < 128, "stored");
 
 typedef MAY_YIELD int (*creation_cb_t)(struct rdb_tx *tx, const uuid_t cont, const struct creation_df *df, void *arg);
 
@@ -69,6 +71,34 @@ creation_del(struct rdb_tx *tx, const uuid_t cont)
 	return rc != 0 ? rc : cont_get(tx, cont, &df);
 }
 
+static uint64_t
+svc_epoch(const struct pool_svc *svc)
+{
+	return RAFT_EPOCH(svc->ps_rsvc.rs_term);
+}
+
+/**
+ * A leader of an earlier release knows no records. It shows the container, gives it a label or ends its creator's connection, and
+ * leaves the record. The container may then have data. Errors: NONEXIST the record is such a leftover
+ */
+MAY_YIELD static int
+creation_check_current(struct rdb_tx *tx, const uuid_t cont, const struct creation_df *df)
+{
+	static const uint32_t type = DAOS_PROP_CO_LABEL;
+	struct rdb_path       path = cont_props_path(cont);
+	struct pool_hdl       creator;
+	daos_prop_t          *prop;
+	int                   rc = pool_hdl_find(tx, df->pool_hdl, &creator);
+
+	if (rc == 0)
+		rc = pool_props_get(tx, &path, true, &type, 1, &prop);
+	if (rc != 0)
+		return rc == -DER_NO_HDL ? -DER_NONEXIST : rc;
+	rc = cont_is_label(prop->dpp_entries[0].dpe_str) ? -DER_NONEXIST : 0;
+	daos_prop_free(prop);
+	return rc;
+}
+
 struct walk {
 	struct rdb_tx *tx;
 	creation_cb_t  cb;
@@ -108,10 +138,10 @@ check_rival(struct rdb_tx *tx, const uuid_t cont, const struct creation_df *riva
 }
 
 MAY_YIELD int
-cont_creation_begin(struct rdb_tx *tx, const uuid_t cont, const uuid_t pool_hdl, const char *label)
+cont_creation_begin(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, const uuid_t pool_hdl, const char *label)
 {
 	struct rdb_path    root = {.nr = 0}, path = pool_path(KVS_CREATING);
-	struct creation_df df = {.begun = hlc_get(dss_hlc(dss_engine()))};
+	struct creation_df df = {.begun = hlc_get(dss_hlc(dss_engine())), .svc_epoch = svc_epoch(svc)};
 	d_iov_t            key, value;
 	int                rc;
 
@@ -136,6 +166,8 @@ cont_creation_check_visible(struct rdb_tx *tx, const uuid_t cont, const unsigned
 	struct creation_df df;
 	int                rc = creation_get(tx, cont, &df);
 
+	if (rc == 0)
+		rc = creation_check_current(tx, cont, &df);
 	if (rc != 0)
 		return rc == -DER_NONEXIST ? 0 : rc;
 	return pool_hdl != NULL && uuid_compare(df.pool_hdl, pool_hdl) == 0 ? 0 : -DER_NONEXIST;
@@ -157,24 +189,27 @@ publish(struct rdb_tx *tx, const uuid_t cont, const struct creation_df *df)
 	return rc != 0 ? rc : pool_props_put(tx, &path, &(daos_prop_t){.dpp_nr = 1, .dpp_entries = &label});
 }
 
+MAY_YIELD static int
+publish_anyway(struct rdb_tx *tx, const uuid_t cont, const struct creation_df *df, void *arg)
+{
+	int rc = publish(tx, cont, df);
+
+	return rc == -DER_EXIST || rc == -DER_NONEXIST ? 0 : rc;
+}
+
 /** The sweep of cont_svc_gone.c destroys the shards, so this works while engines are down. */
 MAY_YIELD static int
-discard(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont)
+discard(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, const struct creation_df *df)
 {
-	static const uint32_t type = DAOS_PROP_CO_LABEL;
-	struct rdb_path       path = cont_props_path(cont);
-	daos_prop_t          *prop;
-	bool                  has_label;
-	int                   rc = creation_del(tx, cont);
+	int rc = creation_check_current(tx, cont, df);
 
-	if (rc == 0)
-		rc = pool_props_get(tx, &path, true, &type, 1, &prop);
 	if (rc != 0)
-		return rc == -DER_NONEXIST ? 0 : rc;
-	has_label = cont_is_label(prop->dpp_entries[0].dpe_str);
-	daos_prop_free(prop);
-	if (has_label) /* Somebody has named it while an earlier release led the service, and may be using it. */
-		return 0;
+		return rc == -DER_NONEXIST ? cont_creation_forget(tx, cont) : rc;
+	if (df->svc_epoch != svc_epoch(svc)) /* An earlier release has recovered the service, without cont_creations_recover(). */
+		return publish_anyway(tx, cont, df, NULL);
+	rc = cont_creation_forget(tx, cont);
+	if (rc != 0)
+		return rc;
 	svc->ps_verdict.has_facs = false;
 	cont_budgets_drop(svc->ps_cont, cont);
 	rc = cont_remove(tx, cont);
@@ -194,7 +229,7 @@ discard_if_ending(struct rdb_tx *tx, const uuid_t cont, const struct creation_df
 
 	for (uint32_t i = 0; i < ending->nr; i++)
 		if (uuid_compare(ending->pool_hdls[i], df->pool_hdl) == 0)
-			return discard(ending->svc, tx, cont);
+			return discard(ending->svc, tx, cont, df);
 	return 0;
 }
 
@@ -202,14 +237,6 @@ MAY_YIELD int
 cont_creations_discard(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t *pool_hdls, uint32_t nr)
 {
 	return creations_walk(tx, discard_if_ending, &(struct ending){svc, pool_hdls, nr});
-}
-
-MAY_YIELD static int
-publish_anyway(struct rdb_tx *tx, const uuid_t cont, const struct creation_df *df, void *arg)
-{
-	int rc = publish(tx, cont, df);
-
-	return rc == -DER_EXIST || rc == -DER_NONEXIST ? 0 : rc;
 }
 
 MAY_YIELD int
@@ -241,7 +268,7 @@ end_tx(struct pool_op *op, void *ret_revocation)
 	if (rc == 0)
 		rc = cont_revoke_begin(op->svc, op->tx, hdls.v, hdls.nr, ret_revocation);
 	free(hdls.v);
-	return rc != 0 ? rc : discard(op->svc, op->tx, in->cont.b);
+	return rc != 0 ? rc : discard(op->svc, op->tx, in->cont.b, &df);
 }
 
 MAY_YIELD int

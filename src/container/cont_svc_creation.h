@@ -14,7 +14,8 @@
  * Notes that the new container @cont is hidden, and will get @label.
  * Errors: INPROGRESS another creation of that label will probably end soon | INVAL
  */
-MAY_YIELD int cont_creation_begin(struct rdb_tx *tx, const uuid_t cont, const uuid_t pool_hdl, const char *label) MUST_CHECK;
+MAY_YIELD int cont_creation_begin(struct pool_svc *svc, struct rdb_tx *tx, const uuid_t cont, const uuid_t pool_hdl,
+				  const char *label) MUST_CHECK;
 /** Errors: NONEXIST the container is hidden from @pool_hdl. With NULL, that is so of every hidden container. */
 MAY_YIELD int cont_creation_check_visible(struct rdb_tx *tx, const uuid_t cont, const unsigned char *pool_hdl) MUST_CHECK;
 /** The container is not hidden any more, because it gets a label or is destroyed. 0 also if it was not hidden. */

@@ -94,8 +94,8 @@ create_container(const char *pool, const char *cont)
 	if (rc != 0)
 		return rc;
 	rc = daos_label_is_valid(cont) ? daos_cont_creation_begin(poh, &prop, &creation) : -DER_INVAL;
-	if (rc == 0)
-		rc = daos_cont_creation_end(&creation, set_first_roots(&creation));
+	if (rc == 0) /* Other processes may be writing to a container that is not hidden, and an error would destroy it. */
+		rc = daos_cont_creation_end(&creation, creation.cc_is_hidden ? set_first_roots(&creation) : 0);
 	(void)daos_pool_disconnect(poh, NULL);
 	return rc == -DER_EXIST ? 0 : rc;
 }

@@ -255,8 +255,8 @@ create(struct cli *cli, struct create_args *a)
 	if (rc != 0)
 		return say_create_failed(cli, a, rc);
 	rc = set_create_attrs(cli, creation.cc_name);
-	if (rc != CLI_OK) /* a container with a path stays, or the path would lead to nothing */
-		return s->new_path != NULL ? rc : daos_cont_creation_end(&creation, rc);
+	if (rc != CLI_OK) /* A container that is not hidden stays, because others may be using it. */
+		return creation.cc_is_hidden ? daos_cont_creation_end(&creation, rc) : rc;
 	rc = daos_cont_creation_end(&creation, 0);
 	if (rc != 0)
 		return say_create_failed(cli, a, rc);

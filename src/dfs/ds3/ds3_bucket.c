@@ -167,7 +167,7 @@ destroy_exclusively(ds3_t *ds3, const char *id)
 	int           rc = daos_cont_open(ds3->poh, id, DAOS_COO_EX | DAOS_COO_EVICT_ALL, &coh, NULL, NULL);
 
 	if (rc == -DER_NO_PERM) /* only the owner may evict; for other users, the pool service refuses if the container is open */
-		return daos_der2errno(daos_cont_destroy(ds3->poh, id, 0, NULL));
+		rc = daos_cont_open(ds3->poh, id, DAOS_COO_EX, &coh, NULL, NULL);
 	if (rc != 0)
 		return daos_der2errno(rc);
 	rc = check_empty(ds3, coh);

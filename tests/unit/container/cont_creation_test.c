@@ -164,6 +164,96 @@ the_loser_of_a_label_leaves_nothing(void **state)
 	daos_prop_free(attr.da_props);
 }
 
+/** The record of a creation. A leader of an earlier release does not know it, and leaves it whatever happens to the container. */
+struct record {
+	unsigned char *cont;
+	bool           is_saved;
+	size_t         bytes;
+	char           value[256];
+};
+
+MAY_YIELD static int
+record_access(void *arg)
+{
+	struct record   *record = arg;
+	struct rdb_path  path = pool_path("creating");
+	d_iov_t          key = {record->cont, sizeof(uuid_t), sizeof(uuid_t)};
+	d_iov_t          value = {record->value, sizeof(record->value), record->bytes};
+	struct pool_svc *svc;
+	struct rsvc     *rsvc;
+	struct rdb_tx   *tx;
+	int              rc;
+
+	assert_int_equal(rsvc_lookup_leader(dss_engine(), RSVC_CLASS_POOL, pool, &rsvc, NULL), 0);
+	svc = CONTAINER_OF(rsvc, struct pool_svc, ps_rsvc);
+	assert_int_equal(pool_tx_begin(svc, true, &tx), 0);
+	rc = record->is_saved ? rdb_tx_update(tx, &path, &key, &value) : rdb_tx_lookup(tx, &path, &key, &value);
+	rc = pool_tx_end(svc, tx, true, rc);
+	rsvc_put_leader(rsvc);
+	record->bytes = value.iov_len;
+	record->is_saved = true;
+	return rc;
+}
+
+/** The first call saves the record, and the second one puts it back. */
+static void
+save_or_restore(struct record *record)
+{
+	assert_int_equal(dss_ult_execute(tc_engine(tc, 0), DSS_TAG_SYS, record_access, record), 0);
+}
+
+static void
+an_earlier_release_gives_the_label(void **state)
+{
+	struct daos_cont_creation creation;
+	struct record             record = {.cont = creation.cc_uuid};
+	daos_handle_t             creator = connect_pool();
+	daos_size_t               before = listed_nr();
+
+	assert_int_equal(dfs_cont_creation_begin(creator, "bucket", NULL, &creation), 0);
+	save_or_restore(&record);
+	assert_int_equal(daos_cont_creation_end(&creation, 0), 0);
+	save_or_restore(&record);
+	assert_int_equal(open_and_mount("bucket"), 0);
+	assert_int_equal(listed_nr(), before + 1);
+	assert_int_equal(daos_pool_disconnect(creator, NULL), 0);
+	assert_int_equal(open_and_mount("bucket"), 0);
+}
+
+static void
+an_earlier_release_ends_the_connection(void **state)
+{
+	struct daos_cont_creation creation;
+	struct record             record = {.cont = creation.cc_uuid};
+	daos_handle_t             creator = connect_pool();
+	daos_size_t               before = listed_nr();
+
+	assert_int_equal(dfs_cont_creation_begin(creator, NULL, NULL, &creation), 0);
+	save_or_restore(&record);
+	assert_int_equal(daos_cont_creation_end(&creation, 0), 0);
+	assert_int_equal(daos_pool_disconnect(creator, NULL), 0);
+	save_or_restore(&record);
+	assert_int_equal(open_and_mount(creation.cc_name), 0);
+	assert_int_equal(listed_nr(), before + 1);
+}
+
+/** The replica from which it recovers the service has missed the end of the creation. */
+static void
+an_earlier_release_recovers_the_service(void **state)
+{
+	struct daos_cont_creation creation;
+	struct record             record = {.cont = creation.cc_uuid};
+	daos_handle_t             creator = connect_pool();
+
+	assert_int_equal(dfs_cont_creation_begin(creator, NULL, NULL, &creation), 0);
+	save_or_restore(&record);
+	assert_int_equal(daos_cont_creation_end(&creation, 0), 0);
+	record.value[record.bytes - sizeof(uint64_t)] ^= 1; /* its last field is the service's epoch */
+	save_or_restore(&record);
+	assert_int_equal(daos_pool_disconnect(creator, NULL), 0);
+	assert_int_equal(open_and_mount(creation.cc_name), 0);
+}
+
 static _Atomic int created_nr, mounted_nr;
 
 static void *
@@ -200,9 +290,14 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_container_appears_at_the_end), cmocka_unit_test(a_creation_ends_with_its_connection),
-		cmocka_unit_test(a_label_ends_a_creation),        cmocka_unit_test(the_loser_of_a_label_leaves_nothing),
+		cmocka_unit_test(a_container_appears_at_the_end),
+		cmocka_unit_test(a_creation_ends_with_its_connection),
+		cmocka_unit_test(a_label_ends_a_creation),
+		cmocka_unit_test(the_loser_of_a_label_leaves_nothing),
 		cmocka_unit_test(all_ranks_create_one_container),
+		cmocka_unit_test(an_earlier_release_gives_the_label),
+		cmocka_unit_test(an_earlier_release_ends_the_connection),
+		cmocka_unit_test(an_earlier_release_recovers_the_service),
 	};
 
 	return cmocka_run_group_tests_name("container creation", tests, start, stop);
