@@ -6,6 +6,13 @@
 
 #include "base/util.h"
 
+/** Since when a directory has its place (s3/s3_arrival.h). A rename removes this attribute. */
+#define DFS_ARRIVAL_XATTR "user.s3.arrived"
+
+struct dfs_entry_image;
+/** Makes a write of @image remove DFS_ARRIVAL_XATTR. */
+void dfs_image_drop_arrival(struct dfs_entry_image *image);
+
 /** True if the container has a complete file system. Asks only the pool service. */
 bool dfs_cont_has_files(daos_handle_t coh);
 

@@ -256,7 +256,8 @@ static struct {
 	pthread_mutex_t lock;
 	d_list_t        handles;
 	uint32_t        init_nr;
-} connections = {PTHREAD_MUTEX_INITIALIZER, D_LIST_HEAD_INIT(connections.handles), 0};
+	uint64_t        unshared_nr; /* ended handles that were taken off the list */
+} connections = {.lock = PTHREAD_MUTEX_INITIALIZER, .handles = D_LIST_HEAD_INIT(connections.handles)};
 
 int
 dfs_init(void)
@@ -544,8 +545,8 @@ connect_locked(const char *pool, const char *sys, const char *cont, int flags, d
 	return 0;
 }
 
-/** Mounts may still hold handles that were evicted. This keeps new mounts from sharing them. Returns whether there were any. */
-static bool
+/** Mounts may still hold handles that were evicted. This keeps new mounts from sharing them. */
+static void
 ended_unshare(const char *pool, const char *sys, const char *cont, bool writable)
 {
 	struct dfs_handles *ph = handles_find(NULL, pool, sys ?: "", writable);
@@ -554,18 +555,19 @@ ended_unshare(const char *pool, const char *sys, const char *cont, bool writable
 	if (ph != NULL && daos_pool_query(ph->hdl, NULL, NULL, NULL, NULL) == -DER_NO_HDL)
 		ended = ph;
 	else if (ended == NULL || cont_is_current(ended))
-		return false;
+		return;
+	connections.unshared_nr++;
 	d_list_del(&ended->link);
 	if (ended->cached)
 		handles_uncache(ended);
-	return true;
 }
 
 static int
 connect_any(const char *pool, const char *sys, const char *cont, int flags, dfs_attr_t *attr, const struct snap_name *snap,
 	    bool cache, dfs_t **dfs)
 {
-	int rc;
+	uint64_t unshared_nr;
+	int      rc;
 
 	if (pool == NULL || cont == NULL || dfs == NULL || (flags & O_ACCMODE) == O_WRONLY ||
 	    strlen(pool) > DAOS_PROP_LABEL_MAX_LEN || strlen(cont) > DAOS_PROP_LABEL_MAX_LEN ||
@@ -574,10 +576,13 @@ connect_any(const char *pool, const char *sys, const char *cont, int flags, dfs_
 	if ((flags & O_CREAT) && (flags & O_ACCMODE) != O_RDWR)
 		return EINVAL;
 	pthread_mutex_lock(&connections.lock);
+	unshared_nr = connections.unshared_nr;
 	rc = connect_locked(pool, sys, cont, flags, attr, snap, dfs);
 	if (rc != 0 && idle_close(pool, sys)) /* the cached connection to the pool may have been evicted */
 		rc = connect_locked(pool, sys, cont, flags, attr, snap, dfs);
-	if (rc == EINVAL && ended_unshare(pool, sys, cont, (flags & O_ACCMODE) == O_RDWR))
+	if (rc == EINVAL)
+		ended_unshare(pool, sys, cont, (flags & O_ACCMODE) == O_RDWR);
+	if (rc == EINVAL && connections.unshared_nr != unshared_nr) /* by this thread, or by another one while this one mounted */
 		rc = connect_locked(pool, sys, cont, flags, attr, snap, dfs);
 	if (rc == 0 && cache && !d_compat_3480b63())
 		handles_cache((*dfs)->handles);

@@ -9,6 +9,7 @@
 #include <stdatomic.h>
 #include "base/invariants.h"
 #include "container/cont_client.h"
+#include "dfs/dfs_bucket.h"
 #include "object/obj_client.h"
 #include "platform/platform.h"
 #include "ult/ult.h"
@@ -407,6 +408,14 @@ dfs_image_load(daos_handle_t parent_oh, daos_handle_t th, const char *name, stru
 	else
 		dfs_image_free(image);
 	return rc;
+}
+
+void
+dfs_image_drop_arrival(struct dfs_entry_image *image)
+{
+	for (uint32_t i = 0; i < image->xattr_nr; i++)
+		if (strcmp(image->xattrs[i].akey, DFS_XATTR_PREFIX DFS_ARRIVAL_XATTR) == 0)
+			image->xattrs[i].bytes = 0;
 }
 
 static bool

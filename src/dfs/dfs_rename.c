@@ -9,6 +9,7 @@
 #include <unistd.h>
 #include "base/planted.h"
 #include "dfs/quota/quota_charge.h"
+#include "dfs/dfs_bucket.h"
 #include "dfs/dfs_path_lease.h"
 #include "dfs/dfs_record.h"
 #include "dfs/writeback/wb_ops.h"
@@ -133,13 +134,16 @@ oid_if_dir(const struct dfs_entry *entry)
 	return S_ISDIR(entry->mode) ? entry->oid : DAOS_OBJ_NIL;
 }
 
-/** Transaction @th gives @entry the name @new_name. Clients that have it open can follow it there. */
+/** Transaction @th gives @image the name @new_name. Clients that have it open can follow it there. */
 static int
-entry_relocate(daos_handle_t th, struct dfs_entry *entry, const dfs_obj_t *parent, dfs_obj_t *new_parent, const char *new_name)
+entry_relocate(daos_handle_t th, struct dfs_entry_image *image, const dfs_obj_t *parent, dfs_obj_t *new_parent,
+	       const char *new_name)
 {
-	struct dfs_place place = dfs_place_of(new_parent->oid, new_name);
-	int              rc = dfs_name_moved(parent->dfs, th, entry);
+	struct dfs_entry *entry = dfs_image_entry(image);
+	struct dfs_place  place = dfs_place_of(new_parent->oid, new_name);
+	int               rc = dfs_name_moved(parent->dfs, th, entry);
 
+	dfs_image_drop_arrival(image); /* if the directory returned, lifecycle rules would count from its first stay */
 	return rc != 0 ? rc : dfs_place_moved(parent->dfs, th, entry, &place);
 }
 
@@ -192,7 +196,7 @@ names_change(struct move *m, daos_handle_t th)
 		return src->is_pointer ? 0 : dfs_entry_remove(m->parent->oh, th, m->name);
 	rc = dst != NULL || dfs_same_oid(m->parent->oid, m->new_parent->oid) ? 0 : dfs_dir_require(m->new_parent, th, m->new_name);
 	if (rc == 0)
-		rc = entry_relocate(th, src, m->parent, m->new_parent, m->new_name);
+		rc = entry_relocate(th, m->src, m->parent, m->new_parent, m->new_name);
 	if (rc == 0 && dst != NULL)
 		rc = dfs_name_dropped_at(m->dfs, th, m->new_parent->oh, m->new_name, dst, &m->gone);
 	if (rc == 0)
@@ -361,9 +365,9 @@ exchange_tx(daos_handle_t th, void *arg)
 		x->oids[1] = dfs_image_entry(a)->oid;
 		x->moved_dirs[0] = oid_if_dir(dfs_image_entry(b));
 		x->moved_dirs[1] = oid_if_dir(dfs_image_entry(a));
-		rc = entry_relocate(th, dfs_image_entry(a), x->parents[0], x->parents[1], x->names[1]);
+		rc = entry_relocate(th, a, x->parents[0], x->parents[1], x->names[1]);
 		if (rc == 0)
-			rc = entry_relocate(th, dfs_image_entry(b), x->parents[1], x->parents[0], x->names[0]);
+			rc = entry_relocate(th, b, x->parents[1], x->parents[0], x->names[0]);
 		if (rc == 0)
 			rc = dfs_image_replace(x->parents[0]->oh, th, x->names[0], b, a);
 		if (rc == 0)

@@ -9,7 +9,6 @@
 #include "dfs/dfs_bucket.h"
 #include "s3/s3_text.h"
 
-#define STAMP_XATTR "user.s3.arrived"
 #define PLACE_BYTES (DAOS_UUID_STR_SIZE + 2 * 17 + DFS_MAX_NAME + 1)
 #define STAMP_BYTES (PLACE_BYTES + 24)
 
@@ -75,7 +74,7 @@ stamp_write(struct s3_bucket *b, dfs_obj_t *dir, const char *place, time_t time)
 	char text[STAMP_BYTES];
 	int  len = snprintf(text, sizeof(text), "%s %lld", place, (long long)time);
 
-	(void)dfs_setxattr(b->dfs, dir, STAMP_XATTR, text, (daos_size_t)len, 0);
+	(void)dfs_setxattr(b->dfs, dir, DFS_ARRIVAL_XATTR, text, (daos_size_t)len, 0);
 }
 
 /* ---- directories and buckets ---- */
@@ -107,7 +106,7 @@ int
 s3_arrival_of_path(struct s3_bucket *b, struct dfs_txn *txn, const char *key, ino_t ino, enum s3_stamping stamping,
 		   time_t *ret_time)
 {
-	const struct dfs_item_attrs attrs = {.value = STAMP_XATTR, .flag = S3_XATTR_IMPLIED};
+	const struct dfs_item_attrs attrs = {.value = DFS_ARRIVAL_XATTR, .flag = S3_XATTR_IMPLIED};
 	char                        path[S3_PATH_BYTES + sizeof("/" S3_NAME_SELF)], *rest;
 	struct dfs_item             parent = {0}, item = {0};
 	int                         rc = 0;
@@ -139,7 +138,7 @@ arrival_of_root(struct s3_bucket *b, dfs_obj_t *root, enum s3_stamping stamping,
 	char            place[PLACE_BYTES], value[STAMP_BYTES];
 	daos_size_t     bytes = sizeof(value);
 	struct timespec changed;
-	int             rc = dfs_getxattr(b->dfs, root, STAMP_XATTR, value, &bytes);
+	int             rc = dfs_getxattr(b->dfs, root, DFS_ARRIVAL_XATTR, value, &bytes);
 
 	if (rc != 0 && rc != ENODATA && rc != ERANGE)
 		return rc;

@@ -9,7 +9,8 @@
  *
  * libdfs does not record when a directory was moved. Its time of change is never earlier than that, but programs such as rsync
  * advance it daily. The gateway therefore *stamps* a directory with that time and with its place. The stamp counts while the
- * directory has that place. The stamp of the root does the same for the bucket. Functions return 0 or an errno.
+ * directory has that place, and a rename removes it. The stamp of the root does the same for the bucket. Functions return 0 or an
+ * errno.
  */
 #pragma once
 

@@ -351,6 +351,15 @@ hold_or_reserve(struct s3_pool *p, const char *name, struct s3_bucket **ret_buck
 	return EBUSY;
 }
 
+/** libdfs reports both an evicted handle and a container without a file system as EINVAL. */
+static enum s3_code
+explain_failed_open(const struct s3_bucket *b, int rc)
+{
+	if (b->conn != NULL && daos_cont_query(b->coh, NULL, NULL, NULL) == -DER_NO_HDL)
+		return S3_BUCKET_REOPENING;
+	return rc == ENOENT || rc == EINVAL ? S3_NO_SUCH_BUCKET : s3_error_of(rc);
+}
+
 static enum s3_code
 get_once(struct s3_pool *p, const char *name, struct s3_bucket **ret_bucket)
 {
@@ -361,8 +370,10 @@ get_once(struct s3_pool *p, const char *name, struct s3_bucket **ret_bucket)
 	if (rc != 0)
 		return s3_error_of(rc);
 	if (is_new && (rc = bucket_open(b)) != 0) {
+		enum s3_code code = explain_failed_open(b, rc);
+
 		s3_bucket_unreserve(b);
-		return rc == ENOENT || rc == EINVAL ? S3_NO_SUCH_BUCKET : s3_error_of(rc);
+		return code;
 	}
 	if (is_new) {
 		pthread_mutex_lock(&p->lock);

@@ -8,6 +8,7 @@ from s3_gated import Site
 from s3_http import part_list
 
 ENCRYPTED = {'x-amz-server-side-encryption': 'AES256'}
+EXPIRE = '<Expiration><Days>1</Days></Expiration>'
 LARGE = random.Random(1).randbytes(100_000)
 LOCK = ('<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled></ObjectLockConfiguration>').encode()
 RETAINED = {'x-amz-object-lock-mode': 'COMPLIANCE', 'x-amz-object-lock-retain-until-date': '2100-01-01T00:00:00Z'}
@@ -83,6 +84,31 @@ def test_a_container_with_files_keeps_its_settings_and_the_user_is_told(site, pa
     assert site.send('GET', f'/{shared}/mine', keys=site.bob).body == b'mine'
     copy(site, site.c.dir / 'mine', f'daos://tank/{shared}/folder/secret')
     assert site.must('GET', f'/{shared}/folder/secret').body == b'mine'
+
+
+@pytest.mark.parametrize('first', ['file', 'bucket'])
+def test_a_directory_with_other_files_does_not_get_the_rules_of_a_bucket(site, first):
+    logs, back = site.bucket('log'), site.name()
+    site.rules(logs, EXPIRE)
+    archive = site.c.dir / back
+    archive.mkdir()
+    if first == 'file':
+        (archive / 'thesis').write_text('precious')
+    else:
+        copy(site, f'daos://tank/{site.bucket("thesis")}', archive)
+    warnings = copy(site, f'daos://tank/{logs}', archive).err
+    copy(site, f'{archive}/.', f'daos://tank/{back}')
+    assert site.keys_of(back) == ['log', 'thesis'] and site.send('GET', f'/{back}', lifecycle='').status == 404
+    assert "Not copied: the bucket's owner" in warnings
+
+
+def test_a_repeated_copy_has_the_new_rules_and_the_user_is_told(site):
+    b, back = site.bucket('k'), site.name()
+    copy(site, f'daos://tank/{b}', site.c.dir / b)
+    site.rules(b, EXPIRE)
+    assert copy(site, f'daos://tank/{b}', site.c.dir / b).err == ''
+    assert 'lifecycle rules' in copy(site, f'{site.c.dir / b}/.', f'daos://tank/{back}').err
+    site.must('GET', f'/{back}', lifecycle='')
 
 
 def test_a_destination_without_attributes_gets_no_ciphertext(site, payroll):

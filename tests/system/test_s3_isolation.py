@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A stalled bucket stops no other bucket, and a gateway opens its handles again after an eviction."""
-import concurrent.futures, contextlib, re
+import concurrent.futures, contextlib, re, sys
 
 import pytest
-from cluster import wait_until
+from cluster import build, wait_until
 from s3_gated import GatedGateway, Site
 from s3_http import Connection
 
@@ -102,3 +102,34 @@ def test_a_gateway_opens_its_users_again_after_their_container_was_evicted(site)
     site.c.daos('cont', 'evict', 'tank', '_METADATA', '--all', check=True)
     with contextlib.closing(Connection(site.gateway.url, keys)) as s3:
         s3.must('GET', '/')
+
+
+CONNECT_AT_ONCE = """
+import concurrent.futures, os, sys, threading
+from ctypes import CDLL, byref, c_uint64, c_void_p
+daos, name, poh, coh, start = CDLL(sys.argv[1]), sys.argv[2].encode(), c_uint64(), c_uint64(), threading.Barrier(8)
+def connect():
+    return daos.dfs_connect(b'tank', None, name, os.O_RDWR, None, byref(c_void_p()))
+assert daos.dfs_init() == daos.daos_pool_connect2(b'tank', None, 2, byref(poh), None, None) == connect() == 0
+for _ in range(3):
+    assert daos.daos_cont_open2(poh, name, 4 | 64, byref(coh), None, None) == daos.daos_cont_close(coh, None) == 0  # evicts all
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        results = list(pool.map(lambda _: (start.wait(), connect())[1], range(8)))
+    assert results == [0] * 8, results
+"""
+
+
+def test_threads_that_connect_at_once_all_get_past_an_evicted_handle(site):
+    """The requests of a gateway do that with the container of its users."""
+    site.c.run(sys.executable, '-c', CONNECT_AT_ONCE, build / 'src/dfs/libdaos.so.2', site.bucket(), check=True)
+
+
+def test_a_bucket_that_is_evicted_while_it_is_being_opened_is_not_missing(site, threads):
+    b = site.bucket('k')
+    with GatedGateway(site.c).start() as g:
+        gate = g.gate(f'mount.{b}')
+        request = threads.submit(send, site, g, 'GET', f'/{b}/k')
+        gate.wait()
+        site.c.daos('cont', 'evict', 'tank', b, '--all', check=True)
+        gate.open()
+        assert request.result().status == 200

@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Lifecycle rules count from the arrival of an object, and are tested again in the transaction that deletes."""
-import contextlib, email.utils, os, re, time
+import contextlib, ctypes, email.utils, os, re, time
 
 import pytest
 from cluster import wait_until
 from s3_gated import DAY, GatedGateway, Site, next_second
 
+RENAME_EXCHANGE = 2
 LAST_YEAR = (time.time() - 365 * DAY,) * 2
 EXPIRE = '<Expiration><Days>1</Days></Expiration>'
 NONCURRENT = '<NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays>{}</NoncurrentVersionExpiration>'
@@ -77,6 +78,32 @@ def test_age_counts_from_the_arrival_at_the_key(site):
                 os.utime(folder, LAST_YEAR)
         g.set_time(later)
         wait_until('the others have expired', lambda: site.keys_of(b) == ['keep/linked'])
+
+
+@pytest.mark.parametrize('way', ['rename', 'exchange'])
+def test_a_folder_that_returns_to_its_place_gets_its_whole_time_again(site, way):
+    b = site.bucket('keep/folder/k', 'keep/other/k', 'trash/old')
+    set_rules(site, b, f'<Filter><Prefix>trash/</Prefix></Filter>{EXPIRE}')
+    with site.mounted(b) as m, GatedGateway(site.c) as g:
+        kept, other, trashed = m / 'keep/folder', m / 'keep/other', m / 'trash/folder'
+        next_second()  # the gateway stamps only a folder that is younger than its file
+        kept.rename(trashed)
+        g.apply_rules(time.time())
+        wait_for_pass(site, b)
+        assert 'user.s3.arrived' in os.listxattr(trashed)
+        gate = g.gate('delete.zz')  # no pass sees the folders while they are away
+        site.put(b, 'zz')
+        gate.wait()
+        later = ageing()
+        if way == 'rename':
+            trashed.rename(kept)
+            kept.rename(trashed)
+        for _ in range(2 if way == 'exchange' else 0):
+            assert ctypes.CDLL(None).renameat2(0, bytes(trashed), 0, bytes(other), RENAME_EXCHANGE) == 0
+        g.set_time(later)
+        gate.open()
+        wait_until('the old object has expired', lambda: 'trash/old' not in site.keys_of(b))
+    assert site.keys_of(b) == ['keep/other/k', 'trash/folder/k']
 
 
 def test_the_time_of_a_newer_version_does_not_age_the_older_one(site):

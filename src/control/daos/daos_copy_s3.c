@@ -11,6 +11,7 @@
 
 #define OBJECT_XATTR   "user.s3" /* the other attributes of the gateway begin with this name and a dot */
 #define SETTINGS_XATTR "user.s3.bucket"
+#define ORIGIN_XATTR   "user.s3.origin"
 #define STAMP_XATTR    "user.s3.arrived" /* holds for one container only */
 #define DS3_PREFIX     "rgw_"            /* of the attributes of libds3 */
 #define DS3_ATTR       "rgw_info"
@@ -95,8 +96,12 @@ settings_of_source(struct copy_s3 *s, const char *path)
 	if (!s->is_whole && S_ISDIR(st.st_mode) && place_xattr_get(s->src, path, SETTINGS_XATTR, s->value, &bytes) == 0) {
 		s->is_whole = true;
 		s->settings = settings_parse(s->value, bytes);
+		bytes = sizeof(s->origin) - 1;
+		if (place_xattr_get(s->src, path, ORIGIN_XATTR, s->origin, &bytes) != 0)
+			s->origin[0] = '\0';
 		return s->settings == NULL ? ENOMEM : 0;
 	}
+	uuid_unparse_lower(s->src->cont_uuid, s->origin);
 	rc = settings_of_container(s, s->src, &s->settings);
 	if (rc == 0 && s->settings != NULL && dfs_sys2base(s->src->sys, &dfs) == 0 && dfs_has_object_lock(dfs))
 		rc = json_object_set_new(s->settings, "object_lock", json_true()) == 0 ? 0 : ENOMEM;
@@ -144,6 +149,7 @@ prepare_container(struct copy_s3 *s)
 		rc = ds3_info_adopt(s);
 	if (rc == 0 && own == NULL && s->settings != NULL && (rc = place_list(s->dst, "/", refuse_any_name, NULL)) == 0) {
 		rc = settings_adopt(s);
+		s->has_rules = s->fills_root && json_object_get(s->settings, "lifecycle") != NULL;
 		s->has_foreign_policy =
 			s->fills_root && json_object_get(s->settings, "policy") != NULL && strcmp(s->src->cont, s->dst->cont) != 0;
 		return rc;
@@ -165,6 +171,19 @@ copy_s3_begin(struct copy_s3 *s, struct place *src, const char *src_path, struct
 	return rc != 0 || dst->sys == NULL ? rc : prepare_container(s);
 }
 
+/** ENOTEMPTY: the directory has files, and is no earlier copy of this bucket. On the way back, the settings would apply to them. */
+static int
+claim_top(struct copy_s3 *s, const char *dst_path)
+{
+	size_t bytes = DFS_MAX_XATTR_LEN, len = strlen(s->origin);
+	int    rc = place_xattr_get(s->dst, dst_path, ORIGIN_XATTR, s->value, &bytes);
+
+	if (rc == 0 && bytes == len && memcmp(s->value, s->origin, len) == 0)
+		return 0;
+	rc = place_list(s->dst, dst_path, refuse_any_name, NULL);
+	return rc != 0 || len == 0 ? rc : place_xattr_set(s->dst, dst_path, ORIGIN_XATTR, s->origin, len);
+}
+
 int
 copy_s3_top(struct copy_s3 *s, const char *dst_path)
 {
@@ -174,9 +193,11 @@ copy_s3_top(struct copy_s3 *s, const char *dst_path)
 	if (s->settings == NULL || !s->is_whole || s->fills_root)
 		return 0;
 	text = json_dumps(s->settings, JSON_COMPACT);
-	rc = text == NULL ? ENOMEM : place_xattr_set(s->dst, dst_path, SETTINGS_XATTR, text, strlen(text));
+	rc = text == NULL ? ENOMEM : claim_top(s, dst_path);
+	if (rc == 0)
+		rc = place_xattr_set(s->dst, dst_path, SETTINGS_XATTR, text, strlen(text));
 	free(text);
-	s->has_lost_settings = is_unsupported(s, rc);
+	s->has_lost_settings = rc == ENOTEMPTY || is_unsupported(s, rc);
 	return s->has_lost_settings ? 0 : rc;
 }
 
@@ -297,11 +318,15 @@ copy_s3_warn(const struct copy_s3 *s)
 			"extended attributes\n",
 			(unsigned long long)s->attrs_lost_nr);
 	if (s->has_lost_settings)
-		fprintf(stderr,
-			"Not copied: the bucket's owner, policy and other settings. To keep them, copy into a new container\n");
+		fprintf(stderr, "Not copied: the bucket's owner, policy and other settings. To keep them, copy into a new "
+				"container or directory\n");
 	if (s->has_no_owner && s->object_nr > 0)
 		fprintf(stderr,
 			"Warning: container %s has no S3 owner. If a gateway can open it, all S3 users can read the copies\n",
+			s->dst->cont);
+	if (s->has_rules)
+		fprintf(stderr,
+			"Warning: container %s has got the bucket's lifecycle rules. A gateway will delete what they expire\n",
 			s->dst->cont);
 	if (s->has_foreign_policy)
 		fprintf(stderr, "Warning: the bucket's policy has no effect unless it names the bucket %s. Put the policy again\n",
