@@ -180,3 +180,15 @@ def test_the_test_of_a_pool_destroys_only_its_own_container():
         c.daos('cont', 'create', 'tank', 'autotest_cont', check=True)
         c.daos('pool', 'autotest', 'tank', '-D', '1', '--skip-big', check=True)
         assert [cont['label'] for cont in c.daos('-j', 'cont', 'list', 'tank', check=True).json['response']] == ['autotest_cont']
+
+
+def test_a_forced_format_needs_a_host_while_the_management_service_is_away():
+    with Cluster(engines=3, targets=1, disk='256MiB') as c:
+        c.up()
+        members = c.dmg('-j', 'system', 'query', check=True).json['response']['members']
+        c.dmg('system', 'stop', '--ranks', next(m['rank'] for m in members if m['addr'].endswith(':10003')), check=True)
+        c.stop('server0')
+        identity = (c.dir / 'engine2/superblock.json').read_text()
+        refused = c.dmg('storage', 'format', '--force')
+        assert (c.dir / 'engine2/superblock.json').read_text() == identity
+        assert refused.rc == 1 and 'Name the host with -l' in refused.err, refused

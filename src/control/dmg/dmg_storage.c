@@ -725,30 +725,35 @@ await_servers(struct cli *cli)
 	}
 }
 
-/** While a part of the system runs, a forced format of all hosts would erase just the engines that happen to be stopped. */
+/**
+ * While a part of the system runs, a forced format of all hosts would erase just the engines that happen to be stopped.
+ * The hosts tell what runs, because the management service may be offline or out of date. A silent host counts as running.
+ */
 static int
 check_hosts_are_named(struct cli *cli)
 {
-	json_t *resp = NULL, *member, *hosts = json_object();
-	bool    is_in_use = cli_has(cli, "replace") || cli_has(cli, "engines");
-	size_t  host_nr = ((struct dmg *)cli->data)->config->hostlist_count, i;
+	json_t     *resp, *answers, *errors, *one;
+	const char *host;
+	bool        is_in_use = cli_has(cli, "replace") || cli_has(cli, "engines");
+	size_t      host_nr;
+	int         rc = dmg_hosts(cli, "host/storage-usage", json_object(), &resp);
 
-	if (dmg_ms_quiet(cli, "system/query", json_object(), &resp) != 0)
-		resp = NULL;
-	json_array_foreach(json_object_get(resp, "members"), i, member) {
-		is_in_use |= strcmp(jstr(member, "state"), "Joined") == 0;
-		json_object_set_new(hosts, jstr(member, "addr"), json_true());
-	}
-	if (((struct dmg *)cli->data)->config->discover_hosts)
-		host_nr = json_object_size(hosts);
-	json_decref(hosts);
+	if (rc != CLI_OK)
+		return rc;
+	answers = json_object_get(resp, "host_responses");
+	errors = json_object_get(resp, "host_errors");
+	json_object_del(errors, "discover_hosts"); /* That is no host. */
+	host_nr = json_object_size(answers) + json_object_size(errors);
+	is_in_use |= json_object_size(errors) > 0;
+	json_object_foreach(answers, host, one)
+		is_in_use |= json_array_size(json_object_get(one, "engines")) > 0;
 	json_decref(resp);
 	if (!is_in_use || host_nr <= 1)
 		return CLI_OK;
 	return cli_fail(
 		cli, CLI_FAILED, -DER_BUSY,
-		"--force would erase the stopped engines of %zu hosts. Nothing was formatted. Name the host with -l, or, to "
-		"erase the whole system, run `dmg system stop` first and omit --replace and --engines",
+		"--force would erase the stopped engines of %zu hosts. Nothing was formatted. Name the host with -l. To erase "
+		"the whole system, all its servers must respond: run `dmg system stop` first, and omit --replace and --engines",
 		host_nr);
 }
 
