@@ -48,8 +48,7 @@ struct sweep {
 /** What the versions of a key have shown so far, from the newest on. */
 struct tally {
 	uint64_t version_nr;
-	uint64_t
-		content_nr; /**< noncurrent versions that the filter selects, without delete markers */
+	uint64_t content_nr; /**< noncurrent versions that the filter selects, without delete markers */
 	/** The first version that has the age of NoncurrentDays, or "". All older ones have been noncurrent for that long. */
 	char witness[S3_VERSION_BYTES];
 };

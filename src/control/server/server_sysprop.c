@@ -67,7 +67,7 @@ static const struct {
 	bool        fixed;
 	const char *of_pools; /**< the property that it gives all pools, also those that are made later without naming it */
 } sys_props[] = {
-	{"daos_version", D_VERSION, true},
+	{"daos_version", D_VERSION, true}, /* of the API, and not of the release */
 	{"daos_system", NULL, true},
 	{"pool_scrub_mode", "off", false, "scrub"},
 	{"pool_scrub_thresh", "0", false, "scrub_thresh"},

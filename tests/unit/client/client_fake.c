@@ -7,6 +7,7 @@
 #include "base/iov.h"
 #include "client_fake.h"
 #include "container/cont_client.h"
+#include "container/cont_client_creation.h"
 #include "container/cont_client_eviction.h"
 #include "container/cont_client_history.h"
 #include "mgmt/mgmt_client.h"
@@ -84,6 +85,9 @@ NOT_HERE(dc_cont_destroy_snap)
 NOT_HERE(dc_cont_rollback)
 NOT_HERE(dc_cont_query_history)
 NOT_HERE(dc_cont_find_moment)
+NOT_HERE(dc_cont_pin)
+NOT_HERE(dc_cont_create_begin)
+NOT_HERE(dc_cont_create_end)
 NOT_HERE(dc_tx_open_snap)
 NOT_HERE(dc_tx_close)
 NOT_HERE(dc_tx_close_task)
