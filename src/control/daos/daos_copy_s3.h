@@ -16,13 +16,13 @@
 
 struct copy_s3 {
 	struct place *src, *dst;
-	json_t       *settings;      /**< of the source's bucket, or NULL */
+	json_t       *settings;                   /**< of the source's bucket, or NULL */
 	char          origin[DAOS_UUID_STR_SIZE]; /**< the UUID of that bucket's container, or "" */
-	bool          is_whole;      /**< the source is all of that bucket */
-	bool          fills_root;    /**< its content goes to the root of a container */
-	char         *value;         /**< a buffer for one attribute */
-	uint64_t      object_nr;     /**< files and directories that had attributes of S3 */
-	uint64_t      attrs_lost_nr; /**< those whose attributes or time the destination cannot store */
+	bool          is_whole;                   /**< the source is all of that bucket */
+	bool          fills_root;                 /**< its content goes to the root of a container */
+	char         *value;                      /**< a buffer for one attribute */
+	uint64_t      object_nr;                  /**< files and directories that had attributes of S3 */
+	uint64_t      attrs_lost_nr;              /**< those whose attributes or time the destination cannot store */
 	bool          has_lost_settings, has_no_owner, has_rules, has_foreign_policy;
 };
 
