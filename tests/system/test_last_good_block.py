@@ -2,7 +2,8 @@
 """A rank returns with the only readable copy of some blocks. The other replica has merged its extents meanwhile."""
 import errno, os, random
 import pytest
-from cluster import Cluster, wait_until
+from cluster import Cluster, expect_right, wait_until
+from defects import outcome
 from file_trees import write_at
 from test_scrub import BLOCK, MARK, blocks_on, turn_bits
 
@@ -64,3 +65,55 @@ def test_a_returning_rank_repairs_the_source_but_never_with_outdated_bytes():
             with pytest.raises(OSError) as lost:
                 os.pread(f.fileno(), BLOCK, 2 * BLOCK)
             assert lost.value.errno == errno.EIO
+
+
+@pytest.mark.known_defect('lost-mark-replaces-good-block')
+def test_a_returning_rank_keeps_a_block_that_the_others_have_stored_as_lost():
+    """One rank has corrupt blocks, and another has copied them as lost. The third returns with them while the first is away."""
+    def state(rank):
+        return c.dmg('-j', 'pool', 'query-targets', 'tank', f'--rank={rank}').json['response']['infos'][0]['target_state']
+
+    def exclude(rank):
+        c.dmg('pool', 'exclude', 'tank', f'--ranks={rank}', '--force', check=True)
+
+    def reintegrate(rank):
+        wait_until('the rank is reintegrated', lambda: c.dmg('pool', 'reintegrate', 'tank', f'--ranks={rank}').rc == 0)
+        wait_until('it has caught up', lambda: state(rank) == 'up_in')
+
+    def disk_of(rank):
+        return next(c.dir / f'disk{i}' for i in range(3) if f'joined as rank {rank}' in c.console(f'server{i}'))
+
+    def unreadable():
+        with open(mnt / 'file', 'rb', buffering=0) as f:
+            got = [outcome(os.pread, f.fileno(), BLOCK, n * BLOCK) for n in range(FILE_BLOCKS)]
+        assert all(block in ('EIO', data[n * BLOCK:][:BLOCK]) for n, block in enumerate(got))
+        return [n for n, block in enumerate(got) if block == 'EIO']
+
+    corrupt, marked, intact = range(3)
+    damaged = list(range(3, FILE_BLOCKS, PIECE_BLOCKS))  # One in each piece, because only neighbours on the disk are merged.
+    with Cluster(engines=3, targets=1, disk='384MiB') as c:
+        c.up()
+        c.pool('tank', '300MB', '--properties=rd_fac:2')
+        c.cont('tank', 'home', '--file-oclass=RP_3G1')
+        mnt = c.mount('tank', 'home', '--disable-caching')
+        exclude(marked)
+        data = append_in_pieces(mnt / 'file', 0)
+        exclude(intact)
+        # A merged extent gets the epoch of this write, which the intact rank has missed.
+        write_at(mnt / 'file', len(data), blocks(FILE_BLOCKS, PIECE_BLOCKS))
+        aggregate_now(mnt)
+        c.umount(mnt)
+
+        assert set(damaged) <= set(blocks_on(disk_of(intact)))
+        places = blocks_on(disk_of(corrupt))
+        turn_bits(disk_of(corrupt), [places[n] for n in damaged])
+        c.dmg('system', 'stop', check=True)  # which empties the engine's cache of blocks
+        c.dmg('system', 'start', check=True)
+        reintegrate(marked)
+        mnt = c.mount('tank', 'home', '--disable-caching')
+        assert state(intact) != 'up_in' and unreadable() == damaged
+        exclude(corrupt)
+        reintegrate(intact)
+        reintegrate(corrupt)
+        lost = unreadable()
+        expect_right(not lost, f'the returning rank has dropped the last intact copy of the blocks {lost}')
