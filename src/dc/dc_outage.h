@@ -11,7 +11,7 @@ struct client;
 void client_set_waits(struct client *cl, bool waits);
 bool client_waits(const struct client *cl);
 
-/** Is asked before a write that has waited is sent again, because its owner may have lost the right to write meanwhile. */
+/** Is asked before each copy of a write is sent, because its owner may have lost the right to write during an outage. */
 struct dc_write_fence {
 	/** Must not wait. Returns 0, -DER_AGAIN to be asked again later, or the error with which the write fails. */
 	int (*check)(struct dc_write_fence *fence, const uuid_t cont, daos_obj_id_t oid);

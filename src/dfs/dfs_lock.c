@@ -4,6 +4,7 @@
 #include "base/hlc.h"
 #include "base/invariants.h"
 #include "dfs/dfs_lock.h"
+#include "dfs/writeback/wb_ops.h"
 #include "object/obj_client.h"
 #include "platform/platform.h"
 
@@ -210,4 +211,10 @@ dfs_locks_store(dfs_t *dfs, const struct dfs_holder *holder, daos_obj_id_t oid, 
 		return rc;
 	*ret_other = s.other;
 	return EAGAIN;
+}
+
+int
+dfs_locks_prepare(dfs_obj_t *obj)
+{
+	return wb_obj_uncache(obj);
 }

@@ -40,3 +40,5 @@ int dfs_holder_end(dfs_t *dfs, const struct dfs_holder *holder) MUST_CHECK;
  */
 int dfs_locks_store(dfs_t *dfs, const struct dfs_holder *holder, daos_obj_id_t oid, const struct dfs_lockset *own,
 		    const struct dfs_lock *want, struct dfs_lock *ret_other) MUST_CHECK;
+/** Takes the data of @obj out of the write-back cache. After the loss of a lock, its refused write would hold up a whole batch. */
+int dfs_locks_prepare(dfs_obj_t *obj) MUST_CHECK;

@@ -542,6 +542,8 @@ MAY_YIELD void dfuse_pages_drop(struct dfuse *d, struct dfuse_inode *inode, off_
 #define DFUSE_TO_END 0
 /** The same for the pages of a range. @param bytes  or DFUSE_TO_END */
 MAY_YIELD void dfuse_pages_drop_range(struct dfuse *d, struct dfuse_inode *inode, off_t from, size_t bytes);
+/** The kernel's pages have bytes where the file has not. Does not wait, so the request that put them there may still hold them. */
+MAY_YIELD void dfuse_pages_misplaced(struct dfuse *d, struct dfuse_inode *inode);
 /** Reads for the kernel's pages. Fails with ESTALE where the kernel would show zeros beyond the end of the file. */
 MAY_YIELD int dfuse_pages_read(struct dfuse *d, struct dfuse_inode *inode, void *buf, size_t bytes, off_t off,
 			       size_t *ret_bytes) MUST_CHECK;

@@ -226,6 +226,8 @@ dfuse_op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct dfuse *d = dfuse_of(req);
 
+	dfuse_abandoned_await_close(d, dfuse_request_self()); /* a killed program's write keeps its file and its locks */
+	dfuse_behind_flush(dfuse_inode_of(d, ino));
 	dfuse_locks_release(dfuse_inode_of(d, ino), fi->fh);
 	if (fi->fh & DFUSE_FH_WRITES) /* it may have been mapped since it was closed */
 		dfuse_times_settle(dfuse_inode_of(d, ino));
@@ -311,6 +313,28 @@ write_fail(fuse_req_t req, struct dfuse_inode *inode, const struct fuse_file_inf
 	dfuse_reply_err(req, error);
 }
 
+/**
+ * fcntl(2) has given O_APPEND to a descriptor that uses the pages. The kernel has put the bytes at @asked, where it believes the
+ * file ends, and keeps that page locked until it has the reply. So pages can be dropped only afterwards.
+ */
+static MAY_YIELD int
+append_cached(struct dfuse *d, struct dfuse_inode *inode, const void *buf, size_t *bytes, off_t asked)
+{
+	daos_off_t at = 0;
+	size_t     given = *bytes;
+	int        rc;
+
+	dfuse_behind_flush(inode);
+	rc = dfs_append(inode->cont->dfs, inode->obj, buf, given, &at, bytes);
+	dfuse_file_wrote(inode, rc == 0 ? *bytes : 0);
+	if (rc != 0)
+		return rc;
+	dfuse_file_reached(inode, asked + (off_t)*bytes);
+	if ((off_t)at != asked || *bytes != given)
+		dfuse_pages_misplaced(d, inode);
+	return 0;
+}
+
 /** The kernel has these bytes in its pages. */
 static MAY_YIELD int
 write_cached(struct dfuse *d, struct dfuse_inode *inode, const struct fuse_file_info *fi, void *buf, size_t bytes, off_t off)
@@ -332,7 +356,7 @@ dfuse_op_write_buf(fuse_req_t req, fuse_ino_t ino, struct fuse_bufvec *bufv, off
 {
 	struct dfuse       *d = dfuse_of(req);
 	struct dfuse_inode *inode = dfuse_inode_of(d, ino);
-	bool                passes = !fi->writepage && ((fi->fh & DFUSE_FH_PAST) || (fi->flags & O_APPEND));
+	bool                appends = !fi->writepage && (fi->flags & O_APPEND);
 	void               *buf;
 	ssize_t             given;
 	size_t              bytes;
@@ -349,7 +373,12 @@ dfuse_op_write_buf(fuse_req_t req, fuse_ino_t ino, struct fuse_bufvec *bufv, off
 		return;
 	}
 	bytes = (size_t)given;
-	rc = passes ? dfuse_direct_write(d, inode, fi, buf, &bytes, off) : write_cached(d, inode, fi, buf, bytes, off);
+	if (!fi->writepage && ((fi->fh & DFUSE_FH_PAST) || (appends && (fi->flags & O_DIRECT))))
+		rc = dfuse_direct_write(d, inode, fi, buf, &bytes, off);
+	else if (appends && bytes > 0 && !d->wb_cache) /* with write-back, earlier bytes may still be in the pages */
+		rc = append_cached(d, inode, buf, &bytes, off);
+	else
+		rc = write_cached(d, inode, fi, buf, bytes, off);
 	if (rc == 0 && !fi->writepage && (fi->flags & O_DSYNC)) /* past its pages the kernel sends no fsync */
 		rc = dfuse_inode_sync(inode);
 	if (rc != 0)

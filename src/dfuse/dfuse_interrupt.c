@@ -13,7 +13,8 @@
  * namespace. Such a program therefore gets EINTR only for a request without an effect.
  *
  * With the answer, the kernel lets the next writer of the file in. The write of the killed program is then *abandoned*, but still
- * in flight. Later requests for that file wait for it, so that it cannot overwrite them.
+ * in flight. Later requests for that file wait for it, so that it cannot overwrite them. So does the release of a lock.
+ * But nothing waits while the abandoned request waits for the kernel's pages, because a later write may hold those pages.
  */
 #include "dfuse/dfuse_interrupt.h"
 
@@ -81,6 +82,21 @@ dfuse_running_get(struct dfuse_running *r, uint64_t unique)
 			found = req;
 	pthread_mutex_unlock(&s->lock);
 	return found;
+}
+
+void
+dfuse_running_waits_for_pages(struct dfuse_running *r, bool waits)
+{
+	const struct ult         *self = ult_self();
+	struct dfuse_running_req *req;
+
+	for (struct dfuse_running_stripe *s = r->stripes; s < r->stripes + DFUSE_RUNNING_STRIPES; s++) {
+		pthread_mutex_lock(&s->lock);
+		d_list_for_each(req, &s->reqs, link)
+			if (req->task == self)
+				req->page_wait_nr += waits ? 1 : -1;
+		pthread_mutex_unlock(&s->lock);
+	}
 }
 
 bool
@@ -163,21 +179,33 @@ dfuse_request_has_effect(const struct fuse_buf *buf)
 }
 
 static bool
+shares_node(const struct dfuse_running_req *a, const struct dfuse_running_req *b)
+{
+	for (unsigned i = 0; i < ARRAY_NR(a->nodes); i++)
+		if (a->nodes[i] != 0 && (a->nodes[i] == b->nodes[0] || a->nodes[i] == b->nodes[1]))
+			return true;
+	return false;
+}
+
+static bool
 follows_abandoned(struct dfuse_running *r, const struct dfuse_running_req *req)
 {
 	const struct dfuse_running_req *other;
 	bool                            found = false;
 
+	if (LIKELY(r->abandoned_nr == 0))
+		return false;
 	for (struct dfuse_running_stripe *s = r->stripes; s < r->stripes + DFUSE_RUNNING_STRIPES && !found; s++) {
 		pthread_mutex_lock(&s->lock);
 		d_list_for_each(other, &s->reqs, link)
-			found |= other->is_abandoned && other->node == req->node && other->unique < req->unique;
+			found |= other->is_abandoned && other->page_wait_nr == 0 && other->unique < req->unique &&
+				 shares_node(other, req);
 		pthread_mutex_unlock(&s->lock);
 	}
 	return found;
 }
 
-/** The killed program itself closes its files, and has to end. */
+/** The killed program itself closes its files, and has to end. So the handlers of these requests decide whether to wait. */
 static bool
 is_close(uint32_t opcode)
 {
@@ -187,7 +215,7 @@ is_close(uint32_t opcode)
 MAY_YIELD bool
 dfuse_abandoned_await(struct dfuse *d, const struct dfuse_running_req *req, uint32_t opcode)
 {
-	if (LIKELY(d->running.abandoned_nr == 0) || !req->has_effect || is_close(opcode) || !follows_abandoned(&d->running, req))
+	if (!req->has_effect || is_close(opcode) || !follows_abandoned(&d->running, req) || dfuse_tell_is_self(d, req->pid))
 		return true;
 	dfuse_request_waits(true);
 	while (!req->answered && dfuse_pause(AWAIT_EACH_NS) && follows_abandoned(&d->running, req))
@@ -197,6 +225,17 @@ dfuse_abandoned_await(struct dfuse *d, const struct dfuse_running_req *req, uint
 		return true;
 	dfuse_io_reply(d, req->unique, EIO); /* if its program was killed too, the kernel may have forgotten the node */
 	return false;
+}
+
+MAY_YIELD void
+dfuse_abandoned_await_close(struct dfuse *d, const struct dfuse_running_req *req)
+{
+	if (!follows_abandoned(&d->running, req))
+		return;
+	dfuse_request_waits(true);
+	while (dfuse_pause(AWAIT_EACH_NS) && follows_abandoned(&d->running, req))
+		;
+	dfuse_request_waits(false);
 }
 
 /* ---- who is killed ---- */

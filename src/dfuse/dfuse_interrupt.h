@@ -13,9 +13,12 @@ struct dfuse_running_req {
 	d_list_t link;
 	uint64_t unique; /**< the kernel's number of it */
 	pid_t    pid;    /**< the thread that asks; 0: the kernel itself, or one we cannot see */
-	uint64_t node;
+	uint64_t nodes[2];     /**< the second is the target of a copy or a rename; 0: none */
 	bool     has_effect;   /**< dfuse_request_has_effect() */
 	bool     is_abandoned; /**< it has an effect and is answered; under the lock of its stripe */
+
+	const struct ult *task;         /**< that serves it */
+	uint32_t          page_wait_nr; /**< dfuse_running_waits_for_pages(); under the lock of its stripe */
 
 	_Atomic bool signalled; /**< that thread has got a signal */
 	_Atomic bool answered;  /**< it is to end, and does not wait any more */
@@ -43,6 +46,8 @@ void dfuse_running_add(struct dfuse_running *r, struct dfuse_running_req *req);
 void dfuse_running_del(struct dfuse_running *r, struct dfuse_running_req *req);
 /** For the task that serves request @unique. NULL: it is not in flight. */
 struct dfuse_running_req *dfuse_running_get(struct dfuse_running *r, uint64_t unique);
+/** Surrounds a wait for the kernel's pages. If the calling task serves a request, that request holds up no later one meanwhile. */
+void dfuse_running_waits_for_pages(struct dfuse_running *r, bool waits);
 /** Is it still under way? */
 bool dfuse_running_find(struct dfuse_running *r, uint64_t unique, pid_t *ret_pid);
 
@@ -57,8 +62,10 @@ struct dfuse;
 struct fuse_buf;
 /** False only if a program can safely repeat the system call after this request has failed. */
 bool dfuse_request_has_effect(const struct fuse_buf *buf);
-/** Lets a request with an effect wait for the earlier ones on its node whose programs were killed. False: it must not run. */
+/** Lets a request with an effect wait for the earlier ones on its nodes whose programs were killed. False: it must not run. */
 MAY_YIELD bool dfuse_abandoned_await(struct dfuse *d, const struct dfuse_running_req *req, uint32_t opcode);
+/** The same wait for a close, which has to run in any case. */
+MAY_YIELD void dfuse_abandoned_await_close(struct dfuse *d, const struct dfuse_running_req *req);
 /** The errno of a request that is answered before its handler has ended. */
 int dfuse_interrupt_error(const struct dfuse *d);
 /** The kernel may have failed to tell of a signal for @unique: look for one until it ends. ENOMEM */

@@ -8,8 +8,7 @@
  *      and is released here first. A read-only container stores no locks.
  *   2. After a failed request the engines may store more. A ULT then writes the locks again until that succeeds.
  *   3. Data that was written under a lock is stored before the lock is released. The next owner sees the stored data.
- *   4. Nothing is written to a file whose locks are lost. A write that waits through an outage is not sent again until they are
- *      renewed.
+ *   4. Nothing is written to a file whose locks are lost. After an outage, no step of a write is sent until they are renewed.
  *
  * Items 2 to 4 are about order in time. data_follows_the_lock in tests/unit/dfuse/dfuse_locks_test.c covers item 3, and
  * test_locks_end_with_their_mount in tests/system/test_posix.py covers item 4.
@@ -29,6 +28,14 @@
 #define MEND_EACH_NS   NSEC_PER_SEC
 #define CIRCLE_LEN_MAX 16
 
+#define FENCE_BUCKET_NR 1024u
+
+/** The files with a holder, by object. The fence cannot use dfuse_locks.files, because it knows only the UUID of the container. */
+struct fence_bucket {
+	pthread_mutex_t lock;
+	d_list_t        files;
+};
+
 struct dfuse_locks {
 	struct dfuse        *d;
 	struct dfuse_itable *files;
@@ -37,6 +44,7 @@ struct dfuse_locks {
 
 	struct dc_write_fence fence;
 	struct client        *client;
+	struct fence_bucket   buckets[FENCE_BUCKET_NR];
 };
 
 /** Not a part of the inode, since a file can have several: each refers to it from its first lock on. */
@@ -49,6 +57,7 @@ struct dfuse_locked {
 	_Atomic uint64_t    change_nr;
 	struct dfs_lockset  set;
 	_Atomic uint64_t    holder;  /* under which they are stored, and which is in use for that; 0: none */
+	d_list_t            link;    /* in a fence_bucket, if it has a holder */
 	bool                mending; /* invariant 2 */
 
 	struct restart_record *record; /* NULL: the next daemon has nothing to learn */
@@ -64,35 +73,41 @@ struct waiter {
 
 /* ---- files with locks ---- */
 
-struct fenced_write {
-	const unsigned char *cont;
-	daos_obj_id_t        oid;
-	int                 *ret_rc;
-};
-
-static bool
-forbids_write(const struct dfuse_ientry *e, const void *arg)
+static struct fence_bucket *
+bucket_of(struct dfuse_locks *locks, daos_obj_id_t oid)
 {
-	const struct dfuse_locked *f = CONTAINER_OF(e, struct dfuse_locked, ie);
-	const struct fenced_write *write = arg;
-	uint64_t                   id = f->holder;
-
-	if (id == 0 || e->oid.lo != write->oid.lo || e->oid.hi != write->oid.hi || uuid_compare(f->cont->uuid, write->cont) != 0)
-		return false;
-	*write->ret_rc = dfuse_holder_peek(&f->cont->holder, id);
-	return *write->ret_rc != 0;
+	return &locks->buckets[(uint32_t)(oid.lo ^ oid.hi) % FENCE_BUCKET_NR];
 }
 
 /** Invariant 4. An earlier copy of the write may have arrived while the locks were valid. */
 static int
 fence_check(struct dc_write_fence *fence, const uuid_t cont, daos_obj_id_t oid)
 {
-	struct dfuse_locks *locks = CONTAINER_OF(fence, struct dfuse_locks, fence);
-	int                 rc = 0;
+	struct fence_bucket *bucket = bucket_of(CONTAINER_OF(fence, struct dfuse_locks, fence), oid);
+	struct dfuse_locked *f;
+	int                  rc = 0;
 
-	if (!dfuse_itable_has(locks->files, forbids_write, &(struct fenced_write){cont, oid, &rc}))
-		return 0;
-	return rc == EAGAIN ? -DER_AGAIN : -DER_TX_UNCERTAIN;
+	pthread_mutex_lock(&bucket->lock);
+	d_list_for_each(f, &bucket->files, link)
+		if (rc == 0 && f->ie.oid.lo == oid.lo && f->ie.oid.hi == oid.hi && uuid_compare(f->cont->uuid, cont) == 0)
+			rc = dfuse_holder_peek(&f->cont->holder, f->holder);
+	pthread_mutex_unlock(&bucket->lock);
+	return rc == 0 ? 0 : rc == EAGAIN ? -DER_AGAIN : -DER_TX_UNCERTAIN;
+}
+
+/** Sets f->holder. The fence knows a file for as long as it has a holder. */
+static void
+holder_set(struct dfuse_locked *f, uint64_t id)
+{
+	struct fence_bucket *bucket = bucket_of(f->locks, f->ie.oid);
+
+	pthread_mutex_lock(&bucket->lock);
+	if (f->holder == 0 && id != 0)
+		d_list_add_tail(&f->link, &bucket->files);
+	else if (f->holder != 0 && id == 0)
+		d_list_del(&f->link);
+	f->holder = id;
+	pthread_mutex_unlock(&bucket->lock);
 }
 
 int
@@ -104,6 +119,10 @@ dfuse_locks_init(struct dfuse *d)
 	d->locks->d = d;
 	pthread_mutex_init(&d->locks->lock, NULL);
 	d_list_init(&d->locks->waiters);
+	for (unsigned i = 0; i < FENCE_BUCKET_NR; i++) {
+		pthread_mutex_init(&d->locks->buckets[i].lock, NULL);
+		d_list_init(&d->locks->buckets[i].files);
+	}
 	d->locks->files = dfuse_itable_create();
 	if (d->locks->files == NULL)
 		return ENOMEM;
@@ -118,6 +137,7 @@ locked_free(struct dfuse_ientry *e)
 {
 	struct dfuse_locked *f = CONTAINER_OF(e, struct dfuse_locked, ie);
 
+	holder_set(f, 0);
 	free(f->set.v);
 	free(f);
 }
@@ -204,7 +224,7 @@ store(struct dfuse_locked *f, const struct dfs_lockset *set, const struct dfs_lo
 		rc = dfuse_holder_get(&f->cont->holder, &holder.id);
 	if (rc != 0)
 		return rc;
-	f->holder = holder.id;
+	holder_set(f, holder.id);
 	/* The next daemon must know the holder of a first lock. Otherwise the lock would block its own repeated request. */
 	if (f->record == NULL && set != NULL && set->nr > 0)
 		locked_save_as(f, true);
@@ -227,7 +247,7 @@ static MAY_YIELD void
 holder_put_if_unused(struct dfuse_locked *f)
 {
 	if (f->set.nr == 0 && f->holder != 0) {
-		f->holder = 0;
+		holder_set(f, 0);
 		dfuse_holder_put(&f->cont->holder);
 	}
 }
@@ -444,13 +464,18 @@ change(fuse_req_t req, fuse_ino_t ino, const struct dfs_lock *want, bool waits)
 		return;
 	}
 	dfuse_itable_get(d->itable, &inode->ie); /* the request outlives a program that is killed */
+	if (want->type != DFS_LOCK_NONE && S_ISREG(inode->st.st_mode))
+		(void)!dfs_locks_prepare(inode->obj); /* an error is for fsync(2) to report */
 	ult_mutex_lock(&f->lock);
 	if (want->type != DFS_LOCK_WRITE && held_in(f, want) == DFS_LOCK_WRITE)
 		write_back(d, inode, f);
 	rc = want->type == DFS_LOCK_NONE ? give_up(f, *want) : take(d, f, want, waits, run);
 	ult_mutex_unlock(&f->lock);
-	if (rc == 0 && want->type != DFS_LOCK_NONE)
+	if (rc == 0 && want->type != DFS_LOCK_NONE) {
+		dfuse_running_waits_for_pages(&d->running, true); /* also through other tasks */
 		dfuse_pages_refresh(d, inode);
+		dfuse_running_waits_for_pages(&d->running, false);
+	}
 	dfuse_reply_err(req, rc);
 	dfuse_inode_put(d, inode, 1);
 }
@@ -526,6 +551,28 @@ dfuse_op_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct
 }
 
 /** A process closes a descriptor, and so loses its fcntl() locks. The kernel has written the pages. */
+/** Closing any descriptor releases the locks of its owner. Invariant 3 includes the last write of a program that was killed. */
+static MAY_YIELD int
+give_up_at_close(struct dfuse *d, struct dfuse_inode *inode, uint64_t owner)
+{
+	const struct dfuse_running_req *run = dfuse_request_self();
+	struct dfuse_locked            *f = inode->locked;
+	struct dfs_lock                 all = {.owner = owner, .last = DFS_LOCK_END};
+	bool                            has_locks;
+	int                             rc;
+
+	ult_mutex_lock(&f->lock);
+	has_locks = held_in(f, &all) != DFS_LOCK_NONE;
+	ult_mutex_unlock(&f->lock);
+	if (has_locks)
+		dfuse_abandoned_await_close(d, run);
+	dfuse_behind_flush(inode);
+	ult_mutex_lock(&f->lock);
+	rc = give_up(f, all);
+	ult_mutex_unlock(&f->lock);
+	return rc;
+}
+
 MAY_YIELD void
 dfuse_op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
@@ -535,12 +582,8 @@ dfuse_op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	bool                 is_needed = d->locks != NULL || ((d->wb_cache || d->args.write_behind) && !d->args.read_only);
 	int                  rc = is_needed ? 0 : ENOSYS; /* then the kernel does not ask again */
 
-	if (f != NULL && !dfuse_tell_is_self(d, fuse_req_ctx(req)->pid)) {
-		dfuse_behind_flush(inode); /* invariant 3: closing any descriptor releases the locks */
-		ult_mutex_lock(&f->lock);
-		rc = give_up(f, (struct dfs_lock){.owner = fi->lock_owner, .last = DFS_LOCK_END});
-		ult_mutex_unlock(&f->lock);
-	}
+	if (f != NULL && !dfuse_tell_is_self(d, fuse_req_ctx(req)->pid))
+		rc = give_up_at_close(d, inode, fi->lock_owner);
 	if (fi->fh & DFUSE_FH_WRITES) { /* the release comes when the program has gone on */
 		int write_rc = dfuse_behind_close_error(inode, fi->fh);
 
@@ -606,7 +649,7 @@ locked_fill(struct dfuse_locked *f, const struct dfuse_saved_locks *saved)
 		return ENOMEM;
 	for (f->set.nr = 0; f->set.nr < saved->set.nr; f->set.nr++)
 		f->set.v[f->set.nr] = saved->set.v[f->set.nr];
-	f->holder = saved->holder_id;
+	holder_set(f, saved->holder_id);
 	if (f->holder != 0) { /* if that holder has expired meanwhile, invariant 4 applies */
 		dfuse_holder_adopt(&f->cont->holder, &saved->holder);
 		rc = dfuse_holder_get(&f->cont->holder, &ignored);

@@ -415,7 +415,9 @@ request_run(void *arg)
 	const struct fuse_in_header *hdr = r->buf.mem;
 	bool                         is_init = hdr->opcode == FUSE_INIT, changes = is_change(&r->buf), is_gated;
 
-	r->run = (struct dfuse_running_req){.unique = hdr->unique, .pid = (pid_t)hdr->pid, .node = hdr->nodeid};
+	r->run = (struct dfuse_running_req){.unique = hdr->unique, .pid = (pid_t)hdr->pid, .task = ult_self()};
+	r->run.nodes[0] = hdr->nodeid;
+	r->run.nodes[1] = dfuse_request_second_node(&r->buf);
 	r->run.has_effect = dfuse_request_has_effect(&r->buf);
 	dfuse_running_add(&d->running, &r->run);
 	is_gated = dfuse_gate_enter(&d->gate, hdr->opcode);

@@ -61,12 +61,23 @@ longer_run(void *arg)
 	return -fuse_lowlevel_notify_store(job->session, job->ino, job->from, &buf, 0);
 }
 
+static MAY_YIELD int
+page_job_run(struct dfuse *d, int (*fn)(void *arg), struct page_job *job)
+{
+	int rc;
+
+	dfuse_running_waits_for_pages(&d->running, true);
+	rc = ult_offload(fn, job);
+	dfuse_running_waits_for_pages(&d->running, false);
+	return rc;
+}
+
 MAY_YIELD void
 dfuse_pages_drop_range(struct dfuse *d, struct dfuse_inode *inode, off_t from, size_t bytes)
 {
 	struct page_job job = {.session = d->session, .ino = dfuse_ino_of(d, inode), .from = from, .bytes = (off_t)bytes};
 
-	(void)ult_offload(drop_run, &job); /* ENOENT: the kernel does not know it any more */
+	(void)page_job_run(d, drop_run, &job); /* ENOENT: the kernel does not know it any more */
 }
 
 MAY_YIELD void
@@ -94,8 +105,8 @@ dfuse_pages_longer(struct dfuse *d, struct dfuse_inode *inode, off_t end)
 	daos_size_t got = 0;
 
 	d_iov_set(&iov, &job.byte, 1);
-	if (dfs_read(inode->cont->dfs, inode->obj, &sgl, (daos_off_t)job.from, &got, NULL) == 0 &&
-	    got == 1 && ult_offload(longer_run, &job) == 0)
+	if (dfs_read(inode->cont->dfs, inode->obj, &sgl, (daos_off_t)job.from, &got, NULL) == 0 && got == 1 &&
+	    page_job_run(d, longer_run, &job) == 0)
 		dfuse_file_reached(inode, end);
 }
 
@@ -635,6 +646,14 @@ dfuse_pages_passed(struct dfuse *d, struct dfuse_inode *inode, off_t asked, off_
 	} else if (d->wb_cache && end > dfuse_file_size(inode)) {
 		dfuse_pages_longer(d, inode, end);
 	}
+}
+
+MAY_YIELD void
+dfuse_pages_misplaced(struct dfuse *d, struct dfuse_inode *inode)
+{
+	__atomic_store_n(&inode->pages_passed, true, __ATOMIC_RELAXED);
+	inode->pages_doubted = true;
+	(void)catch_up_within(d, inode, 0);
 }
 
 /** Otherwise the next lookup would take our own write for another client's, and give the kernel a second inode for the file. */

@@ -148,8 +148,7 @@ struct obj_op {
 	enum obj_route            route;
 	bool                      is_probe;  /**< a read that judges a condition: obj_client_cond.c */
 	daos_epoch_t              epoch;     /**< of a read: a snapshot; 0: now */
-	uint64_t                  first_ns;  /**< when it began */
-	uint64_t begin_ns; /**< the same, or a later time before which no copy of its present names has had effect */
+	uint64_t begin_ns; /**< when it began, or a later time before which no copy of its present names has had effect */
 	uint64_t                  heard_ns;  /**< when it began, or servers said last that they are busy */
 	uint32_t                  busy_nr;   /**< rounds that ended so */
 	uint32_t                  retry_nr;  /**< rounds that ended in another try */

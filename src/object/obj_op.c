@@ -62,9 +62,6 @@
 #define OBJ_MAP_EACH      4 /**< tries after which a newer pool map is asked for unasked */
 #define OBJ_BUSY_NS         (20 * NSEC_PER_MSEC) /**< within this time members hear that a change is committed */
 
-/** Earlier resends belong to ordinary operation, and need not pay for a look at the write fence. */
-#define OBJ_FENCE_AFTER_NS NSEC_PER_SEC
-
 /** How long a read waits for a replica that cannot answer yet, when the other replicas are damaged. */
 #define OBJ_UNDECIDED_NS (5 * NSEC_PER_SEC)
 
@@ -428,10 +425,11 @@ try_timeout_s(const struct obj_op *op)
 	return op->timeout_nr == 0 ? OBJ_FIRST_TIMEOUT_S : OBJ_NEXT_TIMEOUT_S;
 }
 
+/** The first copy is checked too: it may be a later step of a call that has waited in a read, as a truncation does. */
 static int
 op_check_fence(const struct obj_op *op)
 {
-	if (!op->kind->changes || op->retry_nr == 0 || plat_now_ns() - op->first_ns < OBJ_FENCE_AFTER_NS)
+	if (!op->kind->changes)
 		return 0;
 	return client_write_fence_check(op->obj->cl, op->obj->cont->dc_uuid, op->obj->oid);
 }
@@ -770,7 +768,7 @@ op_create(tse_task_t *task, const struct obj_op_kind *kind, struct dc_obj *obj, 
 			      .args     = dc_task_get_args(task),
 			      .conds    = conds,
 			      .begin_ns = plat_now_ns()};
-	op->first_ns = op->heard_ns = op->begin_ns;
+	op->heard_ns = op->begin_ns;
 	op->parts = &op->part1;
 	op->obj = obj;
 	if (obj != NULL && obj->cont->dc_sealer != NULL)

@@ -274,7 +274,6 @@ def test_only_one_mount_creates_a_lock_directory(c, mount, name):
 
 @pytest.mark.known_defect('fcntl-append-overwrites')
 def test_o_append_by_fcntl_keeps_all_records(c, mount, name):
-    """Mounts with read leases would hang (fcntl-append-hangs), and no signal would end this test."""
     mounts = [mount(f'timed{i}', '-o', 'no_read_leases') for i in range(2)]
     for _ in attempts():
         write_synced(c.plain / name, b'')

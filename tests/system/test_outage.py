@@ -216,6 +216,46 @@ def test_the_write_of_a_killed_program_does_not_overwrite_a_later_one():
     assert [stored(c, f'job{n}') for n in range(6)] == [b'again'] * 6
 
 
+def test_a_killed_copy_does_not_overwrite_a_later_write():
+    c = system()
+    with far_mount(c, '--disable-caching') as mnt:
+        (mnt / 'source').write_bytes(b'first')
+        start = 'fd, source = os.open(sys.argv[1], os.O_CREAT | os.O_WRONLY), os.open(sys.argv[2], os.O_RDONLY)\n' \
+                'os.pwrite(fd, b"start", 0)\nprint(flush=True)\ninput()\n'
+        first, again = (python(start + call, mnt / 'target', mnt / 'source')
+                        for call in ('os.copy_file_range(source, fd, 5)', 'os.pwrite(fd, b"again", 0)'))
+        assert first.stdout.readline() and again.stdout.readline()
+        with c.cut():
+            begin_call(first)
+            first.kill()
+            first.wait(60)
+            begin_call(again)
+        assert again.wait(60) == 0
+    assert stored(c, 'target') == b'again'
+
+
+@pytest.mark.parametrize('lock, call, is_killed', [('flock', 'os.ftruncate(fd, 0)', False), ('flock', 'os.pwrite(fd, b"stale", 0)', True),
+                                                   ('lockf', 'os.pwrite(fd, b"stale", 0)', True)])
+def test_a_call_under_a_lost_lock_changes_nothing(lock, call, is_killed):
+    """A truncation waits in a read, and writes only afterwards. A killed program gives its lock up while its write waits."""
+    c, name = system(), f'{lock}{is_killed}'
+    with c.mounted(near=['--disable-caching']) as near:
+        with far_mount(c, '--disable-caching', '--lock-timeout=4') as mnt:
+            program = python('import fcntl\nfd = os.open(sys.argv[1], os.O_CREAT | os.O_RDWR)\nos.write(fd, b"start")\n'
+                             f'fcntl.{lock}(fd, fcntl.LOCK_EX)\nprint(flush=True)\ninput()\n{call}', mnt / name)
+            assert program.stdout.readline()
+            with c.cut():
+                begin_call(program)
+                with open(near['near'] / name, 'r+b', buffering=0) as f:
+                    getattr(fcntl, lock)(f, fcntl.LOCK_EX)
+                    f.write(b'newer')
+                if is_killed:
+                    program.kill()
+                c.await_backoff(5)
+            assert program.wait(60) != 0
+        assert (near['near'] / name).read_bytes() == b'newer'
+
+
 def fstab_options():
     options = re.search(r'^dfuse \S+ fuse3 (\S+)', MANUAL.read_text(), re.M)[1]
     assert 'requires=' not in options, 'systemd would unmount whenever the agent restarts'

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """One file, used in several ways at once: mappings, and cached, write-only, appending and direct descriptors.
 The kernel's part in this differs between versions, so scripts/soak also runs these tests on Debian's kernel."""
-import concurrent.futures, contextlib, ctypes, errno, mmap, os, random, signal
+import concurrent.futures, contextlib, ctypes, errno, fcntl, mmap, os, pathlib, random, signal, subprocess, sys, threading
 import pytest
 import cluster
 from cluster import Cluster, wait_until
@@ -159,6 +159,55 @@ def test_a_busy_mapping_undoes_no_write_to_its_page(mode, way, name):
         assert os.pread(fd, PAGE, first) == b'W' * nr
         os.fsync(fd)
     assert (system().other / name).read_bytes()[first:] == b'W' * nr
+
+
+@contextlib.contextmanager
+def deadlock_guard(mode):
+    """No signal ends a wait for a locked page. A forced unmount does, and makes the calls fail."""
+    rescue = threading.Timer(30, ctypes.CDLL(None).umount2, (os.fsencode(mount_of(mode)), 1))
+    rescue.start()
+    try:
+        yield
+    finally:
+        rescue.cancel()
+
+
+@pytest.mark.parametrize('way', ['write-only', 'read-write'])
+@pytest.mark.parametrize('mode', ['default', 'unbuffered'])
+def test_o_append_can_be_set_later(mode, way, name):
+    """make(1) does so with its output, and fdopen(3) with the mode "a"."""
+    theirs, records = system().other / name, b''
+    theirs.touch()
+    with deadlock_guard(mode), opened(mount_of(mode) / name, WAYS[way]) as fd, opened(theirs, WAYS['append']) as their_fd:
+        fcntl.fcntl(fd, fcntl.F_SETFL, os.O_APPEND)
+        for nr, writer in enumerate([fd, fd, their_fd, fd, fd, their_fd, their_fd, fd] * 3):
+            record = bytes([65 + nr]) * (7, 2 * PAGE, 100)[nr % 3]
+            assert os.write(writer, record) == len(record)
+            records += record
+            if mode == 'default' and nr % 4 == 3:
+                assert (mount_of(mode) / name).read_bytes() == records
+    assert theirs.read_bytes() == records
+
+
+def test_a_killed_program_does_not_hold_up_a_mapping(name):
+    """Its unlock waits until the dirty pages are written, one after the other. So the second page must not wait for the unlock."""
+    path = mount_of('timed') / name
+    (system().other / name).write_bytes(b'.' * 3 * PAGE)
+    script = 'import fcntl, sys\nf = open(sys.argv[1])\nfcntl.flock(f, fcntl.LOCK_EX)\nprint(flush=True)\ninput()\n' \
+             'fcntl.flock(f, fcntl.LOCK_UN)'
+    program = subprocess.Popen([sys.executable, '-c', script, path], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+    proc = pathlib.Path(f'/proc/{program.pid}')
+    assert program.stdout.readline()
+    with deadlock_guard('timed'), opened(path, os.O_RDWR) as fd, mmap.mmap(fd, 0) as mapping:
+        mapping[0] = mapping[2 * PAGE] = ord('m')
+        with cluster.stopped(system().engine_pid()):
+            os.write(program.stdin.fileno(), b'\n')
+            wait_until('it waits for dfuse', lambda: (proc / 'wchan').read_text().startswith(('request_wait_answer', 'fuse_')))
+            program.kill()
+            wait_until('its call is given up', lambda: (proc / 'cmdline').read_text() == '')
+        os.fsync(fd)
+        program.wait(60)
+    assert (system().other / name).read_bytes() == b'm'.ljust(2 * PAGE, b'.') + b'm'.ljust(PAGE, b'.')
 
 
 def cached_page_nr(mapping):
