@@ -10,7 +10,7 @@ install_data(pydaos_modules, install_dir: pydaos_dir)
 
 pydaos_sources = files('pydaos_array.c', 'pydaos_cont.c', 'pydaos_dict.c', 'pydaos_file.c', 'pydaos_mount.c', 'pydaos_paths.c')
 pydaos_sources += files('pydaos_attrs.c', 'pydaos_diff.c', 'pydaos_past.c')
-pydaos_options = {'include_directories': inc, 'link_args': ['-Wl,--exclude-libs,ALL', '-Wl,--no-undefined'], 'install': true,
+pydaos_options = {'include_directories': inc, 'link_args': ['-Wl,--exclude-libs,ALL'], 'install': true,
   'install_dir': pydaos_dir}
 pydaos_libraries = [shared_module('pydaos', pydaos_sources, 'pydaos_start.c', dependencies: dfs_dep, kwargs: pydaos_options).full_path()]
 if has_server
