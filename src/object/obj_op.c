@@ -48,6 +48,7 @@
 #include "object/obj_changes.h"
 #include "object/obj_client_read_lease.h"
 #include "object/obj_lease_step.h"
+#include "object/obj_place.h"
 #include "object/obj_split.h"
 #include "platform/platform.h"
 
@@ -64,6 +65,9 @@
 
 /** How long a read waits for a replica that cannot answer yet, when the other replicas are damaged. */
 #define OBJ_UNDECIDED_NS (5 * NSEC_PER_SEC)
+
+/** How long it waits for a returning replica. A catch-up can take hours, and the block may be damaged there too. */
+#define OBJ_CATCH_UP_NS (30 * NSEC_PER_SEC)
 
 /** Invariants 2 and 4; under the lock of the task's context. */
 static void
@@ -347,6 +351,20 @@ part_verify(struct obj_part *part, crt_rpc_t *rpc)
 	return rc == 0 ? OBJ_OP_NEXT : rc;
 }
 
+/** May a replica that cannot answer yet be intact? The wait ends well before the operation gives up, so it reports the damage. */
+static bool
+awaits_replica(const struct obj_part *part)
+{
+	const struct obj_op *op = part->op;
+	uint64_t             waited_ns = plat_now_ns() - op->begin_ns;
+
+	/* The replica that referred the read to the leader can answer once it hears of the commit. */
+	if (part->asks_leader && waited_ns < OBJ_UNDECIDED_NS)
+		return true;
+	return waited_ns < MIN_OF(obj_client_of(op->obj->cl)->retry_ns / 2, OBJ_CATCH_UP_NS) &&
+	       obj_grp_catches_up(op->obj, part->grp);
+}
+
 /** Who cannot read what it stores is no reason to fail while there are others. Returns what counts instead of @rc. */
 static int
 part_excuse(struct obj_part *part, int rc)
@@ -357,8 +375,7 @@ part_excuse(struct obj_part *part, int rc)
 		return -DER_STALE;
 	if (op->kind->changes || !daos_rc_is_damage(rc) || !obj_is_replicated(op->obj) || (op->req_flags & OBJ_RF_OWN))
 		return rc;
-	/* The replica that referred the read to the leader may be intact. It can answer once it hears of the commit. */
-	if (part->asks_leader && plat_now_ns() - op->begin_ns < OBJ_UNDECIDED_NS)
+	if (awaits_replica(part))
 		part->damaged_nr = 0;
 	return part->damaged_nr++ < 2 * obj_grp_size(op->obj) ? -DER_AGAIN : rc;
 }

@@ -4,7 +4,7 @@
  * No other file of the client knows members.
  */
 #define D_LOGFAC LOG_FAC_OBJECT
-#include "object/obj_client_int.h"
+#include "object/obj_place.h"
 
 #include <stdlib.h>
 #include <daos_errno.h>
@@ -148,6 +148,25 @@ obj_grp_where(struct dc_obj *obj, uint32_t grp, uint32_t turn, struct obj_where 
 			.rank = member->rank, .tgt_idx = member->tgt_idx, .map_version = obj->layout->map_version};
 	pthread_mutex_unlock(&obj->lock);
 	return rc;
+}
+
+bool
+obj_grp_catches_up(struct dc_obj *obj, uint32_t grp)
+{
+	bool found = false;
+	int  rc;
+
+	pthread_mutex_lock(&obj->lock);
+	rc = layout_follow(obj);
+	for (uint32_t i = 0; rc == 0 && !found && grp < obj->layout->grp_nr && i < obj->layout->grp_size; i++) {
+		const struct pl_shard *shard = &obj->layout->shards[grp * obj->layout->grp_size + i];
+		const struct pl_shard *next = pl_shard_next(obj->layout, grp * obj->layout->grp_size + i);
+
+		found = (shard->keeps && shard->status == PO_COMP_ST_UP && !pl_shard_is_full(obj->layout, shard)) ||
+			(next != NULL && next->status == PO_COMP_ST_UP);
+	}
+	pthread_mutex_unlock(&obj->lock);
+	return found;
 }
 
 void

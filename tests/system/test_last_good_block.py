@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A rank returns with the only readable copy of some blocks. The other replica has merged its extents meanwhile."""
 import errno, os, random
+from concurrent.futures import ThreadPoolExecutor
 import pytest
 from cluster import Cluster, expect_right, wait_until
 from defects import outcome
@@ -65,6 +66,44 @@ def test_a_returning_rank_repairs_the_source_but_never_with_outdated_bytes():
             with pytest.raises(OSError) as lost:
                 os.pread(f.fileno(), BLOCK, 2 * BLOCK)
             assert lost.value.errno == errno.EIO
+
+
+@pytest.mark.parametrize('engines', [2, 3], ids=['resync', 'migration'])
+def test_a_read_waits_for_the_intact_replica_that_is_catching_up(engines):
+    """The replicas have the same extents, so the returning rank repairs nothing before it is in service."""
+    def query():
+        return c.dmg('-j', 'pool', 'query', 'tank').json['response']
+
+    with Cluster(engines=engines, targets=1, disk='384MiB') as c:
+        c.up()
+        c.pool('tank', '400MB', '--properties=rd_fac:1')
+        c.cont('tank', 'home', '--file-oclass=RP_2G1')
+        mnt = c.mount('tank', 'home', '--disable-caching')
+        files = {100 * n: blocks(100 * n, PIECE_BLOCKS) for n in range(8)}
+        for first, data in files.items():
+            write_at(mnt / str(first), 0, data)
+        c.umount(mnt)
+        away = (query()['svc_reps'][0] + 1) % engines
+        c.dmg('system', 'stop', check=True)  # which writes the blocks to their places, and empties the cache
+        disks = {i: blocks_on(c.dir / f'disk{i}') for i in range(engines)}
+        intact = disks.pop(next(i for i in disks if f'joined as rank {away}' in c.console(f'server{i}')))
+        damaged = [first for first in files if first in intact]
+        assert damaged
+        for i, places in disks.items():
+            turn_bits(c.dir / f'disk{i}', [places[first] for first in damaged if first in places])
+        c.dmg('system', 'start', check=True)
+        wait_until('the rank is excluded', lambda: c.dmg('pool', 'exclude', 'tank', f'--ranks={away}').rc == 0)
+        wait_until('its data is rebuilt', lambda: engines == 2 or query()['rebuild']['state'] == 'done')
+        mnt = c.mount('tank', 'home', '--disable-caching')
+        for n in range(12):  # The catch-up takes a while.
+            write_at(mnt / f'missed{n}', 0, bytes([1]) * (4 << 20))
+        assert outcome((mnt / str(damaged[0])).read_bytes) == 'EIO'
+
+        with ThreadPoolExecutor() as pool:
+            reintegration = pool.submit(c.dmg, 'pool', 'reintegrate', 'tank', f'--ranks={away}', check=True)
+            wait_until('the rank begins to catch up', lambda: query()['disabled_targets'] == 0)
+            assert [first for first in damaged if outcome((mnt / str(first)).read_bytes) != files[first]] == []
+            reintegration.result()
 
 
 @pytest.mark.known_defect('lost-mark-replaces-good-block')
