@@ -237,6 +237,9 @@ def test_two_gateways_change_different_settings_in_a_full_pool():
         for nr in attempts():
             for i in range(20):  # takes the space that the engine has freed meanwhile
                 outcome((mnt / f'{nr}.{i}').touch)
+            for client in clients:  # filling the pool can take longer than the gateway keeps an idle connection
+                client.http.close()
+                client.http.connect()
             replies = list(pool.map(lambda s3, kind: s3.send('PUT', '/full', documents[kind] % nr, **{kind: ''}),
                                     clients, documents))
             replies.append(clients[0].send('DELETE', '/full', lifecycle=''))  # makes this gateway read the stored settings
