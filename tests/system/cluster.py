@@ -6,7 +6,7 @@ conftest.py enters the namespaces for tests. Any other program calls isolate() f
 import contextlib, fcntl, functools, json, os, pathlib, re, shutil, signal, subprocess, sys, tempfile, threading, time, typing
 
 top = pathlib.Path(__file__).resolve().parent.parent.parent
-build = pathlib.Path(os.environ.get('BUILD', top / 'build'))
+build = pathlib.Path(os.environ.get('BUILD', top / 'build')).absolute()
 bindir = build / 'bin'
 URING_SWITCH = '/sys/module/fuse/parameters/enable_uring'
 shared_clusters = {}
@@ -42,6 +42,12 @@ def end_shared():
 
 def kernel_version():
     return tuple(int(n) for n in re.findall(r'\d+', os.uname().release)[:2])
+
+
+def bytes_of(size):
+    """Of a size such as 700MB, 1g or 2GiB."""
+    number, unit, binary = re.fullmatch(r'(\d+)([MG])(I?)B?', size.upper()).groups()
+    return int(number) * (1024 if binary else 1000) ** (2 if unit == 'M' else 3)
 
 
 class WrongResult(AssertionError):
@@ -155,15 +161,18 @@ class Cluster:
         self.env = {**os.environ, 'PATH': f'{bindir}:{os.environ["PATH"]}', 'DAOS_AGENT_DRPC_DIR': str(self.dir / 'agent'),
                     'D_LOG_FILE': str(self.dir / 'client.log'), 'XDG_CACHE_HOME': str(self.dir / 'cache')}
         if secure:
-            self.run('daos_server', 'cert', 'generate', '-d', self.dir / 'certs', check=True)
+            self.make_certificates()
         self.configure()
 
     # ---- configuration ----
 
-    def transport(self, role):
+    def make_certificates(self):
+        self.run('daos_server', 'cert', 'generate', '-d', self.dir / 'certs', check=True)
+
+    def transport(self, role, certs=None):
         if not self.secure:
             return 'transport_config: {allow_insecure: true}'
-        c = self.dir / 'certs'
+        c = certs or self.dir / 'certs'
         return f'transport_config: {{ca_cert: {c}/daosCA.crt, cert: {c}/{role}.crt, key: {c}/{role}.key}}'
 
     def configure(self):
@@ -239,9 +248,12 @@ engines:
                 out.append(f'--- {f.name}\n{text[-1500:]}')
         return '\n'.join(out)
 
+    def server_command(self, i):
+        return 'daos_server', 'start', '-o', self.server_yml(i)
+
     def start_server(self, i=0, wait=True):
         before = self.console(f'server{i}').count('listening on')
-        p = self.start(f'server{i}', 'daos_server', 'start', '-o', self.server_yml(i), env={'D_LOG_FILE': ''})
+        p = self.start(f'server{i}', *self.server_command(i), env={'D_LOG_FILE': ''})
         if wait:
             wait_until(f'server {i} listens',
                        lambda: p.poll() is not None or self.console(f'server{i}').count('listening on') > before)
@@ -309,7 +321,10 @@ engines:
             for m in self.mounts:
                 subprocess.run(['umount', '-l', str(m)], stderr=subprocess.DEVNULL)
             if not os.environ.get('CLUSTER_KEEP'):
-                shutil.rmtree(self.dir, ignore_errors=True)
+                self.remove_files()
+
+    def remove_files(self):
+        shutil.rmtree(self.dir, ignore_errors=True)
 
     def __enter__(self):
         return self
@@ -329,6 +344,16 @@ engines:
                     return int(d.name)
         return None
 
+    def engine_pids(self):
+        return [self.engine_pid(i) for i in range(self.engines)]
+
+    @contextlib.contextmanager
+    def engines_stopped(self, **options):
+        with contextlib.ExitStack() as stack:
+            for pid in self.engine_pids():
+                stack.enter_context(stopped(pid, **options))
+            yield
+
     # ---- commands ----
 
     def dmg(self, *args, **kw):
@@ -342,7 +367,7 @@ engines:
         engine = self.engine_pid(i)
         self.stop(f'server{i}', signal.SIGKILL)
         os.kill(engine, signal.SIGKILL)
-        shutil.rmtree(self.dir / f'engine{i}')
+        shutil.rmtree((self.dir / f'engine{i}').resolve())
         (self.dir / f'disk{i}').unlink()
 
     def pool(self, label='tank', size='700MB', *more):

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """A cluster whose servers have a network namespace each, so that a host can be cut off."""
 import subprocess
-from cluster import Cluster, wait_until
+from cluster import Cluster, end_shared, wait_until
 
 
 def sh(cmd):
@@ -13,6 +13,7 @@ class Hosts(Cluster):
     have the system database."""
 
     def __init__(self, replicas=3, nr=3, disk='1GiB', fabric=None):
+        end_shared()  # it may have the same network
         self.replicas, self.nr = replicas, nr
         sh('mount -t tmpfs none /run')
         sh('ip link add eth0 type bridge')
@@ -40,14 +41,18 @@ class Hosts(Cluster):
         text = super().server_config(i).replace('"localhost:10001"', self.hosts[:12 * self.replicas - 2]).replace(f'port: {10001 + i}\n', 'port: 10001\n')
         return text.replace('fabric_iface: lo', 'fabric_iface: eth0')
 
+    def on_host(self, i):
+        """The words that run a command on that host."""
+        return 'nsenter', f'--net=/run/netns/host{i}'
+
     def start(self, name, *cmd, env=None):
         if name.startswith('server'):
-            cmd = ('nsenter', f'--net=/run/netns/host{name[-1]}', *cmd)
+            cmd = (*self.on_host(int(name[-1])), *cmd)
         return super().start(name, *cmd, env=env)
 
-    def down(self):
+    def close(self):
         try:
-            super().down()
+            super().close()
         finally:
             self.unplug()
 

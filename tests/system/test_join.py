@@ -19,7 +19,6 @@ class Bare(Machines):
     """Hosts with the packages and a blank /dev/sdb, and nothing else."""
 
     def __init__(self, nr):
-        cluster.end_shared()  # it has the same network
         super().__init__(test_manual.installed_in, nr)
         for name in self.names:
             self.shell(test_manual.BLANK_DISK, name)
