@@ -613,7 +613,15 @@ dtx_part_promise(struct dtx_lead *lead, int rc)
 		rc = all_have_it(lead, 0);
 	lead->promised = rc == 0;
 	D_CHECK_INVARIANTS(dtx_lead_check_invariants(lead));
-	return rc == 0 ? 0 : part_drop(lead, rc);
+	if (rc == 0)
+		return 0;
+	/* The decider will repeat its request with this epoch. Members that were told to drop the part would refuse it then. */
+	if (rc == -DER_INPROGRESS && lead->ops == NULL) {
+		attempt_close(lead->tgt, &lead->att);
+		return rc;
+	}
+	/* A member has dropped an earlier copy of this request. That bars the epoch, and not the transaction. */
+	return part_drop(lead, rc == -DER_CANCELED ? -DER_TX_BUSY : rc);
 }
 
 MAY_YIELD void

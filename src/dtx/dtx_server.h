@@ -148,7 +148,7 @@ struct dtx_id dtx_part_id(const struct dtx_id *id, uint32_t part);
  */
 MAY_YIELD int dtx_part_begin(struct dtx_lead *lead, struct ds_cont_hdl *hdl, const struct dtx_id *id, daos_unit_oid_t oid,
 			     const daos_key_t *dkey, daos_epoch_t epoch) MUST_CHECK;
-/** @rc as for dtx_lead_end(). On errors it is gone everywhere. */
+/** @rc as for dtx_lead_end(). On errors this attempt is gone everywhere. TX_BUSY: the decider must choose a later epoch. */
 MAY_YIELD int dtx_part_promise(struct dtx_lead *lead, int rc) MUST_CHECK;
 /** Waits for the decider's word. */
 MAY_YIELD void dtx_part_end(struct dtx_lead *lead, const struct dtx_note *note);

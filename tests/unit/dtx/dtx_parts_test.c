@@ -519,6 +519,52 @@ test_attempts_meet(void **state)
 	dw_run(1, run_attempts_meet);
 }
 
+/** Offers the part to its leader, which is the present target. @judged_rc: what the leader finds before it asks the members. */
+MAY_YIELD static int
+part_offer(int judged_rc)
+{
+	struct dtx_lead lead;
+	int             rc = judged_rc;
+
+	assert_int_equal(dtx_part_begin(&lead, &dw_self()->hdls[0], &tx.part.id, tx.part.oid, NULL, tx.part.epoch), 0);
+	if (rc == 0) {
+		dtx_lead_send(&lead, &dw_request_ops, &tx.part);
+		rc = dw_store(dw_self(), &tx.part, VOS_DTX_PREPARED);
+	}
+	rc = dtx_part_promise(&lead, rc);
+	if (rc == 0) {
+		dtx_part_decide(&lead, DTX_REF_UNKNOWN);
+		dtx_part_end(&lead, &tx.note);
+	}
+	return rc;
+}
+
+/** The decider repeats its request, with the same epoch, after a transient error or a lost reply. */
+static void
+run_part_is_offered_again(void)
+{
+	tx_make(1, 1);
+	part_leader_prepare();
+	dw_be(dw_leader(tx.part.oid));
+	tx.part.epoch = hlc_get(dss_hlc(dw_self()->eng)) + 1000;
+	assert_int_equal(part_offer(-DER_INPROGRESS), -DER_INPROGRESS);
+	assert_int_equal(part_offer(0), 0);
+
+	tx.part.epoch++;
+	assert_int_equal(part_offer(-DER_NOSPACE), -DER_NOSPACE);
+	assert_int_equal(part_offer(0), -DER_TX_BUSY);
+	assert_int_equal(dw_rec(dw_self()->rank, &tx.part.id).now.state, VOS_DTX_UNKNOWN);
+	tx.part.epoch++;
+	assert_int_equal(part_offer(0), 0);
+	ult_sleep_ns(30 * NSEC_PER_SEC);
+}
+
+static void
+test_part_is_offered_again(void **state)
+{
+	dw_run(3, run_part_is_offered_again);
+}
+
 /* ---- reads ---- */
 
 /** A read is not passed by changes: what would be below it is refused, what is under way is waited for. */
@@ -874,6 +920,7 @@ main(void)
 		cmocka_unit_test(test_id_stays_for_who_left_unconfirmed),
 		cmocka_unit_test(test_earlier_attempts),
 		cmocka_unit_test(test_attempts_meet),
+		cmocka_unit_test(test_part_is_offered_again),
 		cmocka_unit_test(test_reads),
 		cmocka_unit_test(test_read_ahead),
 		cmocka_unit_test(test_new_leader_passes_reads),
