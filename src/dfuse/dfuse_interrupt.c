@@ -15,6 +15,9 @@
  * With the answer, the kernel lets the next writer of the file in. The write of the killed program is then *abandoned*, but still
  * in flight. Later requests for that file wait for it, so that it cannot overwrite them. So does the release of a lock.
  * But nothing waits while the abandoned request waits for the kernel's pages, because a later write may hold those pages.
+ *
+ * An abandoned unlink or rename names only directories, so it holds up no request for its file. But after EINTR the kernel looks
+ * those names up again. That lookup waits, so that no program opens and writes a file which is about to lose its name.
  */
 #include "dfuse/dfuse_interrupt.h"
 
@@ -188,6 +191,20 @@ shares_node(const struct dfuse_running_req *a, const struct dfuse_running_req *b
 }
 
 static bool
+takes_name_away(uint32_t opcode)
+{
+	return opcode == FUSE_UNLINK || opcode == FUSE_RMDIR || opcode == FUSE_RENAME || opcode == FUSE_RENAME2;
+}
+
+static bool
+must_follow(const struct dfuse_running_req *req, const struct dfuse_running_req *abandoned)
+{
+	bool resolves_names = req->opcode == FUSE_LOOKUP || req->opcode == FUSE_READDIRPLUS;
+
+	return shares_node(abandoned, req) && (req->has_effect || (resolves_names && takes_name_away(abandoned->opcode)));
+}
+
+static bool
 follows_abandoned(struct dfuse_running *r, const struct dfuse_running_req *req)
 {
 	const struct dfuse_running_req *other;
@@ -199,7 +216,7 @@ follows_abandoned(struct dfuse_running *r, const struct dfuse_running_req *req)
 		pthread_mutex_lock(&s->lock);
 		d_list_for_each(other, &s->reqs, link)
 			found |= other->is_abandoned && other->page_wait_nr == 0 && other->unique < req->unique &&
-				 shares_node(other, req);
+				 must_follow(req, other);
 		pthread_mutex_unlock(&s->lock);
 	}
 	return found;
@@ -213,9 +230,9 @@ is_close(uint32_t opcode)
 }
 
 MAY_YIELD bool
-dfuse_abandoned_await(struct dfuse *d, const struct dfuse_running_req *req, uint32_t opcode)
+dfuse_abandoned_await(struct dfuse *d, const struct dfuse_running_req *req)
 {
-	if (!req->has_effect || is_close(opcode) || !follows_abandoned(&d->running, req) || dfuse_tell_is_self(d, req->pid))
+	if (is_close(req->opcode) || !follows_abandoned(&d->running, req) || dfuse_tell_is_self(d, req->pid))
 		return true;
 	dfuse_request_waits(true);
 	while (!req->answered && dfuse_pause(AWAIT_EACH_NS) && follows_abandoned(&d->running, req))

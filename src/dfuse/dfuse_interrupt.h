@@ -13,7 +13,8 @@ struct dfuse_running_req {
 	d_list_t link;
 	uint64_t unique; /**< the kernel's number of it */
 	pid_t    pid;    /**< the thread that asks; 0: the kernel itself, or one we cannot see */
-	uint64_t nodes[2];     /**< the second is the target of a copy or a rename; 0: none */
+	uint64_t nodes[2]; /**< the second is the target of a copy or a rename; 0: none */
+	uint32_t opcode;
 	bool     has_effect;   /**< dfuse_request_has_effect() */
 	bool     is_abandoned; /**< it has an effect and is answered; under the lock of its stripe */
 
@@ -62,8 +63,8 @@ struct dfuse;
 struct fuse_buf;
 /** False only if a program can safely repeat the system call after this request has failed. */
 bool dfuse_request_has_effect(const struct fuse_buf *buf);
-/** Lets a request with an effect wait for the earlier ones on its nodes whose programs were killed. False: it must not run. */
-MAY_YIELD bool dfuse_abandoned_await(struct dfuse *d, const struct dfuse_running_req *req, uint32_t opcode);
+/** Waits for the earlier requests of killed programs that @req must not overtake. False: it must not run. */
+MAY_YIELD bool dfuse_abandoned_await(struct dfuse *d, const struct dfuse_running_req *req);
 /** The same wait for a close, which has to run in any case. */
 MAY_YIELD void dfuse_abandoned_await_close(struct dfuse *d, const struct dfuse_running_req *req);
 /** The errno of a request that is answered before its handler has ended. */

@@ -402,6 +402,8 @@ request_dispatch(struct dfuse *d, struct request *r, bool changes)
 		dfuse_priv_kill(d, dfuse_inode_of(d, hdr->nodeid), &(struct fuse_ctx){hdr->uid, hdr->gid, (pid_t)hdr->pid});
 	r->worker->begun = r;
 	fuse_session_process_buf(d->session, &r->buf);
+	if (UNLIKELY(r->run.answered))
+		readlease_request_abandoned(&leased);
 	readlease_request_end(d, &leased);
 	dfuse_behind_request_end(d, &flushed);
 }
@@ -418,12 +420,13 @@ request_run(void *arg)
 	r->run = (struct dfuse_running_req){.unique = hdr->unique, .pid = (pid_t)hdr->pid, .task = ult_self()};
 	r->run.nodes[0] = hdr->nodeid;
 	r->run.nodes[1] = dfuse_request_second_node(&r->buf);
+	r->run.opcode = hdr->opcode;
 	r->run.has_effect = dfuse_request_has_effect(&r->buf);
 	dfuse_running_add(&d->running, &r->run);
 	is_gated = dfuse_gate_enter(&d->gate, hdr->opcode);
 	if (changes)
 		d->changing_nr++;
-	if (dfuse_abandoned_await(d, &r->run, hdr->opcode) && dfuse_rollback_admit(d, &r->run, &r->buf, changes) &&
+	if (dfuse_abandoned_await(d, &r->run) && dfuse_rollback_admit(d, &r->run, &r->buf, changes) &&
 	    (d->restart == NULL || restart_request_begin(d, &r->run, &r->buf, changes)))
 		request_dispatch(d, r, changes);
 	if (d->restart != NULL)

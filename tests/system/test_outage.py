@@ -4,9 +4,11 @@ import concurrent.futures, contextlib, errno, fcntl, os, pathlib, re, signal, su
 import pytest
 import cluster
 from cluster import Cluster, wait_until
+from defects import attempts, outcome
 from hosts import Hosts
 
 NO_RETRIES = {'DAOS_OBJ_RETRY_S': '0'}
+PUNCH_HOLE = 'CDLL(None).fallocate(fd, 3, c_long(0), c_long(3))'
 MANUAL = pathlib.Path(__file__).parents[2] / 'docs/use/mount.md'
 
 
@@ -232,6 +234,100 @@ def test_a_killed_copy_does_not_overwrite_a_later_write():
             begin_call(again)
         assert again.wait(60) == 0
     assert stored(c, 'target') == b'again'
+
+
+def ready(directory, preparation, call):
+    """Returns a program that waits for begin_call()."""
+    program = python(f'os.chdir(sys.argv[1])\n{preparation}\nprint(flush=True)\ninput()\n{call}', directory)
+    assert program.stdout.readline()
+    return program
+
+
+def kill_in_call(program):
+    """A dying program loses its command line before it closes its files, which may have to wait."""
+    begin_call(program)
+    program.kill()
+    wait_until('its call has returned', lambda: not pathlib.Path(f'/proc/{program.pid}/cmdline').read_bytes())
+
+
+def begin_or_finish_call(program):
+    """The caches may suffice for the call. Otherwise it waits for a reply, a page or a lock."""
+    def waits():
+        return waits_in_fuse(program.pid) or ') D ' in pathlib.Path(f'/proc/{program.pid}/stat').read_text()
+    print(file=program.stdin, flush=True)
+    wait_until('it has ended, or waits', lambda: program.poll() is not None or waits())
+
+
+def stored_directory(c, *files):
+    with c.mounted(near=['--disable-caching']) as mounts:
+        directory = pathlib.Path(tempfile.mkdtemp(dir=mounts['near']))
+        for name in files:
+            (directory / name).write_bytes(b'start')
+    return directory.name
+
+
+@pytest.mark.parametrize('lists', [False, True])
+@pytest.mark.parametrize('call', ['unlink("file")', 'rename("file", "other")', 'rename("other", "file")'])
+def test_a_killed_change_of_a_name_does_not_take_a_later_write_away(call, lists):
+    """A listing gives names to the kernel, as a lookup does."""
+    c = system()
+    name = stored_directory(c, 'file', 'other')
+    with far_mount(c) as mnt:
+        later = ready(mnt / name, '', 'os.listdir()\n' * lists + 'os.write(os.open("file", os.O_CREAT | os.O_WRONLY), b"later")')
+        killed = ready(mnt / name, 'os.stat("file"), os.stat("other")', f'os.{call}')
+        with c.cut():
+            kill_in_call(killed)
+            begin_or_finish_call(later)
+        assert (killed.wait(60), later.wait(60)) == (-signal.SIGKILL, 0)
+    with c.mounted(judge=['--disable-caching']) as mounts:
+        found = outcome((mounts['judge'] / name / 'file').read_bytes)
+    assert found == b'later'
+
+
+@pytest.mark.parametrize('call', ['rename("file", "new")', 'mkdir("new")'])
+def test_the_mount_shows_a_name_that_a_killed_call_has_made(call):
+    c = system()
+    name = stored_directory(c, 'file')
+    with far_mount(c, '-o', 'dirsync') as mnt:
+        killed = ready(mnt / name, 'os.stat("file"), os.path.exists("new"), os.stat(".")', f'os.{call}')
+        with c.cut():
+            kill_in_call(killed)
+        killed.wait(60)
+        c.run('sync', mnt / name, check=True)  # waits for the killed call
+        is_shown = (mnt / name / 'new').exists()
+    with c.mounted(judge=['--disable-caching']) as mounts:
+        is_stored = (mounts['judge'] / name / 'new').exists()
+    assert is_shown == is_stored
+
+
+def cached_and_stored_after_killing(c, call, *options):
+    """Another program reads the file while the killed call is pending."""
+    name = stored_directory(c, 'file')
+    with far_mount(c, *options) as mnt, open(mnt / name / 'file', 'rb', buffering=0) as file:
+        reader = ready(mnt / name, 'fd = os.open("file", os.O_RDONLY)', 'os.read(fd, 5)')
+        killed = ready(mnt / name, 'from ctypes import CDLL, c_long\nfd = os.open("file", os.O_RDWR | os.O_DSYNC)\n'
+                       'os.pwrite(fd, b"start", 0)\nos.pread(fd, 5, 0)', call)
+        assert (mnt / name / 'file').read_bytes() == b'start'
+        with c.cut():
+            kill_in_call(killed)
+            begin_or_finish_call(reader)
+        assert (killed.wait(60), reader.wait(60)) == (-signal.SIGKILL, 0)
+        os.fsync(file.fileno())  # waits for the killed call
+        cached = os.pread(file.fileno(), 5, 0)
+    return cached, stored(c, f'{name}/file')
+
+
+@pytest.mark.parametrize('call', ['os.pwrite(fd, b"newer", 0)', PUNCH_HOLE], ids=['write', 'hole'])
+def test_the_cache_shows_what_a_killed_call_has_stored(call):
+    cached, right = cached_and_stored_after_killing(system(), call)
+    assert cached == right
+
+
+@pytest.mark.known_defect('timed-caching-misses-killed-call')
+def test_timed_caching_shows_what_a_killed_call_has_stored():
+    for _ in attempts():  # the program may die before dfuse has its request
+        cached, right = cached_and_stored_after_killing(system(), PUNCH_HOLE, '-o', 'no_read_leases')
+        cluster.expect_right(cached == right, 'the mount shows bytes that the file has lost')
 
 
 @pytest.mark.parametrize('lock, call, is_killed', [('flock', 'os.ftruncate(fd, 0)', False), ('flock', 'os.pwrite(fd, b"stale", 0)', True),

@@ -68,6 +68,8 @@ MAY_YIELD void readlease_request_begin(struct dfuse *d, const struct fuse_buf *b
 				       struct readlease_request *ret_request);
 /** After the reply. */
 void readlease_request_end(struct dfuse *d, struct readlease_request *request);
+/** Before that end, if the kernel has got an error instead of the handler's reply. Recalls what the request may have changed. */
+MAY_YIELD void readlease_request_abandoned(const struct readlease_request *request);
 
 /* ---- attributes: readlease_cache.c ---- */
 

@@ -391,6 +391,25 @@ readlease_acl_tell(struct dfuse_inode *inode)
 	readlease_unlock(rl);
 }
 
+/** The engines recall nothing for a change of this mount, and the kernel updates its caches only after a success. */
+MAY_YIELD void
+readlease_request_abandoned(const struct readlease_request *request)
+{
+	for (unsigned i = 0; request->changes && i < ARRAY_NR(request->inodes); i++) {
+		struct dfuse_inode *inode = request->inodes[i];
+		struct readlease   *rl;
+
+		if (inode == NULL)
+			continue;
+		rl = readlease_of(inode);
+		readlease_lock(rl);
+		inode->pages_doubted = true;
+		object_recall(rl, inode);
+		readlease_unlock(rl);
+		readlease_flush(rl);
+	}
+}
+
 MAY_YIELD void
 readlease_attrs_forget(struct dfuse_inode *inode)
 {
