@@ -169,6 +169,14 @@ dfs_txn_list(struct dfs_txn *txn, dfs_obj_t *dir, int (*fn)(void *arg, const cha
 	return rc;
 }
 
+int
+dfs_txn_depend_on_data(struct dfs_txn *txn, const struct dfs_item *item)
+{
+	daos_array_stbuf_t unused;
+
+	return S_ISREG(item->entry.mode) ? daos_der2errno(daos_array_stat(item->obj->oh, txn->th, &unused, NULL)) : 0;
+}
+
 /**
  * Makes the commit depend on the record of @dir (dfs_record.h). A missing record may be why the last try failed. It is written
  * in a transaction of its own, so that this one still touches one dkey of the directory. ENOENT: @dir was removed

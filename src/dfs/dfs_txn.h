@@ -50,6 +50,8 @@ int dfs_txn_mkdir(struct dfs_txn *txn, dfs_obj_t *dir, const char *name, mode_t 
 
 /* The transaction must have opened each @item below in @dir. */
 
+/** Makes the commit depend on the data of a file, which a write changes without its entry. Each group of the file takes part. */
+int dfs_txn_depend_on_data(struct dfs_txn *txn, const struct dfs_item *item) MUST_CHECK;
 /** Makes the transaction count as a change of @name, but leaves it as it is. @item NULL: the name is vacant. ENOENT: no @dir */
 int dfs_txn_touch(struct dfs_txn *txn, dfs_obj_t *dir, const char *name, const struct dfs_item *item) MUST_CHECK;
 /** Removes the directory @item. ENOTEMPTY */

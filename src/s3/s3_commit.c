@@ -47,7 +47,8 @@ struct commit {
 	dfs_obj_t        *from_dir;
 	const char       *from_name;
 
-	bool is_full; /**< the pool or a quota has no room for a dead file */
+	bool is_full;     /**< the pool or a quota has no room for a dead file */
+	bool is_too_wide; /**< the file of a condition has more groups than a transaction can have */
 	/* What some try has left to tidy. */
 	bool has_made_folders, has_vacated, has_used_versions;
 };
@@ -86,17 +87,25 @@ current_file(struct commit *m)
 
 /* ---- guards ---- */
 
-/** @param obj  loaded from @dir, or NULL */
+/**
+ * A write on a mount changes the ETag and the age of a file, so it must conflict with the commit. A refusal comes before a restart,
+ * because a file that is being written would restart every try.
+ * @param obj  loaded from @dir, or NULL
+ */
 static int
 test_condition(struct commit *m, dfs_obj_t *dir, struct s3_object *obj)
 {
-	int rc = 0;
+	int rc = 0, depend_rc = 0;
 
 	if (m->c->condition == NULL)
 		return 0;
+	if (obj != NULL && !m->is_too_wide)
+		depend_rc = dfs_txn_depend_on_data(m->at.txn, &obj->item);
 	if (obj != NULL)
 		rc = s3_object_finish(m->c->b, dir, S3_FOR_METADATA, obj);
-	return rc != 0 ? rc : refuse_unless_ok(m, m->c->condition(m->c->arg, obj));
+	if (rc == 0)
+		rc = refuse_unless_ok(m, m->c->condition(m->c->arg, obj));
+	return rc != 0 ? rc : depend_rc;
 }
 
 /** Every version that a request or a lifecycle rule removes for good passes here, inside the transaction. */
@@ -628,6 +637,10 @@ commit_run(struct commit *m)
 		return ENOENT;
 	lock = s3_bucket_lock_key(m->c->b, m->c->key); /* only to spare this gateway's requests from conflicting with each other */
 	rc = run_until_decided(m);
+	if (rc == EOVERFLOW) {
+		m->is_too_wide = true;
+		rc = run_until_decided(m);
+	}
 	if (rc == ENOSPC || rc == EDQUOT) {
 		(void)s3_dead_reap(m->c->b, S3_REAP_FOR_SPACE);
 		m->is_full = true;

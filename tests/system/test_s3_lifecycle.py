@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Lifecycle rules count from the arrival of an object, and are tested again in the transaction that deletes."""
 import contextlib, ctypes, email.utils, os, re, time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from cluster import wait_until
+from file_trees import write_at
 from s3_gated import DAY, GatedGateway, Site, next_second
+from s3_http import Connection
 
 RENAME_EXCHANGE = 2
 LAST_YEAR = (time.time() - 365 * DAY,) * 2
@@ -185,6 +188,39 @@ def test_an_object_stays_if_the_rule_stops_applying(site, gate, rescue):
     with held_pass(site, b, f'{gate}.k'):
         RESCUES[rescue](site, b)
     assert site.keys_of(b) == ['kept/k' if rescue == 'folder' else 'folder/k']
+
+
+@pytest.mark.parametrize('size', [8, 20 << 20])
+def test_an_object_stays_if_a_mount_writes_to_it_just_before_the_commit(site, size):
+    """Such a write leaves the directory entry alone. The large file has data on several targets."""
+    b = site.bucket()
+    site.put(b, 'folder/k', bytes(size))
+    set_rules(site, b, EXPIRE)
+    with GatedGateway(site.c) as g:
+        begin = g.gate('delete.k')
+        g.apply_rules(ageing())
+        begin.wait()
+        last_read = g.gate('read.folder')  # the transaction tests the file first, and then its path
+        begin.open()
+        last_read.wait()
+        on_mount(site, b, lambda m: write_at(m / 'folder/k', size // 2, b'new'))
+        last_read.open()
+        wait_for_pass(site, b)
+    assert site.keys_of(b) == ['folder/k']
+
+
+@pytest.mark.parametrize('method', ['PUT', 'DELETE'])
+def test_the_condition_of_a_request_notices_such_a_write_too(site, method):
+    b = site.bucket('k')
+    condition = {'If-Match': site.must('HEAD', f'/{b}/k').headers['ETag']}
+    with ThreadPoolExecutor() as threads, GatedGateway(site.c).start() as g, contextlib.closing(Connection(g.url, site.keys)) as s3:
+        gate = g.gate('remove.k')
+        reply = threads.submit(s3.send, method, f'/{b}/k', b'', condition)
+        gate.wait()
+        on_mount(site, b, lambda m: write_at(m / 'k', 0, b'gra'))
+        gate.open()
+        assert reply.result().status == 412
+    assert site.must('GET', f'/{b}/k').body == b'gracious'
 
 
 @pytest.mark.parametrize('rescue', ['tag', 'kept version', 'successor'])
