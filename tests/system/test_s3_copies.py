@@ -133,6 +133,45 @@ def test_a_copy_of_a_locked_bucket_is_locked(site):
     assert site.send('DELETE', f'/{moved}/k', versionId=version).status == 403
 
 
+def broken_copy(site, bucket):
+    """Returns a local copy of the bucket, and a container into which a copy of that has failed half-way."""
+    local, moved = site.c.dir / bucket, site.name()
+    copy(site, f'daos://tank/{bucket}', local)
+    too_long = '/'.join(['x' * 200] * 21)
+    subprocess.run(['mkdir', '-p', too_long], cwd=local, check=True)
+    assert copy(site, f'{local}/.', f'daos://tank/{moved}', check=False).rc != 0
+    subprocess.run(['rm', '-r', too_long[:200]], cwd=local, check=True)
+    return f'{local}/.', moved
+
+
+def test_only_a_complete_copy_gets_the_rules(site):
+    """A rule would remove a delete marker whose older versions have not arrived yet, and so bring a deleted object back."""
+    b = site.bucket('k', versions=True)
+    site.rules(b, '<Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>')
+    local, moved = broken_copy(site, b)
+    assert site.send('GET', f'/{moved}', lifecycle='').status == 404
+    assert site.send('GET', f'/{moved}', keys=site.bob).status == 403
+    warnings = copy(site, local, f'daos://tank/{moved}').err
+    assert 'lifecycle rules' in warnings and 'Not copied' not in warnings
+    wait_until('the gateway has the rules', lambda: site.send('GET', f'/{moved}', lifecycle='').status == 200)
+    site.must('DELETE', f'/{moved}', lifecycle='')
+    assert 'Not copied' in copy(site, local, f'daos://tank/{moved}').err
+    assert 'lifecycle' not in site.c.daos('cont', 'get-attr', 'tank', moved, 's3', check=True).out
+
+
+def test_a_broken_copy_of_a_locked_bucket_can_be_repeated(site):
+    b = site.name()
+    site.must('PUT', f'/{b}', b'', {'x-amz-bucket-object-lock-enabled': 'true'})
+    retention = b'<Rule><DefaultRetention><Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule>'
+    site.must('PUT', f'/{b}', LOCK.replace(b'</ObjectLockConf', retention + b'</ObjectLockConf'), **{'object-lock': ''})
+    version = site.put(b, 'k')
+    local, moved = broken_copy(site, b)
+    site.must('HEAD', f'/{moved}')  # a gateway that opens a bucket puts the lock of its settings into force
+    assert copy(site, local, f'daos://tank/{moved}').err == ''
+    wait_until('the gateway has the lock', lambda: b'COMPLIANCE' in site.send('GET', f'/{moved}', **{'object-lock': ''}).body)
+    assert site.send('DELETE', f'/{moved}/k', versionId=version).status == 403
+
+
 # ---- past states ----
 
 @pytest.mark.parametrize('period', ['history', 'history_hourly', 'history_daily'])

@@ -115,15 +115,75 @@ refuse_any_name(const char *name, void *arg)
 }
 
 static int
-settings_adopt(struct copy_s3 *s)
+settings_store(struct copy_s3 *s, const json_t *settings)
 {
-	json_t *owner = json_pack("{s:O*}", "owner", json_object_get(s->settings, "owner"));
-	char   *text = json_dumps(s->fills_root ? s->settings : owner, JSON_COMPACT);
-	int     rc = text == NULL ? ENOMEM : container_attr_set(s->dst, BUCKET_ATTR, text, strlen(text));
+	char *text = json_dumps(settings, JSON_COMPACT);
+	int   rc = text == NULL ? ENOMEM : container_attr_set(s->dst, BUCKET_ATTR, text, strlen(text));
 
 	free(text);
-	json_decref(owner);
 	return rc;
+}
+
+/** Has a copy of this bucket marked the directory? */
+static bool
+has_origin(struct copy_s3 *s, const char *dst_path)
+{
+	size_t bytes = DFS_MAX_XATTR_LEN, len = strlen(s->origin);
+
+	return place_xattr_get(s->dst, dst_path, ORIGIN_XATTR, s->value, &bytes) == 0 && bytes == len &&
+	       memcmp(s->value, s->origin, len) == 0;
+}
+
+/**
+ * A gateway must not find these settings before all files. A rule would remove a delete marker whose older versions are still
+ * missing. The lock would make the container read-only for the command that repeats a failed copy.
+ */
+static const char *const late_settings[] = {"lifecycle", "object_lock", "default_retention"};
+
+/** The origin stays on the root while late settings are missing. It tells a repeated copy that the files there are its own. */
+static int
+settings_adopt_early(struct copy_s3 *s)
+{
+	json_t *early =
+		s->fills_root ? json_copy(s->settings) : json_pack("{s:O*}", "owner", json_object_get(s->settings, "owner"));
+	int rc = 0;
+
+	for (size_t i = 0; i < ARRAY_NR(late_settings); i++)
+		s->owes_settings |= json_object_del(early, late_settings[i]) == 0;
+	if (s->owes_settings && s->origin[0] != '\0')
+		rc = place_xattr_set(s->dst, "/", ORIGIN_XATTR, s->origin, strlen(s->origin));
+	if (rc == 0)
+		rc = settings_store(s, early);
+	json_decref(early);
+	return rc;
+}
+
+/** What the owner has set in @own meanwhile stays, except that object lock needs versions. */
+static int
+settings_adopt_late(struct copy_s3 *s, json_t *own)
+{
+	int rc;
+
+	s->has_rules = json_object_get(own, "lifecycle") == NULL && json_object_get(s->settings, "lifecycle") != NULL;
+	for (size_t i = 0; i < ARRAY_NR(late_settings); i++) {
+		const char *name = late_settings[i];
+		json_t     *value = json_object_get(s->settings, name);
+
+		if (value != NULL && json_object_get(own, name) == NULL && json_object_set(own, name, value) != 0)
+			return ENOMEM;
+	}
+	if (json_is_true(json_object_get(own, "object_lock")) &&
+	    json_object_set_new(own, "versioning", json_string("Enabled")) != 0)
+		return ENOMEM;
+	s->has_lost_settings = !json_equal(own, s->settings);
+	rc = settings_store(s, own);
+	return rc == 0 && has_origin(s, "/") ? place_xattr_set(s->dst, "/", ORIGIN_XATTR, NULL, 0) : rc;
+}
+
+static bool
+has_foreign_policy(const struct copy_s3 *s)
+{
+	return s->fills_root && json_object_get(s->settings, "policy") != NULL && strcmp(s->src->cont, s->dst->cont) != 0;
 }
 
 /** libds3 lists only the buckets that have this attribute. */
@@ -148,12 +208,11 @@ prepare_container(struct copy_s3 *s)
 	if (rc == 0 && s->fills_root)
 		rc = ds3_info_adopt(s);
 	if (rc == 0 && own == NULL && s->settings != NULL && (rc = place_list(s->dst, "/", refuse_any_name, NULL)) == 0) {
-		rc = settings_adopt(s);
-		s->has_rules = s->fills_root && json_object_get(s->settings, "lifecycle") != NULL;
-		s->has_foreign_policy =
-			s->fills_root && json_object_get(s->settings, "policy") != NULL && strcmp(s->src->cont, s->dst->cont) != 0;
-		return rc;
+		s->has_foreign_policy = has_foreign_policy(s);
+		return settings_adopt_early(s);
 	}
+	s->owes_settings = s->fills_root && own != NULL && s->settings != NULL && has_origin(s, "/");
+	s->has_foreign_policy = s->owes_settings && has_foreign_policy(s);
 	s->has_lost_settings = s->fills_root && s->settings != NULL && !json_equal(own, s->settings);
 	s->has_no_owner = json_object_get(own, "owner") == NULL;
 	json_decref(own);
@@ -175,10 +234,10 @@ copy_s3_begin(struct copy_s3 *s, struct place *src, const char *src_path, struct
 static int
 claim_top(struct copy_s3 *s, const char *dst_path)
 {
-	size_t bytes = DFS_MAX_XATTR_LEN, len = strlen(s->origin);
-	int    rc = place_xattr_get(s->dst, dst_path, ORIGIN_XATTR, s->value, &bytes);
+	size_t len = strlen(s->origin);
+	int    rc;
 
-	if (rc == 0 && bytes == len && memcmp(s->value, s->origin, len) == 0)
+	if (has_origin(s, dst_path))
 		return 0;
 	rc = place_list(s->dst, dst_path, refuse_any_name, NULL);
 	return rc != 0 || len == 0 ? rc : place_xattr_set(s->dst, dst_path, ORIGIN_XATTR, s->origin, len);
@@ -208,6 +267,8 @@ copy_s3_finish(struct copy_s3 *s)
 	dfs_t  *dfs;
 	int     rc = s->fills_root ? settings_of_container(s, s->dst, &own) : 0;
 
+	if (rc == 0 && s->owes_settings && own != NULL)
+		rc = settings_adopt_late(s, own);
 	if (rc == 0 && json_is_true(json_object_get(own, "object_lock")) && (rc = dfs_sys2base(s->dst->sys, &dfs)) == 0)
 		rc = dfs_enable_object_lock(dfs);
 	json_decref(own);
