@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Restoring from a moment never destroys that moment, although the copies fill the pool and the history gives way."""
 import random
+import re
 import time
 
 import pytest
@@ -74,9 +75,12 @@ def test_an_undo_that_does_not_fit_says_so_and_a_forced_one_keeps_its_moment(c):
     assert 'did not exist' in c.daos('fs', 'undo', mnt / 'typo', '--to', good).err
     assert snapshots(c) == []
     r = c.daos('fs', 'undo', mnt, '--to', good, '--force')
-    [name] = snapshots(c)
-    assert not history_has(c, good) and name.startswith('pinned-') and f'--snap {name}' in r.err, r
+    source, way_back = snapshots(c)
+    assert not history_has(c, good) and all(name.startswith('pinned-') and f'--snap {name}' in r.err for name in (source, way_back)), r
     assert_good(c, 'again', f'.snapshots/@{good}')
+    before = re.search(r'To undo this undo: .* --to (\S+)', r.out)[1]
+    top = c.mount('tank', 'home', '--snap', f'@{before}', name='before')
+    assert [n for n in range(FILE_NR) if (top / str(n)).read_bytes() != content(f'bad{n}' if n else '0')] == []
 
 
 def test_a_failed_undo_keeps_its_snapshot_until_it_succeeds(c):

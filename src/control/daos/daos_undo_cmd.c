@@ -144,15 +144,15 @@ print_summary(const struct undo_cmd *cmd)
 
 /** The snapshot takes space until the user destroys it, so the user must hear of it. */
 static void
-announce_pin(const struct undo_cmd *cmd)
+announce_pin(const struct undo_cmd *cmd, const struct daos_moment *moment)
 {
 	const struct daos_cli *s = cmd->cli->data;
 	char                   name[DAOS_SNAPSHOT_MAX_LEN];
 
-	if (cmd->to.dm_kind != DAOS_MOMENT_SNAPSHOT && cont_snap_name_at(cmd->cli, cmd->to.dm_epoch, name) &&
-	    strncmp(name, "pinned-", strlen("pinned-")) == 0)
+	if (moment->dm_epoch != 0 && moment->dm_kind != DAOS_MOMENT_SNAPSHOT &&
+	    cont_snap_name_at(cmd->cli, moment->dm_epoch, name) && strncmp(name, "pinned-", strlen("pinned-")) == 0)
 		fprintf(stderr, "daos: the snapshot %s keeps %s. To free its space: daos container destroy-snap %s %s --snap %s\n",
-			name, cmd->to.dm_name, s->pool, s->cont, name);
+			name, moment->dm_name, s->pool, s->cont, name);
 }
 
 static int
@@ -219,7 +219,8 @@ static int
 undo_end(struct undo_cmd *cmd, int rc, const char *why)
 {
 	announce_reverse(cmd);
-	announce_pin(cmd);
+	announce_pin(cmd, &cmd->to);
+	announce_pin(cmd, &cmd->undo.du_before);
 	if (rc != 0)
 		rc = print_failure(cmd, rc, why);
 	else

@@ -32,13 +32,30 @@ undo_is_stopped(const struct daos_undo *undo)
 	return undo->du_stop != NULL && *undo->du_stop != 0;
 }
 
+/**
+ * Pins or releases the way back. The undo's own copies can push that moment out of the history, with the only copy of what they
+ * replace. The public struct has no place for the ID of a pin, so its address tells apart the undos that share a handle.
+ */
+static void
+way_back_request(daos_handle_t coh, const struct daos_undo *undo, enum cont_pin_action action)
+{
+	daos_epoch_t            epoch = undo->du_before.dm_epoch;
+	struct dc_cont_pin_args args = {.coh = coh, .action = action, .epoch = epoch, .id = epoch ^ (uintptr_t)undo};
+
+	if (epoch != 0 && cont_epoch_is_second(epoch))
+		(void)!client_pin_request(args); /* Without a pin, the way back works while the history lasts. */
+}
+
 int
 undo_prepare_write(daos_handle_t coh, struct daos_undo *undo)
 {
 	D_ASSERT(!undo_is_dry(undo));
 	if (undo->du_before.dm_epoch != 0 || (undo->du_flags & DAOS_UNDO_NO_MARK))
 		return 0;
-	return daos_cont_mark_moment(coh, &undo->du_before) == 0 ? 0 : ECANCELED;
+	if (daos_cont_mark_moment(coh, &undo->du_before) != 0)
+		return ECANCELED;
+	way_back_request(coh, undo, CONT_PIN_READ);
+	return 0;
 }
 
 void
@@ -100,7 +117,11 @@ write_with_snapshot(struct run *r)
 	if (rc != 0 && rc != -DER_ALREADY && rc != -DER_NOSPACE && rc != -DER_NOTSUPPORTED && rc != -DER_NO_PERM)
 		return rc == -DER_NONEXIST ? -DER_EP_OLD : rc;
 	memcpy(counts, undo->du_counts, sizeof(counts));
+	way_back_request(r->coh, undo, CONT_PIN_READ); /* An earlier call may have marked it. */
 	r->walk_rc = r->walk(undo, &(struct undo_cost){0}, r->arg);
+	if (r->walk_rc == ENOSPC || r->walk_rc == -DER_NOSPACE) /* The history goes on giving way after the pin has ended. */
+		way_back_request(r->coh, undo, CONT_PIN_UNDO_BEGIN);
+	way_back_request(r->coh, undo, CONT_PIN_RELEASE);
 	has_begun = undo->du_before.dm_epoch != 0 || memcmp(counts, undo->du_counts, sizeof(counts)) != 0;
 	if (r->walk_rc == 0 || (rc == 0 && !has_begun)) /* A mistyped path leaves no snapshot, and destroys no earlier one. */
 		(void)!pin_request(r, CONT_PIN_UNDO_END);
