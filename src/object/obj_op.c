@@ -66,8 +66,8 @@
 /** How long a read waits for a replica that cannot answer yet, when the other replicas are damaged. */
 #define OBJ_UNDECIDED_NS (5 * NSEC_PER_SEC)
 
-/** How long it waits for a returning replica. A catch-up can take hours, and the block may be damaged there too. */
-#define OBJ_CATCH_UP_NS (30 * NSEC_PER_SEC)
+/** How long it waits for a replica that is away or catches up. That can take hours, and the block may be damaged there too. */
+#define OBJ_ABSENT_NS (30 * NSEC_PER_SEC)
 
 /** Invariants 2 and 4; under the lock of the task's context. */
 static void
@@ -351,7 +351,14 @@ part_verify(struct obj_part *part, crt_rpc_t *rpc)
 	return rc == 0 ? OBJ_OP_NEXT : rc;
 }
 
-/** May a replica that cannot answer yet be intact? The wait ends well before the operation gives up, so it reports the damage. */
+/** The wait ends well before the operation gives up, so it reports the damage. */
+static bool
+may_await_absent(const struct obj_op *op)
+{
+	return plat_now_ns() - op->begin_ns < MIN_OF(obj_client_of(op->obj->cl)->retry_ns / 2, OBJ_ABSENT_NS);
+}
+
+/** May a replica that cannot answer yet be intact? */
 static bool
 awaits_replica(const struct obj_part *part)
 {
@@ -361,8 +368,7 @@ awaits_replica(const struct obj_part *part)
 	/* The replica that referred the read to the leader can answer once it hears of the commit. */
 	if (part->asks_leader && waited_ns < OBJ_UNDECIDED_NS)
 		return true;
-	return waited_ns < MIN_OF(obj_client_of(op->obj->cl)->retry_ns / 2, OBJ_CATCH_UP_NS) &&
-	       obj_grp_catches_up(op->obj, part->grp);
+	return may_await_absent(op) && obj_grp_catches_up(op->obj, part->grp);
 }
 
 /** Who cannot read what it stores is no reason to fail while there are others. Returns what counts instead of @rc. */
@@ -373,6 +379,9 @@ part_excuse(struct obj_part *part, int rc)
 
 	if (rc == -DER_NOTLEADER)
 		return -DER_STALE;
+	/* This replica may be the intact one. NO_HDL has a limit of its own, after which it would pass for an eviction. */
+	if (part->damaged_nr > 0 && daos_rc_is_transient(rc) && rc != -DER_NO_HDL && may_await_absent(op))
+		part->damaged_nr = 0;
 	if (op->kind->changes || !daos_rc_is_damage(rc) || !obj_is_replicated(op->obj) || (op->req_flags & OBJ_RF_OWN))
 		return rc;
 	if (awaits_replica(part))

@@ -158,6 +158,26 @@ an_intact_replica_that_is_undecided_is_waited_for(void **state)
 	}
 }
 
+/** The damaged replicas answer more often meanwhile than a read tolerates if all are damaged. */
+static void
+an_intact_replica_that_is_unreachable_is_waited_for(void **state)
+{
+	const struct crt_fault_rule unreachable = {.id = 100,
+						   .where = CRT_FAULT_REQUEST,
+						   .what = CRT_FAULT_ERROR,
+						   .arg = -DER_UNREACH,
+						   .opc = OBJ_OPC(OBJ_OPC_FETCH),
+						   .rank = ranks[0],
+						   .prob_ppm = 1000000,
+						   .fires_max = 5};
+
+	(void)state;
+	put("counter", 80);
+	let_answer(0, -DER_CSUM);
+	assert_int_equal(crt_fault_set(client_crt(cl), &unreachable), 0);
+	assert_int_equal(get("counter"), 80);
+}
+
 /** A member has the change, and does not know yet that it is committed. */
 static void
 what_was_written_is_seen_at_once(void **state)
@@ -176,6 +196,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(each_member_answers),
 		cmocka_unit_test(an_intact_replica_that_is_undecided_is_waited_for),
+		cmocka_unit_test(an_intact_replica_that_is_unreachable_is_waited_for),
 		cmocka_unit_test(what_was_written_is_seen_at_once),
 	};
 
