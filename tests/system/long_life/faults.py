@@ -1,0 +1,190 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""The faults. Each begins before its `yield`, and is over when it returns. None destroys more than the pool survives."""
+import collections, contextlib, enum, os, shutil, signal, time
+from cluster import daemon_of, wait_until
+from defects import paused
+from hosts import sh
+from .system import address
+
+CLIENTS = '10.0.0.100'
+
+
+class Effect(enum.Enum):
+    """What the manual promises while a fault lasts."""
+    FAILOVER = 'Clients go on after a pause.'
+    PARTIAL = 'The same, although some hosts can still reach the failed one.'
+    OUTAGE = 'Clients may wait, and commands may fail.'
+    CLIENT = 'Only one client is concerned.'
+
+
+Fault = collections.namedtuple('Fault', 'name inject effect problems destroys')
+FAULTS = {}
+
+
+def fault(effect, problems=(), destroys=False):
+    """Enters a fault in FAULTS. `dmg status` must name one of @problems. @destroys says that the host loses data."""
+    def enter(function):
+        inject = contextlib.contextmanager(function)
+        FAULTS[function.__name__] = Fault(function.__name__, inject, effect, set(problems), destroys)
+        return inject
+    return enter
+
+
+# ---- the network ----
+
+def dropped(links):
+    """@links are pairs of a sending host and an address. A wrong hardware address loses the packets without any error."""
+    for host, to in links:
+        sh(f'ip -n host{host} neigh replace {to} lladdr 02:00:00:00:00:01 dev eth0 nud permanent')
+    yield
+    for host, to in links:
+        sh(f'ip -n host{host} neigh del {to} dev eth0')
+
+
+def separated(some, others):
+    return dropped([(a, address(b)) for x in some for y in others for a, b in ((x, y), (y, x))])
+
+
+def all_but(life, *hosts):
+    return [other for other in life.system.members if other not in hosts]
+
+
+@fault(Effect.FAILOVER, ['host_down'])
+def unplug_host(life, host, dice):
+    life.system.cut_off(host)
+    yield
+    life.system.cut_off(host, False)
+
+
+@fault(Effect.FAILOVER, ['host_down'])
+def cut_host(life, host, dice):
+    """Clients still reach the host, which must not serve them old data."""
+    yield from separated([host], all_but(life, host))
+
+
+@fault(Effect.PARTIAL)
+def cut_link(life, host, dice):
+    yield from separated([host], [dice.choice(all_but(life, host))])
+
+
+@fault(Effect.PARTIAL)
+def cut_one_direction(life, host, dice):
+    yield from dropped([(host, address(dice.choice(all_but(life, host))))])
+
+
+@fault(Effect.PARTIAL)
+def cut_from_clients(life, host, dice):
+    yield from dropped([(host, CLIENTS)])
+
+
+@fault(Effect.OUTAGE, ['host_down'])
+def split_in_halves(life, host, dice):
+    half = host, dice.choice(all_but(life, host))
+    yield from separated(half, all_but(life, *half))
+
+
+# ---- engines and hosts ----
+
+@fault(Effect.FAILOVER)
+def kill_engine(life, host, dice):
+    """Its server restarts it."""
+    joins = life.system.join_nr()[host]
+    wait_until('the host has an engine', lambda: life.system.signal_engine(host, signal.SIGKILL))
+    yield
+    wait_until('the engine joins again', lambda: life.system.join_nr()[host] > joins, 400)
+
+
+@fault(Effect.FAILOVER)
+def pause_engine(life, host, dice):
+    """The leading server restarts an engine of its own that hangs, so the status need not stay bad."""
+    wait_until('the host has an engine', lambda: life.system.signal_engine(host, signal.SIGSTOP))
+    yield
+    life.system.signal_engine(host, signal.SIGCONT)
+
+
+@fault(Effect.FAILOVER, ['host_down'])
+def restart_host(life, host, dice):
+    life.report.expect(life.system.stop(f'server{host}') == 0, f'the server of host {host} ends with an error')
+    yield
+    life.system.start_server(host)
+
+
+@fault(Effect.FAILOVER, ['host_down'])
+def kill_host(life, host, dice):
+    life.system.power_off(host)
+    yield
+    life.system.start_server(host)
+
+
+@fault(Effect.OUTAGE, ['no_answer'])
+def kill_all_hosts(life, host, dice):
+    hosts = life.system.members
+    life.system.power_off(*hosts)
+    yield
+    for each in dice.sample(hosts, len(hosts)):
+        time.sleep(dice.choice([0, 0, 1, 3, 10]))  # Hosts take different times to boot.
+        life.system.start_server(each)
+
+
+@fault(Effect.FAILOVER, ['host_down'], destroys=True)
+def return_after_rebuild(life, host, dice):
+    life.system.power_off(host)
+    yield
+    wait_until('the pool excludes the host', lambda: (life.system.query() or {}).get('disabled_targets'), 120)
+    life.system.dmg('pool', 'rebuild', 'start', 'tank', '--wait', check=True, timeout=600)
+    life.system.start_server(host)
+
+
+# ---- disks ----
+
+@fault(Effect.FAILOVER, destroys=True)
+def old_image(life, host, dice):
+    system, image = life.system, life.system.dir / 'image'
+    with pause_engine(life, host, dice):
+        system.run('cp', '--sparse=always', system.disk_of(host), image, check=True)
+    yield
+    if life.avoids('old-image-is-believed'):
+        time.sleep(3)
+    system.power_off(host)
+    os.replace(image, system.disk_of(host))
+    system.start_server(host)
+
+
+@fault(Effect.FAILOVER, ['host_down'], destroys=True)
+def lose_disk(life, host, dice):
+    """The host also loses its engine's folder, and gets its old rank back by a format."""
+    system = life.system
+    if host == 0 and life.avoids('first-host-founds-a-second-system'):
+        host = dice.choice(all_but(life, host))
+        life.report.say(f'  host {host} takes its place')
+    system.power_off(host)
+    shutil.rmtree(system.state_of(host) / 'engine0')
+    system.make_blank(system.disk_of(host))
+    yield
+    wait_until('the system misses the rank', lambda: system.joined() == len(system.members) - 1, 120)
+    system.formats_by_itself = False  # That would make it a new rank.
+    system.start_server(host)
+    system.formats_by_itself = True
+    system.dmg('-l', address(host), 'storage', 'format', '--replace', check=True, timeout=300)
+
+
+# ---- clients ----
+
+@fault(Effect.CLIENT)
+def kill_mount(life, host, dice):
+    with dice.choice(life.clients.mounts).crashed():
+        yield
+
+
+@fault(Effect.CLIENT)
+def kill_gateway(life, host, dice):
+    with life.clients.gateway.crashed():
+        yield
+
+
+@fault(Effect.CLIENT)
+def pause_mount(life, host, dice):
+    """The mount loses its leases, and the other clients change what it has cached."""
+    mount, rival = dice.choice(list(zip(life.clients.mounts, life.clients.rivals)))
+    with rival.process.lock if life.avoids('two-mounts-create-one-name') else contextlib.nullcontext(), paused(daemon_of(mount.path)):
+        yield

@@ -1,0 +1,91 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+"""The installed system, whose hosts and disks change during its life."""
+import contextlib, os, pathlib, signal
+from cluster import bytes_of, wait_until
+from installed import Installed
+
+HOSTS_MAX = 10  # Hosts names a server by one digit.
+POOL_MB_PER_HOST = 800
+
+
+def address(host):
+    return f'10.0.0.{host + 1}'
+
+
+def has_ended(pid):
+    """The last thread must have gone, because until then the process holds its disks and its ports."""
+    try:
+        status = pathlib.Path(f'/proc/{pid}/status').read_text()
+    except (FileNotFoundError, ProcessLookupError):
+        return True
+    return 'State:\tZ' in status and 'Threads:\t1\n' in status
+
+
+class System(Installed):
+    """Host i has rank i. A host that was removed never returns."""
+
+    def __init__(self, hosts, targets):
+        super().__init__(hosts=hosts, spares=HOSTS_MAX - hosts, targets=targets)
+        self.members, self.spares = list(range(hosts)), list(range(hosts, HOSTS_MAX))
+        self.new_disks, self.formats_by_itself = {}, True
+
+    def server_command(self, i):
+        return [word for word in super().server_command(i) if word != '--auto' or self.formats_by_itself]
+
+    def disk_of(self, host):
+        return self.new_disks.get(host, self.disks_of(host)[0])
+
+    def make_blank(self, disk):
+        with open(disk, 'wb') as file:
+            file.truncate(bytes_of(self.disk))
+
+    def adopt_disk(self, host, new):
+        """Enters a replacement in the host's configuration, as the manual asks, and throws the old disk away."""
+        old, self.new_disks[host] = self.disk_of(host), new
+        self.server_yml(host).write_text(self.server_yml(host).read_text().replace(str(old), str(new)))
+        old.unlink()
+
+    def add_spare(self):
+        host = self.spares.pop(0)
+        self.join(host)
+        self.members.append(host)
+        return host
+
+    def retire(self, host):
+        self.stop(f'server{host}')
+        self.members.remove(host)
+        self.disk_of(host).unlink()
+        self.server_yml(host).unlink()
+        self.configure_dmg()
+
+    def signal_engine(self, host, number):
+        """Returns the engine's process, or None while the server restarts it."""
+        with contextlib.suppress(ProcessLookupError):
+            if pid := self.engine_pid(host):
+                os.kill(pid, number)
+            return pid
+
+    def power_off(self, *hosts):
+        """The engines stop first, so that none of them reacts to the end of its server."""
+        engines = [pid for host in hosts if (pid := self.signal_engine(host, signal.SIGSTOP))]
+        for host in hosts:
+            self.stop(f'server{host}', signal.SIGKILL)
+        for pid in engines:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+        wait_until('the engines end', lambda: all(map(has_ended, engines)))
+
+    def query(self):
+        """Returns None if the pool does not answer."""
+        return self.dmg('-j', 'pool', 'query', 'tank', timeout=300).json['response']
+
+    def problems(self):
+        """What `dmg status` complains of, as sentences by their `id`. Nothing means `healthy`."""
+        result = self.dmg('-j', 'status')
+        if not (status := result.json['response']):
+            return {'no_answer': result.json['error']}
+        assert (status['verdict'] == 'healthy') == (not status['problems']), result
+        return {problem['id']: ' '.join([problem['summary'], *problem['advice']]) for problem in status['problems']}
+
+    def used_bytes(self):
+        return {tier['media_type']: tier['total'] - tier['free'] for tier in self.query()['tier_stats']}
