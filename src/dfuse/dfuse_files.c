@@ -357,7 +357,7 @@ dfuse_op_write_buf(fuse_req_t req, fuse_ino_t ino, struct fuse_bufvec *bufv, off
 	struct dfuse       *d = dfuse_of(req);
 	struct dfuse_inode *inode = dfuse_inode_of(d, ino);
 	bool                appends = !fi->writepage && (fi->flags & O_APPEND);
-	void               *buf;
+	void               *buf = NULL;
 	ssize_t             given;
 	size_t              bytes;
 	int                 rc;

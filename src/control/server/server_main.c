@@ -329,10 +329,8 @@ apply_options(struct cli *cli, struct server_config *cfg)
 }
 
 static int
-run_start(struct cli *cli)
+start_with(struct cli *cli, const char *path)
 {
-	const char           *given = cli_has(cli, "config") ? cli_get(cli, "config") : CONFIG_PATH;
-	const char           *path = cli_has(cli, "auto") ? whole_path(given) : given;
 	struct server_config *cfg;
 	char                  errors[2048];
 	bool                  formats;
@@ -370,6 +368,17 @@ run_start(struct cli *cli)
 	d_log_fini();
 	server_config_free(cfg);
 	return rc;
+}
+
+static int
+run_start(struct cli *cli)
+{
+	const char *given = cli_has(cli, "config") ? cli_get(cli, "config") : CONFIG_PATH;
+	char       *whole = cli_has(cli, "auto") ? whole_path(given) : NULL;
+	int         code = start_with(cli, whole != NULL ? whole : given);
+
+	free(whole);
+	return code;
 }
 
 /* ---- the other commands ---- */
