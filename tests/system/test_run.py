@@ -84,6 +84,7 @@ def test_two_engines_are_added_under_load():
         list(threads.map(lambda i: old[i].write_bytes(copies.content(i, FILE_BYTES)), range(FILES)))
         copier = copies.Copier(run.c, root, 1)
         assert '5 engine(s) have joined, 3 before' in run.make(5)
+        assert all('fabric_security: signed' in (run.state / f'server{i}.yml').read_text() for i in range(5))
         for name, ranks in ('extend', '3,4'), ('drain', '1'), ('reintegrate', '1'):
             run.dmg('pool', name, 'tank', f'--ranks={ranks}', '--wait')
             goes_on(copier)
