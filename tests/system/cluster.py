@@ -112,14 +112,15 @@ def terminate_daemon_of(mnt: pathlib.Path) -> None:
 
 
 @contextlib.contextmanager
-def stopped(pid: int, may_wait: bool = False) -> typing.Iterator[None]:
+def stopped(pid: int, may_wait: bool = False, failure: type[AssertionError] = AssertionError) -> typing.Iterator[None]:
     """Fails if what is done meanwhile waits for that process. With @may_wait the process goes on after 2 s instead."""
     os.kill(pid, signal.SIGSTOP)
     rescue = threading.Timer(2 if may_wait else 20, os.kill, (pid, signal.SIGCONT))
     rescue.start()
     try:
         yield
-        assert may_wait or rescue.is_alive(), 'a call has waited for the process that is stopped'
+        if not may_wait and not rescue.is_alive():
+            raise failure('a call has waited for the process that is stopped')
     finally:
         rescue.cancel()
         os.kill(pid, signal.SIGCONT)

@@ -3,6 +3,7 @@
 import ctypes, os, subprocess
 import pytest
 import cluster
+import configurations
 
 CLONE_FS, CLONE_NEWNS, CLONE_NEWNET = 0x200, 0x20000, 0x40000000
 libc = ctypes.CDLL(None, use_errno=True)
@@ -22,9 +23,11 @@ def pytest_cmdline_main():
 
 
 def pytest_collection_modifyitems(items):
-    """A test of a known defect must fail with cluster.WrongResult. Any other failure, such as one of its set-up, is a failure."""
+    """A test of a known defect must fail with cluster.WrongResult. Any other failure, such as one of its set-up, is a failure.
+    With under=NAME, only that configuration has the defect."""
     for item in items:
-        if mark := item.get_closest_marker('known_defect'):
+        mark = item.get_closest_marker('known_defect')
+        if mark and mark.kwargs.get('under') in (None, configurations.NAME):
             item.add_marker(pytest.mark.xfail(reason=mark.args[0], strict=True, raises=cluster.WrongResult))
 
 

@@ -28,6 +28,9 @@ class Installed(Hosts):
         self.engines, self.disks, self.targets = hosts, disks, targets
         self.env['DAOS_CHECK_INVARIANTS'] = '1'
 
+    def address_of(self, i):
+        return f'10.0.0.{i + 1}'
+
     def state_of(self, i):
         return self.dir / f'host{i}/var/lib/daos'
 
@@ -131,7 +134,7 @@ class Installed(Hosts):
         return self.dmg('token', 'create', role, check=True).out.strip()
 
     def configure_dmg(self):
-        hosts = [f'10.0.0.{i + 1}' for i in range(self.nr) if self.server_yml(i).exists()]
+        hosts = [self.address_of(i) for i in range(self.nr) if self.server_yml(i).exists()]
         (self.dir / 'dmg.yml').write_text(f'hostlist: {json.dumps(hosts)}\n{self.transport("admin")}\n')
 
     def configure_agent(self, name, provider_idx=0):

@@ -355,7 +355,7 @@ class Site:
             self.start_gateway(i)
         else:
             joined = self.c.join_nr()
-            os.kill(self.c.engine_pid(), signal.SIGKILL)
+            os.kill(dice.choice(self.c.engine_pids()), signal.SIGKILL)
             wait_until('the engine joins again', lambda: self.c.join_nr() > joined, 180)
 
     def run_round(self, seed, has_versions, fault=None):

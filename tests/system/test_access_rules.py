@@ -14,6 +14,7 @@ import typing
 import pytest
 
 import cluster
+from configurations import System
 
 ALL = 'rwdtTaAo'
 OWNER = 'owner'
@@ -92,7 +93,7 @@ RULES = {
 
 @cluster.shared
 def system():
-    c = cluster.Cluster(targets=1)
+    c = System()
     c.dir.chmod(0o755)
     c.public = c.dir / 'public'  # The build may be where only root can look.
     c.public.mkdir()

@@ -4,7 +4,8 @@ import hashlib, os, pathlib, shutil, stat, sys
 
 import pytest
 import cluster
-from cluster import Cluster, wait_until
+from cluster import wait_until
+from configurations import System
 sys.path.insert(0, str(cluster.top / 'tests/formats'))
 from stored import objects_program
 
@@ -78,7 +79,7 @@ def restored(c, place, label, *more, env=None):
 
 @pytest.mark.quick
 def test_files_in_a_folder():
-    with Cluster(disk='2GiB') as c:
+    with System(disk='2GiB') as c:
         c.up()
         c.pool(size='1500MB')
         c.cont()
@@ -103,7 +104,7 @@ def test_files_in_a_folder():
 
 def test_keys_of_all_kinds():
     """A container that holds no files: objects of every kind, and every value under a key."""
-    with Cluster(disk='2GiB') as c:
+    with System(disk='2GiB') as c:
         c.up()
         c.pool(size='1500MB')
         c.daos('cont', 'create', 'tank', 'keys', check=True)
@@ -141,7 +142,7 @@ def test_keys_of_all_kinds():
 
 def test_to_an_s3_server():
     """The one of a pool: so backups go to another system, too."""
-    with Cluster(disk='2GiB') as c:
+    with System(disk='2GiB') as c:
         c.up()
         c.pool(size='1500MB')
         c.cont()
@@ -162,7 +163,7 @@ def test_to_an_s3_server():
 
 
 def test_what_is_damaged_is_refused():
-    with Cluster(disk='2GiB') as c:
+    with System(disk='2GiB') as c:
         c.up()
         c.pool(size='1500MB')
         c.cont()

@@ -3,12 +3,12 @@
 import os
 import pytest
 import cluster
-from cluster import Cluster
+from configurations import System
 
 
 @cluster.shared
 def system():
-    c = Cluster(disk='3GiB').up()
+    c = System(disk='3GiB').up()
     c.pool(size='1g')
     c.cont()
     return c

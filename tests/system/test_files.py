@@ -3,6 +3,7 @@
 import errno, os, random, shutil, stat
 import pytest
 from cluster import Cluster, tree
+from configurations import System
 
 
 def expect_errno(number, fn, *args):
@@ -16,7 +17,7 @@ def expect_errno(number, fn, *args):
 
 @pytest.mark.quick
 def test_copy_a_tree_and_compare():
-    with Cluster() as c:
+    with System() as c:
         c.up()
         c.pool()
         c.cont()
@@ -32,7 +33,7 @@ def test_copy_a_tree_and_compare():
 
 
 def test_survives_a_restart_of_everything():
-    with Cluster() as c:
+    with System() as c:
         c.up()
         c.pool()
         c.cont()
@@ -77,7 +78,7 @@ def test_three_servers_form_one_system():
 def test_random_operations_agree_with_a_local_file_system():
     """The same operations on the mount and on a local directory give the same results and the same trees."""
     rnd = random.Random(int(os.environ.get('SEED', '7')))
-    with Cluster() as c:
+    with System() as c:
         c.up()
         c.pool()
         c.cont()
@@ -163,7 +164,7 @@ def test_random_operations_agree_with_a_local_file_system():
 
 
 def test_posix_errors():
-    with Cluster() as c:
+    with System() as c:
         c.up()
         c.pool()
         c.cont()
@@ -186,7 +187,7 @@ def test_posix_errors():
 
 @pytest.mark.quick
 def test_two_mounts_see_each_other():
-    with Cluster() as c:
+    with System() as c:
         c.up()
         c.pool()
         c.cont()
@@ -201,7 +202,7 @@ def test_two_mounts_see_each_other():
 
 
 def test_many_files_in_one_directory():
-    with Cluster() as c:
+    with System() as c:
         c.up()
         c.pool()
         c.cont()

@@ -3,13 +3,14 @@
 import os, stat, sys
 import pytest
 import cluster
-from cluster import Cluster, tree
+from cluster import tree
+from configurations import System
 
 
 @cluster.shared
 def system():
     """One system with a pool, a container and a mount of it."""
-    c = Cluster(disk='3GiB').up()
+    c = System(disk='3GiB').up()
     c.pool(size='1g')
     c.cont()
     c.mount()

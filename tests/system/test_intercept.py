@@ -3,6 +3,7 @@
 import contextlib, fcntl, os, pathlib, re, signal, struct, subprocess, sys
 import pytest
 import cluster
+from configurations import System
 
 MIB = 1 << 20
 LIBRARY = cluster.build.resolve() / 'src/intercept/libioil.so'
@@ -12,7 +13,7 @@ MOUNTS = {'cached': [], 'timed': ['-o', 'no_read_leases'], 'write-through': ['--
 @cluster.shared
 def system() -> cluster.Cluster:
     """One for all tests, each of which has files of its own."""
-    c = cluster.Cluster()
+    c = System()
     c.up().pool()
     for name, options in MOUNTS.items():
         c.cont('tank', name)

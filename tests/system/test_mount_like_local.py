@@ -3,7 +3,8 @@
 import ctypes, errno, os, pathlib, select, shutil, struct, subprocess, threading
 import pytest
 import cluster
-from cluster import Cluster, wait_until
+from cluster import wait_until
+from configurations import System
 
 IN_MODIFY, IN_ALL_EVENTS, MNT_DETACH = 0x2, 0xfff, 2
 NET_RAW = struct.pack('<5I', 0x02000001, 1 << 13, 0, 0, 0)
@@ -12,7 +13,7 @@ libc = ctypes.CDLL(None, use_errno=True)
 
 @pytest.fixture(scope='module')
 def c():
-    with Cluster() as c:
+    with System() as c:
         c.up().pool()
         c.cont()
         yield c
@@ -178,7 +179,7 @@ def test_security_attributes_are_stored(top):
 
 def test_a_missing_security_attribute_needs_no_engine(c, top):
     (top('uncached') / 'f').touch()
-    with open(top('uncached') / 'f') as f, cluster.stopped(c.engine_pid()):
+    with open(top('uncached') / 'f') as f, c.engines_stopped():
         assert errno_of(os.getxattr, f.fileno(), 'security.selinux') == errno.ENODATA
 
 
@@ -224,13 +225,21 @@ def test_set_user_id_programs_work_only_if_asked_for(c, top, options, user):
     c.umount(mnt)
 
 
-def test_options_for_links_and_access_times(c, mounts, top):
+@pytest.mark.known_defect('pod-mount-follows-links', under='pod')
+def test_the_option_nosymfollow(c, top):
+    with c.mounted(no_links=['--disable-caching', '-o', 'nosymfollow']) as mounts:
+        dir = mounts['no_links'] / top('uncached').name
+        (dir / 'f').write_text('text')
+        (dir / 'l').symlink_to('f')
+        error = errno_of((dir / 'l').read_text)
+    cluster.expect_right(error == errno.ELOOP, f'the link gives the error {error}')
+
+
+def test_options_for_access_times(c, mounts, top):
     assert 'noatime' in options_of(mounts['default'])
     mnt = c.mount('tank', 'home', '--disable-caching', '-o', 'nosymfollow,strictatime,lazytime,acl')
     dir = mnt / top('uncached').name
     (dir / 'f').write_text('text')
-    (dir / 'l').symlink_to('f')
-    assert errno_of((dir / 'l').read_text) == errno.ELOOP
     times = [((dir / 'f').read_text(), os.stat(top('uncached') / 'f').st_atime_ns)[1] for _ in range(3)]
     assert times[0] < times[1] < times[2]
     c.umount(mnt)

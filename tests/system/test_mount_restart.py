@@ -4,7 +4,8 @@ import concurrent.futures, contextlib, ctypes, errno, fcntl, glob, mmap, os, pat
 import time
 import pytest
 import cluster
-from cluster import Cluster, wait_until
+from cluster import wait_until
+from configurations import System
 
 pytestmark = pytest.mark.skipif(cluster.kernel_version() < (6, 9), reason='the kernel cannot repeat requests')
 AT_FDCWD, RENAME_EXCHANGE = -100, 2
@@ -51,7 +52,7 @@ class Supervised:
 
 @pytest.fixture(scope='module')
 def c():
-    with Cluster() as c:
+    with System() as c:
         c.up().pool()
         c.cont()
         yield c

@@ -1,7 +1,10 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """df(1) on a mount promises no more than fits."""
 import os
-from cluster import Cluster
+import pytest
+from cluster import Cluster, expect_right
+from configurations import ThreeHosts
+from defects import outcome
 
 MIB = 1 << 20
 
@@ -19,3 +22,23 @@ def test_df_deducts_replicas():
                 assert f.write(bytes(MIB)) == MIB
         st = os.statvfs(mnt)
         assert promised > 50 and st.f_bavail * st.f_frsize < promised * MIB // 4
+
+
+def write_zeros(path, size):
+    with open(path, 'wb') as f:
+        for _ in range(size // MIB):
+            f.write(bytes(MIB))
+        f.flush()
+        os.fsync(f.fileno())
+
+
+@pytest.mark.known_defect('one-file-cannot-fill-the-pool')
+def test_one_file_takes_what_df_promises_on_three_hosts():
+    with ThreeHosts(disk='500MiB') as c:
+        c.up().pool(size='300MB')
+        c.cont()
+        mnt = c.mount()
+        st = os.statvfs(mnt)
+        error = outcome(write_zeros, mnt / 'f', st.f_bavail * st.f_frsize - 4 * MIB)
+        assert error in (None, 'ENOSPC')
+        expect_right(error is None, 'the file does not fit')

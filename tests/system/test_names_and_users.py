@@ -4,7 +4,7 @@ The mount `stale` caches names for an hour, so its kernel certainly checks an en
 import concurrent.futures, contextlib, ctypes, errno, os, pathlib, pickle, stat, struct, threading
 import pytest
 import cluster
-from cluster import Cluster
+from configurations import System
 
 ANN, BOB, TEAM = 1001, 1002, 2000
 RENAME_EXCHANGE, AT_FDCWD, CAP_FOWNER, PR_SET_KEEPCAPS = 2, -100, 3, 8
@@ -14,7 +14,7 @@ needs_users = pytest.mark.skipif(pathlib.Path('/proc/self/uid_map').read_text().
 
 @cluster.shared
 def system():
-    c = Cluster().up()
+    c = System().up()
     c.pool()
     c.cont()
     c.leased, c.other = (c.mount('tank', 'home', '--multi-user', name=name) for name in ('leased', 'other'))

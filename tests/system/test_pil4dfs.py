@@ -3,6 +3,7 @@
 import fcntl, os, pathlib, re, shutil, struct, sys, textwrap
 import pytest
 import cluster
+from configurations import System
 
 LIBRARY = cluster.build.resolve() / 'src/intercept/libpil4dfs.so'
 pytestmark = pytest.mark.skipif(cluster.kernel_version() < (6, 8), reason='needs Linux 6.8')
@@ -12,7 +13,7 @@ ROOT = pathlib.Path('/proc/self/uid_map').read_text().split()[2] != '1'  # there
 @cluster.shared
 def system() -> cluster.Cluster:
     """On `mnt` the kernel remembers directories and no other names, however slow the machine is. `maker` is a second mount."""
-    c = cluster.Cluster()
+    c = System()
     c.dir.chmod(0o755)
     c.up().pool()
     c.cont('tank', 'home', '--chunk-size', '300000')

@@ -3,12 +3,13 @@
 import concurrent.futures, contextlib, errno, fcntl, os, pathlib, signal, sqlite3, subprocess, sys
 import pytest
 import cluster
-from cluster import Cluster, wait_until
+from cluster import wait_until
+from configurations import System
 
 
 @contextlib.contextmanager
 def system():
-    with Cluster() as c:
+    with System() as c:
         c.up()
         c.pool()
         c.cont()
@@ -147,7 +148,7 @@ def test_each_option_of_the_manual_mounts():
     listed = (cluster.top / 'docs/man/dfuse.8').read_text().partition('As mount(8) gives them:')[2].partition('\n')[0]
     options = [word for word in listed.replace(',', ' ').split() if not word.endswith('=')]
     assert 'nodiratime' in options, options
-    with Cluster() as c:
+    with System() as c:
         c.up().pool()
         c.cont()
         for option in options:

@@ -3,7 +3,7 @@
 import os, pathlib, shutil, struct, sys
 import pytest
 import cluster
-from cluster import Cluster
+from configurations import System
 
 # An interpreter with NumPy, fsspec, pip and pytest. `make soak` names one that also has pandas and PyArrow.
 DATA_PYTHON = os.environ.get('DATA_PYTHON', '/usr/bin/python3')
@@ -11,7 +11,7 @@ DATA_PYTHON = os.environ.get('DATA_PYTHON', '/usr/bin/python3')
 
 @cluster.shared
 def system():
-    c = Cluster(disk='2GiB').up()
+    c = System(disk='2GiB').up()
     c.pool(size='1GB')
     c.cont('tank', 'things', '--type', 'PYTHON')
     c.env['PYTHONPATH'] = str(cluster.build / 'python')

@@ -5,6 +5,7 @@ from collections.abc import Callable
 import pytest
 import cluster
 from cluster import Cluster, wait_until
+from configurations import System
 
 MIB = 1 << 20
 
@@ -67,7 +68,7 @@ def mistakes_are_named(c: Cluster) -> None:
 
 @pytest.mark.quick
 def test_quotas_on_mounts() -> None:
-    with Cluster() as c:
+    with System() as c:
         c.up()
         c.pool()
         c.cont()

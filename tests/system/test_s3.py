@@ -4,7 +4,8 @@ of the bucket, too. Without it by boto3 and rclone: the others take minutes. The
 import hashlib, http.client, json, os, subprocess, time
 
 import pytest
-from cluster import Cluster, tree, wait_until
+from cluster import tree, wait_until
+from configurations import System
 from s3_clients import Aws, Boto, Rclone, Refused, S3cmd, download
 
 CLIENTS = [c for c in (Boto, Aws, S3cmd, Rclone) if c.name in os.environ.get('S3_CLIENTS', 'boto3,rclone').split(',')]
@@ -458,7 +459,7 @@ assert len(operations) == 60, len(operations)
 
 def test_sixty_operations():
     bad = []
-    with Cluster(disk='3GiB') as c:
+    with System(disk='2200MiB') as c:
         c.up()
         c.pool(size='2GB')
         g = Gateway(c)
@@ -479,7 +480,7 @@ def test_sixty_operations():
 @pytest.fixture
 def g():
     """A system with a gateway, for one test."""
-    with Cluster(disk='3GiB') as c:
+    with System(disk='2200MiB') as c:
         c.up()
         c.pool(size='2GB')
         yield Gateway(c)
@@ -733,7 +734,7 @@ def test_users(g, k):
 
 
 def test_https():
-    with Cluster() as c:
+    with System() as c:
         c.up()
         c.pool()
         subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-days', '2', '-subj', '/CN=localhost',

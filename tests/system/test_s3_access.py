@@ -3,7 +3,8 @@
 import base64, hashlib, json, random
 
 import pytest
-from cluster import Cluster, wait_until
+from cluster import wait_until
+from configurations import System
 from test_s3 import code
 from test_s3_strict import Site, send, together
 
@@ -14,7 +15,7 @@ EVERYBODY = {'Type': 'Group', 'URI': 'http://acs.amazonaws.com/groups/global/All
 
 @pytest.fixture(scope='module')
 def site():
-    with Cluster(disk='2GiB') as c:
+    with System(disk='2GiB') as c:
         c.up()
         c.pool(size='1500MB')
         yield Site(c)

@@ -3,7 +3,8 @@
 import contextlib, ctypes, hashlib, itertools, os, pathlib, random, re, shutil, signal, time
 
 import pytest
-from cluster import Cluster, build, wait_until
+from cluster import build, wait_until
+from configurations import System
 from s3_counted import CountedGateway, make_public
 from s3_http import Connection, part_list
 from test_s3 import Gateway
@@ -33,7 +34,7 @@ class Service:
 
 @pytest.fixture(scope='module')
 def service():
-    with Cluster(disk='3GiB') as c:
+    with System(disk='2600MiB') as c:
         c.up()
         c.pool(size='2GB')
         yield Service(c)
@@ -97,7 +98,8 @@ def test_large_objects_have_the_plain_layout(service, s3, b):
     s3.must('POST', f'/{b}/parts', part_list({1: etag}), uploadId=upload)
     shown = [service.c.daos('-j', 'fs', 'get-attr', 'tank', b, '--dfs-path', f'/{key}', check=True).json['response']
              for key in ('medium', 'large', 'parts')]
-    assert [(one['oclass'], one.get('first_chunk_oclass')) for one in shown] == [('S2', 'S1'), ('S2', None), ('S2', None)], shown
+    wide, narrow = {1: ('S2', 'S1'), 3: ('RP_2G2', 'RP_2G1'), 5: ('EC_2P1G2', 'RP_2G1')}[service.c.engines]
+    assert [(one['oclass'], one.get('first_chunk_oclass')) for one in shown] == [(wide, narrow), (wide, None), (wide, None)], shown
 
 
 def is_stopped(process):

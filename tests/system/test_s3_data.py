@@ -5,7 +5,8 @@ The first gateway has a key file. The second has none, and applies lifecycle rul
 import base64, datetime, email.utils, errno, hashlib, itertools, json, os, random, re, shutil, time, zlib
 
 import pytest
-from cluster import Cluster, wait_until
+from cluster import wait_until
+from configurations import System
 from s3_clients import Boto
 from s3_gated import DAY, GatedGateway
 from test_s3 import Gateway, code
@@ -47,7 +48,7 @@ class DataSite(Site):
 
 @pytest.fixture(scope='module')
 def site():
-    with Cluster(disk='3GiB') as c:
+    with System(disk='2200MiB') as c:
         c.up()
         c.pool(size='2GB')
         yield DataSite(c)

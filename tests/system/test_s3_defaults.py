@@ -5,7 +5,8 @@ S3_CLIENTS, "boto3,rclone,restic,s3cmd,aws", chooses the programs. Without it, t
 import os, random, sys
 
 import pytest
-from cluster import Cluster, tree
+from cluster import tree
+from configurations import System
 from s3_clients import Command
 from test_s3 import Gateway
 
@@ -73,7 +74,7 @@ PROGRAMS = {'boto3': use_boto3, 'aws': use_aws, 's3cmd': use_s3cmd, 'rclone': us
 
 @pytest.fixture(scope='module')
 def g():
-    with Cluster(disk='3GiB') as c:
+    with System(disk='2200MiB') as c:
         c.up()
         c.pool(size='2GB')
         rng = random.Random(1)

@@ -5,7 +5,7 @@ LIST_KEYS sets the size of the large folder, and KEY_DEPTH the slashes of the de
 import contextlib, itertools, os, random, re
 
 import pytest
-from cluster import Cluster
+from configurations import System
 from s3_counted import CountedGateway, make_public
 from s3_http import Connection
 from test_s3 import code
@@ -19,7 +19,7 @@ ODD_KEYS = ['a', 'a/b', 'c/d', 'c', 'a-b', '/', '/rooted', '//', 'a//b', 'a/', '
 
 @pytest.fixture(scope='module')
 def site():
-    with Cluster(disk=f'{3 + LIST_KEYS // 100_000}GiB') as c:
+    with System(disk=f'{3 + LIST_KEYS // 100_000}GiB') as c:
         c.up()
         c.pool('tank', f'{2 + LIST_KEYS // 200_000}GB', '--tier-ratio', '50')  # empty files take only space for metadata
         yield Site(c)

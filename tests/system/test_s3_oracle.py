@@ -5,7 +5,8 @@ With S3_ORACLE_SECONDS, the random test goes on for that long. SEED selects the 
 import itertools, os, random, time
 
 import pytest
-from cluster import Cluster, build
+from cluster import build
+from configurations import System
 from s3_history import ABSENT, DONE, REFUSED, Operation, is_linearizable
 from s3_oracle import FAULTS, Site, Violation
 
@@ -15,7 +16,7 @@ PAUSE_FACTOR = 4  # a long run rests this many times as long as it works
 
 @pytest.fixture(scope='module')
 def site():
-    with Cluster(disk='3GiB') as c:
+    with System(disk='2200MiB') as c:
         c.up()
         c.pool(size='2GB')
         yield Site(c)

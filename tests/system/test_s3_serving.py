@@ -4,7 +4,8 @@ import contextlib, http.client, http.server, json, os, pathlib, queue, random, r
 import threading, time, urllib.parse
 
 import pytest
-from cluster import Cluster, build, signal_twice, top, wait_until
+from cluster import build, signal_twice, top, wait_until
+from configurations import System
 from s3_clients import Boto
 from test_s3 import Gateway, code
 from test_s3_access import post
@@ -13,7 +14,7 @@ from test_s3_strict import send
 
 @pytest.fixture(scope='module')
 def c():
-    with Cluster() as c:
+    with System() as c:
         c.up()
         c.pool()
         yield c

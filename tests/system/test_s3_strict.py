@@ -4,7 +4,8 @@ import base64, collections, concurrent.futures, contextlib, hashlib, http.client
 import urllib.parse, uuid, zlib
 
 import pytest
-from cluster import Cluster, build, stopped, top, wait_until
+from cluster import build, stopped, top, wait_until
+from configurations import System
 from s3_clients import Boto, Refused
 from s3_gated import DAY, GatedGateway
 from test_s3 import Gateway, code
@@ -94,7 +95,7 @@ def together(nr, work):
 
 @pytest.fixture(scope='module')
 def site():
-    with Cluster(disk='3GiB') as c:
+    with System(disk='2200MiB') as c:
         c.up()
         c.pool(size='2GB')
         yield Site(c)

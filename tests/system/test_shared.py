@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """Programs that share files, on one machine and on two, and what they do when an engine is away."""
 import contextlib, errno, glob, os, signal, sqlite3, subprocess, sys
-from cluster import Cluster, wait_until
+from cluster import wait_until
+from configurations import OneHost, System
 
 
 def state_of(pid):
@@ -11,7 +12,7 @@ def state_of(pid):
 
 
 def test_programs_can_be_killed_while_an_engine_is_away():
-    with Cluster() as c:
+    with System() as c:
         c.up()
         c.pool()
         c.cont()
@@ -22,8 +23,9 @@ def test_programs_can_be_killed_while_an_engine_is_away():
             f.write_text('x')
         c.umount(m)
         m = c.mount()
-        engine = c.engine_pid()
-        os.kill(engine, signal.SIGSTOP)
+        engines = c.engine_pids()
+        for engine in engines:
+            os.kill(engine, signal.SIGSTOP)
         # a signal that a program handles is no reason to fail
         patient = subprocess.Popen([sys.executable, '-c', f"""import signal
 signal.signal(signal.SIGALRM, lambda *a: None)
@@ -40,7 +42,8 @@ signal.setitimer(signal.ITIMER_REAL, 0)  # Python takes the handler away before 
                 assert p.wait(10) == -sig
             assert patient.poll() is None
         finally:
-            os.kill(engine, signal.SIGCONT)
+            for engine in engines:
+                os.kill(engine, signal.SIGCONT)
         out, _ = patient.communicate(timeout=60)
         assert patient.returncode == 0 and out == 'x\n', (patient.returncode, out)
         assert files[0].read_text() == 'x'
@@ -48,7 +51,7 @@ signal.setitimer(signal.ITIMER_REAL, 0)  # Python takes the handler away before 
 
 def test_a_database_with_a_shared_log_works_without_caching():
     """SQLite's WAL mode maps a file that its programs share."""
-    with Cluster() as c:
+    with System() as c:
         c.up()
         c.pool()
         c.cont()
@@ -74,7 +77,7 @@ for i in range(10):
 
 def test_machines_append_to_one_log():
     """With and without caching, at the same time: no line is lost or torn."""
-    with Cluster() as c:
+    with System() as c:
         c.up()
         c.pool()
         c.cont()
@@ -98,7 +101,7 @@ for i in range(100):
 
 def test_space_is_told_as_it_is():
     """What df calls available can be written, and more than that is refused; a sparse file takes what is in it."""
-    with Cluster() as c:
+    with OneHost() as c:
         c.up()
         c.pool()
         c.cont()
@@ -144,7 +147,7 @@ def test_a_mount_that_is_killed_while_it_tells_the_kernel_ends():
     """With timed caching, each lock is granted after the kernel has got the file's new size, through the mount itself."""
     grow = 'import sys\nf = open(sys.argv[1], "ab", 0)\nwhile f.write(b"x"): pass'
     lock = 'import fcntl, sys\nf = open(sys.argv[1], "rb")\nwhile 1: fcntl.flock(f, fcntl.LOCK_EX); fcntl.flock(f, fcntl.LOCK_UN)'
-    with Cluster() as c:
+    with System() as c:
         c.up().pool()
         c.cont()
         other = c.mount()

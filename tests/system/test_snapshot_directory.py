@@ -3,14 +3,15 @@
 import errno, os, pathlib, time
 import pytest
 import cluster
-from cluster import Cluster, wait_until
+from cluster import wait_until
+from configurations import System
 from test_mount_loss import errno_of
 from test_names_and_users import ANN, as_user, needs_users
 
 
 @cluster.shared
 def system():
-    c = Cluster().up()
+    c = System().up()
     c.pool()
     c.cont('tank', 'home', '--properties', 'history:1h')
     c.cont('tank', 'linked')

@@ -3,13 +3,14 @@
 import errno, os, sys
 import pytest
 import cluster
-from cluster import Cluster, tree
+from cluster import tree
+from configurations import System
 
 
 @cluster.shared
 def system():
     """A container whose state of monday, tuesday and now differ."""
-    c = Cluster(engines=2, disk='2GiB').up()
+    c = System(disk='2GiB').up()
     c.pool(size='1g')
     c.cont()
     m = c.mount()

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """With write-back the kernel has sizes and times of its own. What programs have seen of them is what is stored, and stays."""
 import concurrent.futures, contextlib, mmap, os, pathlib, subprocess, time
-from cluster import Cluster, wait_until
+from cluster import wait_until
+from configurations import System
 
 LARGE = 3 << 20
 CLOCK_REALTIME_COARSE = 5
@@ -10,7 +11,7 @@ CLOCK_REALTIME_COARSE = 5
 @contextlib.contextmanager
 def mounts(*options):
     """One with write-back, and one that asks the engines at each call."""
-    with Cluster() as c:
+    with System() as c:
         c.up().pool()
         c.cont()
         yield c.mount('tank', 'home', *options), c.mount('tank', 'home', '--disable-caching', name='plain')

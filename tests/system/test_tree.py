@@ -3,7 +3,7 @@
 import contextlib, ctypes, os, struct, sys, time
 import pytest
 import cluster
-from cluster import Cluster
+from configurations import System
 from defects import run_tree_oracle
 
 SEED, ROUNDS = os.environ.get('SEED', '1'), int(os.environ.get('ROUNDS', '2'))
@@ -11,7 +11,7 @@ SEED, ROUNDS = os.environ.get('SEED', '1'), int(os.environ.get('ROUNDS', '2'))
 
 @pytest.fixture(scope='module')
 def c():
-    with Cluster(disk='1200MiB') as c:
+    with System(disk='1200MiB') as c:
         c.up()
         c.pool('tank', '600MB', '--tier-ratio', '30')  # with less metadata space there are no leases
         c.cont()

@@ -3,7 +3,8 @@
 import itertools, os, random, shutil, signal
 import pytest
 import cluster
-from cluster import Cluster, wait_until
+from cluster import wait_until
+from configurations import System
 from file_trees import WRONG_TIMES, change_randomly, describe, differences, write_at
 
 ROUNDS = int(os.environ.get('UNDO_ROUNDS', 2))
@@ -12,7 +13,7 @@ numbers = itertools.count()
 
 @cluster.shared
 def system():
-    c = Cluster().up()
+    c = System().up()
     c.pool()
     return c
 

@@ -4,6 +4,7 @@ import contextlib, errno, fcntl, functools, mmap, os, pathlib, signal, typing
 import pytest
 import cluster
 from cluster import wait_until
+from configurations import System
 
 MIB = 1 << 20
 pytestmark = pytest.mark.skipif(not os.access(cluster.URING_SWITCH, os.W_OK), reason=f'needs root and {cluster.URING_SWITCH}')
@@ -11,7 +12,7 @@ pytestmark = pytest.mark.skipif(not os.access(cluster.URING_SWITCH, os.W_OK), re
 
 @cluster.shared
 def system() -> cluster.Cluster:
-    c = cluster.Cluster()
+    c = System()
     c.up().pool()
     c.cont()
     return c
@@ -110,7 +111,7 @@ def test_the_write_of_a_killed_program_keeps_its_data() -> None:
     m, fds, pids = Mount('killed', '--disable-caching'), [], []
     for letter in 'ab':
         fds.append(os.open(m.path / letter, os.O_CREAT | os.O_RDWR))
-    with stopped(system().engine_pid()):
+    with system().engines_stopped():
         for letter, fd in zip(b'ab', fds):
             buffer = mmap.mmap(-1, MIB)
             buffer.write(bytes([letter]) * MIB)

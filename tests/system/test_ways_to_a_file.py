@@ -4,7 +4,8 @@ The kernel's part in this differs between versions, so scripts/soak also runs th
 import concurrent.futures, contextlib, ctypes, errno, fcntl, mmap, os, pathlib, random, signal, subprocess, sys, threading
 import pytest
 import cluster
-from cluster import Cluster, wait_until
+from cluster import wait_until
+from configurations import System
 
 PAGE = mmap.PAGESIZE
 SEED, STEP_NR = int(os.environ.get('SEED', '1')), int(os.environ.get('WAYS_STEPS', '250'))
@@ -16,7 +17,7 @@ WAYS = {'read-write': os.O_RDWR, 'write-only': os.O_WRONLY, 'append': os.O_WRONL
 
 @cluster.shared
 def system():
-    c = Cluster().up()
+    c = System().up()
     c.pool()
     c.cont()
     c.other, c.by_mode = c.mount('tank', 'home', '--disable-caching', name='other'), {}
@@ -189,6 +190,7 @@ def test_o_append_can_be_set_later(mode, way, name):
     assert theirs.read_bytes() == records
 
 
+@pytest.mark.known_defect('unseen-writer-waits', under='pod')
 def test_a_killed_program_does_not_hold_up_a_mapping(name):
     """Its unlock waits until the dirty pages are written, one after the other. So the second page must not wait for the unlock."""
     path = mount_of('timed') / name
@@ -200,7 +202,7 @@ def test_a_killed_program_does_not_hold_up_a_mapping(name):
     assert program.stdout.readline()
     with deadlock_guard('timed'), opened(path, os.O_RDWR) as fd, mmap.mmap(fd, 0) as mapping:
         mapping[0] = mapping[2 * PAGE] = ord('m')
-        with cluster.stopped(system().engine_pid()):
+        with system().engines_stopped(failure=cluster.WrongResult):
             os.write(program.stdin.fileno(), b'\n')
             wait_until('it waits for dfuse', lambda: (proc / 'wchan').read_text().startswith(('request_wait_answer', 'fuse_')))
             program.kill()
