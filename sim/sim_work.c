@@ -100,7 +100,7 @@ is_excused(int rc, uint64_t since_ns)
 {
 	if (sim_fault_ruins() || sim_fault_excuses(rc, since_ns) || (rc == -DER_RF && is_excluded_beyond_redundancy()))
 		return true;
-	return daos_rc_ask_again(rc) || rc == -DER_CANCELED || rc == -DER_BUSY || rc == -DER_EXCLUDED;
+	return daos_rc_ask_again(rc) || rc == -DER_BUSY || rc == -DER_EXCLUDED;
 }
 
 bool

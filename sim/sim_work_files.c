@@ -71,7 +71,7 @@ call_end(struct sim_worker *w, int err, int expected)
 
 	if (err == EIO && sim_fault_excuses(-DER_CSUM, w->begin_ns))
 		rc = -DER_CSUM;
-	else if (err == EIO || err == EAGAIN || err == EHOSTUNREACH || err == ENOTCONN || err == ECANCELED || err == EBUSY)
+	else if (err == EIO || err == EAGAIN || err == EHOSTUNREACH || err == ENOTCONN || err == EBUSY)
 		rc = -DER_TIMEDOUT; /* what excuses them in libdaos is all the same here */
 	return sim_call_end(w, rc, expected != 0 ? -DER_NONEXIST : 0);
 }

@@ -53,7 +53,7 @@ call_end(struct sim_worker *w, int err, int expected)
 
 	SIM_CHECK(err == 0 || err == expected || sim.fault_nr > 0, "worker %u: %s: %s, without a fault", w->id, w->doing,
 		  strerror(err));
-	if (err == EIO || err == EAGAIN || err == EHOSTUNREACH || err == ENOTCONN || err == ECANCELED || err == EBUSY)
+	if (err == EIO || err == EAGAIN || err == EHOSTUNREACH || err == ENOTCONN || err == EBUSY)
 		rc = -DER_TIMEDOUT;
 	return sim_call_end(w, rc, expected != 0 ? -DER_NONEXIST : 0);
 }
