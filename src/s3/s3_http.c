@@ -114,6 +114,9 @@ advance_request(struct s3_req *r, const char *method, const char *data, size_t *
 			s3_form_take(r, data, *bytes);
 		else
 			s3_body_take(r, data, *bytes);
+		if (r->file != NULL)
+			s3_new_await_input(r->file,
+					   MHD_get_connection_info(r->conn, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd);
 		*bytes = 0;
 		return MHD_YES;
 	}

@@ -3,6 +3,7 @@
 
 #include <daos_event.h>
 #include <errno.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -184,6 +185,20 @@ s3_new_write(struct s3_new *n, const void *data, size_t len)
 		len -= nr;
 		if (n->filled == S3_BUF_BYTES)
 			send_buf(n);
+	}
+}
+
+void
+s3_new_await_input(struct s3_new *n, int fd)
+{
+	struct pollfd input = {.fd = fd, .events = POLLIN};
+
+	for (struct s3_buf *buf = n->bufs; buf < n->bufs + S3_BUF_NR; buf++) {
+		while (buf->busy) {
+			if (poll(&input, 1, 0) > 0)
+				return;
+			take_result(n, buf, POLL_NS / NSEC_PER_USEC);
+		}
 	}
 }
 

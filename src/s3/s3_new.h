@@ -63,6 +63,11 @@ struct s3_new {
 int s3_new_open(struct s3_bucket *b, struct s3_new **ret_new) MUST_CHECK;
 /** Every write of an object's bytes passes here. Errors come with s3_new_flush(). */
 void s3_new_write(struct s3_new *n, const void *data, size_t len);
+/**
+ * Drives the writes in flight until they end, or the socket @fd is readable. Nobody polls for them while the thread waits for its
+ * client, and a write that is half done holds up other requests for its file.
+ */
+void s3_new_await_input(struct s3_new *n, int fd);
 /** After the last write: waits until all is stored that does not stay in memory. */
 int s3_new_flush(struct s3_new *n) MUST_CHECK;
 /** After s3_new_flush(), the MD5 of all bytes: 32 digits. */
