@@ -160,8 +160,8 @@ error_is_explained(int rc)
 		return hosts.full;
 	if (rc == -DER_IO || rc == -DER_NVME_IO)
 		return hosts.has_hung;
-	return hosts.troubled && (rc == -DER_RF || rc == -DER_EXCLUDED || rc == -DER_TX_UNCERTAIN ||
-				  daos_rc_is_transient(rc) || daos_rc_ask_again(rc));
+	return hosts.troubled && (rc == -DER_RF || rc == -DER_EXCLUDED || rc == -DER_TX_UNCERTAIN || daos_rc_is_transient(rc) ||
+				  daos_rc_ask_again(rc));
 }
 
 static void
