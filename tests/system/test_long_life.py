@@ -15,6 +15,7 @@ def test_a_short_life():
     assert main.run(main.parse([*SMALL, '--once', *steps])) == []
 
 
+@pytest.mark.planted
 def test_only_known_defects_can_be_avoided():
     register = (cluster.top / 'docs/reference/known-defects.md').read_text()
     assert [name for name in AVOIDABLE if f'| `{name}` |' not in register] == []
@@ -97,4 +98,4 @@ class TestPlantedDamage:
         assert self.has_found(life, 'names none of') and self.has_found(life, 'clients wait, and `dmg status` says healthy')
 
     def test_space_that_stays_in_use(self, life):
-        assert 'uses more bytes' in checks.excess_space(life)
+        assert 'uses more bytes' in checks.excess_space(life, 'nvme')

@@ -76,9 +76,12 @@ def undo_to_moment(life):
 @operation()
 def switch_quota(life):
     """A mount writes names behind only without quotas, so the container lives some time with them, and some time without."""
-    has_quota = life.report.counts['switch_quota'] % 2
+    has_quota = bool(life.system.quotas())
     with life.fault_beside():
         life.command('daos fs remove-quota tank home --all' if has_quota else 'daos fs set-quota tank home --bytes 50GB --files 1M')
+    if not has_quota and life.avoids('library-misses-the-first-quota'):
+        life.clients.reconnect_libraries()
+        life.command('daos fs recount-quota tank home')
 
 
 # ---- copies ----
@@ -96,7 +99,8 @@ def take_backup(life):
 
 
 def restore_backup(life):
-    life.command(f'daos cont restore tank restored --from {life.system.dir}/backups', clean_up='daos cont destroy tank restored --force')
+    life.command(f'daos cont restore tank restored --from {life.system.dir}/backups',
+                 clean_up='daos cont destroy tank restored --force')
 
 
 @operation()
@@ -122,12 +126,14 @@ def follow(life):
     """Continues the copy of the last round that has left one. Returns the states that the copy has."""
     with socket.create_server(('127.0.0.1', 0)) as unused:
         metrics = f'127.0.0.1:{unused.getsockname()[1]}'
-    follower = life.system.start('follower', *f'daos cont backup tank home --follow --to daos://tank/standby --metrics {metrics}'.split())
+    line = f'daos cont backup tank home --follow --to daos://tank/standby --metrics {metrics}'
+    follower = life.system.start('follower', *line.split())
+    without_proxy = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
     def has_reached(when):
         assert follower.poll() is None, f'the follower has ended: {life.system.console("follower")[-500:]}'
         now = time.time()
-        with contextlib.suppress(OSError), urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f'http://{metrics}/metrics') as page:
+        with contextlib.suppress(OSError), without_proxy.open(f'http://{metrics}/metrics') as page:
             return now - float(re.search(r'^daos_follow_lag_seconds{.*} (\S+)$', page.read().decode(), re.M)[1]) > when
 
     def catch_up():

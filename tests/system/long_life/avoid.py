@@ -3,13 +3,16 @@
 
 AVOIDABLE = {
     'append-is-torn': 'A shared log ends before the border of its first chunk.',
-    'busy-mount-misses-changes': 'Only one program of each mount works in a folder.',
-    'crash-leaks-space': 'If a mount or a gateway was killed, files without a name are removed before the space is measured.',
+    'busy-mount-misses-changes': 'Each mount has one worker instead of two.',
+    'crash-leaks-space': 'If a mount was killed, files without a name are removed before the space is measured.',
     'dmg-fails-in-an-election': 'No fault comes during a command of dmg.',
     'first-host-founds-a-second-system': 'Another host loses its disks in place of the first one.',
     'killed-dfuse-hangs': '`umount -f` follows the kill of a mount.',
+    'library-misses-the-first-quota': 'After the first quota is set, libraries connect again, and the usage is recounted.',
     'moment-lacks-its-last-second': 'The folders that an undo restores rest for 2 s before their moment.',
     'old-image-is-believed': 'An old image lacks at least 3 s.',
     'partial-failure-stops-io': 'A partial failure of the network ends after its seconds, even if clients still wait.',
+    'quota-usage-drifts': 'If a mount or the gateway was killed, the usage is recounted before the files are deleted.',
     'two-mounts-create-one-name': 'A mount is not paused while it competes for a name.',
+    'write-ids-pile-up': 'The container is destroyed before the metadata is measured.',
 }

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 """The checks: during a fault, after each round, and at the end. Their limits only end a hang."""
-import collections, re
+import collections, contextlib, re
 from .clients import CONTEST, new_reader
 from .faults import Effect
 from .interfaces import Failed
@@ -8,7 +8,7 @@ from .model import FOLDERS, Doubt, draft_of
 
 RECOVERY_LIMIT_S = 400  # A server may wait for five minutes before it restarts an engine that has crashed repeatedly.
 FAILOVER_LIMIT_S = 90
-SPACE_LIMIT_S = 240
+SPACE_LIMIT_S, QUOTA_LIMIT_S = 240, 30
 # What an emptied container may keep on each target, in each tier: trees do not shrink to nothing.
 SLACK_BYTES = {'scm': 256 << 10, 'nvme': 16 << 10}
 
@@ -87,7 +87,7 @@ def without_each_host(life):
     """Makes each replica and each parity serve reads, also those of snapshots."""
     for host in life.system.members:
         life.system.stop(f'server{host}')
-        life.report.expect_within(FAILOVER_LIMIT_S, lambda: not (life.system.query() or {}).get('disabled_targets') and 'nobody is excluded')
+        life.system.await_exclusion()
         all_files(life, f'without host {host}')
         life.system.start_server(host)
         recovered(life)
@@ -112,14 +112,15 @@ def during_fault(life, fault):
 
 
 def recovered(life):
-    """The system must recover without an administrator. Otherwise the run ends, because the next fault could destroy the last copy."""
+    """The system must recover by itself. Otherwise the run ends, because the next fault could destroy the last copy."""
     system = life.system
 
     def complaint():
         pool = system.query()
         if not pool:
             return 'the pool does not answer'
-        if pool['state'] != 'Ready' or pool['disabled_targets'] or pool['rebuild']['state'] == 'busy' or pool['rebuild']['degraded']:
+        rebuild = pool['rebuild']
+        if pool['state'] != 'Ready' or pool['disabled_targets'] or rebuild['state'] == 'busy' or rebuild['degraded']:
             return f'the pool has not recovered: it is {pool["state"]}, {pool["notes"]}'
         if system.joined() != len(system.members):
             return 'a rank has not joined'
@@ -140,32 +141,48 @@ def destroy_snapshots(life, prefix=''):
             life.command(f'daos cont destroy-snap tank home --epc {snapshot["epoch"]}')
 
 
-def excess_space(life):
+def excess_space(life, tier):
     hosts = len(life.system.members)
-    excess = {tier: used - life.empty_bytes[tier] * hosts // life.options.hosts for tier, used in life.system.used_bytes().items()}
-    if any(excess[tier] > slack * hosts * life.system.targets for tier, slack in SLACK_BYTES.items()):
-        return f'the emptied pool uses more bytes than the new one: {excess}'
+    excess = life.system.used_bytes()[tier] - life.empty_bytes[tier] * hosts // life.options.hosts
+    if excess > SLACK_BYTES[tier] * hosts * life.system.targets:
+        return f'the emptied pool uses more bytes than the new one: {excess} in the tier {tier}'
 
 
-def space_returns(life):
+def excess_quota(life):
+    if used := [quota for quota in life.system.quotas() if quota['bytes']]:
+        return f'the quotas of the emptied container count bytes: {used}'
+
+
+def delete_everything(life):
     """Deletes the files and not their container, whose end would hide a leak."""
-    system, clients = life.system, life.clients
-    if 'standby' in system.daos('cont', 'list', 'tank', check=True).out:
+    if 'standby' in life.system.daos('cont', 'list', 'tank', check=True).out:
         life.command('daos cont destroy tank standby --force')
     life.command('daos cont set-prop tank home history:off')
     destroy_snapshots(life)
-    clients.gateway.processes[0].call('abort_uploads')
+    life.clients.gateway.processes[0].call('abort_uploads')
     for folder in (*FOLDERS, CONTEST):
-        for name in clients.uncached.call('list', folder):
-            clients.uncached.call('remove', folder + name)
-    if life.avoids('crash-leaks-space') and life.report.counts['kill_mount']:
-        for service in clients.services:
-            service.stop()
-        life.command('daos fs check tank home --flags remove,evict')
-        for service in clients.services:
-            service.start()
-    life.report.expect_within(SPACE_LIMIT_S, lambda: excess_space(life))
-    life.report.say(f'used bytes: {life.empty_bytes} at first, {system.used_bytes()} now')
+        for name in life.clients.uncached.call('list', folder):
+            life.clients.uncached.call('remove', folder + name)
+
+
+def space_returns(life):
+    system, clients, report = life.system, life.clients, life.report
+    clients.reconnect_libraries()  # An idle library reports its usage of quotas only when it disconnects.
+    if life.avoids('quota-usage-drifts') and (report.counts['kill_mount'] or report.counts['kill_gateway']) and system.quotas():
+        life.command('daos fs recount-quota tank home')
+    delete_everything(life)
+    report.expect_within(QUOTA_LIMIT_S, lambda: excess_quota(life))
+    if life.avoids('crash-leaks-space') and report.counts['kill_mount']:
+        with contextlib.ExitStack() as stack:
+            for service in clients.services:
+                stack.enter_context(service.stopped())
+            life.command('daos fs check tank home --flags remove,evict')
+    report.expect_within(SPACE_LIMIT_S, lambda: excess_space(life, 'nvme'))
+    if life.avoids('write-ids-pile-up'):
+        clients.stop_services()
+        life.command('daos cont destroy tank home --force')
+    report.expect_within(SPACE_LIMIT_S, lambda: excess_space(life, 'scm'))
+    report.say(f'used bytes: {life.empty_bytes} at first, {system.used_bytes()} now')
 
 
 def clean_logs(life):

@@ -9,9 +9,10 @@ NAMES_PER_FOLDER, FILE_BYTES_MAX, CHUNK_BYTES = 16, 3 << 20, 1 << 20
 SIZES = 1, 100, 4096, 5000, 20000, 70000, 70000, 1 << 20
 CONTEST = 'contest/'
 
-# The engines know this user by its ID, and admit it by the ACL. The capabilities let it mount, and reach the build wherever that lies.
+# The engines admit this user by the ACL. The capabilities let it mount, and reach the build wherever that lies.
 CAPABILITIES = '+dac_override,+sys_admin'
-NOBODY = 'setpriv', '--reuid=nobody', '--regid=nogroup', '--clear-groups', f'--inh-caps={CAPABILITIES}', f'--ambient-caps={CAPABILITIES}'
+NOBODY = ('setpriv', '--reuid=nobody', '--regid=nogroup', '--clear-groups',
+          f'--inh-caps={CAPABILITIES}', f'--ambient-caps={CAPABILITIES}')
 
 
 # ---- changes: each plan returns the arguments of its call after the paths, and the new contents of each path ----
@@ -159,7 +160,8 @@ class Rival(Program):
             self.claims.append(path)
         self.note('claim')
         avoids_border = self.life.avoids('append-is-torn')
-        record = f'{self.name} {len(self.records)} {self.dice.randbytes(self.dice.choice([10, 30 if avoids_border else 1000])).hex()}\n'.encode()
+        filling = self.dice.randbytes(self.dice.choice([10, 30 if avoids_border else 1000]))
+        record = f'{self.name} {len(self.records)} {filling.hex()}\n'.encode()
         self.logged_bytes += len(record)
         if not avoids_border or self.logged_bytes < CHUNK_BYTES // 2:
             self.records[record] = False
@@ -189,17 +191,23 @@ class Service:
             process.stop()
 
     @contextlib.contextmanager
-    def crashed(self):
-        """Only the calls in flight may fail. Later ones wait until the service is back."""
-        for process in self.processes:
-            process.is_cut_off = True
-        self.kill()
+    def stopped(self):
+        """Calls wait until the service is back."""
         with contextlib.ExitStack() as stack:
             for process in self.processes:
                 stack.enter_context(process.lock)
             self.stop()
             yield
             self.start()
+
+    @contextlib.contextmanager
+    def crashed(self):
+        """Only the calls in flight may fail."""
+        for process in self.processes:
+            process.is_cut_off = True
+        self.kill()
+        with self.stopped():
+            yield
 
 
 class Dfuse(Service):
@@ -265,8 +273,9 @@ class Clients:
             life.report.say('Only root can become another user, so both mounts have the same one.')
         self.mounts = [Dfuse(life, 'mount-a'), Dfuse(life, 'mount-b', user=NOBODY if has_users else ())]
         self.gateway = Gateway(life, 's3', S3)
-        others = [self.gateway, Service(life, 'libdfs', Libdfs, str(cluster.build.resolve() / 'src/dfs/libdaos.so.2')),
-                  Service(life, 'python', Python)]
+        libdaos = str(cluster.build.resolve() / 'src/dfs/libdaos.so.2')
+        self.libraries = [Service(life, 'libdfs', Libdfs, libdaos), Service(life, 'python', Python)]
+        others = [self.gateway, *self.libraries]
         uncached = Dfuse(life, 'uncached', '--disable-caching')
         self.services = [*self.mounts, *others, uncached]
 
@@ -289,7 +298,7 @@ class Clients:
             for folder, object_class in (FOLDERS | {CONTEST: None}).items():
                 process.call('mkdir', folder)
                 if object_class:
-                    self.life.system.daos('fs', 'set-attr', 'tank', 'home', '--dfs-path', f'/{folder[:-1]}', '--oclass', object_class, check=True)
+                    self.life.command(f'daos fs set-attr tank home --dfs-path /{folder[:-1]} --oclass {object_class}')
         with new_reader(self.life) as process:
             process.call('create', f'{CONTEST}log', b'')
             files = {f'{folder}old{size}': self.life.dice.randbytes(size) for folder in FOLDERS for size in (100, 70000, 2200000)}
@@ -305,6 +314,11 @@ class Clients:
             waiting = [program.name for program, goal in goals.items() if program.acknowledged < goal]
             return waiting and f'these programs still wait: {", ".join(waiting)}'
         return complaint
+
+    def reconnect_libraries(self):
+        for library in self.libraries:
+            with library.stopped():
+                pass
 
     def end_programs(self):
         self.ending.set()

@@ -130,7 +130,7 @@ def kill_all_hosts(life, host, dice):
 def return_after_rebuild(life, host, dice):
     life.system.power_off(host)
     yield
-    wait_until('the pool excludes the host', lambda: (life.system.query() or {}).get('disabled_targets'), 120)
+    life.system.await_exclusion()
     life.system.dmg('pool', 'rebuild', 'start', 'tank', '--wait', check=True, timeout=600)
     life.system.start_server(host)
 
@@ -186,5 +186,6 @@ def kill_gateway(life, host, dice):
 def pause_mount(life, host, dice):
     """The mount loses its leases, and the other clients change what it has cached."""
     mount, rival = dice.choice(list(zip(life.clients.mounts, life.clients.rivals)))
-    with rival.process.lock if life.avoids('two-mounts-create-one-name') else contextlib.nullcontext(), paused(daemon_of(mount.path)):
+    rival_rests = rival.process.lock if life.avoids('two-mounts-create-one-name') else contextlib.nullcontext()
+    with rival_rests, paused(daemon_of(mount.path)):
         yield

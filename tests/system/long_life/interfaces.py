@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
-"""The ways to a file. A method returns when its change is durable, and repeats nothing. An interface has only the methods that suit it.
+"""The ways to a file. A method returns when its change is durable, and repeats nothing. Not every interface has every method.
 
 Each interface runs in a process of its own. So it can have another user, and the test survives its crash or its hang."""
 import contextlib, ctypes, os, pickle, re, select, stat, subprocess, sys, threading, traceback

@@ -13,6 +13,10 @@ COMMAND_LIMIT_S = 600
 CHECKED_FROM_S = 8  # Shorter faults end before the system has reacted, which is a case of its own.
 
 
+class CommandFailed(Exception):
+    """Ends an operation, but not the life."""
+
+
 class Life:
     def __init__(self, system, options, report):
         self.system, self.options, self.report = system, options, report
@@ -38,7 +42,7 @@ class Life:
     def inject(self, dice, hosts):
         fault, host, seconds = self.fault, dice.choice(hosts), dice.choice(self.options.fault_seconds)
         time.sleep(dice.uniform(0, 0.5))  # The fault meets different steps of the command.
-        self.report.say(f'  {fault.name}: host {host}, {seconds} s')
+        self.report.say(f'  {fault.name} for {seconds} s' + ('' if fault.effect == Effect.CLIENT else f', host {host}'))
         with fault.inject(self, host, dice):
             time.sleep(seconds)
             if seconds >= CHECKED_FROM_S:
@@ -48,7 +52,7 @@ class Life:
 
     @contextlib.contextmanager
     def fault_beside(self, spare=None):
-        """Lets the round's fault come during the block, on another host than @spare. The engines are back when the block has ended."""
+        """Lets the round's fault come during the block, on another host than @spare. The engines are back afterwards."""
         moves_data = self.operation and self.operation.moves_data
         if not self.fault or (moves_data and (self.fault.destroys or self.avoids('dmg-fails-in-an-election'))):
             yield
@@ -66,7 +70,8 @@ class Life:
         self.is_beside_fault = False
         self.injection.result()
         if self.operation and self.operation.moves_data:  # The pool may lack a host on purpose.
-            wait_until('the hosts are back', lambda: set(self.system.problems()) <= {'pool_degraded', 'engine_stopped'}, checks.RECOVERY_LIMIT_S)
+            wait_until('the hosts are back', lambda: set(self.system.problems()) <= {'pool_degraded', 'engine_stopped'},
+                       checks.RECOVERY_LIMIT_S)
         else:
             checks.recovered(self)
 
@@ -77,8 +82,9 @@ class Life:
         return getattr(self.system, program)(*words, timeout=COMMAND_LIMIT_S)
 
     def command(self, line, clean_up=None):
-        """A command must succeed, unless a fault takes away what it needs. In either case the life needs its result. So after a failure
-        beside a fault, the command runs once more when the fault is over. @clean_up removes what the first attempt may have left."""
+        """A command must succeed, unless a fault takes away what it needs. In either case the life needs its result.
+        So after a failure beside a fault, the command runs once more when the fault is over.
+        @clean_up removes what the first attempt may have left."""
         if self.operation:
             self.report.say(f'  {line}')
         result = self.run_command(line)
@@ -150,7 +156,8 @@ class Life:
         report, options = self.report, self.options
         report.situation = 'the end'
         calls = sorted({call for program in self.clients.programs for call in program.calls()})
-        report.expect_within(checks.FAILOVER_LIMIT_S, lambda: (missing := report.missing(calls)) and f'these calls have not run: {missing}')
+        report.expect_within(checks.FAILOVER_LIMIT_S,
+                             lambda: (missing := report.missing(calls)) and f'these calls have not run: {missing}')
         self.clients.end_programs()
         missing = report.missing(options.operations + options.faults)
         report.expect(not missing, f'these have not run: {", ".join(missing)}')
@@ -159,7 +166,3 @@ class Life:
                 report.say(name)
                 check(self)
         self.clients.stop_services()
-
-
-class CommandFailed(Exception):
-    pass

@@ -35,7 +35,8 @@ def parse(words=None):
     add('--once', action='store_true', help='end as soon as each operation and each fault has run')
     for option, table in ('--operations', OPERATIONS), ('--faults', FAULTS), ('--checks', checks.AT_THE_END):
         add(option, type=names_in(table), default=list(table), metavar='LIST', help=f'default: {", ".join(table)}')
-    add('--avoid', type=names_in(AVOIDABLE), action='extend', default=[], metavar='LIST', help='leave out the situations of known defects, or of `all`')
+    add('--avoid', type=names_in(AVOIDABLE), action='extend', default=[], metavar='LIST',
+        help='leave out the situations of known defects, or of `all`')
     add('--fault-seconds', type=lambda text: [int(word) for word in words_of(text)], default='1,3,8,20', metavar='LIST',
         help='how long a fault may last; default: %(default)s')
     add('--pause', type=float, default=0.3, help='the mean seconds between two steps of a program; default: %(default)s')

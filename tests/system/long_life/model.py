@@ -37,7 +37,8 @@ def difference(path, found, expected):
     offsets = [offset for offset, (a, b) in enumerate(zip(found, expected)) if a != b]
     text = f'has wrong contents: {len(found)} bytes for {len(expected)}'
     if offsets:
-        text += f'; {len(offsets)} differ from {offsets[0]} to {offsets[-1]}, of which {sum(not found[i] for i in offsets)} are zero'
+        zeros = sum(not found[offset] for offset in offsets)
+        text += f'; {len(offsets)} differ from {offsets[0]} to {offsets[-1]}, of which {zeros} are zero'
     return text
 
 
@@ -63,7 +64,8 @@ class Model:
     def try_hold(self, *paths):
         """Yields whether the caller has got these files or folders for itself."""
         with self.changed:
-            is_free = not any(self.overlapping(path) or path in self.spoiled or isinstance(self.files.get(path), Doubt) for path in paths)
+            is_free = not any(self.overlapping(path) or path in self.spoiled or isinstance(self.files.get(path), Doubt)
+                              for path in paths)
             taken = paths if is_free else ()
             self.held += taken
         try:

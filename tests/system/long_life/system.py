@@ -79,6 +79,9 @@ class System(Installed):
         """Returns None if the pool does not answer."""
         return self.dmg('-j', 'pool', 'query', 'tank', timeout=300).json['response']
 
+    def await_exclusion(self):
+        wait_until('the pool excludes the host', lambda: (self.query() or {}).get('disabled_targets'), 120)
+
     def problems(self):
         """What `dmg status` complains of, as sentences by their `id`. Nothing means `healthy`."""
         result = self.dmg('-j', 'status')
@@ -86,6 +89,9 @@ class System(Installed):
             return {'no_answer': result.json['error']}
         assert (status['verdict'] == 'healthy') == (not status['problems']), result
         return {problem['id']: ' '.join([problem['summary'], *problem['advice']]) for problem in status['problems']}
+
+    def quotas(self):
+        return self.daos('-j', 'fs', 'get-quota', 'tank', 'home', check=True).json['response']['quotas']
 
     def used_bytes(self):
         return {tier['media_type']: tier['total'] - tier['free'] for tier in self.query()['tier_stats']}
