@@ -19,7 +19,7 @@ DFUSE_HAS_ENDED = '! pgrep --runstates D,R,S -x dfuse'
 # Commands that do not run on any page, with the reason. Our own programs still parse their options and subcommands.
 NOT_RUN = {
     r'(\w+=\S+ )?(make|meson) ': 'builds or tests the checkout; test_run.py and test_install.py cover `make run` and `make install`',
-    r'scripts/(sim|fuzz|arm64)|pytest-3 |build/tests/|(\w+=\S+ )?tests/vm/run ': 'builds or runs other tests',
+    r'scripts/(sim|fuzz|arm64)|build/tests/|(\w+=\S+ )?(pytest-3|tests/vm/run|python3 tests/system/long_life) ': 'builds or runs other tests',
     r'apt install ': 'needs the Debian packages; the hosts have the files of `meson install` instead',
     r'daos container backup .*--via ': 'needs a second system; test_follow.py covers it',
     r'podman ': 'needs a container runtime and a network',
