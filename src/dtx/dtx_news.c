@@ -17,6 +17,7 @@
 #define GATHER_NS   (4 * NSEC_PER_MSEC)
 #define PAUSE_NS    (100 * NSEC_PER_MSEC)
 #define FORGET_EACH 128u /**< more than come between two calls, so that what has piled up goes */
+#define SKIP_EACH   16u  /**< IDs that are still needed, which one call passes over */
 
 /* ---- peers ---- */
 
@@ -96,9 +97,28 @@ may_forget(const struct dtx_tgt *tgt, const struct dtx_told *told)
 
 static void peer_queue_forget(struct dtx_peer *peer, const struct dtx_ref *ref);
 
-/** The oldest ones, as far as they are of one container. Returns how many. */
+/**
+ * A client that has left never confirms its last write, whose ID then stays for an hour. Such IDs move to the end of the list, so
+ * that they do not hold up all later ones. *@skips limits that work.
+ */
+static struct dtx_told *
+next_to_forget(struct dtx_tgt *tgt, uint32_t *skips)
+{
+	struct dtx_told *told;
+
+	while ((told = d_list_first(&tgt->closed, struct dtx_told, link)) != NULL && !may_forget(tgt, told)) {
+		if (*skips == 0)
+			return NULL;
+		--*skips;
+		d_list_del(&told->link);
+		d_list_add_tail(&told->link, &tgt->closed);
+	}
+	return told;
+}
+
+/** Forgets the next IDs, as far as they are of one container. Returns how many. */
 MAY_YIELD static uint32_t
-forget_run(struct dtx_tgt *tgt)
+forget_run(struct dtx_tgt *tgt, uint32_t *skips)
 {
 	struct dtx_id    ids[VOS_DTX_FORGET_MAX];
 	struct dtx_told *told;
@@ -106,7 +126,7 @@ forget_run(struct dtx_tgt *tgt)
 	uuid_t           cont_uuid;
 	uint32_t         nr = 0;
 
-	while (nr < ARRAY_NR(ids) && (told = d_list_first(&tgt->closed, struct dtx_told, link)) != NULL && may_forget(tgt, told) &&
+	while (nr < ARRAY_NR(ids) && (told = next_to_forget(tgt, skips)) != NULL &&
 	       (nr == 0 || d_uuid_equal(cont_uuid, told->ref.cont))) {
 		d_list_del(&told->link);
 		for (uint32_t m = 0; m < told->member_nr; m++)
@@ -126,9 +146,10 @@ MAY_YIELD void
 dtx_forget_some(struct ds_pool_child *child)
 {
 	struct dtx_tgt *tgt = child->spc_dtx;
+	uint32_t        skips = SKIP_EACH;
 
 	for (uint32_t done = 0, nr = 1; tgt != NULL && nr > 0 && done < FORGET_EACH; done += nr)
-		nr = forget_run(tgt);
+		nr = forget_run(tgt, &skips);
 }
 
 /* ---- telling ---- */

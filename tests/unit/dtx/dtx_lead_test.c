@@ -438,6 +438,41 @@ test_ids_are_forgotten(void **state)
 	dw_run(3, run_ids);
 }
 
+#define UNSETTLED_NR 40u
+
+static bool
+is_the_last_write(const struct dtx_id *id)
+{
+	struct dtx_id last = dw_id(UNSETTLED_NR + 1);
+
+	return dtx_id_cmp(id, &last) == 0;
+}
+
+/** A client that has left never says that it has the reply to its last write. */
+static void
+run_unsettled_ids_hold_up_no_others(void)
+{
+	dtx_set_settled_fn(dw.tgts[0].eng, is_the_last_write);
+	for (uint32_t nr = 1; nr <= UNSETTLED_NR + 1; nr++)
+		assert_int_equal(dw_change(&(struct dw_change){.id = dw_id(nr), .oid = dw_oid_led_by(0, 3, 0), .csum = 1}), 0);
+	ult_sleep_ns(20 * NSEC_PER_SEC);
+	for (uint32_t i = 0; i < 3; i++)
+		dtx_forget_some(&dw.tgts[0].child);
+	ult_sleep_ns(NSEC_PER_SEC);
+	for (uint32_t nr = 1; nr <= UNSETTLED_NR + 1; nr++) {
+		struct dtx_id id = dw_id(nr);
+
+		for (uint32_t i = 0; i < 3; i++)
+			assert_int_equal(dw_rec(i, &id).now.state, nr <= UNSETTLED_NR ? VOS_DTX_COMMITTED : VOS_DTX_UNKNOWN);
+	}
+}
+
+static void
+test_unsettled_ids_hold_up_no_others(void **state)
+{
+	dw_run(3, run_unsettled_ids_hold_up_no_others);
+}
+
 /** Else it would find the change prepared, hear that nobody else knows it, and drop it. */
 static void
 run_leader_is_durable_before_others_forget(void)
@@ -515,6 +550,7 @@ main(void)
 		cmocka_unit_test(test_order_of_a_dkey),
 		cmocka_unit_test(test_same_change_twice),
 		cmocka_unit_test(test_ids_are_forgotten),
+		cmocka_unit_test(test_unsettled_ids_hold_up_no_others),
 		cmocka_unit_test(test_leader_is_durable_before_others_forget),
 		cmocka_unit_test(test_no_failure_is_told_of_what_stays),
 		cmocka_unit_test(test_answered_change_stays_though_its_leader_cannot_commit),
