@@ -14,4 +14,5 @@ AVOIDABLE = {
     'partial-failure-stops-io': 'A partial failure of the network ends after its seconds, even if clients still wait.',
     'quota-usage-drifts': 'If a mount or the gateway was killed, the usage is recounted before the files are deleted.',
     'two-mounts-create-one-name': 'A mount is not paused while it competes for a name.',
+    'faults-leave-metadata': 'The container is destroyed before the metadata is measured.',
 }

@@ -178,6 +178,9 @@ def space_returns(life):
                 stack.enter_context(service.stopped())
             life.command('daos fs check tank home --flags remove,evict')
     report.expect_within(SPACE_LIMIT_S, lambda: excess_space(life, 'nvme'))
+    if life.avoids('faults-leave-metadata'):
+        clients.stop_services()
+        life.command('daos cont destroy tank home --force')
     report.expect_within(SPACE_LIMIT_S, lambda: excess_space(life, 'scm'))
     report.say(f'used bytes: {life.empty_bytes} at first, {system.used_bytes()} now')
 
