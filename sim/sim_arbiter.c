@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * The system database as the arbiter of the pool's service, in runs with --disasters. The decisions are those of daos_server
- * (control/server/server_arbiter.c). So the service keeps copies, and on two hosts its mirror takes over when the voter is lost.
+ * (control/server/pools/server_arbiter.c). So the service keeps copies, and on two hosts its mirror takes over when the voter is lost.
  */
 #include "sim_disaster.h"
 
-#include "control/server/server_arbiter.h"
+#include "control/server/pools/server_arbiter.h"
 #include "mgmt/mgmt_server.h"
 
 /** The pool's record in the system database. It is in the world's memory. */

@@ -13,7 +13,7 @@
 #include <string.h>
 #include "cart/crt_swim.h"
 #include "cart/crt_wire.h"
-#include "control/server/server_members.h"
+#include "control/server/members/server_members.h"
 #include "mgmt/mgmt_probe.h"
 
 #define LEAVE_NS_MAX (60 * SIM_SEC)

@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 #include "base/util.h"
-#include "control/common/ctl_config.h"
+#include "control/config/ctl_config.h"
 
 struct MHD_Daemon;
 struct ctl_admission;

@@ -6,8 +6,8 @@
 
 #include "console/console_access.h"
 #include "console/console_ops.h"
-#include "control/common/cli_text.h"
-#include "control/common/ctl_password.h"
+#include "cli/cli_text.h"
+#include "control/pki/ctl_password.h"
 
 /** Methods that pages call. Each answers as docs/reference/management-api.md says. */
 static const char *const methods[] = {"console/remove-user", "console/set-user",   "console/users",     "pool/create",

@@ -6,7 +6,7 @@
 #include <daos_errno.h>
 
 #include "client/client_init.h"
-#include "control/common/ctl_cred.h"
+#include "control/pki/ctl_cred.h"
 #include "na/auth/na_secure.h"
 #include "platform/platform.h"
 

@@ -10,9 +10,9 @@
 #include "base/prop_table.h"
 #include "console/console_open.h"
 #include "console/console_ops.h"
-#include "control/common/cli_text.h"
+#include "cli/cli_text.h"
 #include "control/common/ctl_acl.h"
-#include "control/common/ctl_password.h"
+#include "control/pki/ctl_password.h"
 
 #define CONT_MAX 65536
 

@@ -16,7 +16,7 @@
 #include "console/console_ops.h"
 #include "control/common/ctl_addr.h"
 #include "control/common/ctl_admission.h"
-#include "control/common/ctl_cert.h"
+#include "control/pki/ctl_cert.h"
 
 #define BODY_MAX        (1u << 20)
 #define LOGIN_BODY_MAX  (8u << 10) /* of a request without a session */

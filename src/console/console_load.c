@@ -13,7 +13,7 @@
 #include "console/console_open.h"
 #include "console/console_ops.h"
 #include "console/console_path.h"
-#include "control/common/cli_text.h"
+#include "cli/cli_text.h"
 #include "dc/dc.h"
 #include "placement/pl_class.h"
 

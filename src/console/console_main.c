@@ -15,9 +15,9 @@
 #include "base/log_reopen.h"
 #include "console/console_http.h"
 #include "console/console_metrics.h"
-#include "control/common/cli.h"
+#include "cli/cli.h"
 #include "control/common/ctl_addr.h"
-#include "control/common/ctl_cert.h"
+#include "control/pki/ctl_cert.h"
 
 #define END_S 5 /* so long requests may take to end; then the process does */
 

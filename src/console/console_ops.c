@@ -6,7 +6,7 @@
 #include <daos_errno.h>
 
 #include "console/console_assets.h"
-#include "control/common/ctl_password.h"
+#include "control/pki/ctl_password.h"
 #include "control/common/ctl_peer.h"
 
 static int

@@ -6,7 +6,7 @@
 
 #include "console/console_open.h"
 #include "console/console_ops.h"
-#include "control/common/cli_text.h"
+#include "cli/cli_text.h"
 
 static int
 add_quota(const dfs_quota_t *quota, void *list)

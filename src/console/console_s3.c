@@ -13,9 +13,9 @@
 #include <daos_errno.h>
 
 #include "console/console_ops.h"
-#include "control/common/cli_text.h"
+#include "cli/cli_text.h"
 #include "control/common/ctl_dir.h"
-#include "control/common/ctl_password.h"
+#include "control/pki/ctl_password.h"
 
 /** What the program writes, to the end; NULL: it could not be started. free() */
 static json_t *

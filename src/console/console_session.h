@@ -8,7 +8,7 @@
 
 #include "console/console.h"
 #include "console/console_call.h"
-#include "control/common/ctl_password.h"
+#include "control/pki/ctl_password.h"
 
 #define CON_TOKEN_BYTES 65 /**< 256 bits, hexadecimal */
 

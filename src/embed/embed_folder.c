@@ -14,7 +14,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/rank_list.h"
-#include "control/server/server_db.h"
+#include "control/server/sysdb/server_db.h"
 #include "platform/platform.h"
 
 #define DEVICE     "disk0"
@@ -203,7 +203,7 @@ begin(struct embed_folder *f, const char *label, uint32_t tgt_nr)
 	return pool_add(&f->pools, pool, label);
 }
 
-/** As control/server/server_db.h has it. The member gets its addresses when it joins a server. NULL: no memory. */
+/** As control/server/sysdb/server_db.h has it. The member gets its addresses when it joins a server. NULL: no memory. */
 static json_t *
 new_doc(const struct embed_folder *f, const char *engine, json_int_t meta_bytes, json_int_t data_bytes)
 {

@@ -7,7 +7,7 @@
 #include <unistd.h>
 #include "base/log.h"
 #include "base/rank_list.h"
-#include "control/common/ctl_cred.h"
+#include "control/pki/ctl_cred.h"
 #include "pool/pool_internal.h"
 
 #define SVC_TIMEOUT_S 60

@@ -8,7 +8,7 @@
  *     ds_mgmt_client_close(cl);                          // when the last call has returned
  *
  * Such a client is no more to the servers than any other: it has no rank, and may do what pools and containers allow the user
- * that the engine runs as, for whom daos_server vouches (src/control/common/ctl_cred.h). It has the engine's network settings,
+ * that the engine runs as, for whom daos_server vouches (src/control/pki/ctl_cred.h). It has the engine's network settings,
  * the engine's group as that changes, and no agent.
  *
  * It lives between the set-up and the clean-up of module mgmt, which comes after that of the modules above. When the engine

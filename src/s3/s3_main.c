@@ -10,9 +10,9 @@
 
 #include "base/descriptors.h"
 #include "base/log_reopen.h"
-#include "control/common/cli.h"
-#include "control/common/cli_interrupt.h"
-#include "control/common/cli_text.h"
+#include "cli/cli.h"
+#include "cli/cli_interrupt.h"
+#include "cli/cli_text.h"
 #include "control/common/ctl_admission.h"
 #include "control/common/ctl_notify.h"
 #include "platform/platform.h"

@@ -8,8 +8,8 @@
 #include <string.h>
 #include "base/moment.h"
 #include "base/util.h"
-#include "control/common/cli.h"
-#include "control/common/cli_text.h"
+#include "cli/cli.h"
+#include "cli/cli_text.h"
 #include "fuzz_replay.h"
 
 #define WORDS_MAX 300

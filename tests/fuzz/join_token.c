@@ -2,7 +2,7 @@
 /** Fuzz target: each input is read as a join token and as the lifetime of one. */
 #include <stdlib.h>
 #include <string.h>
-#include "control/common/ctl_token.h"
+#include "control/pki/ctl_token.h"
 #include "fuzz_replay.h"
 
 void

@@ -7,7 +7,7 @@ fuzz_targets = {
   'na_link': [[], [na_dep]],
   'device_input': [[], [engine_dep]],
   'drpc_decode': [[], [drpc_dep]],
-  'replica_set': [files('../../src/control/server/server_replica_set.c', '../../src/control/server/server_db.c'), [ctl_common_dep]],
+  'replica_set': [files('../../src/control/server/sysdb/server_replica_set.c', '../../src/control/server/sysdb/server_db.c'), [ctl_common_dep]],
   'cli_words': [[], [ctl_common_dep]],
   'admin_lists': [[], [ctl_common_dep, security_dep]],
   'backup_records': [files('../../src/control/daos/daos_link.c', '../../src/control/daos/daos_record.c'), [ctl_common_dep]],

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Fuzz target: a replica set of the system database, as a file or another server gives it. */
 #include <stdlib.h>
-#include "control/server/server_replica_set.h"
+#include "control/server/sysdb/server_replica_set.h"
 #include "fuzz_replay.h"
 
 void

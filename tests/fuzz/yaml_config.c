@@ -9,7 +9,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 #include "base/util.h"
-#include "control/common/ctl_config.h"
+#include "control/config/ctl_config.h"
 #include "control/server/server_config.h"
 #include "fuzz_replay.h"
 

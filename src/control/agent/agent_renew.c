@@ -4,7 +4,7 @@
 #include <daos_errno.h>
 #include <string.h>
 
-#include "control/common/ctl_cert.h"
+#include "control/pki/ctl_cert.h"
 
 json_t *
 agent_renew_request(const struct ctl_transport *transport)

@@ -2,8 +2,8 @@
 /** The agent's side of the automatic renewal of its certificate (server_renew.h). */
 #pragma once
 
-#include "control/common/ctl_config.h"
-#include "control/common/ctl_pki.h"
+#include "control/config/ctl_config.h"
+#include "control/pki/ctl_pki.h"
 
 /** The request for cert/renew if the agent's certificate or that of the authority ends soon, and otherwise NULL. */
 json_t *agent_renew_request(const struct ctl_transport *transport);

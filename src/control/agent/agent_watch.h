@@ -10,7 +10,7 @@
 #pragma once
 
 #include "base/util.h"
-#include "control/common/ctl_config.h"
+#include "control/config/ctl_config.h"
 
 struct agent_watch;
 

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "control/common/cli.h"
+#include "cli/cli.h"
 #include "control/common/ctl_file.h"
 
 #define QUOTE_BYTES_MAX 80

@@ -12,7 +12,7 @@
 
 #include "base/util.h"
 #include "control/common/ctl_addr.h"
-#include "control/common/ctl_cert.h"
+#include "control/pki/ctl_cert.h"
 #include "control/common/ctl_http.h"
 #include "control/common/ctl_ms_cache.h"
 #include "platform/platform.h"

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "control/common/ctl_config.h"
+#include "control/config/ctl_config.h"
 
 struct ctl_http;
 

@@ -7,7 +7,7 @@
  */
 #pragma once
 
-#include "control/common/ctl_token.h"
+#include "control/pki/ctl_token.h"
 
 #define CTL_ETC       "/etc/daos"
 #define CTL_CERTS     CTL_ETC "/certs"

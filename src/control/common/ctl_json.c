@@ -6,7 +6,7 @@
 
 #include "base/release.h"
 #include "base/util.h"
-#include "control/common/cli_text.h"
+#include "cli/cli_text.h"
 
 bool
 ctl_json_is_legacy(void)

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "control/common/ctl_cert.h"
+#include "control/pki/ctl_cert.h"
 
 static void
 explain_bad(gnutls_x509_crt_t cert, unsigned status, struct ctl_peer *peer)

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "control/common/cli.h"
+#include "cli/cli.h"
 
 #define SUPPORT_PIECE_BYTES (1u << 20)
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/util.h"
-#include "control/common/cli_text.h"
+#include "cli/cli_text.h"
 #include "control/common/pool_print.h"
 
 #define FULL_FREE_PCT   5u         /* writes leave this much of a target free, unless property space_rb says otherwise */

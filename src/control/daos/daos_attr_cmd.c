@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/util.h"
-#include "control/common/cli_text.h"
+#include "cli/cli_text.h"
 #include "control/common/ctl_json.h"
 #include "control/daos/daos_attr_cmd.h"
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/util.h"
-#include "control/common/cli_number.h"
+#include "cli/cli_number.h"
 #include "control/daos/daos_pool_cmd.h"
 #include "platform/platform.h"
 

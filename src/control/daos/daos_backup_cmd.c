@@ -5,8 +5,8 @@
 #include <time.h>
 
 #include "base/release.h"
-#include "control/common/cli_number.h"
-#include "control/common/cli_text.h"
+#include "cli/cli_number.h"
+#include "cli/cli_text.h"
 #include "control/daos/daos_backup.h"
 #include "control/daos/daos_cont_cmd.h"
 #include "control/daos/daos_workers.h"

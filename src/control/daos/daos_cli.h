@@ -6,7 +6,7 @@
 #include <jansson.h>
 #include <limits.h>
 
-#include "control/common/cli.h"
+#include "cli/cli.h"
 
 struct daos_cli {
 	bool          inited;

@@ -8,7 +8,7 @@
 
 #include "base/hlc.h"
 #include "base/moment.h"
-#include "control/common/cli_interrupt.h"
+#include "cli/cli_interrupt.h"
 #include "control/daos/daos_fs_cmd.h"
 #include "control/daos/daos_moment.h"
 #include "control/daos/daos_path_text.h"

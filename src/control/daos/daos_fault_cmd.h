@@ -2,6 +2,6 @@
 /** daos faults. */
 #pragma once
 
-#include "control/common/cli.h"
+#include "cli/cli.h"
 
 extern const struct cli_cmd daos_fault_cmds[];

@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "base/errno_map.h"
-#include "control/common/cli_number.h"
+#include "cli/cli_number.h"
 #include "control/daos/daos_cont_cmd.h"
 #include "control/daos/daos_export.h"
 #include "control/daos/daos_follow_metrics.h"

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/util.h"
-#include "control/common/cli_text.h"
+#include "cli/cli_text.h"
 #include "control/daos/daos_health_cmd.h"
 
 #define ARG_NR_MAX 32

@@ -3,7 +3,7 @@
 
 #include <time.h>
 #include "base/prop_table.h"
-#include "control/common/cli_text.h"
+#include "cli/cli_text.h"
 
 #define TIME_BYTES 32
 

@@ -7,7 +7,7 @@
 
 #include "base/rank_list.h"
 #include "base/util.h"
-#include "control/common/cli_text.h"
+#include "cli/cli_text.h"
 #include "control/common/ctl_json.h"
 #include "control/common/pool_print.h"
 #include "control/daos/daos_attr_cmd.h"

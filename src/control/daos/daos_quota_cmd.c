@@ -12,7 +12,7 @@
 #include <sys/statvfs.h>
 
 #include "base/util.h"
-#include "control/common/cli_text.h"
+#include "cli/cli_text.h"
 #include "control/daos/daos_fs_cmd.h"
 
 #define CELL_BYTES 32

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "base/rank_list.h"
-#include "control/common/cli_text.h"
+#include "cli/cli_text.h"
 
 static bool
 runs(const struct daos_sys_info *sys, d_rank_t rank)

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "control/common/cli_text.h"
+#include "cli/cli_text.h"
 #include "control/common/ctl_json.h"
 #include "control/daos/daos_cont_cmd.h"
 #include "control/daos/daos_moment.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "control/common/cli_text.h"
+#include "cli/cli_text.h"
 #include "control/common/pool_print.h"
 #include "control/daos/daos_pool_cmd.h"
 

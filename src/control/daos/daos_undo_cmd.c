@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 
 #include "base/errno_map.h"
-#include "control/common/cli_interrupt.h"
-#include "control/common/cli_text.h"
+#include "cli/cli_interrupt.h"
+#include "cli/cli_text.h"
 #include "control/daos/daos_cont_cmd.h"
 #include "control/daos/daos_moment.h"
 #include "control/daos/daos_place.h"

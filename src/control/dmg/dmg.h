@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-#include "control/common/cli.h"
+#include "cli/cli.h"
 #include "control/common/ctl_http.h"
 
 struct dmg {

@@ -7,8 +7,8 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "control/common/cli_text.h"
-#include "control/common/ctl_password.h"
+#include "cli/cli_text.h"
+#include "control/pki/ctl_password.h"
 #include "control/dmg/dmg.h"
 
 /** A line of stdin, without an echo on a terminal. false: there is none, or it is too long. */

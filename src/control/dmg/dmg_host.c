@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/util.h"
-#include "control/common/ctl_generate.h"
+#include "control/config/ctl_generate.h"
 #include "control/common/ctl_support.h"
 #include "control/dmg/dmg.h"
 

@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-#include "control/common/cli.h"
+#include "cli/cli.h"
 
 /**
  * Returns the document that the running command prints for @response, which is taken. The members of the reply stay, unless public

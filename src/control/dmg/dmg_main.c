@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "control/common/cli_text.h"
+#include "cli/cli_text.h"
 #include "control/common/ctl_hostlist.h"
 #include "control/dmg/dmg.h"
 #include "control/dmg/dmg_json.h"

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "control/common/cli_number.h"
-#include "control/common/cli_text.h"
+#include "cli/cli_number.h"
+#include "cli/cli_text.h"
 #include "control/common/ctl_acl.h"
 #include "control/common/pool_print.h"
 #include "control/dmg/dmg.h"

@@ -3,7 +3,7 @@
 #include <daos_errno.h>
 
 #include "base/util.h"
-#include "control/common/cli_text.h"
+#include "cli/cli_text.h"
 #include "control/dmg/dmg.h"
 
 const struct cli_opt dmg_pool_grow_opts[] = {

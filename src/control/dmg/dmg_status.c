@@ -3,8 +3,8 @@
 #include <daos_errno.h>
 #include <string.h>
 
-#include "control/common/cli_text.h"
-#include "control/common/ctl_cert.h"
+#include "cli/cli_text.h"
+#include "control/pki/ctl_cert.h"
 #include "control/dmg/dmg.h"
 
 #define ALIVE_MS       4000

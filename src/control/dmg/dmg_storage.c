@@ -6,8 +6,8 @@
 #include <time.h>
 
 #include "base/util.h"
-#include "control/common/cli_number.h"
-#include "control/common/cli_text.h"
+#include "cli/cli_number.h"
+#include "cli/cli_text.h"
 #include "control/dmg/dmg.h"
 #include "platform/platform.h"
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/util.h"
-#include "control/common/cli_text.h"
+#include "cli/cli_text.h"
 #include "control/common/pool_print.h"
 #include "control/dmg/dmg.h"
 #include "control/dmg/dmg_json.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/util.h"
-#include "control/common/cli_text.h"
+#include "cli/cli_text.h"
 #include "control/dmg/dmg.h"
 
 /** {"ranks", "hosts"}: one of them has to be given. NULL: said what is wrong, with @ret_rc. */

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "control/common/cli_text.h"
+#include "cli/cli_text.h"
 #include "control/common/ctl_addr.h"
 #include "control/common/ctl_metrics.h"
 #include "control/dmg/dmg.h"

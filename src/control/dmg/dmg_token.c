@@ -3,8 +3,8 @@
 #include <daos_errno.h>
 #include <time.h>
 
-#include "control/common/cli_text.h"
-#include "control/common/ctl_token.h"
+#include "cli/cli_text.h"
+#include "control/pki/ctl_token.h"
 #include "control/dmg/dmg.h"
 
 static const char *

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "base/util.h"
-#include "control/common/cli_text.h"
+#include "cli/cli_text.h"
 #include "control/dmg/dmg.h"
 
 #define LOOK_MS      300

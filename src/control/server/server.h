@@ -20,7 +20,7 @@
 #include "control/common/ctl_http.h"
 #include "control/server/server_config.h"
 #include "na/auth/na_ticket.h"
-#include "control/server/server_replicas.h"
+#include "control/server/sysdb/server_replicas.h"
 #include "drpc/mgmt.pb-c.h"
 
 struct drpc_listener;

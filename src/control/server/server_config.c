@@ -8,11 +8,11 @@
 #include <strings.h>
 
 #include "base/util.h"
-#include "control/common/cli_text.h"
+#include "cli/cli_text.h"
 #include "control/common/ctl_addr.h"
-#include "control/common/ctl_nvme.h"
+#include "control/hardware/ctl_nvme.h"
 #include "control/server/server_config.h"
-#include "control/server/server_db.h"
+#include "control/server/sysdb/server_db.h"
 #include "na/auth/na_ticket.h"
 
 /** Streams of an engine besides targets and helpers: the one that serves the system, and SWIM's. */

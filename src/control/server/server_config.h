@@ -2,7 +2,7 @@
 /** daos_server.yml: keys of public DAOS; those that concern hardware we do without are accepted and have no effect. */
 #pragma once
 
-#include "control/common/ctl_config.h"
+#include "control/config/ctl_config.h"
 #include "control/server/server_fabric.h"
 
 /** When a device is faulty by itself. */

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "control/common/ctl_addr.h"
-#include "control/server/server_db.h"
-#include "control/server/server_known.h"
+#include "control/server/sysdb/server_db.h"
+#include "control/server/pools/server_known.h"
 #include "platform/platform.h"
 
 /** {addr: [ranks]} of the selected members, grouped by host. */

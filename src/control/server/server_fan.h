@@ -2,7 +2,7 @@
 /** One method on each host that has some of the selected ranks, on all hosts at once. */
 #pragma once
 
-#include "control/server/server_select.h"
+#include "control/server/members/server_select.h"
 
 struct server_fan {
 	const char              *method, *action; /**< @action: as results name it */

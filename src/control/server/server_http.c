@@ -17,8 +17,8 @@
 #include "control/common/ctl_admission.h"
 #include "control/common/ctl_peer.h"
 #include "control/server/server.h"
-#include "control/server/server_tls.h"
-#include "control/server/server_ms_hosts.h"
+#include "control/server/setup/server_tls.h"
+#include "control/server/sysdb/server_ms_hosts.h"
 
 #define BODY_MAX       (16u << 20)
 #define AGENT_BODY_MAX (64u << 10)

@@ -11,8 +11,8 @@
 #include <string.h>
 
 #include "control/common/ctl_http.h"
-#include "control/server/server_db.h"
-#include "control/server/server_lead.h"
+#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_lead.h"
 #include "drpc/drpc.h"
 
 #define TIMEOUT_S_MAX 600

@@ -10,7 +10,7 @@
 
 #include "base/util.h"
 #include "control/agent/agent_attach.h"
-#include "control/server/server_attach.h"
+#include "control/server/members/server_attach.h"
 #include "control_file.h"
 
 static const char three_providers[] = "name: alpha\n"

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "base/util.h"
-#include "control/common/cli.h"
+#include "cli/cli.h"
 
 #define WORDS_MAX 160
 

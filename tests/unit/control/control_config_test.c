@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "base/util.h"
-#include "control/common/ctl_config.h"
+#include "control/config/ctl_config.h"
 #include "control_file.h"
 
 struct world {

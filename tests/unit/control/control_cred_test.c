@@ -9,8 +9,8 @@
 #include <daos_errno.h>
 #include <stdio.h>
 #include <unistd.h>
-#include "control/common/ctl_cred.h"
-#include "control/server/server_cert.h"
+#include "control/pki/ctl_cred.h"
+#include "control/server/setup/server_cert.h"
 
 #define OTHER_UID 54321u
 

@@ -7,8 +7,8 @@
 #include <unistd.h>
 #include <cmocka.h>
 #include "base/util.h"
-#include "control/common/ctl_disk_name.h"
-#include "control/common/ctl_generate.h"
+#include "control/hardware/ctl_disk_name.h"
+#include "control/config/ctl_generate.h"
 
 static void
 the_best_link_is_chosen(void **state)

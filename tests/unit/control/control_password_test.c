@@ -8,7 +8,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "control/common/ctl_password.h"
+#include "control/pki/ctl_password.h"
 
 static void
 a_password_and_its_hash(void **state)

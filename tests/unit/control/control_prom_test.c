@@ -10,7 +10,7 @@
 #include <daos_errno.h>
 #include "base/telemetry.h"
 #include "control/common/ctl_metrics.h"
-#include "control/server/server_prom.h"
+#include "control/server/host/server_prom.h"
 
 static uint64_t
 zero_ns(void)

@@ -6,9 +6,9 @@
 #include <cmocka.h>
 #include <daos_errno.h>
 #include <stdlib.h>
-#include "control/server/server_arbiter.h"
-#include "control/server/server_db.h"
-#include "control/server/server_survival.h"
+#include "control/server/pools/server_arbiter.h"
+#include "control/server/sysdb/server_db.h"
+#include "control/server/pools/server_survival.h"
 #include "raft/raft.h"
 
 #define CONF 7 /* the entry that made rank 1 the mirror of rank 0 */

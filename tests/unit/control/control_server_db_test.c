@@ -14,7 +14,7 @@
 #include <cmocka.h>
 
 #include "base/util.h"
-#include "control/server/server_db.h"
+#include "control/server/sysdb/server_db.h"
 #include "control_file.h"
 #include "platform/platform.h"
 

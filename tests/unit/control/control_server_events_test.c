@@ -6,10 +6,10 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "control/server/server_db.h"
-#include "control/server/server_events.h"
-#include "control/server/server_known.h"
-#include "control/server/server_lead.h"
+#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_events.h"
+#include "control/server/pools/server_known.h"
+#include "control/server/sysdb/server_lead.h"
 
 /* Not called: events are added here, not raised. */
 bool

@@ -8,9 +8,9 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "control/server/server_db.h"
-#include "control/server/server_found.h"
-#include "control/server/server_log.h"
+#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_found.h"
+#include "control/server/sysdb/server_log.h"
 #include "control_file.h"
 
 #define GROUP "00000000-0000-4000-8000-0000000000aa"

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "control/server/server_group.h"
+#include "control/server/members/server_group.h"
 
 static json_t *
 parse(const char *text)

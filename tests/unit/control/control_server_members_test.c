@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "base/util.h"
-#include "control/server/server_members.h"
+#include "control/server/members/server_members.h"
 
 #define RANK_NR_MAX 16
 #define INCARNATION 100

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "control/server/server_notes.h"
+#include "control/server/host/server_notes.h"
 
 static const char *
 line(const json_t *notes, size_t i)

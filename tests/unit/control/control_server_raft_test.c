@@ -15,9 +15,9 @@
 #include <unistd.h>
 #include <cmocka.h>
 
-#include "control/server/server_db.h"
-#include "control/server/server_message.h"
-#include "control/server/server_raft.h"
+#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_message.h"
+#include "control/server/sysdb/server_raft.h"
 #include "control_file.h"
 #include "platform/platform.h"
 

@@ -8,8 +8,8 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "control/common/ctl_config.h"
-#include "control/common/ctl_yaml_limits.h"
+#include "control/config/ctl_config.h"
+#include "control/config/ctl_yaml_limits.h"
 
 /** @wanted  a part of the message; NULL: the text is within the limits */
 static void

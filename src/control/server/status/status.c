@@ -5,9 +5,9 @@
 #include <daos_errno.h>
 #include <stdlib.h>
 
-#include "control/server/server_db.h"
-#include "control/server/server_lead.h"
-#include "control/server/server_prom.h"
+#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_lead.h"
+#include "control/server/host/server_prom.h"
 #include "platform/platform.h"
 
 #define REFRESH_NS     (10 * NSEC_PER_SEC)

@@ -9,9 +9,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "control/server/server_db.h"
-#include "control/server/server_ms_hosts.h"
-#include "control/server/server_witness.h"
+#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_ms_hosts.h"
+#include "control/server/members/server_witness.h"
 #include "control/server/status/status.h"
 #include "control/server/status/status_calls.h"
 #include "platform/platform.h"

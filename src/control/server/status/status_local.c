@@ -7,12 +7,12 @@
 #include <unistd.h>
 
 #include "base/telemetry.h"
-#include "control/common/ctl_cert.h"
-#include "control/server/server_db.h"
-#include "control/server/server_db_copy.h"
-#include "control/server/server_lead.h"
-#include "control/server/server_pool_call.h"
-#include "control/server/server_tls.h"
+#include "control/pki/ctl_cert.h"
+#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_db_copy.h"
+#include "control/server/sysdb/server_lead.h"
+#include "control/server/pools/server_pool_call.h"
+#include "control/server/setup/server_tls.h"
 #include "control/server/status/status.h"
 #include "control/server/status/status_calls.h"
 #include "drpc/drpc_modules.h"

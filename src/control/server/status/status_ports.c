@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "control/common/ctl_addr.h"
-#include "control/server/server_db.h"
-#include "control/server/server_witness.h"
+#include "control/server/sysdb/server_db.h"
+#include "control/server/members/server_witness.h"
 #include "control/server/status/status.h"
 #include "platform/platform.h"
 

@@ -5,7 +5,7 @@
 #include <stdarg.h>
 #include <string.h>
 
-#include "control/common/ctl_cert.h"
+#include "control/pki/ctl_cert.h"
 #include "placement/pl_class.h"
 
 #define CLOCK_LIMIT_MS   1000

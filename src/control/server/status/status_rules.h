@@ -8,7 +8,7 @@
 #include <jansson.h>
 
 #include "bio/bio_fault.h"
-#include "control/server/server_members.h"
+#include "control/server/members/server_members.h"
 
 #define STATUS_NO_RANK UINT32_MAX
 

@@ -1,0 +1,7 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+ctl_sources += files(
+  'ctl_cert.c',
+  'ctl_password.c',
+  'ctl_pki.c',
+  'ctl_token.c',
+)

@@ -1,0 +1,374 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * What engines ask, over <socket_dir>/daos_server.sock: they are ready, who serves a pool, whether a
+ * credential is genuine. One thread; questions for the MS on another host go out from it.
+ */
+#include <daos_errno.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "control/pki/ctl_cred.h"
+#include "control/server/server.h"
+#include "control/server/pools/server_arbiter.h"
+#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_events.h"
+#include "control/server/pools/server_known.h"
+#include "control/server/pools/server_pool_call.h"
+#include "control/server/pools/server_pool_service.h"
+#include "control/server/setup/server_tls.h"
+#include "drpc/drpc.h"
+#include "platform/platform.h"
+
+#define PATIENCE_MS 3000 /* with an election, while other engines' questions wait */
+
+static void
+reply_status(struct drpc_request *req, int status)
+{
+	Mgmt__DaosResp resp = MGMT__DAOS_RESP__INIT;
+
+	resp.status = status;
+	drpc_reply_msg(req, &resp.base);
+}
+
+static void
+on_ready(struct server *srv, struct drpc_request *req)
+{
+	Mgmt__NotifyReadyReq *msg = mgmt__notify_ready_req__unpack(NULL, req->body_bytes, req->body);
+	int                   rc;
+
+	if (msg == NULL) {
+		drpc_reply(req, DRPC__STATUS__FAILED_UNMARSHAL_PAYLOAD, NULL, 0);
+		return;
+	}
+	pthread_mutex_lock(&srv->lock);
+	rc = server_engine_ready(srv, msg);
+	pthread_mutex_unlock(&srv->lock);
+	mgmt__notify_ready_req__free_unpacked(msg, NULL);
+	reply_status(req, rc);
+}
+
+/** @id label or UUID. */
+static void
+find_pool(struct server *srv, struct drpc_request *req, const char *id)
+{
+	Mgmt__GetPoolSvcResp resp = MGMT__GET_POOL_SVC_RESP__INIT;
+	struct answer        a = {0};
+	json_t              *reps;
+	uint32_t             ranks[64];
+	size_t               i;
+
+	resp.status = server_known_find(srv, id, &a);
+	if (resp.status == 0) {
+		reps = json_object_get(a.response, "svc_reps");
+		resp.uuid = (char *)db_str(a.response, "uuid");
+		resp.n_svc_reps = MIN_OF(json_array_size(reps), ARRAY_NR(ranks));
+		for (i = 0; i < resp.n_svc_reps; i++)
+			ranks[i] = (uint32_t)json_integer_value(json_array_get(reps, i));
+		resp.svc_reps = ranks;
+		resp.svc_epoch = arbiter_epoch(a.response);
+		resp.mirror = arbiter_mirror(a.response);
+		resp.has_mirror = resp.mirror != MGMT_NO_MIRROR;
+	}
+	drpc_reply_msg(req, &resp.base);
+	json_decref(a.response);
+}
+
+static void
+on_pool_svc(struct server *srv, struct drpc_request *req)
+{
+	Mgmt__GetPoolSvcReq *msg = mgmt__get_pool_svc_req__unpack(NULL, req->body_bytes, req->body);
+
+	if (msg == NULL) {
+		drpc_reply(req, DRPC__STATUS__FAILED_UNMARSHAL_PAYLOAD, NULL, 0);
+		return;
+	}
+	find_pool(srv, req, msg->uuid);
+	mgmt__get_pool_svc_req__free_unpacked(msg, NULL);
+}
+
+static void
+on_pool_label(struct server *srv, struct drpc_request *req)
+{
+	Mgmt__PoolFindByLabelReq *msg = mgmt__pool_find_by_label_req__unpack(NULL, req->body_bytes, req->body);
+
+	if (msg == NULL) {
+		drpc_reply(req, DRPC__STATUS__FAILED_UNMARSHAL_PAYLOAD, NULL, 0);
+		return;
+	}
+	find_pool(srv, req, msg->label);
+	mgmt__pool_find_by_label_req__free_unpacked(msg, NULL);
+}
+
+static void
+on_svc_claim(struct server *srv, struct drpc_request *req)
+{
+	Mgmt__PoolSvcClaimReq *msg = mgmt__pool_svc_claim_req__unpack(NULL, req->body_bytes, req->body);
+	Mgmt__PoolSvcClaimResp resp = MGMT__POOL_SVC_CLAIM_RESP__INIT;
+
+	if (msg == NULL) {
+		drpc_reply(req, DRPC__STATUS__FAILED_UNMARSHAL_PAYLOAD, NULL, 0);
+		return;
+	}
+	server_claim_forward(srv, msg, &resp);
+	mgmt__pool_svc_claim_req__free_unpacked(msg, NULL);
+	drpc_reply_msg(req, &resp.base);
+}
+
+static void
+on_list_pools(struct server *srv, struct drpc_request *req)
+{
+	Mgmt__ListPoolsResp  resp = MGMT__LIST_POOLS_RESP__INIT;
+	struct answer        a = {0};
+	json_t                    *pools, *reps;
+	Mgmt__ListPoolsResp__Pool *all = NULL, **ptrs = NULL;
+	uint32_t             ranks[64];
+	size_t               i, k;
+
+	resp.status = server_known_find(srv, NULL, &a);
+	pools = json_object_get(a.response, "pools");
+	all = calloc(json_array_size(pools) + 1, sizeof(*all));
+	ptrs = calloc(json_array_size(pools) + 1, sizeof(*ptrs));
+	for (i = 0; resp.status == 0 && all != NULL && ptrs != NULL && i < json_array_size(pools); i++) {
+		const json_t *p = json_array_get(pools, i);
+
+		mgmt__list_pools_resp__pool__init(&all[i]);
+		all[i].uuid = (char *)db_str(p, "uuid");
+		all[i].label = (char *)db_str(p, "label");
+		reps = json_object_get(p, "svc_reps");
+		all[i].n_svc_reps = MIN_OF(json_array_size(reps), ARRAY_NR(ranks));
+		all[i].svc_reps = calloc(all[i].n_svc_reps + 1, sizeof(uint32_t));
+		for (k = 0; all[i].svc_reps != NULL && k < all[i].n_svc_reps; k++)
+			all[i].svc_reps[k] = (uint32_t)json_integer_value(json_array_get(reps, k));
+		ptrs[i] = &all[i];
+		resp.n_pools = i + 1;
+	}
+	resp.pools = ptrs;
+	drpc_reply_msg(req, &resp.base);
+	for (i = 0; i < resp.n_pools; i++)
+		free(all[i].svc_reps);
+	free(all);
+	free(ptrs);
+	json_decref(a.response);
+}
+
+/** A credential is genuine when a certificate of our CA signed it (ctl_cred_check()); unsigned ones pass when insecure is allowed. */
+static void
+on_validate(struct server *srv, struct drpc_request *req)
+{
+	Auth__ValidateCredReq *msg = auth__validate_cred_req__unpack(NULL, req->body_bytes, req->body);
+	Auth__ValidateCredResp resp = AUTH__VALIDATE_CRED_RESP__INIT;
+
+	if (msg == NULL || msg->cred == NULL || msg->cred->token == NULL) {
+		if (msg != NULL)
+			auth__validate_cred_req__free_unpacked(msg, NULL);
+		drpc_reply(req, DRPC__STATUS__FAILED_UNMARSHAL_PAYLOAD, NULL, 0);
+		return;
+	}
+	if (!srv->cfg->transport_config.allow_insecure)
+		resp.status = ctl_cred_check(msg->cred, server_tls_pem()->ca, geteuid());
+	if (resp.status == 0 && srv->secrets.level != NA_SECURE_NONE) /* its user may have left a group since */
+		resp.status = ctl_cred_check_age(msg->cred, NA_AGENT_KEY_LIFE_S);
+	if (resp.status == 0)
+		resp.token = msg->cred->token;
+	drpc_reply_msg(req, &resp.base);
+	auth__validate_cred_req__free_unpacked(msg, NULL);
+}
+
+/** An engine is to be a client: it is the user it runs as, which is ours. The socket lets nobody else ask. */
+static void
+on_engine_creds(struct server *srv, struct drpc_request *req)
+{
+	struct ctl_cred_maker maker = {.host = srv->addr, .origin = "server"};
+
+	if (!srv->cfg->transport_config.allow_insecure) {
+		const struct server_tls_pem *pem = server_tls_pem();
+
+		maker.key_pem = pem->key;
+		maker.cert_pem = pem->cert;
+	}
+	ctl_cred_reply(req, geteuid(), getegid(), &maker);
+}
+
+/** Of the engine here that has @rank. 0: there is none. */
+static uint64_t
+own_incarnation(struct server *srv, uint32_t rank)
+{
+	uint64_t incarnation = 0;
+
+	pthread_mutex_lock(&srv->lock);
+	for (uint32_t i = 0; i < srv->cfg->engines_count; i++)
+		if (srv->engines[i].rank == rank && srv->engines[i].state == ENGINE_JOINED)
+			incarnation = srv->engines[i].incarnation;
+	pthread_mutex_unlock(&srv->lock);
+	return incarnation;
+}
+
+/** Tell the management service that a rank is dead. */
+static int
+report_dead(struct server *srv, const Mgmt__ClusterEventReq *msg)
+{
+	struct answer a = {0};
+	json_t       *ask =
+		json_pack("{s:I, s:I, s:I, s:I}", "rank", (json_int_t)msg->rank, "by", (json_int_t)msg->reporter, "incarnation",
+			  (json_int_t)msg->incarnation, "by_incarnation", (json_int_t)own_incarnation(srv, msg->reporter));
+	int           rc = ask != NULL ? server_ms_try(srv, "system/dead", ask, PATIENCE_MS, &a) : -DER_NOMEM;
+
+	json_decref(ask);
+	json_decref(a.response);
+	return rc;
+}
+
+/** Tell the management service who has a pool's service. */
+static int
+report_replicas(struct server *srv, const Mgmt__ClusterEventReq *msg)
+{
+	struct answer a = {0};
+	json_t       *ask = json_pack("{s:s, s:o}", "uuid", msg->pool_uuid, "svc_reps", pool_ranks_json(msg->svc_reps, msg->n_svc_reps));
+	int           rc = ask != NULL ? server_ms_call(srv, "pool/replicas", ask, &a) : -DER_NOMEM;
+
+	json_decref(ask);
+	json_decref(a.response);
+	return rc;
+}
+
+int
+method_pool_replicas(struct server *srv, json_t *req, struct answer *a)
+{
+	json_t *reps = json_object_get(req, "svc_reps"), *pool;
+	bool    changed = false;
+	int     rc = 0;
+
+	pthread_mutex_lock(&srv->lock);
+	pool = server_db_pool(srv->db, db_str(req, "uuid"));
+	if (json_array_size(reps) > 0 && pool != NULL && !json_equal(json_object_get(pool, "svc_reps"), reps)) {
+		json_object_set(pool, "svc_reps", reps);
+		rc = server_db_save(srv->db);
+		if (rc != 0) /* A repeated report finds no difference any more. */
+			server_known_save(srv);
+		server_known_tell(srv);
+		changed = rc == 0;
+	}
+	pthread_mutex_unlock(&srv->lock);
+	if (changed)
+		server_event(srv,
+			     &(struct server_event){"pool_replicas_updated", SEVERITY_NOTICE, .state_change = true,
+						    .pool = db_str(req, "uuid")},
+			     "the pool service now has %zu replicas, on a different set of ranks", json_array_size(reps));
+	return rc == 0 ? 0 : answer_fail(a, rc, "the system database cannot be written: %s", d_errdesc(rc));
+}
+
+/** What needs no decision. */
+static void
+pass_on(struct server *srv, const Mgmt__ClusterEventReq *msg)
+{
+	struct server_event event = {.id = msg->id,
+				     .severity = msg->severity,
+				     .state_change = msg->state_change,
+				     .of_rank = msg->rank != NO_RANK,
+				     .rank = msg->rank,
+				     .incarnation = msg->incarnation,
+				     .pool = msg->pool_uuid,
+				     .hwid = msg->hwid,
+				     .at_ns = msg->timestamp_ns};
+
+	server_event(srv, &event, "%s", msg->msg);
+}
+
+static void
+on_event(struct server *srv, struct drpc_request *req)
+{
+	Mgmt__ClusterEventReq *msg = mgmt__cluster_event_req__unpack(NULL, req->body_bytes, req->body);
+	int                    rc = 0;
+
+	if (msg == NULL) {
+		drpc_reply(req, DRPC__STATUS__FAILED_UNMARSHAL_PAYLOAD, NULL, 0);
+		return;
+	}
+	if (strcmp(msg->id, "pool_replicas_updated") == 0) {
+		rc = report_replicas(srv, msg); /* often nothing new */
+	} else if (strcmp(msg->id, "swim_rank_dead") == 0) {
+		rc = report_dead(srv, msg);
+		server_say("rank %u: %s", msg->reporter, msg->msg); /* an event of the system is the first report alone */
+	} else {
+		pass_on(srv, msg);
+	}
+	mgmt__cluster_event_req__free_unpacked(msg, NULL);
+	reply_status(req, rc);
+}
+
+static const struct {
+	int   module, method;
+	void (*run)(struct server *srv, struct drpc_request *req);
+} upcalls[] = {
+	{DRPC_MODULE_SRV, DRPC_METHOD_SRV_NOTIFY_READY, on_ready},
+	{DRPC_MODULE_SRV, DRPC_METHOD_SRV_GET_POOL_SVC, on_pool_svc},
+	{DRPC_MODULE_SRV, DRPC_METHOD_SRV_POOL_FIND_BYLABEL, on_pool_label},
+	{DRPC_MODULE_SRV, DRPC_METHOD_SRV_LIST_POOLS, on_list_pools},
+	{DRPC_MODULE_SRV, DRPC_METHOD_SRV_POOL_SVC_CLAIM, on_svc_claim},
+	{DRPC_MODULE_SRV, DRPC_METHOD_SRV_CLUSTER_EVENT, on_event},
+	{DRPC_MODULE_SEC, DRPC_METHOD_SEC_VALIDATE_CREDS, on_validate},
+	{DRPC_MODULE_SEC, DRPC_METHOD_SEC_ENGINE_CREDS, on_engine_creds},
+};
+
+static void
+dispatch(struct drpc_request *req, void *arg)
+{
+	size_t i;
+	bool   module = false;
+
+	for (i = 0; i < ARRAY_NR(upcalls); i++) {
+		module = module || upcalls[i].module == req->module;
+		if (upcalls[i].module == req->module && upcalls[i].method == req->method) {
+			upcalls[i].run(arg, req);
+			return;
+		}
+	}
+	drpc_reply(req, module ? DRPC__STATUS__UNKNOWN_METHOD : DRPC__STATUS__UNKNOWN_MODULE, NULL, 0);
+}
+
+static void
+upcall_thread(void *arg)
+{
+	struct server *srv = arg;
+	struct pollfd  fds[2] = {{.fd = drpc_listener_fd(srv->listener), .events = POLLIN}, {.fd = srv->wake_fd, .events = POLLIN}};
+
+	while (!(fds[1].revents & POLLIN)) {
+		if (poll(fds, 2, -1) > 0 && (fds[0].revents & POLLIN))
+			drpc_progress(srv->listener, 0);
+	}
+}
+
+int
+server_upcalls_start(struct server *srv)
+{
+	char path[4200];
+	int  rc;
+
+	snprintf(path, sizeof(path), "%s/daos_server.sock", srv->cfg->socket_dir);
+	rc = drpc_listen(path, 0600, dispatch, srv, &srv->listener);
+	if (rc != 0) {
+		server_say("cannot listen on %s: %s; %s", path, d_errdesc(rc),
+			   rc == -DER_ALREADY ? "another daos_server is running with this socket_dir"
+					      : "check socket_dir and its permissions");
+		return rc;
+	}
+	srv->wake_fd = eventfd(0, EFD_CLOEXEC);
+	if (srv->wake_fd < 0)
+		return -DER_NOMEM;
+	return plat_thread_create("drpc", upcall_thread, srv, &srv->drpc_thread);
+}
+
+void
+server_upcalls_stop(struct server *srv)
+{
+	if (srv->drpc_thread != NULL) {
+		eventfd_write(srv->wake_fd, 1);
+		plat_thread_join(srv->drpc_thread);
+		srv->drpc_thread = NULL;
+	}
+	drpc_listener_close(srv->listener);
+	srv->listener = NULL;
+}

@@ -1,0 +1,12 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+server_sources += files(
+  'server_attach.c',
+  'server_exclude.c',
+  'server_group.c',
+  'server_leave.c',
+  'server_members.c',
+  'server_ms.c',
+  'server_remove.c',
+  'server_select.c',
+  'server_witness.c',
+)

@@ -1,0 +1,411 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+#include "control/server/members/server_remove.h"
+
+#include <daos_errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/cli_text.h"
+#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_events.h"
+#include "control/server/pools/server_known.h"
+#include "control/server/sysdb/server_ms_move.h"
+#include "control/server/host/server_notes.h"
+#include "control/server/pools/server_pool_call.h"
+#include "control/server/members/server_select.h"
+#include "drpc/drpc_modules.h"
+
+struct removal {
+	struct server    *srv;
+	struct rank_array ranks, down; /**< `down` are those whose engines do not run */
+	json_t           *hosts;       /**< {address: true} of the hosts that keep no rank */
+	json_t           *pools;       /**< copies of all records */
+	bool              force, all_barred;
+	char              waits_for[1024];
+};
+
+static bool
+contains_rank(const uint32_t *ranks, size_t nr, uint64_t rank)
+{
+	for (size_t i = 0; i < nr; i++)
+		if (ranks[i] == rank)
+			return true;
+	return false;
+}
+
+/* ---- ranks that were removed ---- */
+
+bool
+server_rank_is_removed(struct server *srv, uint32_t rank)
+{
+	json_t *record;
+	size_t  i;
+
+	json_array_foreach(json_object_get(server_db_doc(srv->db), "removed"), i, record)
+		if (db_int(record, "rank") == rank)
+			return true;
+	return false;
+}
+
+bool
+server_storage_is_removed(struct server *srv, const char *uuid)
+{
+	json_t *record;
+	size_t  i;
+
+	json_array_foreach(json_object_get(server_db_doc(srv->db), "removed"), i, record)
+		if (strcmp(db_str(record, "uuid"), uuid) == 0)
+			return true;
+	return false;
+}
+
+void
+server_hide_removed(struct server *srv, Mgmt__PoolQueryResp *query)
+{
+	uint32_t rank_targets = query->total_targets / MAX_OF(query->total_engines, 1U);
+	size_t   kept_nr = 0;
+
+	pthread_mutex_lock(&srv->lock);
+	for (size_t i = 0; i < query->n_disabled_ranks; i++) {
+		uint32_t rank = query->disabled_ranks[i];
+
+		if (!server_rank_is_removed(srv, rank) || !contains_rank(query->vacated_ranks, query->n_vacated_ranks, rank)) {
+			query->disabled_ranks[kept_nr++] = rank;
+			continue;
+		}
+		query->total_engines--;
+		query->total_targets -= rank_targets;
+		query->disabled_targets -= rank_targets;
+	}
+	pthread_mutex_unlock(&srv->lock);
+	query->n_disabled_ranks = kept_nr;
+}
+
+/* ---- the pools ---- */
+
+/** What a pool has to do next about one rank. */
+enum departure {
+	DEPARTURE_DONE,
+	DEPARTURE_DRAIN,
+	DEPARTURE_EXCLUDE, /**< the rank has failed, so its data is rebuilt from the other replicas */
+	DEPARTURE_GIVE_UP, /**< the rebuild is over, but the pool still expects the data that has no redundancy */
+	DEPARTURE_NR,
+};
+
+static enum departure
+departure_of(const struct removal *rm, const Mgmt__PoolQueryResp *query, uint32_t rank)
+{
+	if (contains_rank(query->enabled_ranks, query->n_enabled_ranks, rank))
+		return contains_rank(rm->down.v, rm->down.n, rank) ? DEPARTURE_EXCLUDE : DEPARTURE_DRAIN;
+	if (!contains_rank(query->disabled_ranks, query->n_disabled_ranks, rank) ||
+	    contains_rank(query->vacated_ranks, query->n_vacated_ranks, rank))
+		return DEPARTURE_DONE;
+	return contains_rank(query->rebuilt_ranks, query->n_rebuilt_ranks, rank) ? DEPARTURE_GIVE_UP : DEPARTURE_EXCLUDE;
+}
+
+static int
+start_departure(struct removal *rm, const json_t *pool, enum departure departure, const struct rank_array *ranks, struct answer *a)
+{
+	json_t *req;
+	int     rc;
+
+	if (departure != DEPARTURE_DRAIN && !rm->force)
+		return answer_fail(
+			a, -DER_NO_PERM,
+			"pool %s: rank %u is out of service, so it cannot be drained. Bring it back, or use --force to rebuild "
+			"its data from the other replicas and to give up its data without redundancy",
+			db_str(pool, "label"), ranks->v[0]);
+	req = json_pack("{s:s, s:o, s:b}", "id", db_str(pool, "uuid"), "ranks", pool_ranks_json(ranks->v, ranks->n), "force",
+			departure == DEPARTURE_GIVE_UP);
+	rc = departure == DEPARTURE_DRAIN ? method_pool_drain(rm->srv, req, a) : method_pool_exclude(rm->srv, req, a);
+	json_decref(req);
+	json_decref(a->response);
+	a->response = NULL;
+	if (rc == -DER_RF && departure == DEPARTURE_EXCLUDE)
+		answer_fail(a, rc,
+			    "pool %s has too little redundancy to do without rank %u: bring it back, or see `dmg pool accept-loss`",
+			    db_str(pool, "label"), ranks->v[0]);
+	return rc;
+}
+
+/** Notes what the pool is doing. Errors: BUSY it waits for an administrator */
+static int
+note_progress(struct removal *rm, const json_t *pool, const Mgmt__PoolQueryResp *query, struct answer *a)
+{
+	json_t     *notes = server_notes_pool(query->outlook, db_str(pool, "label"), "");
+	const char *note = json_string_value(json_array_get(notes, query->verdict != 0 ? json_array_size(notes) - 1 : 0));
+
+	snprintf(rm->waits_for, sizeof(rm->waits_for), "pool %s: %s", db_str(pool, "label"),
+		 note != NULL ? note : "its data is moving");
+	json_decref(notes);
+	return query->verdict != 0 || query->next == POOL_QUERY_NEXT_WAITS ? answer_fail(a, -DER_BUSY, "%s", rm->waits_for) : 0;
+}
+
+/** A service keeps one absent voter if no rank is free to replace it (pool/pool_svc_plan.c). The others are a majority then. */
+static bool
+service_has_left(const struct removal *rm, const Mgmt__PoolQueryResp *query)
+{
+	size_t leaving_nr = 0, enabled_nr = 0;
+
+	for (size_t i = 0; i < query->n_svc_reps; i++) {
+		leaving_nr += contains_rank(rm->ranks.v, rm->ranks.n, query->svc_reps[i]);
+		enabled_nr += contains_rank(query->enabled_ranks, query->n_enabled_ranks, query->svc_reps[i]);
+	}
+	return leaving_nr == 0 || (leaving_nr == 1 && enabled_nr == query->n_enabled_ranks && 2 * enabled_nr > query->n_svc_reps);
+}
+
+static int
+advance_pool(struct removal *rm, const json_t *pool, const Mgmt__PoolQueryResp *query, struct answer *a)
+{
+	struct rank_array *ranks = calloc(DEPARTURE_NR, sizeof(*ranks));
+	int                rc = 0;
+
+	if (ranks == NULL)
+		return -DER_NOMEM;
+	for (size_t i = 0; i < rm->ranks.n; i++) {
+		struct rank_array *alike = &ranks[departure_of(rm, query, rm->ranks.v[i])];
+
+		alike->v[alike->n++] = rm->ranks.v[i];
+	}
+	if (!service_has_left(rm, query))
+		snprintf(rm->waits_for, sizeof(rm->waits_for), "pool %s: its service is moving", db_str(pool, "label"));
+	if (ranks[DEPARTURE_DONE].n < rm->ranks.n)
+		rc = note_progress(rm, pool, query, a);
+	for (int departure = DEPARTURE_GIVE_UP; departure > DEPARTURE_DONE && rc == 0; departure--)
+		if (ranks[departure].n > 0 && query->rebuild_state != POOL_QUERY_REBUILD_BUSY)
+			rc = start_departure(rm, pool, departure, &ranks[departure], a);
+	free(ranks);
+	return rc;
+}
+
+static bool
+uses_ranks(const struct removal *rm, const json_t *pool)
+{
+	json_t *rank;
+	size_t  i;
+
+	json_array_foreach(json_object_get(pool, "ranks"), i, rank)
+		if (contains_rank(rm->ranks.v, rm->ranks.n, (uint64_t)json_integer_value(rank)))
+			return true;
+	return false;
+}
+
+static int
+leave_pool(struct removal *rm, const json_t *pool, struct answer *a)
+{
+	json_t          *req = json_pack("{s:s, s:b}", "id", db_str(pool, "uuid"), "health_only", 1);
+	struct pool_call call;
+	int              rc = pool_query_begin(rm->srv, req, &call, a);
+
+	json_decref(req);
+	if (rc != 0)
+		return rc;
+	rc = advance_pool(rm, pool, (Mgmt__PoolQueryResp *)call.resp, a);
+	pool_call_end(&call);
+	return rc;
+}
+
+/* ---- the system ---- */
+
+/** A repeated request may name ranks that it has removed already. With the lock. */
+static bool
+is_done_already(struct removal *rm, const struct server_selection *sel)
+{
+	for (uint32_t i = 0; i < sel->nr; i++)
+		if (!server_rank_is_removed(rm->srv, sel->ranks[i]))
+			return false;
+	return sel->nr > 0;
+}
+
+/** Did @later take the place of @earlier? A host that was replaced keeps its name, and often its address. */
+static bool
+has_replaced(const json_t *later, const json_t *earlier, const struct server_selection *sel)
+{
+	const char *name = db_str(later, "host");
+
+	if (server_member_serves(earlier) || db_int(later, "idx") != db_int(earlier, "idx") ||
+	    db_int(later, "rank") <= db_int(earlier, "rank"))
+		return false;
+	return strcmp(db_str(later, "addr"), db_str(earlier, "addr")) == 0 ||
+	       (strcmp(name, db_str(earlier, "host")) == 0 && server_selection_has_name(sel, name));
+}
+
+/** A host name that stands for a failed rank and for its replacement does not tell which of them is to go. With the lock. */
+static int
+check_hosts_are_unique(struct server *srv, const struct server_selection *sel, struct answer *a)
+{
+	json_t *members = server_db_members(srv->db), *later, *earlier;
+	size_t  i, k;
+
+	json_array_foreach(members, i, later) {
+		if (sel->nr > 0 || !server_selected(sel, later))
+			continue;
+		json_array_foreach(members, k, earlier) {
+			uint32_t old = (uint32_t)db_int(earlier, "rank"), new = (uint32_t)db_int(later, "rank");
+
+			if (has_replaced(later, earlier, sel))
+				return answer_fail(
+					a, -DER_INVAL,
+					"%s names both rank %u (%s) and its replacement, rank %u (%s). Nothing was removed. "
+					"Name the ranks instead: `dmg system remove --ranks %u` removes the old one",
+					sel->hosts, old, db_str(earlier, "state"), new, db_str(later, "state"), old);
+		}
+	}
+	return 0;
+}
+
+/** With the lock. */
+static int
+collect_ranks(struct removal *rm, const struct server_selection *sel, struct answer *a)
+{
+	json_t *members = server_db_members(rm->srv->db), *member;
+	size_t  i;
+
+	rm->all_barred = true;
+	json_array_foreach(members, i, member) {
+		if (!server_selected(sel, member) || rm->ranks.n == RANKS_MAX)
+			continue;
+		rm->ranks.v[rm->ranks.n++] = (uint32_t)db_int(member, "rank");
+		if (!server_member_serves(member))
+			rm->down.v[rm->down.n++] = (uint32_t)db_int(member, "rank");
+		rm->all_barred = rm->all_barred && server_member_is_barred(member);
+		json_object_set_new(rm->hosts, db_str(member, "addr"), json_true());
+	}
+	json_array_foreach(members, i, member)
+		if (!server_selected(sel, member))
+			json_object_del(rm->hosts, db_str(member, "addr"));
+	rm->pools = json_deep_copy(server_db_pools(rm->srv->db));
+	if (rm->ranks.n == json_array_size(members))
+		return answer_fail(a, -DER_INVAL, "no rank would remain; `dmg system erase` erases a whole system");
+	return rm->pools != NULL ? 0 : -DER_NOMEM;
+}
+
+/** Takes the ranks out of "ranks" of each of @records, and deletes the records that have none left. */
+static void
+strike_ranks(const struct removal *rm, json_t *records)
+{
+	for (size_t i = json_array_size(records); i-- > 0;) {
+		json_t *ranks = json_object_get(json_array_get(records, i), "ranks");
+
+		if (!uses_ranks(rm, json_array_get(records, i)))
+			continue;
+		for (size_t k = json_array_size(ranks); k-- > 0;)
+			if (contains_rank(rm->ranks.v, rm->ranks.n, (uint64_t)json_integer_value(json_array_get(ranks, k))))
+				json_array_remove(ranks, k);
+		if (json_array_size(ranks) == 0)
+			json_array_remove(records, i);
+	}
+}
+
+/** With the lock. */
+static int
+delete_members(struct removal *rm, struct answer *a)
+{
+	struct server *srv = rm->srv;
+	json_t        *doc = server_db_doc(srv->db), *members = server_db_members(srv->db), *before;
+	int            rc;
+
+	for (size_t i = 0; i < rm->ranks.n; i++)
+		if (!server_member_is_barred(server_db_member(srv->db, rm->ranks.v[i])))
+			return answer_fail(a, -DER_AGAIN, "another command has changed rank %u meanwhile", rm->ranks.v[i]);
+	before = json_deep_copy(doc);
+	if (before == NULL)
+		return -DER_NOMEM;
+	if (json_object_get(doc, "removed") == NULL)
+		json_object_set_new(doc, "removed", json_array());
+	for (size_t i = json_array_size(members); i-- > 0;) {
+		json_t *member = json_array_get(members, i);
+
+		if (!contains_rank(rm->ranks.v, rm->ranks.n, db_int(member, "rank")))
+			continue;
+		json_array_append_new(
+			json_object_get(doc, "removed"),
+			json_pack("{s:O, s:s}", "rank", json_object_get(member, "rank"), "uuid", db_str(member, "uuid")));
+		json_array_remove(members, i);
+	}
+	strike_ranks(rm, server_db_pools(srv->db));
+	strike_ranks(rm, json_object_get(doc, "left"));
+	server_ms_bump(srv);
+	rc = server_ms_save(srv, a);
+	if (rc != 0)
+		server_db_take(srv->db, before);
+	else
+		json_decref(before);
+	server_known_tell(srv);
+	server_known_distribute(srv);
+	return rc;
+}
+
+/** The members are deleted only by a request that found them excluded before it asked the pools, so no new pool can be on them. */
+static int
+leave_system(struct removal *rm, const char *ranks, struct answer *a)
+{
+	struct server *srv = rm->srv;
+	int            rc;
+
+	if (!rm->all_barred) {
+		json_t *req = json_pack("{s:s}", "ranks", ranks);
+
+		snprintf(rm->waits_for, sizeof(rm->waits_for), "the engines are stopping");
+		rc = method_system_exclude(srv, req, a);
+		json_decref(req);
+		json_decref(a->response);
+		a->response = NULL;
+		return rc;
+	}
+	rc = server_mover_vacate(srv, rm->hosts, a);
+	if (rc == -DER_INPROGRESS)
+		snprintf(rm->waits_for, sizeof(rm->waits_for), "the system database is moving");
+	if (rc != 0)
+		return rc == -DER_INPROGRESS ? 0 : rc;
+	pthread_mutex_lock(&srv->lock);
+	rc = delete_members(rm, a);
+	pthread_mutex_unlock(&srv->lock);
+	if (rc == 0)
+		server_event(srv, &(struct server_event){"system_ranks_removed", SEVERITY_NOTICE, .state_change = true},
+			     "an administrator has removed ranks %s permanently", ranks);
+	return rc;
+}
+
+static int
+advance_removal(struct removal *rm, struct answer *a)
+{
+	char   *ranks = text_ranks(rm->ranks.v, (uint32_t)rm->ranks.n);
+	json_t *pool;
+	size_t  i;
+	int     rc = ranks != NULL ? 0 : -DER_NOMEM;
+
+	json_array_foreach(rm->pools, i, pool)
+		if (rc == 0 && uses_ranks(rm, pool))
+			rc = leave_pool(rm, pool, a);
+	if (rc == 0 && rm->waits_for[0] == '\0')
+		rc = leave_system(rm, ranks, a);
+	if (rc == 0)
+		a->response = json_pack("{s:s, s:s}", "ranks", ranks, "waits_for", rm->waits_for);
+	free(ranks);
+	return rc;
+}
+
+int
+method_system_remove(struct server *srv, json_t *req, struct answer *a)
+{
+	struct removal          rm = {.srv = srv, .force = json_is_true(json_object_get(req, "force"))};
+	struct server_selection sel;
+	int                     rc = server_selection_init(srv, req, &sel, a);
+
+	if (rc != 0)
+		return rc;
+	rm.hosts = json_object();
+	pthread_mutex_lock(&srv->lock);
+	if (is_done_already(&rm, &sel))
+		a->response = json_pack("{s:s, s:s}", "ranks", db_str(req, "ranks"), "waits_for", "");
+	else if ((rc = server_selection_check(srv, &sel, a)) == 0 && (rc = check_hosts_are_unique(srv, &sel, a)) == 0)
+		rc = collect_ranks(&rm, &sel, a);
+	pthread_mutex_unlock(&srv->lock);
+	if (rc == 0 && rm.ranks.n > 0)
+		rc = advance_removal(&rm, a);
+	json_decref(rm.hosts);
+	json_decref(rm.pools);
+	server_selection_free(&sel);
+	return rc;
+}

@@ -1,0 +1,237 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+#include "control/server/pools/server_known.h"
+
+#include <daos_errno.h>
+#include <string.h>
+#include <time.h>
+
+#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_events.h"
+#include "control/server/sysdb/server_lead.h"
+#include "control/server/sysdb/server_ms_move.h"
+#include "platform/platform.h"
+
+/** So long a management service that did not answer is left alone, for what is known anyway. */
+#define SILENT_NS (30 * NSEC_PER_SEC)
+
+#define SAVE_PAUSE_S 2 /**< after a save that has failed */
+
+#define PATIENCE_MS 3000 /**< with an election, for what is not known */
+
+/* ---- knowing ---- */
+
+void
+server_known_set(struct server *srv, json_t *pools)
+{
+	json_t *old;
+
+	if (!json_is_array(pools))
+		return;
+	pthread_mutex_lock(&srv->lock);
+	old = srv->known_pools;
+	srv->known_pools = json_deep_copy(pools);
+	pthread_mutex_unlock(&srv->lock);
+	json_decref(old);
+}
+
+int
+method_known_pools(struct server *srv, json_t *req, struct answer *a)
+{
+	server_known_set(srv, json_object_get(req, "pools"));
+	return 0;
+}
+
+/** A copy of the pool's record, or of all as pool/find has them; NULL: not known. */
+static json_t *
+recall(struct server *srv, const char *id)
+{
+	json_t *pool, *found = NULL;
+	size_t  i;
+
+	pthread_mutex_lock(&srv->lock);
+	if (id == NULL && srv->known_pools != NULL)
+		found = json_pack("{s:o}", "pools", json_deep_copy(srv->known_pools));
+	json_array_foreach(srv->known_pools, i, pool)
+		if (id != NULL && found == NULL &&
+		    (strcmp(db_str(pool, "uuid"), id) == 0 || strcmp(db_str(pool, "label"), id) == 0))
+			found = json_deep_copy(pool);
+	pthread_mutex_unlock(&srv->lock);
+	return found;
+}
+
+int
+server_known_find(struct server *srv, const char *id, struct answer *a)
+{
+	bool    silent = __atomic_load_n(&srv->ms_silent_ns, __ATOMIC_RELAXED) > plat_now_ns();
+	json_t *known = server_leads(srv) ? NULL : recall(srv, id), *ask;
+	int     rc;
+
+	if (!silent || known == NULL) {
+		ask = id != NULL ? json_pack("{s:s}", "id", id) : json_object();
+		rc = ask != NULL ? server_ms_try(srv, "pool/find", ask, known == NULL ? PATIENCE_MS : 0, a) : -DER_NOMEM;
+		json_decref(ask);
+		if (known == NULL || (rc != -DER_UNREACH && rc != -DER_TIMEDOUT && rc != -DER_NOTLEADER)) {
+			json_decref(known);
+			return rc;
+		}
+		server_say("%s; using the last known locations of pools", a->error);
+		__atomic_store_n(&srv->ms_silent_ns, plat_now_ns() + SILENT_NS, __ATOMIC_RELAXED);
+	}
+	*a = (struct answer){.response = known};
+	return 0;
+}
+
+/* ---- telling ---- */
+
+/** Hosts that have engines in the system, but us, as {addr: true}; and all pools. With the lock. */
+static json_t *
+collect(struct server *srv, json_t **ret_request)
+{
+	json_t *hosts = json_object(), *m;
+	size_t  i;
+
+	json_array_foreach(server_db_members(srv->db), i, m)
+		if (server_member_serves(m) && strcmp(db_str(m, "addr"), srv->addr) != 0)
+			json_object_set_new(hosts, db_str(m, "addr"), json_true());
+	*ret_request = json_pack("{s:o}", "pools", json_deep_copy(server_db_pools(srv->db)));
+	return hosts;
+}
+
+/** Who cannot be told is told when its engines join again. */
+static void
+tell_all(struct server *srv, const json_t *hosts, json_t *request)
+{
+	const char *addr;
+	json_t     *value;
+
+	json_object_foreach((json_t *)hosts, addr, value) {
+		struct answer a = {0};
+
+		if (server_host_call(srv, addr, "host/pools", request, &a) == 0)
+			json_decref(a.response);
+	}
+}
+
+/** Saves the system database. After a failure it pauses, and the teller tries again. With the lock. */
+static void
+save(struct server *srv, bool *is_failing)
+{
+	int             rc = server_db_save(srv->db);
+	struct timespec until;
+
+	srv->to_save = rc != 0 && rc != -DER_NOTLEADER; /* The next leader does not have these changes. */
+	if (rc != 0 && !*is_failing)
+		server_say("the system database cannot be written, so its latest changes are only in memory: %s", d_errdesc(rc));
+	srv->rank_joined |= rc == 0 && *is_failing; /* The clean-up may have waited for this. */
+	*is_failing = srv->to_save;
+	if (!*is_failing)
+		return;
+	clock_gettime(CLOCK_MONOTONIC, &until);
+	until.tv_sec += SAVE_PAUSE_S;
+	pthread_cond_clockwait(&srv->tell, &srv->lock, CLOCK_MONOTONIC, &until);
+}
+
+static void
+teller(void *arg)
+{
+	struct server *srv = arg;
+	json_t        *hosts, *request;
+	bool           is_failing = false;
+
+	pthread_mutex_lock(&srv->lock);
+	while (!srv->quit) {
+		if (!server_ms_in_office(srv)) { /* another replica does it */
+			pthread_cond_wait(&srv->tell, &srv->lock);
+			continue;
+		}
+		if (srv->took_over) {
+			srv->took_over = false;
+			pthread_mutex_unlock(&srv->lock);
+			server_event(srv, &(struct server_event){"system_leader_changed", SEVERITY_NOTICE, .state_change = true},
+				     "%s leads the management service", srv->addr);
+			server_ms_distribute(srv);
+			pthread_mutex_lock(&srv->lock);
+			continue;
+		}
+		if (srv->to_distribute) {
+			srv->to_distribute = false;
+			pthread_mutex_unlock(&srv->lock);
+			server_ms_distribute_soon(srv);
+			pthread_mutex_lock(&srv->lock);
+			continue;
+		}
+		if (srv->rank_joined) {
+			srv->rank_joined = false;
+			pthread_mutex_unlock(&srv->lock);
+			server_pool_clean(srv);
+			pthread_mutex_lock(&srv->lock);
+			continue;
+		}
+		if (srv->to_save && !(is_failing && srv->pools_changed)) {
+			save(srv, &is_failing);
+			continue;
+		}
+		if (!srv->pools_changed) {
+			pthread_cond_wait(&srv->tell, &srv->lock);
+			continue;
+		}
+		srv->pools_changed = false;
+		hosts = collect(srv, &request);
+		pthread_mutex_unlock(&srv->lock);
+		tell_all(srv, hosts, request);
+		json_decref(hosts);
+		json_decref(request);
+		pthread_mutex_lock(&srv->lock);
+	}
+	pthread_mutex_unlock(&srv->lock);
+}
+
+void
+server_known_tell(struct server *srv)
+{
+	srv->pools_changed = true;
+	pthread_cond_signal(&srv->tell);
+}
+
+void
+server_known_save(struct server *srv)
+{
+	srv->to_save = true;
+	pthread_cond_signal(&srv->tell);
+}
+
+void
+server_known_distribute(struct server *srv)
+{
+	srv->to_distribute = true;
+	pthread_cond_signal(&srv->tell);
+}
+
+void
+server_known_joined(struct server *srv)
+{
+	srv->rank_joined = true;
+	server_mover_wake(srv);
+	pthread_cond_signal(&srv->tell);
+}
+
+int
+server_known_start(struct server *srv)
+{
+	return plat_thread_create("pools", teller, srv, &srv->teller);
+}
+
+void
+server_known_stop(struct server *srv)
+{
+	pthread_mutex_lock(&srv->lock);
+	srv->quit = true;
+	pthread_cond_signal(&srv->tell);
+	pthread_mutex_unlock(&srv->lock);
+	if (srv->teller != NULL)
+		plat_thread_join(srv->teller);
+	srv->teller = NULL;
+	json_decref(srv->known_pools);
+	json_decref(srv->creations);
+	srv->known_pools = srv->creations = NULL;
+}

@@ -1,0 +1,575 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * A pool is recorded before it is created ("creating") and taken out after it is destroyed (server_pool_destroy.c), so that a
+ * crash in between leaves a name, not storage that nobody knows. The creation is confirmed only when the state "ready" is durable.
+ * server_pool_clean.c settles a creation that has ended in any other way.
+ */
+#include <daos_errno.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/crc32c.h"
+#include "cli/cli_text.h"
+#include "control/common/ctl_acl.h"
+#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_events.h"
+#include "control/server/pools/server_known.h"
+#include "control/server/sysdb/server_lead.h"
+#include "control/server/pools/server_pool_call.h"
+#include "control/server/pools/server_pool_service.h"
+#include "control/server/sysdb/server_sysprop.h"
+#include "drpc/drpc_modules.h"
+#include "mgmt/mgmt_claim.h"
+#include "platform/platform.h"
+
+/* ---- create ---- */
+
+struct create {
+	Mgmt__PoolCreateReq msg;
+	char                uuid[37];
+	struct rank_array   ranks, svc;
+	struct rank_array   nodes;  /**< of each of ranks */
+	struct rank_array   groups; /**< the same */
+	struct pool_props   props;
+	json_t             *acl; /**< owns the strings of msg.acl */
+};
+
+/** The ranks it will span: those named, or num_ranks of the joined ones, or all of them. */
+static int
+choose_ranks(struct server *srv, const json_t *req, struct create *c, struct answer *a)
+{
+	struct rank_array joined = {0};
+	uint64_t          num = db_int(req, "num_ranks");
+	json_t           *m;
+	size_t            i, k;
+
+	pthread_mutex_lock(&srv->lock);
+	for (i = 0; i < 65536 && joined.n < json_array_size(server_db_members(srv->db)) && joined.n < RANKS_MAX; i++) {
+		m = server_db_member(srv->db, (uint32_t)i);
+		if (m != NULL && strcmp(db_str(m, "state"), "joined") == 0 && !server_is_silent(srv, db_str(m, "addr")))
+			joined.v[joined.n++] = (uint32_t)i;
+	}
+	pthread_mutex_unlock(&srv->lock);
+	pool_ranks_read(json_object_get(req, "ranks"), &c->ranks);
+	for (i = 0; i < c->ranks.n; i++) {
+		for (k = 0; k < joined.n && joined.v[k] != c->ranks.v[i]; k++)
+			;
+		if (k == joined.n)
+			return answer_fail(a, -DER_NONEXIST, "rank %u has not joined; see `dmg system query`", c->ranks.v[i]);
+	}
+	if (c->ranks.n == 0)
+		c->ranks = joined;
+	if (num > c->ranks.n)
+		return answer_fail(a, -DER_INVAL, "%llu ranks were requested, but only %zu have joined", (unsigned long long)num,
+				   c->ranks.n);
+	if (num > 0)
+		c->ranks.n = num;
+	return c->ranks.n > 0 ? 0 : answer_fail(a, -DER_NONEXIST, "no rank has joined; see `dmg system query`");
+}
+
+static bool
+is_in(const struct rank_array *ranks, uint32_t rank)
+{
+	size_t i;
+
+	for (i = 0; i < ranks->n; i++)
+		if (ranks->v[i] == rank)
+			return true;
+	return false;
+}
+
+/** Members that fail together, as far as one knows: of one fault path, or else of one server. */
+static bool
+share_node(const json_t *a, const json_t *b)
+{
+	const char *path = db_str(a, "fault_domain"), *other = db_str(b, "fault_domain");
+
+	return strcmp(path, other) == 0 && (path[0] != '\0' || strcmp(db_str(a, "addr"), db_str(b, "addr")) == 0);
+}
+
+uint32_t
+pool_node_of(struct server *srv, uint32_t rank)
+{
+	json_t  *self = server_db_member(srv->db, rank), *m;
+	uint32_t node = rank;
+	size_t   i;
+
+	json_array_foreach(server_db_members(srv->db), i, m)
+		if (share_node(self, m))
+			node = MIN_OF(node, (uint32_t)db_int(m, "rank"));
+	return node;
+}
+
+uint32_t
+pool_group_of(struct server *srv, uint32_t rank)
+{
+	const char *path = db_str(server_db_member(srv->db, rank), "fault_domain"), *node = strrchr(path, '/');
+
+	return node == NULL ? 0 : d_crc32c(0, path, (size_t)(node - path));
+}
+
+static void
+find_nodes(struct server *srv, struct create *c)
+{
+	size_t i;
+
+	pthread_mutex_lock(&srv->lock);
+	c->nodes.n = c->groups.n = c->ranks.n;
+	for (i = 0; i < c->ranks.n; i++) {
+		c->nodes.v[i] = pool_node_of(srv, c->ranks.v[i]);
+		c->groups.v[i] = pool_group_of(srv, c->ranks.v[i]);
+	}
+	pthread_mutex_unlock(&srv->lock);
+}
+
+static bool
+is_on(const struct create *c, uint32_t node)
+{
+	size_t i, k;
+
+	for (i = 0; i < c->svc.n; i++)
+		for (k = 0; k < c->ranks.n; k++)
+			if (c->ranks.v[k] == c->svc.v[i] && c->nodes.v[k] == node)
+				return true;
+	return false;
+}
+
+/** Replicas on different nodes as far as there are any; the first ranks first. */
+static void
+spread_svc(struct create *c, size_t wanted)
+{
+	size_t i;
+
+	c->svc.n = 0;
+	for (i = 0; i < c->ranks.n && c->svc.n < wanted; i++)
+		if (!is_on(c, c->nodes.v[i]))
+			c->svc.v[c->svc.n++] = c->ranks.v[i];
+	for (i = 0; i < c->ranks.n && c->svc.n < wanted; i++)
+		if (!is_in(&c->svc, c->ranks.v[i]))
+			c->svc.v[c->svc.n++] = c->ranks.v[i];
+}
+
+/** The service starts on the MS's own engines first: they are nearest to who asks. */
+static int
+choose_svc(struct server *srv, const json_t *req, struct create *c, struct answer *a)
+{
+	uint64_t wanted = db_int(req, "num_svc_reps");
+
+	if (wanted == 0)
+		wanted = c->ranks.n >= 5 ? 5 : c->ranks.n >= 3 ? 3
+							       : 1;
+	if (wanted > c->ranks.n)
+		return answer_fail(a, -DER_INVAL, "%llu service replicas were requested, but the pool has only %zu ranks",
+				   (unsigned long long)wanted, c->ranks.n);
+	find_nodes(srv, c);
+	spread_svc(c, wanted);
+	return 0;
+}
+
+/** The hosts of the pool's ranks: {addr: true}. */
+static json_t *
+hosts_of(struct server *srv, const struct rank_array *ranks)
+{
+	json_t *hosts = json_object();
+	size_t  i;
+
+	pthread_mutex_lock(&srv->lock);
+	for (i = 0; i < ranks->n; i++)
+		json_object_set_new(hosts, db_str(server_db_member(srv->db, ranks->v[i]), "addr"), json_true());
+	pthread_mutex_unlock(&srv->lock);
+	return hosts;
+}
+
+/** The largest pool that fits on each of the ranks: bytes of one. */
+static int
+largest(struct server *srv, const struct create *c, double meta_percent, uint64_t *ret_meta, uint64_t *ret_data, struct answer *a)
+{
+	json_t     *hosts = hosts_of(srv, &c->ranks), *req = json_pack("{s:f}", "meta_percent", meta_percent), *value, *eng;
+	uint64_t    meta = UINT64_MAX, data = UINT64_MAX;
+	const char *addr;
+	size_t      i;
+	int         rc = 0;
+
+	json_object_foreach(hosts, addr, value) {
+		struct answer one = {0};
+
+		rc = server_host_call(srv, addr, "host/pool-room", req, &one);
+		if (rc != 0) {
+			answer_fail(a, rc, "%s did not report its free space: %s", addr, one.error);
+			break;
+		}
+		json_array_foreach(json_object_get(one.response, "engines"), i, eng) {
+			if (is_in(&c->ranks, (uint32_t)db_int(eng, "rank")) &&
+			    db_int(eng, "meta_bytes") + db_int(eng, "data_bytes") < meta + data) {
+				meta = db_int(eng, "meta_bytes");
+				data = db_int(eng, "data_bytes");
+			}
+		}
+		json_decref(one.response);
+	}
+	json_decref(hosts);
+	json_decref(req);
+	if (rc == 0 && meta == UINT64_MAX)
+		rc = answer_fail(a, -DER_UNREACH, "no rank reported its free space; see `dmg system query`");
+	*ret_meta = meta;
+	*ret_data = data;
+	return rc;
+}
+
+static double
+meta_percent_of(const json_t *req)
+{
+	const json_t *ratio = json_object_get(req, "tier_ratio");
+
+	return ratio != NULL ? json_number_value(json_array_get(ratio, 0)) : POOL_META_PERCENT;
+}
+
+static int
+choose_sizes(struct server *srv, const json_t *req, struct create *c, struct answer *a)
+{
+	const json_t *tiers = json_object_get(req, "tier_bytes");
+	double        meta_pct = meta_percent_of(req), pct = json_number_value(json_object_get(req, "total_percent"));
+	uint64_t      total = db_int(req, "total_bytes") / c->ranks.n, meta, data;
+	int           rc;
+
+	if (json_array_size(tiers) > 0) {
+		c->msg.meta_bytes = (uint64_t)json_integer_value(json_array_get(tiers, 0));
+		c->msg.data_bytes = (uint64_t)json_integer_value(json_array_get(tiers, 1));
+	} else {
+		if (pct > 0) {
+			rc = largest(srv, c, meta_pct, &meta, &data, a);
+			if (rc != 0)
+				return rc;
+			if (meta + data == 0)
+				return answer_fail(a, -DER_NOSPACE,
+						   "one of the ranks has no space for another pool; see `dmg storage query usage "
+						   "--show-usable`");
+			total = (uint64_t)((double)(meta + data) * pct / 100);
+		}
+		c->msg.meta_bytes = (uint64_t)((double)total * meta_pct / 100);
+		c->msg.data_bytes = total - c->msg.meta_bytes;
+	}
+	if (c->msg.meta_bytes == 0)
+		return answer_fail(a, -DER_INVAL, "the pool's size is missing or zero");
+	return 0;
+}
+
+/** Why there was no space, in figures. */
+static void
+explain_space(struct server *srv, const json_t *req, const struct create *c, int rc, char *buf, size_t bytes)
+{
+	struct answer a = {0};
+	uint64_t      meta, data;
+	char          text[32];
+
+	buf[0] = '\0';
+	if (rc == -DER_NOSPACE && largest(srv, c, meta_percent_of(req), &meta, &data, &a) == 0)
+		snprintf(buf, bytes, "; the largest pool that fits has %s (-z 100%%)",
+			 text_bytes((meta + data) * c->ranks.n, text, sizeof(text)));
+	if (rc == -DER_NOMEM)
+		snprintf(buf, bytes,
+			 "; the metadata index is kept in memory: reduce the metadata size (--scm-size, --tier-ratio), or raise "
+			 "the memory limit");
+}
+
+/** "bob" becomes "bob@"; none: who runs the server. */
+static void
+principal(char *buf, size_t bytes, const char *given)
+{
+	struct passwd *pw = given[0] ? NULL : getpwuid(geteuid());
+
+	snprintf(buf, bytes, "%s%s", given[0] ? given : pw ? pw->pw_name
+							   : "root",
+		 strchr(given, '@') ? "" : "@");
+}
+
+/** Without entries, the pool gets the default list. */
+static int
+put_acl(const json_t *list, struct create *c, struct answer *a)
+{
+	char why[CTL_ACL_WHY_BYTES];
+	int  rc;
+
+	if (list == NULL || json_is_null(list) || (json_is_array(list) && json_array_size(list) == 0))
+		return 0;
+	rc = ctl_acl_check(list, CTL_ACL_POOL, &c->acl, why);
+	if (rc != 0)
+		return answer_fail(a, rc, "acl: %s", why);
+	c->msg.acl = (char **)ctl_acl_strings(c->acl);
+	c->msg.n_acl = json_array_size(c->acl);
+	return c->msg.acl != NULL ? 0 : -DER_NOMEM;
+}
+
+static void
+create_free(struct create *c)
+{
+	free(c->msg.acl);
+	json_decref(c->acl);
+	free(c);
+}
+
+/** A creation that fails erases the shards of its UUID. They must not be those of a pool that the system database lacks. */
+static int
+check_uuid_is_new(struct server *srv, const struct create *c, struct answer *a)
+{
+	json_t              *rec = json_pack("{s:s, s:o}", "uuid", c->uuid, "ranks", pool_ranks_json(c->ranks.v, c->ranks.n));
+	struct pool_holdings held;
+
+	if (rec == NULL)
+		return -DER_NOMEM;
+	held = pool_holdings_of(srv, rec);
+	json_decref(rec);
+	if (held.shard_nr > 0)
+		return answer_fail(a, -DER_EXIST,
+				   "%zu ranks have shards of a pool %s already: choose another UUID, or run `dmg check`",
+				   held.shard_nr, c->uuid);
+	if (held.unknown_nr > 0)
+		return answer_fail(a, -DER_UNREACH, "%zu ranks do not tell whether they have a pool %s; see `dmg system query`",
+				   held.unknown_nr, c->uuid);
+	return 0;
+}
+
+static int
+create_fill(struct server *srv, const json_t *req, struct create *c, struct answer *a)
+{
+	json_t *defaults;
+	uuid_t  uuid;
+	int     rc;
+
+	mgmt__pool_create_req__init(&c->msg);
+	plat_uuid_generate(uuid);
+	uuid_unparse_lower(uuid, c->uuid);
+	if (text_is_uuid(db_str(req, "uuid")) && uuid_parse(db_str(req, "uuid"), uuid) == 0)
+		uuid_unparse_lower(uuid, c->uuid);
+	c->msg.uuid = c->uuid;
+	c->msg.label = (char *)db_str(req, "label");
+	if (!text_is_label(c->msg.label))
+		return answer_fail(a, -DER_INVAL,
+				   "'%s' is not a valid label: use 1 to 127 letters, digits and ._:- that do not form a UUID",
+				   c->msg.label);
+	rc = choose_ranks(srv, req, c, a);
+	if (rc == 0 && text_is_uuid(db_str(req, "uuid")))
+		rc = check_uuid_is_new(srv, c, a);
+	if (rc == 0)
+		rc = choose_svc(srv, req, c, a);
+	if (rc == 0)
+		rc = choose_sizes(srv, req, c, a);
+	if (rc == 0)
+		rc = pool_props_parse(req, &c->props, a);
+	if (rc != 0)
+		return rc;
+	defaults = server_pool_defaults(srv);
+	pool_props_complete(defaults, &c->props);
+	json_decref(defaults);
+	c->msg.properties = c->props.ptrs;
+	c->msg.n_properties = c->props.nr;
+	c->msg.n_ranks = c->ranks.n;
+	c->msg.ranks = c->ranks.v;
+	c->msg.n_nodes = c->nodes.n;
+	c->msg.nodes = c->nodes.v;
+	c->msg.n_groups = c->groups.n;
+	c->msg.groups = c->groups.v;
+	c->msg.n_svc_ranks = c->svc.n;
+	c->msg.svc_ranks = c->svc.v;
+	return put_acl(json_object_get(req, "acl"), c, a);
+}
+
+/** Record the pool as being created; refuses a label or UUID that is taken. */
+static int
+create_record(struct server *srv, const struct create *c, struct answer *a)
+{
+	json_t *pools;
+	int     rc;
+
+	pthread_mutex_lock(&srv->lock);
+	pools = server_db_pools(srv->db);
+	if (strcmp(db_str(server_db_pool(srv->db, c->msg.label), "state"), "creating") == 0) {
+		pthread_mutex_unlock(&srv->lock);
+		return answer_fail(
+			a, -DER_EXIST,
+			"pool %s exists already, but its creation has not ended. If that creation was interrupted, start "
+			"the pool's ranks, or run `dmg pool destroy --force`",
+			c->msg.label);
+	}
+	if (server_db_pool(srv->db, c->msg.label) != NULL || server_db_pool(srv->db, c->uuid) != NULL) {
+		pthread_mutex_unlock(&srv->lock);
+		return answer_fail(a, -DER_EXIST, "pool %s exists already", c->msg.label);
+	}
+	if (pool_is_left(srv, c->uuid)) {
+		pthread_mutex_unlock(&srv->lock);
+		return answer_fail(a, -DER_EXIST,
+				   "a rank that is not running still has shards of an old pool %s: choose another UUID", c->uuid);
+	}
+	json_array_append_new(pools, json_pack("{s:s, s:s, s:s, s:o, s:o, s:[I, I]}", "uuid", c->uuid, "label", c->msg.label,
+					       "state", "creating", "ranks", pool_ranks_json(c->ranks.v, c->ranks.n), "svc_reps",
+					       pool_ranks_json(c->svc.v, c->svc.n), "tier_bytes", (json_int_t)c->msg.meta_bytes,
+					       (json_int_t)c->msg.data_bytes));
+	if (srv->creations == NULL)
+		srv->creations = json_object();
+	rc = json_object_set_new(srv->creations, c->uuid, json_true()) == 0 ? server_db_save(srv->db) : -DER_NOMEM;
+	if (rc != 0) {
+		json_object_del(srv->creations, c->uuid);
+		json_array_remove(pools, json_array_size(pools) - 1);
+		answer_fail(a, rc, "the system database cannot be written: %s", d_errdesc(rc));
+	}
+	pthread_mutex_unlock(&srv->lock);
+	return rc;
+}
+
+/** Takes back a pool whose creation cannot be recorded. Its service refuses if a client has found the pool and uses it. */
+static void
+create_take_back(struct server *srv, const struct create *c)
+{
+	json_t       *req = json_pack("{s:s}", "id", c->uuid);
+	struct answer a = {0};
+
+	if (req != NULL && method_pool_destroy(srv, req, &a) != 0)
+		server_say("%s", a.error);
+	json_decref(a.response);
+	json_decref(req);
+}
+
+/** Errors: NOTLEADER the next leader settles the creation | those of server_db_save() */
+static int
+create_done(struct server *srv, const struct create *c, const Mgmt__PoolCreateResp *resp, struct answer *a)
+{
+	const uint32_t *svc = resp->n_svc_reps ? resp->svc_reps : c->svc.v;
+	size_t          svc_nr = resp->n_svc_reps ? resp->n_svc_reps : c->svc.n;
+	uint64_t        meta = resp->meta_bytes ? resp->meta_bytes : c->msg.meta_bytes;
+	uint64_t        data = resp->data_bytes ? resp->data_bytes : c->msg.data_bytes;
+	json_t         *p;
+	int             rc = -DER_NOTLEADER;
+
+	pthread_mutex_lock(&srv->lock);
+	p = server_db_pool(srv->db, c->uuid);
+	if (p != NULL) {
+		json_object_set_new(p, "state", json_string("ready"));
+		json_object_set_new(p, "svc_reps", pool_ranks_json(svc, svc_nr));
+		json_object_set_new(p, "tier_bytes", json_pack("[I, I]", (json_int_t)meta, (json_int_t)data));
+		rc = server_db_save(srv->db);
+		if (rc != 0)
+			json_object_set_new(p, "state", json_string("creating"));
+		server_known_tell(srv);
+	}
+	pthread_mutex_unlock(&srv->lock);
+	if (rc == -DER_NOTLEADER)
+		return answer_fail(a, rc,
+				   "pool %s: the leader of the management service changed; create the pool again unless `dmg pool "
+				   "list` shows it",
+				   c->msg.label);
+	if (rc != 0) {
+		create_take_back(srv, c);
+		return answer_fail(a, rc,
+				   "pool %s cannot be created: the system database cannot be written: %s; check the disk under "
+				   "control_metadata",
+				   c->msg.label, d_errdesc(rc));
+	}
+	a->response = json_pack("{s:s, s:I, s:o, s:o, s:[I, I], s:I, s:b}", "uuid", c->uuid, "svc_ldr", (json_int_t)resp->leader,
+				"svc_reps", pool_ranks_json(svc, svc_nr), "tgt_ranks", pool_ranks_json(c->ranks.v, c->ranks.n),
+				"tier_bytes", (json_int_t)meta, (json_int_t)data, "mem_file_bytes", (json_int_t)meta,
+				"md_on_ssd_active", 0);
+	return 0;
+}
+
+/** Has the pool a host without a replica of its service, and so few hosts that each gets a copy? */
+static bool
+gets_copies(const struct create *c)
+{
+	size_t host_nr = 0;
+	bool   lacks = false;
+
+	for (size_t i = 0; i < c->nodes.n && host_nr <= POOL_SVC_COPY_HOSTS_MAX; i++) {
+		size_t first = 0;
+
+		while (c->nodes.v[first] != c->nodes.v[i])
+			first++;
+		host_nr += first == i;
+		lacks |= !is_on(c, c->nodes.v[i]);
+	}
+	return lacks && host_nr <= POOL_SVC_COPY_HOSTS_MAX;
+}
+
+/** Adds what the new pool survives to the answer. The pool exists even if this fails. */
+static void
+add_survival(struct server *srv, struct create *c, struct answer *a)
+{
+	json_t       *ask = json_pack("{s:s, s:b}", "id", c->uuid, "health_only", true);
+	struct answer query = {0};
+
+	pool_ranks_read(json_object_get(a->response, "svc_reps"), &c->svc);
+	if (gets_copies(c))
+		server_pool_await_copies(srv, c->uuid);
+	if (ask != NULL && method_pool_query(srv, ask, &query) == 0) {
+		json_object_set(a->response, "svc_copies", json_object_get(query.response, "svc_copies"));
+		json_object_set(a->response, "survives", json_object_get(query.response, "survives"));
+	}
+	json_decref(query.response);
+	json_decref(ask);
+}
+
+/** After a failure, the record is still there. The shards decide what becomes of it: the engine's answer may have been lost. */
+static void
+create_end(struct server *srv, const struct create *c, int rc)
+{
+	pthread_mutex_lock(&srv->lock);
+	json_object_del(srv->creations, c->uuid);
+	pthread_mutex_unlock(&srv->lock);
+	if (rc == 0)
+		return;
+	if (server_leads(srv))
+		pool_creation_settle(srv, c->uuid);
+	pthread_mutex_lock(&srv->lock);
+	server_known_joined(srv);
+	pthread_mutex_unlock(&srv->lock);
+}
+
+int
+method_pool_create(struct server *srv, json_t *req, struct answer *a)
+{
+	char                  user[256], group[256], why[256];
+	struct server_engine *eng = pool_any_engine(srv, a);
+	struct create        *c;
+	ProtobufCMessage     *msg = NULL;
+	Mgmt__PoolCreateResp *resp;
+	int                   rc;
+
+	if (eng == NULL)
+		return a->status;
+	c = calloc(1, sizeof(*c));
+	if (c == NULL)
+		return -DER_NOMEM;
+	rc = create_fill(srv, req, c, a);
+	if (rc == 0)
+		rc = create_record(srv, c, a);
+	if (rc != 0) {
+		create_free(c);
+		return rc;
+	}
+	principal(user, sizeof(user), db_str(req, "user"));
+	principal(group, sizeof(group), db_str(req, "user_group"));
+	c->msg.user = user;
+	c->msg.user_group = group;
+	rc = server_engine_call(eng, DRPC_METHOD_MGMT_POOL_CREATE, &c->msg.base, &mgmt__pool_create_resp__descriptor, 280, &msg);
+	resp = (Mgmt__PoolCreateResp *)msg;
+	if (rc == 0)
+		rc = resp->status;
+	if (rc != 0) {
+		explain_space(srv, req, c, rc, why, sizeof(why));
+		answer_fail(a, rc, "pool %s cannot be created: %s%s%s%s", c->msg.label, d_errdesc(rc),
+			    resp && resp->message[0] ? "; " : "", resp ? resp->message : "", why);
+	} else {
+		rc = create_done(srv, c, resp, a);
+	}
+	create_end(srv, c, rc);
+	if (rc == 0) {
+		add_survival(srv, c, a);
+		server_event(srv, &(struct server_event){"pool_created", SEVERITY_NOTICE, .pool = c->uuid}, "pool %s was created",
+			     c->msg.label);
+	}
+	if (msg != NULL)
+		protobuf_c_message_free_unpacked(msg, NULL);
+	create_free(c);
+	return rc;
+}

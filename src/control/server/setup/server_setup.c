@@ -1,0 +1,386 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * Both commands write daos_server.yml (server_auto.h), and start the server, which formats the storage. Each step keeps the
+ * result of an earlier run, so a command that failed or was interrupted can be repeated.
+ */
+#include "control/server/setup/server_setup.h"
+
+#include <arpa/inet.h>
+#include <daos_errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "control/common/ctl_http.h"
+#include "control/common/ctl_join.h"
+#include "control/common/ctl_new_file.h"
+#include "control/common/ctl_service.h"
+#include "control/server/setup/server_auto.h"
+#include "control/server/server_config.h"
+#include "control/server/sysdb/server_db.h"
+#include "control/server/host/server_host_cmd.h"
+#include "control/server/setup/server_iface.h"
+#include "platform/platform.h"
+
+#define CALL_TIMEOUT_S 300
+#define PATIENCE_MS    60000
+#define SPREAD_S       120
+#define SPREAD_POLL_US 200000
+
+const struct cli_opt server_setup_opts[] = {
+	{"storage", 's', CLI_VALUE, "PATHS", "blank disks or files, separated by commas, or one folder (default /var/lib/daos)",
+	 .adds = true},
+	{"size", 0, CLI_VALUE, "SIZE", "with a folder: the space to use (default: a quarter of the free space, up to 100 GiB)"},
+	{"iface", 0, CLI_VALUE, "NAME", "the network interface through which the other hosts reach this one"},
+	{"keep-data", 0, CLI_FLAG, NULL, "with join: this host was reinstalled, and returns with the rank and data of its disks"},
+	{0},
+};
+
+struct setup {
+	struct cli           *cli;
+	struct server_auto    wanted;
+	struct server_iface   iface;
+	struct server_config *cfg;    /**< daos_server.yml, once it exists */
+	json_t               *result; /**< the response of --json */
+	char                  why[CTL_WHY_BYTES];
+};
+
+/* ---- steps of both commands ---- */
+
+static int
+load_config(struct setup *s)
+{
+	char cause[CTL_WHY_BYTES];
+	int  rc;
+
+	server_config_free(s->cfg);
+	s->cfg = NULL;
+	rc = server_config_load(CONFIG_PATH, &s->cfg, cause, sizeof(cause));
+	return rc == 0 ? 0 : CTL_FAIL(s->why, rc, "configuration " CONFIG_PATH ": %s", cause);
+}
+
+/** Writes daos_server.yml if it is missing, and reads it. */
+static int
+prepare_config(struct setup *s)
+{
+	bool generated = false;
+	int  rc = server_auto_prepare(&s->wanted, &generated, s->why, sizeof(s->why));
+
+	if (rc == 0 && !generated)
+		return CTL_FAIL(
+			s->why, -DER_EXIST,
+			CONFIG_PATH
+			" was written by hand, and nothing was changed. Start this host with `systemctl enable --now daos_server`");
+	return rc != 0 ? rc : load_config(s);
+}
+
+/** Calls the server of this host as an administrator. @request is taken. */
+static int
+call_server(struct setup *s, const char *method, json_t *request, json_t **ret_response)
+{
+	static const struct ctl_transport admin = {
+		.ca_cert = CTL_CA_CERT, .cert = CTL_CERTS "/admin.crt", .key = CTL_CERTS "/admin.key"};
+	char                    ip[INET6_ADDRSTRLEN];
+	const char             *host = "localhost";
+	struct sockaddr_storage at;
+	struct ctl_http        *http;
+	int                     rc = ctl_http_open(&admin, CALL_TIMEOUT_S, &http, s->why, sizeof(s->why));
+
+	if (s->cfg->control_iface != NULL && ctl_iface_addr(s->cfg->control_iface, AF_INET, &at) == 0)
+		host = ctl_ip_text(&at, ip, sizeof(ip));
+	if (rc == 0) {
+		ctl_http_set_patience(http, PATIENCE_MS);
+		rc = ctl_ms_call(http, &host, 1, s->cfg->port, method, request, ret_response, s->why, sizeof(s->why));
+		ctl_http_close(http);
+	}
+	json_decref(request);
+	return rc;
+}
+
+static int
+await_engines(struct setup *s)
+{
+	json_t *response = NULL, *ranks = json_array(), *engine;
+	size_t  i;
+	int     rc = call_server(s, "host/start-ranks", NULL, &response);
+
+	json_array_foreach(json_object_get(response, "results"), i, engine) {
+		if (json_is_true(json_object_get(engine, "errored")))
+			rc = CTL_FAIL(s->why, -DER_UNREACH,
+				      "this host is configured, but its engine has not joined (state %s): %s. Correct the cause, "
+				      "and repeat this command",
+				      db_str(engine, "state"), db_str(engine, "msg"));
+		else if (!s->cli->json)
+			printf("This host serves as rank %u of the system %s.\n", (unsigned)db_int(engine, "rank"), s->cfg->name);
+		json_array_append(ranks, json_object_get(engine, "rank"));
+	}
+	json_object_set_new(s->result, "ranks", ranks);
+	json_decref(response);
+	return rc;
+}
+
+/** A storage host is also a client, and a place to run dmg. */
+static int
+write_client_configs(struct setup *s)
+{
+	json_t *hosts = json_array(), *system = json_pack("{s:s, s:O}", "name", s->cfg->name, "mgmt_svc_replicas", hosts);
+	char    own[CTL_ADDR_TEXT];
+	int     rc;
+
+	/* The server of this host knows the present hosts of the management service, even after all of the first ones are gone. */
+	json_array_append_new(hosts, json_string(ctl_addr_text("localhost", s->cfg->port, own, sizeof(own))));
+	for (uint32_t i = 0; i < s->cfg->ms_replicas_count; i++)
+		json_array_append_new(hosts, json_string(s->cfg->ms_replicas[i]));
+	rc = ctl_join_write_agent_config(system, s->why);
+	if (rc == 0)
+		rc = ctl_join_write_config(CTL_ETC "/daos_control.yml",
+					   json_pack("{s:s, s:i, s:O, s:b}", "name", s->cfg->name, "port", (int)s->cfg->port,
+						     "hostlist", hosts, "discover_hosts", true),
+					   s->why);
+	json_decref(system);
+	json_decref(hosts);
+	return rc;
+}
+
+/** A server formats only at its start. So it has to start again if an earlier run of the command left it without a format. */
+static int
+stop_unformatted_server(struct setup *s)
+{
+	char superblock[4200];
+
+	snprintf(superblock, sizeof(superblock), "%s/superblock.json", server_ram_tier(&s->cfg->engines[0])->scm_mount);
+	if (s->cfg->engines_count > 1 || access(superblock, F_OK) == 0)
+		return 0;
+	return ctl_service_stop(CTL_SERVICE_SERVER, s->why);
+}
+
+static int
+enter_service(struct setup *s)
+{
+	const char *iface = cli_get(s->cli, "iface");
+	int         rc;
+
+	if (iface != NULL && strcmp(iface, s->cfg->engines[0].fabric_iface) != 0)
+		return CTL_FAIL(s->why, -DER_EXIST,
+				"this host already uses the interface %s; leave out --iface, or edit " CONFIG_PATH,
+				s->cfg->engines[0].fabric_iface);
+	if (strcmp(s->cfg->fabric_security, "none") == 0)
+		fprintf(stderr, "WARNING: " SERVER_UNAUTHENTICATED_WARNING "\n");
+	rc = write_client_configs(s);
+	if (rc == 0)
+		rc = stop_unformatted_server(s);
+	if (rc == 0)
+		rc = ctl_service_start(CTL_SERVICE_SERVER, s->why);
+	if (rc == 0)
+		rc = ctl_service_start(CTL_SERVICE_AGENT, s->why);
+	return rc != 0 ? rc : await_engines(s);
+}
+
+static int
+run_setup(struct cli *cli, int (*steps)(struct setup *s))
+{
+	struct setup s = {
+		.cli = cli,
+		.wanted = {.config = CONFIG_PATH,
+			   .storage = cli_get(cli, "storage"),
+			   .size = cli_get(cli, "size"),
+			   .keeps_data = cli_has(cli, "keep-data")},
+		.result = json_object(),
+	};
+	int rc = steps(&s), code = CLI_OK;
+
+	if (rc != 0)
+		code = cli_fail(cli, CLI_FAILED, rc, "%s", s.why);
+	else if (cli->json)
+		code = cli_json_out(cli, json_incref(s.result), NULL, 0);
+	json_decref(s.result);
+	server_config_free(s.cfg);
+	return code;
+}
+
+/* ---- init ---- */
+
+/** Chooses the interface, and returns the address of this server on it. */
+static int
+choose_address(struct setup *s, uint32_t port, char addr[CTL_ADDR_TEXT])
+{
+	char ip[INET6_ADDRSTRLEN];
+	int  rc = server_iface_choose(cli_get(s->cli, "iface"), NULL, &s->iface, s->why);
+
+	if (rc == 0)
+		ctl_addr_text(ctl_ip_text(&s->iface.addr, ip, sizeof(ip)), port, addr, CTL_ADDR_TEXT);
+	return rc;
+}
+
+static int
+create_system(struct setup *s)
+{
+	char addr[CTL_ADDR_TEXT];
+	int  rc = choose_address(s, CTL_PORT_DEFAULT, addr);
+
+	if (rc != 0)
+		return rc;
+	if (access(CTL_CA_CERT, F_OK) == 0 && access(CTL_CERTS "/daosCA.key", F_OK) != 0)
+		return CTL_FAIL(s->why, -DER_EXIST,
+				"this host has the certificates of a system already. `daos_server join` adds its storage to that "
+				"system. For a new system, move " CTL_ETC " away");
+	s->wanted.iface = s->iface.name;
+	s->wanted.system = json_pack("{s:s, s:[s], s:b, s:s, s:s}", "name", CTL_SYS_DEFAULT, "mgmt_svc_replicas", addr,
+				     "mgmt_svc_spread", true, "provider", "ofi+tcp", "fabric_security", "signed");
+	rc = s->wanted.system != NULL ? prepare_config(s) : CTL_FAIL(s->why, -DER_NOMEM, "out of memory");
+	json_decref(s->wanted.system);
+	return rc;
+}
+
+/** A system of daos_quickstart moves from the loopback interface to the network. Any other generated system stays as it is. */
+static int
+open_system(struct setup *s)
+{
+	char addr[CTL_ADDR_TEXT], *text = NULL;
+	int  rc = prepare_config(s);
+
+	if (rc != 0 || strcmp(s->cfg->engines[0].fabric_iface, "lo") != 0)
+		return rc;
+	if (s->cfg->ca_key == NULL && access(CTL_CERTS "/daosCA.key", R_OK) != 0)
+		return CTL_FAIL(s->why, -DER_NO_CERT,
+				"tokens need the key of the certificate authority: put daosCA.key back into " CTL_CERTS);
+	rc = choose_address(s, s->cfg->port, addr);
+	if (rc == 0)
+		rc = server_auto_networked_text(CONFIG_PATH, s->iface.name, addr, &text, s->why);
+	if (rc == 0)
+		rc = ctl_service_stop(CTL_SERVICE_SERVER, s->why);
+	if (rc == 0)
+		rc = ctl_new_file_write(CONFIG_PATH, 0644, text, s->why, sizeof(s->why));
+	free(text);
+	return rc != 0 ? rc : load_config(s);
+}
+
+static int
+create_token(struct setup *s, enum ctl_token_role role, const char *key)
+{
+	json_t *response = NULL;
+	int     rc = call_server(s, "token/create", json_pack("{s:s}", "role", ctl_token_role_names[role]), &response);
+
+	if (rc == 0)
+		json_object_set(s->result, key, json_object_get(response, "token"));
+	json_decref(response);
+	return rc;
+}
+
+static int
+init_steps(struct setup *s)
+{
+	int rc;
+
+	if (s->wanted.keeps_data)
+		return CTL_FAIL(s->why, -DER_INVAL, "--keep-data applies only to `daos_server join`");
+	if (geteuid() != 0)
+		return CTL_FAIL(s->why, -DER_NO_PERM, "run this command as root");
+	rc = access(CONFIG_PATH, F_OK) == 0 ? open_system(s) : create_system(s);
+	if (rc == 0)
+		rc = enter_service(s);
+	if (rc == 0)
+		rc = create_token(s, CTL_TOKEN_STORAGE, "storage_token");
+	if (rc == 0)
+		rc = create_token(s, CTL_TOKEN_CLIENT, "client_token");
+	if (rc == 0 && !s->cli->json)
+		printf("\nOn each further storage host, run:\n  daos_server join '%s' --storage DISK\n"
+		       "\nOn each client host, run:\n  daos_agent join '%s'\n"
+		       "\nKeep the tokens secret. They are valid for 24 hours, and `dmg token create` prints new ones.\n",
+		       db_str(s->result, "storage_token"), db_str(s->result, "client_token"));
+	return rc;
+}
+
+int
+server_run_init(struct cli *cli)
+{
+	return run_setup(cli, init_steps);
+}
+
+/* ---- join ---- */
+
+/** Mistakes in the options are found before the system issues anything. */
+static int
+enroll_host(struct setup *s, struct ctl_join *join)
+{
+	int rc = server_auto_check_unused(&s->wanted, s->why, sizeof(s->why));
+
+	if (rc == 0)
+		rc = server_iface_choose(cli_get(s->cli, "iface"), join->token.hosts[0], &s->iface, s->why);
+	if (rc == 0)
+		rc = ctl_join_enroll(join, s->why);
+	if (rc == 0 && !json_is_object(json_object_get(join->reply, "system")))
+		rc = CTL_FAIL(s->why, -DER_PROTO, "the reply of the server lacks the settings of the system");
+	if (rc == 0) /* a client that becomes a storage host gets a new key for its agent */
+		rc = ctl_service_stop(CTL_SERVICE_AGENT, s->why);
+	s->wanted.iface = s->iface.name;
+	s->wanted.system = json_object_get(join->reply, "system");
+	return rc != 0 ? rc : ctl_join_store(join, s->why);
+}
+
+/** Has the system database as many replicas as the hosts in service allow? */
+static bool
+has_spread(struct setup *s, size_t *ret_replica_nr)
+{
+	json_t *system = NULL, *replicas = NULL, *hosts = json_object(), *member;
+	bool    known =
+		call_server(s, "system/query", NULL, &system) == 0 && call_server(s, "system/get-replicas", NULL, &replicas) == 0;
+	size_t i, host_nr, nr = json_array_size(json_object_get(replicas, "replicas"));
+
+	json_array_foreach(json_object_get(system, "members"), i, member)
+		if (strcasecmp(db_str(member, "state"), "joined") == 0)
+			json_object_set_new(hosts, db_str(member, "addr"), json_true());
+	host_nr = json_object_size(hosts);
+	json_decref(hosts);
+	json_decref(system);
+	json_decref(replicas);
+	*ret_replica_nr = nr;
+	return known && nr % 2 == 1 && (nr == SERVER_REPLICAS_MAX || nr + 2 > host_nr);
+}
+
+/** When the command returns, the system shall survive what its number of hosts promises. */
+static int
+await_spread(struct setup *s)
+{
+	uint64_t end_ns = plat_now_ns() + SPREAD_S * NSEC_PER_SEC;
+	size_t   replica_nr;
+
+	while (!has_spread(s, &replica_nr)) {
+		if (plat_now_ns() > end_ns)
+			return CTL_FAIL(s->why, -DER_TIMEDOUT,
+					"this host has joined, but the system database has not spread within %d s; check that all "
+					"storage hosts reach each other's port %u",
+					SPREAD_S, s->cfg->port);
+		usleep(SPREAD_POLL_US);
+	}
+	if (!s->cli->json && replica_nr == 1)
+		printf("The system database is on one host. It spreads when a third storage host joins.\n");
+	else if (!s->cli->json)
+		printf("The system database is on %zu hosts.\n", replica_nr);
+	return 0;
+}
+
+static int
+join_steps(struct setup *s)
+{
+	struct ctl_join join;
+	int             rc = ctl_join_begin(&join, cli_arg(s->cli, 0), CTL_TOKEN_STORAGE, CONFIG_PATH, s->why);
+
+	if (rc == 0 && access(CONFIG_PATH, F_OK) != 0)
+		rc = enroll_host(s, &join);
+	if (rc == 0)
+		rc = prepare_config(s);
+	ctl_join_free(&join);
+	if (rc == 0 && s->wanted.keeps_data)
+		rc = stop_unformatted_server(s);
+	if (rc == 0 && s->wanted.keeps_data)
+		rc = server_storage_recover(s->cfg, NULL, s->why);
+	if (rc == 0)
+		rc = enter_service(s);
+	return rc == 0 && s->cfg->ms_spread ? await_spread(s) : rc;
+}
+
+int
+server_run_join(struct cli *cli)
+{
+	return run_setup(cli, join_steps);
+}

@@ -1,0 +1,9 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+server_sources += files(
+  'status.c',
+  'status_calls.c',
+  'status_gather.c',
+  'status_local.c',
+  'status_ports.c',
+  'status_rules.c',
+)

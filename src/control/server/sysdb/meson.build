@@ -1,0 +1,20 @@
+# SPDX-License-Identifier: BSD-2-Clause-Patent
+server_sources += files(
+  'server_db.c',
+  'server_db_copy.c',
+  'server_events.c',
+  'server_found.c',
+  'server_lead.c',
+  'server_log.c',
+  'server_message.c',
+  'server_ms_cmd.c',
+  'server_ms_hosts.c',
+  'server_ms_move.c',
+  'server_raft.c',
+  'server_raft_io.c',
+  'server_replica.c',
+  'server_replica_set.c',
+  'server_replicas.c',
+  'server_sysprop.c',
+  'server_users.c',
+)

@@ -1,0 +1,196 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+#include "control/server/sysdb/server_events.h"
+
+#include <daos_errno.h>
+#include <stdarg.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/log.h"
+#include "control/server/sysdb/server_db.h"
+#include "control/server/pools/server_known.h"
+#include "control/server/sysdb/server_lead.h"
+#include "platform/platform.h"
+
+#define PATIENCE_MS 3000 /**< with an election */
+#define TIME_BYTES  (D_LOG_TIME_BYTES + 1)
+#define AGAIN_S     600 /**< so long one warning about a pool's space is enough */
+
+/* ---- one event ---- */
+
+/** "2026-05-04T13:32:31.747408+00:00" */
+static void
+time_text(uint64_t ns, char *buf)
+{
+	char   at[D_LOG_TIME_BYTES];
+	size_t len;
+
+	d_log_time(ns, at);
+	len = strlen(at);
+	snprintf(buf, TIME_BYTES, "%.*s:%s", (int)(len - 2), at, at + len - 2);
+}
+
+static json_t *
+event_json(const struct server_event *e, const char *msg)
+{
+	static const char *const severities[] = {"NOTICE", "ERROR", "WARNING", "NOTICE"};
+	char                     host[256] = "", at[TIME_BYTES];
+	json_t                  *event;
+
+	(void)!gethostname(host, sizeof(host) - 1);
+	time_text(e->at_ns != 0 ? e->at_ns : plat_realtime_ns(), at);
+	event = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:i}", "id", e->id, "timestamp", at, "type",
+			  e->state_change ? "STATE_CHANGE" : "INFO", "severity",
+			  severities[e->severity <= SEVERITY_NOTICE ? e->severity : 0], "msg", msg, "hostname", host, "proc_id",
+			  (int)getpid());
+	if (e->of_rank)
+		json_object_set_new(event, "rank", json_integer(e->rank));
+	if (e->incarnation != 0)
+		json_object_set_new(event, "incarnation", json_integer((json_int_t)e->incarnation));
+	if (e->hwid != NULL && e->hwid[0] != '\0')
+		json_object_set_new(event, "hw_id", json_string(e->hwid));
+	if (e->pool != NULL && e->pool[0] != '\0')
+		json_object_set_new(event, "pool_uuid", json_string(e->pool));
+	return event;
+}
+
+char *
+server_event_line(const json_t *event, char *buf, size_t bytes)
+{
+	static const char *const fields[][2] = {
+		{"id", "id"},         {"ts", "timestamp"}, {"host", "hostname"}, {"type", "type"}, {"sev", "severity"},
+		{"msg", "msg"},       {"pid", "proc_id"},  {"hwid", "hw_id"},    {"rank", "rank"}, {"incarnation", "incarnation"},
+		{"pool", "pool_uuid"}};
+	size_t                   len = 0;
+
+	buf[0] = '\0';
+	for (size_t i = 0; i < ARRAY_NR(fields) && len < bytes; i++) {
+		const json_t *value = json_object_get(event, fields[i][1]);
+
+		if (json_is_string(value))
+			len += (size_t)snprintf(buf + len, bytes - len, "%s%s: [%s]", len > 0 ? " " : "", fields[i][0],
+						json_string_value(value));
+		else if (json_is_integer(value))
+			len += (size_t)snprintf(buf + len, bytes - len, "%s%s: [%lld]", len > 0 ? " " : "", fields[i][0],
+						(long long)json_integer_value(value));
+	}
+	return buf;
+}
+
+/* ---- all of them ---- */
+
+/** Each target of a pool says that it is almost full. */
+static bool
+is_said(const json_t *events, const json_t *event)
+{
+	const char *id = db_str(event, "id");
+
+	if (strcmp(id, "pool_space_low") != 0)
+		return false;
+	for (size_t i = json_array_size(events); i-- > 0;) {
+		const json_t *old = json_array_get(events, i);
+
+		if (strcmp(db_str(old, "id"), id) == 0 && strcmp(db_str(old, "pool_uuid"), db_str(event, "pool_uuid")) == 0)
+			return db_int(event, "kept_s") < db_int(old, "kept_s") + AGAIN_S;
+	}
+	return false;
+}
+
+bool
+server_event_add(json_t *doc, json_t *event)
+{
+	json_t *events = json_object_get(doc, "events");
+
+	if (!json_is_array(events)) {
+		events = json_array();
+		json_object_set_new(doc, "events", events);
+	}
+	json_object_set_new(event, "kept_s", json_integer((json_int_t)(plat_realtime_ns() / NSEC_PER_SEC)));
+	if (is_said(events, event))
+		return false;
+	json_array_append(events, event);
+	while (json_array_size(events) > SERVER_EVENTS_MAX)
+		json_array_remove(events, 0);
+	return true;
+}
+
+/** The teller makes it durable: who raises an event does not wait for that. */
+static void
+keep(struct server *srv, json_t *event)
+{
+	pthread_mutex_lock(&srv->lock);
+	if (server_event_add(server_db_doc(srv->db), event))
+		server_known_save(srv);
+	pthread_mutex_unlock(&srv->lock);
+}
+
+void
+server_event(struct server *srv, const struct server_event *e, const char *fmt, ...)
+{
+	struct answer a = {0};
+	char          msg[512], line[1536];
+	json_t       *event, *req;
+	va_list       ap;
+
+	va_start(ap, fmt);
+	vsnprintf(msg, sizeof(msg), fmt, ap);
+	va_end(ap);
+	event = event_json(e, msg);
+	if (event == NULL)
+		return;
+	server_say("%s", server_event_line(event, line, sizeof(line)));
+	if (server_leads(srv)) {
+		keep(srv, event);
+	} else if (!srv->quit) {
+		req = json_pack("{s:O}", "event", event);
+		if (server_ms_try(srv, "system/event", req, PATIENCE_MS, &a) != 0)
+			server_say("event %s is recorded only in this log: %s", e->id, a.error);
+		json_decref(req);
+		json_decref(a.response);
+	}
+	json_decref(event);
+}
+
+int
+method_event(struct server *srv, json_t *req, struct answer *a)
+{
+	json_t *event = json_object_get(req, "event");
+	char    line[1536];
+
+	if (db_str(event, "id")[0] == '\0' || json_object_size(event) > 16)
+		return answer_fail(a, -DER_INVAL, "event: expected an object with an id");
+	server_say("%s", server_event_line(event, line, sizeof(line)));
+	keep(srv, event);
+	return 0;
+}
+
+int
+method_events(struct server *srv, json_t *req, struct answer *a)
+{
+	const char *id = db_str(req, "pool");
+	json_t     *events = json_array(), *e;
+	const char *uuid = "";
+	uint64_t    last = db_int(req, "last");
+	size_t      i;
+
+	pthread_mutex_lock(&srv->lock);
+	if (id[0] != '\0')
+		uuid = server_db_pool(srv->db, id) != NULL ? db_str(server_db_pool(srv->db, id), "uuid") : id;
+	json_array_foreach(json_object_get(server_db_doc(srv->db), "events"), i, e) {
+		const json_t *pool = server_db_pool(srv->db, db_str(e, "pool_uuid"));
+		json_t       *copy;
+
+		if (id[0] != '\0' && strcmp(db_str(e, "pool_uuid"), uuid) != 0)
+			continue;
+		copy = json_copy(e);
+		json_object_del(copy, "kept_s");
+		if (pool != NULL)
+			json_object_set(copy, "pool_label", json_object_get(pool, "label"));
+		json_array_append_new(events, copy);
+	}
+	pthread_mutex_unlock(&srv->lock);
+	while (last > 0 && json_array_size(events) > last)
+		json_array_remove(events, 0);
+	a->response = json_pack("{s:o}", "events", events);
+	return 0;
+}
