@@ -5,40 +5,30 @@
  */
 #include "sim_disaster.h"
 
+#include <limits.h>
+
 #include "control/server/pools/server_arbiter.h"
 #include "mgmt/mgmt_server.h"
 
-/** The pool's record in the system database. It is in the world's memory. */
-static json_t *record;
+/** The pool's record in the system database. */
+static struct ms_pool record;
 /** The engine that was granted the service and has not reported since, as a mask. */
 static uint32_t heir;
-
-static json_t *
-members_json(void)
-{
-	json_t *members = json_array();
-
-	FOR_EACH_ENGINE(se, ~0u) {
-		const char *state = se->eng != NULL ? "joined" : "errored";
-
-		json_array_append_new(members, json_pack("{s:i, s:s}", "rank", (int)se->rank, "state", state));
-	}
-	return members;
-}
 
 MAY_YIELD static int
 claim_decide(struct engine *eng, void *arg, const uuid_t pool, const struct mgmt_svc_claim *claim, struct mgmt_svc_grant *ret_grant)
 {
-	uint32_t node = psim_mem_use(PSIM_WORLD), epoch = arbiter_epoch(record);
-	json_t  *members = members_json();
-	int      rc;
+	struct ms_member members[sizeof(heir) * CHAR_BIT];
+	struct ms_db     db = {.members.v = members};
+	uint32_t         epoch = arbiter_epoch(&record);
+	int              rc;
 
-	if (record == NULL)
-		record = json_object();
-	rc = arbiter_decide(record, members, claim);
-	json_decref(members);
-	(void)psim_mem_use(node);
-	*ret_grant = (struct mgmt_svc_grant){.epoch = arbiter_epoch(record), .mirror = arbiter_mirror(record)};
+	FOR_EACH_ENGINE(se, ~0u)
+		members[db.members.n++] =
+			(struct ms_member){.rank = se->rank, .state = se->eng != NULL ? MS_MEMBER_JOINED : MS_MEMBER_ERRORED};
+	rc = arbiter_decide(&record, &db, claim);
+	record.service.copies = (struct ms_ranks){0}; /* They belong to the claim. */
+	*ret_grant = (struct mgmt_svc_grant){.epoch = arbiter_epoch(&record), .mirror = arbiter_mirror(&record)};
 	sim_log("rank %u claims %d in epoch %u, configuration %lu%s: %d", claim->rank, claim->kind, claim->epoch,
 		(unsigned long)claim->conf_index, claim->leader_lost ? ", its leader is lost" : "", rc);
 	if (rc == 0 && claim->kind == MGMT_CLAIM_REPORT)
@@ -54,7 +44,7 @@ claim_decide(struct engine *eng, void *arg, const uuid_t pool, const struct mgmt
 MAY_YIELD static int
 grant_get(struct engine *eng, void *arg, const uuid_t pool, struct mgmt_svc_grant *ret_grant)
 {
-	*ret_grant = (struct mgmt_svc_grant){.epoch = arbiter_epoch(record), .mirror = arbiter_mirror(record)};
+	*ret_grant = (struct mgmt_svc_grant){.epoch = arbiter_epoch(&record), .mirror = arbiter_mirror(&record)};
 	return 0;
 }
 
@@ -78,5 +68,5 @@ sim_arbiter_heir(void)
 uint32_t
 sim_arbiter_mirror(void)
 {
-	return arbiter_mirror(record) == MGMT_NO_MIRROR ? 0 : 1u << arbiter_mirror(record);
+	return arbiter_mirror(&record) == MGMT_NO_MIRROR ? 0 : 1u << arbiter_mirror(&record);
 }

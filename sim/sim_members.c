@@ -43,7 +43,7 @@ sim_members_init(void)
 	control.firewalled = control.lifted = NO_FIREWALL;
 	for (uint32_t i = 0; i < sim.opts.engine_nr; i++)
 		control.members[i] = (struct ms_member){
-			.rank = i, .state = MS_MEMBER_DOWN, .host = sim.engines[i].name, .tag_nr = DSS_TAG_TGT0 + sim.opts.tgt_nr};
+			.rank = i, .state = MS_MEMBER_STOPPED, .addr = sim.engines[i].name, .ntgts = sim.opts.tgt_nr};
 }
 
 bool
@@ -88,7 +88,7 @@ sim_members_end_is_silent(const struct sim_engine *se)
 	if (member->state == MS_MEMBER_JOINED && psim_below(2) == 0)
 		return true;
 	if (is_mapped(member))
-		member->state = MS_MEMBER_DOWN;
+		member->state = MS_MEMBER_STOPPED;
 	return false;
 }
 
@@ -164,7 +164,7 @@ probe_run(void *arg, struct ms_probe *probe)
 	int              rc = -DER_UNREACH;
 
 	if (probe->kind == MS_PROBE_PORTS) {
-		job.tag_nr = probe->to->tag_nr;
+		job.tag_nr = ms_member_tag_nr(probe->to);
 		job.map_version = *(uint32_t *)arg;
 	}
 	if (control.members[probe->from->rank].incarnation == probe->from->incarnation)
@@ -193,7 +193,7 @@ snapshot_take(void)
 	s->map_version = sim.map_version;
 	s->roster = (struct ms_roster){.members = s->members,
 				       .nr = sim.opts.engine_nr,
-				       .leader_host = s->members[0].host,
+				       .leader_host = s->members[0].addr,
 				       .probe = probe_run,
 				       .arg = &s->map_version};
 	return s;
@@ -219,7 +219,7 @@ joiner_test(uint32_t rank)
 			  "rank %u is healthy, and is refused", rank);
 		sim_log("rank %u is refused: rank %u does not reach rank %u", rank, failure.from->rank, failure.to->rank);
 		control.refused_nr++;
-		member_remove(rank, MS_MEMBER_DOWN);
+		member_remove(rank, MS_MEMBER_STOPPED);
 	} else {
 		control.members[rank].state = MS_MEMBER_JOINED;
 	}

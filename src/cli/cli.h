@@ -74,7 +74,8 @@ int cli_run_manpage(struct cli *cli);
 extern const struct cli_opt cli_manpage_opts[];
 #define CLI_MANPAGE \
 	{ \
-		"manpage", NULL, "Print a manual page of all commands", .opts = cli_manpage_opts, .run = cli_run_manpage, .hidden = true \
+		"manpage", NULL, "Print a manual page of all commands", .opts = cli_manpage_opts, .run = cli_run_manpage, \
+									.hidden = true \
 	}
 
 /** Parse and run; returns the exit code. Completes the line instead when bash asks for that. Usage errors go to stderr (or as JSON)

@@ -75,40 +75,35 @@ count_devices(const struct embed_folder *f, uint32_t *ret_nr)
 
 /** A part of a larger system, changed by itself, would differ from the other parts. */
 static int
-check_whole(const struct embed_folder *f, const json_t *doc)
+check_whole(const struct embed_folder *f, const struct ms_db *db)
 {
-	const json_t *members = json_object_get(doc, "members");
 	uint32_t      dev_nr;
 	int           rc = count_devices(f, &dev_nr);
 
 	if (rc != 0)
 		return rc;
-	if (dev_nr == 1 && json_array_size(members) == 1 && db_int(json_array_get(members, 0), "rank") == EMBED_RANK &&
-	    json_object_get(doc, "raft") == NULL)
+	if (dev_nr == 1 && db->members.n == 1 && db->members.v[0].rank == EMBED_RANK && json_object_get(db->stored, "raft") == NULL)
 		return 0;
 	D_ERROR("the system in %s is more than one engine with one disk: start its servers, and use daos_init()", f->path);
 	return -DER_NOTSUPPORTED;
 }
 
 static int
-take_doc(struct embed_folder *f, const json_t *doc)
+take_doc(struct embed_folder *f, const struct ms_db *db)
 {
-	json_t *pool;
-	size_t  i;
-
-	snprintf(f->sys_name, sizeof(f->sys_name), "%s", db_str(doc, "system"));
-	f->tgt_nr = db_int(json_array_get(json_object_get(doc, "members"), 0), "ntgts");
-	json_array_foreach(json_object_get(doc, "pools"), i, pool) {
+	snprintf(f->sys_name, sizeof(f->sys_name), "%s", db->system);
+	f->tgt_nr = db->members.v[0].ntgts;
+	MS_EACH(pool, db->pools) {
 		uuid_t uuid;
 		int    rc;
 
-		if (strcmp(db_str(pool, "state"), "ready") != 0) /* a server was cut off; the next one goes on */
+		if (pool->state != MS_POOL_READY) /* a server was cut off; the next one goes on */
 			continue;
-		if (uuid_parse(db_str(pool, "uuid"), uuid) != 0) {
+		if (uuid_parse(pool->uuid, uuid) != 0) {
 			D_ERROR("%s/" ENGINE DATABASE ": a pool has no UUID; restore the file from a backup", f->path);
 			return -DER_DF_INVAL;
 		}
-		rc = pool_add(&f->pools, uuid, db_str(pool, "label"));
+		rc = pool_add(&f->pools, uuid, pool->label);
 		if (rc != 0)
 			return rc;
 	}
@@ -119,8 +114,9 @@ static int
 load(struct embed_folder *f)
 {
 	char    path[PATH_MAX], why[PATH_MAX + 256] = "";
+	const struct ms_db *db = NULL;
 	json_t *doc;
-	int     rc;
+	int                 rc;
 
 	snprintf(path, sizeof(path), "%s/" ENGINE DATABASE, f->path);
 	if (eaccess(path, R_OK) != 0)
@@ -134,9 +130,12 @@ load(struct embed_folder *f)
 	if (rc != 0)
 		D_ERROR("%s", why);
 	if (rc == 0)
-		rc = check_whole(f, doc);
+		rc = ms_db_decode(doc, &db, NULL);
 	if (rc == 0)
-		rc = take_doc(f, doc);
+		rc = check_whole(f, db);
+	if (rc == 0)
+		rc = take_doc(f, db);
+	ms_db_release(db);
 	json_decref(doc);
 	return rc;
 }
@@ -207,22 +206,24 @@ begin(struct embed_folder *f, const char *label, uint32_t tgt_nr)
 static json_t *
 new_doc(const struct embed_folder *f, const char *engine, json_int_t meta_bytes, json_int_t data_bytes)
 {
-	json_t *doc = server_db_new_doc(f->sys_name), *member, *pool;
-	char    uuid[UUID_STR_LEN];
-	int     rc;
+	char             pool_uuid[UUID_STR_LEN], system_uuid[UUID_STR_LEN];
+	uint32_t         rank = EMBED_RANK;
+	struct ms_member member = {.rank = rank, .uuid = engine, .ntgts = f->tgt_nr};
+	struct ms_pool   pool = {.uuid = pool_uuid,
+				 .label = f->pools.v[0].label,
+				 .ranks = {1, &rank},
+				 .svc_reps = {1, &rank},
+				 .bytes = {(uint64_t)meta_bytes, (uint64_t)data_bytes}};
+	uuid_t           uuid;
 
-	uuid_unparse_lower(f->pools.v[0].uuid.b, uuid);
-	member = json_pack("{s:i, s:s, s:i, s:s, s:i, s:s, s:s, s:i, s:i, s:s, s:s}", "rank", EMBED_RANK, "uuid", engine, "ntgts",
-			   (int)f->tgt_nr, "state", "stopped", "idx", 0, "addr", "", "uri", "", "nctxs", 0, "incarnation", 0,
-			   "fault_domain", "", "info", "");
-	pool = json_pack("{s:s, s:s, s:s, s:[i], s:[i], s:[I, I]}", "uuid", uuid, "label", f->pools.v[0].label, "state", "ready",
-			 "ranks", EMBED_RANK, "svc_reps", EMBED_RANK, "tier_bytes", meta_bytes, data_bytes);
-	rc = json_array_append_new(json_object_get(doc, "members"), member);
-	rc |= json_array_append_new(json_object_get(doc, "pools"), pool);
-	if (rc == 0)
-		return doc;
-	json_decref(doc);
-	return NULL;
+	plat_uuid_generate(uuid);
+	uuid_unparse_lower(uuid, system_uuid);
+	uuid_unparse_lower(f->pools.v[0].uuid.b, pool_uuid);
+	return ms_db_encode(&(struct ms_db){.version = MS_DB_VERSION,
+					    .system = f->sys_name,
+					    .uuid = system_uuid,
+					    .members = {1, &member},
+					    .pools = {1, &pool}});
 }
 
 /** @body: taken; NULL: there was no memory for it */

@@ -2,7 +2,8 @@
 # All of libdaos, and an engine. Without libfabric: its drivers take a fifth of a second to load.
 embed_deps = client_deps + [engine_dep, pool_dep, container_dep, rebuild_dep, ctl_cred_dep, jansson_dep]
 embed_lib = static_library('daos_embed_core', 'embed_api.c', 'embed_engine.c', 'embed_folder.c', 'embed_pools.c',
-  '../control/server/sysdb/server_db.c', include_directories: inc, dependencies: embed_deps, pic: true)
+  '../control/server/sysdb/ms_codec.c', '../control/server/sysdb/ms_db.c', '../control/server/sysdb/server_db.c',
+  '../control/server/sysdb/server_file.c', include_directories: inc, dependencies: embed_deps, pic: true)
 embed_dep = declare_dependency(link_with: embed_lib, dependencies: embed_deps)
 # Whoever links embed_dep compiles this file with -DNA_SELF_ONLY. It takes the place of the one that knows all providers.
 embed_na_class = files('../na/na_class.c')

@@ -13,7 +13,8 @@
 #include "control/config/ctl_config.h"
 #include "control/common/ctl_file.h"
 
-const cyaml_strval_t ctl_bools[CTL_BOOL_NR] = {{"true", 1}, {"false", 0}, {"yes", 1}, {"no", 0}, {"on", 1}, {"off", 0}, {"y", 1}, {"n", 0}, {"1", 1}, {"0", 0}};
+const cyaml_strval_t ctl_bools[CTL_BOOL_NR] = {{"true", 1}, {"false", 0}, {"yes", 1}, {"no", 0}, {"on", 1},
+					       {"off", 0},  {"y", 1},     {"n", 0},   {"1", 1},  {"0", 0}};
 
 const cyaml_schema_field_t ctl_transport_fields[] = {
     CTL_FIELD_BOOL("allow_insecure", CYAML_FLAG_OPTIONAL, struct ctl_transport, allow_insecure),

@@ -70,7 +70,7 @@ struct server_engine {
 	pthread_cond_t                     cond;
 };
 
-struct server_db;
+struct server_fact;
 struct server_ms;
 struct server_mover;
 struct server_console;
@@ -94,10 +94,11 @@ struct server {
 	struct server_mover     *mover;      /**< server_ms_move.h */
 	uint64_t                lead_term; /**< of the raft; 0: another replica leads, or none */
 	bool                    took_over; /**< from another leader: engines are to have the group map */
-	json_t                 *known_pools;           /**< server_known.c */
+	const struct ms_db      *known_pools;           /**< server_known.c */
 	uint64_t                ms_silent_ns;          /**< until then it need not be asked what is known */
 	bool                    pools_changed;         /**< on the MS: the others are to be told */
-	bool                    to_save;               /**< on the MS: the database has changed */
+	struct server_fact      *facts;                 /**< on the MS: queued by server_change_soon() */
+	json_t                  *check_state;           /**< on the MS: what the checker has not stored yet, or NULL */
 	bool                    rank_joined;           /**< on the MS: it may hold a part of a destroyed pool */
 	bool                    to_distribute;         /**< on the MS: the group map */
 	bool                    checking, check_stops; /**< on the MS: server_check.c */
@@ -236,8 +237,8 @@ int method_system_cleanup(struct server *srv, json_t *req, struct answer *a);
 int method_self_heal_eval(struct server *srv, json_t *req, struct answer *a);
 /** All pools: see pool_heal_eval(). */
 int server_pools_heal_eval(struct server *srv, struct answer *a);
-/** A member was found dead, and is not excluded for that. With the lock. */
-void server_dead_note(json_t *member, uint32_t by);
+/** A member was found dead, and is not excluded for that. */
+void server_dead_note(struct ms_db *draft, struct ms_member *member, uint32_t by);
 /** Is there such a member? Nobody should wait for its answer. With the lock. */
 bool server_dead_any(struct server *srv);
 int method_attach_info(struct server *srv, json_t *req, struct answer *a);
@@ -282,10 +283,6 @@ int server_host_call(struct server *srv, const char *addr, const char *method, j
 int server_ms_call(struct server *srv, const char *method, json_t *req, struct answer *a);
 /** The same, with less patience. */
 int server_ms_try(struct server *srv, const char *method, json_t *req, uint32_t patience_ms, struct answer *a);
-/** Make what was changed in the system database durable; the answer says why not. With the lock. */
-int server_ms_save(struct server *srv, struct answer *a);
-/** The next version of the group map. With the lock. */
-uint32_t server_ms_bump(struct server *srv);
 /** Give the group map to every rank, through an engine of this host. */
 int server_ms_distribute(struct server *srv);
 /** The same; who does not answer is not waited for. */
@@ -297,7 +294,7 @@ int method_ended(struct server *srv, json_t *req, struct answer *a);
 /** It is about to be stopped: until mounts have sent what they hold under its leases. Without the lock. */
 void server_engine_settle(struct server_engine *eng);
 /** Does @req come from where @member ran last, and not from a copy of it? Servers of earlier releases do not say. */
-bool server_is_from_member(const json_t *req, const json_t *member);
+bool server_is_from_member(const json_t *req, const struct ms_member *member);
 /** An engine here has ended. Without the lock. */
 void server_engine_ended(struct server_engine *eng);
 

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "control/common/ctl_addr.h"
-#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_change.h"
 #include "control/server/pools/server_known.h"
 #include "platform/platform.h"
 
@@ -15,18 +15,17 @@
 static json_t *
 ranks_by_host(struct server *srv, const struct server_selection *sel)
 {
-	json_t *hosts = json_object(), *m;
-	size_t  i;
+	json_t *hosts = json_object();
 
 	pthread_mutex_lock(&srv->lock);
-	json_array_foreach(server_db_members(srv->db), i, m) {
-		const char *addr = db_str(m, "addr");
+	MS_EACH(m, srv->db->now->members) {
+		const char *addr = m->addr;
 
 		if (!server_selected(sel, m))
 			continue;
 		if (json_object_get(hosts, addr) == NULL)
 			json_object_set_new(hosts, addr, json_array());
-		json_array_append(json_object_get(hosts, addr), json_object_get(m, "rank"));
+		json_array_append_new(json_object_get(hosts, addr), json_integer(m->rank));
 	}
 	pthread_mutex_unlock(&srv->lock);
 	return hosts;
@@ -81,27 +80,31 @@ fan_one(void *arg)
 	json_decref(a.response);
 }
 
+static void
+note_states(struct ms_db *draft, json_t *results)
+{
+	json_t *r;
+	size_t  i;
+
+	json_array_foreach(results, i, r) {
+		struct ms_member *m = ms_db_edit(draft, ms_db_member(draft, (uint32_t)db_int(r, "rank")));
+
+		if (m == NULL || m->state == MS_MEMBER_BARRED)
+			continue;
+		if (strcmp(db_str(r, "state"), "Stopped") == 0)
+			m->state = MS_MEMBER_STOPPED;
+		if (strcmp(db_str(r, "state"), "Unresponsive") == 0)
+			m->state = MS_MEMBER_UNRESPONSIVE;
+	}
+}
+
 /** What an administrator has excluded stays so, whatever its engine does. */
 static void
 record_states(struct server *srv, const json_t *results)
 {
-	json_t *r, *m;
-	size_t  i;
-
 	pthread_mutex_lock(&srv->lock);
-	json_array_foreach(results, i, r) {
-		const char *state = db_str(r, "state");
-
-		m = server_db_member(srv->db, (uint32_t)db_int(r, "rank"));
-		if (m == NULL || server_member_is_barred(m))
-			continue;
-		if (strcmp(state, "Stopped") == 0)
-			json_object_set_new(m, "state", json_string("stopped"));
-		if (strcmp(state, "Unresponsive") == 0)
-			json_object_set_new(m, "state", json_string("unresponsive"));
-	}
-	if (server_db_save(srv->db) != 0)
-		server_known_save(srv);
+	server_change_soon(srv, note_states, results);
+	(void)!server_change_locked(srv, NULL, NULL, NULL);
 	pthread_mutex_unlock(&srv->lock);
 }
 
@@ -144,13 +147,13 @@ server_fan_out(struct server *srv, const struct server_selection *sel, const str
 /* ---- methods ---- */
 
 static bool
-has_result(const json_t *results, const json_t *member)
+has_result(const json_t *results, const struct ms_member *member)
 {
 	const json_t *r;
 	size_t        i;
 
 	json_array_foreach(results, i, r)
-		if (db_int(r, "rank") == db_int(member, "rank"))
+		if (db_int(r, "rank") == member->rank)
 			return true;
 	return false;
 }
@@ -163,19 +166,16 @@ static void
 add_missing_results(struct server *srv, const struct server_selection *sel, const struct server_fan *fan, json_t *results)
 {
 	bool    starts = strcmp(fan->action, "start") == 0;
-	json_t *m;
-	size_t  i;
 
 	pthread_mutex_lock(&srv->lock);
-	json_array_foreach(server_db_members(srv->db), i, m) {
-		bool needed = starts ? sel->nr > 0 || strcmp(db_str(m, "state"), "excluded") != 0 : server_member_serves(m);
+	MS_EACH(m, srv->db->now->members) {
+		bool needed = starts ? sel->nr > 0 || m->state != MS_MEMBER_EXCLUDED : ms_member_serves(m);
 
 		if (needed && server_selected(sel, m) && !has_result(results, m))
-			json_array_append_new(results,
-					      json_pack("{s:s, s:O, s:s, s:b, s:o, s:s}", "addr", db_str(m, "addr"), "rank",
-							json_object_get(m, "rank"), "action", fan->action, "errored", 1, "msg",
-							json_sprintf("the server at %s does not have this rank", db_str(m, "addr")),
-							"state", "Unknown"));
+			json_array_append_new(results, json_pack("{s:s, s:I, s:s, s:b, s:o, s:s}", "addr", m->addr, "rank",
+								 (json_int_t)m->rank, "action", fan->action, "errored", 1, "msg",
+								 json_sprintf("the server at %s does not have this rank", m->addr),
+								 "state", "Unknown"));
 	}
 	pthread_mutex_unlock(&srv->lock);
 }
@@ -222,15 +222,13 @@ stops_all(struct server *srv, const json_t *req)
 {
 	struct server_selection sel;
 	struct answer           a = {0};
-	json_t                 *m;
-	size_t                  i;
 	bool                    all = true;
 
 	if (server_selection_init(srv, req, &sel, &a) != 0)
 		return false;
 	pthread_mutex_lock(&srv->lock);
-	json_array_foreach(server_db_members(srv->db), i, m)
-		all = all && (server_selected(&sel, m) || !server_member_serves(m));
+	MS_EACH(m, srv->db->now->members)
+		all = all && (server_selected(&sel, m) || !ms_member_serves(m));
 	pthread_mutex_unlock(&srv->lock);
 	server_selection_free(&sel);
 	return all;
@@ -259,20 +257,20 @@ method_system_erase(struct server *srv, json_t *req, struct answer *a)
 	int                            rc;
 
 	pthread_mutex_lock(&srv->lock);
-	json_array_foreach(server_db_members(srv->db), i, r) {
-		if (server_member_serves(r)) {
-			pthread_mutex_unlock(&srv->lock);
-			return answer_fail(a, -DER_BUSY, "rank %u is running: stop the system first with `dmg system stop`",
-					   (unsigned)db_int(r, "rank"));
-		}
-	}
+	MS_EACH(m, srv->db->now->members)
+		if (ms_member_serves(m) && a->status == 0)
+			answer_fail(a, -DER_BUSY, "rank %u is running: stop the system first with `dmg system stop`", m->rank);
 	pthread_mutex_unlock(&srv->lock);
+	if (a->status != 0)
+		return a->status;
 	a->response = json_pack("{s:o}", "results", server_fan_out(srv, &all, &fan));
 	json_array_foreach(json_object_get(a->response, "results"), i, r)
 		if (json_is_true(json_object_get(r, "errored")))
 			return 0; /* members that were not erased stay known */
 	pthread_mutex_lock(&srv->lock);
-	rc = server_db_erase(srv->db);
+	rc = server_change_locked(srv, server_db_erase, NULL, a);
+	json_decref(srv->check_state);
+	srv->check_state = NULL;
 	pthread_mutex_unlock(&srv->lock);
 	return rc;
 }

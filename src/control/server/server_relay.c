@@ -62,26 +62,24 @@ static bool
 place(struct server *srv, size_t idx, char *addr, size_t addr_bytes)
 {
 	bool    found = false;
-	json_t *m;
-	size_t  i;
 
 	pthread_mutex_lock(&srv->lock);
-	json_array_foreach(server_db_members(srv->db), i, m) {
+	MS_EACH(m, srv->db->now->members) {
 		if (found || !server_relay_reaches(srv, m))
 			continue;
 		found = idx-- == 0;
-		snprintf(addr, addr_bytes, "%s", db_str(m, "addr"));
+		snprintf(addr, addr_bytes, "%s", m->addr);
 	}
 	pthread_mutex_unlock(&srv->lock);
 	return found;
 }
 
 bool
-server_relay_reaches(struct server *srv, const json_t *member)
+server_relay_reaches(struct server *srv, const struct ms_member *member)
 {
-	const char *addr = db_str(member, "addr");
+	const char *addr = member->addr;
 
-	return strcmp(db_str(member, "state"), "joined") == 0 && strcmp(addr, srv->addr) != 0 && !server_is_silent(srv, addr);
+	return member->state == MS_MEMBER_JOINED && strcmp(addr, srv->addr) != 0 && !server_is_silent(srv, addr);
 }
 
 static int

@@ -11,6 +11,7 @@
 #include "base/util.h"
 #include "control/agent/agent_attach.h"
 #include "control/server/members/server_attach.h"
+#include "control/server/sysdb/ms_db.h"
 #include "control_file.h"
 
 static const char three_providers[] = "name: alpha\n"
@@ -25,9 +26,9 @@ static const char three_providers[] = "name: alpha\n"
 
 /** Rank 0 has all three, 1 the primary alone (an older server), 2 not the second. */
 static const char members[] =
-    "[{\"rank\": 0, \"uri\": \"v0\", \"nctxs\": 3, \"secondary_uris\": [\"t0\", \"n0\"]},"
-    " {\"rank\": 1, \"uri\": \"v1\", \"nctxs\": 3},"
-    " {\"rank\": 2, \"uri\": \"v2\", \"nctxs\": 4, \"secondary_uris\": [\"\", \"n2\"]}]";
+	"[{\"rank\": 0, \"state\": \"joined\", \"uri\": \"v0\", \"nctxs\": 3, \"secondary_uris\": [\"t0\", \"n0\"]},"
+	" {\"rank\": 1, \"state\": \"joined\", \"uri\": \"v1\", \"nctxs\": 3},"
+	" {\"rank\": 2, \"state\": \"joined\", \"uri\": \"v2\", \"nctxs\": 4, \"secondary_uris\": [\"\", \"n2\"]}]";
 
 struct world {
 	struct server_config *cfg;
@@ -42,6 +43,7 @@ setup(void **state)
 	struct test_dir dir;
 	char		path[128];
 	json_t	       *list = json_loads(members, 0, NULL);
+	const struct ms_db *db = ms_db_of_list("members", list);
 
 	assert_non_null(w);
 	test_dir_make(&dir);
@@ -49,7 +51,8 @@ setup(void **state)
 	test_file_write(path, three_providers, strlen(three_providers));
 	assert_int_equal(server_config_load(path, &w->cfg, w->errors, sizeof(w->errors)), 0);
 	test_dir_remove(&dir);
-	w->doc = server_attach_info(w->cfg, list, 9);
+	w->doc = server_attach_info(w->cfg, &(struct ms_db){.members = db->members, .map_version = 9});
+	ms_db_release(db);
 	assert_non_null(w->doc);
 	json_decref(list);
 	*state = w;

@@ -20,15 +20,17 @@ static const struct mgmt_svc_claim take_over = {
 
 /** Decides @claim while rank 0 is in @state. A refusal must leave the record as it was. */
 static int
-decide_with(json_t *pool, const char *state, struct mgmt_svc_claim claim)
+decide_with(struct ms_pool *pool, enum ms_member_state state, struct mgmt_svc_claim claim)
 {
-	json_t *members = json_pack("[{s:i, s:s}, {s:i, s:s}]", "rank", 0, "state", state, "rank", 1, "state", "joined");
-	json_t *before = json_deep_copy(pool);
-	int     rc = arbiter_decide(pool, members, &claim);
+	struct ms_member members[] = {{.rank = 0, .state = state}, {.rank = 1, .state = MS_MEMBER_JOINED}};
+	struct ms_db     db = {.members = {2, members}, .pools = {1, pool}};
+	json_t          *before = ms_db_encode(&db);
+	int              rc = arbiter_decide(pool, &db, &claim);
+	json_t          *after = ms_db_encode(&db);
 
-	assert_true(rc == 0 || json_equal(pool, before));
+	assert_true(rc == 0 || json_equal(after, before));
 	json_decref(before);
-	json_decref(members);
+	json_decref(after);
 	return rc;
 }
 
@@ -40,11 +42,11 @@ test_leader_and_mirror_never_both_go_on(void **state)
 	uint32_t                    released_nr = 0, taken_nr = 0;
 
 	for (uint32_t order = 0; order < 729; order++) {
-		json_t *pool = json_object();
+		struct ms_pool *pool = &(struct ms_pool){0};
 		bool    granted[3] = {false};
 
 		for (uint32_t rest = order, i = 0; i < 6; rest /= 3, i++) {
-			int rc = decide_with(pool, "excluded", claims[rest % 3]);
+			int rc = decide_with(pool, MS_MEMBER_EXCLUDED, claims[rest % 3]);
 
 			assert_false(rest % 3 == 2 && rc == 0 && !granted[0]);
 			assert_true(rc == 0 || !granted[rest % 3] || rest % 3 == 0); /* a lost reply can be asked for again */
@@ -54,7 +56,6 @@ test_leader_and_mirror_never_both_go_on(void **state)
 		assert_int_equal(arbiter_epoch(pool), granted[2]);
 		released_nr += granted[1];
 		taken_nr += granted[2];
-		json_decref(pool);
 	}
 	assert_true(released_nr > 0 && taken_nr > 0);
 }
@@ -63,41 +64,44 @@ static void
 test_mirror_waits_until_the_leader_is_gone(void **state)
 {
 	struct mgmt_svc_claim late = take_over, lost = take_over, outdated = take_over, early = take_over;
-	json_t               *pool = json_object(), *other;
+	struct ms_pool       *pool = &(struct ms_pool){0}, other;
 
 	late.silent_s = ARBITER_ABSENT_S;
 	early.silent_s--;
 	lost.leader_lost = true;
 	outdated.conf_index = CONF - 2;
-	assert_int_equal(decide_with(pool, "joined", report), 0);
-	assert_int_equal(decide_with(pool, "joined", late), -DER_NO_PERM);
-	assert_int_equal(decide_with(pool, "errored", take_over), -DER_NO_PERM);
-	assert_int_equal(decide_with(pool, "excluded", outdated), -DER_NO_PERM);
-	assert_int_equal(decide_with(pool, "excluded", early), -DER_NO_PERM);
-	other = json_deep_copy(pool);
-	assert_int_equal(decide_with(pool, "errored", late), 0);
-	assert_int_equal(decide_with(other, "joined", lost), 0);
-	assert_int_equal(decide_with(pool, "joined", release), -DER_STALE);
+	assert_int_equal(decide_with(pool, MS_MEMBER_JOINED, report), 0);
+	assert_int_equal(decide_with(pool, MS_MEMBER_JOINED, late), -DER_NO_PERM);
+	assert_int_equal(decide_with(pool, MS_MEMBER_ERRORED, take_over), -DER_NO_PERM);
+	assert_int_equal(decide_with(pool, MS_MEMBER_EXCLUDED, outdated), -DER_NO_PERM);
+	assert_int_equal(decide_with(pool, MS_MEMBER_EXCLUDED, early), -DER_NO_PERM);
+	other = *pool;
+	assert_int_equal(decide_with(pool, MS_MEMBER_ERRORED, late), 0);
+	assert_int_equal(decide_with(&other, MS_MEMBER_JOINED, lost), 0);
+	assert_int_equal(decide_with(pool, MS_MEMBER_JOINED, release), -DER_STALE);
 	/* Once the new leader has reported, an old image of its disk cannot take over again. */
-	assert_int_equal(decide_with(pool, "joined", (struct mgmt_svc_claim){MGMT_CLAIM_REPORT, 1, 1, CONF + 1, MGMT_NO_MIRROR}),
-			 0);
-	assert_int_equal(decide_with(pool, "excluded", take_over), -DER_STALE);
-	assert_int_equal(decide_with(pool, "joined", (struct mgmt_svc_claim){.kind = 3, .conf_index = 1}), -DER_INVAL);
-	json_decref(other);
-	json_decref(pool);
+	assert_int_equal(
+		decide_with(pool, MS_MEMBER_JOINED, (struct mgmt_svc_claim){MGMT_CLAIM_REPORT, 1, 1, CONF + 1, MGMT_NO_MIRROR}), 0);
+	assert_int_equal(decide_with(pool, MS_MEMBER_EXCLUDED, take_over), -DER_STALE);
+	assert_int_equal(decide_with(pool, MS_MEMBER_JOINED, (struct mgmt_svc_claim){.kind = 3, .conf_index = 1}), -DER_INVAL);
 }
 
 static void
 test_restored_database_names_no_mirror(void **state)
 {
-	json_t *pool = json_object(), *doc = json_pack("{s:[o]}", "pools", pool);
+	json_t             *empty = json_object();
+	const struct ms_db *db = ms_db_of_record("pools", empty);
+	struct ms_db       *draft = ms_db_draft(db);
+	struct ms_pool     *pool = ms_db_edit(draft, draft->pools.v);
 
-	assert_int_equal(decide_with(pool, "joined", report), 0);
-	arbiter_forget_mirrors(doc);
-	assert_int_equal(decide_with(pool, "excluded", take_over), -DER_NO_PERM);
-	assert_int_equal(decide_with(pool, "joined", report), 0);
+	assert_int_equal(decide_with(pool, MS_MEMBER_JOINED, report), 0);
+	arbiter_forget_mirrors(draft);
+	assert_int_equal(decide_with(pool, MS_MEMBER_EXCLUDED, take_over), -DER_NO_PERM);
+	assert_int_equal(decide_with(pool, MS_MEMBER_JOINED, report), 0);
 	assert_int_equal(arbiter_mirror(pool), 1);
-	json_decref(doc);
+	ms_db_release(draft);
+	ms_db_release(db);
+	json_decref(empty);
 }
 
 static void
@@ -107,14 +111,14 @@ test_recovery_chooses_the_newest_replica(void **state)
 				      {.rank = 3, .last_term = 3, .last_index = 20, .voter_nr = 3},
 				      {.rank = 2, .last_term = 3, .last_index = 19, .voter_nr = 3, .votes = true}};
 	struct mgmt_svc_claim  newer_map = {.conf_index = 1, .mirror = MGMT_NO_MIRROR, .map_version = 5, .commit = 21};
-	json_t                *pool = json_object();
+	struct ms_pool        *pool = &(struct ms_pool){0};
 	uint32_t               rank, epoch;
 
 	assert_int_equal(arbiter_choose(pool, v, 0, &rank, &epoch), ARBITER_NO_REPLICA);
 	assert_int_equal(arbiter_choose(pool, v, 3, &rank, &epoch), ARBITER_HAS_QUORUM);
 	assert_int_equal(arbiter_choose(pool, v, 2, &rank, &epoch), ARBITER_RECOVER);
 	assert_true(rank == 3 && epoch == 1);
-	assert_int_equal(decide_with(pool, "joined", newer_map), 0);
+	assert_int_equal(decide_with(pool, MS_MEMBER_JOINED, newer_map), 0);
 	assert_int_equal(arbiter_choose(pool, v, 2, &rank, &epoch), ARBITER_OUTDATED);
 	arbiter_grant(pool, 3, 1); /* a recovery that was interrupted can be repeated */
 	assert_int_equal(arbiter_choose(pool, v, 3, &rank, &epoch), ARBITER_RECOVER);
@@ -122,7 +126,6 @@ test_recovery_chooses_the_newest_replica(void **state)
 	assert_int_equal(arbiter_choose(pool, v, 1, &rank, &epoch), ARBITER_OUTDATED);
 	v[1] = (struct arbiter_replica){.rank = 3, .last_term = RAFT_EPOCH_FIRST_TERM(1), .voter_nr = 1, .votes = true};
 	assert_int_equal(arbiter_choose(pool, v, 3, &rank, &epoch), ARBITER_HAS_QUORUM);
-	json_decref(pool);
 }
 
 /** @layout has a character for each host: its number of voters, 'c' a copy, 'm' the mirror, 'x' a voter that is down. */

@@ -58,26 +58,57 @@ reopen(struct world *w)
 	return server_db_open(w->dir.path, "alpha", &w->db, w->errors, sizeof(w->errors));
 }
 
-static void
-add_member(struct world *w, int rank)
+/** @arg is the first rank and the last one. */
+static int
+edit_members(struct ms_db *draft, void *arg, struct answer *a)
 {
-	char uuid[40];
+	static const char *const uris[] = {"ofi+net://10.0.0.1:31516", "ofi+net://10.0.0.2:31616"};
+	const uint32_t          *range = arg;
 
-	snprintf(uuid, sizeof(uuid), "00000000-0000-4000-8000-%012x", rank);
-	assert_int_equal(json_array_append_new(
-			     server_db_members(w->db),
-			     json_pack("{s:i, s:s, s:s, s:I}", "rank", rank, "uuid", uuid, "state",
-				       "Joined", "incarnation", (json_int_t)plat_random() >> 1)),
-			 0);
+	for (uint32_t rank = range[0]; rank <= range[1]; rank++)
+		MS_ADD(draft, members, .rank = rank, .uuid = ms_db_printf(draft, "00000000-0000-4000-8000-%012x", rank),
+		       .state = MS_MEMBER_JOINED, .incarnation = plat_random() >> 1, .secondary_uris = {rank == 1 ? 2 : 0, uris});
+	return 0;
+}
+
+static int
+add_members(struct world *w, uint32_t first, uint32_t last)
+{
+	return server_db_change(w->db, edit_members, (uint32_t[]){first, last}, NULL);
+}
+
+static void
+add_member(struct world *w, uint32_t rank)
+{
+	assert_int_equal(add_members(w, rank, rank), 0);
+}
+
+static int
+edit_pool(struct ms_db *draft, void *arg, struct answer *a)
+{
+	const struct ms_pool *pool = arg;
+
+	MS_ADD(draft, pools, .label = pool->label, .uuid = pool->uuid);
+	json_object_set_new(draft->attrs, "caf\xc3\xa9 \"x\"\n", json_string("\xe2\x82\xac"));
+	return pool->uuid != NULL ? 0 : -DER_INVAL;
 }
 
 static void
 add_pool(struct world *w, const char *label, const char *uuid)
 {
-	assert_int_equal(
-	    json_array_append_new(server_db_pools(w->db),
-				  json_pack("{s:s, s:s}", "label", label, "uuid", uuid)),
-	    0);
+	assert_int_equal(server_db_change(w->db, edit_pool, &(struct ms_pool){.label = label, .uuid = uuid}, NULL), 0);
+}
+
+/** Opens the database after another program has set the members @text in its file. */
+static int
+reopen_with(struct world *w, const char *text)
+{
+	json_t *doc = server_db_new_doc("alpha");
+
+	assert_int_equal(json_object_update_new(doc, json_loads(text, 0, NULL)), 0);
+	assert_int_equal(server_file_replace(w->path, doc), 0);
+	json_decref(doc);
+	return reopen(w);
 }
 
 static void
@@ -89,12 +120,12 @@ a_new_database_is_empty_and_on_disk(void **state)
 
 	assert_int_equal(stat(w->path, &st), 0);
 	assert_int_equal(st.st_mode & 0777, 0600);
-	assert_int_equal(json_array_size(server_db_members(w->db)), 0);
-	assert_int_equal(json_array_size(server_db_pools(w->db)), 0);
-	snprintf(uuid, sizeof(uuid), "%s", db_str(server_db_doc(w->db), "uuid"));
+	assert_int_equal(w->db->now->members.n, 0);
+	assert_int_equal(w->db->now->pools.n, 0);
+	snprintf(uuid, sizeof(uuid), "%s", w->db->now->uuid);
 	assert_int_equal(strlen(uuid), 36);
 	assert_int_equal(reopen(w), 0);
-	assert_string_equal(db_str(server_db_doc(w->db), "uuid"), uuid);
+	assert_string_equal(w->db->now->uuid, uuid);
 }
 
 static void
@@ -102,17 +133,12 @@ what_is_saved_comes_back(void **state)
 {
 	struct world *w = *state;
 	json_t	     *before;
-	int	      i;
 
-	for (i = 0; i < 100; i++)
-		add_member(w, i);
+	assert_int_equal(add_members(w, 0, 99), 0);
 	add_pool(w, "tank", "12345678-1234-4234-8234-123456789abc");
-	json_object_set_new(server_db_doc(w->db), "attrs",
-			    json_pack("{s:s}", "caf\xc3\xa9 \"x\"\n", "\xe2\x82\xac"));
-	before = json_deep_copy(server_db_doc(w->db));
-	assert_int_equal(server_db_save(w->db), 0);
+	before = json_deep_copy(w->db->now->stored);
 	assert_int_equal(reopen(w), 0);
-	assert_true(json_equal(before, server_db_doc(w->db)));
+	assert_true(json_equal(before, w->db->now->stored));
 	json_decref(before);
 }
 
@@ -121,30 +147,58 @@ static void
 secondary_uris_come_back(void **state)
 {
 	struct world *w = *state;
-	json_t	     *uris;
 
-	add_member(w, 0);
-	add_member(w, 1);
-	json_object_set_new(server_db_member(w->db, 1), "secondary_uris",
-			    json_pack("[s, s]", "ofi+net://10.0.0.1:31516", "ofi+net://10.0.0.2:31616"));
-	assert_int_equal(server_db_save(w->db), 0);
+	assert_int_equal(add_members(w, 0, 1), 0);
 	assert_int_equal(reopen(w), 0);
-	assert_null(json_object_get(server_db_member(w->db, 0), "secondary_uris"));
-	uris = json_object_get(server_db_member(w->db, 1), "secondary_uris");
-	assert_int_equal(json_array_size(uris), 2);
-	assert_string_equal(json_string_value(json_array_get(uris, 1)), "ofi+net://10.0.0.2:31616");
+	assert_int_equal(ms_db_member(w->db->now, 0)->secondary_uris.n, 0);
+	assert_int_equal(ms_db_member(w->db->now, 1)->secondary_uris.n, 2);
+	assert_string_equal(ms_db_member(w->db->now, 1)->secondary_uris.v[1], "ofi+net://10.0.0.2:31616");
 }
 
 static void
-what_is_not_saved_does_not(void **state)
+a_refused_edit_changes_nothing(void **state)
 {
 	struct world *w = *state;
 
-	add_member(w, 0);
-	assert_int_equal(server_db_save(w->db), 0);
-	add_member(w, 1);
+	assert_int_equal(server_db_change(w->db, edit_pool, &(struct ms_pool){.label = "tank"}, NULL), -DER_INVAL);
+	assert_int_equal(w->db->now->pools.n + json_object_size(w->db->now->attrs), 0);
 	assert_int_equal(reopen(w), 0);
-	assert_int_equal(json_array_size(server_db_members(w->db)), 1);
+	assert_int_equal(w->db->now->pools.n, 0);
+}
+
+static void
+a_reader_keeps_its_state(void **state)
+{
+	struct world       *w = *state;
+	const struct ms_db *before = ms_db_hold(w->db->now);
+
+	add_member(w, 0);
+	assert_int_equal(before->members.n, 0);
+	assert_string_equal(before->uuid, w->db->now->uuid);
+	ms_db_release(before);
+}
+
+static void
+fields_of_a_later_release_survive(void **state)
+{
+	struct world *w = *state;
+
+	assert_int_equal(reopen_with(w, "{\"later\": 7, \"members\": [{\"rank\": 5, \"later\": 8}]}"), 0);
+	add_member(w, 0);
+	assert_int_equal(reopen(w), 0);
+	assert_int_equal(db_int(w->db->now->stored, "later"), 7);
+	assert_int_equal(db_int(ms_db_member(w->db->now, 5)->stored, "later"), 8);
+}
+
+static void
+a_wrong_value_is_named(void **state)
+{
+	struct world *w = *state;
+
+	assert_int_equal(reopen_with(w, "{\"members\": [{\"state\": \"asleep\"}]}"), -DER_DF_INVAL);
+	assert_non_null(strstr(w->errors, "\"state\""));
+	assert_int_equal(reopen_with(w, "{\"pools\": [{\"ranks\": [-1]}]}"), -DER_DF_INVAL);
+	assert_non_null(strstr(w->errors, "\"ranks\""));
 }
 
 static void
@@ -155,16 +209,14 @@ members_and_pools_are_found(void **state)
 	add_member(w, 0);
 	add_member(w, 7);
 	add_pool(w, "tank", "12345678-1234-4234-8234-123456789abc");
-	assert_int_equal(db_int(server_db_member(w->db, 7), "rank"), 7);
-	assert_null(server_db_member(w->db, 1));
-	assert_ptr_equal(server_db_member_by_uuid(w->db, "00000000-0000-4000-8000-000000000007"),
-			 server_db_member(w->db, 7));
-	assert_null(server_db_member_by_uuid(w->db, "00000000-0000-4000-8000-000000000008"));
-	assert_non_null(server_db_pool(w->db, "tank"));
-	assert_ptr_equal(server_db_pool(w->db, "12345678-1234-4234-8234-123456789ABC"),
-			 server_db_pool(w->db, "tank"));
-	assert_null(server_db_pool(w->db, "TANK"));
-	assert_null(server_db_pool(w->db, ""));
+	assert_int_equal(ms_db_member(w->db->now, 7)->rank, 7);
+	assert_null(ms_db_member(w->db->now, 1));
+	assert_ptr_equal(ms_db_member_by_uuid(w->db->now, "00000000-0000-4000-8000-000000000007"), ms_db_member(w->db->now, 7));
+	assert_null(ms_db_member_by_uuid(w->db->now, "00000000-0000-4000-8000-000000000008"));
+	assert_non_null(ms_db_pool(w->db->now, "tank"));
+	assert_ptr_equal(ms_db_pool(w->db->now, "12345678-1234-4234-8234-123456789ABC"), ms_db_pool(w->db->now, "tank"));
+	assert_null(ms_db_pool(w->db->now, "TANK"));
+	assert_null(ms_db_pool(w->db->now, ""));
 }
 
 static void
@@ -189,13 +241,12 @@ erasing_makes_a_new_system(void **state)
 	char	      uuid[40];
 
 	add_member(w, 0);
-	assert_int_equal(server_db_save(w->db), 0);
-	snprintf(uuid, sizeof(uuid), "%s", db_str(server_db_doc(w->db), "uuid"));
-	assert_int_equal(server_db_erase(w->db), 0);
+	snprintf(uuid, sizeof(uuid), "%s", w->db->now->uuid);
+	assert_int_equal(server_db_change(w->db, server_db_erase, NULL, NULL), 0);
 	assert_int_equal(reopen(w), 0);
-	assert_int_equal(json_array_size(server_db_members(w->db)), 0);
-	assert_string_not_equal(db_str(server_db_doc(w->db), "uuid"), uuid);
-	assert_string_equal(db_str(server_db_doc(w->db), "system"), "alpha");
+	assert_int_equal(w->db->now->members.n, 0);
+	assert_string_not_equal(w->db->now->uuid, uuid);
+	assert_string_equal(w->db->now->system, "alpha");
 }
 
 /** Each changed file is refused, named, and left as it is. */
@@ -225,7 +276,6 @@ a_good_file(struct world *w, size_t *bytes)
 	add_member(w, 0);
 	add_member(w, 10);
 	add_pool(w, "tank", "12345678-1234-4234-8234-123456789abc");
-	assert_int_equal(server_db_save(w->db), 0);
 	return test_file_read(w->path, bytes);
 }
 
@@ -301,9 +351,7 @@ another_version_is_refused(void **state)
 {
 	struct world *w = *state;
 
-	json_object_set_new(server_db_doc(w->db), "version", json_integer(2));
-	assert_int_equal(server_db_save(w->db), 0);
-	assert_int_equal(reopen(w), -DER_DF_INCOMPT);
+	assert_int_equal(reopen_with(w, "{\"version\": 2}"), -DER_DF_INCOMPT);
 	assert_non_null(strstr(w->errors, "version 2"));
 }
 
@@ -327,19 +375,16 @@ a_save_that_fails_loses_nothing(void **state)
 	struct rlimit old, small;
 	char	     *before, *after, path[160];
 	size_t	      before_bytes, after_bytes;
-	int	      i, rc;
+	int           rc;
 
 	add_member(w, 0);
-	assert_int_equal(server_db_save(w->db), 0);
 	before = test_file_read(w->path, &before_bytes);
-	for (i = 1; i < 200; i++)
-		add_member(w, i);
 	signal(SIGXFSZ, SIG_IGN);
 	assert_int_equal(getrlimit(RLIMIT_FSIZE, &old), 0);
 	small = old;
 	small.rlim_cur = 4096;
 	assert_int_equal(setrlimit(RLIMIT_FSIZE, &small), 0);
-	rc = server_db_save(w->db);
+	rc = add_members(w, 1, 199);
 	assert_int_equal(setrlimit(RLIMIT_FSIZE, &old), 0);
 	assert_int_equal(rc, -DER_IO);
 	after = test_file_read(w->path, &after_bytes);
@@ -347,9 +392,10 @@ a_save_that_fails_loses_nothing(void **state)
 	assert_memory_equal(after, before, before_bytes);
 	snprintf(path, sizeof(path), "%s.new", w->path);
 	assert_int_not_equal(access(path, F_OK), 0);
-	assert_int_equal(server_db_save(w->db), 0); /* once there is room again */
+	assert_int_equal(w->db->now->members.n, 1);
+	assert_int_equal(add_members(w, 1, 199), 0); /* once there is room again */
 	assert_int_equal(reopen(w), 0);
-	assert_int_equal(json_array_size(server_db_members(w->db)), 200);
+	assert_int_equal(w->db->now->members.n, 200);
 	free(before);
 	free(after);
 }
@@ -363,15 +409,13 @@ a_part_left_beside_is_ignored(void **state)
 
 	snprintf(path, sizeof(path), "%s.new", w->path);
 	add_member(w, 3);
-	assert_int_equal(server_db_save(w->db), 0);
 	test_file_write(path, "{\"crc32c\": 12", 13);
 	assert_int_equal(reopen(w), 0);
-	assert_non_null(server_db_member(w->db, 3));
+	assert_non_null(ms_db_member(w->db->now, 3));
 	add_member(w, 4);
-	assert_int_equal(server_db_save(w->db), 0);
 	assert_int_not_equal(access(path, F_OK), 0);
 	assert_int_equal(reopen(w), 0);
-	assert_non_null(server_db_member(w->db, 4));
+	assert_non_null(ms_db_member(w->db->now, 4));
 }
 
 /** Who has the file open while it is replaced keeps reading the old whole one. */
@@ -387,7 +431,6 @@ replacing_is_atomic(void **state)
 	assert_non_null(f);
 	assert_int_equal(fstat(fileno(f), &a), 0);
 	add_member(w, 1);
-	assert_int_equal(server_db_save(w->db), 0);
 	assert_int_equal(stat(w->path, &b), 0);
 	assert_true(a.st_ino != b.st_ino);
 	assert_true(fread(old, 1, sizeof(old) - 1, f) > 0);
@@ -405,22 +448,25 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    CASE(a_new_database_is_empty_and_on_disk),
-	    CASE(what_is_saved_comes_back),
-	    CASE(secondary_uris_come_back),
-	    CASE(what_is_not_saved_does_not),
-	    CASE(members_and_pools_are_found),
-	    CASE(members_of_objects_have_defaults),
-	    CASE(erasing_makes_a_new_system),
-	    CASE(every_truncation_is_refused),
-	    CASE(every_bit_flip_is_refused),
-	    CASE(other_content_is_refused),
-	    CASE(another_system_is_refused),
-	    CASE(another_version_is_refused),
-	    CASE(a_missing_directory),
-	    CASE(a_save_that_fails_loses_nothing),
-	    CASE(a_part_left_beside_is_ignored),
-	    CASE(replacing_is_atomic),
+		CASE(a_new_database_is_empty_and_on_disk),
+		CASE(what_is_saved_comes_back),
+		CASE(secondary_uris_come_back),
+		CASE(a_refused_edit_changes_nothing),
+		CASE(a_reader_keeps_its_state),
+		CASE(fields_of_a_later_release_survive),
+		CASE(a_wrong_value_is_named),
+		CASE(members_and_pools_are_found),
+		CASE(members_of_objects_have_defaults),
+		CASE(erasing_makes_a_new_system),
+		CASE(every_truncation_is_refused),
+		CASE(every_bit_flip_is_refused),
+		CASE(other_content_is_refused),
+		CASE(another_system_is_refused),
+		CASE(another_version_is_refused),
+		CASE(a_missing_directory),
+		CASE(a_save_that_fails_loses_nothing),
+		CASE(a_part_left_beside_is_ignored),
+		CASE(replacing_is_atomic),
 	};
 
 	return cmocka_run_group_tests_name("control/server_db", tests, NULL, NULL);

@@ -19,7 +19,12 @@ server_leads(struct server *srv)
 }
 
 void
-server_known_save(struct server *srv)
+server_known_tell(struct server *srv)
+{
+}
+
+void
+server_known_joined(struct server *srv)
 {
 }
 
@@ -57,10 +62,10 @@ line_is_that_of_public_daos(void **state)
 }
 
 static bool
-add(json_t *doc, const char *id, const char *pool)
+add(json_t *events, const char *id, const char *pool)
 {
 	json_t *event = json_pack("{s:s, s:s}", "id", id, "pool_uuid", pool);
-	bool    added = server_event_add(doc, event);
+	bool    added = server_event_add(events, event);
 
 	json_decref(event);
 	return added;
@@ -69,30 +74,29 @@ add(json_t *doc, const char *id, const char *pool)
 static void
 the_last_ones_are_kept(void **state)
 {
-	json_t *doc = json_object(), *events;
+	json_t *events = json_array();
 	char    id[16];
 
 	for (int i = 0; i < SERVER_EVENTS_MAX + 5; i++) {
 		snprintf(id, sizeof(id), "event%d", i);
-		assert_true(add(doc, id, ""));
+		assert_true(add(events, id, ""));
 	}
-	events = json_object_get(doc, "events");
 	assert_int_equal(json_array_size(events), SERVER_EVENTS_MAX);
 	assert_string_equal(db_str(json_array_get(events, 0), "id"), "event5");
-	json_decref(doc);
+	json_decref(events);
 }
 
 static void
 a_full_pool_is_told_of_once(void **state)
 {
-	json_t *doc = json_object();
+	json_t *events = json_array();
 
-	assert_true(add(doc, "pool_space_low", "a"));
-	assert_false(add(doc, "pool_space_low", "a"));
-	assert_true(add(doc, "pool_space_low", "b"));
-	assert_true(add(doc, "pool_rebuild_started", "a"));
-	assert_true(add(doc, "pool_rebuild_started", "a"));
-	json_decref(doc);
+	assert_true(add(events, "pool_space_low", "a"));
+	assert_false(add(events, "pool_space_low", "a"));
+	assert_true(add(events, "pool_space_low", "b"));
+	assert_true(add(events, "pool_rebuild_started", "a"));
+	assert_true(add(events, "pool_rebuild_started", "a"));
+	json_decref(events);
 }
 
 int

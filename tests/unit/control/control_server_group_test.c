@@ -41,7 +41,8 @@ members_and_their_addresses(void **state)
 				" {\"rank\": 4, \"uri\": \"ofi+tcp://c:1\"}," /* as older servers say it */
 				" {\"rank\": 5, \"uri\": \"ofi+tcp://d:1\", \"secondary_uris\": [\"\", \"ofi+net://d:3\"]}]");
 	json_t               *all = parse("[{\"rank\": 3, \"ended\": 4294967295}, {\"rank\": 4}, {\"rank\": 5, \"ended\": 0}, {\"rank\": 9, \"ended\": 7}]");
-	json_t               *ended = server_group_ended(all);
+	const struct ms_db   *db = ms_db_of_list("members", all);
+	json_t               *ended = server_group_ended(db);
 	Mgmt__GroupUpdateReq *req;
 	struct server_group   group;
 
@@ -67,6 +68,7 @@ members_and_their_addresses(void **state)
 	json_decref(members);
 	json_decref(ended);
 	json_decref(all);
+	ms_db_release(db);
 }
 
 static void
@@ -104,16 +106,15 @@ lists_of_another_host_are_checked(void **state)
 static void
 those_of_a_member(void **state)
 {
-	json_t *old = parse("{\"rank\": 1}"), *m = parse("{\"secondary_uris\": [\"a\"]}");
-	json_t *none = server_secondary_uris(old), *one = server_secondary_uris(m);
+	const char *uri = "a";
+	json_t     *none = server_secondary_uris(&(struct ms_member){0});
+	json_t     *one = server_secondary_uris(&(struct ms_member){.secondary_uris = {1, &uri}});
 
 	assert_true(json_is_array(none));
 	assert_int_equal(json_array_size(none), 0);
 	assert_string_equal(json_string_value(json_array_get(one, 0)), "a");
 	json_decref(none);
 	json_decref(one);
-	json_decref(old);
-	json_decref(m);
 }
 
 int

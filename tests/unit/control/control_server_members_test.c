@@ -36,7 +36,7 @@ struct world {
 static bool
 is_listed(const char *list, const struct ms_member *member)
 {
-	return list != NULL && strchr(list, member->host[0]) != NULL;
+	return list != NULL && strchr(list, member->addr[0]) != NULL;
 }
 
 static void
@@ -44,7 +44,7 @@ world_probe(void *arg, struct ms_probe *p)
 {
 	struct world         *w = arg;
 	const struct network *net = w->net;
-	bool                  remote = p->from->host[0] != p->to->host[0];
+	bool                  remote = p->from->addr[0] != p->to->addr[0];
 	bool blocked = is_listed(net->firewalled, p->to) || is_listed(net->mute, p->from) || is_listed(net->cut, p->from) ||
 		       is_listed(net->cut, p->to);
 
@@ -69,9 +69,9 @@ world_init(struct world *w, const struct network *net)
 	for (uint32_t i = 0; i < nr; i++) {
 		w->names[i][0] = net->hosts[i];
 		w->members[i] =
-			(struct ms_member){.rank = i, .state = MS_MEMBER_JOINED, .host = w->names[i], .incarnation = INCARNATION};
+			(struct ms_member){.rank = i, .state = MS_MEMBER_JOINED, .addr = w->names[i], .incarnation = INCARNATION};
 		if (is_listed(net->stopped, &w->members[i]))
-			w->members[i].state = MS_MEMBER_DOWN;
+			w->members[i].state = MS_MEMBER_STOPPED;
 	}
 	w->roster = (struct ms_roster){.members = w->members, .nr = nr, .leader_host = "a", .probe = world_probe, .arg = w};
 }
@@ -213,8 +213,8 @@ joiners_are_tested_in_both_directions(void **state)
 static void
 applicants_get_a_rank_or_are_refused(void **state)
 {
-	static const struct ms_member joined = {.state = MS_MEMBER_JOINED, .host = "a"};
-	static const struct ms_member barred = {.state = MS_MEMBER_BARRED, .host = "a"};
+	static const struct ms_member joined = {.state = MS_MEMBER_JOINED, .addr = "a"};
+	static const struct ms_member barred = {.state = MS_MEMBER_BARRED, .addr = "a"};
 	static const struct {
 		const struct ms_member *known, *predecessor;
 		struct ms_applicant     applicant;

@@ -19,7 +19,8 @@ ranks_of_one_state_share_a_line(void **state)
 {
 	json_t *members = json_pack("[{s:i, s:s}, {s:i, s:s}, {s:i, s:s}, {s:i, s:s}]", "rank", 0, "state", "joined", "rank", 1,
 				    "state", "stopped", "rank", 2, "state", "stopped", "rank", 5, "state", "adminexcluded");
-	json_t *notes = server_notes_system(members);
+	const struct ms_db *db = ms_db_of_list("members", members);
+	json_t             *notes = server_notes_system(db);
 
 	assert_int_equal(json_array_size(notes), 2);
 	assert_string_equal(line(notes, 0), "Ranks 1-2 are stopped: `dmg system start --ranks 1-2`");
@@ -27,6 +28,7 @@ ranks_of_one_state_share_a_line(void **state)
 			    "Rank 5 was excluded by an administrator: `dmg system clear-exclude --ranks 5` allows it to rejoin");
 	json_decref(notes);
 	json_decref(members);
+	ms_db_release(db);
 }
 
 static void

@@ -104,7 +104,7 @@ test_quorum(void **state)
 {
 	facts.leader = NULL;
 	pool.reply = STATUS_SKIPPED;
-	engines[0].member = MS_MEMBER_DOWN; /* the stored state is old */
+	engines[0].member = MS_MEMBER_STOPPED; /* the stored state is old */
 	lose_host(2, STATUS_FAILED);
 	expect_report("critical no_leader host_down", "2 of its 3");
 	lose_host(1, STATUS_FAILED);

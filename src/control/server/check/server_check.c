@@ -7,21 +7,20 @@
 #include <time.h>
 
 #include "control/server/check/server_check.h"
-#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_change.h"
 
 /* ---- state ---- */
 
-/** With the lock. */
+/** Returns a working copy, because a scan stores its many reports only at its end. With the lock. */
 static json_t *
 state_of(struct server *srv)
 {
-	json_t *doc = server_db_doc(srv->db);
-
-	if (json_object_get(doc, "check") == NULL)
-		json_object_set_new(doc, "check",
-				    json_pack("{s:b, s:s, s:s, s:I, s:{}, s:{}, s:{}, s:[]}", "enabled", 0, "status", "INIT",
-					      "phase", "PREPARE", "seq", (json_int_t)0, "policies", "last", "pools", "reports"));
-	return json_object_get(doc, "check");
+	if (srv->check_state == NULL && srv->db->now->check != NULL)
+		srv->check_state = json_deep_copy(srv->db->now->check);
+	else if (srv->check_state == NULL)
+		srv->check_state = json_pack("{s:b, s:s, s:s, s:I, s:{}, s:{}, s:{}, s:[]}", "enabled", 0, "status", "INIT",
+					     "phase", "PREPARE", "seq", (json_int_t)0, "policies", "last", "pools", "reports");
+	return srv->check_state;
 }
 
 static void
@@ -43,11 +42,21 @@ time_text(void)
 }
 
 static int
+store_state(struct ms_db *draft, void *state, struct answer *a)
+{
+	draft->check = state;
+	return state != NULL ? 0 : -DER_NOMEM;
+}
+
+/** Stores the working copy. After a failure its changes are gone. With the lock. */
+static int
 save(struct server *srv, struct answer *a)
 {
-	int rc = server_db_save(srv->db);
+	int rc = server_change_locked(srv, store_state, state_of(srv), a);
 
-	return rc != 0 ? answer_fail(a, rc, "the system database cannot be written: %s", d_errdesc(rc)) : 0;
+	json_decref(srv->check_state);
+	srv->check_state = NULL;
+	return rc;
 }
 
 static int
@@ -366,7 +375,8 @@ begin(struct check *check, const json_t *req, struct answer *a)
 	pthread_mutex_lock(&srv->lock);
 	state = state_of(srv);
 	json_array_foreach(check->pools, i, one)
-		if (rc == 0 && !check->orphans && (!json_is_string(one) || server_db_pool(srv->db, json_string_value(one)) == NULL))
+		if (rc == 0 && !check->orphans &&
+		    (!json_is_string(one) || ms_db_pool(srv->db->now, json_string_value(one)) == NULL))
 			rc = answer_fail(a, -DER_NONEXIST, "pool %s: no such pool; --find-orphans looks for it on engines",
 					 json_string_value(one));
 	if (rc == 0 && srv->checking)
@@ -389,15 +399,14 @@ begin(struct check *check, const json_t *req, struct answer *a)
 }
 
 static void
-set_pool(struct server *srv, const json_t *rec, const char *status, const char *phase)
+set_pool(struct server *srv, const struct ms_pool *rec, const char *status, const char *phase)
 {
-	json_t *pool = json_pack("{s:s, s:s, s:s, s:s, s:I, s:o, s:i, s:i}", "uuid", db_str(rec, "uuid"), "label",
-				 db_str(rec, "label"), "status", status, "phase", phase, "rank_count",
-				 (json_int_t)json_array_size(json_object_get(rec, "ranks")), "start_time", time_text(), "remaining",
-				 0, "elapsed", 0);
+	json_t *pool = json_pack("{s:s, s:s, s:s, s:s, s:I, s:o, s:i, s:i}", "uuid", rec->uuid, "label", rec->label, "status",
+				 status, "phase", phase, "rank_count", (json_int_t)rec->ranks.n, "start_time", time_text(),
+				 "remaining", 0, "elapsed", 0);
 
 	pthread_mutex_lock(&srv->lock);
-	json_object_set_new(json_object_get(state_of(srv), "pools"), db_str(rec, "uuid"), pool);
+	json_object_set_new(json_object_get(state_of(srv), "pools"), rec->uuid, pool);
 	pthread_mutex_unlock(&srv->lock);
 }
 
@@ -415,21 +424,19 @@ goes_on(const struct check *check)
 static void
 check_all(struct check *check)
 {
-	json_t *recs, *rec;
-	size_t  i;
+	const struct ms_db *db;
 
 	check->parts = check_parts(check->srv, NULL, NULL);
 	if (json_array_size(check->pools) == 0 || check->orphans)
 		check_orphans(check);
 	pthread_mutex_lock(&check->srv->lock);
-	recs = json_deep_copy(server_db_pools(check->srv->db));
+	db = ms_db_hold(check->srv->db->now);
 	set_text(state_of(check->srv), "phase", "POOL_MBS");
 	pthread_mutex_unlock(&check->srv->lock);
-	json_array_foreach(recs, i, rec) {
+	MS_EACH(rec, db->pools) {
 		if (!goes_on(check))
 			break;
-		if (!is_named(check->pools, db_str(rec, "uuid"), db_str(rec, "label")) ||
-		    strcmp(db_str(rec, "state"), "creating") == 0)
+		if (!is_named(check->pools, rec->uuid, rec->label) || rec->state == MS_POOL_CREATING)
 			continue;
 		set_pool(check->srv, rec, "CPS_CHECKING", "CSP_POOL_MBS");
 		if (check_pool(check, rec))
@@ -437,7 +444,7 @@ check_all(struct check *check)
 		else
 			set_pool(check->srv, rec, "CPS_UNCHECKED", "CSP_PREPARE");
 	}
-	json_decref(recs);
+	ms_db_release(db);
 }
 
 static int

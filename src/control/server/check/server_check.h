@@ -12,6 +12,7 @@
 #pragma once
 
 #include "control/common/ctl_check.h"
+#include "control/server/pools/server_pool_call.h"
 #include "control/server/server.h"
 
 /** A way to repair what is of a class. */
@@ -36,13 +37,13 @@ struct check {
 };
 
 /** Asks the engines of @ranks what they have of @pool. NULL means all. Returns new parts as in struct check. Without the lock. */
-json_t *check_parts(struct server *srv, const char *pool, const json_t *ranks);
+json_t *check_parts(struct server *srv, const char *pool, const struct ms_ranks *ranks);
 /** What the rank has of the pool. @ret_answers: whether it tells at all. */
 const json_t *check_part_of(const json_t *parts, uint32_t rank, const char *uuid, bool *ret_answers);
 /** Scans the report's pool again: is the difference still there? Without the lock. */
 bool check_still_holds(struct server *srv, const json_t *report);
 /** Without the lock; false: neither engines nor the pool's service tell enough. */
-bool check_pool(struct check *check, const json_t *rec);
+bool check_pool(struct check *check, const struct ms_pool *rec);
 /** Pools that engines have, and the system database does not. */
 void check_orphans(struct check *check);
 
@@ -59,12 +60,17 @@ void check_report(struct check *check, const struct check_found *found, const ch
 int  check_report_add(struct server *srv, json_t *report, struct answer *a);
 /** Without the lock. @report names pool, container and rank. */
 int  check_repair(struct server *srv, const json_t *report, enum check_action action, struct answer *a);
-/** The pool's record for the system database, as its service tells it; the caller's. @parts as in struct check.
- *  NULL: it does not answer. */
-json_t *check_record_make(struct server *srv, const json_t *parts, const char *uuid, struct answer *a);
-
-/** Change the pool's record in the system database, or add one, durably; @rec taken. EXIST another pool has the label */
-int check_record_put(struct server *srv, const char *uuid, json_t *rec, struct answer *a);
+/** A pool's record as its service tells it. It points into itself. */
+struct check_record {
+	struct ms_pool    pool;
+	char              label[DAOS_PROP_LABEL_MAX_LEN + 1];
+	struct rank_array ranks, svc;
+};
+/** @parts as in struct check. Returns false if the service does not answer. */
+bool check_record_make(struct server *srv, const json_t *parts, const char *uuid, struct check_record *ret_rec, struct answer *a);
+enum check_put { CHECK_PUT_LABEL, CHECK_PUT_REPLICAS, CHECK_PUT_ALL /**< adds the record if there is none */ };
+/** Writes that part of @rec into the system database. Errors: EXIST another pool has the label | NONEXIST */
+int check_record_put(struct server *srv, const struct ms_pool *rec, enum check_put part, struct answer *a);
 /** Destroy what all ranks have of the pool, without asking its service; the system database is left alone. */
 int check_destroy_everywhere(struct server *srv, const char *uuid, struct answer *a);
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "control/server/check/server_check.h"
-#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_change.h"
 #include "control/server/pools/server_known.h"
 #include "control/server/pools/server_pool_call.h"
 #include "drpc/drpc_modules.h"
@@ -50,53 +50,59 @@ check_choice(enum check_class class, size_t idx)
 	return NULL;
 }
 
-int
-check_record_put(struct server *srv, const char *uuid, json_t *rec, struct answer *a)
-{
-	json_t *old, *other, *before;
-	int     rc;
+struct record_change {
+	const struct ms_pool *rec;
+	enum check_put        part;
+};
 
-	pthread_mutex_lock(&srv->lock);
-	old = server_db_pool(srv->db, uuid);
-	other = server_db_pool(srv->db, db_str(rec, "label"));
-	before = json_deep_copy(server_db_pools(srv->db));
-	if (other != NULL && other != old) {
-		rc = answer_fail(a, -DER_EXIST, "pool %s already has the label '%s': change its label with `dmg pool set-prop`",
-				 db_str(other, "uuid"), db_str(rec, "label"));
-	} else {
-		if (old != NULL)
-			json_object_update(old, rec);
-		else
-			json_array_append(server_db_pools(srv->db), rec);
-		rc = server_db_save(srv->db);
-		if (rc != 0) {
-			json_array_clear(server_db_pools(srv->db));
-			json_array_extend(server_db_pools(srv->db), before);
-			answer_fail(a, rc, "the system database cannot be written: %s", d_errdesc(rc));
-		}
-		server_known_tell(srv);
+static int
+put_record(struct ms_db *draft, void *arg, struct answer *a)
+{
+	const struct record_change *change = arg;
+	const struct ms_pool       *rec = change->rec, *other;
+	struct ms_pool             *pool;
+
+	if (change->part == CHECK_PUT_ALL && ms_db_pool(draft, rec->uuid) == NULL)
+		MS_ADD(draft, pools, .uuid = rec->uuid, .label = "");
+	pool = ms_db_edit(draft, ms_db_pool(draft, rec->uuid));
+	if (pool == NULL)
+		return answer_fail(a, -DER_NONEXIST, "pool %s is not in the system database any more", rec->uuid);
+	if (change->part != CHECK_PUT_REPLICAS) {
+		other = ms_db_pool(draft, rec->label);
+		if (other != NULL && other != pool)
+			return answer_fail(a, -DER_EXIST,
+					   "pool %s already has the label '%s': change its label with `dmg pool set-prop`",
+					   other->uuid, rec->label);
+		pool->label = rec->label;
 	}
-	pthread_mutex_unlock(&srv->lock);
-	json_decref(before);
-	json_decref(rec);
-	return rc;
+	if (change->part != CHECK_PUT_LABEL)
+		pool->svc_reps = rec->svc_reps;
+	if (change->part == CHECK_PUT_ALL) {
+		pool->state = MS_POOL_READY;
+		pool->ranks = rec->ranks;
+		pool->bytes = rec->bytes;
+	}
+	return 0;
 }
 
-/** Take from the pool's service what it has under @key; NULL: all. */
-static int
-trust_service(struct server *srv, const char *uuid, const char *key, struct answer *a)
+int
+check_record_put(struct server *srv, const struct ms_pool *rec, enum check_put part, struct answer *a)
 {
-	json_t *parts = check_parts(srv, uuid, NULL), *rec = check_record_make(srv, parts, uuid, a), *part;
+	return server_change(srv, put_record, &(struct record_change){rec, part}, a);
+}
+
+/** Takes that @part of the record from the pool's service. */
+static int
+trust_service(struct server *srv, const char *uuid, enum check_put part, struct answer *a)
+{
+	struct check_record rec;
+	json_t             *parts = check_parts(srv, uuid, NULL);
+	bool                answers = check_record_make(srv, parts, uuid, &rec, a);
 
 	json_decref(parts);
-	if (rec == NULL)
+	if (!answers)
 		return a->status != 0 ? a->status : answer_fail(a, -DER_NONEXIST, "no engine hosts the service of pool %s", uuid);
-	if (key != NULL) {
-		part = json_pack("{s:O}", key, json_object_get(rec, key));
-		json_decref(rec);
-		rec = part;
-	}
-	return check_record_put(srv, uuid, rec, a);
+	return check_record_put(srv, &rec.pool, part, a);
 }
 
 /** Destroy what the ranks have, without asking the pool's service. */
@@ -104,7 +110,7 @@ static int
 destroy_parts(struct server *srv, const char *uuid, struct rank_array *ranks, struct answer *a)
 {
 	Mgmt__PoolDestroyReq msg = MGMT__POOL_DESTROY_REQ__INIT;
-	struct pool_call     c = {.rec = json_pack("{s:s, s:s}", "uuid", uuid, "label", uuid), .eng = pool_any_engine(srv, a)};
+	struct pool_call     c = {.rec = &(struct ms_pool){.uuid = uuid, .label = uuid}, .eng = pool_any_engine(srv, a)};
 	int                  rc = a->status;
 
 	msg.uuid = (char *)uuid;
@@ -153,7 +159,7 @@ discard_cont(struct server *srv, const json_t *report, struct answer *a)
 	int     rc;
 
 	pthread_mutex_lock(&srv->lock);
-	snprintf(addr, sizeof(addr), "%s", db_str(server_db_member(srv->db, (uint32_t)db_int(report, "rank")), "addr"));
+	snprintf(addr, sizeof(addr), "%s", ms_db_addr_of(srv->db->now, (uint32_t)db_int(report, "rank")));
 	pthread_mutex_unlock(&srv->lock);
 	rc = server_host_call(srv, addr, "host/cont-discard", req, a);
 	json_decref(a->response);
@@ -173,7 +179,7 @@ mend_label(struct server *srv, const json_t *report, bool by_index, struct answe
 	json_decref(req);
 	if (rc != 0)
 		return rc;
-	msg.pool_uuid = (char *)db_str(c.rec, "uuid");
+	msg.pool_uuid = (char *)c.rec->uuid;
 	msg.cont = (char *)db_str(report, "cont_uuid");
 	msg.by_index = by_index;
 	msg.n_svc_ranks = c.svc.n;
@@ -203,14 +209,14 @@ check_repair(struct server *srv, const json_t *report, enum check_action action,
 	case CHECK_POOL_LESS_SVC_WITHOUT_QUORUM:
 		return run(srv, method_pool_destroy, json_pack("{s:s, s:b, s:b}", "id", uuid, "force", 1, "recursive", 1), a);
 	case CHECK_POOL_NONEXIST_ON_MS:
-		return action == CHECK_READD ? trust_service(srv, uuid, NULL, a) : check_destroy_everywhere(srv, uuid, a);
+		return action == CHECK_READD ? trust_service(srv, uuid, CHECK_PUT_ALL, a) : check_destroy_everywhere(srv, uuid, a);
 	case CHECK_POOL_NONEXIST_ON_ENGINE:
 		return pool_forget(srv, uuid, NULL);
 	case CHECK_POOL_BAD_SVCL:
-		return trust_service(srv, uuid, "svc_reps", a);
+		return trust_service(srv, uuid, CHECK_PUT_REPLICAS, a);
 	case CHECK_POOL_BAD_LABEL:
 		if (action == CHECK_TRUST_PS)
-			return trust_service(srv, uuid, "label", a);
+			return trust_service(srv, uuid, CHECK_PUT_LABEL, a);
 		return run(srv, method_pool_set_prop,
 			   json_pack("{s:s, s:[{s:s, s:s}]}", "id", uuid, "properties", "name", "label", "value",
 				     db_str(report, "pool_label")),

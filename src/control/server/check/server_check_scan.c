@@ -5,35 +5,23 @@
 #include <string.h>
 
 #include "control/server/check/server_check.h"
-#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_change.h"
 #include "control/server/pools/server_pool_call.h"
 #include "drpc/drpc_modules.h"
 
 /* ---- what engines have ---- */
 
-static bool
-is_listed(const json_t *ranks, const json_t *member)
-{
-	json_t *rank;
-	size_t  i;
-
-	json_array_foreach(ranks, i, rank)
-		if (json_equal(rank, json_object_get(member, "rank")))
-			return true;
-	return ranks == NULL;
-}
-
 json_t *
-check_parts(struct server *srv, const char *pool, const json_t *ranks)
+check_parts(struct server *srv, const char *pool, const struct ms_ranks *ranks)
 {
 	json_t     *parts = json_object(), *hosts = json_object(), *ask = json_pack("{s:s*}", "pool", pool), *m, *value;
 	const char *addr;
 	size_t      i;
 
 	pthread_mutex_lock(&srv->lock);
-	json_array_foreach(server_db_members(srv->db), i, m)
-		if (server_member_serves(m) && is_listed(ranks, m))
-			json_object_set_new(hosts, db_str(m, "addr"), json_true());
+	MS_EACH(member, srv->db->now->members)
+		if (ms_member_serves(member) && (ranks == NULL || ms_ranks_have(*ranks, member->rank)))
+			json_object_set_new(hosts, member->addr, json_true());
 	pthread_mutex_unlock(&srv->lock);
 	json_object_foreach(hosts, addr, value) {
 		struct answer one = {0};
@@ -87,62 +75,60 @@ query(struct pool_call *c, bool health_only, struct answer *a)
 {
 	Mgmt__PoolQueryReq msg = MGMT__POOL_QUERY_REQ__INIT;
 
-	msg.uuid = (char *)db_str(c->rec, "uuid");
+	msg.uuid = (char *)c->rec->uuid;
 	msg.n_svc_ranks = c->svc.n;
 	msg.svc_ranks = c->svc.v;
 	msg.health_only = health_only;
 	return pool_call_send(c, DRPC_METHOD_MGMT_POOL_QUERY, &msg.base, &mgmt__pool_query_resp__descriptor, a);
 }
 
-/** A call without a record in the system database; @rec taken. */
+/** A call to the ranks that have a replica of the pool's service, whatever the system database says. */
 static int
-call_begin(struct server *srv, json_t *rec, struct pool_call *c, struct answer *a)
+call_begin(struct server *srv, const json_t *parts, const struct ms_pool *rec, struct pool_call *c, struct answer *a)
 {
+	const char *rank;
+	json_t     *pools;
+
 	memset(c, 0, sizeof(*c));
 	c->rec = rec;
 	c->eng = pool_any_engine(srv, a);
-	pool_ranks_read(json_object_get(rec, "svc_reps"), &c->svc);
+	json_object_foreach((json_t *)parts, rank, pools)
+		if (has(json_object_get(pools, rec->uuid), "svc") && c->svc.n < RANKS_MAX)
+			c->svc.v[c->svc.n++] = (uint32_t)strtol(rank, NULL, 10);
 	return c->eng != NULL ? 0 : a->status;
 }
 
-/** Ranks that have a replica of the pool's service, whatever the system database says. */
-static json_t *
-replicas_of(const json_t *parts, const char *uuid)
+static void
+record_fill(struct check_record *rec, const Mgmt__PoolQueryResp *r)
 {
-	json_t     *svc = json_array(), *pools;
-	const char *rank;
+	uint64_t bytes[2] = {0}; /* a rank's share, of metadata and data */
 
-	json_object_foreach((json_t *)parts, rank, pools)
-		if (has(json_object_get(pools, uuid), "svc"))
-			json_array_append_new(svc, json_integer(strtol(rank, NULL, 10)));
-	return svc;
+	pool_ranks_copy((struct ms_ranks){r->n_svc_reps, r->svc_reps}, &rec->svc);
+	pool_ranks_copy((struct ms_ranks){r->n_enabled_ranks, r->enabled_ranks}, &rec->ranks);
+	for (size_t i = 0; i < r->n_disabled_ranks && rec->ranks.n < RANKS_MAX; i++)
+		if (!is_in(r->enabled_ranks, r->n_enabled_ranks, r->disabled_ranks[i]))
+			rec->ranks.v[rec->ranks.n++] = r->disabled_ranks[i];
+	for (size_t i = 0; i < r->n_tier_stats && r->total_engines > 0; i++)
+		bytes[r->tier_stats[i]->media_type == 1] += r->tier_stats[i]->total / r->total_engines;
+	snprintf(rec->label, sizeof(rec->label), "%s", r->label);
+	rec->pool.label = rec->label;
+	rec->pool.ranks = pool_ranks_view(&rec->ranks);
+	rec->pool.svc_reps = pool_ranks_view(&rec->svc);
+	rec->pool.bytes = (struct ms_pool_bytes){bytes[0], bytes[1]};
 }
 
-json_t *
-check_record_make(struct server *srv, const json_t *parts, const char *uuid, struct answer *a)
+bool
+check_record_make(struct server *srv, const json_t *parts, const char *uuid, struct check_record *ret_rec, struct answer *a)
 {
-	json_t                    *rec = NULL, *ranks;
-	const Mgmt__PoolQueryResp *r;
-	struct pool_call           c;
-	uint64_t                   bytes[2] = {0}; /* a rank's share, of metadata and data */
-	size_t                     i;
+	struct pool_call c;
+	bool             answers;
 
-	if (call_begin(srv, json_pack("{s:s, s:s, s:o}", "uuid", uuid, "label", uuid, "svc_reps", replicas_of(parts, uuid)), &c,
-		       a) == 0 &&
-	    c.svc.n > 0 && query(&c, false, a) == 0) {
-		r = (const Mgmt__PoolQueryResp *)c.resp;
-		ranks = pool_ranks_json(r->enabled_ranks, r->n_enabled_ranks);
-		for (i = 0; i < r->n_disabled_ranks; i++)
-			if (!is_in(r->enabled_ranks, r->n_enabled_ranks, r->disabled_ranks[i]))
-				json_array_append_new(ranks, json_integer(r->disabled_ranks[i]));
-		for (i = 0; i < r->n_tier_stats && r->total_engines > 0; i++)
-			bytes[r->tier_stats[i]->media_type == 1] += r->tier_stats[i]->total / r->total_engines;
-		rec = json_pack("{s:s, s:s, s:s, s:o, s:o, s:[I, I]}", "uuid", uuid, "label", r->label, "state", "ready", "ranks",
-				ranks, "svc_reps", pool_ranks_json(r->svc_reps, r->n_svc_reps), "tier_bytes", (json_int_t)bytes[0],
-				(json_int_t)bytes[1]);
-	}
+	ret_rec->pool = (struct ms_pool){.uuid = uuid, .label = uuid};
+	answers = call_begin(srv, parts, &ret_rec->pool, &c, a) == 0 && c.svc.n > 0 && query(&c, false, a) == 0;
+	if (answers)
+		record_fill(ret_rec, (const Mgmt__PoolQueryResp *)c.resp);
 	pool_call_end(&c);
-	return rec;
+	return answers;
 }
 
 /* ---- one pool ---- */
@@ -218,17 +204,12 @@ check_database(struct pool *p, const Mgmt__PoolQueryResp *r)
 static bool
 may_have_copy(const struct pool *p, uint32_t rank)
 {
-	struct server    *srv = p->check->srv;
-	struct rank_array copies;
-	const json_t     *service;
-	bool              settled;
+	const struct ms_db   *db = server_db_get(p->check->srv);
+	const struct ms_pool *rec = ms_db_pool(db, p->uuid);
+	bool                  may = rec != NULL && rec->service.settled ? ms_ranks_have(rec->service.copies, rank) : p->ranks.n > 1;
 
-	pthread_mutex_lock(&srv->lock);
-	service = json_object_get(server_db_pool(srv->db, p->uuid), "service");
-	pool_ranks_read(json_object_get(service, "copies"), &copies);
-	settled = json_is_true(json_object_get(service, "settled"));
-	pthread_mutex_unlock(&srv->lock);
-	return settled ? is_in(copies.v, copies.n, rank) : p->ranks.n > 1;
+	ms_db_release(db);
+	return may;
 }
 
 /** The pool map, against what ranks have. */
@@ -271,8 +252,7 @@ check_map(struct pool *p, const Mgmt__PoolQueryResp *r)
 static json_t *
 service_conts(const struct pool *p)
 {
-	json_t                         *rec = json_pack("{s:s, s:s, s:o}", "uuid", p->uuid, "label", p->label, "svc_reps",
-							replicas_of(p->check->parts, p->uuid));
+	const struct ms_pool            rec = {.uuid = p->uuid, .label = p->label};
 	json_t                         *conts = NULL;
 	Mgmt__PoolReq                   msg = MGMT__POOL_REQ__INIT;
 	const Mgmt__ListContainersResp *resp;
@@ -280,7 +260,7 @@ service_conts(const struct pool *p)
 	struct pool_call                c;
 	size_t                          i;
 
-	if (call_begin(p->check->srv, rec, &c, &a) == 0) {
+	if (call_begin(p->check->srv, p->check->parts, &rec, &c, &a) == 0) {
 		msg.uuid = (char *)p->uuid;
 		msg.n_svc_ranks = c.svc.n;
 		msg.svc_ranks = c.svc.v;
@@ -350,16 +330,14 @@ check_conts(struct pool *p)
 
 /** @return whether the pool's service answered */
 static bool
-check_by_service(struct pool *p, const json_t *rec)
+check_by_service(struct pool *p, const struct ms_pool *rec)
 {
-	json_t                    *found = json_deep_copy(rec);
 	const Mgmt__PoolQueryResp *r;
 	struct answer              a = {0};
 	struct pool_call           c;
 	bool                       answered;
 
-	json_object_set_new(found, "svc_reps", replicas_of(p->check->parts, p->uuid));
-	answered = call_begin(p->check->srv, found, &c, &a) == 0 && c.svc.n > 0 && query(&c, true, &a) == 0;
+	answered = call_begin(p->check->srv, p->check->parts, rec, &c, &a) == 0 && c.svc.n > 0 && query(&c, true, &a) == 0;
 	if (answered) {
 		r = (const Mgmt__PoolQueryResp *)c.resp;
 		check_replicas(p, r->svc_reps, r->n_svc_reps, true);
@@ -371,13 +349,13 @@ check_by_service(struct pool *p, const json_t *rec)
 }
 
 bool
-check_pool(struct check *check, const json_t *rec)
+check_pool(struct check *check, const struct ms_pool *rec)
 {
-	struct pool        p = {.check = check, .uuid = db_str(rec, "uuid"), .label = db_str(rec, "label")};
+	struct pool        p = {.check = check, .uuid = rec->uuid, .label = rec->label};
 	struct check_found found = {.class = CHECK_POOL_NONEXIST_ON_ENGINE, .rank = NO_RANK, .pool = p.uuid, .label = p.label};
 
-	pool_ranks_read(json_object_get(rec, "ranks"), &p.ranks);
-	pool_ranks_read(json_object_get(rec, "svc_reps"), &p.svc);
+	pool_ranks_copy(rec->ranks, &p.ranks);
+	pool_ranks_copy(rec->svc_reps, &p.svc);
 	count_parts(&p);
 	if (p.having == 0 && p.silent > 0)
 		return false;
@@ -398,9 +376,10 @@ check_pool(struct check *check, const json_t *rec)
 void
 check_orphans(struct check *check)
 {
-	json_t     *seen = json_object(), *pools, *part, *rec;
+	json_t             *seen = json_object(), *pools, *part;
+	struct check_record rec;
 	const char *rank, *uuid;
-	bool        known;
+	bool                known, answers;
 
 	json_object_foreach(check->parts, rank, pools)
 		json_object_foreach(pools, uuid, part)
@@ -410,16 +389,15 @@ check_orphans(struct check *check)
 		struct answer      a = {0};
 
 		pthread_mutex_lock(&check->srv->lock);
-		known = server_db_pool(check->srv->db, uuid) != NULL || pool_is_left(check->srv, uuid);
+		known = ms_db_pool(check->srv->db->now, uuid) != NULL || ms_db_left(check->srv->db->now, uuid) != NULL;
 		pthread_mutex_unlock(&check->srv->lock);
 		if (known)
 			continue;
-		rec = check_record_make(check->srv, check->parts, uuid, &a);
-		found.label = db_str(rec, "label");
-		found.instead = rec == NULL ? CHECK_INTERACT : CHECK_DEFAULT;
+		answers = check_record_make(check->srv, check->parts, uuid, &rec, &a);
+		found.label = answers ? rec.label : "";
+		found.instead = answers ? CHECK_DEFAULT : CHECK_INTERACT;
 		check_report(check, &found, "engines have a pool that the system database does not have%s",
-			     rec == NULL ? "; its service does not answer, so it can only be discarded" : "");
-		json_decref(rec);
+			     answers ? "" : "; its service does not answer, so it can only be discarded");
 	}
 	json_decref(seen);
 }
@@ -431,16 +409,14 @@ check_still_holds(struct server *srv, const json_t *report)
 {
 	const char  *uuid = db_str(report, "pool_uuid");
 	struct check again = {.srv = srv, .sought = report, .parts = check_parts(srv, uuid, NULL)};
-	json_t      *rec;
+	const struct ms_db   *db = server_db_get(srv);
+	const struct ms_pool *rec = ms_db_pool(db, uuid);
 
-	pthread_mutex_lock(&srv->lock);
-	rec = json_deep_copy(server_db_pool(srv->db, uuid));
-	pthread_mutex_unlock(&srv->lock);
 	if (rec == NULL)
 		check_orphans(&again);
-	else if (strcmp(db_str(rec, "state"), "creating") != 0)
+	else if (rec->state != MS_POOL_CREATING)
 		check_pool(&again, rec);
-	json_decref(rec);
+	ms_db_release(db);
 	json_decref(again.parts);
 	return again.is_found;
 }

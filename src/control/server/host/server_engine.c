@@ -645,8 +645,8 @@ server_engine_ready(struct server *srv, const Mgmt__NotifyReadyReq *req)
 	if (req->instance_idx >= srv->cfg->engines_count || req->n_secondary_uris > SERVER_SECONDARIES_MAX)
 		return -DER_INVAL;
 	eng = &srv->engines[req->instance_idx];
-	if (eng->pid == 0 || (req->pid != 0 && (pid_t)req->pid != eng->pid) || strlen(req->drpc_listener_sock) >= sizeof(eng->sock) ||
-	    strlen(req->uri) >= sizeof(eng->uri))
+	if (eng->pid == 0 || (req->pid != 0 && (pid_t)req->pid != eng->pid) ||
+	    strlen(req->drpc_listener_sock) >= sizeof(eng->sock) || strlen(req->uri) >= sizeof(eng->uri))
 		return -DER_INVAL;
 	for (i = 0; i < req->n_secondary_uris; i++)
 		if (strlen(req->secondary_uris[i]) >= sizeof(eng->secondary_uris[i]))
@@ -693,12 +693,10 @@ struct server_engine *
 server_any_engine(struct server *srv)
 {
 	struct server_engine *own = server_own_engine(srv);
-	json_t               *m;
-	size_t                i;
 
 	if (own != NULL)
 		return own;
-	json_array_foreach(server_db_members(srv->db), i, m)
+	MS_EACH(m, srv->db->now->members)
 		if (server_relay_reaches(srv, m))
 			return &srv->elsewhere;
 	return NULL;

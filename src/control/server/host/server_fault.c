@@ -98,7 +98,7 @@ parse(const json_t *req, const struct pool_call *c, struct pool_fault *f, struct
 	if (label[0] != '\0')
 		snprintf(f->label, sizeof(f->label), "%s", label);
 	else
-		snprintf(f->label, sizeof(f->label), "%s-fault", db_str(c->rec, "label"));
+		snprintf(f->label, sizeof(f->label), "%s-fault", c->rec->label);
 	return text_is_label(f->label) ? 0 : answer_fail(a, -DER_INVAL, "'%s' is not a valid label", f->label);
 }
 
@@ -109,11 +109,16 @@ no_such_fault(enum check_class class, const char *there, struct answer *a)
 }
 
 /** Other replicas than there are. */
-static json_t *
-wrong_replicas(const struct pool_call *c)
+static int
+put_wrong_replicas(struct server *srv, const struct pool_call *c, const json_t *given, struct answer *a)
 {
-	return c->svc.n > 1 ? json_pack("{s:[I]}", "svc_reps", (json_int_t)c->svc.v[0])
-			    : json_pack("{s:[I]}", "svc_reps", (json_int_t)(c->svc.n == 0 ? 0 : c->svc.v[0] + 1));
+	struct rank_array ranks;
+
+	pool_ranks_read(given, &ranks);
+	if (ranks.n == 0)
+		ranks.v[ranks.n++] = c->svc.v[0] + (c->svc.n == 1);
+	return check_record_put(srv, &(struct ms_pool){.uuid = c->rec->uuid, .svc_reps = pool_ranks_view(&ranks)},
+				CHECK_PUT_REPLICAS, a);
 }
 
 int
@@ -126,15 +131,14 @@ method_fault_ms_pool(struct server *srv, json_t *req, struct answer *a)
 
 	if (rc != 0 || (rc = pool_call_begin(srv, req, &c, a)) != 0)
 		return rc;
-	uuid = db_str(c.rec, "uuid");
+	uuid = c.rec->uuid;
 	rc = parse(req, &c, &f, a);
 	if (rc != 0)
 		;
 	else if (f.class == CHECK_POOL_BAD_LABEL)
-		rc = check_record_put(srv, uuid, json_pack("{s:s}", "label", f.label), a);
+		rc = check_record_put(srv, &(struct ms_pool){.uuid = uuid, .label = f.label}, CHECK_PUT_LABEL, a);
 	else if (f.class == CHECK_POOL_BAD_SVCL)
-		rc = check_record_put(
-			srv, uuid, json_array_size(f.ranks) > 0 ? json_pack("{s:O}", "svc_reps", f.ranks) : wrong_replicas(&c), a);
+		rc = put_wrong_replicas(srv, &c, f.ranks, a);
 	else if (f.class == CHECK_POOL_NONEXIST_ON_MS)
 		rc = pool_forget(srv, uuid, NULL);
 	else
@@ -155,7 +159,7 @@ relabel_service(struct pool_call *c, const char *label, struct answer *a)
 	prop.strval = (char *)label;
 	msg.properties = &ptr;
 	msg.n_properties = 1;
-	msg.uuid = (char *)db_str(c->rec, "uuid");
+	msg.uuid = (char *)c->rec->uuid;
 	msg.n_svc_ranks = c->svc.n;
 	msg.svc_ranks = c->svc.v;
 	return pool_call_send(c, DRPC_METHOD_MGMT_POOL_SET_PROP, &msg.base, &mgmt__daos_resp__descriptor, a);
@@ -176,7 +180,7 @@ method_fault_pool_svc(struct server *srv, json_t *req, struct answer *a)
 	else if (f.class == CHECK_POOL_BAD_LABEL)
 		rc = relabel_service(&c, f.label, a);
 	else if (f.class == CHECK_POOL_NONEXIST_ON_ENGINE)
-		rc = check_destroy_everywhere(srv, db_str(c.rec, "uuid"), a);
+		rc = check_destroy_everywhere(srv, c.rec->uuid, a);
 	else
 		rc = no_such_fault(f.class, "POOL_BAD_LABEL or POOL_NONEXIST_ON_ENGINE", a);
 	pool_call_end(&c);

@@ -65,15 +65,13 @@ add_engine(const struct server *srv, struct prom *prom, uint32_t idx, const stru
 
 /** Metrics name pools by UUID, which stays; people want to read labels. Known on every host. */
 static void
-add_pools(struct prom *prom, const json_t *pools)
+add_pools(struct prom *prom, const struct ms_db *db)
 {
 	char    labels[PROM_LABEL_BYTES], label[2 * 128];
-	json_t *pool;
-	size_t  i;
 
-	json_array_foreach(pools, i, pool) {
-		snprintf(labels, sizeof(labels), "pool=\"%s\",label=\"%s\"", db_str(pool, "uuid"),
-			 prom_escape(db_str(pool, "label"), label, sizeof(label)));
+	MS_EACH(pool, db->pools) {
+		snprintf(labels, sizeof(labels), "pool=\"%s\",label=\"%s\"", pool->uuid,
+			 prom_escape(pool->label, label, sizeof(label)));
 		prom_add(prom, PROM_GAUGE, "daos_pool_info", "Label of a pool", labels, 1);
 	}
 }
@@ -83,7 +81,7 @@ collect(struct server *srv, struct prom *prom)
 {
 	struct seen *seen = calloc(MAX_OF(srv->cfg->engines_count, 1u), sizeof(*seen));
 	char         labels[64];
-	json_t      *pools;
+	const struct ms_db *db;
 	bool         leads;
 
 	if (seen == NULL)
@@ -92,13 +90,14 @@ collect(struct server *srv, struct prom *prom)
 	for (uint32_t i = 0; i < srv->cfg->engines_count; i++)
 		seen[i] = (struct seen){.rank = srv->engines[i].rank, .runs = srv->engines[i].state == ENGINE_JOINED};
 	leads = server_leads(srv);
-	pools = json_deep_copy(leads ? server_db_pools(srv->db) : srv->known_pools);
+	db = ms_db_hold(leads ? srv->db->now : srv->known_pools);
 	pthread_mutex_unlock(&srv->lock);
 	for (uint32_t i = 0; i < srv->cfg->engines_count; i++)
 		add_engine(srv, prom, i, &seen[i]);
 	free(seen);
-	add_pools(prom, pools);
-	json_decref(pools);
+	if (db != NULL)
+		add_pools(prom, db);
+	ms_db_release(db);
 	add_certs(srv, prom);
 	snprintf(labels, sizeof(labels), "version=\"%s\",release=\"%d\"", D_VERSION, D_RELEASE);
 	prom_add(prom, PROM_GAUGE, "daos_server_build_info", "Version of the programs", labels, 1);

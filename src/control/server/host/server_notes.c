@@ -9,33 +9,34 @@
 
 /** How a sentence about ranks in a state goes on; %s are the ranks again. */
 static const struct {
-	const char *state, *one, *several;
+	enum ms_member_state state;
+	const char          *one, *several;
 } states[] = {
-	{"stopped", "Rank %s is stopped: `dmg system start --ranks %s`", "Ranks %s are stopped: `dmg system start --ranks %s`"},
-	{"errored", "The engine of rank %s exited and is being restarted; `dmg system query -v` shows the reason",
+	{MS_MEMBER_STOPPED, "Rank %s is stopped: `dmg system start --ranks %s`",
+	 "Ranks %s are stopped: `dmg system start --ranks %s`"},
+	{MS_MEMBER_ERRORED, "The engine of rank %s exited and is being restarted; `dmg system query -v` shows the reason",
 	 "The engines of ranks %s exited and are being restarted; `dmg system query -v` shows the reason"},
-	{"excluded", "Rank %s does not answer, and pools continue without it. `dmg status` shows the cause and the remedy",
+	{MS_MEMBER_EXCLUDED, "Rank %s does not answer, and pools continue without it. `dmg status` shows the cause and the remedy",
 	 "Ranks %s do not answer, and pools continue without them. `dmg status` shows the causes and the remedies"},
-	{"adminexcluded", "Rank %s was excluded by an administrator: `dmg system clear-exclude --ranks %s` allows it to rejoin",
+	{MS_MEMBER_BARRED, "Rank %s was excluded by an administrator: `dmg system clear-exclude --ranks %s` allows it to rejoin",
 	 "Ranks %s were excluded by an administrator: `dmg system clear-exclude --ranks %s` allows them to rejoin"},
-	{"unresponsive", "The server of rank %s does not answer: check that its host is up and runs `daos_server`",
+	{MS_MEMBER_UNRESPONSIVE, "The server of rank %s does not answer: check that its host is up and runs `daos_server`",
 	 "The servers of ranks %s do not answer: check that their hosts are up and run `daos_server`"},
 };
 
 json_t *
-server_notes_system(const json_t *members)
+server_notes_system(const struct ms_db *db)
 {
-	uint32_t *ranks = calloc(json_array_size(members) + 1, sizeof(*ranks));
-	json_t   *notes = json_array(), *m;
+	uint32_t *ranks = calloc(db->members.n + 1, sizeof(*ranks));
+	json_t   *notes = json_array();
 
 	for (size_t s = 0; s < ARRAY_NR(states) && ranks != NULL; s++) {
 		uint32_t nr = 0;
-		size_t   i;
 		char    *text;
 
-		json_array_foreach((json_t *)members, i, m)
-			if (strcmp(db_str(m, "state"), states[s].state) == 0)
-				ranks[nr++] = (uint32_t)db_int(m, "rank");
+		MS_EACH(m, db->members)
+			if (m->state == states[s].state)
+				ranks[nr++] = m->rank;
 		text = nr > 0 ? text_ranks(ranks, nr) : NULL;
 		if (text != NULL)
 			json_array_append_new(notes, json_sprintf(nr > 1 ? states[s].several : states[s].one, text, text));

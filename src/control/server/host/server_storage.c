@@ -477,7 +477,8 @@ ask_engine(struct server_engine *eng)
 	Mgmt__Empty       req = MGMT__EMPTY__INIT;
 	ProtobufCMessage *resp;
 
-	if (server_engine_call(eng, DRPC_METHOD_MGMT_SMD_LIST_DEVS, &req.base, &mgmt__storage_query_resp__descriptor, 20, &resp) != 0)
+	if (server_engine_call(eng, DRPC_METHOD_MGMT_SMD_LIST_DEVS, &req.base, &mgmt__storage_query_resp__descriptor, 20, &resp) !=
+	    0)
 		return NULL;
 	return (Mgmt__StorageQueryResp *)resp;
 }
@@ -499,12 +500,13 @@ add_live(json_t *dev, const Mgmt__StorageDevice *live)
 		json_object_set(dev, "configured_path", json_object_get(dev, "path"));
 		json_object_set_new(dev, "path", json_string(live->path));
 	}
-	json_object_set_new(dev, "health", json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "reads", (json_int_t)live->reads, "read_bytes",
-						     (json_int_t)live->read_bytes, "writes", (json_int_t)live->writes, "write_bytes",
-						     (json_int_t)live->write_bytes, "flushes", (json_int_t)live->flushes, "retries",
-						     (json_int_t)live->retries, "errors", (json_int_t)live->errors, "checksum_errors",
-						     (json_int_t)live->csum_errors, "max_io_errs", (json_int_t)live->max_errors,
-						     "max_csum_errs", (json_int_t)live->max_csum_errors));
+	json_object_set_new(dev, "health",
+			    json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "reads", (json_int_t)live->reads,
+				      "read_bytes", (json_int_t)live->read_bytes, "writes", (json_int_t)live->writes, "write_bytes",
+				      (json_int_t)live->write_bytes, "flushes", (json_int_t)live->flushes, "retries",
+				      (json_int_t)live->retries, "errors", (json_int_t)live->errors, "checksum_errors",
+				      (json_int_t)live->csum_errors, "max_io_errs", (json_int_t)live->max_errors, "max_csum_errs",
+				      (json_int_t)live->max_csum_errors));
 }
 
 /** @refusal: errno. NULL: io_uring is used. */
@@ -669,7 +671,8 @@ method_storage_scan(struct server *srv, json_t *req, struct answer *a)
 	sysinfo(&si);
 	for (i = 0; i < srv->cfg->engines_count; i++) {
 		scan_engine(&srv->engines[i], devs, notes);
-		json_array_append_new(mounts, json_pack("{s:s, s:s}", "path", server_ram_tier(srv->engines[i].cfg)->scm_mount, "class", "ram"));
+		json_array_append_new(
+			mounts, json_pack("{s:s, s:s}", "path", server_ram_tier(srv->engines[i].cfg)->scm_mount, "class", "ram"));
 	}
 	a->response = json_pack("{s:[], s:[], s:[], s:o, s:o, s:o, s:{s:I, s:I}}", "nvme_devices", "scm_modules", "scm_namespaces",
 				"scm_mount_points", mounts, "bdevs", devs, "notes", notes, "mem_info", "total_bytes",
@@ -690,8 +693,8 @@ pool_entry(json_t *pools, size_t first, const char *uuid, uint32_t rank)
 	for (i = first; i < json_array_size(pools); i++)
 		if (strcmp(db_str(json_array_get(pools, i), "uuid"), uuid) == 0)
 			return json_array_get(pools, i);
-	one = json_pack("{s:s, s:I, s:[], s:I, s:I, s:[]}", "uuid", uuid, "rank", (json_int_t)rank, "tgt_ids", "meta_bytes", (json_int_t)0,
-			"data_bytes", (json_int_t)0, "blobs");
+	one = json_pack("{s:s, s:I, s:[], s:I, s:I, s:[]}", "uuid", uuid, "rank", (json_int_t)rank, "tgt_ids", "meta_bytes",
+			(json_int_t)0, "data_bytes", (json_int_t)0, "blobs");
 	json_array_append_new(pools, one);
 	return one;
 }
@@ -724,8 +727,8 @@ add_blob(json_t *pool, const Mgmt__StorageBlob *blob)
 		add_target(tgts, blob->tgt);
 	add_bytes(pool, blob->role == 4 ? "data_bytes" : "meta_bytes", blob->bytes);
 	json_array_append_new(json_object_get(pool, "blobs"),
-			      json_pack("{s:I, s:s, s:I, s:s}", "tgt", system ? (json_int_t)-1 : (json_int_t)blob->tgt, "role", role,
-					"bytes", (json_int_t)blob->bytes, "device", blob->device));
+			      json_pack("{s:I, s:s, s:I, s:s}", "tgt", system ? (json_int_t)-1 : (json_int_t)blob->tgt, "role",
+					role, "bytes", (json_int_t)blob->bytes, "device", blob->device));
 }
 
 int
@@ -785,8 +788,8 @@ method_pool_room(struct server *srv, json_t *req, struct answer *a)
 
 	for (i = 0; i < srv->cfg->engines_count; i++)
 		if (srv->engines[i].pid != 0 && ask_room(&srv->engines[i], meta_percent, &meta, &data) == 0)
-			json_array_append_new(engines, json_pack("{s:I, s:I, s:I}", "rank", (json_int_t)srv->engines[i].rank, "meta_bytes",
-								 (json_int_t)meta, "data_bytes", (json_int_t)data));
+			json_array_append_new(engines, json_pack("{s:I, s:I, s:I}", "rank", (json_int_t)srv->engines[i].rank,
+								 "meta_bytes", (json_int_t)meta, "data_bytes", (json_int_t)data));
 	a->response = json_pack("{s:o}", "engines", engines);
 	return 0;
 }
@@ -830,8 +833,8 @@ method_storage_set_faulty(struct server *srv, json_t *req, struct answer *a)
 		struct server_engine *eng = &srv->engines[i];
 		ProtobufCMessage     *resp;
 
-		if (eng->pid == 0 || server_engine_call(eng, DRPC_METHOD_MGMT_DEV_SET_FAULTY, &msg.base, &mgmt__daos_resp__descriptor,
-							20, &resp) != 0)
+		if (eng->pid == 0 || server_engine_call(eng, DRPC_METHOD_MGMT_DEV_SET_FAULTY, &msg.base,
+							&mgmt__daos_resp__descriptor, 20, &resp) != 0)
 			continue;
 		status = ((Mgmt__DaosResp *)resp)->status;
 		protobuf_c_message_free_unpacked(resp, NULL);

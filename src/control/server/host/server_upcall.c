@@ -56,23 +56,23 @@ find_pool(struct server *srv, struct drpc_request *req, const char *id)
 {
 	Mgmt__GetPoolSvcResp resp = MGMT__GET_POOL_SVC_RESP__INIT;
 	struct answer        a = {0};
-	json_t              *reps;
-	uint32_t             ranks[64];
-	size_t               i;
+	const struct ms_db  *found = NULL;
 
 	resp.status = server_known_find(srv, id, &a);
-	if (resp.status == 0) {
-		reps = json_object_get(a.response, "svc_reps");
-		resp.uuid = (char *)db_str(a.response, "uuid");
-		resp.n_svc_reps = MIN_OF(json_array_size(reps), ARRAY_NR(ranks));
-		for (i = 0; i < resp.n_svc_reps; i++)
-			ranks[i] = (uint32_t)json_integer_value(json_array_get(reps, i));
-		resp.svc_reps = ranks;
-		resp.svc_epoch = arbiter_epoch(a.response);
-		resp.mirror = arbiter_mirror(a.response);
+	if (resp.status == 0 && (found = ms_db_of_record("pools", a.response)) == NULL)
+		resp.status = -DER_PROTO;
+	if (found != NULL) {
+		const struct ms_pool *pool = found->pools.v;
+
+		resp.uuid = (char *)pool->uuid;
+		resp.n_svc_reps = pool->svc_reps.n;
+		resp.svc_reps = (uint32_t *)pool->svc_reps.v;
+		resp.svc_epoch = arbiter_epoch(pool);
+		resp.mirror = arbiter_mirror(pool);
 		resp.has_mirror = resp.mirror != MGMT_NO_MIRROR;
 	}
 	drpc_reply_msg(req, &resp.base);
+	ms_db_release(found);
 	json_decref(a.response);
 }
 
@@ -226,38 +226,12 @@ static int
 report_replicas(struct server *srv, const Mgmt__ClusterEventReq *msg)
 {
 	struct answer a = {0};
-	json_t       *ask = json_pack("{s:s, s:o}", "uuid", msg->pool_uuid, "svc_reps", pool_ranks_json(msg->svc_reps, msg->n_svc_reps));
+	json_t *ask = json_pack("{s:s, s:o}", "uuid", msg->pool_uuid, "svc_reps", pool_ranks_json(msg->svc_reps, msg->n_svc_reps));
 	int           rc = ask != NULL ? server_ms_call(srv, "pool/replicas", ask, &a) : -DER_NOMEM;
 
 	json_decref(ask);
 	json_decref(a.response);
 	return rc;
-}
-
-int
-method_pool_replicas(struct server *srv, json_t *req, struct answer *a)
-{
-	json_t *reps = json_object_get(req, "svc_reps"), *pool;
-	bool    changed = false;
-	int     rc = 0;
-
-	pthread_mutex_lock(&srv->lock);
-	pool = server_db_pool(srv->db, db_str(req, "uuid"));
-	if (json_array_size(reps) > 0 && pool != NULL && !json_equal(json_object_get(pool, "svc_reps"), reps)) {
-		json_object_set(pool, "svc_reps", reps);
-		rc = server_db_save(srv->db);
-		if (rc != 0) /* A repeated report finds no difference any more. */
-			server_known_save(srv);
-		server_known_tell(srv);
-		changed = rc == 0;
-	}
-	pthread_mutex_unlock(&srv->lock);
-	if (changed)
-		server_event(srv,
-			     &(struct server_event){"pool_replicas_updated", SEVERITY_NOTICE, .state_change = true,
-						    .pool = db_str(req, "uuid")},
-			     "the pool service now has %zu replicas, on a different set of ranks", json_array_size(reps));
-	return rc == 0 ? 0 : answer_fail(a, rc, "the system database cannot be written: %s", d_errdesc(rc));
 }
 
 /** What needs no decision. */

@@ -33,25 +33,19 @@ net_hint(const struct server_config *cfg, uint32_t provider_idx)
 }
 
 static json_t *
-rank_uri(const json_t *member, const char *uri, uint32_t provider_idx)
+rank_uri(const struct ms_member *member, const char *uri, uint32_t provider_idx)
 {
-	return json_pack("{s:O, s:s, s:i, s:I}", "rank", json_object_get(member, "rank"), "uri", uri, "provider_idx", (int)provider_idx,
-			 "num_ctxs", (json_int_t)db_int(member, "nctxs"));
+	return json_pack("{s:I, s:s, s:i, s:I}", "rank", (json_int_t)member->rank, "uri", uri, "provider_idx", (int)provider_idx,
+			 "num_ctxs", (json_int_t)member->nctxs);
 }
 
 /** Those that it has: an empty one stands for a provider that did not come up there. */
 static void
-add_secondary_uris(json_t *out, const json_t *member)
+add_secondary_uris(json_t *out, const struct ms_member *member)
 {
-	const json_t *uris = json_object_get(member, "secondary_uris");
-	size_t        i;
-
-	for (i = 0; i < json_array_size(uris); i++) {
-		const char *uri = json_string_value(json_array_get(uris, i));
-
-		if (uri != NULL && uri[0] != '\0')
-			json_array_append_new(out, rank_uri(member, uri, (uint32_t)i + 1));
-	}
+	for (size_t i = 0; i < member->secondary_uris.n; i++)
+		if (member->secondary_uris.v[i][0] != '\0')
+			json_array_append_new(out, rank_uri(member, member->secondary_uris.v[i], (uint32_t)i + 1));
 }
 
 static json_t *
@@ -66,22 +60,21 @@ secondary_hints(const struct server_config *cfg)
 }
 
 json_t *
-server_attach_info(const struct server_config *cfg, const json_t *members, uint32_t map_version)
+server_attach_info(const struct server_config *cfg, const struct ms_db *db)
 {
 	json_t *uris = json_array(), *secondary = json_array(), *ms = json_array();
-	size_t  i;
 
-	for (i = 0; i < json_array_size(members); i++) {
-		const json_t *m = json_array_get(members, i);
-
-		json_array_append_new(uris, rank_uri(m, db_str(m, "uri"), 0));
+	MS_EACH(m, db->members) {
+		if (!ms_member_serves(m))
+			continue;
+		json_array_append_new(uris, rank_uri(m, m->uri, 0));
 		add_secondary_uris(secondary, m);
-		json_array_append(ms, json_object_get(m, "rank"));
+		json_array_append_new(ms, json_integer(m->rank));
 	}
 	return json_pack("{s:s, s:o, s:o, s:o, s:o, s:o, s:i, s:{s:i, s:i, s:i}}", "sys", cfg->name, "rank_uris", uris,
 			 "secondary_rank_uris", secondary, "ms_ranks", ms, "client_net_hint", net_hint(cfg, 0),
-			 "secondary_client_net_hints", secondary_hints(cfg), "map_version", (int)map_version, "build_info", "major",
-			 DAOS_VERSION_MAJOR, "minor", DAOS_VERSION_MINOR, "patch", DAOS_VERSION_FIX);
+			 "secondary_client_net_hints", secondary_hints(cfg), "map_version", (int)db->map_version, "build_info",
+			 "major", DAOS_VERSION_MAJOR, "minor", DAOS_VERSION_MINOR, "patch", DAOS_VERSION_FIX);
 }
 
 json_t *

@@ -7,8 +7,9 @@
 #include "control/server/server_config.h"
 #include "na/auth/na_ticket.h"
 
-/** @members records of the database, of those that can be reached; borrowed. The answer is new. */
-json_t *server_attach_info(const struct server_config *cfg, const json_t *members, uint32_t map_version);
+struct ms_db;
+/** Describes the members of @db that serve. The answer is new. */
+json_t *server_attach_info(const struct server_config *cfg, const struct ms_db *db);
 /** Names of the system's providers, the primary first; new. */
 json_t *server_attach_providers(const struct server_config *cfg);
 /** Adds a new agent key to @info, if programs need session tickets. @serial counts the keys, and is 0 at first. Errors: NOMEM */

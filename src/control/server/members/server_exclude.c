@@ -10,7 +10,7 @@
 #include <daos_errno.h>
 #include <string.h>
 
-#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_change.h"
 #include "control/server/sysdb/server_events.h"
 #include "control/server/server_fan.h"
 #include "control/server/pools/server_pool_call.h"
@@ -19,28 +19,34 @@
 
 /* ---- by an administrator ---- */
 
-/** Of the selected members; [{"rank", "action", "state", "addr", "errored", "msg"}]. With the lock. */
-static json_t *
-set_states(struct server *srv, const struct server_selection *sel, bool clear)
-{
-	const char *state = clear ? "excluded" : "adminexcluded";
-	json_t     *results = json_array(), *m;
-	size_t      i;
+struct exclusion {
+	const struct server_selection *sel;
+	bool                           clear;
+	json_t                        *results; /**< [{"rank", "action", "state", "addr", "errored", "msg"}] */
+};
 
-	json_array_foreach(server_db_members(srv->db), i, m) {
-		if (!server_selected(sel, m))
+static int
+set_states(struct ms_db *draft, void *arg, struct answer *a)
+{
+	const struct exclusion *exclusion = arg;
+	bool                    clear = exclusion->clear;
+
+	MS_EACH(each, draft->members) {
+		struct ms_member *m = ms_db_edit(draft, each);
+
+		if (!server_selected(exclusion->sel, m))
 			continue;
-		if (!clear || server_member_is_barred(m)) { /* who is not excluded has nothing to be cleared */
-			json_object_set_new(m, "state", json_string(state));
-			json_object_set_new(m, "info", json_string(clear ? "" : "excluded by an administrator"));
+		if (!clear || m->state == MS_MEMBER_BARRED) { /* who is not excluded has nothing to be cleared */
+			m->state = clear ? MS_MEMBER_EXCLUDED : MS_MEMBER_BARRED;
+			m->info = clear ? "" : "excluded by an administrator";
 		}
-		json_array_append_new(results,
-				      json_pack("{s:O, s:s, s:s, s:s, s:b, s:s}", "rank", json_object_get(m, "rank"), "action",
+		json_array_append_new(exclusion->results,
+				      json_pack("{s:I, s:s, s:s, s:s, s:b, s:s}", "rank", (json_int_t)m->rank, "action",
 						clear ? "clear admin-excluded state" : "set admin-excluded state", "state",
-						db_str(m, "state"), "addr", db_str(m, "addr"), "errored", 0, "msg", ""));
+						ms_member_state_name(m->state), "addr", m->addr, "errored", 0, "msg", ""));
 	}
-	server_ms_bump(srv);
-	return results;
+	draft->map_version++;
+	return 0;
 }
 
 int
@@ -58,8 +64,8 @@ method_system_exclude(struct server *srv, json_t *req, struct answer *a)
 	pthread_mutex_lock(&srv->lock);
 	rc = server_selection_check(srv, &sel, a);
 	if (rc == 0) {
-		results = set_states(srv, &sel, clear);
-		rc = server_ms_save(srv, a);
+		results = json_array();
+		rc = server_change_locked(srv, set_states, &(struct exclusion){&sel, clear, results}, a);
 	}
 	pthread_mutex_unlock(&srv->lock);
 	for (size_t i = 0; i < json_array_size(results) && rc == 0; i++) {
@@ -85,10 +91,10 @@ method_system_exclude(struct server *srv, json_t *req, struct answer *a)
 /* ---- found dead, and left in ---- */
 
 void
-server_dead_note(json_t *member, uint32_t by)
+server_dead_note(struct ms_db *draft, struct ms_member *member, uint32_t by)
 {
-	json_object_set_new(member, "dead", json_true());
-	json_object_set_new(member, "info", json_sprintf("found dead by rank %u; self_heal does not exclude it", by));
+	member->silent = true;
+	member->info = ms_db_printf(draft, "found dead by rank %u; self_heal does not exclude it", by);
 }
 
 static bool
@@ -115,13 +121,10 @@ answers(struct server *srv, uint32_t rank)
 static void
 dead_ranks(struct server *srv, struct rank_array *dead)
 {
-	json_t *m;
-	size_t  i;
-
 	dead->n = 0;
-	json_array_foreach(server_db_members(srv->db), i, m)
-		if (json_is_true(json_object_get(m, "dead")) && strcmp(db_str(m, "state"), "joined") == 0 && dead->n < RANKS_MAX)
-			dead->v[dead->n++] = (uint32_t)db_int(m, "rank");
+	MS_EACH(m, srv->db->now->members)
+		if (m->silent && m->state == MS_MEMBER_JOINED && dead->n < RANKS_MAX)
+			dead->v[dead->n++] = m->rank;
 }
 
 bool
@@ -133,44 +136,49 @@ server_dead_any(struct server *srv)
 	return dead.n > 0;
 }
 
+struct second_look {
+	uint32_t rank;
+	bool     alive;
+};
+
+static int
+settle_dead(struct ms_db *draft, void *arg, struct answer *a)
+{
+	const struct second_look *look = arg;
+	struct ms_member         *m = ms_db_edit(draft, ms_db_member(draft, look->rank));
+
+	if (m == NULL || !m->silent)
+		return 0;
+	m->silent = false;
+	m->info = look->alive ? "" : "found dead";
+	if (!look->alive)
+		m->state = MS_MEMBER_EXCLUDED;
+	draft->map_version++;
+	return 0;
+}
+
 /** What self_heal's `exclude` would have done. */
 static int
 exclude_dead(struct server *srv, struct answer *a)
 {
 	struct rank_array dead;
-	bool              changed = false;
-	int               rc = 0;
 
 	pthread_mutex_lock(&srv->lock);
 	dead_ranks(srv, &dead);
 	pthread_mutex_unlock(&srv->lock);
 	for (size_t i = 0; i < dead.n; i++) {
-		bool    alive = answers(srv, dead.v[i]);
-		json_t *m;
+		struct second_look look = {dead.v[i], answers(srv, dead.v[i])};
+		int                rc = server_change(srv, settle_dead, &look, a);
 
-		pthread_mutex_lock(&srv->lock);
-		m = server_db_member(srv->db, dead.v[i]);
-		if (m != NULL && json_is_true(json_object_get(m, "dead"))) {
-			json_object_del(m, "dead");
-			json_object_set_new(m, "info", json_string(alive ? "" : "found dead"));
-			if (!alive)
-				json_object_set_new(m, "state", json_string("excluded"));
-			changed = true;
-		}
-		pthread_mutex_unlock(&srv->lock);
-		if (!alive)
+		if (rc != 0)
+			return rc;
+		if (!look.alive)
 			server_event(srv,
 				     &(struct server_event){"swim_rank_dead", SEVERITY_ERROR, .state_change = true, .of_rank = true,
 							    .rank = dead.v[i]},
 				     "rank %u does not answer, and is excluded", dead.v[i]);
 	}
-	if (!changed)
-		return 0;
-	pthread_mutex_lock(&srv->lock);
-	server_ms_bump(srv);
-	rc = server_ms_save(srv, a);
-	pthread_mutex_unlock(&srv->lock);
-	return rc != 0 ? rc : server_ms_distribute(srv);
+	return dead.n > 0 ? server_ms_distribute(srv) : 0;
 }
 
 int
@@ -180,7 +188,7 @@ method_self_heal_eval(struct server *srv, json_t *req, struct answer *a)
 	int      rc = 0;
 
 	pthread_mutex_lock(&srv->lock);
-	flags = server_heal_flags(server_db_doc(srv->db));
+	flags = server_heal_flags(srv->db->now);
 	pthread_mutex_unlock(&srv->lock);
 	if (flags & SERVER_HEAL_EXCLUDE)
 		rc = exclude_dead(srv, a);

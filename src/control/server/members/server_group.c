@@ -23,11 +23,13 @@ server_secondary_uris_ok(const json_t *uris)
 }
 
 json_t *
-server_secondary_uris(const json_t *member)
+server_secondary_uris(const struct ms_member *member)
 {
-	json_t *uris = json_object_get(member, "secondary_uris");
+	json_t *uris = json_array();
 
-	return uris != NULL ? json_copy(uris) : json_array();
+	MS_EACH(uri, member->secondary_uris)
+		json_array_append_new(uris, json_string(*uri));
+	return uris;
 }
 
 static const json_t *
@@ -66,17 +68,13 @@ member_fill(Mgmt__GroupMember *to, const json_t *member, char **ret_uris)
 }
 
 json_t *
-server_group_ended(const json_t *members)
+server_group_ended(const struct ms_db *db)
 {
-	json_t *out = json_array(), *m;
-	size_t  i;
+	json_t *out = json_array();
 
-	json_array_foreach((json_t *)members, i, m) {
-		uint64_t life = (uint64_t)db_int(m, "ended");
-
-		if (life != 0)
-			json_array_append_new(out, json_integer((json_int_t)((uint64_t)db_int(m, "rank") << 32 | life)));
-	}
+	MS_EACH(member, db->members)
+		if (member->ended != 0)
+			json_array_append_new(out, json_integer((json_int_t)((uint64_t)member->rank << 32 | member->ended)));
 	return out;
 }
 

@@ -2,7 +2,7 @@
 /** Members as the database and join have them (JSON), and as engines are told (GroupUpdate). */
 #pragma once
 
-#include <jansson.h>
+#include "control/server/sysdb/ms_db.h"
 
 #include "base/util.h"
 #include "drpc/mgmt.pb-c.h"
@@ -22,10 +22,10 @@ struct server_group {
 int  server_group_init(struct server_group *group, const json_t *members, const json_t *ended, uint32_t version) MUST_CHECK;
 void server_group_release(struct server_group *group);
 
-/** Of all @members of the database: the last process of each that is known to have ended, as GroupUpdateReq has them. */
-json_t *server_group_ended(const json_t *members);
+/** Of all members of @db: the last process of each that is known to have ended, as GroupUpdateReq has them. */
+json_t *server_group_ended(const struct ms_db *db);
 
 /** A list of few strings; or absent (NULL), as from servers that know of no secondary providers. */
 bool    server_secondary_uris_ok(const json_t *uris);
 /** Those of a member; new, and empty when it has none. */
-json_t *server_secondary_uris(const json_t *member);
+json_t *server_secondary_uris(const struct ms_member *member);

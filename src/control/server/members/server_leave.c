@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "control/server/server.h"
-#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_change.h"
 #include "control/server/sysdb/server_events.h"
 #include "control/server/pools/server_known.h"
 #include "control/server/sysdb/server_lead.h"
@@ -21,52 +21,54 @@
 /* ---- where the management service is led ---- */
 
 bool
-server_is_from_member(const json_t *req, const json_t *member)
+server_is_from_member(const json_t *req, const struct ms_member *member)
 {
-	struct ms_member    known = server_member_of(member);
-	struct ms_applicant sender = {.host = db_str(req, "addr"), .idx = (uint32_t)db_int(req, "idx")};
+	struct ms_applicant sender = {.addr = db_str(req, "addr"), .idx = (uint32_t)db_int(req, "idx")};
 
-	return sender.host[0] == '\0' || !ms_join_has_moved(&known, &sender);
+	return sender.addr[0] == '\0' || !ms_join_has_moved(member, &sender);
 }
 
-/** With the lock. Returns whether others are to go on without it. */
-static bool
-note_end(struct server *srv, json_t *m, const json_t *req)
+/** The version of the group map rises if the others are to go on without the engine. */
+static void
+note_end(struct ms_db *draft, json_t *req)
 {
-	json_t     *life = json_object_get(req, "life");
+	struct ms_member *m = ms_db_edit(draft, ms_db_member_by_uuid(draft, db_str(req, "uuid")));
 	const char *why = db_str(req, "why");
-	bool        host_stops = json_is_true(json_object_get(req, "host_stops"));
-	bool        known = json_equal(json_object_get(m, "ended"), life), crashed = why[0] != '\0';
-	bool        excludes = server_heal_flags(server_db_doc(srv->db)) & SERVER_HEAL_EXCLUDE;
+	bool              host_stops = json_is_true(json_object_get(req, "host_stops")), crashed = why[0] != '\0', known;
+	bool              excludes = server_heal_flags(draft) & SERVER_HEAL_EXCLUDE;
 
+	if (m == NULL || m->state == MS_MEMBER_BARRED || !server_is_from_member(req, m) ||
+	    m->incarnation > db_int(req, "incarnation"))
+		return;
 	excludes |= json_is_true(json_object_get(req, "refused")); /* it has never been in service */
-	json_object_set(m, "ended", life);
-	if (crashed && server_member_serves(m) && !excludes) {
-		server_dead_note(m, (uint32_t)db_int(m, "rank"));
-		return false;
+	known = m->ended != 0 && m->ended == db_int(req, "life");
+	m->ended = (uint32_t)db_int(req, "life");
+	if (crashed && ms_member_serves(m) && !excludes) {
+		server_dead_note(draft, m, m->rank);
+		return;
 	}
-	json_object_set_new(m, "state", json_string(crashed ? "errored" : host_stops ? "excluded"
-										     : "stopped"));
-	json_object_set_new(m, "info", json_string(host_stops && !crashed ? "daos_server was stopped" : why));
+	m->state = host_stops ? MS_MEMBER_EXCLUDED : MS_MEMBER_STOPPED;
+	m->info = host_stops ? "daos_server was stopped" : "";
+	if (crashed) {
+		m->state = MS_MEMBER_ERRORED;
+		m->info = why;
+	}
 	if (excludes && !known)
-		server_ms_bump(srv);
-	return excludes && !known;
+		draft->map_version++;
 }
 
 int
 method_ended(struct server *srv, json_t *req, struct answer *a)
 {
-	json_t *m;
-	bool    tell = false;
-	int     rc = 0;
+	uint32_t version;
+	bool     tell;
+	int      rc;
 
 	pthread_mutex_lock(&srv->lock);
-	m = server_db_member_by_uuid(srv->db, db_str(req, "uuid"));
-	if (m != NULL && !server_member_is_barred(m) && server_is_from_member(req, m) &&
-	    db_int(m, "incarnation") <= db_int(req, "incarnation")) {
-		tell = note_end(srv, m, req);
-		rc = server_ms_save(srv, a);
-	}
+	version = srv->db->now->map_version;
+	server_change_soon(srv, note_end, req);
+	rc = server_change_locked(srv, NULL, NULL, a);
+	tell = srv->db->now->map_version != version;
 	if (rc == 0 && tell && !srv->quit) { /* in the background: it may be about to be started again */
 		server_known_distribute(srv);
 		tell = false;

@@ -20,7 +20,7 @@ ms_roster_find(const struct ms_roster *roster, uint32_t rank)
 static bool
 is_on_host(const struct ms_member *member, const char *host)
 {
-	return strcmp(member->host, host) == 0;
+	return strcmp(member->addr, host) == 0;
 }
 
 static struct ms_probe
@@ -51,10 +51,10 @@ static void
 witness_consider(struct witnesses *w, const struct ms_member *member)
 {
 	if (w->nr == WITNESS_NR_MAX || member->state != MS_MEMBER_JOINED || member->silent ||
-	    is_on_host(member, w->subject->host) || is_on_host(member, w->reporter->host))
+	    is_on_host(member, w->subject->addr) || is_on_host(member, w->reporter->addr))
 		return;
 	for (uint32_t i = 0; i < w->nr; i++)
-		if (is_on_host(member, w->chosen[i]->host))
+		if (is_on_host(member, w->chosen[i]->addr))
 			return;
 	w->chosen[w->nr++] = member;
 }
@@ -150,7 +150,7 @@ ms_death_judge(const struct ms_roster *roster, const struct ms_report *report, u
 bool
 ms_join_has_moved(const struct ms_member *known, const struct ms_applicant *applicant)
 {
-	return !is_on_host(known, applicant->host) || known->idx != applicant->idx;
+	return !is_on_host(known, applicant->addr) || known->idx != applicant->idx;
 }
 
 enum ms_join
@@ -179,11 +179,11 @@ failures_needed(const struct ms_roster *roster, const struct ms_member *joiner)
 	for (uint32_t i = 0; i < roster->nr; i++) {
 		const struct ms_member *member = &roster->members[i];
 
-		if (member->state == MS_MEMBER_BARRED || is_on_host(member, joiner->host))
+		if (member->state == MS_MEMBER_BARRED || is_on_host(member, joiner->addr))
 			continue;
 		if (first != NULL && !is_on_host(member, first))
 			return 2;
-		first = member->host;
+		first = member->addr;
 	}
 	return 1;
 }

@@ -7,26 +7,7 @@
  */
 #pragma once
 
-#include <stdbool.h>
-#include <stdint.h>
-
-enum ms_member_state {
-	MS_MEMBER_JOINING, /**< in the group map, and not set up yet */
-	MS_MEMBER_JOINED,
-	MS_MEMBER_DOWN,     /**< its engine has ended, or is starting */
-	MS_MEMBER_EXCLUDED, /**< found dead; it can join again */
-	MS_MEMBER_BARRED,   /**< excluded by an administrator */
-};
-
-struct ms_member {
-	uint32_t             rank;
-	enum ms_member_state state;
-	const char          *host;        /**< the address of its daos_server */
-	uint32_t             idx;         /**< its position among the engines of that server */
-	uint64_t             incarnation; /**< of the process that joined last; a later process has a higher one */
-	uint32_t             tag_nr;      /**< the contexts that other engines send to; each has a port */
-	bool                 silent;      /**< its host is known not to answer, so it is not worth asking */
-};
+#include "control/server/sysdb/ms_db.h"
 
 enum ms_probe_kind {
 	MS_PROBE_PING,  /**< one small message */
@@ -77,7 +58,7 @@ enum ms_death ms_death_judge(const struct ms_roster *roster, const struct ms_rep
 /* ---- joins ---- */
 
 struct ms_applicant {
-	const char *host;
+	const char *addr;
 	uint32_t    idx;
 	bool        has_rank;  /**< it has been a member of some system */
 	bool        replaces;  /**< it was formatted with --replace */

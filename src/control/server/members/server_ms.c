@@ -17,7 +17,7 @@
 #include "control/common/ctl_addr.h"
 #include "control/server/server.h"
 #include "control/server/members/server_attach.h"
-#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_change.h"
 #include "control/server/sysdb/server_events.h"
 #include "control/server/members/server_group.h"
 #include "control/server/pools/server_known.h"
@@ -30,52 +30,16 @@
 #include "drpc/drpc_modules.h"
 #include "platform/platform.h"
 
-int
-server_ms_save(struct server *srv, struct answer *a)
-{
-	int rc = server_db_save(srv->db);
-
-	if (rc == -DER_NOTLEADER)
-		answer_fail(a, rc, "a new leader of the management service is taking over: try again");
-	else if (rc != 0)
-		answer_fail(a, rc, "the system database cannot be written: %s; check the disk under control_metadata", d_errdesc(rc));
-	return rc;
-}
-
-uint32_t
-server_ms_bump(struct server *srv)
-{
-	json_t  *doc = server_db_doc(srv->db);
-	uint32_t version = (uint32_t)db_int(doc, "map_version") + 1;
-
-	json_object_set_new(doc, "map_version", json_integer(version));
-	return version;
-}
-
-/** Records of the members that are mapped, still the database's: used with the lock. */
-static json_t *
-mapped_members(struct server *srv)
-{
-	json_t *out = json_array(), *m;
-	size_t  i;
-
-	json_array_foreach(server_db_members(srv->db), i, m)
-		if (server_member_serves(m))
-			json_array_append(out, m);
-	return out;
-}
-
 /** [{"rank","uri","secondary_uris"}] of mapped members. With the lock. */
 static json_t *
 joined_members(struct server *srv)
 {
-	json_t *mapped = mapped_members(srv), *out = json_array(), *m;
-	size_t  i;
+	json_t *out = json_array();
 
-	json_array_foreach(mapped, i, m)
-		json_array_append_new(out, json_pack("{s:O, s:O, s:o}", "rank", json_object_get(m, "rank"), "uri", json_object_get(m, "uri"),
-						     "secondary_uris", server_secondary_uris(m)));
-	json_decref(mapped);
+	MS_EACH(m, srv->db->now->members)
+		if (ms_member_serves(m))
+			json_array_append_new(out, json_pack("{s:I, s:s, s:o}", "rank", (json_int_t)m->rank, "uri", m->uri,
+							     "secondary_uris", server_secondary_uris(m)));
 	return out;
 }
 
@@ -114,9 +78,9 @@ distribute(struct server *srv, bool soon)
 	pthread_mutex_lock(&srv->lock);
 	eng = server_any_engine(srv);
 	members = joined_members(srv);
-	ended = server_group_ended(server_db_members(srv->db));
-	version = (uint32_t)db_int(server_db_doc(srv->db), "map_version");
-	heal_off = SERVER_HEAL_ALL & ~server_heal_flags(server_db_doc(srv->db));
+	ended = server_group_ended(srv->db->now);
+	version = srv->db->now->map_version;
+	heal_off = SERVER_HEAL_ALL & ~server_heal_flags(srv->db->now);
 	silent = soon || server_dead_any(srv);
 	pthread_mutex_unlock(&srv->lock);
 	if (eng != NULL) /* else: the joining engine got the map with the answer to its join */
@@ -143,43 +107,38 @@ server_ms_distribute_soon(struct server *srv)
 /* ---- join ---- */
 
 static uint32_t
-free_rank(struct server *srv)
+free_rank(const struct ms_db *db)
 {
 	uint32_t rank = 0;
 
-	while (server_db_member(srv->db, rank) != NULL || server_rank_is_removed(srv, rank))
+	while (ms_db_member(db, rank) != NULL || ms_db_rank_is_removed(db, rank))
 		rank++;
 	return rank;
 }
 
-/** The member that ran in the same place, on other storage: the last of them. With the lock. NULL: none. */
-static json_t *
-predecessor(struct server *srv, const json_t *req)
+/** The member that ran in the same place, on other storage: the last of them. NULL: none. */
+static const struct ms_member *
+predecessor(const struct ms_db *db, const struct ms_applicant *applicant)
 {
-	json_t *m, *last = NULL;
-	size_t  i;
+	const struct ms_member *last = NULL;
 
-	json_array_foreach(server_db_members(srv->db), i, m)
-		if (strcmp(db_str(m, "addr"), db_str(req, "addr")) == 0 && db_int(m, "idx") == db_int(req, "idx") &&
-		    (last == NULL || db_int(m, "incarnation") > db_int(last, "incarnation")))
+	MS_EACH(m, db->members)
+		if (!ms_join_has_moved(m, applicant) && (last == NULL || m->incarnation > last->incarnation))
 			last = m;
 	return last;
 }
 
-/** An engine on new storage gets a new rank, and leaves the rank of the engine before it behind as excluded. With the lock. */
-static json_t *
-new_member(struct server *srv, const char *uuid, json_t *old)
+/** An engine on new storage gets a new rank, and leaves the rank of the engine before it behind as excluded. */
+static void
+new_member(struct ms_db *draft, const char *uuid, struct ms_member *old)
 {
-	uint32_t rank = free_rank(srv);
-	json_t  *m;
+	uint32_t rank = free_rank(draft);
 
-	if (old != NULL && !server_member_is_barred(old)) {
-		json_object_set_new(old, "state", json_string("excluded"));
-		json_object_set_new(old, "info", json_sprintf("its storage was formatted; the engine is rank %u now", rank));
+	if (old != NULL && old->state != MS_MEMBER_BARRED) {
+		old->state = MS_MEMBER_EXCLUDED;
+		old->info = ms_db_printf(draft, "its storage was formatted; the engine is rank %u now", rank);
 	}
-	m = json_pack("{s:I, s:s}", "rank", (json_int_t)rank, "uuid", uuid);
-	json_array_append_new(server_db_members(srv->db), m);
-	return m;
+	MS_ADD(draft, members, .rank = rank, .uuid = uuid);
 }
 
 static int
@@ -200,22 +159,22 @@ check_join_request(const json_t *req, struct answer *a)
 static int
 look_for_twin(struct server *srv, const char *uuid, struct ms_applicant *applicant)
 {
-	json_t          *record = server_db_member_by_uuid(srv->db, uuid);
-	struct ms_member known = server_member_of(record);
-	char            *host;
+	const struct ms_db     *before = ms_db_hold(srv->db->now);
+	const struct ms_member *known = ms_db_member_by_uuid(before, uuid), *now;
+	int                     rc = 0;
 
-	if (record == NULL || !ms_join_has_moved(&known, applicant))
-		return 0;
-	known.host = host = strdup(known.host);
-	if (host == NULL)
-		return -DER_NOMEM;
-	pthread_mutex_unlock(&srv->lock);
-	applicant->twin_runs = server_member_runs(srv, &known);
-	pthread_mutex_lock(&srv->lock);
-	free(host);
-	if (!server_leads(srv))
-		return -DER_NOTLEADER;
-	return db_int(server_db_member_by_uuid(srv->db, uuid), "incarnation") == known.incarnation ? 0 : -DER_AGAIN;
+	if (known != NULL && ms_join_has_moved(known, applicant)) {
+		pthread_mutex_unlock(&srv->lock);
+		applicant->twin_runs = server_member_runs(srv, known);
+		pthread_mutex_lock(&srv->lock);
+		now = ms_db_member_by_uuid(srv->db->now, uuid);
+		if (!server_leads(srv))
+			rc = -DER_NOTLEADER;
+		else if (now == NULL || now->incarnation != known->incarnation)
+			rc = -DER_AGAIN;
+	}
+	ms_db_release(before);
+	return rc;
 }
 
 /** @member is the one that the verdict is about, if there is one. */
@@ -231,7 +190,7 @@ refuse_join(enum ms_join verdict, const struct ms_member *member, const json_t *
 			a, -DER_EXIST,
 			"the engine on %s has a copy of the storage of rank %u, which is running on %s. Switch the copy off, or "
 			"erase it with `dmg -l %s storage format --force` to make it a new rank",
-			db_str(req, "addr"), member->rank, member->host, db_str(req, "addr"));
+			db_str(req, "addr"), member->rank, member->addr, db_str(req, "addr"));
 	else if ((uint32_t)db_int(req, "rank") == NO_RANK)
 		answer_fail(a, -DER_NONEXIST,
 			    "the recovered disks belong to engine %s, which this system does not know. If they are from another "
@@ -245,124 +204,134 @@ refuse_join(enum ms_join verdict, const struct ms_member *member, const json_t *
 			    db_str(req, "uuid"), (uint32_t)db_int(req, "rank"), db_str(req, "addr"));
 }
 
-/** The member, new or known. With the lock, which it may release. NULL: refused, with the reason in the answer. */
-static json_t *
-join_member(struct server *srv, const json_t *req, struct answer *a)
-{
-	const char         *uuid = db_str(req, "uuid");
-	struct ms_applicant applicant = {.host = db_str(req, "addr"),
-					 .idx = (uint32_t)db_int(req, "idx"),
-					 .has_rank = (uint32_t)db_int(req, "rank") != NO_RANK ||
-						     json_is_true(json_object_get(req, "recovered")),
-					 .replaces = json_is_true(json_object_get(req, "replace"))};
-	struct ms_member    known, before;
-	json_t             *m, *old;
-	enum ms_join        verdict;
+/** A request has the fields of a member. */
+struct join {
+	const struct ms_member *asked;
+	struct ms_applicant     applicant;
+};
 
-	a->status = check_join_request(req, a);
-	if (a->status == 0 && server_storage_is_removed(srv, uuid))
-		answer_fail(a, -DER_EXCLUDED,
-			    "this engine was removed from the system; `dmg -l %s storage format --force` erases it and makes it a "
-			    "new rank",
-			    applicant.host);
-	if (a->status == 0)
-		a->status = look_for_twin(srv, uuid, &applicant);
-	if (a->status != 0)
-		return NULL;
-	m = server_db_member_by_uuid(srv->db, uuid);
-	old = predecessor(srv, req);
-	known = server_member_of(m);
-	before = server_member_of(old);
-	verdict = ms_join_judge(m != NULL ? &known : NULL, old != NULL ? &before : NULL, &applicant);
-	switch (verdict) {
-	case MS_JOIN_RETURNS:
-		return m;
-	case MS_JOIN_NEW:
-		return new_member(srv, uuid, old);
-	case MS_JOIN_REPLACES:
-		server_say("rank %u continues with new storage: %s instead of %s", before.rank, uuid, db_str(old, "uuid"));
-		json_object_set_new(old, "uuid", json_string(uuid));
-		return old;
-	default:
-		refuse_join(verdict, m != NULL ? &known : &before, req, a);
-		return NULL;
+static int
+join_member(struct ms_db *draft, void *arg, struct answer *a)
+{
+	const struct join      *join = arg;
+	const char             *uuid = join->asked->uuid;
+	const struct ms_member *known = ms_db_member_by_uuid(draft, uuid);
+	struct ms_member       *old = ms_db_edit(draft, predecessor(draft, &join->applicant)), *m, joined = *join->asked;
+	enum ms_join            verdict = ms_join_judge(known, old, &join->applicant);
+
+	if (ms_db_storage_is_removed(draft, uuid))
+		return answer_fail(
+			a, -DER_EXCLUDED,
+			"this engine was removed from the system; `dmg -l %s storage format --force` erases it and makes it a "
+			"new rank",
+			join->asked->addr);
+	if (verdict == MS_JOIN_NEW) {
+		new_member(draft, uuid, old);
+	} else if (verdict == MS_JOIN_REPLACES) {
+		server_say("rank %u continues with new storage: %s instead of %s", old->rank, uuid, old->uuid);
+		old->uuid = uuid;
+	} else if (verdict != MS_JOIN_RETURNS) {
+		refuse_join(verdict, known != NULL ? known : old, join->asked->stored, a);
+		return a->status;
 	}
+	m = ms_db_edit(draft, ms_db_member_by_uuid(draft, uuid));
+	if (m == NULL)
+		return -DER_NOMEM;
+	joined.stored = m->stored;
+	joined.rank = m->rank;
+	joined.ended = m->ended;
+	joined.state = MS_MEMBER_JOINING;
+	*m = joined;
+	draft->map_version++;
+	return 0;
+}
+
+/** With the lock. */
+static json_t *
+join_reply(struct server *srv, const char *uuid)
+{
+	const struct ms_db *db = srv->db->now;
+
+	return json_pack("{s:I, s:s, s:s, s:I, s:o, s:o, s:o, s:I, s:o*}", "rank", (json_int_t)ms_db_member_by_uuid(db, uuid)->rank,
+			 "state", "in", "system_uuid", db->uuid, "map_version", (json_int_t)db->map_version, "members",
+			 joined_members(srv), "ended", server_group_ended(db), "pools", server_known_list(db), "heal_off",
+			 (json_int_t)(SERVER_HEAL_ALL & ~server_heal_flags(db)), "roster", server_roster_doc(srv));
 }
 
 int
 method_join(struct server *srv, json_t *req, struct answer *a)
 {
-	static const char *const copied[] = {"addr", "idx", "uri", "nctxs", "ntgts", "incarnation", "fault_domain", "host"};
-	json_t                  *m;
-	bool                     others;
-	size_t                   i;
-	int                      rc;
+	const struct ms_db *request = check_join_request(req, a) == 0 ? ms_db_of_record("members", req) : NULL;
+	struct join         join;
+	bool                others;
+	int                 rc;
 
+	if (request == NULL)
+		return a->status != 0 ? a->status : answer_fail(a, -DER_INVAL, "join: a field has a value of the wrong type");
+	join.asked = request->members.v;
+	join.applicant =
+		(struct ms_applicant){.addr = join.asked->addr,
+				      .idx = join.asked->idx,
+				      .has_rank = join.asked->rank != NO_RANK || json_is_true(json_object_get(req, "recovered")),
+				      .replaces = json_is_true(json_object_get(req, "replace"))};
 	pthread_mutex_lock(&srv->lock);
-	m = join_member(srv, req, a);
-	if (m == NULL) {
-		pthread_mutex_unlock(&srv->lock);
-		return a->status;
-	}
-	for (i = 0; i < ARRAY_NR(copied); i++)
-		if (json_object_get(req, copied[i]) != NULL)
-			json_object_set(m, copied[i], json_object_get(req, copied[i]));
-	json_object_set_new(m, "secondary_uris", server_secondary_uris(req));
-	json_object_set_new(m, "state", json_string("joining"));
-	json_object_del(m, "dead");
-	json_object_set_new(m, "info", json_string(""));
-	server_ms_bump(srv);
-	rc = server_ms_save(srv, a);
+	rc = look_for_twin(srv, join.asked->uuid, &join.applicant);
+	if (rc == 0)
+		rc = server_change_locked(srv, join_member, &join, a);
 	others = server_any_engine(srv) != NULL;
 	if (rc == 0)
-		a->response =
-			json_pack("{s:O, s:s, s:O, s:O, s:o, s:o, s:o, s:I}", "rank", json_object_get(m, "rank"), "state", "in",
-				  "system_uuid", json_object_get(server_db_doc(srv->db), "uuid"), "map_version",
-				  json_object_get(server_db_doc(srv->db), "map_version"), "members", joined_members(srv), "ended",
-				  server_group_ended(server_db_members(srv->db)), "pools", json_deep_copy(server_db_pools(srv->db)),
-				  "heal_off", (json_int_t)(SERVER_HEAL_ALL & ~server_heal_flags(server_db_doc(srv->db))));
-	if (rc == 0)
-		json_object_set_new(a->response, "roster", server_roster_doc(srv));
+		a->response = join_reply(srv, join.asked->uuid);
 	pthread_mutex_unlock(&srv->lock);
+	ms_db_release(request);
 	/* The others must know the new rank before it begins to talk to them. */
 	if (rc == 0 && others)
 		server_ms_distribute(srv);
 	return rc;
 }
 
+static int
+mark_starting(struct ms_db *draft, void *req, struct answer *a)
+{
+	struct ms_member *m = ms_db_edit(draft, ms_db_member_by_uuid(draft, db_str(req, "uuid")));
+
+	if (ms_member_serves(m) && server_is_from_member(req, m))
+		m->state = MS_MEMBER_STOPPED;
+	return 0;
+}
+
 int
 method_starting(struct server *srv, json_t *req, struct answer *a)
 {
-	json_t *m;
-	int     rc = 0;
+	return server_change(srv, mark_starting, req, a);
+}
 
-	pthread_mutex_lock(&srv->lock);
-	m = server_db_member_by_uuid(srv->db, db_str(req, "uuid"));
-	if (m != NULL && server_member_serves(m) && server_is_from_member(req, m)) {
-		json_object_set_new(m, "state", json_string("stopped"));
-		rc = server_ms_save(srv, a);
-	}
-	pthread_mutex_unlock(&srv->lock);
-	return rc;
+static int
+mark_joined(struct ms_db *draft, void *req, struct answer *a)
+{
+	struct ms_member *m = ms_db_edit(draft, ms_db_member_by_uuid(draft, db_str(req, "uuid")));
+
+	if (m == NULL)
+		return -DER_NONEXIST;
+	m->state = MS_MEMBER_JOINED;
+	return 0;
 }
 
 int
 method_joined(struct server *srv, json_t *req, struct answer *a)
 {
 	struct server_event joined = {"swim_rank_alive", SEVERITY_NOTICE, .state_change = true, .of_rank = true};
-	json_t             *m;
-	int                 rc = -DER_NONEXIST;
+	int                 rc;
 
 	pthread_mutex_lock(&srv->lock);
-	m = server_db_member_by_uuid(srv->db, db_str(req, "uuid"));
-	if (m != NULL) {
-		joined.rank = (uint32_t)db_int(m, "rank");
-		joined.incarnation = db_int(m, "incarnation");
-		json_object_set_new(m, "state", json_string("joined"));
-		rc = server_ms_save(srv, a);
+	rc = server_change_locked(srv, mark_joined, req, a);
+	if (rc == 0) {
+		const struct ms_member *m = ms_db_member_by_uuid(srv->db->now, db_str(req, "uuid"));
+
+		joined.rank = m->rank;
+		joined.incarnation = m->incarnation;
 		server_known_joined(srv);
 		/* Ranks that joined while none served have not heard of each other, and no engine here may come to tell them. */
-		if (rc == 0 && server_own_engine(srv) == NULL && strcmp(db_str(m, "addr"), srv->addr) != 0)
+		if (server_own_engine(srv) == NULL && strcmp(m->addr, srv->addr) != 0)
 			server_known_distribute(srv);
 	}
 	pthread_mutex_unlock(&srv->lock);
@@ -414,7 +383,8 @@ confirm_death(struct server *srv, const struct ms_report *report)
 				       [MS_DEATH_UNCONFIRMED] = -DER_AGAIN,
 				       [MS_DEATH_OUTDATED] = -DER_ALREADY,
 				       [MS_DEATH_REPORTER_OUT] = -DER_EXCLUDED};
-	uint64_t         incarnation = db_int(server_db_member(srv->db, report->rank), "incarnation");
+	const struct ms_member *accused = ms_db_member(srv->db->now, report->rank);
+	uint64_t                incarnation = accused != NULL ? accused->incarnation : 0;
 	enum ms_death    verdict;
 	int              rc = judge_report(srv, report, true, &verdict);
 
@@ -427,21 +397,21 @@ confirm_death(struct server *srv, const struct ms_report *report)
 	return rc != 0 ? rc : statuses[verdict];
 }
 
-/** With the lock. Returns the end of the event's message, or NULL if the death is known already. */
-static const char *
-record_death(struct server *srv, const struct ms_report *report, bool excludes)
+/** Only for a report that confirm_death() has accepted. */
+static int
+record_death(struct ms_db *draft, void *arg, struct answer *a)
 {
-	json_t *m = server_db_member(srv->db, report->rank);
-	bool    known = json_is_true(json_object_get(m, "dead"));
+	const struct ms_report *report = arg;
+	struct ms_member       *m = ms_db_edit(draft, ms_db_member(draft, report->rank));
 
-	if (!excludes) {
-		server_dead_note(m, report->by);
-		return known ? NULL : "; it stays in the system because of the self_heal property";
+	if ((server_heal_flags(draft) & SERVER_HEAL_EXCLUDE) == 0) {
+		server_dead_note(draft, m, report->by);
+		return 0;
 	}
-	json_object_set_new(m, "state", json_string("excluded"));
-	json_object_set_new(m, "info", json_sprintf("found dead by rank %u", report->by));
-	server_ms_bump(srv);
-	return ", and is excluded";
+	m->state = MS_MEMBER_EXCLUDED;
+	m->info = ms_db_printf(draft, "found dead by rank %u", report->by);
+	draft->map_version++;
+	return 0;
 }
 
 int
@@ -460,9 +430,12 @@ method_dead(struct server *srv, json_t *req, struct answer *a)
 	pthread_mutex_lock(&srv->lock);
 	rc = confirm_death(srv, &report);
 	if (rc == 0) {
-		excludes = server_heal_flags(server_db_doc(srv->db)) & SERVER_HEAL_EXCLUDE;
-		outcome = record_death(srv, &report, excludes);
-		rc = server_ms_save(srv, a);
+		excludes = server_heal_flags(srv->db->now) & SERVER_HEAL_EXCLUDE;
+		if (excludes)
+			outcome = ", and is excluded";
+		else if (!ms_db_member(srv->db->now, report.rank)->silent)
+			outcome = "; it stays in the system because of the self_heal property";
+		rc = server_change_locked(srv, record_death, &report, a);
 	}
 	if (rc == 0 && excludes)
 		end_hung(srv, report.rank);
@@ -476,14 +449,14 @@ method_dead(struct server *srv, json_t *req, struct answer *a)
 
 /** "joined" is kept, "Joined" is shown; of a host that keeps silent nobody knows. */
 static json_t *
-shown_state(struct server *srv, const json_t *m)
+shown_state(struct server *srv, const struct ms_member *m)
 {
 	char text[32];
 
-	if (server_member_is_barred(m))
+	if (m->state == MS_MEMBER_BARRED)
 		return json_string("AdminExcluded");
 	snprintf(text, sizeof(text), "%s",
-		 server_member_serves(m) && server_is_silent(srv, db_str(m, "addr")) ? "unresponsive" : db_str(m, "state"));
+		 ms_member_serves(m) && server_is_silent(srv, m->addr) ? "unresponsive" : ms_member_state_name(m->state));
 	if (text[0] >= 'a' && text[0] <= 'z')
 		text[0] -= 'a' - 'A';
 	return json_string(text);
@@ -493,9 +466,8 @@ int
 method_system_query(struct server *srv, json_t *req, struct answer *a)
 {
 	struct server_selection sel;
-	json_t                 *members = json_array(), *m;
+	json_t                 *members = json_array();
 	char                   *ranks;
-	size_t                  i;
 	int                     rc = server_selection_init(srv, req, &sel, a);
 
 	if (rc != 0) {
@@ -503,22 +475,21 @@ method_system_query(struct server *srv, json_t *req, struct answer *a)
 		return rc;
 	}
 	pthread_mutex_lock(&srv->lock);
-	json_array_foreach(server_db_members(srv->db), i, m) {
+	MS_EACH(m, srv->db->now->members) {
 		if (!server_selected(&sel, m))
 			continue;
-		json_array_append_new(members, json_pack("{s:s, s:o, s:s, s:O, s:I, s:s, s:s, s:I, s:s, s:o, s:s}", "addr",
-							 db_str(m, "addr"), "state", shown_state(srv, m), "fault_domain",
-							 db_str(m, "fault_domain"), "rank", json_object_get(m, "rank"),
-							 "incarnation", (json_int_t)db_int(m, "incarnation"), "uuid",
-							 db_str(m, "uuid"), "fabric_uri", db_str(m, "uri"), "fabric_contexts",
-							 (json_int_t)db_int(m, "nctxs"), "info", db_str(m, "info"),
-							 "secondary_uris", server_secondary_uris(m), "host", db_str(m, "host")));
+		json_array_append_new(members,
+				      json_pack("{s:s, s:o, s:s, s:I, s:I, s:s, s:s, s:I, s:s, s:o, s:s}", "addr", m->addr, "state",
+						shown_state(srv, m), "fault_domain", m->fault_domain, "rank", (json_int_t)m->rank,
+						"incarnation", (json_int_t)m->incarnation, "uuid", m->uuid, "fabric_uri", m->uri,
+						"fabric_contexts", (json_int_t)m->nctxs, "info", m->info, "secondary_uris",
+						server_secondary_uris(m), "host", m->host));
 	}
 	ranks = server_absent_ranks(srv, &sel);
 	a->response =
 		json_pack("{s:o, s:s, s:s, s:o, s:s, s:o}", "members", members, "absentranks", ranks ? ranks : "", "absenthosts",
 			  sel.absent_hosts, "providers", server_attach_providers(srv->cfg), "sys_self_heal_policy",
-			  server_heal_policy(server_db_doc(srv->db)), "notes", server_notes_system(server_db_members(srv->db)));
+			  server_heal_policy(srv->db->now), "notes", server_notes_system(srv->db->now));
 	pthread_mutex_unlock(&srv->lock);
 	free(ranks);
 	server_selection_free(&sel);
@@ -529,30 +500,23 @@ method_system_query(struct server *srv, json_t *req, struct answer *a)
 
 /** The ranks that clients ask first are not those of hosts that keep silent. With the lock. */
 static json_t *
-ranks_to_ask(struct server *srv, const json_t *members)
+ranks_to_ask(struct server *srv)
 {
 	json_t *ranks = json_array();
 
-	for (size_t i = 0; i < json_array_size(members); i++) {
-		const json_t *m = json_array_get(members, i);
-
-		if (!server_is_silent(srv, db_str(m, "addr")))
-			json_array_append(ranks, json_object_get(m, "rank"));
-	}
+	MS_EACH(m, srv->db->now->members)
+		if (ms_member_serves(m) && !server_is_silent(srv, m->addr))
+			json_array_append_new(ranks, json_integer(m->rank));
 	return ranks;
 }
 
 int
 method_attach_info(struct server *srv, json_t *req, struct answer *a)
 {
-	json_t *members;
-
 	pthread_mutex_lock(&srv->lock);
-	members = mapped_members(srv);
-	a->response = server_attach_info(srv->cfg, members, (uint32_t)db_int(server_db_doc(srv->db), "map_version"));
+	a->response = server_attach_info(srv->cfg, srv->db->now);
 	if (server_is_silent(srv, NULL))
-		json_object_set_new(a->response, "ms_ranks", ranks_to_ask(srv, members));
-	json_decref(members);
+		json_object_set_new(a->response, "ms_ranks", ranks_to_ask(srv));
 	pthread_mutex_unlock(&srv->lock);
 	return json_is_true(json_object_get(req, "grant")) ? server_attach_grant(&srv->secrets, &srv->agent_key_serial, a->response)
 							   : 0;

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "cli/cli_text.h"
-#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_change.h"
 #include "control/server/sysdb/server_events.h"
 #include "control/server/pools/server_known.h"
 #include "control/server/sysdb/server_ms_move.h"
@@ -19,7 +19,7 @@ struct removal {
 	struct server    *srv;
 	struct rank_array ranks, down; /**< `down` are those whose engines do not run */
 	json_t           *hosts;       /**< {address: true} of the hosts that keep no rank */
-	json_t           *pools;       /**< copies of all records */
+	const struct ms_db *db;          /**< when the request began */
 	bool              force, all_barred;
 	char              waits_for[1024];
 };
@@ -35,30 +35,6 @@ contains_rank(const uint32_t *ranks, size_t nr, uint64_t rank)
 
 /* ---- ranks that were removed ---- */
 
-bool
-server_rank_is_removed(struct server *srv, uint32_t rank)
-{
-	json_t *record;
-	size_t  i;
-
-	json_array_foreach(json_object_get(server_db_doc(srv->db), "removed"), i, record)
-		if (db_int(record, "rank") == rank)
-			return true;
-	return false;
-}
-
-bool
-server_storage_is_removed(struct server *srv, const char *uuid)
-{
-	json_t *record;
-	size_t  i;
-
-	json_array_foreach(json_object_get(server_db_doc(srv->db), "removed"), i, record)
-		if (strcmp(db_str(record, "uuid"), uuid) == 0)
-			return true;
-	return false;
-}
-
 void
 server_hide_removed(struct server *srv, Mgmt__PoolQueryResp *query)
 {
@@ -69,7 +45,8 @@ server_hide_removed(struct server *srv, Mgmt__PoolQueryResp *query)
 	for (size_t i = 0; i < query->n_disabled_ranks; i++) {
 		uint32_t rank = query->disabled_ranks[i];
 
-		if (!server_rank_is_removed(srv, rank) || !contains_rank(query->vacated_ranks, query->n_vacated_ranks, rank)) {
+		if (!ms_db_rank_is_removed(srv->db->now, rank) ||
+		    !contains_rank(query->vacated_ranks, query->n_vacated_ranks, rank)) {
 			query->disabled_ranks[kept_nr++] = rank;
 			continue;
 		}
@@ -104,7 +81,8 @@ departure_of(const struct removal *rm, const Mgmt__PoolQueryResp *query, uint32_
 }
 
 static int
-start_departure(struct removal *rm, const json_t *pool, enum departure departure, const struct rank_array *ranks, struct answer *a)
+start_departure(struct removal *rm, const struct ms_pool *pool, enum departure departure, const struct rank_array *ranks,
+		struct answer *a)
 {
 	json_t *req;
 	int     rc;
@@ -114,8 +92,8 @@ start_departure(struct removal *rm, const json_t *pool, enum departure departure
 			a, -DER_NO_PERM,
 			"pool %s: rank %u is out of service, so it cannot be drained. Bring it back, or use --force to rebuild "
 			"its data from the other replicas and to give up its data without redundancy",
-			db_str(pool, "label"), ranks->v[0]);
-	req = json_pack("{s:s, s:o, s:b}", "id", db_str(pool, "uuid"), "ranks", pool_ranks_json(ranks->v, ranks->n), "force",
+			pool->label, ranks->v[0]);
+	req = json_pack("{s:s, s:o, s:b}", "id", pool->uuid, "ranks", pool_ranks_json(ranks->v, ranks->n), "force",
 			departure == DEPARTURE_GIVE_UP);
 	rc = departure == DEPARTURE_DRAIN ? method_pool_drain(rm->srv, req, a) : method_pool_exclude(rm->srv, req, a);
 	json_decref(req);
@@ -124,19 +102,18 @@ start_departure(struct removal *rm, const json_t *pool, enum departure departure
 	if (rc == -DER_RF && departure == DEPARTURE_EXCLUDE)
 		answer_fail(a, rc,
 			    "pool %s has too little redundancy to do without rank %u: bring it back, or see `dmg pool accept-loss`",
-			    db_str(pool, "label"), ranks->v[0]);
+			    pool->label, ranks->v[0]);
 	return rc;
 }
 
 /** Notes what the pool is doing. Errors: BUSY it waits for an administrator */
 static int
-note_progress(struct removal *rm, const json_t *pool, const Mgmt__PoolQueryResp *query, struct answer *a)
+note_progress(struct removal *rm, const struct ms_pool *pool, const Mgmt__PoolQueryResp *query, struct answer *a)
 {
-	json_t     *notes = server_notes_pool(query->outlook, db_str(pool, "label"), "");
+	json_t     *notes = server_notes_pool(query->outlook, pool->label, "");
 	const char *note = json_string_value(json_array_get(notes, query->verdict != 0 ? json_array_size(notes) - 1 : 0));
 
-	snprintf(rm->waits_for, sizeof(rm->waits_for), "pool %s: %s", db_str(pool, "label"),
-		 note != NULL ? note : "its data is moving");
+	snprintf(rm->waits_for, sizeof(rm->waits_for), "pool %s: %s", pool->label, note != NULL ? note : "its data is moving");
 	json_decref(notes);
 	return query->verdict != 0 || query->next == POOL_QUERY_NEXT_WAITS ? answer_fail(a, -DER_BUSY, "%s", rm->waits_for) : 0;
 }
@@ -155,7 +132,7 @@ service_has_left(const struct removal *rm, const Mgmt__PoolQueryResp *query)
 }
 
 static int
-advance_pool(struct removal *rm, const json_t *pool, const Mgmt__PoolQueryResp *query, struct answer *a)
+advance_pool(struct removal *rm, const struct ms_pool *pool, const Mgmt__PoolQueryResp *query, struct answer *a)
 {
 	struct rank_array *ranks = calloc(DEPARTURE_NR, sizeof(*ranks));
 	int                rc = 0;
@@ -168,7 +145,7 @@ advance_pool(struct removal *rm, const json_t *pool, const Mgmt__PoolQueryResp *
 		alike->v[alike->n++] = rm->ranks.v[i];
 	}
 	if (!service_has_left(rm, query))
-		snprintf(rm->waits_for, sizeof(rm->waits_for), "pool %s: its service is moving", db_str(pool, "label"));
+		snprintf(rm->waits_for, sizeof(rm->waits_for), "pool %s: its service is moving", pool->label);
 	if (ranks[DEPARTURE_DONE].n < rm->ranks.n)
 		rc = note_progress(rm, pool, query, a);
 	for (int departure = DEPARTURE_GIVE_UP; departure > DEPARTURE_DONE && rc == 0; departure--)
@@ -179,21 +156,18 @@ advance_pool(struct removal *rm, const json_t *pool, const Mgmt__PoolQueryResp *
 }
 
 static bool
-uses_ranks(const struct removal *rm, const json_t *pool)
+uses_ranks(const struct removal *rm, const struct ms_pool *pool)
 {
-	json_t *rank;
-	size_t  i;
-
-	json_array_foreach(json_object_get(pool, "ranks"), i, rank)
-		if (contains_rank(rm->ranks.v, rm->ranks.n, (uint64_t)json_integer_value(rank)))
+	MS_EACH(rank, pool->ranks)
+		if (contains_rank(rm->ranks.v, rm->ranks.n, *rank))
 			return true;
 	return false;
 }
 
 static int
-leave_pool(struct removal *rm, const json_t *pool, struct answer *a)
+leave_pool(struct removal *rm, const struct ms_pool *pool, struct answer *a)
 {
-	json_t          *req = json_pack("{s:s, s:b}", "id", db_str(pool, "uuid"), "health_only", 1);
+	json_t          *req = json_pack("{s:s, s:b}", "id", pool->uuid, "health_only", 1);
 	struct pool_call call;
 	int              rc = pool_query_begin(rm->srv, req, &call, a);
 
@@ -212,43 +186,40 @@ static bool
 is_done_already(struct removal *rm, const struct server_selection *sel)
 {
 	for (uint32_t i = 0; i < sel->nr; i++)
-		if (!server_rank_is_removed(rm->srv, sel->ranks[i]))
+		if (!ms_db_rank_is_removed(rm->srv->db->now, sel->ranks[i]))
 			return false;
 	return sel->nr > 0;
 }
 
 /** Did @later take the place of @earlier? A host that was replaced keeps its name, and often its address. */
 static bool
-has_replaced(const json_t *later, const json_t *earlier, const struct server_selection *sel)
+has_replaced(const struct ms_member *later, const struct ms_member *earlier, const struct server_selection *sel)
 {
-	const char *name = db_str(later, "host");
+	const char *name = later->host;
 
-	if (server_member_serves(earlier) || db_int(later, "idx") != db_int(earlier, "idx") ||
-	    db_int(later, "rank") <= db_int(earlier, "rank"))
+	if (ms_member_serves(earlier) || later->idx != earlier->idx || later->rank <= earlier->rank)
 		return false;
-	return strcmp(db_str(later, "addr"), db_str(earlier, "addr")) == 0 ||
-	       (strcmp(name, db_str(earlier, "host")) == 0 && server_selection_has_name(sel, name));
+	return strcmp(later->addr, earlier->addr) == 0 ||
+	       (strcmp(name, earlier->host) == 0 && server_selection_has_name(sel, name));
 }
 
 /** A host name that stands for a failed rank and for its replacement does not tell which of them is to go. With the lock. */
 static int
 check_hosts_are_unique(struct server *srv, const struct server_selection *sel, struct answer *a)
 {
-	json_t *members = server_db_members(srv->db), *later, *earlier;
-	size_t  i, k;
-
-	json_array_foreach(members, i, later) {
+	MS_EACH(later, srv->db->now->members) {
 		if (sel->nr > 0 || !server_selected(sel, later))
 			continue;
-		json_array_foreach(members, k, earlier) {
-			uint32_t old = (uint32_t)db_int(earlier, "rank"), new = (uint32_t)db_int(later, "rank");
+		MS_EACH(earlier, srv->db->now->members) {
+			uint32_t old = earlier->rank, new = later->rank;
 
 			if (has_replaced(later, earlier, sel))
 				return answer_fail(
 					a, -DER_INVAL,
 					"%s names both rank %u (%s) and its replacement, rank %u (%s). Nothing was removed. "
 					"Name the ranks instead: `dmg system remove --ranks %u` removes the old one",
-					sel->hosts, old, db_str(earlier, "state"), new, db_str(later, "state"), old);
+					sel->hosts, old, ms_member_state_name(earlier->state), new,
+					ms_member_state_name(later->state), old);
 		}
 	}
 	return 0;
@@ -258,82 +229,56 @@ check_hosts_are_unique(struct server *srv, const struct server_selection *sel, s
 static int
 collect_ranks(struct removal *rm, const struct server_selection *sel, struct answer *a)
 {
-	json_t *members = server_db_members(rm->srv->db), *member;
-	size_t  i;
-
+	rm->db = ms_db_hold(rm->srv->db->now);
 	rm->all_barred = true;
-	json_array_foreach(members, i, member) {
+	MS_EACH(member, rm->db->members) {
 		if (!server_selected(sel, member) || rm->ranks.n == RANKS_MAX)
 			continue;
-		rm->ranks.v[rm->ranks.n++] = (uint32_t)db_int(member, "rank");
-		if (!server_member_serves(member))
-			rm->down.v[rm->down.n++] = (uint32_t)db_int(member, "rank");
-		rm->all_barred = rm->all_barred && server_member_is_barred(member);
-		json_object_set_new(rm->hosts, db_str(member, "addr"), json_true());
+		rm->ranks.v[rm->ranks.n++] = member->rank;
+		if (!ms_member_serves(member))
+			rm->down.v[rm->down.n++] = member->rank;
+		rm->all_barred = rm->all_barred && member->state == MS_MEMBER_BARRED;
+		json_object_set_new(rm->hosts, member->addr, json_true());
 	}
-	json_array_foreach(members, i, member)
+	MS_EACH(member, rm->db->members)
 		if (!server_selected(sel, member))
-			json_object_del(rm->hosts, db_str(member, "addr"));
-	rm->pools = json_deep_copy(server_db_pools(rm->srv->db));
-	if (rm->ranks.n == json_array_size(members))
+			json_object_del(rm->hosts, member->addr);
+	if (rm->ranks.n == rm->db->members.n)
 		return answer_fail(a, -DER_INVAL, "no rank would remain; `dmg system erase` erases a whole system");
-	return rm->pools != NULL ? 0 : -DER_NOMEM;
+	return 0;
 }
 
-/** Takes the ranks out of "ranks" of each of @records, and deletes the records that have none left. */
-static void
-strike_ranks(const struct removal *rm, json_t *records)
-{
-	for (size_t i = json_array_size(records); i-- > 0;) {
-		json_t *ranks = json_object_get(json_array_get(records, i), "ranks");
-
-		if (!uses_ranks(rm, json_array_get(records, i)))
-			continue;
-		for (size_t k = json_array_size(ranks); k-- > 0;)
-			if (contains_rank(rm->ranks.v, rm->ranks.n, (uint64_t)json_integer_value(json_array_get(ranks, k))))
-				json_array_remove(ranks, k);
-		if (json_array_size(ranks) == 0)
-			json_array_remove(records, i);
-	}
-}
-
-/** With the lock. */
+/** Also deletes the records of pools that have no rank left. */
 static int
-delete_members(struct removal *rm, struct answer *a)
+delete_members(struct ms_db *draft, void *arg, struct answer *a)
 {
-	struct server *srv = rm->srv;
-	json_t        *doc = server_db_doc(srv->db), *members = server_db_members(srv->db), *before;
-	int            rc;
+	struct ms_ranks gone = pool_ranks_view(arg);
 
-	for (size_t i = 0; i < rm->ranks.n; i++)
-		if (!server_member_is_barred(server_db_member(srv->db, rm->ranks.v[i])))
-			return answer_fail(a, -DER_AGAIN, "another command has changed rank %u meanwhile", rm->ranks.v[i]);
-	before = json_deep_copy(doc);
-	if (before == NULL)
-		return -DER_NOMEM;
-	if (json_object_get(doc, "removed") == NULL)
-		json_object_set_new(doc, "removed", json_array());
-	for (size_t i = json_array_size(members); i-- > 0;) {
-		json_t *member = json_array_get(members, i);
+	MS_EACH(rank, gone) {
+		const struct ms_member *member = ms_db_member(draft, *rank);
 
-		if (!contains_rank(rm->ranks.v, rm->ranks.n, db_int(member, "rank")))
-			continue;
-		json_array_append_new(
-			json_object_get(doc, "removed"),
-			json_pack("{s:O, s:s}", "rank", json_object_get(member, "rank"), "uuid", db_str(member, "uuid")));
-		json_array_remove(members, i);
+		if (!ms_member_is(member, MS_MEMBER_BARRED))
+			return answer_fail(a, -DER_AGAIN, "another command has changed rank %u meanwhile", *rank);
+		MS_ADD(draft, removed, .rank = *rank, .uuid = member->uuid);
+		MS_REMOVE(draft, members, member);
 	}
-	strike_ranks(rm, server_db_pools(srv->db));
-	strike_ranks(rm, json_object_get(doc, "left"));
-	server_ms_bump(srv);
-	rc = server_ms_save(srv, a);
-	if (rc != 0)
-		server_db_take(srv->db, before);
-	else
-		json_decref(before);
-	server_known_tell(srv);
-	server_known_distribute(srv);
-	return rc;
+	for (size_t i = draft->pools.n; i-- > 0;) {
+		struct ms_pool *pool = ms_db_edit(draft, &draft->pools.v[i]);
+		size_t          had_nr = pool->ranks.n;
+
+		pool->ranks = ms_ranks_without(draft, pool->ranks, gone);
+		if (pool->ranks.n == 0 && had_nr > 0)
+			MS_REMOVE(draft, pools, pool);
+	}
+	for (size_t i = draft->left.n; i-- > 0;) {
+		struct ms_left *left = ms_db_edit(draft, &draft->left.v[i]);
+
+		left->ranks = ms_ranks_without(draft, left->ranks, gone);
+		if (left->ranks.n == 0)
+			MS_REMOVE(draft, left, left);
+	}
+	draft->map_version++;
+	return 0;
 }
 
 /** The members are deleted only by a request that found them excluded before it asked the pools, so no new pool can be on them. */
@@ -359,7 +304,8 @@ leave_system(struct removal *rm, const char *ranks, struct answer *a)
 	if (rc != 0)
 		return rc == -DER_INPROGRESS ? 0 : rc;
 	pthread_mutex_lock(&srv->lock);
-	rc = delete_members(rm, a);
+	rc = server_change_locked(srv, delete_members, &rm->ranks, a);
+	server_known_distribute(srv);
 	pthread_mutex_unlock(&srv->lock);
 	if (rc == 0)
 		server_event(srv, &(struct server_event){"system_ranks_removed", SEVERITY_NOTICE, .state_change = true},
@@ -371,11 +317,9 @@ static int
 advance_removal(struct removal *rm, struct answer *a)
 {
 	char   *ranks = text_ranks(rm->ranks.v, (uint32_t)rm->ranks.n);
-	json_t *pool;
-	size_t  i;
 	int     rc = ranks != NULL ? 0 : -DER_NOMEM;
 
-	json_array_foreach(rm->pools, i, pool)
+	MS_EACH(pool, rm->db->pools)
 		if (rc == 0 && uses_ranks(rm, pool))
 			rc = leave_pool(rm, pool, a);
 	if (rc == 0 && rm->waits_for[0] == '\0')
@@ -405,7 +349,7 @@ method_system_remove(struct server *srv, json_t *req, struct answer *a)
 	if (rc == 0 && rm.ranks.n > 0)
 		rc = advance_removal(&rm, a);
 	json_decref(rm.hosts);
-	json_decref(rm.pools);
+	ms_db_release(rm.db);
 	server_selection_free(&sel);
 	return rc;
 }

@@ -15,8 +15,5 @@
  */
 int method_system_remove(struct server *srv, json_t *req, struct answer *a);
 
-/** The next two functions need the lock. */
-bool server_rank_is_removed(struct server *srv, uint32_t rank);
-bool server_storage_is_removed(struct server *srv, const char *uuid);
 /** Takes the removed ranks and their targets out of a pool's reply. Without the lock. */
 void server_hide_removed(struct server *srv, Mgmt__PoolQueryResp *query);

@@ -61,19 +61,16 @@ static bool
 add_members(struct server *srv, const struct named_host *host, enum host_match match, json_t *addrs)
 {
 	bool    found = false;
-	json_t *m;
-	size_t  i;
 
-	json_array_foreach(server_db_members(srv->db), i, m) {
+	MS_EACH(m, srv->db->now->members) {
 		struct ctl_addr member;
 		char            why[256];
 
-		if (ctl_addr_parse(db_str(m, "addr"), 0, &member, why, sizeof(why)) != 0 ||
+		if (ctl_addr_parse(m->addr, 0, &member, why, sizeof(why)) != 0 ||
 		    (host->given.has_port && host->given.port != member.port))
 			continue;
-		if (match == MATCH_ADDRESS ? resolves_to(srv, host, &member)
-					   : same_host_name(host->given.host, db_str(m, "host"))) {
-			json_object_set_new(addrs, db_str(m, "addr"), json_true());
+		if (match == MATCH_ADDRESS ? resolves_to(srv, host, &member) : same_host_name(host->given.host, m->host)) {
+			json_object_set_new(addrs, m->addr, json_true());
 			found = true;
 		}
 	}
@@ -208,13 +205,12 @@ in_hosts(const struct server_selection *sel, const char *addr)
 }
 
 bool
-server_selected(const struct server_selection *sel, const json_t *m)
+server_selected(const struct server_selection *sel, const struct ms_member *m)
 {
-	const char *state = db_str(m, "state");
+	const char *state = ms_member_state_name(m->state);
 
-	return in_ranks(sel, (uint32_t)db_int(m, "rank")) && in_hosts(sel, db_str(m, "addr")) &&
-	       in_words(sel->states, state, strlen(state)) && !(sel->not_ok && strcmp(state, "joined") == 0) &&
-	       !(sel->but_excluded && server_member_is_barred(m));
+	return in_ranks(sel, m->rank) && in_hosts(sel, m->addr) && in_words(sel->states, state, strlen(state)) &&
+	       !(sel->not_ok && m->state == MS_MEMBER_JOINED) && !(sel->but_excluded && m->state == MS_MEMBER_BARRED);
 }
 
 bool
@@ -248,7 +244,7 @@ server_absent_ranks(struct server *srv, const struct server_selection *sel)
 	if (absent == NULL)
 		return NULL;
 	for (uint32_t i = 0; i < sel->nr; i++)
-		if (server_db_member(srv->db, sel->ranks[i]) == NULL)
+		if (ms_db_member(srv->db->now, sel->ranks[i]) == NULL)
 			absent[nr++] = sel->ranks[i];
 	text = text_ranks(absent, nr);
 	free(absent);
@@ -276,16 +272,14 @@ server_selection_check(struct server *srv, const struct server_selection *sel, s
 int
 server_selection_admits(struct server *srv, const struct server_selection *sel, struct answer *a)
 {
-	uint32_t *barred = calloc(json_array_size(server_db_members(srv->db)) + 1, sizeof(*barred)), nr = 0;
+	uint32_t *barred = calloc(srv->db->now->members.n + 1, sizeof(*barred)), nr = 0;
 	char     *text;
-	json_t   *m;
-	size_t    i;
 
 	if (barred == NULL)
 		return -DER_NOMEM;
-	json_array_foreach(server_db_members(srv->db), i, m)
-		if (server_selected(sel, m) && server_member_is_barred(m))
-			barred[nr++] = (uint32_t)db_int(m, "rank");
+	MS_EACH(m, srv->db->now->members)
+		if (server_selected(sel, m) && m->state == MS_MEMBER_BARRED)
+			barred[nr++] = m->rank;
 	text = nr > 0 ? text_ranks(barred, nr) : NULL;
 	free(barred);
 	if (nr == 0)

@@ -19,7 +19,7 @@ struct server_selection {
  */
 int  server_selection_init(struct server *srv, const json_t *req, struct server_selection *sel, struct answer *a) MUST_CHECK;
 void server_selection_free(struct server_selection *sel);
-bool server_selected(const struct server_selection *sel, const json_t *member);
+bool server_selected(const struct server_selection *sel, const struct ms_member *member);
 /** Does it name ranks or hosts? */
 bool server_selection_names(const struct server_selection *sel);
 /** Is @name among its hosts as a name, and not merely by its address? */

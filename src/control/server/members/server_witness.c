@@ -13,57 +13,23 @@
 #define PING_S        2  /**< the engine waits a second for the other rank */
 #define PORTS_S       20 /**< the engine waits 8 s for the first port that is silent */
 #define CALL_MARGIN_S 2
-#define OWN_TAG_NR    2 /**< the contexts of an engine that come before those of its targets */
 #define TAG_NR_MAX    2048
 
 /* ---- the roster ---- */
 
-static enum ms_member_state
-member_state(const char *text)
-{
-	static const char *const names[] = {[MS_MEMBER_JOINING] = "joining",
-					    [MS_MEMBER_JOINED] = "joined",
-					    [MS_MEMBER_DOWN] = "stopped",
-					    [MS_MEMBER_EXCLUDED] = "excluded",
-					    [MS_MEMBER_BARRED] = "adminexcluded"};
-
-	for (size_t i = 0; i < ARRAY_NR(names); i++)
-		if (strcmp(text, names[i]) == 0)
-			return (enum ms_member_state)i;
-	return MS_MEMBER_DOWN; /* errored or unresponsive */
-}
-
-struct ms_member
-server_member_of(const json_t *record)
-{
-	return (struct ms_member){.rank = (uint32_t)db_int(record, "rank"),
-				  .state = member_state(db_str(record, "state")),
-				  .host = db_str(record, "addr"),
-				  .idx = (uint32_t)db_int(record, "idx"),
-				  .incarnation = db_int(record, "incarnation"),
-				  .tag_nr = OWN_TAG_NR + (uint32_t)db_int(record, "ntgts"),
-				  .silent = json_is_true(json_object_get(record, "dead"))};
-}
-
 json_t *
 server_roster_doc(struct server *srv)
 {
-	static const char *const keys[] = {"rank", "state", "addr", "idx", "incarnation", "ntgts", "uri", "dead"};
-	json_t                  *members = json_array(), *record;
-	size_t                   i;
+	const struct ms_db *db = srv->db->now;
+	json_t             *members = json_array();
 
-	json_array_foreach(server_db_members(srv->db), i, record) {
-		json_t *copy = json_object();
+	MS_EACH(member, db->members) {
+		json_t *copy = json_copy(member->stored);
 
-		for (size_t k = 0; k < ARRAY_NR(keys); k++)
-			if (json_object_get(record, keys[k]) != NULL)
-				json_object_set_new(copy, keys[k], json_deep_copy(json_object_get(record, keys[k])));
-		if (server_is_silent(srv, db_str(record, "addr")))
-			json_object_set_new(copy, "dead", json_true());
+		json_object_set_new(copy, "dead", json_boolean(member->silent || server_is_silent(srv, member->addr)));
 		json_array_append_new(members, copy);
 	}
-	return json_pack("{s:s, s:I, s:o}", "leader", srv->addr, "map_version",
-			 (json_int_t)db_int(server_db_doc(srv->db), "map_version"), "members", members);
+	return json_pack("{s:s, s:I, s:o}", "leader", srv->addr, "map_version", (json_int_t)db->map_version, "members", members);
 }
 
 /* ---- asking another server ---- */
@@ -95,7 +61,7 @@ process_json(const struct ms_member *member)
 bool
 server_member_runs(struct server *srv, const struct ms_member *member)
 {
-	json_t *response = call_briefly(srv, member->host, "host/engine-runs", process_json(member), PING_S + CALL_MARGIN_S);
+	json_t *response = call_briefly(srv, member->addr, "host/engine-runs", process_json(member), PING_S + CALL_MARGIN_S);
 	bool    runs = json_is_true(json_object_get(response, "runs"));
 
 	json_decref(response);
@@ -110,10 +76,10 @@ probe_through_server(const struct server_roster *roster, struct ms_probe *probe)
 
 	json_object_set_new(req, "to", json_integer(probe->to->rank));
 	if (ports) {
-		json_object_set_new(req, "tags", json_integer(probe->to->tag_nr));
-		json_object_set(req, "map_version", json_object_get(roster->doc, "map_version"));
+		json_object_set_new(req, "tags", json_integer(ms_member_tag_nr(probe->to)));
+		json_object_set_new(req, "map_version", json_integer(roster->db->map_version));
 	}
-	response = call_briefly(roster->srv, probe->from->host, "host/probe", req, (ports ? PORTS_S : PING_S) + CALL_MARGIN_S);
+	response = call_briefly(roster->srv, probe->from->addr, "host/probe", req, (ports ? PORTS_S : PING_S) + CALL_MARGIN_S);
 	probe->tag = (uint32_t)db_int(response, "tag");
 	if (response == NULL)
 		probe->reach = MS_REACH_UNKNOWN;
@@ -139,56 +105,48 @@ roster_probe(void *arg, struct ms_probe *probe)
 int
 server_roster_init(struct server_roster *roster, struct server *srv, json_t *doc)
 {
-	const json_t     *records = json_object_get(doc, "members");
-	size_t            nr = json_array_size(records);
-	struct ms_member *members = json_is_array(records) ? calloc(nr + 1, sizeof(*members)) : NULL;
+	int rc = ms_db_decode(doc, &roster->db, NULL);
 
-	if (members == NULL) {
-		int rc = json_is_array(records) ? -DER_NOMEM : -DER_INVAL;
-
-		json_decref(doc);
-		return rc;
+	if (rc == 0) {
+		roster->srv = srv;
+		roster->roster = (struct ms_roster){.members = roster->db->members.v,
+						    .nr = (uint32_t)roster->db->members.n,
+						    .leader_host = db_str(doc, "leader"),
+						    .probe = roster_probe,
+						    .arg = roster};
 	}
-	for (size_t i = 0; i < nr; i++)
-		members[i] = server_member_of(json_array_get(records, i));
-	roster->srv = srv;
-	roster->doc = doc;
-	roster->roster = (struct ms_roster){
-		.members = members, .nr = (uint32_t)nr, .leader_host = db_str(doc, "leader"), .probe = roster_probe, .arg = roster};
-	return 0;
+	json_decref(doc);
+	return rc == -DER_DF_INVAL ? -DER_INVAL : rc;
 }
 
 void
 server_roster_fini(struct server_roster *roster)
 {
-	free((void *)roster->roster.members);
-	json_decref(roster->doc);
+	ms_db_release(roster->db);
 }
 
 void
 server_probe_explain(const struct server_roster *roster, const struct ms_probe *probe, char *text, size_t text_bytes)
 {
-	const json_t *record =
-		json_array_get(json_object_get(roster->doc, "members"), (size_t)(probe->to - roster->roster.members));
-	const char *uri = db_str(record, "uri"), *colon = strrchr(uri, ':'), *scheme_end = strstr(uri, "://");
+	const char *uri = probe->to->uri, *colon = strrchr(uri, ':'), *scheme_end = strstr(uri, "://");
 	unsigned    port = colon != NULL && colon != scheme_end ? (unsigned)strtoul(colon + 1, NULL, 10) : 0;
 
 	if (probe->reach == MS_REACH_SMALL_ONLY)
 		snprintf(text, text_bytes,
 			 "large messages are lost between rank %u (%s) and rank %u (%s), but small ones arrive; check the MTU of "
 			 "both hosts and of the switches between them",
-			 probe->from->rank, probe->from->host, probe->to->rank, probe->to->host);
+			 probe->from->rank, probe->from->addr, probe->to->rank, probe->to->addr);
 	else if (port != 0 && scheme_end != NULL)
 		snprintf(
 			text, text_bytes,
 			"rank %u (%s) cannot reach port %u of rank %u at %.*s; check fabric_iface, and open the ports %u-%u in the "
 			"firewalls between these hosts",
-			probe->from->rank, probe->from->host, port + probe->tag, probe->to->rank, (int)(colon - scheme_end - 3),
-			scheme_end + 3, port, port + probe->to->tag_nr - 1);
+			probe->from->rank, probe->from->addr, port + probe->tag, probe->to->rank, (int)(colon - scheme_end - 3),
+			scheme_end + 3, port, port + ms_member_tag_nr(probe->to) - 1);
 	else
 		snprintf(text, text_bytes,
 			 "rank %u (%s) cannot reach context %u of rank %u at %s; check fabric_iface and the network",
-			 probe->from->rank, probe->from->host, probe->tag, probe->to->rank, uri);
+			 probe->from->rank, probe->from->addr, probe->tag, probe->to->rank, uri);
 }
 
 /* ---- being asked ---- */

@@ -5,14 +5,12 @@
 #include "control/server/server.h"
 #include "control/server/members/server_members.h"
 
-/** A record of the database in typed form. Its strings are borrowed from @record. */
-struct ms_member server_member_of(const json_t *record);
 
 /** The members at one moment. It needs no lock. */
 struct server_roster {
 	struct ms_roster roster;
 	struct server   *srv;
-	json_t          *doc;
+	const struct ms_db *db;
 };
 /** {"leader", "map_version", "members"}: what the rules need of the database. On the leader, with the lock. NULL: no memory. */
 json_t *server_roster_doc(struct server *srv);

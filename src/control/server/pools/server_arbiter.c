@@ -7,66 +7,52 @@
 #include "control/server/sysdb/server_db.h"
 #include "raft/raft.h"
 
-static json_t *
-service_of(const json_t *pool)
+uint32_t
+arbiter_epoch(const struct ms_pool *pool)
 {
-	return json_object_get(pool, "service");
-}
-
-static void
-set_int(json_t *obj, const char *key, uint64_t value)
-{
-	json_object_set_new(obj, key, json_integer((json_int_t)value));
+	return pool != NULL ? pool->service.epoch : 0;
 }
 
 uint32_t
-arbiter_epoch(const json_t *pool)
+arbiter_mirror(const struct ms_pool *pool)
 {
-	return (uint32_t)db_int(service_of(pool), "epoch");
-}
-
-uint32_t
-arbiter_mirror(const json_t *pool)
-{
-	const json_t *service = service_of(pool);
-
-	return json_is_integer(json_object_get(service, "mirror")) ? (uint32_t)db_int(service, "mirror") : MGMT_NO_MIRROR;
+	return pool != NULL && pool->service.mirror.is_set ? pool->service.mirror.rank : MGMT_NO_MIRROR;
 }
 
 /** Was the present epoch granted to @rank, which has not reported since? */
 static bool
-is_pending_for(const json_t *pool, uint32_t rank)
+is_pending_for(const struct ms_pool *pool, uint32_t rank)
 {
-	return json_is_true(json_object_get(service_of(pool), "pending")) && db_int(service_of(pool), "leader") == rank;
+	return pool->service.pending && pool->service.leader == rank;
 }
 
 /** Returns the record's "service" for a claim of @epoch. A restored database can be in an older epoch than the service. */
-static json_t *
-service_in_epoch(json_t *pool, uint32_t epoch)
+static struct ms_service *
+service_in_epoch(struct ms_pool *pool, uint32_t epoch)
 {
-	if (service_of(pool) == NULL || arbiter_epoch(pool) < epoch)
-		json_object_set_new(pool, "service", json_pack("{s:I, s:[]}", "epoch", (json_int_t)epoch, "copies"));
-	return service_of(pool);
+	if (pool->service.epoch < epoch)
+		pool->service = (struct ms_service){.epoch = epoch};
+	return &pool->service;
 }
 
 void
-arbiter_grant(json_t *pool, uint32_t rank, uint32_t epoch)
+arbiter_grant(struct ms_pool *pool, uint32_t rank, uint32_t epoch)
 {
-	json_t *service = service_in_epoch(pool, epoch);
+	struct ms_service *service = service_in_epoch(pool, epoch);
 
-	set_int(service, "leader", rank);
-	json_object_set_new(service, "pending", json_true());
-	json_object_set_new(pool, "svc_reps", json_pack("[I]", (json_int_t)rank));
+	service->leader = rank;
+	service->pending = true;
+	pool->svc_reps = (struct ms_ranks){1, &service->leader};
 }
 
 void
-arbiter_forget_mirrors(json_t *doc)
+arbiter_forget_mirrors(struct ms_db *draft)
 {
-	json_t *pool;
-	size_t  i;
+	MS_EACH(each, draft->pools) {
+		struct ms_pool *pool = ms_db_edit(draft, each);
 
-	json_array_foreach(json_object_get(doc, "pools"), i, pool)
-		json_object_del(service_of(pool), "mirror");
+		pool->service.mirror.is_set = false;
+	}
 }
 
 /* ---- claims ---- */
@@ -79,37 +65,33 @@ serial_of(const struct mgmt_svc_claim *claim)
 }
 
 static void
-record_report(json_t *service, const struct mgmt_svc_claim *claim)
+record_report(struct ms_service *service, const struct mgmt_svc_claim *claim)
 {
-	json_t *copies = json_array();
-
-	for (uint32_t i = 0; i < claim->copies.rl_nr; i++)
-		json_array_append_new(copies, json_integer(claim->copies.rl_ranks[i]));
-	json_object_set_new(service, "copies", copies);
-	json_object_set_new(service, "settled", json_boolean(claim->settled));
-	json_object_del(service, "pending");
+	service->copies = (struct ms_ranks){claim->copies.rl_nr, claim->copies.rl_ranks};
+	service->settled = claim->settled;
+	service->pending = false;
 	if (claim->mirror != MGMT_NO_MIRROR) {
-		set_int(service, "leader", claim->rank);
-		set_int(service, "mirror", claim->mirror);
+		service->leader = claim->rank;
+		service->mirror = (struct ms_optional_rank){true, claim->mirror};
 	}
-	if (claim->map_version > db_int(service, "map_version")) {
-		set_int(service, "map_version", claim->map_version);
-		set_int(service, "map_index", claim->commit);
+	if (claim->map_version > service->map_version) {
+		service->map_version = claim->map_version;
+		service->map_index = claim->commit;
 	}
 }
 
 static int
-decide_for_leader(json_t *pool, const struct mgmt_svc_claim *claim)
+decide_for_leader(struct ms_pool *pool, const struct mgmt_svc_claim *claim)
 {
-	json_t *service;
+	struct ms_service *service;
 
 	if (claim->epoch < arbiter_epoch(pool))
 		return -DER_STALE;
 	service = service_in_epoch(pool, claim->epoch);
-	if (serial_of(claim) < db_int(service, "serial"))
+	if (serial_of(claim) < service->serial)
 		return 0;
-	set_int(service, "serial", serial_of(claim));
-	json_object_del(service, "mirror");
+	service->serial = serial_of(claim);
+	service->mirror.is_set = false;
 	if (claim->kind == MGMT_CLAIM_REPORT)
 		record_report(service, claim);
 	return 0;
@@ -117,46 +99,39 @@ decide_for_leader(json_t *pool, const struct mgmt_svc_claim *claim)
 
 /** Safety does not depend on this. It keeps a leader that is only restarting, or only cut off from its mirror. */
 static bool
-leader_is_gone(const json_t *pool, const json_t *members, const struct mgmt_svc_claim *claim)
+leader_is_gone(const struct ms_pool *pool, const struct ms_db *db, const struct mgmt_svc_claim *claim)
 {
-	const json_t *member;
-	size_t        i;
+	const struct ms_member *leader = ms_db_member(db, pool->service.leader);
 
-	json_array_foreach(members, i, member) {
-		if (db_int(member, "rank") != db_int(service_of(pool), "leader"))
-			continue;
-		if (server_member_serves(member))
-			return claim->leader_lost;
-		if (server_member_is_barred(member))
-			return true;
-		return claim->silent_s >=
-		       (strcmp(db_str(member, "state"), "excluded") == 0 ? ARBITER_EXCLUDED_S : ARBITER_ABSENT_S);
-	}
-	return true;
+	if (leader == NULL || leader->state == MS_MEMBER_BARRED)
+		return true;
+	if (ms_member_serves(leader))
+		return claim->leader_lost;
+	return claim->silent_s >= (leader->state == MS_MEMBER_EXCLUDED ? ARBITER_EXCLUDED_S : ARBITER_ABSENT_S);
 }
 
 static int
-decide_for_mirror(json_t *pool, const json_t *members, const struct mgmt_svc_claim *claim)
+decide_for_mirror(struct ms_pool *pool, const struct ms_db *db, const struct mgmt_svc_claim *claim)
 {
 	if (claim->epoch + 1 == arbiter_epoch(pool) && is_pending_for(pool, claim->rank))
 		return 0; /* the reply was lost, or the engine restarted before it took over */
 	if (claim->epoch < arbiter_epoch(pool))
 		return -DER_STALE;
-	if (claim->epoch > arbiter_epoch(pool) || arbiter_mirror(pool) != claim->rank ||
-	    db_int(service_of(pool), "serial") != serial_of(claim) || !leader_is_gone(pool, members, claim))
+	if (claim->epoch > arbiter_epoch(pool) || arbiter_mirror(pool) != claim->rank || pool->service.serial != serial_of(claim) ||
+	    !leader_is_gone(pool, db, claim))
 		return -DER_NO_PERM;
 	arbiter_grant(pool, claim->rank, claim->epoch + 1);
 	return 0;
 }
 
 int
-arbiter_decide(json_t *pool, const json_t *members, const struct mgmt_svc_claim *claim)
+arbiter_decide(struct ms_pool *pool, const struct ms_db *db, const struct mgmt_svc_claim *claim)
 {
 	if (claim->conf_index == 0 || claim->conf_index > INT64_MAX / 4 || claim->epoch == UINT32_MAX ||
 	    claim->rank == MGMT_NO_MIRROR)
 		return -DER_INVAL;
 	if (claim->kind == MGMT_CLAIM_TAKE_OVER)
-		return decide_for_mirror(pool, members, claim);
+		return decide_for_mirror(pool, db, claim);
 	if (claim->kind == MGMT_CLAIM_REPORT || claim->kind == MGMT_CLAIM_RELEASE)
 		return decide_for_leader(pool, claim);
 	return -DER_INVAL;
@@ -186,7 +161,8 @@ has_quorum(const struct arbiter_replica *replicas, size_t nr, const struct arbit
 }
 
 enum arbiter_verdict
-arbiter_choose(const json_t *pool, const struct arbiter_replica *replicas, size_t nr, uint32_t *ret_rank, uint32_t *ret_epoch)
+arbiter_choose(const struct ms_pool *pool, const struct arbiter_replica *replicas, size_t nr, uint32_t *ret_rank,
+	       uint32_t *ret_epoch)
 {
 	const struct arbiter_replica *newest = replicas;
 	uint32_t                      epoch;
@@ -203,5 +179,5 @@ arbiter_choose(const json_t *pool, const struct arbiter_replica *replicas, size_
 	*ret_epoch = epoch + 1;
 	if (RAFT_EPOCH(newest->last_term) < epoch)
 		return is_pending_for(pool, newest->rank) ? ARBITER_RECOVER : ARBITER_OUTDATED;
-	return newest->last_index < db_int(service_of(pool), "map_index") ? ARBITER_OUTDATED : ARBITER_RECOVER;
+	return newest->last_index < pool->service.map_index ? ARBITER_OUTDATED : ARBITER_RECOVER;
 }

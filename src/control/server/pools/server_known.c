@@ -5,7 +5,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_change.h"
 #include "control/server/sysdb/server_events.h"
 #include "control/server/sysdb/server_lead.h"
 #include "control/server/sysdb/server_ms_move.h"
@@ -20,18 +20,23 @@
 
 /* ---- knowing ---- */
 
+json_t *
+server_known_list(const struct ms_db *db)
+{
+	return json_deep_copy(json_object_get(db->stored, "pools"));
+}
+
 void
 server_known_set(struct server *srv, json_t *pools)
 {
-	json_t *old;
+	const struct ms_db *told = ms_db_of_list("pools", pools);
 
-	if (!json_is_array(pools))
+	if (told == NULL)
 		return;
 	pthread_mutex_lock(&srv->lock);
-	old = srv->known_pools;
-	srv->known_pools = json_deep_copy(pools);
+	ms_db_release(srv->known_pools);
+	srv->known_pools = told;
 	pthread_mutex_unlock(&srv->lock);
-	json_decref(old);
 }
 
 int
@@ -45,16 +50,14 @@ method_known_pools(struct server *srv, json_t *req, struct answer *a)
 static json_t *
 recall(struct server *srv, const char *id)
 {
-	json_t *pool, *found = NULL;
-	size_t  i;
+	const struct ms_pool *pool;
+	json_t               *found = NULL;
 
 	pthread_mutex_lock(&srv->lock);
-	if (id == NULL && srv->known_pools != NULL)
-		found = json_pack("{s:o}", "pools", json_deep_copy(srv->known_pools));
-	json_array_foreach(srv->known_pools, i, pool)
-		if (id != NULL && found == NULL &&
-		    (strcmp(db_str(pool, "uuid"), id) == 0 || strcmp(db_str(pool, "label"), id) == 0))
-			found = json_deep_copy(pool);
+	if (srv->known_pools != NULL && id == NULL)
+		found = json_pack("{s:o}", "pools", server_known_list(srv->known_pools));
+	else if (srv->known_pools != NULL && (pool = ms_db_pool(srv->known_pools, id)) != NULL)
+		found = json_deep_copy(pool->stored);
 	pthread_mutex_unlock(&srv->lock);
 	return found;
 }
@@ -87,13 +90,12 @@ server_known_find(struct server *srv, const char *id, struct answer *a)
 static json_t *
 collect(struct server *srv, json_t **ret_request)
 {
-	json_t *hosts = json_object(), *m;
-	size_t  i;
+	json_t *hosts = json_object();
 
-	json_array_foreach(server_db_members(srv->db), i, m)
-		if (server_member_serves(m) && strcmp(db_str(m, "addr"), srv->addr) != 0)
-			json_object_set_new(hosts, db_str(m, "addr"), json_true());
-	*ret_request = json_pack("{s:o}", "pools", json_deep_copy(server_db_pools(srv->db)));
+	MS_EACH(m, srv->db->now->members)
+		if (ms_member_serves(m) && strcmp(m->addr, srv->addr) != 0)
+			json_object_set_new(hosts, m->addr, json_true());
+	*ret_request = json_pack("{s:o}", "pools", server_known_list(srv->db->now));
 	return hosts;
 }
 
@@ -112,20 +114,17 @@ tell_all(struct server *srv, const json_t *hosts, json_t *request)
 	}
 }
 
-/** Saves the system database. After a failure it pauses, and the teller tries again. With the lock. */
+/** Stores the queued facts. After a failure it pauses, and the teller tries again. With the lock. */
 static void
-save(struct server *srv, bool *is_failing)
+store_facts(struct server *srv)
 {
-	int             rc = server_db_save(srv->db);
+	uint32_t        version = srv->db->now->map_version;
 	struct timespec until;
 
-	srv->to_save = rc != 0 && rc != -DER_NOTLEADER; /* The next leader does not have these changes. */
-	if (rc != 0 && !*is_failing)
-		server_say("the system database cannot be written, so its latest changes are only in memory: %s", d_errdesc(rc));
-	srv->rank_joined |= rc == 0 && *is_failing; /* The clean-up may have waited for this. */
-	*is_failing = srv->to_save;
-	if (!*is_failing)
+	if (server_change_locked(srv, NULL, NULL, NULL) == 0) {
+		srv->to_distribute |= srv->db->now->map_version != version;
 		return;
+	}
 	clock_gettime(CLOCK_MONOTONIC, &until);
 	until.tv_sec += SAVE_PAUSE_S;
 	pthread_cond_clockwait(&srv->tell, &srv->lock, CLOCK_MONOTONIC, &until);
@@ -136,7 +135,6 @@ teller(void *arg)
 {
 	struct server *srv = arg;
 	json_t        *hosts, *request;
-	bool           is_failing = false;
 
 	pthread_mutex_lock(&srv->lock);
 	while (!srv->quit) {
@@ -167,8 +165,8 @@ teller(void *arg)
 			pthread_mutex_lock(&srv->lock);
 			continue;
 		}
-		if (srv->to_save && !(is_failing && srv->pools_changed)) {
-			save(srv, &is_failing);
+		if (server_change_is_due(srv) && !(srv->db->is_unsure && srv->pools_changed)) {
+			store_facts(srv);
 			continue;
 		}
 		if (!srv->pools_changed) {
@@ -190,13 +188,6 @@ void
 server_known_tell(struct server *srv)
 {
 	srv->pools_changed = true;
-	pthread_cond_signal(&srv->tell);
-}
-
-void
-server_known_save(struct server *srv)
-{
-	srv->to_save = true;
 	pthread_cond_signal(&srv->tell);
 }
 
@@ -231,7 +222,8 @@ server_known_stop(struct server *srv)
 	if (srv->teller != NULL)
 		plat_thread_join(srv->teller);
 	srv->teller = NULL;
-	json_decref(srv->known_pools);
+	ms_db_release(srv->known_pools);
 	json_decref(srv->creations);
-	srv->known_pools = srv->creations = NULL;
+	srv->known_pools = NULL;
+	srv->creations = NULL;
 }

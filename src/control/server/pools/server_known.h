@@ -12,8 +12,8 @@ int  server_known_start(struct server *srv) MUST_CHECK;
 void server_known_stop(struct server *srv);
 /** The management service's pools have changed: tell the others, soon and in the background. With the lock. */
 void server_known_tell(struct server *srv);
-/** Something in the system database has changed that nobody waits for: save it soon, until that succeeds. With the lock. */
-void server_known_save(struct server *srv);
+/** The pools of @db as messages have them; new. */
+json_t *server_known_list(const struct ms_db *db);
 /** Give the group map to all ranks, soon and in the background. With the lock. */
 void server_known_distribute(struct server *srv);
 /** A rank has joined: remove what destroyed pools left on it, soon and in the background. With the lock. */

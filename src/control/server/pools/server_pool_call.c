@@ -5,7 +5,8 @@
 #include <unistd.h>
 
 #include "control/server/pools/server_arbiter.h"
-#include "control/server/sysdb/server_db.h"
+#include "control/server/pools/server_known.h"
+#include "control/server/sysdb/server_change.h"
 #include "control/server/pools/server_pool_call.h"
 #include "drpc/drpc_modules.h"
 #include "platform/platform.h"
@@ -22,6 +23,19 @@ pool_ranks_read(const json_t *array, struct rank_array *out)
 	out->n = MIN_OF(json_array_size(array), (size_t)RANKS_MAX);
 	for (i = 0; i < out->n; i++)
 		out->v[i] = (uint32_t)json_integer_value(json_array_get(array, i));
+}
+
+void
+pool_ranks_copy(struct ms_ranks ranks, struct rank_array *out)
+{
+	for (out->n = 0; out->n < MIN_OF(ranks.n, (size_t)RANKS_MAX); out->n++)
+		out->v[out->n] = ranks.v[out->n];
+}
+
+struct ms_ranks
+pool_ranks_view(const struct rank_array *ranks)
+{
+	return (struct ms_ranks){ranks->n, ranks->v};
 }
 
 json_t *
@@ -54,18 +68,19 @@ pool_any_engine(struct server *srv, struct answer *a)
 }
 
 void
-pool_dead_ranks(struct server *srv, const json_t *rec, const uint32_t *excluded, size_t excluded_nr, struct rank_array *dead)
+pool_dead_ranks(struct server *srv, const struct ms_pool *rec, const uint32_t *excluded, size_t excluded_nr,
+		struct rank_array *dead)
 {
 	struct rank_array ranks;
 	size_t            i, k;
 
-	pool_ranks_read(json_object_get(rec, "ranks"), &ranks);
+	pool_ranks_copy(rec->ranks, &ranks);
 	dead->n = 0;
 	pthread_mutex_lock(&srv->lock);
 	for (i = 0; i < ranks.n; i++) {
 		for (k = 0; k < excluded_nr && excluded[k] != ranks.v[i]; k++)
 			;
-		if (k == excluded_nr && !server_member_serves(server_db_member(srv->db, ranks.v[i])))
+		if (k == excluded_nr && !ms_member_serves(ms_db_member(srv->db->now, ranks.v[i])))
 			dead->v[dead->n++] = ranks.v[i];
 	}
 	pthread_mutex_unlock(&srv->lock);
@@ -79,7 +94,7 @@ is_silence(int rc)
 
 /** Who does not answer, where that is why a call failed: "; rank 3 at 10.0.0.4:10001 does not run". */
 static void
-name_silent(struct server *srv, const json_t *rec, int rc, char *buf, size_t bytes)
+name_silent(struct server *srv, const struct ms_pool *rec, int rc, char *buf, size_t bytes)
 {
 	struct rank_array dead;
 	size_t            len = 0, i;
@@ -91,23 +106,18 @@ name_silent(struct server *srv, const json_t *rec, int rc, char *buf, size_t byt
 	pthread_mutex_lock(&srv->lock);
 	for (i = 0; i < dead.n && len < bytes; i++)
 		len += snprintf(buf + len, bytes - len, "; rank %u at %s is not running", dead.v[i],
-				db_str(server_db_member(srv->db, dead.v[i]), "addr"));
+				ms_db_addr_of(srv->db->now, dead.v[i]));
 	pthread_mutex_unlock(&srv->lock);
 }
 
-json_t *
-pool_record(struct server *srv, const json_t *req, struct answer *a)
+const struct ms_pool *
+pool_record(const struct ms_db *db, const json_t *req, struct answer *a)
 {
-	const char *id = db_str(req, "id");
-	json_t     *p;
+	const struct ms_pool *pool = ms_db_pool(db, db_str(req, "id"));
 
-	pthread_mutex_lock(&srv->lock);
-	p = server_db_pool(srv->db, id);
-	p = p ? json_deep_copy(p) : NULL;
-	pthread_mutex_unlock(&srv->lock);
-	if (p == NULL)
-		answer_fail(a, -DER_NONEXIST, "pool %s: no such pool; see `dmg pool list`", id);
-	return p;
+	if (pool == NULL)
+		answer_fail(a, -DER_NONEXIST, "pool %s: no such pool; see `dmg pool list`", db_str(req, "id"));
+	return pool;
 }
 
 int
@@ -115,14 +125,16 @@ pool_call_begin(struct server *srv, const json_t *req, struct pool_call *c, stru
 {
 	memset(c, 0, sizeof(*c));
 	c->timeout_s = (uint32_t)MIN_OF(db_int(req, "timeout_s"), CALL_TIMEOUT_S);
-	c->rec = pool_record(srv, req, a);
+	c->db = server_db_get(srv);
+	c->rec = pool_record(c->db, req, a);
 	c->eng = c->rec ? pool_any_engine(srv, a) : NULL;
 	if (c->eng == NULL) {
-		json_decref(c->rec);
+		ms_db_release(c->db);
+		c->db = NULL;
 		c->rec = NULL;
 		return a->status;
 	}
-	pool_ranks_read(json_object_get(c->rec, "svc_reps"), &c->svc);
+	pool_ranks_copy(c->rec->svc_reps, &c->svc);
 	return 0;
 }
 
@@ -130,9 +142,9 @@ pool_call_begin(struct server *srv, const json_t *req, struct pool_call *c, stru
 static bool
 rank_is_away(struct server *srv, uint32_t rank)
 {
-	const json_t *m = server_db_member(srv->db, rank);
+	const struct ms_member *m = ms_db_member(srv->db->now, rank);
 
-	return !server_member_serves(m) && strcmp(db_str(m, "state"), "errored") != 0;
+	return !ms_member_serves(m) && !ms_member_is(m, MS_MEMBER_ERRORED);
 }
 
 /**
@@ -148,15 +160,14 @@ follow_failover(struct pool_call *c)
 	bool           is_due = c->svc.n == 1;
 
 	while (is_due) {
-		const json_t *pool, *voters;
+		const struct ms_pool *pool;
 
 		pthread_mutex_lock(&srv->lock);
-		pool = server_db_pool(srv->db, db_str(c->rec, "uuid"));
-		voters = json_object_get(pool, "svc_reps");
-		if (json_array_size(voters) == 1)
-			c->svc.v[0] = (uint32_t)json_integer_value(json_array_get(voters, 0));
+		pool = ms_db_pool(srv->db->now, c->rec->uuid);
+		if (pool != NULL && pool->svc_reps.n == 1)
+			c->svc.v[0] = pool->svc_reps.v[0];
 		is_due = c->svc.v[0] == old && rank_is_away(srv, old) && arbiter_mirror(pool) != MGMT_NO_MIRROR &&
-			 server_member_serves(server_db_member(srv->db, arbiter_mirror(pool))) && plat_now_ns() < end_ns;
+			 ms_member_serves(ms_db_member(srv->db->now, arbiter_mirror(pool))) && plat_now_ns() < end_ns;
 		pthread_mutex_unlock(&srv->lock);
 		if (is_due)
 			usleep(POLL_US);
@@ -182,7 +193,7 @@ check_replicas(const struct pool_call *c, struct answer *a)
 	return answer_fail(a, -DER_UNREACH,
 			   "pool %s: its service is unavailable, because %zu of %zu replicas are not running%s. If they are lost "
 			   "permanently, run `dmg pool recover-service`",
-			   db_str(c->rec, "label"), away, c->svc.n, silent);
+			   c->rec->label, away, c->svc.n, silent);
 }
 
 /** What an engine says of a pool that is there, when its service is not. */
@@ -229,7 +240,7 @@ pool_call_send(struct pool_call *c, int method, const ProtobufCMessage *req, con
 		rc = call_engine(c, method, req, desc); /* The request points to c->svc. */
 	if (rc != 0) {
 		name_silent(c->eng->srv, c->rec, rc, silent, sizeof(silent));
-		answer_fail(a, rc, "pool %s: %s (%s)%s%s", db_str(c->rec, "label"), d_errdesc(rc), d_errstr(rc), silent,
+		answer_fail(a, rc, "pool %s: %s (%s)%s%s", c->rec->label, d_errdesc(rc), d_errstr(rc), silent,
 			    service_hint(method, rc));
 	}
 	return rc;
@@ -240,7 +251,7 @@ pool_call_end(struct pool_call *c)
 {
 	if (c->resp != NULL)
 		protobuf_c_message_free_unpacked(c->resp, NULL);
-	json_decref(c->rec);
+	ms_db_release(c->db);
 }
 
 /* ---- find ---- */
@@ -248,17 +259,13 @@ pool_call_end(struct pool_call *c)
 int
 method_pool_find(struct server *srv, json_t *req, struct answer *a)
 {
-	json_t *p;
+	const struct ms_db   *db = server_db_get(srv);
+	const struct ms_pool *pool;
 
-	if (json_object_get(req, "id") == NULL) {
-		pthread_mutex_lock(&srv->lock);
-		a->response = json_pack("{s:o}", "pools", json_deep_copy(server_db_pools(srv->db)));
-		pthread_mutex_unlock(&srv->lock);
-		return 0;
-	}
-	p = pool_record(srv, req, a);
-	if (p == NULL)
-		return a->status;
-	a->response = p;
-	return 0;
+	if (json_object_get(req, "id") == NULL)
+		a->response = json_pack("{s:o}", "pools", server_known_list(db));
+	else if ((pool = pool_record(db, req, a)) != NULL)
+		a->response = json_deep_copy(pool->stored);
+	ms_db_release(db);
+	return a->status;
 }

@@ -19,10 +19,13 @@ struct rank_array {
 	uint32_t v[RANKS_MAX];
 };
 void    pool_ranks_read(const json_t *array, struct rank_array *out);
+void pool_ranks_copy(struct ms_ranks ranks, struct rank_array *out);
+struct ms_ranks pool_ranks_view(const struct rank_array *ranks);
 json_t *pool_ranks_json(const uint32_t *ranks, size_t n);
 
 /** Ranks of the pool that do not run now, but those in @excluded. Without the lock. */
-void pool_dead_ranks(struct server *srv, const json_t *rec, const uint32_t *excluded, size_t excluded_nr, struct rank_array *dead);
+void pool_dead_ranks(struct server *srv, const struct ms_pool *rec, const uint32_t *excluded, size_t excluded_nr,
+		     struct rank_array *dead);
 
 /** The node of a rank, as pool maps name it: the least rank of the system that is on it. With the lock. */
 uint32_t pool_node_of(struct server *srv, uint32_t rank);
@@ -32,12 +35,13 @@ uint32_t pool_group_of(struct server *srv, uint32_t rank);
 /** A joined engine here to ask; when there is none NULL, and the answer says what to do. */
 struct server_engine *pool_any_engine(struct server *srv, struct answer *a);
 
-/** The record of the pool that "id" names, json_decref(). NULL: there is none, and the answer says so. Without the lock. */
-json_t *pool_record(struct server *srv, const json_t *req, struct answer *a);
+/** The record of the pool that "id" names. NULL: there is none, and the answer says so. */
+const struct ms_pool *pool_record(const struct ms_db *db, const json_t *req, struct answer *a);
 
 /** A call about one pool: find record and engine, send, get the reply. */
 struct pool_call {
-	json_t               *rec;
+	const struct ms_db   *db; /**< holds rec, unless the caller has made that */
+	const struct ms_pool *rec;
 	struct server_engine *eng;
 	struct rank_array     svc;
 	ProtobufCMessage     *resp;
@@ -55,20 +59,18 @@ struct pool_holdings {
 	size_t used_nr;            /**< have a container */
 	size_t unknown_nr;         /**< do not tell whether they have one */
 };
-/** Asks the engines, and not the pool's service. @rec: {"uuid", "ranks", "svc_reps"}. Without the lock. */
-struct pool_holdings pool_holdings_of(struct server *srv, const json_t *rec);
+/** Asks the engines, and not the pool's service. It uses the UUID, the ranks and the replicas of @rec. Without the lock. */
+struct pool_holdings pool_holdings_of(struct server *srv, const struct ms_pool *rec);
 
 /**
  * Takes a destroyed pool out of the system database. @skipped: ranks that may still hold a part of it, or NULL. Without the lock.
- * Errors: as server_db_save(); the record then stays
+ * Errors: as server_db_change(); the record then stays
  */
 int  pool_forget(struct server *srv, const char *uuid, const struct rank_array *skipped) MUST_CHECK;
 /** Its service deals with ranks that have failed, as self_heal says by now. @req: {"id"} */
 int  pool_heal_eval(struct server *srv, json_t *req, struct answer *a);
 /** Ends a creation for which no request runs any more: keeps a complete pool, and removes an incomplete one. Without the lock. */
 void pool_creation_settle(struct server *srv, const char *uuid);
-/** Was it destroyed, while a rank that has a part of it was away? With the lock. */
-bool pool_is_left(struct server *srv, const char *uuid);
 
 /** Properties as engines take them. */
 struct pool_props {

@@ -10,7 +10,7 @@
 #include <strings.h>
 
 #include "control/server/check/server_check.h"
-#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_change.h"
 #include "control/server/sysdb/server_events.h"
 #include "control/server/pools/server_known.h"
 #include "control/server/pools/server_pool_call.h"
@@ -36,21 +36,17 @@ holdings_add(struct pool_holdings *held, const json_t *part, bool is_voter)
 }
 
 struct pool_holdings
-pool_holdings_of(struct server *srv, const json_t *rec)
+pool_holdings_of(struct server *srv, const struct ms_pool *rec)
 {
-	const char          *uuid = db_str(rec, "uuid");
-	json_t              *parts = check_parts(srv, uuid, json_object_get(rec, "ranks")), *rank, *voter;
+	json_t              *parts = check_parts(srv, rec->uuid, &rec->ranks);
 	struct pool_holdings held = {0};
-	size_t               i, k;
 
-	json_array_foreach(json_object_get(rec, "ranks"), i, rank) {
-		bool          answers, is_voter = false;
-		const json_t *part = check_part_of(parts, (uint32_t)json_integer_value(rank), uuid, &answers);
+	MS_EACH(rank, rec->ranks) {
+		bool          answers;
+		const json_t *part = check_part_of(parts, *rank, rec->uuid, &answers);
 
-		json_array_foreach(json_object_get(rec, "svc_reps"), k, voter)
-			is_voter = is_voter || json_equal(voter, rank);
 		if (answers)
-			holdings_add(&held, part, is_voter);
+			holdings_add(&held, part, ms_ranks_have(rec->svc_reps, *rank));
 		else
 			held.unknown_nr++;
 	}
@@ -60,105 +56,63 @@ pool_holdings_of(struct server *srv, const json_t *rec)
 
 /* ---- shards that are left ---- */
 
-/** With the lock. */
-static json_t *
-left_list(struct server *srv)
-{
-	json_t *doc = server_db_doc(srv->db);
-
-	if (json_object_get(doc, "left") == NULL)
-		json_object_set_new(doc, "left", json_array());
-	return json_object_get(doc, "left");
-}
-
-/** Returns the index of the record with @uuid, or the size of @records. */
-static size_t
-index_of(const json_t *records, const char *uuid)
-{
-	size_t i = 0;
-
-	while (i < json_array_size(records) && strcasecmp(db_str(json_array_get(records, i), "uuid"), uuid) != 0)
-		i++;
-	return i;
-}
-
-bool
-pool_is_left(struct server *srv, const char *uuid)
-{
-	return index_of(left_list(srv), uuid) < json_array_size(left_list(srv));
-}
-
-/** With the lock. If the save fails, the record stays: nothing may be erased for a change that a restart would take back. */
+/** @arg is what is left of the pool. */
 static int
-record_drop(struct server *srv, const char *uuid, const json_t *ranks, bool destroyed)
+record_drop(struct ms_db *draft, void *arg, struct answer *a)
 {
-	json_t *pools = server_db_pools(srv->db), *left = left_list(srv);
-	size_t  at = index_of(pools, uuid), left_nr = json_array_size(left);
-	json_t *rec = json_incref(json_array_get(pools, at));
-	int     rc = 0;
+	const struct ms_left *left = arg;
+	const struct ms_pool *pool = ms_db_pool(draft, left->uuid);
 
-	if (rec == NULL)
+	if (pool == NULL)
 		return 0;
-	if (json_array_size(ranks) > 0 &&
-	    json_array_append_new(left, json_pack("{s:s, s:s, s:o, s:b}", "uuid", uuid, "label", db_str(rec, "label"), "ranks",
-						  json_deep_copy(ranks), "destroyed", destroyed)) != 0)
-		rc = -DER_NOMEM;
-	json_array_remove(pools, at);
-	if (rc == 0)
-		rc = server_db_save(srv->db);
-	if (rc != 0) {
-		json_array_insert(pools, at, rec);
-		json_array_remove(left, left_nr);
-	}
-	json_decref(rec);
-	server_known_tell(srv);
-	return rc;
+	if (left->ranks.n > 0)
+		MS_ADD(draft, left, .uuid = pool->uuid, .label = pool->label, .ranks = left->ranks, .destroyed = left->destroyed);
+	MS_REMOVE(draft, pools, pool);
+	return 0;
 }
 
 int
 pool_forget(struct server *srv, const char *uuid, const struct rank_array *skipped)
 {
-	json_t *ranks = skipped != NULL ? pool_ranks_json(skipped->v, skipped->n) : NULL;
-	int     rc;
+	struct ms_left left = {.uuid = uuid, .destroyed = true};
+	int            rc;
 
+	if (skipped != NULL)
+		left.ranks = pool_ranks_view(skipped);
 	pthread_mutex_lock(&srv->lock);
-	rc = record_drop(srv, uuid, ranks, true);
+	rc = server_change_locked(srv, record_drop, &left, NULL);
 	server_known_joined(srv); /* A rank that was skipped may have joined meanwhile. */
 	pthread_mutex_unlock(&srv->lock);
-	json_decref(ranks);
 	return rc;
 }
 
+static int
+left_strike(struct ms_db *draft, void *arg, struct answer *a)
+{
+	const struct ms_left *done = arg;
+	struct ms_left       *left = ms_db_edit(draft, ms_db_left(draft, done->uuid));
+
+	if (left == NULL)
+		return 0;
+	left->ranks = ms_ranks_without(draft, left->ranks, done->ranks);
+	if (left->ranks.n == 0)
+		MS_REMOVE(draft, left, left);
+	return 0;
+}
+
+/** After a failure, the clean-up runs again when the database can be written. */
 static void
 left_done(struct server *srv, const char *uuid, uint32_t rank)
 {
-	json_t *ranks;
-	size_t  at;
-
-	pthread_mutex_lock(&srv->lock);
-	at = index_of(left_list(srv), uuid);
-	ranks = json_object_get(json_array_get(left_list(srv), at), "ranks");
-	for (size_t k = json_array_size(ranks); k-- > 0;)
-		if (json_integer_value(json_array_get(ranks, k)) == rank)
-			json_array_remove(ranks, k);
-	if (ranks != NULL && json_array_size(ranks) == 0)
-		json_array_remove(left_list(srv), at);
-	if (server_db_save(srv->db) != 0)
-		server_known_save(srv);
-	pthread_mutex_unlock(&srv->lock);
+	(void)!server_change(srv, left_strike, &(struct ms_left){.uuid = uuid, .ranks = {1, &rank}}, NULL);
 }
 
 /** Errors: BUSY the rank has a container | UNREACH it does not tell */
 static int
 check_unused(struct server *srv, const char *uuid, uint32_t rank)
 {
-	json_t              *rec = json_pack("{s:s, s:[I]}", "uuid", uuid, "ranks", (json_int_t)rank);
-	struct pool_holdings held;
+	struct pool_holdings held = pool_holdings_of(srv, &(struct ms_pool){.uuid = uuid, .ranks = {1, &rank}});
 
-	if (rec == NULL)
-		return -DER_NOMEM;
-	held = pool_holdings_of(srv, rec);
-	json_decref(rec);
 	if (held.used_nr > 0)
 		return -DER_BUSY;
 	return held.unknown_nr > 0 ? -DER_UNREACH : 0;
@@ -173,7 +127,7 @@ shards_destroy(struct server *srv, const char *uuid, uint32_t rank)
 	int                   rc;
 
 	pthread_mutex_lock(&srv->lock);
-	eng = pool_is_left(srv, uuid) && server_db_pool(srv->db, uuid) == NULL ? server_any_engine(srv) : NULL;
+	eng = ms_db_left(srv->db->now, uuid) != NULL && ms_db_pool(srv->db->now, uuid) == NULL ? server_any_engine(srv) : NULL;
 	pthread_mutex_unlock(&srv->lock);
 	if (eng == NULL)
 		return -DER_AGAIN;
@@ -190,18 +144,18 @@ shards_destroy(struct server *srv, const char *uuid, uint32_t rank)
 }
 
 static void
-clean_rank(struct server *srv, const json_t *left, uint32_t rank)
+clean_rank(struct server *srv, const struct ms_left *left, uint32_t rank)
 {
-	const char *uuid = db_str(left, "uuid"), *label = db_str(left, "label");
+	const char *uuid = left->uuid, *label = left->label;
 	bool        has_joined;
 	int         rc;
 
 	pthread_mutex_lock(&srv->lock);
-	has_joined = !srv->quit && strcmp(db_str(server_db_member(srv->db, rank), "state"), "joined") == 0;
+	has_joined = !srv->quit && ms_member_is(ms_db_member(srv->db->now, rank), MS_MEMBER_JOINED);
 	pthread_mutex_unlock(&srv->lock);
 	if (!has_joined)
 		return;
-	rc = json_is_true(json_object_get(left, "destroyed")) ? 0 : check_unused(srv, uuid, rank);
+	rc = left->destroyed ? 0 : check_unused(srv, uuid, rank);
 	if (rc == -DER_BUSY) {
 		left_done(srv, uuid, rank);
 		server_event(
@@ -245,10 +199,10 @@ service_ask(struct server *srv, const char *uuid)
 
 /** The service is the last part to be created. Silence proves nothing: a rank must show that it lacks its part. */
 static enum creation
-creation_judge(struct server *srv, const json_t *rec)
+creation_judge(struct server *srv, const struct ms_pool *rec)
 {
 	struct pool_holdings held = pool_holdings_of(srv, rec);
-	int                  rc = held.voter_nr > 0 && held.used_nr == 0 ? service_ask(srv, db_str(rec, "uuid")) : -DER_NONEXIST;
+	int                  rc = held.voter_nr > 0 && held.used_nr == 0 ? service_ask(srv, rec->uuid) : -DER_NONEXIST;
 
 	if (held.used_nr > 0 || rc == 0)
 		return CREATION_COMPLETE;
@@ -256,30 +210,37 @@ creation_judge(struct server *srv, const json_t *rec)
 }
 
 /** Returns the record of a creation for which no request is running. With the lock. */
-static json_t *
+static const struct ms_pool *
 abandoned_record(struct server *srv, const char *uuid)
 {
-	json_t *rec = server_db_pool(srv->db, uuid);
+	const struct ms_pool *rec = ms_db_pool(srv->db->now, uuid);
 
-	return strcmp(db_str(rec, "state"), "creating") == 0 && json_object_get(srv->creations, uuid) == NULL ? rec : NULL;
+	return rec != NULL && rec->state == MS_POOL_CREATING && json_object_get(srv->creations, uuid) == NULL ? rec : NULL;
 }
 
+static int
+mark_ready(struct ms_db *draft, void *uuid, struct answer *a)
+{
+	struct ms_pool *pool = ms_db_edit(draft, ms_db_pool(draft, uuid));
+
+	pool->state = MS_POOL_READY;
+	return 0;
+}
+
+/** After a failure, the clean-up runs again when the database can be written. */
 static void
 creation_end(struct server *srv, const char *uuid, enum creation creation)
 {
-	json_t *rec;
+	const struct ms_pool *rec;
 
 	pthread_mutex_lock(&srv->lock);
 	rec = abandoned_record(srv, uuid);
 	if (rec != NULL && creation == CREATION_COMPLETE) {
-		server_say("the creation of pool %s was not recorded, but the pool is complete: it is kept", db_str(rec, "label"));
-		json_object_set_new(rec, "state", json_string("ready"));
-		server_known_save(srv);
-		server_known_tell(srv);
+		server_say("the creation of pool %s was not recorded, but the pool is complete: it is kept", rec->label);
+		(void)!server_change_locked(srv, mark_ready, (char *)uuid, NULL);
 	} else if (rec != NULL && creation == CREATION_INCOMPLETE) {
-		server_say("the creation of pool %s did not finish: removing the incomplete pool", db_str(rec, "label"));
-		if (record_drop(srv, uuid, json_object_get(rec, "ranks"), false) != 0)
-			server_known_save(srv); /* The clean-up runs again when a save has succeeded. */
+		server_say("the creation of pool %s did not finish: removing the incomplete pool", rec->label);
+		(void)!server_change_locked(srv, record_drop, &(struct ms_left){.uuid = uuid, .ranks = rec->ranks}, NULL);
 	}
 	pthread_mutex_unlock(&srv->lock);
 }
@@ -287,33 +248,29 @@ creation_end(struct server *srv, const char *uuid, enum creation creation)
 void
 pool_creation_settle(struct server *srv, const char *uuid)
 {
-	json_t *rec;
+	const struct ms_db   *db;
+	const struct ms_pool *rec;
 
 	pthread_mutex_lock(&srv->lock);
-	rec = srv->quit ? NULL : json_deep_copy(abandoned_record(srv, uuid));
+	db = ms_db_hold(srv->db->now);
+	rec = srv->quit ? NULL : abandoned_record(srv, uuid);
 	pthread_mutex_unlock(&srv->lock);
 	if (rec != NULL)
 		creation_end(srv, uuid, creation_judge(srv, rec));
-	json_decref(rec);
+	ms_db_release(db);
 }
 
 void
 server_pool_clean(struct server *srv)
 {
-	json_t *all, *rec, *rank;
-	size_t  i, k;
+	const struct ms_db *db = server_db_get(srv);
 
-	pthread_mutex_lock(&srv->lock);
-	all = json_deep_copy(server_db_pools(srv->db));
-	pthread_mutex_unlock(&srv->lock);
-	json_array_foreach(all, i, rec)
-		pool_creation_settle(srv, db_str(rec, "uuid"));
-	json_decref(all);
-	pthread_mutex_lock(&srv->lock);
-	all = json_deep_copy(left_list(srv));
-	pthread_mutex_unlock(&srv->lock);
-	json_array_foreach(all, i, rec)
-		json_array_foreach(json_object_get(rec, "ranks"), k, rank)
-			clean_rank(srv, rec, (uint32_t)json_integer_value(rank));
-	json_decref(all);
+	MS_EACH(pool, db->pools)
+		pool_creation_settle(srv, pool->uuid);
+	ms_db_release(db);
+	db = server_db_get(srv);
+	MS_EACH(left, db->left)
+		MS_EACH(rank, left->ranks)
+			clean_rank(srv, left, *rank);
+	ms_db_release(db);
 }

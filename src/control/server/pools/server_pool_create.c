@@ -13,7 +13,7 @@
 #include "base/crc32c.h"
 #include "cli/cli_text.h"
 #include "control/common/ctl_acl.h"
-#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_change.h"
 #include "control/server/sysdb/server_events.h"
 #include "control/server/pools/server_known.h"
 #include "control/server/sysdb/server_lead.h"
@@ -42,13 +42,13 @@ choose_ranks(struct server *srv, const json_t *req, struct create *c, struct ans
 {
 	struct rank_array joined = {0};
 	uint64_t          num = db_int(req, "num_ranks");
-	json_t           *m;
-	size_t            i, k;
+	const struct ms_member *m;
+	size_t                  i, k;
 
 	pthread_mutex_lock(&srv->lock);
-	for (i = 0; i < 65536 && joined.n < json_array_size(server_db_members(srv->db)) && joined.n < RANKS_MAX; i++) {
-		m = server_db_member(srv->db, (uint32_t)i);
-		if (m != NULL && strcmp(db_str(m, "state"), "joined") == 0 && !server_is_silent(srv, db_str(m, "addr")))
+	for (i = 0; i < 65536 && joined.n < srv->db->now->members.n && joined.n < RANKS_MAX; i++) {
+		m = ms_db_member(srv->db->now, (uint32_t)i);
+		if (m != NULL && m->state == MS_MEMBER_JOINED && !server_is_silent(srv, m->addr))
 			joined.v[joined.n++] = (uint32_t)i;
 	}
 	pthread_mutex_unlock(&srv->lock);
@@ -82,30 +82,28 @@ is_in(const struct rank_array *ranks, uint32_t rank)
 
 /** Members that fail together, as far as one knows: of one fault path, or else of one server. */
 static bool
-share_node(const json_t *a, const json_t *b)
+share_node(const struct ms_member *a, const struct ms_member *b)
 {
-	const char *path = db_str(a, "fault_domain"), *other = db_str(b, "fault_domain");
-
-	return strcmp(path, other) == 0 && (path[0] != '\0' || strcmp(db_str(a, "addr"), db_str(b, "addr")) == 0);
+	return strcmp(a->fault_domain, b->fault_domain) == 0 && (a->fault_domain[0] != '\0' || strcmp(a->addr, b->addr) == 0);
 }
 
 uint32_t
 pool_node_of(struct server *srv, uint32_t rank)
 {
-	json_t  *self = server_db_member(srv->db, rank), *m;
+	const struct ms_member *self = ms_db_member(srv->db->now, rank);
 	uint32_t node = rank;
-	size_t   i;
 
-	json_array_foreach(server_db_members(srv->db), i, m)
-		if (share_node(self, m))
-			node = MIN_OF(node, (uint32_t)db_int(m, "rank"));
+	MS_EACH(m, srv->db->now->members)
+		if (self != NULL && share_node(self, m))
+			node = MIN_OF(node, m->rank);
 	return node;
 }
 
 uint32_t
 pool_group_of(struct server *srv, uint32_t rank)
 {
-	const char *path = db_str(server_db_member(srv->db, rank), "fault_domain"), *node = strrchr(path, '/');
+	const struct ms_member *member = ms_db_member(srv->db->now, rank);
+	const char             *path = member != NULL ? member->fault_domain : "", *node = strrchr(path, '/');
 
 	return node == NULL ? 0 : d_crc32c(0, path, (size_t)(node - path));
 }
@@ -177,7 +175,7 @@ hosts_of(struct server *srv, const struct rank_array *ranks)
 
 	pthread_mutex_lock(&srv->lock);
 	for (i = 0; i < ranks->n; i++)
-		json_object_set_new(hosts, db_str(server_db_member(srv->db, ranks->v[i]), "addr"), json_true());
+		json_object_set_new(hosts, ms_db_addr_of(srv->db->now, ranks->v[i]), json_true());
 	pthread_mutex_unlock(&srv->lock);
 	return hosts;
 }
@@ -314,13 +312,8 @@ create_free(struct create *c)
 static int
 check_uuid_is_new(struct server *srv, const struct create *c, struct answer *a)
 {
-	json_t              *rec = json_pack("{s:s, s:o}", "uuid", c->uuid, "ranks", pool_ranks_json(c->ranks.v, c->ranks.n));
-	struct pool_holdings held;
+	struct pool_holdings held = pool_holdings_of(srv, &(struct ms_pool){.uuid = c->uuid, .ranks = pool_ranks_view(&c->ranks)});
 
-	if (rec == NULL)
-		return -DER_NOMEM;
-	held = pool_holdings_of(srv, rec);
-	json_decref(rec);
 	if (held.shard_nr > 0)
 		return answer_fail(a, -DER_EXIST,
 				   "%zu ranks have shards of a pool %s already: choose another UUID, or run `dmg check`",
@@ -376,46 +369,56 @@ create_fill(struct server *srv, const json_t *req, struct create *c, struct answ
 	return put_acl(json_object_get(req, "acl"), c, a);
 }
 
-/** Record the pool as being created; refuses a label or UUID that is taken. */
 static int
-create_record(struct server *srv, const struct create *c, struct answer *a)
+add_record(struct ms_db *draft, void *arg, struct answer *a)
 {
-	json_t *pools;
-	int     rc;
+	const struct create  *c = arg;
+	const struct ms_pool *namesake = ms_db_pool(draft, c->msg.label);
 
-	pthread_mutex_lock(&srv->lock);
-	pools = server_db_pools(srv->db);
-	if (strcmp(db_str(server_db_pool(srv->db, c->msg.label), "state"), "creating") == 0) {
-		pthread_mutex_unlock(&srv->lock);
+	if (namesake != NULL && namesake->state == MS_POOL_CREATING)
 		return answer_fail(
 			a, -DER_EXIST,
 			"pool %s exists already, but its creation has not ended. If that creation was interrupted, start "
 			"the pool's ranks, or run `dmg pool destroy --force`",
 			c->msg.label);
-	}
-	if (server_db_pool(srv->db, c->msg.label) != NULL || server_db_pool(srv->db, c->uuid) != NULL) {
-		pthread_mutex_unlock(&srv->lock);
+	if (namesake != NULL || ms_db_pool(draft, c->uuid) != NULL)
 		return answer_fail(a, -DER_EXIST, "pool %s exists already", c->msg.label);
-	}
-	if (pool_is_left(srv, c->uuid)) {
-		pthread_mutex_unlock(&srv->lock);
+	if (ms_db_left(draft, c->uuid) != NULL)
 		return answer_fail(a, -DER_EXIST,
 				   "a rank that is not running still has shards of an old pool %s: choose another UUID", c->uuid);
-	}
-	json_array_append_new(pools, json_pack("{s:s, s:s, s:s, s:o, s:o, s:[I, I]}", "uuid", c->uuid, "label", c->msg.label,
-					       "state", "creating", "ranks", pool_ranks_json(c->ranks.v, c->ranks.n), "svc_reps",
-					       pool_ranks_json(c->svc.v, c->svc.n), "tier_bytes", (json_int_t)c->msg.meta_bytes,
-					       (json_int_t)c->msg.data_bytes));
+	MS_ADD(draft, pools, .uuid = c->uuid, .label = c->msg.label, .state = MS_POOL_CREATING, .ranks = pool_ranks_view(&c->ranks),
+	       .svc_reps = pool_ranks_view(&c->svc), .bytes = {c->msg.meta_bytes, c->msg.data_bytes});
+	return 0;
+}
+
+/** Record the pool as being created; refuses a label or UUID that is taken. */
+static int
+create_record(struct server *srv, struct create *c, struct answer *a)
+{
+	int rc;
+
+	pthread_mutex_lock(&srv->lock);
 	if (srv->creations == NULL)
 		srv->creations = json_object();
-	rc = json_object_set_new(srv->creations, c->uuid, json_true()) == 0 ? server_db_save(srv->db) : -DER_NOMEM;
-	if (rc != 0) {
-		json_object_del(srv->creations, c->uuid);
-		json_array_remove(pools, json_array_size(pools) - 1);
-		answer_fail(a, rc, "the system database cannot be written: %s", d_errdesc(rc));
-	}
+	rc = server_change_locked(srv, add_record, c, a);
+	if (rc == 0 && json_object_set_new(srv->creations, c->uuid, json_true()) != 0)
+		rc = -DER_NOMEM;
 	pthread_mutex_unlock(&srv->lock);
 	return rc;
+}
+
+static int
+confirm_record(struct ms_db *draft, void *arg, struct answer *a)
+{
+	const struct ms_pool *made = arg;
+	struct ms_pool       *pool = ms_db_edit(draft, ms_db_pool(draft, made->uuid));
+
+	if (pool == NULL)
+		return -DER_NOTLEADER;
+	pool->state = MS_POOL_READY;
+	pool->svc_reps = made->svc_reps;
+	pool->bytes = made->bytes;
+	return 0;
 }
 
 /** Takes back a pool whose creation cannot be recorded. Its service refuses if a client has found the pool and uses it. */
@@ -431,7 +434,7 @@ create_take_back(struct server *srv, const struct create *c)
 	json_decref(req);
 }
 
-/** Errors: NOTLEADER the next leader settles the creation | those of server_db_save() */
+/** Errors: NOTLEADER the next leader settles the creation | those of server_db_change() */
 static int
 create_done(struct server *srv, const struct create *c, const Mgmt__PoolCreateResp *resp, struct answer *a)
 {
@@ -439,21 +442,9 @@ create_done(struct server *srv, const struct create *c, const Mgmt__PoolCreateRe
 	size_t          svc_nr = resp->n_svc_reps ? resp->n_svc_reps : c->svc.n;
 	uint64_t        meta = resp->meta_bytes ? resp->meta_bytes : c->msg.meta_bytes;
 	uint64_t        data = resp->data_bytes ? resp->data_bytes : c->msg.data_bytes;
-	json_t         *p;
-	int             rc = -DER_NOTLEADER;
+	struct ms_pool  made = {.uuid = c->uuid, .svc_reps = {svc_nr, svc}, .bytes = {meta, data}};
+	int             rc = server_change(srv, confirm_record, &made, a);
 
-	pthread_mutex_lock(&srv->lock);
-	p = server_db_pool(srv->db, c->uuid);
-	if (p != NULL) {
-		json_object_set_new(p, "state", json_string("ready"));
-		json_object_set_new(p, "svc_reps", pool_ranks_json(svc, svc_nr));
-		json_object_set_new(p, "tier_bytes", json_pack("[I, I]", (json_int_t)meta, (json_int_t)data));
-		rc = server_db_save(srv->db);
-		if (rc != 0)
-			json_object_set_new(p, "state", json_string("creating"));
-		server_known_tell(srv);
-	}
-	pthread_mutex_unlock(&srv->lock);
 	if (rc == -DER_NOTLEADER)
 		return answer_fail(a, rc,
 				   "pool %s: the leader of the management service changed; create the pool again unless `dmg pool "

@@ -18,15 +18,9 @@ struct parts {
 
 /** The system does not expect it back. NULL: there is no such rank any more. */
 static bool
-is_given_up(const json_t *member)
+is_given_up(const struct ms_member *member)
 {
-	static const char *const states[] = {"excluded", "adminexcluded", "dead"};
-	size_t                   i;
-
-	for (i = 0; i < ARRAY_NR(states); i++)
-		if (strcmp(db_str(member, "state"), states[i]) == 0)
-			return true;
-	return member == NULL;
+	return member == NULL || member->state == MS_MEMBER_EXCLUDED || member->state == MS_MEMBER_BARRED;
 }
 
 /** Ranks that do not run are skipped if they are given up, or by force. */
@@ -34,15 +28,15 @@ static int
 choose_parts(struct server *srv, const struct pool_call *c, bool force, struct parts *p, struct answer *a)
 {
 	struct rank_array all;
-	const json_t     *m;
+	const struct ms_member *m;
 	size_t            i;
 	int               rc = 0;
 
-	pool_ranks_read(json_object_get(c->rec, "ranks"), &all);
+	pool_ranks_copy(c->rec->ranks, &all);
 	pthread_mutex_lock(&srv->lock);
 	for (i = 0; i < all.n && rc == 0; i++) {
-		m = server_db_member(srv->db, all.v[i]);
-		if (server_member_serves(m))
+		m = ms_db_member(srv->db->now, all.v[i]);
+		if (ms_member_serves(m))
 			p->ranks.v[p->ranks.n++] = all.v[i];
 		else if (force || is_given_up(m))
 			p->skipped.v[p->skipped.n++] = all.v[i];
@@ -50,10 +44,10 @@ choose_parts(struct server *srv, const struct pool_call *c, bool force, struct p
 			rc = answer_fail(a, -DER_UNREACH,
 					 "pool %s: rank %u at %s is not running (%s): start it with `dmg system start --ranks %u`, "
 					 "or use --force to destroy the pool without it",
-					 db_str(c->rec, "label"), all.v[i], db_str(m, "addr"), db_str(m, "state"), all.v[i]);
+					 c->rec->label, all.v[i], m->addr, ms_member_state_name(m->state), all.v[i]);
 	}
 	for (i = 0; i < c->svc.n; i++)
-		if (server_member_serves(server_db_member(srv->db, c->svc.v[i])))
+		if (ms_member_serves(ms_db_member(srv->db->now, c->svc.v[i])))
 			p->svc.v[p->svc.n++] = c->svc.v[i];
 	pthread_mutex_unlock(&srv->lock);
 	return rc;
@@ -73,7 +67,7 @@ check_service(const struct pool_call *c, bool force, struct parts *p, struct ans
 	return answer_fail(a, -DER_UNREACH,
 			   "pool %s: %zu of %zu replicas of its service are not running, so it is unknown whether the pool is in "
 			   "use; --force destroys it anyway, with its containers",
-			   db_str(c->rec, "label"), c->svc.n - living, c->svc.n);
+			   c->rec->label, c->svc.n - living, c->svc.n);
 }
 
 /** A service that has lost its replicas does not object to the destruction, so the shards must show that the pool is empty. */
@@ -88,7 +82,7 @@ check_lost_service(struct server *srv, const struct pool_call *c, struct answer 
 		a, -DER_BUSY,
 		"pool %s has containers on %zu ranks, and its service lacks replicas: `dmg pool recover-service` may save "
 		"the pool, and --recursive destroys it with its containers",
-		db_str(c->rec, "label"), held.used_nr);
+		c->rec->label, held.used_nr);
 }
 
 /** Tell the engines, and remember whom they missed. */
@@ -100,7 +94,7 @@ destroy(struct server *srv, const json_t *req, struct pool_call *c, struct parts
 	size_t                       i;
 	int                          rc;
 
-	msg.uuid = (char *)db_str(c->rec, "uuid");
+	msg.uuid = (char *)c->rec->uuid;
 	msg.n_svc_ranks = p->svc.n;
 	msg.svc_ranks = p->svc.v;
 	msg.n_ranks = p->ranks.n;
@@ -109,11 +103,11 @@ destroy(struct server *srv, const json_t *req, struct pool_call *c, struct parts
 	msg.recursive = json_is_true(json_object_get(req, "recursive"));
 	rc = pool_call_send(c, DRPC_METHOD_MGMT_POOL_DESTROY, &msg.base, &mgmt__pool_destroy_resp__descriptor, a);
 	if (rc == -DER_BUSY && msg.force && msg.recursive)
-		answer_fail(a, rc, "pool %s: an engine is still working on the pool; destroy it again", db_str(c->rec, "label"));
+		answer_fail(a, rc, "pool %s: an engine is still working on the pool; destroy it again", c->rec->label);
 	else if (rc == -DER_BUSY)
 		answer_fail(a, rc,
 			    "pool %s is in use: it has open handles (--force overrides) or containers (--recursive overrides)",
-			    db_str(c->rec, "label"));
+			    c->rec->label);
 	if (rc != 0)
 		return rc;
 	resp = (const Mgmt__PoolDestroyResp *)c->resp;
@@ -122,12 +116,12 @@ destroy(struct server *srv, const json_t *req, struct pool_call *c, struct parts
 	rc = pool_forget(srv, msg.uuid, &p->skipped);
 	if (rc == -DER_NOTLEADER)
 		return answer_fail(a, rc, "pool %s: the leader of the management service changed; destroy the pool again",
-				   db_str(c->rec, "label"));
+				   c->rec->label);
 	if (rc != 0)
 		return answer_fail(a, rc,
 				   "pool %s: its data is destroyed, but the system database cannot be written: %s; check the disk "
 				   "under control_metadata, and destroy the pool again",
-				   db_str(c->rec, "label"), d_errdesc(rc));
+				   c->rec->label, d_errdesc(rc));
 	a->response = json_pack("{s:o}", "skipped_ranks", pool_ranks_json(p->skipped.v, p->skipped.n));
 	return 0;
 }
@@ -150,8 +144,8 @@ method_pool_destroy(struct server *srv, json_t *req, struct answer *a)
 	if (rc == 0)
 		rc = destroy(srv, req, &c, &p, a);
 	if (rc == 0)
-		server_event(srv, &(struct server_event){"pool_destroyed", SEVERITY_NOTICE, .pool = db_str(c.rec, "uuid")},
-			     "pool %s was destroyed", db_str(c.rec, "label"));
+		server_event(srv, &(struct server_event){"pool_destroyed", SEVERITY_NOTICE, .pool = c.rec->uuid},
+			     "pool %s was destroyed", c.rec->label);
 	pool_call_end(&c);
 	return rc;
 }

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "cli/cli_text.h"
-#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_change.h"
 #include "control/server/sysdb/server_events.h"
 #include "control/server/pools/server_pool_call.h"
 #include "drpc/drpc_modules.h"
@@ -102,7 +102,7 @@ method_rank_grow(struct server *srv, json_t *req, struct answer *a)
 
 struct pool_growth {
 	struct server    *srv;
-	json_t           *rec;
+	const struct ms_pool *rec;
 	struct rank_array ranks;
 	uint64_t          meta_bytes, data_bytes; /**< of each rank */
 };
@@ -110,9 +110,7 @@ struct pool_growth {
 static int
 choose_sizes(struct pool_growth *growth, const json_t *req, struct answer *a)
 {
-	const json_t *tiers = json_object_get(growth->rec, "tier_bytes");
-	uint64_t      meta = (uint64_t)json_integer_value(json_array_get(tiers, 0));
-	uint64_t      data = (uint64_t)json_integer_value(json_array_get(tiers, 1));
+	uint64_t      meta = growth->rec->bytes.meta, data = growth->rec->bytes.data;
 	uint64_t      total = db_int(req, "total_bytes") / MAX_OF(growth->ranks.n, (size_t)1);
 	bool          has_total = json_object_get(req, "total_bytes") != NULL;
 	char          texts[3][32];
@@ -128,10 +126,10 @@ choose_sizes(struct pool_growth *growth, const json_t *req, struct answer *a)
 		growth->meta_bytes = total - growth->data_bytes;
 	}
 	if ((has_total && total < meta + data) || growth->meta_bytes < meta || growth->data_bytes < data)
-		return answer_fail(
-			a, -DER_INVAL, "a pool cannot shrink: %s has %s, with %s of metadata and %s of data on each rank",
-			db_str(growth->rec, "label"), text_bytes((meta + data) * growth->ranks.n, texts[0], sizeof(texts[0])),
-			text_bytes(meta, texts[1], sizeof(texts[1])), text_bytes(data, texts[2], sizeof(texts[2])));
+		return answer_fail(a, -DER_INVAL,
+				   "a pool cannot shrink: %s has %s, with %s of metadata and %s of data on each rank",
+				   growth->rec->label, text_bytes((meta + data) * growth->ranks.n, texts[0], sizeof(texts[0])),
+				   text_bytes(meta, texts[1], sizeof(texts[1])), text_bytes(data, texts[2], sizeof(texts[2])));
 	return 0;
 }
 
@@ -142,12 +140,12 @@ ask_rank(const struct pool_growth *growth, uint32_t rank, bool restart, bool *re
 	struct server *srv = growth->srv;
 	char           addr[300];
 	json_t *req = json_pack("{s:I, s:I, s:s, s:I, s:I, s:b}", "rank", (json_int_t)rank, "rank_nr", (json_int_t)growth->ranks.n,
-				"uuid", db_str(growth->rec, "uuid"), "meta_bytes", (json_int_t)growth->meta_bytes, "data_bytes",
+				"uuid", growth->rec->uuid, "meta_bytes", (json_int_t)growth->meta_bytes, "data_bytes",
 				(json_int_t)growth->data_bytes, "restart", restart);
 	int     rc;
 
 	pthread_mutex_lock(&srv->lock);
-	snprintf(addr, sizeof(addr), "%s", db_str(server_db_member(srv->db, rank), "addr"));
+	snprintf(addr, sizeof(addr), "%s", ms_db_addr_of(srv->db->now, rank));
 	pthread_mutex_unlock(&srv->lock);
 	rc = server_host_call(srv, addr, "host/pool-grow", req, a);
 	*ret_grown = json_is_true(json_object_get(a->response, "grown"));
@@ -161,10 +159,10 @@ ask_rank(const struct pool_growth *growth, uint32_t rank, bool restart, bool *re
 
 /** Errors: INPROGRESS the pool lacks replicas or is copying data */
 static int
-check_calm(struct server *srv, const json_t *pool, struct answer *a)
+check_calm(struct server *srv, const struct ms_pool *pool, struct answer *a)
 {
 	struct answer query = {0};
-	json_t       *req = json_pack("{s:s, s:b}", "id", db_str(pool, "uuid"), "health_only", 1);
+	json_t       *req = json_pack("{s:s, s:b}", "id", pool->uuid, "health_only", 1);
 	bool          is_calm = method_pool_query(srv, req, &query) == 0 && strcmp(db_str(query.response, "state"), "Ready") == 0 &&
 		       strcmp(db_str(json_object_get(query.response, "rebuild"), "next"), "nothing") == 0;
 
@@ -174,42 +172,44 @@ check_calm(struct server *srv, const json_t *pool, struct answer *a)
 		       : answer_fail(a, -DER_INPROGRESS,
 				     "pool %s is degraded or is copying data; if a drain lacks space, cancel it with `dmg pool "
 				     "reintegrate`",
-				     db_str(pool, "label"));
+				     pool->label);
 }
 
 /** A restart counts as a failure for every pool on the rank, so none of them may have another one. */
 static int
 check_pools_of(struct server *srv, uint32_t rank, struct answer *a)
 {
-	json_t *pools, *pool, *member;
-	size_t  i, k;
-	int     rc;
+	const struct ms_db *db = server_db_get(srv);
+	int                 rc = 0;
 
-	pthread_mutex_lock(&srv->lock);
-	pools = json_deep_copy(server_db_pools(srv->db));
-	pthread_mutex_unlock(&srv->lock);
-	rc = pools != NULL ? 0 : -DER_NOMEM;
-	json_array_foreach(pools, i, pool)
-		json_array_foreach(json_object_get(pool, "ranks"), k, member)
-			if (rc == 0 && json_integer_value(member) == rank)
-				rc = check_calm(srv, pool, a);
-	json_decref(pools);
+	MS_EACH(pool, db->pools)
+		if (rc == 0 && ms_ranks_have(pool->ranks, rank))
+			rc = check_calm(srv, pool, a);
+	ms_db_release(db);
 	return rc;
+}
+
+static int
+store_sizes(struct ms_db *draft, void *arg, struct answer *a)
+{
+	const struct pool_growth *growth = arg;
+	struct ms_pool           *pool = ms_db_edit(draft, ms_db_pool(draft, growth->rec->uuid));
+
+	if (pool == NULL)
+		return answer_fail(a, -DER_NONEXIST, "pool %s was destroyed meanwhile", growth->rec->label);
+	pool->bytes = (struct ms_pool_bytes){growth->meta_bytes, growth->data_bytes};
+	return 0;
 }
 
 static int
 record_sizes(const struct pool_growth *growth, struct answer *a)
 {
 	struct server *srv = growth->srv;
-	const char    *uuid = db_str(growth->rec, "uuid");
+	const char    *uuid = growth->rec->uuid;
 	char           text[32];
 	int            rc;
 
-	pthread_mutex_lock(&srv->lock);
-	json_object_set_new(server_db_pool(srv->db, uuid), "tier_bytes",
-			    json_pack("[I, I]", (json_int_t)growth->meta_bytes, (json_int_t)growth->data_bytes));
-	rc = server_ms_save(srv, a);
-	pthread_mutex_unlock(&srv->lock);
+	rc = server_change(srv, store_sizes, (void *)growth, a);
 	if (rc == 0)
 		server_event(srv, &(struct server_event){"pool_grown", SEVERITY_NOTICE, .state_change = true, .pool = uuid},
 			     "the pool has grown to %s",
@@ -242,12 +242,15 @@ advance_growth(const struct pool_growth *growth, struct answer *a)
 int
 method_pool_grow(struct server *srv, json_t *req, struct answer *a)
 {
-	struct pool_growth growth = {.srv = srv, .rec = pool_record(srv, req, a)};
+	const struct ms_db *db = server_db_get(srv);
+	struct pool_growth  growth = {.srv = srv, .rec = pool_record(db, req, a)};
 	int                rc;
 
-	if (growth.rec == NULL)
+	if (growth.rec == NULL) {
+		ms_db_release(db);
 		return a->status;
-	pool_ranks_read(json_object_get(growth.rec, "ranks"), &growth.ranks);
+	}
+	pool_ranks_copy(growth.rec->ranks, &growth.ranks);
 	rc = choose_sizes(&growth, req, a);
 	if (rc == 0 && __atomic_exchange_n(&srv->growing, true, __ATOMIC_ACQUIRE)) {
 		rc = answer_fail(a, -DER_INPROGRESS, "another request is growing a pool");
@@ -260,6 +263,6 @@ method_pool_grow(struct server *srv, json_t *req, struct answer *a)
 					(json_int_t)growth.data_bytes, "waits_for", rc == 0 ? "" : a->error);
 		rc = 0;
 	}
-	json_decref(growth.rec);
+	ms_db_release(db);
 	return rc;
 }

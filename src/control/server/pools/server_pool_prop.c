@@ -7,7 +7,7 @@
 #include "base/prop_table.h"
 #include "cli/cli_text.h"
 #include "control/common/ctl_acl.h"
-#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_change.h"
 #include "control/server/pools/server_known.h"
 #include "control/server/pools/server_pool_call.h"
 #include "drpc/drpc_modules.h"
@@ -126,7 +126,7 @@ method_pool_get_prop(struct server *srv, json_t *req, struct answer *a)
 		numbers[msg.n_numbers++] = d->type;
 	}
 	msg.numbers = numbers;
-	msg.uuid = (char *)db_str(c.rec, "uuid");
+	msg.uuid = (char *)c.rec->uuid;
 	msg.n_svc_ranks = c.svc.n;
 	msg.svc_ranks = c.svc.v;
 	rc = pool_call_send(&c, DRPC_METHOD_MGMT_POOL_GET_PROP, &msg.base, &mgmt__pool_get_prop_resp__descriptor, a);
@@ -142,14 +142,18 @@ method_pool_get_prop(struct server *srv, json_t *req, struct answer *a)
 }
 
 static int
-label_check(struct server *srv, const char *uuid, const char *label, struct answer *a)
+store_label(struct ms_db *draft, void *arg, struct answer *a)
 {
-	const json_t *other = server_db_pool(srv->db, label);
+	const struct ms_pool *wanted = arg, *other = ms_db_pool(draft, wanted->label);
+	struct ms_pool       *pool = ms_db_edit(draft, ms_db_pool(draft, wanted->uuid));
 
-	if (!text_is_label(label))
-		return answer_fail(a, -DER_INVAL, "'%s' is not a valid label", label);
-	if (other != NULL && strcmp(db_str(other, "uuid"), uuid) != 0)
-		return answer_fail(a, -DER_EXIST, "label %s is taken", label);
+	if (pool == NULL)
+		return -DER_NONEXIST;
+	if (!text_is_label(wanted->label))
+		return answer_fail(a, -DER_INVAL, "'%s' is not a valid label", wanted->label);
+	if (other != NULL && other != pool)
+		return answer_fail(a, -DER_EXIST, "label %s is taken", wanted->label);
+	pool->label = wanted->label;
 	return 0;
 }
 
@@ -157,26 +161,7 @@ label_check(struct server *srv, const char *uuid, const char *label, struct answ
 static int
 relabel(struct server *srv, const char *uuid, const char *label, struct answer *a)
 {
-	json_t *rec, *old;
-	int     rc;
-
-	pthread_mutex_lock(&srv->lock);
-	rec = server_db_pool(srv->db, uuid);
-	rc = rec == NULL ? -DER_NONEXIST : label_check(srv, uuid, label, a);
-	if (rc == 0) {
-		old = json_incref(json_object_get(rec, "label"));
-		json_object_set_new(rec, "label", json_string(label));
-		rc = server_db_save(srv->db);
-		if (rc != 0) {
-			json_object_set(rec, "label", old);
-			answer_fail(a, rc, "the system database cannot be written: %s; the label stays %s", d_errdesc(rc),
-				    json_string_value(old));
-		}
-		json_decref(old);
-		server_known_tell(srv);
-	}
-	pthread_mutex_unlock(&srv->lock);
-	return rc;
+	return server_change(srv, store_label, &(struct ms_pool){.uuid = uuid, .label = label}, a);
 }
 
 static const char *
@@ -195,7 +180,7 @@ static int
 set_props(struct server *srv, struct pool_call *c, struct pool_props *props, struct answer *a)
 {
 	Mgmt__PoolSetPropReq msg = MGMT__POOL_SET_PROP_REQ__INIT;
-	const char          *uuid = db_str(c->rec, "uuid"), *label = wanted_label(props);
+	const char          *uuid = c->rec->uuid, *label = wanted_label(props);
 	struct answer        back = {0};
 	int                  rc = label != NULL ? relabel(srv, uuid, label, a) : 0;
 
@@ -207,7 +192,7 @@ set_props(struct server *srv, struct pool_call *c, struct pool_props *props, str
 	msg.n_svc_ranks = c->svc.n;
 	msg.svc_ranks = c->svc.v;
 	rc = pool_call_send(c, DRPC_METHOD_MGMT_POOL_SET_PROP, &msg.base, &mgmt__daos_resp__descriptor, a);
-	if (rc != 0 && label != NULL && relabel(srv, uuid, db_str(c->rec, "label"), &back) != 0)
+	if (rc != 0 && label != NULL && relabel(srv, uuid, c->rec->label, &back) != 0)
 		server_say("pool %s: %s", uuid, back.error);
 	return rc;
 }
@@ -246,7 +231,7 @@ acl_call(struct server *srv, json_t *req, int method, const json_t *entries, str
 	msg.entries = (char **)ctl_acl_strings(entries);
 	msg.n_entries = json_array_size(entries);
 	msg.principal = (char *)db_str(req, "principal");
-	msg.uuid = (char *)db_str(c.rec, "uuid");
+	msg.uuid = (char *)c.rec->uuid;
 	msg.n_svc_ranks = c.svc.n;
 	msg.svc_ranks = c.svc.v;
 	rc = msg.entries != NULL ? pool_call_send(&c, method, &msg.base, &mgmt__acl_resp__descriptor, a) : -DER_NOMEM;
@@ -336,7 +321,7 @@ method_cont_set_owner(struct server *srv, json_t *req, struct answer *a)
 	rc = pool_call_begin(srv, req, &c, a);
 	if (rc != 0)
 		return rc;
-	msg.pool_uuid = (char *)db_str(c.rec, "uuid");
+	msg.pool_uuid = (char *)c.rec->uuid;
 	msg.cont = (char *)db_str(req, "cont");
 	msg.owner_user = (char *)db_str(req, "user");
 	msg.owner_group = (char *)db_str(req, "group");
@@ -344,7 +329,7 @@ method_cont_set_owner(struct server *srv, json_t *req, struct answer *a)
 	msg.svc_ranks = c.svc.v;
 	rc = pool_call_send(&c, DRPC_METHOD_MGMT_CONT_SET_OWNER, &msg.base, &mgmt__daos_resp__descriptor, a);
 	if (rc == -DER_NONEXIST)
-		answer_fail(a, rc, "container %s: no such container in pool %s", msg.cont, db_str(c.rec, "label"));
+		answer_fail(a, rc, "container %s: no such container in pool %s", msg.cont, c.rec->label);
 	pool_call_end(&c);
 	return rc;
 }
@@ -360,13 +345,13 @@ method_cont_unlock_history(struct server *srv, json_t *req, struct answer *a)
 	rc = pool_call_begin(srv, req, &c, a);
 	if (rc != 0)
 		return rc;
-	msg.pool_uuid = (char *)db_str(c.rec, "uuid");
+	msg.pool_uuid = (char *)c.rec->uuid;
 	msg.cont = (char *)db_str(req, "cont");
 	msg.n_svc_ranks = c.svc.n;
 	msg.svc_ranks = c.svc.v;
 	rc = pool_call_send(&c, DRPC_METHOD_MGMT_CONT_UNLOCK_HISTORY, &msg.base, &mgmt__daos_resp__descriptor, a);
 	if (rc == -DER_NONEXIST)
-		answer_fail(a, rc, "container %s: no such container in pool %s", msg.cont, db_str(c.rec, "label"));
+		answer_fail(a, rc, "container %s: no such container in pool %s", msg.cont, c.rec->label);
 	pool_call_end(&c);
 	return rc;
 }

@@ -5,7 +5,7 @@
 
 #include "cli/cli_text.h"
 #include "control/common/pool_print.h"
-#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_change.h"
 #include "control/server/host/server_notes.h"
 #include "control/server/pools/server_pool_call.h"
 #include "control/server/pools/server_pool_service.h"
@@ -66,7 +66,7 @@ add_progress(json_t *rebuild, const Mgmt__PoolQueryResp *r)
 }
 
 static json_t *
-query_json(const json_t *rec, const Mgmt__PoolQueryResp *r, bool health_only, bool show_enabled)
+query_json(const struct ms_pool *rec, const Mgmt__PoolQueryResp *r, bool health_only, bool show_enabled)
 {
 	static const char *const states[] = {"idle", "done", "busy"};
 	static const char *const data_states[] = {"available", "waiting", "lost"};
@@ -84,13 +84,13 @@ query_json(const json_t *rec, const Mgmt__PoolQueryResp *r, bool health_only, bo
 	}
 	doc = json_pack("{s:s, s:s, s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:o, s:{s:i, s:s, s:s, s:I, s:I, s:I, s:b}}",
 			"query_mask", health_only ? "rebuild" : "rebuild,space", "state", r->degraded ? "Degraded" : "Ready",
-			"uuid", db_str(rec, "uuid"), "label", db_str(rec, "label"), "total_targets", (json_int_t)r->total_targets,
-			"active_targets", (json_int_t)r->active_targets, "total_engines", (json_int_t)r->total_engines,
-			"disabled_targets", (json_int_t)r->disabled_targets, "version", (json_int_t)r->version, "svc_ldr",
-			(json_int_t)r->leader, "svc_reps", pool_ranks_json(r->svc_reps, r->n_svc_reps), "rebuild", "status",
-			(int)r->rebuild_status, "state", state, "derived_state",
-			pool_rebuild_derived_state(state, r->rebuild_status), "objects", (json_int_t)r->rebuild_objects, "records",
-			(json_int_t)r->rebuild_records, "total_objects", (json_int_t)r->rebuild_todo, "degraded", r->degraded);
+			"uuid", rec->uuid, "label", rec->label, "total_targets", (json_int_t)r->total_targets, "active_targets",
+			(json_int_t)r->active_targets, "total_engines", (json_int_t)r->total_engines, "disabled_targets",
+			(json_int_t)r->disabled_targets, "version", (json_int_t)r->version, "svc_ldr", (json_int_t)r->leader,
+			"svc_reps", pool_ranks_json(r->svc_reps, r->n_svc_reps), "rebuild", "status", (int)r->rebuild_status,
+			"state", state, "derived_state", pool_rebuild_derived_state(state, r->rebuild_status), "objects",
+			(json_int_t)r->rebuild_objects, "records", (json_int_t)r->rebuild_records, "total_objects",
+			(json_int_t)r->rebuild_todo, "degraded", r->degraded);
 	json_object_set_new(doc, "data_state", json_string(data_states[MIN_OF(r->verdict, ARRAY_NR(data_states) - 1)]));
 	json_object_set_new(doc, "rd_fac", json_integer(r->redun_fac));
 	json_object_set_new(doc, "svc_bytes", json_integer((json_int_t)r->svc_bytes));
@@ -122,7 +122,7 @@ pool_query_begin(struct server *srv, json_t *req, struct pool_call *call, struct
 
 	if (rc != 0)
 		return rc;
-	msg.uuid = (char *)db_str(call->rec, "uuid");
+	msg.uuid = (char *)call->rec->uuid;
 	msg.n_svc_ranks = call->svc.n;
 	msg.svc_ranks = call->svc.v;
 	msg.health_only = json_is_true(json_object_get(req, "health_only"));
@@ -149,26 +149,22 @@ method_pool_query(struct server *srv, json_t *req, struct answer *a)
 				 json_is_true(json_object_get(req, "show_enabled")));
 	pool_dead_ranks(srv, c.rec, resp->disabled_ranks, resp->n_disabled_ranks, &dead);
 	add_dead(a->response, &dead);
-	server_pool_add_survival(srv, db_str(c.rec, "uuid"), resp, a->response);
+	server_pool_add_survival(srv, c.rec->uuid, resp, a->response);
 	json_object_set_new(a->response, "notes",
-			    server_notes_pool(resp->outlook, db_str(c.rec, "label"), db_str(a->response, "dead_ranks")));
+			    server_notes_pool(resp->outlook, c.rec->label, db_str(a->response, "dead_ranks")));
 	pool_call_end(&c);
 	return 0;
 }
 
 /** A pool that did not answer, or was not asked: what the system database knows of it. */
 static json_t *
-unasked_json(struct server *srv, const json_t *rec, bool no_query, const char *error)
+unasked_json(struct server *srv, const struct ms_pool *rec, bool no_query, const char *error)
 {
 	bool              starting = !no_query && server_is_starting(srv);
-	const char       *state = strcmp(db_str(rec, "state"), "creating") == 0 ? "Creating"
-				  : no_query                                    ? "Ready"
-				  : starting                                    ? "Starting"
-										: "Unknown";
+	const char *state = rec->state == MS_POOL_CREATING ? "Creating" : no_query ? "Ready" : starting ? "Starting" : "Unknown";
 	struct rank_array dead;
-	json_t           *doc = json_pack("{s:s, s:s, s:s, s:O, s:s}",
-					  "uuid", db_str(rec, "uuid"), "label", db_str(rec, "label"), "state", state,
-					  "svc_reps", json_object_get(rec, "svc_reps"), "query_error", no_query ? "" : error);
+	json_t *doc = json_pack("{s:s, s:s, s:s, s:o, s:s}", "uuid", rec->uuid, "label", rec->label, "state", state, "svc_reps",
+				pool_ranks_json(rec->svc_reps.v, rec->svc_reps.n), "query_error", no_query ? "" : error);
 
 	pool_dead_ranks(srv, rec, NULL, 0, &dead);
 	json_object_set_new(doc, "dead_ranks", rank_set(dead.v, starting ? 0 : dead.n));
@@ -179,15 +175,12 @@ int
 method_pool_list(struct server *srv, json_t *req, struct answer *a)
 {
 	bool    no_query = json_is_true(json_object_get(req, "no_query"));
-	json_t *recs, *rec, *pools = json_array();
-	size_t  i;
+	const struct ms_db *db = server_db_get(srv);
+	json_t             *pools = json_array();
 
-	pthread_mutex_lock(&srv->lock);
-	recs = json_deep_copy(server_db_pools(srv->db));
-	pthread_mutex_unlock(&srv->lock);
-	json_array_foreach(recs, i, rec) {
+	MS_EACH(rec, db->pools) {
 		struct answer one = {0};
-		json_t       *ask = json_pack("{s:s}", "id", db_str(rec, "uuid"));
+		json_t       *ask = json_pack("{s:s}", "id", rec->uuid);
 		int           rc = no_query ? -DER_CANCELED : method_pool_query(srv, ask, &one);
 
 		json_decref(ask);
@@ -195,7 +188,7 @@ method_pool_list(struct server *srv, json_t *req, struct answer *a)
 			one.response = unasked_json(srv, rec, no_query, one.error);
 		json_array_append_new(pools, one.response);
 	}
-	json_decref(recs);
+	ms_db_release(db);
 	a->response = json_pack("{s:i, s:o}", "status", 0, "pools", pools);
 	return 0;
 }
@@ -222,7 +215,7 @@ method_pool_query_targets(struct server *srv, json_t *req, struct answer *a)
 	if (rc != 0)
 		return rc;
 	pool_ranks_read(json_object_get(req, "targets"), &targets);
-	msg.uuid = (char *)db_str(c.rec, "uuid");
+	msg.uuid = (char *)c.rec->uuid;
 	msg.n_svc_ranks = c.svc.n;
 	msg.svc_ranks = c.svc.v;
 	msg.rank = (uint32_t)db_int(req, "rank");

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "control/server/pools/server_arbiter.h"
-#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_change.h"
 #include "control/server/sysdb/server_events.h"
 #include "control/server/pools/server_known.h"
 #include "control/server/sysdb/server_lead.h"
@@ -40,30 +40,6 @@ await_database(struct server *srv, bool (*done)(struct server *srv, const char *
 	return is_done;
 }
 
-/** Makes @changed the content of the record @pool, durably. After an error the record is as before. With the lock. */
-static int
-save_record(struct server *srv, json_t *pool, json_t *changed, struct answer *a)
-{
-	json_t *before;
-	int     rc;
-
-	if (json_equal(pool, changed))
-		return 0;
-	before = json_copy(pool);
-	if (before == NULL)
-		return -DER_NOMEM;
-	json_object_update(pool, changed);
-	rc = server_ms_save(srv, a);
-	if (rc != 0) {
-		json_object_clear(pool);
-		json_object_update(pool, before);
-	} else if (arbiter_epoch(pool) != arbiter_epoch(before)) {
-		server_known_tell(srv);
-	}
-	json_decref(before);
-	return rc;
-}
-
 /* ---- claims ---- */
 
 void
@@ -90,6 +66,22 @@ server_claim_forward(struct server *srv, const Mgmt__PoolSvcClaimReq *msg, Mgmt_
 	json_decref(a.response);
 }
 
+struct decision {
+	const char                  *uuid;
+	const struct mgmt_svc_claim *claim;
+	int                          result;
+};
+
+static int
+decide_claim(struct ms_db *draft, void *arg, struct answer *a)
+{
+	struct decision *decision = arg;
+	struct ms_pool  *pool = ms_db_edit(draft, ms_db_pool(draft, decision->uuid));
+
+	decision->result = pool != NULL ? arbiter_decide(pool, draft, decision->claim) : -DER_NONEXIST;
+	return decision->result;
+}
+
 int
 method_pool_claim(struct server *srv, json_t *req, struct answer *a)
 {
@@ -104,49 +96,76 @@ method_pool_claim(struct server *srv, json_t *req, struct answer *a)
 				       .settled = json_is_true(json_object_get(req, "settled")),
 				       .leader_lost = json_is_true(json_object_get(req, "leader_lost")),
 				       .silent_s = (uint32_t)db_int(req, "silent_s")};
-	json_t               *pool, *changed;
-	int                   decision = -DER_NONEXIST, rc = 0;
+	struct decision       decision = {db_str(req, "uuid"), &claim};
+	const struct ms_pool *pool;
+	int                   rc;
 
 	pool_ranks_read(json_object_get(req, "copies"), &copies);
 	claim.copies = (d_rank_list_t){.rl_ranks = copies.v, .rl_nr = (uint32_t)copies.n};
 	pthread_mutex_lock(&srv->lock);
-	pool = server_db_pool(srv->db, db_str(req, "uuid"));
-	changed = json_deep_copy(pool);
-	if (pool != NULL)
-		decision = changed != NULL ? arbiter_decide(changed, server_db_members(srv->db), &claim) : -DER_NOMEM;
-	if (decision == 0)
-		rc = save_record(srv, pool, changed, a);
+	rc = server_change_locked(srv, decide_claim, &decision, a);
+	if (decision.result != 0) /* A refusal is an answer. */
+		rc = 0;
+	pool = ms_db_pool(srv->db->now, decision.uuid);
 	/* A decision that wrote nothing rests on what this host has read, so the host must still lead. */
 	if (rc == 0 && !server_leads(srv))
 		rc = server_ms_redirect(srv, a);
 	if (rc == 0)
-		a->response = json_pack("{s:i, s:I, s:I}", "decision", decision, "epoch", (json_int_t)arbiter_epoch(pool), "mirror",
-					(json_int_t)arbiter_mirror(pool));
+		a->response = json_pack("{s:i, s:I, s:I}", "decision", decision.result, "epoch", (json_int_t)arbiter_epoch(pool),
+					"mirror", (json_int_t)arbiter_mirror(pool));
 	pthread_mutex_unlock(&srv->lock);
-	json_decref(changed);
+	return rc;
+}
+
+static void
+note_replicas(struct ms_db *draft, json_t *req)
+{
+	struct ms_pool   *pool = ms_db_edit(draft, ms_db_pool(draft, db_str(req, "uuid")));
+	struct rank_array replicas;
+
+	pool_ranks_read(json_object_get(req, "svc_reps"), &replicas);
+	if (pool != NULL && replicas.n > 0)
+		pool->svc_reps = ms_ranks_with(draft, pool_ranks_view(&replicas), (struct ms_ranks){0});
+}
+
+int
+method_pool_replicas(struct server *srv, json_t *req, struct answer *a)
+{
+	struct server_event   event = {"pool_replicas_updated", SEVERITY_NOTICE, .state_change = true, .pool = db_str(req, "uuid")};
+	const struct ms_pool *pool;
+	struct rank_array     replicas;
+	bool                  differs;
+	int                   rc;
+
+	pool_ranks_read(json_object_get(req, "svc_reps"), &replicas);
+	pthread_mutex_lock(&srv->lock);
+	pool = ms_db_pool(srv->db->now, event.pool);
+	differs = pool != NULL && replicas.n > 0 && !ms_ranks_equal(pool->svc_reps, pool_ranks_view(&replicas));
+	server_change_soon(srv, note_replicas, req);
+	rc = server_change_locked(srv, NULL, NULL, a);
+	pthread_mutex_unlock(&srv->lock);
+	if (rc == 0 && differs)
+		server_event(srv, &event, "the pool service now has %zu replicas, on a different set of ranks", replicas.n);
 	return rc;
 }
 
 static bool
 rank_serves(struct server *srv, uint32_t rank)
 {
-	return server_member_serves(server_db_member(srv->db, rank));
+	return ms_member_serves(ms_db_member(srv->db->now, rank));
 }
 
 static bool
 rank_is_here(struct server *srv, uint32_t rank)
 {
-	return strcmp(db_str(server_db_member(srv->db, rank), "addr"), srv->addr) == 0;
+	return strcmp(ms_db_addr_of(srv->db->now, rank), srv->addr) == 0;
 }
 
 static bool
 mirrors_are_released(struct server *srv, const char *unused)
 {
-	json_t *pool;
-	size_t  i;
-
-	json_array_foreach(server_db_pools(srv->db), i, pool) {
-		uint32_t mirror = arbiter_mirror(pool), leader = (uint32_t)db_int(json_object_get(pool, "service"), "leader");
+	MS_EACH(pool, srv->db->now->pools) {
+		uint32_t mirror = arbiter_mirror(pool), leader = pool->service.leader;
 
 		if (mirror != MGMT_NO_MIRROR && rank_is_here(srv, mirror) && !rank_is_here(srv, leader) && rank_serves(srv, leader))
 			return false;
@@ -164,15 +183,6 @@ server_pool_await_releases(struct server *srv)
 /* ---- what a pool survives ---- */
 
 static bool
-has_rank(const json_t *ranks, uint32_t rank)
-{
-	for (size_t i = 0; i < json_array_size(ranks); i++)
-		if (json_integer_value(json_array_get(ranks, i)) == rank)
-			return true;
-	return false;
-}
-
-static bool
 is_among(const uint32_t *ranks, size_t nr, uint32_t rank)
 {
 	for (size_t i = 0; i < nr; i++)
@@ -184,9 +194,9 @@ is_among(const uint32_t *ranks, size_t nr, uint32_t rank)
 static bool
 copies_are_made(struct server *srv, const char *uuid)
 {
-	const json_t *pool = server_db_pool(srv->db, uuid);
+	const struct ms_pool *pool = ms_db_pool(srv->db->now, uuid);
 
-	return pool == NULL || srv->quit || json_is_true(json_object_get(json_object_get(pool, "service"), "settled"));
+	return pool == NULL || srv->quit || pool->service.settled;
 }
 
 void
@@ -197,20 +207,22 @@ server_pool_await_copies(struct server *srv, const char *uuid)
 
 /** Adds what @rank has to the entry of its host. With the lock. */
 static void
-count_rank(struct server *srv, const json_t *pool, const Mgmt__PoolQueryResp *query, uint32_t rank, struct survival_host *host)
+count_rank(struct server *srv, const struct ms_pool *pool, const Mgmt__PoolQueryResp *query, uint32_t rank,
+	   struct survival_host *host)
 {
 	bool runs = rank_serves(srv, rank), enabled = is_among(query->enabled_ranks, query->n_enabled_ranks, rank);
 
 	host->has_data |= runs && enabled;
 	host->lacks_data |= (!runs && enabled) || is_among(query->lacking_ranks, query->n_lacking_ranks, rank);
 	host->voter_nr += runs && is_among(query->svc_reps, query->n_svc_reps, rank);
-	host->has_copy |= runs && has_rank(json_object_get(json_object_get(pool, "service"), "copies"), rank);
+	host->has_copy |= runs && ms_ranks_have(pool->service.copies, rank);
 	host->has_system_db |= server_ms_is_only_here(srv) && rank_is_here(srv, rank);
 }
 
 /** @hosts and @nodes have room for each rank of the pool. With the lock. */
 static json_t *
-survival_of(struct server *srv, const json_t *pool, const Mgmt__PoolQueryResp *query, struct survival_host *hosts, uint32_t *nodes)
+survival_of(struct server *srv, const struct ms_pool *pool, const Mgmt__PoolQueryResp *query, struct survival_host *hosts,
+	    uint32_t *nodes)
 {
 	struct survival_pool facts = {.hosts = hosts, .redun_fac = query->redun_fac, .voter_nr = (uint32_t)query->n_svc_reps};
 
@@ -236,12 +248,14 @@ server_pool_add_survival(struct server *srv, const char *uuid, const Mgmt__PoolQ
 	size_t                rank_nr = query->n_enabled_ranks + query->n_disabled_ranks;
 	struct survival_host *hosts = calloc(rank_nr + 1, sizeof(*hosts));
 	uint32_t             *nodes = calloc(rank_nr + 1, sizeof(*nodes));
-	const json_t         *pool, *copies;
+	static const struct ms_pool destroyed;
+	const struct ms_pool       *pool;
 
 	pthread_mutex_lock(&srv->lock);
-	pool = server_db_pool(srv->db, uuid);
-	copies = json_object_get(json_object_get(pool, "service"), "copies");
-	json_object_set_new(response, "svc_copies", copies != NULL ? json_deep_copy(copies) : json_array());
+	pool = ms_db_pool(srv->db->now, uuid);
+	if (pool == NULL)
+		pool = &destroyed;
+	json_object_set_new(response, "svc_copies", pool_ranks_json(pool->service.copies.v, pool->service.copies.n));
 	if (hosts != NULL && nodes != NULL)
 		json_object_set_new(response, "survives", survival_of(srv, pool, query, hosts, nodes));
 	pthread_mutex_unlock(&srv->lock);
@@ -255,6 +269,7 @@ struct recovery {
 	struct server         *srv;
 	struct pool_call       call;
 	const char            *label;
+	bool                   force;
 	struct rank_array      ranks;         /**< of the pool, as far as they run */
 	uint64_t               group_version; /**< of the system when @ranks were chosen */
 	struct arbiter_replica replicas[RANKS_MAX];
@@ -272,7 +287,7 @@ ask_state(struct recovery *rec, uint32_t *ranks, size_t nr, uint32_t seize_epoch
 	if (rec->call.resp != NULL)
 		protobuf_c_message_free_unpacked(rec->call.resp, NULL);
 	rec->call.resp = NULL;
-	msg.uuid = (char *)db_str(rec->call.rec, "uuid");
+	msg.uuid = (char *)rec->call.rec->uuid;
 	msg.ranks = ranks;
 	msg.n_ranks = nr;
 	msg.seize_epoch = seize_epoch;
@@ -293,12 +308,12 @@ survey_replicas(struct recovery *rec, struct answer *a)
 	struct rank_array             all;
 	int                           rc;
 
-	pool_ranks_read(json_object_get(rec->call.rec, "ranks"), &all);
+	pool_ranks_copy(rec->call.rec->ranks, &all);
 	pthread_mutex_lock(&rec->srv->lock);
 	for (size_t i = 0; i < all.n; i++)
 		if (rank_serves(rec->srv, all.v[i]))
 			rec->ranks.v[rec->ranks.n++] = all.v[i];
-	rec->group_version = db_int(server_db_doc(rec->srv->db), "map_version");
+	rec->group_version = rec->srv->db->now->map_version;
 	pthread_mutex_unlock(&rec->srv->lock);
 	rc = ask_state(rec, rec->ranks.v, rec->ranks.n, 0, a);
 	if (rc != 0)
@@ -342,29 +357,17 @@ check_verdict(const struct recovery *rec, enum arbiter_verdict verdict, bool for
 
 /** Chooses the replica, and records the new epoch. From then on every replica of an older epoch is fenced when it starts. */
 static int
-grant_epoch(struct recovery *rec, bool force, struct answer *a)
+grant_epoch(struct ms_db *draft, void *arg, struct answer *a)
 {
-	struct server *srv = rec->srv;
-	json_t        *pool, *changed = NULL;
-	int            rc;
+	struct recovery *rec = arg;
+	struct ms_pool  *pool = ms_db_edit(draft, ms_db_pool(draft, rec->call.rec->uuid));
+	int              rc;
 
-	pthread_mutex_lock(&srv->lock);
-	pool = server_db_pool(srv->db, db_str(rec->call.rec, "uuid"));
-	if (pool == NULL || arbiter_epoch(pool) != arbiter_epoch(rec->call.rec) ||
-	    db_int(server_db_doc(srv->db), "map_version") != rec->group_version)
-		rc = answer_fail(a, -DER_AGAIN, "pool %s: the system has changed meanwhile; try again", rec->label);
-	else
-		rc = check_verdict(rec, arbiter_choose(pool, rec->replicas, rec->replica_nr, &rec->rank, &rec->epoch), force, a);
-	if (rc == 0) {
-		changed = json_deep_copy(pool);
-		rc = changed != NULL ? 0 : -DER_NOMEM;
-	}
-	if (rc == 0) {
-		arbiter_grant(changed, rec->rank, rec->epoch);
-		rc = save_record(srv, pool, changed, a);
-	}
-	pthread_mutex_unlock(&srv->lock);
-	json_decref(changed);
+	if (pool == NULL || arbiter_epoch(pool) != arbiter_epoch(rec->call.rec) || draft->map_version != rec->group_version)
+		return answer_fail(a, -DER_AGAIN, "pool %s: the system has changed meanwhile; try again", rec->label);
+	rc = check_verdict(rec, arbiter_choose(pool, rec->replicas, rec->replica_nr, &rec->rank, &rec->epoch), rec->force, a);
+	if (rc == 0)
+		arbiter_grant(pool, rec->rank, rec->epoch);
 	return rc;
 }
 
@@ -385,7 +388,9 @@ seize_epoch(struct recovery *rec, struct answer *a)
 static bool
 service_has_reported(struct server *srv, const char *uuid)
 {
-	return srv->quit || json_object_get(json_object_get(server_db_pool(srv->db, uuid), "service"), "pending") == NULL;
+	const struct ms_pool *pool = ms_db_pool(srv->db->now, uuid);
+
+	return srv->quit || pool == NULL || !pool->service.pending;
 }
 
 int
@@ -400,11 +405,12 @@ method_pool_recover_service(struct server *srv, json_t *req, struct answer *a)
 		return rc;
 	}
 	rec->srv = srv;
-	rec->label = db_str(rec->call.rec, "label");
-	uuid = db_str(rec->call.rec, "uuid");
+	rec->force = json_is_true(json_object_get(req, "force"));
+	rec->label = rec->call.rec->label;
+	uuid = rec->call.rec->uuid;
 	rc = survey_replicas(rec, a);
 	if (rc == 0)
-		rc = grant_epoch(rec, json_is_true(json_object_get(req, "force")), a);
+		rc = server_change(srv, grant_epoch, rec, a);
 	if (rc == 0)
 		rc = seize_epoch(rec, a);
 	if (rc == 0) {

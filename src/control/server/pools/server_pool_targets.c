@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 #include <daos_errno.h>
 
-#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_change.h"
 #include "control/server/pools/server_pool_call.h"
 #include "drpc/drpc_modules.h"
 
@@ -27,14 +27,14 @@ ranks_json(const struct pool_call *c, const struct rank_array *ranks, const Mgmt
 
 	for (i = 0; i < ranks->n; i++)
 		json_array_append_new(results, json_pack("{s:i, s:b, s:s}", "rank", (int)ranks->v[i], "errored", 0, "msg", ""));
-	return json_pack("{s:s, s:o, s:I, s:o}", "id", db_str(c->rec, "uuid"), "results", results, "version",
-			 (json_int_t)resp->version, "untold_ranks", pool_ranks_json(resp->untold, resp->n_untold));
+	return json_pack("{s:s, s:o, s:I, s:o}", "id", c->rec->uuid, "results", results, "version", (json_int_t)resp->version,
+			 "untold_ranks", pool_ranks_json(resp->untold, resp->n_untold));
 }
 
 static int
 explain(struct answer *a, int rc, const struct pool_call *c, enum change change)
 {
-	const char *label = db_str(c->rec, "label");
+	const char *label = c->rec->label;
 
 	if (rc == -DER_BUSY && change == CHANGE_ACCEPT_LOSS)
 		return answer_fail(a, rc,
@@ -78,7 +78,7 @@ change_ranks(struct server *srv, json_t *req, struct answer *a, enum change chan
 	rc = pool_call_begin(srv, req, &c, a);
 	if (rc != 0)
 		return rc;
-	msg.uuid = (char *)db_str(c.rec, "uuid");
+	msg.uuid = (char *)c.rec->uuid;
 	msg.n_svc_ranks = c.svc.n;
 	msg.svc_ranks = c.svc.v;
 	msg.n_ranks = ranks.n;
@@ -125,62 +125,51 @@ method_pool_drain(struct server *srv, json_t *req, struct answer *a)
 	return change_ranks(srv, req, a, CHANGE_DRAIN);
 }
 
-/** The system database names all ranks that may have a part of the pool: before they get one. Add @ranks to the record, or
- *  (@add false) take them out again. */
+/** The system database names all ranks that may have a part of the pool, before they get one. */
 static int
-ranks_record(struct server *srv, const char *uuid, const struct rank_array *ranks, bool add, struct answer *a)
+add_ranks(struct ms_db *draft, void *req, struct answer *a)
 {
-	json_t *rec, *list, *before;
-	int     rc = 0;
+	struct ms_pool   *pool = ms_db_edit(draft, pool_record(draft, req, a));
+	struct rank_array ranks;
 
-	pthread_mutex_lock(&srv->lock);
-	rec = server_db_pool(srv->db, uuid);
-	list = json_object_get(rec, "ranks");
-	before = json_deep_copy(list);
-	for (size_t i = 0; i < ranks->n && add && rc == 0; i++) {
-		const json_t *m = server_db_member(srv->db, ranks->v[i]);
-
-		if (m == NULL || strcmp(db_str(m, "state"), "joined") != 0)
-			rc = answer_fail(a, -DER_NONEXIST, "rank %u has not joined; see `dmg system query`", ranks->v[i]);
-		for (size_t k = 0; k < json_array_size(before) && rc == 0; k++)
-			if (json_integer_value(json_array_get(before, k)) == ranks->v[i])
-				rc = answer_fail(a, -DER_EXIST,
-						 "the pool already has rank %u; use `dmg pool reintegrate` to bring it back",
-						 ranks->v[i]);
-		json_array_append_new(list, json_integer(ranks->v[i]));
+	if (pool == NULL)
+		return a->status;
+	pool_ranks_read(json_object_get(req, "ranks"), &ranks);
+	if (ranks.n == 0)
+		return answer_fail(a, -DER_INVAL, "\"ranks\" is missing: specify a list of ranks");
+	for (size_t i = 0; i < ranks.n; i++) {
+		if (!ms_member_is(ms_db_member(draft, ranks.v[i]), MS_MEMBER_JOINED))
+			return answer_fail(a, -DER_NONEXIST, "rank %u has not joined; see `dmg system query`", ranks.v[i]);
+		if (ms_ranks_have(pool->ranks, ranks.v[i]))
+			return answer_fail(a, -DER_EXIST,
+					   "the pool already has rank %u; use `dmg pool reintegrate` to bring it back", ranks.v[i]);
 	}
-	for (size_t k = json_array_size(list); k-- > 0 && !add;)
-		for (size_t i = 0; i < ranks->n; i++)
-			if (json_integer_value(json_array_get(list, k)) == ranks->v[i])
-				json_array_remove(list, k);
-	if (rc == 0 && server_db_save(srv->db) != 0)
-		rc = answer_fail(a, -DER_IO, "the system database cannot be written");
-	if (rc != 0 && rec != NULL)
-		json_object_set(rec, "ranks", before);
-	json_decref(before);
-	pthread_mutex_unlock(&srv->lock);
-	return rc;
+	pool->ranks = ms_ranks_with(draft, pool->ranks, pool_ranks_view(&ranks));
+	return 0;
+}
+
+static int
+take_ranks_back(struct ms_db *draft, void *req, struct answer *a)
+{
+	struct ms_pool   *pool = ms_db_edit(draft, ms_db_pool(draft, db_str(req, "id")));
+	struct rank_array ranks;
+
+	pool_ranks_read(json_object_get(req, "ranks"), &ranks);
+	if (pool != NULL)
+		pool->ranks = ms_ranks_without(draft, pool->ranks, pool_ranks_view(&ranks));
+	return 0;
 }
 
 int
 method_pool_extend(struct server *srv, json_t *req, struct answer *a)
 {
-	struct rank_array ranks;
-	json_t           *rec = pool_record(srv, req, a);
-	int               rc = rec == NULL ? a->status : 0;
+	int rc = server_change(srv, add_ranks, req, a);
 
-	pool_ranks_read(json_object_get(req, "ranks"), &ranks);
-	if (rc == 0 && ranks.n == 0)
-		rc = answer_fail(a, -DER_INVAL, "\"ranks\" is missing: specify a list of ranks");
-	if (rc == 0)
-		rc = ranks_record(srv, db_str(rec, "uuid"), &ranks, true, a);
-	if (rc == 0) {
-		rc = change_ranks(srv, req, a, CHANGE_EXTEND);
-		if (rc != 0 && ranks_record(srv, db_str(rec, "uuid"), &ranks, false, &(struct answer){0}) != 0)
-			server_say("pool %s: the system database lists ranks that could not be added to the pool",
-				   db_str(rec, "label"));
-	}
-	json_decref(rec);
+	if (rc != 0)
+		return rc;
+	rc = change_ranks(srv, req, a, CHANGE_EXTEND);
+	if (rc != 0 && server_change(srv, take_ranks_back, req, NULL) != 0)
+		server_say("pool %s: the system database lists ranks that could not be added to the pool", db_str(req, "id"));
 	return rc;
 }
 
@@ -231,7 +220,7 @@ evict(struct server *srv, json_t *req, char **handles, size_t nr, struct answer 
 	msg.n_handles = nr;
 	msg.handles = handles;
 	msg.machine = (char *)db_str(req, "machine");
-	msg.uuid = (char *)db_str(c.rec, "uuid");
+	msg.uuid = (char *)c.rec->uuid;
 	msg.n_svc_ranks = c.svc.n;
 	msg.svc_ranks = c.svc.v;
 	rc = pool_call_send(&c, DRPC_METHOD_MGMT_POOL_EVICT, &msg.base, &mgmt__pool_evict_resp__descriptor, a);

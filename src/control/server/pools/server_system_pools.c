@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cli/cli_text.h"
-#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_change.h"
 #include "control/server/pools/server_pool_call.h"
 #include "control/server/members/server_select.h"
 
@@ -13,15 +13,14 @@
 static json_t *
 pool_ids(struct server *srv)
 {
-	json_t *ids = json_array(), *p;
-	size_t  i;
+	json_t *ids = json_array();
 
 	pthread_mutex_lock(&srv->lock);
-	json_array_foreach(server_db_pools(srv->db), i, p) {
-		const char *label = db_str(p, "label");
+	MS_EACH(p, srv->db->now->pools) {
+		const char *label = p->label;
 
-		if (strcmp(db_str(p, "state"), "creating") != 0)
-			json_array_append_new(ids, json_string(label[0] != '\0' ? label : db_str(p, "uuid")));
+		if (p->state != MS_POOL_CREATING)
+			json_array_append_new(ids, json_string(label[0] != '\0' ? label : p->uuid));
 	}
 	pthread_mutex_unlock(&srv->lock);
 	return ids;
@@ -94,8 +93,6 @@ static int
 ranks_wanted(struct server *srv, const json_t *req, struct rank_array *wanted, struct answer *a)
 {
 	struct server_selection sel;
-	json_t                 *m;
-	size_t                  i;
 	int                     rc = server_selection_init(srv, req, &sel, a);
 
 	if (rc != 0)
@@ -105,9 +102,9 @@ ranks_wanted(struct server *srv, const json_t *req, struct rank_array *wanted, s
 	rc = server_selection_check(srv, &sel, a);
 	if (rc == 0)
 		rc = server_selection_admits(srv, &sel, a);
-	json_array_foreach(server_db_members(srv->db), i, m)
+	MS_EACH(m, srv->db->now->members)
 		if (rc == 0 && server_selected(&sel, m) && wanted->n < RANKS_MAX)
-			wanted->v[wanted->n++] = (uint32_t)db_int(m, "rank");
+			wanted->v[wanted->n++] = m->rank;
 	pthread_mutex_unlock(&srv->lock);
 	server_selection_free(&sel);
 	return rc;
@@ -211,27 +208,24 @@ int
 method_system_cleanup(struct server *srv, json_t *req, struct answer *a)
 {
 	const char *machine = db_str(req, "machine");
-	json_t     *pools, *p, *results;
-	size_t      i;
+	const struct ms_db *db;
+	json_t             *results;
 
 	if (machine[0] == '\0')
 		return answer_fail(a, -DER_INVAL, "\"machine\" is missing: specify the name of the client host");
-	pthread_mutex_lock(&srv->lock);
-	pools = json_deep_copy(server_db_pools(srv->db));
-	pthread_mutex_unlock(&srv->lock);
+	db = server_db_get(srv);
 	results = json_array();
-	json_array_foreach(pools, i, p) {
+	MS_EACH(p, db->pools) {
 		struct answer one = {0};
-		json_t       *ask = json_pack("{s:s, s:s}", "id", db_str(p, "uuid"), "machine", machine);
+		json_t       *ask = json_pack("{s:s, s:s}", "id", p->uuid, "machine", machine);
 		int           rc = method_pool_evict(srv, ask, &one);
 
-		json_array_append_new(results,
-				      json_pack("{s:i, s:s, s:s, s:I}", "status", rc, "msg", rc == 0 ? "" : one.error, "pool_id",
-						db_str(p, "uuid"), "count", (json_int_t)db_int(one.response, "count")));
+		json_array_append_new(results, json_pack("{s:i, s:s, s:s, s:I}", "status", rc, "msg", rc == 0 ? "" : one.error,
+							 "pool_id", p->uuid, "count", (json_int_t)db_int(one.response, "count")));
 		json_decref(ask);
 		json_decref(one.response);
 	}
-	json_decref(pools);
+	ms_db_release(db);
 	a->response = json_pack("{s:o}", "results", results);
 	return 0;
 }

@@ -9,6 +9,7 @@
 #include "control/pki/ctl_token.h"
 #include "control/server/setup/server_cert.h"
 #include "control/server/sysdb/server_events.h"
+#include "control/server/sysdb/server_change.h"
 #include "control/server/sysdb/server_ms_hosts.h"
 #include "platform/platform.h"
 
@@ -40,16 +41,9 @@ now_seconds(void)
 }
 
 static bool
-has_expired(const json_t *record)
+has_expired(const struct ms_token *record)
 {
-	return db_int(record, "expires") <= now_seconds();
-}
-
-/** The caller has the lock. The result is NULL in a system that never had a token. */
-static json_t *
-stored_tokens(struct server *srv)
-{
-	return json_object_get(server_db_doc(srv->db), "tokens");
+	return record->expires <= now_seconds();
 }
 
 /**
@@ -106,27 +100,21 @@ compose_token(struct server *srv, struct ctl_token *token, struct answer *a)
 	return 0;
 }
 
-/** Stores a token, and forgets the expired ones. The caller has the lock. */
+/** Stores a token, and forgets the expired ones. */
 static int
-store_token(struct server *srv, const struct fingerprint *print, const char *role, json_int_t expires, struct answer *a)
+store_token(struct ms_db *draft, void *arg, struct answer *a)
 {
-	const char *id;
-	json_t     *record;
-	void       *next;
+	const struct ms_token *token = arg;
 
-	if (stored_tokens(srv) == NULL)
-		json_object_set_new(server_db_doc(srv->db), "tokens", json_object());
-	json_object_foreach_safe(stored_tokens(srv), next, id, record)
-	{
-		if (has_expired(record))
-			json_object_del(stored_tokens(srv), id);
-	}
-	if (json_object_size(stored_tokens(srv)) >= TOKENS_MAX)
+	for (size_t i = draft->tokens.n; i-- > 0;)
+		if (has_expired(&draft->tokens.v[i]))
+			MS_REMOVE(draft, tokens, &draft->tokens.v[i]);
+	if (draft->tokens.n >= TOKENS_MAX)
 		return answer_fail(a, -DER_OVERFLOW,
 				   "%d tokens are valid already; use one for several hosts, or end some with `dmg token revoke`",
 				   TOKENS_MAX);
-	record = json_pack("{s:s, s:s, s:I}", "digest", print->digest, "role", role, "expires", expires);
-	return json_object_set_new(stored_tokens(srv), print->id, record) == 0 ? server_ms_save(srv, a) : -DER_NOMEM;
+	MS_ADD(draft, tokens, .id = token->id, .digest = token->digest, .role = token->role, .expires = token->expires);
+	return 0;
 }
 
 int
@@ -152,9 +140,9 @@ method_token_create(struct server *srv, json_t *req, struct answer *a)
 	if (!make_fingerprint(token.secret, &print))
 		return -DER_NOMEM;
 	expires = (json_int_t)now_seconds() + (json_int_t)ttl;
-	pthread_mutex_lock(&srv->lock);
-	rc = store_token(srv, &print, role, expires, a);
-	pthread_mutex_unlock(&srv->lock);
+	rc = server_change(srv, store_token,
+			   &(struct ms_token){.id = print.id, .digest = print.digest, .role = role, .expires = (uint64_t)expires},
+			   a);
 	if (rc != 0)
 		return rc;
 	ctl_token_format(&token, text);
@@ -165,31 +153,33 @@ method_token_create(struct server *srv, json_t *req, struct answer *a)
 int
 method_token_list(struct server *srv, json_t *req, struct answer *a)
 {
-	json_t     *list = json_array(), *record;
-	const char *id;
+	json_t *list = json_array();
 
 	pthread_mutex_lock(&srv->lock);
-	json_object_foreach(stored_tokens(srv), id, record)
+	MS_EACH(record, srv->db->now->tokens)
 		if (!has_expired(record))
-			json_array_append_new(list, json_pack("{s:s, s:s, s:I}", "id", id, "role", db_str(record, "role"),
-							      "expires", (json_int_t)db_int(record, "expires")));
+			json_array_append_new(list, json_pack("{s:s, s:s, s:I}", "id", record->id, "role", record->role, "expires",
+							      (json_int_t)record->expires));
 	pthread_mutex_unlock(&srv->lock);
 	a->response = json_pack("{s:o}", "tokens", list);
+	return 0;
+}
+
+static int
+revoke_token(struct ms_db *draft, void *req, struct answer *a)
+{
+	const struct ms_token *token = ms_db_token(draft, db_str(req, "id"));
+
+	if (token == NULL)
+		return answer_fail(a, -DER_NONEXIST, "no token has this ID; `dmg token list` shows the IDs");
+	MS_REMOVE(draft, tokens, token);
 	return 0;
 }
 
 int
 method_token_revoke(struct server *srv, json_t *req, struct answer *a)
 {
-	int rc;
-
-	pthread_mutex_lock(&srv->lock);
-	if (json_object_del(stored_tokens(srv), db_str(req, "id")) == 0)
-		rc = server_ms_save(srv, a);
-	else
-		rc = answer_fail(a, -DER_NONEXIST, "no token has this ID; `dmg token list` shows the IDs");
-	pthread_mutex_unlock(&srv->lock);
-	return rc;
+	return server_change(srv, revoke_token, req, a);
 }
 
 /* ---- methods for joining hosts ---- */
@@ -213,22 +203,19 @@ method_join_authority(struct server *srv, json_t *req, struct answer *a)
 static int
 check_token(struct server *srv, const struct fingerprint *print, const char *role, struct answer *a)
 {
-	const json_t *record;
-	const char   *digest;
+	const struct ms_token *record;
 	int           rc = 0;
 
 	pthread_mutex_lock(&srv->lock);
-	record = json_object_get(stored_tokens(srv), print->id);
-	digest = db_str(record, "digest");
-	if (strlen(digest) != CTL_DIGEST_CHARS || CRYPTO_memcmp(digest, print->digest, CTL_DIGEST_CHARS) != 0 ||
-	    has_expired(record))
+	record = ms_db_token(srv->db->now, print->id);
+	if (record == NULL || strlen(record->digest) != CTL_DIGEST_CHARS ||
+	    CRYPTO_memcmp(record->digest, print->digest, CTL_DIGEST_CHARS) != 0 || has_expired(record))
 		rc = answer_fail(a, -DER_NO_PERM,
 				 "the token has expired, was revoked or is mistyped; `dmg token create %s` on a storage host "
 				 "prints a new one",
 				 role);
-	else if (strcmp(db_str(record, "role"), role) != 0)
-		rc = answer_fail(a, -DER_NO_PERM, "the token was created for %s hosts, not for %s hosts", db_str(record, "role"),
-				 role);
+	else if (strcmp(record->role, role) != 0)
+		rc = answer_fail(a, -DER_NO_PERM, "the token was created for %s hosts, not for %s hosts", record->role, role);
 	pthread_mutex_unlock(&srv->lock);
 	return rc;
 }

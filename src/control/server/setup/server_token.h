@@ -1,12 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/**
- * Join tokens: the system's side of ctl_join.h. The system database has them as
- *
- *     "tokens": {ID: {"digest", "role", "expires"}}
- *
- * "digest" is the SHA-256 of the secret, so a copy of the database lets no host join. ID is the start of the digest.
- * docs/reference/management-api.md describes the methods.
- */
+/** Join tokens: the system's side of ctl_join.h. docs/reference/management-api.md describes the methods. */
 #pragma once
 
 #include "control/server/server.h"

@@ -27,7 +27,8 @@ struct check {
 	struct server      *srv;
 	struct replica_set  replicas;
 	struct status_call  rosters[REPLICA_SET_MAX + 1]; /**< to each replica, and then to this host */
-	const json_t       *roster, *members, *pools;     /**< the best response to those calls, and its lists */
+	json_t             *roster;                       /**< the best response to those calls */
+	const struct ms_db *db;                           /**< its members and pools */
 	struct status_call *calls;                        /**< to each host of the facts, and then to each pool */
 	size_t              call_nr;
 	struct status_facts facts;
@@ -61,14 +62,12 @@ request_rosters(struct check *c)
 	status_calls_run(&c->srv->cfg->transport_config, c->rosters, nr);
 	c->roster = NULL;
 	for (uint32_t i = 0; i < nr && !is_set(c->roster, "leads"); i++) {
-		const json_t *roster = c->rosters[i].response;
+		json_t *roster = c->rosters[i].response;
 
 		running_nr += i < c->replicas.nr && c->replicas.of[i].votes && roster != NULL;
 		if (is_set(roster, "leads") || db_int(roster, "map_version") > db_int(c->roster, "map_version"))
 			c->roster = roster;
 	}
-	c->members = json_object_get(c->roster, "members");
-	c->pools = json_object_get(c->roster, "pools");
 	return !is_set(c->roster, "leads") && 2 * running_nr > replica_set_voter_nr(&c->replicas);
 }
 
@@ -85,11 +84,10 @@ find_or_add_host(struct status_facts *f, const char *addr, const char *name)
 static void
 list_hosts(struct check *c)
 {
-	json_t *member;
 	size_t  i;
 
-	json_array_foreach(c->members, i, member)
-		find_or_add_host(&c->facts, db_str(member, "addr"), db_str(member, "host"));
+	MS_EACH(member, c->db->members)
+		find_or_add_host(&c->facts, member->addr, member->host);
 	for (i = 0; i < c->replicas.nr; i++) {
 		const json_t       *roster = c->rosters[i].response;
 		const char         *addr = roster != NULL ? db_str(roster, "addr") : c->replicas.of[i].addr;
@@ -108,21 +106,18 @@ static json_t *
 peers_of(const struct check *c, size_t host_idx)
 {
 	const struct status_facts *f = &c->facts;
-	json_t                    *peers = json_array(), *member;
-	size_t                     i;
+	json_t                    *peers = json_array();
 
 	for (size_t step = 1; step <= PEER_HOST_MAX && step < f->host_nr; step++)
-		json_array_foreach(c->members, i, member)
-			if (strcmp(db_str(member, "addr"), f->hosts[(host_idx + step) % f->host_nr].addr) == 0 &&
-			    server_member_serves(member))
-				json_array_append_new(peers, json_deep_copy(member));
+		MS_EACH(member, c->db->members)
+			if (strcmp(member->addr, f->hosts[(host_idx + step) % f->host_nr].addr) == 0 && ms_member_serves(member))
+				json_array_append_new(peers, json_deep_copy(member->stored));
 	return peers;
 }
 
 static void
 request_facts(struct check *c)
 {
-	json_t *pool;
 	size_t  i;
 
 	for (i = 0; i < c->facts.host_nr; i++)
@@ -130,10 +125,9 @@ request_facts(struct check *c)
 							      .method = "status/host",
 							      .request = json_pack("{s:o}", "peers", peers_of(c, i)),
 							      .timeout_ms = FACTS_MS};
-	json_array_foreach(c->pools, i, pool) {
-		bool    can_reply = c->facts.leader != NULL && strcmp(db_str(pool, "state"), "creating") != 0;
-		json_t *request =
-			json_pack("{s:s, s:i, s:[s]}", "id", db_str(pool, "uuid"), "timeout_s", POOL_S, "names", "space_rb");
+	MS_EACH(pool, c->db->pools) {
+		bool    can_reply = c->facts.leader != NULL && pool->state != MS_POOL_CREATING;
+		json_t *request = json_pack("{s:s, s:i, s:[s]}", "id", pool->uuid, "timeout_s", POOL_S, "names", "space_rb");
 
 		c->calls[c->call_nr++] = (struct status_call){.addr = can_reply ? c->facts.leader->addr : NULL,
 							      .method = "status/pool",
@@ -155,7 +149,7 @@ static bool
 allocate_facts(struct check *c)
 {
 	struct status_facts *f = &c->facts;
-	size_t               engine_nr = json_array_size(c->members), disk_nr = 0, closed_nr = 0, k;
+	size_t               engine_nr = c->db->members.n, disk_nr = 0, closed_nr = 0, k;
 	json_t              *engine;
 
 	for (size_t i = 0; i < f->host_nr; i++) {
@@ -167,7 +161,7 @@ allocate_facts(struct check *c)
 	f->engines = calloc(engine_nr + 1, sizeof(*f->engines));
 	f->disks = calloc(disk_nr + 1, sizeof(*f->disks));
 	f->links = calloc(closed_nr + engine_nr + 1, sizeof(*f->links));
-	f->pools = calloc(json_array_size(c->pools) + 1, sizeof(*f->pools));
+	f->pools = calloc(c->db->pools.n + 1, sizeof(*f->pools));
 	return f->engines != NULL && f->disks != NULL && f->links != NULL && f->pools != NULL;
 }
 
@@ -206,16 +200,15 @@ make_names_unique(struct status_facts *f)
 }
 
 static void
-read_member(struct status_facts *f, const json_t *record)
+read_member(struct status_facts *f, const struct ms_member *member)
 {
-	struct ms_member          member = server_member_of(record);
-	const struct status_host *host = find_or_add_host(f, member.host, "");
+	const struct status_host *host = find_or_add_host(f, member->addr, "");
 
 	f->engines[f->engine_nr++] = (struct status_engine){
 		.host = host,
-		.idx = member.idx,
-		.rank = member.rank,
-		.member = member.silent && member.state == MS_MEMBER_JOINED ? MS_MEMBER_EXCLUDED : member.state,
+		.idx = member->idx,
+		.rank = member->rank,
+		.member = member->silent && member->state == MS_MEMBER_JOINED ? MS_MEMBER_EXCLUDED : member->state,
 		.process = host->reply == STATUS_REPLIED ? STATUS_PROCESS_ABSENT : STATUS_PROCESS_UNKNOWN};
 }
 
@@ -294,12 +287,12 @@ read_tier(const json_t *query, size_t idx)
 }
 
 static void
-read_pool(struct status_facts *f, const json_t *record, const struct status_call *call)
+read_pool(struct status_facts *f, const struct ms_pool *record, const struct status_call *call)
 {
 	const json_t      *doc = call->response, *rebuild = json_object_get(doc, "rebuild");
 	const char        *error = json_string_value(json_object_get(doc, "error")), *progress = db_str(rebuild, "derived_state");
-	struct status_pool pool = {.label = db_str(record, db_str(record, "label")[0] != '\0' ? "label" : "uuid"),
-				   .uuid = db_str(record, "uuid"),
+	struct status_pool pool = {.label = record->label[0] != '\0' ? record->label : record->uuid,
+				   .uuid = record->uuid,
 				   .reply = error != NULL ? STATUS_FAILED : call->reply,
 				   .error = error != NULL ? error : call->error,
 				   .dead_ranks = db_str(doc, "dead_ranks"),
@@ -323,7 +316,7 @@ read_pool(struct status_facts *f, const json_t *record, const struct status_call
 		pool.redundancy = STATUS_REDUNDANCY_REDUCED;
 	else if (strcmp(db_str(rebuild, "next"), "waits") == 0) /* such as a drain that cannot begin */
 		pool.redundancy = STATUS_REDUNDANCY_FAILING;
-	if (!is_set(doc, "gone") && strcmp(db_str(record, "state"), "creating") != 0)
+	if (!is_set(doc, "gone") && record->state != MS_POOL_CREATING)
 		f->pools[f->pool_nr++] = pool;
 }
 
@@ -339,15 +332,15 @@ evaluate_responses(struct check *c)
 	for (i = 0; i < f->host_nr; i++)
 		read_host(&f->hosts[i], &c->calls[i]);
 	make_names_unique(f);
-	json_array_foreach(c->members, i, item)
-		read_member(f, item);
+	MS_EACH(member, c->db->members)
+		read_member(f, member);
 	for (i = 0; i < f->host_nr; i++)
 		json_array_foreach(host_list(c, i, "engines"), k, item)
 			read_engine(f, &f->hosts[i], (uint32_t)k, item);
 	for (i = 0; i < f->host_nr; i++)
 		read_links(c, i);
-	json_array_foreach(c->pools, i, item)
-		read_pool(f, item, &c->calls[f->host_nr + i]);
+	for (i = 0; i < c->db->pools.n; i++)
+		read_pool(f, &c->db->pools.v[i], &c->calls[f->host_nr + i]);
 	f->now_s = status_now_ms() / 1000;
 	report = status_evaluate(f);
 	json_object_set_new(report, "checked_by", json_string(find_or_add_host(f, c->srv->addr, "")->name));
@@ -357,6 +350,7 @@ evaluate_responses(struct check *c)
 json_t *
 status_check_system(struct server *srv)
 {
+	static const struct ms_db no_db;
 	struct check c = {.srv = srv, .facts.system = srv->cfg->name};
 	uint64_t     elected_ns = plat_now_ns() + ELECTION_NS;
 	json_t      *report = NULL;
@@ -364,9 +358,11 @@ status_check_system(struct server *srv)
 
 	while (request_rosters(&c) && plat_now_ns() < elected_ns)
 		usleep(ELECTION_US);
-	host_max = json_array_size(c.members) + ARRAY_NR(c.rosters);
+	if (ms_db_decode(c.roster, &c.db, NULL) != 0)
+		c.db = &no_db;
+	host_max = c.db->members.n + ARRAY_NR(c.rosters);
 	c.facts.hosts = calloc(host_max, sizeof(*c.facts.hosts));
-	c.calls = calloc(host_max + json_array_size(c.pools), sizeof(*c.calls));
+	c.calls = calloc(host_max + c.db->pools.n, sizeof(*c.calls));
 	if (c.facts.hosts != NULL && c.calls != NULL) {
 		list_hosts(&c);
 		request_facts(&c);
@@ -374,6 +370,7 @@ status_check_system(struct server *srv)
 	}
 	status_calls_release(c.calls, c.call_nr);
 	status_calls_release(c.rosters, ARRAY_NR(c.rosters));
+	ms_db_release(c.db);
 	free(c.calls);
 	free(c.facts.hosts);
 	free(c.facts.engines);

@@ -28,7 +28,7 @@ method_status_roster(struct server *srv, json_t *req, struct answer *a)
 
 	pthread_mutex_lock(&srv->lock);
 	leads = server_leads(srv);
-	doc = leads ? json_deep_copy(server_db_doc(srv->db)) : NULL;
+	doc = leads ? json_incref(srv->db->now->stored) : NULL;
 	pthread_mutex_unlock(&srv->lock);
 	if (!leads)
 		doc = server_db_read_local(srv);
@@ -176,18 +176,16 @@ method_status_host(struct server *srv, json_t *req, struct answer *a)
 
 /** With the lock. */
 static size_t
-count_domains(struct server *srv, const json_t *pool)
+count_domains(struct server *srv, const struct ms_pool *pool)
 {
-	json_t *domains = json_object(), *rank;
-	size_t  i, nr;
+	json_t *domains = json_object();
+	size_t  nr;
 	char    key[16];
 
-	json_array_foreach(json_object_get(pool, "ranks"), i, rank) {
-		uint32_t number = (uint32_t)json_integer_value(rank);
-
-		if (!server_member_serves(server_db_member(srv->db, number)))
+	MS_EACH(rank, pool->ranks) {
+		if (!ms_member_serves(ms_db_member(srv->db->now, *rank)))
 			continue;
-		snprintf(key, sizeof(key), "%u", pool_node_of(srv, number));
+		snprintf(key, sizeof(key), "%u", pool_node_of(srv, *rank));
 		json_object_set_new(domains, key, json_true());
 	}
 	nr = json_object_size(domains);
@@ -199,7 +197,8 @@ int
 method_status_pool(struct server *srv, json_t *req, struct answer *a)
 {
 	struct answer query = {0}, props = {0};
-	json_t       *pool, *prop;
+	const struct ms_pool *pool;
+	json_t               *prop;
 	size_t        i;
 
 	if (method_pool_query(srv, req, &query) != 0 || method_pool_get_prop(srv, req, &props) != 0)
@@ -211,9 +210,9 @@ method_status_pool(struct server *srv, json_t *req, struct answer *a)
 	json_decref(query.response);
 	json_decref(props.response);
 	pthread_mutex_lock(&srv->lock);
-	pool = server_db_pool(srv->db, db_str(req, "id"));
+	pool = ms_db_pool(srv->db->now, db_str(req, "id"));
 	json_object_set_new(a->response, "gone", json_boolean(pool == NULL));
-	json_object_set_new(a->response, "domains", json_integer((json_int_t)count_domains(srv, pool)));
+	json_object_set_new(a->response, "domains", json_integer(pool != NULL ? (json_int_t)count_domains(srv, pool) : 0));
 	pthread_mutex_unlock(&srv->lock);
 	return a->response != NULL ? 0 : -DER_NOMEM;
 }

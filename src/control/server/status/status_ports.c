@@ -26,10 +26,9 @@ struct attempt {
 
 /** Starts to connect to each port of @peer. Returns the number of attempts, which is 0 if its provider does not use TCP. */
 static size_t
-begin_attempts(const json_t *peer, struct attempt *attempts, size_t max)
+begin_attempts(const struct ms_member *peer, struct attempt *attempts, size_t max)
 {
-	const char             *uri = db_str(peer, "uri"), *scheme_end = strstr(uri, "://");
-	struct ms_member        member = server_member_of(peer);
+	const char             *uri = peer->uri, *scheme_end = strstr(uri, "://");
 	struct sockaddr_storage to;
 	struct ctl_addr         addr;
 	char                    why[256];
@@ -39,7 +38,7 @@ begin_attempts(const json_t *peer, struct attempt *attempts, size_t max)
 	    ctl_addr_parse(scheme_end + 3, 0, &addr, why, sizeof(why)) != 0 || !addr.has_port ||
 	    ctl_host_resolve_ip(addr.host, &to) != 0)
 		return 0;
-	for (nr = 0; nr < member.tag_nr && nr < max; nr++) {
+	for (nr = 0; nr < ms_member_tag_nr(peer) && nr < max; nr++) {
 		uint32_t port = addr.port + nr;
 		int      fd = socket(to.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
@@ -53,7 +52,7 @@ begin_attempts(const json_t *peer, struct attempt *attempts, size_t max)
 			close(fd);
 			fd = -1;
 		}
-		attempts[nr] = (struct attempt){member.rank, port, addr.port, addr.port + member.tag_nr - 1, fd};
+		attempts[nr] = (struct attempt){peer->rank, port, addr.port, addr.port + ms_member_tag_nr(peer) - 1, fd};
 	}
 	return nr;
 }
@@ -77,14 +76,18 @@ finish_attempt(const struct attempt *attempt, uint64_t end_ns)
 json_t *
 status_closed_ports(const json_t *peers)
 {
+	const struct ms_db *db = ms_db_of_list("members", peers);
 	struct attempt attempts[ATTEMPT_MAX];
-	json_t        *closed = json_array(), *peer;
+	json_t             *closed = json_array();
 	uint32_t       listed_rank = NO_RANK;
 	uint64_t       end_ns;
-	size_t         nr = 0, i;
+	size_t              nr = 0;
 
-	json_array_foreach(peers, i, peer)
+	if (db == NULL)
+		return closed;
+	MS_EACH(peer, db->members)
 		nr += begin_attempts(peer, attempts + nr, ATTEMPT_MAX - nr);
+	ms_db_release(db);
 	end_ns = plat_now_ns() + WAIT_NS;
 	for (const struct attempt *at = attempts; at < attempts + nr; at++) {
 		if (finish_attempt(at, end_ns) || at->rank == listed_rank)

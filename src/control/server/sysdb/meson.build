@@ -1,8 +1,12 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 server_sources += files(
+  'ms_codec.c',
+  'ms_db.c',
+  'server_change.c',
   'server_db.c',
   'server_db_copy.c',
   'server_events.c',
+  'server_file.c',
   'server_found.c',
   'server_lead.c',
   'server_log.c',

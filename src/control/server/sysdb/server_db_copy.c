@@ -77,12 +77,15 @@ server_db_read_local(struct server *srv)
 static json_t *
 hosts_of(const json_t *doc)
 {
-	json_t *hosts = json_object(), *member;
-	size_t  i;
+	const struct ms_db *db = ms_db_of_list("members", json_object_get(doc, "members"));
+	json_t             *hosts = json_object();
 
-	json_array_foreach(json_object_get(doc, "members"), i, member)
-		if (!json_is_true(json_object_get(hosts, db_str(member, "addr"))))
-			json_object_set_new(hosts, db_str(member, "addr"), json_boolean(server_member_serves(member)));
+	if (db == NULL)
+		return hosts;
+	MS_EACH(member, db->members)
+		if (!json_is_true(json_object_get(hosts, member->addr)))
+			json_object_set_new(hosts, member->addr, json_boolean(ms_member_serves(member)));
+	ms_db_release(db);
 	return hosts;
 }
 
@@ -276,14 +279,14 @@ receivers_of(struct server *srv, const json_t *doc)
 }
 
 static void
-on_saved(void *arg, const json_t *doc)
+on_saved(void *arg, const struct ms_db *now)
 {
 	struct server_db_copier *copier = arg;
-	json_t                  *hosts = receivers_of(copier->srv, doc);
+	json_t                  *hosts = receivers_of(copier->srv, now->stored);
 
 	if (json_object_size(hosts) > 0) {
 		json_decref(copier->doc);
-		copier->doc = json_deep_copy(doc);
+		copier->doc = json_incref(now->stored);
 		pthread_cond_signal(&copier->wake);
 	}
 	json_decref(hosts);
@@ -368,7 +371,7 @@ server_db_copy_start(struct server *srv)
 	pthread_mutex_lock(&srv->lock);
 	server_db_watch(srv->db, on_saved, copier);
 	if (server_leads(srv))
-		on_saved(copier, server_db_doc(srv->db));
+		on_saved(copier, srv->db->now);
 	pthread_mutex_unlock(&srv->lock);
 	return plat_thread_create("db-copy", copier_thread, copier, &copier->thread);
 }

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
-#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_change.h"
 #include "control/server/pools/server_known.h"
 #include "control/server/sysdb/server_lead.h"
 #include "platform/platform.h"
@@ -97,14 +97,8 @@ is_said(const json_t *events, const json_t *event)
 }
 
 bool
-server_event_add(json_t *doc, json_t *event)
+server_event_add(json_t *events, json_t *event)
 {
-	json_t *events = json_object_get(doc, "events");
-
-	if (!json_is_array(events)) {
-		events = json_array();
-		json_object_set_new(doc, "events", events);
-	}
 	json_object_set_new(event, "kept_s", json_integer((json_int_t)(plat_realtime_ns() / NSEC_PER_SEC)));
 	if (is_said(events, event))
 		return false;
@@ -114,13 +108,18 @@ server_event_add(json_t *doc, json_t *event)
 	return true;
 }
 
-/** The teller makes it durable: who raises an event does not wait for that. */
+static void
+note_event(struct ms_db *draft, json_t *event)
+{
+	(void)server_event_add(draft->events, event);
+}
+
+/** Who raises an event does not wait until it is durable. */
 static void
 keep(struct server *srv, json_t *event)
 {
 	pthread_mutex_lock(&srv->lock);
-	if (server_event_add(server_db_doc(srv->db), event))
-		server_known_save(srv);
+	server_change_soon(srv, note_event, event);
 	pthread_mutex_unlock(&srv->lock);
 }
 
@@ -174,10 +173,12 @@ method_events(struct server *srv, json_t *req, struct answer *a)
 	size_t      i;
 
 	pthread_mutex_lock(&srv->lock);
+	if (server_change_is_due(srv)) /* If that fails, the queued events are only in the log. */
+		(void)!server_change_locked(srv, NULL, NULL, NULL);
 	if (id[0] != '\0')
-		uuid = server_db_pool(srv->db, id) != NULL ? db_str(server_db_pool(srv->db, id), "uuid") : id;
-	json_array_foreach(json_object_get(server_db_doc(srv->db), "events"), i, e) {
-		const json_t *pool = server_db_pool(srv->db, db_str(e, "pool_uuid"));
+		uuid = ms_db_pool(srv->db->now, id) != NULL ? ms_db_pool(srv->db->now, id)->uuid : id;
+	json_array_foreach(srv->db->now->events, i, e) {
+		const struct ms_pool *pool = ms_db_pool(srv->db->now, db_str(e, "pool_uuid"));
 		json_t       *copy;
 
 		if (id[0] != '\0' && strcmp(db_str(e, "pool_uuid"), uuid) != 0)
@@ -185,7 +186,7 @@ method_events(struct server *srv, json_t *req, struct answer *a)
 		copy = json_copy(e);
 		json_object_del(copy, "kept_s");
 		if (pool != NULL)
-			json_object_set(copy, "pool_label", json_object_get(pool, "label"));
+			json_object_set_new(copy, "pool_label", json_string(pool->label));
 		json_array_append_new(events, copy);
 	}
 	pthread_mutex_unlock(&srv->lock);

@@ -28,8 +28,8 @@ struct server_event {
 void server_event(struct server *srv, const struct server_event *event, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
 /** "id: [swim_rank_dead] ts: [..] host: [..] ...". Returns @buf. */
 char *server_event_line(const json_t *event, char *buf, size_t bytes);
-/** Add it to the end of "events" in @doc; false: it says again what the last one of its kind said a moment ago. @event borrowed. */
-bool  server_event_add(json_t *doc, json_t *event);
+/** Add it to the end of @events; false: it says again what the last one of its kind said a moment ago. @event borrowed. */
+bool  server_event_add(json_t *events, json_t *event);
 
 /** {"event"}: of another server */
 int method_event(struct server *srv, json_t *req, struct answer *a);

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "control/common/ctl_http.h"
-#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_change.h"
 #include "control/server/pools/server_known.h"
 #include "control/server/sysdb/server_ms_hosts.h"
 #include "control/server/sysdb/server_replica.h"
@@ -27,27 +27,39 @@ on_say(void *arg, const char *text)
 	server_say("%s", text);
 }
 
-void
-server_lead_stop_own(struct server *srv)
+/** Engines of this host that do not run are not joined, whatever the database says: their server has ended. */
+static int
+stop_own_members(struct ms_db *draft, void *arg, struct answer *a)
 {
-	json_t *m;
-	size_t  i;
+	const struct server *srv = arg;
 
-	json_array_foreach(server_db_members(srv->db), i, m) {
+	MS_EACH(each, draft->members) {
+		struct ms_member *member = ms_db_edit(draft, each);
 		bool runs = false;
 
 		for (uint32_t k = 0; srv->engines != NULL && k < srv->cfg->engines_count; k++)
-			runs |= srv->engines[k].rank == db_int(m, "rank") && srv->engines[k].state >= ENGINE_READY &&
+			runs |= srv->engines[k].rank == member->rank && srv->engines[k].state >= ENGINE_READY &&
 				srv->engines[k].state <= ENGINE_JOINED;
-		if (server_member_serves(m) && strcmp(db_str(m, "addr"), srv->addr) == 0 && !runs)
-			json_object_set_new(m, "state", json_string("stopped"));
+		if (ms_member_serves(member) && strcmp(member->addr, srv->addr) == 0 && !runs)
+			member->state = MS_MEMBER_STOPPED;
 	}
+	return 0;
+}
+
+int
+server_lead_take(struct server *srv, json_t *doc)
+{
+	server_changes_drop(srv);
+	json_decref(srv->check_state);
+	srv->check_state = NULL;
+	return server_db_take(srv->db, doc, stop_own_members, srv);
 }
 
 static void
 on_step_up(void *arg, uint64_t term, json_t *doc)
 {
 	struct server *srv = arg;
+	int            rc;
 
 	pthread_mutex_lock(&srv->lock);
 	if (__atomic_load_n(&srv->lead_term, __ATOMIC_ACQUIRE) == term) { /* server_replica_convert() */
@@ -55,10 +67,15 @@ on_step_up(void *arg, uint64_t term, json_t *doc)
 		json_decref(doc);
 		return;
 	}
-	server_db_take(srv->db, json_deep_copy(doc));
+	rc = server_lead_take(srv, doc);
 	json_decref(doc);
+	if (rc != 0) {
+		pthread_mutex_unlock(&srv->lock);
+		server_say("this host cannot lead the management service, because it cannot read the database: %s", d_errdesc(rc));
+		server_ms_resign(srv);
+		return;
+	}
 	__atomic_store_n(&srv->lead_term, term, __ATOMIC_RELEASE);
-	server_lead_stop_own(srv);
 	srv->took_over = true;
 	server_known_tell(srv);
 	server_known_joined(srv);
@@ -77,17 +94,12 @@ on_step_down(void *arg)
 
 /** With the server's lock held. It is a call to other hosts, but lasts no longer than an election. */
 int
-server_lead_put(void *arg, const json_t *doc)
+server_lead_put(void *arg, json_t *doc)
 {
 	struct server *srv = arg;
 	struct server_raft *raft = server_raft_of(srv);
-	json_t        *copy = json_deep_copy(doc);
-	int                 rc = -DER_NOTLEADER;
 
-	if (raft != NULL)
-		rc = copy == NULL ? -DER_NOMEM : server_raft_put(raft, srv->lead_term, copy);
-	json_decref(copy);
-	return rc;
+	return raft != NULL ? server_raft_put(raft, __atomic_load_n(&srv->lead_term, __ATOMIC_ACQUIRE), doc) : -DER_NOTLEADER;
 }
 
 const struct server_raft_cbs server_lead_cbs = {.send = on_send, .step_up = on_step_up, .step_down = on_step_down, .say = on_say};

@@ -153,14 +153,27 @@ newest_read(struct copy *c, const struct server_config *cfg, char ret_path[4200]
 static int
 install_db(struct copy *c, const struct server_config *cfg, char ret_path[4200])
 {
-	uint64_t now_s = plat_realtime_ns() / NSEC_PER_SEC, after_s = db_int(c->db, "recovered_at") + 1;
+	const struct ms_db *old;
+	struct ms_db       *draft;
+	json_t             *doc = NULL;
+	int                 rc = ms_db_decode(c->db, &old, NULL);
 
-	json_object_set_new(c->db, "recovered_at", json_integer((json_int_t)MAX_OF(now_s, after_s)));
-	json_object_del(c->db, SERVER_DB_WANTED);
-	arbiter_forget_mirrors(c->db);
-	c->replicated = false;
 	db_path(cfg, ret_path, 4200);
-	return ctl_dirs_make(server_db_dir(cfg), 0700) == 0 ? server_file_replace(ret_path, c->db) : -DER_NO_PERM;
+	if (rc != 0)
+		return rc;
+	draft = ms_db_draft(old);
+	if (draft != NULL) {
+		draft->recovered_at = MAX_OF(plat_realtime_ns() / NSEC_PER_SEC, old->recovered_at + 1);
+		draft->wanted = NULL;
+		arbiter_forget_mirrors(draft);
+		doc = ms_db_encode(draft);
+	}
+	c->replicated = false;
+	rc = ctl_dirs_make(server_db_dir(cfg), 0700) == 0 ? server_file_replace(ret_path, doc) : -DER_NO_PERM;
+	json_decref(doc);
+	ms_db_release(draft);
+	ms_db_release(old);
+	return rc;
 }
 
 static int

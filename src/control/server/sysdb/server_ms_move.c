@@ -10,6 +10,7 @@
 #include "control/server/sysdb/server_lead.h"
 #include "control/server/sysdb/server_ms_hosts.h"
 #include "control/server/sysdb/server_replica.h"
+#include "control/server/sysdb/server_change.h"
 #include "control/server/members/server_select.h"
 #include "platform/platform.h"
 
@@ -37,15 +38,15 @@ struct server_mover {
 static json_t *
 list_hosts(struct server *srv, const struct replica_set *set)
 {
-	json_t *hosts = json_object(), *member;
+	json_t *hosts = json_object();
 	size_t  i;
 
 	for (i = 0; i < set->nr; i++)
 		json_object_set_new(hosts, set->of[i].addr, json_integer(0));
 	pthread_mutex_lock(&srv->lock);
-	json_array_foreach(server_db_members(srv->db), i, member) {
-		const char *addr = db_str(member, "addr");
-		uint64_t    incarnation = strcmp(db_str(member, "state"), "joined") == 0 ? db_int(member, "incarnation") : 0;
+	MS_EACH(member, srv->db->now->members) {
+		const char *addr = member->addr;
+		uint64_t    incarnation = member->state == MS_MEMBER_JOINED ? member->incarnation : 0;
 
 		json_object_set_new(hosts, addr, json_integer((json_int_t)MAX_OF(incarnation, db_int(hosts, addr))));
 	}
@@ -216,17 +217,32 @@ announce_set(struct server_mover *mover, const struct replica_set *set)
 
 /* ---- the leader's thread ---- */
 
-/** Ends the request for @wanted, unless another request has replaced it. */
-static void
-finish_move(struct server *srv, const json_t *wanted)
+/** Ends the request for the hosts @wanted, unless another request has replaced it. */
+static int
+clear_wanted(struct ms_db *draft, void *wanted, struct answer *a)
 {
+	if (json_equal(wanted, draft->wanted))
+		draft->wanted = NULL;
+	return 0;
+}
+
+/** Ends the request for @wanted, unless another request has replaced it. */
+static int
+finish_move(struct server *srv, json_t *wanted)
+{
+	int rc;
+
 	pthread_mutex_lock(&srv->lock);
-	if (json_equal(wanted, json_object_get(server_db_doc(srv->db), SERVER_DB_WANTED))) {
-		json_object_del(server_db_doc(srv->db), SERVER_DB_WANTED);
-		if (server_db_save(srv->db) != 0)
-			server_known_save(srv);
-	}
+	rc = srv->db->now->wanted != NULL ? server_change_locked(srv, clear_wanted, wanted, NULL) : 0;
 	pthread_mutex_unlock(&srv->lock);
+	return rc;
+}
+
+static int
+store_set(struct ms_db *draft, void *set, struct answer *a)
+{
+	draft->replica_set = set;
+	return 0;
 }
 
 /** Puts the set into the leader's document, from which the other hosts get their copies. Reports a change of the voters. */
@@ -234,19 +250,21 @@ static void
 note_set(struct server *srv, const struct replica_set *set)
 {
 	struct replica_set before;
-	json_t            *names = replica_set_names(set);
+	json_t            *names = replica_set_names(set), *encoded = replica_set_encode(set);
 	char               text[2000];
 	bool               changed;
 
 	pthread_mutex_lock(&srv->lock);
-	changed = replica_set_decode(json_object_get(server_db_doc(srv->db), SERVER_DB_REPLICA_SET), &before) == 0 &&
+	changed = replica_set_decode(srv->db->now->replica_set, &before) == 0 &&
 		  replica_set_voter_nr(&before) != replica_set_voter_nr(set);
-	json_object_set_new(server_db_doc(srv->db), SERVER_DB_REPLICA_SET, replica_set_encode(set));
+	if (encoded != NULL && !json_equal(encoded, srv->db->now->replica_set))
+		changed &= server_change_locked(srv, store_set, encoded, NULL) == 0;
 	pthread_mutex_unlock(&srv->lock);
 	if (changed)
 		server_event(srv, &(struct server_event){"system_replicas_changed", SEVERITY_NOTICE, .state_change = true},
 			     "the system database is now on %s", server_names_text(names, text, sizeof(text)));
 	json_decref(names);
+	json_decref(encoded);
 }
 
 /** Makes the database record its present hosts. From then on, mgmt_svc_replicas does not decide them. */
@@ -267,7 +285,7 @@ wanted_hosts(struct server *srv)
 	json_t *wanted;
 
 	pthread_mutex_lock(&srv->lock);
-	wanted = json_deep_copy(json_object_get(server_db_doc(srv->db), SERVER_DB_WANTED));
+	wanted = json_deep_copy(srv->db->now->wanted);
 	pthread_mutex_unlock(&srv->lock);
 	if (json_object_size(wanted) >= 1 && json_object_size(wanted) <= SERVER_REPLICAS_MAX)
 		return wanted;
@@ -301,8 +319,7 @@ move_round(struct server_mover *mover)
 	} else if (step == REPLICA_STEP_HAND_OVER) {
 		server_ms_resign(srv);
 	} else {
-		finish_move(srv, wanted);
-		pause_ns = set.index != 0 ? WATCH_NS : UNTIL_WOKEN;
+		pause_ns = finish_move(srv, wanted) != 0 || set.index != 0 ? WATCH_NS : UNTIL_WOKEN;
 	}
 	json_decref(wanted);
 	return pause_ns;
@@ -393,7 +410,14 @@ server_mover_stop(struct server *srv)
 /* ---- requests ---- */
 
 static int
-start_move(struct server *srv, const json_t *wanted, struct answer *a)
+store_wanted(struct ms_db *draft, void *wanted, struct answer *a)
+{
+	draft->wanted = wanted;
+	return 0;
+}
+
+static int
+start_move(struct server *srv, json_t *wanted, struct answer *a)
 {
 	struct replica_set set;
 	size_t             silent_nr = 0;
@@ -409,10 +433,7 @@ start_move(struct server *srv, const json_t *wanted, struct answer *a)
 	if (rc != 0)
 		return rc;
 	pthread_mutex_lock(&srv->lock);
-	json_object_set_new(server_db_doc(srv->db), SERVER_DB_WANTED, json_deep_copy(wanted));
-	rc = server_ms_save(srv, a);
-	if (rc != 0)
-		json_object_del(server_db_doc(srv->db), SERVER_DB_WANTED);
+	rc = server_change_locked(srv, store_wanted, wanted, a);
 	if (srv->mover != NULL)
 		srv->mover->obstacle[0] = '\0';
 	server_mover_wake(srv);
@@ -442,7 +463,7 @@ server_mover_vacate(struct server *srv, const json_t *leaving, struct answer *a)
 	int                rc;
 
 	pthread_mutex_lock(&srv->lock);
-	wanted = json_object_get(server_db_doc(srv->db), SERVER_DB_WANTED);
+	wanted = srv->db->now->wanted;
 	wanted_nr = json_object_size(wanted);
 	is_wanted = have_common_host(wanted, leaving);
 	pthread_mutex_unlock(&srv->lock);
@@ -508,9 +529,8 @@ method_get_replicas(struct server *srv, json_t *req, struct answer *a)
 
 	pthread_mutex_lock(&srv->lock);
 	current_set(srv, &set);
-	a->response = json_pack("{s:o, s:o, s:s}", "replicas", replica_set_names(&set), "moving_to",
-				keys_of(json_object_get(server_db_doc(srv->db), SERVER_DB_WANTED)), "obstacle",
-				srv->mover != NULL ? srv->mover->obstacle : "");
+	a->response = json_pack("{s:o, s:o, s:s}", "replicas", replica_set_names(&set), "moving_to", keys_of(srv->db->now->wanted),
+				"obstacle", srv->mover != NULL ? srv->mover->obstacle : "");
 	pthread_mutex_unlock(&srv->lock);
 	return 0;
 }

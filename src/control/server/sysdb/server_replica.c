@@ -11,7 +11,7 @@
 #include "base/file.h"
 #include "control/common/ctl_dir.h"
 #include "control/common/ctl_http.h"
-#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_change.h"
 #include "control/server/sysdb/server_found.h"
 #include "control/server/sysdb/server_lead.h"
 #include "control/server/sysdb/server_ms_hosts.h"
@@ -206,7 +206,7 @@ static int
 convert_locked(struct server *srv)
 {
 	struct server_ms  *ms = srv->ms;
-	json_t            *doc = json_deep_copy(server_db_doc(srv->db));
+	json_t            *doc = json_deep_copy(srv->db->now->stored);
 	struct replica_set set = {.epoch = db_int(doc, "recovered_at"), .index = 1};
 	uuid_t             uuid;
 	int                rc = -DER_NOMEM;
@@ -395,7 +395,7 @@ server_ms_open(struct server *srv)
 				   ? "; restore it from a backup. It records the pools and ranks, so it was left unchanged"
 				   : "");
 	else if (srv->ms->role == MS_ALONE)
-		server_lead_stop_own(srv);
+		rc = server_lead_take(srv, srv->db->now->stored);
 	return rc;
 }
 
@@ -406,7 +406,7 @@ must_announce(struct server *srv)
 	bool recovered;
 
 	pthread_mutex_lock(&srv->lock);
-	recovered = db_int(server_db_doc(srv->db), "recovered_at") != 0;
+	recovered = srv->db->now->recovered_at != 0;
 	pthread_mutex_unlock(&srv->lock);
 	return recovered && (srv->cfg->ms_spread || srv->ms->known.index != 0);
 }
@@ -480,6 +480,8 @@ server_ms_close(struct server *srv)
 		free(ms);
 	}
 	srv->ms = NULL;
+	server_changes_drop(srv);
+	json_decref(srv->check_state);
 	server_db_close(srv->db);
 	srv->db = NULL;
 }

@@ -54,7 +54,7 @@ json_t *server_replica_state(struct server_ms *ms, uint64_t for_id);
 
 /* server_lead.c */
 extern const struct server_raft_cbs server_lead_cbs; /**< with the server */
-/** server_db_save() of the leader. @arg: the server */
-int  server_lead_put(void *arg, const json_t *doc);
-/** Engines of this host that do not run are not joined, whatever the database says: their server ended. With the lock. */
-void server_lead_stop_own(struct server *srv);
+/** Stores a change of the leader. @arg: the server */
+int  server_lead_put(void *arg, json_t *doc);
+/** Makes @doc the state of the management service on this host. With the lock. Errors: as server_db_take() */
+int server_lead_take(struct server *srv, json_t *doc) MUST_CHECK;

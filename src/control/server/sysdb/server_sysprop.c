@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
-#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_change.h"
 #include "control/server/pools/server_pool_call.h"
 
 /* ---- self_heal ---- */
@@ -43,20 +43,20 @@ server_heal_parse(const char *text, uint32_t *ret_flags)
 }
 
 const char *
-server_heal_policy(const json_t *doc)
+server_heal_policy(const struct ms_db *db)
 {
-	const char *text = db_str(json_object_get(doc, "props"), "self_heal");
+	const char *text = db_str(db->props, "self_heal");
 	uint32_t    flags;
 
 	return server_heal_parse(text, &flags) ? text : SERVER_HEAL_DEFAULT;
 }
 
 uint32_t
-server_heal_flags(const json_t *doc)
+server_heal_flags(const struct ms_db *db)
 {
 	uint32_t flags = SERVER_HEAL_ALL;
 
-	return server_heal_parse(server_heal_policy(doc), &flags) ? flags : SERVER_HEAL_ALL;
+	return server_heal_parse(server_heal_policy(db), &flags) ? flags : SERVER_HEAL_ALL;
 }
 
 /* ---- all of them ---- */
@@ -95,7 +95,7 @@ server_pool_defaults(struct server *srv)
 	json_t *defaults;
 
 	pthread_mutex_lock(&srv->lock);
-	defaults = pool_props_of(json_object_get(server_db_doc(srv->db), "props"));
+	defaults = pool_props_of(srv->db->now->props);
 	pthread_mutex_unlock(&srv->lock);
 	return defaults;
 }
@@ -109,7 +109,7 @@ method_system_get(struct server *srv, json_t *req, struct answer *a)
 	const char *name;
 
 	pthread_mutex_lock(&srv->lock);
-	stored = json_object_get(server_db_doc(srv->db), "props");
+	stored = srv->db->now->props;
 	for (i = 0; i < ARRAY_NR(sys_props); i++) {
 		const char *set = json_string_value(json_object_get(stored, sys_props[i].name));
 
@@ -118,7 +118,7 @@ method_system_get(struct server *srv, json_t *req, struct answer *a)
 						: sys_props[i].deflt ? sys_props[i].deflt
 								     : srv->cfg->name));
 	}
-	attrs = json_deep_copy(json_object_get(server_db_doc(srv->db), "attrs"));
+	attrs = json_deep_copy(srv->db->now->attrs);
 	pthread_mutex_unlock(&srv->lock);
 	json_object_set_new(out, "properties", json_array_size(keys) ? json_object() : json_incref(props));
 	json_object_set_new(out, "attributes", json_array_size(keys) ? json_object() : json_incref(attrs));
@@ -179,56 +179,43 @@ check_props(json_t *props, const json_t *of_pools, struct answer *a)
 static int
 pools_set(struct server *srv, json_t *of_pools, struct answer *a)
 {
-	json_t *pools, *rec;
-	size_t  i;
+	const struct ms_db *db = server_db_get(srv);
 
-	pthread_mutex_lock(&srv->lock);
-	pools = json_deep_copy(server_db_pools(srv->db));
-	pthread_mutex_unlock(&srv->lock);
-	if (pools == NULL)
-		return -DER_NOMEM;
-	json_array_foreach(pools, i, rec) {
+	MS_EACH(rec, db->pools) {
 		struct answer one = {0};
-		int           rc = json_object_set(of_pools, "id", json_object_get(rec, "uuid")) != 0 ? -DER_NOMEM : 0;
+		int           rc = json_object_set_new(of_pools, "id", json_string(rec->uuid)) != 0 ? -DER_NOMEM : 0;
 
-		if (rc == 0 && strcmp(db_str(rec, "state"), "ready") == 0)
+		if (rc == 0 && rec->state == MS_POOL_READY)
 			rc = method_pool_set_prop(srv, of_pools, &one);
 		if (rc != 0)
 			answer_fail(a, rc,
 				    "the property is set for the system, but not for pool %s: %s; repeat the command when the pool "
 				    "is available",
-				    db_str(rec, "label"), one.error[0] != '\0' ? one.error : d_errdesc(rc));
+				    rec->label, one.error[0] != '\0' ? one.error : d_errdesc(rc));
 		json_decref(one.response);
 	}
-	json_decref(pools);
+	ms_db_release(db);
 	return a->status;
 }
 
 static int
-store(struct server *srv, json_t *props, json_t *attrs, struct answer *a)
+store_values(struct ms_db *draft, void *req, struct answer *a)
 {
-	bool        heal = json_object_get(props, "self_heal") != NULL;
-	json_t     *value, *doc;
+	json_t     *props = json_object_get(req, "properties"), *value;
 	const char *name;
-	int         rc;
+	int         rc = 0;
 
-	pthread_mutex_lock(&srv->lock);
-	doc = server_db_doc(srv->db);
 	json_object_foreach(props, name, value)
-		json_object_set(json_object_get(doc, "props"), name, value);
-	json_object_foreach(attrs, name, value) {
+		rc |= json_object_set(draft->props, name, value);
+	json_object_foreach(json_object_get(req, "attributes"), name, value) {
 		if (json_is_null(value))
-			json_object_del(json_object_get(doc, "attrs"), name);
+			json_object_del(draft->attrs, name);
 		else
-			json_object_set(json_object_get(doc, "attrs"), name, value);
+			rc |= json_object_set(draft->attrs, name, value);
 	}
-	if (heal) /* engines get it with the group map */
-		server_ms_bump(srv);
-	rc = server_ms_save(srv, a);
-	pthread_mutex_unlock(&srv->lock);
-	if (rc == 0 && heal)
-		server_ms_distribute(srv);
-	return rc;
+	if (json_object_get(props, "self_heal") != NULL) /* engines get it with the group map */
+		draft->map_version++;
+	return rc == 0 ? 0 : -DER_NOMEM;
 }
 
 int
@@ -238,7 +225,9 @@ method_system_set(struct server *srv, json_t *req, struct answer *a)
 	int     rc = check_props(props, of_pools, a);
 
 	if (rc == 0)
-		rc = store(srv, props, json_object_get(req, "attributes"), a);
+		rc = server_change(srv, store_values, req, a);
+	if (rc == 0 && json_object_get(props, "self_heal") != NULL)
+		server_ms_distribute(srv);
 	if (rc == 0 && json_array_size(json_object_get(of_pools, "properties")) > 0)
 		rc = pools_set(srv, of_pools, a);
 	json_decref(of_pools);

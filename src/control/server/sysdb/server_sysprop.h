@@ -13,9 +13,9 @@
 
 /** "none", or words of SERVER_HEAL_DEFAULT. */
 bool        server_heal_parse(const char *text, uint32_t *ret_flags);
-/** What @doc, the system database, says; the default, if it is nothing that makes sense. */
-const char *server_heal_policy(const json_t *doc);
-uint32_t    server_heal_flags(const json_t *doc);
+/** What @db says; the default, if it is nothing that makes sense. */
+const char *server_heal_policy(const struct ms_db *db);
+uint32_t    server_heal_flags(const struct ms_db *db);
 
 /** What pools get that are made without saying otherwise, as pool_props_parse() takes it; the caller's. */
 json_t *server_pool_defaults(struct server *srv);

@@ -6,7 +6,7 @@
 
 #include "control/pki/ctl_password.h"
 #include "control/server/server.h"
-#include "control/server/sysdb/server_db.h"
+#include "control/server/sysdb/server_change.h"
 #include "control/server/sysdb/server_lead.h"
 
 #define HASH_BYTES_MAX 384
@@ -14,13 +14,12 @@
 int
 method_users(struct server *srv, json_t *req, struct answer *a)
 {
-	json_t     *list = json_array(), *user;
-	const char *name;
+	json_t *list = json_array();
 
 	pthread_mutex_lock(&srv->lock);
-	json_object_foreach(json_object_get(server_db_doc(srv->db), "users"), name, user)
-		json_array_append_new(list, json_pack("{s:s, s:O, s:O}", "name", name, "admin", json_object_get(user, "admin"),
-						      "hash", json_object_get(user, "hash")));
+	MS_EACH(user, srv->db->now->users)
+		json_array_append_new(list,
+				      json_pack("{s:s, s:b, s:s}", "name", user->name, "admin", user->admin, "hash", user->hash));
 	pthread_mutex_unlock(&srv->lock);
 	a->response = json_pack("{s:o}", "users", list);
 	return a->response != NULL ? 0 : -DER_NOMEM;
@@ -38,45 +37,46 @@ check_user(const char *name, const char *hash, bool is_new, struct answer *a)
 	return 0;
 }
 
+static int
+set_user(struct ms_db *draft, void *req, struct answer *a)
+{
+	const char *name = db_str(req, "name"), *hash = db_str(req, "hash");
+	const json_t   *admin = json_object_get(req, "admin");
+	struct ms_user *user = ms_db_edit(draft, ms_db_user(draft, name));
+	int             rc = check_user(name, hash, user == NULL, a);
+
+	if (rc != 0)
+		return rc;
+	if (user == NULL) {
+		MS_ADD(draft, users, .name = name, .hash = hash, .admin = json_is_true(admin));
+		return 0;
+	}
+	if (hash[0] != '\0')
+		user->hash = hash;
+	if (json_is_boolean(admin))
+		user->admin = json_is_true(admin);
+	return 0;
+}
+
 int
 method_user_set(struct server *srv, json_t *req, struct answer *a)
 {
-	const char *name = db_str(req, "name"), *hash = db_str(req, "hash");
-	json_t     *admin = json_object_get(req, "admin"), *doc, *users, *user;
-	int         rc;
+	return server_change(srv, set_user, req, a);
+}
 
-	pthread_mutex_lock(&srv->lock);
-	doc = server_db_doc(srv->db);
-	users = json_object_get(doc, "users");
-	user = json_object_get(users, name);
-	rc = check_user(name, hash, user == NULL, a);
-	if (rc == 0) {
-		if (users == NULL)
-			json_object_set_new(doc, "users", json_object());
-		if (user == NULL)
-			json_object_set_new(json_object_get(doc, "users"), name, json_pack("{s:b}", "admin", 0));
-		user = json_object_get(json_object_get(doc, "users"), name);
-		if (hash[0] != '\0')
-			json_object_set_new(user, "hash", json_string(hash));
-		if (json_is_boolean(admin))
-			json_object_set(user, "admin", admin);
-		rc = server_ms_save(srv, a);
-	}
-	pthread_mutex_unlock(&srv->lock);
-	return rc;
+static int
+remove_user(struct ms_db *draft, void *req, struct answer *a)
+{
+	const struct ms_user *user = ms_db_user(draft, db_str(req, "name"));
+
+	if (user == NULL)
+		return answer_fail(a, -DER_NONEXIST, "%s: no such user", db_str(req, "name"));
+	MS_REMOVE(draft, users, user);
+	return 0;
 }
 
 int
 method_user_remove(struct server *srv, json_t *req, struct answer *a)
 {
-	const char *name = db_str(req, "name");
-	int         rc;
-
-	pthread_mutex_lock(&srv->lock);
-	if (json_object_del(json_object_get(server_db_doc(srv->db), "users"), name) == 0)
-		rc = server_ms_save(srv, a);
-	else
-		rc = answer_fail(a, -DER_NONEXIST, "%s: no such user", name);
-	pthread_mutex_unlock(&srv->lock);
-	return rc;
+	return server_change(srv, remove_user, req, a);
 }

@@ -1,0 +1,512 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * The stored form of the system database. The tables below are its schema: a new field needs a member in ms_db.h and one line here.
+ *
+ * Servers of different releases share the document during an upgrade. So a field that is absent reads as zero, and a field that
+ * the tables lack is written back unchanged.
+ */
+#include <daos_errno.h>
+#include <stdatomic.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "control/server/sysdb/ms_db.h"
+
+/* ---- the schema ---- */
+
+enum kind {
+	KIND_BOOL,
+	KIND_U32,
+	KIND_U64,
+	KIND_TEXT,
+	KIND_ENUM, /**< stored by name */
+	KIND_OPTIONAL_RANK,
+	KIND_POOL_BYTES, /**< [meta, data] */
+	KIND_RECORD,
+	KIND_LIST,
+	KIND_MAP,    /**< a list of struct keyed, stored as {key: record} */
+	KIND_OBJECT, /**< json_t *, as is the next */
+	KIND_ARRAY,
+};
+/** Earlier releases test some fields only for their presence, so those must be absent while they are zero. */
+enum presence { ALWAYS, UNLESS_ZERO };
+
+struct type {
+	enum kind           kind;
+	size_t              bytes;
+	const char *const  *names;  /**< of KIND_ENUM; they end with NULL */
+	const struct field *fields; /**< of KIND_RECORD; they end with an empty one */
+	const struct type  *item;   /**< of KIND_LIST and KIND_MAP */
+};
+struct field {
+	const char        *key;
+	size_t             offset;
+	const struct type *type;
+	enum presence      presence;
+};
+/** The layout of each MS_LIST(). */
+struct list {
+	size_t n;
+	char  *v;
+};
+/** The beginning of each record in a map. */
+struct keyed {
+	json_t     *stored;
+	const char *key;
+};
+
+#define AT(record, member)  offsetof(struct record, member)
+#define ENUM(name_table)    (&(const struct type){KIND_ENUM, sizeof(uint32_t), .names = (name_table)})
+#define RECORD(name, table) (&(const struct type){KIND_RECORD, sizeof(struct name), .fields = (table)})
+#define LIST(of)            (&(const struct type){KIND_LIST, sizeof(struct list), .item = (of)})
+#define MAP(of)             (&(const struct type){KIND_MAP, sizeof(struct list), .item = (of)})
+
+static const struct type boolean = {KIND_BOOL, sizeof(bool)};
+static const struct type u32 = {KIND_U32, sizeof(uint32_t)};
+static const struct type u64 = {KIND_U64, sizeof(uint64_t)};
+static const struct type text = {KIND_TEXT, sizeof(char *)};
+static const struct type optional_rank = {KIND_OPTIONAL_RANK, sizeof(struct ms_optional_rank)};
+static const struct type pool_bytes = {KIND_POOL_BYTES, sizeof(struct ms_pool_bytes)};
+static const struct type object = {KIND_OBJECT, sizeof(void *)};
+static const struct type array = {KIND_ARRAY, sizeof(void *)};
+
+static const char *const member_states[] = {
+	[MS_MEMBER_STOPPED] = "stopped",
+	[MS_MEMBER_JOINING] = "joining",
+	[MS_MEMBER_JOINED] = "joined",
+	[MS_MEMBER_ERRORED] = "errored",
+	[MS_MEMBER_UNRESPONSIVE] = "unresponsive",
+	[MS_MEMBER_EXCLUDED] = "excluded",
+	[MS_MEMBER_BARRED] = "adminexcluded",
+	NULL,
+};
+static const char *const pool_states[] = {[MS_POOL_READY] = "ready", [MS_POOL_CREATING] = "creating", NULL};
+
+static const struct field member_fields[] = {
+	{"rank", AT(ms_member, rank), &u32},
+	{"uuid", AT(ms_member, uuid), &text},
+	{"state", AT(ms_member, state), ENUM(member_states)},
+	{"info", AT(ms_member, info), &text},
+	{"dead", AT(ms_member, silent), &boolean, UNLESS_ZERO},
+	{"addr", AT(ms_member, addr), &text},
+	{"idx", AT(ms_member, idx), &u32},
+	{"host", AT(ms_member, host), &text, UNLESS_ZERO},
+	{"fault_domain", AT(ms_member, fault_domain), &text},
+	{"uri", AT(ms_member, uri), &text},
+	{"secondary_uris", AT(ms_member, secondary_uris), LIST(&text)},
+	{"nctxs", AT(ms_member, nctxs), &u32},
+	{"ntgts", AT(ms_member, ntgts), &u32},
+	{"incarnation", AT(ms_member, incarnation), &u64},
+	{"ended", AT(ms_member, ended), &u32, UNLESS_ZERO},
+	{0},
+};
+static const struct field service_fields[] = {
+	{"epoch", AT(ms_service, epoch), &u32},
+	{"serial", AT(ms_service, serial), &u64},
+	{"leader", AT(ms_service, leader), &u32},
+	{"mirror", AT(ms_service, mirror), &optional_rank, UNLESS_ZERO},
+	{"copies", AT(ms_service, copies), LIST(&u32)},
+	{"settled", AT(ms_service, settled), &boolean},
+	{"pending", AT(ms_service, pending), &boolean, UNLESS_ZERO},
+	{"map_version", AT(ms_service, map_version), &u32},
+	{"map_index", AT(ms_service, map_index), &u64},
+	{0},
+};
+static const struct field pool_fields[] = {
+	{"uuid", AT(ms_pool, uuid), &text},
+	{"label", AT(ms_pool, label), &text},
+	{"state", AT(ms_pool, state), ENUM(pool_states)},
+	{"ranks", AT(ms_pool, ranks), LIST(&u32)},
+	{"svc_reps", AT(ms_pool, svc_reps), LIST(&u32)},
+	{"tier_bytes", AT(ms_pool, bytes), &pool_bytes},
+	{"service", AT(ms_pool, service), RECORD(ms_service, service_fields), UNLESS_ZERO},
+	{0},
+};
+static const struct field left_fields[] = {
+	{"uuid", AT(ms_left, uuid), &text},
+	{"label", AT(ms_left, label), &text},
+	{"ranks", AT(ms_left, ranks), LIST(&u32)},
+	{"destroyed", AT(ms_left, destroyed), &boolean},
+	{0},
+};
+static const struct field removed_fields[] = {
+	{"rank", AT(ms_removed, rank), &u32},
+	{"uuid", AT(ms_removed, uuid), &text},
+	{0},
+};
+static const struct field token_fields[] = {
+	{"digest", AT(ms_token, digest), &text},
+	{"role", AT(ms_token, role), &text},
+	{"expires", AT(ms_token, expires), &u64},
+	{0},
+};
+static const struct field user_fields[] = {
+	{"hash", AT(ms_user, hash), &text},
+	{"admin", AT(ms_user, admin), &boolean},
+	{0},
+};
+static const struct field db_fields[] = {
+	{"version", AT(ms_db, version), &u32},
+	{"system", AT(ms_db, system), &text},
+	{"uuid", AT(ms_db, uuid), &text},
+	{"map_version", AT(ms_db, map_version), &u32},
+	{"recovered_at", AT(ms_db, recovered_at), &u64, UNLESS_ZERO},
+	{"members", AT(ms_db, members), LIST(RECORD(ms_member, member_fields))},
+	{"pools", AT(ms_db, pools), LIST(RECORD(ms_pool, pool_fields))},
+	{"left", AT(ms_db, left), LIST(RECORD(ms_left, left_fields)), UNLESS_ZERO},
+	{"removed", AT(ms_db, removed), LIST(RECORD(ms_removed, removed_fields)), UNLESS_ZERO},
+	{"tokens", AT(ms_db, tokens), MAP(RECORD(ms_token, token_fields)), UNLESS_ZERO},
+	{"users", AT(ms_db, users), MAP(RECORD(ms_user, user_fields)), UNLESS_ZERO},
+	{"props", AT(ms_db, props), &object},
+	{"attrs", AT(ms_db, attrs), &object},
+	{"events", AT(ms_db, events), &array, UNLESS_ZERO},
+	{"check", AT(ms_db, check), &object, UNLESS_ZERO},
+	{"mgmt_svc", AT(ms_db, replica_set), &object, UNLESS_ZERO},
+	{"mgmt_svc_wanted", AT(ms_db, wanted), &object, UNLESS_ZERO},
+	{0},
+};
+static const struct type *const db_type = RECORD(ms_db, db_fields);
+
+_Static_assert(AT(ms_token, id) == AT(keyed, key) && AT(ms_user, name) == AT(keyed, key), "the key follows the stored object");
+_Static_assert(sizeof(enum ms_member_state) == sizeof(uint32_t), "enums are accessed as uint32_t");
+
+const char *
+ms_member_state_name(enum ms_member_state state)
+{
+	return member_states[state];
+}
+
+/* ---- memory ---- */
+
+struct block {
+	struct block *next;
+	max_align_t   data[];
+};
+struct ms_memory {
+	struct ms_db     db;
+	_Atomic uint32_t ref_nr;
+	json_t          *doc; /**< has the strings */
+	struct block    *blocks;
+	bool             is_draft, ran_out;
+	const char      *bad_key; /**< the innermost field that could not be read */
+};
+
+void *
+ms_db_alloc(struct ms_db *draft, size_t bytes)
+{
+	struct block *block = calloc(1, sizeof(*block) + bytes);
+
+	if (block == NULL) {
+		draft->memory->ran_out = true;
+		return NULL;
+	}
+	block->next = draft->memory->blocks;
+	draft->memory->blocks = block;
+	return block->data;
+}
+
+void *
+ms_db_edit(struct ms_db *draft, const void *record)
+{
+	D_ASSERT(draft->memory->is_draft);
+	return (void *)record;
+}
+
+const struct ms_db *
+ms_db_hold(const struct ms_db *db)
+{
+	if (db != NULL)
+		db->memory->ref_nr++;
+	return db;
+}
+
+void
+ms_db_release(const struct ms_db *db)
+{
+	struct ms_memory *memory = db != NULL ? db->memory : NULL;
+
+	if (memory == NULL || --memory->ref_nr > 0)
+		return;
+	while (memory->blocks != NULL) {
+		struct block *block = memory->blocks;
+
+		memory->blocks = block->next;
+		free(block);
+	}
+	json_decref(memory->doc);
+	free(memory);
+}
+
+/* ---- reading ---- */
+
+static bool decode_value(struct ms_db *db, const struct type *type, json_t *json, void *to);
+
+static bool
+decode_record(struct ms_db *db, const struct type *type, json_t *json, char *to)
+{
+	*(json_t **)to = json;
+	for (const struct field *field = type->fields; field->key != NULL; field++) {
+		json_t   *value = json_object_get(json, field->key);
+		enum kind kind = field->type->kind;
+
+		if (json_is_null(value))
+			value = NULL;
+		if (value == NULL && db->memory->is_draft && (kind == KIND_OBJECT || kind == KIND_ARRAY)) {
+			value = kind == KIND_OBJECT ? json_object() : json_array();
+			if (json_object_set_new(json, field->key, value) != 0)
+				return false;
+		}
+		if (value == NULL && kind == KIND_TEXT)
+			*(const char **)(to + field->offset) = "";
+		if (value != NULL && !decode_value(db, field->type, value, to + field->offset)) {
+			if (db->memory->bad_key == NULL)
+				db->memory->bad_key = field->key;
+			return false;
+		}
+	}
+	return true;
+}
+
+static bool
+decode_list(struct ms_db *db, const struct type *item, json_t *json, struct list *to)
+{
+	to->v = ms_db_alloc(db, json_array_size(json) * item->bytes);
+	for (; to->n < json_array_size(json); to->n++)
+		if (to->v == NULL || !decode_value(db, item, json_array_get(json, to->n), to->v + to->n * item->bytes))
+			return false;
+	return true;
+}
+
+static bool
+decode_map(struct ms_db *db, const struct type *item, json_t *json, struct list *to)
+{
+	const char *key;
+	json_t     *value;
+
+	to->v = ms_db_alloc(db, json_object_size(json) * item->bytes);
+	if (to->v == NULL)
+		return false;
+	json_object_foreach(json, key, value) {
+		struct keyed *record = (struct keyed *)(to->v + to->n++ * item->bytes);
+
+		record->key = key;
+		if (!decode_value(db, item, value, record))
+			return false;
+	}
+	return true;
+}
+
+static bool
+decode_enum(const char *const *names, const char *name, uint32_t *to)
+{
+	for (*to = 0; names[*to] != NULL; ++*to)
+		if (strcmp(names[*to], name) == 0)
+			return true;
+	return false;
+}
+
+static bool
+decode_value(struct ms_db *db, const struct type *type, json_t *json, void *to)
+{
+	uint64_t number = (uint64_t)json_integer_value(json);
+
+	switch (type->kind) {
+	case KIND_BOOL:
+		*(bool *)to = json_is_true(json);
+		return json_is_boolean(json);
+	case KIND_U32:
+		*(uint32_t *)to = (uint32_t)number;
+		return json_is_integer(json) && number <= UINT32_MAX;
+	case KIND_U64:
+		*(uint64_t *)to = number;
+		return json_is_integer(json);
+	case KIND_TEXT:
+		*(const char **)to = json_string_value(json);
+		return json_is_string(json);
+	case KIND_ENUM:
+		return json_is_string(json) && decode_enum(type->names, json_string_value(json), to);
+	case KIND_OPTIONAL_RANK:
+		((struct ms_optional_rank *)to)->is_set = true;
+		return decode_value(db, &u32, json, &((struct ms_optional_rank *)to)->rank);
+	case KIND_POOL_BYTES:
+		return json_array_size(json) == 2 &&
+		       decode_value(db, &u64, json_array_get(json, 0), &((struct ms_pool_bytes *)to)->meta) &&
+		       decode_value(db, &u64, json_array_get(json, 1), &((struct ms_pool_bytes *)to)->data);
+	case KIND_RECORD:
+		return json_is_object(json) && decode_record(db, type, json, to);
+	case KIND_LIST:
+		return json_is_array(json) && decode_list(db, type->item, json, to);
+	case KIND_MAP:
+		return json_is_object(json) && decode_map(db, type->item, json, to);
+	case KIND_OBJECT:
+	case KIND_ARRAY:
+		*(json_t **)to = json;
+		return type->kind == KIND_OBJECT ? json_is_object(json) : json_is_array(json);
+	}
+	return false;
+}
+
+static int
+decode_doc(json_t *doc, bool is_draft, const struct ms_db **ret_db, char *why)
+{
+	struct ms_memory *memory = malloc(sizeof(*memory));
+	int               rc = 0;
+
+	*ret_db = NULL;
+	if (memory == NULL)
+		return -DER_NOMEM;
+	*memory = (struct ms_memory){.db.memory = memory, .ref_nr = 1, .doc = json_incref(doc), .is_draft = is_draft};
+	if (!decode_value(&memory->db, db_type, doc, &memory->db))
+		rc = memory->ran_out ? -DER_NOMEM : -DER_DF_INVAL;
+	if (rc == -DER_DF_INVAL && why != NULL)
+		snprintf(why, MS_WHY_BYTES, "a field \"%s\" has an invalid value",
+			 memory->bad_key != NULL ? memory->bad_key : "db");
+	if (rc == 0)
+		*ret_db = &memory->db;
+	else
+		ms_db_release(&memory->db);
+	return rc;
+}
+
+int
+ms_db_decode(json_t *doc, const struct ms_db **ret_db, char *why)
+{
+	return decode_doc(doc, false, ret_db, why);
+}
+
+const struct ms_db *
+ms_db_of_list(const char *key, const json_t *list)
+{
+	json_t             *doc = json_pack("{s:o}", key, json_deep_copy(list));
+	const struct ms_db *db;
+
+	(void)decode_doc(doc, false, &db, NULL);
+	json_decref(doc);
+	return db;
+}
+
+const struct ms_db *
+ms_db_of_record(const char *key, const json_t *record)
+{
+	json_t             *list = json_pack("[O]", record);
+	const struct ms_db *db = ms_db_of_list(key, list);
+
+	json_decref(list);
+	return db;
+}
+
+struct ms_db *
+ms_db_draft(const struct ms_db *db)
+{
+	json_t             *doc = json_deep_copy(db->stored);
+	const struct ms_db *draft;
+
+	(void)decode_doc(doc, true, &draft, NULL);
+	json_decref(doc);
+	return (struct ms_db *)draft;
+}
+
+/* ---- writing ---- */
+
+static json_t *encode_value(const struct type *type, const void *from);
+
+static bool
+is_zero(const struct type *type, const char *value)
+{
+	switch (type->kind) {
+	case KIND_TEXT:
+		return *(const char *const *)value == NULL || **(const char *const *)value == '\0';
+	case KIND_OPTIONAL_RANK:
+		return !((const struct ms_optional_rank *)value)->is_set;
+	case KIND_RECORD:
+		for (const struct field *field = type->fields; field->key != NULL; field++)
+			if (!is_zero(field->type, value + field->offset))
+				return false;
+		return *(json_t *const *)value == NULL;
+	case KIND_LIST:
+	case KIND_MAP:
+		return ((const struct list *)value)->n == 0;
+	case KIND_OBJECT:
+		return json_object_size(*(json_t *const *)value) == 0;
+	case KIND_ARRAY:
+		return json_array_size(*(json_t *const *)value) == 0;
+	default:
+		return value[0] == 0 && memcmp(value, value + 1, type->bytes - 1) == 0;
+	}
+}
+
+static json_t *
+encode_record(const struct type *type, const char *from)
+{
+	json_t *stored = *(json_t *const *)from, *json = stored != NULL ? json_copy(stored) : json_object();
+
+	for (const struct field *field = type->fields; field->key != NULL; field++) {
+		if (field->presence == UNLESS_ZERO && is_zero(field->type, from + field->offset)) {
+			json_object_del(json, field->key);
+		} else if (json_object_set_new(json, field->key, encode_value(field->type, from + field->offset)) != 0) {
+			json_decref(json);
+			return NULL;
+		}
+	}
+	return json;
+}
+
+static json_t *
+encode_items(const struct type *type, const struct list *list)
+{
+	json_t *json = type->kind == KIND_MAP ? json_object() : json_array();
+	int     rc = 0;
+
+	for (size_t i = 0; i < list->n && rc == 0; i++) {
+		const void *item = list->v + i * type->item->bytes;
+
+		if (type->kind == KIND_MAP)
+			rc = json_object_set_new(json, ((const struct keyed *)item)->key, encode_value(type->item, item));
+		else
+			rc = json_array_append_new(json, encode_value(type->item, item));
+	}
+	if (rc == 0)
+		return json;
+	json_decref(json);
+	return NULL;
+}
+
+static json_t *
+encode_value(const struct type *type, const void *from)
+{
+	const struct ms_pool_bytes *bytes = from;
+
+	switch (type->kind) {
+	case KIND_BOOL:
+		return json_boolean(*(const bool *)from);
+	case KIND_U32:
+		return json_integer(*(const uint32_t *)from);
+	case KIND_U64:
+		return json_integer(*(const int64_t *)from);
+	case KIND_TEXT:
+		return json_string(is_zero(type, from) ? "" : *(const char *const *)from);
+	case KIND_ENUM:
+		return json_string(type->names[*(const uint32_t *)from]);
+	case KIND_OPTIONAL_RANK:
+		return json_integer(((const struct ms_optional_rank *)from)->rank);
+	case KIND_POOL_BYTES:
+		return json_pack("[I, I]", (json_int_t)bytes->meta, (json_int_t)bytes->data);
+	case KIND_RECORD:
+		return encode_record(type, from);
+	case KIND_LIST:
+	case KIND_MAP:
+		return encode_items(type, from);
+	case KIND_OBJECT:
+		return is_zero(type, from) ? json_object() : json_deep_copy(*(json_t *const *)from);
+	case KIND_ARRAY:
+		return is_zero(type, from) ? json_array() : json_deep_copy(*(json_t *const *)from);
+	}
+	return NULL;
+}
+
+json_t *
+ms_db_encode(const struct ms_db *draft)
+{
+	return draft->memory != NULL && draft->memory->ran_out ? NULL : encode_value(db_type, draft);
+}

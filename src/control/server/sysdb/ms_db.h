@@ -1,0 +1,201 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/**
+ * The contents of the system database. ms_codec.c has the stored form, which is one JSON document.
+ *
+ * A *state* never changes, so a thread that holds a reference reads it without a lock. A *draft* is a private copy, which
+ * server_db_change() gives to an edit. Strings and lists that an edit puts into a draft are borrowed until that call returns.
+ * No string of a state is NULL.
+ */
+#pragma once
+
+#include <jansson.h>
+
+#include "base/util.h"
+
+#define MS_DB_VERSION 1
+#define MS_OWN_TAG_NR 2 /**< the contexts of an engine that come before those of its targets */
+
+#define MS_LIST(type) \
+	struct { \
+		size_t      n; \
+		type const *v; \
+	}
+#define MS_EACH(each, list) for (__typeof__(&*(list).v) each = (list).v; (size_t)(each - (list).v) < (list).n; each++)
+
+struct ms_ranks {
+	size_t          n;
+	const uint32_t *v;
+};
+struct ms_optional_rank {
+	bool     is_set;
+	uint32_t rank;
+};
+
+/* Each record begins with the object that it was read from, so that fields of a later release survive a change. */
+
+enum ms_member_state {
+	MS_MEMBER_STOPPED, /**< its engine has ended, or is starting */
+	MS_MEMBER_JOINING, /**< in the group map, and not set up yet */
+	MS_MEMBER_JOINED,
+	MS_MEMBER_ERRORED,      /**< its engine has ended by itself */
+	MS_MEMBER_UNRESPONSIVE, /**< its server did not answer a command */
+	MS_MEMBER_EXCLUDED,     /**< found dead; it can join again */
+	MS_MEMBER_BARRED,       /**< excluded by an administrator */
+};
+struct ms_member {
+	json_t              *stored;
+	uint32_t             rank;
+	const char          *uuid; /**< of its storage */
+	enum ms_member_state state;
+	const char          *info;   /**< the reason for the state */
+	bool                 silent; /**< it was found dead, and self_heal does not exclude it */
+	const char          *addr;   /**< of its daos_server */
+	uint32_t             idx;    /**< its position among the engines of that server */
+	const char          *host;   /**< the name of its machine; empty if its server is of an earlier release */
+	const char          *fault_domain, *uri;
+	uint32_t             nctxs, ntgts;
+	uint64_t             incarnation; /**< of the process that joined last; a later process has a higher one */
+	uint32_t             ended;       /**< the life of its last process that is known to have ended, or 0 */
+
+	MS_LIST(const char *) secondary_uris; /**< by provider; empty for one that did not come up */
+};
+
+/** What the arbiter knows of a pool's service (pools/server_arbiter.h). */
+struct ms_service {
+	json_t                 *stored;
+	uint32_t                epoch;  /**< counts failovers and recoveries */
+	uint64_t                serial; /**< orders the claims of one epoch */
+	uint32_t                leader;
+	struct ms_optional_rank mirror; /**< may take over */
+	struct ms_ranks         copies;
+	bool                    settled;     /**< the service has made all its copies */
+	bool                    pending;     /**< from the grant of an epoch until its leader reports */
+	uint32_t                map_version; /**< the pool map of a replica whose log reaches map_index */
+	uint64_t                map_index;
+};
+
+enum ms_pool_state { MS_POOL_READY, MS_POOL_CREATING };
+struct ms_pool_bytes {
+	uint64_t meta, data;
+};
+struct ms_pool {
+	json_t              *stored;
+	const char          *uuid, *label;
+	enum ms_pool_state   state;
+	struct ms_ranks      ranks; /**< all that may have a part of it */
+	struct ms_ranks      svc_reps;
+	struct ms_pool_bytes bytes; /**< of each rank */
+	struct ms_service    service;
+};
+
+/** A pool that does not exist any more, with the ranks that may still hold a part of it. */
+struct ms_left {
+	json_t         *stored;
+	const char     *uuid, *label;
+	struct ms_ranks ranks;
+	bool            destroyed; /**< by an administrator. Otherwise the clean-up keeps shards with containers. */
+};
+
+/** A member that was removed permanently. Pool maps still contain its rank, so no other engine may get it. */
+struct ms_removed {
+	json_t     *stored;
+	uint32_t    rank;
+	const char *uuid;
+};
+
+struct ms_token {
+	json_t     *stored;
+	const char *id;     /**< the start of the digest */
+	const char *digest; /**< SHA-256 of the secret, so a copy of the database lets no host join */
+	const char *role;
+	uint64_t    expires; /**< in seconds */
+};
+
+/** A user of the web console. */
+struct ms_user {
+	json_t     *stored;
+	const char *name, *hash;
+	bool        admin;
+};
+
+struct ms_db {
+	json_t     *stored; /**< the whole document */
+	uint32_t    version;
+	const char *system, *uuid;
+	uint32_t    map_version;  /**< of the group map */
+	uint64_t    recovered_at; /**< when `daos_server ms recover` or `ms restore` made this the system's database, or 0 */
+
+	MS_LIST(struct ms_member) members;
+	MS_LIST(struct ms_pool) pools;
+	MS_LIST(struct ms_left) left;
+	MS_LIST(struct ms_removed) removed;
+	MS_LIST(struct ms_token) tokens;
+	MS_LIST(struct ms_user) users;
+
+	/* The management API shows these documents as they are. In a state they may be NULL. An edit changes them in place. */
+	json_t *props, *attrs; /**< {name: value} */
+	json_t *events;        /**< server_events.h */
+	json_t *check;         /**< check/server_check.h */
+	json_t *replica_set;   /**< server_replica_set.h; absent until the hosts of the database first change */
+	json_t *wanted;        /**< {address: true} of the hosts that the database is moving to (server_ms_move.h) */
+
+	struct ms_memory *memory;
+};
+
+/* ---- ms_codec.c ---- */
+
+#define MS_WHY_BYTES 128
+/** Reads @doc, which must not change afterwards. Absent fields are zero. Errors: NOMEM | DF_INVAL @why, unless NULL, names the field */
+int ms_db_decode(json_t *doc, const struct ms_db **ret_db, char *why) MUST_CHECK;
+/** Reads one list of a message, such as "members", as a state that has nothing else. NULL: it is invalid, or there is no memory. */
+const struct ms_db *ms_db_of_list(const char *key, const json_t *list);
+/** The same for a list of one @record. */
+const struct ms_db *ms_db_of_record(const char *key, const json_t *record);
+/** NULL: no memory. */
+struct ms_db *ms_db_draft(const struct ms_db *db);
+/** Returns a new document. NULL: no memory, now or during an edit. */
+json_t *ms_db_encode(const struct ms_db *draft);
+const struct ms_db *ms_db_hold(const struct ms_db *db);
+/** Drops a reference to a state or a draft. @db may be NULL. */
+void ms_db_release(const struct ms_db *db);
+/** Returns zeros that live as long as @draft. After NULL, ms_db_encode() fails, so an edit need not report it. */
+void *ms_db_alloc(struct ms_db *draft, size_t bytes);
+/** Gives write access to a record of @draft. @record may be NULL. */
+void *ms_db_edit(struct ms_db *draft, const void *record);
+const char *ms_member_state_name(enum ms_member_state state);
+
+/* ---- ms_db.c: look-ups, which return NULL for what is not there ---- */
+
+const struct ms_member *ms_db_member(const struct ms_db *db, uint32_t rank);
+const struct ms_member *ms_db_member_by_uuid(const struct ms_db *db, const char *uuid);
+/** @id is a label or a UUID. */
+const struct ms_pool *ms_db_pool(const struct ms_db *db, const char *id);
+const struct ms_left *ms_db_left(const struct ms_db *db, const char *uuid);
+const struct ms_token *ms_db_token(const struct ms_db *db, const char *id);
+const struct ms_user *ms_db_user(const struct ms_db *db, const char *name);
+/** Returns "" for a rank that is no member. */
+const char *ms_db_addr_of(const struct ms_db *db, uint32_t rank);
+bool ms_db_rank_is_removed(const struct ms_db *db, uint32_t rank);
+bool ms_db_storage_is_removed(const struct ms_db *db, const char *uuid);
+/** The next two functions return false for NULL. A member serves if it has joined, or is about to. */
+bool ms_member_is(const struct ms_member *member, enum ms_member_state state);
+bool ms_member_serves(const struct ms_member *member);
+/** The contexts that other engines send to. Each has a port. */
+uint32_t ms_member_tag_nr(const struct ms_member *member);
+bool ms_ranks_have(struct ms_ranks ranks, uint32_t rank);
+bool ms_ranks_equal(struct ms_ranks a, struct ms_ranks b);
+
+/* ---- ms_db.c: edits ---- */
+
+/** Appends a record, which is given by its initializers. That moves the other records of the list. */
+#define MS_ADD(draft, list, ...) \
+	((draft)->list.v = ms_list_add(draft, (draft)->list.v, &(draft)->list.n, &(__typeof__(*(draft)->list.v)){__VA_ARGS__}, \
+				       sizeof(*(draft)->list.v)))
+/** The later records of the list move up. */
+#define MS_REMOVE(draft, list, record) ms_list_remove(draft, (draft)->list.v, &(draft)->list.n, record, sizeof(*(draft)->list.v))
+const void *ms_list_add(struct ms_db *draft, const void *records, size_t *nr, const void *record, size_t record_bytes);
+void ms_list_remove(struct ms_db *draft, const void *records, size_t *nr, const void *record, size_t record_bytes);
+/** The results of these functions live as long as @draft. */
+const char *ms_db_printf(struct ms_db *draft, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+struct ms_ranks ms_ranks_with(struct ms_db *draft, struct ms_ranks ranks, struct ms_ranks added);
+struct ms_ranks ms_ranks_without(struct ms_db *draft, struct ms_ranks ranks, struct ms_ranks taken);
