@@ -154,7 +154,7 @@ static const struct field db_fields[] = {
 	{"recovered_at", AT(ms_db, recovered_at), &u64, UNLESS_ZERO},
 	{"members", AT(ms_db, members), LIST(RECORD(ms_member, member_fields))},
 	{"pools", AT(ms_db, pools), LIST(RECORD(ms_pool, pool_fields))},
-	{"left", AT(ms_db, left), LIST(RECORD(ms_left, left_fields)), UNLESS_ZERO},
+	{"left", AT(ms_db, left), LIST(RECORD(ms_left, left_fields))},
 	{"removed", AT(ms_db, removed), LIST(RECORD(ms_removed, removed_fields)), UNLESS_ZERO},
 	{"tokens", AT(ms_db, tokens), MAP(RECORD(ms_token, token_fields)), UNLESS_ZERO},
 	{"users", AT(ms_db, users), MAP(RECORD(ms_user, user_fields)), UNLESS_ZERO},
