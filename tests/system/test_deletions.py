@@ -55,12 +55,13 @@ def test_a_full_system_disk_confirms_no_creation_and_no_destruction():
         with full(folder):
             os.kill(c.engine_pid(), signal.SIGCONT)
             assert create.wait() == 1 and 'system database cannot be written' in c.console('create'), c.console('create')
-            assert pools_on_disks(c) == {old}
+            assert [p['state'] for p in stored(c)['pools']] == ['ready', 'creating'] and old in pools_on_disks(c)
             refused = c.dmg('pool', 'destroy', 'old')
             assert refused.rc == 1 and 'destroy the pool again' in refused.err, refused
         c.dmg('pool', 'destroy', 'old', check=True)
-        wait_until('the failed creation is forgotten', lambda: stored(c)['pools'] == [])
-        c.pool('new', '100MB')
+        wait_until('the new pool is ready', lambda: [(p['label'], p['state']) for p in stored(c)['pools']] == [('new', 'ready')])
+        assert pools_on_disks(c) == {stored(c)['pools'][0]['uuid']}
+        c.daos('cont', 'create', 'new', 'values', check=True)
         c.down()
         subprocess.run(['umount', folder], check=True)
 
@@ -85,6 +86,17 @@ def test_the_shards_decide_what_becomes_of_an_unfinished_creation():
         c.dmg('check', 'enable', check=True)
         assert set(check_pools(c)) == {(ON_MS, dropped)}
         assert has_data(c, 'dropped')
+
+
+def test_an_interrupted_extension_can_be_repeated():
+    with Cluster(engines=2) as c:
+        c.up()
+        pool_with_data(c, 'tank', '--ranks', '0')
+        with edited(c) as db:
+            db['pools'][0]['ranks'].append(1)
+        c.dmg('pool', 'extend', 'tank', '--ranks', '1', '--wait', check=True)
+        assert 'already has rank 1' in c.dmg('pool', 'extend', 'tank', '--ranks', '1').err
+        assert stored(c)['pools'][0]['ranks'] == [0, 1] and has_data(c, 'tank')
 
 
 def test_the_checker_does_not_act_on_an_old_report():

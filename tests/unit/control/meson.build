@@ -10,6 +10,7 @@ control_tests = {
   'disk_name': [],
   'hostlist': [],
   'password': [],
+  'plans': [],
   'prom': [],
   'server_arbiter': [],
   'server_config': [],

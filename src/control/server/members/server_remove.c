@@ -12,15 +12,16 @@
 #include "control/server/sysdb/server_ms_move.h"
 #include "control/server/host/server_notes.h"
 #include "control/server/pools/server_pool_call.h"
+#include "control/server/members/ms_removal_plan.h"
 #include "control/server/members/server_select.h"
 #include "drpc/drpc_modules.h"
 
 struct removal {
 	struct server    *srv;
-	struct rank_array ranks, down; /**< `down` are those whose engines do not run */
+	struct rank_array   ranks;
 	json_t           *hosts;       /**< {address: true} of the hosts that keep no rank */
 	const struct ms_db *db;          /**< when the request began */
-	bool              force, all_barred;
+	bool                force;
 	char              waits_for[1024];
 };
 
@@ -60,25 +61,6 @@ server_hide_removed(struct server *srv, Mgmt__PoolQueryResp *query)
 
 /* ---- the pools ---- */
 
-/** What a pool has to do next about one rank. */
-enum departure {
-	DEPARTURE_DONE,
-	DEPARTURE_DRAIN,
-	DEPARTURE_EXCLUDE, /**< the rank has failed, so its data is rebuilt from the other replicas */
-	DEPARTURE_GIVE_UP, /**< the rebuild is over, but the pool still expects the data that has no redundancy */
-	DEPARTURE_NR,
-};
-
-static enum departure
-departure_of(const struct removal *rm, const Mgmt__PoolQueryResp *query, uint32_t rank)
-{
-	if (contains_rank(query->enabled_ranks, query->n_enabled_ranks, rank))
-		return contains_rank(rm->down.v, rm->down.n, rank) ? DEPARTURE_EXCLUDE : DEPARTURE_DRAIN;
-	if (!contains_rank(query->disabled_ranks, query->n_disabled_ranks, rank) ||
-	    contains_rank(query->vacated_ranks, query->n_vacated_ranks, rank))
-		return DEPARTURE_DONE;
-	return contains_rank(query->rebuilt_ranks, query->n_rebuilt_ranks, rank) ? DEPARTURE_GIVE_UP : DEPARTURE_EXCLUDE;
-}
 
 static int
 start_departure(struct removal *rm, const struct ms_pool *pool, enum departure departure, const struct rank_array *ranks,
@@ -118,19 +100,6 @@ note_progress(struct removal *rm, const struct ms_pool *pool, const Mgmt__PoolQu
 	return query->verdict != 0 || query->next == POOL_QUERY_NEXT_WAITS ? answer_fail(a, -DER_BUSY, "%s", rm->waits_for) : 0;
 }
 
-/** A service keeps one absent voter if no rank is free to replace it (pool/pool_svc_plan.c). The others are a majority then. */
-static bool
-service_has_left(const struct removal *rm, const Mgmt__PoolQueryResp *query)
-{
-	size_t leaving_nr = 0, enabled_nr = 0;
-
-	for (size_t i = 0; i < query->n_svc_reps; i++) {
-		leaving_nr += contains_rank(rm->ranks.v, rm->ranks.n, query->svc_reps[i]);
-		enabled_nr += contains_rank(query->enabled_ranks, query->n_enabled_ranks, query->svc_reps[i]);
-	}
-	return leaving_nr == 0 || (leaving_nr == 1 && enabled_nr == query->n_enabled_ranks && 2 * enabled_nr > query->n_svc_reps);
-}
-
 static int
 advance_pool(struct removal *rm, const struct ms_pool *pool, const Mgmt__PoolQueryResp *query, struct answer *a)
 {
@@ -140,11 +109,11 @@ advance_pool(struct removal *rm, const struct ms_pool *pool, const Mgmt__PoolQue
 	if (ranks == NULL)
 		return -DER_NOMEM;
 	for (size_t i = 0; i < rm->ranks.n; i++) {
-		struct rank_array *alike = &ranks[departure_of(rm, query, rm->ranks.v[i])];
+		struct rank_array *alike = &ranks[departure_of(rm->db, query, rm->ranks.v[i])];
 
 		alike->v[alike->n++] = rm->ranks.v[i];
 	}
-	if (!service_has_left(rm, query))
+	if (!departure_of_service_is_done(query, pool_ranks_view(&rm->ranks)))
 		snprintf(rm->waits_for, sizeof(rm->waits_for), "pool %s: its service is moving", pool->label);
 	if (ranks[DEPARTURE_DONE].n < rm->ranks.n)
 		rc = note_progress(rm, pool, query, a);
@@ -153,15 +122,6 @@ advance_pool(struct removal *rm, const struct ms_pool *pool, const Mgmt__PoolQue
 			rc = start_departure(rm, pool, departure, &ranks[departure], a);
 	free(ranks);
 	return rc;
-}
-
-static bool
-uses_ranks(const struct removal *rm, const struct ms_pool *pool)
-{
-	MS_EACH(rank, pool->ranks)
-		if (contains_rank(rm->ranks.v, rm->ranks.n, *rank))
-			return true;
-	return false;
 }
 
 static int
@@ -230,14 +190,10 @@ static int
 collect_ranks(struct removal *rm, const struct server_selection *sel, struct answer *a)
 {
 	rm->db = ms_db_hold(rm->srv->db->now);
-	rm->all_barred = true;
 	MS_EACH(member, rm->db->members) {
 		if (!server_selected(sel, member) || rm->ranks.n == RANKS_MAX)
 			continue;
 		rm->ranks.v[rm->ranks.n++] = member->rank;
-		if (!ms_member_serves(member))
-			rm->down.v[rm->down.n++] = member->rank;
-		rm->all_barred = rm->all_barred && member->state == MS_MEMBER_BARRED;
 		json_object_set_new(rm->hosts, member->addr, json_true());
 	}
 	MS_EACH(member, rm->db->members)
@@ -248,63 +204,26 @@ collect_ranks(struct removal *rm, const struct server_selection *sel, struct ans
 	return 0;
 }
 
-/** Also deletes the records of pools that have no rank left. */
 static int
-delete_members(struct ms_db *draft, void *arg, struct answer *a)
+exclude_ranks(struct removal *rm, const char *ranks, struct answer *a)
 {
-	struct ms_ranks gone = pool_ranks_view(arg);
+	json_t *req = json_pack("{s:s}", "ranks", ranks);
+	int     rc = method_system_exclude(rm->srv, req, a);
 
-	MS_EACH(rank, gone) {
-		const struct ms_member *member = ms_db_member(draft, *rank);
-
-		if (!ms_member_is(member, MS_MEMBER_BARRED))
-			return answer_fail(a, -DER_AGAIN, "another command has changed rank %u meanwhile", *rank);
-		MS_ADD(draft, removed, .rank = *rank, .uuid = member->uuid);
-		MS_REMOVE(draft, members, member);
-	}
-	for (size_t i = draft->pools.n; i-- > 0;) {
-		struct ms_pool *pool = ms_db_edit(draft, &draft->pools.v[i]);
-		size_t          had_nr = pool->ranks.n;
-
-		pool->ranks = ms_ranks_without(draft, pool->ranks, gone);
-		if (pool->ranks.n == 0 && had_nr > 0)
-			MS_REMOVE(draft, pools, pool);
-	}
-	for (size_t i = draft->left.n; i-- > 0;) {
-		struct ms_left *left = ms_db_edit(draft, &draft->left.v[i]);
-
-		left->ranks = ms_ranks_without(draft, left->ranks, gone);
-		if (left->ranks.n == 0)
-			MS_REMOVE(draft, left, left);
-	}
-	draft->map_version++;
-	return 0;
+	snprintf(rm->waits_for, sizeof(rm->waits_for), "the engines are stopping");
+	json_decref(req);
+	json_decref(a->response);
+	a->response = NULL;
+	return rc;
 }
 
-/** The members are deleted only by a request that found them excluded before it asked the pools, so no new pool can be on them. */
 static int
-leave_system(struct removal *rm, const char *ranks, struct answer *a)
+delete_ranks(struct server *srv, struct ms_ranks gone, const char *ranks, struct answer *a)
 {
-	struct server *srv = rm->srv;
-	int            rc;
+	int rc;
 
-	if (!rm->all_barred) {
-		json_t *req = json_pack("{s:s}", "ranks", ranks);
-
-		snprintf(rm->waits_for, sizeof(rm->waits_for), "the engines are stopping");
-		rc = method_system_exclude(srv, req, a);
-		json_decref(req);
-		json_decref(a->response);
-		a->response = NULL;
-		return rc;
-	}
-	rc = server_mover_vacate(srv, rm->hosts, a);
-	if (rc == -DER_INPROGRESS)
-		snprintf(rm->waits_for, sizeof(rm->waits_for), "the system database is moving");
-	if (rc != 0)
-		return rc == -DER_INPROGRESS ? 0 : rc;
 	pthread_mutex_lock(&srv->lock);
-	rc = server_change_locked(srv, delete_members, &rm->ranks, a);
+	rc = server_change_locked(srv, ms_members_delete, &gone, a);
 	server_known_distribute(srv);
 	pthread_mutex_unlock(&srv->lock);
 	if (rc == 0)
@@ -314,16 +233,43 @@ leave_system(struct removal *rm, const char *ranks, struct answer *a)
 }
 
 static int
+removal_run(struct removal *rm, const char *ranks, struct answer *a)
+{
+	struct removal_facts  facts = {.ranks = pool_ranks_view(&rm->ranks)};
+	const struct ms_pool *pool;
+	int                   rc = 0;
+
+	while (rc == 0) {
+		switch (removal_next(rm->db, &facts, &pool)) {
+		case REMOVAL_ASK_POOL:
+			rc = leave_pool(rm, pool, a);
+			facts.asked = pool;
+			facts.pools_wait = rm->waits_for[0] != '\0';
+			break;
+		case REMOVAL_WAIT:
+			return 0;
+		case REMOVAL_EXCLUDE:
+			return exclude_ranks(rm, ranks, a);
+		case REMOVAL_MOVE_DB:
+			rc = server_mover_vacate(rm->srv, rm->hosts, a);
+			facts.db_has_left = rc == 0;
+			if (rc != -DER_INPROGRESS)
+				break;
+			snprintf(rm->waits_for, sizeof(rm->waits_for), "the system database is moving");
+			return 0;
+		case REMOVAL_DELETE:
+			return delete_ranks(rm->srv, facts.ranks, ranks, a);
+		}
+	}
+	return rc;
+}
+
+static int
 advance_removal(struct removal *rm, struct answer *a)
 {
 	char   *ranks = text_ranks(rm->ranks.v, (uint32_t)rm->ranks.n);
-	int     rc = ranks != NULL ? 0 : -DER_NOMEM;
+	int     rc = ranks != NULL ? removal_run(rm, ranks, a) : -DER_NOMEM;
 
-	MS_EACH(pool, rm->db->pools)
-		if (rc == 0 && uses_ranks(rm, pool))
-			rc = leave_pool(rm, pool, a);
-	if (rc == 0 && rm->waits_for[0] == '\0')
-		rc = leave_system(rm, ranks, a);
 	if (rc == 0)
 		a->response = json_pack("{s:s, s:s}", "ranks", ranks, "waits_for", rm->waits_for);
 	free(ranks);

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause-Patent
 server_sources += files(
+  'ms_pool_plan.c',
   'server_arbiter.c',
   'server_known.c',
   'server_pool_call.c',

@@ -86,8 +86,8 @@ pool_dead_ranks(struct server *srv, const struct ms_pool *rec, const uint32_t *e
 	pthread_mutex_unlock(&srv->lock);
 }
 
-static bool
-is_silence(int rc)
+bool
+pool_call_is_silence(int rc)
 {
 	return rc == -DER_UNREACH || rc == -DER_TIMEDOUT || rc == -DER_NOTLEADER || rc == -DER_AGAIN || rc == -DER_OOG;
 }
@@ -100,7 +100,7 @@ name_silent(struct server *srv, const struct ms_pool *rec, int rc, char *buf, si
 	size_t            len = 0, i;
 
 	buf[0] = '\0';
-	if (!is_silence(rc))
+	if (!pool_call_is_silence(rc))
 		return;
 	pool_dead_ranks(srv, rec, NULL, 0, &dead);
 	pthread_mutex_lock(&srv->lock);
@@ -236,7 +236,7 @@ pool_call_send(struct pool_call *c, int method, const ProtobufCMessage *req, con
 			return rc;
 	}
 	rc = call_engine(c, method, req, desc);
-	if (needs_service && (is_silence(rc) || rc == -DER_NONEXIST) && follow_failover(c))
+	if (needs_service && (pool_call_is_silence(rc) || rc == -DER_NONEXIST) && follow_failover(c))
 		rc = call_engine(c, method, req, desc); /* The request points to c->svc. */
 	if (rc != 0) {
 		name_silent(c->eng->srv, c->rec, rc, silent, sizeof(silent));

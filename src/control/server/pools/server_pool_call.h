@@ -10,6 +10,7 @@
 
 #include <daos_prop.h>
 
+#include "control/server/pools/ms_pool_plan.h"
 #include "control/server/server.h"
 
 #define RANKS_MAX 4096
@@ -51,14 +52,9 @@ int  pool_call_begin(struct server *srv, const json_t *req, struct pool_call *c,
 int  pool_call_send(struct pool_call *c, int method, const ProtobufCMessage *req, const ProtobufCMessageDescriptor *desc,
 		    struct answer *a) MUST_CHECK;
 void pool_call_end(struct pool_call *c);
+/** After such an error, the call may still take effect. */
+bool pool_call_is_silence(int rc);
 
-/** What the ranks of a pool have on their disks. Each member is a number of ranks. */
-struct pool_holdings {
-	size_t shard_nr, voter_nr; /**< have shards; have the voting replica that the record names */
-	size_t lacking_nr;         /**< lack their shards or that replica */
-	size_t used_nr;            /**< have a container */
-	size_t unknown_nr;         /**< do not tell whether they have one */
-};
 /** Asks the engines, and not the pool's service. It uses the UUID, the ranks and the replicas of @rec. Without the lock. */
 struct pool_holdings pool_holdings_of(struct server *srv, const struct ms_pool *rec);
 

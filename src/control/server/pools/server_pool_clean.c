@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
  * The clean-up of pools: creations that did not end, and shards on ranks that were offline when their pool was destroyed.
- *
- * A record of the system database can be older than the disks, because a write failed or a copy was restored. The clean-up
- * therefore looks at the shards first. It erases a container only if an administrator has destroyed its pool.
+ * ms_pool_plan.h decides. A step that fails is repeated when a rank joins, or when the database can be written again.
  */
 #include <daos_errno.h>
 #include <string.h>
@@ -39,7 +37,7 @@ struct pool_holdings
 pool_holdings_of(struct server *srv, const struct ms_pool *rec)
 {
 	json_t              *parts = check_parts(srv, rec->uuid, &rec->ranks);
-	struct pool_holdings held = {0};
+	struct pool_holdings held = {.is_known = true};
 
 	MS_EACH(rank, rec->ranks) {
 		bool          answers;
@@ -56,21 +54,6 @@ pool_holdings_of(struct server *srv, const struct ms_pool *rec)
 
 /* ---- shards that are left ---- */
 
-/** @arg is what is left of the pool. */
-static int
-record_drop(struct ms_db *draft, void *arg, struct answer *a)
-{
-	const struct ms_left *left = arg;
-	const struct ms_pool *pool = ms_db_pool(draft, left->uuid);
-
-	if (pool == NULL)
-		return 0;
-	if (left->ranks.n > 0)
-		MS_ADD(draft, left, .uuid = pool->uuid, .label = pool->label, .ranks = left->ranks, .destroyed = left->destroyed);
-	MS_REMOVE(draft, pools, pool);
-	return 0;
-}
-
 int
 pool_forget(struct server *srv, const char *uuid, const struct rank_array *skipped)
 {
@@ -80,42 +63,16 @@ pool_forget(struct server *srv, const char *uuid, const struct rank_array *skipp
 	if (skipped != NULL)
 		left.ranks = pool_ranks_view(skipped);
 	pthread_mutex_lock(&srv->lock);
-	rc = server_change_locked(srv, record_drop, &left, NULL);
+	rc = server_change_locked(srv, ms_pool_drop, &left, NULL);
 	server_known_joined(srv); /* A rank that was skipped may have joined meanwhile. */
 	pthread_mutex_unlock(&srv->lock);
 	return rc;
 }
 
 static int
-left_strike(struct ms_db *draft, void *arg, struct answer *a)
-{
-	const struct ms_left *done = arg;
-	struct ms_left       *left = ms_db_edit(draft, ms_db_left(draft, done->uuid));
-
-	if (left == NULL)
-		return 0;
-	left->ranks = ms_ranks_without(draft, left->ranks, done->ranks);
-	if (left->ranks.n == 0)
-		MS_REMOVE(draft, left, left);
-	return 0;
-}
-
-/** After a failure, the clean-up runs again when the database can be written. */
-static void
 left_done(struct server *srv, const char *uuid, uint32_t rank)
 {
-	(void)!server_change(srv, left_strike, &(struct ms_left){.uuid = uuid, .ranks = {1, &rank}}, NULL);
-}
-
-/** Errors: BUSY the rank has a container | UNREACH it does not tell */
-static int
-check_unused(struct server *srv, const char *uuid, uint32_t rank)
-{
-	struct pool_holdings held = pool_holdings_of(srv, &(struct ms_pool){.uuid = uuid, .ranks = {1, &rank}});
-
-	if (held.used_nr > 0)
-		return -DER_BUSY;
-	return held.unknown_nr > 0 ? -DER_UNREACH : 0;
+	return server_change(srv, ms_left_strike, &(struct ms_left){.uuid = uuid, .ranks = {1, &rank}}, NULL);
 }
 
 static int
@@ -127,7 +84,7 @@ shards_destroy(struct server *srv, const char *uuid, uint32_t rank)
 	int                   rc;
 
 	pthread_mutex_lock(&srv->lock);
-	eng = ms_db_left(srv->db->now, uuid) != NULL && ms_db_pool(srv->db->now, uuid) == NULL ? server_any_engine(srv) : NULL;
+	eng = server_any_engine(srv);
 	pthread_mutex_unlock(&srv->lock);
 	if (eng == NULL)
 		return -DER_AGAIN;
@@ -143,47 +100,58 @@ shards_destroy(struct server *srv, const char *uuid, uint32_t rank)
 	return rc;
 }
 
+/** Errors: ALREADY nothing is to be done now */
+static int
+leftover_step(struct server *srv, const char *label, struct leftover_facts *facts)
+{
+	struct server_event kept = {"pool_shards_kept", SEVERITY_WARNING, .of_rank = true, .rank = facts->rank,
+				    .pool = facts->uuid};
+	enum leftover_verb  verb;
+	int                 rc;
+
+	pthread_mutex_lock(&srv->lock);
+	verb = srv->quit ? LEFTOVER_REST : leftover_next(srv->db->now, facts);
+	pthread_mutex_unlock(&srv->lock);
+	switch (verb) {
+	case LEFTOVER_SURVEY:
+		facts->held = pool_holdings_of(srv, &(struct ms_pool){.uuid = facts->uuid, .ranks = {1, &facts->rank}});
+		return 0;
+	case LEFTOVER_ERASE:
+		rc = shards_destroy(srv, facts->uuid, facts->rank);
+		facts->is_erased = rc == 0;
+		return rc;
+	case LEFTOVER_STRIKE:
+		server_say("pool %s (%s) does not exist any more: its remaining shards were removed from rank %u", label,
+			   facts->uuid, facts->rank);
+		return left_done(srv, facts->uuid, facts->rank);
+	case LEFTOVER_KEEP:
+		server_event(srv, &kept,
+			     "rank %u has containers of pool %s, which is not in the system database. They were kept: `dmg check` "
+			     "restores or removes the pool",
+			     facts->rank, label);
+		return left_done(srv, facts->uuid, facts->rank);
+	default:
+		return -DER_ALREADY;
+	}
+}
+
 static void
 clean_rank(struct server *srv, const struct ms_left *left, uint32_t rank)
 {
-	const char *uuid = left->uuid, *label = left->label;
-	bool        has_joined;
-	int         rc;
+	struct leftover_facts facts = {.uuid = left->uuid, .rank = rank};
+	int                   rc = 0;
 
-	pthread_mutex_lock(&srv->lock);
-	has_joined = !srv->quit && ms_member_is(ms_db_member(srv->db->now, rank), MS_MEMBER_JOINED);
-	pthread_mutex_unlock(&srv->lock);
-	if (!has_joined)
-		return;
-	rc = left->destroyed ? 0 : check_unused(srv, uuid, rank);
-	if (rc == -DER_BUSY) {
-		left_done(srv, uuid, rank);
-		server_event(
-			srv,
-			&(struct server_event){"pool_shards_kept", SEVERITY_WARNING, .of_rank = true, .rank = rank, .pool = uuid},
-			"rank %u has containers of pool %s, which is not in the system database. They were kept: `dmg check` "
-			"restores or removes the pool",
-			rank, label);
-		return;
-	}
-	if (rc == 0)
-		rc = shards_destroy(srv, uuid, rank);
-	if (rc == 0) {
-		left_done(srv, uuid, rank);
-		server_say("pool %s (%s) does not exist any more: its remaining shards were removed from rank %u", label, uuid,
-			   rank);
-	} else {
+	while (rc == 0)
+		rc = leftover_step(srv, left->label, &facts);
+	if (rc != -DER_ALREADY && !facts.is_erased)
 		server_say("pool %s (%s) does not exist any more: its remaining shards stay, until the next rank joins, on rank "
 			   "%u: %s",
-			   label, uuid, rank, d_errdesc(rc));
-	}
+			   left->label, left->uuid, rank, d_errdesc(rc));
 }
 
 /* ---- creations that did not end ---- */
 
-enum creation { CREATION_UNDECIDED, CREATION_COMPLETE, CREATION_INCOMPLETE };
-
-static int
+static enum pool_service_sign
 service_ask(struct server *srv, const char *uuid)
 {
 	json_t          *req = json_pack("{s:s, s:b, s:i}", "id", uuid, "health_only", true, "timeout_s", QUERY_TIMEOUT_S);
@@ -194,70 +162,49 @@ service_ask(struct server *srv, const char *uuid)
 	if (rc == 0)
 		pool_call_end(&call);
 	json_decref(req);
-	return rc;
+	if (rc == 0)
+		return SERVICE_ANSWERS;
+	return rc == -DER_NONEXIST ? SERVICE_ABSENT : SERVICE_SILENT;
 }
 
-/** The service is the last part to be created. Silence proves nothing: a rank must show that it lacks its part. */
-static enum creation
-creation_judge(struct server *srv, const struct ms_pool *rec)
+/** Returns whether another step follows. With the lock, which it releases while it asks engines. */
+static bool
+settling_step(struct server *srv, const struct ms_pool *pool, struct creation_facts *facts)
 {
-	struct pool_holdings held = pool_holdings_of(srv, rec);
-	int                  rc = held.voter_nr > 0 && held.used_nr == 0 ? service_ask(srv, rec->uuid) : -DER_NONEXIST;
+	enum creation_verb verb = creation_next(pool, facts);
 
-	if (held.used_nr > 0 || rc == 0)
-		return CREATION_COMPLETE;
-	return held.lacking_nr > 0 || (held.unknown_nr == 0 && rc == -DER_NONEXIST) ? CREATION_INCOMPLETE : CREATION_UNDECIDED;
-}
-
-/** Returns the record of a creation for which no request is running. With the lock. */
-static const struct ms_pool *
-abandoned_record(struct server *srv, const char *uuid)
-{
-	const struct ms_pool *rec = ms_db_pool(srv->db->now, uuid);
-
-	return rec != NULL && rec->state == MS_POOL_CREATING && json_object_get(srv->creations, uuid) == NULL ? rec : NULL;
-}
-
-static int
-mark_ready(struct ms_db *draft, void *uuid, struct answer *a)
-{
-	struct ms_pool *pool = ms_db_edit(draft, ms_db_pool(draft, uuid));
-
-	pool->state = MS_POOL_READY;
-	return 0;
-}
-
-/** After a failure, the clean-up runs again when the database can be written. */
-static void
-creation_end(struct server *srv, const char *uuid, enum creation creation)
-{
-	const struct ms_pool *rec;
-
-	pthread_mutex_lock(&srv->lock);
-	rec = abandoned_record(srv, uuid);
-	if (rec != NULL && creation == CREATION_COMPLETE) {
-		server_say("the creation of pool %s was not recorded, but the pool is complete: it is kept", rec->label);
-		(void)!server_change_locked(srv, mark_ready, (char *)uuid, NULL);
-	} else if (rec != NULL && creation == CREATION_INCOMPLETE) {
-		server_say("the creation of pool %s did not finish: removing the incomplete pool", rec->label);
-		(void)!server_change_locked(srv, record_drop, &(struct ms_left){.uuid = uuid, .ranks = rec->ranks}, NULL);
+	if (verb == CREATION_CONFIRM) {
+		server_say("the creation of pool %s was not recorded, but the pool is complete: it is kept", pool->label);
+		return server_change_locked(srv, ms_pool_confirm, (void *)pool, NULL) == 0;
+	}
+	if (verb == CREATION_DROP) {
+		server_say("the creation of pool %s did not finish: removing the incomplete pool", pool->label);
+		return server_change_locked(srv, ms_pool_drop, &(struct ms_left){.uuid = pool->uuid, .ranks = pool->ranks}, NULL) ==
+		       0;
 	}
 	pthread_mutex_unlock(&srv->lock);
+	if (verb == CREATION_SURVEY)
+		facts->held = pool_holdings_of(srv, pool);
+	if (verb == CREATION_ASK_SERVICE)
+		facts->service = service_ask(srv, pool->uuid);
+	pthread_mutex_lock(&srv->lock);
+	return verb != CREATION_REST;
 }
 
 void
 pool_creation_settle(struct server *srv, const char *uuid)
 {
-	const struct ms_db   *db;
-	const struct ms_pool *rec;
+	struct creation_facts facts = {.progress = CREATION_ABANDONED};
+	bool                  goes_on = true;
 
 	pthread_mutex_lock(&srv->lock);
-	db = ms_db_hold(srv->db->now);
-	rec = srv->quit ? NULL : abandoned_record(srv, uuid);
+	while (goes_on && !srv->quit && json_object_get(srv->creations, uuid) == NULL) {
+		const struct ms_db *db = ms_db_hold(srv->db->now);
+
+		goes_on = settling_step(srv, ms_db_pool(db, uuid), &facts);
+		ms_db_release(db);
+	}
 	pthread_mutex_unlock(&srv->lock);
-	if (rec != NULL)
-		creation_end(srv, uuid, creation_judge(srv, rec));
-	ms_db_release(db);
 }
 
 void

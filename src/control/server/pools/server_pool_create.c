@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * A pool is recorded before it is created ("creating") and taken out after it is destroyed (server_pool_destroy.c), so that a
- * crash in between leaves a name, not storage that nobody knows. The creation is confirmed only when the state "ready" is durable.
- * server_pool_clean.c settles a creation that has ended in any other way.
+ * Chooses the ranks and the sizes of a new pool, and carries out the steps of creation_next(). The command succeeds only when the
+ * state "ready" is durable. server_pool_clean.c settles a creation that has ended in any other way.
  */
 #include <daos_errno.h>
 #include <pwd.h>
@@ -34,6 +33,8 @@ struct create {
 	struct rank_array   groups; /**< the same */
 	struct pool_props   props;
 	json_t             *acl; /**< owns the strings of msg.acl */
+	char                user[256], group[256];
+	uint32_t            leader; /**< of the new service */
 };
 
 /** The ranks it will span: those named, or num_ranks of the joined ones, or all of them. */
@@ -369,98 +370,81 @@ create_fill(struct server *srv, const json_t *req, struct create *c, struct answ
 	return put_acl(json_object_get(req, "acl"), c, a);
 }
 
-static int
-add_record(struct ms_db *draft, void *arg, struct answer *a)
+static struct ms_pool
+record_of(const struct create *c)
 {
-	const struct create  *c = arg;
-	const struct ms_pool *namesake = ms_db_pool(draft, c->msg.label);
-
-	if (namesake != NULL && namesake->state == MS_POOL_CREATING)
-		return answer_fail(
-			a, -DER_EXIST,
-			"pool %s exists already, but its creation has not ended. If that creation was interrupted, start "
-			"the pool's ranks, or run `dmg pool destroy --force`",
-			c->msg.label);
-	if (namesake != NULL || ms_db_pool(draft, c->uuid) != NULL)
-		return answer_fail(a, -DER_EXIST, "pool %s exists already", c->msg.label);
-	if (ms_db_left(draft, c->uuid) != NULL)
-		return answer_fail(a, -DER_EXIST,
-				   "a rank that is not running still has shards of an old pool %s: choose another UUID", c->uuid);
-	MS_ADD(draft, pools, .uuid = c->uuid, .label = c->msg.label, .state = MS_POOL_CREATING, .ranks = pool_ranks_view(&c->ranks),
-	       .svc_reps = pool_ranks_view(&c->svc), .bytes = {c->msg.meta_bytes, c->msg.data_bytes});
-	return 0;
+	return (struct ms_pool){.uuid = c->uuid,
+				.label = c->msg.label,
+				.ranks = pool_ranks_view(&c->ranks),
+				.svc_reps = pool_ranks_view(&c->svc),
+				.bytes = {c->msg.meta_bytes, c->msg.data_bytes}};
 }
 
-/** Record the pool as being created; refuses a label or UUID that is taken. */
+/** Also keeps the clean-up away from the record, until create_end(). */
 static int
-create_record(struct server *srv, struct create *c, struct answer *a)
+create_record(struct server *srv, const struct create *c, struct answer *a)
 {
+	struct ms_pool pool = record_of(c);
 	int rc;
 
 	pthread_mutex_lock(&srv->lock);
 	if (srv->creations == NULL)
 		srv->creations = json_object();
-	rc = server_change_locked(srv, add_record, c, a);
+	rc = server_change_locked(srv, ms_pool_record, &pool, a);
 	if (rc == 0 && json_object_set_new(srv->creations, c->uuid, json_true()) != 0)
 		rc = -DER_NOMEM;
 	pthread_mutex_unlock(&srv->lock);
 	return rc;
 }
 
+/** Afterwards @c has the replicas and the sizes that the engines have chosen. */
 static int
-confirm_record(struct ms_db *draft, void *arg, struct answer *a)
+create_make(struct server_engine *eng, const json_t *req, struct create *c, struct answer *a)
 {
-	const struct ms_pool *made = arg;
-	struct ms_pool       *pool = ms_db_edit(draft, ms_db_pool(draft, made->uuid));
+	Mgmt__PoolCreateResp *resp = NULL;
+	char                  why[256];
+	int rc = server_engine_call(eng, DRPC_METHOD_MGMT_POOL_CREATE, &c->msg.base, &mgmt__pool_create_resp__descriptor, 280,
+				    (ProtobufCMessage **)&resp);
 
-	if (pool == NULL)
-		return -DER_NOTLEADER;
-	pool->state = MS_POOL_READY;
-	pool->svc_reps = made->svc_reps;
-	pool->bytes = made->bytes;
-	return 0;
-}
-
-/** Takes back a pool whose creation cannot be recorded. Its service refuses if a client has found the pool and uses it. */
-static void
-create_take_back(struct server *srv, const struct create *c)
-{
-	json_t       *req = json_pack("{s:s}", "id", c->uuid);
-	struct answer a = {0};
-
-	if (req != NULL && method_pool_destroy(srv, req, &a) != 0)
-		server_say("%s", a.error);
-	json_decref(a.response);
-	json_decref(req);
+	if (rc == 0)
+		rc = resp->status;
+	if (rc != 0) {
+		explain_space(eng->srv, req, c, rc, why, sizeof(why));
+		answer_fail(a, rc, "pool %s cannot be created: %s%s%s%s", c->msg.label, d_errdesc(rc),
+			    resp && resp->message[0] ? "; " : "", resp ? resp->message : "", why);
+	} else {
+		if (resp->n_svc_reps > 0)
+			pool_ranks_copy((struct ms_ranks){resp->n_svc_reps, resp->svc_reps}, &c->svc);
+		c->msg.meta_bytes = resp->meta_bytes ? resp->meta_bytes : c->msg.meta_bytes;
+		c->msg.data_bytes = resp->data_bytes ? resp->data_bytes : c->msg.data_bytes;
+		c->leader = resp->leader;
+	}
+	if (resp != NULL)
+		protobuf_c_message_free_unpacked(&resp->base, NULL);
+	return rc;
 }
 
 /** Errors: NOTLEADER the next leader settles the creation | those of server_db_change() */
 static int
-create_done(struct server *srv, const struct create *c, const Mgmt__PoolCreateResp *resp, struct answer *a)
+create_done(struct server *srv, const struct create *c, struct answer *a)
 {
-	const uint32_t *svc = resp->n_svc_reps ? resp->svc_reps : c->svc.v;
-	size_t          svc_nr = resp->n_svc_reps ? resp->n_svc_reps : c->svc.n;
-	uint64_t        meta = resp->meta_bytes ? resp->meta_bytes : c->msg.meta_bytes;
-	uint64_t        data = resp->data_bytes ? resp->data_bytes : c->msg.data_bytes;
-	struct ms_pool  made = {.uuid = c->uuid, .svc_reps = {svc_nr, svc}, .bytes = {meta, data}};
-	int             rc = server_change(srv, confirm_record, &made, a);
+	struct ms_pool pool = record_of(c);
+	struct answer  why = {0};
+	int            rc = server_change(srv, ms_pool_confirm, &pool, &why);
 
 	if (rc == -DER_NOTLEADER)
 		return answer_fail(a, rc,
 				   "pool %s: the leader of the management service changed; create the pool again unless `dmg pool "
 				   "list` shows it",
-				   c->msg.label);
-	if (rc != 0) {
-		create_take_back(srv, c);
-		return answer_fail(a, rc,
-				   "pool %s cannot be created: the system database cannot be written: %s; check the disk under "
-				   "control_metadata",
-				   c->msg.label, d_errdesc(rc));
-	}
-	a->response = json_pack("{s:s, s:I, s:o, s:o, s:[I, I], s:I, s:b}", "uuid", c->uuid, "svc_ldr", (json_int_t)resp->leader,
-				"svc_reps", pool_ranks_json(svc, svc_nr), "tgt_ranks", pool_ranks_json(c->ranks.v, c->ranks.n),
-				"tier_bytes", (json_int_t)meta, (json_int_t)data, "mem_file_bytes", (json_int_t)meta,
-				"md_on_ssd_active", 0);
+				   pool.label);
+	if (rc == -DER_NONEXIST)
+		return answer_fail(a, rc, "%s", why.error);
+	if (rc != 0) /* The write may have taken effect, so the shards must stay. */
+		return answer_fail(a, rc, "%s. Pool %s becomes ready when that works again", why.error, pool.label);
+	a->response = json_pack("{s:s, s:I, s:o, s:o, s:[I, I], s:I, s:b}", "uuid", c->uuid, "svc_ldr", (json_int_t)c->leader,
+				"svc_reps", pool_ranks_json(c->svc.v, c->svc.n), "tgt_ranks",
+				pool_ranks_json(c->ranks.v, c->ranks.n), "tier_bytes", (json_int_t)pool.bytes.meta,
+				(json_int_t)pool.bytes.data, "mem_file_bytes", (json_int_t)pool.bytes.meta, "md_on_ssd_active", 0);
 	return 0;
 }
 
@@ -489,7 +473,6 @@ add_survival(struct server *srv, struct create *c, struct answer *a)
 	json_t       *ask = json_pack("{s:s, s:b}", "id", c->uuid, "health_only", true);
 	struct answer query = {0};
 
-	pool_ranks_read(json_object_get(a->response, "svc_reps"), &c->svc);
 	if (gets_copies(c))
 		server_pool_await_copies(srv, c->uuid);
 	if (ask != NULL && method_pool_query(srv, ask, &query) == 0) {
@@ -516,14 +499,46 @@ create_end(struct server *srv, const struct create *c, int rc)
 	pthread_mutex_unlock(&srv->lock);
 }
 
+static int
+create_run(struct server_engine *eng, const json_t *req, struct create *c, struct answer *a)
+{
+	struct server        *srv = eng->srv;
+	struct creation_facts facts = {.progress = CREATION_REQUESTED};
+	int                   rc = 0;
+
+	while (facts.progress != CREATION_ABANDONED) {
+		const struct ms_db *db = server_db_get(srv);
+		enum creation_verb  verb = creation_next(ms_db_pool(db, c->uuid), &facts);
+
+		ms_db_release(db);
+		facts.progress = CREATION_ABANDONED;
+		if (verb == CREATION_RECORD) {
+			rc = create_record(srv, c, a);
+			if (rc != 0)
+				return rc;
+			facts.progress = CREATION_RECORDED;
+		} else if (verb == CREATION_MAKE) {
+			rc = create_make(eng, req, c, a);
+			if (rc == 0)
+				facts.progress = CREATION_MADE;
+		} else if (verb == CREATION_CONFIRM) {
+			rc = create_done(srv, c, a);
+		} else if (rc == 0) {
+			rc = answer_fail(a, -DER_CANCELED,
+					 "pool %s: another leader or command has ended its creation; create the pool again unless "
+					 "`dmg pool list` shows it",
+					 c->msg.label);
+		}
+	}
+	create_end(srv, c, rc);
+	return rc;
+}
+
 int
 method_pool_create(struct server *srv, json_t *req, struct answer *a)
 {
-	char                  user[256], group[256], why[256];
 	struct server_engine *eng = pool_any_engine(srv, a);
 	struct create        *c;
-	ProtobufCMessage     *msg = NULL;
-	Mgmt__PoolCreateResp *resp;
 	int                   rc;
 
 	if (eng == NULL)
@@ -532,35 +547,17 @@ method_pool_create(struct server *srv, json_t *req, struct answer *a)
 	if (c == NULL)
 		return -DER_NOMEM;
 	rc = create_fill(srv, req, c, a);
+	principal(c->user, sizeof(c->user), db_str(req, "user"));
+	principal(c->group, sizeof(c->group), db_str(req, "user_group"));
+	c->msg.user = c->user;
+	c->msg.user_group = c->group;
 	if (rc == 0)
-		rc = create_record(srv, c, a);
-	if (rc != 0) {
-		create_free(c);
-		return rc;
-	}
-	principal(user, sizeof(user), db_str(req, "user"));
-	principal(group, sizeof(group), db_str(req, "user_group"));
-	c->msg.user = user;
-	c->msg.user_group = group;
-	rc = server_engine_call(eng, DRPC_METHOD_MGMT_POOL_CREATE, &c->msg.base, &mgmt__pool_create_resp__descriptor, 280, &msg);
-	resp = (Mgmt__PoolCreateResp *)msg;
-	if (rc == 0)
-		rc = resp->status;
-	if (rc != 0) {
-		explain_space(srv, req, c, rc, why, sizeof(why));
-		answer_fail(a, rc, "pool %s cannot be created: %s%s%s%s", c->msg.label, d_errdesc(rc),
-			    resp && resp->message[0] ? "; " : "", resp ? resp->message : "", why);
-	} else {
-		rc = create_done(srv, c, resp, a);
-	}
-	create_end(srv, c, rc);
+		rc = create_run(eng, req, c, a);
 	if (rc == 0) {
 		add_survival(srv, c, a);
 		server_event(srv, &(struct server_event){"pool_created", SEVERITY_NOTICE, .pool = c->uuid}, "pool %s was created",
 			     c->msg.label);
 	}
-	if (msg != NULL)
-		protobuf_c_message_free_unpacked(msg, NULL);
 	create_free(c);
 	return rc;
 }

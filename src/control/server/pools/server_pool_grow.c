@@ -175,7 +175,6 @@ check_calm(struct server *srv, const struct ms_pool *pool, struct answer *a)
 				     pool->label);
 }
 
-/** A restart counts as a failure for every pool on the rank, so none of them may have another one. */
 static int
 check_pools_of(struct server *srv, uint32_t rank, struct answer *a)
 {
@@ -190,18 +189,6 @@ check_pools_of(struct server *srv, uint32_t rank, struct answer *a)
 }
 
 static int
-store_sizes(struct ms_db *draft, void *arg, struct answer *a)
-{
-	const struct pool_growth *growth = arg;
-	struct ms_pool           *pool = ms_db_edit(draft, ms_db_pool(draft, growth->rec->uuid));
-
-	if (pool == NULL)
-		return answer_fail(a, -DER_NONEXIST, "pool %s was destroyed meanwhile", growth->rec->label);
-	pool->bytes = (struct ms_pool_bytes){growth->meta_bytes, growth->data_bytes};
-	return 0;
-}
-
-static int
 record_sizes(const struct pool_growth *growth, struct answer *a)
 {
 	struct server *srv = growth->srv;
@@ -209,7 +196,9 @@ record_sizes(const struct pool_growth *growth, struct answer *a)
 	char           text[32];
 	int            rc;
 
-	rc = server_change(srv, store_sizes, (void *)growth, a);
+	rc = server_change(
+		srv, ms_pool_resize,
+		&(struct ms_pool){.uuid = uuid, .label = growth->rec->label, .bytes = {growth->meta_bytes, growth->data_bytes}}, a);
 	if (rc == 0)
 		server_event(srv, &(struct server_event){"pool_grown", SEVERITY_NOTICE, .state_change = true, .pool = uuid},
 			     "the pool has grown to %s",
@@ -217,26 +206,39 @@ record_sizes(const struct pool_growth *growth, struct answer *a)
 	return rc;
 }
 
-/** No engine restarts unless all have room. Errors: INPROGRESS @a says what to wait for */
+/** Errors: INPROGRESS @a says what to wait for */
 static int
 advance_growth(const struct pool_growth *growth, struct answer *a)
 {
-	uint32_t next = NO_RANK;
-	bool     grown;
-	int      rc = 0;
+	struct growth_facts facts = {0};
+	uint32_t            rank;
+	bool                grown;
+	int                 rc = 0;
 
-	for (size_t i = 0; i < growth->ranks.n && rc == 0; i++) {
-		rc = ask_rank(growth, growth->ranks.v[i], false, &grown, a);
-		if (!grown && next == NO_RANK)
-			next = growth->ranks.v[i];
+	while (rc == 0) {
+		enum growth_verb verb = growth_next(growth->rec, &facts, &rank);
+
+		switch (verb) {
+		case GROWTH_ASK:
+			rc = ask_rank(growth, rank, false, &grown, a);
+			facts.asked_nr++;
+			if (!grown && !facts.small.is_set)
+				facts.small = (struct ms_optional_rank){true, rank};
+			break;
+		case GROWTH_CHECK_RANK:
+		case GROWTH_CHECK_POOL:
+			rc = verb == GROWTH_CHECK_RANK ? check_pools_of(growth->srv, rank, a)
+						       : check_calm(growth->srv, growth->rec, a);
+			facts.is_calm = rc == 0;
+			break;
+		case GROWTH_RESTART:
+			rc = ask_rank(growth, rank, true, &grown, a);
+			return rc != 0 ? rc : answer_fail(a, -DER_INPROGRESS, "rank %u restarts with larger shards", rank);
+		case GROWTH_RECORD:
+			return record_sizes(growth, a);
+		}
 	}
-	if (rc == 0)
-		rc = next != NO_RANK ? check_pools_of(growth->srv, next, a) : check_calm(growth->srv, growth->rec, a);
-	if (rc == 0 && next == NO_RANK)
-		return record_sizes(growth, a);
-	if (rc == 0)
-		rc = ask_rank(growth, next, true, &grown, a);
-	return rc != 0 ? rc : answer_fail(a, -DER_INPROGRESS, "rank %u restarts with larger shards", next);
+	return rc;
 }
 
 int

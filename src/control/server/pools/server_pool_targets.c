@@ -140,9 +140,6 @@ add_ranks(struct ms_db *draft, void *req, struct answer *a)
 	for (size_t i = 0; i < ranks.n; i++) {
 		if (!ms_member_is(ms_db_member(draft, ranks.v[i]), MS_MEMBER_JOINED))
 			return answer_fail(a, -DER_NONEXIST, "rank %u has not joined; see `dmg system query`", ranks.v[i]);
-		if (ms_ranks_have(pool->ranks, ranks.v[i]))
-			return answer_fail(a, -DER_EXIST,
-					   "the pool already has rank %u; use `dmg pool reintegrate` to bring it back", ranks.v[i]);
 	}
 	pool->ranks = ms_ranks_with(draft, pool->ranks, pool_ranks_view(&ranks));
 	return 0;
@@ -160,16 +157,56 @@ take_ranks_back(struct ms_db *draft, void *req, struct answer *a)
 	return 0;
 }
 
-int
-method_pool_extend(struct server *srv, json_t *req, struct answer *a)
+/** Only the pool map tells, because an interrupted extension leaves its ranks in the database. Errors: EXIST | those of a query */
+static int
+check_not_in_map(struct server *srv, const json_t *req, struct answer *a)
 {
-	int rc = server_change(srv, add_ranks, req, a);
+	json_t                    *ask = json_pack("{s:s, s:b}", "id", db_str(req, "id"), "health_only", true);
+	const Mgmt__PoolQueryResp *map;
+	struct rank_array          ranks;
+	struct pool_call           call;
+	int                        rc = pool_query_begin(srv, ask, &call, a);
 
+	json_decref(ask);
+	if (rc != 0)
+		return rc;
+	map = (const Mgmt__PoolQueryResp *)call.resp;
+	pool_ranks_read(json_object_get(req, "ranks"), &ranks);
+	for (size_t i = 0; i < ranks.n && rc == 0; i++)
+		if (ms_ranks_have((struct ms_ranks){map->n_enabled_ranks, map->enabled_ranks}, ranks.v[i]) ||
+		    ms_ranks_have((struct ms_ranks){map->n_disabled_ranks, map->disabled_ranks}, ranks.v[i]))
+			rc = answer_fail(a, -DER_EXIST, "the pool already has rank %u; use `dmg pool reintegrate` to bring it back",
+					 ranks.v[i]);
+	pool_call_end(&call);
+	return rc;
+}
+
+/** The ranks stay in the database unless the pool surely lacks them: `dmg system remove` drains only the pools that it names. */
+static int
+extend_pool(struct server *srv, json_t *req, struct answer *a)
+{
+	int rc = check_not_in_map(srv, req, a);
+
+	if (rc == 0)
+		rc = server_change(srv, add_ranks, req, a);
 	if (rc != 0)
 		return rc;
 	rc = change_ranks(srv, req, a, CHANGE_EXTEND);
-	if (rc != 0 && server_change(srv, take_ranks_back, req, NULL) != 0)
-		server_say("pool %s: the system database lists ranks that could not be added to the pool", db_str(req, "id"));
+	if (rc != 0 && (pool_call_is_silence(rc) || check_not_in_map(srv, req, &(struct answer){0}) != 0 ||
+			server_change(srv, take_ranks_back, req, NULL) != 0))
+		server_say("pool %s may have got the new ranks: repeat `dmg pool extend`", db_str(req, "id"));
+	return rc;
+}
+
+int
+method_pool_extend(struct server *srv, json_t *req, struct answer *a)
+{
+	static pthread_mutex_t one_at_a_time = PTHREAD_MUTEX_INITIALIZER; /* Or one takes back what another has added. */
+	int                    rc;
+
+	pthread_mutex_lock(&one_at_a_time);
+	rc = extend_pool(srv, req, a);
+	pthread_mutex_unlock(&one_at_a_time);
 	return rc;
 }
 
