@@ -190,7 +190,8 @@ def test_the_test_of_a_pool_destroys_only_its_own_container():
         c.up()
         c.pool('tank', '300MB')
         c.daos('cont', 'create', 'tank', 'autotest_cont', check=True)
-        c.daos('pool', 'autotest', 'tank', '-D', '1', '--skip-big', check=True)
+        c.daos('pool', 'autotest', 'tank', check=True)
+        assert 'pool_space_low' not in c.dmg('system', 'events', check=True).out
         assert [cont['label'] for cont in c.daos('-j', 'cont', 'list', 'tank', check=True).json['response']] == ['autotest_cont']
 
 

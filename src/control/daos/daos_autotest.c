@@ -14,6 +14,8 @@
 #define PAGE_BYTES  4096u
 #define LARGE_BYTES (1u << 20)
 #define DEADLINE_S  10u
+#define KEY_BYTES   512u /* of metadata, about */
+#define FREE_SHARE  16u  /* the values of a step take this part of the free space, and their replicas as much again */
 
 /** A request under way, with its memory. */
 struct slot {
@@ -177,6 +179,22 @@ step_layouts(struct autotest *t)
 	return rc;
 }
 
+/** Lowers @nr, so that the test does not fill a pool that others use. */
+static int
+limit_by_space(daos_handle_t poh, uint32_t bytes, uint64_t *nr)
+{
+	daos_pool_info_t         info = {.pi_bits = DPI_SPACE};
+	const struct daos_space *space = &info.pi_space.ps_space;
+	int                      rc = daos_pool_query(poh, NULL, &info, NULL, NULL);
+	bool                     is_data = bytes >= PAGE_BYTES && space->s_total[DAOS_MEDIA_NVME] > 0;
+	uint64_t                 fit_nr = space->s_free[DAOS_MEDIA_SCM] / (KEY_BYTES + (is_data ? 0 : bytes));
+
+	if (is_data)
+		fit_nr = MIN_OF(fit_nr, space->s_free[DAOS_MEDIA_NVME] / bytes);
+	*nr = MIN_OF(*nr, fit_nr / FREE_SHARE + 1);
+	return rc;
+}
+
 /** A store of its own for each size. */
 static int
 put(struct autotest *t, uint32_t bytes, uint64_t nr)
@@ -186,6 +204,8 @@ put(struct autotest *t, uint32_t bytes, uint64_t nr)
 	int              rc = daos_obj_generate_oid(s->coh, &oid, DAOS_OT_KV_HASHED, OC_UNKNOWN, 0, 0);
 
 	t->bytes = bytes;
+	if (rc == 0)
+		rc = limit_by_space(s->poh, bytes, &nr);
 	if (rc == 0)
 		rc = daos_kv_open(s->coh, oid, DAOS_OO_RW, &t->oh, NULL);
 	return rc == 0 ? run_many(t, nr, false) : rc;
