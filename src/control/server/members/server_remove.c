@@ -17,12 +17,12 @@
 #include "drpc/drpc_modules.h"
 
 struct removal {
-	struct server    *srv;
+	struct server      *srv;
 	struct rank_array   ranks;
-	json_t           *hosts;       /**< {address: true} of the hosts that keep no rank */
-	const struct ms_db *db;          /**< when the request began */
+	json_t             *hosts; /**< {address: true} of the hosts that keep no rank */
+	const struct ms_db *db;    /**< when the request began */
 	bool                force;
-	char              waits_for[1024];
+	char                waits_for[1024];
 };
 
 static bool
@@ -60,7 +60,6 @@ server_hide_removed(struct server *srv, Mgmt__PoolQueryResp *query)
 }
 
 /* ---- the pools ---- */
-
 
 static int
 start_departure(struct removal *rm, const struct ms_pool *pool, enum departure departure, const struct rank_array *ranks,
@@ -267,8 +266,8 @@ removal_run(struct removal *rm, const char *ranks, struct answer *a)
 static int
 advance_removal(struct removal *rm, struct answer *a)
 {
-	char   *ranks = text_ranks(rm->ranks.v, (uint32_t)rm->ranks.n);
-	int     rc = ranks != NULL ? removal_run(rm, ranks, a) : -DER_NOMEM;
+	char *ranks = text_ranks(rm->ranks.v, (uint32_t)rm->ranks.n);
+	int   rc = ranks != NULL ? removal_run(rm, ranks, a) : -DER_NOMEM;
 
 	if (rc == 0)
 		a->response = json_pack("{s:s, s:s}", "ranks", ranks, "waits_for", rm->waits_for);

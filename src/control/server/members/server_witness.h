@@ -5,7 +5,6 @@
 #include "control/server/server.h"
 #include "control/server/members/server_members.h"
 
-
 /** The members at one moment. It needs no lock. */
 struct server_roster {
 	struct ms_roster roster;

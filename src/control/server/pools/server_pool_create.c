@@ -385,7 +385,7 @@ static int
 create_record(struct server *srv, const struct create *c, struct answer *a)
 {
 	struct ms_pool pool = record_of(c);
-	int rc;
+	int            rc;
 
 	pthread_mutex_lock(&srv->lock);
 	if (srv->creations == NULL)

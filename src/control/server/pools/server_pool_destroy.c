@@ -129,8 +129,8 @@ method_pool_destroy(struct server *srv, json_t *req, struct answer *a)
 {
 	struct destruction_facts facts = {.force = json_is_true(json_object_get(req, "force")),
 					  .recursive = json_is_true(json_object_get(req, "recursive"))};
-	struct pool_call c;
-	int              rc = pool_call_begin(srv, req, &c, a);
+	struct pool_call         c;
+	int                      rc = pool_call_begin(srv, req, &c, a);
 
 	if (rc != 0)
 		return rc;

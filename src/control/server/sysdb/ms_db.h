@@ -145,7 +145,7 @@ struct ms_db {
 /* ---- ms_codec.c ---- */
 
 #define MS_WHY_BYTES 128
-/** Reads @doc, which must not change afterwards. Absent fields are zero. Errors: NOMEM | DF_INVAL @why, unless NULL, names the field */
+/** Reads @doc, which must not change afterwards. Errors: NOMEM | DF_INVAL @why, unless NULL, names the field */
 int ms_db_decode(json_t *doc, const struct ms_db **ret_db, char *why) MUST_CHECK;
 /** Reads one list of a message, such as "members", as a state that has nothing else. NULL: it is invalid, or there is no memory. */
 const struct ms_db *ms_db_of_list(const char *key, const json_t *list);

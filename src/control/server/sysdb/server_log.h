@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /**
- * What a replica of the system database has stored: daos_system.json, as server_db.h describes it, with one more member
+ * What a replica of the system database has stored: daos_system.json, as ms_codec.c describes it, with one more member
  *
  *     "raft": {"group": "uuid", "replicas": ["host:port"], "id", "term", "vote", "index", "index_term",
  *              "entries": [{"term", "db"}]}

@@ -40,7 +40,7 @@ check_user(const char *name, const char *hash, bool is_new, struct answer *a)
 static int
 set_user(struct ms_db *draft, void *req, struct answer *a)
 {
-	const char *name = db_str(req, "name"), *hash = db_str(req, "hash");
+	const char     *name = db_str(req, "name"), *hash = db_str(req, "hash");
 	const json_t   *admin = json_object_get(req, "admin");
 	struct ms_user *user = ms_db_edit(draft, ms_db_user(draft, name));
 	int             rc = check_user(name, hash, user == NULL, a);
