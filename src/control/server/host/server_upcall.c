@@ -154,7 +154,7 @@ on_list_pools(struct server *srv, struct drpc_request *req)
 	json_decref(a.response);
 }
 
-/** A credential is genuine when a certificate of our CA signed it (ctl_cred_check()); unsigned ones pass when insecure is allowed. */
+/** A credential is genuine if a certificate of our authority signed it. Unsigned ones pass with allow_insecure. */
 static void
 on_validate(struct server *srv, struct drpc_request *req)
 {
