@@ -127,7 +127,7 @@ def test_a_pool_without_its_service_is_not_taken_for_empty():
         voter = pool['svc_reps'][0]
         members = c.dmg('-j', 'system', 'query', check=True).json['response']['members']
         host = next(m['addr'] for m in members if m['rank'] == voter)
-        c.dmg('system', 'stop', '--ranks', voter, check=True)
+        c.dmg('system', 'stop', '--ranks', voter, '--force', check=True)
         c.dmg('-l', host, 'storage', 'format', '--force', '--replace', check=True)
         refused = c.dmg('pool', 'destroy', 'tank')
         assert refused.rc == 1 and 'has containers' in refused.err, refused

@@ -146,7 +146,7 @@ def replace_disk(name, rank):
         other = next(i for i in (1, 2, 3) if i != rank)
         c.lose(other)
         check(m, 60)
-        c.dmg('system', 'stop', f'--ranks={rank}', check=True)
+        c.dmg('system', 'stop', f'--ranks={rank}', '--force', check=True)
         c.dmg('system', 'start', f'--ranks={rank}', check=True)
         check(m, 60)
 

@@ -34,7 +34,7 @@ def test_any_host_may_be_lost():
         made = ['on0', 'on1', 'on2']
         for i in range(3):
             stopped = c.rank_of((i + 2) % 3)
-            c.dmg('system', 'stop', f'--ranks={stopped}', check=True)
+            c.dmg('system', 'stop', f'--ranks={stopped}', '--force', check=True)
             c.stop(f'server{i}', signal.SIGKILL)
             made.append(f'without{i}')
             goes_on(c, i, made[-1], stopped)

@@ -122,7 +122,9 @@ def test_the_only_configured_host_is_down_after_the_database_has_spread():
     with Named(replicas=1) as c:
         c.up()
         (c.dir / 'dmg.yml').write_text(f'hostlist: [10.0.0.1]\ndiscover_hosts: true\n{c.transport("admin")}\n')
-        wait_until('the move', lambda: c.dmg('system', 'set-replicas', '10.0.0.1,10.0.0.2,10.0.0.3', timeout=200).rc == 0, 240)
+        c.pool('tank', '400MB')
+        follow(c, wait_named(c, 'pool_at_risk', 'system database'), 'To keep the system database on 3')
+        wait_healthy(c)
         wait_until('dmg learns the hosts', lambda: c.dmg('system', 'query').rc == 0)
         c.stop('server0')
         wait_named(c, 'host_down', 'node0')

@@ -49,12 +49,14 @@ print_count(const json_t *report, const char *title, const char *key, const char
 static void
 print_pools(const json_t *pools)
 {
-	struct text_table *table = text_table_new(5, (const char *[]){"Pool", "Usable", "Available", "Used", "Redundancy"});
+	struct text_table *table =
+		text_table_new(6, (const char *[]){"Pool", "Usable", "Available", "Used", "Redundancy", "Survives"});
 	json_t            *pool;
 	size_t             i;
 
 	json_array_foreach(pools, i, pool) {
-		char usable[32] = "-", available[32] = "-", used[16] = "-", redundancy[32] = "-";
+		char     usable[32] = "-", available[32] = "-", used[16] = "-", redundancy[32] = "-", survives[32] = "-";
+		unsigned host_nr = (unsigned)jint(pool, "survives");
 
 		if (json_object_get(pool, "usable_bytes") != NULL) {
 			text_bytes(jint(pool, "usable_bytes"), usable, sizeof(usable));
@@ -62,7 +64,9 @@ print_pools(const json_t *pools)
 			snprintf(used, sizeof(used), "%u%%", (unsigned)jint(pool, "used_percent"));
 			snprintf(redundancy, sizeof(redundancy), "rd_fac:%u", (unsigned)jint(pool, "rd_fac"));
 		}
-		text_table_row(table, (const char *[]){jstr(pool, "label"), usable, available, used, redundancy});
+		if (json_object_get(pool, "survives") != NULL)
+			snprintf(survives, sizeof(survives), "%u failed host%s", host_nr, host_nr == 1 ? "" : "s");
+		text_table_row(table, (const char *[]){jstr(pool, "label"), usable, available, used, redundancy, survives});
 	}
 	text_table_print(table, stdout);
 	text_table_free(table);

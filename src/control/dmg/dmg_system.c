@@ -307,7 +307,10 @@ static const struct cli_opt query_opts[] = {
 	{"with-states", 0, CLI_VALUE, "STATES", "only ranks in these states, such as joined,stopped", .adds = true},
 	{0},
 };
-static const struct cli_opt stop_opts[] = {RANK_OPTS, {"force", 0, CLI_FLAG, NULL, "kill engines that do not stop in time"}, {0}};
+static const struct cli_opt stop_opts[] = {
+	RANK_OPTS,
+	{"force", 0, CLI_FLAG, NULL, "stop even a pool's last copy or quorum, and kill engines that do not stop in time"},
+	{0}};
 static const struct cli_opt start_opts[] = {RANK_OPTS, {0}};
 static const struct cli_opt named_opts[] = {
 	{"ranks", 'r', CLI_VALUE, "RANKS", "these ranks, such as 0-3,5", .adds = true},

@@ -103,6 +103,7 @@ struct server {
 	bool                    to_distribute;         /**< on the MS: the group map */
 	bool                    checking, check_stops; /**< on the MS: server_check.c */
 	bool                     growing;               /**< on the MS, atomic: a request of server_pool_grow.c is running */
+	bool                     stopping;              /**< on the MS: a guarded request of system/stop is running */
 	json_t                  *creations;             /**< on the MS: {uuid: true} of the pools that requests are creating */
 	pthread_cond_t          tell;
 	struct plat_thread     *teller;

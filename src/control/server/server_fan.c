@@ -8,6 +8,7 @@
 
 #include "control/common/ctl_addr.h"
 #include "control/server/sysdb/server_change.h"
+#include "control/server/pools/server_guard.h"
 #include "control/server/pools/server_known.h"
 #include "platform/platform.h"
 
@@ -199,6 +200,8 @@ start_or_stop(struct server *srv, json_t *req, const struct server_fan *fan, str
 		pthread_mutex_unlock(&srv->lock);
 	}
 	sel.but_excluded = true;
+	if (rc == 0 && fan->guarded)
+		rc = method_system_guard(srv, req, a);
 	if (rc == 0 && fan->before != NULL)
 		json_decref(server_fan_out(srv, &sel, fan->before));
 	if (rc == 0) {
@@ -216,9 +219,15 @@ method_system_start(struct server *srv, json_t *req, struct answer *a)
 	return start_or_stop(srv, req, &(struct server_fan){.method = "host/start-ranks", .action = "start"}, a);
 }
 
-/** Does none that serves go on? */
 static bool
-stops_all(struct server *srv, const json_t *req)
+is_admitted(const struct ms_member *member)
+{
+	return member->state != MS_MEMBER_BARRED;
+}
+
+/** Does @req select every member that @counts? */
+static bool
+stops_all(struct server *srv, const json_t *req, bool (*counts)(const struct ms_member *))
 {
 	struct server_selection sel;
 	struct answer           a = {0};
@@ -228,10 +237,29 @@ stops_all(struct server *srv, const json_t *req)
 		return false;
 	pthread_mutex_lock(&srv->lock);
 	MS_EACH(m, srv->db->now->members)
-		all = all && (server_selected(&sel, m) || !ms_member_serves(m));
+		all = all && (server_selected(&sel, m) || !counts(m));
 	pthread_mutex_unlock(&srv->lock);
 	server_selection_free(&sel);
 	return all;
+}
+
+/** One at a time, or two requests could each count on the rank that the other stops. */
+static int
+stop_guarded(struct server *srv, json_t *req, const struct server_fan *fan, struct answer *a)
+{
+	int rc;
+
+	pthread_mutex_lock(&srv->lock);
+	while (srv->stopping)
+		pthread_cond_wait(&srv->changed, &srv->lock);
+	srv->stopping = true;
+	pthread_mutex_unlock(&srv->lock);
+	rc = start_or_stop(srv, req, fan, a);
+	pthread_mutex_lock(&srv->lock);
+	srv->stopping = false;
+	pthread_cond_broadcast(&srv->changed);
+	pthread_mutex_unlock(&srv->lock);
+	return rc;
 }
 
 int
@@ -240,11 +268,12 @@ method_system_stop(struct server *srv, json_t *req, struct answer *a)
 	static const struct server_fan settle = {.method = "host/settle-ranks", .action = "stop"};
 	struct server_fan              fan = {.method = "host/stop-ranks",
 					      .action = "stop",
-					      .all_stop = stops_all(srv, req),
+					      .all_stop = stops_all(srv, req, ms_member_serves),
 					      .force = json_is_true(json_object_get(req, "force"))};
 
 	fan.before = fan.force ? NULL : &settle; /* what mounts hold may have to go to any of the ranks */
-	return start_or_stop(srv, req, &fan, a);
+	fan.guarded = !fan.force && !stops_all(srv, req, is_admitted);
+	return fan.guarded ? stop_guarded(srv, req, &fan, a) : start_or_stop(srv, req, &fan, a);
 }
 
 int

@@ -13,6 +13,7 @@
 #include "control/server/sysdb/server_db_copy.h"
 #include "control/server/sysdb/server_events.h"
 #include "control/server/host/server_fault.h"
+#include "control/server/pools/server_guard.h"
 #include "control/server/pools/server_known.h"
 #include "control/server/sysdb/server_lead.h"
 #include "control/server/host/server_metrics.h"
@@ -217,7 +218,7 @@ static const struct method {
 } methods[] = {
 	{"host/server-version", CALLER_ADMIN | CALLER_AGENT | CALLER_SERVER, false, method_version},
 	{"host/storage-scan", CALLER_ADMIN | CALLER_SERVER, false, method_storage_scan},
-	{"host/storage-set-faulty", CALLER_ADMIN, false, method_storage_set_faulty},
+	{"host/storage-set-faulty", CALLER_ADMIN, false, method_guarded_set_faulty},
 	{"host/storage-add", CALLER_ADMIN, false, method_storage_add},
 	{"host/storage-replace", CALLER_ADMIN, false, method_storage_replace},
 	{"host/storage-replace-disk", CALLER_ADMIN, false, method_storage_replace_disk},
@@ -261,6 +262,7 @@ static const struct method {
 	{"status/pool", CALLER_SERVER, true, method_status_pool},
 	{"system/start", CALLER_ADMIN, true, method_system_start},
 	{"system/stop", CALLER_ADMIN, true, method_system_stop},
+	{"system/guard", CALLER_ADMIN | CALLER_SERVER, true, method_system_guard},
 	{"system/erase", CALLER_ADMIN, true, method_system_erase},
 	{"system/event", CALLER_SERVER, true, method_event},
 	{"system/events", CALLER_ADMIN, true, method_events},

@@ -133,7 +133,7 @@ static void
 expect_survival(const char *layout, int db_host, uint32_t redun_fac, const char *text)
 {
 	struct survival_host hosts[16] = {0};
-	struct survival_pool pool = {.hosts = hosts, .redun_fac = redun_fac};
+	struct survival_pool pool = {.hosts = hosts, .redun_fac = redun_fac, .database = 2};
 	json_t              *survives;
 
 	for (const char *c = layout; *c != '\0'; c++, pool.host_nr++) {
@@ -164,6 +164,26 @@ test_survival_counts_data_and_service(void **state)
 	expect_survival("100000", -1, 1, "no loss of a host (its service has fewer copies than its data)");
 }
 
+static void
+test_a_stop_takes_neither_the_last_copy_nor_the_quorum(void **state)
+{
+	const struct survival_host voter = {.has_data = true, .voter_nr = 1}, down = {.lacks_data = true};
+	struct survival_host       was[] = {voter, voter, voter}, is[] = {voter, voter, down};
+	struct survival_pool       before = {.hosts = was, .host_nr = 3, .redun_fac = 1, .voter_nr = 3}, after = before;
+
+	after.hosts = is;
+	assert_int_equal(survival_loss(&before, &after), SURVIVAL_LOSES_NOTHING);
+	is[1] = down;
+	assert_int_equal(survival_loss(&before, &after), SURVIVAL_LOSES_DATA);
+	after.redun_fac = 2;
+	assert_int_equal(survival_loss(&before, &after), SURVIVAL_LOSES_QUORUM);
+	is[1] = voter;
+	after.redun_fac = 0;
+	assert_int_equal(survival_loss(&before, &after), SURVIVAL_LOSES_DATA);
+	was[2] = down; /* the pool has excluded it already */
+	assert_int_equal(survival_loss(&before, &after), SURVIVAL_LOSES_NOTHING);
+}
+
 int
 main(void)
 {
@@ -173,6 +193,7 @@ main(void)
 		cmocka_unit_test(test_restored_database_names_no_mirror),
 		cmocka_unit_test(test_recovery_chooses_the_newest_replica),
 		cmocka_unit_test(test_survival_counts_data_and_service),
+		cmocka_unit_test(test_a_stop_takes_neither_the_last_copy_nor_the_quorum),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -82,6 +82,8 @@ test_a_host_that_was_not_checked_is_never_healthy(void **state)
 	expect_report("critical host_down", "\"engines\": {\"total\": 3, \"ok\": 2}");
 	lose_host(2, STATUS_TLS_FAILED);
 	expect_report("critical host_tls_failed", "timedatectl");
+	lose_host(2, STATUS_FOREIGN);
+	expect_report("critical host_foreign", "another UUID");
 	lose_host(2, STATUS_SKIPPED);
 	expect_report("warning check_incomplete", "skipped 1");
 	lose_host(2, STATUS_OUTDATED);
@@ -144,7 +146,7 @@ test_engines(void **state)
 	engines[1].member = MS_MEMBER_EXCLUDED;
 	expect_report("critical engine_unresponsive", "the other ranks");
 	engines[1].process = STATUS_PROCESS_ABSENT;
-	expect_report("warning rank_absent", "exclude --ranks 1");
+	expect_report("warning rank_absent", "remove --ranks 1 --force");
 	engines[1].process = STATUS_PROCESS_STARTING;
 	expect_report("warning engine_starting", "rank 1 on b");
 	engines[1].process = STATUS_PROCESS_UNFORMATTED;
@@ -173,7 +175,10 @@ static void
 test_disks(void **state)
 {
 	disk.is_slow = true;
-	expect_report("warning disk_slow", "nvme-faulty --uuid U");
+	expect_report("warning disk_slow", "--old U --force");
+	disk.model = "M";
+	disk.serial = "S";
+	expect_report("warning disk_slow", "/dev/x (M, serial number S)");
 	disk.fault = BIO_FAULT_FULL;
 	expect_report("critical disk_faulty", "Free some space");
 	disk.fault = BIO_FAULT_HUNG;
@@ -214,12 +219,52 @@ test_the_worst_state_of_a_pool_is_reported(void **state)
 	expect_report("critical pool_unresponsive", "\"uuid\": \"P\"}");
 }
 
+static const uint32_t all_ranks[] = {0, 1, 2};
+
+static void
+test_a_pool_that_survives_too_little(void **state)
+{
+	pool.ranks = (struct ms_ranks){3, all_ranks};
+	pool.survives = (struct status_survival){.data = 1, .service = 1, .text = ""};
+	hosts[0].is_replica = hosts[2].is_replica = false;
+	expect_report("warning pool_at_risk", "set-replicas b,a,c`");
+	pool.survives = (struct status_survival){.data = 1, .database = 1, .text = ""};
+	expect_report("warning pool_at_risk", "svc_rf:2");
+	pool.ranks.n = pool.domain_nr = 2;
+	expect_report("warning pool_at_risk", "extend tank --ranks 2`");
+	pool.rank_target_nr = 2;
+	expect_report("warning pool_at_risk", "cannot use rank 2");
+	pool.redun_fac = 0;
+	expect_report("healthy", "\"survives\": 0");
+	pool.redun_fac = 1;
+	hosts[0].addr = "a:1";
+	hosts[1].addr = "a:2";
+	hosts[2].addr = "a:3";
+	expect_report("healthy", "");
+}
+
+static void
+test_a_last_copy_is_not_given_up(void **state)
+{
+	lose_host(2, STATUS_FAILED);
+	engines[2].member = MS_MEMBER_EXCLUDED;
+	pool.ranks = (struct ms_ranks){3, all_ranks};
+	pool.disabled = (struct ms_ranks){1, &all_ranks[2]};
+	expect_report("critical host_down", "remove --ranks 2 --force");
+	pool.data = STATUS_DATA_WAITING;
+	expect_report("critical host_down data_unavailable", "last copy of some data of pool tank.\"]");
+	pool.reply = STATUS_FAILED;
+	expect_report("critical host_down pool_unresponsive", "recover-service tank`");
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(test_a_host_that_was_not_checked_is_never_healthy, make_healthy),
 		cmocka_unit_test_setup(test_a_retired_host_counts_only_as_a_replica, make_healthy),
+		cmocka_unit_test_setup(test_a_pool_that_survives_too_little, make_healthy),
+		cmocka_unit_test_setup(test_a_last_copy_is_not_given_up, make_healthy),
 		cmocka_unit_test_setup(test_quorum, make_healthy),
 		cmocka_unit_test_setup(test_clocks, make_healthy),
 		cmocka_unit_test_setup(test_files_of_a_host, make_healthy),

@@ -8,6 +8,7 @@
 #include "cli/cli_text.h"
 #include "control/server/sysdb/server_change.h"
 #include "control/server/sysdb/server_events.h"
+#include "control/server/pools/server_guard.h"
 #include "control/server/pools/server_known.h"
 #include "control/server/sysdb/server_ms_move.h"
 #include "control/server/host/server_notes.h"
@@ -207,8 +208,10 @@ static int
 exclude_ranks(struct removal *rm, const char *ranks, struct answer *a)
 {
 	json_t *req = json_pack("{s:s}", "ranks", ranks);
-	int     rc = method_system_exclude(rm->srv, req, a);
+	int     rc = rm->force ? 0 : method_system_guard(rm->srv, req, a);
 
+	if (rc == 0)
+		rc = method_system_exclude(rm->srv, req, a);
 	snprintf(rm->waits_for, sizeof(rm->waits_for), "the engines are stopping");
 	json_decref(req);
 	json_decref(a->response);

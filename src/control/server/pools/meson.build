@@ -2,6 +2,7 @@
 server_sources += files(
   'ms_pool_plan.c',
   'server_arbiter.c',
+  'server_guard.c',
   'server_known.c',
   'server_pool_call.c',
   'server_pool_clean.c',

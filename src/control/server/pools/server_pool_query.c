@@ -8,7 +8,7 @@
 #include "control/server/sysdb/server_change.h"
 #include "control/server/host/server_notes.h"
 #include "control/server/pools/server_pool_call.h"
-#include "control/server/pools/server_pool_service.h"
+#include "control/server/pools/server_guard.h"
 #include "control/server/members/server_remove.h"
 #include "drpc/drpc_modules.h"
 

@@ -12,7 +12,6 @@
 #include "control/server/pools/server_known.h"
 #include "control/server/sysdb/server_lead.h"
 #include "control/server/pools/server_pool_call.h"
-#include "control/server/pools/server_survival.h"
 #include "drpc/drpc_modules.h"
 #include "platform/platform.h"
 
@@ -180,16 +179,7 @@ server_pool_await_releases(struct server *srv)
 		(void)await_database(srv, mirrors_are_released, NULL, RELEASE_WAIT_NS);
 }
 
-/* ---- what a pool survives ---- */
-
-static bool
-is_among(const uint32_t *ranks, size_t nr, uint32_t rank)
-{
-	for (size_t i = 0; i < nr; i++)
-		if (ranks[i] == rank)
-			return true;
-	return false;
-}
+/* ---- copies ---- */
 
 static bool
 copies_are_made(struct server *srv, const char *uuid)
@@ -203,64 +193,6 @@ void
 server_pool_await_copies(struct server *srv, const char *uuid)
 {
 	(void)await_database(srv, copies_are_made, uuid, COPIES_WAIT_NS);
-}
-
-/** Adds what @rank has to the entry of its host. With the lock. */
-static void
-count_rank(struct server *srv, const struct ms_pool *pool, const Mgmt__PoolQueryResp *query, uint32_t rank,
-	   struct survival_host *host)
-{
-	bool runs = rank_serves(srv, rank), enabled = is_among(query->enabled_ranks, query->n_enabled_ranks, rank);
-
-	host->has_data |= runs && enabled;
-	host->lacks_data |= (!runs && enabled) || is_among(query->lacking_ranks, query->n_lacking_ranks, rank);
-	host->voter_nr += runs && is_among(query->svc_reps, query->n_svc_reps, rank);
-	host->has_copy |= runs && ms_ranks_have(pool->service.copies, rank);
-	host->has_system_db |= server_ms_is_only_here(srv) && rank_is_here(srv, rank);
-}
-
-/** @hosts and @nodes have room for each rank of the pool. With the lock. */
-static json_t *
-survival_of(struct server *srv, const struct ms_pool *pool, const Mgmt__PoolQueryResp *query, struct survival_host *hosts,
-	    uint32_t *nodes)
-{
-	struct survival_pool facts = {.hosts = hosts, .redun_fac = query->redun_fac, .voter_nr = (uint32_t)query->n_svc_reps};
-
-	for (size_t i = 0; i < query->n_enabled_ranks + query->n_disabled_ranks; i++) {
-		bool     enabled = i < query->n_enabled_ranks;
-		uint32_t rank = enabled ? query->enabled_ranks[i] : query->disabled_ranks[i - query->n_enabled_ranks];
-		uint32_t node = pool_node_of(srv, rank);
-		size_t   at = 0;
-
-		while (at < facts.host_nr && nodes[at] != node)
-			at++;
-		if (at == facts.host_nr)
-			nodes[facts.host_nr++] = node;
-		count_rank(srv, pool, query, rank, &hosts[at]);
-	}
-	facts.mirrored = arbiter_mirror(pool) != MGMT_NO_MIRROR && rank_serves(srv, arbiter_mirror(pool));
-	return server_survival(&facts);
-}
-
-void
-server_pool_add_survival(struct server *srv, const char *uuid, const Mgmt__PoolQueryResp *query, json_t *response)
-{
-	size_t                rank_nr = query->n_enabled_ranks + query->n_disabled_ranks;
-	struct survival_host *hosts = calloc(rank_nr + 1, sizeof(*hosts));
-	uint32_t             *nodes = calloc(rank_nr + 1, sizeof(*nodes));
-	static const struct ms_pool destroyed;
-	const struct ms_pool       *pool;
-
-	pthread_mutex_lock(&srv->lock);
-	pool = ms_db_pool(srv->db->now, uuid);
-	if (pool == NULL)
-		pool = &destroyed;
-	json_object_set_new(response, "svc_copies", pool_ranks_json(pool->service.copies.v, pool->service.copies.n));
-	if (hosts != NULL && nodes != NULL)
-		json_object_set_new(response, "survives", survival_of(srv, pool, query, hosts, nodes));
-	pthread_mutex_unlock(&srv->lock);
-	free(hosts);
-	free(nodes);
 }
 
 /* ---- recovery ---- */

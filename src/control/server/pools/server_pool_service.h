@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** The management service as the arbiter of pool services: claims of engines, recovery, and what a pool survives. */
+/** The management service as the arbiter of pool services: claims of engines, and recovery. */
 #pragma once
 
 #include "control/server/server.h"
@@ -10,8 +10,6 @@ int  method_pool_claim(struct server *srv, json_t *req, struct answer *a);
 /** {"id", "force"} */
 int  method_pool_recover_service(struct server *srv, json_t *req, struct answer *a);
 
-/** Adds "svc_copies" and "survives" to @response. @query is what the pool's service answered. Without the lock. */
-void server_pool_add_survival(struct server *srv, const char *uuid, const Mgmt__PoolQueryResp *query, json_t *response);
 /** Waits a short time until the service of a pool of several hosts has made its copies. Without the lock. */
 void server_pool_await_copies(struct server *srv, const char *uuid);
 /**

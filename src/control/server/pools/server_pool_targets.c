@@ -181,6 +181,30 @@ check_not_in_map(struct server *srv, const json_t *req, struct answer *a)
 	return rc;
 }
 
+/** An engine refuses a pool with more targets than it has, but its error does not say so. */
+static void
+explain_targets(struct server *srv, json_t *req, struct answer *a)
+{
+	const Mgmt__PoolQueryResp *query;
+	struct answer              asked = {0};
+	struct rank_array          ranks;
+	struct pool_call           c;
+	uint32_t                   needed_nr;
+
+	if (pool_query_begin(srv, req, &c, &asked) != 0)
+		return;
+	query = (const Mgmt__PoolQueryResp *)c.resp;
+	needed_nr = query->total_targets / MAX_OF(query->total_engines, 1u);
+	pool_ranks_read(json_object_get(req, "ranks"), &ranks);
+	MS_EACH(member, c.db->members)
+		if (member->ntgts < needed_nr && ms_ranks_have(pool_ranks_view(&ranks), member->rank))
+			answer_fail(a, -DER_INVAL,
+				    "pool %s needs %u targets on each rank, but rank %u has %u. Set `targets: %u` in the "
+				    "daos_server.yml of %s, and restart its server",
+				    c.rec->label, needed_nr, member->rank, member->ntgts, needed_nr, member->addr);
+	pool_call_end(&c);
+}
+
 /** The ranks stay in the database unless the pool surely lacks them: `dmg system remove` drains only the pools that it names. */
 static int
 extend_pool(struct server *srv, json_t *req, struct answer *a)
@@ -192,6 +216,8 @@ extend_pool(struct server *srv, json_t *req, struct answer *a)
 	if (rc != 0)
 		return rc;
 	rc = change_ranks(srv, req, a, CHANGE_EXTEND);
+	if (rc == -DER_INVAL)
+		explain_targets(srv, req, a);
 	if (rc != 0 && (pool_call_is_silence(rc) || check_not_in_map(srv, req, &(struct answer){0}) != 0 ||
 			server_change(srv, take_ranks_back, req, NULL) != 0))
 		server_say("pool %s may have got the new ranks: repeat `dmg pool extend`", db_str(req, "id"));

@@ -74,6 +74,12 @@ survival_text(const struct survival_pool *pool, uint32_t alone, uint32_t recover
 
 	if (recovered == 0)
 		return json_sprintf("no loss of a host%s", limit);
+	if (pool->database == 0 && alone > 0)
+		return json_sprintf("no loss of a host of the system database, but the loss of any %u other %s%s", alone,
+				    hosts_word(alone), limit);
+	if (pool->database < alone)
+		return json_sprintf("the loss of any %u %s, or of %u if the system database keeps its quorum%s", pool->database,
+				    hosts_word(pool->database), alone, limit);
 	if (alone == recovered)
 		return json_sprintf("the loss of any %u %s%s", alone, hosts_word(alone), limit);
 	if (pool->mirrored)
@@ -92,6 +98,26 @@ server_survival(const struct survival_pool *pool)
 	uint32_t service = pool->mirrored && !loses_arbiter(pool) ? 1 : quorum_survives(pool);
 	uint32_t alone = MIN_OF(data, service), recovered = MIN_OF(data, copies);
 
-	return json_pack("{s:i, s:i, s:i, s:i, s:o}", "hosts", (int)alone, "hosts_with_recovery", (int)recovered, "data", (int)data,
+	return json_pack("{s:i, s:i, s:i, s:i, s:i, s:i, s:o}", "now", (int)MIN_OF(alone, pool->database), "database",
+			 (int)pool->database, "hosts", (int)alone, "hosts_with_recovery", (int)recovered, "data", (int)data,
 			 "service", (int)service, "text", survival_text(pool, alone, recovered, data));
+}
+
+enum survival_loss
+survival_loss(const struct survival_pool *before, const struct survival_pool *after)
+{
+	uint32_t whole_nr = 0, lacking_nr = 0, voter_nr = 0;
+	bool     takes_data = false;
+
+	for (size_t i = 0; i < after->host_nr; i++) {
+		const struct survival_host *was = &before->hosts[i], *is = &after->hosts[i];
+
+		takes_data |= was->has_data != is->has_data || was->lacks_data != is->lacks_data;
+		whole_nr += is->has_data && !is->lacks_data;
+		lacking_nr += is->lacks_data;
+		voter_nr += is->voter_nr;
+	}
+	if (takes_data && (whole_nr == 0 || lacking_nr > after->redun_fac))
+		return SURVIVAL_LOSES_DATA;
+	return 2 * voter_nr > after->voter_nr || after->mirrored ? SURVIVAL_LOSES_NOTHING : SURVIVAL_LOSES_QUORUM;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
-/** Which losses of hosts a pool survives, with its data and its service taken together. */
+/** Which losses of hosts a pool survives, with its data, its service and the system database taken together. */
 #pragma once
 
 #include <jansson.h>
@@ -20,7 +20,12 @@ struct survival_pool {
 	uint32_t                    redun_fac;
 	uint32_t                    voter_nr; /**< with those that do not run */
 	bool                        mirrored; /**< a mirror runs, and may take over */
+	uint32_t                    database; /**< losses of hosts that the system database survives */
 };
 
-/** Returns a new {"hosts", "hosts_with_recovery", "data", "service", "text"}, as docs/reference/management-api.md describes it. */
+/** Returns a new "survives", as docs/reference/management-api.md describes it. */
 json_t *server_survival(const struct survival_pool *pool);
+
+enum survival_loss { SURVIVAL_LOSES_NOTHING, SURVIVAL_LOSES_DATA, SURVIVAL_LOSES_QUORUM };
+/** What a pool loses when some of its ranks stop. @before and @after list the same hosts. */
+enum survival_loss survival_loss(const struct survival_pool *before, const struct survival_pool *after);

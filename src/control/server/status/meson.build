@@ -5,5 +5,6 @@ server_sources += files(
   'status_gather.c',
   'status_local.c',
   'status_ports.c',
+  'status_risk.c',
   'status_rules.c',
 )

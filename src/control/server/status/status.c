@@ -99,6 +99,12 @@ status_add_metrics(struct server *srv, struct prom *prom)
 			 db_str(item, "severity"), prom_escape(db_str(item, "subject"), subject, sizeof(subject)));
 		prom_add(prom, PROM_GAUGE, "daos_health_problem", "A problem that dmg status reports", labels, 1);
 	}
+	json_array_foreach(json_object_get(report, "pools"), i, item) {
+		snprintf(labels, sizeof(labels), "pool=\"%s\"", db_str(item, "uuid"));
+		if (json_object_get(item, "survives") != NULL)
+			prom_add(prom, PROM_GAUGE, "daos_pool_survives_hosts", "How many more hosts can fail without an outage",
+				 labels, (double)db_int(item, "survives"));
+	}
 	json_decref(report);
 }
 

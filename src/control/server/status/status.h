@@ -3,7 +3,8 @@
  * The health of the system, for `dmg status`, the web console and Prometheus. Any server can check it, also without a quorum.
  *
  * status_gather.c requests facts from all hosts and pools. status_local.c and status_ports.c reply to those requests.
- * status_rules.c turns the facts into a report. status.c serves that report, and caches it for callers that poll.
+ * status_rules.c and status_risk.c turn the facts into a report.
+ * status.c serves that report, and caches it for callers that poll.
  */
 #pragma once
 

@@ -31,6 +31,8 @@ reply_of(int rc)
 		return STATUS_REPLIED;
 	case -DER_NONEXIST:
 		return STATUS_OUTDATED;
+	case -DER_MISMATCH:
+		return STATUS_FOREIGN;
 	case -DER_BAD_CERT:
 	case -DER_NO_CERT:
 	case -DER_NO_PERM:

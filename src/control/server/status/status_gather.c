@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/cli_text.h"
 #include "control/server/sysdb/server_db.h"
 #include "control/server/sysdb/server_ms_hosts.h"
 #include "control/server/members/server_witness.h"
@@ -40,13 +41,26 @@ is_set(const json_t *doc, const char *key)
 	return json_is_true(json_object_get(doc, key));
 }
 
+/** Earlier releases, and hosts without a copy of the database, do not name their system. */
+static void
+reject_if_foreign(struct status_call *call, const char *uuid)
+{
+	const char *its_uuid = db_str(call->response, "uuid");
+
+	if (uuid[0] == '\0' || its_uuid[0] == '\0' || strcmp(uuid, its_uuid) == 0)
+		return;
+	json_decref(call->response);
+	call->response = NULL;
+	call->reply = STATUS_FOREIGN;
+}
+
 /* ---- the first round ---- */
 
 /** Returns whether an election may be in progress: a majority of the replicas runs, but none leads. */
 static bool
 request_rosters(struct check *c)
 {
-	uint32_t nr, running_nr = 0;
+	uint32_t nr, running_nr = 0, self = 0;
 
 	status_calls_release(c->rosters, ARRAY_NR(c->rosters));
 	server_ms_hosts(c->srv, &c->replicas);
@@ -55,11 +69,15 @@ request_rosters(struct check *c)
 		/* This host's own name may resolve to an address on which it does not listen. */
 		bool is_self = i == c->replicas.nr || strcmp(c->replicas.of[i].addr, c->srv->addr) == 0;
 
+		if (is_self)
+			self = i;
 		c->rosters[i] = (struct status_call){.addr = is_self ? c->srv->addr : c->replicas.of[i].name,
 						     .method = "status/roster",
 						     .timeout_ms = ROSTER_MS};
 	}
 	status_calls_run(&c->srv->cfg->transport_config, c->rosters, nr);
+	for (uint32_t i = 0; i < nr; i++)
+		reject_if_foreign(&c->rosters[i], db_str(c->rosters[self].response, "uuid"));
 	c->roster = NULL;
 	for (uint32_t i = 0; i < nr && !is_set(c->roster, "leads"); i++) {
 		json_t *roster = c->rosters[i].response;
@@ -135,6 +153,8 @@ request_facts(struct check *c)
 							      .timeout_ms = FACTS_MS};
 	}
 	status_calls_run(&c->srv->cfg->transport_config, c->calls, c->call_nr);
+	for (i = 0; i < c->facts.host_nr; i++)
+		reject_if_foreign(&c->calls[i], db_str(c->roster, "uuid"));
 }
 
 /* ---- from responses to facts ---- */
@@ -208,6 +228,7 @@ read_member(struct status_facts *f, const struct ms_member *member)
 		.host = host,
 		.idx = member->idx,
 		.rank = member->rank,
+		.target_nr = member->ntgts,
 		.member = member->silent && member->state == MS_MEMBER_JOINED ? MS_MEMBER_EXCLUDED : member->state,
 		.process = host->reply == STATUS_REPLIED ? STATUS_PROCESS_ABSENT : STATUS_PROCESS_UNKNOWN};
 }
@@ -243,6 +264,8 @@ read_engine(struct status_facts *f, const struct status_host *host, uint32_t idx
 		f->disks[f->disk_nr++] = (struct status_disk){.engine = eng,
 							      .path = db_str(disk, "path"),
 							      .uuid = db_str(disk, "uuid"),
+							      .model = db_str(disk, "model"),
+							      .serial = db_str(disk, "serial"),
 							      .fault = (enum bio_fault)db_int(disk, "fault"),
 							      .cause = db_str(disk, "cause"),
 							      .is_slow = is_set(disk, "slow"),
@@ -286,6 +309,25 @@ read_tier(const json_t *query, size_t idx)
 	return (struct status_tier){.total = db_int(tier, "total"), .least_free = db_int(tier, "min")};
 }
 
+static struct status_survival
+read_survival(const json_t *doc)
+{
+	return (struct status_survival){.now = (uint32_t)db_int(doc, "now"),
+					.data = (uint32_t)db_int(doc, "data"),
+					.service = (uint32_t)db_int(doc, "service"),
+					.database = (uint32_t)db_int(doc, "database"),
+					.text = json_object_get(doc, "now") != NULL ? db_str(doc, "text") : NULL};
+}
+
+/** The caller frees the array. */
+static struct ms_ranks
+read_ranks(const char *text)
+{
+	uint32_t *ranks, nr;
+
+	return text_parse_ranks(text, &ranks, &nr) == 0 ? (struct ms_ranks){nr, ranks} : (struct ms_ranks){0};
+}
+
 static void
 read_pool(struct status_facts *f, const struct ms_pool *record, const struct status_call *call)
 {
@@ -293,6 +335,10 @@ read_pool(struct status_facts *f, const struct ms_pool *record, const struct sta
 	const char        *error = json_string_value(json_object_get(doc, "error")), *progress = db_str(rebuild, "derived_state");
 	struct status_pool pool = {.label = record->label[0] != '\0' ? record->label : record->uuid,
 				   .uuid = record->uuid,
+				   .ranks = record->ranks,
+				   .rank_target_nr =
+					   (uint32_t)(db_int(doc, "total_targets") / MAX_OF(db_int(doc, "total_engines"), 1u)),
+				   .survives = read_survival(json_object_get(doc, "survives")),
 				   .reply = error != NULL ? STATUS_FAILED : call->reply,
 				   .error = error != NULL ? error : call->error,
 				   .dead_ranks = db_str(doc, "dead_ranks"),
@@ -316,8 +362,10 @@ read_pool(struct status_facts *f, const struct ms_pool *record, const struct sta
 		pool.redundancy = STATUS_REDUNDANCY_REDUCED;
 	else if (strcmp(db_str(rebuild, "next"), "waits") == 0) /* such as a drain that cannot begin */
 		pool.redundancy = STATUS_REDUNDANCY_FAILING;
-	if (!is_set(doc, "gone") && record->state != MS_POOL_CREATING)
-		f->pools[f->pool_nr++] = pool;
+	if (is_set(doc, "gone") || record->state == MS_POOL_CREATING)
+		return;
+	pool.disabled = read_ranks(db_str(doc, "disabled_ranks"));
+	f->pools[f->pool_nr++] = pool;
 }
 
 static json_t *
@@ -376,6 +424,8 @@ status_check_system(struct server *srv)
 	free(c.facts.engines);
 	free(c.facts.disks);
 	free(c.facts.links);
+	for (size_t i = 0; i < c.facts.pool_nr; i++)
+		free((void *)c.facts.pools[i].disabled.v);
 	free(c.facts.pools);
 	return report;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause-Patent */
 /** Each check_*() function is one group of rules. docs/operate/status.md lists the problems. Causes come before their effects. */
-#include "control/server/status/status_rules.h"
+#include "control/server/status/status_verdict.h"
 
 #include <stdarg.h>
 #include <string.h>
@@ -16,18 +16,9 @@
 
 #define RESTART_RANK "`dmg system stop --ranks %u --force` and `dmg system start --ranks %u`"
 
-enum severity { HEALTHY, WARNING, CRITICAL };
 static const char *const severity_names[] = {"healthy", "warning", "critical"};
 
-struct verdict {
-	const struct status_facts *facts;
-	json_t                    *problems;
-	json_t                    *advice; /**< of the last problem */
-	enum severity              worst;
-};
-
-/** @subject is taken. With @id, it identifies the problem for as long as the problem lasts. */
-static void __attribute__((format(printf, 5, 6)))
+void
 add_problem(struct verdict *v, enum severity severity, const char *id, json_t *subject, const char *fmt, ...)
 {
 	json_t *problem;
@@ -41,7 +32,8 @@ add_problem(struct verdict *v, enum severity severity, const char *id, json_t *s
 	v->worst = MAX_OF(v->worst, severity);
 }
 
-static void __attribute__((format(printf, 2, 3))) add_advice(struct verdict *v, const char *fmt, ...)
+void
+add_advice(struct verdict *v, const char *fmt, ...)
 {
 	va_list ap;
 
@@ -55,7 +47,7 @@ static void __attribute__((format(printf, 2, 3))) add_advice(struct verdict *v, 
 static bool
 host_is_down(const struct status_host *host)
 {
-	return host->reply == STATUS_FAILED || host->reply == STATUS_TLS_FAILED;
+	return host->reply == STATUS_FAILED || host->reply == STATUS_TLS_FAILED || host->reply == STATUS_FOREIGN;
 }
 
 /** An administrator has excluded all ranks of a retired host, and may have switched it off. */
@@ -111,6 +103,12 @@ check_reply(struct verdict *v, const struct status_host *host)
 		add_problem(v, CRITICAL, "host_down", json_string(name), "Host %s does not respond (%s).", name, host->error);
 		add_advice(v, "Check that %s is on, and that no firewall blocks %s.", name, host->addr);
 		add_advice(v, "Then run `systemctl restart daos_server` on %s.", name);
+		status_advise_removal(v, host, NULL);
+	} else if (host->reply == STATUS_FOREIGN) {
+		add_problem(v, CRITICAL, "host_foreign", json_string(name),
+			    "The server at %s belongs to another system, with another UUID.", host->addr);
+		add_advice(v, "If another machine has taken the address of %s, correct the addresses.", name);
+		add_advice(v, "If %s was installed again, follow \"Replace a host\" in the manual.", name);
 	} else if (host->reply == STATUS_TLS_FAILED) {
 		add_problem(v, CRITICAL, "host_tls_failed", json_string(name), "The secure connection to host %s fails (%s).", name,
 			    host->error);
@@ -249,7 +247,7 @@ check_link(struct verdict *v, const struct status_link *link)
 
 /* ---- engines and disks ---- */
 
-static bool
+bool
 engine_serves(const struct status_facts *f, const struct status_engine *eng)
 {
 	return eng->process == STATUS_PROCESS_SERVING && (f->leader == NULL || eng->member == MS_MEMBER_JOINED);
@@ -285,7 +283,7 @@ check_process(struct verdict *v, const struct status_engine *eng, const char *na
 	case STATUS_PROCESS_ABSENT:
 		add_problem(v, WARNING, "rank_absent", json_string(name),
 			    "The system expects %s, but that engine was formatted or removed from the configuration.", name);
-		add_advice(v, "If the rank will not return, run `dmg system exclude --ranks %u`.", eng->rank);
+		status_advise_removal(v, eng->host, eng);
 		break;
 	case STATUS_PROCESS_UNFORMATTED:
 		add_problem(v, CRITICAL, "engine_unformatted", json_string(name), "The storage of %s is not formatted.", name);
@@ -336,20 +334,26 @@ check_disk(struct verdict *v, const struct status_disk *disk)
 {
 	const struct status_engine *eng = disk->engine;
 	const char                 *host = eng->host->name, *addr = eng->host->addr;
+	bool                        has_model = disk->model != NULL && disk->model[0] != '\0',
+	     has_serial = disk->serial != NULL && disk->serial[0] != '\0';
+	char label[300] = "";
 
+	if (has_model || has_serial)
+		snprintf(label, sizeof(label), " (%s, serial number %s)", has_model ? disk->model : "unknown model",
+			 has_serial ? disk->serial : "unknown");
 	if (disk->fault == BIO_FAULT_NONE && disk->is_slow) {
 		add_problem(v, WARNING, "disk_slow", json_sprintf("%s on %s", disk->path, host),
-			    "Disk %s of rank %u on %s is slow, and delays the pools that use it.", disk->path, eng->rank, host);
-		add_advice(
-			v,
-			"If it stays slow under a light load, run `dmg -l %s storage set nvme-faulty --uuid %s`, and replace it.",
-			addr, disk->uuid);
+			    "Disk %s%s of rank %u on %s is slow, and delays the pools that use it.", disk->path, label, eng->rank,
+			    host);
+		add_advice(v,
+			   "If it stays slow under a light load, run `dmg -l %s storage replace disk NEW_DISK --old %s --force`.",
+			   addr, disk->uuid);
 	}
 	if (disk->fault == BIO_FAULT_NONE)
 		return;
 	add_problem(v, CRITICAL, disk->fault == BIO_FAULT_HUNG ? "disk_hung" : "disk_faulty",
-		    json_sprintf("%s on %s", disk->path, host), "Disk %s of rank %u on %s is faulty: %s.", disk->path, eng->rank,
-		    host, disk->cause);
+		    json_sprintf("%s on %s", disk->path, host), "Disk %s%s of rank %u on %s is faulty: %s.", disk->path, label,
+		    eng->rank, host, disk->cause);
 	if (disk->fault == BIO_FAULT_FULL) {
 		add_advice(v, "Free some space there. Then run " RESTART_RANK ".", eng->rank, eng->rank);
 		return;
@@ -463,11 +467,15 @@ check_data(struct verdict *v, const struct status_pool *pool)
 		add_problem(v, CRITICAL, "rebuild_failing", json_string(label), "Pool %s cannot finish its rebuild.", label);
 	else if (pool->redundancy != STATUS_REDUNDANCY_NORMAL)
 		add_problem(v, WARNING, "pool_degraded", json_string(label), "Pool %s has less redundancy than it should.", label);
-	else
+	else {
+		status_check_risk(v, pool);
 		return;
+	}
 	json_array_foreach(pool->notes, i, note)
 		if (json_is_string(note))
 			add_advice(v, "%s.", json_string_value(note));
+	if (status_advise_ranks(v, pool))
+		return;
 	if (pool->redundancy == STATUS_REDUNDANCY_REDUCED)
 		add_advice(
 			v,
@@ -488,6 +496,9 @@ check_pool(struct verdict *v, const struct status_pool *pool)
 		add_problem(v, CRITICAL, "pool_unresponsive", json_string(pool->label), "Pool %s does not respond (%s).",
 			    pool->label, pool->error);
 		add_advice(v, "Solve the problems of hosts, engines and disks first. A failover can take half a minute.");
+		(void)status_advise_ranks(v, pool);
+		add_advice(v, "If most replicas of its service are lost permanently, run `dmg pool recover-service %s`.",
+			   pool->label);
 	}
 }
 
@@ -521,6 +532,8 @@ pool_json(const struct status_pool *pool)
 						      file_bytes(pool, space.size), "available_bytes",
 						      file_bytes(pool, meta_pct < 100 ? space.free : 0), "used_percent",
 						      (int)MAX_OF(meta_pct, tier_used_pct(pool, &pool->bulk))));
+	if (pool->reply == STATUS_REPLIED && pool->survives.text != NULL)
+		json_object_set_new(doc, "survives", json_integer(pool->survives.now));
 	return doc;
 }
 

@@ -19,6 +19,7 @@ enum status_reply {
 	STATUS_TLS_FAILED,
 	STATUS_OUTDATED, /**< the server is of a release without health checks */
 	STATUS_SKIPPED,  /**< the check ran out of time before it sent the request */
+	STATUS_FOREIGN,  /**< the server belongs to a system with another UUID */
 };
 
 struct status_host {
@@ -53,11 +54,13 @@ struct status_engine {
 	enum status_process       process;
 	const char               *error;      /**< of STATUS_PROCESS_FAILED */
 	uint64_t                  damaged_nr; /**< corrupt blocks that are not repaired */
+	uint32_t                  target_nr;
 };
 
 struct status_disk {
 	const struct status_engine *engine;
 	const char                 *path, *uuid;
+	const char                 *model, *serial; /**< NULL or empty: not known */
 	enum bio_fault              fault;
 	const char                 *cause; /**< the fault in words */
 	bool                        is_slow;
@@ -77,8 +80,15 @@ struct status_tier {
 	uint64_t least_free; /**< of the fullest target */
 };
 
+/** Numbers of hosts that may fail (pools/server_survival.h). */
+struct status_survival {
+	uint32_t    now, data, service, database;
+	const char *text; /**< NULL: the leader is of a release without these figures */
+};
+
 struct status_pool {
 	const char       *label, *uuid;
+	struct ms_ranks   ranks;
 	enum status_reply reply;
 	const char       *error; /**< unless it replied; the members below are set only if it did */
 	enum { STATUS_DATA_AVAILABLE, STATUS_DATA_WAITING, STATUS_DATA_LOST } data;
@@ -93,6 +103,10 @@ struct status_pool {
 	uint32_t           redun_fac, domain_nr, target_nr, reserve_pct;
 	uint64_t           svc_bytes, svc_bytes_max; /**< the database of the pool service; 0: not known */
 	struct status_tier meta, bulk; /**< the metadata tier, and the data tier */
+
+	struct ms_ranks        disabled; /**< ranks with a target that is out of service */
+	uint32_t               rank_target_nr;
+	struct status_survival survives;
 };
 
 struct status_facts {

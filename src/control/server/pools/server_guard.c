@@ -1,0 +1,201 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+#include "control/server/pools/server_guard.h"
+
+#include <daos_errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "control/server/members/server_select.h"
+#include "control/server/pools/server_arbiter.h"
+#include "control/server/pools/server_pool_call.h"
+#include "control/server/pools/server_survival.h"
+#include "control/server/sysdb/server_change.h"
+#include "control/server/sysdb/server_lead.h"
+#include "control/server/sysdb/server_ms_hosts.h"
+
+#define QUERY_TIMEOUT_S 30 /* longer than an election of the pool's service */
+
+#define QUERY_HAS(query, list, rank) ms_ranks_have((struct ms_ranks){(query)->n_##list, (query)->list}, rank)
+
+/* ---- the facts of a pool ---- */
+
+struct census {
+	struct survival_pool facts;
+	struct survival_host hosts[RANKS_MAX];
+	uint32_t             nodes[RANKS_MAX]; /**< of each host, as pool maps name it */
+};
+
+static bool
+rank_stays(const struct ms_db *db, uint32_t rank, const struct server_selection *leaving)
+{
+	const struct ms_member *member = ms_db_member(db, rank);
+
+	return ms_member_serves(member) && (leaving == NULL || !server_selected(leaving, member));
+}
+
+/** A rank is disabled as soon as one target is. Its other targets still have data. */
+static bool
+rank_has_data(const Mgmt__PoolQueryResp *query, uint32_t rank)
+{
+	return QUERY_HAS(query, enabled_ranks, rank) ||
+	       (!QUERY_HAS(query, rebuilt_ranks, rank) && !QUERY_HAS(query, lacking_ranks, rank));
+}
+
+static struct survival_host *
+host_of(struct census *census, uint32_t node)
+{
+	size_t at = 0;
+
+	while (at < census->facts.host_nr && census->nodes[at] != node)
+		at++;
+	if (at == census->facts.host_nr)
+		census->nodes[census->facts.host_nr++] = node;
+	return &census->hosts[at];
+}
+
+/** Counts the pool as if the ranks of @leaving, which may be NULL, had stopped. free() the result. NULL: no memory. */
+static struct census *
+take_census(struct server *srv, const struct ms_pool *pool, const Mgmt__PoolQueryResp *query,
+	    const struct server_selection *leaving)
+{
+	struct census *census = calloc(1, sizeof(*census));
+	bool           db_is_only_here = server_ms_is_only_here(srv);
+
+	if (census == NULL)
+		return NULL;
+	census->facts = (struct survival_pool){
+		.hosts = census->hosts, .redun_fac = query->redun_fac, .voter_nr = (uint32_t)query->n_svc_reps};
+	/* The rebuild has ended, but found no host for some erasure-coded cells. */
+	if (query->reduced && query->n_lacking_ranks == 0 && query->redun_fac > 0)
+		census->facts.redun_fac--;
+	pthread_mutex_lock(&srv->lock);
+	for (size_t i = 0; i < query->n_enabled_ranks + query->n_disabled_ranks && i < RANKS_MAX; i++) {
+		uint32_t rank =
+			i < query->n_enabled_ranks ? query->enabled_ranks[i] : query->disabled_ranks[i - query->n_enabled_ranks];
+		struct survival_host *host = host_of(census, pool_node_of(srv, rank));
+		bool                  runs = rank_stays(srv->db->now, rank, leaving), has_data = rank_has_data(query, rank);
+
+		host->has_data |= runs && has_data;
+		host->lacks_data |= (!runs && has_data) || QUERY_HAS(query, lacking_ranks, rank);
+		host->voter_nr += runs && QUERY_HAS(query, svc_reps, rank);
+		host->has_copy |= runs && ms_ranks_have(pool->service.copies, rank);
+		host->has_system_db |= db_is_only_here && strcmp(ms_db_addr_of(srv->db->now, rank), srv->addr) == 0;
+	}
+	census->facts.mirrored = arbiter_mirror(pool) != MGMT_NO_MIRROR && rank_stays(srv->db->now, arbiter_mirror(pool), leaving);
+	pthread_mutex_unlock(&srv->lock);
+	return census;
+}
+
+/** How many more hosts can fail before the system database loses its quorum. */
+static uint32_t
+database_survives(struct server *srv)
+{
+	struct replica_set set;
+	uint32_t           running_nr = 0, quorum;
+
+	server_ms_hosts(srv, &set);
+	quorum = replica_set_voter_nr(&set) / 2 + 1;
+	for (uint32_t i = 0; i < set.nr; i++)
+		running_nr += set.of[i].votes && !server_is_silent(srv, set.of[i].addr);
+	return running_nr - MIN_OF(running_nr, quorum);
+}
+
+void
+server_pool_add_survival(struct server *srv, const char *uuid, const Mgmt__PoolQueryResp *query, json_t *response)
+{
+	static const struct ms_pool destroyed;
+	const struct ms_db         *db = server_db_get(srv);
+	const struct ms_pool       *pool = ms_db_pool(db, uuid) != NULL ? ms_db_pool(db, uuid) : &destroyed;
+	struct census              *census = take_census(srv, pool, query, NULL);
+
+	json_object_set_new(response, "svc_copies", pool_ranks_json(pool->service.copies.v, pool->service.copies.n));
+	if (census != NULL) {
+		census->facts.database = database_survives(srv);
+		json_object_set_new(response, "survives", server_survival(&census->facts));
+	}
+	free(census);
+	ms_db_release(db);
+}
+
+/* ---- the guard ---- */
+
+static int
+check_loss(struct server *srv, const struct pool_call *call, const struct server_selection *leaving, struct answer *a)
+{
+	const Mgmt__PoolQueryResp *query = (const Mgmt__PoolQueryResp *)call->resp;
+	struct census     *before = take_census(srv, call->rec, query, NULL), *after = take_census(srv, call->rec, query, leaving);
+	int                rc = before != NULL && after != NULL ? 0 : -DER_NOMEM;
+	enum survival_loss loss = rc == 0 ? survival_loss(&before->facts, &after->facts) : SURVIVAL_LOSES_NOTHING;
+
+	free(before);
+	free(after);
+	if (loss == SURVIVAL_LOSES_NOTHING)
+		return rc;
+	return answer_fail(a, -DER_RF, "pool %s would lose %s, so nothing was changed. %s, or accept the outage with --force",
+			   call->rec->label,
+			   loss == SURVIVAL_LOSES_DATA ? "the last copy of some data" : "the quorum of its service",
+			   query->redun_fac == 0 ? "It has no redundancy: drain the ranks first"
+						 : "Restore its redundancy first, as `dmg status` advises");
+}
+
+static int
+guard_pool(struct server *srv, const struct ms_pool *pool, const struct server_selection *leaving, struct answer *a)
+{
+	json_t          *req = json_pack("{s:s, s:b, s:i}", "id", pool->uuid, "health_only", 1, "timeout_s", QUERY_TIMEOUT_S);
+	struct answer    asked = {0};
+	struct pool_call call;
+	int              rc = pool_query_begin(srv, req, &call, &asked);
+
+	json_decref(req);
+	if (rc != 0)
+		return answer_fail(a, -DER_BUSY,
+				   "pool %s does not say whether it needs these ranks, so nothing was changed. See `dmg status`, "
+				   "or use --force (%s)",
+				   pool->label, asked.error);
+	rc = check_loss(srv, &call, leaving, a);
+	pool_call_end(&call);
+	return rc;
+}
+
+static bool
+loses_a_rank(const struct ms_db *db, const struct ms_pool *pool, const struct server_selection *leaving)
+{
+	MS_EACH(rank, pool->ranks)
+		if (rank_stays(db, *rank, NULL) && !rank_stays(db, *rank, leaving))
+			return true;
+	return false;
+}
+
+int
+method_system_guard(struct server *srv, json_t *req, struct answer *a)
+{
+	struct server_selection leaving;
+	const struct ms_db     *db;
+	int                     rc = server_selection_init(srv, req, &leaving, a);
+
+	if (rc != 0)
+		return rc;
+	db = server_db_get(srv);
+	MS_EACH(pool, db->pools)
+		if (rc == 0 && pool->state == MS_POOL_READY && loses_a_rank(db, pool, &leaving))
+			rc = guard_pool(srv, pool, &leaving, a);
+	ms_db_release(db);
+	server_selection_free(&leaving);
+	return rc;
+}
+
+int
+method_guarded_set_faulty(struct server *srv, json_t *req, struct answer *a)
+{
+	int rc = 0;
+
+	if (json_is_false(json_object_get(req, "force"))) {
+		json_t *host = json_pack("{s:s}", "hosts", srv->addr);
+
+		rc = server_ms_call(srv, "system/guard", host, a);
+		json_decref(host);
+		json_decref(a->response);
+		a->response = NULL;
+	}
+	return rc != 0 ? rc : method_storage_set_faulty(srv, req, a);
+}

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: BSD-2-Clause-Patent */
+/** Applies the rules of server_survival.h to the running system. Call these functions without the lock. */
+#pragma once
+
+#include "control/server/server.h"
+
+/** Adds "svc_copies" and "survives" to @response. @query is what the pool's service answered. */
+void server_pool_add_survival(struct server *srv, const char *uuid, const Mgmt__PoolQueryResp *query, json_t *response);
+/**
+ * The guard of commands that take ranks out of service: can every pool do without the ranks of {"ranks", "hosts"}?
+ * Errors: RF one cannot | BUSY one does not say
+ */
+int method_system_guard(struct server *srv, json_t *req, struct answer *a);
+/** method_storage_set_faulty() behind the guard. Earlier releases of dmg omit "force" for --force, so only false is guarded. */
+int method_guarded_set_faulty(struct server *srv, json_t *req, struct answer *a);
