@@ -65,6 +65,17 @@ typedef int (*dfs_damage_cb_t)(const struct dfs_damage *damage, void *arg);
  */
 int dfs_list_damaged(daos_handle_t poh, daos_handle_t coh, dfs_damage_cb_t cb, void *arg);
 
+/** What a check has found and has not repaired. */
+struct dfs_findings {
+	uint64_t df_orphan_nr;   /**< objects that no name leads to */
+	uint64_t df_hidden_nr;   /**< files and directories with a part that readers do not see */
+	uint64_t df_entry_nr;    /**< entries that make no sense */
+	uint64_t df_mismatch_nr; /**< objects whose replicas differ, with DFS_CHECK_VERIFY */
+};
+
+/** As dfs_cont_check(), which returns 0 whatever it has found. After a success, @findings says what remains. */
+int dfs_cont_check_findings(daos_handle_t poh, const char *cont, uint64_t flags, const char *name, struct dfs_findings *findings);
+
 #if defined(__cplusplus)
 }
 #endif

@@ -34,6 +34,7 @@
 #include "base/log_cause.h"
 #include "base/log_reopen.h"
 #include "base/log_watch.h"
+#include "base/text_parse.h"
 
 #define LOG_LINE_BYTES        2048
 #define LOG_PATH_BYTES        1024
@@ -267,21 +268,6 @@ log_subsys_parse(const char *list)
 	return mask == 0 ? UINT32_MAX : mask;
 }
 
-/** "1g", "512M", "1048576". 0 when malformed. */
-static uint64_t
-log_size_parse(const char *text)
-{
-	char    *end;
-	uint64_t size = strtoull(text, &end, 10);
-
-	switch (tolower((unsigned char)*end)) {
-	case 'g': size <<= 30; end++; break;
-	case 'm': size <<= 20; end++; break;
-	case 'k': size <<= 10; end++; break;
-	}
-	return *end == '\0' ? size : 0;
-}
-
 static bool
 log_env_true(const char *name)
 {
@@ -349,7 +335,8 @@ log_open_from_env(void)
 
 	if (gethostname(logger.host, sizeof(logger.host) - 1) != 0)
 		strcpy(logger.host, "localhost");
-	logger.size_bytes_max = size == NULL ? LOG_SIZE_BYTES_DEFAULT : log_size_parse(size);
+	if (size == NULL || text_parse_size_as(size, TEXT_BINARY_LETTERS, &logger.size_bytes_max) != 0)
+		logger.size_bytes_max = LOG_SIZE_BYTES_DEFAULT;
 	logger.size_bytes_max = MAX_OF(logger.size_bytes_max, LOG_SIZE_BYTES_MIN);
 	if (path == NULL || *path == '\0')
 		return 0;

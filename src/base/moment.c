@@ -9,6 +9,8 @@
 #include <strings.h>
 #include <time.h>
 
+#include "base/text_parse.h"
+
 #define HOUR_SEC 3600L
 #define DAY_SEC  (24 * HOUR_SEC)
 #define TIME_MAX 253370764800L /* the beginning of the year 9999 */
@@ -20,15 +22,6 @@ struct written_time {
 	int  days_back; /* without a date */
 	int  hour, minute, second;
 	long offset; /* of the zone, in seconds east of UTC */
-};
-
-static const struct {
-	const char *names[5];
-	long        seconds;
-} units[] = {
-	{{"s", "sec", "secs", "second", "seconds"}, 1},  {{"m", "min", "mins", "minute", "minutes"}, 60},
-	{{"h", "hr", "hrs", "hour", "hours"}, HOUR_SEC}, {{"d", "day", "days"}, DAY_SEC},
-	{{"w", "week", "weeks"}, 7 * DAY_SEC},
 };
 
 static bool
@@ -75,17 +68,6 @@ take_digits(const char **at, size_t min_nr, size_t max_nr, int *ret_number)
 	return true;
 }
 
-/** Returns the seconds of the unit, or 0. */
-static long
-take_unit(const char **at)
-{
-	for (size_t i = 0; i < ARRAY_NR(units); i++)
-		for (size_t k = 0; k < ARRAY_NR(units[i].names) && units[i].names[k] != NULL; k++)
-			if (take_word(at, units[i].names[k]))
-				return units[i].seconds;
-	return 0;
-}
-
 static bool
 take_date(const char **at, struct written_time *w)
 {
@@ -102,22 +84,11 @@ take_date(const char **at, struct written_time *w)
 static bool
 read_age(const char *at, int64_t *ret_seconds)
 {
-	*ret_seconds = 0;
-	if (take_word(&at, "now"))
-		return *at == '\0';
-	do {
-		int  number = 1;
-		long unit;
+	uint64_t seconds = 0;
+	bool     is_age = take_word(&at, "now") || (text_take_period(&at, TEXT_M_IS_MINUTES, &seconds) && take_word(&at, "ago"));
 
-		if (!take_digits(&at, 1, 9, &number) && !take_word(&at, "a") && !take_word(&at, "an"))
-			return false;
-		take_spaces(&at);
-		unit = take_unit(&at);
-		if (unit == 0)
-			return false;
-		*ret_seconds = MIN_OF(*ret_seconds + number * unit, TIME_MAX);
-	} while (!take_word(&at, "ago"));
-	return *at == '\0';
+	*ret_seconds = (int64_t)MIN_OF(seconds, (uint64_t)TIME_MAX);
+	return is_age && *at == '\0';
 }
 
 /** Reads the rest of the text after the clock. */

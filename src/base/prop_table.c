@@ -103,7 +103,7 @@ static const struct prop_desc pool_props[] = {
 	NUM(DAOS_PROP_PO_UPGRADE_STATUS, "upgrade_status", "Upgrade Status", .flags = PROP_SERVICE,
 	    WORDS(upgrade_words, DAOS_UPGRADE_STATUS_NOT_STARTED)),
 	NUM(DAOS_PROP_PO_SCRUB_MODE, "scrub", "Checksum scrubbing mode", WORDS(scrub_words, DAOS_PROP_PO_SCRUB_MODE_DEFAULT)),
-	NUM(DAOS_PROP_PO_SCRUB_FREQ, "scrub_freq", "Checksum scrubbing frequency", .alias = "scrub-freq",
+	NUM(DAOS_PROP_PO_SCRUB_FREQ, "scrub_freq", "Checksum scrubbing frequency", .alias = "scrub-freq", .form = PROP_FORM_SECONDS,
 	    RANGE(0, U32_MAX_VAL, DAOS_PROP_PO_SCRUB_FREQ_DEFAULT)),
 	NUM(DAOS_PROP_PO_SCRUB_THRESH, "scrub_thresh", "Checksum scrubbing threshold", .alias = "scrub-thresh",
 	    RANGE(0, U32_MAX_VAL, DAOS_PROP_PO_SCRUB_THRESH_DEFAULT)),
@@ -114,7 +114,7 @@ static const struct prop_desc pool_props[] = {
 	    WORDS(domain_words, DAOS_PROP_PO_PERF_DOMAIN_DEFAULT)),
 	NUM(DAOS_PROP_PO_CHECKPOINT_MODE, "checkpoint", "WAL checkpointing behavior",
 	    WORDS(checkpoint_words, DAOS_PROP_PO_CHECKPOINT_MODE_DEFAULT)),
-	NUM(DAOS_PROP_PO_CHECKPOINT_FREQ, "checkpoint_freq", "WAL checkpointing frequency, in seconds",
+	NUM(DAOS_PROP_PO_CHECKPOINT_FREQ, "checkpoint_freq", "WAL checkpointing frequency, in seconds", .form = PROP_FORM_SECONDS,
 	    RANGE(DAOS_PROP_PO_CHECKPOINT_FREQ_MIN, DAOS_PROP_PO_CHECKPOINT_FREQ_MAX, DAOS_PROP_PO_CHECKPOINT_FREQ_DEFAULT)),
 	NUM(DAOS_PROP_PO_CHECKPOINT_THRESH, "checkpoint_thresh", "WAL checkpoint threshold, in percentage",
 	    RANGE(DAOS_PROP_PO_CHECKPOINT_THRESH_MIN, DAOS_PROP_PO_CHECKPOINT_THRESH_MAX, DAOS_PROP_PO_CHECKPOINT_THRESH_DEFAULT)),
@@ -122,6 +122,7 @@ static const struct prop_desc pool_props[] = {
 	NUM(DAOS_PROP_PO_SVC_OPS_ENABLED, "svc_ops_enabled", "Metadata duplicate operations detection enabled",
 	    RANGE(0, 1, DAOS_PROP_PO_SVC_OPS_ENABLED_DEFAULT)),
 	NUM(DAOS_PROP_PO_SVC_OPS_ENTRY_AGE, "svc_ops_entry_age", "Metadata duplicate operations KVS max entry age, in seconds",
+	    .form = PROP_FORM_SECONDS,
 	    RANGE(DAOS_PROP_PO_SVC_OPS_ENTRY_AGE_MIN, DAOS_PROP_PO_SVC_OPS_ENTRY_AGE_MAX, DAOS_PROP_PO_SVC_OPS_ENTRY_AGE_DEFAULT)),
 };
 _Static_assert(ARRAY_NR(pool_props) == DAOS_PROP_PO_NUM, "a pool property is missing");

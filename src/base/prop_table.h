@@ -23,13 +23,14 @@ enum prop_form { /**< of a number as text */
 		 PROP_FORM_PLAIN,
 		 PROP_FORM_BYTES, /**< "128 KiB" */
 		 PROP_FORM_PERCENT,
-		 PROP_FORM_WORD,   /**< one of the words */
-		 PROP_FORM_FLAGS,  /**< words joined by ';', none of them: "none" */
-		 PROP_FORM_STATUS, /**< health of a container */
-		 PROP_FORM_LEVEL,  /**< of 32 bits; the largest, "-1", is no limit */
-		 PROP_FORM_RATE,   /**< "10k/s"; 0, "none", is no limit */
-		 PROP_FORM_SPEED,  /**< the same of bytes: "100 MiB/s" */
-		 PROP_FORM_PERIOD, /**< of seconds: "90m", "3d"; 0 is "off" */
+		 PROP_FORM_WORD,    /**< one of the words */
+		 PROP_FORM_FLAGS,   /**< words joined by ';', none of them: "none" */
+		 PROP_FORM_STATUS,  /**< health of a container */
+		 PROP_FORM_LEVEL,   /**< of 32 bits; the largest, "-1", is no limit */
+		 PROP_FORM_RATE,    /**< "10k/s"; 0, "none", is no limit */
+		 PROP_FORM_SPEED,   /**< the same of bytes: "100 MiB/s" */
+		 PROP_FORM_PERIOD,  /**< of seconds: "90m", "3d"; 0 is "off" */
+		 PROP_FORM_SECONDS, /**< shown as a number, and also read as a period */
 };
 enum prop_flags {
 	PROP_SERVICE = 1 << 0, /**< set by the service alone */

@@ -4,37 +4,12 @@
 #include <strings.h>
 #include "base/prop_table.h"
 #include "base/rank_list.h"
-
-static const struct prop_word byte_units[] = {
-	{"", 1}, {"b", 1},
-	{"k", 1000ULL}, {"kb", 1000ULL}, {"ki", 1ULL << 10}, {"kib", 1ULL << 10},
-	{"m", 1000000ULL}, {"mb", 1000000ULL}, {"mi", 1ULL << 20}, {"mib", 1ULL << 20},
-	{"g", 1000000000ULL}, {"gb", 1000000000ULL}, {"gi", 1ULL << 30}, {"gib", 1ULL << 30},
-	{"t", 1000000000000ULL}, {"tb", 1000000000000ULL}, {"ti", 1ULL << 40}, {"tib", 1ULL << 40},
-	{"p", 1000000000000000ULL}, {"pb", 1000000000000000ULL}, {"pi", 1ULL << 50}, {"pib", 1ULL << 50},
-	{NULL, 0}};
+#include "base/text_parse.h"
 
 int
 prop_bytes_from_text(const char *text, uint64_t *ret_bytes)
 {
-	char  *end;
-	double number;
-
-	if (!isdigit((unsigned char)text[0]) || (text[0] == '0' && (text[1] | 0x20) == 'x'))
-		return -DER_INVAL;
-	number = strtod(text, &end);
-	while (*end == ' ')
-		end++;
-	for (const struct prop_word *u = byte_units; u->word != NULL; u++) {
-		if (strcasecmp(u->word, end) != 0)
-			continue;
-		number *= (double)u->value;
-		if (!(number >= 0 && number < 18446744073709551615.0))
-			return -DER_INVAL;
-		*ret_bytes = (uint64_t)number;
-		return 0;
-	}
-	return -DER_INVAL;
+	return text_parse_size_as(text, TEXT_EXPONENT, ret_bytes);
 }
 
 int
@@ -116,24 +91,13 @@ speed_to_text(uint64_t bytes, char *buf, size_t buf_bytes)
 	return snprintf(buf, buf_bytes, "%lu %s/s", (unsigned long)(bytes / unit->value), unit->word);
 }
 
-static const struct prop_word period_units[] = {{"d", 86400}, {"h", 3600}, {"m", 60}, {"s", 1}, {"w", 604800}, {NULL, 0}};
+static const struct prop_word period_units[] = {{"d", 86400}, {"h", 3600}, {"m", 60}, {"s", 1}};
 
 /** A number without a unit is refused, and so is "M": a wrong guess would keep far less than the user expects. */
 static int
 period_from_text(const char *text, uint64_t *ret_seconds)
 {
-	size_t digit_nr = strspn(text, "0123456789");
-
-	*ret_seconds = 0;
-	if (strcasecmp(text, "off") == 0 || strcmp(text, "0") == 0)
-		return 0;
-	for (const struct prop_word *unit = period_units; unit->word != NULL && digit_nr > 0 && digit_nr < 10; unit++) {
-		if (strcmp(text + digit_nr, unit->word) == 0) {
-			*ret_seconds = strtoull(text, NULL, 10) * unit->value;
-			return 0;
-		}
-	}
-	return -DER_INVAL;
+	return text_parse_period(strcasecmp(text, "off") == 0 ? "0" : text, 0, UINT64_MAX, ret_seconds);
 }
 
 static int
@@ -198,6 +162,8 @@ value_from_text(const struct prop_desc *desc, const char *text, uint64_t *ret_va
 		return rate_from_text(desc, text, ret_value);
 	case PROP_FORM_PERIOD:
 		return period_from_text(text, ret_value);
+	case PROP_FORM_SECONDS:
+		return text_parse_period(text, TEXT_BARE_SECONDS, UINT64_MAX, ret_value);
 	case PROP_FORM_WORD:
 		return word_from_text(desc->words, text, strlen(text), ret_value);
 	case PROP_FORM_FLAGS:
@@ -386,7 +352,10 @@ prop_desc_values(const struct prop_desc *desc, char *buf, size_t buf_bytes)
 	if (desc->form == PROP_FORM_SPEED)
 		return snprintf(buf, buf_bytes, "bytes a second from 1KiB to 1PiB, such as 100MiB or 2GB/s, or none");
 	if (desc->form == PROP_FORM_PERIOD)
-		return snprintf(buf, buf_bytes, "a period of up to 3650d, such as 90s, 30m, 12h, 3d or 2w, or off");
+		return snprintf(buf, buf_bytes, "a period of up to 3650d, such as " TEXT_PERIOD_EXAMPLES ", or off");
+	if (desc->form == PROP_FORM_SECONDS)
+		return snprintf(buf, buf_bytes, "%lu-%lu seconds, or such a period with units, as in 5min",
+				(unsigned long)desc->min, (unsigned long)desc->max);
 	if (desc->max == UINT64_MAX)
 		return snprintf(buf, buf_bytes, "a number");
 	if (desc->form == PROP_FORM_BYTES) {

@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <daos_errno.h>
+#include "base/text_parse.h"
 
 d_rank_list_t *
 d_rank_list_alloc(uint32_t rank_nr)
@@ -116,81 +117,22 @@ d_rank_list_del(d_rank_list_t *list, d_rank_t rank)
 	return true;
 }
 
-/** A number at *p, which moves past it. */
-static int
-rank_parse(const char **p, d_rank_t *ret_rank)
-{
-	uint64_t rank = 0;
-
-	if (!isdigit((unsigned char)**p))
-		return -DER_INVAL;
-	for (; isdigit((unsigned char)**p); (*p)++) {
-		rank = rank * 10 + (**p - '0');
-		if (rank >= UINT32_MAX)
-			return -DER_INVAL;
-	}
-	*ret_rank = rank;
-	return 0;
-}
-
-/** "3" or "0-3" at *p, appended to @list. */
-static int
-rank_range_parse(const char **p, d_rank_list_t *list)
-{
-	d_rank_t lo;
-	d_rank_t hi;
-	int      rc = rank_parse(p, &lo);
-
-	if (rc != 0)
-		return rc;
-	hi = lo;
-	if (**p == '-') {
-		(*p)++;
-		rc = rank_parse(p, &hi);
-	}
-	if (rc != 0 || hi < lo || (uint64_t)list->rl_nr + hi - lo >= D_RANK_PARSE_NR_MAX)
-		return -DER_INVAL;
-	for (uint64_t rank = lo; rank <= hi && rc == 0; rank++)
-		rc = d_rank_list_append(list, rank);
-	return rc;
-}
-
-static int
-rank_ranges_parse(const char *p, d_rank_list_t *list)
-{
-	bool bracket = *p == '[';
-	int  rc;
-
-	p += bracket;
-	for (;;) {
-		rc = rank_range_parse(&p, list);
-		if (rc != 0)
-			return rc;
-		if (*p != ',')
-			break;
-		p++;
-	}
-	if (bracket && *p++ != ']')
-		return -DER_INVAL;
-	return *p == '\0' ? 0 : -DER_INVAL;
-}
-
 int
 d_rank_list_parse(const char *text, d_rank_list_t **ret_list)
 {
-	d_rank_list_t *list = d_rank_list_alloc(0);
-	int            rc;
+	d_rank_list_t *list;
+	uint32_t      *ranks, nr;
+	int            rc = text_parse_ranges(text, D_RANK_PARSE_NR_MAX, &ranks, &nr);
 
-	if (list == NULL)
-		return -DER_NOMEM;
-	rc = rank_ranges_parse(text, list);
-	if (rc != 0) {
-		d_rank_list_free(list);
-		return rc;
+	if (rc != 0 || nr == 0)
+		return rc != 0 ? rc : -DER_INVAL;
+	list = d_rank_list_alloc(nr);
+	if (list != NULL) {
+		memcpy(list->rl_ranks, ranks, nr * sizeof(*ranks));
+		*ret_list = list;
 	}
-	d_rank_list_sort_uniq(list);
-	*ret_list = list;
-	return 0;
+	free(ranks);
+	return list != NULL ? 0 : -DER_NOMEM;
 }
 
 int

@@ -41,12 +41,11 @@ complete_pool(struct con_req *r)
 {
 	const char *size = con_text(r, "size");
 	uint64_t    bytes;
-	char       *end;
-	double      percent = strtod(size, &end);
+	double      percent;
 
-	if (end != size && strcmp(end, "%") == 0 && percent > 0 && percent <= 100)
+	if (text_parse_percent(size, &percent) == 0)
 		json_object_set_new(r->in, "total_percent", json_real(percent));
-	else if (text_parse_size(size, &bytes) == 0)
+	else if (text_parse_size(size, &bytes) == 0 && bytes >= TEXT_POOL_BYTES_MIN && bytes <= INT64_MAX)
 		json_object_set_new(r->in, "total_bytes", json_integer((json_int_t)bytes));
 	else
 		return con_fail(r, -DER_INVAL, "'%.100s' is not a size such as 20GB, 1.5TiB or 50%%", size);

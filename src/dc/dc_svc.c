@@ -29,6 +29,7 @@
 #include "base/invariants.h"
 #include "base/log.h"
 #include "base/rank_list.h"
+#include "base/text_parse.h"
 #include "dc/dc_internal.h"
 #include "dc/dc_outage.h"
 #include "dc/dc_svc.h"
@@ -526,11 +527,9 @@ svc_call_try(struct svc_call *call, d_rank_t rank)
 static uint64_t
 patience_ns(uint32_t timeout_s)
 {
-	const char *text = getenv("DAOS_SVC_LOST_S");
-	char       *end = NULL;
-	uint64_t    s = text != NULL ? strtoull(text, &end, 10) : 0;
+	uint64_t s = text_period_of_env("DAOS_SVC_LOST_S", UINT64_MAX, UINT64_MAX);
 
-	return text == NULL || end == text || *end != '\0' ? UINT64_MAX : MIN_OF(s, timeout_s) * NSEC_PER_SEC;
+	return s == UINT64_MAX ? UINT64_MAX : MIN_OF(s, timeout_s) * NSEC_PER_SEC;
 }
 
 int

@@ -7,6 +7,7 @@
  * Nobody removed such a tree, so the check never deletes it.
  */
 #include <daos/dfs_lib_int.h>
+#include <daos_damage.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <time.h>
@@ -31,6 +32,8 @@ struct check {
 	uint64_t       marked_nr, lost_nr, loop_nr;
 	daos_obj_id_t *damaged; /**< what entries that make no sense name: each may be a directory */
 	uint32_t       damaged_nr, looked_nr;
+
+	struct dfs_findings left;
 };
 
 /* ---- marks ---- */
@@ -58,6 +61,7 @@ check_spread_mark(struct check *c, daos_obj_id_t head)
 		return rc;
 	rc = client_array_restore_mark(oh, stores, &was_missing);
 	(void)daos_array_close(oh, NULL);
+	c->left.df_hidden_nr += was_missing && !stores;
 	if (rc == 0 && was_missing)
 		printf("DFS checker: file %" PRIu64 ".%" PRIu64 " has data beyond its first chunk that readers do not see; %s\n",
 		       head.hi, head.lo, stores ? "it is visible again" : "flag relink recovers it");
@@ -75,6 +79,7 @@ check_split_map(struct check *c, daos_obj_id_t head)
 
 	if (rc != 0 || exists)
 		return rc;
+	c->left.df_hidden_nr += !stores;
 	rc = stores ? dfs_split_repair(c->dfs, head) : add_damaged(c, obj_split_tail_of(head));
 	if (rc == 0)
 		printf("DFS checker: directory %" PRIu64 ".%" PRIu64 " has names that readers do not see; %s\n", head.hi, head.lo,
@@ -136,6 +141,8 @@ mark_entry(dfs_t *dfs, const struct dfs_tree_item *item, void *arg)
 	c->marked_nr++;
 	if (item->entry != NULL)
 		return mark(c, item->entry->oid);
+	c->left.df_entry_nr++;
+	printf("DFS checker: entry \"%s\" is damaged\n", item->name);
 	rc = dfs_entry_fetch_raw(item->dir->oh, item->name, bytes, &is_link);
 	if (rc == ENOENT) { /* a pointer, to an entry that is damaged */
 		rc = dfs_entry_fetch(item->dir->oh, item->name, false, &entry);
@@ -433,8 +440,10 @@ handle_lost(struct check *c, daos_obj_id_t oid)
 	c->lost_nr++;
 	if (c->flags & DFS_CHECK_PRINT)
 		printf("oid[%" PRIu64 "]: %s\n", c->lost_nr, name);
-	if (!(c->flags & (DFS_CHECK_REMOVE | DFS_CHECK_RELINK)))
+	if (!(c->flags & (DFS_CHECK_REMOVE | DFS_CHECK_RELINK))) {
+		c->left.df_orphan_nr++;
 		return 0;
+	}
 	rc = dfs_row_remove(c->dfs, DFS_ROW_ENTRY, dfs_oid2ino(oid)); /* it may have had hard links, or holds */
 	if (rc != 0 && rc != ENOENT)
 		return rc;
@@ -482,7 +491,6 @@ compare_copies(struct check *c)
 {
 	daos_obj_id_t oids[OIDS_AT_ONCE];
 	daos_anchor_t anchor = DAOS_ANCHOR_INIT;
-	uint64_t      bad_nr = 0;
 	int           rc = 0;
 
 	while (rc == 0 && !daos_anchor_is_eof(&anchor)) {
@@ -493,14 +501,14 @@ compare_copies(struct check *c)
 			rc = daos_obj_verify(c->dfs->coh, oids[i], c->epoch);
 			if (rc != -DER_MISMATCH)
 				continue;
-			bad_nr++;
+			c->left.df_mismatch_nr++;
 			rc = 0;
 			if (c->flags & DFS_CHECK_PRINT)
 				printf("%" PRIu64 ".%" PRIu64 " failed data consistency check!\n", oids[i].hi, oids[i].lo);
 		}
 	}
 	if (rc == 0)
-		printf("DFS checker: Number of OIDs that failed data consistency check = %" PRIu64 "\n", bad_nr);
+		printf("DFS checker: Number of OIDs that failed data consistency check = %" PRIu64 "\n", c->left.df_mismatch_nr);
 	return daos_der2errno(rc);
 }
 
@@ -561,14 +569,14 @@ with_table(struct check *c, const char *name)
 }
 
 int
-dfs_cont_check(daos_handle_t poh, const char *cont, uint64_t flags, const char *name)
+dfs_cont_check_findings(daos_handle_t poh, const char *cont, uint64_t flags, const char *name, struct dfs_findings *findings)
 {
 	const uint64_t known = DFS_CHECK_PRINT | DFS_CHECK_REMOVE | DFS_CHECK_RELINK | DFS_CHECK_VERIFY | DFS_CHECK_EVICT_ALL;
 	struct check   c = {.flags = flags};
 	daos_handle_t  coh;
 	int            rc;
 
-	if (cont == NULL || (flags & ~known) != 0 || ((flags & DFS_CHECK_REMOVE) && (flags & DFS_CHECK_RELINK)))
+	if (cont == NULL || findings == NULL || (flags & ~known) != 0 || ((flags & DFS_CHECK_REMOVE) && (flags & DFS_CHECK_RELINK)))
 		return EINVAL;
 	if (name != NULL && (rc = dfs_name_check(name)) != 0)
 		return rc;
@@ -584,5 +592,12 @@ dfs_cont_check(daos_handle_t poh, const char *cont, uint64_t flags, const char *
 		free(c.damaged);
 	}
 	daos_cont_close(coh, NULL);
+	*findings = c.left;
 	return rc;
+}
+
+int
+dfs_cont_check(daos_handle_t poh, const char *cont, uint64_t flags, const char *name)
+{
+	return dfs_cont_check_findings(poh, cont, flags, name, &(struct dfs_findings){0});
 }

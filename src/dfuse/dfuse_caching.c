@@ -6,6 +6,7 @@
 #include <strings.h>
 #include <daos.h>
 #include "base/log.h"
+#include "base/text_parse.h"
 
 #define ATTR_VALUE_BYTES 128
 
@@ -38,29 +39,13 @@ dfuse_caching_forever(struct dfuse_caching *c)
 int
 dfuse_time_parse(const char *text, size_t len, uint32_t *ret_sec)
 {
-	static const struct {
-		char     unit;
-		uint32_t sec;
-	} units[] = {{'s', 1}, {'m', 60}, {'h', 3600}, {'d', 86400}};
-	uint64_t sec = 0, unit = 1;
-	size_t   i;
+	char     period[ATTR_VALUE_BYTES + 1];
+	uint64_t sec;
 
-	for (i = 0; i < len && text[i] >= '0' && text[i] <= '9'; i++) {
-		sec = sec * 10 + (uint64_t)(text[i] - '0');
-		if (sec > UINT32_MAX)
-			return EINVAL;
-	}
-	if (i == 0 || len > i + 1)
+	snprintf(period, sizeof(period), "%.*s", (int)len, text);
+	if (strlen(period) != len || text_parse_period(period, TEXT_BARE_SECONDS | TEXT_M_IS_MINUTES, UINT32_MAX - 1, &sec) != 0)
 		return EINVAL;
-	if (i < len) {
-		unit = 0;
-		for (unsigned u = 0; u < ARRAY_NR(units); u++)
-			if (units[u].unit == (text[i] | 0x20))
-				unit = units[u].sec;
-	}
-	if (unit == 0 || sec * unit >= UINT32_MAX)
-		return EINVAL;
-	*ret_sec = (uint32_t)(sec * unit);
+	*ret_sec = (uint32_t)sec;
 	return 0;
 }
 

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <daos_errno.h>
 #include "base/log.h"
+#include "base/text_parse.h"
 #include "bio/bio_fault.h"
 #include "bio/bio_grow.h"
 #include "engine/engine_internal.h"
@@ -126,7 +127,7 @@ engine_dev_watch(struct engine_dev *dev)
 	bio_dev_forbid_write_errors(dev->dev);
 	/* Without daos_server there are no other engines that could take over. */
 	if (dev->eng->drpc_dir[0] != '\0')
-		bio_dev_set_time_limit(dev->dev, number_of_env("DAOS_BDEV_TIMEOUT", ENGINE_IO_TIMEOUT_S));
+		bio_dev_set_time_limit(dev->dev, text_period_of_env("DAOS_BDEV_TIMEOUT", UINT32_MAX, ENGINE_IO_TIMEOUT_S));
 }
 
 static int

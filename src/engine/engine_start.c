@@ -22,6 +22,7 @@
 #include "base/log.h"
 #include "base/rank_list.h"
 #include "base/telemetry.h"
+#include "base/text_parse.h"
 #include "engine/engine_cast.h"
 #include "engine/engine_internal.h"
 #include "platform/platform.h"
@@ -129,8 +130,8 @@ caches_size(struct engine *eng, const struct engine_attr *attr)
 {
 	uint64_t share_mb = plat_memory_bytes() / 100 * UMEM_CACHE_PCT / MAX_OF(attr->tgt_nr, 1U) >> 20;
 
-	eng->cache_bytes = number_of_env("DAOS_BLOCK_CACHE_MB", "MiB", ENGINE_CACHE_MB) << 20;
-	eng->meta_cache_bytes = MAX_OF(number_of_env("DAOS_META_CACHE_MB", "MiB", share_mb), (uint64_t)1) << 20;
+	eng->cache_bytes = text_mib_of_env("DAOS_BLOCK_CACHE_MB", ENGINE_CACHE_MB) << 20;
+	eng->meta_cache_bytes = MAX_OF(text_mib_of_env("DAOS_META_CACHE_MB", share_mb), (uint64_t)1) << 20;
 	eng->meta_cache_guards = attr->guarded_cache_bytes != 0;
 	if (eng->meta_cache_guards)
 		eng->meta_cache_bytes = attr->guarded_cache_bytes;

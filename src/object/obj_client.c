@@ -7,6 +7,7 @@
  */
 #define D_LOGFAC LOG_FAC_OBJECT
 #include "dc/dc.h"
+#include "base/text_parse.h"
 #include "dc/dc_call.h"
 #include "object/obj_client_int.h"
 
@@ -21,18 +22,7 @@
 static uint64_t
 retry_ns_from_env(void)
 {
-	const char *text = getenv("DAOS_OBJ_RETRY_S");
-	char       *end  = NULL;
-	uint64_t    s    = OBJ_RETRY_S_DEFAULT;
-
-	if (text != NULL && *text != '\0') {
-		s = strtoull(text, &end, 10);
-		if (*end != '\0' || s > 1000000) {
-			D_WARN("DAOS_OBJ_RETRY_S=%s is not a number of seconds; using %u", text, OBJ_RETRY_S_DEFAULT);
-			s = OBJ_RETRY_S_DEFAULT;
-		}
-	}
-	return s * NSEC_PER_SEC;
+	return text_period_of_env("DAOS_OBJ_RETRY_S", 1000000, OBJ_RETRY_S_DEFAULT) * NSEC_PER_SEC;
 }
 
 static int

@@ -4,6 +4,7 @@
 #include <daos_errno.h>
 #include <stdlib.h>
 #include "base/log.h"
+#include "base/text_parse.h"
 #include "platform/platform.h"
 #include "pool/pool_internal.h"
 
@@ -100,20 +101,10 @@ pool_heal_stop(struct pool_module *pm)
 
 /* ---- the module ---- */
 
-/** DAOS_REBUILD_AFTER, in seconds. */
 static uint64_t
 rebuild_after_ns(void)
 {
-	const char   *text = getenv("DAOS_REBUILD_AFTER");
-	char         *end = NULL;
-	unsigned long s = text == NULL ? REBUILD_AFTER_S : strtoul(text, &end, 10);
-
-	if (text != NULL && (*text == '\0' || *end != '\0' || s > REBUILD_AFTER_S_MAX)) {
-		D_WARN("DAOS_REBUILD_AFTER=%s is not a number of seconds up to %u; using %u", text, REBUILD_AFTER_S_MAX,
-		       REBUILD_AFTER_S);
-		s = REBUILD_AFTER_S;
-	}
-	return s * NSEC_PER_SEC;
+	return text_period_of_env("DAOS_REBUILD_AFTER", REBUILD_AFTER_S_MAX, REBUILD_AFTER_S) * NSEC_PER_SEC;
 }
 
 MAY_YIELD static int

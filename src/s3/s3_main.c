@@ -10,8 +10,10 @@
 
 #include "base/descriptors.h"
 #include "base/log_reopen.h"
+#include "base/text_parse.h"
 #include "cli/cli.h"
 #include "cli/cli_interrupt.h"
+#include "cli/cli_number.h"
 #include "cli/cli_text.h"
 #include "control/common/ctl_admission.h"
 #include "control/common/ctl_notify.h"
@@ -44,11 +46,11 @@ static const struct cli_opt start_opts[] = {
 	{"key", 0, CLI_VALUE, "FILE", "private key of the certificate"},
 	{"sse-key-file", 0, CLI_VALUE, "FILE", "secrets for server-side encryption, one on each line (default: none)"},
 	{"domain", 0, CLI_VALUE, "NAME", "also accept virtual-hosted-style requests to BUCKET.NAME"},
-	{"lifecycle-interval", 0, CLI_VALUE, "SECONDS", "how often lifecycle rules are applied (default: 3600)"},
+	{"lifecycle-interval", 0, CLI_VALUE, "PERIOD", "how often lifecycle rules are applied (default: 1h)"},
 	{"max-connections", 0, CLI_VALUE, "NUMBER", "limit on open connections (default: 16384)"},
 	{"max-requests", 0, CLI_VALUE, "NUMBER", "limit on requests that run at one time; others wait (default: 1024)"},
-	{"read-cache", 0, CLI_VALUE, "MIB", "memory for objects that are read repeatedly (default: 256; 0 turns it off)"},
-	{"stop-timeout", 0, CLI_VALUE, "SECONDS", "how long requests may continue after SIGTERM (default: 25)"},
+	{"read-cache", 0, CLI_VALUE, "SIZE", "memory for objects that are read repeatedly (default: 256MiB; 0 turns it off)"},
+	{"stop-timeout", 0, CLI_VALUE, "PERIOD", "how long requests may continue after SIGTERM (default: 25s)"},
 	{"metrics-port", 0, CLI_VALUE, "PORT", "serve metrics for Prometheus on this port (default: none)"},
 	{"metrics-address", 0, CLI_VALUE, "ADDRESS", "address of the metrics port (default: localhost)"},
 	{"access-log", 0, CLI_VALUE, "FILE", "append a line of JSON for each request to FILE, or - for standard output",
@@ -62,30 +64,44 @@ struct start_args {
 };
 
 static int
+get_mib(struct cli *cli, const char *name, uint32_t min, uint32_t max, uint32_t *mib)
+{
+	uint64_t bytes = (uint64_t)*mib << 20;
+	int      rc = cli_get_size(cli, name, TEXT_BARE_MIB, &bytes);
+
+	if (rc != CLI_OK)
+		return rc;
+	if (bytes < (uint64_t)min << 20 || bytes > (uint64_t)max << 20)
+		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--%s=%s: expected %u to %u MiB", name, cli_get(cli, name), min, max);
+	*mib = (uint32_t)((bytes + (1 << 20) - 1) >> 20);
+	return CLI_OK;
+}
+
+static int
 read_numbers(struct cli *cli, struct start_args *args)
 {
 	uint32_t port, metrics_port;
 	const struct {
 		const char *name;
 		uint32_t    dflt, min, max, *value;
+		int (*get)(struct cli *cli, const char *name, uint32_t min, uint32_t max, uint32_t *value);
 	} numbers[] = {
-		{"port", 9000, 0, UINT16_MAX, &port},
-		{"metrics-port", 0, 0, UINT16_MAX, &metrics_port},
-		{"lifecycle-interval", 3600, 1, 1u << 30, &args->interval_s},
-		{"stop-timeout", 25, 0, 86400, &args->stop_s},
-		{"max-connections", 16384, 8, 1u << 20, &args->listen.connection_max},
-		{"max-requests", 1024, 1, 1u << 20, &args->listen.request_max},
-		{"read-cache", 256, 0, 1u << 24, &args->listen.cache_mib},
+		{"port", 9000, 0, UINT16_MAX, &port, cli_get_number},
+		{"metrics-port", 0, 0, UINT16_MAX, &metrics_port, cli_get_number},
+		{"lifecycle-interval", 3600, 1, 1u << 30, &args->interval_s, cli_get_period},
+		{"stop-timeout", 25, 0, 86400, &args->stop_s, cli_get_period},
+		{"max-connections", 16384, 8, 1u << 20, &args->listen.connection_max, cli_get_number},
+		{"max-requests", 1024, 1, 1u << 20, &args->listen.request_max, cli_get_number},
+		{"read-cache", 256, 0, 1u << 24, &args->listen.cache_mib, get_mib},
 	};
 
 	for (size_t i = 0; i < ARRAY_NR(numbers); i++) {
-		const char *text = cli_get(cli, numbers[i].name);
-		uint64_t    value = numbers[i].dflt;
+		int rc;
 
-		if (text != NULL && (!s3_number_parse(text, &value) || value < numbers[i].min || value > numbers[i].max))
-			return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--%s=%s: expected a number from %u to %u", numbers[i].name,
-					text, numbers[i].min, numbers[i].max);
-		*numbers[i].value = (uint32_t)value;
+		*numbers[i].value = numbers[i].dflt;
+		rc = numbers[i].get(cli, numbers[i].name, numbers[i].min, numbers[i].max, numbers[i].value);
+		if (rc != CLI_OK)
+			return rc;
 	}
 	args->listen.port = (uint16_t)port;
 	args->listen.metrics_port = (uint16_t)metrics_port;

@@ -5,6 +5,7 @@
 #include <daos_errno.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/kdf.h>
 #include <openssl/rand.h>
@@ -137,6 +138,18 @@ derive(const struct secret_bytes *bytes, const uuid_t cont, uint8_t ret_key[SEAL
 	return ok;
 }
 
+/** An editor may have added white space to the secret. But it may also belong to the secret, so each length gets its try. */
+static bool
+drop_last_space(struct secret_bytes *bytes)
+{
+	uint8_t last = bytes->buf[bytes->len - 1];
+
+	if (bytes->len <= SEAL_SECRET_BYTES_MIN || (last != ' ' && last != '\t' && last != '\r' && last != '\n'))
+		return false;
+	bytes->len--;
+	return true;
+}
+
 /** Wrap SEAL_KEY_BYTES, or unwrap SEAL_WRAPPED_BYTES. @dst has room for SEAL_WRAPPED_BYTES. */
 static int
 wrap_run(const struct seal_secret *secret, const uuid_t cont, const uint8_t *src, int src_bytes, uint8_t *dst)
@@ -148,16 +161,23 @@ wrap_run(const struct seal_secret *secret, const uuid_t cont, const uint8_t *src
 	int                  got, rc = bytes == NULL || ctx == NULL ? -DER_NOMEM : secret_read(secret, cont, bytes);
 
 	D_ASSERT(wraps || src_bytes == SEAL_WRAPPED_BYTES);
-	if (rc == 0 &&
-	    (!derive(bytes, cont, wrapping) || EVP_CipherInit_ex(ctx, EVP_aes_256_wrap(), NULL, wrapping, NULL, wraps) != 1))
-		rc = openssl_failed(cont);
-	if (rc == 0 && EVP_CipherUpdate(ctx, dst, &got, src, src_bytes) != 1) {
-		rc = wraps ? openssl_failed(cont) : -DER_NO_PERM;
-		if (!wraps)
+	ERR_set_mark(); /* a failed try must not show in the program's own use of OpenSSL */
+	while (rc == 0) {
+		bool is_ready = derive(bytes, cont, wrapping) &&
+				EVP_CipherInit_ex(ctx, EVP_aes_256_wrap(), NULL, wrapping, NULL, wraps) == 1;
+
+		if (is_ready && EVP_CipherUpdate(ctx, dst, &got, src, src_bytes) == 1)
+			break;
+		if (!is_ready || wraps) {
+			rc = openssl_failed(cont);
+		} else if (!drop_last_space(bytes)) {
+			rc = -DER_NO_PERM;
 			D_ERROR("container " DF_UUID ": the secret does not unwrap the container's key; check DAOS_KEY_FILE or "
 				"DAOS_KEY_COMMAND",
 				DP_UUID(cont));
+		}
 	}
+	ERR_pop_to_mark();
 	EVP_CIPHER_CTX_free(ctx);
 	OPENSSL_cleanse(wrapping, sizeof(wrapping));
 	if (bytes != NULL)

@@ -143,3 +143,30 @@ def test_a_rule_holds(name):
     if rule.allowed:
         r = run_with(c, rule.allowed, box, words(rule.command))()
         assert r.rc == 0, r
+
+
+def test_one_command_gives_a_user_a_file_system():
+    if os.geteuid() != 0 or pathlib.Path('/proc/self/uid_map').read_text().split()[2] == '1':
+        pytest.skip('only root can become another user')
+    c = system()
+    c.pool('homes', '100MB')
+    for home, config in ('admin', (c.dir / 'dmg.yml').read_text()), ('guest', f'transport_config:\n  cert: {c.dir}/missing.crt\n'):
+        (c.dir / home).mkdir()
+        (c.dir / home / '.daos_control.yml').write_text(config)
+
+    def create(label, user, home, *more):
+        return c.daos('cont', 'create', 'homes', label, '--type', 'POSIX', '--user', user, *more,
+                      env={'HOME': str(c.dir / home)})
+    assert 'no such user' in create('hers', 'nobody-at-all', 'admin').err
+    assert 'dmg pool update-acl homes --entry A::nobody@:r`' in create('hers', 'nobody', 'guest').err
+    assert not c.daos('-j', 'cont', 'list', 'homes', check=True).json['response']
+
+    c.dmg('pool', 'update-acl', 'homes', '-e', 'A:G:nogroup@:c', check=True)
+    assert (made := create('hers', 'nobody', 'admin')).rc == 0, made
+    assert 'A::nobody@:rc\n' in c.dmg('pool', 'get-acl', 'homes', check=True).out
+    assert (made := create('second', 'nobody@', 'guest', '--group', 'nogroup@')).rc == 0, made
+    c.dmg('pool', 'update-acl', 'homes', '-e', 'A::nobody@:r', check=True)
+    c.run('setpriv', '--reuid=nobody', '--regid=nogroup', '--clear-groups', c.public / 'daos', 'fs', 'copy', '--src',
+          c.public / 'old.key', '--dst', 'daos://homes/hers/', env={'D_LOG_FILE': '', 'LD_LIBRARY_PATH': str(c.public)}, check=True)
+    root = c.mount(pool='homes', cont='hers')
+    assert root.owner() == (root / 'old.key').owner() == 'nobody'

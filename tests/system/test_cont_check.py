@@ -31,8 +31,10 @@ def test_check_compares_copies():
         obj = [line for line in tree if re.match(r'  \[', line)][-1].split()[1]
         c.run(ddb, '-w', '-R', f'rm /[0]/{obj}/key7', c.dir / 'disk1', check=True)
         c.up(format=False)
-        r = c.daos('cont', 'check', 'tank', 'home', check=True)
-        assert '\ninconsistent: 1\n' in r.out, r
+        r = c.daos('cont', 'check', 'tank', 'home')
+        assert r.rc == 1 and '\ninconsistent: 1\n' in r.out, r
+        as_json = c.daos('-j', 'cont', 'check', 'tank', 'home')
+        assert as_json.rc == 1 and as_json.json['status'] != 0 and as_json.json['response']['inconsistent'] == 1, as_json
         hi, lo = (int(part, 16) for part in obj.split('.')[:2])
         assert f'found data inconsistency for object: {hi}.{lo}' in r.err, (r, obj)
         log = pathlib.Path(c.env['D_LOG_FILE']).read_text()

@@ -237,7 +237,7 @@ def test_kills_and_promotion(sites):
     assert (promoted / 'new').stat().st_ino >> 32 not in {p.lstat().st_ino >> 32 for p in m.rglob('*')}, 'an object ID is reused'
     b.umount(promoted)
     b.wait_closed('tank', 'work')
-    leaks = b.daos('fs', 'check', 'tank', 'work', '--flags', 'print', check=True).out
+    leaks = b.daos('fs', 'check', 'tank', 'work', '--flags', 'print').out
     assert int(re.search(r'leaked OIDs in namespace = (\d+)', leaks)[1]) <= 3, 'only the objects of the client have no name'
 
 

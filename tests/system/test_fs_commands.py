@@ -180,7 +180,9 @@ def test_what_no_name_leads_to():
     assert 'leaked OIDs in namespace = 0' in fs(c, 'check', 'tank', 'leaky', check=True).out
 
     c.run(sys.executable, '-c', LOSE, cluster.build / 'src/dfs/libdaos.so.2', 'big', 'sub', check=True)
-    out = fs(c, 'check', 'tank', 'leaky', '--flags', 'print', check=True).out
+    found = fs(c, 'check', 'tank', 'leaky', '--flags', 'print')
+    assert found.rc == 1 and 'has orphans' in found.err, found
+    out = found.out
     assert 'leaked OIDs in namespace = 3' in out and out.count('oid[') == 3, out
     out = fs(c, 'check', 'tank', 'leaky', '--flags', 'relink', '--dir-name', 'found', check=True).out
     assert 'leaked OIDs in namespace = 2' in out, out

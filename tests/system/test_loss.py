@@ -115,7 +115,9 @@ def test_a_loss_is_reported_listed_and_accepted():
             assert 'state=Degraded' in text and 'Data state: some data is lost' in text and 'normal' not in text, text
         listed = c.dmg('pool', 'list', check=True).out
         assert 'DataLost' in listed and 'dmg pool accept-loss tank' in listed, listed
-        health = c.daos('health', 'check', check=True).out
+        checked = c.daos('health', 'check')
+        assert checked.rc == 1, checked
+        health = checked.out
         assert 'tank: Degraded: some data is lost' in health and 'home: Unclean' in health and 'safe: Healthy' in health, health
         refused = c.daos('cont', 'set-prop', 'tank', 'home', 'status:healthy')
         assert refused.rc == 1 and 'accept-loss' in refused.err, refused

@@ -105,7 +105,7 @@ def test_backups_between_releases():
         c.daos('cont', 'restore', 'tank', 'copy', '--from', c.dir / 'backup', check=True)
         assert (c.mount(cont='copy', name='copy') / 'file').stat().st_mode & 0o777 == 0o604
         c.umount(m)
-        wait_until('the mount has closed the container', lambda: c.daos('fs', 'check', 'tank', 'home').rc == 0)
+        wait_until('the mount has closed the container', lambda: 'Done!' in c.daos('fs', 'check', 'tank', 'home').out)
         r = c.daos('cont', 'rollback', 'tank', 'home', '--snap', 'first', env=new)
         assert r.rc == 0 or 'Finish the upgrade first' in r.err, r
         assert (c.mount() / 'file').stat().st_mode & 0o777 == (0o644 if r.rc == 0 else 0o604)
@@ -129,7 +129,7 @@ def test_upgraded_layout_between_releases():
         for name in 'small', 'large':
             (m / name).write_bytes(files[name])
         c.umount(m)
-        wait_until('the mount has closed the container', lambda: c.daos('fs', 'check', 'tank', 'home', env=new).rc == 0)
+        wait_until('the mount has closed the container', lambda: 'Done!' in c.daos('fs', 'check', 'tank', 'home', env=new).out)
         for nr, command in enumerate((('daos', 'fs', 'check', 'tank', 'home', '--flags', 'remove'), ('dfuse', m, 'tank', 'home'))):
             log = c.dir / f'refusal{nr}.txt'
             r = c.run(*command, env={'D_LOG_FILE': str(log)})

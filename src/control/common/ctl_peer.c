@@ -16,7 +16,7 @@ explain_bad(gnutls_x509_crt_t cert, unsigned status, struct ctl_peer *peer)
 	if (status & GNUTLS_CERT_EXPIRED)
 		snprintf(peer->why, sizeof(peer->why),
 			 "the certificate of '%s', or that of its CA, has expired: it was valid until %s; run `daos_server cert "
-			 "renew`",
+			 "renew`, or on a client `daos_agent join` with a new token",
 			 peer->cn, ctl_date_text(gnutls_x509_crt_get_expiration_time(cert), date, sizeof(date)));
 	else if (status & GNUTLS_CERT_NOT_ACTIVATED)
 		snprintf(peer->why, sizeof(peer->why),

@@ -10,8 +10,12 @@
 #include <strings.h>
 #include <yaml.h>
 
+#include "base/text_parse.h"
 #include "base/util.h"
 #include "control/config/ctl_yaml_limits.h"
+
+#define NO_BREAK_SPACE  "\xc2\xa0"
+#define NO_BREAK_ADVICE "the text contains a no-break space (U+00A0): replace it with an ordinary space"
 
 struct checker {
 	yaml_document_t *doc;
@@ -76,6 +80,29 @@ check_word(const struct checker *c, const yaml_node_t *node, const char *key, co
 }
 
 static int
+check_period(const struct checker *c, const yaml_node_t *node, const char *key, const cyaml_schema_value_t *want)
+{
+	const char *text = text_of(node);
+	uint64_t    seconds;
+
+	if (text[strspn(text, "0123456789")] == '\0' || strncasecmp(text, "0x", 2) == 0)
+		return check_number(c, node, key, want);
+	if (text_parse_period(text, 0, UINT32_MAX, &seconds) != 0)
+		return refuse(c, node, key, "'%.200s' is not a whole number of seconds, or a period such as 90s or 5min", text);
+	return 0;
+}
+
+uint32_t
+ctl_yaml_seconds(const char *text)
+{
+	uint64_t seconds = 0;
+
+	if (text != NULL && text_parse_period(text, 0, UINT32_MAX, &seconds) != 0)
+		seconds = strtoull(text, NULL, 0);
+	return (uint32_t)seconds;
+}
+
+static int
 check_string(const struct checker *c, const yaml_node_t *node, const char *key, const cyaml_schema_value_t *want)
 {
 	size_t len = node->data.scalar.length;
@@ -86,7 +113,7 @@ check_string(const struct checker *c, const yaml_node_t *node, const char *key, 
 		return refuse(c, node, key, "the value is missing");
 	if (len > want->string.max)
 		return refuse(c, node, key, "'%.200s' is longer than %u characters", text_of(node), want->string.max);
-	return 0;
+	return want->flags & CTL_FLAG_PERIOD ? check_period(c, node, key, want) : 0;
 }
 
 /** Spaces that look like others come with text copied from web pages. */
@@ -94,8 +121,8 @@ static int
 check_spaces(const struct checker *c, const yaml_node_t *node, const char *key)
 {
 	if (node->type == YAML_SCALAR_NODE && node->data.scalar.style == YAML_PLAIN_SCALAR_STYLE &&
-	    strstr(text_of(node), "\xc2\xa0") != NULL)
-		return refuse(c, node, key, "the text contains a no-break space (U+00A0): replace it with an ordinary space");
+	    strstr(text_of(node), NO_BREAK_SPACE) != NULL)
+		return refuse(c, node, key, NO_BREAK_ADVICE);
 	return 0;
 }
 
@@ -119,13 +146,13 @@ check_mapping(const struct checker *c, const yaml_node_t *node, const char *key,
 	char              path[512];
 	int               rc = 0;
 
+	/* A key that is indented with no-break spaces makes the value before it look wrong, so all keys come first. */
+	for (pair = first; pair < node->data.mapping.pairs.top && rc == 0; pair++)
+		rc = check_spaces(c, yaml_document_get_node(c->doc, pair->key), key);
 	for (pair = first; pair < node->data.mapping.pairs.top && rc == 0; pair++) {
 		const yaml_node_t          *name = yaml_document_get_node(c->doc, pair->key);
 		const cyaml_schema_field_t *field;
 
-		rc = check_spaces(c, name, key);
-		if (rc != 0)
-			return rc;
 		field = find_field(want->mapping.fields, text_of(name));
 		if (field == NULL)
 			return refuse(c, name, key, "unknown key '%.200s'", text_of(name));
@@ -220,11 +247,26 @@ line_is_indented_by_tab(const struct source *src, size_t line)
 	return at != NULL && at[strspn(at, " -")] == '\t';
 }
 
+/** The first line up to @last_line that has a no-break space before any comment or quote, or 0. The parser often fails later. */
+static size_t
+line_with_no_break_space(const struct source *src, size_t last_line)
+{
+	const char *at = src->data;
+
+	for (size_t line = 1; line <= last_line && *at != '\0'; line++) {
+		if (memmem(at, strcspn(at, "#'\"\n"), NO_BREAK_SPACE, strlen(NO_BREAK_SPACE)) != NULL)
+			return line;
+		at += strcspn(at, "\n");
+		at += *at == '\n';
+	}
+	return 0;
+}
+
 static int
 explain_parser(const yaml_parser_t *parser, const struct source *src, char *errors, size_t errors_bytes)
 {
 	const char *problem = parser->problem != NULL ? parser->problem : "not readable";
-	size_t      line = parser->problem_mark.line + 1;
+	size_t      line = parser->problem_mark.line + 1, space_line = line_with_no_break_space(src, line);
 
 	if (parser->error == YAML_MEMORY_ERROR) {
 		snprintf(errors, errors_bytes, "out of memory");
@@ -233,6 +275,8 @@ explain_parser(const yaml_parser_t *parser, const struct source *src, char *erro
 	if (parser->error == YAML_READER_ERROR)
 		snprintf(errors, errors_bytes, "line %zu: %s: save the file as UTF-8", line_at(src, parser->problem_offset),
 			 problem);
+	else if (space_line != 0)
+		snprintf(errors, errors_bytes, "line %zu: " NO_BREAK_ADVICE, space_line);
 	else if (strstr(problem, "tab character") != NULL || line_is_indented_by_tab(src, line))
 		snprintf(errors, errors_bytes, "line %zu: tabs are not allowed: indent with spaces", line);
 	else if (strstr(problem, "cannot start any token") != NULL)

@@ -7,9 +7,15 @@
 
 #include <cyaml/cyaml.h>
 #include <stddef.h>
+#include <stdint.h>
 
 /** Of a number in the schema: 0 is not the same as leaving it out, and wrong. */
 #define CTL_FLAG_NOT_ZERO ((enum cyaml_flag)(1 << 24))
+/** Of a string in the schema: it is a number of seconds, or a period with units. */
+#define CTL_FLAG_PERIOD ((enum cyaml_flag)(1 << 25))
+
+/** The value of such a string, after ctl_yaml_check() has accepted it. NULL gives 0. */
+uint32_t ctl_yaml_seconds(const char *text);
 
 /**
  * @param data    the content of the file, followed by a NUL

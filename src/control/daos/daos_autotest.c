@@ -341,7 +341,7 @@ pool_run_autotest(struct cli *cli)
 {
 	uint32_t        limit_s = DEADLINE_S;
 	struct autotest t = {.cli = cli, .steps = json_array()};
-	int             failed, err, rc = cli_get_number(cli, "deadline-limit", 1, UINT32_MAX, &limit_s);
+	int             failed, err, rc = cli_get_period(cli, "deadline-limit", 1, UINT32_MAX, &limit_s);
 
 	if (rc != CLI_OK) {
 		json_decref(t.steps);

@@ -39,6 +39,8 @@ int  daos_cli_error(struct cli *cli, const char *what, const char *name, int rc)
 int  daos_cli_errno(struct cli *cli, const char *what, const char *name, int err);
 /** Print @response under -j (taken), or free it and return -1. */
 int  daos_cli_json(struct cli *cli, json_t *response);
+/** Ends a check, and takes its JSON @response. @damage says what it has found, or is NULL. Returns the exit code. */
+int daos_cli_verdict(struct cli *cli, json_t *response, const char *damage);
 /** It is done: print "null" under -j. An exit code. */
 int  daos_cli_done(struct cli *cli);
 /** Values of --chunk-size and the like; 0 where they are not given. Exit codes. */

@@ -19,6 +19,7 @@
 #include "control/daos/daos_attr_cmd.h"
 #include "control/daos/daos_cli.h"
 #include "control/daos/daos_cont_cmd.h"
+#include "control/daos/daos_cont_user.h"
 #include "control/daos/daos_history_text.h"
 #include "control/daos/daos_pool_cmd.h"
 #include "control/daos/daos_reach.h"
@@ -83,7 +84,7 @@ daos_cli_chunk_size(struct cli *cli, uint64_t *ret_bytes)
 	const char *text = cli_get(cli, "chunk-size");
 
 	if (text != NULL && (text_parse_size(text, ret_bytes) != 0 || *ret_bytes == 0))
-		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--chunk-size=%s is not a valid size", text);
+		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--chunk-size=%s is not a valid size, such as 1MiB", text);
 	return CLI_OK;
 }
 
@@ -158,6 +159,8 @@ parse_create(struct cli *cli, struct create_args *a)
 				"'%s' is not a valid label: use 1 to 127 letters, digits and ._:- that do not form a UUID",
 				a->label);
 	rc = parse_layout(cli, &a->layout);
+	if (rc == CLI_OK)
+		rc = cont_user_check(cli);
 	if (rc == CLI_OK)
 		rc = daos_cli_oclass(cli, "oclass", &a->attr.da_oclass_id);
 	if (rc == CLI_OK)
@@ -255,6 +258,8 @@ create(struct cli *cli, struct create_args *a)
 	if (rc != 0)
 		return say_create_failed(cli, a, rc);
 	rc = set_create_attrs(cli, creation.cc_name);
+	if (rc == CLI_OK)
+		rc = cont_user_give(cli, creation.cc_name, a->layout == DAOS_PROP_CO_LAYOUT_POSIX);
 	if (rc != CLI_OK) /* A container that is not hidden stays, because others may be using it. */
 		return creation.cc_is_hidden ? daos_cont_creation_end(&creation, rc) : rc;
 	rc = daos_cont_creation_end(&creation, 0);
@@ -607,6 +612,7 @@ static const struct cli_opt create_opts[] = {
 	{"properties", 0, CLI_VALUE, "NAME:VALUE,...", "container properties", .adds = true},
 	{"mode", 'M', CLI_VALUE, "MODE", "consistency mode: relaxed or balanced"},
 	{"acl-file", 'A', CLI_VALUE, "PATH", "file with the access control list"},
+	{"user", 'u', CLI_VALUE, "USER", "owner of the container and its root directory, who also gets access to the pool"},
 	{"group", 'g', CLI_VALUE, "GROUP@", "owner group"},
 	{"attrs", 'a', CLI_VALUE, "KEY:VAL,...", "attributes to set", .adds = true},
 	{"label", 'l', CLI_VALUE, "LABEL", "label (older form of the argument)", .hidden = true},
@@ -734,8 +740,8 @@ static const struct cli_opt backup_opts[] = {
 	{"workers", 0, CLI_VALUE, "N", "number of parallel requests (default: 8)"},
 	{"follow", 0, CLI_FLAG, NULL, "keep running, and keep the copy --to daos://POOL/LABEL current", .whole = true},
 	{"via", 0, CLI_VALUE, "COMMAND", "with --follow: runs a program on the other system, such as 'ssh HOST'", .whole = true},
-	{"interval", 0, CLI_VALUE, "SECONDS", "with --follow: pause between two transfers (default: 2)"},
-	{"timeout", 0, CLI_VALUE, "SECONDS", "with --follow: reconnect after this much silence (default: 30)", .whole = true},
+	{"interval", 0, CLI_VALUE, "PERIOD", "with --follow: pause between two transfers (default: 2s)"},
+	{"timeout", 0, CLI_VALUE, "PERIOD", "with --follow: reconnect after this much silence (default: 30s)", .whole = true},
 	{"metrics", 0, CLI_VALUE, "HOST:PORT", "with --follow: serve Prometheus metrics on this address"},
 	ENDPOINT_OPT,
 	POOL_CONT_OPTS,

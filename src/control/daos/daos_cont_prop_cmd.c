@@ -6,6 +6,7 @@
 
 #include "base/errno_map.h"
 #include "base/prop_table.h"
+#include "base/text_parse.h"
 #include "base/util.h"
 #include "control/common/ctl_acl.h"
 #include "control/common/ctl_json.h"
@@ -20,6 +21,22 @@ daos_errno_to_der(int err)
 }
 
 /* ---- properties ---- */
+
+/** Terminates the next item of a list in place, and passes over empty ones. Returns NULL at the end. */
+static char *
+cut_item(char **rest)
+{
+	for (struct text_list l = {*rest}; text_list_next(&l);) {
+		char *item = *rest + (l.item - *rest);
+
+		if (l.len == 0)
+			continue;
+		item[l.len] = '\0';
+		*rest += l.rest - *rest;
+		return item;
+	}
+	return NULL;
+}
 
 static int
 parse_one(struct cli *cli, const char *text, struct daos_prop_entry *entry)
@@ -50,7 +67,7 @@ int
 cont_props_parse(struct cli *cli, const char *text, daos_prop_t **ret_props)
 {
 	daos_prop_t *props = daos_prop_alloc(DAOS_PROP_ENTRIES_MAX_NR);
-	char        *copy = strdup(text), *p, *save = NULL;
+	char        *copy = strdup(text), *p, *rest = copy;
 	uint32_t     i;
 	int          rc = CLI_OK;
 
@@ -60,7 +77,7 @@ cont_props_parse(struct cli *cli, const char *text, daos_prop_t **ret_props)
 		return cli_fail(cli, CLI_FAILED, -DER_NOMEM, "out of memory");
 	}
 	props->dpp_nr = 0;
-	for (p = strtok_r(copy, ",", &save); p != NULL && rc == CLI_OK; p = strtok_r(NULL, ",", &save)) {
+	while (rc == CLI_OK && (p = cut_item(&rest)) != NULL) {
 		if (props->dpp_nr == DAOS_PROP_ENTRIES_MAX_NR)
 			rc = cli_fail(cli, CLI_USAGE, -DER_INVAL, "too many properties");
 		else
@@ -177,7 +194,7 @@ wanted(struct cli *cli, const char *names, daos_prop_t **ret_props)
 	uint32_t                nr, i;
 	const struct prop_desc *table = prop_table(PROP_CONT, &nr);
 	daos_prop_t            *props = daos_prop_alloc(nr);
-	char                   *copy = names ? strdup(names) : NULL, *p, *save = NULL;
+	char                   *copy = names ? strdup(names) : NULL, *p, *rest = copy;
 	int                     rc = CLI_OK;
 
 	if (props == NULL)
@@ -185,7 +202,7 @@ wanted(struct cli *cli, const char *names, daos_prop_t **ret_props)
 	props->dpp_nr = 0;
 	for (i = 0; names == NULL && i < nr; i++)
 		props->dpp_entries[props->dpp_nr++].dpe_type = table[i].type;
-	for (p = copy ? strtok_r(copy, ",", &save) : NULL; p != NULL && rc == CLI_OK; p = strtok_r(NULL, ",", &save)) {
+	while (rc == CLI_OK && (p = cut_item(&rest)) != NULL) {
 		const struct prop_desc *desc = prop_desc_by_name(PROP_CONT, p);
 
 		if (desc == NULL || props->dpp_nr == nr)

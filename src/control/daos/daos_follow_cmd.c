@@ -343,10 +343,10 @@ static int
 read_options(struct cli *cli, struct follower *f)
 {
 	const char *to = cli_get(cli, "to"), *via = cli_get(cli, "via");
-	int         rc = cli_get_number(cli, "interval", 0, 86400, &f->interval_s);
+	int         rc = cli_get_period(cli, "interval", 0, 86400, &f->interval_s);
 
 	if (rc == CLI_OK)
-		rc = cli_get_number(cli, "timeout", 2, LINK_TIMEOUT_MAX_S, &f->timeout_s);
+		rc = cli_get_period(cli, "timeout", 2, LINK_TIMEOUT_MAX_S, &f->timeout_s);
 	if (rc == CLI_OK)
 		rc = cli_get_number(cli, "workers", 1, WORKERS_MAX, &f->worker_nr);
 	if (rc != CLI_OK)

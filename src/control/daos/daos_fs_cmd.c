@@ -3,6 +3,7 @@
  * daos filesystem: what files are made like, permissions, repairs. A file is named by its path in a mount (--path), or by pool,
  * container and its path in there (--dfs-path).
  */
+#include <daos_damage.h>
 #include <daos/dfs_lib_int.h>
 #include <dfuse_ioctl.h>
 #include <errno.h>
@@ -12,6 +13,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/text_parse.h"
 #include "base/util.h"
 #include "control/daos/daos_capture.h"
 #include "control/daos/daos_fs_cmd.h"
@@ -413,7 +415,7 @@ fs_run_fix_entry(struct cli *cli)
 /* ---- reports of the library ---- */
 
 static int
-scan(struct cli *cli)
+scan(struct cli *cli, const char **damage)
 {
 	struct daos_cli *s = cli->data;
 
@@ -422,15 +424,16 @@ scan(struct cli *cli)
 
 /** Run what prints a report; an exit code. */
 static int
-report(struct cli *cli, const char *what, int (*fn)(struct cli *cli))
+report(struct cli *cli, const char *what, int (*fn)(struct cli *cli, const char **damage))
 {
+	const char      *damage = NULL;
 	struct daos_cli *s = cli->data;
 	struct capture   c;
 	json_t          *doc = NULL;
 	int              err = cli->json ? capture_begin(&c) : 0;
 
 	if (err == 0) {
-		err = fn(cli);
+		err = fn(cli, &damage);
 		doc = cli->json ? capture_end(&c) : NULL;
 	}
 	if (err != 0) {
@@ -442,7 +445,7 @@ report(struct cli *cli, const char *what, int (*fn)(struct cli *cli))
 					s->cont);
 		return daos_cli_errno(cli, what, s->cont, err);
 	}
-	return cli->json && cli_json_out(cli, doc, NULL, 0) != 0 ? CLI_FAILED : CLI_OK;
+	return daos_cli_verdict(cli, doc, damage);
 }
 
 int
@@ -468,16 +471,15 @@ check_flags(struct cli *cli, uint64_t *ret_flags)
 		     {"relink", DFS_CHECK_RELINK},
 		     {"verify", DFS_CHECK_VERIFY},
 		     {"evict", DFS_CHECK_EVICT_ALL}};
-	const char *p = cli_has(cli, "flags") ? cli_get(cli, "flags") : "";
-	size_t      i, n;
+	size_t i;
 
-	for (*ret_flags = 0; *p != '\0'; p += n + (p[n] == ',')) {
-		n = strcspn(p, ",");
-		for (i = 0; i < ARRAY_NR(known) && (strlen(known[i].name) != n || strncmp(known[i].name, p, n) != 0); i++)
+	*ret_flags = 0;
+	for (struct text_list l = {cli_get(cli, "flags")}; text_list_next(&l);) {
+		for (i = 0; i < ARRAY_NR(known) && !text_list_item_is(&l, known[i].name); i++)
 			;
 		if (i == ARRAY_NR(known))
 			return cli_fail(cli, CLI_USAGE, -DER_INVAL,
-					"--flags: '%.*s' is not one of print, remove, relink, verify, evict", (int)n, p);
+					"--flags: '%.*s' is not one of print, remove, relink, verify, evict", (int)l.len, l.item);
 		*ret_flags |= known[i].flag;
 	}
 	if ((*ret_flags & DFS_CHECK_REMOVE) && (*ret_flags & DFS_CHECK_RELINK))
@@ -486,13 +488,24 @@ check_flags(struct cli *cli, uint64_t *ret_flags)
 }
 
 static int
-check(struct cli *cli)
+check(struct cli *cli, const char **damage)
 {
 	struct daos_cli *s = cli->data;
+	struct dfs_findings left = {0};
 	uint64_t         flags;
+	int                 err;
 
 	(void)check_flags(cli, &flags); /* they are right: fs_run_check() */
-	return dfs_cont_check(s->poh, s->cont, flags, cli_get(cli, "dir-name"));
+	err = dfs_cont_check_findings(s->poh, s->cont, flags, cli_get(cli, "dir-name"), &left);
+	if (left.df_mismatch_nr > 0)
+		*damage = "replicas or parity differ; the log (D_LOG_FILE) names the ranks and keys";
+	else if (left.df_entry_nr > 0)
+		*damage = "the file system has damaged entries; repair them with `daos filesystem fix-entry`";
+	else if (left.df_hidden_nr > 0)
+		*damage = "readers do not see parts of some files or directories; recover them with --flags relink";
+	else if (left.df_orphan_nr > 0)
+		*damage = "the file system has orphans; recover them with --flags relink, or delete them with --flags remove";
+	return err;
 }
 
 int

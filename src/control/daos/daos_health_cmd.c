@@ -99,7 +99,7 @@ health_run_net_test(struct cli *cli)
 	int                      n = 0, rc;
 
 	if (size != NULL && text_parse_size(size, &bytes) != 0)
-		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--size=%s is not a valid size", size);
+		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--size=%s is not a valid size, such as 1MiB", size);
 	rc = system_ranks(cli, &ranks, group, sizeof(group));
 	if (rc != CLI_OK)
 		return rc;

@@ -75,6 +75,20 @@ daos_cli_json(struct cli *cli, json_t *response)
 	return cli_json_out(cli, response, NULL, 0) == 0 ? CLI_OK : CLI_FAILED;
 }
 
+int
+daos_cli_verdict(struct cli *cli, json_t *response, const char *damage)
+{
+	if (!cli->json)
+		json_decref(response);
+	else if (cli_json_out(cli, response, damage, damage != NULL ? -DER_MISMATCH : 0) != 0)
+		return CLI_FAILED;
+	if (damage == NULL)
+		return CLI_OK;
+	fflush(stdout);
+	fprintf(stderr, "ERROR: %s: %s\n", cli->program->name, damage);
+	return CLI_FAILED;
+}
+
 /** -p is --path now and was --pool: with -c beside it, or when nothing lies at that path, it is the pool. */
 static bool
 path_is_pool(struct cli *cli, const char *path)

@@ -169,19 +169,16 @@ static int
 check_report(const struct check *c, const char *cont, time_t begin, time_t end)
 {
 	uint64_t seconds = end > begin ? (uint64_t)(end - begin) : 1;
+	json_t  *doc = json_pack("{s:I, s:I, s:I, s:I}", "checked", (json_int_t)c->checked, "skipped", (json_int_t)c->skipped,
+				 "inconsistent", (json_int_t)c->inconsistent, "run_time", (json_int_t)seconds);
 
-	if (c->cli->json)
-		return cli_json_out(c->cli,
-				    json_pack("{s:I, s:I, s:I, s:I}", "checked", (json_int_t)c->checked, "skipped",
-					      (json_int_t)c->skipped, "inconsistent", (json_int_t)c->inconsistent, "run_time",
-					      (json_int_t)seconds),
-				    NULL, 0) == 0
-			       ? CLI_OK
-			       : CLI_FAILED;
-	printf("check container %s completed at: %s\nchecked: %" PRIu64 "\nskipped: %" PRIu64 "\ninconsistent: %" PRIu64
-	       "\nrun_time: %" PRIu64 " seconds\nscan_speed: %" PRIu64 " objs/sec\n",
-	       cont, ctime(&end), c->checked, c->skipped, c->inconsistent, seconds, (c->checked + c->skipped) / seconds);
-	return CLI_OK;
+	if (!c->cli->json)
+		printf("check container %s completed at: %s\nchecked: %" PRIu64 "\nskipped: %" PRIu64 "\ninconsistent: %" PRIu64
+		       "\nrun_time: %" PRIu64 " seconds\nscan_speed: %" PRIu64 " objs/sec\n",
+		       cont, ctime(&end), c->checked, c->skipped, c->inconsistent, seconds, (c->checked + c->skipped) / seconds);
+	return daos_cli_verdict(c->cli, doc,
+				c->inconsistent > 0 ? "replicas or parity differ; the log (D_LOG_FILE) names the ranks and keys"
+						    : NULL);
 }
 
 int

@@ -344,6 +344,34 @@ print_health(const json_t *doc, bool verbose)
 	}
 }
 
+/** Returns NULL if no data is damaged. A pool that only lacks redundancy is a matter for `dmg status`. */
+static const char *
+damage_of(const json_t *doc)
+{
+	const char *uuid;
+	json_t     *pool, *cont;
+	size_t      i;
+
+	json_object_foreach(json_object_get(doc, "pools"), uuid, pool) {
+		if (pool_data_trouble(pool) != NULL)
+			return "a pool has lost or unavailable data; `daos container list-damaged` shows the affected files";
+		json_array_foreach(json_object_get(json_object_get(doc, "pool_containers"), uuid), i, cont)
+			if (strcmp(text_at(cont, "health", NULL), "UNCLEAN") == 0)
+				return "a container is unclean; `daos container query` says what to do";
+	}
+	return NULL;
+}
+
+static int
+report_health(struct cli *cli, json_t *doc)
+{
+	if (!cli->json)
+		print_health(doc, cli_has(cli, "verbose"));
+	else if (!ctl_json_is_legacy())
+		ctl_json_ranks_convert(doc);
+	return daos_cli_verdict(cli, json_incref(doc), damage_of(doc));
+}
+
 int
 health_run_check(struct cli *cli)
 {
@@ -358,10 +386,8 @@ health_run_check(struct cli *cli)
 			err = add_pools(cli, doc);
 		if (err != 0)
 			rc = daos_cli_error(cli, "check of the system", "", err);
-		else if (cli->json)
-			rc = pools_json_print(cli, json_incref(doc));
 		else
-			print_health(doc, cli_has(cli, "verbose"));
+			rc = report_health(cli, doc);
 	}
 	json_decref(doc);
 	daos_cli_close(cli);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text_parse.h"
 #include "cli/cli_text.h"
 #include "control/common/ctl_check.h"
 #include "control/dmg/dmg.h"
@@ -13,20 +14,17 @@ static int
 put_policies(struct cli *cli, const char *text, json_t *req)
 {
 	json_t     *map = json_object();
-	const char *p;
 	char class[128];
 
 	json_object_set_new(req, "policies", map);
-	for (p = text; p != NULL && *p != '\0';) {
-		size_t      n = strcspn(p, ",");
-		const char *colon = memchr(p, ':', n);
+	for (struct text_list l = {text}; text_list_next(&l);) {
+		const char *colon = memchr(l.item, ':', l.len);
 
 		if (colon == NULL)
 			return cli_fail(cli, CLI_USAGE, -DER_INVAL,
-					"'%.*s': expected class:action, such as POOL_BAD_LABEL:TRUST_MS", (int)n, p);
-		snprintf(class, sizeof(class), "%.*s", (int)(colon - p), p);
-		json_object_set_new(map, class, json_stringn(colon + 1, (size_t)(p + n - colon - 1)));
-		p += n + (p[n] == ',');
+					"'%.*s': expected class:action, such as POOL_BAD_LABEL:TRUST_MS", (int)l.len, l.item);
+		snprintf(class, sizeof(class), "%.*s", (int)(colon - l.item), l.item);
+		json_object_set_new(map, class, json_stringn(colon + 1, (size_t)(l.item + l.len - colon - 1)));
 	}
 	return CLI_OK;
 }
@@ -35,18 +33,11 @@ put_policies(struct cli *cli, const char *text, json_t *req)
 static void
 put_args(struct cli *cli, json_t *req, const char *key)
 {
-	json_t     *list = json_array();
-	const char *p;
-	int         i;
+	json_t *list = json_array();
 
-	for (i = 0; i < cli->arg_nr; i++) {
-		for (p = cli_arg(cli, i); *p != '\0';) {
-			size_t n = strcspn(p, ",");
-
-			json_array_append_new(list, json_stringn(p, n));
-			p += n + (p[n] == ',');
-		}
-	}
+	for (int i = 0; i < cli->arg_nr; i++)
+		for (struct text_list l = {cli_arg(cli, i)}; text_list_next(&l);)
+			json_array_append_new(list, json_stringn(l.item, l.len));
 	json_object_set_new(req, key, list);
 }
 

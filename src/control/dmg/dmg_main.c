@@ -118,6 +118,10 @@ before(struct cli *cli)
 	if (cli->path[0]->subs == dmg_telemetry_cmds) /* their port wants no certificates */
 		return CLI_OK;
 	rc = ctl_http_open(dmg->config->transport_config, 300, &dmg->http, errors, sizeof(errors));
+	if (rc == -DER_NO_CERT && path == NULL)
+		return cli_fail(cli, CLI_FAILED, rc,
+				"run dmg as root on a storage host, which has the administrator's certificate. On this host: %s",
+				errors);
 	if (rc != 0)
 		return cli_fail(cli, CLI_FAILED, rc, "%s", errors);
 	if (!cli_has(cli, "host-list"))
@@ -347,20 +351,17 @@ dmg_put_selection(struct cli *cli, json_t *request)
 int
 dmg_put_props(struct cli *cli, const char *text, json_t *request, const char *key)
 {
-	json_t     *props = json_array();
-	const char *p = text;
+	json_t *props = json_array();
 
 	json_object_set_new(request, key, props);
-	while (*p != '\0') {
-		size_t      n = strcspn(p, ",");
-		const char *colon = memchr(p, ':', n);
+	for (struct text_list l = {text}; text_list_next(&l);) {
+		const char *colon = memchr(l.item, ':', l.len);
 
-		if (colon == NULL || colon == p)
+		if (colon == NULL || colon == l.item)
 			return cli_fail(cli, CLI_USAGE, -DER_INVAL,
-					"'%.*s' is not a valid property: expected name:value[,name:value...]", (int)n, p);
-		json_array_append_new(props, json_pack("{s:s%, s:s%}", "name", p, (size_t)(colon - p), "value", colon + 1,
-						       (size_t)(p + n - colon - 1)));
-		p += n + (p[n] == ',');
+					"'%.*s' is not a valid property: expected name:value[,name:value...]", (int)l.len, l.item);
+		json_array_append_new(props, json_pack("{s:s%, s:s%}", "name", l.item, (size_t)(colon - l.item), "value", colon + 1,
+						       (size_t)(l.item + l.len - colon - 1)));
 	}
 	return CLI_OK;
 }

@@ -16,10 +16,13 @@
 static int
 put_size(struct cli *cli, const char *opt, uint64_t *ret_bytes)
 {
-	if (cli_has(cli, opt) && text_parse_size(cli_get(cli, opt), ret_bytes) != 0)
-		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--%s=%s is not a valid size, such as 4g or 512MiB", opt,
-				cli_get(cli, opt));
-	return CLI_OK;
+	int rc = cli_get_size(cli, opt, 0, ret_bytes);
+
+	if (rc == CLI_OK && *ret_bytes > 0 && *ret_bytes < TEXT_POOL_BYTES_MIN)
+		return cli_fail(cli, CLI_USAGE, -DER_INVAL,
+				"--%s=%s means %u bytes, which is too small for a pool: give a unit, as in " TEXT_SIZE_EXAMPLES,
+				opt, cli_get(cli, opt), (unsigned)*ret_bytes);
+	return rc;
 }
 
 /** "6,94", "6" (the rest is the second tier's), also with percent signs. */
@@ -46,12 +49,10 @@ put_auto_size(struct cli *cli, json_t *req)
 {
 	const char *text = cli_get(cli, "size");
 	uint64_t    bytes = 0;
-	size_t      len = strlen(text);
-	char       *end;
-	double      percent = strtod(text, &end);
+	double      percent;
 
-	if (len > 0 && text[len - 1] == '%') {
-		if (end != text + len - 1 || percent <= 0 || percent > 100)
+	if (strchr(text, '%') != NULL) {
+		if (text_parse_percent(text, &percent) != 0)
 			return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--size=%s: expected 1%% to 100%%", text);
 		json_object_set_new(req, "total_percent", json_real(percent));
 	} else {
@@ -426,16 +427,11 @@ static int
 run_get_prop(struct cli *cli)
 {
 	json_t     *req = id_request(cli), *names = json_array(), *resp;
-	const char *p = cli_arg(cli, 1);
 	char        title[256];
 	int         rc;
 
-	while (p != NULL && *p != '\0') {
-		size_t n = strcspn(p, ",");
-
-		json_array_append_new(names, json_stringn(p, n));
-		p += n + (p[n] == ',');
-	}
+	for (struct text_list l = {cli_arg(cli, 1)}; text_list_next(&l);)
+		json_array_append_new(names, json_stringn(l.item, l.len));
 	json_object_set_new(req, "names", names);
 	rc = dmg_ms(cli, "pool/get-prop", req, &resp);
 	if (rc != 0 || (rc = dmg_json_done(cli, resp)) >= 0)

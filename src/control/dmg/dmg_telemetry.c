@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/text_parse.h"
 #include "cli/cli_text.h"
 #include "control/common/ctl_addr.h"
 #include "control/common/ctl_metrics.h"
@@ -164,13 +165,9 @@ print_set(const json_t *set)
 static bool
 is_wanted(const json_t *set, const char *names)
 {
-	const char *name = jstr(set, "name");
-	size_t      len = strlen(name);
-
-	for (const char *at = names; at != NULL && *at != '\0'; at += strcspn(at, ",") + (at[strcspn(at, ",")] == ',')) {
-		if (strcspn(at, ",") == len && strncmp(at, name, len) == 0)
+	for (struct text_list l = {names}; text_list_next(&l);)
+		if (text_list_item_is(&l, jstr(set, "name")))
 			return true;
-	}
 	return names == NULL || names[0] == '\0';
 }
 
@@ -178,17 +175,17 @@ is_wanted(const json_t *set, const char *names)
 static int
 check_names(struct cli *cli, const char *names, const json_t *found)
 {
-	for (const char *at = names; at != NULL && *at != '\0'; at += strcspn(at, ",") + (at[strcspn(at, ",")] == ',')) {
-		size_t  len = strcspn(at, ","), i;
+	for (struct text_list l = {names}; text_list_next(&l);) {
+		size_t  i;
 		json_t *set;
 		bool    is_there = false;
 
 		json_array_foreach(found, i, set)
-			is_there = is_there || (strlen(jstr(set, "name")) == len && strncmp(at, jstr(set, "name"), len) == 0);
+			is_there = is_there || text_list_item_is(&l, jstr(set, "name"));
 		if (!is_there)
 			return cli_fail(cli, CLI_FAILED, -DER_METRIC_NOT_FOUND,
 					"this host has no metric set '%.*s'; `dmg telemetry metrics list` lists the metric sets",
-					(int)len, at);
+					(int)l.len, l.item);
 	}
 	return CLI_OK;
 }

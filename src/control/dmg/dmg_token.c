@@ -3,6 +3,7 @@
 #include <daos_errno.h>
 #include <time.h>
 
+#include "base/text_parse.h"
 #include "cli/cli_text.h"
 #include "control/pki/ctl_token.h"
 #include "control/dmg/dmg.h"
@@ -30,7 +31,8 @@ run_create(struct cli *cli)
 		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "'%s' is not a valid role: expected storage or client",
 				cli_arg(cli, 0));
 	if (cli_has(cli, "ttl") && ctl_token_ttl_parse(cli_get(cli, "ttl"), &ttl) != 0)
-		return cli_fail(cli, CLI_USAGE, -DER_INVAL, "--ttl=%s is not a valid time: expected 1s to 365d, such as 30m or 12h",
+		return cli_fail(cli, CLI_USAGE, -DER_INVAL,
+				"--ttl=%s is not a valid time: expected 1s to 365d, such as " TEXT_PERIOD_EXAMPLES,
 				cli_get(cli, "ttl"));
 	rc = dmg_ms(cli, "token/create", json_pack("{s:s, s:I}", "role", cli_arg(cli, 0), "ttl", (json_int_t)ttl), &resp);
 	if (rc != CLI_OK)

@@ -63,8 +63,10 @@ ctl_cert_state(const char *path, char *text, size_t bytes)
 	if (ctl_cert_end(path, &end) != 0 || end - now > CTL_CERT_WARN_DAYS * DAY_S)
 		return CTL_CERT_GOOD;
 	expired = end <= now;
-	snprintf(text, bytes, "certificate %s %s on %s; run `daos_server cert renew` on the host that has daosCA.key", path,
-		 expired ? "expired" : "expires", ctl_date_text(end, date, sizeof(date)));
+	snprintf(text, bytes,
+		 "certificate %s %s on %s; run `daos_server cert renew` on the host that has daosCA.key. A client that joined by "
+		 "token needs `daos_agent join` with a new token instead",
+		 path, expired ? "expired" : "expires", ctl_date_text(end, date, sizeof(date)));
 	return expired ? CTL_CERT_EXPIRED : CTL_CERT_ENDS_SOON;
 }
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include "base/text_parse.h"
 
 #define PREFIX "daos1."
 
@@ -98,16 +99,9 @@ ctl_token_format(const struct ctl_token *token, char text[CTL_TOKEN_BYTES])
 int
 ctl_token_ttl_parse(const char *text, uint32_t *ret_seconds)
 {
-	static const char     units[] = "smhd";
-	static const uint64_t unit_seconds[] = {1, 60, 3600, 86400};
-	size_t                digit_nr = strspn(text, "0123456789");
-	const char           *unit = strchr(units, text[digit_nr]);
-	uint64_t              seconds;
+	uint64_t seconds;
 
-	if (digit_nr > 9 || strlen(text) != digit_nr + 1 || unit == NULL)
-		return -DER_INVAL;
-	seconds = strtoull(text, NULL, 10) * unit_seconds[unit - units];
-	if (seconds == 0 || seconds > CTL_TOKEN_TTL_MAX_S)
+	if (text_parse_period(text, 0, CTL_TOKEN_TTL_MAX_S, &seconds) != 0 || seconds == 0)
 		return -DER_INVAL;
 	*ret_seconds = (uint32_t)seconds;
 	return 0;

@@ -20,6 +20,8 @@
 
 #define OPT CYAML_FLAG_OPTIONAL
 #define STR(key, type, member) CYAML_FIELD_STRING_PTR(key, OPT | CYAML_FLAG_POINTER, type, member, 0, 4096)
+#define PERIOD(key, member) \
+	CYAML_FIELD_STRING_PTR(key, OPT | CYAML_FLAG_POINTER | CTL_FLAG_PERIOD, struct server_config, member, 0, 4096)
 
 static const cyaml_schema_value_t string_schema = {CYAML_VALUE_STRING(CYAML_FLAG_POINTER, char, 0, 4096)};
 #define STRS(key, type, member) CYAML_FIELD_SEQUENCE(key, OPT | CYAML_FLAG_POINTER, type, member, &string_schema, 0, 1024)
@@ -89,7 +91,7 @@ static const cyaml_schema_field_t config_fields[] = {
 	CYAML_FIELD_IGNORE("fault_cb", OPT),
 	STR("provider", struct server_config, provider),
 	NUMBERS("secondary_provider_endpoints", struct server_config, secondary_endpoints),
-	CYAML_FIELD_UINT("crt_timeout", OPT, struct server_config, crt_timeout),
+	PERIOD("crt_timeout", crt_timeout_text),
 	STR("fabric_security", struct server_config, fabric_security),
 	STR("fabric_key", struct server_config, fabric_key),
 	STR("ca_key", struct server_config, ca_key),
@@ -119,7 +121,7 @@ static const cyaml_schema_field_t config_fields[] = {
 	STR("console_cert", struct server_config, console_cert),
 	STR("console_key", struct server_config, console_key),
 	CTL_FIELD_BOOL("disable_engine_auto_restart", OPT, struct server_config, disable_engine_auto_restart),
-	CYAML_FIELD_UINT("engine_auto_restart_min_delay", OPT, struct server_config, engine_auto_restart_min_delay),
+	PERIOD("engine_auto_restart_min_delay", restart_delay_text),
 	STRS("client_env_vars", struct server_config, client_env_vars),
 	CYAML_FIELD_IGNORE("support_config", OPT),
 	CYAML_FIELD_SEQUENCE("engines", OPT | CYAML_FLAG_POINTER, struct server_config, engines, &engine_schema, 0, 64),
@@ -130,16 +132,11 @@ static const cyaml_schema_value_t config_schema = {
 int
 server_size(const char *text, uint64_t *ret_bytes)
 {
-	const char *p = text;
-	uint64_t    bytes;
+	uint64_t bytes;
 
-	while (isdigit((unsigned char)*p))
-		p++;
-	if (text_parse_size(text, &bytes) != 0)
+	if (text_parse_size_as(text, TEXT_BARE_GIB, &bytes) != 0 || bytes > INT64_MAX)
 		return -DER_INVAL;
-	if (*p == '\0' && bytes >= (1ULL << 33))
-		return -DER_INVAL;
-	*ret_bytes = *p == '\0' ? bytes << 30 : bytes;
+	*ret_bytes = bytes;
 	return 0;
 }
 
@@ -472,6 +469,8 @@ fill_defaults(struct server_config *cfg)
 			return -DER_NOMEM;
 	if (cfg->port == 0)
 		cfg->port = CTL_PORT_DEFAULT;
+	cfg->crt_timeout = ctl_yaml_seconds(cfg->crt_timeout_text);
+	cfg->engine_auto_restart_min_delay = ctl_yaml_seconds(cfg->restart_delay_text);
 	if (cfg->engine_auto_restart_min_delay == 0)
 		cfg->engine_auto_restart_min_delay = 300;
 	if (cfg->ms_replicas_count == 0 && cfg->access_points_count > 0) {

@@ -71,6 +71,7 @@ struct server_config {
 	const char                  *console_cert, *console_key; /**< NULL: the server's own */
 	bool                         disable_engine_auto_restart;
 	uint32_t                     engine_auto_restart_min_delay;
+	const char                  *crt_timeout_text, *restart_delay_text; /**< the two periods, as the file has them */
 	const char                 **client_env_vars;
 	uint32_t                     client_env_vars_count;
 	struct server_engine_config *engines;

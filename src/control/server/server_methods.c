@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cli/cli.h"
+#include "control/server/pools/server_pool_room.h"
 #include "control/server/server.h"
 #include "control/server/check/server_check.h"
 #include "control/server/sysdb/server_db.h"
@@ -293,6 +294,7 @@ static const struct method {
 	{"pool/drain", CALLER_ADMIN, true, method_pool_drain},
 	{"pool/extend", CALLER_ADMIN, true, method_pool_extend},
 	{"pool/grow", CALLER_ADMIN, true, method_pool_grow},
+	{"pool/room", CALLER_ADMIN, true, method_pool_size_and_room},
 	{"pool/rebuild-start", CALLER_ADMIN, true, method_pool_rebuild_start},
 	{"pool/rebuild-stop", CALLER_ADMIN, true, method_pool_rebuild_stop},
 	{"pool/accept-loss", CALLER_ADMIN, true, method_pool_accept_loss},

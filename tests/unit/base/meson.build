@@ -9,3 +9,5 @@ test('base/invariants', executable('invariants_test', 'invariants_test.c', inclu
   dependencies: [base_dep, cmocka_dep]), suite: 'base', protocol: 'exitcode')
 test('base/moment', executable('moment_test', 'moment_test.c', include_directories: inc, dependencies: [base_dep, cmocka_dep]),
   suite: 'base', protocol: 'exitcode')
+test('base/text_parse', executable('text_parse_test', 'text_parse_test.c', include_directories: inc,
+  dependencies: [base_dep, cmocka_dep]), suite: 'base', protocol: 'exitcode')

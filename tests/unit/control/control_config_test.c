@@ -235,6 +235,8 @@ what_is_wrong_is_refused_with_words(void **state)
 		{"port:\xc2\xa0"
 		 "10001\n",
 		 "no-break space"},
+		{"name: a\nport:\u00a01\nhostlist: [a]\n", "line 2: the text contains a no-break space"},
+		{"transport_config:\n\u00a0 allow_insecure: true\n", "no-break space"},
 		{"port: 1\nname: \xe4ther\n", "line 2: invalid"},
 		{"hostlist: ['a b']\n", "write several hosts as a list"},
 		{"hostlist: ['http://a']\n", "://"},

@@ -89,38 +89,37 @@ a_whole_configuration(void **state)
 	const struct server_engine_config *e;
 	struct world			  *w = *state;
 
-	assert_int_equal(
-	    load(w, "name: alpha\n"
-		    "mgmt_svc_replicas: [server1]\n"
-		    "control_metadata: {path: /var/lib/daos}\n"
-		    "port: 20001\n"
-		    "provider: ofi+verbs\n"
-		    "crt_timeout: 30\n"
-		    "socket_dir: /run/d\n"
-		    "fault_path: /rack1\n"
-		    "disable_engine_auto_restart: true\n"
-		    "client_env_vars: [A=1, B=2]\n"
-		    "transport_config: {allow_insecure: true, client_cert_dir: /c}\n"
-		    "engines:\n"
-		    "- targets: 4\n"
-		    "  nr_xs_helpers: 2\n"
-		    "  first_core: 3\n"
-		    "  pinned_numa_node: 0\n"
-		    "  fabric_iface: ib0\n"
-		    "  fabric_iface_port: 31416\n"
-		    "  log_mask: DEBUG\n"
-		    "  log_file: /tmp/e.log\n"
-		    "  env_vars: [X=1]\n"
-		    "  storage:\n"
-		    "  - {class: ram, scm_mount: /e0, scm_size: 8}\n"
-		    "  - {class: kdev, bdev_list: [/dev/a, /dev/b], bdev_roles: [wal, meta], "
-		    "bdev_auto_faulty: {enable: true, max_io_errs: 7}}\n"
-		    "  - {class: file, bdev_list: [/f], bdev_size: 512MiB, bdev_roles: [data]}\n"),
-	    0);
+	assert_int_equal(load(w, "name: alpha\n"
+				 "mgmt_svc_replicas: [server1]\n"
+				 "control_metadata: {path: /var/lib/daos}\n"
+				 "port: 20001\n"
+				 "provider: ofi+verbs\n"
+				 "crt_timeout: 1m30s\n"
+				 "socket_dir: /run/d\n"
+				 "fault_path: /rack1\n"
+				 "disable_engine_auto_restart: true\n"
+				 "client_env_vars: [A=1, B=2]\n"
+				 "transport_config: {allow_insecure: true, client_cert_dir: /c}\n"
+				 "engines:\n"
+				 "- targets: 4\n"
+				 "  nr_xs_helpers: 2\n"
+				 "  first_core: 3\n"
+				 "  pinned_numa_node: 0\n"
+				 "  fabric_iface: ib0\n"
+				 "  fabric_iface_port: 31416\n"
+				 "  log_mask: DEBUG\n"
+				 "  log_file: /tmp/e.log\n"
+				 "  env_vars: [X=1]\n"
+				 "  storage:\n"
+				 "  - {class: ram, scm_mount: /e0, scm_size: 8}\n"
+				 "  - {class: kdev, bdev_list: [/dev/a, /dev/b], bdev_roles: [wal, meta], "
+				 "bdev_auto_faulty: {enable: true, max_io_errs: 7}}\n"
+				 "  - {class: file, bdev_list: [/f], bdev_size: 512MiB, bdev_roles: [data]}\n"),
+			 0);
 	assert_string_equal(w->cfg->name, "alpha");
 	assert_string_equal(w->cfg->ms_replicas[0], "server1");
 	assert_string_equal(w->cfg->control_metadata.path, "/var/lib/daos");
-	assert_int_equal(w->cfg->crt_timeout, 30);
+	assert_int_equal(w->cfg->crt_timeout, 90);
 	assert_string_equal(w->cfg->client_env_vars[1], "B=2");
 	assert_true(w->cfg->disable_engine_auto_restart);
 	assert_int_equal(w->cfg->engines_count, 1);

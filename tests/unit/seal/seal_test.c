@@ -254,6 +254,24 @@ nonces_differ_also_after_a_fork(void **state)
 }
 
 static void
+added_white_space_does_not_change_a_secret(void **state)
+{
+	static const struct seal_secret spaced = {.command = SECRET " | sed 's/$/ /'"};
+	static const struct seal_secret padded = {.command = SECRET " | sed 's/$/  /'; echo '  '"};
+	struct seal_conf                conf = {0};
+	uint8_t                         key[SEAL_KEY_BYTES], again[SEAL_KEY_BYTES];
+
+	assert_int_equal(seal_key_create(&secret, cont, &conf), 0);
+	assert_int_equal(seal_key_unwrap(&secret, cont, &conf, key), 0);
+	assert_int_equal(seal_key_rewrap(&padded, &spaced, cont, &conf), 0);
+	/* Clients of earlier releases count the space, so a new key must count it too. */
+	assert_int_equal(seal_key_unwrap(&secret, cont, &conf, again), -DER_NO_PERM);
+	assert_int_equal(seal_key_unwrap(&spaced, cont, &conf, again), 0);
+	assert_int_equal(seal_key_unwrap(&padded, cont, &conf, again), 0);
+	assert_memory_equal(key, again, sizeof(key));
+}
+
+static void
 only_the_secret_unwraps_a_key(void **state)
 {
 	static const struct seal_secret other = {.command = "echo $DAOS_KEY_CONT"}, bare = {.command = SECRET " | tr -d '\\n'"};
@@ -307,6 +325,7 @@ main(void)
 		cmocka_unit_test(gcm_refuses_what_was_changed_or_moved),
 		cmocka_unit_test(the_format_is_hkdf_and_aes_gcm),
 		cmocka_unit_test(nonces_differ_also_after_a_fork),
+		cmocka_unit_test(added_white_space_does_not_change_a_secret),
 		cmocka_unit_test(only_the_secret_unwraps_a_key),
 		cmocka_unit_test(nonsense_is_not_unpacked),
 	};

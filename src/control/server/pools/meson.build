@@ -11,6 +11,7 @@ server_sources += files(
   'server_pool_grow.c',
   'server_pool_prop.c',
   'server_pool_query.c',
+  'server_pool_room.c',
   'server_pool_service.c',
   'server_pool_targets.c',
   'server_survival.c',

@@ -97,7 +97,7 @@ prop_json(const Mgmt__PoolProperty *p)
 	}
 	doc = json_pack("{s:s, s:s, s:s}", "name", d->name, "description", d->title, "value", text);
 	if (d->kind == PROP_KIND_NUM && (d->form == PROP_FORM_PLAIN || d->form == PROP_FORM_BYTES || d->form == PROP_FORM_PERCENT ||
-					 d->form == PROP_FORM_LEVEL))
+					 d->form == PROP_FORM_LEVEL || d->form == PROP_FORM_SECONDS))
 		json_object_set_new(doc, "number", json_integer((json_int_t)e.dpe_val)); /* the text may be rounded */
 	return doc;
 }
